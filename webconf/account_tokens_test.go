@@ -20,29 +20,31 @@ import (
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/web/authn"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/internal/peoplepages"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 // tokenRows are a token that works, one that has expired and lost its roles, and one that waits for approval.
-func tokenRows(now time.Time, text string) []tokenRow {
-	return []tokenRow{
-		newTokenRow(authn.Token{ID: text + ".0123abcd", Name: text, Created: now, Expires: now.Add(time.Hour),
+func tokenRows(now time.Time, text string) []peoplepages.TokenRow {
+	return []peoplepages.TokenRow{
+		peoplepages.NewTokenRow(authn.Token{ID: text + ".0123abcd", Name: text, Created: now, Expires: now.Add(time.Hour),
 			Current: []cluster.RoleGrant{{Role: cluster.Auditor}, {Role: cluster.CryptoOfficer, Slots: []string{text, "b"}}}}),
-		newTokenRow(authn.Token{ID: "old.0123abcd", Name: "old", Created: now.Add(-48 * time.Hour), Expires: now.Add(-time.Hour), Expired: true}),
-		newTokenRow(authn.Token{ID: "new.0123abcd", Name: "new", Created: now, Expires: now.Add(time.Hour), Pending: true}),
+		peoplepages.NewTokenRow(authn.Token{ID: "old.0123abcd", Name: "old", Created: now.Add(-48 * time.Hour), Expires: now.Add(-time.Hour), Expired: true}),
+		peoplepages.NewTokenRow(authn.Token{ID: "new.0123abcd", Name: "new", Created: now, Expires: now.Add(time.Hour), Pending: true}),
 	}
 }
 
-func tokenPages(v *situation.Situation, text string) []page {
+func tokenPages(v *situation.Situation, text string) []base.Page {
 	account := cluster.Account{Roles: []cluster.RoleGrant{{Role: cluster.SecurityOfficer}, {Role: cluster.CryptoOfficer}, {Role: cluster.CryptoUser, Slots: []string{text}}}}
 	wrong := failed("token", text)
-	wrong.fail("roles", "%s", text)
+	wrong.Fail("roles", "%s", text)
 	row := tokenRows(v.Now, text)[0]
-	return []page{
-		{Name: "newtoken", Title: "Create API token", Nav: "/account", Form: newForm("token", nil), Data: newTokenFormView(v.State, cluster.Account{})},
-		{Name: "newtoken", Title: "Create API token", Nav: "/account", Form: newForm("token", nil), Data: newTokenFormView(v.State, account)},
-		{Name: "newtoken", Title: "Create API token", Nav: "/account", Form: wrong, Data: newTokenFormView(v.State, account)},
-		createdTokenPage(row, "kfa_"+strings.Repeat("W", 26), text, true, nil), createdTokenPage(row, "kfa_x", text, false, waitsFor(text)),
+	return []base.Page{
+		{Name: "newtoken", Title: "Create API token", Nav: "/account", Form: base.NewForm("token", nil), Data: peoplepages.NewTokenFormView(v.State, cluster.Account{})},
+		{Name: "newtoken", Title: "Create API token", Nav: "/account", Form: base.NewForm("token", nil), Data: peoplepages.NewTokenFormView(v.State, account)},
+		{Name: "newtoken", Title: "Create API token", Nav: "/account", Form: wrong, Data: peoplepages.NewTokenFormView(v.State, account)},
+		peoplepages.CreatedTokenPage(row, "kfa_"+strings.Repeat("W", 26), text, true, nil), peoplepages.CreatedTokenPage(row, "kfa_x", text, false, waitsFor(text)),
 	}
 }
 
@@ -55,7 +57,7 @@ func (a *appliance) age(t *testing.T, b *browser) {
 	for _, c := range b.client.Jar.Cookies(r.URL) {
 		r.AddCookie(c)
 	}
-	session, err := a.web.sessions.Open(r)
+	session, err := a.web.console.Sessions.Open(r)
 	if err != nil || session.ID() == "" {
 		t.Fatalf("the browser has no session: %v", err)
 	}
@@ -97,7 +99,7 @@ func TestTokenPages(t *testing.T) {
 	authenticate := func(secret string) (cluster.Actor, error) { return authn.Authenticate(a.State(), secret, time.Now()) }
 
 	t.Run("create and revoke", func(t *testing.T) {
-		carl.get(newTokenPath).wants(t, http.StatusOK, "Crypto Officer", "payments")
+		carl.get(peoplepages.NewTokenPath).wants(t, http.StatusOK, "Crypto Officer", "payments")
 		carl.post("/account/tokens", "name", "ci", "days", "0").wants(t, http.StatusUnprocessableEntity, "Select at least one role.", "from 1 to 365")
 		create(carl, "ci", "role", cluster.SecurityOfficer).wants(t, http.StatusForbidden, "security-officer")
 		made := create(carl, "ci", "slots-"+cluster.CryptoOfficer, "payments")
@@ -139,7 +141,7 @@ func TestTokenPages(t *testing.T) {
 		t.Helper()
 		a.unhurried()
 		a.age(t, b)
-		b.follow(b.get(newTokenPath)).wants(t, http.StatusOK, "Log in again")
+		b.follow(b.get(peoplepages.NewTokenPath)).wants(t, http.StatusOK, "Log in again")
 		asked := create(b, name)
 		page := b.follow(asked)
 		page.wants(t, http.StatusOK, "Log in again", "needs a recent login")

@@ -28,6 +28,7 @@ import (
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/node/modules"
+	"github.com/keyferry/keyferry/webconf/internal/pagetest"
 )
 
 const (
@@ -49,12 +50,6 @@ func changeBackups(v *situation.Situation, node string, change func(*cluster.Bac
 			change(&runs[0])
 		}
 	}
-}
-
-func changeHealth(v *situation.Situation, node string, change func(*acts.Seen)) {
-	seen := v.Seen[node]
-	change(&seen)
-	v.Seen[node] = seen
 }
 
 // withCA puts a CA certificate into the first slot. If it is due, the node has a task for it.
@@ -85,7 +80,7 @@ func alertCases() []alertCase {
 	}
 	return []alertCase{
 		{"well", func(s) {}, nil},
-		{"offline", func(v s) { changeHealth(v, "node2", func(n *acts.Seen) { n.Answers = false }) }, []string{`NodeUnreachable node="node2"`}},
+		{"offline", func(v s) { pagetest.ChangeHealth(v, "node2", func(n *acts.Seen) { n.Answers = false }) }, []string{`NodeUnreachable node="node2"`}},
 		{"minority", func(v s) { v.Status.Quorum = false }, []string{`NoMajority instance="a"`, `NoMajority instance="b"`}},
 		{"module", func(v s) { v.Modules["luna"] = modules.Health{Err: errors.New("it ended")} }, []string{`ModuleDown instance="a",module="luna"`, `ModuleDown instance="b",module="luna"`}},
 		{"closed", func(v s) { v.Slots[0].Mode, v.Slots[0].State = cluster.Manual, cluster.Down }, []string{`SlotClosed node="node1",slot="Slot01"`}},
@@ -94,11 +89,11 @@ func alertCases() []alertCase {
 			v.Summary = coverage.Summarize(v.Coverage)
 		}, []string{`KeysNotOnEnoughNodes slot="Slot01"`, `StatusProblem kind="keys_missing"`}},
 		{"hanging", func(v s) {
-			changeHealth(v, "node2", func(n *acts.Seen) {
+			pagetest.ChangeHealth(v, "node2", func(n *acts.Seen) {
 				n.Health.Overdue = []acts.Overdue{{What: acts.DueKeys, Name: "Slot01", Since: v.Now.Add(-time.Hour), Cause: acts.CauseHSM}}
 			})
 		}, []string{`KeysNotListed name="Slot01",node="node2"`, `StatusProblem kind="report_overdue",node="node2"`}},
-		{"disk", func(v s) { changeHealth(v, "node3", func(n *acts.Seen) { n.Health.DiskFull = true }) }, []string{`StatusProblem kind="disk_full",node="node3"`}},
+		{"disk", func(v s) { pagetest.ChangeHealth(v, "node3", func(n *acts.Seen) { n.Health.DiskFull = true }) }, []string{`StatusProblem kind="disk_full",node="node3"`}},
 		{"undelivered", func(v s) { v.Failing = []cluster.NoticeRecipient{{Name: "chat", Failures: 5}} }, []string{`StatusProblem kind="` + notify.KindRecipient + `"`}},
 		{"swap", func(v s) { v.Swappable = "it is on" }, []string{`StatusWarning kind="swap",node="node1"`}},
 
@@ -107,7 +102,7 @@ func alertCases() []alertCase {
 		{"backup-old", func(v s) { changeBackups(v, "node2", func(r *cluster.BackupRun) { r.Good = v.Now.Add(-3 * aDay) }) }, []string{`BackupOld node="node2"`, `StatusWarning kind="backup_fails",node="node2"`}},
 		{"backup-weekly", func(v s) {
 			v.State.Backup.Plan.Every = 7 * 24
-			backUp(v.State)
+			pagetest.BackUp(v.State)
 			changeBackups(v, "", func(r *cluster.BackupRun) { r.Good = v.Now.Add(-6 * aDay) })
 		}, nil},
 		{"backup-local", func(v s) { changeBackups(v, "", func(r *cluster.BackupRun) { r.Local = true }) }, []string{"BackupOnNodesOnly"}},
@@ -130,7 +125,7 @@ func alertCases() []alertCase {
 
 // exported returns the metrics of a member with that fault.
 func (c alertCase) exported(t *testing.T) (text []byte, now time.Time) {
-	v := plainSituation(3, 2, 4)
+	v := pagetest.PlainSituation(3, 2, 4)
 	v.OwnerEnds, v.IdentityEnds = v.Now.AddDate(10, 0, 0), map[string]time.Time{"node1": v.Now.Add(91 * aDay)}
 	c.change(v)
 	w := httptest.NewRecorder()

@@ -22,6 +22,7 @@ import (
 	"github.com/keyferry/keyferry/node/modules"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/slots"
+	"github.com/keyferry/keyferry/webconf/internal/base"
 )
 
 // TestAPIBeforeMembership: a new node has a status, can found and can join, and nothing else.
@@ -98,8 +99,8 @@ func TestAPI(t *testing.T) {
 	if joined["cluster"] != "ca-prod" || joined["node"] != "node2" || joined["webconf"] != second.site.URL || joined["fingerprint"] == "" {
 		t.Errorf("joined: %v", joined)
 	}
-	first.Member, _ = first.web.node.Member()
-	second.Member, _ = second.web.node.Member()
+	first.Member, _ = first.web.console.Node.Member()
+	second.Member, _ = second.web.console.Node.Member()
 	first.administrator(t)
 	one.refused(one.send(post, "/first-code", "application/json", strings.NewReader("{}")), http.StatusConflict, "refused")
 	eventually(t, "the status of both nodes is good", func() bool {
@@ -367,7 +368,7 @@ func apiWrongInputs(t *testing.T, s *socket) {
 		{post, "/slots", "application/json", `{"label":7}`, 400, "invalid"},
 		{post, "/slots", "application/json", `{"code":"!!!"}`, 400, "invalid"},
 		{post, "/slots", "text/plain", `{"label":"x","mode":"manual"}`, 415, "invalid"},
-		{post, "/slots", "application/json", `{"label":"` + strings.Repeat("x", maxForm) + `"}`, 413, "invalid"},
+		{post, "/slots", "application/json", `{"label":"` + strings.Repeat("x", base.MaxForm) + `"}`, 413, "invalid"},
 		{post, "/slots", "application/json", `{"label":"x","mode":"secret"}`, 409, "refused"},
 		{post, "/slots", "application/json", `{"label":"a/b c","mode":"generated"}`, 409, "conflict"},
 		{post, "/slots", "application/json", `{"label":"` + strings.Repeat("x", 33) + `","mode":"generated"}`, 400, "invalid"},

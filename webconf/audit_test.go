@@ -10,6 +10,8 @@ import (
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/audit"
 	"github.com/keyferry/keyferry/node/people"
+	"github.com/keyferry/keyferry/webconf/internal/auditpages"
+	"github.com/keyferry/keyferry/webconf/internal/pagetest"
 )
 
 // TestExportAudit: what a browser gets verifies offline; who may not export gets nothing, and that is an
@@ -66,20 +68,20 @@ func TestSeal(t *testing.T) {
 	for _, c := range []struct {
 		status audit.AuditStatus
 		seq    uint64
-		cover  covering
+		cover  auditpages.Covering
 		want   string
 	}{
 		{checked, 7, coveringOf(nil), "Signed"}, {checked, 7, none, "Not signed yet"}, {checked, 7, coveringOf(http.ErrBodyNotAllowed), "Signature invalid"},
 		{checked, 4, coveringOf(nil), "Not checked yet"}, {checked, 10, coveringOf(nil), "Not checked yet"}, {damaged, 7, coveringOf(nil), "Not verified"},
 	} {
-		if got := newSeal(c.status, c.seq, c.cover).Mark.Word; got != c.want {
+		if got := auditpages.NewSeal(c.status, c.seq, c.cover).Mark.Word; got != c.want {
 			t.Errorf("entry %d: %s, want %s", c.seq, got, c.want)
 		}
 	}
 }
 
 func TestAuditProblems(t *testing.T) {
-	v := plainSituation(1, 1, 0)
+	v := pagetest.PlainSituation(1, 1, 0)
 	if list := v.AuditProblems(); len(list) != 0 {
 		t.Errorf("where all is well: %+v", list)
 	}

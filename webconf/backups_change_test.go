@@ -11,6 +11,7 @@ import (
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/keys/domains"
 	"github.com/keyferry/keyferry/node/slots"
+	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
@@ -30,7 +31,7 @@ func TestChangeByPages(t *testing.T) {
 		code, err := a.Backups.NewCode(root, true)
 		must(err)
 		must(a.Backups.ConfirmCode(t.Context(), root, []byte(string(code))))
-		b.get(changePath).wants(t, http.StatusOK, says)
+		b.get(base.ChangeCodePath).wants(t, http.StatusOK, says)
 		return string(code)
 	}
 	first := newCode("No change")
@@ -40,7 +41,7 @@ func TestChangeByPages(t *testing.T) {
 	a.slot(t, "ca", cluster.Manual)
 	generate(t, a.application(t, "ca"), ecKey("root"))
 	a.sees(t, 1)
-	b.post(changePath).wants(t, http.StatusSeeOther)
+	b.post(base.ChangeCodePath).wants(t, http.StatusSeeOther)
 	a.verdictOn(t, "root", catalog.Local)
 	must(a.Slots.Deactivate(t.Context(), root, "ca"))
 	eventually(t, "ca is closed", func() bool { return a.State().Slots["ca"].Seats[a.Name()].State != cluster.Active })
@@ -55,11 +56,11 @@ func TestChangeByPages(t *testing.T) {
 	card, err := ecdh.P256().GenerateKey(rand.Reader)
 	must(err)
 	answer := func(r reply) reply { return b.post(r.location(), "answer", answers(t, b.follow(r), card)) }
-	answer(b.post(cardsPath+"/request", "holder", "Anna"))
-	asked := b.send(cardsPath, "need", "1", "known", "yes", "card", "Anna")
+	answer(b.post(base.CardsPath+"/request", "holder", "Anna"))
+	asked := b.send(base.CardsPath, "need", "1", "known", "yes", "card", "Anna")
 	asked.wants(t, http.StatusConflict, "Key domain of slot one", "Backups need smart cards")
 	b.follow(b.confirmReview(asked)).wants(t, http.StatusOK, "not finished", "no spare card for Anna")
-	b.follow(b.post(changePath, "recovery", first)).wants(t, http.StatusOK, "created a new backup", "Activate slot ca")
+	b.follow(b.post(base.ChangeCodePath, "recovery", first)).wants(t, http.StatusOK, "created a new backup", "Activate slot ca")
 	if k := a.verdictOn(t, "root", catalog.Local); !k.Earlier {
 		t.Errorf("the key of the closed slot: %+v", k)
 	}
@@ -68,9 +69,9 @@ func TestChangeByPages(t *testing.T) {
 
 	second := newCode("Spare code of slot spared")
 	a.verdictOn(t, "root", catalog.Missing)
-	b.post(changePath, "recovery", first, "previous", second).wants(t, http.StatusUnprocessableEntity, "not the current recovery code")
-	b.post(changePath, "recovery", second, "previous", second).wants(t, http.StatusUnprocessableEntity, "slot one", "not the previous recovery code")
-	b.follow(answer(answer(b.post(changePath, "recovery", second, "previous", first, field, spare)))).wants(t, http.StatusOK, "created a new backup", "Keep all")
+	b.post(base.ChangeCodePath, "recovery", first, "previous", second).wants(t, http.StatusUnprocessableEntity, "not the current recovery code")
+	b.post(base.ChangeCodePath, "recovery", second, "previous", second).wants(t, http.StatusUnprocessableEntity, "slot one", "not the previous recovery code")
+	b.follow(answer(answer(b.post(base.ChangeCodePath, "recovery", second, "previous", first, field, spare)))).wants(t, http.StatusOK, "created a new backup", "Keep all")
 	for _, label := range []string{"one", "spared", "two"} {
 		if s := a.State(); !s.Slots[label].Domain.Opens(s.Backup) {
 			t.Errorf("%s is not relocked", label)

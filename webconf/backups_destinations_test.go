@@ -18,20 +18,23 @@ import (
 	"github.com/keyferry/keyferry/internal/web/httpserve"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/backups"
+	"github.com/keyferry/keyferry/webconf/internal/backuppages"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/internal/outboundform"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
-func destinationPages(text string) []page {
+func destinationPages(text string) []base.Page {
 	steps := []backups.TrialStep{{Name: "connect", Passed: true}, {Name: "write", Error: text}, {Name: "list", Passed: true}, {Name: "read back"}}
-	return []page{
-		trialsPage([]backups.Trial{{Target: "s3", Address: text, Steps: steps, Left: text}, {Target: "nas", Address: "/mnt/nas", Good: true, Steps: steps[:1]}}),
-		{Name: "destinations", Title: "Destinations", Nav: paths.Destinations, Data: destinationViews(
+	return []base.Page{
+		backuppages.TrialsPage([]backups.Trial{{Target: "s3", Address: text, Steps: steps, Left: text}, {Target: "nas", Address: "/mnt/nas", Good: true, Steps: steps[:1]}}),
+		{Name: "destinations", Title: "Destinations", Nav: paths.Destinations, Data: backuppages.DestinationViews(
 			&cluster.State{Destinations: map[string]cluster.Destination{"vault": {Name: "vault", Address: text, PublicKey: text}}},
 			[]outbound.Fixed{{Name: "nas", Address: text}}, []situation.BackupRow{{Node: "node1", BackupRun: cluster.BackupRun{Target: "local", Error: text},
 				Mark: words.Mark{Tone: words.Bad, Icon: "bad", Word: "Failed"}},
 				{Node: "node2", BackupRun: cluster.BackupRun{Target: "vault", Address: "/mnt/other"}, Mark: words.Mark{Tone: words.Bad, Icon: "bad", Word: "Failed"}}})},
-		{Name: "outboundkinds", Title: "Add a destination", Nav: paths.Destinations, Data: kindsView{Path: newDestinationPath, Kinds: destinationKinds}},
-		drillPageOf(drillView{Choice: backupChoice{Unlisted: []backups.Stored{{Target: "s3", Error: text}}}}, nil),
+		{Name: "outboundkinds", Title: "Add a destination", Nav: paths.Destinations, Data: outboundform.KindsView{Path: backuppages.NewDestinationPath, Kinds: backuppages.DestinationKinds}},
+		backuppages.DrillPageOf(backuppages.DrillView{Choice: backuppages.BackupChoice{Unlisted: []backups.Stored{{Target: "s3", Error: text}}}}, nil),
 	}
 }
 

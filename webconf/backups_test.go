@@ -21,11 +21,14 @@ import (
 	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/keyferry/keyferry/node/restore"
 	"github.com/keyferry/keyferry/syncpkg"
+	"github.com/keyferry/keyferry/webconf/internal/backuppages"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/internal/cardprompt"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 // backupPages are those about backups, before there are any and in each state.
-func backupPages(v *situation.Situation, text string) (list []page) {
+func backupPages(v *situation.Situation, text string) (list []base.Page) {
 	plain := *v.State
 	plain.Backup = cluster.Backup{}
 	runs := []cluster.BackupRun{
@@ -43,10 +46,10 @@ func backupPages(v *situation.Situation, text string) (list []page) {
 	for _, s := range []*cluster.State{&plain, &full, &good} {
 		one := *v
 		one.State = s
-		choice := newNodeChoice(&one, "now", func(string) nodeOffer { return nodeOffer{Selected: true} })
-		list = append(list, backupsPageOf(&one, &cluster.Restorers{Needed: []string{"alice"}, Instead: []string{"bob"}}, choice, listing.Request{}, nil), backupsPageOf(&one, &cluster.Restorers{Needed: []string{"alice"}, Instead: []string{"bob"}}, choice, listing.Request{}, failed("plan", text)),
-			drillPageOf(drillView{List: drillList(listing.Request{}, s)}, nil),
-			page{Name: "closed", Title: "Accounts", Nav: "/backups", Data: newDisabledAccountsView(s)})
+		choice := base.NewNodeChoice(&one, "now", func(string) base.NodeOffer { return base.NodeOffer{Selected: true} })
+		list = append(list, backuppages.BackupsPageOf(&one, &cluster.Restorers{Needed: []string{"alice"}, Instead: []string{"bob"}}, choice, listing.Request{}, nil), backuppages.BackupsPageOf(&one, &cluster.Restorers{Needed: []string{"alice"}, Instead: []string{"bob"}}, choice, listing.Request{}, failed("plan", text)),
+			backuppages.DrillPageOf(backuppages.DrillView{List: backuppages.DrillList(listing.Request{}, s)}, nil),
+			base.Page{Name: "closed", Title: "Accounts", Nav: "/backups", Data: backuppages.NewDisabledAccountsView(s)})
 	}
 	key := restore.Key{Key: coverage.KeyName{Label: text, ID: "01", Type: text, Fingerprint: strings.Repeat("ab", 32)}, Action: keysync.ActionImport}
 	deleted, destroyed, conflict := key, key, key
@@ -54,38 +57,38 @@ func backupPages(v *situation.Situation, text string) (list []page) {
 	conflict.Action, conflict.Why = keysync.ActionConflict, text
 	opened := restore.Opened{ID: "1", Cluster: text, Node: text, Created: v.Now, Foreign: true, Slots: []restore.Slot{
 		{Slot: text, Keys: []restore.Key{key, deleted, destroyed, conflict}}, {Slot: "ca", Problem: text, Keys: []restore.Key{key}}}}
-	for _, p := range []page{{Data: openedView{}}, {Data: openedView{}, Form: failed("backup", text)}, {Data: newOpenedView(opened), Form: newForm("restore", nil)},
-		{Data: newOpenedView(opened), Form: failed("restore", text)}, {Data: newOpenedView(restore.Opened{ID: "2", Node: text}), Form: newForm("restore", nil)}} {
+	for _, p := range []base.Page{{Data: backuppages.OpenedView{}}, {Data: backuppages.OpenedView{}, Form: failed("backup", text)}, {Data: backuppages.NewOpenedView(opened), Form: base.NewForm("restore", nil)},
+		{Data: backuppages.NewOpenedView(opened), Form: failed("restore", text)}, {Data: backuppages.NewOpenedView(restore.Opened{ID: "2", Node: text}), Form: base.NewForm("restore", nil)}} {
 		p.Name, p.Title, p.Nav = "restorekeys", "Restore keys from a backup", "/backups"
 		list = append(list, p)
 	}
 	list = append(list, cardPages(v, opened, text)...)
-	list = append(list, page{Name: "restorecode", Title: "Restore code", Nav: "/slots", Form: failed("backup", text),
-		Data: restoreCodeView{text, backupChoice{Path: "/slots/ca/restore-code"}}})
+	list = append(list, base.Page{Name: "restorecode", Title: "Restore code", Nav: "/slots", Form: failed("backup", text),
+		Data: backuppages.RestoreCodeView{Label: text, Choice: backuppages.BackupChoice{Path: "/slots/ca/restore-code"}}})
 	list = append(list, checklistPages(v, text)...)
-	list = append(list, changeView{OneLoss: text, Plan: change.Plan{Verdict: text, Retired: []string{text}, Code: true, Previous: true,
+	list = append(list, backuppages.ChangeView{OneLoss: text, Plan: change.Plan{Verdict: text, Retired: []string{text}, Code: true, Previous: true,
 		Slots: []string{"payments"},
-		Left:  []change.Task{{Kind: change.Activate, Slot: "payments", Text: text}}}}.page(nil))
-	return append(list, append(drillPages(v, text), recoveryCodeOf(recoveryCodeView{Code: "0123-4567"}, nil), recoveryCodeOf(recoveryCodeView{Replace: true}, nil), recoveryCodeOf(recoveryCodeView{}, failed("code", text)))...)
+		Left:  []change.Task{{Kind: change.Activate, Slot: "payments", Text: text}}}}.Page(nil))
+	return append(list, append(drillPages(v, text), backuppages.RecoveryCodeOf(backuppages.RecoveryCodeView{Code: "0123-4567"}, nil), backuppages.RecoveryCodeOf(backuppages.RecoveryCodeView{Replace: true}, nil), backuppages.RecoveryCodeOf(backuppages.RecoveryCodeView{}, failed("code", text)))...)
 }
 
 // drillPages are the form and the result of a drill.
-func drillPages(v *situation.Situation, text string) []page {
-	stored := drillView{Choice: backupChoice{Path: paths.Drills, Stored: choices([]string{text})}}
+func drillPages(v *situation.Situation, text string) []base.Page {
+	stored := backuppages.DrillView{Choice: backuppages.BackupChoice{Path: paths.Drills, Stored: base.Choices([]string{text})}}
 	d := syncpkg.Drill{Node: "node1", Time: v.Now, Backup: syncpkg.DrilledBackup{Node: "node1", Created: v.Now}}
 	for _, r := range []syncpkg.DrillResult{syncpkg.Broken, syncpkg.Missing, syncpkg.Unknown, syncpkg.Proved} {
 		d.Keys = append(d.Keys, syncpkg.DrilledKey{Slot: text, Label: text, Fingerprint: strings.Repeat("ab", 32), Result: r, Error: text})
 	}
 	d.Tokens = []syncpkg.DrillToken{{Slot: "ca", HSM: text, Module: text, Serial: text}, {Slot: text, HSM: text, Unproved: text}}
-	result := newDrillResultView(d, "", "drill-1")
+	result := backuppages.NewDrillResultView(d, "", "drill-1")
 	result.Sum = cluster.Drill{By: "account/" + text, Proved: 2, OpenedOnly: 2, Failed: 1, Absent: 1, KeysOnly: true}
-	cards := drillView{Open: &restore.Opened{ID: "1", Node: text, Cluster: text, Created: v.Now, Cards: &restore.Cards{Need: 2, Missing: 1, Cards: []restore.Card{{Holder: text, Check: "ab"}, {Check: "cd", Read: true}}}}}
-	cards.Prompt = &cardPrompt{Button: "Read card", Path: drillCardsPath + "1"}
-	return []page{drillPageOf(cards, nil), drillPageOf(cards, failed("card", text)), drillPageOf(drillView{}, nil), drillPageOf(stored, failed("backup", text)), drillResultPageOf(result), drillResultPageOf(newDrillResultView(syncpkg.Drill{Node: "node1"}, "", "drill-2"))}
+	cards := backuppages.DrillView{Open: &restore.Opened{ID: "1", Node: text, Cluster: text, Created: v.Now, Cards: &restore.Cards{Need: 2, Missing: 1, Cards: []restore.Card{{Holder: text, Check: "ab"}, {Check: "cd", Read: true}}}}}
+	cards.Prompt = &cardprompt.Prompt{Button: "Read card", Path: backuppages.DrillCardsPath + "1"}
+	return []base.Page{backuppages.DrillPageOf(cards, nil), backuppages.DrillPageOf(cards, failed("card", text)), backuppages.DrillPageOf(backuppages.DrillView{}, nil), backuppages.DrillPageOf(stored, failed("backup", text)), backuppages.DrillResultPageOf(result), backuppages.DrillResultPageOf(backuppages.NewDrillResultView(syncpkg.Drill{Node: "node1"}, "", "drill-2"))}
 }
 
 // restorePages are those of a new node that goes on with a backup.
-func restorePages(text string) (list []page) {
+func restorePages(text string) (list []base.Page) {
 	v := restore.ClusterView{Cluster: text, Node: "node1", Created: time.Now(), Nodes: []string{"node1"}, People: []restore.Account{{Name: text}, {Name: "b"}}}
 	same, obstacle := v, v
 	same.SameHSM, same.Slots, same.Approval = true, []string{text}, &restore.Approval{Needs: 1, Role: cluster.Auditor}
@@ -94,9 +97,9 @@ func restorePages(text string) (list []page) {
 	files, texts := []restoreflow.File{{Name: text, Node: text, Created: v.Created}}, []string{text}
 	plan := &restoreflow.Plan{Files: files, Officers: texts, Cards: texts, Warnings: texts, Missing: 1, Slots: []restoreflow.SlotPlan{{Slot: text, Needs: texts, Gaps: texts}}}
 	list = flowPages(text)
-	for _, one := range []restoreView{{}, {Files: files}, {v, files, plan}, {same, files, plan}, {obstacle, files, plan}} {
-		for _, f := range []*form{newForm("restore", nil), failed("restore", text), failed("code", text), failed("file", text)} {
-			list = append(list, restorePageOf(one, f))
+	for _, one := range []backuppages.RestoreView{{}, {Files: files}, {ClusterView: v, Files: files, Plan: plan}, {ClusterView: same, Files: files, Plan: plan}, {ClusterView: obstacle, Files: files, Plan: plan}} {
+		for _, f := range []*base.Form{base.NewForm("restore", nil), failed("restore", text), failed("code", text), failed("file", text)} {
+			list = append(list, backuppages.RestorePageOf(one, f))
 		}
 	}
 	return list

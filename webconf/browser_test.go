@@ -25,6 +25,8 @@ import (
 	"github.com/keyferry/keyferry/internal/dev/browsertest"
 	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node/people"
+	"github.com/keyferry/keyferry/webconf/internal/alertpages"
+	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
@@ -297,10 +299,10 @@ func pagesToSee(t *testing.T, first *appliance, made string) []seen {
 		at(first, "slot-generated", "/slots/IssuingCA-G2"), at(first, "slot-closed", "/slots/Timestamping"), at(first, "newslot", "/new-slot"), at(first, "slotsync", "/slots/ManagementCA/sync"), at(first, "waiting", "/sync/waiting"),
 		at(first, "all-keys", "/keys"), at(first, "coverage", "/coverage"), at(first, "sync", "/sync"), at(first, "newpackage", "/sync?slot=ManagementCA"), at(first, "packages", "/sync/packages"), at(first, "package", paths.Package(made)),
 		at(first, "receipt", paths.Receipt(packageID(t, first, made), "node2")), at(first, "applications", "/applications"), at(first, "application", "/applications/signserver"), at(first, "application-codes", "/applications/ejbca"),
-		at(first, "newapplication", "/new-application"), at(first, "connect", connectPath), at(first, "approvals", "/approvals"), at(first, "approval", "/approvals/"+firstApproval(first)), at(first, "policies", "/policies"), at(first, "people", "/people"), at(first, "person", "/people/otto"), at(first, "newperson", "/new-person"), at(first, "roles", "/roles"), at(first, "cluster", "/cluster"), at(first, "node", "/cluster/nodes/node2"), at(first, "settings", "/cluster/settings"), at(first, "replace", "/cluster/replace/node2"), at(first, "identity", "/identity"), at(first, "identitykeys", "/identity/keys"), at(first, "trust", "/identity/trust/node3/node1"), at(first, "audit", "/audit"), at(first, "audit-alerts", "/audit?alerts=1&since=2026-01-01"), at(first, "auditentry", "/audit/5"), at(first, "jobs", "/jobs"), at(first, "backups", "/backups"), at(first, "sheet", "/backups/sheet"),
+		at(first, "newapplication", "/new-application"), at(first, "connect", base.ConnectPath), at(first, "approvals", "/approvals"), at(first, "approval", "/approvals/"+firstApproval(first)), at(first, "policies", "/policies"), at(first, "people", "/people"), at(first, "person", "/people/otto"), at(first, "newperson", "/new-person"), at(first, "roles", "/roles"), at(first, "cluster", "/cluster"), at(first, "node", "/cluster/nodes/node2"), at(first, "settings", "/cluster/settings"), at(first, "replace", "/cluster/replace/node2"), at(first, "identity", "/identity"), at(first, "identitykeys", "/identity/keys"), at(first, "trust", "/identity/trust/node3/node1"), at(first, "audit", "/audit"), at(first, "audit-alerts", "/audit?alerts=1&since=2026-01-01"), at(first, "auditentry", "/audit/5"), at(first, "jobs", "/jobs"), at(first, "backups", "/backups"), at(first, "sheet", "/backups/sheet"),
 		at(first, "job-build", paths.Job(lastJob(t, first))), at(first, "account", "/account"), at(first, "notifications", "/notifications"),
-		at(first, "destinations", paths.Destinations), at(first, "recipient-kinds", newRecipientPath), at(first, "recipient", newRecipientPath+"?kind=mail"),
-		at(first, "notfound", "/nowhere"), at(first, "backup-change", changePath),
+		at(first, "destinations", paths.Destinations), at(first, "recipient-kinds", alertpages.NewRecipientPath), at(first, "recipient", alertpages.NewRecipientPath+"?kind=mail"),
+		at(first, "notfound", "/nowhere"), at(first, "backup-change", base.ChangeCodePath),
 		at(first, "key", paths.Key("ManagementCA", fingerprintOf(t, first, "mgmtca-g3-sign"))),
 		at(first, "crl", paths.CRL("ManagementCA", fingerprintOf(t, first, "mgmtca-g3-sign"))),
 		at(first, "certificates", "/certificates"),

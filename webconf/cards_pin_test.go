@@ -11,6 +11,7 @@ import (
 	"github.com/keyferry/keyferry/internal/cards/cardworker"
 	"github.com/keyferry/keyferry/internal/dev/pivcard"
 	"github.com/keyferry/keyferry/node"
+	"github.com/keyferry/keyferry/webconf/internal/base"
 )
 
 // TestPINOfAnyCard uses cards without keys, for which OpenSC shows the same serial number.
@@ -27,9 +28,9 @@ func TestPINOfAnyCard(t *testing.T) {
 	admins, other := pivcard.NewYubiKey(t, pivcard.Firmware54), pivcard.NewYubiKey(t, pivcard.Firmware54)
 	choice := regexp.MustCompile(`(?s)name="inserted" value="(\w+)".*?Serial number <code>(\w+)`)
 	readers.Insert(t, 0, admins)
-	shown := choice.FindStringSubmatch(r.shows(officer, pinPath, "Serial number").body)
+	shown := choice.FindStringSubmatch(r.shows(officer, base.PINPath, "Serial number").body)
 	change := func(b *browser, pin string) reply {
-		return b.post(pinPath, "inserted", shown[1], "pin", pin, "new", "24494897", "again", "24494897")
+		return b.post(base.PINPath, "inserted", shown[1], "pin", pin, "new", "24494897", "again", "24494897")
 	}
 	change(user, pivcard.DefaultPIN).wants(t, http.StatusUnprocessableEntity, "only a security officer")
 	readers.Insert(t, 0, other)
@@ -38,7 +39,7 @@ func TestPINOfAnyCard(t *testing.T) {
 		t.Error("the other card is selected")
 	}
 	readers.Insert(t, 0, admins)
-	r.shows(officer, pinPath, shown[2])
+	r.shows(officer, base.PINPath, shown[2])
 	change(officer, "55667788").wants(t, http.StatusUnprocessableEntity, "Wrong PIN")
 	if admins.PINsSeen() != 1 || other.PINsSeen() != 0 {
 		t.Errorf("the card has seen %d PINs, and the other one %d", admins.PINsSeen(), other.PINsSeen())
@@ -54,7 +55,7 @@ func TestPINOfAnyCard(t *testing.T) {
 	// The library for cards shows the tokens of the other node.
 	nodes[1].slot(t, "CA", cluster.Manual)
 	a.Readers.Configure(hsms[1])
-	page := r.shows(officer, pinPath, "is the token of a slot")
+	page := r.shows(officer, base.PINPath, "is the token of a slot")
 	page.wants(t, http.StatusOK, "is an admin token")
 	for _, shown = range choice.FindAllStringSubmatch(page.body, -1) {
 		change(officer, "55667788").wants(t, http.StatusUnprocessableEntity, "No PIN was tried")

@@ -14,6 +14,7 @@ import (
 	"github.com/keyferry/keyferry/internal/dev/pivcard"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
@@ -127,7 +128,7 @@ func TestCardsInTheReader(t *testing.T) {
 		readers.Insert(t, 1, berts)
 		r.shows(anna, path, "not a card that this request is for").wants(t, http.StatusOK, "Card of custodian bert", "Card of custodian anna", "Slot CA: activate it", "Tries left: 3.")
 		present(anna, path, berts, annas.PIN()).wants(t, http.StatusUnprocessableEntity, "No PIN was tried")
-		present(anna, pinPath, berts, berts.PIN(), "new", "99887766", "again", "99887766").wants(t, http.StatusUnprocessableEntity, "not your card")
+		present(anna, base.PINPath, berts, berts.PIN(), "new", "99887766", "again", "99887766").wants(t, http.StatusUnprocessableEntity, "not your card")
 
 		// Two wrong PINs, and the last try is not used.
 		present(anna, path, annas, "55667788").wants(t, http.StatusUnprocessableEntity, "Wrong PIN", "Tries left: 2.")
@@ -169,8 +170,8 @@ func TestCardsInTheReader(t *testing.T) {
 	berts.Fail(pivcard.Fault{At: pivcard.ChangePIN, Do: pivcard.PullBefore})
 	officer.follow(present(officer, path, berts, berts.PIN(), "new", "14142135", "again", "14142135")).
 		wants(t, http.StatusOK, "has been handed over.", "while both people are present", "Card of custodian dora")
-	r.insert(dora, pinPath, berts)
-	present(dora, pinPath, berts, "16180339", "new", "17320508", "again", "17320508").wants(t, http.StatusSeeOther)
+	r.insert(dora, base.PINPath, berts)
+	present(dora, base.PINPath, berts, "16180339", "new", "17320508", "again", "17320508").wants(t, http.StatusSeeOther)
 	activate(bert).wants(t, http.StatusUnprocessableEntity, "has no smart card")
 	if o := r.result(present(dora, activate(dora).location(), berts, "17320508")); o.Result != acts.Opened || r.closed() {
 		t.Errorf("the new holder: %+v", o)
@@ -188,11 +189,11 @@ func TestCardsInTheReader(t *testing.T) {
 
 	// The PIN of a card from elsewhere.
 	foreign := pivcard.NewCard(t, elliptic.P256(), pivcard.DefaultPIN)
-	r.insert(officer, pinPath, foreign).wants(t, http.StatusOK, "not registered in this cluster")
+	r.insert(officer, base.PINPath, foreign).wants(t, http.StatusOK, "not registered in this cluster")
 	untouched(foreign, "an auditor", func() {
-		present(a.colleague(t, "otto", cluster.RoleGrant{Role: cluster.Auditor}), pinPath, foreign, "55667788", "new", "24494897", "again", "24494897").wants(t, http.StatusUnprocessableEntity, "No PIN was tried")
+		present(a.colleague(t, "otto", cluster.RoleGrant{Role: cluster.Auditor}), base.PINPath, foreign, "55667788", "new", "24494897", "again", "24494897").wants(t, http.StatusUnprocessableEntity, "No PIN was tried")
 	})
-	present(officer, pinPath, foreign, foreign.PIN(), "new", "24494897", "again", "24494897").wants(t, http.StatusSeeOther)
+	present(officer, base.PINPath, foreign, foreign.PIN(), "new", "24494897", "again", "24494897").wants(t, http.StatusSeeOther)
 	if berts.PIN() != "17320508" || foreign.PIN() != "24494897" {
 		t.Error("a card has the wrong PIN")
 	}
@@ -254,12 +255,12 @@ func TestBackupCardsInTheReader(t *testing.T) {
 		}
 		return list
 	}
-	begun := b.post(cardsPath+"/request", "holder", "Anna")
+	begun := b.post(base.CardsPath+"/request", "holder", "Anna")
 	if page := b.follow(begun); !strings.Contains(page.text(), "Software card") || strings.Contains(page.body, " checked") {
 		t.Errorf("of several software cards, one is chosen, or they are not marked: %s", page.text())
 	}
 	uses(begun.location(), 0).wants(t, http.StatusSeeOther)
-	b.post(cardsPath, "need", "1", "known", "yes", "card", checks[0]).wants(t, http.StatusSeeOther)
+	b.post(base.CardsPath, "need", "1", "known", "yes", "card", checks[0]).wants(t, http.StatusSeeOther)
 	uses(b.post(paths.Card(checks[0])+"/spare").location(), 0).wants(t, http.StatusConflict, "already registered")
 	b.follow(uses(b.post(paths.Card(checks[0])+"/spare").location(), 1)).wants(t, http.StatusOK, "opens new backups")
 	if !slices.Equal(opening(), checks[:2]) {

@@ -20,43 +20,47 @@ import (
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/custody"
 	"github.com/keyferry/keyferry/node/restore"
+	"github.com/keyferry/keyferry/webconf/internal/backuppages"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/internal/cardprompt"
+	"github.com/keyferry/keyferry/webconf/internal/slotpages"
 )
 
 // cardPages are the pages about smart cards.
-func cardPages(v *situation.Situation, opened restore.Opened, text string) (list []page) {
+func cardPages(v *situation.Situation, opened restore.Opened, text string) (list []base.Page) {
 	known := backups.CardsView{Cards: []backups.CardView{{Holder: text, Check: "0123 4567 89ab cdef", Used: true, Added: v.Now, By: "account/" + text}, {Holder: "Bob", Check: "1", Added: v.Now, By: "console/root"}}}
 	used := known
 	used.Need, used.Check, used.Set, used.By = 2, "89ab", v.Now, "account/"+text
 	held := []custody.Card{{Point: []byte{1}, Check: "0123 4567 89ab cdef", Custodian: text, Added: v.Now, Slots: []string{text, "b"}, Holder: text, Backups: true},
 		{Point: []byte{2}, Check: "1111 2222 3333 4444", Stray: []string{text}}, {Check: "5", Custodian: "bob", Added: v.Now}, {Check: "6", Holder: text}}
-	for _, one := range []cardsView{{}, {CardsView: known}, {CardsView: known, Code: true}, {CardsView: used, Code: true, Custodians: held}} {
-		for _, f := range []*form{nil, failed("choose", text), failed("register", text)} {
-			list = append(list, cardsPageOf(one, f))
+	for _, one := range []slotpages.CardsView{{}, {CardsView: known}, {CardsView: known, Code: true}, {CardsView: used, Code: true, Custodians: held}} {
+		for _, f := range []*base.Form{nil, failed("choose", text), failed("register", text)} {
+			list = append(list, slotpages.CardsPageOf(one, f))
 		}
 	}
 	for _, k := range held {
-		list = append(list, cardPageOf(k, text))
+		list = append(list, slotpages.CardPageOf(k, text))
 	}
 	asked, _ := card.Ask(card.Request{Do: card.Give, Until: v.Now, Wanted: []card.Wanted{{Place: card.Place{Slot: text}, For: []card.Purpose{{Text: text}}}}})
-	step, prompt := stepOf(asked)
-	inserted := func(k reader.Card, refusal error) promptedCard {
+	step, prompt := slotpages.CardStepOf(asked)
+	inserted := func(k reader.Card, refusal error) cardprompt.Card {
 		k.Label, k.Reader, k.Tries = text, text, reader.TriesFewer
-		return promptedCard{Inserted: cards.Inserted{Card: k, ID: []byte{1}, Known: held[0], Refusal: refusal}, Value: "01"}
+		return cardprompt.Card{Inserted: cards.Inserted{Card: k, ID: []byte{1}, Known: held[0], Refusal: refusal}, Value: "01"}
 	}
-	for _, p := range []cardPrompt{{AtDesk: true}, {AtDesk: true, HasReader: true, NewPIN: true}, {}, {Trouble: text},
-		{Cards: []promptedCard{inserted(reader.Card{PINPad: true}, nil)}},
-		{NewPIN: true, Cards: []promptedCard{inserted(reader.Card{Software: true}, nil), inserted(reader.Card{PINPad: true}, nil), inserted(reader.Card{}, errors.New(text))}}} {
+	for _, p := range []cardprompt.Prompt{{AtDesk: true}, {AtDesk: true, HasReader: true, NewPIN: true}, {}, {Trouble: text},
+		{Cards: []cardprompt.Card{inserted(reader.Card{PINPad: true}, nil)}},
+		{NewPIN: true, Cards: []cardprompt.Card{inserted(reader.Card{Software: true}, nil), inserted(reader.Card{PINPad: true}, nil), inserted(reader.Card{}, errors.New(text))}}} {
 		p.Asked, p.Button, p.Path, p.Back = prompt.Asked, prompt.Button, prompt.Path, prompt.Back
 		step.Prompt = &p
-		list = append(list, step.page(nil), step.page(failed("card", text)))
+		list = append(list, step.Page(nil), step.Page(failed("card", text)))
 	}
-	step.Prompt = &cardPrompt{AtDesk: true, Path: pinPath, Back: cardsPath}
-	list = append(list, step.page(nil))
+	step.Prompt = &cardprompt.Prompt{AtDesk: true, Path: base.PINPath, Back: base.CardsPath}
+	list = append(list, step.Page(nil))
 	opened.Cards = &restore.Cards{Need: 2, Missing: 1, Text: text, Number: text, Cards: []restore.Card{{Holder: text, Check: "1", Read: true}, {Check: "2"}}}
-	waiting := newOpenedView(opened)
-	waiting.Prompt = &cardPrompt{Asked: &asked, AtDesk: true, Button: "Read card"}
-	for _, f := range []*form{newForm("restore", nil), failed("card", text)} {
-		list = append(list, page{Name: "restorekeys", Title: "Restore keys from a backup", Nav: "/backups", Data: waiting, Form: f})
+	waiting := backuppages.NewOpenedView(opened)
+	waiting.Prompt = &cardprompt.Prompt{Asked: &asked, AtDesk: true, Button: "Read card"}
+	for _, f := range []*base.Form{base.NewForm("restore", nil), failed("card", text)} {
+		list = append(list, base.Page{Name: "restorekeys", Title: "Restore keys from a backup", Nav: "/backups", Data: waiting, Form: f})
 	}
 	return list
 }

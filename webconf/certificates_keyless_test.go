@@ -9,10 +9,13 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/console/keylist"
 	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/internal/certpages"
+	"github.com/keyferry/keyferry/webconf/internal/pagetest"
 )
 
 // keylessPage is the list of certificates where node1 has n certificates without a key in Slot01.
-func keylessPage(v *situation.Situation, text string, n int) page {
+func keylessPage(v *situation.Situation, text string, n int) base.Page {
 	inv := cluster.Inventory{Reported: v.Now, Keyless: cluster.Objects{Held: map[string]cluster.Datum{}}}
 	for i := range n {
 		digest := fmt.Sprintf("%064x", i)
@@ -21,12 +24,12 @@ func keylessPage(v *situation.Situation, text string, n int) page {
 	state, with := *v.State, *v
 	state.Keys, with.State = maps.Clone(state.Keys), &state
 	state.Keys["Slot01"] = map[string]cluster.Inventory{"node1": inv, "node2": {Reported: v.Now}}
-	return newCertificatesPage(&with, asking(situation.KeyFilter{Show: keylist.ShowKeyless}, "", 1))
+	return certpages.NewCertificatesPage(&with, asking(situation.KeyFilter{Show: keylist.ShowKeyless}, "", 1))
 }
 
 // TestKeylessPage: the list of certificates lists certificates without a key, also where there is no key at all.
 func TestKeylessPage(t *testing.T) {
-	files, err := newStatic()
+	files, err := base.NewStatic()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -34,11 +37,11 @@ func TestKeylessPage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	v := plainSituation(2, 1, 0)
-	p := keylessPage(v, "partner", coverageRows+2)
-	p.may = func(cluster.Permission, string) bool { return true }
-	p.addClusterData(v, p, p.Nav)
-	html, err := views.draw(p)
+	v := pagetest.PlainSituation(2, 1, 0)
+	p := keylessPage(v, "partner", base.CoverageRows+2)
+	p.Permits = func(cluster.Permission, string) bool { return true }
+	p.AddClusterData(v, p, p.Nav)
+	html, err := draw(views, p)
 	if err != nil {
 		t.Fatal(err)
 	}

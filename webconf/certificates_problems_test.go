@@ -12,10 +12,15 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/internal/certpages"
+	"github.com/keyferry/keyferry/webconf/internal/keypages"
+	"github.com/keyferry/keyferry/webconf/internal/pagetest"
 )
 
-func issuingPages(v *situation.Situation, text string) []page {
+func issuingPages(v *situation.Situation, text string) []base.Page {
 	key := issuing.Status{Slot: "Slot01", Node: v.Node, Label: text, Type: "EC P-256", Fingerprint: strings.Repeat("0a", 32), Waits: true, Next: issuing.Wanted{Use: issuing.ForCA, Name: text}}
 	done := key
 	done.Waits, done.Missing, done.Next.Hosts = false, "CN="+text, []string{text}
@@ -30,30 +35,32 @@ func issuingPages(v *situation.Situation, text string) []page {
 	plan := issuing.Plan{Use: issuing.ForCA, Subject: text, Until: v.Now, Renews: true, Parts: parts, Remarks: issuing.Remarks{Notes: []string{text}, Warnings: []string{text}}}
 	ca.Parts = parts
 	refused := failed("certify", text)
-	refused.fail("signer", "%s", text)
+	refused.Fail("signer", "%s", text)
 	brought := failed("import", text)
-	brought.fail("file", "%s", text)
-	here, both := keyForm{Slot: "Slot01", Node: v.Node, Slots: []string{"Slot01"}}, keyForm{Node: text, Slots: []string{"Slot01", text}, Others: []otherSlot{{text, text, "/new-key"}, {Label: text}}, Escrow: true}
+	brought.Fail("file", "%s", text)
+	here, both := keypages.KeyForm{Slot: "Slot01", Node: v.Node, Slots: []string{"Slot01"}}, keypages.KeyForm{Node: text, Slots: []string{"Slot01", text}, Others: []keypages.OtherSlot{{Label: text, Why: text, Path: "/new-key"}, {Label: text}}, Escrow: true}
 	types := []issuing.KeyType{{Name: "ec-p256", Words: "EC P-256"}, {Name: text, Words: text, Stays: true}}
 	yubiKey := issuing.Offer{Types: types, KeysStay: true, Preset: true, PIVSlots: []issuing.PIVSlot{{Name: "9a", Holds: text, Replaces: text}, {Name: "9d"}}}
-	taken, kept := newForm("key", map[string]string{"piv_slot": "9a"}), done
-	taken.cause = &issuing.ReplaceError{PIVSlot: yubiKey.PIVSlots[0]}
-	taken.fail("piv_slot", "%s", text)
+	taken, kept := base.NewForm("key", map[string]string{"piv_slot": "9a"}), done
+	if err := taken.Blame("piv_slot", httperr.Invalid("%w", &issuing.ReplaceError{PIVSlot: yubiKey.PIVSlots[0]})); err != nil {
+		panic(err)
+	}
+	taken.Fail("piv_slot", "%s", text)
 	kept.NotOnToken, kept.Writable = true, true
-	return append(append(recordPages(v.Now, text), crlPages(v.Now, text)...), []page{
-		newKeyForm(v.State, here, issuing.Offer{Types: types}, newForm("key", map[string]string{"certificate": "yes"})),
-		newKeyForm(v.State, both, issuing.Offer{}, failed("key", text)), newKeyForm(v.State, keyForm{}, issuing.Offer{}, newForm("key", nil)),
-		newKeyForm(v.State, here, yubiKey, taken), newCertifyPage(kept, nil, caGuide{}, nil, false),
-		newImportKeyPage(v.State, here, map[string]string{"Slot01": "point"}, newForm("key", nil)), newImportKeyPage(v.State, both, map[string]string{"Slot01": "point", text: text}, failed("key", text)),
-		newCertifyPage(key, cas, caGuide{}, nil, false), newCertifyPage(done, nil, caGuide{}, nil, true), newCertifyPage(key, nil, caGuide{}, refused, false), newCertifyPage(done, cas, caGuide{}, brought, false),
-		newCertifyPage(ca, nil, caGuide{}, failed("sign", text), false), newSignPage(ca, issuing.Asked{PEM: text, Parts: parts}, failed("sign", text)),
-		newPreviewPage(ca, plan, defaultCertifyForm(ca, cas), "/sign"), newSignedPage(v, ca, issuing.Signed{Chain: text, SHA256: "0b", Plan: plan}),
+	return append(append(recordPages(v.Now, text), crlPages(v.Now, text)...), []base.Page{
+		keypages.NewKeyForm(v.State, here, issuing.Offer{Types: types}, base.NewForm("key", map[string]string{"certificate": "yes"})),
+		keypages.NewKeyForm(v.State, both, issuing.Offer{}, failed("key", text)), keypages.NewKeyForm(v.State, keypages.KeyForm{}, issuing.Offer{}, base.NewForm("key", nil)),
+		keypages.NewKeyForm(v.State, here, yubiKey, taken), certpages.NewCertifyPage(kept, nil, certpages.CAGuide{}, nil, false),
+		keypages.NewImportKeyPage(v.State, here, map[string]string{"Slot01": "point"}, base.NewForm("key", nil)), keypages.NewImportKeyPage(v.State, both, map[string]string{"Slot01": "point", text: text}, failed("key", text)),
+		certpages.NewCertifyPage(key, cas, certpages.CAGuide{}, nil, false), certpages.NewCertifyPage(done, nil, certpages.CAGuide{}, nil, true), certpages.NewCertifyPage(key, nil, certpages.CAGuide{}, refused, false), certpages.NewCertifyPage(done, cas, certpages.CAGuide{}, brought, false),
+		certpages.NewCertifyPage(ca, nil, certpages.CAGuide{}, failed("sign", text), false), certpages.NewSignPage(ca, issuing.Asked{PEM: text, Parts: parts}, failed("sign", text)),
+		certpages.NewPreviewPage(ca, plan, certpages.DefaultCertifyForm(ca, cas), "/sign"), certpages.NewSignedPage(v, ca, issuing.Signed{Chain: text, SHA256: "0b", Plan: plan}),
 	}...)
 }
 
 // TestCertificateProblems says what is urgent, and gathers what is not.
 func TestCertificateProblems(t *testing.T) {
-	v := plainSituation(2, 1, 1)
+	v := pagetest.PlainSituation(2, 1, 1)
 	v.Tasks = []issuing.Task{{Slot: "CA", Label: "tls", Fingerprint: "0a", Ends: v.Now.Add(-time.Hour)}, {Slot: "CA", Label: "root", Fingerprint: "0b", Ends: v.Now.AddDate(0, 0, 9)}, {Slot: "CA", Label: "one", Fingerprint: "0c"}}
 	var said []string
 	say := func() {

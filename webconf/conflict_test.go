@@ -10,11 +10,13 @@ import (
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/slots"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/internal/keypages"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 // conflictPages set two keys side by side: one of them is here, or none; both were settled, or never in the way.
-func conflictPages(v *situation.Situation, text string) (list []page) {
+func conflictPages(v *situation.Situation, text string) (list []base.Page) {
 	slot := "Slot01"
 	for label := range v.State.Slots {
 		slot = min(slot, label)
@@ -34,23 +36,23 @@ func conflictPages(v *situation.Situation, text string) (list []page) {
 	open := *v
 	open.Slots = []slots.View{{Label: slot, Node: v.Node, State: cluster.Active}}
 	stands := coverage.KeyConflict{Keys: [2]coverage.KeyDetails{here, there}, Label: text, ID: "6d6733"}
-	for _, f := range []*form{nil, failed("rename", text), failed("remove", text)} {
-		list = append(list, conflictPageOf(&open, stands, f))
+	for _, f := range []*base.Form{nil, failed("rename", text), failed("remove", text)} {
+		list = append(list, keypages.ConflictPageOf(&open, stands, f))
 	}
 	shut := open
 	shut.Slots = nil
-	list = append(list, conflictPageOf(&shut, stands, nil))
+	list = append(list, keypages.ConflictPageOf(&shut, stands, nil))
 	for _, k := range []coverage.KeyConflict{
 		{Keys: [2]coverage.KeyDetails{side(text, "99aa", "01", "node3"), there}, Label: text}, {Keys: [2]coverage.KeyDetails{named, apart}, ID: "02"}, {Keys: [2]coverage.KeyDetails{wide, there}, Label: text},
 		{Keys: [2]coverage.KeyDetails{here, apart}}, {Keys: [2]coverage.KeyDetails{wide, here}, Label: text, Together: "node1"},
 	} {
-		list = append(list, conflictPageOf(&open, k, nil))
+		list = append(list, keypages.ConflictPageOf(&open, k, nil))
 	}
 	return list
 }
 
-// state tells pages apart that are looked at.
-func (v conflictView) state() string {
+// conflictState tells pages apart that are looked at.
+func conflictState(v keypages.ConflictView) string {
 	switch {
 	case v.Settled():
 		return "-settled"

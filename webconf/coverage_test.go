@@ -21,11 +21,14 @@ import (
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/internal/keypages"
+	"github.com/keyferry/keyferry/webconf/internal/pagetest"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 // keyPages are the pages of a key: with nothing beside it, and with certificates that differ.
-func keyPages(v *situation.Situation, text string) []page {
+func keyPages(v *situation.Situation, text string) []base.Page {
 	k := v.Coverage[0]
 	plain := coverage.KeyDetails{KeyCoverage: k, Problem: text}
 	full := coverage.KeyDetails{KeyCoverage: k, Beside: []coverage.KeyCert{
@@ -38,18 +41,18 @@ func keyPages(v *situation.Situation, text string) []page {
 	stuck, accepted := plain, plain
 	stuck.Stays, stuck.Alone, stuck.Holders, stuck.Accepted = true, true, []string{"node1"}, nil
 	accepted.Stays, accepted.Accepted = true, &cluster.Acceptance{Slot: k.Slot, Key: k.Key.Fingerprint, Nodes: []string{"node1"}, Time: v.Now, By: "account/" + text, Reason: text}
-	var list []page
+	var list []base.Page
 	for _, d := range []coverage.KeyDetails{plain, full, stuck, accepted} {
-		view := newKeyView(waitingFor(v, d), d)
+		view := keypages.NewKeyView(waitingFor(v, d), d)
 		view.Unmet = cluster.Unmet{Client: text, Attributes: []string{cluster.NotExtractable, text}, Sealable: true}
-		list = append(list, page{Name: "key", Title: "Key", Form: failed("accept", text), Nav: "/keys", Data: view})
+		list = append(list, base.Page{Name: "key", Title: "Key", Form: failed("accept", text), Nav: "/keys", Data: view})
 	}
 	return list
 }
 
 // TestCoverageFilter: what each word shows, on any node and on one.
 func TestCoverageFilter(t *testing.T) {
-	v := plainSituation(3, 1, 8)
+	v := pagetest.PlainSituation(3, 1, 8)
 	v.Coverage[6].Nodes["node1"], v.Coverage[6].Holders = coverage.Removed, []string{"node2", "node3"}
 	v.Coverage[7].Nodes["node1"], v.Coverage[7].Holders = coverage.LeftOut, []string{"node2", "node3"}
 	for i, p := range []coverage.Presence{coverage.Missing, coverage.Differs, coverage.NotExtractable, coverage.SlotDown, coverage.Unknown} {
@@ -73,7 +76,7 @@ func TestCoverageFilter(t *testing.T) {
 
 // TestCoverageSizes: pages stay usable with very many keys and with very many nodes.
 func TestCoverageSizes(t *testing.T) {
-	files, err := newStatic()
+	files, err := base.NewStatic()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -81,15 +84,15 @@ func TestCoverageSizes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for name, v := range map[string]*situation.Situation{"5,000 keys": degraded(plainSituation(mostColumns, 20, 5000)), "100 nodes": degraded(plainSituation(100, 3, 200))} {
+	for name, v := range map[string]*situation.Situation{"5,000 keys": pagetest.Degraded(pagetest.PlainSituation(keypages.MostColumns, 20, 5000)), "100 nodes": pagetest.Degraded(pagetest.PlainSituation(100, 3, 200))} {
 		for i := range v.Coverage { // the worst there can be
 			for n := range v.Coverage[i].Nodes {
 				v.Coverage[i].Nodes[n], v.Coverage[i].Reasons[n], v.Coverage[i].Lacking[n] = coverage.Missing, strings.Repeat("why ", 30), v.Now
 			}
 		}
 		p := matrixOf(v)
-		p.addClusterData(v, p, p.Nav)
-		html, err := views.draw(p)
+		p.AddClusterData(v, p, p.Nav)
+		html, err := draw(views, p)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -109,7 +112,7 @@ func TestCoverageFiles(t *testing.T) {
 	generate(t, token, ecKey("=one"), ecKey("two"))
 	a.sees(t, 2)
 	b := a.loggedIn(t)
-	for query, want := range map[string]int{"": 2, "?text=two": 1, "?show=present&node=node1": 2, "?show=gaps": 0, "?show=alone": 0, "?slot=nowhere": 0, "?node=" + url.QueryEscape(evil): 0} {
+	for query, want := range map[string]int{"": 2, "?text=two": 1, "?show=present&node=node1": 2, "?show=gaps": 0, "?show=alone": 0, "?slot=nowhere": 0, "?node=" + url.QueryEscape(pagetest.Evil): 0} {
 		rows, err := csv.NewReader(strings.NewReader(b.get("/coverage.csv" + query).body)).ReadAll()
 		if err != nil || len(rows) != want+1 || rows[0][0] != "slot" || len(rows[0]) != 10 {
 			t.Errorf("%s: CSV %q, %v", query, rows, err)
@@ -186,7 +189,7 @@ func keyDetails(t *testing.T, a *appliance, b *browser, s *socket, token *hsm.To
 
 // TestAloneProblems: keys that would be lost are counted, with a way to them, also when a node is silent.
 func TestAloneProblems(t *testing.T) {
-	v := plainSituation(3, 1, 6)
+	v := pagetest.PlainSituation(3, 1, 6)
 	for i := range 5 {
 		v.Coverage[i].Holders, v.Coverage[i].Alone = []string{"node1"}, true
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/webconf/internal/base"
 )
 
 // A listener reads a stream of events, as a page does.
@@ -76,7 +77,9 @@ func TestCoverageEvents(t *testing.T) {
 	a.administrator(t)
 	a.slot(t, "ca", cluster.Manual)
 	b, other := a.loggedIn(t), a.loggedIn(t)
-	path := func() string { return fmt.Sprintf("/coverage/events?turn=%d", a.web.now.Look(a.Member).Turn) }
+	path := func() string {
+		return fmt.Sprintf("/coverage/events?turn=%d", a.web.console.Situations.Look(a.Member).Turn)
+	}
 	late, _ := b.listen(t, "/coverage/events?turn=7")
 	late.wants(t, `"keys":0`)
 	l, _ := b.listen(t, path())
@@ -89,7 +92,7 @@ func TestCoverageEvents(t *testing.T) {
 	l.wants(t, `"keys":2`)
 
 	var last time.Time // when the session was last used
-	sessionOf := func() time.Time { return a.web.sessions.Sessions(testAccount)[0].Seen }
+	sessionOf := func() time.Time { return a.web.console.Sessions.Sessions(testAccount)[0].Seen }
 	other.get("/")
 	last = sessionOf()
 	other.get("/coverage", "Keyferry-Live", "1").wants(t, http.StatusOK)
@@ -102,7 +105,7 @@ func TestCoverageEvents(t *testing.T) {
 	}
 
 	var open []*listener
-	for range mostSessionStreams - 2 {
+	for range base.MostSessionStreams - 2 {
 		more, status := b.listen(t, path())
 		if status != http.StatusOK {
 			t.Fatalf("the stream after %d is refused: %d", len(open)+2, status)
@@ -118,12 +121,12 @@ func TestCoverageEvents(t *testing.T) {
 		open = append(open, elsewhere)
 	}
 	late.stop()
-	eventually(t, "there is room again", func() bool { return a.web.streams.count() == mostSessionStreams })
+	eventually(t, "there is room again", func() bool { return a.web.console.Streams.Count() == base.MostSessionStreams })
 
 	b.post("/logout")
 	l.wants(t, "event: end")
 	l.wants(t, "")
 	a.web.EndStreams()
 	open[len(open)-1].wants(t, "")
-	eventually(t, "no stream is left", func() bool { return a.web.streams.count() == 0 })
+	eventually(t, "no stream is left", func() bool { return a.web.console.Streams.Count() == 0 })
 }

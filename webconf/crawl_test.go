@@ -14,6 +14,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/node/signing"
+	"github.com/keyferry/keyferry/webconf/internal/base"
 	"golang.org/x/net/html"
 )
 
@@ -68,11 +69,11 @@ var (
 // kind is the same for offers that differ only in what does not decide about permissions, such as the number of an audit entry.
 func (o offer) kind(s *Server) string {
 	path := o.to.EscapedPath()
-	r := s.routeOf(o.method, throughNode.ReplaceAllString(path, ""))
-	if r.path == "" || strings.HasPrefix(path, "/guides/") {
+	r := s.console.RouteOf(o.method, throughNode.ReplaceAllString(path, ""))
+	if r.Path == "" || strings.HasPrefix(path, "/guides/") {
 		return o.method + path
 	}
-	return strings.Join(slices.Concat([]string{r.key(), o.slot, strconv.FormatBool(o.marker)}, crawledName.FindAllString(o.to.RequestURI(), -1), slices.Sorted(maps.Keys(o.to.Query()))), " ")
+	return strings.Join(slices.Concat([]string{r.Key(), o.slot, strconv.FormatBool(o.marker)}, crawledName.FindAllString(o.to.RequestURI(), -1), slices.Sorted(maps.Keys(o.to.Query()))), " ")
 }
 
 // crawl follows one link of each kind, and returns one form of each.
@@ -142,14 +143,14 @@ func TestOffers(t *testing.T) {
 			t.Errorf("%s has reached only %d pages", who, pages)
 		}
 	}
-	a.site.Config.Handler = a.web.router(stubbed(consoleRoutes()), (*call).fromBrowser, errorPage)
+	a.site.Config.Handler = a.web.console.Router(stubbed(consoleRoutes()), (*base.Call).FromBrowser, base.ErrorPage)
 	for who, b := range people {
 		for _, o := range forms[who] {
 			path := throughNode.ReplaceAllString(o.to.EscapedPath(), "")
 			switch status := b.post(path).status; {
 			case status != http.StatusTeapot:
 				t.Errorf("%s: %s has a form for %s, which answers %d", who, o.from, o.to, status)
-			case path != o.to.EscapedPath() && !a.web.routeOf(post, path).forwards():
+			case path != o.to.EscapedPath() && !a.web.console.RouteOf(post, path).Forwards():
 				t.Errorf("%s: %s has a form for %s, which is not forwarded", who, o.from, o.to)
 			case who == "crypto officer" && o.slot == "theirs":
 				t.Errorf("%s: %s has a form for %s in another slot", who, o.from, o.to)

@@ -13,11 +13,13 @@ import (
 	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/node/nodetest"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/internal/certpages"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 // crlPages returns the pages of a list in each state, for TestEveryPage.
-func crlPages(now time.Time, text string) (list []page) {
+func crlPages(now time.Time, text string) (list []base.Page) {
 	issued := []issuing.Issued{{Serial: "1f", Subject: text, Until: now, CA: true}, {Serial: "2f", Revoked: &issuing.Revoked{Time: now, Reason: "superseded"}}}
 	off := issuing.CRLStatus{Slot: "Slot01", Label: text, Fingerprint: "0a"}
 	empty := off
@@ -27,32 +29,22 @@ func crlPages(now time.Time, text string) (list []page) {
 	doubted := signed
 	doubted.Unconfirmed = true
 	for _, st := range []issuing.CRLStatus{off, empty, signed, doubted} {
-		v := crlView{CRLStatus: st, Path: "/crl", Signer: "/crl", WhoOpens: text, URL: text, Values: newForm("settings", nil),
+		v := certpages.CRLView{CRLStatus: st, Path: "/crl", Signer: "/crl", WhoOpens: text, URL: text, Values: base.NewForm("settings", nil),
 			Issued: listing.New(listing.Request{}, st.Certificates, 5)}
-		list = append(list, page{Name: "crl", Title: "Revocation list", Nav: "/keys", Data: v})
+		list = append(list, base.Page{Name: "crl", Title: "Revocation list", Nav: "/keys", Data: v})
 	}
 	review := issuing.Review{Parts: []issuing.Part{{Name: "Subject", Values: []string{text}}}, Remarks: issuing.Remarks{Warnings: []string{text}}}
-	for _, v := range []revokeView{{}, {Target: &issued[0]}, {Target: &issued[1], Signs: true}, {Review: &review}} {
-		v.CRLStatus, v.Path, v.Reasons = signed, "/crl", choices([]string{"superseded"})
-		list = append(list, page{Name: "crlrevoke", Title: "Revoke certificate", Nav: "/keys", Form: failed("revoke", text), Data: v})
+	for _, v := range []certpages.RevokeView{{}, {Target: &issued[0]}, {Target: &issued[1], Signs: true}, {Review: &review}} {
+		v.CRLStatus, v.Path, v.Reasons = signed, "/crl", base.Choices([]string{"superseded"})
+		list = append(list, base.Page{Name: "crlrevoke", Title: "Revoke certificate", Nav: "/keys", Form: failed("revoke", text), Data: v})
 	}
-	for _, v := range []revokeView{{CRLStatus: off, WhoOpens: text}, {CRLStatus: off, Target: &issued[0], Signs: true, Reasons: choices([]string{"superseded"})}} {
+	for _, v := range []certpages.RevokeView{{CRLStatus: off, WhoOpens: text}, {CRLStatus: off, Target: &issued[0], Signs: true, Reasons: base.Choices([]string{"superseded"})}} {
 		v.Path = "/crl"
-		list = append(list, page{Name: "crlrevoke", Title: "Revoke certificate", Nav: "/keys", Data: v})
+		list = append(list, base.Page{Name: "crlrevoke", Title: "Revoke certificate", Nav: "/keys", Data: v})
 	}
-	list = append(list, page{Name: "crlimport", Title: "Review import", Nav: "/keys", Data: importCRLView{review, "/crl", "id"}})
-	return append(list, page{Name: "crlsign", Title: "Review revocation list", Nav: "/keys",
-		Data: signCRLView{issuing.CRLPlan{Number: "8", Review: review}, "/crl"}})
-}
-
-func TestCRLIsGreenOnlyIfItWorks(t *testing.T) {
-	for want, s := range map[string]issuing.CRLStatus{"Current": {}, "Last CRL: the key is gone": {KeyGone: true},
-		"No valid CA certificate": {CAInvalid: true}, "Does not cover 2 revoked certificates": {Uncovered: 2}} {
-		s.Settings.On, s.Current = true, &issuing.CurrentCRL{}
-		if m := crlMark(s); m.Word != want || (m.Tone == "ok") != (want == "Current") {
-			t.Errorf("got %+v, want %s", m, want)
-		}
-	}
+	list = append(list, base.Page{Name: "crlimport", Title: "Review import", Nav: "/keys", Data: certpages.ImportCRLView{Review: review, Path: "/crl", ID: "id"}})
+	return append(list, base.Page{Name: "crlsign", Title: "Review revocation list", Nav: "/keys",
+		Data: certpages.SignCRLView{CRLPlan: issuing.CRLPlan{Number: "8", Review: review}, Path: "/crl"}})
 }
 
 // TestRevokeInTheConsole follows an intermediate CA from its form to a published list, under a policy with two people.

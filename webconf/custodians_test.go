@@ -12,6 +12,8 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/custody"
+	"github.com/keyferry/keyferry/webconf/internal/pagetest"
+	"github.com/keyferry/keyferry/webconf/internal/slotpages"
 )
 
 const testPassphrase = "a passphrase to share"
@@ -52,7 +54,7 @@ func TestCustodianForms(t *testing.T) {
 	refused(custody, "at least two custodians", "threshold", "2", "holder", testAccount)
 	refused(custody, "at least two custodians", "threshold", "2")
 	refused(custody, "named twice", "threshold", "2", "holder", testAccount, "holder", testAccount)
-	refused(custody, "here is no account", "threshold", "2", "holder", testAccount, "holder", evil)
+	refused(custody, "here is no account", "threshold", "2", "holder", testAccount, "holder", pagetest.Evil)
 	refused(custody, "how many", "threshold", "some", "holder", testAccount)
 	refused(custody, "has no custodians yet", "what", "replace", "threshold", "2", "holder", testAccount)
 	refused(custody+"/withdraw", "has no custodians")
@@ -62,8 +64,8 @@ func TestCustodianForms(t *testing.T) {
 
 	b.get("/activate").wants(t, http.StatusOK, "No slot needs activation")
 	refused("/activate", "Enter an authentication code, or your custodian passphrase")
-	refused("/activate", "is not closed on any", codeField("CA", ""), testCode)
-	refused("/activate", "here is no slot", codeField(evil, ""), testCode)
+	refused("/activate", "is not closed on any", slotpages.CodeField("CA", ""), testCode)
+	refused("/activate", "here is no slot", slotpages.CodeField(pagetest.Evil, ""), testCode)
 	refused("/activate", "passphrase is wrong", "passphrase", testPassphrase)
 	refused("/activate", "Enter an authentication code", "code.!!!.node1", testCode) // no field of this page
 	if err := a.Slots.Deactivate(t.Context(), root, "CA"); err != nil {
@@ -80,9 +82,9 @@ func TestCustodianForms(t *testing.T) {
 			t.Errorf("%s offers an auditor a form", path)
 		}
 	}
-	job := b.post("/activate", codeField("CA", ""), "not the code").location()
+	job := b.post("/activate", slotpages.CodeField("CA", ""), "not the code").location()
 	eventually(t, "the wrong code is refused", func() bool { return strings.Contains(b.get(job).text(), "it was tried once") })
-	job = b.post("/activate", codeField("CA", ""), testCode).location()
+	job = b.post("/activate", slotpages.CodeField("CA", ""), testCode).location()
 	eventually(t, "the slot is open", func() bool { return strings.Contains(b.get(job).text(), "CA node1 Active") })
 }
 

@@ -12,24 +12,26 @@ import (
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/restore"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/internal/keypages"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 // destroyPages are the page on which a key is destroyed everywhere, before and after, and the list of such keys.
-func destroyPages(v *situation.Situation, text string) (list []page) {
+func destroyPages(v *situation.Situation, text string) (list []base.Page) {
 	k := coverage.KeyCoverage{Slot: "ca", Key: coverage.KeyName{Label: text, ID: "01", Type: "EC P-256", Class: "private", Fingerprint: "ab12"}, Holders: []string{"node1", text}, Nodes: map[string]coverage.Presence{"node1": coverage.Present}}
-	for _, f := range []*form{newForm("destroy", nil), failed("destroy", text)} {
-		list = append(list, destroyPageOf(v, k, f))
+	for _, f := range []*base.Form{base.NewForm("destroy", nil), failed("destroy", text)} {
+		list = append(list, keypages.DestroyPageOf(v, k, f))
 	}
 	d := cluster.Destruction{Slot: text, Key: cluster.Held{Label: text, Type: "EC P-256", Fingerprint: "ab12"}, Time: v.Now, By: "account/" + text, Reason: text,
 		Nodes: map[string]cluster.Destroyed{"node1": {Time: v.Now}, "node2": {Problem: text}, "node3": {}}}
-	ordered := destroyPageOf(v, k, newForm("destroy", nil))
-	data := ordered.Data.(destroyView)
+	ordered := keypages.DestroyPageOf(v, k, base.NewForm("destroy", nil))
+	data := ordered.Data.(keypages.DestroyView)
 	data.Ordered = &d
 	ordered.Data = data
 	list = append(list, ordered)
 	for _, all := range [][]cluster.Destruction{{d, {Slot: "b", Key: cluster.Held{ID: "02", Type: "RSA 2048", Fingerprint: "cd34"}, Time: v.Now, By: "console/root"}}, {}} {
-		list = append(list, newDestroyedPage(listing.Request{}, all))
+		list = append(list, keypages.NewDestroyedPage(listing.Request{}, all))
 	}
 	gone := cluster.Vanished{Slot: text, Key: d.Key, Time: v.Now, Node: text}
 	absent := restore.AbsentKey{Slot: text, Key: k.Key, Why: text, Problem: text}
@@ -37,8 +39,8 @@ func destroyPages(v *situation.Situation, text string) (list []page) {
 	stored.Vanished, stored.Stored, stored.Outdated = &gone, text, true
 	stored.Backup = catalog.File{Node: text, Target: text, File: text, Created: v.Now}
 	destroyed.Destruction, destroyed.Escrow, destroyed.Backup = &d, true, catalog.File{Node: "node2", File: text}
-	return append(list, absentKeyPage(absent, nil), absentKeyPage(stored, failed("loss", text)), absentKeyPage(destroyed, nil),
-		newVanishedPage(listing.Request{}, nil, nil), newVanishedPage(listing.Request{}, []cluster.Vanished{gone}, failed("losses", text)))
+	return append(list, keypages.AbsentKeyPage(absent, nil), keypages.AbsentKeyPage(stored, failed("loss", text)), keypages.AbsentKeyPage(destroyed, nil),
+		keypages.NewVanishedPage(listing.Request{}, nil, nil), keypages.NewVanishedPage(listing.Request{}, []cluster.Vanished{gone}, failed("losses", text)))
 }
 
 // TestDestroyKey destroys a key of a real cluster by form, and another by the API.

@@ -1,7 +1,7 @@
 // Package webconf is the web console and the JSON API that every node serves.
 //
-// Every request comes in through one table of routes (routes.go) and the checks in server.go. A handler reads the request from a call,
-// asks the node, and answers with a page or JSON. What pages say, in words, is in package words.
+// This package has the server with its listeners, and routes.go, which collects the routes of all features. The pages of a feature are in
+// its package below internal, such as slotpages. Their handlers read the request from a base.Call, ask the node, and answer with a page.
 //
 // DESIGN.md has the reasons.
 package webconf

@@ -11,10 +11,12 @@ import (
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/escrow"
 	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/webconf/internal/backuppages"
+	"github.com/keyferry/keyferry/webconf/internal/base"
 )
 
 // escrowPages are the pages about keys in escrow.
-func escrowPages(v *situation.Situation, text string) (list []page) {
+func escrowPages(v *situation.Situation, text string) (list []base.Page) {
 	key := escrow.Key{Fingerprint: strings.Repeat("0a", 32), Label: text, Type: "EC P-256", Slot: text, Since: v.Now, By: "account/" + text, Master: text, SHA256: strings.Repeat("0b", 32), Nodes: []string{v.Node}}
 	key.Source, key.Copy = v.Node, coverage.EscrowCopy{State: cluster.EscrowVerified, Node: v.Node, Time: v.Now}
 	lost, waits, replaced := key, key, key
@@ -22,16 +24,16 @@ func escrowPages(v *situation.Situation, text string) (list []page) {
 	waits.Copy = coverage.EscrowCopy{State: cluster.EscrowUnverified, Needs: text}
 	replaced.Copy = lost.Copy
 	replaced.Copy.Replacement = &waits.Copy
-	list = append(list, newEscrowedPage(escrowedView{Key: waits, Node: v.Node}, newForm("recover", nil)), newEscrowedPage(escrowedView{Key: replaced, Node: v.Node}, newForm("recover", nil)))
+	list = append(list, backuppages.NewEscrowedPage(backuppages.EscrowedView{Key: waits, Node: v.Node}, base.NewForm("recover", nil)), backuppages.NewEscrowedPage(backuppages.EscrowedView{Key: replaced, Node: v.Node}, base.NewForm("recover", nil)))
 	master := escrow.Master{Fingerprint: "0c", Label: text, Slot: text, Active: true, Keys: 2, Nodes: []string{v.Node}, Created: v.Now}
 	idle := escrow.Master{Fingerprint: "0d", Label: "old", Slot: text}
-	full := escrowView{View: escrow.View{Default: text, Masters: []escrow.Master{master, idle}, Keys: []escrow.Key{key, lost, waits, replaced}}, Node: v.Node, Slots: []string{text}, Defaults: []string{text}, Approval: text}
-	full.List = escrowList(listing.Request{}, full.Keys)
-	for _, f := range []*form{newForm("master", nil), failed("master", text), failed("default", text)} {
-		list = append(list, newEscrowPage(escrowView{Node: v.Node}, f), newEscrowPage(full, f))
+	full := backuppages.EscrowView{View: escrow.View{Default: text, Masters: []escrow.Master{master, idle}, Keys: []escrow.Key{key, lost, waits, replaced}}, Node: v.Node, Slots: []string{text}, Defaults: []string{text}, Approval: text}
+	full.List = backuppages.EscrowList(listing.Request{}, full.Keys)
+	for _, f := range []*base.Form{base.NewForm("master", nil), failed("master", text), failed("default", text)} {
+		list = append(list, backuppages.NewEscrowPage(backuppages.EscrowView{Node: v.Node}, f), backuppages.NewEscrowPage(full, f))
 	}
-	for _, f := range []*form{newForm("recover", nil), failed("recover", text), failed("drop", text)} {
-		list = append(list, newEscrowedPage(escrowedView{Key: key, Node: v.Node, Slots: []string{text, "b"}, Approval: text}, f), newEscrowedPage(escrowedView{Key: lost, Node: v.Node, Approval: text}, f), newEscrowedPage(escrowedView{Key: key, Node: v.Node}, f))
+	for _, f := range []*base.Form{base.NewForm("recover", nil), failed("recover", text), failed("drop", text)} {
+		list = append(list, backuppages.NewEscrowedPage(backuppages.EscrowedView{Key: key, Node: v.Node, Slots: []string{text, "b"}, Approval: text}, f), backuppages.NewEscrowedPage(backuppages.EscrowedView{Key: lost, Node: v.Node, Approval: text}, f), backuppages.NewEscrowedPage(backuppages.EscrowedView{Key: key, Node: v.Node}, f))
 	}
 	return list
 }

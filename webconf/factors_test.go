@@ -19,6 +19,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/web/authn"
+	"github.com/keyferry/keyferry/webconf/internal/pagetest"
 	"github.com/pquerna/otp/totp"
 )
 
@@ -43,7 +44,7 @@ func codeAt(t *testing.T, secret string, at time.Time) string {
 }
 
 // unhurried keeps the throttle by address out of a test about something else.
-func (a *appliance) unhurried() { a.web.tries = authn.NewThrottle() }
+func (a *appliance) unhurried() { a.web.console.Tries = authn.NewThrottle() }
 
 // TestOneTimePasswords: set up, needed at the next login, good for one login, kept by a new password,
 // removed.
@@ -112,7 +113,7 @@ func TestOneTimePasswords(t *testing.T) {
 	}
 }
 
-// clientCertificate makes a certificate and its key, as people have it on a card.
+// ClientCertificate makes a certificate and its key, as people have it on a card.
 func clientCertificate(t *testing.T, name string, change func(*x509.Certificate)) tls.Certificate {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -205,7 +206,7 @@ func TestClientCertificates(t *testing.T) {
 	a.unhurried()
 	b.uploadCertificate("/account/certificates", der, "password", "wrong", "name", "card").wants(t, http.StatusUnprocessableEntity, "The current password is wrong.")
 	b.uploadCertificate("/account/certificates", der, "password", testPassword, "name", "a\xffb").wants(t, http.StatusUnprocessableEntity, "not valid UTF-8")
-	b.follow(b.uploadCertificate("/account/certificates", asPEM("CERTIFICATE", der), "password", testPassword, "name", evil)).wants(t, http.StatusOK, "The certificate has been registered.")
+	b.follow(b.uploadCertificate("/account/certificates", asPEM("CERTIFICATE", der), "password", testPassword, "name", pagetest.Evil)).wants(t, http.StatusOK, "The certificate has been registered.")
 	b.uploadCertificate("/account/certificates", der, "password", testPassword).wants(t, http.StatusUnprocessableEntity, "already has this certificate")
 
 	c := a.showing(t, mine, &asked)

@@ -17,6 +17,7 @@ import (
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/signing"
 	"github.com/keyferry/keyferry/node/slots"
+	"github.com/keyferry/keyferry/webconf/internal/alertpages"
 	"github.com/keyferry/keyferry/webconf/paths"
 	"golang.org/x/net/html"
 )
@@ -151,13 +152,13 @@ func TestRefusedForms(t *testing.T) {
 	b := a.loggedIn(t)
 	routeOf := func(f shownForm) string {
 		path, _, _ := strings.Cut(throughNode.ReplaceAllString(f.action, ""), "?")
-		return cmp.Or(a.web.routeOf(post, path).path, path)
+		return cmp.Or(a.web.console.RouteOf(post, path).Path, path)
 	}
 	untried := slices.Concat(slices.Collect(maps.Values(untriedForms))...)
 	b.post("/cluster/settings/begin")
 	ca := fingerprintOf(t, a, "ca")
 	one, other := conflictOf(t, a, "conflict")
-	pages := []string{"/new-slot?for=servers", newRecipientPath + "?kind=mail", // the crawl opens only one page of each kind
+	pages := []string{"/new-slot?for=servers", alertpages.NewRecipientPath + "?kind=mail", // the crawl opens only one page of each kind
 		paths.CRL("mine", ca), paths.CRL("mine", ca) + "/revoke", paths.Certificate("mine", ca) + "?do=certify",
 		paths.Conflict("mine", one, other), "/sync?slot=mine", "/coverage?slot=mine"}
 	offers, _ := b.crawl(t, testAccount, a.web)
@@ -175,7 +176,7 @@ func TestRefusedForms(t *testing.T) {
 		}
 	}
 	for _, p := range everyPage("degraded") { // also those that this cluster does not show
-		body, err := a.web.views.draw(p.page)
+		body, err := draw(a.web.console.Views, p.Page)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -17,16 +17,19 @@ import (
 	"github.com/keyferry/keyferry/internal/peer/forward"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/internal/peoplepages"
+	"github.com/keyferry/keyferry/webconf/internal/slotpages"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 // TestForwardableRoutes: no route that must stay with the node of the login is forwardable.
 func TestForwardableRoutes(t *testing.T) {
 	never := regexp.MustCompile(`^/(on|results|login|logout|setup|account|people|new-person|approvals|policies|signing|cluster|activate|backups/(code|cards|accounts)|identity/(trust|keys/owner))\b`)
-	local := []cluster.Permission{public, loggedIn, cluster.MayApprove, cluster.MayManageAccounts}
+	local := []cluster.Permission{base.Public, base.LoggedIn, cluster.MayApprove, cluster.MayManageAccounts}
 	for _, r := range consoleRoutes() {
-		if r.forwards() && (never.MatchString(r.path) || slices.Contains(local, r.permission)) {
-			t.Errorf("%s must not be forwarded", r.key())
+		if r.Forwards() && (never.MatchString(r.Path) || slices.Contains(local, r.Permission)) {
+			t.Errorf("%s must not be forwarded", r.Key())
 		}
 	}
 }
@@ -67,9 +70,9 @@ func (o oneLogin) apply(t *testing.T, cmd cluster.Command) {
 
 // selecting adds the fields of the template "onnodes" to a form.
 func selecting(form, page, nodes string, fields ...string) []string {
-	fields = append(fields, onFormField, form, onPageField, page)
+	fields = append(fields, base.OnFormField, form, base.OnPageField, page)
 	for name := range strings.FieldsSeq(nodes) {
-		fields = append(fields, onField, name)
+		fields = append(fields, base.OnField, name)
 	}
 	return fields
 }
@@ -112,7 +115,7 @@ func (o oneLogin) selectedNodes(t *testing.T) {
 	}) {
 		t.Error("the audit log does not show through which node the slot was created")
 	}
-	o.alice.post("/on/node2/slots/payments/deactivate", onField, "node3").wants(t, http.StatusBadRequest, "acts only on that node")
+	o.alice.post("/on/node2/slots/payments/deactivate", base.OnField, "node3").wants(t, http.StatusBadRequest, "acts only on that node")
 }
 
 func (o oneLogin) wrongCode(t *testing.T) {
@@ -138,7 +141,7 @@ func (o oneLogin) wrongCode(t *testing.T) {
 	eventually(t, "all tokens are known to be closed", func() bool {
 		return strings.Contains(o.alice.get("/activate").text(), "Tried on node1, node2 and node3 in turn")
 	})
-	started := o.alice.post("/activate", codeField("payments", ""), "a typing error")
+	started := o.alice.post("/activate", slotpages.CodeField("payments", ""), "a typing error")
 	if _, err := o.one.Jobs.Await(t.Context(), path.Base(started.location())); err != nil {
 		t.Fatal(err)
 	}
@@ -177,8 +180,8 @@ var (
 func (o oneLogin) pages(t *testing.T) {
 	direct := o.two.loggedIn(t)
 	for _, r := range consoleRoutes() {
-		page := strings.ReplaceAll(r.path, ":label", "payments")
-		if r.method != get || !r.forwards() || strings.Contains(page, ":") {
+		page := strings.ReplaceAll(r.Path, ":label", "payments")
+		if r.Method != get || !r.Forwards() || strings.Contains(page, ":") {
 			continue
 		}
 		want, got := direct.get(page), o.alice.get(paths.On("node2", page))
@@ -209,7 +212,7 @@ func (o oneLogin) pages(t *testing.T) {
 		for _, m := range formAction.FindAllStringSubmatch(shown, -1) {
 			action, _, _ := strings.Cut(html.UnescapeString(m[1]), "?")
 			action, _, _ = strings.Cut(strings.TrimPrefix(action, "/on/node2"), "#")
-			if !o.one.web.routeOf(post, action).forwards() && o.one.web.routeOf(get, action).path == "" {
+			if !o.one.web.console.RouteOf(post, action).Forwards() && o.one.web.console.RouteOf(get, action).Path == "" {
 				t.Errorf("%s has the form %s, which cannot be sent through another node", page, m[1])
 			}
 		}
@@ -227,7 +230,7 @@ func (o oneLogin) pages(t *testing.T) {
 	o.alice.get("/on/node9/hsm").wants(t, http.StatusNotFound, "no node")
 	o.alice.get("/on/node2/jobs/none").wants(t, http.StatusNotFound, "on node2")
 	o.alice.post("/on/node2/account/password").wants(t, http.StatusConflict, "cannot be sent through another node")
-	o.alice.post("/on/node2/new-slot", "label", strings.Repeat("x", maxForm)).wants(t, http.StatusRequestEntityTooLarge)
+	o.alice.post("/on/node2/new-slot", "label", strings.Repeat("x", base.MaxForm)).wants(t, http.StatusRequestEntityTooLarge)
 }
 
 // packages carries a key from node2 to node3 without leaving node1.
@@ -282,12 +285,12 @@ func (o oneLogin) backups(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	o.alice.follow(o.alice.post("/backups", onField, "node1", onField, "node2")).wants(t, http.StatusOK, "Done on node1 and node2.")
+	o.alice.follow(o.alice.post("/backups", base.OnField, "node1", base.OnField, "node2")).wants(t, http.StatusOK, "Done on node1 and node2.")
 	file := o.alice.post("/on/node2/backups/file")
 	if name := file.header.Get("Content-Disposition"); !strings.Contains(name, "node2") {
 		t.Fatalf("%d, %s: %.300s", file.status, name, file.text())
 	}
-	opened := o.alice.sendTo(paths.On("node3", restorePath), []byte(file.body), string(code))
+	opened := o.alice.sendTo(paths.On("node3", base.RestoreKeysPath), []byte(file.body), string(code))
 	o.alice.follow(opened).wants(t, http.StatusOK, "on node3", "payments")
 }
 
@@ -383,21 +386,21 @@ func (o oneLogin) permissions(t *testing.T) {
 	eventually(t, "node1 knows the slot", func() bool { return len(o.one.State().Slots["other"].Seats) > 0 })
 	routes := consoleRoutes()
 	for i := range routes {
-		routes[i].handle = func(c *call) error { return c.redirect("/reached") }
+		routes[i].Handle = func(c *base.Call) error { return c.SeeOther("/reached") }
 	}
-	o.two.web.serveForwarded(routes)
-	defer o.two.web.serveForwarded(consoleRoutes())
+	o.two.web.console.ServeForwarded(routes)
+	defer o.two.web.console.ServeForwarded(consoleRoutes())
 	table := readTable(t, "permissions.txt")
 	for column, c := range roleColumns {
 		o.apply(t, &cluster.PutAccount{Name: c.name, Roles: c.roles, Hash: weakHash(), New: true})
 		for _, r := range routes {
-			if r.method == head || !r.forwards() && c.name != "so" && c.name != "co" { // who between them may do everything
+			if r.Method == head || !r.Forwards() && c.name != "so" && c.name != "co" { // who between them may do everything
 				continue
 			}
-			want := r.forwards() && strings.Fields(table[r.key()])[column] == "y"
-			a, err := o.ask(t, o.one.State().Accounts[c.name], r.method, routed(r.path))
+			want := r.Forwards() && strings.Fields(table[r.Key()])[column] == "y"
+			a, err := o.ask(t, o.one.State().Accounts[c.name], r.Method, routed(r.Path))
 			if err != nil || want != (a.Redirect == "/reached") || !want && a.Status != http.StatusForbidden {
-				t.Errorf("%s as %s: %+v, %v", r.key(), c.name, a, err)
+				t.Errorf("%s as %s: %+v, %v", r.Key(), c.name, a, err)
 			}
 		}
 	}
@@ -405,12 +408,12 @@ func (o oneLogin) permissions(t *testing.T) {
 
 // hostileNode lets a stand-in answer for node2, as root could have it.
 func (o oneLogin) hostileNode(t *testing.T) {
-	defer o.two.web.serveForwarded(consoleRoutes())
+	defer o.two.web.console.ServeForwarded(consoleRoutes())
 	o.two.Node().ServeForwarded(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		const markup = `<script>hostile()</script><form method="post" action="/people/alice/remove"><button formaction="/policies" onclick="hostile()">Go</button></form>`
 		switch answer := &forward.Received(r).Answer; r.URL.Path {
 		case "/hsm":
-			*answer = forward.Answer{Status: http.StatusTemporaryRedirect, Notes: []string{markup}, Page: &forward.Page{Title: markup, Script: passkeyScript, Lead: markup,
+			*answer = forward.Answer{Status: http.StatusTemporaryRedirect, Notes: []string{markup}, Page: &forward.Page{Title: markup, Script: peoplepages.PasskeyScript, Lead: markup,
 				Actions: markup, Content: markup, Crumbs: []forward.Link{{Text: markup, Path: "https://other.example/"}}}}
 		case "/hsm/reload":
 			*answer = forward.Answer{Status: http.StatusTemporaryRedirect, Redirect: "https://other.example/", Notes: []string{"All is well."}}
@@ -422,7 +425,7 @@ func (o oneLogin) hostileNode(t *testing.T) {
 	}))
 	page := o.alice.get("/on/node2/hsm")
 	page.has(t, `action="/on/node2/people/alice/remove"`, `formaction="/on/node2/policies">Go`)
-	for _, never := range []string{"<script>", `onclick="`, `action="/people`, passkeyScript, "other.example"} {
+	for _, never := range []string{"<script>", `onclick="`, `action="/people`, peoplepages.PasskeyScript, "other.example"} {
 		if strings.Contains(page.body, never) || page.status != http.StatusBadGateway {
 			t.Errorf("%s in a page with status %d", never, page.status)
 		}

@@ -3,16 +3,19 @@ package webconf
 import (
 	"github.com/keyferry/keyferry/internal/peer/forward"
 	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/internal/forwardpages"
+	"github.com/keyferry/keyferry/webconf/internal/peoplepages"
 )
 
 // oneLoginPages are the results of a form with each outcome, and the form of an approved request.
-func oneLoginPages(v *situation.Situation, text string) []page {
-	all := resultsView{Run: forward.Run{Time: v.Now}, Done: 1, Unchanged: 1, Asked: true, Approved: "/new-slot", Again: "/new-slot"}
+func oneLoginPages(v *situation.Situation, text string) []base.Page {
+	all := forwardpages.ResultsView{Run: forward.Run{Time: v.Now}, Done: 1, Unchanged: 1, Asked: true, Approved: "/new-slot", Again: "/new-slot"}
 	for _, o := range []forward.Outcome{forward.Done, forward.Unchanged, forward.Waiting, forward.Refused, forward.Failed, forward.Offline, forward.Older, forward.Skipped, forward.Unknown} {
-		all.Rows = append(all.Rows, newResultRow(v, forward.Result{Node: "node2", Outcome: o, Lines: []string{text}, Warnings: []string{text}, Next: "1"}, "/"))
+		all.Rows = append(all.Rows, forwardpages.NewResultRow(v, forward.Result{Node: "node2", Outcome: o, Lines: []string{text}, Warnings: []string{text}, Next: "1"}, "/"))
 	}
-	return []page{
-		resultsOf("Create slot "+text, all), resultsOf("Offline", resultsView{Rows: all.Rows[4:5], Single: true}),
-		{Name: "repeat", Title: "Create slot", Data: requestView{Send: "/new-slot", Fields: []given{{"label", text}}}},
+	return []base.Page{
+		forwardpages.ResultsOf("Create slot "+text, all), forwardpages.ResultsOf("Offline", forwardpages.ResultsView{Rows: all.Rows[4:5], Single: true}),
+		{Name: "repeat", Title: "Create slot", Data: peoplepages.RequestView{Send: "/new-slot", Fields: []base.Given{{Name: "label", Value: text}}}},
 	}
 }

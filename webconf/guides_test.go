@@ -12,21 +12,24 @@ import (
 
 	"github.com/keyferry/keyferry/assets"
 	"github.com/keyferry/keyferry/internal/console/guides"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/internal/daemonpages"
+	"github.com/keyferry/keyferry/webconf/internal/slotpages"
 )
 
 // guidePages are the index and one guide. TestGuidesInTheFrame draws all of them once.
-func guidePages() []page {
+func guidePages() []base.Page {
 	g, err := guides.Read("backups")
 	if err != nil {
 		panic(err)
 	}
-	return []page{indexOfGuides(), pageOfGuide(g)}
+	return []base.Page{daemonpages.IndexOfGuides(), daemonpages.PageOfGuide(g)}
 }
 
 // TestGuidesInTheFrame finds, among other things, a heading whose anchor is an ID of the layout.
 func TestGuidesInTheFrame(t *testing.T) {
 	t.Parallel()
-	files, err := newStatic()
+	files, err := base.NewStatic()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -35,12 +38,12 @@ func TestGuidesInTheFrame(t *testing.T) {
 		t.Fatal(err)
 	}
 	pages := everyPage("empty")
-	p := pages[slices.IndexFunc(pages, func(p drawnPage) bool { return p.Name == "guide" })].page
+	p := pages[slices.IndexFunc(pages, func(p drawnPage) bool { return p.Name == "guide" })].Page
 	for _, hit := range guides.Listed() {
 		if p.Data, err = guides.Read(hit.Name()); err != nil {
 			t.Fatal(err)
 		}
-		html, err := views.draw(p)
+		html, err := draw(views, p)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -55,30 +58,37 @@ var frameScript = regexp.MustCompile(`<script src="/static/[^"]+" defer></script
 // TestLinksToGuides reads the sources, because no fixture reaches every branch that links to a guide.
 func TestLinksToGuides(t *testing.T) {
 	t.Parallel()
-	for _, s := range append(slices.Clip(menu), section{Tabs: headerTabs}) {
+	for _, s := range append(slices.Clip(base.Menu), base.Section{Tabs: base.HeaderTabs}) {
 		for _, tab := range s.Tabs {
-			if err := checkGuide(tab.guide); err != nil && tab.guide != "" {
+			if err := checkGuide(tab.Guide); err != nil && tab.Guide != "" {
 				t.Errorf("tab %s: %v", tab.Text, err)
 			}
 		}
 	}
-	for name, guide := range guideOfTemplate {
+	for name, guide := range base.GuideOfTemplate {
 		if _, err := fs.Stat(assets.Templates(), name+".html"); err != nil || checkGuide(guide) != nil {
 			t.Errorf("page %s: %v, %v", name, err, checkGuide(guide))
 		}
 	}
-	for name, action := range slotActions {
-		if err := checkGuide(action.guide); err != nil {
+	for name, action := range slotpages.SlotActions {
+		if err := checkGuide(action.Guide); err != nil {
 			t.Errorf("action %s: %v", name, err)
 		}
 	}
 	for _, p := range everyPage("one") {
-		if _, tab := locate(p.Nav); tab.Path != "" && p.GuidePath() == "" {
+		if _, tab := base.LocateTab(p.Nav); tab.Path != "" && p.GuidePath() == "" {
 			t.Errorf("page %s has no guide", p.Name)
 		}
 	}
 	link := regexp.MustCompile(`(?:"/guides/|\bGuide(?::| =) +")([\w/-]+(?:#[\w-]+)?)"`)
-	for dir, pattern := range map[fs.FS]string{assets.Templates(): "*.html", os.DirFS("."): "*.go", os.DirFS("../internal/status/situation"): "*.go", os.DirFS("paths"): "*.go"} {
+	sources := map[fs.FS]string{
+		assets.Templates():                       "*.html",
+		os.DirFS("."):                            "*.go",
+		os.DirFS("internal"):                     "*/*.go",
+		os.DirFS("paths"):                        "*.go",
+		os.DirFS("../internal/status/situation"): "*.go",
+	}
+	for dir, pattern := range sources {
 		names, err := fs.Glob(dir, pattern)
 		if err != nil || len(names) == 0 {
 			t.Fatalf("%s: no files: %v", pattern, err)

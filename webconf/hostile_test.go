@@ -11,6 +11,8 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/web/authn"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/internal/slotpages"
 )
 
 // sesame is in every code and password that is sent here. No answer and no log may have it.
@@ -42,7 +44,7 @@ func goodForm() url.Values {
 	} {
 		v.Set(field, value)
 	}
-	for _, secret := range []string{"password", "old", "new", "again", "code", "present", "passphrase", "answer", codePrefix + "cGF5bWVudHM"} {
+	for _, secret := range []string{"password", "old", "new", "again", "code", "present", "passphrase", "answer", slotpages.CodePrefix + "cGF5bWVudHM"} {
 		v.Set(secret, "open "+sesame+" please")
 	}
 	return v
@@ -118,7 +120,7 @@ func (a *appliance) cookieOf(t testing.TB, name string, roles []cluster.RoleGran
 		}
 	}
 	r, w := httptest.NewRequest(get, "/", nil), httptest.NewRecorder()
-	session, err := a.web.sessions.Open(r)
+	session, err := a.web.console.Sessions.Open(r)
 	if err == nil {
 		err = session.Replace(w, r, authn.Login{Account: name}.Renewed(a.State().Accounts[name]))
 	}
@@ -130,23 +132,23 @@ func (a *appliance) cookieOf(t testing.TB, name string, roles []cluster.RoleGran
 }
 
 // hostile asks for a route, and looks at what nobody may ever get back.
-func hostile(t *testing.T, h http.Handler, r route, c hostileCase, kind, body, cookie string) int {
+func hostile(t *testing.T, h http.Handler, r base.Route, c hostileCase, kind, body, cookie string) int {
 	t.Helper()
-	if r.body == 0 {
+	if r.Body == 0 {
 		body = ""
 	}
-	q := httptest.NewRequestWithContext(t.Context(), r.method, c.address(r.path), strings.NewReader(body))
+	q := httptest.NewRequestWithContext(t.Context(), r.Method, c.address(r.Path), strings.NewReader(body))
 	q.Header.Set("Content-Type", kind)
 	q.Header.Set("Cookie", cookie)
 	w := httptest.NewRecorder()
 	h.ServeHTTP(w, q)
 	text := w.Body.String()
 	if w.Code >= http.StatusInternalServerError {
-		t.Errorf("%s %s, %s: %d %.300s", r.method, r.path, c.name, w.Code, reply{body: text}.text())
+		t.Errorf("%s %s, %s: %d %.300s", r.Method, r.Path, c.name, w.Code, reply{body: text}.text())
 	}
 	for _, never := range []string{sesame, testPassword, "$argon2", "goroutine ", ".go:"} {
 		if strings.Contains(text, never) || strings.Contains(w.Header().Get("Location"), never) {
-			t.Errorf("%s %s, %s: %q is in the answer", r.method, r.path, c.name, never)
+			t.Errorf("%s %s, %s: %q is in the answer", r.Method, r.Path, c.name, never)
 		}
 	}
 	return w.Code
@@ -163,12 +165,12 @@ func TestHostile(t *testing.T) {
 	a.cookieOf(t, "so", hostileRoles[0].roles)
 	console := a.web.Handler()
 	for _, r := range consoleRoutes() {
-		if r.path == "/coverage/events" { // does not end
+		if r.Path == "/coverage/events" { // does not end
 			continue
 		}
-		limit := r.body
-		if limit >= maxUpload { // see TestSizeOfUpload
-			limit = maxKeyList
+		limit := r.Body
+		if limit >= base.MaxUpload { // see TestSizeOfUpload
+			limit = base.MaxKeyList
 		}
 		all := hostileCases(limit)
 		wrong := slices.DeleteFunc(slices.Clone(all), func(c hostileCase) bool { return c.name != "markup" && c.name != "oversized" })
@@ -176,18 +178,18 @@ func TestHostile(t *testing.T) {
 			return c.name == "unreadable" || c.name == "control characters" || c.name == "numbers" || c.name == "long"
 		})
 		for _, c := range wrong {
-			if code := hostile(t, console, r, c, formType, c.form, ""); r.permission != public && code != http.StatusSeeOther {
-				t.Errorf("%s %s, %s: %d without a session", r.method, r.path, c.name, code)
+			if code := hostile(t, console, r, c, formType, c.form, ""); r.Permission != base.Public && code != http.StatusSeeOther {
+				t.Errorf("%s %s, %s: %d without a session", r.Method, r.Path, c.name, code)
 			}
 		}
 		cases := all
 		for _, who := range hostileRoles {
 			actor := cluster.Actor{Kind: cluster.ByAccount, Name: who.name}
 			a.cookieOf(t, who.name, who.roles)
-			if r.permission != public && r.permission != loggedIn && cluster.Authorize(a.State(), actor, a.Name(), r.permission, cluster.AnySlot) != nil {
+			if r.Permission != base.Public && r.Permission != base.LoggedIn && cluster.Authorize(a.State(), actor, a.Name(), r.Permission, cluster.AnySlot) != nil {
 				for _, c := range wrong {
 					if code := hostile(t, console, r, c, formType, c.form, a.cookieOf(t, who.name, who.roles)); code != http.StatusForbidden {
-						t.Errorf("%s %s, %s: %d for %s, who may not", r.method, r.path, c.name, code, who.name)
+						t.Errorf("%s %s, %s: %d for %s, who may not", r.Method, r.Path, c.name, code, who.name)
 					}
 				}
 				continue
@@ -208,10 +210,10 @@ func TestHostile(t *testing.T) {
 const formType = "application/x-www-form-urlencoded"
 
 // tooLarge wants a body that is too large to be refused as that, by whoever reads it whole.
-func (h hostileCase) tooLarge(t *testing.T, r route, code int) {
+func (h hostileCase) tooLarge(t *testing.T, r base.Route, code int) {
 	t.Helper()
-	if h.name == "oversized" && r.readsForm() && code != http.StatusRequestEntityTooLarge {
-		t.Errorf("%s %s: %d for what is too large", r.method, r.path, code)
+	if h.name == "oversized" && r.ReadsForm() && code != http.StatusRequestEntityTooLarge {
+		t.Errorf("%s %s: %d for what is too large", r.Method, r.Path, code)
 	}
 }
 
@@ -225,14 +227,14 @@ func TestHostileStart(t *testing.T) {
 	}
 	started := withCode(t, a, n).client.Jar.Cookies(site)[0].String()
 	for _, r := range startRoutes() {
-		for _, c := range hostileCases(min(r.body, maxKeyList)) {
+		for _, c := range hostileCases(min(r.Body, base.MaxKeyList)) {
 			if c.name == "good" { // or there would be a cluster
 				continue
 			}
-			for cookie, may := range map[string]bool{"": r.permission == public, started: true} {
+			for cookie, may := range map[string]bool{"": r.Permission == base.Public, started: true} {
 				code := hostile(t, a.web.Handler(), r, c, formType, c.form, cookie)
-				if c.name == "oversized" && r.readsForm() && may != (code == http.StatusRequestEntityTooLarge) {
-					t.Errorf("%s %s, %s: %d", r.method, r.path, c.name, code)
+				if c.name == "oversized" && r.ReadsForm() && may != (code == http.StatusRequestEntityTooLarge) {
+					t.Errorf("%s %s, %s: %d", r.Method, r.Path, c.name, code)
 				}
 			}
 		}
@@ -248,12 +250,12 @@ func FuzzRequest(f *testing.F) {
 	a.administrator(f)
 	a.slot(f, "payments", cluster.Generated)
 	console := a.web.Handler()
-	routes := slices.DeleteFunc(consoleRoutes(), func(r route) bool { return r.path == "/coverage/events" }) // does not end
-	good := hostileCases(maxForm)[7]
+	routes := slices.DeleteFunc(consoleRoutes(), func(r base.Route) bool { return r.Path == "/coverage/events" }) // does not end
+	good := hostileCases(base.MaxForm)[7]
 	upload := "--x\r\nContent-Disposition: form-data; name=\"package\"; filename=\"a\"\r\n\r\nkeyferry-sync-package/1\n{}\r\n--x--\r\n"
 	for i, r := range routes {
 		switch {
-		case r.body == maxUpload:
+		case r.Body == base.MaxUpload:
 			f.Add(uint16(i), "", "", "multipart/form-data; boundary=x", upload)
 		case i%20 == 0:
 			f.Add(uint16(i), "", good.query, formType, good.form)

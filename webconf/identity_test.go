@@ -21,127 +21,42 @@ import (
 	"github.com/keyferry/keyferry/internal/web/webcert"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/internal/nodepages"
+	"github.com/keyferry/keyferry/webconf/internal/pagetest"
 )
 
-// identitiesOf are identities of a situation's nodes in every state that there is. All trust each other, but
-// for what gap says.
-func identitiesOf(v *situation.Situation, text string, gap func(i, j int) (coverage.TrustEdge, bool)) node.Identities {
-	states := []node.CertState{node.CertValid, node.CertExpiring, node.CertExpired, node.CertNotYet, node.CertForeign, node.CertNone}
-	ids := node.Identities{Cluster: text, Owner: node.Certificate{Subject: "CN=Keyferry owner,O=" + text, Issuer: text, State: node.CertExpiring, Problem: text, NotBefore: v.Now, NotAfter: v.Now.Add(time.Hour), Fingerprint: strings.Repeat("AB:", 31) + "AB"}}
-	names := v.Names()
-	for i, name := range names {
-		n := node.NodeIdentity{Node: name, Serial: text, Key: "k", HoldsOwner: i == 0, Asked: true,
-			Certificate: node.Certificate{Subject: text, Issuer: "CN=Keyferry owner,O=" + text, State: states[i%len(states)], Problem: text, NotBefore: v.Now, NotAfter: v.Now.Add(time.Hour), Fingerprint: strings.Repeat("AB:", 31) + "AB"}}
-		for j, other := range names {
-			if i == j {
-				continue
-			}
-			if e, there := gap(i, j); there {
-				if e.Removed.IsZero() {
-					continue
-				}
-				e.Trusting, e.Trusted = name, other
-				ids.Edges = append(ids.Edges, e)
-				continue
-			}
-			n.Trusts = append(n.Trusts, other)
-			ids.Edges = append(ids.Edges, coverage.TrustEdge{Trusting: name, Trusted: other, Since: v.Now, By: "account/" + text})
-		}
-		ids.Nodes = append(ids.Nodes, n)
-	}
-	for i := range ids.Nodes {
-		for _, n := range ids.Nodes {
-			if slices.Contains(n.Trusts, ids.Nodes[i].Node) {
-				ids.Nodes[i].TrustedBy = append(ids.Nodes[i].TrustedBy, n.Node)
-			}
-		}
-	}
-	return ids
-}
-
-func identityPages(v *situation.Situation, text string) []page {
+func identityPages(v *situation.Situation, text string) []base.Page {
 	full := func(int, int) (coverage.TrustEdge, bool) { return coverage.TrustEdge{}, false }
 	some := func(i, j int) (coverage.TrustEdge, bool) {
 		return coverage.TrustEdge{Since: v.Now, Removed: v.Now, By: "account/" + text}, i == 1 && j == 0
 	}
 	none := func(int, int) (coverage.TrustEdge, bool) { return coverage.TrustEdge{}, true }
-	var list []page
+	var list []base.Page
 	for _, gap := range []func(int, int) (coverage.TrustEdge, bool){full, some, none} {
-		data := newIdentityView(v.Node, identitiesOf(v, text, gap), listing.Request{})
-		list = append(list, page{Name: "identity", Title: "Trust", Nav: "/identity", Data: data})
+		data := nodepages.NewIdentityView(v.Node, pagetest.IdentitiesOf(v, text, gap), listing.Request{})
+		list = append(list, base.Page{Name: "identity", Title: "Trust", Nav: "/identity", Data: data})
 	}
 	for _, serves := range []bool{true, false} {
-		data := newIdentityView(v.Node, identitiesOf(v, text, full), listing.Request{})
+		data := nodepages.NewIdentityView(v.Node, pagetest.IdentitiesOf(v, text, full), listing.Request{})
 		data.Serves, data.Console = serves, webcert.Status{File: text, Refused: &webcert.Error{Cause: text, Remedy: text},
 			Certificate: &webcert.Certificate{Names: []string{text, "*.pki.example"}, Issuer: text, Fingerprint: "AA:BB", Expires: v.Now.Add(time.Hour)}}
-		list = append(list, page{Name: "identity", Title: "Trust", Nav: "/identity", Data: data})
+		list = append(list, base.Page{Name: "identity", Title: "Trust", Nav: "/identity", Data: data})
 	}
-	many := plainSituation(mostMatrix+1, 0, 0)
-	list = append(list, page{Name: "identity", Title: "Trust", Nav: "/identity", Data: newIdentityView(v.Node, identitiesOf(many, text, some), listing.Request{})})
+	many := pagetest.PlainSituation(nodepages.MostMatrix+1, 0, 0)
+	list = append(list, base.Page{Name: "identity", Title: "Trust", Nav: "/identity", Data: nodepages.NewIdentityView(v.Node, pagetest.IdentitiesOf(many, text, some), listing.Request{})})
 	s := coverage.Severed{Trusting: "node2", Trusted: "node1", Edge: coverage.TrustEdge{Since: v.Now, By: "account/" + text}, Mutual: true, Lacks: 3, Only: 1, Got: 7,
 		Slots:    []coverage.SeveredSlot{{Slot: text, Lacks: 3, Only: 1, Got: 7, Ways: []string{"node3"}}, {Slot: "other"}},
 		Packages: []coverage.SeveredPackage{{ID: fmt.Sprintf("%032x", 1), SHA256: fmt.Sprintf("%064x", 1), Slot: text, Keys: 3, Created: v.Now, Expires: v.Now.Add(time.Hour)}}}
 	for _, one := range []coverage.Severed{s, {Trusting: "node2", Trusted: "node1"}, {Trusting: "node2", Trusted: "node1", Lacks: 2, Slots: s.Slots[:1]}} {
-		list = append(list, page{Name: "trust", Title: "Trust", Nav: "/identity", Data: newSeveredView(one)})
+		list = append(list, base.Page{Name: "trust", Title: "Trust", Nav: "/identity", Data: nodepages.NewSeveredView(one)})
 	}
 	return list
 }
 
-// TestTrustGraph: boxes lie in the drawing and apart, lines end at them, and one-way trust points at who is trusted.
-func TestTrustGraph(t *testing.T) {
-	oneWay := func(i, j int) (coverage.TrustEdge, bool) { return coverage.TrustEdge{}, i == 1 && j == 0 }
-	for n := 1; n <= mostDrawn+1; n++ {
-		ids := identitiesOf(plainSituation(n, 0, 0), "text", oneWay)
-		g := newTrustGraph(ids, "node1")
-		if (g == nil) != (n == 1 || n > mostDrawn) {
-			t.Fatalf("%d nodes: %+v", n, g)
-		}
-		if g == nil {
-			continue
-		}
-		for i, a := range g.Nodes {
-			if a.Left() < 0 || a.Top() < 0 || a.Left()+boxWidth > g.Width || a.Top()+boxHeight > g.Height {
-				t.Errorf("%d nodes: %s is outside", n, a.Name)
-			}
-			for _, b := range g.Nodes[i+1:] {
-				if max(a.X-b.X, b.X-a.X) < boxWidth && max(a.Y-b.Y, b.Y-a.Y) < boxHeight {
-					t.Errorf("%d nodes: %s and %s overlap", n, a.Name, b.Name)
-				}
-			}
-		}
-		if one := len(g.Lines) - g.Mutual; one != 1 || g.Mutual != n*(n-1)/2-1 {
-			t.Errorf("%d nodes: %d lines one way, %d both", n, one, g.Mutual)
-		}
-		for _, l := range g.Lines {
-			if !l.Mutual && (l.From != "node1" || l.To != "node2") {
-				t.Errorf("%d nodes: the trust of %s in %s", n, l.From, l.To)
-			}
-			for _, b := range g.Nodes { // no line runs through a box that it does not belong to
-				if b.Name != l.From && b.Name != l.To && through(l, b) {
-					t.Errorf("%d nodes: the line from %s to %s runs through %s", n, l.From, l.To, b.Name)
-				}
-			}
-		}
-		if text := g.Text(); !strings.Contains(text, "One way only: node1 accepts packages from node2.") {
-			t.Errorf("%d nodes: %s", n, text)
-		}
-	}
-}
-
-// through tells whether a line passes through a box.
-func through(l graphLine, b graphNode) bool {
-	for i := range 200 {
-		x, y := l.X1+(l.X2-l.X1)*i/200, l.Y1+(l.Y2-l.Y1)*i/200
-		if x > b.Left() && x < b.Left()+boxWidth && y > b.Top() && y < b.Top()+boxHeight {
-			return true
-		}
-	}
-	return false
-}
-
 // TestIdentityProblems: people hear of certificates that they have to replace, in time and after.
 func TestIdentityProblems(t *testing.T) {
-	v := plainSituation(3, 1, 1)
+	v := pagetest.PlainSituation(3, 1, 1)
 	day := 24 * time.Hour
 	v.OwnerEnds = v.Now.Add(91 * day)
 	v.IdentityEnds = map[string]time.Time{"node1": v.Now.Add(91 * day), "node2": v.Now.Add(89 * day), "node3": v.Now.Add(-day)}

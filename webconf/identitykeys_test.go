@@ -13,39 +13,42 @@ import (
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/syncpkg"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/internal/nodepages"
+	"github.com/keyferry/keyferry/webconf/internal/pagetest"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 // keysPages are the page about replacing keys: nothing under way, mistakes, a change of the owner, and its end nowhere
 // in sight.
-func keysPages(v *situation.Situation, text string) (list []page) {
-	ids := identitiesOf(v, text, func(int, int) (coverage.TrustEdge, bool) { return coverage.TrustEdge{}, false })
-	show := func(f *form) {
-		d := newKeysView(v.Node, ids)
+func keysPages(v *situation.Situation, text string) (list []base.Page) {
+	ids := pagetest.IdentitiesOf(v, text, func(int, int) (coverage.TrustEdge, bool) { return coverage.TrustEdge{}, false })
+	show := func(f *base.Form) {
+		d := nodepages.NewKeysView(v.Node, ids)
 		d.Again = d.Next != nil && len(d.Holders) == 0
-		list = append(list, page{Name: "keys-replace", Title: "Replace keys", Nav: "/identity", Form: f, Data: d})
+		list = append(list, base.Page{Name: "keys-replace", Title: "Replace keys", Nav: "/identity", Form: f, Data: d})
 	}
-	show(newForm("node", nil))
-	made := newKeysView(v.Node, ids)
+	show(base.NewForm("node", nil))
+	made := nodepages.NewKeysView(v.Node, ids)
 	made.Requested = strings.Repeat("0a", 32)
-	list = append(list, page{Name: "keys-replace", Title: "Replace keys", Nav: "/identity", Form: newForm("node", map[string]string{"by": "elsewhere"}), Data: made})
+	list = append(list, base.Page{Name: "keys-replace", Title: "Replace keys", Nav: "/identity", Form: base.NewForm("node", map[string]string{"by": "elsewhere"}), Data: made})
 	for _, name := range []string{"node", "owner"} {
 		f := failed(name, text)
-		f.fail("certificate", "%s", text)
-		f.fail("name", "%s", text)
+		f.Fail("certificate", "%s", text)
+		f.Fail("name", "%s", text)
 		show(f)
 	}
 	ids.Nodes[0].Changing = true
-	show(newForm("node", nil))
+	show(base.NewForm("node", nil))
 	next := ids.Owner
 	ids.Next, ids.Awaited = &next, v.Names()[:1]
-	show(newForm("node", nil))
+	show(base.NewForm("node", nil))
 	for i := range ids.Nodes {
 		ids.Nodes[i].HoldsOwner = false
 	}
 	ids.Awaited = v.Names()
-	show(newForm("node", nil))
-	list = append(list, page{Name: "identity", Title: "Trust", Nav: "/identity", Data: newIdentityView(v.Node, ids, listing.Request{})})
+	show(base.NewForm("node", nil))
+	list = append(list, base.Page{Name: "identity", Title: "Trust", Nav: "/identity", Data: nodepages.NewIdentityView(v.Node, ids, listing.Request{})})
 	return list
 }
 
@@ -83,7 +86,7 @@ func keysByForm(t *testing.T, a *appliance, alice, carl *browser) {
 	page.wants(t, http.StatusOK, "The new key has been created", "Download request")
 	if r := alice.post("/identity/keys/request", "take", "file"); r.status != http.StatusOK || !strings.Contains(r.body, "BEGIN CERTIFICATE REQUEST") || !strings.Contains(r.header.Get("Content-Disposition"), "-new-key.csr") {
 		t.Errorf("the request for a new key: %d %s", r.status, r.body)
-	} else if csr, err := identity.DecodeRequest([]byte(r.body)); err != nil || !strings.Contains(page.body, keyPrint(csr)) {
+	} else if csr, err := identity.DecodeRequest([]byte(r.body)); err != nil || !strings.Contains(page.body, base.RequestFingerprint(csr)) {
 		t.Errorf("the page does not show the SHA-256 of the key in the request: %v", err)
 	}
 	alice.follow(alice.post("/identity/keys/node", "by", "cluster", "name", "node1")).wants(t, http.StatusOK, "node1 has a new identity key")

@@ -43,7 +43,7 @@ func TestAcceptKeys(t *testing.T) {
 		t.Errorf("before: %+v", s)
 	}
 	problems := func() (all string) {
-		for _, p := range a.web.now.Look(a.Member).Problems() {
+		for _, p := range a.web.console.Situations.Look(a.Member).Problems() {
 			all += p.Severity + ": " + p.Text + " " + p.Remedy + "\n"
 		}
 		return all
@@ -89,7 +89,7 @@ func TestAcceptKeys(t *testing.T) {
 	if p := problems(); strings.Contains(p, "stays-") || strings.Contains(p, "cannot be copied") || strings.Contains(p, "only on node1") {
 		t.Errorf("what was accepted is a problem still:\n%s", p)
 	}
-	series := scrape(t, metricsOf(a.web.now.Look(a.Member)))
+	series := scrape(t, metricsOf(a.web.console.Situations.Look(a.Member)))
 	sum := func(accepted string) float64 {
 		return series["keyferry_keys_staying{accepted="+accepted+" slot=ca}"] + series["keyferry_slot_keys{ready="+accepted+" slot=ca}"]
 	}

@@ -147,7 +147,7 @@ func (d onDevice) hierarchy(rootKey, issuingKey string) {
 func (d onDevice) calm() {
 	d.t.Helper()
 	eventually(d.t, "the self-test has ended", func() bool { return len(d.Modules.KeyLimits()) == 2 })
-	for _, p := range d.web.now.Look(d.Member).Problems() {
+	for _, p := range d.web.console.Situations.Look(d.Member).Problems() {
 		if p.Severity != situation.Info && regexp.MustCompile(`(?i)\b(slot|key|keys|certificate)\b`).MatchString(p.Text) {
 			d.t.Errorf("%s: %s %s", p.Severity, p.Text, p.Remedy)
 		}
@@ -442,7 +442,7 @@ func TestKeysOnYubiKey(t *testing.T) {
 			t.Errorf("%s has the management key", where)
 		}
 	}
-	if len(d.web.kept.forms) > 0 {
+	if len(d.web.console.Saved.Forms) > 0 {
 		t.Error("the form with the management key is kept")
 	}
 	successor := d.create(append(confirm, "piv_slot", "9a", "management_key", pivcard.ManagementKey)...)

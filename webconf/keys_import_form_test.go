@@ -16,6 +16,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/webconf/internal/keypages"
 )
 
 // wrappedKeyForm returns the fields for a new key as the script fills them in, and a CA certificate for it that is valid from a given time.
@@ -74,7 +75,7 @@ func TestImportKeyForm(t *testing.T) {
 	lacks(t, r, advice)
 
 	// As much as the script sends, in characters that are all escaped.
-	padding := strings.Repeat("/", maxKeyCertificates-1000) + "\n"
+	padding := strings.Repeat("/", keypages.MaxKeyCertificates-1000) + "\n"
 	b.follow(b.post(path, withCertificate("large", time.Now(), padding)...)).wants(t, http.StatusOK, "Its certificate was imported.", advice)
 
 	apply(&cluster.SetPartition{Slot: "vault", Uses: []string{cluster.UseEscrow}, Accounts: cluster.AllAccounts})

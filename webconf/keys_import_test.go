@@ -26,6 +26,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/keyforms"
+	"github.com/keyferry/keyferry/webconf/internal/keypages"
 )
 
 const keyFilePassword = "żółw-Süd-密码" // as in testdata/keyfiles.sh
@@ -224,11 +225,11 @@ func readsKeyFiles(t *testing.T, p importPage) {
 		{"bags.pem", pw, "www", 3}, {"bom-crlf.pem", "", "www", 3}, {"utf16.pem", pw, "www", 3},
 	} {
 		got := p.read(want.file, want.password)
-		found := readKeyCertificates(got.Certificates, got.Public)
-		if got.Problem != "" || got.Others != "0" || found.unreadable > 0 || len(found.all) != want.certificates {
-			t.Errorf("%s: %d certificates, %d unreadable, %q other objects, problem %q", want.file, len(found.all), found.unreadable, got.Others, got.Problem)
+		found := keypages.ReadKeyCertificates(got.Certificates, got.Public)
+		if got.Problem != "" || got.Others != "0" || found.Unreadable > 0 || len(found.All) != want.certificates {
+			t.Errorf("%s: %d certificates, %d unreadable, %q other objects, problem %q", want.file, len(found.All), found.Unreadable, got.Others, got.Problem)
 		}
-		if want.certificates > 0 && found.own == nil || want.key != "" && !bytes.Equal(got.Public, p.files.certificate(want.key).RawSubjectPublicKeyInfo) {
+		if want.certificates > 0 && found.Own == nil || want.key != "" && !bytes.Equal(got.Public, p.files.certificate(want.key).RawSubjectPublicKeyInfo) {
 			t.Errorf("%s: the key does not match its certificate", want.file)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/modules"
+	"github.com/keyferry/keyferry/webconf/internal/pagetest"
 )
 
 // TestLimitProblems: an HSM that keeps its keys is a warning where they are to be copied automatically, and says what can be done.
@@ -26,7 +27,7 @@ func TestLimitProblems(t *testing.T) {
 		{cluster.Automatic, []modules.KeyLimit{takes}, situation.Warn, "takes no private keys"},
 		{cluster.Automatic, []modules.KeyLimit{sends, takes}, situation.Warn, "neither to node1 nor from it"},
 	} {
-		v := plainSituation(2, 1, 1)
+		v := pagetest.PlainSituation(2, 1, 1)
 		slot := v.State.Slots["Slot01"]
 		slot.Sync.Mode = c.mode
 		v.State.Slots["Slot01"], v.Limits = slot, c.limits
@@ -45,7 +46,7 @@ func TestLimitProblems(t *testing.T) {
 
 // TestGapProblems: nodes whose HSMs have no way in common to wrap keys.
 func TestGapProblems(t *testing.T) {
-	v := plainSituation(2, 1, 1)
+	v := pagetest.PlainSituation(2, 1, 1)
 	if list := v.GapProblems(); len(list) > 0 {
 		t.Errorf("%+v", list)
 	}

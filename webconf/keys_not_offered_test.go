@@ -6,11 +6,15 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/node/keysync"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/internal/keypages"
+	"github.com/keyferry/keyferry/webconf/internal/pagetest"
+	"github.com/keyferry/keyferry/webconf/internal/slotpages"
 )
 
 // What an HSM cannot do is not offered, and the page says why.
 func TestNotOffered(t *testing.T) {
-	files, err := newStatic()
+	files, err := base.NewStatic()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -19,26 +23,26 @@ func TestNotOffered(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, fixed := range []bool{true, false} {
-		v := plainSituation(1, 1, 1)
+		v := pagetest.PlainSituation(1, 1, 1)
 		v.Slots[0].Fixed, v.Slots[0].FixedKeys, v.Slots[0].Mode = fixed, fixed, cluster.Manual
-		custodians, err := newCustodiansView(v, "Slot01", nil)
+		custodians, err := slotpages.NewCustodiansView(v, "Slot01", nil)
 		if err != nil {
 			t.Fatal(err)
 		}
 		for _, c := range []struct {
-			page    page
+			page    base.Page
 			offered string
 			why     string
 		}{
 			{slotFormPage(v, "Slot01", "code", nil), "Change code of Slot01", "Only the HSM’s own tools can change the authentication code"},
 			{slotFormPage(v, "Slot01", "mode", nil), `value="generated" required`, "only the HSM’s own tools can change the authentication code"},
 			{slotMain(v, "Slot01"), "/slots/Slot01/code", "None, because only the HSM’s own tools can change the authentication code"},
-			{page{Name: "custodians", Data: custodians}, `action="/slots/Slot01/custody"`, "This slot cannot have custodians."},
-			{page{Name: "slotsync", Data: newSlotSyncView(v, keysync.SlotSync{Slot: "Slot01"}, nil, nil)}, `name="seal" value="yes">`, "does not let keys be changed"},
+			{base.Page{Name: "custodians", Data: custodians}, `action="/slots/Slot01/custody"`, "This slot cannot have custodians."},
+			{base.Page{Name: "slotsync", Data: keypages.NewSlotSyncView(v, keysync.SlotSync{Slot: "Slot01"}, nil, nil)}, `name="seal" value="yes">`, "does not let keys be changed"},
 		} {
-			c.page.Nav, c.page.may = "/slots", func(cluster.Permission, string) bool { return true }
-			c.page.addClusterData(v, c.page, c.page.Nav)
-			html, err := views.draw(c.page)
+			c.page.Nav, c.page.Permits = "/slots", func(cluster.Permission, string) bool { return true }
+			c.page.AddClusterData(v, c.page, c.page.Nav)
+			html, err := draw(views, c.page)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -20,69 +20,41 @@ import (
 	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/coverage"
-	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/internal/certpages"
+	"github.com/keyferry/keyferry/webconf/internal/daemonpages"
+	"github.com/keyferry/keyferry/webconf/internal/keypages"
+	"github.com/keyferry/keyferry/webconf/internal/pagetest"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 // asking is the request for a page of a list.
-func asking(f situation.KeyFilter, sort string, number int) keyRequest {
+func asking(f situation.KeyFilter, sort string, number int) keypages.KeyRequest {
 	list, _ := listing.Parse("/keys", url.Values{"sort": {sort}, "page": {fmt.Sprint(number)}})
-	return keyRequest{path: "/keys", filter: f, sort: sort, list: list, may: mayAll}
+	return keypages.KeyRequest{Path: "/keys", Filter: f, Sort: sort, List: list, May: pagetest.MayAll}
 }
 
-func matrixOf(v *situation.Situation) page {
-	return newCoveragePage(v, asking(situation.KeyFilter{}, "", 1))
-}
-
-func mayAll(cluster.Permission, string) bool { return true }
-
-// certified returns a situation in which, of every five keys, three have a certificate that has expired, expires soon or is valid for
-// long, one has a certificate that the node has not read, and one waits for its first.
-func certified(v *situation.Situation, text string) *situation.Situation {
-	state, with := *v.State, *v
-	state.Keys, with.State, with.Coverage, with.Catalogs, with.Tasks = map[string]map[string]cluster.Inventory{}, &state, slices.Clone(v.Coverage), map[string]issuing.Catalog{}, nil
-	for label := range state.Slots {
-		held, keys := map[string]cluster.Inventory{}, map[string]cluster.Held{}
-		for node := range state.Nodes {
-			held[node] = cluster.Inventory{Keys: keys}
-		}
-		state.Keys[label], with.Catalogs[label] = held, issuing.Catalog{}
-	}
-	for i := range with.Coverage {
-		k, digest := &with.Coverage[i], fmt.Sprintf("%024x%040x", i+1, 0)
-		if state.Keys[k.Slot] == nil {
-			continue
-		}
-		if i%5 == 4 {
-			k.Certs, with.Tasks = 0, append(with.Tasks, issuing.Task{Slot: k.Slot, Fingerprint: k.Key.Fingerprint})
-			continue
-		}
-		state.Keys[k.Slot][v.Node].Keys[k.Key.Fingerprint] = cluster.Held{Fingerprint: k.Key.Fingerprint, Label: k.Key.Label, Certs: cluster.NewCerts([]string{digest})}
-		if ends := v.Now.AddDate(0, 0, []int{900, 9, -1}[i%5%3]); i%5 < 3 {
-			name := fmt.Sprint(text, " ", i+1)
-			with.Catalogs[k.Slot].Add(&issuing.Brief{SHA256: digest, Key: k.Key.Fingerprint, Subject: "CN=" + name + ",O=Example", Name: name, Serial: fmt.Sprintf("a1b%x", i+1), Due: ends.AddDate(0, 0, -30), Ends: ends})
-		}
-	}
-	return &with
+func matrixOf(v *situation.Situation) base.Page {
+	return keypages.NewCoveragePage(v, asking(situation.KeyFilter{}, "", 1))
 }
 
 // keyListPages are the lists of keys and certificates, and the search.
-func keyListPages(v *situation.Situation, text string) (list []page) {
-	v = certified(v, text)
+func keyListPages(v *situation.Situation, text string) (list []base.Page) {
+	v = pagetest.Certified(v, text)
 	if len(v.Coverage) > 1 {
 		v.Coverage[1].Stays, v.Coverage[1].Alone = true, true
 	}
 	all, none := asking(situation.KeyFilter{}, "", 1), asking(situation.KeyFilter{Slot: "Slot01", Show: situation.ShowGaps, Node: "node2", Text: text + "!"}, "-key", 2)
-	list = []page{newKeysPage(v, all), newKeysPage(v, none), newCoveragePage(v, all), newCoveragePage(v, none), newCertificatesPage(v, all), keylessPage(v, text, 2)}
+	list = []base.Page{keypages.NewKeysPage(v, all), keypages.NewKeysPage(v, none), keypages.NewCoveragePage(v, all), keypages.NewCoveragePage(v, none), certpages.NewCertificatesPage(v, all), keylessPage(v, text, 2)}
 	for _, q := range []string{text, "node", "", "nothing at all", strings.Repeat("x", 2000)} {
-		list = append(list, newSearchPage(v, keylist.ParseQuery(q), mayAll))
+		list = append(list, daemonpages.NewSearchPage(v, keylist.ParseQuery(q), pagetest.MayAll))
 	}
 	return list
 }
 
 // TestKeyList: filters, orders and pages.
 func TestKeyList(t *testing.T) {
-	v := certified(plainSituation(3, 5, 250), "Server")
+	v := pagetest.Certified(pagetest.PlainSituation(3, 5, 250), "Server")
 	v.Coverage[7].Nodes["node2"], v.Coverage[8].Nodes["node3"] = coverage.Missing, coverage.Unknown
 	fingerprint := strings.ToUpper(strings.TrimSuffix(regexp.MustCompile("..").ReplaceAllString(v.Coverage[10].Key.Fingerprint, "$0:"), ":"))
 	text := func(text string) situation.KeyFilter { return situation.KeyFilter{Text: text} }
@@ -100,7 +72,7 @@ func TestKeyList(t *testing.T) {
 		{text("pkcs11:token=Slot03;object=key%2D003;id=%C0%FF%EE?pin-value=1234"), "", 1, 1, 1, "key-003"},
 		{text("pkcs11:object=key-003;id=%01"), "", 1, 0, 0, ""}, {text("nothing"), "", 1, 0, 0, ""}, {text(",,"), "", 1, 0, 0, ""},
 	} {
-		got, first := newKeysPage(v, asking(c.filter, c.sort, c.page)).Data.(keyTable[keyRow]), ""
+		got, first := keypages.NewKeysPage(v, asking(c.filter, c.sort, c.page)).Data.(keypages.KeyTable[keypages.KeyRow]), ""
 		if len(got.Rows) > 0 {
 			first = got.Rows[0].Key.Label
 		}
@@ -117,7 +89,7 @@ func TestKeyList(t *testing.T) {
 
 // TestCopies: only a key that every node has shown is green.
 func TestCopies(t *testing.T) {
-	v := plainSituation(3, 1, 1)
+	v := pagetest.PlainSituation(3, 1, 1)
 	for p, want := range map[coverage.Presence]string{
 		coverage.Present: "ok 3 of 3 []", coverage.LeftOut: "ok 2 of 2 []", coverage.Unknown: "mute 2 of 3 [Unknown: node2]", coverage.SlotDown: "mute 2 of 3 [Slot closed: node2]",
 		coverage.Missing: "bad 2 of 3 [Missing: node2]", coverage.Incomplete: "bad 2 of 3 [Incomplete: node2]", coverage.Removed: "bad 2 of 3 [Removed here: node2]",
@@ -133,7 +105,7 @@ func TestCopies(t *testing.T) {
 
 // TestSingleCopy: the only copy is not green, also in a cluster of one node.
 func TestSingleCopy(t *testing.T) {
-	v := plainSituation(1, 1, 1)
+	v := pagetest.PlainSituation(1, 1, 1)
 	if m := keylist.CopiesOf(v, &v.Coverage[0]).Mark; m.Word != "1 of 1" || m.Tone == "ok" {
 		t.Errorf("%+v", m)
 	}
@@ -141,21 +113,12 @@ func TestSingleCopy(t *testing.T) {
 
 // TestUnreadCertificates: each is counted for a node that can read it now, or for none.
 func TestUnreadCertificates(t *testing.T) {
-	v := certified(plainSituation(3, 1, 10), "Server")
+	v := pagetest.Certified(pagetest.PlainSituation(3, 1, 10), "Server")
 	for _, c := range []struct{ offline, want string }{{"node1", "{2 [{node2 2}] 0}"}, {"node2", "{2 [{node3 2}] 0}"}, {"node3", "{2 [] 2}"}} {
 		delete(v.Seen, c.offline)
 		if got := fmt.Sprint(keylist.UnreadIn(v, "")); got != c.want {
 			t.Errorf("without %s: %s, want %s", c.offline, got, c.want)
 		}
-	}
-}
-
-func TestSearchForSigningClient(t *testing.T) {
-	v := plainSituation(1, 1, 1)
-	v.State.SigningClients = map[string]cluster.SigningClient{"builder-7": {}}
-	groups := newSearchPage(v, keylist.ParseQuery("builder-7"), mayAll).Data.(searchView).Groups
-	if len(groups) == 0 || groups[0].Hits[0].Path != paths.SigningClient("builder-7") {
-		t.Errorf("%+v", groups)
 	}
 }
 
@@ -262,32 +225,21 @@ func TestKeyPages(t *testing.T) {
 
 // BenchmarkKeyLists builds the lists of 100,000 keys, and searches these and as many audit entries.
 func BenchmarkKeyLists(b *testing.B) {
-	v := certified(plainSituation(3, 5, 100_000), "Server")
+	v := pagetest.Certified(pagetest.PlainSituation(3, 5, 100_000), "Server")
 	for i := range 100_000 {
 		v.State.Audit = append(v.State.Audit, cluster.Entry{Seq: uint64(i), Time: time.Now(), Node: "node1", Actor: root, Act: "key.create", Object: "slot/Slot01", Result: cluster.Done, Detail: fmt.Sprintf("EC P-256 key \"key-%d\", ID c0ffee, on node/node1", i)})
 	}
 	var all situation.KeyFilter
-	for name, build := range map[string]func() page{
-		"keys":         func() page { return newKeysPage(v, asking(all, "", 1)) },
-		"by expiry":    func() page { return newKeysPage(v, asking(all, "certificate", 1)) },
-		"certificates": func() page { return newCertificatesPage(v, asking(all, "expires", 1)) },
-		"search":       func() page { return newSearchPage(v, keylist.ParseQuery("nothing"), mayAll) },
+	for name, build := range map[string]func() base.Page{
+		"keys":         func() base.Page { return keypages.NewKeysPage(v, asking(all, "", 1)) },
+		"by expiry":    func() base.Page { return keypages.NewKeysPage(v, asking(all, "certificate", 1)) },
+		"certificates": func() base.Page { return certpages.NewCertificatesPage(v, asking(all, "expires", 1)) },
+		"search":       func() base.Page { return daemonpages.NewSearchPage(v, keylist.ParseQuery("nothing"), pagetest.MayAll) },
 	} {
 		b.Run(name, func(b *testing.B) {
 			for b.Loop() {
 				build()
 			}
 		})
-	}
-}
-
-func TestSearchFindsTasks(t *testing.T) {
-	v := plainSituation(3, 2, 4)
-	v.CAs = []issuing.CA{{Slot: "Slot01", Label: "root", Fingerprint: "0a"}}
-	for text, want := range map[string]string{"change PIN": pinPath, "How do I change the PIN of Slot02?": "/slots/Slot02/rotate",
-		"CRLs": "/certificates", "revoke root": paths.CRL("Slot01", "0a"), "delete key": "/keys", "Slot02": "/slots/Slot02"} {
-		if groups := newSearchPage(v, keylist.ParseQuery(text), mayAll).Data.(searchView).Groups; len(groups) == 0 || groups[0].Hits[0].Path != want {
-			t.Errorf("%q finds %+v, want %s first", text, groups, want)
-		}
 	}
 }

@@ -14,6 +14,11 @@ import (
 	"github.com/keyferry/keyferry/node/apps"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/people"
+	"github.com/keyferry/keyferry/webconf/internal/auditpages"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/internal/clientpages"
+	"github.com/keyferry/keyferry/webconf/internal/nodepages"
+	"github.com/keyferry/keyferry/webconf/internal/peoplepages"
 )
 
 // waitsFor is the error of an action that others have to approve.
@@ -22,50 +27,50 @@ func waitsFor(text string) error {
 }
 
 // adminPages are those of applications, nodes, people, policies and the audit log.
-func adminPages(v *situation.Situation, text string) []page {
+func adminPages(v *situation.Situation, text string) []base.Page {
 	policies := []approvals.PolicyView{{Policy: cluster.Policy{Act: "sync.build", Needs: 2, Role: cluster.SecurityOfficer, Signed: true, Set: v.Now, By: "account/" + text}, Could: 3},
 		{Policy: cluster.Policy{Act: text, Needs: 1, Role: text}, Could: 1}}
 	invitation := node.Invitation{Code: "AAAA-BBBB", Fingerprint: "AA:BB", Address: "node1:1", Expires: v.Now, Seconds: 3600}
 	waiting := node.Invitation{Code: "AAAA-BBBB", Fingerprint: "AA:BB", Address: text, Node: "node4", Seconds: 5400, Certified: true}
-	return slices.Concat(applicationPages(v, text), peoplePages(v, text), []page{
-		{Name: "cluster", Title: "Nodes", Nav: "/cluster", Data: newClusterView(v, listing.Request{})},
-		invitationPage(invitation, nil), invitationPage(waiting, waitsFor(text)),
-		plainRemoval.pageOf(v, coverage.Theft{Losses: coverage.Losses{Node: "node2", Member: true, Owner: true, Alone: 1}}, failed("remove", text)),
-		{Name: "renew", Title: "Renew", Nav: "/identity", Data: renewView{Holders: []string{text}, Key: "AA:BB"}},
-		{Name: "renew", Title: "Renew", Nav: "/identity", Form: failed("renew", text), Data: renewView{Key: "AA:BB"}},
+	return slices.Concat(applicationPages(v, text), peoplePages(v, text), []base.Page{
+		{Name: "cluster", Title: "Nodes", Nav: "/cluster", Data: nodepages.NewClusterView(v, listing.Request{})},
+		nodepages.InvitationPage(invitation, nil), nodepages.InvitationPage(waiting, waitsFor(text)),
+		nodepages.PlainRemoval.PageOf(v, coverage.Theft{Losses: coverage.Losses{Node: "node2", Member: true, Owner: true, Alone: 1}}, failed("remove", text)),
+		{Name: "renew", Title: "Renew", Nav: "/identity", Data: nodepages.RenewView{Holders: []string{text}, Key: "AA:BB"}},
+		{Name: "renew", Title: "Renew", Nav: "/identity", Form: failed("renew", text), Data: nodepages.RenewView{Key: "AA:BB"}},
 		{Name: "policies", Title: "Policies", Nav: "/policies", Data: policies[:0]},
 		{Name: "policies", Title: "Policies", Nav: "/policies", Data: policies},
-		{Name: "audit", Title: "Audit log", Nav: "/audit", Data: newAuditView(v, auditlog.Filter{}, 0, coveringOf(nil))},
-		{Name: "audit", Title: "Audit log", Nav: "/audit", Data: newAuditView(v, auditlog.Filter{Result: "failed", Text: text, Who: text, Since: v.Now, Alerts: true}, 1000, coveringOf(errors.New(text)))},
+		{Name: "audit", Title: "Audit log", Nav: "/audit", Data: auditpages.NewAuditView(v, auditlog.Filter{}, 0, coveringOf(nil))},
+		{Name: "audit", Title: "Audit log", Nav: "/audit", Data: auditpages.NewAuditView(v, auditlog.Filter{Result: "failed", Text: text, Who: text, Since: v.Now, Alerts: true}, 1000, coveringOf(errors.New(text)))},
 	})
 }
 
-func applicationPages(v *situation.Situation, text string) []page {
-	list := []page{programsPageOf(v, listing.Request{}, "", fixedKeys{}), applicationFormOf(v, nil, node.RestartTargets{}, newForm("app", nil)), applicationFormOf(v, nil, node.RestartTargets{}, failed("app", text))}
+func applicationPages(v *situation.Situation, text string) []base.Page {
+	list := []base.Page{clientpages.ProgramsPageOf(v, listing.Request{}, "", fixedKeys{}), clientpages.ApplicationFormOf(v, nil, node.RestartTargets{}, base.NewForm("app", nil)), clientpages.ApplicationFormOf(v, nil, node.RestartTargets{}, failed("app", text))}
 	for _, name := range slices.Sorted(maps.Keys(v.State.Apps))[:min(1, len(v.State.Apps))] {
 		a := v.State.Apps[name]
 		files := []apps.CodeFile{{Slot: text, Path: text, URI: text, There: true}, {Slot: "b", URI: text, Problem: text}}
 		targets := node.RestartTargets{Dir: text, Units: []string{text}, Codes: text, Kubernetes: []string{text}, Webhooks: []string{text}}
-		list = append(list, applicationPageOf(v, a, files, errors.New(text)), applicationFormOf(v, &a, targets, formOf(a)), removeApplicationDialog(a).page(failed("remove", text)))
+		list = append(list, clientpages.ApplicationPageOf(v, a, files, errors.New(text)), clientpages.ApplicationFormOf(v, &a, targets, clientpages.ApplicationValues(a)), clientpages.RemoveApplicationDialog(a).Page(failed("remove", text)))
 	}
 	return list
 }
 
-func peoplePages(v *situation.Situation, text string) []page {
+func peoplePages(v *situation.Situation, text string) []base.Page {
 	people := []people.Person{
 		{Name: "alice", FullName: text, Factors: []string{"totp", "passkey", "certificate"}, LockedOn: []string{text}, Roles: []cluster.RoleGrant{{Role: cluster.SecurityOfficer}, {Role: cluster.CryptoOfficer}}, Created: v.Now, By: "console/" + text, LastLogin: v.Now},
 		{Name: "otto", FullName: text, Roles: []cluster.RoleGrant{{Role: cluster.CryptoUser, Slots: []string{text, "Slot01"}}}, Created: v.Now, By: "account/alice", MustChange: true},
 		{Name: "berta", Roles: []cluster.RoleGrant{}, Created: v.Now, By: "account/alice"},
 		{Name: "dora", Disabled: true, Created: v.Now, By: "account/alice"},
 	}
-	list := []page{
-		peoplePageOf(listing.Request{}, people, "alice"),
-		{Name: "roles", Title: "Roles", Nav: "/roles", Data: newRolesView()},
-		personFormOf(v, nil, "alice", failed("person", text)),
-		temporaryPasswordPage(text, "secret", waitsFor(text)),
+	list := []base.Page{
+		peoplepages.PeoplePageOf(listing.Request{}, people, "alice"),
+		{Name: "roles", Title: "Roles", Nav: "/roles", Data: peoplepages.NewRolesView()},
+		peoplepages.PersonFormOf(v, nil, "alice", failed("person", text)),
+		peoplepages.TemporaryPasswordPage(text, "secret", waitsFor(text)),
 	}
 	for _, p := range people {
-		list = append(list, page{Name: "person", Title: "Account", Nav: "/people", Data: newPersonRow(p, "alice")}, personFormOf(v, &p, "alice", personForm(p)))
+		list = append(list, base.Page{Name: "person", Title: "Account", Nav: "/people", Data: peoplepages.NewPersonRow(p, "alice")}, peoplepages.PersonFormOf(v, &p, "alice", peoplepages.PersonForm(p)))
 	}
 	return list
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/webconf/internal/base"
 )
 
 var plannedSlots = flag.Int("planned-slots", 20, "the slots in the model of BenchmarkPlannedPages")
@@ -35,12 +36,12 @@ func newModelConsole(t testing.TB, a *appliance, s *cluster.State) *modelConsole
 	for name := range s.Nodes {
 		m.seen[name] = acts.Seen{Answers: true, Health: acts.Health{Admin: true, Findings: &acts.Findings{}}}
 	}
-	m.handler = a.web.router(consoleRoutes(), func(c *call) error { c.now = m.source.GlanceAt(m.look); return c.fromBrowser() }, errorPage)
+	m.handler = a.web.console.Router(consoleRoutes(), func(c *base.Call) error { c.Situation = m.source.GlanceAt(m.look); return c.FromBrowser() }, base.ErrorPage)
 	return m
 }
 
 func (m *modelConsole) look() *situation.Situation {
-	v := m.a.web.now.LookHere(m.a.Member)
+	v := m.a.web.console.Situations.LookHere(m.a.Member)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	v.State, v.Seen = m.state, m.seen

@@ -11,6 +11,8 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/webconf/internal/alertpages"
+	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
@@ -22,7 +24,7 @@ func duringComparison(a *appliance, source *situation.Source) *situation.Situati
 		if calls.Add(1) == 1 {
 			<-release
 		}
-		return a.web.now.LookHere(a.Member)
+		return a.web.console.Situations.LookHere(a.Member)
 	}
 	v := source.GlanceAt(look)
 	close(release)
@@ -45,7 +47,7 @@ func TestPagesWhileComparing(t *testing.T) {
 	a.sees(t, 2)
 
 	var now *situation.Situation
-	console := &directConsole{a, a.web.router(consoleRoutes(), func(c *call) error { c.now = now; return c.fromBrowser() }, errorPage), sessionCookies(t, a)}
+	console := &directConsole{a, a.web.console.Router(consoleRoutes(), func(c *base.Call) error { c.Situation = now; return c.FromBrowser() }, base.ErrorPage), sessionCookies(t, a)}
 	const placeholder, banner = "<h2>Keys are being compared</h2>", `id="compared"`
 	key := paths.Key("demo", old.Coverage[0].Key.Fingerprint)
 	for _, path := range []string{"/", "/alerts", "/keys", "/coverage", "/certificates", "/search?q=first", "/slots", "/slots/demo", "/slots/demo/sync", "/sync",
@@ -73,14 +75,14 @@ func TestPagesWhileComparing(t *testing.T) {
 				t.Errorf("%s is not current: %s", path, file)
 			}
 		}
-		p := page{Name: "alerts", Title: "Alerts", Data: newAlertsView(now, nil), frame: frame{Menu: menu, headerCounts: headerCountsOf(now, nil, cluster.Actor{})}}
-		d, err := a.web.views.renderPage(p)
-		if html := string(d.html); err != nil || strings.Contains(html, "<h2>No alerts</h2>") || !strings.Contains(html, "not known yet") {
+		p := base.Page{Name: "alerts", Title: "Alerts", Data: alertpages.NewAlertsView(now, nil), Frame: base.Frame{Menu: base.Menu, HeaderCounts: base.HeaderCountsOf(now, nil, cluster.Actor{})}}
+		d, err := a.web.console.Views.RenderPage(p)
+		if html := string(d.HTML); err != nil || strings.Contains(html, "<h2>No alerts</h2>") || !strings.Contains(html, "not known yet") {
 			t.Errorf("without alerts: %v\n%s", err, html)
 		}
 	}
-	forwarded := whileComparing(page{Name: "alerts", Data: newAlertsView(old, nil), frame: frame{Via: "node2"}}, old)
-	if p, err := a.web.views.renderBlocks(forwarded); err != nil || !strings.Contains(string(p.Content), banner) {
+	forwarded := base.WhileComparing(base.Page{Name: "alerts", Data: alertpages.NewAlertsView(old, nil), Frame: base.Frame{Via: "node2"}}, old)
+	if p, err := a.web.console.Views.RenderBlocks(forwarded); err != nil || !strings.Contains(string(p.Content), banner) {
 		t.Errorf("for another node: %v\n%s", err, p.Content)
 	}
 	now = nil

@@ -11,13 +11,14 @@ import (
 
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
+	"github.com/keyferry/keyferry/webconf/internal/base"
 )
 
 // TestScriptInABrowser runs console.js in the real layout, around content that the test changes.
 func TestScriptInABrowser(t *testing.T) {
 	t.Parallel()
 	c := newChromium(t)
-	files, err := newStatic()
+	files, err := base.NewStatic()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -36,22 +37,22 @@ func TestScriptInABrowser(t *testing.T) {
 			`<form method="post" action="/"><table><thead><tr><th class="pick"></th><th>Key</th></tr></thead><tbody>` + rows + `</tbody></table></form>` + extra))
 	}
 	site := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if f, ok := files.files[path.Base(r.URL.Path)]; ok {
-			w.Header().Set("Content-Type", f.kind)
-			w.Write(f.plain())
+		if f, ok := files.Files[path.Base(r.URL.Path)]; ok {
+			w.Header().Set("Content-Type", f.Kind)
+			w.Write(f.Plain())
 			return
 		}
-		if cookie, err := r.Cookie(zoneCookie); err == nil {
+		if cookie, err := r.Cookie(base.ZoneCookie); err == nil {
 			zone.Store(cookie.Value)
 		}
-		d, err := views.renderLayout(renderedPage{page: page{Title: "Keys", Live: true, Refresh: 1,
-			frame: frame{Node: "node1", Account: "alice", Menu: menu, Others: []crumb{{"node2", "https://node2.example/"}}}}, Content: content.Load().(template.HTML)})
+		d, err := views.RenderLayout(base.RenderedPage{Page: base.Page{Title: "Keys", Live: true, Refresh: 1,
+			Frame: base.Frame{Node: "node1", Account: "alice", Menu: base.Menu, Others: []base.Crumb{{Text: "node2", Path: "https://node2.example/"}}}}, Content: content.Load().(template.HTML)})
 		if err != nil || down.Load() {
 			http.Error(w, fmt.Sprint(err), http.StatusBadGateway)
 			return
 		}
-		w.Header().Set("Content-Security-Policy", policyOf(d.scripts))
-		w.Write(d.html)
+		w.Header().Set("Content-Security-Policy", base.PolicyOf(d.Scripts))
+		w.Write(d.HTML)
 	}))
 	t.Cleanup(site.Close)
 	until := func(condition string) {

@@ -12,6 +12,7 @@ import (
 	"sync"
 
 	"github.com/keyferry/keyferry/internal/web/authn"
+	"github.com/keyferry/keyferry/webconf/internal/base"
 )
 
 // HTTPServer is how the console is served, with the limits that hold before a handler runs. Its listener should be a
@@ -22,12 +23,12 @@ func (s *Server) HTTPServer() *http.Server {
 		ConnContext:       func(ctx context.Context, c net.Conn) context.Context { return withGuest(s.ConsoleContext(ctx, c), c) },
 		TLSConfig:         s.consoleTLS(),
 		ReadHeaderTimeout: headTime,
-		ReadTimeout:       uploadTime,
-		WriteTimeout:      uploadTime,
+		ReadTimeout:       base.UploadTime,
+		WriteTimeout:      base.UploadTime,
 		IdleTimeout:       quietTime,
 		MaxHeaderBytes:    maxHead,
 		HTTP2:             &http.HTTP2Config{MaxConcurrentStreams: maxRequests, WriteByteTimeout: stuckTime},
-		ErrorLog:          slog.NewLogLogger(s.log.Handler(), slog.LevelDebug), // failed handshakes of strangers
+		ErrorLog:          slog.NewLogLogger(s.console.Log.Handler(), slog.LevelDebug), // failed handshakes of strangers
 	}
 	s.servePKCS11(server)
 	return server

@@ -8,14 +8,15 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/webconf/internal/pagetest"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 // TestLockProblems: a lock is a problem for as long as it holds.
 func TestLockProblems(t *testing.T) {
-	v := plainSituation(3, 1, 0)
+	v := pagetest.PlainSituation(3, 1, 0)
 	v.State.Accounts["bob"] = cluster.Account{Name: "bob", Locks: []cluster.Lock{{Node: "node1", Until: v.Now.Add(-time.Second)}, {Node: "node2", Until: v.Now.Add(time.Minute)}}}
-	backUp(v.State)
+	pagetest.BackUp(v.State)
 	list := v.Problems()
 	if len(list) != 1 || list[0].Severity != situation.Warn || list[0].Path != paths.Login("bob") || list[0].Text != "Too many wrong passwords for the account bob: it is locked on node2." {
 		t.Errorf("problems: %+v", list)

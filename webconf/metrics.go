@@ -7,4 +7,6 @@ import (
 )
 
 // Metrics serves Prometheus what this node knows at that moment. The caller decides who may ask.
-func (s *Server) Metrics() http.Handler { return metrics.Handler(s.node, &s.now, s.certificate, s.log) }
+func (s *Server) Metrics() http.Handler {
+	return metrics.Handler(s.console.Node, &s.console.Situations, s.console.Certificate, s.console.Log)
+}

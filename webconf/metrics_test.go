@@ -12,6 +12,7 @@ import (
 
 	"github.com/keyferry/keyferry/internal/status/metrics"
 	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/webconf/internal/pagetest"
 	"github.com/prometheus/client_golang/prometheus/testutil/promlint"
 	dto "github.com/prometheus/client_model/go"
 	"github.com/prometheus/common/expfmt"
@@ -57,11 +58,11 @@ func metricsOf(v *situation.Situation) http.Handler {
 
 // TestMetrics: what the numbers are where all is well, and where much is wrong.
 func TestMetrics(t *testing.T) {
-	well := plainSituation(3, 2, 10)
+	well := pagetest.PlainSituation(3, 2, 10)
 	slot := well.State.Slots["Slot01"]
 	slot.Sync.Ready = 2
 	well.State.Slots["Slot01"] = slot
-	ill := degraded(withHistory(plainSituation(3, 2, 14), 5, "text"))
+	ill := pagetest.Degraded(pagetest.WithHistory(pagetest.PlainSituation(3, 2, 14), 5, "text"))
 	for _, k := range ill.Coverage {
 		k.Lacking["node2"] = ill.Now.Add(-time.Hour)
 	}
@@ -100,7 +101,7 @@ func TestMetrics(t *testing.T) {
 // TestMetricsInTrouble: a label that wants to be more is text; a panic ends neither the daemon nor tells why; before the
 // node is a member it says so.
 func TestMetricsInTrouble(t *testing.T) {
-	if got := scrape(t, metricsOf(withHostile(degraded(withHistory(plainSituation(3, 1, 6), 6, evil)), evil))); got["keyferry_slot_ready_nodes{slot="+evil+"}"] != 3 {
+	if got := scrape(t, metricsOf(pagetest.WithHostile(pagetest.Degraded(pagetest.WithHistory(pagetest.PlainSituation(3, 1, 6), 6, pagetest.Evil)), pagetest.Evil))); got["keyferry_slot_ready_nodes{slot="+pagetest.Evil+"}"] != 3 {
 		t.Errorf("%v", got)
 	}
 	var log logBuffer
@@ -113,7 +114,7 @@ func TestMetricsInTrouble(t *testing.T) {
 
 // TestMetricsSize: how many series there are depends on slots and nodes, and never on keys.
 func TestMetricsSize(t *testing.T) {
-	few, many := scrape(t, metricsOf(degraded(plainSituation(3, 4, 100)))), scrape(t, metricsOf(degraded(plainSituation(3, 4, 5000))))
+	few, many := scrape(t, metricsOf(pagetest.Degraded(pagetest.PlainSituation(3, 4, 100)))), scrape(t, metricsOf(pagetest.Degraded(pagetest.PlainSituation(3, 4, 5000))))
 	if len(few) != len(many) || len(few) > 300 {
 		t.Errorf("%d series with 100 keys, %d with 5,000", len(few), len(many))
 	}
@@ -123,7 +124,7 @@ func TestMetricsSize(t *testing.T) {
 func BenchmarkMetrics(b *testing.B) {
 	for _, keys := range []int{100, 5000} {
 		b.Run(fmt.Sprint(keys), func(b *testing.B) {
-			h := metricsOf(withHistory(plainSituation(5, 20, keys), 200, "text"))
+			h := metricsOf(pagetest.WithHistory(pagetest.PlainSituation(5, 20, keys), 200, "text"))
 			for b.Loop() {
 				w := httptest.NewRecorder()
 				if h.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/metrics", nil)); w.Code != http.StatusOK {

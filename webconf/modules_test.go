@@ -15,16 +15,18 @@ import (
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/libraries"
 	"github.com/keyferry/keyferry/node/modules"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/internal/hsmpages"
 )
 
-func modulePages(v *situation.Situation, text string) []page {
+func modulePages(v *situation.Situation, text string) []base.Page {
 	secret := libraries.Library{ID: text, Path: text, Asks: []libraries.Setting{{Name: "a", Label: text, Secret: true}, {Name: "b", Label: "B", Optional: true}}}
 	entries := []modules.Entry{{Name: "softhsm", Library: text, Configured: true, Slots: []string{text}}, {Name: "luna", Nickname: text, Library: text, Problem: text, By: "account/alice", Time: v.Now},
 		{Name: "old", Nickname: text, Library: text, Disabled: true, Slots: []string{text, "b"}, By: "account/alice", Time: v.Now}}
-	return []page{
-		{Name: "modules", Title: "Modules", Nav: "/hsm", Data: modulesView{v.Node, entries, []libraries.Library{secret, {ID: "/x.so", Path: "/x.so", Problem: text}}}},
-		{Name: "modules", Title: "Modules", Nav: "/hsm", Data: modulesView{Node: v.Node}},
-		{Name: "newmodule", Title: "Register", Nav: "/hsm", Crumbs: moduleCrumbs, Form: failed("module", text), Data: newModuleView{v.Node, secret}},
+	return []base.Page{
+		{Name: "modules", Title: "Modules", Nav: "/hsm", Data: hsmpages.ModulesView{Node: v.Node, Modules: entries, Libraries: []libraries.Library{secret, {ID: "/x.so", Path: "/x.so", Problem: text}}}},
+		{Name: "modules", Title: "Modules", Nav: "/hsm", Data: hsmpages.ModulesView{Node: v.Node}},
+		{Name: "newmodule", Title: "Register", Nav: "/hsm", Crumbs: hsmpages.ModuleCrumbs, Form: failed("module", text), Data: hsmpages.NewModuleView{Node: v.Node, Library: secret}},
 		{Name: "module", Title: "Module", Nav: "/hsm", Form: failed("nickname", text), Data: entries[1]},
 		{Name: "module", Title: "Module", Nav: "/hsm", Form: failed("remove", text), Data: entries[2]},
 	}

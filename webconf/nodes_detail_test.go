@@ -10,14 +10,17 @@ import (
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/hsms"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/internal/nodepages"
+	"github.com/keyferry/keyferry/webconf/internal/pagetest"
 )
 
-func nodePageOf(v *situation.Situation, name string, r hsms.Report, current bool) page {
-	return page{Name: "node", Title: "Node " + name, Nav: "/cluster", Data: newNodeView(v, name, r, current)}
+func nodePageOf(v *situation.Situation, name string, r hsms.Report, current bool) base.Page {
+	return base.Page{Name: "node", Title: "Node " + name, Nav: "/cluster", Data: nodepages.NewNodeView(v, name, r, current)}
 }
 
 // nodePages are the pages of up to three nodes, with and without a report.
-func nodePages(v *situation.Situation, text string) (list []page) {
+func nodePages(v *situation.Situation, text string) (list []base.Page) {
 	r := hsms.Report{Time: v.Now, HSMs: []hsms.HSM{{Module: "softhsm", Library: text, Version: text, Manufacturer: text, Model: text, Firmware: text, Up: true}, {Module: "luna", Problem: text}, {Module: "off", Disabled: true}}}
 	for _, name := range v.Names()[:min(3, len(v.State.Nodes))] {
 		list = append(list, nodePageOf(v, name, r, true), nodePageOf(v, name, hsms.Report{}, false))
@@ -28,7 +31,7 @@ func nodePages(v *situation.Situation, text string) (list []page) {
 // TestNodePage: old data is never shown as current.
 func TestNodePage(t *testing.T) {
 	t.Parallel()
-	files, err := newStatic()
+	files, err := base.NewStatic()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -50,7 +53,7 @@ func TestNodePage(t *testing.T) {
 		"no current report":  {func(*acts.Seen) {}, full, false, []string{"Not known"}, []string{"Running"}},
 		"down after reports": {func(s *acts.Seen) { s.Health.Modules = []string{"luna"} }, full, true, []string{"Not running"}, []string{"Running"}},
 	} {
-		v := plainSituation(2, 1, 1)
+		v := pagetest.PlainSituation(2, 1, 1)
 		restart := cluster.Restart{Kind: cluster.RestartCommand, Target: "restart"}
 		v.State.Apps["ejbca"] = cluster.App{Name: "ejbca", Restart: restart, Runs: map[string]cluster.Run{"node2": {Time: v.Now, OK: true}}}
 		v.State.Apps["elsewhere"] = cluster.App{Name: "elsewhere", Restart: restart, Nodes: []string{"node1"}, Runs: map[string]cluster.Run{"node2": {Time: v.Now, OK: true}}}
@@ -60,8 +63,8 @@ func TestNodePage(t *testing.T) {
 		c.change(&seen)
 		v.Seen["node2"] = seen
 		p := nodePageOf(v, "node2", hsms.Report{Time: v.Now, HSMs: []hsms.HSM{c.module}}, c.current)
-		p.may = func(cluster.Permission, string) bool { return true }
-		html, err := views.draw(p)
+		p.Permits = func(cluster.Permission, string) bool { return true }
+		html, err := draw(views, p)
 		if err != nil {
 			t.Fatal(err)
 		}

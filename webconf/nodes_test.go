@@ -15,6 +15,9 @@ import (
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/internal/nodepages"
+	"github.com/keyferry/keyferry/webconf/internal/pagetest"
 )
 
 // TestRemoveNode takes a node out of a real cluster, with the name typed, and after others have approved it.
@@ -129,11 +132,11 @@ func TestEnteringNodes(t *testing.T) {
 		{cluster.Connecting, 11 * time.Minute, "Otherwise remove the node here"},
 		{cluster.Connected, time.Second, ""},
 	} {
-		v := plainSituation(2, 0, 0)
+		v := pagetest.PlainSituation(2, 0, 0)
 		n := v.State.Nodes["node2"]
 		n.Status, n.Joined = c.status, now.Add(-c.ago)
 		v.State.Nodes["node2"], v.Now = n, now
-		if got := newClusterView(v, listing.Request{}).Nodes.Rows[1].Entry; !strings.Contains(got, c.want) || (c.want == "") != (got == "") {
+		if got := nodepages.NewClusterView(v, listing.Request{}).Nodes.Rows[1].Entry; !strings.Contains(got, c.want) || (c.want == "") != (got == "") {
 			t.Errorf("%s for %s: %q", c.status, c.ago, got)
 		}
 	}
@@ -170,7 +173,7 @@ func TestEnteringNodes(t *testing.T) {
 	if !strings.Contains(r.body, "data-poll") {
 		t.Error("the page does not update itself")
 	}
-	if r := b.post("/cluster/invitations", "node", "node3", "hours", "1"); strings.Contains(r.body, "data-poll") || !strings.Contains(r.body, consoleScript) {
+	if r := b.post("/cluster/invitations", "node", "node3", "hours", "1"); strings.Contains(r.body, "data-poll") || !strings.Contains(r.body, base.ConsoleScript) {
 		t.Error("the page that shows a code goes away by itself, or has no copy buttons")
 	}
 }

@@ -10,9 +10,11 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/status/notify"
+	"github.com/keyferry/keyferry/webconf/internal/alertpages"
+	"github.com/keyferry/keyferry/webconf/internal/base"
 )
 
-func notificationPages(now time.Time, text string) []page {
+func notificationPages(now time.Time, text string) []base.Page {
 	before := now.Add(-5 * time.Minute)
 	o := notify.Overview{
 		Recipients: []notify.RecipientView{
@@ -25,7 +27,7 @@ func notificationPages(now time.Time, text string) []page {
 			{ID: "node_offline-0123456789ab", Text: "Node node3 is offline.", Began: before, Held: true},
 		},
 	}
-	return []page{notificationsPageOf(notify.Overview{}, nil, nil), notificationsPageOf(o, nil, []notify.TestResult{{Recipient: "on-call", Node: "node1", Delivered: true}, {Recipient: "chat", Node: "node1", Error: text}})}
+	return []base.Page{alertpages.NotificationsPageOf(notify.Overview{}, nil, nil), alertpages.NotificationsPageOf(o, nil, []notify.TestResult{{Recipient: "on-call", Node: "node1", Delivered: true}, {Recipient: "chat", Node: "node1", Error: text}})}
 }
 
 // The page of one node shows and tests the recipients of another. The recipients here are stand-ins.
@@ -38,7 +40,7 @@ func TestNotificationsByPages(t *testing.T) {
 	b.post("/notifications/test").wants(t, http.StatusConflict, "no recipients")
 
 	got := make(chan notify.Message, 1)
-	nodes[1].web.node.Reporter().SetRecipients([]notify.Recipient{
+	nodes[1].web.console.Node.Reporter().SetRecipients([]notify.Recipient{
 		{Name: "ops", Kind: "mail", Where: "ops@example.org", Severity: "warn", Send: func(_ context.Context, m []notify.Message) error { got <- m[0]; return nil }},
 		{Name: "chat", Kind: "slack", Where: "chat.example.org", Severity: "warn", Send: func(context.Context, []notify.Message) error { return errors.New("chat.example.org answers 410") }},
 	})
@@ -61,7 +63,7 @@ func TestNotificationsByPages(t *testing.T) {
 
 func TestNextAttemptIsNeverPast(t *testing.T) {
 	t.Parallel()
-	files, err := newStatic()
+	files, err := base.NewStatic()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -71,9 +73,9 @@ func TestNextAttemptIsNeverPast(t *testing.T) {
 	}
 	for wait, due := range map[time.Duration]bool{-6 * time.Second: true, time.Hour: false} {
 		o := notify.Overview{Recipients: []notify.RecipientView{{Name: "ops", Failures: 1, Next: time.Now().Add(wait)}}}
-		p := notificationsPageOf(o, nil, nil)
-		p.may = func(cluster.Permission, string) bool { return true }
-		html, err := views.draw(p)
+		p := alertpages.NotificationsPageOf(o, nil, nil)
+		p.Permits = func(cluster.Permission, string) bool { return true }
+		html, err := draw(views, p)
 		if err != nil || strings.Contains(string(html), "next attempt now") != due {
 			t.Errorf("in %v: %v\n%s", wait, err, html)
 		}

@@ -11,26 +11,10 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/backups"
+	"github.com/keyferry/keyferry/webconf/internal/alertpages"
+	"github.com/keyferry/keyferry/webconf/internal/backuppages"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
-
-func TestMisplacedSecretsAreNotShownAgain(t *testing.T) {
-	const key = "-----BEGIN OPENSSH PRIVATE KEY-----\nAAAA\n-----END OPENSSH PRIVATE KEY-----\n"
-	for _, c := range []struct {
-		field, value string
-		stays        bool
-	}{
-		{"issuers", key, false}, {"host_key", key, false}, {"host_key", "ssh-ed25519 AAAA", true},
-		{"address", "sftp://u:secret@nas.example/d", false}, {"address", "https://id:se/cret@s3.example/b", false},
-		{"address", "https://s3.example/b?key=secret", false}, {"smtp", "u:secret@mail.example:587", false},
-		{"address", "sftp://u@nas.example:22/d", true}, {"address", "/mnt/a:b@c", true}, {"smtp", "mail.example:587", true},
-	} {
-		f := newForm("destination", map[string]string{c.field: c.value})
-		if dropMisplacedSecrets(f); (f.Value(c.field) == c.value) != c.stays {
-			t.Errorf("%s %q is shown as %q", c.field, c.value, f.Value(c.field))
-		}
-	}
-}
 
 // TestAddedDestinationAndRecipient sets both once, for three nodes of which the last allows no address.
 func TestAddedDestinationAndRecipient(t *testing.T) {
@@ -57,9 +41,9 @@ func TestAddedDestinationAndRecipient(t *testing.T) {
 	b.post("/policies", "act", "recipient.set", "needs", "1", "role", cluster.SecurityOfficer).wants(t, http.StatusSeeOther)
 
 	recipient := []string{"kind", "json", "name", "tickets", "severity", "bad", "bearer_secret", "secret-bearer", "url"}
-	refused := b.post(newRecipientPath, append(recipient, "https://other.example/secret-path")...)
+	refused := b.post(alertpages.NewRecipientPath, append(recipient, "https://other.example/secret-path")...)
 	refused.wants(t, http.StatusUnprocessableEntity, "allowed_addresses")
-	request := b.post(newRecipientPath, append(recipient, hook.URL+"/secret-path")...).location()
+	request := b.post(alertpages.NewRecipientPath, append(recipient, hook.URL+"/secret-path")...).location()
 	bob.get(request).wants(t, http.StatusOK, hook.URL)
 	if len(a.State().Recipients) > 0 {
 		t.Fatal("the recipient was added without approval")
@@ -80,15 +64,15 @@ func TestAddedDestinationAndRecipient(t *testing.T) {
 	eventually(t, "the alert", func() bool {
 		return strings.Contains(b.get(paths.Alerts).text(), "node3 cannot send to the recipient tickets")
 	})
-	for _, r := range []reply{refused, b.get(request), b.get(paths.Notifications), b.get(recipientsPath + "/tickets"), b.get("/audit"), {body: a.log.String()}} {
+	for _, r := range []reply{refused, b.get(request), b.get(paths.Notifications), b.get(alertpages.RecipientsPath + "/tickets"), b.get("/audit"), {body: a.log.String()}} {
 		if strings.Contains(r.body, "secret-path") || strings.Contains(r.body, "secret-bearer") {
 			t.Errorf("a secret is in %.200q", r.text())
 		}
 	}
 
-	b.post(newDestinationPath, "kind", "directory", "name", "nas", "address", t.TempDir()).wants(t, http.StatusUnprocessableEntity, "allowed_addresses")
-	b.follow(b.post(newDestinationPath, "kind", "directory", "name", "nas", "address", nas+"/")).wants(t, http.StatusOK, "is saved", nas)
-	b.post(newDestinationPath, "kind", "directory", "name", "nas", "address", nas).wants(t, http.StatusUnprocessableEntity, "exists already")
+	b.post(backuppages.NewDestinationPath, "kind", "directory", "name", "nas", "address", t.TempDir()).wants(t, http.StatusUnprocessableEntity, "allowed_addresses")
+	b.follow(b.post(backuppages.NewDestinationPath, "kind", "directory", "name", "nas", "address", nas+"/")).wants(t, http.StatusOK, "is saved", nas)
+	b.post(backuppages.NewDestinationPath, "kind", "directory", "name", "nas", "address", nas).wants(t, http.StatusUnprocessableEntity, "exists already")
 	b.post(paths.Destinations+"/nas", "kind", "directory", "version", "1", "address", nas).wants(t, http.StatusConflict, "in the meantime")
 	for _, n := range nodes {
 		eventually(t, n.Name()+" has the destination", func() bool { return len(n.Backups.Runs()) == 2 })

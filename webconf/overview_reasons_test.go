@@ -14,6 +14,13 @@ import (
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/hsms"
 	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/webconf/internal/alertpages"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/internal/clientpages"
+	"github.com/keyferry/keyferry/webconf/internal/keypages"
+	"github.com/keyferry/keyferry/webconf/internal/outboundform"
+	"github.com/keyferry/keyferry/webconf/internal/pagetest"
+	"github.com/keyferry/keyferry/webconf/internal/slotpages"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
@@ -22,7 +29,7 @@ func withoutSlot(v *situation.Situation, slot string, nodes ...string) {
 	for _, name := range nodes {
 		delete(v.State.Slots[slot].Seats, name)
 	}
-	setPresence(v, slot, coverage.SlotDown, nodes...)
+	pagetest.SetPresence(v, slot, coverage.SlotDown, nodes...)
 }
 
 // onlyOnNode1 leaves the first key in a slot that no other node has.
@@ -44,7 +51,7 @@ func backUpKey(v *situation.Situation, k coverage.KeyCoverage) {
 // TestPagesGiveReasons: a color or a figure comes with its cause, and with advice that fits.
 func TestPagesGiveReasons(t *testing.T) {
 	t.Parallel()
-	files, err := newStatic()
+	files, err := base.NewStatic()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -53,14 +60,22 @@ func TestPagesGiveReasons(t *testing.T) {
 		t.Fatal(err)
 	}
 	type sit = *situation.Situation
-	node2 := func(v sit) page { return nodePageOf(v, "node2", hsms.Report{}, false) }
-	front := func(v sit) page { return page{Name: "overview", Nav: "/", Data: newOverviewView(v, v.Alerts())} }
-	alerts := func(v sit) page { return page{Name: "alerts", Nav: paths.Alerts, Data: newAlertsView(v, v.Alerts())} }
-	slots := func(v sit) page { return page{Name: "slots", Nav: "/slots", Data: newSlotsView(v, listing.Request{})} }
-	sync := func(v sit) page { return syncPageOf(newSyncView(v, nil, listing.Request{}, false), nil) }
-	forwardedSync := func(v sit) page {
+	node2 := func(v sit) base.Page { return nodePageOf(v, "node2", hsms.Report{}, false) }
+	front := func(v sit) base.Page {
+		return base.Page{Name: "overview", Nav: "/", Data: alertpages.NewOverviewView(v, v.Alerts())}
+	}
+	alerts := func(v sit) base.Page {
+		return base.Page{Name: "alerts", Nav: paths.Alerts, Data: alertpages.NewAlertsView(v, v.Alerts())}
+	}
+	slots := func(v sit) base.Page {
+		return base.Page{Name: "slots", Nav: "/slots", Data: slotpages.NewSlotsView(v, listing.Request{})}
+	}
+	sync := func(v sit) base.Page {
+		return keypages.SyncPageOf(keypages.NewSyncView(v, nil, listing.Request{}, false), nil)
+	}
+	forwardedSync := func(v sit) base.Page {
 		v.Node = "node2"
-		p := syncPageOf(newSyncView(v, nil, listing.Request{}, true), nil)
+		p := keypages.SyncPageOf(keypages.NewSyncView(v, nil, listing.Request{}, true), nil)
 		p.Node, p.Via = "node2", "node1"
 		return p
 	}
@@ -71,10 +86,10 @@ func TestPagesGiveReasons(t *testing.T) {
 		seat.Receiver = "statement"
 		v.State.Slots[k.Slot].Seats["node2"] = seat
 	}
-	key := func(v sit) page {
+	key := func(v sit) base.Page {
 		k := v.Coverage[0]
 		copies := []coverage.KeyCopy{{Node: "node1", Held: cluster.Held{Label: k.Key.Label, ID: k.Key.ID}}, {Node: "node2", Held: cluster.Held{Label: "old"}}}
-		return page{Name: "key", Nav: "/keys", Data: newKeyView(v, coverage.KeyDetails{KeyCoverage: k, Copies: copies, Unlike: coverage.Differences(copies)})}
+		return base.Page{Name: "key", Nav: "/keys", Data: keypages.NewKeyView(v, coverage.KeyDetails{KeyCoverage: k, Copies: copies, Unlike: coverage.Differences(copies)})}
 	}
 	renamed := func(age time.Duration, way coverage.WayState) func(sit) {
 		return func(v sit) {
@@ -89,26 +104,26 @@ func TestPagesGiveReasons(t *testing.T) {
 			k.Nodes["node2"], k.Nodes["node3"], k.Holders, k.Alone = coverage.Missing, coverage.LeftOut, []string{"node1"}, true
 		}
 	}
-	client := func(v sit) page {
+	client := func(v sit) base.Page {
 		until, seen := v.Now.AddDate(1, 0, 0), cluster.Contact{Seen: v.Now}
-		return clientPageOf(newClientView(v, cluster.SigningClient{Name: "ejbca", Slot: "Slot01", PKCS11: true, Until: until,
+		return clientpages.ClientPageOf(clientpages.NewClientView(v, cluster.SigningClient{Name: "ejbca", Slot: "Slot01", PKCS11: true, Until: until,
 			Machine:  cluster.Machine{Name: "ca1", Enrolled: v.Now, Certificate: cluster.MachineCertificate{Hash: strings.Repeat("0a", 32), Until: until}},
 			Contacts: map[string]cluster.Contact{"node1": seen, "node2": seen, "node3": seen}}, fixedKeys{}))
 	}
-	application := func(delivery string) func(sit) page {
-		return func(v sit) page {
+	application := func(delivery string) func(sit) base.Page {
+		return func(v sit) base.Page {
 			a := cluster.App{Name: "web", Slots: []string{"Slot01"}, Delivery: cluster.Delivery{Kind: delivery},
 				Runs: map[string]cluster.Run{"node1": {Time: v.Now, OK: true, Reason: "asked for by account/admin"}}}
-			return applicationPageOf(v, a, nil, nil)
+			return clientpages.ApplicationPageOf(v, a, nil, nil)
 		}
 	}
 	for name, c := range map[string]struct {
 		change      func(sit)
-		page        func(sit) page
+		page        func(sit) base.Page
 		want, never []string
 	}{
 		"a node lacks a key": {lacksKey, node2, []string{"needs attention", "The key key-001 of slot Slot01 is missing on node2.", `href="/coverage/Slot01/`}, nil},
-		"a node has incomplete keys": {func(v sit) { setPresence(v, "Slot01", coverage.Incomplete, "node2") }, node2,
+		"a node has incomplete keys": {func(v sit) { pagetest.SetPresence(v, "Slot01", coverage.Incomplete, "node2") }, node2,
 			[]string{"2 keys are incomplete on node2.", `href="/coverage?node=node2&show=gaps"`}, nil},
 		"a key was just renamed": {renamed(time.Second, coverage.WayDue), key,
 			[]string{"3 of 3", "Present on node1, node2 and node3.", "node2 still has its earlier name."}, []string{"differ between nodes", "Incomplete"}},
@@ -116,45 +131,50 @@ func TestPagesGiveReasons(t *testing.T) {
 			[]string{"1 being updated", "A change is being copied", "All healthy"}, []string{"incomplete", "On all their nodes"}},
 		"a new key is being copied": {created(time.Second), front, []string{"verdict mute", "being copied"}, []string{"missing", "one copy", "Show alert"}},
 		"a new key does not arrive": {created(time.Hour), front, []string{"verdict bad", "1 missing", "Show alert"}, nil},
-		"a restart has closed slots in two modes": {func(v sit) { closeEverywhere(v, "Slot01", ""); closeSeat(v, "Slot02", "node2", cluster.Shared, "") }, front,
+		"a restart has closed slots in two modes": {func(v sit) {
+			pagetest.CloseEverywhere(v, "Slot01", "")
+			pagetest.CloseSeat(v, "Slot02", "node2", cluster.Shared, "")
+		}, front,
 			[]string{`<a href="/activate">Activate</a>`}, []string{"Show details"}},
-		"no address is allowed": {func(sit) {}, func(sit) page { return page{Name: "outboundkinds", Nav: paths.Destinations, Data: kindsView{}} },
+		"no address is allowed": {func(sit) {}, func(sit) base.Page {
+			return base.Page{Name: "outboundkinds", Nav: paths.Destinations, Data: outboundform.KindsView{}}
+		},
 			[]string{"/mnt/nas"}, []string{"mail."}},
 		"a rename does not arrive":         {renamed(time.Hour, coverage.WayDue), key, []string{"2 of 3", "Incomplete: node2", "differ between nodes"}, nil},
 		"a rename cannot be copied":        {renamed(time.Second, coverage.WayBlocked), alerts, []string{"key-001 is incomplete on node2"}, nil},
 		"a client in contact":              {func(sit) {}, client, []string{"In contact"}, []string{"banner warn"}},
-		"a client of an offline node":      {func(v sit) { takeOffline(v, "node3") }, client, []string{"Misses a node", "offline: node3"}, []string{"In contact"}},
-		"a client of a closed slot":        {func(v sit) { closeEverywhere(v, "Slot01", "") }, client, []string{"Slot not active", "cannot use its keys"}, nil},
-		"a client of a partly closed slot": {func(v sit) { closeSeat(v, "Slot01", "node2", cluster.Manual, "") }, client, []string{"Slot closed on node2"}, nil},
+		"a client of an offline node":      {func(v sit) { pagetest.TakeOffline(v, "node3") }, client, []string{"Misses a node", "offline: node3"}, []string{"In contact"}},
+		"a client of a closed slot":        {func(v sit) { pagetest.CloseEverywhere(v, "Slot01", "") }, client, []string{"Slot not active", "cannot use its keys"}, nil},
+		"a client of a partly closed slot": {func(v sit) { pagetest.CloseSeat(v, "Slot01", "node2", cluster.Manual, "") }, client, []string{"Slot closed on node2"}, nil},
 		"an application without a code":    {func(sit) {}, application(cluster.DeliverNone), []string{"gets no authentication code for slot Slot01", "requested by admin"}, nil},
 		"an application with a code":       {func(sit) {}, application(cluster.DeliverFile), nil, []string{"gets no"}},
 		"a recipient exists": {func(v sit) { v.State.Notices.Recipients = []cluster.NoticeRecipient{{Name: "ops"}} }, alerts,
 			[]string{"who is notified of new ones"}, []string{"To hear of new ones"}},
 		"an offline and a faulty node": {func(v sit) {
-			takeOffline(v, "node3")
+			pagetest.TakeOffline(v, "node3")
 			web := cluster.App{Name: "web", Restart: cluster.Restart{Kind: cluster.RestartCommand}, Runs: map[string]cluster.Run{"node1": {}}}
 			v.State.Apps = map[string]cluster.App{"web": web}
 		}, front, []string{"Faulty: node1. Offline: node3"}, nil},
-		"another node lacks keys": {func(v sit) { setPresence(v, "", coverage.Missing, "node3") }, node2, nil, []string{"needs attention", "missing"}},
+		"another node lacks keys": {func(v sit) { pagetest.SetPresence(v, "", coverage.Missing, "node3") }, node2, nil, []string{"needs attention", "missing"}},
 		"an older node": {func(v sit) {
 			n := v.State.Nodes["node2"]
 			n.Protocol--
 			v.State.Nodes["node2"] = n
 		}, node2, []string{"node2 still runs an older version"}, nil},
-		"missing and unconfirmed keys": {func(v sit) { takeOffline(v, "node3"); withoutSlot(v, "Slot02", "node3"); lacksKey(v) }, front,
+		"missing and unconfirmed keys": {func(v sit) { pagetest.TakeOffline(v, "node3"); withoutSlot(v, "Slot02", "node3"); lacksKey(v) }, front,
 			[]string{"All 4 keys are usable, but 1 is missing and 1 is not confirmed on some nodes.", "2 <small>of 4 complete", "1 missing, 1 not confirmed"}, nil},
 		"backups without codes and accounts": {func(v sit) {
 			for _, runs := range v.State.Backup.Runs {
 				runs[0].Codes, runs[0].Guards = "old", "old"
 			}
 		}, front, []string{"Not backed up: current authentication codes and latest changes to accounts"}, []string{"Incomplete"}},
-		"a node is away": {func(v sit) { takeOffline(v, "node3") }, front,
+		"a node is away": {func(v sit) { pagetest.TakeOffline(v, "node3") }, front,
 			[]string{"4 <small>keys on 2 of 3 nodes", "Not confirmed on node3"}, []string{"of 4 complete"}},
-		"a node is away, and a key is missing": {func(v sit) { takeOffline(v, "node3"); lacksKey(v) }, front,
+		"a node is away, and a key is missing": {func(v sit) { pagetest.TakeOffline(v, "node3"); lacksKey(v) }, front,
 			[]string{"4 <small>keys</small>", "1 missing, 3 not confirmed"}, []string{"of 4 complete"}},
-		"coverage, with a node away": {func(v sit) { takeOffline(v, "node3") }, func(v sit) page { return newCoveragePage(v, keyRequest{}) },
+		"coverage, with a node away": {func(v sit) { pagetest.TakeOffline(v, "node3") }, func(v sit) base.Page { return keypages.NewCoveragePage(v, keypages.KeyRequest{}) },
 			[]string{"4 keys on 2 of 3 nodes. Not confirmed on node3."}, []string{"on every node"}},
-		"all slots are closed": {func(v sit) { closeEverywhere(v, "Slot01", ""); closeEverywhere(v, "Slot02", "") }, front,
+		"all slots are closed": {func(v sit) { pagetest.CloseEverywhere(v, "Slot01", ""); pagetest.CloseEverywhere(v, "Slot02", "") }, front,
 			[]string{"4 <small>keys</small>", "4 not confirmed"}, []string{"of 4 complete"}},
 		"a node without slots": {func(v sit) { withoutSlot(v, "Slot01", "node3"); withoutSlot(v, "Slot02", "node3") }, front,
 			[]string{"No slots: node3", "None on node3", `href="/on/node3/add-slots"`}, []string{"All healthy", "On all their nodes"}},
@@ -162,7 +182,7 @@ func TestPagesGiveReasons(t *testing.T) {
 			[]string{"1 not created on every node", "not on node2 and node3", `href="/new-slot?label=Slot01&on=node2&on=node3"`, `"toned mute" title="Active on the nodes that have it"`}, nil},
 		"different modes":               {func(v sit) { v.Slots[0].Mode = cluster.Manual }, front, []string{"1 with different modes", "Differs by node"}, []string{"On all nodes"}},
 		"slots, with one on one node":   {onlyOnNode1, slots, []string{"No token"}, []string{"not confirmed"}},
-		"slots, with an offline node":   {func(v sit) { takeOffline(v, "node3") }, slots, []string{"2 keys not confirmed"}, nil},
+		"slots, with an offline node":   {func(v sit) { pagetest.TakeOffline(v, "node3") }, slots, []string{"2 keys not confirmed"}, nil},
 		"sync, with a slot on one node": {onlyOnNode1, sync, []string{"Slot not on node2 and node3"}, []string{"Not known"}},
 		"one copy and no backup":        {onlyOnNode1, alerts, []string{"Create the slot on a second node and copy it there, or include it in a backup"}, nil},
 		"one copy and a backup": {func(v sit) { onlyOnNode1(v); backUpKey(v, v.Coverage[0]) }, alerts,
@@ -172,12 +192,12 @@ func TestPagesGiveReasons(t *testing.T) {
 			v.Tasks = []issuing.Task{{Slot: "Slot01", Label: "tls", Fingerprint: "0a", Ends: v.Now.AddDate(0, 0, 3)}, {Slot: "Slot01", Label: "root", Fingerprint: "0b", Ends: v.Now.AddDate(0, 0, 9)}}
 		}, alerts, []string{"2 certificates expire", "Renew each on its page"}, []string{"reject it"}},
 	} {
-		v := plainSituation(3, 2, 4)
+		v := pagetest.PlainSituation(3, 2, 4)
 		c.change(v)
 		v.Summary = coverage.Summarize(v.Coverage)
 		p := c.page(v)
-		p.may = func(cluster.Permission, string) bool { return true }
-		drawn, err := views.draw(p)
+		p.Permits = func(cluster.Permission, string) bool { return true }
+		drawn, err := draw(views, p)
 		if err != nil {
 			t.Fatal(name, err)
 		}

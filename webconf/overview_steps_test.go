@@ -14,28 +14,20 @@ import (
 	"github.com/keyferry/keyferry/internal/status/notify"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/coverage"
-	"github.com/keyferry/keyferry/node/slots"
+	"github.com/keyferry/keyferry/webconf/internal/alertpages"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/internal/clientpages"
+	"github.com/keyferry/keyferry/webconf/internal/pagetest"
+	"github.com/keyferry/keyferry/webconf/internal/slotpages"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
-// safeSituation is a cluster that has taken all first steps.
-func safeSituation() *situation.Situation {
-	v := plainSituation(3, 1, 1)
-	for _, name := range []string{"officer", "second"} {
-		v.State.Accounts[name] = cluster.Account{Name: name, Roles: []cluster.RoleGrant{{Role: cluster.SecurityOfficer}},
-			Factors: cluster.Factors{TOTP: cluster.TOTP{Sealed: []byte{1}}}}
-	}
-	v.State.Backup.Drills = []cluster.Drill{{ID: "d", Time: v.Now.Add(-time.Hour), Proved: 1, Opens: catalog.Opens(v.State)}}
-	v.State.Notices.Recipients = []cluster.NoticeRecipient{{Name: "ops", Delivered: v.Now.Add(-time.Hour)}}
-	return v
-}
-
 // overviewWithSteps returns the overview as a user with every permission sees it.
-func overviewWithSteps(v *situation.Situation, hidden bool) page {
-	o := newOverviewView(v, v.Alerts())
-	o.setSteps("officer", func(string) bool { return true })
-	o.StepsHidden, o.Usage = hidden, newUsageView("Use", someUse(v.Now, "node2"))
-	return page{Name: "overview", Title: "Overview", Nav: "/", Data: o}
+func overviewWithSteps(v *situation.Situation, hidden bool) base.Page {
+	o := alertpages.NewOverviewView(v, v.Alerts())
+	o.SetSteps("officer", func(string) bool { return true })
+	o.StepsHidden, o.Usage = hidden, clientpages.NewUsageView("Use", pagetest.SomeUse(v.Now, "node2"))
+	return base.Page{Name: "overview", Title: "Overview", Nav: "/", Data: o}
 }
 
 // TestFirstSteps takes one thing away from a safe cluster, and checks which steps are no longer done.
@@ -62,12 +54,12 @@ func TestFirstSteps(t *testing.T) {
 	}{
 		"safe":               {func(sit) {}, ""},
 		"two nodes":          {func(v sit) { withoutSlot(v, "Slot01", "node3"); delete(v.State.Nodes, "node3") }, "1 open /cluster/invitations"},
-		"a node is offline":  {func(v sit) { takeOffline(v, "node3") }, "1 unconfirmed /cluster"},
+		"a node is offline":  {func(v sit) { pagetest.TakeOffline(v, "node3") }, "1 unconfirmed /cluster"},
 		"a node has no vote": {func(v sit) { v.Status.Voters = v.Status.Voters[:2] }, "1 unconfirmed /cluster"},
 		"a node has no slot": {func(v sit) { withoutSlot(v, "Slot01", "node3") }, "3 open /on/node3/add-slots"},
 		"no slot":            {func(v sit) { v.State.Slots, v.Slots, v.Coverage = nil, nil, nil }, "3 open /new-slot, 4 open , 6 open "},
 		"no key":             {func(v sit) { v.Coverage = nil }, "4 open /new-key, 6 open "},
-		"the slot is closed": {func(v sit) { closeEverywhere(v, "Slot01", "") }, "3 unconfirmed /slots, 4 unconfirmed /keys"},
+		"the slot is closed": {func(v sit) { pagetest.CloseEverywhere(v, "Slot01", "") }, "3 unconfirmed /slots, 4 unconfirmed /keys"},
 
 		"no recovery code":       {func(v sit) { v.State.Backup = cluster.Backup{} }, "2 open /backups/code, 5 open , 6 open "},
 		"backups on the nodes":   {runs(func(r *cluster.BackupRun) { r.Local = true }), "5 open /backups/new-destination"},
@@ -103,10 +95,10 @@ func TestFirstSteps(t *testing.T) {
 			"9 open /account/totp"},
 		"the other has no factor": {account("second", func(a *cluster.Account) { a.Factors = cluster.Factors{} }), "9 open /people"},
 	} {
-		v := safeSituation()
+		v := pagetest.SafeSituation()
 		c.change(v)
 		v.Summary = coverage.Summarize(v.Coverage)
-		backUp(v.State)
+		pagetest.BackUp(v.State)
 		var got []string
 		for i, step := range overview.Of(v, v.Alerts()).FirstSteps("officer") {
 			if step.State != overview.Done {
@@ -116,11 +108,11 @@ func TestFirstSteps(t *testing.T) {
 		if strings.Join(got, ", ") != c.want {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
 		}
-		if shown := overviewWithSteps(v, false).Data.(overviewView).Steps != nil; shown != strings.Contains(c.want, "open") {
+		if shown := overviewWithSteps(v, false).Data.(alertpages.OverviewView).Steps != nil; shown != strings.Contains(c.want, "open") {
 			t.Errorf("%s: the list is shown: %v", name, shown)
 		}
 	}
-	v := safeSituation()
+	v := pagetest.SafeSituation()
 	v.Status.Quorum = false
 	if steps := overview.Of(v, v.Alerts()).FirstSteps("officer"); steps != nil {
 		t.Errorf("steps from an outdated state: %+v", steps)
@@ -130,13 +122,13 @@ func TestFirstSteps(t *testing.T) {
 // A change is not backed up for a moment. That is neither green nor a warning, unless it lasts.
 func TestBackupFollows(t *testing.T) {
 	for age, want := range map[time.Duration]string{time.Second: "mute", time.Hour: "warn"} {
-		v := safeSituation()
+		v := pagetest.SafeSituation()
 		v.State.Accounts["new"] = cluster.Account{Name: "new"}
 		v.State.Audit = []cluster.Entry{{Time: v.Now.Add(-age)}}
 		if o := overview.Of(v, v.Alerts()); o.Verdict.Tone != want || o.Tiles[3].Mark.Tone != want {
 			t.Errorf("after %v: %+v, %+v", age, o.Verdict, o.Tiles[3])
 		}
-		takeOffline(v, "node3") // an alert about something else
+		pagetest.TakeOffline(v, "node3") // an alert about something else
 		step := overview.Of(v, v.Alerts()).FirstSteps("officer")[4]
 		if follows := want == "mute"; (step.State == overview.Done) != follows || strings.Contains(step.Detail, "latest changes follows") != follows {
 			t.Errorf("after %v: %+v", age, step)
@@ -144,58 +136,14 @@ func TestBackupFollows(t *testing.T) {
 	}
 }
 
-func TestSlotOffers(t *testing.T) {
-	seats := func(change func(*cluster.Seat)) func(*cluster.Slot) {
-		return func(slot *cluster.Slot) {
-			for name, seat := range slot.Seats {
-				change(&seat)
-				slot.Seats[name] = seat
-			}
-		}
-	}
-	mode := func(mode string) func(*cluster.Slot) { return seats(func(s *cluster.Seat) { s.Mode = mode }) }
-	for name, c := range map[string]struct {
-		change  func(*cluster.Slot)
-		modules string
-		want    string // mode and module, or the link
-		note    string
-	}{
-		"generated":         {mode(cluster.Generated), "luna softhsm", "generated softhsm", ""},
-		"another module":    {mode(cluster.Generated), "luna", "generated luna", ""},
-		"unknown modules":   {mode(cluster.Generated), "luna nss", "/new-slot?label=Slot01", "several modules"},
-		"manual":            {mode(cluster.Manual), "softhsm", "manual softhsm", ""},
-		"shared":            {mode(cluster.Shared), "softhsm", "manual softhsm", "set the custodians"},
-		"a key domain":      {func(s *cluster.Slot) { s.Domain.ID = "d" }, "softhsm", "generated softhsm", "key domain"},
-		"by package file":   {func(s *cluster.Slot) { s.Sync.Mode = cluster.ByHand }, "softhsm", "generated softhsm", "not copied until"},
-		"one token for all": {seats(func(s *cluster.Seat) { s.Serial = "1" }), "softhsm", "/hsm", "take over"},
-		"after a restore":   {func(s *cluster.Slot) { s.Vacant = append(s.Vacant, cluster.Vacancy{Node: "node1"}) }, "softhsm", "/new-slot?label=Slot01", "lost"},
-	} {
-		v := plainSituation(3, 1, 0)
-		slot := v.State.Slots["Slot01"]
-		delete(slot.Seats, "node1")
-		slot.Sync.Mode = cluster.Automatic
-		seats(func(s *cluster.Seat) { s.Serial = s.Node })(&slot)
-		c.change(&slot)
-		v.State.Slots["Slot01"] = slot
-		o := newSlotOffer(v, "Slot01", strings.Fields(c.modules), slots.Return{})
-		got, notes := o.Link.Path, strings.Join(o.Notes, " ")
-		if got == "" {
-			got = o.Mode + " " + o.Module
-		}
-		if got != c.want || !strings.Contains(notes, c.note) || c.note == "" && notes != "" {
-			t.Errorf("%s: %s, %q", name, got, notes)
-		}
-	}
-}
-
 // firstStepsPages returns the pages of the first steps in each of their states.
-func firstStepsPages(v *situation.Situation, text string) []page {
-	offers := addSlotsView{Node: v.Node}
-	offers.add(slotOffer{Slot: text, Mode: cluster.Manual, Module: text, Notes: []string{text}})
-	offers.add(slotOffer{Slot: "b", Mode: cluster.Generated, Module: text})
-	offers.add(slotOffer{Slot: text, Notes: []string{text}, Link: crumb{"Show tokens", "/hsm"}})
-	return []page{overviewWithSteps(v, false), overviewWithSteps(v, true),
-		addSlotsPageOf(offers, newForm("add", nil)), addSlotsPageOf(addSlotsView{Node: v.Node}, newForm("add", nil))}
+func firstStepsPages(v *situation.Situation, text string) []base.Page {
+	offers := slotpages.AddSlotsView{Node: v.Node}
+	offers.Add(slotpages.SlotOffer{Slot: text, Mode: cluster.Manual, Module: text, Notes: []string{text}})
+	offers.Add(slotpages.SlotOffer{Slot: "b", Mode: cluster.Generated, Module: text})
+	offers.Add(slotpages.SlotOffer{Slot: text, Notes: []string{text}, Link: base.Crumb{Text: "Show tokens", Path: "/hsm"}})
+	return []base.Page{overviewWithSteps(v, false), overviewWithSteps(v, true),
+		slotpages.AddSlotsPageOf(offers, base.NewForm("add", nil)), slotpages.AddSlotsPageOf(slotpages.AddSlotsView{Node: v.Node}, base.NewForm("add", nil))}
 }
 
 // dismissesSteps hides the first steps in one browser, and brings them back.
@@ -213,7 +161,7 @@ func dismissesSteps(t *testing.T, b, other *browser) {
 // addsSlots gives node2 the slots that only the node of b has: "CA" in manual mode, and "Web" in generated mode.
 func addsSlots(t *testing.T, b, approver *browser, node2 *appliance) {
 	const path, code = "/on/node2/add-slots", "a code for node2"
-	ca, web := slotOffer{Slot: "CA"}.Field(), slotOffer{Slot: "Web"}.Field()
+	ca, web := slotpages.SlotOffer{Slot: "CA"}.Field(), slotpages.SlotOffer{Slot: "Web"}.Field()
 	eventually(t, "the overview offers the slots", func() bool {
 		front := b.get("/")
 		return strings.Contains(front.text(), "No slots: node2") && strings.Contains(front.body, `href="`+path+`"`)

@@ -18,33 +18,10 @@ import (
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/keyferry/keyferry/node/modules"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/internal/pagetest"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
-
-// setPresence changes the state of the keys of a slot, or of all slots, on some nodes.
-func setPresence(v *situation.Situation, slot string, p coverage.Presence, nodes ...string) {
-	for _, k := range v.Coverage {
-		for _, name := range nodes {
-			if slot == "" || k.Slot == slot {
-				k.Nodes[name] = p
-			}
-		}
-	}
-}
-
-func takeOffline(v *situation.Situation, nodes ...string) {
-	for _, name := range nodes {
-		v.Seen[name] = acts.Seen{Last: v.Now.Add(-5 * 24 * time.Hour)}
-	}
-	setPresence(v, "", coverage.Unknown, nodes...)
-}
-
-func closeEverywhere(v *situation.Situation, slot, by string) {
-	for _, name := range v.Names() {
-		closeSeat(v, slot, name, cluster.Manual, by)
-	}
-	setPresence(v, slot, coverage.SlotDown, v.Names()...)
-}
 
 // TestOverview checks what the first screen, the alerts and the nodes' markers say of a cluster of three nodes.
 func TestOverview(t *testing.T) {
@@ -66,17 +43,17 @@ func TestOverview(t *testing.T) {
 			}
 		}, "warn: All 4 keys are usable. Some backups are on the nodes only.", "ok ok ok warn", "ok ok ok", []string{"note backups_local"}},
 		"offline, with late backups": {func(v *situation.Situation) {
-			takeOffline(v, "node3")
+			pagetest.TakeOffline(v, "node3")
 			v.State.Backup.Runs["node3"][0].Good = v.Now.Add(-5 * 24 * time.Hour)
 		}, "warn: All 4 keys are usable, but not confirmed on some nodes. All are backed up.", "bad warn mute ok", "ok ok bad", []string{"node_offline > backup_fails"}},
-		"no majority": {func(v *situation.Situation) { takeOffline(v, "node2", "node3"); v.Status.Quorum = false },
+		"no majority": {func(v *situation.Situation) { pagetest.TakeOffline(v, "node2", "node3"); v.Status.Quorum = false },
 			"bad: It is not known whether all keys are usable and backed up.", "bad warn mute mute", "bad bad bad", []string{"no_majority > node_offline node_offline"}},
 		"no majority, though all answer": {func(v *situation.Situation) { v.Status.Quorum = false },
 			"bad: It is not known whether all keys are usable and backed up.", "bad mute mute mute", "bad mute mute", []string{"no_majority"}},
-		"after a power cut": {func(v *situation.Situation) { closeEverywhere(v, "Slot01", "") },
+		"after a power cut": {func(v *situation.Situation) { pagetest.CloseEverywhere(v, "Slot01", "") },
 			"bad: 2 of 4 keys are not usable on any node. All are backed up.", "warn bad mute ok", "warn warn warn", []string{"slot_closed"}},
 		"a key in no backup, in a closed slot": {func(v *situation.Situation) {
-			closeEverywhere(v, "Slot01", "")
+			pagetest.CloseEverywhere(v, "Slot01", "")
 			v.State.Keys["Slot01"] = map[string]cluster.Inventory{"node1": {Keys: map[string]cluster.Held{"0a": {Fingerprint: "0a", Label: "root", Extractable: true}}}}
 		}, "bad: 2 of 4 keys are not usable on any node. 1 key is in no backup.", "warn bad mute warn", "warn warn warn", []string{"slot_closed > keys_not_backed_up"}},
 		"a key cannot leave its HSM": {func(v *situation.Situation) {
@@ -84,16 +61,16 @@ func TestOverview(t *testing.T) {
 			k.Nodes["node2"], k.Stays = coverage.Missing, true
 			v.State.Keys[k.Slot] = map[string]cluster.Inventory{"node1": {Keys: map[string]cluster.Held{"0a": {Fingerprint: "0a", Obstacle: "not extractable"}}}}
 		}, "warn: All 4 keys are usable, but 1 is missing on some nodes. 1 key is in no backup.", "warn ok bad warn", "ok warn ok", []string{"keys_not_copyable > keys_not_backed_up"}},
-		"a root slot is deactivated": {func(v *situation.Situation) { closeEverywhere(v, "Slot01", "account/alice") },
+		"a root slot is deactivated": {func(v *situation.Situation) { pagetest.CloseEverywhere(v, "Slot01", "account/alice") },
 			"ok: 2 keys are usable, and 2 are in a deactivated slot. All are backed up.", "ok mute mute ok", "ok ok ok", []string{"note slot_closed"}},
 		"only an offline node has a key, and the others have deactivated its slot": {func(v *situation.Situation) {
-			closeEverywhere(v, "Slot01", "account/alice")
-			takeOffline(v, "node3")
+			pagetest.CloseEverywhere(v, "Slot01", "account/alice")
+			pagetest.TakeOffline(v, "node3")
 			v.Coverage[slices.IndexFunc(v.Coverage, func(k coverage.KeyCoverage) bool { return k.Slot == "Slot01" })].Holders = []string{"node3"}
 		}, "bad: 1 of 4 keys is not usable on any node. All are backed up.", "bad warn mute ok", "ok ok bad", []string{"node_offline", "note slot_closed"}},
 		"a node never had a slot": {func(v *situation.Situation) {
 			delete(v.State.Slots["Slot01"].Seats, "node3")
-			setPresence(v, "Slot01", coverage.SlotDown, "node3")
+			pagetest.SetPresence(v, "Slot01", coverage.SlotDown, "node3")
 		}, "ok: " + healthy, "ok mute ok ok", "ok ok ok", nil},
 		"keys await release": {func(v *situation.Situation) {
 			k := v.Coverage[0]
@@ -102,7 +79,7 @@ func TestOverview(t *testing.T) {
 		}, "bad: All 4 keys are usable, but 1 is missing on some nodes. All are backed up.", "warn ok bad ok", "ok warn ok", []string{"keys_await_release > keys_missing"}},
 		"modules stopped here and there": {func(v *situation.Situation) {
 			v.Modules["softhsm"] = modules.Health{Err: errors.New("gone")}
-			changeHealth(v, "node2", func(s *acts.Seen) {
+			pagetest.ChangeHealth(v, "node2", func(s *acts.Seen) {
 				s.Health.Findings, s.Health.Modules, s.Health.Admin = nil, []string{"softhsm"}, false
 			})
 			seat := v.State.Slots["Slot01"].Seats["node2"]
@@ -110,31 +87,33 @@ func TestOverview(t *testing.T) {
 			v.State.Slots["Slot01"].Seats["node2"] = seat
 		}, "bad: All 4 keys are usable, but 2 are not confirmed on some nodes. All are backed up.", "bad warn mute ok", "bad bad ok", []string{"module_down module_down > slot_broken admin_token_closed"}},
 		"another node reports damage": {func(v *situation.Situation) {
-			changeHealth(v, "node2", func(s *acts.Seen) {
+			pagetest.ChangeHealth(v, "node2", func(s *acts.Seen) {
 				s.Health.Findings.List = []acts.Finding{{ID: "1", Kind: "audit_damaged", Node: "node2", Severity: situation.Bad, Text: "damage"}}
 			})
 		}, "bad: " + healthy + " Something else needs attention.", "bad ok ok ok", "ok bad ok", []string{"audit_damaged"}},
-		"a node has not reported": {func(v *situation.Situation) { changeHealth(v, "node3", func(s *acts.Seen) { s.Health.Findings = nil }) },
+		"a node has not reported": {func(v *situation.Situation) {
+			pagetest.ChangeHealth(v, "node3", func(s *acts.Seen) { s.Health.Findings = nil })
+		},
 			"mute: " + healthy + " The problems of node3 are not known yet.", "mute ok ok ok", "ok ok mute", nil},
 		"a slot was never listed": {func(v *situation.Situation) {
 			v.Coverage = slices.DeleteFunc(v.Coverage, func(k coverage.KeyCoverage) bool { return k.Slot == "Slot01" })
 			delete(v.State.Keys, "Slot01")
-			closeEverywhere(v, "Slot01", "account/alice")
+			pagetest.CloseEverywhere(v, "Slot01", "account/alice")
 		}, "mute: Both keys are usable and backed up. The keys of slot Slot01 are not known until a node has listed them.",
 			"ok mute ok ok", "ok ok ok", []string{"note slot_closed"}},
 		"the expiry of a certificate is not known": {func(v *situation.Situation) { v.UnknownExpiry = []situation.UnknownExpiry{{Slot: "Slot01"}} },
 			"warn: " + healthy + " Something else needs attention.", "ok ok ok ok", "ok ok ok", []string{"certificate_expiry_unknown"}},
 		"an older node": {func(v *situation.Situation) {
-			changeHealth(v, "node3", func(s *acts.Seen) { s.Health.Findings = nil })
+			pagetest.ChangeHealth(v, "node3", func(s *acts.Seen) { s.Health.Findings = nil })
 			older := v.State.Nodes["node3"]
 			older.Protocol = 3 // reports neither problems nor the contents of backups
 			v.State.Nodes["node3"] = older
 		}, "warn: All 4 keys are usable. It is not known what the backups contain.", "warn ok ok mute", "ok ok warn", []string{"upgrade_unfinished > backups_unknown"}},
 	} {
-		v := plainSituation(3, 2, 4)
+		v := pagetest.PlainSituation(3, 2, 4)
 		c.change(v)
 		v.Summary = coverage.Summarize(v.Coverage)
-		backUp(v.State)
+		pagetest.BackUp(v.State)
 		alerts := v.Alerts()
 		o := overview.Of(v, alerts)
 		var tiles, markers, grouped []string
@@ -162,7 +141,7 @@ func TestOverview(t *testing.T) {
 		if want := fmt.Sprintf(form, c.verdict, c.tiles, c.markers, c.alerts); got != want {
 			t.Errorf("%s:\n%s\nwant %s", name, got, want)
 		}
-		if want := len(slices.DeleteFunc(grouped, func(s string) bool { return strings.HasPrefix(s, "note") })); headerCountsOf(v, alerts, cluster.Actor{}).Alerts != want {
+		if want := len(slices.DeleteFunc(grouped, func(s string) bool { return strings.HasPrefix(s, "note") })); base.HeaderCountsOf(v, alerts, cluster.Actor{}).Alerts != want {
 			t.Errorf("%s: the header does not count %d alerts", name, want)
 		}
 		for _, s := range o.Slots {
@@ -173,24 +152,9 @@ func TestOverview(t *testing.T) {
 	}
 }
 
-// The lists keep their size in a large cluster, and show what is wrong.
-func TestOverviewOfALargeCluster(t *testing.T) {
-	v := plainSituation(100, 20, 40)
-	takeOffline(v, "node50", "node60")
-	closeEverywhere(v, "Slot17", "")
-	backUp(v.State)
-	o := newOverviewView(v, v.Alerts())
-	if len(o.Nodes)+len(o.Slots) != 2*overviewRows || o.MoreNodes != 95 || o.MoreSlots != 15 || o.Nodes[0].Name != "node50" || o.Slots[0].Label != "Slot17" {
-		t.Errorf("nodes %+v, slots %+v", o.Nodes, o.Slots)
-	}
-	if len(o.Alerts) != 2 || o.Alerts[1].Text() != "Nodes node50 and node60 are offline." {
-		t.Errorf("alerts: %+v", o.Alerts)
-	}
-}
-
 // A key that is accepted as missing on a node raises no alert, but is not complete.
 func TestOverviewOfAcceptedGap(t *testing.T) {
-	v := plainSituation(3, 1, 2)
+	v := pagetest.PlainSituation(3, 1, 2)
 	k := &v.Coverage[0]
 	k.Nodes["node3"], k.Holders, k.Accepted = coverage.Missing, []string{"node1", "node2"}, &cluster.Acceptance{}
 	v.Summary = coverage.Summarize(v.Coverage)
@@ -202,16 +166,16 @@ func TestOverviewOfAcceptedGap(t *testing.T) {
 
 // Custodians are asked only if they hold a share, and not for a slot that somebody has deactivated.
 func TestWaitsForCustodians(t *testing.T) {
-	v := withCustody(plainSituation(2, 1, 1), "text")
+	v := pagetest.WithCustody(pagetest.PlainSituation(2, 1, 1), "text")
 	v.Needs = []acts.ShareNeed{{Slot: "Slot01", Purpose: acts.ForOpening, Splits: []string{"s1"}, Threshold: 2}}
-	changeHealth(v, "node2", func(s *acts.Seen) { s.Health.Needs = v.Needs })
+	pagetest.ChangeHealth(v, "node2", func(s *acts.Seen) { s.Health.Needs = v.Needs })
 	for account, mine := range map[string]bool{"alice": true, "dora": false} {
 		w := overview.Waits(v, cluster.Actor{Kind: cluster.ByAccount, Name: account})
 		if len(w) != 1 || w[0].Mine != mine || w[0].Detail != "on node1 and node2, 0 of 2 custodians so far" {
 			t.Errorf("%s: %+v", account, w)
 		}
 	}
-	closeEverywhere(v, "Slot01", "account/alice")
+	pagetest.CloseEverywhere(v, "Slot01", "account/alice")
 	if w := overview.Waits(v, cluster.Actor{Kind: cluster.ByAccount, Name: "alice"}); len(w) != 0 {
 		t.Errorf("for a deactivated slot: %+v", w)
 	}
@@ -264,8 +228,8 @@ func TestOverviewOfARealCluster(t *testing.T) {
 	})
 
 	t.Run("alerts lead to pages", func(t *testing.T) {
-		for _, p := range withCustody(degraded(withHistory(plainSituation(3, 4, 12), 5, "text")), "text").Problems() {
-			if link, err := url.Parse(p.Path); err != nil || a.web.routeOf(get, link.EscapedPath()).path == "" {
+		for _, p := range pagetest.WithCustody(pagetest.Degraded(pagetest.WithHistory(pagetest.PlainSituation(3, 4, 12), 5, "text")), "text").Problems() {
+			if link, err := url.Parse(p.Path); err != nil || a.web.console.RouteOf(get, link.EscapedPath()).Path == "" {
 				t.Errorf("%s leads to %s", p.Kind, p.Path)
 			}
 		}

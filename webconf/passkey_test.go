@@ -8,6 +8,8 @@ import (
 	"github.com/chromedp/cdproto/webauthn"
 	"github.com/chromedp/chromedp"
 	"github.com/keyferry/keyferry/node"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/internal/peoplepages"
 )
 
 // authenticator gives the browser a device that opens a passkey for a finger, or does not.
@@ -70,10 +72,10 @@ func TestPasskeyInABrowser(t *testing.T) {
 		t.Errorf("the counter was %d and is %d", keys[0].Count, after)
 	}
 
-	before := a.web.sessions.Sessions(testAccount)[0]
-	usePasskey("again=1&next=" + newTokenPath)
+	before := a.web.console.Sessions.Sessions(testAccount)[0]
+	usePasskey("again=1&next=" + peoplepages.NewTokenPath)
 	c.do(chromedp.WaitVisible(chromedp.ID("token-name")))
-	if now := a.web.sessions.Sessions(testAccount); len(now) != 1 || !now[0].Began.After(before.Began) {
+	if now := a.web.console.Sessions.Sessions(testAccount); len(now) != 1 || !now[0].Began.After(before.Began) {
 		t.Errorf("logging in again has not replaced the session %+v: %+v", before, now)
 	}
 
@@ -101,15 +103,15 @@ func TestScripts(t *testing.T) {
 	add := b.post("/account/passkeys", "password", testPassword, "name", "x")
 	for where, r := range map[string]reply{"log in": a.browser(t).get("/login/passkey"), "add": add} {
 		r.wants(t, http.StatusOK, "Passkeys need JavaScript")
-		if r.header.Get("Content-Security-Policy") != scriptPolicy || strings.Count(r.body, "<script") != 1 || strings.Contains(r.body, `type="password"`) {
+		if r.header.Get("Content-Security-Policy") != base.ScriptPolicy || strings.Count(r.body, "<script") != 1 || strings.Contains(r.body, `type="password"`) {
 			t.Errorf("%s: policy %q", where, r.header.Get("Content-Security-Policy"))
 		}
 	}
-	if r := b.get("/sync"); r.header.Get("Content-Security-Policy") != callPolicy || strings.Count(r.body, "<script") != 2 || strings.Contains(r.body, `type="password"`) {
+	if r := b.get("/sync"); r.header.Get("Content-Security-Policy") != base.CallPolicy || strings.Count(r.body, "<script") != 2 || strings.Contains(r.body, `type="password"`) {
 		t.Errorf("bringing files: policy %q", r.header.Get("Content-Security-Policy"))
 	}
 	for _, path := range []string{"/account/password", "/account/passkeys", "/new-slot"} {
-		if r := b.get(path); r.header.Get("Content-Security-Policy") != policy || strings.Contains(r.body, "<script") {
+		if r := b.get(path); r.header.Get("Content-Security-Policy") != base.NoScriptPolicy || strings.Contains(r.body, "<script") {
 			t.Errorf("%s: policy %q", path, r.header.Get("Content-Security-Policy"))
 		}
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/webconf/internal/base"
 )
 
 // roleColumns are who asks for each route, in the order of the columns of testdata/permissions.txt. Routes
@@ -31,10 +32,10 @@ var roleColumns = []struct {
 }
 
 // stubbed are routes whose handlers do nothing: what is left is the way to them.
-func stubbed(routes []route) []route {
+func stubbed(routes []base.Route) []base.Route {
 	list := slices.Clone(routes)
 	for i := range list {
-		list[i].handle = func(c *call) error { return c.NoContent(http.StatusTeapot) }
+		list[i].Handle = func(c *base.Call) error { return c.NoContent(http.StatusTeapot) }
 	}
 	return list
 }
@@ -56,7 +57,7 @@ func TestPermissions(t *testing.T) {
 	for _, c := range roleColumns {
 		people = append(people, a.colleague(t, c.name, c.roles...))
 	}
-	e := a.web.router(stubbed(consoleRoutes()), (*call).fromBrowser, errorPage)
+	e := a.web.console.Router(stubbed(consoleRoutes()), (*base.Call).FromBrowser, base.ErrorPage)
 	a.site.Config.Handler = e
 	got := map[string]string{}
 	for _, r := range e.Routes() {
@@ -64,10 +65,10 @@ func TestPermissions(t *testing.T) {
 		for _, b := range people {
 			may = append(may, answerOf(t, r.Method+" "+r.Path, b.do(r.Method, routed(r.Path), nil)))
 		}
-		declared := a.web.routes[r.Method+" "+r.Path]
-		if declared.selects() {
+		declared := a.web.console.Routes[r.Method+" "+r.Path]
+		if declared.Selects() {
 			may = append(may, "each")
-		} else if declared.forwards() {
+		} else if declared.Forwards() {
 			may = append(may, "on")
 		}
 		got[r.Method+" "+r.Path] = strings.Join(may, " ")

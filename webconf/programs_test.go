@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/internal/clientpages"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
@@ -18,7 +20,7 @@ func connectPrograms(t *testing.T, a *appliance, b *browser, key string) {
 	b.post("/new-application", "name", "local", "kind", "none", "slots", "code").wants(t, http.StatusSeeOther)
 
 	form := func(more ...string) []string {
-		return append([]string{"name", "remote", "kind", byModule, "slot", "code", "rights", "sign", "rights", "delete", "per_minute", "9"}, more...)
+		return append([]string{"name", "remote", "kind", clientpages.ByModule, "slot", "code", "rights", "sign", "rights", "delete", "per_minute", "9"}, more...)
 	}
 	saved := func(what, purpose string, keys ...string) {
 		t.Helper()
@@ -27,24 +29,24 @@ func connectPrograms(t *testing.T, a *appliance, b *browser, key string) {
 		}
 	}
 	const edit = "/signing-clients/remote/edit"
-	b.post(signingPath, form("which", theseKeys, "uses", "other")...).wants(t, http.StatusUnprocessableEntity, "Select at least one key")
-	b.post(signingPath, form("which", allKeys, "keys-code", key)...).wants(t, http.StatusUnprocessableEntity, "Select at least one purpose")
-	b.post(signingPath, form("which", theseKeys, "keys-code", key, "uses", "ca")...).wants(t, http.StatusOK, "Enrollment code of remote")
+	b.post(clientpages.SigningPath, form("which", clientpages.TheseKeys, "uses", "other")...).wants(t, http.StatusUnprocessableEntity, "Select at least one key")
+	b.post(clientpages.SigningPath, form("which", clientpages.AllKeys, "keys-code", key)...).wants(t, http.StatusUnprocessableEntity, "Select at least one purpose")
+	b.post(clientpages.SigningPath, form("which", clientpages.TheseKeys, "keys-code", key, "uses", "ca")...).wants(t, http.StatusOK, "Enrollment code of remote")
 	saved("these keys, with a hidden purpose", cluster.UseOther, key)
-	for _, path := range []string{programsPath, signingPath, programsPath + "?slot=code", paths.Slot("code"), paths.Key("code", key)} {
+	for _, path := range []string{base.ProgramsPath, clientpages.SigningPath, base.ProgramsPath + "?slot=code", paths.Slot("code"), paths.Key("code", key)} {
 		b.get(path).wants(t, http.StatusOK, "local Application on all nodes", "remote PKCS#11 client", "Sign and destroy keys Only release 2026")
 	}
 	b.get(paths.Key("code", key)+"/rename").wants(t, http.StatusOK, "The other nodes follow", "lose it if that changes: build and by-hand")
-	b.get(programsPath+"?slot=tls").wants(t, http.StatusOK, "No programs yet")
+	b.get(base.ProgramsPath+"?slot=tls").wants(t, http.StatusOK, "No programs yet")
 
-	b.post(edit, form("which", allKeys, "keys-code", key, "uses", "ca")...).wants(t, http.StatusSeeOther)
+	b.post(edit, form("which", clientpages.AllKeys, "keys-code", key, "uses", "ca")...).wants(t, http.StatusSeeOther)
 	saved("all keys, with a hidden key", cluster.UseCA)
 	if strings.Contains(b.get(paths.Key("code", key)).text(), "remote PKCS#11 client") {
 		t.Error("the key lists a client for another purpose")
 	}
 	b.post(edit, form("keys-code", key, "uses", "ca")...).wants(t, http.StatusSeeOther) // as the command line can
 	b.get(edit).wants(t, http.StatusOK, "Keep it limited to keys for")
-	b.post(edit, form("which", theseKeys, "keys-code", key, "keep_uses", "yes")...).wants(t, http.StatusSeeOther)
+	b.post(edit, form("which", clientpages.TheseKeys, "keys-code", key, "keep_uses", "yes")...).wants(t, http.StatusSeeOther)
 	saved("saved as it was shown", cluster.UseCA, key)
 
 	b.post("/signing-clients/revoke", "name", "remote").wants(t, http.StatusSeeOther)
@@ -69,7 +71,7 @@ func TestApplicationLacksCode(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.get("/alerts").wants(t, http.StatusOK, "web gets no authentication code for slot tls on node1", "Before it restarts")
-	b.get(programsPath).wants(t, http.StatusOK, "Lacks a code", "but it lacks an authentication code")
+	b.get(base.ProgramsPath).wants(t, http.StatusOK, "Lacks a code", "but it lacks an authentication code")
 	put(cluster.Delivery{Kind: cluster.DeliverFile, Manual: true})
 	eventually(t, "the end of the alert", func() bool { return !strings.Contains(b.get("/alerts").text(), "Application web") })
 }

@@ -8,22 +8,24 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/recovery"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/internal/nodepages"
 )
 
-func recoverPages(v *situation.Situation, text string) (list []page) {
+func recoverPages(v *situation.Situation, text string) (list []base.Page) {
 	full := recovery.Remains{Node: "node1", Further: "node2", Doubt: text, Sentence: text, Changed: v.Now, Acts: 1, Needs: 2, Has: 1, Role: cluster.Auditor, Agreed: []string{text},
 		Nodes: []recovery.RemainsNode{{Name: "node1", Answers: true, Voter: true}, {Name: "node2", Answers: true, More: true, Reach: cluster.Reach{Term: 2, Index: 9}}, {Name: "node3", Last: v.Now, Alone: 3, Reach: cluster.Reach{Index: 7}}}}
-	for range mostLost + 1 {
+	for range nodepages.MostLost + 1 {
 		full.Lost = append(full.Lost, recovery.LostKey{Nodes: []string{"node2", "node3"}, Slot: text, Mode: cluster.Manual, Key: cluster.Held{Label: text, Type: "RSA 2048"}})
 	}
 	for _, r := range []recovery.Remains{full, {Node: "node1", Obstacle: text}, {Node: "node1", Owner: true, Nodes: full.Nodes[:1]}} {
-		for _, f := range []*form{newForm("force", nil), failed("force", text)} {
-			list = append(list, page{Name: "recover", Title: "Recover from a lost majority", Nav: "/cluster", Form: f, Data: newRecoverView(r, "alice")})
+		for _, f := range []*base.Form{base.NewForm("force", nil), failed("force", text)} {
+			list = append(list, base.Page{Name: "recover", Title: "Recover from a lost majority", Nav: "/cluster", Form: f, Data: nodepages.NewRecoverView(r, "alice")})
 		}
 	}
 	split := &recovery.Split{Node: "node1", Side: []string{"node1"}, Others: []string{"node2", "node3"}, Common: 7, Since: v.Now, More: 1, Keys: full.Lost,
 		Changes: []cluster.Entry{{Time: v.Now, Actor: cluster.Actor{Kind: cluster.ByAccount, Name: "alice"}, Act: "account.remove", Object: text, Detail: text}}}
-	return append(list, newComparePage(split), newComparePage(&recovery.Split{Side: split.Others, Others: split.Side}), newComparePage(nil))
+	return append(list, nodepages.NewComparePage(split), nodepages.NewComparePage(&recovery.Split{Side: split.Others, Others: split.Side}), nodepages.NewComparePage(nil))
 }
 
 // TestLostMajority: of two nodes one is gone. The other says what that means, and is forced to go on, by a person and with

@@ -25,16 +25,18 @@ import (
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/slots"
+	"github.com/keyferry/keyferry/webconf/internal/backuppages"
+	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
-func flowPages(text string) []page {
+func flowPages(text string) []base.Page {
 	v := restoreflow.View{Restored: true, Unlocked: true, Until: time.Now().Add(time.Hour), By: cluster.Actor{Kind: cluster.ByAccount, Name: text}}
-	done := flowPageOf(newFlowView(v, nil), nil)
+	done := backuppages.FlowPageOf(backuppages.NewFlowView(v, nil), nil)
 	for _, need := range []restoreflow.Need{restoreflow.NewCode, restoreflow.Code, restoreflow.Module, restoreflow.Files, restoreflow.Person} {
 		v.Steps = append(v.Steps, restoreflow.Step{Slot: text, State: restoreflow.Waiting, Need: need, Outdated: true, Text: text, Problems: []string{text}})
 	}
-	return []page{done, flowPageOf(newFlowView(v, []string{text}), nil)}
+	return []base.Page{done, backuppages.FlowPageOf(backuppages.NewFlowView(v, []string{text}), nil)}
 }
 
 var eightSlots = []string{"code", "domain", "escrow", "manual", "root", "sealed", "shared", "web"}
@@ -178,7 +180,7 @@ func TestGuidedRestoreInABrowser(t *testing.T) {
 	v.press("main", "Continue restore")
 	v.open(paths.Checklist) // the page is not needed
 	a.rests(t, 7)
-	v.open(flowPath)
+	v.open(base.RestoreFlowPath)
 	v.sees("main", "7 of 8 slots finished", "Enable their accounts first")
 	v.inspect("restore-waiting")
 	a.loggedIn(t).post("/backups/accounts", "account", "anna", "account", "bert").wants(t, http.StatusSeeOther)

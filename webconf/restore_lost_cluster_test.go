@@ -17,6 +17,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/slots"
+	"github.com/keyferry/keyferry/webconf/internal/base"
 )
 
 // smartCards are tokens of SoftHSM, each with a key that can agree on secrets, as "keyferry card prepare" creates it.
@@ -87,16 +88,16 @@ func TestLostClusterSignsAgain(t *testing.T) {
 	b = fresh.loggedIn(t)
 	b.get("/slots").wants(t, http.StatusOK, "on any node since the restore", "Create again : slot CA")
 	b.get("/slots/CA").wants(t, http.StatusOK, "No node has a token in this slot")
-	b.post(flowPath).wants(t, http.StatusSeeOther)
+	b.post(base.RestoreFlowPath).wants(t, http.StatusSeeOther)
 	fresh.rests(t, 0) // the domain waits for cards, and the next token restarts the module
-	b.post(flowPath, "new-code-4341", testCode, "again-new-code-4341", "other").wants(t, http.StatusUnprocessableEntity, "differ")
-	b.post(flowPath, "new-code-4341", testCode, "again-new-code-4341", testCode).wants(t, http.StatusSeeOther)
+	b.post(base.RestoreFlowPath, "new-code-4341", testCode, "again-new-code-4341", "other").wants(t, http.StatusUnprocessableEntity, "differ")
+	b.post(base.RestoreFlowPath, "new-code-4341", testCode, "again-new-code-4341", testCode).wants(t, http.StatusSeeOther)
 	for done := range 2 {
 		fresh.rests(t, done)
-		asked := b.get(flowPath)
+		asked := b.get(base.RestoreFlowPath)
 		asked.wants(t, http.StatusOK, "2 cards still needed")
 		for _, card := range []ecdh.KeyExchanger{cards[2], cards[0]} {
-			asked = b.follow(b.post(flowPath+"/card", "answer", answers(t, asked, card)))
+			asked = b.follow(b.post(base.RestoreFlowPath+"/card", "answer", answers(t, asked, card)))
 		}
 	}
 	fresh.rests(t, 2)

@@ -16,6 +16,7 @@ import (
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/signing"
 	"github.com/keyferry/keyferry/node/slots"
+	"github.com/keyferry/keyferry/webconf/internal/base"
 )
 
 // Isolation takes a slot from custodians whose roles are for all slots.
@@ -79,16 +80,16 @@ func TestLossOnAnotherNode(t *testing.T) {
 
 	// The real forms for several nodes meet a loss only in a race.
 	const path = "/slots/CA/try"
-	isolate := func(c *call) error {
-		if c.readForm("try", "code").secret("code") != testCode {
+	isolate := func(c *base.Call) error {
+		if c.ReadForm("try", "code").Secret("code") != testCode {
 			t.Error("the form has lost its code")
 		}
-		if _, err := c.m.Cluster.Apply(c.Request().Context(), &cluster.SetIsolation{Slot: "CA", Isolated: true}, c.actor); err != nil {
+		if _, err := c.Member.Cluster.Apply(c.Request().Context(), &cluster.SetIsolation{Slot: "CA", Isolated: true}, c.Actor); err != nil {
 			return err
 		}
-		return c.done("/slots", "It is isolated.")
+		return c.Done("/slots", "It is isolated.")
 	}
-	nodes[1].web.serveForwarded([]route{postRoute("/slots/:label/try", cluster.MayView, isolate).selectable("Isolate slot")})
+	nodes[1].web.console.ServeForwarded([]base.Route{base.Post("/slots/:label/try", cluster.MayView, isolate).Selectable("Isolate slot")})
 	field := regexp.MustCompile(`type="(?:hidden|checkbox)" name="(review_id|accept_loss)" value="(.*?)"`)
 	for to, fields := range map[string][]string{"/on/node2" + path: nil, path: selecting("try", "/slots/CA", "node1 node2")} {
 		asked := b.post(to, append(fields, "code", testCode)...)
@@ -124,7 +125,7 @@ func (b *browser) confirmReview(r reply, fields ...string) reply {
 	if m == nil {
 		b.t.Fatalf("no review: %s", r.text())
 	}
-	return b.send(html.UnescapeString(m[1]), append(fields, reviewedField, m[2])...)
+	return b.send(html.UnescapeString(m[1]), append(fields, base.ReviewedField, m[2])...)
 }
 
 func TestReviewOfPrograms(t *testing.T) {

@@ -10,24 +10,25 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 // TestRouteTables: each route is complete, and none is there twice.
 func TestRouteTables(t *testing.T) {
-	for name, routes := range map[string][]route{"console": consoleRoutes(), "start": startRoutes(), "health": healthRoutes()} {
+	for name, routes := range map[string][]base.Route{"console": consoleRoutes(), "start": startRoutes(), "health": healthRoutes()} {
 		want := map[string]bool{}
 		for _, r := range routes {
-			key := r.method + " " + r.path
+			key := r.Method + " " + r.Path
 			if want[key] {
 				t.Errorf("%s: %s is there twice", name, key)
 			}
 			want[key] = true
-			if r.permission == "" || r.handle == nil {
+			if r.Permission == "" || r.Handle == nil {
 				t.Errorf("%s: %s has no permission or no handler", name, key)
 			}
-			if reads := r.method == get || r.method == head; reads != (r.body == 0) {
-				t.Errorf("%s: %s takes a body of %d bytes", name, key, r.body)
+			if reads := r.Method == get || r.Method == head; reads != (r.Body == 0) {
+				t.Errorf("%s: %s takes a body of %d bytes", name, key, r.Body)
 			}
 		}
 	}
@@ -54,15 +55,15 @@ func withoutSession(t *testing.T, a *appliance) {
 	before := len(a.State().Audit)
 	b := a.browser(t)
 	for _, r := range consoleRoutes() {
-		key := r.method + " " + r.path
-		if slices.Contains(openRoutes, key) != (r.permission == public) {
-			t.Errorf("%s has the permission %q", key, r.permission)
+		key := r.Method + " " + r.Path
+		if slices.Contains(openRoutes, key) != (r.Permission == base.Public) {
+			t.Errorf("%s has the permission %q", key, r.Permission)
 		}
-		got := b.do(r.method, fill(r.path), strings.NewReader("label=y"), "Content-Type", "application/x-www-form-urlencoded")
+		got := b.do(r.Method, fill(r.Path), strings.NewReader("label=y"), "Content-Type", "application/x-www-form-urlencoded")
 		if strings.Contains(got.body, "TopSecretSlot") {
 			t.Errorf("%s tells of slots", key)
 		}
-		if r.permission != public && (got.status != http.StatusSeeOther || !strings.HasPrefix(got.location(), "/login")) {
+		if r.Permission != base.Public && (got.status != http.StatusSeeOther || !strings.HasPrefix(got.location(), "/login")) {
 			t.Errorf("%s: %d to %q", key, got.status, got.location())
 		}
 	}
@@ -77,14 +78,14 @@ func crossSite(t *testing.T, a *appliance) {
 	b := a.loggedIn(t)
 	before := len(a.State().Audit)
 	for _, r := range consoleRoutes() {
-		if r.method == get || r.method == head {
+		if r.Method == get || r.Method == head {
 			continue
 		}
 		for _, header := range [][]string{{"Sec-Fetch-Site", "cross-site"}, {"Sec-Fetch-Site", "same-site"}, {"Sec-Fetch-Site", "", "Origin", "https://evil.example"}} {
-			got := b.do(r.method, fill(r.path), strings.NewReader("label=y&mode=generated"), append(header, "Content-Type", "application/x-www-form-urlencoded")...)
+			got := b.do(r.Method, fill(r.Path), strings.NewReader("label=y&mode=generated"), append(header, "Content-Type", "application/x-www-form-urlencoded")...)
 			got.wants(t, http.StatusForbidden, "This request came from a page of another site")
 			if !strings.HasPrefix(got.header.Get("Content-Security-Policy"), "default-src 'none'") {
-				t.Errorf("%s: the refusal has no policy", r.path)
+				t.Errorf("%s: the refusal has no policy", r.Path)
 			}
 		}
 	}
@@ -98,22 +99,22 @@ func crossSite(t *testing.T, a *appliance) {
 func loggedInPages(t *testing.T, a *appliance) {
 	b := a.loggedIn(t)
 	for _, r := range consoleRoutes() {
-		if r.method != get || strings.Contains(r.path, ":") || r.permission == public || r.path == flowPath || r.path == "/removed" || r.path == "/policies/remove" || r.path == "/coverage/events" || r.path == "/hsm/new-module" || r.path == "/backups/checklist" { // which a member leads away from, which needs a policy, which does not end, which needs a library, and which needs a restore
+		if r.Method != get || strings.Contains(r.Path, ":") || r.Permission == base.Public || r.Path == base.RestoreFlowPath || r.Path == "/removed" || r.Path == "/policies/remove" || r.Path == "/coverage/events" || r.Path == "/hsm/new-module" || r.Path == "/backups/checklist" { // which a member leads away from, which needs a policy, which does not end, which needs a library, and which needs a restore
 			continue
 		}
-		got := b.get(r.path)
+		got := b.get(r.Path)
 		got.wants(t, http.StatusOK)
 		h := got.header
 		if h.Get("Cache-Control") != "no-store" || h.Get("X-Content-Type-Options") != "nosniff" || h.Get("X-Frame-Options") != "DENY" ||
 			h.Get("Referrer-Policy") != "same-origin" || !strings.HasPrefix(h.Get("Strict-Transport-Security"), "max-age=31536000") {
-			t.Errorf("%s: %v", r.path, h)
+			t.Errorf("%s: %v", r.Path, h)
 		}
 		csp := h.Get("Content-Security-Policy")
-		if csp == scriptPolicy && r.path == "/import-key" || csp == callPolicy && strings.Contains(got.body, consoleScript) && !strings.Contains(got.body, `type="password"`) {
+		if csp == base.ScriptPolicy && r.Path == "/import-key" || csp == base.CallPolicy && strings.Contains(got.body, base.ConsoleScript) && !strings.Contains(got.body, `type="password"`) {
 			continue
 		}
 		if !strings.Contains(csp, "default-src 'none'") || strings.Contains(csp, "script-src") || strings.Contains(csp, "unsafe") || !strings.Contains(csp, "frame-ancestors 'none'") {
-			t.Errorf("%s: policy %q", r.path, csp)
+			t.Errorf("%s: policy %q", r.Path, csp)
 		}
 	}
 	for path, want := range map[string]int{"/nowhere": 404, "/slots/none": 404, "/jobs/none": 404, "/applications/none": 404, "/sync/packages/none": 404,
@@ -121,7 +122,7 @@ func loggedInPages(t *testing.T, a *appliance) {
 		b.get(path).wants(t, want)
 	}
 	b.do(http.MethodDelete, "/slots", nil).wants(t, http.StatusMethodNotAllowed)
-	b.do(http.MethodPost, "/new-slot", strings.NewReader("label="+strings.Repeat("x", maxForm)), "Content-Type", "application/x-www-form-urlencoded").wants(t, http.StatusRequestEntityTooLarge)
+	b.do(http.MethodPost, "/new-slot", strings.NewReader("label="+strings.Repeat("x", base.MaxForm)), "Content-Type", "application/x-www-form-urlencoded").wants(t, http.StatusRequestEntityTooLarge)
 	b.do(http.MethodPost, "/new-slot", strings.NewReader("label=%zz"), "Content-Type", "application/x-www-form-urlencoded").wants(t, http.StatusBadRequest)
 }
 
@@ -152,11 +153,11 @@ func TestLabels(t *testing.T) {
 func TestPanic(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1)[0]
-	routes := []route{
-		postRoute("/panic", public, func(*call) error { panic("at the disco") }),
-		getRoute("/fails", public, func(*call) error { return fmt.Errorf("a cause that is nobody's business") }),
+	routes := []base.Route{
+		base.Post("/panic", base.Public, func(*base.Call) error { panic("at the disco") }),
+		base.Get("/fails", base.Public, func(*base.Call) error { return fmt.Errorf("a cause that is nobody's business") }),
 	}
-	e := a.web.router(routes, (*call).fromBrowser, errorPage)
+	e := a.web.console.Router(routes, (*base.Call).FromBrowser, base.ErrorPage)
 	b := a.browser(t)
 	a.site.Config.Handler = e
 	r := b.post("/panic?secret=hunter2", "code", "hunter2")

@@ -28,12 +28,12 @@ func TestLogin(t *testing.T) {
 	if again := b.post("/login", "name", testAccount, "password", testPassword); again.header.Get("Set-Cookie") == token || again.header.Get("Set-Cookie") == "" {
 		t.Error("a second login has no new token")
 	}
-	if len(a.web.sessions.Sessions(testAccount)) != 1 {
-		t.Errorf("%d sessions after a second login in the same browser", len(a.web.sessions.Sessions(testAccount)))
+	if len(a.web.console.Sessions.Sessions(testAccount)) != 1 {
+		t.Errorf("%d sessions after a second login in the same browser", len(a.web.console.Sessions.Sessions(testAccount)))
 	}
 	b.post("/logout").wants(t, http.StatusSeeOther)
 	b.get("/").wants(t, http.StatusSeeOther)
-	if len(a.web.sessions.Sessions(testAccount)) != 0 {
+	if len(a.web.console.Sessions.Sessions(testAccount)) != 0 {
 		t.Error("the session outlives the logout")
 	}
 	for _, next := range []string{"https://evil.example/", "//evil.example", `/\evil.example`, "javascript:alert(1)", "x"} {
@@ -78,8 +78,8 @@ func TestEndedSessionSaysSo(t *testing.T) {
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
 	b := a.loggedIn(t)
-	for _, s := range a.web.sessions.Sessions(testAccount) {
-		a.web.sessions.EndSession(testAccount, s.ID)
+	for _, s := range a.web.console.Sessions.Sessions(testAccount) {
+		a.web.console.Sessions.EndSession(testAccount, s.ID)
 	}
 	b.follow(b.get("/slots")).wants(t, http.StatusOK, "Your session has ended.")
 	if text := b.get("/login").text(); strings.Contains(text, "Your session has ended.") {
@@ -108,7 +108,7 @@ func TestManyTries(t *testing.T) {
 	a.administrator(t)
 	b := a.browser(t)
 	b.post("/login", "name", "nobody", "password", "x").wants(t, http.StatusUnauthorized, "Error: Log in", "is wrong")
-	for a.web.tries.Allow("127.0.0.1") { // as many more tries, without the time that their hashes take
+	for a.web.console.Tries.Allow("127.0.0.1") { // as many more tries, without the time that their hashes take
 	}
 	last := b.post("/login", "name", "nobody", "password", "x")
 	last.wants(t, http.StatusTooManyRequests, "Too many attempts", "Too many attempts from your address: wait a moment and try again.")

@@ -12,10 +12,13 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/settings"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/internal/nodepages"
+	"github.com/keyferry/keyferry/webconf/internal/pagetest"
 )
 
-// state names what a page shows, for its picture.
-func (v settingsView) state() string {
+// settingsState names what a page shows, for its picture.
+func settingsState(v nodepages.SettingsView) string {
 	name := map[bool]string{true: "-editing"}[v.Editing]
 	if v.Lease != nil {
 		name += map[bool]string{true: "-mine", false: "-theirs"}[v.Lease.Yours]
@@ -30,7 +33,7 @@ func (v settingsView) state() string {
 }
 
 // settingsPages are the settings while nobody changes them, the reader does, or somebody else; and after that.
-func settingsPages(v *situation.Situation, text string) (list []page) {
+func settingsPages(v *situation.Situation, text string) (list []base.Page) {
 	actor := cluster.Actor{Kind: cluster.ByAccount, Name: "alice"}
 	plain := settings.View{Settings: []settings.Value{
 		{Key: "clock_limit", Value: "30", Time: 30 * time.Second, Unit: "seconds", Source: "configuration"}, {Key: "session_idle", Set: true, Value: "20", Time: 20 * time.Minute, Unit: "minutes", Source: "cluster"},
@@ -46,16 +49,16 @@ func settingsPages(v *situation.Situation, text string) (list []page) {
 		for _, l := range []*settings.Lease{nil, &lease, &mine, &lost} {
 			s.Lease = l
 			for _, wrong := range []bool{false, true} {
-				f, d := newForm("settings", presentSettings(s)), newSettingsView(v.Node, s, actor)
+				f, d := base.NewForm("settings", nodepages.PresentSettings(s)), nodepages.NewSettingsView(v.Node, s, actor)
 				if wrong {
 					d.Editing, d.Said = true, text
 					f = failed("settings", text)
 					f.Values.Set("notice", text)
 					for _, key := range append(settings.Keys(), "") {
-						f.fail(key, "%s", text)
+						f.Fail(key, "%s", text)
 					}
 				}
-				list = append(list, page{Name: "settings", Title: "Cluster settings", Nav: "/cluster", Form: f, Data: d})
+				list = append(list, base.Page{Name: "settings", Title: "Cluster settings", Nav: "/cluster", Form: f, Data: d})
 			}
 		}
 	}
@@ -132,7 +135,7 @@ func TestSettings(t *testing.T) {
 	}
 	alice.post("/cluster/settings", "lease", lease, "version", "x", "notice", "n").wants(t, http.StatusBadRequest)
 	alice.post("/cluster/settings", "lease", strings.Repeat("x", 5000), "version", "0", "notice", "n").wants(t, http.StatusUnprocessableEntity, "Lease id")
-	alice.post("/cluster/settings", "lease", lease, "version", "0", "notice", strings.Repeat("y", maxForm+1)).wants(t, http.StatusRequestEntityTooLarge)
+	alice.post("/cluster/settings", "lease", lease, "version", "0", "notice", strings.Repeat("y", base.MaxForm+1)).wants(t, http.StatusRequestEntityTooLarge)
 	keeps(t, alice.post("/cluster/settings", "lease", lease, "version", "99", "notice", "of old"), `value="of old"`).wants(t, http.StatusConflict, "The settings were changed by")
 	keeps(t, alice.post("/cluster/settings/extend", "lease", lease, "notice", "half-way"), `value="half-way"`).wants(t, http.StatusOK, "Your editing time has been extended")
 
@@ -143,11 +146,11 @@ func TestSettings(t *testing.T) {
 	keeps(t, berta.post("/cluster/settings", "lease", lease, "version", "0", "notice", "mine"), `value="mine"`).wants(t, http.StatusConflict, "alice on node1", "Take over and continue")
 	berta.post("/cluster/settings/release", "lease", lease).wants(t, http.StatusConflict, "alice on node1")
 	berta.post("/cluster/settings/take-over", "from", "nobody").wants(t, http.StatusConflict, "is no longer changing settings")
-	over := berta.post("/cluster/settings/take-over", "from", leaseIn(t, theirs), "notice", evil)
+	over := berta.post("/cluster/settings/take-over", "from", leaseIn(t, theirs), "notice", pagetest.Evil)
 	over.wants(t, http.StatusOK, "You have taken over", "reserved for you until")
 	alice.get("/cluster/settings").wants(t, http.StatusOK, "berta on node1 has taken over from you")
 	keeps(t, alice.post("/cluster/settings", "lease", lease, "version", "0", "notice", "mine", "session_idle", "25"), `value="mine"`, `value="25"`).wants(t, http.StatusConflict, "by berta on node1")
-	done := berta.follow(berta.post("/cluster/settings", "lease", leaseIn(t, over), "version", "0", "clock_limit", "45", "session_idle", "20", "package_life", "3h", "notice", evil))
+	done := berta.follow(berta.post("/cluster/settings", "lease", leaseIn(t, over), "version", "0", "clock_limit", "45", "session_idle", "20", "package_life", "3h", "notice", pagetest.Evil))
 	done.wants(t, http.StatusOK, "The settings have been changed on every node", "45 s", "20 min", "3 h", "set here for all nodes")
 
 	again := alice.post("/cluster/settings/begin", "notice", "mine", "session_idle", "25")
@@ -156,15 +159,15 @@ func TestSettings(t *testing.T) {
 	alice.get("/audit").wants(t, http.StatusOK, "Editing of cluster settings taken over", "from alice", "Cluster settings changed")
 
 	for _, n := range nodes {
-		eventually(t, "the settings hold on both nodes", func() bool { return n.Settings.Notice() == evil })
+		eventually(t, "the settings hold on both nodes", func() bool { return n.Settings.Notice() == pagetest.Evil })
 		stranger := n.browser(t)
 		r := stranger.get("/login")
 		r.wants(t, http.StatusOK, "20 min of inactivity", "alert(1)")
 		lacks(t, r, "<script")
-		if got := n.web.sessions.IdleTimeout(); got != 20*time.Minute {
+		if got := n.web.console.Sessions.IdleTimeout(); got != 20*time.Minute {
 			t.Errorf("%s: sessions end after %v", n.Name(), got)
 		}
-		if got := n.web.now.Look(n.Member).ClockLimit; got != 45*time.Second {
+		if got := n.web.console.Situations.Look(n.Member).ClockLimit; got != 45*time.Second {
 			t.Errorf("%s: clocks may be %v apart", n.Name(), got)
 		}
 	}

@@ -27,6 +27,9 @@ import (
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/node/signing"
 	"github.com/keyferry/keyferry/node/signing/signclient"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/internal/clientpages"
+	"github.com/keyferry/keyferry/webconf/internal/pagetest"
 )
 
 // fixedKeys stands in for the keys of every slot.
@@ -35,7 +38,7 @@ type fixedKeys []signing.Key
 func (k fixedKeys) Keys(string) []signing.Key                 { return slices.Clone(k) }
 func (k fixedKeys) Warnings(c cluster.SigningClient) []string { return c.Keys }
 
-func signingPages(v *situation.Situation, text string) []page {
+func signingPages(v *situation.Situation, text string) []base.Page {
 	keys := fixedKeys{{Held: cluster.Held{Fingerprint: "01", Label: text, Type: "EC P-256"}, Purpose: cluster.UseCA}, {Held: cluster.Held{Fingerprint: "02", ID: "02"}, Purpose: cluster.UseOther}}
 	c := cluster.SigningClient{Name: "build", Slot: text, Keys: []string{text, "gone"}, Uses: []string{cluster.UseOther}, Until: v.Now.Add(time.Hour), PerMinute: 600, Suspended: true,
 		Signed: map[string]cluster.Signed{"node1": {Count: 1200, Last: v.Now}}}
@@ -49,17 +52,17 @@ func signingPages(v *situation.Situation, text string) []page {
 	replicas.Copies = []cluster.ClientCopy{{Name: text, Address: text, Certificate: old.Certificate, Seen: v.Now}}
 	connected, state := *v, *s
 	connected.State, state.SigningClients = &state, map[string]cluster.SigningClient{"build": c, "old": old, "ejbca": module, "nginx": waiting, "pods": replicas}
-	used := newClientView(v, c, keys)
-	used.Usage = newUsageView("Use", someUse(v.Now, text))
-	return []page{
-		clientPageOf(used),
-		clientPageOf(newClientView(v, replicas, keys)), clientCodePage(signing.Added{SigningClient: replicas, EnrollmentCode: text}, nil, nil),
-		programsPageOf(&connected, listing.Request{}, "", keys), programsPageOf(&connected, listing.Request{}, text, keys), connectPageOf(""), connectPageOf(text),
-		clientPageOf(newClientView(v, c, keys)), clientPageOf(newClientView(v, old, keys)),
-		clientPageOf(newClientView(v, module, keys)), clientPageOf(newClientView(v, waiting, keys)),
-		clientFormOf(s, nil, []string{text, "other"}, keys, failed("client", text)), clientFormOf(s, &c, []string{text}, keys, clientValues(c)), clientFormOf(s, nil, nil, keys, newForm("client", nil)),
-		clientFormOf(s, &module, []string{text}, keys, clientValues(module)), clientCodePage(signing.Added{SigningClient: waiting, EnrollmentCode: text}, []string{text}, waitsFor(text)),
-		clientSecretPage(signing.Added{SigningClient: c, Token: text}, text, []string{text}, waitsFor(text)),
+	used := clientpages.NewClientView(v, c, keys)
+	used.Usage = clientpages.NewUsageView("Use", pagetest.SomeUse(v.Now, text))
+	return []base.Page{
+		clientpages.ClientPageOf(used),
+		clientpages.ClientPageOf(clientpages.NewClientView(v, replicas, keys)), clientpages.ClientCodePage(signing.Added{SigningClient: replicas, EnrollmentCode: text}, nil, nil),
+		clientpages.ProgramsPageOf(&connected, listing.Request{}, "", keys), clientpages.ProgramsPageOf(&connected, listing.Request{}, text, keys), clientpages.ConnectPageOf(""), clientpages.ConnectPageOf(text),
+		clientpages.ClientPageOf(clientpages.NewClientView(v, c, keys)), clientpages.ClientPageOf(clientpages.NewClientView(v, old, keys)),
+		clientpages.ClientPageOf(clientpages.NewClientView(v, module, keys)), clientpages.ClientPageOf(clientpages.NewClientView(v, waiting, keys)),
+		clientpages.ClientFormOf(s, nil, []string{text, "other"}, keys, failed("client", text)), clientpages.ClientFormOf(s, &c, []string{text}, keys, clientpages.ClientValues(c)), clientpages.ClientFormOf(s, nil, nil, keys, base.NewForm("client", nil)),
+		clientpages.ClientFormOf(s, &module, []string{text}, keys, clientpages.ClientValues(module)), clientpages.ClientCodePage(signing.Added{SigningClient: waiting, EnrollmentCode: text}, []string{text}, waitsFor(text)),
+		clientpages.ClientSecretPage(signing.Added{SigningClient: c, Token: text}, text, []string{text}, waitsFor(text)),
 	}
 }
 
@@ -177,7 +180,7 @@ func TestSigning(t *testing.T) {
 		return b.do(post, "/api/v1/sign", strings.NewReader(body), append([]string{"Content-Type", "application/json"}, header...)...)
 	}
 	refused("nobody", send(order), http.StatusUnauthorized, "no_credential")
-	refused("a large body", send(strings.Repeat(" ", maxForm+1), "Authorization", bearer), http.StatusRequestEntityTooLarge, "invalid")
+	refused("a large body", send(strings.Repeat(" ", base.MaxForm+1), "Authorization", bearer), http.StatusRequestEntityTooLarge, "invalid")
 	refused("no JSON", send("key=x", "Authorization", bearer), http.StatusBadRequest, "invalid")
 	refused("a form", send(order, "Authorization", bearer, "Content-Type", "text/plain"), http.StatusUnsupportedMediaType, "invalid")
 	refused("another site", send(order, "Authorization", bearer, "Sec-Fetch-Site", "cross-site"), http.StatusForbidden, "denied")
@@ -208,7 +211,7 @@ func editSigningClient(t *testing.T, a *appliance, b *browser, key string) {
 	b.post("/signing-clients", "name", "revoke", "slot", "code", "days", "1", "per_minute", "1", "keys-code", key, "uses", "ca").wants(t, http.StatusOK, "may not use the key &#34;release 2026&#34;")
 	b.get(path).wants(t, http.StatusOK, "Cannot use a key")
 	before := a.State().SigningClients["revoke"]
-	change := []string{"slot", "code", "keys-code", key, "per_minute", "2", "version", versionText(before.Version)}
+	change := []string{"slot", "code", "keys-code", key, "per_minute", "2", "version", base.VersionText(before.Version)}
 	a.slot(t, "tls", cluster.Generated)
 	other := a.colleague(t, "tina", cluster.RoleGrant{Role: cluster.CryptoOfficer, Slots: []string{"tls"}})
 	other.get(path+"/edit").wants(t, http.StatusForbidden)

@@ -205,18 +205,18 @@ func (p probe) pages(write bool) {
 	form := url.Values{"slot": {hiddenSlot}, "label": {hiddenSlot}}.Encode()
 	for _, r := range consoleRoutes() {
 		// A stream does not end and has only counts. The others end the session, or are the backup, whose manifest the guide mentions.
-		if (r.method != get) != write || slices.Contains([]string{"/coverage/events", "/logout", "/backups/file"}, r.path) {
+		if (r.Method != get) != write || slices.Contains([]string{"/coverage/events", "/logout", "/backups/file"}, r.Path) {
 			continue
 		}
-		for _, path := range p.paths(r.path) {
+		for _, path := range p.paths(r.Path) {
 			for _, via := range []string{"", "/on/node2"} {
 				switch {
-				case via != "" && !r.forwards():
-				case r.method == post:
-					p.ask(r.path, post, via+path, form, "Content-Type", "application/x-www-form-urlencoded")
+				case via != "" && !r.Forwards():
+				case r.Method == post:
+					p.ask(r.Path, post, via+path, form, "Content-Type", "application/x-www-form-urlencoded")
 				default:
-					for _, query := range queries(r.path) {
-						p.ask(r.path, r.method, via+path+query, "")
+					for _, query := range queries(r.Path) {
+						p.ask(r.Path, r.Method, via+path+query, "")
 					}
 				}
 			}
@@ -292,7 +292,7 @@ func TestIsolatedSlot(t *testing.T) {
 			wrong.wants(t, http.StatusNotFound, "isolated")
 		}
 	}
-	all, theirs := a.web.now.Look(a.Member), a.web.now.Look(a.For(cluster.Actor{Kind: cluster.ByAccount, Name: "otto"}))
+	all, theirs := a.web.console.Situations.Look(a.Member), a.web.console.Situations.Look(a.For(cluster.Actor{Kind: cluster.ByAccount, Name: "otto"}))
 	if theirs.Summary.Keys != 2 || len(theirs.Slots) != 1 {
 		t.Errorf("the other team counts %d keys in %d slots, want its 2 in 1", theirs.Summary.Keys, len(theirs.Slots))
 	}

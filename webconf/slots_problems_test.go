@@ -9,19 +9,9 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/internal/pagetest"
 )
-
-// close has a slot be closed on a node, as that node and the cluster know it.
-func closeSeat(v *situation.Situation, label, name, mode, by string) {
-	seat := v.State.Slots[label].Seats[name]
-	seat.Mode, seat.State, seat.ClosedBy = mode, cluster.Down, by
-	v.State.Slots[label].Seats[name] = seat
-	for i := range v.Slots {
-		if name == v.Node && v.Slots[i].Label == label {
-			v.Slots[i].Mode, v.Slots[i].State, v.Slots[i].ClosedBy = mode, cluster.Down, by
-		}
-	}
-}
 
 // said are the problems of a situation, and how many slots are closed.
 func saidOf(v *situation.Situation) (said []string, count string) {
@@ -45,37 +35,37 @@ func TestClosedSlots(t *testing.T) {
 	}{
 		{"all open", "0 mute", func(v *situation.Situation) {}, nil},
 		{"on other nodes", "2 warn", func(v *situation.Situation) {
-			closeSeat(v, "Slot01", "node2", cluster.Manual, "")
-			closeSeat(v, "Slot01", "node3", cluster.Manual, "")
+			pagetest.CloseSeat(v, "Slot01", "node2", cluster.Manual, "")
+			pagetest.CloseSeat(v, "Slot01", "node3", cluster.Manual, "")
 		}, []string{"bad: Slot Slot01 is closed on node2 and node3: waiting for its authentication code. /activate"}},
-		{"here alone", "1 warn", func(v *situation.Situation) { closeSeat(v, "Slot01", "node1", cluster.Manual, "") },
+		{"here alone", "1 warn", func(v *situation.Situation) { pagetest.CloseSeat(v, "Slot01", "node1", cluster.Manual, "") },
 			[]string{"bad: Slot Slot01 is closed on node1: waiting for its authentication code. /slots/Slot01/activate"}},
 		{"several", "3 warn", func(v *situation.Situation) {
-			closeSeat(v, "Slot01", "node1", cluster.Manual, "")
-			closeSeat(v, "Slot01", "node2", cluster.Manual, "")
-			closeSeat(v, "Slot02", "node3", cluster.Manual, "")
+			pagetest.CloseSeat(v, "Slot01", "node1", cluster.Manual, "")
+			pagetest.CloseSeat(v, "Slot01", "node2", cluster.Manual, "")
+			pagetest.CloseSeat(v, "Slot02", "node3", cluster.Manual, "")
 		}, []string{"bad: 2 slots are closed: Slot01 on node1 and node2; Slot02 on node3. /activate"}},
-		{"custodians", "1 warn", func(v *situation.Situation) { closeSeat(v, "Slot02", "node2", cluster.Shared, "") }, []string{"bad: Slot Slot02 is closed on node2: waiting for its custodians. /activate"}},
-		{"on purpose", "1 mute", func(v *situation.Situation) { closeSeat(v, "Slot02", "node2", cluster.Manual, "account/anna") }, []string{"info: Slot Slot02 is closed on node2. /activate"}},
+		{"custodians", "1 warn", func(v *situation.Situation) { pagetest.CloseSeat(v, "Slot02", "node2", cluster.Shared, "") }, []string{"bad: Slot Slot02 is closed on node2: waiting for its custodians. /activate"}},
+		{"on purpose", "1 mute", func(v *situation.Situation) { pagetest.CloseSeat(v, "Slot02", "node2", cluster.Manual, "account/anna") }, []string{"info: Slot Slot02 is closed on node2. /activate"}},
 		{"one of two on purpose", "2 warn", func(v *situation.Situation) {
-			closeSeat(v, "Slot01", "node2", cluster.Manual, "")
-			closeSeat(v, "Slot02", "node2", cluster.Manual, "account/anna")
+			pagetest.CloseSeat(v, "Slot01", "node2", cluster.Manual, "")
+			pagetest.CloseSeat(v, "Slot02", "node2", cluster.Manual, "account/anna")
 		}, []string{"bad: Slot Slot01 is closed on node2: waiting for its authentication code. /activate", "info: Slot Slot02 is closed on node2. /activate"}},
 		{"no person can open it", "0 mute", func(v *situation.Situation) {
-			closeSeat(v, "Slot02", "node2", cluster.Generated, "")
+			pagetest.CloseSeat(v, "Slot02", "node2", cluster.Generated, "")
 		}, []string{"bad: Slot Slot02 is not working on node2:  /on/node2/slots/Slot02/token"}},
 		{"on a node that does not answer", "0 mute", func(v *situation.Situation) {
-			closeSeat(v, "Slot01", "node2", cluster.Manual, "")
+			pagetest.CloseSeat(v, "Slot01", "node2", cluster.Manual, "")
 			v.Seen["node2"] = acts.Seen{Last: v.Now.Add(-time.Hour)}
 		}, []string{"warn: Node node2 is offline, last seen 60 min ago. /cluster"}},
 	} {
-		v := plainSituation(3, 2, 4)
+		v := pagetest.PlainSituation(3, 2, 4)
 		c.change(v)
-		backUp(v.State)
+		pagetest.BackUp(v.State)
 		if said, menu := saidOf(v); strings.Join(said, "\n") != strings.Join(c.want, "\n") || menu != c.menu {
 			t.Errorf("%s: %s in the menu, and\n%s\nwant %s, and\n%s", c.name, menu, strings.Join(said, "\n"), c.menu, strings.Join(c.want, "\n"))
 		}
-		if a := headerCountsOf(v, v.Alerts(), cluster.Actor{}); (a.Alerts == 1) != (len(c.want) > 0 && !strings.HasPrefix(c.want[0], situation.Info)) || a.Alerts > 1 {
+		if a := base.HeaderCountsOf(v, v.Alerts(), cluster.Actor{}); (a.Alerts == 1) != (len(c.want) > 0 && !strings.HasPrefix(c.want[0], situation.Info)) || a.Alerts > 1 {
 			t.Errorf("%s: the header counts %d alerts", c.name, a.Alerts)
 		}
 	}
@@ -83,7 +73,7 @@ func TestClosedSlots(t *testing.T) {
 
 // TestReportProblems: what a node could not find out or tell the others is said with since when, why, and what to do.
 func TestReportProblems(t *testing.T) {
-	v := plainSituation(3, 2, 4)
+	v := pagetest.PlainSituation(3, 2, 4)
 	late := func(name string, list ...acts.Overdue) {
 		s := v.Seen[name]
 		for i := range list {

@@ -9,6 +9,9 @@ import (
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keysync"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/internal/keypages"
+	"github.com/keyferry/keyferry/webconf/internal/pagetest"
 )
 
 // together has node1 and node2 see the same tokens, which alone hold all keys.
@@ -27,7 +30,7 @@ func together(v *situation.Situation) *situation.Situation {
 
 // TestOneToken: the pages say that two nodes have one copy, and what a change does to the other.
 func TestOneToken(t *testing.T) {
-	files, err := newStatic()
+	files, err := base.NewStatic()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -35,38 +38,38 @@ func TestOneToken(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	v := together(plainSituation(3, 1, 2))
-	cloud := together(plainSituation(3, 1, 1))
+	v := together(pagetest.PlainSituation(3, 1, 2))
+	cloud := together(pagetest.PlainSituation(3, 1, 1))
 	watched := cloud.State.Slots["Slot01"]
 	watched.Sync.Mode = cluster.ByDevice
 	cloud.State.Slots["Slot01"], cloud.Coverage[0].Device, cloud.Coverage[0].Hidden = watched, true, true
 	conflict := conflictPages(v, "pair")[0]
-	pair := conflict.Data.(conflictView)
+	pair := conflict.Data.(keypages.ConflictView)
 	pair.Same, pair.Mine.Holders = []string{"node2"}, []string{"node1", "node2"}
 	conflict.Data = pair
-	escrowed := newKeyView(v, coverage.KeyDetails{KeyCoverage: v.Coverage[0]})
+	escrowed := keypages.NewKeyView(v, coverage.KeyDetails{KeyCoverage: v.Coverage[0]})
 	escrowed.BackedUp.Escrow = true
 	for _, c := range []struct {
-		page page
+		page base.Page
 		says []string
 	}{
 		{matrixOf(v), []string{"node1 and node2 see the same token: this is one copy, as far as Keyferry can tell.", "One copy on node1 and node2"}},
-		{page{Name: "key", Nav: "/coverage", Data: newKeyView(v, coverage.KeyDetails{KeyCoverage: v.Coverage[0]})}, []string{"If that HSM fails now"}},
-		{page{Name: "key", Nav: "/coverage", Data: escrowed}, []string{"If that HSM fails now, the key can be recovered from escrow"}},
+		{base.Page{Name: "key", Nav: "/coverage", Data: keypages.NewKeyView(v, coverage.KeyDetails{KeyCoverage: v.Coverage[0]})}, []string{"If that HSM fails now"}},
+		{base.Page{Name: "key", Nav: "/coverage", Data: escrowed}, []string{"If that HSM fails now, the key can be recovered from escrow"}},
 		{conflict, []string{"node1 and node2 see the same token: this is one copy, as far as Keyferry can tell. No other token has this key. Once removed, it cannot be restored from a stored backup or from escrow.", "<b>node2 sees the same token</b>, so the key is also removed there.", "so the key is also renamed there"}},
 		{slotToken(v, "Slot01", nil), []string{"node2 sees the same token</b>"}},
 		{slotFormPage(v, "Slot01", "code", nil), []string{"node1 and node2 see the same token.", "until somebody enters the new code there"}},
 		{slotFormPage(v, "Slot01", "mode", nil), []string{"would be locked out by an authentication code that only node1 has"}},
 		{matrixOf(cloud), []string{"node1 and node2 see the same token, and its HSM copies the keys itself."}},
-		{page{Name: "key", Nav: "/coverage", Data: newKeyView(cloud, coverage.KeyDetails{KeyCoverage: cloud.Coverage[0]})}, []string{"The HSMs copy this key themselves.", "only the HSMs know how many copies there are"}},
+		{base.Page{Name: "key", Nav: "/coverage", Data: keypages.NewKeyView(cloud, coverage.KeyDetails{KeyCoverage: cloud.Coverage[0]})}, []string{"The HSMs copy this key themselves.", "only the HSMs know how many copies there are"}},
 		{slotMain(cloud, "Slot01"), []string{"The HSMs copy keys themselves."}},
 		{slotToken(cloud, "Slot01", nil), []string{"and its HSM copies the keys itself"}},
-		{page{Name: "slotsync", Nav: "/slots", Data: newSlotSyncView(v, keysync.SlotSync{Slot: "Slot01", Replicated: []string{"node1", "node2"}}, nil, nil)},
+		{base.Page{Name: "slotsync", Nav: "/slots", Data: keypages.NewSlotSyncView(v, keysync.SlotSync{Slot: "Slot01", Replicated: []string{"node1", "node2"}}, nil, nil)},
 			[]string{"node1 and node2 seem to use the same HSM", "By the HSMs themselves"}},
 	} {
-		c.page.may = func(cluster.Permission, string) bool { return true }
-		c.page.addClusterData(v, c.page, c.page.Nav)
-		html, err := views.draw(c.page)
+		c.page.Permits = func(cluster.Permission, string) bool { return true }
+		c.page.AddClusterData(v, c.page, c.page.Nav)
+		html, err := draw(views, c.page)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -20,103 +20,108 @@ import (
 	"github.com/keyferry/keyferry/node/modules"
 	"github.com/keyferry/keyferry/node/nodekey"
 	"github.com/keyferry/keyferry/node/slots"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/internal/hsmpages"
+	"github.com/keyferry/keyferry/webconf/internal/nodepages"
+	"github.com/keyferry/keyferry/webconf/internal/pagetest"
+	"github.com/keyferry/keyferry/webconf/internal/slotpages"
 )
 
-func slotPages(v *situation.Situation, text string) []page {
-	list := []page{
+func slotPages(v *situation.Situation, text string) []base.Page {
+	list := []base.Page{
 		{Name: "hsm", Title: "HSMs", Nav: "/hsm", Data: hsmsOf(v, text)},
-		{Name: "hsm", Title: "HSMs", Nav: "/hsm", Data: newHSMView(v, hsms.Overview{}, nil, false)},
-		{Name: "restart", Title: "Restart forecast", Nav: "/restart", Data: newRestartView(v, listing.Request{})},
-		{Name: "custody", Title: "Custody", Nav: "/custody", Data: newCustodyView(v, listing.Request{})},
-		{Name: "protection", Title: "Protection", Nav: "/hsm", Data: newProtectionView(v, nodekey.Sealing{Protector: cluster.ByFile, Where: text, Risk: text}, nodekey.SealConfig{})},
-		{Name: "protection", Title: "Protection", Nav: "/hsm", Form: failed("protect", text), Data: newProtectionView(v, nodekey.Sealing{Protector: cluster.ByTPM, Where: text, Risk: text}, nodekey.SealConfig{TPM: text, PassphraseFile: text})},
+		{Name: "hsm", Title: "HSMs", Nav: "/hsm", Data: hsmpages.NewHSMView(v, hsms.Overview{}, nil, false)},
+		{Name: "restart", Title: "Restart forecast", Nav: "/restart", Data: nodepages.NewRestartView(v, listing.Request{})},
+		{Name: "custody", Title: "Custody", Nav: "/custody", Data: nodepages.NewCustodyView(v, listing.Request{})},
+		{Name: "protection", Title: "Protection", Nav: "/hsm", Data: nodepages.NewProtectionView(v, nodekey.Sealing{Protector: cluster.ByFile, Where: text, Risk: text}, nodekey.SealConfig{})},
+		{Name: "protection", Title: "Protection", Nav: "/hsm", Form: failed("protect", text), Data: nodepages.NewProtectionView(v, nodekey.Sealing{Protector: cluster.ByTPM, Where: text, Risk: text}, nodekey.SealConfig{TPM: text, PassphraseFile: text})},
 	}
-	nodes := newNodeChoice(v, "slot", func(node string) nodeOffer { return offerNewSlot(v, "Slot01", node) })
+	nodes := base.NewNodeChoice(v, "slot", func(node string) base.NodeOffer { return slotpages.OfferNewSlot(v, "Slot01", node) })
 	for _, serial := range []string{"", "0123"} {
-		for _, f := range []*form{newForm("slot", map[string]string{"label": "Slot01"}), failed("slot", text)} {
+		for _, f := range []*base.Form{base.NewForm("slot", map[string]string{"label": "Slot01"}), failed("slot", text)} {
 			f.Values.Set("serial", serial)
-			list = append(list, page{Name: "newslot", Title: "New slot", Nav: "/slots", Form: f, Data: newSlotFormView(v, f, nodes, []string{"softhsm", "luna"}, slots.Return{})})
+			list = append(list, base.Page{Name: "newslot", Title: "New slot", Nav: "/slots", Form: f, Data: slotpages.NewSlotFormView(v, f, nodes, []string{"softhsm", "luna"}, slots.Return{})})
 		}
 	}
 	f := failed("slot", text) // a token with keys is taken into a slot that people guard elsewhere
-	f.Errors = append(f.Errors, fieldError{"replace_code", text}, fieldError{"open_alone", text}, fieldError{"send_keys", text})
-	list = append(list, page{Name: "newslot", Title: "New slot", Nav: "/slots", Form: f, Data: slotFormView{Serial: text, Module: text, Guards: []string{"node2"},
+	f.Errors = append(f.Errors, base.FieldError{Field: "replace_code", Text: text}, base.FieldError{Field: "open_alone", Text: text}, base.FieldError{Field: "send_keys", Text: text})
+	list = append(list, base.Page{Name: "newslot", Title: "New slot", Nav: "/slots", Form: f, Data: slotpages.SlotFormView{Serial: text, Module: text, Guards: []string{"node2"},
 		Shared: true, Apps: []string{text}, Travels: text, GoTo: []string{"node2"}, Seen: 3, Return: slots.Return{Note: text, Sync: &cluster.SyncPolicy{}}}})
 
 	token := slots.RemovedToken{FormerToken: cluster.FormerToken{Node: v.Node, Module: text, Serial: text, Mode: cluster.Manual, Level: 3}}
-	all := newSlotsView(v, listing.Request{})
-	all.Removed = removedSlots(v, []slots.Removed{{Slot: text, Current: true},
+	all := slotpages.NewSlotsView(v, listing.Request{})
+	all.Removed = slotpages.RemovedSlots(v, []slots.Removed{{Slot: text, Current: true},
 		{Slot: text, Tokens: []slots.RemovedToken{token}, Partition: cluster.Partition{Version: 1, Uses: cluster.Uses(), Accounts: cluster.SelectedAccounts, Selected: []string{text}}}})
-	list = append(list, slotList(v), page{Name: "slots", Title: "Slots", Nav: "/slots", Data: all},
-		page{Name: "forget", Title: "Forget", Nav: "/slots", Form: failed("forget", text), Data: forgetView{text, all.Removed, []string{text}, []string{text}}})
+	list = append(list, slotList(v), base.Page{Name: "slots", Title: "Slots", Nav: "/slots", Data: all},
+		base.Page{Name: "forget", Title: "Forget", Nav: "/slots", Form: failed("forget", text), Data: slotpages.ForgetView{Label: text, Removed: all.Removed, Keys: []string{text}, Copies: []string{text}}})
 
 	elsewhere := *v
 	elsewhere.Slots = nil
 	for i, s := range v.Slots[:min(3, len(v.Slots))] {
 		list = append(list, slotMain(v, s.Label), slotToken(v, s.Label, failed("mode", text)))
-		for _, action := range slices.Sorted(maps.Keys(slotActions)) {
+		for _, action := range slices.Sorted(maps.Keys(slotpages.SlotActions)) {
 			list = append(list, slotFormPage(v, s.Label, action, failed(action, text)))
 		}
 		if i == 0 {
 			list = append(list, slotMain(&elsewhere, s.Label), slotFormPage(&elsewhere, s.Label, "mode", nil))
-			data := slotFormPage(v, s.Label, "remove", nil).Data.(slotActionView)
+			data := slotFormPage(v, s.Label, "remove", nil).Data.(slotpages.SlotActionView)
 			data.Leavings = []slots.Leaving{{Slot: s.Label, Node: v.Node, Serial: text, Keys: 2, Apps: []string{text}, Alone: []coverage.KeyName{{Label: text}}, Delete: text}}
-			list = append(list, data.page(nil))
+			list = append(list, data.Page(nil))
 		}
 	}
 	return append(list, custodyPages(v)...)
 }
 
-func slotList(v *situation.Situation) page {
-	return page{Name: "slots", Title: "Slots", Nav: "/slots", Data: newSlotsView(v, listing.Request{})}
+func slotList(v *situation.Situation) base.Page {
+	return base.Page{Name: "slots", Title: "Slots", Nav: "/slots", Data: slotpages.NewSlotsView(v, listing.Request{})}
 }
 
-func slotMain(v *situation.Situation, label string) page {
-	data, err := newSlotView(v, label, listing.Request{})
+func slotMain(v *situation.Situation, label string) base.Page {
+	data, err := slotpages.NewSlotView(v, label, listing.Request{})
 	if err != nil {
 		panic(err)
 	}
-	return page{Name: "slot", Title: "Slot " + label, Nav: "/slots", Data: data}
+	return base.Page{Name: "slot", Title: "Slot " + label, Nav: "/slots", Data: data}
 }
 
-func slotToken(v *situation.Situation, label string, f *form) page {
-	facts, err := newSlotData(v, label)
+func slotToken(v *situation.Situation, label string, f *base.Form) base.Page {
+	facts, err := slotpages.NewSlotData(v, label)
 	if err != nil {
 		panic(err)
 	}
-	return slotTokenPageOf(facts, nodekey.Sealing{Where: "a key in the file " + evil, Risk: evil}, modules.SlotTest{}, f)
+	return slotpages.SlotTokenPageOf(facts, nodekey.Sealing{Where: "a key in the file " + pagetest.Evil, Risk: pagetest.Evil}, modules.SlotTest{}, f)
 }
 
-func slotFormPage(v *situation.Situation, label, action string, f *form) page {
-	data, err := newSlotActionView(v, label, action, false, f)
+func slotFormPage(v *situation.Situation, label, action string, f *base.Form) base.Page {
+	data, err := slotpages.NewSlotActionView(v, label, action, false, f)
 	if err != nil {
 		panic(err)
 	}
-	if slotActions[action].offer != nil {
-		data.Nodes = newNodeChoice(v, action, data.offer)
+	if slotpages.SlotActions[action].Offer != nil {
+		data.Nodes = base.NewNodeChoice(v, action, data.Offer)
 	}
-	return data.page(f)
+	return data.Page(f)
 }
 
-func custodyPages(v *situation.Situation) []page {
-	var list []page
+func custodyPages(v *situation.Situation) []base.Page {
+	var list []base.Page
 	for label := range v.State.Slots {
-		for _, f := range []*form{newForm("custody", nil), failed("custody", evil), failed("prepare", evil), failed("leave", evil)} {
-			data, err := newCustodiansView(v, label, f)
+		for _, f := range []*base.Form{base.NewForm("custody", nil), failed("custody", pagetest.Evil), failed("prepare", pagetest.Evil), failed("leave", pagetest.Evil)} {
+			data, err := slotpages.NewCustodiansView(v, label, f)
 			if err != nil {
 				panic(err)
 			}
-			list = append(list, page{Name: "custodians", Title: "Custodians", Nav: "/slots", Form: f, Data: data})
+			list = append(list, base.Page{Name: "custodians", Title: "Custodians", Nav: "/slots", Form: f, Data: data})
 		}
 		if len(list) > 12 {
 			break
 		}
 	}
 	for _, account := range []string{"alice", "nobody"} {
-		for _, f := range []*form{newForm("open", nil), failed("open", evil)} {
-			data := newActivateView(v, account)
+		for _, f := range []*base.Form{base.NewForm("open", nil), failed("open", pagetest.Evil)} {
+			data := slotpages.NewActivateView(v, account)
 			data.Running = map[string]string{"nobody": "job1"}[account]
-			list = append(list, page{Name: "activate", Title: "Activate slots", Nav: "/activate", Form: f, Data: data})
+			list = append(list, base.Page{Name: "activate", Title: "Activate slots", Nav: "/activate", Form: f, Data: data})
 		}
 	}
 	return list
@@ -125,7 +130,7 @@ func custodyPages(v *situation.Situation) []page {
 // TestSlotStates: the pages claim no more than is known, and forms select only nodes on which they can act.
 func TestSlotStates(t *testing.T) {
 	t.Parallel()
-	files, err := newStatic()
+	files, err := base.NewStatic()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -138,7 +143,7 @@ func TestSlotStates(t *testing.T) {
 		f(&seat)
 		v.State.Slots["Slot01"].Seats[node] = seat
 	}
-	healthy, mixed, large := plainSituation(3, 1, 1), plainSituation(5, 1, 1), plainSituation(100, 1, 1)
+	healthy, mixed, large := pagetest.PlainSituation(3, 1, 1), pagetest.PlainSituation(5, 1, 1), pagetest.PlainSituation(100, 1, 1)
 	change(mixed, "node2", func(s *cluster.Seat) { s.Mode, s.State = cluster.Manual, cluster.Down })
 	change(mixed, "node5", func(s *cluster.Seat) { s.CodeRefused = true })
 	mixed.Seen["node3"] = acts.Seen{}
@@ -148,7 +153,7 @@ func TestSlotStates(t *testing.T) {
 	change(large, "node99", func(s *cluster.Seat) { s.State = cluster.Broken })
 	for _, c := range []struct {
 		v           *situation.Situation
-		page        page
+		page        base.Page
 		says, never []string
 		selects     string
 	}{
@@ -164,9 +169,9 @@ func TestSlotStates(t *testing.T) {
 		{mixed, slotFormPage(mixed, "Slot01", "rotate", nil), []string{"No application is known"}, nil, "node1"},
 		{mixed, slotFormPage(mixed, "Slot01", "remove", nil), []string{"Continue"}, nil, ""},
 	} {
-		c.page.may = func(cluster.Permission, string) bool { return true }
-		c.page.addClusterData(c.v, c.page, c.page.Nav)
-		html, err := views.draw(c.page)
+		c.page.Permits = func(cluster.Permission, string) bool { return true }
+		c.page.AddClusterData(c.v, c.page, c.page.Nav)
+		html, err := draw(views, c.page)
 		if err != nil {
 			t.Fatal(err)
 		}

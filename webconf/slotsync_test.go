@@ -13,6 +13,10 @@ import (
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keysync"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/internal/keypages"
+	"github.com/keyferry/keyferry/webconf/internal/pagetest"
+	"github.com/keyferry/keyferry/webconf/internal/peoplepages"
 )
 
 // waitingOf is keys of a slot that wait to be released, and some that were removed on a node.
@@ -54,42 +58,42 @@ func waitingFor(v *situation.Situation, d coverage.KeyDetails) *situation.Situat
 }
 
 // waitingPages are the keys that wait: none, few and many.
-func waitingPages(v *situation.Situation, text string) []page {
-	var list []page
+func waitingPages(v *situation.Situation, text string) []base.Page {
+	var list []base.Page
 	for _, l := range [][]keysync.Waiting{nil, {waitingOf(text, cluster.OnApproval, text, 5, v.Now), waitingOf("b", cluster.ByHand, text, 1, v.Now)}, {waitingOf("c", cluster.Automatic, text, 300, v.Now)}, {deletedOf(text, text, v.Now)}} {
-		for _, f := range []*form{nil, failed("release", text)} {
-			keys := allWaitingKeys(l, f, func(cluster.Permission, string) bool { return f == nil })
-			list = append(list, page{Name: "approvals", Title: "Approvals", Nav: "/approvals", Form: f, Data: approvalsView{Keys: keys}})
+		for _, f := range []*base.Form{nil, failed("release", text)} {
+			keys := peoplepages.AllWaitingKeys(l, f, func(cluster.Permission, string) bool { return f == nil })
+			list = append(list, base.Page{Name: "approvals", Title: "Approvals", Nav: "/approvals", Form: f, Data: peoplepages.ApprovalsView{Keys: keys}})
 		}
 	}
 	return list
 }
 
 // slotSyncPages are how keys travel, in each mode, and what another policy would do.
-func slotSyncPages(v *situation.Situation, text string) []page {
-	var list []page
+func slotSyncPages(v *situation.Situation, text string) []base.Page {
+	var list []base.Page
 	full := cluster.SyncPolicy{Mode: cluster.OnApproval, Nodes: []string{"node1", "node2"}, Types: []string{"EC", "RSA"}, Most: 10, Seal: true, Ready: 2, Deletions: 60, By: "account/" + text, Set: v.Now, Version: 7}
 	ways := map[coverage.WayState]int{}
-	for i, s := range append(wayOrder, "") {
+	for i, s := range append(keypages.WayOrder, "") {
 		ways[s] = i + 1
 	}
 	seen := &keysync.Foresight{Slot: text, Policy: full, Now: ways, Then: ways, Sealed: 3, More: 7}
-	for i, s := range wayOrder {
-		seen.Ways = append(seen.Ways, keysync.ForeseenWay{Key: coverage.KeyName{Label: text, ID: "01", Type: "EC P-384", Fingerprint: fmt.Sprintf("%064x", i)}, Node: "node2", From: "node1", Now: s, Then: wayOrder[(i+1)%len(wayOrder)], Reason: text, Certs: i%2 == 1})
+	for i, s := range keypages.WayOrder {
+		seen.Ways = append(seen.Ways, keysync.ForeseenWay{Key: coverage.KeyName{Label: text, ID: "01", Type: "EC P-384", Fingerprint: fmt.Sprintf("%064x", i)}, Node: "node2", From: "node1", Now: s, Then: keypages.WayOrder[(i+1)%len(keypages.WayOrder)], Reason: text, Certs: i%2 == 1})
 	}
 	facts := []keysync.DataObject{{Application: text, Label: text, ObjectID: "2a0304", Size: 7, Nodes: map[string]coverage.Presence{"node1": coverage.Present, "node2": coverage.Present}},
 		{Nodes: map[string]coverage.Presence{"node1": coverage.Present, "node2": coverage.Differs, "node3": coverage.Missing, "node4": coverage.Removed, "node5": coverage.SlotDown}, Reasons: map[string]string{"node1": text, "node2": text}}}
 	for _, p := range []keysync.SlotSync{{Slot: text, SyncPolicy: cluster.SyncPolicy{Mode: cluster.ByHand}, Objects: facts}, {Slot: text, SyncPolicy: full, Takes: []string{"node1", "node2"}, Ways: ways, Objects: facts}} {
-		entered := policyForm(keysync.SlotSync{SyncPolicy: full})
+		entered := keypages.PolicyForm(keysync.SlotSync{SyncPolicy: full})
 		entered.Name = "policy"
 		for _, field := range []string{"node", "type", "most", "ready", "delay", "confirm", ""} {
-			entered.fail(field, "%s", text)
+			entered.Fail(field, "%s", text)
 		}
 		for _, one := range []struct {
-			f    *form
+			f    *base.Form
 			seen *keysync.Foresight
-		}{{nil, nil}, {entered, nil}, {policyForm(keysync.SlotSync{SyncPolicy: full}), seen}, {entered, seen}, {policyForm(p), &keysync.Foresight{Slot: text, Policy: p.SyncPolicy}}} {
-			list = append(list, page{Name: "slotsync", Title: "Key synchronization of ca", Nav: "/slots", Form: one.f, Data: newSlotSyncView(v, p, one.f, one.seen)})
+		}{{nil, nil}, {entered, nil}, {keypages.PolicyForm(keysync.SlotSync{SyncPolicy: full}), seen}, {entered, seen}, {keypages.PolicyForm(p), &keysync.Foresight{Slot: text, Policy: p.SyncPolicy}}} {
+			list = append(list, base.Page{Name: "slotsync", Title: "Key synchronization of ca", Nav: "/slots", Form: one.f, Data: keypages.NewSlotSyncView(v, p, one.f, one.seen)})
 		}
 	}
 	return list
@@ -106,7 +110,7 @@ func TestWaitingProblems(t *testing.T) {
 		{2, 3, "6 keys in slots S0 and S1 are waiting to be released. 2 keys in slots S0 and S1 were removed on a node, and are still on others."},
 		{9, 2, "18 keys in 9 slots are waiting to be released. 9 keys in 9 slots were removed on a node, and are still on others."},
 	} {
-		v := plainSituation(3, 1, 1)
+		v := pagetest.PlainSituation(3, 1, 1)
 		for i := range c.slots {
 			v.Waiting = append(v.Waiting, waitingOf(fmt.Sprintf("S%d", i), cluster.OnApproval, "k", c.keys, v.Now))
 		}
@@ -122,7 +126,7 @@ func TestWaitingProblems(t *testing.T) {
 
 // TestDeletionProblems: each page tells of keys that others are about to delete, and warns of a token that has lost most of its keys.
 func TestDeletionProblems(t *testing.T) {
-	v := plainSituation(3, 1, 1)
+	v := pagetest.PlainSituation(3, 1, 1)
 	v.Waiting = []keysync.Waiting{deletedOf("Zones", "ksk", v.Now)}
 	list := v.WaitingProblems()
 	if len(list) != 2 || list[0].Severity != situation.Bad || list[0].Text != "A token has lost most of its keys at once: 1 key in slot Zones." ||

@@ -13,6 +13,8 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/node"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/internal/daemonpages"
 )
 
 // withCode is a browser in which the one-time code of a new node was entered.
@@ -196,7 +198,7 @@ func TestStartPermissions(t *testing.T) {
 	t.Parallel()
 	a, n := newAppliance(t, "node1")
 	people := []*browser{a.browser(t), withCode(t, a, n)}
-	e := a.web.router(stubbed(startRoutes()), (*call).fromStart, startError)
+	e := a.web.console.Router(stubbed(startRoutes()), (*base.Call).FromStart, daemonpages.StartError)
 	a.site.Config.Handler = e
 	got := map[string]string{}
 	for _, r := range e.Routes() {
@@ -221,51 +223,38 @@ func TestStartPermissions(t *testing.T) {
 		}
 	}
 	for _, r := range startRoutes() {
-		if r.method == post {
-			people[1].do(r.method, r.path, strings.NewReader("x=y"), "Sec-Fetch-Site", "cross-site", "Content-Type", "application/x-www-form-urlencoded").wants(t, http.StatusForbidden)
+		if r.Method == post {
+			people[1].do(r.Method, r.Path, strings.NewReader("x=y"), "Sec-Fetch-Site", "cross-site", "Content-Type", "application/x-www-form-urlencoded").wants(t, http.StatusForbidden)
 		}
 	}
 }
 
 // startPages are those of a new node.
-func startPages(text string) (list []page) {
-	v := startView{Node: "node1", Version: text, Peer: text, Web: text, Module: text, Fingerprint: "AA:BB", Life: "15 min"}
-	list = append(list, page{Name: "start", Title: "Start", Form: newForm("start", nil), Data: v}, page{Name: "start", Title: "Start", Form: failed("start", text), Data: v})
+func startPages(text string) (list []base.Page) {
+	v := daemonpages.StartView{Node: "node1", Version: text, Peer: text, Web: text, Module: text, Fingerprint: "AA:BB", Life: "15 min"}
+	list = append(list, base.Page{Name: "start", Title: "Start", Form: base.NewForm("start", nil), Data: v}, base.Page{Name: "start", Title: "Start", Form: failed("start", text), Data: v})
 	for _, e := range []node.Entry{{}, {Founding: true}, {Stage: cluster.Initializing}} {
 		v.Entered, v.Entry, v.Failed = true, e, ""
 		if e != (node.Entry{}) {
 			v.Failed = text
 		}
-		list = append(list, page{Name: "start", Title: "Start", Form: newForm("start", nil), Data: v})
+		list = append(list, base.Page{Name: "start", Title: "Start", Form: base.NewForm("start", nil), Data: v})
 	}
 	v.Requested = strings.Repeat("0a", 32)
-	list = append(list, page{Name: "start", Title: "Start", Form: newForm("start", nil), Data: v})
-	for _, f := range []*form{newForm("found", nil), failed("found", text)} {
-		list = append(list, page{Name: "found", Title: "Found", Crumbs: startCrumbs(), Form: f, Data: foundView{"node1"}})
+	list = append(list, base.Page{Name: "start", Title: "Start", Form: base.NewForm("start", nil), Data: v})
+	for _, f := range []*base.Form{base.NewForm("found", nil), failed("found", text)} {
+		list = append(list, base.Page{Name: "found", Title: "Found", Crumbs: base.StartCrumbs(), Form: f, Data: daemonpages.FoundView{Node: "node1"}})
 	}
-	list = append(list, page{Name: "join", Title: "Join", Form: failed("look", text), Data: joinView{Node: "node1"}}, page{Name: "join", Title: "Join", Form: failed("join", text), Data: joinView{"node1", text, "AA:BB:", endDigits}})
-	list = append(list, page{Name: "leaving", Title: "One moment"})
+	list = append(list, base.Page{Name: "join", Title: "Join", Form: failed("look", text), Data: daemonpages.JoinView{Node: "node1"}}, base.Page{Name: "join", Title: "Join", Form: failed("join", text), Data: daemonpages.JoinView{Node: "node1", Address: text, Seen: "AA:BB:", End: daemonpages.EndDigits}})
+	list = append(list, base.Page{Name: "leaving", Title: "One moment"})
 	for _, founding := range []bool{false, true} {
-		list = append(list, page{Name: "entering", Title: "Enter", Refresh: 2, Data: enteringView{Entry: node.Entry{Founding: founding, Stage: cluster.Initializing}}},
-			page{Name: "entering", Title: "Enter", Refresh: 2, Data: enteringView{node.Entry{Founding: founding, Stage: cluster.Connecting}, "AA:BB", founding}},
-			page{Name: "entered", Title: "Entered", Data: doneView{Node: "node1", Cluster: text, Account: text, Fingerprint: "AA:BB", Founding: founding}},
-			page{Name: "entered", Title: "Entered", Data: doneView{Node: "node1", Cluster: text, Fingerprint: "AA:BB", Founding: founding, Warning: text}},
-			page{Name: "entered", Title: "Entered", Data: doneView{Node: "node1", Cluster: text, Running: true}})
+		list = append(list, base.Page{Name: "entering", Title: "Enter", Refresh: 2, Data: daemonpages.EnteringView{Entry: node.Entry{Founding: founding, Stage: cluster.Initializing}}},
+			base.Page{Name: "entering", Title: "Enter", Refresh: 2, Data: daemonpages.EnteringView{Entry: node.Entry{Founding: founding, Stage: cluster.Connecting}, Fingerprint: "AA:BB", Keeps: founding}},
+			base.Page{Name: "entered", Title: "Entered", Data: daemonpages.DoneView{Node: "node1", Cluster: text, Account: text, Fingerprint: "AA:BB", Founding: founding}},
+			base.Page{Name: "entered", Title: "Entered", Data: daemonpages.DoneView{Node: "node1", Cluster: text, Fingerprint: "AA:BB", Founding: founding, Warning: text}},
+			base.Page{Name: "entered", Title: "Entered", Data: daemonpages.DoneView{Node: "node1", Cluster: text, Running: true}})
 	}
 	return list
-}
-
-func TestFingerprintEnds(t *testing.T) {
-	whole := strings.Repeat("AB:", 28) + "12:34:56:7F"
-	if seen := withoutEnd(whole); seen != strings.Repeat("AB:", 28) {
-		t.Errorf("it shows %s", seen)
-	}
-	for typed, want := range map[string]bool{"12:34:56:7F": true, "1234567f": true, " 12 34 56 7f ": true, whole: true, strings.ReplaceAll(strings.ToLower(whole), ":", ""): true,
-		"": false, "7F": false, "2345677F": false, "AB:12:34:56:7F": false, "1234567": false, whole + "00": false, whole[3:]: false} {
-		if sameEnd(typed, whole) != want {
-			t.Errorf("%q: not %t", typed, want)
-		}
-	}
 }
 
 // TestStartInABrowser does it all with three new nodes, and looks at each page.

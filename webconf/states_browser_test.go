@@ -13,6 +13,13 @@ import (
 
 	cdppage "github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
+	"github.com/keyferry/keyferry/webconf/internal/backuppages"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/internal/daemonpages"
+	"github.com/keyferry/keyferry/webconf/internal/keypages"
+	"github.com/keyferry/keyferry/webconf/internal/nodepages"
+	"github.com/keyferry/keyferry/webconf/internal/peoplepages"
+	"github.com/keyferry/keyferry/webconf/internal/slotpages"
 )
 
 // TestStatesInABrowser looks at pages in states that a small cluster does not come into by itself: forms that
@@ -22,7 +29,7 @@ func TestStatesInABrowser(t *testing.T) {
 	t.Parallel()
 	c := newChromium(t)
 	states := statesToSee(t)
-	files, err := newStatic()
+	files, err := base.NewStatic()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -31,10 +38,10 @@ func TestStatesInABrowser(t *testing.T) {
 			answerUpload(w, r)
 			return
 		}
-		if f, ok := files.files[path.Base(r.URL.Path)]; ok {
-			w.Header().Set("Content-Type", f.kind)
+		if f, ok := files.Files[path.Base(r.URL.Path)]; ok {
+			w.Header().Set("Content-Type", f.Kind)
 			w.Header().Set("Cache-Control", "max-age=3600")
-			w.Write(f.plain())
+			w.Write(f.Plain())
 			return
 		}
 		i, err := strconv.Atoi(path.Base(r.URL.Path))
@@ -43,8 +50,8 @@ func TestStatesInABrowser(t *testing.T) {
 			return
 		}
 		w.Header().Set("Content-Type", "text/html; charset=utf-8")
-		w.Header().Set("Content-Security-Policy", policyOf(states[i].scripts))
-		w.Write(states[i].html)
+		w.Header().Set("Content-Security-Policy", base.PolicyOf(states[i].Scripts))
+		w.Write(states[i].HTML)
 	}))
 	t.Cleanup(site.Close)
 	address := func(i int) string { return fmt.Sprintf("%s/%d", site.URL, i) }
@@ -52,12 +59,12 @@ func TestStatesInABrowser(t *testing.T) {
 		plain, shown := false, "" // whether the browser shows a plain page, and its policy
 		for i := turn; i < len(states); i += len(twoLooks) {
 			s := states[i]
-			if plain && s.plain && shown == policyOf(s.scripts) {
-				c.replace(s.html)
+			if plain && s.plain && shown == base.PolicyOf(s.Scripts) {
+				c.replace(s.HTML)
 			} else {
 				c.load(address(i))
 			}
-			plain, shown = s.plain, policyOf(s.scripts)
+			plain, shown = s.plain, base.PolicyOf(s.Scripts)
 			c.unfold()
 			c.check("state-"+s.name, look)
 		}
@@ -83,14 +90,14 @@ func (c *chromium) replace(html []byte) {
 // A drawnState is a page in one state.
 type drawnState struct {
 	name string
-	document
+	base.Document
 	plain bool // it has no script of its own and does not refresh, so it leaves nothing behind in a window
 }
 
 // statesToSee draws them: of each template and refused form the first, and each slot in its state.
 func statesToSee(t *testing.T) (states []drawnState) {
 	t.Helper()
-	files, err := newStatic()
+	files, err := base.NewStatic()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -107,42 +114,42 @@ func statesToSee(t *testing.T) (states []drawnState) {
 		if p.Name == "slot" {
 			name = strings.ReplaceAll(p.Title, " ", "")
 		}
-		if d, ok := p.Data.(startView); ok && d.Requested != "" {
+		if d, ok := p.Data.(daemonpages.StartView); ok && d.Requested != "" {
 			name += "-requested"
 		}
-		if d, ok := p.Data.(custodiansView); ok && d.Some {
+		if d, ok := p.Data.(slotpages.CustodiansView); ok && d.Some {
 			name += "-some"
 		}
-		if d, ok := p.Data.(keysView); ok && d.Requested != "" {
+		if d, ok := p.Data.(nodepages.KeysView); ok && d.Requested != "" {
 			name += "-requested"
 		}
-		if d, ok := p.Data.(keysView); ok && d.Next != nil {
+		if d, ok := p.Data.(nodepages.KeysView); ok && d.Next != nil {
 			name += "-" + strconv.Itoa(len(d.Done))
 		}
-		if d, ok := p.Data.(slotSyncView); ok && d.Foreseen != nil {
+		if d, ok := p.Data.(keypages.SlotSyncView); ok && d.Foreseen != nil {
 			name += "-foreseen"
 		}
-		if d, ok := p.Data.(keyView); ok {
+		if d, ok := p.Data.(keypages.KeyView); ok {
 			name += map[bool]string{true: "-stuck"}[d.Key.Stuck()] + map[bool]string{true: "-accepted"}[d.Key.Accepted != nil]
 		}
-		if d, ok := p.Data.(approvalsView); ok && len(d.Keys) > 0 {
+		if d, ok := p.Data.(peoplepages.ApprovalsView); ok && len(d.Keys) > 0 {
 			name += "-" + d.Keys[0].Do
 		} else if ok && len(d.Mine) > 0 {
 			name += "-requests"
 		}
-		if d, ok := p.Data.(conflictView); ok {
-			name += d.state()
+		if d, ok := p.Data.(keypages.ConflictView); ok {
+			name += conflictState(d)
 		}
-		if d, ok := p.Data.(backupsView); ok && d.Code != nil {
+		if d, ok := p.Data.(backuppages.BackupsView); ok && d.Code != nil {
 			name += map[bool]string{true: "-good", false: "-doubtful"}[d.Code.Confirmed]
 		}
-		if d, ok := p.Data.(restoreView); ok {
+		if d, ok := p.Data.(backuppages.RestoreView); ok {
 			name += map[bool]string{true: "-brought"}[len(d.Files) > 0] + map[bool]string{true: "-open"}[d.Plan != nil] + map[bool]string{true: "-obstacle"}[d.Obstacle != ""]
 		}
-		if d, ok := p.Data.(settingsView); ok {
-			name += d.state()
+		if d, ok := p.Data.(nodepages.SettingsView); ok {
+			name += settingsState(d)
 		}
-		if d, ok := p.Data.(newPackageForm); ok && d.Plan != nil {
+		if d, ok := p.Data.(keypages.NewPackageForm); ok && d.Plan != nil {
 			if p.Failed() && (len(d.Keys) != 2 || p.Form.Name != "make") {
 				continue // a few are enough
 			}
@@ -155,11 +162,11 @@ func statesToSee(t *testing.T) (states []drawnState) {
 			continue
 		}
 		p.Live = false
-		d, err := views.renderPage(p.page)
+		d, err := views.RenderPage(p.Page)
 		if err != nil {
 			t.Fatal(err)
 		}
-		states = append(states, drawnState{name, d, p.Script == "" && !bytes.Contains(d.html, []byte("http-equiv"))})
+		states = append(states, drawnState{name, d, p.Script == "" && !bytes.Contains(d.HTML, []byte("http-equiv"))})
 	}
 	return states
 }

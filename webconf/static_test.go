@@ -16,9 +16,9 @@ import (
 // staticFiles: compressed where that helps, kept for ever under the right hash, and only then.
 func staticFiles(t *testing.T, a *appliance) {
 	b := a.browser(t)
-	s := a.web.static
-	plain := b.get(s.url("console.css"), "Accept-Encoding", "identity")
-	zipped := b.get(s.url("console.css"), "Accept-Encoding", "gzip")
+	s := a.web.console.Static
+	plain := b.get(s.URL("console.css"), "Accept-Encoding", "identity")
+	zipped := b.get(s.URL("console.css"), "Accept-Encoding", "gzip")
 	if plain.header.Get("Content-Type") != "text/css; charset=utf-8" || plain.header.Get("Content-Encoding") != "" || zipped.header.Get("Content-Encoding") != "gzip" {
 		t.Errorf("headers: %v, %v", plain.header, zipped.header)
 	}
@@ -35,11 +35,11 @@ func staticFiles(t *testing.T, a *appliance) {
 	if old := b.get("/static/000000000000/console.css"); old.status != http.StatusOK || old.header.Get("Cache-Control") != "no-store" {
 		t.Errorf("an old address: %d, %q", old.status, old.header.Get("Cache-Control"))
 	}
-	if font := b.get(s.url("inter.woff2"), "Accept-Encoding", "gzip"); font.header.Get("Content-Type") != "font/woff2" || font.header.Get("Content-Encoding") != "" {
+	if font := b.get(s.URL("inter.woff2"), "Accept-Encoding", "gzip"); font.header.Get("Content-Type") != "font/woff2" || font.header.Get("Content-Encoding") != "" {
 		t.Errorf("the font: %v", font.header)
 	}
-	for name, f := range s.files {
-		if f.kind == "" {
+	for name, f := range s.Files {
+		if f.Kind == "" {
 			t.Errorf("%s has no type", name)
 		}
 	}

@@ -13,10 +13,12 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/internal/nodepages"
 )
 
 // stolenPages are what a stolen node holds, before it is declared stolen and after.
-func stolenPages(v *situation.Situation, text string) (list []page) {
+func stolenPages(v *situation.Situation, text string) (list []base.Page) {
 	keys := []coverage.TheftKey{
 		{Slot: text, Mode: cluster.Generated, Key: cluster.Held{Label: text, Type: "EC P-256", Certificates: 1}, Others: []string{"node1", text}, Apps: []string{text}, Name: "a"},
 		{Slot: "b", Mode: cluster.Shared, Key: cluster.Held{ID: "0102", Type: "RSA 2048"}, Name: "b", Dealt: v.Now, By: "account/" + text},
@@ -24,16 +26,16 @@ func stolenPages(v *situation.Situation, text string) (list []page) {
 	}
 	full := coverage.Theft{Losses: coverage.Losses{Node: "node2", Member: true, Owner: true, Keys: 2}, Protector: cluster.ByTPM, Held: keys, Packages: 2, Invites: 1, Open: 1}
 	for _, t := range []coverage.Theft{full, {Losses: coverage.Losses{Node: "node2", Member: true}, Protector: cluster.ByPassphrase}} {
-		for _, f := range []*form{newForm("stolen", nil), failed("stolen", text)} {
-			list = append(list, stolenRemoval.pageOf(v, t, f))
+		for _, f := range []*base.Form{base.NewForm("stolen", nil), failed("stolen", text)} {
+			list = append(list, nodepages.StolenRemoval.PageOf(v, t, f))
 		}
 	}
 	full.Node = v.Node
-	list = append(list, stolenRemoval.pageOf(v, full, newForm("stolen", nil)))
+	list = append(list, nodepages.StolenRemoval.PageOf(v, full, base.NewForm("stolen", nil)))
 	full.Node = "node2"
 	full.Since, full.By, full.Record = v.Now, "account/"+text, "r"
 	for _, thefts := range [][]coverage.Theft{{full, {Losses: coverage.Losses{Node: "node3"}, Since: v.Now, By: "console/" + text}}, {}} {
-		list = append(list, page{Name: "thefts", Title: "Stolen nodes", Nav: "/cluster", Data: thefts})
+		list = append(list, base.Page{Name: "thefts", Title: "Stolen nodes", Nav: "/cluster", Data: thefts})
 	}
 	return list
 }

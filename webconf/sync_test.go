@@ -16,11 +16,14 @@ import (
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/keyferry/keyferry/syncpkg"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/internal/keypages"
+	"github.com/keyferry/keyferry/webconf/internal/pagetest"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
-func packagePages(v *situation.Situation, text string) []page {
-	here := newSyncView(v, []coverage.Staged{
+func packagePages(v *situation.Situation, text string) []base.Page {
+	here := keypages.NewSyncView(v, []coverage.Staged{
 		{SHA256: fmt.Sprintf("%064x", 1), Size: 1 << 20, Header: syncpkg.Header{ID: fmt.Sprintf("%032x", 1), Slot: text, Source: "node2", Receivers: []string{"node1"}, Keys: 3, Created: v.Now, Expires: v.Now.Add(time.Hour)}, Kept: v.Now},
 		{SHA256: fmt.Sprintf("%064x", 99), Header: syncpkg.Header{ID: fmt.Sprintf("%032x", 99), Slot: text, Source: "node2", Receivers: []string{"node1"}, Keys: 3, Created: v.Now, Expires: v.Now.Add(time.Hour)}},
 	}, listing.Request{}, false)
@@ -33,12 +36,12 @@ func packagePages(v *situation.Situation, text string) []page {
 	plans = append(plans, plans[2], &many)
 	offered := here
 	offered.Offers = []situation.SlotCopies{{Slot: text, Offer: situation.Offer{From: "node1", To: []string{"node2"}, Keys: 1}}, {Slot: "b", Offer: situation.Offer{From: "node2", To: []string{"a", "b", "c", "d", "e"}, Keys: 9}}}
-	list := []page{syncPageOf(offered, nil), syncPageOf(here, failed("upload", text)), syncPageOf(newSyncView(v, nil, listing.Request{}, true), nil),
-		newPackagePage(newPackageForm{Slot: text, Problem: text, Elsewhere: []string{"node2"}}, nil)}
+	list := []base.Page{keypages.SyncPageOf(offered, nil), keypages.SyncPageOf(here, failed("upload", text)), keypages.SyncPageOf(keypages.NewSyncView(v, nil, listing.Request{}, true), nil),
+		keypages.NewPackagePage(keypages.NewPackageForm{Slot: text, Problem: text, Elsewhere: []string{"node2"}}, nil)}
 	for i, plan := range plans[1:] {
-		s := newPackageForm{Slot: text, Auto: i == 0, Later: []*coverage.Plan{nil, plan, nil, &many}[i]}
-		s.setPlan(*plan, []string{"", "no such key", "", ""}[i])
-		list = append(list, newPackagePage(s, nil), newPackagePage(s, failed("make", text)), newPackagePage(s, failed("certificates", text)))
+		s := keypages.NewPackageForm{Slot: text, Auto: i == 0, Later: []*coverage.Plan{nil, plan, nil, &many}[i]}
+		s.SetPlan(*plan, []string{"", "no such key", "", ""}[i])
+		list = append(list, keypages.NewPackagePage(s, nil), keypages.NewPackagePage(s, failed("make", text)), keypages.NewPackagePage(s, failed("certificates", text)))
 	}
 	rows := coverage.Packages(v.State, nil, v.Node, v.Now, coverage.PackageFilter{})
 	for i, state := range coverage.PackageStates() { // one in each state, also in those that the others are not in
@@ -46,13 +49,13 @@ func packagePages(v *situation.Situation, text string) []page {
 		one.State, one.Detail, one.Auto = state, text, i%2 == 0
 		rows = slices.Insert(rows, 0, one)
 	}
-	list = append(list, packagesPageOf(v, coverage.PackageFilter{}, packageList(listing.Request{}, rows)),
-		packagesPageOf(v, coverage.PackageFilter{Slot: text, State: coverage.PackageExpired}, packageList(listing.Request{}, nil)))
+	list = append(list, keypages.PackagesPageOf(v, coverage.PackageFilter{}, keypages.PackageList(listing.Request{}, rows)),
+		keypages.PackagesPageOf(v, coverage.PackageFilter{Slot: text, State: coverage.PackageExpired}, keypages.PackageList(listing.Request{}, nil)))
 	for _, row := range here.Packages.Rows[:min(3, len(here.Packages.Rows))] {
-		p := packageView{Node: v.Node, Row: row, Untold: "/sync/receipts/a/b", KeyID: "kid", FileName: text, Inspection: &keysync.Inspection{Problem: text}, Problem: text}
+		p := keypages.PackageView{Node: v.Node, Row: row, Untold: "/sync/receipts/a/b", KeyID: "kid", FileName: text, Inspection: &keysync.Inspection{Problem: text}, Problem: text}
 		for _, r := range row.On {
 			r.Unkept = text
-			p.Receipts = append(p.Receipts, verifiedReceipt{PackageOn: r, Verified: true, Proved: 1, Total: 2}, verifiedReceipt{PackageOn: r, Problem: text})
+			p.Receipts = append(p.Receipts, keypages.VerifiedReceipt{PackageOn: r, Verified: true, Proved: 1, Total: 2}, keypages.VerifiedReceipt{PackageOn: r, Problem: text})
 		}
 		closed := p
 		closed.Inspection, closed.SlotClosed = &keysync.Inspection{Verified: true}, true
@@ -65,17 +68,17 @@ func packagePages(v *situation.Situation, text string) []page {
 		certified, certify := closed, before
 		certify.Certificates, certify.Keys = 1, []keysync.PreviewKey{{Key: coverage.KeyName{Label: text, ID: "01"}, Action: keysync.ActionSkip, Why: "1 certificate added to it"}}
 		open.Preview, again.Preview, certified.Preview = &preview, &before, &certify
-		all := receiversView{Row: row, CanImport: true}
-		for _, one := range []packageView{p, closed, open, again, certified, {Node: v.Node, Row: row}} {
-			list = append(list, page{Name: "package", Title: "Package", Nav: "/sync", Form: failed("import", text), Data: one})
-			all.Receivers = append(all.Receivers, one.ofReceiver())
+		all := keypages.ReceiversView{Row: row, CanImport: true}
+		for _, one := range []keypages.PackageView{p, closed, open, again, certified, {Node: v.Node, Row: row}} {
+			list = append(list, base.Page{Name: "package", Title: "Package", Nav: "/sync", Form: failed("import", text), Data: one})
+			all.Receivers = append(all.Receivers, one.OfReceiver())
 		}
-		list = append(list, page{Name: "receivers", Title: "Import preview", Nav: "/sync", Data: all})
+		list = append(list, base.Page{Name: "receivers", Title: "Import preview", Nav: "/sync", Data: all})
 	}
 	r := receiptOf(text)
-	brought := newReceiptView(r, text)
+	brought := keypages.NewReceiptView(r, text)
 	brought.Brought, brought.Unkept = "account/"+text, text
-	return append(list, page{Name: "receipt", Title: "Receipt", Nav: "/sync", Data: newReceiptView(r, text)}, page{Name: "receipt", Title: "Receipt", Nav: "/sync", Data: brought})
+	return append(list, base.Page{Name: "receipt", Title: "Receipt", Nav: "/sync", Data: keypages.NewReceiptView(r, text)}, base.Page{Name: "receipt", Title: "Receipt", Nav: "/sync", Data: brought})
 }
 
 var (
@@ -168,7 +171,7 @@ func TestCopiesOfASlot(t *testing.T) {
 		{coverage.Unknown, false, "", "Not known", 1},
 		{coverage.SlotDown, false, "sealed", "Not known", 0},
 	} {
-		v := plainSituation(2, 1, 1)
+		v := pagetest.PlainSituation(2, 1, 1)
 		k := &v.Coverage[0]
 		k.Nodes, k.Holders = map[string]coverage.Presence{"node1": coverage.Present, "node2": c.second}, []string{"node1"}
 		v.State.Keys = map[string]map[string]cluster.Inventory{k.Slot: {}}

@@ -67,14 +67,14 @@ func TestOwnAccountAmongPeople(t *testing.T) {
 	b := a.loggedIn(t)
 	cert := clientCertificate(t, "Alice", nil).Certificate[0]
 	b.uploadCertificate("/account/certificates", cert, "password", testPassword, "name", "card").wants(t, http.StatusSeeOther)
-	base := "/people/" + testAccount + "/login"
-	remove := base + "/remove/certificate/" + a.State().Accounts[testAccount].Certificates[0].Fingerprint
+	login := "/people/" + testAccount + "/login"
+	remove := login + "/remove/certificate/" + a.State().Accounts[testAccount].Certificates[0].Fingerprint
 	const own = "change its login methods on the page"
 	b.get(remove).wants(t, http.StatusConflict, own)
 	b.post(remove, "name", testAccount).wants(t, http.StatusConflict, own)
-	b.uploadCertificate(base+"/certificates", cert, "password", testPassword).wants(t, http.StatusConflict, own)
+	b.uploadCertificate(login+"/certificates", cert, "password", testPassword).wants(t, http.StatusConflict, own)
 	for _, path := range []string{"/unlock", "/sessions/end", "/sessions/end-all"} {
-		b.post(base+path, "node", "node1").wants(t, http.StatusConflict, own)
+		b.post(login+path, "node", "node1").wants(t, http.StatusConflict, own)
 	}
 	if n := len(a.State().Accounts[testAccount].Certificates); n != 1 {
 		t.Errorf("%d certificates are left", n)

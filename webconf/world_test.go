@@ -29,6 +29,7 @@ import (
 	"github.com/keyferry/keyferry/node/apps"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/slots"
+	"github.com/keyferry/keyferry/webconf/internal/base"
 )
 
 func TestMain(m *testing.M) { hsmtest.Main(m) }
@@ -257,7 +258,7 @@ func (a *appliance) browser(t testing.TB) *browser {
 	return b
 }
 
-// loggedIn is a browser with a session.
+// base.LoggedIn is a browser with a session.
 func (a *appliance) loggedIn(t testing.TB) *browser {
 	t.Helper()
 	b := a.browser(t)
@@ -315,7 +316,7 @@ func (b *browser) get(path string, header ...string) reply {
 func (b *browser) post(path string, fields ...string) reply {
 	b.t.Helper()
 	r := b.send(path, fields...)
-	if strings.Contains(r.body, `name="`+reviewedField+`"`) && !strings.Contains(r.body, `name="accept_loss"`) {
+	if strings.Contains(r.body, `name="`+base.ReviewedField+`"`) && !strings.Contains(r.body, `name="accept_loss"`) {
 		return b.confirmReview(r)
 	}
 	return r

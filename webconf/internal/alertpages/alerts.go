@@ -1,0 +1,102 @@
+package alertpages
+
+import (
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/paths"
+)
+
+// visibleAlerts returns the alerts, without links to pages that the user may not open.
+func visibleAlerts(c *base.Call) []situation.Alert {
+	list := c.Look().Alerts()
+	for _, a := range list {
+		for _, problems := range [][]situation.Problem{a.Causes, a.Effects} {
+			for i, p := range problems {
+				if !mayOpen(c, p.Path) {
+					problems[i].Path = ""
+				}
+			}
+		}
+	}
+	return list
+}
+
+// mayOpen reports whether the user may open a page, also one of another node.
+func mayOpen(c *base.Call, address string) bool {
+	link, err := url.Parse(address)
+	if err != nil {
+		return false
+	}
+	path := link.EscapedPath()
+	if rest, relayed := strings.CutPrefix(path, "/on/"); relayed {
+		_, rest, _ = strings.Cut(rest, "/")
+		path = "/" + rest
+	}
+	return c.May(c.Console.RouteOf(http.MethodGet, path).Permission, cluster.AnySlot)
+}
+
+type alertsView struct {
+	Alerts, Notes []AlertView
+	Unheard       []string // nodes whose own problems are not known
+	Comparing     bool     // those of keys are not current
+	Recipients    bool     // of notifications are set up
+}
+
+// An AlertView is an alert without repeated text.
+type AlertView struct {
+	situation.Problem             // the heading, with the remedy and link that all causes share
+	Causes, Effects   problemList // no causes if there is only one
+}
+
+// A problemList shows its first problems, and collapses the rest.
+type problemList struct{ First, Rest []situation.Problem }
+
+func newProblemList(list []situation.Problem) problemList {
+	const inView = 5
+	n := min(len(list), inView)
+	return problemList{list[:n], list[n:]}
+}
+
+func alertsPage(c *base.Call) error {
+	return c.Show(base.Page{Name: "alerts", Title: "Alerts", Nav: paths.Alerts, Live: true, Data: NewAlertsView(c.Look(), visibleAlerts(c))})
+}
+
+// NewAlertsView returns the data of the page of alerts.
+func NewAlertsView(v *situation.Situation, alerts []situation.Alert) alertsView {
+	view := alertsView{Unheard: v.Unheard(), Comparing: v.Comparing,
+		Recipients: len(v.State.Recipients)+len(v.State.Notices.Recipients)+len(v.Outlets) > 0}
+	for _, a := range alerts {
+		if a.Note() {
+			view.Notes = append(view.Notes, NewAlertView(a))
+		} else {
+			view.Alerts = append(view.Alerts, NewAlertView(a))
+		}
+	}
+	return view
+}
+
+// NewAlertView returns an alert as pages show it.
+func NewAlertView(a situation.Alert) AlertView {
+	view := AlertView{Problem: a.Link(), Effects: newProblemList(a.Effects)}
+	view.Severity, view.Text, view.Remedy = a.Severity, a.Text(), a.Remedy()
+	if len(a.Causes) == 1 {
+		return view
+	}
+	causes := slices.Clone(a.Causes)
+	for i := range causes {
+		if view.Remedy != "" {
+			causes[i].Remedy = ""
+		}
+		if view.Path != "" {
+			causes[i].Path = ""
+		}
+	}
+	view.Causes = newProblemList(causes)
+	return view
+}

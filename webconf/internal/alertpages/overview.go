@@ -1,0 +1,75 @@
+package alertpages
+
+import (
+	"github.com/keyferry/keyferry/internal/console/overview"
+	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/internal/web/auditlog"
+	"github.com/keyferry/keyferry/webconf/internal/auditpages"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/internal/clientpages"
+)
+
+// Rows of each list, so that all are on the first screen.
+const (
+	overviewAlerts = 3
+	overviewRows   = 5
+)
+
+// An OverviewView is the data of the overview.
+type OverviewView struct {
+	overview.Overview
+	Alerts    []situation.Alert
+	AllAlerts int
+	MoreNodes int
+	MoreSlots int
+	Recent    []auditpages.AuditRow
+	Usage     *clientpages.UsageView // nil without clients
+
+	Steps       overview.Steps // nil once none is open
+	StepsHidden bool           // the user has dismissed them in this browser
+}
+
+func overviewPage(c *base.Call) error {
+	o := NewOverviewView(c.Look(), visibleAlerts(c))
+	o.Usage = clientpages.AllUsage(c)
+	o.SetSteps(c.Actor.Name, func(path string) bool { return mayOpen(c, path) })
+	o.StepsHidden = c.CookieValue(stepsCookie) == c.Member.State().Cluster.ID
+	return c.Show(base.Page{Name: "overview", Title: "Overview", Nav: "/", Live: true, Data: o})
+}
+
+// SetSteps adds the first steps while one is open, without links to pages that the user may not open.
+func (o *OverviewView) SetSteps(account string, mayOpen func(path string) bool) {
+	steps := o.FirstSteps(account)
+	if steps.Count(overview.Open) == 0 {
+		return
+	}
+	for i, step := range steps {
+		if step.Path != "" && !mayOpen(step.Path) {
+			steps[i].Path = ""
+		}
+	}
+	o.Steps = steps
+}
+
+// stepsCookie has the ID of the cluster whose first steps are dismissed, so that a new cluster at the same address shows its own.
+const stepsCookie = "__Host-keyferry-steps"
+
+// dismissSteps hides the first steps in this browser, or shows them again. It changes nothing for other people.
+func dismissSteps(c *base.Call) error {
+	id := ""
+	if c.ReadForm("steps").Text("steps") == "hide" {
+		id = c.Member.State().Cluster.ID
+	}
+	c.SetPreferenceCookie(stepsCookie, id)
+	return c.SeeOther("/")
+}
+
+// NewOverviewView returns the data of the overview, without the first steps and the usage.
+func NewOverviewView(v *situation.Situation, all []situation.Alert) OverviewView {
+	o, alerts := OverviewView{Overview: overview.Of(v, all)}, base.WithoutNotes(all)
+	o.Alerts, o.AllAlerts = alerts[:min(len(alerts), overviewAlerts)], len(alerts)
+	o.MoreNodes, o.MoreSlots = max(0, len(o.Nodes)-overviewRows), max(0, len(o.Slots)-overviewRows)
+	o.Nodes, o.Slots = o.Nodes[:len(o.Nodes)-o.MoreNodes], o.Slots[:len(o.Slots)-o.MoreSlots]
+	o.Recent, _ = auditpages.AuditRowsOf(v.State, auditlog.Filter{}, 0, max(overviewAlerts, overviewRows-len(o.Alerts)))
+	return o
+}

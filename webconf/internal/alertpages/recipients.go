@@ -1,0 +1,141 @@
+package alertpages
+
+import (
+	"strings"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/peer/outbound"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/internal/outboundform"
+	"github.com/keyferry/keyferry/webconf/paths"
+)
+
+const (
+	NewRecipientPath = paths.Notifications + "/new"
+	RecipientsPath   = paths.Notifications + "/recipients"
+	recipientRoute   = RecipientsPath + "/:name"
+	recipientGuide   = "notifications#add-a-recipient"
+)
+
+var recipientKinds = []outboundform.Kind{
+	{Kind: "mail", Title: "Mail", Text: "To one or more addresses, through your mail server."},
+	{Kind: "slack", Title: "Slack", Text: "To a channel, with the URL of an incoming webhook."},
+	{Kind: "teams", Title: "Teams", Text: "To a channel, with the URL of a workflow."},
+	{Kind: "alertmanager", Title: "Alertmanager", Text: "As alerts, which it routes to your pager."},
+	{Kind: "json", Title: "Your own program", Text: "As JSON, to a URL."},
+}
+
+func newRecipientPage(c *base.Call) error {
+	kind := c.QueryParam("kind")
+	if !outboundform.IsKind(recipientKinds, kind) {
+		p := outboundform.KindsPage(c, "Add a recipient", paths.Notifications, NewRecipientPath, recipientKinds)
+		p.Guide = recipientGuide
+		return c.Show(p)
+	}
+	return showRecipientForm(c, recipientForm(cluster.Recipient{Kind: kind, Severity: "warn", Approvals: true}))
+}
+
+func findRecipient(c *base.Call) (cluster.Recipient, error) {
+	r, exists := c.Member.State().Recipients[c.Param("name")]
+	if !exists {
+		return r, outboundform.NotAdded("recipient", c.Param("name"))
+	}
+	return r, nil
+}
+
+func recipientForm(r cluster.Recipient) *base.Form {
+	f := base.NewForm("recipient", map[string]string{"kind": r.Kind, "version": base.VersionText(r.Saved.Version), "to": strings.Join(r.To.Items(), ", "),
+		"from": r.From, "smtp": r.Address, "user": r.User, "tls": r.TLS, "issuers": r.Issuers, "severity": r.Severity})
+	for name, ticked := range map[string]bool{"approvals": r.Approvals, "key_labels": r.KeyLabels} {
+		if ticked {
+			f.Values.Set(name, "yes")
+		}
+	}
+	return f
+}
+
+func changeRecipientPage(c *base.Call, r cluster.Recipient) error {
+	return showRecipientForm(c, recipientForm(r))
+}
+
+func showRecipientForm(c *base.Call, f *base.Form) error {
+	d := outboundform.Dialog(c, f, "recipient", RecipientsPath, NewRecipientPath)
+	d.Nav, d.Guide = paths.Notifications, recipientGuide
+	if stored := c.Member.Outbound.StoredSecrets(c.Member.State().Recipients[c.Param("name")]); len(stored) > 0 {
+		d.Text = append(d.Text, "Stored secrets: "+strings.Join(stored, ", ")+".")
+	}
+	d.Fields = append(d.Fields, recipientInputs(f.Value("kind"), c.Param("name") != "")...)
+	d.Fields = append(d.Fields,
+		base.Input{Name: "severity", Label: "What to send", Type: "select", Choices: []base.Choice{{Value: "bad", Words: "Problems"},
+			{Value: "warn", Words: "Problems and warnings"}, {Value: "info", Words: "Problems, warnings and notices"}}},
+		base.Input{Name: "approvals", Label: "Also send requests that wait for approval", Type: "checkbox"},
+		base.Input{Name: "key_labels", Label: "Messages may contain the labels of keys", Type: "checkbox"})
+	return c.Show(d.Page(f))
+}
+
+// recipientInputs returns the fields that depend on the kind.
+func recipientInputs(kind string, changes bool) []base.Input {
+	optional := func(in base.Input) base.Input {
+		in.Optional = true
+		return in
+	}
+	address := outboundform.SecretInput("url", "URL", changes)
+	user, password := base.Input{Name: "user", Label: "User", Optional: true}, optional(outboundform.SecretInput("password", "Password", changes))
+	plain := base.Input{Name: "tls", Label: "Encryption", Type: "select",
+		Choices: []base.Choice{{Words: "Required"}, {Value: "none", Words: "Allow an http URL, without a login"}}}
+	switch kind {
+	case "mail":
+		return []base.Input{{Name: "to", Label: "To", Hint: "Mail addresses, separated by commas."}, {Name: "from", Label: "From"},
+			{Name: "smtp", Label: "Mail server", Hint: "Such as mail.example.com:587."},
+			{Name: "tls", Label: "Encryption", Type: "select", Choices: []base.Choice{{Words: "Automatic: TLS on port 465, otherwise STARTTLS"},
+				{Value: "starttls", Words: "STARTTLS"}, {Value: "implicit", Words: "TLS"}, {Value: "none", Words: "None"}}},
+			user, password, outboundform.IssuersInput}
+	case "alertmanager":
+		return []base.Input{address, plain, user, password, optional(outboundform.SecretInput("bearer_secret", "Bearer secret", changes)), outboundform.IssuersInput}
+	case "json":
+		return []base.Input{address, plain, user, password, optional(outboundform.SecretInput("bearer_secret", "Bearer secret", changes)),
+			optional(outboundform.SecretInput("signing_secret", "Signing secret", changes)), outboundform.IssuersInput}
+	}
+	return []base.Input{address, outboundform.IssuersInput}
+}
+
+func saveRecipient(c *base.Call) error {
+	f := c.ReadForm("recipient", "url", "password", "bearer_secret", "signing_secret")
+	name, version, err := outboundform.Target(c, f)
+	if err != nil {
+		return err
+	}
+	approvals := f.Text("approvals") != ""
+	_, err = c.Member.Outbound.SetRecipient(c.Request().Context(), c.Actor, name, outbound.RecipientSettings{Kind: f.Text("kind"), To: f.Values["to"],
+		From: f.Text("from"), SMTP: f.Text("smtp"), URL: f.Secret("url"), BearerSecret: f.Secret("bearer_secret"), SigningSecret: f.Secret("signing_secret"),
+		User: f.Text("user"), Password: f.Secret("password"), TLS: f.Text("tls"), Issuers: f.Text("issuers"), Severity: f.Text("severity"),
+		Approvals: &approvals, KeyLabels: f.Text("key_labels") != "", Version: version, KeepSecrets: true})
+	if current, exists := c.Member.State().Recipients[name]; exists && f.Outdated(err) {
+		f.Values = recipientForm(current).Values
+		return showRecipientForm(c, f)
+	} else if err != nil {
+		return c.ShowAgain(f, cluster.FieldOf(err), err, showRecipientForm)
+	}
+	return c.Done(paths.Notifications, "The recipient "+name+" is saved. Send a test to see that it works.")
+}
+
+func removeRecipientDialog(name string) base.Dialog {
+	return base.Dialog{Title: "Remove " + name, Nav: paths.Notifications, Guide: recipientGuide,
+		Text:   []string{"It gets no more messages, also not about the end of problems that it was told of."},
+		Action: RecipientsPath + "/" + name + "/remove", Button: "Remove recipient", Danger: true}
+}
+
+func removeRecipientPage(c *base.Call, r cluster.Recipient) error {
+	return c.Show(removeRecipientDialog(r.Name).Page(base.NewForm("remove", nil)))
+}
+
+func removeRecipient(c *base.Call) error {
+	r, err := findRecipient(c)
+	if err == nil {
+		err = c.Member.Outbound.RemoveRecipient(c.Request().Context(), c.Actor, r.Name)
+	}
+	if err != nil {
+		return err
+	}
+	return c.Done(paths.Notifications, "The recipient "+r.Name+" is removed.")
+}

@@ -1,0 +1,112 @@
+package auditpages
+
+import (
+	"fmt"
+	"strconv"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/internal/web/httperr"
+	"github.com/keyferry/keyferry/node/audit"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+)
+
+// Covering finds and verifies the first signature under an entry or a later one.
+type Covering func(seq uint64) (c cluster.Checkpoint, ok bool, err error)
+
+func coveringOf(c *base.Call) Covering {
+	s := c.Glance().State.Whole() // a signature may be under a hidden entry
+	return func(seq uint64) (cluster.Checkpoint, bool, error) { return c.Member.Trail.Covering(s, seq) }
+}
+
+// A seal is what vouches for an entry of the audit trail.
+type seal struct {
+	Mark words.Mark
+	By   cluster.Checkpoint // the signature; zero: none yet
+	Why  string             // why it is not good
+}
+
+// NewSeal judges an entry: its chain was computed again here, and a signature covers it.
+func NewSeal(a audit.AuditStatus, seq uint64, cover Covering) seal {
+	c, ok, err := cover(seq)
+	switch {
+	case a.Damage != "":
+		return seal{words.Mark{Tone: words.Bad, Icon: "bad", Word: "Not verified"}, c, a.Damage}
+	case seq < a.CheckedFrom || seq > a.CheckedTo:
+		return seal{words.Mark{Tone: words.Mute, Icon: "wait", Word: "Not checked yet"}, cluster.Checkpoint{}, ""}
+	case !ok:
+		return seal{words.Mark{Tone: words.Mute, Icon: "wait", Word: "Not signed yet"}, cluster.Checkpoint{}, ""}
+	case err != nil:
+		return seal{words.Mark{Tone: words.Bad, Icon: "bad", Word: "Signature invalid"}, c, err.Error()}
+	}
+	return seal{words.Mark{Tone: words.OK, Icon: "check", Word: "Signed"}, c, ""}
+}
+
+type auditEntryView struct {
+	AuditRow
+	Before  string // hash before it
+	EndedBy uint64 // entry that ends the act; 0: none
+	BegunBy uint64
+}
+
+// auditEntryPage shows one entry with all that proves it.
+func auditEntryPage(c *base.Call) error {
+	seq, err := strconv.ParseUint(c.Param("seq"), 10, 63)
+	if err != nil {
+		return httperr.Invalid("%q is not an entry number", c.Param("seq"))
+	}
+	s := c.Glance()
+	v, err := NewAuditEntryView(s, seq, coveringOf(c))
+	if err != nil {
+		return err
+	}
+	return c.Show(base.Page{Name: "auditentry", Title: fmt.Sprintf("Audit entry %d", seq), Nav: "/audit", Data: v})
+}
+
+// NewAuditEntryView returns the data of the page of one entry.
+func NewAuditEntryView(s *situation.Situation, seq uint64, cover Covering) (auditEntryView, error) {
+	e, ok := s.State.EntryAt(seq)
+	if !ok {
+		return auditEntryView{}, &cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("the audit log has no entry %d, or has it only in its export", seq)}
+	}
+	v := auditEntryView{AuditRow: AuditRow{Entry: e, Seal: NewSeal(s.Audit, seq, cover)}, Before: s.State.AuditBase}
+	if before, ok := s.State.Whole().EntryAt(seq - 1); ok {
+		v.Before = before.Hash
+	}
+	if e.ActID != "" {
+		for _, other := range s.State.Audit {
+			switch {
+			case other.ActID != e.ActID || other.Seq == e.Seq:
+			case other.Result == cluster.Started:
+				v.BegunBy = other.Seq
+			default:
+				v.EndedBy = other.Seq
+			}
+		}
+	}
+	return v, nil
+}
+
+// alertWords say why somebody should look at an entry.
+var alertWords = map[string]string{
+	cluster.AlertDenied:       "Not permitted",
+	cluster.AlertLockout:      "Account locked",
+	cluster.AlertCodeDiffers:  "Code changed by another program",
+	cluster.AlertTrail:        "Audit log differs",
+	cluster.AlertGap:          "Entries not sent",
+	cluster.AlertSelfApproval: "Own request approved",
+	cluster.AlertMisuse:       "Approval misused",
+	cluster.AlertForged:       "Not sent by that node",
+	cluster.AlertLoss:         "Most keys of a token missing",
+	cluster.AlertEscrow:       "Copy in escrow failed",
+}
+
+// alertMark is the alert of an entry.
+func alertMark(alert string) words.Mark {
+	word := alert
+	if w, ok := alertWords[alert]; ok {
+		word = w
+	}
+	return words.Mark{Tone: words.Bad, Icon: "alert", Word: word}
+}

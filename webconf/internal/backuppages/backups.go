@@ -1,0 +1,234 @@
+package backuppages
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backups/change"
+	"github.com/keyferry/keyferry/internal/backups/sheet"
+	"github.com/keyferry/keyferry/internal/console/listing"
+	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/internal/web/httperr"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/internal/slotpages"
+	"github.com/keyferry/keyferry/webconf/paths"
+)
+
+// backupRows is the number of nodes, drills or keys in escrow on one page.
+const backupRows = 50
+
+func backupsPage(c *base.Call) error { return showBackups(c, nil) }
+
+// A BackupsView is the data of the page of backups.
+type BackupsView struct {
+	situation.Backups
+	Choice base.NodeChoice // of "Back up now"
+	List   listing.List[nodeBackups]
+	Best   nodeBackups // the node whose download has the most keys
+
+	ThroughSoftware []string // see slotpages.SlotsThroughSoftware
+	Edition         string   // of the recovery sheet
+}
+
+type nodeBackups struct {
+	Node    string
+	Runs    []situation.BackupRow
+	Newest  time.Time
+	Lacks   situation.Lack
+	Reached bool
+	Option  base.NodeOption
+}
+
+// Headings returns the headings of the list, with the action columns if the user may create backups.
+func (v BackupsView) Headings(may bool) []listing.Heading {
+	list := slices.Clone(v.List.Headings)
+	if may {
+		list = append(list, listing.Heading{Title: "Download", Class: "acts"})
+	}
+	if may && len(v.Choice.Nodes) > 0 {
+		list = slices.Insert(list, 0, listing.Heading{Title: "Select", Class: "pick"})
+	}
+	return list
+}
+
+func showBackups(c *base.Call, f *base.Form) error {
+	r, err := c.Listing(paths.Backups)
+	if err != nil {
+		return err
+	}
+	s := c.Look()
+	choice := c.ChooseNodes("now", func(node string) base.NodeOffer { return base.NodeOffer{Selected: base.Reaches(s, node)} })
+	return c.Show(BackupsPageOf(s, s.Restorers(), choice, r, f))
+}
+
+// BackupsPageOf returns the page of backups.
+func BackupsPageOf(s *situation.Situation, people *cluster.Restorers, choice base.NodeChoice, r listing.Request, f *base.Form) base.Page {
+	v, lacks := BackupsView{Backups: situation.NewBackups(s), Choice: choice, ThroughSoftware: slotpages.SlotsThroughSoftware(s.State)}, s.BackupLacks()
+	v.Coverage.People = people
+	v.Edition = sheet.Of(s.State, v.Coverage, s.Now).Edition
+	var rows []nodeBackups
+	for i, n := range v.Nodes {
+		row := nodeBackups{Node: n.Node, Newest: n.Good, Lacks: lacks[n.Node], Reached: base.Reaches(s, n.Node)}
+		row.Runs = slices.DeleteFunc(slices.Clone(v.Rows), func(r situation.BackupRow) bool { return r.Node != n.Node })
+		if len(choice.Nodes) > 0 {
+			row.Option = choice.Nodes[i]
+		}
+		if fewer := v.Best.Lacks.Keys - row.Lacks.Keys; row.Reached && (v.Best.Node == "" || fewer > 0 || fewer == 0 && n.Node == s.Node) {
+			v.Best = row
+		}
+		rows = append(rows, row)
+	}
+	type column = listing.Column[nodeBackups]
+	v.List = listing.New(r, rows, backupRows,
+		column{Title: "Node", Key: "node", Compare: func(a, b nodeBackups) int { return cmp.Compare(a.Node, b.Node) }},
+		column{Title: "Last backup in each destination", Key: "time", Compare: func(a, b nodeBackups) int { return a.Newest.Compare(b.Newest) }})
+	if f.Of("plan") == nil {
+		f = base.NewForm("plan", map[string]string{"every": strconv.Itoa(v.Every), "at": strconv.Itoa(v.At)})
+	}
+	return base.Page{Name: "backups", Title: "Backups", Nav: paths.Backups, Live: true, Form: f, Data: v}
+}
+
+func createBackup(c *base.Call) error {
+	c.ExtendDeadline(base.UploadTime)
+	m, err := c.Member.Backups.Run(c.Request().Context(), c.Actor)
+	if err != nil {
+		return err
+	}
+	if len(m.Vouch) == 0 {
+		return httperr.Invalid("the backup %s was stored but cannot be restored, because the cluster has a new owner: enter the recovery code again", m.FileName())
+	}
+	return c.Done("/backups", "The backup has been created, stored and read again: "+m.FileName()+words.LeftOut(base.Shown(c, m.LeftOut)))
+}
+
+func planBackups(c *base.Call) error {
+	f := c.ReadForm("plan")
+	every, err := strconv.Atoi(f.Text("every"))
+	if err != nil || every < 1 || every > 168 {
+		f.Fail("every", "Enter a number of hours from 1 to 168.")
+	}
+	at, err := strconv.Atoi(f.Text("at"))
+	if err != nil || at < 0 || at > 23 {
+		f.Fail("at", "Enter an hour from 0 to 23.")
+	}
+	if !f.OK() {
+		return showBackups(c, f)
+	}
+	if _, err := c.Member.Cluster.Apply(c.Request().Context(), &cluster.SetBackupPlan{Every: every, At: at}, c.Actor); err != nil {
+		return c.ShowAgain(f, "every", err, showBackups)
+	}
+	return c.Done("/backups", "The schedule has been changed.")
+}
+
+// A RecoveryCodeView is the data of the page that creates or confirms a recovery code.
+type RecoveryCodeView struct {
+	Code    string        // a new one, which is shown once
+	Replace bool          // the page asks whether to create another
+	Needs   []change.Task // what that would need
+}
+
+func recoveryCodePage(c *base.Call) error {
+	return c.Show(RecoveryCodeOf(RecoveryCodeView{Replace: c.QueryParams().Has("replace"), Needs: c.Glance().BackupChange().Another}, nil))
+}
+
+func showRecoveryCode(c *base.Call, f *base.Form) error {
+	return c.Show(RecoveryCodeOf(RecoveryCodeView{}, f))
+}
+
+// RecoveryCodeOf returns the page that creates or confirms a recovery code.
+func RecoveryCodeOf(v RecoveryCodeView, f *base.Form) base.Page {
+	title, guide := "Enter the recovery code", "backups#1-create-the-recovery-code"
+	if v.Code != "" {
+		title = "Write down the recovery code"
+	} else if v.Replace {
+		title, guide = "Replace the recovery code", "backups#replace-the-recovery-code"
+	}
+	return base.Page{Name: "recoverycode", Title: title, Nav: "/backups", Guide: guide, Form: f, Data: v}
+}
+
+// newRecoveryCode shows a new recovery code, once. It is typed back on another page, so that it cannot be copied from this one.
+func newRecoveryCode(c *base.Call) error {
+	f := c.ReadForm("new")
+	text, err := c.Member.Backups.NewCode(c.Actor, f.Text("replace") != "")
+	if err != nil {
+		return err
+	}
+	defer clear(text)
+	return c.Show(RecoveryCodeOf(RecoveryCodeView{Code: string(text)}, nil))
+}
+
+func confirmRecoveryCode(c *base.Call) error {
+	f, before := c.ReadForm("code", "code"), c.Member.State().Backup.Code.Digest()
+	if err := c.Member.Backups.ConfirmCode(c.Request().Context(), c.Actor, f.Code("code")); err != nil {
+		return c.ShowAgain(f, "code", err, showRecoveryCode)
+	}
+	next, now := paths.Backups, c.Member.State().Backup.Code.Digest()
+	if before != "" && before != now {
+		next = base.ChangeCodePath
+	} else if before == "" && len(c.Member.State().Slots) == 0 && c.May(cluster.MayManageSlots, "") { // the next of the first steps
+		next = "/new-slot"
+	}
+	return c.Done(next, "The recovery code is correct. Nodes now create backups. Check value: "+cluster.CheckValue(now))
+}
+
+type disabledAccountsView struct {
+	After  *cluster.Restored
+	People []disabledAccount
+}
+
+type disabledAccount struct {
+	Name, FullName string
+	Roles          []string
+}
+
+// NewDisabledAccountsView lists the accounts that a restore has disabled.
+func NewDisabledAccountsView(s *cluster.State) disabledAccountsView {
+	v := disabledAccountsView{After: s.Backup.After}
+	for _, name := range s.StillClosed() {
+		a := s.Accounts[name]
+		v.People = append(v.People, disabledAccount{name, a.FullName, words.RolesWords(a.Roles)})
+	}
+	return v
+}
+
+func disabledAccountsPage(c *base.Call) error { return showDisabledAccounts(c, nil) }
+
+func showDisabledAccounts(c *base.Call, f *base.Form) error {
+	return c.Show(base.Page{Name: "closed", Title: "Accounts after the restore", Nav: "/backups", Live: true,
+		Form: f, Data: NewDisabledAccountsView(c.Member.State())})
+}
+
+// enableAccounts enables the selected accounts. Those that were removed since the backup stay disabled.
+func enableAccounts(c *base.Call) error {
+	f := c.ReadForm("open")
+	chosen := f.Values["account"]
+	if len(chosen) == 0 {
+		f.Fail("account", "Select at least one account.")
+		return showDisabledAccounts(c, f)
+	}
+	s := c.Member.State()
+	for _, name := range chosen {
+		if !slices.Contains(s.StillClosed(), name) {
+			return httperr.Invalid("the account %s is not one that the restore has disabled", base.Clipped(name, 60))
+		}
+	}
+	var waits error
+	for _, name := range chosen {
+		a := s.Accounts[name]
+		cmd := &cluster.PutAccount{Name: name, FullName: a.FullName, Roles: a.Roles, Replaces: &a.Version}
+		if _, err := c.Member.Cluster.Apply(c.Request().Context(), cmd, c.Actor); errors.Is(err, cluster.NeedsApproval) {
+			waits = err // continue, so that approval is requested for all
+		} else if err != nil {
+			return err
+		}
+	}
+	if waits != nil {
+		return waits
+	}
+	return c.Done("/backups/accounts", fmt.Sprintf("%s enabled.", words.And(chosen)))
+}

@@ -1,0 +1,150 @@
+package backuppages
+
+import (
+	"net/http"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/internal/web/httperr"
+	"github.com/keyferry/keyferry/internal/web/httpserve"
+	"github.com/keyferry/keyferry/node/backups"
+	"github.com/keyferry/keyferry/node/keysync"
+	"github.com/keyferry/keyferry/node/restore"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/internal/cardprompt"
+	"github.com/keyferry/keyferry/webconf/paths"
+)
+
+// An OpenedView is the page on which keys are restored, before or after a backup is opened.
+type OpenedView struct {
+	Open      *restore.Opened
+	Prompt    *cardprompt.Prompt // while it waits for smart cards
+	Ready     int                // keys that can be restored
+	Destroyed int                // of these, those that were destroyed on every node
+	Previewed bool               // the page of a key has selected it
+	Begun     bool               // some keys were chosen before
+	Approved  map[string]bool    // by the ID of a request
+	Choice    BackupChoice
+	Uploaded  *cluster.Restored // where this node has the file of that restore
+}
+
+// NewOpenedView returns the data of the page of an opened backup.
+func NewOpenedView(r restore.Opened) OpenedView {
+	v := OpenedView{Open: &r, Approved: map[string]bool{}}
+	for _, s := range r.Slots {
+		for _, k := range s.Keys {
+			v.Previewed = v.Previewed || k.Selected
+			v.Begun = v.Begun || k.Job != "" || k.Approval != ""
+			if s.Problem == "" && k.Action == keysync.ActionImport && k.Job == "" {
+				v.Ready++
+				if k.Destroyed != "" {
+					v.Destroyed++
+				}
+			}
+		}
+	}
+	return v
+}
+
+func restoreKeysPage(c *base.Call) error { return showRestoreKeys(c, beforeOpening(c), nil) }
+
+func beforeOpening(c *base.Call) OpenedView {
+	best := func(list []backups.Stored, most int) []backups.Stored {
+		return bestForKeys(c.Member.State(), list, most)
+	}
+	v := OpenedView{Choice: offerBackups(c, base.RestoreKeysPath, best)}
+	if c.Member.Restores.HasUploaded() {
+		v.Uploaded = c.Member.State().Backup.After
+	}
+	return v
+}
+
+func showRestoreKeys(c *base.Call, v OpenedView, f *base.Form) error {
+	return c.Show(cardprompt.ReloadUntilCard(base.Page{Name: "restorekeys", Title: "Restore keys from a backup", Nav: base.RestoreKeysPath, Form: f,
+		Data: v}, v.Prompt))
+}
+
+// openBackupKeys reads a backup and the recovery code from a form, and redirects to the contents of the backup.
+func openBackupKeys(c *base.Call) error {
+	r, err := httpserve.OpenBackup(c, c.Member, c.Actor)
+	if err == nil {
+		return c.SeeOther(base.RestoreKeysPath + "/" + r.ID)
+	}
+	httpserve.DrainBody(c)
+	f := &base.Form{Name: "backup", Status: http.StatusUnprocessableEntity}
+	v := beforeOpening(c)
+	field := v.Choice.errorField(err)
+	if c.QueryParam("form") == restore.Uploaded && c.Member.Restores.HasUploaded() { // that form has no other field
+		f.Name, field = restore.Uploaded, "code"
+	}
+	if err := f.Blame(field, err); err != nil {
+		return err
+	}
+	return showRestoreKeys(c, v, f)
+}
+
+func openedBackupPage(c *base.Call) error { return showOpenedBackup(c, base.NewForm("restore", nil)) }
+
+func showOpenedBackup(c *base.Call, f *base.Form) error {
+	r, err := c.Member.Restores.Opened(c.Actor, c.Param("id"))
+	if err != nil {
+		return err
+	}
+	v := NewOpenedView(r)
+	v.Prompt = cardprompt.ForBackup(c, r, base.RestoreKeysPath+"/"+r.ID, f)
+	for _, a := range c.Member.Approvals.List(c.Actor) {
+		v.Approved[a.ID] = a.Ready()
+	}
+	return showRestoreKeys(c, v, f)
+}
+
+func restoreBackupKeys(c *base.Call) error {
+	f := c.ReadForm("restore")
+	if len(f.Values["key"]) == 0 {
+		f.Fail("key", "Select at least one key.")
+		return showOpenedBackup(c, f)
+	}
+	c.ExtendDeadline(base.UploadTime)
+	jobs, err := c.Member.Restores.Restore(c.Request().Context(), c.Actor, restore.Choice{ID: c.Param("id"), Keys: f.Values["key"],
+		Destroyed: f.Text("destroyed") != "", Foreign: f.Text("other_cluster") != ""})
+	switch {
+	case err == nil && len(jobs) == 1:
+		return c.SeeOther(paths.Job(jobs[0].ID))
+	case err == nil:
+		return c.Done("/jobs", "The keys are being restored.")
+	case httperr.Approval(err) != "":
+		return awaitApprovals(c, err)
+	case f.MarkUnconfirmed(err):
+		return showOpenedBackup(c, f)
+	}
+	if err := f.Blame("", err); err != nil {
+		return err
+	}
+	return showOpenedBackup(c, f)
+}
+
+// awaitApprovals leads back to the open backup, which shows what each key waits for. The page of each request can repeat the form.
+func awaitApprovals(c *base.Call, why error) error {
+	open, err := c.Member.Restores.Opened(c.Actor, c.Param("id"))
+	if err != nil {
+		return why
+	}
+	kept := map[string]bool{"": true}
+	for _, s := range open.Slots {
+		for _, k := range s.Keys {
+			if !kept[k.Approval] {
+				kept[k.Approval] = true
+				c.Console.Saved.Save(c.Member.State(), k.Approval, c.Request().URL.EscapedPath(), c.Form)
+			}
+		}
+	}
+	return c.Done(base.RestoreKeysPath+"/"+open.ID, words.Sentence(why.Error()))
+}
+
+// submitRestoreCard accepts the answer of a card while keys are restored.
+func submitRestoreCard(c *base.Call) error {
+	path := base.RestoreKeysPath + "/" + c.Param("id")
+	return cardprompt.GiveToBackup(c, c.Param("id"), path, showOpenedBackup, func() error {
+		return c.Done(path, "Enough cards have been read. Select the keys to restore.")
+	})
+}

@@ -1,0 +1,56 @@
+package base
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/status/words"
+)
+
+// A codeInput is the field of an existing code. Where the HSM names a user or a key in it, that has a field of its own.
+type codeInput struct {
+	Named string // hsm.Maker.Named
+	Name  Input
+	Code  Input
+}
+
+const (
+	NamePrefix  = "name-"  // prefix of the field for the name, followed by the name of the code's field
+	namedPrefix = "named-" // likewise, and says how the two belong together
+)
+
+func newCodeInput(named string, f *Form, formName, field, label string, options ...any) (c codeInput, err error) {
+	of := "" // which slot, where a page asks for several codes: the first option
+	if len(options) > 1 && options[0] == "of" {
+		label, of, options = fmt.Sprint(label, " of ", options[1]), fmt.Sprint(" for ", options[1]), options[2:]
+	}
+	if name, known := hsm.CodeNames[named]; known {
+		c.Named, label = named, "Password"+of
+		optional := slices.Contains(options, any("optional"))
+		if c.Name, err = newInput(f, formName, NamePrefix+field, name.Label+of, "hint", name.Hint, "optional", optional, "mark", false); err != nil {
+			return c, err
+		}
+	}
+	c.Code, err = newInput(f, formName, field, label, options...)
+	return c, err
+}
+
+// FullCode returns the code in a codeInput, including its name.
+func (f *Form) FullCode(field string) []byte {
+	named := f.Text(namedPrefix + field)
+	if _, known := hsm.CodeNames[named]; !known || f.Secret(field) == "" {
+		return f.Code(field)
+	}
+	code, err := hsm.NamedCode(named, f.Text(NamePrefix+field), []byte(f.Secret(field)))
+	if err != nil {
+		f.Fail(NamePrefix+field, "%s", words.Sentence(err.Error()))
+	}
+	return code
+}
+
+// IsWrongCode reports whether a token has refused a code.
+func IsWrongCode(err error) bool {
+	return errors.Is(err, hsm.WrongCode) || errors.Is(err, hsm.CodeLocked) || errors.Is(err, hsm.CodeLength) || errors.Is(err, hsm.CodeForm)
+}

@@ -1,0 +1,111 @@
+package base
+
+import (
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+
+	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/internal/status/words"
+)
+
+// Fields of a form for selected nodes.
+const (
+	OnField     = "on"      // a selected node
+	OnFormField = "on-form" // the name of the form; it also shows that a selection was offered
+	OnPageField = "on-page" // the address of the page with the form
+)
+
+const noneSelected = "Select at least one node."
+
+// protocolForward is the first protocol whose nodes take forwarded requests.
+const protocolForward = 4
+
+// A NodeOffer describes one node in a form.
+type NodeOffer struct {
+	Selected bool   // by default
+	Note     string // a few words beside the name, such as "closed"
+	Cannot   string // why it cannot be selected, such as "has this slot"
+	Omit     bool   // the form is not about this node
+}
+
+// A NodeChoice lists the nodes on which a form can act. The template "onnodes" renders it.
+type NodeChoice struct {
+	Form  string // as for ReadForm
+	Page  string // address of the page with the form
+	Error string
+	Nodes []NodeOption // empty if the form acts on the node that shows it
+}
+
+// A NodeOption is one node of a NodeChoice.
+type NodeOption struct {
+	NodeOffer
+	Name string
+	Mark words.Mark // why a request would not reach it now; zero if it would
+}
+
+// NewNodeChoice calls offer for each node. Handlers use ChooseNodes, which also considers the request.
+func NewNodeChoice(s *situation.Situation, form string, offer func(node string) NodeOffer) NodeChoice {
+	choice := NodeChoice{Form: form}
+	if len(s.State.Nodes) == 1 {
+		return choice
+	}
+	for _, name := range s.Names() {
+		o := NodeOption{NodeOffer: offer(name), Name: name}
+		switch {
+		case o.Omit:
+			continue
+		case name == s.Node:
+		case !s.Seen[name].Answers:
+			o.Mark = words.Mark{Tone: words.Bad, Icon: "bad", Word: "offline"}
+		case s.State.Nodes[name].Protocol < protocolForward:
+			o.Mark = words.Mark{Tone: words.Warn, Icon: "warn", Word: "older version"}
+		}
+		o.Selected = o.Selected && o.Cannot == ""
+		choice.Nodes = append(choice.Nodes, o)
+	}
+	return choice
+}
+
+// ChooseNodes returns the choice for a form of this page. A selection in the form or in ?on= overrides that of offer.
+func (c *Call) ChooseNodes(form string, offer func(node string) NodeOffer) NodeChoice {
+	if c.Via != nil {
+		return NodeChoice{Form: form}
+	}
+	choice := NewNodeChoice(c.Glance(), form, offer)
+	selected, given := c.QueryParams()[OnField]
+	sent := c.Request().PostForm
+	if choice.Page = sent.Get(OnPageField); c.Request().Method == http.MethodGet {
+		choice.Page = c.Request().URL.RequestURI()
+	}
+	if sent.Get(OnFormField) == form {
+		selected, given = sent[OnField], true
+	}
+	if run, ok := c.ResumedRun(); ok && run.Form == form && len(run.Results) == 0 {
+		choice.Error = noneSelected
+	}
+	for i, o := range choice.Nodes {
+		if given {
+			choice.Nodes[i].Selected = o.Cannot == "" && slices.Contains(selected, o.Name)
+		}
+	}
+	return choice
+}
+
+// withoutSelection returns the values of a form for one node.
+func withoutSelection(sent url.Values) url.Values {
+	values := maps.Clone(sent)
+	for _, field := range []string{OnField, OnFormField, OnPageField} {
+		delete(values, field)
+	}
+	return values
+}
+
+// Long reports whether the list needs a box that scrolls.
+func (n NodeChoice) Long() bool { return len(n.Nodes) > 12 }
+
+// Reaches reports whether a form can act on a node now.
+func Reaches(s *situation.Situation, node string) bool {
+	return node == s.Node || s.Seen[node].Answers && s.State.Nodes[node].Protocol >= protocolForward
+}

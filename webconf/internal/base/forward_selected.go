@@ -1,0 +1,144 @@
+package base
+
+import (
+	"cmp"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/keyferry/keyferry/internal/peer/forward"
+	"github.com/keyferry/keyferry/internal/sys/guess"
+	"github.com/keyferry/keyferry/internal/web/httperr"
+	"github.com/keyferry/keyferry/webconf/paths"
+)
+
+// againParam names the run whose values and errors a form shows.
+const againParam = "again"
+
+// run runs the handler of a route: here, or on each node that its form selects.
+func (r Route) run(c *Call) error {
+	if !r.Selects() {
+		return r.handleReviewed(c)
+	}
+	sent, here := c.Request().PostForm, c.Member.Name()
+	nodes := slices.Compact(slices.Sorted(slices.Values(sent[OnField])))
+	if len(nodes) == 0 && !sent.Has(OnFormField) || slices.Equal(nodes, []string{here}) {
+		return r.handleReviewed(c)
+	}
+	if c.Via != nil { // otherwise that node could make a form on its page act on other nodes
+		return httperr.Invalid("a form under %s acts only on that node: to select nodes, open its page from the menu", paths.On(here, "/"))
+	}
+	for _, node := range nodes {
+		if _, member := c.Member.State().Nodes[node]; !member {
+			return httperr.Invalid("nothing was done, because there is no node %q in this cluster", Clipped(node, 60))
+		}
+	}
+	nodes = guess.HereFirst(nodes, here)
+	if r.ask != nil {
+		if asked, err := r.ask(c, nodes); asked {
+			return err
+		}
+	}
+	run := r.selection.newRun(c)
+	c.Review.Nodes = nodes
+	local := *c
+	local.Answer = &forward.Answer{}
+	triesCode := sent.Get("old") != "" || sent.Get("code") != "" && r.Path != "/new-slot" // a new slot sets the code
+	run.Results = forward.Each(nodes, triesCode, func(node string) (a forward.Answer, _ error) {
+		defer func() { c.Review.Wanted = c.Review.Wanted && a.Redirect == "" }() // the first node that acts has reviewed for all
+		c.ExtendDeadline(UploadTime)
+		if node != here {
+			return c.sendForm(node)
+		}
+		if err := r.handleReviewed(&local); err != nil {
+			ErrorPage(&local, err)
+		}
+		return *local.Answer, nil
+	})
+	c.ExtendDeadline(UploadTime)
+	if at := slices.IndexFunc(run.Results, func(r forward.Result) bool { return r.Review != nil }); at >= 0 {
+		return c.askReviewOn(run, at)
+	}
+	form, wrong := forward.Rejection(run.Results)
+	if len(nodes) == 0 {
+		wrong = []forward.FieldError{{Field: OnField, Text: noneSelected}}
+	}
+	switch {
+	case len(wrong) > 0 && local.Answer.Page != nil:
+		local.Collected.Form.setErrors(wrong)
+		return c.ShowWithStatus(local.Answer.Status, local.Collected)
+	case len(wrong) > 0 && run.Page != "":
+		run.Form, run.Errors = cmp.Or(form, run.Form), wrong
+		return c.SeeOther(FormAgain(c.Console.Runs.Add(run), nodes))
+	case len(nodes) == 0:
+		return httperr.Invalid("select at least one node")
+	case !slices.ContainsFunc(run.Results, func(r forward.Result) bool { return r.Outcome != forward.Done }):
+		for _, r := range run.Results {
+			for _, warning := range r.Warnings {
+				c.Warn(r.Node + ": " + warning)
+			}
+		}
+		return c.Done(LocalPath(run.Results[0].Next), forward.Summary(run.Results))
+	}
+	return c.SeeOther("/results/" + c.Console.Runs.Add(run).ID)
+}
+
+func (kind selectableForm) newRun(c *Call) forward.Run {
+	sent := c.Request().PostForm
+	run := forward.Run{Account: c.Actor.Name, Form: sent.Get(OnFormField), Values: url.Values{}, OfSlot: c.Param("label")+sent.Get("label") != "",
+		Title: strings.TrimSpace(kind.title + " " + Clipped(cmp.Or(c.Param("label"), c.Param("name"), sent.Get("label")), 60))}
+	if page := sent.Get(OnPageField); page == LocalPath(page) {
+		run.Page = page
+	}
+	for _, field := range kind.plain {
+		run.Values[field] = sent[field]
+	}
+	return run
+}
+
+// FormAgain returns the address of the form of a run, with nodes selected.
+func FormAgain(run forward.Run, nodes []string) string {
+	u, err := url.Parse(run.Page)
+	if err != nil || run.Page == "" {
+		return ""
+	}
+	query := u.Query()
+	query.Set(againParam, run.ID)
+	if query[OnField] = nodes; len(nodes) == 0 {
+		query.Set(OnField, "")
+	}
+	u.RawQuery = query.Encode()
+	return u.String()
+}
+
+// ResumedRun returns the run that the address of this page names.
+func (c *Call) ResumedRun() (forward.Run, bool) {
+	if c.Request().Method != http.MethodGet || c.Via != nil {
+		return forward.Run{}, false
+	}
+	return c.Console.Runs.Get(c.Actor.Name, c.QueryParam(againParam))
+}
+
+// refill fills in the form of a page as it was sent for a run.
+func (c *Call) refill(p *Page) {
+	run, ok := c.ResumedRun()
+	if !ok {
+		return
+	}
+	if p.Form.Of(run.Form) == nil {
+		p.Form = NewForm(run.Form, nil)
+	}
+	for field, values := range run.Values {
+		p.Form.Values[field] = values
+	}
+	p.Form.Status = http.StatusUnprocessableEntity
+	p.Form.setErrors(run.Errors)
+}
+
+func (f *Form) setErrors(list []forward.FieldError) {
+	f.Errors = nil
+	for _, e := range list {
+		f.Errors = append(f.Errors, FieldError(e))
+	}
+}

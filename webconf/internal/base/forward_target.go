@@ -1,0 +1,107 @@
+package base
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/peer/forward"
+	"github.com/keyferry/keyferry/internal/web/authn"
+	"github.com/keyferry/keyferry/internal/web/httperr"
+)
+
+// RouteOf returns the route of the console for an escaped path, or the zero route.
+func (s *Console) RouteOf(method, path string) Route {
+	ec := s.forwarded.NewContext(nil, nil)
+	s.forwarded.Router().Find(method, path, ec)
+	return s.Routes[method+" "+ec.Path()]
+}
+
+// A forwarded request passes the same guard and handler as a browser's, and its response is collected in an Answer.
+
+// ServeForwarded lets other nodes forward requests to those of the routes that are forwardable.
+func (s *Console) ServeForwarded(routes []Route) {
+	routes, s.Routes = slices.Clone(routes), map[string]Route{}
+	for i, r := range routes {
+		s.Routes[r.Key()] = r
+		routes[i].Handle = func(c *Call) error {
+			if !r.Forwards() {
+				return httperr.New(http.StatusForbidden, api.Denied, "node %s does not offer this through another node", c.Member.Name())
+			}
+			if r.Method == http.MethodPost {
+				if err := c.Member.Forward.Record(c.Request()); err != nil {
+					return err
+				}
+			}
+			return r.Handle(c)
+		}
+	}
+	s.forwarded = s.Router(routes, (*Call).checkForwardedLogin, ErrorPage)
+	s.Node.ServeForwarded(s.forwarded)
+}
+
+// checkForwardedLogin checks the login for which another node vouches.
+func (c *Call) checkForwardedLogin() error {
+	c.Via = forward.Received(c.Request())
+	c.Answer = &c.Via.Answer
+	if c.Member == nil {
+		return c.NoMember
+	}
+	l := c.Via.Login
+	if !(authn.Login{Hash: l.Hash, Epoch: l.Epoch}).ValidFor(c.Member.State().Accounts[l.Account]) {
+		return httperr.New(http.StatusForbidden, api.Denied, "node %s does not accept your login: the account has changed, or its sessions were ended",
+			c.Member.Name())
+	}
+	c.Actor = cluster.Actor{Kind: cluster.ByAccount, Name: l.Account}
+	return nil
+}
+
+// collect stores a page as the answer. It renders the page only if the answer is for another node.
+func (c *Call) collect(status int, p Page) error {
+	answer := &forward.Page{Name: p.Name, Title: p.Title, Nav: p.Nav, Guide: p.Guide, Script: p.Script, Live: p.Live, Refresh: p.Refresh}
+	for _, step := range p.Crumbs {
+		answer.Crumbs = append(answer.Crumbs, forward.Link(step))
+	}
+	if p.Failed() {
+		answer.Form = p.Form.Name
+		for _, e := range p.Form.Errors {
+			answer.Errors = append(answer.Errors, forward.FieldError(e))
+		}
+		c.collectCause(p.Form.cause)
+	}
+	if c.Via != nil {
+		p.Frame = c.Frame(p)
+		c.Console.Views.cores <- struct{}{}
+		defer func() { <-c.Console.Views.cores }()
+		f, err := c.Console.Views.RenderBlocks(p)
+		if err != nil {
+			return err
+		}
+		answer.Lead, answer.Actions, answer.Content = string(f.Lead), string(f.Actions), string(f.Content)
+	}
+	c.Answer.Status, c.Answer.Page, c.Collected = status, answer, p
+	return nil
+}
+
+func (c *Call) collectError(err error) {
+	if errors.Is(err, errMustChange) {
+		err = httperr.New(http.StatusForbidden, api.Denied, "%w", err)
+	}
+	v := c.Explain(c.nameMissingRole(err))
+	c.Answer.Status, c.Answer.Error = v.Status, v.Message
+	c.collectCause(err)
+}
+
+// collectCause records what an error means for the form's result and for its other nodes.
+func (c *Call) collectCause(err error) {
+	if err == nil {
+		return
+	}
+	c.Answer.WrongCode = errors.Is(err, hsm.WrongCode) || errors.Is(err, hsm.CodeLocked)
+	c.Answer.Uncertain = errors.Is(err, context.DeadlineExceeded) ||
+		slices.Contains([]api.Code{api.Internal, api.Uncertain, api.Behind, api.DiskFull, api.DiskError}, httperr.Classify(err).Code)
+}

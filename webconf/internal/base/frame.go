@@ -1,0 +1,82 @@
+package base
+
+import (
+	"cmp"
+	"net/http"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/status/situation"
+)
+
+// A Frame holds the data of the layout around every page.
+type Frame struct {
+	Node    string
+	Via     string // the node of the login, if that is another: the page must not offer forms that are not forwardable
+	On      string // the other node whose page this is
+	Cluster string
+	Account string // empty before a login
+	Theme   string // "light", "dark" or "" for the system setting
+	Back    string // the path of this page
+	Nodes   []nodeLink
+	Others  []Crumb   // WebConf on other nodes
+	Menu    []Section // nil for users who may not view the cluster
+	Notes   []string
+	Undone  []string // warnings about what the last action left undone
+
+	HeaderCounts
+
+	zone    *time.Location                        // in which times are shown; nil: UTC
+	Permits func(cluster.Permission, string) bool // nil: nothing
+	state   *cluster.State                        // nil before a login
+}
+
+// May reports whether the user has a permission, optionally for a slot. Templates hide what the user may not do.
+func (f Frame) May(permission string, slot ...string) (bool, error) {
+	p, label := cluster.Permission(permission), cluster.AnySlot
+	if err := cluster.CheckPermission(p); err != nil { // a mistake in a template
+		return false, err
+	}
+	if len(slot) > 0 {
+		label = slot[0]
+	}
+	return f.Permits != nil && f.Permits(p, label), nil
+}
+
+// InUTC reports whether times are shown in UTC.
+func (f Frame) InUTC() bool { return f.zone == nil }
+
+// Frame returns the frame of a page. Visitors who are not logged in see only the name of the cluster.
+func (c *Call) Frame(p Page) Frame {
+	f := Frame{Node: c.Console.Node.Name(), On: c.OnNode, Theme: c.theme(), zone: c.Zone(), Back: c.Request().URL.RequestURI()}
+	if c.Request().Method != http.MethodGet {
+		f.Back = "/"
+	}
+	if c.Member == nil {
+		return f
+	}
+	if c.Via != nil {
+		f.Via = c.Via.From
+	}
+	f.Cluster = c.Member.State().Cluster.Name
+	if c.Actor.Kind == "" {
+		return f
+	}
+	f.Account, f.Notes, f.Undone, f.Permits = c.Actor.Name, c.flashes(notes), c.flashes(warnings), c.May
+	if c.Member.StillMember() == nil && f.Permits(cluster.MayView, cluster.AnySlot) { // not with a temporary password, or without a role
+		f.AddClusterData(c.Glance(), p, c.counterpart(p))
+	}
+	return f
+}
+
+// AddClusterData adds the parts of the frame that require permission to view the cluster.
+func (f *Frame) AddClusterData(v *situation.Situation, p Page, counterpart string) {
+	alerts := v.Alerts()
+	f.state, f.Menu = v.State, Menu
+	f.HeaderCounts = HeaderCountsOf(v, alerts, cluster.Actor{Kind: cluster.ByAccount, Name: f.Account})
+	if (p.Name == "overview" || p.Name == "alerts") && !p.Uncompared { // they list it
+		f.Stale = nil
+	}
+	f.Nodes = nodeLinks(v, v.NodeMarks(alerts), f.On, counterpart)
+	f.Others = otherWebConfs(v, cmp.Or(f.On, v.Node))
+}

@@ -1,0 +1,49 @@
+package base
+
+import (
+	"github.com/keyferry/keyferry/backup"
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/access"
+	"github.com/keyferry/keyferry/internal/status/notify"
+	"github.com/keyferry/keyferry/internal/web/httpserve"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/hsms"
+	"github.com/keyferry/keyferry/node/modules"
+	"github.com/keyferry/keyferry/node/people"
+	"github.com/keyferry/keyferry/node/slots"
+	"github.com/keyferry/keyferry/syncpkg"
+)
+
+// classified lists what pages take from the parts of a node. TestResponseFields in internal/access reads it, and checks each text field.
+type classified interface {
+	[]acts.Job | []backup.LeftOut | cluster.App | []cluster.Destruction | []coverage.PackageView | []coverage.Staged | hsms.Report |
+		[]modules.View | notify.Overview | people.Person | []people.Person | []slots.Removed | slots.Return | syncpkg.Drill
+}
+
+// Shown returns a result of a part of the node without the slots that are hidden from the user. Every page is filtered when it is
+// rendered; a handler calls this earlier if it counts, pages or words the result.
+func Shown[T classified](c *Call, v T) T { return access.Shown(httpserve.Hidden(c), v) }
+
+// checkForm refuses a form that names a hidden slot.
+func (c *Call) checkForm() error {
+	sent := c.Request().PostForm
+	if c.Path() == "/new-slot" {
+		return httpserve.CheckNewLabel(c, sent.Get("label"))
+	}
+	return httpserve.CheckSlots(c, sent["slot"]...)
+}
+
+// conceal removes hidden slots from a page.
+func (c *Call) conceal(p *Page) (err error) {
+	if h := httpserve.Hidden(c); p.Failed() && h.Any() {
+		for i, e := range p.Form.Errors {
+			p.Form.Errors[i].Text = h.Redact(e.Text)
+		}
+	}
+	p.Data, err = httpserve.Filter(c, p.Data)
+	return err
+}
+
+// IsIsolated reports whether a slot is isolated, for lists.
+func (f Frame) IsIsolated(label string) bool { return f.state != nil && f.state.Slots[label].Isolated }

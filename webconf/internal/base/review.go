@@ -1,0 +1,150 @@
+package base
+
+import (
+	"cmp"
+	"maps"
+	"net/http"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/access/review"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/peer/forward"
+	"github.com/keyferry/keyferry/internal/status/words"
+)
+
+// Any form with consequences is answered with their review. Confirming that sends the form again.
+
+// Kinds of consequences that the page of a form can show itself: those of a loss, or all.
+var (
+	LossKinds = []review.Kind{review.Keys, review.Final}
+	AllKinds  = []review.Kind{review.Access, review.Programs, review.Keys, review.Final}
+)
+
+// ReviewedField has the ID of a pending form.
+const ReviewedField = "review_id"
+
+// beginReview decides whether a request gets a review. A script that posts a form does not ask for HTML, and gets none.
+func (c *Call) beginReview() {
+	if c.Via != nil {
+		c.Review = c.Via.Review
+		return
+	}
+	c.Review.Wanted = strings.Contains(c.Request().Header.Get("Accept"), "text/html")
+}
+
+// cancelsReview reports whether the request is the answer "Cancel" to a review.
+func (c *Call) cancelsReview() bool {
+	return c.Request().PostForm.Has(ReviewedField) && c.Request().PostForm.Has("cancel")
+}
+
+// cancelReview forgets the pending form with its codes, and leads back.
+func (c *Call) cancelReview() error {
+	p, _ := c.Console.Reviews.take(c.Actor.Name, c.Request().PostForm.Get(ReviewedField), c.Request().URL.Path) // it may have expired
+	return c.SeeOther(cmp.Or(p.back, "/"))
+}
+
+// resumeReviewed replaces the confirmation of a review by the form that waits for it.
+func (c *Call) resumeReviewed() error {
+	r := c.Request()
+	if id := r.PostForm.Get(ReviewedField); id != "" {
+		p, err := c.Console.Reviews.take(c.Actor.Name, id, r.URL.Path)
+		if err != nil {
+			return err
+		}
+		if loss := r.PostForm.Get(api.LossParam); loss != "" {
+			p.Values.Set(api.LossParam, loss)
+		}
+		r.PostForm, c.Files, c.Review.Seen = p.Values, p.Files, p.digest
+		maps.Copy(r.Form, p.Values)
+	}
+	c.SetRequest(r.WithContext(cluster.AcceptLoss(r.Context(), r.PostForm.Get(api.LossParam))))
+	return nil
+}
+
+// handleReviewed runs the handler of a route, which stops before an action with consequences that the user has not seen.
+func (r Route) handleReviewed(c *Call) error {
+	if c.Review.Wanted && c.Member != nil && c.Actor.Kind != "" && r.ReadsForm() && !slices.Equal(r.confirmed, AllKinds) {
+		gate := review.Gate{Node: c.Member.Name(), Others: c.Review.Nodes, Peers: c.Member.Peers, Log: c.Member, Confirmed: r.confirmed, Seen: c.Review.Seen}
+		c.SetRequest(c.Request().WithContext(gate.Guard(c.Request().Context())))
+	}
+	return r.Handle(c)
+}
+
+// needsReview reports whether a form was stopped for its consequences, or refused for a loss.
+func needsReview(err error) bool {
+	_, stopped := review.Of(err)
+	return stopped || cluster.LossID(err) != ""
+}
+
+// A ReviewView is the data of the page that asks to confirm consequences.
+type ReviewView struct {
+	review.Review
+	ID, Path, Back string
+	Again          bool     // the user has confirmed other consequences
+	Nodes          []string // that the form selects
+	Results        string   // the page that says what other selected nodes have done
+}
+
+// Harms reports whether the action does more than give access.
+func (v ReviewView) Harms() bool { return v.Asks(review.Access) }
+
+// Page returns the review as a page.
+func (v ReviewView) Page() Page {
+	title := "Review the consequences"
+	if action := PolicyWord(v.Action); action != words.ActWord(v.Action) { // those words say that it has happened
+		title = "Review: " + action
+	}
+	return Page{Name: "review", Title: title, Guide: "reviews", Data: v}
+}
+
+// askReview answers a form for which needsReview is true.
+func (c *Call) askReview(err error) error {
+	r, stopped := review.Of(err)
+	if !stopped {
+		r = review.Review{Loss: cluster.LossID(err), Warning: words.Sentence(c.Explain(err).Message)}
+	}
+	if len(c.Review.Nodes) > 0 { // the node with the whole form asks
+		c.Answer.Status, c.Answer.Review = http.StatusConflict, &r
+		return nil
+	}
+	return c.showReview(ReviewView{Review: r, Back: c.backFromReview()})
+}
+
+// backFromReview returns the nearest page above a form's address. If that is the form itself, it shows what was entered.
+func (c *Call) backFromReview() string {
+	sent := c.Request().URL.EscapedPath()
+	back := sent
+	for back != "/" && c.Console.RouteOf(http.MethodGet, back).Handle == nil {
+		back = path.Dir(back)
+	}
+	if back != sent || c.Form == nil || c.Via != nil {
+		return back
+	}
+	return FormAgain(c.Console.Runs.Add(forward.Run{Account: c.Actor.Name, Page: back, Form: c.Form.Name, Values: c.Form.Values}), []string{c.Member.Name()})
+}
+
+// askReviewOn asks about the review that has stopped a run at a result. The form then goes only to the nodes from there on.
+func (c *Call) askReviewOn(run forward.Run, at int) error {
+	v := ReviewView{Review: *run.Results[at].Review, Nodes: c.Review.Nodes}
+	if !c.Review.Wanted && at > 0 {
+		v.Nodes, run.Results = v.Nodes[at:], run.Results[:at]
+		c.Request().PostForm[OnField], v.Results = v.Nodes, "/results/"+c.Console.Runs.Add(run).ID
+	}
+	run.Results = nil
+	v.Back = cmp.Or(FormAgain(c.Console.Runs.Add(run), v.Nodes), "/slots")
+	return c.showReview(v)
+}
+
+func (c *Call) showReview(v ReviewView) error {
+	r := c.Request()
+	digest := v.Digest
+	if v.Action == "" { // only the loss is new
+		digest = c.Review.Seen
+	}
+	v.Path, v.Again = r.URL.RequestURI(), c.Review.Seen != "" && c.Review.Seen != digest
+	v.ID = c.Console.Reviews.Put(c.Actor.Name, PendingForm{Path: r.URL.Path, back: v.Back, digest: digest, Values: r.PostForm, Files: c.Files})
+	return c.ShowWithStatus(http.StatusConflict, v.Page())
+}

@@ -1,0 +1,64 @@
+package base
+
+import (
+	"crypto/rand"
+	"net/http"
+	"net/url"
+	"sync"
+	"time"
+
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/web/httperr"
+)
+
+// reviewTime bounds how long a form stays in memory, with its codes.
+const reviewTime = 10 * time.Minute
+
+// A PendingForm waits for the confirmation of its review.
+type PendingForm struct {
+	id, Path string
+	back     string // the page after "Cancel"
+	digest   string // of the review
+	Values   url.Values
+	Files    map[string][]byte
+}
+
+// pendingForms holds the latest pending form of each account.
+type pendingForms struct {
+	mu    sync.Mutex
+	forms map[string]PendingForm
+}
+
+// Put stores the form of an account in place of its earlier one, until it expires.
+func (p *pendingForms) Put(account string, f PendingForm) (id string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.forms == nil {
+		p.forms = map[string]PendingForm{}
+	}
+	id, path := rand.Text(), f.Path
+	f.id = id
+	p.forms[account] = f
+	time.AfterFunc(reviewTime, func() { _, _ = p.take(account, id, path) })
+	return id
+}
+
+// take returns a form once.
+func (p *pendingForms) take(account, id, path string) (PendingForm, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	f := p.forms[account]
+	if f.id != id || f.Path != path || f.Values == nil {
+		return PendingForm{}, httperr.New(http.StatusConflict, api.Expired,
+			"this review was already confirmed, has expired, or was replaced by a later one: check the current state, and send the form again")
+	}
+	delete(p.forms, account)
+	return f, nil
+}
+
+// Drop forgets the pending form of an account.
+func (p *pendingForms) Drop(account string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	delete(p.forms, account)
+}

@@ -1,0 +1,131 @@
+package base
+
+import (
+	"net/http"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/access/review"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/console/listing"
+)
+
+// A Route is one thing that can be asked. Its constructors require a permission, and its methods declare its other properties.
+type Route struct {
+	Method     string
+	Path       string
+	Permission cluster.Permission
+	Handle     func(*Call) error
+	Body       int64 // bytes that the request's body may have
+
+	forwarded bool           // see Forwardable
+	selection selectableForm // see Selectable
+	ask       question       // see AskFirst
+	confirmed []review.Kind  // see Confirms
+}
+
+// Permissions of routes that no role is about.
+const (
+	Public   cluster.Permission = "public"    // anybody; in the API also before the node is a member
+	LoggedIn cluster.Permission = "logged in" // whoever has a session, about that session
+	Started  cluster.Permission = "started"   // whoever has entered the one-time code of a node that belongs to no cluster
+)
+
+// A selectableForm is a form that can act on several nodes.
+type selectableForm struct {
+	title string   // of its results; the label of the slot follows
+	plain []string // its fields that are not secret, and are filled in again
+}
+
+// A question may answer a form with a page about all selected nodes, and reports whether it has done so.
+type question func(c *Call, nodes []string) (asked bool, err error)
+
+// Get returns the route of a page or a file.
+func Get(path string, permission cluster.Permission, handle func(*Call) error) Route {
+	return Route{Method: http.MethodGet, Path: path, Permission: permission, Handle: handle}
+}
+
+// Head returns the route for the headers of a file.
+func Head(path string, permission cluster.Permission, handle func(*Call) error) Route {
+	return Route{Method: http.MethodHead, Path: path, Permission: permission, Handle: handle}
+}
+
+// Post returns the route of a form of up to MaxForm bytes.
+func Post(path string, permission cluster.Permission, handle func(*Call) error) Route {
+	return Route{Method: http.MethodPost, Path: path, Permission: permission, Handle: handle, Body: MaxForm}
+}
+
+// Limit sets the size of the largest body. From MaxUpload on, the handler reads the body as it comes, and it is never held in memory.
+func (r Route) Limit(bytes int64) Route {
+	r.Body = bytes
+	return r
+}
+
+// Forwardable opens a route to users who are logged in on another node. It is for pages that show what only this node knows, and their
+// forms. Root on that node can use the route as any user. So never declare it for one that logs in, changes an account, approves, shows a
+// secret, or changes the recovery code, the owner, who controls the cluster, or what opens the node key.
+func (r Route) Forwardable() Route {
+	r.forwarded = true
+	return r
+}
+
+// Selectable lets a form act on the nodes that are selected in its template "onnodes", and so makes it forwardable.
+// title is that of the results. plain names the fields that are not secret, and are filled in again.
+func (r Route) Selectable(title string, plain ...string) Route {
+	r.selection = selectableForm{title: title, plain: plain}
+	return r.Forwardable()
+}
+
+// AskFirst lets a selectable form answer with a question about all selected nodes, before it acts on any.
+func (r Route) AskFirst(ask question) Route {
+	r.ask = ask
+	return r
+}
+
+// Confirms declares the kinds of consequences that the form's own page shows. The review leaves them out, so that nobody is asked twice.
+func (r Route) Confirms(kinds ...review.Kind) Route {
+	r.confirmed = kinds
+	return r
+}
+
+// Key returns the method and the path, as in "GET /slots".
+func (r Route) Key() string { return r.Method + " " + r.Path }
+
+// Forwards reports whether other nodes can forward requests to a route.
+func (r Route) Forwards() bool { return r.forwarded }
+
+// Selects reports whether the form of a route can act on several nodes.
+func (r Route) Selects() bool { return r.selection.title != "" }
+
+// ReadsForm reports whether the body is a form that is read completely before the handler runs.
+func (r Route) ReadsForm() bool { return r.Body > 0 && r.Body < MaxUpload }
+
+// WithObject returns a handler that first finds the object which the path names.
+func WithObject[T any](find func(*Call) (T, error), handle func(*Call, T) error) func(*Call) error {
+	return func(c *Call) error {
+		object, err := find(c)
+		if err != nil {
+			return err
+		}
+		return handle(c, object)
+	}
+}
+
+// WithList returns a handler that first reads the order, filter and page of the list at a path.
+func WithList(path string, handle func(*Call, listing.Request) error) func(*Call) error {
+	return WithObject(func(c *Call) (listing.Request, error) { return c.Listing(path) }, handle)
+}
+
+// Throttled counts each request to a handler as a guess from its address.
+func Throttled(handle func(*Call) error) func(*Call) error {
+	return func(c *Call) error {
+		if !c.Console.Tries.Allow(c.RealIP()) {
+			return ErrTooFast
+		}
+		return handle(c)
+	}
+}
+
+// FileOf returns a handler that sends the file of an operation of the API.
+func FileOf[Q any](op api.Op[Q, api.File]) func(*Call) error {
+	return func(c *Call) error { return c.Console.API.ServeFile(c.Context, c.Member, c.Actor, op.Operation) }
+}

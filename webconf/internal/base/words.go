@@ -1,0 +1,111 @@
+package base
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/node/approvals"
+)
+
+// ApprovalMark is how far a request has come.
+func ApprovalMark(a approvals.View) words.Mark {
+	switch {
+	case a.Ready() && a.Mine:
+		return words.Mark{Tone: words.Warn, Icon: "alert", Word: "Approved: ready to run"}
+	case a.Ready():
+		return words.Mark{Tone: words.OK, Icon: "ok", Word: "Approved, not run yet"}
+	case a.Outdated:
+		return words.Mark{Tone: words.Warn, Icon: "alert", Word: "Outdated"}
+	case a.State == cluster.ApprovalWaiting && a.Needs == 0:
+		return words.Mark{Tone: words.Mute, Icon: "info", Word: "Not needed, or no longer possible"}
+	case a.State == cluster.ApprovalWaiting:
+		p := a.Progress()
+		return words.Mark{Tone: words.Warn, Icon: "wait", Word: fmt.Sprintf("Waiting: %d of %d", p.Has, p.Needs)}
+	case a.State == cluster.ApprovalUsed:
+		return words.Mark{Tone: words.OK, Icon: "ok", Word: "Done"}
+	case a.State == cluster.ApprovalFailed:
+		return words.Mark{Tone: words.Bad, Icon: "bad", Word: "Failed"}
+	case a.State == cluster.ApprovalRejected:
+		return words.Mark{Tone: words.Bad, Icon: "none", Word: "Rejected"}
+	case a.State == cluster.ApprovalWithdrawn:
+		return words.Mark{Tone: words.Mute, Icon: "none", Word: "Withdrawn"}
+	}
+	return words.Mark{Tone: words.Mute, Icon: "wait", Word: "Expired"}
+}
+
+// PolicyWord is an act that a policy can be about, in words.
+func PolicyWord(act string) string { return words.PolicyWord(act) }
+
+// ObjectName returns the name in an object such as "slot/CA". It shortens IDs.
+func ObjectName(object string) string {
+	noun, name, found := strings.Cut(object, "/")
+	if !found {
+		return object
+	}
+	if noun == "package" || noun == "cluster" || noun == "drill" {
+		return name[:min(len(name), 8)]
+	}
+	return name
+}
+
+// NodesSee begins a sentence about what nodes see.
+func NodesSee(nodes []string) string {
+	if len(nodes) == 1 {
+		return nodes[0] + " sees"
+	}
+	return words.And(nodes) + " see"
+}
+
+// ProtectorWord is what protects a node key.
+func ProtectorWord(protector string) string {
+	switch protector {
+	case cluster.ByFile:
+		return "a file on the node"
+	case cluster.ByPassphrase:
+		return "a passphrase"
+	case cluster.ByCredential:
+		return "a passphrase from a file"
+	case cluster.ByTPM:
+		return "the TPM of the machine"
+	}
+	return "unknown protection"
+}
+
+// UseWords holds the display names of the uses of slots.
+var UseWords = map[string]string{
+	cluster.UseNewCA: "New CA keys", cluster.UseNewOCSP: "New OCSP responder keys", cluster.UseNewOther: "Other new keys",
+	cluster.UseCA: "Existing CA keys", cluster.UseOCSP: "Existing OCSP responder keys", cluster.UseOther: "Other existing keys",
+	cluster.UseEscrow: "Key escrow",
+}
+
+// KindWords holds the names of key purposes in forms.
+var KindWords = map[string]string{cluster.UseCA: "CA", cluster.UseOCSP: "OCSP responder", cluster.UseOther: "Something else, such as TLS or code signing"}
+
+// PurposeWords holds the names of key purposes in text.
+var PurposeWords = map[string]string{cluster.UseCA: "CA", cluster.UseOCSP: "OCSP responder",
+	cluster.UseOther: "other purposes", cluster.UseEscrow: "key escrow"}
+
+// UseList names the uses that a slot allows.
+func UseList(p cluster.Partition) string {
+	var allowed []string
+	for _, use := range cluster.Uses() {
+		switch text := UseWords[use]; {
+		case !p.Allows(use):
+		case len(allowed) == 0:
+			allowed = append(allowed, text)
+		default:
+			allowed = append(allowed, strings.ToLower(text[:1])+text[1:])
+		}
+	}
+	return strings.Join(allowed, ", ")
+}
+
+// Clipped is the beginning of a name that would be wider than its box.
+func Clipped(name string, most int) string {
+	if r := []rune(name); len(r) > most {
+		return string(r[:most-1]) + "…"
+	}
+	return name
+}

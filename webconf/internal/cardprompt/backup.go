@@ -1,0 +1,48 @@
+package cardprompt
+
+import (
+	"github.com/keyferry/keyferry/card"
+	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/restore"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+)
+
+// BackupRequest returns the request of an opened backup that waits for cards.
+func BackupRequest(r restore.Opened, err error) (card.Asked, error) {
+	if err != nil {
+		return card.Asked{}, err
+	}
+	if r.Cards == nil || r.Cards.Missing == 0 {
+		return card.Asked{}, acts.Refuse("this backup needs no more smart cards")
+	}
+	return card.ParseRequest([]byte(r.Cards.Text))
+}
+
+// ForBackup returns the prompt of an opened backup on its page, or nil if it needs no card. Cards that were read are not asked again.
+func ForBackup(c *base.Call, r restore.Opened, path string, f *base.Form) *Prompt {
+	a, err := BackupRequest(r, nil)
+	if err != nil {
+		return nil
+	}
+	read := func(point []byte) bool {
+		share, wanted := a.Wants(point)
+		return wanted && r.Cards.Cards[share].Read
+	}
+	return Complete(c, Prompt{Asked: &a, Button: "Read card", Path: path, read: read}, f)
+}
+
+// GiveToBackup accepts the answer of a card for the opened backup id. It returns to path while cards are missing, and then calls enough.
+func GiveToBackup(c *base.Call, id, path string, show func(*base.Call, *base.Form) error, enough func() error) error {
+	asked := func() (card.Asked, error) { return BackupRequest(c.Member.Restores.Opened(c.Actor, id)) }
+	return Handle(c, asked, show, func(answer []byte) error {
+		r, err := c.Member.Restores.GiveCard(c.Request().Context(), c.Actor, id, answer)
+		if err != nil {
+			return err
+		}
+		if r.Cards.Missing > 0 {
+			return c.Done(path, "The card has been read. "+words.Plural(r.Cards.Missing, "card")+" still needed.")
+		}
+		return enough()
+	})
+}

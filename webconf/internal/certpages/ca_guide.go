@@ -1,0 +1,47 @@
+package certpages
+
+import (
+	"slices"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/keys/presets"
+	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/internal/slotpages"
+	"github.com/keyferry/keyferry/webconf/paths"
+)
+
+// A CAGuide leads from an offline root to an issuing CA, on the pages of their certificates.
+type CAGuide struct {
+	Signer string // proposed for the first certificate
+	Text   string
+	Links  []base.Crumb
+}
+
+// guideCA returns the next step for a key. cas are the keys that can sign on this node.
+func guideCA(c *base.Call, st issuing.Status, cas []issuing.CA) (g CAGuide) {
+	s := c.Member.State()
+	rootSlots, online := slotpages.SlotsFor(s, presets.OfflineRoot), slotpages.SlotsFor(s, presets.OnlineCA)
+	roots := slices.DeleteFunc(slices.Clone(cas), func(ca issuing.CA) bool { return ca.Revoked || !slices.Contains(rootSlots, ca.Slot) })
+	issuer := slices.IndexFunc(roots, func(ca issuing.CA) bool { return ca.Fingerprint == st.IssuerKey })
+	switch {
+	case slices.Contains(rootSlots, st.Slot) && st.SelfSigned && len(online) == 0 && c.May(cluster.MayManageSlots, ""):
+		g.Text, g.Links = "An issuing CA signs every day, so that this root can stay closed.",
+			[]base.Crumb{{Text: "Create issuing CA", Path: "/new-slot?for=" + presets.OnlineCA}}
+	case !slices.Contains(online, st.Slot):
+	case len(st.Chain) == 0 && st.Request == nil && st.Next.Use == issuing.ForCA:
+		if g.Signer = byOthers; len(roots) == 1 {
+			g.Signer = roots[0].Fingerprint
+		} else if len(roots) == 0 && len(rootSlots) > 0 {
+			g.Text, g.Links = "A root can sign here only while its slot is active on this node.", []base.Crumb{{Text: "Show slots", Path: "/slots"}}
+		}
+	case issuer >= 0 && s.Slots[roots[issuer].Slot].Seats[st.Node].Mode != cluster.Generated:
+		label := roots[issuer].Slot
+		g.Text = "Slot " + label + " is still active. Deactivate it once the root is on all its nodes and in a backup."
+		if c.Glance().WaitingNow(label) > 0 {
+			g.Links = []base.Crumb{{Text: "Release keys", Path: "/sync/waiting"}}
+		}
+		g.Links = append(g.Links, base.Crumb{Text: "Deactivate " + label, Path: paths.Slot(label) + "/deactivate"})
+	}
+	return g
+}

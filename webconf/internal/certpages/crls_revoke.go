@@ -1,0 +1,98 @@
+package certpages
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/paths"
+)
+
+// A RevokeView is the data of the form that revokes a certificate.
+type RevokeView struct {
+	issuing.CRLStatus
+	Path     string
+	Reasons  []base.Choice
+	Target   *issuing.Issued // that the address names; its form is the review
+	Review   *issuing.Review // of a file; nil until the form is complete
+	Signs    bool            // this node can sign the next list at once
+	WhoOpens string
+}
+
+func revokePage(c *base.Call) error {
+	f := base.NewForm("revoke", map[string]string{"serial": c.QueryParam("serial")})
+	v, err := newRevokeView(c, f)
+	if err != nil {
+		return err
+	}
+	if slot := c.QueryParam("slot"); v.Target == nil && slot != "" && c.May(cluster.MayView, slot) { // another program has signed it for a key here
+		if st, err := c.Member.Issuing.Status(c.Request().Context(), slot, c.QueryParam("key")); err == nil && len(st.Chain) > 0 {
+			f.Values.Set("text", st.Chain[0].PEM)
+		}
+	}
+	return showRevoke(c, f, v)
+}
+
+func newRevokeView(c *base.Call, f *base.Form) (RevokeView, error) {
+	slot, fp := c.KeyInPath()
+	st, err := c.Member.CRLs.Status(slot, fp)
+	if err != nil {
+		return RevokeView{}, err
+	}
+	s := c.Glance()
+	l, err := s.State.CRLOf(slot, fp)
+	v := RevokeView{CRLStatus: st, Path: paths.CRL(slot, fp), WhoOpens: s.WhoOpens(slot, fp),
+		Signs: signerOf(s, slot, fp) == s.Node && !s.State.Unconfirmed(l) && s.State.Protocol() >= cluster.ProtocolLongCRLs}
+	for _, r := range issuing.Reasons {
+		v.Reasons = append(v.Reasons, base.Choice{Value: r.Name, Words: fmt.Sprintf("%s (%s)", r.Words, r.Name)})
+	}
+	if at := slices.IndexFunc(st.Certificates, func(i issuing.Issued) bool { return i.Serial == f.Text("serial") }); at >= 0 {
+		v.Target = &st.Certificates[at]
+	}
+	return v, err
+}
+
+func showRevoke(c *base.Call, f *base.Form, v RevokeView) error {
+	return c.Show(base.Page{Name: "crlrevoke", Title: "Revoke certificate", Nav: "/keys", Crumbs: crlCrumbs(v.CRLStatus), Form: f, Data: v})
+}
+
+// revokeCertificate carries out a revocation that was reviewed, and otherwise shows its review.
+func revokeCertificate(c *base.Call) error {
+	f, file := readFileForm(c, "revoke")
+	v, err := newRevokeView(c, f)
+	if err != nil {
+		return err
+	}
+	ctx := c.Request().Context()
+	r := issuing.SignedRevoking{Revoking: issuing.Revoking{Serial: f.Text("serial"), File: file, Reason: f.Text("reason")}, SwitchOn: f.Text("switch_on") != ""}
+	if v.Target != nil {
+		r.Serial = issuing.SerialArgument(r.Serial)
+	}
+	var review issuing.Review
+	var number string
+	switch reviewed := f.Text("reviewed") != ""; {
+	case r.Serial == "" && len(file) == 0:
+		f.Fail("file", "Choose the file of the certificate, or paste its text.")
+		return showRevoke(c, f, v)
+	case !reviewed && r.SwitchOn:
+		review, err = c.Member.CRLs.PreviewRevokeAndSign(ctx, c.Actor, v.Slot, v.Fingerprint, r)
+	case !reviewed:
+		review, err = c.Member.CRLs.PreviewRevoke(v.Slot, v.Fingerprint, r.Revoking)
+	case f.Text("sign") != "":
+		if _, number, err = c.Member.CRLs.RevokeAndSign(ctx, c.Actor, v.Slot, v.Fingerprint, r); err == nil {
+			return crlDone(c, "The certificate was revoked, and the CRL with the number "+number+" was signed. "+publishCRL)
+		}
+	default:
+		if _, err = c.Member.CRLs.Revoke(ctx, c.Actor, v.Slot, v.Fingerprint, r.Revoking); err == nil {
+			return crlDone(c, "The certificate was revoked. Programs learn of it from the next CRL.")
+		}
+	}
+	if err != nil {
+		return c.ShowAgain(f, strings.TrimPrefix(issuing.Field(err), "serial"), err, func(c *base.Call, f *base.Form) error { return showRevoke(c, f, v) })
+	}
+	v.Review = &review
+	return showRevoke(c, f, v)
+}

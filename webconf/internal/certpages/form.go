@@ -1,0 +1,97 @@
+package certpages
+
+import (
+	"strconv"
+	"strings"
+	"unicode"
+
+	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+)
+
+// This file has the fields for the contents of a certificate. Their names are the JSON names of issuing.Wanted.
+
+// noLimit is the form value for issuing.NoLimit, and for no CRL address.
+const noLimit = "none"
+
+func contentForm(name string, w issuing.Wanted) *base.Form {
+	names, lines := func(list []string) string { return strings.Join(list, ", ") }, func(list []string) string { return strings.Join(list, "\n") }
+	f := base.NewForm(name, map[string]string{
+		"use": w.Use, "common_name": w.Name, "organization": w.Organization, "organizational_unit": w.Unit,
+		"locality": w.Locality, "state": w.State, "country": w.Country,
+		"alternative_names": names(w.Hosts), "permitted_names": names(w.Permitted), "excluded_names": names(w.Excluded), "policies": names(w.Policies),
+		"crl_urls": lines(w.CRLs), "issuer_urls": lines(w.IssuerURLs), "ocsp_urls": lines(w.OCSPURLs),
+	})
+	if w.Days > 0 {
+		f.Values.Set("days", strconv.Itoa(w.Days))
+	}
+	if n := w.PathLength; n != nil && *n == issuing.NoLimit {
+		f.Values.Set("path_length", noLimit)
+	} else if n != nil {
+		f.Values.Set("path_length", strconv.Itoa(*n))
+	}
+	return f
+}
+
+// contentOf returns the contents that a form requests. A field that was sent empty is removed; one that was not sent stays.
+func contentOf(f *base.Form) issuing.Wanted {
+	const refused = -2 // for input that is not a number; package issuing reports the allowed values
+	names := func(field string) []string {
+		return strings.FieldsFunc(f.Text(field), func(r rune) bool { return unicode.IsSpace(r) || r == ',' || r == ';' })
+	}
+	lines := func(field string) []string { return strings.Fields(f.Text(field)) }
+	number := func(field string, least int) int {
+		if n, err := strconv.Atoi(f.Text(field)); err == nil && n >= least {
+			return n
+		}
+		return refused
+	}
+	w := issuing.Wanted{
+		Use: f.Text("use"), Name: f.Text("common_name"), Organization: f.Text("organization"), Unit: f.Text("organizational_unit"),
+		Locality: f.Text("locality"), State: f.Text("state"), Country: f.Text("country"), Hosts: names("alternative_names"),
+		Terms: issuing.Terms{ShortLived: true, Permitted: names("permitted_names"), Excluded: names("excluded_names"), Policies: names("policies"),
+			CRLs: lines("crl_urls"), IssuerURLs: lines("issuer_urls"), OCSPURLs: lines("ocsp_urls")},
+	}
+	if f.Text("days") != "" {
+		w.Days = number("days", 1)
+	}
+	if text := f.Text("path_length"); strings.EqualFold(text, noLimit) {
+		w.PathLength = new(issuing.NoLimit)
+	} else if text != "" {
+		w.PathLength = new(number("path_length", 0))
+	}
+	for _, field := range issuing.Removable() {
+		if f.Values.Has(field) && f.Text(field) == "" {
+			w.Remove = append(w.Remove, field)
+		}
+	}
+	if w.BlankCRLs = len(w.CRLs) == 0; strings.EqualFold(f.Text("crl_urls"), noLimit) {
+		w.CRLs, w.Remove = nil, append(w.Remove, "crl_urls")
+	}
+	return w
+}
+
+// readFileForm reads a form with a file, or with its text in the field "text". It leaves the content there in PEM, so that a preview or an
+// approval can send it again.
+func readFileForm(c *base.Call, name string) (*base.Form, []byte) {
+	f := c.ReadForm(name)
+	content := c.FileOrText(f, "text")
+	f.Values.Set("text", string(identity.PEM(content)))
+	if f.DropPrivateKey("text"); !strings.HasPrefix(f.Text("text"), "-----BEGIN") {
+		f.Values.Del("text")
+	}
+	return f, content
+}
+
+// withRemarks adds warnings to the flash that follows, and returns its text with the notes. Both may quote an upload.
+func withRemarks(c *base.Call, said string, warnings, notes []string) string {
+	for _, text := range warnings {
+		c.Warn(acts.Paragraph(text))
+	}
+	for _, text := range notes {
+		said += " " + acts.Paragraph(text)
+	}
+	return said
+}

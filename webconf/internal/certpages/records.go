@@ -1,0 +1,49 @@
+package certpages
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/web/httpserve"
+	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/internal/keypages"
+)
+
+// certificateRecordFile sends a key's pending request as request.csr, or an earlier or issued certificate as SHA256.pem or SHA256-chain.pem.
+func certificateRecordFile(c *base.Call) error {
+	notFound := &cluster.Error{Code: cluster.NotFound, Message: "this key has no such certificate or pending request"}
+	if c.Param("file") == "request.csr" {
+		request, err := keypages.PendingRequest(c)
+		if err != nil {
+			return err
+		}
+		if request == nil {
+			return notFound
+		}
+		httpserve.Attach(c, fileName(request.Name)+".csr")
+		return c.Blob(http.StatusOK, api.PEMChain, []byte(request.PEM))
+	}
+	name, isPEM := strings.CutSuffix(c.Param("file"), ".pem")
+	if !isPEM {
+		return notFound
+	}
+	slot, fp := c.KeyInPath()
+	st, err := c.Member.Issuing.Status(c.Request().Context(), slot, fp)
+	if err != nil {
+		return err
+	}
+	digest, chain := strings.CutSuffix(name, "-chain")
+	kept, err := issuing.FindKept(slices.Concat(st.Earlier, st.Issued), digest)
+	if err != nil {
+		return notFound
+	}
+	httpserve.Attach(c, fileName(kept.Name)+"-"+kept.SHA256[:8]+strings.TrimPrefix(c.Param("file"), digest))
+	if chain {
+		return c.Blob(http.StatusOK, api.PEMChain, []byte(kept.ChainPEM))
+	}
+	return c.Blob(http.StatusOK, api.PEMChain, []byte(kept.PEM))
+}

@@ -1,0 +1,2 @@
+// Package clientpages has the pages of the programs that use keys: applications and signing clients.
+package clientpages

@@ -1,0 +1,146 @@
+package clientpages
+
+import (
+	"cmp"
+	"net/url"
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/console/listing"
+	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/node/signing"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/paths"
+)
+
+const (
+	somePrograms = 10 // rows on the page of a slot or a key
+)
+
+// A Program is an application or a client. The two kinds can have the same name.
+type Program struct {
+	Name, Path string
+	Slots      []string
+	isClient   bool
+	used       time.Time // zero for an application: Keyferry does not see what it does
+}
+
+// ProgramsOf returns the programs of a slot by name, or all if slot is empty.
+func ProgramsOf(s *cluster.State, slot string) (list []Program) {
+	for name, a := range s.Apps {
+		if slot == "" || slices.Contains(a.Slots, slot) {
+			list = append(list, Program{Name: name, Path: paths.Application(name), Slots: a.Slots})
+		}
+	}
+	for name, c := range s.SigningClients {
+		if slot == "" || c.Slot == slot {
+			list = append(list, Program{name, paths.SigningClient(name), []string{c.Slot}, true, c.Contact().Used})
+		}
+	}
+	slices.SortFunc(list, func(a, b Program) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Path, b.Path)) })
+	return list
+}
+
+// ProgramsOfKey returns the programs that can use a key now.
+func ProgramsOfKey(s *situation.Situation, slot, fingerprint string) []Program {
+	clients := signing.ClientsOf(s.State, slot, fingerprint, s.Now)
+	return slices.DeleteFunc(ProgramsOf(s.State, slot), func(p Program) bool { return p.isClient && !slices.Contains(clients, p.Name) })
+}
+
+// A programRow is a program with its state. It has either App or Client.
+type programRow struct {
+	Program
+	App    *applicationRow
+	Client *clientView
+}
+
+func newProgramRow(s *situation.Situation, p Program, keys clientKeys) programRow {
+	if p.isClient {
+		return programRow{Program: p, Client: new(NewClientView(s, s.State.SigningClients[p.Name], keys))}
+	}
+	return programRow{Program: p, App: new(NewApplicationRow(s, s.State.Apps[p.Name]))}
+}
+
+// A ProgramTable has the first programs of a slot or a key.
+type ProgramTable struct {
+	Rows []programRow
+	More int
+	Slot string
+}
+
+// NewProgramTable returns the first of some programs, for the page of a slot or a key.
+func NewProgramTable(s *situation.Situation, slot string, all []Program, keys clientKeys) ProgramTable {
+	t := ProgramTable{Slot: slot, More: max(0, len(all)-somePrograms)}
+	for _, p := range all[:len(all)-t.More] {
+		t.Rows = append(t.Rows, newProgramRow(s, p, keys))
+	}
+	return t
+}
+
+var programColumns = []listing.Column[Program]{
+	{Title: "Program", Key: "name", Compare: func(a, b Program) int { return cmp.Compare(a.Name, b.Name) }},
+	{Title: "State"},
+	{Title: "Slot", Key: "slot", Compare: func(a, b Program) int { return slices.Compare(a.Slots, b.Slots) }},
+	{Title: "May"},
+	{Title: "Valid until", Class: "extra"},
+	{Title: "Last use", Class: "extra", Key: "used", Compare: func(a, b Program) int { return a.used.Compare(b.used) }},
+}
+
+type programsView struct {
+	List listing.List[programRow]
+	Slot string // that the list is limited to; may be empty
+}
+
+// ProgramsPageOf returns the list of applications and signing clients.
+func ProgramsPageOf(s *situation.Situation, r listing.Request, slot string, keys clientKeys) base.Page {
+	list := listing.New(r, ProgramsOf(s.State, slot), base.ObjectRows, programColumns...)
+	v := programsView{listing.Map(list, func(p Program) programRow { return newProgramRow(s, p, keys) }), slot}
+	return base.Page{Name: "programs", Title: "Programs", Nav: base.ProgramsPath, Live: true, Data: v}
+}
+
+func programsPage(c *base.Call) error { return showPrograms(c, nil) }
+
+func showPrograms(c *base.Call, f *base.Form) error {
+	r, err := c.Listing(base.ProgramsPath)
+	if err != nil {
+		return err
+	}
+	p := ProgramsPageOf(c.Glance(), r, c.QueryParam("slot"), c.Member.Signing)
+	p.Form = f
+	return c.Show(p)
+}
+
+// A place is an answer to the question where a program runs.
+type place struct {
+	Icon, Title, Text string
+	Path              string // of its form
+	Needs             string // the permission
+}
+
+type connectView struct {
+	Places []place
+	Slot   string // may be empty
+}
+
+// ConnectPageOf returns the page on which people choose how a program uses the keys.
+func ConnectPageOf(slot string) base.Page {
+	form := func(path string, q url.Values) string {
+		if slot != "" {
+			q.Set("slot", slot)
+		}
+		return (&url.URL{Path: path, RawQuery: q.Encode()}).String()
+	}
+	client := func(kind string) string { return form("/new-signing-client", url.Values{"kind": {kind}}) }
+	keys := string(cluster.MayManageKeys)
+	return base.Page{Name: "connect", Title: "Connect a program", Nav: base.ProgramsPath, Data: connectView{Slot: slot, Places: []place{
+		{"cluster", "On another machine", "A PKCS#11 client, such as EJBCA or nginx. It loads Keyferry’s module, gets only the keys and rights that you " +
+			"choose, and keeps working when a node fails.", client(ByModule), keys},
+		{"coverage", "In Kubernetes or CI", "A PKCS#11 client with any number of replicas, which share one secret.", client(ByReplicas), keys},
+		{"sync", "Anywhere, as a script", "An HTTPS client. It sends digests to the API, and needs no module.", client(ByHTTPS), keys},
+		{"hsm", "On a node of this cluster", "An application. It loads the HSM’s own module, and can use all keys of its slots. " +
+			"Keyferry can give it the authentication codes, and restart it when keys change.", form("/new-application", url.Values{}), string(cluster.MayManageApps)},
+	}}}
+}
+
+func connectPage(c *base.Call) error { return c.Show(ConnectPageOf(c.QueryParam("slot"))) }

@@ -1,0 +1,269 @@
+package clientpages
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/node/signing"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/paths"
+)
+
+// SigningPath is the address below which signing clients are.
+const SigningPath = "/signing-clients"
+
+// clientKeys is the part of signing.Signing that pages use.
+type clientKeys interface {
+	Keys(slot string) []signing.Key
+	Warnings(cluster.SigningClient) []string
+}
+
+type clientView struct {
+	signing.Standing
+	Sum       cluster.Signed // of all nodes
+	For       []string       // what the keys are for, in words
+	Named     []signing.Key  // one that the slot does not have has only a label
+	May       []string       // its rights, in words
+	Warnings  []string       // about its keys
+	Blocked   []string       // about its rights
+	Expired   bool
+	CodeWorks bool
+	Overlap   bool   // the previous credential of replicas still works
+	Command   string // that takes an enrollment code for replicas
+	URL       string // to which it sends requests
+	Usage     *UsageView
+
+	Offline    []string            // nodes
+	Closed     situation.SomeNodes // that are online, and on which its slot is not active
+	SlotActive bool                // on some node
+}
+
+// NewClientView returns a signing client with its keys and its state.
+func NewClientView(look *situation.Situation, c cluster.SigningClient, keys clientKeys) clientView {
+	s, now, tokens := look.State, look.Now, look.Tokens(c.Slot)
+	online := func(node string) bool { return look.Seen[node].Answers }
+	v := clientView{Standing: signing.StandingOf(s, c, now).Among(online), Sum: c.Total(), Warnings: keys.Warnings(c), Blocked: signing.RightWarnings(s, c),
+		Expired: !now.Before(c.Until), CodeWorks: c.Code.Works(now), Overlap: now.Before(c.Machine.Previous.Until),
+		Command: signing.CredentialCommand(c, now)}
+	v.Offline, v.SlotActive = slices.DeleteFunc(look.Names(), online), slices.ContainsFunc(tokens, situation.Token.Active)
+	v.Closed = tokens.Where(func(t situation.Token) bool { return t.Online && !t.Active() }).Nodes()
+	for _, right := range c.Granted() {
+		v.May = append(v.May, clientRightWords[right])
+	}
+	for _, kind := range c.Uses {
+		v.For = append(v.For, base.PurposeWords[kind])
+	}
+	if len(c.Keys) > 0 {
+		all := keys.Keys(c.Slot)
+		for _, name := range c.Keys {
+			v.Named = append(v.Named, keysNamed(all, name)...)
+		}
+	}
+	return v
+}
+
+// keysNamed returns the keys with a name, or else one that has only that label.
+func keysNamed(keys []signing.Key, name string) (named []signing.Key) {
+	for _, k := range keys {
+		if k.HasName(name) {
+			named = append(named, k)
+		}
+	}
+	if named == nil {
+		return []signing.Key{{Held: cluster.Held{Label: name}}}
+	}
+	return named
+}
+
+// Followed returns the labels and IDs by which the client names keys.
+func (v clientView) Followed() (names []string) {
+	for _, name := range v.Keys {
+		if !slices.ContainsFunc(v.Named, func(k signing.Key) bool { return k.Fingerprint == name }) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+var clientRightWords = map[string]string{
+	cluster.RightSign: "sign", cluster.RightDecrypt: "decrypt", cluster.RightCreate: "create keys", cluster.RightSingleCopies: "create single copies",
+	cluster.RightAES: "use AES keys", cluster.RightHMAC: "use HMAC keys", cluster.RightDerive: "derive secrets", cluster.RightWrap: "wrap data keys",
+	cluster.RightCertificates: "manage certificates", cluster.RightRename: "rename keys", cluster.RightDelete: "destroy keys",
+	cluster.RightSeal: "have its keys made non-extractable",
+}
+
+// clientStateWords are for the states that need attention.
+var clientStateWords = map[signing.ClientState]string{
+	signing.ClientExpired: "Expired", signing.ClientSuspended: "Suspended", signing.CodeExpired: "Code expired",
+	signing.CertificateExpired: "Certificate expired", signing.NoContact: "No contact", signing.PartContact: "Misses a node",
+}
+
+// Mark shows whether the client may use keys.
+func (v clientView) Mark() words.Mark {
+	warn := func(word string) words.Mark { return words.Mark{Tone: words.Warn, Icon: "warn", Word: word} }
+	switch {
+	case v.State == signing.AwaitsEnrollment:
+		return words.Mark{Tone: words.Mute, Icon: "wait", Word: "Waiting for enrollment"}
+	case v.State == signing.ClientSuspended && v.Ended():
+		return warn("Secret ended")
+	case v.State == signing.CodeExpired && v.Code.Until.IsZero():
+		return warn("Code ended")
+	case !v.SlotActive && v.entitled():
+		return words.Mark{Tone: words.Bad, Icon: "alert", Word: "Slot not active"}
+	case v.CredentialAdvice != "":
+		return warn("Needs a new credential")
+	case v.State == signing.NoContact && v.Replicas: // as between the jobs of a CI system
+		return words.Mark{Tone: words.Mute, Icon: "wait", Word: "No contact"}
+	case clientStateWords[v.State] != "":
+		return warn(clientStateWords[v.State])
+	case len(v.Warnings) > 0 && v.PKCS11: // it may also get more keys than intended
+		return warn("Check its keys")
+	case len(v.Warnings) > 0:
+		return warn("Cannot use a key")
+	case len(v.Blocked) > 0:
+		return warn("Some actions blocked")
+	case len(v.Closed) > 0 && v.PKCS11: // the nodes pass on HTTPS requests
+		return warn("Slot closed on " + v.Closed.String())
+	case v.PKCS11:
+		return words.Mark{Tone: words.OK, Icon: "ok", Word: "In contact"}
+	}
+	return words.Mark{Tone: words.OK, Icon: "ok", Word: "Valid"}
+}
+
+// entitled reports whether the client has valid credentials.
+func (v clientView) entitled() bool {
+	return slices.Contains([]signing.ClientState{signing.ClientValid, signing.InContact, signing.PartContact, signing.NoContact}, v.State)
+}
+
+// SlotAdvice says where the client's slot is not active.
+func (v clientView) SlotAdvice() string {
+	switch {
+	case !v.entitled():
+	case !v.SlotActive:
+		return fmt.Sprintf("Slot %s is not active on any node that is online, so the program cannot use its keys.", v.Slot)
+	case len(v.Closed) > 0 && v.PKCS11:
+		return fmt.Sprintf("Slot %s is closed on %s, so the program cannot fail over there.", v.Slot, v.Closed)
+	}
+	return ""
+}
+
+// IsOffline reports whether a node does not answer.
+func (v clientView) IsOffline(node string) bool { return slices.Contains(v.Offline, node) }
+
+// Signatures returns the least number of signatures so far. The counts of the last day are newer than the hourly reports.
+func (v clientView) Signatures() string {
+	n := v.Sum.Count
+	if v.Usage != nil {
+		n = max(n, v.Usage.signatures)
+	}
+	if n == 0 {
+		return "none reported"
+	}
+	return "at least " + thousands(n)
+}
+
+// Advice says what to do about the state of a PKCS#11 client.
+func (v clientView) Advice() string {
+	if v.Replicas && v.Enrolled() {
+		return v.replicasAdvice()
+	}
+	switch v.State {
+	case signing.CodeExpired:
+		if v.Code.Until.IsZero() {
+			return "The enrollment code has ended, because the cluster was restored or recovered, a node was stolen, or the account that created it was disabled. " +
+				"Create a new one."
+		}
+		return "No machine has enrolled while the enrollment code was valid. Create a new one."
+	case signing.CertificateExpired:
+		return fmt.Sprintf("The machine %s has not renewed its certificate in time. Create a new enrollment code, and enroll it again.", v.Machine.Name)
+	case signing.NoContact:
+		return fmt.Sprintf("No node has heard from %s recently. Check that the service keyferry-client runs there.", v.Machine.Name)
+	case signing.PartContact:
+		if offline := v.offlineWithSlot(); len(offline) > 0 {
+			return fmt.Sprintf("The program cannot fail over to nodes that are offline: %s.", words.And(offline))
+		}
+		return fmt.Sprintf("Not every node of the slot has heard from %s recently, so the program may not be able to fail over. "+
+			"Check that those nodes run, and that the machine reaches their WebConf port.", v.Machine.Name)
+	}
+	return ""
+}
+
+func (v clientView) offlineWithSlot() (nodes []string) {
+	for _, n := range v.Nodes {
+		if n.HasSlot && v.IsOffline(n.Node) {
+			nodes = append(nodes, n.Node)
+		}
+	}
+	return nodes
+}
+
+func (v clientView) replicasAdvice() string {
+	if v.CredentialAdvice == "" && v.State == signing.PartContact && len(v.Copies) > 0 {
+		return "Not every node of the slot has heard from a copy recently, so the program may not be able to fail over. " +
+			"Check that those nodes run, and that the copies reach their WebConf port."
+	}
+	return v.CredentialAdvice
+}
+
+// ClientPageOf returns the page of a signing client.
+func ClientPageOf(v clientView) base.Page {
+	p := base.Page{Name: "client", Title: "Client " + v.Name, Nav: base.ProgramsPath, Guide: httpsGuide, Live: true, Data: v}
+	if v.PKCS11 {
+		p.Guide = pkcs11Guide
+	}
+	if v.Replicas {
+		p.Guide = replicasGuide
+	}
+	return p
+}
+
+func signingClientPage(c *base.Call) error {
+	client, err := c.Member.Signing.Client(c.Param("name"))
+	if err != nil {
+		return err
+	}
+	v := NewClientView(c.Glance(), client, c.Member.Signing)
+	v.URL, v.Usage = signURL(c), usageOf(c, client)
+	return c.Show(ClientPageOf(v))
+}
+
+func signURL(c *base.Call) string { return c.Member.Node().WebURL() + api.Prefix + api.Sign.Path }
+
+// managedClient returns the client in the path, if the user has a role for its slot.
+func managedClient(c *base.Call) (cluster.SigningClient, error) {
+	client, err := c.Member.Signing.Client(c.Param("name"))
+	if err != nil {
+		return client, err
+	}
+	return client, c.Authorize(cluster.MayManageKeys, client.Slot)
+}
+
+func revokeClientPage(c *base.Call, client cluster.SigningClient) error {
+	path := paths.SigningClient(client.Name)
+	return c.Show(base.Dialog{Title: "Revoke " + client.Name, Nav: base.ProgramsPath, Crumbs: []base.Crumb{{Text: client.Name, Path: path}}, Back: path,
+		Text:   []string{"The program can no longer use keys on any node. This cannot be undone."},
+		Hidden: []base.Given{{Name: "name", Value: client.Name}},
+		Action: SigningPath + "/revoke", Button: "Revoke client", Danger: true}.Page(base.NewForm("revoke", nil)))
+}
+
+func revokeSigningClient(c *base.Call) error {
+	f := c.ReadForm("revoke")
+	name := f.Text("name")
+	if err := c.Member.Signing.Revoke(c.Request().Context(), c.Actor, name); err != nil {
+		return c.ShowAgain(f, "", err, showPrograms)
+	}
+	return c.Done(base.ProgramsPath, fmt.Sprintf("The client %s has been revoked on all nodes.", name))
+}
+
+func resumeSigningClient(c *base.Call) error {
+	f := c.ReadForm("resume")
+	name := f.Text("name")
+	if err := c.Member.Signing.Resume(c.Request().Context(), c.Actor, name); err != nil {
+		return c.ShowAgain(f, "", err, showPrograms)
+	}
+	return c.Done(base.ProgramsPath, fmt.Sprintf("The client %s has been resumed.", name))
+}

@@ -1,0 +1,86 @@
+package clientpages
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/internal/web/httperr"
+	"github.com/keyferry/keyferry/node/signing"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/paths"
+)
+
+const (
+	httpsGuide    = "signing-requests"
+	pkcs11Guide   = "pkcs11-clients"
+	replicasGuide = "pkcs11-replicas"
+)
+
+// ClientCodePage shows the enrollment code of a PKCS#11 client. err is nil, or names the approval that is pending.
+func ClientCodePage(made signing.Added, warnings []string, err error) base.Page {
+	from, next := "", base.Crumb{Text: "Show client", Path: paths.SigningClient(made.Name)}
+	if err != nil {
+		from, next = " from its approval", base.Crumb{Text: "Back to programs", Path: base.ProgramsPath}
+	}
+	v := base.SecretView{Text: fmt.Sprintf("This enrollment code is valid for %.0f hours%s, and works once. It is not stored.", cluster.CodeLife.Hours(), from),
+		Facts: []base.SecretFact{{Name: "Enrollment code", Value: made.EnrollmentCode, Class: "block"}}, Links: []base.Crumb{next},
+		Commands: []base.Given{
+			{Name: "1. On the machine of the program, install the client. On Debian or Ubuntu:", Value: "sudo apt install ./keyferry-client_*.deb"},
+			{Name: "On RHEL or Amazon Linux:", Value: "sudo dnf install ./keyferry-client-*.rpm"},
+			{Name: "2. Enroll, and paste the code. The command shows the PIN for the program:", Value: "sudo keyferry-client enroll"},
+			{Name: "3. Give the program this PKCS#11 module:", Value: "/usr/lib/keyferry/keyferry-pkcs11.so"},
+		}}
+	guide := pkcs11Guide
+	if made.Replicas {
+		guide, v.Commands = replicasGuide, []base.Given{
+			{Name: "1. On a machine with the package keyferry-client, run this, and paste the code:", Value: signing.CredentialCommand(made.SigningClient, time.Now())},
+			{Name: "2. Put the file into the secret of the replicas. Each copy runs the program like this, or has the agent as a sidecar:",
+				Value: "keyferry-client run --credential credential.json -- PROGRAM"},
+		}
+	}
+	for _, w := range warnings {
+		v.Notes = append(v.Notes, words.Sentence(w))
+	}
+	p := v.Page("Enrollment code of "+made.Name, base.ProgramsPath, err)
+	p.Guide = guide
+	return p
+}
+
+func newCodePage(c *base.Call) error { return showNewCode(c, base.NewForm("code", nil)) }
+
+func showNewCode(c *base.Call, f *base.Form) error {
+	client, err := managedClient(c)
+	if err != nil {
+		return err
+	}
+	use, guide := "The machine that enrolls with the code gets the keys and rights of this client, and a new PIN.", "clients#enroll-again"
+	if client.Replicas {
+		use, guide = "The code gives the replicas a new credential, with the keys and rights of this client.", replicasGuide+"#replace-the-credential"
+	}
+	effect := "An earlier code stops working."
+	switch {
+	case client.Suspended:
+		effect = "This ends the suspension. The credential from before the restore never works again."
+	case client.Enrolled() && client.Replicas:
+		effect = "The current credential keeps working after it is replaced, so that no copy fails. If it was exposed, revoke the client instead."
+	case client.Enrolled():
+		effect = fmt.Sprintf("The machine %s keeps its access until the code is used. If it was stolen, revoke the client instead.", client.Machine.Name)
+	}
+	path := paths.SigningClient(client.Name)
+	return c.Show(base.Dialog{Title: "New enrollment code for " + client.Name, Nav: base.ProgramsPath,
+		Crumbs: []base.Crumb{{Text: client.Name, Path: path}}, Back: path,
+		Guide:  guide,
+		Text:   []string{use, effect},
+		Action: path + "/code", Button: "Create code"}.Page(f))
+}
+
+func createClientCode(c *base.Call) error {
+	f := c.ReadForm("code")
+	made, err := c.Member.Signing.NewCode(c.Request().Context(), c.Actor, c.Param("name"))
+	if err != nil && httperr.Approval(err) == "" {
+		return c.ShowAgain(f, "", err, showNewCode)
+	}
+	return c.Show(ClientCodePage(made, c.Member.Signing.AllWarnings(made.SigningClient), err))
+}

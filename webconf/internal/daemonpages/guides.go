@@ -1,0 +1,54 @@
+package daemonpages
+
+import (
+	"errors"
+	"io/fs"
+	"net/http"
+
+	"github.com/keyferry/keyferry/internal/console/guides"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/labstack/echo/v4"
+)
+
+// guideRoutes returns public routes, because users need the guides most when they cannot log in or have no cluster yet.
+func guideRoutes() []base.Route {
+	return []base.Route{
+		base.Get(guides.Root, base.Public, guidesPage),
+		base.Get(guides.Root+"/*", base.Public, guidePage),
+	}
+}
+
+func guidesPage(c *base.Call) error { return c.Show(IndexOfGuides()) }
+
+// IndexOfGuides returns the page that lists the guides.
+func IndexOfGuides() base.Page {
+	return base.Page{Name: "guides", Title: "Guides", Nav: guides.Root, Data: guides.Index()}
+}
+
+// guidePage shows a guide, or sends a file that belongs to one.
+func guidePage(c *base.Call) error {
+	name := c.Param("*")
+	if name == "" || name == "index" {
+		return c.SeeOther(guides.Root)
+	}
+	if target, ok := guides.Moved()[name]; ok {
+		return c.SeeOther(guides.Root + "/" + target)
+	}
+	if f, ok := guides.Open(name); ok {
+		defer f.Content.Close()
+		c.Response().Header().Set("Cache-Control", "public, max-age=3600")
+		return c.Stream(http.StatusOK, f.Type, f.Content)
+	}
+	g, err := guides.Read(name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return echo.ErrNotFound
+	} else if err != nil {
+		return err
+	}
+	return c.Show(PageOfGuide(g))
+}
+
+// PageOfGuide returns a guide as a page.
+func PageOfGuide(g guides.Guide) base.Page {
+	return base.Page{Name: "guide", Title: g.Title, Nav: guides.Root, Crumbs: []base.Crumb{{Text: "Guides", Path: guides.Root}}, Data: g}
+}

@@ -1,0 +1,118 @@
+package daemonpages
+
+import (
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/console/keylist"
+	"github.com/keyferry/keyferry/internal/console/search"
+	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/paths"
+)
+
+// tasks lists the actions that users search for and that are not pages in the menu.
+var tasks = []struct {
+	text, path, words string
+	needs             cluster.Permission
+}{
+	{"Change the authentication mode of a slot", "/slots", "auto-activation generated manual stored kept shared", cluster.MayManageCodes},
+	{"Download a key synchronization package", "/sync", "create export copy keys file", cluster.MaySynchronize},
+	{"Upload a key synchronization package", "/sync", "import copy keys file", cluster.MaySynchronize},
+	{"Download a protected backup", paths.Backups, "create export file", cluster.MayView},
+	{"Create a key", "/new-key", "new generate root CA certificate CSR", cluster.MayManageKeys},
+	{"Import a key", "/import-key", "upload private file p12 pfx pem", cluster.MayManageKeys},
+	{"Renew a certificate", "/certificates", "expired expiry expiring", cluster.MayManageKeys},
+	{"Create a slot", "/new-slot", "new add token partition", cluster.MayManageSlots},
+	{"Activate slots", "/activate", "open unlock closed enter PIN code login restart reboot", cluster.MayActivate},
+	{"Add a node", "/cluster", "new invite invitation join", cluster.MayManageNodes},
+	{"Add a person", "/new-person", "new create user account", cluster.MayManageAccounts},
+	{"Change the PIN of a smart card", base.PINPath, "smartcard YubiKey PIV", cluster.MayView},
+	{"Replace the recovery code", base.ChangeCodePath, "change new lost backup", cluster.MayView},
+	{"Destroy or rename a key", "/keys", "delete remove label", cluster.MayManageKeys},
+	{"Remove a node", "/cluster", "delete replace stolen", cluster.MayManageNodes},
+	{"Connect a program", base.ConnectPath, "add new create application client PKCS#11 pkcs11 EJBCA nginx", cluster.MayView},
+	{"Change your password", "/account", "passkey one-time authenticator API token", base.LoggedIn},
+}
+
+// synonyms has, by path, what readers call the pages of the menu.
+var synonyms = map[string]string{
+	"/certificates":      "CA CRL revoke revocation list X.509",
+	"/custody":           "custodians quorum m-of-n shares",
+	"/hsm":               "module library driver",
+	"/people":            "users accounts reset password",
+	"/policies":          "four eyes dual control approval",
+	base.ProgramsPath:    "applications revoke clients",
+	base.RestoreKeysPath: "recover keys backup",
+	paths.Destinations:   "backup S3 SFTP NAS",
+	paths.Drills:         "test verify backup",
+	paths.Notifications:  "email SMTP webhook Slack Teams Alertmanager",
+}
+
+// objectTasks returns the tasks that have a page for each slot or CA.
+func objectTasks(s *situation.Situation, may func(cluster.Permission, string) bool) (pages []search.Page) {
+	add := func(needs cluster.Permission, slot, title, of, path, terms string) {
+		if may(needs, slot) {
+			pages = append(pages, search.Page{Hit: search.Hit{Title: title, Path: path}, Of: of, Words: terms})
+		}
+	}
+	for _, label := range s.SlotLabels() {
+		const title, terms = "Change the authentication code of slot", "PIN password token partition new rotate replace"
+		for _, mode := range s.Tokens(label).Modes() {
+			switch mode.Value {
+			case cluster.Manual:
+				add(cluster.MayManageSlots, label, title, label, paths.Slot(label)+"/code", terms)
+			case cluster.Generated:
+				add(cluster.MayTendCodes, label, title, label, paths.Slot(label)+"/rotate", terms)
+			case cluster.Shared:
+				add(cluster.MayManageCodes, label, title, label, paths.Custody(label), terms+" custodians")
+			}
+		}
+	}
+	for _, ca := range s.CAs {
+		of := ca.Label + " (slot " + ca.Slot + ")"
+		add(cluster.MayView, ca.Slot, "Revocation list (CRL) of", of, paths.CRL(ca.Slot, ca.Fingerprint), "revoke certificate sign create publish download")
+	}
+	return pages
+}
+
+type searchView struct {
+	Text   string
+	Groups []search.Group
+}
+
+func searchPage(c *base.Call) error {
+	text := strings.TrimSpace(c.QueryParam("q"))
+	q := keylist.ParseQuery(text)
+	if q.Text != text { // a URI may have contained a PIN, which must not stay in the address
+		return c.SeeOther("/search?q=" + url.QueryEscape(q.Text))
+	}
+	return c.Show(NewSearchPage(c.Look(), q, c.May))
+}
+
+// NewSearchPage returns the results of a search, without the tasks that the user may not do.
+func NewSearchPage(s *situation.Situation, q keylist.Query, may func(cluster.Permission, string) bool) base.Page {
+	var pages []search.Page
+	for _, t := range tasks {
+		if may(t.needs, cluster.AnySlot) {
+			pages = append(pages, search.Page{Hit: search.Hit{Title: t.text, Path: t.path}, Words: t.words})
+		}
+	}
+	for _, entry := range append([]base.Section{{Tabs: base.HeaderTabs}}, base.Menu...) {
+		for _, t := range entry.Tabs {
+			if may(t.Needs, cluster.AnySlot) {
+				pages = append(pages, search.Page{Hit: search.Hit{Title: t.Text, Path: t.Path}, Words: synonyms[t.Path]})
+			}
+		}
+	}
+	f := base.NewForm("search", map[string]string{"q": q.Text})
+	groups, err := search.Find(s, q, append(pages, objectTasks(s, may)...))
+	if err != nil {
+		f.Values, f.Status = nil, http.StatusBadRequest
+		f.Fail("q", "%s", words.Stopped(words.Sentence(err.Error())))
+	}
+	return base.Page{Name: "search", Title: "Search", Form: f, Data: searchView{f.Value("q"), groups}}
+}

@@ -1,0 +1,147 @@
+package forwardpages
+
+import (
+	"cmp"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/peer/forward"
+	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/internal/sys/guess"
+	"github.com/keyferry/keyferry/internal/web/httperr"
+	"github.com/keyferry/keyferry/node/approvals"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/paths"
+)
+
+// A ResultsView is the data of the page with the results of a form on other nodes.
+type ResultsView struct {
+	Run       forward.Run
+	Rows      []resultRow
+	Done      int
+	Unchanged int
+	Asked     bool   // some requests wait for approval, or have it
+	Approved  string // the form, with the nodes whose requests are approved
+	Again     string // the form, with the other remaining nodes
+	Next      string // where the action leads
+	Single    bool   // it is about one page or form under /on/NODE/
+}
+
+// A resultRow is the result of a form on one node.
+type resultRow struct {
+	forward.Result
+	Mark words.Mark
+	Link base.Crumb
+}
+
+// ResultsOf returns the page with the results of a form on other nodes.
+func ResultsOf(title string, v ResultsView) base.Page {
+	return base.Page{Name: "results", Title: title, Data: v}
+}
+
+func resultsPage(c *base.Call) error {
+	run, ok := c.Console.Runs.Get(c.Actor.Name, c.Param("id"))
+	if !ok {
+		return httperr.NotFound("these results are no longer kept: the audit log shows what was done")
+	}
+	v := ResultsView{Run: run}
+	var approved []string
+	remaining := run.Remaining()
+	path, _, _ := strings.Cut(run.Page, "?")
+	for _, r := range run.Results {
+		row := NewResultRow(c.Glance(), r, cmp.Or(run.Page, "/"))
+		if strings.HasPrefix(row.Link.Path, paths.On(r.Node, "/")) && !c.Console.RouteOf(http.MethodGet, path).Forwards() {
+			row.Link = base.Crumb{} // only this node shows that form
+		}
+		switch r.Outcome {
+		case forward.Done:
+			v.Done++
+			v.Next = cmp.Or(v.Next, base.LocalPath(r.Next))
+		case forward.Unchanged:
+			v.Unchanged++
+		case forward.Waiting:
+			a, err := c.Member.Approvals.Get(c.Actor, r.Next)
+			if err != nil {
+				row.Mark, row.Lines = words.Mark{Tone: words.Mute, Icon: "unknown", Word: "Request not found"}, []string{words.Sentence(err.Error())}
+				break
+			}
+			open := row.follow(a)
+			if a.Ready() {
+				approved = append(approved, r.Node)
+			}
+			if v.Asked = v.Asked || open; open || a.State == cluster.ApprovalUsed {
+				remaining = slices.DeleteFunc(remaining, func(node string) bool { return node == r.Node })
+			}
+		}
+		v.Rows = append(v.Rows, row)
+	}
+	if len(approved) > 0 {
+		v.Approved = base.FormAgain(run, approved)
+	}
+	if len(remaining) > 0 {
+		v.Again = base.FormAgain(run, remaining)
+	}
+	p := ResultsOf(run.Title, v)
+	p.Live = v.Asked
+	return c.Show(p)
+}
+
+// follow shows the current state of the request that a node has made, and reports whether that request can still be used.
+func (row *resultRow) follow(a approvals.View) (open bool) {
+	switch {
+	case a.Ready():
+		row.Mark, row.Lines = base.ApprovalMark(a), []string{"Send the form again to run it."}
+		return true
+	case a.State == cluster.ApprovalWaiting && a.Stalled == "":
+		return true
+	case a.State == cluster.ApprovalUsed: // when the action begins, so it may still have failed
+		row.Mark, row.Lines = words.Mark{Tone: words.Mute, Icon: "info", Word: "Approved and run"}, []string{"The audit log shows the outcome."}
+	default:
+		row.Mark, row.Lines = base.ApprovalMark(a), []string{words.Sentence(cmp.Or(a.Stalled, "nothing was done there"))}
+	}
+	return false
+}
+
+// NewResultRow puts a result into words. page is the one that was asked for, or has the form.
+func NewResultRow(s *situation.Situation, r forward.Result, page string) resultRow {
+	row := resultRow{Result: r}
+	if r.Outcome == forward.Older { // it may not have that page
+		page = "/"
+	}
+	switch address := s.State.Nodes[r.Node].WebURL; {
+	case r.Node == s.Node:
+	case r.Reached:
+		row.Link = base.Crumb{Text: "Open the form on " + r.Node, Path: paths.On(r.Node, page)}
+	case address != "":
+		row.Link = base.Crumb{Text: "Open " + r.Node + " at its own address", Path: address + page}
+	}
+	say := func(text string) { row.Lines = append(slices.Clip(row.Lines), text) }
+	switch r.Outcome {
+	case forward.Done:
+		row.Mark, row.Link = words.Mark{Tone: words.OK, Icon: "ok", Word: "Done"}, base.Crumb{}
+	case forward.Unchanged:
+		row.Mark, row.Link = words.Mark{Tone: words.Mute, Icon: "info", Word: "No change needed"}, base.Crumb{}
+	case forward.Waiting:
+		row.Mark, row.Link = words.Mark{Tone: words.Warn, Icon: "wait", Word: "Waiting for approval"}, base.Crumb{Text: "Show request", Path: paths.Approval(r.Next)}
+	case forward.Refused:
+		row.Mark = words.Mark{Tone: words.Bad, Icon: "none", Word: "Refused"}
+	case forward.Failed:
+		row.Mark = words.Mark{Tone: words.Bad, Icon: "bad", Word: "Failed"}
+	case forward.Offline:
+		row.Mark = words.Mark{Tone: words.Warn, Icon: "warn", Word: "Offline"}
+		say("Node " + r.Node + " does not answer " + s.Node + ", so nothing was done there.")
+	case forward.Older:
+		row.Mark = words.Mark{Tone: words.Warn, Icon: "warn", Word: "Older version"}
+		say("Node " + r.Node + " runs an older version that cannot be used through another node, so nothing was done there.")
+	case forward.Skipped:
+		row.Mark, row.Link = words.Mark{Tone: words.Mute, Icon: "info", Word: "Not tried"}, base.Crumb{}
+		say(guess.NotTried)
+	case forward.Unknown:
+		row.Mark, row.Link = words.Mark{Tone: words.Warn, Icon: "alert", Word: "Outcome unknown"}, base.Crumb{Text: "Open audit log", Path: "/audit"}
+		say("It is not known whether " + r.Node + " has carried out the action. Check before you repeat it.")
+	}
+	return row
+}

@@ -1,0 +1,185 @@
+package keypages
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/paths"
+)
+
+type createKeyView struct {
+	KeyForm
+	issuing.Offer               // of the slot in the address
+	Types         []base.Choice // that the HSMs of the slots can create
+	PIVSlots      []base.Choice
+	Replace       *issuing.PIVSlot // that was chosen, and is not free
+	Warned        bool             // the chosen type has a warning, which the user must accept
+}
+
+func newKeyPage(c *base.Call) error {
+	return showNewKey(c, base.NewForm("key", map[string]string{"certificate": "yes", "slot": c.QueryParam("slot")}))
+}
+
+func showNewKey(c *base.Call, f *base.Form) error {
+	var all issuing.Offer
+	return showKeyForm(c, "new-key", f, func(slot string) error {
+		offer, err := c.Member.Issuing.Offer(c.Request().Context(), slot)
+		if err == nil && offer.KeysStay && c.Param("label") == "" {
+			return errOwnForm
+		}
+		if err == nil {
+			offer.Types = append(all.Types, offer.Types...)
+			all = offer
+		}
+		return err
+	}, func(k KeyForm) base.Page { return NewKeyForm(c.Member.State(), k, all, f) })
+}
+
+// caKeyType is proposed for a CA, whose key has to last for decades.
+const caKeyType = "ec-p384"
+
+// NewKeyForm returns the form that creates a key.
+func NewKeyForm(s *cluster.State, k KeyForm, offer issuing.Offer, f *base.Form) base.Page {
+	v := createKeyView{KeyForm: k, Offer: offer}
+	v.Kinds = k.kinds(s, func(slot cluster.Slot) []base.Choice { return keyKinds(slot, cluster.NewKeyUse, f.Value("use")) })
+	proposed := issuing.DefaultType
+	if slices.ContainsFunc(v.Kinds, func(c base.Choice) bool { return c.Chosen && c.Value == cluster.UseCA }) &&
+		slices.ContainsFunc(offer.Types, func(t issuing.KeyType) bool { return t.Name == caKeyType }) {
+		proposed = caKeyType
+	}
+	for _, t := range offer.Types {
+		if t.Stays && !offer.KeysStay {
+			t.Words += " (Keyferry cannot copy it or back it up)"
+		}
+		if t.Warning != "" && k.Slot != "" {
+			t.Words += " (probably cannot be copied)"
+		}
+		v.Types = addChoice(v.Types, base.Choice{Value: t.Name, Words: t.Words, Chosen: t.Name == proposed})
+	}
+	free := slices.IndexFunc(offer.PIVSlots, func(s issuing.PIVSlot) bool { return s.Replaces == "" })
+	for i, s := range offer.PIVSlots {
+		v.PIVSlots = append(v.PIVSlots, base.Choice{Value: s.Name, Words: s.Name + ": " + cmp.Or(s.Holds, "free"), Chosen: i == free})
+	}
+	v.Warned = f.Error("anyway") != "" || f.Value("anyway") != ""
+	if taken, is := errors.AsType[*issuing.ReplaceError](f.Cause()); is {
+		v.Replace = &taken.PIVSlot
+	}
+	return k.page("newkey", "Create key", f, v)
+}
+
+// newKeySyncNote describes how a new key reaches the other nodes. It is empty if there are none.
+func newKeySyncNote(s *cluster.State, made issuing.Created) string {
+	slot := s.Slots[made.Slot]
+	unable := slices.DeleteFunc(slices.Sorted(maps.Keys(slot.Seats)), func(node string) bool {
+		return node == made.Node || !coverage.Unable(s, made.Slot, node, made.Type)
+	})
+	var except string
+	if len(unable) > 0 {
+		except = fmt.Sprintf("It is not copied to %s, where the HSM cannot take %s keys. ", coverage.ListOf(unable), made.Type)
+	}
+	switch moves := slot.Sync.Moves(cluster.Held{Type: made.Type}); {
+	case len(slot.Seats)-len(unable) < 2:
+		return except
+	case moves && slot.Sync.Mode == cluster.Automatic:
+		return except + "The other nodes of the slot get it in about a second."
+	case moves && slot.Sync.Mode == cluster.OnApproval:
+		return except + "The other nodes of the slot get it when a crypto officer releases it."
+	}
+	return except + "To copy it to the other nodes, create a package."
+}
+
+func createKey(c *base.Call) error {
+	f := c.ReadForm("key", "management_key")
+	slot := slotOfKey(c, f)
+	if !f.OK() {
+		return showNewKey(c, f)
+	}
+	c.ExtendDeadline(base.CreateTime)
+	n := issuing.NewKey{Type: f.Text("type"), Label: f.Text("label"), ID: f.Text("id"), Kind: f.Text("use"),
+		Decrypt: f.Text("decrypt") != "", Uncertified: f.Text("certificate") == "", Escrow: f.Text("escrow") != ""}
+	if issuing.IsSecret(n.Type) { // the form says so; its purpose has a default that is for key pairs
+		n.Kind = ""
+	}
+	d := issuing.OnDevice{NotExtractable: f.Text("not_extractable") != "", PIVSlot: f.Text("piv_slot"),
+		Replaces: f.Text("replaces"), ManagementKey: f.Secret("management_key")}
+	if warning := newKeyWarning(c, slot, n, d); warning != "" && f.Text("anyway") == "" {
+		return c.ShowAgain(f, "anyway", acts.Refuse("%s", warning), showNewKey)
+	}
+	made, err := c.Member.Issuing.CreateWith(c.Request().Context(), c.Actor, slot, n, d)
+	if err != nil {
+		return c.ShowAgain(f, newKeyField(err, d), err, showNewKey)
+	}
+	note := fmt.Sprintf("The key %s was created on %s.", made.Label, made.Node)
+	if d.NotExtractable {
+		note += " Keyferry can neither copy it nor back it up."
+	} else if made.Warning != "" {
+		c.Warn(made.Warning)
+		WarnOfEscrow(c, made.Fingerprint)
+	} else {
+		awaitCopies(c, slot, made.Fingerprint)
+		WarnOfEscrow(c, made.Fingerprint)
+		note = strings.TrimSpace(note + " " + newKeySyncNote(c.Member.State(), made))
+	}
+	if n.Uncertified || issuing.IsSecret(n.Type) {
+		return c.Done(paths.Key(slot, made.Fingerprint), note)
+	}
+	return c.Done(paths.Certificate(slot, made.Fingerprint), note)
+}
+
+// newKeyWarning returns why a new key will probably not leave its HSM, or "". If the node cannot tell, the creation reports the error.
+func newKeyWarning(c *base.Call, slot string, n issuing.NewKey, d issuing.OnDevice) string {
+	if d.NotExtractable {
+		return ""
+	}
+	offer, err := c.Member.Issuing.Offer(c.Request().Context(), slot)
+	if err != nil {
+		return ""
+	}
+	return offer.WarningFor(n.Type)
+}
+
+// newKeyField returns the field of the form that an error is about.
+func newKeyField(err error, d issuing.OnDevice) string {
+	switch field := issuing.Field(err); {
+	case errors.Is(err, issuing.ErrID):
+		return "id"
+	case field == "escrow":
+		return "not_extractable"
+	case field != "":
+		return field
+	case d.PIVSlot != "":
+		return "piv_slot"
+	}
+	return "label"
+}
+
+// awaitCopies waits briefly for automatic synchronization, so that the next page does not report the new key as missing.
+func awaitCopies(c *base.Call, slot, fingerprint string) {
+	acts.AwaitState(c.Request().Context(), c.Member.Cluster, 2*time.Second, func(s *cluster.State) bool {
+		for node, seat := range s.Slots[slot].Seats {
+			if _, has := s.Keys[slot][node].Keys[fingerprint]; !has && seat.State == cluster.Active && s.Slots[slot].Takes(node) {
+				return s.Slots[slot].Sync.Mode != cluster.Automatic
+			}
+		}
+		return true
+	})
+}
+
+// WarnOfEscrow warns on the next page if the escrow copy of a key cannot be relied on, and reports whether it did.
+func WarnOfEscrow(c *base.Call, fingerprint string) bool {
+	warning := coverage.EscrowCopyOf(c.Member.State(), fingerprint).Warning()
+	if warning != "" {
+		c.Warn(warning)
+	}
+	return warning != ""
+}

@@ -1,0 +1,91 @@
+package keypages
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/console/listing"
+	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/signing"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/paths"
+)
+
+// A DestroyView is the data of the form that destroys a key on all nodes.
+type DestroyView struct {
+	Key      coverage.KeyCoverage
+	Name     string // to be typed
+	Path     string // of the form
+	Apps     []string
+	Clients  []string // clients that may use the key
+	BackedUp catalog.Fallback
+	Ordered  *cluster.Destruction // it was ordered already
+}
+
+// destroyPage says what it means to destroy a key everywhere, before somebody does.
+func destroyPage(c *base.Call) error {
+	if _, absent := absentKey(c); absent {
+		return c.SeeOther(paths.Key(c.KeyInPath()))
+	}
+	return showDestroy(c, base.NewForm("destroy", nil))
+}
+
+func showDestroy(c *base.Call, f *base.Form) error {
+	d, err := keyDetails(c)
+	if err != nil {
+		return err
+	}
+	return c.Show(DestroyPageOf(c.Glance(), d.KeyCoverage, f))
+}
+
+// DestroyPageOf returns the form that destroys a key on all nodes.
+func DestroyPageOf(s *situation.Situation, k coverage.KeyCoverage, f *base.Form) base.Page {
+	v := DestroyView{Key: k, Name: cmp.Or(k.Key.Label, k.Key.ID), Path: paths.Destroy(k.Slot, k.Key.Fingerprint)}
+	v.BackedUp, v.Clients = catalog.FallbackOf(s.State, k.Slot, k.Key.Fingerprint), signing.WithRights(s.State, signing.ClientsOf(s.State, k.Slot, k.Key.Fingerprint, s.Now))
+	for _, name := range slices.Sorted(maps.Keys(s.State.Apps)) {
+		if slices.Contains(s.State.Apps[name].Slots, k.Slot) {
+			v.Apps = append(v.Apps, name)
+		}
+	}
+	if d, ordered := s.State.Destruction(k.Slot, k.Key.Fingerprint); ordered {
+		v.Ordered = &d
+	}
+	title := "Destroy " + v.Name
+	if v.Ordered != nil {
+		title = "Order to destroy " + v.Name
+	}
+	return base.Page{Name: "destroy", Title: title, Nav: "/keys", Form: f, Data: v,
+		Crumbs: []base.Crumb{{Text: "Key " + v.Name, Path: paths.Key(k.Slot, k.Key.Fingerprint)}}}
+}
+
+// destroyKey wants the name typed: there may be no way back.
+func destroyKey(c *base.Call, d coverage.KeyDetails) error {
+	name := cmp.Or(d.Key.Label, d.Key.ID)
+	return c.ConfirmByName("destroy", name, "To destroy the key on every node, type its name: %s.", showDestroy, func(f *base.Form) error {
+		if err := c.Member.Keys.Destroy(c.Request().Context(), c.Actor, d.Slot, d.Key.Fingerprint, d.Key.Label, f.Text("reason")); err != nil {
+			return err
+		}
+		return c.Done("/coverage/destroyed", fmt.Sprintf("Every node destroys its copy of the key %s as soon as its slot is active.", name))
+	})
+}
+
+// destroyedPage lists the keys that are destroyed everywhere, and the word of each node.
+func destroyedPage(c *base.Call, r listing.Request) error {
+	return c.Show(NewDestroyedPage(r, base.Shown(c, c.Member.Keys.Destroyed())))
+}
+
+// NewDestroyedPage returns the list of destroyed keys.
+func NewDestroyedPage(r listing.Request, all []cluster.Destruction) base.Page {
+	type column = listing.Column[cluster.Destruction]
+	list := listing.New(r, all, base.CoverageRows,
+		column{Title: "Key", Key: "key", Compare: func(a, b cluster.Destruction) int { return cmp.Compare(a.Key.Label, b.Key.Label) }},
+		column{Title: "Slot", Key: "slot", Compare: func(a, b cluster.Destruction) int { return cmp.Compare(a.Slot, b.Slot) }},
+		column{Title: "Ordered", Key: "time", Compare: func(a, b cluster.Destruction) int { return a.Time.Compare(b.Time) }},
+		column{Title: "State", Key: "state", Compare: func(a, b cluster.Destruction) int { return b.Open() - a.Open() }})
+	return base.Page{Name: "destroyed", Title: "Destroyed keys", Nav: "/coverage/destroyed", Live: true, Data: list}
+}

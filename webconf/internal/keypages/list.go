@@ -1,0 +1,133 @@
+package keypages
+
+import (
+	"cmp"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/console/keylist"
+	"github.com/keyferry/keyferry/internal/console/listing"
+	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/labstack/echo/v4"
+)
+
+// A KeyRequest holds the parameters of a list of keys. The matrix of keys and nodes uses it too.
+type KeyRequest struct {
+	Path   string
+	Filter situation.KeyFilter
+	Sort   string
+	List   listing.Request
+	form   *base.Form // that accepts keys; nil unless it was sent
+	May    func(cluster.Permission, string) bool
+}
+
+// A KeyTable is a page of keys with its filter.
+type KeyTable[Row any] struct {
+	listing.List[Row]
+	Path, Sort   string
+	Filter       situation.KeyFilter
+	Slots, Nodes []string      // to filter by
+	Choices      []base.Choice // to filter by
+	Summary      coverage.Summary
+	Picks        bool // some rows can be selected, to accept them
+}
+
+// A keyRowStart holds the first cells of a row.
+type keyRowStart struct {
+	*coverage.KeyCoverage
+	Copies keylist.Copies
+	Pick   *keyCheckbox // nil if the table has no such column
+}
+
+// A keyCheckbox is the checkbox of a row.
+type keyCheckbox struct {
+	Value   string // empty if the row has none
+	Checked bool
+}
+
+// Filtered reports whether only some keys are shown.
+func (t KeyTable[Row]) Filtered() bool { return t.Filter != situation.KeyFilter{} }
+
+func coverageFilter(c *base.Call) (situation.KeyFilter, error) {
+	return situation.NewKeyFilter(c.QueryParam("slot"), c.QueryParam("show"), c.QueryParam("node"), keylist.ParseQuery(c.QueryParam("text")).Text)
+}
+
+func showKeyList(c *base.Call, list func(*situation.Situation, KeyRequest) base.Page, path string, f *base.Form) (err error) {
+	r := KeyRequest{Path: path, Sort: c.QueryParam("sort"), form: f, May: c.May}
+	if r.Filter, err = coverageFilter(c); err != nil {
+		return err
+	}
+	if r.List, err = SortedListing(c, path, r.Filter.Query(), ""); err != nil {
+		return err
+	}
+	return c.Show(list(c.Look(), r))
+}
+
+// SortedListing is Call.Listing with a default order, and with links that have only the given filter: the request may have a PIN in a URI.
+func SortedListing(c *base.Call, path string, filter url.Values, order string) (listing.Request, error) {
+	filter.Set("sort", cmp.Or(c.QueryParam("sort"), order))
+	filter.Set("page", c.QueryParam("page"))
+	r, err := listing.Parse(path, filter)
+	if err != nil {
+		return r, echo.NewHTTPError(http.StatusBadRequest, err.Error())
+	}
+	return r, nil
+}
+
+func newKeyTable[Row any](s *situation.Situation, r KeyRequest, keys keylist.List,
+	columns []listing.Column[keylist.Key], row func(keyRowStart) Row) KeyTable[Row] {
+	shown := listing.New(r.List, keys.Keys, base.CoverageRows, columns...)
+	t := KeyTable[Row]{Path: r.Path, Sort: r.Sort, Filter: r.Filter, Slots: slices.Sorted(maps.Keys(s.State.Slots)), Nodes: s.Names(), Summary: s.Summary}
+	for _, c := range situation.KeyChoices {
+		t.Choices = append(t.Choices, base.Choice{Value: c.Word, Words: c.Text})
+	}
+	acceptable := func(k keylist.Key) bool { return k.Stuck() && r.May(cluster.MayManageKeys, k.Slot) }
+	if t.Picks = slices.ContainsFunc(shown.Rows, acceptable); t.Picks {
+		shown.Headings = slices.Insert(shown.Headings, 0, listing.Heading{Title: "Select", Class: "pick"})
+	}
+	t.List = listing.Map(shown, func(k keylist.Key) Row {
+		start := keyRowStart{KeyCoverage: k.KeyCoverage, Copies: keylist.CopiesOf(s, k.KeyCoverage)}
+		if value := k.Key.Fingerprint + " " + k.Slot; acceptable(k) {
+			start.Pick = &keyCheckbox{value, r.form.Has("key", value)}
+		} else if t.Picks {
+			start.Pick = &keyCheckbox{}
+		}
+		return row(start)
+	})
+	return t
+}
+
+// A KeyRow is one line of the list of keys.
+type KeyRow struct {
+	keyRowStart
+	Cert     keylist.Certified
+	Reader   string // another node that knows the certificate, if this one does not
+	Expiry   words.Mark
+	BackedUp catalog.Key
+	Backup   words.Mark
+}
+
+func allKeysPage(c *base.Call) error { return showKeyList(c, NewKeysPage, "/keys", nil) }
+
+// NewKeysPage returns the list of keys.
+func NewKeysPage(s *situation.Situation, r KeyRequest) base.Page {
+	list := keylist.Select(s, r.Filter)
+	t := newKeyTable(s, r, list, list.Columns(), func(k keyRowStart) KeyRow {
+		row := KeyRow{keyRowStart: k, Cert: list.Certified(k.KeyCoverage), BackedUp: catalog.OfKey(s.State, k.Slot, k.Key.Fingerprint)}
+		row.Backup = s.BackupMark(row.BackedUp)
+		if b := row.Cert.Current(); b != nil {
+			row.Expiry = keylist.ExpiryMark(s, b)
+		} else if row.Cert.Unknown && !row.Cert.Unreadable {
+			row.Reader = keylist.Certificate{Slot: k.Slot, Key: k.KeyCoverage}.Reader(s)
+		}
+		return row
+	})
+	return base.Page{Name: "keys", Title: "Keys", Nav: "/keys", Live: true, Form: r.form, Data: t}
+}

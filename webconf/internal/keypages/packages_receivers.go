@@ -1,0 +1,143 @@
+package keypages
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"mime/multipart"
+	"net/http"
+	"strings"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/peer/forward"
+	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/internal/sys/errs"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/keysync"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/internal/forwardpages"
+	"github.com/keyferry/keyferry/webconf/paths"
+)
+
+// A package for all its receivers makes the requests that a person would make on each: upload, preview and import. So each receiver
+// verifies the file and authorizes the person itself.
+
+// previewParam asks another node to add a receiverPreview to the page of a package.
+const previewParam = "preview"
+
+// passOn uploads a package to its other receivers, and leads to their previews.
+func passOn(c *base.Call, s coverage.Staged) error {
+	if err := c.Authorize(cluster.MaySynchronize, s.Header.Slot); err != nil {
+		return err
+	}
+	for _, node := range s.Header.Receivers {
+		if node == c.Member.Name() {
+			continue
+		}
+		c.ExtendDeadline(base.UploadTime)
+		answer, err := uploadTo(c, node, s)
+		if r := forward.ResultOf(node, answer, err); r.Outcome != forward.Done {
+			c.Warn("The upload to " + node + " has not succeeded. " + failureReason(c, r))
+		}
+	}
+	return c.Done(paths.Package(s.SHA256)+"/receivers", "The package has been uploaded. Check the preview before you import it.")
+}
+
+func uploadTo(c *base.Call, node string, s coverage.Staged) (forward.Answer, error) {
+	file, err := c.Member.Sync.File(s)
+	if err != nil {
+		return forward.Answer{}, acts.Refuse("%s cannot read the stored file: upload it again", c.Member.Name())
+	}
+	defer file.Close()
+	var frame bytes.Buffer // writing to it cannot fail
+	form := multipart.NewWriter(&frame)
+	_, _ = form.CreateFormFile("package", s.Name())
+	head := int64(frame.Len())
+	_ = form.Close()
+	return c.AskNode(node, forward.Request{Method: http.MethodPost, URI: "/sync/uploads", ContentType: form.FormDataContentType()},
+		io.MultiReader(io.LimitReader(&frame, head), file, &frame))
+}
+
+// failureReason says why a node has not done what it was asked.
+func failureReason(c *base.Call, r forward.Result) string {
+	return words.Sentence(strings.Join(forwardpages.NewResultRow(c.Glance(), r, "/").Lines, " "))
+}
+
+// A ReceiversView is the data of the page that previews the import of a package on its receivers.
+type ReceiversView struct {
+	Row       coverage.PackageView
+	Receivers []receiverPreview
+	Nodes     base.NodeChoice
+	CanImport bool
+}
+
+// A receiverPreview is what an import would do on a node. Only that node can open the package and tell.
+type receiverPreview struct {
+	Node    string           `json:"-"`
+	Missing bool             `json:"missing"` // it is not known to have the file
+	Preview *keysync.Preview `json:"preview"`
+	Problem string           `json:"problem"` // why there is no preview
+}
+
+// OfReceiver returns the part of the view that says what an import would do on its node.
+func (v PackageView) OfReceiver() receiverPreview {
+	return receiverPreview{v.Node, !v.Row.Here, v.Preview, v.Problem}
+}
+
+func previewOn(c *base.Call, node, digest string) receiverPreview {
+	c.ExtendDeadline(base.UploadTime)
+	p := receiverPreview{Node: node}
+	answer, err := c.AskNode(node, forward.Request{Method: http.MethodGet, URI: paths.Package(digest) + "?" + previewParam}, nil)
+	if answer.Page == nil {
+		p.Missing, p.Problem = true, failureReason(c, forward.ResultOf(node, answer, err))
+	} else if json.Unmarshal(answer.JSON, &p) != nil {
+		p.Problem = "This node runs an older version. Import the package on its own page."
+	}
+	return p
+}
+
+func receiversPage(c *base.Call) error {
+	own, err := newPackageView(c)
+	if err != nil {
+		return err
+	}
+	v, offers := ReceiversView{Row: own.Row}, map[string]base.NodeOffer{}
+	for _, node := range own.Row.Receivers {
+		p := own.OfReceiver()
+		if node != own.Node {
+			p = previewOn(c, node, own.Row.SHA256)
+		}
+		if v.Receivers = append(v.Receivers, p); (PackageView{Preview: p.Preview}).CanImport() {
+			v.CanImport, offers[node] = true, base.NodeOffer{Selected: true}
+		}
+	}
+	v.Nodes = c.ChooseNodes("import", func(node string) base.NodeOffer { return cmp.Or(offers[node], base.NodeOffer{Omit: true}) })
+	return c.Show(base.Page{Name: "receivers", Title: "Import preview for slot " + own.Row.Slot, Nav: "/sync", Data: v})
+}
+
+// awaitImport answers when an import has ended, because a form for several nodes must not call a job done that has only begun.
+func awaitImport(c *base.Call, started *acts.Job) error {
+	c.ExtendDeadline(base.UploadTime)
+	job, err := c.Member.Jobs.Wait(c.Request().Context(), started)
+	switch {
+	case job.State == acts.JobRunning:
+		return fmt.Errorf("waiting for the import: %w", context.DeadlineExceeded)
+	case err != nil && job.Report != nil: // not a refusal: some keys may have arrived
+		return errs.Mark(errs.ErrUnavailable, "%s", job.Error)
+	case err != nil:
+		return err
+	}
+	if job.Report.Unkept != "" {
+		c.Warn(c.Member.Name() + " " + words.Stopped(job.Report.Unkept))
+	}
+	for _, r := range job.Report.Restarts {
+		if !r.OK {
+			c.Warn(fmt.Sprintf("The restart of %s has not succeeded: %s", r.App, words.Stopped(r.Detail)))
+		}
+	}
+	return c.Done(paths.Slot(job.Report.Slot), "The package has been imported on "+c.Member.Name()+".")
+}

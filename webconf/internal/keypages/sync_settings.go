@@ -1,0 +1,293 @@
+package keypages
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/keysync"
+	"github.com/keyferry/keyferry/node/slots"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/paths"
+)
+
+// How the keys of a slot travel: what holds, and a form that shows what would move before it changes anything.
+
+// A travelChoice is the choice of how keys travel, where a slot is made and where that is changed.
+type travelChoice struct {
+	Mode    string
+	Covered bool // a new slot begins by hand, since another way takes approval
+}
+
+func newTravelChoice(f *base.Form, covered bool) travelChoice {
+	return travelChoice{f.Value("sync"), covered}
+}
+
+// A SlotSyncView is the data of the page of a slot's synchronization.
+type SlotSyncView struct {
+	Label    string
+	Node     string
+	Policy   keysync.SlotSync
+	Counts   []wayCount // as it is now
+	Fields   *base.Form // what the form shows
+	Nodes    []syncNode
+	Types    []string
+	Foreseen *keysync.Foresight // what the policy in Fields would do
+	Then     []wayCount
+	Sealing  bool // it would seal keys, and the present one does not
+	Same     bool // nothing would be another
+	Approval bool // the change waits for others
+	Deleting bool // deletions would follow, and do not now
+	Waiting  int  // keys that wait for a person
+	Objects  []DataRow
+	Unsealed bool // the module here cannot make keys not extractable
+	NoCode   bool // no backup can be created
+}
+
+// A DataRow is a public data object, and the first of the nodes where it is not as it should be.
+type DataRow struct {
+	keysync.DataObject
+	On    int
+	Cells []dataCell
+	More  int // nodes that have no cell
+}
+
+type dataCell struct {
+	Node string
+	Mark words.Mark
+	Why  string
+}
+
+// maxDataCells is how many nodes a row tells of: what is wrong on many nodes is mostly the same.
+const maxDataCells = 3
+
+// NewDataRow returns a data object as tables show it.
+func NewDataRow(d keysync.DataObject) DataRow {
+	r := DataRow{DataObject: d}
+	for _, name := range slices.Sorted(maps.Keys(d.Nodes)) {
+		p, why := d.Nodes[name], d.Reasons[name]
+		if p == coverage.Present {
+			r.On++
+		}
+		switch {
+		case p == coverage.Present && why == "":
+		case len(r.Cells) == maxDataCells:
+			r.More++
+		default:
+			r.Cells = append(r.Cells, dataCell{name, words.PresenceMark(p), why})
+		}
+	}
+	return r
+}
+
+// A syncNode is a node that could take part.
+type syncNode struct {
+	Name   string
+	Seated bool // it has a token in the slot
+}
+
+// A wayCount is how many keys have the same way, once for each node that lacks them.
+type wayCount struct {
+	State     coverage.WayState
+	Now, Then int
+}
+
+// WayOrder is the order in which people read what becomes of keys.
+var WayOrder = []coverage.WayState{coverage.WayDue, coverage.WayGoing, coverage.WayReleases, coverage.WayByHand, coverage.WayByDevice, coverage.WayWaits, coverage.WayBlocked, coverage.WayRemoved, coverage.WayDeleted, keysync.WayOutside}
+
+func countedWays(now, then map[coverage.WayState]int) []wayCount {
+	var list []wayCount
+	for _, s := range WayOrder {
+		if now[s]+then[s] > 0 {
+			list = append(list, wayCount{s, now[s], then[s]})
+		}
+	}
+	return list
+}
+
+func slotSyncPage(c *base.Call) error {
+	label := c.Param("label")
+	return showSlotSync(c, label, nil, nil)
+}
+
+// showSlotSync shows the policy, with a form that was not accepted or what it would do.
+func showSlotSync(c *base.Call, label string, f *base.Form, seen *keysync.Foresight) error {
+	p, err := c.Member.Sync.Policy(label)
+	if err != nil {
+		return err
+	}
+	s := c.Look()
+	v := NewSlotSyncView(s, p, f, seen)
+	v.Approval = seen != nil && s.State.NeedsApproval(&cluster.SetSync{Slot: label, Sync: seen.Policy}, c.Actor, s.Node, s.Now)
+	return c.Show(base.Page{Name: "slotsync", Title: "Key synchronization of " + label, Nav: "/slots",
+		Crumbs: []base.Crumb{{Text: "Slot " + label, Path: paths.Slot(label)}}, Form: f, Data: v})
+}
+
+// NewSlotSyncView returns the data of the page of a slot's synchronization. seen is the preview of a change, or nil.
+func NewSlotSyncView(s *situation.Situation, p keysync.SlotSync, f *base.Form, seen *keysync.Foresight) SlotSyncView {
+	v := SlotSyncView{Label: p.Slot, Node: s.Node, Policy: p, Counts: countedWays(p.Ways, nil), Fields: f, Types: cluster.KeyFamilies(), Foreseen: seen}
+	if f == nil || !f.Values.Has("sync") {
+		v.Fields = PolicyForm(p)
+		if p.BackupFirst || !p.Seal && s.State.Protocol() >= catalog.Protocol {
+			v.Fields.Values.Set("backup_first", "yes")
+		}
+	}
+	v.NoCode = !catalog.Possible(s.State)
+	for _, name := range s.Names() {
+		_, seated := s.State.Slots[p.Slot].Seats[name]
+		v.Nodes = append(v.Nodes, syncNode{name, seated})
+	}
+	v.Waiting = s.WaitingNow(p.Slot)
+	v.Unsealed = !p.Seal && slices.ContainsFunc(s.Slots, func(here slots.View) bool { return here.Label == p.Slot && here.FixedKeys })
+	for _, d := range p.Objects {
+		v.Objects = append(v.Objects, NewDataRow(d))
+	}
+	if seen != nil {
+		v.Then = countedWays(seen.Now, seen.Then)
+		v.Sealing = sealsMore(seen.Policy, p.SyncPolicy)
+		v.Deleting = seen.Policy.Deletions > 0 && p.Deletions == 0
+		v.Same = samePolicy(seen.Policy, p.SyncPolicy)
+	}
+	return v
+}
+
+// sealsMore reports whether a policy seals keys that the one before does not.
+func sealsMore(p, was cluster.SyncPolicy) bool {
+	return p.Seal && (!was.Seal || was.BackupFirst && !p.BackupFirst)
+}
+
+// samePolicy tells whether two policies say the same.
+func samePolicy(a, b cluster.SyncPolicy) bool {
+	return cmp.Or(a.Mode, cluster.ByHand) == cmp.Or(b.Mode, cluster.ByHand) && slices.Equal(a.Nodes, b.Nodes) && slices.Equal(a.Types, b.Types) &&
+		a.Most == b.Most && a.Seal == b.Seal && a.BackupFirst == b.BackupFirst && a.Ready == b.Ready && a.Data == b.Data && a.Certificates == b.Certificates && a.Deletions == b.Deletions
+}
+
+// usualDelay leaves a day to notice that a key was deleted by mistake.
+const usualDelay = "24h"
+
+// PolicyForm is what the form shows at first: what holds.
+func PolicyForm(p keysync.SlotSync) *base.Form {
+	f := base.NewForm("policy", map[string]string{"sync": p.Mode, "which": "all", "most": numberText(p.Most), "ready": numberText(p.Ready),
+		"version": base.VersionText(p.Version), "deletions": "stay", "delay": usualDelay})
+	f.Values["node"], f.Values["type"] = p.Nodes, p.Types
+	if len(p.Nodes) > 0 {
+		f.Values.Set("which", "some")
+	}
+	if len(p.Types) == 0 {
+		f.Values["type"] = cluster.KeyFamilies()
+	}
+	if p.Seal {
+		f.Values.Set("seal", "yes")
+	}
+	if p.Data {
+		f.Values.Set("data", "yes")
+	}
+	if p.Certificates {
+		f.Values.Set("certificates", "yes")
+	}
+	if p.Deletions > 0 {
+		f.Values.Set("deletions", "follow")
+		f.Values.Set("delay", keysync.DelayText(p.Deletions))
+	}
+	return f
+}
+
+// numberText is a number in a field where nothing stands for 0.
+func numberText(n int) string {
+	if n == 0 {
+		return ""
+	}
+	return strconv.Itoa(n)
+}
+
+// numberIn reads such a field.
+func numberIn(f *base.Form, field, what string) int {
+	text := f.Text(field)
+	if text == "" {
+		return 0
+	}
+	n, err := strconv.Atoi(text)
+	if err != nil || n < 0 {
+		f.Fail(field, "Enter a whole number of %s, or leave the field empty.", what)
+	}
+	return n
+}
+
+// policyOfForm reads the policy that somebody entered.
+func policyOfForm(f *base.Form) cluster.SyncPolicy {
+	p := cluster.SyncPolicy{Mode: f.Text("sync"), Seal: f.Text("seal") != "", Data: f.Text("data") != "", Certificates: f.Text("certificates") != "", Most: numberIn(f, "most", "keys"), Ready: numberIn(f, "ready", "nodes")}
+	p.BackupFirst = p.Seal && f.Has("backup_first", "yes")
+	if f.Text("deletions") == "follow" {
+		seconds, err := keysync.ReadDelay(f.Text("delay"))
+		if p.Deletions = seconds; err != nil || seconds == 0 {
+			f.Fail("delay", "Enter a time such as 30s, 15m, 24h or 7d.")
+		}
+	}
+	if f.Text("which") == "some" {
+		if p.Nodes = f.Values["node"]; len(p.Nodes) == 0 {
+			f.Fail("node", "Choose at least one node, or all.")
+		}
+	}
+	switch types := f.Values["type"]; {
+	case len(types) == 0:
+		f.Fail("type", "Choose at least one type of key.")
+	case len(types) < len(cluster.KeyFamilies()):
+		p.Types = types
+	}
+	return p
+}
+
+// setSlotSync shows what a policy would do, and sets it when asked again.
+func setSlotSync(c *base.Call) error {
+	label := c.Param("label")
+	f := c.ReadForm("policy")
+	if f.Text("step") == "edit" {
+		f.Status = 0
+		return showSlotSync(c, label, f, nil)
+	}
+	version, err := f.Version("version")
+	if err != nil {
+		return err
+	}
+	p := policyOfForm(f)
+	if !f.OK() {
+		return showSlotSync(c, label, f, nil)
+	}
+	seen, err := c.Member.Sync.Foresee(label, p)
+	if err != nil {
+		return refusedPolicy(c, label, f, err)
+	}
+	was := c.Member.State().Slots[label].Sync
+	if version != nil && *version != was.Version {
+		return refusedPolicy(c, label, f, &cluster.Error{Code: cluster.Changed, Message: fmt.Sprintf("somebody has changed the key synchronization of slot %q since you opened the page, so nothing was done: check the current settings", label)})
+	}
+	if f.Text("step") != "set" {
+		return showSlotSync(c, label, f, &seen)
+	}
+	if sealsMore(p, was) && f.Text("confirm") != label {
+		f.Fail("confirm", "To confirm, type the label of the slot: %s. Keyferry can never copy non-extractable keys again.", label)
+		return showSlotSync(c, label, f, &seen)
+	}
+	if err := c.Member.Sync.SetPolicy(c.Request().Context(), c.Actor, label, p, version); err != nil {
+		return refusedPolicy(c, label, f, err)
+	}
+	return c.Done(paths.SlotSync(label), fmt.Sprintf("The key synchronization of slot %s has been changed on every node.", label))
+}
+
+// refusedPolicy shows the form again; where somebody else changed the policy meanwhile, with what holds now.
+func refusedPolicy(c *base.Call, label string, f *base.Form, err error) error {
+	if f.Outdated(err) {
+		for field := range f.Values {
+			f.Values.Del(field)
+		}
+		return showSlotSync(c, label, f, nil)
+	}
+	return c.ShowAgain(f, "", err, func(c *base.Call, f *base.Form) error { return showSlotSync(c, label, f, nil) })
+}

@@ -1,0 +1,283 @@
+package nodepages
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/console/listing"
+	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/internal/web/httperr"
+	"github.com/keyferry/keyferry/node"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/paths"
+)
+
+type clusterView struct {
+	Nodes   listing.List[nodeRow]
+	Quorum  bool
+	Votes   coverage.Votes
+	Invites []inviteRow
+	Older   []string // nodes that an upgrade has not come to yet
+	Stolen  bool     // a node was declared stolen
+	Slots   bool     // the cluster has some
+}
+
+// A nodeRow is one node of the cluster.
+type nodeRow struct {
+	cluster.Node
+	Here     bool
+	Mark     words.Mark
+	Role     string // leader, voter, standby
+	Seen     acts.Seen
+	Clock    string    // how far it is ahead of this node's, as far as is known
+	ClockOff bool      // further than is allowed
+	Ends     time.Time // of the identity certificate
+	Active   int
+	Slots    int
+	Older    bool       // its program is older than that of other nodes
+	HasOwner bool       // the owner key is on its admin token
+	Entry    string     // how far it is, where it is no full member yet
+	Health   words.Mark // as in the header
+}
+
+// Troubled reports whether the node is online and not known to be healthy.
+func (r nodeRow) Troubled() bool { return r.Seen.Answers && r.Health.Tone != words.OK }
+
+// Votes reports whether the node has a vote.
+func (r nodeRow) Votes() bool { return r.Role == "Leader" || r.Role == "Voter" }
+
+// An inviteRow is an invitation that has not been used.
+type inviteRow struct {
+	Hash string
+	cluster.Invite
+}
+
+var nodeColumns = []listing.Column[nodeRow]{
+	{Title: "Node", Key: "name", Compare: func(a, b nodeRow) int { return cmp.Compare(a.Name, b.Name) }},
+	{Title: "State", Key: "state", Compare: func(a, b nodeRow) int { return cmp.Compare(a.Mark.Word, b.Mark.Word) }},
+	{Title: "Role", Key: "role", Compare: func(a, b nodeRow) int { return cmp.Compare(a.Role, b.Role) }},
+	{Title: "Slots active", Class: "extra"},
+	{Title: "Address for nodes", Class: "extra"},
+	{Title: "Version", Class: "extra", Key: "version", Compare: func(a, b nodeRow) int { return cmp.Compare(a.Version, b.Version) }},
+}
+
+func clusterPage(c *base.Call) error { return showCluster(c, nil) }
+
+// entryTime is how long a new node may take until something is wrong: its HSM makes keys first, and a slow
+// one takes a minute.
+const entryTime = 10 * time.Minute
+
+func showCluster(c *base.Call, f *base.Form) error {
+	r, err := c.Listing("/cluster")
+	if err != nil {
+		return err
+	}
+	return c.Show(base.Page{Name: "cluster", Title: "Nodes", Nav: "/cluster", Live: true, Form: f, Data: NewClusterView(c.Look(), r)})
+}
+
+// NewClusterView returns the data of the list of nodes.
+func NewClusterView(s *situation.Situation, r listing.Request) clusterView {
+	v := clusterView{Quorum: s.Status.Quorum, Votes: s.Votes(), Older: s.State.Older(), Stolen: len(s.State.Stolen) > 0}
+	v.Slots = len(s.State.Slots) > 0
+	var rows []nodeRow
+	marks := s.NodeMarks(s.Alerts())
+	for _, name := range s.Names() {
+		row := newNodeRow(s, s.State.Nodes[name])
+		row.Health = marks[name]
+		rows = append(rows, row)
+	}
+	v.Nodes = listing.New(r, rows, base.ObjectRows, nodeColumns...)
+	for _, hash := range slices.Sorted(maps.Keys(s.State.Invites)) {
+		if i := s.State.Invites[hash]; i.Used == "" && s.Now.Before(i.Expires) {
+			v.Invites = append(v.Invites, inviteRow{hash, i})
+		}
+	}
+	slices.SortStableFunc(v.Invites, func(a, b inviteRow) int {
+		return cmp.Or(a.Expires.Compare(b.Expires), cmp.Compare(a.Hash, b.Hash))
+	})
+	return v
+}
+
+// entryWords says what a node that is no full member yet waits for, and what to do when it waits too long.
+func entryWords(n cluster.Node, now time.Time) string {
+	long := now.Sub(n.Joined) >= entryTime
+	switch {
+	case n.Status == cluster.Connected:
+		return ""
+	case n.Status == cluster.Connecting && !long:
+		return "It is loading the data of the cluster."
+	case !long:
+		return "It has been admitted and should report within a few seconds."
+	}
+	return fmt.Sprintf("Admitted %s, but joining was never completed. Check that its daemon is running and can reach the node addresses listed here, "+
+		"and join again there while the invitation code is valid. "+
+		"Otherwise remove the node here, clear its data directory, and invite it again.", words.Relative(n.Joined, now))
+}
+
+func newNodeRow(s *situation.Situation, n cluster.Node) nodeRow {
+	seen := s.Seen[n.Name]
+	r := nodeRow{Node: n, Here: n.Name == s.Node, Mark: words.MemberMark(n, seen), Seen: seen, HasOwner: seen.Health.HoldsOwner, Entry: entryWords(n, s.Now), Ends: s.IdentityEnds[n.Name],
+		Older: slices.Contains(s.State.Older(), n.Name)}
+	switch {
+	case s.Status.Leader == n.Name:
+		r.Role = "Leader"
+	case slices.Contains(s.Status.Voters, n.Name):
+		r.Role = "Voter"
+	case slices.Contains(s.Status.Standbys, n.Name):
+		r.Role = "No vote"
+		if !n.NoVote && n.Status == cluster.Connected {
+			r.Role = "Standby"
+		}
+	}
+	if seen.Clock.Known && seen.Answers && !r.Here {
+		r.Clock, r.ClockOff = seen.Clock.String(), seen.Clock.Past(s.ClockLimit)
+		if seen.Clock.Agrees() {
+			r.Clock = "in sync"
+		}
+	}
+	r.Active, r.Slots = s.Seats(n.Name)
+	return r
+}
+
+func invitePage(c *base.Call) error {
+	return showInvite(c, base.NewForm("invite", map[string]string{"hours": "1", "node": c.QueryParam("node")}))
+}
+
+func showInvite(c *base.Call, f *base.Form) error {
+	return c.Show(base.Dialog{Title: "Add node", Nav: "/cluster", Guide: "set-up-a-cluster#3-add-the-other-nodes", Action: "/cluster/invitations",
+		Button: "Create invitation",
+		Text:   []string{"An invitation lets one node join, once. Its clock must be in sync with the other nodes."},
+		Fields: []base.Input{{Name: "node", Label: "Name of the new node", Hint: "As in its configuration; if empty, any name is accepted.", Optional: true},
+			{Name: "hours", Label: "Valid for (hours)", Type: "number", Min: 1, Max: api.MaxInvitationHours}}}.Page(f))
+}
+
+// inviteNode shows the invitation code in the answer itself: it is in no address and no session, and nobody can see it again.
+func inviteNode(c *base.Call) error {
+	f := c.ReadForm("invite")
+	hours, err := strconv.Atoi(f.Text("hours"))
+	if err != nil || hours < 1 || hours > api.MaxInvitationHours {
+		f.Fail("hours", "Enter how many hours the invitation is valid: a number from 1 to %d.", api.MaxInvitationHours)
+		return showInvite(c, f)
+	}
+	made, err := c.Member.Invite(c.Request().Context(), c.Actor, f.Text("node"), time.Duration(hours)*time.Hour)
+	if err := showInvited(c, made, err); err != nil {
+		return c.ShowAgain(f, "node", err, showInvite)
+	}
+	return nil
+}
+
+// showInvited shows an invitation, also one that waits for an approval.
+func showInvited(c *base.Call, made node.Invitation, err error) error {
+	if err != nil && (made.Code == "" || httperr.Approval(err) == "") {
+		return err
+	}
+	return c.Show(InvitationPage(made, err))
+}
+
+// InvitationPage returns the only page that shows the secret of an invitation.
+func InvitationPage(made node.Invitation, err error) base.Page {
+	life := time.Duration(made.Seconds) * time.Second
+	title, valid := "Invitation", words.Span(life)
+	if made.Expires.IsZero() {
+		valid += " once it is approved"
+	}
+	v := base.SecretView{Text: "Open WebConf on the new node. Enter the setup code that “keyferry setup-code” prints there, and paste this invitation. " +
+		"Anyone who has it can add a node, so treat it like a password.",
+		Facts: []base.SecretFact{{Name: "Invitation", Value: made.Text(), Class: "block"}, {Name: "Valid for", Value: valid}},
+		Parts: []base.SecretFact{{Name: "Address", Value: made.Address, Class: "copy"}, {Name: "Fingerprint", Value: made.Fingerprint, Class: "block"},
+			{Name: "Invitation code", Value: made.Code, Class: "code"},
+			{Name: "Command", Value: made.Command(), Class: "block"}},
+		Commands: []base.Given{{Name: "Without a browser, run this on the new node:", Value: node.Invitation{Certified: made.Certified}.Command()}},
+		Links:    []base.Crumb{{Text: "Back to overview", Path: "/"}}}
+	if made.Certified {
+		v.Notes = append(v.Notes, "No node with the owner key is online. Start that node. "+
+			"If the key is kept offline, choose “The owner key is kept offline” on the new node, or run “keyferry identity gen-csr” there.")
+	}
+	if made.Node != "" {
+		title += " for " + made.Node
+	} else {
+		v.Another = &base.Dialog{Action: "/cluster/invitations", Hidden: []base.Given{{Name: "hours", Value: strconv.Itoa(int(life.Hours()))}},
+			Button: "Invite another node"}
+	}
+	return v.Page(title, "/cluster", err)
+}
+
+func withdrawInvitation(c *base.Call) error {
+	f := c.ReadForm("withdraw")
+	if err := c.Member.Withdraw(c.Request().Context(), c.Actor, f.Value("hash")); err != nil {
+		return err
+	}
+	return c.Done("/cluster", fmt.Sprintf("The invitation %s has been withdrawn.", f.Value("hash")[:8]))
+}
+
+func votePage(c *base.Call, n cluster.Node) error {
+	d := base.Dialog{Title: "Remove vote from " + n.Name, Nav: "/cluster", Crumbs: []base.Crumb{{Text: n.Name, Path: paths.Node(n.Name)}},
+		Back: paths.Node(n.Name), Guide: "membership#votes-and-clusters-of-two-nodes",
+		Action: "/cluster/vote", Button: "Remove vote", Hidden: []base.Given{{Name: "node", Value: n.Name}, {Name: "vote", Value: "no"}},
+		Text: []string{"Changes no longer wait for this node. It keeps its keys, and people can still use it. Do this for one of two nodes before you switch it off, so that the other can continue alone."}}
+	if n.NoVote {
+		d.Title, d.Button, d.Hidden[1].Value = "Allow "+n.Name+" to vote", "Allow to vote", "yes"
+		d.Text = []string{"The cluster assigns votes automatically, to 1, 2, 3 or 5 nodes. This node can get one again."}
+	}
+	return c.Show(d.Page(base.NewForm("vote", nil)))
+}
+
+// setVote gives a node a vote, or takes it.
+func setVote(c *base.Call) error {
+	f := c.ReadForm("vote")
+	name, may := f.Text("node"), f.Text("vote") == "yes"
+	if !may && f.Text("vote") != "no" {
+		return httperr.Invalid("enter whether the node may vote")
+	}
+	if err := c.Member.SetVote(c.Request().Context(), c.Actor, name, may); err != nil {
+		return err
+	}
+	if may {
+		return c.Done("/cluster", fmt.Sprintf("Node %s may vote again.", name))
+	}
+	return c.Done("/cluster", fmt.Sprintf("Node %s no longer votes. Nothing else has changed.", name))
+}
+
+// removeNode is the earlier address for removing a node: the typed name also says which node it is.
+func removeNode(c *base.Call) error {
+	f := c.ReadForm("remove")
+	name := f.Text("name")
+	if _, ok := c.Member.State().Nodes[name]; !ok {
+		f.Fail("", "Type the name of the node to remove, exactly as in the table.")
+		return showCluster(c, f)
+	}
+	if err := PlainRemoval.act(c, name, f.Text("giveup") != ""); err != nil {
+		return c.ShowAgain(f, "", err, showCluster)
+	}
+	return nil
+}
+
+// A RemovedView is the data of the only page that a removed node still has.
+type RemovedView struct {
+	Node, Cluster, Module string
+	Since                 time.Time
+	Left                  *node.LeftBehind // nil where an administrator removed it
+}
+
+// removedPage is all that is left of the console of a node that was removed.
+func removedPage(c *base.Call) error {
+	since := c.Member.Removed()
+	if since.IsZero() {
+		return c.SeeOther("/")
+	}
+	v := RemovedView{c.Member.Name(), c.Member.State().Cluster.Name, c.Console.Node.AdminModule(), since, c.Member.Left()}
+	title := " was removed from its cluster"
+	if v.Left != nil {
+		title = " was left behind by its cluster"
+	}
+	return c.Show(base.Page{Name: "removed", Title: v.Node + title, Nav: "/removed", Data: v})
+}

@@ -1,0 +1,75 @@
+package nodepages
+
+import (
+	"fmt"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/node/nodekey"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+)
+
+type protectionView struct {
+	Node    string
+	Sealing nodekey.Sealing
+	TPM     string // the configuration names it
+	File    string // with the passphrase; the configuration names it
+	Nodes   []protectedNode
+	Min     int // characters of a passphrase
+}
+
+// A protectedNode is what a node says protects its key.
+type protectedNode struct {
+	Name, Path, Word string
+	Slots            []string // whose codes it stores
+}
+
+// NewProtectionView returns what protects the key of each node.
+func NewProtectionView(v *situation.Situation, sealing nodekey.Sealing, cfg nodekey.SealConfig) protectionView {
+	p := protectionView{Node: v.Node, Sealing: sealing, TPM: cfg.TPM, File: cfg.PassphraseFile, Min: nodekey.MinPassphrase}
+	stored := map[string][]string{}
+	for _, label := range v.SlotLabels() {
+		for _, name := range v.Tokens(label).Where(situation.Token.Stored).Nodes() {
+			stored[name] = append(stored[name], label)
+		}
+	}
+	for _, name := range v.Names() {
+		protector := v.State.Nodes[name].Protector
+		if name == v.Node {
+			protector = sealing.Protector
+		}
+		p.Nodes = append(p.Nodes, protectedNode{name, v.PageOn(name, "/protection"), base.ProtectorWord(protector), stored[name]})
+	}
+	return p
+}
+
+func protectionPage(c *base.Call) error { return showProtection(c, nil) }
+
+func showProtection(c *base.Call, f *base.Form) error {
+	n := c.Member.Node()
+	return c.Show(base.Page{Name: "protection", Title: "Protection of stored codes", Nav: "/hsm", Live: true, Form: f,
+		Data: NewProtectionView(c.Glance(), n.Sealing(), n.SealConfig())})
+}
+
+func protect(c *base.Call) error {
+	f := c.ReadForm("protect", "passphrase", "again")
+	by := f.Text("by")
+	if by == cluster.ByPassphrase {
+		if err := nodekey.CheckPassphrase(f.Code("passphrase")); err != nil {
+			f.Fail("passphrase", "%s", words.Sentence(err.Error()))
+		}
+		f.Twice("passphrase", "again", "passphrase")
+	}
+	if !f.OK() {
+		return showProtection(c, f)
+	}
+	if err := c.Member.Protect(c.Request().Context(), c.Actor, by, f.Code("passphrase")); err != nil {
+		field := ""
+		if by == cluster.ByPassphrase {
+			field = "passphrase"
+		}
+		return c.ShowAgain(f, field, err, showProtection)
+	}
+	return c.Done("/protection", fmt.Sprintf("The stored codes of %s are now protected by %s.", c.Member.Name(), c.Member.Node().Sealing().Where))
+}

@@ -1,0 +1,255 @@
+package nodepages
+
+import (
+	"fmt"
+	"net/url"
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+)
+
+// A nodeRemoval is one way to remove a node permanently. All share a page, which shows what the node holds and asks for its name.
+type nodeRemoval struct {
+	name  string // of its form, and in its path
+	title string
+	ask   string // for the name of the node
+	help  string // as base.Page.Guide
+	guide func(*situation.Situation, *nodeRemovalView)
+	act   func(c *base.Call, node string, giveUp bool) error
+}
+
+var (
+	// ReplacingRemoval combines the first two steps: it removes the broken node, and creates an invitation for its name.
+	ReplacingRemoval = &nodeRemoval{name: "replace", title: "Replace %s", ask: "To remove the node and invite its replacement, type its name: %s.",
+		guide: guideReplacing, help: "change-nodes#replace-a-broken-node",
+		act: func(c *base.Call, node string, giveUp bool) error {
+			made, err := c.Member.Replace(c.Request().Context(), c.Actor, node, giveUp, api.ReplacementTime)
+			return showInvited(c, made, err)
+		}}
+	PlainRemoval = &nodeRemoval{name: "remove", title: "Remove %s", ask: "To remove the node, type its name: %s.",
+		guide: guideRemoving, help: "change-nodes#remove-a-node",
+		act: func(c *base.Call, node string, giveUp bool) error {
+			if err := c.Member.Remove(c.Request().Context(), c.Actor, node, giveUp); err != nil {
+				return err
+			}
+			return c.Done("/cluster", fmt.Sprintf("Node %s has been removed. Its HSM and its keys were not changed.", node))
+		}}
+	StolenRemoval = &nodeRemoval{name: "stolen", title: "Declare %s stolen", ask: "To declare the node stolen, type its name: %s.",
+		guide: guideStolen, help: "stolen-node",
+		act: func(c *base.Call, node string, _ bool) error {
+			if err := c.Member.DeclareStolen(c.Request().Context(), c.Actor, node); err != nil {
+				return err
+			}
+			return c.Done("/cluster/stolen", fmt.Sprintf("%s has been removed from the cluster and can never join again. "+
+				"Now replace or revoke the keys that it held.", node))
+		}}
+)
+
+func nodeRemovalPath(departure, node string) string {
+	return "/cluster/" + departure + "/" + url.PathEscape(node)
+}
+
+// nodeRemovalView is the page of a removal. The kinds of removal differ only in its texts.
+type nodeRemovalView struct {
+	coverage.Theft
+	Mark  words.Mark // of the node, if it is a member
+	Title string
+	Form  string // its name
+	Path  string // of the form
+
+	Fallbacks []string // how to restore the keys that only this node has
+
+	About   string
+	Instead *alternative // the other kind of removal
+	Still   string       // what may help before keys are lost that only the node has
+	Happens []string     // when the button is pressed
+	Button  string       // empty: not now, see Cannot
+	Cannot  string
+	GiveUp  bool // custodians share the code of one of its tokens, so the user must confirm that its keys are lost
+	Steps   []step
+}
+
+// An alternative is a link after "If …".
+type alternative struct{ If, Do, Path string }
+
+// A step is an action that is left to the user.
+type step struct {
+	Do, Text   string
+	Done       bool
+	Link, Path string
+	Manages    bool // the link is for those who manage nodes
+}
+
+func (d *nodeRemoval) page(c *base.Call) error { return d.show(c, base.NewForm(d.name, nil)) }
+
+func (d *nodeRemoval) show(c *base.Call, f *base.Form) error {
+	t, err := c.Member.Theft(c.Param("node"))
+	if err != nil {
+		return err
+	}
+	if !t.Member && d != ReplacingRemoval {
+		return &cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("there is no node %q in this cluster", t.Node)}
+	}
+	return c.Show(d.PageOf(c.Await(), t, f))
+}
+
+// PageOf returns the form of this kind of removal, with what the cluster would lose.
+func (d *nodeRemoval) PageOf(s *situation.Situation, t coverage.Theft, f *base.Form) base.Page {
+	v := &nodeRemovalView{Theft: t, Title: fmt.Sprintf(d.title, t.Node), Form: d.name, Path: nodeRemovalPath(d.name, t.Node)}
+	if n, ok := s.State.Nodes[t.Node]; ok {
+		v.Mark = words.MemberMark(n, s.Seen[t.Node])
+	}
+	v.Fallbacks = catalog.Sentences(catalog.OnlyOn(s.State, t.Node))
+	d.guide(s, v)
+	return base.Page{Name: "gone", Title: v.Title, Nav: "/cluster", Guide: d.help, Form: f, Data: v}
+}
+
+// submit removes the node. The user must type its name, because this cannot be undone.
+func (d *nodeRemoval) submit(c *base.Call) error {
+	name := c.Param("node")
+	return c.ConfirmByName(d.name, name, d.ask, d.show, func(f *base.Form) error { return d.act(c, name, f.Text("giveup") != "") })
+}
+
+func guideRemoving(s *situation.Situation, v *nodeRemovalView) {
+	v.About, v.Still = "For a node that is no longer needed.", "Synchronize its keys first."
+	v.Held = slices.DeleteFunc(slices.Clone(v.Held), func(k coverage.TheftKey) bool { return len(k.Others) > 0 })
+	v.Instead = &alternative{"If it has been compromised,", "declare it stolen", nodeRemovalPath("stolen", v.Node)}
+	v.GiveUp = slices.ContainsFunc(v.Slots, func(s coverage.LossesSlot) bool { return s.Shared })
+	v.Happens = []string{"The other nodes refuse its connections, and people who are logged in on it cannot change anything.",
+		"Its vote, its tokens in slots and the trust in it are removed.", "Its HSM and the keys in it are not changed."}
+	if v.Button = "Remove node"; v.Node == s.Node {
+		v.Button, v.Cannot = "", "You are on "+v.Node+". Log in on another node to remove it."
+	}
+}
+
+func guideReplacing(s *situation.Situation, v *nodeRemovalView) {
+	v.About = "Replace a permanently broken node with a new machine under the same name."
+	v.Still = "If the HSM still works, start the node again and synchronize its keys first."
+	v.Held = slices.DeleteFunc(slices.Clone(v.Held), func(k coverage.TheftKey) bool { return len(k.Others) > 0 })
+	if v.Member {
+		v.Instead = &alternative{"If the node has been compromised,", "declare it stolen", nodeRemovalPath("stolen", v.Node)}
+	}
+	if v.Member && !v.Answers {
+		v.Button = "Remove node and create invitation"
+		v.GiveUp = slices.ContainsFunc(v.Slots, func(s coverage.LossesSlot) bool { return s.Shared })
+		v.Happens = []string{v.Node + " is removed from the cluster. The other nodes refuse its connections, even if it comes back.",
+			"Its vote and its tokens in slots are removed from the cluster.",
+			"You get an invitation for a new machine under the same name, valid for one day."}
+	}
+	v.Steps = replacingSteps(s, v)
+}
+
+// replacementTime is the period after joining in which a machine is shown as a replacement.
+const replacementTime = 7 * 24 * time.Hour
+
+// isReplacement reports whether a member has joined recently, after a node with its name was removed.
+func isReplacement(s *situation.Situation, name string) bool {
+	return s.Now.Sub(s.State.Nodes[name].Joined) < replacementTime && slices.ContainsFunc(s.State.Audit, func(e cluster.Entry) bool {
+		return e.Act == "node.remove" && e.Object == "node/"+name && e.Result == cluster.Done
+	})
+}
+
+// replacingSteps returns the steps of a replacement with their progress.
+func replacingSteps(s *situation.Situation, v *nodeRemovalView) []step {
+	entered, invited := v.Member && v.Answers && isReplacement(s, v.Node), false
+	for _, i := range s.State.Invites {
+		invited = invited || !v.Member && i.Node == v.Node && i.Used == "" && s.Now.Before(i.Expires)
+	}
+	var missing []string                     // slots that it still needs
+	for label, slot := range s.State.Slots { // for a failed node, the slots that it had; they are forgotten once it is removed
+		if _, has := slot.Seats[v.Node]; has == (v.Member && !entered) && len(slot.Seats) > 0 {
+			missing = append(missing, label)
+		}
+	}
+	slices.Sort(missing)
+	gaps := slices.ContainsFunc(s.Coverage, func(k coverage.KeyCoverage) bool {
+		p, ok := k.Nodes[v.Node]
+		return ok && p != coverage.Present && p != coverage.Unknown
+	})
+	remove := step{Do: "Remove " + v.Node + ".", Text: "The button above does this and the next step."}
+	switch {
+	case !v.Member:
+		remove = step{Do: remove.Do, Text: "The cluster has no node with this name.", Done: true}
+	case entered:
+		remove.Text, remove.Done = "The earlier machine was removed.", true
+	case v.Answers:
+		remove.Text = "The node is online. Stop its daemon, then open this page again."
+	}
+	invite := step{Do: "Invite " + v.Node + ".", Done: entered || invited}
+	switch {
+	case !invite.Done && v.Member:
+		invite.Text = "You get the invitation when you remove the node."
+	case !invite.Done:
+		invite.Text, invite.Link, invite.Path, invite.Manages = "Create an invitation for the same name.", "Add node",
+			"/cluster/invitations?node="+url.QueryEscape(v.Node), true
+	case !entered:
+		invite.Text = "There is an open invitation for this name."
+	}
+	labels := ""
+	if len(missing) > 0 {
+		labels = ": " + words.And(missing)
+	}
+	later := []step{
+		{Do: "Join the new machine to the cluster.", Done: entered,
+			Text: "Install Keyferry, write a configuration with the name " + v.Node +
+				" and the same addresses, and open WebConf on the new machine. It asks for the values from the invitation."},
+		{Do: "Create its slots.", Done: entered && len(missing) == 0,
+			Text: "Create each slot on it with the same label" + labels + ". For slots in shared mode, then set the custodians again."},
+		{Do: "Copy the keys.", Done: entered && len(missing) == 0 && !gaps, Link: "Key synchronization", Path: "/sync",
+			Text: "Slots that are synchronized automatically need no action. " +
+				"For each other slot, create a package for " + v.Node + " on a node that has the keys, and import it on " + v.Node + "."},
+		{Do: "Check the result.", Text: "When no keys are missing, start the applications on the new machine.", Link: "Key coverage", Path: "/coverage?show=gaps"},
+	}
+	for i, s := range later {
+		if s.Done {
+			later[i] = step{Do: s.Do, Done: true}
+		}
+	}
+	return append([]step{remove, invite}, later...)
+}
+
+// storedCodes says who can open the slots of a machine, by what protects the codes that it has stored.
+var storedCodes = map[string]string{
+	cluster.ByTPM:        "Its stored authentication codes are protected by its TPM. Anyone who has the whole machine may be able to activate slots in generated mode.",
+	cluster.ByPassphrase: "Its stored authentication codes are protected by a passphrase. Anyone who has only the machine cannot open them, unless it was running.",
+}
+
+func guideStolen(s *situation.Situation, v *nodeRemovalView) {
+	v.About = "For a node that has been compromised: it was stolen, or an attacker controls it."
+	v.Instead = &alternative{"If it is only broken,", "replace it", nodeRemovalPath("replace", v.Node)}
+	if v.Button = v.Title; v.Node == s.Node {
+		v.Button, v.Cannot = "", "You are on "+v.Node+". Log in on another node of the cluster."
+	}
+	packages, invites := "There are no pending packages.", "There are no open invitations."
+	if n := v.Packages; n > 0 {
+		packages = fmt.Sprintf("%s from it or for it %s withdrawn.", words.Plural(n, "package"), words.Are(n))
+	}
+	if n := v.Invites; n > 0 {
+		invites = fmt.Sprintf("%s %s withdrawn, because their codes may have been seen on %s.", words.Plural(n, "open invitation"), words.Are(n), v.Node)
+	}
+	v.Happens = []string{v.Node + " is removed from the cluster. The other nodes refuse its connections, " +
+		"and people who are logged in on it cannot change anything.",
+		"No node accepts packages from it, and its receiver keys are removed.", packages, invites,
+		"All API tokens are revoked, because their secrets may have been seen on " + v.Node + ".",
+		"All client secrets and enrollment codes end, too. Those programs cannot sign until you add them again.",
+		"Its identity keys and tokens are blocked, whatever name they use.", "Authentication codes of its tokens that custodians share can no longer be used.",
+		"The list of its keys is kept until each key is marked as resolved."}
+	codes, known := storedCodes[v.Protector]
+	if !known {
+		codes = "Anyone who has the machine or its disk may be able to activate slots in generated mode."
+	}
+	v.Steps = []step{
+		{Do: "Can its slots be activated?", Text: codes},
+		{Do: "Replace the keys", Text: "in these slots and revoke their certificates."},
+		{Do: "Change codes and passwords", Text: "that people entered there: authentication codes of manual slots, passwords of accounts."},
+		{Do: "Change the authentication codes of applications:", Text: "applications on that machine may have stored codes that are also used on other nodes."},
+		{Do: "If it held the owner key,", Text: "replace the owner of the cluster after this.", Link: "Identity keys", Path: "/identity/keys", Manages: true},
+	}
+}

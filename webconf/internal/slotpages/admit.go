@@ -1,0 +1,55 @@
+package slotpages
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/node/slots"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+)
+
+func admitSlot(c *base.Call) error {
+	return slotForm{name: "admit", show: showSlot}.run(c, func(ctx context.Context, label string, f *base.Form) (string, error) {
+		name := f.Text("node")
+		_, err := c.Member.Slots.Admit(ctx, c.Actor, label, name)
+		return fmt.Sprintf("%s has been admitted to slot %s. Its keys are now synchronized with this node as set for the slot.", name, label), err
+	})
+}
+
+// waitReason explains why a token waits for admission.
+func waitReason(g slots.Guest) string {
+	code := "people enter its authentication code there"
+	if g.Mode == cluster.Generated {
+		code = g.Node + " activates it without people"
+	}
+	if g.Custodians {
+		return fmt.Sprintf("%s created it. It joins the slot automatically once the custodians have taken part. "+
+			"Admit it only to use it without them.", words.ByWord(g.By))
+	}
+	if g.Lost.Mode != "" {
+		return fmt.Sprintf("%s created it, and %s; its security level is %s. %s", words.ByWord(g.By), code, levelNumber(g.Level), describeLostToken(g.Lost))
+	}
+	if len(g.Guards) == 0 {
+		return fmt.Sprintf("%s created it, and %s.", words.ByWord(g.By), code)
+	}
+	return fmt.Sprintf("%s created it, and %s; on %s, only people have the code.", words.ByWord(g.By), code, words.And(g.Guards))
+}
+
+// describeLostToken describes the guards of the lost token that a new one replaces after a restore.
+func describeLostToken(v cluster.Vacancy) string {
+	was := fmt.Sprintf("Before the restore, the token of %s was in %s mode", v.Node, slots.ModeName(slots.ModeOf(v.Mode, cluster.CodeFacts{Kept: v.Kept})))
+	if v.Level > cluster.LevelSoftware {
+		was += fmt.Sprintf(", with security level %d in module %s", v.Level, v.Module)
+	}
+	return was + "."
+}
+
+func levelNumber(level int) string {
+	if level == 0 {
+		return "not set"
+	}
+	return strconv.Itoa(level)
+}

@@ -1,0 +1,222 @@
+package slotpages
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/keyferry/keyferry/card/reader"
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/internal/web/httperr"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/custody"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/internal/cardprompt"
+	"github.com/keyferry/keyferry/webconf/paths"
+)
+
+type cardView struct {
+	custody.Card
+	Path string
+	Own  bool
+}
+
+func findCard(c *base.Call) (custody.Card, error) {
+	return custody.FindCard(c.Member.State(), c.Param("card"))
+}
+
+func cardPage(c *base.Call, k custody.Card) error {
+	return c.Show(CardPageOf(k, c.Actor.Name))
+}
+
+// CardPageOf returns the page of a smart card.
+func CardPageOf(k custody.Card, account string) base.Page {
+	return base.Page{Name: "onecard", Title: "Card " + k.Check, Nav: base.CardsPath, Live: true, Data: cardView{k, paths.Card(k.Check), k.Custodian == account}}
+}
+
+// cardDialogs holds the forms for a card, by the last segment of their path.
+var cardDialogs = map[string]func(*cluster.State, custody.Card) (base.Dialog, error){"hand-over": handOverDialog, "remove": removeCardDialog,
+	"spare": spareDialog, "replace": replaceDialog}
+
+func cardDialogPage(name string) func(*base.Call) error {
+	return func(c *base.Call) error { return showCardDialog(c, base.NewForm(name, nil)) }
+}
+
+func showCardDialog(c *base.Call, f *base.Form) error {
+	k, err := findCard(c)
+	if err != nil {
+		return err
+	}
+	d, err := cardDialogs[f.Name](c.Member.State(), k)
+	if err != nil {
+		return err
+	}
+	if k.Backups && (f.Name == "spare" || f.Name == "replace") {
+		for _, t := range c.Glance().BackupChange().Another {
+			d.Text = append(d.Text, "Afterwards: "+t.Text)
+		}
+	}
+	d.Nav, d.Back = base.CardsPath, paths.Card(k.Check)
+	d.Action, d.Crumbs = d.Back+"/"+f.Name, []base.Crumb{{Text: k.Check, Path: d.Back}}
+	return c.Show(d.Page(f))
+}
+
+func handOverDialog(s *cluster.State, k custody.Card) (base.Dialog, error) {
+	d := base.Dialog{Title: "Hand the card over", Guide: "custodians-and-cards#hand-a-card-over", Button: "Continue",
+		Text: []string{"Both people must be present, to change the PIN."}}
+	if slots := slices.Concat(k.Slots, k.Stray); len(slots) > 0 {
+		d.Text = append(d.Text, "The card takes its shares with it, so its new holder becomes a custodian of "+words.And(slots)+".")
+	}
+	if len(k.Slots) > 0 && len(s.Custodians[k.Custodian].Cards) > 1 {
+		d.Warning = k.Custodian + " has another card with these shares. " +
+			"It no longer counts in Keyferry afterwards, but the slots need a new authentication code to make it useless."
+	}
+	isOther := func(b cluster.BackupCard) bool { return b.Holder == k.Holder && b.Share > 0 && b.Check() != k.Check }
+	if k.Backups && slices.ContainsFunc(s.Backup.Cards.Known, isOther) {
+		d.Warning = strings.TrimSpace(d.Warning + " Another card of " + k.Holder +
+			" still opens backups afterwards: hand it over too, or choose the cards again without it.")
+	}
+	if k.ForSlots() {
+		people := []base.Choice{{Value: "", Words: "Select a person"}}
+		for _, name := range slices.Sorted(maps.Keys(s.Accounts)) {
+			if len(s.Custodians[name].Cards) == 0 && !s.Accounts[name].Disabled {
+				people = append(people, base.Choice{Value: name, Words: name})
+			}
+		}
+		d.Fields = append(d.Fields, base.Input{Name: "account", Label: "Account of the new holder",
+			Hint: "Only people who have no smart card yet are listed.", Type: "select", Choices: people})
+	}
+	if k.Holder != "" {
+		d.Fields = append(d.Fields, base.Input{Name: "holder", Label: "Name of the new holder",
+			Hint: "For backups, the card is now registered for " + k.Holder + "."})
+	}
+	return d, nil
+}
+
+func requestHandOver(c *base.Call, k custody.Card) error {
+	f := c.ReadForm("hand-over")
+	a, err := c.Member.Custody.Cards.AskHandOver(c.Actor, custody.HandOver{Point: k.Point, Account: f.Text("account"), Holder: f.Text("holder")})
+	if err != nil {
+		f.Fail("", "%s", words.Sentence(httperr.Classify(err).Message))
+		return showCardDialog(c, f)
+	}
+	return cardprompt.Redirect(c, a)
+}
+
+func removeCardDialog(s *cluster.State, k custody.Card) (base.Dialog, error) {
+	if k.Custodian == "" {
+		return base.Dialog{}, acts.Refuse("the card %s is not registered for a custodian", k.Check)
+	}
+	d := base.Dialog{Title: "Remove a lost card", Guide: "smart-cards#replace-a-lost-card", Button: "Remove card", Danger: true,
+		Text: []string{fmt.Sprintf("The card no longer gives the shares of %s. If it is found, %[1]s can register it again.", k.Custodian)}}
+	if len(k.Slots) > 0 {
+		d.Text = append(d.Text, "A security officer then has to give "+words.And(k.Slots)+" a new authentication code, which makes the card useless.")
+	}
+	if k.Backups {
+		d.Text = append(d.Text, "The card also opens the keys in backups until a security officer replaces it there.")
+	}
+	var locked []string
+	for _, share := range s.SharesOn(k.Point) {
+		if s.Holds(share.Slot, k.Custodian, share.Split) == nil && len(s.CardsOf(share.Share)) == 1 && s.Live(share.Slot, share.Split) <= share.Split.Threshold {
+			locked = slices.Compact(append(locked, share.Slot))
+		}
+	}
+	if len(locked) > 0 {
+		d.Warning = "Too few custodians are left to activate " + words.And(locked) + ". Copy the keys elsewhere before it closes."
+	}
+	return d, nil
+}
+
+func removeCustodianCard(c *base.Call, k custody.Card) error {
+	if err := c.Member.Custody.Cards.Remove(c.Request().Context(), c.Actor, k.Point); err != nil {
+		return c.ShowAgain(c.ReadForm("remove"), "", err, showCardDialog)
+	}
+	if k.Custodian == c.Actor.Name {
+		return c.Done("/account", "The card has been removed. You can register another one now.")
+	}
+	return c.Done(base.CardsPath, "The card has been removed. "+k.Custodian+" can register another one under “Your account”.")
+}
+
+func spareDialog(_ *cluster.State, k custody.Card) (base.Dialog, error) {
+	d := base.Dialog{Title: "Register a spare card for backups", Guide: "custodians-and-cards#register-a-spare-card", Button: "Continue",
+		Text: []string{"Only the spare is needed. Both cards together count as one person: " + k.Holder + "."}}
+	if k.Backups {
+		d.Text = append(d.Text, "A new backup key is created for all cards. Older backups do not open with the spare.")
+	}
+	return d, forBackups(k)
+}
+
+func replaceDialog(s *cluster.State, k custody.Card) (base.Dialog, error) {
+	d := base.Dialog{Title: "Replace a lost card for backups", Guide: "smart-cards#replace-a-lost-card", Button: "Continue",
+		Text: []string{"Have the new card of " + k.Holder + " ready."}}
+	if k.Backups {
+		d.Warning = "A new backup key is created without the lost card. Older backups still open with it, and not with the new one."
+		if len(s.Policies) > 0 {
+			d.Text = append(d.Text, "If this needs approval, remove the lost card from the list afterwards.")
+		}
+	}
+	return d, forBackups(k)
+}
+
+func forBackups(k custody.Card) error {
+	if k.Holder == "" {
+		return acts.Refuse("the card %s is not registered for backups", k.Check)
+	}
+	return nil
+}
+
+// requestSpare returns the handler that starts to register a spare or a replacement for a backup card.
+func requestSpare(as string) func(*base.Call) error {
+	return func(c *base.Call) error {
+		k, err := findCard(c)
+		if err == nil {
+			err = forBackups(k)
+		}
+		if err == nil && k.Backups {
+			err = c.Member.Backups.ReviewSpare(c.Request().Context(), c.Actor)
+		}
+		if err != nil {
+			return err
+		}
+		r, err := c.Member.Backups.AskCard(c.Actor, k.Holder)
+		if err != nil {
+			return err
+		}
+		return c.SeeOther(backupCardPath(r) + "?" + as + "=" + k.ID())
+	}
+}
+
+func pinPage(c *base.Call) error { return showPIN(c, nil) }
+
+func showPIN(c *base.Call, f *base.Form) error {
+	step := cardprompt.Step{Title: "Change the PIN of a card", Nav: base.CardsPath, Guide: "custodians-and-cards#change-a-pin",
+		Text: "The card can be a custodian’s, one for backups, or any other, such as that of an HSM’s administrator. It need not be registered."}
+	step.Prompt = cardprompt.Complete(c, cardprompt.Prompt{NewPIN: true, Button: "Change PIN", Path: base.PINPath, Back: base.CardsPath}, f)
+	return c.Show(step.Page(f))
+}
+
+func changeCardPIN(c *base.Call) error {
+	f := cardprompt.ReadForm(c)
+	id := cardprompt.ChosenCard(f)
+	if checkNewPIN(f); !f.OK() {
+		return showPIN(c, f)
+	}
+	name, err := c.Member.Cards.ChangePIN(c.Request().Context(), c.Actor, id, f.Code("pin"), f.Code("new"))
+	if err != nil {
+		field := cardprompt.PINField(f)
+		if reader.CodeOf(err) == reader.BadPIN { // either PIN can have the wrong length
+			field = ""
+		}
+		return c.ShowAgain(f, field, err, showPIN)
+	}
+	return c.Done(base.CardsPath, "The PIN of the card "+name+" has been changed, and the new one works.")
+}
+
+func checkNewPIN(f *base.Form) {
+	f.Twice("new", "again", "new PIN")
+	if f.Secret("pin") != "" && (f.Secret("new") == "" || f.Secret("new") == f.Secret("pin")) {
+		f.Fail("new", "Choose a PIN that differs from the current one.")
+	}
+}

@@ -1,0 +1,310 @@
+package slotpages
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/keys/presets"
+	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/node"
+	"github.com/keyferry/keyferry/node/slots"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+)
+
+// A SlotFormView is the data of the form that creates a slot.
+type SlotFormView struct {
+	Nodes   base.NodeChoice
+	Modules []base.Choice       // empty if there is nothing to choose
+	Serial  string              // of an existing token
+	Module  string              // the module of that token
+	Guards  situation.SomeNodes // on which people have the code of a slot with this label
+	Shared  bool                // custodians share its code on one of them
+	Travels string              // how its keys are synchronized, if the slot exists already
+	Return  slots.Return        // what is reinstated on this node
+	Covered bool                // automatic synchronization needs approval
+	Lost    []cluster.Vacancy   // tokens whose places are free after a restore
+
+	For    presets.Preset // zero if none is chosen
+	Notes  []string       // on its proposal
+	Uses   []base.Choice  // empty if the form does not set the purposes
+	Unused []base.Crumb   // tokens that can be taken over
+	Sent   bool           // the form shows what was entered, whatever a slot with that label has
+
+	NoCode    bool   // the cluster has no recovery code
+	HasDomain bool   // the slot has a key domain
+	NoDomain  string // why it cannot get one here
+	Hardware  bool   // the module has passed the test for one, and is not software
+
+	// Of a token that is taken over.
+	Apps  []string // that use the slot here
+	GoTo  []string // nodes to which its keys would go at once
+	Seen  int      // keys that it shows without a login; it may have more
+	Fixed bool     // only the HSM's own tools can change its code
+	Named string   // hsm.Maker.Named
+	Form  string   // what codes of this HSM look like, where that is special
+}
+
+func newSlotPage(c *base.Call) error {
+	f := base.NewForm("slot", nil)
+	for _, field := range []string{"for", "label", "module", "serial", "mode"} {
+		if value := c.QueryParam(field); value != "" {
+			f.Values.Set(field, value)
+		}
+	}
+	if run, ok := c.ResumedRun(); ok { // what the form asks depends on them
+		maps.Copy(f.Values, run.Values)
+	}
+	if c.Member.Slots.KeepsCode(f.Text("label"), f.Text("serial")) { // no user knows that code
+		f.Values.Del("serial")
+	}
+	return showNewSlot(c, f)
+}
+
+func showNewSlot(c *base.Call, f *base.Form) error {
+	ctx, s, title := c.Request().Context(), c.Glance(), "Create slot"
+	n := slots.NewSlot{Label: f.Text("label"), Module: f.Text("module"), Serial: f.Text("serial")}
+	var nodes base.NodeChoice
+	if n.Serial == "" && c.QueryParam("serial") == "" && !actsHere(c) { // a token that exists is on one node
+		nodes = c.ChooseNodes("slot", func(node string) base.NodeOffer { return OfferNewSlot(s, n.Label, node) })
+	} else if len(s.State.Nodes) > 1 {
+		title += " on " + s.Node
+	}
+	_, resumed := c.ResumedRun()
+	sent := resumed || c.Request().Method == http.MethodPost
+	var notes []string
+	if !sent && f.Text("for") != "" {
+		var err error
+		if notes, err = propose(c, f, n); err != nil {
+			return err
+		}
+	}
+	v := NewSlotFormView(s, f, nodes, c.Member.Node().Modules(), base.Shown(c, c.Member.Slots.Return(ctx, n)))
+	v.Sent, v.Notes = sent, notes
+	if v.For, _ = presets.Named(f.Text("for")); v.For.Name != "" && v.Sets() && c.Member.Slots.UsesObstacle(c.Actor) == "" {
+		v.Uses = useChoices(f)
+	}
+	if v.Serial == "" && v.Travels == "" {
+		v.Unused = unusedTokens(c, v.For.Name)
+	}
+	v.HasDomain = s.State.Labeled(n.Label).Domain.ID != ""
+	if v.Hardware, v.NoDomain = c.Member.Modules.ForDomains(v.Module); len(s.State.Backup.KeyLock()) == 0 {
+		v.NoCode, v.NoDomain = true, "it needs a recovery code, which a security officer creates under Backups"
+	}
+	if v.Serial != "" {
+		title = "Take over token"
+		v.Seen, v.Fixed = c.Member.Slots.Shown(ctx, v.Module, v.Serial), c.Member.Slots.FixedCodes(ctx, v.Module)
+		v.Form = c.Member.Slots.CodeForm(ctx, v.Module)
+		if v.Named = c.Member.Slots.Named(v.Module); v.Named != "" { // its fields say it
+			v.Form = ""
+		}
+	}
+	return c.Show(base.Page{Name: "newslot", Title: title, Nav: "/slots", Form: f, Data: v})
+}
+
+// OfferNewSlot returns how the form for a new slot offers a node.
+func OfferNewSlot(s *situation.Situation, label, node string) base.NodeOffer {
+	if _, has := s.State.Slots[label].Seats[node]; has {
+		return base.NodeOffer{Note: "has this slot"}
+	}
+	return base.NodeOffer{Selected: true} // also if it is offline, so that the results show what is left to do
+}
+
+// NewSlotFormView proposes the mode that the other nodes have, if the slot exists. An adopted token keeps its code and keys unless the
+// user chooses otherwise. A returning token gets its former mode.
+func NewSlotFormView(s *situation.Situation, f *base.Form, nodes base.NodeChoice, modules []string, back slots.Return) SlotFormView {
+	label, taken := f.Text("label"), f.Text("serial") != ""
+	slot, there := s.State.Slots[label]
+	tokens := s.Tokens(label)
+	v := SlotFormView{Nodes: nodes, Serial: f.Text("serial"), Module: cmp.Or(f.Text("module"), back.Module),
+		Apps: slots.AppsOf(s.State, label, s.Node), Return: back,
+		Guards: tokens.Where(func(t situation.Token) bool { return !t.Generated() }).Nodes(),
+		Shared: len(tokens.In(cluster.Shared)) > 0, Covered: s.State.GuardsTravel()}
+	proposer := s.Node
+	for _, name := range s.Names() {
+		lost, vacant := slot.Vacancy(name)
+		if !vacant || len(nodes.Nodes) == 0 && name != s.Node {
+			continue
+		}
+		if v.Lost = append(v.Lost, lost); lost.Guarded() { // the proposal must not weaken any of them
+			proposer = name
+		}
+		if name == s.Node {
+			v.Module = cmp.Or(v.Module, lost.Module)
+		}
+	}
+	v.Modules = moduleChoices(s, modules, len(nodes.Nodes) > 0, v.Module)
+	usual := slots.UsualSync(s.State, label)
+	if taken || back.KeepsCode {
+		usual = cluster.ByHand
+		v.GoTo = slots.GoAtOnce(s.State, label, s.Node, v.Serial)
+	}
+	if there {
+		v.Travels, usual = words.TravelWords(slot.Sync), cmp.Or(slot.Sync.Mode, cluster.ByHand)
+	} else if back.Sync != nil {
+		v.Travels, usual = words.TravelWords(*back.Sync), cmp.Or(back.Sync.Mode, cluster.ByHand)
+	}
+	if f.Value("sync") == "" && usual != cluster.ByDevice {
+		f.Values.Set("sync", usual)
+	}
+	if f.Value("mode") == "" {
+		f.Values.Set("mode", cmp.Or(back.Mode, slots.ProposedMode(slot, proposer, taken)))
+		if f.Value("mode") == cluster.Shared {
+			f.Values.Set("mode", cluster.Manual)
+		}
+	}
+	return v
+}
+
+// moduleChoices offers the modules of this node. A form for several nodes also offers those that other nodes use, and by default
+// leaves the choice to each node, because their modules may differ.
+func moduleChoices(s *situation.Situation, here []string, several bool, chosen string) []base.Choice {
+	names := slices.Clone(here)
+	for _, slot := range s.State.Slots {
+		for _, seat := range slot.Seats {
+			if several && !slices.Contains(names, seat.Module) {
+				names = append(names, seat.Module)
+			}
+		}
+	}
+	if len(names) < 2 {
+		return nil
+	}
+	slices.Sort(names[len(here):])
+	list := base.Choices(names)
+	if several {
+		return slices.Insert(list, 0, base.Choice{Words: "Default of each node"})
+	}
+	for i := range list {
+		list[i].Chosen = list[i].Value == chosen
+	}
+	return list
+}
+
+// Sets reports whether the form has the settings that belong to the whole slot.
+func (v SlotFormView) Sets() bool { return v.Travels == "" || v.Sent }
+
+// Asks reports whether the page asks what the slot is for.
+func (v SlotFormView) Asks() bool { return v.For.Name == "" && v.Travels == "" && !v.Sent }
+
+// Proposes reports whether the page sums up a proposal, and folds its fields.
+func (v SlotFormView) Proposes() bool { return v.For.Name != "" && v.Travels == "" && !v.Sent }
+
+// ModeChoices returns the modes of a new token, or of one that is taken over.
+func (v SlotFormView) ModeChoices(f *base.Form) []modeChoice {
+	list := []modeChoice{{Mode: cluster.Generated}, {Mode: cluster.Manual}}
+	if v.Serial != "" {
+		const stays = "the authentication code stays"
+		generated := modeChoice{Mode: cluster.Generated, Note: "the authentication code is replaced", Off: v.Fixed}
+		if v.Fixed {
+			generated.Note = "only the HSM’s own tools can change the authentication code"
+		}
+		list = []modeChoice{{Mode: cluster.Manual, Note: stays}, {Mode: slots.Kept, Note: stays}, generated}
+	}
+	for i := range list {
+		list[i].Checked = f.Value("mode") == list[i].Mode && !list[i].Off
+	}
+	return list
+}
+
+// LostNotes returns notes on how the lost tokens were guarded, and what follows from that.
+func (v SlotFormView) LostNotes() (notes []string) {
+	advice := "Another mode needs a security officer."
+	for _, lost := range v.Lost {
+		notes = append(notes, describeLostToken(lost))
+		if lost.Level > cluster.LevelSoftware {
+			advice = "Another mode or module needs a security officer."
+		}
+	}
+	if slices.ContainsFunc(v.Lost, func(lost cluster.Vacancy) bool { return lost.Mode == cluster.Shared }) {
+		notes = append(notes, "Choose manual mode and a temporary authentication code, which its custodians then replace.")
+	}
+	if len(notes) == 0 {
+		return nil
+	}
+	return append(notes, advice)
+}
+
+// WasGuarded reports whether people had the code of a lost token.
+func (v SlotFormView) WasGuarded() bool { return slices.ContainsFunc(v.Lost, cluster.Vacancy.Guarded) }
+
+func newSlot(c *base.Call) error {
+	f := c.ReadForm("slot", "code", "again", "present")
+	n := slots.NewSlot{Label: f.Text("label"), Module: f.Text("module"), Mode: f.Text("mode"), Serial: f.Text("serial"),
+		Code: f.FullCode("present"), Sync: f.Text("sync"), Domain: f.Text("domain") != "", Uses: f.Values["use"],
+		ReplaceCode: f.Text("replace_code") != "", OpenAlone: f.Text("open_alone") != "", SendKeys: f.Text("send_keys") != ""}
+	switch back := c.Member.Slots.Return(c.Request().Context(), n); {
+	case back.Sync != nil: // the form offered a choice only if it did not know the label yet
+		n.Sync = ""
+	case n.Serial == "" && !back.KeepsCode:
+		n.Sync = cmp.Or(n.Sync, slots.UsualSync(c.Member.State(), n.Label))
+	}
+	if n.Serial == "" && n.Mode == cluster.Manual {
+		n.Code = f.Code("code")
+		if err := node.CheckCode(n.Code); err != nil {
+			f.Fail("code", "%s", words.Sentence(err.Error()))
+		}
+		f.Twice("code", "again", "authentication code")
+	}
+	if f.Text("for") != "" {
+		checkProposed(c, f, n)
+	}
+	if !f.OK() {
+		return showNewSlot(c, f)
+	}
+	if err := c.Member.Slots.Create(c.Request().Context(), c.Actor, n); err != nil {
+		if f.MarkUnconfirmed(err) {
+			return showNewSlot(c, f)
+		}
+		return c.ShowAgain(f, newSlotField(n, err), err, showNewSlot)
+	}
+	if len(n.Uses) > 0 && !slices.Equal(n.Uses, c.Member.State().Slots[n.Label].Partition.Uses) {
+		c.Warn("Slot " + n.Label + " keeps its earlier allowed purposes.")
+	}
+	return c.Done(afterNewSlot(f.Text("for"), n), newSlotNote(c, n))
+}
+
+// newSlotNote describes the result of creating a slot, and the next step.
+func newSlotNote(c *base.Call, n slots.NewSlot) string {
+	note := fmt.Sprintf("Slot %s is ready on %s.", n.Label, c.Member.Name())
+	if resumed := slots.Resumed(c.Member.State(), n.Label, c.Member.Name()); resumed != "" {
+		note += " " + resumed
+	}
+	slot, onAll := c.Member.State().Slots[n.Label], len(c.Review.Nodes) == len(c.Member.State().Nodes)
+	if onAll && slot.Domain.ID != "" && !slot.OutsideDomain(c.Member.Name()) && !slot.Domain.HasSpare() { // no node is left to join in time
+		note += " It has a key domain, for which you should create a spare code under “Domain settings”."
+	} else if domain := slots.InDomain(c.Member.State(), n.Label, c.Member.Name(), time.Now()); domain != "" {
+		note += " " + domain
+	}
+	if n.Serial != "" && c.Member.Keys.Look(c.Request().Context(), n.Label) == nil {
+		s := c.Member.State()
+		if keys := len(s.Keys[n.Label][c.Member.Name()].Keys); keys > 0 && s.Slots[n.Label].Sync.Mode != cluster.Automatic {
+			note += fmt.Sprintf(" It holds %s. Other nodes get these keys only if somebody releases or copies them.", words.Plural(keys, "key"))
+		}
+	}
+	if v, err := c.Member.Slots.One(n.Label); err == nil && v.Waits && v.Custodians {
+		note += " It gets no keys until its custodians have taken part under “Activation”, within an hour."
+	} else if err == nil && v.Waits {
+		note += " No keys are copied to or from this node until a security officer admits it."
+	}
+	return note
+}
+
+// newSlotField returns the field that an error of Create is about, or "" if it is about the module.
+func newSlotField(n slots.NewSlot, err error) string {
+	switch {
+	case n.Serial != "" && (base.IsWrongCode(err) || len(n.Code) == 0):
+		return "present"
+	case base.IsWrongCode(err):
+		return "code"
+	case errors.Is(err, cluster.Invalid), errors.Is(err, cluster.Conflict), n.Label == "":
+		return "label"
+	}
+	return ""
+}

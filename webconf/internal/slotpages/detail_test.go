@@ -1,0 +1,54 @@
+package slotpages
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/node/slots"
+	"github.com/keyferry/keyferry/webconf/internal/pagetest"
+)
+
+func TestSlotOffers(t *testing.T) {
+	seats := func(change func(*cluster.Seat)) func(*cluster.Slot) {
+		return func(slot *cluster.Slot) {
+			for name, seat := range slot.Seats {
+				change(&seat)
+				slot.Seats[name] = seat
+			}
+		}
+	}
+	mode := func(mode string) func(*cluster.Slot) { return seats(func(s *cluster.Seat) { s.Mode = mode }) }
+	for name, c := range map[string]struct {
+		change  func(*cluster.Slot)
+		modules string
+		want    string // mode and module, or the link
+		note    string
+	}{
+		"generated":         {mode(cluster.Generated), "luna softhsm", "generated softhsm", ""},
+		"another module":    {mode(cluster.Generated), "luna", "generated luna", ""},
+		"unknown modules":   {mode(cluster.Generated), "luna nss", "/new-slot?label=Slot01", "several modules"},
+		"manual":            {mode(cluster.Manual), "softhsm", "manual softhsm", ""},
+		"shared":            {mode(cluster.Shared), "softhsm", "manual softhsm", "set the custodians"},
+		"a key domain":      {func(s *cluster.Slot) { s.Domain.ID = "d" }, "softhsm", "generated softhsm", "key domain"},
+		"by package file":   {func(s *cluster.Slot) { s.Sync.Mode = cluster.ByHand }, "softhsm", "generated softhsm", "not copied until"},
+		"one token for all": {seats(func(s *cluster.Seat) { s.Serial = "1" }), "softhsm", "/hsm", "take over"},
+		"after a restore":   {func(s *cluster.Slot) { s.Vacant = append(s.Vacant, cluster.Vacancy{Node: "node1"}) }, "softhsm", "/new-slot?label=Slot01", "lost"},
+	} {
+		v := pagetest.PlainSituation(3, 1, 0)
+		slot := v.State.Slots["Slot01"]
+		delete(slot.Seats, "node1")
+		slot.Sync.Mode = cluster.Automatic
+		seats(func(s *cluster.Seat) { s.Serial = s.Node })(&slot)
+		c.change(&slot)
+		v.State.Slots["Slot01"] = slot
+		o := newSlotOffer(v, "Slot01", strings.Fields(c.modules), slots.Return{})
+		got, notes := o.Link.Path, strings.Join(o.Notes, " ")
+		if got == "" {
+			got = o.Mode + " " + o.Module
+		}
+		if got != c.want || !strings.Contains(notes, c.note) || c.note == "" && notes != "" {
+			t.Errorf("%s: %s, %q", name, got, notes)
+		}
+	}
+}

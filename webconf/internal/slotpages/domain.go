@@ -1,0 +1,202 @@
+package slotpages
+
+import (
+	"errors"
+	"fmt"
+	"net/url"
+
+	"github.com/keyferry/keyferry/internal/keys/domains"
+	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/node/restore"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/internal/cardprompt"
+	"github.com/keyferry/keyferry/webconf/paths"
+)
+
+type domainView struct {
+	domains.View
+	s    *situation.Situation
+	Step string // of the form; empty if this node has none
+	Path string
+
+	NewSpare string // a spare code to write down
+	BySpare  bool   // the form relocks with the spare code
+
+	Open   *restore.Opened // waits for smart cards
+	Prompt *cardprompt.Prompt
+}
+
+// domainSteps has the title, the explanation and the result of each ceremony.
+var domainSteps = map[string]struct{ Title, Text, done string }{
+	domains.Create: {"Create key domain", "The private keys of this slot can then go only to tokens in the domain, which join with their SO PINs. " +
+		"Keys that exist are protected from now on, and could have been copied before. " +
+		"Until you add a spare code, a lost recovery code would keep them out of new backups and tokens.",
+		"Slot %s has a key domain. Let the other tokens join it, and then create a spare code."},
+	domains.Join: {"Join key domain", "Root on this node could take all keys of the slot during the ceremony, so make sure that you trust the machine.",
+		"The token is in the key domain of slot %s."},
+	domains.Relock: {"Relock key domain", "The current recovery code or smart cards then open the domain, and new backups have the keys of its current tokens.",
+		"The current recovery code opens the key domain of slot %s."},
+	domains.Replace: {"Replace key domain", "A stolen HSM cannot open what is wrapped for the new domain. The other tokens get no keys until each has joined it.",
+		"Slot %s has a new key domain. Let the other tokens join it."},
+	domains.AddSpare: {"Confirm spare code", "Type the new spare code from the paper. It counts only after this step, and replaces any earlier one.",
+		"The spare code opens the key domain of slot %s. Write its check value on the paper, too."},
+	domains.RemoveSpare: {"Remove spare code", "If the recovery code or a required smart card is then lost, the private keys cannot reach a new backup or token. " +
+		"Destroy the paper, because it still works with earlier copies of the cluster's data.", "The key domain of slot %s no longer has a spare code."},
+}
+
+// NewDomainView shows the form for a step, or for the one that is due on this node.
+func NewDomainView(s *situation.Situation, d domains.View, step string) domainView {
+	v := domainView{View: d, s: s, Path: paths.Domain(d.Slot)}
+	for _, step := range []string{step, domains.Relock, domains.Join, domains.Create} {
+		if _, possible := d.Needs[step]; possible {
+			v.Step = step
+			break
+		}
+	}
+	return v
+}
+
+// Asks returns the secrets that the form asks for.
+func (v domainView) Asks() domains.Needs { return v.Needs[v.Step] }
+
+// Confirms reports whether the form needs a confirmation.
+func (v domainView) Confirms() bool {
+	return v.Step == domains.Create || v.Step == domains.Replace || v.Step == domains.RemoveSpare
+}
+
+// Offers reports whether the page offers a step: it is possible, and no other form is shown.
+func (v domainView) Offers(step string) bool {
+	_, possible := v.Needs[step]
+	return possible && (v.Step == "" || v.Step == domains.Join && !domains.ChangesToken(step))
+}
+
+// Title and Text describe the form.
+func (v domainView) Title() string { return domainSteps[v.Step].Title }
+func (v domainView) Text() string  { return domainSteps[v.Step].Text }
+
+// On returns the address of this page on a node.
+func (v domainView) On(node string) string { return v.s.PageOn(node, v.Path) }
+
+// SlotPath returns the page of the slot, or the list if the slot has no token.
+func (v domainView) SlotPath() string {
+	if len(v.Tokens) == 0 {
+		return "/slots"
+	}
+	return paths.Slot(v.Slot)
+}
+
+// Page returns the view as a page, with the values of f.
+func (v domainView) Page(f *base.Form) base.Page {
+	return cardprompt.ReloadUntilCard(base.Page{Name: "slotdomain", Title: "Key domain", Nav: "/slots",
+		Crumbs: []base.Crumb{{Text: v.Slot, Path: v.SlotPath()}}, Form: f, Data: v}, v.Prompt)
+}
+
+func domainPage(c *base.Call) error {
+	return showDomain(c, base.NewForm("domain", map[string]string{"step": c.QueryParam("step"), "with": c.QueryParam("with")}))
+}
+
+func showDomain(c *base.Call, f *base.Form) error {
+	d, err := c.Member.Domains.View(c.Member.State(), c.Param("label"))
+	if err != nil {
+		return err
+	}
+	if d.Opens { // also without a token here: a new code is shown only on the node of the login
+		d.Needs[domains.AddSpare] = domains.Needs{Code: true}
+		if d.Spare != nil {
+			d.Needs[domains.RemoveSpare] = domains.Needs{Code: true}
+		}
+	}
+	v := NewDomainView(c.Glance(), d, f.Text("step"))
+	v.BySpare = v.Asks().Spare && f.Text("with") == "spare"
+	return c.Show(v.Page(f))
+}
+
+// newSpareCode shows a new spare code, once. It is typed back on another page, so that it cannot be copied from this one.
+func newSpareCode(c *base.Call) error {
+	label, f := c.Param("label"), c.ReadForm("domain")
+	code, err := c.Member.Domains.NewSpare(c.Request().Context(), c.Actor, label)
+	if err != nil {
+		return err
+	}
+	defer clear(code)
+	return c.Show(domainView{View: domains.ViewOf(c.Member.State(), label), Path: paths.Domain(label), NewSpare: string(code)}.Page(f))
+}
+
+func holdCeremony(c *base.Call) error {
+	label, f := c.Param("label"), c.ReadForm("domain", "recovery", "previous", "spare", "officer")
+	q := domains.Request{Step: f.Text("step"), Code: f.Code("recovery"), Previous: f.Code("previous"), Officer: f.Code("officer"),
+		Spare: f.Code("spare"), Confirm: f.Text("confirm") != ""}
+	v, err := c.Member.Domains.Run(c.Request().Context(), c.Actor, label, q)
+	switch {
+	case f.MarkUnconfirmed(err):
+		return showDomain(c, f)
+	case err != nil:
+		return c.ShowAgain(f, CeremonyField(err), err, showDomain)
+	case v.Cards != nil:
+		return c.SeeOther(domainCardsPath(label, v.Cards.ID))
+	}
+	return c.Done(paths.Domain(label), fmt.Sprintf(domainSteps[q.Step].done, label))
+}
+
+// CeremonyField returns the field that an error is about, or "".
+func CeremonyField(err error) string {
+	if _, is := errors.AsType[domains.WrongPrevious](err); is {
+		return "previous"
+	}
+	if _, is := errors.AsType[domains.WrongSpare](err); is {
+		return "spare"
+	}
+	if _, is := errors.AsType[restore.WrongCode](err); is {
+		return "recovery"
+	}
+	if _, is := errors.AsType[domains.WrongOfficer](err); is {
+		return "officer"
+	}
+	return ""
+}
+
+func domainCardsPath(label, id string) string {
+	return paths.Domain(label) + "/cards/" + url.PathEscape(id)
+}
+
+func domainCardsPage(c *base.Call) error { return showDomainCards(c, nil) }
+
+func showDomainCards(c *base.Call, f *base.Form) error {
+	label := c.Param("label")
+	r, err := c.Member.Restores.Opened(c.Actor, c.Param("id"))
+	if err != nil {
+		return err
+	}
+	v := domainView{View: domains.ViewOf(c.Member.State(), label), Path: domainCardsPath(label, r.ID), Open: &r}
+	if v.Prompt = cardprompt.ForBackup(c, r, v.Path, f); v.Prompt == nil {
+		return c.SeeOther(paths.Domain(label))
+	}
+	return c.Show(v.Page(f))
+}
+
+// submitDomainCard accepts the answer of a card. The last one completes the ceremony.
+func submitDomainCard(c *base.Call) error {
+	return cardprompt.GiveToBackup(c, c.Param("id"), domainCardsPath(c.Param("label"), c.Param("id")), showDomainCards, func() error {
+		return c.Done(paths.Domain(c.Param("label")), "The ceremony is complete.")
+	})
+}
+
+// DomainTrouble says what keeps the slot's key domain from protecting its keys, or "".
+func (d slotData) DomainTrouble() string {
+	if d.Slot.Domain.ID == "" {
+		return ""
+	}
+	v := domains.ViewOf(d.s.State, d.Slot.Label)
+	for _, t := range v.Tokens {
+		if !t.Joined {
+			return "The token of " + t.Node + " is not in it."
+		}
+		if t.Exposed > 0 {
+			return "It does not protect all keys on " + t.Node + "."
+		}
+	}
+	if !v.Opens {
+		return "It must be relocked."
+	}
+	return ""
+}

@@ -1,0 +1,56 @@
+package slotpages
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+)
+
+var levelWords = map[int]string{
+	0:                      "Not set",
+	cluster.LevelSoftware:  "1: software",
+	cluster.LevelCertified: "2: HSM with a lower certification",
+	cluster.LevelHighest:   "3: HSM with FIPS 140-2 level 2, EAL4+, or higher",
+}
+
+func levelWord(level int) string { return levelWords[level] }
+
+// LevelNodes returns the nodes whose tokens have a selectable security level.
+func (v slotData) LevelNodes() []base.Choice {
+	return base.Choices(slices.DeleteFunc(slices.Sorted(maps.Keys(v.Slot.Seats)), func(node string) bool { return v.Seat(node).Software }))
+}
+
+// ThroughSoftware returns the nodes whose backups of the slot pass through software despite its level.
+func (v slotData) ThroughSoftware() []string { return coverage.ThroughSoftware(v.Slot) }
+
+// SlotsThroughSoftware returns the slots that have such a node.
+func SlotsThroughSoftware(s *cluster.State) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.Slots)), func(label string) bool { return len(coverage.ThroughSoftware(s.Slots[label])) == 0 })
+}
+
+// Levels returns the selectable security levels.
+func (SlotActionView) Levels() (list []base.Choice) {
+	for level := cluster.LevelHighest; level >= 0; level-- {
+		list = append(list, base.Choice{Value: strconv.Itoa(level), Words: levelWord(level)})
+	}
+	return list
+}
+
+func setLevel(c *base.Call) error {
+	return slotForm{name: "level", field: "level"}.run(c, func(ctx context.Context, label string, f *base.Form) (string, error) {
+		name := f.Text("node")
+		level, err := strconv.Atoi(f.Text("level"))
+		if err != nil {
+			f.Fail("level", "Choose a security level.")
+			return "", nil
+		}
+		_, err = c.Member.Slots.SetLevel(ctx, c.Actor, label, name, level)
+		return fmt.Sprintf("The security level of the token on %s has been changed.", name), err
+	})
+}

@@ -1,0 +1,121 @@
+package slotpages
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/node/slots"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+)
+
+func offerMode(t situation.Token, all situation.Tokens) base.NodeOffer {
+	if t.Mode == cluster.Shared {
+		return base.NodeOffer{Cannot: "needs the custodians"}
+	}
+	if first := sameAs(t, all); first != "" && t.Stored() {
+		return base.NodeOffer{Note: "same token as " + first}
+	}
+	return base.NodeOffer{Selected: true}
+}
+
+type modeChoice struct {
+	Mode    string
+	Checked bool
+	Note    string // beside its name
+	Off     bool   // it cannot be chosen
+}
+
+// ModeChoices returns the modes that need no custodians. If only one is possible, it is chosen.
+func (v SlotActionView) ModeChoices(f *base.Form) []modeChoice {
+	var list []modeChoice
+	var possible []int
+	for i, mode := range []string{cluster.Generated, cluster.Manual, slots.Kept} {
+		c := modeChoice{Mode: mode, Checked: f.Value("mode") == mode, Off: true}
+		for _, t := range v.Targets {
+			why := obstacleTo(mode, t)
+			if c.Off = why != ""; !c.Off {
+				c.Note, possible = "", append(possible, i)
+				break
+			}
+			if c.Note == "" || c.Note == currentMode {
+				c.Note = why
+			}
+		}
+		c.Checked = c.Checked && !c.Off
+		list = append(list, c)
+	}
+	if len(possible) == 1 {
+		list[possible[0]].Checked = true
+	}
+	return list
+}
+
+const currentMode = "current mode"
+
+// obstacleTo says why a token cannot be switched to a mode; empty if it can.
+func obstacleTo(mode string, t situation.Token) string {
+	switch {
+	case t.AuthMode() == mode && !t.CodeRefused:
+		return currentMode
+	case mode == slots.Kept && t.Generated():
+		return "switch to manual mode first"
+	case mode == cluster.Generated && t.Fixed:
+		return "only the HSM’s own tools can change the authentication code"
+	case mode == cluster.Generated && len(t.Same.Items()) > 0:
+		return fmt.Sprintf("%s the same token, and would be locked out by an authentication code that only %s has", base.NodesSee(t.Same.Items()), t.Node)
+	}
+	return ""
+}
+
+// NeedsOldCode reports whether some node may be unable to leave generated mode with the code that it has stored.
+func (v SlotActionView) NeedsOldCode() bool {
+	return slices.ContainsFunc(v.Targets, func(t situation.Token) bool { return t.Generated() && !t.StoredCodeWorks() })
+}
+
+func setMode(c *base.Call) error {
+	s := slotForm{name: "mode", secret: []string{"old", "new", "again"}, field: "old"}
+	if c.Request().PostForm.Has("repair") {
+		s.show = showSlotToken
+	}
+	return s.run(c, func(ctx context.Context, label string, f *base.Form) (string, error) {
+		here, err := c.Member.Slots.One(label)
+		if err != nil {
+			return "", err
+		}
+		mode, old := f.Text("mode"), f.FullCode("old")
+		done := fmt.Sprintf("The authentication code of slot %s is now stored on %s. The slot is activated automatically after every restart.", label,
+			c.Member.Name())
+		switch mode {
+		case "":
+			f.Fail("mode", "Choose an authentication mode.")
+		case cluster.Generated:
+			done = fmt.Sprintf("Slot %s is now in generated mode on %s. The old authentication code has been replaced and no longer works. "+
+				"Only the node has the new code, and it activates the slot automatically after every restart.", label, c.Member.Name())
+		case cluster.Manual:
+			done = fmt.Sprintf("Slot %s is now in manual mode on %s. The node has deleted the old authentication code.", label, c.Member.Name())
+			if here.Kept && f.Secret("new") == "" {
+				done = fmt.Sprintf("Slot %s is now in manual mode on %s. The node has deleted its copy of the authentication code.", label, c.Member.Name())
+			}
+			f.Twice("new", "again", "new code")
+			if (situation.Token{View: here}).StoredCodeWorks() { // that code is for another node, and would count as a wrong attempt here
+				old = nil
+			}
+		}
+		if !f.OK() {
+			return "", nil
+		}
+		unchanged := fmt.Sprintf("Slot %s was already in %s mode on %s. The node keeps its own authentication code.", label, slots.ModeName(mode), c.Member.Name())
+		if mode == cluster.Manual && f.Secret("new") != "" {
+			unchanged += " The new authentication code that you entered was not set there."
+		}
+		err = c.Member.Slots.SetMode(ctx, c.Actor, label, mode, old, f.Code("new"))
+		if same, _ := errors.AsType[slots.SameModeError](err); same.Settled && c.Answer != nil {
+			c.Answer.Unchanged = unchanged // only a page of results shows this in place of the refusal
+		}
+		return done, err
+	})
+}

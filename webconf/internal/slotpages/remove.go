@@ -1,0 +1,132 @@
+package slotpages
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/node/slots"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+)
+
+func offerRemove(_ situation.Token, all situation.Tokens) base.NodeOffer {
+	return base.NodeOffer{Selected: len(all) == 1}
+}
+
+// Leaving returns the selected nodes.
+func (v SlotActionView) Leaving() situation.SomeNodes { return v.selected() }
+
+// Ends reports whether no node has the slot afterwards.
+func (v SlotActionView) Ends() bool { return len(v.Leavings) == len(v.Tokens) }
+
+// Losses returns what is lost when all selected nodes have removed the slot, and how to restore it.
+func (v SlotActionView) Losses() []string { return slots.Losses(v.Leavings) }
+
+// removeSlot removes a slot from this node. If anything is lost with it, the user must have confirmed that.
+func removeSlot(c *base.Call) error {
+	label := c.Param("label")
+	f := c.ReadForm("remove")
+	l, err := c.Member.Slots.Remove(c.Request().Context(), c.Actor, label, f.Text("confirm") != "")
+	switch {
+	case f.MarkUnconfirmed(err):
+		return showSlotAction("remove")(c, f)
+	case err != nil:
+		return c.ShowAgain(f, "", err, showSlotAction("remove"))
+	}
+	return c.Done("/slots", fmt.Sprintf("Slot %s was removed from %s. Its token with serial number %s stays in the HSM. %s",
+		label, l.Node, l.Serial, strings.TrimSpace(l.Memory()+" "+l.WayBack())))
+}
+
+// A removedSlot is a row in the list of removed slots and tokens that the cluster remembers.
+type removedSlot struct {
+	slots.Removed
+	Guards []string     // of the slot, if that was removed
+	Again  []base.Crumb // for each node that can take its token back, the form
+}
+
+// RemovedSlots returns the rows of the list of removed slots.
+func RemovedSlots(s *situation.Situation, list []slots.Removed) (rows []removedSlot) {
+	for _, r := range list {
+		row := removedSlot{Removed: r}
+		if !r.Current {
+			row.Guards = append(partitionWords(r.Partition), words.TravelWords(r.Sync))
+		}
+		for _, t := range r.Tokens {
+			_, member := s.State.Nodes[t.Node]
+			_, seated := s.State.Slots[r.Slot].Seats[t.Node]
+			hasCode := t.KeepsCode || t.Mode == cluster.Manual || t.Mode == cluster.Generated && t.Node != s.Node // which only that node knows for sure
+			if member && !seated && hasCode && t.Serial != "" && t.NowIn == "" {
+				row.Again = append(row.Again, base.Crumb{Text: t.Node, Path: s.PageOn(t.Node, base.TakeTokenPath(t.Module, t.Serial, r.Slot))})
+			}
+		}
+		rows = append(rows, row)
+	}
+	return rows
+}
+
+// partitionWords names the uses and accounts of a slot, if they are set.
+func partitionWords(p cluster.Partition) []string {
+	if p.Version == 0 {
+		return nil
+	}
+	uses, accounts := "none", p.Accounts
+	if len(p.Uses) > 0 {
+		var list []string
+		for _, use := range p.Uses {
+			list = append(list, strings.ToLower(base.UseWords[use][:1])+base.UseWords[use][1:])
+		}
+		uses = strings.Join(list, ", ")
+	}
+	if p.Accounts == cluster.SelectedAccounts {
+		if accounts = words.And(p.Selected); accounts == "" {
+			accounts = cluster.NoAccounts
+		}
+	}
+	return []string{"Purposes: " + uses, "Accounts: " + accounts}
+}
+
+// TokenGuards names the mode and the security level of a removed token.
+func (removedSlot) TokenGuards(t slots.RemovedToken) string {
+	return strings.Join(slots.TokenGuards(t.FormerToken), ", ")
+}
+
+// A ForgetView is the data of the form that forgets a removed slot.
+type ForgetView struct {
+	Label   string
+	Removed []removedSlot
+	Keys    []string // that only the removed tokens have
+	Copies  []string // of the keys, which remain
+}
+
+func forgetPage(c *base.Call) error { return showForget(c, base.NewForm("forget", nil)) }
+
+func showForget(c *base.Call, f *base.Form) error {
+	label := c.Param("label")
+	list := c.Member.Slots.Removed(label)
+	v := ForgetView{label, RemovedSlots(c.Glance(), list), slots.KeysAlone(list), slots.Copies(list)}
+	if len(v.Removed) == 0 {
+		return &cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("no removed slot or token with the label %q is remembered", label)}
+	}
+	return c.Show(base.Page{Name: "forget", Title: "Forget the removed tokens of " + label, Nav: "/slots", Form: f, Data: v})
+}
+
+func forgetSlot(c *base.Call) error {
+	label := c.Param("label")
+	return c.ConfirmByName("forget", label, "To forget the protections, type the label of the slot: %s.", showForget, func(*base.Form) error {
+		if _, err := c.Member.Slots.Forget(c.Request().Context(), c.Actor, label, true); err != nil {
+			return err
+		}
+		return c.Done("/slots", fmt.Sprintf("The protections of the removed tokens of slot %s are forgotten.", label))
+	})
+}
+
+// askBeforeRemoval asks about what several nodes lose with a slot. Otherwise only the last one would.
+func askBeforeRemoval(c *base.Call, nodes []string) (asked bool, err error) {
+	f := c.ReadForm("remove")
+	if f.Text("confirm") != "" || !f.MarkUnconfirmed(slots.Unconfirmed(c.Member.Slots.Preview(c.Request().Context(), c.Param("label"), nodes)...)) {
+		return false, nil
+	}
+	return true, showSlotAction("remove")(c, f)
+}

@@ -1,0 +1,110 @@
+package slotpages
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/paths"
+)
+
+// A usesView shows the uses and accounts of a slot, with a form to change them.
+type usesView struct {
+	Values   *base.Form
+	Uses     []base.Choice
+	Accounts []base.Choice // that can be selected
+}
+
+// newUsesView shows the current settings of a slot, or the refused input in f.
+func newUsesView(s *cluster.State, label string, f *base.Form) *usesView {
+	p := s.Slots[label].Partition
+	values := f.Of("uses")
+	if values == nil || values.Status == http.StatusConflict {
+		shown := base.NewForm("uses", map[string]string{"name": p.Name, "accounts": accountsOf(p), "version": base.VersionText(p.Version)})
+		for _, use := range cluster.Uses() {
+			if p.Allows(use) {
+				shown.Values.Add("use", use)
+			}
+		}
+		shown.Values["account"] = p.Selected
+		if values != nil {
+			shown.Errors = values.Errors
+		}
+		values = shown
+	}
+	u := &usesView{Values: values, Uses: useChoices(values)}
+	for _, name := range slices.Sorted(maps.Keys(s.Accounts)) {
+		works := slices.ContainsFunc(s.Accounts[name].Roles, func(r cluster.RoleGrant) bool {
+			return r.Role == cluster.CryptoOfficer && r.Reaches(s.Slots[label])
+		})
+		if works || values.Has("account", name) {
+			u.Accounts = append(u.Accounts, base.Choice{Value: name, Words: name, Chosen: values.Has("account", name)})
+		}
+	}
+	return u
+}
+
+func useChoices(f *base.Form) (list []base.Choice) {
+	for _, use := range cluster.Uses() {
+		list = append(list, base.Choice{Value: use, Words: base.UseWords[use], Chosen: f.Has("use", use)})
+	}
+	return list
+}
+
+func accountsOf(p cluster.Partition) string {
+	if p.Accounts == "" {
+		return cluster.AllAccounts
+	}
+	return p.Accounts
+}
+
+// AllowedUses names what the slot may be used for.
+func (v slotData) AllowedUses() string {
+	p := v.Slot.Partition
+	if p.Version == 0 {
+		return "All except key escrow"
+	}
+	return cmp.Or(base.UseList(p), "None")
+}
+
+// AllowedAccounts names who may work with its keys.
+func (v slotData) AllowedAccounts() string {
+	p := v.Slot.Partition
+	switch {
+	case accountsOf(p) == cluster.AllAccounts:
+		return "All, with the role for it"
+	case len(p.Selected) > 0:
+		return strings.Join(p.Selected, ", ")
+	}
+	return "None"
+}
+
+// setUses changes the uses and accounts of a slot. Of two concurrent changes, the second is refused and shows the current values.
+func setUses(c *base.Call) error {
+	label := c.Param("label")
+	f, show := c.ReadForm("uses"), showSlotAction("uses")
+	saw, err := f.Version("version")
+	if err != nil {
+		return err
+	}
+	q := &cluster.SetPartition{Slot: label, Name: f.Text("name"), Uses: f.Values["use"], Accounts: f.Text("accounts"), Replaces: saw}
+	if q.Accounts == cluster.SelectedAccounts {
+		if q.Selected = f.Values["account"]; len(q.Selected) == 0 {
+			f.Fail("account", "Select at least one account, or choose that no account uses the slot.")
+			return show(c, f)
+		}
+	}
+	_, err = c.Member.Slots.SetPartition(c.Request().Context(), c.Actor, q)
+	switch {
+	case err == nil:
+		return c.Done(paths.Slot(label), fmt.Sprintf("What slot %s may be used for has been saved.", label))
+	case f.Outdated(err):
+		return show(c, f)
+	}
+	return c.ShowAgain(f, "name", err, show)
+}
