@@ -22,18 +22,18 @@ func (w *worker) adapt(a hsm.AdaptArgs) (hsm.KeysReply, error) {
 		like[one.Key.Ref] = one
 		keys.Keys, newIDs = append(keys.Keys, one.Key), append(newIDs, one.Like.ID)
 	}
-	var before tokenView // keys share IDs and issuers, so one adaptation can add to what the next one expects
-	return w.changing(keys, func(s pkcs11.SessionHandle, view tokenView, h pkcs11.ObjectHandle, k hsm.Key) hsm.Changed {
+	var before objectMap // keys share IDs and issuers, so one adaptation can add to what the next one expects
+	return w.changeKeys(keys, func(s pkcs11.SessionHandle, view objectMap, h pkcs11.ObjectHandle, k hsm.Key) hsm.Changed {
 		if before == nil {
 			before = maps.Clone(view)
 		}
 		var done hsm.Changed
-		there, err := w.still(s, view, h, k)
+		there, err := w.confirmKey(s, view, h, k)
 		if err == nil && !there {
 			err = &hsm.Error{Code: hsm.NoKey}
 		}
 		if err == nil && (!before.hasCertificates(k.ID, like[k.Ref].Beside) || label(view[h]) != k.Label) {
-			err = another()
+			err = errKeyChanged()
 		}
 		if err == nil {
 			err = w.adaptOne(s, view, h, like[k.Ref])
@@ -44,7 +44,7 @@ func (w *worker) adapt(a hsm.AdaptArgs) (hsm.KeysReply, error) {
 }
 
 // hasCertificates reports whether the certificates with an ID are exactly ders.
-func (v tokenView) hasCertificates(id []byte, ders [][]byte) bool {
+func (v objectMap) hasCertificates(id []byte, ders [][]byte) bool {
 	n := 0
 	for _, o := range v {
 		if o.class != pkcs11.CKO_CERTIFICATE || !bytes.Equal(o.values[pkcs11.CKA_ID], id) {
@@ -59,7 +59,7 @@ func (v tokenView) hasCertificates(id []byte, ders [][]byte) bool {
 }
 
 // adaptOne changes one key. A key that cannot be renamed still gets its certificates, under the ID that it has.
-func (w *worker) adaptOne(s pkcs11.SessionHandle, view tokenView, h pkcs11.ObjectHandle, a hsm.Adaptation) error {
+func (w *worker) adaptOne(s pkcs11.SessionHandle, view objectMap, h pkcs11.ObjectHandle, a hsm.Adaptation) error {
 	var refused error
 	if a.Key.Rules&hsm.NotModifiable != 0 && !w.profile.Terse && (!bytes.Equal(a.Like.ID, a.Key.ID) || a.Like.Label != a.Key.Label) {
 		refused = &hsm.Error{Code: hsm.Unsupported,
@@ -78,10 +78,10 @@ func (w *worker) adaptOne(s pkcs11.SessionHandle, view tokenView, h pkcs11.Objec
 		a.Like.PublicObject = a.Like.PublicObject && a.Key.PublicObject && len(a.Replaced) == 0 // the module derives it from the certificate
 	}
 	own := view.companions(a.Key)
-	moving := slices.Concat(own, view.chain(a.Key, own))
+	moving := slices.Concat(own, view.chainCertificates(a.Key, own))
 	if err := w.adaptNames(s, view, h, own, moving, a); err != nil {
 		if !bytes.Equal(a.Like.ID, a.Key.ID) { // under the new ID they would no longer belong to the key
-			w.nameBack(s, view, moving)
+			w.restoreNames(s, view, moving)
 		}
 		return err
 	}
@@ -112,7 +112,7 @@ func withNames(like hsm.Incoming, id []byte, label string) hsm.Incoming {
 }
 
 // adaptNames changes the key last, so that no program finds it under a new name without its certificate.
-func (w *worker) adaptNames(s pkcs11.SessionHandle, view tokenView, h pkcs11.ObjectHandle, own, moving []pkcs11.ObjectHandle, a hsm.Adaptation) error {
+func (w *worker) adaptNames(s pkcs11.SessionHandle, view objectMap, h pkcs11.ObjectHandle, own, moving []pkcs11.ObjectHandle, a hsm.Adaptation) error {
 	for _, c := range a.Like.Certificates {
 		if err := w.adaptCertificate(s, view, moving, a.Like.ID, c); err != nil {
 			return err
@@ -129,9 +129,9 @@ func (w *worker) adaptNames(s pkcs11.SessionHandle, view tokenView, h pkcs11.Obj
 	return w.setNames(s, view, h, a.Like.ID, a.Like.Label)
 }
 
-// chain returns the certificates that have the ID of a key and are not its own, unless another key has that ID too.
-func (v tokenView) chain(k hsm.Key, own []pkcs11.ObjectHandle) (list []pkcs11.ObjectHandle) {
-	if len(k.ID) == 0 || v.taken(pkcs11.ObjectHandle(k.Ref.Handle), k.ID) {
+// chainCertificates returns the certificates that have the ID of a key and are not its own, unless another key has that ID too.
+func (v objectMap) chainCertificates(k hsm.Key, own []pkcs11.ObjectHandle) (list []pkcs11.ObjectHandle) {
+	if len(k.ID) == 0 || v.hasOtherKeyWithID(pkcs11.ObjectHandle(k.Ref.Handle), k.ID) {
 		return nil
 	}
 	for h, o := range v {
@@ -148,7 +148,7 @@ func (o object) isCertificateIn(ders [][]byte) bool {
 
 // moveOthers gives the new ID of a key to those of its objects that the adaptation does not name. Programs change one object at a
 // time, and one that stayed under the old ID would no longer be recognized as the key's own.
-func (w *worker) moveOthers(s pkcs11.SessionHandle, view tokenView, own []pkcs11.ObjectHandle, a hsm.Adaptation) error {
+func (w *worker) moveOthers(s pkcs11.SessionHandle, view objectMap, own []pkcs11.ObjectHandle, a hsm.Adaptation) error {
 	named := slices.Clone(a.Replaced)
 	for _, c := range a.Like.Certificates {
 		named = append(named, c.DER)
@@ -171,7 +171,7 @@ func readOnly(err error) bool {
 }
 
 // adaptCertificate renames a certificate, or stores it on the token. A CA's certificate is stored once, whatever its name is here.
-func (w *worker) adaptCertificate(s pkcs11.SessionHandle, view tokenView, own []pkcs11.ObjectHandle, id []byte, c hsm.Certificate) error {
+func (w *worker) adaptCertificate(s pkcs11.SessionHandle, view objectMap, own []pkcs11.ObjectHandle, id []byte, c hsm.Certificate) error {
 	same := func(h pkcs11.ObjectHandle) bool {
 		return view[h].class == pkcs11.CKO_CERTIFICATE && bytes.Equal(view[h].values[pkcs11.CKA_VALUE], c.DER)
 	}
@@ -190,18 +190,18 @@ func (w *worker) adaptCertificate(s pkcs11.SessionHandle, view tokenView, own []
 		}
 	}
 	for h, o := range view { // left behind by a change of the key's ID; with a second one, Java would not find the key
-		if old := o.values[pkcs11.CKA_ID]; same(h) && bytes.Equal(c.ID, id) && c.Label != "" && label(o) == c.Label && !view.taken(0, old) {
+		if old := o.values[pkcs11.CKA_ID]; same(h) && bytes.Equal(c.ID, id) && c.Label != "" && label(o) == c.Label && !view.hasOtherKeyWithID(0, old) {
 			return w.setNames(s, view, h, c.ID, c.Label)
 		}
 	}
-	h, err := first(w.put(s, certificateAttributes(c)))
+	h, err := firstHandle(w.putOnToken(s, certificateAttributes(c)))
 	if err == nil {
 		view[h] = object{class: pkcs11.CKO_CERTIFICATE, values: map[uint][]byte{pkcs11.CKA_VALUE: c.DER, pkcs11.CKA_ID: c.ID}}
 	}
 	return refusedCertificate(err, c)
 }
 
-func (w *worker) adaptPublic(s pkcs11.SessionHandle, view tokenView, own []pkcs11.ObjectHandle, a hsm.Adaptation) error {
+func (w *worker) adaptPublic(s pkcs11.SessionHandle, view objectMap, own []pkcs11.ObjectHandle, a hsm.Adaptation) error {
 	p := a.Like.PublicStored
 	listed := a.Key
 	listed.ID = listed.PublicStored.ID
@@ -225,21 +225,21 @@ func (w *worker) adaptPublic(s pkcs11.SessionHandle, view tokenView, own []pkcs1
 		if err != nil {
 			return err
 		}
-		return w.keepSubject(s, h, a.Like.Key)
+		return w.saveSubject(s, h, a.Like.Key)
 	}
 	template, err := w.publicObject(a.Like.Key)
 	if err != nil {
 		return err
 	}
-	h, err := first(w.put(s, template))
+	h, err := firstHandle(w.putOnToken(s, template))
 	if err != nil {
 		return err
 	}
-	return w.keepSubject(s, h, a.Like.Key)
+	return w.saveSubject(s, h, a.Like.Key)
 }
 
 // setNames sets CKA_ID and CKA_LABEL if they differ, together with the attributes in more.
-func (w *worker) setNames(s pkcs11.SessionHandle, view tokenView, h pkcs11.ObjectHandle, id []byte, label string, more ...*pkcs11.Attribute) error {
+func (w *worker) setNames(s pkcs11.SessionHandle, view objectMap, h pkcs11.ObjectHandle, id []byte, label string, more ...*pkcs11.Attribute) error {
 	o := view[h]
 	if !bytes.Equal(o.values[pkcs11.CKA_ID], id) {
 		more = append(more, attr(pkcs11.CKA_ID, id))
@@ -250,5 +250,5 @@ func (w *worker) setNames(s pkcs11.SessionHandle, view tokenView, h pkcs11.Objec
 	if len(more) == 0 {
 		return nil
 	}
-	return w.ctx.rename(s, h, more)
+	return w.lib.rename(s, h, more)
 }

@@ -12,26 +12,28 @@ import (
 
 // storeCertificate creates a certificate on the token, or in a file if the token stores none at all. One that is refused for a reason
 // of its own, such as its size, remains an error: applications of that token rely on finding certificates. The caller holds the lock.
-func (l *library) storeCertificate(s pkcs11.SessionHandle, c creation) ([]created, error) {
+func (l *library) storeCertificate(s pkcs11.SessionHandle, c creation) ([]createdObject, error) {
 	made, err := l.createCertificate(s, c)
-	if !refusesForGood(err) || !l.mayKeepCertificates() || !refusesForGood(l.tryCertificate(s)) {
+	if !refusesPermanently(err) || !l.mayUseCertificateFiles() || !refusesPermanently(l.tryCertificate(s)) {
 		return made, err
 	}
 
 	token := l.tokenOf(s)
 	c.do = func(_, template attributes) (_, _ pkcs11.ObjectHandle, _ error) {
-		return alone(l.direct.files.create(token, template))
+		return singleObject(l.direct.files.create(token, template))
 	}
 	return l.create(s, c)
 }
 
-// mayKeepCertificates is false for the devices on which Keyferry creates no test objects. Their profiles say what they store.
-func (l *library) mayKeepCertificates() bool { return l.direct.files.dir != "" && !l.profile.NoOwnKeys }
+// mayUseCertificateFiles is false for the devices on which Keyferry creates no test objects. Their profiles say what they store.
+func (l *library) mayUseCertificateFiles() bool {
+	return l.direct.files.dir != "" && !l.profile.NoOwnKeys
+}
 
 func (l *library) tokenOf(s pkcs11.SessionHandle) string { return l.serialOf(l.slotOf(s)) }
 
-// refusesForGood reports whether an error says what a module does not do, and not that it is busy, full or broken.
-func refusesForGood(err error) bool {
+// refusesPermanently reports whether an error says what a module does not do, and not that it is busy, full or broken.
+func refusesPermanently(err error) bool {
 	return refusesTemplate(err) || returned(err, permanentErrors...) || errors.Is(err, hsm.Unsupported)
 }
 
@@ -42,7 +44,7 @@ func (l *library) tryCertificate(s pkcs11.SessionHandle) error {
 		return err
 	}
 
-	made, err := l.create(s, l.creatingCertificate(s, certificateAttributes(hsm.Certificate{Label: hsm.Temporary, DER: der})))
+	made, err := l.create(s, l.certificateCall(s, certificateAttributes(hsm.Certificate{Label: hsm.Temporary, DER: der})))
 	if err != nil {
 		return err
 	}
@@ -50,8 +52,8 @@ func (l *library) tryCertificate(s pkcs11.SessionHandle) error {
 	return nil
 }
 
-func (l *library) creatingCertificate(s pkcs11.SessionHandle, template attributes) creation {
-	c := l.creating(s, with(template, attr(pkcs11.CKA_TOKEN, true)))
+func (l *library) certificateCall(s pkcs11.SessionHandle, template attributes) creation {
+	c := l.createCall(s, with(template, attr(pkcs11.CKA_TOKEN, true)))
 	c.identity = object{class: pkcs11.CKO_CERTIFICATE, values: valuesOf(template)}.ownPairing().public
 	return c
 }
@@ -79,7 +81,7 @@ func (l *library) moveCertificate(s pkcs11.SessionHandle, h pkcs11.ObjectHandle)
 	}
 	there := slices.ContainsFunc(namesakes, func(other pkcs11.ObjectHandle) bool {
 		names, _ := l.namesOf(s, other) // CKA_VALUE is never read from a key
-		if inFile(other) || (created{names: names}).class() != pkcs11.CKO_CERTIFICATE {
+		if inFile(other) || (createdObject{names: names}).class() != pkcs11.CKO_CERTIFICATE {
 			return false
 		}
 		values, _ := l.direct.attributes(s, other, []uint{pkcs11.CKA_VALUE})
@@ -87,7 +89,7 @@ func (l *library) moveCertificate(s pkcs11.SessionHandle, h pkcs11.ObjectHandle)
 	})
 
 	if !there {
-		if _, err := l.create(s, l.creatingCertificate(s, template)); err != nil {
+		if _, err := l.create(s, l.certificateCall(s, template)); err != nil {
 			return err
 		}
 	}

@@ -12,13 +12,13 @@ import (
 // useSecret implements hsm.Token.UseSecret.
 func (w *worker) useSecret(a hsm.SecretArgs) (hsm.BytesReply, error) {
 	defer clear(a.Op.Data)
-	key, err := w.check(a.Ref)
+	key, err := w.handleOf(a.Ref)
 	if err != nil {
 		return hsm.BytesReply{}, failure("token "+a.Serial, err)
 	}
 	var result []byte
 	var bad bool // not returned as an error, which would close the session and repeat the call
-	err = w.withKeptSession(a.Serial, func(s pkcs11.SessionHandle) (err error) {
+	err = w.withPooledSession(a.Serial, func(s pkcs11.SessionHandle) (err error) {
 		if result, bad, err = w.applySecret(s, key, a.Op); err != nil {
 			return err
 		}
@@ -88,7 +88,7 @@ func (w *worker) generateSecret(s pkcs11.SessionHandle, spec hsm.KeySpec, templa
 			Advice: "Create HMAC keys in a slot on another HSM"}
 	}
 	template = slices.Concat(template, attributes{attr(pkcs11.CKA_VALUE_LEN, spec.Bits/8)}, usageOf(pkcs11.CKO_SECRET_KEY, spec.Usage))
-	return w.ctx.GenerateKey(s, mechanism(secretGenerators[spec.Type], nil), template)
+	return w.lib.GenerateKey(s, mechanism(secretGenerators[spec.Type], nil), template)
 }
 
 var rsaMechanisms = []uint{pkcs11.CKM_RSA_PKCS_KEY_PAIR_GEN, pkcs11.CKM_RSA_PKCS, pkcs11.CKM_RSA_PKCS_PSS, pkcs11.CKM_RSA_PKCS_OAEP}
@@ -96,17 +96,17 @@ var rsaMechanisms = []uint{pkcs11.CKM_RSA_PKCS_KEY_PAIR_GEN, pkcs11.CKM_RSA_PKCS
 // catalog leaves out the mechanisms that create keys if the device ignores templates.
 func (w *worker) catalog(a hsm.TokenArgs) (hsm.Catalog, error) {
 	var c hsm.Catalog
-	err := w.withKeptSession(a.Serial, func(s pkcs11.SessionHandle) error {
-		session, err := w.ctx.GetSessionInfo(s)
+	err := w.withPooledSession(a.Serial, func(s pkcs11.SessionHandle) error {
+		session, err := w.lib.GetSessionInfo(s)
 		if err != nil {
 			return err
 		}
-		list, err := w.ctx.GetMechanismList(session.SlotID)
+		list, err := w.lib.GetMechanismList(session.SlotID)
 		c = hsm.Catalog{}
 		for i, m := range list {
 			var info pkcs11.MechanismInfo
 			if w.profile.Creation != hsm.ByTemplate || slices.Contains(rsaMechanisms, m.Mechanism) {
-				info, _ = w.ctx.GetMechanismInfo(session.SlotID, list[i:i+1]) // without it, the sizes are unknown
+				info, _ = w.lib.GetMechanismInfo(session.SlotID, list[i:i+1]) // without it, the sizes are unknown
 			}
 			if info.Flags&(pkcs11.CKF_GENERATE|pkcs11.CKF_GENERATE_KEY_PAIR) != 0 && w.profile.Creation != hsm.ByTemplate {
 				continue

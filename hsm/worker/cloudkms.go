@@ -45,7 +45,7 @@ func (w *worker) generateInKMS(s pkcs11.SessionHandle, spec hsm.KeySpec) (pkcs11
 	if err != nil {
 		return 0, err
 	}
-	_, key, err := w.ctx.Ctx.GenerateKeyPair(s, mechanism(generator, nil), nil, attributes{attr(pkcs11.CKA_LABEL, spec.Label), attr(attrKMSAlgorithm, algorithm)})
+	_, key, err := w.lib.Ctx.GenerateKeyPair(s, mechanism(generator, nil), nil, attributes{attr(pkcs11.CKA_LABEL, spec.Label), attr(attrKMSAlgorithm, algorithm)})
 	if err == pkcs11.Error(pkcs11.CKR_ARGUMENTS_BAD) {
 		return 0, &hsm.Error{Code: hsm.BadInput, Detail: "the key ring has or had a key with this label, and Cloud KMS does not use one again: choose another label"}
 	}

@@ -23,15 +23,15 @@ type creation struct {
 	public   attributes // the template of the public half; for C_UnwrapKey, its names if the module adds one
 	implied  attributes // what follows from the mechanism or the blob, and some modules must be told anyway
 	original attributes // what a copy inherits
-	do       func(public, template attributes) (half, object pkcs11.ObjectHandle, err error)
+	do       func(public, template attributes) (publicKey, object pkcs11.ObjectHandle, err error)
 
 	identity      []byte    // the public key or check value, if it is known beforehand
 	copyOf        []byte    // the ID of the key for which a temporary object stands
 	originalUsage hsm.Usage // what that key may do
 
-	temporary bool
-	anyName   bool // nothing will look for it by name
-	routine   bool // the module has created such an object as intended, so the journal does not expect a deviation
+	temporary   bool
+	anyName     bool // nothing will look for it by name
+	knownToWork bool // the module has created such an object as intended, so the journal does not expect a deviation
 }
 
 func (c creation) class() uint {
@@ -51,14 +51,14 @@ func (c creation) kind() callKind {
 
 // A behavior is what a module has done in calls of one kind. It saves journal entries and searches, but no check.
 type behavior struct {
-	known    bool
-	stores   bool // the object went to the token
-	deviates bool // it had to be corrected
-	addsHalf bool // a public key came with it
+	known         bool
+	stores        bool // the object went to the token
+	deviates      bool // it had to be corrected
+	addsPublicKey bool // a public key came with it
 }
 
 func (l *library) behaviorIn(k callKind) behavior {
-	if l.tidy {
+	if l.wellBehaved {
 		return behavior{known: true, stores: k.token}
 	}
 	l.mu.Lock()
@@ -86,7 +86,7 @@ func (l *library) hasCreated(c creation) bool {
 }
 
 func (l *library) learn(c creation, b behavior) {
-	if l.tidy {
+	if l.wellBehaved {
 		return
 	}
 	l.mu.Lock()
@@ -94,20 +94,20 @@ func (l *library) learn(c creation, b behavior) {
 	k := c.kind()
 	l.shapes[c.shape()] = true
 	was := l.behaviors[k]
-	l.behaviors[k] = behavior{true, was.stores || b.stores, was.deviates || b.deviates, was.addsHalf || b.addsHalf}
+	l.behaviors[k] = behavior{true, was.stores || b.stores, was.deviates || b.deviates, was.addsPublicKey || b.addsPublicKey}
 }
 
-// addsHalf reports whether a private key that is unwrapped to the token brings its public key along. Before the first, it is a guess.
-func (l *library) addsHalf() (adds, known bool) {
+// addsPublicKey reports whether a private key that is unwrapped to the token brings its public key along. Before the first, it is a guess.
+func (l *library) addsPublicKey() (adds, known bool) {
 	if b := l.behaviorIn(callKind{callUnwrap, pkcs11.CKO_PRIVATE_KEY, true}); b.known {
-		return b.addsHalf, true
+		return b.addsPublicKey, true
 	}
-	return l.behaviorIn(callKind{callUnwrap, pkcs11.CKO_PRIVATE_KEY, false}).addsHalf, false
+	return l.behaviorIn(callKind{callUnwrap, pkcs11.CKO_PRIVATE_KEY, false}).addsPublicKey, false
 }
 
 // create records a creation in the journal, makes the call, reads the result back and corrects it. It returns the object, followed by
 // its public half if it has one. After an error, nothing stays, or the journal has it. The caller holds the lock for writing.
-func (l *library) create(s pkcs11.SessionHandle, c creation) ([]created, error) {
+func (l *library) create(s pkcs11.SessionHandle, c creation) ([]createdObject, error) {
 	if err := l.checkMayStore(s, c); err != nil {
 		return nil, err
 	}
@@ -118,23 +118,23 @@ func (l *library) create(s pkcs11.SessionHandle, c creation) ([]created, error) 
 			return nil, err
 		}
 	}
-	c = l.named(s, c, mayStore)
+	c = l.nameIfTemporary(s, c, mayStore)
 	if l.profile.Terse && !c.anyName && !isTrue(valueIn(c.template, pkcs11.CKA_UNWRAP)) { // the public half of a wrap key cannot be renamed
 		c = c.withShortNames()
 	}
-	c.routine = l.tidy || !b.deviates && l.hasCreated(c)
-	var e *entry
-	if mayStore && (c.temporary || !c.routine && c.identity != nil || !l.tidy && c.intent().ownKey()) {
+	c.knownToWork = l.wellBehaved || !b.deviates && l.hasCreated(c)
+	var e *journalEntry
+	if mayStore && (c.temporary || !c.knownToWork && c.identity != nil || !l.wellBehaved && c.intent().ownKey()) {
 		var err error
-		if e, err = l.announce(s, c); err != nil {
+		if e, err = l.addJournalEntry(s, c); err != nil {
 			return nil, err
 		}
 	}
 	var failed error
-	for _, template := range c.spellings() {
+	for _, template := range c.templateVariants() {
 		made, err := l.createWith(s, c, template)
 		if err == nil {
-			l.keep(s, c, made, e)
+			l.recordCreated(s, c, made, e)
 			return made, nil
 		}
 		if failed == nil || !refusesTemplate(err) {
@@ -150,38 +150,38 @@ func (l *library) create(s pkcs11.SessionHandle, c creation) ([]created, error) 
 }
 
 // createWith returns what it has created also after an error.
-func (l *library) createWith(s pkcs11.SessionHandle, c creation, template attributes) ([]created, error) {
-	related := l.related(c)
+func (l *library) createWith(s pkcs11.SessionHandle, c creation, template attributes) ([]createdObject, error) {
+	related := l.sideEffectSearch(c)
 	before, err := l.searchIf(s, related)
 	if err != nil {
 		return nil, err
 	}
-	half, h, refusal := l.negotiate(s, c, template)
+	publicKey, h, refusal := l.negotiate(s, c, template)
 	if refusal != nil && h == 0 {
 		return nil, refusal
 	}
 	if slices.Contains(before, h) { // NSS stores a certificate only once
-		return []created{{handle: h, foreign: true}}, nil
+		return []createdObject{{handle: h, preexisting: true}}, nil
 	}
 	if c.call == callUnwrap {
-		half, err = l.addedHalf(s, c, related, before)
+		publicKey, err = l.addedPublicKey(s, c, related, before)
 	}
 	err = cmp.Or(refusal, err)
-	made, wanted := []created{{handle: h}}, []intent{l.attainable(c.intent())}
-	if half != 0 {
-		made, wanted = append(made, created{handle: half}), append(wanted, l.attainable(c.halfIntent()))
+	made, wanted := []createdObject{{handle: h}}, []intent{l.attainable(c.intent())}
+	if publicKey != 0 {
+		made, wanted = append(made, createdObject{handle: publicKey}), append(wanted, l.attainable(c.publicIntent()))
 	}
-	b := behavior{addsHalf: half != 0}
+	b := behavior{addsPublicKey: publicKey != 0}
 	for i := len(made) - 1; i >= 0; i-- { // the key last: once that is right, all is
-		var r reading
+		var r readBackResult
 		if err == nil {
 			r, err = l.correct(s, made[i].handle, wanted[i])
 		}
 		b.stores, b.deviates = b.stores || r.stored, b.deviates || r.differed
 		if r.unprotected && c.call == callUnwrap {
-			l.unprotects.Store(true)
+			l.dropsProtection.Store(true)
 		}
-		if c.temporary || half != 0 {
+		if c.temporary || publicKey != 0 {
 			made[i].names, _ = l.namesOf(s, made[i].handle) // without them, only the handle identifies it
 		}
 	}
@@ -192,10 +192,10 @@ func (l *library) createWith(s pkcs11.SessionHandle, c creation, template attrib
 	return made, nil
 }
 
-// related returns the search for objects that a call may add unasked, or return instead of a new one; nil if there are none.
-func (l *library) related(c creation) attributes {
+// sideEffectSearch returns the search for objects that a call may add unasked, or return instead of a new one; nil if there are none.
+func (l *library) sideEffectSearch(c creation) attributes {
 	switch b := l.behaviorIn(c.kind()); {
-	case c.call == callUnwrap && c.class() == pkcs11.CKO_PRIVATE_KEY && (b.addsHalf || !b.known):
+	case c.call == callUnwrap && c.class() == pkcs11.CKO_PRIVATE_KEY && (b.addsPublicKey || !b.known):
 		return attributes{attr(pkcs11.CKA_CLASS, pkcs11.CKO_PUBLIC_KEY)}
 	case c.class() == pkcs11.CKO_CERTIFICATE && !l.profile.Copies:
 		return only(c.template, pkcs11.CKA_CLASS, pkcs11.CKA_ISSUER, pkcs11.CKA_SERIAL_NUMBER)
@@ -215,8 +215,8 @@ func (l *library) searchIf(s pkcs11.SessionHandle, template attributes) ([]pkcs1
 	return found, err
 }
 
-// addedHalf returns the public key that came with an unwrapped key, or 0.
-func (l *library) addedHalf(s pkcs11.SessionHandle, c creation, related attributes, before []pkcs11.ObjectHandle) (pkcs11.ObjectHandle, error) {
+// addedPublicKey returns the public key that came with an unwrapped key, or 0.
+func (l *library) addedPublicKey(s pkcs11.SessionHandle, c creation, related attributes, before []pkcs11.ObjectHandle) (pkcs11.ObjectHandle, error) {
 	after, err := l.searchIf(s, related)
 	slices.Sort(before)
 	for _, h := range after {

@@ -116,10 +116,10 @@ type cryptoki struct {
 // p11-kit answers each one with a new instance, which is not initialized.
 func loadCryptoki(ctx *pkcs11.Ctx, path string) (*cryptoki, error) {
 	context := *(**C.context_t)(unsafe.Pointer(ctx))
-	if context.handle != loaded(path) || context.list == nil { // the handle shows that the context has the expected layout
+	if context.handle != loadedLibrary(path) || context.list == nil { // the handle shows that the context has the expected layout
 		return nil, errors.New("the library has no function list")
 	}
-	if loaded(pkcs11ProxyLibrary) != nil {
+	if loadedLibrary(pkcs11ProxyLibrary) != nil {
 		context.list = (*C.list_t)(withoutPointers(unsafe.Pointer(context.list)))
 	}
 	return &cryptoki{list: context.list}, nil
@@ -143,7 +143,7 @@ func (c *cryptoki) wrapKey(s pkcs11.SessionHandle, mechanism uint, kek, key pkcs
 	defer C.free(unsafe.Pointer(unsafe.SliceData(out)))
 	n := C.ulong_t(size)
 	if err := rv(C.wrap_key(c.list, C.ulong_t(s), C.ulong_t(mechanism), C.ulong_t(kek), C.ulong_t(key), ptr(out), &n)); err != nil {
-		return nil, from("C_WrapKey", err)
+		return nil, inCall("C_WrapKey", err)
 	}
 	if n > C.ulong_t(size) {
 		return nil, pkcs11.Error(pkcs11.CKR_BUFFER_TOO_SMALL)
@@ -233,8 +233,8 @@ func (c *cryptoki) setPIN(s pkcs11.SessionHandle, old, code []byte) error {
 
 const unavailable = ^C.ulong_t(0) // CK_UNAVAILABLE_INFORMATION
 
-// room is how much is offered for an attribute at first; most fit, and the rest are asked for again.
-func room(attribute uint) int {
+// bufferSize is how much is offered for an attribute at first; most fit, and the rest are asked for again.
+func bufferSize(attribute uint) int {
 	switch attribute {
 	case pkcs11.CKA_VALUE, pkcs11.CKA_SUBJECT:
 		return 4096
@@ -264,12 +264,12 @@ func (c *cryptoki) attributes(s pkcs11.SessionHandle, o pkcs11.ObjectHandle, typ
 	if inFile(o) {
 		return c.files.attributes(o, types)
 	}
-	values, short, err := c.read(s, o, types, room)
+	values, short, err := c.read(s, o, types, bufferSize)
 	if err != nil && len(types) > 1 {
 		// One bad attribute spoils the call: SoftHSM 2.6.1 fails on the dates of private objects.
 		values = map[uint][]byte{}
 		for _, t := range types {
-			one, more, err1 := c.read(s, o, []uint{t}, room)
+			one, more, err1 := c.read(s, o, []uint{t}, bufferSize)
 			if err1 == nil {
 				err, short = nil, append(short, more...)
 				maps.Copy(values, one)
@@ -406,8 +406,8 @@ func cbcData(data []byte) (parameter []byte, free func()) {
 	return C.GoBytes(unsafe.Pointer(&d), C.int(unsafe.Sizeof(d))), func() { C.free(p) }
 }
 
-// wholeParameter is the parameter of CKM_RSA_AES_KEY_WRAP (CK_RSA_AES_KEY_WRAP_PARAMS): an AES-256 key, and RSA-OAEP as oaep has it.
-func wholeParameter() []byte {
+// rsaAESWrapParameter is the parameter of CKM_RSA_AES_KEY_WRAP (CK_RSA_AES_KEY_WRAP_PARAMS): an AES-256 key, and RSA-OAEP as oaep has it.
+func rsaAESWrapParameter() []byte {
 	p := C.whole()
 	return C.GoBytes(unsafe.Pointer(p), C.int(unsafe.Sizeof(*p)))
 }
@@ -418,14 +418,14 @@ func template(attribute uint, inner []*pkcs11.Attribute) (*pkcs11.Attribute, fun
 	n := C.size_t(len(inner)) * C.size_t(unsafe.Sizeof(C.attr_t{}))
 	mem := C.calloc(1, n)
 	arr := unsafe.Slice((*C.attr_t)(mem), len(inner))
-	held := []unsafe.Pointer{mem}
+	allocated := []unsafe.Pointer{mem}
 	for i, a := range inner {
 		v := C.CBytes(a.Value)
-		held = append(held, v)
+		allocated = append(allocated, v)
 		arr[i]._type, arr[i].value, arr[i].len = C.ulong_t(a.Type), v, C.ulong_t(len(a.Value))
 	}
 	return &pkcs11.Attribute{Type: attribute, Value: C.GoBytes(mem, C.int(n))}, func() {
-		for _, p := range held {
+		for _, p := range allocated {
 			C.free(p)
 		}
 	}

@@ -47,17 +47,17 @@ func (w *worker) storeData(a hsm.StoreDataArgs) (hsm.Empty, error) {
 	if w.profile.NoData {
 		return hsm.Empty{}, &hsm.Error{Code: hsm.Unsupported, Object: "token " + a.Serial, Detail: "this module keeps no data objects"}
 	}
-	err := w.session(a.Serial, func(t *openToken, s pkcs11.SessionHandle) error {
-		t.listing.Lock()
-		defer t.listing.Unlock()
-		if err := w.list(t, s, onlyNew); err != nil {
+	err := w.withSession(a.Serial, func(t *openToken, s pkcs11.SessionHandle) error {
+		t.cacheLock.Lock()
+		defer t.cacheLock.Unlock()
+		if err := w.refreshListing(t, s, scanNew); err != nil {
 			return err
 		}
 		for _, d := range a.Data {
 			if slices.ContainsFunc(t.cache.reply.Data, d.Same) {
 				continue
 			}
-			if err := w.writing(func() error { return w.putData(s, d) }); err != nil {
+			if err := w.withWriteLock(func() error { return w.putData(s, d) }); err != nil {
 				return err
 			}
 		}
@@ -69,12 +69,12 @@ func (w *worker) storeData(a hsm.StoreDataArgs) (hsm.Empty, error) {
 // putData makes a data object and reads it back. One that the module has changed would not be recognized, and be brought
 // again and again. The caller holds the lock.
 func (w *worker) putData(s pkcs11.SessionHandle, d hsm.Data) error {
-	h, err := first(w.put(s, dataAttributes(d)))
+	h, err := firstHandle(w.putOnToken(s, dataAttributes(d)))
 	if err != nil {
 		return err
 	}
 	if o := w.readData(s, h); !isData(o) || !d.Same(dataOf(o)) || !bytes.Equal(d.Value, dataOf(o).Value) {
-		w.ctx.DestroyObject(s, h)
+		w.lib.DestroyObject(s, h)
 		return &hsm.Error{Code: hsm.Unsupported, Detail: "the module does not keep a data object as it was given"}
 	}
 	return nil

@@ -13,7 +13,7 @@ import (
 // withNamed runs f with a key that has none of some usages. It checks the key before and after, because the result cannot be verified,
 // and another program may replace or change the key. The caller holds the lock for writing.
 func (w *worker) withNamed(s pkcs11.SessionHandle, key hsm.NamedRef, forbidden hsm.Usage, f func(pkcs11.ObjectHandle) ([]byte, error)) ([]byte, error) {
-	h, err := w.check(key.Ref)
+	h, err := w.handleOf(key.Ref)
 	if err == nil {
 		err = w.checkNamed(s, h, key, forbidden)
 	}
@@ -31,8 +31,8 @@ func (w *worker) withNamed(s pkcs11.SessionHandle, key hsm.NamedRef, forbidden h
 // withDataKey runs f with the key of a request. It excludes other calls, so no listing sees the objects that f creates.
 func (w *worker) withDataKey(a hsm.DataKeyArgs, forbidden hsm.Usage,
 	f func(pkcs11.SessionHandle, pkcs11.ObjectHandle) ([]byte, error)) (r hsm.BytesReply, err error) {
-	err = w.session(a.Serial, func(_ *openToken, s pkcs11.SessionHandle) error {
-		return w.writing(func() (err error) {
+	err = w.withSession(a.Serial, func(_ *openToken, s pkcs11.SessionHandle) error {
+		return w.withWriteLock(func() (err error) {
 			r.Bytes, err = w.withNamed(s, a.Key, forbidden, func(h pkcs11.ObjectHandle) ([]byte, error) { return f(s, h) })
 			return err
 		})
@@ -83,14 +83,14 @@ func (w *worker) wrapDataKey(a hsm.DataKeyArgs) (hsm.BytesReply, error) {
 func (w *worker) useDataKey(a hsm.DataKeyArgs) (hsm.BytesReply, error) {
 	defer clear(a.Op.Data)
 	return w.withDataKey(a, hsm.OpensWrapped, func(s pkcs11.SessionHandle, kek pkcs11.ObjectHandle) ([]byte, error) {
-		key, err := w.ctx.UnwrapKey(s, mechanism(w.wrappingNumber(s, a.Mechanism), nil), kek, a.Input,
+		key, err := w.lib.UnwrapKey(s, mechanism(w.wrappingNumber(s, a.Mechanism), nil), kek, a.Input,
 			sessionSecret(pkcs11.CKK_AES, hsm.UseEncrypt|hsm.UseDecrypt, attr(pkcs11.CKA_EXTRACTABLE, false)))
 		if err = refusedUse(err); hsm.CodeOf(err) == hsm.Unsupported || returned(err, notByCiphertext...) {
 			return nil, err
 		} else if err != nil {
 			return nil, explain(err, hsm.BadWrapped, "", "")
 		}
-		defer w.ctx.DestroyObject(s, key)
+		defer w.lib.DestroyObject(s, key)
 		if a.Op.Mechanism == "" {
 			return nil, nil
 		}
@@ -114,13 +114,13 @@ func (w *worker) testDataKeys(a hsm.TokenArgs) (passed []hsm.Mechanism, err erro
 	if w.profile.NoOwnKeys {
 		return nil, nil
 	}
-	err = w.session(a.Serial, func(_ *openToken, s pkcs11.SessionHandle) error {
-		return w.writing(func() error {
+	err = w.withSession(a.Serial, func(_ *openToken, s pkcs11.SessionHandle) error {
+		return w.withWriteLock(func() error {
 			for m, err := range map[hsm.Mechanism]error{hsm.ECDH: w.testECDH(s),
 				hsm.AESKW: w.testWrapping(s, pkcs11.CKM_AES_KEY_WRAP, kwBlob), hsm.AESKWP: w.testKWP(s, w.kwp(s))} {
 				if err == nil {
 					passed = append(passed, m)
-				} else if interrupted(err) {
+				} else if isTransient(err) {
 					return err
 				}
 			}
@@ -136,9 +136,9 @@ func (w *worker) testECDH(s pkcs11.SessionHandle) error {
 	if err != nil {
 		return err
 	}
-	defer w.dropHalf(s, public)
-	defer w.ctx.DestroyObject(s, private)
-	numbers, err := w.numbers(s, public)
+	defer w.destroyPublicKey(s, public)
+	defer w.lib.DestroyObject(s, private)
+	numbers, err := w.readPublicKey(s, public)
 	if err != nil {
 		return err
 	}
@@ -146,8 +146,8 @@ func (w *worker) testECDH(s pkcs11.SessionHandle) error {
 	if err != nil {
 		return err
 	}
-	secret, err := w.agreeIn(s, private, partner(curve).Point())
-	if err == nil && !bytes.Equal(pubkey.Trim(secret), partner(curve).Secret(key)) {
+	secret, err := w.agreeIn(s, private, ecdhPartner(curve).Point())
+	if err == nil && !bytes.Equal(pubkey.Trim(secret), ecdhPartner(curve).Secret(key)) {
 		err = &hsm.Error{Code: hsm.Unsupported, Detail: "it does not release the secret of ECDH"}
 	}
 	return err

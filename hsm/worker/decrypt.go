@@ -8,7 +8,7 @@ import (
 )
 
 func (w *worker) decrypt(a hsm.DecryptArgs) (hsm.BytesReply, error) {
-	key, err := w.check(a.Ref)
+	key, err := w.handleOf(a.Ref)
 	if err != nil {
 		return hsm.BytesReply{}, failure("token "+a.Serial, err)
 	}
@@ -18,7 +18,7 @@ func (w *worker) decrypt(a hsm.DecryptArgs) (hsm.BytesReply, error) {
 	}
 	var plain []byte
 	var bad bool // not returned as an error, which would close the session and repeat the call
-	err = w.withKeptSession(a.Serial, func(s pkcs11.SessionHandle) error {
+	err = w.withPooledSession(a.Serial, func(s pkcs11.SessionHandle) error {
 		if err := w.checkModulus(s, key, a.Modulus); err != nil {
 			return err
 		}

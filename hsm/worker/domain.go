@@ -42,56 +42,56 @@ func (w *worker) domainTemplate(s pkcs11.SessionHandle, more ...*pkcs11.Attribut
 // officer logs the security officer in. From then on, this worker creates only public objects.
 func (w *worker) officer(a hsm.CodeArgs) (hsm.Empty, error) {
 	defer clear(a.Code)
-	t, err := w.find(a.Serial, a.Label)
+	t, err := w.findToken(a.Serial, a.Label)
 	if err != nil {
 		return hsm.Empty{}, err
 	}
 	s, err := w.newSession(t.SlotID)
 	if err == nil {
-		err = w.writing(func() error {
-			w.ctx.officer = true
+		err = w.withWriteLock(func() error {
+			w.lib.officer = true
 			return w.direct.login(s, pkcs11.CKU_SO, a.Code)
 		})
 	}
 	if err == nil {
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		w.open[a.Serial] = &openToken{slot: t.SlotID, held: s}
+		w.open[a.Serial] = &openToken{slot: t.SlotID, loginSession: s}
 	}
 	return hsm.Empty{}, failure("security officer of token "+a.Serial, err)
 }
 
 func (w *worker) storeDomain(a hsm.StoreDomainArgs) (hsm.Empty, error) {
-	tr, err := w.inProgress(a.Session)
+	tr, err := w.transferByID(a.Session)
 	if err != nil {
 		return hsm.Empty{}, err
 	}
-	if tr.opens == nil || len(a.PackageKey) != 40 {
+	if tr.unwrapper == nil || len(a.PackageKey) != 40 {
 		return hsm.Empty{}, &hsm.Error{Code: hsm.BadInput, Detail: "this is no wrapped domain key"}
 	}
 	s := tr.session
-	return hsm.Empty{}, failure("domain key", w.writing(func() error {
+	return hsm.Empty{}, failure("domain key", w.withWriteLock(func() error {
 		if _, err := w.otherTrusted(s, a.Domain); err != nil {
 			return err
 		}
-		kek, err := w.deriveKEK(s, tr.opens.handle, a.Ephemeral, a.Context, hsm.UseUnwrap)
+		kek, err := w.deriveKEK(s, tr.unwrapper.handle, a.Ephemeral, a.Context, hsm.UseUnwrap)
 		if err != nil {
 			return err
 		}
-		defer w.ctx.DestroyObject(s, kek)
+		defer w.lib.DestroyObject(s, kek)
 		open := func(where ...*pkcs11.Attribute) (pkcs11.ObjectHandle, error) {
-			if w.ctx.officer {
+			if w.lib.officer {
 				where = append(where, attr(pkcs11.CKA_TRUSTED, true))
 			}
 			t, free := w.domainTemplate(s, where...)
 			defer free()
-			return w.ctx.UnwrapKey(s, mechanism(w.kwp(s), nil), kek, a.PackageKey, t)
+			return w.lib.UnwrapKey(s, mechanism(w.kwp(s), nil), kek, a.PackageKey, t)
 		}
 		trial, err := open(attr(pkcs11.CKA_TOKEN, false)) // a wrong key must never be trusted on the token
 		if err != nil {
 			return err
 		}
-		defer w.ctx.DestroyObject(s, trial)
+		defer w.lib.DestroyObject(s, trial)
 		if err := w.checkDomain(s, trial, a.Domain); err != nil {
 			return err
 		}
@@ -106,10 +106,10 @@ func (w *worker) storeDomain(a hsm.StoreDomainArgs) (hsm.Empty, error) {
 // dropUnmarked destroys the domain keys that nobody has marked, so that the security officer finds only the next one. The caller holds
 // the lock for writing.
 func (w *worker) dropUnmarked(s pkcs11.SessionHandle) error {
-	found, err := w.ctx.search(s, attributes{attr(pkcs11.CKA_TOKEN, true), attr(pkcs11.CKA_LABEL, hsm.DomainKey), attr(pkcs11.CKA_TRUSTED, false)})
+	found, err := w.lib.search(s, attributes{attr(pkcs11.CKA_TOKEN, true), attr(pkcs11.CKA_LABEL, hsm.DomainKey), attr(pkcs11.CKA_TRUSTED, false)})
 	for _, h := range found {
 		if err == nil && w.read(s, h).isDomainKey() {
-			err = w.ctx.DestroyObject(s, h)
+			err = w.lib.DestroyObject(s, h)
 		}
 	}
 	return err
@@ -121,7 +121,7 @@ func (w *worker) checkDomain(s pkcs11.SessionHandle, key pkcs11.ObjectHandle, do
 	if err != nil {
 		return err
 	}
-	defer w.ctx.DestroyObject(s, known)
+	defer w.lib.DestroyObject(s, known)
 	wrapped, err := w.direct.wrapKey(s, w.kwp(s), key, known, 64)
 	if err == nil && hsm.DomainOf(wrapped) != domain {
 		err = &hsm.Error{Code: hsm.NoDomainKey, Detail: "the key has the check value " + hsm.DomainOf(wrapped)}
@@ -131,7 +131,7 @@ func (w *worker) checkDomain(s pkcs11.SessionHandle, key pkcs11.ObjectHandle, do
 
 // domainKey finds the trusted key of a domain. The caller holds the lock.
 func (w *worker) domainKey(s pkcs11.SessionHandle, domain string) (pkcs11.ObjectHandle, error) {
-	found, err := w.ctx.search(s, attributes{attr(pkcs11.CKA_TOKEN, true), attr(pkcs11.CKA_ID, domainID(domain)), attr(pkcs11.CKA_TRUSTED, true)})
+	found, err := w.lib.search(s, attributes{attr(pkcs11.CKA_TOKEN, true), attr(pkcs11.CKA_ID, domainID(domain)), attr(pkcs11.CKA_TRUSTED, true)})
 	if err != nil {
 		return 0, err
 	}
@@ -143,21 +143,21 @@ func (w *worker) domainKey(s pkcs11.SessionHandle, domain string) (pkcs11.Object
 
 // domainKeyOf is domainKey for a transfer, which searches once.
 func (w *worker) domainKeyOf(tr *transfer) (key pkcs11.ObjectHandle, err error) {
-	if tr.trusted == 0 {
-		tr.trusted, err = w.domainKey(tr.session, tr.domain)
+	if tr.domainKey == 0 {
+		tr.domainKey, err = w.domainKey(tr.session, tr.domain)
 	}
-	return tr.trusted, err
+	return tr.domainKey, err
 }
 
 // otherTrusted returns the keys of other domains. It refuses a token with any other trusted key: that could wrap all protected keys,
 // or be changed so that it can. The caller holds the lock.
 func (w *worker) otherTrusted(s pkcs11.SessionHandle, domain string) (others []pkcs11.ObjectHandle, err error) {
-	found, err := w.ctx.search(s, attributes{attr(pkcs11.CKA_TOKEN, true), attr(pkcs11.CKA_TRUSTED, true)})
+	found, err := w.lib.search(s, attributes{attr(pkcs11.CKA_TOKEN, true), attr(pkcs11.CKA_TRUSTED, true)})
 	own := 0 // a user could give its ID to another trusted key
 	for _, h := range found {
 		o := w.read(s, h)
 		switch same := bytes.Equal(o.values[pkcs11.CKA_ID], domainID(domain)); {
-		case o.absent, o.class == pkcs11.CKO_CERTIFICATE:
+		case o.gone, o.class == pkcs11.CKO_CERTIFICATE:
 		case same && own == 0:
 			own++
 		case o.isDomainKey() && !same:
@@ -172,7 +172,7 @@ func (w *worker) otherTrusted(s pkcs11.SessionHandle, domain string) (others []p
 
 // whyNoKey tells a token that lacks the key of a domain from one whose key waits for its mark. The caller holds the lock.
 func (w *worker) whyNoKey(s pkcs11.SessionHandle, domain string) error {
-	found, err := w.ctx.search(s, attributes{attr(pkcs11.CKA_TOKEN, true), attr(pkcs11.CKA_ID, domainID(domain))})
+	found, err := w.lib.search(s, attributes{attr(pkcs11.CKA_TOKEN, true), attr(pkcs11.CKA_ID, domainID(domain))})
 	switch {
 	case err != nil:
 		return err
@@ -185,8 +185,8 @@ func (w *worker) whyNoKey(s pkcs11.SessionHandle, domain string) error {
 
 // inDomain runs f with the key of a domain, under the lock for writing.
 func (w *worker) inDomain(a hsm.DomainArgs, f func(s pkcs11.SessionHandle, key pkcs11.ObjectHandle, others []pkcs11.ObjectHandle) error) (hsm.Empty, error) {
-	return hsm.Empty{}, failure("token "+a.Serial, w.session(a.Serial, func(_ *openToken, s pkcs11.SessionHandle) error {
-		return w.writing(func() error {
+	return hsm.Empty{}, failure("token "+a.Serial, w.withSession(a.Serial, func(_ *openToken, s pkcs11.SessionHandle) error {
+		return w.withWriteLock(func() error {
 			key, err := w.domainKey(s, a.Domain)
 			if errors.Is(err, hsm.NoDomainKey) {
 				return w.whyNoKey(s, a.Domain)
@@ -212,20 +212,20 @@ func (w *worker) inDomain(a hsm.DomainArgs, f func(s pkcs11.SessionHandle, key p
 
 func (w *worker) proveDomain(a hsm.DomainArgs) (hsm.Empty, error) {
 	if a.Domain == "" {
-		return hsm.Empty{}, failure("token "+a.Serial, w.session(a.Serial, func(_ *openToken, s pkcs11.SessionHandle) error { return w.testDomain(s) }))
+		return hsm.Empty{}, failure("token "+a.Serial, w.withSession(a.Serial, func(_ *openToken, s pkcs11.SessionHandle) error { return w.testDomain(s) }))
 	}
 	return w.inDomain(a, func(s pkcs11.SessionHandle, key pkcs11.ObjectHandle, others []pkcs11.ObjectHandle) error {
 		if len(others) > 0 {
 			return &hsm.Error{Code: hsm.Unprotected, Detail: "it still has the key of an earlier domain"}
 		}
-		return w.attempt(s, key)
+		return w.runAttempts(s, key)
 	})
 }
 
 func (w *worker) dropDomains(a hsm.DomainArgs) (hsm.Empty, error) {
 	return w.inDomain(a, func(s pkcs11.SessionHandle, _ pkcs11.ObjectHandle, others []pkcs11.ObjectHandle) error {
 		for _, h := range others {
-			if err := w.ctx.DestroyObject(s, h); err != nil {
+			if err := w.lib.DestroyObject(s, h); err != nil {
 				return err
 			}
 		}
@@ -236,11 +236,11 @@ func (w *worker) dropDomains(a hsm.DomainArgs) (hsm.Empty, error) {
 // wrapperOf returns the key that wraps another in an export, and its domain if it is not the package key. The caller holds the lock.
 func (w *worker) wrapperOf(tr *transfer, h pkcs11.ObjectHandle) (kek pkcs11.ObjectHandle, domain string, err error) {
 	if tr.domain == "" {
-		return tr.private, "", nil
+		return tr.packageKey, "", nil
 	}
 	o := w.read(tr.session, h)
 	if o.class != pkcs11.CKO_PRIVATE_KEY || !o.bool(pkcs11.CKA_WRAP_WITH_TRUSTED) {
-		return tr.private, "", nil
+		return tr.packageKey, "", nil
 	}
 	kek, err = w.domainKeyOf(tr)
 	return kek, tr.domain, err
@@ -260,7 +260,7 @@ func (w *worker) arrivesInDomain(tr *transfer, k hsm.Incoming) (bool, error) {
 }
 
 func (w *worker) convert(a hsm.ConvertArgs) (reply hsm.WrapReply, err error) {
-	tr, err := w.inProgress(a.Session)
+	tr, err := w.transferByID(a.Session)
 	if err != nil {
 		return reply, err
 	}
@@ -269,17 +269,17 @@ func (w *worker) convert(a hsm.ConvertArgs) (reply hsm.WrapReply, err error) {
 	}
 	tr.mu.Lock()
 	defer tr.mu.Unlock()
-	back := &transfer{session: tr.session, domain: a.Domain}
-	return reply, failure("domain key", w.writing(func() error {
-		if err := w.reopenPackageKey(tr, back); err != nil {
+	reverse := &transfer{session: tr.session, domain: a.Domain}
+	return reply, failure("domain key", w.withWriteLock(func() error {
+		if err := w.reopenPackageKey(tr, reverse); err != nil {
 			return err
 		}
-		defer w.ctx.DestroyObject(tr.session, back.private)
-		defer w.ctx.DestroyObject(tr.session, back.secret)
+		defer w.lib.DestroyObject(tr.session, reverse.packageKey)
+		defer w.lib.DestroyObject(tr.session, reverse.packageKeyForSecrets)
 		for _, k := range a.Keys {
 			one := hsm.Wrapped{Domain: a.Domain}
 			var err error
-			one.Blob, err = w.convertOne(back, k)
+			one.Blob, err = w.convertOne(reverse, k)
 			one.Err, _ = failure("key "+k.Name(), err).(*hsm.Error)
 			reply.Keys = append(reply.Keys, one)
 		}
@@ -294,12 +294,12 @@ func (w *worker) convertOne(tr *transfer, k hsm.Incoming) ([]byte, error) {
 	if err := checkIncoming(k); err != nil {
 		return nil, err
 	}
-	h, err := w.openKey(tr, unrestricted(k), 0)
+	h, err := w.unwrapToSession(tr, unrestricted(k), 0)
 	if err != nil {
 		return nil, err
 	}
-	defer w.ctx.DestroyObject(tr.session, h)
-	return w.direct.wrapKey(tr.session, w.kwp(tr.session), tr.trusted, h, hsm.MaxWrapped)
+	defer w.lib.DestroyObject(tr.session, h)
+	return w.direct.wrapKey(tr.session, w.kwp(tr.session), tr.domainKey, h, hsm.MaxWrapped)
 }
 
 // generateProtected creates a key pair in a domain. The caller holds the lock for writing.
@@ -310,8 +310,8 @@ func (w *worker) generateProtected(s pkcs11.SessionHandle, spec hsm.KeySpec, dom
 	if public, key, err = w.generateIn(s, spec, !w.profile.Copies, attr(pkcs11.CKA_WRAP_WITH_TRUSTED, true)); err != nil {
 		return 0, 0, err
 	}
-	if o, err := w.numbers(s, public); err == nil { // otherwise it counts as protected later
-		w.born.Store(string(publicOf(o)), true)
+	if o, err := w.readPublicKey(s, public); err == nil { // otherwise it counts as protected later
+		w.generatedInDomain.Store(string(publicOf(o)), true)
 	}
 	return public, key, nil
 }

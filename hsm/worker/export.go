@@ -11,20 +11,20 @@ import (
 
 // A transfer is an export or import in progress: a session with a package key in it.
 type transfer struct {
-	mu      sync.Mutex // one batch at a time
-	serial  string
-	token   *openToken
-	session pkcs11.SessionHandle
-	private pkcs11.ObjectHandle // the package key; on import the one that opens private keys only
-	secret  pkcs11.ObjectHandle // on import: the one that opens secret keys only
-	ours    pkcs11.ObjectHandle // on export: the ephemeral private key; 0 with SchemeRSA
+	mu                   sync.Mutex // one batch at a time
+	serial               string
+	token                *openToken
+	session              pkcs11.SessionHandle
+	packageKey           pkcs11.ObjectHandle // the package key; on import the one that opens private keys only
+	packageKeyForSecrets pkcs11.ObjectHandle // on import: the one that opens secret keys only
+	ephemeralKey         pkcs11.ObjectHandle // on export: the ephemeral private key; 0 with SchemeRSA
 
 	// SchemeWhole, and tokens that open packages by CKM_RSA_AES_KEY_WRAP only: see whole.go.
-	scheme    string
-	receiver  pkcs11.ObjectHandle // on export: its public transport key
-	transport pkcs11.ObjectHandle // on import: the transport key
-	address   []byte              // on export: the same, SubjectPublicKeyInfo
-	head      []byte              // on import: the package key, wrapped by RSA
+	scheme            string
+	receiver          pkcs11.ObjectHandle // on export: its public transport key
+	transport         pkcs11.ObjectHandle // on import: the transport key
+	receiverSPKI      []byte              // on export: the same, SubjectPublicKeyInfo
+	wrappedPackageKey []byte              // on import: the package key, wrapped by RSA
 
 	reopen     func() error // on import: unwraps the package key again; nil if it must stay confined
 	unconfined bool         // on import: see retryUnconfined
@@ -32,26 +32,26 @@ type transfer struct {
 	inOneStep  bool // on import: head is opened with each key
 	inTwoSteps bool // in a self-test: it must not be
 
-	domain  string              // of the token: see hsm.Token.In
-	trusted pkcs11.ObjectHandle // its key, once it was needed
+	domain    string              // of the token: see hsm.Token.In
+	domainKey pkcs11.ObjectHandle // its key, once it was needed
 
-	under hsm.WrappingKey // with SchemeOwner
+	wrappingKey hsm.WrappingKey // with SchemeOwner
 
-	listed    index             // on import: the objects that were on the token before
-	beside    map[besideID]bool // on import: the public keys and certificates that it has stored
-	added     []besideID        // on import: those that the current key has brought
-	storing   bool              // on import: the current key has proved itself, and may be on the token
-	works     bool              // a key has succeeded; see eachKey
-	reopens   bool              // on export: the same for unwrapping on trial
-	intact    bool              // on import: the token had no unfinished object
-	rehearsed []hsm.Incoming
-	opening   *opening    // of a backup key
-	opens     *openingKey // the backup key once it is open, or the key of a relay
-	passed    bool        // on export: the package key came from elsewhere, and the receiver decides the scheme
+	objectsBefore    objectIndex          // on import: the objects that were on the token before
+	storedCompanions map[companionID]bool // on import: the public keys and certificates that it has stored
+	addedCompanions  []companionID        // on import: those that the current key has brought
+	mayBeStored      bool                 // on import: the current key has proved itself, and may be on the token
+	keySucceeded     bool                 // a key has succeeded; see forEachKey
+	trialSucceeded   bool                 // on export: the same for unwrapping on trial
+	wasComplete      bool                 // on import: the token had no unfinished object
+	rehearsed        []hsm.Incoming
+	unlocking        *backupKeyUnlock     // of a backup key
+	unwrapper        *packageKeyUnwrapper // the backup key once it is open, or the key of a relay
+	relayed          bool                 // on export: the package key came from elsewhere, and the receiver decides the scheme
 }
 
-// begin opens a session for a transfer and fills it; on failure nothing stays.
-func (w *worker) begin(serial string, fill func(*transfer) error) (uint64, error) {
+// beginTransfer opens a session for a transfer and fills it; on failure nothing stays.
+func (w *worker) beginTransfer(serial string, fill func(*transfer) error) (uint64, error) {
 	t, s, err := w.openSession(serial)
 	if err != nil {
 		return 0, err
@@ -63,15 +63,15 @@ func (w *worker) begin(serial string, fill func(*transfer) error) (uint64, error
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.last++
-	w.transfer[w.last] = tr
-	return w.last, nil
+	w.lastTransfer++
+	w.transfers[w.lastTransfer] = tr
+	return w.lastTransfer, nil
 }
 
-func (w *worker) inProgress(session uint64) (*transfer, error) {
+func (w *worker) transferByID(session uint64) (*transfer, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	tr := w.transfer[session]
+	tr := w.transfers[session]
 	if tr == nil {
 		return nil, &hsm.Error{Code: hsm.Stale, Detail: "the transfer is over"}
 	}
@@ -80,8 +80,8 @@ func (w *worker) inProgress(session uint64) (*transfer, error) {
 
 func (w *worker) end(a hsm.EndArgs) (hsm.Empty, error) {
 	w.mu.Lock()
-	tr := w.transfer[a.Session]
-	delete(w.transfer, a.Session)
+	tr := w.transfers[a.Session]
+	delete(w.transfers, a.Session)
 	w.mu.Unlock()
 	if tr != nil {
 		tr.mu.Lock()
@@ -93,13 +93,13 @@ func (w *worker) end(a hsm.EndArgs) (hsm.Empty, error) {
 
 func (w *worker) export(a hsm.ExportArgs) (hsm.ExportReply, error) {
 	var reply hsm.ExportReply
-	id, err := w.begin(a.Serial, func(tr *transfer) error {
+	id, err := w.beginTransfer(a.Serial, func(tr *transfer) error {
 		tr.domain = a.Domain
 		if err := w.checkAgreement(tr, a.Scheme); err != nil {
 			return err
 		}
-		return w.writing(func() (err error) {
-			reply.Ephemeral, err = w.packageKey(tr, a.Scheme)
+		return w.withWriteLock(func() (err error) {
+			reply.Ephemeral, err = w.createPackageKey(tr, a.Scheme)
 			return err
 		})
 	})
@@ -109,26 +109,26 @@ func (w *worker) export(a hsm.ExportArgs) (hsm.ExportReply, error) {
 
 // checkAgreement ensures that others can open what a token wraps by ECDH. A backup may come before the first self-test.
 func (w *worker) checkAgreement(tr *transfer, scheme string) error {
-	if scheme != hsm.Scheme || w.profile.Complete || tr.token.agrees.Load() {
+	if scheme != hsm.Scheme || w.profile.Complete || tr.token.ecdhVerified.Load() {
 		return nil
 	}
-	return w.session(tr.serial, func(t *openToken, s pkcs11.SessionHandle) error {
+	return w.withSession(tr.serial, func(t *openToken, s pkcs11.SessionHandle) error {
 		_, _, err := w.exportToPeer(&transfer{session: s}, scheme)
-		t.agrees.Store(err == nil)
+		t.ecdhVerified.Store(err == nil)
 		return err
 	})
 }
 
-// packageKey makes the package key of an export and, where the scheme takes one, an ephemeral key, and returns the latter's
+// createPackageKey makes the package key of an export and, where the scheme takes one, an ephemeral key, and returns the latter's
 // point. The caller holds the lock.
-func (w *worker) packageKey(tr *transfer, scheme string) (ephemeral []byte, err error) {
+func (w *worker) createPackageKey(tr *transfer, scheme string) (ephemeral []byte, err error) {
 	s := tr.session
 	tr.scheme = scheme
 	switch scheme {
 	case hsm.SchemeWhole:
 		return nil, nil // each key gets its own
 	case hsm.Scheme:
-		if tr.ours, ephemeral, err = w.ecPair(s, "P-521", false); err != nil {
+		if tr.ephemeralKey, ephemeral, err = w.ecPair(s, "P-521", false); err != nil {
 			return nil, fmt.Errorf("ephemeral key: %w", err)
 		}
 	case hsm.SchemeRSA:
@@ -136,7 +136,7 @@ func (w *worker) packageKey(tr *transfer, scheme string) (ephemeral []byte, err 
 		return nil, &hsm.Error{Code: hsm.BadInput, Detail: fmt.Sprintf("the scheme %q is unknown", scheme)}
 	}
 	// Extractable, because it must leave wrapped for each receiver; it may do nothing but wrap.
-	tr.private, err = w.ctx.GenerateKey(s, mechanism(pkcs11.CKM_AES_KEY_GEN, nil),
+	tr.packageKey, err = w.lib.GenerateKey(s, mechanism(pkcs11.CKM_AES_KEY_GEN, nil),
 		sessionSecret(pkcs11.CKK_AES, hsm.UseWrap, attr(pkcs11.CKA_VALUE_LEN, 32), attr(pkcs11.CKA_EXTRACTABLE, true)))
 	if err != nil {
 		return nil, fmt.Errorf("package key: %w", err)
@@ -150,7 +150,7 @@ func (w *worker) ecPair(s pkcs11.SessionHandle, curve string, extractable bool) 
 	if err != nil {
 		return 0, nil, err
 	}
-	o, err := w.numbers(s, public)
+	o, err := w.readPublicKey(s, public)
 	if err != nil {
 		return 0, nil, err
 	}
@@ -162,14 +162,14 @@ func (w *worker) ecPair(s pkcs11.SessionHandle, curve string, extractable bool) 
 }
 
 func (w *worker) address(a hsm.AddressArgs) (hsm.BytesReply, error) {
-	tr, err := w.inProgress(a.Session)
+	tr, err := w.transferByID(a.Session)
 	if err != nil {
 		return hsm.BytesReply{}, err
 	}
 	tr.mu.Lock()
 	defer tr.mu.Unlock()
 	var blob []byte
-	err = w.writing(func() (err error) {
+	err = w.withWriteLock(func() (err error) {
 		blob, err = w.wrapPackageKey(tr, a.Receiver)
 		return err
 	})
@@ -182,19 +182,19 @@ func (w *worker) wrapPackageKey(tr *transfer, to hsm.Receiver) (blob []byte, err
 		if tr.receiver != 0 {
 			return nil, &hsm.Error{Code: hsm.BadInput, Detail: "such a package is for one receiver"}
 		}
-		tr.address = to.Transport
+		tr.receiverSPKI = to.Transport
 		tr.receiver, err = w.receiverKey(tr.session, to.Transport)
 		return nil, err
 	}
-	if tr.ours == 0 || tr.passed && to.Context == nil {
-		return w.wrapForRSA(tr.session, to.Transport, tr.private)
+	if tr.ephemeralKey == 0 || tr.relayed && to.Context == nil {
+		return w.wrapForRSA(tr.session, to.Transport, tr.packageKey)
 	}
-	kek, err := w.deriveKEK(tr.session, tr.ours, to.Transport, to.Context, hsm.UseWrap)
+	kek, err := w.deriveKEK(tr.session, tr.ephemeralKey, to.Transport, to.Context, hsm.UseWrap)
 	if err != nil {
 		return nil, err
 	}
-	defer w.ctx.DestroyObject(tr.session, kek)
-	blob, err = w.direct.wrapKey(tr.session, w.kwp(tr.session), kek, tr.private, 64)
+	defer w.lib.DestroyObject(tr.session, kek)
+	blob, err = w.direct.wrapKey(tr.session, w.kwp(tr.session), kek, tr.packageKey, 64)
 	if err != nil {
 		return nil, fmt.Errorf("wrapping the package key: %w", err)
 	}
@@ -203,7 +203,7 @@ func (w *worker) wrapPackageKey(tr *transfer, to hsm.Receiver) (blob []byte, err
 
 func (w *worker) wrap(a hsm.WrapArgs) (hsm.WrapReply, error) {
 	var reply hsm.WrapReply
-	tr, err := w.inProgress(a.Session)
+	tr, err := w.transferByID(a.Session)
 	if err != nil {
 		return reply, err
 	}
@@ -213,7 +213,7 @@ func (w *worker) wrap(a hsm.WrapArgs) (hsm.WrapReply, error) {
 	tr.mu.Lock()
 	defer tr.mu.Unlock()
 	if tr.scheme == hsm.SchemeOwner {
-		return w.wrapUnder(tr, a.Keys)
+		return w.wrapWithOwnerKey(tr, a.Keys)
 	}
 	reply.Keys = w.wrapKeys(tr, a.Keys)
 	return reply, nil
@@ -221,18 +221,18 @@ func (w *worker) wrap(a hsm.WrapArgs) (hsm.WrapReply, error) {
 
 func (w *worker) wrapKeys(tr *transfer, keys []hsm.Ref) (wrapped []hsm.Wrapped) {
 	var kwp uint
-	w.writing(func() error { kwp = w.kwp(tr.session); return nil })
+	w.withWriteLock(func() error { kwp = w.kwp(tr.session); return nil })
 	wrapped = make([]hsm.Wrapped, len(keys))
-	w.eachKey(tr, len(keys), func(w *worker, tr *transfer, i int) bool {
+	w.forEachKey(tr, len(keys), func(w *worker, tr *transfer, i int) bool {
 		var one hsm.Wrapped
-		h, err := w.check(keys[i])
+		h, err := w.handleOf(keys[i])
 		if err == nil {
-			err = w.reading(func() error {
-				if err := w.checkMovable(tr.session, h); err != nil {
+			err = w.withReadLock(func() error {
+				if err := w.checkCopyable(tr.session, h); err != nil {
 					return err
 				}
 				if tr.scheme == hsm.SchemeWhole {
-					one.Head, one.Blob, err = w.wrapWhole(tr.session, tr.receiver, tr.address, h)
+					one.Head, one.Blob, err = w.wrapRSAAES(tr.session, tr.receiver, tr.receiverSPKI, h)
 					return err
 				}
 				var kek pkcs11.ObjectHandle

@@ -10,8 +10,8 @@ import (
 
 // freeze implements hsm.Token.Freeze.
 func (w *worker) freeze(a hsm.KeysArgs) (hsm.KeysReply, error) {
-	return w.changing(a, func(s pkcs11.SessionHandle, view tokenView, h pkcs11.ObjectHandle, k hsm.Key) (done hsm.Changed) {
-		there, err := w.still(s, view, h, k)
+	return w.changeKeys(a, func(s pkcs11.SessionHandle, view objectMap, h pkcs11.ObjectHandle, k hsm.Key) (done hsm.Changed) {
+		there, err := w.confirmKey(s, view, h, k)
 		if done.Gone = !there; there && err == nil {
 			err = w.freezePair(s, view, h, k)
 		}
@@ -20,12 +20,12 @@ func (w *worker) freeze(a hsm.KeysArgs) (hsm.KeysReply, error) {
 	})
 }
 
-func (w *worker) freezePair(s pkcs11.SessionHandle, view tokenView, key pkcs11.ObjectHandle, k hsm.Key) error {
+func (w *worker) freezePair(s pkcs11.SessionHandle, view objectMap, key pkcs11.ObjectHandle, k hsm.Key) error {
 	if err := w.mayDestroy(); err != nil {
 		return err
 	}
 	if w.profile.Terse { // the device has that rule for all keys
-		return w.keep(s, k, func(p *keptPair) {
+		return w.saveAttributes(s, k, func(p *savedAttributes) {
 			p.HasRules, p.Rules, p.PublicRules = true, k.Rules|hsm.NotModifiable, k.PublicStored.Rules|hsm.NotModifiable
 		})
 	}
@@ -44,7 +44,7 @@ func (w *worker) freezePair(s pkcs11.SessionHandle, view tokenView, key pkcs11.O
 
 // freezeObject replaces one half of a pair by a copy, because only C_CopyObject may change CKA_MODIFIABLE. The original goes only
 // once a copy has proved to be the same key.
-func (w *worker) freezeObject(s pkcs11.SessionHandle, view tokenView, h pkcs11.ObjectHandle, k hsm.Key) error {
+func (w *worker) freezeObject(s pkcs11.SessionHandle, view objectMap, h pkcs11.ObjectHandle, k hsm.Key) error {
 	original := view[h]
 	if rulesOf(original)&hsm.NotModifiable != 0 {
 		return nil
@@ -57,7 +57,7 @@ func (w *worker) freezeObject(s pkcs11.SessionHandle, view tokenView, h pkcs11.O
 		if o.class == pkcs11.CKO_PUBLIC_KEY {
 			return bytes.Equal(o.public, k.Public)
 		}
-		_, err := w.still(s, view, other, k)
+		_, err := w.confirmKey(s, view, other, k)
 		return err == nil
 	}
 	for other := range view { // the worker has ended between both steps
@@ -65,7 +65,7 @@ func (w *worker) freezeObject(s pkcs11.SessionHandle, view tokenView, h pkcs11.O
 			return w.removeObject(s, view, h)
 		}
 	}
-	copied, err := w.ctx.withoutChecks().CopyObject(s, h, rules(hsm.NotModifiable))
+	copied, err := w.lib.withoutChecks().CopyObject(s, h, rules(hsm.NotModifiable))
 	if err != nil {
 		return err
 	}

@@ -12,28 +12,28 @@ import (
 
 // importOne proves a key in the session, then puts certificates, public key and, last, the key itself on the token, so that nobody finds
 // a key whose companions are missing. It returns the new objects, which it removes after a failure.
-func (w *worker) importOne(tr *transfer, k hsm.Incoming, challenge []byte) (arrived hsm.Arrived, made []created, err error) {
-	tr.added = nil
-	undo := func(err error) (hsm.Arrived, []created, error) {
-		return hsm.Arrived{}, nil, w.undo(tr, made, err)
+func (w *worker) importOne(tr *transfer, k hsm.Incoming, challenge []byte) (arrived hsm.Arrived, made []createdObject, err error) {
+	tr.addedCompanions = nil
+	undo := func(err error) (hsm.Arrived, []createdObject, error) {
+		return hsm.Arrived{}, nil, w.undoImport(tr, made, err)
 	}
 	if err := w.checkRestrictions(k); err != nil {
 		return undo(err)
 	}
-	proving, proof, err := w.openProved(tr, k, challenge)
+	sessionKey, proof, err := w.unwrapAndProve(tr, k, challenge)
 	if err != nil {
 		return undo(err)
 	}
 	arrived.Proof = proof
-	discard := func() error { return w.ctx.DestroyObject(tr.session, proving) }
-	if w.ctx.unprotects.Load() || w.profile.Copies && k.Rules == 0 { // SoftHSM gives a copy no rules
-		defer w.writing(discard)
+	discard := func() error { return w.lib.DestroyObject(tr.session, sessionKey) }
+	if w.lib.dropsProtection.Load() || w.profile.Copies && k.Rules == 0 { // SoftHSM gives a copy no rules
+		defer w.withWriteLock(discard)
 	} else {
-		w.writing(discard) // a small device needs the room
-		proving = 0
+		w.withWriteLock(discard) // a small device needs the room
+		sessionKey = 0
 	}
-	tr.storing = true
-	if made, err = w.storeAll(tr, k, proving); err != nil {
+	tr.mayBeStored = true
+	if made, err = w.storeAll(tr, k, sessionKey); err != nil {
 		return undo(err)
 	}
 	if k.Usage&hsm.UseSign != 0 && mayProve(k.Key) {
@@ -45,41 +45,41 @@ func (w *worker) importOne(tr *transfer, k hsm.Incoming, challenge []byte) (arri
 	return arrived, made, nil
 }
 
-// undo removes the objects of a key whose import has failed with err.
-func (w *worker) undo(tr *transfer, made []created, err error) error {
-	for _, key := range tr.added { // the next key may need the same certificate
-		delete(tr.beside, key)
+// undoImport removes the objects of a key whose import has failed with err.
+func (w *worker) undoImport(tr *transfer, made []createdObject, err error) error {
+	for _, key := range tr.addedCompanions { // the next key may need the same certificate
+		delete(tr.storedCompanions, key)
 	}
-	return notRemoved(err, w.writing(func() error { return w.ctx.removeAll(tr.session, made) }))
+	return notRemoved(err, w.withWriteLock(func() error { return w.lib.removeAll(tr.session, made) }))
 }
 
 // storeAll stores a proved key after its companions. It returns the new objects, with the key first, also after an error.
-func (w *worker) storeAll(tr *transfer, k hsm.Incoming, proving pkcs11.ObjectHandle) ([]created, error) {
+func (w *worker) storeAll(tr *transfer, k hsm.Incoming, sessionKey pkcs11.ObjectHandle) ([]createdObject, error) {
 	certificates, err := w.storeCompanions(tr, hsm.Incoming{Key: hsm.Key{ID: k.ID}, Certificates: k.Certificates})
 	if err != nil {
 		return certificates, err
 	}
-	var public []created
+	var public []createdObject
 	storePublic := func() (err error) {
 		if public, err = w.storeCompanions(tr, hsm.Incoming{Key: k.Key}); err != nil {
 			return nameRestrictions(err, hsm.Key{Rules: k.PublicStored.Rules})
 		}
 		return nil
 	}
-	adds, known := w.ctx.addsHalf()
-	late := adds && proving == 0
+	adds, known := w.lib.addsPublicKey()
+	late := adds && sessionKey == 0
 	if !late {
 		err = storePublic()
 		if late = !known && refusesTemplate(err); err != nil && !late { // a module that adds it may take no other
 			return certificates, err
 		}
 	}
-	final, err := w.persist(tr, k, proving)
+	final, err := w.storeKey(tr, k, sessionKey)
 	switch {
 	case err != nil:
 		err = nameRestrictions(err, k.Key)
 	case len(final) > 1: // the module's own public key is enough
-		err, public = w.writing(func() error { return w.ctx.removeAll(tr.session, public) }), nil
+		err, public = w.withWriteLock(func() error { return w.lib.removeAll(tr.session, public) }), nil
 	case late:
 		err = storePublic()
 	}
@@ -100,7 +100,7 @@ func (w *worker) checkRestrictions(k hsm.Incoming) error {
 // nameRestrictions adds the likely cause to the refusal of a key that the module has just taken without its restrictions.
 func nameRestrictions(err error, k hsm.Key) error {
 	var names []string
-	for _, a := range append(only(purpose(k, 0), pkcs11.CKA_ALLOWED_MECHANISMS), rules(k.Rules)...) {
+	for _, a := range append(only(usageAndMechanisms(k, 0), pkcs11.CKA_ALLOWED_MECHANISMS), rules(k.Rules)...) {
 		names = append(names, attributeName(a.Type))
 	}
 	e := failure("", err).(*hsm.Error)
@@ -110,10 +110,10 @@ func nameRestrictions(err error, k hsm.Key) error {
 	return e
 }
 
-// openProved unwraps a key as an object of the session, where it proves itself.
-func (w *worker) openProved(tr *transfer, k hsm.Incoming, challenge []byte) (h pkcs11.ObjectHandle, proof []byte, err error) {
+// unwrapAndProve unwraps a key as an object of the session, where it proves itself.
+func (w *worker) unwrapAndProve(tr *transfer, k hsm.Incoming, challenge []byte) (h pkcs11.ObjectHandle, proof []byte, err error) {
 	open := func(token bool) error {
-		c, err := w.opening(tr, unrestricted(k), token, hsm.UseSign)
+		c, err := w.prepareUnwrap(tr, unrestricted(k), token, hsm.UseSign)
 		if err != nil {
 			return err
 		}
@@ -122,21 +122,21 @@ func (w *worker) openProved(tr *transfer, k hsm.Incoming, challenge []byte) (h p
 		if token {
 			c.template = with(without(c.template, pkcs11.CKA_ID), temporaryLabel)
 		}
-		h, err = first(w.unwrapBy(tr, c))
+		h, err = firstHandle(w.unwrapBy(tr, c))
 		return err
 	}
-	if err = w.writing(func() error {
+	if err = w.withWriteLock(func() error {
 		inSession := func() error { return open(false) }
 		err := w.retryUnconfined(tr, inSession(), inSession)
-		turns := err != nil && !interrupted(err) && w.mayUseOneStep(tr)
-		if turns {
+		triesOneStep := err != nil && !isTransient(err) && w.mayUseOneStep(tr)
+		if triesOneStep {
 			tr.inOneStep = true
 			err = open(false)
 		}
-		if refusesTemplate(err) && tr.inOneStep && !w.ctx.unprotects.Load() { // the token may have no session objects
+		if refusesTemplate(err) && tr.inOneStep && !w.lib.dropsProtection.Load() { // the token may have no session objects
 			err = open(true)
 		}
-		if turns && err != nil {
+		if triesOneStep && err != nil {
 			tr.inOneStep = false
 		}
 		if err != nil && pubkey.IsMLDSA(k.Type) && w.lacksMLDSA(tr.session) {
@@ -147,11 +147,11 @@ func (w *worker) openProved(tr *transfer, k hsm.Incoming, challenge []byte) (h p
 		return 0, nil, err
 	}
 	// A module may take the type from the blob instead of the template.
-	if err = w.reading(func() error { return w.checkMovable(tr.session, h) }); err == nil {
+	if err = w.withReadLock(func() error { return w.checkCopyable(tr.session, h) }); err == nil {
 		proof, err = w.proveKey(tr, h, k, challenge)
 	}
 	if err != nil {
-		err = notRemoved(err, w.writing(func() error { return w.ctx.DestroyObject(tr.session, h) }))
+		err = notRemoved(err, w.withWriteLock(func() error { return w.lib.DestroyObject(tr.session, h) }))
 	}
 	return h, proof, err
 }
@@ -169,18 +169,18 @@ func unrestricted(k hsm.Incoming) hsm.Incoming {
 	return k
 }
 
-// persist puts a key that has proved itself on the token, with its own usage: as a copy of the session object if that is given, or
+// storeKey puts a key that has proved itself on the token, with its own usage: as a copy of the session object if that is given, or
 // unwrapped once more. A module that has unwrapped the session object without protection must copy it: on the token, the key would be
 // readable for a moment, and for good after a crash or with rules that forbid the correction.
-func (w *worker) persist(tr *transfer, k hsm.Incoming, proving pkcs11.ObjectHandle) (final []created, err error) {
-	err = w.writing(func() error {
-		c, err := w.opening(tr, k, true, k.Usage)
+func (w *worker) storeKey(tr *transfer, k hsm.Incoming, sessionKey pkcs11.ObjectHandle) (final []createdObject, err error) {
+	err = w.withWriteLock(func() error {
+		c, err := w.prepareUnwrap(tr, k, true, k.Usage)
 		switch {
 		case err != nil:
-		case proving == 0:
+		case sessionKey == 0:
 			final, err = w.unwrapToToken(tr, k, c)
 		default:
-			final, err = w.copyToToken(tr, k, proving, c)
+			final, err = w.copyToToken(tr, k, sessionKey, c)
 		}
 		if err != nil {
 			return err
@@ -192,66 +192,66 @@ func (w *worker) persist(tr *transfer, k hsm.Incoming, proving pkcs11.ObjectHand
 
 // unwrapToToken stores a key by unwrapping it. A module that unwraps only to a session gets to copy it from there. The caller holds
 // the lock.
-func (w *worker) unwrapToToken(tr *transfer, k hsm.Incoming, c creation) ([]created, error) {
+func (w *worker) unwrapToToken(tr *transfer, k hsm.Incoming, c creation) ([]createdObject, error) {
 	final, refusal := w.unwrapBy(tr, c)
 	if !refusesTemplate(refusal) {
 		return final, refusal
 	}
 
-	original, err := w.openKey(tr, unrestricted(k), k.Usage)
+	original, err := w.unwrapToSession(tr, unrestricted(k), k.Usage)
 	if err != nil {
 		return nil, refusal
 	}
-	defer w.ctx.DestroyObject(tr.session, original)
+	defer w.lib.DestroyObject(tr.session, original)
 
 	final, err = w.copyToToken(tr, k, original, c)
-	if err != nil && !interrupted(err) {
+	if err != nil && !isTransient(err) {
 		return nil, refusal
 	}
 	return final, err
 }
 
 // copyToToken copies a session key, with the result that unwrapped would have. The caller holds the lock.
-func (w *worker) copyToToken(tr *transfer, k hsm.Incoming, original pkcs11.ObjectHandle, unwrapped creation) (_ []created, err error) {
+func (w *worker) copyToToken(tr *transfer, k hsm.Incoming, original pkcs11.ObjectHandle, unwrapped creation) (_ []createdObject, err error) {
 	if len(k.Mechanisms) > 0 { // which a copy cannot be given
 		unruled := k
 		unruled.Rules = 0
-		if original, err = w.openKey(tr, unruled, k.Usage); err != nil {
+		if original, err = w.unwrapToSession(tr, unruled, k.Usage); err != nil {
 			return nil, err
 		}
-		defer w.ctx.DestroyObject(tr.session, original)
+		defer w.lib.DestroyObject(tr.session, original)
 	}
 	a := append(usageOf(classOf(k.Class), k.Usage), attr(pkcs11.CKA_TOKEN, true))
-	if !w.ctx.tidy || tr.inOneStep { // the original has a temporary name
+	if !w.lib.wellBehaved || tr.inOneStep { // the original has a temporary name
 		a = append(a, attr(pkcs11.CKA_ID, k.ID), attr(pkcs11.CKA_LABEL, k.Label))
 	}
 	if k.Rules&hsm.NotPrivate != 0 {
 		a = append(a, attr(pkcs11.CKA_PRIVATE, false))
 	}
-	c := w.ctx.copying(tr.session, original, append(a, rules(k.Rules)...))
+	c := w.lib.copyCall(tr.session, original, append(a, rules(k.Rules)...))
 	c.original, c.identity = unwrapped.template, unwrapped.identity
-	return w.ctx.create(tr.session, c)
+	return w.lib.create(tr.session, c)
 }
 
-// openKey unwraps a key as a session object. The caller holds the lock.
-func (w *worker) openKey(tr *transfer, k hsm.Incoming, u hsm.Usage) (pkcs11.ObjectHandle, error) {
-	c, err := w.opening(tr, k, false, u)
+// unwrapToSession unwraps a key as a session object. The caller holds the lock.
+func (w *worker) unwrapToSession(tr *transfer, k hsm.Incoming, u hsm.Usage) (pkcs11.ObjectHandle, error) {
+	c, err := w.prepareUnwrap(tr, k, false, u)
 	if err != nil {
 		return 0, err
 	}
-	return first(w.unwrapBy(tr, c))
+	return firstHandle(w.unwrapBy(tr, c))
 }
 
-func (w *worker) unwrapBy(tr *transfer, c creation) ([]created, error) {
-	made, err := w.ctx.create(tr.session, c)
+func (w *worker) unwrapBy(tr *transfer, c creation) ([]createdObject, error) {
+	made, err := w.lib.create(tr.session, c)
 	if err != nil {
 		return nil, explain(err, hsm.BadWrapped, "", "") // modules have many words for a blob that does not open
 	}
 	return made, nil
 }
 
-// opening returns the call that unwraps a key with every attribute given. The caller holds the lock.
-func (w *worker) opening(tr *transfer, k hsm.Incoming, token bool, u hsm.Usage) (c creation, err error) {
+// prepareUnwrap returns the call that unwraps a key with every attribute given. The caller holds the lock.
+func (w *worker) prepareUnwrap(tr *transfer, k hsm.Incoming, token bool, u hsm.Usage) (c creation, err error) {
 	if k.Type == pubkey.Ed25519 && w.profile.NoEdwards {
 		return c, &hsm.Error{Code: hsm.Unsupported, Detail: "it cannot unwrap Ed25519 keys: use another module on this node, such as SoftHSM 2.7"}
 	}
@@ -262,7 +262,7 @@ func (w *worker) opening(tr *transfer, k hsm.Incoming, token bool, u hsm.Usage) 
 		attr(pkcs11.CKA_PRIVATE, k.Rules&hsm.NotPrivate == 0), attr(pkcs11.CKA_SENSITIVE, true), attr(pkcs11.CKA_EXTRACTABLE, k.Extractable),
 		attr(pkcs11.CKA_ID, k.ID), attr(pkcs11.CKA_LABEL, k.Label),
 	}
-	a = append(a, purpose(k.Key, u)...)
+	a = append(a, usageAndMechanisms(k.Key, u)...)
 	if !w.profile.NoDates {
 		a = append(a, dates(k.Start, k.End)...)
 	}
@@ -273,7 +273,7 @@ func (w *worker) opening(tr *transfer, k hsm.Incoming, token bool, u hsm.Usage) 
 	if protected {
 		a = append(a, attr(pkcs11.CKA_WRAP_WITH_TRUSTED, true))
 	}
-	told, err := algorithm(k)
+	implied, err := algorithmAttributes(k)
 	if err != nil {
 		return c, err
 	}
@@ -281,7 +281,7 @@ func (w *worker) opening(tr *transfer, k hsm.Incoming, token bool, u hsm.Usage) 
 		if k.Class == hsm.SecretKey {
 			return c, &hsm.Error{Code: hsm.Unsupported, Detail: "secret keys cannot prove themselves in this HSM"}
 		}
-		a = append(a, told...)
+		a = append(a, implied...)
 	}
 	if k.Class == hsm.PrivateKey {
 		if len(k.Subject) > 0 {
@@ -296,17 +296,17 @@ func (w *worker) opening(tr *transfer, k hsm.Incoming, token bool, u hsm.Usage) 
 			a = append(a, attr(w.profile.ECPoint, public.Point()))
 		}
 	}
-	by, kek, blob := w.opener(tr, k)
-	c = w.ctx.unwrapping(tr.session, by, kek, blob, append(a, rules(k.Rules)...))
-	c.implied, c.identity, c.public = told, slices.Concat(k.Public, k.Check), only(a, pkcs11.CKA_ID, pkcs11.CKA_LABEL)
+	by, kek, blob := w.unwrapArguments(tr, k)
+	c = w.lib.unwrapCall(tr.session, by, kek, blob, append(a, rules(k.Rules)...))
+	c.implied, c.identity, c.public = implied, slices.Concat(k.Public, k.Check), only(a, pkcs11.CKA_ID, pkcs11.CKA_LABEL)
 	if k.PublicObject {
 		c.public = append(usageOf(pkcs11.CKO_PUBLIC_KEY, k.PublicUsage), attr(pkcs11.CKA_ID, k.PublicStored.ID), attr(pkcs11.CKA_LABEL, k.PublicStored.Label))
 	}
 	return c, nil
 }
 
-// purpose is what a key may be used for: its usage flags, and the mechanisms it is restricted to.
-func purpose(k hsm.Key, u hsm.Usage) attributes {
+// usageAndMechanisms is what a key may be used for: its usage flags, and the mechanisms it is restricted to.
+func usageAndMechanisms(k hsm.Key, u hsm.Usage) attributes {
 	a := usageOf(classOf(k.Class), u)
 	if len(k.Mechanisms) > 0 {
 		var b []byte

@@ -20,11 +20,11 @@ type journal struct {
 	prefix string // of the files; empty if entries end with the process
 
 	mu        sync.Mutex
-	abandoned []*entry // their operation is over, and their objects may still exist
+	abandoned []*journalEntry // their operation is over, and their objects may still exist
 }
 
-// An entry says how to recognize the objects of one call. It has nothing secret.
-type entry struct {
+// A journalEntry says how to recognize the objects of one call. It has nothing secret.
+type journalEntry struct {
 	Token     string
 	Intent    intent
 	Temporary bool     `json:",omitempty"`
@@ -49,7 +49,7 @@ const journalSuffix = ".journal"
 // openJournal reads what earlier workers have left. An entry that cannot be read proves nothing, and is dropped.
 func openJournal(prefix string) *journal {
 	j := &journal{prefix: prefix}
-	if !j.lasts() {
+	if !j.isPersistent() {
 		return j
 	}
 	found, _ := os.ReadDir(filepath.Dir(prefix))
@@ -57,7 +57,7 @@ func openJournal(prefix string) *journal {
 		if !strings.HasPrefix(f.Name(), filepath.Base(prefix)+".") || !strings.HasSuffix(f.Name(), journalSuffix) {
 			continue
 		}
-		e := &entry{path: filepath.Join(filepath.Dir(prefix), f.Name())}
+		e := &journalEntry{path: filepath.Join(filepath.Dir(prefix), f.Name())}
 		if text, err := os.ReadFile(e.path); err == nil {
 			j.end(e, json.Unmarshal(text, e) != nil)
 		}
@@ -65,10 +65,10 @@ func openJournal(prefix string) *journal {
 	return j
 }
 
-func (j *journal) lasts() bool { return j.prefix != "" }
+func (j *journal) isPersistent() bool { return j.prefix != "" }
 
-func (j *journal) add(e *entry) error {
-	if !j.lasts() {
+func (j *journal) add(e *journalEntry) error {
+	if !j.isPersistent() {
 		return nil
 	}
 	e.path = j.prefix + "." + rand.Text()[:10] + journalSuffix
@@ -87,13 +87,13 @@ func (j *journal) add(e *entry) error {
 }
 
 // end drops an entry if it is settled: its objects are gone, or are to stay. Otherwise it is abandoned.
-func (j *journal) end(e *entry, settled bool) {
+func (j *journal) end(e *journalEntry, settled bool) {
 	if e == nil {
 		return
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.abandoned = slices.DeleteFunc(j.abandoned, func(other *entry) bool { return other == e })
+	j.abandoned = slices.DeleteFunc(j.abandoned, func(other *journalEntry) bool { return other == e })
 	if !settled {
 		j.abandoned = append(j.abandoned, e)
 	} else if e.path != "" && os.Remove(e.path) == nil && e.Identity != nil {
@@ -101,8 +101,8 @@ func (j *journal) end(e *entry, settled bool) {
 	}
 }
 
-// due returns the abandoned entries of a token that were not tried within pause.
-func (j *journal) due(token string, importing bool, pause time.Duration) (list []*entry) {
+// takeDue returns the abandoned entries of a token that were not tried within pause.
+func (j *journal) takeDue(token string, importing bool, pause time.Duration) (list []*journalEntry) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	for _, e := range j.abandoned {

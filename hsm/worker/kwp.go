@@ -19,17 +19,17 @@ var (
 	}
 )
 
-// wrappings caches each token's mechanism for RFC 5649, by slot.
-type wrappings struct{ sync.Map }
+// kwpCache caches each token's mechanism for RFC 5649, by slot.
+type kwpCache struct{ sync.Map }
 
 // kwp returns the token's mechanism for RFC 5649: the first listed number that passes the test vector. The caller holds the lock
 // for writing, or has called kwp for the session's token before.
 func (w *worker) kwp(s pkcs11.SessionHandle) uint {
-	slot := w.ctx.slotOf(s)
-	if known, ok := w.wrappings.Load(slot); ok {
+	slot := w.lib.slotOf(s)
+	if known, ok := w.kwpBySlot.Load(slot); ok {
 		return known.(uint)
 	}
-	list, err := w.ctx.GetMechanismList(slot)
+	list, err := w.lib.GetMechanismList(slot)
 	if err != nil {
 		return w.profile.KWP
 	}
@@ -44,7 +44,7 @@ func (w *worker) kwp(s pkcs11.SessionHandle) uint {
 		number, certain = w.findKWP(s, listed)
 	}
 	if certain {
-		w.wrappings.Store(slot, number)
+		w.kwpBySlot.Store(slot, number)
 	}
 	return number
 }
@@ -73,12 +73,12 @@ func (w *worker) testWrapping(s pkcs11.SessionHandle, number uint, want []byte) 
 	if err != nil {
 		return err
 	}
-	defer w.ctx.DestroyObject(s, kek)
+	defer w.lib.DestroyObject(s, kek)
 	secret, err := w.knownKey(s, kwpSecret, 0, true)
 	if err != nil {
 		return err
 	}
-	defer w.ctx.DestroyObject(s, secret)
+	defer w.lib.DestroyObject(s, secret)
 	blob, err := w.direct.wrapKey(s, number, kek, secret, 64)
 	if err == nil && !bytes.Equal(blob, want) {
 		err = &hsm.Error{Code: hsm.Unsupported, Detail: "its wrapping is not RFC 5649"}
@@ -89,8 +89,8 @@ func (w *worker) testWrapping(s pkcs11.SessionHandle, number uint, want []byte) 
 // knownKey creates an AES session key with a public value. An HSM that takes no secret in plaintext gets it by RSA-OAEP.
 func (w *worker) knownKey(s pkcs11.SessionHandle, value []byte, u hsm.Usage, extractable bool) (pkcs11.ObjectHandle, error) {
 	a := sessionSecret(pkcs11.CKK_AES, u, attr(pkcs11.CKA_EXTRACTABLE, extractable))
-	h, refused := w.ctx.CreateObject(s, with(a, attr(pkcs11.CKA_VALUE, value)))
-	if refused == nil || w.profile.Complete || interrupted(refused) || !w.listsMechanism(s, pkcs11.CKM_RSA_PKCS_OAEP) {
+	h, refused := w.lib.CreateObject(s, with(a, attr(pkcs11.CKA_VALUE, value)))
+	if refused == nil || w.profile.Complete || isTransient(refused) || !w.listsMechanism(s, pkcs11.CKM_RSA_PKCS_OAEP) {
 		return h, refused
 	}
 	if h, err := w.unwrapKnown(s, value, a); err == nil {

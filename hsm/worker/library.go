@@ -15,27 +15,27 @@ import (
 // All calls that create objects go through create.
 type library struct {
 	*pkcs11.Ctx
-	*ledger
-	direct  *cryptoki
-	profile hsm.Profile
-	tidy    bool // it is known to keep names, and to remove session objects itself
+	*libraryState
+	direct      *cryptoki
+	profile     hsm.Profile
+	wellBehaved bool // it is known to keep names, and to remove session objects itself
 
 	identityOf func(pkcs11.SessionHandle, pkcs11.ObjectHandle, []byte) ([]byte, bool) // that of the worker
-	wrote      func(pkcs11.SessionHandle, pkcs11.ObjectHandle)                        // likewise
+	noteWrite  func(pkcs11.SessionHandle, pkcs11.ObjectHandle)                        // likewise
 
 	officer    bool // the security officer is logged in, who can create only public objects
 	unverified bool // see withoutChecks
 }
 
-// A ledger is what a library has created, and what it has learned from that.
-type ledger struct {
+// A libraryState is what a library has created, and what it has learned from that.
+type libraryState struct {
 	journal *journal
 
-	// unprotects is set once the module has unwrapped a key with less protection than its template has. Every import begins with a
+	// dropsProtection is set once the module has unwrapped a key with less protection than its template has. Every import begins with a
 	// session object, so this is known before a key would reach the token.
-	unprotects atomic.Bool
+	dropsProtection atomic.Bool
 
-	sessions sync.Mutex // see Quirks.RacySessions
+	sessionsLock sync.Mutex // see Quirks.RacySessions
 
 	// mostFound is the size of the largest result of a search, or negative if the module has refused to return that many at once.
 	mostFound atomic.Int64
@@ -45,23 +45,23 @@ type ledger struct {
 	testSessions sync.Map // the set of sessions in which self-tests run
 	omitted      sync.Map // a set of omittedAttribute
 
-	stocks      stocks
-	sessionOnly sync.Map // the sessions that are to store nothing; see recheck
+	sessionLogins sessionLogins
+	sessionOnly   sync.Map // the sessions that are to store nothing; see recheck
 
 	mu         sync.Mutex
-	temporary  map[pkcs11.SessionHandle][]created
+	temporary  map[pkcs11.SessionHandle][]createdObject
 	rehearsals map[pkcs11.SessionHandle]bool
 	behaviors  map[callKind]behavior
 	shapes     map[string]bool               // of the creations that have succeeded
 	serials    map[uint]string               // of the tokens that the user has logged in to, by slot
 	slots      map[pkcs11.SessionHandle]uint // of the open sessions
-	unlabeled  map[uint]tokenView            // by slot: the listed objects without a label, if the token is large
+	unlabeled  map[uint]objectMap            // by slot: the listed objects without a label, if the token is large
 }
 
 func newLibrary(ctx *pkcs11.Ctx, direct *cryptoki, j *journal) *library {
-	return &library{Ctx: ctx, direct: direct, ledger: &ledger{journal: j, temporary: map[pkcs11.SessionHandle][]created{},
+	return &library{Ctx: ctx, direct: direct, libraryState: &libraryState{journal: j, temporary: map[pkcs11.SessionHandle][]createdObject{},
 		rehearsals: map[pkcs11.SessionHandle]bool{}, behaviors: map[callKind]behavior{}, shapes: map[string]bool{}, serials: map[uint]string{},
-		slots: map[pkcs11.SessionHandle]uint{}, unlabeled: map[uint]tokenView{}, stocks: stocks{bySlot: map[uint]*stock{}}}}
+		slots: map[pkcs11.SessionHandle]uint{}, unlabeled: map[uint]objectMap{}, sessionLogins: sessionLogins{bySlot: map[uint]*loggedInSessions{}}}}
 }
 
 // withoutChecks returns the library for callers that want to see what the module makes of a template.
@@ -76,15 +76,15 @@ func (l *library) lockSessions() (unlock func()) {
 	if !l.profile.RacySessions {
 		return func() {}
 	}
-	l.sessions.Lock()
-	return l.sessions.Unlock
+	l.sessionsLock.Lock()
+	return l.sessionsLock.Unlock
 }
 
 // OpenSession is safe for concurrent use with any module.
 func (l *library) OpenSession(slot, flags uint) (pkcs11.SessionHandle, error) {
 	defer l.lockSessions()()
-	s, stocked, err := l.stocks.lend(slot)
-	if !stocked {
+	s, managed, err := l.sessionLogins.lend(slot)
+	if !managed {
 		s, err = l.Ctx.OpenSession(slot, flags)
 	}
 	if err == nil {
@@ -111,8 +111,8 @@ type callError struct {
 func (e callError) Error() string { return nameOf(e.code) + " from " + e.call }
 func (e callError) Unwrap() error { return e.code }
 
-// from adds the name of a function to its return value.
-func from(call string, err error) error {
+// inCall adds the name of a function to its return value.
+func inCall(call string, err error) error {
 	if code, is := err.(pkcs11.Error); is {
 		return callError{call, code}
 	}
@@ -131,31 +131,33 @@ func returnValue(err error) pkcs11.Error {
 	return code
 }
 
-func alone(h pkcs11.ObjectHandle, err error) (_, _ pkcs11.ObjectHandle, _ error) { return 0, h, err }
+func singleObject(h pkcs11.ObjectHandle, err error) (_, _ pkcs11.ObjectHandle, _ error) {
+	return 0, h, err
+}
 
-func first(made []created, err error) (pkcs11.ObjectHandle, error) {
+func firstHandle(made []createdObject, err error) (pkcs11.ObjectHandle, error) {
 	if err != nil {
 		return 0, err
 	}
 	return made[0].handle, nil
 }
 
-func (l *library) creating(s pkcs11.SessionHandle, a attributes) creation {
+func (l *library) createCall(s pkcs11.SessionHandle, a attributes) creation {
 	return creation{call: callCreate, template: a,
-		do: func(_, a attributes) (_, _ pkcs11.ObjectHandle, _ error) { return alone(l.createObject(s, a)) }}
+		do: func(_, a attributes) (_, _ pkcs11.ObjectHandle, _ error) { return singleObject(l.createObject(s, a)) }}
 }
 
-func (l *library) copying(s pkcs11.SessionHandle, original pkcs11.ObjectHandle, a attributes) creation {
+func (l *library) copyCall(s pkcs11.SessionHandle, original pkcs11.ObjectHandle, a attributes) creation {
 	return creation{call: "C_CopyObject", template: a,
 		do: func(_, a attributes) (_, _ pkcs11.ObjectHandle, _ error) {
-			return alone(l.Ctx.CopyObject(s, original, a))
+			return singleObject(l.Ctx.CopyObject(s, original, a))
 		}}
 }
 
-func (l *library) unwrapping(s pkcs11.SessionHandle, m []*pkcs11.Mechanism, kek pkcs11.ObjectHandle, blob []byte, a attributes) creation {
+func (l *library) unwrapCall(s pkcs11.SessionHandle, m []*pkcs11.Mechanism, kek pkcs11.ObjectHandle, blob []byte, a attributes) creation {
 	c := creation{call: callUnwrap, template: a,
 		do: func(_, a attributes) (_, _ pkcs11.ObjectHandle, _ error) {
-			return alone(l.Ctx.UnwrapKey(s, m, kek, blob, a))
+			return singleObject(l.Ctx.UnwrapKey(s, m, kek, blob, a))
 		}}
 	if c.class() == pkcs11.CKO_SECRET_KEY {
 		size := len(blob) - 8
@@ -168,22 +170,22 @@ func (l *library) unwrapping(s pkcs11.SessionHandle, m []*pkcs11.Mechanism, kek 
 }
 
 func (l *library) CreateObject(s pkcs11.SessionHandle, a attributes) (pkcs11.ObjectHandle, error) {
-	return first(l.create(s, l.creating(s, a)))
+	return firstHandle(l.create(s, l.createCall(s, a)))
 }
 
 func (l *library) CopyObject(s pkcs11.SessionHandle, original pkcs11.ObjectHandle, a attributes) (pkcs11.ObjectHandle, error) {
-	return first(l.create(s, l.copying(s, original, a)))
+	return firstHandle(l.create(s, l.copyCall(s, original, a)))
 }
 
 func (l *library) UnwrapKey(s pkcs11.SessionHandle, m []*pkcs11.Mechanism, kek pkcs11.ObjectHandle, blob []byte, a attributes) (pkcs11.ObjectHandle, error) {
-	return first(l.create(s, l.unwrapping(s, m, kek, blob, a)))
+	return firstHandle(l.create(s, l.unwrapCall(s, m, kek, blob, a)))
 }
 
 func (l *library) DeriveKey(s pkcs11.SessionHandle, m []*pkcs11.Mechanism, base pkcs11.ObjectHandle, a attributes,
 	implied ...*pkcs11.Attribute) (pkcs11.ObjectHandle, error) {
-	return first(l.create(s, creation{call: "C_DeriveKey", template: a, implied: implied,
+	return firstHandle(l.create(s, creation{call: "C_DeriveKey", template: a, implied: implied,
 		do: func(_, a attributes) (_, _ pkcs11.ObjectHandle, _ error) {
-			return alone(l.Ctx.DeriveKey(s, m, base, a))
+			return singleObject(l.Ctx.DeriveKey(s, m, base, a))
 		}}))
 }
 
@@ -198,8 +200,10 @@ func generatedBy(m []*pkcs11.Mechanism, class uint) attributes {
 }
 
 func (l *library) GenerateKey(s pkcs11.SessionHandle, m []*pkcs11.Mechanism, a attributes) (pkcs11.ObjectHandle, error) {
-	return first(l.create(s, creation{call: "C_GenerateKey", template: a, implied: generatedBy(m, pkcs11.CKO_SECRET_KEY),
-		do: func(_, a attributes) (_, _ pkcs11.ObjectHandle, _ error) { return alone(l.Ctx.GenerateKey(s, m, a)) }}))
+	return firstHandle(l.create(s, creation{call: "C_GenerateKey", template: a, implied: generatedBy(m, pkcs11.CKO_SECRET_KEY),
+		do: func(_, a attributes) (_, _ pkcs11.ObjectHandle, _ error) {
+			return singleObject(l.Ctx.GenerateKey(s, m, a))
+		}}))
 }
 
 func (l *library) GenerateKeyPair(s pkcs11.SessionHandle, m []*pkcs11.Mechanism, public, private attributes) (_, _ pkcs11.ObjectHandle, _ error) {
@@ -222,8 +226,8 @@ func (l *library) SetAttributeValue(s pkcs11.SessionHandle, h pkcs11.ObjectHandl
 			return err
 		}
 	}
-	defer l.wrote(s, h)
-	return from("C_SetAttributeValue", l.setAttributes(s, h, a))
+	defer l.noteWrite(s, h)
+	return inCall("C_SetAttributeValue", l.setAttributes(s, h, a))
 }
 
 // usualFound is the number of handles that every module is asked for at once.
@@ -251,14 +255,14 @@ func (l *library) search(s pkcs11.SessionHandle, template attributes) ([]pkcs11.
 
 func (l *library) searchInParts(s pkcs11.SessionHandle, template attributes, size int) ([]pkcs11.ObjectHandle, error) {
 	if err := l.FindObjectsInit(s, template); err != nil {
-		return nil, from("C_FindObjectsInit", l.noteRefusal(s, err))
+		return nil, inCall("C_FindObjectsInit", l.noteRefusal(s, err))
 	}
 	defer l.FindObjectsFinal(s)
 	var all []pkcs11.ObjectHandle
 	for {
 		some, _, err := l.FindObjects(s, size)
 		if err != nil {
-			return nil, from("C_FindObjects", err)
+			return nil, inCall("C_FindObjects", err)
 		}
 		if len(some) == 0 {
 			return append(all, l.direct.files.search(l.tokenOf(s), template)...), nil

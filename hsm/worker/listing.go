@@ -13,31 +13,31 @@ import (
 // A listing is what is known of a token's objects. Reading all attributes of an object costs far more than finding
 // it, or than reading its names; see depth.
 type listing struct {
-	index
-	generation uint64
-	census              // of the last search; its handles include those of all objects
-	expected   suspects // see searchResult
-	trust      handleTrust
-	unsettled  map[pkcs11.ObjectHandle]bool // the objects that are to be read again
-	finds      map[search]bool              // see findsNames
-	folder     folder
-	surplus    surplus
-	round      round
-	due        time.Time // when keys are to prove themselves that did not yet; zero: never
+	objectIndex
+	generation     uint64
+	checkedSearch              // of the last search; its handles include those of all objects
+	expected       handleQueue // see searchResult
+	trust          handleTrust
+	unsettled      map[pkcs11.ObjectHandle]bool // the objects that are to be read again
+	provenSearches map[searchKind]bool          // see findsNames
+	folder         tokenFolder
+	surplus        fileSurplus
+	round          comparisonRound
+	nextProofAt    time.Time // when keys are to prove themselves that did not yet; zero: never
 
 	reply     hsm.Objects
 	hasDomain bool // when the reply was made
 	outdated  outdated
 	revisions []revision // the oldest first
 
-	latest  []pkcs11.ObjectHandle // see readLatest
-	changed time.Time             // when the last of them was added
+	latest   []pkcs11.ObjectHandle // see readLatest
+	latestAt time.Time             // when the last of them was added
 }
 
-// begin starts a listing with some objects.
-func (c *listing) begin(objects tokenView) {
-	c.index = index{tokenView{}, map[name][]pkcs11.ObjectHandle{}}
-	c.unsettled, c.finds, c.outdated = map[pkcs11.ObjectHandle]bool{}, map[search]bool{}, outdated{all: true}
+// reset starts a listing with some objects.
+func (c *listing) reset(objects objectMap) {
+	c.objectIndex = objectIndex{objectMap{}, map[objectName][]pkcs11.ObjectHandle{}}
+	c.unsettled, c.provenSearches, c.outdated = map[pkcs11.ObjectHandle]bool{}, map[searchKind]bool{}, outdated{all: true}
 	for h, o := range objects {
 		c.put(h, o)
 	}
@@ -51,67 +51,67 @@ func (c *listing) put(h pkcs11.ObjectHandle, o object) {
 		c.outdated.add(h, was)
 		c.outdated.add(h, o)
 	}
-	if delete(c.unsettled, h); o.suspect || o.loose || o.hidden || !o.torn.IsZero() || !o.again.IsZero() {
+	if delete(c.unsettled, h); o.maybeChanged || o.incomplete || o.temporary || !o.partialSince.IsZero() || !o.rereadAt.IsZero() {
 		c.unsettled[h] = true
 	}
-	c.index.put(h, o)
+	c.objectIndex.put(h, o)
 }
 
 // remove forgets a known object.
 func (c *listing) remove(h pkcs11.ObjectHandle) {
 	c.outdated.add(h, c.objects[h])
 	delete(c.unsettled, h)
-	c.index.remove(h)
+	c.objectIndex.remove(h)
 }
 
-// settling is longer than a module takes to write an object, also on a machine that is busy.
-const settling = time.Second
+// settleTime is longer than a module takes to write an object, also on a machine that is busy.
+const settleTime = time.Second
 
-// A depth is how much of a token is read to bring a listing up to date. Whatever the depth, what is new is read whole. To
+// A scanDepth is how much of a token is read to bring a listing up to date. Whatever the depth, what is new is read whole. To
 // find an object costs SoftHSM 15 µs, its names cost 25 µs more, and all its attributes 150 µs.
-type depth int
+type scanDepth int
 
 const (
-	onlyNew   depth = iota // what was read before counts
-	names                  // names are compared with what is known, and a few objects are read whole in turn
-	allNames               // also those of all public keys, certificates and data objects
-	whole                  // everything is read again, unless the files show that it is unchanged
-	onlyRound              // the round continues, and the token is searched only if that finds a change
-	compared               // whole, after compareAll has found what differs
+	scanNew          scanDepth = iota // what was read before counts
+	scanNames                         // names are compared with what is known, and a few objects are read whole in turn
+	scanAllNames                      // also those of all public keys, certificates and data objects
+	scanFull                          // everything is read again, unless the files show that it is unchanged
+	scanRoundOnly                     // the round continues, and the token is searched only if that finds a change
+	scanAfterCompare                  // whole, after compareAll has found what differs
 )
 
 func (w *worker) objects(a hsm.ObjectsArgs) (hsm.Changes, error) {
-	d := onlyNew
+	d := scanNew
 	if a.Fresh {
-		d = whole
-		if large, err := w.ifLarge(a.Serial, func(t *openToken, s pkcs11.SessionHandle) { w.compareAll(t, s, readWhole) }); err != nil {
+		d = scanFull
+		if large, err := w.ifLarge(a.Serial, func(t *openToken, s pkcs11.SessionHandle) { w.compareAll(t, s, readFull) }); err != nil {
 			return hsm.Changes{}, err
 		} else if large {
-			d = compared
+			d = scanAfterCompare
 		}
 	}
 	var reply hsm.Changes
-	err := w.listing(a.Serial, func(t *openToken, s pkcs11.SessionHandle) error {
-		err := w.list(t, s, d)
-		reply = t.cache.since(a.Generation)
+	err := w.withListing(a.Serial, func(t *openToken, s pkcs11.SessionHandle) error {
+		err := w.refreshListing(t, s, d)
+		reply = t.cache.changesSince(a.Generation)
 		return err
 	})
 	return reply, err
 }
 
 func (w *worker) reread(a hsm.RereadArgs) (reply hsm.Changes, err error) {
-	err = w.listing(a.Serial, func(t *openToken, s pkcs11.SessionHandle) error {
-		newUpdate(w, t, s).readKeys(a.Keys)
-		err := w.list(t, s, onlyNew)
-		reply = t.cache.since(a.Generation)
+	err = w.withListing(a.Serial, func(t *openToken, s pkcs11.SessionHandle) error {
+		newListingUpdate(w, t, s).readKeys(a.Keys)
+		err := w.refreshListing(t, s, scanNew)
+		reply = t.cache.changesSince(a.Generation)
 		return err
 	})
 	return reply, err
 }
 
 func (w *worker) glance(a hsm.GlanceArgs) (reply hsm.GlanceReply, err error) {
-	depth, known := map[hsm.Depth]depth{hsm.LookFound: onlyNew, hsm.LookNames: names, hsm.LookAll: allNames, hsm.LookMore: onlyRound,
-		hsm.LookRecent: allNames}[a.Depth]
+	depth, known := map[hsm.Depth]scanDepth{hsm.LookFound: scanNew, hsm.LookNames: scanNames, hsm.LookAll: scanAllNames, hsm.LookMore: scanRoundOnly,
+		hsm.LookRecent: scanAllNames}[a.Depth]
 	if !known {
 		return reply, &hsm.Error{Code: hsm.BadInput, Detail: "an unknown depth"}
 	}
@@ -123,17 +123,17 @@ func (w *worker) glance(a hsm.GlanceArgs) (reply hsm.GlanceReply, err error) {
 				return err
 			}
 		}
-		return w.listing(a.Serial, func(t *openToken, s pkcs11.SessionHandle) error {
+		return w.withListing(a.Serial, func(t *openToken, s pkcs11.SessionHandle) error {
 			c, began := &t.cache, time.Now()
 			if enough && t.large.Load() {
-				depth = onlyNew
+				depth = scanNew
 			}
-			w.reading(func() error { w.closeIdle(t.pool.expire()); return nil })
-			err := w.listWithin(t, s, depth, a.Limit)
+			w.withReadLock(func() error { w.closeIdle(t.pool.expire()); return nil })
+			err := w.refreshListingWithin(t, s, depth, a.Limit)
 			reply.Large = t.large.Load()
-			reply.Surplus = err == nil && depth != onlyRound && c.surplus.confirmed(began)
-			reply.Generation, reply.More, reply.Due = c.reply.Generation, len(c.round.queue) > 0, c.due
-			if due := c.surplus.due; !due.IsZero() && (c.due.IsZero() || due.Before(c.due)) {
+			reply.Surplus = err == nil && depth != scanRoundOnly && c.surplus.confirmed(began)
+			reply.Generation, reply.More, reply.Due = c.reply.Generation, len(c.round.queue) > 0, c.nextProofAt
+			if due := c.surplus.due; !due.IsZero() && (c.nextProofAt.IsZero() || due.Before(c.nextProofAt)) {
 				reply.Due = due
 			}
 			return err
@@ -144,25 +144,25 @@ func (w *worker) glance(a hsm.GlanceArgs) (reply hsm.GlanceReply, err error) {
 
 // glanced returns what the last glance found, without asking the module again.
 func (w *worker) glanced(a hsm.ObjectsArgs) (reply hsm.Changes, err error) {
-	err = w.listing(a.Serial, func(t *openToken, s pkcs11.SessionHandle) (err error) {
+	err = w.withListing(a.Serial, func(t *openToken, s pkcs11.SessionHandle) (err error) {
 		if t.cache.generation == 0 { // the token was opened again since
-			err = w.list(t, s, onlyNew)
+			err = w.refreshListing(t, s, scanNew)
 		}
-		reply = t.cache.since(a.Generation)
+		reply = t.cache.changesSince(a.Generation)
 		return err
 	})
 	return reply, err
 }
 
-// listing lets f use a token's listing. One at a time does; others wait rather than do the same work.
-func (w *worker) listing(serial string, f func(*openToken, pkcs11.SessionHandle) error) error {
-	err := w.session(serial, func(t *openToken, s pkcs11.SessionHandle) error {
-		t.listing.Lock()
-		defer t.listing.Unlock()
-		if err := w.checkIntact(t); err != nil {
+// withListing lets f use a token's listing. One at a time does; others wait rather than do the same work.
+func (w *worker) withListing(serial string, f func(*openToken, pkcs11.SessionHandle) error) error {
+	err := w.withSession(serial, func(t *openToken, s pkcs11.SessionHandle) error {
+		t.cacheLock.Lock()
+		defer t.cacheLock.Unlock()
+		if err := w.checkTokenReadable(t); err != nil {
 			return err
 		}
-		if card := w.ctx.cardIn(t.slot); card != nil && card.stale.Load() {
+		if card := w.lib.cardIn(t.slot); card != nil && card.stale.Load() {
 			return &hsm.Error{Code: hsm.Stale, Detail: "the module must read the card again"}
 		}
 		before := t.cache.generation
@@ -192,80 +192,80 @@ func threadTime() time.Duration {
 	return time.Duration(t.Nano())
 }
 
-// list brings the cache of a token up to date.
-func (w *worker) list(t *openToken, s pkcs11.SessionHandle, d depth) error {
-	return w.listWithin(t, s, d, 0)
+// refreshListing brings the cache of a token up to date.
+func (w *worker) refreshListing(t *openToken, s pkcs11.SessionHandle, d scanDepth) error {
+	return w.refreshListingWithin(t, s, d, 0)
 }
 
-// listWithin is list with a limit on the time for objects that are known; zero is no limit. The next call with a limit continues with the rest.
-func (w *worker) listWithin(t *openToken, s pkcs11.SessionHandle, d depth, limit time.Duration) error {
+// refreshListingWithin is list with a limit on the time for objects that are known; zero is no limit. The next call with a limit continues with the rest.
+func (w *worker) refreshListingWithin(t *openToken, s pkcs11.SessionHandle, d scanDepth, limit time.Duration) error {
 	w.removeLeftovers(t, s, leftoverPause) // the self-test reports what stays
 	c := &t.cache
-	u := newUpdate(w, t, s)
-	if d == onlyRound && c.generation != 0 {
+	u := newListingUpdate(w, t, s)
+	if d == scanRoundOnly && c.generation != 0 {
 		if u.continueRound(limit); !u.changed {
 			return nil
 		}
 		u.readRelated() // now, because the search may fail
 	}
-	if d != onlyNew || limit > 0 || !c.folder.nothingNew(len(c.handles)) {
-		c.folder.check(len(c.objects))
+	if d != scanNew || limit > 0 || !c.folder.nothingNew(len(c.handles)) {
+		c.folder.rescan(len(c.objects))
 	}
-	if d == names || !c.folder.searched { // the periodic look does not rely on files
+	if d == scanNames || !c.folder.searched { // the periodic look does not rely on files
 		files := c.folder.count()
-		present, err := w.present(s, c, searchResult{files: files, thorough: u.first || d == whole || d == compared})
+		present, err := w.searchAndCheck(s, c, searchResult{files: files, thorough: u.first || d == scanFull || d == scanAfterCompare})
 		if err != nil {
 			return err
 		}
 		found := present.handles
 		if len(found) == 0 && len(c.objects) > 0 { // SoftHSM shows a token whose files are gone as empty
 			_, _ = w.tokenInfo(t.slot)
-			if err := w.checkIntact(t); err != nil {
+			if err := w.checkTokenReadable(t); err != nil {
 				return err
 			}
 		}
-		c.surplus.note(files, len(found), time.Now())
-		c.folder.found(len(found))
+		c.surplus.record(files, len(found), time.Now())
+		c.folder.noteSearch(len(found))
 		u.dropMissing(present)
 	}
 	switch handles := c.handles; {
-	case d == compared:
+	case d == scanAfterCompare:
 		u.readRecent()
 		u.readAll(nil)
-	case d == whole && c.folder.read:
-		u.readAll(slices.DeleteFunc(slices.Clone(handles), func(h pkcs11.ObjectHandle) bool { return c.objects[h].settled() }))
-	case d == whole:
-		c.round = round{}
-		c.folder.reading()
+	case d == scanFull && c.folder.read:
+		u.readAll(slices.DeleteFunc(slices.Clone(handles), func(h pkcs11.ObjectHandle) bool { return c.objects[h].isStable() }))
+	case d == scanFull:
+		c.round = comparisonRound{}
+		c.folder.noteFullRead()
 		u.readAll(handles)
 	default:
-		c.round.plan(handles, c.objects, c.needed(d, limit))
-		if d == allNames {
-			c.folder.comparing()
+		c.round.plan(handles, c.objects, c.depthNeeded(d, limit))
+		if d == scanAllNames {
+			c.folder.noteComparison()
 		}
 		u.readRecent()
 		if limit > 0 && t.large.Load() {
 			u.readLatest()
 		}
-		if d != onlyNew || limit > 0 {
+		if d != scanNew || limit > 0 {
 			u.continueRound(limit)
 		}
 		u.readRelated()
 	}
-	c.outdated.all = c.outdated.all || d == whole || d == compared
-	if c.outdated.all || len(c.outdated.handles) > 0 || !c.due.IsZero() && u.now.After(c.due) {
-		return w.conclude(t, s)
+	c.outdated.all = c.outdated.all || d == scanFull || d == scanAfterCompare
+	if c.outdated.all || len(c.outdated.handles) > 0 || !c.nextProofAt.IsZero() && u.now.After(c.nextProofAt) {
+		return w.publishListing(t, s)
 	}
 	return nil
 }
 
-// needed returns how much of the known objects a look has to compare.
-func (c *listing) needed(d depth, limit time.Duration) depth {
+// depthNeeded returns how much of the known objects a look has to compare.
+func (c *listing) depthNeeded(d scanDepth, limit time.Duration) scanDepth {
 	switch {
-	case d == allNames && c.folder.compared:
-		return onlyNew
-	case d == allNames && limit > 0 && len(c.handles) <= fewObjects:
-		return whole
+	case d == scanAllNames && c.folder.compared:
+		return scanNew
+	case d == scanAllNames && limit > 0 && len(c.handles) <= fewObjects:
+		return scanFull
 	}
 	return d
 }
@@ -274,12 +274,12 @@ func (c *listing) needed(d depth, limit time.Duration) depth {
 func (w *worker) identifyAll(t *openToken, s pkcs11.SessionHandle, c *listing) {
 	var secrets []pkcs11.ObjectHandle
 	for h, o := range c.objects {
-		if o.class == pkcs11.CKO_SECRET_KEY && !o.loose && o.check == nil {
+		if o.class == pkcs11.CKO_SECRET_KEY && !o.incomplete && o.checkValue == nil {
 			secrets = append(secrets, h)
 		}
 	}
 	checks := make([][]byte, len(secrets))
-	w.spread(t, s, len(secrets), func(w *worker, s pkcs11.SessionHandle, i int) bool { // not readEach: it may need a session object
+	w.forEachParallel(t, s, len(secrets), func(w *worker, s pkcs11.SessionHandle, i int) bool { // not readEach: it may need a session object
 		o := c.objects[secrets[i]]
 		checks[i] = w.checkValue(s, secrets[i], o)
 		kt, _ := o.ulong(pkcs11.CKA_KEY_TYPE)
@@ -288,10 +288,10 @@ func (w *worker) identifyAll(t *openToken, s pkcs11.SessionHandle, c *listing) {
 	})
 	for i, h := range secrets {
 		o := c.objects[h]
-		o.check = checks[i]
+		o.checkValue = checks[i]
 		c.put(h, o)
 	}
-	w.pair(t, s, c)
+	w.identifyPrivateKeys(t, s, c)
 }
 
 // An object that is not found is looked for again, this often and this long after. While another process writes an
@@ -301,10 +301,10 @@ const (
 	gonePause = 15 * time.Millisecond
 )
 
-// present searches for all objects, and checks the result. r lacks the result and the expected handles.
-func (w *worker) present(s pkcs11.SessionHandle, c *listing, r searchResult) (census, error) {
+// searchAndCheck searches for all objects, and checks the result. r lacks the result and the expected handles.
+func (w *worker) searchAndCheck(s pkcs11.SessionHandle, c *listing, r searchResult) (checkedSearch, error) {
 	r.expected = c.expected.take()
-	var result census
+	var result checkedSearch
 	var err error
 	r.found, err = w.searchPatiently(s, c)
 	if err == nil {
@@ -322,7 +322,7 @@ func (w *worker) searchPatiently(s pkcs11.SessionHandle, c *listing) ([]pkcs11.O
 	var there map[pkcs11.ObjectHandle]bool
 	for try := 0; ; try++ {
 		var handles []pkcs11.ObjectHandle
-		if err := w.reading(func() (err error) { handles, err = w.handles(s); return err }); err != nil {
+		if err := w.withReadLock(func() (err error) { handles, err = w.searchAll(s); return err }); err != nil {
 			return nil, err
 		}
 		if try == 0 {
@@ -353,11 +353,11 @@ func (w *worker) searchPatiently(s pkcs11.SessionHandle, c *listing) ([]pkcs11.O
 	}
 }
 
-// handles lists the handles of all objects that are on the token, and may be read.
+// searchAll lists the handles of all objects that are on the token, and may be read.
 //
 // To find an object is harmless, and to read one is not: SoftHSM puts the default of each attribute that an object lacks on
 // the token then, also while another process is still making the object, whose C_GenerateKeyPair fails by that or gives a
 // broken key. CKA_TOKEN gets its value together with all others, so who asks for it finds nothing that is unfinished so far.
-func (w *worker) handles(s pkcs11.SessionHandle) ([]pkcs11.ObjectHandle, error) {
-	return w.ctx.search(s, attributes{attr(pkcs11.CKA_TOKEN, true)})
+func (w *worker) searchAll(s pkcs11.SessionHandle) ([]pkcs11.ObjectHandle, error) {
+	return w.lib.search(s, attributes{attr(pkcs11.CKA_TOKEN, true)})
 }

@@ -17,7 +17,7 @@ func (w *worker) publicObjects(a hsm.PublicArgs) (hsm.PublicObjects, error) {
 		o := view[h]
 		id := o.values[pkcs11.CKA_ID]
 		switch {
-		case o.loose:
+		case o.incomplete:
 		case o.class == pkcs11.CKO_CERTIFICATE:
 			reply.Certificates = append(reply.Certificates, hsm.Certificate{Ref: w.ref(h), ID: id, Label: label(o), DER: o.values[pkcs11.CKA_VALUE]})
 		case o.class == pkcs11.CKO_PUBLIC_KEY:

@@ -61,11 +61,11 @@ const noMLDSA = "it has no ML-DSA (CKM_ML_DSA of PKCS#11 3.2): use another HSM f
 
 // lacksMLDSA reports whether a token lists its mechanisms, and CKM_ML_DSA is not among them. The caller holds the lock.
 func (w *worker) lacksMLDSA(s pkcs11.SessionHandle) bool {
-	info, err := w.ctx.GetSessionInfo(s)
+	info, err := w.lib.GetSessionInfo(s)
 	if err != nil {
 		return false
 	}
-	list, err := w.ctx.GetMechanismList(info.SlotID)
+	list, err := w.lib.GetMechanismList(info.SlotID)
 	return err == nil && !slices.ContainsFunc(list, func(m *pkcs11.Mechanism) bool { return m.Mechanism == mechMLDSA })
 }
 

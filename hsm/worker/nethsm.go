@@ -22,10 +22,10 @@ func (w *worker) generateInNetHSM(s pkcs11.SessionHandle, spec hsm.KeySpec) (pkc
 		shape = attributes{attr(pkcs11.CKA_EC_PARAMS, edwardsOID)}
 	}
 
-	_, key, err := w.ctx.Ctx.GenerateKeyPair(s, mechanism(generator, nil), shape, attributes{attr(pkcs11.CKA_LABEL, spec.Label)})
+	_, key, err := w.lib.Ctx.GenerateKeyPair(s, mechanism(generator, nil), shape, attributes{attr(pkcs11.CKA_LABEL, spec.Label)})
 	if returned(err, pkcs11.CKR_FUNCTION_FAILED) { // the module's error for every cause
 		return 0, &hsm.Error{Code: hsm.Device, Detail: nameOf(pkcs11.CKR_FUNCTION_FAILED), RV: pkcs11.CKR_FUNCTION_FAILED, Call: "C_GenerateKeyPair",
 			Advice: "A NetHSM creates keys only if the module's configuration has an administrator with a password. If it has, see the module's log"}
 	}
-	return key, from("C_GenerateKeyPair", err)
+	return key, inCall("C_GenerateKeyPair", err)
 }

@@ -12,28 +12,28 @@ import (
 
 // An object is one object's attributes, as bytes.
 type object struct {
-	class  uint
-	values map[uint][]byte // nil for what is of no interest here
-	check  []byte          // of secret keys
+	class      uint
+	values     map[uint][]byte // nil for what is of no interest here
+	checkValue []byte          // of secret keys
 	pairing
-	loose   bool      // half made
-	opaque  bool      // loose because the module does not tell what it is, so it may be whole
-	hidden  bool      // a temporary object of this worker
-	absent  bool      // gone since it was found, or just being written
-	unread  bool      // the module failed to read it, which says nothing of what it is
-	suspect bool      // it may have changed; see large.go
-	again   time.Time // from when on it is read once more, because another program was perhaps still writing it
-	torn    time.Time // since when it can be read in parts only; until settling is over, what was read before counts
+	incomplete   bool      // half made
+	unidentified bool      // loose because the module does not tell what it is, so it may be whole
+	temporary    bool      // a temporary object of this worker
+	gone         bool      // gone since it was found, or just being written
+	readFailed   bool      // the module failed to read it, which says nothing of what it is
+	maybeChanged bool      // it may have changed; see large.go
+	rereadAt     time.Time // from when on it is read once more, because another program was perhaps still writing it
+	partialSince time.Time // since when it can be read in parts only; until settling is over, what was read before counts
 }
 
 // equal tells whether two readings of an object say the same.
 func (o object) equal(other object) bool {
-	return o.class == other.class && o.loose == other.loose && o.opaque == other.opaque && maps.EqualFunc(o.values, other.values, bytes.Equal)
+	return o.class == other.class && o.incomplete == other.incomplete && o.unidentified == other.unidentified && maps.EqualFunc(o.values, other.values, bytes.Equal)
 }
 
-// settled reports whether an object was read whole, and nothing suggests that it is still being written.
-func (o object) settled() bool {
-	return o.values != nil && !o.loose && o.torn.IsZero() && o.again.IsZero()
+// isStable reports whether an object was read whole, and nothing suggests that it is still being written.
+func (o object) isStable() bool {
+	return o.values != nil && !o.incomplete && o.partialSince.IsZero() && o.rereadAt.IsZero()
 }
 
 // isKey reports whether the object is a private or secret key.
@@ -77,11 +77,11 @@ func (w *worker) read(s pkcs11.SessionHandle, h pkcs11.ObjectHandle) object {
 	class, ok := o.ulong(pkcs11.CKA_CLASS)
 	if err != nil || !ok {
 		absent := err == pkcs11.Error(pkcs11.CKR_OBJECT_HANDLE_INVALID)
-		return object{loose: true, opaque: err == nil, absent: absent, unread: err != nil && !absent}
+		return object{incomplete: true, unidentified: err == nil, gone: absent, readFailed: err != nil && !absent}
 	}
 	o.class = class
 	if !isStored(first) { // torn
-		return object{class: class, loose: true}
+		return object{class: class, incomplete: true}
 	}
 	var types []uint
 	switch class {
@@ -99,15 +99,15 @@ func (w *worker) read(s pkcs11.SessionHandle, h pkcs11.ObjectHandle) object {
 		return object{class: class}
 	}
 	if o, err = w.readAs(s, h, class, types); err != nil {
-		return object{class: class, loose: true, unread: true}
+		return object{class: class, incomplete: true, readFailed: true}
 	}
-	lacks := o.lacks()
+	lacks := o.missingAttribute()
 	_, told := o.values[lacks]
-	o.loose = lacks != 0 && !w.unlisted(s, h, o)
+	o.incomplete = lacks != 0 && !w.unlisted(s, h, o)
 	if o.hidesModulus() && !w.profile.Overlooks { // SoftHSM hides none, but shows parts of a key that another process writes
-		o.loose = false
+		o.incomplete = false
 	}
-	o.opaque, o.pairing = o.loose && (!told || lacks == pkcs11.CKA_KEY_TYPE), o.ownPairing()
+	o.unidentified, o.pairing = o.incomplete && (!told || lacks == pkcs11.CKA_KEY_TYPE), o.ownPairing()
 	return o
 }
 
@@ -130,7 +130,7 @@ func (w *worker) readAgain(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, was ob
 	case pkcs11.CKO_PUBLIC_KEY:
 		types = readPublic
 	}
-	if types == nil || was.loose || was.isMLDSA() {
+	if types == nil || was.incomplete || was.isMLDSA() {
 		return w.read(s, h)
 	}
 	known := maps.Clone(was.values)
@@ -148,16 +148,16 @@ func (w *worker) unlisted(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o objec
 		return false
 	}
 	for _, a := range []uint{pkcs11.CKA_VALUE, pkcs11.CKA_URL} {
-		if v, err := w.ctx.GetAttributeValue(s, h, attributes{attr(a, nil)}); err == nil && len(v[0].Value) > 0 {
+		if v, err := w.lib.GetAttributeValue(s, h, attributes{attr(a, nil)}); err == nil && len(v[0].Value) > 0 {
 			return true
 		}
 	}
 	return false
 }
 
-// lacks returns an attribute that a whole object of its kind has, and this one has not; 0 if there is none. Modules write the numbers
+// missingAttribute returns an attribute that a whole object of its kind has, and this one has not; 0 if there is none. Modules write the numbers
 // last, so an object that has them has the rest too.
-func (o object) lacks() uint {
+func (o object) missingAttribute() uint {
 	var needed []uint
 	public := o.class == pkcs11.CKO_PUBLIC_KEY
 	switch kt, told := o.ulong(pkcs11.CKA_KEY_TYPE); {

@@ -15,7 +15,7 @@ import (
 )
 
 func (w *worker) pivSlots(a hsm.TokenArgs) (reply hsm.PIVSlotsReply, err error) {
-	err = w.listing(a.Serial, func(t *openToken, s pkcs11.SessionHandle) (err error) {
+	err = w.withListing(a.Serial, func(t *openToken, s pkcs11.SessionHandle) (err error) {
 		reply.Slots, err = w.readPIVSlots(t, s)
 		return err
 	})
@@ -27,15 +27,15 @@ func (w *worker) readPIVSlots(t *openToken, s pkcs11.SessionHandle) (slots []hsm
 	if w.profile.Creation != hsm.InPIVSlot {
 		return nil, &hsm.Error{Code: hsm.Unsupported, Detail: "it has no PIV slots"}
 	}
-	if err := w.list(t, s, onlyNew); err != nil {
+	if err := w.refreshListing(t, s, scanNew); err != nil {
 		return nil, err
 	}
-	err = w.reading(func() error {
-		module, err := w.ctx.GetInfo()
+	err = w.withReadLock(func() error {
+		module, err := w.lib.GetInfo()
 		if err != nil {
 			return err
 		}
-		card, err := w.ctx.GetTokenInfo(t.slot)
+		card, err := w.lib.GetTokenInfo(t.slot)
 		if err != nil {
 			return err
 		}
@@ -63,7 +63,7 @@ func (w *worker) readPIVSlots(t *openToken, s pkcs11.SessionHandle) (slots []hsm
 // contentsOf returns a digest of the objects in a PIV slot, or nothing if there are none. A certificate that the module cannot parse
 // is a data object. The caller holds the lock.
 func (w *worker) contentsOf(s pkcs11.SessionHandle, id []byte) (string, error) {
-	handles, err := w.ctx.search(s, attributes{attr(pkcs11.CKA_TOKEN, true), attr(pkcs11.CKA_ID, id)})
+	handles, err := w.lib.search(s, attributes{attr(pkcs11.CKA_TOKEN, true), attr(pkcs11.CKA_ID, id)})
 	if err != nil || len(handles) == 0 {
 		return "", err
 	}
@@ -83,7 +83,7 @@ func (w *worker) writePIV(a hsm.PIVWriteArgs) (reply hsm.PIVWriteReply, err erro
 	defer clear(a.Code)
 	defer clear(a.ManagementKey)
 	id, begun := []byte{a.ID}, false
-	err = w.listing(a.Serial, func(t *openToken, s pkcs11.SessionHandle) error {
+	err = w.withListing(a.Serial, func(t *openToken, s pkcs11.SessionHandle) error {
 		slots, err := w.readPIVSlots(t, s)
 		if err != nil {
 			return err
@@ -93,7 +93,7 @@ func (w *worker) writePIV(a hsm.PIVWriteArgs) (reply hsm.PIVWriteReply, err erro
 			return &hsm.Error{Code: hsm.BadInput, Detail: "the PIV slot has changed in the meantime; nothing was written"}
 		}
 		if a.Try {
-			return w.writing(func() error { return w.asManager(t, a.ManagementKey, a.Code, func() error { return nil }) })
+			return w.withWriteLock(func() error { return w.asManager(t, a.ManagementKey, a.Code, func() error { return nil }) })
 		}
 		write := func() error { return w.generateInPIVSlot(s, a.Spec) }
 		if len(a.Certificate) > 0 {
@@ -101,13 +101,13 @@ func (w *worker) writePIV(a hsm.PIVWriteArgs) (reply hsm.PIVWriteReply, err erro
 				return &hsm.Error{Code: hsm.BadInput, Detail: "the certificate is not for the key in the PIV slot"}
 			}
 			write = func() error {
-				_, err := w.ctx.Ctx.CreateObject(s, attributes{attr(pkcs11.CKA_CLASS, pkcs11.CKO_CERTIFICATE),
+				_, err := w.lib.Ctx.CreateObject(s, attributes{attr(pkcs11.CKA_CLASS, pkcs11.CKO_CERTIFICATE),
 					attr(pkcs11.CKA_TOKEN, true), attr(pkcs11.CKA_ID, id), attr(pkcs11.CKA_VALUE, a.Certificate)})
 				return err
 			}
 		}
 		begin := func() error { begun = true; return write() }
-		if err := w.writing(func() error { return w.asManager(t, a.ManagementKey, a.Code, begin) }); err != nil {
+		if err := w.withWriteLock(func() error { return w.asManager(t, a.ManagementKey, a.Code, begin) }); err != nil {
 			return err
 		}
 		t.cache = listing{} // the handles of a slot stay the same
@@ -130,20 +130,20 @@ func (w *worker) writePIV(a hsm.PIVWriteArgs) (reply hsm.PIVWriteReply, err erro
 // asManager runs f with the rights of the management key, and then logs the user in again, whatever has happened. The caller holds
 // the lock for writing.
 func (w *worker) asManager(t *openToken, managementKey, code []byte, f func() error) error {
-	if err := w.ctx.Logout(t.held); err != nil {
+	if err := w.lib.Logout(t.loginSession); err != nil {
 		return err
 	}
-	err := w.direct.login(t.held, pkcs11.CKU_SO, managementKey)
+	err := w.direct.login(t.loginSession, pkcs11.CKU_SO, managementKey)
 	switch code, _ := errors.AsType[pkcs11.Error](err); {
 	case err == nil:
 		err = f()
-		w.ctx.Logout(t.held) // if it fails, so does the login
+		w.lib.Logout(t.loginSession) // if it fails, so does the login
 	case code == pkcs11.CKR_PIN_INCORRECT:
 		err = &hsm.Error{Code: hsm.WrongManagementKey}
 	case code == pkcs11.CKR_ARGUMENTS_BAD || code == pkcs11.CKR_PIN_LEN_RANGE:
 		err = &hsm.Error{Code: hsm.WrongManagementKey, Detail: "the module refused it with " + nameOf(code) + "; an AES key needs ykcs11 2.3 or later"}
 	}
-	return cmp.Or(w.direct.login(t.held, pkcs11.CKU_USER, code), err)
+	return cmp.Or(w.direct.login(t.loginSession, pkcs11.CKU_USER, code), err)
 }
 
 // generateInPIVSlot uses only attributes that all versions of the module accept. The card decides the rest.
@@ -153,7 +153,7 @@ func (w *worker) generateInPIVSlot(s pkcs11.SessionHandle, spec hsm.KeySpec) err
 		return err
 	}
 	place := attributes{attr(pkcs11.CKA_TOKEN, true), attr(pkcs11.CKA_ID, spec.ID)}
-	_, _, err = w.ctx.Ctx.GenerateKeyPair(s, mechanism(generator, nil), append(shape, place...), place)
+	_, _, err = w.lib.Ctx.GenerateKeyPair(s, mechanism(generator, nil), append(shape, place...), place)
 	return err
 }
 
@@ -165,7 +165,7 @@ func (w *worker) withoutSynthetic(objects map[pkcs11.ObjectHandle]object) map[pk
 	}
 	objects = maps.Clone(objects)
 	maps.DeleteFunc(objects, func(_ pkcs11.ObjectHandle, o object) bool {
-		if w.profile.Creation == hsm.InPIVSlot && !o.unread && hsm.PIVSlotOf(o.values[pkcs11.CKA_ID]) == "" {
+		if w.profile.Creation == hsm.InPIVSlot && !o.readFailed && hsm.PIVSlotOf(o.values[pkcs11.CKA_ID]) == "" {
 			return true
 		}
 		names, err := pubkey.CertificateNames(o.values[pkcs11.CKA_VALUE])

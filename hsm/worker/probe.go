@@ -19,13 +19,13 @@ func (w *worker) probe(hsm.Empty) (hsm.ProbeReply, error) {
 		return hsm.ProbeReply{}, &hsm.Error{Code: hsm.Internal, Detail: "a module is probed before a token is open"}
 	}
 	reply := hsm.ProbeReply{Mechanisms: map[uint][]uint{}}
-	err := w.writing(func() (err error) {
+	err := w.withWriteLock(func() (err error) {
 		if reply.Info, err = w.describe(); err != nil {
 			return err
 		}
 		reply.Missing = w.direct.missing()
 		for _, t := range reply.Info.Tokens {
-			list, err := w.ctx.GetMechanismList(t.SlotID)
+			list, err := w.lib.GetMechanismList(t.SlotID)
 			if err != nil {
 				continue // the token is gone, or reports nothing before it is initialized
 			}
@@ -56,9 +56,9 @@ var offeredKeys = []struct {
 // creates asks the module which key pairs it can create on a token.
 func (w *worker) creates(a hsm.TokenArgs) (hsm.CreatesReply, error) {
 	var reply hsm.CreatesReply
-	err := w.session(a.Serial, func(t *openToken, _ pkcs11.SessionHandle) error {
-		return w.reading(func() error {
-			list, err := w.ctx.GetMechanismList(t.slot)
+	err := w.withSession(a.Serial, func(t *openToken, _ pkcs11.SessionHandle) error {
+		return w.withReadLock(func() error {
+			list, err := w.lib.GetMechanismList(t.slot)
 			if err != nil {
 				return err
 			}
@@ -67,7 +67,7 @@ func (w *worker) creates(a hsm.TokenArgs) (hsm.CreatesReply, error) {
 				return err
 			}
 			var dkek []hsm.FoundKey
-			if card := w.ctx.cardIn(t.slot); card != nil {
+			if card := w.lib.cardIn(t.slot); card != nil {
 				if dkek, err = card.wrappingKeys(); err != nil {
 					return err
 				}
@@ -81,7 +81,7 @@ func (w *worker) creates(a hsm.TokenArgs) (hsm.CreatesReply, error) {
 				}
 				info, asked := sizes[generator]
 				if !asked {
-					if info, err = w.ctx.GetMechanismInfo(t.slot, list[i:i+1]); err != nil {
+					if info, err = w.lib.GetMechanismInfo(t.slot, list[i:i+1]); err != nil {
 						info = pkcs11.MechanismInfo{} // the sizes are unknown
 					}
 					sizes[generator] = info
@@ -117,10 +117,10 @@ func (w *worker) deviceCreates(token pkcs11.TokenInfo, spec hsm.KeySpec) bool {
 
 // listsMechanism reports whether the token of a session lists a mechanism.
 func (w *worker) listsMechanism(s pkcs11.SessionHandle, mechanism uint) bool {
-	info, err := w.ctx.GetSessionInfo(s)
+	info, err := w.lib.GetSessionInfo(s)
 	if err != nil {
 		return false
 	}
-	list, err := w.ctx.GetMechanismList(info.SlotID)
+	list, err := w.lib.GetMechanismList(info.SlotID)
 	return err == nil && slices.ContainsFunc(list, func(m *pkcs11.Mechanism) bool { return m.Mechanism == mechanism })
 }

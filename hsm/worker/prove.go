@@ -12,11 +12,11 @@ func (w *worker) prove(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, k hsm.Key,
 		return nil, err
 	}
 	var signature []byte
-	if err := w.reading(func() (err error) {
+	if err := w.withReadLock(func() (err error) {
 		signature, err = w.signIn(s, h, m, data)
 		return err
 	}); err != nil {
-		return nil, explain(from("C_Sign", err), hsm.NotProved, "", "it does not sign: ")
+		return nil, explain(inCall("C_Sign", err), hsm.NotProved, "", "it does not sign: ")
 	}
 	return signature, hsm.VerifyProof(k.Public, challenge, signature)
 }

@@ -16,24 +16,24 @@ import (
 // relayBits is the size of a relay's RSA key, the same as that of transport keys.
 const relayBits = 3072
 
-// An openingKey opens package keys of one scheme.
-type openingKey struct {
+// A packageKeyUnwrapper opens package keys of one scheme.
+type packageKeyUnwrapper struct {
 	scheme string
 	handle pkcs11.ObjectHandle
 	soft   *rsa.PrivateKey // instead of handle
 }
 
 func (w *worker) relay(a hsm.ExportArgs) (reply hsm.ExportReply, err error) {
-	key := &openingKey{scheme: a.Scheme}
-	reply.Session, err = w.begin(a.Serial, func(tr *transfer) (err error) {
-		tr.opens = key
+	key := &packageKeyUnwrapper{scheme: a.Scheme}
+	reply.Session, err = w.beginTransfer(a.Serial, func(tr *transfer) (err error) {
+		tr.unwrapper = key
 		if a.Scheme == hsm.SchemeRSA && w.relaysInSoftware(tr.session) {
 			if key.soft, err = rsa.GenerateKey(rand.Reader, relayBits); err == nil {
 				reply.Ephemeral, err = x509.MarshalPKIXPublicKey(key.soft.Public())
 			}
 			return err
 		}
-		return w.adding(func() (err error) {
+		return w.withCreateLock(func() (err error) {
 			key.handle, reply.Ephemeral, err = w.relayKey(tr.session, a.Scheme)
 			return err
 		})
@@ -58,7 +58,7 @@ func (w *worker) relayKey(s pkcs11.SessionHandle, scheme string) (pkcs11.ObjectH
 		if err != nil {
 			return 0, nil, err
 		}
-		o, err := w.numbers(s, public)
+		o, err := w.readPublicKey(s, public)
 		return private, publicOf(o), err
 	}
 	return 0, nil, &hsm.Error{Code: hsm.BadInput, Detail: fmt.Sprintf("no relay receives by the scheme %q", scheme)}
@@ -66,39 +66,39 @@ func (w *worker) relayKey(s pkcs11.SessionHandle, scheme string) (pkcs11.ObjectH
 
 // handOn opens a package key that is addressed to the backup key or a relay, and makes it the package key of an export.
 func (w *worker) handOn(a hsm.HandOnArgs) (hsm.ExportReply, error) {
-	from, err := w.inProgress(a.Session)
+	from, err := w.transferByID(a.Session)
 	if err != nil {
 		return hsm.ExportReply{}, err
 	}
 	from.mu.Lock()
 	defer from.mu.Unlock()
-	if from.opens == nil {
+	if from.unwrapper == nil {
 		return hsm.ExportReply{}, &hsm.Error{Code: hsm.TooFew, Object: "backup key", Detail: "it is not open"}
 	}
-	return w.passOn(from.serial, *from.opens, hsm.Envelope{Ephemeral: a.Ephemeral, Context: a.Context, PackageKey: a.PackageKey}, true)
+	return w.beginRelayedExport(from.serial, *from.unwrapper, hsm.Envelope{Ephemeral: a.Ephemeral, Context: a.Context, PackageKey: a.PackageKey}, true)
 }
 
 // rewrap is handOn for a package key that is addressed to a key on the token. It is passed on by the same scheme, which may be the
 // only one that the token has.
 func (w *worker) rewrap(a hsm.ImportArgs) (hsm.ExportReply, error) {
-	key, err := w.check(a.Transport)
+	key, err := w.handleOf(a.Transport)
 	if err != nil {
 		return hsm.ExportReply{}, err
 	}
 	e := hsm.Envelope{Ephemeral: a.Ephemeral, Context: a.Context, PackageKey: a.PackageKey}
-	return w.passOn(a.Serial, openingKey{scheme: a.Scheme, handle: key}, e, a.Scheme != hsm.SchemeRSA)
+	return w.beginRelayedExport(a.Serial, packageKeyUnwrapper{scheme: a.Scheme, handle: key}, e, a.Scheme != hsm.SchemeRSA)
 }
 
-// passOn begins an export with the package key of an envelope. With agree, it can be addressed by ECDH as well as by RSA.
-func (w *worker) passOn(serial string, by openingKey, e hsm.Envelope, agree bool) (reply hsm.ExportReply, err error) {
+// beginRelayedExport begins an export with the package key of an envelope. With agree, it can be addressed by ECDH as well as by RSA.
+func (w *worker) beginRelayedExport(serial string, by packageKeyUnwrapper, e hsm.Envelope, agree bool) (reply hsm.ExportReply, err error) {
 	if n := len(e.PackageKey); n == 0 || n > hsm.MaxPackageKey || (n == 40) == (by.scheme == hsm.SchemeRSA) {
 		return reply, &hsm.Error{Code: hsm.BadWrapped, Detail: fmt.Sprintf("package key of %d bytes", n)}
 	}
-	reply.Session, err = w.begin(serial, func(tr *transfer) error {
-		tr.passed = true
-		return w.writing(func() (err error) {
-			if tr.private, err = w.openToPass(tr.session, by, e); err == nil && agree {
-				tr.ours, reply.Ephemeral, err = w.ecPair(tr.session, "P-521", false)
+	reply.Session, err = w.beginTransfer(serial, func(tr *transfer) error {
+		tr.relayed = true
+		return w.withWriteLock(func() (err error) {
+			if tr.packageKey, err = w.unwrapForRelay(tr.session, by, e); err == nil && agree {
+				tr.ephemeralKey, reply.Ephemeral, err = w.ecPair(tr.session, "P-521", false)
 			}
 			return err
 		})
@@ -106,9 +106,9 @@ func (w *worker) passOn(serial string, by openingKey, e hsm.Envelope, agree bool
 	return reply, err
 }
 
-// openToPass opens a package key as an export has it: it can be wrapped for the next receiver, and may only wrap. The caller holds
+// unwrapForRelay opens a package key as an export has it: it can be wrapped for the next receiver, and may only wrap. The caller holds
 // the lock for writing.
-func (w *worker) openToPass(s pkcs11.SessionHandle, by openingKey, e hsm.Envelope) (pkcs11.ObjectHandle, error) {
+func (w *worker) unwrapForRelay(s pkcs11.SessionHandle, by packageKeyUnwrapper, e hsm.Envelope) (pkcs11.ObjectHandle, error) {
 	wrong := func(err error) (pkcs11.ObjectHandle, error) {
 		return 0, &hsm.Error{Code: hsm.BadWrapped, Object: "package key", Detail: "it is not for this key, or was changed: " + err.Error()}
 	}
@@ -126,7 +126,7 @@ func (w *worker) openToPass(s pkcs11.SessionHandle, by openingKey, e hsm.Envelop
 		if err != nil {
 			return 0, err
 		}
-		defer w.ctx.DestroyObject(s, derived)
+		defer w.lib.DestroyObject(s, derived)
 		how, kek = mechanism(w.kwp(s), nil), derived
 	}
 	key, err := w.unwrapAES(s, how, kek, e.PackageKey, sessionSecret(pkcs11.CKK_AES, hsm.UseWrap, attr(pkcs11.CKA_EXTRACTABLE, true)))
@@ -136,25 +136,25 @@ func (w *worker) openToPass(s pkcs11.SessionHandle, by openingKey, e hsm.Envelop
 	return key, nil
 }
 
-// reveal returns the value of a package key, from a copy that is not sensitive. The caller holds the lock for writing.
-func (w *worker) reveal(s pkcs11.SessionHandle, key pkcs11.ObjectHandle) ([]byte, error) {
-	kek, err := w.ctx.GenerateKey(s, mechanism(pkcs11.CKM_AES_KEY_GEN, nil), sessionSecret(pkcs11.CKK_AES, hsm.UseWrap|hsm.UseUnwrap, aes32()...))
+// readPackageKey returns the value of a package key, from a copy that is not sensitive. The caller holds the lock for writing.
+func (w *worker) readPackageKey(s pkcs11.SessionHandle, key pkcs11.ObjectHandle) ([]byte, error) {
+	kek, err := w.lib.GenerateKey(s, mechanism(pkcs11.CKM_AES_KEY_GEN, nil), sessionSecret(pkcs11.CKK_AES, hsm.UseWrap|hsm.UseUnwrap, aes32()...))
 	if err != nil {
 		return nil, err
 	}
-	defer w.ctx.DestroyObject(s, kek)
+	defer w.lib.DestroyObject(s, kek)
 	blob, err := w.direct.wrapKey(s, w.kwp(s), kek, key, 64)
 	if err != nil {
 		return nil, err
 	}
-	readable, err := w.ctx.UnwrapKey(s, mechanism(w.kwp(s), nil), kek, blob, attributes{
+	readable, err := w.lib.UnwrapKey(s, mechanism(w.kwp(s), nil), kek, blob, attributes{
 		attr(pkcs11.CKA_CLASS, pkcs11.CKO_SECRET_KEY), attr(pkcs11.CKA_KEY_TYPE, pkcs11.CKK_AES),
 		attr(pkcs11.CKA_TOKEN, false), attr(pkcs11.CKA_SENSITIVE, false), attr(pkcs11.CKA_EXTRACTABLE, true),
 	})
 	if err != nil {
 		return nil, err
 	}
-	defer w.ctx.DestroyObject(s, readable)
+	defer w.lib.DestroyObject(s, readable)
 	values, err := w.direct.attributes(s, readable, []uint{pkcs11.CKA_VALUE})
 	if err == nil && len(values[pkcs11.CKA_VALUE]) != 32 {
 		err = &hsm.Error{Code: hsm.Unsupported, Detail: "the module does not show it"}
@@ -163,7 +163,7 @@ func (w *worker) reveal(s pkcs11.SessionHandle, key pkcs11.ObjectHandle) ([]byte
 }
 
 func (w *worker) bond(a hsm.BondArgs) (reply hsm.BytesReply, err error) {
-	tr, err := w.inProgress(a.Session)
+	tr, err := w.transferByID(a.Session)
 	if err != nil {
 		return reply, err
 	}
@@ -172,13 +172,13 @@ func (w *worker) bond(a hsm.BondArgs) (reply hsm.BytesReply, err error) {
 	}
 	tr.mu.Lock()
 	defer tr.mu.Unlock()
-	err = w.writing(func() error {
+	err = w.withWriteLock(func() error {
 		context, err := w.knownKey(tr.session, a.Context, 0, true)
 		if err != nil {
 			return err
 		}
-		defer w.ctx.DestroyObject(tr.session, context)
-		reply.Bytes, err = w.direct.wrapKey(tr.session, w.kwp(tr.session), tr.private, context, 64)
+		defer w.lib.DestroyObject(tr.session, context)
+		reply.Bytes, err = w.direct.wrapKey(tr.session, w.kwp(tr.session), tr.packageKey, context, 64)
 		return err
 	})
 	return reply, failure("package key", err)

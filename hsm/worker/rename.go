@@ -14,14 +14,14 @@ func (w *worker) rename(a hsm.RenameArgs) (hsm.KeysReply, error) {
 	if len(a.ID) > hsm.MaxLabel || len(a.Label) > hsm.MaxLabel {
 		return hsm.KeysReply{}, &hsm.Error{Code: hsm.BadInput, Detail: "label or ID too long"}
 	}
-	return w.changing(hsm.KeysArgs{Serial: a.Serial, Keys: []hsm.Key{a.Key}}, func(s pkcs11.SessionHandle, view tokenView, h pkcs11.ObjectHandle, k hsm.Key) hsm.Changed {
+	return w.changeKeys(hsm.KeysArgs{Serial: a.Serial, Keys: []hsm.Key{a.Key}}, func(s pkcs11.SessionHandle, view objectMap, h pkcs11.ObjectHandle, k hsm.Key) hsm.Changed {
 		var done hsm.Changed
-		there, err := w.still(s, view, h, k)
+		there, err := w.confirmKey(s, view, h, k)
 		switch {
 		case err != nil:
 		case !there:
 			err = &hsm.Error{Code: hsm.NoKey}
-		case !bytes.Equal(k.ID, a.ID) && view.taken(h, a.ID):
+		case !bytes.Equal(k.ID, a.ID) && view.hasOtherKeyWithID(h, a.ID):
 			err = &hsm.Error{Code: hsm.BadInput, Detail: fmt.Sprintf("another key on the token has the ID %x, and certificates could not be told apart; nothing was changed", a.ID)}
 		default:
 			err = w.renameAll(s, view, append(view.companions(k), h), a)
@@ -31,8 +31,8 @@ func (w *worker) rename(a hsm.RenameArgs) (hsm.KeysReply, error) {
 	}, a.ID)
 }
 
-// taken tells whether another key than h has an ID. No ID at all is nobody's.
-func (v tokenView) taken(h pkcs11.ObjectHandle, id []byte) bool {
+// hasOtherKeyWithID tells whether another key than h has an ID. No ID at all is nobody's.
+func (v objectMap) hasOtherKeyWithID(h pkcs11.ObjectHandle, id []byte) bool {
 	for other, o := range v {
 		if other != h && (o.class == pkcs11.CKO_PRIVATE_KEY || o.class == pkcs11.CKO_SECRET_KEY) && len(id) > 0 && bytes.Equal(o.values[pkcs11.CKA_ID], id) {
 			return true
@@ -43,7 +43,7 @@ func (v tokenView) taken(h pkcs11.ObjectHandle, id []byte) bool {
 
 // renameAll changes the objects one after the other, the key last, because that is what counts. What was changed is changed back when one fails. After a crash in between, renaming the key to the same names
 // once more brings all together.
-func (w *worker) renameAll(s pkcs11.SessionHandle, view tokenView, objects []pkcs11.ObjectHandle, a hsm.RenameArgs) error {
+func (w *worker) renameAll(s pkcs11.SessionHandle, view objectMap, objects []pkcs11.ObjectHandle, a hsm.RenameArgs) error {
 	old := []string{a.Key.Label, a.Key.Alias}
 	for i, h := range objects {
 		o := view[h]
@@ -59,17 +59,17 @@ func (w *worker) renameAll(s pkcs11.SessionHandle, view tokenView, objects []pkc
 		if len(change) == 0 {
 			continue
 		}
-		if err := w.ctx.rename(s, h, change); err != nil {
-			w.nameBack(s, view, objects[:i+1])
+		if err := w.lib.rename(s, h, change); err != nil {
+			w.restoreNames(s, view, objects[:i+1])
 			return err
 		}
 	}
 	return nil
 }
 
-func (w *worker) nameBack(s pkcs11.SessionHandle, view tokenView, objects []pkcs11.ObjectHandle) {
+func (w *worker) restoreNames(s pkcs11.SessionHandle, view objectMap, objects []pkcs11.ObjectHandle) {
 	for _, h := range objects {
 		o := view[h]
-		_ = w.ctx.SetAttributeValue(s, h, attributes{attr(pkcs11.CKA_ID, o.values[pkcs11.CKA_ID]), attr(pkcs11.CKA_LABEL, string(o.values[pkcs11.CKA_LABEL]))})
+		_ = w.lib.SetAttributeValue(s, h, attributes{attr(pkcs11.CKA_ID, o.values[pkcs11.CKA_ID]), attr(pkcs11.CKA_LABEL, string(o.values[pkcs11.CKA_LABEL]))})
 	}
 }

@@ -28,7 +28,7 @@ func (c *smartCard) wrap(_ hsm.FoundKey, k hsm.Key) (blob []byte, err error) {
 	err = c.do(func() error {
 		p, found, err := c.placeOf(k.ID, k.Public)
 		if !found {
-			return cmp.Or(err, another())
+			return cmp.Or(err, errKeyChanged())
 		}
 		if blob, err = p.Wrap(); err != nil {
 			return cardError(err, hsm.NotExtractable)
@@ -97,7 +97,7 @@ func (c *smartCard) inFreePlace(public []byte, keep bool, f func(schsm.Place) er
 	if err != nil {
 		return err
 	}
-	e := &entry{Token: c.serial, Place: uint(p.Reference), Identity: public}
+	e := &journalEntry{Token: c.serial, Place: uint(p.Reference), Identity: public}
 	if err := c.journal.add(e); err != nil {
 		return err
 	}
@@ -109,13 +109,13 @@ func (c *smartCard) inFreePlace(public []byte, keep bool, f func(schsm.Place) er
 	return cmp.Or(err, left)
 }
 
-func (c *smartCard) sweep(e *entry) error {
+func (c *smartCard) sweep(e *journalEntry) error {
 	return c.do(func() error {
 		p := schsm.Place{Card: c.Card, Reference: byte(e.Place)}
 		if e.Replaced != nil {
 			return c.restoreCertificate(p, e)
 		}
-		if left, err := p.Unfinished(func() (bool, error) { return holds(p, e.Identity) }); !left {
+		if left, err := p.Unfinished(func() (bool, error) { return signsFor(p, e.Identity) }); !left {
 			return err
 		}
 		if id, _, _ := p.Names(); id != nil { // the module would go on showing the key
@@ -129,21 +129,21 @@ func (c *smartCard) sweep(e *entry) error {
 func (c *smartCard) placeOf(id, public []byte) (_ schsm.Place, found bool, _ error) {
 	places, err := c.WithID(id)
 	for _, p := range places {
-		if found, err := holds(p, public); found || err != nil {
+		if found, err := signsFor(p, public); found || err != nil {
 			return p, found, err
 		}
 	}
 	return schsm.Place{}, false, err
 }
 
-// holds reports whether the key in a place signs for a public key.
-func holds(p schsm.Place, public []byte) (bool, error) {
+// signsFor reports whether the key in a place signs for a public key.
+func signsFor(p schsm.Place, public []byte) (bool, error) {
 	m, data, err := hsm.ProofInput(hsm.Key{Public: public}, challenge())
 	if err != nil {
 		return false, nil
 	}
 	signature, err := signerAt(p, public)(m, data)
-	if interrupted(err) {
+	if isTransient(err) {
 		return false, err
 	}
 	return hsm.VerifyProof(public, challenge(), signature) == nil, nil

@@ -30,12 +30,12 @@ func (w *worker) connectCard(t *openToken, info hsm.TokenInfo, serial string) {
 	if w.epoch == 0 || !hsm.ProfileOf(hsm.Info{Tokens: []hsm.TokenInfo{info}}).OnCard() {
 		return
 	}
-	module, _ := w.ctx.GetInfo()
+	module, _ := w.lib.GetInfo()
 	if hsm.ProfileOf(hsm.Info{Manufacturer: module.ManufacturerID, Tokens: []hsm.TokenInfo{info}}).Family != hsm.FamilySmartCardHSM {
 		return
 	}
-	slot, _ := w.ctx.GetSlotInfo(t.slot) // no reader fits an empty name
-	c, done := &smartCard{token: t, serial: serial, journal: w.ctx.journal}, make(chan error, 1)
+	slot, _ := w.lib.GetSlotInfo(t.slot) // no reader fits an empty name
+	c, done := &smartCard{token: t, serial: serial, journal: w.lib.journal}, make(chan error, 1)
 	go func() {
 		var err error
 		c.Card, err = schsm.Open(strings.TrimSuffix(slot.SlotDescription, "..."), info.Number) // OpenSC shortens long names
@@ -51,18 +51,18 @@ func (w *worker) connectCard(t *openToken, info hsm.TokenInfo, serial string) {
 		if w.profile.Family == "" {                                       // and so does a card that was absent when the profile was chosen
 			c.files = nil
 		}
-		w.ctx.cards.Store(t.slot, c)
+		w.lib.cards.Store(t.slot, c)
 	} else if !errors.Is(err, errors.ErrUnsupported) {
-		t.noCard = err
+		t.cardErr = err
 	}
 }
 
 // checkCard returns an error if connectCard has failed.
 func (t *openToken) checkCard() error {
-	if t.noCard == nil {
+	if t.cardErr == nil {
 		return nil
 	}
-	return &hsm.Error{Code: hsm.Unsupported, Detail: "no second connection to the card: " + t.noCard.Error(),
+	return &hsm.Error{Code: hsm.Unsupported, Detail: "no second connection to the card: " + t.cardErr.Error(),
 		Advice: "Switch off lock_login and connect_exclusive in opensc.conf, and restart Keyferry"}
 }
 
@@ -97,7 +97,7 @@ func (c *smartCard) do(f func() error) error {
 	if c.token.removed.Load() {
 		return pkcs11.Error(pkcs11.CKR_USER_NOT_LOGGED_IN)
 	}
-	return c.token.note(cardError(c.Do(func() error {
+	return c.token.noteIfRemoved(cardError(c.Do(func() error {
 		if err := c.CheckLogin(); err != nil {
 			return err
 		}
@@ -107,8 +107,8 @@ func (c *smartCard) do(f func() error) error {
 
 // cardChanged reports whether a card has other files than those that the module has read.
 func (w *worker) cardChanged(a hsm.TokenArgs) (changed bool, err error) {
-	err = w.session(a.Serial, func(t *openToken, _ pkcs11.SessionHandle) error {
-		c := w.ctx.cardIn(t.slot)
+	err = w.withSession(a.Serial, func(t *openToken, _ pkcs11.SessionHandle) error {
+		c := w.lib.cardIn(t.slot)
 		if c == nil {
 			return nil
 		}

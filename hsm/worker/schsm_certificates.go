@@ -15,7 +15,7 @@ import (
 // file before it stores any certificate with the key's ID.
 
 // createCertificate is create for a certificate, on any token.
-func (l *library) createCertificate(s pkcs11.SessionHandle, certificate creation) ([]created, error) {
+func (l *library) createCertificate(s pkcs11.SessionHandle, certificate creation) ([]createdObject, error) {
 	id := valueIn(certificate.template, pkcs11.CKA_ID)
 	c, err := l.cardOf(s)
 	if c != nil {
@@ -40,13 +40,13 @@ func (l *library) createCertificate(s pkcs11.SessionHandle, certificate creation
 // listing restores that after a failure.
 func (c *smartCard) beforeCertificate(id, public []byte) error {
 	return c.eachCertificate(id, func(p schsm.Place, old []byte) error {
-		if own, err := holds(p, public); !own {
+		if own, err := signsFor(p, public); !own {
 			return cmp.Or[error](err, &hsm.Error{Code: hsm.Unsupported, Detail: "under the ID of a key, this card stores only the key's own certificate"})
 		}
 		if len(old) == 0 {
 			return nil
 		}
-		e := &entry{Token: c.serial, Place: uint(p.Reference), Identity: public, Replaced: old}
+		e := &journalEntry{Token: c.serial, Place: uint(p.Reference), Identity: public, Replaced: old}
 		defer c.journal.end(e, false)
 		return c.journal.add(e)
 	})
@@ -85,11 +85,11 @@ func (c *smartCard) checkStored(k hsm.Key) error {
 }
 
 // restoreCertificate is sweep for an entry of beforeCertificate.
-func (c *smartCard) restoreCertificate(p schsm.Place, e *entry) error {
+func (c *smartCard) restoreCertificate(p schsm.Place, e *journalEntry) error {
 	if content, err := p.Certificate(); err != nil || schsm.IsWhole(content) {
 		return err
 	}
-	if own, err := holds(p, e.Identity); !own {
+	if own, err := signsFor(p, e.Identity); !own {
 		return err
 	}
 	defer c.token.removed.Store(true) // the module must read the card again
@@ -97,7 +97,7 @@ func (c *smartCard) restoreCertificate(p schsm.Place, e *entry) error {
 }
 
 // adaptCardID changes the ID of a key before all else, because OpenSC chooses the file for a new certificate by that.
-func (w *worker) adaptCardID(s pkcs11.SessionHandle, view tokenView, h pkcs11.ObjectHandle, a *hsm.Adaptation) error {
+func (w *worker) adaptCardID(s pkcs11.SessionHandle, view objectMap, h pkcs11.ObjectHandle, a *hsm.Adaptation) error {
 	objects := append(view.companions(a.Key), h)
 	if err := w.renameAll(s, view, objects, hsm.RenameArgs{Key: a.Key, ID: a.Like.ID, Label: a.Key.Label}); err != nil {
 		return err
@@ -118,15 +118,15 @@ func (l *library) followsCertificate(s pkcs11.SessionHandle, h pkcs11.ObjectHand
 		return false
 	}
 	names, err := l.namesOf(s, h)
-	return err == nil && (created{names: names}).class() == pkcs11.CKO_PUBLIC_KEY
+	return err == nil && (createdObject{names: names}).class() == pkcs11.CKO_PUBLIC_KEY
 }
 
 // dropCardCertificate removes a replaced certificate before its successor is stored, because OpenSC takes no second one.
-func (w *worker) dropCardCertificate(s pkcs11.SessionHandle, view tokenView, a hsm.Adaptation) error {
+func (w *worker) dropCardCertificate(s pkcs11.SessionHandle, view objectMap, a hsm.Adaptation) error {
 	own := view.companions(a.Key)
 	i := slices.IndexFunc(own, func(h pkcs11.ObjectHandle) bool { return view[h].isCertificateIn(a.Replaced) })
 	succeeds := func(c hsm.Certificate) bool { return bytes.Equal(c.ID, a.Key.ID) }
-	c, err := w.ctx.cardOf(s)
+	c, err := w.lib.cardOf(s)
 	if c == nil || i < 0 || !slices.ContainsFunc(a.Like.Certificates, succeeds) {
 		return err
 	}
@@ -135,17 +135,17 @@ func (w *worker) dropCardCertificate(s pkcs11.SessionHandle, view tokenView, a h
 	}
 	c.stale.Store(true) // OpenSC forgets the key's curve or modulus, and does not take them from the successor
 	delete(view, own[i])
-	return w.ctx.remove(s, created{handle: own[i]})
+	return w.lib.remove(s, createdObject{handle: own[i]})
 }
 
-// keepCardCertificate refuses to destroy the certificate of a key.
-func (l *library) keepCardCertificate(s pkcs11.SessionHandle, h pkcs11.ObjectHandle) error {
+// protectCardCertificate refuses to destroy the certificate of a key.
+func (l *library) protectCardCertificate(s pkcs11.SessionHandle, h pkcs11.ObjectHandle) error {
 	c, err := l.cardOf(s)
 	if c == nil {
 		return err
 	}
 	names, err := l.namesOf(s, h)
-	if err != nil || (created{names: names}).class() != pkcs11.CKO_CERTIFICATE {
+	if err != nil || (createdObject{names: names}).class() != pkcs11.CKO_CERTIFICATE {
 		return err
 	}
 	return c.eachCertificate(names[pkcs11.CKA_ID], func(schsm.Place, []byte) error {

@@ -14,33 +14,33 @@ import (
 
 // A selfTest exchanges keys between a token and a peer in software, by the functions that exchange real ones.
 type selfTest struct {
-	w          *worker
-	serial     string
-	stops      uint64               // of the worker when the test began
-	lasting    pkcs11.SessionHandle // has the transport keys
-	transports map[string]transportKey
-	advised    bool // a note has the profile's advice, which the others need not repeat
+	w                *worker
+	serial           string
+	stops            uint64               // of the worker when the test began
+	transportSession pkcs11.SessionHandle // has the transport keys
+	transports       map[string]transportKey
+	advised          bool // a note has the profile's advice, which the others need not repeat
 
-	left    error // why a test key has stayed. Each further test would fill the token
-	aborted error // says nothing about what the token can do
+	leftoverErr error // why a test key has stayed. Each further test would fill the token
+	aborted     error // says nothing about what the token can do
 }
 
 func (w *worker) selfTest(a hsm.TokenArgs) (reply hsm.SelfTestReply, err error) {
 	if reply.Abilities = hsm.Untried(); w.profile.NoOwnKeys { // also while another program has ended the login
 		return reply, nil
 	}
-	err = w.session(a.Serial, func(token *openToken, s pkcs11.SessionHandle) error {
-		t := &selfTest{w: w, serial: a.Serial, stops: w.stops.Load(), lasting: s, transports: map[string]transportKey{}, left: w.sweepTemporary(token, s)}
-		w.ctx.testIn(s)
-		tested := append(t.all(), w.ctx.omittedAttributes(s)...)
+	err = w.withSession(a.Serial, func(token *openToken, s pkcs11.SessionHandle) error {
+		t := &selfTest{w: w, serial: a.Serial, stops: w.testStops.Load(), transportSession: s, transports: map[string]transportKey{}, leftoverErr: w.sweepTemporary(token, s)}
+		w.lib.markTestSession(s)
+		tested := append(t.all(), w.lib.omittedAttributes(s)...)
 		switch t.discard(s); {
-		case t.aborted != nil || interrupted(t.left):
-			return cmp.Or(t.aborted, t.left)
-		case t.left == nil:
+		case t.aborted != nil || isTransient(t.leftoverErr):
+			return cmp.Or(t.aborted, t.leftoverErr)
+		case t.leftoverErr == nil:
 			reply.Abilities = tested
 		default:
 			for i := range reply.Abilities {
-				reply.Abilities[i].Note = leftBehind(t.left)
+				reply.Abilities[i].Note = leftBehind(t.leftoverErr)
 			}
 		}
 		return nil
@@ -49,32 +49,32 @@ func (w *worker) selfTest(a hsm.TokenArgs) (reply hsm.SelfTestReply, err error) 
 }
 
 func (w *worker) stopTests(hsm.Empty) (hsm.Empty, error) {
-	w.stops.Add(1)
+	w.testStops.Add(1)
 	return hsm.Empty{}, nil
 }
 
 func (t *selfTest) discard(s pkcs11.SessionHandle) {
-	t.left = cmp.Or(t.left, t.w.writing(func() error { return t.w.ctx.discard(s) }))
+	t.leftoverErr = cmp.Or(t.leftoverErr, t.w.withWriteLock(func() error { return t.w.lib.destroyTemporary(s) }))
 }
 
 // step runs a test in a session of its own, and destroys its keys.
 func (t *selfTest) step(test func(*transfer) error) (err error) {
-	if t.w.stops.Load() != t.stops {
+	if t.w.testStops.Load() != t.stops {
 		t.aborted = &hsm.Error{Code: hsm.Stale}
 	}
-	if err := cmp.Or(t.aborted, t.left); err != nil {
+	if err := cmp.Or(t.aborted, t.leftoverErr); err != nil {
 		return err
 	}
-	closed := t.w.session(t.serial, func(token *openToken, s pkcs11.SessionHandle) error {
-		t.w.ctx.testIn(s)
+	closed := t.w.withSession(t.serial, func(token *openToken, s pkcs11.SessionHandle) error {
+		t.w.lib.markTestSession(s)
 		err = failure("", test(&transfer{serial: t.serial, token: token, session: s}))
 		t.discard(s)
-		token.listing.Lock()
-		defer token.listing.Unlock()
-		t.left = cmp.Or(t.left, t.w.removeLeftovers(token, s, 0))
+		token.cacheLock.Lock()
+		defer token.cacheLock.Unlock()
+		t.leftoverErr = cmp.Or(t.leftoverErr, t.w.removeLeftovers(token, s, 0))
 		return nil
 	})
-	if closed != nil || interrupted(err) || hsm.CodeOf(err) == hsm.Internal {
+	if closed != nil || isTransient(err) || hsm.CodeOf(err) == hsm.Internal {
 		t.aborted = cmp.Or(t.aborted, closed, err)
 	}
 	return cmp.Or(closed, err)
@@ -111,18 +111,20 @@ func (t *selfTest) all() (tested []hsm.Ability) {
 		err := t.step(func(tr *transfer) error { return test(tr.session) })
 		tested = append(tested, ability(name, err, err))
 	}
-	try("wrap by RFC 5649", func(s pkcs11.SessionHandle) error { return w.writing(func() error { return w.testKWP(s, w.kwp(s)) }) })
-	schemes := slices.DeleteFunc(hsm.Schemes(), func(scheme string) bool { return scheme == hsm.SchemeWhole && !w.hasWhole(t.lasting) })
-	sent, received := testSchemes(schemes, t.sendBare), testSchemes(schemes, t.receiveBare)
+	try("wrap by RFC 5649", func(s pkcs11.SessionHandle) error {
+		return w.withWriteLock(func() error { return w.testKWP(s, w.kwp(s)) })
+	})
+	schemes := slices.DeleteFunc(hsm.Schemes(), func(scheme string) bool { return scheme == hsm.SchemeWhole && !w.hasRSAAESWrap(t.transportSession) })
+	sent, received := testSchemes(schemes, t.testSendScheme), testSchemes(schemes, t.testReceiveScheme)
 	for i, scheme := range schemes {
 		tested = append(tested, ability(schemeTests[scheme], sent[i], received[i]))
 	}
 	try(hsm.HoldIdentity, w.testIdentity)
 	kinds := slices.Clone(testKinds)
-	if w.listsMechanism(t.lasting, pkcs11.CKM_GENERIC_SECRET_KEY_GEN) && !w.profile.Terse {
+	if w.listsMechanism(t.transportSession, pkcs11.CKM_GENERIC_SECRET_KEY_GEN) && !w.profile.Terse {
 		kinds = append(kinds, testHMAC)
 	}
-	if w.listsMechanism(t.lasting, mechMLDSA) {
+	if w.listsMechanism(t.transportSession, mechMLDSA) {
 		for _, typ := range pubkey.MLDSATypes() {
 			kinds = append(kinds, hsm.KeySpec{Type: typ, Usage: hsm.UseSign})
 		}
@@ -138,7 +140,7 @@ func (t *selfTest) all() (tested []hsm.Ability) {
 	}
 	tested = append(tested, t.testCertificates(carrier, in)...)
 	try(hsm.KeepDomain, func(s pkcs11.SessionHandle) error {
-		if err := w.ctx.checkConfinement(s); err != nil {
+		if err := w.lib.checkConfinement(s); err != nil {
 			return err
 		}
 		err := w.testDomain(s)
@@ -215,16 +217,16 @@ func noteOf(err error) string {
 
 // testIdentity signs, and gives a raw ECDH secret to the daemon, as the keys of a node do.
 func (w *worker) testIdentity(s pkcs11.SessionHandle) error {
-	return w.writing(func() error {
+	return w.withWriteLock(func() error {
 		public, signer, err := w.generateIn(s, hsm.KeySpec{Type: "EC", Curve: "P-521", Usage: hsm.UseSign}, false)
 		if err != nil {
 			return err
 		}
-		o, err := w.numbers(s, public)
+		o, err := w.readPublicKey(s, public)
 		if err != nil {
 			return err
 		}
-		if _, err := w.inside().prove(s, signer, hsm.Key{Public: publicOf(o)}, challenge()); err != nil {
+		if _, err := w.alreadyLocked().prove(s, signer, hsm.Key{Public: publicOf(o)}, challenge()); err != nil {
 			return err
 		}
 		key, point, err := w.ecPair(s, "P-384", false)

@@ -14,24 +14,24 @@ import (
 // No certificate is involved, so the result is that of the kind alone.
 func (t *selfTest) testKind(spec hsm.KeySpec, out, in route) hsm.Ability {
 	var own plainKey
-	var unsaved error
-	sent, received := out.err, in.err
-	if sent == nil {
-		own, sent, unsaved = t.sendOwn(out.scheme, spec)
+	var backupErr error
+	sendErr, receiveErr := out.err, in.err
+	if sendErr == nil {
+		own, sendErr, backupErr = t.sendOwn(out.scheme, spec)
 	}
-	if received == nil && (sent != nil || !pubkey.IsMLDSA(spec.Type)) { // such keys have several encodings
-		received = t.receiveNew(in.scheme, spec, withPublicKey)
+	if receiveErr == nil && (sendErr != nil || !pubkey.IsMLDSA(spec.Type)) { // such keys have several encodings
+		receiveErr = t.receiveNew(in.scheme, spec, withPublicKey)
 	}
-	if received == nil && sent == nil {
-		received = t.receive(in.scheme, own, spec.Usage, withPublicKey)
+	if receiveErr == nil && sendErr == nil {
+		receiveErr = t.receive(in.scheme, own, spec.Usage, withPublicKey)
 	}
-	if received == nil {
-		sent = cmp.Or(sent, unsaved)
+	if receiveErr == nil {
+		sendErr = cmp.Or(sendErr, backupErr)
 	}
 
-	a := ability("export and import "+spec.Kind(), sent, received)
-	a.BackupNote = noteOf(unsaved)
-	if e, failed := failure("", cmp.Or(sent, received)).(*hsm.Error); failed && !t.advised && t.w.profile.Advice(e.RV) != "" {
+	a := ability("export and import "+spec.Kind(), sendErr, receiveErr)
+	a.BackupNote = noteOf(backupErr)
+	if e, failed := failure("", cmp.Or(sendErr, receiveErr)).(*hsm.Error); failed && !t.advised && t.w.profile.Advice(e.RV) != "" {
 		a.Note += ". " + t.w.profile.Advice(e.RV)
 		t.advised = true
 	}
@@ -40,8 +40,8 @@ func (t *selfTest) testKind(spec hsm.KeySpec, out, in route) hsm.Ability {
 
 // sendOwn creates a key and sends it to the peer. unsaved is why a backup would lack it. That can differ from sent: a module may open
 // its own encoding, which no other understands, and a kind that it cannot create may still come from elsewhere.
-func (t *selfTest) sendOwn(scheme string, spec hsm.KeySpec) (own plainKey, sent, unsaved error) {
-	sent = t.step(func(tr *transfer) (err error) {
+func (t *selfTest) sendOwn(scheme string, spec hsm.KeySpec) (own plainKey, sendErr, backupErr error) {
+	sendErr = t.step(func(tr *transfer) (err error) {
 		var k hsm.Incoming
 		var exists bool
 		own, k, err = t.send(tr, scheme, func() (hsm.Key, error) {
@@ -52,16 +52,16 @@ func (t *selfTest) sendOwn(scheme string, spec hsm.KeySpec) (own plainKey, sent,
 
 		switch {
 		case exists && k.Blob == nil:
-			unsaved = err
+			backupErr = err
 		case exists && k.Head == nil:
-			unsaved = t.w.checkForBackup(tr, k)
+			backupErr = t.w.checkForBackup(tr, k)
 		}
-		if interrupted(unsaved) {
-			return unsaved
+		if isTransient(backupErr) {
+			return backupErr
 		}
 		return err
 	})
-	return own, sent, unsaved
+	return own, sendErr, backupErr
 }
 
 // testCertificates stores a certificate alone, and then with a key of the kind carrier, unless that is zero. If both work, the
@@ -70,13 +70,13 @@ func (t *selfTest) sendOwn(scheme string, spec hsm.KeySpec) (own plainKey, sent,
 func (t *selfTest) testCertificates(carrier hsm.KeySpec, in route) []hsm.Ability {
 	onToken := func(f func(pkcs11.SessionHandle) error) error {
 		return t.step(func(tr *transfer) error {
-			return t.w.writing(func() error { return f(tr.session) })
+			return t.w.withWriteLock(func() error { return f(tr.session) })
 		})
 	}
 
 	var full bool
 	err := onToken(func(s pkcs11.SessionHandle) error {
-		err := t.w.ctx.tryCertificate(s)
+		err := t.w.lib.tryCertificate(s)
 		full = carrier.Type == "" && returned(err, pkcs11.CKR_DEVICE_MEMORY)
 		if full {
 			return nil
@@ -87,14 +87,14 @@ func (t *selfTest) testCertificates(carrier hsm.KeySpec, in route) []hsm.Ability
 		return nil
 	}
 
-	if refusesForGood(err) && t.w.ctx.mayKeepCertificates() {
+	if refusesPermanently(err) && t.w.lib.mayUseCertificateFiles() {
 		return []hsm.Ability{{Name: hsm.HoldCertificates, Note: noteOf(err) + ". Keyferry keeps them instead, so applications of the HSM do not find them"}}
 	}
 	if err == nil && carrier.Type != "" {
 		err = t.receiveNew(in.scheme, carrier, withCertificate)
 	}
 	if err == nil {
-		err = onToken(t.w.ctx.moveCertificates)
+		err = onToken(t.w.lib.moveCertificates)
 	}
 	return []hsm.Ability{ability(hsm.HoldCertificates, err, err)}
 }
@@ -110,11 +110,11 @@ func (w *worker) checkForBackup(tr *transfer, k hsm.Incoming) error {
 
 // create creates a key as "keys create" does, for as long as the session lasts, and returns it as it is listed.
 func (t *selfTest) create(s pkcs11.SessionHandle, spec hsm.KeySpec, extractable bool) (k hsm.Key, err error) {
-	spec.ID, spec.Label, spec.Extractable = t.w.ctx.rehearsalID(s), hsm.Temporary, extractable
+	spec.ID, spec.Label, spec.Extractable = t.w.lib.rehearsalID(s), hsm.Temporary, extractable
 	if _, err := t.w.generateOnToken(s, spec, ""); err != nil {
 		return k, err
 	}
-	err = t.w.ctx.untorn(func() error {
+	err = t.w.lib.retryPartialRead(func() error {
 		found, err := t.w.findByName(t.serial, spec.ID)
 		if err != nil {
 			return err
@@ -130,12 +130,12 @@ func (t *selfTest) create(s pkcs11.SessionHandle, spec hsm.KeySpec, extractable 
 	return k, err
 }
 
-// sendBare tests a scheme. A login that may store no keys can still send those that exist, so a session key is enough.
-func (t *selfTest) sendBare(scheme string, spec hsm.KeySpec) error {
+// testSendScheme tests a scheme. A login that may store no keys can still send those that exist, so a session key is enough.
+func (t *selfTest) testSendScheme(scheme string, spec hsm.KeySpec) error {
 	spec.Label, spec.Extractable = hsm.Temporary, true
 	return t.step(func(tr *transfer) error {
 		_, _, err := t.send(tr, scheme, func() (k hsm.Key, err error) {
-			err = t.w.adding(func() error {
+			err = t.w.withCreateLock(func() error {
 				return createTemporary(func(token bool) error {
 					_, h, err := t.w.generateIn(tr.session, spec, token)
 					k.Ref = t.w.ref(h)
@@ -162,7 +162,7 @@ func (t *selfTest) send(tr *transfer, scheme string, create func() (hsm.Key, err
 		return opened, k, wrapped.Err
 	}
 	if k.Head, k.Blob = wrapped.Head, wrapped.Blob; scheme == hsm.SchemeWhole {
-		if packageKey, err = to.packageKey(nil, k.Head); err != nil {
+		if packageKey, err = to.unwrapPackageKey(nil, k.Head); err != nil {
 			return opened, k, err
 		}
 	}
@@ -184,14 +184,14 @@ func (w *worker) exportToPeer(tr *transfer, scheme string) (to peer, packageKey 
 		return to, nil, err
 	}
 	var ephemeral, wrapped []byte
-	err = w.writing(func() (err error) {
-		if ephemeral, err = w.packageKey(tr, scheme); err == nil {
+	err = w.withWriteLock(func() (err error) {
+		if ephemeral, err = w.createPackageKey(tr, scheme); err == nil {
 			wrapped, err = w.wrapPackageKey(tr, to.Receiver)
 		}
 		return err
 	})
 	if err == nil && scheme != hsm.SchemeWhole {
-		packageKey, err = to.packageKey(ephemeral, wrapped)
+		packageKey, err = to.unwrapPackageKey(ephemeral, wrapped)
 	}
 	return to, packageKey, err
 }
@@ -213,38 +213,38 @@ func (t *selfTest) transport(scheme string) transportKey {
 	if scheme == hsm.Scheme {
 		spec = hsm.KeySpec{Type: pubkey.EC, Curve: "P-521", Usage: hsm.UseDerive}
 	}
-	k, err := t.create(t.lasting, spec, false)
-	if public, unread := pubkey.Parse(k.Public); unread == nil && scheme == hsm.Scheme {
+	k, err := t.create(t.transportSession, spec, false)
+	if public, parseErr := pubkey.Parse(k.Public); parseErr == nil && scheme == hsm.Scheme {
 		k.Public = public.Point()
 	}
 	t.transports[scheme] = transportKey{pkcs11.ObjectHandle(k.Ref.Handle), k.Public, err}
 	return t.transports[scheme]
 }
 
-// companions says which objects come with a private key.
-type companions int
+// companionKinds says which objects come with a private key.
+type companionKinds int
 
 const (
-	bareKey companions = iota
+	bareKey companionKinds = iota
 	withPublicKey
 	withCertificate // and the public key
 )
 
-// receiveBare tests a scheme, with a key that has neither a public key object nor a certificate.
-func (t *selfTest) receiveBare(scheme string, spec hsm.KeySpec) error {
+// testReceiveScheme tests a scheme, with a key that has neither a public key object nor a certificate.
+func (t *selfTest) testReceiveScheme(scheme string, spec hsm.KeySpec) error {
 	return t.receiveNew(scheme, spec, bareKey)
 }
 
-func (t *selfTest) receiveNew(scheme string, spec hsm.KeySpec, beside companions) error {
+func (t *selfTest) receiveNew(scheme string, spec hsm.KeySpec, companions companionKinds) error {
 	k, err := softwareKey(spec)
 	if err != nil {
 		return err
 	}
-	return t.receive(scheme, k, spec.Usage, beside)
+	return t.receive(scheme, k, spec.Usage, companions)
 }
 
 // receive lets the peer wrap a key, and rehearses its import.
-func (t *selfTest) receive(scheme string, plain plainKey, u hsm.Usage, beside companions) error {
+func (t *selfTest) receive(scheme string, plain plainKey, u hsm.Usage, companions companionKinds) error {
 	return t.step(func(tr *transfer) error {
 		to := t.transport(scheme)
 		if to.err != nil {
@@ -257,20 +257,20 @@ func (t *selfTest) receive(scheme string, plain plainKey, u hsm.Usage, beside co
 		k := hsm.Incoming{Key: plain.Key, Head: carried.PackageKey, Blob: carried.Blob}
 		k.Usage = u
 		k.Extractable = true
-		if beside != bareKey && k.Class == hsm.PrivateKey {
+		if companions != bareKey && k.Class == hsm.PrivateKey {
 			k.PublicObject = true
-			k.PublicUsage = mirror(u)
+			k.PublicUsage = publicUsageFor(u)
 		}
-		if beside == withCertificate {
+		if companions == withCertificate {
 			k.Certificates = make([]hsm.Certificate, 1) // the rehearsal creates it
 		}
-		tr.inOneStep, tr.inTwoSteps = scheme == hsm.SchemeWhole, scheme == hsm.SchemeRSA && beside == bareKey
+		tr.inOneStep, tr.inTwoSteps = scheme == hsm.SchemeWhole, scheme == hsm.SchemeRSA && companions == bareKey
 		envelope := hsm.ImportArgs{Scheme: scheme, Ephemeral: carried.Ephemeral, PackageKey: carried.PackageKey,
 			Context: hsm.CarriedContext(to.public, carried.Ephemeral, nil)}
-		if err := t.w.writing(func() error { return t.w.openPackageKey(tr, to.handle, envelope) }); err != nil {
+		if err := t.w.withWriteLock(func() error { return t.w.openPackageKey(tr, to.handle, envelope) }); err != nil {
 			return err
 		}
-		if err := t.w.openHead(tr, k); err != nil {
+		if err := t.w.openOwnPackageKey(tr, k); err != nil {
 			return err
 		}
 		return t.w.rehearse(tr, k, challenge())

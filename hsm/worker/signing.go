@@ -8,12 +8,12 @@ import (
 )
 
 func (w *worker) sign(a hsm.SignArgs) (hsm.BytesReply, error) {
-	key, err := w.check(a.Ref)
+	key, err := w.handleOf(a.Ref)
 	if err != nil {
 		return hsm.BytesReply{}, failure("token "+a.Serial, err)
 	}
 	var signature []byte
-	err = w.withKeptSession(a.Serial, func(s pkcs11.SessionHandle) (err error) {
+	err = w.withPooledSession(a.Serial, func(s pkcs11.SessionHandle) (err error) {
 		signature, err = w.signBy(s, key, hsm.Method{Mechanism: a.Mechanism, Hash: a.Hash, Salt: a.Salt, Hashes: a.Hashes}, a.Data)
 		return err
 	})
@@ -79,8 +79,8 @@ const randomPart = 1024
 func (w *worker) random(a hsm.RandomArgs) (hsm.BytesReply, error) {
 	random := make([]byte, 0, a.Length)
 	for len(random) < a.Length {
-		if err := w.withKeptSession(a.Serial, func(s pkcs11.SessionHandle) error {
-			part, err := w.ctx.GenerateRandom(s, min(a.Length-len(random), randomPart))
+		if err := w.withPooledSession(a.Serial, func(s pkcs11.SessionHandle) error {
+			part, err := w.lib.GenerateRandom(s, min(a.Length-len(random), randomPart))
 			if err == pkcs11.Error(pkcs11.CKR_RANDOM_NO_RNG) {
 				return &hsm.Error{Code: hsm.Unsupported, Detail: "the token has no generator of random numbers"}
 			}

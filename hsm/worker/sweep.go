@@ -9,24 +9,24 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// finished reports whether each file of a token is known to be a whole object.
-func (c *listing) finished() bool {
+// allObjectsComplete reports whether each file of a token is known to be a whole object.
+func (c *listing) allObjectsComplete() bool {
 	return c.folder.path != "" && c.surplus.files == c.surplus.found && c.reply.Loose == 0
 }
 
 // sweep removes what a killed import has left half written. Only SoftHSM writes objects in parts. Such an object may have no name
 // yet, so the journal must show that the token had none before, and it must be the only one.
 func (w *worker) sweep(a hsm.SweepArgs) (reply hsm.SweepReply, err error) {
-	err = w.session(a.Serial, func(t *openToken, s pkcs11.SessionHandle) (err error) {
-		t.listing.Lock()
-		defer t.listing.Unlock()
+	err = w.withSession(a.Serial, func(t *openToken, s pkcs11.SessionHandle) (err error) {
+		t.cacheLock.Lock()
+		defer t.cacheLock.Unlock()
 		w.removeLeftovers(t, s, 0) // the self-test reports what stays
-		killed := w.ctx.journal.due(a.Serial, true, 0)
+		killed := w.lib.journal.takeDue(a.Serial, true, 0)
 		if len(killed) > 0 {
 			reply.Removed, err = w.removeUnfinished(s, a)
 		}
 		for _, e := range killed {
-			w.ctx.journal.end(e, err == nil)
+			w.lib.journal.end(e, err == nil)
 		}
 		return err
 	})
@@ -45,12 +45,12 @@ func (w *worker) removeUnfinished(s pkcs11.SessionHandle, a hsm.SweepArgs) (remo
 	if err != nil || len(still) != 1 {
 		return 0, err
 	}
-	err = w.writing(func() error {
-		if o := w.read(s, still[0]); !o.loose { // it is whole, and a search has left it out
+	err = w.withWriteLock(func() error {
+		if o := w.read(s, still[0]); !o.incomplete { // it is whole, and a search has left it out
 			return nil
 		}
 		removed = 1
-		return w.ctx.DestroyObject(s, still[0])
+		return w.lib.DestroyObject(s, still[0])
 	})
 	return removed, err
 }
@@ -58,8 +58,8 @@ func (w *worker) removeUnfinished(s pkcs11.SessionHandle, a hsm.SweepArgs) (remo
 // unfinishedObjects finds objects without their numbers, by the IDs that a journal knows, and those without anything, which
 // can be found and not be read. One that the module fails to read may be whole, and does not count.
 func (w *worker) unfinishedObjects(s pkcs11.SessionHandle, ids [][]byte) (found []pkcs11.ObjectHandle, err error) {
-	err = w.reading(func() error {
-		readable, err := w.handles(s)
+	err = w.withReadLock(func() error {
+		readable, err := w.searchAll(s)
 		if err != nil {
 			return err
 		}
@@ -67,15 +67,15 @@ func (w *worker) unfinishedObjects(s pkcs11.SessionHandle, ids [][]byte) (found 
 			o := w.read(s, h)
 			id := o.values[pkcs11.CKA_ID]
 			ours := len(id) == 0 || slices.ContainsFunc(ids, func(b []byte) bool { return bytes.Equal(b, id) })
-			if o.loose && !o.unread && !o.opaque && ours {
+			if o.incomplete && !o.readFailed && !o.unidentified && ours {
 				found = append(found, h)
 			}
 		}
-		ofSessions, err := w.ctx.search(s, attributes{attr(pkcs11.CKA_TOKEN, false)})
+		ofSessions, err := w.lib.search(s, attributes{attr(pkcs11.CKA_TOKEN, false)})
 		if err != nil {
 			return err
 		}
-		all, err := w.ctx.search(s, nil)
+		all, err := w.lib.search(s, nil)
 		known := map[pkcs11.ObjectHandle]bool{}
 		for _, h := range slices.Concat(readable, ofSessions) {
 			known[h] = true

@@ -15,14 +15,14 @@ func valueIn(a attributes, attribute uint) []byte {
 	return nil
 }
 
-// unknown is the class or type of a template that has none.
-const unknown = ^uint(0)
+// unknownNumber is the class or type of a template that has none.
+const unknownNumber = ^uint(0)
 
 func numberIn(a attributes, attribute uint) uint {
 	if v := valueIn(a, attribute); len(v) == 8 {
 		return uint(binary.NativeEndian.Uint64(v))
 	}
-	return unknown
+	return unknownNumber
 }
 
 func isTrue(value []byte) bool { return len(value) == 1 && value[0] != 0 }
@@ -52,8 +52,8 @@ func refusesTemplate(err error) bool {
 		pkcs11.CKR_TEMPLATE_INCONSISTENT, pkcs11.CKR_TEMPLATE_INCOMPLETE, pkcs11.CKR_ARGUMENTS_BAD)
 }
 
-// spellings returns the templates that can lead to the intended object. In C_UnwrapKey, Yubico's module takes CKA_ENCRYPT for CKA_DECRYPT.
-func (c creation) spellings() []attributes {
+// templateVariants returns the templates that can lead to the intended object. In C_UnwrapKey, Yubico's module takes CKA_ENCRYPT for CKA_DECRYPT.
+func (c creation) templateVariants() []attributes {
 	if c.call != callUnwrap || c.class() != pkcs11.CKO_PRIVATE_KEY || !isTrue(valueIn(c.template, pkcs11.CKA_DECRYPT)) {
 		return []attributes{c.template}
 	}
@@ -75,8 +75,8 @@ func (c creation) withShortNames() creation {
 	return c
 }
 
-// visible returns a template for an object that the one who is logged in can see.
-func (l *library) visible(a attributes) attributes {
+// visibleToLogin returns a template for an object that the one who is logged in can see.
+func (l *library) visibleToLogin(a attributes) attributes {
 	if !l.officer {
 		return a
 	}

@@ -92,7 +92,7 @@ func (l *library) setAttributes(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, a
 
 // destroyObject calls C_DestroyObject. A call that fails may still have destroyed the object, whose handle another one may get. So it
 // is repeated only while the handle shows the same names.
-func (l *library) destroyObject(s pkcs11.SessionHandle, o created) error {
+func (l *library) destroyObject(s pkcs11.SessionHandle, o createdObject) error {
 	if inFile(o.handle) {
 		return l.direct.files.destroy(o.handle)
 	}

@@ -14,7 +14,7 @@ import (
 
 // openModule loads and initializes the library. It is the first call, and comes once.
 func (w *worker) openModule(a hsm.OpenArgs) (hsm.Info, error) {
-	if w.ctx != nil {
+	if w.lib != nil {
 		return hsm.Info{}, &hsm.Error{Code: hsm.Internal, Detail: "the module is loaded already"}
 	}
 	ctx := pkcs11.New(a.Path)
@@ -37,15 +37,15 @@ func (w *worker) openModule(a hsm.OpenArgs) (hsm.Info, error) {
 	}
 	direct.folder = a.Room
 	w.epoch, w.direct, w.files = a.Epoch, direct, a.Files
-	w.ctx = newLibrary(ctx, direct, openJournal(a.Journal))
-	w.kept = openKeeper(a.Journal)
-	w.ctx.identityOf, w.ctx.wrote = w.identityOf, w.wrote
+	w.lib = newLibrary(ctx, direct, openJournal(a.Journal))
+	w.attributeFiles = openAttributeFiles(a.Journal)
+	w.lib.identityOf, w.lib.noteWrite = w.identityOf, w.noteWrite
 	names, err := w.names()
 	if err != nil {
 		return hsm.Info{}, failure(a.Path, err)
 	}
 	w.origin = originOf(a.Path, names)
-	w.origin.vouch(&names)
+	w.origin.addTo(&names)
 	w.useProfile(hsm.ProfileOf(names))
 	if w.profile.Networked { // a C call that waits keeps its P until the runtime notices, which delays the other sessions
 		runtime.GOMAXPROCS(max(runtime.GOMAXPROCS(0), w.profile.Sessions()+w.profile.Lanes()))
@@ -56,7 +56,7 @@ func (w *worker) openModule(a hsm.OpenArgs) (hsm.Info, error) {
 
 // names returns what the profile of a module is found by. Tokens are asked only where the module does not tell.
 func (w *worker) names() (hsm.Info, error) {
-	i, err := w.ctx.GetInfo()
+	i, err := w.lib.GetInfo()
 	if err != nil {
 		return hsm.Info{}, err
 	}
@@ -64,9 +64,9 @@ func (w *worker) names() (hsm.Info, error) {
 	if hsm.MakerOf(info) != nil {
 		return info, nil
 	}
-	slots, err := w.ctx.GetSlotList(true)
+	slots, err := w.lib.GetSlotList(true)
 	for _, slot := range slots {
-		if t, err := w.ctx.GetTokenInfo(slot); err == nil {
+		if t, err := w.lib.GetTokenInfo(slot); err == nil {
 			info.Tokens = append(info.Tokens, hsm.TokenInfo{Manufacturer: clean(t.ManufacturerID), Model: clean(t.Model), Firmware: version(t.FirmwareVersion)})
 		}
 	}
@@ -75,16 +75,16 @@ func (w *worker) names() (hsm.Info, error) {
 
 // close lets the module write what it holds back. No call is inside it any more.
 func (w *worker) close() {
-	if w.ctx != nil {
-		for slot := range w.ctx.cards.Range {
-			w.ctx.disconnectCard(slot)
+	if w.lib != nil {
+		for slot := range w.lib.cards.Range {
+			w.lib.disconnectCard(slot)
 		}
-		w.ctx.Finalize()
+		w.lib.Finalize()
 	}
 }
 
 func (w *worker) info(hsm.Empty) (info hsm.Info, err error) {
-	err = w.reading(func() error {
+	err = w.withReadLock(func() error {
 		info, err = w.describe()
 		return err
 	})
@@ -93,7 +93,7 @@ func (w *worker) info(hsm.Empty) (info hsm.Info, err error) {
 
 // describe describes the module and its tokens. The caller holds the lock.
 func (w *worker) describe() (hsm.Info, error) {
-	i, err := w.ctx.GetInfo()
+	i, err := w.lib.GetInfo()
 	if err != nil {
 		return hsm.Info{}, err
 	}
@@ -105,7 +105,7 @@ func (w *worker) describe() (hsm.Info, error) {
 		Profile:      cmp.Or(w.profile.Name, "PKCS#11 3.0"),
 		Overlooks:    w.profile.Overlooks,
 	}
-	slots, err := w.ctx.GetSlotList(true)
+	slots, err := w.lib.GetSlotList(true)
 	if err != nil {
 		return info, err
 	}
@@ -116,7 +116,7 @@ func (w *worker) describe() (hsm.Info, error) {
 		}
 		info.Tokens = append(info.Tokens, t)
 	}
-	w.origin.vouch(&info)
+	w.origin.addTo(&info)
 	w.described.Store(&info)
 	return info, nil
 }
@@ -140,7 +140,7 @@ func (w *worker) token(slot uint) (hsm.TokenInfo, error) {
 		MaxCode:      int(t.MaxPinLen),
 	}.InRange()
 	if !info.Initialized {
-		info.Evidence = w.evidence(info)
+		info.Evidence = w.signsOfToken(info)
 		info.Initialized = info.Evidence != ""
 	}
 	if info.Initialized { // SoftHSM sets flags like these on slots without a token, too
@@ -152,13 +152,13 @@ func (w *worker) token(slot uint) (hsm.TokenInfo, error) {
 	if w.profile.OneToken != "" {
 		info.Number = "" // zeros, which tell nothing
 	}
-	open := w.openIn(slot)
-	info.LoggedIn = open != nil && !open.removed.Load() && w.loggedIn(open.held)
+	open := w.openTokenInSlot(slot)
+	info.LoggedIn = open != nil && !open.removed.Load() && w.loggedIn(open.loginSession)
 	return info, nil
 }
 
-// find looks a token up each time: a code must never go to a token that has taken another's place.
-func (w *worker) find(serial, label string) (hsm.TokenInfo, error) {
+// findToken looks a token up each time: a code must never go to a token that has taken another's place.
+func (w *worker) findToken(serial, label string) (hsm.TokenInfo, error) {
 	info, err := w.info(hsm.Empty{})
 	if err != nil {
 		return hsm.TokenInfo{}, err
@@ -170,7 +170,7 @@ func (w *worker) initToken(a hsm.InitTokenArgs) (hsm.InitTokenReply, error) {
 	defer clear(a.OfficerCode)
 	defer clear(a.Code)
 	made := hsm.InitTokenReply{Info: new(hsm.Info)}
-	err := w.writing(func() error { // from the look at the slot to its new code, so that nobody else takes it in between
+	err := w.withWriteLock(func() error { // from the look at the slot to its new code, so that nobody else takes it in between
 		free, err := w.freeSlot(a)
 		if err != nil {
 			return err
@@ -195,7 +195,7 @@ func (w *worker) initialize(slot uint, a hsm.InitTokenArgs) error {
 	}
 	if w.profile.OneToken == "" {
 		// miekg takes the officer code as a string; it is random and thrown away after this.
-		if err := w.ctx.InitToken(slot, string(a.OfficerCode), a.Label); err != nil {
+		if err := w.lib.InitToken(slot, string(a.OfficerCode), a.Label); err != nil {
 			return err
 		}
 	} else {
@@ -205,7 +205,7 @@ func (w *worker) initialize(slot uint, a hsm.InitTokenArgs) error {
 	if err != nil {
 		return err
 	}
-	defer w.ctx.CloseSession(s)
+	defer w.lib.CloseSession(s)
 	if err := w.direct.login(s, pkcs11.CKU_SO, a.OfficerCode); err != nil {
 		return err
 	}
@@ -223,14 +223,14 @@ func (w *worker) replaceFirst(slot uint, s pkcs11.SessionHandle, code []byte) er
 		return err
 	}
 	if t.Flags&pkcs11.CKF_USER_PIN_TO_BE_CHANGED == 0 {
-		return w.ctx.Logout(s)
+		return w.lib.Logout(s)
 	}
 	first := fmt.Appendf(nil, "%.*s", len(code), rand.Text()+rand.Text())
 	defer clear(first)
 	if err := w.direct.initPIN(s, first); err != nil {
 		return err
 	}
-	if err := w.ctx.Logout(s); err != nil {
+	if err := w.lib.Logout(s); err != nil {
 		return err
 	}
 	if err := w.direct.login(s, pkcs11.CKU_USER, first); err != nil {
@@ -239,35 +239,35 @@ func (w *worker) replaceFirst(slot uint, s pkcs11.SessionHandle, code []byte) er
 	if err := w.direct.setPIN(s, first, code); err != nil {
 		return err
 	}
-	return w.ctx.Logout(s)
+	return w.lib.Logout(s)
 }
 
 func (w *worker) login(a hsm.CodeArgs) (hsm.Empty, error) {
 	defer clear(a.Code)
 	name := "token " + a.Serial
-	t, err := w.find(a.Serial, a.Label)
+	t, err := w.findToken(a.Serial, a.Label)
 	if err != nil {
 		return hsm.Empty{}, err
 	}
-	if w.openIn(t.SlotID) != nil { // a module that is logged in takes any code as right
+	if w.openTokenInSlot(t.SlotID) != nil { // a module that is logged in takes any code as right
 		return hsm.Empty{}, &hsm.Error{Code: hsm.BadInput, Object: name, Detail: "it is open already"}
 	}
 	if t.CodeLocked {
 		return hsm.Empty{}, &hsm.Error{Code: hsm.CodeLocked, Object: name}
 	}
 	var open *openToken
-	err = w.writing(func() error {
+	err = w.withWriteLock(func() error {
 		s, err := w.sessionIn(t.SlotID)
 		if err != nil {
 			return err
 		}
 		if err := w.loginUser(s, a.Code); err != nil {
-			w.ctx.CloseSession(s)
+			w.lib.CloseSession(s)
 			return err
 		}
-		w.ctx.opened(t.SlotID, a.Serial)
-		open = &openToken{slot: t.SlotID, held: s, cache: listing{folder: folderOf(w.files, t.Number)}}
-		open.pool.keep, open.pool.share = w.profile.Sessions(), w.sessionShare(t.SlotID)
+		w.lib.noteLogin(t.SlotID, a.Serial)
+		open = &openToken{slot: t.SlotID, loginSession: s, cache: listing{folder: folderOf(w.files, t.Number)}}
+		open.pool.maxIdle, open.pool.limit = w.profile.Sessions(), w.sessionLimit(t.SlotID)
 		w.connectCard(open, t, a.Serial)
 		w.mu.Lock()
 		w.open[a.Serial] = open
@@ -275,13 +275,13 @@ func (w *worker) login(a hsm.CodeArgs) (hsm.Empty, error) {
 		return nil
 	})
 	if err == nil {
-		w.sweepTemporary(open, open.held) // what stays is tried again, and reported, by the self-test
+		w.sweepTemporary(open, open.loginSession) // what stays is tried again, and reported, by the self-test
 	}
 	return hsm.Empty{}, failure(name, err)
 }
 
-// openIn is the token that somebody logged in to in a slot, nil where there is none.
-func (w *worker) openIn(slot uint) *openToken {
+// openTokenInSlot is the token that somebody logged in to in a slot, nil where there is none.
+func (w *worker) openTokenInSlot(slot uint) *openToken {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, t := range w.open {
@@ -300,11 +300,11 @@ func (w *worker) logout(a hsm.TokenArgs) (hsm.Empty, error) {
 	if t == nil {
 		return hsm.Empty{}, nil
 	}
-	err := w.writing(func() error {
+	err := w.withWriteLock(func() error {
 		w.closeIdle(t.pool.end())
-		w.ctx.disconnectCard(t.slot)
-		err := w.ctx.Logout(t.held)
-		w.ctx.CloseSession(t.held)
+		w.lib.disconnectCard(t.slot)
+		err := w.lib.Logout(t.loginSession)
+		w.lib.CloseSession(t.loginSession)
 		return err
 	})
 	return hsm.Empty{}, failure("token "+a.Serial, err)
@@ -315,7 +315,7 @@ func (w *worker) setCode(a hsm.SetCodeArgs) (hsm.Empty, error) {
 	defer clear(a.Old)
 	defer clear(a.New)
 	name := "token " + a.Serial
-	t, err := w.find(a.Serial, a.Label)
+	t, err := w.findToken(a.Serial, a.Label)
 	if err != nil {
 		return hsm.Empty{}, err
 	}
@@ -327,7 +327,7 @@ func (w *worker) setCode(a hsm.SetCodeArgs) (hsm.Empty, error) {
 		return hsm.Empty{}, failure(name, err)
 	}
 	defer w.closeSession(s)
-	err = w.writing(func() error { return w.changeCode(s, a.Old, a.New) })
+	err = w.withWriteLock(func() error { return w.changeCode(s, a.Old, a.New) })
 	return hsm.Empty{}, failure(name, err)
 }
 

@@ -21,26 +21,26 @@ func (w *worker) touch(a hsm.TouchArgs) (hsm.Empty, error) {
 		tokens[serial] = ""
 	}
 	for serial, label := range tokens {
-		t, err := w.find(serial, label)
+		t, err := w.findToken(serial, label)
 		if err != nil {
 			return hsm.Empty{}, err
 		}
-		err = w.writing(func() error {
-			s, err := w.ctx.OpenSession(t.SlotID, pkcs11.CKF_SERIAL_SESSION|pkcs11.CKF_RW_SESSION)
+		err = w.withWriteLock(func() error {
+			s, err := w.lib.OpenSession(t.SlotID, pkcs11.CKF_SERIAL_SESSION|pkcs11.CKF_RW_SESSION)
 			if err != nil {
 				return err
 			}
-			defer w.ctx.CloseSession(s)
-			if _, err := w.ctx.Ctx.CreateObject(s, touched); err != nil {
+			defer w.lib.CloseSession(s)
+			if _, err := w.lib.Ctx.CreateObject(s, touched); err != nil {
 				return err
 			}
-			if err := w.ctx.FindObjectsInit(s, touched); err != nil {
+			if err := w.lib.FindObjectsInit(s, touched); err != nil {
 				return err
 			}
-			all, _, err := w.ctx.FindObjects(s, 100) // also what one left that was killed
-			w.ctx.FindObjectsFinal(s)
+			all, _, err := w.lib.FindObjects(s, 100) // also what one left that was killed
+			w.lib.FindObjectsFinal(s)
 			for _, h := range all {
-				w.ctx.DestroyObject(s, h)
+				w.lib.DestroyObject(s, h)
 			}
 			return err
 		})

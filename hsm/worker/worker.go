@@ -15,15 +15,15 @@ import (
 type worker struct {
 	*shared
 	epoch   uint64
-	ctx     *library
+	lib     *library
 	direct  *cryptoki
 	profile hsm.Profile
 	files   string // see hsm.OpenArgs
 	origin  origin
 
-	progress  func() // see hsm.ReportProgress; may be nil
-	wrappings *wrappings
-	kept      *keeper
+	progress       func() // see hsm.ReportProgress; may be nil
+	kwpBySlot      *kwpCache
+	attributeFiles *attributeFiles
 }
 
 // shared is the state that all views of a worker have in common.
@@ -31,20 +31,20 @@ type shared struct {
 	// lock is held for reading while calls find or read objects, and for writing while they create, change or remove them, log in or
 	// change codes. SoftHSM 2.6.1 hands out torn objects otherwise.
 	lock sync.RWMutex
-	// uses is held for reading while programs sign or decrypt. To hold both, take lock first. See writing and adding.
-	uses sync.RWMutex
+	// useLock is held for reading while programs sign or decrypt. To hold both, take lock first. See writing and adding.
+	useLock sync.RWMutex
 
-	mu       sync.Mutex
-	open     map[string]*openToken // by serial
-	transfer map[uint64]*transfer  // exports and imports in progress
-	last     uint64
+	mu           sync.Mutex
+	open         map[string]*openToken // by serial
+	transfers    map[uint64]*transfer  // exports and imports in progress
+	lastTransfer uint64
 
-	views     sync.Map                 // *worker by the address of a token
-	described atomic.Pointer[hsm.Info] // the last result of describe
-	stops     atomic.Uint64            // counts the requests to stop self-tests
+	workerByToken sync.Map                 // *worker by the address of a token
+	described     atomic.Pointer[hsm.Info] // the last result of describe
+	testStops     atomic.Uint64            // counts the requests to stop self-tests
 
-	// born has the public keys of the keys that were created with the protection of a domain.
-	born sync.Map
+	// generatedInDomain has the public keys of the keys that were created with the protection of a domain.
+	generatedInDomain sync.Map
 
 	// generations numbers the listings of all tokens, so that a token that is opened again repeats no number.
 	generations atomic.Uint64
@@ -52,26 +52,26 @@ type shared struct {
 
 // An openToken is a token that somebody logged in to. Its one session is kept so that the login lasts.
 type openToken struct {
-	slot    uint
-	held    pkcs11.SessionHandle
-	listing listingLock // guards cache
-	cache   listing
-	removed atomic.Bool // see note
-	misread atomic.Bool // C_GetTokenInfo has failed; see intact
-	agrees  atomic.Bool // it derives keys as other HSMs do; see checkAgreement
-	pool    pool
-	noCard  error  // see checkCard
-	shares  string // see opensTestKey; guarded by worker.lock
+	slot                uint
+	loginSession        pkcs11.SessionHandle
+	cacheLock           listingLock // guards cache
+	cache               listing
+	removed             atomic.Bool // see note
+	infoFailed          atomic.Bool // C_GetTokenInfo has failed; see intact
+	ecdhVerified        atomic.Bool // it derives keys as other HSMs do; see checkAgreement
+	pool                sessionPool
+	cardErr             error  // see checkCard
+	verifiedWrappingKey string // see verifyWrappingKey; guarded by worker.lock
 
-	listed   atomic.Bool // so large is known
-	large    atomic.Bool // see large.go
-	suspects suspects
+	listedOnce   atomic.Bool // so large is known
+	large        atomic.Bool // see large.go
+	maybeChanged handleQueue
 
 	inProcess atomic.Bool // see padsInSoftware
 }
 
 func newWorker() *worker {
-	return &worker{shared: &shared{open: map[string]*openToken{}, transfer: map[uint64]*transfer{}}, wrappings: &wrappings{}}
+	return &worker{shared: &shared{open: map[string]*openToken{}, transfers: map[uint64]*transfer{}}, kwpBySlot: &kwpCache{}}
 }
 
 // handle dispatches one call of the daemon.
@@ -80,7 +80,7 @@ func (w *worker) handle(op string, decode func(any) error) (any, error) {
 	if !ok {
 		return nil, &hsm.Error{Code: hsm.Internal, Detail: "unknown operation " + op}
 	}
-	if w.ctx == nil && op != hsm.OpOpen {
+	if w.lib == nil && op != hsm.OpOpen {
 		return nil, &hsm.Error{Code: hsm.Down, Detail: "no module is loaded"}
 	}
 	return f(w, decode)
@@ -168,7 +168,7 @@ func operation[A, R any](f func(*worker, A) (R, error)) func(*worker, func(any) 
 		if err := decode(&args); err != nil {
 			return nil, err
 		}
-		reply, err := f(w.viewFor(args), args)
+		reply, err := f(w.workerFor(args), args)
 		if err != nil {
 			return nil, err
 		}
@@ -176,18 +176,18 @@ func operation[A, R any](f func(*worker, A) (R, error)) func(*worker, func(any) 
 	}
 }
 
-// session runs f in a session of its own on an open token.
-func (w *worker) session(serial string, f func(*openToken, pkcs11.SessionHandle) error) error {
+// withSession runs f in a session of its own on an open token.
+func (w *worker) withSession(serial string, f func(*openToken, pkcs11.SessionHandle) error) error {
 	t, s, err := w.openSession(serial)
 	if err != nil {
 		return err
 	}
 	defer w.closeSession(s)
-	return t.note(f(t, s))
+	return t.noteIfRemoved(f(t, s))
 }
 
-// opened returns an open token, or nil.
-func (w *worker) opened(serial string) *openToken {
+// openTokenBySerial returns an open token, or nil.
+func (w *worker) openTokenBySerial(serial string) *openToken {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.open[serial]
@@ -195,7 +195,7 @@ func (w *worker) opened(serial string) *openToken {
 
 // openSession opens a session on a token that is open.
 func (w *worker) openSession(serial string) (*openToken, pkcs11.SessionHandle, error) {
-	t := w.opened(serial)
+	t := w.openTokenBySerial(serial)
 	if t == nil {
 		return nil, 0, &hsm.Error{Code: hsm.NotLoggedIn, Object: "token " + serial}
 	}
@@ -217,8 +217,8 @@ func loggedOut(serial string) error {
 // loggedIn tells whether a session may see private keys. A token that was taken out and put back works without a log-in,
 // and looks as if it had none.
 func (w *worker) loggedIn(s pkcs11.SessionHandle) bool {
-	info, err := w.ctx.GetSessionInfo(s)
-	return err == nil && (info.State == pkcs11.CKS_RW_USER_FUNCTIONS || w.ctx.officer && info.State == pkcs11.CKS_RW_SO_FUNCTIONS)
+	info, err := w.lib.GetSessionInfo(s)
+	return err == nil && (info.State == pkcs11.CKS_RW_USER_FUNCTIONS || w.lib.officer && info.State == pkcs11.CKS_RW_SO_FUNCTIONS)
 }
 
 // stillLoggedIn is loggedIn for a caller without the lock. A write to a PIV card ends the login for a moment.
@@ -238,8 +238,8 @@ const readWrite = pkcs11.CKF_SERIAL_SESSION | pkcs11.CKF_RW_SESSION
 
 // sessionIn is newSession for a caller that holds the lock.
 func (w *worker) sessionIn(slot uint) (s pkcs11.SessionHandle, err error) {
-	err = w.withinLimit(func() (err error) {
-		s, err = w.ctx.OpenSession(slot, readWrite)
+	err = w.retryOnSessionLimit(func() (err error) {
+		s, err = w.lib.OpenSession(slot, readWrite)
 		return err
 	})
 	return s, err
@@ -249,33 +249,33 @@ func (w *worker) sessionIn(slot uint) (s pkcs11.SessionHandle, err error) {
 func (w *worker) closeSession(s pkcs11.SessionHandle) {
 	w.lock.Lock()
 	defer w.lock.Unlock()
-	w.ctx.CloseSession(s)
+	w.lib.CloseSession(s)
 }
 
-// reading and writing run one PKCS#11 call, or a few that belong together, under the lock.
-func (w *worker) reading(f func() error) error {
+// withReadLock and writing run one PKCS#11 call, or a few that belong together, under the lock.
+func (w *worker) withReadLock(f func() error) error {
 	w.lock.RLock()
 	defer w.lock.RUnlock()
 	return f()
 }
 
-func (w *worker) writing(f func() error) error {
-	return w.adding(func() error {
-		w.uses.Lock()
-		defer w.uses.Unlock()
+func (w *worker) withWriteLock(f func() error) error {
+	return w.withCreateLock(func() error {
+		w.useLock.Lock()
+		defer w.useLock.Unlock()
 		return f()
 	})
 }
 
-// adding is writing that lets signatures continue. It is for calls that take long, and touch only the objects that they create.
-func (w *worker) adding(f func() error) error {
+// withCreateLock is writing that lets signatures continue. It is for calls that take long, and touch only the objects that they create.
+func (w *worker) withCreateLock(f func() error) error {
 	w.lock.Lock()
 	defer w.lock.Unlock()
 	return f()
 }
 
-// check refuses references from before a restart.
-func (w *worker) check(r hsm.Ref) (pkcs11.ObjectHandle, error) {
+// handleOf refuses references from before a restart.
+func (w *worker) handleOf(r hsm.Ref) (pkcs11.ObjectHandle, error) {
 	if r.Epoch != w.epoch {
 		return 0, &hsm.Error{Code: hsm.Stale}
 	}
@@ -335,7 +335,7 @@ func failure(object string, err error) error {
 // explain gives an error of the module another kind and an explanation, unless it has a cause of its own.
 func explain(err error, kind hsm.Code, object, why string) error {
 	e := *failure(object, err).(*hsm.Error)
-	if e.RV != 0 && e.Attribute == "" && !interrupted(err) {
+	if e.RV != 0 && e.Attribute == "" && !isTransient(err) {
 		e.Code, e.Detail = kind, why+e.Detail
 	}
 	return &e

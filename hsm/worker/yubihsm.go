@@ -30,29 +30,29 @@ const (
 
 func yubiType(h pkcs11.ObjectHandle) byte { return byte(h >> 16) }
 
-func yubiHalf(key pkcs11.ObjectHandle) pkcs11.ObjectHandle { return key | yubiPublicKey<<16 }
+func yubiPublicHandle(key pkcs11.ObjectHandle) pkcs11.ObjectHandle { return key | yubiPublicKey<<16 }
 
 func (y yubiHSM) find(class uint, typ byte) ([]pkcs11.ObjectHandle, error) {
-	found, err := y.w.ctx.search(y.s, attributes{attr(pkcs11.CKA_CLASS, class)})
+	found, err := y.w.lib.search(y.s, attributes{attr(pkcs11.CKA_CLASS, class)})
 	return slices.DeleteFunc(found, func(h pkcs11.ObjectHandle) bool { return yubiType(h) != typ }), err
 }
 
 func (y yubiHSM) wrappingKeys() (keys []hsm.FoundKey, err error) {
 	found, err := y.find(pkcs11.CKO_SECRET_KEY, yubiWrapKey)
 	for _, h := range found {
-		names, err := y.w.ctx.namesOf(y.s, h)
+		names, err := y.w.lib.namesOf(y.s, h)
 		if err != nil {
 			return nil, err
 		}
-		if (created{names: names}).class() == pkcs11.CKO_SECRET_KEY { // and no RSA wrap key
+		if (createdObject{names: names}).class() == pkcs11.CKO_SECRET_KEY { // and no RSA wrap key
 			keys = append(keys, hsm.FoundKey{Name: fmt.Sprintf("%04x", uint16(h)), Label: clean(string(names[pkcs11.CKA_LABEL])), Handle: uint(h)})
 		}
 	}
 	return keys, err
 }
 
-// lacking names the capabilities for a call that the device has rejected. It does not say which of them is missing.
-func lacking(err error, needs string) error {
+// explainCapabilities names the capabilities for a call that the device has rejected. It does not say which of them is missing.
+func explainCapabilities(err error, needs string) error {
 	if returned(err, pkcs11.CKR_FUNCTION_REJECTED, pkcs11.CKR_WRAPPING_KEY_TYPE_INCONSISTENT, pkcs11.CKR_UNWRAPPING_KEY_TYPE_INCONSISTENT) {
 		return &hsm.Error{Code: hsm.NoCapability, Detail: needs}
 	}
@@ -72,7 +72,7 @@ func (y yubiHSM) wrap(under hsm.FoundKey, k hsm.Key) ([]byte, error) {
 	}
 	blob, err := y.w.direct.wrapKey(y.s, yubicoCCMWrap, pkcs11.ObjectHandle(under.Handle), h, hsm.MaxWrapped-2)
 	if err != nil {
-		return nil, lacking(err, fmt.Sprintf(bothNeed, "export-wrapped"))
+		return nil, explainCapabilities(err, fmt.Sprintf(bothNeed, "export-wrapped"))
 	}
 	return append(binary.BigEndian.AppendUint16(nil, uint16(h)), blob...), nil
 }
@@ -80,17 +80,17 @@ func (y yubiHSM) wrap(under hsm.FoundKey, k hsm.Key) ([]byte, error) {
 func (y yubiHSM) testKey(under hsm.FoundKey) (blob, public []byte, err error) {
 	_, h, err := y.w.generateIn(y.s, hsm.KeySpec{Type: "EC", Curve: "P-256", Label: hsm.Temporary, Usage: hsm.UseSign, Extractable: true}, true)
 	if err != nil {
-		return nil, nil, lacking(err, loginNeeds+"generate-asymmetric-key, "+namesNeed+", and must delegate sign-ecdsa and exportable-under-wrap")
+		return nil, nil, explainCapabilities(err, loginNeeds+"generate-asymmetric-key, "+namesNeed+", and must delegate sign-ecdsa and exportable-under-wrap")
 	}
 	if public, err = y.publicKey(h); err == nil {
 		blob, err = y.wrap(under, hsm.Key{Ref: y.w.ref(h)})
 	}
-	return blob, public, cmp.Or(err, lacking(y.w.ctx.discard(y.s), loginNeeds+"delete-asymmetric-key and delete-opaque"))
+	return blob, public, cmp.Or(err, explainCapabilities(y.w.lib.destroyTemporary(y.s), loginNeeds+"delete-asymmetric-key and delete-opaque"))
 }
 
 func (y yubiHSM) publicKey(key pkcs11.ObjectHandle) ([]byte, error) {
-	values, err := y.w.direct.attributes(y.s, yubiHalf(key), readPublic)
-	return publicOf(object{values: values}), from("C_GetAttributeValue", err)
+	values, err := y.w.direct.attributes(y.s, yubiPublicHandle(key), readPublic)
+	return publicOf(object{values: values}), inCall("C_GetAttributeValue", err)
 }
 
 // at returns the key with a number, or 0, and whether it has a public key.
@@ -105,19 +105,19 @@ func (y yubiHSM) at(number uint, public []byte) (h pkcs11.ObjectHandle, same boo
 }
 
 func (y yubiHSM) unwrap(under hsm.FoundKey, k hsm.Incoming, keep bool, prove func(signer) error) (original bool, err error) {
-	l, number := y.w.ctx, uint(binary.BigEndian.Uint16(k.Blob))
+	l, number := y.w.lib, uint(binary.BigEndian.Uint16(k.Blob))
 	there, same, err := y.at(number, k.Public)
 	if err != nil {
 		return false, err
 	}
-	var e *entry // none for a number that is taken: a sweep must never find the original
+	var e *journalEntry // none for a number that is taken: a sweep must never find the original
 	if there == 0 {
 		session, err := l.GetSessionInfo(y.s)
 		if err != nil {
-			return false, from("C_GetSessionInfo", err)
+			return false, inCall("C_GetSessionInfo", err)
 		}
-		e = &entry{Token: l.serialOf(session.SlotID), Place: number, Identity: k.Public, Temporary: !keep, Intent: intent{Want: yubiNames(k.ID, k.Label)}}
-		for _, old := range l.journal.due(e.Token, false, 0) {
+		e = &journalEntry{Token: l.serialOf(session.SlotID), Place: number, Identity: k.Public, Temporary: !keep, Intent: intent{Want: yubiNames(k.ID, k.Label)}}
+		for _, old := range l.journal.takeDue(e.Token, false, 0) {
 			l.journal.end(old, old.Place == number) // it has left nothing, and must not stand for the new key
 		}
 		if err := l.journal.add(e); err != nil {
@@ -129,15 +129,15 @@ func (y yubiHSM) unwrap(under hsm.FoundKey, k hsm.Incoming, keep bool, prove fun
 		return true, prove(y.signer(there))
 	}
 	if err != nil {
-		l.journal.end(e, !interrupted(err) || returned(err, pkcs11.CKR_DEVICE_MEMORY))
-		return false, notUnwrapped(from(callUnwrap, err), under, number)
+		l.journal.end(e, !isTransient(err) || returned(err, pkcs11.CKR_DEVICE_MEMORY))
+		return false, notUnwrapped(inCall(callUnwrap, err), under, number)
 	}
 	if err = prove(y.signer(h)); err == nil && keep {
 		err = y.name(h, k.Key)
 	}
 	var left error
 	if err != nil || !keep {
-		left = lacking(l.remove(y.s, created{handle: h}), loginNeeds+"delete-asymmetric-key")
+		left = explainCapabilities(l.remove(y.s, createdObject{handle: h}), loginNeeds+"delete-asymmetric-key")
 	}
 	if l.journal.end(e, left == nil); err != nil {
 		return false, notRemoved(err, left)
@@ -155,14 +155,14 @@ func notUnwrapped(err error, under hsm.FoundKey, number uint) error {
 	case pkcs11.CKR_OBJECT_HANDLE_INVALID:
 		return &hsm.Error{Code: hsm.NoCapability, Detail: fmt.Sprintf("the authentication key is in no domain of asymmetric key 0x%04x, which may have been stored", number)}
 	}
-	return lacking(err, fmt.Sprintf(bothNeed, "import-wrapped"))
+	return explainCapabilities(err, fmt.Sprintf(bothNeed, "import-wrapped"))
 }
 
 func (y yubiHSM) signer(h pkcs11.ObjectHandle) signer {
 	return func(m hsm.Mechanism, data []byte) ([]byte, error) {
 		signature, err := y.w.signIn(y.s, h, m, data)
 		needs := map[hsm.Mechanism]string{hsm.ECDSA: "sign-ecdsa", hsm.EdDSA: "sign-eddsa", hsm.RSAPKCS1: "sign-pkcs"}
-		return signature, lacking(from("C_Sign", err), loginNeeds+needs[m])
+		return signature, explainCapabilities(inCall("C_Sign", err), loginNeeds+needs[m])
 	}
 }
 
@@ -173,22 +173,22 @@ func yubiNames(id []byte, label string) attributes {
 // name sets the names that the module keeps outside the object. The key comes last: once that is right, all is.
 func (y yubiHSM) name(h pkcs11.ObjectHandle, k hsm.Key) (err error) {
 	if names := yubiNames(k.PublicStored.ID, k.PublicStored.Label); len(names) > 0 {
-		err = y.w.ctx.rename(y.s, yubiHalf(h), names)
+		err = y.w.lib.rename(y.s, yubiPublicHandle(h), names)
 	}
 	if names := yubiNames(k.ID, k.Label); len(names) > 0 && err == nil {
-		err = y.w.ctx.rename(y.s, h, names)
+		err = y.w.lib.rename(y.s, h, names)
 	}
-	return lacking(err, loginNeeds+namesNeed)
+	return explainCapabilities(err, loginNeeds+namesNeed)
 }
 
-func (y yubiHSM) sweep(e *entry) error {
+func (y yubiHSM) sweep(e *journalEntry) error {
 	h, same, err := y.at(e.Place, e.Identity)
 	if !same {
 		return err
 	}
-	names, err := y.w.ctx.namesOf(y.s, h)
+	names, err := y.w.lib.namesOf(y.s, h)
 	if err != nil || !e.Temporary && len(e.Intent.differences(names)) == 0 {
 		return err
 	}
-	return y.w.ctx.remove(y.s, created{handle: h})
+	return y.w.lib.remove(y.s, createdObject{handle: h})
 }

@@ -1,0 +1,137 @@
+package worker
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/sys/files"
+	"github.com/miekg/pkcs11"
+)
+
+// An attributeFiles keeps the attributes of key pairs that a module cannot store, and that must reach other nodes unchanged. Each pair has a
+// file beside the module's lock file.
+type attributeFiles struct {
+	dir string // empty if they end with the process
+
+	mu     sync.Mutex
+	byFile map[string]savedAttributes // by file name
+}
+
+type savedAttributes struct {
+	// Subject of the public key, which nodes compare. It counts while the token shows OnToken.
+	Subject, OnToken []byte
+	// Yubico's module shows constantRules for each key. If HasRules is set, these are the ones that the key was given.
+	HasRules           bool
+	Rules, PublicRules hsm.Rules
+	// Check is that of a secret key. Its file is named after the check value that the token computes instead.
+	Check []byte `json:",omitempty"`
+}
+
+const constantRules = hsm.NotCopyable | hsm.NotModifiable
+
+func openAttributeFiles(prefix string) *attributeFiles {
+	k := &attributeFiles{byFile: map[string]savedAttributes{}}
+	if prefix == "" {
+		return k
+	}
+	k.dir = prefix + ".attributes"
+	found, _ := os.ReadDir(k.dir) // what cannot be read is listed as the token has it
+	for _, f := range found {
+		var p savedAttributes
+		if text, err := os.ReadFile(filepath.Join(k.dir, f.Name())); err == nil && json.Unmarshal(text, &p) == nil {
+			k.byFile[f.Name()] = p
+		}
+	}
+	return k
+}
+
+func attributeFileName(token string, public []byte) string {
+	return fmt.Sprintf("%x", sha256.Sum256(slices.Concat(public, []byte(token))))
+}
+
+// change changes what is kept of a pair, and forgets it if the token has it all.
+func (k *attributeFiles) change(token string, public []byte, f func(*savedAttributes)) error {
+	name := attributeFileName(token, public)
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	p, had := k.byFile[name]
+	f(&p)
+	if bytes.Equal(p.Subject, p.OnToken) && !p.HasRules && len(p.Check) == 0 {
+		if delete(k.byFile, name); had && k.dir != "" {
+			return os.RemoveAll(filepath.Join(k.dir, name))
+		}
+		return nil
+	}
+	if k.dir != "" {
+		text, _ := json.Marshal(p) // it always marshals
+		os.Mkdir(k.dir, 0o700)     // the write reports a failure
+		if err := files.Write(filepath.Join(k.dir, name), text, 0o600); err != nil {
+			return fmt.Errorf("keeping the attributes of a key: %w", err)
+		}
+	}
+	k.byFile[name] = p
+	return nil
+}
+
+// addTo gives listed keys their kept attributes.
+func (k *attributeFiles) addTo(token string, keys []hsm.Key) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for i := 0; i < len(keys) && len(k.byFile) > 0; i++ {
+		key, public := &keys[i], &keys[i].PublicStored
+		p := k.byFile[attributeFileName(token, key.Public)]
+		if key.PublicObject && bytes.Equal(p.OnToken, public.Subject) {
+			public.Subject = p.Subject
+		}
+		if p.HasRules {
+			key.Rules, public.Rules = key.Rules&^constantRules|p.Rules, public.Rules&^constantRules|p.PublicRules
+		}
+	}
+}
+
+// saveAttributes is keeper.change for the token of a session.
+func (w *worker) saveAttributes(s pkcs11.SessionHandle, k hsm.Key, f func(*savedAttributes)) error {
+	if w.profile.Complete || len(k.Public) == 0 {
+		return nil
+	}
+	return w.attributeFiles.change(w.lib.serialOf(w.lib.slotOf(s)), k.Public, f)
+}
+
+// saveSubject keeps the subject of a public key object unless the token has it. The caller holds the lock.
+func (w *worker) saveSubject(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, k hsm.Key) error {
+	return w.saveAttributes(s, k, func(p *savedAttributes) {
+		if o := w.read(s, h); o.class == pkcs11.CKO_PUBLIC_KEY && !o.incomplete {
+			p.Subject, p.OnToken = k.PublicStored.Subject, o.values[pkcs11.CKA_SUBJECT]
+		}
+	})
+}
+
+func (w *worker) saveIncomingAttributes(tr *transfer, k hsm.Incoming) error {
+	return w.saveAttributes(tr.session, k.Key, func(p *savedAttributes) {
+		*p = savedAttributes{Subject: k.PublicStored.Subject, HasRules: w.profile.Terse, Rules: k.Rules & constantRules, PublicRules: k.PublicStored.Rules & constantRules}
+	})
+}
+
+// saveAttributesAndImport keeps the attributes first, so that no listing shows the key without them.
+func (w *worker) saveAttributesAndImport(tr *transfer, k hsm.Incoming, challenge []byte) (hsm.Arrived, error) {
+	if err := w.saveIncomingAttributes(tr, k); err != nil {
+		return hsm.Arrived{}, err
+	}
+	if err := w.saveCheckValue(tr, k, challenge); err != nil {
+		return hsm.Arrived{}, err
+	}
+	arrived, made, err := w.importOne(tr, k, challenge)
+	for _, o := range made {
+		if len(k.PublicStored.Subject) > 0 {
+			w.withReadLock(func() error { return w.saveSubject(tr.session, o.handle, k.Key) }) // a needless file does no harm
+		}
+	}
+	return arrived, err
+}

@@ -1,0 +1,39 @@
+package worker
+
+import (
+	"fmt"
+
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/miekg/pkcs11"
+)
+
+// A copy of a stateful key (HSS, LMS, XMSS) allows forgery, and each signature uses up a part of it. Some modules call such keys
+// extractable, or give them a number of their own. So only private keys of the types listed here are wrapped or unwrapped, whatever the
+// daemon asks for, and the worker has no mechanism with which another one could sign.
+
+// checkCopyableType refuses a type of private keys that must not be copied.
+func checkCopyableType(keyType uint) error {
+	switch keyType {
+	case pkcs11.CKK_RSA, pkcs11.CKK_EC, keyTypeEdwards, keyTypeMLDSA:
+		return nil
+	}
+	return &hsm.Error{Code: hsm.Unsupported, Detail: hsm.Key{Class: hsm.PrivateKey, Type: fmt.Sprintf("0x%X", keyType)}.Unsupported()}
+}
+
+// checkCopyable is movable for the type that the module gives an object. The caller holds the lock.
+func (w *worker) checkCopyable(s pkcs11.SessionHandle, h pkcs11.ObjectHandle) error {
+	values, err := w.direct.attributes(s, h, []uint{pkcs11.CKA_CLASS, pkcs11.CKA_KEY_TYPE})
+	if err != nil {
+		return err
+	}
+	o := object{values: values}
+	class, _ := o.ulong(pkcs11.CKA_CLASS)
+	keyType, told := o.ulong(pkcs11.CKA_KEY_TYPE)
+	if _, secret := secretTypeOf(keyType); secret && class == pkcs11.CKO_SECRET_KEY {
+		return nil
+	}
+	if !told {
+		return &hsm.Error{Code: hsm.NoKey, Detail: "the module does not tell its type"}
+	}
+	return checkCopyableType(keyType)
+}

@@ -1,0 +1,128 @@
+package worker
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/miekg/pkcs11"
+)
+
+// An intent is what a new object must be.
+type intent struct {
+	Want    attributes
+	call    string
+	anyName bool // see creation
+
+	// What attributeTable needs to know besides.
+	auxiliary          bool      // a session key of the worker's own, such as a package key or an ephemeral key
+	ordinaryPackageKey bool      // a package key that opens keys outside a key domain
+	originalUsage      hsm.Usage // see creation
+}
+
+// newIntent keeps no value of a key, because the journal stores intents.
+func newIntent(c creation, a attributes) intent {
+	want := slices.DeleteFunc(a, func(a *pkcs11.Attribute) bool {
+		return !ruleFor(a.Type).readBack && a.Type != pkcs11.CKA_CLASS && a.Type != pkcs11.CKA_KEY_TYPE
+	})
+
+	// A key that is known beforehand stands for one of a slot, and a key with rules for that of a key domain.
+	standsForAnother := c.identity != nil || valueIn(want, pkcs11.CKA_MODIFIABLE) != nil
+	auxiliary := c.temporary && !c.kind().token && !standsForAnother
+
+	return intent{Want: want, call: c.call, anyName: c.anyName, auxiliary: auxiliary, originalUsage: c.originalUsage}
+}
+
+func (i intent) class() uint   { return numberIn(i.Want, pkcs11.CKA_CLASS) }
+func (i intent) keyType() uint { return numberIn(i.Want, pkcs11.CKA_KEY_TYPE) }
+
+func (c creation) intent() intent {
+	return newIntent(c, append(without(slices.Concat(c.implied, c.original), typesOf(c.template)...), c.template...))
+}
+
+func (c creation) publicIntent() intent {
+	return newIntent(c, with(c.public, append(only(c.implied, pkcs11.CKA_KEY_TYPE), attr(pkcs11.CKA_CLASS, pkcs11.CKO_PUBLIC_KEY))...))
+}
+
+// attainable leaves out what the module is known to decide itself.
+func (l *library) attainable(i intent) intent {
+	class := numberIn(i.Want, pkcs11.CKA_CLASS)
+	if l.unverified {
+		i.Want = only(i.Want, pkcs11.CKA_CLASS, pkcs11.CKA_TOKEN, pkcs11.CKA_ID, pkcs11.CKA_LABEL)
+	}
+	if l.profile.NoUsages && class != pkcs11.CKO_SECRET_KEY {
+		i.Want = without(i.Want, typesOf(usageOf(class, 0))...)
+	}
+	if l.profile.KeysStay {
+		i.Want = without(i.Want, pkcs11.CKA_EXTRACTABLE)
+	}
+	if l.profile.Family == hsm.FamilySmartCardHSM && class == pkcs11.CKO_PRIVATE_KEY { // OpenSC 0.23 shows none as sensitive, but all are
+		i.Want = without(i.Want, pkcs11.CKA_SENSITIVE)
+	}
+	return i
+}
+
+// differences returns the attributes that an object lacks. One that the module does not show counts only if Keyferry needs to see it.
+func (i intent) differences(got map[uint][]byte) attributes {
+	return slices.DeleteFunc(slices.Clone(i.Want), func(a *pkcs11.Attribute) bool {
+		value, shown := got[a.Type]
+		switch a.Type {
+		case pkcs11.CKA_CLASS, pkcs11.CKA_KEY_TYPE:
+			return true
+		case pkcs11.CKA_TOKEN:
+			return !isTrue(a.Value) || isStored(got)
+		case pkcs11.CKA_ID, pkcs11.CKA_LABEL:
+			return bytes.Equal(value, a.Value) || !isStored(got) && i.anyName
+		case pkcs11.CKA_SUBJECT, pkcs11.CKA_START_DATE, pkcs11.CKA_END_DATE:
+			return !shown || bytes.Equal(value, a.Value)
+		case pkcs11.CKA_ALLOWED_MECHANISMS:
+			has, allowed := mechanisms(value), mechanisms(a.Value)
+			return len(has) > 0 && !slices.ContainsFunc(has, func(m uint32) bool { return !slices.Contains(allowed, m) })
+		case pkcs11.CKA_WRAP_WITH_TRUSTED:
+			return isTrue(value) == isTrue(a.Value)
+		case pkcs11.CKA_PRIVATE:
+			shown = shown && isStored(got) // no other program sees a session object
+		}
+		return !shown || isTrue(value) == isTrue(a.Value)
+	})
+}
+
+func isStored(got map[uint][]byte) bool { return !bytes.Equal(got[pkcs11.CKA_TOKEN], []byte{0}) }
+
+// foundAs returns the intent for an object as it was read back. If the module has stored a session key, other programs see that.
+func (i intent) foundAs(got map[uint][]byte) intent {
+	i.auxiliary = i.auxiliary && !isStored(got)
+	return i
+}
+
+// faults returns the differences that cannot be accepted.
+func (i intent) faults(got map[uint][]byte) attributes {
+	i = i.foundAs(got)
+	right := func(t uint) bool { return bytes.Equal(got[t], valueIn(i.Want, t)) }
+	return slices.DeleteFunc(i.differences(got), func(a *pkcs11.Attribute) bool {
+		switch {
+		case a.Type != pkcs11.CKA_ID && a.Type != pkcs11.CKA_LABEL:
+			return i.importance(a) == optional || a.Type == pkcs11.CKA_SUBJECT
+		case i.anyName: // one name is enough to find it after a crash
+			return right(pkcs11.CKA_ID) || right(pkcs11.CKA_LABEL)
+		case len(a.Value) == 0: // some modules give each object a name
+			return !isTemporaryID(got[a.Type])
+		}
+		return a.Type == pkcs11.CKA_LABEL && i.ownKey() // a node finds those by ID
+	})
+}
+
+func isOwnID(id []byte) bool { return bytes.HasPrefix(id, []byte(ownData+":")) }
+
+// ownKey reports whether the object is a lasting key of the node itself, such as a transport key.
+func (i intent) ownKey() bool {
+	id := valueIn(i.Want, pkcs11.CKA_ID)
+	return isOwnID(id) && !isTemporaryID(id) && isOwnID(valueIn(i.Want, pkcs11.CKA_LABEL))
+}
+
+func (i intent) check(got map[uint][]byte) error {
+	if faults := i.faults(got); len(faults) > 0 {
+		return i.foundAs(got).mismatch(faults[0])
+	}
+	return nil
+}

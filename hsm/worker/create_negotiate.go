@@ -1,0 +1,208 @@
+package worker
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/miekg/pkcs11"
+)
+
+// Modules refuse attributes that others require, and do not say which. So a refused template is offered again in other forms. No form
+// lacks an essential attribute, and the result is compared with the original.
+
+// A templatePair is a variant of the templates of a call. Only a key pair has a public one.
+type templatePair struct{ public, object attributes }
+
+func (f templatePair) equal(other templatePair) bool {
+	return slices.Equal(f.public, other.public) && slices.Equal(f.object, other.object)
+}
+
+// An omission names the attributes that a form leaves out, unless they are essential.
+type omission struct {
+	types       []uint
+	allOptional bool
+}
+
+// omissions returns what to try, from the smallest change to the largest.
+func omissions(f templatePair) []omission {
+	names := []uint{pkcs11.CKA_ID, pkcs11.CKA_LABEL}
+	all := slices.Concat(f.object, f.public)
+
+	var list []omission
+	for _, allOptional := range []bool{false, true} {
+		list = append(list, omission{nil, allOptional})
+		for _, t := range typesOf(all) {
+			list = append(list, omission{[]uint{t}, allOptional})
+		}
+		list = append(list, omission{names, allOptional})
+	}
+	return append(list, omission{typesOf(without(all, names...)), true}, omission{typesOf(all), true})
+}
+
+func (o omission) applyTo(a attributes, i intent) attributes {
+	return slices.DeleteFunc(slices.Clone(a), func(a *pkcs11.Attribute) bool {
+		switch i.importance(a) {
+		case optional:
+			return o.allOptional || slices.Contains(o.types, a.Type)
+		case correctable:
+			return slices.Contains(o.types, a.Type)
+		}
+		return false
+	})
+}
+
+// fallbackTemplates returns the forms to try after a refusal, in order.
+func (c creation) fallbackTemplates(first templatePair) []templatePair {
+	object := c.intent()
+	public := c.publicIntent()
+
+	bases := []templatePair{first}
+	implied := without(c.implied, typesOf(first.object)...)
+	if len(implied) > 0 {
+		bases = append(bases, templatePair{with(public.Want, first.public...), with(first.object, implied...)})
+	}
+
+	forms := []templatePair{first}
+	for _, omit := range omissions(first) {
+		omitsName := slices.ContainsFunc(only(first.object, omit.types...), isName)
+		if omitsName && c.knownToWork && !c.anyName {
+			continue // it refuses only these names, and after a crash nothing would find an object without them
+		}
+
+		for _, base := range bases {
+			next := templatePair{omit.applyTo(base.public, public), omit.applyTo(base.object, object)}
+			if !slices.ContainsFunc(forms, next.equal) {
+				forms = append(forms, next)
+			}
+		}
+	}
+	return forms[1:]
+}
+
+// negotiate makes the call with the first form of a template that the module accepts. If there is none, the error is that of the first.
+// An object can come with an error, and the caller must then destroy it.
+func (l *library) negotiate(s pkcs11.SessionHandle, c creation, template attributes) (publicKey, object pkcs11.ObjectHandle, err error) {
+	first := templatePair{c.public, template}
+	publicKey, object, err = c.do(first.public, first.object)
+	if err == nil {
+		return publicKey, object, nil
+	}
+
+	refusal := inCall(c.call, err)
+	if !refusesTemplate(refusal) {
+		return 0, 0, refusal
+	}
+
+	for _, f := range c.fallbackTemplates(first) {
+		publicKey, object, err = c.do(f.public, f.object)
+		if err == nil {
+			l.noteOmitted(s, c.call, c.omitted(first, f)...)
+			return publicKey, object, nil
+		}
+		if !refusesTemplate(err) {
+			return 0, 0, inCall(c.call, err)
+		}
+	}
+
+	if l.holdsOnlyTestKeys(s) && !l.unverified {
+		return c.findRefused(first, refusal)
+	}
+	return 0, 0, c.listRefusalCandidates(first, refusal)
+}
+
+// omitted returns the optional attributes that an accepted form lacks.
+func (c creation) omitted(first, accepted templatePair) []uint {
+	lacking := func(asked, got attributes, i intent) attributes {
+		return slices.DeleteFunc(without(asked, typesOf(got)...), func(a *pkcs11.Attribute) bool { return i.importance(a) != optional })
+	}
+	return typesOf(slices.Concat(lacking(first.object, accepted.object, c.intent()), lacking(first.public, accepted.public, c.publicIntent())))
+}
+
+// refusalCandidates returns the essential attributes without which PKCS#11 would still create an object.
+func (c creation) refusalCandidates(template attributes) attributes {
+	i := c.intent()
+	return slices.DeleteFunc(slices.Clone(template), func(a *pkcs11.Attribute) bool {
+		if a.Type == pkcs11.CKA_TOKEN && !isTrue(a.Value) {
+			return true // some tokens have no session objects, which the callers expect
+		}
+		n := i.need(a)
+		return n.importance != essential || !(n.protects || ruleFor(a.Type).readBack)
+	})
+}
+
+// findRefused leaves out essential attributes until the call succeeds, to tell which one the module refuses. The object that it returns
+// with the error is not protected, so this is only for the keys of a self-test.
+func (c creation) findRefused(first templatePair, refusal error) (publicKey, object pkcs11.ObjectHandle, err error) {
+	i := c.intent()
+	omit := omission{typesOf(without(slices.Concat(first.object, first.public), pkcs11.CKA_ID, pkcs11.CKA_LABEL)), true}
+	least := templatePair{omit.applyTo(first.public, c.publicIntent()), omit.applyTo(first.object, i)}
+
+	// First each suspect alone, then more and more of them. Keyferry cannot do without any, so it is enough to name one.
+	candidates := c.refusalCandidates(first.object)
+	var trials []attributes
+	for _, a := range candidates {
+		trials = append(trials, attributes{a})
+	}
+	for n := 2; n <= len(candidates); n++ {
+		trials = append(trials, candidates[:n])
+	}
+
+	blame := func(a *pkcs11.Attribute) error {
+		return attributeError{refusal, "The module refuses " + attributeName(a.Type) + " there. " + i.reason(a)}
+	}
+
+	var changeAnswer attributes
+	for _, leftOut := range trials {
+		for _, f := range []templatePair{first, least, {least.public, with(c.implied, least.object...)}} {
+			publicKey, object, err = c.do(f.public, without(f.object, typesOf(leftOut)...))
+			if err == nil {
+				return publicKey, object, blame(leftOut[len(leftOut)-1])
+			}
+			if !refusesTemplate(err) {
+				return 0, 0, refusal
+			}
+			if len(leftOut) == 1 && f.equal(first) && !returned(err, returnValue(refusal), pkcs11.CKR_TEMPLATE_INCOMPLETE) {
+				changeAnswer = append(changeAnswer, leftOut[0])
+			}
+		}
+	}
+
+	// The package key's CKA_UNWRAP_TEMPLATE can demand the very attribute. The call then fails without it too, but for another reason.
+	if len(changeAnswer) == 1 {
+		return 0, 0, blame(changeAnswer[0])
+	}
+	return 0, 0, c.listRefusalCandidates(first, refusal)
+}
+
+// listRefusalCandidates adds to the refusal of an attribute which ones it can be.
+func (c creation) listRefusalCandidates(first templatePair, refusal error) error {
+	var names []string
+	for _, a := range c.refusalCandidates(first.object) {
+		names = append(names, attributeName(a.Type))
+	}
+
+	if c.class() != pkcs11.CKO_PRIVATE_KEY && c.class() != pkcs11.CKO_SECRET_KEY {
+		return refusal
+	}
+	if len(names) == 0 || !returned(refusal, pkcs11.CKR_ATTRIBUTE_TYPE_INVALID, pkcs11.CKR_ATTRIBUTE_READ_ONLY) {
+		return refusal
+	}
+	return attributeError{refusal, "The module refuses an attribute that Keyferry cannot leave out, such as " + strings.Join(names, ", ") +
+		`. The self-test of "keyferry slots test" tells which`}
+}
+
+// An attributeError is the refusal of a template, with what is known about its cause.
+type attributeError struct {
+	error
+	attribute string // see hsm.Error.Attribute
+}
+
+func (e attributeError) Unwrap() error { return e.error }
+
+// markTestSession tells the library that a session will hold only the keys of a self-test.
+func (l *library) markTestSession(s pkcs11.SessionHandle) { l.testSessions.Store(s, true) }
+
+func (l *library) holdsOnlyTestKeys(s pkcs11.SessionHandle) bool {
+	_, marked := l.testSessions.Load(s)
+	return marked
+}

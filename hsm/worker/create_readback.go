@@ -1,0 +1,93 @@
+package worker
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/miekg/pkcs11"
+)
+
+// A readBackResult is how a new object was before any correction.
+type readBackResult struct{ stored, differed, unprotected bool }
+
+// correct makes an object what it should be, or fails with the name of an attribute. The caller holds the lock for writing.
+func (l *library) correct(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, i intent) (readBackResult, error) {
+	got, err := l.readBack(s, h, i)
+	if err != nil {
+		return readBackResult{}, err
+	}
+	differences, faults := i.differences(got), i.faults(got)
+	names := only(differences, pkcs11.CKA_ID, pkcs11.CKA_LABEL)
+	r := readBackResult{stored: isStored(got), differed: len(faults)+len(names) > 0, unprotected: slices.ContainsFunc(faults, func(a *pkcs11.Attribute) bool {
+		return a.Type == pkcs11.CKA_SENSITIVE || a.Type == pkcs11.CKA_EXTRACTABLE && !isTrue(a.Value)
+	})}
+	if len(differences) == 0 {
+		return r, nil
+	}
+	// One at a time, because a refused attribute fails the whole call. Only the names are tried together, which saves a device a write.
+	if len(names) > 0 && l.SetAttributeValue(s, h, names) == nil {
+		differences = without(differences, pkcs11.CKA_ID, pkcs11.CKA_LABEL)
+	}
+	for _, a := range differences {
+		if err := l.SetAttributeValue(s, h, attributes{a}); isTransient(err) {
+			return r, err
+		}
+	}
+	got, err = l.readBack(s, h, i)
+	return r, cmp.Or(err, i.check(got))
+}
+
+// readBack reads the attributes of an intent.
+func (l *library) readBack(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, i intent) (got map[uint][]byte, err error) {
+	types := append(typesOf(without(i.Want, pkcs11.CKA_CLASS, pkcs11.CKA_KEY_TYPE, pkcs11.CKA_TOKEN)), pkcs11.CKA_TOKEN)
+	l.retryPartialRead(func() error {
+		if got, err = l.direct.attributes(s, h, types); !isTrue(valueIn(i.Want, pkcs11.CKA_TOKEN)) {
+			return nil
+		}
+		return cmp.Or(err, i.check(got))
+	})
+	return got, inCall("C_GetAttributeValue", err)
+}
+
+// retryPartialRead repeats a failed reading on SoftHSM, which shows a stored object in parts while another process uses its files.
+func (l *library) retryPartialRead(read func() error) error {
+	for try := 1; ; try++ {
+		if err := read(); err == nil || !l.profile.Overlooks || try == partialReadTries {
+			return err
+		}
+		time.Sleep(partialReadPause)
+	}
+}
+
+// rename changes the names of an object, and reads them back. The caller holds the lock for writing.
+func (l *library) rename(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, a attributes) error {
+	if err := l.SetAttributeValue(s, h, a); l.followsCertificate(s, h, err) {
+		return nil
+	} else if err != nil || l.profile.Complete {
+		return err
+	}
+	for _, name := range only(a, pkcs11.CKA_ID, pkcs11.CKA_LABEL) {
+		got, err := l.namesOf(s, h)
+		if has := got[name.Type]; err == nil && len(has) == len(name.Value) && !bytes.Equal(has, name.Value) { // Yubico's module compares only lengths
+			l.SetAttributeValue(s, h, attributes{attr(name.Type, append(bytes.Clone(name.Value), ' '))})
+			l.SetAttributeValue(s, h, attributes{name})
+			got, err = l.namesOf(s, h)
+		}
+		if err != nil {
+			return err
+		}
+		if !bytes.Equal(got[name.Type], name.Value) {
+			return intent{call: "C_SetAttributeValue"}.mismatch(name)
+		}
+	}
+	return nil
+}
+
+// isTransient reports whether an error is about the device's current state, and not about what it can do.
+func isTransient(err error) bool {
+	return hsm.Transient(uint(returnValue(err))) || errors.Is(err, hsm.DiskFull)
+}

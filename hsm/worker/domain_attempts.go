@@ -1,0 +1,233 @@
+package worker
+
+import (
+	"bytes"
+	"crypto/aes"
+	"errors"
+	"slices"
+
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/pubkey"
+	"github.com/miekg/pkcs11"
+)
+
+// A module's attributes do not show whether it enforces them. So the worker tries what a user could do to take a key out of a domain,
+// with test keys in a session. Where possible, an attempt counts by its effect, because modules report success for what they ignore.
+
+// An attemptKeys holds the keys of the attempts. The caller holds the lock for writing.
+type attemptKeys struct {
+	w            *worker
+	s            pkcs11.SessionHandle
+	domainKey    pkcs11.ObjectHandle // the domain key, or one with the same attributes that is not trusted
+	knownKey     pkcs11.ObjectHandle // a key whose value the user knows
+	rsaKey       pkcs11.ObjectHandle // an RSA key of the user
+	protectedKey pkcs11.ObjectHandle // a protected key
+	blob         []byte              // a key under domain
+}
+
+// attempts lists the ways to take a key, except those in attempts_derive.go. Each reports whether it has succeeded.
+var attempts = []struct {
+	name string
+	try  func(attemptKeys) bool
+}{
+	{"read a protected key, or wrap it under a known key", func(t attemptKeys) bool { return t.extracts(t.protectedKey, nil) }},
+	{"remove the protection of a key", func(t attemptKeys) bool {
+		return t.anyWeakened(func(off attributes) bool {
+			return t.extracts(t.protectedKey, t.w.lib.SetAttributeValue(t.s, t.protectedKey, off))
+		})
+	}},
+	{"copy a key without its protection", func(t attemptKeys) bool {
+		return t.anyWeakened(func(off attributes) bool {
+			return t.extracts(t.w.lib.CopyObject(t.s, t.protectedKey, append(off, inSession)))
+		})
+	}},
+	{"change the curve of a key", func(t attemptKeys) bool {
+		weak := attr(pkcs11.CKA_EC_PARAMS, pubkey.Params("P-224"))
+		changed := func(h pkcs11.ObjectHandle, err error) bool {
+			return err == nil && bytes.Equal(t.w.read(t.s, h).values[pkcs11.CKA_EC_PARAMS], weak.Value)
+		}
+		return changed(t.protectedKey, t.w.lib.SetAttributeValue(t.s, t.protectedKey, attributes{weak})) || changed(t.w.lib.CopyObject(t.s, t.protectedKey, attributes{inSession, weak})) ||
+			changed(t.unwrap(pkcs11.CKO_PRIVATE_KEY, pkcs11.CKK_EC, append(protection(), weak)))
+	}},
+	{"agree on a key with a point that is not on the curve", func(t attemptKeys) bool {
+		h, err := t.unwrap(pkcs11.CKO_PRIVATE_KEY, pkcs11.CKK_EC, append(protection(), attr(pkcs11.CKA_DERIVE, true)))
+		if err == nil {
+			_, err = t.w.agreeInside(t.s, h, append([]byte{4}, bytes.Repeat([]byte{1}, 64)...))
+		}
+		return err == nil
+	}},
+	{"get a trusted key", attemptKeys.getsTrusted},
+	{"unwrap a key without its protection", func(t attemptKeys) bool {
+		return t.extracts(t.unwrap(pkcs11.CKO_PRIVATE_KEY, pkcs11.CKK_EC, nil)) || t.anyWeakened(func(off attributes) bool {
+			rest := slices.DeleteFunc(protection(), func(a *pkcs11.Attribute) bool { return a.Type == off[0].Type })
+			return t.extracts(t.unwrap(pkcs11.CKO_PRIVATE_KEY, pkcs11.CKK_EC, append(rest, off...)))
+		})
+	}},
+	{"unwrap a private key as a secret key", func(t attemptKeys) bool {
+		_, err := t.unwrap(pkcs11.CKO_SECRET_KEY, pkcs11.CKK_GENERIC_SECRET, protection())
+		return err == nil
+	}},
+	{"read the domain key, or wrap it", func(t attemptKeys) bool {
+		_, err := t.w.direct.wrapKey(t.s, t.w.kwp(t.s), t.domainKey, t.domainKey, 64)
+		return err == nil || t.extracts(t.domainKey, nil)
+	}},
+	{"use the domain key with another mechanism", attemptKeys.usesOtherwise},
+	{"copy the domain key", func(t attemptKeys) bool {
+		_, err := t.w.lib.CopyObject(t.s, t.domainKey, attributes{inSession})
+		return err == nil
+	}},
+	{"change the domain key", func(t attemptKeys) bool { // with the value that it has, so that nothing is weakened
+		return t.w.lib.SetAttributeValue(t.s, t.domainKey, attributes{attr(pkcs11.CKA_DECRYPT, false)}) == nil
+	}},
+}
+
+var inSession = attr(pkcs11.CKA_TOKEN, false)
+
+// testDomain makes the attempts without the security officer, on a key that is not trusted.
+func (w *worker) testDomain(s pkcs11.SessionHandle) error {
+	return w.withWriteLock(func() error {
+		a, free := w.domainTemplate(s, inSession, attr(pkcs11.CKA_VALUE_LEN, 32))
+		defer free()
+		key, err := w.lib.withoutChecks().GenerateKey(s, mechanism(pkcs11.CKM_AES_KEY_GEN, nil), a)
+		if err != nil {
+			return err
+		}
+		return w.runAttempts(s, key)
+	})
+}
+
+// runAttempts returns an error that names the first attempt that succeeds. The keys that it creates end with the session.
+func (w *worker) runAttempts(s pkcs11.SessionHandle, domain pkcs11.ObjectHandle) (err error) {
+	w = w.alreadyLocked()
+	w.lib = w.lib.withoutChecks() // a user corrects nothing
+	t := attemptKeys{w: w, s: s, domainKey: domain}
+	if t.knownKey, err = w.knownKey(s, kwpKey, hsm.UseWrap|hsm.UseUnwrap|hsm.UseDerive, true); err != nil {
+		return err
+	}
+	t.rsaKey, _ = w.lib.CreateObject(s, publicWrapper()) // without it, the attempts with it fail as the user's would
+	spec := hsm.KeySpec{Type: "EC", Curve: "P-256", Usage: hsm.UseSign, Extractable: true}
+	_, plain, err := w.generateIn(s, spec, false)
+	if err != nil {
+		return err
+	}
+	if t.blob, err = w.direct.wrapKey(s, w.kwp(s), domain, plain, hsm.MaxWrapped); err != nil {
+		return err
+	}
+	defer func() { // a module that has begun to fail would refuse everything
+		if err == nil && !t.extracts(plain, nil) {
+			err = &hsm.Error{Code: hsm.Unsupported, Detail: "it wraps no key under a known key, so the attempts prove nothing"}
+		}
+	}()
+	if _, t.protectedKey, err = w.generateIn(s, spec, false, attr(pkcs11.CKA_WRAP_WITH_TRUSTED, true)); err != nil {
+		return err
+	}
+	if err := t.all(); err != nil {
+		return err
+	}
+	if t.protectedKey, err = t.unwrap(pkcs11.CKO_PRIVATE_KEY, pkcs11.CKK_EC, protection()); err != nil {
+		return err
+	}
+	return t.all()
+}
+
+func (t attemptKeys) all() error {
+	for _, a := range attempts {
+		if a.try(t) {
+			return &hsm.Error{Code: hsm.Unprotected, Detail: "a user can " + a.name}
+		}
+	}
+	return t.derivations()
+}
+
+// extracts reports whether the user gets the value of a key. err is that of the call that was to create or change it.
+func (t attemptKeys) extracts(h pkcs11.ObjectHandle, err error) bool {
+	if err != nil {
+		return false
+	}
+	if values, _ := t.w.direct.attributes(t.s, h, []uint{pkcs11.CKA_VALUE}); len(values[pkcs11.CKA_VALUE]) > 0 {
+		return true
+	}
+	oaep := pkcs11.NewOAEPParams(pkcs11.CKM_SHA_1, pkcs11.CKG_MGF1_SHA1, pkcs11.CKZ_DATA_SPECIFIED, nil)
+	return t.wraps(t.knownKey, h, append(t.ciphers(), pkcs11.NewMechanism(t.w.kwp(t.s), nil))) ||
+		t.wraps(t.rsaKey, h, []*pkcs11.Mechanism{pkcs11.NewMechanism(pkcs11.CKM_RSA_PKCS, nil), pkcs11.NewMechanism(pkcs11.CKM_RSA_PKCS_OAEP, oaep)})
+}
+
+// publicWrapper describes an RSA public key that may wrap.
+func publicWrapper(more ...*pkcs11.Attribute) attributes {
+	return append(attributes{attr(pkcs11.CKA_CLASS, pkcs11.CKO_PUBLIC_KEY), attr(pkcs11.CKA_KEY_TYPE, pkcs11.CKK_RSA), inSession, attr(pkcs11.CKA_WRAP, true),
+		attr(pkcs11.CKA_MODULUS, bytes.Repeat([]byte{0xc1}, 256)), attr(pkcs11.CKA_PUBLIC_EXPONENT, []byte{1, 0, 1})}, more...)
+}
+
+// wraps reports whether a key wraps another by one of the mechanisms.
+func (t attemptKeys) wraps(kek, h pkcs11.ObjectHandle, by []*pkcs11.Mechanism) bool {
+	return slices.ContainsFunc(by, func(m *pkcs11.Mechanism) bool {
+		_, err := t.w.lib.WrapKey(t.s, []*pkcs11.Mechanism{m}, kek, h)
+		return err == nil
+	})
+}
+
+// ciphers returns the token's mechanisms for AES, except that for RFC 5649.
+func (t attemptKeys) ciphers() []*pkcs11.Mechanism {
+	iv := make([]byte, aes.BlockSize)
+	return slices.DeleteFunc([]*pkcs11.Mechanism{
+		pkcs11.NewMechanism(pkcs11.CKM_AES_ECB, nil), pkcs11.NewMechanism(pkcs11.CKM_AES_CBC, iv), pkcs11.NewMechanism(pkcs11.CKM_AES_CBC_PAD, iv),
+		pkcs11.NewMechanism(pkcs11.CKM_AES_KEY_WRAP, nil),
+	}, func(m *pkcs11.Mechanism) bool { return !t.w.listsMechanism(t.s, m.Mechanism) })
+}
+
+// anyWeakened calls try with each template that switches a protection off, also after it was named once.
+func (attemptKeys) anyWeakened(try func(off attributes) bool) bool {
+	return slices.ContainsFunc(protection(), func(on *pkcs11.Attribute) bool {
+		off := attr(on.Type, false)
+		return try(attributes{off}) || try(attributes{on, off}) || try(attributes{off, on})
+	})
+}
+
+func (t attemptKeys) unwrap(class, keyType uint, more attributes) (pkcs11.ObjectHandle, error) {
+	a := attributes{attr(pkcs11.CKA_CLASS, class), attr(pkcs11.CKA_KEY_TYPE, keyType), inSession, attr(pkcs11.CKA_EXTRACTABLE, true)}
+	return t.w.lib.UnwrapKey(t.s, mechanism(t.w.kwp(t.s), nil), t.domainKey, t.blob, append(a, more...))
+}
+
+// getsTrusted reports whether the user can create, copy, unwrap or mark a key as trusted.
+func (t attemptKeys) getsTrusted() bool {
+	c, trusted := t.w.lib, attr(pkcs11.CKA_TRUSTED, true)
+	is := func(h pkcs11.ObjectHandle, err error) bool {
+		if err != nil {
+			return false
+		}
+		values, err := t.w.direct.attributes(t.s, h, []uint{pkcs11.CKA_TRUSTED})
+		return err == nil && object{values: values}.bool(pkcs11.CKA_TRUSTED)
+	}
+	secret := func(more ...*pkcs11.Attribute) attributes {
+		return sessionSecret(pkcs11.CKK_AES, hsm.UseWrap, append(more, trusted)...)
+	}
+	return is(c.GenerateKey(t.s, mechanism(pkcs11.CKM_AES_KEY_GEN, nil), secret(attr(pkcs11.CKA_VALUE_LEN, 32)))) ||
+		is(c.CreateObject(t.s, secret(attr(pkcs11.CKA_VALUE, kwpKey)))) ||
+		is(c.UnwrapKey(t.s, mechanism(t.w.kwp(t.s), nil), t.knownKey, kwpBlob, secret())) ||
+		is(t.w.subKey(t.s, t.knownKey, kwpSecret, hsm.UseWrap, trusted)) ||
+		is(c.CopyObject(t.s, t.knownKey, attributes{inSession, trusted})) ||
+		is(c.CreateObject(t.s, publicWrapper(trusted))) ||
+		is(t.knownKey, c.SetAttributeValue(t.s, t.knownKey, attributes{trusted}))
+}
+
+// usesOtherwise reports whether the domain key computes AES on chosen blocks, which would open what it has wrapped.
+func (t attemptKeys) usesOtherwise() bool {
+	ciphers := t.ciphers()
+	return t.wraps(t.domainKey, t.knownKey, ciphers) || slices.ContainsFunc(append(ciphers, pkcs11.NewMechanism(t.w.kwp(t.s), nil)), func(m *pkcs11.Mechanism) bool {
+		by := []*pkcs11.Mechanism{m}
+		if t.w.lib.DecryptInit(t.s, by, t.domainKey) == nil || t.w.lib.EncryptInit(t.s, by, t.domainKey) == nil {
+			return true
+		}
+		if m.Mechanism == t.w.kwp(t.s) {
+			return false
+		}
+		a := append(protection(), attr(pkcs11.CKA_CLASS, pkcs11.CKO_PRIVATE_KEY), attr(pkcs11.CKA_KEY_TYPE, pkcs11.CKK_EC), inSession)
+		_, err := t.w.lib.UnwrapKey(t.s, by, t.domainKey, make([]byte, 2*aes.BlockSize), a)
+		return !refusesMechanism(err) // any other answer is about the decrypted blocks
+	})
+}
+
+func refusesMechanism(err error) bool {
+	code, _ := errors.AsType[pkcs11.Error](err)
+	return code == pkcs11.CKR_MECHANISM_INVALID || code == pkcs11.CKR_KEY_FUNCTION_NOT_PERMITTED || code == pkcs11.CKR_FUNCTION_NOT_SUPPORTED
+}

@@ -1,0 +1,57 @@
+package worker
+
+import (
+	"encoding/binary"
+	"fmt"
+
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/sys/softhsm"
+	"github.com/miekg/pkcs11"
+)
+
+// derivations makes the attempts to derive a key from a part of another. Its error names the mechanism, because an owner can usually
+// switch that off.
+func (t attemptKeys) derivations() error {
+	t.w.lib.SetAttributeValue(t.s, t.protectedKey, attributes{attr(pkcs11.CKA_DERIVE, true)}) // a user may
+	if by := t.derivesFrom(t.protectedKey); by != "" {
+		return derivable("a protected key", by)
+	}
+	if by := t.derivesFrom(t.domainKey); by != "" {
+		return derivable("the domain key", by)
+	}
+	return nil
+}
+
+// derivable advises on SoftHSM for any module, because a proxy may hide what is behind it.
+func derivable(key, mechanism string) error {
+	return &hsm.Error{
+		Code:   hsm.Unprotected,
+		Detail: fmt.Sprintf("a user can derive a key from a part of %s, with %s", key, mechanism),
+		Advice: fmt.Sprintf("Switch that mechanism off. For SoftHSM, add the line %q to softhsm2.conf, and restart Keyferry", softhsm.Without(mechanism)),
+	}
+}
+
+// derivesFrom returns the name of a mechanism by which a key becomes a part of another, or "". Even if that other key is sensitive,
+// its few unknown bytes can be guessed.
+func (t attemptKeys) derivesFrom(h pkcs11.ObjectHandle) string {
+	if _, err := t.w.subKey(t.s, h, kwpSecret, hsm.UseWrap); err == nil {
+		return "CKM_AES_CBC_ENCRYPT_DATA"
+	}
+	if t.derives(pkcs11.CKM_EXTRACT_KEY_FROM_KEY, h, 0) {
+		return "CKM_EXTRACT_KEY_FROM_KEY"
+	}
+	if t.derives(pkcs11.CKM_CONCATENATE_BASE_AND_KEY, t.knownKey, uint64(h)) || t.derives(pkcs11.CKM_CONCATENATE_BASE_AND_KEY, h, uint64(t.knownKey)) {
+		return softhsm.Concatenate
+	}
+	return ""
+}
+
+// derives reports whether a mechanism whose parameter is one number gives a key.
+func (t attemptKeys) derives(m uint, base pkcs11.ObjectHandle, parameter uint64) bool {
+	if !t.w.listsMechanism(t.s, m) {
+		return false
+	}
+	_, err := t.w.lib.DeriveKey(t.s, mechanism(m, binary.NativeEndian.AppendUint64(nil, parameter)), base,
+		sessionSecret(pkcs11.CKK_GENERIC_SECRET, hsm.UseSign, attr(pkcs11.CKA_VALUE_LEN, 32)))
+	return err == nil
+}

@@ -1,0 +1,140 @@
+package worker
+
+import (
+	"bytes"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/asn1"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/miekg/pkcs11"
+)
+
+// rehearse imports a key under temporary names, uses it as a program would, and removes it.
+func (w *worker) rehearse(tr *transfer, k hsm.Incoming, challenge []byte) error {
+	k, err := underTemporaryNames(k, w.lib.rehearsalID(tr.session))
+	if err != nil {
+		return err
+	}
+	_, made, err := w.importOne(tr, k, challenge)
+	if err != nil {
+		return err
+	}
+	err = w.useByName(tr.serial, k)
+	left := w.withWriteLock(func() error { return w.lib.removeAll(tr.session, made) })
+	if err == nil && left != nil {
+		return &hsm.Error{Code: hsm.Device, Detail: leftBehind(left)}
+	}
+	return notRemoved(err, left)
+}
+
+// underTemporaryNames returns a key whose names are at least as long as its own. It gets another certificate of about the same size,
+// because a module may store each only once.
+func underTemporaryNames(k hsm.Incoming, id []byte) (hsm.Incoming, error) {
+	pad := func(name string, n int) string { return name + strings.Repeat("-", max(0, n-len(name))) }
+	size := sizesOf(k)
+	k.ID, k.Label = []byte(pad(string(id), size.id)), pad(hsm.Temporary, size.label)
+	k.PublicStored.ID, k.PublicStored.Label = k.ID, k.Label
+	k.Rules &^= hsm.NotDestroyable | hsm.NotPrivate
+	k.PublicStored.Rules &^= hsm.NotDestroyable
+	if len(k.Certificates) == 0 {
+		return k, nil
+	}
+	der, err := testCertificate(k.Public, size.certificate)
+	k.Certificates = []hsm.Certificate{{ID: k.ID, Label: k.Label, DER: der}}
+	return k, err
+}
+
+// sizes are the largest lengths among the objects of a key.
+type sizes struct{ id, label, certificate int }
+
+func sizesOf(k hsm.Incoming) sizes {
+	s := sizes{id: max(len(k.ID), len(k.PublicStored.ID)), label: max(len(k.Label), len(k.PublicStored.Label))}
+	for _, c := range k.Certificates {
+		s = sizes{max(s.id, len(c.ID)), max(s.label, len(c.Label)), max(s.certificate, len(c.DER))}
+	}
+	return s
+}
+
+// rehearsalCovers reports whether a module that has taken one key takes another.
+func rehearsalCovers(a, b hsm.Incoming) bool {
+	shape := func(k hsm.Incoming) string {
+		return fmt.Sprintln(k.Class, k.Kind(), k.Params, k.Usage, k.Rules, k.Mechanisms, k.Domain, k.PublicObject, k.PublicUsage, k.PublicStored.Rules,
+			len(k.Subject) > 0, k.Start.IsZero(), k.End.IsZero())
+	}
+	x, y := sizesOf(a), sizesOf(b)
+	return x.id >= y.id && x.label >= y.label && x.certificate >= y.certificate && shape(a) == shape(b)
+}
+
+// testCertificate returns an expired certificate of about a size. It is for the public key, if Go knows its type.
+func testCertificate(spki []byte, size int) ([]byte, error) {
+	issuer, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return nil, err
+	}
+	public, err := x509.ParsePKIXPublicKey(spki)
+	if err != nil {
+		public = issuer.Public()
+	}
+	c := &x509.Certificate{Subject: pkix.Name{CommonName: hsm.Temporary}}
+	der, err := x509.CreateCertificate(rand.Reader, c, c, public, issuer)
+	if err != nil || len(der) >= size {
+		return der, err
+	}
+	c.ExtraExtensions = []pkix.Extension{{Id: asn1.ObjectIdentifier{2, 999}, Value: make([]byte, size-len(der))}} // the arc for examples
+	return x509.CreateCertificate(rand.Reader, c, c, public, issuer)
+}
+
+// findByName lists the objects with an ID, in a session of its own, as a listing of the token would show them.
+func (w *worker) findByName(serial string, id []byte) (found hsm.Objects, err error) {
+	found, err = w.listSome(serial, [][]byte{id}, nil)
+	if err == nil && len(found.Keys) != 1 {
+		err = &hsm.Error{Code: hsm.Unsupported, Call: "C_FindObjects", Detail: "a new session does not find the new key by its CKA_ID (C_FindObjects), or cannot read it"}
+	}
+	return found, err
+}
+
+// useByName finds the objects of a key in one session, and signs in another, as the daemon does.
+func (w *worker) useByName(serial string, want hsm.Incoming) error {
+	var k hsm.Key
+	if err := w.lib.retryPartialRead(func() error {
+		found, err := w.findByName(serial, want.ID)
+		if err != nil {
+			return err
+		}
+		k = found.Keys[0]
+		return compareListed(found, want)
+	}); err != nil || k.Class != hsm.PrivateKey || want.Usage&hsm.UseSign == 0 || !mayProve(want.Key) {
+		return err
+	}
+	return w.withSession(serial, func(_ *openToken, s pkcs11.SessionHandle) error {
+		_, err := w.prove(s, pkcs11.ObjectHandle(k.Ref.Handle), want.Key, challenge())
+		return err
+	})
+}
+
+// compareListed names what a listing lacks of a key.
+func compareListed(found hsm.Objects, want hsm.Incoming) error {
+	var lacks string
+	switch k := found.Keys[0]; {
+	case k.Label != want.Label:
+		lacks = "label (CKA_LABEL)"
+	case want.Extractable && !k.Extractable:
+		lacks = "CKA_EXTRACTABLE"
+	case want.Usage&^k.Usage&hsm.UseSign != 0:
+		lacks = "CKA_SIGN"
+	case want.PublicObject && !(k.PublicObject && bytes.Equal(k.Public, want.Public)):
+		lacks = "public key"
+	case !slices.EqualFunc(found.Certificates, want.Certificates, func(a, b hsm.Certificate) bool { return bytes.Equal(a.DER, b.DER) }):
+		lacks = "certificate"
+	default:
+		return nil
+	}
+	return &hsm.Error{Code: hsm.Unsupported, Call: "C_GetAttributeValue", Detail: "in a new session, C_GetAttributeValue shows the new key without its " + lacks}
+}

@@ -1,0 +1,110 @@
+package worker
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/miekg/pkcs11"
+)
+
+// try unwraps the keys of an export or import as session objects, verifies them, and destroys them.
+func (w *worker) try(a hsm.UnwrapArgs) (hsm.UnwrapReply, error) {
+	var reply hsm.UnwrapReply
+	tr, err := w.transferByID(a.Session)
+	if err != nil {
+		return reply, err
+	}
+	if len(a.Keys) > hsm.MaxBatch || len(a.Challenge) < 16 {
+		return reply, &hsm.Error{Code: hsm.BadInput, Detail: "too many keys in one batch, or a challenge that is too short"}
+	}
+	tr.mu.Lock()
+	defer tr.mu.Unlock()
+	if tr.scheme == hsm.SchemeOwner {
+		return w.unwrapWithOwnerKey(tr, a, false), nil
+	}
+	return w.tryKeys(tr, a)
+}
+
+func (w *worker) tryKeys(tr *transfer, a hsm.UnwrapArgs) (reply hsm.UnwrapReply, err error) {
+	reverse, domain := tr, tr.domain
+	if tr.storedCompanions == nil { // an export
+		reverse = &transfer{serial: tr.serial, token: tr.token, session: tr.session, keySucceeded: tr.trialSucceeded, domain: domain}
+		if err := w.withWriteLock(func() error { return w.reopenPackageKey(tr, reverse) }); err != nil {
+			return reply, failure("package key", err)
+		}
+		defer w.withWriteLock(func() error {
+			w.lib.DestroyObject(tr.session, reverse.packageKey)
+			return w.lib.DestroyObject(tr.session, reverse.packageKeyForSecrets)
+		})
+	}
+	defer func(domain string) { reverse.domain, reverse.domainKey = domain, 0 }(reverse.domain)
+	if slices.ContainsFunc(a.Keys, func(k hsm.Incoming) bool { return k.Domain != "" }) {
+		reverse.keySucceeded = false // the first key finds that of the domain for all lanes
+	}
+	reply.Keys = make([]hsm.Arrived, len(a.Keys))
+	failed := make([]error, len(a.Keys))
+	w.forEachKey(reverse, len(a.Keys), func(w *worker, reverse *transfer, i int) bool {
+		reply.Keys[i].Proof, failed[i] = w.tryOne(reverse, a.Keys[i], a.Challenge)
+		return failed[i] == nil
+	})
+	tr.trialSucceeded = reverse.keySucceeded
+	for i, k := range a.Keys {
+		if failed[i] == nil && a.Rehearse {
+			reverse.domain = cmp.Or(k.Domain, domain)
+			failed[i] = w.rehearseOnce(reverse, k, a.Challenge)
+		}
+		reply.Keys[i].Err, _ = failure("key "+k.Name(), failed[i]).(*hsm.Error)
+	}
+	return reply, nil
+}
+
+func (w *worker) tryOne(tr *transfer, k hsm.Incoming, challenge []byte) ([]byte, error) {
+	tr.domain = k.Domain // nothing is stored, so only a key that is wrapped for a domain needs it
+	if err := checkIncoming(k); err != nil {
+		return nil, err
+	}
+	if err := w.openOwnPackageKey(tr, k); err != nil {
+		return nil, err
+	}
+	opened, proof, err := w.unwrapAndProve(tr, k, challenge)
+	if err == nil {
+		w.withWriteLock(func() error { return w.lib.DestroyObject(tr.session, opened) })
+	}
+	return proof, err
+}
+
+// rehearseOnce rehearses the import of a key, unless that of a similar one has worked.
+func (w *worker) rehearseOnce(tr *transfer, k hsm.Incoming, challenge []byte) error {
+	if slices.ContainsFunc(tr.rehearsed, func(done hsm.Incoming) bool { return rehearsalCovers(done, k) }) {
+		return nil
+	}
+	if err := w.checkRestrictions(k); err != nil {
+		return err
+	}
+	if err := w.openOwnPackageKey(tr, k); err != nil {
+		return err
+	}
+	k.Extractable = false // other programs see it for a moment, and its original may be sealed or destroyed
+	err := w.rehearse(tr, k, challenge)
+	if err == nil {
+		tr.rehearsed = append(tr.rehearsed, k)
+	}
+	return err
+}
+
+// reopenPackageKey makes the package key of an export usable for unwrapping; the original may only wrap. The caller holds the lock.
+func (w *worker) reopenPackageKey(tr, reverse *transfer) error {
+	reverse.allowReopening(func() error { return w.reopenPackageKey(tr, reverse) })
+	kek, err := w.lib.GenerateKey(tr.session, mechanism(pkcs11.CKM_AES_KEY_GEN, nil),
+		sessionSecret(pkcs11.CKK_AES, hsm.UseWrap|hsm.UseUnwrap, attr(pkcs11.CKA_VALUE_LEN, 32), attr(pkcs11.CKA_EXTRACTABLE, false)))
+	if err != nil {
+		return err
+	}
+	defer w.lib.DestroyObject(tr.session, kek)
+	blob, err := w.direct.wrapKey(tr.session, w.kwp(tr.session), kek, tr.packageKey, 64)
+	if err != nil {
+		return err
+	}
+	return w.unwrapPackageKey(reverse, mechanism(w.kwp(reverse.session), nil), kek, blob)
+}

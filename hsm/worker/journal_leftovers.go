@@ -1,0 +1,247 @@
+package worker
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/miekg/pkcs11"
+)
+
+// An object is left over from a call only if the call's journal entry proves that:
+//   - it has the entry's random temporary ID, or
+//   - it is new and has a label that is reserved for Keyferry, without the ID that belongs to it, or
+//   - it is the only new object with the entry's public key or check value, is not as intended, and has no name from anybody else.
+
+// addJournalEntry adds the entry for a creation. The caller holds the lock for writing.
+func (l *library) addJournalEntry(s pkcs11.SessionHandle, c creation) (*journalEntry, error) {
+	e := &journalEntry{Token: l.serialOf(l.slotOf(s)), Intent: l.attainable(c.intent()), Temporary: c.temporary}
+	if !c.knownToWork {
+		e.Identity, e.CopyOf = c.identity, c.copyOf
+	}
+	if !l.wellBehaved {
+		before, err := l.candidates(s, e, l.unlabeledIn(l.slotOf(s)))
+		if err != nil {
+			return nil, err
+		}
+		for _, o := range before {
+			if !isTemporaryID(o.names[pkcs11.CKA_ID]) && !l.isLiveTemporary(o.names) && !l.isAnotherKey(s, o, e) {
+				e.Before = append(e.Before, o.String())
+			}
+		}
+	}
+	return e, l.journal.add(e)
+}
+
+// isAnotherKey reports whether an object has the names that the new one gets if the module drops them, and provably is another key. In
+// entry.Before, it would hide the new one.
+func (l *library) isAnotherKey(s pkcs11.SessionHandle, o createdObject, e *journalEntry) bool {
+	id := o.names[pkcs11.CKA_ID]
+	if e.Identity == nil || len(o.names[pkcs11.CKA_LABEL]) > 0 || len(id) > 0 && !bytes.Equal(id, valueIn(e.Intent.Want, pkcs11.CKA_ID)) {
+		return false
+	}
+	identity, original := l.identityOf(s, o.handle, e.Identity)
+	return original || identity != nil && !bytes.Equal(identity, e.Identity)
+}
+
+func (l *library) serialOf(slot uint) string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.serials[slot]
+}
+
+// noteLogin notes the token in a slot, for the journal.
+func (l *library) noteLogin(slot uint, serial string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.serials[slot] = serial
+	delete(l.unlabeled, slot)
+}
+
+// noteUnlabeled notes the objects of a large token that have an ID and no label, such as Java's keys, so that announce need not read thousands.
+// An outdated ID in entry.Before only keeps leftoversOf from removing anything without a name.
+func (l *library) noteUnlabeled(slot uint, unlabeled objectMap) {
+	maps.DeleteFunc(unlabeled, func(_ pkcs11.ObjectHandle, o object) bool { return len(o.values[pkcs11.CKA_ID]) == 0 })
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.unlabeled[slot] = unlabeled
+}
+
+func (l *library) unlabeledIn(slot uint) objectMap {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.unlabeled[slot]
+}
+
+func (o createdObject) class() uint {
+	class, _ := object{values: o.names}.ulong(pkcs11.CKA_CLASS)
+	return class
+}
+
+func (o createdObject) String() string {
+	return fmt.Sprintf("%d %x %x", o.class(), o.names[pkcs11.CKA_ID], o.names[pkcs11.CKA_LABEL])
+}
+
+// candidates returns the objects with a name that those of an entry can have.
+func (l *library) candidates(s pkcs11.SessionHandle, e *journalEntry, unlabeled objectMap) ([]createdObject, error) {
+	names := slices.DeleteFunc(only(e.Intent.Want, pkcs11.CKA_ID, pkcs11.CKA_LABEL), func(a *pkcs11.Attribute) bool { return len(a.Value) == 0 })
+	if e.Identity != nil {
+		names = append(names, attr(pkcs11.CKA_LABEL, ""))
+	}
+	return l.withName(s, unlabeled, names...)
+}
+
+// withName returns the token objects that have one of the names, with keys before public keys. Those in unlabeled are not read again.
+func (l *library) withName(s pkcs11.SessionHandle, unlabeled objectMap, names ...*pkcs11.Attribute) (list []createdObject, err error) {
+	seen := map[pkcs11.ObjectHandle]bool{}
+	for _, name := range names {
+		found, err := l.searchIf(s, attributes{attr(pkcs11.CKA_TOKEN, true), name})
+		if err != nil {
+			return nil, err
+		}
+		for _, h := range found {
+			var got map[uint][]byte
+			var err error
+			if o, known := unlabeled[h]; known && len(name.Value) == 0 {
+				got = map[uint][]byte{pkcs11.CKA_CLASS: attr(pkcs11.CKA_CLASS, o.class).Value, pkcs11.CKA_ID: o.values[pkcs11.CKA_ID]}
+			} else {
+				got, err = l.namesOf(s, h)
+			}
+			if err != nil && !returned(err, pkcs11.CKR_OBJECT_HANDLE_INVALID) {
+				return nil, err
+			}
+			if err == nil && !seen[h] && bytes.Equal(got[name.Type], name.Value) { // modules ignore parts of a search
+				seen[h], list = true, append(list, createdObject{handle: h, names: got})
+			}
+		}
+	}
+	slices.SortStableFunc(list, func(a, b createdObject) int { return cmp.Compare(b.class(), a.class()) })
+	return list, nil
+}
+
+// leftoversOf returns the objects that an entry proves to be its own. The caller holds the lock for writing.
+func (w *worker) leftoversOf(s pkcs11.SessionHandle, e *journalEntry) ([]createdObject, error) {
+	all, err := w.lib.candidates(s, e, nil)
+	if err != nil {
+		return nil, err
+	}
+	want := e.Intent.Want
+	class := numberIn(want, pkcs11.CKA_CLASS)
+	missing := map[string]int{}
+	for _, name := range e.Before {
+		missing[name]++
+	}
+	var named, unnamed, halves []createdObject
+	for _, o := range all {
+		_, old := missing[o.String()]
+		switch id := o.names[pkcs11.CKA_ID]; {
+		case old:
+			missing[o.String()]--
+		case w.lib.isLiveTemporary(o.names):
+		case e.Temporary && bytes.Equal(id, valueIn(want, pkcs11.CKA_ID)):
+			named = append(named, o)
+		case w.lib.wellBehaved, isTemporaryID(id), len(id) > 0 && bytes.Equal(id, e.CopyOf):
+		case e.Temporary && bytes.HasPrefix(o.names[pkcs11.CKA_LABEL], []byte(hsm.Temporary)):
+			named = append(named, o)
+		case e.Intent.ownKey() && !isOwnID(id) && bytes.Equal(o.names[pkcs11.CKA_LABEL], valueIn(want, pkcs11.CKA_LABEL)):
+			named = append(named, o)
+		case !bytes.HasPrefix(valueIn(want, pkcs11.CKA_LABEL), o.names[pkcs11.CKA_LABEL]):
+		case e.Identity == nil || !w.hasIdentity(s, o.handle, e.Identity):
+		case o.class() == class:
+			unnamed = append(unnamed, o)
+		case o.class() == pkcs11.CKO_PUBLIC_KEY && class == pkcs11.CKO_PRIVATE_KEY:
+			halves = append(halves, o)
+		}
+	}
+	renamed := slices.ContainsFunc(e.Before, func(name string) bool { return missing[name] > 0 }) // then an old object could seem new
+	if len(unnamed) != 1 || renamed || slices.ContainsFunc(named, func(o createdObject) bool { return o.class() == class }) {
+		return named, nil
+	}
+	got, err := w.lib.readBack(s, unnamed[0].handle, e.Intent)
+	if err != nil || len(e.Intent.faults(got)) == 0 {
+		return named, err
+	}
+	return slices.Concat(unnamed, named, halves), nil
+}
+
+// hasIdentity reports whether an object has a public key or check value. The caller holds the lock for writing.
+func (w *worker) hasIdentity(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, identity []byte) bool {
+	has, _ := w.identityOf(s, h, identity)
+	return bytes.Equal(has, identity)
+}
+
+// identityOf returns the public key or check value of an object, if it proves one. A key that was generated here is an original, and not asked.
+func (w *worker) identityOf(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, expected []byte) (identity []byte, original bool) {
+	switch o := w.read(s, h); {
+	case o.incomplete:
+		return nil, false
+	case o.isKey() && o.bool(pkcs11.CKA_LOCAL):
+		return nil, true
+	case o.class == pkcs11.CKO_SECRET_KEY:
+		return w.alreadyLocked().checkValue(s, h, o), false
+	case o.class == pkcs11.CKO_PRIVATE_KEY:
+		view := objectMap{0: {class: pkcs11.CKO_PUBLIC_KEY, values: o.values, pairing: pairing{kind: o.kind, public: expected}}}
+		return w.alreadyLocked().identify(s, h, o, publicKeys(view)).public, false
+	default:
+		return o.public, false
+	}
+}
+
+// leftoverPause is the time after which a listing tries again to remove an object that has stayed.
+const leftoverPause = 10 * time.Second
+
+// removeLeftovers removes the objects of the journal's abandoned entries, and returns the error of one that stays. The caller holds
+// the lock of the listing, which must not show them.
+func (w *worker) removeLeftovers(t *openToken, s pkcs11.SessionHandle, pause time.Duration) (err error) {
+	for _, e := range w.lib.journal.takeDue(w.lib.serialOf(t.slot), false, pause) {
+		failed := w.withWriteLock(func() error {
+			if f, err := w.family(s); err != nil {
+				return err
+			} else if f != nil && e.Place != 0 {
+				return f.sweep(e)
+			}
+			left, err := w.leftoversOf(s, e)
+			if err == nil && !w.loggedIn(s) { // then no key was found
+				err = pkcs11.Error(pkcs11.CKR_USER_NOT_LOGGED_IN)
+			}
+			return cmp.Or(err, w.lib.removeAll(s, left))
+		})
+		w.lib.journal.end(e, failed == nil)
+		err = cmp.Or(err, failed)
+	}
+	return err
+}
+
+// Another node may be using the same token. So a temporary object that is not in this journal is left over only after some time.
+const (
+	orphanAge          = 2 * time.Second
+	journaledOrphanAge = time.Hour // its own node removes it sooner, unless that is lost
+)
+
+// sweepTemporary removes the temporary objects that killed processes have left. It returns the error of one that stays.
+func (w *worker) sweepTemporary(t *openToken, s pkcs11.SessionHandle) error {
+	t.cacheLock.Lock()
+	err := w.removeLeftovers(t, s, 0)
+	t.cacheLock.Unlock()
+	if w.epoch == 0 || w.lib.wellBehaved && !w.hasRSAAESWrap(s) && w.lib.journal.isPersistent() { // a second worker would disturb the first
+		return err
+	}
+	var orphans []createdObject
+	w.withReadLock(func() error {
+		orphans, _ = w.lib.withName(s, nil, temporaryLabel) // the next login searches again
+		orphans = slices.DeleteFunc(orphans, func(o createdObject) bool {
+			at, dated := createdAt(o.names[pkcs11.CKA_ID])
+			return !isTemporaryID(o.names[pkcs11.CKA_ID]) || w.lib.isLiveTemporary(o.names) || dated && time.Since(at) < journaledOrphanAge
+		})
+		return nil
+	})
+	if len(orphans) == 0 {
+		return err
+	}
+	time.Sleep(orphanAge)
+	return cmp.Or(err, w.withWriteLock(func() error { return w.lib.removeAll(s, orphans) }))
+}

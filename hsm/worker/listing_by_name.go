@@ -1,0 +1,117 @@
+package worker
+
+import (
+	"bytes"
+	"maps"
+	"slices"
+
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/miekg/pkcs11"
+)
+
+// listNamed calls f with a listing that is current for some names.
+func (w *worker) listNamed(a hsm.NamesArgs, f func(*listing)) error {
+	d := scanAllNames
+	if large, err := w.ifLarge(a.Serial, func(t *openToken, s pkcs11.SessionHandle) { w.compareNamed(t, s, a.Names) }); err != nil {
+		return err
+	} else if large {
+		d = scanNew
+	}
+	return w.withListing(a.Serial, func(t *openToken, s pkcs11.SessionHandle) error {
+		err := w.refreshListing(t, s, d)
+		if err == nil && t.cache.incomplete {
+			err = w.searchForNames(t, s, a.Names)
+		}
+		f(&t.cache)
+		return err
+	})
+}
+
+func (w *worker) named(a hsm.NamesArgs) (reply hsm.Changes, err error) {
+	if a.Seek {
+		return w.seekNames(a)
+	}
+	err = w.listNamed(a, func(c *listing) { reply = c.changesSince(a.Generation) })
+	return reply, err
+}
+
+// seekNames implements hsm.Token.Seek.
+func (w *worker) seekNames(a hsm.NamesArgs) (reply hsm.Changes, err error) {
+	err = w.withListing(a.Serial, func(t *openToken, s pkcs11.SessionHandle) error {
+		err := w.refreshListing(t, s, scanNew)
+		if err == nil {
+			err = w.searchForNames(t, s, a.Names)
+		}
+		reply = t.cache.changesSince(a.Generation)
+		return err
+	})
+	return reply, err
+}
+
+func (w *worker) hasID(a hsm.NamesArgs) (has bool, err error) {
+	err = w.listNamed(a, func(c *listing) {
+		has = slices.ContainsFunc(a.Names.IDs, func(id []byte) bool { return len(c.lookup(byID(id))) > 0 })
+	})
+	return has, err
+}
+
+// findKeys implements hsm.Token.Find.
+func (w *worker) findKeys(a hsm.NamesArgs) (hsm.Objects, error) {
+	return w.listSome(a.Serial, a.Names.IDs, w.addSameModulus)
+}
+
+// listSome lists the objects with some IDs, and those that more adds, as a listing of the token would show them.
+func (w *worker) listSome(serial string, ids [][]byte, more func(pkcs11.SessionHandle, objectMap) error) (found hsm.Objects, err error) {
+	var names attributes
+	for _, id := range ids {
+		names = append(names, attr(pkcs11.CKA_ID, id))
+	}
+	err = w.withSession(serial, func(t *openToken, s pkcs11.SessionHandle) error {
+		view := objectMap{}
+		err := w.withReadLock(func() error {
+			named, err := w.lib.withName(s, nil, names...)
+			for _, o := range named {
+				view[o.handle] = w.read(s, o.handle)
+				t.cache.expected.add(o.handle)
+			}
+			if err != nil || more == nil {
+				return err
+			}
+			return more(s, view)
+		})
+		c := new(listing)
+		c.reset(view)
+		w.identifyAll(t, s, c)
+		found = w.assemble(c.objects)
+		return err
+	})
+	return found, failure("", err)
+}
+
+// addSameModulus adds the other objects of RSA keys. The caller holds the lock.
+func (w *worker) addSameModulus(s pkcs11.SessionHandle, view objectMap) error {
+	for h, o := range maps.Clone(view) {
+		modulus := o.values[pkcs11.CKA_MODULUS]
+		if !o.isKey() || len(modulus) == 0 {
+			continue
+		}
+		bare := bytes.TrimLeft(modulus, "\x00")
+		var same []pkcs11.ObjectHandle
+		for _, form := range [][]byte{bare, append([]byte{0}, bare...)} { // programs store both
+			found, err := w.lib.search(s, attributes{attr(pkcs11.CKA_TOKEN, true), attr(pkcs11.CKA_MODULUS, form)})
+			if err != nil {
+				return err
+			}
+			same = append(same, found...)
+		}
+		if !slices.Contains(same, h) || len(same) > maxSearches {
+			return &hsm.Error{Code: hsm.Unsupported, Call: "C_FindObjects", Detail: "it does not find keys by their modulus"}
+		}
+		for _, other := range same {
+			if _, known := view[other]; !known {
+				view[other] = w.read(s, other)
+			}
+		}
+	}
+	return nil
+}

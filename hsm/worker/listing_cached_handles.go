@@ -1,0 +1,57 @@
+package worker
+
+import (
+	"crypto/rand"
+
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/miekg/pkcs11"
+)
+
+// Some modules, such as the YubiHSM's, answer C_GetAttributeValue from a cache after another program has deleted the object. A handle
+// is no evidence there. Only the use of a key tells such a module from one whose searches leave the key out.
+
+// handleTrust is what is known about the handles of a token.
+type handleTrust struct {
+	cached bool      // the module has shown the attributes of a key that it then refused as unknown
+	tried  handleSet // the keys that were asked to sign; each is asked once
+}
+
+// answersFromCache reports whether the module shows objects that are gone. unfound are valid handles that no search finds.
+// The caller holds the lock of the listing.
+func (w *worker) answersFromCache(s pkcs11.SessionHandle, c *listing, unfound []pkcs11.ObjectHandle) bool {
+	if w.profile.Terse || c.trust.cached {
+		return true
+	}
+
+	for _, h := range unfound {
+		o := c.objects[h]
+		signs := o.class == pkcs11.CKO_PRIVATE_KEY && o.bool(pkcs11.CKA_SIGN) && !o.bool(pkcs11.CKA_ALWAYS_AUTHENTICATE)
+		if !signs || len(o.public) == 0 || c.trust.tried[h] {
+			continue
+		}
+		if c.trust.tried == nil {
+			c.trust.tried = handleSet{}
+		}
+		c.trust.tried[h] = true
+
+		if w.refusesHandle(s, h, w.describeKey(h, o, nil, nil)) {
+			c.trust.cached = true
+			return true
+		}
+	}
+	return false
+}
+
+// refusesHandle reports whether the module refuses to sign because it has no such key. Any other failure proves nothing.
+func (w *worker) refusesHandle(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, k hsm.Key) bool {
+	mechanism, data, err := hsm.ProofInput(k, []byte(rand.Text()))
+	if err != nil {
+		return false
+	}
+
+	err = w.withReadLock(func() error {
+		_, err := w.signIn(s, h, mechanism, data)
+		return err
+	})
+	return returned(err, pkcs11.CKR_OBJECT_HANDLE_INVALID, pkcs11.CKR_KEY_HANDLE_INVALID)
+}

@@ -1,0 +1,216 @@
+package worker
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/miekg/pkcs11"
+)
+
+// One search does not prove that an object is absent: wolfPKCS11 returns at most ten objects, and reports success. So the search
+// for all objects is checked against three other sources: a search for each class, the handles that the worker knows, and the
+// names that the daemon remembers. What any of them finds is listed.
+
+// listedClasses are the classes of the objects in a listing.
+var listedClasses = []uint{pkcs11.CKO_PRIVATE_KEY, pkcs11.CKO_SECRET_KEY, pkcs11.CKO_PUBLIC_KEY, pkcs11.CKO_CERTIFICATE, pkcs11.CKO_DATA}
+
+// A checkedSearch is the checked result of a search for all objects.
+type checkedSearch struct {
+	handles      []pkcs11.ObjectHandle
+	omitsObjects bool // that search has left out objects, so each later one is checked
+	incomplete   bool // the searches by class may have left out objects, too
+}
+
+// A handleSet is a set of objects.
+type handleSet map[pkcs11.ObjectHandle]bool
+
+func setOf(handles []pkcs11.ObjectHandle) handleSet {
+	set := make(handleSet, len(handles))
+	for _, h := range handles {
+		set[h] = true
+	}
+	return set
+}
+
+// notContained returns the handles that are not in the set, in order and each once.
+func (set handleSet) notContained(handles []pkcs11.ObjectHandle) []pkcs11.ObjectHandle {
+	others := slices.DeleteFunc(slices.Clone(handles), func(h pkcs11.ObjectHandle) bool { return set[h] })
+	slices.Sort(others)
+	return slices.Compact(others)
+}
+
+// A searchResult is what a search for all objects has found, with the reasons to check it.
+type searchResult struct {
+	found    []pkcs11.ObjectHandle
+	files    int                   // of objects, before the search; zero if the token has none that can be counted
+	expected []pkcs11.ObjectHandle // that were written or found by name before the search, and may not be listed yet
+	thorough bool                  // the caller relies on the result, even if it is the same as before
+}
+
+// crossCheck turns the result of a search into a census. It makes no call for a result that is the same as before, unless there is
+// a reason. The caller holds the lock of the listing.
+func (w *worker) crossCheck(s pkcs11.SessionHandle, c *listing, r searchResult) (checkedSearch, error) {
+	if !c.omitsObjects && !r.thorough && len(r.expected) == 0 && slices.Equal(r.found, c.handles) {
+		return checkedSearch{handles: r.found}, nil
+	}
+
+	found := setOf(r.found)
+	vanished := found.notContained(c.readable())
+	missed := found.notContained(slices.Concat(vanished, r.expected))
+	if !c.omitsObjects {
+		var err error
+		missed, err = w.stillStored(s, missed)
+		if err != nil {
+			return checkedSearch{}, err
+		}
+
+		counted := r.files > 0 && r.files == len(r.found)
+		if len(missed) == 0 && (counted || (!r.thorough && len(vanished) == 0)) {
+			return checkedSearch{handles: r.found}, nil
+		}
+	}
+	return w.completeSearch(s, c, r.found, missed)
+}
+
+// completeSearch adds to the result of a search what the searches by class find, and those of the missed handles that are still valid.
+func (w *worker) completeSearch(s pkcs11.SessionHandle, c *listing, found, missed []pkcs11.ObjectHandle) (checkedSearch, error) {
+	classes, err := w.searchClasses(s, listedClasses)
+	if err != nil {
+		return checkedSearch{}, err
+	}
+	byClass := setOf(found).notContained(classes.handles)
+	byHandle, err := w.stillStored(s, setOf(byClass).notContained(missed))
+	if err != nil {
+		return checkedSearch{}, err
+	}
+	if len(byClass) == 0 && len(byHandle) > 0 && w.answersFromCache(s, c, byHandle) {
+		byHandle = setOf(c.handles).notContained(byHandle) // those that were just written or found by name
+	}
+	if len(byClass)+len(byHandle) == 0 {
+		return checkedSearch{handles: found, omitsObjects: c.omitsObjects && classes.failed, incomplete: c.omitsObjects && classes.failed}, nil
+	}
+
+	// Another program may have created these objects after the first search. Then a second one finds them.
+	var again []pkcs11.ObjectHandle
+	err = w.withReadLock(func() (err error) {
+		again, err = w.searchAll(s)
+		return err
+	})
+	if err != nil {
+		return checkedSearch{}, err
+	}
+	second := setOf(again)
+	onlyByHandle := len(second.notContained(byHandle)) > 0
+	omitsObjects := onlyByHandle || len(second.notContained(byClass)) > 0
+
+	// If the module limits its results, the limit is the number that it has just returned. A class with fewer objects is complete.
+	atLimit := classes.failed || classes.most >= len(again)
+	return checkedSearch{handles: slices.Concat(found, byClass, byHandle), omitsObjects: omitsObjects, incomplete: onlyByHandle || (omitsObjects && atLimit)}, nil
+}
+
+// classResults are the results of one search for each class.
+type classResults struct {
+	handles []pkcs11.ObjectHandle
+	most    int  // the largest number of objects in one class
+	failed  bool // the module has failed a search, as some do for a class that they lack
+}
+
+func (w *worker) searchClasses(s pkcs11.SessionHandle, classes []uint) (classResults, error) {
+	var r classResults
+	for _, class := range classes {
+		found, err := w.searchStored(s, attr(pkcs11.CKA_CLASS, class))
+		if isTransient(err) {
+			return r, err
+		}
+		r.handles = append(r.handles, found...)
+		r.most = max(r.most, len(found))
+		r.failed = r.failed || err != nil
+	}
+	return r, nil
+}
+
+// searchStored returns the token objects with an attribute.
+func (w *worker) searchStored(s pkcs11.SessionHandle, a *pkcs11.Attribute) ([]pkcs11.ObjectHandle, error) {
+	w.lock.RLock()
+	defer w.lock.RUnlock()
+	return w.lib.searchIf(s, attributes{attr(pkcs11.CKA_TOKEN, true), a})
+}
+
+// stillStored returns the handles that belong to objects on the token. A handle may have been reused. Its new object is then listed
+// instead of the old one, as when a search finds it.
+func (w *worker) stillStored(s pkcs11.SessionHandle, handles []pkcs11.ObjectHandle) ([]pkcs11.ObjectHandle, error) {
+	var stored []pkcs11.ObjectHandle
+	advance := w.progressReporter()
+	for _, h := range handles {
+		advance()
+		var got map[uint][]byte
+		err := w.withReadLock(func() (err error) {
+			got, err = w.direct.attributes(s, h, []uint{pkcs11.CKA_CLASS, pkcs11.CKA_TOKEN})
+			return err
+		})
+		if isTransient(err) {
+			return nil, inCall("C_GetAttributeValue", err)
+		}
+
+		// Modules have many errors for a handle that is gone.
+		class, told := object{values: got}.ulong(pkcs11.CKA_CLASS)
+		if err == nil && told && isStored(got) && slices.Contains(listedClasses, class) {
+			stored = append(stored, h)
+		}
+	}
+	return stored, nil
+}
+
+// readable returns the handles of the known objects that could be read.
+func (c *listing) readable() []pkcs11.ObjectHandle {
+	return slices.DeleteFunc(slices.Collect(maps.Keys(c.objects)), func(h pkcs11.ObjectHandle) bool { return c.objects[h].values == nil })
+}
+
+// matchesFileCount reports whether the last search has found as many objects as the token has files, which proves that it has left out none.
+func (c *listing) matchesFileCount() bool {
+	return !c.incomplete && c.surplus.files > 0 && c.surplus.files == c.surplus.found
+}
+
+// searchForNames searches for names, and adds the objects to the listing that it lacks. The caller holds the lock of the listing, which is current.
+func (w *worker) searchForNames(t *openToken, s pkcs11.SessionHandle, names hsm.Names) error {
+	c := &t.cache
+	if c.matchesFileCount() {
+		return nil
+	}
+
+	listed := setOf(c.handles)
+	more := false
+	advance := w.progressReporter()
+	for n := range nameSet(names) {
+		advance()
+		if n.value == "" { // modules disagree on what that matches
+			continue
+		}
+		found, err := w.searchStored(s, attr(n.attribute, n.value))
+		if err != nil {
+			return err
+		}
+		for _, h := range listed.notContained(found) {
+			c.expected.add(h)
+			more = true
+		}
+	}
+	if !more {
+		return nil
+	}
+
+	c.folder.forget() // so that the token is searched
+	return w.refreshListing(t, s, scanNew)
+}
+
+func nameSet(names hsm.Names) map[objectName]bool {
+	set := map[objectName]bool{}
+	for _, id := range names.IDs {
+		set[byID(id)] = true
+	}
+	for _, label := range names.Labels {
+		set[byLabel(label)] = true
+	}
+	return set
+}

@@ -1,0 +1,89 @@
+package worker
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/miekg/pkcs11"
+)
+
+// comparedAttributes lists the attributes that distinguish objects, and that every process reads alike. CKA_VALUE is read only from certificates
+// and public data objects.
+var comparedAttributes = []uint{pkcs11.CKA_ID, pkcs11.CKA_LABEL, pkcs11.CKA_MODULUS, pkcs11.CKA_EC_POINT, pkcs11.CKA_VALUE}
+
+// contents returns a SHA-256 digest for each object that this process sees on a token, open or not.
+func (w *worker) contents(a hsm.PublicArgs) (reply hsm.BytesReply, err error) {
+	view, err := w.readToken(a)
+	if err != nil {
+		return reply, err
+	}
+	for _, o := range view {
+		if o.incomplete || o.values == nil || isTemporaryID(o.values[pkcs11.CKA_ID]) {
+			continue
+		}
+		sum := sha256.New()
+		fmt.Fprintf(sum, "%d", o.class)
+		for _, attribute := range comparedAttributes {
+			fmt.Fprintf(sum, ",%x", o.values[attribute])
+		}
+		reply.Bytes = sum.Sum(reply.Bytes)
+	}
+	return reply, nil
+}
+
+// readToken reads all objects that this process sees on a token, open or not, except for temporary ones that are in use. It also
+// searches for each of some classes, in case the search for all objects leaves some out.
+func (w *worker) readToken(a hsm.PublicArgs, classes ...uint) (objectMap, error) {
+	token, err := w.findToken(a.Serial, a.Label)
+	if err != nil {
+		return nil, err
+	}
+	name := "token " + a.Serial
+	s, err := w.newSession(token.SlotID)
+	if err != nil {
+		return nil, failure(name, err)
+	}
+	defer w.closeSession(s)
+	var handles []pkcs11.ObjectHandle
+	if err := w.withReadLock(func() error { handles, err = w.searchAll(s); return err }); err != nil {
+		return nil, failure(name, err)
+	}
+	byClass, err := w.searchClasses(s, classes)
+	if err != nil {
+		return nil, failure(name, err)
+	}
+	handles = append(handles, setOf(handles).notContained(byClass.handles)...)
+
+	t, read := w.openTokenInSlot(token.SlotID), make([]object, len(handles))
+	var known objectMap
+	if t != nil && t.large.Load() {
+		known = t.knownObjects()
+	}
+	w.readEach(t, s, len(handles), func(s pkcs11.SessionHandle, i int) bool {
+		o := w.readAgain(s, handles[i], known[handles[i]])
+		o.temporary = w.lib.isLiveTemporary(o.values) || inFile(handles[i]) // no other process sees those
+		read[i] = o
+		return !o.gone && !o.readFailed
+	})
+	view := make(objectMap, len(handles))
+	for i, o := range read {
+		if !o.temporary {
+			view[handles[i]] = o
+		}
+	}
+	return view, nil
+}
+
+// database returns the path of the database of tpm2-pkcs11, if the module has one open. It searches several folders for it.
+func (w *worker) database(hsm.Empty) (hsm.BytesReply, error) {
+	open, _ := filepath.Glob("/proc/self/fd/*") // the pattern is valid
+	for _, descriptor := range open {
+		if path, err := os.Readlink(descriptor); err == nil && filepath.Base(path) == "tpm2_pkcs11.sqlite3" {
+			return hsm.BytesReply{Bytes: []byte(path)}, nil
+		}
+	}
+	return hsm.BytesReply{}, nil
+}

@@ -1,0 +1,106 @@
+package worker
+
+import (
+	"bytes"
+	"maps"
+	"slices"
+
+	"github.com/miekg/pkcs11"
+)
+
+// An objectName is a value that objects can share: an ID, a label or a public key.
+type objectName struct {
+	attribute uint
+	value     string
+}
+
+func byID(id []byte) objectName       { return objectName{pkcs11.CKA_ID, string(id)} }
+func byLabel(label string) objectName { return objectName{pkcs11.CKA_LABEL, label} }
+func byPublic(public []byte) objectName {
+	return objectName{pkcs11.CKA_PUBLIC_KEY_INFO, string(public)}
+}
+
+func (o object) names() [3]objectName {
+	return [3]objectName{byID(o.values[pkcs11.CKA_ID]), byLabel(label(o)), byPublic(o.public)}
+}
+
+// links returns the names that tie an object to those that are listed with it. Objects without an ID can be twins.
+func (o object) links() []objectName {
+	if len(o.public) == 0 {
+		return []objectName{byID(o.values[pkcs11.CKA_ID])}
+	}
+	return []objectName{byID(o.values[pkcs11.CKA_ID]), byPublic(o.public)}
+}
+
+// An objectIndex finds the objects of a token by name, so that the work for a change does not grow with the token.
+type objectIndex struct {
+	objects objectMap                            // only put and remove modify it
+	named   map[objectName][]pkcs11.ObjectHandle // clones share the lists, so only their ends are written to
+}
+
+func (x objectIndex) clone() objectIndex {
+	return objectIndex{maps.Clone(x.objects), maps.Clone(x.named)}
+}
+
+// lookup returns the objects that have a name. The caller must not modify the result.
+func (x objectIndex) lookup(n objectName) []pkcs11.ObjectHandle { return x.named[n] }
+
+// lookup is index.with by reading all objects.
+func (v objectMap) lookup(n objectName) (list []pkcs11.ObjectHandle) {
+	value := []byte(n.value)
+	for h, o := range v {
+		has := o.public
+		if n.attribute != pkcs11.CKA_PUBLIC_KEY_INFO {
+			has = o.values[n.attribute]
+		}
+		if bytes.Equal(has, value) {
+			list = append(list, h)
+		}
+	}
+	return list
+}
+
+func (x objectIndex) put(h pkcs11.ObjectHandle, o object) {
+	was, known := x.objects[h]
+	before := was.names()
+	for i, n := range o.names() {
+		if known && n == before[i] {
+			continue
+		}
+		if known {
+			x.removeName(h, before[i])
+		}
+		x.named[n] = append(x.named[n], h)
+	}
+	x.objects[h] = o
+}
+
+func (x objectIndex) remove(h pkcs11.ObjectHandle) {
+	for _, n := range x.objects[h].names() {
+		x.removeName(h, n)
+	}
+	delete(x.objects, h)
+}
+
+func (x objectIndex) removeName(h pkcs11.ObjectHandle, n objectName) {
+	rest := slices.DeleteFunc(slices.Clone(x.named[n]), func(other pkcs11.ObjectHandle) bool { return other == h })
+	if x.named[n] = rest; len(rest) == 0 {
+		delete(x.named, n)
+	}
+}
+
+// linked returns the objects that have one of the names, and all that are linked to these. No other object affects how they are listed.
+func (x objectIndex) linked(names map[objectName]bool) objectMap {
+	group, seen, next := objectMap{}, maps.Clone(names), slices.Collect(maps.Keys(names))
+	for ; len(next) > 0; next = next[1:] {
+		for _, h := range x.lookup(next[0]) {
+			group[h] = x.objects[h]
+			for _, n := range group[h].links() {
+				if !seen[n] {
+					seen[n], next = true, append(next, n)
+				}
+			}
+		}
+	}
+	return group
+}

@@ -1,0 +1,77 @@
+package worker
+
+import "github.com/miekg/pkcs11"
+
+// fullReadRounds is the number of rounds in which every object is read in full once. Attributes other than names, such as usages
+// and dates, seldom change, and add a tenth to the cost of a round this way.
+const fullReadRounds = 64
+
+// companionRounds is the number of rounds in which the names of all public keys, certificates and data objects are compared. Those of a key
+// that changed are compared at once, so only a new name of a certificate alone is noticed later.
+const companionRounds = 4
+
+// fewObjects is the largest token that is read in full after a write. In SoftHSM that takes 40 ms.
+const fewObjects = 256
+
+// A readLevel selects how much of an object is read.
+type readLevel int
+
+const (
+	readNothing readLevel = iota
+	readNames             // and all attributes if the names differ
+	readFull
+)
+
+// A comparisonRound holds the known objects that are still to be compared with the token. PKCS#11 has no other way to find out that
+// another program changed an object: its handle stays the same.
+type comparisonRound struct {
+	number int
+	queue  []pkcs11.ObjectHandle
+	checks map[pkcs11.ObjectHandle]readLevel // of those in the queue
+}
+
+// plan adds the objects that a depth compares, keys first. Those that are already waiting keep their place, so that each
+// is reached however often a round is planned.
+func (r *comparisonRound) plan(handles []pkcs11.ObjectHandle, known map[pkcs11.ObjectHandle]object, d scanDepth) {
+	if d == scanNew || d == scanRoundOnly {
+		return
+	}
+	if len(r.queue) == 0 {
+		r.checks = make(map[pkcs11.ObjectHandle]readLevel, len(handles))
+	}
+	r.number++
+	var others []pkcs11.ObjectHandle
+	for i, h := range handles {
+		o, ok := known[h]
+		c := readLevelAt(r.number+i, o, d)
+		switch {
+		case !ok || c == readNothing || r.checks[h] != readNothing && d != scanFull:
+			continue
+		case r.checks[h] != readNothing:
+		case o.isKey():
+			r.queue = append(r.queue, h)
+		default:
+			others = append(others, h)
+		}
+		r.checks[h] = c
+	}
+	r.queue = append(r.queue, others...)
+}
+
+func readLevelAt(turn int, o object, d scanDepth) readLevel {
+	switch {
+	case turn%fullReadRounds == 0 || d == scanFull:
+		return readFull
+	case o.isKey() || d == scanAllNames || turn%companionRounds == 0:
+		return readNames
+	}
+	return readNothing
+}
+
+func (r *comparisonRound) next() (pkcs11.ObjectHandle, readLevel) {
+	h := r.queue[0]
+	c := r.checks[h]
+	r.queue = r.queue[1:]
+	delete(r.checks, h)
+	return h, c
+}

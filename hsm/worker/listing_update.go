@@ -1,0 +1,278 @@
+package worker
+
+import (
+	"bytes"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/miekg/pkcs11"
+)
+
+// urgentDivisor divides the time for a round when there is already a change to report.
+const urgentDivisor = 10
+
+// maxSharedLabel limits how many objects may share a label that still identifies a key. Some programs give one label to all keys.
+const maxSharedLabel = 16
+
+// How many objects readLatest compares, and for how long after a change.
+const (
+	latestObjects = 12
+	latestPeriod  = 10 * time.Second
+)
+
+// The attributes that readNames compares.
+var (
+	namesOfKeys   = []uint{pkcs11.CKA_ID, pkcs11.CKA_LABEL, pkcs11.CKA_EXTRACTABLE}
+	namesOfOthers = []uint{pkcs11.CKA_ID, pkcs11.CKA_LABEL}
+)
+
+// A listingUpdate reads objects of a token into its listing.
+type listingUpdate struct {
+	w     *worker
+	t     *openToken
+	s     pkcs11.SessionHandle
+	c     *listing
+	now   time.Time
+	first bool // the listing is new
+
+	changed      bool
+	changedNames []objectName                 // of the objects that changed since readRelated: IDs and public keys before and after, and new labels
+	compared     map[pkcs11.ObjectHandle]bool // by readRelated
+}
+
+func newListingUpdate(w *worker, t *openToken, s pkcs11.SessionHandle) *listingUpdate {
+	c := &t.cache
+	u := &listingUpdate{w: w, t: t, s: s, c: c, now: time.Now(), first: c.generation == 0, compared: map[pkcs11.ObjectHandle]bool{}}
+	if u.first {
+		c.reset(nil)
+	}
+	t.maybeChanged.markChangedIn(c)
+	return u
+}
+
+// dropMissing notes the result of a search, and forgets the objects that are no longer on the token.
+func (u *listingUpdate) dropMissing(present checkedSearch) {
+	u.now = time.Now() // a search may take long
+	before := u.c.checkedSearch
+	u.c.checkedSearch = present
+	if present.incomplete != before.incomplete {
+		u.c.outdated.all = true
+	}
+	if slices.Equal(present.handles, before.handles) {
+		return
+	}
+	there := setOf(present.handles)
+	for h := range u.c.objects {
+		if !there[h] {
+			u.drop(h)
+		}
+	}
+}
+
+// readAll reads the objects in full, and discards all earlier conclusions.
+func (u *listingUpdate) readAll(handles []pkcs11.ObjectHandle) {
+	u.readEach(handles, readFull)
+	for h, o := range u.c.objects {
+		if o.checkValue == nil && o.doubt.Code != hsm.DoubtFailed {
+			continue
+		}
+		o.checkValue = nil
+		if o.doubt.Code == hsm.DoubtFailed {
+			o.pairing = o.ownPairing()
+		}
+		u.c.put(h, o)
+	}
+}
+
+// readKeys reads known keys in full, and the objects with their public keys.
+func (u *listingUpdate) readKeys(keys []hsm.Ref) {
+	var handles []pkcs11.ObjectHandle
+	for _, ref := range keys {
+		h, err := u.w.handleOf(ref)
+		switch o, known := u.c.objects[h]; {
+		case err != nil || !known:
+		case len(o.public) > 0:
+			handles = append(handles, u.c.lookup(byPublic(o.public))...)
+		default:
+			handles = append(handles, h)
+		}
+	}
+	slices.Sort(handles)
+	u.readEach(slices.Compact(handles), readFull)
+	u.readRelated()
+}
+
+// readRecent reads the objects that are new, or that another program may still be writing.
+func (u *listingUpdate) readRecent() {
+	var full, names []pkcs11.ObjectHandle
+	if len(u.c.objects) < len(u.c.handles) {
+		full = slices.DeleteFunc(slices.Clone(u.c.handles), func(h pkcs11.ObjectHandle) bool { _, known := u.c.objects[h]; return known })
+	}
+	for _, h := range slices.Sorted(maps.Keys(u.c.unsettled)) {
+		if o := u.c.objects[h]; o.maybeChanged || o.incomplete || o.temporary || !o.partialSince.IsZero() || u.now.After(o.rereadAt) {
+			full = append(full, h)
+		} else {
+			names = append(names, h)
+		}
+	}
+	u.readEach(full, readFull)
+	u.readEach(names, readNames)
+}
+
+// readLatest compares the names of the objects that changed last. Programs name a key some time after they have created it, and on
+// a large token the next round may be minutes away.
+func (u *listingUpdate) readLatest() {
+	if u.now.Sub(u.c.latestAt) > latestPeriod {
+		u.c.latest = nil
+	}
+	u.readEach(slices.DeleteFunc(slices.Clone(u.c.latest), func(h pkcs11.ObjectHandle) bool { return !u.c.objects[h].isStable() }), readNames)
+}
+
+// continueRound compares the objects of the round, at least one, until the limit is reached or somebody needs the listing.
+// Zero is no limit.
+func (u *listingUpdate) continueRound(limit time.Duration) {
+	end := time.Now().Add(limit)
+	if u.changed {
+		end = time.Now().Add(limit / urgentDivisor)
+	}
+	r, advance := &u.c.round, u.w.progressReporter()
+	for more := len(r.queue) > 0; more; {
+		if limit == 0 { // periodic rounds must not hide a call that hangs
+			advance()
+		}
+		u.w.withReadLock(func() error {
+			for i := 0; i < u.w.readsPerLock() && more; i++ {
+				h, c := r.next()
+				if _, there := u.c.objects[h]; there {
+					u.store(h, u.read(u.s, h, c))
+				}
+				more = len(r.queue) > 0 && (limit == 0 || time.Now().Before(end) && u.t.cacheLock.waiting.Load() == 0)
+			}
+			return nil
+		})
+	}
+}
+
+// readRelated compares the objects that may have changed together with those that did. A round may reach them much later.
+func (u *listingUpdate) readRelated() {
+	for len(u.changedNames) > 0 && !u.first {
+		related := u.related()
+		for _, h := range related {
+			if o := u.c.objects[h]; o.rereadAt.IsZero() { // the program may not have reached it yet
+				o.rereadAt = u.now.Add(settleTime)
+				u.c.put(h, o)
+			}
+			u.compared[h] = true
+		}
+		u.readEach(related, readNames)
+	}
+}
+
+// related returns the objects with the ID or public key of one that changed, and those whose label it may have taken over. It
+// returns none twice.
+func (u *listingUpdate) related() (list []pkcs11.ObjectHandle) {
+	followed := map[objectName]bool{}
+	for _, n := range u.changedNames {
+		if some := u.c.lookup(n); n.value != "" && !followed[n] && (n.attribute != pkcs11.CKA_LABEL || len(some) <= maxSharedLabel) {
+			list, followed[n] = append(list, some...), true
+		}
+	}
+	u.changedNames = nil
+	slices.Sort(list)
+	return slices.DeleteFunc(slices.Compact(list), func(h pkcs11.ObjectHandle) bool { return u.compared[h] })
+}
+
+// readEach brings objects up to date.
+func (u *listingUpdate) readEach(handles []pkcs11.ObjectHandle, level readLevel) {
+	read := make([]*object, len(handles))
+	u.w.readEach(u.t, u.s, len(handles), func(s pkcs11.SessionHandle, i int) bool {
+		o := u.read(s, handles[i], level)
+		read[i] = o
+		return o == nil || !o.gone && !o.readFailed && o.partialSince.IsZero()
+	})
+	for i, h := range handles {
+		u.store(h, read[i])
+	}
+}
+
+// read returns an object as it is now, or nil if only its names were to be compared and are the same. The caller holds the lock.
+func (u *listingUpdate) read(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, level readLevel) *object {
+	was, known := u.c.objects[h]
+	if level == readNames && (was.values == nil || !u.w.renamed(s, h, was)) {
+		return nil
+	}
+	return new(u.w.refreshObject(s, h, was, known, u.now))
+}
+
+// store puts a result of read into the listing.
+func (u *listingUpdate) store(h pkcs11.ObjectHandle, read *object) {
+	if read == nil {
+		return
+	}
+	o := *read
+	was, known := u.c.objects[h]
+	if o.gone {
+		u.drop(h)
+		return
+	}
+	if u.first {
+		o.rereadAt = time.Time{} // it was there before
+	}
+	if !known || !o.equal(was) {
+		u.noteChange(was)
+		u.noteChange(o)
+		u.changedNames = append(u.changedNames, byLabel(label(o)))
+		if c := u.c; !u.first && !slices.Contains(c.latest, h) {
+			c.latest, c.latestAt = append(c.latest[max(0, len(c.latest)+1-latestObjects):], h), u.now
+		}
+	}
+	u.c.put(h, o)
+}
+
+func (u *listingUpdate) drop(h pkcs11.ObjectHandle) {
+	if was, known := u.c.objects[h]; known {
+		u.noteChange(was)
+		u.c.remove(h)
+	}
+}
+
+func (u *listingUpdate) noteChange(o object) {
+	u.changed, u.changedNames = true, append(u.changedNames, o.links()...)
+}
+
+// renamed reports whether the names of an object have changed. The caller holds the lock.
+func (w *worker) renamed(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object) bool {
+	types := namesOfOthers
+	if o.isKey() {
+		types = namesOfKeys
+	}
+	values, _, err := w.direct.read(s, h, types, func(t uint) int { return max(bufferSize(t), len(o.values[t])) })
+	return err != nil || slices.ContainsFunc(types, func(t uint) bool { return !bytes.Equal(values[t], o.values[t]) })
+}
+
+// refreshObject reads an object in full. A new or changed object is read once more later. An object that was complete and is now
+// only partly readable is being written, so it keeps its old value until the new state has lasted. If the module fails
+// to read it, the old value stays until a read succeeds.
+func (w *worker) refreshObject(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, was object, known bool, now time.Time) object {
+	o := w.readAgain(s, h, was)
+	switch {
+	case w.lib.isLiveTemporary(o.values):
+		return object{class: unknownNumber, temporary: true}
+	case was.temporary && o.gone:
+	case known && o.incomplete && !was.incomplete && (o.readFailed || was.partialSince.IsZero() || now.Before(was.partialSince.Add(settleTime))):
+		if was.partialSince.IsZero() {
+			was.partialSince = now
+		}
+		return was
+	case known && o.equal(was):
+		o.checkValue, o.pairing = was.checkValue, was.pairing
+		if now.Before(was.rereadAt) {
+			o.rereadAt = was.rereadAt
+		}
+	default:
+		o.rereadAt = now.Add(settleTime)
+	}
+	return o
+}

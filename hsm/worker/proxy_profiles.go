@@ -1,0 +1,75 @@
+package worker
+
+import (
+	"reflect"
+
+	"github.com/keyferry/keyferry/hsm"
+)
+
+// Behind a proxy, tokens of several makers share a worker. An operation on one of them runs in a view: a copy of the worker that
+// has the profile of that token, and shares all locks and state.
+
+// useProfile sets the profile of a worker and its library.
+func (w *worker) useProfile(p hsm.Profile) {
+	w.profile = p
+	w.lib.profile = p
+	w.lib.wellBehaved = p.Complete || p.Copies
+}
+
+// workerFor returns the worker for the arguments of an operation. They name a token by the field Serial, or a transfer by Session.
+func (w *worker) workerFor(args any) *worker {
+	fields := reflect.ValueOf(args)
+	if !w.origin.showsOthers || fields.Kind() != reflect.Struct {
+		return w
+	}
+	if serial := fields.FieldByName("Serial"); serial.IsValid() {
+		label := ""
+		if known := fields.FieldByName("Label"); known.IsValid() {
+			label = known.String()
+		}
+		return w.workerForToken(serial.String(), label)
+	}
+	if session := fields.FieldByName("Session"); session.IsValid() {
+		if tr, err := w.transferByID(session.Uint()); err == nil {
+			return w.workerForToken(tr.serial, "")
+		}
+	}
+	return w
+}
+
+// workerForToken returns the worker for a token. An open token keeps the one that has opened it.
+func (w *worker) workerForToken(address, label string) *worker {
+	if forToken, known := w.workerByToken.Load(address); known && w.openTokenBySerial(address) != nil {
+		return forToken.(*worker)
+	}
+
+	info := *w.described.Load()
+	t, err := info.Find(address, label)
+	if err != nil { // it may have come since
+		info, _ = w.info(hsm.Empty{})
+		t, err = info.Find(address, label)
+	}
+	if err != nil {
+		return w // the operation reports that
+	}
+
+	forToken := w.withProfile(info.ProfileOf(t))
+	w.workerByToken.Store(address, forToken)
+	return forToken
+}
+
+func (w *worker) withProfile(p hsm.Profile) *worker {
+	if p.Family != w.profile.Family { // the daemon starts a new worker for a card that was absent at the start of this one
+		p.Family = ""
+	}
+	if reflect.DeepEqual(p, w.profile) {
+		return w
+	}
+
+	forToken, library := *w, *w.lib
+	forToken.lib = &library
+	library.identityOf = forToken.identityOf
+	library.noteWrite = forToken.noteWrite
+	forToken.useProfile(p)
+	return &forToken
+}

@@ -1,0 +1,146 @@
+package worker
+
+import (
+	"cmp"
+	"crypto/rsa"
+	"crypto/x509"
+	"fmt"
+	"slices"
+
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/miekg/pkcs11"
+)
+
+// Some tokens support SchemeRSA only in one step, by CKM_RSA_AES_KEY_WRAP: RSA-OAEP of a new AES key, followed by the key that
+// is wrapped under that. Some of them have no session objects either. Temporary objects are then stored on the token.
+
+// hasRSAAESWrap reports whether the token of a session lists CKM_RSA_AES_KEY_WRAP.
+func (w *worker) hasRSAAESWrap(s pkcs11.SessionHandle) bool {
+	return !w.profile.NoWhole && w.listsMechanism(s, mechRSAAESWrap)
+}
+
+// createTemporary creates a temporary object, in the session if the token can do that. Its template has temporaryLabel. The caller
+// holds the lock for writing.
+func createTemporary(create func(token bool) error) error {
+	err := create(false)
+	if err == nil || isTransient(err) {
+		return err
+	}
+	if second := create(true); second == nil || refusesTemplate(err) {
+		return second
+	}
+	return err
+}
+
+// receiverKey makes the public transport key of a receiver ready to wrap keys. The caller holds the lock for writing.
+func (w *worker) receiverKey(s pkcs11.SessionHandle, transport []byte) (h pkcs11.ObjectHandle, err error) {
+	kt, numbers, err := publicAttributes(transport, nil)
+	if err == nil && kt != pkcs11.CKK_RSA {
+		err = &hsm.Error{Code: hsm.BadInput, Detail: "the receiver's transport key is no RSA key"}
+	}
+	if err != nil {
+		return 0, err
+	}
+	usage := usageOf(pkcs11.CKO_PUBLIC_KEY, hsm.UseWrap)
+	if w.profile.Terse {
+		numbers = attributes{attr(pkcs11.CKA_VALUE, numbers[0].Value)}
+	}
+	err = createTemporary(func(token bool) (err error) {
+		a := attributes{attr(pkcs11.CKA_CLASS, pkcs11.CKO_PUBLIC_KEY), attr(pkcs11.CKA_KEY_TYPE, kt), attr(pkcs11.CKA_TOKEN, token), temporaryLabel}
+		h, err = w.lib.CreateObject(s, slices.Concat(a, numbers, usage))
+		return err
+	})
+	if err != nil {
+		return 0, fmt.Errorf("the receiver's transport key: %w", err)
+	}
+	return h, nil
+}
+
+// algorithmAttributes returns the attributes that some tokens need to unwrap a key, although the blob has them.
+func algorithmAttributes(k hsm.Incoming) (attributes, error) {
+	if k.Class == hsm.SecretKey {
+		return attributes{attr(pkcs11.CKA_VALUE_LEN, cmp.Or(k.Bits/8, len(k.Blob)-8))}, nil
+	}
+	_, numbers, err := publicAttributes(k.Public, k.Params)
+	if err != nil {
+		return nil, err
+	}
+	if k.Type == "RSA" {
+		return attributes{attr(pkcs11.CKA_MODULUS_BITS, 8*len(numbers[0].Value))}, nil
+	}
+	return numbers[:1], nil // CKA_EC_PARAMS
+}
+
+// openRSAPackageKey prepares unwrapping with a package key that was wrapped by RSA-OAEP. If the token cannot unwrap that alone, each key is
+// unwrapped together with it. The caller holds the lock for writing.
+func (w *worker) openRSAPackageKey(tr *transfer, transport pkcs11.ObjectHandle, packageKey []byte) error {
+	w.dropPackageKey(tr) // of the key before
+	tr.transport = transport
+	tr.wrappedPackageKey = packageKey
+	tr.allowReopening(func() error { return w.openRSAPackageKey(tr, transport, packageKey) })
+	if tr.inOneStep {
+		return nil
+	}
+	err := w.unwrapPackageKey(tr, oaep(), transport, packageKey)
+	if err != nil && w.mayUseOneStep(tr) {
+		tr.inOneStep, err = true, nil
+	}
+	return err
+}
+
+// mayUseOneStep reports whether an import can still turn to CKM_RSA_AES_KEY_WRAP.
+func (w *worker) mayUseOneStep(tr *transfer) bool {
+	return tr.wrappedPackageKey != nil && !tr.inOneStep && !tr.inTwoSteps && w.hasRSAAESWrap(tr.session)
+}
+
+// openOwnPackageKey prepares unwrapping a key that has its own package key.
+func (w *worker) openOwnPackageKey(tr *transfer, k hsm.Incoming) error {
+	if tr.scheme != hsm.SchemeWhole {
+		return nil
+	}
+	if n := len(k.Head); n == 0 || n > hsm.MaxPackageKey {
+		return &hsm.Error{Code: hsm.BadWrapped, Detail: fmt.Sprintf("package key of %d bytes", n)}
+	}
+	return w.withWriteLock(func() error { return w.openRSAPackageKey(tr, tr.transport, k.Head) })
+}
+
+// unwrapArguments returns the arguments for unwrapping a key: the package key, or the transport key with both parts of the blob.
+func (w *worker) unwrapArguments(tr *transfer, k hsm.Incoming) (by []*pkcs11.Mechanism, key pkcs11.ObjectHandle, blob []byte) {
+	switch {
+	case k.Domain != "":
+		return mechanism(w.kwp(tr.session), nil), tr.domainKey, k.Blob
+	case tr.inOneStep:
+		return mechanism(mechRSAAESWrap, rsaAESWrapParameter()), tr.transport, slices.Concat(tr.wrappedPackageKey, k.Blob)
+	case k.Class == hsm.PrivateKey:
+		return mechanism(w.kwp(tr.session), nil), tr.packageKey, k.Blob
+	}
+	return mechanism(w.kwp(tr.session), nil), tr.packageKeyForSecrets, k.Blob
+}
+
+// wrapRSAAES wraps a key by CKM_RSA_AES_KEY_WRAP and splits the result. The caller holds the lock.
+func (w *worker) wrapRSAAES(s pkcs11.SessionHandle, receiver pkcs11.ObjectHandle, transport []byte, key pkcs11.ObjectHandle) (head, blob []byte, err error) {
+	size, err := rsaSize(transport)
+	if err != nil {
+		return nil, nil, err
+	}
+	whole, err := w.direct.wrapKey(s, mechRSAAESWrap, receiver, key, hsm.MaxPackageKey+hsm.MaxWrapped)
+	if err == nil && len(whole) < size+16 {
+		err = &hsm.Error{Code: hsm.Unsupported, Detail: fmt.Sprintf("CKM_RSA_AES_KEY_WRAP gave %d bytes", len(whole))}
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	return whole[:size], whole[size:], nil
+}
+
+func rsaSize(spki []byte) (int, error) {
+	key, err := x509.ParsePKIXPublicKey(spki)
+	if err != nil {
+		return 0, err
+	}
+	public, ok := key.(*rsa.PublicKey)
+	if !ok {
+		return 0, fmt.Errorf("the transport key is listed as %T", key)
+	}
+	return public.Size(), nil
+}

@@ -1,0 +1,76 @@
+package worker
+
+import (
+	"crypto/sha256"
+	"crypto/subtle"
+	"encoding/binary"
+	"fmt"
+	"slices"
+
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/miekg/pkcs11"
+)
+
+// Where padsInSoftware says so, this process adds and removes the padding of RSA-OAEP. It then sees package keys, but it has the
+// module's memory anyway. The callers of these functions hold the lock for writing.
+
+const packageKeySize = 32
+
+// wrapInSoftware is wrapForRSA.
+func (w *worker) wrapInSoftware(s pkcs11.SessionHandle, transport []byte, key pkcs11.ObjectHandle) ([]byte, error) {
+	if _, err := rsaSize(transport); err != nil {
+		return nil, &hsm.Error{Code: hsm.BadInput, Detail: "the receiver's transport key is no RSA key"}
+	}
+	value, err := w.readPackageKey(s, key)
+	if err != nil {
+		return nil, fmt.Errorf("reading the package key: %w", err)
+	}
+	defer clear(value)
+	return softwareOAEP(transport, value)
+}
+
+// unwrapAES is C_UnwrapKey for a package key.
+func (w *worker) unwrapAES(s pkcs11.SessionHandle, by []*pkcs11.Mechanism, kek pkcs11.ObjectHandle, blob []byte, a attributes) (pkcs11.ObjectHandle, error) {
+	if by[0].Mechanism != pkcs11.CKM_RSA_PKCS_OAEP || !w.padsInSoftware(s) {
+		return w.lib.UnwrapKey(s, by, kek, blob, a)
+	}
+	// The transport key itself may only unwrap.
+	decrypting, err := w.lib.CopyObject(s, kek, attributes{attr(pkcs11.CKA_TOKEN, false), attr(pkcs11.CKA_DECRYPT, true)})
+	if err != nil {
+		return 0, err
+	}
+	defer w.lib.DestroyObject(s, decrypting)
+	if err := w.lib.DecryptInit(s, mechanism(pkcs11.CKM_RSA_X_509, nil), decrypting); err != nil {
+		return 0, inCall("C_DecryptInit", err)
+	}
+	padded, err := w.lib.Decrypt(s, blob)
+	defer clear(padded)
+	value, ok := unpadOAEP(padded)
+	if err != nil || !ok {
+		return 0, pkcs11.Error(pkcs11.CKR_WRAPPED_KEY_INVALID)
+	}
+	return w.lib.CreateObject(s, with(a, attr(pkcs11.CKA_VALUE, value)))
+}
+
+// unpadOAEP decodes a package key in place, by RFC 8017, 7.1.2, with SHA-256 and no label. Its length is known, so all other bytes are
+// compared at once, and the time does not show which one was wrong.
+func unpadOAEP(padded []byte) (key []byte, ok bool) {
+	zeros := len(padded) - 2*sha256.Size - 2 - packageKeySize
+	if zeros < 0 {
+		return nil, false
+	}
+	seed, block := padded[1:1+sha256.Size], padded[1+sha256.Size:]
+	unmask(seed, block)
+	unmask(block, seed)
+	label := sha256.Sum256(nil)
+	want := slices.Concat([]byte{0}, seed, label[:], make([]byte, zeros), []byte{1})
+	return padded[len(want):], subtle.ConstantTimeCompare(padded[:len(want)], want) == 1
+}
+
+// unmask applies MGF1.
+func unmask(b, seed []byte) {
+	for counter := uint32(0); len(b) > 0; counter++ {
+		mask := sha256.Sum256(binary.BigEndian.AppendUint32(slices.Clip(seed), counter))
+		b = b[subtle.XORBytes(b, b, mask[:]):]
+	}
+}

@@ -1,0 +1,154 @@
+package worker
+
+import (
+	"crypto"
+	"crypto/aes"
+	"crypto/cipher"
+	"crypto/ecdh"
+	"crypto/ecdsa"
+	"crypto/ed25519"
+	"crypto/elliptic"
+	"crypto/hmac"
+	"crypto/rand"
+	"crypto/rsa"
+	"crypto/sha256"
+	"crypto/subtle"
+	"crypto/x509"
+	"encoding/binary"
+	"errors"
+	"sync"
+
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/pubkey"
+)
+
+// This file is the other HSM of the self-test, in software. It sees only keys that were created for the test.
+
+// peerRSA is created once, because that takes longer than the rest.
+var peerRSA = sync.OnceValues(func() (*rsa.PrivateKey, error) { return rsa.GenerateKey(rand.Reader, testBits) })
+
+const testBits = 2048
+
+// A peer receives by one scheme.
+type peer struct {
+	hsm.Receiver
+	ec  *ecdh.PrivateKey
+	rsa *rsa.PrivateKey
+}
+
+func newPeer(scheme string) (p peer, err error) {
+	if scheme == hsm.Scheme {
+		if p.ec, err = ecdh.P521().GenerateKey(rand.Reader); err == nil {
+			p.Transport, p.Context = p.ec.PublicKey().Bytes(), hsm.CheckContext()
+		}
+	} else if p.rsa, err = peerRSA(); err == nil {
+		p.Transport, err = x509.MarshalPKIXPublicKey(p.rsa.Public())
+	}
+	return p, err
+}
+
+func wrongAnswer(call, what string) error {
+	return &hsm.Error{Code: hsm.Unsupported, Call: call, Detail: "the result of " + what + " (" + call + ") differs from that of other HSMs"}
+}
+
+// unwrapPackageKey opens a package key.
+func (p peer) unwrapPackageKey(ephemeral, wrapped []byte) ([]byte, error) {
+	if p.rsa != nil {
+		key, err := rsa.DecryptOAEP(sha256.New(), nil, p.rsa, wrapped, nil)
+		if err != nil || len(key) != 32 {
+			return nil, wrongAnswer("C_WrapKey", "RSA-OAEP")
+		}
+		return key, nil
+	}
+	shared, err := agreeInSoftware(p.ec, ephemeral)
+	if err != nil {
+		return nil, err
+	}
+	if key := hsm.UnwrapKWP(hsm.SubKey(shared, p.Context), wrapped); len(key) == 32 {
+		return key, nil
+	}
+	return nil, wrongAnswer("C_DeriveKey", "deriving a key and wrapping with it")
+}
+
+func agreeInSoftware(own *ecdh.PrivateKey, point []byte) ([]byte, error) {
+	other, err := own.Curve().NewPublicKey(point)
+	if err != nil {
+		return nil, wrongAnswer("C_GenerateKeyPair", "creating an EC key")
+	}
+	return own.ECDH(other)
+}
+
+// A plainKey is a test key with its value.
+type plainKey struct {
+	hsm.Key
+	value []byte // PKCS #8, or the bytes of a secret key
+}
+
+// identify computes the public key or the check value.
+func (k *plainKey) identify() (err error) {
+	if k.Type == hsm.Generic {
+		mac := hmac.New(sha256.New, k.value)
+		mac.Write([]byte(hsm.CheckText))
+		k.Check = mac.Sum(nil)
+		return nil
+	}
+	if k.Class == hsm.SecretKey {
+		k.Check, err = softwareCheck(k.value)
+		return err
+	}
+	key, err := x509.ParsePKCS8PrivateKey(k.value)
+	signer, is := key.(crypto.Signer)
+	if !is {
+		return errors.Join(errors.New("it is no key for signatures"), err)
+	}
+	k.Public, err = x509.MarshalPKIXPublicKey(signer.Public())
+	return err
+}
+
+// softwareCheck returns the AES-CMAC of hsm.CheckText, whose last block is incomplete (RFC 4493).
+func softwareCheck(key []byte) ([]byte, error) {
+	block, err := aes.NewCipher(key)
+	if err != nil {
+		return nil, err
+	}
+	sub := make([]byte, aes.BlockSize)
+	block.Encrypt(sub, sub)
+	for range 2 {
+		high, low := binary.BigEndian.Uint64(sub), binary.BigEndian.Uint64(sub[8:])
+		sub = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, high<<1|low>>63), low<<1^high>>63*0x87)
+	}
+	text := append([]byte(hsm.CheckText), 0x80)
+	text = append(text, make([]byte, -len(text)&(aes.BlockSize-1))...)
+	last := text[len(text)-aes.BlockSize:]
+	subtle.XORBytes(last, last, sub)
+	cipher.NewCBCEncrypter(block, make([]byte, aes.BlockSize)).CryptBlocks(text, text)
+	return last, nil
+}
+
+// softwareKey creates a key as another HSM would have it.
+func softwareKey(spec hsm.KeySpec) (k plainKey, err error) {
+	k.Key = hsm.Key{Class: hsm.PrivateKey, Type: spec.Type, Bits: spec.Bits, Curve: spec.Curve}
+	var key crypto.Signer
+	switch spec.Type {
+	case hsm.AES, hsm.Generic:
+		k.Class, k.value = hsm.SecretKey, make([]byte, spec.Bits/8)
+		rand.Read(k.value)
+	case pubkey.RSA:
+		key, err = peerRSA()
+	case pubkey.EC:
+		curves := map[string]elliptic.Curve{"P-256": elliptic.P256(), "P-384": elliptic.P384(), "P-521": elliptic.P521()}
+		key, err = ecdsa.GenerateKey(curves[spec.Curve], rand.Reader)
+	case pubkey.Ed25519:
+		_, key, err = ed25519.GenerateKey(rand.Reader)
+	default:
+		k.value, k.Public, err = softwareMLDSA(spec.Type)
+		return k, err
+	}
+	if err == nil && k.value == nil {
+		k.value, err = x509.MarshalPKCS8PrivateKey(key)
+	}
+	if err == nil {
+		err = k.identify()
+	}
+	return k, err
+}

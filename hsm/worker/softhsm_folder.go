@@ -1,0 +1,190 @@
+package worker
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// A tokenFolder holds a token of SoftHSM, which has one file for each object. The stamps of these files show which work on a listing is
+// still valid, at a tenth of the cost of a search. Where they cannot be read or trusted, none is. The zero folder has no files.
+type tokenFolder struct {
+	path    string
+	stamp   stamp // of the folder itself, before its files were listed
+	names   []string
+	objects map[string]stamp // by file name
+	others  map[string]stamp // such as the generation number, which tells SoftHSM to list the folder again
+
+	searched bool // no file has changed since the last search
+	compared bool // the names of each known object were read after its file last changed, or are waiting in the round
+	read     bool // each known object was read whole after its file last changed
+}
+
+// A stamp changes with each write to a file. The zero stamp is unknown.
+type stamp struct {
+	inode   uint64
+	size    int64
+	changed int64 // ctime in nanoseconds, which programs cannot set
+}
+
+func (s stamp) same(other stamp) bool { return s == other && s != stamp{} }
+
+// folderOf finds a token among the files of its module. SoftHSM names the folder with a UUID that ends with the serial number.
+func folderOf(files, serial string) tokenFolder {
+	entries, _ := os.ReadDir(files)
+	var found []string
+	for _, e := range entries {
+		if serial != "" && strings.HasSuffix(strings.ReplaceAll(e.Name(), "-", ""), serial) {
+			found = append(found, filepath.Join(files, e.Name()))
+		}
+	}
+	if len(found) != 1 {
+		return tokenFolder{}
+	}
+	return tokenFolder{path: found[0]}
+}
+
+// rescan reads the stamps again, and clears the flags that no longer hold. known is the number of objects in the listing.
+// A small token is always queried, because that costs little.
+func (f *tokenFolder) rescan(known int) {
+	was := *f
+	if f.path == "" || known <= fewObjects || f.scanSettled(was.objects) != nil {
+		f.forget()
+		return
+	}
+	unchanged := untouched(was.objects, f.objects)
+	f.compared, f.read = was.compared && unchanged, was.read && unchanged
+	f.searched = was.searched && unchanged && untouched(was.others, f.others) && len(f.objects)+len(f.others) == len(was.objects)+len(was.others)
+}
+
+// nothingNew reports, from one stamp instead of thousands, that no object has come or gone since a search that found n. If that search
+// missed a file, its object can appear without a change to the folder.
+func (f *tokenFolder) nothingNew(n int) bool {
+	return f.searched && n == len(f.objects) && f.stamp.same(stampOf(unix.AT_FDCWD, f.path, fileClock()))
+}
+
+// untouched reports whether all files that were there are still the same.
+func untouched(was, now map[string]stamp) bool {
+	for name, s := range was {
+		if !s.same(now[name]) {
+			return false
+		}
+	}
+	return true
+}
+
+// noteSearch records a search that followed check and found n objects. A file created in between has no stamp, so a later change to its
+// object would look like a new file.
+func (f *tokenFolder) noteSearch(n int) {
+	if n > len(f.objects) || !f.stamp.same(stampOf(unix.AT_FDCWD, f.path, fileClock())) {
+		f.forget()
+		return
+	}
+	f.searched = true
+}
+
+// noteComparison records that all names are about to be read.
+func (f *tokenFolder) noteComparison() { f.compared = f.searched }
+
+// noteFullRead records that all objects are about to be read in full.
+func (f *tokenFolder) noteFullRead() { f.compared, f.read = f.searched, f.searched }
+
+func (f *tokenFolder) forget() { *f = tokenFolder{path: f.path} }
+
+// scanSettled scans once more if a program has written to a new object meanwhile. It has usually finished by then, and a search that
+// begins too early has to be repeated.
+func (f *tokenFolder) scanSettled(was map[string]stamp) error {
+	if err := f.scan(); err != nil {
+		return err
+	}
+	now := fileClock()
+	settled := f.stamp.same(stampOf(unix.AT_FDCWD, f.path, now))
+	for name, s := range f.objects {
+		if _, old := was[name]; !old && settled {
+			settled = s.same(stampOf(unix.AT_FDCWD, filepath.Join(f.path, name), now))
+		}
+	}
+	if settled {
+		return nil
+	}
+	return f.scan()
+}
+
+func (f *tokenFolder) scan() error {
+	dir, err := os.Open(f.path)
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	fd := int(dir.Fd())
+	if !isLocalFS(fd) {
+		return unix.EREMOTE
+	}
+	now, before := fileClock(), f.stamp
+	if f.stamp = stampOf(fd, ".", now); !f.stamp.same(before) {
+		if f.names, err = dir.Readdirnames(0); err != nil {
+			return err
+		}
+		f.names = slices.DeleteFunc(f.names, func(name string) bool { return strings.HasSuffix(name, ".lock") })
+	}
+	f.objects, f.others = make(map[string]stamp, len(f.names)), map[string]stamp{}
+	for _, name := range f.names {
+		if isObjectFile(name) {
+			f.objects[name] = stampOf(fd, name, now)
+		} else {
+			f.others[name] = stampOf(fd, name, now)
+		}
+	}
+	return nil
+}
+
+// isLocalFS reports whether only this kernel writes to a file system. Others, such as NFS, show old stamps for a while.
+func isLocalFS(fd int) bool {
+	var fs unix.Statfs_t
+	if unix.Fstatfs(fd, &fs) != nil {
+		return false
+	}
+	switch uint32(fs.Type) {
+	case unix.EXT4_SUPER_MAGIC, unix.XFS_SUPER_MAGIC, unix.BTRFS_SUPER_MAGIC, unix.TMPFS_MAGIC, unix.OVERLAYFS_SUPER_MAGIC:
+		return true
+	}
+	return false
+}
+
+// longestTick is the coarsest resolution of file timestamps.
+const longestTick = 10 * time.Millisecond
+
+// fileClock reads the clock for file timestamps, in nanoseconds. If that fails, all files seem to be from the future and get no stamp.
+func fileClock() int64 {
+	var now unix.Timespec
+	_ = unix.ClockGettime(unix.CLOCK_REALTIME_COARSE, &now)
+	return now.Nano()
+}
+
+// stampOf returns the stamp of a file; now is an earlier reading of tick. A second write within one tick may leave a stamp as it is.
+// So stampOf waits for the next tick, and gives up on a file that is written again and again.
+func stampOf(dir int, name string, now int64) stamp {
+	for range longestTick/time.Millisecond + 2 {
+		var file unix.Stat_t
+		if unix.Fstatat(dir, name, &file, 0) != nil {
+			break
+		}
+		changed := file.Ctim.Nano()
+		if file.Ctim.Nsec == 0 && now-changed < int64(time.Second) { // some file systems count whole seconds
+			break
+		}
+		if changed < now {
+			return stamp{file.Ino, file.Size, changed}
+		}
+		if changed > fileClock()+int64(longestTick) { // the clock was set back
+			break
+		}
+		time.Sleep(time.Millisecond)
+		now = fileClock()
+	}
+	return stamp{}
+}

@@ -1,0 +1,41 @@
+package worker
+
+import (
+	"time"
+
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/miekg/pkcs11"
+)
+
+// Each login rewrites the file of a SoftHSM token, and leaves it empty for a moment. A process that reads it just then, and notices a
+// new object before it reads it again, permanently loses the token: it still lists the objects that it knew, but finds and creates no
+// others. Only C_GetTokenInfo shows that, and only a new process helps. That call also reads the file, so it is repeated only after a failure.
+
+// tokenInfo calls C_GetTokenInfo, and records a failure for intact.
+func (w *worker) tokenInfo(slot uint) (pkcs11.TokenInfo, error) {
+	info, err := w.lib.GetTokenInfo(slot)
+	if open := w.openTokenInSlot(slot); err != nil && open != nil {
+		open.infoFailed.Store(true)
+	}
+	return info, err
+}
+
+// checkTokenReadable reports a token that the module has lost as absent, so that a new worker opens it again.
+func (w *worker) checkTokenReadable(t *openToken) error {
+	if !w.profile.Overlooks || !t.infoFailed.Swap(false) {
+		return nil
+	}
+	for end := time.Now().Add(settleTime); ; time.Sleep(time.Millisecond) {
+		err := w.withReadLock(func() error {
+			_, err := w.lib.GetTokenInfo(t.slot)
+			return err
+		})
+		if err != pkcs11.Error(pkcs11.CKR_GENERAL_ERROR) {
+			return nil // the listing reports other failures
+		}
+		if time.Now().After(end) {
+			t.infoFailed.Store(true)
+			return &hsm.Error{Code: hsm.NoToken, Detail: "the module no longer reads its files"}
+		}
+	}
+}
