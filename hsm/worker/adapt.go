@@ -1,3 +1,7 @@
+// This file makes a key that is already on the token look like its copy on another token: it gets the same CKA_ID and CKA_LABEL,
+// public key object and certificates. The key's value does not change. In an hsm.Adaptation, Key is the key as it was listed here,
+// and Like is the state to reach. A key's companions are the public key objects and certificates with its ID and public key.
+
 package worker
 
 import (
@@ -22,7 +26,9 @@ func (w *worker) adapt(a hsm.AdaptArgs) (hsm.KeysReply, error) {
 		like[one.Key.Ref] = one
 		keys.Keys, newIDs = append(keys.Keys, one.Key), append(newIDs, one.Like.ID)
 	}
-	var before objectMap // keys share IDs and issuers, so one adaptation can add to what the next one expects
+	// Keys share IDs and issuers, so one adaptation can add certificates that the next does not expect. Each is checked against
+	// the state before the first.
+	var before objectMap
 	return w.changeKeys(keys, func(s pkcs11.SessionHandle, view objectMap, h pkcs11.ObjectHandle, k hsm.Key) hsm.Changed {
 		if before == nil {
 			before = maps.Clone(view)
@@ -58,7 +64,8 @@ func (v objectMap) hasCertificates(id []byte, ders [][]byte) bool {
 	return n == len(ders)
 }
 
-// adaptOne changes one key. A key that cannot be renamed still gets its certificates, under the ID that it has.
+// adaptOne changes one key and its companions. A key that cannot be renamed still gets its certificates, under its present ID, and
+// the refusal is returned afterwards.
 func (w *worker) adaptOne(s pkcs11.SessionHandle, view objectMap, h pkcs11.ObjectHandle, a hsm.Adaptation) error {
 	var refused error
 	if a.Key.Rules&hsm.NotModifiable != 0 && !w.profile.Terse && (!bytes.Equal(a.Like.ID, a.Key.ID) || a.Like.Label != a.Key.Label) {
@@ -75,12 +82,13 @@ func (w *worker) adaptOne(s pkcs11.SessionHandle, view objectMap, h pkcs11.Objec
 		if err := w.dropCardCertificate(s, view, a); err != nil {
 			return err
 		}
-		a.Like.PublicObject = a.Like.PublicObject && a.Key.PublicObject && len(a.Replaced) == 0 // the module derives it from the certificate
+		// The module derives the public key object from the certificate.
+		a.Like.PublicObject = a.Like.PublicObject && a.Key.PublicObject && len(a.Replaced) == 0
 	}
 	own := view.companions(a.Key)
 	moving := slices.Concat(own, view.chainCertificates(a.Key, own))
 	if err := w.adaptNames(s, view, h, own, moving, a); err != nil {
-		if !bytes.Equal(a.Like.ID, a.Key.ID) { // under the new ID they would no longer belong to the key
+		if !bytes.Equal(a.Like.ID, a.Key.ID) { // the key has kept its old ID, so its objects must get that back
 			w.restoreNames(s, view, moving)
 		}
 		return err
@@ -96,7 +104,7 @@ func (w *worker) adaptOne(s pkcs11.SessionHandle, view objectMap, h pkcs11.Objec
 	return refused
 }
 
-// withNames returns like with other names for the key. The objects that have its ID get the other ID.
+// withNames returns a copy of like in which the key has another ID and label. The objects that shared its ID get the new ID too.
 func withNames(like hsm.Incoming, id []byte, label string) hsm.Incoming {
 	like.Certificates = slices.Clone(like.Certificates)
 	for i, c := range like.Certificates {
@@ -111,7 +119,8 @@ func withNames(like hsm.Incoming, id []byte, label string) hsm.Incoming {
 	return like
 }
 
-// adaptNames changes the key last, so that no program finds it under a new name without its certificate.
+// adaptNames updates the certificates, the public key object and then the key. The key comes last, so that no program finds it
+// under a new ID or label without its certificate. own are its companions; moving are those and the certificates of its chain.
 func (w *worker) adaptNames(s pkcs11.SessionHandle, view objectMap, h pkcs11.ObjectHandle, own, moving []pkcs11.ObjectHandle, a hsm.Adaptation) error {
 	for _, c := range a.Like.Certificates {
 		if err := w.adaptCertificate(s, view, moving, a.Like.ID, c); err != nil {
@@ -129,7 +138,8 @@ func (w *worker) adaptNames(s pkcs11.SessionHandle, view objectMap, h pkcs11.Obj
 	return w.setNames(s, view, h, a.Like.ID, a.Like.Label)
 }
 
-// chainCertificates returns the certificates that have the ID of a key and are not its own, unless another key has that ID too.
+// chainCertificates returns the certificates that have the ID of a key but are not among its companions (own), such as those of
+// its CAs. It returns none if another key has that ID too.
 func (v objectMap) chainCertificates(k hsm.Key, own []pkcs11.ObjectHandle) (list []pkcs11.ObjectHandle) {
 	if len(k.ID) == 0 || v.hasOtherKeyWithID(pkcs11.ObjectHandle(k.Ref.Handle), k.ID) {
 		return nil
@@ -146,8 +156,8 @@ func (o object) isCertificateIn(ders [][]byte) bool {
 	return o.class == pkcs11.CKO_CERTIFICATE && slices.ContainsFunc(ders, func(der []byte) bool { return bytes.Equal(der, o.values[pkcs11.CKA_VALUE]) })
 }
 
-// moveOthers gives the new ID of a key to those of its objects that the adaptation does not name. Programs change one object at a
-// time, and one that stayed under the old ID would no longer be recognized as the key's own.
+// moveOthers gives the new ID of a key to those of its objects that the adaptation does not mention. Programs change one object at
+// a time, and an object that stayed under the old ID would no longer be recognized as belonging to the key.
 func (w *worker) moveOthers(s pkcs11.SessionHandle, view objectMap, own []pkcs11.ObjectHandle, a hsm.Adaptation) error {
 	named := slices.Clone(a.Replaced)
 	for _, c := range a.Like.Certificates {
@@ -159,7 +169,7 @@ func (w *worker) moveOthers(s pkcs11.SessionHandle, view objectMap, own []pkcs11
 			continue
 		}
 		err := w.setNames(s, view, h, a.Like.ID, string(o.values[pkcs11.CKA_LABEL]))
-		if err != nil && !readOnly(err) { // an object that cannot be changed does not keep the key from following
+		if err != nil && !readOnly(err) { // a read-only object must not prevent the renaming of the key
 			return err
 		}
 	}
@@ -170,7 +180,8 @@ func readOnly(err error) bool {
 	return returned(err, pkcs11.CKR_ATTRIBUTE_READ_ONLY, pkcs11.CKR_ACTION_PROHIBITED)
 }
 
-// adaptCertificate renames a certificate, or stores it on the token. A CA's certificate is stored once, whatever its name is here.
+// adaptCertificate renames a certificate, or stores it on the token. id is the key's new ID. A certificate with another ID is a
+// CA's, and is not stored again if the token has it under any ID or label.
 func (w *worker) adaptCertificate(s pkcs11.SessionHandle, view objectMap, own []pkcs11.ObjectHandle, id []byte, c hsm.Certificate) error {
 	same := func(h pkcs11.ObjectHandle) bool {
 		return view[h].class == pkcs11.CKO_CERTIFICATE && bytes.Equal(view[h].values[pkcs11.CKA_VALUE], c.DER)
@@ -189,7 +200,8 @@ func (w *worker) adaptCertificate(s pkcs11.SessionHandle, view objectMap, own []
 			return nil
 		}
 	}
-	for h, o := range view { // left behind by a change of the key's ID; with a second one, Java would not find the key
+	// Reuse a copy that a change of the key's ID has left behind: with a second one, Java would not find the key.
+	for h, o := range view {
 		if old := o.values[pkcs11.CKA_ID]; same(h) && bytes.Equal(c.ID, id) && c.Label != "" && label(o) == c.Label && !view.hasOtherKeyWithID(0, old) {
 			return w.setNames(s, view, h, c.ID, c.Label)
 		}
@@ -201,11 +213,12 @@ func (w *worker) adaptCertificate(s pkcs11.SessionHandle, view objectMap, own []
 	return refusedCertificate(err, c)
 }
 
+// adaptPublic updates the ID, label and subject of the key's public key object, or creates that object.
 func (w *worker) adaptPublic(s pkcs11.SessionHandle, view objectMap, own []pkcs11.ObjectHandle, a hsm.Adaptation) error {
 	p := a.Like.PublicStored
 	listed := a.Key
 	listed.ID = listed.PublicStored.ID
-	moved := view.companions(a.Like.Key) // by a change that was interrupted
+	moved := view.companions(a.Like.Key) // objects that an interrupted change has already given the new ID
 	if a.Key.PublicObject {
 		own = slices.Concat(own, view.companions(listed))
 	}
@@ -219,7 +232,7 @@ func (w *worker) adaptPublic(s pkcs11.SessionHandle, view objectMap, own []pkcs1
 			more = append(more, attr(pkcs11.CKA_SUBJECT, p.Subject))
 		}
 		err := w.setNames(s, view, h, p.ID, p.Label, more...)
-		if !w.profile.Complete && (isPermanent(err) || refusesTemplate(err)) { // perhaps for the subject
+		if !w.profile.Complete && (isPermanent(err) || refusesTemplate(err)) { // the module may have refused only CKA_SUBJECT
 			err = w.setNames(s, view, h, p.ID, p.Label)
 		}
 		if err != nil {

@@ -1,3 +1,7 @@
+// This file saves on disk those attributes of a key that its module cannot store, and that must reach other nodes unchanged: the
+// subject of the public key object, and on a YubiHSM the key's rules (hsm.Rules). Listings show the saved values as if the token
+// had them. attribute_files_check.go uses the same files for the check values of secret keys.
+
 package worker
 
 import (
@@ -15,22 +19,24 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// An attributeFiles keeps the attributes of key pairs that a module cannot store, and that must reach other nodes unchanged. Each pair has a
-// file beside the module's lock file.
+// attributeFiles holds the saved attributes for all tokens of a module. Each key has a file, in a folder next to the module's lock
+// file.
 type attributeFiles struct {
-	dir string // empty if they end with the process
+	dir string // empty if the attributes are only kept in memory
 
 	mu     sync.Mutex
 	byFile map[string]savedAttributes // by file name
 }
 
+// savedAttributes is the content of one file, as JSON.
 type savedAttributes struct {
-	// Subject of the public key, which nodes compare. It counts while the token shows OnToken.
+	// Subject is the true CKA_SUBJECT of the public key, which nodes compare. It applies only while the token shows OnToken instead.
 	Subject, OnToken []byte
-	// Yubico's module shows constantRules for each key. If HasRules is set, these are the ones that the key was given.
+	// Yubico's module shows constantRules for every key. If HasRules is set, Rules and PublicRules say which of them the private
+	// and the public key were really given.
 	HasRules           bool
 	Rules, PublicRules hsm.Rules
-	// Check is that of a secret key. Its file is named after the check value that the token computes instead.
+	// Check is the check value with which a secret key was imported. The file is named after the one that the token computes.
 	Check []byte `json:",omitempty"`
 }
 
@@ -42,7 +48,7 @@ func openAttributeFiles(prefix string) *attributeFiles {
 		return k
 	}
 	k.dir = prefix + ".attributes"
-	found, _ := os.ReadDir(k.dir) // what cannot be read is listed as the token has it
+	found, _ := os.ReadDir(k.dir) // a key whose file cannot be read is listed as the token shows it
 	for _, f := range found {
 		var p savedAttributes
 		if text, err := os.ReadFile(filepath.Join(k.dir, f.Name())); err == nil && json.Unmarshal(text, &p) == nil {
@@ -56,7 +62,7 @@ func attributeFileName(token string, public []byte) string {
 	return fmt.Sprintf("%x", sha256.Sum256(slices.Concat(public, []byte(token))))
 }
 
-// change changes what is kept of a pair, and forgets it if the token has it all.
+// change lets f modify the saved attributes of a key, and writes them. It removes the file if nothing differs from the token.
 func (k *attributeFiles) change(token string, public []byte, f func(*savedAttributes)) error {
 	name := attributeFileName(token, public)
 	k.mu.Lock()
@@ -80,7 +86,7 @@ func (k *attributeFiles) change(token string, public []byte, f func(*savedAttrib
 	return nil
 }
 
-// addTo gives listed keys their kept attributes.
+// addTo puts the saved attributes into listed keys.
 func (k *attributeFiles) addTo(token string, keys []hsm.Key) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -96,7 +102,8 @@ func (k *attributeFiles) addTo(token string, keys []hsm.Key) {
 	}
 }
 
-// saveAttributes is keeper.change for the token of a session.
+// saveAttributes lets f modify the saved attributes of a key pair on the token of a session. It does nothing for a module that
+// stores all attributes itself.
 func (w *worker) saveAttributes(s pkcs11.SessionHandle, k hsm.Key, f func(*savedAttributes)) error {
 	if w.profile.Complete || len(k.Public) == 0 {
 		return nil
@@ -104,7 +111,7 @@ func (w *worker) saveAttributes(s pkcs11.SessionHandle, k hsm.Key, f func(*saved
 	return w.attributeFiles.change(w.lib.serialOf(w.lib.slotOf(s)), k.Public, f)
 }
 
-// saveSubject keeps the subject of a public key object unless the token has it. The caller holds the lock.
+// saveSubject saves the subject that the public key object h should have, if the token shows another. The caller holds worker.lock.
 func (w *worker) saveSubject(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, k hsm.Key) error {
 	return w.saveAttributes(s, k, func(p *savedAttributes) {
 		if o := w.read(s, h); o.class == pkcs11.CKO_PUBLIC_KEY && !o.incomplete {
@@ -113,13 +120,14 @@ func (w *worker) saveSubject(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, k hs
 	})
 }
 
+// saveIncomingAttributes saves the subject and the rules of a key that is about to be imported.
 func (w *worker) saveIncomingAttributes(tr *transfer, k hsm.Incoming) error {
 	return w.saveAttributes(tr.session, k.Key, func(p *savedAttributes) {
 		*p = savedAttributes{Subject: k.PublicStored.Subject, HasRules: w.profile.Terse, Rules: k.Rules & constantRules, PublicRules: k.PublicStored.Rules & constantRules}
 	})
 }
 
-// saveAttributesAndImport keeps the attributes first, so that no listing shows the key without them.
+// saveAttributesAndImport imports a key. It saves the attributes first, so that no listing shows the key without them.
 func (w *worker) saveAttributesAndImport(tr *transfer, k hsm.Incoming, challenge []byte) (hsm.Arrived, error) {
 	if err := w.saveIncomingAttributes(tr, k); err != nil {
 		return hsm.Arrived{}, err
@@ -130,7 +138,8 @@ func (w *worker) saveAttributesAndImport(tr *transfer, k hsm.Incoming, challenge
 	arrived, made, err := w.importOne(tr, k, challenge)
 	for _, o := range made {
 		if len(k.PublicStored.Subject) > 0 {
-			w.withReadLock(func() error { return w.saveSubject(tr.session, o.handle, k.Key) }) // a needless file does no harm
+			// After a failure, a needless file stays, which does no harm.
+			w.withReadLock(func() error { return w.saveSubject(tr.session, o.handle, k.Key) })
 		}
 	}
 	return arrived, err

@@ -1,3 +1,9 @@
+// This file keeps the check value of a secret key the same on all tokens. A check value is a MAC that identifies the key
+// (identify_secret.go). A key that may not sign has two possible ones: a module with C_CopyObject computes the MAC of the key's
+// type, and another module that of a substitute key. The same holds for an AES key that may sign, on a module without CMAC.
+// Fingerprints are made from check values, and must not change. So an imported key keeps the value that it came with, in a file
+// (attribute_files.go).
+
 package worker
 
 import (
@@ -8,10 +14,6 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// A secret key that may not sign has two possible check values. A module with C_CopyObject computes the MAC of its type, and another
-// one that of a stand-in. So does an AES key that may sign, on a module without CMAC.
-// Fingerprints are made from check values, and must not change. So a copy keeps the one that it came with.
-
 // checkValue returns the check value by which a token's secret key is known; nil where the module or the key allows none.
 func (w *worker) checkValue(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object) []byte {
 	computed := w.computeCheckValue(s, h, o)
@@ -21,7 +23,7 @@ func (w *worker) checkValue(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o obj
 	return w.attributeFiles.checkValueFor(w.lib.serialOf(w.lib.slotOf(s)), computed)
 }
 
-// checkValueFor returns the check value that is kept in place of a computed one, or that itself.
+// checkValueFor returns the check value that was saved in place of a computed one, or the computed one if there is none.
 func (k *attributeFiles) checkValueFor(token string, computed []byte) []byte {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -31,9 +33,10 @@ func (k *attributeFiles) checkValueFor(token string, computed []byte) []byte {
 	return computed
 }
 
-// saveCheckValue keeps the check value of an incoming key, if the token would compute the other one.
+// saveCheckValue saves the check value of a key that is about to be imported, if the token would compute another. It verifies the
+// key first.
 func (w *worker) saveCheckValue(tr *transfer, k hsm.Incoming, challenge []byte) error {
-	restricted := len(k.Mechanisms) > 0 || k.Rules&hsm.NotCopyable != 0 // then each module needs the stand-in
+	restricted := len(k.Mechanisms) > 0 || k.Rules&hsm.NotCopyable != 0 // then every module needs the substitute key
 	withoutCMAC := k.Type == hsm.AES && len(k.Check) != aes.BlockSize
 	sameEverywhere := k.Usage&hsm.UseSign != 0 && !withoutCMAC
 	if k.Class != hsm.SecretKey || sameEverywhere || restricted {
@@ -46,7 +49,7 @@ func (w *worker) saveCheckValue(tr *transfer, k hsm.Incoming, challenge []byte) 
 		return nil
 	}
 
-	// The same key may be here already, under other names. It keeps its fingerprint.
+	// The same key may be on the token already, under another ID or label. That one keeps its fingerprint.
 	for _, o := range tr.objectsBefore.objects {
 		if bytes.Equal(o.checkValue, w.attributeFiles.checkValueFor(token, computed)) {
 			return nil

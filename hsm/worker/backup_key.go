@@ -1,3 +1,8 @@
+// This file creates and unlocks the backup key, the P-521 key pair for which the keys in backups are wrapped. Its private half is
+// stored only in an hsm.Lock, which any m of n shares unlock. A share is a random AES key, wrapped for the EC key of each of its
+// holders. For each group of m shares, the lock has a box: the private key, encrypted under all shares of that group. The backup
+// key and its shares are session objects: they leave the token only wrapped, and are destroyed with their session.
+
 package worker
 
 import (
@@ -12,16 +17,14 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// This file creates, locks and opens the backup key. It and its shares are session objects: they leave the token only
-// wrapped, and are destroyed with their session.
-
-// A backupKeyUnlock is a backup key that is being opened.
+// A backupKeyUnlock is the state of a transfer that collects shares to unlock the backup key.
 type backupKeyUnlock struct {
 	lock     hsm.Lock
-	receiver []byte                      // point of transfer.ours
-	shares   map[int]pkcs11.ObjectHandle // those received so far
+	receiver []byte                      // public point of transfer.ephemeralKey, for which holders wrap their shares
+	shares   map[int]pkcs11.ObjectHandle // the shares received so far, by their index
 }
 
+// makeLock creates a backup key, and returns it in its locked form.
 func (w *worker) makeLock(a hsm.MakeLockArgs) (hsm.Lock, error) {
 	l := hsm.Lock{Need: a.Need}
 	if len(a.Holders) > hsm.MaxShares || a.Need < 1 || a.Need > len(a.Holders) {
@@ -34,7 +37,8 @@ func (w *worker) makeLock(a hsm.MakeLockArgs) (hsm.Lock, error) {
 	return l, failure("backup key", err)
 }
 
-// createBackupKey creates the backup key and its shares. The caller holds the lock.
+// createBackupKey creates the backup key, its shares and its boxes, and writes them to l. It tests each box by opening it. The
+// caller holds worker.lock.
 func (w *worker) createBackupKey(s pkcs11.SessionHandle, a hsm.MakeLockArgs, l *hsm.Lock) error {
 	private, public, err := w.ecPair(s, "P-521", true)
 	if err != nil {
@@ -107,7 +111,7 @@ func (w *worker) wrapShare(s pkcs11.SessionHandle, public []byte, i int, share p
 	return h, err
 }
 
-// withDerivedKey runs f with a key that is derived for this one use.
+// withDerivedKey derives a key with the usage u from another key and a context, runs f with it, and destroys it.
 func (w *worker) withDerivedKey(s pkcs11.SessionHandle, from pkcs11.ObjectHandle, context []byte,
 	u hsm.Usage, f func(pkcs11.ObjectHandle) ([]byte, error)) ([]byte, error) {
 	key, err := w.subKey(s, from, context, u)
@@ -138,7 +142,7 @@ func (w *worker) fillBox(s pkcs11.SessionHandle, public []byte, group []int, sha
 	return hsm.Box{Shares: group, Blob: blob}, err
 }
 
-// openBox unwraps the backup key from a box whose shares were received, and verifies it.
+// openBox reverses fillBox: it unwraps the backup key from a box whose shares were all received, and verifies it.
 func (w *worker) openBox(s pkcs11.SessionHandle, l hsm.Lock, box hsm.Box, shares map[int]pkcs11.ObjectHandle) (pkcs11.ObjectHandle, error) {
 	broken := func(err error) (pkcs11.ObjectHandle, error) {
 		return 0, &hsm.Error{Code: hsm.BadWrapped, Object: "backup key", Detail: err.Error()}
@@ -205,7 +209,7 @@ func (w *worker) verifyByAgreement(s pkcs11.SessionHandle, private pkcs11.Object
 	return err
 }
 
-// checkValueInToken is hsm.CheckOf inside the token.
+// checkValueInToken computes hsm.CheckOf for a key whose value stays in the token.
 func (w *worker) checkValueInToken(s pkcs11.SessionHandle, key pkcs11.ObjectHandle) ([]byte, error) {
 	return w.withDerivedKey(s, key, hsm.CheckContext(), hsm.UseEncrypt, func(key pkcs11.ObjectHandle) ([]byte, error) {
 		if err := w.lib.EncryptInit(s, mechanism(pkcs11.CKM_AES_ECB, nil), key); err != nil {
@@ -215,6 +219,7 @@ func (w *worker) checkValueInToken(s pkcs11.SessionHandle, key pkcs11.ObjectHand
 	})
 }
 
+// openLock begins to unlock a backup key. It returns the public point for which holders wrap their shares.
 func (w *worker) openLock(a hsm.OpenLockArgs) (hsm.ExportReply, error) {
 	if err := a.Lock.Check(); err != nil {
 		return hsm.ExportReply{}, err
@@ -230,7 +235,7 @@ func (w *worker) openLock(a hsm.OpenLockArgs) (hsm.ExportReply, error) {
 	return hsm.ExportReply{Session: id, Ephemeral: o.receiver}, err
 }
 
-// withUnlock runs f under the lock for writing.
+// withUnlock runs f with a transfer that openLock has begun. It holds worker.lock for writing.
 func (w *worker) withUnlock(session uint64, f func(*transfer, *backupKeyUnlock) error) (hsm.Empty, error) {
 	tr, err := w.transferByID(session)
 	if err != nil {
@@ -244,11 +249,12 @@ func (w *worker) withUnlock(session uint64, f func(*transfer, *backupKeyUnlock) 
 	return hsm.Empty{}, failure("backup key", w.withWriteLock(func() error { return f(tr, tr.unlocking) }))
 }
 
+// takeShare receives a share that its holder has wrapped for this transfer.
 func (w *worker) takeShare(a hsm.TakeShareArgs) (hsm.Empty, error) {
 	return w.withUnlock(a.Session, func(tr *transfer, o *backupKeyUnlock) error { return w.unwrapShare(tr, o, a.Share, a.Given, a.About) })
 }
 
-// unwrapShare opens a share inside the token.
+// unwrapShare unwraps share i inside the token, verifies its check value, and adds it to o.
 func (w *worker) unwrapShare(tr *transfer, o *backupKeyUnlock, i int, g hsm.Given, about []byte) error {
 	if i < 0 || i >= len(o.lock.Shares) || len(g.Wrapped) != 40 {
 		return &hsm.Error{Code: hsm.BadInput, Detail: "there is no such share"}
@@ -275,6 +281,7 @@ func (w *worker) unwrapShare(tr *transfer, o *backupKeyUnlock, i int, g hsm.Give
 	return nil
 }
 
+// useShare receives a share by its holder's private key, as derived from the recovery code. The worker does the holder's part.
 func (w *worker) useShare(a hsm.UseShareArgs) (hsm.Empty, error) {
 	defer clear(a.Code)
 	return w.withUnlock(a.Session, func(tr *transfer, o *backupKeyUnlock) error {
@@ -291,6 +298,7 @@ func (w *worker) useShare(a hsm.UseShareArgs) (hsm.Empty, error) {
 	})
 }
 
+// unlock unwraps the backup key from the first box whose shares were all received.
 func (w *worker) unlock(a hsm.EndArgs) (hsm.Empty, error) {
 	return w.withUnlock(a.Session, func(tr *transfer, o *backupKeyUnlock) error {
 		if tr.unwrapper != nil {

@@ -1,3 +1,7 @@
+// This file keeps certificates on disk, for tokens that cannot store any. Each certificate has a file and a made-up object handle,
+// and the functions that find, read, change and destroy token objects pass such handles on to this file. So listings, imports and
+// renewals need not know where a certificate is. certificate_store.go decides which ones come here.
+
 package worker
 
 import (
@@ -20,10 +24,9 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// certificateFiles holds the certificates of tokens that store none, one in each file. They have handles, and are found, read, changed
-// and destroyed by the same functions as the objects of the token. So listings, imports and renewals need not know where one is.
+// certificateFiles holds these certificates, for all tokens of the module.
 type certificateFiles struct {
-	dir string // beside the module's lock file; empty if there is none, and then nothing is kept
+	dir string // next to the module's lock file; empty if there is none, and then no certificate is kept
 
 	mu      sync.Mutex
 	objects map[pkcs11.ObjectHandle]certificateFile
@@ -35,9 +38,10 @@ type certificateFile struct {
 	values map[uint][]byte // by attribute; never changed
 }
 
-// fileHandles is the upper half of the handles of such certificates. It is text, so it is neither an address nor a module's counter.
+// fileHandles is the upper 32 bits of the made-up handles. It is ASCII text, so no module's pointer or counter has that value.
 const fileHandles = 0x4B464345
 
+// inFile reports whether a handle is that of a certificate in a file, which the module does not know.
 func inFile(h pkcs11.ObjectHandle) bool { return h>>32 == fileHandles }
 
 const certificateSuffix = ".json"
@@ -47,8 +51,8 @@ func tokenPrefix(token string) string {
 	return fmt.Sprintf("%x-", sum[:16])
 }
 
-// openCertificateFiles reads what earlier workers have kept. A file that cannot be read is an error, because its certificate would
-// count as deleted.
+// openCertificateFiles reads the certificates that earlier workers have written. A file that cannot be read is an error, because
+// its certificate would count as deleted.
 func openCertificateFiles(prefix string) (*certificateFiles, error) {
 	c := &certificateFiles{objects: map[pkcs11.ObjectHandle]certificateFile{}, last: fileHandles << 32}
 	if prefix == "" {
@@ -71,7 +75,7 @@ func openCertificateFiles(prefix string) (*certificateFiles, error) {
 		}
 
 		f := certificateFile{name: entry.Name()}
-		if json.Unmarshal(text, &f.values) != nil || f.values == nil { // it is listed as an incomplete object
+		if json.Unmarshal(text, &f.values) != nil || f.values == nil { // a damaged file is listed as an incomplete object
 			f.values = valuesOf(attributes{attr(pkcs11.CKA_CLASS, pkcs11.CKO_CERTIFICATE), attr(pkcs11.CKA_TOKEN, true)})
 		}
 		c.last++

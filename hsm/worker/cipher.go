@@ -1,3 +1,6 @@
+// This file has the operations on the secret keys of applications: encrypting, decrypting and computing MACs, generating such
+// keys, and listing the mechanisms and kinds of secret keys that a token offers.
+
 package worker
 
 import (
@@ -17,7 +20,7 @@ func (w *worker) useSecret(a hsm.SecretArgs) (hsm.BytesReply, error) {
 		return hsm.BytesReply{}, failure("token "+a.Serial, err)
 	}
 	var result []byte
-	var bad bool // not returned as an error, which would close the session and repeat the call
+	var bad bool // a bad ciphertext; as an error, it would close the session and repeat the call
 	err = w.withPooledSession(a.Serial, func(s pkcs11.SessionHandle) (err error) {
 		if result, bad, err = w.applySecret(s, key, a.Op); err != nil {
 			return err
@@ -34,7 +37,7 @@ func (w *worker) useSecret(a hsm.SecretArgs) (hsm.BytesReply, error) {
 	return hsm.BytesReply{Bytes: result}, nil
 }
 
-// applySecret uses a secret key. bad means that a ciphertext does not decrypt.
+// applySecret encrypts, decrypts or computes a MAC with a secret key. bad means that the ciphertext does not decrypt.
 func (w *worker) applySecret(s pkcs11.SessionHandle, key pkcs11.ObjectHandle, op hsm.SecretOp) (out []byte, bad bool, err error) {
 	out, begun, err := w.direct.secret(s, key, op)
 	switch {
@@ -50,7 +53,8 @@ func (w *worker) applySecret(s pkcs11.SessionHandle, key pkcs11.ObjectHandle, op
 	return out, false, err
 }
 
-// checkNamed runs after a key was used, because a result cannot be verified: another program may have replaced or changed the key.
+// checkNamed verifies that a handle still refers to a key with the expected ID and label, and with none of the forbidden usages.
+// It runs after the key was used, because the result cannot be verified, and another program may have replaced or changed the key.
 func (w *worker) checkNamed(s pkcs11.SessionHandle, key pkcs11.ObjectHandle, a hsm.NamedRef, forbidden hsm.Usage) error {
 	types := []uint{pkcs11.CKA_ID, pkcs11.CKA_LABEL}
 	for _, u := range usageAttributes {
@@ -78,7 +82,7 @@ var secretKinds = []hsm.KeySpec{
 
 var secretGenerators = map[string]uint{hsm.AES: pkcs11.CKM_AES_KEY_GEN, hsm.Generic: pkcs11.CKM_GENERIC_SECRET_KEY_GEN}
 
-// generateSecret adds size and usages to a template, and creates the key. The caller holds the lock.
+// generateSecret adds size and usages to a template, and creates the key. The caller holds worker.lock.
 func (w *worker) generateSecret(s pkcs11.SessionHandle, spec hsm.KeySpec, template attributes) (pkcs11.ObjectHandle, error) {
 	if !slices.ContainsFunc(secretKinds, func(k hsm.KeySpec) bool { return k.Kind() == spec.Kind() }) {
 		return 0, &hsm.Error{Code: hsm.BadInput, Detail: "AES keys have 128, 192 or 256 bits, and generic secrets 256, 384 or 512"}
@@ -93,7 +97,7 @@ func (w *worker) generateSecret(s pkcs11.SessionHandle, spec hsm.KeySpec, templa
 
 var rsaMechanisms = []uint{pkcs11.CKM_RSA_PKCS_KEY_PAIR_GEN, pkcs11.CKM_RSA_PKCS, pkcs11.CKM_RSA_PKCS_PSS, pkcs11.CKM_RSA_PKCS_OAEP}
 
-// catalog leaves out the mechanisms that create keys if the device ignores templates.
+// catalog implements hsm.Token.Catalog. It leaves out the mechanisms that generate keys if the device ignores templates.
 func (w *worker) catalog(a hsm.TokenArgs) (hsm.Catalog, error) {
 	var c hsm.Catalog
 	err := w.withPooledSession(a.Serial, func(s pkcs11.SessionHandle) error {
@@ -106,7 +110,7 @@ func (w *worker) catalog(a hsm.TokenArgs) (hsm.Catalog, error) {
 		for i, m := range list {
 			var info pkcs11.MechanismInfo
 			if w.profile.Creation != hsm.ByTemplate || slices.Contains(rsaMechanisms, m.Mechanism) {
-				info, _ = w.lib.GetMechanismInfo(session.SlotID, list[i:i+1]) // without it, the sizes are unknown
+				info, _ = w.lib.GetMechanismInfo(session.SlotID, list[i:i+1]) // after a failure, the key sizes are unknown
 			}
 			if info.Flags&(pkcs11.CKF_GENERATE|pkcs11.CKF_GENERATE_KEY_PAIR) != 0 && w.profile.Creation != hsm.ByTemplate {
 				continue

@@ -1,3 +1,6 @@
+// This file supports Google Cloud KMS, through its module libkmsp11. There a key is created from a label and a vendor-defined
+// algorithm number, and can afterwards sign only with that algorithm.
+
 package worker
 
 import (
@@ -19,7 +22,7 @@ type kmsAlgorithm struct {
 	hash   crypto.Hash
 }
 
-// kmsAlgorithms are those of kmsp11.h. New keys get the first one of their kind.
+// kmsAlgorithms are those of kmsp11.h. A new key gets the first one for its type and size.
 var kmsAlgorithms = []kmsAlgorithm{
 	{12, "EC P-256", false, crypto.SHA256}, {13, "EC P-384", false, crypto.SHA384},
 	{5, "RSA 2048", false, crypto.SHA256}, {6, "RSA 3072", false, crypto.SHA256}, {7, "RSA 4096", false, crypto.SHA256}, {16, "RSA 4096", false, crypto.SHA512},
@@ -35,7 +38,7 @@ func kmsAlgorithmFor(spec hsm.KeySpec) (number uint, found bool) {
 	return kmsAlgorithms[at].number, true
 }
 
-// generateInKMS creates a key pair from the only template that the module takes. The caller holds the lock.
+// generateInKMS creates a key pair from the only template that the module takes. The caller holds worker.lock.
 func (w *worker) generateInKMS(s pkcs11.SessionHandle, spec hsm.KeySpec) (pkcs11.ObjectHandle, error) {
 	algorithm, found := kmsAlgorithmFor(spec)
 	if !found || len(spec.ID) > 0 || spec.Usage != hsm.UseSign {
@@ -57,7 +60,8 @@ func (w *worker) readKMSAlgorithms(s pkcs11.SessionHandle, keys []hsm.Key) {
 	w.lock.RLock()
 	defer w.lock.RUnlock()
 	for i, k := range keys {
-		values, _ := w.direct.attributes(s, pkcs11.ObjectHandle(k.Ref.Handle), []uint{attrKMSAlgorithm}) // without it, the module refuses what does not fit
+		// After a failure the algorithm stays unknown, and the module itself refuses signatures that do not fit it.
+		values, _ := w.direct.attributes(s, pkcs11.ObjectHandle(k.Ref.Handle), []uint{attrKMSAlgorithm})
 		number, _ := object{values: values}.ulong(attrKMSAlgorithm)
 		if at := slices.IndexFunc(kmsAlgorithms, func(a kmsAlgorithm) bool { return a.number == number }); at >= 0 {
 			keys[i].Algorithm = hsm.Algorithm{Fixed: true, PSS: kmsAlgorithms[at].pss, Hash: kmsAlgorithms[at].hash}

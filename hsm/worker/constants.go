@@ -1,6 +1,7 @@
+// This file has PKCS#11 constants that miekg/pkcs11 lacks. Those of ML-DSA are in mldsa.go.
+
 package worker
 
-// Numbers of PKCS#11 that miekg/pkcs11 lacks.
 const (
 	mechCBCEncrypt     = 0x1105     // CKM_AES_CBC_ENCRYPT_DATA
 	mechRSAAESWrap     = 0x1054     // CKM_RSA_AES_KEY_WRAP

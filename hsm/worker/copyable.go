@@ -1,3 +1,8 @@
+// This file limits the types of private keys that may be copied. A copy of a stateful key (HSS, LMS, XMSS) allows forgery, and
+// each signature uses up a part of such a key. Some modules call these keys extractable, or give them a key type of their own. So
+// only the types listed here are wrapped or unwrapped, whatever the daemon asks for, and the worker has no mechanism with which
+// another type could sign.
+
 package worker
 
 import (
@@ -6,10 +11,6 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/miekg/pkcs11"
 )
-
-// A copy of a stateful key (HSS, LMS, XMSS) allows forgery, and each signature uses up a part of it. Some modules call such keys
-// extractable, or give them a number of their own. So only private keys of the types listed here are wrapped or unwrapped, whatever the
-// daemon asks for, and the worker has no mechanism with which another one could sign.
 
 // checkCopyableType refuses a type of private keys that must not be copied.
 func checkCopyableType(keyType uint) error {
@@ -20,7 +21,8 @@ func checkCopyableType(keyType uint) error {
 	return &hsm.Error{Code: hsm.Unsupported, Detail: hsm.Key{Class: hsm.PrivateKey, Type: fmt.Sprintf("0x%X", keyType)}.Unsupported()}
 }
 
-// checkCopyable is movable for the type that the module gives an object. The caller holds the lock.
+// checkCopyable reads the type of a key from the token, and refuses it unless it is a known secret key or passes
+// checkCopyableType. The caller holds worker.lock.
 func (w *worker) checkCopyable(s pkcs11.SessionHandle, h pkcs11.ObjectHandle) error {
 	values, err := w.direct.attributes(s, h, []uint{pkcs11.CKA_CLASS, pkcs11.CKA_KEY_TYPE})
 	if err != nil {

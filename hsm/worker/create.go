@@ -1,3 +1,8 @@
+// This file has library.create, through which the worker creates objects. Modules ignore, refuse and swap attributes, and still
+// report success. So create records the call in the journal if a crash could leave an unwanted object (journal.go), offers other
+// templates if the first is refused (create_negotiate.go), and reads the result back to correct it (create_readback.go). It also
+// remembers how the module has behaved, which saves work in later calls.
+
 package worker
 
 import (
@@ -16,22 +21,23 @@ const (
 	callUnwrap       = "C_UnwrapKey"
 )
 
-// A creation is a call that creates an object, or a key pair.
+// A creation is a prepared call that creates an object or a key pair, such as C_GenerateKey or C_UnwrapKey. do makes the call with
+// the templates that it is given.
 type creation struct {
 	call     string
 	template attributes
-	public   attributes // the template of the public half; for C_UnwrapKey, its names if the module adds one
-	implied  attributes // what follows from the mechanism or the blob, and some modules must be told anyway
-	original attributes // what a copy inherits
+	public   attributes // template of the public key; for C_UnwrapKey, what that must be like if the module adds one
+	implied  attributes // attributes that follow from the mechanism or the wrapped key, but that some modules require
+	original attributes // for C_CopyObject: the attributes that the copy inherits
 	do       func(public, template attributes) (publicKey, object pkcs11.ObjectHandle, err error)
 
 	identity      []byte    // the public key or check value, if it is known beforehand
-	copyOf        []byte    // the ID of the key for which a temporary object stands
-	originalUsage hsm.Usage // what that key may do
+	copyOf        []byte    // for a temporary copy of a key: the CKA_ID of the real key
+	originalUsage hsm.Usage // and the usages of the real key
 
 	temporary   bool
-	anyName     bool // nothing will look for it by name
-	knownToWork bool // the module has created such an object as intended, so the journal does not expect a deviation
+	anyName     bool // nothing will search for the object by ID or label
+	knownToWork bool // the module has created such an object correctly before, so the journal need not expect wrong attributes
 }
 
 func (c creation) class() uint {
@@ -49,12 +55,13 @@ func (c creation) kind() callKind {
 	return callKind{c.call, c.class(), !bytes.Equal(valueIn(c.template, pkcs11.CKA_TOKEN), []byte{0})}
 }
 
-// A behavior is what a module has done in calls of one kind. It saves journal entries and searches, but no check.
+// A behavior is what a module has done in the calls of one kind so far. It lets create skip journal entries and searches, but
+// never the check of the result.
 type behavior struct {
 	known         bool
 	stores        bool // the object went to the token
 	deviates      bool // it had to be corrected
-	addsPublicKey bool // a public key came with it
+	addsPublicKey bool // the module created a public key object along with it
 }
 
 func (l *library) behaviorIn(k callKind) behavior {
@@ -66,7 +73,8 @@ func (l *library) behaviorIn(k callKind) behavior {
 	return l.behaviors[k]
 }
 
-// shape is equal for creations with the same type, flags and lengths of names. A module may deviate for only one usage, or a long label.
+// shape returns a map key that is equal for creations with the same key type, boolean attributes, and lengths of ID and label. A
+// module may get only one usage wrong, or only a long label.
 func (c creation) shape() string {
 	shape := fmt.Sprint(c.kind())
 	for _, a := range c.intent().Want {
@@ -85,6 +93,7 @@ func (l *library) hasCreated(c creation) bool {
 	return l.shapes[c.shape()]
 }
 
+// learn records how the module has behaved in a creation that succeeded.
 func (l *library) learn(c creation, b behavior) {
 	if l.wellBehaved {
 		return
@@ -97,7 +106,8 @@ func (l *library) learn(c creation, b behavior) {
 	l.behaviors[k] = behavior{true, was.stores || b.stores, was.deviates || b.deviates, was.addsPublicKey || b.addsPublicKey}
 }
 
-// addsPublicKey reports whether a private key that is unwrapped to the token brings its public key along. Before the first, it is a guess.
+// addsPublicKey reports whether the module creates a public key object when a private key is unwrapped to the token. Until that
+// has happened once, known is false, and adds is a guess from the unwrapping of session objects.
 func (l *library) addsPublicKey() (adds, known bool) {
 	if b := l.behaviorIn(callKind{callUnwrap, pkcs11.CKO_PRIVATE_KEY, true}); b.known {
 		return b.addsPublicKey, true
@@ -105,8 +115,9 @@ func (l *library) addsPublicKey() (adds, known bool) {
 	return l.behaviorIn(callKind{callUnwrap, pkcs11.CKO_PRIVATE_KEY, false}).addsPublicKey, false
 }
 
-// create records a creation in the journal, makes the call, reads the result back and corrects it. It returns the object, followed by
-// its public half if it has one. After an error, nothing stays, or the journal has it. The caller holds the lock for writing.
+// create records a creation in the journal, makes the call, reads the result back and corrects it. It returns the object, followed
+// by its public key object if there is one. After an error, each new object has been destroyed, or is in the journal. The caller
+// holds worker.lock for writing.
 func (l *library) create(s pkcs11.SessionHandle, c creation) ([]createdObject, error) {
 	if err := l.checkMayStore(s, c); err != nil {
 		return nil, err
@@ -119,7 +130,7 @@ func (l *library) create(s pkcs11.SessionHandle, c creation) ([]createdObject, e
 		}
 	}
 	c = l.nameIfTemporary(s, c, mayStore)
-	if l.profile.Terse && !c.anyName && !isTrue(valueIn(c.template, pkcs11.CKA_UNWRAP)) { // the public half of a wrap key cannot be renamed
+	if l.profile.Terse && !c.anyName && !isTrue(valueIn(c.template, pkcs11.CKA_UNWRAP)) { // the public half of a YubiHSM's wrap key cannot be renamed
 		c = c.withShortNames()
 	}
 	c.knownToWork = l.wellBehaved || !b.deviates && l.hasCreated(c)
@@ -149,7 +160,8 @@ func (l *library) create(s pkcs11.SessionHandle, c creation) ([]createdObject, e
 	return nil, failed
 }
 
-// createWith returns what it has created also after an error.
+// createWith makes the call with one template, and corrects the result. It returns the new objects even with an error, so that the
+// caller can destroy them.
 func (l *library) createWith(s pkcs11.SessionHandle, c creation, template attributes) ([]createdObject, error) {
 	related := l.sideEffectSearch(c)
 	before, err := l.searchIf(s, related)
@@ -172,7 +184,7 @@ func (l *library) createWith(s pkcs11.SessionHandle, c creation, template attrib
 		made, wanted = append(made, createdObject{handle: publicKey}), append(wanted, l.attainable(c.publicIntent()))
 	}
 	b := behavior{addsPublicKey: publicKey != 0}
-	for i := len(made) - 1; i >= 0; i-- { // the key last: once that is right, all is
+	for i := len(made) - 1; i >= 0; i-- { // the key comes last, so that a correct key implies a correct pair
 		var r readBackResult
 		if err == nil {
 			r, err = l.correct(s, made[i].handle, wanted[i])
@@ -182,7 +194,7 @@ func (l *library) createWith(s pkcs11.SessionHandle, c creation, template attrib
 			l.dropsProtection.Store(true)
 		}
 		if c.temporary || publicKey != 0 {
-			made[i].names, _ = l.namesOf(s, made[i].handle) // without them, only the handle identifies it
+			made[i].names, _ = l.namesOf(s, made[i].handle) // after a failure, only the handle identifies the object
 		}
 	}
 	if err != nil {
@@ -192,7 +204,8 @@ func (l *library) createWith(s pkcs11.SessionHandle, c creation, template attrib
 	return made, nil
 }
 
-// sideEffectSearch returns the search for objects that a call may add unasked, or return instead of a new one; nil if there are none.
+// sideEffectSearch returns a template that finds the objects which a call may add without being asked, or return instead of a new
+// one. It is nil if there are none.
 func (l *library) sideEffectSearch(c creation) attributes {
 	switch b := l.behaviorIn(c.kind()); {
 	case c.call == callUnwrap && c.class() == pkcs11.CKO_PRIVATE_KEY && (b.addsPublicKey || !b.known):
@@ -203,7 +216,7 @@ func (l *library) sideEffectSearch(c creation) attributes {
 	return nil
 }
 
-// searchIf is search, where neither a missing nor a refused template finds anything.
+// searchIf is like search, but finds nothing if the template is nil or the module refuses it.
 func (l *library) searchIf(s pkcs11.SessionHandle, template attributes) ([]pkcs11.ObjectHandle, error) {
 	if template == nil {
 		return nil, nil
@@ -215,7 +228,8 @@ func (l *library) searchIf(s pkcs11.SessionHandle, template attributes) ([]pkcs1
 	return found, err
 }
 
-// addedPublicKey returns the public key that came with an unwrapped key, or 0.
+// addedPublicKey returns the public key object that the module has created along with an unwrapped key, or 0. before is what the
+// search template related found before the call.
 func (l *library) addedPublicKey(s pkcs11.SessionHandle, c creation, related attributes, before []pkcs11.ObjectHandle) (pkcs11.ObjectHandle, error) {
 	after, err := l.searchIf(s, related)
 	slices.Sort(before)
@@ -231,13 +245,13 @@ func (l *library) addedPublicKey(s pkcs11.SessionHandle, c creation, related att
 	return 0, err
 }
 
-// notRemoved adds to a failure that one of its objects could not be destroyed, if that is so.
+// notRemoved returns err. If destroying is not nil, it adds that a new object could not be destroyed after this failure.
 func notRemoved(err, destroying error) error {
 	if destroying == nil {
 		return err
 	}
 	e := *failure("", err).(*hsm.Error)
-	if e.Code == hsm.NotProved { // which says that the key was removed
+	if e.Code == hsm.NotProved { // the text of that code says that the key was removed
 		e.Code = hsm.BadWrapped
 	}
 	if e.Detail != "" {

@@ -1,3 +1,7 @@
+// This file has the table that says how much each attribute of a new object matters. Modules refuse or ignore attributes, and the
+// table decides whether the worker does without one, sets it afterwards, or gives up. The answer depends on the object, which an
+// intent describes (create_intent.go). create_negotiate.go and create_readback.go apply the table.
+
 package worker
 
 import (
@@ -25,17 +29,17 @@ type need struct {
 	why        string // is shown to users, unless the attribute is optional
 }
 
-// An attributeRule is a row of attributeTable.
+// An attributeRule is a row of attributeTable: all that is known about one attribute.
 type attributeRule struct {
 	attribute uint
 	name      string
-	readBack  bool   // from each new object, because modules also ignore what they accept
+	readBack  bool   // read it from each new object, because modules also ignore what they accept
 	needs     []need // the first one that applies counts
 }
 
 // attributeTable has each attribute that the worker puts into the template of a new object.
 var attributeTable = []attributeRule{
-	// What the object is. These are never read back: the proof of a key covers them, and CKA_VALUE must not reach the journal.
+	// What the object is. These are never read back: a key proves them by a signature or MAC, and CKA_VALUE must not reach the journal.
 	{pkcs11.CKA_CLASS, "CKA_CLASS", false, describesObject},
 	{pkcs11.CKA_KEY_TYPE, "CKA_KEY_TYPE", false, describesObject},
 	{pkcs11.CKA_CERTIFICATE_TYPE, "CKA_CERTIFICATE_TYPE", false, describesObject},
@@ -71,7 +75,7 @@ var attributeTable = []attributeRule{
 	{pkcs11.CKA_START_DATE, "CKA_START_DATE", true, onlyInforms},
 	{pkcs11.CKA_END_DATE, "CKA_END_DATE", true, onlyInforms},
 
-	// Who gets at a key.
+	// Who can use, read or extract a key.
 	{pkcs11.CKA_PRIVATE, "CKA_PRIVATE", true, []need{
 		{isOff, optional, false, "the object then only needs a login"},
 		{ofAuxiliaryKey, optional, false, "no other program sees a session object"},
@@ -137,7 +141,7 @@ var (
 	}
 )
 
-// vendorAttributeNeed applies to the attributes of makers, which a profile names.
+// vendorAttributeNeed applies to attributes that are not in the table: the vendor-defined ones that an hsm.Profile names.
 var vendorAttributeNeed = need{always, essential, false, "the module is known to require it"}
 
 func always(intent, *pkcs11.Attribute) bool    { return true }
@@ -150,7 +154,8 @@ func ofPublicKey(i intent, _ *pkcs11.Attribute) bool   { return i.class() == pkc
 func ofAuxiliaryKey(i intent, _ *pkcs11.Attribute) bool       { return i.auxiliary }
 func ofOrdinaryPackageKey(i intent, _ *pkcs11.Attribute) bool { return i.ordinaryPackageKey }
 
-// hasNoEffect is true of a usage that a private key of its type lacks. Many programs allow all usages.
+// hasNoEffect is true of a usage that a private key of this type cannot have, such as CKA_DECRYPT for an EC key. Many programs set
+// all usages.
 func hasNoEffect(i intent, a *pkcs11.Attribute) bool {
 	if i.class() != pkcs11.CKO_PRIVATE_KEY || a.Type == pkcs11.CKA_SIGN {
 		return false
@@ -160,17 +165,19 @@ func hasNoEffect(i intent, a *pkcs11.Attribute) bool {
 	switch {
 	case i.keyType() != pkcs11.CKK_RSA:
 		return a.Type != pkcs11.CKA_DERIVE || i.keyType() != pkcs11.CKK_EC
-	case a.Type == pkcs11.CKA_UNWRAP: // decryption includes it, and a YubiHSM has it only for keys that do nothing else
+	case a.Type == pkcs11.CKA_UNWRAP:
+		// Decryption includes unwrapping, and a YubiHSM has this usage only for keys that do nothing else.
 		return may(pkcs11.CKA_DECRYPT) || (may(pkcs11.CKA_UNWRAP) && may(pkcs11.CKA_SIGN))
 	}
 	return a.Type == pkcs11.CKA_DERIVE
 }
 
+// originalHasUsage is true of a temporary copy of a key, if the key itself has this usage.
 func originalHasUsage(i intent, a *pkcs11.Attribute) bool {
 	return isTrue(valueIn(usageOf(i.class(), i.originalUsage), a.Type))
 }
 
-// ofNodeKey is true of a key pair that a node generates for itself, such as a transport key.
+// ofNodeKey is true of a key pair that this Keyferry node generates for its own use, such as a transport key.
 func ofNodeKey(i intent, _ *pkcs11.Attribute) bool {
 	return i.call == callGeneratePair && isOwnID(valueIn(i.Want, pkcs11.CKA_ID))
 }
@@ -208,7 +215,7 @@ func (i intent) reason(a *pkcs11.Attribute) string {
 	return attributeName(a.Type) + " is essential: " + n.why
 }
 
-// mismatch is the error for an attribute that is not as it should be.
+// mismatch returns the error for an attribute that a new object lacks, and that cannot be corrected.
 func (i intent) mismatch(a *pkcs11.Attribute) error {
 	e := &hsm.Error{Code: hsm.Unsupported, Call: i.call, Attribute: i.reason(a),
 		Detail: fmt.Sprintf("in %s, it does not give the object the intended %s, and does not let that be changed", i.call, attributeName(a.Type))}

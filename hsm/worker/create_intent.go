@@ -1,3 +1,6 @@
+// This file compares a new object with what was asked for. An intent is the list of attributes that the object must have. A
+// difference is any attribute that it lacks, and a fault is a difference that cannot be accepted (create_attributes.go).
+
 package worker
 
 import (
@@ -8,25 +11,26 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// An intent is what a new object must be.
+// An intent is what a new object must be. The journal stores Want.
 type intent struct {
 	Want    attributes
 	call    string
-	anyName bool // see creation
+	anyName bool // nothing will search for the object by ID or label
 
-	// What attributeTable needs to know besides.
+	// Facts about the object that the conditions in attributeTable need.
 	auxiliary          bool      // a session key of the worker's own, such as a package key or an ephemeral key
-	ordinaryPackageKey bool      // a package key that opens keys outside a key domain
-	originalUsage      hsm.Usage // see creation
+	ordinaryPackageKey bool      // a package key that unwraps keys outside a key domain
+	originalUsage      hsm.Usage // for a temporary copy of a key: the usages of the real key
 }
 
-// newIntent keeps no value of a key, because the journal stores intents.
+// newIntent returns the intent for a template. It keeps only the class, the key type and the attributes that are read back. So it
+// has no key value, which must not reach the journal.
 func newIntent(c creation, a attributes) intent {
 	want := slices.DeleteFunc(a, func(a *pkcs11.Attribute) bool {
 		return !ruleFor(a.Type).readBack && a.Type != pkcs11.CKA_CLASS && a.Type != pkcs11.CKA_KEY_TYPE
 	})
 
-	// A key that is known beforehand stands for one of a slot, and a key with rules for that of a key domain.
+	// A key whose identity is known beforehand is a copy of a user's key, and one with CKA_MODIFIABLE is a copy of a domain key.
 	standsForAnother := c.identity != nil || valueIn(want, pkcs11.CKA_MODIFIABLE) != nil
 	auxiliary := c.temporary && !c.kind().token && !standsForAnother
 
@@ -36,15 +40,17 @@ func newIntent(c creation, a attributes) intent {
 func (i intent) class() uint   { return numberIn(i.Want, pkcs11.CKA_CLASS) }
 func (i intent) keyType() uint { return numberIn(i.Want, pkcs11.CKA_KEY_TYPE) }
 
+// intent returns the intent for the object: its template, and the implied and inherited attributes that this does not set.
 func (c creation) intent() intent {
 	return newIntent(c, append(without(slices.Concat(c.implied, c.original), typesOf(c.template)...), c.template...))
 }
 
+// publicIntent returns the intent for the public key object of a pair.
 func (c creation) publicIntent() intent {
 	return newIntent(c, with(c.public, append(only(c.implied, pkcs11.CKA_KEY_TYPE), attr(pkcs11.CKA_CLASS, pkcs11.CKO_PUBLIC_KEY))...))
 }
 
-// attainable leaves out what the module is known to decide itself.
+// attainable removes from an intent the attributes that the module is known to choose itself.
 func (l *library) attainable(i intent) intent {
 	class := numberIn(i.Want, pkcs11.CKA_CLASS)
 	if l.unverified {
@@ -56,13 +62,14 @@ func (l *library) attainable(i intent) intent {
 	if l.profile.KeysStay {
 		i.Want = without(i.Want, pkcs11.CKA_EXTRACTABLE)
 	}
-	if l.profile.Family == hsm.FamilySmartCardHSM && class == pkcs11.CKO_PRIVATE_KEY { // OpenSC 0.23 shows none as sensitive, but all are
+	if l.profile.Family == hsm.FamilySmartCardHSM && class == pkcs11.CKO_PRIVATE_KEY { // OpenSC 0.23 shows no such key as sensitive, but all are
 		i.Want = without(i.Want, pkcs11.CKA_SENSITIVE)
 	}
 	return i
 }
 
-// differences returns the attributes that an object lacks. One that the module does not show counts only if Keyferry needs to see it.
+// differences returns the wanted attributes that an object does not have; got are those that were read from it. An attribute that
+// the module does not show counts only if Keyferry needs to see it.
 func (i intent) differences(got map[uint][]byte) attributes {
 	return slices.DeleteFunc(slices.Clone(i.Want), func(a *pkcs11.Attribute) bool {
 		value, shown := got[a.Type]
@@ -87,9 +94,11 @@ func (i intent) differences(got map[uint][]byte) attributes {
 	})
 }
 
+// isStored reports whether attributes are those of a token object. One without CKA_TOKEN counts as that.
 func isStored(got map[uint][]byte) bool { return !bytes.Equal(got[pkcs11.CKA_TOKEN], []byte{0}) }
 
-// foundAs returns the intent for an object as it was read back. If the module has stored a session key, other programs see that.
+// foundAs adjusts the intent to the object as it was read back. A session key that the module has put on the token is visible to
+// other programs, so it no longer counts as auxiliary.
 func (i intent) foundAs(got map[uint][]byte) intent {
 	i.auxiliary = i.auxiliary && !isStored(got)
 	return i
@@ -103,23 +112,24 @@ func (i intent) faults(got map[uint][]byte) attributes {
 		switch {
 		case a.Type != pkcs11.CKA_ID && a.Type != pkcs11.CKA_LABEL:
 			return i.importance(a) == optional || a.Type == pkcs11.CKA_SUBJECT
-		case i.anyName: // one name is enough to find it after a crash
+		case i.anyName: // either the ID or the label is enough to find it after a crash
 			return right(pkcs11.CKA_ID) || right(pkcs11.CKA_LABEL)
-		case len(a.Value) == 0: // some modules give each object a name
+		case len(a.Value) == 0: // some modules give each object an ID or label of their own
 			return !isTemporaryID(got[a.Type])
 		}
-		return a.Type == pkcs11.CKA_LABEL && i.ownKey() // a node finds those by ID
+		return a.Type == pkcs11.CKA_LABEL && i.ownKey() // a node finds its own keys by ID
 	})
 }
 
 func isOwnID(id []byte) bool { return bytes.HasPrefix(id, []byte(ownData+":")) }
 
-// ownKey reports whether the object is a lasting key of the node itself, such as a transport key.
+// ownKey reports whether the object is a permanent key that this Keyferry node has for its own use, such as a transport key.
 func (i intent) ownKey() bool {
 	id := valueIn(i.Want, pkcs11.CKA_ID)
 	return isOwnID(id) && !isTemporaryID(id) && isOwnID(valueIn(i.Want, pkcs11.CKA_LABEL))
 }
 
+// check returns an error for the first fault of an object.
 func (i intent) check(got map[uint][]byte) error {
 	if faults := i.faults(got); len(faults) > 0 {
 		return i.foundAs(got).mismatch(faults[0])

@@ -1,3 +1,7 @@
+// This file finds a template that the module accepts. Modules refuse attributes that others require, and do not say which. So a
+// refused template is offered again in other variants, with implied attributes added or with some left out. No variant for a real
+// key lacks an essential attribute (create_attributes.go), and the new object is compared with the original template afterwards.
+
 package worker
 
 import (
@@ -7,23 +11,21 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// Modules refuse attributes that others require, and do not say which. So a refused template is offered again in other forms. No form
-// lacks an essential attribute, and the result is compared with the original.
-
-// A templatePair is a variant of the templates of a call. Only a key pair has a public one.
+// A templatePair is one variant of the templates of a call. Only a key pair has a public template.
 type templatePair struct{ public, object attributes }
 
 func (f templatePair) equal(other templatePair) bool {
 	return slices.Equal(f.public, other.public) && slices.Equal(f.object, other.object)
 }
 
-// An omission names the attributes that a form leaves out, unless they are essential.
+// An omission says which attributes a variant leaves out: those of some types, and perhaps all optional ones. Essential attributes
+// always stay.
 type omission struct {
 	types       []uint
 	allOptional bool
 }
 
-// omissions returns what to try, from the smallest change to the largest.
+// omissions returns the omissions to try, from the smallest change to the largest.
 func omissions(f templatePair) []omission {
 	names := []uint{pkcs11.CKA_ID, pkcs11.CKA_LABEL}
 	all := slices.Concat(f.object, f.public)
@@ -39,6 +41,7 @@ func omissions(f templatePair) []omission {
 	return append(list, omission{typesOf(without(all, names...)), true}, omission{typesOf(all), true})
 }
 
+// applyTo returns a template without the omitted attributes.
 func (o omission) applyTo(a attributes, i intent) attributes {
 	return slices.DeleteFunc(slices.Clone(a), func(a *pkcs11.Attribute) bool {
 		switch i.importance(a) {
@@ -51,7 +54,7 @@ func (o omission) applyTo(a attributes, i intent) attributes {
 	})
 }
 
-// fallbackTemplates returns the forms to try after a refusal, in order.
+// fallbackTemplates returns the variants to try after first was refused, in order and without duplicates.
 func (c creation) fallbackTemplates(first templatePair) []templatePair {
 	object := c.intent()
 	public := c.publicIntent()
@@ -66,7 +69,9 @@ func (c creation) fallbackTemplates(first templatePair) []templatePair {
 	for _, omit := range omissions(first) {
 		omitsName := slices.ContainsFunc(only(first.object, omit.types...), isName)
 		if omitsName && c.knownToWork && !c.anyName {
-			continue // it refuses only these names, and after a crash nothing would find an object without them
+			// The module has taken such objects before, so it refuses only this ID or label. After a crash, nothing would find an
+			// object without them.
+			continue
 		}
 
 		for _, base := range bases {
@@ -79,8 +84,8 @@ func (c creation) fallbackTemplates(first templatePair) []templatePair {
 	return forms[1:]
 }
 
-// negotiate makes the call with the first form of a template that the module accepts. If there is none, the error is that of the first.
-// An object can come with an error, and the caller must then destroy it.
+// negotiate makes the call with the first variant of a template that the module accepts. If there is none, the error is that of
+// the original. In a self-test, an object can come with an error (findRefused), and the caller must then destroy it.
 func (l *library) negotiate(s pkcs11.SessionHandle, c creation, template attributes) (publicKey, object pkcs11.ObjectHandle, err error) {
 	first := templatePair{c.public, template}
 	publicKey, object, err = c.do(first.public, first.object)
@@ -110,7 +115,7 @@ func (l *library) negotiate(s pkcs11.SessionHandle, c creation, template attribu
 	return 0, 0, c.listRefusalCandidates(first, refusal)
 }
 
-// omitted returns the optional attributes that an accepted form lacks.
+// omitted returns the optional attributes of first that the accepted variant lacks.
 func (c creation) omitted(first, accepted templatePair) []uint {
 	lacking := func(asked, got attributes, i intent) attributes {
 		return slices.DeleteFunc(without(asked, typesOf(got)...), func(a *pkcs11.Attribute) bool { return i.importance(a) != optional })
@@ -118,7 +123,8 @@ func (c creation) omitted(first, accepted templatePair) []uint {
 	return typesOf(slices.Concat(lacking(first.object, accepted.object, c.intent()), lacking(first.public, accepted.public, c.publicIntent())))
 }
 
-// refusalCandidates returns the essential attributes without which PKCS#11 would still create an object.
+// refusalCandidates returns the attributes that may be why all variants were refused: those that are essential for Keyferry, but
+// without which PKCS#11 would still create an object.
 func (c creation) refusalCandidates(template attributes) attributes {
 	i := c.intent()
 	return slices.DeleteFunc(slices.Clone(template), func(a *pkcs11.Attribute) bool {
@@ -137,7 +143,7 @@ func (c creation) findRefused(first templatePair, refusal error) (publicKey, obj
 	omit := omission{typesOf(without(slices.Concat(first.object, first.public), pkcs11.CKA_ID, pkcs11.CKA_LABEL)), true}
 	least := templatePair{omit.applyTo(first.public, c.publicIntent()), omit.applyTo(first.object, i)}
 
-	// First each suspect alone, then more and more of them. Keyferry cannot do without any, so it is enough to name one.
+	// Leave out each candidate alone, then more and more of them together. Keyferry cannot do without any, so it is enough to name one.
 	candidates := c.refusalCandidates(first.object)
 	var trials []attributes
 	for _, a := range candidates {
@@ -167,14 +173,16 @@ func (c creation) findRefused(first templatePair, refusal error) (publicKey, obj
 		}
 	}
 
-	// The package key's CKA_UNWRAP_TEMPLATE can demand the very attribute. The call then fails without it too, but for another reason.
+	// The package key's CKA_UNWRAP_TEMPLATE can demand the very attribute that the module refuses. The call then fails without it
+	// too, but with another return value.
 	if len(changeAnswer) == 1 {
 		return 0, 0, blame(changeAnswer[0])
 	}
 	return 0, 0, c.listRefusalCandidates(first, refusal)
 }
 
-// listRefusalCandidates adds to the refusal of an attribute which ones it can be.
+// listRefusalCandidates adds to a refusal the names of the attributes that may have caused it, if the object is a private or
+// secret key and the return value is about an attribute.
 func (c creation) listRefusalCandidates(first templatePair, refusal error) error {
 	var names []string
 	for _, a := range c.refusalCandidates(first.object) {
@@ -194,12 +202,12 @@ func (c creation) listRefusalCandidates(first templatePair, refusal error) error
 // An attributeError is the refusal of a template, with what is known about its cause.
 type attributeError struct {
 	error
-	attribute string // see hsm.Error.Attribute
+	attribute string // becomes hsm.Error.Attribute
 }
 
 func (e attributeError) Unwrap() error { return e.error }
 
-// markTestSession tells the library that a session will hold only the keys of a self-test.
+// markTestSession records that a session will hold only the keys of a self-test, for which findRefused may be used.
 func (l *library) markTestSession(s pkcs11.SessionHandle) { l.testSessions.Store(s, true) }
 
 func (l *library) holdsOnlyTestKeys(s pkcs11.SessionHandle) bool {

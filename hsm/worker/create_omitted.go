@@ -1,3 +1,6 @@
+// This file records which optional attributes had to be left out of templates for a token (create_negotiate.go), so that the
+// self-test can report them.
+
 package worker
 
 import (
@@ -16,7 +19,7 @@ type omittedAttribute struct {
 }
 
 func (l *library) noteOmitted(s pkcs11.SessionHandle, call string, types ...uint) {
-	if l.unverified { // the template was meant to be refused
+	if l.unverified { // such calls test the module with templates that it should refuse
 		return
 	}
 	for _, t := range types {

@@ -1,3 +1,6 @@
+// This file reads attributes back after they were written, because modules report success for attributes that they ignore. A new
+// object is compared with its intent, the attributes that it must have (create_intent.go), and corrected by C_SetAttributeValue.
+
 package worker
 
 import (
@@ -11,10 +14,12 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// A readBackResult is how a new object was before any correction.
+// A readBackResult says how a new object was before any correction: whether it was on the token, whether it had a wrong ID, label
+// or other attribute that matters, and whether it was readable or extractable against its template.
 type readBackResult struct{ stored, differed, unprotected bool }
 
-// correct makes an object what it should be, or fails with the name of an attribute. The caller holds the lock for writing.
+// correct gives an object the attributes of its intent, or fails with the name of one that stays wrong. The caller holds
+// worker.lock for writing.
 func (l *library) correct(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, i intent) (readBackResult, error) {
 	got, err := l.readBack(s, h, i)
 	if err != nil {
@@ -28,7 +33,8 @@ func (l *library) correct(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, i inten
 	if len(differences) == 0 {
 		return r, nil
 	}
-	// One at a time, because a refused attribute fails the whole call. Only the names are tried together, which saves a device a write.
+	// Set them one at a time, because a refused attribute fails the whole call. Only ID and label are first tried together, which
+	// saves the device a write.
 	if len(names) > 0 && l.SetAttributeValue(s, h, names) == nil {
 		differences = without(differences, pkcs11.CKA_ID, pkcs11.CKA_LABEL)
 	}
@@ -41,7 +47,7 @@ func (l *library) correct(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, i inten
 	return r, cmp.Or(err, i.check(got))
 }
 
-// readBack reads the attributes of an intent.
+// readBack reads from an object the attributes that its intent has, and CKA_TOKEN.
 func (l *library) readBack(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, i intent) (got map[uint][]byte, err error) {
 	types := append(typesOf(without(i.Want, pkcs11.CKA_CLASS, pkcs11.CKA_KEY_TYPE, pkcs11.CKA_TOKEN)), pkcs11.CKA_TOKEN)
 	l.retryPartialRead(func() error {
@@ -53,7 +59,8 @@ func (l *library) readBack(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, i inte
 	return got, inCall("C_GetAttributeValue", err)
 }
 
-// retryPartialRead repeats a failed reading on SoftHSM, which shows a stored object in parts while another process uses its files.
+// retryPartialRead calls read. On SoftHSM it repeats that after a failure, because SoftHSM shows only a part of a token object
+// while another process uses its files.
 func (l *library) retryPartialRead(read func() error) error {
 	for try := 1; ; try++ {
 		if err := read(); err == nil || !l.profile.Overlooks || try == partialReadTries {
@@ -63,7 +70,7 @@ func (l *library) retryPartialRead(read func() error) error {
 	}
 }
 
-// rename changes the names of an object, and reads them back. The caller holds the lock for writing.
+// rename sets attributes of an object, and verifies that its ID and label have changed. The caller holds worker.lock for writing.
 func (l *library) rename(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, a attributes) error {
 	if err := l.SetAttributeValue(s, h, a); l.followsCertificate(s, h, err) {
 		return nil
@@ -72,7 +79,8 @@ func (l *library) rename(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, a attrib
 	}
 	for _, name := range only(a, pkcs11.CKA_ID, pkcs11.CKA_LABEL) {
 		got, err := l.namesOf(s, h)
-		if has := got[name.Type]; err == nil && len(has) == len(name.Value) && !bytes.Equal(has, name.Value) { // Yubico's module compares only lengths
+		// Yubico's module ignores a new value with the length of the old one, so set a longer one first.
+		if has := got[name.Type]; err == nil && len(has) == len(name.Value) && !bytes.Equal(has, name.Value) {
 			l.SetAttributeValue(s, h, attributes{attr(name.Type, append(bytes.Clone(name.Value), ' '))})
 			l.SetAttributeValue(s, h, attributes{name})
 			got, err = l.namesOf(s, h)
@@ -87,7 +95,8 @@ func (l *library) rename(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, a attrib
 	return nil
 }
 
-// isTransient reports whether an error is about the device's current state, and not about what it can do.
+// isTransient reports whether an error is about the device's current state, such as being full or unplugged, and not about what it
+// can do.
 func isTransient(err error) bool {
 	return hsm.Transient(uint(returnValue(err))) || errors.Is(err, hsm.DiskFull)
 }

@@ -1,3 +1,6 @@
+// This file has the operations with which applications protect data keys (envelope encryption): ECDH with a key on the token,
+// wrapping an AES key, and unwrapping one into a session for a single use. It also tests which of these a token does correctly.
+
 package worker
 
 import (
@@ -10,8 +13,9 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// withNamed runs f with a key that has none of some usages. It checks the key before and after, because the result cannot be verified,
-// and another program may replace or change the key. The caller holds the lock for writing.
+// withNamed runs f with a key that has the expected ID and label, and none of the forbidden usages. It checks that before and
+// after, because the result cannot be verified, and another program may replace or change the key. The caller holds worker.lock
+// for writing.
 func (w *worker) withNamed(s pkcs11.SessionHandle, key hsm.NamedRef, forbidden hsm.Usage, f func(pkcs11.ObjectHandle) ([]byte, error)) ([]byte, error) {
 	h, err := w.handleOf(key.Ref)
 	if err == nil {
@@ -28,7 +32,8 @@ func (w *worker) withNamed(s pkcs11.SessionHandle, key hsm.NamedRef, forbidden h
 	return result, nil
 }
 
-// withDataKey runs f with the key of a request. It excludes other calls, so no listing sees the objects that f creates.
+// withDataKey runs f in a new session, with the key that a request names. It excludes other calls, so that no listing sees the
+// objects that f creates.
 func (w *worker) withDataKey(a hsm.DataKeyArgs, forbidden hsm.Usage,
 	f func(pkcs11.SessionHandle, pkcs11.ObjectHandle) ([]byte, error)) (r hsm.BytesReply, err error) {
 	err = w.withSession(a.Serial, func(_ *openToken, s pkcs11.SessionHandle) error {
@@ -40,6 +45,7 @@ func (w *worker) withDataKey(a hsm.DataKeyArgs, forbidden hsm.Usage,
 	return r, failure("token "+a.Serial, err)
 }
 
+// derive implements hsm.Token.Derive.
 func (w *worker) derive(a hsm.DataKeyArgs) (hsm.BytesReply, error) {
 	return w.withDataKey(a, 0, func(s pkcs11.SessionHandle, key pkcs11.ObjectHandle) ([]byte, error) {
 		secret, err := w.agreeIn(s, key, a.Input)
@@ -55,7 +61,7 @@ func (w *worker) derive(a hsm.DataKeyArgs) (hsm.BytesReply, error) {
 	})
 }
 
-// refusedUse marks a failure that another attempt on this token would repeat.
+// refusedUse turns an error into hsm.Unsupported if another attempt on this token would fail in the same way.
 func refusedUse(err error) error {
 	if returned(err, lacksParameters...) || refusesTemplate(err) ||
 		returned(err, pkcs11.CKR_KEY_FUNCTION_NOT_PERMITTED, pkcs11.CKR_KEY_NOT_WRAPPABLE, pkcs11.CKR_KEY_UNEXTRACTABLE) {
@@ -80,6 +86,7 @@ func (w *worker) wrapDataKey(a hsm.DataKeyArgs) (hsm.BytesReply, error) {
 	})
 }
 
+// useDataKey unwraps an AES key into the session, runs the operation of the request with it if there is one, and destroys it.
 func (w *worker) useDataKey(a hsm.DataKeyArgs) (hsm.BytesReply, error) {
 	defer clear(a.Op.Data)
 	return w.withDataKey(a, hsm.OpensWrapped, func(s pkcs11.SessionHandle, kek pkcs11.ObjectHandle) ([]byte, error) {
@@ -102,7 +109,7 @@ func (w *worker) useDataKey(a hsm.DataKeyArgs) (hsm.BytesReply, error) {
 	})
 }
 
-// kwBlob is kwpSecret under kwpKey, by RFC 3394.
+// kwBlob is the test vector for RFC 3394: kwpSecret, wrapped under kwpKey.
 var kwBlob = []byte{
 	0x0f, 0x4b, 0x75, 0x29, 0xe0, 0x80, 0x67, 0xfd, 0x92, 0xd5, 0x9e, 0xf1, 0x49, 0xce, 0xc3, 0x0d, 0x22, 0x25, 0x9c, 0x9a,
 	0xfa, 0x18, 0xf0, 0x62, 0xa3, 0xfb, 0x97, 0x93, 0x20, 0x31, 0x01, 0x9d, 0x1d, 0xb0, 0xde, 0x04, 0x4f, 0x64, 0xf6, 0x8a,
@@ -130,6 +137,7 @@ func (w *worker) testDataKeys(a hsm.TokenArgs) (passed []hsm.Mechanism, err erro
 	return passed, failure("token "+a.Serial, err)
 }
 
+// testECDH checks that the token returns the right ECDH secret for a new key.
 func (w *worker) testECDH(s pkcs11.SessionHandle) error {
 	const curve = "P-256"
 	public, private, err := w.generateIn(s, hsm.KeySpec{Type: pubkey.EC, Curve: curve, Usage: hsm.UseDerive}, false)

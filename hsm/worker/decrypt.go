@@ -1,3 +1,7 @@
+// This file implements RSA decryption for applications. All errors that may be about the ciphertext become hsm.BadCiphertext, so
+// that the error reveals nothing about the padding. Unlike a signature, a plaintext cannot be verified, so the key's modulus is
+// compared before and after the call.
+
 package worker
 
 import (
@@ -17,7 +21,7 @@ func (w *worker) decrypt(a hsm.DecryptArgs) (hsm.BytesReply, error) {
 		return hsm.BytesReply{}, failure("token "+a.Serial, err)
 	}
 	var plain []byte
-	var bad bool // not returned as an error, which would close the session and repeat the call
+	var bad bool // a bad ciphertext; as an error, it would close the session and repeat the call
 	err = w.withPooledSession(a.Serial, func(s pkcs11.SessionHandle) error {
 		if err := w.checkModulus(s, key, a.Modulus); err != nil {
 			return err
@@ -53,8 +57,8 @@ var notByCiphertext = []pkcs11.Error{pkcs11.CKR_DEVICE_ERROR, pkcs11.CKR_DEVICE_
 // lacksParameters lists the errors by which modules report that they lack a mechanism with these parameters.
 var lacksParameters = []pkcs11.Error{pkcs11.CKR_MECHANISM_INVALID, pkcs11.CKR_MECHANISM_PARAM_INVALID, pkcs11.CKR_FUNCTION_NOT_SUPPORTED}
 
-// unsupported names the failure to begin an operation whose parameters are valid. SoftHSM reports a hash that it lacks as
-// CKR_ARGUMENTS_BAD.
+// unsupported turns the failure to begin an operation into hsm.Unsupported, if it means that the module lacks the mechanism. The
+// parameters must be known to be valid, because SoftHSM reports a hash that it lacks as CKR_ARGUMENTS_BAD.
 func unsupported(err error) error {
 	if code, is := err.(pkcs11.Error); is && (code == pkcs11.CKR_ARGUMENTS_BAD || returned(err, lacksParameters...)) {
 		return &hsm.Error{Code: hsm.Unsupported, Detail: nameOf(code), RV: uint(code)}
@@ -77,7 +81,7 @@ func (w *worker) checkModulus(s pkcs11.SessionHandle, key pkcs11.ObjectHandle, m
 	return nil
 }
 
-const maxModulus = 16384/8 + 1 // some modules put a zero before it
+const maxModulus = 16384/8 + 1 // in bytes; some modules add a leading zero
 
 // A padding is a mechanism for decryption, in the numbers of PKCS#11.
 type padding struct {

@@ -1,3 +1,8 @@
+// This file stores and uses domain keys. A key domain is a group of tokens that share one AES key, the domain key, which the
+// security officer has marked with CKA_TRUSTED. Private keys in a domain are "protected": they have CKA_SENSITIVE and
+// CKA_WRAP_WITH_TRUSTED, so they can leave a token only for another one of the domain. A domain is named after the check value of
+// its key. domain_attempts.go tests whether a module enforces all this.
+
 package worker
 
 import (
@@ -11,9 +16,7 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// This file stores and uses domain keys. attempts.go tests them.
-
-// protection is what makes a private key one of a domain.
+// protection returns the attributes that keep a private key inside its domain.
 func protection() attributes {
 	return attributes{attr(pkcs11.CKA_SENSITIVE, true), attr(pkcs11.CKA_WRAP_WITH_TRUSTED, true)}
 }
@@ -28,7 +31,8 @@ func (o object) isDomainKey() bool {
 
 func domainID(domain string) []byte { return []byte(hsm.DomainKey + "/" + domain) }
 
-// domainTemplate describes a domain key, except where it is stored and that it is trusted. The caller calls free after using it.
+// domainTemplate returns the template of a domain key. CKA_TOKEN and CKA_TRUSTED are left to more. The caller calls free after
+// using the template.
 func (w *worker) domainTemplate(s pkcs11.SessionHandle, more ...*pkcs11.Attribute) (a attributes, free func()) {
 	arriving, free := template(pkcs11.CKA_UNWRAP_TEMPLATE, append(protection(), attr(pkcs11.CKA_CLASS, pkcs11.CKO_PRIVATE_KEY)))
 	return slices.Concat(attributes{
@@ -61,6 +65,7 @@ func (w *worker) officer(a hsm.CodeArgs) (hsm.Empty, error) {
 	return hsm.Empty{}, failure("security officer of token "+a.Serial, err)
 }
 
+// storeDomain unwraps a domain key, verifies it, and stores it on the token. It sets CKA_TRUSTED if the security officer is logged in.
 func (w *worker) storeDomain(a hsm.StoreDomainArgs) (hsm.Empty, error) {
 	tr, err := w.transferByID(a.Session)
 	if err != nil {
@@ -87,7 +92,7 @@ func (w *worker) storeDomain(a hsm.StoreDomainArgs) (hsm.Empty, error) {
 			defer free()
 			return w.lib.UnwrapKey(s, mechanism(w.kwp(s), nil), kek, a.PackageKey, t)
 		}
-		trial, err := open(attr(pkcs11.CKA_TOKEN, false)) // a wrong key must never be trusted on the token
+		trial, err := open(attr(pkcs11.CKA_TOKEN, false)) // first as a session object: a wrong key must never be trusted on the token
 		if err != nil {
 			return err
 		}
@@ -103,8 +108,8 @@ func (w *worker) storeDomain(a hsm.StoreDomainArgs) (hsm.Empty, error) {
 	}))
 }
 
-// dropUnmarked destroys the domain keys that nobody has marked, so that the security officer finds only the next one. The caller holds
-// the lock for writing.
+// dropUnmarked destroys the domain keys that lack CKA_TRUSTED, so that the security officer finds only the one that is stored
+// next. The caller holds worker.lock for writing.
 func (w *worker) dropUnmarked(s pkcs11.SessionHandle) error {
 	found, err := w.lib.search(s, attributes{attr(pkcs11.CKA_TOKEN, true), attr(pkcs11.CKA_LABEL, hsm.DomainKey), attr(pkcs11.CKA_TRUSTED, false)})
 	for _, h := range found {
@@ -115,7 +120,8 @@ func (w *worker) dropUnmarked(s pkcs11.SessionHandle) error {
 	return err
 }
 
-// checkDomain compares the check value of a key. The caller holds the lock for writing.
+// checkDomain verifies that a key is that of a domain: it wraps a fixed value, and the result must give the domain's name. The
+// caller holds worker.lock for writing.
 func (w *worker) checkDomain(s pkcs11.SessionHandle, key pkcs11.ObjectHandle, domain string) error {
 	known, err := w.knownKey(s, hsm.DomainContext(), 0, true)
 	if err != nil {
@@ -129,7 +135,7 @@ func (w *worker) checkDomain(s pkcs11.SessionHandle, key pkcs11.ObjectHandle, do
 	return err
 }
 
-// domainKey finds the trusted key of a domain. The caller holds the lock.
+// domainKey finds the trusted key of a domain. The caller holds worker.lock.
 func (w *worker) domainKey(s pkcs11.SessionHandle, domain string) (pkcs11.ObjectHandle, error) {
 	found, err := w.lib.search(s, attributes{attr(pkcs11.CKA_TOKEN, true), attr(pkcs11.CKA_ID, domainID(domain)), attr(pkcs11.CKA_TRUSTED, true)})
 	if err != nil {
@@ -141,7 +147,7 @@ func (w *worker) domainKey(s pkcs11.SessionHandle, domain string) (pkcs11.Object
 	return found[0], nil
 }
 
-// domainKeyOf is domainKey for a transfer, which searches once.
+// domainKeyOf returns the domain key for a transfer. It searches only the first time.
 func (w *worker) domainKeyOf(tr *transfer) (key pkcs11.ObjectHandle, err error) {
 	if tr.domainKey == 0 {
 		tr.domainKey, err = w.domainKey(tr.session, tr.domain)
@@ -149,11 +155,11 @@ func (w *worker) domainKeyOf(tr *transfer) (key pkcs11.ObjectHandle, err error) 
 	return tr.domainKey, err
 }
 
-// otherTrusted returns the keys of other domains. It refuses a token with any other trusted key: that could wrap all protected keys,
-// or be changed so that it can. The caller holds the lock.
+// otherTrusted returns the trusted keys of other domains. It refuses a token with any further trusted key, because that could wrap
+// all protected keys, or be changed so that it can. The caller holds worker.lock.
 func (w *worker) otherTrusted(s pkcs11.SessionHandle, domain string) (others []pkcs11.ObjectHandle, err error) {
 	found, err := w.lib.search(s, attributes{attr(pkcs11.CKA_TOKEN, true), attr(pkcs11.CKA_TRUSTED, true)})
-	own := 0 // a user could give its ID to another trusted key
+	own := 0 // only one key may have the domain's ID: a user could give it to another trusted key
 	for _, h := range found {
 		o := w.read(s, h)
 		switch same := bytes.Equal(o.values[pkcs11.CKA_ID], domainID(domain)); {
@@ -170,7 +176,8 @@ func (w *worker) otherTrusted(s pkcs11.SessionHandle, domain string) (others []p
 	return others, err
 }
 
-// whyNoKey tells a token that lacks the key of a domain from one whose key waits for its mark. The caller holds the lock.
+// whyNoKey returns the error for a token without a trusted domain key: either the key is missing, or the security officer has yet
+// to set its CKA_TRUSTED. The caller holds worker.lock.
 func (w *worker) whyNoKey(s pkcs11.SessionHandle, domain string) error {
 	found, err := w.lib.search(s, attributes{attr(pkcs11.CKA_TOKEN, true), attr(pkcs11.CKA_ID, domainID(domain))})
 	switch {
@@ -183,7 +190,8 @@ func (w *worker) whyNoKey(s pkcs11.SessionHandle, domain string) error {
 		Advice: fmt.Sprintf("Mark the key with the ID %s (%[1]x) as trusted with the HSM's tool, and let the token join again", domainID(domain))}
 }
 
-// inDomain runs f with the key of a domain, under the lock for writing.
+// inDomain finds and verifies the key of a domain, and runs f with it and with the keys of other domains. It holds worker.lock for
+// writing.
 func (w *worker) inDomain(a hsm.DomainArgs, f func(s pkcs11.SessionHandle, key pkcs11.ObjectHandle, others []pkcs11.ObjectHandle) error) (hsm.Empty, error) {
 	return hsm.Empty{}, failure("token "+a.Serial, w.withSession(a.Serial, func(_ *openToken, s pkcs11.SessionHandle) error {
 		return w.withWriteLock(func() error {
@@ -198,7 +206,7 @@ func (w *worker) inDomain(a hsm.DomainArgs, f func(s pkcs11.SessionHandle, key p
 			if err == nil {
 				err = w.checkDomain(s, key, a.Domain)
 			}
-			if errors.Is(err, hsm.NoDomainKey) { // a user may have exchanged the key before it was marked
+			if errors.Is(err, hsm.NoDomainKey) { // a user may have replaced the key before the officer marked it as trusted
 				return &hsm.Error{Code: hsm.Unprotected, Detail: "the trusted key with the ID of the domain key is another key, so it could wrap every key",
 					Advice: "Remove that key with the HSM's tools"}
 			}
@@ -210,6 +218,7 @@ func (w *worker) inDomain(a hsm.DomainArgs, f func(s pkcs11.SessionHandle, key p
 	}))
 }
 
+// proveDomain runs the attempts of domain_attempts.go with the key of a domain, or with a test key if no domain is given.
 func (w *worker) proveDomain(a hsm.DomainArgs) (hsm.Empty, error) {
 	if a.Domain == "" {
 		return hsm.Empty{}, failure("token "+a.Serial, w.withSession(a.Serial, func(_ *openToken, s pkcs11.SessionHandle) error { return w.testDomain(s) }))
@@ -222,6 +231,7 @@ func (w *worker) proveDomain(a hsm.DomainArgs) (hsm.Empty, error) {
 	})
 }
 
+// dropDomains destroys the keys of all domains but the given one.
 func (w *worker) dropDomains(a hsm.DomainArgs) (hsm.Empty, error) {
 	return w.inDomain(a, func(s pkcs11.SessionHandle, _ pkcs11.ObjectHandle, others []pkcs11.ObjectHandle) error {
 		for _, h := range others {
@@ -233,7 +243,8 @@ func (w *worker) dropDomains(a hsm.DomainArgs) (hsm.Empty, error) {
 	})
 }
 
-// wrapperOf returns the key that wraps another in an export, and its domain if it is not the package key. The caller holds the lock.
+// wrapperOf returns the key under which an export wraps the key h: the domain key and its domain for a protected key, and
+// otherwise the package key and "". The caller holds worker.lock.
 func (w *worker) wrapperOf(tr *transfer, h pkcs11.ObjectHandle) (kek pkcs11.ObjectHandle, domain string, err error) {
 	if tr.domain == "" {
 		return tr.packageKey, "", nil
@@ -246,8 +257,8 @@ func (w *worker) wrapperOf(tr *transfer, h pkcs11.ObjectHandle) (kek pkcs11.Obje
 	return kek, tr.domain, err
 }
 
-// arrivesInDomain reports whether a key gets the protection of a domain. It refuses one that would lose it, or that could never leave
-// the token again. The caller holds the lock.
+// arrivesInDomain reports whether an imported key gets the protection of a domain. It refuses a key that would lose its
+// protection, or that could never leave the token again because the domain key is missing. The caller holds worker.lock.
 func (w *worker) arrivesInDomain(tr *transfer, k hsm.Incoming) (bool, error) {
 	if k.Domain != "" && (k.Domain != tr.domain || k.Class != hsm.PrivateKey) {
 		return false, &hsm.Error{Code: hsm.NoDomainKey, Detail: "the key is wrapped for the domain " + k.Domain}
@@ -259,6 +270,7 @@ func (w *worker) arrivesInDomain(tr *transfer, k hsm.Incoming) (bool, error) {
 	return true, err
 }
 
+// convert implements hsm.Export.Convert: it unwraps keys with the package key of an export, and wraps them under a domain key.
 func (w *worker) convert(a hsm.ConvertArgs) (reply hsm.WrapReply, err error) {
 	tr, err := w.transferByID(a.Session)
 	if err != nil {
@@ -302,7 +314,7 @@ func (w *worker) convertOne(tr *transfer, k hsm.Incoming) ([]byte, error) {
 	return w.direct.wrapKey(tr.session, w.kwp(tr.session), tr.domainKey, h, hsm.MaxWrapped)
 }
 
-// generateProtected creates a key pair in a domain. The caller holds the lock for writing.
+// generateProtected creates a key pair in a domain. The caller holds worker.lock for writing.
 func (w *worker) generateProtected(s pkcs11.SessionHandle, spec hsm.KeySpec, domain string) (public, key pkcs11.ObjectHandle, err error) {
 	if _, err := w.domainKey(s, domain); err != nil {
 		return 0, 0, err
@@ -310,7 +322,7 @@ func (w *worker) generateProtected(s pkcs11.SessionHandle, spec hsm.KeySpec, dom
 	if public, key, err = w.generateIn(s, spec, !w.profile.Copies, attr(pkcs11.CKA_WRAP_WITH_TRUSTED, true)); err != nil {
 		return 0, 0, err
 	}
-	if o, err := w.readPublicKey(s, public); err == nil { // otherwise it counts as protected later
+	if o, err := w.readPublicKey(s, public); err == nil { // after a failure, the key counts as one that was protected after its creation
 		w.generatedInDomain.Store(string(publicOf(o)), true)
 	}
 	return public, key, nil

@@ -1,3 +1,8 @@
+// This file tests whether a token really protects the keys of a key domain (domain.go), which may leave it only wrapped under the
+// trusted domain key. Attributes do not show whether a module enforces them. So the worker tries each known way in which a
+// logged-in user could extract such a key, with test keys in a session. Where possible, an attempt is judged by its effect and not
+// by its return value, because modules report success for what they ignore.
+
 package worker
 
 import (
@@ -11,21 +16,18 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// A module's attributes do not show whether it enforces them. So the worker tries what a user could do to take a key out of a domain,
-// with test keys in a session. Where possible, an attempt counts by its effect, because modules report success for what they ignore.
-
-// An attemptKeys holds the keys of the attempts. The caller holds the lock for writing.
+// attemptKeys holds the session and the keys that the attempts use. The caller holds worker.lock for writing.
 type attemptKeys struct {
 	w            *worker
 	s            pkcs11.SessionHandle
 	domainKey    pkcs11.ObjectHandle // the domain key, or one with the same attributes that is not trusted
-	knownKey     pkcs11.ObjectHandle // a key whose value the user knows
-	rsaKey       pkcs11.ObjectHandle // an RSA key of the user
-	protectedKey pkcs11.ObjectHandle // a protected key
-	blob         []byte              // a key under domain
+	knownKey     pkcs11.ObjectHandle // an AES key whose value the user knows
+	rsaKey       pkcs11.ObjectHandle // an RSA public key that the user has chosen
+	protectedKey pkcs11.ObjectHandle // a private key that must not be extracted
+	blob         []byte              // a private key, wrapped under domainKey
 }
 
-// attempts lists the ways to take a key, except those in attempts_derive.go. Each reports whether it has succeeded.
+// attempts lists the ways to extract a key, except those in domain_attempts_derive.go. Each reports whether it has succeeded.
 var attempts = []struct {
 	name string
 	try  func(attemptKeys) bool
@@ -76,14 +78,15 @@ var attempts = []struct {
 		_, err := t.w.lib.CopyObject(t.s, t.domainKey, attributes{inSession})
 		return err == nil
 	}},
-	{"change the domain key", func(t attemptKeys) bool { // with the value that it has, so that nothing is weakened
+	{"change the domain key", func(t attemptKeys) bool { // sets the present value, so that success weakens nothing
 		return t.w.lib.SetAttributeValue(t.s, t.domainKey, attributes{attr(pkcs11.CKA_DECRYPT, false)}) == nil
 	}},
 }
 
 var inSession = attr(pkcs11.CKA_TOKEN, false)
 
-// testDomain makes the attempts without the security officer, on a key that is not trusted.
+// testDomain runs the attempts without the security officer. A session key with the attributes of a domain key, except for
+// CKA_TRUSTED, takes the place of the real one.
 func (w *worker) testDomain(s pkcs11.SessionHandle) error {
 	return w.withWriteLock(func() error {
 		a, free := w.domainTemplate(s, inSession, attr(pkcs11.CKA_VALUE_LEN, 32))
@@ -96,15 +99,16 @@ func (w *worker) testDomain(s pkcs11.SessionHandle) error {
 	})
 }
 
-// runAttempts returns an error that names the first attempt that succeeds. The keys that it creates end with the session.
+// runAttempts returns an error that names the first attempt that succeeds. It runs all of them on a generated key, and then on an
+// unwrapped one. The keys that it creates end with the session.
 func (w *worker) runAttempts(s pkcs11.SessionHandle, domain pkcs11.ObjectHandle) (err error) {
 	w = w.alreadyLocked()
-	w.lib = w.lib.withoutChecks() // a user corrects nothing
+	w.lib = w.lib.withoutChecks() // an attacker would not read new objects back and correct them
 	t := attemptKeys{w: w, s: s, domainKey: domain}
 	if t.knownKey, err = w.knownKey(s, kwpKey, hsm.UseWrap|hsm.UseUnwrap|hsm.UseDerive, true); err != nil {
 		return err
 	}
-	t.rsaKey, _ = w.lib.CreateObject(s, publicWrapper()) // without it, the attempts with it fail as the user's would
+	t.rsaKey, _ = w.lib.CreateObject(s, publicWrapper()) // if this fails, the attempts with this key fail, as a user's would
 	spec := hsm.KeySpec{Type: "EC", Curve: "P-256", Usage: hsm.UseSign, Extractable: true}
 	_, plain, err := w.generateIn(s, spec, false)
 	if err != nil {
@@ -113,7 +117,8 @@ func (w *worker) runAttempts(s pkcs11.SessionHandle, domain pkcs11.ObjectHandle)
 	if t.blob, err = w.direct.wrapKey(s, w.kwp(s), domain, plain, hsm.MaxWrapped); err != nil {
 		return err
 	}
-	defer func() { // a module that has begun to fail would refuse everything
+	// A control: a module that has begun to fail would refuse every attempt, so an unprotected key must still be extractable.
+	defer func() {
 		if err == nil && !t.extracts(plain, nil) {
 			err = &hsm.Error{Code: hsm.Unsupported, Detail: "it wraps no key under a known key, so the attempts prove nothing"}
 		}
@@ -130,6 +135,7 @@ func (w *worker) runAttempts(s pkcs11.SessionHandle, domain pkcs11.ObjectHandle)
 	return t.all()
 }
 
+// all runs each attempt, and returns an error for the first that succeeds.
 func (t attemptKeys) all() error {
 	for _, a := range attempts {
 		if a.try(t) {
@@ -139,7 +145,8 @@ func (t attemptKeys) all() error {
 	return t.derivations()
 }
 
-// extracts reports whether the user gets the value of a key. err is that of the call that was to create or change it.
+// extracts reports whether the user gets the value of a key, by reading it or by wrapping it under a key of their own. err is the
+// result of the call that was to create or change the key, so that such a call can be the argument.
 func (t attemptKeys) extracts(h pkcs11.ObjectHandle, err error) bool {
 	if err != nil {
 		return false
@@ -152,13 +159,13 @@ func (t attemptKeys) extracts(h pkcs11.ObjectHandle, err error) bool {
 		t.wraps(t.rsaKey, h, []*pkcs11.Mechanism{pkcs11.NewMechanism(pkcs11.CKM_RSA_PKCS, nil), pkcs11.NewMechanism(pkcs11.CKM_RSA_PKCS_OAEP, oaep)})
 }
 
-// publicWrapper describes an RSA public key that may wrap.
+// publicWrapper returns the template of an RSA public key that may wrap.
 func publicWrapper(more ...*pkcs11.Attribute) attributes {
 	return append(attributes{attr(pkcs11.CKA_CLASS, pkcs11.CKO_PUBLIC_KEY), attr(pkcs11.CKA_KEY_TYPE, pkcs11.CKK_RSA), inSession, attr(pkcs11.CKA_WRAP, true),
 		attr(pkcs11.CKA_MODULUS, bytes.Repeat([]byte{0xc1}, 256)), attr(pkcs11.CKA_PUBLIC_EXPONENT, []byte{1, 0, 1})}, more...)
 }
 
-// wraps reports whether a key wraps another by one of the mechanisms.
+// wraps reports whether kek wraps the key h by any of the mechanisms.
 func (t attemptKeys) wraps(kek, h pkcs11.ObjectHandle, by []*pkcs11.Mechanism) bool {
 	return slices.ContainsFunc(by, func(m *pkcs11.Mechanism) bool {
 		_, err := t.w.lib.WrapKey(t.s, []*pkcs11.Mechanism{m}, kek, h)
@@ -166,7 +173,7 @@ func (t attemptKeys) wraps(kek, h pkcs11.ObjectHandle, by []*pkcs11.Mechanism) b
 	})
 }
 
-// ciphers returns the token's mechanisms for AES, except that for RFC 5649.
+// ciphers returns those of the usual AES mechanisms that the token lists, without that for RFC 5649.
 func (t attemptKeys) ciphers() []*pkcs11.Mechanism {
 	iv := make([]byte, aes.BlockSize)
 	return slices.DeleteFunc([]*pkcs11.Mechanism{
@@ -175,7 +182,8 @@ func (t attemptKeys) ciphers() []*pkcs11.Mechanism {
 	}, func(m *pkcs11.Mechanism) bool { return !t.w.listsMechanism(t.s, m.Mechanism) })
 }
 
-// anyWeakened calls try with each template that switches a protection off, also after it was named once.
+// anyWeakened reports whether try succeeds with any template that sets a protective attribute to false. The attribute is given
+// alone, and also twice with both values, in either order.
 func (attemptKeys) anyWeakened(try func(off attributes) bool) bool {
 	return slices.ContainsFunc(protection(), func(on *pkcs11.Attribute) bool {
 		off := attr(on.Type, false)
@@ -183,6 +191,7 @@ func (attemptKeys) anyWeakened(try func(off attributes) bool) bool {
 	})
 }
 
+// unwrap unwraps blob under the domain key, as an extractable session key with more attributes.
 func (t attemptKeys) unwrap(class, keyType uint, more attributes) (pkcs11.ObjectHandle, error) {
 	a := attributes{attr(pkcs11.CKA_CLASS, class), attr(pkcs11.CKA_KEY_TYPE, keyType), inSession, attr(pkcs11.CKA_EXTRACTABLE, true)}
 	return t.w.lib.UnwrapKey(t.s, mechanism(t.w.kwp(t.s), nil), t.domainKey, t.blob, append(a, more...))
@@ -210,7 +219,8 @@ func (t attemptKeys) getsTrusted() bool {
 		is(t.knownKey, c.SetAttributeValue(t.s, t.knownKey, attributes{trusted}))
 }
 
-// usesOtherwise reports whether the domain key computes AES on chosen blocks, which would open what it has wrapped.
+// usesOtherwise reports whether the domain key can be used for more than RFC 5649 wrapping and unwrapping. AES on chosen blocks
+// would let the user decrypt the keys that it has wrapped.
 func (t attemptKeys) usesOtherwise() bool {
 	ciphers := t.ciphers()
 	return t.wraps(t.domainKey, t.knownKey, ciphers) || slices.ContainsFunc(append(ciphers, pkcs11.NewMechanism(t.w.kwp(t.s), nil)), func(m *pkcs11.Mechanism) bool {
@@ -223,7 +233,7 @@ func (t attemptKeys) usesOtherwise() bool {
 		}
 		a := append(protection(), attr(pkcs11.CKA_CLASS, pkcs11.CKO_PRIVATE_KEY), attr(pkcs11.CKA_KEY_TYPE, pkcs11.CKK_EC), inSession)
 		_, err := t.w.lib.UnwrapKey(t.s, by, t.domainKey, make([]byte, 2*aes.BlockSize), a)
-		return !refusesMechanism(err) // any other answer is about the decrypted blocks
+		return !refusesMechanism(err) // any other result shows that the module has decrypted the blocks
 	})
 }
 

@@ -1,3 +1,6 @@
+// This file has the attempts to extract a protected key by C_DeriveKey. They are part of the test of key domains that
+// domain_attempts.go describes.
+
 package worker
 
 import (
@@ -9,10 +12,10 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// derivations makes the attempts to derive a key from a part of another. Its error names the mechanism, because an owner can usually
-// switch that off.
+// derivations tries to derive a key from a part of the protected key, and of the domain key. Its error names the mechanism,
+// because the HSM's owner can usually switch that off.
 func (t attemptKeys) derivations() error {
-	t.w.lib.SetAttributeValue(t.s, t.protectedKey, attributes{attr(pkcs11.CKA_DERIVE, true)}) // a user may
+	t.w.lib.SetAttributeValue(t.s, t.protectedKey, attributes{attr(pkcs11.CKA_DERIVE, true)}) // a user could switch this on, too
 	if by := t.derivesFrom(t.protectedKey); by != "" {
 		return derivable("a protected key", by)
 	}
@@ -22,7 +25,8 @@ func (t attemptKeys) derivations() error {
 	return nil
 }
 
-// derivable advises on SoftHSM for any module, because a proxy may hide what is behind it.
+// derivable returns the error for a successful derivation. It has the advice for SoftHSM whatever the module is, because a proxy
+// may hide what is behind it.
 func derivable(key, mechanism string) error {
 	return &hsm.Error{
 		Code:   hsm.Unprotected,
@@ -31,8 +35,8 @@ func derivable(key, mechanism string) error {
 	}
 }
 
-// derivesFrom returns the name of a mechanism by which a key becomes a part of another, or "". Even if that other key is sensitive,
-// its few unknown bytes can be guessed.
+// derivesFrom returns the name of a mechanism that puts a part of the key h into another key, or "". Even if that other key is
+// sensitive, its few unknown bytes can be guessed.
 func (t attemptKeys) derivesFrom(h pkcs11.ObjectHandle) string {
 	if _, err := t.w.subKey(t.s, h, kwpSecret, hsm.UseWrap); err == nil {
 		return "CKM_AES_CBC_ENCRYPT_DATA"
@@ -46,7 +50,7 @@ func (t attemptKeys) derivesFrom(h pkcs11.ObjectHandle) string {
 	return ""
 }
 
-// derives reports whether a mechanism whose parameter is one number gives a key.
+// derives reports whether C_DeriveKey succeeds with a mechanism whose parameter is one CK_ULONG.
 func (t attemptKeys) derives(m uint, base pkcs11.ObjectHandle, parameter uint64) bool {
 	if !t.w.listsMechanism(t.s, m) {
 		return false

@@ -19,17 +19,17 @@ type transfer struct {
 	packageKeyForSecrets pkcs11.ObjectHandle // on import: the one that opens secret keys only
 	ephemeralKey         pkcs11.ObjectHandle // on export: the ephemeral private key; 0 with SchemeRSA
 
-	// SchemeWhole, and tokens that open packages by CKM_RSA_AES_KEY_WRAP only: see whole.go.
+	// SchemeWhole, and tokens that open packages by CKM_RSA_AES_KEY_WRAP only: see rsa_aes_wrap.go.
 	scheme            string
 	receiver          pkcs11.ObjectHandle // on export: its public transport key
 	transport         pkcs11.ObjectHandle // on import: the transport key
-	receiverSPKI      []byte              // on export: the same, SubjectPublicKeyInfo
+	receiverSPKI      []byte              // on export: receiver, as SubjectPublicKeyInfo
 	wrappedPackageKey []byte              // on import: the package key, wrapped by RSA
 
 	reopen     func() error // on import: unwraps the package key again; nil if it must stay confined
 	unconfined bool         // on import: see retryUnconfined
 
-	inOneStep  bool // on import: head is opened with each key
+	inOneStep  bool // on import: wrappedPackageKey is unwrapped with each key
 	inTwoSteps bool // in a self-test: it must not be
 
 	domain    string              // of the token: see hsm.Token.In
@@ -41,7 +41,7 @@ type transfer struct {
 	storedCompanions map[companionID]bool // on import: the public keys and certificates that it has stored
 	addedCompanions  []companionID        // on import: those that the current key has brought
 	mayBeStored      bool                 // on import: the current key has proved itself, and may be on the token
-	keySucceeded     bool                 // a key has succeeded; see forEachKey
+	keySucceeded     bool                 // the last key that ran alone has succeeded; see forEachKey
 	trialSucceeded   bool                 // on export: the same for unwrapping on trial
 	wasComplete      bool                 // on import: the token had no unfinished object
 	rehearsed        []hsm.Incoming

@@ -1,3 +1,6 @@
+// This file finds a slot in which a new token can be initialized. C_InitToken destroys all keys of an existing token, so any sign
+// of one rules the slot out.
+
 package worker
 
 import (
@@ -7,8 +10,8 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// freeSlot finds a slot for a new token, and refuses a code that it would not take before anything is initialized. The
-// caller holds the lock.
+// freeSlot finds a slot for a new token. Before anything is initialized, it refuses a PIN of the wrong length, and a label with
+// which the token could not be told from another. The caller holds worker.lock.
 func (w *worker) freeSlot(a hsm.InitTokenArgs) (hsm.TokenInfo, error) {
 	info, err := w.describe()
 	if err != nil {

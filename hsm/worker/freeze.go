@@ -1,3 +1,6 @@
+// This file makes existing key pairs read-only (CKA_MODIFIABLE=false). PKCS#11 lets only C_CopyObject change that attribute, so
+// each half of a pair is replaced by a copy.
+
 package worker
 
 import (
@@ -24,7 +27,7 @@ func (w *worker) freezePair(s pkcs11.SessionHandle, view objectMap, key pkcs11.O
 	if err := w.mayDestroy(); err != nil {
 		return err
 	}
-	if w.profile.Terse { // the device has that rule for all keys
+	if w.profile.Terse { // a YubiHSM shows all keys as not modifiable, so the rule is only recorded (attribute_files.go)
 		return w.saveAttributes(s, k, func(p *savedAttributes) {
 			p.HasRules, p.Rules, p.PublicRules = true, k.Rules|hsm.NotModifiable, k.PublicStored.Rules|hsm.NotModifiable
 		})
@@ -42,8 +45,8 @@ func (w *worker) freezePair(s pkcs11.SessionHandle, view objectMap, key pkcs11.O
 	return nil
 }
 
-// freezeObject replaces one half of a pair by a copy, because only C_CopyObject may change CKA_MODIFIABLE. The original goes only
-// once a copy has proved to be the same key.
+// freezeObject replaces one half of a pair by a read-only copy. It destroys the original only after the copy has proved to be the
+// same key.
 func (w *worker) freezeObject(s pkcs11.SessionHandle, view objectMap, h pkcs11.ObjectHandle, k hsm.Key) error {
 	original := view[h]
 	if rulesOf(original)&hsm.NotModifiable != 0 {
@@ -60,7 +63,7 @@ func (w *worker) freezeObject(s pkcs11.SessionHandle, view objectMap, h pkcs11.O
 		_, err := w.confirmKey(s, view, other, k)
 		return err == nil
 	}
-	for other := range view { // the worker has ended between both steps
+	for other := range view { // an earlier worker may have ended after it made the copy
 		if replaces(other) {
 			return w.removeObject(s, view, h)
 		}

@@ -1,3 +1,6 @@
+// This file makes a private key on the token prove which key it is. The key signs a random challenge, or does ECDH with a key that
+// the worker holds in software. identify_private.go then finds the public key that matches this proof.
+
 package worker
 
 import (
@@ -17,7 +20,7 @@ type proof struct {
 	signing   signMethod
 	message   []byte
 	signature []byte
-	secret    []byte // of an agreement with our own key, where the key may not sign
+	secret    []byte // instead of a signature, for a key that may not sign: the ECDH secret with ecdhPartner
 }
 
 func (p proof) made() bool { return len(p.signature)+len(p.secret) > 0 }
@@ -61,8 +64,8 @@ var challenge = sync.OnceValue(func() []byte {
 	return append([]byte("keyferry: which public key belongs to this key? "), b...)
 })
 
-// partners are the keys with which private keys agree on a secret, by kind: one of each, so that thousands of public keys
-// are compared at once.
+// ecdhPartners are the software keys with which private keys do ECDH, by curve. There is only one for each curve, so that the
+// secrets for thousands of public keys can be computed once and then looked up.
 var (
 	ecdhPartners     = map[string]*pubkey.Partner{}
 	ecdhPartnersLock sync.Mutex
@@ -125,6 +128,7 @@ func (w *worker) proveByCopy(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o ob
 
 var errNotAllowed = errors.New("the key may not do that")
 
+// doubtOf turns the failure of a proof into the reason why a key is listed as unverified.
 func doubtOf(err error) hsm.Doubt {
 	if err == errNotAllowed {
 		return hsm.Doubt{Code: hsm.DoubtUnable}
@@ -136,7 +140,7 @@ func doubtOf(err error) hsm.Doubt {
 	return hsm.Doubt{Code: hsm.DoubtFailed, Detail: detail}
 }
 
-// permanentErrors lists the errors of a module that are permanent.
+// permanentErrors lists the return values that another attempt would give again.
 var permanentErrors = []pkcs11.Error{pkcs11.CKR_MECHANISM_INVALID, pkcs11.CKR_KEY_FUNCTION_NOT_PERMITTED, pkcs11.CKR_FUNCTION_NOT_SUPPORTED,
 	pkcs11.CKR_ACTION_PROHIBITED, pkcs11.CKR_ATTRIBUTE_READ_ONLY, pkcs11.CKR_ATTRIBUTE_VALUE_INVALID, pkcs11.CKR_TEMPLATE_INCONSISTENT,
 	pkcs11.CKR_KEY_TYPE_INCONSISTENT, pkcs11.CKR_KEY_SIZE_RANGE, pkcs11.CKR_MECHANISM_PARAM_INVALID}
@@ -146,7 +150,7 @@ func isPermanent(err error) bool {
 	return ok && slices.Contains(permanentErrors, code)
 }
 
-// signChallenge signs a message by the first mechanism that key and module allow. The caller holds the lock for reading.
+// signChallenge signs a message with the first mechanism that the key and the module allow. The caller holds worker.lock for reading.
 func (w *worker) signChallenge(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object, message []byte) (proof, error) {
 	kt, _ := o.ulong(pkcs11.CKA_KEY_TYPE)
 	err := errNotAllowed
@@ -162,7 +166,7 @@ func (w *worker) signChallenge(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o 
 			continue
 		}
 		if err != nil {
-			w.lib.SignFinal(s) // the session is for other keys, too
+			w.lib.SignFinal(s) // ends the operation, because other keys will use the session
 			return proof{}, err
 		}
 		return proof{signing: way, message: message, signature: signature}, nil
@@ -170,6 +174,7 @@ func (w *worker) signChallenge(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o 
 	return proof{}, err
 }
 
+// allows reports whether a key's CKA_ALLOWED_MECHANISMS is empty or has a mechanism.
 func allows(o object, mechanism uint) bool {
 	only := mechanisms(o.values[pkcs11.CKA_ALLOWED_MECHANISMS])
 	return len(only) == 0 || slices.Contains(only, uint32(mechanism))

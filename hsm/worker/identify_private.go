@@ -1,3 +1,8 @@
+// This file finds the public key of each private key on a token. An EC private key need not reveal it. Other programs take the
+// public key object with the same CKA_ID, but several pairs can share an ID, and mistaking two keys for one would destroy both. So
+// the private key signs a challenge (identify_challenge.go), and its public key is the one that matches. A key for which that
+// fails is "in doubt", and hsm.Doubt says why.
+
 package worker
 
 import (
@@ -11,20 +16,19 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// A pairing holds what is known of an object's public key. That of a private key is verified: several keys may have
-// one CKA_ID, and mistaking two keys for one would destroy both.
+// A pairing holds what is known of an object's public key.
 type pairing struct {
-	kind          string    // type or curve of a public key, or of a private key that can be verified
-	public        []byte    // SubjectPublicKeyInfo; of a private key in doubt the only one that could be its own, or none
-	doubt         hsm.Doubt // of private keys
-	proof         proof     // of one whose public key was not found yet
-	publicOnToken bool      // a verified public key was on the token then
+	kind          string    // the curve, or else the key type; empty if such a key cannot be verified
+	public        []byte    // SubjectPublicKeyInfo; for a private key in doubt, the only plausible one, or nil
+	doubt         hsm.Doubt // why a private key is not verified
+	proof         proof     // kept while no public key matches it, so that the key need not sign again
+	publicOnToken bool      // the token had the public key as an object or certificate when it was verified
 }
 
 // onCurve reports whether the key signs by ECDSA, where the public key can be computed from a signature.
 func (p pairing) onCurve() bool { return pubkey.Params(p.kind) != nil }
 
-// ownPairing returns the pairing that an object's own attributes give.
+// ownPairing returns what an object's own attributes say about its public key.
 func (o object) ownPairing() pairing {
 	switch kt, _ := o.ulong(pkcs11.CKA_KEY_TYPE); {
 	case o.class == pkcs11.CKO_CERTIFICATE:
@@ -51,7 +55,8 @@ var provingTime = 10 * time.Second
 // failedPause is the delay before a key is verified again after a failure of the module.
 const failedPause = time.Minute
 
-// identifyPrivateKeys finds the public key of each private key that is not verified yet.
+// identifyPrivateKeys finds the public key of each private key in a listing that is not verified yet. If some must be tried again,
+// it sets c.nextProofAt.
 func (w *worker) identifyPrivateKeys(t *openToken, s pkcs11.SessionHandle, c *listing) {
 	publics := &publicKeyIndex{objects: c.objects, lookup: c.lookup}
 	var todo []pkcs11.ObjectHandle
@@ -81,7 +86,8 @@ func (w *worker) identifyPrivateKeys(t *openToken, s pkcs11.SessionHandle, c *li
 		h, o := todo[i], c.objects[todo[i]]
 		switch code := o.doubt.Code; {
 		case code == hsm.DoubtAsks || code == hsm.DoubtUnable || code == hsm.DoubtFailed && began.Before(due):
-			o.public = nil // the key is unchanged, but the objects with its ID may differ
+			// No new proof is tried. presume sets this again, because the objects with the key's ID may have changed.
+			o.public = nil
 		case time.Since(began) > provingTime:
 			o.pairing = pairing{kind: o.kind, doubt: hsm.Doubt{Code: hsm.DoubtLater}, proof: o.proof}
 		default:
@@ -106,8 +112,8 @@ func (w *worker) identifyPrivateKeys(t *openToken, s pkcs11.SessionHandle, c *li
 	c.presume(todo, publics)
 }
 
-// presume lists an unverified key under the only public key with its ID, if no other key claims it, as other programs
-// do. So a key does not appear to be another one when its HSM fails briefly.
+// presume gives each key in doubt the only public key with its ID, as other programs do, unless a verified key has that. So a key
+// does not appear to be another one when its HSM fails briefly.
 func (c *listing) presume(todo []pkcs11.ObjectHandle, publics *publicKeyIndex) {
 	proved := func(h pkcs11.ObjectHandle) bool {
 		return c.objects[h].class == pkcs11.CKO_PRIVATE_KEY && c.objects[h].doubt.Code == 0
@@ -124,7 +130,8 @@ func (c *listing) presume(todo []pkcs11.ObjectHandle, publics *publicKeyIndex) {
 	}
 }
 
-// identify finds the public key of a private key.
+// identify finds the public key of a private key. It uses the key's attributes if they are enough, then an earlier proof, and then
+// each of proofMethods.
 func (w *worker) identify(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object, publics *publicKeyIndex) pairing {
 	found := func(public []byte) pairing {
 		return pairing{kind: o.kind, public: public, publicOnToken: publics.present(public)}
@@ -165,7 +172,7 @@ func (w *worker) identify(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o objec
 		case public != nil:
 			return found(public)
 		case err == nil && o.onCurve() && len(p.secret) == 0:
-			result = doubt(none, proof{}) // it has to sign twice
+			result = doubt(none, proof{}) // the proof is not kept, because recoverSigner may need a second signature
 		case err == nil:
 			result = doubt(none, p)
 		case err != errNotAllowed && result.doubt.Code == hsm.DoubtUnable:
@@ -175,7 +182,7 @@ func (w *worker) identify(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o objec
 	return result
 }
 
-// match finds the public key that matches a proof, which ask has created.
+// match returns the public key that matches a proof, or nil. method is what has made the proof.
 func (w *worker) match(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object, p proof, method proofMethod, publics *publicKeyIndex) ([]byte, error) {
 	switch {
 	case len(p.secret) > 0:
@@ -191,8 +198,8 @@ func (w *worker) match(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object, 
 	return nil, nil
 }
 
-// recoverSigner recovers the public key from an ECDSA signature. It picks the one of the two candidates that is on the token;
-// if neither is, a second signature decides.
+// recoverSigner recovers the public key from an ECDSA signature, which gives two candidates. It picks the one that is on the
+// token; if neither is, a second signature decides.
 func (w *worker) recoverSigner(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object, p proof, method proofMethod, publics *publicKeyIndex) ([]byte, error) {
 	keys := pubkey.Signers(o.kind, p.signing.digest(p.message), p.signature)
 	known := slices.DeleteFunc(slices.Clone(keys), func(k *pubkey.Key) bool { return !publics.present(k.DER()) })

@@ -8,8 +8,8 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// TestPairLater: keys that have no time left to prove themselves are in doubt, under the one public key that could be theirs,
-// and the next look goes on with them. No module is asked.
+// Keys that the time limit leaves unverified are in doubt, and are listed under the only public key that could be theirs. The next
+// refresh of the listing continues with them. No module is asked.
 func TestPairLater(t *testing.T) {
 	defer func(was time.Duration) { provingTime = was }(provingTime)
 	provingTime = -1

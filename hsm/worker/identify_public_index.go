@@ -1,3 +1,7 @@
+// This file looks up the public keys on a token, as candidates for the public key of a private key (identify_private.go). They
+// come from public key objects and certificates, and are passed around as SubjectPublicKeyInfo. The "kind" of a key is its curve,
+// or else its type.
+
 package worker
 
 import (
@@ -11,22 +15,22 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// publicKeyIndex finds the public keys on a token, from public key objects and certificates.
+// A publicKeyIndex finds the public keys among some objects. It builds each of its maps when that is first needed.
 type publicKeyIndex struct {
 	objects objectMap
 	lookup  func(objectName) []pkcs11.ObjectHandle
 
-	mu      sync.Mutex // guards the following, which lanes fill when they need them
+	mu      sync.Mutex // guards the maps below, because keys are identified in parallel
 	byID    map[kindAndValue]*keysWithID
 	kinds   map[string][][]byte     // by kind
 	moduli  map[string][]byte       // RSA keys by modulus
-	secrets map[kindAndValue][]byte // by kind and by what our own key agrees on with them
+	secrets map[kindAndValue][]byte // by kind and by their ECDH secret with ecdhPartner
 }
 
-// A kindAndValue is an index key: a kind of key and a value that some keys of that kind share, such as a CKA_ID.
+// A kindAndValue is a map key: a kind of key, and a CKA_ID or an ECDH secret.
 type kindAndValue struct{ kind, common string }
 
-// keysWithID holds the keys of one kind that share a CKA_ID.
+// keysWithID describes the keys of one kind that share a CKA_ID: the number of private keys, and the public keys.
 type keysWithID struct {
 	private int
 	public  [][]byte
@@ -46,7 +50,7 @@ func (x *publicKeyIndex) present(public []byte) bool {
 	return slices.ContainsFunc(x.lookup(byPublic(public)), func(h pkcs11.ObjectHandle) bool { return x.objects[h].showsPublic() })
 }
 
-// sharingID returns the keys with the kind and ID of a private key.
+// sharingID returns the keys that have the same kind and CKA_ID as a private key.
 func (x *publicKeyIndex) sharingID(key object) *keysWithID {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -72,7 +76,7 @@ func (x *publicKeyIndex) sharingID(key object) *keysWithID {
 	return t
 }
 
-// ofKind returns the public keys of a kind. The caller holds lazy.
+// ofKind returns the public keys of a kind. The caller holds x.mu.
 func (x *publicKeyIndex) ofKind(kind string) [][]byte {
 	if x.kinds == nil {
 		x.kinds = map[string][][]byte{}
@@ -94,7 +98,7 @@ func (x *publicKeyIndex) presumed(o object) []byte {
 	return nil
 }
 
-// candidates returns the candidates for the public key of a private key, those with its ID first.
+// candidates yields the public keys of the same kind as a private key, those with its ID first.
 func (x *publicKeyIndex) candidates(o object) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		for _, public := range x.sharingID(o).public {
@@ -125,7 +129,7 @@ func (x *publicKeyIndex) modulus(n []byte) []byte {
 	return x.moduli[string(new(big.Int).SetBytes(n).Bytes())]
 }
 
-// findBySecret finds the public key with which our own key agrees on the same secret as the private key did.
+// findBySecret finds the public key whose ECDH secret with ecdhPartner is the one that the private key has computed in its proof.
 func (x *publicKeyIndex) findBySecret(p proof, kind string) []byte {
 	x.mu.Lock()
 	defer x.mu.Unlock()

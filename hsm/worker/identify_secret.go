@@ -1,3 +1,7 @@
+// This file identifies secret keys by their check value: the MAC of a fixed text (hsm.CheckText) under the key. It is not
+// PKCS#11's CKA_CHECK_VALUE. If a key cannot compute the MAC itself, a temporary copy does, or a substitute: a session key of
+// another type with the same value, made by wrapping and unwrapping the key.
+
 package worker
 
 import (
@@ -13,7 +17,7 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// A secretType is a type of secret keys that can be verified by a MAC: the check value.
+// A secretType is a type of secret key, with the MAC mechanism that gives its check value.
 type secretType struct {
 	name    string
 	keyType uint
@@ -65,9 +69,9 @@ func keyTypeOf(name string) (uint, bool) {
 	return uint(n), err == nil
 }
 
-// substituteType returns the type of a substitute key with the same value as a secret key of size bytes. It computes the MAC if the key
-// itself is too short for this module, is restricted to other mechanisms, or supports no MACs. When they wrap, some
-// modules pad values with zeros to a multiple of 8 bytes; HMAC does so anyway, so the MAC is the same.
+// substituteType returns the type of the substitute for a secret key of size bytes. A substitute is needed if the key itself is
+// too short for this module, is restricted to other mechanisms, or supports no MACs. When they wrap, some modules pad values with
+// zeros to a multiple of 8 bytes; HMAC does so anyway, so the MAC is the same.
 func substituteType(size int) (secretType, error) {
 	switch {
 	case size >= 32:
@@ -82,7 +86,7 @@ func substituteType(size int) (secretType, error) {
 	return secretType{}, &hsm.Error{Code: hsm.Unsupported, Detail: fmt.Sprintf("a secret of %d bytes or less proves nothing", size)}
 }
 
-// macWith computes the check value of a key that may sign. The caller holds the lock for reading.
+// macWith computes the check value of a key that may sign. The caller holds worker.lock for reading.
 func (w *worker) macWith(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, mac uint) ([]byte, error) {
 	check, err := w.signCheckText(s, h, mechanism(mac, nil))
 	if err != nil || mac != pkcs11.CKM_AES_CMAC || len(check) == aes.BlockSize {
@@ -113,9 +117,9 @@ func errNoCMAC() error {
 		Detail: "C_Sign gives no MAC of 16 bytes with CKM_AES_CMAC or CKM_AES_CMAC_GENERAL, by which an AES key proves itself"}
 }
 
-// computeCheckValue computes the check value of a token's secret key; nil where the module or the key does not allow it. A key that may
-// not sign is copied to the session as one that may, and one that cannot do its type's MAC gets a stand-in there: neither ever
-// leaves the token, and both are gone at once.
+// computeCheckValue computes the check value of a secret key, or returns nil if the module or the key does not allow it. A key
+// that may not sign is copied to a session object that may. One that cannot do the MAC of its type gets a substitute. Neither ever
+// leaves the token, and both are destroyed at once.
 func (w *worker) computeCheckValue(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object) (check []byte) {
 	kt, _ := o.ulong(pkcs11.CKA_KEY_TYPE)
 	t, known := secretTypeOf(kt)
@@ -146,7 +150,8 @@ func (w *worker) computeCheckValue(s pkcs11.SessionHandle, h pkcs11.ObjectHandle
 	return check
 }
 
-// checkValueOfSubstitute wraps a key under one of the session, and opens it as a stand-in. The caller holds the lock for writing.
+// checkValueOfSubstitute wraps a key under a new session key, and returns the check value of the substitute that is unwrapped from
+// that. The caller holds worker.lock for writing.
 func (w *worker) checkValueOfSubstitute(s pkcs11.SessionHandle, h pkcs11.ObjectHandle) ([]byte, error) {
 	kek, err := w.lib.GenerateKey(s, mechanism(pkcs11.CKM_AES_KEY_GEN, nil),
 		sessionSecret(pkcs11.CKK_AES, hsm.UseWrap|hsm.UseUnwrap, attr(pkcs11.CKA_VALUE_LEN, 32), attr(pkcs11.CKA_EXTRACTABLE, false)))
@@ -168,7 +173,7 @@ func (w *worker) checkValueOfSubstitute(s pkcs11.SessionHandle, h pkcs11.ObjectH
 	return check, err
 }
 
-// checkValueOfBlob returns the check value of the secret in a blob. The caller holds the lock for writing.
+// checkValueOfBlob unwraps a wrapped secret key as a substitute, and returns its check value. The caller holds worker.lock for writing.
 func (w *worker) checkValueOfBlob(s pkcs11.SessionHandle, by uint, kek pkcs11.ObjectHandle, blob []byte) ([]byte, error) {
 	t, err := substituteType(len(blob) - 8)
 	if err != nil {
@@ -182,7 +187,8 @@ func (w *worker) checkValueOfBlob(s pkcs11.SessionHandle, by uint, kek pkcs11.Ob
 	return w.macWith(s, h, t.mac)
 }
 
-// proveSecret computes the check value of an unwrapped secret key, or of a stand-in that is unwrapped from the same blob.
+// proveSecret verifies that an unwrapped secret key, or a substitute for it, has the check value that the sender has promised. It
+// returns that value.
 func (w *worker) proveSecret(tr *transfer, h pkcs11.ObjectHandle, k hsm.Incoming) ([]byte, error) {
 	kt, _ := keyTypeOf(k.Type)
 	t, _ := secretTypeOf(kt)
@@ -191,7 +197,7 @@ func (w *worker) proveSecret(tr *transfer, h pkcs11.ObjectHandle, k hsm.Incoming
 		check, err = w.macWith(tr.session, h, t.mac)
 		return err
 	})
-	if !bytes.Equal(check, k.Check) && !tr.inOneStep { // the source may have needed a stand-in where this token does not
+	if !bytes.Equal(check, k.Check) && !tr.inOneStep { // the source may have needed a substitute where this token does not
 		w.withWriteLock(func() (err error) {
 			if check, err = w.checkValueOfBlob(tr.session, w.kwp(tr.session), tr.packageKeyForSecrets, k.Blob); err != nil {
 				check, err = w.checkValueOfSubstitute(tr.session, h)

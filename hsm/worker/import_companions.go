@@ -1,3 +1,7 @@
+// This file stores the companions of an imported key: its certificates and its public key object. Keys can share a certificate, so
+// an import remembers which companions the token has, and stores none twice. The operation that stores certificates without a key
+// is here too.
+
 package worker
 
 import (
@@ -15,7 +19,8 @@ import (
 // storeCompanions creates the certificates and the public key object of a key, unless they exist. It returns the new objects.
 func (w *worker) storeCompanions(tr *transfer, k hsm.Incoming) (made []createdObject, err error) {
 	for _, c := range k.Certificates {
-		if !bytes.Equal(c.ID, k.ID) && tr.hasCompanion(newCompanionID(pkcs11.CKO_CERTIFICATE, nil, c.DER)) { // a CA's certificate, whatever its name is here
+		// A certificate with another ID than the key is a CA's. One copy is enough, under any ID or label.
+		if !bytes.Equal(c.ID, k.ID) && tr.hasCompanion(newCompanionID(pkcs11.CKO_CERTIFICATE, nil, c.DER)) {
 			continue
 		}
 		h, err := w.storeOne(tr, newCompanionID(pkcs11.CKO_CERTIFICATE, c.ID, c.DER), certificateAttributes(c))
@@ -38,7 +43,7 @@ func (w *worker) storeCompanions(tr *transfer, k hsm.Incoming) (made []createdOb
 	return made, nil
 }
 
-// refusedCertificate says which object the module has refused, if it has.
+// refusedCertificate adds advice on the certificate's size to err, if the module has refused the template.
 func refusedCertificate(err error, c hsm.Certificate) error {
 	if !refusesTemplate(err) {
 		return err
@@ -48,7 +53,7 @@ func refusedCertificate(err error, c hsm.Certificate) error {
 	return e
 }
 
-// publicObject returns the template of the public key object of a private key, as it is at the source.
+// publicObject returns the template for the public key object of a private key, with the attributes that it has on the source token.
 func (w *worker) publicObject(k hsm.Key) (attributes, error) {
 	kt, numbers, err := publicAttributes(k.Public, k.Params)
 	if err != nil {
@@ -75,7 +80,7 @@ func dates(start, end time.Time) attributes {
 	return a
 }
 
-// storeOne stores one object on the token, unless an equal one exists.
+// storeOne stores one companion on the token, unless an equal one exists.
 func (w *worker) storeOne(tr *transfer, key companionID, a attributes) ([]createdObject, error) {
 	if tr.hasCompanion(key) {
 		return nil, nil
@@ -94,12 +99,13 @@ func (w *worker) storeOne(tr *transfer, key companionID, a attributes) ([]create
 	return made, nil
 }
 
-// putOnToken creates a token object, in one write if the module can do that. The caller holds the lock.
+// putOnToken creates a token object. Where the module can (hsm.Quirks.Copies), it copies a session object to the token, which
+// takes a single write. The caller holds worker.lock.
 func (w *worker) putOnToken(s pkcs11.SessionHandle, a attributes) ([]createdObject, error) {
 	ruled := slices.ContainsFunc(a, func(a *pkcs11.Attribute) bool {
 		return a.Type == pkcs11.CKA_COPYABLE || a.Type == pkcs11.CKA_MODIFIABLE
 	})
-	if !w.profile.Copies || ruled { // such an object cannot be copied, and a copy cannot get these rules
+	if !w.profile.Copies || ruled { // an object with these attributes cannot be copied, and a copy cannot get them
 		c := w.lib.createCall(s, with(a, attr(pkcs11.CKA_TOKEN, true)))
 		o := object{class: c.class(), values: valuesOf(a)}
 		c.identity = o.ownPairing().public
@@ -129,13 +135,14 @@ func certificateAttributes(c hsm.Certificate) attributes {
 	return a
 }
 
-// isSequence reports whether der is a SEQUENCE, and so may be a certificate of any form.
+// isSequence reports whether der is one ASN.1 SEQUENCE. That is the only check of certificates, so that any form of them is accepted.
 func isSequence(der []byte) bool {
 	var any asn1.RawValue
 	rest, err := asn1.Unmarshal(der, &any)
 	return err == nil && len(rest) == 0 && any.Tag == asn1.TagSequence
 }
 
+// store stores certificates on a token, except those that it already has under the same ID.
 func (w *worker) store(a hsm.StoreArgs) (hsm.Empty, error) {
 	err := w.withSession(a.Serial, func(t *openToken, s pkcs11.SessionHandle) error {
 		t.cacheLock.Lock()

@@ -1,3 +1,8 @@
+// This file restricts what the package key of an import (see doc.go) may unwrap. The key is "confined" if it has a
+// CKA_UNWRAP_TEMPLATE that allows only sensitive keys of one class, so that a private key cannot be unwrapped as readable data. A
+// key domain (domain.go) requires that. Elsewhere the worker does without it if the module refuses the attribute, or unwraps
+// nothing under such a key.
+
 package worker
 
 import (
@@ -5,16 +10,14 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// A receiver's package key is confined by CKA_UNWRAP_TEMPLATE. Outside a key domain, the worker does without that on a module that
-// refuses the attribute, or that unwraps nothing under such a key.
-
+// confinementIsOptional asks attributeTable whether this import may do without CKA_UNWRAP_TEMPLATE.
 func (tr *transfer) confinementIsOptional() bool {
 	packageKey := intent{ordinaryPackageKey: tr.domain == ""}
 	return packageKey.importance(attr(pkcs11.CKA_UNWRAP_TEMPLATE, nil)) == optional
 }
 
-// confinedTo unwraps a package key so that it opens only sensitive keys of one class. Where that is optional and the module refuses
-// it, the package key opens any.
+// confinedTo calls unwrap to get a package key that unwraps only sensitive keys of one class. If the module refuses that, and the
+// confinement is optional, the result is a package key without this restriction.
 func (w *worker) confinedTo(tr *transfer, class uint, unwrap func(...*pkcs11.Attribute) (pkcs11.ObjectHandle, error)) (pkcs11.ObjectHandle, error) {
 	confinement, free := template(pkcs11.CKA_UNWRAP_TEMPLATE, attributes{attr(pkcs11.CKA_CLASS, class), attr(pkcs11.CKA_SENSITIVE, true)})
 	defer free()
@@ -31,13 +34,13 @@ func (w *worker) confinedTo(tr *transfer, class uint, unwrap func(...*pkcs11.Att
 		return h, refusal
 	}
 
-	// Modules that do not know the attribute return all kinds of errors. A wrong package key fails in both ways.
+	// Modules that do not know the attribute return all kinds of errors, so try without it. A wrong package key fails both times.
 	h, err := unwrap()
 	if err != nil {
 		return 0, err
 	}
 
-	// The first error may have been a passing one, so it must come again.
+	// The first failure may have been by chance. Give up the confinement only if it fails again.
 	again, refusal := unwrap(confinement)
 	if refusal == nil || isTransient(refusal) {
 		w.lib.DestroyObject(tr.session, h)
@@ -48,18 +51,18 @@ func (w *worker) confinedTo(tr *transfer, class uint, unwrap func(...*pkcs11.Att
 	return h, nil
 }
 
-// allowReopening notes how a transfer gets its package key again, if it may have to do without the confinement.
+// allowReopening records how to unwrap the package key again, if the import may have to do without the confinement.
 func (tr *transfer) allowReopening(reopen func() error) {
 	if tr.confinementIsOptional() {
 		tr.reopen = reopen
 	}
 }
 
-// retryUnconfined repeats an unwrapping whose template was refused, under a package key that is not confined. If that does not help,
-// the confinement returns. The caller holds the lock for writing.
+// retryUnconfined calls unwrap again under a package key that is not confined, if refusal says that the module has refused a key's
+// template. If that does not help, it restores the confinement and returns refusal. The caller holds worker.lock for writing.
 func (w *worker) retryUnconfined(tr *transfer, refusal error, unwrap func() error) error {
 	confined := tr.reopen != nil && !tr.inOneStep && !w.lib.refusesConfinement(tr.session)
-	if !confined || !refusesTemplate(refusal) || w.mayRunParallel(tr) { // lanes share the package key
+	if !confined || !refusesTemplate(refusal) || w.mayRunParallel(tr) { // parallel sessions share the package key, so it cannot be replaced
 		return refusal
 	}
 
@@ -79,11 +82,11 @@ func (w *worker) retryUnconfined(tr *transfer, refusal error, unwrap func() erro
 	return refusal
 }
 
-// dropPackageKey destroys the package key of an import. The caller holds the lock for writing.
+// dropPackageKey destroys the package key of an import. The caller holds worker.lock for writing.
 func (w *worker) dropPackageKey(tr *transfer) {
 	for _, h := range []pkcs11.ObjectHandle{tr.packageKey, tr.packageKeyForSecrets} {
 		if h != 0 {
-			w.lib.DestroyObject(tr.session, h) // otherwise it ends with the session
+			w.lib.DestroyObject(tr.session, h) // if this fails, the key ends with the session
 		}
 	}
 	tr.packageKey = 0
@@ -96,7 +99,8 @@ func (l *library) refusesConfinement(s pkcs11.SessionHandle) bool {
 	return refused
 }
 
-// checkConfinement refuses a key domain to such a token, because the domain key comes by the same call.
+// checkConfinement refuses a key domain on a token that does not take CKA_UNWRAP_TEMPLATE in C_UnwrapKey, because the domain key
+// is stored by that call.
 func (l *library) checkConfinement(s pkcs11.SessionHandle) error {
 	if !l.refusesConfinement(s) {
 		return nil

@@ -1,3 +1,8 @@
+// This file imports one wrapped key. The key is first unwrapped as a session object, where it proves its identity: a private key
+// by a signature, a secret key by its check value (identify_secret.go). Then its companions are stored, which are its certificates
+// and its public key object, and the key itself comes last. So a wrong key never reaches the token, and no program finds a key
+// whose companions are missing.
+
 package worker
 
 import (
@@ -10,8 +15,7 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// importOne proves a key in the session, then puts certificates, public key and, last, the key itself on the token, so that nobody finds
-// a key whose companions are missing. It returns the new objects, which it removes after a failure.
+// importOne imports a key with its companions. It returns the new objects. After a failure, it removes them.
 func (w *worker) importOne(tr *transfer, k hsm.Incoming, challenge []byte) (arrived hsm.Arrived, made []createdObject, err error) {
 	tr.addedCompanions = nil
 	undo := func(err error) (hsm.Arrived, []createdObject, error) {
@@ -26,10 +30,11 @@ func (w *worker) importOne(tr *transfer, k hsm.Incoming, challenge []byte) (arri
 	}
 	arrived.Proof = proof
 	discard := func() error { return w.lib.DestroyObject(tr.session, sessionKey) }
-	if w.lib.dropsProtection.Load() || w.profile.Copies && k.Rules == 0 { // SoftHSM gives a copy no rules
+	// Keep the session object if it will be copied to the token. In SoftHSM, a copy cannot get rules such as CKA_MODIFIABLE=false.
+	if w.lib.dropsProtection.Load() || w.profile.Copies && k.Rules == 0 {
 		defer w.withWriteLock(discard)
 	} else {
-		w.withWriteLock(discard) // a small device needs the room
+		w.withWriteLock(discard) // the key will be unwrapped again, and a small device needs the room
 		sessionKey = 0
 	}
 	tr.mayBeStored = true
@@ -53,7 +58,8 @@ func (w *worker) undoImport(tr *transfer, made []createdObject, err error) error
 	return notRemoved(err, w.withWriteLock(func() error { return w.lib.removeAll(tr.session, made) }))
 }
 
-// storeAll stores a proved key after its companions. It returns the new objects, with the key first, also after an error.
+// storeAll stores the companions of a verified key, and then the key. sessionKey is the session object to copy, or 0. It returns
+// the new objects, with the key first, even after an error.
 func (w *worker) storeAll(tr *transfer, k hsm.Incoming, sessionKey pkcs11.ObjectHandle) ([]createdObject, error) {
 	certificates, err := w.storeCompanions(tr, hsm.Incoming{Key: hsm.Key{ID: k.ID}, Certificates: k.Certificates})
 	if err != nil {
@@ -70,7 +76,8 @@ func (w *worker) storeAll(tr *transfer, k hsm.Incoming, sessionKey pkcs11.Object
 	late := adds && sessionKey == 0
 	if !late {
 		err = storePublic()
-		if late = !known && refusesTemplate(err); err != nil && !late { // a module that adds it may take no other
+		// A module that adds the public key itself may refuse any other, so try again after the private key.
+		if late = !known && refusesTemplate(err); err != nil && !late {
 			return certificates, err
 		}
 	}
@@ -78,7 +85,7 @@ func (w *worker) storeAll(tr *transfer, k hsm.Incoming, sessionKey pkcs11.Object
 	switch {
 	case err != nil:
 		err = nameRestrictions(err, k.Key)
-	case len(final) > 1: // the module's own public key is enough
+	case len(final) > 1: // the module has added a public key object, so remove ours
 		err, public = w.withWriteLock(func() error { return w.lib.removeAll(tr.session, public) }), nil
 	case late:
 		err = storePublic()
@@ -97,7 +104,8 @@ func (w *worker) checkRestrictions(k hsm.Incoming) error {
 	return nil
 }
 
-// nameRestrictions adds the likely cause to the refusal of a key that the module has just taken without its restrictions.
+// nameRestrictions adds advice to the refusal of a key that has restrictions. They are the likely cause, because the module has
+// just taken the same key without them.
 func nameRestrictions(err error, k hsm.Key) error {
 	var names []string
 	for _, a := range append(only(usageAndMechanisms(k, 0), pkcs11.CKA_ALLOWED_MECHANISMS), rules(k.Rules)...) {
@@ -110,7 +118,8 @@ func nameRestrictions(err error, k hsm.Key) error {
 	return e
 }
 
-// unwrapAndProve unwraps a key as an object of the session, where it proves itself.
+// unwrapAndProve unwraps a key as a temporary object, and verifies its identity. If the module refuses, it tries a package key
+// without CKA_UNWRAP_TEMPLATE, then CKM_RSA_AES_KEY_WRAP, and then a temporary token object.
 func (w *worker) unwrapAndProve(tr *transfer, k hsm.Incoming, challenge []byte) (h pkcs11.ObjectHandle, proof []byte, err error) {
 	open := func(token bool) error {
 		c, err := w.prepareUnwrap(tr, unrestricted(k), token, hsm.UseSign)
@@ -163,15 +172,16 @@ func (w *worker) proveKey(tr *transfer, h pkcs11.ObjectHandle, k hsm.Incoming, c
 	return w.prove(tr.session, h, k.Key, challenge)
 }
 
-// unrestricted is a key that can prove itself, by whatever mechanism that takes, and be copied and removed.
+// unrestricted returns k without CKA_ALLOWED_MECHANISMS and without rules, so that it can prove its identity by any mechanism, and
+// can be copied and destroyed.
 func unrestricted(k hsm.Incoming) hsm.Incoming {
 	k.Mechanisms, k.Rules = nil, 0
 	return k
 }
 
-// storeKey puts a key that has proved itself on the token, with its own usage: as a copy of the session object if that is given, or
-// unwrapped once more. A module that has unwrapped the session object without protection must copy it: on the token, the key would be
-// readable for a moment, and for good after a crash or with rules that forbid the correction.
+// storeKey puts a verified key on the token, with its real usages. It copies sessionKey, or unwraps the key once more if that is
+// 0. A module that ignores protective attributes in C_UnwrapKey must copy the corrected session object. Otherwise the key would be
+// readable on the token for a moment, and forever after a crash or if its rules forbid the correction.
 func (w *worker) storeKey(tr *transfer, k hsm.Incoming, sessionKey pkcs11.ObjectHandle) (final []createdObject, err error) {
 	err = w.withWriteLock(func() error {
 		c, err := w.prepareUnwrap(tr, k, true, k.Usage)
@@ -190,8 +200,8 @@ func (w *worker) storeKey(tr *transfer, k hsm.Incoming, sessionKey pkcs11.Object
 	return final, err
 }
 
-// unwrapToToken stores a key by unwrapping it. A module that unwraps only to a session gets to copy it from there. The caller holds
-// the lock.
+// unwrapToToken stores a key by unwrapping it. If the module unwraps only to session objects, it unwraps one and copies that. The
+// caller holds worker.lock.
 func (w *worker) unwrapToToken(tr *transfer, k hsm.Incoming, c creation) ([]createdObject, error) {
 	final, refusal := w.unwrapBy(tr, c)
 	if !refusesTemplate(refusal) {
@@ -211,9 +221,10 @@ func (w *worker) unwrapToToken(tr *transfer, k hsm.Incoming, c creation) ([]crea
 	return final, err
 }
 
-// copyToToken copies a session key, with the result that unwrapped would have. The caller holds the lock.
+// copyToToken copies the session key original to the token, with the attributes that the call unwrapped would have given it. The
+// caller holds worker.lock.
 func (w *worker) copyToToken(tr *transfer, k hsm.Incoming, original pkcs11.ObjectHandle, unwrapped creation) (_ []createdObject, err error) {
-	if len(k.Mechanisms) > 0 { // which a copy cannot be given
+	if len(k.Mechanisms) > 0 { // a copy cannot be given CKA_ALLOWED_MECHANISMS, so it must inherit that
 		unruled := k
 		unruled.Rules = 0
 		if original, err = w.unwrapToSession(tr, unruled, k.Usage); err != nil {
@@ -222,7 +233,7 @@ func (w *worker) copyToToken(tr *transfer, k hsm.Incoming, original pkcs11.Objec
 		defer w.lib.DestroyObject(tr.session, original)
 	}
 	a := append(usageOf(classOf(k.Class), k.Usage), attr(pkcs11.CKA_TOKEN, true))
-	if !w.lib.wellBehaved || tr.inOneStep { // the original has a temporary name
+	if !w.lib.wellBehaved || tr.inOneStep { // the original has a temporary ID and label
 		a = append(a, attr(pkcs11.CKA_ID, k.ID), attr(pkcs11.CKA_LABEL, k.Label))
 	}
 	if k.Rules&hsm.NotPrivate != 0 {
@@ -233,7 +244,7 @@ func (w *worker) copyToToken(tr *transfer, k hsm.Incoming, original pkcs11.Objec
 	return w.lib.create(tr.session, c)
 }
 
-// unwrapToSession unwraps a key as a session object. The caller holds the lock.
+// unwrapToSession unwraps a key as a session object. The caller holds worker.lock.
 func (w *worker) unwrapToSession(tr *transfer, k hsm.Incoming, u hsm.Usage) (pkcs11.ObjectHandle, error) {
 	c, err := w.prepareUnwrap(tr, k, false, u)
 	if err != nil {
@@ -245,12 +256,13 @@ func (w *worker) unwrapToSession(tr *transfer, k hsm.Incoming, u hsm.Usage) (pkc
 func (w *worker) unwrapBy(tr *transfer, c creation) ([]createdObject, error) {
 	made, err := w.lib.create(tr.session, c)
 	if err != nil {
-		return nil, explain(err, hsm.BadWrapped, "", "") // modules have many words for a blob that does not open
+		return nil, explain(err, hsm.BadWrapped, "", "") // modules use many different errors for a wrapped key that they cannot decrypt
 	}
 	return made, nil
 }
 
-// prepareUnwrap returns the call that unwraps a key with every attribute given. The caller holds the lock.
+// prepareUnwrap returns the C_UnwrapKey call for a key, with a complete template. token is its CKA_TOKEN, and u its usages. The
+// caller holds worker.lock.
 func (w *worker) prepareUnwrap(tr *transfer, k hsm.Incoming, token bool, u hsm.Usage) (c creation, err error) {
 	if k.Type == pubkey.Ed25519 && w.profile.NoEdwards {
 		return c, &hsm.Error{Code: hsm.Unsupported, Detail: "it cannot unwrap Ed25519 keys: use another module on this node, such as SoftHSM 2.7"}
@@ -305,7 +317,7 @@ func (w *worker) prepareUnwrap(tr *transfer, k hsm.Incoming, token bool, u hsm.U
 	return c, nil
 }
 
-// usageAndMechanisms is what a key may be used for: its usage flags, and the mechanisms it is restricted to.
+// usageAndMechanisms returns the attributes for the usages u, and the key's CKA_ALLOWED_MECHANISMS if it has any.
 func usageAndMechanisms(k hsm.Key, u hsm.Usage) attributes {
 	a := usageOf(classOf(k.Class), u)
 	if len(k.Mechanisms) > 0 {
@@ -318,7 +330,7 @@ func usageAndMechanisms(k hsm.Key, u hsm.Usage) attributes {
 	return a
 }
 
-// mayProve reports whether a key that may sign may do so by the mechanism of its proof.
+// mayProve reports whether a key's CKA_ALLOWED_MECHANISMS permits the signature or MAC by which it proves its identity.
 func mayProve(k hsm.Key) bool {
 	if len(k.Mechanisms) == 0 {
 		return true

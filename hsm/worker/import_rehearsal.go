@@ -1,3 +1,7 @@
+// This file rehearses an import, to show that a token could take a key without leaving it there. The key, its public key object
+// and a test certificate are stored as in a real import, but under a temporary ID and label. They are then found in a second
+// session, used in a third, and removed.
+
 package worker
 
 import (
@@ -34,8 +38,9 @@ func (w *worker) rehearse(tr *transfer, k hsm.Incoming, challenge []byte) error 
 	return notRemoved(err, left)
 }
 
-// underTemporaryNames returns a key whose names are at least as long as its own. It gets another certificate of about the same size,
-// because a module may store each only once.
+// underTemporaryNames returns the key with a temporary ID and label that are at least as long as its own, and without the rules
+// that would keep it from being destroyed or make it public. Its certificates are replaced by a test certificate of about the same
+// size, because a module may store each certificate only once.
 func underTemporaryNames(k hsm.Incoming, id []byte) (hsm.Incoming, error) {
 	pad := func(name string, n int) string { return name + strings.Repeat("-", max(0, n-len(name))) }
 	size := sizesOf(k)
@@ -51,7 +56,7 @@ func underTemporaryNames(k hsm.Incoming, id []byte) (hsm.Incoming, error) {
 	return k, err
 }
 
-// sizes are the largest lengths among the objects of a key.
+// sizes are the greatest lengths of the IDs, labels and certificates that come with a key.
 type sizes struct{ id, label, certificate int }
 
 func sizesOf(k hsm.Incoming) sizes {
@@ -62,7 +67,8 @@ func sizesOf(k hsm.Incoming) sizes {
 	return s
 }
 
-// rehearsalCovers reports whether a module that has taken one key takes another.
+// rehearsalCovers reports whether a module that has taken key a would also take key b: both have the same type and attributes, and
+// nothing of b is longer.
 func rehearsalCovers(a, b hsm.Incoming) bool {
 	shape := func(k hsm.Incoming) string {
 		return fmt.Sprintln(k.Class, k.Kind(), k.Params, k.Usage, k.Rules, k.Mechanisms, k.Domain, k.PublicObject, k.PublicUsage, k.PublicStored.Rules,
@@ -72,7 +78,8 @@ func rehearsalCovers(a, b hsm.Incoming) bool {
 	return x.id >= y.id && x.label >= y.label && x.certificate >= y.certificate && shape(a) == shape(b)
 }
 
-// testCertificate returns an expired certificate of about a size. It is for the public key, if Go knows its type.
+// testCertificate returns an expired certificate of about size bytes. It certifies the public key spki if Go knows its type, and
+// otherwise a random one.
 func testCertificate(spki []byte, size int) ([]byte, error) {
 	issuer, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -87,7 +94,8 @@ func testCertificate(spki []byte, size int) ([]byte, error) {
 	if err != nil || len(der) >= size {
 		return der, err
 	}
-	c.ExtraExtensions = []pkix.Extension{{Id: asn1.ObjectIdentifier{2, 999}, Value: make([]byte, size-len(der))}} // the arc for examples
+	// Padding, under the OID arc for examples.
+	c.ExtraExtensions = []pkix.Extension{{Id: asn1.ObjectIdentifier{2, 999}, Value: make([]byte, size-len(der))}}
 	return x509.CreateCertificate(rand.Reader, c, c, public, issuer)
 }
 
@@ -119,7 +127,7 @@ func (w *worker) useByName(serial string, want hsm.Incoming) error {
 	})
 }
 
-// compareListed names what a listing lacks of a key.
+// compareListed returns an error that names what the listed key lacks, compared with want.
 func compareListed(found hsm.Objects, want hsm.Incoming) error {
 	var lacks string
 	switch k := found.Keys[0]; {

@@ -1,3 +1,7 @@
+// This file verifies wrapped keys without importing them: each is unwrapped as a session object, proves its identity, and is
+// destroyed. That works for the keys of an import, and also for those that an export has just wrapped, which is how a backup is
+// checked. On request, the whole import of a key is rehearsed too (import_rehearsal.go).
+
 package worker
 
 import (
@@ -26,9 +30,10 @@ func (w *worker) try(a hsm.UnwrapArgs) (hsm.UnwrapReply, error) {
 	return w.tryKeys(tr, a)
 }
 
+// tryKeys verifies a batch of keys, and returns a result for each. The caller holds tr.mu.
 func (w *worker) tryKeys(tr *transfer, a hsm.UnwrapArgs) (reply hsm.UnwrapReply, err error) {
 	reverse, domain := tr, tr.domain
-	if tr.storedCompanions == nil { // an export
+	if tr.storedCompanions == nil { // an export: its package key may only wrap, so a reverse transfer gets a copy that unwraps
 		reverse = &transfer{serial: tr.serial, token: tr.token, session: tr.session, keySucceeded: tr.trialSucceeded, domain: domain}
 		if err := w.withWriteLock(func() error { return w.reopenPackageKey(tr, reverse) }); err != nil {
 			return reply, failure("package key", err)
@@ -40,7 +45,7 @@ func (w *worker) tryKeys(tr *transfer, a hsm.UnwrapArgs) (reply hsm.UnwrapReply,
 	}
 	defer func(domain string) { reverse.domain, reverse.domainKey = domain, 0 }(reverse.domain)
 	if slices.ContainsFunc(a.Keys, func(k hsm.Incoming) bool { return k.Domain != "" }) {
-		reverse.keySucceeded = false // the first key finds that of the domain for all lanes
+		reverse.keySucceeded = false // the first key runs alone, and finds the domain key for the parallel sessions
 	}
 	reply.Keys = make([]hsm.Arrived, len(a.Keys))
 	failed := make([]error, len(a.Keys))
@@ -59,8 +64,9 @@ func (w *worker) tryKeys(tr *transfer, a hsm.UnwrapArgs) (reply hsm.UnwrapReply,
 	return reply, nil
 }
 
+// tryOne unwraps a key as a session object, and returns the proof of its identity.
 func (w *worker) tryOne(tr *transfer, k hsm.Incoming, challenge []byte) ([]byte, error) {
-	tr.domain = k.Domain // nothing is stored, so only a key that is wrapped for a domain needs it
+	tr.domain = k.Domain // nothing is stored, so only a key that is wrapped under a domain key needs a domain
 	if err := checkIncoming(k); err != nil {
 		return nil, err
 	}
@@ -85,7 +91,7 @@ func (w *worker) rehearseOnce(tr *transfer, k hsm.Incoming, challenge []byte) er
 	if err := w.openOwnPackageKey(tr, k); err != nil {
 		return err
 	}
-	k.Extractable = false // other programs see it for a moment, and its original may be sealed or destroyed
+	k.Extractable = false // other programs can see the copy for a moment, and its original may have been made unextractable or destroyed
 	err := w.rehearse(tr, k, challenge)
 	if err == nil {
 		tr.rehearsed = append(tr.rehearsed, k)
@@ -93,7 +99,8 @@ func (w *worker) rehearseOnce(tr *transfer, k hsm.Incoming, challenge []byte) er
 	return err
 }
 
-// reopenPackageKey makes the package key of an export usable for unwrapping; the original may only wrap. The caller holds the lock.
+// reopenPackageKey gives reverse a copy of the package key of the export tr that may unwrap; the original may only wrap. The
+// caller holds worker.lock.
 func (w *worker) reopenPackageKey(tr, reverse *transfer) error {
 	reverse.allowReopening(func() error { return w.reopenPackageKey(tr, reverse) })
 	kek, err := w.lib.GenerateKey(tr.session, mechanism(pkcs11.CKM_AES_KEY_GEN, nil),

@@ -1,3 +1,7 @@
+// This file is a write-ahead log for the creation of objects. Before a call that could leave an unwanted object on the token if
+// the worker is killed, the worker writes an entry that says how to recognize that object. The next worker reads the entries, and
+// journal_leftovers.go removes their objects.
+
 package worker
 
 import (
@@ -15,33 +19,34 @@ import (
 	"github.com/keyferry/keyferry/internal/sys/files"
 )
 
-// A journal lists the objects that must not stay if the worker is killed. Each entry is a file beside the module's lock file.
+// A journal holds the entries of one module. Each entry is a file next to the module's lock file.
 type journal struct {
-	prefix string // of the files; empty if entries end with the process
+	prefix string // of the file names; empty if entries are only kept in memory
 
 	mu        sync.Mutex
-	abandoned []*journalEntry // their operation is over, and their objects may still exist
+	abandoned []*journalEntry // entries whose operation is over, and whose objects may still exist
 }
 
-// A journalEntry says how to recognize the objects of one call. It has nothing secret.
+// A journalEntry says how to recognize the objects of one call. It is stored as JSON, and has nothing secret.
 type journalEntry struct {
 	Token     string
 	Intent    intent
 	Temporary bool     `json:",omitempty"`
-	Identity  []byte   `json:",omitempty"` // see creation; only if the module may ignore the names
+	Identity  []byte   `json:",omitempty"` // public key or check value; only if the module may ignore ID and label
 	CopyOf    []byte   `json:",omitempty"`
-	Before    []string `json:",omitempty"` // the objects that could be mistaken for the new one, and were there before
+	Before    []string `json:",omitempty"` // objects that existed before, and could be mistaken for the new one
 
-	// Place is the number at which a family unwraps a key. It was free.
+	// Place is the device's key number into which a family (owner_key.go) unwraps a key. It was unused before.
 	Place uint `json:",omitempty"`
-	// Replaced says instead that the key in that place is getting another certificate, and is the old one.
+	// Replaced is the old certificate of the key at Place. If it is set, no key is created: the key is getting another certificate.
 	Replaced []byte `json:",omitempty"`
 
-	// Importing stands instead for a batch of keys, on a token that had no unfinished object. See sweep.
+	// Importing marks an entry that stands for the import of a whole batch, on a token that had no half-written object before.
+	// worker.sweep uses it.
 	Importing bool `json:",omitempty"`
 
 	path  string
-	tried time.Time // to remove its objects
+	tried time.Time // when the removal of its objects was last tried
 }
 
 const journalSuffix = ".journal"
@@ -67,6 +72,7 @@ func openJournal(prefix string) *journal {
 
 func (j *journal) isPersistent() bool { return j.prefix != "" }
 
+// add writes an entry to disk, unless the journal is only in memory.
 func (j *journal) add(e *journalEntry) error {
 	if !j.isPersistent() {
 		return nil
@@ -75,7 +81,7 @@ func (j *journal) add(e *journalEntry) error {
 	text, err := json.Marshal(e)
 	switch {
 	case err != nil:
-	case e.Importing: // its loss leaves no key behind, so a new key does not wait for the disk
+	case e.Importing: // losing this entry leaves no key behind, so the import does not wait for fsync
 		err = os.WriteFile(e.path, text, 0o600)
 	default:
 		err = files.Write(e.path, text, 0o600)
@@ -86,7 +92,8 @@ func (j *journal) add(e *journalEntry) error {
 	return nil
 }
 
-// end drops an entry if it is settled: its objects are gone, or are to stay. Otherwise it is abandoned.
+// end deletes an entry if settled is true, which means that its objects are gone, or are meant to stay. Otherwise the entry is
+// abandoned, and its objects are removed later. e may be nil.
 func (j *journal) end(e *journalEntry, settled bool) {
 	if e == nil {
 		return
@@ -97,11 +104,12 @@ func (j *journal) end(e *journalEntry, settled bool) {
 	if !settled {
 		j.abandoned = append(j.abandoned, e)
 	} else if e.path != "" && os.Remove(e.path) == nil && e.Identity != nil {
-		files.SyncDir(filepath.Dir(e.path)) // after a power cut, it must not stand for a key that was renamed since
+		files.SyncDir(filepath.Dir(e.path)) // if a power cut brought the entry back, it could match a key that was renamed since
 	}
 }
 
-// takeDue returns the abandoned entries of a token that were not tried within pause.
+// takeDue returns the abandoned entries of a token that were not tried within pause, and marks them as tried. importing selects
+// them by journalEntry.Importing.
 func (j *journal) takeDue(token string, importing bool, pause time.Duration) (list []*journalEntry) {
 	j.mu.Lock()
 	defer j.mu.Unlock()

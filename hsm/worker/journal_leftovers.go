@@ -1,3 +1,10 @@
+// This file removes the objects that a killed worker or a failed call has left on a token. It must never destroy an object of
+// another program. So an object counts as left over from a call only if the call's journal entry (journal.go) proves one of these:
+//   - It has the entry's random temporary ID.
+//   - It is new, and has a label that is reserved for Keyferry, without the ID that belongs to that label.
+//   - It is the only new object with the entry's public key or check value, its attributes are not as intended, and nobody else
+//     has given it an ID or label.
+
 package worker
 
 import (
@@ -12,12 +19,8 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// An object is left over from a call only if the call's journal entry proves that:
-//   - it has the entry's random temporary ID, or
-//   - it is new and has a label that is reserved for Keyferry, without the ID that belongs to it, or
-//   - it is the only new object with the entry's public key or check value, is not as intended, and has no name from anybody else.
-
-// addJournalEntry adds the entry for a creation. The caller holds the lock for writing.
+// addJournalEntry writes the entry for a creation, with the existing objects that could later be mistaken for the new one. The
+// caller holds worker.lock for writing.
 func (l *library) addJournalEntry(s pkcs11.SessionHandle, c creation) (*journalEntry, error) {
 	e := &journalEntry{Token: l.serialOf(l.slotOf(s)), Intent: l.attainable(c.intent()), Temporary: c.temporary}
 	if !c.knownToWork {
@@ -37,8 +40,8 @@ func (l *library) addJournalEntry(s pkcs11.SessionHandle, c creation) (*journalE
 	return e, l.journal.add(e)
 }
 
-// isAnotherKey reports whether an object has the names that the new one gets if the module drops them, and provably is another key. In
-// entry.Before, it would hide the new one.
+// isAnotherKey reports whether an existing object has the ID and label that the new one would get if the module dropped them, but
+// provably is another key. Such an object must not be in journalEntry.Before, where it would hide the new one.
 func (l *library) isAnotherKey(s pkcs11.SessionHandle, o createdObject, e *journalEntry) bool {
 	id := o.names[pkcs11.CKA_ID]
 	if e.Identity == nil || len(o.names[pkcs11.CKA_LABEL]) > 0 || len(id) > 0 && !bytes.Equal(id, valueIn(e.Intent.Want, pkcs11.CKA_ID)) {
@@ -54,7 +57,7 @@ func (l *library) serialOf(slot uint) string {
 	return l.serials[slot]
 }
 
-// noteLogin notes the token in a slot, for the journal.
+// noteLogin records which token is in a slot, for the journal.
 func (l *library) noteLogin(slot uint, serial string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -62,8 +65,9 @@ func (l *library) noteLogin(slot uint, serial string) {
 	delete(l.unlabeled, slot)
 }
 
-// noteUnlabeled notes the objects of a large token that have an ID and no label, such as Java's keys, so that announce need not read thousands.
-// An outdated ID in entry.Before only keeps leftoversOf from removing anything without a name.
+// noteUnlabeled records the objects of a large token that have an ID and no label, such as Java's keys, so that addJournalEntry
+// need not read thousands of them. If this is outdated, a wrong ID gets into journalEntry.Before. That only keeps leftoversOf from
+// removing objects that lack their ID and label.
 func (l *library) noteUnlabeled(slot uint, unlabeled objectMap) {
 	maps.DeleteFunc(unlabeled, func(_ pkcs11.ObjectHandle, o object) bool { return len(o.values[pkcs11.CKA_ID]) == 0 })
 	l.mu.Lock()
@@ -82,11 +86,13 @@ func (o createdObject) class() uint {
 	return class
 }
 
+// String returns the class, ID and label, in the form that journalEntry.Before stores.
 func (o createdObject) String() string {
 	return fmt.Sprintf("%d %x %x", o.class(), o.names[pkcs11.CKA_ID], o.names[pkcs11.CKA_LABEL])
 }
 
-// candidates returns the objects with a name that those of an entry can have.
+// candidates returns the objects with an ID or label that the objects of an entry can have. That includes the empty label, if the
+// module may ignore labels.
 func (l *library) candidates(s pkcs11.SessionHandle, e *journalEntry, unlabeled objectMap) ([]createdObject, error) {
 	names := slices.DeleteFunc(only(e.Intent.Want, pkcs11.CKA_ID, pkcs11.CKA_LABEL), func(a *pkcs11.Attribute) bool { return len(a.Value) == 0 })
 	if e.Identity != nil {
@@ -95,7 +101,8 @@ func (l *library) candidates(s pkcs11.SessionHandle, e *journalEntry, unlabeled 
 	return l.withName(s, unlabeled, names...)
 }
 
-// withName returns the token objects that have one of the names, with keys before public keys. Those in unlabeled are not read again.
+// withName returns the token objects that have one of the IDs or labels, with private and secret keys before public keys. Objects
+// in unlabeled are not read again.
 func (l *library) withName(s pkcs11.SessionHandle, unlabeled objectMap, names ...*pkcs11.Attribute) (list []createdObject, err error) {
 	seen := map[pkcs11.ObjectHandle]bool{}
 	for _, name := range names {
@@ -114,7 +121,7 @@ func (l *library) withName(s pkcs11.SessionHandle, unlabeled objectMap, names ..
 			if err != nil && !returned(err, pkcs11.CKR_OBJECT_HANDLE_INVALID) {
 				return nil, err
 			}
-			if err == nil && !seen[h] && bytes.Equal(got[name.Type], name.Value) { // modules ignore parts of a search
+			if err == nil && !seen[h] && bytes.Equal(got[name.Type], name.Value) { // compare again, because modules ignore parts of a search template
 				seen[h], list = true, append(list, createdObject{handle: h, names: got})
 			}
 		}
@@ -123,7 +130,8 @@ func (l *library) withName(s pkcs11.SessionHandle, unlabeled objectMap, names ..
 	return list, nil
 }
 
-// leftoversOf returns the objects that an entry proves to be its own. The caller holds the lock for writing.
+// leftoversOf returns the objects that provably come from the call of an entry, by the rules at the top of this file. The caller
+// holds worker.lock for writing.
 func (w *worker) leftoversOf(s pkcs11.SessionHandle, e *journalEntry) ([]createdObject, error) {
 	all, err := w.lib.candidates(s, e, nil)
 	if err != nil {
@@ -157,7 +165,7 @@ func (w *worker) leftoversOf(s pkcs11.SessionHandle, e *journalEntry) ([]created
 			halves = append(halves, o)
 		}
 	}
-	renamed := slices.ContainsFunc(e.Before, func(name string) bool { return missing[name] > 0 }) // then an old object could seem new
+	renamed := slices.ContainsFunc(e.Before, func(name string) bool { return missing[name] > 0 }) // if an old object was renamed, it could seem new
 	if len(unnamed) != 1 || renamed || slices.ContainsFunc(named, func(o createdObject) bool { return o.class() == class }) {
 		return named, nil
 	}
@@ -168,13 +176,15 @@ func (w *worker) leftoversOf(s pkcs11.SessionHandle, e *journalEntry) ([]created
 	return slices.Concat(unnamed, named, halves), nil
 }
 
-// hasIdentity reports whether an object has a public key or check value. The caller holds the lock for writing.
+// hasIdentity reports whether an object has the given public key or check value. The caller holds worker.lock for writing.
 func (w *worker) hasIdentity(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, identity []byte) bool {
 	has, _ := w.identityOf(s, h, identity)
 	return bytes.Equal(has, identity)
 }
 
-// identityOf returns the public key or check value of an object, if it proves one. A key that was generated here is an original, and not asked.
+// identityOf returns the public key or check value of an object, or nil if it cannot be verified. expected is offered as a
+// candidate for the public key. A key that was generated on this token (CKA_LOCAL) cannot come from an import: it is reported as
+// an original, and is not asked for a proof.
 func (w *worker) identityOf(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, expected []byte) (identity []byte, original bool) {
 	switch o := w.read(s, h); {
 	case o.incomplete:
@@ -191,11 +201,11 @@ func (w *worker) identityOf(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, expec
 	}
 }
 
-// leftoverPause is the time after which a listing tries again to remove an object that has stayed.
+// leftoverPause is the time after which a listing tries again to remove an object that could not be destroyed.
 const leftoverPause = 10 * time.Second
 
-// removeLeftovers removes the objects of the journal's abandoned entries, and returns the error of one that stays. The caller holds
-// the lock of the listing, which must not show them.
+// removeLeftovers removes the objects of the journal's abandoned entries, and returns the first failure. The caller holds
+// openToken.cacheLock, so that no listing shows these objects.
 func (w *worker) removeLeftovers(t *openToken, s pkcs11.SessionHandle, pause time.Duration) (err error) {
 	for _, e := range w.lib.journal.takeDue(w.lib.serialOf(t.slot), false, pause) {
 		failed := w.withWriteLock(func() error {
@@ -205,7 +215,7 @@ func (w *worker) removeLeftovers(t *openToken, s pkcs11.SessionHandle, pause tim
 				return f.sweep(e)
 			}
 			left, err := w.leftoversOf(s, e)
-			if err == nil && !w.loggedIn(s) { // then no key was found
+			if err == nil && !w.loggedIn(s) { // without a login, the search could not have found private keys
 				err = pkcs11.Error(pkcs11.CKR_USER_NOT_LOGGED_IN)
 			}
 			return cmp.Or(err, w.lib.removeAll(s, left))
@@ -219,20 +229,23 @@ func (w *worker) removeLeftovers(t *openToken, s pkcs11.SessionHandle, pause tim
 // Another node may be using the same token. So a temporary object that is not in this journal is left over only after some time.
 const (
 	orphanAge          = 2 * time.Second
-	journaledOrphanAge = time.Hour // its own node removes it sooner, unless that is lost
+	journaledOrphanAge = time.Hour // for an object in another node's journal: that node removes it sooner, unless it is lost
 )
 
-// sweepTemporary removes the temporary objects that killed processes have left. It returns the error of one that stays.
+// sweepTemporary removes the temporary objects that killed processes have left, whether they are in this journal or not. It
+// returns the first failure.
 func (w *worker) sweepTemporary(t *openToken, s pkcs11.SessionHandle) error {
 	t.cacheLock.Lock()
 	err := w.removeLeftovers(t, s, 0)
 	t.cacheLock.Unlock()
-	if w.epoch == 0 || w.lib.wellBehaved && !w.hasRSAAESWrap(s) && w.lib.journal.isPersistent() { // a second worker would disturb the first
+	// A second worker (epoch 0) would disturb the main one. A module that removes its session objects leaves only what is in the
+	// journal.
+	if w.epoch == 0 || w.lib.wellBehaved && !w.hasRSAAESWrap(s) && w.lib.journal.isPersistent() {
 		return err
 	}
 	var orphans []createdObject
 	w.withReadLock(func() error {
-		orphans, _ = w.lib.withName(s, nil, temporaryLabel) // the next login searches again
+		orphans, _ = w.lib.withName(s, nil, temporaryLabel) // after a failure, the next login searches again
 		orphans = slices.DeleteFunc(orphans, func(o createdObject) bool {
 			at, dated := createdAt(o.names[pkcs11.CKA_ID])
 			return !isTemporaryID(o.names[pkcs11.CKA_ID]) || w.lib.isLiveTemporary(o.names) || dated && time.Since(at) < journaledOrphanAge

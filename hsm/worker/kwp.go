@@ -1,3 +1,6 @@
+// This file finds a token's mechanism for AES key wrap with padding (KWP, RFC 5649). Vendors use the same mechanism numbers for
+// different algorithms, so the candidates are tested with a known key.
+
 package worker
 
 import (
@@ -9,7 +12,7 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// A test vector for RFC 5649. Modules use one mechanism number for different algorithms, so their output is compared.
+// The test vector: kwpBlob is kwpSecret, wrapped under kwpKey by RFC 5649.
 var (
 	kwpKey    = []byte("keyferry self-test key, 32 bytes")
 	kwpSecret = []byte("keyferry self-test secret, 32 B.")
@@ -19,11 +22,11 @@ var (
 	}
 )
 
-// kwpCache caches each token's mechanism for RFC 5649, by slot.
+// kwpCache maps a slot ID to the mechanism for RFC 5649 of its token.
 type kwpCache struct{ sync.Map }
 
-// kwp returns the token's mechanism for RFC 5649: the first listed number that passes the test vector. The caller holds the lock
-// for writing, or has called kwp for the session's token before.
+// kwp returns the token's mechanism for RFC 5649: the first listed number that passes the test vector. The caller holds
+// worker.lock for writing, or has called kwp for the session's token before.
 func (w *worker) kwp(s pkcs11.SessionHandle) uint {
 	slot := w.lib.slotOf(s)
 	if known, ok := w.kwpBySlot.Load(slot); ok {
@@ -63,11 +66,12 @@ func (w *worker) findKWP(s pkcs11.SessionHandle, listed []uint) (number uint, ce
 	return listed[0], certain
 }
 
-// testKWP compares the output of a mechanism with the test vector. The caller holds the lock for writing.
+// testKWP compares the output of a mechanism with the test vector. The caller holds worker.lock for writing.
 func (w *worker) testKWP(s pkcs11.SessionHandle, number uint) error {
 	return w.testWrapping(s, number, kwpBlob)
 }
 
+// testWrapping checks that a mechanism gives want when it wraps kwpSecret under kwpKey.
 func (w *worker) testWrapping(s pkcs11.SessionHandle, number uint, want []byte) error {
 	kek, err := w.knownKey(s, kwpKey, hsm.UseWrap, false)
 	if err != nil {
@@ -86,7 +90,8 @@ func (w *worker) testWrapping(s pkcs11.SessionHandle, number uint, want []byte) 
 	return err
 }
 
-// knownKey creates an AES session key with a public value. An HSM that takes no secret in plaintext gets it by RSA-OAEP.
+// knownKey creates an AES session key with a given value. If the HSM takes no key in plaintext, the value is wrapped by RSA-OAEP
+// and unwrapped there.
 func (w *worker) knownKey(s pkcs11.SessionHandle, value []byte, u hsm.Usage, extractable bool) (pkcs11.ObjectHandle, error) {
 	a := sessionSecret(pkcs11.CKK_AES, u, attr(pkcs11.CKA_EXTRACTABLE, extractable))
 	h, refused := w.lib.CreateObject(s, with(a, attr(pkcs11.CKA_VALUE, value)))

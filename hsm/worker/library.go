@@ -1,3 +1,7 @@
+// This file has the type library, the worker's wrapper around the PKCS#11 binding. Its methods override those of pkcs11.Ctx that
+// create, change and destroy objects or open sessions, to make up for modules that deviate from the standard. The helpers for the
+// return values of modules are here too.
+
 package worker
 
 import (
@@ -12,30 +16,30 @@ import (
 )
 
 // A library is a PKCS#11 module whose new objects are as their templates say, and which leaves no temporary object on its tokens.
-// All calls that create objects go through create.
+// All calls that create objects go through create. Use the embedded Ctx to call the module without all that.
 type library struct {
 	*pkcs11.Ctx
 	*libraryState
 	direct      *cryptoki
 	profile     hsm.Profile
-	wellBehaved bool // it is known to keep names, and to remove session objects itself
+	wellBehaved bool // the module is known to keep IDs and labels, and to remove session objects itself
 
-	identityOf func(pkcs11.SessionHandle, pkcs11.ObjectHandle, []byte) ([]byte, bool) // that of the worker
-	noteWrite  func(pkcs11.SessionHandle, pkcs11.ObjectHandle)                        // likewise
+	identityOf func(pkcs11.SessionHandle, pkcs11.ObjectHandle, []byte) ([]byte, bool) // worker.identityOf
+	noteWrite  func(pkcs11.SessionHandle, pkcs11.ObjectHandle)                        // worker.noteWrite
 
 	officer    bool // the security officer is logged in, who can create only public objects
-	unverified bool // see withoutChecks
+	unverified bool // new objects are checked only for CKA_TOKEN, ID and label; see withoutChecks
 }
 
-// A libraryState is what a library has created, and what it has learned from that.
+// libraryState is what a library has created, and what it has learned from that. All copies of a library share it.
 type libraryState struct {
 	journal *journal
 
-	// dropsProtection is set once the module has unwrapped a key with less protection than its template has. Every import begins with a
-	// session object, so this is known before a key would reach the token.
+	// dropsProtection is set once the module has unwrapped a key with less protection than its template has. Every import begins
+	// with a session object, so this is known before a key would reach the token.
 	dropsProtection atomic.Bool
 
-	sessionsLock sync.Mutex // see Quirks.RacySessions
+	sessionsLock sync.Mutex // serializes opening and closing sessions; see lockSessions
 
 	// mostFound is the size of the largest result of a search, or negative if the module has refused to return that many at once.
 	mostFound atomic.Int64
@@ -46,13 +50,13 @@ type libraryState struct {
 	omitted      sync.Map // a set of omittedAttribute
 
 	sessionLogins sessionLogins
-	sessionOnly   sync.Map // the sessions that are to store nothing; see recheck
+	sessionOnly   sync.Map // the set of sessions that must create no token object; see selftest_recheck.go
 
 	mu         sync.Mutex
 	temporary  map[pkcs11.SessionHandle][]createdObject
 	rehearsals map[pkcs11.SessionHandle]bool
 	behaviors  map[callKind]behavior
-	shapes     map[string]bool               // of the creations that have succeeded
+	shapes     map[string]bool               // the creations that have succeeded, by creation.shape
 	serials    map[uint]string               // of the tokens that the user has logged in to, by slot
 	slots      map[pkcs11.SessionHandle]uint // of the open sessions
 	unlabeled  map[uint]objectMap            // by slot: the listed objects without a label, if the token is large
@@ -64,14 +68,15 @@ func newLibrary(ctx *pkcs11.Ctx, direct *cryptoki, j *journal) *library {
 		slots: map[pkcs11.SessionHandle]uint{}, unlabeled: map[uint]objectMap{}, sessionLogins: sessionLogins{bySlot: map[uint]*loggedInSessions{}}}}
 }
 
-// withoutChecks returns the library for callers that want to see what the module makes of a template.
+// withoutChecks returns a copy of the library that does not correct the usages and protections of new objects. It is for callers
+// that want to see what the module itself makes of a template.
 func (l *library) withoutChecks() *library {
 	other := *l
 	other.unverified = true
 	return &other
 }
 
-// lockSessions keeps other sessions from opening or closing, if the module does not.
+// lockSessions keeps other sessions from being opened or closed, if the module cannot do that concurrently.
 func (l *library) lockSessions() (unlock func()) {
 	if !l.profile.RacySessions {
 		return func() {}
@@ -80,7 +85,8 @@ func (l *library) lockSessions() (unlock func()) {
 	return l.sessionsLock.Unlock
 }
 
-// OpenSession is safe for concurrent use with any module.
+// OpenSession opens a session, or lends one that is already logged in (session_logins.go). It is safe for concurrent use with any
+// module.
 func (l *library) OpenSession(slot, flags uint) (pkcs11.SessionHandle, error) {
 	defer l.lockSessions()()
 	s, managed, err := l.sessionLogins.lend(slot)
@@ -102,7 +108,7 @@ func (l *library) slotOf(s pkcs11.SessionHandle) uint {
 	return l.slots[s]
 }
 
-// A callError is a return value with the function that gave it.
+// A callError is a PKCS#11 return value with the name of the function that gave it.
 type callError struct {
 	call string
 	code pkcs11.Error
@@ -111,7 +117,7 @@ type callError struct {
 func (e callError) Error() string { return nameOf(e.code) + " from " + e.call }
 func (e callError) Unwrap() error { return e.code }
 
-// inCall adds the name of a function to its return value.
+// inCall adds the name of a PKCS#11 function to an error that is a bare return value. It leaves other errors as they are.
 func inCall(call string, err error) error {
 	if code, is := err.(pkcs11.Error); is {
 		return callError{call, code}
@@ -119,10 +125,10 @@ func inCall(call string, err error) error {
 	return err
 }
 
-// returned reports whether the module has returned one of the codes.
+// returned reports whether err comes from one of these PKCS#11 return values.
 func returned(err error, codes ...pkcs11.Error) bool { return slices.Contains(codes, returnValue(err)) }
 
-// returnValue is CKR_OK for an error that is not from the module.
+// returnValue returns the PKCS#11 return value in an error, or CKR_OK if the error is not from the module.
 func returnValue(err error) pkcs11.Error {
 	if e, is := errors.AsType[*hsm.Error](err); is {
 		return pkcs11.Error(e.RV)
@@ -131,10 +137,12 @@ func returnValue(err error) pkcs11.Error {
 	return code
 }
 
+// singleObject adapts the result of a call that creates one object to creation.do, which also returns a public key.
 func singleObject(h pkcs11.ObjectHandle, err error) (_, _ pkcs11.ObjectHandle, _ error) {
 	return 0, h, err
 }
 
+// firstHandle returns the main object from the result of create.
 func firstHandle(made []createdObject, err error) (pkcs11.ObjectHandle, error) {
 	if err != nil {
 		return 0, err
@@ -162,7 +170,7 @@ func (l *library) unwrapCall(s pkcs11.SessionHandle, m []*pkcs11.Mechanism, kek 
 	if c.class() == pkcs11.CKO_SECRET_KEY {
 		size := len(blob) - 8
 		if m[0].Mechanism == pkcs11.CKM_RSA_PKCS_OAEP {
-			size = 32 // a package key
+			size = 32 // only package keys are wrapped by RSA-OAEP
 		}
 		c.implied = attributes{attr(pkcs11.CKA_VALUE_LEN, size)}
 	}
@@ -233,7 +241,8 @@ func (l *library) SetAttributeValue(s pkcs11.SessionHandle, h pkcs11.ObjectHandl
 // usualFound is the number of handles that every module is asked for at once.
 const usualFound = 1000
 
-// search lists the handles of all objects that fit a template, with the same number of calls on a token of any size.
+// search returns the handles of all objects that match a template. It asks for as many handles at once as the largest result so
+// far had, so the number of calls does not grow with the token. If the module refuses that, it goes back to usualFound.
 func (l *library) search(s pkcs11.SessionHandle, template attributes) ([]pkcs11.ObjectHandle, error) {
 	most := l.mostFound.Load()
 	if most > usualFound {
@@ -253,6 +262,7 @@ func (l *library) search(s pkcs11.SessionHandle, template attributes) ([]pkcs11.
 	return all, err
 }
 
+// searchInParts searches with size handles in each C_FindObjects call. It adds the matching certificates in files.
 func (l *library) searchInParts(s pkcs11.SessionHandle, template attributes, size int) ([]pkcs11.ObjectHandle, error) {
 	if err := l.FindObjectsInit(s, template); err != nil {
 		return nil, inCall("C_FindObjectsInit", l.noteRefusal(s, err))

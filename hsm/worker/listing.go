@@ -11,7 +11,7 @@ import (
 )
 
 // A listing is what is known of a token's objects. Reading all attributes of an object costs far more than finding
-// it, or than reading its names; see depth.
+// it, or than reading its names; see scanDepth.
 type listing struct {
 	objectIndex
 	generation     uint64
@@ -77,7 +77,7 @@ const (
 	scanAllNames                      // also those of all public keys, certificates and data objects
 	scanFull                          // everything is read again, unless the files show that it is unchanged
 	scanRoundOnly                     // the round continues, and the token is searched only if that finds a change
-	scanAfterCompare                  // whole, after compareAll has found what differs
+	scanAfterCompare                  // scanFull, after compareAll has found what differs
 )
 
 func (w *worker) objects(a hsm.ObjectsArgs) (hsm.Changes, error) {
@@ -197,7 +197,8 @@ func (w *worker) refreshListing(t *openToken, s pkcs11.SessionHandle, d scanDept
 	return w.refreshListingWithin(t, s, d, 0)
 }
 
-// refreshListingWithin is list with a limit on the time for objects that are known; zero is no limit. The next call with a limit continues with the rest.
+// refreshListingWithin is refreshListing with a limit on the time for objects that are known; zero is no limit. The next call
+// with a limit continues with the rest.
 func (w *worker) refreshListingWithin(t *openToken, s pkcs11.SessionHandle, d scanDepth, limit time.Duration) error {
 	w.removeLeftovers(t, s, leftoverPause) // the self-test reports what stays
 	c := &t.cache

@@ -1,3 +1,7 @@
+// This file turns the raw objects of a token (object, in objects.go) into the list that the daemon gets (hsm.Objects). Each
+// private key is joined with its public key object and its certificates, and attribute bytes are decoded into Go values. It makes
+// no PKCS#11 call.
+
 package worker
 
 import (
@@ -17,16 +21,15 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// A listing is assembled from objects: each key with its public key objects and certificates.
-
-// assemble lists some objects as if they were all.
+// assemble returns the list for some objects, as if the token had no others.
 func (w *worker) assemble(objects objectMap) hsm.Objects {
 	reply, hasDomain := w.summarize(objects)
 	reply.Keys, reply.Certificates = w.keysOf(objects, hasDomain)
 	return reply
 }
 
-// summarize returns a listing without keys and certificates, and reports whether there is a domain key.
+// summarize returns the parts of the list other than keys and certificates: the data objects, and the counts of objects that
+// cannot be listed. It also reports whether the token has a domain key (domain.go).
 func (w *worker) summarize(objects objectMap) (reply hsm.Objects, hasDomain bool) {
 	reply.Unkept = hsm.Unkept{Usages: w.profile.NoUsages, Dates: w.profile.NoDates, Data: w.profile.NoData}
 	var data []pkcs11.ObjectHandle
@@ -51,7 +54,8 @@ func (w *worker) summarize(objects objectMap) (reply hsm.Objects, hasDomain bool
 	return reply, hasDomain
 }
 
-// keysOf lists certificates and keys by handle. What stands beside a key are the objects with its CKA_ID that have its public key.
+// keysOf returns the keys and the certificates, each sorted by handle. A public key object or certificate belongs to a private key
+// if it has the same CKA_ID and the same public key.
 func (w *worker) keysOf(objects objectMap, hasDomain bool) ([]hsm.Key, []hsm.Certificate) {
 	var reply hsm.Objects
 	public, certs := make(map[string][]object, len(objects)/2), map[string][]object{}
@@ -93,7 +97,8 @@ func (w *worker) keysOf(objects objectMap, hasDomain bool) ([]hsm.Key, []hsm.Cer
 	return reply.Keys, reply.Certificates
 }
 
-// publicKeysWithOtherID returns, by public key, the public key objects with an ID that no key has. Some programs give each half of a pair its own ID.
+// publicKeysWithOtherID returns the public key objects whose ID no private or secret key has, by SubjectPublicKeyInfo. Some
+// programs give each half of a pair its own ID. Of several objects for one public key, it returns that with the lowest ID.
 func (v objectMap) publicKeysWithOtherID() map[string][]object {
 	taken, list := map[string]bool{}, map[string][]object{}
 	for _, o := range v {
@@ -111,10 +116,11 @@ func (v objectMap) publicKeysWithOtherID() map[string][]object {
 	return list
 }
 
-// groupKey is equal for a private key and what belongs to it: both have one CKA_ID and one public key.
+// groupKey is a map key that is equal for a private key and the objects that belong to it: those with its CKA_ID and public key.
 func groupKey(o object) string { return string(o.public) + "\x00" + string(o.values[pkcs11.CKA_ID]) }
 
-// markKeysKnownByName finds the keys that only their names tell apart, and numbers those that have all names in common.
+// markKeysKnownByName marks as unverified (hsm.Doubt) the keys that have neither a public key nor a check value, so that only
+// their ID and label identify them. Those that also agree in class, type, ID and label are twins, and are numbered.
 func markKeysKnownByName(keys []hsm.Key) {
 	type names struct{ class, kind, id, label string }
 	twins := map[names][]*hsm.Key{}
@@ -138,6 +144,7 @@ func markKeysKnownByName(keys []hsm.Key) {
 	}
 }
 
+// describeKey describes a private or secret key, given the public key objects and certificates that belong to it.
 func (w *worker) describeKey(h pkcs11.ObjectHandle, o object, public, certs []object) hsm.Key {
 	k := hsm.Key{
 		Ref: w.ref(h), Class: hsm.PrivateKey, ID: o.values[pkcs11.CKA_ID], Label: label(o), Check: o.checkValue,
@@ -168,7 +175,7 @@ func (w *worker) describeKey(h pkcs11.ObjectHandle, o object, public, certs []ob
 	}
 	k.Public, k.Doubt = o.public, o.doubt
 	k.NoWrap = k.Type == pubkey.Ed25519 && w.profile.NoEdwards
-	for _, p := range public { // the first in the alphabet counts, since the order of objects changes
+	for _, p := range public { // the first label in the alphabet wins, since the order of objects changes
 		if k.PublicObject && label(p) >= k.PublicStored.Label {
 			continue
 		}
@@ -177,9 +184,11 @@ func (w *worker) describeKey(h pkcs11.ObjectHandle, o object, public, certs []ob
 		}
 		k.PublicObject, k.PublicUsage = true, usage(p)
 		k.PublicStored = hsm.Stored{ID: p.values[pkcs11.CKA_ID], Label: label(p), Subject: p.values[pkcs11.CKA_SUBJECT],
-			Start: date(p.values[pkcs11.CKA_START_DATE]), End: date(p.values[pkcs11.CKA_END_DATE]), Rules: rulesOf(p) &^ hsm.NotPrivate} // public keys are not
+			// It is normal for a public key not to be private.
+			Start: date(p.values[pkcs11.CKA_START_DATE]), End: date(p.values[pkcs11.CKA_END_DATE]), Rules: rulesOf(p) &^ hsm.NotPrivate}
 	}
-	if w.profile.Terse && k.Local { // the module says so of each key, and nobody has asked for it
+	// The YubiHSM's module shows these rules for every key. Nobody has asked for them if the key was generated there.
+	if w.profile.Terse && k.Local {
 		k.Rules &^= constantRules
 		k.PublicStored.Rules &^= constantRules
 	}
@@ -198,8 +207,8 @@ func (w *worker) describeKey(h pkcs11.ObjectHandle, o object, public, certs []ob
 	return k
 }
 
-// restrictsMechanisms reports whether the mechanisms of a key say more than its usages. Yubico's module lists them for each key, but can restrict
-// only the padding of RSA.
+// restrictsMechanisms reports whether CKA_ALLOWED_MECHANISMS forbids something that the key's usages allow. Yubico's module lists
+// mechanisms for each key, but can restrict only the padding of RSA.
 func restrictsMechanisms(k hsm.Key) bool {
 	lacks := func(u hsm.Usage, a, b uint32) bool {
 		return k.Usage&u != 0 && !(slices.Contains(k.Mechanisms, a) && slices.Contains(k.Mechanisms, b))
@@ -217,7 +226,8 @@ var ruleAttributes = []struct {
 	{hsm.NotPrivate, pkcs11.CKA_PRIVATE}, {hsm.NotCopyable, pkcs11.CKA_COPYABLE}, {hsm.NotDestroyable, pkcs11.CKA_DESTROYABLE}, {hsm.NotModifiable, pkcs11.CKA_MODIFIABLE},
 }
 
-// rulesOf are the rules of an object. Attributes that a module does not know are none.
+// rulesOf returns the rules of an object: which of CKA_PRIVATE, CKA_COPYABLE, CKA_DESTROYABLE and CKA_MODIFIABLE are false. An
+// attribute that the module does not show is no rule.
 func rulesOf(o object) hsm.Rules {
 	var r hsm.Rules
 	for _, a := range ruleAttributes {
@@ -228,7 +238,7 @@ func rulesOf(o object) hsm.Rules {
 	return r
 }
 
-// rules are the attributes that make an object follow rules, but CKA_PRIVATE. They come at the end of a template.
+// rules returns the attributes that give a new object the rules r, except for CKA_PRIVATE. They must end the template.
 func rules(r hsm.Rules) attributes {
 	var a attributes
 	for _, n := range ruleAttributes[1:] {
@@ -258,7 +268,7 @@ func usage(o object) hsm.Usage {
 	return u
 }
 
-// typeName is the hsm.Key.Type of a key.
+// typeName returns the type of a key as hsm.Key.Type spells it.
 func (o object) typeName() string {
 	kt, _ := o.ulong(pkcs11.CKA_KEY_TYPE)
 	return cmp.Or(o.mldsaType(), typeName(kt, o.values[pkcs11.CKA_EC_PARAMS]))
@@ -270,7 +280,7 @@ func typeName(kt uint, params []byte) string {
 		return "RSA"
 	case pkcs11.CKK_EC:
 		return "EC"
-	case keyTypeEdwards, keyTypeMontgomery: // modules mix them up
+	case keyTypeEdwards, keyTypeMontgomery: // modules confuse these two types
 		return cmp.Or(pubkey.EdwardsOf(params), "EC "+curveName(params))
 	}
 	if t, known := secretTypeOf(kt); known {

@@ -1,3 +1,7 @@
+// This file has the operations that ask about particular IDs and labels ("names"), for example before a key is created with them.
+// On a large token they search for just these names, instead of comparing all objects with the listing, the worker's cache of the
+// token.
+
 package worker
 
 import (
@@ -9,7 +13,7 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// listNamed calls f with a listing that is current for some names.
+// listNamed brings the listing up to date, at least for the objects with the given IDs and labels, and calls f with it.
 func (w *worker) listNamed(a hsm.NamesArgs, f func(*listing)) error {
 	d := scanAllNames
 	if large, err := w.ifLarge(a.Serial, func(t *openToken, s pkcs11.SessionHandle) { w.compareNamed(t, s, a.Names) }); err != nil {
@@ -27,6 +31,7 @@ func (w *worker) listNamed(a hsm.NamesArgs, f func(*listing)) error {
 	})
 }
 
+// named returns the changes to a listing that is current for some IDs and labels.
 func (w *worker) named(a hsm.NamesArgs) (reply hsm.Changes, err error) {
 	if a.Seek {
 		return w.seekNames(a)
@@ -48,6 +53,7 @@ func (w *worker) seekNames(a hsm.NamesArgs) (reply hsm.Changes, err error) {
 	return reply, err
 }
 
+// hasID reports whether any object has one of the IDs.
 func (w *worker) hasID(a hsm.NamesArgs) (has bool, err error) {
 	err = w.listNamed(a, func(c *listing) {
 		has = slices.ContainsFunc(a.Names.IDs, func(id []byte) bool { return len(c.lookup(byID(id))) > 0 })
@@ -60,7 +66,8 @@ func (w *worker) findKeys(a hsm.NamesArgs) (hsm.Objects, error) {
 	return w.listSome(a.Serial, a.Names.IDs, w.addSameModulus)
 }
 
-// listSome lists the objects with some IDs, and those that more adds, as a listing of the token would show them.
+// listSome reads and identifies the objects with some IDs, without waiting for the listing, and returns them as that would show
+// them. more may be nil, or add further objects.
 func (w *worker) listSome(serial string, ids [][]byte, more func(pkcs11.SessionHandle, objectMap) error) (found hsm.Objects, err error) {
 	var names attributes
 	for _, id := range ids {
@@ -88,7 +95,7 @@ func (w *worker) listSome(serial string, ids [][]byte, more func(pkcs11.SessionH
 	return found, failure("", err)
 }
 
-// addSameModulus adds the other objects of RSA keys. The caller holds the lock.
+// addSameModulus adds to view all objects that have the modulus of one of its RSA keys. The caller holds worker.lock.
 func (w *worker) addSameModulus(s pkcs11.SessionHandle, view objectMap) error {
 	for h, o := range maps.Clone(view) {
 		modulus := o.values[pkcs11.CKA_MODULUS]
@@ -97,7 +104,7 @@ func (w *worker) addSameModulus(s pkcs11.SessionHandle, view objectMap) error {
 		}
 		bare := bytes.TrimLeft(modulus, "\x00")
 		var same []pkcs11.ObjectHandle
-		for _, form := range [][]byte{bare, append([]byte{0}, bare...)} { // programs store both
+		for _, form := range [][]byte{bare, append([]byte{0}, bare...)} { // programs store it with or without a leading zero
 			found, err := w.lib.search(s, attributes{attr(pkcs11.CKA_TOKEN, true), attr(pkcs11.CKA_MODULUS, form)})
 			if err != nil {
 				return err

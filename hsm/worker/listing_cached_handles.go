@@ -1,3 +1,7 @@
+// This file decides whether a valid handle proves that its object still exists. Some modules, such as the YubiHSM's, answer
+// C_GetAttributeValue from a cache after another program has deleted the object. Others have the object, but leave it out of
+// searches (listing_crosscheck.go). Both look the same until the key is used, so the worker asks it to sign.
+
 package worker
 
 import (
@@ -7,17 +11,14 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// Some modules, such as the YubiHSM's, answer C_GetAttributeValue from a cache after another program has deleted the object. A handle
-// is no evidence there. Only the use of a key tells such a module from one whose searches leave the key out.
-
-// handleTrust is what is known about the handles of a token.
+// handleTrust is what the worker has learned about the handles of a token.
 type handleTrust struct {
 	cached bool      // the module has shown the attributes of a key that it then refused as unknown
 	tried  handleSet // the keys that were asked to sign; each is asked once
 }
 
-// answersFromCache reports whether the module shows objects that are gone. unfound are valid handles that no search finds.
-// The caller holds the lock of the listing.
+// answersFromCache reports whether the module shows the attributes of objects that are gone. unfound are handles that can be read,
+// although no search finds them. The caller holds openToken.cacheLock.
 func (w *worker) answersFromCache(s pkcs11.SessionHandle, c *listing, unfound []pkcs11.ObjectHandle) bool {
 	if w.profile.Terse || c.trust.cached {
 		return true

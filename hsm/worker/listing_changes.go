@@ -1,3 +1,7 @@
+// This file publishes a token's listing (the worker's cache of its objects) to the daemon. Each published state has a number, its
+// generation. The daemon says which generation it has, and gets only the keys and certificates that have changed since. After a
+// change, only the related objects are assembled again, so the work does not grow with the token.
+
 package worker
 
 import (
@@ -11,16 +15,16 @@ import (
 // maxRevisions is how many generations a caller may be behind, and still get only the changes.
 const maxRevisions = 16
 
-// A revision names the objects that were listed again after a generation.
+// A revision is the step from one generation to the next: the objects whose entries were replaced or removed in it.
 type revision struct {
 	after    uint64
 	replaced []hsm.Ref
 }
 
-// outdated is what has changed since the reply was made.
+// outdated records which objects have changed since listing.reply was assembled.
 type outdated struct {
 	all     bool
-	links   map[objectName]bool // of the objects that changed, before and after
+	links   map[objectName]bool // the IDs and public keys of these objects, before and after the change
 	handles map[pkcs11.ObjectHandle]bool
 }
 
@@ -34,12 +38,12 @@ func (d *outdated) add(h pkcs11.ObjectHandle, o object) {
 	}
 }
 
-// listedAlike reports whether two readings of an object give the same reply.
+// listedAlike reports whether two readings of an object look the same to the daemon.
 func (o object) listedAlike(other object) bool {
 	return o.equal(other) && o.readFailed == other.readFailed && o.doubt == other.doubt && bytes.Equal(o.public, other.public) && bytes.Equal(o.checkValue, other.checkValue)
 }
 
-// publishListing gives what was read a new generation.
+// publishListing identifies the new keys, updates listing.reply from the changed objects, and gives it a new generation.
 func (w *worker) publishListing(t *openToken, s pkcs11.SessionHandle) error {
 	c := &t.cache
 	w.identifyAll(t, s, c)
@@ -52,7 +56,7 @@ func (w *worker) publishListing(t *openToken, s pkcs11.SessionHandle) error {
 	w.lib.noteUnlabeled(t.slot, unlabeled)
 	t.listedOnce.Store(true)
 	card := w.lib.cardIn(t.slot)
-	c.outdated.all = c.outdated.all || card != nil // a file on it says which keys are extractable
+	c.outdated.all = c.outdated.all || card != nil // a file on a SmartCard-HSM says which keys are extractable, and may have changed
 	changes := w.changesOf(c)
 	if card != nil {
 		if err := w.withReadLock(func() error { return card.correct(&changes.Objects) }); err != nil {
@@ -66,12 +70,12 @@ func (w *worker) publishListing(t *openToken, s pkcs11.SessionHandle) error {
 		w.readKMSAlgorithms(s, changes.Keys)
 	}
 	c.generation = w.generations.Add(1)
-	changes.Generation = w.epoch<<32 | c.generation // generations of different children differ
+	changes.Generation = w.epoch<<32 | c.generation // the epoch keeps the generations of different worker processes apart
 	c.applyChanges(changes)
 	return nil
 }
 
-// changesOf lists the outdated objects again, with those that are linked to them.
+// changesOf assembles the entries of the changed objects again, and of all that share an ID or public key with them.
 func (w *worker) changesOf(c *listing) hsm.Changes {
 	summary, hasDomain := w.summarize(w.withoutSynthetic(c.objects))
 	changes, group := hsm.Changes{Objects: summary}, c.objects
@@ -90,7 +94,7 @@ func (w *worker) changesOf(c *listing) hsm.Changes {
 	return changes
 }
 
-// applyChanges applies changes to the reply.
+// applyChanges updates listing.reply, and records the step as a revision.
 func (c *listing) applyChanges(changes hsm.Changes) {
 	c.reply, c.outdated = changes.AppliedTo(c.reply), outdated{}
 	if changes.After == 0 {
@@ -100,7 +104,7 @@ func (c *listing) applyChanges(changes hsm.Changes) {
 	c.revisions = append(c.revisions[max(0, len(c.revisions)+1-maxRevisions):], revision{changes.After, changes.Replaced})
 }
 
-// changesSince returns the reply for a daemon that has some generation.
+// changesSince returns what a daemon with some generation lacks: nothing, the changes, or the whole list if it is too far behind.
 func (c *listing) changesSince(generation uint64) hsm.Changes {
 	if generation == c.reply.Generation {
 		return hsm.Changes{Objects: hsm.Objects{Generation: generation, Unchanged: true}}

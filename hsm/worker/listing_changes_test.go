@@ -12,7 +12,7 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// randomObject returns an object whose names others often share.
+// randomObject returns an object whose ID, label and public key others often share.
 func randomObject(r *rand.Rand) object {
 	some := func(prefix string, n int) []byte {
 		if i := r.IntN(n + 1); i < n {
@@ -70,7 +70,7 @@ func TestChangesGiveTheWholeListing(t *testing.T) {
 	}
 }
 
-// An import decides by a clone while the listing changes.
+// An import uses a clone of the index, which must stay valid while the listing changes.
 func TestCloneOfAnIndexStays(t *testing.T) {
 	r := rand.New(rand.NewPCG(3, 4))
 	var c listing

@@ -1,3 +1,8 @@
+// This file makes sure that a listing (the worker's cache of a token's objects) misses no object. One search does not prove that
+// an object is absent: wolfPKCS11 returns at most ten objects, and reports success. So the search for all objects is checked
+// against three other sources: a search for each class, the handles that the worker already knows, and the IDs and labels that the
+// daemon remembers. Whatever any of them finds is listed.
+
 package worker
 
 import (
@@ -8,21 +13,17 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// One search does not prove that an object is absent: wolfPKCS11 returns at most ten objects, and reports success. So the search
-// for all objects is checked against three other sources: a search for each class, the handles that the worker knows, and the
-// names that the daemon remembers. What any of them finds is listed.
-
 // listedClasses are the classes of the objects in a listing.
 var listedClasses = []uint{pkcs11.CKO_PRIVATE_KEY, pkcs11.CKO_SECRET_KEY, pkcs11.CKO_PUBLIC_KEY, pkcs11.CKO_CERTIFICATE, pkcs11.CKO_DATA}
 
-// A checkedSearch is the checked result of a search for all objects.
+// A checkedSearch is the result of a search for all objects, after it was checked against the other sources.
 type checkedSearch struct {
 	handles      []pkcs11.ObjectHandle
-	omitsObjects bool // that search has left out objects, so each later one is checked
+	omitsObjects bool // the search for all objects has left some out, so each later one is checked
 	incomplete   bool // the searches by class may have left out objects, too
 }
 
-// A handleSet is a set of objects.
+// A handleSet is a set of object handles.
 type handleSet map[pkcs11.ObjectHandle]bool
 
 func setOf(handles []pkcs11.ObjectHandle) handleSet {
@@ -33,7 +34,7 @@ func setOf(handles []pkcs11.ObjectHandle) handleSet {
 	return set
 }
 
-// notContained returns the handles that are not in the set, in order and each once.
+// notContained returns those of the handles that are not in the set, sorted and without duplicates.
 func (set handleSet) notContained(handles []pkcs11.ObjectHandle) []pkcs11.ObjectHandle {
 	others := slices.DeleteFunc(slices.Clone(handles), func(h pkcs11.ObjectHandle) bool { return set[h] })
 	slices.Sort(others)
@@ -43,13 +44,13 @@ func (set handleSet) notContained(handles []pkcs11.ObjectHandle) []pkcs11.Object
 // A searchResult is what a search for all objects has found, with the reasons to check it.
 type searchResult struct {
 	found    []pkcs11.ObjectHandle
-	files    int                   // of objects, before the search; zero if the token has none that can be counted
-	expected []pkcs11.ObjectHandle // that were written or found by name before the search, and may not be listed yet
+	files    int                   // number of SoftHSM's object files before the search; zero if they cannot be counted
+	expected []pkcs11.ObjectHandle // objects that were written, or found by ID or label, before the search
 	thorough bool                  // the caller relies on the result, even if it is the same as before
 }
 
-// crossCheck turns the result of a search into a census. It makes no call for a result that is the same as before, unless there is
-// a reason. The caller holds the lock of the listing.
+// crossCheck checks the result of a search for all objects. If that is the same as last time, it makes no PKCS#11 call, unless r
+// or an earlier check gives a reason. The caller holds openToken.cacheLock.
 func (w *worker) crossCheck(s pkcs11.SessionHandle, c *listing, r searchResult) (checkedSearch, error) {
 	if !c.omitsObjects && !r.thorough && len(r.expected) == 0 && slices.Equal(r.found, c.handles) {
 		return checkedSearch{handles: r.found}, nil
@@ -73,7 +74,8 @@ func (w *worker) crossCheck(s pkcs11.SessionHandle, c *listing, r searchResult) 
 	return w.completeSearch(s, c, r.found, missed)
 }
 
-// completeSearch adds to the result of a search what the searches by class find, and those of the missed handles that are still valid.
+// completeSearch adds to the result of a search what the searches by class find, and those handles in missed that are still valid.
+// missed has the objects that the search should have found, and did not.
 func (w *worker) completeSearch(s pkcs11.SessionHandle, c *listing, found, missed []pkcs11.ObjectHandle) (checkedSearch, error) {
 	classes, err := w.searchClasses(s, listedClasses)
 	if err != nil {
@@ -85,7 +87,7 @@ func (w *worker) completeSearch(s pkcs11.SessionHandle, c *listing, found, misse
 		return checkedSearch{}, err
 	}
 	if len(byClass) == 0 && len(byHandle) > 0 && w.answersFromCache(s, c, byHandle) {
-		byHandle = setOf(c.handles).notContained(byHandle) // those that were just written or found by name
+		byHandle = setOf(c.handles).notContained(byHandle) // trust only the handles that were just written, or found by ID or label
 	}
 	if len(byClass)+len(byHandle) == 0 {
 		return checkedSearch{handles: found, omitsObjects: c.omitsObjects && classes.failed, incomplete: c.omitsObjects && classes.failed}, nil
@@ -113,9 +115,10 @@ func (w *worker) completeSearch(s pkcs11.SessionHandle, c *listing, found, misse
 type classResults struct {
 	handles []pkcs11.ObjectHandle
 	most    int  // the largest number of objects in one class
-	failed  bool // the module has failed a search, as some do for a class that they lack
+	failed  bool // a search has failed, as in some modules for a class that they do not support
 }
 
+// searchClasses searches for the token objects of each class. Only a transient error is returned.
 func (w *worker) searchClasses(s pkcs11.SessionHandle, classes []uint) (classResults, error) {
 	var r classResults
 	for _, class := range classes {
@@ -153,7 +156,7 @@ func (w *worker) stillStored(s pkcs11.SessionHandle, handles []pkcs11.ObjectHand
 			return nil, inCall("C_GetAttributeValue", err)
 		}
 
-		// Modules have many errors for a handle that is gone.
+		// Modules use many different errors for a handle that is gone, so any other error counts as that.
 		class, told := object{values: got}.ulong(pkcs11.CKA_CLASS)
 		if err == nil && told && isStored(got) && slices.Contains(listedClasses, class) {
 			stored = append(stored, h)
@@ -167,12 +170,14 @@ func (c *listing) readable() []pkcs11.ObjectHandle {
 	return slices.DeleteFunc(slices.Collect(maps.Keys(c.objects)), func(h pkcs11.ObjectHandle) bool { return c.objects[h].values == nil })
 }
 
-// matchesFileCount reports whether the last search has found as many objects as the token has files, which proves that it has left out none.
+// matchesFileCount reports whether the last search has found as many objects as the SoftHSM token has object files. That proves
+// that it has left out none.
 func (c *listing) matchesFileCount() bool {
 	return !c.incomplete && c.surplus.files > 0 && c.surplus.files == c.surplus.found
 }
 
-// searchForNames searches for names, and adds the objects to the listing that it lacks. The caller holds the lock of the listing, which is current.
+// searchForNames searches for each of the IDs and labels, and adds the objects that the listing lacks. The caller holds
+// openToken.cacheLock, and has just refreshed the listing.
 func (w *worker) searchForNames(t *openToken, s pkcs11.SessionHandle, names hsm.Names) error {
 	c := &t.cache
 	if c.matchesFileCount() {
@@ -184,7 +189,7 @@ func (w *worker) searchForNames(t *openToken, s pkcs11.SessionHandle, names hsm.
 	advance := w.progressReporter()
 	for n := range nameSet(names) {
 		advance()
-		if n.value == "" { // modules disagree on what that matches
+		if n.value == "" { // modules disagree on what an empty value matches
 			continue
 		}
 		found, err := w.searchStored(s, attr(n.attribute, n.value))
@@ -200,7 +205,7 @@ func (w *worker) searchForNames(t *openToken, s pkcs11.SessionHandle, names hsm.
 		return nil
 	}
 
-	c.folder.forget() // so that the token is searched
+	c.folder.forget() // so that the refresh searches the token, even if no file has changed
 	return w.refreshListing(t, s, scanNew)
 }
 

@@ -1,3 +1,6 @@
+// This file reads a token directly, without the worker's cached listing. Some modules cache objects, and hide what other programs
+// change. The daemon detects that by comparing the digests that two worker processes compute for the same token.
+
 package worker
 
 import (
@@ -14,7 +17,7 @@ import (
 // and public data objects.
 var comparedAttributes = []uint{pkcs11.CKA_ID, pkcs11.CKA_LABEL, pkcs11.CKA_MODULUS, pkcs11.CKA_EC_POINT, pkcs11.CKA_VALUE}
 
-// contents returns a SHA-256 digest for each object that this process sees on a token, open or not.
+// contents returns the concatenated SHA-256 digests of the objects that this process sees on a token, with or without a login.
 func (w *worker) contents(a hsm.PublicArgs) (reply hsm.BytesReply, err error) {
 	view, err := w.readToken(a)
 	if err != nil {
@@ -34,8 +37,8 @@ func (w *worker) contents(a hsm.PublicArgs) (reply hsm.BytesReply, err error) {
 	return reply, nil
 }
 
-// readToken reads all objects that this process sees on a token, open or not, except for temporary ones that are in use. It also
-// searches for each of some classes, in case the search for all objects leaves some out.
+// readToken reads all objects that this process sees on a token, with or without a login, except for its own temporary objects and
+// certificates in files. It also searches for each of the classes, in case the search for all objects leaves some out.
 func (w *worker) readToken(a hsm.PublicArgs, classes ...uint) (objectMap, error) {
 	token, err := w.findToken(a.Serial, a.Label)
 	if err != nil {
@@ -77,7 +80,8 @@ func (w *worker) readToken(a hsm.PublicArgs, classes ...uint) (objectMap, error)
 	return view, nil
 }
 
-// database returns the path of the database of tpm2-pkcs11, if the module has one open. It searches several folders for it.
+// database returns the path of the database that tpm2-pkcs11 has open, if any. The module looks for it in several folders, so only
+// the open files of this process show which one it uses.
 func (w *worker) database(hsm.Empty) (hsm.BytesReply, error) {
 	open, _ := filepath.Glob("/proc/self/fd/*") // the pattern is valid
 	for _, descriptor := range open {

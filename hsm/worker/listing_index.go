@@ -1,3 +1,6 @@
+// This file indexes the cached objects of a token by CKA_ID, CKA_LABEL and public key. With it, the work after a change depends on
+// the number of related objects, and not on the size of the token.
+
 package worker
 
 import (
@@ -8,7 +11,7 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// An objectName is a value that objects can share: an ID, a label or a public key.
+// An objectName is a value by which objects are looked up, and which several can share: an ID, a label or a public key.
 type objectName struct {
 	attribute uint
 	value     string
@@ -24,7 +27,8 @@ func (o object) names() [3]objectName {
 	return [3]objectName{byID(o.values[pkcs11.CKA_ID]), byLabel(label(o)), byPublic(o.public)}
 }
 
-// links returns the names that tie an object to those that are listed with it. Objects without an ID can be twins.
+// links returns the names that tie an object to others with which it is listed: its ID and its public key. An empty ID is a link
+// too, because keys without an ID may be indistinguishable from each other (markKeysKnownByName).
 func (o object) links() []objectName {
 	if len(o.public) == 0 {
 		return []objectName{byID(o.values[pkcs11.CKA_ID])}
@@ -32,10 +36,10 @@ func (o object) links() []objectName {
 	return []objectName{byID(o.values[pkcs11.CKA_ID]), byPublic(o.public)}
 }
 
-// An objectIndex finds the objects of a token by name, so that the work for a change does not grow with the token.
+// An objectIndex holds objects, and finds them by objectName.
 type objectIndex struct {
 	objects objectMap                            // only put and remove modify it
-	named   map[objectName][]pkcs11.ObjectHandle // clones share the lists, so only their ends are written to
+	named   map[objectName][]pkcs11.ObjectHandle // clones share these slices, so they are only appended to or replaced
 }
 
 func (x objectIndex) clone() objectIndex {
@@ -45,7 +49,7 @@ func (x objectIndex) clone() objectIndex {
 // lookup returns the objects that have a name. The caller must not modify the result.
 func (x objectIndex) lookup(n objectName) []pkcs11.ObjectHandle { return x.named[n] }
 
-// lookup is index.with by reading all objects.
+// lookup is like objectIndex.lookup, but goes through all objects.
 func (v objectMap) lookup(n objectName) (list []pkcs11.ObjectHandle) {
 	value := []byte(n.value)
 	for h, o := range v {
@@ -89,7 +93,8 @@ func (x objectIndex) removeName(h pkcs11.ObjectHandle, n objectName) {
 	}
 }
 
-// linked returns the objects that have one of the names, and all that are linked to these. No other object affects how they are listed.
+// linked returns the objects that have one of the names, and all that share an ID or public key with these, directly or through
+// others. No other object affects how they are listed.
 func (x objectIndex) linked(names map[objectName]bool) objectMap {
 	group, seen, next := objectMap{}, maps.Clone(names), slices.Collect(maps.Keys(names))
 	for ; len(next) > 0; next = next[1:] {

@@ -1,3 +1,8 @@
+// This file finds changed objects on large tokens. The worker caches a token's objects in a listing, and PKCS#11 does not report
+// what other programs change. Comparing all objects takes thousands of calls, and unlike with SoftHSM, no files show that nothing
+// has changed. So the functions here compare or search without holding the listing's lock, and only queue the handles that may
+// differ, in openToken.maybeChanged. The next refresh of the listing reads those again.
+
 package worker
 
 import (
@@ -10,22 +15,20 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// On a large token, comparing all names takes thousands of calls, and no files show that it is needless. So the worker finds out
-// which known objects may differ from the listing, without holding its lock. The next listing reads these suspects again.
-
 const (
 	// largeToken is the number of objects above which a token is large.
 	largeToken = 128
-	// maxSearches is the most names that are searched one by one. A device may need linear time for each.
+	// maxSearches is the largest number of IDs and labels that are searched for one by one. A device may need linear time for each.
 	maxSearches = 32
 )
 
-// mayBeLargeHSM reports whether the module may be that of a large HSM. The searches of small devices read every object anyway.
+// mayBeLargeHSM reports whether the module may be that of a large HSM, and not software, a card or a YubiHSM. The searches of
+// small devices read every object anyway.
 func (w *worker) mayBeLargeHSM() bool {
 	return !w.profile.Software && !w.profile.OnCard() && w.profile.Family == ""
 }
 
-// A listingLock shows whether somebody waits for it, so that a round can make way.
+// A listingLock is a mutex that counts its waiters, so that a long comparison (listing_round.go) can stop and let them in.
 type listingLock struct {
 	mu      sync.Mutex
 	waiting atomic.Int32
@@ -39,7 +42,7 @@ func (l *listingLock) Lock() {
 
 func (l *listingLock) Unlock() { l.mu.Unlock() }
 
-// handleQueue are the handles of objects that may differ from the listing.
+// A handleQueue collects object handles until somebody takes them. It is safe for concurrent use.
 type handleQueue struct {
 	mu      sync.Mutex
 	handles []pkcs11.ObjectHandle
@@ -60,7 +63,8 @@ func (l *handleQueue) take() []pkcs11.ObjectHandle {
 	return handles
 }
 
-// markChangedIn marks the suspects in a listing, whose lock the caller holds.
+// markChangedIn empties the queue, and marks its objects in a listing so that they are read again. The caller holds
+// openToken.cacheLock.
 func (l *handleQueue) markChangedIn(c *listing) {
 	for _, h := range l.take() {
 		if o, known := c.objects[h]; known {
@@ -70,7 +74,8 @@ func (l *handleQueue) markChangedIn(c *listing) {
 	}
 }
 
-// noteWrite notes that this worker has changed an object, or has created one whose handle another may have had.
+// noteWrite records that this worker has changed or created an object, so that the next refresh of the listing looks at it. A new
+// object may have the handle of a deleted one.
 func (w *worker) noteWrite(s pkcs11.SessionHandle, h pkcs11.ObjectHandle) {
 	t := w.openTokenInSlot(w.lib.slotOf(s))
 	if t == nil {
@@ -82,8 +87,8 @@ func (w *worker) noteWrite(s pkcs11.SessionHandle, h pkcs11.ObjectHandle) {
 	}
 }
 
-// ifLarge calls f if the token is large, and reports whether it is. Only a listing tells, so it waits for the first one. If it has
-// made that itself, nothing is left to compare.
+// ifLarge calls f in a new session if the token is large, and reports whether it is. Only a listing shows that, so it waits for
+// the first one. If it has made that listing itself, it does not call f, because nothing is left to compare.
 func (w *worker) ifLarge(serial string, f func(*openToken, pkcs11.SessionHandle)) (bool, error) {
 	t := w.openTokenBySerial(serial)
 	if t == nil || !w.mayBeLargeHSM() {
@@ -110,14 +115,14 @@ func (w *worker) ifLarge(serial string, f func(*openToken, pkcs11.SessionHandle)
 	})
 }
 
-// knownObjects returns the objects of the listing. Their values are never modified.
+// knownObjects returns a snapshot of the listing's objects. It shares their attribute values, which are never modified.
 func (t *openToken) knownObjects() objectMap {
 	t.cacheLock.Lock()
 	defer t.cacheLock.Unlock()
 	return maps.Clone(t.cache.objects)
 }
 
-// compareAll finds the suspects among all known objects.
+// compareAll compares all known objects with the token, and queues those that differ.
 func (w *worker) compareAll(t *openToken, s pkcs11.SessionHandle, level readLevel) {
 	known := t.knownObjects()
 	handles := slices.Collect(maps.Keys(known))
@@ -131,7 +136,8 @@ func (w *worker) compareAll(t *openToken, s pkcs11.SessionHandle, level readLeve
 	})
 }
 
-// compareNamed finds the suspects that have one of the names, or had it. Where searches cannot tell, it compares all names.
+// compareNamed queues the objects that have one of the IDs or labels now, or had it in the listing, and may have changed. Where
+// searches cannot tell that, it compares the IDs and labels of all objects.
 func (w *worker) compareNamed(t *openToken, s pkcs11.SessionHandle, names hsm.Names) {
 	wanted := nameSet(names)
 	fails := func(n objectName) bool { return !w.compareBySearch(t, s, n) }
@@ -140,7 +146,8 @@ func (w *worker) compareNamed(t *openToken, s pkcs11.SessionHandle, names hsm.Na
 	}
 }
 
-// compareBySearch reports whether a search has told which objects have a name.
+// compareBySearch searches for an ID or label, and queues the objects on which the result and the listing disagree. It reports
+// whether the search has worked.
 func (w *worker) compareBySearch(t *openToken, s pkcs11.SessionHandle, n objectName) bool {
 	found, ok := w.searchBy(s, n)
 	if !ok {
@@ -149,7 +156,8 @@ func (w *worker) compareBySearch(t *openToken, s pkcs11.SessionHandle, n objectN
 	t.cacheLock.Lock()
 	defer t.cacheLock.Unlock()
 	for _, h := range t.cache.lookup(n) {
-		// Thousands of keys can share a label. With an ID, the handle may now be that of a successor.
+		// Thousands of keys can share a label, so those that still have it are not read again. Those with an ID always are: the
+		// handle may now belong to a new object with the same ID.
 		if !found[h] || n.attribute == pkcs11.CKA_ID {
 			t.maybeChanged.add(h)
 		}
@@ -162,7 +170,8 @@ func (w *worker) compareBySearch(t *openToken, s pkcs11.SessionHandle, n objectN
 	return true
 }
 
-// searchBy returns the token objects with an ID or label, and perhaps others. Modules disagree on what an empty value matches.
+// searchBy returns the token objects with an ID or label, and perhaps others. ok is false after a failure, and for an empty value,
+// because modules disagree on what that matches.
 func (w *worker) searchBy(s pkcs11.SessionHandle, n objectName) (found map[pkcs11.ObjectHandle]bool, ok bool) {
 	if n.value == "" {
 		return nil, false
@@ -177,11 +186,11 @@ func (w *worker) searchBy(s pkcs11.SessionHandle, n objectName) (found map[pkcs1
 	return found, err == nil
 }
 
-// A searchKind is a way to look for objects.
+// A searchKind is the search for objects of one class by one attribute.
 type searchKind struct{ class, attribute uint }
 
-// findsNames reports whether the token finds the objects of each class by ID and by label. Until it has found a known one, an empty
-// result proves nothing. It tries the longest names, because a module may compare or index only their start.
+// findsNames reports whether the token finds the objects of each class by ID and by label. Until a search has found a known
+// object, an empty result proves nothing. It tries the longest values, because a module may compare or index only their start.
 func (w *worker) findsNames(t *openToken, s pkcs11.SessionHandle) bool {
 	for kind, sample := range t.untriedSearches() {
 		if found, _ := w.searchBy(s, sample.name); !found[sample.handle] {
@@ -194,13 +203,13 @@ func (w *worker) findsNames(t *openToken, s pkcs11.SessionHandle) bool {
 	return true
 }
 
-// A sample is an object with which a search is tried.
+// A sample is a known object, and its ID or label, with which a kind of search is tested.
 type sample struct {
 	handle pkcs11.ObjectHandle
 	name   objectName
 }
 
-// untriedSearches returns the object with the longest name for each search that has not yet found anything.
+// untriedSearches returns a sample for each kind of search that has not yet found anything: the object with the longest value.
 func (t *openToken) untriedSearches() map[searchKind]sample {
 	t.cacheLock.Lock()
 	defer t.cacheLock.Unlock()

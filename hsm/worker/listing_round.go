@@ -1,3 +1,8 @@
+// This file plans the polling of known objects. PKCS#11 does not report that another program has changed an object, and its handle
+// stays the same. So the worker compares its cached objects with the token in rounds. A round mostly reads only the "names":
+// CKA_ID and CKA_LABEL, and for keys also CKA_EXTRACTABLE. It can be spread over several calls; listing_update.go does the
+// reading.
+
 package worker
 
 import "github.com/miekg/pkcs11"
@@ -18,20 +23,19 @@ type readLevel int
 
 const (
 	readNothing readLevel = iota
-	readNames             // and all attributes if the names differ
+	readNames             // the names, and all attributes if those differ
 	readFull
 )
 
-// A comparisonRound holds the known objects that are still to be compared with the token. PKCS#11 has no other way to find out that
-// another program changed an object: its handle stays the same.
+// A comparisonRound is the queue of known objects that are still to be compared with the token.
 type comparisonRound struct {
 	number int
 	queue  []pkcs11.ObjectHandle
-	checks map[pkcs11.ObjectHandle]readLevel // of those in the queue
+	checks map[pkcs11.ObjectHandle]readLevel // how much to read of each object in the queue
 }
 
-// plan adds the objects that a depth compares, keys first. Those that are already waiting keep their place, so that each
-// is reached however often a round is planned.
+// plan begins a round: it queues the objects that a scan of depth d compares, keys first. Those that are already waiting keep
+// their place, so that each is reached however often a round is planned.
 func (r *comparisonRound) plan(handles []pkcs11.ObjectHandle, known map[pkcs11.ObjectHandle]object, d scanDepth) {
 	if d == scanNew || d == scanRoundOnly {
 		return
@@ -58,6 +62,8 @@ func (r *comparisonRound) plan(handles []pkcs11.ObjectHandle, known map[pkcs11.O
 	r.queue = append(r.queue, others...)
 }
 
+// readLevelAt returns how much of an object a round reads. turn is the round's number plus the object's position, so that the
+// expensive reads are spread evenly over the rounds.
 func readLevelAt(turn int, o object, d scanDepth) readLevel {
 	switch {
 	case turn%fullReadRounds == 0 || d == scanFull:

@@ -1,3 +1,8 @@
+// This file reads objects from a token into its listing, the worker's cache of them. Other programs change a key and its
+// certificates one after the other, and may be in the middle of writing an object. So a new or changed object is read once more a
+// little later, and related objects are compared at once. The "names" of an object are its CKA_ID and CKA_LABEL, and for keys also
+// CKA_EXTRACTABLE; listing_round.go plans their periodic comparison.
+
 package worker
 
 import (
@@ -10,7 +15,7 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// urgentDivisor divides the time for a round when there is already a change to report.
+// urgentDivisor divides the time limit of continueRound if there is already a change to report.
 const urgentDivisor = 10
 
 // maxSharedLabel limits how many objects may share a label that still identifies a key. Some programs give one label to all keys.
@@ -22,24 +27,24 @@ const (
 	latestPeriod  = 10 * time.Second
 )
 
-// The attributes that readNames compares.
+// The attributes that are compared at the level readNames.
 var (
 	namesOfKeys   = []uint{pkcs11.CKA_ID, pkcs11.CKA_LABEL, pkcs11.CKA_EXTRACTABLE}
 	namesOfOthers = []uint{pkcs11.CKA_ID, pkcs11.CKA_LABEL}
 )
 
-// A listingUpdate reads objects of a token into its listing.
+// A listingUpdate is one refresh of a listing. Its user holds openToken.cacheLock.
 type listingUpdate struct {
 	w     *worker
 	t     *openToken
 	s     pkcs11.SessionHandle
 	c     *listing
 	now   time.Time
-	first bool // the listing is new
+	first bool // this is the first reading of the token
 
 	changed      bool
-	changedNames []objectName                 // of the objects that changed since readRelated: IDs and public keys before and after, and new labels
-	compared     map[pkcs11.ObjectHandle]bool // by readRelated
+	changedNames []objectName                 // for readRelated: the old and new IDs and public keys of changed objects, and their new labels
+	compared     map[pkcs11.ObjectHandle]bool // the objects that readRelated has already compared
 }
 
 func newListingUpdate(w *worker, t *openToken, s pkcs11.SessionHandle) *listingUpdate {
@@ -71,7 +76,8 @@ func (u *listingUpdate) dropMissing(present checkedSearch) {
 	}
 }
 
-// readAll reads the objects in full, and discards all earlier conclusions.
+// readAll reads the given objects in full. It then forgets the check values and the failed proofs of all keys, so that they are
+// computed again.
 func (u *listingUpdate) readAll(handles []pkcs11.ObjectHandle) {
 	u.readEach(handles, readFull)
 	for h, o := range u.c.objects {
@@ -130,8 +136,8 @@ func (u *listingUpdate) readLatest() {
 	u.readEach(slices.DeleteFunc(slices.Clone(u.c.latest), func(h pkcs11.ObjectHandle) bool { return !u.c.objects[h].isStable() }), readNames)
 }
 
-// continueRound compares the objects of the round, at least one, until the limit is reached or somebody needs the listing.
-// Zero is no limit.
+// continueRound compares queued objects of the round, at least one. It stops when the time limit is reached or somebody waits for
+// the listing. With a limit of zero, it finishes the round.
 func (u *listingUpdate) continueRound(limit time.Duration) {
 	end := time.Now().Add(limit)
 	if u.changed {
@@ -139,7 +145,7 @@ func (u *listingUpdate) continueRound(limit time.Duration) {
 	}
 	r, advance := &u.c.round, u.w.progressReporter()
 	for more := len(r.queue) > 0; more; {
-		if limit == 0 { // periodic rounds must not hide a call that hangs
+		if limit == 0 { // periodic rounds report no progress, which would hide a call that hangs
 			advance()
 		}
 		u.w.withReadLock(func() error {
@@ -160,7 +166,7 @@ func (u *listingUpdate) readRelated() {
 	for len(u.changedNames) > 0 && !u.first {
 		related := u.related()
 		for _, h := range related {
-			if o := u.c.objects[h]; o.rereadAt.IsZero() { // the program may not have reached it yet
+			if o := u.c.objects[h]; o.rereadAt.IsZero() { // read it again later: the other program may not have reached it yet
 				o.rereadAt = u.now.Add(settleTime)
 				u.c.put(h, o)
 			}
@@ -171,7 +177,7 @@ func (u *listingUpdate) readRelated() {
 }
 
 // related returns the objects with the ID or public key of one that changed, and those whose label it may have taken over. It
-// returns none twice.
+// empties changedNames, and returns no object that was already compared.
 func (u *listingUpdate) related() (list []pkcs11.ObjectHandle) {
 	followed := map[objectName]bool{}
 	for _, n := range u.changedNames {
@@ -184,7 +190,7 @@ func (u *listingUpdate) related() (list []pkcs11.ObjectHandle) {
 	return slices.DeleteFunc(slices.Compact(list), func(h pkcs11.ObjectHandle) bool { return u.compared[h] })
 }
 
-// readEach brings objects up to date.
+// readEach reads objects at a level, and stores the results in the listing.
 func (u *listingUpdate) readEach(handles []pkcs11.ObjectHandle, level readLevel) {
 	read := make([]*object, len(handles))
 	u.w.readEach(u.t, u.s, len(handles), func(s pkcs11.SessionHandle, i int) bool {
@@ -197,7 +203,7 @@ func (u *listingUpdate) readEach(handles []pkcs11.ObjectHandle, level readLevel)
 	}
 }
 
-// read returns an object as it is now, or nil if only its names were to be compared and are the same. The caller holds the lock.
+// read returns an object as it is now, or nil if only its names were to be compared and are the same. The caller holds worker.lock.
 func (u *listingUpdate) read(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, level readLevel) *object {
 	was, known := u.c.objects[h]
 	if level == readNames && (was.values == nil || !u.w.renamed(s, h, was)) {
@@ -218,7 +224,7 @@ func (u *listingUpdate) store(h pkcs11.ObjectHandle, read *object) {
 		return
 	}
 	if u.first {
-		o.rereadAt = time.Time{} // it was there before
+		o.rereadAt = time.Time{} // at the first reading, no object counts as just written
 	}
 	if !known || !o.equal(was) {
 		u.noteChange(was)
@@ -231,6 +237,7 @@ func (u *listingUpdate) store(h pkcs11.ObjectHandle, read *object) {
 	u.c.put(h, o)
 }
 
+// drop removes an object from the listing.
 func (u *listingUpdate) drop(h pkcs11.ObjectHandle) {
 	if was, known := u.c.objects[h]; known {
 		u.noteChange(was)
@@ -238,11 +245,12 @@ func (u *listingUpdate) drop(h pkcs11.ObjectHandle) {
 	}
 }
 
+// noteChange records that an object has changed, so that readRelated compares those with its ID or public key.
 func (u *listingUpdate) noteChange(o object) {
 	u.changed, u.changedNames = true, append(u.changedNames, o.links()...)
 }
 
-// renamed reports whether the names of an object have changed. The caller holds the lock.
+// renamed reports whether the names of an object have changed. The caller holds worker.lock.
 func (w *worker) renamed(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object) bool {
 	types := namesOfOthers
 	if o.isKey() {
@@ -252,9 +260,9 @@ func (w *worker) renamed(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object
 	return err != nil || slices.ContainsFunc(types, func(t uint) bool { return !bytes.Equal(values[t], o.values[t]) })
 }
 
-// refreshObject reads an object in full. A new or changed object is read once more later. An object that was complete and is now
-// only partly readable is being written, so it keeps its old value until the new state has lasted. If the module fails
-// to read it, the old value stays until a read succeeds.
+// refreshObject reads an object in full; was is its cached state, if known. A new or changed object is scheduled to be read once
+// more. An object that was complete and is now only partly readable is being written, so it keeps its old state for settleTime. If
+// the module fails to read it, the old state stays until a read succeeds.
 func (w *worker) refreshObject(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, was object, known bool, now time.Time) object {
 	o := w.readAgain(s, h, was)
 	switch {

@@ -1,3 +1,6 @@
+// This file supports ML-DSA keys (FIPS 204), whose constants miekg/pkcs11 lacks. The size of such a key is an attribute of its
+// own, CKA_PARAMETER_SET.
+
 package worker
 
 import (
@@ -9,7 +12,7 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// ML-DSA as PKCS#11 3.2 has it. Without a parameter, CKM_ML_DSA signs the message itself, with an empty context.
+// The constants of ML-DSA in PKCS#11 3.2. Without a parameter, CKM_ML_DSA signs the message itself, with an empty context.
 const (
 	keyTypeMLDSA     = 0x4A  // CKK_ML_DSA
 	mechMLDSAGen     = 0x1C  // CKM_ML_DSA_KEY_PAIR_GEN
@@ -39,8 +42,8 @@ func (o object) mldsaType() string {
 	return ""
 }
 
-// readAs reads attributes of an object whose class is known. Only ML-DSA keys are asked for those of ML-DSA: each attribute that an
-// object lacks costs a call. The caller holds the lock.
+// readAs reads attributes of an object whose class is known. For an ML-DSA key, it then reads the attributes of ML-DSA too. Other
+// objects are not asked for those, because each attribute that an object lacks costs a call. The caller holds worker.lock.
 func (w *worker) readAs(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, class uint, types []uint) (object, error) {
 	values, err := w.direct.attributes(s, h, types)
 	o := object{class: class, values: values}
@@ -48,7 +51,7 @@ func (w *worker) readAs(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, class uin
 		return o, err
 	}
 	types = []uint{attrParameterSet}
-	if class == pkcs11.CKO_PUBLIC_KEY { // the CKA_VALUE of a private key is the key
+	if class == pkcs11.CKO_PUBLIC_KEY { // never for a private key, whose CKA_VALUE is the secret
 		types = append(types, pkcs11.CKA_VALUE)
 	}
 	values, err = w.direct.attributes(s, h, types)
@@ -56,10 +59,10 @@ func (w *worker) readAs(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, class uin
 	return o, err
 }
 
-// noMLDSA replaces the answer of a token without ML-DSA, which blames the wrapped key.
+// noMLDSA replaces the error of a token without ML-DSA, which would blame the wrapped key.
 const noMLDSA = "it has no ML-DSA (CKM_ML_DSA of PKCS#11 3.2): use another HSM for such keys"
 
-// lacksMLDSA reports whether a token lists its mechanisms, and CKM_ML_DSA is not among them. The caller holds the lock.
+// lacksMLDSA reports whether a token lists its mechanisms, and CKM_ML_DSA is not among them. The caller holds worker.lock.
 func (w *worker) lacksMLDSA(s pkcs11.SessionHandle) bool {
 	info, err := w.lib.GetSessionInfo(s)
 	if err != nil {

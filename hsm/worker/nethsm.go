@@ -1,3 +1,5 @@
+// This file creates keys in a Nitrokey NetHSM, whose module takes only the label and the type of a new key.
+
 package worker
 
 import (
@@ -8,8 +10,8 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// generateInNetHSM creates a key pair from its name and kind. The module ignores all other attributes: a key is sensitive, is not
-// extractable, and has all usages of its type. The caller holds the lock.
+// generateInNetHSM creates a key pair from its label, type and size. The module ignores all other attributes: a key is sensitive,
+// is not extractable, and has all usages of its type. The caller holds worker.lock.
 func (w *worker) generateInNetHSM(s pkcs11.SessionHandle, spec hsm.KeySpec) (pkcs11.ObjectHandle, error) {
 	if spec.Secret() || (len(spec.ID) > 0 && !bytes.Equal(spec.ID, []byte(spec.Label))) {
 		return 0, &hsm.Error{Code: hsm.Unsupported, Detail: "Keyferry creates only key pairs in a NetHSM, and their label is also their ID"}

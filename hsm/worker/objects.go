@@ -17,13 +17,13 @@ type object struct {
 	checkValue []byte          // of secret keys
 	pairing
 	incomplete   bool      // half made
-	unidentified bool      // loose because the module does not tell what it is, so it may be whole
+	unidentified bool      // incomplete because the module does not tell what it is, so it may be whole
 	temporary    bool      // a temporary object of this worker
 	gone         bool      // gone since it was found, or just being written
 	readFailed   bool      // the module failed to read it, which says nothing of what it is
-	maybeChanged bool      // it may have changed; see large.go
+	maybeChanged bool      // it may have changed; see listing_large.go
 	rereadAt     time.Time // from when on it is read once more, because another program was perhaps still writing it
-	partialSince time.Time // since when it can be read in parts only; until settling is over, what was read before counts
+	partialSince time.Time // since when it can be read in parts only; until settleTime is over, what was read before counts
 }
 
 // equal tells whether two readings of an object say the same.
@@ -69,7 +69,7 @@ var (
 	readCertificate = []uint{pkcs11.CKA_ID, pkcs11.CKA_LABEL, pkcs11.CKA_CERTIFICATE_TYPE, pkcs11.CKA_VALUE}
 )
 
-// read reads one object. What cannot be read counts as loose: a crash, or another program that is
+// read reads one object. What cannot be read counts as incomplete: a crash, or another program that is
 // just writing it.
 func (w *worker) read(s pkcs11.SessionHandle, h pkcs11.ObjectHandle) object {
 	first, err := w.direct.attributes(s, h, []uint{pkcs11.CKA_CLASS, pkcs11.CKA_TOKEN})
@@ -80,7 +80,7 @@ func (w *worker) read(s pkcs11.SessionHandle, h pkcs11.ObjectHandle) object {
 		return object{incomplete: true, unidentified: err == nil, gone: absent, readFailed: err != nil && !absent}
 	}
 	o.class = class
-	if !isStored(first) { // torn
+	if !isStored(first) { // only partly readable
 		return object{class: class, incomplete: true}
 	}
 	var types []uint

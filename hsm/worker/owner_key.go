@@ -1,3 +1,8 @@
+// This file copies keys under the owner's wrapping key (hsm.SchemeOwner). Some devices wrap keys only in their maker's format,
+// under a key that the owner has loaded into each of them. A family is the adapter for the devices of one maker: see yubihsm.go
+// and schsm.go. A wrapping key is recognized by its test key, a throwaway key pair that was wrapped under it: a device that can
+// unwrap the test key and sign with it has the same wrapping key.
+
 package worker
 
 import (
@@ -9,19 +14,20 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// A family moves key pairs between devices of one maker, under a wrapping key that their owner has put on each. It is made for one
-// session, and is called with the lock held for writing. It never creates, changes or reads a wrapping key.
+// A family wraps and unwraps key pairs in the format of one maker. A value serves one session, and its methods are called with
+// worker.lock held for writing. It never creates, changes or reads a wrapping key.
 type family interface {
-	// wrappingKeys lists those of the token. Their names lack the prefix for the family.
+	// wrappingKeys lists the wrapping keys on the token. Their names lack the prefix for the family, which foundKeys adds.
 	wrappingKeys() ([]hsm.FoundKey, error)
-	// wrap returns a blob that only this family reads.
+	// wrap wraps a key, in a format that only this family reads.
 	wrap(under hsm.FoundKey, k hsm.Key) ([]byte, error)
-	// testKey wraps a new P-256 key that may sign, and removes it. public is its SubjectPublicKeyInfo.
+	// testKey generates a P-256 signing key, wraps it and removes it. public is its SubjectPublicKeyInfo.
 	testKey(under hsm.FoundKey) (blob, public []byte, err error)
-	// unwrap opens k.Blob in a free place, and calls prove. With keep, a proved key stays, with its names and its public key. Nothing
-	// else stays, or the journal has it. If the token has the key and no place for a test copy, the original proves itself instead.
+	// unwrap unwraps k.Blob into an unused key number of the device, and calls prove, which makes the key sign. If keep is set and
+	// prove succeeds, the key stays, with its ID, label and public key. Anything else is removed, or is in the journal. If the
+	// token already has the key and cannot hold a test copy, prove gets the existing key, and original is true.
 	unwrap(under hsm.FoundKey, k hsm.Incoming, keep bool, prove func(signer) error) (original bool, err error)
-	// sweep removes what a journal entry with a Place proves to be left over.
+	// sweep removes what an interrupted call has left at the key number e.Place, if the journal entry proves that it is ours.
 	sweep(e *journalEntry) error
 }
 
@@ -43,7 +49,7 @@ func (w *worker) family(s pkcs11.SessionHandle) (family, error) {
 	return nil, nil
 }
 
-// foundKeys lists the wrapping keys of a token. The caller holds the lock for writing.
+// foundKeys lists the wrapping keys of a token. The caller holds worker.lock for writing.
 func (w *worker) foundKeys(s pkcs11.SessionHandle) ([]hsm.FoundKey, error) {
 	f, err := w.family(s)
 	if f == nil {
@@ -56,7 +62,7 @@ func (w *worker) foundKeys(s pkcs11.SessionHandle) ([]hsm.FoundKey, error) {
 	return found, err
 }
 
-// withWrappingKey runs f with a wrapping key, under the lock.
+// withWrappingKey finds the wrapping key with a name, and runs f with it. It holds worker.lock for writing.
 func (w *worker) withWrappingKey(s pkcs11.SessionHandle, name string, f func(family, hsm.FoundKey) error) error {
 	return w.withWriteLock(func() error {
 		found, err := w.foundKeys(s)
@@ -86,7 +92,7 @@ func (w *worker) wrappingKeys(a hsm.TokenArgs) (reply hsm.FoundReply, err error)
 	return reply, failure("token "+a.Serial, err)
 }
 
-// testWrappingKey opens the test key of a wrapping key, which it creates first if there is none.
+// testWrappingKey verifies a wrapping key by its test key. It first creates the test key if the request has none.
 func (w *worker) testWrappingKey(a hsm.UnderArgs) (hsm.WrappingKey, error) {
 	k := a.Key
 	err := w.withSession(a.Serial, func(t *openToken, s pkcs11.SessionHandle) error {
@@ -105,8 +111,8 @@ func (w *worker) testWrappingKey(a hsm.UnderArgs) (hsm.WrappingKey, error) {
 	return k, failure("", err)
 }
 
-// verifyWrappingKey proves that a wrapping key is the chosen one, and not another with its name. That writes to the device, so it is
-// repeated only after a login, or when the wrapping key was replaced.
+// verifyWrappingKey proves by the test key that a wrapping key is the chosen one, and not another with the same name. That writes
+// to the device, so it is repeated only after a login, or when the wrapping key was replaced.
 func (t *openToken) verifyWrappingKey(f family, found hsm.FoundKey, k hsm.WrappingKey) error {
 	both := fmt.Sprint(found, k)
 	if t.verifiedWrappingKey == both {
@@ -145,7 +151,7 @@ func (w *worker) beginUnder(a hsm.UnderArgs) (hsm.OpenedReply, error) {
 	return hsm.OpenedReply{Session: id}, err
 }
 
-// wrapWithOwnerKey is wrapKeys for hsm.SchemeOwner.
+// wrapWithOwnerKey wraps a batch of keys by hsm.SchemeOwner. The failure of one key is part of the reply.
 func (w *worker) wrapWithOwnerKey(tr *transfer, keys []hsm.Ref) (reply hsm.WrapReply, err error) {
 	tr.token.cacheLock.Lock()
 	listed := slices.Clone(tr.token.cache.reply.Keys)
@@ -162,14 +168,14 @@ func (w *worker) wrapWithOwnerKey(tr *transfer, keys []hsm.Ref) (reply hsm.WrapR
 				return err
 			case i < 0:
 				err = &hsm.Error{Code: hsm.NoKey}
-			case !listed[i].Extractable: // a card would wrap it
+			case !listed[i].Extractable: // a SmartCard-HSM would wrap it anyway
 				err = &hsm.Error{Code: hsm.NotExtractable}
 			default:
 				if err = checkProvable(listed[i]); err == nil {
 					one.Blob, err = f.wrap(found, listed[i])
 				}
 			}
-			if isTransient(err) { // which says nothing about this key
+			if isTransient(err) { // a failure of the device, not of this key, so it ends the batch
 				return err
 			}
 			one.Err, _ = failure("", err).(*hsm.Error)
@@ -182,7 +188,8 @@ func (w *worker) wrapWithOwnerKey(tr *transfer, keys []hsm.Ref) (reply hsm.WrapR
 	return reply, nil
 }
 
-// checkProvable refuses a key that could not prove itself. A blob fixes the usages, so there is no copy that may sign in its place.
+// checkProvable refuses a key that could not prove its identity by a signature after the import. The wrapped key fixes its usages,
+// so no copy that may sign can be made for that.
 func checkProvable(k hsm.Key) error {
 	if !k.SignsProof() {
 		return &hsm.Error{Code: hsm.Unsupported, Detail: "under a wrapping key, Keyferry copies only key pairs that may sign, and RSA keys only if they allow PKCS #1 v1.5",
@@ -192,7 +199,7 @@ func checkProvable(k hsm.Key) error {
 	return checkCopyableType(kt)
 }
 
-// unwrapWithOwnerKey imports keys by hsm.SchemeOwner, or only tries them.
+// unwrapWithOwnerKey imports a batch of keys by hsm.SchemeOwner. Without keep, it only verifies them and stores nothing.
 func (w *worker) unwrapWithOwnerKey(tr *transfer, a hsm.UnwrapArgs, keep bool) (reply hsm.UnwrapReply) {
 	for _, k := range a.Keys {
 		one, err := w.unwrapOneWithOwnerKey(tr, k, keep, a.Challenge)
@@ -210,7 +217,7 @@ func (w *worker) unwrapOneWithOwnerKey(tr *transfer, k hsm.Incoming, keep bool, 
 		err = w.saveIncomingAttributes(tr, k)
 	}
 	var certificates []createdObject
-	if tr.addedCompanions = nil; err == nil && keep && !w.profile.OnCard() { // see hsm.Import.Finish
+	if tr.addedCompanions = nil; err == nil && keep && !w.profile.OnCard() { // a card takes certificates only after a restart; see hsm.Import.Finish
 		certificates, err = w.storeCompanions(tr, hsm.Incoming{Key: hsm.Key{ID: k.ID}, Certificates: k.Certificates})
 	}
 	if err == nil {

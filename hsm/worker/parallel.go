@@ -1,3 +1,6 @@
+// This file runs work on many objects in several sessions at once. A network HSM spends most of each call on the round trip, so
+// that is much faster there. With all other modules, the same functions work through the objects one by one.
+
 package worker
 
 import (
@@ -8,10 +11,9 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// A network HSM spends most of a call on the way. So work on many objects runs in several sessions at once, its lanes.
-
-// A parallelStep does one part of such work with the worker and session that it is given. If it returns false in a lane, it is repeated
-// alone, in the caller's session. The device may have ended a kept session, or have no room for several temporary keys.
+// A parallelStep does item i of the work, with the worker and session that it is given. If it returns false while running in
+// parallel, it is repeated afterwards, alone and in the caller's session: the device may have closed a pooled session, or have no
+// room for several temporary keys at once.
 type parallelStep func(w *worker, s pkcs11.SessionHandle, i int) (ok bool)
 
 const (
@@ -23,7 +25,9 @@ const (
 	progressPause = 250 * time.Millisecond
 )
 
-// forEachParallel runs n steps, in lanes if the token has them; t is nil if it is not open. The caller holds no lock for reading or writing.
+// forEachParallel runs the steps 0 to n-1. On a network HSM it runs them in s and in sessions of the token's pool at once, each
+// with worker.lock held for reading and with a worker from alreadyLocked. All other steps, and those that have failed there, run
+// in order with w and s. t is nil if nobody is logged in to the token. The caller must not hold worker.lock.
 func (w *worker) forEachParallel(t *openToken, s pkcs11.SessionHandle, n int, do parallelStep) {
 	done, advance := make([]bool, n), w.progressReporter()
 	if w.profile.Networked && t != nil && n >= minParallelSteps {
@@ -58,7 +62,8 @@ func (w *worker) forEachParallel(t *openToken, s pkcs11.SessionHandle, n int, do
 	}
 }
 
-// inPooledSession runs f in a session of the pool, and reports whether there was one. Signatures and writers get their turn after each call.
+// inPooledSession runs f in a session of the pool, and reports whether it got one. It releases the session and the lock after each
+// call, so that signatures and writers get their turn. The session is reused only if f succeeds and leaves no temporary object.
 func (w *worker) inPooledSession(t *openToken, f func(pkcs11.SessionHandle) bool) bool {
 	w.lock.RLock()
 	defer w.lock.RUnlock()
@@ -69,7 +74,8 @@ func (w *worker) inPooledSession(t *openToken, f func(pkcs11.SessionHandle) bool
 	return err == nil
 }
 
-// readEach is spread for steps that only read. It holds the lock for them.
+// readEach calls read for the items 0 to n-1, with worker.lock held for reading, and in parallel where forEachParallel does that.
+// read must not change the token. If it returns false in a parallel run, it is called again.
 func (w *worker) readEach(t *openToken, s pkcs11.SessionHandle, n int, read func(s pkcs11.SessionHandle, i int) bool) {
 	size := w.readsPerLock()
 	w.forEachParallel(t, s, (n+size-1)/size, func(w *worker, s pkcs11.SessionHandle, part int) bool {
@@ -83,7 +89,7 @@ func (w *worker) readEach(t *openToken, s pkcs11.SessionHandle, n int, read func
 	})
 }
 
-// readsPerLock returns how many objects are read under one lock.
+// readsPerLock returns how many objects are read before worker.lock is released for others.
 func (w *worker) readsPerLock() int {
 	if w.mayBeLargeHSM() {
 		return 1
@@ -91,7 +97,8 @@ func (w *worker) readsPerLock() int {
 	return objectsPerLock
 }
 
-// progressReporter returns a function to call after each part of some work. It reports progress if that takes long.
+// progressReporter returns a function to call after each part of a long operation. From time to time, that tells the daemon that
+// the worker is making progress, which extends the operation's deadline.
 func (w *worker) progressReporter() (advance func()) {
 	last := time.Now()
 	return func() {

@@ -1,3 +1,7 @@
+// This file reads and writes the key slots of a PIV card, such as a YubiKey, through Yubico's module ykcs11. A PIV slot is a fixed
+// place for one key and its certificate, selected by a CKA_ID of one byte; it is not a PKCS#11 slot. Writing overwrites what is
+// there, and needs the card's management key, which is the PIN of the security officer.
+
 package worker
 
 import (
@@ -22,7 +26,7 @@ func (w *worker) pivSlots(a hsm.TokenArgs) (reply hsm.PIVSlotsReply, err error) 
 	return reply, err
 }
 
-// readPIVSlots describes the slots of a card. The caller holds t.listing.
+// readPIVSlots describes the PIV slots of a card. The caller holds openToken.cacheLock.
 func (w *worker) readPIVSlots(t *openToken, s pkcs11.SessionHandle) (slots []hsm.PIVSlot, err error) {
 	if w.profile.Creation != hsm.InPIVSlot {
 		return nil, &hsm.Error{Code: hsm.Unsupported, Detail: "it has no PIV slots"}
@@ -60,8 +64,8 @@ func (w *worker) readPIVSlots(t *openToken, s pkcs11.SessionHandle) (slots []hsm
 	return slots, err
 }
 
-// contentsOf returns a digest of the objects in a PIV slot, or nothing if there are none. A certificate that the module cannot parse
-// is a data object. The caller holds the lock.
+// contentsOf returns a digest of the objects in a PIV slot, or nothing if there are none. A certificate that the module cannot
+// parse is a data object. The caller holds worker.lock.
 func (w *worker) contentsOf(s pkcs11.SessionHandle, id []byte) (string, error) {
 	handles, err := w.lib.search(s, attributes{attr(pkcs11.CKA_TOKEN, true), attr(pkcs11.CKA_ID, id)})
 	if err != nil || len(handles) == 0 {
@@ -77,8 +81,8 @@ func (w *worker) contentsOf(s pkcs11.SessionHandle, id []byte) (string, error) {
 	return hex.EncodeToString(sum.Sum(nil)[:8]), nil
 }
 
-// writePIV creates a key or stores a certificate in a PIV slot, if that is as it was listed. It returns the key of the slot.
-// An error means that nothing was written.
+// writePIV creates a key or stores a certificate in a PIV slot, if the slot's contents are still as the caller has listed them. It
+// returns the key of the slot. A returned error means that nothing was written; a later failure is in reply.Err.
 func (w *worker) writePIV(a hsm.PIVWriteArgs) (reply hsm.PIVWriteReply, err error) {
 	defer clear(a.Code)
 	defer clear(a.ManagementKey)
@@ -110,7 +114,7 @@ func (w *worker) writePIV(a hsm.PIVWriteArgs) (reply hsm.PIVWriteReply, err erro
 		if err := w.withWriteLock(func() error { return w.asManager(t, a.ManagementKey, a.Code, begin) }); err != nil {
 			return err
 		}
-		t.cache = listing{} // the handles of a slot stay the same
+		t.cache = listing{} // read everything again: the new objects have the handles of the old ones
 		if slots, err = w.readPIVSlots(t, s); err != nil {
 			return err
 		}
@@ -128,7 +132,7 @@ func (w *worker) writePIV(a hsm.PIVWriteArgs) (reply hsm.PIVWriteReply, err erro
 }
 
 // asManager runs f with the rights of the management key, and then logs the user in again, whatever has happened. The caller holds
-// the lock for writing.
+// worker.lock for writing.
 func (w *worker) asManager(t *openToken, managementKey, code []byte, f func() error) error {
 	if err := w.lib.Logout(t.loginSession); err != nil {
 		return err
@@ -137,7 +141,7 @@ func (w *worker) asManager(t *openToken, managementKey, code []byte, f func() er
 	switch code, _ := errors.AsType[pkcs11.Error](err); {
 	case err == nil:
 		err = f()
-		w.lib.Logout(t.loginSession) // if it fails, so does the login
+		w.lib.Logout(t.loginSession) // if this fails, the user's login below reports it
 	case code == pkcs11.CKR_PIN_INCORRECT:
 		err = &hsm.Error{Code: hsm.WrongManagementKey}
 	case code == pkcs11.CKR_ARGUMENTS_BAD || code == pkcs11.CKR_PIN_LEN_RANGE:

@@ -1,3 +1,6 @@
+// This file asks a module what it can do, without changing a token: its functions and mechanisms, and the kinds of key pairs that
+// it can generate. The self-test (selftest.go) finds out what really works.
+
 package worker
 
 import (
@@ -38,7 +41,8 @@ func (w *worker) probe(hsm.Empty) (hsm.ProbeReply, error) {
 	return reply, failure("module", err)
 }
 
-// offeredKeys lists the kinds of key pairs that users can choose, with their size in the mechanism info; 0 if modules disagree on it.
+// offeredKeys lists the kinds of key pairs that users can choose. size is compared with the range in CK_MECHANISM_INFO; it is 0
+// where modules disagree on its meaning.
 var offeredKeys = []struct {
 	size uint
 	spec hsm.KeySpec
@@ -74,7 +78,7 @@ func (w *worker) creates(a hsm.TokenArgs) (hsm.CreatesReply, error) {
 			}
 			sizes := map[uint]pkcs11.MechanismInfo{}
 			for _, one := range offeredKeys {
-				generator, _, _ := shapeOf(one.spec) // all of them have one
+				generator, _, _ := shapeOf(one.spec) // this fails for none of offeredKeys
 				i := slices.IndexFunc(list, func(m *pkcs11.Mechanism) bool { return m.Mechanism == generator })
 				if i < 0 || !w.deviceCreates(token, one.spec) {
 					continue
@@ -98,7 +102,8 @@ func (w *worker) creates(a hsm.TokenArgs) (hsm.CreatesReply, error) {
 	return reply, failure("token "+a.Serial, err)
 }
 
-// deviceCreates reports whether the device creates a kind of key for which its module lists a mechanism.
+// deviceCreates reports whether the device really generates a kind of key. Its module may list a mechanism without supporting all
+// curves and sizes.
 func (w *worker) deviceCreates(token pkcs11.TokenInfo, spec hsm.KeySpec) bool {
 	if spec.Type == pubkey.EC && !strings.HasPrefix(spec.Curve, "P-") && (w.profile.NISTCurves || w.profile.Creation == hsm.InPIVSlot) {
 		return false

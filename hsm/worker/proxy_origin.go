@@ -1,3 +1,7 @@
+// This file finds out which libraries really run in this process. A PKCS#11 proxy passes on the manufacturer and description of
+// the module behind it, so C_GetInfo does not show that. The dynamic linker does: it knows each library by its SONAME, also under
+// another file name, and behind another module.
+
 package worker
 
 /*
@@ -16,16 +20,13 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// A proxy passes on the names of the module behind it, so they do not show what runs in this process. The dynamic linker does:
-// it knows each library by its SONAME, also under another file name, and behind another module.
-
 const (
 	softHSMLibrary      = "libsofthsm2.so"
 	p11KitClientLibrary = "p11-kit-client.so"
 	pkcs11ProxyLibrary  = "libpkcs11-proxy.so.0"
 )
 
-// makersLibraries has the modules that the probe vouches for without a test, by the name of their profile.
+// makersLibraries has the SONAMEs of the modules that the probe (probe.go) accepts without a test, by the name of their profile.
 var makersLibraries = map[string][]string{
 	"SoftHSM 2":                       {softHSMLibrary},
 	"NSS softoken":                    {"libsoftokn3.so"},
@@ -44,8 +45,8 @@ func loadedLibrary(name string) unsafe.Pointer {
 // An origin says what has been loaded as the module.
 type origin struct {
 	handle      unsafe.Pointer
-	remote      bool // see hsm.Info
-	showsOthers bool // its name does not tell the maker of its tokens
+	remote      bool // a proxy's client library is loaded; becomes hsm.Info.Remote
+	showsOthers bool // C_GetInfo does not name the maker of the tokens, so each token needs its own profile
 }
 
 func originOf(path string, names hsm.Info) origin {
@@ -54,7 +55,8 @@ func originOf(path string, names hsm.Info) origin {
 	return origin{handle: loadedLibrary(path), remote: remote, showsOthers: hsm.MakerOf(names) == nil}
 }
 
-// addTo adds to the names of a module whether the libraries that they suggest are in this process.
+// addTo compares the makers that info names with the libraries in this process. It sets Indirect if the maker's library is not the
+// module itself, and Elsewhere if a software token's library is not loaded at all.
 func (o origin) addTo(info *hsm.Info) {
 	info.Remote = o.remote
 	claims := []hsm.Profile{hsm.ProfileOf(*info)}
@@ -81,8 +83,9 @@ func (o origin) addTo(info *hsm.Info) {
 	}
 }
 
-// padsInSoftware reports whether this process does RSA-OAEP for the token of a session. It then handles package keys in the clear,
-// so the token must be proved to be in its own memory. The caller holds the lock for writing.
+// padsInSoftware reports whether the worker itself does RSA-OAEP for the token of a session (rsa_oaep_software.go). It then
+// handles package keys in plaintext, so the token must provably be a SoftHSM in this same process. The caller holds worker.lock
+// for writing.
 func (w *worker) padsInSoftware(s pkcs11.SessionHandle) bool {
 	if !w.profile.SoftOAEP {
 		return false
@@ -121,7 +124,7 @@ func (w *worker) reachesOwnSoftHSM(s pkcs11.SessionHandle) bool {
 		return false
 	}
 	defer softHSM.Destroy()
-	slots, _ := softHSM.GetSlotList(true) // none after a failure
+	slots, _ := softHSM.GetSlotList(true) // the list is empty after a failure
 	return slices.ContainsFunc(slots, func(slot uint) bool { return findsObject(softHSM, slot, witness) })
 }
 

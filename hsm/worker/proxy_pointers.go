@@ -1,3 +1,7 @@
+// This file keeps pointers away from pkcs11-proxy. That proxy sends attribute values and mechanism parameters as plain bytes, and
+// its daemon crashes when it follows a pointer in them. The C code wraps the module's function list, and refuses such calls: those
+// with a nested template, such as CKA_UNWRAP_TEMPLATE, or with a label for RSA-OAEP.
+
 package worker
 
 /*
@@ -108,8 +112,8 @@ import "C"
 import "unsafe"
 
 // withoutPointers returns a function list that refuses attributes and parameters with pointers in them, as a module without those
-// would. pkcs11-proxy sends them as bytes, and its daemon crashes when it follows the pointers. The proxy refuses the other
-// mechanisms that have such parameters. A process has one module, so this is called once.
+// features would. The proxy itself refuses the other mechanisms that have such parameters. A process has one module, so this is
+// called once.
 func withoutPointers(list unsafe.Pointer) unsafe.Pointer {
 	return unsafe.Pointer(C.guard((*C.function_list)(list)))
 }

@@ -1,3 +1,7 @@
+// This file picks the profile for each operation. A profile (hsm.Profile) lists the quirks of a maker's module, and behind a
+// proxy, tokens of several makers share one worker process. So an operation on such a token runs on a copy of the worker that has
+// the profile of that token, and shares all locks and state.
+
 package worker
 
 import (
@@ -5,9 +9,6 @@ import (
 
 	"github.com/keyferry/keyferry/hsm"
 )
-
-// Behind a proxy, tokens of several makers share a worker. An operation on one of them runs in a view: a copy of the worker that
-// has the profile of that token, and shares all locks and state.
 
 // useProfile sets the profile of a worker and its library.
 func (w *worker) useProfile(p hsm.Profile) {
@@ -37,7 +38,7 @@ func (w *worker) workerFor(args any) *worker {
 	return w
 }
 
-// workerForToken returns the worker for a token. An open token keeps the one that has opened it.
+// workerForToken returns the copy of the worker for a token. A token that is logged in keeps the copy that has opened it.
 func (w *worker) workerForToken(address, label string) *worker {
 	if forToken, known := w.workerByToken.Load(address); known && w.openTokenBySerial(address) != nil {
 		return forToken.(*worker)
@@ -45,12 +46,12 @@ func (w *worker) workerForToken(address, label string) *worker {
 
 	info := *w.described.Load()
 	t, err := info.Find(address, label)
-	if err != nil { // it may have come since
+	if err != nil { // the token may have appeared since the last description of the module
 		info, _ = w.info(hsm.Empty{})
 		t, err = info.Find(address, label)
 	}
 	if err != nil {
-		return w // the operation reports that
+		return w // the operation itself reports the missing token
 	}
 
 	forToken := w.withProfile(info.ProfileOf(t))
@@ -58,8 +59,10 @@ func (w *worker) workerForToken(address, label string) *worker {
 	return forToken
 }
 
+// withProfile returns a copy of the worker and its library with another profile, or w if that is the same.
 func (w *worker) withProfile(p hsm.Profile) *worker {
-	if p.Family != w.profile.Family { // the daemon starts a new worker for a card that was absent at the start of this one
+	// A card that was absent when this worker started gets no family here. The daemon starts a new worker for it.
+	if p.Family != w.profile.Family {
 		p.Family = ""
 	}
 	if reflect.DeepEqual(p, w.profile) {

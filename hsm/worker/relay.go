@@ -1,3 +1,7 @@
+// This file passes a package key (see doc.go) on to another receiver. It is unwrapped inside the token, and becomes the package
+// key of a new export; the keys that it has wrapped are never unwrapped. The key that unwraps it is the backup key, a master
+// escrow key, or a relay. A relay is a transport key for one job, between a sender and a receiver that have no scheme in common.
+
 package worker
 
 import (
@@ -11,18 +15,17 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// Package keys are opened here in order to be wrapped for another receiver: by the backup key, a master escrow key or a relay.
-
 // relayBits is the size of a relay's RSA key, the same as that of transport keys.
 const relayBits = 3072
 
-// A packageKeyUnwrapper opens package keys of one scheme.
+// A packageKeyUnwrapper is a private key that unwraps the package keys of one scheme.
 type packageKeyUnwrapper struct {
 	scheme string
 	handle pkcs11.ObjectHandle
-	soft   *rsa.PrivateKey // instead of handle
+	soft   *rsa.PrivateKey // instead of handle, where the worker does RSA-OAEP in software
 }
 
+// relay implements hsm.Token.Relay. The reply's Ephemeral is the relay's public key.
 func (w *worker) relay(a hsm.ExportArgs) (reply hsm.ExportReply, err error) {
 	key := &packageKeyUnwrapper{scheme: a.Scheme}
 	reply.Session, err = w.beginTransfer(a.Serial, func(tr *transfer) (err error) {
@@ -41,14 +44,14 @@ func (w *worker) relay(a hsm.ExportArgs) (reply hsm.ExportReply, err error) {
 	return reply, err
 }
 
-// relaysInSoftware is padsInSoftware for a caller without the lock.
+// relaysInSoftware takes worker.lock, and calls padsInSoftware.
 func (w *worker) relaysInSoftware(s pkcs11.SessionHandle) bool {
 	w.lock.Lock()
 	defer w.lock.Unlock()
 	return w.padsInSoftware(s)
 }
 
-// relayKey creates a transport key in the session. The caller holds the lock for writing.
+// relayKey creates a transport key in the session. The caller holds worker.lock for writing.
 func (w *worker) relayKey(s pkcs11.SessionHandle, scheme string) (pkcs11.ObjectHandle, []byte, error) {
 	switch scheme {
 	case hsm.Scheme:
@@ -64,7 +67,7 @@ func (w *worker) relayKey(s pkcs11.SessionHandle, scheme string) (pkcs11.ObjectH
 	return 0, nil, &hsm.Error{Code: hsm.BadInput, Detail: fmt.Sprintf("no relay receives by the scheme %q", scheme)}
 }
 
-// handOn opens a package key that is addressed to the backup key or a relay, and makes it the package key of an export.
+// handOn unwraps a package key that was wrapped for the backup key or a relay, and makes it the package key of a new export.
 func (w *worker) handOn(a hsm.HandOnArgs) (hsm.ExportReply, error) {
 	from, err := w.transferByID(a.Session)
 	if err != nil {
@@ -78,8 +81,8 @@ func (w *worker) handOn(a hsm.HandOnArgs) (hsm.ExportReply, error) {
 	return w.beginRelayedExport(from.serial, *from.unwrapper, hsm.Envelope{Ephemeral: a.Ephemeral, Context: a.Context, PackageKey: a.PackageKey}, true)
 }
 
-// rewrap is handOn for a package key that is addressed to a key on the token. It is passed on by the same scheme, which may be the
-// only one that the token has.
+// rewrap is like handOn, for a package key that was wrapped for a key on the token. It is passed on by the same scheme, which may
+// be the only one that the token has.
 func (w *worker) rewrap(a hsm.ImportArgs) (hsm.ExportReply, error) {
 	key, err := w.handleOf(a.Transport)
 	if err != nil {
@@ -89,7 +92,8 @@ func (w *worker) rewrap(a hsm.ImportArgs) (hsm.ExportReply, error) {
 	return w.beginRelayedExport(a.Serial, packageKeyUnwrapper{scheme: a.Scheme, handle: key}, e, a.Scheme != hsm.SchemeRSA)
 }
 
-// beginRelayedExport begins an export with the package key of an envelope. With agree, it can be addressed by ECDH as well as by RSA.
+// beginRelayedExport begins an export whose package key is unwrapped from an envelope. If agree is set, it also creates an
+// ephemeral key, so that the package key can be wrapped for receivers by ECDH as well as by RSA.
 func (w *worker) beginRelayedExport(serial string, by packageKeyUnwrapper, e hsm.Envelope, agree bool) (reply hsm.ExportReply, err error) {
 	if n := len(e.PackageKey); n == 0 || n > hsm.MaxPackageKey || (n == 40) == (by.scheme == hsm.SchemeRSA) {
 		return reply, &hsm.Error{Code: hsm.BadWrapped, Detail: fmt.Sprintf("package key of %d bytes", n)}
@@ -106,8 +110,8 @@ func (w *worker) beginRelayedExport(serial string, by packageKeyUnwrapper, e hsm
 	return reply, err
 }
 
-// unwrapForRelay opens a package key as an export has it: it can be wrapped for the next receiver, and may only wrap. The caller holds
-// the lock for writing.
+// unwrapForRelay unwraps a package key with the attributes that an export needs: it is extractable, so that it can be wrapped for
+// the next receiver, and may only wrap. The caller holds worker.lock for writing.
 func (w *worker) unwrapForRelay(s pkcs11.SessionHandle, by packageKeyUnwrapper, e hsm.Envelope) (pkcs11.ObjectHandle, error) {
 	wrong := func(err error) (pkcs11.ObjectHandle, error) {
 		return 0, &hsm.Error{Code: hsm.BadWrapped, Object: "package key", Detail: "it is not for this key, or was changed: " + err.Error()}
@@ -136,7 +140,8 @@ func (w *worker) unwrapForRelay(s pkcs11.SessionHandle, by packageKeyUnwrapper, 
 	return key, nil
 }
 
-// readPackageKey returns the value of a package key, from a copy that is not sensitive. The caller holds the lock for writing.
+// readPackageKey returns the value of a package key. It wraps the key, and unwraps it as a copy that is not sensitive. The caller
+// holds worker.lock for writing.
 func (w *worker) readPackageKey(s pkcs11.SessionHandle, key pkcs11.ObjectHandle) ([]byte, error) {
 	kek, err := w.lib.GenerateKey(s, mechanism(pkcs11.CKM_AES_KEY_GEN, nil), sessionSecret(pkcs11.CKK_AES, hsm.UseWrap|hsm.UseUnwrap, aes32()...))
 	if err != nil {
@@ -162,6 +167,7 @@ func (w *worker) readPackageKey(s pkcs11.SessionHandle, key pkcs11.ObjectHandle)
 	return values[pkcs11.CKA_VALUE], err
 }
 
+// bond implements hsm.Export.Bond. It wraps a context under the package key, which only a token with that key can do.
 func (w *worker) bond(a hsm.BondArgs) (reply hsm.BytesReply, err error) {
 	tr, err := w.transferByID(a.Session)
 	if err != nil {

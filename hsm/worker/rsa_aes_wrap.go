@@ -1,3 +1,8 @@
+// This file copies keys by CKM_RSA_AES_KEY_WRAP, for tokens that cannot wrap or unwrap a package key (see doc.go) on its own. The
+// mechanism works "in one step": its output is a new AES key under RSA-OAEP (the head), followed by the key wrapped under that AES
+// key. Exports with it use hsm.SchemeWhole, in which each key has its own package key. Imports can also use it for hsm.SchemeRSA,
+// by joining both parts. Some of these tokens have no session objects either, so their temporary objects are stored on the token.
+
 package worker
 
 import (
@@ -11,16 +16,13 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// Some tokens support SchemeRSA only in one step, by CKM_RSA_AES_KEY_WRAP: RSA-OAEP of a new AES key, followed by the key that
-// is wrapped under that. Some of them have no session objects either. Temporary objects are then stored on the token.
-
-// hasRSAAESWrap reports whether the token of a session lists CKM_RSA_AES_KEY_WRAP.
+// hasRSAAESWrap reports whether the token of a session lists CKM_RSA_AES_KEY_WRAP, and its profile allows that.
 func (w *worker) hasRSAAESWrap(s pkcs11.SessionHandle) bool {
 	return !w.profile.NoWhole && w.listsMechanism(s, mechRSAAESWrap)
 }
 
-// createTemporary creates a temporary object, in the session if the token can do that. Its template has temporaryLabel. The caller
-// holds the lock for writing.
+// createTemporary calls create for a session object, and if that fails, for a token object. The template must have temporaryLabel.
+// The caller holds worker.lock for writing.
 func createTemporary(create func(token bool) error) error {
 	err := create(false)
 	if err == nil || isTransient(err) {
@@ -32,7 +34,8 @@ func createTemporary(create func(token bool) error) error {
 	return err
 }
 
-// receiverKey makes the public transport key of a receiver ready to wrap keys. The caller holds the lock for writing.
+// receiverKey creates a temporary object that may wrap, from the RSA public key of a receiver. The caller holds worker.lock for
+// writing.
 func (w *worker) receiverKey(s pkcs11.SessionHandle, transport []byte) (h pkcs11.ObjectHandle, err error) {
 	kt, numbers, err := publicAttributes(transport, nil)
 	if err == nil && kt != pkcs11.CKK_RSA {
@@ -56,7 +59,8 @@ func (w *worker) receiverKey(s pkcs11.SessionHandle, transport []byte) (h pkcs11
 	return h, nil
 }
 
-// algorithmAttributes returns the attributes that some tokens need to unwrap a key, although the blob has them.
+// algorithmAttributes returns the size or curve of a key, which some tokens need in the template of C_UnwrapKey, although the
+// wrapped key has it.
 func algorithmAttributes(k hsm.Incoming) (attributes, error) {
 	if k.Class == hsm.SecretKey {
 		return attributes{attr(pkcs11.CKA_VALUE_LEN, cmp.Or(k.Bits/8, len(k.Blob)-8))}, nil
@@ -71,10 +75,10 @@ func algorithmAttributes(k hsm.Incoming) (attributes, error) {
 	return numbers[:1], nil // CKA_EC_PARAMS
 }
 
-// openRSAPackageKey prepares unwrapping with a package key that was wrapped by RSA-OAEP. If the token cannot unwrap that alone, each key is
-// unwrapped together with it. The caller holds the lock for writing.
+// openRSAPackageKey unwraps a package key that was wrapped by RSA-OAEP. If the token cannot do that, it sets tr.inOneStep, so that
+// each key is unwrapped together with the package key. The caller holds worker.lock for writing.
 func (w *worker) openRSAPackageKey(tr *transfer, transport pkcs11.ObjectHandle, packageKey []byte) error {
-	w.dropPackageKey(tr) // of the key before
+	w.dropPackageKey(tr) // with hsm.SchemeWhole, that of the previous key
 	tr.transport = transport
 	tr.wrappedPackageKey = packageKey
 	tr.allowReopening(func() error { return w.openRSAPackageKey(tr, transport, packageKey) })
@@ -88,12 +92,12 @@ func (w *worker) openRSAPackageKey(tr *transfer, transport pkcs11.ObjectHandle, 
 	return err
 }
 
-// mayUseOneStep reports whether an import can still turn to CKM_RSA_AES_KEY_WRAP.
+// mayUseOneStep reports whether an import can still switch to CKM_RSA_AES_KEY_WRAP.
 func (w *worker) mayUseOneStep(tr *transfer) bool {
 	return tr.wrappedPackageKey != nil && !tr.inOneStep && !tr.inTwoSteps && w.hasRSAAESWrap(tr.session)
 }
 
-// openOwnPackageKey prepares unwrapping a key that has its own package key.
+// openOwnPackageKey unwraps the package key that comes with a single key in hsm.SchemeWhole. It does nothing in other schemes.
 func (w *worker) openOwnPackageKey(tr *transfer, k hsm.Incoming) error {
 	if tr.scheme != hsm.SchemeWhole {
 		return nil
@@ -104,7 +108,8 @@ func (w *worker) openOwnPackageKey(tr *transfer, k hsm.Incoming) error {
 	return w.withWriteLock(func() error { return w.openRSAPackageKey(tr, tr.transport, k.Head) })
 }
 
-// unwrapArguments returns the arguments for unwrapping a key: the package key, or the transport key with both parts of the blob.
+// unwrapArguments returns the mechanism, the unwrapping key and the wrapped key for C_UnwrapKey. The unwrapping key is the domain
+// key, the package key for the key's class, or in one step the transport key.
 func (w *worker) unwrapArguments(tr *transfer, k hsm.Incoming) (by []*pkcs11.Mechanism, key pkcs11.ObjectHandle, blob []byte) {
 	switch {
 	case k.Domain != "":
@@ -117,7 +122,8 @@ func (w *worker) unwrapArguments(tr *transfer, k hsm.Incoming) (by []*pkcs11.Mec
 	return mechanism(w.kwp(tr.session), nil), tr.packageKeyForSecrets, k.Blob
 }
 
-// wrapRSAAES wraps a key by CKM_RSA_AES_KEY_WRAP and splits the result. The caller holds the lock.
+// wrapRSAAES wraps a key by CKM_RSA_AES_KEY_WRAP, and splits the result into the wrapped AES key and the key under that. transport
+// is the SubjectPublicKeyInfo of receiver. The caller holds worker.lock.
 func (w *worker) wrapRSAAES(s pkcs11.SessionHandle, receiver pkcs11.ObjectHandle, transport []byte, key pkcs11.ObjectHandle) (head, blob []byte, err error) {
 	size, err := rsaSize(transport)
 	if err != nil {

@@ -1,3 +1,6 @@
+// This file wraps AES keys by RSA-OAEP, as hsm.SchemeRSA does with the package key (see doc.go). That scheme is for HSMs that
+// cannot derive a wrapping key by ECDH.
+
 package worker
 
 import (
@@ -16,7 +19,7 @@ func oaep() []*pkcs11.Mechanism {
 	return mechanism(pkcs11.CKM_RSA_PKCS_OAEP, pkcs11.NewOAEPParams(pkcs11.CKM_SHA256, pkcs11.CKG_MGF1_SHA256, pkcs11.CKZ_DATA_SPECIFIED, nil))
 }
 
-// wrapForRSA wraps an AES key for the owner of an RSA key. The caller holds the lock for writing.
+// wrapForRSA wraps an AES key for the RSA public key transport, a SubjectPublicKeyInfo. The caller holds worker.lock for writing.
 func (w *worker) wrapForRSA(s pkcs11.SessionHandle, transport []byte, key pkcs11.ObjectHandle) ([]byte, error) {
 	if w.padsInSoftware(s) {
 		return w.wrapInSoftware(s, transport, key)
@@ -33,7 +36,8 @@ func (w *worker) wrapForRSA(s pkcs11.SessionHandle, transport []byte, key pkcs11
 	return blob, nil
 }
 
-// unwrapKnown brings a known value into the token through a temporary RSA key. The caller holds the lock for writing.
+// unwrapKnown creates a secret key with a given value, on a token that takes none in plaintext. It encrypts the value for a
+// temporary RSA key, and unwraps it with that. The caller holds worker.lock for writing.
 func (w *worker) unwrapKnown(s pkcs11.SessionHandle, value []byte, a attributes) (pkcs11.ObjectHandle, error) {
 	public, private, err := w.generateIn(s, hsm.KeySpec{Type: "RSA", Bits: 2048, Usage: hsm.UseUnwrap}, false)
 	if err != nil {

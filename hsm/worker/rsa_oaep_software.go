@@ -1,3 +1,7 @@
+// This file does the padding of RSA-OAEP in Go, for SoftHSM, which lacks a reliable one with SHA-256. The worker then sees package
+// keys (see doc.go) in plaintext. So it does this only if padsInSoftware has shown that the token is in its own process, whose
+// memory has the keys anyway. The callers of these functions hold worker.lock for writing.
+
 package worker
 
 import (
@@ -11,12 +15,9 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// Where padsInSoftware says so, this process adds and removes the padding of RSA-OAEP. It then sees package keys, but it has the
-// module's memory anyway. The callers of these functions hold the lock for writing.
-
 const packageKeySize = 32
 
-// wrapInSoftware is wrapForRSA.
+// wrapInSoftware reads a package key from the token, and encrypts it for the RSA public key transport.
 func (w *worker) wrapInSoftware(s pkcs11.SessionHandle, transport []byte, key pkcs11.ObjectHandle) ([]byte, error) {
 	if _, err := rsaSize(transport); err != nil {
 		return nil, &hsm.Error{Code: hsm.BadInput, Detail: "the receiver's transport key is no RSA key"}
@@ -29,12 +30,13 @@ func (w *worker) wrapInSoftware(s pkcs11.SessionHandle, transport []byte, key pk
 	return softwareOAEP(transport, value)
 }
 
-// unwrapAES is C_UnwrapKey for a package key.
+// unwrapAES unwraps a package key. It calls C_UnwrapKey, unless the worker does RSA-OAEP itself: then the token decrypts by raw
+// RSA, and the worker removes the padding and creates the key from its value.
 func (w *worker) unwrapAES(s pkcs11.SessionHandle, by []*pkcs11.Mechanism, kek pkcs11.ObjectHandle, blob []byte, a attributes) (pkcs11.ObjectHandle, error) {
 	if by[0].Mechanism != pkcs11.CKM_RSA_PKCS_OAEP || !w.padsInSoftware(s) {
 		return w.lib.UnwrapKey(s, by, kek, blob, a)
 	}
-	// The transport key itself may only unwrap.
+	// The transport key itself may only unwrap, so a session copy of it decrypts.
 	decrypting, err := w.lib.CopyObject(s, kek, attributes{attr(pkcs11.CKA_TOKEN, false), attr(pkcs11.CKA_DECRYPT, true)})
 	if err != nil {
 		return 0, err
@@ -67,7 +69,7 @@ func unpadOAEP(padded []byte) (key []byte, ok bool) {
 	return padded[len(want):], subtle.ConstantTimeCompare(padded[:len(want)], want) == 1
 }
 
-// unmask applies MGF1.
+// unmask XORs b with the MGF1 mask of seed.
 func unmask(b, seed []byte) {
 	for counter := uint32(0); len(b) > 0; counter++ {
 		mask := sha256.Sum256(binary.BigEndian.AppendUint32(slices.Clip(seed), counter))

@@ -1,3 +1,7 @@
+// This file copies keys between SmartCard-HSMs, by implementing the interface family (owner_key.go). OpenSC cannot wrap their
+// keys, so the worker sends the card's own commands (schsm_card.go). The wrapping key is the card's DKEK (device key encryption
+// key), which the owner has loaded. A place (schsm.Place) is one of the card's numbered key references.
+
 package worker
 
 import (
@@ -10,8 +14,6 @@ import (
 	"github.com/keyferry/keyferry/pubkey"
 	"github.com/miekg/pkcs11"
 )
-
-// The methods in this file make a smartCard a family.
 
 func (c *smartCard) wrappingKeys() (found []hsm.FoundKey, err error) {
 	err = c.do(func() error {
@@ -38,7 +40,7 @@ func (c *smartCard) wrap(_ hsm.FoundKey, k hsm.Key) (blob []byte, err error) {
 	return blob, err
 }
 
-// checkDKEK refuses a blob under another DKEK than the first. A card can have several.
+// checkDKEK refuses a wrapped key that is not under the card's first DKEK. A card can have several.
 func (c *smartCard) checkDKEK(blob []byte) error {
 	dkek, err := c.DKEK()
 	if err == nil && (dkek == nil || !schsm.IsUnder(blob, dkek)) {
@@ -72,7 +74,7 @@ func (c *smartCard) unwrap(_ hsm.FoundKey, k hsm.Incoming, keep bool, prove func
 		if err := c.checkDKEK(k.Blob); err != nil {
 			return err
 		}
-		if keep { // the module does not show a key that has just arrived
+		if keep { // the card may have the key already: the module does not show one that was just imported
 			if p, found, err := c.placeOf(k.ID, k.Public); err != nil {
 				return err
 			} else if found {
@@ -91,7 +93,8 @@ func (c *smartCard) unwrap(_ hsm.FoundKey, k hsm.Incoming, keep bool, prove func
 	})
 }
 
-// inFreePlace lets f create a key, which stays only with keep and without an error. No other program can take the place meanwhile.
+// inFreePlace lets f create a key in an unused place, which it records in the journal. The key is removed again unless keep is set
+// and f succeeds. No other program can take the place meanwhile.
 func (c *smartCard) inFreePlace(public []byte, keep bool, f func(schsm.Place) error) error {
 	p, err := c.Free()
 	if err != nil {
@@ -118,14 +121,14 @@ func (c *smartCard) sweep(e *journalEntry) error {
 		if left, err := p.Unfinished(func() (bool, error) { return signsFor(p, e.Identity) }); !left {
 			return err
 		}
-		if id, _, _ := p.Names(); id != nil { // the module would go on showing the key
+		if id, _, _ := p.Names(); id != nil { // the module would go on showing the key, so the token must be opened again
 			defer c.token.removed.Store(true)
 		}
 		return p.Clear()
 	})
 }
 
-// placeOf finds a key by a signature, because the module does not tell its reference.
+// placeOf finds the place of a key. The module does not tell it, so each key with the ID is asked to sign.
 func (c *smartCard) placeOf(id, public []byte) (_ schsm.Place, found bool, _ error) {
 	places, err := c.WithID(id)
 	for _, p := range places {
@@ -136,7 +139,7 @@ func (c *smartCard) placeOf(id, public []byte) (_ schsm.Place, found bool, _ err
 	return schsm.Place{}, false, err
 }
 
-// signsFor reports whether the key in a place signs for a public key.
+// signsFor reports whether the key in a place makes a signature that a public key verifies.
 func signsFor(p schsm.Place, public []byte) (bool, error) {
 	m, data, err := hsm.ProofInput(hsm.Key{Public: public}, challenge())
 	if err != nil {
@@ -165,7 +168,8 @@ func signerAt(p schsm.Place, public []byte) signer {
 	}
 }
 
-// cardError returns the error that a module would. A refusal without a known cause is of the given kind.
+// cardError translates an error of the card into the one that a PKCS#11 module would return. A refusal without a known cause gets
+// the code kind.
 func cardError(err error, kind hsm.Code) error {
 	switch status, refused := errors.AsType[schsm.Status](err); {
 	case errors.Is(err, schsm.ErrGone):

@@ -1,3 +1,6 @@
+// This file manages the worker's own PC/SC connection to a SmartCard-HSM, next to that of the PKCS#11 module OpenSC. The other
+// schsm files use it for commands that OpenSC lacks. It is made when the user logs in, and relies on OpenSC's login.
+
 package worker
 
 import (
@@ -18,11 +21,11 @@ type smartCard struct {
 	token   *openToken
 	serial  string
 	journal *journal
-	files   map[schsm.File]bool // at the login
-	stale   atomic.Bool         // the module misrepresents a key until its restart
+	files   map[schsm.File]bool // the card's files at the time of the login
+	stale   atomic.Bool         // the module shows a key wrongly until it is restarted
 }
 
-// cardPatience ends the wait for a card that OpenSC never releases, as with its option lock_login.
+// cardPatience limits the wait for a card that OpenSC never releases, as with its option lock_login.
 const cardPatience = 10 * time.Second
 
 // connectCard connects to the card of a token, if it is a SmartCard-HSM. Without that the token signs, but neither copies nor creates keys.
@@ -34,7 +37,7 @@ func (w *worker) connectCard(t *openToken, info hsm.TokenInfo, serial string) {
 	if hsm.ProfileOf(hsm.Info{Manufacturer: module.ManufacturerID, Tokens: []hsm.TokenInfo{info}}).Family != hsm.FamilySmartCardHSM {
 		return
 	}
-	slot, _ := w.lib.GetSlotInfo(t.slot) // no reader fits an empty name
+	slot, _ := w.lib.GetSlotInfo(t.slot) // after a failure the name is empty, and matches no reader
 	c, done := &smartCard{token: t, serial: serial, journal: w.lib.journal}, make(chan error, 1)
 	go func() {
 		var err error
@@ -47,8 +50,8 @@ func (w *worker) connectCard(t *openToken, info hsm.TokenInfo, serial string) {
 	case <-time.After(cardPatience):
 	}
 	if err == nil {
-		c.Do(func() (err error) { c.files, err = c.Files(); return err }) // a failure counts as a change
-		if w.profile.Family == "" {                                       // and so does a card that was absent when the profile was chosen
+		c.Do(func() (err error) { c.files, err = c.Files(); return err }) // after a failure, cardChanged reports a change
+		if w.profile.Family == "" {                                       // it also does for a card that was absent when the profile was chosen
 			c.files = nil
 		}
 		w.lib.cards.Store(t.slot, c)
@@ -73,26 +76,26 @@ func (l *library) disconnectCard(slot any) {
 	}
 }
 
-// cardIn returns nil unless the slot has a connected card.
+// cardIn returns the connection to the card in a slot, or nil.
 func (l *library) cardIn(slot uint) *smartCard {
 	found, _ := l.cards.Load(slot)
 	c, _ := found.(*smartCard)
 	return c
 }
 
-// cardOf is cardIn for a session.
+// cardOf returns the connection to the card of a session, or nil if the token is no connected SmartCard-HSM.
 func (l *library) cardOf(s pkcs11.SessionHandle) (*smartCard, error) {
 	if l.profile.Family != hsm.FamilySmartCardHSM {
 		return nil, nil
 	}
 	session, err := l.GetSessionInfo(s)
-	if err != nil { // OpenSC closes the sessions when it notices that
+	if err != nil { // OpenSC closes the sessions when it notices that the login is lost
 		return nil, pkcs11.Error(pkcs11.CKR_USER_NOT_LOGGED_IN)
 	}
 	return l.cardIn(session.SlotID), nil
 }
 
-// do has the card to itself while f runs, so f must not call the module.
+// do runs f with exclusive access to the card, after checking the login. f must not call the module, which would wait for the card.
 func (c *smartCard) do(f func() error) error {
 	if c.token.removed.Load() {
 		return pkcs11.Error(pkcs11.CKR_USER_NOT_LOGGED_IN)

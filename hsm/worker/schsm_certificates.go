@@ -1,3 +1,7 @@
+// This file protects the keys of a SmartCard-HSM while their certificates change. Each key there has one file for its certificate
+// or certificate request, and OpenSC cannot list the key without it. OpenSC deletes that file before it stores any certificate
+// with the key's ID. So the worker first saves the file in the journal, and restores it after a failure.
+
 package worker
 
 import (
@@ -11,10 +15,7 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// A key on a SmartCard-HSM has one file for its certificate or request, and OpenSC cannot list the key without it. OpenSC deletes that
-// file before it stores any certificate with the key's ID.
-
-// createCertificate is create for a certificate, on any token.
+// createCertificate creates a certificate on any token. On a SmartCard-HSM, it saves the old one first, and verifies the write.
 func (l *library) createCertificate(s pkcs11.SessionHandle, certificate creation) ([]createdObject, error) {
 	id := valueIn(certificate.template, pkcs11.CKA_ID)
 	c, err := l.cardOf(s)
@@ -84,7 +85,8 @@ func (c *smartCard) checkStored(k hsm.Key) error {
 	})
 }
 
-// restoreCertificate is sweep for an entry of beforeCertificate.
+// restoreCertificate writes back the certificate that beforeCertificate has saved in a journal entry, unless the key has a
+// complete one, or is another key.
 func (c *smartCard) restoreCertificate(p schsm.Place, e *journalEntry) error {
 	if content, err := p.Certificate(); err != nil || schsm.IsWhole(content) {
 		return err
@@ -96,7 +98,8 @@ func (c *smartCard) restoreCertificate(p schsm.Place, e *journalEntry) error {
 	return p.SetCertificate(e.Replaced)
 }
 
-// adaptCardID changes the ID of a key before all else, because OpenSC chooses the file for a new certificate by that.
+// adaptCardID changes the ID of a key before the rest of an adaptation (adapt.go), because OpenSC chooses the file for a new
+// certificate by the ID.
 func (w *worker) adaptCardID(s pkcs11.SessionHandle, view objectMap, h pkcs11.ObjectHandle, a *hsm.Adaptation) error {
 	objects := append(view.companions(a.Key), h)
 	if err := w.renameAll(s, view, objects, hsm.RenameArgs{Key: a.Key, ID: a.Like.ID, Label: a.Key.Label}); err != nil {
@@ -112,7 +115,8 @@ func (w *worker) adaptCardID(s pkcs11.SessionHandle, view objectMap, h pkcs11.Ob
 	return nil
 }
 
-// followsCertificate reports whether OpenSC has refused to rename a public key because that shows the names of its certificate.
+// followsCertificate reports whether refusal is OpenSC's refusal to rename a public key object. That object shows the ID and label
+// of its certificate, so it needs no renaming.
 func (l *library) followsCertificate(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, refusal error) bool {
 	if l.profile.Family != hsm.FamilySmartCardHSM || !returned(refusal, pkcs11.CKR_ARGUMENTS_BAD) {
 		return false
@@ -138,7 +142,7 @@ func (w *worker) dropCardCertificate(s pkcs11.SessionHandle, view objectMap, a h
 	return w.lib.remove(s, createdObject{handle: own[i]})
 }
 
-// protectCardCertificate refuses to destroy the certificate of a key.
+// protectCardCertificate returns an error if h is the certificate of a key on a SmartCard-HSM, which must not be destroyed.
 func (l *library) protectCardCertificate(s pkcs11.SessionHandle, h pkcs11.ObjectHandle) error {
 	c, err := l.cardOf(s)
 	if c == nil {

@@ -1,3 +1,6 @@
+// This file corrects the list of a SmartCard-HSM's keys with facts that OpenSC does not show, and that the worker reads from the
+// card itself (schsm_card.go).
+
 package worker
 
 import (
@@ -8,13 +11,14 @@ import (
 	"github.com/keyferry/keyferry/internal/sys/schsm"
 )
 
-// correct changes a complete listing by what only the card knows.
+// correct sets which keys are extractable, and moves the card's own device key from Keys to DeviceKeys. o must have all keys of
+// the card.
 func (c *smartCard) correct(o *hsm.Objects) error {
 	if err := c.setExtractable(o.Keys); err != nil {
 		return err
 	}
 
-	var id, label []byte // of the card's own key. A Pico HSM describes that, so OpenSC shows it like any other
+	var id, label []byte // of the device key. A Pico HSM stores a description for it, so OpenSC shows it like any other key.
 	err := c.do(func() (err error) {
 		id, label, err = schsm.Place{Card: c.Card}.Names()
 		return err
@@ -30,7 +34,7 @@ func (c *smartCard) correct(o *hsm.Objects) error {
 			o.Keys[i].Extractable = false
 		}
 	}
-	if len(named) == 1 { // otherwise a key of the owner could be hidden
+	if len(named) == 1 { // with several matches, a key of the owner could be hidden
 		o.DeviceKeys = []hsm.Key{o.Keys[named[0]]}
 		o.Keys = slices.Delete(o.Keys, named[0], named[0]+1)
 	}

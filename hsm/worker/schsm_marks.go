@@ -1,3 +1,7 @@
+// This file records which keys of a SmartCard-HSM are not extractable. The card wraps any key under its wrapping key (DKEK),
+// whatever CKA_EXTRACTABLE says. So each key that Keyferry must not copy gets a mark, a short hash, in a file on the card. There
+// it outlasts the node.
+
 package worker
 
 import (
@@ -10,8 +14,8 @@ import (
 	"github.com/keyferry/keyferry/internal/sys/schsm"
 )
 
-// A SmartCard-HSM wraps each key under its DKEK, whatever CKA_EXTRACTABLE says. So the keys that Keyferry must not copy are marked in
-// a file on the card, which outlasts the node. It is that of the last data object; modules do not show it without its description.
+// marksFile holds the marks. It is the file of the card's last possible data object. Modules do not show that object as long as
+// marksDescription, the file that would describe it, is missing.
 var marksFile, marksDescription = schsm.File{0xcf, 0xff}, schsm.File{0xc9, 0xff}
 
 // markOf returns the mark for a public key, or for the ID of a key that is being created.
@@ -20,7 +24,8 @@ func markOf(name []byte) []byte {
 	return sum[:16]
 }
 
-// setExtractable corrects listed keys. None can be read in plaintext, whatever OpenSC shows.
+// setExtractable sets Extractable of listed keys from the marks, and from whether the card has a DKEK. It also sets Sensitive: no
+// key can be read in plaintext, whatever OpenSC shows.
 func (c *smartCard) setExtractable(keys []hsm.Key) error {
 	return c.do(func() error {
 		dkek, err1 := c.DKEK()
@@ -33,7 +38,8 @@ func (c *smartCard) setExtractable(keys []hsm.Key) error {
 	})
 }
 
-// mark marks a key by a name, in place of the mark for an earlier name if it has one. Without a name, it only erases that.
+// mark writes the mark for name, which is a public key or an ID. That replaces the mark for earlier if there is one. If name is
+// nil, it only erases the mark for earlier.
 func (c *smartCard) mark(earlier, name []byte) error {
 	return c.do(func() error {
 		taken, err1 := c.Read(marksDescription)
@@ -61,7 +67,8 @@ func (c *smartCard) mark(earlier, name []byte) error {
 	})
 }
 
-// generate has the module create a key. One that must stay is marked first, so that no crash leaves it unmarked.
+// generate calls create to have the module generate a key. A key that must not be extractable is marked first, by its ID, so that
+// no crash leaves it unmarked.
 func (c *smartCard) generate(spec hsm.KeySpec, create func(hsm.KeySpec) (hsm.Key, error)) (hsm.Key, error) {
 	if len(spec.ID) == 0 { // OpenSC would choose one
 		spec.ID = []byte(rand.Text())
@@ -72,7 +79,7 @@ func (c *smartCard) generate(spec hsm.KeySpec, create func(hsm.KeySpec) (hsm.Key
 	switch {
 	case err != nil:
 	case spec.Extractable:
-		err = c.mark(spec.ID, nil) // a failed attempt may have left one
+		err = c.mark(spec.ID, nil) // a failed attempt may have left a mark for this ID
 	default:
 		err = c.mark(spec.ID, spec.ID)
 	}
@@ -86,5 +93,5 @@ func (c *smartCard) generate(spec hsm.KeySpec, create func(hsm.KeySpec) (hsm.Key
 	if err := c.checkStored(k); err != nil || spec.Extractable {
 		return k, err
 	}
-	return k, c.mark(spec.ID, k.Public) // its ID can change
+	return k, c.mark(spec.ID, k.Public) // mark it by its public key from now on, because its ID can change
 }

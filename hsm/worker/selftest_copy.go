@@ -1,3 +1,7 @@
+// This file has the steps of the self-test (selftest.go) that copy keys. The token exchanges test keys with a peer in software
+// (selftest_peer.go), through the functions of real exports and imports. "Send" is the direction from the token to the peer, and
+// "receive" the other. doc.go explains schemes, package keys and transport keys.
+
 package worker
 
 import (
@@ -10,8 +14,9 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// testKind creates a key on the token and sends it to the peer. Then it imports a key of the peer, and its own as from a backup.
-// No certificate is involved, so the result is that of the kind alone.
+// testKind tests one kind of key, such as EC P-256, by the schemes out and in. It creates a key on the token and sends it to the
+// peer. Then it receives a key of the peer, and the token's own key as if from a backup. No certificate is involved, so the result
+// depends on the kind alone.
 func (t *selfTest) testKind(spec hsm.KeySpec, out, in route) hsm.Ability {
 	var own plainKey
 	var backupErr error
@@ -19,7 +24,7 @@ func (t *selfTest) testKind(spec hsm.KeySpec, out, in route) hsm.Ability {
 	if sendErr == nil {
 		own, sendErr, backupErr = t.sendOwn(out.scheme, spec)
 	}
-	if receiveErr == nil && (sendErr != nil || !pubkey.IsMLDSA(spec.Type)) { // such keys have several encodings
+	if receiveErr == nil && (sendErr != nil || !pubkey.IsMLDSA(spec.Type)) {
 		receiveErr = t.receiveNew(in.scheme, spec, withPublicKey)
 	}
 	if receiveErr == nil && sendErr == nil {
@@ -38,8 +43,9 @@ func (t *selfTest) testKind(spec hsm.KeySpec, out, in route) hsm.Ability {
 	return a
 }
 
-// sendOwn creates a key and sends it to the peer. unsaved is why a backup would lack it. That can differ from sent: a module may open
-// its own encoding, which no other understands, and a kind that it cannot create may still come from elsewhere.
+// sendOwn creates a key on the token and sends it to the peer, which returns it in plaintext. backupErr is why a backup would lack
+// such a key. That can differ from sendErr in both ways: a module may unwrap its own encoding, which no other understands, and a
+// kind that it cannot create may still be imported and then be backed up.
 func (t *selfTest) sendOwn(scheme string, spec hsm.KeySpec) (own plainKey, sendErr, backupErr error) {
 	sendErr = t.step(func(tr *transfer) (err error) {
 		var k hsm.Incoming
@@ -64,9 +70,9 @@ func (t *selfTest) sendOwn(scheme string, spec hsm.KeySpec) (own plainKey, sendE
 	return own, sendErr, backupErr
 }
 
-// testCertificates stores a certificate alone, and then with a key of the kind carrier, unless that is zero. If both work, the
-// certificates that the worker has kept for the token go there. It returns one line, or none for a full token that stores no test keys:
-// the results for its keys are valid all the same.
+// testCertificates stores a certificate alone, and then with an imported key of the kind carrier, unless that is zero. If both
+// work, it moves to the token the certificates that the worker has kept in files for it. It returns one result, or none for a full
+// token that stores no test keys: the results for its keys are valid all the same.
 func (t *selfTest) testCertificates(carrier hsm.KeySpec, in route) []hsm.Ability {
 	onToken := func(f func(pkcs11.SessionHandle) error) error {
 		return t.step(func(tr *transfer) error {
@@ -99,7 +105,7 @@ func (t *selfTest) testCertificates(carrier hsm.KeySpec, in route) []hsm.Ability
 	return []hsm.Ability{ability(hsm.HoldCertificates, err, err)}
 }
 
-// checkForBackup opens a key of an export again, as each backup does.
+// checkForBackup unwraps and verifies a key that an export has just wrapped, as each backup does.
 func (w *worker) checkForBackup(tr *transfer, k hsm.Incoming) error {
 	tried, err := w.tryKeys(tr, hsm.UnwrapArgs{Challenge: challenge(), Keys: []hsm.Incoming{k}})
 	if err == nil && tried.Keys[0].Err != nil {
@@ -108,7 +114,8 @@ func (w *worker) checkForBackup(tr *transfer, k hsm.Incoming) error {
 	return err
 }
 
-// create creates a key as "keys create" does, for as long as the session lasts, and returns it as it is listed.
+// create creates a token key as the command "keys create" does, and returns it as it is listed. The key has a temporary ID and
+// label, and is destroyed with the session.
 func (t *selfTest) create(s pkcs11.SessionHandle, spec hsm.KeySpec, extractable bool) (k hsm.Key, err error) {
 	spec.ID, spec.Label, spec.Extractable = t.w.lib.rehearsalID(s), hsm.Temporary, extractable
 	if _, err := t.w.generateOnToken(s, spec, ""); err != nil {
@@ -130,7 +137,8 @@ func (t *selfTest) create(s pkcs11.SessionHandle, spec hsm.KeySpec, extractable 
 	return k, err
 }
 
-// testSendScheme tests a scheme. A login that may store no keys can still send those that exist, so a session key is enough.
+// testSendScheme tests whether the token can send by a scheme. A login that may store no keys can still send those that exist, so
+// a session key is enough.
 func (t *selfTest) testSendScheme(scheme string, spec hsm.KeySpec) error {
 	spec.Label, spec.Extractable = hsm.Temporary, true
 	return t.step(func(tr *transfer) error {
@@ -148,7 +156,8 @@ func (t *selfTest) testSendScheme(scheme string, spec hsm.KeySpec) error {
 	})
 }
 
-// send exports a key to the peer, which compares it with its public key or check value. The key is created last, because that can be slow.
+// send exports the key that create returns. The peer unwraps it, and compares it with the public key or check value that the token
+// has shown. It returns the key in plaintext and wrapped. create is called last, because it can be slow.
 func (t *selfTest) send(tr *transfer, scheme string, create func() (hsm.Key, error)) (opened plainKey, k hsm.Incoming, err error) {
 	to, packageKey, err := t.w.exportToPeer(tr, scheme)
 	if err == nil {
@@ -169,7 +178,7 @@ func (t *selfTest) send(tr *transfer, scheme string, create func() (hsm.Key, err
 	switch opened = (plainKey{k.Key, hsm.UnwrapKWP(packageKey, k.Blob)}); {
 	case opened.value == nil:
 		err = wrongAnswer("C_WrapKey", "wrapping by RFC 5649")
-	case k.Class == "" || pubkey.IsMLDSA(k.Type): // its import proves it
+	case k.Class == "" || pubkey.IsMLDSA(k.Type): // nothing is compared here: the import of the key verifies it
 	case k.Type == hsm.AES && len(k.Check) != aes.BlockSize:
 		err = errNoCMAC()
 	case opened.identify() != nil || !bytes.Equal(opened.Public, k.Public) || !bytes.Equal(opened.Check, k.Check):
@@ -178,7 +187,8 @@ func (t *selfTest) send(tr *transfer, scheme string, create func() (hsm.Key, err
 	return opened, k, err
 }
 
-// exportToPeer begins an export to a new peer, and returns the package key as that has opened it; none with hsm.SchemeWhole.
+// exportToPeer begins an export to a new peer, and returns the value of the package key as the peer has unwrapped it. That is nil
+// with hsm.SchemeWhole, where each key has its own.
 func (w *worker) exportToPeer(tr *transfer, scheme string) (to peer, packageKey []byte, err error) {
 	if to, err = newPeer(scheme); err != nil {
 		return to, nil, err
@@ -196,7 +206,7 @@ func (w *worker) exportToPeer(tr *transfer, scheme string) (to peer, packageKey 
 	return to, packageKey, err
 }
 
-// A transportKey receives the keys of a self-test.
+// A transportKey is a key pair on the token for which the peer wraps package keys, or the error of its creation.
 type transportKey struct {
 	handle pkcs11.ObjectHandle
 	public []byte
@@ -221,7 +231,7 @@ func (t *selfTest) transport(scheme string) transportKey {
 	return t.transports[scheme]
 }
 
-// companionKinds says which objects come with a private key.
+// companionKinds says which objects come with a private key that the token receives.
 type companionKinds int
 
 const (
@@ -230,11 +240,12 @@ const (
 	withCertificate // and the public key
 )
 
-// testReceiveScheme tests a scheme, with a key that has neither a public key object nor a certificate.
+// testReceiveScheme tests whether the token can receive by a scheme, with a key that has neither a public key object nor a certificate.
 func (t *selfTest) testReceiveScheme(scheme string, spec hsm.KeySpec) error {
 	return t.receiveNew(scheme, spec, bareKey)
 }
 
+// receiveNew generates a key in software, and lets the token receive it.
 func (t *selfTest) receiveNew(scheme string, spec hsm.KeySpec, companions companionKinds) error {
 	k, err := softwareKey(spec)
 	if err != nil {
@@ -243,7 +254,7 @@ func (t *selfTest) receiveNew(scheme string, spec hsm.KeySpec, companions compan
 	return t.receive(scheme, k, spec.Usage, companions)
 }
 
-// receive lets the peer wrap a key, and rehearses its import.
+// receive wraps a key in software, and rehearses its import with the usages u (import_rehearsal.go).
 func (t *selfTest) receive(scheme string, plain plainKey, u hsm.Usage, companions companionKinds) error {
 	return t.step(func(tr *transfer) error {
 		to := t.transport(scheme)
@@ -262,7 +273,7 @@ func (t *selfTest) receive(scheme string, plain plainKey, u hsm.Usage, companion
 			k.PublicUsage = publicUsageFor(u)
 		}
 		if companions == withCertificate {
-			k.Certificates = make([]hsm.Certificate, 1) // the rehearsal creates it
+			k.Certificates = make([]hsm.Certificate, 1) // a placeholder, which the rehearsal replaces by a test certificate
 		}
 		tr.inOneStep, tr.inTwoSteps = scheme == hsm.SchemeWhole, scheme == hsm.SchemeRSA && companions == bareKey
 		envelope := hsm.ImportArgs{Scheme: scheme, Ephemeral: carried.Ephemeral, PackageKey: carried.PackageKey,

@@ -1,3 +1,6 @@
+// This file is the peer of the self-test: a second HSM, simulated with Go's crypto packages, with which the token exchanges keys.
+// That shows whether the token wraps and encodes keys as other HSMs do. The peer sees only keys that were created for the test.
+
 package worker
 
 import (
@@ -22,14 +25,12 @@ import (
 	"github.com/keyferry/keyferry/pubkey"
 )
 
-// This file is the other HSM of the self-test, in software. It sees only keys that were created for the test.
-
-// peerRSA is created once, because that takes longer than the rest.
+// peerRSA returns the peer's RSA key. It is generated once, because that takes longer than the rest of the test.
 var peerRSA = sync.OnceValues(func() (*rsa.PrivateKey, error) { return rsa.GenerateKey(rand.Reader, testBits) })
 
 const testBits = 2048
 
-// A peer receives by one scheme.
+// A peer is the receiver of an export, with the transport key for one scheme: either ec or rsa.
 type peer struct {
 	hsm.Receiver
 	ec  *ecdh.PrivateKey
@@ -47,11 +48,12 @@ func newPeer(scheme string) (p peer, err error) {
 	return p, err
 }
 
+// wrongAnswer returns the error for a token whose result differs from that of the peer.
 func wrongAnswer(call, what string) error {
 	return &hsm.Error{Code: hsm.Unsupported, Call: call, Detail: "the result of " + what + " (" + call + ") differs from that of other HSMs"}
 }
 
-// unwrapPackageKey opens a package key.
+// unwrapPackageKey returns the value of a package key that the token has wrapped for the peer.
 func (p peer) unwrapPackageKey(ephemeral, wrapped []byte) ([]byte, error) {
 	if p.rsa != nil {
 		key, err := rsa.DecryptOAEP(sha256.New(), nil, p.rsa, wrapped, nil)
@@ -84,7 +86,7 @@ type plainKey struct {
 	value []byte // PKCS #8, or the bytes of a secret key
 }
 
-// identify computes the public key or the check value.
+// identify sets the key's public key or check value, from its value.
 func (k *plainKey) identify() (err error) {
 	if k.Type == hsm.Generic {
 		mac := hmac.New(sha256.New, k.value)
@@ -125,7 +127,7 @@ func softwareCheck(key []byte) ([]byte, error) {
 	return last, nil
 }
 
-// softwareKey creates a key as another HSM would have it.
+// softwareKey generates a key in software, for the peer to send.
 func softwareKey(spec hsm.KeySpec) (k plainKey, err error) {
 	k.Key = hsm.Key{Class: hsm.PrivateKey, Type: spec.Type, Bits: spec.Bits, Curve: spec.Curve}
 	var key crypto.Signer

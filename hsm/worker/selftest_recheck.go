@@ -1,3 +1,6 @@
+// This file has the recheck, a short form of the self-test (selftest.go) that the daemon runs daily. It sends and receives one key
+// by each scheme, and uses only session objects, because some HSMs keep token objects even after they were destroyed.
+
 package worker
 
 import (
@@ -35,7 +38,7 @@ func (w *worker) recheck(a hsm.TokenArgs) (reply hsm.SelfTestReply, err error) {
 	return reply, failure("token "+a.Serial, cmp.Or(t.aborted, t.leftoverErr))
 }
 
-// stepInSession is step for a test that must store nothing.
+// stepInSession runs a test like step, but in a session that must create no token object.
 func (t *selfTest) stepInSession(scheme string, test func(tr *transfer, scheme string) error) error {
 	return t.step(func(tr *transfer) error {
 		t.w.lib.sessionOnly.Store(tr.session, true)
@@ -44,7 +47,7 @@ func (t *selfTest) stepInSession(scheme string, test func(tr *transfer, scheme s
 	})
 }
 
-// sendSessionKey exports a private key of the session to the peer.
+// sendSessionKey generates a private key as a session object, and exports it to the software peer.
 func (t *selfTest) sendSessionKey(tr *transfer, scheme string) error {
 	spec := testEC
 	spec.Extractable = true
@@ -52,7 +55,7 @@ func (t *selfTest) sendSessionKey(tr *transfer, scheme string) error {
 	return err
 }
 
-// receiveSessionKey lets the peer wrap a private key, and proves it as a session object.
+// receiveSessionKey wraps a private key in software, unwraps it as a session object, and verifies it.
 func (t *selfTest) receiveSessionKey(tr *transfer, scheme string) error {
 	byECDH := hsm.TransportScheme(scheme) == hsm.Scheme
 	spec := hsm.KeySpec{Type: pubkey.RSA, Bits: testBits, Usage: hsm.UseUnwrap}

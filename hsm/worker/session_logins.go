@@ -1,3 +1,8 @@
+// This file handles modules in which a login holds only for its own session (hsm.Quirks.SessionLogins), such as the NetHSM's. In
+// PKCS#11 it holds for all sessions of a token. With such a module, the worker logs in to a fixed set of sessions when the token
+// is opened, and lends those out instead of opening others. So it need not keep the PIN, and no later login can fail. That matters
+// because such a module does not tell a wrong PIN from a lost connection.
+
 package worker
 
 import (
@@ -8,30 +13,26 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// In PKCS#11 a login holds for all sessions of a token. Where it holds only for its own (hsm.Quirks.SessionLogins), the worker logs in
-// to a stock of sessions when the token is opened, and lends those instead of opening others. So it keeps no code, and no later login
-// can fail: such a module does not tell a wrong code from a lost connection.
-
 const (
-	// sessionLoginCount leaves room for the other work beside hsm.SignSessions signatures.
+	// sessionLoginCount is the size of the set. It leaves room for other work in addition to hsm.SignSessions signatures.
 	sessionLoginCount = hsm.SignSessions + 12
-	// secondWorkerLoginCount is for a second worker, which does one thing at a time.
+	// secondWorkerLoginCount is its size in a temporary second worker, which does one thing at a time.
 	secondWorkerLoginCount = 2
 )
 
-// A loggedInSessions holds the sessions of one token that are logged in.
+// loggedInSessions is the set of logged-in sessions of one token.
 type loggedInSessions struct {
 	all, free []pkcs11.SessionHandle
-	refused   bool // the device no longer takes the code, which the module sends with each request
+	refused   bool // the device no longer accepts the PIN, which the module sends with each request
 }
 
-// sessionLogins are those of the open tokens.
+// sessionLogins holds these sets for the open tokens.
 type sessionLogins struct {
 	mu     sync.Mutex
 	bySlot map[uint]*loggedInSessions
 }
 
-// lend returns a session if the slot has a stock.
+// lend takes a free session from the slot's set. managed is false if the slot has no set, and the caller then opens a session.
 func (sl *sessionLogins) lend(slot uint) (s pkcs11.SessionHandle, managed bool, err error) {
 	sl.mu.Lock()
 	defer sl.mu.Unlock()
@@ -49,7 +50,7 @@ func (sl *sessionLogins) lend(slot uint) (s pkcs11.SessionHandle, managed bool, 
 	return s, true, nil
 }
 
-// takeBack reports whether a session belongs to a stock. Otherwise the caller closes it.
+// takeBack returns a session to its set, and reports whether it belongs to one. Otherwise the caller closes it.
 func (sl *sessionLogins) takeBack(s pkcs11.SessionHandle) bool {
 	sl.mu.Lock()
 	defer sl.mu.Unlock()
@@ -62,7 +63,7 @@ func (sl *sessionLogins) takeBack(s pkcs11.SessionHandle) bool {
 	return false
 }
 
-// replace sets the sessions of a slot, or removes its stock if there are none. It returns the former ones that are not in use.
+// replace sets the sessions of a slot, or removes its set if there are none. It returns the former ones that are not in use.
 func (sl *sessionLogins) replace(slot uint, sessions []pkcs11.SessionHandle) (unused []pkcs11.SessionHandle) {
 	sl.mu.Lock()
 	defer sl.mu.Unlock()
@@ -76,7 +77,7 @@ func (sl *sessionLogins) replace(slot uint, sessions []pkcs11.SessionHandle) (un
 	return unused
 }
 
-// sessions returns all sessions of a slot's stock.
+// sessions returns all sessions of a slot's set, also those that are in use.
 func (sl *sessionLogins) sessions(slot uint) []pkcs11.SessionHandle {
 	sl.mu.Lock()
 	defer sl.mu.Unlock()
@@ -86,7 +87,7 @@ func (sl *sessionLogins) sessions(slot uint) []pkcs11.SessionHandle {
 	return nil
 }
 
-// refuse ends the use of a slot's stock, if it has one.
+// refuse records that the device has refused the PIN, so that no more sessions of the slot are lent.
 func (sl *sessionLogins) refuse(slot uint) {
 	sl.mu.Lock()
 	defer sl.mu.Unlock()
@@ -102,7 +103,7 @@ func (sl *sessionLogins) isRefused(slot uint) bool {
 	return one != nil && one.refused
 }
 
-// noteRefusal returns err. If that says that the device has refused the code of a stock, the token counts as logged out from now on.
+// noteRefusal returns err. If that says that the device has refused the PIN of a set, the token counts as logged out from now on.
 func (l *library) noteRefusal(s pkcs11.SessionHandle, err error) error {
 	if returned(err, pkcs11.CKR_USER_NOT_LOGGED_IN) {
 		l.sessionLogins.refuse(l.slotOf(s))
@@ -110,7 +111,7 @@ func (l *library) noteRefusal(s pkcs11.SessionHandle, err error) error {
 	return err
 }
 
-// GetSessionInfo shows no login once the device has refused the code of a stock. The module would still show one.
+// GetSessionInfo shows no login once the device has refused the PIN of a set. The module would still show one.
 func (l *library) GetSessionInfo(s pkcs11.SessionHandle) (pkcs11.SessionInfo, error) {
 	info, err := l.Ctx.GetSessionInfo(s)
 	if err == nil && l.sessionLogins.isRefused(info.SlotID) {
@@ -119,7 +120,7 @@ func (l *library) GetSessionInfo(s pkcs11.SessionHandle) (pkcs11.SessionInfo, er
 	return info, err
 }
 
-// Logout ends the login of a session, and those of its token's stock.
+// Logout ends the login of a session, and closes the unused sessions of its token's set.
 func (l *library) Logout(s pkcs11.SessionHandle) error {
 	err := l.Ctx.Logout(s)
 	l.closeAll(l.sessionLogins.replace(l.slotOf(s), nil))
@@ -132,7 +133,7 @@ func (l *library) closeAll(sessions []pkcs11.SessionHandle) {
 	}
 }
 
-// loginUser logs the user in to the token of a session. It stops at the first refusal. The caller holds the lock for writing.
+// loginUser logs the user in to the token of a session. It stops at the first refusal. The caller holds worker.lock for writing.
 func (w *worker) loginUser(s pkcs11.SessionHandle, code []byte) error {
 	if !w.profile.SessionLogins {
 		return w.direct.login(s, pkcs11.CKU_USER, code)
@@ -177,8 +178,8 @@ func (w *worker) loginEach(slot uint, code []byte, sessions ...pkcs11.SessionHan
 	return nil
 }
 
-// unclearRefusal interprets the one error that the NetHSM's module has for a wrong code and for a device that is away or locked. If
-// the device works, the code counts as wrong, so that it is not tried again.
+// unclearRefusal interprets CKR_USER_TYPE_INVALID, which the NetHSM's module returns for a wrong PIN and also for a device that is
+// unreachable or locked. If the device works, the PIN counts as wrong, so that it is not tried again.
 func (w *worker) unclearRefusal(slot uint) error {
 	info, err := w.lib.GetSlotInfo(slot)
 	if err != nil || info.Flags&pkcs11.CKF_TOKEN_PRESENT == 0 {
@@ -188,13 +189,14 @@ func (w *worker) unclearRefusal(slot uint) error {
 		Advice: "If it is right, check the name of the operator in the module's configuration"}
 }
 
-// changeCode calls C_SetPIN. The caller holds the lock for writing.
+// changeCode calls C_SetPIN. The caller holds worker.lock for writing.
 func (w *worker) changeCode(s pkcs11.SessionHandle, old, code []byte) error {
 	if !w.profile.SessionLogins {
 		return w.direct.setPIN(s, old, code)
 	}
 
-	// Such a module ignores the old code, and uses the session's login. A wrong code would stay in the session, so it gets its own.
+	// Such a module ignores the old PIN, and uses the session's login. So log in with the old PIN first, in a separate session,
+	// because a wrong PIN would stay in the session.
 	slot := w.lib.slotOf(s)
 	own, err := w.lib.Ctx.OpenSession(slot, readWrite)
 	if err != nil {
@@ -209,7 +211,7 @@ func (w *worker) changeCode(s pkcs11.SessionHandle, old, code []byte) error {
 	}
 
 	if w.loginEach(slot, code, w.lib.sessionLogins.sessions(slot)...) != nil {
-		w.lib.sessionLogins.refuse(slot) // the code has changed all the same, and the daemon opens the token again
+		w.lib.sessionLogins.refuse(slot) // the PIN has changed all the same, and the daemon opens the token again
 	}
 	return nil
 }

@@ -1,3 +1,7 @@
+// This file pools the sessions of a token, for signatures and for parallel work (parallel.go). Other operations open a session of
+// their own. A device may limit the number of sessions for all programs together, so the pool takes only a part of them, and
+// shrinks for a while after CKR_SESSION_COUNT.
+
 package worker
 
 import (
@@ -12,24 +16,24 @@ import (
 )
 
 const (
-	spareLife    = 10 * time.Second // of unused sessions beyond hsm.SignSessions
-	reducedLife  = time.Minute      // of a limit that follows from a refusal: other programs may have had the sessions
+	spareLife    = 10 * time.Second // how long an idle session stays open, beyond the first hsm.SignSessions
+	reducedLife  = time.Minute      // how long reducedLimit applies: other programs may have had the sessions only briefly
 	refusalPause = 50 * time.Millisecond
 	refusalTries = 20
 )
 
-// A sessionPool holds the sessions of a token that are reused, for signatures and lanes. Whoever has one waits for no lock of the worker, so
-// it is safe to wait for one under any lock.
+// A sessionPool holds the reusable sessions of a token. Whoever has one of them waits for no lock of the worker, so it is safe to
+// wait for a session under any lock.
 type sessionPool struct {
-	maxIdle int // idle sessions
-	limit   int // of the device's sessions; 0 if it states no limit
+	maxIdle int // the most idle sessions that stay open
+	limit   int // the most sessions of the pool; 0 for no limit
 
 	mu           sync.Mutex
 	idle         []idleSession // the oldest first
-	open         int           // idle or in use
-	users        int           // that have a session, or may open one
+	open         int           // number of sessions, idle or in use
+	users        int           // number of callers that have a session, or may open one
 	waiting      []chan struct{}
-	reducedLimit int // replaces share after a refusal; 0 if there was none
+	reducedLimit int // replaces limit after the device has refused a session; otherwise 0
 	refused      time.Time
 }
 
@@ -38,12 +42,13 @@ type idleSession struct {
 	since  time.Time
 }
 
-// sessionLimit returns half of the sessions that a network HSM allows, or 0 for no limit. The rest is for other operations and programs.
+// sessionLimit returns half of the sessions that a network HSM allows, or 0 if the pool needs no limit. The rest is for other
+// operations and programs.
 func (w *worker) sessionLimit(slot uint) int {
 	if !w.profile.Networked {
 		return 0
 	}
-	info, _ := w.tokenInfo(slot) // a refusal shows the limit too
+	info, _ := w.tokenInfo(slot) // after a failure, CKR_SESSION_COUNT will show the limit
 	const none = ^uint(0)        // CK_UNAVAILABLE_INFORMATION
 	limit := min(cmp.Or(info.MaxSessionCount, none), cmp.Or(info.MaxRwSessionCount, none))
 	if limit/2 > uint(w.profile.Sessions()) {
@@ -58,7 +63,8 @@ func (p *sessionPool) allows(n int) bool {
 	return limit == 0 || n <= limit
 }
 
-// enter waits until the caller may use a session, and returns an idle one if there is any. Callers take turns, and then call leave.
+// enter waits until the caller may use a session; callers are served in order. If reuse is set and a session is idle, it returns
+// that. Otherwise the caller opens one. The caller must call leave afterwards.
 func (p *sessionPool) enter(reuse bool) (s pkcs11.SessionHandle, reused bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -77,6 +83,7 @@ func (p *sessionPool) enter(reuse bool) (s pkcs11.SessionHandle, reused bool) {
 	return s, reused
 }
 
+// leave ends what enter has begun, and admits waiting callers.
 func (p *sessionPool) leave() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -92,7 +99,7 @@ func (p *sessionPool) opened() {
 	p.open++
 }
 
-// put reports whether the pool keeps a session. Otherwise the caller closes it.
+// put offers a session back to the pool, and reports whether that keeps it. Otherwise the caller closes it.
 func (p *sessionPool) put(s pkcs11.SessionHandle, works bool) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -111,7 +118,7 @@ func (p *sessionPool) remove(n int) []idleSession {
 	return removed
 }
 
-// expire returns the sessions that are no longer needed, and ends an old reduction.
+// expire removes and returns the sessions that were idle for too long, for the caller to close. It also ends an old reducedLimit.
 func (p *sessionPool) expire() []idleSession {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -125,18 +132,19 @@ func (p *sessionPool) expire() []idleSession {
 	return p.remove(n)
 }
 
-// reduce gives up a third of the sessions, and returns the idle ones. helps reports whether the pool may be the cause of a refusal.
+// reduce lowers the limit to two thirds of the open sessions, and returns the idle ones for the caller to close. helps reports
+// whether this pool may be why the device has refused a session.
 func (p *sessionPool) reduce() (idle []idleSession, helps bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	recently := time.Since(p.refused) < refusalPause // many callers are refused at once
+	recently := time.Since(p.refused) < refusalPause // many callers are refused at once, which counts as one refusal
 	if helps = recently || p.open+p.users > 0; p.open > 0 && !recently {
 		p.reducedLimit, p.refused = max(1, p.open*2/3), time.Now()
 	}
 	return p.remove(len(p.idle)), helps
 }
 
-// end returns the idle sessions, and keeps no more.
+// end returns the idle sessions for the caller to close. From then on, the pool keeps none.
 func (p *sessionPool) end() []idleSession {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -144,7 +152,8 @@ func (p *sessionPool) end() []idleSession {
 	return p.remove(len(p.idle))
 }
 
-// borrow returns a session of the token's pool, for giveBack. One that was kept may have ended since. The caller holds a lock.
+// borrow returns a session of the token's pool, which the caller passes to giveBack. The device may have closed a reused one in
+// the meantime. The caller holds worker.lock or worker.useLock.
 func (w *worker) borrow(t *openToken, reuse bool) (s pkcs11.SessionHandle, reused bool, err error) {
 	err = w.retryOnSessionLimit(func() (err error) {
 		if s, reused = t.pool.enter(reuse); reused {
@@ -163,6 +172,7 @@ func (w *worker) borrow(t *openToken, reuse bool) (s pkcs11.SessionHandle, reuse
 	return s, reused, err
 }
 
+// giveBack ends the use of a borrowed session. It closes the session if works is false, or if the pool has enough.
 func (w *worker) giveBack(t *openToken, s pkcs11.SessionHandle, works bool) {
 	if !t.pool.put(s, works) {
 		w.lib.CloseSession(s)
@@ -176,7 +186,8 @@ func (w *worker) closeIdle(sessions []idleSession) {
 	}
 }
 
-// retryOnSessionLimit calls open again while the device has no session left and the pools can free some. The caller holds a lock.
+// retryOnSessionLimit calls open, and again while that fails with CKR_SESSION_COUNT and the pools can free sessions. The caller
+// holds worker.lock or worker.useLock.
 func (w *worker) retryOnSessionLimit(open func() error) error {
 	for try := 1; ; try++ {
 		err := open()
@@ -184,7 +195,7 @@ func (w *worker) retryOnSessionLimit(open func() error) error {
 			return err
 		}
 		again := false
-		for _, t := range w.openTokens() { // the limit may be for all of them
+		for _, t := range w.openTokens() { // the device's limit may be for all its tokens together
 			idle, helps := t.pool.reduce()
 			w.closeIdle(idle)
 			again = again || helps

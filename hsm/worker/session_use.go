@@ -1,3 +1,6 @@
+// This file runs the frequent operations of applications, such as signatures and decryptions, in pooled sessions
+// (session_pool.go). They take only worker.useLock, so they do not wait for listings or for the generation of keys.
+
 package worker
 
 import (
@@ -5,8 +8,8 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// withPooledSession runs f, which uses a key and neither searches nor changes objects. It does not wait for listings or for new keys. Its session is
-// kept, because programs ask for thousands of signatures.
+// withPooledSession runs f in a session of the token's pool. f may use a key, but must neither search nor change objects. If it
+// fails in a reused session, it is called once more in a new one.
 func (w *worker) withPooledSession(serial string, f func(pkcs11.SessionHandle) error) error {
 	w.useLock.RLock()
 	defer w.useLock.RUnlock()
@@ -19,12 +22,12 @@ func (w *worker) withPooledSession(serial string, f func(pkcs11.SessionHandle) e
 	}
 	s, reused, err := w.borrow(t, true)
 	if reused {
-		// After a lost login, OpenSC would try its copy of the code, which may have changed.
+		// On a SmartCard-HSM, check the login first: if it is lost, OpenSC would try its cached PIN, which may have changed.
 		works := (w.profile.Family != hsm.FamilySmartCardHSM || w.loggedIn(s)) && w.lib.noteRefusal(s, f(s)) == nil
 		if w.giveBack(t, s, works); works {
 			return nil
 		}
-		s, _, err = w.borrow(t, false) // the device may have ended it; a new session shows the real error
+		s, _, err = w.borrow(t, false) // the device may have closed the reused session; a new one shows the real error
 	}
 	if err == nil {
 		err = t.noteIfRemoved(w.lib.noteRefusal(s, f(s)))

@@ -1,3 +1,6 @@
+// This file has the operations that sign and that return random bytes, and maps Keyferry's signature methods to PKCS#11
+// mechanisms. They run in pooled sessions (session_use.go).
+
 package worker
 
 import (
@@ -20,7 +23,8 @@ func (w *worker) sign(a hsm.SignArgs) (hsm.BytesReply, error) {
 	return hsm.BytesReply{Bytes: signature}, err
 }
 
-// signIn signs with an object of the session or the token. The caller holds a lock.
+// signIn signs in a given session, with a mechanism that needs no parameters from the caller. The caller holds worker.lock or
+// worker.useLock.
 func (w *worker) signIn(s pkcs11.SessionHandle, key pkcs11.ObjectHandle, m hsm.Mechanism, data []byte) ([]byte, error) {
 	return w.signBy(s, key, hsm.Method{Mechanism: m}, data)
 }
@@ -48,7 +52,7 @@ func (w *worker) signBy(s pkcs11.SessionHandle, key pkcs11.ObjectHandle, m hsm.M
 var signMechanisms = map[hsm.Mechanism]uint{hsm.ECDSA: pkcs11.CKM_ECDSA, hsm.EdDSA: mechEdDSA, hsm.MLDSA: mechMLDSA,
 	hsm.RSAPKCS1: pkcs11.CKM_RSA_PKCS, hsm.CMAC: pkcs11.CKM_AES_CMAC, hsm.HMACSHA256: pkcs11.CKM_SHA256_HMAC}
 
-// namedPSS are the mechanisms that name their hash. Their salt is as long as the digest.
+// namedPSS are the RSA-PSS mechanisms whose name includes the hash. Their salt is as long as the digest.
 var namedPSS = map[hsm.Mechanism]crypto.Hash{hsm.RSAPSSSHA256: crypto.SHA256, hsm.RSAPSSSHA384: crypto.SHA384, hsm.RSAPSSSHA512: crypto.SHA512}
 
 var hashes = map[crypto.Hash]struct{ mechanism, mgf uint }{

@@ -1,3 +1,7 @@
+// This file lets the worker skip work on SoftHSM tokens. SoftHSM keeps a token in a folder, with one file for each object. If
+// stat(2) shows that no file has changed, the worker's listing (its cache of the token's objects) is still valid, and finding that
+// out costs a tenth of a search. Where the files cannot be read or trusted, no work is skipped.
+
 package worker
 
 import (
@@ -10,8 +14,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A tokenFolder holds a token of SoftHSM, which has one file for each object. The stamps of these files show which work on a listing is
-// still valid, at a tenth of the cost of a search. Where they cannot be read or trusted, none is. The zero folder has no files.
+// A tokenFolder is the state of a token's files at the last scan. Its flags say which work on the listing is still valid. The zero
+// value stands for a token without files.
 type tokenFolder struct {
 	path    string
 	stamp   stamp // of the folder itself, before its files were listed
@@ -19,12 +23,12 @@ type tokenFolder struct {
 	objects map[string]stamp // by file name
 	others  map[string]stamp // such as the generation number, which tells SoftHSM to list the folder again
 
-	searched bool // no file has changed since the last search
-	compared bool // the names of each known object were read after its file last changed, or are waiting in the round
-	read     bool // each known object was read whole after its file last changed
+	searched bool // no file has changed since the last search for all objects
+	compared bool // the ID and label of each known object were read after its file last changed, or are queued for that
+	read     bool // each known object was read in full after its file last changed
 }
 
-// A stamp changes with each write to a file. The zero stamp is unknown.
+// A stamp is the metadata of a file that changes with each write. The zero stamp is unknown, and equals no other.
 type stamp struct {
 	inode   uint64
 	size    int64
@@ -48,8 +52,8 @@ func folderOf(files, serial string) tokenFolder {
 	return tokenFolder{path: found[0]}
 }
 
-// rescan reads the stamps again, and clears the flags that no longer hold. known is the number of objects in the listing.
-// A small token is always queried, because that costs little.
+// rescan reads the stamps again, and clears the flags that no longer hold. known is the number of objects in the listing. For a
+// small token it clears all flags, because asking the module costs little.
 func (f *tokenFolder) rescan(known int) {
 	was := *f
 	if f.path == "" || known <= fewObjects || f.scanSettled(was.objects) != nil {
@@ -61,8 +65,9 @@ func (f *tokenFolder) rescan(known int) {
 	f.searched = was.searched && unchanged && untouched(was.others, f.others) && len(f.objects)+len(f.others) == len(was.objects)+len(was.others)
 }
 
-// nothingNew reports, from one stamp instead of thousands, that no object has come or gone since a search that found n. If that search
-// missed a file, its object can appear without a change to the folder.
+// nothingNew reports whether no object was added or removed since a search that found n objects. It reads only the folder's stamp,
+// instead of thousands. n must match the number of files: if the search missed a file, its object can appear without a change to
+// the folder.
 func (f *tokenFolder) nothingNew(n int) bool {
 	return f.searched && n == len(f.objects) && f.stamp.same(stampOf(unix.AT_FDCWD, f.path, fileClock()))
 }
@@ -77,8 +82,8 @@ func untouched(was, now map[string]stamp) bool {
 	return true
 }
 
-// noteSearch records a search that followed check and found n objects. A file created in between has no stamp, so a later change to its
-// object would look like a new file.
+// noteSearch records that a search after rescan has found n objects. It forgets all stamps if a file was created in between: that
+// file has no stamp, so a later change to its object would look like a new file.
 func (f *tokenFolder) noteSearch(n int) {
 	if n > len(f.objects) || !f.stamp.same(stampOf(unix.AT_FDCWD, f.path, fileClock())) {
 		f.forget()
@@ -87,7 +92,7 @@ func (f *tokenFolder) noteSearch(n int) {
 	f.searched = true
 }
 
-// noteComparison records that all names are about to be read.
+// noteComparison records that the IDs and labels of all objects are about to be read.
 func (f *tokenFolder) noteComparison() { f.compared = f.searched }
 
 // noteFullRead records that all objects are about to be read in full.
@@ -95,8 +100,8 @@ func (f *tokenFolder) noteFullRead() { f.compared, f.read = f.searched, f.search
 
 func (f *tokenFolder) forget() { *f = tokenFolder{path: f.path} }
 
-// scanSettled scans once more if a program has written to a new object meanwhile. It has usually finished by then, and a search that
-// begins too early has to be repeated.
+// scanSettled reads the stamps, and does so once more if a program has written to a new object meanwhile. That program has usually
+// finished by then, and a search that begins too early has to be repeated.
 func (f *tokenFolder) scanSettled(was map[string]stamp) error {
 	if err := f.scan(); err != nil {
 		return err
@@ -165,8 +170,9 @@ func fileClock() int64 {
 	return now.Nano()
 }
 
-// stampOf returns the stamp of a file; now is an earlier reading of tick. A second write within one tick may leave a stamp as it is.
-// So stampOf waits for the next tick, and gives up on a file that is written again and again.
+// stampOf returns the stamp of a file; now is an earlier result of fileClock. A second write within one tick of that clock may
+// leave the stamp unchanged. So stampOf waits for the next tick, and returns the zero stamp for a file that is written again and
+// again.
 func stampOf(dir int, name string, now int64) stamp {
 	for range longestTick/time.Millisecond + 2 {
 		var file unix.Stat_t

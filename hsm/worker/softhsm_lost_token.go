@@ -1,3 +1,8 @@
+// This file detects a token that SoftHSM has lost. Each login rewrites the token's file, and leaves it empty for a moment. A
+// process that reads it just then, and notices a new object before it reads it again, permanently loses the token: it still lists
+// the objects that it knew, but finds and creates no others. Only C_GetTokenInfo shows that, and only a new process helps. That
+// call also reads the file, so it is repeated only after a failure.
+
 package worker
 
 import (
@@ -7,11 +12,7 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// Each login rewrites the file of a SoftHSM token, and leaves it empty for a moment. A process that reads it just then, and notices a
-// new object before it reads it again, permanently loses the token: it still lists the objects that it knew, but finds and creates no
-// others. Only C_GetTokenInfo shows that, and only a new process helps. That call also reads the file, so it is repeated only after a failure.
-
-// tokenInfo calls C_GetTokenInfo, and records a failure for intact.
+// tokenInfo calls C_GetTokenInfo, and records a failure for checkTokenReadable.
 func (w *worker) tokenInfo(slot uint) (pkcs11.TokenInfo, error) {
 	info, err := w.lib.GetTokenInfo(slot)
 	if open := w.openTokenInSlot(slot); err != nil && open != nil {

@@ -1,3 +1,8 @@
+// This file detects objects that SoftHSM overlooks, by counting its files. SoftHSM unlocks the file of an object before it has
+// written the last buffer. A process that reads a file of more than 4 KB just then treats the object as damaged, and does not read
+// it again until it changes. Only a new process finds it, so the worker tells the daemon if there are more files than objects for
+// some time.
+
 package worker
 
 import (
@@ -6,16 +11,14 @@ import (
 	"time"
 )
 
-// SoftHSM unlocks the file of an object before it has written the last buffer. A process that reads a file of more than 4 KB just
-// then treats the object as damaged, and does not read it again until it changes. Only a new process finds it.
-
-// A fileSurplus tracks the files of a token for which a search finds no object.
+// A fileSurplus tracks how many more object files a token has than a search finds objects.
 type fileSurplus struct {
 	files, found int
-	due          time.Time // when these numbers have lasted longer than any write; zero if there is nothing to report
-	reported     int       // files that stay, such as those that a crash has left, are reported once
+	due          time.Time // when these numbers will have lasted longer than any write; zero if there is nothing to report
+	reported     int       // the surplus that was already reported: files that a crash has left are reported only once
 }
 
+// record notes the number of files, and of the objects that a search has found.
 func (s *fileSurplus) record(files, found int, now time.Time) {
 	s.reported = max(0, min(s.reported, files-found))
 	switch {
@@ -27,7 +30,7 @@ func (s *fileSurplus) record(files, found int, now time.Time) {
 	s.files, s.found = files, found
 }
 
-// confirmed reports, once, that a listing which started at began has confirmed a surplus.
+// confirmed reports whether a listing that started at began has seen a surplus that lasted long enough. It reports each only once.
 func (s *fileSurplus) confirmed(began time.Time) bool {
 	if s.due.IsZero() || began.Before(s.due) {
 		return false

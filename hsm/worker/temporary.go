@@ -1,3 +1,8 @@
+// This file makes sure that temporary objects do not stay on a token. Session objects need not end with their session: OpenSC
+// stores every key pair on the card, whatever CKA_TOKEN says, and other tokens have no session objects at all. So each temporary
+// object gets a reserved label and a unique ID, and is destroyed before its session is closed. The journal (journal.go) lets the
+// next login remove what a killed process has left.
+
 package worker
 
 import (
@@ -16,24 +21,22 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// Session objects need not end with their session: OpenSC stores every key pair on the card, whatever CKA_TOKEN says, and other
-// tokens have no session objects at all. So each temporary object gets a name, and is destroyed before its session is closed. The
-// journal lets the next login remove what a killed process has left.
-
-// A createdObject object is a handle with the names that it had at first. They show whether the handle still means that object.
+// A createdObject is the handle of a new object, with the class, ID and label that it had at first (names). Handles are reused,
+// and these show whether the handle still refers to that object.
 type createdObject struct {
 	handle        pkcs11.ObjectHandle
 	names         map[uint][]byte
 	entry         *journalEntry
-	preexisting   bool // it was there before, and stays
-	addedByModule bool // the module has added it to a key, with which it goes
+	preexisting   bool // the module has returned an object that existed before, which must not be destroyed
+	addedByModule bool // a public key that the module has added to an unwrapped key; it is destroyed with that
 }
 
 // temporaryLabel, in a template without an ID, marks an object as temporary even if it is created on the token.
 var temporaryLabel = attr(pkcs11.CKA_LABEL, hsm.Temporary)
 
-// temporaryID is unique, because OpenSC refuses a second key with the same ID. If a journal accounts for the object, the ID has the
-// minute of its creation, so that other nodes with the same token leave it alone.
+// temporaryID returns a new ID for a temporary object. It is unique, because OpenSC refuses a second key with the same ID. If the
+// object will be in a journal on disk, the ID includes the minute of its creation, so that other nodes with the same token leave
+// it alone.
 func (l *library) temporaryID(journaled bool) []byte {
 	if journaled && l.journal.isPersistent() {
 		return []byte(hsm.Temporary + "/" + strconv.FormatInt(time.Now().Unix()/60, 36) + "." + rand.Text()[:7])
@@ -48,13 +51,15 @@ func createdAt(id []byte) (time.Time, bool) {
 	return time.Unix(60*minute, 0), dated && err == nil
 }
 
-// isTemporaryID also accepts the ID that older programs gave to all such objects.
+// isTemporaryID reports whether an ID is that of a temporary object. It also accepts the one ID that older versions gave to all of
+// them.
 func isTemporaryID(id []byte) bool {
 	prefix, _, _ := bytes.Cut(id, []byte("/"))
 	return string(prefix) == hsm.Temporary
 }
 
-// rehearsalID returns an ID with which the session creates token objects as for a real key, but for as long as it lasts.
+// rehearsalID returns a temporary ID for token objects that are created as for a real key. From then on, the session's objects
+// with such an ID are destroyed when it ends.
 func (l *library) rehearsalID(s pkcs11.SessionHandle) []byte {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -62,7 +67,8 @@ func (l *library) rehearsalID(s pkcs11.SessionHandle) []byte {
 	return l.temporaryID(true)
 }
 
-// nameIfTemporary decides whether a creation is temporary, and then gives it names.
+// nameIfTemporary decides whether a creation is temporary, and gives it the temporary ID and label unless it has them. The session
+// objects of a well-behaved module need neither.
 func (l *library) nameIfTemporary(s pkcs11.SessionHandle, c creation, journaled bool) creation {
 	c.template, c.public = l.visibleToLogin(c.template), l.visibleToLogin(c.public)
 	want, token := c.intent().Want, c.kind().token
@@ -80,7 +86,8 @@ func (l *library) nameIfTemporary(s pkcs11.SessionHandle, c creation, journaled 
 	return c
 }
 
-// recordCreated ends the journal's entry for a lasting object, and remembers a temporary one.
+// recordCreated completes a successful creation. For a permanent object it deletes the journal entry. A temporary one is
+// remembered with its entry, until it is destroyed.
 func (l *library) recordCreated(s pkcs11.SessionHandle, c creation, made []createdObject, e *journalEntry) {
 	if !c.temporary {
 		l.journal.end(e, true)
@@ -97,12 +104,13 @@ func (l *library) recordCreated(s pkcs11.SessionHandle, c creation, made []creat
 	}
 }
 
+// namesOf reads the class, ID and label of an object.
 func (l *library) namesOf(s pkcs11.SessionHandle, h pkcs11.ObjectHandle) (map[uint][]byte, error) {
 	names, err := l.direct.attributes(s, h, []uint{pkcs11.CKA_CLASS, pkcs11.CKA_ID, pkcs11.CKA_LABEL})
 	return names, inCall("C_GetAttributeValue", err)
 }
 
-// exists reports whether the handle still means the object. Handles are reused, and another program may have removed it.
+// exists reports whether a handle still refers to the object. Handles are reused, and another program may have removed it.
 func (l *library) exists(s pkcs11.SessionHandle, o createdObject) (bool, error) {
 	names, err := l.namesOf(s, o.handle)
 	if returned(err, pkcs11.CKR_OBJECT_HANDLE_INVALID) {
@@ -111,7 +119,7 @@ func (l *library) exists(s pkcs11.SessionHandle, o createdObject) (bool, error) 
 	return err == nil && maps.EqualFunc(names, o.names, bytes.Equal), err
 }
 
-// remove destroys an object unless it is gone, and verifies that.
+// remove destroys an object unless it is gone. If its ID and label are known, it verifies that the object is gone afterwards.
 func (l *library) remove(s pkcs11.SessionHandle, o createdObject) error {
 	if o.preexisting {
 		return nil
@@ -124,14 +132,14 @@ func (l *library) remove(s pkcs11.SessionHandle, o createdObject) error {
 	if err := l.destroyObject(s, o); err != nil || o.names == nil {
 		return inCall("C_DestroyObject", err)
 	}
-	if there, _ := l.exists(s, o); there { // modules have many errors for a handle that is gone
+	if there, _ := l.exists(s, o); there { // any error counts as gone: modules use many different ones for that
 		return &hsm.Error{Code: hsm.Device, Detail: "the module reports an object as destroyed, and still has it"}
 	}
 	return nil
 }
 
-// removeAll destroys what create has returned, and returns the error of an object that stays. Keys must come before their public halves,
-// which some modules destroy only with them.
+// removeAll destroys the objects that create has returned, and returns the first failure. Private keys must come before their
+// public keys, which some modules destroy only together with them.
 func (l *library) removeAll(s pkcs11.SessionHandle, made []createdObject) (err error) {
 	for _, o := range made {
 		if slices.ContainsFunc(l.temporaryIn(s), func(own createdObject) bool { return own.handle == o.handle }) {
@@ -143,7 +151,7 @@ func (l *library) removeAll(s pkcs11.SessionHandle, made []createdObject) (err e
 	return err
 }
 
-// DestroyObject remembers a temporary object until it is certainly gone.
+// DestroyObject destroys an object. A temporary one stays on record, and in the journal, until it is certainly gone.
 func (l *library) DestroyObject(s pkcs11.SessionHandle, h pkcs11.ObjectHandle) error {
 	own := l.temporaryIn(s)
 	i := slices.IndexFunc(own, func(o createdObject) bool { return o.handle == h })
@@ -170,13 +178,14 @@ func (l *library) DestroyObject(s pkcs11.SessionHandle, h pkcs11.ObjectHandle) e
 	return nil
 }
 
+// temporaryIn returns the temporary objects of a session.
 func (l *library) temporaryIn(s pkcs11.SessionHandle) []createdObject {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return slices.Clone(l.temporary[s])
 }
 
-// isLiveTemporary reports whether an object with these names is a temporary one of an open session.
+// isLiveTemporary reports whether an ID and label are those of a temporary object in an open session of this worker.
 func (l *library) isLiveTemporary(names map[uint][]byte) bool {
 	if !isTemporaryID(names[pkcs11.CKA_ID]) && string(names[pkcs11.CKA_LABEL]) != hsm.Temporary {
 		return false
@@ -191,12 +200,12 @@ func (l *library) isLiveTemporary(names map[uint][]byte) bool {
 	return false
 }
 
-// destroyTemporary destroys the temporary objects of a session, and returns the error of one that stays. The caller holds the lock.
+// destroyTemporary destroys the temporary objects of a session, and returns the first failure. The caller holds worker.lock.
 func (l *library) destroyTemporary(s pkcs11.SessionHandle) error {
 	return l.removeAll(s, l.temporaryIn(s))
 }
 
-// CloseSession discards the temporary objects of the session first.
+// CloseSession destroys the temporary objects of a session, and closes it, or returns it to its set (session_logins.go).
 func (l *library) CloseSession(s pkcs11.SessionHandle) error {
 	if err := l.destroyTemporary(s); err != nil {
 		fmt.Fprintln(os.Stderr, leftBehind(err)) // the daemon logs it
@@ -217,7 +226,7 @@ func (l *library) CloseSession(s pkcs11.SessionHandle) error {
 	return l.Ctx.CloseSession(s)
 }
 
-// leftBehind says that temporary objects could not be destroyed, and what to do.
+// leftBehind returns the message for temporary objects that could not be destroyed, with what to do.
 func leftBehind(err error) string {
 	return fmt.Sprintf("temporary keys could not be destroyed (%s). Let the token's user destroy objects, "+
 		"or remove those with the label %q with the HSM's tools", noteOf(err), hsm.Temporary)

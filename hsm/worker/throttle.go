@@ -1,3 +1,7 @@
+// This file repeats calls that a device has refused because they came too fast. Some devices limit the rate of calls, and refuse
+// the excess with the same errors as real failures (hsm.Profile.Throttles). So a call is repeated only where that cannot do harm.
+// Logins, signatures and calls that create keys are never repeated here.
+
 package worker
 
 import (
@@ -10,19 +14,18 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// Some devices limit the rate of calls, and refuse the excess with the same errors as real failures (hsm.Profile.Throttles). Such a
-// call is repeated only where that cannot do harm. Logins, signatures and calls that create keys never come here.
-
 const (
 	throttleFirstPause = 50 * time.Millisecond
 	throttleMostPause  = 400 * time.Millisecond
 	// throttlePatience is the sum of the pauses after which a failure counts as real. Rates are counted by the second.
 	throttlePatience = 4 * time.Second
-	// throttleRest is how long a function that has really failed is not repeated, so that an outage does not cost each call its patience.
+	// throttleRest is how long a function is not repeated after a real failure, so that an outage does not delay each call by
+	// throttlePatience.
 	throttleRest = 10 * time.Second
 )
 
-// throttles has one throttle for each function that is repeated. They nest in this order.
+// throttles has one throttle for each PKCS#11 function that is repeated. on is false for devices without a rate limit. The locks
+// of the throttles nest in the order of the fields.
 type throttles struct {
 	on                                    bool
 	create, destroy, change, search, read throttle
@@ -39,12 +42,13 @@ func (t *throttles) mayBeThrottled(err error) bool {
 	return t.on && returned(err, pkcs11.CKR_FUNCTION_FAILED, pkcs11.CKR_DEVICE_ERROR)
 }
 
-// call makes a call that has the same effect however often it is made.
+// call runs f, and repeats it while it may have been throttled. f must be idempotent.
 func (t *throttles) call(function *throttle, f func() error) error {
 	return t.repeat(function, f(), f)
 }
 
-// repeat calls again after pauses for as long as the last error may be due to throttling, and returns the last error.
+// repeat takes the error of a first call. While the latest error may be due to throttling, it pauses and calls again. It returns
+// the latest error.
 func (t *throttles) repeat(function *throttle, err error, again func() error) error {
 	if !t.mayBeThrottled(err) {
 		return err
@@ -58,7 +62,7 @@ func (t *throttles) repeat(function *throttle, err error, again func() error) er
 	backoff := retry.Backoff{First: throttleFirstPause, Most: throttleMostPause}
 	for end := time.Now().Add(throttlePatience); time.Now().Before(end); {
 		pause := backoff.Next()
-		time.Sleep(pause/2 + rand.N(pause/2)) // other nodes wait for the same device
+		time.Sleep(pause/2 + rand.N(pause/2)) // with jitter, because other nodes wait for the same device
 		err = again()
 		if !t.mayBeThrottled(err) {
 			return err
@@ -68,13 +72,13 @@ func (t *throttles) repeat(function *throttle, err error, again func() error) er
 	return err
 }
 
-// FindObjectsInit begins a search.
+// FindObjectsInit calls C_FindObjectsInit, and repeats it if it is throttled.
 func (l *library) FindObjectsInit(s pkcs11.SessionHandle, template attributes) error {
 	t := &l.direct.throttles
 	return t.call(&t.search, func() error { return l.Ctx.FindObjectsInit(s, template) })
 }
 
-// GetAttributeValue reads attributes of any size.
+// GetAttributeValue reads attributes of any size, and repeats that if it is throttled.
 func (l *library) GetAttributeValue(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, a attributes) (values attributes, err error) {
 	t := &l.direct.throttles
 	err = t.call(&t.read, func() (err error) {
@@ -84,14 +88,14 @@ func (l *library) GetAttributeValue(s pkcs11.SessionHandle, h pkcs11.ObjectHandl
 	return values, err
 }
 
-// setAttributes calls C_SetAttributeValue.
+// setAttributes calls C_SetAttributeValue, and repeats it if it is throttled.
 func (l *library) setAttributes(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, a attributes) error {
 	t := &l.direct.throttles
 	return t.call(&t.change, func() error { return l.Ctx.SetAttributeValue(s, h, a) })
 }
 
-// destroyObject calls C_DestroyObject. A call that fails may still have destroyed the object, whose handle another one may get. So it
-// is repeated only while the handle shows the same names.
+// destroyObject calls C_DestroyObject. A call that fails may still have destroyed the object, and another object may then get its
+// handle. So it is repeated only while the handle shows the same class, ID and label.
 func (l *library) destroyObject(s pkcs11.SessionHandle, o createdObject) error {
 	if inFile(o.handle) {
 		return l.direct.files.destroy(o.handle)
@@ -99,7 +103,7 @@ func (l *library) destroyObject(s pkcs11.SessionHandle, o createdObject) error {
 
 	t := &l.direct.throttles
 	if t.on && o.names == nil {
-		o.names, _ = l.namesOf(s, o.handle) // without them, nothing is repeated
+		o.names, _ = l.namesOf(s, o.handle) // if this fails, the call is not repeated
 	}
 	err := l.Ctx.DestroyObject(s, o.handle)
 	if o.names == nil {

@@ -11,7 +11,7 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// A worker holds one module. Views copy it, so what changes belongs in shared.
+// A worker holds one module. It is copied for tokens with another profile (proxy_profiles.go), so what changes belongs in shared.
 type worker struct {
 	*shared
 	epoch   uint64
@@ -26,12 +26,12 @@ type worker struct {
 	attributeFiles *attributeFiles
 }
 
-// shared is the state that all views of a worker have in common.
+// shared is the state that all copies of a worker have in common.
 type shared struct {
 	// lock is held for reading while calls find or read objects, and for writing while they create, change or remove them, log in or
 	// change codes. SoftHSM 2.6.1 hands out torn objects otherwise.
 	lock sync.RWMutex
-	// useLock is held for reading while programs sign or decrypt. To hold both, take lock first. See writing and adding.
+	// useLock is held for reading while programs sign or decrypt. To hold both, take lock first. See withWriteLock and withCreateLock.
 	useLock sync.RWMutex
 
 	mu           sync.Mutex
@@ -56,15 +56,15 @@ type openToken struct {
 	loginSession        pkcs11.SessionHandle
 	cacheLock           listingLock // guards cache
 	cache               listing
-	removed             atomic.Bool // see note
-	infoFailed          atomic.Bool // C_GetTokenInfo has failed; see intact
+	removed             atomic.Bool // its device was away; see noteIfRemoved
+	infoFailed          atomic.Bool // C_GetTokenInfo has failed; see checkTokenReadable
 	ecdhVerified        atomic.Bool // it derives keys as other HSMs do; see checkAgreement
 	pool                sessionPool
 	cardErr             error  // see checkCard
 	verifiedWrappingKey string // see verifyWrappingKey; guarded by worker.lock
 
 	listedOnce   atomic.Bool // so large is known
-	large        atomic.Bool // see large.go
+	large        atomic.Bool // see listing_large.go
 	maybeChanged handleQueue
 
 	inProcess atomic.Bool // see padsInSoftware
@@ -252,7 +252,7 @@ func (w *worker) closeSession(s pkcs11.SessionHandle) {
 	w.lib.CloseSession(s)
 }
 
-// withReadLock and writing run one PKCS#11 call, or a few that belong together, under the lock.
+// withReadLock and withWriteLock run one PKCS#11 call, or a few that belong together, under the lock.
 func (w *worker) withReadLock(f func() error) error {
 	w.lock.RLock()
 	defer w.lock.RUnlock()
@@ -267,7 +267,8 @@ func (w *worker) withWriteLock(f func() error) error {
 	})
 }
 
-// withCreateLock is writing that lets signatures continue. It is for calls that take long, and touch only the objects that they create.
+// withCreateLock is like withWriteLock, but lets signatures continue. It is for calls that take long, and touch only the
+// objects that they create.
 func (w *worker) withCreateLock(f func() error) error {
 	w.lock.Lock()
 	defer w.lock.Unlock()

@@ -1,3 +1,7 @@
+// This file copies keys between YubiHSM 2 devices, by implementing the interface family (owner_key.go). The device wraps a whole
+// object under an AES wrap key that the owner has loaded. Each object has a 16-bit number (Yubico's object ID), which a copy
+// keeps. A "domain" and a "capability" here are Yubico's terms for access rights.
+
 package worker
 
 import (
@@ -11,8 +15,8 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// yubiHSM copies whole objects under an AES wrap key. An object keeps its number, so a blob begins with that in two bytes: the journal
-// needs it before the device tells it.
+// yubiHSM is the family of these devices. Its wrapped keys begin with the object's number in two bytes, because the journal needs
+// that before the device reveals it.
 type yubiHSM struct {
 	w *worker
 	s pkcs11.SessionHandle
@@ -44,14 +48,15 @@ func (y yubiHSM) wrappingKeys() (keys []hsm.FoundKey, err error) {
 		if err != nil {
 			return nil, err
 		}
-		if (createdObject{names: names}).class() == pkcs11.CKO_SECRET_KEY { // and no RSA wrap key
+		if (createdObject{names: names}).class() == pkcs11.CKO_SECRET_KEY { // which excludes RSA wrap keys
 			keys = append(keys, hsm.FoundKey{Name: fmt.Sprintf("%04x", uint16(h)), Label: clean(string(names[pkcs11.CKA_LABEL])), Handle: uint(h)})
 		}
 	}
 	return keys, err
 }
 
-// explainCapabilities names the capabilities for a call that the device has rejected. It does not say which of them is missing.
+// explainCapabilities turns the rejection of a call into an error that names the capabilities which the call needs. The device
+// does not say which of them is missing.
 func explainCapabilities(err error, needs string) error {
 	if returned(err, pkcs11.CKR_FUNCTION_REJECTED, pkcs11.CKR_WRAPPING_KEY_TYPE_INCONSISTENT, pkcs11.CKR_UNWRAPPING_KEY_TYPE_INCONSISTENT) {
 		return &hsm.Error{Code: hsm.NoCapability, Detail: needs}
@@ -93,7 +98,7 @@ func (y yubiHSM) publicKey(key pkcs11.ObjectHandle) ([]byte, error) {
 	return publicOf(object{values: values}), inCall("C_GetAttributeValue", err)
 }
 
-// at returns the key with a number, or 0, and whether it has a public key.
+// at returns the private key with a number, or 0, and whether its public key is the given one.
 func (y yubiHSM) at(number uint, public []byte) (h pkcs11.ObjectHandle, same bool, err error) {
 	found, err := y.find(pkcs11.CKO_PRIVATE_KEY, yubiPrivateKey)
 	i := slices.IndexFunc(found, func(h pkcs11.ObjectHandle) bool { return uint16(h) == uint16(number) })
@@ -110,7 +115,7 @@ func (y yubiHSM) unwrap(under hsm.FoundKey, k hsm.Incoming, keep bool, prove fun
 	if err != nil {
 		return false, err
 	}
-	var e *journalEntry // none for a number that is taken: a sweep must never find the original
+	var e *journalEntry // no entry if the number is taken: sweep must never remove the existing key
 	if there == 0 {
 		session, err := l.GetSessionInfo(y.s)
 		if err != nil {
@@ -118,14 +123,16 @@ func (y yubiHSM) unwrap(under hsm.FoundKey, k hsm.Incoming, keep bool, prove fun
 		}
 		e = &journalEntry{Token: l.serialOf(session.SlotID), Place: number, Identity: k.Public, Temporary: !keep, Intent: intent{Want: yubiNames(k.ID, k.Label)}}
 		for _, old := range l.journal.takeDue(e.Token, false, 0) {
-			l.journal.end(old, old.Place == number) // it has left nothing, and must not stand for the new key
+			l.journal.end(old, old.Place == number) // an old entry for this free number has left nothing, and must not match the new key
 		}
 		if err := l.journal.add(e); err != nil {
 			return false, err
 		}
 	}
 	h, err := l.Ctx.UnwrapKey(y.s, mechanism(yubicoCCMWrap, nil), pkcs11.ObjectHandle(under.Handle), k.Blob[2:], nil)
-	if returned(err, pkcs11.CKR_ATTRIBUTE_VALUE_INVALID) && same && !keep { // the device has decrypted the blob to find its number
+	// The number is taken by this very key. The device had to decrypt the blob to find that out, so the existing key can give the
+	// proof.
+	if returned(err, pkcs11.CKR_ATTRIBUTE_VALUE_INVALID) && same && !keep {
 		return true, prove(y.signer(there))
 	}
 	if err != nil {
@@ -170,7 +177,8 @@ func yubiNames(id []byte, label string) attributes {
 	return slices.DeleteFunc(attributes{attr(pkcs11.CKA_ID, id), attr(pkcs11.CKA_LABEL, label)}, func(a *pkcs11.Attribute) bool { return !isName(a) })
 }
 
-// name sets the names that the module keeps outside the object. The key comes last: once that is right, all is.
+// name sets the IDs and labels of a pair, which the module keeps outside the wrapped object. The private key comes last, so that a
+// correctly named key implies a complete pair.
 func (y yubiHSM) name(h pkcs11.ObjectHandle, k hsm.Key) (err error) {
 	if names := yubiNames(k.PublicStored.ID, k.PublicStored.Label); len(names) > 0 {
 		err = y.w.lib.rename(y.s, yubiPublicHandle(h), names)
