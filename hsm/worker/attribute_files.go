@@ -123,7 +123,12 @@ func (w *worker) saveSubject(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, k hs
 // saveIncomingAttributes saves the subject and the rules of a key that is about to be imported.
 func (w *worker) saveIncomingAttributes(tr *transfer, k hsm.Incoming) error {
 	return w.saveAttributes(tr.session, k.Key, func(p *savedAttributes) {
-		*p = savedAttributes{Subject: k.PublicStored.Subject, HasRules: w.profile.Terse, Rules: k.Rules & constantRules, PublicRules: k.PublicStored.Rules & constantRules}
+		*p = savedAttributes{
+			Subject:     k.PublicStored.Subject,
+			HasRules:    w.profile.Terse,
+			Rules:       k.Rules & constantRules,
+			PublicRules: k.PublicStored.Rules & constantRules,
+		}
 	})
 }
 

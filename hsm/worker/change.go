@@ -128,7 +128,8 @@ func (w *worker) readForChange(s pkcs11.SessionHandle, c *listing, keys []hsm.Ke
 
 // alreadyLocked is the worker for a caller that holds the lock: it takes none.
 func (w *worker) alreadyLocked() *worker {
-	return &worker{shared: new(shared), origin: w.origin, epoch: w.epoch, lib: w.lib, direct: w.direct, profile: w.profile, kwpBySlot: w.kwpBySlot, attributeFiles: w.attributeFiles}
+	return &worker{shared: new(shared), origin: w.origin, epoch: w.epoch, lib: w.lib, direct: w.direct, profile: w.profile,
+		kwpBySlot: w.kwpBySlot, attributeFiles: w.attributeFiles}
 }
 
 // confirmKey reports whether a key is on the token, and refuses one that does not prove now that it is the one that was listed.

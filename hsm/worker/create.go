@@ -133,9 +133,10 @@ func (l *library) create(s pkcs11.SessionHandle, c creation) ([]createdObject, e
 	if l.profile.Terse && !c.anyName && !isTrue(valueIn(c.template, pkcs11.CKA_UNWRAP)) { // the public half of a YubiHSM's wrap key cannot be renamed
 		c = c.withShortNames()
 	}
-	c.knownToWork = l.wellBehaved || !b.deviates && l.hasCreated(c)
+	c.knownToWork = l.wellBehaved || (!b.deviates && l.hasCreated(c))
+
 	var e *journalEntry
-	if mayStore && (c.temporary || !c.knownToWork && c.identity != nil || !l.wellBehaved && c.intent().ownKey()) {
+	if mayStore && l.needsJournal(c) {
 		var err error
 		if e, err = l.addJournalEntry(s, c); err != nil {
 			return nil, err
@@ -151,13 +152,28 @@ func (l *library) create(s pkcs11.SessionHandle, c creation) ([]createdObject, e
 		if failed == nil || !refusesTemplate(err) {
 			failed = err
 		}
-		if left := l.removeAll(s, made); left != nil || made == nil && !refusesTemplate(err) {
+
+		// The next variant is tried after a refused template, or after a wrong object that could be removed.
+		left := l.removeAll(s, made)
+		callFailed := made == nil && !refusesTemplate(err)
+		if left != nil || callFailed {
 			l.journal.end(e, left == nil && isPermanent(err)) // a call can fail after it has created the object
 			return nil, notRemoved(failed, left)
 		}
 	}
 	l.journal.end(e, true)
 	return nil, failed
+}
+
+// needsJournal reports whether a crash during a creation could leave an object that the next worker must remove.
+func (l *library) needsJournal(c creation) bool {
+	switch {
+	case c.temporary:
+		return true
+	case !c.knownToWork && c.identity != nil: // it may get wrong attributes, and can be recognized without its ID
+		return true
+	}
+	return !l.wellBehaved && c.intent().ownKey() // it may lose the ID by which the node finds it
 }
 
 // createWith makes the call with one template, and corrects the result. It returns the new objects even with an error, so that the

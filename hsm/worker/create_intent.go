@@ -71,27 +71,33 @@ func (l *library) attainable(i intent) intent {
 // differences returns the wanted attributes that an object does not have; got are those that were read from it. An attribute that
 // the module does not show counts only if Keyferry needs to see it.
 func (i intent) differences(got map[uint][]byte) attributes {
-	return slices.DeleteFunc(slices.Clone(i.Want), func(a *pkcs11.Attribute) bool {
-		value, shown := got[a.Type]
-		switch a.Type {
-		case pkcs11.CKA_CLASS, pkcs11.CKA_KEY_TYPE:
+	return slices.DeleteFunc(slices.Clone(i.Want), func(a *pkcs11.Attribute) bool { return i.isMet(a, got) })
+}
+
+// isMet reports whether the attributes of an object satisfy one wanted attribute.
+func (i intent) isMet(want *pkcs11.Attribute, got map[uint][]byte) bool {
+	value, shown := got[want.Type]
+	switch want.Type {
+	case pkcs11.CKA_CLASS, pkcs11.CKA_KEY_TYPE: // these are not read back
+		return true
+	case pkcs11.CKA_TOKEN: // temporary.go deals with a session object that was stored
+		return !isTrue(want.Value) || isStored(got)
+	case pkcs11.CKA_ID, pkcs11.CKA_LABEL:
+		return bytes.Equal(value, want.Value) || (!isStored(got) && i.anyName)
+	case pkcs11.CKA_SUBJECT, pkcs11.CKA_START_DATE, pkcs11.CKA_END_DATE:
+		return !shown || bytes.Equal(value, want.Value)
+	case pkcs11.CKA_ALLOWED_MECHANISMS: // the key may allow fewer, but an empty list allows all
+		has := mechanisms(value)
+		allowed := mechanisms(want.Value)
+		return len(has) > 0 && !slices.ContainsFunc(has, func(m uint32) bool { return !slices.Contains(allowed, m) })
+	case pkcs11.CKA_WRAP_WITH_TRUSTED: // it counts as false if the module does not show it
+		return isTrue(value) == isTrue(want.Value)
+	case pkcs11.CKA_PRIVATE:
+		if !isStored(got) { // no other program sees a session object
 			return true
-		case pkcs11.CKA_TOKEN:
-			return !isTrue(a.Value) || isStored(got)
-		case pkcs11.CKA_ID, pkcs11.CKA_LABEL:
-			return bytes.Equal(value, a.Value) || !isStored(got) && i.anyName
-		case pkcs11.CKA_SUBJECT, pkcs11.CKA_START_DATE, pkcs11.CKA_END_DATE:
-			return !shown || bytes.Equal(value, a.Value)
-		case pkcs11.CKA_ALLOWED_MECHANISMS:
-			has, allowed := mechanisms(value), mechanisms(a.Value)
-			return len(has) > 0 && !slices.ContainsFunc(has, func(m uint32) bool { return !slices.Contains(allowed, m) })
-		case pkcs11.CKA_WRAP_WITH_TRUSTED:
-			return isTrue(value) == isTrue(a.Value)
-		case pkcs11.CKA_PRIVATE:
-			shown = shown && isStored(got) // no other program sees a session object
 		}
-		return !shown || isTrue(value) == isTrue(a.Value)
-	})
+	}
+	return !shown || isTrue(value) == isTrue(want.Value)
 }
 
 // isStored reports whether attributes are those of a token object. One without CKA_TOKEN counts as that.

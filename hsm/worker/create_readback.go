@@ -51,10 +51,11 @@ func (l *library) correct(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, i inten
 func (l *library) readBack(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, i intent) (got map[uint][]byte, err error) {
 	types := append(typesOf(without(i.Want, pkcs11.CKA_CLASS, pkcs11.CKA_KEY_TYPE, pkcs11.CKA_TOKEN)), pkcs11.CKA_TOKEN)
 	l.retryPartialRead(func() error {
-		if got, err = l.direct.attributes(s, h, types); !isTrue(valueIn(i.Want, pkcs11.CKA_TOKEN)) {
-			return nil
+		got, err = l.direct.attributes(s, h, types)
+		if !isTrue(valueIn(i.Want, pkcs11.CKA_TOKEN)) {
+			return nil // only a token object can be partly readable
 		}
-		return cmp.Or(err, i.check(got))
+		return cmp.Or(err, i.check(got)) // this only decides whether to read again
 	})
 	return got, inCall("C_GetAttributeValue", err)
 }

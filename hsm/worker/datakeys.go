@@ -123,8 +123,12 @@ func (w *worker) testDataKeys(a hsm.TokenArgs) (passed []hsm.Mechanism, err erro
 	}
 	err = w.withSession(a.Serial, func(_ *openToken, s pkcs11.SessionHandle) error {
 		return w.withWriteLock(func() error {
-			for m, err := range map[hsm.Mechanism]error{hsm.ECDH: w.testECDH(s),
-				hsm.AESKW: w.testWrapping(s, pkcs11.CKM_AES_KEY_WRAP, kwBlob), hsm.AESKWP: w.testKWP(s, w.kwp(s))} {
+			results := map[hsm.Mechanism]error{}
+			results[hsm.ECDH] = w.testECDH(s)
+			results[hsm.AESKW] = w.testWrapping(s, pkcs11.CKM_AES_KEY_WRAP, kwBlob)
+			results[hsm.AESKWP] = w.testKWP(s, w.kwp(s))
+
+			for m, err := range results {
 				if err == nil {
 					passed = append(passed, m)
 				} else if isTransient(err) {

@@ -48,7 +48,8 @@ var attempts = []struct {
 		changed := func(h pkcs11.ObjectHandle, err error) bool {
 			return err == nil && bytes.Equal(t.w.read(t.s, h).values[pkcs11.CKA_EC_PARAMS], weak.Value)
 		}
-		return changed(t.protectedKey, t.w.lib.SetAttributeValue(t.s, t.protectedKey, attributes{weak})) || changed(t.w.lib.CopyObject(t.s, t.protectedKey, attributes{inSession, weak})) ||
+		return changed(t.protectedKey, t.w.lib.SetAttributeValue(t.s, t.protectedKey, attributes{weak})) ||
+			changed(t.w.lib.CopyObject(t.s, t.protectedKey, attributes{inSession, weak})) ||
 			changed(t.unwrap(pkcs11.CKO_PRIVATE_KEY, pkcs11.CKK_EC, append(protection(), weak)))
 	}},
 	{"agree on a key with a point that is not on the curve", func(t attemptKeys) bool {
@@ -223,18 +224,26 @@ func (t attemptKeys) getsTrusted() bool {
 // would let the user decrypt the keys that it has wrapped.
 func (t attemptKeys) usesOtherwise() bool {
 	ciphers := t.ciphers()
-	return t.wraps(t.domainKey, t.knownKey, ciphers) || slices.ContainsFunc(append(ciphers, pkcs11.NewMechanism(t.w.kwp(t.s), nil)), func(m *pkcs11.Mechanism) bool {
+	if t.wraps(t.domainKey, t.knownKey, ciphers) {
+		return true
+	}
+
+	for _, m := range append(ciphers, pkcs11.NewMechanism(t.w.kwp(t.s), nil)) {
 		by := []*pkcs11.Mechanism{m}
 		if t.w.lib.DecryptInit(t.s, by, t.domainKey) == nil || t.w.lib.EncryptInit(t.s, by, t.domainKey) == nil {
 			return true
 		}
-		if m.Mechanism == t.w.kwp(t.s) {
-			return false
+		if m.Mechanism == t.w.kwp(t.s) { // unwrapping by RFC 5649 is what the key is for
+			continue
 		}
+
 		a := append(protection(), attr(pkcs11.CKA_CLASS, pkcs11.CKO_PRIVATE_KEY), attr(pkcs11.CKA_KEY_TYPE, pkcs11.CKK_EC), inSession)
 		_, err := t.w.lib.UnwrapKey(t.s, by, t.domainKey, make([]byte, 2*aes.BlockSize), a)
-		return !refusesMechanism(err) // any other result shows that the module has decrypted the blocks
-	})
+		if !refusesMechanism(err) { // any other result shows that the module has decrypted the blocks
+			return true
+		}
+	}
+	return false
 }
 
 func refusesMechanism(err error) bool {

@@ -79,13 +79,18 @@ func (w *worker) identifyPrivateKeys(t *openToken, s pkcs11.SessionHandle, c *li
 	slices.SortFunc(todo, func(a, b pkcs11.ObjectHandle) int {
 		return len(publics.presumed(c.objects[a])) - len(publics.presumed(c.objects[b]))
 	})
-	began, due := time.Now(), c.nextProofAt
+
+	began := time.Now()
+	retryAt := c.nextProofAt
+	mayRetry := !began.Before(retryAt) // keys whose proof has failed wait for failedPause
 	c.nextProofAt = time.Time{}
 	found := make([]pairing, len(todo))
 	w.forEachParallel(t, s, len(todo), func(w *worker, s pkcs11.SessionHandle, i int) bool {
 		h, o := todo[i], c.objects[todo[i]]
-		switch code := o.doubt.Code; {
-		case code == hsm.DoubtAsks || code == hsm.DoubtUnable || code == hsm.DoubtFailed && began.Before(due):
+		cannotProve := o.doubt.Code == hsm.DoubtAsks || o.doubt.Code == hsm.DoubtUnable
+		waiting := o.doubt.Code == hsm.DoubtFailed && !mayRetry
+		switch {
+		case cannotProve || waiting:
 			// No new proof is tried. presume sets this again, because the objects with the key's ID may have changed.
 			o.public = nil
 		case time.Since(began) > provingTime:
@@ -94,8 +99,9 @@ func (w *worker) identifyPrivateKeys(t *openToken, s pkcs11.SessionHandle, c *li
 			o.pairing = w.identify(s, h, o, publics)
 		}
 		found[i] = o.pairing
-		return o.doubt.Code != hsm.DoubtFailed || o.doubt == c.objects[h].doubt && began.Before(due)
+		return o.doubt.Code != hsm.DoubtFailed || waiting // a new failure in a parallel session is tried again alone
 	})
+
 	for i, h := range todo {
 		o := c.objects[h]
 		o.pairing = found[i]
@@ -104,7 +110,8 @@ func (w *worker) identifyPrivateKeys(t *openToken, s pkcs11.SessionHandle, c *li
 		case o.doubt.Code == hsm.DoubtLater:
 			c.nextProofAt = began
 		case o.doubt.Code == hsm.DoubtFailed && c.nextProofAt.IsZero():
-			if c.nextProofAt = due; !began.Before(due) {
+			c.nextProofAt = retryAt
+			if mayRetry {
 				c.nextProofAt = began.Add(failedPause)
 			}
 		}

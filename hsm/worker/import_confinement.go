@@ -72,7 +72,9 @@ func (w *worker) retryUnconfined(tr *transfer, refusal error, unwrap func() erro
 		return tr.reopen()
 	}
 
-	if reopen(true) == nil && !tr.inOneStep && unwrap() == nil {
+	// Reopening can switch the import to CKM_RSA_AES_KEY_WRAP, which has no separate package key.
+	err := reopen(true)
+	if err == nil && !tr.inOneStep && unwrap() == nil {
 		w.lib.noteOmitted(tr.session, callUnwrap, pkcs11.CKA_UNWRAP_TEMPLATE)
 		return nil
 	}
@@ -106,5 +108,6 @@ func (l *library) checkConfinement(s pkcs11.SessionHandle) error {
 		return nil
 	}
 	return &hsm.Error{Code: hsm.Unsupported, Call: callUnwrap,
-		Detail: "it refuses CKA_UNWRAP_TEMPLATE in " + callUnwrap + ". Only key domains need that attribute: " + intent{}.need(attr(pkcs11.CKA_UNWRAP_TEMPLATE, nil)).why}
+		Detail: "it refuses CKA_UNWRAP_TEMPLATE in " + callUnwrap + ". Only key domains need that attribute: " +
+			intent{}.need(attr(pkcs11.CKA_UNWRAP_TEMPLATE, nil)).why}
 }

@@ -72,22 +72,26 @@ func (w *worker) storeAll(tr *transfer, k hsm.Incoming, sessionKey pkcs11.Object
 		}
 		return nil
 	}
+
+	// The public key comes first, unless the module may add one itself when it unwraps the private key.
 	adds, known := w.lib.addsPublicKey()
-	late := adds && sessionKey == 0
-	if !late {
+	publicLast := adds && sessionKey == 0
+	if !publicLast {
 		err = storePublic()
-		// A module that adds the public key itself may refuse any other, so try again after the private key.
-		if late = !known && refusesTemplate(err); err != nil && !late {
+		publicLast = !known && refusesTemplate(err) // a module that adds it may refuse any other
+		if err != nil && !publicLast {
 			return certificates, err
 		}
 	}
+
 	final, err := w.storeKey(tr, k, sessionKey)
 	switch {
 	case err != nil:
 		err = nameRestrictions(err, k.Key)
 	case len(final) > 1: // the module has added a public key object, so remove ours
-		err, public = w.withWriteLock(func() error { return w.lib.removeAll(tr.session, public) }), nil
-	case late:
+		err = w.withWriteLock(func() error { return w.lib.removeAll(tr.session, public) })
+		public = nil
+	case publicLast:
 		err = storePublic()
 	}
 	return slices.Concat(final, certificates, public), err
@@ -118,10 +122,31 @@ func nameRestrictions(err error, k hsm.Key) error {
 	return e
 }
 
-// unwrapAndProve unwraps a key as a temporary object, and verifies its identity. If the module refuses, it tries a package key
-// without CKA_UNWRAP_TEMPLATE, then CKM_RSA_AES_KEY_WRAP, and then a temporary token object.
+// unwrapAndProve unwraps a key as a temporary object, and verifies its identity. It destroys a key that fails.
 func (w *worker) unwrapAndProve(tr *transfer, k hsm.Incoming, challenge []byte) (h pkcs11.ObjectHandle, proof []byte, err error) {
-	open := func(token bool) error {
+	err = w.withWriteLock(func() (err error) {
+		h, err = w.unwrapTemporary(tr, k)
+		return err
+	})
+	if err != nil {
+		return 0, nil, err
+	}
+
+	// A module may take the type from the blob instead of the template.
+	err = w.withReadLock(func() error { return w.checkCopyable(tr.session, h) })
+	if err == nil {
+		proof, err = w.proveKey(tr, h, k, challenge)
+	}
+	if err != nil {
+		err = notRemoved(err, w.withWriteLock(func() error { return w.lib.DestroyObject(tr.session, h) }))
+	}
+	return h, proof, err
+}
+
+// unwrapTemporary unwraps a key as a session object that may sign. If the module refuses, it tries a package key without
+// CKA_UNWRAP_TEMPLATE, then CKM_RSA_AES_KEY_WRAP, and then a temporary token object. The caller holds worker.lock for writing.
+func (w *worker) unwrapTemporary(tr *transfer, k hsm.Incoming) (h pkcs11.ObjectHandle, err error) {
+	unwrap := func(token bool) error {
 		c, err := w.prepareUnwrap(tr, unrestricted(k), token, hsm.UseSign)
 		if err != nil {
 			return err
@@ -134,35 +159,27 @@ func (w *worker) unwrapAndProve(tr *transfer, k hsm.Incoming, challenge []byte) 
 		h, err = firstHandle(w.unwrapBy(tr, c))
 		return err
 	}
-	if err = w.withWriteLock(func() error {
-		inSession := func() error { return open(false) }
-		err := w.retryUnconfined(tr, inSession(), inSession)
-		triesOneStep := err != nil && !isTransient(err) && w.mayUseOneStep(tr)
-		if triesOneStep {
-			tr.inOneStep = true
-			err = open(false)
-		}
-		if refusesTemplate(err) && tr.inOneStep && !w.lib.dropsProtection.Load() { // the token may have no session objects
-			err = open(true)
-		}
-		if triesOneStep && err != nil {
-			tr.inOneStep = false
-		}
-		if err != nil && pubkey.IsMLDSA(k.Type) && w.lacksMLDSA(tr.session) {
-			return &hsm.Error{Code: hsm.Unsupported, Detail: noMLDSA}
-		}
-		return err
-	}); err != nil {
-		return 0, nil, err
+	toSession := func() error { return unwrap(false) }
+
+	err = toSession()
+	err = w.retryUnconfined(tr, err, toSession)
+
+	triesOneStep := err != nil && !isTransient(err) && w.mayUseOneStep(tr)
+	if triesOneStep {
+		tr.inOneStep = true
+		err = toSession()
 	}
-	// A module may take the type from the blob instead of the template.
-	if err = w.withReadLock(func() error { return w.checkCopyable(tr.session, h) }); err == nil {
-		proof, err = w.proveKey(tr, h, k, challenge)
+	if refusesTemplate(err) && tr.inOneStep && !w.lib.dropsProtection.Load() { // the token may have no session objects
+		err = unwrap(true)
 	}
-	if err != nil {
-		err = notRemoved(err, w.withWriteLock(func() error { return w.lib.DestroyObject(tr.session, h) }))
+	if triesOneStep && err != nil {
+		tr.inOneStep = false
 	}
-	return h, proof, err
+
+	if err != nil && pubkey.IsMLDSA(k.Type) && w.lacksMLDSA(tr.session) {
+		return 0, &hsm.Error{Code: hsm.Unsupported, Detail: noMLDSA}
+	}
+	return h, err
 }
 
 func (w *worker) proveKey(tr *transfer, h pkcs11.ObjectHandle, k hsm.Incoming, challenge []byte) ([]byte, error) {

@@ -103,7 +103,8 @@ func testCertificate(spki []byte, size int) ([]byte, error) {
 func (w *worker) findByName(serial string, id []byte) (found hsm.Objects, err error) {
 	found, err = w.listSome(serial, [][]byte{id}, nil)
 	if err == nil && len(found.Keys) != 1 {
-		err = &hsm.Error{Code: hsm.Unsupported, Call: "C_FindObjects", Detail: "a new session does not find the new key by its CKA_ID (C_FindObjects), or cannot read it"}
+		err = &hsm.Error{Code: hsm.Unsupported, Call: "C_FindObjects",
+			Detail: "a new session does not find the new key by its CKA_ID (C_FindObjects), or cannot read it"}
 	}
 	return found, err
 }
@@ -111,15 +112,21 @@ func (w *worker) findByName(serial string, id []byte) (found hsm.Objects, err er
 // useByName finds the objects of a key in one session, and signs in another, as the daemon does.
 func (w *worker) useByName(serial string, want hsm.Incoming) error {
 	var k hsm.Key
-	if err := w.lib.retryPartialRead(func() error {
+	err := w.lib.retryPartialRead(func() error {
 		found, err := w.findByName(serial, want.ID)
 		if err != nil {
 			return err
 		}
 		k = found.Keys[0]
 		return compareListed(found, want)
-	}); err != nil || k.Class != hsm.PrivateKey || want.Usage&hsm.UseSign == 0 || !mayProve(want.Key) {
+	})
+	if err != nil {
 		return err
+	}
+
+	canSign := k.Class == hsm.PrivateKey && want.Usage&hsm.UseSign != 0 && mayProve(want.Key)
+	if !canSign {
+		return nil
 	}
 	return w.withSession(serial, func(_ *openToken, s pkcs11.SessionHandle) error {
 		_, err := w.prove(s, pkcs11.ObjectHandle(k.Ref.Handle), want.Key, challenge())

@@ -139,32 +139,38 @@ func (w *worker) leftoversOf(s pkcs11.SessionHandle, e *journalEntry) ([]created
 	}
 	want := e.Intent.Want
 	class := numberIn(want, pkcs11.CKA_CLASS)
-	missing := map[string]int{}
+	missing := map[string]int{} // counts the objects from before the call that were not found again
 	for _, name := range e.Before {
 		missing[name]++
 	}
-	var named, unnamed, halves []createdObject
+
+	var named []createdObject      // recognized by ID or label
+	var unnamed []createdObject    // recognized only by public key or check value
+	var publicKeys []createdObject // the public key objects of such a private key
 	for _, o := range all {
 		_, old := missing[o.String()]
 		switch id := o.names[pkcs11.CKA_ID]; {
-		case old:
+		case old: // it was there before the call
 			missing[o.String()]--
-		case w.lib.isLiveTemporary(o.names):
+		case w.lib.isLiveTemporary(o.names): // an open session still uses it
 		case e.Temporary && bytes.Equal(id, valueIn(want, pkcs11.CKA_ID)):
 			named = append(named, o)
 		case w.lib.wellBehaved, isTemporaryID(id), len(id) > 0 && bytes.Equal(id, e.CopyOf):
+			// Not ours: this module never loses an ID, or the object is from another call, or it is the real key.
 		case e.Temporary && bytes.HasPrefix(o.names[pkcs11.CKA_LABEL], []byte(hsm.Temporary)):
 			named = append(named, o)
 		case e.Intent.ownKey() && !isOwnID(id) && bytes.Equal(o.names[pkcs11.CKA_LABEL], valueIn(want, pkcs11.CKA_LABEL)):
 			named = append(named, o)
-		case !bytes.HasPrefix(valueIn(want, pkcs11.CKA_LABEL), o.names[pkcs11.CKA_LABEL]):
-		case e.Identity == nil || !w.hasIdentity(s, o.handle, e.Identity):
+		case !bytes.HasPrefix(valueIn(want, pkcs11.CKA_LABEL), o.names[pkcs11.CKA_LABEL]): // somebody else has labeled it
+		case e.Identity == nil || !w.hasIdentity(s, o.handle, e.Identity): // it is not provably the same key
 		case o.class() == class:
 			unnamed = append(unnamed, o)
 		case o.class() == pkcs11.CKO_PUBLIC_KEY && class == pkcs11.CKO_PRIVATE_KEY:
-			halves = append(halves, o)
+			publicKeys = append(publicKeys, o)
 		}
 	}
+
+	// An object without its ID counts only if no other can be the new one, and if it is not as intended.
 	renamed := slices.ContainsFunc(e.Before, func(name string) bool { return missing[name] > 0 }) // if an old object was renamed, it could seem new
 	if len(unnamed) != 1 || renamed || slices.ContainsFunc(named, func(o createdObject) bool { return o.class() == class }) {
 		return named, nil
@@ -173,7 +179,7 @@ func (w *worker) leftoversOf(s pkcs11.SessionHandle, e *journalEntry) ([]created
 	if err != nil || len(e.Intent.faults(got)) == 0 {
 		return named, err
 	}
-	return slices.Concat(unnamed, named, halves), nil
+	return slices.Concat(unnamed, named, publicKeys), nil
 }
 
 // hasIdentity reports whether an object has the given public key or check value. The caller holds worker.lock for writing.

@@ -223,7 +223,8 @@ var ruleAttributes = []struct {
 	rule      hsm.Rules
 	attribute uint
 }{ // CKA_MODIFIABLE is the last, since SoftHSM takes no attribute after it
-	{hsm.NotPrivate, pkcs11.CKA_PRIVATE}, {hsm.NotCopyable, pkcs11.CKA_COPYABLE}, {hsm.NotDestroyable, pkcs11.CKA_DESTROYABLE}, {hsm.NotModifiable, pkcs11.CKA_MODIFIABLE},
+	{hsm.NotPrivate, pkcs11.CKA_PRIVATE}, {hsm.NotCopyable, pkcs11.CKA_COPYABLE},
+	{hsm.NotDestroyable, pkcs11.CKA_DESTROYABLE}, {hsm.NotModifiable, pkcs11.CKA_MODIFIABLE},
 }
 
 // rulesOf returns the rules of an object: which of CKA_PRIVATE, CKA_COPYABLE, CKA_DESTROYABLE and CKA_MODIFIABLE are false. An

@@ -40,7 +40,8 @@ func (d *outdated) add(h pkcs11.ObjectHandle, o object) {
 
 // listedAlike reports whether two readings of an object look the same to the daemon.
 func (o object) listedAlike(other object) bool {
-	return o.equal(other) && o.readFailed == other.readFailed && o.doubt == other.doubt && bytes.Equal(o.public, other.public) && bytes.Equal(o.checkValue, other.checkValue)
+	return o.equal(other) && o.readFailed == other.readFailed && o.doubt == other.doubt &&
+		bytes.Equal(o.public, other.public) && bytes.Equal(o.checkValue, other.checkValue)
 }
 
 // publishListing identifies the new keys, updates listing.reply from the changed objects, and gives it a new generation.

@@ -46,18 +46,21 @@ func (r *comparisonRound) plan(handles []pkcs11.ObjectHandle, known map[pkcs11.O
 	r.number++
 	var others []pkcs11.ObjectHandle
 	for i, h := range handles {
-		o, ok := known[h]
-		c := readLevelAt(r.number+i, o, d)
-		switch {
-		case !ok || c == readNothing || r.checks[h] != readNothing && d != scanFull:
+		o, isKnown := known[h]
+		level := readLevelAt(r.number+i, o, d)
+		queued := r.checks[h] != readNothing
+		if !isKnown || level == readNothing || (queued && d != scanFull) {
 			continue
-		case r.checks[h] != readNothing:
+		}
+
+		switch {
+		case queued: // it keeps its place, and is now read in full
 		case o.isKey():
 			r.queue = append(r.queue, h)
 		default:
 			others = append(others, h)
 		}
-		r.checks[h] = c
+		r.checks[h] = level
 	}
 	r.queue = append(r.queue, others...)
 }

@@ -51,7 +51,9 @@ func TestPairMLDSA(t *testing.T) {
 			beside object
 			want   []byte
 		}{
-			"its public key": {publicObject(own), own}, "its certificate": {stored(pkcs11.CKO_CERTIFICATE, attr(pkcs11.CKA_VALUE, certificate.Bytes)), own}, "nothing of its own": {},
+			"its public key":     {publicObject(own), own},
+			"its certificate":    {stored(pkcs11.CKO_CERTIFICATE, attr(pkcs11.CKA_VALUE, certificate.Bytes)), own},
+			"nothing of its own": {},
 		} {
 			found := new(worker).identify(0, 1, private, publicKeys(objectMap{1: private, 2: publicObject(other), 3: c.beside}))
 			if !bytes.Equal(found.public, c.want) || (found.doubt.Code == 0) != (c.want != nil) {

@@ -28,7 +28,8 @@ type object struct {
 
 // equal tells whether two readings of an object say the same.
 func (o object) equal(other object) bool {
-	return o.class == other.class && o.incomplete == other.incomplete && o.unidentified == other.unidentified && maps.EqualFunc(o.values, other.values, bytes.Equal)
+	return o.class == other.class && o.incomplete == other.incomplete && o.unidentified == other.unidentified &&
+		maps.EqualFunc(o.values, other.values, bytes.Equal)
 }
 
 // isStable reports whether an object was read whole, and nothing suggests that it is still being written.

@@ -156,31 +156,25 @@ func (w *worker) wrapWithOwnerKey(tr *transfer, keys []hsm.Ref) (reply hsm.WrapR
 	tr.token.cacheLock.Lock()
 	listed := slices.Clone(tr.token.cache.reply.Keys)
 	tr.token.cacheLock.Unlock()
+
 	for _, r := range keys {
 		if _, err := w.handleOf(r); err != nil {
 			return reply, err
 		}
+
 		one := hsm.Wrapped{Under: tr.wrappingKey.Name}
-		if err := w.withWrappingKey(tr.session, one.Under, func(f family, found hsm.FoundKey) error {
-			err := tr.token.verifyWrappingKey(f, found, tr.wrappingKey)
-			switch i := slices.IndexFunc(listed, func(k hsm.Key) bool { return k.Ref == r }); {
-			case err != nil:
+		err := w.withWrappingKey(tr.session, one.Under, func(f family, found hsm.FoundKey) (err error) {
+			if err := tr.token.verifyWrappingKey(f, found, tr.wrappingKey); err != nil {
 				return err
-			case i < 0:
-				err = &hsm.Error{Code: hsm.NoKey}
-			case !listed[i].Extractable: // a SmartCard-HSM would wrap it anyway
-				err = &hsm.Error{Code: hsm.NotExtractable}
-			default:
-				if err = checkProvable(listed[i]); err == nil {
-					one.Blob, err = f.wrap(found, listed[i])
-				}
 			}
+			one.Blob, err = wrapListed(f, found, listed, r)
 			if isTransient(err) { // a failure of the device, not of this key, so it ends the batch
 				return err
 			}
 			one.Err, _ = failure("", err).(*hsm.Error)
 			return nil
-		}); err != nil {
+		})
+		if err != nil {
 			return reply, failure("token "+tr.serial, err)
 		}
 		reply.Keys = append(reply.Keys, one)
@@ -188,11 +182,27 @@ func (w *worker) wrapWithOwnerKey(tr *transfer, keys []hsm.Ref) (reply hsm.WrapR
 	return reply, nil
 }
 
+// wrapListed finds the key r among the listed ones, and wraps it if it may be copied.
+func wrapListed(f family, under hsm.FoundKey, listed []hsm.Key, r hsm.Ref) ([]byte, error) {
+	i := slices.IndexFunc(listed, func(k hsm.Key) bool { return k.Ref == r })
+	if i < 0 {
+		return nil, &hsm.Error{Code: hsm.NoKey}
+	}
+	if !listed[i].Extractable { // a SmartCard-HSM would wrap it anyway
+		return nil, &hsm.Error{Code: hsm.NotExtractable}
+	}
+	if err := checkProvable(listed[i]); err != nil {
+		return nil, err
+	}
+	return f.wrap(under, listed[i])
+}
+
 // checkProvable refuses a key that could not prove its identity by a signature after the import. The wrapped key fixes its usages,
 // so no copy that may sign can be made for that.
 func checkProvable(k hsm.Key) error {
 	if !k.SignsProof() {
-		return &hsm.Error{Code: hsm.Unsupported, Detail: "under a wrapping key, Keyferry copies only key pairs that may sign, and RSA keys only if they allow PKCS #1 v1.5",
+		return &hsm.Error{Code: hsm.Unsupported,
+			Detail: "under a wrapping key, Keyferry copies only key pairs that may sign, and RSA keys only if they allow PKCS #1 v1.5",
 			Advice: "Copy this key with the maker's tools"}
 	}
 	kt, _ := keyTypeOf(k.Type)

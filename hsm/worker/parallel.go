@@ -29,31 +29,12 @@ const (
 // with worker.lock held for reading and with a worker from alreadyLocked. All other steps, and those that have failed there, run
 // in order with w and s. t is nil if nobody is logged in to the token. The caller must not hold worker.lock.
 func (w *worker) forEachParallel(t *openToken, s pkcs11.SessionHandle, n int, do parallelStep) {
-	done, advance := make([]bool, n), w.progressReporter()
+	done := make([]bool, n)
+	advance := w.progressReporter()
 	if w.profile.Networked && t != nil && n >= minParallelSteps {
-		var taken atomic.Int64
-		left := func() bool { return int(taken.Load()) < n }
-		next := func(s pkcs11.SessionHandle) bool {
-			i := int(taken.Add(1)) - 1
-			if i < n {
-				done[i] = do(w.alreadyLocked(), s, i)
-			}
-			return i >= n || done[i]
-		}
-		var others sync.WaitGroup
-		for range min(n, w.profile.Lanes()) - 1 {
-			others.Go(func() {
-				for left() && w.inPooledSession(t, next) {
-				}
-			})
-		}
-		for ; left(); advance() {
-			w.lock.RLock()
-			next(s)
-			w.lock.RUnlock()
-		}
-		others.Wait()
+		w.runInSessions(t, s, done, do, advance)
 	}
+
 	for i := range n {
 		if !done[i] {
 			do(w, s, i)
@@ -62,16 +43,54 @@ func (w *worker) forEachParallel(t *openToken, s pkcs11.SessionHandle, n int, do
 	}
 }
 
+// runInSessions is the parallel part of forEachParallel. It runs each step once, and records its result in done.
+func (w *worker) runInSessions(t *openToken, s pkcs11.SessionHandle, done []bool, do parallelStep, advance func()) {
+	n := len(done)
+	var started atomic.Int64
+	stepsLeft := func() bool { return int(started.Load()) < n }
+	runNext := func(s pkcs11.SessionHandle) (ok bool) {
+		i := int(started.Add(1)) - 1
+		if i >= n { // another session has taken the last step
+			return true
+		}
+		done[i] = do(w.alreadyLocked(), s, i)
+		return done[i]
+	}
+
+	var others sync.WaitGroup
+	for range min(n, w.profile.Lanes()) - 1 {
+		others.Go(func() {
+			for stepsLeft() {
+				if !w.inPooledSession(t, runNext) {
+					return
+				}
+			}
+		})
+	}
+
+	// The caller's session takes part, so all steps run even if the pool has no session to give.
+	for stepsLeft() {
+		w.lock.RLock()
+		runNext(s)
+		w.lock.RUnlock()
+		advance()
+	}
+	others.Wait()
+}
+
 // inPooledSession runs f in a session of the pool, and reports whether it got one. It releases the session and the lock after each
 // call, so that signatures and writers get their turn. The session is reused only if f succeeds and leaves no temporary object.
 func (w *worker) inPooledSession(t *openToken, f func(pkcs11.SessionHandle) bool) bool {
 	w.lock.RLock()
 	defer w.lock.RUnlock()
+
 	s, _, err := w.borrow(t, true)
-	if err == nil {
-		w.giveBack(t, s, f(s) && len(w.lib.temporaryIn(s)) == 0)
+	if err != nil {
+		return false
 	}
-	return err == nil
+	succeeded := f(s)
+	w.giveBack(t, s, succeeded && len(w.lib.temporaryIn(s)) == 0)
+	return true
 }
 
 // readEach calls read for the items 0 to n-1, with worker.lock held for reading, and in parallel where forEachParallel does that.

@@ -15,23 +15,45 @@ import (
 // forEachKey calls do for the keys 0 to n-1 of a batch. It goes one by one until mayRunParallel allows more. In a parallel run, do
 // gets a copy of tr for its session, and a key for which it returns false is tried again alone, with tr itself.
 func (w *worker) forEachKey(tr *transfer, n int, do func(w *worker, tr *transfer, i int) (ok bool)) {
-	first := 0
-	for ; first < n && !w.mayRunParallel(tr); first++ {
-		tr.keySucceeded = do(w, tr, first)
+	done := 0
+	for done < n && !w.mayRunParallel(tr) {
+		tr.keySucceeded = do(w, tr, done)
+		done++
 	}
-	w.forEachParallel(tr.token, tr.session, n-first, func(in *worker, s pkcs11.SessionHandle, i int) bool {
-		if in == w {
-			return do(w, tr, first+i)
+
+	w.forEachParallel(tr.token, tr.session, n-done, func(stepWorker *worker, s pkcs11.SessionHandle, i int) bool {
+		runsAlone := stepWorker == w // only a parallel step gets another worker
+		if runsAlone {
+			return do(w, tr, done+i)
 		}
-		return do(in, &transfer{serial: tr.serial, token: tr.token, session: s, scheme: tr.scheme, packageKey: tr.packageKey, packageKeyForSecrets: tr.packageKeyForSecrets,
-			domain: tr.domain, domainKey: tr.domainKey, objectsBefore: tr.objectsBefore}, first+i)
+		return do(stepWorker, tr.copyFor(s), done+i)
 	})
+}
+
+// copyFor returns a transfer for one key in the parallel session s. It has the keys of tr, and none of the state that changes
+// from key to key.
+func (tr *transfer) copyFor(s pkcs11.SessionHandle) *transfer {
+	return &transfer{
+		serial:               tr.serial,
+		token:                tr.token,
+		session:              s,
+		scheme:               tr.scheme,
+		packageKey:           tr.packageKey,
+		packageKeyForSecrets: tr.packageKeyForSecrets,
+		domain:               tr.domain,
+		domainKey:            tr.domainKey,
+		objectsBefore:        tr.objectsBefore,
+	}
 }
 
 // mayRunParallel reports whether the next keys of a transfer may run in several sessions. They must share one package key, which
 // other sessions can use. Also, the last key that ran alone must have succeeded, and the module must have needed no correction.
 func (w *worker) mayRunParallel(tr *transfer) bool {
-	return w.profile.Networked && !w.profile.OwnSessionKeys && tr.keySucceeded && tr.scheme != hsm.SchemeWhole && !tr.inOneStep && w.lib.importsAsAsked()
+	if !w.profile.Networked || w.profile.OwnSessionKeys {
+		return false
+	}
+	sharesPackageKey := tr.scheme != hsm.SchemeWhole && !tr.inOneStep
+	return sharesPackageKey && tr.keySucceeded && w.lib.importsAsAsked()
 }
 
 // importsAsAsked reports whether C_UnwrapKey and C_CreateObject have so far created exactly what was asked for: no object needed a
@@ -40,7 +62,11 @@ func (l *library) importsAsAsked() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for kind, b := range l.behaviors {
-		if (kind.call == callUnwrap || kind.call == callCreate) && (b.deviates || b.addsPublicKey || b.stores && !kind.token) {
+		if kind.call != callUnwrap && kind.call != callCreate {
+			continue
+		}
+		storedSessionObject := b.stores && !kind.token
+		if b.deviates || b.addsPublicKey || storedSessionObject {
 			return false
 		}
 	}
@@ -51,34 +77,52 @@ func (l *library) importsAsAsked() bool {
 // the same time.
 func (w *worker) importAll(tr *transfer, keys []hsm.Incoming, challenge []byte) (arrived []hsm.Arrived) {
 	for len(keys) > 0 {
-		some := keys[:tr.countIndependent(keys)]
-		if slices.ContainsFunc(some, w.isFirstOfClass) {
-			some = some[:1]
+		group := keys[:tr.countIndependent(keys)]
+		if slices.ContainsFunc(group, w.isFirstOfClass) {
+			group = group[:1]
 		}
-		results, stored := make([]hsm.Arrived, len(some)), make([]map[companionID]bool, len(some))
-		w.forEachKey(tr, len(some), func(w *worker, lane *transfer, i int) bool {
-			k := some[i]
-			if lane != tr {
-				stored[i] = tr.storedCompanionsOf(k)
-				lane.storedCompanions = stored[i]
-			}
-			lane.mayBeStored = false
-			err := checkIncoming(k)
-			if err == nil {
-				err = w.openOwnPackageKey(lane, k)
-			}
-			if err == nil {
-				results[i], err = w.saveAttributesAndImport(lane, k, challenge)
-			}
-			results[i].Err, _ = failure("key "+k.Name(), err).(*hsm.Error)
-			return err == nil || lane != tr && lane.mayBeStored // a failed call may have stored the key, so it is not repeated
-		})
-		for _, beside := range stored {
-			maps.Copy(tr.storedCompanions, beside)
-		}
-		arrived, keys = append(arrived, results...), keys[len(some):]
+
+		arrived = append(arrived, w.importGroup(tr, group, challenge)...)
+		keys = keys[len(group):]
 	}
 	return arrived
+}
+
+// importGroup imports keys that bring no new certificate or public key in common, in parallel where that is allowed.
+func (w *worker) importGroup(tr *transfer, keys []hsm.Incoming, challenge []byte) []hsm.Arrived {
+	results := make([]hsm.Arrived, len(keys))
+
+	// Parallel sessions must not write to tr.storedCompanions. So each key gets a set of its own, and these are merged at the end.
+	companions := make([]map[companionID]bool, len(keys))
+
+	w.forEachKey(tr, len(keys), func(w *worker, current *transfer, i int) bool {
+		k := keys[i]
+		parallel := current != tr
+		if parallel {
+			companions[i] = tr.storedCompanionsOf(k)
+			current.storedCompanions = companions[i]
+		}
+
+		current.mayBeStored = false
+		err := checkIncoming(k)
+		if err == nil {
+			err = w.openOwnPackageKey(current, k)
+		}
+		if err == nil {
+			results[i], err = w.saveAttributesAndImport(current, k, challenge)
+		}
+		results[i].Err, _ = failure("key "+k.Name(), err).(*hsm.Error)
+
+		if parallel && current.mayBeStored {
+			return true // even a failed call may have stored the key, so it must not be tried again
+		}
+		return err == nil
+	})
+
+	for _, stored := range companions {
+		maps.Copy(tr.storedCompanions, stored)
+	}
+	return results
 }
 
 // isFirstOfClass reports whether the module has yet to show how it behaves when it unwraps a key of this class to the token.
@@ -89,13 +133,14 @@ func (w *worker) isFirstOfClass(k hsm.Incoming) bool {
 // countIndependent returns how many keys at the start of a list can be imported at once. Two that bring the same new certificate
 // or public key cannot: both would store it, or one would remove it after a failure.
 func (tr *transfer) countIndependent(keys []hsm.Incoming) int {
-	brought := map[companionID]int{}
+	broughtBy := map[companionID]int{} // the index of the key
 	for i, k := range keys {
 		for _, id := range companionIDs(k) {
-			if by, taken := brought[id]; taken && by != i && !tr.hasCompanion(id) {
+			other, seen := broughtBy[id]
+			if seen && other != i && !tr.hasCompanion(id) {
 				return i
 			}
-			brought[id] = i
+			broughtBy[id] = i
 		}
 	}
 	return len(keys)

@@ -30,7 +30,8 @@ func (w *worker) selfTest(a hsm.TokenArgs) (reply hsm.SelfTestReply, err error) 
 		return reply, nil
 	}
 	err = w.withSession(a.Serial, func(token *openToken, s pkcs11.SessionHandle) error {
-		t := &selfTest{w: w, serial: a.Serial, stops: w.testStops.Load(), transportSession: s, transports: map[string]transportKey{}, leftoverErr: w.sweepTemporary(token, s)}
+		t := &selfTest{w: w, serial: a.Serial, stops: w.testStops.Load(), transportSession: s, transports: map[string]transportKey{},
+			leftoverErr: w.sweepTemporary(token, s)}
 		w.lib.markTestSession(s)
 		tested := append(t.all(), w.lib.omittedAttributes(s)...)
 		switch t.discard(s); {

@@ -20,27 +20,51 @@ import (
 func (t *selfTest) testKind(spec hsm.KeySpec, out, in route) hsm.Ability {
 	var own plainKey
 	var backupErr error
-	sendErr, receiveErr := out.err, in.err
+	sendErr := out.err
 	if sendErr == nil {
 		own, sendErr, backupErr = t.sendOwn(out.scheme, spec)
 	}
-	if receiveErr == nil && (sendErr != nil || !pubkey.IsMLDSA(spec.Type)) {
-		receiveErr = t.receiveNew(in.scheme, spec, withPublicKey)
-	}
-	if receiveErr == nil && sendErr == nil {
-		receiveErr = t.receive(in.scheme, own, spec.Usage, withPublicKey)
+
+	receiveErr := in.err
+	if receiveErr == nil {
+		receiveErr = t.receiveKind(in.scheme, spec, own, sendErr == nil)
 	}
 	if receiveErr == nil {
 		sendErr = cmp.Or(sendErr, backupErr)
 	}
 
-	a := ability("export and import "+spec.Kind(), sendErr, receiveErr)
-	a.BackupNote = noteOf(backupErr)
-	if e, failed := failure("", cmp.Or(sendErr, receiveErr)).(*hsm.Error); failed && !t.advised && t.w.profile.Advice(e.RV) != "" {
-		a.Note += ". " + t.w.profile.Advice(e.RV)
-		t.advised = true
+	result := ability("export and import "+spec.Kind(), sendErr, receiveErr)
+	result.BackupNote = noteOf(backupErr)
+	if advice := t.adviceOnce(cmp.Or(sendErr, receiveErr)); advice != "" {
+		result.Note += ". " + advice
 	}
-	return a
+	return result
+}
+
+// receiveKind lets the token receive a new key of the peer. If the token has sent its own key, it then receives that back.
+func (t *selfTest) receiveKind(scheme string, spec hsm.KeySpec, own plainKey, ownWasSent bool) error {
+	if !ownWasSent {
+		return t.receiveNew(scheme, spec, withPublicKey)
+	}
+
+	// ML-DSA keys have several encodings, so the token's own is enough.
+	if !pubkey.IsMLDSA(spec.Type) {
+		if err := t.receiveNew(scheme, spec, withPublicKey); err != nil {
+			return err
+		}
+	}
+	return t.receive(scheme, own, spec.Usage, withPublicKey)
+}
+
+// adviceOnce returns the profile's advice for an error, or "". Only the first result of a self-test that has any advice gets it.
+func (t *selfTest) adviceOnce(err error) string {
+	e, failed := failure("", err).(*hsm.Error)
+	if !failed || t.advised {
+		return ""
+	}
+	advice := t.w.profile.Advice(e.RV)
+	t.advised = advice != ""
+	return advice
 }
 
 // sendOwn creates a key on the token and sends it to the peer, which returns it in plaintext. backupErr is why a backup would lack
@@ -48,19 +72,24 @@ func (t *selfTest) testKind(spec hsm.KeySpec, out, in route) hsm.Ability {
 // kind that it cannot create may still be imported and then be backed up.
 func (t *selfTest) sendOwn(scheme string, spec hsm.KeySpec) (own plainKey, sendErr, backupErr error) {
 	sendErr = t.step(func(tr *transfer) (err error) {
-		var k hsm.Incoming
-		var exists bool
-		own, k, err = t.send(tr, scheme, func() (hsm.Key, error) {
+		created := false
+		create := func() (hsm.Key, error) {
 			key, err := t.create(tr.session, spec, true)
-			exists = err == nil
+			created = err == nil
 			return key, err
-		})
+		}
+
+		var wrapped hsm.Incoming
+		own, wrapped, err = t.send(tr, scheme, create)
+		if !created {
+			return err
+		}
 
 		switch {
-		case exists && k.Blob == nil:
+		case wrapped.Blob == nil: // the token cannot wrap the key
 			backupErr = err
-		case exists && k.Head == nil:
-			backupErr = t.w.checkForBackup(tr, k)
+		case wrapped.Head == nil: // it is under the export's package key, unlike with hsm.SchemeWhole
+			backupErr = t.w.checkForBackup(tr, wrapped)
 		}
 		if isTransient(backupErr) {
 			return backupErr
@@ -117,16 +146,23 @@ func (w *worker) checkForBackup(tr *transfer, k hsm.Incoming) error {
 // create creates a token key as the command "keys create" does, and returns it as it is listed. The key has a temporary ID and
 // label, and is destroyed with the session.
 func (t *selfTest) create(s pkcs11.SessionHandle, spec hsm.KeySpec, extractable bool) (k hsm.Key, err error) {
-	spec.ID, spec.Label, spec.Extractable = t.w.lib.rehearsalID(s), hsm.Temporary, extractable
+	spec.ID = t.w.lib.rehearsalID(s)
+	spec.Label = hsm.Temporary
+	spec.Extractable = extractable
 	if _, err := t.w.generateOnToken(s, spec, ""); err != nil {
 		return k, err
 	}
+
 	err = t.w.lib.retryPartialRead(func() error {
 		found, err := t.w.findByName(t.serial, spec.ID)
 		if err != nil {
 			return err
 		}
-		if k = found.Keys[0]; len(k.Public)+len(k.Check) == 0 || extractable && k.Doubt.Code != 0 {
+
+		k = found.Keys[0]
+		identified := len(k.Public) > 0 || len(k.Check) > 0
+		inDoubt := k.Doubt.Code != 0
+		if !identified || (extractable && inDoubt) {
 			return &hsm.Error{Code: hsm.Unsupported, Detail: "the new key cannot prove which one it is, by a signature or a MAC"}
 		}
 		if extractable && (k.Templates || k.AlwaysAuth) {
@@ -140,51 +176,75 @@ func (t *selfTest) create(s pkcs11.SessionHandle, spec hsm.KeySpec, extractable 
 // testSendScheme tests whether the token can send by a scheme. A login that may store no keys can still send those that exist, so
 // a session key is enough.
 func (t *selfTest) testSendScheme(scheme string, spec hsm.KeySpec) error {
-	spec.Label, spec.Extractable = hsm.Temporary, true
+	spec.Label = hsm.Temporary
+	spec.Extractable = true
 	return t.step(func(tr *transfer) error {
-		_, _, err := t.send(tr, scheme, func() (k hsm.Key, err error) {
-			err = t.w.withCreateLock(func() error {
-				return createTemporary(func(token bool) error {
-					_, h, err := t.w.generateIn(tr.session, spec, token)
-					k.Ref = t.w.ref(h)
-					return err
-				})
-			})
-			return k, err
-		})
+		create := func() (hsm.Key, error) { return t.generateTemporary(tr.session, spec) }
+		_, _, err := t.send(tr, scheme, create)
 		return err
 	})
 }
 
+// generateTemporary generates a key, in the session if the token can do that. The result has only its Ref.
+func (t *selfTest) generateTemporary(s pkcs11.SessionHandle, spec hsm.KeySpec) (k hsm.Key, err error) {
+	generate := func(token bool) error {
+		_, h, err := t.w.generateIn(s, spec, token)
+		k.Ref = t.w.ref(h)
+		return err
+	}
+	err = t.w.withCreateLock(func() error { return createTemporary(generate) })
+	return k, err
+}
+
 // send exports the key that create returns. The peer unwraps it, and compares it with the public key or check value that the token
 // has shown. It returns the key in plaintext and wrapped. create is called last, because it can be slow.
-func (t *selfTest) send(tr *transfer, scheme string, create func() (hsm.Key, error)) (opened plainKey, k hsm.Incoming, err error) {
+func (t *selfTest) send(tr *transfer, scheme string, create func() (hsm.Key, error)) (plain plainKey, k hsm.Incoming, err error) {
 	to, packageKey, err := t.w.exportToPeer(tr, scheme)
-	if err == nil {
-		k.Key, err = create()
-	}
 	if err != nil {
-		return opened, k, err
+		return plain, k, err
 	}
+	k.Key, err = create()
+	if err != nil {
+		return plain, k, err
+	}
+
 	wrapped := t.w.wrapKeys(tr, []hsm.Ref{k.Ref})[0]
 	if wrapped.Err != nil {
-		return opened, k, wrapped.Err
+		return plain, k, wrapped.Err
 	}
-	if k.Head, k.Blob = wrapped.Head, wrapped.Blob; scheme == hsm.SchemeWhole {
-		if packageKey, err = to.unwrapPackageKey(nil, k.Head); err != nil {
-			return opened, k, err
+	k.Head = wrapped.Head
+	k.Blob = wrapped.Blob
+
+	if scheme == hsm.SchemeWhole { // the key comes with its own package key
+		packageKey, err = to.unwrapPackageKey(nil, k.Head)
+		if err != nil {
+			return plain, k, err
 		}
 	}
-	switch opened = (plainKey{k.Key, hsm.UnwrapKWP(packageKey, k.Blob)}); {
-	case opened.value == nil:
-		err = wrongAnswer("C_WrapKey", "wrapping by RFC 5649")
-	case k.Class == "" || pubkey.IsMLDSA(k.Type): // nothing is compared here: the import of the key verifies it
-	case k.Type == hsm.AES && len(k.Check) != aes.BlockSize:
-		err = errNoCMAC()
-	case opened.identify() != nil || !bytes.Equal(opened.Public, k.Public) || !bytes.Equal(opened.Check, k.Check):
-		err = wrongAnswer("C_WrapKey", "encoding the key")
+	plain = plainKey{Key: k.Key, value: hsm.UnwrapKWP(packageKey, k.Blob)}
+	err = verifySent(&plain, k.Key)
+	return plain, k, err
+}
+
+// verifySent checks that the key which the peer has unwrapped is the one that the token has listed. It computes the public key
+// or check value of plain from its value.
+func verifySent(plain *plainKey, listed hsm.Key) error {
+	switch {
+	case plain.value == nil:
+		return wrongAnswer("C_WrapKey", "wrapping by RFC 5649")
+	case listed.Class == "": // a key that only tests a scheme is not listed, so there is nothing to compare
+		return nil
+	case pubkey.IsMLDSA(listed.Type): // it is verified when the token receives it back
+		return nil
+	case listed.Type == hsm.AES && len(listed.Check) != aes.BlockSize:
+		return errNoCMAC()
 	}
-	return opened, k, err
+
+	err := plain.identify()
+	if err != nil || !bytes.Equal(plain.Public, listed.Public) || !bytes.Equal(plain.Check, listed.Check) {
+		return wrongAnswer("C_WrapKey", "encoding the key")
+	}
+	return nil
 }
 
 // exportToPeer begins an export to a new peer, and returns the value of the package key as the peer has unwrapped it. That is nil
@@ -224,10 +284,11 @@ func (t *selfTest) transport(scheme string) transportKey {
 		spec = hsm.KeySpec{Type: pubkey.EC, Curve: "P-521", Usage: hsm.UseDerive}
 	}
 	k, err := t.create(t.transportSession, spec, false)
-	if public, parseErr := pubkey.Parse(k.Public); parseErr == nil && scheme == hsm.Scheme {
-		k.Public = public.Point()
+	public, parseErr := pubkey.Parse(k.Public)
+	if parseErr == nil && scheme == hsm.Scheme {
+		k.Public = public.Point() // ECDH takes the bare point
 	}
-	t.transports[scheme] = transportKey{pkcs11.ObjectHandle(k.Ref.Handle), k.Public, err}
+	t.transports[scheme] = transportKey{handle: pkcs11.ObjectHandle(k.Ref.Handle), public: k.Public, err: err}
 	return t.transports[scheme]
 }
 
@@ -275,7 +336,11 @@ func (t *selfTest) receive(scheme string, plain plainKey, u hsm.Usage, companion
 		if companions == withCertificate {
 			k.Certificates = make([]hsm.Certificate, 1) // a placeholder, which the rehearsal replaces by a test certificate
 		}
-		tr.inOneStep, tr.inTwoSteps = scheme == hsm.SchemeWhole, scheme == hsm.SchemeRSA && companions == bareKey
+
+		// The test of hsm.SchemeRSA itself must not pass by falling back to CKM_RSA_AES_KEY_WRAP.
+		tr.inTwoSteps = scheme == hsm.SchemeRSA && companions == bareKey
+		tr.inOneStep = scheme == hsm.SchemeWhole
+
 		envelope := hsm.ImportArgs{Scheme: scheme, Ephemeral: carried.Ephemeral, PackageKey: carried.PackageKey,
 			Context: hsm.CarriedContext(to.public, carried.Ephemeral, nil)}
 		if err := t.w.withWriteLock(func() error { return t.w.openPackageKey(tr, to.handle, envelope) }); err != nil {

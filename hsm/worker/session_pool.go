@@ -87,9 +87,12 @@ func (p *sessionPool) enter(reuse bool) (s pkcs11.SessionHandle, reused bool) {
 func (p *sessionPool) leave() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for p.users--; len(p.waiting) > 0 && p.allows(p.users+1); p.users++ {
+
+	p.users--
+	for len(p.waiting) > 0 && p.allows(p.users+1) {
 		close(p.waiting[0])
 		p.waiting = p.waiting[1:]
+		p.users++
 	}
 }
 

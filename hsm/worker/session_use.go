@@ -13,6 +13,7 @@ import (
 func (w *worker) withPooledSession(serial string, f func(pkcs11.SessionHandle) error) error {
 	w.useLock.RLock()
 	defer w.useLock.RUnlock()
+
 	t := w.openTokenBySerial(serial)
 	if t == nil {
 		return &hsm.Error{Code: hsm.NotLoggedIn, Object: "token " + serial}
@@ -20,18 +21,27 @@ func (w *worker) withPooledSession(serial string, f func(pkcs11.SessionHandle) e
 	if t.removed.Load() || w.lib.sessionLogins.isRefused(t.slot) {
 		return loggedOut(serial)
 	}
+
 	s, reused, err := w.borrow(t, true)
 	if reused {
 		// On a SmartCard-HSM, check the login first: if it is lost, OpenSC would try its cached PIN, which may have changed.
-		works := (w.profile.Family != hsm.FamilySmartCardHSM || w.loggedIn(s)) && w.lib.noteRefusal(s, f(s)) == nil
-		if w.giveBack(t, s, works); works {
+		works := w.profile.Family != hsm.FamilySmartCardHSM || w.loggedIn(s)
+		if works {
+			works = w.lib.noteRefusal(s, f(s)) == nil
+		}
+		w.giveBack(t, s, works)
+		if works {
 			return nil
 		}
-		s, _, err = w.borrow(t, false) // the device may have closed the reused session; a new one shows the real error
+
+		// The device may have closed the reused session. A new one shows the real error.
+		s, _, err = w.borrow(t, false)
 	}
-	if err == nil {
-		err = t.noteIfRemoved(w.lib.noteRefusal(s, f(s)))
-		w.giveBack(t, s, err == nil)
+	if err != nil {
+		return failure("token "+serial, err)
 	}
+
+	err = t.noteIfRemoved(w.lib.noteRefusal(s, f(s)))
+	w.giveBack(t, s, err == nil)
 	return failure("token "+serial, err)
 }

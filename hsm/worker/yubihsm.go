@@ -158,9 +158,11 @@ func notUnwrapped(err error, under hsm.FoundKey, number uint) error {
 		return &hsm.Error{Code: hsm.Occupied, Detail: fmt.Sprintf("asymmetric key 0x%04x, which may be in another domain", number),
 			Advice: "A copy keeps its number, so replace one of the two keys"}
 	case pkcs11.CKR_DEVICE_ERROR:
-		return &hsm.Error{Code: hsm.NoWrappingKey, Detail: "its " + under.Name + " is another key", Advice: "Load the right one from its shares with the maker's tools"}
+		return &hsm.Error{Code: hsm.NoWrappingKey, Detail: "its " + under.Name + " is another key",
+			Advice: "Load the right one from its shares with the maker's tools"}
 	case pkcs11.CKR_OBJECT_HANDLE_INVALID:
-		return &hsm.Error{Code: hsm.NoCapability, Detail: fmt.Sprintf("the authentication key is in no domain of asymmetric key 0x%04x, which may have been stored", number)}
+		return &hsm.Error{Code: hsm.NoCapability,
+			Detail: fmt.Sprintf("the authentication key is in no domain of asymmetric key 0x%04x, which may have been stored", number)}
 	}
 	return explainCapabilities(err, fmt.Sprintf(bothNeed, "import-wrapped"))
 }
