@@ -42,7 +42,7 @@ func newClient(config Config, e enrollment) *client {
 	c := &client{dir: store(config.Dir), log: config.Log, addresses: config.Addresses, state: e, confirmed: time.Now(), adopted: make(chan struct{}, 1)}
 	c.mu.Lock() // the callback may run immediately
 	defer c.mu.Unlock()
-	c.slot = failover.New(failover.Config{Secret: e.Secret, Log: c.log, Heard: c.handleWelcome, Dial: config.dial}, c.failoverClient())
+	c.slot = failover.New(failover.Config{Secret: e.Secret, Log: c.log, OnWelcome: c.handleWelcome, Dial: config.dial}, c.failoverClient())
 	return c
 }
 

@@ -1,3 +1,5 @@
+// The HSMs of a slot can differ, but a program sees one list of mechanisms. This file computes it.
+
 package failover
 
 import (
@@ -6,27 +8,27 @@ import (
 	"github.com/keyferry/keyferry/internal/p11client"
 )
 
-// Abilities implements p11client.Slot. A node that is down counts with what it told last, because programs read the list only once.
-// It also brings the rights in Welcome up to date.
+// Abilities implements p11client.Slot. It returns the union of the nodes' mechanisms. A node that is down counts with what it
+// reported last, because programs read the list only once. It also brings the rights in Welcome up to date.
 func (s *Slot) Abilities(ctx context.Context) *p11client.Abilities {
-	_, holders := s.members()
-	s.greet(ctx, holders)
-	_, holders = s.members()
+	s.refreshWelcomes(ctx, s.nodesWithSlot())
+	nodes := s.nodesWithSlot() // the replies may have changed the list
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	all := p11client.Abilities{Mechanisms: map[uint64]p11client.Sizes{}}
-	for _, n := range holders {
+	union := p11client.Abilities{Mechanisms: map[uint64]p11client.Sizes{}}
+	for _, n := range nodes {
 		if n.abilities == nil {
 			continue
 		}
-		all.Domain = all.Domain || n.abilities.Domain
-		for number, sizes := range n.abilities.Mechanisms {
-			all.Mechanisms[number] = all.Mechanisms[number].Or(sizes)
+		union.Domain = union.Domain || n.abilities.Domain
+		for mechanism, sizes := range n.abilities.Mechanisms {
+			union.Mechanisms[mechanism] = union.Mechanisms[mechanism].Or(sizes)
 		}
 	}
-	if len(all.Mechanisms) == 0 {
+
+	if len(union.Mechanisms) == 0 {
 		return nil
 	}
-	return &all
+	return &union
 }

@@ -1,3 +1,6 @@
+// A new object can lack attributes that the program's template asked for. This file remembers such cases for
+// "keyferry-client status".
+
 package failover
 
 import (
@@ -16,15 +19,15 @@ type Difference struct {
 
 // Differs implements p11client.Slot.
 func (s *Slot) Differs(kind, attributes string) {
-	d := Difference{kind, text.Clip(attributes, maxReason, "...")}
+	d := Difference{kind, text.Clip(attributes, maxReasonLength, "...")}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !slices.Contains(s.differences, d) {
-		s.differences = append(s.differences[max(len(s.differences)-maxDifferences+1, 0):], d)
+		s.differences = appendBounded(s.differences, d, maxDifferences)
 	}
 }
 
-// Differences returns the latest ones that Differs has recorded.
+// Differences returns the latest differences that Differs has recorded.
 func (s *Slot) Differences() []Difference {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -1,3 +1,6 @@
+// This file sends one request to one node, and reads its reply. It hides two failures that need no other node: a pooled connection
+// that the node has closed, and a renewed client certificate that the node does not know yet.
+
 package failover
 
 import (
@@ -10,125 +13,151 @@ import (
 	"github.com/keyferry/keyferry/internal/p11client"
 )
 
-// An exchange is one request to one node.
+// An exchange is the state of one request to one node. One goroutine can begin it, and another can finish it with roundTrip.
 type exchange struct {
 	node     *node
-	frame    []byte
+	frame    []byte          // the encoded request
 	canceled <-chan struct{} // closed when the answer is no longer needed; may be nil
 
-	conn        *conn // the connection on which the frame was sent
-	err         error // the error of that connection so far
+	conn        *conn // the connection on which the frame was sent; nil if it still has to be sent
+	err         error // the result of writing to that connection and reading from it so far
 	sent        time.Time
-	certificate *tls.Certificate
-	lost        bool // a connection has failed after the frame was sent, so the node may have acted
+	certificate *tls.Certificate // the client certificate with which the frame was last sent
+	replyLost   bool             // a connection has failed after the frame was sent, so the node may have acted
 }
 
 var errNotNeeded = errors.New("the request is no longer needed")
 
-// answered reports whether a result comes from a node, and not from the network.
-func answered(err error) bool {
+// nodeAnswered reports whether a result is a node's reply, successful or not, as opposed to a failure of the network.
+func nodeAnswered(err error) bool {
 	_, ok := errors.AsType[*p11client.Error](err)
 	return ok || err == nil
 }
 
-// refused reports whether a node has answered with a code that another node would also give.
-func refused(err error) bool { return err != nil && !p11client.CodeOf(err).Local() }
+// isRefusal reports whether a node has answered with an error that another node would also give, such as a wrong PIN.
+func isRefusal(err error) bool { return err != nil && !p11client.CodeOf(err).Local() }
 
-func (x *exchange) send(c *conn, now time.Time) {
-	x.conn, x.certificate, x.sent = c, c.certificate, now
+// write sends the frame on c. A failure is stored in x.err.
+func (x *exchange) write(c *conn, now time.Time) {
+	x.conn = c
+	x.certificate = c.certificate
+	x.sent = now
+
 	c.SetWriteDeadline(now.Add(sendTimeout))
 	if _, err := c.Write(x.frame); err != nil {
-		x.err = NetworkCause(err) // hides a timeout, because only reading can resume after one
+		// NetworkCause replaces a timeout by another error. roundTrip resumes after a timeout, which works only for reading.
+		x.err = NetworkCause(err)
 	}
 }
 
-// connect sends the frame on a pooled connection, or else on a new one.
-func (x *exchange) connect(ctx context.Context, pooled bool) (err error) {
-	n, s := x.node, x.node.slot
+// connectAndWrite sends the frame on a pooled connection if usePool is set and there is one, or else on a new connection.
+func (x *exchange) connectAndWrite(ctx context.Context, usePool bool) (err error) {
+	n := x.node
+	s := n.slot
+
 	var c *conn
 	s.mu.Lock()
-	certificate := n.certificate()
-	if pooled {
-		c = n.take()
+	certificate := n.clientCertificate()
+	if usePool {
+		c = n.takeIdle()
 	}
 	s.mu.Unlock()
+
 	if c == nil {
-		if c, err = n.dial(ctx, certificate); err != nil {
+		c, err = n.dial(ctx, certificate)
+		if err != nil {
 			return err
 		}
 	}
+
 	select {
 	case <-x.canceled:
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		n.put(c, time.Now())
+		n.putIdle(c, time.Now())
 		return errNotNeeded
 	default:
-		x.send(c, time.Now())
+		x.write(c, time.Now())
 		return nil
 	}
 }
 
-// complete runs an exchange from its current state to the node's answer. It replaces a pooled connection that the node has
-// closed, and presents the previous certificate to a node that does not know the current one.
-func complete[Q, R any](ctx context.Context, op p11client.Op[Q, R], x *exchange) (reply R, err error) {
-	n, s := x.node, x.node.slot
-	var unknown error // the answer to the current certificate
-	for pooled := true; ; {
+// roundTrip runs an exchange from its current state to the node's answer, and records whether the node is reachable. It sends the
+// request again if a pooled connection has failed, and once more if the node may accept the client's other certificate.
+func roundTrip[Q, R any](ctx context.Context, op p11client.Op[Q, R], x *exchange) (reply R, err error) {
+	n := x.node
+	s := n.slot
+	usePool := true
+	var firstRejection error // the node's answer to the first certificate, once the other one is being tried
+
+	for {
 		if x.conn == nil {
-			if err := x.connect(ctx, pooled); err != nil {
+			if err := x.connectAndWrite(ctx, usePool); err != nil {
 				if err != errNotNeeded && ctx.Err() != context.Canceled {
 					n.recordReachability(err)
 				}
 				return reply, err
 			}
 		}
+
+		// Read the reply, or the rest of it if an earlier read has timed out.
 		c := x.conn
-		if err = x.err; err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
-			reply, err = await(ctx, op, c)
+		err = x.err
+		if err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
+			reply, err = awaitReply(ctx, op, c)
 		}
-		x.conn, x.err = nil, nil
-		if !answered(err) {
+		x.conn = nil
+		x.err = nil
+
+		if !nodeAnswered(err) {
 			go c.Close()
-			x.lost = true
-			if ctx.Err() == nil && !c.idleSince.IsZero() && pooled {
-				n.prune(0) // the others are as old
-				pooled = false
+			x.replyLost = true
+			wasPooled := !c.idleSince.IsZero()
+			if ctx.Err() == nil && wasPooled && usePool {
+				n.closeIdle(0) // the other pooled connections are as old
+				usePool = false
 				continue
 			}
-			if err = NetworkCause(err); ctx.Err() != context.Canceled {
+			err = NetworkCause(err)
+			if ctx.Err() != context.Canceled {
 				n.recordReachability(err)
 			}
 			return reply, err
 		}
+
 		n.recordReachability(nil)
-		client, code := s.client.Load(), p11client.CodeOf(err)
+		client := s.client.Load()
+		code := p11client.CodeOf(err)
+		usedCurrent := c.certificate == client.Certificate
+		tryPrevious := usedCurrent && code == p11client.UnknownClient && client.Previous != nil && firstRejection == nil
+		oldRejected := !usedCurrent && (code == p11client.UnknownClient || code == p11client.Expired)
+
 		s.mu.Lock()
-		n.put(c, time.Now())
+		n.putIdle(c, time.Now())
 		switch {
-		case code == p11client.UnknownClient && c.certificate == client.Certificate && client.Previous != nil && unknown == nil:
-			n.unknown, unknown = c.certificate, err
-			s.mu.Unlock()
-			continue
-		case (code == p11client.UnknownClient || code == p11client.Expired) && c.certificate != client.Certificate:
-			if n.unknown = nil; unknown == nil {
-				unknown = err
-				s.mu.Unlock()
-				continue
-			}
-			err = unknown
+		case tryPrevious:
+			n.unknownCertificate = c.certificate
+		case oldRejected:
+			n.unknownCertificate = nil // go back to the current certificate
 		}
 		s.mu.Unlock()
-		return reply, err
+
+		if !tryPrevious && !oldRejected {
+			return reply, err
+		}
+		if firstRejection != nil { // the node has rejected both certificates
+			return reply, firstRejection
+		}
+		firstRejection = err
 	}
 }
 
-// await waits for the reply until ctx ends.
-func await[Q, R any](ctx context.Context, op p11client.Op[Q, R], c *conn) (R, error) {
+// awaitReply waits for the reply until ctx ends.
+func awaitReply[Q, R any](ctx context.Context, op p11client.Op[Q, R], c *conn) (R, error) {
 	c.SetReadDeadline(time.Time{})
-	stop := context.AfterFunc(ctx, func() { c.SetReadDeadline(time.Unix(1, 0)) })
+	stop := context.AfterFunc(ctx, func() { c.SetReadDeadline(time.Unix(1, 0)) }) // a deadline in the past interrupts the read
 	reply, err := op.Receive(c.Conn)
-	if !stop() { // the deadline may still be set, so the connection is of no further use
+	if !stop() { // that deadline may be set at any moment, so the connection is of no further use
 		err = os.ErrDeadlineExceeded
 	}
 	return reply, err

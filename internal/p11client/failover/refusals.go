@@ -1,3 +1,6 @@
+// The agent rejects some PKCS#11 calls itself, without asking a node. A return value cannot say why, so this file keeps the reasons
+// for "keyferry-client status", for each Unix user.
+
 package failover
 
 import (
@@ -13,40 +16,43 @@ import (
 const RefusedHere p11client.Code = "refused_by_agent"
 
 const (
-	maxRefusals = 500 // of all users; each keeps maxFailures
-	maxReason   = 400 // a reason can quote a program's label
+	maxRefusals     = 500 // of all users together; one user has at most maxFailures
+	maxReasonLength = 400 // a reason can quote a label that a program has chosen
 )
 
 // Refused implements p11client.Slot.
 func (s *Slot) Refused(ctx context.Context, function, reason string) {
-	f := Failure{Time: time.Now(), Count: 1, User: userOf(ctx), Operation: function, Code: RefusedHere, Message: text.Clip(reason, maxReason, "...")}
+	f := Failure{Time: time.Now(), Count: 1, User: userOf(ctx), Operation: function, Code: RefusedHere, Message: text.Clip(reason, maxReasonLength, "...")}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	var own []int
-	for i, g := range s.refusals {
-		if g.User == f.User {
-			own = append(own, i)
+
+	var ofUser []int // indexes, the oldest first
+	for i, earlier := range s.refusals {
+		if earlier.User == f.User {
+			ofUser = append(ofUser, i)
 		}
 	}
-	drop := -1
-	if at := slices.IndexFunc(own, func(i int) bool { return s.refusals[i].Operation == function && s.refusals[i].Message == f.Message }); at >= 0 {
-		drop = own[at]
-		f.Count += s.refusals[drop].Count
-	} else if len(own) >= maxFailures {
-		drop = own[0]
-	} else if len(s.refusals) >= maxRefusals {
-		drop = 0
-	}
-	if drop >= 0 {
-		s.refusals = slices.Delete(s.refusals, drop, drop+1)
+
+	// The new entry replaces an equal one, or else the oldest if a limit is reached.
+	repeated := slices.IndexFunc(s.refusals, f.repeats)
+	switch {
+	case repeated >= 0:
+		f.Count += s.refusals[repeated].Count
+		s.refusals = slices.Delete(s.refusals, repeated, repeated+1)
+	case len(ofUser) >= maxFailures:
+		s.refusals = slices.Delete(s.refusals, ofUser[0], ofUser[0]+1)
+	case len(s.refusals) >= maxRefusals:
+		s.refusals = slices.Delete(s.refusals, 0, 1)
 	}
 	s.refusals = append(s.refusals, f)
 }
 
-// FailuresFor returns Failures and the refusals that the user of ctx may see, the oldest first. Refusals tell what a program
+// FailuresFor returns Failures and the refusals that the user of ctx may see, the oldest first. Refusals reveal what a program
 // looks for, so only its user and root see them.
 func (s *Slot) FailuresFor(ctx context.Context) []Failure {
-	all, user := s.Failures(), userOf(ctx)
+	all := s.Failures()
+	user := userOf(ctx)
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, f := range s.refusals {

@@ -15,7 +15,7 @@ func TestRefusalsBelongToTheirUser(t *testing.T) {
 	for i := range 2 * maxRefusals {
 		s.Refused(noisy, "C_FindObjectsInit", fmt.Sprint(i))
 	}
-	if got := s.FailuresFor(web); len(got) != 1 || got[0].Count != 3 || got[0].User != 33 || len(got[0].Message) > maxReason+3 {
+	if got := s.FailuresFor(web); len(got) != 1 || got[0].Count != 3 || got[0].User != 33 || len(got[0].Message) > maxReasonLength+3 {
 		t.Errorf("a user sees %+v", got)
 	}
 	if got := s.FailuresFor(noisy); len(got) != maxFailures || got[maxFailures-1].Message != fmt.Sprint(2*maxRefusals-1) {

@@ -1,3 +1,6 @@
+// A request that changes nothing, such as a signature, can safely go to several nodes. This file sends it to the best node, asks
+// further nodes if that one fails or is late, and returns the first successful reply.
+
 package failover
 
 import (
@@ -7,164 +10,185 @@ import (
 	"github.com/keyferry/keyferry/internal/p11client"
 )
 
-const (
-	firstPause    = 25 * time.Millisecond // before retrying a node that has failed
-	maxPause      = 500 * time.Millisecond
-	avoidDuration = time.Second // after a node failed a kind of request
-)
+var errNotEnrolled = p11client.Errorf(p11client.UnknownClient, `this machine is not enrolled: see "keyferry-client status"`)
 
-// A query is a request that may be sent to any number of nodes.
+// call sends a request that changes nothing to the nodes that may have its key.
+func call[Q, R any](ctx context.Context, s *Slot, op p11client.Op[Q, R], key string, p p11client.Proof, request Q) (reply R, err error) {
+	frame, err := op.Encode(p, request)
+	if err == nil {
+		q := query[Q, R]{slot: s, op: op, key: key, frame: frame, nodes: s.nodesFor(key)}
+		reply, _, err = q.send(ctx)
+	}
+	return reply, s.recordFailure(ctx, op.Name, err)
+}
+
+// A query is a request of type Q, with a reply of type R, that may be sent to any number of nodes.
 type query[Q, R any] struct {
-	slot   *Slot
-	op     p11client.Op[Q, R]
-	key    string
-	nodes  []*node
-	frame  []byte
-	frames map[*node][]byte // instead of frame, for these nodes
-	once   bool             // give up as soon as each node has failed
+	slot       *Slot
+	op         p11client.Op[Q, R]
+	key        string           // the key that it uses, if any
+	nodes      []*node          // the candidates
+	frame      []byte           // the encoded request
+	nodeFrames map[*node][]byte // instead of frame, for these nodes
+	failFast   bool             // give up as soon as each node has failed, instead of retrying until RetryTimeout
 }
 
 func (q query[Q, R]) kind() requestKind { return requestKind{q.op.Name, q.key} }
 
-func (q query[Q, R]) frameFor(n *node) []byte {
-	if frame, ok := q.frames[n]; ok {
-		return frame
-	}
-	return q.frame
-}
-
 // An attempt is an exchange that counts toward the load of its node.
 type attempt struct {
 	exchange
-	queuePosition int // see begin
-	acquired      bool
+	queuePosition int  // the result of addPending
+	hasPermit     bool // it holds a place in the semaphore node.inFlight
 }
 
-// send returns the first answer and the exchange that produced it. As long as the best node answers in time, everything runs in
-// the caller's goroutine.
-func (q query[Q, R]) send(ctx context.Context) (reply R, by exchange, err error) {
+// A result is the outcome of an attempt.
+type result[R any] struct {
+	reply    R
+	exchange exchange
+	err      error
+}
+
+// newAttempt prepares an attempt on n, and counts it as pending there. The caller holds slot.mu.
+func (q query[Q, R]) newAttempt(n *node, now time.Time) attempt {
+	frame, ok := q.nodeFrames[n]
+	if !ok {
+		frame = q.frame
+	}
+	return attempt{exchange: exchange{node: n, frame: frame}, queuePosition: n.addPending(now)}
+}
+
+// send returns the first successful reply, and the exchange that produced it. As long as the best node has a pooled connection and
+// answers in time, everything runs in the caller's goroutine. Otherwise race takes over.
+func (q query[Q, R]) send(ctx context.Context) (reply R, winner exchange, err error) {
 	if len(q.nodes) == 0 {
-		return reply, by, errNotEnrolled
+		return reply, winner, errNotEnrolled
 	}
 	if err := ctx.Err(); err != nil {
-		return reply, by, err
+		return reply, winner, err
 	}
-	s, k, start := q.slot, q.kind(), time.Now()
+	s := q.slot
+	kind := q.kind()
+	start := time.Now()
+
 	s.mu.Lock()
-	least := fastest(q.nodes, k)
-	n := choose(q.nodes, k, least, start, nil)
-	a := attempt{exchange: exchange{node: n, frame: q.frameFor(n)}, queuePosition: n.begin(start)}
-	wait := min(n.silence(k, least), hedgeDelay)
+	lowest := lowestLatency(q.nodes, kind)
+	n := choose(q.nodes, kind, lowest, start, nil)
+	a := q.newAttempt(n, start)
+	timeout := min(n.silenceLimit(kind, lowest), hedgeDelay)
 	var c *conn
 	select {
 	case n.inFlight <- struct{}{}:
-		a.acquired, c = true, n.take()
+		a.hasPermit = true
+		c = n.takeIdle()
 	default:
 	}
 	s.mu.Unlock()
-
-	if c != nil {
-		if a.send(c, start); a.err == nil {
-			c.SetReadDeadline(start.Add(wait))
-			reply, a.err = q.op.Receive(c.Conn)
-		}
-		if a.err == nil {
-			now := time.Now()
-			s.mu.Lock()
-			n.put(c, now)
-			n.succeeded(k, start, now, a.queuePosition == 1)
-			s.mu.Unlock()
-			<-n.inFlight
-			return reply, a.exchange, nil
-		}
+	if c == nil {
+		return q.race(ctx, a, start)
 	}
-	return q.race(ctx, a, start)
-}
 
-var errNotEnrolled = p11client.Errorf(p11client.UnknownClient, `this machine is not enrolled: see "keyferry-client status"`)
-
-type result[R any] struct {
-	reply R
-	by    exchange
-	err   error
-}
-
-// finish completes an attempt. It outlives the request, so that a node's load includes requests that others have answered.
-func (q query[Q, R]) finish(a attempt, results chan<- result[R]) {
-	n := a.node
-	ctx, cancel := context.WithTimeout(n.life, RetryTimeout)
-	defer cancel()
-	r := result[R]{err: errNotNeeded}
-	if !a.acquired {
-		select {
-		case n.inFlight <- struct{}{}:
-			a.acquired = true
-		case <-a.canceled:
-		}
+	a.write(c, start)
+	if a.err == nil {
+		c.SetReadDeadline(start.Add(timeout))
+		reply, a.err = q.op.Receive(c.Conn)
 	}
-	if a.acquired {
-		r.reply, r.err = complete(ctx, q.op, &a.exchange)
-		<-n.inFlight
+	if a.err != nil {
+		return q.race(ctx, a, start)
 	}
-	r.by = a.exchange
 
 	now := time.Now()
-	q.slot.mu.Lock()
-	if r.err == nil {
-		n.succeeded(q.kind(), a.sent, now, a.queuePosition == 1)
-	} else if n.waiting--; refused(r.err) {
-		n.silentSince = now
-	} else if answered(r.err) && p11client.CodeOf(r.err) != p11client.Busy {
-		n.statsFor(q.kind()).avoid = now.Add(max(avoidDuration, retryAfter(r.err)))
-	}
-	q.slot.mu.Unlock()
-	results <- r
+	s.mu.Lock()
+	n.putIdle(c, now)
+	n.recordSuccess(kind, start, now, a.queuePosition == 1)
+	s.mu.Unlock()
+	<-n.inFlight
+	return reply, a.exchange, nil
 }
 
-// race continues a request whose first attempt has failed, is late, or has no connection yet.
-func (q query[Q, R]) race(ctx context.Context, first attempt, start time.Time) (none R, by exchange, err error) {
-	s, k := q.slot, q.kind()
-	over := make(chan struct{})
-	defer close(over)
-	results := make(chan result[R], len(q.nodes)) // each node has at most one attempt
-	t := newTries(q.nodes)
+// race continues a request whose first attempt has failed, is late, or has no connection yet. Each attempt runs in its own goroutine,
+// and retryState.nextNode decides when to start another.
+func (q query[Q, R]) race(ctx context.Context, first attempt, start time.Time) (R, exchange, error) {
+	var noReply R
+	s := q.slot
+	kind := q.kind()
+	done := make(chan struct{})
+	defer close(done)
+
+	results := make(chan result[R], len(q.nodes)) // each node has at most one attempt at a time
+	retries := newRetryState(q.nodes)
 	launch := func(a attempt) {
-		a.canceled = over
-		t.of[a.node].running, t.of[a.node].queuePosition = true, a.queuePosition
-		go q.finish(a, results)
+		a.canceled = done
+		retries.byNode[a.node].running = true
+		retries.byNode[a.node].queuePosition = a.queuePosition
+		go q.runAttempt(a, results)
 	}
 	launch(first)
-	launched := start
+	lastLaunch := start
+
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {
 		select {
 		case r := <-results:
 			if r.err == nil {
-				return r.reply, r.by, nil
+				return r.reply, r.exchange, nil
 			}
-			if err := t.failed(ctx, s, k, r.by.node, r.err); err != nil {
-				return none, by, err
+			if final := retries.recordFailure(ctx, s, kind, r.exchange.node, r.err); final != nil {
+				return noReply, exchange{}, final
 			}
 		case <-timer.C:
 		case <-ctx.Done():
-			return none, by, t.finalError()
-		case <-s.life.Done():
-			return none, by, p11client.Errorf(p11client.Unavailable, "the agent is stopping")
+			return noReply, exchange{}, retries.finalError()
+		case <-s.ctx.Done():
+			return noReply, exchange{}, p11client.Errorf(p11client.Unavailable, "the agent is stopping")
 		}
 
 		now := time.Now()
+		remaining := RetryTimeout - now.Sub(start)
 		s.mu.Lock()
-		if now.Sub(start) >= RetryTimeout || q.once && t.allFailed() {
+		if remaining <= 0 || (q.failFast && retries.allFailed()) {
 			s.mu.Unlock()
-			return none, by, t.finalError()
+			return noReply, exchange{}, retries.finalError()
 		}
-		least := fastest(q.nodes, k)
-		if n := t.next(s, k, least, now, now.Sub(launched)); n != nil {
-			launch(attempt{exchange: exchange{node: n, frame: q.frameFor(n)}, queuePosition: n.begin(now)})
-			launched = now
+		lowest := lowestLatency(q.nodes, kind)
+		if n := retries.nextNode(s, kind, lowest, now, now.Sub(lastLaunch)); n != nil {
+			launch(q.newAttempt(n, now))
+			lastLaunch = now
 		}
-		timer.Reset(min(t.pause(k, least, now), RetryTimeout-now.Sub(start)))
+		timer.Reset(min(retries.nextCheckIn(kind, lowest, now), remaining))
 		s.mu.Unlock()
 	}
+}
+
+// runAttempt finishes an attempt, updates the statistics of its node, and sends the result. It goes on after the request has
+// returned, so that a node's load still includes requests that another node has answered.
+func (q query[Q, R]) runAttempt(a attempt, results chan<- result[R]) {
+	n := a.node
+	ctx, cancel := context.WithTimeout(n.ctx, RetryTimeout)
+	defer cancel()
+
+	if !a.hasPermit {
+		select {
+		case n.inFlight <- struct{}{}:
+			a.hasPermit = true
+		case <-a.canceled:
+		}
+	}
+	r := result[R]{err: errNotNeeded}
+	if a.hasPermit {
+		r.reply, r.err = roundTrip(ctx, q.op, &a.exchange)
+		<-n.inFlight
+	}
+	r.exchange = a.exchange
+
+	now := time.Now()
+	q.slot.mu.Lock()
+	if r.err == nil {
+		n.recordSuccess(q.kind(), a.sent, now, a.queuePosition == 1)
+	} else {
+		n.recordError(q.kind(), r.err, now)
+	}
+	q.slot.mu.Unlock()
+	results <- r
 }

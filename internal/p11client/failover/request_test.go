@@ -123,7 +123,7 @@ func TestFailOver(t *testing.T) {
 	inRig(t, "all are away for a while", func(r *rig) {
 		r.each((*fake).stop)
 		time.AfterFunc(15*time.Second, r.c.start)
-		r.sign(15*time.Second + maxPause + ms)
+		r.sign(15*time.Second + maxBackoff + ms)
 	})
 	inRig(t, "giving up names each reason", func(r *rig) {
 		r.a.stop()
@@ -309,8 +309,8 @@ func TestRandomFaults(t *testing.T) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		for _, n := range r.nodes {
-			if n.waiting != 0 || len(n.inFlight) != 0 || !n.down.IsZero() {
-				r.Errorf("%s has %d requests and %d turns, and is down since %v", n.name, n.waiting, len(n.inFlight), n.down)
+			if n.pending != 0 || len(n.inFlight) != 0 || n.isDown() {
+				r.Errorf("%s has %d requests and %d permits, and is down since %v", n.name, n.pending, len(n.inFlight), n.downSince)
 			}
 		}
 	})

@@ -1,12 +1,9 @@
-// Package failover makes the nodes of a cluster look like one slot. It spreads requests over them, and hides nodes that fail.
-//
-// Requests that change nothing go to the next node when one fails or is silent (request.go, choose.go). A change stays on one node
-// unless that node says that it did nothing (change.go). Listings are merged so that a node that is behind does no harm (view.go).
+// This file has the type Slot, its list of nodes, and the operations that simply go to the best node.
+
 package failover
 
 import (
 	"context"
-	"crypto/hmac"
 	"crypto/tls"
 	"log/slog"
 	"slices"
@@ -22,10 +19,10 @@ const RetryTimeout = 20 * time.Second
 
 // A Client holds an agent's credentials and its description of the cluster.
 type Client struct {
-	Welcome     p11client.Welcome
+	Welcome     p11client.Welcome // the client's rights and the nodes, as a node has described them
 	Certificate *tls.Certificate
-	Previous    *tls.Certificate  // for nodes that do not know Certificate; may be nil
-	Addresses   map[string]string // by the name of a node: tried before the address that it advertises
+	Previous    *tls.Certificate  // for nodes that do not know Certificate yet; may be nil
+	Addresses   map[string]string // by the name of a node: an address to try before the one that it advertises
 }
 
 // A Dialer connects to a node. It is p11client.Dial except in tests.
@@ -33,61 +30,61 @@ type Dialer func(context.Context, p11client.Node, *tls.Certificate) (*p11client.
 
 // Config holds the settings that are fixed for the lifetime of a Slot.
 type Config struct {
-	Secret []byte // see p11client.NewProof
-	Log    *slog.Logger
-	Heard  func(p11client.Welcome) // receives the replies to checks of the nodes; may be nil
+	Secret    []byte // the key with which p11client.NewProof derives a proof from the PIN
+	Log       *slog.Logger
+	OnWelcome func(p11client.Welcome) // receives the replies to health checks; may be nil
 
 	Dial Dialer // p11client.Dial if nil
 }
 
-// A Slot implements p11client.Slot.
+// A Slot implements p11client.Slot with the nodes of a cluster. It is safe for concurrent use.
 type Slot struct {
 	config Config
-	life   context.Context
-	end    context.CancelFunc
+	ctx    context.Context // ends with Close
+	cancel context.CancelFunc
 	client atomic.Pointer[Client]
-	pin    pinCheck
-	view   view
+	login  loginState
+	cache  objectCache
 
-	lastWrapping atomic.Pointer[string] // the key of the latest request to wrap
+	lastWrappingKey atomic.Pointer[string] // the one that the latest call of Wrap has named
 
-	changing chan struct{} // bounds the connections of changes
+	changesInFlight chan struct{} // a semaphore that limits the connections which changes use
 
-	mu       sync.Mutex // also guards the state of the nodes
-	nodes    []*node    // replaced, never changed
-	holders  []*node    // those that have the slot, or all if none has
-	origins  map[string]keyOrigin
-	writer   *node // the node that made the last change
-	credit   int   // for asking a second node although the first is not silent
-	failures []Failure
-	refusals []Failure // see Refused
-
-	differences []Difference
+	mu          sync.Mutex           // guards the following fields, and also the state of the nodes
+	nodes       []*node              // the slice is replaced, never modified
+	slotNodes   []*node              // those that have the slot, or all if none has
+	origins     map[string]keyOrigin // by the Ref of a key
+	lastWriter  *node                // the node that made or refused the last change
+	hedgeCredit int                  // see hedgeCost
+	failures    []Failure            // see recordFailure
+	refusals    []Failure            // see Refused
+	differences []Difference         // see Differs
 }
 
 var _ p11client.Slot = (*Slot)(nil)
 
-// New connects to the client's nodes in the background, until Close.
+// New returns a Slot, which connects to the client's nodes in the background until Close.
 func New(config Config, client Client) *Slot {
 	if config.Dial == nil {
 		config.Dial = p11client.Dial
 	}
-	s := &Slot{config: config, origins: map[string]keyOrigin{}, credit: maxCredit, changing: make(chan struct{}, maxChanges)}
-	s.view.refreshing = make(chan struct{}, 1)
-	s.life, s.end = context.WithCancel(context.Background())
+	s := &Slot{config: config, origins: map[string]keyOrigin{}, hedgeCredit: maxHedgeCredit, changesInFlight: make(chan struct{}, maxChanges)}
+	s.cache.refreshLock = make(chan struct{}, 1)
+	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.Update(client)
 	return s
 }
 
 // Close ends all connections and requests.
-func (s *Slot) Close() { s.end() }
+func (s *Slot) Close() { s.cancel() }
 
-// Update replaces the client's description. Nodes that remain keep their connections.
+// Update replaces the client's credentials and description. Nodes that remain keep their connections.
 func (s *Slot) Update(client Client) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.client.Store(&client)
-	var nodes, holders []*node
+
+	var nodes, slotNodes []*node
 	for _, member := range client.Welcome.Nodes {
 		routes := routesTo(member, client.Addresses[member.Name])
 		var n *node
@@ -99,25 +96,35 @@ func (s *Slot) Update(client Client) {
 		}
 		nodes = append(nodes, n)
 		if member.HasSlot {
-			holders = append(holders, n)
+			slotNodes = append(slotNodes, n)
 		}
 	}
+
 	for _, n := range s.nodes {
 		if !slices.Contains(nodes, n) {
-			n.end()
+			n.cancel()
 		}
 	}
-	if len(holders) == 0 {
-		holders = nodes // their errors give the reason
+
+	if len(slotNodes) == 0 {
+		slotNodes = nodes // ask them anyway, because their errors give the reason
 	}
-	s.nodes, s.holders = nodes, holders
+	s.nodes = nodes
+	s.slotNodes = slotNodes
 }
 
-// members returns all nodes, and those that requests for the slot go to.
-func (s *Slot) members() (all, holders []*node) {
+// allNodes returns all nodes of the cluster.
+func (s *Slot) allNodes() []*node {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.nodes, s.holders
+	return s.nodes
+}
+
+// nodesWithSlot returns the nodes that requests for the slot's objects go to.
+func (s *Slot) nodesWithSlot() []*node {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.slotNodes
 }
 
 // Welcome implements p11client.Slot.
@@ -143,7 +150,7 @@ func (s *Slot) TryDecrypt(ctx context.Context, r p11client.Decrypt) error {
 
 // Secret implements p11client.Slot.
 func (s *Slot) Secret(ctx context.Context, p p11client.Proof, r p11client.Secret) ([]byte, error) {
-	if err := s.dependOn(ctx, p11client.OpSecret.Name, r.Key); err != nil {
+	if err := s.markUsed(ctx, p11client.OpSecret.Name, r.Key); err != nil {
 		return nil, err
 	}
 	data, err := call(ctx, s, p11client.OpSecret, r.Key, p, r)
@@ -156,78 +163,17 @@ func (s *Slot) Random(ctx context.Context, length int) ([]byte, error) {
 	return data.Bytes, err
 }
 
-// call sends a request that changes nothing to the nodes that may have its key.
-func call[Q, R any](ctx context.Context, s *Slot, op p11client.Op[Q, R], key string, p p11client.Proof, request Q) (reply R, err error) {
-	frame, err := op.Encode(p, request)
-	if err == nil {
-		reply, _, err = query[Q, R]{slot: s, op: op, key: key, frame: frame, nodes: s.nodesFor(key)}.send(ctx)
-	}
-	return reply, s.recordFailure(ctx, op.Name, err)
-}
-
-// Renew registers the next certificate. It returns the certificate that authenticated the request, which stays valid.
+// Renew registers the client's next certificate. It returns the certificate that authenticated the request, which stays valid.
 func (s *Slot) Renew(ctx context.Context, next *tls.Certificate) (*tls.Certificate, error) {
 	frame, err := p11client.OpRenew.Encode(nil, p11client.Renew{Certificate: next.Certificate[0]})
 	if err != nil {
 		return nil, err
 	}
-	all, _ := s.members()
-	_, by, err := query[p11client.Renew, p11client.Welcome]{slot: s, op: p11client.OpRenew, frame: frame, nodes: all}.send(ctx)
+
+	q := query[p11client.Renew, p11client.Welcome]{slot: s, op: p11client.OpRenew, frame: frame, nodes: s.allNodes()}
+	_, winner, err := q.send(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return by.certificate, nil
-}
-
-// wrongPINPause delays a user's next attempt after a wrong PIN. A correct PIN is delayed too, or else the timing would reveal
-// the answer. Other users are not delayed, so that one user cannot keep them from logging in.
-const wrongPINPause = time.Second
-
-type pinCheck struct {
-	accepted atomic.Pointer[p11client.Proof] // the proof that a node has accepted; a client's PIN never changes
-	gates    sync.Map                        // for each user, a channel that is full during an attempt and its pause
-}
-
-// Login implements p11client.Slot.
-func (s *Slot) Login(ctx context.Context, pin []byte) (p11client.Proof, error) {
-	ctx, cancel := context.WithTimeout(ctx, RetryTimeout)
-	defer cancel()
-	g, _ := s.pin.gates.LoadOrStore(userOf(ctx), make(chan struct{}, 1))
-	gate := g.(chan struct{})
-	select {
-	case gate <- struct{}{}:
-	case <-ctx.Done():
-		return nil, s.recordFailure(ctx, p11client.OpLogin.Name, p11client.Errorf(p11client.Throttled, "too many attempts of this user to log in are waiting"))
-	}
-	proof := p11client.NewProof(s.config.Secret, pin)
-	err := s.Check(ctx, proof)
-	if p11client.CodeOf(err) == p11client.WrongPIN {
-		time.AfterFunc(wrongPINPause, func() { <-gate })
-	} else {
-		<-gate
-	}
-	if err != nil {
-		return nil, err
-	}
-	return proof, nil
-}
-
-// Check implements p11client.Slot. It needs no delay: without the agent's secret, a proof cannot be used to guess a PIN.
-func (s *Slot) Check(ctx context.Context, p p11client.Proof) error {
-	if accepted := s.pin.accepted.Load(); accepted != nil {
-		if hmac.Equal(*accepted, p) {
-			return nil
-		}
-		return s.recordFailure(ctx, p11client.OpLogin.Name, p11client.Errorf(p11client.WrongPIN, "this is not the PIN of the client %s", s.Welcome().Client))
-	}
-	frame, err := p11client.OpLogin.Encode(p, p11client.None{})
-	if err == nil {
-		all, _ := s.members()
-		_, _, err = query[p11client.None, p11client.None]{slot: s, op: p11client.OpLogin, frame: frame, nodes: all}.send(ctx)
-	}
-	if err == nil {
-		accepted := slices.Clone(p)
-		s.pin.accepted.Store(&accepted)
-	}
-	return s.recordFailure(ctx, p11client.OpLogin.Name, err)
+	return winner.certificate, nil
 }

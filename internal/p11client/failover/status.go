@@ -1,3 +1,5 @@
+// This file provides what "keyferry-client status" shows: the state of each node, and the latest requests that have failed.
+
 package failover
 
 import (
@@ -15,24 +17,25 @@ type NodeState struct {
 	Welcome       p11client.Welcome
 	Err           error // a *p11client.Error if the node has answered
 	Took          time.Duration
-	Previous      bool // it knows only the previous certificate
+	Previous      bool // the node knows only the client's previous certificate
 }
 
 // Probe asks all nodes for their state now.
 func (s *Slot) Probe(ctx context.Context) []NodeState {
-	all, _ := s.members()
-	states := make([]NodeState, len(all))
+	nodes := s.allNodes()
+	states := make([]NodeState, len(nodes))
 	var wg sync.WaitGroup
-	for i, n := range all {
+	for i, n := range nodes {
 		wg.Go(func() {
 			start := time.Now()
-			w, err := n.hello(ctx, RetryTimeout)
+			welcome, err := n.hello(ctx, RetryTimeout)
+
 			s.mu.Lock()
 			defer s.mu.Unlock()
-			states[i] = NodeState{Name: n.name, Address: n.routes[0].Address, Welcome: w, Err: err, Took: time.Since(start),
-				Previous: n.certificate() != s.client.Load().Certificate}
-			if answered(err) {
-				states[i].Address = n.address
+			states[i] = NodeState{Name: n.name, Address: n.routes[0].Address, Welcome: welcome, Err: err, Took: time.Since(start),
+				Previous: n.clientCertificate() != s.client.Load().Certificate}
+			if nodeAnswered(err) {
+				states[i].Address = n.lastAddress
 			}
 		})
 	}
@@ -50,6 +53,11 @@ type Failure struct {
 	Message   string         `json:"message"`
 }
 
+// repeats reports whether f is another occurrence of an earlier failure.
+func (f Failure) repeats(earlier Failure) bool {
+	return earlier.User == f.User && earlier.Operation == f.Operation && earlier.Message == f.Message
+}
+
 const maxFailures = 10
 
 // Failures returns the latest failures, the oldest first.
@@ -65,24 +73,32 @@ func (s *Slot) recordFailure(ctx context.Context, op string, err error) error {
 		return err
 	}
 	f := Failure{Time: time.Now(), Count: 1, User: userOf(ctx), Operation: op, Code: p11client.CodeOf(err), Message: err.Error()}
-	news := true
+
+	loggedThisMinute := false
 	s.mu.Lock()
-	if i := slices.IndexFunc(s.failures, func(g Failure) bool { return g.User == f.User && g.Operation == op && g.Message == f.Message }); i >= 0 {
+	if i := slices.IndexFunc(s.failures, f.repeats); i >= 0 {
 		f.Count += s.failures[i].Count
-		news = !f.Time.Truncate(time.Minute).Equal(s.failures[i].Time.Truncate(time.Minute))
+		loggedThisMinute = f.Time.Truncate(time.Minute).Equal(s.failures[i].Time.Truncate(time.Minute))
 		s.failures = slices.Delete(s.failures, i, i+1)
 	}
-	s.failures = append(s.failures[max(len(s.failures)-maxFailures+1, 0):], f)
+	s.failures = appendBounded(s.failures, f, maxFailures)
 	s.mu.Unlock()
-	if news {
+
+	if !loggedThisMinute {
 		s.config.Log.Warn("a request has failed", "operation", op, "uid", f.User, "code", f.Code, "error", f.Message, "count", f.Count)
 	}
 	return err
 }
 
+// appendBounded appends item to list, and drops the oldest items so that at most limit remain.
+func appendBounded[T any](list []T, item T, limit int) []T {
+	excess := max(len(list)+1-limit, 0)
+	return append(list[excess:], item)
+}
+
 type userKey struct{}
 
-// WithUser marks requests as those of a local user.
+// WithUser returns a context for the requests of the Unix user uid.
 func WithUser(ctx context.Context, uid uint32) context.Context {
 	return context.WithValue(ctx, userKey{}, uid)
 }

@@ -1,3 +1,5 @@
+// Nodes limit the rate of a client's requests. This file decides when a request stops waiting for that limit, and fails.
+
 package failover
 
 import (
@@ -6,26 +8,29 @@ import (
 	"github.com/keyferry/keyferry/internal/p11client"
 )
 
-// maxThrottled is how long a request waits for the client's limit of requests. That evens out a burst.
-const maxThrottled = 3 * time.Second
+// maxThrottleWait is how long a request waits for the rate limit. That evens out a burst.
+const maxThrottleWait = 3 * time.Second
 
-// overLimit reports whether the client's limit is the only hope of a request, and allows it too late.
-func (t *tries) overLimit() bool {
-	limited := false
-	for _, n := range t.nodes {
-		try := t.of[n]
+// throttledTooLong reports whether the request could only succeed on nodes that have throttled it, and none of them allows a retry
+// within maxThrottleWait of its start.
+func (r *retryState) throttledTooLong() bool {
+	throttled := false
+	for _, n := range r.nodes {
 		if _, down := n.downFor(); down {
 			continue
 		}
-		switch code := p11client.CodeOf(try.err); {
-		case try.running || try.err == nil || code == p11client.Busy:
+
+		state := r.byNode[n]
+		code := p11client.CodeOf(state.err)
+		if state.running || state.err == nil || code == p11client.Busy { // this node may still succeed
 			return false
-		case code == p11client.Throttled:
-			if try.retryAt.Sub(t.start) <= maxThrottled {
+		}
+		if code == p11client.Throttled {
+			if state.retryAt.Sub(r.start) <= maxThrottleWait {
 				return false
 			}
-			limited = true
+			throttled = true
 		}
 	}
-	return limited
+	return throttled
 }

@@ -12,20 +12,20 @@ func TestLimitEndsTheWait(t *testing.T) {
 	inRig(t, "all nodes are at the limit", func(r *rig) {
 		r.each(throttle)
 		_, took, err := r.trySign("k")
-		if r.wantCode(err, p11client.Throttled); took > maxThrottled+maxPause {
+		if r.wantCode(err, p11client.Throttled); took > maxThrottleWait+maxBackoff {
 			r.Errorf("that took %v", took)
 		}
 	})
 	inRig(t, "one is down", func(r *rig) {
 		r.each(throttle)
 		r.a.stop()
-		if _, took, err := r.trySign("k"); err == nil || took > maxThrottled+maxPause {
+		if _, took, err := r.trySign("k"); err == nil || took > maxThrottleWait+maxBackoff {
 			r.Errorf("%v after %v", err, took)
 		}
 	})
 	inRig(t, "a burst is evened out", func(r *rig) {
 		r.each(throttle)
 		time.AfterFunc(time.Second, func() { r.b.fail("sign", "") })
-		r.sign(maxThrottled)
+		r.sign(maxThrottleWait)
 	})
 }

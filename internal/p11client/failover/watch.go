@@ -1,9 +1,11 @@
+// Health checks: the agent sends each node a hello, regularly and on demand. The reply, a Welcome, has the client's rights, the
+// members of the cluster, the mechanisms of the node's HSM, and whether the node can use the slot.
+
 package failover
 
 import (
 	"cmp"
 	"context"
-	"slices"
 	"sync"
 	"time"
 
@@ -13,142 +15,134 @@ import (
 
 const (
 	helloInterval   = 10 * time.Second
-	welcomeTTL      = time.Second            // how long the answer to a hello serves programs
+	welcomeTTL      = time.Second            // how long refreshWelcomes is content with the last reply
 	minHelloBackoff = 100 * time.Millisecond // after a failure; doubles up to maxHelloBackoff
 	maxHelloBackoff = 2 * time.Second
 	helloTimeout    = 3 * time.Second
-	quickTimeout    = 500 * time.Millisecond // where a request waits for the result
-	warmConns       = 2                      // connections that are kept ready
+	quickTimeout    = 500 * time.Millisecond // for a step that a program's request waits for
+	warmConns       = 2                      // connections to each node that are kept ready
 )
 
-// A request without fields cannot be too large.
+// helloFrame is the encoded hello. Encoding cannot fail, because a request without fields cannot be too large.
 var helloFrame, _ = p11client.OpHello.Encode(nil, p11client.None{})
 
-// hello asks the node for its state. A node that only misses a short limit does not count as down.
-func (n *node) hello(ctx context.Context, limit time.Duration) (p11client.Welcome, error) {
+// hello asks the node for its state, and waits at most for timeout. The request itself goes on in the background until
+// helloTimeout, so a node that only misses a shorter timeout does not count as down.
+func (n *node) hello(ctx context.Context, timeout time.Duration) (p11client.Welcome, error) {
 	results := make(chan result[p11client.Welcome], 1)
 	go func() {
-		ctx, cancel := context.WithTimeout(n.life, helloTimeout)
+		ctx, cancel := context.WithTimeout(n.ctx, helloTimeout)
 		defer cancel()
-		w, err := complete(ctx, p11client.OpHello, &exchange{node: n, frame: helloFrame})
-		if answered(err) {
+		welcome, err := roundTrip(ctx, p11client.OpHello, &exchange{node: n, frame: helloFrame})
+		if nodeAnswered(err) {
 			n.slot.mu.Lock()
-			n.problem, n.greeted, n.abilities = w.Problem, true, cmp.Or(w.Abilities, n.abilities)
+			n.answeredHello = true
+			n.problem = welcome.Problem
+			n.abilities = cmp.Or(welcome.Abilities, n.abilities)
 			n.slot.mu.Unlock()
 		}
-		results <- result[p11client.Welcome]{reply: w, err: err}
+		results <- result[p11client.Welcome]{reply: welcome, err: err}
 	}()
+
 	select {
 	case r := <-results:
 		return r.reply, r.err
-	case <-time.After(limit):
+	case <-time.After(timeout):
 	case <-ctx.Done():
 	}
 	return p11client.Welcome{}, errNoAnswer
 }
 
-// greet asks nodes for the client's rights and their abilities, unless it has just done so. It runs on demand, because the replicas
-// of a client share its limit on requests, and most are idle.
-func (s *Slot) greet(ctx context.Context, nodes []*node) {
-	var asked sync.WaitGroup
-	defer asked.Wait()
+// reachable reports whether the node answers a hello now. A node that is known to be down is not asked.
+func (n *node) reachable(ctx context.Context) bool {
+	if _, down := n.downFor(); down {
+		return false
+	}
+	_, err := n.hello(ctx, helloTimeout)
+	return nodeAnswered(err)
+}
+
+// refreshWelcomes asks nodes for the client's rights and for their mechanisms, unless it has just done so, and waits for the replies.
+// It runs on demand instead of polling, because the agents that share a credential also share its rate limit, and most are idle.
+func (s *Slot) refreshWelcomes(ctx context.Context, nodes []*node) {
+	var wg sync.WaitGroup
+	defer wg.Wait() // after the lock is released
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	for _, n := range nodes {
-		limit := quickTimeout
-		if !n.greeted {
-			limit = helloTimeout
-		}
-		if !n.down.IsZero() || n.greeted && time.Since(n.asked) < welcomeTTL {
+		fresh := n.answeredHello && time.Since(n.refreshedAt) < welcomeTTL
+		if n.isDown() || fresh {
 			continue
 		}
-		asked.Go(func() {
-			if w, err := n.hello(ctx, limit); err == nil && s.config.Heard != nil {
-				s.config.Heard(w)
+		timeout := quickTimeout
+		if !n.answeredHello {
+			timeout = helloTimeout
+		}
+
+		wg.Go(func() {
+			welcome, err := n.hello(ctx, timeout)
+			if err == nil && s.config.OnWelcome != nil {
+				s.config.OnWelcome(welcome)
 			}
 			s.mu.Lock()
 			defer s.mu.Unlock()
-			n.asked = time.Now()
+			n.refreshedAt = time.Now()
 		})
 	}
 }
 
-// watch detects when the node fails or recovers, and keeps connections ready, so that failover needs no handshake.
+// watch checks the node until it is removed. It detects when the node fails or recovers, and keeps connections ready, so that a
+// failover needs no TLS handshake.
 func (n *node) watch() {
-	defer n.prune(0)
+	defer n.closeIdle(0)
 	backoff := retry.Backoff{First: minHelloBackoff, Most: maxHelloBackoff}
 	for {
 		n.slot.mu.Lock()
-		n.unknown = nil // it may have caught up
+		n.unknownCertificate = nil // the node may have learned of it by now
 		n.slot.mu.Unlock()
-		n.prune(maxIdle)
-		w, err := n.hello(n.life, RetryTimeout)
+		n.closeIdle(maxIdleTime)
+
+		welcome, err := n.hello(n.ctx, RetryTimeout)
 		if err == nil {
-			if heard := n.slot.config.Heard; heard != nil {
-				heard(w)
+			if n.slot.config.OnWelcome != nil {
+				n.slot.config.OnWelcome(welcome)
 			}
-			n.warmUp()
+			n.fillPool()
 		}
+
 		wait := helloInterval
 		switch {
-		case err == nil && w.Problem == "":
+		case err == nil && welcome.Problem == "":
 			backoff.Reset()
-		case !refused(err):
+		case !isRefusal(err): // it has failed, or cannot use the slot: check again soon
 			wait = backoff.Next()
 		}
+
 		select {
 		case <-time.After(wait):
-		case <-n.wake:
-		case <-n.life.Done():
+		case <-n.checkNow:
+		case <-n.ctx.Done():
 			return
 		}
 	}
 }
 
-func (n *node) warmUp() {
-	for range warmConns - n.prune(maxIdle) {
+// fillPool opens connections until the pool has warmConns.
+func (n *node) fillPool() {
+	missing := warmConns - n.closeIdle(maxIdleTime)
+	for range missing {
 		n.slot.mu.Lock()
-		certificate := n.certificate()
+		certificate := n.clientCertificate()
 		n.slot.mu.Unlock()
-		c, err := n.dial(n.life, certificate)
+
+		c, err := n.dial(n.ctx, certificate)
 		if err != nil {
 			return // the next hello decides whether the node is down
 		}
+
 		n.slot.mu.Lock()
-		n.put(c, time.Now())
+		n.putIdle(c, time.Now())
 		n.slot.mu.Unlock()
 	}
-}
-
-// dependsOnState reports whether a refusal can be caused by a node that has not yet applied a change.
-func dependsOnState(c p11client.Code) bool {
-	return slices.Contains([]p11client.Code{p11client.UnknownClient, p11client.Expired, p11client.Suspended,
-		p11client.RightDenied, p11client.KeyDenied, p11client.UseDenied}, c)
-}
-
-// nodesAhead returns the nodes that are in contact with a majority and have a newer state than refuser. The refuser is asked last,
-// so that a cluster that is merely busy does not make it appear to be behind.
-func nodesAhead(ctx context.Context, refuser *node, nodes []*node) []*node {
-	welcomes := make([]p11client.Welcome, len(nodes))
-	var wg sync.WaitGroup
-	for i, n := range nodes {
-		if _, down := n.downFor(); n != refuser && !down {
-			wg.Go(func() { welcomes[i], _ = n.hello(ctx, quickTimeout) })
-		}
-	}
-	wg.Wait()
-	if !slices.ContainsFunc(welcomes, func(w p11client.Welcome) bool { return w.Current }) {
-		return nil
-	}
-	own, err := refuser.hello(ctx, quickTimeout)
-	if err != nil && !refused(err) {
-		return nil
-	}
-	var better []*node
-	for i, w := range welcomes {
-		if w.Current && w.Index > own.Index {
-			better = append(better, nodes[i])
-		}
-	}
-	return better
 }

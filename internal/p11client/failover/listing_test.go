@@ -13,7 +13,7 @@ func TestListings(t *testing.T) {
 	all := func(r *rig, index uint64, complete bool, objects ...p11client.Object) {
 		r.each(func(f *fake) { f.lists(index, complete, objects...) })
 	}
-	inRig(t, "a complete one replaces the view", func(r *rig) {
+	inRig(t, "a complete one replaces the cache", func(r *rig) {
 		all(r, 10, true, two, one)
 		first := r.wantLabels("one two")
 		for range 5 {
@@ -91,7 +91,7 @@ func TestListings(t *testing.T) {
 		all(r, 20, true, key("1", "first"))
 		r.wantLabels("first")
 		all(r, 20, false, one, two)
-		time.Sleep(2 * floorTTL)
+		time.Sleep(2 * minIndexTTL)
 		r.wantLabels("first")
 		all(r, 21, true, one, two) // somebody else has
 		r.wantLabels("one two")
@@ -121,7 +121,7 @@ func TestListings(t *testing.T) {
 		r.wantLabels("one two")
 		all(r, 5, true, one)
 		r.wantLabels("one two")
-		time.Sleep(floorTTL + time.Second)
+		time.Sleep(minIndexTTL + time.Second)
 		r.wantLabels("one")
 	})
 	inRig(t, "searches share only a request that starts after them", func(r *rig) {
@@ -137,7 +137,7 @@ func TestListings(t *testing.T) {
 			r.Errorf("%d requests", r.total("list"))
 		}
 	})
-	inRig(t, "without nodes, the last view serves", func(r *rig) {
+	inRig(t, "without nodes, the cache serves", func(r *rig) {
 		all(r, 10, true, one)
 		r.wantLabels("one")
 		r.a.stop()
