@@ -267,9 +267,9 @@ func (th *thief) openPackage(name string, file io.Reader, receiver string) bool 
 	}
 	th.has[name+", opened"] = need(json.Marshal(p.Content))(th.t)
 	th.wrapped = append(th.wrapped, p.Content.Keys...)
-	for _, parcel := range rewrap.Split(p.Content, receiver) {
+	for _, bundle := range rewrap.Split(p.Content, receiver) {
 		opened := th.openKey(func(transport []byte) hsm.Envelope {
-			return rewrap.Address{Header: p.Head.Header, Receiver: receiver, Transport: transport}.Envelope(parcel, hsm.Ref{})
+			return rewrap.Address{Header: p.Head.Header, Receiver: receiver, Transport: transport}.Envelope(bundle, hsm.Ref{})
 		})
 		if !opened {
 			th.t.Errorf("no transport key opens the package key for slot %s", p.Head.Header.Slot)

@@ -80,19 +80,19 @@ type notifyAnswer struct {
 }
 
 // Notify has another node send messages to one of its recipients.
-func (p *Peers) Notify(ctx context.Context, node string, parcel notify.Batch) error {
+func (p *Peers) Notify(ctx context.Context, node string, batch notify.Batch) error {
 	var a notifyAnswer
-	if err := p.Post(ctx, node, notifyPath, parcel, &a); err != nil || a.Delivered {
+	if err := p.Post(ctx, node, notifyPath, batch, &a); err != nil || a.Delivered {
 		return err
 	}
 	return notify.Interrupted{Err: errors.New(a.Error), Accepted: a.Accepted, Pause: a.Pause}
 }
 
 func (p *Peers) serveNotify(w http.ResponseWriter, r *http.Request) {
-	var parcel notify.Batch
-	if reporter := p.reporterFor(w, r, &parcel); reporter != nil {
+	var batch notify.Batch
+	if reporter := p.reporterFor(w, r, &batch); reporter != nil {
 		a := notifyAnswer{Delivered: true}
-		if err := reporter.Send(r.Context(), parcel); err != nil {
+		if err := reporter.Send(r.Context(), batch); err != nil {
 			stop, _ := errors.AsType[notify.Interrupted](err)
 			a = notifyAnswer{Error: err.Error(), Accepted: stop.Accepted, Pause: stop.Pause}
 		}

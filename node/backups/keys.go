@@ -290,11 +290,11 @@ func (b *slotBackup) pack(ctx context.Context, token *hsm.Token, keys []hsm.Key,
 	if len(wrapped) == 0 {
 		return keyPart{}, nil
 	}
-	parcels, err := exp.Parcels(ctx, wrapped)
+	bundles, err := exp.Bundles(ctx, wrapped)
 	if err != nil {
 		return keyPart{}, err
 	}
-	content := rewrap.Join(Receiver, parcels)
+	content := rewrap.Join(Receiver, bundles)
 	pik, err := b.deps.Signer()
 	if err != nil {
 		return keyPart{}, err

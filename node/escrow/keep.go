@@ -129,11 +129,11 @@ func (e *Escrow) wrap(ctx context.Context, slot string, token *hsm.Token, key hs
 	if w.Key, err = keyforms.Wrapped(key, blobs[0], keyforms.NewShelf(objects, s.Protocol())); err != nil {
 		return w, err
 	}
-	parcels, err := exp.Parcels(ctx, []syncpkg.Key{w.Key})
+	bundles, err := exp.Bundles(ctx, []syncpkg.Key{w.Key})
 	if err != nil {
 		return w, withoutRelay(slot, err)
 	}
-	w.Ephemeral, w.PackageKey, w.Bond = parcels[0].Ephemeral, parcels[0].PackageKey, parcels[0].Bond
+	w.Ephemeral, w.PackageKey, w.Bond = bundles[0].Ephemeral, bundles[0].PackageKey, bundles[0].Bond
 	return w, nil
 }
 

@@ -196,7 +196,7 @@ func (e *Escrow) findMasterKey(ctx context.Context, s *cluster.State, master str
 // open opens the package key of a key in escrow.
 func (h masterKey) open(ctx context.Context, w wrapped) (*hsm.Export, error) {
 	at := w.address(h.cluster, h.public)
-	exp, err := h.token.Rewrap(ctx, at.Envelope(rewrap.Parcel{Ephemeral: w.Ephemeral, PackageKey: w.PackageKey}, h.key.Ref))
+	exp, err := h.token.Rewrap(ctx, at.Envelope(rewrap.Bundle{Ephemeral: w.Ephemeral, PackageKey: w.PackageKey}, h.key.Ref))
 	if err != nil {
 		return nil, err
 	}

@@ -46,20 +46,20 @@ func (e *Escrow) Recover(ctx context.Context, actor cluster.Actor, r Recovery) (
 	if _, err := e.opener(s, kept.Master); err != nil {
 		return nil, err
 	}
-	inlet, err := e.transportKey(ctx, r.Slot, kept)
+	transport, err := e.transportKey(ctx, r.Slot, kept)
 	if err != nil {
 		return nil, err
 	}
 	begin := acts.Act{Actor: actor, Permission: cluster.MayRecover, Name: "escrow.recover", Object: "slot/" + r.Slot,
 		Detail: fmt.Sprintf("key %q (fingerprint %s) of slot %q from escrow, to slot %q on node/%s",
 			kept.Label, acts.Short(fp), kept.Slot, r.Slot, e.h.Name())}.Begin("")
-	if e.schemeOf(kept) != rewrap.SchemeOf(inlet) {
+	if e.schemeOf(kept) != rewrap.SchemeOf(transport) {
 		begin.Detail += rewrap.Disclosure(e.deps.Admin, max(kept.Level, s.Slots[r.Slot].Seats[e.h.Name()].Level))
 	}
 	begin.Keys, begin.Nodes = cluster.ListOf(cluster.ActKey{Fingerprint: fp, Label: kept.Label}), cluster.ListOf(e.h.Name())
 	var digest string
 	err = e.h.Acts.DoAs(ctx, actor, begin, func() error {
-		digest, err = e.pack(context.WithoutCancel(ctx), begin.ID, r.Slot, inlet, kept, w)
+		digest, err = e.pack(context.WithoutCancel(ctx), begin.ID, r.Slot, transport, kept, w)
 		return err
 	})
 	if err != nil {
@@ -108,8 +108,8 @@ func (e *Escrow) transportKey(ctx context.Context, slot string, kept cluster.Esc
 		return nil, err
 	}
 	s, me := e.h.State(), e.h.Name()
-	in, err := rewrap.InletOf(ctx, token, me, coverage.Schemes(s.Slots[slot].Seats[me].Opens), e.schemeOf(kept))
-	if errors.Is(err, rewrap.ErrNoInlet) {
+	in, err := rewrap.EnsureTransportKey(ctx, token, me, coverage.Schemes(s.Slots[slot].Seats[me].Opens), e.schemeOf(kept))
+	if errors.Is(err, rewrap.ErrCannotUnwrap) {
 		err = acts.Refuse("the key cannot be recovered to slot %q, because %w: choose another slot", slot, err)
 	}
 	return in.Public, err
@@ -122,10 +122,10 @@ func (e *Escrow) schemeOf(kept cluster.Escrowed) string {
 
 // fetch has the HSM with the master escrow key wrap the package key of a copy for an address: through a relay, if that has the other
 // scheme.
-func (e *Escrow) fetch(ctx context.Context, act string, kept cluster.Escrowed, to rewrap.Address) (rewrap.Parcel, error) {
-	ask := func(to rewrap.Address) (rewrap.Parcel, error) {
+func (e *Escrow) fetch(ctx context.Context, act string, kept cluster.Escrowed, to rewrap.Address) (rewrap.Bundle, error) {
+	ask := func(to rewrap.Address) (rewrap.Bundle, error) {
 		a, err := e.send(ctx, peerRequest{Master: kept.Master, Act: act, Package: to.Header.ID, Transport: to.Transport})
-		return rewrap.Parcel{Ephemeral: a.Ephemeral, PackageKey: a.PackageKey}, err
+		return rewrap.Bundle{Ephemeral: a.Ephemeral, PackageKey: a.PackageKey}, err
 	}
 	scheme := e.schemeOf(kept)
 	if scheme == rewrap.SchemeOf(to.Transport) {
@@ -133,7 +133,7 @@ func (e *Escrow) fetch(ctx context.Context, act string, kept cluster.Escrowed, t
 	}
 	relay, err := rewrap.Relay(ctx, e.deps.Admin, scheme)
 	if err != nil {
-		return rewrap.Parcel{}, withoutRelay(to.Header.Slot, err)
+		return rewrap.Bundle{}, withoutRelay(to.Header.Slot, err)
 	}
 	defer relay.Close()
 	via := to.Via(relay.Public)
@@ -141,11 +141,11 @@ func (e *Escrow) fetch(ctx context.Context, act string, kept cluster.Escrowed, t
 	if err != nil {
 		return p, err
 	}
-	handed, err := rewrap.HandOn(ctx, relay, via, to, p)
+	rewrapped, err := rewrap.PackageKeys(ctx, relay, via, to, p)
 	if err != nil {
 		return p, withoutRelay(to.Header.Slot, err)
 	}
-	return handed[0], nil
+	return rewrapped[0], nil
 }
 
 // pack has the key rewrapped for a token of this node, and stores the result as a package.
@@ -168,7 +168,7 @@ func (e *Escrow) pack(ctx context.Context, act, slot string, transport []byte, k
 		return "", err
 	}
 	p.Keys = []syncpkg.Key{w.Key}
-	file, err := syncpkg.Seal(h, rewrap.Join(me, []rewrap.Parcel{p}), []syncpkg.Recipient{{Node: me, Key: sealing.PublicKey()}}, pik)
+	file, err := syncpkg.Seal(h, rewrap.Join(me, []rewrap.Bundle{p}), []syncpkg.Recipient{{Node: me, Key: sealing.PublicKey()}}, pik)
 	if err != nil {
 		return "", fmt.Errorf("encrypting the package: %w", err)
 	}

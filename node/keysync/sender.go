@@ -243,7 +243,7 @@ func (y *engine) sendDue(ctx context.Context, s *cluster.State) (again time.Time
 		if !slot.Sync.ByItself() || y.tasks.isBusy("send/"+label) { // the engine wakes up when that round ends
 			continue
 		}
-		due, at := y.dueParcels(s, label)
+		due, at := y.dueItems(s, label)
 		later(at)
 		y.dropUnaddressable(s, label, due)
 		if len(due) > 0 {
@@ -253,19 +253,19 @@ func (y *engine) sendDue(ctx context.Context, s *cluster.State) (again time.Time
 	return again
 }
 
-// A parcel is a key to send, or only its later certificates.
-type parcel struct {
+// A sendItem is a key to send, or only its later certificates.
+type sendItem struct {
 	key   string // fingerprint
 	certs bool
 }
 
 // dropUnaddressable removes from due the nodes that cannot receive a package now, so that they do not block others. That includes nodes
 // that would refuse it for clock skew, which every console reports. They are checked again on each change, and each minute.
-func (y *engine) dropUnaddressable(s *cluster.State, label string, due map[parcel][]string) {
-	problems := map[parcel]string{} // by node
+func (y *engine) dropUnaddressable(s *cluster.State, label string, due map[sendItem][]string) {
+	problems := map[sendItem]string{} // by node
 	for what, nodes := range due {
 		due[what] = slices.DeleteFunc(nodes, func(name string) bool {
-			to := parcel{name, what.certs}
+			to := sendItem{name, what.certs}
 			problem, known := problems[to]
 			if !known {
 				if _, problem = y.trust.receiver(s, label, name, what.certs); y.around.Peers.Seen(name).Clock.Past(syncpkg.MaxSkew) {
@@ -281,11 +281,11 @@ func (y *engine) dropUnaddressable(s *cluster.State, label string, due map[parce
 	}
 }
 
-// dueParcels returns the keys of a slot that this node must send now, with their receivers, and when the next key is due.
-func (y *engine) dueParcels(s *cluster.State, label string) (due map[parcel][]string, again time.Time) {
+// dueItems returns the keys of a slot that this node must send now, with their receivers, and when the next key is due.
+func (y *engine) dueItems(s *cluster.State, label string) (due map[sendItem][]string, again time.Time) {
 	me, now := y.h.Name(), y.h.Now()
 	was, seen := y.tasks.noticed[label], map[cluster.Pair]time.Time{}
-	due = map[parcel][]string{}
+	due = map[sendItem][]string{}
 	if y.tasks.census[label] == nil {
 		y.tasks.census[label] = coverage.NewCensus()
 	}
@@ -326,7 +326,7 @@ func (y *engine) dueParcels(s *cluster.State, label string) (due map[parcel][]st
 			again = retry.Soonest(again, at)
 			continue
 		}
-		what := parcel{w.Key, w.Certs}
+		what := sendItem{w.Key, w.Certs}
 		due[what] = append(due[what], w.Node)
 	}
 	y.tasks.noticed[label] = seen
@@ -334,7 +334,7 @@ func (y *engine) dueParcels(s *cluster.State, label string) (due map[parcel][]st
 }
 
 // sendRound creates the packages that are due: one for each group of receivers that lack the same keys or certificates.
-func (y *engine) sendRound(ctx context.Context, label string, due map[parcel][]string) error {
+func (y *engine) sendRound(ctx context.Context, label string, due map[sendItem][]string) error {
 	type group struct {
 		to    string
 		certs bool

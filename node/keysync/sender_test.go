@@ -20,11 +20,11 @@ func TestSenderWakesAfterReceipt(t *testing.T) {
 		Packages: map[string]cluster.Package{"package": p},
 	}
 	y := &engine{h: nodetest.Host(t), tasks: newScheduler()}
-	if _, again := y.dueParcels(s, "demo"); !again.IsZero() {
+	if _, again := y.dueItems(s, "demo"); !again.IsZero() {
 		t.Errorf("before the receipt, the sender looks again at %v", again)
 	}
 	p.Receipts["node2"] = cluster.Receipt{Time: time.Now()}
-	if _, again := y.dueParcels(s, "demo"); again.IsZero() || time.Until(again) > minBackoff {
+	if _, again := y.dueItems(s, "demo"); again.IsZero() || time.Until(again) > minBackoff {
 		t.Errorf("after the receipt, the sender looks again at %v", again)
 	}
 }

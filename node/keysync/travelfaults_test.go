@@ -170,7 +170,7 @@ func TestTurns(t *testing.T) {
 	holds(s, "node3", 0)
 	at := func(d time.Duration) (int, time.Duration) {
 		now = syncNow.Add(d)
-		due, again := y.dueParcels(s, "CA")
+		due, again := y.dueItems(s, "CA")
 		if again.IsZero() {
 			return len(due), 0
 		}

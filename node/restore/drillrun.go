@@ -137,7 +137,7 @@ func unavailable(err error) error {
 
 // unsupported reports whether an HSM lacks something that a key needs.
 func unsupported(err error) bool {
-	return errors.Is(err, hsm.Unsupported) || errors.Is(err, rewrap.ErrNoRelay) || errors.Is(err, rewrap.ErrNoInlet)
+	return errors.Is(err, hsm.Unsupported) || errors.Is(err, rewrap.ErrNoRelay) || errors.Is(err, rewrap.ErrCannotUnwrap)
 }
 
 // passing reports whether an error is about the present condition of a slot or its HSM, and says nothing about a key.
@@ -194,18 +194,18 @@ func (t *trial) attempt(ctx context.Context, keys []syncpkg.Key) {
 	keys = t.checkDomainKey(ctx, opening, keys)
 	rs, b, slot := t.run.rs, t.run.backup, t.pkg.Head.Header.Slot
 	at := addressOf(t.pkg, b.lock)
-	open := func(p *rewrap.Parcel) (keyTester, error) { return opening.HandOn(ctx, at.Envelope(*p, hsm.Ref{})) }
+	open := func(p *rewrap.Bundle) (keyTester, error) { return opening.HandOn(ctx, at.Envelope(*p, hsm.Ref{})) }
 	if t.inSlot {
-		inlet, err := rs.inlet(ctx, slot)
+		transport, err := rs.transportKey(ctx, slot)
 		if err != nil {
 			t.fail(err, keys...)
 			return
 		}
-		open = func(p *rewrap.Parcel) (_ keyTester, err error) {
+		open = func(p *rewrap.Bundle) (_ keyTester, err error) {
 			if p.Keys, err = rs.convertKeys(ctx, opening, b, slot, p.Keys); err != nil {
 				return nil, err
 			}
-			return inlet.Open(ctx, opening, at, *p)
+			return transport.Open(ctx, opening, at, *p)
 		}
 	}
 	wanted := map[string]bool{}

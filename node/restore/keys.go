@@ -86,7 +86,7 @@ type openBackup struct {
 // A part is a package that is not sealed yet. Only the slot's token can unwrap its keys.
 type part struct {
 	header  syncpkg.Header
-	parcels []rewrap.Parcel
+	bundles []rewrap.Bundle
 	level   int // security level of the token that the keys were on
 }
 
@@ -321,7 +321,7 @@ func (rs *Restores) restoreAct(actor cluster.Actor, from Opened, slot string, pr
 
 // packRestored seals, stores and records the package for a slot.
 func (rs *Restores) packRestored(ctx context.Context, actor cluster.Actor, from Opened, part part, wanted map[slotKey]Key) (digest string, err error) {
-	h, content := part.header, rewrap.Join(rs.h.Name(), part.parcels)
+	h, content := part.header, rewrap.Join(rs.h.Name(), part.bundles)
 	b := &cluster.FromBackup{ID: from.Backup, Node: from.Node, Made: from.Created, Level: part.level}
 	var prints []string
 	for _, k := range content.Keys {

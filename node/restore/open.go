@@ -347,19 +347,19 @@ func (rs *Restores) rewrapPackage(ctx context.Context, opening *hsm.Opening, b b
 	h, me := p.Head.Header, rs.h.Name()
 	next := syncpkg.Header{ID: syncpkg.NewID(), Cluster: rs.h.State().Cluster.ID, Source: me, Slot: h.Slot}
 	if underWrappingKey(p) {
-		return part{header: next, parcels: []rewrap.Parcel{{Keys: p.Content.Keys}}, level: b.levels[h.Slot]}, nil
+		return part{header: next, bundles: []rewrap.Bundle{{Keys: p.Content.Keys}}, level: b.levels[h.Slot]}, nil
 	}
-	inlet, err := rs.inlet(ctx, h.Slot)
+	transport, err := rs.transportKey(ctx, h.Slot)
 	if err != nil {
 		return part{}, err
 	}
-	to := rewrap.Address{Header: next, Receiver: me, Transport: inlet.Public}
+	to := rewrap.Address{Header: next, Receiver: me, Transport: transport.Public}
 	content := p.Content
 	if content.Keys, err = rs.convertKeys(ctx, opening, b, h.Slot, content.Keys); err != nil {
 		return part{}, err
 	}
-	parcels, err := rewrap.HandOn(ctx, opening, addressOf(p, b.lock), to, rewrap.Split(content, backups.Receiver)...)
-	return part{header: next, parcels: parcels, level: b.levels[h.Slot]}, explainNoRelay(err)
+	bundles, err := rewrap.PackageKeys(ctx, opening, addressOf(p, b.lock), to, rewrap.Split(content, backups.Receiver)...)
+	return part{header: next, bundles: bundles, level: b.levels[h.Slot]}, explainNoRelay(err)
 }
 
 // checkRewrap returns an error if keys cannot be rewrapped from the backup key to the token of a slot.
@@ -367,11 +367,11 @@ func (rs *Restores) checkRewrap(ctx context.Context, b backupKeys, slot string) 
 	if k, needed := b.under[slot]; needed {
 		return rs.checkWrappingKey(ctx, slot, k)
 	}
-	inlet, err := rs.inlet(ctx, slot)
+	transport, err := rs.transportKey(ctx, slot)
 	if err != nil {
 		return err
 	}
-	return explainNoRelay(rewrap.CheckRelay(ctx, rs.around.Admin, inlet.Public))
+	return explainNoRelay(rewrap.CheckRelay(ctx, rs.around.Admin, transport.Public))
 }
 
 // explainNoRelay adds advice to rewrap.ErrNoRelay.
@@ -387,12 +387,12 @@ func addressOf(p *syncpkg.Package, lock hsm.Lock) rewrap.Address {
 	return rewrap.Address{Header: p.Head.Header, Receiver: backups.Receiver, Transport: lock.Public}
 }
 
-// inlet returns the transport key by which the token of a slot takes keys from backups.
-func (rs *Restores) inlet(ctx context.Context, slot string) (rewrap.Inlet, error) {
+// transportKey returns the transport key by which the token of a slot takes keys from backups.
+func (rs *Restores) transportKey(ctx context.Context, slot string) (rewrap.TransportKey, error) {
 	token, err := rs.around.Slots.Token(slot)
 	if err != nil {
-		return rewrap.Inlet{}, err
+		return rewrap.TransportKey{}, err
 	}
 	me := rs.h.Name()
-	return rewrap.InletOf(ctx, token, me, coverage.Schemes(rs.h.State().Slots[slot].Seats[me].Opens), hsm.Scheme)
+	return rewrap.EnsureTransportKey(ctx, token, me, coverage.Schemes(rs.h.State().Slots[slot].Seats[me].Opens), hsm.Scheme)
 }

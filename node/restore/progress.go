@@ -84,8 +84,8 @@ func (rs *Restores) importParts(ctx context.Context, open openBackup, wanted map
 	last := map[string]*acts.Job{} // by slot
 	for _, part := range open.parts {
 		slot := part.header.Slot
-		part.parcels = rewrap.Select(part.parcels, func(k syncpkg.Key) bool { _, is := wanted[slotKey{slot, k.Fingerprint()}]; return is })
-		if len(part.parcels) == 0 {
+		part.bundles = rewrap.Select(part.bundles, func(k syncpkg.Key) bool { _, is := wanted[slotKey{slot, k.Fingerprint()}]; return is })
+		if len(part.bundles) == 0 {
 			continue
 		}
 		if before := last[slot]; before != nil { // a large slot has several parts, and takes one import at a time
@@ -105,7 +105,7 @@ func (rs *Restores) importParts(ctx context.Context, open openBackup, wanted map
 // advance takes one part as far as it can go now.
 func (rs *Restores) advance(ctx context.Context, open openBackup, part part, wanted map[slotKey]Key) (s step, err error) {
 	var keys []string
-	for _, p := range part.parcels {
+	for _, p := range part.bundles {
 		for _, k := range p.Keys {
 			keys = append(keys, k.Fingerprint())
 		}

@@ -174,7 +174,7 @@ func (d *device) copy(to *device, scheme string, k key) error {
 	}
 	defer exp.Close()
 	address := rewrap.Address{Transport: transports[i].Public}
-	parcel, err := address.Wrap(ctx, exp)
+	bundle, err := address.Wrap(ctx, exp)
 	if err != nil {
 		return fmt.Errorf("addressing: %w", err)
 	}
@@ -182,7 +182,7 @@ func (d *device) copy(to *device, scheme string, k key) error {
 	if err != nil {
 		return fmt.Errorf("wrapping: %w", err)
 	}
-	envelope := address.Envelope(parcel, transports[i].Ref)
+	envelope := address.Envelope(bundle, transports[i].Ref)
 	envelope.Scheme = scheme
 	imp, err := to.Import(ctx, envelope)
 	if err != nil {
@@ -235,23 +235,23 @@ func (j *job) restoreAll(keys []key) (restored int) {
 	check(cmp.Or(opening.TakeWith(ctx, 0, holder.Bytes()), opening.Open(ctx)))
 	address := rewrap.Address{Transport: lock.Public}
 	for i, err := range d.receive("restore", keys, func(k key) error {
-		parcels, err := j.backUp(k, address)
+		bundles, err := j.backUp(k, address)
 		if err != nil {
 			return fmt.Errorf("backing up: %w", err)
 		}
 		if err := d.destroy(k); err != nil {
 			return err
 		}
-		inlet, err := rewrap.InletOf(ctx, d.Token, "node", hsm.SchemesOf(j.tested, hsm.OnlyReceive), hsm.Scheme)
+		transport, err := rewrap.EnsureTransportKey(ctx, d.Token, "node", hsm.SchemesOf(j.tested, hsm.OnlyReceive), hsm.Scheme)
 		if err != nil {
 			return err
 		}
-		imp, err := inlet.Open(ctx, opening, address, parcels[0])
+		imp, err := transport.Open(ctx, opening, address, bundles[0])
 		if err != nil {
 			return err
 		}
 		defer imp.Close()
-		return d.unwrap(parcels[0].Keys[0], nil, imp.Unwrap)
+		return d.unwrap(bundles[0].Keys[0], nil, imp.Unwrap)
 	}) {
 		if j.compare("restore", keys[i].KeySpec, true, err); err == nil {
 			restored++
@@ -261,7 +261,7 @@ func (j *job) restoreAll(keys []key) (restored int) {
 }
 
 // backUp makes the calls of node/backups.
-func (j *job) backUp(k key, to rewrap.Address) ([]rewrap.Parcel, error) {
+func (j *job) backUp(k key, to rewrap.Address) ([]rewrap.Bundle, error) {
 	admin := func() (*hsm.Token, error) { return j.peer.Token, nil }
 	exp, err := rewrap.Source{Token: j.device.Token, Node: "node", Schemes: hsm.SchemesOf(j.tested, hsm.OnlySend), Admin: admin}.Export(j.t.Context(), to)
 	if err != nil {
@@ -275,5 +275,5 @@ func (j *job) backUp(k key, to rewrap.Address) ([]rewrap.Parcel, error) {
 	if err != nil {
 		return nil, err
 	}
-	return exp.Parcels(j.t.Context(), []syncpkg.Key{packaged})
+	return exp.Bundles(j.t.Context(), []syncpkg.Key{packaged})
 }

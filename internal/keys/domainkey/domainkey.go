@@ -42,7 +42,7 @@ func Wrap(ctx context.Context, key *hsm.Export, to rewrap.Address) ([]byte, erro
 // Envelope returns what opens a result of Wrap.
 func Envelope(at rewrap.Address, wrapped []byte) hsm.Envelope {
 	n := min(len(wrapped), pointSize)
-	return at.Envelope(rewrap.Parcel{Ephemeral: wrapped[:n], PackageKey: wrapped[n:]}, hsm.Ref{})
+	return at.Envelope(rewrap.Bundle{Ephemeral: wrapped[:n], PackageKey: wrapped[n:]}, hsm.Ref{})
 }
 
 // Pass wraps a result of Wrap for another transport key.

@@ -127,9 +127,9 @@ func (v *vault) save(ctx context.Context, s *side, keys []testKey) (err error) {
 	if err := unwrap(ctx, exp.Try, nil, packaged); err != nil {
 		return s.failed(receiving, err)
 	}
-	parcels, err := exp.Parcels(ctx, packaged)
+	bundles, err := exp.Bundles(ctx, packaged)
 	if err == nil {
-		v.content[keys[0].Kind()] = rewrap.Join(nodeName, parcels)
+		v.content[keys[0].Kind()] = rewrap.Join(nodeName, bundles)
 	}
 	return v.admin.failed(locking, err)
 }
@@ -144,16 +144,16 @@ func (v *vault) restore(ctx context.Context, s *side, keys []testKey) error {
 	if err != nil {
 		return err
 	}
-	inlet, err := rewrap.InletOf(ctx, s.Token, nodeName, schemes, hsm.Scheme)
+	transport, err := rewrap.EnsureTransportKey(ctx, s.Token, nodeName, schemes, hsm.Scheme)
 	if err != nil {
 		return s.failed(receiving, err)
 	}
-	to := address(inlet.Public)
-	parcels, err := v.open(ctx, to, content)
+	to := address(transport.Public)
+	bundles, err := v.open(ctx, to, content)
 	if err != nil {
 		return v.admin.failed(locking, err)
 	}
-	if err := s.receiveDestroyed(ctx, to, rewrap.Join(nodeName, parcels)); err != nil {
+	if err := s.receiveDestroyed(ctx, to, rewrap.Join(nodeName, bundles)); err != nil {
 		return err
 	}
 	_, _, err = s.find(ctx, keys)
@@ -161,7 +161,7 @@ func (v *vault) restore(ctx context.Context, s *side, keys []testKey) error {
 }
 
 // open opens the backup key with the recovery code, and wraps the package keys for a token.
-func (v *vault) open(ctx context.Context, to rewrap.Address, content syncpkg.Content) ([]rewrap.Parcel, error) {
+func (v *vault) open(ctx context.Context, to rewrap.Address, content syncpkg.Content) ([]rewrap.Bundle, error) {
 	share, err := v.code.Share()
 	if err != nil {
 		return nil, err
@@ -177,5 +177,5 @@ func (v *vault) open(ctx context.Context, to rewrap.Address, content syncpkg.Con
 	if err != nil {
 		return nil, err
 	}
-	return rewrap.HandOn(ctx, opening, v.at, to, rewrap.Split(content, nodeName)...)
+	return rewrap.PackageKeys(ctx, opening, v.at, to, rewrap.Split(content, nodeName)...)
 }

@@ -99,11 +99,11 @@ func copyKeys(ctx context.Context, from, to *side, keys []testKey) (scheme strin
 	if err := to.prepare(ctx); err != nil { // without this key, a node publishes none
 		return "", err
 	}
-	inlet, err := rewrap.InletOf(ctx, to.Token, nodeName, []string{scheme}, scheme)
+	transport, err := rewrap.EnsureTransportKey(ctx, to.Token, nodeName, []string{scheme}, scheme)
 	if err != nil {
 		return "", to.failed(receiving, err)
 	}
-	at := address(inlet.Public)
+	at := address(transport.Public)
 	content, err := from.send(ctx, scheme, at, keys)
 	if err == nil && from == to {
 		err = from.destroy(ctx, keys)

@@ -1,3 +1,6 @@
+// The sending side: this file wraps the keys of a token for a receiver. If the token lacks the receiver's scheme, it wraps for a
+// relay in the admin token instead, which passes the package key on: see relay.go.
+
 package rewrap
 
 import (
@@ -14,8 +17,8 @@ import (
 type Source struct {
 	Token   *hsm.Token
 	Node    string
-	Schemes []string                   // by which it wraps keys; nil: not known yet
-	Admin   func() (*hsm.Token, error) // for a relay
+	Schemes []string                   // by which it wraps keys; nil if they are not known yet
+	Admin   func() (*hsm.Token, error) // returns the admin token, if a relay is needed
 	Under   hsm.WrappingKey            // if it is set, the token wraps by hsm.SchemeOwner, and for no address
 }
 
@@ -24,15 +27,17 @@ var ErrNoScheme = errors.New("its HSM does not wrap keys")
 
 // An Export wraps keys for an address.
 type Export struct {
-	source Source
-	exp    *hsm.Export
-	to     Address
-	relay  *hsm.Relay // nil where the token has the scheme of the address
-	first  Address    // for which the token wraps: the relay, or else to
+	source   Source
+	exp      *hsm.Export
+	to       Address
+	relay    *hsm.Relay // nil where the token has the scheme of the address
+	firstHop Address    // the address for which the token wraps: that of the relay, or else to
 
-	shared Parcel            // without keys
-	heads  map[string][]byte // with hsm.SchemeWhole instead: the package key of each blob
-	inlet  Inlet             // of the token, once keys with heads were tried
+	shared Bundle // the package key that all keys share, without those keys
+
+	// With hsm.SchemeWhole (CKM_RSA_AES_KEY_WRAP), the token makes a package key for each key instead.
+	packageKeys map[string][]byte // by the wrapped key
+	transport   TransportKey      // of the token, once Try has needed it
 }
 
 // Export begins an export, without a relay if the token has the scheme of the address. Close the result.
@@ -45,8 +50,8 @@ func (s Source) Export(ctx context.Context, to Address) (*Export, error) {
 		return nil, ErrNoScheme
 	}
 	var failed error
-	for _, scheme := range candidates(s.Schemes, SchemeOf(to.Transport)) {
-		e := &Export{source: s, to: to, first: to}
+	for _, scheme := range schemesToTry(s.Schemes, SchemeOf(to.Transport)) {
+		e := &Export{source: s, to: to, firstHop: to}
 		err := e.begin(ctx, scheme)
 		if err == nil {
 			return e, nil
@@ -60,8 +65,8 @@ func (s Source) Export(ctx context.Context, to Address) (*Export, error) {
 	return nil, cmp.Or(failed, ErrNoScheme)
 }
 
-// candidates returns the schemes to try. That is one for a tested token, so that a transient fault cannot change the scheme.
-func candidates(schemes []string, preferred string) []string {
+// schemesToTry returns the schemes to try. That is one for a tested token, so that a transient fault cannot change the scheme.
+func schemesToTry(schemes []string, preferred string) []string {
 	switch {
 	case schemes == nil:
 		return append([]string{preferred}, slices.DeleteFunc(hsm.Schemes(), func(s string) bool { return s == preferred })...)
@@ -76,15 +81,15 @@ func (e *Export) begin(ctx context.Context, scheme string) (err error) {
 		return err
 	}
 	if scheme == hsm.SchemeWhole {
-		e.heads = map[string][]byte{}
+		e.packageKeys = map[string][]byte{}
 	}
 	if scheme != SchemeOf(e.to.Transport) {
 		if e.relay, err = Relay(ctx, e.source.Admin, hsm.TransportScheme(scheme)); err != nil {
 			return err
 		}
-		e.first = e.to.Via(e.relay.Public)
+		e.firstHop = e.to.Via(e.relay.Public)
 	}
-	e.shared, err = e.first.Wrap(ctx, e.exp)
+	e.shared, err = e.firstHop.Wrap(ctx, e.exp)
 	return err
 }
 
@@ -98,30 +103,30 @@ func (e *Export) Close() {
 	}
 }
 
-// Wrap is hsm.Export.Wrap.
+// Wrap wraps keys as hsm.Export.Wrap does. Pass them to Bundles afterwards.
 func (e *Export) Wrap(ctx context.Context, keys []hsm.Ref) ([]hsm.Wrapped, error) {
 	wrapped, err := e.exp.Wrap(ctx, keys)
 	for _, w := range wrapped {
-		if e.heads != nil {
-			e.heads[string(w.Blob)] = w.Head
+		if e.packageKeys != nil {
+			e.packageKeys[string(w.Blob)] = w.Head
 		}
 	}
 	return wrapped, err
 }
 
-// Try is hsm.Export.Try: the keys are opened in their own token, never in that of the relay. A token that has forgotten their
-// package keys gets them back from the relay.
+// Try tests that wrapped keys can be unwrapped and used, as hsm.Export.Try does. That happens in their own token, never in that of
+// the relay. A token that has forgotten their package keys gets them back from the relay.
 func (e *Export) Try(ctx context.Context, challenge []byte, keys []hsm.Incoming) (tried []hsm.Arrived, err error) {
-	if e.heads == nil {
+	if e.packageKeys == nil {
 		return e.exp.Try(ctx, challenge, keys)
 	}
-	if e.inlet.Public == nil {
-		if e.inlet, err = InletOf(ctx, e.source.Token, e.source.Node, nil, hsm.SchemeRSA); err != nil {
+	if e.transport.Public == nil {
+		if e.transport, err = EnsureTransportKey(ctx, e.source.Token, e.source.Node, nil, hsm.SchemeRSA); err != nil {
 			return nil, err
 		}
 	}
 	for i, k := range keys {
-		imp, err := e.inlet.Open(ctx, e.relay, e.first, Parcel{PackageKey: e.heads[string(k.Blob)]})
+		imp, err := e.transport.Open(ctx, e.relay, e.firstHop, Bundle{PackageKey: e.packageKeys[string(k.Blob)]})
 		if err != nil {
 			return nil, err
 		}
@@ -135,18 +140,18 @@ func (e *Export) Try(ctx context.Context, challenge []byte, keys []hsm.Incoming)
 	return tried, nil
 }
 
-// Parcels addresses keys whose blobs Wrap has returned.
-func (e *Export) Parcels(ctx context.Context, keys []syncpkg.Key) ([]Parcel, error) {
-	parcels := []Parcel{e.shared}
-	parcels[0].Keys = keys
-	if e.heads != nil {
-		parcels = make([]Parcel, len(keys))
+// Bundles returns keys that Wrap has wrapped, together with their package keys, which are wrapped for the receiver.
+func (e *Export) Bundles(ctx context.Context, keys []syncpkg.Key) ([]Bundle, error) {
+	bundles := []Bundle{e.shared}
+	bundles[0].Keys = keys
+	if e.packageKeys != nil {
+		bundles = make([]Bundle, len(keys))
 		for i, k := range keys {
-			parcels[i] = Parcel{PackageKey: e.heads[string(k.Wrapped)], Keys: keys[i : i+1]}
+			bundles[i] = Bundle{PackageKey: e.packageKeys[string(k.Wrapped)], Keys: keys[i : i+1]}
 		}
 	}
 	if e.relay == nil {
-		return parcels, nil
+		return bundles, nil
 	}
-	return HandOn(ctx, e.relay, e.first, e.to, parcels...)
+	return PackageKeys(ctx, e.relay, e.firstHop, e.to, bundles...)
 }

@@ -19,16 +19,16 @@ func TestMain(m *testing.M) { hsmtest.Main(m) }
 // TestJoin: under each scheme, the keys that are selected keep their package keys.
 func TestJoin(t *testing.T) {
 	keys := []syncpkg.Key{{Label: "a"}, {Label: "b"}, {Label: "c"}}
-	parcels := func(ephemeral, packageKey, each int) (list []Parcel) {
+	bundles := func(ephemeral, packageKey, each int) (list []Bundle) {
 		for some := range slices.Chunk(keys, each) {
 			mark := []byte(some[0].Label)
-			list = append(list, Parcel{Ephemeral: bytes.Repeat(mark, ephemeral), PackageKey: bytes.Repeat(mark, packageKey), Keys: some})
+			list = append(list, Bundle{Ephemeral: bytes.Repeat(mark, ephemeral), PackageKey: bytes.Repeat(mark, packageKey), Keys: some})
 		}
 		return list
 	}
-	for scheme, all := range map[string][]Parcel{
-		syncpkg.SchemeECDHP521: parcels(pointSize, 40, 3), syncpkg.SchemeECDHPerKey: parcels(pointSize, 40, 1),
-		syncpkg.SchemeRSA: parcels(0, 384, 3), syncpkg.SchemeWhole: parcels(0, 384, 1),
+	for scheme, all := range map[string][]Bundle{
+		syncpkg.SchemeECDHP521: bundles(pointSize, 40, 3), syncpkg.SchemeECDHPerKey: bundles(pointSize, 40, 1),
+		syncpkg.SchemeRSA: bundles(0, 384, 3), syncpkg.SchemeWhole: bundles(0, 384, 1),
 	} {
 		c := Join("node1", Select(all, func(k syncpkg.Key) bool { return k.Label != "b" }))
 		if c.Scheme != scheme || !reflect.DeepEqual(c.Keys, []syncpkg.Key{keys[0], keys[2]}) {
@@ -37,7 +37,7 @@ func TestJoin(t *testing.T) {
 		split := Split(c, "node1")
 		got, want := split[len(split)-1], all[len(all)-1]
 		if !bytes.Equal(got.Ephemeral, want.Ephemeral) || !bytes.Equal(got.PackageKey, want.PackageKey) || got.Keys[len(got.Keys)-1].Label != "c" {
-			t.Errorf("%s: the last parcel is %+v", scheme, got)
+			t.Errorf("%s: the last bundle is %+v", scheme, got)
 		}
 	}
 }
@@ -68,15 +68,15 @@ func TestAdminWithoutOAEP(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer exp.Close()
-	if _, err := exp.Parcels(t.Context(), nil); !errors.Is(err, ErrNoRelay) {
+	if _, err := exp.Bundles(t.Context(), nil); !errors.Is(err, ErrNoRelay) {
 		t.Errorf("passed on: %v", err)
 	}
-	inlet := exp.relay.Public // any RSA key
-	if err := CheckRelay(t.Context(), source.Admin, inlet); !errors.Is(err, ErrNoRelay) {
+	transport := exp.relay.Public // any RSA key
+	if err := CheckRelay(t.Context(), source.Admin, transport); !errors.Is(err, ErrNoRelay) {
 		t.Errorf("before a restore: %v", err)
 	}
 	able := startToken(t, "calls 210B 210A\noaep\n")
-	if err := tryRelay(t.Context(), func() (*hsm.Token, error) { return able, nil }, inlet); err != nil {
+	if err := tryRelay(t.Context(), func() (*hsm.Token, error) { return able, nil }, transport); err != nil {
 		t.Errorf("an admin token with RSA-OAEP: %v", err)
 	}
 	source.Schemes = []string{}

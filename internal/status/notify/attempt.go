@@ -20,7 +20,7 @@ type attempt struct {
 	recipient string
 	senders   []string
 	notices   []cluster.Notice
-	letters   []Letter // one for each notice
+	messages  []OutgoingMessage // one for each notice
 }
 
 // plan returns the attempts that are due according to the ledger.
@@ -42,7 +42,7 @@ func (b *tracker) plan(s NodeState) (list []attempt) {
 		retry.begin(due)
 		a := attempt{recipient: r.Name, senders: senders(r, b.r.node, s.Answering), notices: due}
 		for _, n := range a.notices {
-			a.letters = append(a.letters, b.newLetter(n, s.Cluster))
+			a.messages = append(a.messages, b.newOutgoingMessage(n, s.Cluster))
 		}
 		if b.busy[r.Name] = true; repeat {
 			b.repeated[r.Name] = at
@@ -66,8 +66,9 @@ func senders(r cluster.NoticeRecipient, self string, answering []string) []strin
 	return slices.Concat(nodes, nodes)[max(r.Failures, 0)*maxSenders%len(nodes):][:maxSenders]
 }
 
-// newLetter builds the message for a notice, with the text from the last check or, if that did not find it, the text for its kind.
-func (b *tracker) newLetter(n cluster.Notice, clusterName string) Letter {
+// newOutgoingMessage builds the message for a notice, with the text from the last check or, if that did not find it, the text
+// for its kind.
+func (b *tracker) newOutgoingMessage(n cluster.Notice, clusterName string) OutgoingMessage {
 	f, found := b.found[n.ID]
 	if !found || !n.Ended.IsZero() {
 		f = Problem{Wording: b.r.host.Describe(n)}
@@ -75,27 +76,27 @@ func (b *tracker) newLetter(n cluster.Notice, clusterName string) Letter {
 	if n.Removed != "" {
 		f.Wording.Text += fmt.Sprintf(" This is no longer watched, because %s is no longer a member of the cluster.", n.Removed)
 	}
-	return Letter{Labeled: f.Labeled, Message: Message{ID: n.ID, Kind: n.Kind, Severity: n.Severity, Cluster: clusterName, Node: n.Node, Subject: n.Subject,
-		Text: f.Wording.Text, Remedy: f.Wording.Remedy, URL: f.Wording.URL, Began: n.Began, Ended: n.Ended}}
+	return OutgoingMessage{Labeled: f.Labeled, Message: Message{ID: n.ID, Kind: n.Kind, Severity: n.Severity, Cluster: clusterName, Node: n.Node,
+		Subject: n.Subject, Text: f.Wording.Text, Remedy: f.Wording.Remedy, URL: f.Wording.URL, Began: n.Began, Ended: n.Ended}}
 }
 
 // run sends the messages in batches. When a node fails, the next one continues, unless the recipient has asked for a pause.
 func (a attempt) run(ctx context.Context, r *Reporter) result {
 	res, done := result{recipient: a.recipient}, 0
-	for senders := a.senders; len(senders) > 0 && done < len(a.letters) && res.pause == 0; {
-		node, letters := senders[0], a.letters[done:min(done+maxBatch, len(a.letters))]
-		accepted := len(letters)
-		if err := r.deliver(ctx, node, Batch{a.recipient, letters}); err != nil {
+	for senders := a.senders; len(senders) > 0 && done < len(a.messages) && res.pause == 0; {
+		node, messages := senders[0], a.messages[done:min(done+maxBatch, len(a.messages))]
+		accepted := len(messages)
+		if err := r.deliver(ctx, node, Batch{a.recipient, messages}); err != nil {
 			r.log.Debug(`a node has not delivered a notification: "keyferry notifications" shows the cause`, "recipient", a.recipient, "node", node)
 			stop, _ := errors.AsType[Interrupted](err) // its numbers can come from another node
-			accepted, senders = min(stop.Accepted, len(letters)-1), senders[1:]
+			accepted, senders = min(stop.Accepted, len(messages)-1), senders[1:]
 			res.pause, res.pausedNode = min(max(stop.Pause, 0), MaxPause), node
 		}
 		if accepted > 0 {
 			res.by, done = node, done+accepted
 		}
 	}
-	res.accepted, res.failed, res.at = a.notices[:done], done < len(a.letters), now()
+	res.accepted, res.failed, res.at = a.notices[:done], done < len(a.messages), now()
 	return res
 }
 

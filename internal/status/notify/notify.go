@@ -146,7 +146,7 @@ type Query struct {
 	Open []cluster.Notice `json:"open,omitempty"` // the notices of which the node is the witness
 }
 
-// A Report answers a Question.
+// A Report answers a Query.
 type Report struct {
 	Observation
 	Outlets []Outlet `json:"outlets"`
@@ -181,12 +181,12 @@ type Outlet struct {
 
 // A Batch holds messages for one recipient.
 type Batch struct {
-	Recipient string   `json:"recipient"`
-	Letters   []Letter `json:"letters"`
+	Recipient string            `json:"recipient"`
+	Messages  []OutgoingMessage `json:"letters"` // released nodes use this name
 }
 
-// A Letter holds a message without key labels. The sending node uses Labeled instead if its own configuration allows that.
-type Letter struct {
+// An OutgoingMessage holds a message without key labels. The sending node uses Labeled instead if its own configuration allows that.
+type OutgoingMessage struct {
 	Message Message `json:"message"`
 	Labeled Wording `json:"labeled,omitzero"`
 }

@@ -184,7 +184,7 @@ func (r *Reporter) Test(ctx context.Context, recipients []RecipientView, by clus
 		}
 		res.Node = to.Outlets[max(0, slices.IndexFunc(to.Outlets, func(o Outlet) bool { return o.Node == r.node }))].Node
 		tests.Go(func() {
-			err := r.deliver(ctx, res.Node, Batch{to.Name, []Letter{{Message: m}}})
+			err := r.deliver(ctx, res.Node, Batch{to.Name, []OutgoingMessage{{Message: m}}})
 			if res.Delivered = err == nil; err != nil {
 				res.Error = err.Error()
 			}

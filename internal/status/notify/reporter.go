@@ -175,7 +175,7 @@ func (r *Reporter) Send(ctx context.Context, p Batch) error {
 		return fmt.Errorf("node %s has no recipient %q", r.node, p.Recipient)
 	}
 	var messages []Message
-	for _, l := range p.Letters {
+	for _, l := range p.Messages {
 		m := l.Message
 		if m.Sender = r.node; recipients[i].KeyLabels && l.Labeled.Text != "" {
 			m.Text, m.Remedy = l.Labeled.Text, l.Labeled.Remedy

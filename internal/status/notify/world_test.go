@@ -356,10 +356,10 @@ func (p *process) Ask(_ context.Context, name string, q Query) (Report, error) {
 	return r.Answer(q), nil
 }
 
-func (p *process) Deliver(ctx context.Context, name string, parcel Batch) error {
+func (p *process) Deliver(ctx context.Context, name string, batch Batch) error {
 	r, err := p.peer(name)
 	if err == nil {
-		err = r.Send(ctx, parcel)
+		err = r.Send(ctx, batch)
 	}
 	_, lost := p.peer(name)
 	return errors.Join(err, lost)

@@ -42,7 +42,7 @@ type session struct {
 }
 
 // transmit sends one mail, and returns the addresses for which the server has accepted it.
-func (m *mailer) transmit(ctx context.Context, to []string, letter *gomail.Msg) ([]string, error) {
+func (m *mailer) transmit(ctx context.Context, to []string, message *gomail.Msg) ([]string, error) {
 	secrets, err := m.secrets()
 	if err != nil {
 		return nil, err
@@ -61,7 +61,7 @@ func (m *mailer) transmit(ctx context.Context, to []string, letter *gomail.Msg) 
 	if err := s.logIn(); err != nil {
 		return nil, fmt.Errorf("%s: %w", m.SMTP, err)
 	}
-	reached, err := s.submit(to, letter)
+	reached, err := s.submit(to, message)
 	if err != nil {
 		err = fmt.Errorf("%s: %w", m.SMTP, err)
 	}
@@ -211,7 +211,7 @@ type addressesRefused struct {
 
 func (e addressesRefused) Error() string { return e.reasons }
 
-func (s *session) submit(to []string, letter *gomail.Msg) ([]string, error) {
+func (s *session) submit(to []string, message *gomail.Msg) ([]string, error) {
 	if err := s.client.Mail(envelope(s.from.Address)); err != nil {
 		return nil, s.failed("the sender "+s.from.Address, err)
 	}
@@ -228,7 +228,7 @@ func (s *session) submit(to []string, letter *gomail.Msg) ([]string, error) {
 		}
 	}
 	if reached != nil {
-		if err := s.data(letter); err != nil {
+		if err := s.data(message); err != nil {
 			return nil, s.failed("the mail", err)
 		}
 	}
@@ -238,12 +238,12 @@ func (s *session) submit(to []string, letter *gomail.Msg) ([]string, error) {
 	return reached, nil
 }
 
-func (s *session) data(letter *gomail.Msg) error {
+func (s *session) data(message *gomail.Msg) error {
 	w, err := s.client.Data()
 	if err != nil {
 		return err
 	}
-	if _, err := letter.WriteTo(w); err != nil {
+	if _, err := message.WriteTo(w); err != nil {
 		return err
 	}
 	return w.Close()

@@ -1,3 +1,6 @@
+// This file wraps package keys again, for another receiver or by another scheme. That happens in the admin token. A relay is a
+// temporary key pair there: a token wraps for the relay by a scheme that it has, and the relay passes the package key on.
+
 package rewrap
 
 import (
@@ -12,7 +15,8 @@ import (
 // ErrNoRelay means that the admin token refuses to rewrap package keys.
 var ErrNoRelay = errors.New("the node's admin token cannot pass its keys on by RSA-OAEP with SHA-256")
 
-// An Opener has the private key of an address in the admin token: an open backup key, or a relay.
+// An Opener has the private key of an address in the admin token: an open backup key, or a relay. HandOn unwraps a package key with
+// it, and returns an export that can wrap that key again.
 type Opener interface {
 	HandOn(context.Context, hsm.Envelope) (*hsm.Export, error)
 }
@@ -27,22 +31,22 @@ func Relay(ctx context.Context, admin func() (*hsm.Token, error), scheme string)
 	return r, wrapRelayError(scheme, err)
 }
 
-// HandOn wraps the package keys of parcels for another address. The keys stay wrapped as they are.
-func HandOn(ctx context.Context, by Opener, from, to Address, parcels ...Parcel) ([]Parcel, error) {
-	handed := make([]Parcel, len(parcels))
-	for i, p := range parcels {
-		exp, err := by.HandOn(ctx, from.Envelope(p, hsm.Ref{}))
+// PackageKeys rewraps the package keys of bundles from one address to another. The keys under them stay wrapped as they are.
+func PackageKeys(ctx context.Context, by Opener, from, to Address, bundles ...Bundle) ([]Bundle, error) {
+	rewrapped := make([]Bundle, len(bundles))
+	for i, b := range bundles {
+		exp, err := by.HandOn(ctx, from.Envelope(b, hsm.Ref{}))
 		if err != nil {
 			return nil, wrapRelayError(SchemeOf(from.Transport), err)
 		}
-		handed[i], err = to.Wrap(ctx, exp)
+		rewrapped[i], err = to.Wrap(ctx, exp)
 		exp.Close()
 		if err != nil {
 			return nil, wrapRelayError(SchemeOf(to.Transport), err)
 		}
-		handed[i].Keys = p.Keys
+		rewrapped[i].Keys = b.Keys
 	}
-	return handed, nil
+	return rewrapped, nil
 }
 
 // CheckRelay returns ErrNoRelay if the admin token refuses to rewrap package keys from the backup key to a transport key. It tries that
@@ -57,6 +61,7 @@ func CheckRelay(ctx context.Context, admin func() (*hsm.Token, error), transport
 	return nil
 }
 
+// tryRelay rewraps a new package key from ECDH to a transport key.
 func tryRelay(ctx context.Context, admin func() (*hsm.Token, error), transport []byte) error {
 	token, err := admin()
 	if err != nil {
@@ -73,9 +78,9 @@ func tryRelay(ctx context.Context, admin func() (*hsm.Token, error), transport [
 	}
 	defer exp.Close()
 	from := Address{Transport: relay.Public}
-	p, err := from.Wrap(ctx, exp)
+	b, err := from.Wrap(ctx, exp)
 	if err == nil {
-		_, err = HandOn(ctx, relay, from, from.Via(transport), p)
+		_, err = PackageKeys(ctx, relay, from, from.Via(transport), b)
 	}
 	return err
 }
@@ -101,8 +106,8 @@ func InSoftware(admin func() (*hsm.Token, error)) bool {
 	return err == nil && token.Profile().Software
 }
 
-// Disclosure ends the detail of an act in which the admin token has the package keys for keys of a security level. It is empty unless
-// that takes them from an HSM of level 2 or 3 to software.
+// Disclosure returns a remark for the audit entry of an operation in which the admin token gets the package keys for keys of a
+// security level. It is empty unless that takes them from an HSM of level 2 or 3 to software.
 func Disclosure(admin func() (*hsm.Token, error), level int) string {
 	if level <= cluster.LevelSoftware || !InSoftware(admin) {
 		return ""
