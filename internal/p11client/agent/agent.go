@@ -1,5 +1,6 @@
-// Package agent is the service on a PKCS#11 client's machine. It holds the client's credentials, keeps them current, and decides which
-// local programs it serves.
+// This file runs the agent: it listens on its Unix sockets, hands each connection to the current service, and replaces that service
+// when the enrollment changes.
+
 package agent
 
 import (
@@ -44,8 +45,8 @@ type Config struct {
 	Allowed     Allowed
 	Addresses   map[string]string // by the name of a node: tried before the address that it advertises
 	Log         *slog.Logger
-	Token       func(p11client.Slot) Handler
-	Refuse      func(net.Conn) // tells the module that it gets no token
+	Token       func(p11client.Slot) Handler // returns the handler that presents a slot as a token
+	Refuse      func(net.Conn)               // tells the module that it gets no token
 
 	// Ready is called when programs can connect. If it is set, the agent is part of another command: it needs an enrollment to
 	// start, and leaves systemd to that command.
@@ -56,10 +57,10 @@ type Config struct {
 
 type agent struct {
 	Config
-	conns   connCounter
-	crowd   crowd
-	work    sync.WaitGroup
-	refused sync.Map // when the refusal of each user was last logged
+	conns      connCounter
+	evictor    connEvictor
+	background sync.WaitGroup
+	refused    sync.Map // when the refusal of each user was last logged
 
 	mu      sync.Mutex
 	service *service
@@ -70,13 +71,13 @@ type agent struct {
 // A service serves programs with one enrollment, or without any.
 type service struct {
 	*client
-	secret  []byte // nil if not enrolled
-	handler Handler
-	calls   sync.WaitGroup  // the connections that use it
-	open    context.Context // ends when no further call should start
-	life    context.Context // ends when calls in flight must stop
-	retire  context.CancelFunc
-	started sync.WaitGroup // the first announcement of a replica
+	secret    []byte // nil if not enrolled
+	handler   Handler
+	calls     sync.WaitGroup     // the connections that use it
+	acceptCtx context.Context    // ends when no further call should start
+	callCtx   context.Context    // ends when calls in flight must stop
+	retire    context.CancelFunc // ends acceptCtx
+	started   sync.WaitGroup     // the first announcement of a replica
 }
 
 // Run serves until ctx ends, and then finishes the calls in flight. It needs no node to start, and as a service no enrollment.
@@ -111,7 +112,7 @@ func Run(ctx context.Context, config Config) error {
 	}
 	accepting.Wait()
 	a.service.retire()
-	a.work.Wait()
+	a.background.Wait()
 	a.Log.Info("the agent has stopped")
 	return nil
 }
@@ -162,7 +163,7 @@ func (a *agent) reloadLocked() {
 	if a.service != nil {
 		same := bytes.Equal(a.service.secret, e.Secret)
 		if same && e.Replicas {
-			a.service.adopt(e)
+			a.service.useNewCredential(e)
 		}
 		if err != nil || same {
 			return // the enrollment in memory still works
@@ -172,28 +173,29 @@ func (a *agent) reloadLocked() {
 	a.service = a.start(e)
 }
 
+// start starts the service for an enrollment, which may be empty. Once it is retired, it ends after its calls in flight.
 func (a *agent) start(e enrollment) *service {
 	s := &service{client: newClient(a.Config, e), secret: e.Secret}
 	s.handler = a.Token(s.slot)
 	life, end := context.WithCancel(context.Background())
-	s.life = life
-	s.open, s.retire = context.WithCancel(life)
+	s.callCtx = life
+	s.acceptCtx, s.retire = context.WithCancel(life)
 	status := `Not enrolled: run "keyferry-client enroll".`
 	if e.Secret != nil {
 		status = fmt.Sprintf(`Client %s of the cluster %s. For problems, run "keyferry-client status".`, e.Client, e.Cluster)
 		a.Log.Info("the agent is serving", "socket", a.Socket, "client", e.Client, "cluster", e.Cluster, "token", e.Slot)
 		if e.Replicas {
 			s.started.Add(1)
-			s.calls.Go(func() { s.announceLoop(s.open, s.started.Done) }) // like a call, its end needs the nodes
+			s.calls.Go(func() { s.announceLoop(s.acceptCtx, s.started.Done) }) // counts as a call, because its last announcement needs the nodes
 		} else {
-			a.work.Go(func() { s.renewLoop(s.open) })
+			a.background.Go(func() { s.renewLoop(s.acceptCtx) })
 		}
 	} else {
 		a.Log.Info("the agent is waiting for an enrollment", "socket", a.Socket, "dir", a.Dir)
 	}
 	a.notify("STATUS=" + status)
-	a.work.Go(func() {
-		<-s.open.Done()
+	a.background.Go(func() {
+		<-s.acceptCtx.Done()
 		defer time.AfterFunc(drainTimeout, end).Stop()
 		s.calls.Wait()
 		end()
@@ -233,11 +235,11 @@ func (a *agent) accept(ln net.Listener, serve func(context.Context, *service, *n
 			defer s.calls.Done()
 			defer a.conns.release(who.user)
 			defer conn.Close()
-			defer a.crowd.add(who.user, conn)()
+			defer a.evictor.add(who.user, conn)()
 			// Requests that were already sent are still answered. The module's next write fails, so it reconnects.
-			defer context.AfterFunc(s.open, func() { conn.CloseRead() })()
-			defer context.AfterFunc(s.life, func() { conn.Close() })()
-			serve(failover.WithUser(s.life, who.user), s, conn, who)
+			defer context.AfterFunc(s.acceptCtx, func() { conn.CloseRead() })()
+			defer context.AfterFunc(s.callCtx, func() { conn.Close() })()
+			serve(failover.WithUser(s.callCtx, who.user), s, conn, who)
 		}()
 	}
 }

@@ -1,3 +1,5 @@
+// This file decides which local users the agent serves, by the credentials of the socket's peer, and limits their connections.
+
 package agent
 
 import (
@@ -156,7 +158,8 @@ func (c *connCounter) release(user uint32) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.all--
-	if c.byUser[user]--; c.byUser[user] == 0 {
+	c.byUser[user]--
+	if c.byUser[user] == 0 {
 		delete(c.byUser, user)
 	}
 }

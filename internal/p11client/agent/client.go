@@ -1,3 +1,6 @@
+// This file keeps an enrollment up to date: it follows changes of the cluster's nodes and of the client's rights, and renews the
+// certificate.
+
 package agent
 
 import (
@@ -25,11 +28,11 @@ const (
 
 // A client uses one enrollment and keeps it up to date.
 type client struct {
-	dir       store
-	log       *slog.Logger
-	addresses map[string]string // see Config
-	slot      *failover.Slot
-	adopted   chan struct{} // signals that the credential of a replica was replaced
+	dir                store
+	log                *slog.Logger
+	addresses          map[string]string // see Config
+	slot               *failover.Slot
+	credentialReplaced chan struct{} // signals that the credential of a replica was replaced
 
 	mu        sync.Mutex
 	state     enrollment
@@ -39,7 +42,7 @@ type client struct {
 }
 
 func newClient(config Config, e enrollment) *client {
-	c := &client{dir: store(config.Dir), log: config.Log, addresses: config.Addresses, state: e, confirmed: time.Now(), adopted: make(chan struct{}, 1)}
+	c := &client{dir: store(config.Dir), log: config.Log, addresses: config.Addresses, state: e, confirmed: time.Now(), credentialReplaced: make(chan struct{}, 1)}
 	c.mu.Lock() // the callback may run immediately
 	defer c.mu.Unlock()
 	c.slot = failover.New(failover.Config{Secret: e.Secret, Log: c.log, OnWelcome: c.handleWelcome, Dial: config.dial}, c.failoverClient())
@@ -105,7 +108,8 @@ func (c *client) renewLoop(ctx context.Context) {
 		}
 		c.mu.Lock()
 		if err != nil {
-			if wait = renewRetry; c.renewErr == nil {
+			wait = renewRetry
+			if c.renewErr == nil {
 				c.log.Warn("the certificate cannot be renewed yet", "expires", c.state.Certificate.Leaf.NotAfter, "error", err)
 			}
 		}
@@ -131,7 +135,7 @@ func (c *client) renewIfNeeded(ctx context.Context) error {
 		if next, err = newCredential(); err != nil {
 			return err
 		}
-		if err := c.change(func(e *enrollment) { e.Next = next }); err != nil {
+		if err := c.updateEnrollment(func(e *enrollment) { e.Next = next }); err != nil {
 			return err
 		}
 	}
@@ -139,7 +143,7 @@ func (c *client) renewIfNeeded(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := c.change(func(e *enrollment) { e.Certificate, e.Previous, e.Next = next, (*credential)(accepted), nil }); err != nil {
+	if err := c.updateEnrollment(func(e *enrollment) { e.Certificate, e.Previous, e.Next = next, (*credential)(accepted), nil }); err != nil {
 		return err
 	}
 	c.log.Info("the certificate is renewed", "expires", next.Leaf.NotAfter)
@@ -152,8 +156,8 @@ func (c *client) knownOnlyByPrevious(ctx context.Context) bool {
 	return len(current) > 0 && !slices.ContainsFunc(current, func(n failover.NodeState) bool { return !n.Previous })
 }
 
-// change applies f to the enrollment, and stores the result before using it.
-func (c *client) change(f func(*enrollment)) error {
+// updateEnrollment applies f to the enrollment, and stores the result before using it.
+func (c *client) updateEnrollment(f func(*enrollment)) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	e := c.state

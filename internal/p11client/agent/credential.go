@@ -1,3 +1,5 @@
+// Replicas share one enrollment, in a file. This file creates and replaces that, for "keyferry-client credential".
+
 package agent
 
 import (
@@ -22,7 +24,7 @@ type CredentialFile struct {
 	Path    string
 	Address string // of the node, instead of the one in the code
 	PIN     string // for Create; generated if empty
-	End     bool   // go on although a credential ends that copies may use
+	End     bool   // go on even if that ends a credential which running replicas may use
 
 	dial failover.Dialer // for tests
 }
@@ -143,7 +145,7 @@ func (f CredentialFile) write(code p11client.EnrollmentCode, newPIN bool, show f
 	defer unlock()
 	_, err = os.Lstat(dir.path(f.pending()))
 	first := err != nil
-	p, err := prepare(dir, f.pending(), code, newPIN)
+	p, err := preparePending(dir, f.pending(), code, newPIN)
 	if err == nil {
 		err = save(dir, f.pending(), p)
 	}

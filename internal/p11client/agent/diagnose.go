@@ -1,3 +1,5 @@
+// This file runs the checks of "keyferry-client status": the nodes, the keys, the PIN, and a test signature.
+
 package agent
 
 import (
@@ -74,7 +76,8 @@ func (c *client) diagnose(ctx context.Context, r *Report, check Check) {
 	} else if err != nil {
 		r.problem("no_login", "The PIN cannot be checked: %v.", err)
 	}
-	if r.PINAccepted = err == nil; !r.PINAccepted || check.Sign == "" {
+	r.PINAccepted = err == nil
+	if !r.PINAccepted || check.Sign == "" {
 		return
 	}
 	keys = slices.DeleteFunc(keys, func(o p11client.Object) bool {
@@ -88,7 +91,9 @@ func (c *client) diagnose(ctx context.Context, r *Report, check Check) {
 		r.problem("no_such_key", "This client has no key %q. %s", check.Sign, keyVisibilityHint)
 	} else if onlyDecrypts(e.welcome(), keys[0]) {
 		err := cryptoki.TryDecrypting(ctx, c.slot, proof, keys[0])
-		if r.Works, r.Decryption = err == nil, true; err != nil {
+		r.Works = err == nil
+		r.Decryption = true
+		if err != nil {
 			r.problem("no_signature", "The test decryption with %q has failed: %v.", check.Sign, err)
 		}
 	} else if err := testSignature(ctx, c.slot, proof, keys[0]); err != nil {
@@ -219,13 +224,27 @@ func describeNode(n failover.NodeState, hasSlot bool) NodeReport {
 	return r
 }
 
+// canUse reports whether the client has a right that fits the usages of a key.
+func canUse(w p11client.Welcome, k p11client.Object) bool {
+	switch k.Class {
+	case p11client.SecretKey:
+		onlyForData := k.Usage&(p11client.UseWrap|p11client.UseUnwrap|p11client.UseDerive) == 0
+		return onlyForData || (k.Wrapping() && w.May(p11client.RightWrap))
+	case p11client.PrivateKey:
+		signs := k.Usage&p11client.UseSign != 0 && w.May(p11client.RightSign)
+		decrypts := k.Usage&p11client.UseDecrypt != 0 && w.May(p11client.RightDecrypt)
+		derives := k.Usage&p11client.UseDerive != 0 && w.May(p11client.RightDerive)
+		return signs || decrypts || derives
+	}
+	return false
+}
+
+// checkKeys adds the keys to the report, and a finding if the client can use none of them.
 func (r *Report) checkKeys(w p11client.Welcome, keys []p11client.Object) {
 	usable := false
 	for _, k := range keys {
 		r.Keys = append(r.Keys, cmp.Or(k.Label, k.Ref))
-		usable = usable || k.Class == p11client.SecretKey && k.Usage&(p11client.UseWrap|p11client.UseUnwrap|p11client.UseDerive) == 0 ||
-			k.Wrapping() && w.May(p11client.RightWrap) || k.Class == p11client.PrivateKey && k.Usage&p11client.UseDerive != 0 && w.May(p11client.RightDerive) ||
-			k.Class == p11client.PrivateKey && (k.Usage&p11client.UseSign != 0 && w.May(p11client.RightSign) || k.Usage&p11client.UseDecrypt != 0 && w.May(p11client.RightDecrypt))
+		usable = usable || canUse(w, k)
 	}
 	slices.Sort(r.Keys)
 	switch {

@@ -1,3 +1,6 @@
+// This file implements "keyferry-client enroll": it redeems a one-time code at a node, and stores the new credentials. After a crash
+// or a lost reply, that can be repeated with the same code.
+
 package agent
 
 import (
@@ -112,7 +115,7 @@ func (o Enrollment) Run(ctx context.Context, code p11client.EnrollmentCode, show
 		return err
 	}
 	defer unlock()
-	p, err := prepare(dir, pendingFile, code, o.PIN == "")
+	p, err := preparePending(dir, pendingFile, code, o.PIN == "")
 	if err != nil {
 		return err
 	}
@@ -146,8 +149,8 @@ func (o Enrollment) Run(ctx context.Context, code p11client.EnrollmentCode, show
 	return os.Remove(dir.path(pendingFile))
 }
 
-// prepare returns the credentials of an earlier attempt with the code, or new ones.
-func prepare(dir store, name string, code p11client.EnrollmentCode, newPIN bool) (pendingEnrollment, error) {
+// preparePending returns the credentials of an earlier attempt with the code, or new ones.
+func preparePending(dir store, name string, code p11client.EnrollmentCode, newPIN bool) (pendingEnrollment, error) {
 	sum := sha256.Sum256(code.Secret[:])
 	p, err := load[pendingEnrollment](dir, name)
 	if err != nil || p.Code != hex.EncodeToString(sum[:]) || p.Certificate == nil {

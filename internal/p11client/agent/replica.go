@@ -1,3 +1,6 @@
+// Replicas, such as the pods of a deployment, share one credential. The agent of a replica stores nothing and renews nothing. It
+// follows its credential file, and tells the cluster that it runs.
+
 package agent
 
 import (
@@ -10,15 +13,13 @@ import (
 	"github.com/keyferry/keyferry/internal/sys/retry"
 )
 
-// The agent of a replica stores nothing and renews nothing. It follows its credential file, and tells the cluster that it runs.
-
 const (
 	announceInterval = time.Minute
 	announceTimeout  = 2 * time.Second // the longest that an announcement delays the start or the end of an agent
 )
 
-// adopt switches to the certificates of a replaced credential. Sessions and logins stay.
-func (c *client) adopt(e enrollment) {
+// useNewCredential switches to the certificates of a replaced credential. Sessions and logins stay.
+func (c *client) useNewCredential(e enrollment) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if e.Certificate.Leaf.Equal(c.state.Certificate.Leaf) {
@@ -30,10 +31,10 @@ func (c *client) adopt(e enrollment) {
 	c.state = e
 	c.slot.Update(c.failoverClient())
 	c.log.Info("the credential was replaced", "expires", e.Certificate.Leaf.NotAfter)
-	retry.Wake(c.adopted)
+	retry.Wake(c.credentialReplaced)
 }
 
-// announceLoop announces this copy until ctx ends. It calls started after the first attempt, which also brings the client's current
+// announceLoop announces this replica until ctx ends. It calls started after the first attempt, which also brings the client's current
 // slot and rights.
 func (c *client) announceLoop(ctx context.Context, started func()) {
 	self := p11client.Announce{ID: rand.Text()}
@@ -45,7 +46,7 @@ func (c *client) announceLoop(ctx context.Context, started func()) {
 	for !self.Stopped {
 		select {
 		case <-time.After(announceInterval):
-		case <-c.adopted:
+		case <-c.credentialReplaced:
 		case <-ctx.Done():
 			self.Stopped = true
 		}

@@ -1,3 +1,5 @@
+// This file has the report of "keyferry-client status", and both ends of the socket on which that command asks the agent for it.
+
 package agent
 
 import (

@@ -1,3 +1,5 @@
+// This file stores the enrollment, which is the client's credentials and its description of the cluster, in the agent's directory.
+
 package agent
 
 import (

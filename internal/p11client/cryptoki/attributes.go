@@ -1,3 +1,5 @@
+// This file reads templates, and defines the attributes that programs can read from each object.
+
 package cryptoki
 
 import (
@@ -62,13 +64,13 @@ func (t template) number(typ uint64) uint64 {
 	return unavailable
 }
 
-var yes, no = []byte{1}, []byte{0}
+var ckTrue, ckFalse = []byte{1}, []byte{0}
 
 func boolean(b bool) []byte {
 	if b {
-		return yes
+		return ckTrue
 	}
-	return no
+	return ckFalse
 }
 
 var classes = map[p11client.Class][]byte{
@@ -131,7 +133,7 @@ func (o *object) attribute(typ uint64) ([]byte, bool) {
 	case pkcs11.CKA_KEY_GEN_MECHANISM:
 		return ulongs(unavailable), true
 	case pkcs11.CKA_LOCAL:
-		return no, true
+		return ckFalse, true
 	case pkcs11.CKA_ALLOWED_MECHANISMS:
 		var list []byte
 		for _, m := range o.Mechanisms {
@@ -148,13 +150,13 @@ func (o *object) attribute(typ uint64) ([]byte, bool) {
 	case pkcs11.CKA_ALWAYS_AUTHENTICATE:
 		return boolean(o.Details.AlwaysAuth), private
 	case pkcs11.CKA_ALWAYS_SENSITIVE, pkcs11.CKA_NEVER_EXTRACTABLE: // keys are copied between HSMs, and may have come from a file
-		return no, hidden
+		return ckFalse, hidden
 	case pkcs11.CKA_SIGN_RECOVER:
-		return no, private
+		return ckFalse, private
 	case pkcs11.CKA_VERIFY_RECOVER:
-		return no, !hidden
+		return ckFalse, !hidden
 	case pkcs11.CKA_TRUSTED:
-		return no, !private
+		return ckFalse, !private
 	}
 	switch {
 	case o.Class != p11client.SecretKey:
@@ -189,7 +191,7 @@ func (o *object) certificateAttribute(typ uint64) ([]byte, bool) {
 	case pkcs11.CKA_CERTIFICATE_CATEGORY, pkcs11.CKA_JAVA_MIDP_SECURITY_DOMAIN:
 		return ulongs(0), true // unspecified
 	case pkcs11.CKA_TRUSTED:
-		return no, true
+		return ckFalse, true
 	case pkcs11.CKA_VALUE:
 		return o.Value, true
 	case pkcs11.CKA_SUBJECT:
@@ -257,7 +259,7 @@ func (c *call) attributes() error {
 		return err
 	}
 	asked := c.arguments.template()
-	if err := c.guardDisk(o, asked); err != nil {
+	if err := c.checkDiskLocker(o, asked); err != nil {
 		return err
 	}
 	for _, a := range asked {

@@ -1,3 +1,6 @@
+// This file answers the functions that create, rename, copy and destroy objects. The parameter newHandle is an unused handle for a
+// session object, which the module sends with the call.
+
 package cryptoki
 
 import (
@@ -20,11 +23,11 @@ func (c *call) requireWritable() error {
 	return c.requireLogin()
 }
 
-// created replies with the handle of the token object of the given class among objects.
-func (c *call) created(objects []p11client.Object, class p11client.Class, asked []p11client.Asked) error {
+// replyCreated replies with the handle of the token object of the given class among objects.
+func (c *call) replyCreated(objects []p11client.Object, class p11client.Class, asked []p11client.Asked) error {
 	o, err := ofClass(objects, class)
 	if err == nil {
-		c.compare(asked, o, handleOf(o))
+		c.reportUnmet(asked, o, handleOf(o))
 		c.result(ulongs(handleOf(o)))
 	}
 	return err
@@ -37,9 +40,10 @@ func ofClass(objects []p11client.Object, class p11client.Class) (p11client.Objec
 	return p11client.Object{}, refusal(pkcs11.CKR_DEVICE_ERROR, "the node did not report the new object")
 }
 
-// createdInSession makes the module store a session object, and replies with its handle.
-func (c *call) createdInSession(o p11client.Object, handle uint64, asked []p11client.Asked) {
-	if c.compare(asked, o, handle); o.Temporary {
+// replySessionObject makes the module store a session object, and replies with its handle.
+func (c *call) replySessionObject(o p11client.Object, handle uint64, asked []p11client.Asked) {
+	c.reportUnmet(asked, o, handle)
+	if o.Temporary {
 		o.Asked = asked
 	}
 	storeRecord(c, handle, &o)
@@ -107,7 +111,7 @@ func keyToGenerate(typ uint64, public, private template) (g p11client.Generate, 
 }
 
 func (c *call) generate() error {
-	fresh, m, public, private := c.arguments.next().number, c.arguments.mechanism(), c.arguments.template(), c.arguments.template()
+	newHandle, m, public, private := c.arguments.next().number, c.arguments.mechanism(), c.arguments.template(), c.arguments.template()
 	a, err := m.algorithm(pkcs11.CKF_GENERATE_KEY_PAIR)
 	if err != nil {
 		return err
@@ -128,13 +132,13 @@ func (c *call) generate() error {
 		return err
 	}
 	if stored, err := ofClass(objects, p11client.PublicKey); err == nil && !g.Temporary && public.flag(pkcs11.CKA_TOKEN, false) {
-		c.compare(g.Asked, stored, handleOf(stored))
+		c.reportUnmet(g.Asked, stored, handleOf(stored))
 		c.result(ulongs(handleOf(stored)))
 	} else {
-		c.createdInSession(p11client.Object{Class: p11client.PublicKey, Ref: key.Ref, Label: g.PublicLabel, ID: g.PublicID, Subject: g.Subject,
-			Value: key.Value, Usage: key.Usage}, fresh, public.asked(p11client.PublicKey))
+		c.replySessionObject(p11client.Object{Class: p11client.PublicKey, Ref: key.Ref, Label: g.PublicLabel, ID: g.PublicID, Subject: g.Subject,
+			Value: key.Value, Usage: key.Usage}, newHandle, public.asked(p11client.PublicKey))
 	}
-	return c.createdKey(objects, p11client.PrivateKey, g, fresh+1)
+	return c.replyCreatedKey(objects, p11client.PrivateKey, g, newHandle+1)
 }
 
 func (c *call) generateOnNode(g p11client.Generate) ([]p11client.Object, error) {
@@ -148,14 +152,14 @@ func (c *call) generateOnNode(g p11client.Generate) ([]p11client.Object, error) 
 	return c.slot.Generate(c.ctx, c.proof, g)
 }
 
-// createdKey replies with the handle of a new private or secret key. A temporary one gets the fresh handle.
-func (c *call) createdKey(objects []p11client.Object, class p11client.Class, g p11client.Generate, fresh uint64) error {
+// replyCreatedKey replies with the handle of a new private or secret key. A session key gets newHandle.
+func (c *call) replyCreatedKey(objects []p11client.Object, class p11client.Class, g p11client.Generate, newHandle uint64) error {
 	key, err := ofClass(objects, class)
 	if err != nil || !g.Temporary {
-		return c.created(objects, class, g.Asked)
+		return c.replyCreated(objects, class, g.Asked)
 	}
 	key.Temporary = true
-	c.createdInSession(key, fresh, g.Asked)
+	c.replySessionObject(key, newHandle, g.Asked)
 	return nil
 }
 
@@ -204,13 +208,13 @@ func objectToCreate(t template) (o p11client.Object, err error) {
 }
 
 func (c *call) create() error {
-	fresh, t := c.arguments.next().number, c.arguments.template()
+	newHandle, t := c.arguments.next().number, c.arguments.template()
 	o, err := objectToCreate(t)
 	if err != nil {
 		return err
 	}
 	if !t.flag(pkcs11.CKA_TOKEN, false) {
-		c.createdInSession(o, fresh, t.asked(o.Class))
+		c.replySessionObject(o, newHandle, t.asked(o.Class))
 		return nil
 	}
 	if err := cmp.Or(c.checkRestrictions(t, o.Class), c.requireWritable()); err != nil {
@@ -224,7 +228,7 @@ func (c *call) store(o p11client.Object, t template) error {
 	if err != nil {
 		return err
 	}
-	return c.created(objects, o.Class, t.asked(o.Class))
+	return c.replyCreated(objects, o.Class, t.asked(o.Class))
 }
 
 // named returns the object with the label and the ID of a template.
@@ -241,7 +245,7 @@ func (c *call) rename() error {
 			return err
 		}
 		// The request sets both the label and the ID, and must not restore a value that another program has changed.
-		if _, err := c.current(); err != nil {
+		if _, err := c.currentIndex(); err != nil {
 			return err
 		}
 	}
@@ -296,7 +300,7 @@ func (c *call) copy() error {
 		return c.store(named, t)
 	}
 	for attribute := range usageAttributes {
-		if has, _ := o.attribute(attribute); bytes.Equal(has, yes) && !t.flag(attribute, true) {
+		if has, _ := o.attribute(attribute); bytes.Equal(has, ckTrue) && !t.flag(attribute, true) {
 			return refusal(pkcs11.CKR_ATTRIBUTE_READ_ONLY, "a key keeps the usages that it was created with: clear attribute %#x when it is created", attribute)
 		}
 	}
@@ -308,11 +312,12 @@ func (c *call) copy() error {
 	original := o.Object
 	original.Temporary = false // it still works, and destroying it leaves the key alone
 	storeRecord(c, handle, &original)
-	return c.created(objects, o.Class, asked)
+	return c.replyCreated(objects, o.Class, asked)
 }
 
-// freeze serves Fabric, which copies each half of a new pair with CKA_MODIFIABLE=false, and destroys the original. The nodes replace
-// the whole pair at the first call. It gets new handles, and destroying the earlier ones does nothing.
+// freeze makes a key pair unmodifiable. It serves Hyperledger Fabric, which copies each half of a new pair with
+// CKA_MODIFIABLE=false, and destroys the original. The nodes replace the whole pair at the first call. It gets new handles, and
+// destroying the earlier ones does nothing.
 func (c *call) freeze(o *object, t template) error {
 	if o.Class != p11client.PrivateKey && o.Class != p11client.PublicKey {
 		return refusal(pkcs11.CKR_ACTION_PROHIBITED, "clients can set CKA_MODIFIABLE=false only for key pairs")
@@ -329,7 +334,7 @@ func (c *call) freeze(o *object, t template) error {
 	if err != nil {
 		return err
 	}
-	return c.created(objects, o.Class, t.asked(o.Class))
+	return c.replyCreated(objects, o.Class, t.asked(o.Class))
 }
 
 func (c *call) destroy() error {
@@ -349,15 +354,15 @@ func (c *call) destroy() error {
 		}
 		return c.slot.Destroy(c.ctx, c.proof, p11client.Destroy{Class: o.Class, Ref: o.Ref})
 	}
-	if err := c.discard(o); err != nil {
+	if err := c.destroyTemporary(o); err != nil {
 		return err
 	}
 	c.removeRecord(o.handle)
 	return nil
 }
 
-// discard removes the temporary key of a session object from its node.
-func (c *call) discard(o *object) error {
+// destroyTemporary removes the temporary key of a session object from its node.
+func (c *call) destroyTemporary(o *object) error {
 	if !o.Temporary {
 		return nil
 	}

@@ -1,3 +1,6 @@
+// This file answers C_DeriveKey, C_WrapKey and C_UnwrapKey. Derived and unwrapped keys are only records, so they outlive any node. A
+// derived key has its value, for the program to read. An unwrapped key has the wrapped bytes, which go to a node with each use.
+
 package cryptoki
 
 import (
@@ -12,9 +15,6 @@ import (
 	"github.com/keyferry/keyferry/internal/p11client"
 )
 
-// Derived and unwrapped keys are only records, so they outlive any node. A derived key has its value, for the program to read. An
-// unwrapped key has the wrapped bytes, which go to a node with each use.
-
 var dataKeyRights = map[p11client.Scheme]p11client.Right{p11client.ECDH: p11client.RightDerive,
 	p11client.AESKW: p11client.RightWrap, p11client.AESKWP: p11client.RightWrap}
 
@@ -24,11 +24,13 @@ var withoutRight = map[string]string{
 	"C_UnwrapKey": `unwrapping with AES needs the right "wrap"; no client unwraps with RSA, and EJBCA then decrypts instead`,
 }
 
-// needs returns a function that a token lacks without a right. Programs such as Java then take another way.
-func needs(right p11client.Right, name string, run func(*call) error, arguments string) function {
+// requiringRight returns a function that fails with CKR_FUNCTION_NOT_SUPPORTED unless the client has a right. Programs such as Java then take
+// another way.
+func requiringRight(right p11client.Right, name string, run func(*call) error, arguments string) function {
 	return function{arguments: arguments, run: func(c *call) error {
-		if c.function = name; !c.slot.Welcome().May(right) {
-			c.slot.Abilities(c.ctx) // renews the Welcome
+		c.function = name
+		if !c.slot.Welcome().May(right) {
+			c.slot.Abilities(c.ctx) // also fetches the client's rights again
 		}
 		if !c.slot.Welcome().May(right) {
 			return refusal(pkcs11.CKR_FUNCTION_NOT_SUPPORTED, "%s", withoutRight[name])
@@ -49,8 +51,8 @@ func (o *object) readable() bool {
 	return o.Class == p11client.SecretKey && !o.onToken() && len(o.Value) > 0
 }
 
-// recordOf returns the secret session key that a template describes.
-func (c *call) recordOf(t template, typ string) (p11client.Object, error) {
+// sessionKeyFrom returns the secret session key that a template describes.
+func (c *call) sessionKeyFrom(t template, typ string) (p11client.Object, error) {
 	o := p11client.Object{Class: p11client.SecretKey, Label: t.label(""), ID: t.bytes(pkcs11.CKA_ID, nil), Details: p11client.Details{Type: typ}}
 	if t.flag(pkcs11.CKA_TOKEN, false) {
 		return o, refusal(pkcs11.CKR_TEMPLATE_INCONSISTENT, "clients cannot derive or unwrap a key onto the token: set CKA_TOKEN=false")
@@ -60,7 +62,7 @@ func (c *call) recordOf(t template, typ string) (p11client.Object, error) {
 }
 
 func (c *call) derive() error {
-	fresh, m, base, t := c.arguments.next().number, c.arguments.mechanism(), c.arguments.next(), c.arguments.template()
+	newHandle, m, base, t := c.arguments.next().number, c.arguments.mechanism(), c.arguments.next(), c.arguments.template()
 	if _, err := m.algorithm(pkcs11.CKF_DERIVE); err != nil {
 		return err
 	}
@@ -79,16 +81,16 @@ func (c *call) derive() error {
 	if t.number(pkcs11.CKA_KEY_TYPE) == pkcs11.CKK_AES {
 		typ = p11client.AES
 	}
-	o, err := c.recordOf(t, typ)
+	o, err := c.sessionKeyFrom(t, typ)
 	if err != nil {
 		return err
 	}
 	if t.flag(pkcs11.CKA_SENSITIVE, false) || !o.Details.Extractable {
 		return refusal(pkcs11.CKR_TEMPLATE_INCONSISTENT, "a derived secret is in the program's memory: set CKA_SENSITIVE=false and CKA_EXTRACTABLE=true")
 	}
-	secret, err := c.slot.Derive(c.ctx, c.proof, p11client.Derive{Key: key.Ref, Point: m.label})
+	secret, err := c.slot.Derive(c.ctx, c.proof, p11client.Derive{Key: key.Ref, Point: m.pointee})
 	if err != nil {
-		return reword(err, p11client.Invalid, pkcs11.CKR_MECHANISM_PARAM_INVALID)
+		return withReturnValue(err, p11client.Invalid, pkcs11.CKR_MECHANISM_PARAM_INVALID)
 	}
 	defer clear(secret)
 	size := t.number(pkcs11.CKA_VALUE_LEN)
@@ -103,7 +105,7 @@ func (c *call) derive() error {
 		return refusal(pkcs11.CKR_TEMPLATE_INCONSISTENT, "CKA_VALUE_LEN must fit the type of the key, and the %d bytes of the secret", len(secret))
 	}
 	o.Value, o.Details.Bits = secret[len(secret)-int(size):], 8*int(size) // PKCS#11 drops leading bytes
-	c.createdInSession(o, fresh, t.asked(o.Class))
+	c.replySessionObject(o, newHandle, t.asked(o.Class))
 	return nil
 }
 
@@ -125,8 +127,8 @@ func x963(hash crypto.Hash, secret, shared []byte, size int) []byte {
 	return key[:size]
 }
 
-// reword gives a node's error the return value that this function has for it.
-func reword(err error, code p11client.Code, rv uint64) error {
+// withReturnValue replaces a node's error by the return value rv, if it has the given code.
+func withReturnValue(err error, code p11client.Code, rv uint64) error {
 	if p11client.CodeOf(err) == code {
 		return status(rv) // the slot has recorded the reason
 	}
@@ -179,7 +181,7 @@ func (c *call) wrap() error {
 	}
 	blob, err := c.slot.Wrap(c.ctx, c.proof, p11client.Wrap{Key: key.Ref, Scheme: scheme, Under: wrapping.Ref})
 	if err == nil && wrapping.Usage&p11client.UseUnwrap != 0 {
-		err = c.detach(key, p11client.Wrapped{Bytes: blob, Scheme: scheme, Under: wrapping.Ref})
+		err = c.keepOnlyWrapped(key, p11client.Wrapped{Bytes: blob, Scheme: scheme, Under: wrapping.Ref})
 	}
 	if err == nil {
 		c.result(blob)
@@ -187,8 +189,9 @@ func (c *call) wrap() error {
 	return err
 }
 
-// detach replaces a session key by its wrapped form, which needs no particular node. Barbican goes on using the keys that it has wrapped.
-func (c *call) detach(key *object, w p11client.Wrapped) error {
+// keepOnlyWrapped replaces a session key by its wrapped form, which needs no particular node. Barbican goes on using the keys that
+// it has wrapped.
+func (c *call) keepOnlyWrapped(key *object, w p11client.Wrapped) error {
 	if _, err := c.slot.Unwrap(c.ctx, c.proof, p11client.Unwrap{Key: w}); err != nil {
 		return err
 	}
@@ -202,12 +205,12 @@ func (c *call) detach(key *object, w p11client.Wrapped) error {
 }
 
 func (c *call) unwrap() error {
-	fresh, m, blob, t := c.arguments.next().number, c.arguments.mechanism(), c.arguments.next(), c.arguments.template()
+	newHandle, m, blob, t := c.arguments.next().number, c.arguments.mechanism(), c.arguments.next(), c.arguments.template()
 	wrapping, scheme, err := c.wrappingKey(m, blob.number)
 	if err != nil {
 		return err
 	}
-	o, err := c.recordOf(t, p11client.AES)
+	o, err := c.sessionKeyFrom(t, p11client.AES)
 	if err != nil {
 		return err
 	}
@@ -226,8 +229,8 @@ func (c *call) unwrap() error {
 		}
 	}
 	if _, err := c.slot.Unwrap(c.ctx, c.proof, p11client.Unwrap{Key: *o.Wrapped}); err != nil {
-		return reword(err, p11client.BadCiphertext, pkcs11.CKR_WRAPPED_KEY_INVALID)
+		return withReturnValue(err, p11client.BadCiphertext, pkcs11.CKR_WRAPPED_KEY_INVALID)
 	}
-	c.createdInSession(o, fresh, t.asked(o.Class))
+	c.replySessionObject(o, newHandle, t.asked(o.Class))
 	return nil
 }

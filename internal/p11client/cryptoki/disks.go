@@ -1,3 +1,6 @@
+// A disk that is locked with a public key is lost if the client cannot use the private key. This file tries that key before systemd
+// gets the public one.
+
 package cryptoki
 
 import (
@@ -20,8 +23,8 @@ const diskLocker = "systemd-cryptenroll"
 
 var publicParts = []uint64{pkcs11.CKA_PUBLIC_KEY_INFO, pkcs11.CKA_VALUE, pkcs11.CKA_EC_POINT, pkcs11.CKA_MODULUS}
 
-// guardDisk keeps a public key or certificate from diskLocker unless this client can unlock with it.
-func (c *call) guardDisk(o *object, asked template) error {
+// checkDiskLocker keeps a public key or certificate from diskLocker unless this client can unlock with it.
+func (c *call) checkDiskLocker(o *object, asked template) error {
 	if c.program != diskLocker || !slices.ContainsFunc(asked, func(a field) bool { return slices.Contains(publicParts, a.number) }) {
 		return nil
 	}
@@ -40,7 +43,7 @@ func (c *call) tryUnlocking(o *object) error {
 	if certificate, err := x509.ParseCertificate(o.Value); err == nil {
 		public = certificate.RawSubjectPublicKeyInfo
 	}
-	x, err := c.current()
+	x, err := c.currentIndex()
 	if err != nil {
 		return err
 	}

@@ -1,3 +1,6 @@
+// This file turns errors into PKCS#11 return values. Those say little, so it also records the reasons in the log and for
+// "keyferry-client status".
+
 package cryptoki
 
 import (
@@ -20,12 +23,15 @@ type failure struct {
 
 func (f *failure) Error() string { return f.reason }
 
+// status returns a failure that is part of normal use, and is not logged.
 func status(rv uint64) error { return &failure{rv: rv} }
 
+// refusal returns a failure with a reason.
 func refusal(rv uint64, format string, args ...any) error {
 	return &failure{rv, fmt.Sprintf(format, args...)}
 }
 
+// fail sets the return value of the call, and records the reason.
 func (c *call) fail(err error) {
 	c.rv = c.returnValue(err)
 	if p11client.CodeOf(err) == p11client.WrongPIN && len(c.proof) > 0 {
@@ -53,7 +59,7 @@ func (c *call) returnValue(err error) uint64 {
 		return f.rv
 	}
 	either := func(inUse, inChange uint64) uint64 {
-		if c.change {
+		if c.isChange {
 			return inChange
 		}
 		return inUse

@@ -1,3 +1,5 @@
+// This file has the table of the PKCS#11 functions that the agent answers, with the arguments of each.
+
 package cryptoki
 
 import (
@@ -10,7 +12,7 @@ import (
 type function struct {
 	run       func(*call) error
 	arguments string // one letter for each: f is a field, m a mechanism, t a template
-	change    bool
+	isChange  bool
 }
 
 var functions = map[string]function{
@@ -20,52 +22,53 @@ var functions = map[string]function{
 	"C_GenerateRandom":   {run: (*call).random, arguments: "f"},
 	"C_Login":            {run: (*call).login, arguments: "f"},
 	"C_Logout":           {run: (*call).logout},
-	"C_CloseSession":     {run: (*call).release},
+	"C_CloseSession":     {run: (*call).destroySessionKeys},
 
 	"C_FindObjectsInit":   {run: (*call).find, arguments: "t"},
 	"C_GetAttributeValue": {run: (*call).attributes, arguments: "ft"},
 	"C_GetObjectSize":     {run: (*call).objectSize, arguments: "f"},
 
-	"C_GenerateKeyPair":   {run: (*call).generate, arguments: "fmtt", change: true},
-	"C_GenerateKey":       {run: (*call).generateSecret, arguments: "fmt", change: true},
-	"C_CreateObject":      {run: (*call).create, arguments: "ft", change: true},
-	"C_SetAttributeValue": {run: (*call).rename, arguments: "ft", change: true},
-	"C_CopyObject":        {run: (*call).copy, arguments: "ft", change: true},
-	"C_DestroyObject":     {run: (*call).destroy, arguments: "f", change: true},
+	"C_GenerateKeyPair":   {run: (*call).generate, arguments: "fmtt", isChange: true},
+	"C_GenerateKey":       {run: (*call).generateSecret, arguments: "fmt", isChange: true},
+	"C_CreateObject":      {run: (*call).create, arguments: "ft", isChange: true},
+	"C_SetAttributeValue": {run: (*call).rename, arguments: "ft", isChange: true},
+	"C_CopyObject":        {run: (*call).copy, arguments: "ft", isChange: true},
+	"C_DestroyObject":     {run: (*call).destroy, arguments: "f", isChange: true},
 
-	"C_SignInit":      signing.step((*call).start, "mf"),
-	"C_Sign":          signing.step((*call).single, "ff"),
+	"C_SignInit":      signing.step((*call).initOperation, "mf"),
+	"C_Sign":          signing.step((*call).singlePart, "ff"),
 	"C_SignUpdate":    signing.step((*call).update, "ff"),
 	"C_SignFinal":     signing.step((*call).final, "ff"),
-	"C_VerifyInit":    verifying.step((*call).start, "mf"),
-	"C_Verify":        verifying.step((*call).single, "ff"),
+	"C_VerifyInit":    verifying.step((*call).initOperation, "mf"),
+	"C_Verify":        verifying.step((*call).singlePart, "ff"),
 	"C_VerifyUpdate":  verifying.step((*call).update, "ff"),
 	"C_VerifyFinal":   verifying.step((*call).final, "ff"),
-	"C_DecryptInit":   decrypting.step((*call).start, "mf"),
-	"C_Decrypt":       decrypting.step((*call).single, "ff"),
+	"C_DecryptInit":   decrypting.step((*call).initOperation, "mf"),
+	"C_Decrypt":       decrypting.step((*call).singlePart, "ff"),
 	"C_DecryptUpdate": decrypting.step((*call).update, "ff"),
 	"C_DecryptFinal":  decrypting.step((*call).final, "ff"),
-	"C_EncryptInit":   encrypting.step((*call).start, "mf"),
-	"C_Encrypt":       encrypting.step((*call).single, "ff"),
+	"C_EncryptInit":   encrypting.step((*call).initOperation, "mf"),
+	"C_Encrypt":       encrypting.step((*call).singlePart, "ff"),
 	"C_EncryptUpdate": encrypting.step((*call).update, "ff"),
 	"C_EncryptFinal":  encrypting.step((*call).final, "ff"),
-	"C_DigestInit":    digesting.step((*call).start, "mf"),
-	"C_Digest":        digesting.step((*call).single, "ff"),
+	"C_DigestInit":    digesting.step((*call).initOperation, "mf"),
+	"C_Digest":        digesting.step((*call).singlePart, "ff"),
 	"C_DigestUpdate":  digesting.step((*call).update, "ff"),
 	"C_DigestFinal":   digesting.step((*call).final, "ff"),
 
-	// The first module sends the names of PKCS#11 for these two, without arguments, and expects a refusal.
+	// C_GetOperationState and C_SetOperationState have other names here. The first release of the module sends their PKCS#11 names
+	// without arguments, and expects a refusal.
 	"SaveOperation":    {run: (*call).saveOperation},
 	"RestoreOperation": {run: (*call).restoreOperation, arguments: "fff"},
 	"TooLarge":         {run: (*call).tooLarge, arguments: "f"},
 
-	// Earlier modules do the same for these three.
-	"DeriveKey":   needs(p11client.RightDerive, "C_DeriveKey", (*call).derive, "fmft"),
-	"WrapKey":     needs(p11client.RightWrap, "C_WrapKey", (*call).wrap, "mfff"),
-	"UnwrapKey":   needs(p11client.RightWrap, "C_UnwrapKey", (*call).unwrap, "fmft"),
-	"C_DeriveKey": needs(p11client.RightDerive, "C_DeriveKey", (*call).earlierModule, ""),
-	"C_WrapKey":   needs(p11client.RightWrap, "C_WrapKey", (*call).earlierModule, ""),
-	"C_UnwrapKey": needs(p11client.RightWrap, "C_UnwrapKey", (*call).earlierModule, ""),
+	// Likewise, earlier releases of the module send the PKCS#11 names of these three functions without arguments.
+	"DeriveKey":   requiringRight(p11client.RightDerive, "C_DeriveKey", (*call).derive, "fmft"),
+	"WrapKey":     requiringRight(p11client.RightWrap, "C_WrapKey", (*call).wrap, "mfff"),
+	"UnwrapKey":   requiringRight(p11client.RightWrap, "C_UnwrapKey", (*call).unwrap, "fmft"),
+	"C_DeriveKey": requiringRight(p11client.RightDerive, "C_DeriveKey", (*call).earlierModule, ""),
+	"C_WrapKey":   requiringRight(p11client.RightWrap, "C_WrapKey", (*call).earlierModule, ""),
+	"C_UnwrapKey": requiringRight(p11client.RightWrap, "C_UnwrapKey", (*call).earlierModule, ""),
 
 	"C_DigestKey":         unsupported("clients cannot digest keys, because that could reveal them"),
 	"C_InitToken":         unsupported("clients cannot initialize a token: slots are managed in WebConf"),
@@ -76,7 +79,8 @@ var functions = map[string]function{
 	"C_CancelFunction":    refused(pkcs11.CKR_FUNCTION_NOT_PARALLEL, ""),
 }
 
-func (k kind) step(run func(*call, kind) error, arguments string) function {
+// step returns the function for one step of an operation of this kind, such as its Init or Final.
+func (k operationKind) step(run func(*call, operationKind) error, arguments string) function {
 	return function{run: func(c *call) error { return run(c, k) }, arguments: arguments}
 }
 

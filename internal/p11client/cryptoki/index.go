@@ -1,3 +1,5 @@
+// This file assigns handles to objects, finds the object of a handle, and answers searches.
+
 package cryptoki
 
 import (
@@ -110,10 +112,10 @@ func (x *index) candidates(t template) []*object {
 	return x.all
 }
 
-// current returns the objects, including every change that was confirmed to any client.
-func (c *call) current() (*index, error) {
+// currentIndex returns the objects, including every change that was confirmed to any client.
+func (c *call) currentIndex() (*index, error) {
 	objects, err := c.slot.Objects(c.ctx)
-	c.listed.Store(new(time.Now()))
+	c.listedAt.Store(new(time.Now()))
 	if err != nil {
 		return nil, err
 	}
@@ -125,20 +127,20 @@ const (
 	refreshTimeout = 750 * time.Millisecond
 )
 
-// refresh lets a program that keeps its handles see changes without a search.
-func (c *call) refresh() {
-	if at := c.listed.Load(); at == nil || time.Since(*at) >= listingTTL {
+// refreshIfStale fetches the objects again after listingTTL, so that a program that keeps its handles sees changes without a search.
+func (c *call) refreshIfStale() {
+	if at := c.listedAt.Load(); at == nil || time.Since(*at) >= listingTTL {
 		ctx, cancel := context.WithTimeout(c.ctx, refreshTimeout)
 		defer cancel()
 		c.slot.Objects(ctx) // after an error, the known objects serve
-		c.listed.Store(new(time.Now()))
+		c.listedAt.Store(new(time.Now()))
 	}
 }
 
 // object returns the object of a handle if the program may see it, and otherwise fails with the given return value.
 func (c *call) object(handle, invalid uint64) (*object, error) {
 	if handle&tokenBit != 0 && c.function == "C_GetAttributeValue" { // where a key is used, a node checks it
-		c.refresh()
+		c.refreshIfStale()
 	}
 	var o *object
 	if handle&tokenBit == 0 {
@@ -148,7 +150,7 @@ func (c *call) object(handle, invalid uint64) (*object, error) {
 			}
 		}
 	} else if o = c.indexOf(c.slot.Known()).byHandle[handle]; o == nil { // the agent may have restarted
-		x, err := c.current()
+		x, err := c.currentIndex()
 		if err != nil {
 			return nil, err
 		}
@@ -173,7 +175,7 @@ func (c *call) find() error {
 			return err
 		}
 	}
-	x, err := c.current()
+	x, err := c.currentIndex()
 	if err != nil {
 		return err
 	}

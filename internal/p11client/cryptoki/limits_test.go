@@ -95,7 +95,7 @@ func testLargeCalls(p program) {
 		many = append(many, attr(pkcs11.CKA_TOKEN, nil))
 	}
 	values, err := p.GetAttributeValue(p.session, k.public, append(many, attr(pkcs11.CKA_PRIVATE, nil)))
-	if p.ok(err); !bytes.Equal(values[len(many)-1].Value, yes) || !bytes.Equal(values[len(many)].Value, no) {
+	if p.ok(err); !bytes.Equal(values[len(many)-1].Value, ckTrue) || !bytes.Equal(values[len(many)].Value, ckFalse) {
 		p.Errorf("the last values are %x and %x", values[len(many)-1].Value, values[len(many)].Value)
 	}
 	p.want(pkcs11.CKR_ATTRIBUTE_TYPE_INVALID, second(p.GetAttributeValue(p.session, k.public, slices.Insert(many, 0, attr(pkcs11.CKA_SIGN, nil)))))

@@ -1,3 +1,5 @@
+// This file has the table of the mechanisms that the agent knows, and reads their parameters.
+
 package cryptoki
 
 import (
@@ -146,7 +148,7 @@ func (op *operation) readParameter(m mechanism, a algorithm) (err error) {
 		if op.Hash, op.MGF, err = hashes(m.words(5)); err != nil {
 			return err
 		}
-		if op.Label = m.label; len(m.label) > p11client.MaxMessage {
+		if op.Label = m.pointee; len(m.pointee) > p11client.MaxMessage {
 			return invalid("the label of OAEP is too long")
 		}
 	case p11client.AESGCM, p11client.AESCBC:

@@ -1,3 +1,5 @@
+// This file has the format of the messages between the module and the agent.
+
 package cryptoki
 
 import (
@@ -22,7 +24,7 @@ const (
 // The module runs on the same machine, and only where CK_ULONG has 64 bits.
 var native = binary.NativeEndian
 
-const word = 8
+const word = 8 // the size of a CK_ULONG
 
 // Any user of the machine may be able to call the agent, so the cost of a call is bounded.
 const (
@@ -99,14 +101,17 @@ func (r *fields) template() (t template) {
 type mechanism struct {
 	typ       uint64
 	parameter []byte
-	label     []byte // of OAEP, the IV of GCM, or the point of ECDH
+	pointee   []byte // what the parameter points to: the label of OAEP, the IV of GCM, or the public point of ECDH
 	aad       []byte // of GCM
-	complete  bool   // the first module follows no pointers of GCM, and does not tell the size of input when it asks for that of output
+
+	// complete is false for the first release of the module. That follows no pointers of GCM, and does not send the size of the input
+	// when it asks for that of the output.
+	complete bool
 }
 
 func (r *fields) mechanism() mechanism {
 	f, first := r.next(), r.next()
-	m := mechanism{typ: f.number, parameter: f.data, label: first.data, complete: first.number != 0}
+	m := mechanism{typ: f.number, parameter: f.data, pointee: first.data, complete: first.number != 0}
 	if m.complete && m.typ == pkcs11.CKM_AES_GCM {
 		m.aad = r.next().data
 	}

@@ -359,8 +359,8 @@ func testRoundTrips(p program) {
 func testAttributes(p program) {
 	// What EJBCA asks for, and worse.
 	k := p.ec(onToken, attr(pkcs11.CKA_SENSITIVE, false), attr(pkcs11.CKA_EXTRACTABLE, true), attr(pkcs11.CKA_UNWRAP, true), attr(pkcs11.CKA_DERIVE, true))
-	for typ, want := range map[uint][]byte{pkcs11.CKA_SENSITIVE: yes, pkcs11.CKA_PRIVATE: yes, pkcs11.CKA_SIGN: yes, pkcs11.CKA_EXTRACTABLE: no,
-		pkcs11.CKA_UNWRAP: no, pkcs11.CKA_DERIVE: yes, pkcs11.CKA_DECRYPT: no, pkcs11.CKA_EC_PARAMS: p256.Value} {
+	for typ, want := range map[uint][]byte{pkcs11.CKA_SENSITIVE: ckTrue, pkcs11.CKA_PRIVATE: ckTrue, pkcs11.CKA_SIGN: ckTrue, pkcs11.CKA_EXTRACTABLE: ckFalse,
+		pkcs11.CKA_UNWRAP: ckFalse, pkcs11.CKA_DERIVE: ckTrue, pkcs11.CKA_DECRYPT: ckFalse, pkcs11.CKA_EC_PARAMS: p256.Value} {
 		if got := p.value(k.private, typ); !bytes.Equal(got, want) {
 			p.Errorf("attribute %#x is %x", typ, got)
 		}

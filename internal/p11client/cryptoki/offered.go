@@ -1,3 +1,5 @@
+// This file decides which mechanisms the token lists, from what the slot's HSMs have and what the client may do.
+
 package cryptoki
 
 import (
@@ -19,14 +21,14 @@ var keySizes = map[uint64]p11client.Sizes{pkcs11.CKK_RSA: {1024, 16384}, pkcs11.
 // newKeySizes replace keySizes for the mechanisms that create keys.
 var newKeySizes = map[uint64]p11client.Sizes{pkcs11.CKK_RSA: {2048, 4096}, pkcs11.CKK_EC: {256, 521}, pkcs11.CKK_GENERIC_SECRET: {256, 512}}
 
-// onHSM has the mechanism that an HSM needs for a scheme. The agent hashes and pads.
-var onHSM = map[p11client.Scheme]uint64{p11client.RSAPKCS1: pkcs11.CKM_RSA_PKCS, p11client.RSAPSS: pkcs11.CKM_RSA_PKCS_PSS,
+// hsmMechanisms has the mechanism that an HSM needs for a scheme. The agent hashes and pads.
+var hsmMechanisms = map[p11client.Scheme]uint64{p11client.RSAPKCS1: pkcs11.CKM_RSA_PKCS, p11client.RSAPSS: pkcs11.CKM_RSA_PKCS_PSS,
 	p11client.ECDSA: pkcs11.CKM_ECDSA, p11client.AESCBC: pkcs11.CKM_AES_CBC}
 
 var secretRights = map[uint64]p11client.Right{pkcs11.CKK_AES: p11client.RightAES, pkcs11.CKK_GENERIC_SECRET: p11client.RightHMAC}
 
 // offered returns the mechanisms that at least one HSM of the slot has, with their key sizes. Those for secret and data keys need their right.
-// If no node has told, it assumes all that HSMs commonly have.
+// If no node has reported its mechanisms, it assumes all that HSMs commonly have.
 func (c *call) offered() map[uint64]p11client.Sizes {
 	hsms, client, all := c.slot.Abilities(c.ctx), c.slot.Welcome(), map[uint64]p11client.Sizes{}
 	for number, a := range algorithms {
@@ -38,7 +40,7 @@ func (c *call) offered() map[uint64]p11client.Sizes {
 		}
 		if hsms != nil && a.flags != pkcs11.CKF_DIGEST {
 			needed := number
-			if base, found := onHSM[a.scheme]; found {
+			if base, found := hsmMechanisms[a.scheme]; found {
 				needed = base
 			}
 			var theirs p11client.Sizes

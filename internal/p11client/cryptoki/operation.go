@@ -1,3 +1,6 @@
+// This file runs the operations that have Init, Update and Final functions: signing, verifying, encrypting, decrypting and hashing.
+// Their state is a record, which the module stores between calls.
+
 package cryptoki
 
 import (
@@ -16,33 +19,33 @@ import (
 	"github.com/keyferry/keyferry/pubkey"
 )
 
-// A kind is a kind of operation. Its value is the flag of the mechanisms for it.
-type kind uint64
+// An operationKind is a kind of operation. Its value is the flag of the mechanisms for it.
+type operationKind uint64
 
 const (
-	signing    kind = pkcs11.CKF_SIGN
-	verifying  kind = pkcs11.CKF_VERIFY
-	decrypting kind = pkcs11.CKF_DECRYPT
-	encrypting kind = pkcs11.CKF_ENCRYPT
-	digesting  kind = pkcs11.CKF_DIGEST
+	signing    operationKind = pkcs11.CKF_SIGN
+	verifying  operationKind = pkcs11.CKF_VERIFY
+	decrypting operationKind = pkcs11.CKF_DECRYPT
+	encrypting operationKind = pkcs11.CKF_ENCRYPT
+	digesting  operationKind = pkcs11.CKF_DIGEST
 )
 
-func (k kind) private() bool { return k == signing || k == decrypting }
-func (k kind) cipher() bool  { return k == encrypting || k == decrypting }
+func (k operationKind) private() bool { return k == signing || k == decrypting }
+func (k operationKind) cipher() bool  { return k == encrypting || k == decrypting }
 
 // An operation is the record of a session's active operation. Never reuse a field number.
 type operation struct {
-	Kind      kind        `cbor:"1,keyasint"`
-	Mechanism uint64      `cbor:"2,keyasint"`
-	Size      int         `cbor:"3,keyasint"`           // of the result; for plain text, the upper limit
-	Key       string      `cbor:"4,keyasint,omitempty"` // the Ref of a private or secret key
-	Public    []byte      `cbor:"5,keyasint,omitempty"` // or a public key
-	Hash      crypto.Hash `cbor:"6,keyasint,omitempty"` // this and the next three come from the parameter
-	MGF       crypto.Hash `cbor:"7,keyasint,omitempty"`
-	Salt      int         `cbor:"8,keyasint,omitempty"`
-	Label     []byte      `cbor:"9,keyasint,omitempty"`
-	Updated   bool        `cbor:"10,keyasint,omitempty"`
-	Input     []byte      `cbor:"11,keyasint,omitempty"` // the input so far, or the state of its hash
+	Kind      operationKind `cbor:"1,keyasint"`
+	Mechanism uint64        `cbor:"2,keyasint"`
+	Size      int           `cbor:"3,keyasint"`           // of the result; for plain text, the upper limit
+	Key       string        `cbor:"4,keyasint,omitempty"` // the Ref of a private or secret key
+	Public    []byte        `cbor:"5,keyasint,omitempty"` // or a public key
+	Hash      crypto.Hash   `cbor:"6,keyasint,omitempty"` // this and the next three come from the parameter
+	MGF       crypto.Hash   `cbor:"7,keyasint,omitempty"`
+	Salt      int           `cbor:"8,keyasint,omitempty"`
+	Label     []byte        `cbor:"9,keyasint,omitempty"`
+	Updated   bool          `cbor:"10,keyasint,omitempty"`
+	Input     []byte        `cbor:"11,keyasint,omitempty"` // the input so far, or the state of its hash
 
 	IV  []byte `cbor:"12,keyasint,omitempty"` // with CBC, for the next block
 	AAD []byte `cbor:"13,keyasint,omitempty"`
@@ -67,7 +70,7 @@ func resultSize(k *pubkey.Key) int {
 	return ed25519.SignatureSize
 }
 
-func (c *call) start(k kind) error {
+func (c *call) initOperation(k operationKind) error {
 	m, handle := c.arguments.mechanism(), c.arguments.next().number
 	if len(c.operation) > 0 {
 		return status(pkcs11.CKR_OPERATION_ACTIVE)
@@ -117,17 +120,18 @@ func (op *operation) chooseKey(o *object, a algorithm) error {
 	case o.Class != class || o.Usage&usage == 0:
 		return refusal(pkcs11.CKR_KEY_FUNCTION_NOT_PERMITTED, "the attributes of the key %q do not allow this use", o.Label)
 	}
-	if op.Size = resultSize(o.key()); op.Kind.private() {
+	op.Size = resultSize(o.key())
+	if op.Kind.private() {
 		op.Key = o.Ref
-		op.Unhashed = a.hash != 0 && slices.Contains(o.Mechanisms, uint32(op.Mechanism)) && !slices.Contains(o.Mechanisms, uint32(onHSM[a.scheme]))
+		op.Unhashed = a.hash != 0 && slices.Contains(o.Mechanisms, uint32(op.Mechanism)) && !slices.Contains(o.Mechanisms, uint32(hsmMechanisms[a.scheme]))
 	} else {
 		op.Public = o.Value
 	}
 	return nil
 }
 
-// resume returns the session's operation. The module ends it after any failure but CKR_OPERATION_NOT_INITIALIZED.
-func (c *call) resume(k kind) (*operation, error) {
+// activeOperation returns the session's operation. The module ends it after any failure but CKR_OPERATION_NOT_INITIALIZED.
+func (c *call) activeOperation(k operationKind) (*operation, error) {
 	var op operation
 	if len(c.operation) > 0 && decoding.Unmarshal(c.operation, &op) != nil {
 		return nil, errMalformed
@@ -191,8 +195,8 @@ func (op *operation) add(data []byte, last bool) error {
 	return err
 }
 
-func (c *call) update(k kind) error {
-	op, err := c.resume(k)
+func (c *call) update(k operationKind) error {
+	op, err := c.activeOperation(k)
 	if err != nil {
 		return err
 	}
@@ -209,8 +213,8 @@ func (c *call) update(k kind) error {
 	return nil
 }
 
-func (c *call) single(k kind) error {
-	op, err := c.resume(k)
+func (c *call) singlePart(k operationKind) error {
+	op, err := c.activeOperation(k)
 	if err != nil {
 		return err
 	}
@@ -220,8 +224,8 @@ func (c *call) single(k kind) error {
 	return c.finish(op)
 }
 
-func (c *call) final(k kind) error {
-	op, err := c.resume(k)
+func (c *call) final(k operationKind) error {
+	op, err := c.activeOperation(k)
 	if err != nil {
 		return err
 	}
@@ -269,6 +273,7 @@ func (c *call) finish(op *operation) error {
 // pkcs1Padding is the minimum padding of PKCS #1 v1.5.
 const pkcs1Padding = 11
 
+// compute returns the result of an operation that has all its input.
 func (c *call) compute(op *operation) ([]byte, error) {
 	if op.Kind.private() && len(c.proof) == 0 {
 		return nil, c.requireLogin()
@@ -277,7 +282,7 @@ func (c *call) compute(op *operation) ([]byte, error) {
 	switch op.Kind {
 	case signing:
 		if scheme == p11client.HMAC {
-			return c.ask(op, op.Input, op.Size)
+			return c.applySecretKey(op, op.Input, op.Size)
 		}
 		if err := op.checkSigned(); err != nil {
 			return nil, err

@@ -1,3 +1,5 @@
+// This file verifies and encrypts in the agent. Operations with public keys need no node.
+
 package cryptoki
 
 import (
@@ -12,8 +14,6 @@ import (
 	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/pubkey"
 )
-
-// Operations with public keys need no node.
 
 func (op *operation) publicKey() (*pubkey.Key, error) {
 	k, err := pubkey.Parse(op.Public)

@@ -1,11 +1,13 @@
+// This file answers C_GetOperationState and C_SetOperationState. The saved state of an operation is its record, which the program
+// has in its memory anyway.
+
 package cryptoki
 
 import "github.com/miekg/pkcs11"
 
-// The saved state of an operation is its record, which the program has in its memory anyway.
-
-// saveable excludes ciphers: restoring one would encrypt a second message with the same IV.
-func (k kind) saveable() bool { return k == digesting || k == signing || k == verifying }
+// saveable reports whether the state of such an operation can be saved. That of a cipher cannot: restoring it would
+// encrypt a second message with the same IV.
+func (k operationKind) saveable() bool { return k == digesting || k == signing || k == verifying }
 
 // saveOperation answers C_GetOperationState.
 func (c *call) saveOperation() error {

@@ -1,3 +1,6 @@
+// A search that finds nothing is no error in PKCS#11, even if the cause is a missing login or right. This file explains such
+// searches in "keyferry-client status".
+
 package cryptoki
 
 import (
@@ -6,7 +9,7 @@ import (
 	"github.com/keyferry/keyferry/internal/p11client"
 )
 
-// explainSearch says in the status why a search has found nothing, where the cause may be a refusal. PKCS#11 has no error for it.
+// explainSearch records why a search has found nothing, where the cause may be a refusal.
 func (c *call) explainSearch(t template, found []byte) {
 	class, client := t.number(pkcs11.CKA_CLASS), c.slot.Welcome()
 	_, byID := t.get(pkcs11.CKA_ID)

@@ -1,3 +1,6 @@
+// This file has the operations with AES and HMAC keys. Secret keys stay in the HSMs, so every operation with one goes to a node. GCM
+// and HMAC collect their input, and send it in one request. CBC sends whole blocks as they come, and the agent pads.
+
 package cryptoki
 
 import (
@@ -11,15 +14,12 @@ import (
 	"github.com/keyferry/keyferry/internal/p11client"
 )
 
-// Secret keys stay in the HSMs, so every operation with one goes to a node. GCM and HMAC collect their input, and send it in one
-// request. CBC sends whole blocks as they come, and the agent pads.
-
 // secretTypes has the CKA_KEY_TYPE of the types that nodes list.
 var secretTypes = map[string]uint64{p11client.AES: pkcs11.CKK_AES, p11client.Generic: pkcs11.CKK_GENERIC_SECRET,
 	"HMAC-SHA224": pkcs11.CKK_SHA224_HMAC, "HMAC-SHA256": pkcs11.CKK_SHA256_HMAC, "HMAC-SHA384": pkcs11.CKK_SHA384_HMAC, "HMAC-SHA512": pkcs11.CKK_SHA512_HMAC}
 
 // secretUsages has the usage that a secret key needs for each kind of operation. To verify a MAC, the HSM computes it.
-var secretUsages = map[kind]p11client.Usage{signing: p11client.UseSign, verifying: p11client.UseVerify | p11client.UseSign,
+var secretUsages = map[operationKind]p11client.Usage{signing: p11client.UseSign, verifying: p11client.UseVerify | p11client.UseSign,
 	encrypting: p11client.UseEncrypt, decrypting: p11client.UseDecrypt}
 
 var errFirstModule = refusal(pkcs11.CKR_MECHANISM_INVALID, "the program has loaded an earlier module, which has no secret keys: restart it")
@@ -47,12 +47,13 @@ func (op *operation) readIV(m mechanism) error {
 	if !m.complete {
 		return errFirstModule
 	}
-	if op.IV = m.parameter; op.Mechanism == pkcs11.CKM_AES_GCM {
+	op.IV = m.parameter
+	if op.Mechanism == pkcs11.CKM_AES_GCM {
 		p := slices.Concat(m.words(6), m.words(5)) // CK_GCM_PARAMS, with ulIvBits or without
 		if p == nil || p[len(p)-1]%8 != 0 {
 			return refusal(pkcs11.CKR_MECHANISM_PARAM_INVALID, "the parameter of AES-GCM is missing, or is not a CK_GCM_PARAMS")
 		}
-		op.IV, op.AAD, op.Tag = m.label, m.aad, int(min(p[len(p)-1]/8, 1<<10))
+		op.IV, op.AAD, op.Tag = m.pointee, m.aad, int(min(p[len(p)-1]/8, 1<<10))
 	}
 	r := op.request(nil)
 	r.Decrypt = false
@@ -67,8 +68,8 @@ func (op *operation) request(data []byte) p11client.Secret {
 		Hash: op.Hash, IV: op.IV, AAD: op.AAD, Tag: op.Tag}
 }
 
-// ask has a node apply the key, and checks the size of the result.
-func (c *call) ask(op *operation, data []byte, size int) (result []byte, err error) {
+// applySecretKey has a node apply the key, and checks the size of the result.
+func (c *call) applySecretKey(op *operation, data []byte, size int) (result []byte, err error) {
 	if len(c.proof) == 0 {
 		return nil, c.requireLogin()
 	}
@@ -87,7 +88,7 @@ func (c *call) verifyMAC(op *operation, mac []byte) error {
 	if len(mac) != op.Size {
 		return status(pkcs11.CKR_SIGNATURE_LEN_RANGE)
 	}
-	right, err := c.ask(op, op.Input, op.Size)
+	right, err := c.applySecretKey(op, op.Input, op.Size)
 	if err == nil && !hmac.Equal(right, mac) {
 		err = status(pkcs11.CKR_SIGNATURE_INVALID)
 	}
@@ -99,8 +100,8 @@ func (op *operation) unpads() bool {
 	return op.Mechanism == pkcs11.CKM_AES_CBC_PAD && op.Kind == decrypting
 }
 
-// output returns the size of the output if AES has total bytes of input waiting. It includes any padding.
-func (op *operation) output(total int, last bool) int {
+// outputSize returns the size of the output if AES has total bytes of input waiting. It includes any padding.
+func (op *operation) outputSize(total int, last bool) int {
 	blocks := total / aes.BlockSize * aes.BlockSize
 	switch gcm := op.Mechanism == pkcs11.CKM_AES_GCM; {
 	case gcm && !last:
@@ -120,13 +121,13 @@ func (op *operation) output(total int, last bool) int {
 // cipher is a step of AES. It changes nothing if the program only asks for the size of the output, or has too little room for it.
 func (c *call) cipher(op *operation, last bool) error {
 	input, query := c.arguments.next(), c.arguments.next().number
-	if query > 0 { // it is one more than the size of the input
-		c.results = []field{{number: uint64(op.output(len(op.Input)+int(min(query-1, maxMessage)), last))}}
+	if query > 0 { // only the size of the output is wanted; query is the size of the input plus one
+		c.results = []field{{number: uint64(op.outputSize(len(op.Input)+int(min(query-1, maxMessage)), last))}}
 		return nil
 	}
 	data := slices.Concat(op.Input, input.data)
 	defer clear(data)
-	size := op.output(len(data), last)
+	size := op.outputSize(len(data), last)
 	if err := op.checkLength(len(data), last); err != nil {
 		return err
 	}
@@ -138,9 +139,9 @@ func (c *call) cipher(op *operation, last bool) error {
 	var err error
 	switch {
 	case op.Mechanism != pkcs11.CKM_AES_GCM:
-		result, err = c.chain(op, data, size, last)
+		result, err = c.applyCBC(op, data, size, last)
 	case last:
-		result, err = c.ask(op, data, size)
+		result, err = c.applySecretKey(op, data, size)
 	}
 	switch {
 	case err != nil:
@@ -176,14 +177,14 @@ func (op *operation) checkLength(total int, last bool) error {
 	return nil
 }
 
-// chain applies CBC to the first size bytes of data and their padding, and advances the IV.
-func (c *call) chain(op *operation, data []byte, size int, last bool) (result []byte, err error) {
+// applyCBC applies CBC to the first size bytes of data and their padding, and advances the IV.
+func (c *call) applyCBC(op *operation, data []byte, size int, last bool) (result []byte, err error) {
 	if padding := size - len(data); padding > 0 {
 		data = slices.Concat(data, bytes.Repeat([]byte{byte(padding)}, padding))
 		defer clear(data)
 	}
 	for part := range slices.Chunk(data[:size], p11client.MaxSecret) {
-		out, err := c.ask(op, part, len(part))
+		out, err := c.applySecretKey(op, part, len(part))
 		if err != nil {
 			return nil, err
 		}
@@ -226,7 +227,7 @@ func secretToGenerate(typ uint64, t template) (g p11client.Generate, err error) 
 }
 
 func (c *call) generateSecret() error {
-	fresh, m, t := c.arguments.next().number, c.arguments.mechanism(), c.arguments.template()
+	newHandle, m, t := c.arguments.next().number, c.arguments.mechanism(), c.arguments.template()
 	a, err := m.algorithm(pkcs11.CKF_GENERATE)
 	if err != nil {
 		return err
@@ -246,5 +247,5 @@ func (c *call) generateSecret() error {
 		objects = slices.Clone(objects)
 		objects[0].Details.Extractable = false
 	}
-	return c.createdKey(objects, p11client.SecretKey, g, fresh)
+	return c.replyCreatedKey(objects, p11client.SecretKey, g, newHandle)
 }

@@ -1,3 +1,5 @@
+// This file answers the functions that concern no particular object: token information, login, logout and random numbers.
+
 package cryptoki
 
 import (
@@ -76,18 +78,18 @@ func (c *call) logout() error {
 	if len(c.proof) == 0 {
 		return status(pkcs11.CKR_USER_NOT_LOGGED_IN)
 	}
-	if err := c.release(); err != nil {
+	if err := c.destroySessionKeys(); err != nil {
 		c.fail(err) // for the log only: the program is logged out, and the node removes the key later
 		c.rv = pkcs11.CKR_OK
 	}
 	return nil
 }
 
-// release destroys the private and secret keys among the session objects of the call.
-func (c *call) release() (failed error) {
+// destroySessionKeys destroys the private and secret keys among the session objects of the call.
+func (c *call) destroySessionKeys() (failed error) {
 	for _, record := range c.objects {
 		if o := sessionObject(record); o != nil && o.Class.Hidden() {
-			if err := c.discard(o); err != nil {
+			if err := c.destroyTemporary(o); err != nil {
 				failed = err
 			}
 			c.removeRecord(o.handle)

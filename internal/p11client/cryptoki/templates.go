@@ -1,3 +1,6 @@
+// This file checks the templates of new objects. A restriction that would not hold is refused, unless programs commonly ask for it,
+// as for CKA_EXTRACTABLE=false. Whatever an object then lacks is listed: see unmet.go.
+
 package cryptoki
 
 import (
@@ -9,9 +12,6 @@ import (
 	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/pubkey"
 )
-
-// A restriction that would not hold is refused, unless programs commonly ask for it, as for CKA_EXTRACTABLE=false. Whatever an
-// object then lacks is listed: see unmet.go.
 
 // A restriction is a value of an attribute that no object of a client can get.
 type restriction struct {
@@ -46,8 +46,8 @@ func (c *call) checkRestrictions(t template, class p11client.Class) error {
 	return nil
 }
 
-// understood are the other attributes that a template for a new key may have.
-var understood = []uint64{pkcs11.CKA_TOKEN, pkcs11.CKA_PRIVATE, pkcs11.CKA_LABEL, pkcs11.CKA_ID, pkcs11.CKA_SUBJECT,
+// acceptedAttributes are the other attributes that a template for a new key may have.
+var acceptedAttributes = []uint64{pkcs11.CKA_TOKEN, pkcs11.CKA_PRIVATE, pkcs11.CKA_LABEL, pkcs11.CKA_ID, pkcs11.CKA_SUBJECT,
 	pkcs11.CKA_SENSITIVE, pkcs11.CKA_EXTRACTABLE, pkcs11.CKA_WRAP_WITH_TRUSTED, pkcs11.CKA_COPYABLE, pkcs11.CKA_WRAP_TEMPLATE, pkcs11.CKA_UNWRAP_TEMPLATE,
 	pkcs11.CKA_SIGN_RECOVER, pkcs11.CKA_VERIFY_RECOVER, pkcs11.CKA_MODULUS_BITS, pkcs11.CKA_EC_PARAMS, pkcs11.CKA_VALUE_LEN, ckaParameterSet}
 
@@ -68,7 +68,7 @@ func (c *call) checkTemplate(t template, class p11client.Class, keyType uint64) 
 			if !bytes.Equal(bytes.Trim(a.data, "\x00"), []byte{1, 0, 1}) { // some programs pass a CK_ULONG
 				return refusal(pkcs11.CKR_ATTRIBUTE_VALUE_INVALID, "new RSA keys have the public exponent 65537")
 			}
-		case !isUsage && !slices.Contains(understood, a.number) &&
+		case !isUsage && !slices.Contains(acceptedAttributes, a.number) &&
 			!slices.ContainsFunc(restrictions, func(r restriction) bool { return r.attribute == a.number }):
 			return refusal(pkcs11.CKR_ATTRIBUTE_TYPE_INVALID, "clients cannot create keys with attribute %#x", a.number)
 		}

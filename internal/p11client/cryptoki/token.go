@@ -1,8 +1,5 @@
-// Package cryptoki answers the PKCS#11 module in pkcs11/: it makes a p11client.Slot look like a token.
-//
-// It keeps no state of programs. Logins, operations and session objects are records that the module stores and sends with each
-// call, so they survive a restart of the agent. A program can forge them, and gains nothing: nodes check each use of a key.
-// pkcs11/DESIGN.md describes the protocol.
+// This file serves a connection of the module: it reads each request, runs its function, and writes the reply.
+
 package cryptoki
 
 import (
@@ -37,13 +34,13 @@ const writeTimeout = 10 * time.Second
 
 // A Token answers the calls of all programs on a machine.
 type Token struct {
-	slot  p11client.Slot
-	log   *slog.Logger
-	large chan struct{} // see largeRequest
+	slot          p11client.Slot
+	log           *slog.Logger
+	largeRequests chan struct{} // a semaphore: see largeRequest
 
 	indexing sync.Mutex
 	index    atomic.Pointer[index]
-	listed   atomic.Pointer[time.Time] // see refresh
+	listedAt atomic.Pointer[time.Time] // when the objects were last fetched: see refreshIfStale
 
 	decryptable sync.Map // see checkDecryptable
 
@@ -53,7 +50,7 @@ type Token struct {
 
 // New returns the token of a slot. It logs why calls fail, because a return value of PKCS#11 says little.
 func New(slot p11client.Slot, log *slog.Logger) *Token {
-	return &Token{slot: slot, log: log, large: make(chan struct{}, 2), logging: rate.NewLimiter(1, 30)}
+	return &Token{slot: slot, log: log, largeRequests: make(chan struct{}, 2), logging: rate.NewLimiter(1, 30)}
 }
 
 // Serve answers one connection of the module, and closes it. It returns nil when the program disconnects or ctx ends.
@@ -65,8 +62,8 @@ func (t *Token) Serve(ctx context.Context, conn net.Conn) error {
 	exchange := func(size int) error {
 		if size > largeRequest {
 			select {
-			case t.large <- struct{}{}:
-				defer func() { <-t.large }()
+			case t.largeRequests <- struct{}{}:
+				defer func() { <-t.largeRequests }()
 			case <-ctx.Done():
 				return ctx.Err()
 			}
@@ -129,12 +126,12 @@ type call struct {
 	*Token
 	ctx       context.Context
 	function  string
-	program   string // its name; empty from earlier modules
-	change    bool
+	program   string          // its name; empty from earlier modules
+	isChange  bool            // the function creates, changes or destroys an object
 	writable  bool            // the session is a read/write session
 	proof     p11client.Proof // empty unless the program is logged in
-	operation []byte
-	objects   []field // the session objects that the call concerns
+	operation []byte          // the record of the session's active operation, if any
+	objects   []field         // the session objects that the call concerns
 	arguments fields
 	reply
 }
@@ -157,7 +154,7 @@ func (c *call) run(ctx context.Context) error {
 	if !ok {
 		return refusal(pkcs11.CKR_FUNCTION_NOT_SUPPORTED, "Keyferry does not offer %q", c.function)
 	}
-	c.change = f.change
+	c.isChange = f.isChange
 	session := c.arguments.next()
 	c.writable, c.program = session.number&pkcs11.CKF_RW_SESSION != 0, nameIn(session)
 	for r := c.arguments.next(); r.number != 0; r = c.arguments.next() {
@@ -177,7 +174,7 @@ func (c *call) run(ctx context.Context) error {
 		return err
 	}
 	limit := callTimeout
-	if f.change {
+	if f.isChange {
 		if len(c.arguments.rest) > maxTemplate {
 			return refusal(pkcs11.CKR_DEVICE_MEMORY, "the attributes have more than %d bytes", maxTemplate)
 		}
@@ -189,6 +186,7 @@ func (c *call) run(ctx context.Context) error {
 	return f.run(c)
 }
 
+// result appends a result to the reply.
 func (c *call) result(data []byte) { c.results = append(c.results, field{uint64(len(data)), data}) }
 
 // Labels need not be UTF-8. The options are constants, so there is no error.

@@ -1,3 +1,6 @@
+// A new object can lack attributes that its program asked for. Each template that is not refused is compared with the object that it
+// has created. The node does that for a key on the token, and the cluster keeps the result. The agent does it for all other objects.
+
 package cryptoki
 
 import (
@@ -13,11 +16,8 @@ import (
 	"github.com/keyferry/keyferry/internal/p11client"
 )
 
-// Each template that is not refused is compared with the object that it has created. The node does that for a key on the token, and
-// the cluster keeps the result. The agent does it for all other objects.
-
-// material are the attributes from which an object is made. They have several encodings, and an unusable value is refused.
-var material = []uint64{pkcs11.CKA_VALUE, pkcs11.CKA_VALUE_LEN, pkcs11.CKA_MODULUS, pkcs11.CKA_PUBLIC_EXPONENT, pkcs11.CKA_EC_PARAMS, pkcs11.CKA_EC_POINT}
+// keyMaterial are the attributes from which an object is made. They have several encodings, and an unusable value is refused.
+var keyMaterial = []uint64{pkcs11.CKA_VALUE, pkcs11.CKA_VALUE_LEN, pkcs11.CKA_MODULUS, pkcs11.CKA_PUBLIC_EXPONENT, pkcs11.CKA_EC_PARAMS, pkcs11.CKA_EC_POINT}
 
 var flagNames = map[uint64]string{pkcs11.CKA_TOKEN: "CKA_TOKEN", pkcs11.CKA_PRIVATE: "CKA_PRIVATE", pkcs11.CKA_SENSITIVE: "CKA_SENSITIVE",
 	pkcs11.CKA_EXTRACTABLE: "CKA_EXTRACTABLE", pkcs11.CKA_COPYABLE: "CKA_COPYABLE", pkcs11.CKA_MODIFIABLE: "CKA_MODIFIABLE",
@@ -45,7 +45,7 @@ func digestOf(typ uint64, value []byte) uint64 {
 // asked returns the attributes of a template that are compared.
 func (t template) asked(class p11client.Class) (list []p11client.Asked) {
 	for _, a := range t {
-		if !slices.Contains(material, a.number) {
+		if !slices.Contains(keyMaterial, a.number) {
 			list = append(list, p11client.Asked{Class: class, Type: a.number, Value: digestOf(a.number, a.data)})
 		}
 	}
@@ -89,8 +89,8 @@ func Unmet(asked []p11client.Asked, objects []p11client.Object) []string {
 	return namesOf(lacking)
 }
 
-// compare puts what a new object lacks into "keyferry-client status", unless the cluster lists it.
-func (c *call) compare(asked []p11client.Asked, o p11client.Object, handle uint64) {
+// reportUnmet puts what a new object lacks into "keyferry-client status", unless the cluster lists it.
+func (c *call) reportUnmet(asked []p11client.Asked, o p11client.Object, handle uint64) {
 	lacking, kind := newObject(o, handle).lacks(asked), "a key"
 	if o.Class == p11client.Certificate {
 		kind = "a certificate"

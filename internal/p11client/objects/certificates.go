@@ -1,3 +1,6 @@
+// This file stores, renames and removes certificates, and stores public keys. A certificate changes by an order, which each node
+// carries out: see orders.go.
+
 package objects
 
 import (
@@ -24,7 +27,7 @@ func (o *Objects) store(ctx context.Context, caller p11client.Caller, r p11clien
 		return p11client.Changed{}, err
 	}
 	n, value := names{r.Object.Label, r.Object.ID}, bytes.Clone(r.Object.Value)
-	return o.step(ctx, client, r.Request, r.Object, func(c *change) (plan, error) {
+	return o.changeOrUndo(ctx, client, r.Request, r.Object, func(c *change) (plan, error) {
 		if err := n.check(); err != nil {
 			return plan{}, err
 		}
@@ -45,11 +48,11 @@ func (c *change) planStorePublic(der []byte, n names) (plan, error) {
 		return plan{}, p11client.Errorf(p11client.Invalid, "the public key cannot be read: %v", err)
 	}
 	fingerprint := keyforms.Fingerprint(hsm.Key{Class: hsm.PrivateKey, Public: public.DER()})
-	if _, known := c.reported(fingerprint); !known {
+	if _, known := c.reportedKey(fingerprint); !known {
 		return plan{}, p11client.Errorf(p11client.Invalid,
 			"slot %q keeps a public key only with its private key: store a certificate, or use a session object", c.client.Slot)
 	}
-	k, err := c.key(fingerprint)
+	k, err := c.keyToChange(fingerprint)
 	if err != nil {
 		return plan{}, err
 	}
@@ -120,10 +123,10 @@ func (c *certificate) String() string {
 
 // neededElsewhere reports whether another node has the certificate for a key that the client may not use, and this node does
 // not. The order would reach that node, but is checked only against this node's token.
-func (v *view) neededElsewhere(ref string) bool {
+func (v *clientView) neededElsewhere(ref string) bool {
 	for _, inv := range v.inventories() {
 		for fingerprint, h := range inv.Keys {
-			if !strings.Contains(string(h.Certs), ref[:cluster.CertDigest]) || v.destroyed(fingerprint) || v.allows(h) {
+			if !strings.Contains(string(h.Certs), ref[:cluster.CertDigest]) || v.destroyed(fingerprint) || v.mayUse(h) {
 				continue
 			}
 			if k := v.keys[fingerprint]; k == nil || !slices.ContainsFunc(k.certs, func(c *certificate) bool { return c.ref == ref }) {
@@ -136,7 +139,7 @@ func (v *view) neededElsewhere(ref string) bool {
 
 // planCertificate plans to store a certificate under its names, or to remove it, on all nodes.
 func (c *change) planCertificate(cert *certificate, store bool, act acts.Act) (plan, error) {
-	if c.actual.Unkept.Certificates {
+	if c.tokenObjects.Unkept.Certificates {
 		return plan{}, p11client.Errorf(p11client.Unsupported,
 			"the device of slot %q on %s stores no certificates for programs: import them in WebConf", c.client.Slot, c.node)
 	}
@@ -145,32 +148,32 @@ func (c *change) planCertificate(cert *certificate, store bool, act acts.Act) (p
 	}
 	var order cluster.CertificateOrder
 	var own *key // the key that it certifies, or that has its ID
-	if _, known := c.reported(cert.certifies); known && !c.destroyed(cert.certifies) {
+	if _, known := c.reportedKey(cert.certifies); known && !c.destroyed(cert.certifies) {
 		var err error
-		if own, err = c.key(cert.certifies); err != nil {
+		if own, err = c.keyToChange(cert.certifies); err != nil {
 			return plan{}, err
 		}
 	}
 	n := names{cert.Label, cert.ID}
 	if store {
-		order = cluster.CertificateOrder{DER: cert.DER, ID: cert.ID, Label: []byte(cert.Label), Adds: !c.knows(cert.ref)}
+		order = cluster.CertificateOrder{DER: cert.DER, ID: cert.ID, Label: []byte(cert.Label), Adds: !c.anyNodeHasCertificate(cert.ref)}
 		c.state.Spare(&order)
 	}
-	after := c.next(withOrders(c.objects, map[string]cluster.CertificateOrder{cert.ref: order}))
+	after := c.reindex(withOrders(c.objects, map[string]cluster.CertificateOrder{cert.ref: order}))
 	effects, err := c.checkEffects(after)
 	if err != nil {
 		return plan{}, err
 	}
 	for _, e := range effects {
 		if own == nil && len(cert.ID) > 0 && bytes.Equal(e.key.ID, cert.ID) {
-			if own, err = c.key(e.key.fingerprint); err != nil {
+			if own, err = c.keyToChange(e.key.fingerprint); err != nil {
 				return plan{}, err
 			}
 		}
 	}
-	want, was := n.held(""), cluster.Held{}
+	want, was := n.record(""), cluster.Held{}
 	if own != nil {
-		order.Key, was = own.fingerprint, own.held()
+		order.Key, was = own.fingerprint, own.record()
 	} else {
 		want.Class = "" // without a key it may share no label
 	}
@@ -179,7 +182,7 @@ func (c *change) planCertificate(cert *certificate, store bool, act acts.Act) (p
 	}
 	list := actList{act}
 	if own != nil && store {
-		if list, err = c.certified(after.keys[own.fingerprint], cert, act); err != nil {
+		if list, err = c.actsForCertificate(after.keys[own.fingerprint], cert, act); err != nil {
 			return plan{}, err
 		}
 	} else if i := slices.IndexFunc(effects, func(e effect) bool { return e.purpose != e.was }); i >= 0 {
@@ -194,7 +197,7 @@ func (c *change) planCertificate(cert *certificate, store bool, act acts.Act) (p
 		keep = c.o.deps.History.Removed(c.objects, have.Certificate)
 	}
 	return plan{list, n.claims(cert.ref, order.Key), n, func(ctx context.Context, act string) ([]p11client.Object, error) {
-		if err := c.order(ctx, act, cert.ref, order, keep); err != nil || !store {
+		if err := c.orderCertificate(ctx, act, cert.ref, order, keep); err != nil || !store {
 			return nil, err
 		}
 		return []p11client.Object{cert.object()}, nil
@@ -206,9 +209,9 @@ func (c *change) detaches(from, to *certificate) bool {
 	return from != nil && !bytes.Equal(from.ID, to.ID) && c.owner(to) == nil
 }
 
-// certified returns the acts that store a certificate for a key. Java stores it under the key's future ID, so a certificate with
+// actsForCertificate returns the acts that store a certificate for a key. Java stores it under the key's future ID, so a certificate with
 // another ID is checked as if the key had it.
-func (c *change) certified(k *key, cert *certificate, act acts.Act) (actList, error) {
+func (c *change) actsForCertificate(k *key, cert *certificate, act acts.Act) (actList, error) {
 	e := effect{key: k, was: c.state.KeyKind(c.client.Slot, k.fingerprint)}
 	if !bytes.Equal(cert.ID, k.ID) {
 		with := *k
@@ -226,26 +229,26 @@ func (c *change) certified(k *key, cert *certificate, act acts.Act) (actList, er
 	return actList{act}, nil
 }
 
-// order makes the nodes carry out a certificate order. It is replicated, so nothing is lost if some of them can only do so later.
+// orderCertificate makes the nodes carry out a certificate order. It is replicated, so nothing is lost if some of them can only do so later.
 // keep is the certificate that the order takes from its key, which is recorded first.
-func (c *change) order(ctx context.Context, act, ref string, order cluster.CertificateOrder, keep *cluster.RemovedCertificate) error {
+func (c *change) orderCertificate(ctx context.Context, act, ref string, order cluster.CertificateOrder, keep *cluster.RemovedCertificate) error {
 	if keep != nil && c.state.Protocol() < cluster.ProtocolRemoved {
 		if err := c.o.deps.History.KeepRemoved(c.client.Actor(), c.client.Slot, order.Key, *keep); err != nil {
 			return acts.Refusing(err)
 		}
 		keep = nil
 	}
-	nodes := c.participants(func(node string) bool { return c.follows(node, c.node) })
+	nodes := c.participants(func(node string) bool { return c.acceptsChanges(node, c.node) })
 	command := &cluster.OrderCertificate{Act: act, Slot: c.client.Slot, Nodes: nodes, SHA256: ref, Order: order, Keep: keep}
 	index, err := c.o.h.Cluster.Apply(ctx, command, c.o.h.Self())
 	if err != nil {
 		return refusalUnlessApplied(err)
 	}
-	counts := func(v *view, node string) bool {
-		return slices.Contains(nodes, node) && (order.Key == "" || v.holds(node, order.Key))
+	counts := func(v *clientView, node string) bool {
+		return slices.Contains(nodes, node) && (order.Key == "" || v.nodeHasKey(node, order.Key))
 	}
-	need := min(c.requiredCopies(), c.tokens(c.participants(func(node string) bool { return counts(c.view, node) && c.unavailableReason(node) == "" })))
-	last, ok := c.await(ctx, need, c.o.CopyLimit, func(v *view, node string) bool {
+	need := min(c.requiredCopies(), c.countTokens(c.participants(func(node string) bool { return counts(c.clientView, node) && c.unavailableReason(node) == "" })))
+	last, ok := c.await(ctx, need, c.o.CopyLimit, func(v *clientView, node string) bool {
 		return counts(v, node) && v.inventories()[node].Orders[ref].Index != index
 	})
 	if now := last.inventories()[c.node].Orders[ref]; order.Adds && now.Index > index && len(now.DER) == 0 && now.Client == "" {

@@ -1,3 +1,6 @@
+// Every change by a client takes the same steps: catch up with the cluster, plan and check the change, claim its keys and names,
+// check it again, and run it under an entry in the audit log. This file has those steps; others have the plans.
+
 package objects
 
 import (
@@ -5,7 +8,6 @@ import (
 	"errors"
 	"reflect"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
@@ -24,19 +26,19 @@ const (
 
 // A change is a client's request on a node that has caught up and listed its token.
 type change struct {
-	*view
-	o      *Objects
-	token  *hsm.Token
-	actual hsm.Objects // unlike the view, excludes the orders that the node has yet to carry out
+	*clientView
+	o            *Objects
+	token        *hsm.Token
+	tokenObjects hsm.Objects // unlike the view, excludes the orders that the node has yet to carry out
 }
 
 type actList []acts.Act
 
-// A plan is a change that has passed the guards.
+// A plan is a change that has passed the checks.
 type plan struct {
-	acts   actList // all are required to run it; empty if there is nothing to record
-	claims []string
-	gives  names // to an object; the token is searched for them before the plan runs
+	acts     actList  // all are required to run it; empty if there is nothing to record
+	claims   []string // the keys and names to lock
+	newNames names    // that an object gets; the token is searched for them before the plan runs
 	// run gets the ID of the last act. Its errors mean that something may have changed, unless they are refusals.
 	run func(ctx context.Context, act string) ([]p11client.Object, error)
 }
@@ -54,7 +56,7 @@ func (o *Objects) change(ctx context.Context, client cluster.SigningClient, id p
 			return p11client.Changed{}, p11client.Errorf(p11client.Unavailable,
 				"nothing was changed, because %s is not in contact with a majority of the nodes", o.h.Name())
 		}
-		c, err := o.begin(ctx, client, names{})
+		c, err := o.beginChange(ctx, client, names{})
 		if err != nil {
 			return p11client.Changed{}, toClientError(err)
 		}
@@ -65,10 +67,10 @@ func (o *Objects) change(ctx context.Context, client cluster.SigningClient, id p
 		acts.AwaitState(ctx, o.h.Cluster, claimTimeout, func(s *cluster.State) bool { return !s.Claimed(client.Slot, p.claims, o.h.Now()) })
 		var objects []p11client.Object
 		ran := false
-		err = o.record(ctx, client, p.acts, p.claims, func() acts.Outcome { return outcomeOf(p.acts, objects) }, func(act string) error {
+		err = o.runAudited(ctx, client, p.acts, p.claims, func() acts.Outcome { return outcomeOf(p.acts, objects) }, func(act string) error {
 			now, err := p, error(nil)
-			if len(p.claims) > 0 { // only now is it certain that no other node changes the inputs of the guards
-				now, err = c.confirm(ctx, p, planner)
+			if len(p.claims) > 0 { // only now is it certain that no other node changes the inputs of the checks
+				now, err = c.replan(ctx, p, planner)
 			}
 			if err != nil {
 				return acts.Refusing(err)
@@ -87,10 +89,10 @@ func (o *Objects) change(ctx context.Context, client cluster.SigningClient, id p
 	})
 }
 
-// confirm plans a change again within its act, unless the inputs of the guards are unchanged.
-func (c *change) confirm(ctx context.Context, p plan, planner func(*change) (plan, error)) (plan, error) {
-	next, err := c.o.begin(ctx, c.client, p.gives)
-	if err != nil || next.objectIndex == c.objectIndex && c.valid(next.state, next.client) && cow.Same(next.state.SigningClients, c.state.SigningClients) {
+// replan plans a change again within its act, unless the inputs of the checks are unchanged.
+func (c *change) replan(ctx context.Context, p plan, planner func(*change) (plan, error)) (plan, error) {
+	next, err := c.o.beginChange(ctx, c.client, p.newNames)
+	if err != nil || next.objectIndex == c.objectIndex && c.unchangedIn(next.state, next.client) && cow.Same(next.state.SigningClients, c.state.SigningClients) {
 		return p, err
 	}
 	now, err := planner(next)
@@ -100,8 +102,8 @@ func (c *change) confirm(ctx context.Context, p plan, planner func(*change) (pla
 	return now, err
 }
 
-// record runs f within the listed acts of a client. The last act holds the claims, and has the outcome.
-func (o *Objects) record(ctx context.Context, client cluster.SigningClient, list actList, claims []string, outcome func() acts.Outcome,
+// runAudited runs f within the listed acts of a client. The last act holds the claims, and has the outcome.
+func (o *Objects) runAudited(ctx context.Context, client cluster.SigningClient, list actList, claims []string, outcome func() acts.Outcome,
 	f func(act string) error) error {
 	if len(list) == 0 {
 		return f("")
@@ -110,7 +112,7 @@ func (o *Objects) record(ctx context.Context, client cluster.SigningClient, list
 	act.Permission, act.Object = cluster.MayManageKeys, "slot/"+client.Slot
 	begin := act.Begin("")
 	if len(list) > 1 {
-		return o.h.Acts.DoAs(ctx, client.Actor(), begin, func() error { return o.record(ctx, client, list[1:], claims, outcome, f) })
+		return o.h.Acts.DoAs(ctx, client.Actor(), begin, func() error { return o.runAudited(ctx, client, list[1:], claims, outcome, f) })
 	}
 	begin.Claims = cluster.ListOf(claims...)
 	return o.h.Acts.Run(ctx, client.Actor(), begin, outcome, func() error { return f(begin.ID) })
@@ -124,11 +126,11 @@ func outcomeOf(list actList, objects []p11client.Object) acts.Outcome {
 	return acts.Created(objects[0].Ref)
 }
 
-// begin lists the token again, because its references are stale after a restart of its module. It makes sure which objects have the
-// wanted names, because another program may have renamed one since the last comparison.
-func (o *Objects) begin(ctx context.Context, client cluster.SigningClient, wanted names) (*change, error) {
+// beginChange returns a change to plan with. It lists the token again, because its references are stale after a restart of its module.
+// It also searches the token for the wanted names, because another program may have renamed an object since the last scan.
+func (o *Objects) beginChange(ctx context.Context, client cluster.SigningClient, wanted names) (*change, error) {
 	state := o.h.State()
-	token, last, err := o.open(client.Slot)
+	token, last, err := o.openToken(client.Slot)
 	if err != nil {
 		return nil, err
 	}
@@ -154,40 +156,40 @@ func (o *Objects) begin(ctx context.Context, client cluster.SigningClient, wante
 	if orders := state.Keys[client.Slot][o.h.Name()].Orders; len(orders) > 0 {
 		index = func() *objectIndex { return o.indexOf(client.Slot, withOrders(objects, orders)) }
 	}
-	return &change{o.view(state, latestClient(state, client), index()), o, token, objects}, nil
+	return &change{o.newClientView(state, latestClient(state, client), index()), o, token, objects}, nil
 }
 
-// key returns a key that the client may change here.
-func (c *change) key(fingerprint string) (*key, error) {
-	h, known := c.reported(fingerprint)
+// keyToChange returns a key that the client may change here.
+func (c *change) keyToChange(fingerprint string) (*key, error) {
+	h, known := c.reportedKey(fingerprint)
 	k := c.keys[fingerprint]
 	switch {
-	case known && !c.destroyed(fingerprint) && !c.allows(h):
+	case known && !c.destroyed(fingerprint) && !c.mayUse(h):
 		return nil, p11client.Errorf(p11client.KeyDenied, "the client %s may not use the key %s", c.client.Name, acts.Short(fingerprint))
-	case k == nil || !c.sees(k):
+	case k == nil || !c.seesKey(k):
 		return nil, p11client.Errorf(p11client.NoKey, "%s does not have the key %q in slot %q", c.node, acts.Short(fingerprint), c.client.Slot)
-	case c.slot.Sync.ByItself() && !c.current(c.node, fingerprint):
+	case c.slot.Sync.ByItself() && !c.isUpToDate(c.node, fingerprint):
 		return nil, busy("%s does not have the current names and certificates of the key %s yet", c.node, k.Name())
 	}
 	return k, nil
 }
 
-// report reports the token's contents to the cluster, and returns the resulting view.
-func (c *change) report(ctx context.Context) (*view, error) {
+// reportToken reports the token's contents to the cluster, and returns the resulting view.
+func (c *change) reportToken(ctx context.Context) (*clientView, error) {
 	if err := c.o.deps.Keys.Report(ctx, c.client.Slot); err != nil {
 		return nil, err
 	}
-	return c.after()
+	return c.currentView()
 }
 
-// after returns the current view.
-func (c *change) after() (*view, error) {
+// currentView returns the current view.
+func (c *change) currentView() (*clientView, error) {
 	state := c.o.h.State()
-	_, token, err := c.o.open(c.client.Slot)
+	_, token, err := c.o.openToken(c.client.Slot)
 	if err != nil {
 		return nil, errors.New(err.Error()) // without its code, which would mean that nothing has changed
 	}
-	return c.o.view(state, c.client, token.index()), nil
+	return c.o.newClientView(state, c.client, token.index()), nil
 }
 
 // refusalIfUnwritten marks a token's error as a refusal if the token has certainly written nothing.
@@ -196,74 +198,4 @@ func refusalIfUnwritten(err error) error {
 		return acts.Refusing(err)
 	}
 	return err
-}
-
-const (
-	maxRemembered = 256 // results for each client; an agent repeats a request within seconds
-	maxConcurrent = 16  // changes of each client
-)
-
-// requests remembers the changes of each client, so that a repeated request gets the first result.
-type requests struct {
-	mu      sync.Mutex
-	clients map[string][]*request // oldest first
-}
-
-type request struct {
-	id     p11client.RequestID
-	done   chan struct{}
-	ended  bool // guarded by requests.mu
-	result p11client.Changed
-	err    error
-}
-
-// once runs f, unless the request is known. A request that failed without a change is forgotten, so that it can be retried.
-func (rs *requests) once(client string, id p11client.RequestID, f func() (p11client.Changed, error)) (p11client.Changed, error) {
-	r, first, err := rs.begin(client, id)
-	if err != nil {
-		return p11client.Changed{}, err
-	}
-	if first {
-		r.result, r.err = f()
-		rs.end(client, r)
-	}
-	<-r.done
-	return r.result, r.err
-}
-
-func (rs *requests) begin(client string, id p11client.RequestID) (r *request, first bool, err error) {
-	rs.mu.Lock()
-	defer rs.mu.Unlock()
-	list, running := rs.clients[client], 0
-	for _, r := range list {
-		if r.id == id && id != (p11client.RequestID{}) {
-			return r, false, nil
-		}
-		if !r.ended {
-			running++
-		}
-	}
-	if running >= maxConcurrent {
-		return nil, false, busy("%d changes of the client %s are already under way on this node", running, client)
-	}
-	if len(list) >= maxRemembered {
-		oldest := slices.IndexFunc(list, func(r *request) bool { return r.ended })
-		list = slices.Delete(list, oldest, oldest+1)
-	}
-	if rs.clients == nil {
-		rs.clients = map[string][]*request{}
-	}
-	r = &request{id: id, done: make(chan struct{})}
-	rs.clients[client] = append(list, r)
-	return r, true, nil
-}
-
-func (rs *requests) end(client string, r *request) {
-	rs.mu.Lock()
-	defer rs.mu.Unlock()
-	r.ended = true
-	if r.err != nil && p11client.CodeOf(r.err) != p11client.Incomplete {
-		rs.clients[client] = slices.DeleteFunc(rs.clients[client], func(other *request) bool { return other == r })
-	}
-	close(r.done)
 }

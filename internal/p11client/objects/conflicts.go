@@ -1,3 +1,6 @@
+// Two nodes can have different keys under one label or ID. A program must find only one of them, and the same one on all nodes. This
+// file chooses the keys to hide.
+
 package objects
 
 import (
@@ -8,11 +11,11 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 )
 
-// shadowed returns the keys that are not listed, because other nodes have an older key of the client under their name. The agent
+// findShadowedKeys returns the keys that are not listed, because other nodes have an older key of the client under their name. The agent
 // merges the listings of such nodes, so a program would find both, and use either. Keys that one node holds side by side, or that
 // are accepted where they are, are intended. But a secret key that cannot be copied must not take the label of one that more nodes
 // have: data under it would depend on fewer HSMs.
-func (v *view) shadowed() map[string]bool {
+func (v *clientView) findShadowedKeys() map[string]bool {
 	type name struct{ class, id, label string }
 	var copies []cluster.Held
 	inventories := slices.Collect(maps.Values(v.inventories()))
@@ -20,19 +23,24 @@ func (v *view) shadowed() map[string]bool {
 	for _, inv := range inventories {
 		tokens += min(1, len(inv.Keys))
 		for fp, h := range inv.Keys {
-			if holders[fp]++; h.Class == cluster.SecretKey {
+			holders[fp]++
+			if h.Class == cluster.SecretKey {
 				secret[fp] = true
 			}
 		}
 	}
-	maps.DeleteFunc(holders, func(fp string, n int) bool { return n == tokens && !secret[fp] }) // nearly all
+
+	// A key pair that all tokens have needs no further look. That is nearly every key.
+	maps.DeleteFunc(holders, func(fp string, n int) bool { return n == tokens && !secret[fp] })
 	for fp := range holders {
 		for _, inv := range inventories {
-			if h, has := inv.Keys[fp]; has && v.allows(h) {
+			if h, has := inv.Keys[fp]; has && v.mayUse(h) {
 				copies = append(copies, h)
 			}
 		}
 	}
+
+	// The oldest key gets each name.
 	slices.SortFunc(copies, func(a, b cluster.Held) int {
 		return cmp.Or(a.Since.Compare(b.Since), cmp.Compare(a.Fingerprint, b.Fingerprint))
 	})
@@ -44,7 +52,7 @@ func (v *view) shadowed() map[string]bool {
 				continue
 			}
 			oldest[n] = cmp.Or(oldest[n], h.Fingerprint)
-			together := slices.ContainsFunc(inventories, func(i cluster.Inventory) bool { return holds(i, oldest[n]) && holds(i, h.Fingerprint) })
+			together := slices.ContainsFunc(inventories, func(i cluster.Inventory) bool { return inventoryHas(i, oldest[n]) && inventoryHas(i, h.Fingerprint) })
 			weaker := secret[h.Fingerprint] && n.label != "" && h.Obstacle != "" && holders[h.Fingerprint] < holders[oldest[n]]
 			if !accepted && (!together || weaker) {
 				hidden[h.Fingerprint] = true
@@ -54,7 +62,7 @@ func (v *view) shadowed() map[string]bool {
 	return hidden
 }
 
-func holds(inv cluster.Inventory, fingerprint string) bool {
+func inventoryHas(inv cluster.Inventory, fingerprint string) bool {
 	_, has := inv.Keys[fingerprint]
 	return has
 }

@@ -1,3 +1,6 @@
+// A change counts as done only when enough HSMs have it. This file computes how many that is, refuses a change that could not reach
+// them, and waits for them.
+
 package objects
 
 import (
@@ -19,23 +22,23 @@ import (
 const copyTimeout = 15 * time.Second
 
 // requiredCopies returns the number of tokens that a change must reach.
-func (v *view) requiredCopies() int {
+func (v *clientView) requiredCopies() int {
 	if ready := v.slot.Sync.Ready; ready > 0 {
-		return min(ready, v.tokens(coverage.TakesPart(v.slot)))
+		return min(ready, v.countTokens(coverage.TakesPart(v.slot)))
 	}
 	return 2
 }
 
-// tokens returns the number of distinct tokens that the nodes have.
-func (v *view) tokens(nodes []string) int { return coverage.SameTokens(v.slot).Count(nodes) }
+// countTokens returns the number of distinct tokens that the nodes have.
+func (v *clientView) countTokens(nodes []string) int { return coverage.SameTokens(v.slot).Count(nodes) }
 
 // participants returns the participating nodes for which f is true.
-func (v *view) participants(f func(node string) bool) []string {
+func (v *clientView) participants(f func(node string) bool) []string {
 	return slices.DeleteFunc(coverage.TakesPart(v.slot), func(node string) bool { return !f(node) })
 }
 
-// holds reports whether a node has reported a key.
-func (v *view) holds(node, fingerprint string) bool {
+// nodeHasKey reports whether a node has reported a key.
+func (v *clientView) nodeHasKey(node, fingerprint string) bool {
 	_, has := v.inventories()[node].Keys[fingerprint]
 	return has
 }
@@ -52,20 +55,26 @@ func (c *change) unavailableReason(node string) string {
 	return ""
 }
 
-// copiesOfNew returns the number of tokens that a new key must reach, or refuses to create it. It simulates the
+// copiesForNewKey returns the number of tokens that a new key must reach, or refuses to create it. It simulates the
 // synchronization of such a key.
-func (c *change) copiesOfNew(key cluster.Held) (int, error) {
-	if key.Fingerprint = "new"; !key.Extractable { // because of the HSM, whatever the program has asked for
+func (c *change) copiesForNewKey(key cluster.Held) (int, error) {
+	key.Fingerprint = "new"
+	if !key.Extractable { // because of the HSM, whatever the program has asked for
 		return 1, c.checkSingleCopy(key, []string{fmt.Sprintf("the HSM of %s cannot wrap %s keys", c.node, key.Type)})
 	}
+
+	// Build a state in which the new key, on this node, is the only one.
 	trial, held := *c.state, map[string]cluster.Inventory{}
 	for node, inv := range c.inventories() {
 		held[node] = cluster.Inventory{Reported: inv.Reported}
 	}
 	held[c.node] = cluster.Inventory{Reported: held[c.node].Reported, Keys: map[string]cluster.Held{key.Fingerprint: key}}
 	trial.Keys = map[string]map[string]cluster.Inventory{c.client.Slot: held}
-	now, ever := []string{c.node}, []string{c.node}
-	var waits, lasting []string
+
+	now := []string{c.node}  // the nodes that would get the key at once
+	ever := []string{c.node} // those, and the ones that would get it later
+	var waits []string       // why those would get it only later
+	var lasting []string     // why the others would never get it
 	for _, w := range coverage.Ways(&trial, c.client.Slot, c.slot.Sync, c.o.h.Now()) {
 		automatic := c.slot.Sync.Mode == cluster.Automatic && c.slot.Sync.Moves(key) && c.slot.Seats[w.Node].Receiver != ""
 		switch why := cmp.Or(c.unavailableReason(w.Node), w.Reason); {
@@ -78,13 +87,13 @@ func (c *change) copiesOfNew(key cluster.Held) (int, error) {
 		}
 	}
 	need := c.requiredCopies()
-	if c.tokens(ever) < max(need, 2) {
+	if c.countTokens(ever) < max(need, 2) {
 		if err := c.checkSingleCopy(key, lasting); err != nil {
 			return 0, err
 		}
-		need = min(need, c.tokens(ever))
+		need = min(need, c.countTokens(ever))
 	}
-	if c.tokens(now) < need {
+	if c.countTokens(now) < need {
 		return 0, p11client.Errorf(p11client.Unavailable, "no key was created, because it must be on %d HSMs: %s", need, strings.Join(waits, "; "))
 	}
 	return need, nil
@@ -96,7 +105,7 @@ func (c *change) checkSingleCopy(key cluster.Held, reasons []string) error {
 	switch sync := c.slot.Sync; {
 	case c.client.May(cluster.RightSingleCopies):
 		return nil
-	case c.tokens(coverage.TakesPart(c.slot)) < 2:
+	case c.countTokens(coverage.TakesPart(c.slot)) < 2:
 		code, why = p11client.RightDenied, "the slot has only one HSM"
 	case sync.Mode != cluster.Automatic || !sync.Moves(key):
 		code, why = p11client.RightDenied, "the slot does not copy such keys automatically"
@@ -106,19 +115,19 @@ func (c *change) checkSingleCopy(key cluster.Held, reasons []string) error {
 		max(c.requiredCopies(), 2), c.client.Slot, why, c.client.Name, p11client.RightSingleCopies)
 }
 
-// copiesOfNames returns the number of tokens that a key's new names must reach, or refuses to rename it.
-func (c *change) copiesOfNames(k *key) (int, error) {
-	h, _ := c.reported(k.fingerprint)
-	holders := c.participants(func(node string) bool { return c.holds(node, k.fingerprint) })
+// copiesForRename returns the number of tokens that a key's new names must reach, or refuses to rename it.
+func (c *change) copiesForRename(k *key) (int, error) {
+	h, _ := c.reportedKey(k.fingerprint)
+	holders := c.participants(func(node string) bool { return c.nodeHasKey(node, k.fingerprint) })
 	following := c.participants(func(node string) bool {
-		return node == c.node || c.holds(node, k.fingerprint) && c.follows(node, c.node) && c.slot.Sync.ByItself() && c.slot.Sync.Moves(h)
+		return node == c.node || c.nodeHasKey(node, k.fingerprint) && c.acceptsChanges(node, c.node) && c.slot.Sync.ByItself() && c.slot.Sync.Moves(h)
 	})
-	need := min(c.requiredCopies(), c.tokens(holders))
-	if c.tokens(following) < max(need, min(2, c.tokens(holders))) {
+	need := min(c.requiredCopies(), c.countTokens(holders))
+	if c.countTokens(following) < max(need, min(2, c.countTokens(holders))) {
 		if err := c.checkSingleCopy(h, []string{"the other nodes with the key take no changes from " + c.node}); err != nil {
 			return 0, err
 		}
-		need = min(need, c.tokens(following))
+		need = min(need, c.countTokens(following))
 	}
 	var waits []string
 	following = slices.DeleteFunc(following, func(node string) bool {
@@ -128,18 +137,18 @@ func (c *change) copiesOfNames(k *key) (int, error) {
 		}
 		return why != ""
 	})
-	if c.tokens(following) < need {
+	if c.countTokens(following) < need {
 		return 0, p11client.Errorf(p11client.Unavailable, "the key was not renamed, because the change must be on %d HSMs: %s", need, strings.Join(waits, "; "))
 	}
 	return need, nil
 }
 
 // await waits until done is true for this node and for need tokens in total, and returns the last view of the state.
-func (c *change) await(ctx context.Context, need int, limit time.Duration, done func(v *view, node string) bool) (last *view, ok bool) {
+func (c *change) await(ctx context.Context, need int, limit time.Duration, done func(v *clientView, node string) bool) (last *clientView, ok bool) {
 	acts.AwaitState(ctx, c.o.h.Cluster, limit, func(s *cluster.State) bool {
-		last = c.o.view(s, c.client, c.objectIndex)
+		last = c.o.newClientView(s, c.client, c.objectIndex)
 		nodes := last.participants(func(node string) bool { return done(last, node) })
-		ok = slices.Contains(nodes, c.node) && last.tokens(nodes) >= need
+		ok = slices.Contains(nodes, c.node) && last.countTokens(nodes) >= need
 		return ok
 	})
 	return last, ok
@@ -147,7 +156,7 @@ func (c *change) await(ctx context.Context, need int, limit time.Duration, done 
 
 // awaitKey waits until need tokens have the key with its current names.
 func (c *change) awaitKey(ctx context.Context, fingerprint string, need int) error {
-	last, ok := c.await(ctx, need, c.o.CopyLimit, func(v *view, node string) bool { return v.current(node, fingerprint) })
+	last, ok := c.await(ctx, need, c.o.CopyLimit, func(v *clientView, node string) bool { return v.isUpToDate(node, fingerprint) })
 	if ok {
 		return nil
 	}

@@ -1,3 +1,5 @@
+// This file destroys keys and removes certificates for clients, on all nodes.
+
 package objects
 
 import (
@@ -32,21 +34,21 @@ func (o *Objects) destroy(ctx context.Context, caller p11client.Caller, r p11cli
 		return p11client.Changed{}, err
 	}
 	right := p11client.RightCertificates
-	// The objects that a client destroys after the key must not fail. One that may remove only certificates is refused the key
-	// within the step, which protects them.
+	// A client that may destroy keys goes on to destroy their other objects, which must not fail. A client that may remove only
+	// certificates is admitted here even for a key: its refusal then comes within changeOrUndo, which protects the key's certificates.
 	if client.May(cluster.RightDelete) || r.Class.Hidden() && !client.May(cluster.RightCertificates) {
 		right = p11client.RightDelete
 	}
 	if client, err = o.deps.Clients.Admit(caller, right); err != nil {
 		return p11client.Changed{}, err
 	}
-	return o.step(ctx, client, r.Request, p11client.Object{Class: r.Class, Ref: r.Ref}, func(c *change) (plan, error) {
+	return o.changeOrUndo(ctx, client, r.Request, p11client.Object{Class: r.Class, Ref: r.Ref}, func(c *change) (plan, error) {
 		if r.Class == p11client.PrivateKey && c.keys[r.Ref] != nil {
-			o.unwanted.add(client.Name, r.Ref)
+			o.destroyRequested.add(client.Name, r.Ref)
 		}
 		switch {
 		case r.Class.Hidden() && right != p11client.RightDelete:
-			return plan{}, c.lacks(p11client.RightDelete)
+			return plan{}, c.missingRight(p11client.RightDelete)
 		case r.Class == p11client.Certificate && c.staysWithKey(r.Ref):
 			return plan{}, p11client.Errorf(p11client.UseDenied,
 				"the certificate stays, because the destruction of its key was just refused: to remove it anyway, try again in a minute")
@@ -55,7 +57,7 @@ func (o *Objects) destroy(ctx context.Context, caller p11client.Caller, r p11cli
 		case c.destroyed(r.Ref):
 			return unchanged(), nil
 		}
-		k, err := c.key(r.Ref)
+		k, err := c.keyToChange(r.Ref)
 		if err != nil || r.Class == p11client.PublicKey { // a public key is removed with its private key
 			return unchanged(), err
 		}
@@ -67,14 +69,14 @@ func (o *Objects) destroy(ctx context.Context, caller p11client.Caller, r p11cli
 // after that error.
 func (c *change) staysWithKey(ref string) bool {
 	cert := c.certs[ref]
-	return cert != nil && slices.ContainsFunc(cert.keys, func(k *key) bool { return c.sees(k) && c.o.unwanted.has(c.client.Name, k.fingerprint) })
+	return cert != nil && slices.ContainsFunc(cert.keys, func(k *key) bool { return c.seesKey(k) && c.o.destroyRequested.has(c.client.Name, k.fingerprint) })
 }
 
 // planRemoveCertificate succeeds for a certificate that was removed with its key, because programs destroy the key first.
 func (c *change) planRemoveCertificate(ref string) (plan, error) {
 	cert := c.certs[ref]
 	switch {
-	case cert == nil && !c.complete() && !c.removedWithKey(ref):
+	case cert == nil && !c.isComplete() && !c.removedWithKey(ref):
 		return plan{}, c.noCertificate(ref)
 	case cert == nil || !c.seesCertificate(cert):
 		return unchanged(), nil
@@ -85,7 +87,7 @@ func (c *change) planRemoveCertificate(ref string) (plan, error) {
 	return c.planCertificate(cert, false, acts.Act{Name: "certificate.change", Detail: fmt.Sprintf("%s is removed", cert)})
 }
 
-func (v *view) removedWithKey(ref string) bool {
+func (v *clientView) removedWithKey(ref string) bool {
 	for _, d := range v.state.Destroyed {
 		if d.Slot == v.client.Slot && len(ref) >= cluster.CertDigest && strings.Contains(string(d.Key.Certs), ref[:cluster.CertDigest]) {
 			return true
@@ -96,12 +98,12 @@ func (v *view) removedWithKey(ref string) bool {
 
 // destroyKey orders the destruction in the same way as a user does. An offline node carries it out when it is back.
 func (c *change) destroyKey(ctx context.Context, k *key) error {
-	h, _ := c.reported(k.fingerprint)
+	h, _ := c.reportedKey(k.fingerprint)
 	if err := c.o.deps.Keys.Destroy(ctx, c.client.Actor(), c.client.Slot, k.fingerprint, h.Label, ""); err != nil {
 		return refusalUnlessApplied(err)
 	}
-	holders := c.tokens(c.participants(func(node string) bool { return c.holds(node, k.fingerprint) && c.unavailableReason(node) == "" }))
-	gone := func(v *view, node string) bool { return v.destructionConfirmed(node, k.fingerprint) }
+	holders := c.countTokens(c.participants(func(node string) bool { return c.nodeHasKey(node, k.fingerprint) && c.unavailableReason(node) == "" }))
+	gone := func(v *clientView, node string) bool { return v.destructionConfirmed(node, k.fingerprint) }
 	last, ok := c.await(ctx, min(c.requiredCopies(), holders), c.o.CopyLimit, gone)
 	if ok {
 		c.await(ctx, holders, remainingNodesTimeout, gone)
@@ -109,7 +111,7 @@ func (c *change) destroyKey(ctx context.Context, k *key) error {
 	}
 	var causes []string
 	d, _ := last.state.Destruction(c.client.Slot, k.fingerprint)
-	for _, node := range last.participants(func(node string) bool { return c.holds(node, k.fingerprint) && !gone(last, node) }) {
+	for _, node := range last.participants(func(node string) bool { return c.nodeHasKey(node, k.fingerprint) && !gone(last, node) }) {
 		causes = append(causes, node+": "+cmp.Or(d.Nodes[node].Problem, "no answer"))
 	}
 	return fmt.Errorf("the key %s can no longer be used, but its destruction is not confirmed (%s). It is tried again automatically",
@@ -117,7 +119,7 @@ func (c *change) destroyKey(ctx context.Context, k *key) error {
 }
 
 // destructionConfirmed reports whether a node has proved that it has destroyed a key.
-func (v *view) destructionConfirmed(node, fingerprint string) bool {
+func (v *clientView) destructionConfirmed(node, fingerprint string) bool {
 	d, _ := v.state.Destruction(v.client.Slot, fingerprint)
 	return !d.Nodes[node].Time.IsZero()
 }

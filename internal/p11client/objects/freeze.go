@@ -1,3 +1,6 @@
+// To freeze a key pair means to give it CKA_MODIFIABLE=false. Each node does that by replacing both halves with copies. This file
+// does it on the node that takes the request, and orders the other nodes to follow.
+
 package objects
 
 import (
@@ -29,7 +32,7 @@ func (o *Objects) freeze(ctx context.Context, caller p11client.Caller, r p11clie
 }
 
 func (c *change) planFreeze(fingerprint string) (plan, error) {
-	k, err := c.key(fingerprint)
+	k, err := c.keyToChange(fingerprint)
 	switch {
 	case err != nil:
 		return plan{}, err
@@ -43,7 +46,7 @@ func (c *change) planFreeze(fingerprint string) (plan, error) {
 	if err := c.state.CheckFreeze(c.client.Slot, fingerprint, c.o.h.Now()); err != nil {
 		return plan{}, err
 	}
-	act := acts.Act{Name: "key.freeze", Key: k.named(), Detail: k.String()}
+	act := acts.Act{Name: "key.freeze", Key: k.actKey(), Detail: k.String()}
 	return plan{acts: actList{act}, claims: names{}.claims(fingerprint), run: func(ctx context.Context, act string) ([]p11client.Object, error) {
 		return c.orderFreeze(ctx, act, k)
 	}}, nil
@@ -54,19 +57,21 @@ func (c *change) orderFreeze(ctx context.Context, act string, k *key) ([]p11clie
 	if err := c.o.freezeOnToken(ctx, c.client.Slot, c.token, []string{k.fingerprint}); err != nil { // first here, since not every HSM can copy
 		return nil, c.freezeFailure(ctx, k, err)
 	}
-	nodes := c.participants(func(node string) bool { return c.follows(node, c.node) })
+	nodes := c.participants(func(node string) bool { return c.acceptsChanges(node, c.node) })
 	if _, err := c.o.h.Cluster.Apply(ctx, &cluster.FreezeKey{Act: act, Slot: c.client.Slot, Nodes: nodes, Key: k.fingerprint}, c.o.h.Self()); err != nil {
 		return nil, fmt.Errorf("the key %s has CKA_MODIFIABLE=false on %s, but the other nodes were not told: %v", k.Name(), c.node, err)
 	}
-	counts := func(v *view, node string) bool { return slices.Contains(nodes, node) && v.holds(node, k.fingerprint) }
-	need := min(c.requiredCopies(), c.tokens(c.participants(func(node string) bool { return counts(c.view, node) && c.unavailableReason(node) == "" })))
-	last, ok := c.await(ctx, need, c.o.CopyLimit, func(v *view, node string) bool { return counts(v, node) && !v.freezes(node, k.fingerprint) })
+	counts := func(v *clientView, node string) bool {
+		return slices.Contains(nodes, node) && v.nodeHasKey(node, k.fingerprint)
+	}
+	need := min(c.requiredCopies(), c.countTokens(c.participants(func(node string) bool { return counts(c.clientView, node) && c.unavailableReason(node) == "" })))
+	last, ok := c.await(ctx, need, c.o.CopyLimit, func(v *clientView, node string) bool { return counts(v, node) && !v.freezePending(node, k.fingerprint) })
 	if !ok {
-		late := last.participants(func(node string) bool { return last.freezes(node, k.fingerprint) })
+		late := last.participants(func(node string) bool { return last.freezePending(node, k.fingerprint) })
 		return nil, fmt.Errorf("CKA_MODIFIABLE=false is recorded for the key %s, but was not set on %s within %s: see the audit log. "+
 			"It is tried again automatically", k.Name(), coverage.ListOf(late), c.o.CopyLimit)
 	}
-	after, err := c.after()
+	after, err := c.currentView()
 	if err != nil {
 		return nil, err
 	}
@@ -76,7 +81,8 @@ func (c *change) orderFreeze(ctx context.Context, act string, k *key) ([]p11clie
 	return nil, fmt.Errorf("the HSM of %s does not show CKA_MODIFIABLE=false for the key %s", c.node, k.Name())
 }
 
-// freezeFailure returns a refusal only if the token shows that nothing was replaced. The same error can come from either half of the pair.
+// freezeFailure returns the error for a freeze that has failed. It is a refusal only if the token shows that nothing was replaced,
+// because the same cause can come from either half of the pair.
 func (c *change) freezeFailure(ctx context.Context, k *key, cause error) error {
 	objects, err := c.token.Objects(ctx, 0, false)
 	if err == nil && !slices.ContainsFunc(objects.Keys, func(o hsm.Key) bool {
@@ -88,8 +94,8 @@ func (c *change) freezeFailure(ctx context.Context, k *key, cause error) error {
 		"Repeat the call, or destroy the key", k.Name(), c.node, cause)
 }
 
-// freezes reports whether a node has yet to freeze a key.
-func (v *view) freezes(node, fingerprint string) bool {
+// freezePending reports whether a node has yet to freeze a key.
+func (v *clientView) freezePending(node, fingerprint string) bool {
 	return v.inventories()[node].Freezing[fingerprint] != 0
 }
 
@@ -97,10 +103,10 @@ func (v *view) freezes(node, fingerprint string) bool {
 // first, because they cannot change afterwards.
 func (o *Objects) dueFreezes(s *cluster.State, slot string) []string {
 	me := o.h.Name()
-	v := o.view(s, cluster.SigningClient{Slot: slot}, nil)
+	v := o.newClientView(s, cluster.SigningClient{Slot: slot}, nil)
 	due := slices.DeleteFunc(slices.Sorted(maps.Keys(s.Keys[slot][me].Freezing)), func(fp string) bool {
-		_, exists := v.reported(fp)
-		return exists && !v.current(me, fp) || slices.ContainsFunc(o.goFirst(s, slot), func(other string) bool { return v.freezes(other, fp) })
+		_, exists := v.reportedKey(fp)
+		return exists && !v.isUpToDate(me, fp) || slices.ContainsFunc(o.nodesThatGoFirst(s, slot), func(other string) bool { return v.freezePending(other, fp) })
 	})
 	return due[:min(len(due), hsm.MaxBatch)]
 }
@@ -136,7 +142,8 @@ func toFreeze(objects hsm.Objects, fingerprints ...string) []hsm.Key {
 	})
 }
 
-// freezeOnToken pauses the inventory, which would otherwise report a key as deleted while it is being replaced.
+// freezeOnToken freezes keys on this node. It pauses the scans of the token, which would otherwise report a key as deleted while it
+// is being replaced.
 func (o *Objects) freezeOnToken(ctx context.Context, slot string, token *hsm.Token, fingerprints []string) error {
 	defer o.deps.Keys.Pause(slot)()
 	objects, err := token.Objects(ctx, 0, false)

@@ -1,3 +1,6 @@
+// While objects are being copied between nodes, a listing can lack some, or have them in an outdated form. This file names those
+// gaps, so that the agent can fill them from other nodes.
+
 package objects
 
 import (
@@ -11,7 +14,7 @@ import (
 )
 
 // gaps compares this node's list with the reports of all participating nodes, including its own and those that are down.
-func (v *view) gaps(list []p11client.Object) p11client.Gaps {
+func (v *clientView) gaps(list []p11client.Object) p11client.Gaps {
 	g := p11client.Gaps{Outdated: v.outdated(v.node), Elsewhere: map[string][]string{}}
 	listed := make(map[string]bool, len(list))
 	for _, o := range list {
@@ -33,11 +36,11 @@ func (v *view) gaps(list []p11client.Object) p11client.Gaps {
 }
 
 // objectsOn returns the short references of the client's objects that a node has reported, and is not ordered to remove.
-func (v *view) objectsOn(node string) map[string]bool {
+func (v *clientView) objectsOn(node string) map[string]bool {
 	inv, refs := v.inventories()[node], map[string]bool{}
 	for fp, h := range inv.Keys {
 		mine, has := v.inventories()[v.node].Keys[fp]
-		if !v.allows(h) || v.hidden()[fp] || has && !v.allows(mine) && !v.current(node, fp) { // an earlier name gives no key
+		if !v.mayUse(h) || v.shadowedKeys()[fp] || has && !v.mayUse(mine) && !v.isUpToDate(node, fp) { // an earlier name gives no key
 			continue
 		}
 		for _, ref := range slices.Concat([]string{fp}, h.Certs.List(), h.Astray.List()) {
@@ -50,21 +53,21 @@ func (v *view) objectsOn(node string) map[string]bool {
 		}
 	}
 	for ref := range inv.Orders {
-		if v.removes(node, ref) {
+		if v.removalPending(node, ref) {
 			delete(refs, shortRef(ref))
 		}
 	}
 	return refs
 }
 
-// removes reports whether a node has yet to remove a certificate by order.
-func (v *view) removes(node, ref string) bool {
+// removalPending reports whether a node has yet to remove a certificate by order.
+func (v *clientView) removalPending(node, ref string) bool {
 	order, pending := v.inventories()[node].Orders[ref]
 	return pending && len(order.DER) == 0
 }
 
 // outdated returns Gaps.Outdated for the report of a node.
-func (v *view) outdated(node string) map[string][]string {
+func (v *clientView) outdated(node string) map[string][]string {
 	inv, old := v.inventories()[node], map[string][]string{}
 	mark := func(ref string, successors ...string) { old[ref] = append(old[ref], successors...) }
 	for ref := range inv.Orders {
@@ -74,7 +77,7 @@ func (v *view) outdated(node string) map[string][]string {
 		mark(fp)
 	}
 	for fp, h := range inv.Keys {
-		if v.sameEverywhere(h) { // nearly all
+		if v.sameEverywhere(h) { // true for nearly all keys
 			continue
 		}
 		for _, d := range v.reports.Differences(node, fp) {
@@ -101,7 +104,7 @@ func (v *view) outdated(node string) map[string][]string {
 }
 
 // sameEverywhere reports whether all copies of a key have the same names and certificates.
-func (v *view) sameEverywhere(h cluster.Held) bool {
+func (v *clientView) sameEverywhere(h cluster.Held) bool {
 	for _, inv := range v.inventories() {
 		if other, has := inv.Keys[h.Fingerprint]; has && (other.Stored != h.Stored || other.Certs != h.Certs || other.Entry != h.Entry) {
 			return false

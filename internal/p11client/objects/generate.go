@@ -1,3 +1,5 @@
+// This file creates keys for clients. A permanent key is returned only when enough HSMs have it; otherwise it is destroyed again.
+
 package objects
 
 import (
@@ -44,7 +46,7 @@ func (o *Objects) generate(ctx context.Context, caller p11client.Caller, r p11cl
 		return p11client.Changed{}, err
 	}
 	return o.change(ctx, client, r.Request, func(c *change) (plan, error) {
-		spec, err := c.template(ctx, r)
+		spec, err := c.keySpec(ctx, r)
 		if err != nil {
 			return plan{}, err
 		}
@@ -64,7 +66,7 @@ func (o *Objects) generate(ctx context.Context, caller p11client.Caller, r p11cl
 			}
 			o.deps.Keys.Intend(keyforms.Fingerprint(k), purpose)
 			if len(r.ID)+len(r.PublicID) == 0 {
-				o.unnamed.add(client.Name, keyforms.Fingerprint(k))
+				o.createdWithoutID.add(client.Name, keyforms.Fingerprint(k))
 			}
 			if n.public != n.label {
 				err = c.setNames(ctx, k, n)
@@ -89,21 +91,23 @@ func (c *change) create(ctx context.Context, spec hsm.KeySpec) (hsm.Key, error) 
 
 // notCreated wraps the error of an HSM that refused or failed to create a key.
 func notCreated(err error) error {
-	if err = fmt.Errorf("the HSM did not create the key: %w", err); hsm.CodeOf(err) == hsm.Device {
+	err = fmt.Errorf("the HSM did not create the key: %w", err)
+	if hsm.CodeOf(err) == hsm.Device {
 		return acts.Refusing(err)
 	}
 	return refusalIfUnwritten(err)
 }
 
-// template takes only the type, the subject and the usages from a request. The key is sensitive and private like all that the node creates, and
-// extractable wherever the device allows that: the slot's policy seals it once it is copied.
-func (c *change) template(ctx context.Context, r p11client.Generate) (hsm.KeySpec, error) {
+// keySpec returns the specification of a new key. It takes only the type, the subject and the usages from the request. The key is
+// sensitive and private like all that the node creates, and extractable wherever the device allows that: the slot's policy makes it
+// non-extractable once it is copied.
+func (c *change) keySpec(ctx context.Context, r p11client.Generate) (hsm.KeySpec, error) {
 	if c.token.Profile().Creation != hsm.ByTemplate {
 		return hsm.KeySpec{}, p11client.Errorf(p11client.Unsupported,
 			"the device of slot %q on %s chooses the names of its keys: create them in WebConf", c.client.Slot, c.node)
 	}
 	if (hsm.KeySpec{Type: r.Type}).Secret() {
-		return c.secretTemplate(ctx, r)
+		return c.secretKeySpec(ctx, r)
 	}
 	offered, err := c.token.Creates(ctx)
 	if err != nil {
@@ -133,8 +137,8 @@ func (c *change) template(ctx context.Context, r p11client.Generate) (hsm.KeySpe
 		c.node, acts.Clipped(asked.Kind()), c.client.Slot, strings.Join(kinds, ", "))
 }
 
-// secretTemplate is template for a secret key. One that wraps or unwraps does nothing else, or a client could read what it has wrapped.
-func (c *change) secretTemplate(ctx context.Context, r p11client.Generate) (hsm.KeySpec, error) {
+// secretKeySpec is keySpec for a secret key. One that wraps or unwraps does nothing else, or a client could read what it has wrapped.
+func (c *change) secretKeySpec(ctx context.Context, r p11client.Generate) (hsm.KeySpec, error) {
 	if right := cluster.SecretRight(r.Type); !c.client.May(right) {
 		return hsm.KeySpec{}, p11client.Errorf(p11client.RightDenied,
 			"the client %s could not use this secret key without the right %q: a crypto officer can grant it", c.client.Name, right)
@@ -145,7 +149,8 @@ func (c *change) secretTemplate(ctx context.Context, r p11client.Generate) (hsm.
 	}
 	var kinds []string
 	for _, spec := range catalog.Secrets {
-		if kinds = append(kinds, spec.Kind()); spec.Type != r.Type || spec.Bits != r.Bits {
+		kinds = append(kinds, spec.Kind())
+		if spec.Type != r.Type || spec.Bits != r.Bits {
 			continue
 		}
 		if r.Type == hsm.AES && r.Usage&p11client.UseWrapping != 0 && !r.Temporary && c.client.May(cluster.RightWrap) {
@@ -167,7 +172,7 @@ func (c *change) secretTemplate(ctx context.Context, r p11client.Generate) (hsm.
 }
 
 // purposeOfNew returns the purpose of the client's next key.
-func (v *view) purposeOfNew(spec hsm.KeySpec) (string, error) {
+func (v *clientView) purposeOfNew(spec hsm.KeySpec) (string, error) {
 	if spec.Secret() {
 		if !slices.Contains(v.client.Uses, cluster.UseOther) || !v.slot.AllowsNew([]string{cluster.UseOther}) {
 			return "", p11client.Errorf(p11client.UseDenied, "secret keys have the purpose %q, which both the client %s and slot %q must allow",
@@ -183,12 +188,12 @@ func (v *view) purposeOfNew(spec hsm.KeySpec) (string, error) {
 }
 
 // checkNewNames returns an error if the client may not give these names to a new key.
-func (v *view) checkNewNames(n names, class string) error {
-	if !listsKey(v.client, n.held("")) {
+func (v *clientView) checkNewNames(n names, class string) error {
+	if !listsKey(v.client, n.record("")) {
 		return p11client.Errorf(p11client.KeyDenied, "the client %s is limited to named keys, so it could not use a key %s: "+
 			"create it with a label or ID from that list", v.client.Name, n)
 	}
-	if err := cmp.Or(v.checkNamesFree(n.newKey(class), cluster.Held{}), v.checkNotGiven(n.held(""))); err != nil {
+	if err := cmp.Or(v.checkNamesFree(n.newKey(class), cluster.Held{}), v.checkNotListedByOthers(n.record(""))); err != nil {
 		return err
 	}
 	for _, c := range v.certs {
@@ -215,7 +220,7 @@ func (c *change) planKey(spec hsm.KeySpec, n pairNames, asked []p11client.Asked,
 	if err := c.checkNewNames(n.names, like.Class); err != nil {
 		return plan{}, err
 	}
-	need, err := c.copiesOfNew(like)
+	need, err := c.copiesForNewKey(like)
 	if err != nil {
 		return plan{}, err
 	}
@@ -230,7 +235,7 @@ func (c *change) planKey(spec hsm.KeySpec, n pairNames, asked []p11client.Asked,
 			return nil, err
 		}
 		fingerprint := keyforms.Fingerprint(k)
-		after, unreported := c.report(ctx)
+		after, unreported := c.reportToken(ctx)
 		switch {
 		case err != nil:
 		case unreported != nil:
@@ -259,6 +264,6 @@ func (c *change) abandon(ctx context.Context, act, fingerprint string, n names, 
 		return fmt.Errorf("the key %s is on %s, but %v. It could not be destroyed again (%v), "+
 			"so it stays and is copied as soon as possible: use it then, or delete it", n, c.node, why, err)
 	}
-	c.await(ctx, 1, abandonTimeout, func(v *view, node string) bool { return v.destructionConfirmed(node, fingerprint) })
+	c.await(ctx, 1, abandonTimeout, func(v *clientView, node string) bool { return v.destructionConfirmed(node, fingerprint) })
 	return fmt.Errorf("the key %s was created, but %v. It is therefore destroyed on all nodes", n, why)
 }

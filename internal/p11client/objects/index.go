@@ -1,3 +1,6 @@
+// This file indexes the keys and certificates of a token, and converts them to the objects that clients see. It also predicts the
+// token's content after a change.
+
 package objects
 
 import (
@@ -37,15 +40,15 @@ type key struct {
 type certificate struct {
 	hsm.Certificate // the object that has the ID of the certified key, or else the first by name
 	ref             string
-	certifies       string // fingerprint
+	certifies       string // the fingerprint of the key that it is for
 	keys            []*key // that have it as their own or as an issuer
 }
 
-// next indexes the token as it would be after a change.
-func (s *objectIndex) next(o hsm.Objects) *objectIndex { return indexAfter(s.shelf, o) }
+// reindex indexes the token as it would be after a change.
+func (s *objectIndex) reindex(o hsm.Objects) *objectIndex { return buildIndex(s.shelf, o) }
 
-// indexAfter indexes a token whose certificates an earlier shelf may have.
-func indexAfter(earlier *keyforms.Shelf, o hsm.Objects) *objectIndex {
+// buildIndex indexes the objects of a token. It reuses what an earlier index of certificates knows about them.
+func buildIndex(earlier *keyforms.Shelf, o hsm.Objects) *objectIndex {
 	s := &objectIndex{objects: o, shelf: earlier.Next(o, reconcile.Protocol),
 		keys: make(map[string]*key, len(o.Keys)), certs: make(map[string]*certificate, len(o.Certificates))}
 	for _, k := range o.Keys {
@@ -89,8 +92,8 @@ func (s *objectIndex) owner(c *certificate) *key {
 	return nil
 }
 
-// held returns the names of a key as the cluster lists them. A key without a label has that of its certificate.
-func (k *key) held() cluster.Held {
+// record returns the names of a key as the cluster lists them. A key without a label has that of its certificate.
+func (k *key) record() cluster.Held {
 	label := k.Label
 	for _, c := range k.certs {
 		if k.Label == "" && c.certifies == k.fingerprint && bytes.Equal(c.ID, k.ID) && c.Label != "" && (label == "" || c.Label < label) {
@@ -100,10 +103,10 @@ func (k *key) held() cluster.Held {
 	return cluster.Held{Fingerprint: k.fingerprint, Class: string(k.Class), Type: k.Kind(), ID: hex.EncodeToString(k.ID), Label: hsm.Shown(label)}
 }
 
-// onToken yields the names of the private and secret keys, also of those that the node has not reported yet.
-func (s *objectIndex) onToken(yield func(cluster.Held) bool) {
+// keysOnToken yields the names of the private and secret keys, also of those that the node has not reported yet.
+func (s *objectIndex) keysOnToken(yield func(cluster.Held) bool) {
 	for _, k := range s.keys {
-		if !yield(k.held()) {
+		if !yield(k.record()) {
 			return
 		}
 	}
@@ -152,13 +155,13 @@ func withOrders(o hsm.Objects, orders map[string]cluster.CertificateOrder) hsm.O
 	})
 	for _, order := range orders {
 		if len(order.DER) > 0 {
-			o.Certificates = append(o.Certificates, stored(order))
+			o.Certificates = append(o.Certificates, certificateOf(order))
 		}
 	}
 	return o
 }
 
-func stored(o cluster.CertificateOrder) hsm.Certificate {
+func certificateOf(o cluster.CertificateOrder) hsm.Certificate {
 	return hsm.Certificate{ID: o.ID, Label: string(o.Label), DER: o.DER}
 }
 

@@ -1,3 +1,5 @@
+// This file answers a client's request for its objects. It uses the last scan of the token, and caches the result for each client.
+
 package objects
 
 import (
@@ -16,8 +18,8 @@ import (
 // barrierTimeout limits a listing's wait for the leader. After that the listing is incomplete, and the agent asks more nodes.
 const barrierTimeout = 250 * time.Millisecond
 
-// list asks no HSM. A change is answered only once the state shows it, so a node that has caught up with the leader can tell from
-// the state whether its token has the change.
+// list answers p11client.OpList without asking the HSM. A change is answered only once the state shows it, so a node that has
+// caught up with the leader can tell from the state whether its token has the change.
 func (o *Objects) list(ctx context.Context, c p11client.Caller, r p11client.List) (p11client.Listing, error) {
 	client, err := o.deps.Clients.Identify(c)
 	if err != nil {
@@ -25,7 +27,7 @@ func (o *Objects) list(ctx context.Context, c p11client.Caller, r p11client.List
 	}
 	caughtUp := o.catchUp(ctx, barrierTimeout)
 	state := o.h.State() // before the token's listing, which is then at least as new as this node's report in it
-	_, token, err := o.open(client.Slot)
+	_, token, err := o.openToken(client.Slot)
 	if err != nil {
 		return p11client.Listing{}, err
 	}
@@ -39,6 +41,7 @@ func (o *Objects) list(ctx context.Context, c p11client.Caller, r p11client.List
 	return l, nil
 }
 
+// catchUp waits until this node has applied all that the leader has committed, and reports whether that happened within limit.
 func (o *Objects) catchUp(ctx context.Context, limit time.Duration) bool {
 	if !o.h.Cluster.Status().Quorum {
 		return false
@@ -57,13 +60,14 @@ func latestClient(s *cluster.State, client cluster.SigningClient) cluster.Signin
 	return client
 }
 
+// listing returns the client's listing of a token, from the cache if that is still valid.
 func (o *Objects) listing(s *cluster.State, client cluster.SigningClient, token *tokenListing) p11client.Listing {
 	token.mu.Lock()
 	defer token.mu.Unlock()
 	l, known := token.cache[client.Name]
-	if !known || !l.from.valid(s, client) {
-		v := o.view(s, client, token.index())
-		l = cachedListing{p11client.Listing{Objects: v.list(), Complete: v.complete()}, v}
+	if !known || !l.from.unchangedIn(s, client) {
+		v := o.newClientView(s, client, token.index())
+		l = cachedListing{p11client.Listing{Objects: v.list(), Complete: v.isComplete()}, v}
 		l.Gaps = v.gaps(l.Objects)
 		l.Version = version(l.Objects, l.Gaps)
 		token.cache[client.Name] = l
@@ -72,7 +76,8 @@ func (o *Objects) listing(s *cluster.State, client cluster.SigningClient, token 
 	return l.Listing
 }
 
-// version depends only on the content, so it stays the same when the agent asks another node. Ref stands for the value.
+// version returns Listing.Version. It depends only on the content, so it stays the same when the agent asks another node. An
+// object's Value is left out, because its Ref identifies that.
 func version(list []p11client.Object, gaps p11client.Gaps) string {
 	h := sha256.New()
 	fmt.Fprint(h, gaps)

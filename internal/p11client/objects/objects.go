@@ -1,4 +1,5 @@
-// Package objects implements the node's side of listing and changing a PKCS#11 client's objects. It trusts nothing that a client sends.
+// This file has the type Objects, which registers the handlers and keeps the last listing of each token.
+
 package objects
 
 import (
@@ -23,7 +24,7 @@ type Dependencies struct {
 	Clients *signing.Signing
 	History *issuing.Issuing // keeps the certificates that clients remove
 
-	Answers func(node string) bool
+	Answers func(node string) bool     // reports whether another node is online
 	CatchUp func(context.Context) bool // waits until this node has applied everything that the leader has committed
 	Changed func(slot, what string)    // is called when the objects that applications on this node see have changed
 }
@@ -40,19 +41,19 @@ type Objects struct {
 	h    *acts.Host
 	deps Dependencies
 
-	requests    requests
-	temporaries temporaries
-	unnamed     recentKeys // created without an ID
-	unwanted    recentKeys // their destruction was requested
-	failures    sync.Map   // see Failures
+	requests         requests
+	temporaries      temporaryKeys
+	createdWithoutID recentKeys // keys that a client has created without an ID
+	destroyRequested recentKeys // keys that a client has tried to destroy
+	failures         sync.Map   // see Failures
 
 	mu     sync.Mutex
 	tokens map[string]*tokenListing // by slot
 }
 
 // New returns the handlers of a node. The caller must pass listings to Observe, and run Follow and Sweep.
-func New(h *acts.Host, around Dependencies) *Objects {
-	return &Objects{CopyLimit: copyTimeout, h: h, deps: around, temporaries: newTemporaries(h.Name()), tokens: map[string]*tokenListing{}}
+func New(h *acts.Host, deps Dependencies) *Objects {
+	return &Objects{CopyLimit: copyTimeout, h: h, deps: deps, temporaries: newTemporaries(h.Name()), tokens: map[string]*tokenListing{}}
 }
 
 // Handle registers the operations on objects.
@@ -79,11 +80,11 @@ type tokenListing struct {
 // cachedListing is a listing with the view that it was computed from.
 type cachedListing struct {
 	p11client.Listing
-	from *view
+	from *clientView
 }
 
 func (o *Objects) indexOf(slot string, objects hsm.Objects) *objectIndex {
-	return indexAfter(o.deps.Keys.LastShelf(slot), objects)
+	return buildIndex(o.deps.Keys.LastShelf(slot), objects)
 }
 
 // Observe receives a token's objects whenever they have changed, before they are reported to the cluster.
@@ -101,8 +102,8 @@ func (o *Objects) Observe(slot string, objects hsm.Objects) {
 	o.temporaries.observe(slot, objects)
 }
 
-// open returns the token of a slot with its last listing.
-func (o *Objects) open(slot string) (*hsm.Token, *tokenListing, error) {
+// openToken returns the token of a slot with its last listing.
+func (o *Objects) openToken(slot string) (*hsm.Token, *tokenListing, error) {
 	token, err := o.deps.Slots.Token(slot)
 	if err != nil {
 		return nil, nil, signing.SlotClosed(err)

@@ -1,3 +1,5 @@
+// Some programs need several calls for one task, and a later call is judged by an earlier one. This file remembers such calls.
+
 package objects
 
 import (
@@ -6,7 +8,7 @@ import (
 	"time"
 )
 
-// recentKeys remembers for stepTime the keys for which clients have taken a step that the state does not show.
+// recentKeys remembers for stepWindow the keys for which clients have taken a step that the state does not show.
 type recentKeys struct {
 	mu sync.Mutex
 	at map[clientKey]time.Time
@@ -20,12 +22,12 @@ func (r *recentKeys) add(client, fingerprint string) {
 	if r.at == nil {
 		r.at = map[clientKey]time.Time{}
 	}
-	maps.DeleteFunc(r.at, func(_ clientKey, at time.Time) bool { return time.Since(at) >= stepTime })
+	maps.DeleteFunc(r.at, func(_ clientKey, at time.Time) bool { return time.Since(at) >= stepWindow })
 	r.at[clientKey{client, fingerprint}] = time.Now()
 }
 
 func (r *recentKeys) has(client, fingerprint string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return time.Since(r.at[clientKey{client, fingerprint}]) < stepTime
+	return time.Since(r.at[clientKey{client, fingerprint}]) < stepWindow
 }

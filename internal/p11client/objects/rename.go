@@ -1,3 +1,6 @@
+// This file changes the label and the ID of a key. It renames the key on this node, and waits until synchronization has passed the
+// names on.
+
 package objects
 
 import (
@@ -21,10 +24,15 @@ type pairNames struct {
 
 // with returns the names after one half of the pair was renamed.
 func (n pairNames) with(class p11client.Class, to names) pairNames {
-	if n.id = to.id; class == p11client.PublicKey {
+	n.id = to.id
+	switch class {
+	case p11client.PublicKey:
 		n.public = to.label
-	} else if n.label = to.label; class == p11client.SecretKey {
+	case p11client.SecretKey:
+		n.label = to.label
 		n.public = to.label
+	default:
+		n.label = to.label
 	}
 	return n
 }
@@ -51,11 +59,11 @@ func (o *Objects) rename(ctx context.Context, caller p11client.Caller, r p11clie
 	if err = cmp.Or(err, checkClass(r.Class), to.check()); err != nil {
 		return p11client.Changed{}, err
 	}
-	return o.step(ctx, client, r.Request, p11client.Object{Class: r.Class, Ref: r.Ref, ID: r.ID}, func(c *change) (plan, error) {
+	return o.changeOrUndo(ctx, client, r.Request, p11client.Object{Class: r.Class, Ref: r.Ref, ID: r.ID}, func(c *change) (plan, error) {
 		if r.Class == p11client.Certificate {
 			return c.planRenameCertificate(r.Ref, to)
 		}
-		k, err := c.key(r.Ref)
+		k, err := c.keyToChange(r.Ref)
 		if err != nil {
 			return plan{}, err
 		}
@@ -70,7 +78,8 @@ func (o *Objects) rename(ctx context.Context, caller p11client.Caller, r p11clie
 		if k.Class == hsm.PrivateKey {
 			detail += fmt.Sprintf(", with the public key %q", hsm.Shown(n.public))
 		}
-		return c.planNames(k, n, acts.Act{Name: "key.rename", Key: k.named(), Renamed: cluster.KeyNames{Label: n.held("").Label, ID: n.held("").ID}, Detail: detail})
+		renamed := n.record("")
+		return c.planNames(k, n, acts.Act{Name: "key.rename", Key: k.actKey(), Renamed: cluster.KeyNames{Label: renamed.Label, ID: renamed.ID}, Detail: detail})
 	})
 }
 
@@ -78,16 +87,16 @@ func (o *Objects) rename(ctx context.Context, caller p11client.Caller, r p11clie
 // takes the key's label, where the certificate is waiting. NSS chooses the ID just after it has created the key without one, and could
 // have done so before. No client may depend on the previous ID.
 func (c *change) planJoinCertificate(k *key, n pairNames) (plan, error) {
-	java := string(n.id) == k.Label && c.waitsUnder(k, n.id)
-	nss := len(k.certs) == 0 && c.o.unnamed.has(c.client.Name, k.fingerprint)
-	mayMove := (java || nss) && !c.listed(k.held().ID) && !c.state.Covers(c.client.Slot, "key.rename")
+	java := string(n.id) == k.Label && c.hasCertificateUnder(k, n.id)
+	nss := len(k.certs) == 0 && c.o.createdWithoutID.has(c.client.Name, k.fingerprint)
+	mayMove := (java || nss) && !c.inAnyKeyList(k.record().ID) && !c.state.Covers(c.client.Slot, "key.rename")
 	if n.label != k.Label || !mayMove && !bytes.Equal(n.id, k.ID) {
-		return plan{}, c.lacks(p11client.RightRename)
+		return plan{}, c.missingRight(p11client.RightRename)
 	}
-	return c.planNames(k, n, acts.Act{Name: "certificate.change", Key: k.named(), Detail: fmt.Sprintf("%s gets the ID %x for its new certificate", k, n.id)})
+	return c.planNames(k, n, acts.Act{Name: "certificate.change", Key: k.actKey(), Detail: fmt.Sprintf("%s gets the ID %x for its new certificate", k, n.id)})
 }
 
-func (v *view) lacks(right p11client.Right) error {
+func (v *clientView) missingRight(right p11client.Right) error {
 	return p11client.Errorf(p11client.RightDenied, "the client %s does not have the right %q: a crypto officer can grant it", v.client.Name, right)
 }
 
@@ -106,14 +115,14 @@ func (c *change) planNames(k *key, n pairNames, act acts.Act) (plan, error) {
 	if len(n.id) == 0 && len(k.ID) > 0 {
 		return plan{}, p11client.Errorf(p11client.Invalid, "the key %s needs an ID: its public key and its certificates are found by it", k.Name())
 	}
-	if k.Rules&hsm.NotModifiable != 0 || c.freezes(c.node, k.fingerprint) {
+	if k.Rules&hsm.NotModifiable != 0 || c.freezePending(c.node, k.fingerprint) {
 		return plan{}, p11client.Errorf(p11client.KeyUnusable, "the key %s cannot be renamed, because CKA_MODIFIABLE is false", k.Name())
 	}
-	effects, err := c.checkEffects(c.next(withRename(c.objects, k.Key, n.names)))
+	effects, err := c.checkEffects(c.reindex(withRename(c.objects, k.Key, n.names)))
 	if err != nil {
 		return plan{}, err
 	}
-	need, err := c.copiesOfNames(k)
+	need, err := c.copiesForRename(k)
 	if err != nil {
 		return plan{}, err
 	}
@@ -131,7 +140,7 @@ func (c *change) planNames(k *key, n pairNames, act acts.Act) (plan, error) {
 			return nil, err
 		}
 		c.o.deps.Changed(c.client.Slot, "a key was renamed")
-		after, err := c.report(ctx)
+		after, err := c.reportToken(ctx)
 		if err != nil {
 			return nil, fmt.Errorf("the key was renamed on %s, but the cluster was not told yet: %v", c.node, err)
 		}
@@ -159,7 +168,7 @@ func (c *change) setNames(ctx context.Context, k hsm.Key, n pairNames) error {
 	if k.Class == hsm.PrivateKey && !k.PublicObject && n.public != n.label { // the label needs an object
 		a.Like.PublicObject, a.Like.PublicUsage = true, hsm.UseVerify
 	}
-	for _, cert := range c.actual.Certificates {
+	for _, cert := range c.tokenObjects.Certificates {
 		if bytes.Equal(cert.ID, k.ID) {
 			a.Beside = append(a.Beside, cert.DER)
 		}

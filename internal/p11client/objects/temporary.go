@@ -1,3 +1,7 @@
+// This file implements the session keys of PKCS#11 as temporary keys. A temporary key is a token object with one of Keyferry's own
+// IDs, so nothing lists, copies or backs it up. Unlike a session object, it survives a restart of the module, and needs no
+// C_CopyObject to be kept. Only this process knows its owner, and destroys the temporary keys that it does not know.
+
 package objects
 
 import (
@@ -20,10 +24,6 @@ import (
 	"github.com/keyferry/keyferry/node/keyforms"
 )
 
-// A temporary key is a token object with one of Keyferry's own IDs, so nothing lists, copies or backs it up. Unlike a session
-// object, it survives a restart of the module, and needs no C_CopyObject to be kept. Only this process knows its owner, and
-// destroys the temporary keys that it does not know.
-
 const (
 	temporaryLife = time.Hour // after its last use
 	maxPerClient  = 32
@@ -31,21 +31,21 @@ const (
 	sweepPause    = time.Minute
 )
 
-type temporary struct {
-	client cluster.SigningClient
-	names  pairNames // as the client sees them
-	key    hsm.Key   // zero while it is being created
-	ref    string
-	used   time.Time
-	kept   bool // it is being made permanent
-	left   bool // it may have been wrapped, and must not become a key of the token
+type temporaryKey struct {
+	client  cluster.SigningClient
+	names   pairNames // as the client sees them
+	key     hsm.Key   // zero while it is being created
+	ref     string
+	used    time.Time
+	kept    bool // it is being made permanent
+	wrapped bool // it may have been wrapped, and must not become a key of the token
 }
 
-func (t temporary) of(c cluster.SigningClient) bool {
+func (t temporaryKey) belongsTo(c cluster.SigningClient) bool {
 	return t.client.Name == c.Name && t.client.Slot == c.Slot && t.client.Created.Equal(c.Created)
 }
 
-func (t temporary) objects() []p11client.Object {
+func (t temporaryKey) objects() []p11client.Object {
 	k := t.key
 	k.Label, k.ID, k.PublicStored.Label = t.names.label, t.names.id, t.names.public
 	list := objectsOf(k, t.ref)
@@ -55,24 +55,25 @@ func (t temporary) objects() []p11client.Object {
 	return list
 }
 
-type temporaries struct {
+type temporaryKeys struct {
 	prefix string // of the IDs; it names the node, because nodes can share a token
 	wake   chan struct{}
 
 	mu    sync.Mutex
-	byID  map[string]*temporary
+	byID  map[string]*temporaryKey
 	slots map[string]bool // whose tokens have keys with the prefix
 }
 
-func newTemporaries(node string) temporaries {
-	return temporaries{prefix: "keyferry:session/" + node + "/", wake: make(chan struct{}, 1), byID: map[string]*temporary{}, slots: map[string]bool{}}
+func newTemporaries(node string) temporaryKeys {
+	return temporaryKeys{prefix: "keyferry:session/" + node + "/", wake: make(chan struct{}, 1), byID: map[string]*temporaryKey{}, slots: map[string]bool{}}
 }
 
-// reserve returns the ID for a new temporary key. Programs can end without destroying theirs, so at a limit an old one gives way.
-func (ts *temporaries) reserve(c cluster.SigningClient, n pairNames) (string, error) {
+// reserve returns the ID for a new temporary key. Programs can end without destroying theirs, so at a limit an old one is evicted.
+func (ts *temporaryKeys) reserve(c cluster.SigningClient, n pairNames) (string, error) {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
-	counts, most := map[string]int{}, c.Name
+	counts := map[string]int{}
+	most := c.Name // the client with the most keys
 	for _, t := range ts.byID {
 		counts[t.client.Name]++
 	}
@@ -85,12 +86,12 @@ func (ts *temporaries) reserve(c cluster.SigningClient, n pairNames) (string, er
 		return "", busy("this node is creating or keeping too many session keys at once")
 	}
 	id := ts.prefix + rand.Text()[:12]
-	ts.byID[id] = &temporary{client: c, names: n}
+	ts.byID[id] = &temporaryKey{client: c, names: n}
 	return id, nil
 }
 
 // evict forgets the key of a client that has been unused for longest, and reports whether there is one. The caller holds ts.mu.
-func (ts *temporaries) evict(client string) bool {
+func (ts *temporaryKeys) evict(client string) bool {
 	oldest := ""
 	for id, t := range ts.byID {
 		if t.client.Name == client && t.ref != "" && !t.kept && (oldest == "" || t.used.Before(ts.byID[oldest].used)) {
@@ -103,7 +104,7 @@ func (ts *temporaries) evict(client string) bool {
 }
 
 // created completes a reservation.
-func (ts *temporaries) created(k hsm.Key, now time.Time) temporary {
+func (ts *temporaryKeys) created(k hsm.Key, now time.Time) temporaryKey {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
 	t := ts.byID[string(k.ID)]
@@ -112,34 +113,35 @@ func (ts *temporaries) created(k hsm.Key, now time.Time) temporary {
 	return *t
 }
 
-// use finds a key of a client, and passes it to change unless that is nil. It returns the key as it was.
-func (ts *temporaries) use(c cluster.SigningClient, fingerprint string, now time.Time, change func(*temporary)) (temporary, bool) {
+// use finds a key of a client, marks it as used, and calls change on it unless that is nil. It returns a copy from before that.
+func (ts *temporaryKeys) use(c cluster.SigningClient, fingerprint string, now time.Time, change func(*temporaryKey)) (temporaryKey, bool) {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
 	for _, t := range ts.byID {
-		if t.ref == fingerprint && t.ref != "" && t.of(c) && now.Sub(t.used) < temporaryLife {
+		if t.ref == fingerprint && t.ref != "" && t.belongsTo(c) && now.Sub(t.used) < temporaryLife {
 			was := *t
-			if t.used = now; change != nil {
+			t.used = now
+			if change != nil {
 				change(t)
 			}
 			return was, true
 		}
 	}
-	return temporary{}, false
+	return temporaryKey{}, false
 }
 
 // forget leaves the key with this ID to be destroyed by the next sweep.
-func (ts *temporaries) forget(id string) {
+func (ts *temporaryKeys) forget(id string) {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
 	delete(ts.byID, id)
 	ts.wakeSweeper()
 }
 
-func (ts *temporaries) wakeSweeper() { retry.Wake(ts.wake) }
+func (ts *temporaryKeys) wakeSweeper() { retry.Wake(ts.wake) }
 
 // observe updates the references from a listing, and detects keys left by an earlier process.
-func (ts *temporaries) observe(slot string, o hsm.Objects) {
+func (ts *temporaryKeys) observe(slot string, o hsm.Objects) {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
 	for _, k := range o.Keys {
@@ -156,17 +158,17 @@ func (ts *temporaries) observe(slot string, o hsm.Objects) {
 }
 
 // expire forgets the keys that are unused or whose client is gone, and returns the slots to sweep.
-func (ts *temporaries) expire(s *cluster.State, now time.Time) []string {
+func (ts *temporaryKeys) expire(s *cluster.State, now time.Time) []string {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
-	maps.DeleteFunc(ts.byID, func(_ string, t *temporary) bool {
-		return t.ref != "" && !t.kept && (now.Sub(t.used) >= temporaryLife || !t.of(s.SigningClients[t.client.Name]))
+	maps.DeleteFunc(ts.byID, func(_ string, t *temporaryKey) bool {
+		return t.ref != "" && !t.kept && (now.Sub(t.used) >= temporaryLife || !t.belongsTo(s.SigningClients[t.client.Name]))
 	})
 	return slices.Collect(maps.Keys(ts.slots))
 }
 
 // forgotten returns the keys of a listing that are to be destroyed.
-func (ts *temporaries) forgotten(slot string, o hsm.Objects) (list []hsm.Key) {
+func (ts *temporaryKeys) forgotten(slot string, o hsm.Objects) (list []hsm.Key) {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
 	for _, k := range o.Keys {
@@ -174,7 +176,7 @@ func (ts *temporaries) forgotten(slot string, o hsm.Objects) (list []hsm.Key) {
 			list = append(list, k)
 		}
 	}
-	if len(list) == 0 && !slices.ContainsFunc(slices.Collect(maps.Values(ts.byID)), func(t *temporary) bool { return t.client.Slot == slot }) {
+	if len(list) == 0 && !slices.ContainsFunc(slices.Collect(maps.Values(ts.byID)), func(t *temporaryKey) bool { return t.client.Slot == slot }) {
 		delete(ts.slots, slot)
 	}
 	return list
@@ -188,7 +190,7 @@ func (o *Objects) Temporary(c cluster.SigningClient, fingerprint string) (hsm.Ke
 
 // Release returns a temporary key of a client for wrapping, unless it is being kept. It cannot be kept afterwards.
 func (o *Objects) Release(c cluster.SigningClient, fingerprint string) (hsm.Key, bool) {
-	t, found := o.temporaries.use(c, fingerprint, o.h.Now(), func(t *temporary) { t.left = t.left || !t.kept })
+	t, found := o.temporaries.use(c, fingerprint, o.h.Now(), func(t *temporaryKey) { t.wrapped = t.wrapped || !t.kept })
 	return t.key, found && !t.kept
 }
 
@@ -263,11 +265,11 @@ func (o *Objects) keep(ctx context.Context, caller p11client.Caller, r p11client
 	missing := p11client.Errorf(p11client.NoKey, "%s has no session key %q of the client %s", o.h.Name(), acts.Short(r.Key), client.Name)
 	return o.change(ctx, client, r.Request, func(c *change) (plan, error) {
 		t, found := o.temporaries.use(client, r.Key, o.h.Now(), nil)
-		at := slices.IndexFunc(c.actual.Keys, func(k hsm.Key) bool { return bytes.Equal(k.ID, t.key.ID) })
+		at := slices.IndexFunc(c.tokenObjects.Keys, func(k hsm.Key) bool { return bytes.Equal(k.ID, t.key.ID) })
 		if !found || at < 0 {
 			return plan{}, missing
 		}
-		k, n := c.actual.Keys[at], t.names
+		k, n := c.tokenObjects.Keys[at], t.names
 		if r.Label != "" {
 			n.label, n.public = r.Label, r.Label
 		}
@@ -276,15 +278,15 @@ func (o *Objects) keep(ctx context.Context, caller p11client.Caller, r p11client
 		}
 		spec := hsm.KeySpec{Type: k.Type, Bits: k.Bits, Curve: k.Curve, Extractable: k.Extractable && !k.NoWrap}
 		return c.planKey(spec, n, r.Asked, func(ctx context.Context, n pairNames, purpose string) (hsm.Key, error) {
-			if was, found := o.temporaries.use(client, r.Key, o.h.Now(), func(t *temporary) { t.kept = !t.left }); !found || was.kept {
+			if was, found := o.temporaries.use(client, r.Key, o.h.Now(), func(t *temporaryKey) { t.kept = !t.wrapped }); !found || was.kept {
 				return hsm.Key{}, acts.Refusing(missing)
-			} else if was.left {
+			} else if was.wrapped {
 				return hsm.Key{}, acts.Refusing(p11client.Errorf(p11client.KeyUnusable, "a key that was wrapped cannot become a key of the token: create another one"))
 			}
 			o.deps.Keys.Intend(r.Key, purpose)
 			err := c.setNames(ctx, k, n)
 			if acts.IsRefusal(err) {
-				o.temporaries.use(client, r.Key, o.h.Now(), func(t *temporary) { t.kept = false })
+				o.temporaries.use(client, r.Key, o.h.Now(), func(t *temporaryKey) { t.kept = false })
 				return hsm.Key{}, err
 			}
 			c.o.deps.Keys.Report(ctx, client.Slot) // first, so that the client can sign all the time; planKey handles a failure
@@ -294,9 +296,9 @@ func (o *Objects) keep(ctx context.Context, caller p11client.Caller, r p11client
 	})
 }
 
-// destroyTemporary needs no majority, and never touches a permanent key.
+// destroyTemporary destroys a session key. It needs no majority, and never touches a permanent key.
 func (o *Objects) destroyTemporary(client cluster.SigningClient, fingerprint string) {
-	t, found := o.temporaries.use(client, fingerprint, o.h.Now(), func(t *temporary) {
+	t, found := o.temporaries.use(client, fingerprint, o.h.Now(), func(t *temporaryKey) {
 		if !t.kept {
 			t.used = time.Time{}
 		}

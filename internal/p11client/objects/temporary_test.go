@@ -14,7 +14,7 @@ func TestTemporaryKeysEnd(t *testing.T) {
 	ts, start := newTemporaries("node1"), time.Now()
 	s := &cluster.State{SigningClients: map[string]cluster.SigningClient{program.Name: program}}
 	o := token(t, maxPerClient)
-	var first temporary
+	var first temporaryKey
 	for i := range o.Keys {
 		id, err := ts.reserve(program, pairNames{})
 		if err != nil {
@@ -47,7 +47,7 @@ func TestTemporaryKeysEnd(t *testing.T) {
 
 func TestOldestTemporaryKeyGivesWay(t *testing.T) {
 	ts, now := newTemporaries("node1"), time.Now()
-	create := func(c cluster.SigningClient) *temporary {
+	create := func(c cluster.SigningClient) *temporaryKey {
 		t.Helper()
 		id, err := ts.reserve(c, pairNames{})
 		if err != nil {
@@ -58,7 +58,7 @@ func TestOldestTemporaryKeyGivesWay(t *testing.T) {
 		key.key.ID, key.ref, key.used = []byte(id), id, now
 		return key
 	}
-	exists := func(key *temporary) bool { return ts.byID[key.ref] != nil }
+	exists := func(key *temporaryKey) bool { return ts.byID[key.ref] != nil }
 	modest := create(cluster.SigningClient{Name: "modest"})
 	inUse, kept, idle := create(program), create(program), create(program)
 	kept.kept = true

@@ -1,3 +1,6 @@
+// A new key can lack attributes that its program's template asked for. This file records those in the cluster, and adds them to
+// listings.
+
 package objects
 
 import (
@@ -27,7 +30,7 @@ func (c *change) reportUnmet(ctx context.Context, act string, k *key, asked []p1
 	return nil
 }
 
-// withUnmet adds to the objects of a key what it still lacks.
+// withUnmet sets Details.Unmet in the objects of a key, to the attributes that it still lacks.
 func withUnmet(s *cluster.State, slot string, objects []p11client.Object) []p11client.Object {
 	unmet := strings.Join(s.UnmetOf(slot, objects[0].Ref).Attributes, ", ")
 	for i := range objects {

@@ -1,3 +1,5 @@
+// This file decides which objects of a token a client sees, and whether those are all that it would see on any node.
+
 package objects
 
 import (
@@ -17,26 +19,26 @@ import (
 	"github.com/keyferry/keyferry/node/signing"
 )
 
-// A view is one node's token as one client sees it, in one state of the cluster. It is not safe for concurrent use.
-type view struct {
+// A clientView is one node's token as one client sees it, in one state of the cluster. It is not safe for concurrent use.
+type clientView struct {
 	*objectIndex
-	node    string
-	client  cluster.SigningClient
-	state   *cluster.State
-	slot    cluster.Slot
-	reports *entries.Slot
-	hidden  func() map[string]bool // shadowed, computed once
+	node         string
+	client       cluster.SigningClient
+	state        *cluster.State
+	slot         cluster.Slot
+	reports      *entries.Slot
+	shadowedKeys func() map[string]bool // the result of findShadowedKeys, computed once
 }
 
-func (o *Objects) view(s *cluster.State, client cluster.SigningClient, st *objectIndex) *view {
+func (o *Objects) newClientView(s *cluster.State, client cluster.SigningClient, st *objectIndex) *clientView {
 	slot := s.Slots[client.Slot]
-	v := &view{objectIndex: st, node: o.h.Name(), client: client, state: s, slot: slot, reports: entries.In(s, slot, o.h.Now())}
-	v.hidden = sync.OnceValue(v.shadowed)
+	v := &clientView{objectIndex: st, node: o.h.Name(), client: client, state: s, slot: slot, reports: entries.In(s, slot, o.h.Now())}
+	v.shadowedKeys = sync.OnceValue(v.findShadowedKeys)
 	return v
 }
 
-// valid reports whether the view is the same in another state. States share the maps that did not change.
-func (v *view) valid(s *cluster.State, c cluster.SigningClient) bool {
+// unchangedIn reports whether the view would be the same in another state. That is cheap, because states share the maps that did not change.
+func (v *clientView) unchangedIn(s *cluster.State, c cluster.SigningClient) bool {
 	was := v.state
 	return c.Slot == v.client.Slot && slices.Equal(c.Keys, v.client.Keys) && slices.Equal(c.Uses, v.client.Uses) && slices.Equal(c.Rights, v.client.Rights) &&
 		cow.Same(s.Keys[c.Slot], was.Keys[c.Slot]) && cow.Same(s.Slots, was.Slots) && cow.Same(s.Trust, was.Trust) && cow.Same(s.Unmet, was.Unmet) &&
@@ -44,10 +46,10 @@ func (v *view) valid(s *cluster.State, c cluster.SigningClient) bool {
 }
 
 // inventories returns the reports of all nodes on the slot.
-func (v *view) inventories() map[string]cluster.Inventory { return v.state.Keys[v.client.Slot] }
+func (v *clientView) inventories() map[string]cluster.Inventory { return v.state.Keys[v.client.Slot] }
 
-// reported returns a key as this node has reported it, or else as the first other node has.
-func (v *view) reported(fingerprint string) (h cluster.Held, found bool) {
+// reportedKey returns a key as this node has reported it, or else as the first other node has.
+func (v *clientView) reportedKey(fingerprint string) (h cluster.Held, found bool) {
 	if h, found = v.inventories()[v.node].Keys[fingerprint]; found {
 		return h, true
 	}
@@ -60,43 +62,44 @@ func (v *view) reported(fingerprint string) (h cluster.Held, found bool) {
 	return h, found
 }
 
-func (v *view) destroyed(fingerprint string) bool {
+// destroyed reports whether all nodes were ordered to destroy a key, whether or not they have done so yet.
+func (v *clientView) destroyed(fingerprint string) bool {
 	_, ordered := v.state.Destruction(v.client.Slot, fingerprint)
 	return ordered
 }
 
-// allows reports whether the client may use a key that a node has reported.
-func (v *view) allows(h cluster.Held) bool {
+// mayUse reports whether the client may use a key that a node has reported.
+func (v *clientView) mayUse(h cluster.Held) bool {
 	return !v.destroyed(h.Fingerprint) && signing.MayUse(v.state, v.client, h) == nil
 }
 
-// sees reports whether the client may use a key. One that is not reported yet has no known purpose, and stays hidden.
-func (v *view) sees(k *key) bool {
-	h, found := v.reported(k.fingerprint)
-	return found && len(k.Public)+len(k.Check) > 0 && v.allows(h)
+// seesKey reports whether the client may use a key. One that is not reported yet has no known purpose, and stays hidden.
+func (v *clientView) seesKey(k *key) bool {
+	h, found := v.reportedKey(k.fingerprint)
+	return found && len(k.Public)+len(k.Check) > 0 && v.mayUse(h)
 }
 
 // seesCertificate reports whether a certificate belongs to a key of the client, or to no key.
-func (v *view) seesCertificate(c *certificate) bool {
+func (v *clientView) seesCertificate(c *certificate) bool {
 	if len(c.keys) > 0 {
-		return slices.ContainsFunc(c.keys, v.sees)
+		return slices.ContainsFunc(c.keys, v.seesKey)
 	}
 	if k := v.keys[c.certifies]; k != nil {
-		return v.sees(k)
+		return v.seesKey(k)
 	}
-	h, found := v.reported(c.certifies)
-	return !found || v.allows(h)
+	h, found := v.reportedKey(c.certifies)
+	return !found || v.mayUse(h)
 }
 
 // list returns the objects of the client, in an order that is the same on all nodes.
-func (v *view) list() (list []p11client.Object) {
+func (v *clientView) list() (list []p11client.Object) {
 	for _, k := range v.keys {
-		if v.sees(k) && !v.hidden()[k.fingerprint] {
+		if v.seesKey(k) && !v.shadowedKeys()[k.fingerprint] {
 			list = append(list, withUnmet(v.state, v.client.Slot, objectsOf(v.withSize(k), k.fingerprint))...)
 		}
 	}
 	for _, c := range v.certs {
-		if v.seesCertificate(c) && !v.hidden()[c.certifies] && !v.removes(v.node, c.ref) {
+		if v.seesCertificate(c) && !v.shadowedKeys()[c.certifies] && !v.removalPending(v.node, c.ref) {
 			list = append(list, c.object())
 		}
 	}
@@ -106,8 +109,9 @@ func (v *view) list() (list []p11client.Object) {
 	return list
 }
 
-// withSize returns a key with the size that any node has reported for it. SoftHSM tells that of a secret key only where it was created.
-func (v *view) withSize(k *key) hsm.Key {
+// withSize returns a key with the size that any node has reported for it. SoftHSM reveals the size of a secret key only on the
+// token that created it.
+func (v *clientView) withSize(k *key) hsm.Key {
 	sized := k.Key
 	for _, inv := range v.inventories() {
 		if sized.Class == hsm.SecretKey && sized.Bits == 0 {
@@ -117,15 +121,15 @@ func (v *view) withSize(k *key) hsm.Key {
 	return sized
 }
 
-// current reports whether a node has a key with its latest names and certificates.
-func (v *view) current(node, fingerprint string) bool {
+// isUpToDate reports whether a node has a key with its latest names and certificates.
+func (v *clientView) isUpToDate(node, fingerprint string) bool {
 	_, has := v.inventories()[node].Keys[fingerprint]
 	return has && !slices.ContainsFunc(v.reports.Differences(node, fingerprint), reconcile.Difference.Follows)
 }
 
-// complete reports whether the token has all of the client's objects that the state shows on any participating node. Keys that
+// isComplete reports whether the token has all of the client's objects that the state shows on any participating node. Keys that
 // are to be destroyed need not be gone, because they are hidden.
-func (v *view) complete() bool {
+func (v *clientView) isComplete() bool {
 	mine := v.inventories()[v.node]
 	if !v.slot.Takes(v.node) || mine.Reported.IsZero() || len(mine.Orders) > 0 || v.objects.Unread > 0 || v.objects.Incomplete {
 		return false
@@ -136,26 +140,27 @@ func (v *view) complete() bool {
 		}
 	}
 	for _, node := range coverage.TakesPart(v.slot) {
-		if !v.follows(v.node, node) || !v.hasKeysOf(node) || !v.hasCertificatesOf(node) {
+		if !v.acceptsChanges(v.node, node) || !v.hasKeysOf(node) || !v.hasCertificatesOf(node) {
 			return false
 		}
 	}
 	return true
 }
 
-// follows reports whether node accepts the changes that are made on source.
-func (v *view) follows(node, source string) bool {
+// acceptsChanges reports whether node accepts the changes that are made on source.
+func (v *clientView) acceptsChanges(node, source string) bool {
 	return node == source || v.slot.Takes(node) && v.state.Trusts(node, source) && v.slot.Seats[node].Receiver != ""
 }
 
-func (v *view) hasKeysOf(node string) bool {
+// hasKeysOf reports whether this token has all of the client's keys that node has reported, with their latest names and certificates.
+func (v *clientView) hasKeysOf(node string) bool {
 	mine := v.inventories()[v.node].Keys
 	for fp, theirs := range v.inventories()[node].Keys {
 		h, has := mine[fp]
 		switch {
-		case has && v.keys[fp] != nil && h.Stored == theirs.Stored && h.Certs == theirs.Certs && h.Astray == theirs.Astray:
-		case !v.allows(theirs) && !(has && v.allows(h)), v.hidden()[fp]:
-		case v.keys[fp] == nil || !v.current(v.node, fp):
+		case has && v.keys[fp] != nil && h.Stored == theirs.Stored && h.Certs == theirs.Certs && h.Astray == theirs.Astray: // the same on both
+		case !v.mayUse(theirs) && !(has && v.mayUse(h)), v.shadowedKeys()[fp]: // not listed anyway
+		case v.keys[fp] == nil || !v.isUpToDate(v.node, fp):
 			return false
 		default:
 			for digest := range strings.FieldsSeq(string(theirs.Astray)) {
@@ -168,8 +173,8 @@ func (v *view) hasKeysOf(node string) bool {
 	return true
 }
 
-// hasCertificatesOf compares the certificates that belong to no key.
-func (v *view) hasCertificatesOf(node string) bool {
+// hasCertificatesOf is hasKeysOf for the certificates that belong to no key.
+func (v *clientView) hasCertificatesOf(node string) bool {
 	theirs := v.inventories()[node]
 	for digest, d := range theirs.Keyless.Held {
 		if _, changes := theirs.Orders[digest]; !changes && d.Obstacle == "" && v.certs[digest] == nil {

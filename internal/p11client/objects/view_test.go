@@ -95,20 +95,20 @@ func TestComplete(t *testing.T) {
 		s, o, client := agreed(both), both, program
 		c.change(s, &o)
 		client.Keys = c.keys
-		if got := node1.view(s, client, newObjectIndex(o)).complete(); got != c.want {
+		if got := node1.newClientView(s, client, newObjectIndex(o)).isComplete(); got != c.want {
 			t.Errorf("%s: complete is %v", name, got)
 		}
 	}
 }
 
-func newObjectIndex(o hsm.Objects) *objectIndex { return indexAfter(nil, o) }
+func newObjectIndex(o hsm.Objects) *objectIndex { return buildIndex(nil, o) }
 
 func TestCertificateUnderSeveralIDs(t *testing.T) {
 	o := token(t, 1)
 	own := o.Certificates[0]
 	other := hsm.Certificate{ID: []byte("CN=first by name"), DER: own.DER}
 	for _, o.Certificates = range [][]hsm.Certificate{{own, other}, {other, own}} {
-		list := node1.view(agreed(o), program, newObjectIndex(o)).list()
+		list := node1.newClientView(agreed(o), program, newObjectIndex(o)).list()
 		if len(list) != 3 || list[1].Class != p11client.PublicKey || string(list[2].ID) != "key-0" {
 			t.Errorf("the list is %v", list)
 		}
@@ -134,7 +134,7 @@ func BenchmarkLargeSlot(b *testing.B) {
 	})
 	b.Run("guards", func(b *testing.B) {
 		for b.Loop() {
-			node1.view(s, program, st).checkEffects(newObjectIndex(withRename(o, o.Keys[0], names{"new", []byte("new")})))
+			node1.newClientView(s, program, st).checkEffects(newObjectIndex(withRename(o, o.Keys[0], names{"new", []byte("new")})))
 		}
 	})
 }
@@ -147,10 +147,10 @@ func TestCertificateOfKeyElsewhere(t *testing.T) {
 	ref := cluster.CertificateHash(both.Certificates[0].DER)
 	limited := program
 	limited.Keys = []string{"key-1"}
-	if !node1.view(s, limited, newObjectIndex(here)).neededElsewhere(ref) {
+	if !node1.newClientView(s, limited, newObjectIndex(here)).neededElsewhere(ref) {
 		t.Error("a client may change the certificate of a key that it may not use")
 	}
-	if node1.view(s, program, newObjectIndex(here)).neededElsewhere(ref) {
+	if node1.newClientView(s, program, newObjectIndex(here)).neededElsewhere(ref) {
 		t.Error("a client may not change the certificate of its own key")
 	}
 }
@@ -160,10 +160,10 @@ func TestNewKeyWithNameOfAnotherClient(t *testing.T) {
 	s, listed := agreed(o), cluster.SigningClient{Name: "other", Slot: "s", Keys: []string{"next"}}
 	s.SigningClients = map[string]cluster.SigningClient{listed.Name: listed}
 	next := names{"next", []byte("id")}
-	if err := node1.view(s, program, newObjectIndex(o)).checkNewNames(next, cluster.PrivateKey); p11client.CodeOf(err) != p11client.KeyDenied {
+	if err := node1.newClientView(s, program, newObjectIndex(o)).checkNewNames(next, cluster.PrivateKey); p11client.CodeOf(err) != p11client.KeyDenied {
 		t.Errorf("a client of all keys gets %v", err)
 	}
-	if err := node1.view(s, listed, newObjectIndex(o)).checkNewNames(next, cluster.PrivateKey); err != nil {
+	if err := node1.newClientView(s, listed, newObjectIndex(o)).checkNewNames(next, cluster.PrivateKey); err != nil {
 		t.Errorf("the client with that name gets %v", err)
 	}
 }
@@ -190,8 +190,8 @@ func TestOnlyOlderKeyOfANameIsListed(t *testing.T) {
 				inv.Keys[h.Fingerprint] = h
 			}
 		}
-		if v := node1.view(s, client, newObjectIndex(c.here)); len(v.list()) != c.objects || v.complete() != c.complete {
-			t.Errorf("%s: %d objects, complete %v", name, len(v.list()), v.complete())
+		if v := node1.newClientView(s, client, newObjectIndex(c.here)); len(v.list()) != c.objects || v.isComplete() != c.complete {
+			t.Errorf("%s: %d objects, complete %v", name, len(v.list()), v.isComplete())
 		}
 	}
 }
@@ -202,7 +202,7 @@ func TestSingleCopyDoesNotTakeASecretLabel(t *testing.T) {
 	client.Rights, newer.Fingerprint, newer.Since = []string{"aes"}, "a", time.Now()
 	for _, newer.Obstacle = range []string{"", "not extractable"} {
 		s.Keys["s"] = map[string]cluster.Inventory{"node1": {Keys: map[string]cluster.Held{"a": newer, "b": older}}, "node2": {Keys: map[string]cluster.Held{"b": older}}}
-		if hidden := node1.view(s, client, nil).hidden(); hidden["b"] || hidden["a"] != (newer.Obstacle != "") {
+		if hidden := node1.newClientView(s, client, nil).shadowedKeys(); hidden["b"] || hidden["a"] != (newer.Obstacle != "") {
 			t.Errorf("with the obstacle %q, hidden are %v", newer.Obstacle, hidden)
 		}
 	}

@@ -60,7 +60,7 @@ func TestNamesOfNewKeys(t *testing.T) {
 		{"a name that both list", limited("next"), cluster.PrivateKey, "next", "new", ""},
 	} {
 		s.SigningClients["limited"] = c.client
-		err := node1.view(s, c.client, newObjectIndex(o)).checkNewNames(names{c.label, []byte(c.id)}, c.class)
+		err := node1.newClientView(s, c.client, newObjectIndex(o)).checkNewNames(names{c.label, []byte(c.id)}, c.class)
 		if (err == nil) != (c.refusal == "") || err != nil && !strings.Contains(err.Error(), c.refusal) {
 			t.Errorf("%s: %v, want %q", c.name, err, c.refusal)
 		}
@@ -71,7 +71,7 @@ func TestRenameToSharedLabel(t *testing.T) {
 	o, s := namedKeys(t)
 	for label, allowed := range map[string]bool{"key-2": true, "key-1": false, "seal": false} {
 		after := newObjectIndex(withRename(o, o.Keys[0], names{label, o.Keys[0].ID}))
-		if _, err := node1.view(s, program, newObjectIndex(o)).checkEffects(after); (err == nil) != allowed {
+		if _, err := node1.newClientView(s, program, newObjectIndex(o)).checkEffects(after); (err == nil) != allowed {
 			t.Errorf("to %s: %v", label, err)
 		}
 	}
@@ -80,7 +80,7 @@ func TestRenameToSharedLabel(t *testing.T) {
 // A secret key that another program has just created is not in the state yet.
 func TestLabelOfUnreportedSecretKey(t *testing.T) {
 	o, _ := namedKeys(t)
-	v := node1.view(agreed(hsm.Objects{}), program, newObjectIndex(o))
+	v := node1.newClientView(agreed(hsm.Objects{}), program, newObjectIndex(o))
 	if v.checkNewNames(names{"seal", nil}, cluster.PrivateKey) == nil {
 		t.Error("a pair gets its label")
 	}
@@ -88,7 +88,7 @@ func TestLabelOfUnreportedSecretKey(t *testing.T) {
 
 func TestClaimsOfNewKeys(t *testing.T) {
 	o, s := namedKeys(t)
-	v := node1.view(s, program, newObjectIndex(o))
+	v := node1.newClientView(s, program, newObjectIndex(o))
 	for label, want := range map[string]int{"key-0": 1, "new": 2} {
 		if got := v.claimsOfNew(names{label, []byte("id")}, cluster.PrivateKey); len(got) != want {
 			t.Errorf("a pair %q has %d claims, want %d", label, len(got), want)

@@ -1,3 +1,7 @@
+// Java replaces a certificate in steps: it removes the chain, stores the new one with the alias as its ID, and gives the key that
+// ID. It undoes nothing if a step fails, and no longer finds a key without a certificate. So the node that refuses a step undoes the
+// earlier ones, as further changes of the client. The same goes for NSS, which removes a certificate before it destroys the key.
+
 package objects
 
 import (
@@ -14,15 +18,12 @@ import (
 	"github.com/keyferry/keyferry/node/keyforms"
 )
 
-// Java replaces a certificate in steps: it removes the chain, stores the new one with the alias as its ID, and gives the key that
-// ID. It undoes nothing if a step fails, and no longer finds a key without a certificate. So the node that refuses a step undoes
-// the earlier ones, as further changes of the client. The same goes for NSS, which removes a certificate before it destroys the key.
+// stepWindow limits how long after one request of a client another counts as the next step of the same task.
+const stepWindow = time.Minute
 
-// stepTime limits how long after one request of a client another counts as the next step of the same task.
-const stepTime = time.Minute
-
-// step is change for a request that may be a step of a replacement. target is the object that it stores, renames or removes.
-func (o *Objects) step(ctx context.Context, client cluster.SigningClient, id p11client.RequestID, target p11client.Object,
+// changeOrUndo runs a change that may be one step of a replacement, and undoes the earlier steps if it is refused. target is the object
+// that it stores, renames or removes.
+func (o *Objects) changeOrUndo(ctx context.Context, client cluster.SigningClient, id p11client.RequestID, target p11client.Object,
 	planner func(*change) (plan, error)) (p11client.Changed, error) {
 	changed, err := o.change(ctx, client, id, planner)
 	code := p11client.CodeOf(err)
@@ -38,34 +39,34 @@ func (o *Objects) step(ctx context.Context, client cluster.SigningClient, id p11
 
 // undoReplacement puts back the chain whose replacement a refused request was part of, if there is one.
 func (o *Objects) undoReplacement(ctx context.Context, client cluster.SigningClient, target p11client.Object) error {
-	removed := o.justRemoved(client)
+	removed := o.recentlyRemoved(client)
 	if len(removed) == 0 {
 		return nil
 	}
-	c, err := o.begin(ctx, client, names{})
+	c, err := o.beginChange(ctx, client, names{})
 	if err != nil {
 		return err
 	}
-	i := slices.IndexFunc(removed, func(r cluster.CertificateRecord) bool { return c.interrupts(target, r) })
+	i := slices.IndexFunc(removed, func(r cluster.CertificateRecord) bool { return c.continuesRemoval(target, r) })
 	if i < 0 {
 		return nil
 	}
 	r := removed[i]
 	for _, der := range r.DER {
-		err = errors.Join(err, o.insist(ctx, client, func(c *change) (plan, error) { return c.planPutBack(der, removed) }))
+		err = errors.Join(err, o.retryWhileBusy(ctx, client, func(c *change) (plan, error) { return c.planPutBack(der, removed) }))
 	}
 	for _, stray := range c.certificatesOf(r.Key) {
 		if err == nil && stray.Label == string(r.Label) && !bytes.Equal(stray.DER, r.DER[0]) { // Java needs unique aliases
-			err = o.insist(ctx, client, func(c *change) (plan, error) { return c.planRemoveCertificate(stray.ref) })
+			err = o.retryWhileBusy(ctx, client, func(c *change) (plan, error) { return c.planRemoveCertificate(stray.ref) })
 		}
 	}
 	return err
 }
 
-// justRemoved returns the certificates that a client has taken from their keys within stepTime, the latest first.
-func (o *Objects) justRemoved(client cluster.SigningClient) (removed cluster.CertificateRecords) {
+// recentlyRemoved returns the certificates that a client has taken from their keys within stepWindow, the latest first.
+func (o *Objects) recentlyRemoved(client cluster.SigningClient) (removed cluster.CertificateRecords) {
 	for _, r := range slices.Backward(o.h.State().Certificates) {
-		if r.As == cluster.KeptRemoved && r.Slot == client.Slot && r.By == client.Actor().String() && o.h.Now().Sub(r.Time) < stepTime {
+		if r.As == cluster.KeptRemoved && r.Slot == client.Slot && r.By == client.Actor().String() && o.h.Now().Sub(r.Time) < stepWindow {
 			removed = append(removed, r)
 		}
 	}
@@ -76,14 +77,14 @@ func (o *Objects) justRemoved(client cluster.SigningClient) (removed cluster.Cer
 // a restore. The key and its new certificate then stay under the present ID. Java only needs both to have the same one.
 func (c *change) keepsID(k *key, id []byte) bool {
 	if k == nil || len(id) == 0 || string(id) != k.Label ||
-		!slices.ContainsFunc(c.o.justRemoved(c.client), func(r cluster.CertificateRecord) bool { return r.Key == k.fingerprint }) {
+		!slices.ContainsFunc(c.o.recentlyRemoved(c.client), func(r cluster.CertificateRecord) bool { return r.Key == k.fingerprint }) {
 		return false
 	}
 	return issuing.HadID(c.state, c.client.Slot, hex.EncodeToString(id), k.fingerprint)
 }
 
-// insist repeats a change while the node is busy, as an agent does.
-func (o *Objects) insist(ctx context.Context, client cluster.SigningClient, planner func(*change) (plan, error)) error {
+// retryWhileBusy repeats a change while the node is busy, as an agent does.
+func (o *Objects) retryWhileBusy(ctx context.Context, client cluster.SigningClient, planner func(*change) (plan, error)) error {
 	for start := time.Now(); ; time.Sleep(busyRetryAfter) {
 		if _, err := o.change(ctx, client, p11client.RequestID{}, planner); p11client.CodeOf(err) != p11client.Busy || time.Since(start) > o.CopyLimit {
 			return err
@@ -91,24 +92,25 @@ func (o *Objects) insist(ctx context.Context, client cluster.SigningClient, plan
 	}
 }
 
-// interrupts reports whether a request for target continues the removal r, whose key is still without a certificate.
-func (v *view) interrupts(target p11client.Object, r cluster.CertificateRecord) bool {
+// continuesRemoval reports whether a request for target is a later step of the task that began with the removal r, and whether the key
+// of r is still without a certificate.
+func (v *clientView) continuesRemoval(target p11client.Object, r cluster.CertificateRecord) bool {
 	k := v.keys[r.Key]
 	switch {
-	case k == nil || !v.sees(k) || v.hasCertificate(k):
+	case k == nil || !v.seesKey(k) || v.hasCertificate(k):
 		return false
 	case target.Class == p11client.PrivateKey && len(target.ID) == 0: // its destruction
 		return target.Ref == r.Key
 	case target.Class != p11client.Certificate:
-		return target.Ref == r.Key && v.waitsUnder(k, target.ID)
+		return target.Ref == r.Key && v.hasCertificateUnder(k, target.ID)
 	case len(target.Value) == 0:
 		return slices.ContainsFunc(r.DER[1:], func(der []byte) bool { return keyforms.Digest(der) == target.Ref })
 	}
 	ref, order := keyforms.Digest(target.Value), cluster.CertificateOrder{DER: target.Value}
 	with := withOrders(v.objects, map[string]cluster.CertificateOrder{ref: order})
-	return keyforms.Certified(stored(order)) == r.Key || len(k.ID) > 0 && bytes.Equal(target.ID, k.ID) ||
+	return keyforms.Certified(certificateOf(order)) == r.Key || len(k.ID) > 0 && bytes.Equal(target.ID, k.ID) ||
 		slices.ContainsFunc(v.certificatesOf(r.Key), func(leaf *certificate) bool { // it is an issuer of the new certificate
-			chain := v.next(withRename(with, k.Key, names{k.Label, leaf.ID})).keys[r.Key].certs
+			chain := v.reindex(withRename(with, k.Key, names{k.Label, leaf.ID})).keys[r.Key].certs
 			return slices.ContainsFunc(chain, func(c *certificate) bool { return c.ref == ref })
 		})
 }
@@ -145,7 +147,7 @@ func (s *objectIndex) hasCertificate(k *key) bool {
 	return slices.ContainsFunc(k.certs, func(c *certificate) bool { return s.owner(c) == k })
 }
 
-// waitsUnder reports whether a certificate for a key has an ID that the key does not have yet.
-func (s *objectIndex) waitsUnder(k *key, id []byte) bool {
+// hasCertificateUnder reports whether a certificate for a key has an ID that the key does not have yet.
+func (s *objectIndex) hasCertificateUnder(k *key, id []byte) bool {
 	return !bytes.Equal(id, k.ID) && slices.ContainsFunc(s.certificatesOf(k.fingerprint), func(c *certificate) bool { return bytes.Equal(c.ID, id) })
 }

@@ -1,3 +1,6 @@
+// This file carries out the orders that wait for this node: to store, rename or remove a certificate, or to make a key unmodifiable.
+// It retries each order until the token shows the result.
+
 package objects
 
 import (
@@ -41,7 +44,7 @@ func (o *Objects) Follow(ctx context.Context) {
 			}
 			running[slot] = true
 			followers.Go(func() {
-				o.follow(ctx, slot)
+				o.followSlot(ctx, slot)
 				select {
 				case ended <- slot:
 				case <-ctx.Done():
@@ -69,8 +72,8 @@ func lastOrder(inv cluster.Inventory) (index uint64) {
 	return index
 }
 
-// follow carries out the orders of a slot until none are left.
-func (o *Objects) follow(ctx context.Context, slot string) {
+// followSlot carries out the orders of a slot until none are left.
+func (o *Objects) followSlot(ctx context.Context, slot string) {
 	last := func(s *cluster.State) uint64 { return lastOrder(s.Keys[slot][o.h.Name()]) }
 	backoff := retry.Backoff{First: followPause, Most: maxFollowPause}
 	defer o.failures.Delete(slot)
@@ -80,7 +83,7 @@ func (o *Objects) follow(ctx context.Context, slot string) {
 			return
 		}
 		token, err := o.deps.Slots.Token(slot)
-		due, freezes := o.due(s, slot), o.dueFreezes(s, slot)
+		due, freezes := o.dueOrders(s, slot), o.dueFreezes(s, slot)
 		if err != nil || len(due)+len(freezes) == 0 || !o.h.Cluster.Status().Quorum {
 			o.failures.Delete(slot) // it waits for something else
 			acts.AwaitState(ctx, o.h.Cluster, followPause, func(now *cluster.State) bool { return now != s })
@@ -92,7 +95,8 @@ func (o *Objects) follow(ctx context.Context, slot string) {
 		} else if failed { // one failure may be a restart of the module
 			o.failures.Store(slot, acts.Line(err.Error()))
 		}
-		if failed = err != nil; failed && ctx.Err() == nil {
+		failed = err != nil
+		if failed && ctx.Err() == nil {
 			o.h.Log.Warn("objects were not changed as ordered", "slot", slot, "error", err)
 			acts.AwaitState(ctx, o.h.Cluster, backoff.Next(), func(now *cluster.State) bool { return last(now) > s.Index })
 		}
@@ -108,22 +112,22 @@ func (o *Objects) Failures() map[string]string {
 	return causes
 }
 
-// due returns the orders to carry out now. It omits those that a node with the same token carries out first, and those for a key
+// dueOrders returns the orders to carry out now. It omits those that a node with the same token carries out first, and those for a key
 // that is in transit to this node, because its package has older certificates.
-func (o *Objects) due(s *cluster.State, slot string) map[string]cluster.CertificateOrder {
+func (o *Objects) dueOrders(s *cluster.State, slot string) map[string]cluster.CertificateOrder {
 	due := maps.Clone(s.Keys[slot][o.h.Name()].Orders)
 	maps.DeleteFunc(due, func(_ string, order cluster.CertificateOrder) bool {
 		_, has := s.Keys[slot][o.h.Name()].Keys[order.Key]
 		return order.Key != "" && !has && s.Trips(slot, []string{order.Key}, o.h.Now()).To(o.h.Name(), order.Key, time.Time{}).Package != ""
 	})
-	for _, other := range o.goFirst(s, slot) {
+	for _, other := range o.nodesThatGoFirst(s, slot) {
 		maps.DeleteFunc(due, func(ref string, _ cluster.CertificateOrder) bool { return s.Keys[slot][other].Orders[ref].Index != 0 })
 	}
 	return due
 }
 
-// goFirst returns the nodes with the same token that carry out an order before this one.
-func (o *Objects) goFirst(s *cluster.State, slot string) []string {
+// nodesThatGoFirst returns the nodes with the same token that carry out an order before this one.
+func (o *Objects) nodesThatGoFirst(s *cluster.State, slot string) []string {
 	return slices.DeleteFunc(slices.Clone(coverage.Tokens(s.Slots[slot].SameCertificates()).Others(o.h.Name())), func(other string) bool {
 		return other > o.h.Name() || !o.deps.Answers(other) || s.Slots[slot].Seats[other].State != cluster.Active
 	})
@@ -140,10 +144,10 @@ func (o *Objects) applyOrders(ctx context.Context, slot string, token *hsm.Token
 	act := acts.Act{Actor: o.h.Self(), Permission: cluster.MaySynchronize, Name: "certs.obey", Object: "slot/" + slot,
 		Detail: fmt.Sprintf("%s, as ordered for all nodes: SHA-256 %s", acts.Plural(len(refs), "certificate"), strings.Join(refs, " "))}
 	return o.h.Acts.Do(ctx, act, func() error {
-		failed := o.write(ctx, slot, token, refs, orders)
+		failed := o.writeCertificates(ctx, slot, token, refs, orders)
 		return o.reportDone(ctx, slot, failed, func(listed hsm.Objects) (done []uint64, left string) {
 			for _, ref := range refs {
-				if add, remove := o.steps(slot, listed, ref, orders[ref]); !add && len(remove) == 0 {
+				if add, remove := o.remainingSteps(slot, listed, ref, orders[ref]); !add && len(remove) == 0 {
 					done = append(done, orders[ref].Index)
 				} else {
 					left = "certificate " + acts.Short(ref)
@@ -154,16 +158,17 @@ func (o *Objects) applyOrders(ctx context.Context, slot string, token *hsm.Token
 	})
 }
 
-// reportDone lists the token again, and reports the orders that judge finds done. left names an object whose order is not.
-func (o *Objects) reportDone(ctx context.Context, slot string, failed error, judge func(hsm.Objects) (done []uint64, left string)) error {
+// reportDone lists the token again, and reports the orders that check finds done. Its result left names an object whose order
+// is not done.
+func (o *Objects) reportDone(ctx context.Context, slot string, failed error, check func(hsm.Objects) (done []uint64, left string)) error {
 	if err := o.deps.Keys.Report(ctx, slot); err != nil {
 		return errors.Join(failed, err)
 	}
-	_, listed, err := o.open(slot)
+	_, listed, err := o.openToken(slot)
 	if err != nil {
 		return errors.Join(failed, err)
 	}
-	done, left := judge(listed.objects)
+	done, left := check(listed.objects)
 	if left != "" && failed == nil {
 		failed = fmt.Errorf("the token does not show the change of the %s", left)
 	}
@@ -181,7 +186,7 @@ func (o *Objects) refuseOrders(ctx context.Context, slot string, orders map[stri
 	if err := o.deps.Keys.Look(ctx, slot); err != nil { // the slot may just have been opened
 		return err
 	}
-	_, listed, err := o.open(slot)
+	_, listed, err := o.openToken(slot)
 	if err != nil {
 		return err
 	}
@@ -198,20 +203,21 @@ func (o *Objects) refuseOrders(ctx context.Context, slot string, orders map[stri
 	return err
 }
 
-// write pauses the inventory, which would otherwise report a certificate as deleted while it is being renamed.
-func (o *Objects) write(ctx context.Context, slot string, token *hsm.Token, refs []string, orders map[string]cluster.CertificateOrder) error {
+// writeCertificates carries out orders on the token. It pauses the scans of the token, which would otherwise report a certificate as deleted
+// while it is being renamed.
+func (o *Objects) writeCertificates(ctx context.Context, slot string, token *hsm.Token, refs []string, orders map[string]cluster.CertificateOrder) error {
 	defer o.deps.Keys.Pause(slot)()
 	objects, err := token.Objects(ctx, 0, false)
 	if err != nil {
 		return err
 	}
 	for _, ref := range refs {
-		add, remove := o.steps(slot, objects, ref, orders[ref])
+		add, remove := o.remainingSteps(slot, objects, ref, orders[ref])
 		for _, c := range remove {
 			err = errors.Join(err, token.Destroy(ctx, c.Ref))
 		}
 		if add {
-			err = errors.Join(err, token.StoreCertificates(ctx, []hsm.Certificate{stored(orders[ref])}))
+			err = errors.Join(err, token.StoreCertificates(ctx, []hsm.Certificate{certificateOf(orders[ref])}))
 		}
 		if add || len(remove) > 0 {
 			o.deps.Changed(slot, "a client has changed a certificate")
@@ -220,8 +226,8 @@ func (o *Objects) write(ctx context.Context, slot string, token *hsm.Token, refs
 	return err
 }
 
-// steps returns the remaining steps of an order.
-func (o *Objects) steps(slot string, objects hsm.Objects, ref string, order cluster.CertificateOrder) (add bool, remove []hsm.Certificate) {
+// remainingSteps returns what is left to do for an order: whether to store its certificate, and which objects to remove.
+func (o *Objects) remainingSteps(slot string, objects hsm.Objects, ref string, order cluster.CertificateOrder) (add bool, remove []hsm.Certificate) {
 	add = len(order.DER) > 0
 	if order.Key != "" {
 		has := keyforms.ByFingerprint(objects, []string{order.Key})[order.Key].Class != ""

@@ -1,3 +1,6 @@
+// This file checks that a change gives nobody a key, and takes none away. Clients are limited to keys by name and by purpose, and
+// certificates determine both. So every change is applied to a copy of the listing first, and its effect on each key is checked.
+
 package objects
 
 import (
@@ -17,9 +20,6 @@ import (
 	"github.com/keyferry/keyferry/node/keyforms"
 	"github.com/keyferry/keyferry/node/signing"
 )
-
-// Clients are limited to keys by name and by purpose, and certificates determine both. So every change is applied to a copy of
-// the listing first, and its effect on each key is checked.
 
 // names are the label and the ID of an object.
 type names struct {
@@ -44,8 +44,8 @@ func (n names) check() error {
 	return nil
 }
 
-// held returns the names as the cluster would list them.
-func (n names) held(fingerprint string) cluster.Held {
+// record returns the record that the cluster would have for a private key with these names.
+func (n names) record(fingerprint string) cluster.Held {
 	return cluster.Held{Fingerprint: fingerprint, Class: cluster.PrivateKey, Label: hsm.Shown(n.label), ID: hex.EncodeToString(n.id)}
 }
 
@@ -69,8 +69,8 @@ func listsKey(c cluster.SigningClient, h cluster.Held) bool {
 	return len(c.Keys) == 0 || slices.ContainsFunc(c.Keys, signing.Key{Held: h}.HasName)
 }
 
-// listed reports whether the key list of any client of the slot has a name.
-func (v *view) listed(name string) bool {
+// inAnyKeyList reports whether the key list of any client of the slot has a name.
+func (v *clientView) inAnyKeyList(name string) bool {
 	for _, c := range v.state.SigningClients {
 		if c.Slot == v.client.Slot && slices.Contains(c.Keys, name) {
 			return true
@@ -79,8 +79,9 @@ func (v *view) listed(name string) bool {
 	return false
 }
 
-// clash returns a name of want that it may not have beside another key, and why. Names that the object had as was are not checked.
-func (v *view) clash(want, was, other cluster.Held) (name, why string) {
+// nameConflict returns a label or ID in want that conflicts with the key other, and why. was has the object's present names, which are not
+// checked again.
+func (v *clientView) nameConflict(want, was, other cluster.Held) (name, why string) {
 	label, id := want.Label, want.ID
 	if label == was.Label {
 		label = ""
@@ -99,7 +100,7 @@ func (v *view) clash(want, was, other cluster.Held) (name, why string) {
 		case !hasName(other, name) || hasName(was, name):
 		case name == other.Fingerprint:
 			return name, "has the fingerprint"
-		case v.listed(name): // its clients would get both keys, and could not tell which one is meant
+		case v.inAnyKeyList(name): // its clients would get both keys, and could not tell which one is meant
 			return name, "is listed for a client by the name"
 		}
 	}
@@ -108,16 +109,16 @@ func (v *view) clash(want, was, other cluster.Held) (name, why string) {
 
 // mayShareWith reports whether the client may give another key the label of a key pair. Otherwise it could confuse the programs that
 // look for a key which it may not use.
-func (v *view) mayShareWith(other cluster.Held) bool {
-	h, reported := v.reported(other.Fingerprint)
-	return len(v.client.Keys) == 0 && (!reported || v.allows(h))
+func (v *clientView) mayShareWith(other cluster.Held) bool {
+	h, reported := v.reportedKey(other.Fingerprint)
+	return len(v.client.Keys) == 0 && (!reported || v.mayUse(h))
 }
 
 // checkNamesFree refuses names that an object may not have beside the keys of the slot, on any node. IDs are unique. Key pairs may
 // share a label, unless a client's list has it.
-func (v *view) checkNamesFree(want, was cluster.Held) error {
+func (v *clientView) checkNamesFree(want, was cluster.Held) error {
 	conflict := func(other cluster.Held) (name string, err error) {
-		name, why := v.clash(want, was, other)
+		name, why := v.nameConflict(want, was, other)
 		if name == "" || other.Fingerprint == was.Fingerprint || v.destroyed(other.Fingerprint) {
 			return "", nil
 		}
@@ -127,7 +128,7 @@ func (v *view) checkNamesFree(want, was cluster.Held) error {
 		}
 		return name, p11client.Errorf(p11client.Conflict, "another key of slot %q %s %q: %s", v.client.Slot, why, name, advice)
 	}
-	for other := range v.onToken {
+	for other := range v.keysOnToken {
 		if _, err := conflict(other); err != nil {
 			return err
 		}
@@ -147,10 +148,10 @@ func (v *view) checkNamesFree(want, was cluster.Held) error {
 	return later
 }
 
-// checkNotGiven refuses names for a new key that only other clients list. Clients that list the same name may each create its key.
-func (v *view) checkNotGiven(h cluster.Held) error {
+// checkNotListedByOthers refuses names for a new key that only other clients list. Clients that list the same name may each create its key.
+func (v *clientView) checkNotListedByOthers(h cluster.Held) error {
 	for _, name := range []string{h.Label, h.ID} {
-		if name != "" && v.listed(name) && !slices.Contains(v.client.Keys, name) {
+		if name != "" && v.inAnyKeyList(name) && !slices.Contains(v.client.Keys, name) {
 			return errGivesKey
 		}
 	}
@@ -159,8 +160,9 @@ func (v *view) checkNotGiven(h cluster.Held) error {
 
 // newKey returns the names of a key that does not exist yet.
 func (n names) newKey(class string) cluster.Held {
-	h := n.held("")
-	if h.Class = class; h.ID == "" {
+	h := n.record("")
+	h.Class = class
+	if h.ID == "" {
 		h.ID = randomID
 	}
 	return h
@@ -170,9 +172,9 @@ func (n names) newKey(class string) cluster.Held {
 const randomID = "\x00"
 
 // claimsOfNew returns the claims of a new key. A label that is shared already needs none, so that such keys are created in parallel.
-func (v *view) claimsOfNew(n names, class string) []string {
+func (v *clientView) claimsOfNew(n names, class string) []string {
 	label := hsm.Shown(n.label)
-	for other := range v.onToken {
+	for other := range v.keysOnToken {
 		if class == cluster.PrivateKey && other.Label == label && other.MayShareLabel() && !v.destroyed(other.Fingerprint) {
 			return names{id: n.id}.claims()
 		}
@@ -183,13 +185,13 @@ func (v *view) claimsOfNew(n names, class string) []string {
 // withoutRepeatedID drops a provisional ID that another pair with the label has, so that the new key gets a random one. An ID is
 // provisional if the public key is to get another one, because no program finds a pair like that. Fabric starts with "BCPRV1" and
 // "BCPUB1" in each process, and renames both halves at once, unless it crashes.
-func (v *view) withoutRepeatedID(n pairNames, publicID []byte) pairNames {
+func (v *clientView) withoutRepeatedID(n pairNames, publicID []byte) pairNames {
 	if len(publicID) == 0 || bytes.Equal(publicID, n.id) {
 		return n
 	}
-	want := n.held("")
+	want := n.record("")
 	repeats := func(other cluster.Held) bool { return other.ID == want.ID && other.Label == want.Label }
-	for other := range v.onToken {
+	for other := range v.keysOnToken {
 		if repeats(other) {
 			n.id = nil
 		}
@@ -204,28 +206,30 @@ func (v *view) withoutRepeatedID(n pairNames, publicID []byte) pairNames {
 	return n
 }
 
-func (v *view) renamedElsewhere(node, fingerprint string) bool {
-	return slices.ContainsFunc(v.reports.Differences(node, fingerprint), reconcile.Difference.Follows) && v.slot.Sync.ByItself() && v.current(v.node, fingerprint)
+// renamedElsewhere reports whether node has yet to follow a change of a key that this node has already, and will do so automatically.
+func (v *clientView) renamedElsewhere(node, fingerprint string) bool {
+	behind := slices.ContainsFunc(v.reports.Differences(node, fingerprint), reconcile.Difference.Follows)
+	return behind && v.slot.Sync.ByItself() && v.isUpToDate(v.node, fingerprint)
 }
 
 // An effect describes how a change affects one key.
 type effect struct {
-	key           *key // after the change
-	was, purpose  string
+	key           *key   // after the change
+	was, purpose  string // the key's purpose before and after the change
 	before, after cluster.Held
 }
 
 // checkEffects returns the keys whose names or certificates differ after a change, or an error if the client may not cause that.
-func (v *view) checkEffects(after *objectIndex) (effects []effect, err error) {
+func (v *clientView) checkEffects(after *objectIndex) (effects []effect, err error) {
 	for _, fp := range slices.Sorted(maps.Keys(v.keys)) {
 		old, now := v.keys[fp], after.keys[fp]
-		if old.held() == now.held() && sameCertificates(old, now) || v.destroyed(fp) {
+		if old.record() == now.record() && sameCertificates(old, now) || v.destroyed(fp) {
 			continue
 		}
-		if !v.sees(old) {
+		if !v.seesKey(old) {
 			return nil, p11client.Errorf(p11client.KeyDenied, "this would change the certificates of a key that the client %s may not use", v.client.Name)
 		}
-		e := effect{key: now, was: v.state.KeyKind(v.client.Slot, fp), before: old.held(), after: now.held()}
+		e := effect{key: now, was: v.state.KeyKind(v.client.Slot, fp), before: old.record(), after: now.record()}
 		e.purpose = v.purposeOf(now, e.was)
 		if err := cmp.Or(v.checkNames(e), v.checkPurpose(e)); err != nil {
 			return nil, err
@@ -235,7 +239,8 @@ func (v *view) checkEffects(after *objectIndex) (effects []effect, err error) {
 	return effects, nil
 }
 
-// sameCertificates also compares which of them have the ID of the key, since only those decide its purpose.
+// sameCertificates reports whether two versions of a key have the same certificates. It also compares which of them have
+// the ID of the key, since only those decide its purpose.
 func sameCertificates(a, b *key) bool {
 	return len(a.storedCerts) == len(b.storedCerts) && !slices.ContainsFunc(a.storedCerts, func(c hsm.Certificate) bool {
 		return !slices.ContainsFunc(b.storedCerts, func(d hsm.Certificate) bool {
@@ -245,7 +250,7 @@ func sameCertificates(a, b *key) bool {
 }
 
 // purposeOf returns the purpose that a key will have once it is reported, if its previous purpose is was.
-func (v *view) purposeOf(k *key, was string) string {
+func (v *clientView) purposeOf(k *key, was string) string {
 	kind := keyforms.KindOf(k.Key, k.storedCerts)
 	if v.state.Protocol() >= cluster.ProtocolPurposes {
 		return keyforms.Stricter(was, kind)
@@ -259,7 +264,8 @@ func (v *view) purposeOf(k *key, was string) string {
 var errGivesKey = p11client.Errorf(p11client.KeyDenied,
 	"this name would give the key to another client, which is for a crypto officer to decide: choose another name")
 
-func (v *view) checkNames(e effect) error {
+// checkNames refuses new names that would take the key from the client, give it to another client, or conflict with another key.
+func (v *clientView) checkNames(e effect) error {
 	if e.before == e.after {
 		return nil
 	}
@@ -275,7 +281,8 @@ func (v *view) checkNames(e effect) error {
 	return v.checkNamesFree(e.after, e.before)
 }
 
-func (v *view) checkPurpose(e effect) error {
+// checkPurpose refuses a new purpose that only a crypto officer may set, or that the client may not use.
+func (v *clientView) checkPurpose(e effect) error {
 	switch {
 	case e.purpose == e.was:
 		return nil
@@ -291,13 +298,13 @@ func (v *view) checkPurpose(e effect) error {
 
 // certificateImportAct returns the act that gives a key a certificate. The slot's uses and the policies on purposes apply to it.
 func certificateImportAct(k *key, purpose, detail string) acts.Act {
-	return acts.Act{Name: "certificate.import", Kinds: []string{purpose}, Key: k.named(), Detail: detail}
+	return acts.Act{Name: "certificate.import", Kinds: []string{purpose}, Key: k.actKey(), Detail: detail}
 }
 
-func (k *key) named() cluster.ActKey {
-	return cluster.ActKey{Fingerprint: k.fingerprint, Label: k.held().Label}
+func (k *key) actKey() cluster.ActKey {
+	return cluster.ActKey{Fingerprint: k.fingerprint, Label: k.record().Label}
 }
 
 func (k *key) String() string {
-	return fmt.Sprintf("key %s (fingerprint %s)", names{k.held().Label, k.ID}, acts.Short(k.fingerprint))
+	return fmt.Sprintf("key %s (fingerprint %s)", names{k.record().Label, k.ID}, acts.Short(k.fingerprint))
 }

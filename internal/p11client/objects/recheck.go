@@ -1,3 +1,6 @@
+// The node that takes a client's call sees only its own token. Another token may have further keys, which would take the certificate
+// as their own or as an issuer. So each node checks the order again before it carries it out.
+
 package objects
 
 import (
@@ -8,19 +11,16 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 )
 
-// The node that takes a client's call sees only its own token. Another token may have further keys, which would take the certificate
-// as their own or as an issuer. So each node judges the order again before it carries it out.
-
 // deniedKey returns a key on this token whose certificates an order would change although its client may not use it, or "".
 func (o *Objects) deniedKey(s *cluster.State, slot string, listed *tokenListing, ref string, order cluster.CertificateOrder) string {
 	if order.Client == "" || order.Node == o.h.Name() {
 		return ""
 	}
 	before := listed.index()
-	add, remove := o.steps(slot, listed.objects, ref, order)
+	add, remove := o.remainingSteps(slot, listed.objects, ref, order)
 	switch {
 	case order.Adds && before.certs[ref] != nil: // it was copied here in the meantime
-		before = before.next(withOrders(listed.objects, map[string]cluster.CertificateOrder{ref: {}}))
+		before = before.reindex(withOrders(listed.objects, map[string]cluster.CertificateOrder{ref: {}}))
 	case !add && len(remove) == 0:
 		return ""
 	}
@@ -28,29 +28,31 @@ func (o *Objects) deniedKey(s *cluster.State, slot string, listed *tokenListing,
 	if client.Slot != slot { // it was revoked or moved since
 		client = cluster.SigningClient{Slot: slot}
 	}
-	return o.view(s, client, before).deniedKey(ref, order)
+	return o.newClientView(s, client, before).deniedKey(ref, order)
 }
 
-// deniedKey is Objects.deniedKey for the token before the order. Keys that the first node has judged count as allowed, so that a
+// deniedKey is Objects.deniedKey for the token before the order. Keys that the first node has checked count as allowed, so that a
 // later change of the client does not undo its earlier work.
-func (v *view) deniedKey(ref string, order cluster.CertificateOrder) string {
-	after := v.next(withOrders(v.objects, map[string]cluster.CertificateOrder{ref: order}))
+func (v *clientView) deniedKey(ref string, order cluster.CertificateOrder) string {
+	after := v.reindex(withOrders(v.objects, map[string]cluster.CertificateOrder{ref: order}))
 	for _, fp := range slices.Sorted(maps.Keys(v.keys)) {
 		old, now := v.keys[fp], after.keys[fp]
-		if fp == order.Key || sameCertificates(old, now) || v.destroyed(fp) || v.sees(old) {
+		if fp == order.Key || sameCertificates(old, now) || v.destroyed(fp) || v.seesKey(old) {
 			continue
 		}
-		first, judged := v.inventories()[order.Node].Keys[fp]
+
+		// The first node has checked this effect if it has the key, and agrees on whether the key has the certificate.
+		first, checked := v.inventories()[order.Node].Keys[fp]
 		has := slices.ContainsFunc(now.certs, func(c *certificate) bool { return c.ref == ref })
-		if !judged || strings.Contains(string(first.Certs), ref[:cluster.CertDigest]) != has {
+		if !checked || strings.Contains(string(first.Certs), ref[:cluster.CertDigest]) != has {
 			return fp
 		}
 	}
 	return ""
 }
 
-// knows reports whether any node has a certificate.
-func (v *view) knows(ref string) bool {
+// anyNodeHasCertificate reports whether any node has a certificate.
+func (v *clientView) anyNodeHasCertificate(ref string) bool {
 	for _, inv := range v.inventories() {
 		if _, keyless := inv.Keyless.Held[ref]; keyless {
 			return true
