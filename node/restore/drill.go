@@ -182,20 +182,20 @@ func (r *drillRun) sign(ctx context.Context, id string, actor cluster.Actor) err
 		r.pr.Say("Warning: this backup could not restore the whole cluster. " +
 			"It lacks a security officer who has chosen a password, or approvers that the policies require")
 	}
-	counts, passed := drills.Counts(told), told.Passed()
-	switch {
-	case !told.Good():
+	counts := drills.Counts(told)
+	switch catalog.OutcomeOf(told) {
+	case catalog.DrillFailed:
 		r.pr.Say("Failed: %s", counts)
 		return fmt.Errorf("%s in the backup cannot be restored; the result names them", acts.Plural(told.Failed, "key"))
-	case passed && told.OpenedOnly > 0:
+	case catalog.DrillOpenedOnly:
 		r.pr.Say("Restore not proved: %s", counts)
-	case passed && r.partial:
+	case catalog.DrillPartial:
 		r.pr.Say("Passed for the named slots: %s", counts)
-	case passed && r.keysOnly:
+	case catalog.DrillKeysOnly:
 		r.pr.Say("Passed for keys only: %s", counts)
-	case passed:
+	case catalog.DrillPassed:
 		r.pr.Say("Passed: %s", counts)
-	default:
+	case catalog.DrillIncomplete:
 		r.pr.Say("Incomplete: %s", counts)
 	}
 	return nil

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/node/backups"
 )
 
@@ -12,16 +13,16 @@ var keysOnlyMark = Mark{Tone: Warn, Icon: "warn", Word: "Passed for keys only"}
 
 // DrillMark shows the result of one drill.
 func DrillMark(d cluster.Drill) Mark {
-	switch {
-	case d.Passed() && d.OpenedOnly > 0:
+	switch catalog.OutcomeOf(d) {
+	case catalog.DrillOpenedOnly:
 		return Mark{Tone: Warn, Icon: "warn", Word: "Restore not proved"}
-	case d.Passed() && d.Partial:
+	case catalog.DrillPartial:
 		return Mark{Tone: Mute, Icon: "check", Word: "Some slots verified"}
-	case d.Passed() && d.KeysOnly:
+	case catalog.DrillKeysOnly:
 		return keysOnlyMark
-	case d.Passed():
+	case catalog.DrillPassed:
 		return Mark{Tone: OK, Icon: "ok", Word: "Passed"}
-	case d.Good():
+	case catalog.DrillIncomplete:
 		return Mark{Tone: Warn, Icon: "warn", Word: "Incomplete"}
 	}
 	return Mark{Tone: Bad, Icon: "bad", Word: "Failed"}

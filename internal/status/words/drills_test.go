@@ -35,3 +35,18 @@ func TestNewestBackupDecidesOnAccounts(t *testing.T) {
 		}
 	}
 }
+
+func TestDrillMark(t *testing.T) {
+	for want, d := range map[string]cluster.Drill{
+		"Failed":               {Failed: 1, Absent: 1, OpenedOnly: 1, Partial: true, KeysOnly: true},
+		"Incomplete":           {Absent: 1, OpenedOnly: 1, Partial: true, KeysOnly: true},
+		"Restore not proved":   {OpenedOnly: 1, Partial: true, KeysOnly: true},
+		"Some slots verified":  {Partial: true, KeysOnly: true},
+		"Passed for keys only": {KeysOnly: true},
+		"Passed":               {Absent: 1, Excused: 1},
+	} {
+		if got := DrillMark(d).Word; got != want {
+			t.Errorf("%+v is shown as %q, want %q", d, got, want)
+		}
+	}
+}
