@@ -11,10 +11,9 @@ import (
 	"strings"
 	"sync"
 	"time"
-	"unicode"
-	"unicode/utf8"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/sys/text"
 )
 
 // A Recorder authorizes each action on an HSM and writes it to the audit log before it runs, and its result afterwards.
@@ -115,7 +114,7 @@ func (a Act) Begin(id string) *cluster.BeginAct {
 		begin.Keys = cluster.ListOf(a.Key)
 	}
 	if begin.Detail != a.Detail {
-		begin.Digest, begin.Whole = fmt.Sprintf("%x", sha256.Sum256([]byte(a.Detail))), sanitize(a.Detail, maxDetail)
+		begin.Digest, begin.Whole = fmt.Sprintf("%x", sha256.Sum256([]byte(a.Detail))), text.Sanitize(a.Detail, maxDetail)
 		begin.Unabridged = a.Unabridged
 	}
 	return begin
@@ -286,28 +285,6 @@ func (a *Recorder) Note(ctx context.Context, actor cluster.Actor, act, object, r
 	}
 	n.Detail = Line("at " + at.Format(time.RFC3339) + " without a quorum; " + detail)
 	return a.enqueue(outboxRecord{Note: n, Actor: a.h.Self()})
-}
-
-// Line sanitizes and truncates s for one line of the audit log.
-func Line(s string) string { return sanitize(s, 480) }
-
-// Paragraph is Line for a message on a page, which may be longer.
-func Paragraph(s string) string { return sanitize(s, 2000) }
-
-// sanitize replaces unprintable characters with spaces, and truncates s after limit bytes.
-func sanitize(s string, limit int) string {
-	out := make([]rune, 0, min(len(s), limit))
-	size := 0
-	for _, r := range s {
-		if !unicode.IsPrint(r) {
-			r = ' '
-		}
-		if size += utf8.RuneLen(r); size > limit {
-			return string(out) + "…"
-		}
-		out = append(out, r)
-	}
-	return string(out)
 }
 
 // IsRefusal reports whether err means that nothing was done, because it is not allowed or not possible. Its text is for the user.

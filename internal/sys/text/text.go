@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 )
 
 // Plural returns a count with its noun: "1 key", "2 keys", "3 entries".
@@ -51,6 +53,26 @@ func Clip(s string, limit int, ellipsis string) string {
 	}
 	return s
 }
+
+// Sanitize replaces unprintable characters with spaces, and truncates s after limit bytes.
+func Sanitize(s string, limit int) string {
+	out := make([]rune, 0, min(len(s), limit))
+	size := 0
+	for _, r := range s {
+		if !unicode.IsPrint(r) {
+			r = ' '
+		}
+		size += utf8.RuneLen(r)
+		if size > limit {
+			return string(out) + "…"
+		}
+		out = append(out, r)
+	}
+	return string(out)
+}
+
+// Paragraph sanitizes and truncates s for a message on a page.
+func Paragraph(s string) string { return Sanitize(s, 2000) }
 
 // Grouped inserts a space after every four characters.
 func Grouped(s string) string {

@@ -17,6 +17,9 @@ func TestText(t *testing.T) {
 		{ListOrCount(abc, 2, "node"), "3 nodes"},
 		{Clip("größe", 7, "..."), "größe"},
 		{Clip("größe", 3, "..."), "gr..."},
+		{Sanitize("größe", 7), "größe"},
+		{Sanitize("größe", 3), "gr…"},
+		{Paragraph("a\nb\x00c"), "a b c"},
 	} {
 		if c.got != c.want {
 			t.Errorf("got %q, want %q", c.got, c.want)
