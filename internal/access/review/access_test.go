@@ -1,0 +1,114 @@
+package review
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/dev/statetest"
+)
+
+// withPolicy lets an action need the approvals of security officers, and adds three of those.
+func withPolicy(s *cluster.State, act string, needs int) *cluster.State {
+	for _, name := range []string{"ann", "ben", "cleo"} {
+		s = withAccount(s, name, cluster.SecurityOfficer)
+	}
+	policy := cluster.Policy{Act: act, Needs: needs, Role: cluster.SecurityOfficer}
+	return changed(s, func(s *cluster.State) { s.Policies = statetest.Set(s.Policies, act, policy) })
+}
+
+func TestAccessIsListedOnlyWhereThereMayBeKeys(t *testing.T) {
+	empty := statetest.New(1, 1, 0, longAgo)
+	closed := withSlot(empty, func(slot *cluster.Slot) {
+		seat := slot.Seats["node1"]
+		seat.State = cluster.Down
+		slot.Seats = statetest.Set(slot.Seats, "node1", seat)
+	})
+
+	for _, c := range []struct {
+		name   string
+		state  *cluster.State
+		listed bool
+	}{
+		{"the slot has keys", healthy(1), true},
+		{"it has none", empty, false},
+		{"it is closed, so its listing may be outdated", closed, true},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			s := withAccount(withAccount(c.state, "ann", cluster.SecurityOfficer), "dan", cluster.Auditor)
+			r := dryRun(t, s, &cluster.PutAccount{Name: "dan", Roles: []cluster.RoleGrant{{Role: cluster.CryptoOfficer}}})
+			if r.Asks() != c.listed || slices.Contains(r.Slots, slot) != c.listed {
+				t.Errorf("got %+v, want the slot listed: %t", r, c.listed)
+			}
+		})
+	}
+}
+
+func TestWeakerModeIsAGainInAccess(t *testing.T) {
+	r := dryRun(t, withMode(healthy(1), cluster.Manual), setMode(cluster.Generated))
+	if !r.Asks(Programs, Keys, Final) || !slices.Equal(r.Slots, []string{slot}) {
+		t.Errorf("root can now use the keys alone, and the review is %+v", r)
+	}
+}
+
+func TestWeakerPoliciesAreListed(t *testing.T) {
+	for _, c := range []struct {
+		name    string
+		was, is cluster.Policy
+		want    string
+	}{
+		{"fewer approvals", cluster.Policy{Needs: 2}, cluster.Policy{Needs: 1}, "needs 1 approval instead of 2"},
+		{"none", cluster.Policy{Needs: 1}, cluster.Policy{}, "needs 0 approvals instead of 1"},
+		{"no passkeys", cluster.Policy{Needs: 1, Signed: true}, cluster.Policy{Needs: 1}, "no longer need a passkey"},
+		{"more approvals", cluster.Policy{Needs: 1}, cluster.Policy{Needs: 2}, ""},
+		{"unchanged", cluster.Policy{Needs: 1, Signed: true}, cluster.Policy{Needs: 1, Signed: true}, ""},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			with := func(p cluster.Policy) *cluster.State {
+				policies := map[string]cluster.Policy{"key.destroy": p}
+				s := withSlot(healthy(1), func(slot *cluster.Slot) { slot.Policies = policies })
+				return changed(s, func(s *cluster.State) { s.Policies = policies })
+			}
+
+			r := compare(with(c.was), with(c.is))
+			checkSays(t, r, Access, "Policy for key.destroy", c.want)
+			checkSays(t, r, Access, "Policy for key.destroy in slot Slot01", c.want)
+		})
+	}
+}
+
+func TestRemovingThePolicyOnEscrowEndsRecovery(t *testing.T) {
+	r := compare(withPolicy(healthy(1), "escrow.recover", 1), healthy(1))
+	checkSays(t, r, Keys, "Policy for escrow.recover", "nobody can recover a key")
+	checkSays(t, r, Access, "Policy for escrow.recover", "")
+}
+
+func TestActionThatWaitsForApprovalIsReviewedFirst(t *testing.T) {
+	s := withPolicy(healthy(3), "node.remove", 1)
+	r, _ := Of(s.Review(gateOf(s).Guard(t.Context()), riskyCommand, console))
+	checkSays(t, r, Final, "Node node3", "Leaves the cluster")
+	checkSays(t, r, Next, "Approval", "waits until other people have approved it")
+}
+
+// A stricter mode protects nothing while fewer people can open the copy of the key in escrow.
+func TestEscrowThatIsWeakerThanTheSlot(t *testing.T) {
+	for mode, want := range map[string]string{
+		cluster.Generated: "Escrow undoes the protection of slot Slot01: root on a node can open the copy at any time",
+		cluster.Manual:    "",
+	} {
+		t.Run("the escrow slot is "+mode, func(t *testing.T) {
+			const escrowSlot = "Slot02"
+			s := statetest.New(1, 2, 1, longAgo)
+			seat := s.Slots[escrowSlot].Seats["node1"]
+			seat.Mode = mode
+			seat.Serial = "escrow"
+			s.Slots[escrowSlot].Seats["node1"] = seat
+
+			master := statetest.Key(escrowSlot, 0, longAgo).Fingerprint
+			s.Escrow.Masters = map[string]cluster.MasterKey{master: {Slot: escrowSlot, Active: true}}
+			s.Escrow.Keys = map[string]cluster.Escrowed{firstKey.Fingerprint: {Slot: slot, Label: firstKey.Label, Master: master}}
+
+			checkWarns(t, dryRun(t, s, setMode(cluster.Manual)), want)
+		})
+	}
+}

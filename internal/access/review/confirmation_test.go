@@ -1,0 +1,72 @@
+package review
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/dev/statetest"
+)
+
+func TestWhatNeedsAConfirmation(t *testing.T) {
+	all := []Kind{Access, Programs, Keys, Final}
+	for _, c := range []struct {
+		name      string
+		review    Review
+		confirmed []Kind
+		asks      bool
+	}{
+		{"nothing", Review{}, nil, false},
+		{"a next step", Review{Consequences: []Consequence{{Kind: Next}}}, nil, false},
+		{"an unconfirmed kind", Review{Consequences: []Consequence{{Kind: Keys}, {Kind: Access}}}, []Kind{Keys}, true},
+		{"confirmed kinds", Review{Consequences: []Consequence{{Kind: Keys}, {Kind: Access}}}, all, false},
+		{"a warning, whatever is confirmed", Review{Warning: "A key is lost."}, all, true},
+	} {
+		if got := c.review.Asks(c.confirmed...); got != c.asks {
+			t.Errorf("%s: got %t, want %t", c.name, got, c.asks)
+		}
+	}
+}
+
+func TestDigestChangesWithWhatNeedsAConfirmation(t *testing.T) {
+	s := healthy(3)
+	seen := dryRun(t, s, riskyCommand).Digest
+
+	for _, c := range []struct {
+		name  string
+		state *cluster.State
+		same  bool
+	}{
+		{"the node has got another key", withKeyOnAll(s, statetest.Key(slot, 2, longAgo)), true},
+		{"the removal now waits for approval", withPolicy(s, "node.remove", 1), true},
+		{"an application now uses the node", withApp(s, cluster.Delivery{Kind: cluster.DeliverFile}), false},
+	} {
+		if got := dryRun(t, c.state, riskyCommand).Digest; (got == seen) != c.same {
+			t.Errorf("%s: want the same digest: %t", c.name, c.same)
+		}
+	}
+}
+
+// withKeyOnAll gives a key to all nodes.
+func withKeyOnAll(s *cluster.State, key cluster.Held) *cluster.State {
+	for node := range s.Nodes {
+		s = statetest.WithKey(s, slot, node, key)
+	}
+	return s
+}
+
+func TestSectionsHaveAFixedOrder(t *testing.T) {
+	r := Review{Consequences: []Consequence{{Next, "c", ""}, {Final, "b", ""}, {Access, "a1", ""}, {Access, "a2", ""}}}
+	var got []string
+	for _, section := range r.Sections() {
+		got = append(got, section.Title)
+		for _, line := range section.Lines {
+			got = append(got, line.Who)
+		}
+	}
+
+	want := []string{"Who gains access", "a1", "a2", "What is final", "b", "What follows", "c"}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
