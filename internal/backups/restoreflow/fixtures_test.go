@@ -1,0 +1,270 @@
+package restoreflow
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/backups/checklist"
+	"github.com/keyferry/keyferry/internal/dev/statetest"
+	"github.com/keyferry/keyferry/internal/keys/domains"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/approvals"
+	"github.com/keyferry/keyferry/node/backups"
+	"github.com/keyferry/keyferry/node/restore"
+	"github.com/keyferry/keyferry/node/slots"
+	"github.com/keyferry/keyferry/node/store"
+)
+
+func TestMain(m *testing.M) { hsmtest.Main(m) }
+
+const slot = "Slot01"
+
+var (
+	longAgo = time.Date(2025, 1, 1, 0, 0, 0, 0, time.UTC)
+
+	console = cluster.Actor{Kind: cluster.ByConsole, Name: "root"}
+	sam     = cluster.Actor{Kind: cluster.ByAccount, Name: "sam"}  // a security officer
+	cleo    = cluster.Actor{Kind: cluster.ByAccount, Name: "cleo"} // a crypto officer
+
+	rootKey = key("root")
+	webKey  = key("web")
+)
+
+// lostCluster returns a cluster in which node1 and node2 have some keys in one slot. The nodes have no addresses, so none is probed.
+func lostCluster(keys ...cluster.Held) *cluster.State {
+	s := statetest.New(2, 1, 0, longAgo)
+	s.Backup = cluster.Backup{Code: cluster.RecoveryCode{Public: publicOf(recoveryCode), Lock: wellFormedLock}}
+	s.Accounts = map[string]cluster.Account{
+		"sam":  {Name: "sam", Roles: []cluster.RoleGrant{{Role: cluster.SecurityOfficer}}},
+		"cleo": {Name: "cleo", Roles: []cluster.RoleGrant{{Role: cluster.CryptoOfficer}}},
+	}
+	return later(withKeys(s, keys...))
+}
+
+// later returns a state with one more command and audit entry.
+func later(s *cluster.State) *cluster.State {
+	next := *s
+	next.Index++
+	next.Audit = append(slices.Clone(s.Audit), cluster.Entry{Seq: next.Index, Hash: fmt.Sprintf("%064x", next.Index)})
+	return &next
+}
+
+// withKeys adds or replaces keys on all tokens of the slot.
+func withKeys(s *cluster.State, keys ...cluster.Held) *cluster.State {
+	for node := range s.Slots[slot].Seats {
+		for _, h := range keys {
+			s = statetest.WithKey(s, slot, node, h)
+		}
+	}
+	return s
+}
+
+func withSlot(s *cluster.State, change func(*cluster.Slot)) *cluster.State {
+	next := *s
+	changed := s.Slots[slot]
+	change(&changed)
+	next.Slots = statetest.Set(s.Slots, slot, changed)
+	return &next
+}
+
+// withSeats changes all tokens of the slot.
+func withSeats(s *cluster.State, change func(*cluster.Seat)) *cluster.State {
+	return withSlot(s, func(slot *cluster.Slot) {
+		for node, seat := range slot.Seats {
+			change(&seat)
+			slot.Seats = statetest.Set(slot.Seats, node, seat)
+		}
+	})
+}
+
+func withDestroyed(s *cluster.State, h cluster.Held) *cluster.State {
+	next := *s
+	order := cluster.Destruction{Slot: slot, Key: h}
+	next.Destroyed = statetest.Set(s.Destroyed, order.Name(), order)
+	return &next
+}
+
+// restored returns the state after node1 has restored a cluster. The slot has no token yet.
+func restored(lost *cluster.State) *cluster.State {
+	s := withSlot(lost, func(slot *cluster.Slot) {
+		for _, node := range slices.Sorted(maps.Keys(slot.Seats)) {
+			slot.Vacant = append(slot.Vacant, slot.VacancyAfterLoss(node))
+		}
+		slot.Seats = nil
+	})
+	s.Cluster.Generation = "restored"
+	s.Nodes = map[string]cluster.Node{"node1": lost.Nodes["node1"]}
+	s.Keys = nil
+
+	awaited := cluster.LostSlot{Label: slot, Module: "softhsm", Keys: map[string]cluster.LostKey{}}
+	for _, k := range checklist.Locate(lost, "node1", nil) {
+		awaited.Keys[k.Fingerprint] = cluster.LostKey{Label: k.Label, Latest: k.Latest}
+	}
+	s.Backup.After = &cluster.Restored{Nodes: slices.Sorted(maps.Keys(lost.Nodes)), Slots: map[string]cluster.LostSlot{slot: awaited}}
+	return s
+}
+
+// withToken returns the state after a node has created its token in the slot, and has listed some keys on it.
+func withToken(s *cluster.State, node string, keys ...cluster.Held) *cluster.State {
+	s = withSlot(s, func(slot *cluster.Slot) {
+		slot.Seats = statetest.Set(slot.Seats, node, cluster.Seat{Node: node, Serial: "new-" + node, Mode: cluster.Generated, State: cluster.Active})
+	})
+	s = statetest.WithInventory(s, slot, node, func(inv *cluster.Inventory) { inv.Reported = longAgo })
+	for _, h := range keys {
+		s = statetest.WithKey(s, slot, node, h)
+	}
+	return s
+}
+
+// A machine is node1 with its flow.
+type machine struct {
+	*Flow
+	t       *testing.T
+	replica *replica    // nil until it is a member
+	softHSM *hsm.Module // nil unless the test needs tokens
+	hsmOf   string      // the lost node whose HSM it has
+}
+
+func newMachine(t *testing.T) *machine {
+	m := &machine{t: t}
+	dir := t.TempDir()
+	if err := os.Mkdir(filepath.Join(dir, "packages"), 0o700); err != nil { // where a node checks for free space
+		t.Fatal(err)
+	}
+	m.start(dir)
+	return m
+}
+
+// start gives the machine a new flow, as after a restart of the daemon.
+func (m *machine) start(dir string) {
+	mayEnter := func() error {
+		if m.replica != nil {
+			return acts.Refuse("this node belongs to a cluster")
+		}
+		return nil
+	}
+	hasHSM := func(_ context.Context, s backups.Secrets) (bool, error) { return s.Node == m.hsmOf, nil }
+	upload := restore.NewUpload(restore.UploadAround{Dir: dir, MayEnter: mayEnter, HasHSM: hasHSM})
+
+	m.Flow = New(Node{Name: "node1", Dir: dir, Upload: upload, MayEnter: mayEnter, HasHSM: hasHSM, Module: m.module,
+		Modules: func() []string { return []string{"softhsm"} }})
+	m.t.Cleanup(m.Flow.Stop)
+}
+
+func (m *machine) module(name string) (*hsm.Module, error) {
+	if name != "softhsm" || m.softHSM == nil {
+		return nil, errors.New("no such module")
+	}
+	return m.softHSM, nil
+}
+
+// newMember returns a machine that belongs to a cluster with a state.
+func newMember(t *testing.T, s *cluster.State) *machine {
+	m := newMachine(t)
+	m.replica = &replica{state: s}
+	db := must(store.Open(t.TempDir(), nil))
+	t.Cleanup(func() { db.Close() })
+
+	h := acts.NewHost(acts.Host{Node: "node1", Cluster: m.replica, Store: db, Log: slog.New(slog.DiscardHandler), Now: time.Now,
+		Removed: func() time.Time { return time.Time{} }})
+	m.Enter(Member{Host: h, Slots: slots.New(h, slots.Around{Module: m.module}), Domains: domains.New(h, domains.Around{}),
+		Restores: restore.New(h, restore.Around{}), Approvals: approvals.New(h, nil)})
+	return m
+}
+
+// A replica has a fixed state, and only collects commands.
+type replica struct {
+	acts.Replica
+	state    *cluster.State
+	commands []cluster.Command
+}
+
+func (r *replica) State() *cluster.State  { return r.state }
+func (r *replica) Status() cluster.Status { return cluster.Status{Quorum: true} }
+
+func (r *replica) Apply(_ context.Context, cmd cluster.Command, _ cluster.Actor) (uint64, error) {
+	r.commands = append(r.commands, cmd)
+	return 0, nil
+}
+
+// add gives the machine a backup, and returns its name.
+func (m *machine) add(a archive) string {
+	m.t.Helper()
+	return m.addBytes(a.write(m.t))
+}
+
+func (m *machine) addBytes(content []byte) string {
+	m.t.Helper()
+	added, err := m.Add(bytes.NewReader(content))
+	if err != nil {
+		m.t.Fatal(err)
+	}
+	return added.Name
+}
+
+func (m *machine) unlock(code string) {
+	m.t.Helper()
+	if err := m.Unlock(console, []byte(code)); err != nil {
+		m.t.Fatal(err)
+	}
+}
+
+func (m *machine) answer(actor cluster.Actor, a Answers) {
+	m.t.Helper()
+	if err := m.Continue(actor, a); err != nil {
+		m.t.Fatal(err)
+	}
+}
+
+func (m *machine) view(actor cluster.Actor) View {
+	m.t.Helper()
+	v, err := m.View(m.t.Context(), actor)
+	if err != nil {
+		m.t.Fatal(err)
+	}
+	return v
+}
+
+// unlockedPlan enters the recovery code, and returns the plan.
+func (m *machine) unlockedPlan() *Plan {
+	m.t.Helper()
+	m.unlock(recoveryCode)
+	return m.view(console).Plan
+}
+
+// round returns a round that has listed the files.
+func (m *machine) round() *round {
+	r := m.newRound(m.member)
+	r.files = candidates(must(m.files.list()), r.s)
+	return r
+}
+
+// checkText fails unless one of some sentences contains want. If want is empty, there must be none.
+func checkText(t *testing.T, what string, got []string, want string) {
+	t.Helper()
+	if (want == "" && len(got) > 0) || !strings.Contains(strings.Join(got, "\n"), want) {
+		t.Errorf("%s: got %q, want %q", what, got, want)
+	}
+}
+
+// checkStep compares the state and the need of a step, and looks for a text in its sentences.
+func checkStep(t *testing.T, got Step, state State, need Need, says string) {
+	t.Helper()
+	text := strings.Join(append([]string{got.Text}, got.Problems...), " ")
+	if got.State != state || got.Need != need || !strings.Contains(text, says) {
+		t.Errorf("got a step that is %s, needs %q and says %q\nwant one that is %s, needs %q and says %q", got.State, got.Need, text, state, need, says)
+	}
+}

@@ -1,0 +1,192 @@
+package restoreflow
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/dev/statetest"
+)
+
+func startSoftHSM(t *testing.T) *hsm.Module { return hsmtest.Start(t, hsmtest.SoftHSM(t, t.TempDir())) }
+
+// step returns the only step that an actor sees.
+func (m *machine) step(actor cluster.Actor) Step {
+	m.t.Helper()
+	steps := m.view(actor).Steps
+	if len(steps) != 1 {
+		m.t.Fatalf("got the steps %+v, want one", steps)
+	}
+	return steps[0]
+}
+
+func TestNewTokenGetsTheModeOfTheLostOnes(t *testing.T) {
+	t.Parallel()
+	module := startSoftHSM(t)
+	for _, c := range []struct {
+		name  string
+		seat  func(*cluster.Seat)
+		state State
+		need  Need
+		says  string
+	}{
+		{"generated", func(*cluster.Seat) {}, Pending, "", "The node creates the token."},
+		{"manual", func(s *cluster.Seat) { s.Mode = cluster.Manual }, Waiting, NewCode, "Choose an authentication code for the new token."},
+		{"shared", func(s *cluster.Seat) { s.Mode = cluster.Shared }, Waiting, NewCode, "Choose a temporary authentication code"},
+		{"on a module that is gone", func(s *cluster.Seat) { s.Module = "luna" }, Waiting, Module, "Its module luna is not running"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			m := newMember(t, restored(withSeats(lostCluster(rootKey), c.seat)))
+			m.softHSM = module
+			checkStep(t, m.step(cleo), c.state, c.need, c.says)
+		})
+	}
+}
+
+func TestAnswersLetTheCreationContinue(t *testing.T) {
+	t.Parallel()
+	m := newMember(t, restored(withSeats(lostCluster(rootKey), func(s *cluster.Seat) {
+		s.Mode = cluster.Manual
+		s.Module = "luna"
+	})))
+	m.softHSM = startSoftHSM(t)
+
+	m.answer(cleo, Answers{Module: "softhsm"})
+	checkStep(t, m.step(cleo), Waiting, NewCode, "Choose an authentication code")
+
+	m.answer(cleo, codeForSlot([]byte("secret")))
+	checkStep(t, m.step(cleo), Working, "", "The node sets up the token.")
+}
+
+func TestUnknownTokenWithKeysIsNotTakenOver(t *testing.T) {
+	t.Parallel()
+	m := newMember(t, restored(lostCluster(rootKey)))
+	m.softHSM = startSoftHSM(t)
+	token := hsmtest.NewToken(t, m.softHSM, slot)
+	checkStep(t, m.step(cleo), Waiting, Code, "Enter its authentication code. A generated code replaces it.")
+
+	must(token.Generate(t.Context(), hsm.KeySpec{Type: "EC", Curve: "P-256", ID: []byte{1}, Label: "of somebody else", Usage: hsm.UseSign}))
+	checkStep(t, m.step(cleo), Waiting, Person, "and keys on it")
+}
+
+// The flow has no rights of its own.
+func TestStepsNeedTheRoleForTheirSlot(t *testing.T) {
+	t.Parallel()
+	s := restored(lostCluster(rootKey))
+	s.Accounts["cleo"] = cluster.Account{Name: "cleo", Roles: []cluster.RoleGrant{{Role: cluster.CryptoOfficer, Slots: []string{"another"}}}}
+	m := newMember(t, s)
+	m.softHSM = startSoftHSM(t)
+	m.answer(cleo, Answers{})
+
+	checkStep(t, m.step(console), Waiting, Account, "A crypto officer of this slot has to log in")
+	if m.round().advance(t.Context()) {
+		t.Error("the flow has taken a step")
+	}
+}
+
+func TestStepsOfIsolatedSlotsAreHidden(t *testing.T) {
+	t.Parallel()
+	m := newMember(t, withSlot(restored(lostCluster(rootKey)), func(slot *cluster.Slot) { slot.Isolated = true }))
+	for actor, want := range map[cluster.Actor]int{sam: 1, cleo: 0} {
+		if got := m.view(actor).Steps; len(got) != want {
+			t.Errorf("%s sees %+v, want %d steps", actor.Name, got, want)
+		}
+	}
+}
+
+func TestWhichSlotsANodeGets(t *testing.T) {
+	t.Parallel()
+	lost := lostCluster(rootKey)
+	lost.Nodes["node3"] = cluster.Node{Name: "node3"}
+	elsewhere := withSlot(lost, func(slot *cluster.Slot) {
+		slot.Seats = map[string]cluster.Seat{"node2": slot.Seats["node2"], "node3": {Node: "node3", Mode: cluster.Generated}}
+	})
+	node2IsBack := func(lost *cluster.State) *cluster.State {
+		return withSlot(withToken(restored(lost), "node2"), func(slot *cluster.Slot) {
+			slot.Vacant = slices.DeleteFunc(slot.Vacant, func(v cluster.Vacancy) bool { return v.Node == "node2" })
+		})
+	}
+
+	for _, c := range []struct {
+		name  string
+		state *cluster.State
+		want  bool
+	}{
+		{"as the first node, also a slot that was only on others", restored(elsewhere), true},
+		{"as a further node, a slot that it had", node2IsBack(lost), true},
+		{"as a further node, no slot that it did not have", node2IsBack(elsewhere), false},
+	} {
+		r := newMember(t, c.state).round()
+		if got := r.belongsHere(t.Context(), r.s.Slots[slot]); got != c.want {
+			t.Errorf("%s: got %t", c.name, got)
+		}
+	}
+}
+
+func TestRecoveryCodeNeverMeetsAnSOPINThatAPersonKnows(t *testing.T) {
+	t.Parallel()
+	inDomain := func(code string, officers map[string]cluster.Officer) *cluster.State {
+		return withSlot(withToken(restored(lostCluster(rootKey)), "node1"), func(slot *cluster.Slot) {
+			slot.Domain = cluster.Domain{ID: "d", Sealed: cluster.SealedDomain{Lock: wellFormedLock, Code: digestOf(code)}}
+			slot.Officers = officers
+		})
+	}
+	sealedPIN := map[string]cluster.Officer{"node1": {Serial: "new-node1", Lock: cluster.LockID(wellFormedLock)}}
+
+	for _, c := range []struct {
+		name    string
+		state   *cluster.State
+		entered []string
+		want    State
+		need    Need
+		says    string
+	}{
+		{"a person has the SO PIN", inDomain(recoveryCode, nil), []string{recoveryCode}, Waiting, Person, "needs its SO PIN"},
+		{"the SO PIN is sealed", inDomain(recoveryCode, sealedPIN), []string{recoveryCode}, Pending, "", "joins the key domain"},
+		{"no code was entered", inDomain(recoveryCode, sealedPIN), nil, Waiting, RecoveryCode, cluster.CheckValue(digestOf(recoveryCode))},
+		{"the previous code is needed", inDomain(otherCode, sealedPIN), []string{recoveryCode},
+			Waiting, RecoveryCode, cluster.CheckValue(digestOf(otherCode))},
+		{"both codes were entered", inDomain(otherCode, sealedPIN), []string{recoveryCode, otherCode}, Pending, "", "relocks the key domain"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			m := newMember(t, c.state)
+			for _, code := range c.entered {
+				m.unlock(code)
+			}
+			checkStep(t, m.round().domainStep(c.state.Slots[slot]), c.want, c.need, c.says)
+		})
+	}
+}
+
+func TestTokenIsDoneWhenItHasTheKeysOfOtherNodes(t *testing.T) {
+	t.Parallel()
+	s := withToken(restored(lostCluster(rootKey, webKey)), "node1", rootKey)
+	lacking := withToken(s, "node2", rootKey, webKey)
+	sealedKey := webKey
+	sealedKey.Extractable = false
+	removedHere := statetest.WithInventory(lacking, slot, "node1", func(inv *cluster.Inventory) {
+		inv.Gone = map[string]cluster.Gone{webKey.Fingerprint: {Key: webKey}}
+	})
+
+	for _, c := range []struct {
+		name  string
+		state *cluster.State
+		want  State
+		need  Need
+		says  string
+	}{
+		{"it has all", withToken(s, "node2", rootKey), Done, "", "The token has 1 key."},
+		{"one will be copied", lacking, Pending, "", "lacks 1 key of other nodes"},
+		{"nothing copies it", withSlot(lacking, func(s *cluster.Slot) { s.Sync.Mode = cluster.ByHand }), Waiting, Person, "not synchronized automatically"},
+		{"it cannot be copied", withToken(s, "node2", sealedKey), Done, "", "It lacks 1 non-extractable key"},
+		{"it is destroyed", withDestroyed(lacking, webKey), Done, "", "The token has 1 key."},
+		{"it was removed here", removedHere, Done, "", "The token has 1 key."},
+		{"the node takes no part", withSlot(lacking, func(s *cluster.Slot) { s.Sync.Nodes = []string{"node2"} }), Done, "", "The token has 1 key."},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			checkStep(t, newMember(t, c.state).round().lastStep(c.state.Slots[slot]), c.want, c.need, c.says)
+		})
+	}
+}
