@@ -1,0 +1,64 @@
+package restore
+
+import (
+	"testing"
+
+	"github.com/keyferry/keyferry/backup"
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backups/checklist"
+	"github.com/keyferry/keyferry/internal/dev/statetest"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/keysync"
+)
+
+// An older backup must not bring back keys that the lost cluster had given up, or whose names other keys need.
+func TestKeysOfAnOlderBackupAfterTheRestoreOfACluster(t *testing.T) {
+	const slot = "Slot01"
+	lost := statetest.New(1, 1, 1, longAgo)
+	awaited := statetest.Key(slot, 0, longAgo)
+	former := statetest.Key(slot, 1, longAgo)
+	namesake := former
+	namesake.ID = awaited.ID
+
+	restored := func(change func(*cluster.State)) *cluster.State {
+		found := checklist.Locate(lost, "node1", nil)[0]
+		keys := map[string]cluster.LostKey{awaited.Fingerprint: {Label: found.Label, Latest: found.Latest}}
+		s := &cluster.State{Cluster: lost.Cluster}
+		s.Backup.After = &cluster.Restored{Made: longAgo.AddDate(0, 0, 1), Nodes: []string{"node1"},
+			Slots: map[string]cluster.LostSlot{slot: {Label: slot, Keys: keys}}}
+		if change != nil {
+			change(s)
+		}
+		return s
+	}
+	vanished := func(s *cluster.State) {
+		s.Vanished = map[string]cluster.Vanished{cluster.Destruction{Slot: slot, Key: former}.Name(): {Slot: slot, Key: former}}
+	}
+
+	for _, c := range []struct {
+		name    string
+		state   *cluster.State
+		key     cluster.Held // in the backup
+		skipped string
+	}{
+		{"the cluster had it like that", restored(nil), awaited, ""},
+		{"it has an earlier name", restored(nil), statetest.Named(awaited, "earlier", 0), "this backup has earlier names"},
+		{"the cluster no longer had it", restored(nil), former, "the cluster no longer had it"},
+		{"it had vanished", restored(vanished), former, ""},
+		{"it had vanished, and its ID is taken", restored(vanished), namesake, "another key has its ID"},
+		{"the restore is finished", restored(func(s *cluster.State) { s.Backup.After.Finished = longAgo }), former, ""},
+		{"the backup is of another cluster", restored(func(s *cluster.State) { s.Cluster.ID = "another" }), former, ""},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			older := backup.Manifest{ID: "older", Node: "node1", Created: longAgo, Cluster: backup.Cluster{ID: lost.Cluster.ID}}
+			then := func() (*cluster.State, error) { return statetest.WithKey(lost, slot, "node1", c.key), nil }
+			name := coverage.KeyName{Fingerprint: c.key.Fingerprint, Class: c.key.Class, Label: c.key.Label, ID: c.key.ID}
+			keys := []Key{{Key: name, Action: keysync.ActionImport}}
+
+			if err := followPlan(c.state, older, then, Slot{Slot: slot, Keys: keys}); err != nil {
+				t.Fatal(err)
+			}
+			checkText(t, "why it is skipped", keys[0].Skipped(), c.skipped)
+		})
+	}
+}
