@@ -28,7 +28,8 @@ func TestWrappingKeyNeedsVersion5(t *testing.T) {
 	wantKind(t, c.validate(h, 4), ErrContent)
 	c.Scheme = SchemeRSA
 	wantKind(t, c.validate(h, 5), ErrContent)
-	for _, k.WrappingKey = range []string{"", "0010", "yubihsm:\n"} {
+	for _, name := range []string{"", "0010", "yubihsm:\n"} {
+		k.WrappingKey = name
 		wantKind(t, UnderWrappingKey([]Key{k}).validate(h, 5), ErrContent)
 	}
 }

@@ -115,7 +115,8 @@ func TestUrgencyAfterStart(t *testing.T) {
 		slot := &oneSlot{}
 		a := New(h, slot, Config{})
 		a.boot = start.boot
-		for _, slot.open = range start.open {
+		for _, isOpen := range start.open {
+			slot.open = isOpen
 			a.scheduleOpened()
 		}
 		if p, planned := a.runner.plans["ejbca"]; planned != (start.want != none) || planned && p.urgency != start.want {

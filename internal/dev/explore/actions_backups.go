@@ -255,7 +255,8 @@ func (w *world) open(path string) (contents, error) {
 		return c, nil
 	}
 	var err error
-	for _, c.code = range w.codes {
+	for _, tried := range w.codes {
+		c.code = tried
 		var out string
 		var preview struct {
 			Slots []struct{ Keys []row }

@@ -82,7 +82,8 @@ func (w *world) closeEverywhere(t target) error {
 	if t.how == "backup" {
 		flag = "--backup"
 	}
-	for _, t.m = range w.members {
+	for _, member := range w.members {
+		t.m = member
 		if closable(w, t) {
 			if err := w.closeSlot(t.m, t.slot, flag); err != nil {
 				return err

@@ -25,7 +25,8 @@ func (w *world) targets(s step) (list []target) {
 	if len(nodes) > 1 && (s.how == "new" || w.hasPolicies() || !runsTogether(actionNamed(s.action))) {
 		return nil
 	}
-	for _, s.node = range nodes {
+	for _, name := range nodes {
+		s.node = name
 		if t, possible := w.resolve(s); possible {
 			list = append(list, t)
 		}

@@ -131,7 +131,8 @@ func logIn(p *pkcs11.Ctx, c call) (s session, err error) {
 	if s.h, err = p.OpenSession(slots[i], pkcs11.CKF_SERIAL_SESSION|pkcs11.CKF_RW_SESSION); err != nil {
 		return s, err
 	}
-	for _, s.code = range c.Codes {
+	for _, tried := range c.Codes {
+		s.code = tried
 		if err = p.Login(s.h, pkcs11.CKU_USER, s.code); err == nil {
 			break
 		}

@@ -52,7 +52,8 @@ func buildAll(allTargets bool, version string, dist tree) (err error) {
 	if err != nil {
 		return err
 	}
-	for _, r.product = range []product{server, client} {
+	for _, next := range []product{server, client} {
+		r.product = next
 		targets := []target{{runtime.GOARCH, installedLibc}}
 		if allTargets {
 			targets = nil
@@ -60,7 +61,8 @@ func buildAll(allTargets bool, version string, dist tree) (err error) {
 				targets = append(targets, target{"amd64", c}, target{"arm64", c})
 			}
 		}
-		for _, r.target = range targets {
+		for _, next := range targets {
+			r.target = next
 			if err := r.build(); err != nil {
 				return err
 			}

@@ -20,7 +20,8 @@ type sample struct {
 
 func samples() (list []sample) {
 	add := func(like sample, scripts ...string) {
-		for _, like.script = range scripts {
+		for _, next := range scripts {
+			like.script = next
 			list = append(list, like)
 		}
 	}

@@ -1,0 +1,169 @@
+package surface
+
+import (
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"io/fs"
+	"maps"
+	"os"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+)
+
+const module = "github.com/keyferry/keyferry/"
+
+// allowed has the exported names that the next release adds, and why they cannot be in internal. Empty it after a release.
+var allowed = map[string]string{
+	"hsm.HoldCertificates": nameOfTest,
+	"hsm.WithoutOptional":  nameOfTest,
+	"hsm.InNetHSM":         "a further value of the released type Creation",
+	"hsm.OpRecheck":        "the operations of the worker are one released list",
+
+	"hsm/hsmtest.HalfCMAC": fault,
+	"hsm/hsmtest.Newest":   fault,
+	"hsm/hsmtest.Oldest":   fault,
+	"hsm/hsmtest.Omit":     fault,
+
+	"hsm/hsmtest.DeviceNamed":  standIn,
+	"hsm/hsmtest.NetHSM":       standIn,
+	"hsm/hsmtest.Service":      standIn,
+	"hsm/hsmtest.P11KitProxy":  standIn,
+	"hsm/hsmtest.P11KitRemote": standIn,
+	"hsm/hsmtest.P11KitServer": standIn,
+	"hsm/hsmtest.PKCS11Proxy":  standIn,
+}
+
+const (
+	nameOfTest = "a further value of the released field Ability.Name"
+	fault      = "a further value of the released field Fault.Do"
+	standIn    = "it builds on the private parts of the released stand-ins"
+)
+
+var repository = os.DirFS("../../..")
+
+func TestNoNewPublicNames(t *testing.T) {
+	public := publicNames(t)
+	released := releasedNames(t)
+	if !public["hsm.Token"] || !released["hsm.Token"] {
+		t.Fatalf("found %d public and %d released names, without hsm.Token", len(public), len(released))
+	}
+
+	for _, name := range slices.Sorted(maps.Keys(public)) {
+		if !released[name] && allowed[name] == "" {
+			t.Errorf("%s is new and public: put it below internal, or add it to the list in this test with a reason", name)
+		}
+	}
+	for name := range allowed {
+		if !public[name] || released[name] {
+			t.Errorf("%s is gone or released: remove it from the list in this test", name)
+		}
+	}
+}
+
+// publicNames returns the exported top-level names that other modules can import, such as "node/slots.New".
+func publicNames(t *testing.T) map[string]bool {
+	private := []string{".git", "bin", "internal", "node_modules", "testdata"}
+	names := map[string]bool{}
+
+	err := fs.WalkDir(repository, ".", func(name string, entry fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			return err
+		case entry.IsDir() && slices.Contains(private, entry.Name()):
+			return fs.SkipDir
+		case path.Ext(name) != ".go" || strings.HasSuffix(name, "_test.go"):
+			return nil
+		}
+
+		file := parse(t, name)
+		for _, declared := range topLevelNames(file) {
+			if declared.IsExported() && file.Name.Name != "main" {
+				names[path.Dir(name)+"."+declared.Name] = true
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return names
+}
+
+func topLevelNames(file *ast.File) (names []*ast.Ident) {
+	for _, declaration := range file.Decls {
+		switch d := declaration.(type) {
+		case *ast.FuncDecl:
+			if d.Recv == nil {
+				names = append(names, d.Name)
+			}
+		case *ast.GenDecl:
+			for _, spec := range d.Specs {
+				switch s := spec.(type) {
+				case *ast.TypeSpec:
+					names = append(names, s.Name)
+				case *ast.ValueSpec:
+					names = append(names, s.Names...)
+				}
+			}
+		}
+	}
+	return names
+}
+
+// releasedNames returns the names that testdata/released uses, in the form of publicNames.
+func releasedNames(t *testing.T) map[string]bool {
+	files, err := fs.Glob(repository, "testdata/released/*.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	names := map[string]bool{}
+	for _, name := range files {
+		file := parse(t, name)
+		directories := ownImports(file)
+		for node := range ast.Preorder(file) {
+			selector, is := node.(*ast.SelectorExpr)
+			if !is {
+				continue
+			}
+			if qualifier, is := selector.X.(*ast.Ident); is && directories[qualifier.Name] != "" {
+				names[directories[qualifier.Name]+"."+selector.Sel.Name] = true
+			}
+		}
+	}
+	return names
+}
+
+// ownImports returns the directories of the packages of this module that a file imports, by their names in the file.
+func ownImports(file *ast.File) map[string]string {
+	directories := map[string]string{}
+	for _, spec := range file.Imports {
+		imported, _ := strconv.Unquote(spec.Path.Value) // the parser has checked it
+		directory, own := strings.CutPrefix(imported, module)
+		switch {
+		case own && spec.Name != nil:
+			directories[spec.Name.Name] = directory
+		case own:
+			directories[path.Base(directory)] = directory
+		}
+	}
+	return directories
+}
+
+func parse(t *testing.T, name string) *ast.File {
+	t.Helper()
+	source, err := fs.ReadFile(repository, name)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	file, err := parser.ParseFile(token.NewFileSet(), name, source, parser.SkipObjectResolution)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return file
+}
