@@ -21,10 +21,7 @@ func slotsDeps(m *Member) slots.Around {
 			w.Relay = m.Backups.Relay(w)
 			return w
 		},
-		NoDomain: func(module string) string {
-			_, obstacle := m.Modules.ForDomains(module)
-			return obstacle
-		},
+		NoDomain:    func(ctx context.Context, mod *hsm.Module) string { return m.Modules.DomainObstacle(ctx, mod) },
 		Seen:        func(node string) acts.Seen { return m.Peers.Seen(node) },
 		Changed:     func() { m.Keys.Nudge(); m.Sync.Nudge(); m.Apps.Nudge() },
 		CodeChanged: func(ctx context.Context, slot string) { m.Apps.CodeChanged(ctx, slot) }}

@@ -29,6 +29,8 @@ type LossesSlot struct {
 	Alone  int      `json:"alone"`
 	Shared bool     `json:"shared"` // custodians share its code, which is lost with the node
 	Others []string `json:"others"` // nodes that have the slot, too
+
+	Incomplete bool `json:"listing_incomplete,omitempty"` // its HSM does not list all objects, so the token may have further keys
 }
 
 func Lost(s *cluster.State, name string) Losses {
@@ -43,6 +45,7 @@ func Lost(s *cluster.State, name string) Losses {
 			continue
 		}
 		one := LossesSlot{Slot: label, Shared: seat.Mode == cluster.Shared || seat.Next > 0, Others: []string{}}
+		one.Incomplete = s.Keys[label][name].Incomplete
 		for _, other := range slices.Sorted(maps.Keys(s.Slots[label].Seats)) {
 			if other != name {
 				one.Others = append(one.Others, other)

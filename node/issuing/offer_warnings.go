@@ -34,8 +34,8 @@ func (i *Issuing) warning(slot, kind string) string {
 	default:
 		return ""
 	}
-	return fmt.Sprintf("The HSM of slot %s has failed its self-test %s. A new %s key will probably %s, so it may be lost with this HSM.",
-		slot, strings.TrimSuffix(failure, "."), strings.Replace(kind, hsm.Generic, "HMAC", 1), consequence)
+	return fmt.Sprintf("A new %s key will probably %s, so it may be lost with this HSM. The HSM of slot %s has failed its self-test %s.",
+		strings.Replace(kind, hsm.Generic, "HMAC", 1), consequence, slot, strings.TrimSuffix(failure, "."))
 }
 
 // withWarnings gives the types whose keys are meant to leave their warnings.

@@ -51,33 +51,40 @@ const retestInterval = 24 * time.Hour
 // Test tests each module once per library version, on an open token. On HSMs with policies it tests each token daily, and a limited
 // one also after each start of the module and opening of the slot. Where it can, stillHolds does that without the self-test.
 func (m *Modules) Test(ctx context.Context) {
-	health, here := m.around.Health(), m.around.Slots.Here()
 	for _, mod := range m.around.All() {
-		info, err := mod.Info(ctx)
-		if err == nil {
-			_, err = mod.Lacks(ctx, "C_SetPIN") // cached now, so that pages need not wait
-		}
-		if err != nil {
+		m.testModule(ctx, mod)
+	}
+}
+
+func (m *Modules) testModule(ctx context.Context, mod *hsm.Module) {
+	health := m.around.Health()
+	here := m.around.Slots.Here()
+	info, err := mod.Info(ctx)
+	if err == nil {
+		_, err = mod.Lacks(ctx, "C_SetPIN") // cached now, so that pages need not wait
+	}
+	if err != nil {
+		return
+	}
+
+	rec, uniform := m.newResult(info)
+	for _, t := range info.Tokens {
+		if !t.LoggedIn {
 			continue
 		}
-		rec, uniform := m.newResult(info)
-		for _, t := range info.Tokens {
-			if !t.LoggedIn {
-				continue
-			}
-			if uniform {
-				m.testToken(ctx, mod, t.Serial, rec, time.Time{}, mod.Name())
-				break
-			}
-			rec.Maker = mod.Token(t.Serial).Profile().Name
-			opened := health[mod.Name()].Since
-			for _, s := range here {
-				if s.Module == mod.Name() && s.Serial == t.Serial {
-					opened = coverage.Latest(opened, s.Since)
-				}
-			}
-			m.testToken(ctx, mod, t.Serial, rec, opened, tokenResultKey(mod.Name(), t.Serial), mod.Name())
+		if uniform {
+			m.testToken(ctx, mod, t.Serial, rec, time.Time{}, mod.Name())
+			return
 		}
+
+		rec.Maker = mod.Token(t.Serial).Profile().Name
+		opened := health[mod.Name()].Since
+		for _, s := range here {
+			if s.Module == mod.Name() && s.Serial == t.Serial {
+				opened = coverage.Latest(opened, s.Since)
+			}
+		}
+		m.testToken(ctx, mod, t.Serial, rec, opened, tokenResultKey(mod.Name(), t.Serial), mod.Name())
 	}
 }
 

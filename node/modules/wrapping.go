@@ -112,6 +112,16 @@ func (m *Modules) Equip(ctx context.Context) {
 	}
 }
 
+// DomainObstacle returns why the self-test rules out a key domain on a module, or "". It first runs a test that is due, if the module
+// has an open token.
+func (m *Modules) DomainObstacle(ctx context.Context, mod *hsm.Module) string {
+	if tested, err := m.testOf(mod.Name(), ""); err != nil || m.mayHaveNewSettings(tested) {
+		m.testModule(ctx, mod)
+	}
+	_, obstacle := m.ForDomains(mod.Name())
+	return obstacle
+}
+
 // ForDomains reports whether a key domain is recommended on a module, or why its last self-test rules one out.
 func (m *Modules) ForDomains(module string) (recommended bool, obstacle string) {
 	mod, err := m.around.Module(module)

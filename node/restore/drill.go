@@ -182,6 +182,11 @@ func (r *drillRun) sign(ctx context.Context, id string, actor cluster.Actor) err
 		r.pr.Say("Warning: this backup could not restore the whole cluster. " +
 			"It lacks a security officer who has chosen a password, or approvers that the policies require")
 	}
+	for _, left := range r.backup.file.Manifest.LeftOut {
+		if left.Keys == 0 && slices.ContainsFunc(result.Tokens, func(t syncpkg.DrillToken) bool { return t.Slot == left.Slot }) {
+			r.pr.Say("Warning: slot %s may have further keys that are not in this backup: %s", left.Slot, left.Why)
+		}
+	}
 	counts := drills.Counts(told)
 	switch catalog.OutcomeOf(told) {
 	case catalog.DrillFailed:

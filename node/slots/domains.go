@@ -19,12 +19,12 @@ type Domains interface {
 }
 
 // planDomain marks the act that creates a token for a domain.
-func (s *Slots) planDomain(create *cluster.BeginAct, mod *hsm.Module, n NewSlot, back bool) error {
+func (s *Slots) planDomain(ctx context.Context, create *cluster.BeginAct, mod *hsm.Module, n NewSlot, back bool) error {
 	state := s.h.State()
 	has := state.Labeled(n.Label).Domain.ID != ""
 	var obstacle string
 	if n.Domain && !has && s.around.NoDomain != nil {
-		obstacle = s.around.NoDomain(mod.Name())
+		obstacle = s.around.NoDomain(ctx, mod)
 	}
 
 	switch {

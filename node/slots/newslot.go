@@ -131,7 +131,7 @@ func (s *Slots) create(ctx context.Context, actor cluster.Actor, n NewSlot) erro
 		return err
 	}
 	create := createAct(rec, back)
-	if err := s.planDomain(create, mod, n, back); err != nil {
+	if err := s.planDomain(ctx, create, mod, n, back); err != nil {
 		return err
 	}
 	switch {

@@ -395,7 +395,8 @@ func (s *Slots) initialize(ctx context.Context, mod *hsm.Module, rec seatRecord,
 		return err
 	}
 	if err := s.around.Domains.Enter(ctx, rec.By, rec.Slot, officer); err != nil {
-		return fmt.Errorf("the slot was created, but its token is not in a key domain: %w", err)
+		return fmt.Errorf("the slot was created, but its token is not in a key domain: %w. "+
+			`Create no keys there until "keyferry domains create" or "keyferry domains join" has succeeded`, err)
 	}
 	return nil
 }
@@ -518,7 +519,7 @@ type Around struct {
 	CatchUp     func(context.Context) bool                                        // reports whether the state is current
 	Seen        func(node string) acts.Seen                                       // if nil, all nodes count as online
 
-	NoDomain func(module string) string // why a module's self-test rules out a key domain, or ""; may be nil
+	NoDomain func(context.Context, *hsm.Module) string // why a module's self-test rules out a key domain, or ""; may be nil
 }
 
 // A Sealer encrypts stored secrets with the node key.

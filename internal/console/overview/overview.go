@@ -161,7 +161,7 @@ func (s *survey) slotRows() (list []Slot) {
 				row.deactivated++
 			}
 		}
-		row.Active, row.Copies, row.BackedUp = s.activeCell(row), s.copiesCell(t), s.backupCell(t)
+		row.Active, row.Copies, row.BackedUp = s.activeCell(row), s.copiesCell(t), s.backupCell(row.Label, t)
 		row.BackedUp.Mark = s.unlessFollowing(row.BackedUp.Mark)
 		list = append(list, row)
 	}
@@ -217,7 +217,7 @@ func (s *survey) copiesCell(t *tally) Cell {
 	return s.cell(mark(ok, figure), "each key is on all its nodes")
 }
 
-func (s *survey) backupCell(t *tally) Cell {
+func (s *survey) backupCell(slot string, t *tally) Cell {
 	n, all := t.backups, t.backupTotal()
 	figure := fmt.Sprintf("%d of %d", n[catalog.Good]+n[catalog.Local], all)
 	switch {
@@ -227,6 +227,8 @@ func (s *survey) backupCell(t *tally) Cell {
 		return Cell{mark(mute, "Not known"), "older nodes do not report their backups"}
 	case n[catalog.Missing]+n[catalog.Outdated] > 0:
 		return Cell{mark(warn, figure), "keys lack a current backup"}
+	case slices.ContainsFunc(s.backups.Coverage.Incomplete, func(l catalog.Listing) bool { return l.Slot == slot }):
+		return Cell{mark(warn, figure), "an HSM may have further keys that it does not list"}
 	case n[catalog.Local] > 0:
 		return Cell{mark(warn, figure), "backed up on the nodes only"}
 	case n[catalog.Accepted] > 0:

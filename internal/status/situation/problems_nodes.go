@@ -201,7 +201,7 @@ var (
 	keysUnlisted = define(Kind{Code: "slot_too_full", severity: Bad, Plain: true, visible: slotOpen,
 		Says:   "Slot {subject} on {node} holds more keys than can be listed.",
 		remedy: "They are not shown and not copied to other nodes. Delete keys that are no longer needed, or create new keys in another slot."})
-	listingIncomplete = define(Kind{Code: "listing_incomplete", severity: Warn, Plain: true,
+	listingIncomplete = define(Kind{Code: "listing_incomplete", severity: Warn, Plain: true, link: showBackups,
 		Says: "The HSM of {node} does not list all objects of slot {subject}.",
 		remedy: "No key is deleted on other nodes because of this, and Keyferry finds known keys by their names. " +
 			"New keys of other programs may be missed, and are then not copied or backed up. " +
@@ -247,7 +247,7 @@ func (v *Situation) reportProblems() (list []Problem) {
 // listingProblems reports the tokens whose modules do not list all objects.
 func (v *Situation) listingProblems() (list []Problem) {
 	for _, l := range catalog.IncompleteListings(v.State) {
-		list = append(list, listingIncomplete.problem(l.Node, l.Slot).withLink(v.PageOn(l.Node, "/slots"), "Show slots"))
+		list = append(list, listingIncomplete.problem(l.Node, l.Slot))
 	}
 	return list
 }
