@@ -127,13 +127,14 @@ SHM := $(shell findmnt -bno AVAIL,OPTIONS /dev/shm 2>/dev/null | awk '$$1 > 4e9 
 race stress test-short $(filter-out test-deb,$(REST)): export TMPDIR := $(or $(TMPDIR),$(SHM),/tmp)
 
 test-short:
-	$(GO_TEST) -short -p $$(($(CORES) + 1)) ./hsm ./cluster ./node ./cmd/keyferry ./webconf ./...
+	$(GO_TEST) -short -p $$(($(CORES) + 1)) ./hsm ./internal/cluster/fsm ./cluster ./node ./cmd/keyferry ./webconf ./...
 
+# The packages below cmd/keyferry are compiled for these tests anyway. `make race` runs theirs with the race detector.
 test-daemons:
-	$(GO_TEST) ./cmd/keyferry
+	$(GO_TEST) ./cmd/keyferry/...
 
 test-console:
-	$(GO_TEST) ./webconf
+	$(GO_TEST) ./webconf ./webconf/internal/...
 
 test-nodes:
 	$(GO_TEST) ./node
@@ -155,17 +156,16 @@ SEQUENTIAL := internal/keys/reconcile/model syncpkg pubkey node/drills node/keyf
 test-sequential:
 	$(GO_TEST) $(SEQUENTIAL:%=./%)
 
-# Nor do these long tests of cluster, which apply commands to a State. The race detector runs all others.
-STATE_TESTS := ^(TestSearch.*|FuzzLogEntry|Test(AlteredCommands|ReportAnything|MoreKeysThanListed|RefusedBefore|RestorersCanFinish|Determinism|SlotsAreObeyed|StatesAreImmutable|CopiesAreExplained|AuditIsBounded|NoWayAroundPolicies|APITokenModel|EachActHasSlotRule|VerifiedCopies|RefusalsAreWorded))$$
+# Nor does the state machine, whose tests are long enough for a suite of their own.
 test-state:
-	$(GO_TEST) -run '$(STATE_TESTS)' ./cluster
+	$(GO_TEST) ./internal/cluster/fsm
 
 test-raft:
-	$(GO_TEST) $(RACE) -skip '$(STATE_TESTS)' ./cluster
+	$(GO_TEST) $(RACE) ./cluster
 
 # The longest comes first.
 test-packages:
-	$(GO_TEST) $(RACE) ./hsm $$($(GO) list ./... | grep -v $(foreach p,hsm cluster cmd/keyferry webconf node internal/dev/packaging internal/dev/explore $(SEQUENTIAL),-e '/keyferry/$(p)$$'))
+	$(GO_TEST) $(RACE) ./hsm $$($(GO) list ./... | grep -v -e /cmd/keyferry/ -e /webconf/internal/ $(foreach p,hsm cluster internal/cluster/fsm cmd/keyferry webconf node internal/dev/packaging internal/dev/explore $(SEQUENTIAL),-e '/keyferry/$(p)$$'))
 
 # The race detector makes whole nodes too slow for all of their tests; `make race` does that. These few cover packages by hand,
 # automatic synchronization, a lost majority and a restart.
@@ -233,10 +233,10 @@ explore: deps-demo $(if $(PROGRAM),,build) ## Long-runs: random histories on rea
 		KEYFERRY_PARALLEL=$(AT_ONCE) KEYFERRY_HISTORY=$(abspath $(HISTORY)) KEYFERRY_KEEP=$(KEEP) $(GO) test -run '^TestExplore$$' -count=1 -v -timeout 0
 
 search: ## Long-runs: search for sequences of actions that give people a key, with EFFORT (default 20) times the effort of make test-all; in 20 minutes
-	KEYFERRY_SOAK=1 KEYFERRY_SEARCH=$(or $(EFFORT),20) KEYFERRY_SEED=$(SEED) $(GO) test -run '^TestSearch(Deep|Wide)$$' -count=1 -v -timeout 50h ./cluster
+	KEYFERRY_SOAK=1 KEYFERRY_SEARCH=$(or $(EFFORT),20) KEYFERRY_SEED=$(SEED) $(GO) test -run '^TestSearch(Deep|Wide)$$' -count=1 -v -timeout 50h ./internal/cluster/fsm
 
 search-fixes: ## Long-runs: switch off each fix for a known route to a key, and require the search to find that route; in 5 minutes
-	KEYFERRY_FIXES=1 $(GO) test -run '^TestSearchWithoutFixes$$' -count=1 -v -timeout 2h ./cluster
+	KEYFERRY_FIXES=1 $(GO) test -run '^TestSearchWithoutFixes$$' -count=1 -v -timeout 2h ./internal/cluster/fsm
 
 soak: search search-fixes soak-faults ## Long-runs: search, search-fixes and soak-faults
 
@@ -342,7 +342,7 @@ sim: ## Long-runs: 100 nodes in one process, in virtual time; SIM_SLOTS (20), SI
 	SIM_NODES=$(or $(SIM_NODES),100) SIM_SLOTS=$(or $(SIM_SLOTS),20) SIM_KEYS=$(or $(SIM_KEYS),100) $(GO) test -run 'TestPlannedSize' -count=1 -timeout 6h -v ./node/keysync
 
 size: ## Benchmarks: what the replicated state of the planned size takes, and what is computed from it
-	$(GO) test -run '^$$' -bench 'Planned|FullSlot' -benchtime 1x -timeout 1h ./cluster ./node/keysync
+	$(GO) test -run '^$$' -bench 'Planned|FullSlot' -benchtime 1x -timeout 1h ./internal/cluster/fsm ./node/keysync
 
 bench-planned: deps-demo ## Benchmarks: pages for a model of the planned size: to bench/RESULTS.md, in 2 minutes, with 8 GB of memory
 	$(GO) test -run '^$$' -bench 'Model$$' -benchtime 1x -timeout 20m ./bench -results RESULTS.md
@@ -364,7 +364,7 @@ docs: deps-test ## Start: write the OpenAPI document and the generated pages of 
 	$(GO) test ./internal/status/situation ./internal/status/metrics -run '^Test(Alert|Metric)Reference$$' -count=1 -update
 	$(GO) test ./cmd/keyferry -run '^TestCommandReference$$' -count=1 -update
 	$(GO) test ./cmd/keyferry-client -run '^TestCommandReference$$' -count=1 -update
-	$(GO) test ./cluster -run '^TestGuideHasAllCredentials$$' -count=1 -update
+	$(GO) test ./internal/cluster/fsm -run '^TestGuideHasAllCredentials$$' -count=1 -update
 	$(GO) test ./hsm -run '^TestPairs$$' -count=1 -update
 	$(GO) test ./node -run '^TestWhichHSMs$$' -count=1 -update
 

@@ -58,9 +58,9 @@ func TestResponseFields(t *testing.T) {
 		t.Errorf("internal/access/testdata/fields.txt does not match the responses. Its head explains each class.\n%s", strings.Join(faults, "\n"))
 	}
 
-	union := regexp.MustCompile(`type classified interface \{([^}]+)\}`).FindStringSubmatch(read(t, "../../webconf/slots_isolation.go"))
+	union := regexp.MustCompile(`type classified interface \{([^}]+)\}`).FindStringSubmatch(read(t, "../../webconf/internal/base/isolation.go"))
 	if union == nil {
-		t.Fatal("webconf/slots_isolation.go does not declare the constraint classified")
+		t.Fatal("webconf/internal/base/isolation.go does not declare the constraint classified")
 	}
 	for name := range strings.SplitSeq(union[1], "|") {
 		name = strings.Trim(name, "[]* \t\n")

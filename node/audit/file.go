@@ -1,5 +1,5 @@
 // Package audit checks, signs, archives and exports the audit log, and sends it to syslog. An exported file can be verified without a
-// cluster; cluster/AUDIT.md has its format.
+// cluster; internal/cluster/fsm/AUDIT.md has its format.
 package audit
 
 import (

@@ -33,11 +33,11 @@ var readsText = map[string]string{
 	"internal/keys/rehearsal.record":        "the results of self-tests have no field for the failed call",
 
 	// Layout and escaping, which work for any wording.
-	"cmd/keyferry.checkTable":               "indents lines",
-	"internal/status/notify/send.failed":    "removes a password",
-	"internal/status/notify/send.paragraph": "escapes markup",
-	"webconf.newCertificateRow":             "does not capitalize a node's name",
-	"webconf.newCoverageCell":               "does not capitalize a node's name",
+	"cmd/keyferry/internal/daemoncmd.checkTable":   "indents lines",
+	"internal/status/notify/send.failed":           "removes a password",
+	"internal/status/notify/send.paragraph":        "escapes markup",
+	"webconf/internal/certpages.newCertificateRow": "does not capitalize a node's name",
+	"webconf/internal/keypages.newCoverageCell":    "does not capitalize a node's name",
 
 	// Not messages, despite their names.
 	"hsm.Unsupported":                     "a format",

@@ -67,12 +67,12 @@ const hashed = "is in the hash chain of the audit log"
 
 var exceptions = []exception{
 	{"docs/concepts/glossary.md", "", "gives the other names"},
-	{"webconf/search.go", "token partition", "finds a task by another name"},
+	{"webconf/internal/daemonpages/search.go", "token partition", "finds a task by another name"},
 	{"hsm/profiles.go", "partition", "is the term of these vendors"},
 	{"docs/reference/which-hsms.md", "partition", "is the term of these vendors"},
 	{"cmd/keyferry/commands_guesses.go", "partition", "finds a command by another name"},
-	{"cmd/keyferry/ident_commands.go", "POK, POC", "are the names that users of ProtectServer know"},
-	{"cmd/keyferry/ident_commands.go", "PIK, PIC", "are the names that users of ProtectServer know"},
+	{"cmd/keyferry/internal/nodecmd/identity.go", "POK, POC", "are the names that users of ProtectServer know"},
+	{"cmd/keyferry/internal/nodecmd/identity.go", "PIK, PIC", "are the names that users of ProtectServer know"},
 	{"node/nodekey/tpm.go", "seal the node key", "is the term of the TPM"},
 	{"", "force %s to rule without %s", "has to be typed, and scripts have it"},
 	{"docs/api/", `"console"`, "is a released value"},
@@ -80,14 +80,14 @@ var exceptions = []exception{
 	{"internal/peer/forward/key.go", "keyferry sealing key v1", "is signed"},
 	{"internal/backups/catalog/basis.go", "seat %q", "is hashed"},
 
-	{"cluster/refusals_legacy.go", "", hashed},
-	{"cluster/signing_freeze.go", "seals its keys", hashed},
+	{"internal/cluster/fsm/refusals_legacy.go", "", hashed},
+	{"internal/cluster/fsm/signing_freeze.go", "seals its keys", hashed},
 
 	// words.Detail rewords these where they are shown.
-	{"cluster/accounts.go", "one-time passwords removed", hashed},
-	{"cluster/factors.go", "one-time passwords added", hashed},
-	{"cluster/nodes.go", "console address", hashed},
-	{"cluster/slots_removed.go", "the guards of its removed tokens", hashed},
-	{"cluster/sync.go", "sealed once all have them", hashed},
+	{"internal/cluster/fsm/accounts.go", "one-time passwords removed", hashed},
+	{"internal/cluster/fsm/factors.go", "one-time passwords added", hashed},
+	{"internal/cluster/fsm/nodes.go", "console address", hashed},
+	{"internal/cluster/fsm/slots_removed.go", "the guards of its removed tokens", hashed},
+	{"internal/cluster/fsm/sync.go", "sealed once all have them", hashed},
 	{"internal/status/words/details.go", "", "rewords what is in the hash chain"},
 }

@@ -116,7 +116,7 @@ func tooLong(message string) string {
 func TestMessagesAreShort(t *testing.T) {
 	t.Parallel()
 	for _, x := range readAll(t) {
-		if path.Ext(x.file) != ".go" || strings.Contains(x.words, "\n") || x.file == "cluster/refusals_legacy.go" {
+		if path.Ext(x.file) != ".go" || strings.Contains(x.words, "\n") || x.file == "internal/cluster/fsm/refusals_legacy.go" {
 			continue
 		}
 		if why := tooLong(x.words); why != "" {
@@ -128,7 +128,7 @@ func TestMessagesAreShort(t *testing.T) {
 // TestChecker makes sure that the other tests do not pass because they see nothing.
 func TestChecker(t *testing.T) {
 	t.Parallel()
-	for _, dir := range []string{"README.md", "assets/static/", "assets/templates/", "cluster/", "cmd/", "docs/api/", "docs/guides/", "node/", "packaging/"} {
+	for _, dir := range []string{"README.md", "assets/static/", "assets/templates/", "cluster/", "cmd/", "docs/api/", "docs/guides/", "internal/cluster/fsm/", "node/", "packaging/"} {
 		if !slices.ContainsFunc(readAll(t), func(x text) bool { return strings.HasPrefix(x.file, dir) && len(x.words) > 40 }) {
 			t.Errorf("no sentence of %s was read", dir)
 		}
