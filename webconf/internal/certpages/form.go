@@ -6,7 +6,7 @@ import (
 	"unicode"
 
 	"github.com/keyferry/keyferry/identity"
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/internal/sys/text"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
@@ -87,11 +87,11 @@ func readFileForm(c *base.Call, name string) (*base.Form, []byte) {
 
 // withRemarks adds warnings to the flash that follows, and returns its text with the notes. Both may quote an upload.
 func withRemarks(c *base.Call, said string, warnings, notes []string) string {
-	for _, text := range warnings {
-		c.Warn(acts.Paragraph(text))
+	for _, remark := range warnings {
+		c.Warn(text.Paragraph(remark))
 	}
-	for _, text := range notes {
-		said += " " + acts.Paragraph(text)
+	for _, remark := range notes {
+		said += " " + text.Paragraph(remark)
 	}
 	return said
 }
