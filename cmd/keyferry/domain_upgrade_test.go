@@ -93,7 +93,6 @@ func TestDomainIsRefusedBeforeItsSlot(t *testing.T) {
 	n.must("", "init", "--name", "pki")
 	code := n.recoveryCode()
 	n.must("", "slots", "create", "plain")
-	n.must("", "slots", "test", "plain")
 
 	_, err := n.keyferry("", "slots", "create", "ca", "--domain")
 	if err == nil || !strings.Contains(err.Error(), "was not created") || !lineToAdd.MatchString(err.Error()) {

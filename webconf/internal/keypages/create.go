@@ -48,6 +48,16 @@ func showNewKey(c *base.Call, f *base.Form) error {
 // caKeyType is proposed for a CA, whose key has to last for decades.
 const caKeyType = "ec-p384"
 
+// copyableType returns a common type of key pair whose keys are expected to leave the HSM, or "".
+func copyableType(types []issuing.KeyType) string {
+	for _, name := range []string{caKeyType, issuing.DefaultType, "rsa-3072", "rsa-4096"} {
+		if slices.ContainsFunc(types, func(t issuing.KeyType) bool { return t.Name == name && t.Warning == "" && !t.Stays }) {
+			return name
+		}
+	}
+	return ""
+}
+
 // NewKeyForm returns the form that creates a key.
 func NewKeyForm(s *cluster.State, k KeyForm, offer issuing.Offer, f *base.Form) base.Page {
 	v := createKeyView{KeyForm: k, Offer: offer}
@@ -57,6 +67,10 @@ func NewKeyForm(s *cluster.State, k KeyForm, offer issuing.Offer, f *base.Form) 
 		slices.ContainsFunc(offer.Types, func(t issuing.KeyType) bool { return t.Name == caKeyType }) {
 		proposed = caKeyType
 	}
+	if k.Slot != "" && offer.WarningFor(proposed) != "" {
+		proposed = cmp.Or(copyableType(offer.Types), proposed)
+	}
+
 	for _, t := range offer.Types {
 		if t.Stays && !offer.KeysStay {
 			t.Words += " (Keyferry cannot copy it or back it up)"

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"net/http"
 	"slices"
@@ -15,7 +14,6 @@ import (
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/backups"
-	"github.com/keyferry/keyferry/node/modules"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/paths"
@@ -258,15 +256,4 @@ func testSlot(c *base.Call) error {
 		}
 		return slotTest{t}.Result(), nil
 	})
-}
-
-type slotTest struct{ modules.SlotTest }
-
-// Result describes the findings of the test, and the remedy.
-func (t slotTest) Result() string {
-	if len(t.Limits) == 0 {
-		return fmt.Sprintf("Private keys of slot %s can be copied to %s and from it.", t.Slot, t.Node)
-	}
-	text, remedy := situation.LimitWords(t.Node, t.Slot, t.Limits)
-	return text + " " + remedy
 }

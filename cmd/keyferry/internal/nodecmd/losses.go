@@ -54,6 +54,11 @@ node's last report. A copy does not count if its token has failed, or too few cu
 					}
 					row(s.Slot, s.Keys, s.Alone, cmp.Or(strings.Join(s.Others, ", "), "none"), code)
 				}
+				for _, s := range l.Slots {
+					if s.Incomplete {
+						row("Its HSM does not list all objects of slot " + s.Slot + ", so the token may have further keys.")
+					}
+				}
 				for _, s := range catalog.Sentences(l.BackedUp) {
 					row(s + ".")
 				}
