@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node"
 	"github.com/miekg/pkcs11"
 )
@@ -39,7 +39,7 @@ func BenchmarkActivate(b *testing.B) {
 	var labels []string
 	for i := range activateSlots {
 		labels = append(labels, fmt.Sprintf("slot %02d", i))
-		if err := m.Slots.Create(b.Context(), console, node.NewSlot{Label: labels[i], Mode: cluster.Manual, Code: []byte(code)}); err != nil {
+		if err := m.Slots.Create(b.Context(), console, node.NewSlot{Label: labels[i], Mode: fsm.Manual, Code: []byte(code)}); err != nil {
 			b.Fatal(err)
 		}
 	}

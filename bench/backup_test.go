@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node"
 	"github.com/miekg/pkcs11"
 )
@@ -23,7 +23,7 @@ func BenchmarkBackup(b *testing.B) {
 	const keys = 5000
 	c := newCluster(b, 1)
 	m := c.nodes[0]
-	if err := m.Slots.Create(b.Context(), console, node.NewSlot{Label: "backup", Mode: cluster.Manual, Code: []byte(code)}); err != nil {
+	if err := m.Slots.Create(b.Context(), console, node.NewSlot{Label: "backup", Mode: fsm.Manual, Code: []byte(code)}); err != nil {
 		b.Fatal(err)
 	}
 	c.reopen(b)
@@ -97,7 +97,7 @@ func firstBackup(b *testing.B, m *node.Member, recovery []byte) {
 	if err := m.Backups.ConfirmCode(b.Context(), console, bytes.Clone(recovery)); err != nil {
 		b.Fatal(err)
 	}
-	stored := func(r cluster.BackupRun) bool { return !r.Good.IsZero() }
+	stored := func(r fsm.BackupRun) bool { return !r.Good.IsZero() }
 	if !await.Within(2*time.Minute, func() bool { return slices.ContainsFunc(m.Backups.Runs(), stored) }) {
 		b.Fatalf("no backup is stored: %+v", m.Backups.Runs())
 	}

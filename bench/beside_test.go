@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/miekg/pkcs11"
 )
@@ -74,7 +74,7 @@ func newKeys(b *testing.B, sides [2]*side, objects int, rest time.Duration) (too
 	var makers, users [2]*Token
 	for i, s := range sides {
 		makers[i], users[i] = s.take(b, 0, full), s.take(b, 1, full)
-		s.ask(b, 0, http.MethodPut, "/slots/"+full.label+"/sync", api.SetSyncPolicyRequest{Mode: new(cluster.Automatic)}, nil)
+		s.ask(b, 0, http.MethodPut, "/slots/"+full.label+"/sync", api.SetSyncPolicyRequest{Mode: new(fsm.Automatic)}, nil)
 		travel(b, makers[i], users[i], []byte("first")) // it arrives once both nodes have read their tokens
 	}
 	floor = fastest(b, func() error {

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/issuing"
 	requests "github.com/keyferry/keyferry/node/signing"
@@ -20,14 +20,14 @@ func BenchmarkSigningWhileCreating(b *testing.B) {
 	c := newCluster(b, 1)
 	m := c.nodes[0]
 	for _, label := range []string{"code", "other"} {
-		if err := m.Slots.Create(b.Context(), console, node.NewSlot{Label: label, Mode: cluster.Manual, Code: []byte(code)}); err != nil {
+		if err := m.Slots.Create(b.Context(), console, node.NewSlot{Label: label, Mode: fsm.Manual, Code: []byte(code)}); err != nil {
 			b.Fatal(err)
 		}
 	}
 	created := 0
 	create := func(b *testing.B, slot, kind string) string {
 		created++
-		made, err := m.Issuing.Create(b.Context(), console, slot, issuing.NewKey{Label: fmt.Sprint("key-", created), Type: kind, Kind: cluster.UseOther})
+		made, err := m.Issuing.Create(b.Context(), console, slot, issuing.NewKey{Label: fmt.Sprint("key-", created), Type: kind, Kind: fsm.UseOther})
 		if err != nil {
 			b.Fatal(err)
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node"
 	"golang.org/x/sys/unix"
 )
@@ -30,7 +31,7 @@ func detection(b *testing.B, t *table, keys int, certified bool) {
 		full = newStock(b, largeSlot, keys)
 	}
 	d := newDetector(b, full)
-	d.await(b, func(held map[string]cluster.Held) bool { return len(held) >= keys })
+	d.await(b, func(held map[string]fsm.Held) bool { return len(held) >= keys })
 	time.Sleep(12*time.Second + time.Duration(objects)*time.Millisecond) // after a change a node looks more often
 	idle := 100 * d.idle(b, 15*time.Second)
 	t.add(fmt.Sprintf("%d objects: idle single node with worker, part of one core", objects), fmt.Sprintf("%.1f %%", idle), "aim 2 %", fmt.Sprintf("%.2f", idle/2))
@@ -91,7 +92,7 @@ func newDetector(b *testing.B, full stock) *detector {
 func filler(n int) []byte { return fmt.Appendf(nil, "key %04d", n) }
 
 // await waits until the cluster knows something of the token, and tells how long that took.
-func (d *detector) await(b *testing.B, f func(map[string]cluster.Held) bool) time.Duration {
+func (d *detector) await(b *testing.B, f func(map[string]fsm.Held) bool) time.Duration {
 	began := time.Now()
 	for seen := (*cluster.State)(nil); ; {
 		s := d.m.State()
@@ -107,21 +108,21 @@ func (d *detector) await(b *testing.B, f func(map[string]cluster.Held) bool) tim
 }
 
 // key returns what the cluster knows of the key with an ID, if it can be copied.
-func key(held map[string]cluster.Held, id []byte) cluster.Held {
+func key(held map[string]fsm.Held, id []byte) fsm.Held {
 	want := hex.EncodeToString(id)
 	for _, h := range held {
 		if h.ID == want && h.Obstacle == "" {
 			return h
 		}
 	}
-	return cluster.Held{}
+	return fsm.Held{}
 }
 
-func (d *detector) awaitKey(b *testing.B, id []byte, f func(cluster.Held) bool) time.Duration {
-	return d.await(b, func(held map[string]cluster.Held) bool { return f(key(held, id)) })
+func (d *detector) awaitKey(b *testing.B, id []byte, f func(fsm.Held) bool) time.Duration {
+	return d.await(b, func(held map[string]fsm.Held) bool { return f(key(held, id)) })
 }
 
-func listed(h cluster.Held) bool { return h.Fingerprint != "" }
+func listed(h fsm.Held) bool { return h.Fingerprint != "" }
 
 func (d *detector) create(b *testing.B, n int) time.Duration {
 	id := fmt.Appendf(nil, "new %d", n)
@@ -137,7 +138,7 @@ func (d *detector) change(b *testing.B, step, keys int) time.Duration {
 	switch step % 4 {
 	case 0:
 		d.other.Relabel(id, "renamed")
-		return d.awaitKey(b, id, func(h cluster.Held) bool { return h.Label == "renamed" })
+		return d.awaitKey(b, id, func(h fsm.Held) bool { return h.Label == "renamed" })
 	case 1:
 		to := fmt.Appendf(nil, "renamed %d", step)
 		d.other.SetID(id, to)
@@ -145,10 +146,10 @@ func (d *detector) change(b *testing.B, step, keys int) time.Duration {
 	case 2:
 		before := key(d.m.State().Keys[d.slot][d.m.Name()].Keys, id).Certificates
 		d.other.Certify(id, []byte{0x30, 0})
-		return d.awaitKey(b, id, func(h cluster.Held) bool { return h.Certificates > before })
+		return d.awaitKey(b, id, func(h fsm.Held) bool { return h.Certificates > before })
 	}
 	d.other.Delete(id)
-	return d.awaitKey(b, id, func(h cluster.Held) bool { return !listed(h) })
+	return d.awaitKey(b, id, func(h fsm.Held) bool { return !listed(h) })
 }
 
 // idle is the part of one core that this process and its worker take for a while.

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
@@ -30,7 +30,7 @@ func BenchmarkDomain(b *testing.B) {
 	for _, label := range labels {
 		for _, m := range c.nodes {
 			nodetest.CatchUp(b, c.nodes[0], m)
-			slot := node.NewSlot{Label: label, Mode: cluster.Manual, Code: []byte(code), Sync: cluster.Automatic, Domain: label == "domain"}
+			slot := node.NewSlot{Label: label, Mode: fsm.Manual, Code: []byte(code), Sync: fsm.Automatic, Domain: label == "domain"}
 			if err := m.Slots.Create(b.Context(), console, slot); err != nil {
 				b.Fatal(err)
 			}

@@ -13,11 +13,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/daemon/config"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -101,7 +101,7 @@ func (r *networkRun) measure(b *testing.B, build clientBuild, full stock, keys i
 	empty := newStock(b, largeSlot, 0)
 	r.connect(b, full, full, empty)
 	began := time.Now()
-	if err := r.adopt(b, 0, full, cluster.Automatic); err != nil {
+	if err := r.adopt(b, 0, full, fsm.Automatic); err != nil {
 		r.add("taking the token", "fails after "+ms(time.Since(began)), "", "")
 		b.Log(err)
 		return
@@ -111,7 +111,7 @@ func (r *networkRun) measure(b *testing.B, build clientBuild, full stock, keys i
 	r.ask(b, 0, http.MethodPost, "/signing-clients", requests.NewClient{Name: "https", Slot: largeSlot}, &r.https)
 	r.idle(b)
 	create := func(label string) {
-		r.ask(b, 0, http.MethodPost, "/slots/"+largeSlot+"/keys", issuing.NewKey{Type: "ec-p256", Label: label, Kind: cluster.UseOther}, nil)
+		r.ask(b, 0, http.MethodPost, "/slots/"+largeSlot+"/keys", issuing.NewKey{Type: "ec-p256", Label: label, Kind: fsm.UseOther}, nil)
 	}
 	r.newKeys(b, "through Keyferry", "own", time.Second, create)
 	for name, value := range r.modules[0].Env {

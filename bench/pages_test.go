@@ -24,6 +24,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/webconf"
 	"github.com/keyferry/keyferry/webconf/paths"
@@ -126,7 +127,7 @@ func newLargeCluster(b *testing.B, nodes, keys int) *benchCluster {
 	tokens, serial := certifiedToken(b, keys)
 	c := newClusterWith(b, nodes, tokens)
 	create := func(m *node.Member) error {
-		return m.Slots.Create(b.Context(), console, node.NewSlot{Label: largeSlot, Mode: cluster.Manual, Code: []byte(code), Serial: serial})
+		return m.Slots.Create(b.Context(), console, node.NewSlot{Label: largeSlot, Mode: fsm.Manual, Code: []byte(code), Serial: serial})
 	}
 	if err := create(c.nodes[0]); err != nil {
 		b.Fatal(err)

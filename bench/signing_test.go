@@ -19,7 +19,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node"
 	requests "github.com/keyferry/keyferry/node/signing"
 	"github.com/keyferry/keyferry/webconf"
@@ -31,7 +31,7 @@ import (
 func BenchmarkSigning(b *testing.B) {
 	c := newCluster(b, 1)
 	m := c.nodes[0]
-	if err := m.Slots.Create(b.Context(), console, node.NewSlot{Label: "code", Mode: cluster.Manual, Code: []byte(code)}); err != nil {
+	if err := m.Slots.Create(b.Context(), console, node.NewSlot{Label: "code", Mode: fsm.Manual, Code: []byte(code)}); err != nil {
 		b.Fatal(err)
 	}
 	c.reopen(b)

@@ -11,15 +11,15 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node"
 	"github.com/miekg/pkcs11"
 )
 
 func TestMain(m *testing.M) { hsmtest.Main(m) }
 
-var console = cluster.Actor{Kind: cluster.ByConsole, Name: "bench"}
+var console = fsm.Actor{Kind: fsm.ByConsole, Name: "bench"}
 
 const code = "benchmark code"
 
@@ -124,7 +124,7 @@ type filled struct {
 func (c *benchCluster) fill(b *testing.B, label, kind string, n int) filled {
 	for _, m := range c.nodes {
 		for _, l := range []string{label, label + " bare"} {
-			if err := m.Slots.Create(b.Context(), console, node.NewSlot{Label: l, Mode: cluster.Manual, Code: []byte(code)}); err != nil {
+			if err := m.Slots.Create(b.Context(), console, node.NewSlot{Label: l, Mode: fsm.Manual, Code: []byte(code)}); err != nil {
 				b.Fatal(err)
 			}
 		}

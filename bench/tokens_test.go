@@ -5,8 +5,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node"
 )
 
@@ -37,7 +37,7 @@ func newStock(b *testing.B, label string, keys int) stock {
 
 // slot returns the request for a slot with a copy of the token, whose keys stay where they are.
 func (s stock) slot() node.NewSlot {
-	return node.NewSlot{Label: s.label, Mode: cluster.Manual, Code: []byte(code), Serial: s.serial, Sync: cluster.ByHand}
+	return node.NewSlot{Label: s.label, Mode: fsm.Manual, Code: []byte(code), Serial: s.serial, Sync: fsm.ByHand}
 }
 
 // copyTo puts the token among those in a directory.

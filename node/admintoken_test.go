@@ -5,10 +5,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/modules"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/miekg/pkcs11"
@@ -87,14 +87,14 @@ func TestNoTokenIsOverwritten(t *testing.T) {
 		t.Fatal(err)
 	}
 	faulty.Set(t, noFree())
-	refused("a slot", m.Slots.Create(t.Context(), console, slots.NewSlot{Label: "demo", Mode: cluster.Generated}))
+	refused("a slot", m.Slots.Create(t.Context(), console, slots.NewSlot{Label: "demo", Mode: fsm.Generated}))
 	for _, v := range shownTokens(t, m) {
 		if v.Use == modules.UseFree {
 			t.Errorf("the overview offers to make a slot in %+v", v)
 		}
 	}
 	faulty.Set(t)
-	newSlot(t, []*Member{m}, "demo", cluster.Generated)
+	newSlot(t, []*Member{m}, "demo", fsm.Generated)
 	if err := mod.Token(slotSerial(t, mod, "payroll")).TryCode(t.Context(), []byte(manualCode)); err != nil {
 		t.Errorf("the token that was there: %v", err)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -75,9 +76,9 @@ func TestAdminCodeChanged(t *testing.T) {
 func TestReplacedHSM(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2)
-	newSlot(t, members, "demo", cluster.Generated)
+	newSlot(t, members, "demo", fsm.Generated)
 	a, b := members[0], members[1]
-	if err := a.Sync.SetPolicy(t.Context(), console, "demo", cluster.SyncPolicy{Mode: cluster.Automatic}, nil); err != nil {
+	if err := a.Sync.SetPolicy(t.Context(), console, "demo", cluster.SyncPolicy{Mode: fsm.Automatic}, nil); err != nil {
 		t.Fatal(err)
 	}
 	newKey(t, a, "demo", ecKey("ca"))
@@ -116,7 +117,7 @@ func TestReplacedHSM(t *testing.T) {
 	if _, err := b.Slots.Remove(t.Context(), console, "demo", true); err != nil {
 		t.Fatal(err)
 	}
-	newSlot(t, []*Member{b}, "demo", cluster.Generated)
+	newSlot(t, []*Member{b}, "demo", fsm.Generated)
 	waitFor(t, a, "ca", "node2", coverage.Present)
 	if !b.Identity.Open() || b.Identity.Trouble() != nil {
 		t.Errorf("the new admin token: %v", b.Identity.Trouble())

@@ -7,7 +7,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/peer/memberfile"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/store"
@@ -30,12 +30,12 @@ func (m *Member) Leave() error {
 }
 
 // Stay has a node that was left behind go on with the others that were: the wrong node was forced to rule.
-func (m *Member) Stay(ctx context.Context, actor cluster.Actor) error {
+func (m *Member) Stay(ctx context.Context, actor fsm.Actor) error {
 	l := m.Left()
 	if l == nil {
 		return acts.Refuse("node %s was not left behind, so there is nothing to do", m.Name())
 	}
-	if err := m.host.Acts.Note(ctx, actor, cluster.NoteStays, "node/"+m.Name(), cluster.Done, "although "+l.Node+" was forced to continue without it"); err != nil {
+	if err := m.host.Acts.Note(ctx, actor, fsm.NoteStays, "node/"+m.Name(), fsm.Done, "although "+l.Node+" was forced to continue without it"); err != nil {
 		return err
 	}
 	m.standing.defy(l)

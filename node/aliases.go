@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/approvals"
 	"github.com/keyferry/keyferry/node/apps"
@@ -288,6 +289,6 @@ func ViewPackage(s *cluster.State, p cluster.Package, kept *Staged, me string, n
 }
 
 // WaitFor is approvals.WaitFor.
-func WaitFor(s *cluster.State, actor cluster.Actor, now time.Time) int {
+func WaitFor(s *cluster.State, actor fsm.Actor, now time.Time) int {
 	return approvals.WaitFor(s, actor, now)
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node/codefiles"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -48,14 +49,14 @@ func (a *appNode) member(t testing.TB, n *Node) {
 		t.Fatal(err)
 	}
 	a.Member = m
-	nodetest.Eventually(t, "the node is connected", func() bool { return m.State().Nodes["node1"].Status == cluster.Connected })
+	nodetest.Eventually(t, "the node is connected", func() bool { return m.State().Nodes["node1"].Status == fsm.Connected })
 }
 
 // app makes an application whose restart command is a script.
-func (a *appNode) app(t testing.TB, app cluster.App, script string) {
+func (a *appNode) app(t testing.TB, app fsm.App, script string) {
 	t.Helper()
 	app.Nodes = []string{}
-	app.Restart = cluster.Restart{Kind: cluster.RestartCommand, Target: app.Name}
+	app.Restart = cluster.Restart{Kind: fsm.RestartCommand, Target: app.Name}
 	if err := os.WriteFile(filepath.Join(a.cfg.RestartDir, app.Name), []byte("#!/bin/sh\n"+script+"\n"), 0o700); err != nil {
 		t.Fatal(err)
 	}
@@ -101,9 +102,9 @@ func (a *appNode) held(t testing.TB, slot string) string {
 func TestDeliverFiles(t *testing.T) {
 	t.Parallel()
 	a := newAppNode(t, nil)
-	newSlot(t, []*Member{a.Member}, "auto", cluster.Generated)
-	newSlot(t, []*Member{a.Member}, "by hand", cluster.Manual)
-	app := cluster.App{Name: "signer", Slots: []string{"auto", "by hand"}, Delivery: cluster.Delivery{Kind: cluster.DeliverFile}}
+	newSlot(t, []*Member{a.Member}, "auto", fsm.Generated)
+	newSlot(t, []*Member{a.Member}, "by hand", fsm.Manual)
+	app := fsm.App{Name: "signer", Slots: []string{"auto", "by hand"}, Delivery: fsm.Delivery{Kind: fsm.DeliverFile}}
 	paths := codefiles.New(a.node.cfg.CodesDir, a.Name(), unhindered)
 	auto, hand := paths.Path("signer", "auto"), paths.Path("signer", "by hand")
 	content := func(path string) string {
@@ -163,7 +164,7 @@ func TestDeliverFiles(t *testing.T) {
 		t.Errorf("it waits for %q", why)
 	}
 
-	if err := a.Slots.SetMode(t.Context(), console, "auto", cluster.Manual, nil, []byte("people chose this")); err != nil {
+	if err := a.Slots.SetMode(t.Context(), console, "auto", fsm.Manual, nil, []byte("people chose this")); err != nil {
 		t.Fatal(err)
 	}
 	secrets["people chose this"] = true
@@ -194,7 +195,7 @@ func (a *appNode) noSecrets(t testing.TB, secrets map[string]bool) {
 	}
 	delivered := 0
 	for _, e := range a.State().Audit {
-		if e.Act == "app.deliver" && e.Result == cluster.Done {
+		if e.Act == "app.deliver" && e.Result == fsm.Done {
 			delivered++
 		}
 	}
@@ -207,9 +208,9 @@ func (a *appNode) noSecrets(t testing.TB, secrets map[string]bool) {
 func TestDeliverStdin(t *testing.T) {
 	t.Parallel()
 	a := newAppNode(t, nil)
-	newSlot(t, []*Member{a.Member}, "auto 1", cluster.Generated)
-	newSlot(t, []*Member{a.Member}, "hand", cluster.Manual)
-	app := cluster.App{Name: "signer", Slots: []string{"auto 1", "hand"}, Delivery: cluster.Delivery{Kind: cluster.DeliverStdin}}
+	newSlot(t, []*Member{a.Member}, "auto 1", fsm.Generated)
+	newSlot(t, []*Member{a.Member}, "hand", fsm.Manual)
+	app := fsm.App{Name: "signer", Slots: []string{"auto 1", "hand"}, Delivery: fsm.Delivery{Kind: fsm.DeliverStdin}}
 	script := "cat >" + a.proof + "; [ $# = 0 ] || exit 1; env >" + a.proof + ".env"
 	a.app(t, app, script)
 	restart := func() string {
@@ -237,8 +238,8 @@ func TestDeliverStdin(t *testing.T) {
 func TestDeliverStdinPrinted(t *testing.T) {
 	t.Parallel()
 	a := newAppNode(t, nil)
-	newSlot(t, []*Member{a.Member}, "auto", cluster.Generated)
-	a.app(t, cluster.App{Name: "signer", Slots: []string{"auto"}, Delivery: cluster.Delivery{Kind: cluster.DeliverStdin}}, "cat; echo no such key; exit 1")
+	newSlot(t, []*Member{a.Member}, "auto", fsm.Generated)
+	a.app(t, fsm.App{Name: "signer", Slots: []string{"auto"}, Delivery: fsm.Delivery{Kind: fsm.DeliverStdin}}, "cat; echo no such key; exit 1")
 	_, err := a.Apps.Restart(t.Context(), console, "signer")
 	if err == nil || !strings.Contains(err.Error(), "no such key") || strings.Contains(err.Error(), a.held(t, "auto")) {
 		t.Errorf("it failed with: %v", err)
@@ -249,8 +250,8 @@ func TestDeliverStdinPrinted(t *testing.T) {
 func TestDeliverProblem(t *testing.T) {
 	t.Parallel()
 	a := newAppNode(t, func(c *Config) { c.CodesDir = filepath.Join(testenv.OnDisk(t), "codes") })
-	newSlot(t, []*Member{a.Member}, "auto", cluster.Generated)
-	a.app(t, cluster.App{Name: "signer", Slots: []string{"auto"}, Delivery: cluster.Delivery{Kind: cluster.DeliverFile}}, "echo ran >"+a.proof)
+	newSlot(t, []*Member{a.Member}, "auto", fsm.Generated)
+	a.app(t, fsm.App{Name: "signer", Slots: []string{"auto"}, Delivery: fsm.Delivery{Kind: fsm.DeliverFile}}, "echo ran >"+a.proof)
 	_, err := a.Apps.Restart(t.Context(), console, "signer")
 	if err == nil || !strings.Contains(err.Error(), "is on a disk") || a.proved(t) != "" {
 		t.Errorf("error %v, it wrote %q", err, a.proved(t))

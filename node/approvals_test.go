@@ -7,21 +7,22 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
 // newPerson makes an account that can act at once.
-func newPerson(t testing.TB, m *Member, name string, roles ...string) cluster.Actor {
+func newPerson(t testing.TB, m *Member, name string, roles ...string) fsm.Actor {
 	t.Helper()
-	cmd := &cluster.PutAccount{Name: name, Hash: "$argon2id$v=19$m=8,t=1,p=1$c2FsdHNhbHQ$aGFzaGhhc2hoYXNoaGFzaA", New: true}
+	cmd := &fsm.PutAccount{Name: name, Hash: "$argon2id$v=19$m=8,t=1,p=1$c2FsdHNhbHQ$aGFzaGhhc2hoYXNoaGFzaA", New: true}
 	for _, role := range roles {
 		cmd.Roles = append(cmd.Roles, cluster.RoleGrant{Role: role})
 	}
 	if _, err := m.Cluster.Apply(t.Context(), cmd, console); err != nil {
 		t.Fatal(err)
 	}
-	return cluster.Actor{Kind: cluster.ByAccount, Name: name}
+	return fsm.Actor{Kind: fsm.ByAccount, Name: name}
 }
 
 // TestApprovedPackage: a package under a policy is made once others have approved exactly its keys for
@@ -30,25 +31,25 @@ func TestApprovedPackage(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2)
 	first := members[0]
-	newSlot(t, members, "demo", cluster.Generated)
+	newSlot(t, members, "demo", fsm.Generated)
 	newKey(t, first, "demo", ecKey("one"))
 	waitFor(t, first, "one", "node2", coverage.Missing)
-	anna := newPerson(t, first, "anna", cluster.CryptoOfficer)
-	vera, otto := newPerson(t, first, "vera", cluster.SecurityOfficer), newPerson(t, first, "otto", cluster.SecurityOfficer)
-	newPerson(t, first, "sofie", cluster.SecurityOfficer) // who could ask for a change of the policy
-	if err := first.Approvals.SetPolicy(t.Context(), console, "sync.build", 2, cluster.SecurityOfficer, nil); err != nil {
+	anna := newPerson(t, first, "anna", fsm.CryptoOfficer)
+	vera, otto := newPerson(t, first, "vera", fsm.SecurityOfficer), newPerson(t, first, "otto", fsm.SecurityOfficer)
+	newPerson(t, first, "sofie", fsm.SecurityOfficer) // who could ask for a change of the policy
+	if err := first.Approvals.SetPolicy(t.Context(), console, "sync.build", 2, fsm.SecurityOfficer, nil); err != nil {
 		t.Fatal(err)
 	}
 	ask := func() string {
 		t.Helper()
 		job, err := first.Sync.Build(t.Context(), anna, "demo", nil)
-		e, ok := errors.AsType[*cluster.Error](err)
-		if job != nil || !ok || e.Code != cluster.NeedsApproval || e.Approval == "" {
+		e, ok := errors.AsType[*fsm.Error](err)
+		if job != nil || !ok || e.Code != fsm.NeedsApproval || e.Approval == "" {
 			t.Fatalf("a job %v, error %v", job, err)
 		}
 		return e.Approval
 	}
-	approve := func(id string, people ...cluster.Actor) {
+	approve := func(id string, people ...fsm.Actor) {
 		t.Helper()
 		for _, p := range people {
 			if err := first.Approvals.Approve(t.Context(), p, id, first.State().Approvals[id].Hash); err != nil {
@@ -64,7 +65,7 @@ func TestApprovedPackage(t *testing.T) {
 	if again := ask(); again != id {
 		t.Errorf("after one approval it asks for %s", again)
 	}
-	if err := first.Approvals.Approve(t.Context(), anna, id, first.State().Approvals[id].Hash); !errors.Is(err, cluster.Denied) {
+	if err := first.Approvals.Approve(t.Context(), anna, id, first.State().Approvals[id].Hash); !errors.Is(err, fsm.Denied) {
 		t.Errorf("the requester approves: %v", err)
 	}
 	approve(id, otto)
@@ -92,10 +93,10 @@ func TestApprovedPackage(t *testing.T) {
 }
 
 // atOnce begins the same approved act several times at the same moment, and counts those that ran.
-func atOnce(t *testing.T, m *Member, actor cluster.Actor, approve func(string)) int {
+func atOnce(t *testing.T, m *Member, actor fsm.Actor, approve func(string)) int {
 	t.Helper()
-	one := acts.Act{Actor: actor, Permission: cluster.MaySynchronize, Name: "sync.build", Object: "slot/demo", Detail: "at once"}
-	e, ok := errors.AsType[*cluster.Error](m.host.Acts.Do(t.Context(), one, func() error { return nil }))
+	one := acts.Act{Actor: actor, Permission: fsm.MaySynchronize, Name: "sync.build", Object: "slot/demo", Detail: "at once"}
+	e, ok := errors.AsType[*fsm.Error](m.host.Acts.Do(t.Context(), one, func() error { return nil }))
 	if !ok || e.Approval == "" {
 		t.Fatalf("it needs no approval: %v", e)
 	}
@@ -105,7 +106,7 @@ func atOnce(t *testing.T, m *Member, actor cluster.Actor, approve func(string)) 
 	for range 8 {
 		group.Go(func() {
 			err := m.host.Acts.Do(t.Context(), one, func() error { ran.Add(1); return nil })
-			if err != nil && !errors.Is(err, cluster.NeedsApproval) && !errors.Is(err, cluster.Conflict) {
+			if err != nil && !errors.Is(err, fsm.NeedsApproval) && !errors.Is(err, fsm.Conflict) {
 				t.Error(err)
 			}
 		})
@@ -115,15 +116,15 @@ func atOnce(t *testing.T, m *Member, actor cluster.Actor, approve func(string)) 
 }
 
 // byHand: the act itself is refused, whoever asks the member for it, and nobody can ask without the right.
-func byHand(t *testing.T, m *Member, actor cluster.Actor) {
+func byHand(t *testing.T, m *Member, actor fsm.Actor) {
 	t.Helper()
-	if err := m.host.Acts.Do(t.Context(), acts.Act{Actor: actor, Permission: cluster.MaySynchronize, Name: "sync.build", Object: "slot/demo", Detail: "by hand"}, func() error {
+	if err := m.host.Acts.Do(t.Context(), acts.Act{Actor: actor, Permission: fsm.MaySynchronize, Name: "sync.build", Object: "slot/demo", Detail: "by hand"}, func() error {
 		t.Error("it was done")
 		return nil
-	}); !errors.Is(err, cluster.NeedsApproval) {
+	}); !errors.Is(err, fsm.NeedsApproval) {
 		t.Errorf("%v", err)
 	}
-	if _, err := m.Sync.Build(t.Context(), newPerson(t, m, "dora", cluster.Auditor), "demo", nil); !errors.Is(err, cluster.Denied) {
+	if _, err := m.Sync.Build(t.Context(), newPerson(t, m, "dora", fsm.Auditor), "demo", nil); !errors.Is(err, fsm.Denied) {
 		t.Errorf("an auditor asks for a package: %v", err)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/inventory"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -20,8 +21,8 @@ import (
 func TestRestartsTakeTurns(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 3)
-	newSlot(t, members, "ca", cluster.Generated)
-	travellers(t, members[0], "ca", cluster.SyncPolicy{Mode: cluster.Automatic})
+	newSlot(t, members, "ca", fsm.Generated)
+	travellers(t, members[0], "ca", cluster.SyncPolicy{Mode: fsm.Automatic})
 	dir := t.TempDir()
 	log, broken := filepath.Join(dir, "log"), filepath.Join(dir, "broken")
 	for _, m := range members {
@@ -34,7 +35,7 @@ func TestRestartsTakeTurns(t *testing.T) {
 		}
 	}
 	one := members[0]
-	if err := one.Apps.Put(t.Context(), console, cluster.App{Name: "ca", Slots: []string{"ca"}, Restart: cluster.Restart{Kind: cluster.RestartCommand, Target: "restart"}}, nil); err != nil {
+	if err := one.Apps.Put(t.Context(), console, fsm.App{Name: "ca", Slots: []string{"ca"}, Restart: cluster.Restart{Kind: fsm.RestartCommand, Target: "restart"}}, nil); err != nil {
 		t.Fatal(err)
 	}
 	events := func() []string {
@@ -110,8 +111,8 @@ func TestRestartsTakeTurns(t *testing.T) {
 func TestOwnChangesNotifyApplications(t *testing.T) {
 	t.Parallel()
 	a := newAppNode(t, nil)
-	newSlot(t, []*Member{a.Member}, "ca", cluster.Generated)
-	a.app(t, cluster.App{Name: "ca", Slots: []string{"ca"}}, "true")
+	newSlot(t, []*Member{a.Member}, "ca", fsm.Generated)
+	a.app(t, fsm.App{Name: "ca", Slots: []string{"ca"}}, "true")
 	notifies := func(what string, want bool, err error) {
 		t.Helper()
 		if err != nil {

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/keyforms"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/store"
@@ -54,14 +54,14 @@ func startedWith(t *testing.T, m *Member, change ...func(*Config)) *Member {
 func TestLastBackupOfAKey(t *testing.T) {
 	t.Parallel()
 	m := newCluster(t, 1, eager)[0]
-	newSlot(t, []*Member{m}, "ca", cluster.Manual)
-	newSlot(t, []*Member{m}, "auto", cluster.Generated)
+	newSlot(t, []*Member{m}, "ca", fsm.Manual)
+	newSlot(t, []*Member{m}, "auto", fsm.Generated)
 	root, dir := listedKey(t, m, "ca", "root"), filepath.Join(m.node.cfg.Dir, "backups")
 	deactivate := func() {
 		if err := m.Slots.Deactivate(t.Context(), console, "ca"); err != nil {
 			t.Fatal(err)
 		}
-		nodetest.Eventually(t, "the slot is reported closed", func() bool { return m.State().Slots["ca"].Seats["node1"].State != cluster.Active })
+		nodetest.Eventually(t, "the slot is reported closed", func() bool { return m.State().Slots["ca"].Seats["node1"].State != fsm.Active })
 	}
 	deactivate()
 	code := recoveryCode(t, m)
@@ -118,8 +118,8 @@ func TestBackupsOfAnOlderProgram(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	m := newCluster(t, 1, withBackups(dir))[0]
-	newSlot(t, []*Member{m}, "whole", cluster.Manual)
-	newSlot(t, []*Member{m}, "mixed", cluster.Manual)
+	newSlot(t, []*Member{m}, "whole", fsm.Manual)
+	newSlot(t, []*Member{m}, "mixed", fsm.Manual)
 	fixed := ecKey("fixed")
 	fixed.Extractable = false
 	newKey(t, m, "mixed", fixed)
@@ -149,7 +149,7 @@ func TestBackupAfterClockWasAhead(t *testing.T) {
 	t.Parallel()
 	var skew atomic.Int64
 	m := newCluster(t, 1, func(c *Config) { c.Now = func() time.Time { return time.Now().Add(time.Duration(skew.Load())) } })[0]
-	newSlot(t, []*Member{m}, "auto", cluster.Generated)
+	newSlot(t, []*Member{m}, "auto", fsm.Generated)
 	fp := listedKey(t, m, "auto", "tls")
 	skew.Store(int64(5 * 24 * time.Hour))
 	recoveryCode(t, m)
@@ -160,7 +160,7 @@ func TestBackupAfterClockWasAhead(t *testing.T) {
 	nodetest.Eventually(t, "a backup with the right date is the newest", func() bool {
 		return catalog.OfKey(m.State(), "auto", fp).Backup.Created.Before(ahead.Created)
 	})
-	if slices.ContainsFunc(m.Backups.Runs(), func(r cluster.BackupRun) bool { return r.Error != "" }) {
+	if slices.ContainsFunc(m.Backups.Runs(), func(r fsm.BackupRun) bool { return r.Error != "" }) {
 		t.Errorf("%+v", m.Backups.Runs())
 	}
 }

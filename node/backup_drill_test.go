@@ -13,6 +13,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -49,7 +50,7 @@ func TestDrill(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2)
 	a, b := members[0], members[1]
-	newSlot(t, members[:1], "demo", cluster.Generated)
+	newSlot(t, members[:1], "demo", fsm.Generated)
 	newKey(t, a, "demo", ecKey("ca-2026"))
 	newKey(t, a, "demo", hsm.KeySpec{Type: "AES", Bits: 256, ID: []byte("aes"), Label: "data", Usage: hsm.UseEncrypt | hsm.UseDecrypt | hsm.UseSign | hsm.UseVerify, Extractable: true})
 	fixed := ecKey("fixed")
@@ -112,7 +113,7 @@ func TestDrill(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	if _, _, err := a.Restores.Drilled(t.Context(), "other"); !errors.Is(err, cluster.NotFound) {
+	if _, _, err := a.Restores.Drilled(t.Context(), "other"); !errors.Is(err, fsm.NotFound) {
 		t.Errorf("a drill that there was not: %v", err)
 	}
 	if n := len(a.State().Backup.Drills); n != 1 {
@@ -140,7 +141,7 @@ func TestFailedDrill(t *testing.T) {
 	var faulty *hsmtest.Faulty
 	members := newCluster(t, 2, eager, misbehaving(t, "node1", &faulty))
 	a, b := members[0], members[1]
-	newSlot(t, members[:1], "ca", cluster.Generated)
+	newSlot(t, members[:1], "ca", fsm.Generated)
 	fp := listedKey(t, a, "ca", "root")
 	code := recoveryCode(t, a)
 	awaitBackedUp(t, a, "ca", fp, catalog.Local)
@@ -226,8 +227,8 @@ func TestDrillReplacesNoApproval(t *testing.T) {
 	members := newCluster(t, 2)
 	a, b := members[0], members[1]
 	d := newDesk(t, b)
-	newSlot(t, members, "ca", cluster.Manual)
-	travellers(t, a, "ca", cluster.SyncPolicy{Mode: cluster.ByHand})
+	newSlot(t, members, "ca", fsm.Manual)
+	travellers(t, a, "ca", cluster.SyncPolicy{Mode: fsm.ByHand})
 	listedKey(t, a, "ca", "root")
 	code := recoveryCode(t, a)
 	file := downloaded(t, a)

@@ -8,9 +8,9 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/backups/checklist"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
 
@@ -27,7 +27,7 @@ func TestBackupRevealsRollback(t *testing.T) {
 	m := newCluster(t, 1, eager)[0]
 	code := recoveryCode(t, m)
 	m = startedWith(t, m, func(c *Config) { copyData(t, snapshot, c.Dir) })
-	_, err := m.Cluster.Apply(t.Context(), &cluster.SetBackupPlan{Every: 12}, console)
+	_, err := m.Cluster.Apply(t.Context(), &fsm.SetBackupPlan{Every: 12}, console)
 	must(err)
 	later, file, err := m.Backups.Download(t.Context(), console)
 	must(err)
@@ -47,7 +47,7 @@ func TestBackupRevealsRollback(t *testing.T) {
 	if l, err := m.Restores.Checklist(); err != nil || l.Open != 3 || !catalog.Of(m.State()).Unproved {
 		t.Fatalf("the checklist: %+v, %v", l, err)
 	}
-	for _, item := range []string{cluster.ItemChanges, cluster.ItemPeople} {
+	for _, item := range []string{fsm.ItemChanges, fsm.ItemPeople} {
 		must(m.Restores.Dismiss(t.Context(), console, checklist.Dismissal{Item: item, Reason: "checked"}))
 	}
 	must(m.Backups.ConfirmCode(t.Context(), console, []byte(code)), m.Backups.CheckRollback(t.Context()))

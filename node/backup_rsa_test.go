@@ -14,6 +14,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/escrow"
@@ -76,12 +77,12 @@ func newRSACluster(t *testing.T, hsms []rsaHSM) *rsaCluster {
 	})
 	c := &rsaCluster{members: members, devices: members[:len(hsms)], soft: members[len(hsms)], prints: map[string]string{}}
 	for i, m := range c.devices {
-		if err := m.Slots.Create(t.Context(), console, NewSlot{Label: "pki", Module: "device", Serial: serials[i], Mode: cluster.Manual, Code: []byte(hsms[i].code)}); err != nil {
+		if err := m.Slots.Create(t.Context(), console, NewSlot{Label: "pki", Module: "device", Serial: serials[i], Mode: fsm.Manual, Code: []byte(hsms[i].code)}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	newSlot(t, []*Member{c.soft}, "pki", cluster.Manual)
-	travellers(t, c.soft, "pki", cluster.SyncPolicy{Mode: cluster.ByHand})
+	newSlot(t, []*Member{c.soft}, "pki", fsm.Manual)
+	travellers(t, c.soft, "pki", cluster.SyncPolicy{Mode: fsm.ByHand})
 	nodetest.CatchUp(t, c.soft, members...)
 	for _, m := range members {
 		for _, label := range keysOfNode(m) {
@@ -143,7 +144,7 @@ func (c *rsaCluster) restores(t *testing.T, m *Member, r restore.Opened, labels 
 }
 
 // recovers has a node lose a key and get it back from escrow.
-func (c *rsaCluster) recovers(t *testing.T, m *Member, label string, asks, approves cluster.Actor) {
+func (c *rsaCluster) recovers(t *testing.T, m *Member, label string, asks, approves fsm.Actor) {
 	t.Helper()
 	nodetest.CatchUp(t, c.members[0], c.members...)
 	if err := m.Escrow.Take(t.Context(), asks, "pki", c.prints[label]); err != nil {
@@ -234,11 +235,11 @@ func testByRSA(t *testing.T, hsms ...rsaHSM) {
 		}
 		c.restores(t, last, r, label)
 	})
-	carl, vera := newPerson(t, first, "carl", cluster.CryptoOfficer), newPerson(t, first, "vera", cluster.Auditor)
-	newPerson(t, first, "otto", cluster.Auditor)
-	_, err := first.Cluster.Apply(ctx, &cluster.SetPartition{Slot: "pki", Uses: cluster.HeldKinds(), Accounts: cluster.AllAccounts}, console)
+	carl, vera := newPerson(t, first, "carl", fsm.CryptoOfficer), newPerson(t, first, "vera", fsm.Auditor)
+	newPerson(t, first, "otto", fsm.Auditor)
+	_, err := first.Cluster.Apply(ctx, &fsm.SetPartition{Slot: "pki", Uses: fsm.HeldKinds(), Accounts: fsm.AllAccounts}, console)
 	must(t, err)
-	must(t, first.Approvals.SetPolicy(ctx, console, "escrow.recover", 1, cluster.Auditor, nil))
+	must(t, first.Approvals.SetPolicy(ctx, console, "escrow.recover", 1, fsm.Auditor, nil))
 	master := func(t *testing.T, on *Member, label, kind string) {
 		nodetest.CatchUp(t, first, c.members...)
 		made, err := on.Escrow.CreateMaster(ctx, console, escrow.NewMaster{Slot: "pki", Label: label, Active: true})
@@ -273,9 +274,9 @@ func testByRSA(t *testing.T, hsms ...rsaHSM) {
 		fields["source"] = json.RawMessage(`"` + c.soft.Name() + `"`)
 		listed.Wrapped, _ = json.Marshal(fields)
 		listed.SHA256, listed.Checks = acts.DigestHex(listed.Wrapped), nil
-		act := acts.Act{Actor: console, Permission: cluster.MayManageKeys, Name: "escrow.take", Object: "slot/pki", Key: cluster.ActKey{Fingerprint: fp, Label: label}, Escrow: listed.Master}
+		act := acts.Act{Actor: console, Permission: fsm.MayManageKeys, Name: "escrow.take", Object: "slot/pki", Key: fsm.ActKey{Fingerprint: fp, Label: label}, Escrow: listed.Master}
 		must(t, c.soft.host.Acts.Do(ctx, act, func() error {
-			_, err := c.soft.Cluster.Apply(ctx, &cluster.PutEscrowed{Key: fp, Escrowed: listed}, console)
+			_, err := c.soft.Cluster.Apply(ctx, &fsm.PutEscrowed{Key: fp, Escrowed: listed}, console)
 			return err
 		}))
 		nodetest.Eventually(t, "the copy has failed", func() bool {
@@ -289,7 +290,7 @@ func testByRSA(t *testing.T, hsms ...rsaHSM) {
 		downloaded(t, first)
 		for _, act := range []string{"backup.drill", "backup.create"} {
 			nodetest.Eventually(t, act+" says what passes through software", func() bool {
-				return slices.ContainsFunc(first.State().Audit, func(e cluster.Entry) bool {
+				return slices.ContainsFunc(first.State().Audit, func(e fsm.Entry) bool {
 					return e.Act == act && strings.Contains(e.Detail, "level 3 pass through the admin token")
 				})
 			})

@@ -18,8 +18,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access/review"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -86,7 +86,7 @@ func TestBackup(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	m := newCluster(t, 1, withBackups(dir))[0]
-	newSlot(t, []*Member{m}, "payments", cluster.Generated)
+	newSlot(t, []*Member{m}, "payments", fsm.Generated)
 	newKey(t, m, "payments", ecKey("ca-2026"))
 	nodetest.Eventually(t, "the key is known", func() bool { return len(m.State().Keys["payments"]["node1"].Keys) == 1 })
 	if _, err := m.Backups.Run(t.Context(), console); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "recovery code") {
@@ -109,7 +109,7 @@ func TestBackup(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s, err := cluster.ReadBackup(z)
+	s, err := fsm.ReadBackup(z)
 	if err != nil || s.Cluster.ID != m.State().Cluster.ID || len(s.Keys["payments"]["node1"].Keys) != 1 {
 		t.Errorf("the state in the backup: %v", err)
 	}
@@ -201,7 +201,7 @@ func TestBackupFaults(t *testing.T) {
 func TestRecoveryCodeAsTyped(t *testing.T) {
 	t.Parallel()
 	m := newCluster(t, 1)[0]
-	anna := cluster.Actor{Kind: cluster.ByAccount, Name: "anna"}
+	anna := fsm.Actor{Kind: fsm.ByAccount, Name: "anna"}
 	if _, err := m.Backups.NewCode(anna, false); err == nil {
 		t.Error("somebody without an account gets a recovery code")
 	}
@@ -324,7 +324,7 @@ func TestBackupBesideServerThatHangs(t *testing.T) {
 func TestBackupHasNoManualCode(t *testing.T) {
 	t.Parallel()
 	m := newCluster(t, 1)[0]
-	newSlot(t, []*Member{m}, "rootca", cluster.Manual)
+	newSlot(t, []*Member{m}, "rootca", fsm.Manual)
 	code := recoveryCode(t, m)
 	file := downloaded(t, m)
 	f, err := backup.Read(bytes.NewReader(file), int64(len(file)))

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -22,7 +23,7 @@ import (
 func TestReceiptByHand(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 3)
-	newSlot(t, members, "demo", cluster.Generated)
+	newSlot(t, members, "demo", fsm.Generated)
 	newKey(t, members[0], "demo", ecKey("one"))
 	waitFor(t, members[0], "one", "node3", coverage.Missing)
 	file, made := made(t, members[0], "demo", "node2", "node3")
@@ -59,7 +60,7 @@ func TestReceiptByHand(t *testing.T) {
 		}
 		brought := 0
 		for _, e := range a.State().Audit {
-			if e.Act == "receipt.bring" && e.Actor == console && e.Result == cluster.Done {
+			if e.Act == "receipt.bring" && e.Actor == console && e.Result == fsm.Done {
 				brought++
 			}
 		}
@@ -71,7 +72,7 @@ func TestReceiptByHand(t *testing.T) {
 		if err := b.node.store.Put(store.Receipts, id+"/node3", map[string]any{"Package": id, "JWS": jws, "Sent": true}); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := b.Cluster.Apply(t.Context(), &cluster.BringReceipt{Package: id, Slot: "demo", Receipt: cluster.Receipt{Node: "node3", Imported: 1}}, console); err != nil {
+		if _, err := b.Cluster.Apply(t.Context(), &fsm.BringReceipt{Package: id, Slot: "demo", Receipt: cluster.Receipt{Node: "node3", Imported: 1}}, console); err != nil {
 			t.Fatal(err)
 		}
 		nodetest.Eventually(t, "node1 knows where it is", func() bool { return a.State().Packages[id].Receipts["node3"].At == "node2" })
@@ -187,7 +188,7 @@ func badReceipts(t *testing.T, a, b *Member, id, jws string, file []byte) {
 	if _, err := a.Sync.BringReceipt(t.Context(), console, io.MultiReader(strings.NewReader(jws), iotest.ErrReader(cut))); !errors.Is(err, cut) {
 		t.Errorf("cut off: %v", err)
 	}
-	if _, err := a.Sync.BringReceipt(t.Context(), a.self(), strings.NewReader(jws)); !errors.Is(err, cluster.Denied) {
+	if _, err := a.Sync.BringReceipt(t.Context(), a.self(), strings.NewReader(jws)); !errors.Is(err, fsm.Denied) {
 		t.Errorf("brought by a node: %v", err)
 	}
 	if n := len(a.State().Packages[id].Receipts); n != 0 {

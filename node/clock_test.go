@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -129,7 +129,7 @@ func TestClocks(t *testing.T) {
 
 // importByWrongClock imports where the clock is off: it is said, and from five minutes on it is refused.
 func importByWrongClock(t *testing.T, a, b *Member, seen func(time.Duration), clock *wrongClock) {
-	newSlot(t, []*Member{a, b}, "demo", cluster.Generated)
+	newSlot(t, []*Member{a, b}, "demo", fsm.Generated)
 	newKey(t, a, "demo", ecKey("one"))
 	waitFor(t, a, "one", "node2", coverage.Missing)
 	seen(-50 * time.Second)
@@ -166,7 +166,7 @@ func TestRenewal(t *testing.T) {
 	t.Parallel()
 	clock := &wrongClock{}
 	m := newCluster(t, 1, func(c *Config) { c.Now = clock.now })[0]
-	newSlot(t, []*Member{m}, "demo", cluster.Generated)
+	newSlot(t, []*Member{m}, "demo", fsm.Generated)
 	const day = 24 * time.Hour
 	statement := func() syncpkg.ReceiverKeys {
 		t.Helper()

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/syncpkg"
@@ -41,8 +42,8 @@ func TestClockOff(t *testing.T) {
 			c.Now = func() time.Time { return time.Now().Add(time.Duration(off.Load())) }
 		}
 	})
-	newSlot(t, members, "demo", cluster.Manual)
-	travellers(t, members[0], "demo", cluster.SyncPolicy{Mode: cluster.Automatic})
+	newSlot(t, members, "demo", fsm.Manual)
+	travellers(t, members[0], "demo", cluster.SyncPolicy{Mode: fsm.Automatic})
 	for i, wrong := range []time.Duration{-10 * time.Minute, 10 * time.Minute} {
 		off.Store(int64(wrong))
 		for _, m := range members {

@@ -14,9 +14,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -26,7 +26,7 @@ import (
 
 func TestMain(m *testing.M) { hsmtest.Main(m) }
 
-var console = cluster.Actor{Kind: cluster.ByConsole, Name: "root"}
+var console = fsm.Actor{Kind: fsm.ByConsole, Name: "root"}
 
 // freeAddress finds an address that nothing listens on.
 func freeAddress(t testing.TB) string { return fmt.Sprintf("127.0.0.1:%d", hsmtest.Ports(t, 1)) }
@@ -93,7 +93,7 @@ func newCluster(t testing.TB, count int, change ...func(*Config)) []*Member {
 		nodetest.Eventually(t, m.Name()+" knows all nodes, connected", func() bool {
 			s := m.State()
 			for _, n := range s.Nodes {
-				if n.Status != cluster.Connected || !m.Peers.Seen(n.Name).Answers {
+				if n.Status != fsm.Connected || !m.Peers.Seen(n.Name).Answers {
 					return false
 				}
 			}
@@ -126,7 +126,7 @@ func newSlot(t testing.TB, members []*Member, label, mode string) {
 	t.Helper()
 	for _, m := range members {
 		n := slots.NewSlot{Label: label, Mode: mode}
-		if mode == cluster.Manual {
+		if mode == fsm.Manual {
 			n.Code = []byte(manualCode)
 		}
 		if err := m.Slots.Create(t.Context(), console, n); err != nil {
@@ -137,7 +137,7 @@ func newSlot(t testing.TB, members []*Member, label, mode string) {
 		nodetest.Eventually(t, label+" is active everywhere, says "+m.Name(), func() bool {
 			for _, o := range members {
 				seat := m.State().Slots[label].Seats[o.Name()]
-				if seat.State != cluster.Active || seat.Receiver == "" {
+				if seat.State != fsm.Active || seat.Receiver == "" {
 					return false
 				}
 			}
@@ -230,7 +230,7 @@ func TestTravel(t *testing.T) {
 	t.Parallel()
 	testenv.Smoke(t)
 	members := newCluster(t, 3)
-	newSlot(t, members, "demo-ca", cluster.Manual)
+	newSlot(t, members, "demo-ca", fsm.Manual)
 	made := newKey(t, members[0], "demo-ca", ecKey("ca"))
 	newKey(t, members[0], "demo-ca", hsm.KeySpec{Type: "AES", Bits: 256, ID: []byte("aes"), Label: "aes", Usage: hsm.UseEncrypt | hsm.UseDecrypt, Extractable: true})
 	for _, m := range members {

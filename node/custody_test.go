@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/custody"
@@ -20,13 +21,13 @@ import (
 
 const custodianPassphrase = "a passphrase of "
 
-func as(name string) cluster.Actor { return cluster.Actor{Kind: cluster.ByAccount, Name: name} }
+func as(name string) fsm.Actor { return fsm.Actor{Kind: fsm.ByAccount, Name: name} }
 
 // newCustodians makes accounts with a custodian passphrase each.
 func newCustodians(t testing.TB, m *Member, names ...string) {
 	t.Helper()
 	for _, name := range names {
-		_, err := m.Cluster.Apply(t.Context(), &cluster.PutAccount{Name: name, Roles: []cluster.RoleGrant{{Role: cluster.CryptoUser}}, New: true,
+		_, err := m.Cluster.Apply(t.Context(), &fsm.PutAccount{Name: name, Roles: []cluster.RoleGrant{{Role: fsm.CryptoUser}}, New: true,
 			Hash: "$argon2id$v=19$m=65536,t=3,p=1$c2FsdHNhbHQ$aGFzaGhhc2hoYXNoaGFzaA"}, console)
 		if err != nil {
 			t.Fatal(err)
@@ -100,7 +101,7 @@ func together(t testing.TB, done func() bool, again func()) {
 func shared(m *Member, on []*Member, label string, generation int) bool {
 	for _, o := range on {
 		seat := m.State().Slots[label].Seats[o.Name()]
-		if seat.Mode != cluster.Shared || seat.Generation != generation || seat.Next != 0 {
+		if seat.Mode != fsm.Shared || seat.Generation != generation || seat.Next != 0 {
 			return false
 		}
 	}
@@ -109,7 +110,7 @@ func shared(m *Member, on []*Member, label string, generation int) bool {
 
 func openEverywhere(t testing.TB, members []*Member, label string) bool {
 	for _, m := range members {
-		if stateOf(t, m, label) != cluster.Active {
+		if stateOf(t, m, label) != fsm.Active {
 			return false
 		}
 	}
@@ -141,7 +142,7 @@ func TestShared(t *testing.T) {
 	testenv.Smoke(t)
 	members := newCluster(t, 3)
 	a, b, c := members[0], members[1], members[2]
-	newSlot(t, members, "vault", cluster.Generated)
+	newSlot(t, members, "vault", fsm.Generated)
 	newCustodians(t, a, "anna", "berta", "clara", "dora")
 	if err := a.Custody.Publish(t.Context(), console, custody.NewCustody{Slot: "vault", Threshold: 2, Holders: []string{"anna", "berta", "clara"}}); err != nil {
 		t.Fatal(err)
@@ -166,7 +167,7 @@ func TestShared(t *testing.T) {
 	come(t, c, "clara")
 	together(t, func() bool { return openEverywhere(t, members, "vault") }, func() { come(t, b, "berta"); come(t, c, "clara") })
 	for _, m := range members {
-		if stateOf(t, m, "vault") != cluster.Active {
+		if stateOf(t, m, "vault") != fsm.Active {
 			t.Errorf("the slot is not open on %s", m.Name())
 		}
 	}
@@ -226,7 +227,7 @@ func TestShared(t *testing.T) {
 	if n := len(a.State().Slots["vault"].Custody); n != 1 {
 		t.Errorf("%d generations, with nobody on the old one", n)
 	}
-	if stateOf(t, c, "vault") != cluster.Active {
+	if stateOf(t, c, "vault") != fsm.Active {
 		t.Error("the slot is not open on node3")
 	}
 	codesEverywhere(t, members)
@@ -242,7 +243,7 @@ func closeAll(t testing.TB, members []*Member, label string) {
 	}
 	for _, m := range members {
 		for _, o := range members {
-			nodetest.Eventually(t, "closed", func() bool { return m.State().Slots[label].Seats[o.Name()].State == cluster.Down })
+			nodetest.Eventually(t, "closed", func() bool { return m.State().Slots[label].Seats[o.Name()].State == fsm.Down })
 		}
 	}
 }
@@ -252,7 +253,7 @@ func TestSharedRefusals(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 1)
 	m := members[0]
-	newSlot(t, members, "vault", cluster.Manual)
+	newSlot(t, members, "vault", fsm.Manual)
 	newCustodians(t, m, "anna", "berta", "clara")
 	ctx := t.Context()
 	publish := func(threshold int, holders ...string) error {
@@ -279,13 +280,13 @@ func TestSharedRefusals(t *testing.T) {
 		"at a console": m.Custody.Change(ctx, console, "clara", []byte("another passphrase"), []byte("a long passphrase")),
 		"wrong old":    m.Custody.Change(ctx, as("berta"), "", []byte("another passphrase"), []byte("a long passphrase")),
 	} {
-		if err == nil || !acts.IsRefusal(err) && !errors.Is(err, cluster.Denied) {
+		if err == nil || !acts.IsRefusal(err) && !errors.Is(err, fsm.Denied) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
 	notes := map[string]int{}
 	for _, e := range m.State().Audit {
-		if e.Act == cluster.NoteShareRefused {
+		if e.Act == fsm.NoteShareRefused {
 			notes[e.Actor.String()+" "+e.Object+" "+e.Result]++
 		}
 	}
@@ -302,7 +303,7 @@ func TestSharedRefusals(t *testing.T) {
 	if err := m.Slots.Prepare(ctx, console, "vault", []byte("not the code")); !acts.IsRefusal(err) {
 		t.Errorf("a wrong present code: %v", err)
 	}
-	if stateOf(t, m, "vault") != cluster.Active {
+	if stateOf(t, m, "vault") != fsm.Active {
 		t.Error("a wrong present code closed the slot")
 	}
 	if err := m.Slots.Prepare(ctx, console, "vault", []byte(manualCode)); err != nil {
@@ -316,7 +317,7 @@ func TestSharedRefusals(t *testing.T) {
 	}
 	// A custodian who is removed in the middle does not count, and another can still come.
 	wantResults(t, come(t, m, "anna"), everywhere(acts.Waits, m))
-	if _, err := m.Cluster.Apply(ctx, &cluster.RemoveAccount{Name: "anna"}, console); err != nil {
+	if _, err := m.Cluster.Apply(ctx, &fsm.RemoveAccount{Name: "anna"}, console); err != nil {
 		t.Fatal(err)
 	}
 	if n := m.Custody.Needs(); len(n) != 1 || n[0].Have != 0 || n[0].Threshold != 2 {
@@ -335,20 +336,20 @@ func TestSharedRefusals(t *testing.T) {
 func leaving(t *testing.T, members []*Member) {
 	t.Helper()
 	m := members[0]
-	if err := m.Slots.SetMode(t.Context(), console, "vault", cluster.Generated, nil, nil); !acts.IsRefusal(err) {
+	if err := m.Slots.SetMode(t.Context(), console, "vault", fsm.Generated, nil, nil); !acts.IsRefusal(err) {
 		t.Errorf("by one person: %v", err)
 	}
-	if _, err := m.Custody.Leave(t.Context(), console, "vault", cluster.Manual, []byte("short")); !acts.IsRefusal(err) {
+	if _, err := m.Custody.Leave(t.Context(), console, "vault", fsm.Manual, []byte("short")); !acts.IsRefusal(err) {
 		t.Errorf("a short code: %v", err)
 	}
-	id, err := m.Custody.Leave(t.Context(), console, "vault", cluster.Manual, []byte("battery staple"))
+	id, err := m.Custody.Leave(t.Context(), console, "vault", fsm.Manual, []byte("battery staple"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	come(t, m, "berta", id)
 	come(t, m, "clara", id)
 	v, err := m.Slots.One("vault")
-	if err != nil || v.Mode != cluster.Manual {
+	if err != nil || v.Mode != fsm.Manual {
 		t.Errorf("the slot: %+v, %v", v, err)
 	}
 	closeAll(t, members, "vault")
@@ -366,18 +367,18 @@ func TestSharedAndChangedByAnother(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 1)
 	m := members[0]
-	newSlot(t, members, "vault", cluster.Manual)
+	newSlot(t, members, "vault", fsm.Manual)
 	newCustodians(t, m, "anna", "berta")
 	present := []byte(manualCode)
-	for _, mode := range []string{cluster.Manual, cluster.Generated} {
+	for _, mode := range []string{fsm.Manual, fsm.Generated} {
 		if err := m.Custody.Publish(t.Context(), console, custody.NewCustody{Slot: "vault", Threshold: 2, Holders: []string{"anna", "berta"}}); err != nil {
 			t.Fatal(err)
 		}
-		storeSeat(t, m, "vault", map[string]any{"Mode": cluster.Shared, "Generation": 1, "Code": nil, "Told": false}) // and the token has another code
+		storeSeat(t, m, "vault", map[string]any{"Mode": fsm.Shared, "Generation": 1, "Code": nil, "Told": false}) // and the token has another code
 		m = reopen(t, m)
 		nodetest.Eventually(t, "the slot waits for its custodians", func() bool {
 			seat := m.State().Slots["vault"].Seats["node1"]
-			return seat.Mode == cluster.Shared && seat.Generation == 1 && seat.State == cluster.Down
+			return seat.Mode == fsm.Shared && seat.Generation == 1 && seat.State == fsm.Down
 		})
 		set := func(old string) error {
 			return m.Slots.SetMode(t.Context(), console, "vault", mode, []byte(old), []byte("battery staple"))
@@ -386,7 +387,7 @@ func TestSharedAndChangedByAnother(t *testing.T) {
 			if err := set(old); !acts.IsRefusal(err) {
 				t.Errorf("to %s with the code %q: %v", mode, old, err)
 			}
-			if got := m.State().Slots["vault"].Seats["node1"]; got.Mode != cluster.Shared || got.Generation != 1 {
+			if got := m.State().Slots["vault"].Seats["node1"]; got.Mode != fsm.Shared || got.Generation != 1 {
 				t.Errorf("to %s with the code %q: %+v", mode, old, got)
 			}
 		}
@@ -399,7 +400,7 @@ func TestSharedAndChangedByAnother(t *testing.T) {
 			t.Errorf("to %s: %+v, custody %+v", mode, got, slot.Custody)
 		}
 	}
-	if stateOf(t, m, "vault") != cluster.Active {
+	if stateOf(t, m, "vault") != fsm.Active {
 		t.Error("the node made a code, and the slot is closed")
 	}
 }
@@ -425,7 +426,7 @@ func TestSharedCutOff(t *testing.T) {
 	// The node carries out what is due in the order of labels: the later a slot is made, the earlier it comes.
 	type cut struct{ label, from, step string }
 	var cuts []cut
-	for _, from := range []string{cluster.Generated, cluster.Manual, cluster.Shared} {
+	for _, from := range []string{fsm.Generated, fsm.Manual, fsm.Shared} {
 		for _, step := range []string{"shared: next stored", "shared: set on the token"} {
 			c := cut{fmt.Sprintf("%c %s", 'z'-len(cuts), from), from, step}
 			cuts = append(cuts, c)
@@ -451,7 +452,7 @@ func TestSharedCutOff(t *testing.T) {
 		needs := m.Custody.Needs()
 		for _, c := range cuts {
 			waits := slices.ContainsFunc(needs, func(n acts.ShareNeed) bool { return n.Slot == c.label && n.Purpose == acts.ForOpening })
-			if !waits && stateOf(t, m, c.label) != cluster.Active {
+			if !waits && stateOf(t, m, c.label) != fsm.Active {
 				return false
 			}
 		}
@@ -460,8 +461,8 @@ func TestSharedCutOff(t *testing.T) {
 	come(t, m, "anna")
 	come(t, m, "berta")
 	for _, c := range cuts {
-		nodetest.Eventually(t, c.label+" is open", func() bool { return stateOf(t, m, c.label) == cluster.Active })
-		if rec := storedSeat(t, m, c.label); rec.Next != 0 || rec.Mode != cluster.Shared {
+		nodetest.Eventually(t, c.label+" is open", func() bool { return stateOf(t, m, c.label) == fsm.Active })
+		if rec := storedSeat(t, m, c.label); rec.Next != 0 || rec.Mode != fsm.Shared {
 			t.Errorf("%s, cut off at %s: %+v", c.label, c.step, rec)
 		}
 	}
@@ -471,8 +472,8 @@ func TestSharedCutOff(t *testing.T) {
 func cutOff(t *testing.T, m *Member, label, from string, arm func()) {
 	t.Helper()
 	mode := from
-	if from == cluster.Shared {
-		mode = cluster.Generated
+	if from == fsm.Shared {
+		mode = fsm.Generated
 	}
 	newSlot(t, []*Member{m}, label, mode)
 	publish := func() {
@@ -483,11 +484,11 @@ func cutOff(t *testing.T, m *Member, label, from string, arm func()) {
 	}
 	publish()
 	switch from {
-	case cluster.Manual:
+	case fsm.Manual:
 		if err := m.Slots.Prepare(t.Context(), console, label, []byte(manualCode)); err != nil {
 			t.Fatal(err)
 		}
-	case cluster.Shared:
+	case fsm.Shared:
 		come(t, m, "anna")
 		come(t, m, "berta")
 		publish()

@@ -15,13 +15,14 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/keyforms"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
 
 // testDataTravels has another program write data objects, change them and delete them, on nodes whose keys travel.
 func testDataTravels(t *testing.T, members []*Member, label string) {
-	travellers(t, members[0], label, cluster.SyncPolicy{Mode: cluster.Automatic, Data: true})
+	travellers(t, members[0], label, cluster.SyncPolicy{Mode: fsm.Automatic, Data: true})
 	write := func(m *Member, name, value string, more ...string) {
 		t.Helper()
 		file := filepath.Join(t.TempDir(), "value")
@@ -86,7 +87,7 @@ func testDataTravels(t *testing.T, members []*Member, label string) {
 	if sent, err := askForData(t, members[1], label); err != nil || len(sent) != 1 {
 		t.Errorf("node1 sends %d data objects, %v", len(sent), err)
 	}
-	travellers(t, members[0], label, cluster.SyncPolicy{Mode: cluster.Automatic})
+	travellers(t, members[0], label, cluster.SyncPolicy{Mode: fsm.Automatic})
 	if sent, err := askForData(t, members[1], label); err == nil {
 		t.Errorf("node1 sends %d data objects against the policy", len(sent))
 	}

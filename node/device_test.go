@@ -15,6 +15,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/slots"
@@ -61,15 +62,15 @@ func TestDeviceAway(t *testing.T) {
 	t.Parallel()
 	var faulty *hsmtest.Faulty
 	members := newCluster(t, 2, misbehaving(t, "node2", &faulty))
-	newSlot(t, members, "demo", cluster.Manual)
-	travellers(t, members[0], "demo", cluster.SyncPolicy{Mode: cluster.Automatic})
+	newSlot(t, members, "demo", fsm.Manual)
+	travellers(t, members[0], "demo", cluster.SyncPolicy{Mode: fsm.Automatic})
 	newKey(t, members[0], "demo", ecKey("before"))
 	travelled(t, members, "demo", 1)
 	faulty.Set(t, hsmtest.Fault{Call: "*", Slot: slotID(t, members[1], "demo"), Do: hsmtest.Lose, Value: pkcs11.CKR_DEVICE_REMOVED})
 	var seat cluster.Seat
 	nodetest.Eventually(t, "node1 knows that the device is away", func() bool {
 		seat = members[0].State().Slots["demo"].Seats["node2"]
-		return seat.State == cluster.Down
+		return seat.State == fsm.Down
 	})
 	if !strings.Contains(seat.Reason, "device") || !strings.Contains(seat.Reason, "automatically") {
 		t.Errorf("the reason: %s", seat.Reason)
@@ -99,7 +100,7 @@ func TestHalfRefused(t *testing.T) {
 		c.Now = func() time.Time { return began.Add(time.Since(began)/50 + time.Duration(ahead.Load())) }
 	}
 	members := newCluster(t, 2, now, misbehaving(t, "node2", &faulty))
-	newSlot(t, members, "demo", cluster.Manual)
+	newSlot(t, members, "demo", fsm.Manual)
 	const keys = 10
 	for i := range keys {
 		newKey(t, members[0], "demo", ecKey(fmt.Sprintf("key %d", i)))
@@ -107,7 +108,7 @@ func TestHalfRefused(t *testing.T) {
 	waitFor(t, members[0], "key 9", "node1", coverage.Present)
 	// A key is put on the token with two copies: its public key, then itself.
 	faulty.Set(t, hsmtest.Fault{Call: "C_CopyObject", Every: 4, Do: hsmtest.Return, Value: pkcs11.CKR_DEVICE_MEMORY})
-	travellers(t, members[0], "demo", cluster.SyncPolicy{Mode: cluster.Automatic})
+	travellers(t, members[0], "demo", cluster.SyncPolicy{Mode: fsm.Automatic})
 	b := members[1]
 	nodetest.Eventually(t, "half of the keys have come", func() bool { return len(b.State().Keys["demo"]["node2"].Keys) == keys/2 })
 	shown := func() (reasons []string) {
@@ -144,18 +145,18 @@ func TestStartsWithoutHSM(t *testing.T) {
 	t.Parallel()
 	var faulty *hsmtest.Faulty
 	members := newCluster(t, 1, misbehaving(t, "node1", &faulty))
-	newSlot(t, members, "demo", cluster.Generated)
+	newSlot(t, members, "demo", fsm.Generated)
 	faulty.Set(t, hsmtest.Fault{Call: "C_Initialize", Do: hsmtest.Slow, Value: 15000}) // each time: a second worker may start before the node stops
 	m := reopen(t, members[0])
 	if m.Identity.Open() {
 		t.Error("the node has waited for its HSM")
 	}
 	faulty.Set(t)
-	if _, err := m.Cluster.Apply(t.Context(), &cluster.PutApp{App: cluster.App{Name: "meanwhile", Restart: cluster.Restart{Kind: cluster.RestartNone}}}, console); err != nil {
+	if _, err := m.Cluster.Apply(t.Context(), &fsm.PutApp{App: fsm.App{Name: "meanwhile", Restart: cluster.Restart{Kind: fsm.RestartNone}}}, console); err != nil {
 		t.Error(err)
 	}
 	nodetest.Eventually(t, "the HSM is there", m.Identity.Open)
-	state(t, m, "demo", cluster.Active)
+	state(t, m, "demo", fsm.Active)
 
 	faulty.Set(t, hsmtest.Fault{Call: "C_Initialize", Do: hsmtest.Hang})
 	m = reopen(t, m)
@@ -173,10 +174,10 @@ func TestModuleCrashesWhileMakingToken(t *testing.T) {
 	var faulty *hsmtest.Faulty
 	m := newCluster(t, 1, misbehaving(t, "node1", &faulty))[0]
 	faulty.Set(t, hsmtest.Fault{Call: "C_Logout", Do: hsmtest.Crash, Once: true})
-	if err := m.Slots.Create(t.Context(), console, slots.NewSlot{Label: "demo", Mode: cluster.Generated}); err == nil {
+	if err := m.Slots.Create(t.Context(), console, slots.NewSlot{Label: "demo", Mode: fsm.Generated}); err == nil {
 		t.Fatal("the module did not crash")
 	}
-	nodetest.Eventually(t, "the slot is open", func() bool { return m.State().Slots["demo"].Seats["node1"].State == cluster.Active })
+	nodetest.Eventually(t, "the slot is open", func() bool { return m.State().Slots["demo"].Seats["node1"].State == fsm.Active })
 }
 
 // TestDeviceFailsAtCodes has a token answer with an error when its code is changed: after it has done so, or without. Whoever
@@ -207,12 +208,12 @@ func TestDeviceFailsAtCodes(t *testing.T) {
 		change         func(slot string) error
 		old, new       string // codes with which people open it, where it has the old one and the new one
 	}{
-		{"rotated", cluster.Generated, cluster.Generated, func(s string) error { return m.Slots.Rotate(ctx, console, s) }, "", ""},
-		{"given to people", cluster.Generated, cluster.Manual, func(s string) error { return m.Slots.SetMode(ctx, console, s, cluster.Manual, nil, []byte(chosen)) }, "", chosen},
-		{"taken from people", cluster.Manual, cluster.Generated, func(s string) error {
-			return m.Slots.SetMode(ctx, console, s, cluster.Generated, []byte(manualCode), nil)
+		{"rotated", fsm.Generated, fsm.Generated, func(s string) error { return m.Slots.Rotate(ctx, console, s) }, "", ""},
+		{"given to people", fsm.Generated, fsm.Manual, func(s string) error { return m.Slots.SetMode(ctx, console, s, fsm.Manual, nil, []byte(chosen)) }, "", chosen},
+		{"taken from people", fsm.Manual, fsm.Generated, func(s string) error {
+			return m.Slots.SetMode(ctx, console, s, fsm.Generated, []byte(manualCode), nil)
 		}, manualCode, ""},
-		{"changed by people", cluster.Manual, cluster.Manual, func(s string) error { return m.Slots.ChangeCode(ctx, console, s, []byte(manualCode), []byte(chosen)) }, manualCode, chosen},
+		{"changed by people", fsm.Manual, fsm.Manual, func(s string) error { return m.Slots.ChangeCode(ctx, console, s, []byte(manualCode), []byte(chosen)) }, manualCode, chosen},
 	} {
 		for how, mode := range map[int32]string{before: c.from, after: c.to} {
 			slot := fmt.Sprintf("%s %d", c.what, how)
@@ -224,11 +225,11 @@ func TestDeviceFailsAtCodes(t *testing.T) {
 			code := map[int32]string{before: c.old, after: c.new}[how]
 			nodetest.Eventually(t, slot+" is open with the code that its token has", func() bool {
 				v, err := m.Slots.One(slot)
-				if err == nil && v.State != cluster.Active && code != "" {
+				if err == nil && v.State != fsm.Active && code != "" {
 					m.Slots.Activate(ctx, console, slot, []byte(code))
 				}
 				rec := storedSeat(t, m, slot)
-				return err == nil && v.State == cluster.Active && v.Mode == mode && rec.Pending == nil && !rec.Leaving
+				return err == nil && v.State == fsm.Active && v.Mode == mode && rec.Pending == nil && !rec.Leaving
 			})
 			if code == "" {
 				nodetest.Eventually(t, slot+" is rotated", func() bool { return m.Slots.Rotate(ctx, console, slot) == nil })
@@ -242,12 +243,12 @@ func TestTokenStaysAway(t *testing.T) {
 	t.Parallel()
 	var faulty *hsmtest.Faulty
 	m := newCluster(t, 1, misbehaving(t, "node1", &faulty))[0]
-	newSlot(t, []*Member{m}, "demo", cluster.Generated)
+	newSlot(t, []*Member{m}, "demo", fsm.Generated)
 	faulty.Set(t, hsmtest.Fault{Call: "C_GetTokenInfo", Slot: slotID(t, m, "demo"), Do: hsmtest.Return, Value: pkcs11.CKR_TOKEN_NOT_PRESENT})
 	var tries atomic.Int32
 	m.node.cfg.Log = slog.New(counting{m.node.cfg.Log.Handler(), "slot cannot be activated", &tries})
 	m = reopen(t, m)
-	state(t, m, "demo", cluster.Down)
+	state(t, m, "demo", fsm.Down)
 	seen, since := int32(0), time.Now()
 	nodetest.Eventually(t, "the slot was tried, and then left alone for three seconds", func() bool {
 		if n := tries.Load(); n != seen {
@@ -259,7 +260,7 @@ func TestTokenStaysAway(t *testing.T) {
 		t.Errorf("the slot was tried %d times without a pause", seen)
 	}
 	faulty.Set(t)
-	state(t, m, "demo", cluster.Active)
+	state(t, m, "demo", fsm.Active)
 }
 
 // counting is a log handler that counts one message.

@@ -8,9 +8,9 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/domains"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -24,7 +24,7 @@ func ownTokens(t *testing.T, members ...*Member) {
 		made, err := m.node.modules[0].InitToken(t.Context(), vault, []byte(hsmtest.OfficerCode), []byte(manualCode))
 		if err == nil {
 			nodetest.CatchUp(t, members[0], m)
-			err = m.Slots.Create(t.Context(), console, slots.NewSlot{Label: vault, Mode: cluster.Manual, Serial: made.Serial, Code: []byte(manualCode)})
+			err = m.Slots.Create(t.Context(), console, slots.NewSlot{Label: vault, Mode: fsm.Manual, Serial: made.Serial, Code: []byte(manualCode)})
 		}
 		if err != nil {
 			t.Fatal(err)

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/domains"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -102,12 +102,12 @@ func TestForgedSpareCode(t *testing.T) {
 	code := recoveryCode(t, a)
 	newDomain(t, a)
 	addSpare(t, a, code)
-	record := func(change func(*cluster.SetDomain)) {
+	record := func(change func(*fsm.SetDomain)) {
 		t.Helper()
 		d := a.State().Slots[vault].Domain
-		set := &cluster.SetDomain{Slot: vault, ID: d.ID, Replaces: d.ID, Sealed: d.Sealed, By: console}
+		set := &fsm.SetDomain{Slot: vault, ID: d.ID, Replaces: d.ID, Sealed: d.Sealed, By: console}
 		change(set)
-		begin := &cluster.BeginAct{Act: "domain.spare", Object: "slot/" + vault, Slot: vault, Permission: cluster.MayManageSlots, Domain: true}
+		begin := &fsm.BeginAct{Act: "domain.spare", Object: "slot/" + vault, Slot: vault, Permission: fsm.MayManageSlots, Domain: true}
 		if err := a.host.Acts.DoAs(t.Context(), console, begin, func() error { return a.host.Apply(t.Context(), set, a.self()) }); err != nil {
 			t.Fatal(err)
 		}
@@ -117,7 +117,7 @@ func TestForgedSpareCode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	record(func(set *cluster.SetDomain) { set.Sealed.Spare.Lock = own })
+	record(func(set *fsm.SetDomain) { set.Sealed.Spare.Lock = own })
 	newDomain(t, b)
 	if v := hold(t, a, domains.Replace, code); v.Spare != nil {
 		t.Error("the new domain is wrapped for a forged spare code")
@@ -126,6 +126,6 @@ func TestForgedSpareCode(t *testing.T) {
 	nodetest.CatchUp(t, a, b)
 	refusesCeremony(t, b, "does not confirm", domains.Join, code)
 
-	record(func(set *cluster.SetDomain) { set.ID = strings.Repeat("1", len(set.ID)) })
+	record(func(set *fsm.SetDomain) { set.ID = strings.Repeat("1", len(set.ID)) })
 	refusesCeremony(t, a, "does not confirm", domains.Relock, loseRecoveryCode(t, a), withSpare(spare))
 }

@@ -8,11 +8,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/domainkey"
 	"github.com/keyferry/keyferry/internal/keys/domains"
 	"github.com/keyferry/keyferry/node/acts"
@@ -30,7 +30,7 @@ func newDomain(t *testing.T, members ...*Member) {
 	t.Helper()
 	for _, m := range members {
 		nodetest.CatchUp(t, members[0], m)
-		if err := m.Slots.Create(t.Context(), console, slots.NewSlot{Label: vault, Mode: cluster.Generated, Sync: cluster.Automatic, Domain: true}); err != nil {
+		if err := m.Slots.Create(t.Context(), console, slots.NewSlot{Label: vault, Mode: fsm.Generated, Sync: fsm.Automatic, Domain: true}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -137,12 +137,12 @@ func TestDomainOutlivesItsNodes(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 3)
 	a := members[0]
-	if err := a.Slots.Create(t.Context(), console, slots.NewSlot{Label: vault, Mode: cluster.Generated, Domain: true}); !acts.IsRefusal(err) {
+	if err := a.Slots.Create(t.Context(), console, slots.NewSlot{Label: vault, Mode: fsm.Generated, Domain: true}); !acts.IsRefusal(err) {
 		t.Fatalf("without a recovery code: %v", err)
 	}
 	_, code := saved(t, a)
 	newDomain(t, members...)
-	newSlot(t, members[:1], "plain", cluster.Generated)
+	newSlot(t, members[:1], "plain", fsm.Generated)
 	ca := newKey(t, a, vault, ecKey("ca"))
 	newKey(t, a, "plain", ecKey("ordinary"))
 	if p := awaitProtected(t, ca, members...); !p.Born {
@@ -234,7 +234,7 @@ func TestDomainOfAnExistingSlot(t *testing.T) {
 			t.Errorf("%s: %+v", k.Label, p)
 		}
 	}
-	if !slices.ContainsFunc(a.State().Audit, func(e cluster.Entry) bool { return e.Act == "key.protect" && e.Node == "node2" }) {
+	if !slices.ContainsFunc(a.State().Audit, func(e fsm.Entry) bool { return e.Act == "key.protect" && e.Node == "node2" }) {
 		t.Error("the audit log does not say that node2 has protected keys")
 	}
 	secret := newKey(t, a, vault, hsm.KeySpec{Type: "AES", Bits: 256, ID: []byte{8}, Label: "secret", Extractable: true})
@@ -316,12 +316,12 @@ func TestDomainWithCards(t *testing.T) {
 	awaitProtected(t, newKey(t, a, vault, ecKey("later")), a, b)
 
 	d := a.State().Slots[vault].Domain // root on node1 names another key, which it knows
-	forged := &cluster.SetDomain{Slot: vault, ID: "0123456789abcdef0123456789abcdef", Replaces: d.ID, Sealed: d.Sealed, By: console}
-	if _, err := a.Cluster.Apply(t.Context(), forged, a.self()); !errors.Is(err, cluster.Denied) {
+	forged := &fsm.SetDomain{Slot: vault, ID: "0123456789abcdef0123456789abcdef", Replaces: d.ID, Sealed: d.Sealed, By: console}
+	if _, err := a.Cluster.Apply(t.Context(), forged, a.self()); !errors.Is(err, fsm.Denied) {
 		t.Errorf("a domain without a ceremony: %v", err)
 	}
-	record := func(set *cluster.SetDomain) error {
-		begin := &cluster.BeginAct{Act: "domain.replace", Object: "slot/" + vault, Slot: vault, Permission: cluster.MayManageSlots, Domain: true}
+	record := func(set *fsm.SetDomain) error {
+		begin := &fsm.BeginAct{Act: "domain.replace", Object: "slot/" + vault, Slot: vault, Permission: fsm.MayManageSlots, Domain: true}
 		return a.host.Acts.DoAs(t.Context(), console, begin, func() error { _, err := a.Cluster.Apply(t.Context(), set, a.self()); return err })
 	}
 	if err := record(forged); err != nil {
@@ -331,7 +331,7 @@ func TestDomainWithCards(t *testing.T) {
 	if _, err := ceremony(t, b, domains.Join, code); !errors.Is(err, domainkey.ErrNotVouched) {
 		t.Errorf("joining a forged domain: %v", err)
 	}
-	again := &cluster.SetDomain{Slot: vault, ID: first.ID, Replaces: forged.ID, Sealed: first.Sealed, By: console} // whose key was stolen
+	again := &fsm.SetDomain{Slot: vault, ID: first.ID, Replaces: forged.ID, Sealed: first.Sealed, By: console} // whose key was stolen
 	if err := record(again); err != nil {
 		t.Fatal(err)
 	}

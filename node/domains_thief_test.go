@@ -29,6 +29,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/domainkey"
 	"github.com/keyferry/keyferry/internal/keys/rewrap"
 	"github.com/keyferry/keyferry/node/backups"
@@ -49,10 +50,10 @@ func TestDomainAgainstAThief(t *testing.T) {
 	members := newCluster(t, 2)
 	a, b := members[0], members[1]
 	code := recoveryCode(t, a)
-	newSlot(t, members, "plain", cluster.Generated)
+	newSlot(t, members, "plain", fsm.Generated)
 	for _, m := range members { // by hand, so that the packages stay
 		nodetest.CatchUp(t, a, m)
-		if err := m.Slots.Create(t.Context(), console, slots.NewSlot{Label: vault, Mode: cluster.Generated, Domain: true}); err != nil {
+		if err := m.Slots.Create(t.Context(), console, slots.NewSlot{Label: vault, Mode: fsm.Generated, Domain: true}); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -7,9 +7,9 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/nodekey"
 	"github.com/keyferry/keyferry/node/store"
@@ -78,13 +78,13 @@ func (n *Node) under(ctx context.Context, admin *hsm.Token, rec *identityRecord,
 
 // FoundUnder makes this node the first of a new cluster under an owner whose key is elsewhere. The cluster has no
 // owner key then: each node that is to join brings a certificate of that owner.
-func (n *Node) FoundUnder(ctx context.Context, actor cluster.Actor, name string, c Certified) (Founded, error) {
+func (n *Node) FoundUnder(ctx context.Context, actor fsm.Actor, name string, c Certified) (Founded, error) {
 	rec, done, err := n.mayEnter()
 	if err != nil {
 		return Founded{}, err
 	}
 	defer done()
-	if err := cluster.CheckClusterName(name); err != nil {
+	if err := fsm.CheckClusterName(name); err != nil {
 		return Founded{}, err
 	}
 	if rec.Owner != nil && !rec.Elsewhere {
@@ -101,7 +101,7 @@ func (n *Node) FoundUnder(ctx context.Context, actor cluster.Actor, name string,
 		return Founded{}, acts.Refusing(err)
 	}
 	if !rec.Elsewhere {
-		rec.Cluster, rec.ClusterName, rec.Elsewhere = cluster.NewID(), name, true
+		rec.Cluster, rec.ClusterName, rec.Elsewhere = fsm.NewID(), name, true
 	}
 	if err := n.saveIdentity(&rec); err != nil {
 		return Founded{}, err

@@ -21,6 +21,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/link"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/backups/restoreflow"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/people"
 	"github.com/keyferry/keyferry/node/restore"
@@ -197,19 +198,19 @@ func (e *Entrance) Found(name, account, password string) error {
 
 // FoundUnder is Found under an owner whose key is elsewhere.
 func (e *Entrance) FoundUnder(name, account, password string, c Certified) error {
-	return e.found(name, account, password, func(ctx context.Context, actor cluster.Actor, name string) (Founded, error) {
+	return e.found(name, account, password, func(ctx context.Context, actor fsm.Actor, name string) (Founded, error) {
 		return e.n.FoundUnder(ctx, actor, name, c)
 	})
 }
 
-func (e *Entrance) found(name, account, password string, found func(context.Context, cluster.Actor, string) (Founded, error)) error {
-	for _, err := range []error{cluster.CheckClusterName(name), cluster.CheckAccountName(account), people.CheckPassword(password)} {
+func (e *Entrance) found(name, account, password string, found func(context.Context, fsm.Actor, string) (Founded, error)) error {
+	for _, err := range []error{fsm.CheckClusterName(name), fsm.CheckAccountName(account), people.CheckPassword(password)} {
 		if err != nil {
 			return acts.Refusing(err)
 		}
 	}
 	return e.begin(Entry{Founding: true, Account: account}, func(ctx context.Context) error {
-		f, err := found(ctx, cluster.Actor{Kind: cluster.ByConsole, Name: people.FirstStart}, name)
+		f, err := found(ctx, fsm.Actor{Kind: fsm.ByConsole, Name: people.FirstStart}, name)
 		if err != nil {
 			return err
 		}
@@ -217,7 +218,7 @@ func (e *Entrance) found(name, account, password string, found func(context.Cont
 		if err != nil {
 			return err
 		}
-		e.reach(cluster.Connecting)
+		e.reach(fsm.Connecting)
 		if err := m.Accounts.CreateFirst(ctx, f.Code, account, password); err != nil {
 			return fmt.Errorf("the cluster was created, but its first administrator was not (%w): "+
 				`run "keyferry setup-code" on the node for another setup code`, err)
@@ -229,7 +230,7 @@ func (e *Entrance) found(name, account, password string, found func(context.Cont
 // Join begins to join the cluster of the node at an address. The fingerprint was compared by a person. Where the
 // owner key is elsewhere, the node brings what that has certified.
 func (e *Entrance) Join(address, fingerprint, code string, c *Certified) error {
-	if _, err := cluster.NormalizeCode(code); err != nil {
+	if _, err := fsm.NormalizeCode(code); err != nil {
 		return acts.Refusing(err)
 	}
 	return e.begin(Entry{}, func(ctx context.Context) error {
@@ -237,7 +238,7 @@ func (e *Entrance) Join(address, fingerprint, code string, c *Certified) error {
 		if err != nil {
 			return err
 		}
-		e.reach(cluster.Connecting)
+		e.reach(fsm.Connecting)
 		return m.connected(ctx)
 	})
 }
@@ -252,7 +253,7 @@ func (n *Node) RestoreFlow() *restoreflow.Flow { return n.entrance.flow }
 func (e *Entrance) Restore(ctx context.Context, who []restore.Credentials) error {
 	return e.backup.Begin(ctx, who, func(code []byte) error {
 		return e.begin(Entry{Restoring: true, Account: who[0].Name}, func(ctx context.Context) error {
-			return e.n.Restore(ctx, cluster.Actor{Kind: cluster.ByConsole, Name: people.FirstStart}, code, who)
+			return e.n.Restore(ctx, fsm.Actor{Kind: fsm.ByConsole, Name: people.FirstStart}, code, who)
 		})
 	})
 }
@@ -267,7 +268,7 @@ func (e *Entrance) begin(now Entry, f func(context.Context) error) error {
 	if e.now.Running {
 		return acts.Refuse("this node is already creating or joining a cluster: wait until that has finished")
 	}
-	now.Running, now.Stage = true, cluster.Initializing
+	now.Running, now.Stage = true, fsm.Initializing
 	e.now = now
 	e.tasks.Go(func() {
 		err := f(e.ctx)
@@ -278,7 +279,7 @@ func (e *Entrance) begin(now Entry, f func(context.Context) error) error {
 		defer e.mu.Unlock()
 		e.now.Running, e.now.Err = false, err
 		if err == nil {
-			e.now.Stage = cluster.Connected
+			e.now.Stage = fsm.Connected
 		}
 	})
 	return nil
@@ -322,7 +323,7 @@ func (e *Entrance) end() {
 func (m *Member) connected(ctx context.Context) error {
 	for {
 		s, changed := m.Cluster.Watch()
-		if s.Nodes[m.Name()].Status == cluster.Connected {
+		if s.Nodes[m.Name()].Status == fsm.Connected {
 			return nil
 		}
 		select {

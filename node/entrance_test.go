@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/store"
@@ -88,7 +88,7 @@ func TestStartCode(t *testing.T) {
 		}
 		return code
 	}
-	wrong, _ := cluster.NewJoinCode()
+	wrong, _ := fsm.NewJoinCode()
 	refused := func(what, code string) {
 		t.Helper()
 		if err := e.CheckCode(code); !errors.Is(err, ErrFirstCode) || !acts.IsRefusal(err) {
@@ -170,7 +170,7 @@ func TestEntrance(t *testing.T) {
 	if err := one.Entrance().Found("again", "mallory", entrancePassword); !acts.IsRefusal(err) {
 		t.Errorf("at the same time: %v", err)
 	}
-	if now := entered(t, one.Entrance()); now.Err != nil || now.Stage != cluster.Connected || !now.Founding {
+	if now := entered(t, one.Entrance()); now.Err != nil || now.Stage != fsm.Connected || !now.Founding {
 		t.Fatalf("%+v", now)
 	}
 	m, err := one.Member()
@@ -216,7 +216,7 @@ func joinByMistakes(t *testing.T, m *Member) {
 	other := open(t, testConfig(t, t.TempDir(), "node1"))
 	same := testConfig(t, t.TempDir(), "node3")
 	same.PeerAddress = inv.Address
-	unknown, _ := cluster.NewJoinCode()
+	unknown, _ := fsm.NewJoinCode()
 	for _, c := range []struct {
 		what, fingerprint, code, want string
 		n                             *Node
@@ -242,15 +242,15 @@ func joinByMistakes(t *testing.T, m *Member) {
 	if err := two.Entrance().Join(inv.Address, seen, inv.Code, nil); err != nil {
 		t.Fatal(err)
 	}
-	nodetest.Eventually(t, "node1 sees that node2 is connecting", func() bool { return m.State().Nodes["node2"].Status == cluster.Connecting })
+	nodetest.Eventually(t, "node1 sees that node2 is connecting", func() bool { return m.State().Nodes["node2"].Status == fsm.Connecting })
 	if now := two.Entrance().Now(); !now.Running || slices.Contains(m.Cluster.Status().Voters, "node2") {
 		t.Errorf("node2 is connecting: %+v, voters %v", now, m.Cluster.Status().Voters)
 	}
 	goOn()
-	if now := entered(t, two.Entrance()); now.Err != nil || now.Stage != cluster.Connected {
+	if now := entered(t, two.Entrance()); now.Err != nil || now.Stage != fsm.Connected {
 		t.Fatalf("%+v", now)
 	}
-	if s := m.State().Nodes["node2"].Status; s != cluster.Connected {
+	if s := m.State().Nodes["node2"].Status; s != fsm.Connected {
 		t.Errorf("node2 is %s", s)
 	}
 }

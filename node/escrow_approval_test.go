@@ -3,7 +3,7 @@ package node
 import (
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/escrow"
 )
 
@@ -12,11 +12,11 @@ func TestMasterWherePeopleHaveTheCode(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 1)
 	d := newDesk(t, members[0])
-	newSlot(t, members, "vault", cluster.Manual)
+	newSlot(t, members, "vault", fsm.Manual)
 	allowEscrow(t, d.m, "vault")
 	d.policy("slot.set-mode")
 	create := func() error {
-		_, err := d.m.Escrow.CreateMaster(t.Context(), cluster.Actor{Kind: cluster.ByAccount, Name: "vera"}, escrow.NewMaster{Slot: "vault", Label: "escrow-2026"})
+		_, err := d.m.Escrow.CreateMaster(t.Context(), fsm.Actor{Kind: fsm.ByAccount, Name: "vera"}, escrow.NewMaster{Slot: "vault", Label: "escrow-2026"})
 		return err
 	}
 	d.approve(create())

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/escrow"
@@ -20,9 +20,9 @@ func TestUselessCopies(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2)
 	a, b, ctx := members[0], members[1], t.Context()
-	newSlot(t, []*Member{a}, "pki", cluster.Generated)
-	newSlot(t, []*Member{a}, "test", cluster.Generated)
-	newSlot(t, []*Member{b}, "vault", cluster.Manual)
+	newSlot(t, []*Member{a}, "pki", fsm.Generated)
+	newSlot(t, []*Member{a}, "test", fsm.Generated)
+	newSlot(t, []*Member{b}, "vault", fsm.Manual)
 	allowEscrow(t, b, "vault")
 	must := func(err error) {
 		t.Helper()
@@ -37,18 +37,18 @@ func TestUselessCopies(t *testing.T) {
 	}
 	reachable()
 	copyOf := func(fp string) coverage.EscrowCopy { return coverage.EscrowCopyOf(a.State(), fp) }
-	verified := func(fp string) cluster.Escrowed {
+	verified := func(fp string) fsm.Escrowed {
 		t.Helper()
-		nodetest.Eventually(t, "node2 has verified the copy", func() bool { return copyOf(fp).State == cluster.EscrowVerified && copyOf(fp).Node == "node2" })
+		nodetest.Eventually(t, "node2 has verified the copy", func() bool { return copyOf(fp).State == fsm.EscrowVerified && copyOf(fp).Node == "node2" })
 		return a.State().Escrow.Keys[fp]
 	}
-	create := func(label string) (string, cluster.Escrowed) {
-		made, err := a.Issuing.Create(ctx, console, "pki", issuing.NewKey{Label: label, Kind: cluster.UseOther, Uncertified: true, Escrow: true})
+	create := func(label string) (string, fsm.Escrowed) {
+		made, err := a.Issuing.Create(ctx, console, "pki", issuing.NewKey{Label: label, Kind: fsm.UseOther, Uncertified: true, Escrow: true})
 		must(err)
 		return made.Fingerprint, verified(made.Fingerprint)
 	}
 	// edited is a copy in which a field is taken from another one.
-	edited := func(e, from cluster.Escrowed, field string) cluster.Escrowed {
+	edited := func(e, from fsm.Escrowed, field string) fsm.Escrowed {
 		var fields, others map[string]json.RawMessage
 		must(json.Unmarshal(e.Wrapped, &fields))
 		must(json.Unmarshal(from.Wrapped, &others))
@@ -60,16 +60,16 @@ func TestUselessCopies(t *testing.T) {
 	_, root := create("root")
 	cases := []struct {
 		label, problem string
-		change         func(e *cluster.Escrowed)
+		change         func(e *fsm.Escrowed)
 		fp             string
-		listed         cluster.Escrowed
+		listed         fsm.Escrowed
 	}{
-		{label: "garbage", problem: "it is not an encrypted key", change: func(e *cluster.Escrowed) { e.Wrapped = []byte("garbage") }},
-		{label: "swapped", problem: "it is a copy of another key", change: func(e *cluster.Escrowed) { e.Wrapped = root.Wrapped }},
-		{label: "disguised", problem: "failed its test", change: func(e *cluster.Escrowed) { e.Wrapped = edited(root, *e, "key").Wrapped }},
-		{label: "damaged", problem: "the master escrow key does not open it", change: func(e *cluster.Escrowed) { *e = edited(*e, root, "package_key") }},
-		{label: "misnamed", problem: "has another label", change: func(e *cluster.Escrowed) { e.Label = "harmless" }},
-		{label: "moved", problem: `it is from slot "pki"`, change: func(e *cluster.Escrowed) { e.Slot = "test" }},
+		{label: "garbage", problem: "it is not an encrypted key", change: func(e *fsm.Escrowed) { e.Wrapped = []byte("garbage") }},
+		{label: "swapped", problem: "it is a copy of another key", change: func(e *fsm.Escrowed) { e.Wrapped = root.Wrapped }},
+		{label: "disguised", problem: "failed its test", change: func(e *fsm.Escrowed) { e.Wrapped = edited(root, *e, "key").Wrapped }},
+		{label: "damaged", problem: "the master escrow key does not open it", change: func(e *fsm.Escrowed) { *e = edited(*e, root, "package_key") }},
+		{label: "misnamed", problem: "has another label", change: func(e *fsm.Escrowed) { e.Label = "harmless" }},
+		{label: "moved", problem: `it is from slot "pki"`, change: func(e *fsm.Escrowed) { e.Slot = "test" }},
 	}
 	for i := range cases {
 		c := &cases[i]
@@ -82,9 +82,9 @@ func TestUselessCopies(t *testing.T) {
 	// Nobody can check a copy while the slot is closed, so it does not count.
 	must(b.Slots.Deactivate(ctx, console, "vault"))
 	for _, c := range cases {
-		act := acts.Act{Actor: console, Permission: cluster.MayManageKeys, Name: "escrow.take", Object: "slot/" + c.listed.Slot, Key: cluster.ActKey{Fingerprint: c.fp, Label: c.label}, Escrow: root.Master}
+		act := acts.Act{Actor: console, Permission: fsm.MayManageKeys, Name: "escrow.take", Object: "slot/" + c.listed.Slot, Key: fsm.ActKey{Fingerprint: c.fp, Label: c.label}, Escrow: root.Master}
 		must(a.host.Acts.Do(ctx, act, func() error {
-			_, err := a.Cluster.Apply(ctx, &cluster.PutEscrowed{Key: c.fp, Escrowed: c.listed}, console)
+			_, err := a.Cluster.Apply(ctx, &fsm.PutEscrowed{Key: c.fp, Escrowed: c.listed}, console)
 			return err
 		}))
 		if f := catalog.FallbackOf(a.State(), "pki", c.fp); f.Escrow || !f.Unverified || copyOf(c.fp).Needs != "node2 must be online, with slot vault active" {
@@ -93,22 +93,22 @@ func TestUselessCopies(t *testing.T) {
 	}
 	must(b.Slots.Activate(ctx, console, "vault", []byte(manualCode)))
 	for _, c := range cases {
-		nodetest.Eventually(t, "node2 has checked "+c.label, func() bool { return copyOf(c.fp).State != cluster.EscrowUnverified })
+		nodetest.Eventually(t, "node2 has checked "+c.label, func() bool { return copyOf(c.fp).State != fsm.EscrowUnverified })
 		d, err := a.Keys.Details(ctx, "pki", c.fp)
 		must(err)
 		if !d.EscrowCopy.Failed() || !strings.Contains(d.EscrowCopy.Problem, c.problem) || !d.Escrowed.IsZero() || catalog.FallbackOf(a.State(), "pki", c.fp).Escrow {
 			t.Errorf("%s: %+v, in escrow since %v", c.label, d.EscrowCopy, d.Escrowed)
 		}
 	}
-	if !slices.ContainsFunc(a.State().Audit, func(e cluster.Entry) bool { return e.Alert == cluster.AlertEscrow && e.Node == "node2" }) {
+	if !slices.ContainsFunc(a.State().Audit, func(e fsm.Entry) bool { return e.Alert == fsm.AlertEscrow && e.Node == "node2" }) {
 		t.Error("the audit log has no alert")
 	}
 
 	// An approval to recover a harmless key does not hand on the package key of another one.
 	reachable()
-	carl, vera := newPerson(t, a, "carl", cluster.CryptoOfficer), newPerson(t, a, "vera", cluster.Auditor)
-	newPerson(t, a, "otto", cluster.Auditor)
-	must(a.Approvals.SetPolicy(ctx, console, "escrow.recover", 1, cluster.Auditor, nil))
+	carl, vera := newPerson(t, a, "carl", fsm.CryptoOfficer), newPerson(t, a, "vera", fsm.Auditor)
+	newPerson(t, a, "otto", fsm.Auditor)
+	must(a.Approvals.SetPolicy(ctx, console, "escrow.recover", 1, fsm.Auditor, nil))
 	if _, err := recovered(t, a, carl, escrow.Recovery{Key: "disguised", Slot: "test"}, vera); err == nil || !strings.Contains(err.Error(), "cannot be recovered: the copy for escrow failed its test") {
 		t.Errorf("a disguised copy is handed on: %v", err)
 	}
@@ -119,7 +119,7 @@ func TestUselessCopies(t *testing.T) {
 	}
 
 	// A policy guards a good copy from being replaced, but not a useless one.
-	must(a.Approvals.SetPolicy(ctx, console, "key.destroy", 1, cluster.Auditor, nil))
+	must(a.Approvals.SetPolicy(ctx, console, "key.destroy", 1, fsm.Auditor, nil))
 	fp := cases[0].fp
 	must(a.Escrow.Take(ctx, carl, "pki", fp))
 	verified(fp)

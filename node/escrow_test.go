@@ -12,9 +12,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/escrow"
 	"github.com/keyferry/keyferry/node/issuing"
@@ -25,17 +25,17 @@ import (
 // allowEscrow lets a slot have master escrow keys.
 func allowEscrow(t testing.TB, m *Member, slot string) {
 	t.Helper()
-	if _, err := m.Cluster.Apply(t.Context(), &cluster.SetPartition{Slot: slot, Uses: []string{cluster.UseEscrow}, Accounts: cluster.AllAccounts}, console); err != nil {
+	if _, err := m.Cluster.Apply(t.Context(), &fsm.SetPartition{Slot: slot, Uses: []string{fsm.UseEscrow}, Accounts: fsm.AllAccounts}, console); err != nil {
 		t.Fatal(err)
 	}
 }
 
 // recovered asks for a key from escrow, has others approve it, and repeats it.
-func recovered(t testing.TB, m *Member, actor cluster.Actor, r escrow.Recovery, approvers ...cluster.Actor) (*acts.Job, error) {
+func recovered(t testing.TB, m *Member, actor fsm.Actor, r escrow.Recovery, approvers ...fsm.Actor) (*acts.Job, error) {
 	t.Helper()
 	job, err := m.Escrow.Recover(t.Context(), actor, r)
-	e, ok := errors.AsType[*cluster.Error](err)
-	if !ok || e.Code != cluster.NeedsApproval || e.Approval == "" {
+	e, ok := errors.AsType[*fsm.Error](err)
+	if !ok || e.Code != fsm.NeedsApproval || e.Approval == "" {
 		return job, err // others may have approved it already
 	}
 	for _, a := range approvers {
@@ -85,13 +85,13 @@ func TestEscrow(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2)
 	a, b := members[0], members[1]
-	newSlot(t, members, "pki", cluster.Generated)
-	newSlot(t, []*Member{b}, "vault", cluster.Manual)
-	newSlot(t, []*Member{a}, "old", cluster.Generated)
+	newSlot(t, members, "pki", fsm.Generated)
+	newSlot(t, []*Member{b}, "vault", fsm.Manual)
+	newSlot(t, []*Member{a}, "old", fsm.Generated)
 	newKey(t, a, "old", ecKey("earlier"))
 	ctx := t.Context()
-	sofie, carl := newPerson(t, a, "sofie", cluster.SecurityOfficer), newPerson(t, a, "carl", cluster.CryptoOfficer)
-	vera, otto := newPerson(t, a, "vera", cluster.Auditor), newPerson(t, a, "otto", cluster.Auditor)
+	sofie, carl := newPerson(t, a, "sofie", fsm.SecurityOfficer), newPerson(t, a, "carl", fsm.CryptoOfficer)
+	vera, otto := newPerson(t, a, "vera", fsm.Auditor), newPerson(t, a, "otto", fsm.Auditor)
 
 	kept := issuing.NewKey{Label: "root-2026", ID: fmt.Sprintf("%x", "earlier"), Uncertified: true, Escrow: true}
 	refused := func(what string, err error, says string) {
@@ -121,7 +121,7 @@ func TestEscrow(t *testing.T) {
 	if err := b.Slots.Deactivate(ctx, console, "vault"); err != nil {
 		t.Fatal(err)
 	}
-	nodetest.Eventually(t, "the slot is closed", func() bool { return a.State().Slots["vault"].Seats["node2"].State != cluster.Active })
+	nodetest.Eventually(t, "the slot is closed", func() bool { return a.State().Slots["vault"].Seats["node2"].State != fsm.Active })
 	other := kept
 	other.Label = "never"
 	_, err = a.Issuing.Create(ctx, carl, "pki", other)
@@ -135,12 +135,12 @@ func TestEscrow(t *testing.T) {
 	}
 	nodetest.Eventually(t, "the key is destroyed", func() bool {
 		d, _ := a.State().Destruction("pki", made.Fingerprint)
-		return len(d.Nodes) > 0 && d.Open() == 0 && a.State().Slots["vault"].Seats["node2"].State == cluster.Active
+		return len(d.Nodes) > 0 && d.Open() == 0 && a.State().Slots["vault"].Seats["node2"].State == fsm.Active
 	})
 	back := escrow.Recovery{Key: "root-2026"}
 	_, err = a.Escrow.Recover(ctx, carl, back)
 	refused("a recovery that nobody has to approve", err, "nobody can recover a key from escrow alone")
-	if err := a.Approvals.SetPolicy(ctx, console, "escrow.recover", 2, cluster.Auditor, nil); err != nil {
+	if err := a.Approvals.SetPolicy(ctx, console, "escrow.recover", 2, fsm.Auditor, nil); err != nil {
 		t.Fatal(err)
 	}
 	_, err = recovered(t, a, carl, back, vera)
@@ -148,7 +148,7 @@ func TestEscrow(t *testing.T) {
 	_, err = a.Escrow.Recover(ctx, carl, escrow.Recovery{Key: "root-2026", Slot: "old"})
 	refused("a slot that has another key with the ID", err, "Rename or remove that key, or choose another slot")
 	atTheSameTime, begun := make(chan error), make(chan *Job, 2)
-	try := func(approvers ...cluster.Actor) error {
+	try := func(approvers ...fsm.Actor) error {
 		job, err := recovered(t, a, carl, back, approvers...)
 		if err == nil {
 			if job.For.Name != carl.Name {
@@ -180,7 +180,7 @@ func TestEscrow(t *testing.T) {
 	refused("a key that is there", err, "there is nothing to recover")
 	var told []string
 	for _, e := range a.State().Audit {
-		if e.Act == "escrow.recover" && e.Result != cluster.Refused {
+		if e.Act == "escrow.recover" && e.Result != fsm.Refused {
 			told = append(told, e.Actor.Name+" "+e.Result)
 		}
 	}

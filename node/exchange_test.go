@@ -15,6 +15,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -120,7 +121,7 @@ func exported(t testing.TB, from *Member, h syncpkg.Header, to coverage.Receiver
 func TestRefusedPackages(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 3)
-	newSlot(t, members, "demo", cluster.Generated)
+	newSlot(t, members, "demo", fsm.Generated)
 	newKey(t, members[0], "demo", ecKey("one"))
 	waitFor(t, members[0], "one", "node2", coverage.Missing)
 	good, _ := made(t, members[0], "demo", "node2")
@@ -212,7 +213,7 @@ func TestRefusedPackages(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := members[1].Cluster.Apply(t.Context(), &cluster.SetTrust{Trusting: "node2", Trusted: "node1"}, console); err != nil {
+		if _, err := members[1].Cluster.Apply(t.Context(), &fsm.SetTrust{Trusting: "node2", Trusted: "node1"}, console); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := members[1].Sync.Import(t.Context(), console, s.SHA256); !errors.Is(err, syncpkg.ErrUntrusted) {
@@ -243,7 +244,7 @@ func (zeros) Read(b []byte) (int, error) { clear(b); return len(b), nil }
 func TestImport(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2)
-	newSlot(t, members, "demo", cluster.Generated)
+	newSlot(t, members, "demo", fsm.Generated)
 	a, b := members[0], members[1]
 	importOn := func(file []byte) (acts.Job, error) {
 		t.Helper()
@@ -379,24 +380,24 @@ func TestSlots(t *testing.T) {
 		slot slots.NewSlot
 		says string
 	}{
-		{"no label", slots.NewSlot{Mode: cluster.Generated}, "label"},
-		{"a long label", slots.NewSlot{Label: strings.Repeat("x", 33), Mode: cluster.Generated}, "label"},
-		{"the admin token's label", slots.NewSlot{Label: identity.AdminLabel, Mode: cluster.Generated}, identity.AdminLabel},
+		{"no label", slots.NewSlot{Mode: fsm.Generated}, "label"},
+		{"a long label", slots.NewSlot{Label: strings.Repeat("x", 33), Mode: fsm.Generated}, "label"},
+		{"the admin token's label", slots.NewSlot{Label: identity.AdminLabel, Mode: fsm.Generated}, identity.AdminLabel},
 		{"no mode", slots.NewSlot{Label: "a"}, "mode"},
-		{"an unknown module", slots.NewSlot{Label: "a", Mode: cluster.Generated, Module: "luna"}, "luna"},
-		{"7 characters", slots.NewSlot{Label: "a", Mode: cluster.Manual, Code: []byte("1234567")}, "at least 8"},
-		{"7 characters of 2 bytes", slots.NewSlot{Label: "a", Mode: cluster.Manual, Code: []byte("äöüäöüä")}, "at least 8"},
-		{"256 bytes", slots.NewSlot{Label: "a", Mode: cluster.Manual, Code: bytes.Repeat([]byte("x"), 256)}, "accepts"},
-		{"not UTF-8", slots.NewSlot{Label: "a", Mode: cluster.Manual, Code: []byte("12345678\xff")}, "UTF-8"},
-		{"a control character", slots.NewSlot{Label: "a", Mode: cluster.Manual, Code: []byte("1234\n5678")}, "control"},
-		{"an unknown serial", slots.NewSlot{Label: "a", Mode: cluster.Manual, Serial: "ffff", Code: []byte("12345678")}, "ffff"},
+		{"an unknown module", slots.NewSlot{Label: "a", Mode: fsm.Generated, Module: "luna"}, "luna"},
+		{"7 characters", slots.NewSlot{Label: "a", Mode: fsm.Manual, Code: []byte("1234567")}, "at least 8"},
+		{"7 characters of 2 bytes", slots.NewSlot{Label: "a", Mode: fsm.Manual, Code: []byte("äöüäöüä")}, "at least 8"},
+		{"256 bytes", slots.NewSlot{Label: "a", Mode: fsm.Manual, Code: bytes.Repeat([]byte("x"), 256)}, "accepts"},
+		{"not UTF-8", slots.NewSlot{Label: "a", Mode: fsm.Manual, Code: []byte("12345678\xff")}, "UTF-8"},
+		{"a control character", slots.NewSlot{Label: "a", Mode: fsm.Manual, Code: []byte("1234\n5678")}, "control"},
+		{"an unknown serial", slots.NewSlot{Label: "a", Mode: fsm.Manual, Serial: "ffff", Code: []byte("12345678")}, "ffff"},
 	} {
 		refused(bad.what, s.Create(ctx, console, bad.slot), bad.says)
 	}
-	if err := s.Create(ctx, console, slots.NewSlot{Label: "manual", Mode: cluster.Manual, Code: []byte(manualCode)}); err != nil {
+	if err := s.Create(ctx, console, slots.NewSlot{Label: "manual", Mode: fsm.Manual, Code: []byte(manualCode)}); err != nil {
 		t.Fatal(err)
 	}
-	refused("the same again", s.Create(ctx, console, slots.NewSlot{Label: "manual", Mode: cluster.Manual, Code: []byte(manualCode)}), "already")
+	refused("the same again", s.Create(ctx, console, slots.NewSlot{Label: "manual", Mode: fsm.Manual, Code: []byte(manualCode)}), "already")
 	refused("activating an active slot", s.Activate(ctx, console, "manual", []byte(manualCode)), "already")
 	refused("an unknown slot", s.Activate(ctx, console, "nowhere", []byte(manualCode)), "nowhere")
 	if err := s.Deactivate(ctx, console, "manual"); err != nil {
@@ -404,7 +405,7 @@ func TestSlots(t *testing.T) {
 	}
 	refused("no code", s.Activate(ctx, console, "manual", nil), "enter")
 	refused("a wrong code", s.Activate(ctx, console, "manual", []byte("wrong horse!")), "tried once")
-	if v, _ := s.One("manual"); v.State == cluster.Active || !strings.Contains(v.Reason, "wrong") {
+	if v, _ := s.One("manual"); v.State == fsm.Active || !strings.Contains(v.Reason, "wrong") {
 		t.Errorf("after a wrong code: %+v", v)
 	}
 	if err := s.Activate(ctx, console, "manual", []byte(manualCode)); err != nil {
@@ -415,13 +416,13 @@ func TestSlots(t *testing.T) {
 	if err := s.ChangeCode(ctx, console, "manual", []byte(manualCode), []byte("battery staple")); err != nil {
 		t.Fatal(err)
 	}
-	refused("to generated mode with the old code", s.SetMode(ctx, console, "manual", cluster.Generated, []byte(manualCode), nil), "wrong")
-	if err := s.SetMode(ctx, console, "manual", cluster.Generated, []byte("battery staple"), nil); err != nil {
+	refused("to generated mode with the old code", s.SetMode(ctx, console, "manual", fsm.Generated, []byte(manualCode), nil), "wrong")
+	if err := s.SetMode(ctx, console, "manual", fsm.Generated, []byte("battery staple"), nil); err != nil {
 		t.Fatal(err)
 	}
 	refused("entering a generated code", s.Activate(ctx, console, "manual", []byte("battery staple")), "already active")
 	refused("closing a generated slot", s.Deactivate(ctx, console, "manual"), "generated")
-	if err := s.SetMode(ctx, console, "manual", cluster.Manual, nil, []byte("third code 3")); err != nil {
+	if err := s.SetMode(ctx, console, "manual", fsm.Manual, nil, []byte("third code 3")); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.Deactivate(ctx, console, "manual"); err != nil {
@@ -473,8 +474,8 @@ func TestRestart(t *testing.T) {
 		t.Fatal(err)
 	}
 	m, _ := n.Member()
-	newSlot(t, []*Member{m}, "auto", cluster.Generated)
-	newSlot(t, []*Member{m}, "hand", cluster.Manual)
+	newSlot(t, []*Member{m}, "auto", fsm.Generated)
+	newSlot(t, []*Member{m}, "hand", fsm.Manual)
 	newKey(t, m, "auto", ecKey("k"))
 	waitFor(t, m, "k", "node1", coverage.Present)
 	n.Close()
@@ -484,7 +485,7 @@ func TestRestart(t *testing.T) {
 		t.Fatal(err)
 	}
 	waitFor(t, m, "k", "node1", coverage.Present)
-	if v, err := m.Slots.One("hand"); err != nil || v.State != cluster.Down {
+	if v, err := m.Slots.One("hand"); err != nil || v.State != fsm.Down {
 		t.Errorf("the manual slot: %+v, %v", v, err)
 	}
 	if err := m.Slots.Activate(t.Context(), console, "hand", []byte(manualCode)); err != nil {

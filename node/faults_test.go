@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -23,7 +24,7 @@ import (
 func TestWorkerKilledDuringImport(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2)
-	newSlot(t, members, "demo", cluster.Manual)
+	newSlot(t, members, "demo", fsm.Manual)
 	const keys = 150
 	for i := range keys {
 		newKey(t, members[0], "demo", ecKey(fmt.Sprintf("key %03d", i)))
@@ -59,7 +60,7 @@ func TestWorkerKilledDuringImport(t *testing.T) {
 	if r := done.Report; r.Imported != keys || r.Failed+r.Conflicts+r.There != 0 {
 		t.Errorf("report: %d imported, %d there, %d conflicts, %d failed", r.Imported, r.There, r.Conflicts, r.Failed)
 	}
-	if v, err := b.Slots.One("demo"); err != nil || v.State != cluster.Active {
+	if v, err := b.Slots.One("demo"); err != nil || v.State != fsm.Active {
 		t.Errorf("the slot: %+v, %v", v, err)
 	}
 	o, err := b.Sync.Here(t.Context(), "demo")
@@ -75,7 +76,7 @@ func TestWithoutQuorum(t *testing.T) {
 	t.Parallel()
 	testenv.Smoke(t)
 	members := newCluster(t, 3)
-	newSlot(t, members, "hand", cluster.Manual)
+	newSlot(t, members, "hand", fsm.Manual)
 	last := members[2]
 	if err := last.Slots.Deactivate(t.Context(), console, "hand"); err != nil {
 		t.Fatal(err)
@@ -85,29 +86,29 @@ func TestWithoutQuorum(t *testing.T) {
 	if err := last.Slots.Activate(t.Context(), console, "hand", []byte(manualCode)); err != nil {
 		t.Errorf("activating without a quorum: %v", err)
 	}
-	if v, err := last.Slots.One("hand"); err != nil || v.State != cluster.Active {
+	if v, err := last.Slots.One("hand"); err != nil || v.State != fsm.Active {
 		t.Errorf("the slot: %+v, %v", v, err)
 	}
 	err := last.Slots.ChangeCode(t.Context(), console, "hand", []byte(manualCode), []byte("battery staple"))
-	if !errors.Is(err, cluster.NoLeader) {
+	if !errors.Is(err, fsm.NoLeader) {
 		t.Errorf("changing a code without a quorum: %v", err)
 	}
-	if _, err := last.Invite(t.Context(), console, "", time.Hour); !errors.Is(err, cluster.NoLeader) {
+	if _, err := last.Invite(t.Context(), console, "", time.Hour); !errors.Is(err, fsm.NoLeader) {
 		t.Errorf("inviting without a quorum: %v", err)
 	}
-	if err := last.host.Acts.Note(t.Context(), console, cluster.NoteLogin, "account/root", cluster.Done, "by password"); err != nil {
+	if err := last.host.Acts.Note(t.Context(), console, fsm.NoteLogin, "account/root", fsm.Done, "by password"); err != nil {
 		t.Errorf("a note without a quorum: %v", err)
 	}
 	open(t, cfgs[0])
 	nodetest.Eventually(t, "the note is in the audit trail, with its time", func() bool {
-		return slices.ContainsFunc(last.State().Audit, func(e cluster.Entry) bool {
-			return e.Act == cluster.NoteLogin && e.Node == "node3" && e.Actor == console && strings.Contains(e.Detail, "without a quorum; by password")
+		return slices.ContainsFunc(last.State().Audit, func(e fsm.Entry) bool {
+			return e.Act == fsm.NoteLogin && e.Node == "node3" && e.Actor == console && strings.Contains(e.Detail, "without a quorum; by password")
 		})
 	})
 	nodetest.Eventually(t, "the activation is in the audit trail", func() bool {
 		done := 0
 		for _, e := range last.State().Audit {
-			if e.Act == "slot.activate" && e.Node == "node3" && (e.Result == cluster.Done || strings.Contains(e.Detail, "without a quorum")) {
+			if e.Act == "slot.activate" && e.Node == "node3" && (e.Result == fsm.Done || strings.Contains(e.Detail, "without a quorum")) {
 				done++
 			}
 		}
@@ -121,7 +122,7 @@ func TestFollowerWrites(t *testing.T) {
 	members := newCluster(t, 3)
 	for i, m := range members {
 		name := fmt.Sprintf("app%d", i)
-		app := cluster.App{Name: name, Slots: []string{}, Nodes: []string{}, Restart: cluster.Restart{Kind: cluster.RestartNone}}
+		app := fsm.App{Name: name, Slots: []string{}, Nodes: []string{}, Restart: cluster.Restart{Kind: fsm.RestartNone}}
 		if err := m.Apps.Put(t.Context(), console, app, nil); err != nil {
 			t.Errorf("%s: %v", m.Name(), err)
 		}
@@ -136,7 +137,7 @@ func TestFollowerWrites(t *testing.T) {
 func TestRestartCommands(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2)
-	newSlot(t, members, "demo", cluster.Generated)
+	newSlot(t, members, "demo", fsm.Generated)
 	b := members[1]
 	dir := b.node.cfg.RestartDir
 	if err := os.MkdirAll(dir, 0o700); err != nil {
@@ -161,7 +162,7 @@ func TestRestartCommands(t *testing.T) {
 		{"good", "good", ""}, {"fails", "fails", "it is broken"}, {"open", "open", "changed by others"},
 		{"plain", "plain", "not an executable"}, {"absent", "absent", "does not exist"},
 	} {
-		app := cluster.App{Name: a.name, Slots: []string{"demo"}, Nodes: []string{"node2"}, Restart: cluster.Restart{Kind: cluster.RestartCommand, Target: a.command}}
+		app := fsm.App{Name: a.name, Slots: []string{"demo"}, Nodes: []string{"node2"}, Restart: cluster.Restart{Kind: fsm.RestartCommand, Target: a.command}}
 		if err := b.Apps.Put(t.Context(), console, app, nil); err != nil {
 			t.Fatal(err)
 		}
@@ -170,14 +171,14 @@ func TestRestartCommands(t *testing.T) {
 			t.Errorf("%s: %v", a.name, err)
 		}
 	}
-	unit := cluster.App{Name: "unit", Slots: []string{}, Nodes: []string{"node2"}, Restart: cluster.Restart{Kind: cluster.RestartSystemd, Target: "poweroff.target"}}
+	unit := fsm.App{Name: "unit", Slots: []string{}, Nodes: []string{"node2"}, Restart: cluster.Restart{Kind: fsm.RestartSystemd, Target: "poweroff.target"}}
 	if err := b.Apps.Put(t.Context(), console, unit, nil); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := b.Apps.Restart(t.Context(), console, "unit"); err == nil || !strings.Contains(err.Error(), "restart_units") {
 		t.Errorf("a unit that the configuration does not name: %v", err)
 	}
-	evil := cluster.App{Name: "evil", Slots: []string{}, Nodes: []string{}, Restart: cluster.Restart{Kind: cluster.RestartCommand, Target: "../../bin/sh"}}
+	evil := fsm.App{Name: "evil", Slots: []string{}, Nodes: []string{}, Restart: cluster.Restart{Kind: fsm.RestartCommand, Target: "../../bin/sh"}}
 	if err := b.Apps.Put(t.Context(), console, evil, nil); err == nil {
 		t.Error("a path was taken for a command")
 	}

@@ -5,9 +5,9 @@ import (
 	"crypto/x509"
 	"fmt"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // Founded is what the person on the command line needs after a cluster was founded.
@@ -21,13 +21,13 @@ type Founded struct {
 
 // Found makes this node the first of a new cluster: owner key and certificate, the node's identity, its
 // TLS certificate, and the replicated state with one member. It can be repeated after an interruption.
-func (n *Node) Found(ctx context.Context, actor cluster.Actor, name string) (Founded, error) {
+func (n *Node) Found(ctx context.Context, actor fsm.Actor, name string) (Founded, error) {
 	rec, done, err := n.mayEnter()
 	if err != nil {
 		return Founded{}, err
 	}
 	defer done()
-	if err := cluster.CheckClusterName(name); err != nil { // before a certificate says it
+	if err := fsm.CheckClusterName(name); err != nil { // before a certificate says it
 		return Founded{}, err
 	}
 	if rec.Owner != nil && !rec.HoldsOwner {
@@ -44,7 +44,7 @@ func (n *Node) Found(ctx context.Context, actor cluster.Actor, name string) (Fou
 }
 
 // found begins the cluster of a node that has its identity.
-func (n *Node) found(ctx context.Context, actor cluster.Actor, rec identityRecord) (Founded, error) {
+func (n *Node) found(ctx context.Context, actor fsm.Actor, rec identityRecord) (Founded, error) {
 	if err := n.software(&rec); err != nil {
 		return Founded{}, err
 	}
@@ -75,7 +75,7 @@ func (n *Node) makeOwner(ctx context.Context, admin *hsm.Token, rec *identityRec
 	}
 	now := n.cfg.Now()
 	if rec.Owner == nil {
-		rec.Cluster, rec.ClusterName, rec.HoldsOwner = cluster.NewID(), name, true
+		rec.Cluster, rec.ClusterName, rec.HoldsOwner = fsm.NewID(), name, true
 		if rec.Owner, err = identity.OwnerCertificate(name, pok, now); err != nil {
 			return fmt.Errorf("owner certificate: %w", err)
 		}
@@ -114,10 +114,10 @@ func (n *Node) requestIdentity(ctx context.Context, admin *hsm.Token) ([]byte, e
 }
 
 // createCluster puts the first command into the log of a new cluster.
-func (m *Member) createCluster(ctx context.Context, actor cluster.Actor, rec identityRecord) error {
+func (m *Member) createCluster(ctx context.Context, actor fsm.Actor, rec identityRecord) error {
 	if m.State().Cluster.ID == "" {
-		cmd := &cluster.CreateCluster{ID: rec.Cluster, Name: rec.ClusterName, Owner: rec.Owner,
-			Node: m.node.self(rec, cluster.KeyHash(m.Identity.pic))}
+		cmd := &fsm.CreateCluster{ID: rec.Cluster, Name: rec.ClusterName, Owner: rec.Owner,
+			Node: m.node.self(rec, fsm.KeyHash(m.Identity.pic))}
 		if _, err := m.Cluster.Apply(ctx, cmd, actor); err != nil {
 			return err
 		}

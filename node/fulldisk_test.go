@@ -6,6 +6,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
@@ -16,8 +17,8 @@ func TestFullDisk(t *testing.T) {
 	t.Parallel()
 	disks := map[string]hsmtest.Disk{}
 	members := newCluster(t, 3, func(c *Config) { disks[c.Name] = hsmtest.NewDisk(t, c.Dir, 64) })
-	newSlot(t, members, "demo", cluster.Manual)
-	travellers(t, members[0], "demo", cluster.SyncPolicy{Mode: cluster.Automatic})
+	newSlot(t, members, "demo", fsm.Manual)
+	travellers(t, members[0], "demo", cluster.SyncPolicy{Mode: fsm.Automatic})
 	newKey(t, members[0], "demo", ecKey("before"))
 	travelled(t, members, "demo", 1)
 	defer func() {

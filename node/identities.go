@@ -10,6 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -33,14 +34,14 @@ const CertificateWarning = identity.ExpiringBefore
 
 // Certificate is what people compare of a certificate.
 type Certificate struct {
-	Subject     string               `json:"subject"`
-	Issuer      string               `json:"issuer"`
-	State       CertState            `json:"state"`
-	Problem     string               `json:"problem,omitempty"` // what is wrong with it and what to do
-	NotBefore   time.Time            `json:"not_before,omitzero"`
-	NotAfter    time.Time            `json:"not_after,omitzero"`
-	Fingerprint string               `json:"fingerprint"`    // SHA-256 of the DER form, "AB:CD:..."
-	Hosts       cluster.List[string] `json:"hosts,omitzero"` // for which the key can certify TLS certificates; none: for any
+	Subject     string           `json:"subject"`
+	Issuer      string           `json:"issuer"`
+	State       CertState        `json:"state"`
+	Problem     string           `json:"problem,omitempty"` // what is wrong with it and what to do
+	NotBefore   time.Time        `json:"not_before,omitzero"`
+	NotAfter    time.Time        `json:"not_after,omitzero"`
+	Fingerprint string           `json:"fingerprint"`    // SHA-256 of the DER form, "AB:CD:..."
+	Hosts       fsm.List[string] `json:"hosts,omitzero"` // for which the key can certify TLS certificates; none: for any
 }
 
 // NodeIdentity is who a node is, and whom it believes.
@@ -106,7 +107,7 @@ func identities(s *cluster.State, owners []*x509.Certificate, seen func(string) 
 }
 
 func describeCertificate(c, poc *x509.Certificate, now time.Time) Certificate {
-	d := Certificate{Subject: c.Subject.String(), Issuer: c.Issuer.String(), NotBefore: c.NotBefore, NotAfter: c.NotAfter, Fingerprint: cluster.Fingerprint(c.Raw), Hosts: cluster.ListOf(identity.Hosts(c)...)}
+	d := Certificate{Subject: c.Subject.String(), Issuer: c.Issuer.String(), NotBefore: c.NotBefore, NotAfter: c.NotAfter, Fingerprint: cluster.Fingerprint(c.Raw), Hosts: fsm.ListOf(identity.Hosts(c)...)}
 	d.State, d.Problem = judgeCertificate(c, poc, now)
 	return d
 }
@@ -146,7 +147,7 @@ func judgeCertificate(c, poc *x509.Certificate, now time.Time) (CertState, strin
 func (m *Member) Chain(name string) ([]byte, error) {
 	n, ok := m.State().Nodes[name]
 	if !ok {
-		return nil, acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("there is no node %q in this cluster", name)})
+		return nil, acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: fmt.Sprintf("there is no node %q in this cluster", name)})
 	}
 	owner := m.Identity.Owner()
 	if pic, err := x509.ParseCertificate(n.Identity); err == nil {

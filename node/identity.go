@@ -19,6 +19,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/datadir"
 	"github.com/keyferry/keyferry/internal/sys/errs"
 	"github.com/keyferry/keyferry/node/store"
@@ -357,7 +358,7 @@ func (id *Identity) Registered(s *cluster.State, key crypto.Signer) (string, err
 	if !identity.SameKey(key.Public(), pic.PublicKey) {
 		return "", errs.Mark(errs.ErrUnavailable, "this node is replacing its identity key")
 	}
-	return cluster.CertificateHash(n.Identity), nil
+	return fsm.CertificateHash(n.Identity), nil
 }
 
 // IsOn reports whether a token has the keys of this node.

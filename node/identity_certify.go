@@ -8,6 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/errs"
 	"github.com/keyferry/keyferry/node/acts"
 )
@@ -43,7 +44,7 @@ func (rn *renewal) requestCertificate(ctx context.Context, q certifyRequest) ([]
 			"If the owner key is offline, the new node must bring its certificate (\"keyferry join --identity\")")
 	}
 	if rn.m.State().Nodes[holder].Protocol < protocolCodes {
-		hash, err := cluster.HashCode(q.Code)
+		hash, err := fsm.HashCode(q.Code)
 		if err != nil {
 			return nil, err
 		}
@@ -105,7 +106,7 @@ func (rn *renewal) awaitInvite(hash string) *cluster.State {
 func inviteHash(s *cluster.State, name string, q certifyRequest) (string, error) {
 	switch {
 	case q.Code != "":
-		return cluster.HashCode(q.Code)
+		return fsm.HashCode(q.Code)
 	case s.Protocol() >= protocolCodes:
 		return "", errors.New("the invitation code is missing")
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 func requestFor(t testing.TB, name string, key *ecdsa.PrivateKey) []byte {
@@ -29,7 +30,7 @@ func TestCertifyNobodyTwice(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	hash, err := cluster.HashCode(inv.Code)
+	hash, err := fsm.HashCode(inv.Code)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -64,13 +65,13 @@ func TestCertifyBeforeInvitationArrives(t *testing.T) {
 	t.Parallel()
 	m := newCluster(t, 1)[0]
 	q := certifyRequest{Code: strings.Repeat("2", 20), Request: requestFor(t, "node2", newP521(t))}
-	hash, err := cluster.HashCode(q.Code)
+	hash, err := fsm.HashCode(q.Code)
 	if err != nil {
 		t.Fatal(err)
 	}
 	invited := make(chan error, 1)
 	time.AfterFunc(100*time.Millisecond, func() {
-		_, err := m.Cluster.Apply(t.Context(), &cluster.AddInvite{Hash: hash, Seconds: 600}, console)
+		_, err := m.Cluster.Apply(t.Context(), &fsm.AddInvite{Hash: hash, Seconds: 600}, console)
 		invited <- err
 	})
 	if _, err := m.renewal.certifyHere(m.Name(), q); err != nil {

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // A connection that is made while a node still shows its old key is not used after the change. The link's periodic check
@@ -66,7 +66,7 @@ func TestOwnerAheadOfRecord(t *testing.T) {
 		defer m.Identity.renewing.Unlock()
 		poc, err := m.Identity.makeOwner(ctx)
 		if err == nil {
-			_, err = m.Cluster.Apply(ctx, &cluster.ReplaceOwner{Owner: poc.Raw}, console)
+			_, err = m.Cluster.Apply(ctx, &fsm.ReplaceOwner{Owner: poc.Raw}, console)
 		}
 		underWay("when only the state has the next owner", err)
 		underWay("when the record has it, too", m.Identity.followOwner(ctx, m.State().Cluster))
@@ -75,7 +75,7 @@ func TestOwnerAheadOfRecord(t *testing.T) {
 	if err := m.ReplaceIdentityKey(ctx, console, nil); err != nil {
 		t.Fatal(err)
 	}
-	if got := m.Identities(); got.Next != nil || got.Owner.Fingerprint == old.Fingerprint || got.Nodes[0].Key != cluster.KeyHash(m.Identity.pic) {
+	if got := m.Identities(); got.Next != nil || got.Owner.Fingerprint == old.Fingerprint || got.Nodes[0].Key != fsm.KeyHash(m.Identity.pic) {
 		t.Errorf("afterwards: %+v", got)
 	}
 }

@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/keyforms"
 	"github.com/keyferry/keyferry/node/keysync"
@@ -63,7 +63,7 @@ func testLaterCertificate(t *testing.T, a, b *Member, id string) {
 		c := giveCertificate(t, m, "demo", id)
 		for _, other := range []*Member{a, b} {
 			nodetest.Eventually(t, other.Name()+" knows of the certificate on "+m.Name(), func() bool {
-				return slices.ContainsFunc(slices.Collect(maps.Values(other.State().Keys["demo"][m.Name()].Keys)), func(h cluster.Held) bool {
+				return slices.ContainsFunc(slices.Collect(maps.Values(other.State().Keys["demo"][m.Name()].Keys)), func(h fsm.Held) bool {
 					return h.Certs == keyforms.Certs([]hsm.Certificate{c})
 				})
 			})
@@ -215,7 +215,7 @@ func testCertificatePackage(t *testing.T, a, b *Member, id string) {
 func TestCertificatesForAnOlderProgram(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2, func(c *Config) { c.Protocol = 1 })
-	newSlot(t, members, "demo", cluster.Generated)
+	newSlot(t, members, "demo", fsm.Generated)
 	p, err := members[0].Sync.PlanCertificates("demo", []string{"node2"})
 	if err != nil || !strings.Contains(p.Receivers[0].Problem, "older program") {
 		t.Errorf("%+v, %v", p, err)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -36,7 +37,7 @@ type joinRequest struct {
 
 // A joinAnswer lets it in.
 type joinAnswer struct {
-	Cluster  cluster.Info   `json:"cluster"`
+	Cluster  fsm.Info       `json:"cluster"`
 	Identity []byte         `json:"identity"` // its identity certificate
 	Members  []cluster.Node `json:"members"`
 	Error    string         `json:"error,omitempty"`
@@ -63,7 +64,7 @@ func (n *Node) join(ctx context.Context, address, fingerprint, code string, c *C
 	if rec.HoldsOwner || rec.Elsewhere {
 		return nil, fmt.Errorf("node %s has already begun to create the cluster %q: only a new node can join", n.cfg.Name, rec.ClusterName)
 	}
-	if code, err = cluster.NormalizeCode(code); err != nil {
+	if code, err = fsm.NormalizeCode(code); err != nil {
 		return nil, err
 	}
 	client, err := cluster.JoinClient(address, fingerprint) // before anything is made here
@@ -200,11 +201,11 @@ func joinFailure(address string, err error) error {
 // Invite makes a one-time code that lets one node in, and returns it with the fingerprint that the new
 // node's administrator compares. Where others have to approve it first, the invitation comes with the error
 // that says so: it is good once they have, and for all of life from then on.
-func (m *Member) Invite(ctx context.Context, actor cluster.Actor, node string, life time.Duration) (Invitation, error) {
-	code, hash := cluster.NewJoinCode()
-	cmd := &cluster.AddInvite{Hash: hash, Node: node, Seconds: int(life / time.Second)}
+func (m *Member) Invite(ctx context.Context, actor fsm.Actor, node string, life time.Duration) (Invitation, error) {
+	code, hash := fsm.NewJoinCode()
+	cmd := &fsm.AddInvite{Hash: hash, Node: node, Seconds: int(life / time.Second)}
 	_, applied := m.Cluster.Apply(ctx, cmd, actor)
-	if applied != nil && !errors.Is(applied, cluster.NeedsApproval) {
+	if applied != nil && !errors.Is(applied, fsm.NeedsApproval) {
 		return Invitation{}, applied
 	}
 	f, err := m.Fingerprint()
@@ -284,7 +285,7 @@ func (q joinRequest) read() (*x509.CertificateRequest, error) {
 
 // admit lets a node in that knows a one-time code.
 func (dr *door) admit(ctx context.Context, q joinRequest) (joinAnswer, error) {
-	hash, err := cluster.HashCode(q.Code)
+	hash, err := fsm.HashCode(q.Code)
 	if err != nil {
 		return joinAnswer{}, err
 	}
@@ -314,7 +315,7 @@ func (dr *door) admit(ctx context.Context, q joinRequest) (joinAnswer, error) {
 	}
 	node := q.Node
 	node.Identity, node.Key = pic, key
-	if _, err := dr.m.Cluster.Apply(ctx, &cluster.AdmitNode{Invite: hash, Node: node}, dr.m.self()); err != nil {
+	if _, err := dr.m.Cluster.Apply(ctx, &fsm.AdmitNode{Invite: hash, Node: node}, dr.m.self()); err != nil {
 		return joinAnswer{}, err
 	}
 	s := dr.m.State()

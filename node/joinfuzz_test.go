@@ -13,6 +13,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/people"
 )
@@ -52,7 +53,7 @@ func FuzzJoin(f *testing.F) {
 		if json.Unmarshal(b, &q) != nil {
 			return
 		}
-		cluster.HashCode(q.Code)
+		fsm.HashCode(q.Code)
 		r, err := q.read()
 		if err != nil {
 			return

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/inventory"
@@ -19,7 +19,7 @@ func TestConflictSettled(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2)
 	first, second := members[0], members[1]
-	newSlot(t, members, "demo", cluster.Manual)
+	newSlot(t, members, "demo", fsm.Manual)
 	a, b := newKey(t, first, "demo", ecKey("ca")), newKey(t, second, "demo", ecKey("ca"))
 	newKey(t, second, "demo", ecKey("other"))
 	for _, m := range members { // each goes by what it knows itself
@@ -54,7 +54,7 @@ func TestConflictSettled(t *testing.T) {
 	refused("no slot", "no slot", first.Keys.RemoveHere(ctx, console, "nowhere", fpB, "ca", true))
 	refused("another name than the key has", "not \"Ca\"", second.Keys.RemoveHere(ctx, console, "demo", fpB, "Ca", true))
 	refused("the last copy", "alone holds the key", second.Keys.RemoveHere(ctx, console, "demo", fpB, "ca", false))
-	if err := second.Keys.Rename(ctx, cluster.Actor{Kind: cluster.ByNode, Name: "node2"}, "demo", fpB, inventory.NewNames{Label: "x"}); err == nil {
+	if err := second.Keys.Rename(ctx, fsm.Actor{Kind: fsm.ByNode, Name: "node2"}, "demo", fpB, inventory.NewNames{Label: "x"}); err == nil {
 		t.Error("a node renames keys by itself")
 	}
 

@@ -10,6 +10,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/slots"
@@ -30,11 +31,11 @@ func TestShortSearchDeletesNothing(t *testing.T) {
 		}
 	})
 	one, ctx := members[0], t.Context()
-	if err := one.Slots.Create(ctx, console, slots.NewSlot{Label: "zones", Module: "short", Mode: cluster.Manual, Code: []byte(manualCode)}); err != nil {
+	if err := one.Slots.Create(ctx, console, slots.NewSlot{Label: "zones", Module: "short", Mode: fsm.Manual, Code: []byte(manualCode)}); err != nil {
 		t.Fatal(err)
 	}
-	newSlot(t, members[1:], "zones", cluster.Manual)
-	travellers(t, one, "zones", cluster.SyncPolicy{Mode: cluster.Automatic, Deletions: 5})
+	newSlot(t, members[1:], "zones", fsm.Manual)
+	travellers(t, one, "zones", cluster.SyncPolicy{Mode: fsm.Automatic, Deletions: 5})
 	r := retiring{TB: t, members: members, program: hsmtest.NewForeign(t, soft, "zones", manualCode)}
 	prints := r.make("root", "a", "b", "c", "d", "e", "f")
 	token := need(one.Slots.Token("zones"))(t)

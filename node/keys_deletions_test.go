@@ -14,6 +14,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keyforms"
@@ -35,8 +36,8 @@ func newRetiring(t testing.TB, nodes int) retiring {
 	t.Helper()
 	var modules []ModuleConfig
 	members := newCluster(t, nodes, func(c *Config) { modules = append(modules, c.Modules[0]) })
-	newSlot(t, members, "zones", cluster.Manual)
-	travellers(t, members[0], "zones", cluster.SyncPolicy{Mode: cluster.Automatic, Deletions: 5})
+	newSlot(t, members, "zones", fsm.Manual)
+	travellers(t, members[0], "zones", cluster.SyncPolicy{Mode: fsm.Automatic, Deletions: 5})
 	return retiring{t, members, modules[0], hsmtest.NewForeign(t, hsm.Config{Path: modules[0].Path, Env: modules[0].Env}, "zones", manualCode),
 		filepath.Join(filepath.Dir(members[0].node.cfg.Dir), "softhsm", "tokens")}
 }
@@ -95,7 +96,7 @@ func (r retiring) has(node, fp string) bool {
 }
 
 // gone waits until all nodes know that a key is gone from node1, and returns what they know of that.
-func (r retiring) gone(fp string) (g cluster.Gone) {
+func (r retiring) gone(fp string) (g fsm.Gone) {
 	r.Helper()
 	for _, m := range r.members {
 		nodetest.Eventually(r, m.Name()+" knows that the key is gone from node1", func() (gone bool) {

@@ -14,6 +14,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -107,7 +108,7 @@ func (p *programs) begin() {
 func (p *programs) scene(name string, play func()) {
 	p.t.Helper()
 	p.t.Log(name)
-	p.synchronize(cluster.Automatic)
+	p.synchronize(fsm.Automatic)
 	p.begin()
 	play()
 }
@@ -189,7 +190,7 @@ func logSlot(t *testing.T, m *Member, slot string) {
 }
 
 // carry creates a package on one node and imports it on another, as a person does.
-func (p *programs) carry(from, to int, build func(context.Context, cluster.Actor, string, []string, ...string) (*acts.Job, error)) {
+func (p *programs) carry(from, to int, build func(context.Context, fsm.Actor, string, []string, ...string) (*acts.Job, error)) {
 	p.t.Helper()
 	t, a, b := p.t, p.members[from], p.members[to]
 	must := func(err error) {

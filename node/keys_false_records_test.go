@@ -11,6 +11,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keyforms"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -22,9 +23,9 @@ import (
 func TestFalseRecords(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2)
-	newSlot(t, members, "demo", cluster.Manual)
+	newSlot(t, members, "demo", fsm.Manual)
 	a, b := members[0], members[1]
-	travellers(t, a, "demo", cluster.SyncPolicy{Mode: cluster.Automatic})
+	travellers(t, a, "demo", cluster.SyncPolicy{Mode: fsm.Automatic})
 	newKey(t, a, "demo", ecKey("first"))
 	travelled(t, members, "demo", 1)
 	var first cluster.Package
@@ -34,7 +35,7 @@ func TestFalseRecords(t *testing.T) {
 	if err := b.Slots.Deactivate(t.Context(), console, "demo"); err != nil {
 		t.Fatal(err)
 	}
-	nodetest.Eventually(t, "node1 knows that it is closed", func() bool { return a.State().Slots["demo"].Seats["node2"].State != cluster.Active })
+	nodetest.Eventually(t, "node1 knows that it is closed", func() bool { return a.State().Slots["demo"].Seats["node2"].State != fsm.Active })
 	lie := strings.Repeat("cd", 32) // of which node1 has a file, with other contents
 	staged, err := a.Sync.Get(first.SHA256)
 	if err == nil {
@@ -52,7 +53,7 @@ func TestFalseRecords(t *testing.T) {
 	}
 	for id, digest := range digests {
 		p := cluster.Package{ID: id, Slot: "demo", Receivers: []string{"node2"}, Keys: []string{keyforms.Fingerprint(made[id])}, SHA256: digest, Size: first.Size, Expires: time.Now().Add(time.Hour), Auto: true}
-		if _, err := a.Cluster.Apply(t.Context(), &cluster.RecordPackage{Package: p}, a.self()); err != nil {
+		if _, err := a.Cluster.Apply(t.Context(), &fsm.RecordPackage{Package: p}, a.self()); err != nil {
 			t.Fatal(err)
 		}
 		b.Sync.HasFailed(p, 10*time.Second)

@@ -8,10 +8,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/reconcile"
 	"github.com/keyferry/keyferry/internal/keys/reconcile/model"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -33,7 +33,7 @@ func TestReplayedHistories(t *testing.T) {
 		private, _ := r.pair.Halves(r.prefix+r.world.Token(0).ID, r.prefix+r.world.Token(0).Label)
 		p.others[0].Create(private.With(pkcs11.CKA_SENSITIVE, true))
 		r.await()
-		p.synchronize(cluster.ByHand)
+		p.synchronize(fsm.ByHand)
 		for range 12 {
 			r.take(r.world.Pick(p.r, model.Rename, model.ChangeID, model.Add, model.Renew, model.Remove, model.Copy, model.Offline, model.Online))
 		}
@@ -43,7 +43,7 @@ func TestReplayedHistories(t *testing.T) {
 		if err := r.world.Check(); err != nil {
 			t.Fatal(err)
 		}
-		p.synchronize(cluster.Automatic)
+		p.synchronize(fsm.Automatic)
 		r.await()
 	}
 	for _, m := range p.members {

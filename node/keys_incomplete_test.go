@@ -9,9 +9,9 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/miekg/pkcs11"
 )
@@ -54,7 +54,7 @@ func TestPresentMeansUsable(t *testing.T) {
 	p.scene("a copy is incomplete until a package is carried", func() {
 		e := p.newEntry("carried")
 		p.expect(e)
-		p.synchronize(cluster.ByHand)
+		p.synchronize(fsm.ByHand)
 		p.removeCertificates(0, e)
 		p.addCertificate(0, e)
 		p.relabel(0, e, "renewed")
@@ -101,29 +101,29 @@ func TestPresentMeansUsable(t *testing.T) {
 		})
 	})
 	p.scene("copies with different names from the start are not renamed", func() {
-		p.synchronize(cluster.ByHand)
+		p.synchronize(fsm.ByHand)
 		private, _ := pair("twice")
 		p.others[0].Create(private)
 		p.report(0)
 		p.others[1].Create(private.With(pkcs11.CKA_LABEL, "otherwise"))
-		p.synchronize(cluster.Automatic)
+		p.synchronize(fsm.Automatic)
 		p.says("twice", coverage.Incomplete, "different names from the start")
 		p.others[1].Relabel([]byte("twice"), "twice")
 		p.says("twice", coverage.Present, "")
 	})
 	p.scene("an old key package undoes nothing", func() {
-		p.synchronize(cluster.ByHand)
+		p.synchronize(fsm.ByHand)
 		e := p.newEntry("packaged")
 		old, _ := made(t, p.members[0], "demo")
 		p.relabel(0, e, "later")
-		p.synchronize(cluster.Automatic)
+		p.synchronize(fsm.Automatic)
 		p.expect(e)
-		p.synchronize(cluster.ByHand)
+		p.synchronize(fsm.ByHand)
 		p.removeCertificates(0, e)
 		p.addCertificate(0, e)
 		p.report(0)
 		p.bring(1, old)
-		p.synchronize(cluster.Automatic)
+		p.synchronize(fsm.Automatic)
 		p.expect(e)
 	})
 	p.scene("a renewed CA certificate does not return as the issuer of a new key", func() {
@@ -133,7 +133,7 @@ func TestPresentMeansUsable(t *testing.T) {
 		p.others[0].Create(private.With(pkcs11.CKA_SENSITIVE, true))
 		p.others[0].Create(first)
 		p.awaitLike(1, 0)
-		p.synchronize(cluster.ByHand)
+		p.synchronize(fsm.ByHand)
 		p.others[1].Remove(hsmtest.Object{pkcs11.CKA_VALUE: first[pkcs11.CKA_VALUE]})
 		p.others[1].Create(second)
 		p.report(1)
@@ -143,7 +143,7 @@ func TestPresentMeansUsable(t *testing.T) {
 		p.newEntry("leaf")
 		p.ca, p.key = issuer, key
 		p.carry(0, 1, p.members[0].Sync.Build)
-		p.synchronize(cluster.Automatic)
+		p.synchronize(fsm.Automatic)
 		p.awaitTokens(func(int) []string { return p.lines(1) })
 		if len(p.lines(1)) != 5 || !slices.Contains(p.lines(1), objectLine(second[pkcs11.CKA_CLASS], "ca", "ca", second[pkcs11.CKA_VALUE])) {
 			t.Errorf("the nodes have %q", p.lines(1))
@@ -152,14 +152,14 @@ func TestPresentMeansUsable(t *testing.T) {
 	p.scene("two renewals leave one certificate under the alias", func() {
 		e := p.newEntry("alias")
 		p.expect(e)
-		p.synchronize(cluster.ByHand)
+		p.synchronize(fsm.ByHand)
 		earlier := *e
 		for on, mine := range []*entry{&earlier, e} {
 			p.removeCertificates(on, mine)
 			p.addCertificate(on, mine)
 			p.report(on)
 		}
-		p.synchronize(cluster.Automatic)
+		p.synchronize(fsm.Automatic)
 		want := append(e.lines(), objectLine(hsmtest.Number(pkcs11.CKO_CERTIFICATE), "alias", "alias (earlier)", string(earlier.certs[0])))
 		slices.Sort(want)
 		p.awaitTokens(func(int) []string { return want })
@@ -171,12 +171,12 @@ func TestPresentMeansUsable(t *testing.T) {
 	p.scene("two key pairs are renamed to one label", func() {
 		a, b := p.newEntry("a"), p.newEntry("b")
 		p.expect(a, b)
-		p.synchronize(cluster.ByHand)
+		p.synchronize(fsm.ByHand)
 		for on, e := range []*entry{a, b} {
 			p.relabel(on, e, "current")
 			p.report(on)
 		}
-		p.synchronize(cluster.Automatic)
+		p.synchronize(fsm.Automatic)
 		p.expect(a, b)
 	})
 	p.scene("a certificate that keeps the old ID is not deleted", func() {
@@ -199,7 +199,7 @@ func TestPresentMeansUsable(t *testing.T) {
 		p.expect(e)
 		p.others[1].Delete([]byte(e.id))
 		waitFor(t, p.members[0], e.label, "node2", coverage.Removed)
-		restore := &cluster.RestoreKeys{Slot: "demo", Node: "node2", Keys: []string{p.covered(e.label).Key.Fingerprint}}
+		restore := &fsm.RestoreKeys{Slot: "demo", Node: "node2", Keys: []string{p.covered(e.label).Key.Fingerprint}}
 		if _, err := p.members[0].Cluster.Apply(t.Context(), restore, console); err != nil {
 			t.Fatal(err)
 		}
@@ -224,7 +224,7 @@ func TestPresentMeansUsable(t *testing.T) {
 		}
 	})
 	p.scene("a repeated failure has its cause", func() {
-		p.synchronize(cluster.ByHand)
+		p.synchronize(fsm.ByHand)
 		private, public := pair("fixed")
 		for on, modifiable := range []bool{true, false} {
 			p.others[on].Create(public)
@@ -233,7 +233,7 @@ func TestPresentMeansUsable(t *testing.T) {
 		}
 		p.others[0].SetID([]byte("fixed"), []byte("moved"))
 		before := p.lines(1)
-		p.synchronize(cluster.Automatic)
+		p.synchronize(fsm.Automatic)
 		await.Until(p.t, promptly, "the failure is a problem", func() bool { return strings.Contains(p.covered("fixed").Failures["node2"], "CKA_MODIFIABLE") })
 		p.says("fixed", coverage.Incomplete, "CKA_MODIFIABLE")
 		if !slices.Equal(p.lines(1), before) {
@@ -243,7 +243,7 @@ func TestPresentMeansUsable(t *testing.T) {
 	p.scene("a change on a node that nobody trusts", func() {
 		e := p.newEntry("trusted")
 		p.awaitLike(1, 0)
-		if _, err := p.members[0].Cluster.Apply(t.Context(), &cluster.SetTrust{Trusting: "node1", Trusted: "node2"}, console); err != nil {
+		if _, err := p.members[0].Cluster.Apply(t.Context(), &fsm.SetTrust{Trusting: "node1", Trusted: "node2"}, console); err != nil {
 			t.Fatal(err)
 		}
 		p.others[1].Relabel([]byte(e.id), "unwanted")

@@ -9,6 +9,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/escrow"
 	"github.com/keyferry/keyferry/node/keyforms"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -20,13 +21,13 @@ func TestEveryKindEveryWay(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 3)
 	a, b, c := members[0], members[1], members[2]
-	newSlot(t, members, "demo", cluster.Manual)
+	newSlot(t, members, "demo", fsm.Manual)
 	soft := a.node.cfg.Modules[0]
 	n := hsmtest.NewForeign(t, hsm.Config{Path: soft.Path, Env: soft.Env}, "demo", manualCode).CreateKinds()
 	var want map[string]string
 	nodetest.Eventually(t, "all keys are known", func() bool {
 		want = labelsOn(t, a, "demo")
-		return len(want) == n && maps.EqualFunc(want, a.State().Keys["demo"]["node1"].Keys, func(_ string, h cluster.Held) bool { return h.Obstacle == "" })
+		return len(want) == n && maps.EqualFunc(want, a.State().Keys["demo"]["node1"].Keys, func(_ string, h fsm.Held) bool { return h.Obstacle == "" })
 	})
 	arrived := func(t *testing.T, m *Member, slot string) {
 		t.Helper()
@@ -41,7 +42,7 @@ func TestEveryKindEveryWay(t *testing.T) {
 		})
 	}
 	t.Run("package", func(t *testing.T) {
-		travellers(t, a, "demo", cluster.SyncPolicy{Mode: cluster.Automatic, Nodes: []string{"node1", "node2"}})
+		travellers(t, a, "demo", cluster.SyncPolicy{Mode: fsm.Automatic, Nodes: []string{"node1", "node2"}})
 		nodetest.Eventually(t, "node2 has signed a receipt for each key", func() bool {
 			imported := 0
 			for _, p := range a.State().Packages {
@@ -70,14 +71,14 @@ func TestEveryKindEveryWay(t *testing.T) {
 		arrived(t, c, "demo")
 	})
 	t.Run("escrow", func(t *testing.T) {
-		newSlot(t, members[:1], "vault", cluster.Generated)
-		newSlot(t, members[:1], "recovered", cluster.Generated)
+		newSlot(t, members[:1], "vault", fsm.Generated)
+		newSlot(t, members[:1], "recovered", fsm.Generated)
 		allowEscrow(t, a, "vault")
-		carl, vera := newPerson(t, a, "carl", cluster.CryptoOfficer), newPerson(t, a, "vera", cluster.Auditor)
-		sofie := newPerson(t, a, "sofie", cluster.SecurityOfficer) // the node opens that slot alone, unlike the one that the keys are from
-		newPerson(t, a, "otto", cluster.Auditor)
+		carl, vera := newPerson(t, a, "carl", fsm.CryptoOfficer), newPerson(t, a, "vera", fsm.Auditor)
+		sofie := newPerson(t, a, "sofie", fsm.SecurityOfficer) // the node opens that slot alone, unlike the one that the keys are from
+		newPerson(t, a, "otto", fsm.Auditor)
 		_, err := a.Escrow.CreateMaster(t.Context(), console, escrow.NewMaster{Slot: "vault", Label: "escrow-2026"})
-		if err := errors.Join(err, a.Approvals.SetPolicy(t.Context(), console, "escrow.recover", 1, cluster.Auditor, nil)); err != nil {
+		if err := errors.Join(err, a.Approvals.SetPolicy(t.Context(), console, "escrow.recover", 1, fsm.Auditor, nil)); err != nil {
 			t.Fatal(err)
 		}
 		for fp, label := range want {

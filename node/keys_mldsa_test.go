@@ -15,6 +15,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/keyfile"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/escrow"
@@ -83,7 +84,7 @@ func TestMLDSAEveryWay(t *testing.T) {
 		}
 	})
 	for i, module := range []string{"nss", "nss", "nss", "softhsm"} {
-		if err := c.members[i].Slots.Create(t.Context(), console, slots.NewSlot{Label: "pq", Module: module, Mode: cluster.Manual, Code: []byte(manualCode)}); err != nil {
+		if err := c.members[i].Slots.Create(t.Context(), console, slots.NewSlot{Label: "pq", Module: module, Mode: fsm.Manual, Code: []byte(manualCode)}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -175,7 +176,7 @@ func (c pqCluster) certificates(t *testing.T) {
 func (c pqCluster) copies(t *testing.T) {
 	a, b := c.members[0], c.members[1]
 	newKey(t, a, "pq", ecKey("ec"))
-	travellers(t, a, "pq", cluster.SyncPolicy{Mode: cluster.Automatic, Nodes: []string{"node1", "node2", "node4"}})
+	travellers(t, a, "pq", cluster.SyncPolicy{Mode: fsm.Automatic, Nodes: []string{"node1", "node2", "node4"}})
 	waitFor(t, a, "ec", "node4", coverage.Present)
 	for label := range c.keys {
 		waitFor(t, a, label, "node2", coverage.Present)
@@ -209,7 +210,7 @@ func (c pqCluster) copies(t *testing.T) {
 // signatures asks node4, which passes each request on.
 func (c pqCluster) signatures(t *testing.T) {
 	m := c.members[3]
-	client, err := m.Signing.Add(t.Context(), console, signing.NewClient{Name: "build", Slot: "pq", Uses: cluster.KeyKinds()})
+	client, err := m.Signing.Add(t.Context(), console, signing.NewClient{Name: "build", Slot: "pq", Uses: fsm.KeyKinds()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -267,17 +268,17 @@ func (c pqCluster) backup(t *testing.T) {
 // escrow recovers a key with a chain of three after it was removed. An HSM without ML-DSA cannot verify a copy, and says so.
 func (c pqCluster) escrow(t *testing.T) {
 	a, fp := c.members[0], c.keys["server"]
-	if err := a.Slots.Create(t.Context(), console, slots.NewSlot{Label: "vault", Module: "vault", Serial: c.vault, Mode: cluster.Manual, Code: []byte(hsmtest.OpenCryptokiCode)}); err != nil {
+	if err := a.Slots.Create(t.Context(), console, slots.NewSlot{Label: "vault", Module: "vault", Serial: c.vault, Mode: fsm.Manual, Code: []byte(hsmtest.OpenCryptokiCode)}); err != nil {
 		t.Fatal(err)
 	}
 	nodetest.Eventually(t, "the vault is tested", func() bool { return a.State().Slots["vault"].Seats["node1"].MLDSA != "" })
-	newSlot(t, c.members[:1], "soft", cluster.Generated)
+	newSlot(t, c.members[:1], "soft", fsm.Generated)
 	allowEscrow(t, a, "vault")
 	allowEscrow(t, a, "soft")
-	carl, vera := newPerson(t, a, "carl", cluster.CryptoOfficer), newPerson(t, a, "vera", cluster.Auditor)
-	newPerson(t, a, "otto", cluster.Auditor)
+	carl, vera := newPerson(t, a, "carl", fsm.CryptoOfficer), newPerson(t, a, "vera", fsm.Auditor)
+	newPerson(t, a, "otto", fsm.Auditor)
 	_, err := a.Escrow.CreateMaster(t.Context(), console, escrow.NewMaster{Slot: "vault", Label: "escrow"})
-	if err := errors.Join(err, a.Approvals.SetPolicy(t.Context(), console, "escrow.recover", 1, cluster.Auditor, nil), a.Escrow.Take(t.Context(), carl, "pq", fp)); err != nil {
+	if err := errors.Join(err, a.Approvals.SetPolicy(t.Context(), console, "escrow.recover", 1, fsm.Auditor, nil), a.Escrow.Take(t.Context(), carl, "pq", fp)); err != nil {
 		t.Fatal(err)
 	}
 	nodetest.Eventually(t, "the copy is verified", func() bool { return a.State().EscrowVerdict(a.State().Escrow.Keys[fp]).Good() })

@@ -11,6 +11,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -32,7 +33,7 @@ func addNetworkHSM(t *testing.T, c *Config, slot string) (_ *hsmtest.Network, _ 
 
 func takeNetworkToken(t *testing.T, m *Member, slot, serial string) {
 	t.Helper()
-	n := NewSlot{Label: slot, Module: "network", Serial: serial, Mode: cluster.Manual, Code: []byte(hsmtest.Code)}
+	n := NewSlot{Label: slot, Module: "network", Serial: serial, Mode: fsm.Manual, Code: []byte(hsmtest.Code)}
 	if err := m.Slots.Create(t.Context(), console, n); err != nil {
 		t.Fatal(err)
 	}
@@ -57,7 +58,7 @@ func TestNetworkHSMs(t *testing.T) {
 	await.Until(t, 3*time.Minute, "the large token is tested", func() bool { // on a busy machine, that alone can take a minute
 		return source.State().Slots[slot].Seats[source.Name()].Sends != coverage.Untested
 	})
-	travellers(t, source, slot, cluster.SyncPolicy{Mode: cluster.Automatic})
+	travellers(t, source, slot, cluster.SyncPolicy{Mode: fsm.Automatic})
 	travelled(t, members, slot, pairs)
 
 	// Periodic looks add calls, so one key with few is enough.
@@ -79,7 +80,7 @@ func TestNetworkHSMs(t *testing.T) {
 	late.Curve = "P-521"
 	newKey(t, source, slot, late)
 	travelled(t, members, slot, pairs+len(calls)+1)
-	client, err := receiver.Signing.Add(t.Context(), console, signing.NewClient{Name: "app", Slot: slot, Uses: cluster.KeyKinds()})
+	client, err := receiver.Signing.Add(t.Context(), console, signing.NewClient{Name: "app", Slot: slot, Uses: fsm.KeyKinds()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -122,7 +123,7 @@ func TestNamesTakenOnLargeToken(t *testing.T) {
 	if err := m.Keys.Report(t.Context(), objectSlot); err != nil {
 		t.Fatal(err)
 	}
-	p := newPKCS11Program(t, members, cluster.SigningClient{Name: "app", Uses: cluster.KeyKinds(),
+	p := newPKCS11Program(t, members, cluster.SigningClient{Name: "app", Uses: fsm.KeyKinds(),
 		Rights: []string{"sign", "create", "create-single", "certificates", "rename"}})
 	own := p.create("own")
 	n := 0

@@ -10,6 +10,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/inventory"
 	"github.com/keyferry/keyferry/node/keyforms"
@@ -21,8 +22,8 @@ import (
 func TestOddKeys(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2)
-	newSlot(t, members, "demo", cluster.Manual)
-	travellers(t, members[0], "demo", cluster.SyncPolicy{Mode: cluster.Automatic})
+	newSlot(t, members, "demo", fsm.Manual)
+	travellers(t, members[0], "demo", cluster.SyncPolicy{Mode: fsm.Automatic})
 	soft := members[0].node.cfg.Modules[0]
 	other := hsmtest.NewForeign(t, hsm.Config{Path: soft.Path, Env: soft.Env}, "demo", manualCode)
 	longID, longLabel := bytes.Repeat([]byte("k"), 300), strings.Repeat("ü", 300)
@@ -57,7 +58,7 @@ func TestOddKeys(t *testing.T) {
 func TestAnyObjectsAreReported(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 1)
-	newSlot(t, members, "demo", cluster.Manual)
+	newSlot(t, members, "demo", fsm.Manual)
 	m := members[0]
 	for seed := range uint64(8) {
 		r := rand.New(rand.NewPCG(seed, 2))
@@ -82,15 +83,15 @@ func TestAnyObjectsAreReported(t *testing.T) {
 			}
 			o.Data = append(o.Data, hsm.Data{Application: some(), Label: some(), ObjectID: some(), Value: some(), Size: r.IntN(1 << 17)})
 		}
-		held := keyforms.Held(o, cluster.Protocol)
-		found := func(yield func(cluster.Held) bool) {
+		held := keyforms.Held(o, fsm.Protocol)
+		found := func(yield func(fsm.Held) bool) {
 			for _, h := range held {
 				if !yield(h) {
 					return
 				}
 			}
 		}
-		tell := func(c cluster.Command) error {
+		tell := func(c fsm.Command) error {
 			_, err := m.Cluster.Apply(t.Context(), c, m.self())
 			return err
 		}

@@ -13,9 +13,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/inventory"
 	"github.com/keyferry/keyferry/node/issuing"
@@ -31,7 +31,7 @@ func TestRemovalOnAllNodesAtOnce(t *testing.T) {
 			wg.Go(func() { errs[n] = m.Keys.RemoveHere(t.Context(), console, "zones", fp, labels[i], false) })
 		}
 		wg.Wait()
-		keeper := slices.IndexFunc(errs, func(err error) bool { return acts.IsRefusal(err) || errors.Is(err, cluster.Conflict) })
+		keeper := slices.IndexFunc(errs, func(err error) bool { return acts.IsRefusal(err) || errors.Is(err, fsm.Conflict) })
 		if keeper < 0 || !slices.Contains(errs, nil) {
 			t.Fatalf("key %s: %v, want a removal and a refusal", labels[i], errs)
 		}
@@ -45,7 +45,7 @@ func TestRemovalOnAllNodesAtOnce(t *testing.T) {
 func TestNamingOnAllNodesAtOnce(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 3)
-	newSlot(t, members, "web", cluster.Generated)
+	newSlot(t, members, "web", fsm.Generated)
 	ctx := t.Context()
 	// A way prepares another key on each node, and returns the action that gives it the names.
 	ways := map[string]func(*Member, issuing.NewKey) func() error{
@@ -79,7 +79,7 @@ func TestNamingOnAllNodesAtOnce(t *testing.T) {
 			errs := make([]error, len(actions))
 			for n, action := range actions {
 				wg.Go(func() {
-					await.Within(time.Minute, func() bool { errs[n] = action(); return !errors.Is(errs[n], cluster.Changed) })
+					await.Within(time.Minute, func() bool { errs[n] = action(); return !errors.Is(errs[n], fsm.Changed) })
 				})
 			}
 			wg.Wait()

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/certs"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/node/keyforms"
@@ -18,12 +18,12 @@ func TestOldRootKeepsPurpose(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 1)
 	m := members[0]
-	newSlot(t, members, "pki", cluster.Generated)
+	newSlot(t, members, "pki", fsm.Generated)
 	token, err := m.Slots.Token("pki")
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, kind := range []string{cluster.UseCA, cluster.UseOther} {
+	for _, kind := range []string{fsm.UseCA, fsm.UseOther} {
 		made, err := m.Issuing.Create(t.Context(), console, "pki", issuing.NewKey{Label: kind, Kind: kind})
 		if err != nil {
 			t.Fatal(err)

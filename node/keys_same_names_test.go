@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keysync"
@@ -21,7 +21,7 @@ func TestSameNamesAreNoCopy(t *testing.T) {
 	t.Parallel()
 	var modules []ModuleConfig
 	members := newCluster(t, 2, func(c *Config) { modules = append(modules, c.Modules[0]) })
-	newSlot(t, members, "pki", cluster.Manual)
+	newSlot(t, members, "pki", fsm.Manual)
 	for i, module := range modules {
 		program := hsmtest.NewForeign(t, hsm.Config{Path: module.Path, Env: module.Env}, "pki", manualCode)
 		value := string([]byte{byte(i + 2), 1, 2, 3, 4})
@@ -61,7 +61,7 @@ func TestRenameMeetsNewKey(t *testing.T) {
 	p := newPrograms(t, 1, newCluster(t, 2))
 	source, receiver := p.members[0], p.members[1]
 	p.expect(p.newEntry("first"), p.newEntry("second"), p.newEntry("third"))
-	p.synchronize(cluster.ByHand)
+	p.synchronize(fsm.ByHand)
 	action := func(label string) string {
 		t.Helper()
 		p.report(0)

@@ -21,6 +21,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/miekg/pkcs11"
@@ -57,8 +58,8 @@ func soakSteps(t *testing.T, steps int) (uint64, iter.Seq[int]) {
 
 // newPrograms creates the synchronized slot "demo", and starts another program on each of its tokens.
 func newPrograms(t *testing.T, seed uint64, members []*Member) *programs {
-	newSlot(t, members, "demo", cluster.Manual)
-	travellers(t, members[0], "demo", cluster.SyncPolicy{Mode: cluster.Automatic})
+	newSlot(t, members, "demo", fsm.Manual)
+	travellers(t, members[0], "demo", cluster.SyncPolicy{Mode: fsm.Automatic})
 	p := &programs{t: t, r: mathrand.New(mathrand.NewPCG(seed, 0)), members: members, ids: map[int]string{}, certs: map[int][]byte{}}
 	for _, m := range members {
 		soft := m.node.cfg.Modules[0]

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/inventory"
@@ -22,17 +22,17 @@ func TestKeysInDoubt(t *testing.T) {
 	t.Parallel()
 	var softhsm ModuleConfig
 	m := newCluster(t, 1, func(cfg *Config) { softhsm = cfg.Modules[0] })[0]
-	newSlot(t, []*Member{m}, "pki", cluster.Manual)
+	newSlot(t, []*Member{m}, "pki", fsm.Manual)
 	other := hsmtest.NewForeign(t, hsm.Config{Path: softhsm.Path, Env: softhsm.Env}, "pki", manualCode)
-	called := func(label string) cluster.Held {
+	called := func(label string) fsm.Held {
 		for _, h := range m.State().Keys["pki"][m.Name()].Keys {
 			if h.Label == label {
 				return h
 			}
 		}
-		return cluster.Held{}
+		return fsm.Held{}
 	}
-	appears := func(label string) cluster.Held {
+	appears := func(label string) fsm.Held {
 		t.Helper()
 		nodetest.Eventually(t, label+" is listed", func() bool { return called(label).Fingerprint != "" })
 		return called(label)
@@ -68,7 +68,7 @@ func TestKeysInDoubt(t *testing.T) {
 
 // testDoomedInDoubt has another program take from a key what it proves itself by, while the slot is closed and the key is ordered
 // to be destroyed.
-func testDoomedInDoubt(t *testing.T, m *Member, other *hsmtest.Foreign, appears func(label string) cluster.Held) {
+func testDoomedInDoubt(t *testing.T, m *Member, other *hsmtest.Foreign, appears func(label string) fsm.Held) {
 	t.Helper()
 	ctx := t.Context()
 	pair := hsmtest.NewECPair(t, elliptic.P256())
@@ -86,11 +86,11 @@ func testDoomedInDoubt(t *testing.T, m *Member, other *hsmtest.Foreign, appears 
 	if err := m.Slots.Activate(ctx, console, "pki", []byte(manualCode)); err != nil {
 		t.Fatal(err)
 	}
-	word := func() cluster.Destroyed {
+	word := func() fsm.Destroyed {
 		d, _ := m.State().Destruction("pki", doomed.Fingerprint)
 		return d.Nodes[m.Name()]
 	}
-	nodetest.Eventually(t, "the node says what became of the order", func() bool { return word() != cluster.Destroyed{} })
+	nodetest.Eventually(t, "the node says what became of the order", func() bool { return word() != fsm.Destroyed{} })
 	if w := word(); !w.Time.IsZero() || !strings.Contains(w.Problem, hex.EncodeToString([]byte("doomed"))) || !strings.Contains(w.Problem,
 		"asks for its authentication code") {
 		t.Errorf("of a key that is still there: %+v", w)

@@ -19,6 +19,7 @@ import (
 	"github.com/keyferry/keyferry/internal/backups/restoreflow"
 	"github.com/keyferry/keyferry/internal/cards"
 	"github.com/keyferry/keyferry/internal/cards/cardworker"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/domains"
 	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/internal/p11client/objects"
@@ -92,7 +93,7 @@ type Member struct {
 	host     *acts.Host
 	slots    ownSlots // Slots, as keys see them
 
-	viewer cluster.Actor // see For
+	viewer fsm.Actor // see For
 	*lifetime
 }
 
@@ -305,7 +306,7 @@ func (m *Member) roots() []*x509.Certificate {
 // that it admits: while it sees no majority, it believes a later certificate in the same name of the owner of now.
 func (m *Member) admits(name string, pic *x509.Certificate) error {
 	n, err := m.known(name)
-	key := cluster.KeyHash(pic)
+	key := fsm.KeyHash(pic)
 	if err != nil || n.Admits(key) {
 		return err
 	}
@@ -337,7 +338,7 @@ func (m *Member) Name() string { return m.node.cfg.Name }
 func (m *Member) Node() *Node { return m.node }
 
 // self is the daemon acting by itself.
-func (m *Member) self() cluster.Actor { return cluster.Actor{Kind: cluster.ByNode, Name: m.Name()} }
+func (m *Member) self() fsm.Actor { return fsm.Actor{Kind: fsm.ByNode, Name: m.Name()} }
 
 // run starts what goes on by itself.
 func (m *Member) run() {
@@ -448,8 +449,8 @@ func (m *Member) connectLoop(ctx context.Context) {
 // tellEntry says that this node runs, as soon as it knows who leads, and then that it has caught up: the first
 // of the two is answered once it stands in the state of this node too.
 func (m *Member) tellEntry(ctx context.Context) error {
-	for _, s := range []cluster.NodeStatus{cluster.Connecting, cluster.Connected} {
-		if _, err := m.Cluster.Apply(ctx, &cluster.ConnectNode{Status: s}, m.self()); err != nil {
+	for _, s := range []cluster.NodeStatus{fsm.Connecting, fsm.Connected} {
+		if _, err := m.Cluster.Apply(ctx, &fsm.ConnectNode{Status: s}, m.self()); err != nil {
 			return err
 		}
 		m.node.cfg.Fault("join: " + string(s))
@@ -477,7 +478,7 @@ func (m *Member) toldSelf(ctx context.Context, known cluster.Node) bool {
 	if equalNodes(want, known) {
 		return whole
 	}
-	_, err := m.Cluster.Apply(ctx, &cluster.SetNode{Node: want}, m.self())
+	_, err := m.Cluster.Apply(ctx, &fsm.SetNode{Node: want}, m.self())
 	return err == nil && whole
 }
 

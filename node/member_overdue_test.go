@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -26,7 +26,7 @@ func TestKeysOverdue(t *testing.T) {
 	t.Parallel()
 	var faulty *hsmtest.Faulty
 	members := newCluster(t, 2, misbehaving(t, "node2", &faulty))
-	newSlot(t, members, "demo", cluster.Manual)
+	newSlot(t, members, "demo", fsm.Manual)
 	newKey(t, members[1], "demo", ecKey("before"))
 	waitFor(t, members[0], "before", "node2", coverage.Present)
 	late := func(m *Member) []acts.Overdue { return m.Peers.Seen("node2").Health.Overdue }
@@ -58,9 +58,9 @@ func testOverdue(t *testing.T) {
 		return list
 	}
 	m.host.Overdue.Tried(acts.DueKeys, "a", errors.New("no answer"))
-	m.host.Overdue.Tried(acts.DueKeys, "b", &cluster.Error{Code: cluster.Invalid, Message: "odd"})
-	m.host.Overdue.Tried(acts.DueSlot, "there", &cluster.Error{Code: cluster.NoLeader, Message: "nobody leads"})
-	m.host.Overdue.Tried(acts.DueSlot, "removed", &cluster.Error{Code: cluster.NoLeader})
+	m.host.Overdue.Tried(acts.DueKeys, "b", &fsm.Error{Code: fsm.Invalid, Message: "odd"})
+	m.host.Overdue.Tried(acts.DueSlot, "there", &fsm.Error{Code: fsm.NoLeader, Message: "nobody leads"})
+	m.host.Overdue.Tried(acts.DueSlot, "removed", &fsm.Error{Code: fsm.NoLeader})
 	m.host.Overdue.Tried(acts.DueAudit, "", errors.New("disk full"))
 	m.host.Overdue.Tried(acts.DueApp, "x", acts.Refuse("not now"))
 	if got := told(); len(got) != 0 {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
 
@@ -13,8 +14,8 @@ import (
 func TestSettle(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 3)
-	newSlot(t, members, "demo", cluster.Generated)
-	travellers(t, members[0], "demo", cluster.SyncPolicy{Mode: cluster.Automatic})
+	newSlot(t, members, "demo", fsm.Generated)
+	travellers(t, members[0], "demo", cluster.SyncPolicy{Mode: fsm.Automatic})
 	for i, source := range members {
 		newKey(t, source, "demo", hsm.KeySpec{Type: "EC", Curve: "P-256", ID: []byte{byte(i + 1)}, Label: fmt.Sprint("key", i), Extractable: true})
 		if err := source.Keys.Look(t.Context(), "demo"); err != nil {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/retry"
 )
 
@@ -128,7 +129,7 @@ func (id *Identity) joined() time.Time {
 
 // connectedIn reports whether s has this node as a connected member, and not an earlier one with its name.
 func (id *Identity) connectedIn(s *cluster.State) bool {
-	return s.Nodes[id.node.cfg.Name].Status == cluster.Connected && !s.HasNamesake(id.node.cfg.Name, id.joined())
+	return s.Nodes[id.node.cfg.Name].Status == fsm.Connected && !s.HasNamesake(id.node.cfg.Name, id.joined())
 }
 
 // setMembers stores the members of s, if they connect in another way than the recorded ones.

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/datadir"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -60,7 +60,7 @@ func wantRejoined(t *testing.T, m *Member) {
 	if m.Trail.Look(t.Context(), m.State()); m.Trail.Damage() != "" {
 		t.Error(m.Trail.Damage())
 	}
-	alarm := func(e cluster.Entry) bool { return e.Act == cluster.NoteForged || e.Act == cluster.NoteAuditDiffers }
+	alarm := func(e fsm.Entry) bool { return e.Act == fsm.NoteForged || e.Act == fsm.NoteAuditDiffers }
 	if forged := m.Cluster.Forged(); len(forged) > 0 || slices.ContainsFunc(m.State().Audit, alarm) {
 		t.Errorf("%s has raised an alarm: %v, %v", m.Name(), forged, m.State().Audit)
 	}
@@ -70,7 +70,7 @@ func wantRejoined(t *testing.T, m *Member) {
 func TestEveryFileIsInspected(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2, func(c *Config) { c.SnapshotEvery = 100 * time.Millisecond })
-	newSlot(t, members, "ca", cluster.Generated)
+	newSlot(t, members, "ca", fsm.Generated)
 	newKey(t, members[1], "ca", ecKey("root"))
 	waitFor(t, members[1], "root", "node2", coverage.Present)
 	ship(t, members[1], members[0], "ca", "node1")
@@ -155,7 +155,7 @@ func tryDamage(t *testing.T, cfg Config, path, how string, want datadir.Grade) {
 func TestRepairFromTheOthers(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 3)
-	newSlot(t, members, "ca", cluster.Generated)
+	newSlot(t, members, "ca", fsm.Generated)
 	lose := func(i int, file, how string, scope datadir.Scope) {
 		t.Helper()
 		members[i].node.Close()

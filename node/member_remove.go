@@ -8,14 +8,14 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
 // Losses returns what would be lost with a node or its HSM. For a name that is not a member's, only the name is set.
 func (m *Member) Losses(name string) (coverage.Losses, error) {
-	if err := cluster.CheckNodeName(name); err != nil {
+	if err := fsm.CheckNodeName(name); err != nil {
 		return coverage.Losses{}, acts.Refusing(err)
 	}
 	l := coverage.Lost(m.State(), name)
@@ -30,15 +30,15 @@ func (m *Member) Losses(name string) (coverage.Losses, error) {
 // Remove removes another node from the cluster, with its vote, its seats and the trust in it. It gets no more packages or
 // updates, and its HSM is not touched. A node cannot remove itself, because it could not see the result. A node with tokens
 // whose code custodians share is refused unless giveUp confirms that their keys are lost.
-func (m *Member) Remove(ctx context.Context, actor cluster.Actor, node string, giveUp bool) error {
+func (m *Member) Remove(ctx context.Context, actor fsm.Actor, node string, giveUp bool) error {
 	if node == m.Name() {
 		return acts.Refuse("%s cannot remove itself: remove it on another node of the cluster", node)
 	}
-	return m.host.Apply(ctx, &cluster.RemoveNode{Node: node, GiveUp: giveUp}, actor)
+	return m.host.Apply(ctx, &fsm.RemoveNode{Node: node, GiveUp: giveUp}, actor)
 }
 
 // Replace removes a permanently failed node, and invites a new machine under its name. giveUp is as for Remove.
-func (m *Member) Replace(ctx context.Context, actor cluster.Actor, name string, giveUp bool, life time.Duration) (Invitation, error) {
+func (m *Member) Replace(ctx context.Context, actor fsm.Actor, name string, giveUp bool, life time.Duration) (Invitation, error) {
 	asked, cancel := context.WithTimeout(ctx, pollInterval)
 	defer cancel()
 	if _, err := m.Peers.health(asked, name); err == nil {
@@ -48,7 +48,7 @@ func (m *Member) Replace(ctx context.Context, actor cluster.Actor, name string, 
 		return Invitation{}, err
 	}
 	made, err := m.Invite(ctx, actor, name, life)
-	if err != nil && !errors.Is(err, cluster.NeedsApproval) {
+	if err != nil && !errors.Is(err, fsm.NeedsApproval) {
 		return made, fmt.Errorf("node %s was removed, but the invitation could not be created. Invite the new node: %w", name, err)
 	}
 	return made, err
@@ -68,14 +68,14 @@ func (m *Member) Thefts() []coverage.Theft { return coverage.Thefts(m.State()) }
 
 // DeclareStolen removes a compromised node: its membership, the trust in it, its receiver keys, and packages in transit
 // to or from it. It can never rejoin, and the keys that it held stay listed; see Thefts.
-func (m *Member) DeclareStolen(ctx context.Context, actor cluster.Actor, node string) error {
+func (m *Member) DeclareStolen(ctx context.Context, actor fsm.Actor, node string) error {
 	if node == m.Name() {
 		return acts.Refuse("%s cannot declare itself stolen: do it on another node of the cluster", node)
 	}
-	return m.host.Apply(ctx, &cluster.RemoveNode{Node: node, Stolen: true}, actor)
+	return m.host.Apply(ctx, &fsm.RemoveNode{Node: node, Stolen: true}, actor)
 }
 
 // SettleStolen marks a key of a stolen node as dealt with, or all of them if key is empty.
-func (m *Member) SettleStolen(ctx context.Context, actor cluster.Actor, record, key string) error {
-	return m.host.Apply(ctx, &cluster.SettleStolen{Record: record, Key: key}, actor)
+func (m *Member) SettleStolen(ctx context.Context, actor fsm.Actor, record, key string) error {
+	return m.host.Apply(ctx, &fsm.SettleStolen{Record: record, Key: key}, actor)
 }

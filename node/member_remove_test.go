@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
 
@@ -37,7 +37,7 @@ func TestPauseAfterRemoval(t *testing.T) {
 		s := stays.Cluster.Status()
 		return s.Quorum && slices.Equal(s.Voters, []string{"node1"}) && len(s.Standbys) == 0
 	})
-	if _, err := stays.Cluster.Apply(t.Context(), &cluster.RecordNote{Actor: stays.self(), Act: cluster.NoteSyslogGap, Object: "node/node1", Result: cluster.Done}, stays.self()); err != nil {
+	if _, err := stays.Cluster.Apply(t.Context(), &fsm.RecordNote{Actor: stays.self(), Act: fsm.NoteSyslogGap, Object: "node/node1", Result: fsm.Done}, stays.self()); err != nil {
 		t.Error(err)
 	}
 }

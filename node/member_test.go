@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -20,14 +21,14 @@ type pastReplica struct {
 
 func (r *pastReplica) Watch() (*cluster.State, <-chan struct{}) { return r.state, nil }
 
-func (r *pastReplica) Apply(_ context.Context, cmd cluster.Command, _ cluster.Actor) (uint64, error) {
+func (r *pastReplica) Apply(_ context.Context, cmd fsm.Command, _ fsm.Actor) (uint64, error) {
 	r.kinds = append(r.kinds, cmd.Kind())
 	return 0, nil
 }
 
 // A new node passes through states with an earlier node of its name. To update that record would be a security alert.
 func TestNewNodeLeavesItsNamesakeAlone(t *testing.T) {
-	earlier := cluster.Node{Name: "node2", Key: "earlier", Status: cluster.Connected, Joined: time.Unix(1000, 0)}
+	earlier := cluster.Node{Name: "node2", Key: "earlier", Status: fsm.Connected, Joined: time.Unix(1000, 0)}
 	r := &pastReplica{state: &cluster.State{Nodes: map[string]cluster.Node{"node2": earlier}}}
 	n := &Node{cfg: Config{Name: "node2", Fault: func(string) {}}}
 	id := &Identity{node: n, rec: identityRecord{Members: []cluster.Node{{Name: "node2", Joined: time.Unix(2000, 0)}}}}

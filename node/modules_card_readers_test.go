@@ -3,8 +3,8 @@ package node
 import (
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cards/cardworker"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	_ "github.com/keyferry/keyferry/internal/dev/pivcard" // this binary is the card worker
 )
 
@@ -12,7 +12,7 @@ import (
 func TestOwnTokensAreNoCards(t *testing.T) {
 	t.Parallel()
 	m := newCluster(t, 1)[0]
-	newSlot(t, []*Member{m}, "payments", cluster.Generated)
+	newSlot(t, []*Member{m}, "payments", fsm.Generated)
 	if m.Readers.Enabled() {
 		t.Error("readers are on without a configuration")
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -30,9 +31,9 @@ func onLimitedDevice(t *testing.T, device hsmtest.Device, count int, more ...fun
 	})...)
 
 	for i, m := range members {
-		n := NewSlot{Label: rigSlot, Module: device.Name, Serial: token.Serial, Mode: cluster.Manual, Code: []byte(device.Code)}
+		n := NewSlot{Label: rigSlot, Module: device.Name, Serial: token.Serial, Mode: fsm.Manual, Code: []byte(device.Code)}
 		if i == count-1 {
-			n = NewSlot{Label: rigSlot, Module: "softhsm", Mode: cluster.Manual, Code: []byte(manualCode)}
+			n = NewSlot{Label: rigSlot, Module: "softhsm", Mode: fsm.Manual, Code: []byte(manualCode)}
 		}
 		nodetest.CatchUp(t, members[max(i-1, 0)], m)
 		if err := m.Slots.Create(t.Context(), console, n); err != nil {
@@ -44,7 +45,7 @@ func onLimitedDevice(t *testing.T, device hsmtest.Device, count int, more ...fun
 		})
 		nodes = append(nodes, rigNode{Member: m})
 	}
-	travellers(t, members[0], rigSlot, cluster.SyncPolicy{Mode: cluster.Automatic})
+	travellers(t, members[0], rigSlot, cluster.SyncPolicy{Mode: fsm.Automatic})
 	return nodes
 }
 
@@ -77,7 +78,7 @@ func TestTokenWithoutCertificates(t *testing.T) {
 	waitFor(t, soft.Member, "coming", device.Name(), coverage.Present)
 	waitFor(t, soft.Member, "leaving", soft.Name(), coverage.Present)
 
-	travellers(t, device.Member, rigSlot, cluster.SyncPolicy{Mode: cluster.ByHand})
+	travellers(t, device.Member, rigSlot, cluster.SyncPolicy{Mode: fsm.ByHand})
 	if !restores(t, device, recoveryCode(t, device.Member), coming) {
 		t.Fatal("the backup has no keys")
 	}
@@ -133,7 +134,7 @@ func TestKindThatFails(t *testing.T) {
 		})
 	})
 
-	travellers(t, device.Member, rigSlot, cluster.SyncPolicy{Mode: cluster.ByHand})
+	travellers(t, device.Member, rigSlot, cluster.SyncPolicy{Mode: fsm.ByHand})
 	made := need(device.Issuing.Create(t.Context(), console, rigSlot, issuing.NewKey{Label: "unsaved"}))(t)
 	if made.Warning != offer.WarningFor("") {
 		t.Errorf("the warning of the new key: %q", made.Warning)
@@ -161,6 +162,6 @@ func TestKindThatFails(t *testing.T) {
 		t.Fatalf("%+v", v)
 	}
 	ahead.Add(int64(2 * coverage.RetryFirst))
-	travellers(t, device.Member, rigSlot, cluster.SyncPolicy{Mode: cluster.Automatic})
+	travellers(t, device.Member, rigSlot, cluster.SyncPolicy{Mode: fsm.Automatic})
 	waitFor(t, soft.Member, "refused", device.Name(), coverage.Present)
 }

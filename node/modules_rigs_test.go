@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/node/keyforms"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -77,7 +77,7 @@ func rigCluster(t *testing.T, rigs ...rig) []rigNode {
 // joinRig creates the slot on a new token, or else on the one that the device has.
 func joinRig(t *testing.T, m *Member, code string) rigNode {
 	t.Helper()
-	n := NewSlot{Label: rigSlot, Module: "device", Mode: cluster.Manual, Code: []byte(code), Sync: cluster.ByHand}
+	n := NewSlot{Label: rigSlot, Module: "device", Mode: fsm.Manual, Code: []byte(code), Sync: fsm.ByHand}
 	refused := m.Slots.Create(t.Context(), console, n)
 	if refused != nil {
 		for _, v := range m.Modules.List(t.Context(), true) {

@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/node/store"
@@ -25,7 +25,7 @@ func TestDailyTestStoresNothing(t *testing.T) {
 		cfg, token, service = delivered.StartService(t, filepath.Join(filepath.Dir(c.Dir), "primus"), "payroll")
 		c.Modules = append(c.Modules, ModuleConfig{Name: "primus", Path: cfg.Path, Env: cfg.Env})
 	})[0]
-	slot := slots.NewSlot{Label: "CA", Module: "primus", Serial: token.Serial, Mode: cluster.Manual, Code: []byte(delivered.Code)}
+	slot := slots.NewSlot{Label: "CA", Module: "primus", Serial: token.Serial, Mode: fsm.Manual, Code: []byte(delivered.Code)}
 	if err := m.Slots.Create(t.Context(), console, slot); err != nil {
 		t.Fatal(err)
 	}

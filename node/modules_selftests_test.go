@@ -13,6 +13,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -29,7 +30,7 @@ func TestKeyLimits(t *testing.T) {
 	device, with := besides(t, "luna", &token, &tool)
 	m := newCluster(t, 1, with)[0]
 	ctx := t.Context()
-	if err := m.Slots.Create(ctx, console, slots.NewSlot{Label: "CA", Module: "luna", Serial: token.Serial, Mode: cluster.Manual, Code: []byte(device.Code)}); err != nil {
+	if err := m.Slots.Create(ctx, console, slots.NewSlot{Label: "CA", Module: "luna", Serial: token.Serial, Mode: fsm.Manual, Code: []byte(device.Code)}); err != nil {
 		t.Fatal(err)
 	}
 	m.Modules.Test(ctx)
@@ -71,7 +72,7 @@ func TestUnfinishedSelfTestPromisesNothing(t *testing.T) {
 		}
 	})[0]
 	ctx := t.Context()
-	if err := m.Slots.Create(ctx, console, slots.NewSlot{Label: "CA", Module: "luna", Serial: token.Serial, Mode: cluster.Manual, Code: []byte(device.Code)}); err != nil {
+	if err := m.Slots.Create(ctx, console, slots.NewSlot{Label: "CA", Module: "luna", Serial: token.Serial, Mode: fsm.Manual, Code: []byte(device.Code)}); err != nil {
 		t.Fatal(err)
 	}
 	m.Modules.Test(ctx)
@@ -131,7 +132,7 @@ func TestPolicyOffBetweenPackages(t *testing.T) {
 	members := vendors(t, "CA", "luna, open", "nshield")
 	one := members[0]
 	luna := hsmtest.Devices[slices.IndexFunc(hsmtest.Devices, func(d hsmtest.Device) bool { return d.Name == "luna" })]
-	travellers(t, one, "CA", cluster.SyncPolicy{Mode: cluster.Automatic})
+	travellers(t, one, "CA", cluster.SyncPolicy{Mode: fsm.Automatic})
 	newKey(t, one, "CA", ecKey("first"))
 	waitFor(t, one, "first", "node2", coverage.Present)
 	setPolicy(t, one, luna)

@@ -12,6 +12,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // vendors gives each node the HSM of a maker: "luna", or "luna, open" where private keys may leave. It returns the nodes in a
@@ -32,7 +33,7 @@ func vendors(t *testing.T, label string, makers ...string) []*Member {
 	})
 	for _, m := range members {
 		d := devices[m.Name()]
-		if err := m.Slots.Create(t.Context(), console, NewSlot{Label: label, Module: d.Name, Serial: serials[m.Name()], Mode: cluster.Manual, Code: []byte(d.Code)}); err != nil {
+		if err := m.Slots.Create(t.Context(), console, NewSlot{Label: label, Module: d.Name, Serial: serials[m.Name()], Mode: fsm.Manual, Code: []byte(d.Code)}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -66,7 +67,7 @@ func TestOneStepWrapping(t *testing.T) {
 // signEverywhere creates a key on each node, and has it sign on all.
 func signEverywhere(t *testing.T, members []*Member, slot string) {
 	t.Helper()
-	travellers(t, members[0], slot, cluster.SyncPolicy{Mode: cluster.Automatic})
+	travellers(t, members[0], slot, cluster.SyncPolicy{Mode: fsm.Automatic})
 	made := map[string]hsm.Key{}
 	for _, m := range members {
 		made[m.Name()] = newKey(t, m, slot, ecKey("made on "+m.Name()))

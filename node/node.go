@@ -17,6 +17,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cards/cardworker"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/peer/outbound"
 	"github.com/keyferry/keyferry/internal/status/notify"
 	"github.com/keyferry/keyferry/internal/sys/errs"
@@ -80,7 +81,7 @@ type Config struct {
 	// Now is the clock by which this node signs and judges; time.Now when nil. Tests set it wrong.
 	Now func() time.Time
 
-	// Protocol is what this node speaks with others; cluster.Protocol when 0. Tests have it take part as an older program.
+	// Protocol is what this node speaks with others; fsm.Protocol when 0. Tests have it take part as an older program.
 	Protocol int
 
 	// Fault stands around steps that change something, when it is set: tests end the process there.
@@ -350,7 +351,7 @@ func (n *Node) clusterDir() string { return filepath.Join(n.cfg.Dir, "cluster") 
 func (n *Node) self(rec identityRecord, key string) cluster.Node {
 	return cluster.Node{
 		Name: n.cfg.Name, Serial: rec.Serial, PeerAddress: n.cfg.PeerAddress, WebURL: n.cfg.WebURL,
-		Version: n.cfg.Version, Protocol: cmp.Or(n.cfg.Protocol, cluster.Protocol), Identity: rec.Identity, Key: key, Protector: n.sealer.Protector(),
+		Version: n.cfg.Version, Protocol: cmp.Or(n.cfg.Protocol, fsm.Protocol), Identity: rec.Identity, Key: key, Protector: n.sealer.Protector(),
 	}
 }
 

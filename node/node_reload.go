@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/apps"
 )
@@ -61,12 +61,12 @@ func (n *Node) currentConfig() Config {
 
 // ChangeSettings runs apply, which changes these settings, as an action in the audit log. A node that is new, sealed or removed
 // cannot write to one.
-func (n *Node) ChangeSettings(ctx context.Context, actor cluster.Actor, settings []string, apply func() error) error {
+func (n *Node) ChangeSettings(ctx context.Context, actor fsm.Actor, settings []string, apply func() error) error {
 	m, err := n.Member()
 	if err != nil || m.StillMember() != nil || len(settings) == 0 {
 		return apply()
 	}
-	return m.host.Acts.DoLocally(ctx, acts.Act{Actor: actor, Permission: cluster.MayManageNodes, Name: "node.configure", Object: "node/" + n.Name(),
+	return m.host.Acts.DoLocally(ctx, acts.Act{Actor: actor, Permission: fsm.MayManageNodes, Name: "node.configure", Object: "node/" + n.Name(),
 		Detail: strings.Join(settings, ", ")}, apply)
 }
 

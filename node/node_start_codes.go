@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/store"
 )
 
@@ -30,7 +30,7 @@ type firstCode struct {
 
 // create returns a new one-time code and stores its hash.
 func (c *startCodes) create(key string) (string, error) {
-	code, hash := cluster.NewJoinCode()
+	code, hash := fsm.NewJoinCode()
 	return code, c.store.Put(store.Start, key, firstCode{Hash: hash, Expires: time.Now().Add(firstCodeLife)})
 }
 
@@ -50,7 +50,7 @@ func (c *startCodes) check(key, typed string) error {
 	if err := c.store.Put(store.Start, key, known); err != nil {
 		return err
 	}
-	hash, err := cluster.HashCode(typed)
+	hash, err := fsm.HashCode(typed)
 	if err != nil || subtle.ConstantTimeCompare([]byte(hash), []byte(known.Hash)) != 1 {
 		return ErrFirstCode
 	}

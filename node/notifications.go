@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/notify"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/store"
@@ -114,7 +115,7 @@ func (p *Peers) reporterFor(w http.ResponseWriter, r *http.Request, question any
 }
 
 // TestNotifications sends a test message to a recipient or, without a name, to all. It works without a majority, too.
-func (m *Member) TestNotifications(ctx context.Context, actor cluster.Actor, name string) (results []notify.TestResult, err error) {
+func (m *Member) TestNotifications(ctx context.Context, actor fsm.Actor, name string) (results []notify.TestResult, err error) {
 	reporter := m.node.Reporter()
 	recipients, object := reporter.Overview(ctx).Recipients, "notifications"
 	if len(recipients) == 0 {
@@ -124,10 +125,10 @@ func (m *Member) TestNotifications(ctx context.Context, actor cluster.Actor, nam
 		recipients, object = slices.DeleteFunc(recipients, func(r notify.RecipientView) bool { return r.Name != name }), "recipient/"+name
 	}
 	if len(recipients) == 0 {
-		return nil, acts.Refusing(&cluster.Error{Code: cluster.NotFound,
+		return nil, acts.Refusing(&fsm.Error{Code: fsm.NotFound,
 			Message: `there is no recipient "` + acts.Line(name) + `": "keyferry notifications" lists them`})
 	}
-	err = m.host.Acts.DoLocally(ctx, acts.Act{Actor: actor, Permission: cluster.MayManageNodes, Name: "notification.test", Object: object}, func() error {
+	err = m.host.Acts.DoLocally(ctx, acts.Act{Actor: actor, Permission: fsm.MayManageNodes, Name: "notification.test", Object: object}, func() error {
 		results = reporter.Test(ctx, recipients, actor, m.node.cfg.WebURL+"/notifications")
 		var failed []string
 		for _, r := range results {

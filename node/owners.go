@@ -13,6 +13,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/errs"
 	"github.com/keyferry/keyferry/node/store"
 )
@@ -49,7 +50,7 @@ func (id *Identity) OwnersEver(s *cluster.State) []*x509.Certificate {
 
 // ownersShown returns the recorded owner and, during a change, the next one. The record follows the state a moment later:
 // a change has begun once the state has it, and has ended once the record has.
-func ownersShown(c cluster.Info, recorded []*x509.Certificate) []*x509.Certificate {
+func ownersShown(c fsm.Info, recorded []*x509.Certificate) []*x509.Certificate {
 	if len(recorded) > 1 && bytes.Equal(c.Owner, recorded[1].Raw) {
 		return recorded
 	}
@@ -61,7 +62,7 @@ func ownersShown(c cluster.Info, recorded []*x509.Certificate) []*x509.Certifica
 
 // followOwner keeps in the node's own record who the owner is, so that the node knows it from its start on. A state
 // that is behind what is recorded, as after a start, changes nothing.
-func (id *Identity) followOwner(ctx context.Context, c cluster.Info) error {
+func (id *Identity) followOwner(ctx context.Context, c fsm.Info) error {
 	if err := id.recordOwner(c); err != nil {
 		return err
 	}
@@ -80,7 +81,7 @@ func (id *Identity) followOwner(ctx context.Context, c cluster.Info) error {
 	return err
 }
 
-func (id *Identity) recordOwner(c cluster.Info) error {
+func (id *Identity) recordOwner(c fsm.Info) error {
 	id.mu.Lock()
 	defer id.mu.Unlock()
 	rec := id.rec

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/domains"
 	"github.com/keyferry/keyferry/internal/peer/forward"
 	"github.com/keyferry/keyferry/internal/peer/locate"
@@ -56,7 +57,7 @@ const (
 )
 
 func newPeers(m *Member) *Peers {
-	return &Peers{m: m, instance: cluster.NewID(), book: locate.New(silence), seen: map[string]acts.Seen{}, diagnosed: map[string]time.Time{}}
+	return &Peers{m: m, instance: fsm.NewID(), book: locate.New(silence), seen: map[string]acts.Seen{}, diagnosed: map[string]time.Time{}}
 }
 
 // handler serves other nodes.
@@ -169,7 +170,7 @@ func (p *Peers) watch(ctx context.Context) {
 		p.handOver()
 		acts.AwaitState(ctx, p.m.Cluster, pollInterval-time.Since(began), func(s *cluster.State) bool {
 			for name, n := range s.Nodes {
-				if n.Status == cluster.Connected && nodes[name].Status != cluster.Connected {
+				if n.Status == fsm.Connected && nodes[name].Status != fsm.Connected {
 					return true
 				}
 			}

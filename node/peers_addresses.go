@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -19,7 +20,7 @@ const (
 // called notes the caller of a health check. Older programs send no parameters.
 func (p *Peers) called(r *http.Request) {
 	instance, address := r.FormValue(instanceParameter), r.FormValue(addressParameter)
-	if instance != "" && cluster.CheckPeerAddress(address) == nil {
+	if instance != "" && fsm.CheckPeerAddress(address) == nil {
 		p.book.Called(cluster.PeerOf(r), acts.Clipped(instance), address, time.Now())
 	}
 }
@@ -40,17 +41,17 @@ func (p *Peers) follow(ctx context.Context, name, address string) error {
 }
 
 // Locate tells this node the new address of another. It needs no majority, because it is for nodes that have all moved.
-func (p *Peers) Locate(ctx context.Context, actor cluster.Actor, name, address string) error {
+func (p *Peers) Locate(ctx context.Context, actor fsm.Actor, name, address string) error {
 	if _, err := p.m.known(name); err != nil {
-		return acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: err.Error()})
+		return acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: err.Error()})
 	}
 	if name == p.m.Name() {
 		return acts.Refuse("%s is this node. To change its own address, set peer.address in its configuration and restart its daemon", name)
 	}
-	if err := cluster.CheckPeerAddress(address); err != nil {
+	if err := fsm.CheckPeerAddress(address); err != nil {
 		return err
 	}
-	act := acts.Act{Actor: actor, Permission: cluster.MayManageNodes, Name: "node.locate", Object: "node/" + name, Detail: "at " + address}
+	act := acts.Act{Actor: actor, Permission: fsm.MayManageNodes, Name: "node.locate", Object: "node/" + name, Detail: "at " + address}
 	return p.m.host.Acts.DoLocally(ctx, act, func() error {
 		if err := p.follow(ctx, name, address); err != nil {
 			return acts.Refusing(fmt.Errorf("nothing was changed: %w", err))

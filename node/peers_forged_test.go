@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
 
@@ -17,18 +18,18 @@ func TestForgedCommand(t *testing.T) {
 	if m[0].Cluster.Status().Leader != m[0].Name() {
 		leader, other = m[1], m[0]
 	}
-	data, err := json.Marshal(&cluster.SetRotation{Slot: "payments"})
+	data, err := json.Marshal(&fsm.SetRotation{Slot: "payments"})
 	if err != nil {
 		t.Fatal(err)
 	}
 	leader.Cluster.(*cluster.Cluster).Answer(t.Context(), other.Name(), cluster.Request{Kind: "slot.rotation", Actor: console, Data: data})
 	nodetest.Eventually(t, "the trail has the alarm of "+other.Name(), func() bool {
-		return slices.ContainsFunc(leader.State().Audit, func(e cluster.Entry) bool {
-			return e.Act == cluster.NoteForged && e.Node == other.Name() && e.Alert == cluster.AlertForged
+		return slices.ContainsFunc(leader.State().Audit, func(e fsm.Entry) bool {
+			return e.Act == fsm.NoteForged && e.Node == other.Name() && e.Alert == fsm.AlertForged
 		})
 	})
 	for _, e := range leader.State().Audit {
-		if e.Act == cluster.NoteForged && e.Node == leader.Name() {
+		if e.Act == fsm.NoteForged && e.Node == leader.Name() {
 			t.Errorf("an alarm about what was sent: %s", e.Detail)
 		}
 	}

@@ -26,6 +26,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keyforms"
 )
@@ -42,8 +43,8 @@ func TestJavaKeys(t *testing.T) {
 		t.Fatalf("KEYFERRY_JAVA_KEYS is %q: set it to the number of keys", text)
 	}
 	members := newCluster(t, 3)
-	newSlot(t, members, "java", cluster.Manual)
-	travellers(t, members[0], "java", cluster.SyncPolicy{Mode: cluster.Automatic})
+	newSlot(t, members, "java", fsm.Manual)
+	travellers(t, members[0], "java", cluster.SyncPolicy{Mode: fsm.Automatic})
 	ca := newJavaCA(t)
 
 	var users []*tokenUser

@@ -11,6 +11,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -21,8 +22,8 @@ import (
 func TestJavaRoutine(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2)
-	newSlot(t, members, "java", cluster.Manual)
-	travellers(t, members[0], "java", cluster.SyncPolicy{Mode: cluster.Automatic})
+	newSlot(t, members, "java", fsm.Manual)
+	travellers(t, members[0], "java", cluster.SyncPolicy{Mode: fsm.Automatic})
 	one, two := newJava(t, members[0], "java"), newJava(t, members[1], "java")
 	defer func() {
 		if t.Failed() {
@@ -62,8 +63,8 @@ func TestJavaRoutine(t *testing.T) {
 func TestJavaFindsCreatedKey(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2)
-	newSlot(t, members, "java", cluster.Manual)
-	travellers(t, members[0], "java", cluster.SyncPolicy{Mode: cluster.Automatic})
+	newSlot(t, members, "java", fsm.Manual)
+	travellers(t, members[0], "java", cluster.SyncPolicy{Mode: fsm.Automatic})
 	one, two := members[0].Issuing, newJava(t, members[1], "java")
 	order := issuing.Order{Wanted: issuing.Wanted{Use: issuing.ForCA, Name: "Root"}, IssuerSlot: "java"}
 	for _, label := range []string{"root", "signKey"} {

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/presets"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/hsms"
@@ -17,7 +17,7 @@ import (
 )
 
 // ProposeSlot returns the settings of a preset for the label, module and serial number in n. It changes nothing.
-func (m *Member) ProposeSlot(ctx context.Context, actor cluster.Actor, preset string, n slots.NewSlot) (presets.Proposal, error) {
+func (m *Member) ProposeSlot(ctx context.Context, actor fsm.Actor, preset string, n slots.NewSlot) (presets.Proposal, error) {
 	p, known := presets.Named(preset)
 	if !known {
 		return presets.Proposal{}, acts.Refuse("a slot cannot be for %q: choose one of %s", acts.Clipped(preset), strings.Join(presets.Names(), ", "))
@@ -26,7 +26,7 @@ func (m *Member) ProposeSlot(ctx context.Context, actor cluster.Actor, preset st
 	slot := s.Labeled(strings.TrimSpace(n.Label))
 	if slot.Label != "" || m.Slots.Return(ctx, n).Serial != "" {
 		var kept presets.Proposal
-		if p.Mode == cluster.Manual { // a generated code could weaken the slot
+		if p.Mode == fsm.Manual { // a generated code could weaken the slot
 			kept.Mode = p.Mode
 		}
 		if presets.Of(slot) != preset {
@@ -38,8 +38,8 @@ func (m *Member) ProposeSlot(ctx context.Context, actor cluster.Actor, preset st
 	if p.Domain {
 		facts.NoDomain = m.doubtOfDomain(ctx, n.Module)
 	}
-	officer := cluster.Authorize(s, actor, m.Name(), cluster.MayManageCodes, "") == nil
-	if p.Mode == cluster.Manual && len(s.Nodes) > 1 && !officer { // further tokens would wait for admission, and miss the domain
+	officer := fsm.Authorize(s, actor, m.Name(), fsm.MayManageCodes, "") == nil
+	if p.Mode == fsm.Manual && len(s.Nodes) > 1 && !officer { // further tokens would wait for admission, and miss the domain
 		facts.NoDomain = cmp.Or(facts.NoDomain, "for that, somebody who is also a security officer should create the slot")
 	}
 	proposal := p.Propose(facts)
@@ -56,7 +56,7 @@ func (m *Member) doubtOfDomain(ctx context.Context, module string) string {
 	if len(s.Backup.KeyLock()) == 0 {
 		return "it needs a recovery code first"
 	}
-	if s.Follows(&cluster.BeginAct{Domain: true}) != nil {
+	if s.Follows(&fsm.BeginAct{Domain: true}) != nil {
 		return "some nodes must be upgraded first"
 	}
 	module = cmp.Or(module, cmp.Or(m.Node().Modules()...))

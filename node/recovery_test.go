@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -19,7 +19,7 @@ func TestRecovery(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 3)
 	one, two, three := members[1], members[0], members[2] // node1 has founded the cluster, and holds the owner key
-	newSlot(t, members, "payments", cluster.Generated)
+	newSlot(t, members, "payments", fsm.Generated)
 	only := ecKey("only-there")
 	only.Extractable = false // so it does not travel
 	newKey(t, three, "payments", only)
@@ -89,7 +89,7 @@ func forced(t *testing.T, one *Member) {
 	if !isOpenHere(t, one, "payments") {
 		t.Error("its slot was closed by that")
 	}
-	newSlot(t, []*Member{one}, "after", cluster.Generated)
+	newSlot(t, []*Member{one}, "after", fsm.Generated)
 	if err := one.ReplaceOwner(t.Context(), console, nil); err != nil {
 		t.Fatal(err)
 	}
@@ -199,7 +199,7 @@ func TestSuccessorOfTheOnlyMember(t *testing.T) {
 	})
 	other := joinAnew(t, one, open(t, testConfig(t, t.TempDir(), "node3")))
 	nodetest.Eventually(t, "both vote", func() bool { return len(other.Cluster.Status().Voters) == 2 })
-	if _, err := other.Cluster.Apply(t.Context(), &cluster.RemoveNode{Node: "node1"}, console); err != nil {
+	if _, err := other.Cluster.Apply(t.Context(), &fsm.RemoveNode{Node: "node1"}, console); err != nil {
 		t.Fatal(err)
 	}
 	nodetest.Eventually(t, "node3 is alone", func() bool { s := other.Cluster.Status(); return s.Quorum && len(s.Voters) == 1 })

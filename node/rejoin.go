@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/files"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/audit"
@@ -38,10 +38,10 @@ func (m *Member) rejoins() bool {
 
 // Rejoin gives up this node's history for that of the nodes that differ from it. Raft ends at once, so that the history cannot grow
 // or reach another node that has given it up. The tokens stay, and so does what opens them.
-func (m *Member) Rejoin(ctx context.Context, actor cluster.Actor) (Rejoined, error) {
+func (m *Member) Rejoin(ctx context.Context, actor fsm.Actor) (Rejoined, error) {
 	split, err := m.Divergence.Split(ctx, actor)
 	if err == nil {
-		err = cluster.Authorize(m.State(), actor, m.Name(), cluster.MayManageNodes, "")
+		err = fsm.Authorize(m.State(), actor, m.Name(), fsm.MayManageNodes, "")
 	}
 	switch {
 	case m.rejoins():
@@ -66,7 +66,7 @@ func (m *Member) Rejoin(ctx context.Context, actor cluster.Actor) (Rejoined, err
 		m.log.Warn("the replicated state was not closed properly", "error", err)
 	}
 	last := m.replica.Position()
-	act := acts.Act{Actor: actor, Permission: cluster.MayManageNodes, Name: "cluster.rejoin", Object: "node/" + m.Name(),
+	act := acts.Act{Actor: actor, Permission: fsm.MayManageNodes, Name: "cluster.rejoin", Object: "node/" + m.Name(),
 		Detail: fmt.Sprintf("its own audit entries after entry %d, up to entry %d with the hash %s, are in %s", split.Common, last.Seq, last.Hash, file)}
 	if loss != "" {
 		act.Detail = "accepted loss: " + loss + "; " + act.Detail

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/domains"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/custody"
@@ -25,14 +25,14 @@ func shareWithTwo(t *testing.T, m *Member, label string) {
 		Nodes: []string{m.Name()}}); err != nil {
 		t.Fatal(err)
 	}
-	if m.State().Slots[label].Seats[m.Name()].Mode == cluster.Manual {
+	if m.State().Slots[label].Seats[m.Name()].Mode == fsm.Manual {
 		if err := m.Slots.Activate(t.Context(), console, label, []byte(manualCode)); err != nil {
 			t.Fatal(err)
 		}
 	}
 	together(t, func() bool { return shared(m, []*Member{m}, label, generation) }, func() { come(t, m, "anna"); come(t, m, "bert") })
 	nodetest.Eventually(t, "the node has the shares", func() bool {
-		r, _ := store.Get[struct{ Carried cluster.CarrySeat }](m.node.store, store.Seats, label)
+		r, _ := store.Get[struct{ Carried fsm.CarrySeat }](m.node.store, store.Seats, label)
 		return len(r.Carried.Splits) == 1 && r.Carried.Splits[0].Generation == generation
 	})
 }
@@ -53,7 +53,7 @@ func TestRejoinCarriesWhatOpensTokens(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 3)
 	code := recoveryCode(t, members[0])
-	newSlot(t, members[:2], "root", cluster.Generated)
+	newSlot(t, members[:2], "root", fsm.Generated)
 	stopAll(members[1:]...)
 	rollBack := snapshotMachines(t, members[1:]...)
 	reopenAll(t, members[1:])
@@ -61,7 +61,7 @@ func TestRejoinCarriesWhatOpensTokens(t *testing.T) {
 	newCustodians(t, members[0], "anna", "bert")
 	shareWithTwo(t, members[0], "root")
 	newDomain(t, members[0])
-	if _, err := members[0].Cluster.Apply(t.Context(), &cluster.SetIsolation{Slot: vault, Isolated: true}, console); err != nil {
+	if _, err := members[0].Cluster.Apply(t.Context(), &fsm.SetIsolation{Slot: vault, Isolated: true}, console); err != nil {
 		t.Fatal(err)
 	}
 	domain := members[0].State().Slots[vault].Domain.ID
@@ -109,9 +109,9 @@ func TestCodesAfterSnapshot(t *testing.T) {
 	code := recoveryCode(t, m)
 	newCustodians(t, m, "anna", "bert")
 	for _, label := range []string{"ca", "shared", "reshared"} {
-		newSlot(t, members[2:], label, cluster.Generated)
+		newSlot(t, members[2:], label, fsm.Generated)
 	}
-	newSlot(t, members[2:], "manual", cluster.Manual)
+	newSlot(t, members[2:], "manual", fsm.Manual)
 	shareWithTwo(t, m, "reshared")
 	first := backupOf(t, m)
 	stopAll(m)
@@ -122,7 +122,7 @@ func TestCodesAfterSnapshot(t *testing.T) {
 	must(m.Slots.Rotate(t.Context(), console, "ca"))
 	second := backupOf(t, m)
 	must(m.Slots.Rotate(t.Context(), console, "ca"))
-	newSlot(t, members[2:], "later", cluster.Generated)
+	newSlot(t, members[2:], "later", fsm.Generated)
 	shareWithTwo(t, m, "shared")
 	shareWithTwo(t, m, "reshared")
 	last := backupOf(t, m)
@@ -131,7 +131,7 @@ func TestCodesAfterSnapshot(t *testing.T) {
 	restart()
 	nodetest.Eventually(t, "the token that waits for its custodians is shown as shared", func() bool {
 		v, _ := m.Slots.One("shared")
-		return v.AuthMode() == cluster.Shared
+		return v.AuthMode() == fsm.Shared
 	})
 	openWithTwo(t, m, "shared")
 	openWithTwo(t, m, "reshared")
@@ -166,7 +166,7 @@ func TestCodesAfterSnapshot(t *testing.T) {
 			come(t, m, "anna")
 			come(t, m, "bert")
 		}
-		return m.State().Slots["manual"].Seats["node3"].Mode == cluster.Manual && len(m.Custody.Needs()) == 0
+		return m.State().Slots["manual"].Seats["node3"].Mode == fsm.Manual && len(m.Custody.Needs()) == 0
 	})
 	must(m.Slots.Activate(t.Context(), console, "manual", []byte(manualCode)))
 }
@@ -187,7 +187,7 @@ func TestSlotThatOnlyABackupKnows(t *testing.T) {
 	}
 	m := restart(exec.Command("cp", "-a", dir, data).Run)
 	newDomain(t, m)
-	if _, err := m.Cluster.Apply(t.Context(), &cluster.SetIsolation{Slot: vault, Isolated: true}, console); err != nil {
+	if _, err := m.Cluster.Apply(t.Context(), &fsm.SetIsolation{Slot: vault, Isolated: true}, console); err != nil {
 		t.Fatal(err)
 	}
 	domain, file := m.State().Slots[vault].Domain.ID, backupOf(t, m)

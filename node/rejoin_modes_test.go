@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/domains"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/custody"
@@ -33,8 +34,8 @@ func TestModesAfterSnapshot(t *testing.T) {
 	seat := func(label string) cluster.Seat { return m.State().Slots[label].Seats["node3"] }
 	restart := func() { reopenAll(t, members[2:]); awaitWhole(t, members); m = members[2] }
 	newCustodians(t, m, "anna", "bert")
-	before := map[string]string{"to-manual": cluster.Generated, "to-shared": cluster.Generated, "to-generated": cluster.Manual, "stored": cluster.Manual,
-		"changed": cluster.Manual}
+	before := map[string]string{"to-manual": fsm.Generated, "to-shared": fsm.Generated, "to-generated": fsm.Manual, "stored": fsm.Manual,
+		"changed": fsm.Manual}
 	for label, mode := range before {
 		newSlot(t, members[2:], label, mode)
 	}
@@ -47,9 +48,9 @@ func TestModesAfterSnapshot(t *testing.T) {
 	must(exec.Command("cp", "-a", dir, data).Run())
 	restart()
 	nodetest.Eventually(t, "the slots open", func() bool { return len(m.Slots.Active()) == 3 })
-	must(m.Slots.SetMode(ctx, console, "to-manual", cluster.Manual, nil, []byte(manualCode)))
-	must(m.Slots.SetMode(ctx, console, "to-generated", cluster.Generated, []byte(manualCode), nil))
-	must(m.Slots.SetMode(ctx, console, "stored", cluster.Manual, nil, nil))
+	must(m.Slots.SetMode(ctx, console, "to-manual", fsm.Manual, nil, []byte(manualCode)))
+	must(m.Slots.SetMode(ctx, console, "to-generated", fsm.Generated, []byte(manualCode), nil))
+	must(m.Slots.SetMode(ctx, console, "stored", fsm.Manual, nil, nil))
 	must(m.Slots.ChangeCode(ctx, console, "changed", []byte(manualCode), []byte(manualCode+"2")))
 	if seat("changed").Waits {
 		t.Error("a token waits with the code that a person has chosen")
@@ -65,7 +66,7 @@ func TestModesAfterSnapshot(t *testing.T) {
 	restart()
 	nodetest.Eventually(t, "people activate the manual slot", func() bool { return m.Slots.Activate(ctx, console, "to-manual", []byte(manualCode)) == nil })
 	nodetest.Eventually(t, "it is admitted, and the generated code is reported as missing", func() bool {
-		return seat("to-manual").State == cluster.Active && !seat("to-manual").Waits && seat("to-generated").CodeRefused
+		return seat("to-manual").State == fsm.Active && !seat("to-manual").Waits && seat("to-generated").CodeRefused
 	})
 
 	stopAll(m)
@@ -92,8 +93,8 @@ func TestRejoinKeepsRemovedSlot(t *testing.T) {
 	m := members[0]
 	newDomain(t, m)
 	domain := m.State().Slots[vault].Domain.ID
-	need(m.Issuing.Create(t.Context(), console, vault, issuing.NewKey{Label: "root", Kind: cluster.UseCA, Uncertified: true}))(t)
-	need(m.Cluster.Apply(t.Context(), &cluster.SetIsolation{Slot: vault, Isolated: true}, console))(t)
+	need(m.Issuing.Create(t.Context(), console, vault, issuing.NewKey{Label: "root", Kind: fsm.UseCA, Uncertified: true}))(t)
+	need(m.Cluster.Apply(t.Context(), &fsm.SetIsolation{Slot: vault, Isolated: true}, console))(t)
 	need(m.Slots.Remove(t.Context(), console, vault, true))(t)
 	stopAll(members...)
 	rollBack()
@@ -105,11 +106,11 @@ func TestRejoinKeepsRemovedSlot(t *testing.T) {
 	stopAll(members[0])
 	reopenAll(t, members[:1])
 	awaitWhole(t, members)
-	newSlot(t, members[:1], vault, cluster.Generated)
+	newSlot(t, members[:1], vault, fsm.Generated)
 	nodetest.Eventually(t, "the slot is back with its protections", func() bool {
 		slot := members[0].State().Slots[vault]
 		keys := slices.Collect(maps.Values(members[0].State().Keys[vault]["node1"].Keys))
-		return len(keys) == 1 && keys[0].Use == cluster.UseCA && slot.Isolated && slot.Seats["node1"].Domain == domain
+		return len(keys) == 1 && keys[0].Use == fsm.UseCA && slot.Isolated && slot.Seats["node1"].Domain == domain
 	})
 	hold(t, members[0], domains.Replace, code) // needs the SO PIN
 }

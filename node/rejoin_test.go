@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/audit"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -63,15 +64,15 @@ func awaitWhole(t *testing.T, members []*Member) {
 func split(t *testing.T) []*Member {
 	t.Helper()
 	members := newCluster(t, 3)
-	newSlot(t, members, "payments", cluster.Generated)
-	if err := members[0].Sync.SetPolicy(t.Context(), console, "payments", cluster.SyncPolicy{Mode: cluster.Automatic}, nil); err != nil {
+	newSlot(t, members, "payments", fsm.Generated)
+	if err := members[0].Sync.SetPolicy(t.Context(), console, "payments", cluster.SyncPolicy{Mode: fsm.Automatic}, nil); err != nil {
 		t.Fatal(err)
 	}
 	stopAll(members[1:]...)
 	rollBack := snapshotMachines(t, members[1:]...)
 	reopenAll(t, members[1:])
 	awaitWhole(t, members)
-	newSlot(t, members[:1], "later", cluster.Generated)
+	newSlot(t, members[:1], "later", fsm.Generated)
 	newKey(t, members[0], "later", ecKey("in-later"))
 	newKey(t, members[0], "payments", ecKey("lost"))
 	waitFor(t, members[0], "in-later", "node1", coverage.Present)
@@ -114,11 +115,11 @@ func rejoined(t *testing.T, members []*Member) {
 func wantsNoAlarm(t *testing.T, members []*Member, rejoins int) {
 	t.Helper()
 	nodetest.Eventually(t, "the audit log has each rejoin", func() bool {
-		other := func(e cluster.Entry) bool { return e.Act != "cluster.rejoin" || e.Result != cluster.Done }
+		other := func(e fsm.Entry) bool { return e.Act != "cluster.rejoin" || e.Result != fsm.Done }
 		return len(slices.DeleteFunc(slices.Clone(members[0].State().Audit), other)) == rejoins
 	})
 	for _, m := range members {
-		if i := slices.IndexFunc(m.State().Audit, func(e cluster.Entry) bool { return e.Alert != "" }); i >= 0 || m.Trail.Damage() != "" {
+		if i := slices.IndexFunc(m.State().Audit, func(e fsm.Entry) bool { return e.Alert != "" }); i >= 0 || m.Trail.Damage() != "" {
 			t.Errorf("%s: alert at %d; damage %q", m.Name(), i, m.Trail.Damage())
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/acts"
 )
@@ -35,8 +36,8 @@ const drainTime = 30 * time.Second
 
 // ReplaceIdentityKey gives this node another identity key, certified as RenewIdentity says: pic is for the key of
 // NewKeyRequest. What the old key has signed stays good; the key itself is destroyed.
-func (m *Member) ReplaceIdentityKey(ctx context.Context, actor cluster.Actor, pic *x509.Certificate) error {
-	return m.renewal.do(ctx, acts.Act{Actor: actor, Permission: cluster.MayManageNodes, Name: rekeyAct, Object: "node/" + m.Name(), Detail: certifiedHow(pic)}, func() error {
+func (m *Member) ReplaceIdentityKey(ctx context.Context, actor fsm.Actor, pic *x509.Certificate) error {
+	return m.renewal.do(ctx, acts.Act{Actor: actor, Permission: fsm.MayManageNodes, Name: rekeyAct, Object: "node/" + m.Name(), Detail: certifiedHow(pic)}, func() error {
 		key, err := m.Identity.nextKey(ctx)
 		if err != nil {
 			return err
@@ -53,7 +54,7 @@ func (m *Member) ReplaceIdentityKey(ctx context.Context, actor cluster.Actor, pi
 			return err
 		}
 		m.node.cfg.Fault("rekey: certified")
-		if _, err := m.Cluster.Apply(ctx, &cluster.ReplaceIdentity{Identity: pic.Raw, Key: cluster.KeyHash(pic)}, actor); err != nil {
+		if _, err := m.Cluster.Apply(ctx, &fsm.ReplaceIdentity{Identity: pic.Raw, Key: fsm.KeyHash(pic)}, actor); err != nil {
 			return err
 		}
 		m.node.cfg.Fault("rekey: registered")
@@ -84,8 +85,8 @@ func (rn *renewal) checkAbsent(ctx context.Context, pic *x509.Certificate) error
 
 // NewKeyRequest makes the identity key that is to replace the present one, unless it is there, and asks for a
 // certificate for it.
-func (m *Member) NewKeyRequest(ctx context.Context, actor cluster.Actor) (r *x509.CertificateRequest, err error) {
-	err = m.renewal.do(ctx, acts.Act{Actor: actor, Permission: cluster.MayManageNodes, Name: "identity.request", Object: "node/" + m.Name(), Detail: "a new identity key"}, func() error {
+func (m *Member) NewKeyRequest(ctx context.Context, actor fsm.Actor) (r *x509.CertificateRequest, err error) {
+	err = m.renewal.do(ctx, acts.Act{Actor: actor, Permission: fsm.MayManageNodes, Name: "identity.request", Object: "node/" + m.Name(), Detail: "a new identity key"}, func() error {
 		key, err := m.Identity.nextKey(ctx)
 		if err == nil {
 			r, err = m.renewal.request(key)
@@ -140,14 +141,14 @@ func (rn *renewal) takeOver(ctx context.Context) error {
 	if !n.Changing {
 		return rn.m.Identity.settle(ctx)
 	}
-	if uses, err := x509.ParseCertificate(rn.m.Identity.NodeCertificate()); err != nil || cluster.KeyHash(uses) != n.Key {
+	if uses, err := x509.ParseCertificate(rn.m.Identity.NodeCertificate()); err != nil || fsm.KeyHash(uses) != n.Key {
 		return errors.Join(err, errors.New("the cluster has registered an identity key that this node does not use"))
 	}
 	rn.m.node.cfg.Fault("rekey: in use")
 	rn.m.link.Renew()
 	rn.m.Slots.Restate(ctx)
 	rn.drain(ctx, n.Key)
-	if _, err := rn.m.Cluster.Apply(ctx, &cluster.RetireIdentity{Key: n.Key}, rn.m.self()); err != nil {
+	if _, err := rn.m.Cluster.Apply(ctx, &fsm.RetireIdentity{Key: n.Key}, rn.m.self()); err != nil {
 		return fmt.Errorf("the new identity key is in use, but the old one is still accepted: %w", err)
 	}
 	rn.m.node.cfg.Fault("rekey: retired")

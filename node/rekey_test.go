@@ -14,9 +14,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -55,7 +55,7 @@ func startLoad(t testing.TB, members []*Member) *load {
 		l.tasks.Go(func() {
 			for ctx.Err() == nil {
 				try(m, "a write", func() error {
-					_, err := m.Cluster.Apply(ctx, &cluster.RecordNote{Actor: m.self(), Act: cluster.NoteSyslogGap, Object: "node/" + m.Name(), Result: cluster.Done}, m.self())
+					_, err := m.Cluster.Apply(ctx, &fsm.RecordNote{Actor: m.self(), Act: fsm.NoteSyslogGap, Object: "node/" + m.Name(), Result: fsm.Done}, m.self())
 					return err
 				})
 			}
@@ -114,7 +114,7 @@ func TestReplaceKeys(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 3)
 	a, b, c := members[0], members[1], members[2]
-	newSlot(t, members, "demo", cluster.Generated)
+	newSlot(t, members, "demo", fsm.Generated)
 	newKey(t, a, "demo", ecKey("one"))
 	waitFor(t, a, "one", "node2", coverage.Missing)
 	before := ship(t, a, b, "demo", "node2", "node3")
@@ -134,7 +134,7 @@ func TestReplaceKeys(t *testing.T) {
 		for _, o := range members {
 			nodetest.Eventually(t, o.Name()+" knows the new key of "+m.Name(), func() bool {
 				n := o.State().Nodes[m.Name()]
-				return n.Key == cluster.KeyHash(m.Identity.pic) && !n.Changing
+				return n.Key == fsm.KeyHash(m.Identity.pic) && !n.Changing
 			})
 			if err := o.admits(m.Name(), old); err == nil {
 				t.Errorf("%s admits the old key of %s", o.Name(), m.Name())
@@ -214,12 +214,12 @@ func approvedMeanwhile(t *testing.T, m, holder *Member) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := m.Cluster.Apply(t.Context(), &cluster.ReplaceIdentity{Identity: pic.Raw, Key: cluster.KeyHash(pic)}, console); err != nil {
+	if _, err := m.Cluster.Apply(t.Context(), &fsm.ReplaceIdentity{Identity: pic.Raw, Key: fsm.KeyHash(pic)}, console); err != nil {
 		t.Fatal(err)
 	}
 	nodetest.Eventually(t, m.Name()+" uses the key that was approved", func() bool {
 		n := m.State().Nodes[m.Name()]
-		return n.Key == cluster.KeyHash(pic) && !n.Changing && bytes.Equal(m.Identity.NodeCertificate(), pic.Raw) && holder.Peers.Seen(m.Name()).Answers
+		return n.Key == fsm.KeyHash(pic) && !n.Changing && bytes.Equal(m.Identity.NodeCertificate(), pic.Raw) && holder.Peers.Seen(m.Name()).Answers
 	})
 }
 
@@ -276,7 +276,7 @@ func TestKeysReplacedMeanwhile(t *testing.T) {
 	a.link.Recheck()
 	b.link.Recheck()
 	nodetest.Eventually(t, "both are connected again", func() bool {
-		_, err := b.Cluster.Apply(t.Context(), &cluster.RecordNote{Actor: b.self(), Act: cluster.NoteSyslogGap, Object: "node/node2", Result: cluster.Done}, b.self())
+		_, err := b.Cluster.Apply(t.Context(), &fsm.RecordNote{Actor: b.self(), Act: fsm.NoteSyslogGap, Object: "node/node2", Result: fsm.Done}, b.self())
 		return err == nil
 	})
 	if err := b.ReplaceOwner(t.Context(), console, nil); err != nil {
@@ -385,7 +385,7 @@ func awayAtTheEnd(t *testing.T, a, b, away *Member, last *Node) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	nodetest.Eventually(t, "node4 takes part", func() bool { return a.State().Nodes["node4"].Status == cluster.Connected })
+	nodetest.Eventually(t, "node4 takes part", func() bool { return a.State().Nodes["node4"].Status == fsm.Connected })
 	last.Close() // it is awaited
 	if err := a.ReplaceOwner(t.Context(), console, nil); err != nil {
 		t.Fatal(err)

@@ -16,6 +16,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/acts"
 )
@@ -54,11 +55,11 @@ const (
 // RenewIdentity has the identity key of this node certified anew: by the owner key on whichever node it is or, where
 // it is on none, by pic, which the owner has made elsewhere of IdentityRequest. Where others have to approve it,
 // the error says so; the certificate is used as soon as they have.
-func (m *Member) RenewIdentity(ctx context.Context, actor cluster.Actor, pic *x509.Certificate) error {
+func (m *Member) RenewIdentity(ctx context.Context, actor fsm.Actor, pic *x509.Certificate) error {
 	if err := m.renewal.revive(ctx, actor, pic); err != nil {
 		return err
 	}
-	return m.renewal.do(ctx, acts.Act{Actor: actor, Permission: cluster.MayManageNodes, Name: renewAct, Object: "node/" + m.Name(), Detail: certifiedHow(pic)}, func() error {
+	return m.renewal.do(ctx, acts.Act{Actor: actor, Permission: fsm.MayManageNodes, Name: renewAct, Object: "node/" + m.Name(), Detail: certifiedHow(pic)}, func() error {
 		pik, err := m.Identity.Signer()
 		if err != nil {
 			return err
@@ -70,7 +71,7 @@ func (m *Member) RenewIdentity(ctx context.Context, actor cluster.Actor, pic *x5
 		if next := m.Identity.nextOwner(); next != nil && identity.MadeBy(pic, next) == nil {
 			return m.renewal.certifiedUnder(ctx, next, pic)
 		}
-		if _, err := m.Cluster.Apply(ctx, &cluster.ReplaceIdentity{Identity: pic.Raw, Key: cluster.KeyHash(pic)}, actor); err != nil {
+		if _, err := m.Cluster.Apply(ctx, &fsm.ReplaceIdentity{Identity: pic.Raw, Key: fsm.KeyHash(pic)}, actor); err != nil {
 			return err
 		}
 		if err := m.Identity.adopt(ctx, pic); err != nil {
@@ -251,7 +252,7 @@ func (rn *renewal) awaitRenewal(ctx context.Context, name, key string) (*cluster
 			}
 		}
 		for _, a := range s.Acts {
-			if a.Act == wants && a.Node == name && cluster.Authorize(s, a.Actor, a.Node, cluster.MayManageNodes, "") == nil {
+			if a.Act == wants && a.Node == name && fsm.Authorize(s, a.Actor, a.Node, fsm.MayManageNodes, "") == nil {
 				return s, nil
 			}
 		}
@@ -306,7 +307,7 @@ func (id *Identity) use(pic *x509.Certificate) error {
 	if bytes.Equal(pic.Raw, id.rec.Identity) {
 		return nil
 	}
-	if cluster.KeyHash(pic) != cluster.KeyHash(id.pic) {
+	if fsm.KeyHash(pic) != fsm.KeyHash(id.pic) {
 		return errors.New("the certificate is for another identity key than this node's")
 	}
 	rec := id.rec

@@ -14,6 +14,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -50,7 +51,7 @@ func (rn *renewal) anyInvalid() bool {
 // unrecorded returns this node's certificate if it is valid and the registered one is not, and otherwise nil.
 func (rn *renewal) unrecorded() *x509.Certificate {
 	own, n := rn.m.Identity.NodeCertificate(), rn.m.State().Nodes[rn.m.Name()]
-	if pic, err := x509.ParseCertificate(own); err == nil && cluster.KeyHash(pic) == n.Key && rn.invalid(n.Identity) && !rn.invalid(own) {
+	if pic, err := x509.ParseCertificate(own); err == nil && fsm.KeyHash(pic) == n.Key && rn.invalid(n.Identity) && !rn.invalid(own) {
 		return pic
 	}
 	return nil
@@ -65,7 +66,7 @@ func (rn *renewal) allowRevival() {
 
 // revive is the part of a renewal that works without a majority. It does nothing unless a certificate may be why there is none,
 // and otherwise succeeds once there is one again.
-func (rn *renewal) revive(ctx context.Context, actor cluster.Actor, brought *x509.Certificate) error {
+func (rn *renewal) revive(ctx context.Context, actor fsm.Actor, brought *x509.Certificate) error {
 	m, own := rn.m, rn.invalid(rn.m.Identity.NodeCertificate())
 	if m.Cluster.Status().Quorum || !own && !(m.Identity.HoldsOwner() && rn.anyInvalid()) {
 		return nil
@@ -75,7 +76,7 @@ func (rn *renewal) revive(ctx context.Context, actor cluster.Actor, brought *x50
 			return err
 		}
 	}
-	act := acts.Act{Actor: actor, Permission: cluster.MayManageNodes, Name: reviveAct, Object: "node/" + m.Name(), Detail: certifiedHow(brought)}
+	act := acts.Act{Actor: actor, Permission: fsm.MayManageNodes, Name: reviveAct, Object: "node/" + m.Name(), Detail: certifiedHow(brought)}
 	err := m.host.Acts.DoLocally(ctx, act, func() error {
 		m.Identity.renewing.Lock()
 		defer m.Identity.renewing.Unlock()

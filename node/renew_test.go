@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/store"
@@ -41,7 +41,7 @@ func TestRenewIdentity(t *testing.T) {
 			t.Fatal(err)
 		}
 		after := m.Identity.pic
-		if cluster.KeyHash(after) != cluster.KeyHash(before) || !after.NotAfter.After(before.NotAfter) {
+		if fsm.KeyHash(after) != fsm.KeyHash(before) || !after.NotAfter.After(before.NotAfter) {
 			t.Errorf("%s: another key, or no longer", m.Name())
 		}
 		uses(m, after.Raw)
@@ -60,8 +60,8 @@ func TestRenewIdentity(t *testing.T) {
 		}
 	})
 	t.Run("a node that says that it was asked", func(t *testing.T) {
-		begun := &cluster.BeginAct{ID: cluster.NewID(), Act: renewAct, Object: "node/node2", Permission: cluster.MayManageNodes}
-		index, err := b.Cluster.Apply(t.Context(), &cluster.RecordAct{Actor: b.self(), Begin: begun}, b.self())
+		begun := &fsm.BeginAct{ID: fsm.NewID(), Act: renewAct, Object: "node/node2", Permission: fsm.MayManageNodes}
+		index, err := b.Cluster.Apply(t.Context(), &fsm.RecordAct{Actor: b.self(), Begin: begun}, b.self())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -87,7 +87,7 @@ func TestRenewIdentity(t *testing.T) {
 	}
 	done := 0
 	for _, e := range a.State().Audit {
-		if e.Act == renewAct && e.Result == cluster.Done {
+		if e.Act == renewAct && e.Result == fsm.Done {
 			done++
 		}
 	}
@@ -150,7 +150,7 @@ func renewBrought(t *testing.T, a, b *Member, r *x509.CertificateRequest, uses f
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := b.Cluster.Apply(t.Context(), &cluster.ReplaceIdentity{Identity: later.Raw, Key: cluster.KeyHash(later)}, console); err != nil {
+	if _, err := b.Cluster.Apply(t.Context(), &fsm.ReplaceIdentity{Identity: later.Raw, Key: fsm.KeyHash(later)}, console); err != nil {
 		t.Fatal(err)
 	}
 	b.renewal.changeOver(t.Context())

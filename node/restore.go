@@ -14,6 +14,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/restore"
@@ -54,7 +55,7 @@ func (n *Node) restoredDir() string { return n.clusterDir() + ".restored" }
 
 // Restore restores the uploaded backup, with this node as the only node of the cluster. people are the users who restore it;
 // all other accounts stay closed until they are reopened.
-func (n *Node) Restore(ctx context.Context, actor cluster.Actor, code []byte, people []restore.Credentials) error {
+func (n *Node) Restore(ctx context.Context, actor fsm.Actor, code []byte, people []restore.Credentials) error {
 	return n.entrance.backup.Restore(ctx, code, people, func(c *restore.Contents, open []string) error {
 		rec, done, err := n.mayEnter()
 		if err != nil {
@@ -66,7 +67,7 @@ func (n *Node) Restore(ctx context.Context, actor cluster.Actor, code []byte, pe
 			return err
 		}
 		m := c.From.Manifest
-		r := cluster.Restoring{Generation: cluster.NewID(), Backup: m.ID, From: m.Node, Made: m.Created, Open: open, Keys: c.Keys}
+		r := cluster.Restoring{Generation: fsm.NewID(), Backup: m.ID, From: m.Node, Made: m.Created, Open: open, Keys: c.Keys}
 		var left pendingRestore
 		if same {
 			left.Seats, err = n.resumeHSM(ctx, &rec, c)
@@ -81,14 +82,14 @@ func (n *Node) Restore(ctx context.Context, actor cluster.Actor, code []byte, pe
 }
 
 // commitRestore commits the restore: once the node's record is saved, the restore can be finished after an interruption.
-func (n *Node) commitRestore(ctx context.Context, actor cluster.Actor, rec identityRecord, left pendingRestore,
+func (n *Node) commitRestore(ctx context.Context, actor fsm.Actor, rec identityRecord, left pendingRestore,
 	c *restore.Contents, r cluster.Restoring) error {
 	s := c.State
 	pic, err := x509.ParseCertificate(rec.Identity)
 	if err != nil {
 		return err
 	}
-	r.Node = n.self(rec, cluster.KeyHash(pic))
+	r.Node = n.self(rec, fsm.KeyHash(pic))
 	r.Destinations = []string{backups.BuiltIn}
 	for _, t := range n.currentConfig().Backups {
 		r.Destinations = append(r.Destinations, t.Name)

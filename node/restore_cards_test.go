@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/card"
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/restore"
@@ -62,7 +62,7 @@ func requireCards(t *testing.T, m *Member) (keys []*ecdh.PrivateKey) {
 func TestRestoreForgetsCards(t *testing.T) {
 	t.Parallel()
 	m := newCluster(t, 1)[0]
-	newSlot(t, []*Member{m}, "demo", cluster.Generated)
+	newSlot(t, []*Member{m}, "demo", fsm.Generated)
 	newKey(t, m, "demo", ecKey("ca-2026"))
 	code := recoveryCode(t, m)
 	keys := requireCards(t, m)
@@ -108,7 +108,7 @@ func TestRestoreForgetsCards(t *testing.T) {
 	}
 	nodetest.Eventually(t, "the module runs again", func() bool {
 		now := m.node.modules[0].PID()
-		return now != 0 && now != pid && m.State().Slots["demo"].Seats["node1"].State == cluster.Active && m.Identity.Open()
+		return now != 0 && now != pid && m.State().Slots["demo"].Seats["node1"].State == fsm.Active && m.Identity.Open()
 	})
 	if _, err := give(r, keys[1]); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "has forgotten the cards") {
 		t.Errorf("the second card after the module was killed: %v", err)
@@ -134,14 +134,14 @@ func TestRestoreForgetsCards(t *testing.T) {
 func TestCardsAreRecorded(t *testing.T) {
 	t.Parallel()
 	m := newCluster(t, 1)[0]
-	newSlot(t, []*Member{m}, "demo", cluster.Manual)
+	newSlot(t, []*Member{m}, "demo", fsm.Manual)
 	newKey(t, m, "demo", ecKey("ca-2026"))
 	code := recoveryCode(t, m)
 	keys := requireCards(t, m)
 	file := downloaded(t, m)
 	recorded := func(act string, says ...string) {
 		t.Helper()
-		if !slices.ContainsFunc(m.State().Audit, func(e cluster.Entry) bool {
+		if !slices.ContainsFunc(m.State().Audit, func(e fsm.Entry) bool {
 			return e.Act == act && !slices.ContainsFunc(says, func(s string) bool { return !strings.Contains(e.Detail, s) })
 		}) {
 			t.Errorf("no entry %s says %q", act, says)

@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/backups/restoreflow"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
@@ -25,10 +25,10 @@ func TestGuidedRestoreWithSurvivingHSMs(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	newSlot(t, members, "early", cluster.Generated)
+	newSlot(t, members, "early", fsm.Generated)
 	own, code := saved(t, members[0])
 	nodetest.CatchUp(t, members[0], members[1])
-	newSlot(t, members[1:], "late", cluster.Generated)
+	newSlot(t, members[1:], "late", fsm.Generated)
 	need(members[1].Issuing.Create(ctx, console, "late", issuing.NewKey{Label: "key", Uncertified: true}))(t)
 	fixed := ecKey("fixed")
 	fixed.Extractable = false
@@ -77,7 +77,7 @@ func TestGuidedRestoreWithSurvivingHSMs(t *testing.T) {
 	finish(second)
 	nodetest.Eventually(t, "the key that no backup has is back", func() bool { return len(m.State().Keys["late"]["node2"].Keys) == 2 })
 	seat := need(second.Member())(t).State().Slots["early"].Seats["node2"]
-	if seat.Serial != lost.Slots["early"].Seats["node2"].Serial || seat.Mode != cluster.Generated || seat.Waits {
+	if seat.Serial != lost.Slots["early"].Seats["node2"].Serial || seat.Mode != fsm.Generated || seat.Waits {
 		t.Errorf("the surviving token: %+v", seat)
 	}
 	if now := need(need(second.Member())(t).Slots.Secrets())(t); len(now[0].Code) == 0 || !bytes.Equal(now[0].Code, codes[0].Code) {

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/custody"
 	"github.com/keyferry/keyferry/node/issuing"
@@ -27,7 +27,7 @@ func TestRestoreKeepsGuards(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	apply := func(m *Member, cmd cluster.Command, by cluster.Actor) {
+	apply := func(m *Member, cmd fsm.Command, by fsm.Actor) {
 		t.Helper()
 		_, err := m.Cluster.Apply(ctx, cmd, by)
 		must(err)
@@ -42,18 +42,18 @@ func TestRestoreKeepsGuards(t *testing.T) {
 	lost := newCluster(t, 1)
 	old := lost[0]
 	threePeople(t, old)
-	newSlot(t, lost, "root", cluster.Manual)
-	newSlot(t, lost, "vault", cluster.Generated)
+	newSlot(t, lost, "root", fsm.Manual)
+	newSlot(t, lost, "vault", fsm.Generated)
 	newCustodians(t, old, "berta", "clara")
 	must(old.Custody.Publish(ctx, console, custody.NewCustody{Slot: "vault", Threshold: 2, Holders: []string{"berta", "clara"}}))
 	shareCode(old)
-	apply(old, &cluster.SetPartition{Slot: "root", Uses: []string{cluster.UseNewCA}, Accounts: cluster.AllAccounts}, console)
-	root, err := old.Issuing.Create(ctx, console, "root", issuing.NewKey{Label: "root", Kind: cluster.UseCA}) // no certificate says what it is for
+	apply(old, &fsm.SetPartition{Slot: "root", Uses: []string{fsm.UseNewCA}, Accounts: fsm.AllAccounts}, console)
+	root, err := old.Issuing.Create(ctx, console, "root", issuing.NewKey{Label: "root", Kind: fsm.UseCA}) // no certificate says what it is for
 	must(err)
-	nodetest.Eventually(t, "the purpose is known", func() bool { return old.State().KeyKind("root", root.Fingerprint) == cluster.UseCA })
-	client, err := old.Signing.Add(ctx, console, signing.NewClient{Name: "ca", Slot: "root", Uses: []string{cluster.UseCA}})
+	nodetest.Eventually(t, "the purpose is known", func() bool { return old.State().KeyKind("root", root.Fingerprint) == fsm.UseCA })
+	client, err := old.Signing.Add(ctx, console, signing.NewClient{Name: "ca", Slot: "root", Uses: []string{fsm.UseCA}})
 	must(err)
-	apply(old, &cluster.SetPolicy{Act: "signing.add", Needs: 1, Role: cluster.SecurityOfficer}, console)
+	apply(old, &fsm.SetPolicy{Act: "signing.add", Needs: 1, Role: fsm.SecurityOfficer}, console)
 	file, code := lastBackup(t, old)
 	restoreRoot := func(m *Member, foreign bool) {
 		t.Helper()
@@ -62,13 +62,13 @@ func TestRestoreKeepsGuards(t *testing.T) {
 		_, err = restoreKeys(t, m, restore.Choice{ID: open.ID, Foreign: foreign})
 		must(err)
 		nodetest.Eventually(t, "the key is listed", func() bool { return len(m.State().Keys["root"][m.Name()].Keys) == 1 })
-		if use := m.State().Keys["root"][m.Name()].Keys[root.Fingerprint].Use; use != cluster.UseCA {
+		if use := m.State().Keys["root"][m.Name()].Keys[root.Fingerprint].Use; use != fsm.UseCA {
 			t.Errorf("the restored key is for %q", use)
 		}
 	}
 
 	// After a power cut the node is sealed, not lost.
-	must(old.Protect(ctx, console, cluster.ByPassphrase, []byte(testPassphrase)))
+	must(old.Protect(ctx, console, fsm.ByPassphrase, []byte(testPassphrase)))
 	old.node.Close()
 	sealed := open(t, old.node.cfg)
 	n := open(t, testConfig(t, t.TempDir(), "node7"))
@@ -94,14 +94,14 @@ func TestRestoreKeepsGuards(t *testing.T) {
 	must(err)
 	nodetest.Eventually(t, "a leader", func() bool { return m.Cluster.Status().Quorum })
 	for _, name := range m.State().StillClosed() {
-		apply(m, &cluster.PutAccount{Name: name, Roles: m.State().Accounts[name].Roles}, as("anna"))
+		apply(m, &fsm.PutAccount{Name: name, Roles: m.State().Accounts[name].Roles}, as("anna"))
 	}
 
 	carl := as("carl")
-	if err := m.Slots.Create(ctx, carl, slots.NewSlot{Label: "root", Mode: cluster.Generated}); !isUnconfirmed(err, "open_alone") {
+	if err := m.Slots.Create(ctx, carl, slots.NewSlot{Label: "root", Mode: fsm.Generated}); !isUnconfirmed(err, "open_alone") {
 		t.Errorf("in generated mode: %v", err)
 	}
-	if err := m.Slots.Create(ctx, carl, slots.NewSlot{Label: "root", Mode: cluster.Generated, OpenAlone: true}); err == nil || !strings.Contains(err.Error(), "in manual mode before the restore") {
+	if err := m.Slots.Create(ctx, carl, slots.NewSlot{Label: "root", Mode: fsm.Generated, OpenAlone: true}); err == nil || !strings.Contains(err.Error(), "in manual mode before the restore") {
 		t.Fatalf("in generated mode, confirmed: %v", err)
 	}
 	for _, label := range []string{"root", "vault"} {
@@ -120,16 +120,16 @@ func TestRestoreKeepsGuards(t *testing.T) {
 		_, err := m.Signing.Sign(ctx, signing.Credential{Token: client.Token}, signing.Request{Key: "root", Mechanism: "ecdsa", Hash: "sha256", Digest: base64.StdEncoding.EncodeToString(make([]byte, 32))})
 		return err
 	}
-	refused, _ := m.Signing.Resume(ctx, carl, "ca").(*cluster.Error)
-	if err := sign(); err == nil || !strings.Contains(err.Error(), "is suspended") || refused == nil || refused.Code != cluster.NeedsApproval {
+	refused, _ := m.Signing.Resume(ctx, carl, "ca").(*fsm.Error)
+	if err := sign(); err == nil || !strings.Contains(err.Error(), "is suspended") || refused == nil || refused.Code != fsm.NeedsApproval {
 		t.Fatalf("before the client is resumed: %v, %v", err, refused)
 	}
-	apply(m, &cluster.Approve{ID: refused.Approval, Hash: m.State().Approvals[refused.Approval].Hash}, as("olga"))
+	apply(m, &fsm.Approve{ID: refused.Approval, Hash: m.State().Approvals[refused.Approval].Hash}, as("olga"))
 	must(sign())
 
 	// A cluster that has never heard of the key takes its purpose from the backup.
 	other := newCluster(t, 1)
-	newSlot(t, other, "root", cluster.Generated)
-	apply(other[0], &cluster.SetPartition{Slot: "root", Uses: []string{cluster.UseCA}, Accounts: cluster.AllAccounts}, console)
+	newSlot(t, other, "root", fsm.Generated)
+	apply(other[0], &fsm.SetPartition{Slot: "root", Uses: []string{fsm.UseCA}, Accounts: fsm.AllAccounts}, console)
 	restoreRoot(other[0], true)
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
@@ -21,8 +22,8 @@ func TestSealingWaitsForTheRestore(t *testing.T) {
 		}
 	}
 	old := newCluster(t, 1)
-	newSlot(t, old, "ca", cluster.Generated)
-	travellers(t, old[0], "ca", cluster.SyncPolicy{Mode: cluster.Automatic, Seal: true})
+	newSlot(t, old, "ca", fsm.Generated)
+	travellers(t, old[0], "ca", cluster.SyncPolicy{Mode: fsm.Automatic, Seal: true})
 	file, code := saved(t, old[0])
 	old[0].node.Close()
 
@@ -35,15 +36,15 @@ func TestSealingWaitsForTheRestore(t *testing.T) {
 	must(inv, err)
 	must(second.Join(t.Context(), inv.Address, inv.Fingerprint, inv.Code))
 	members := []*Member{m, second.member}
-	newSlot(t, members, "ca", cluster.Generated)
+	newSlot(t, members, "ca", fsm.Generated)
 	fp := listedKey(t, m, "ca", "root")
 	travelled(t, members, "ca", 1)
 	nodetest.Settle(t, members...)
 	if why := keysync.SealWaits(m.State(), "ca", fp); !strings.Contains(why, "checklist") {
 		t.Fatalf("the key does not wait for the checklist: %q", why)
 	}
-	for _, item := range []string{cluster.ItemBackup, cluster.ItemAccounts, cluster.ItemOwner} {
-		must(m.Cluster.Apply(t.Context(), &cluster.DismissItem{Item: item, Reason: "not needed"}, console))
+	for _, item := range []string{fsm.ItemBackup, fsm.ItemAccounts, fsm.ItemOwner} {
+		must(m.Cluster.Apply(t.Context(), &fsm.DismissItem{Item: item, Reason: "not needed"}, console))
 	}
 	nodetest.Eventually(t, "the key is sealed", func() bool { return keysync.SealWaits(m.State(), "ca", fp) == "" })
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -99,7 +100,7 @@ func labels(s restore.Slot, want func(restore.Key) bool) (list []string) {
 func TestKeysFromBackup(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2)
-	newSlot(t, members, "demo", cluster.Generated)
+	newSlot(t, members, "demo", fsm.Generated)
 	a, b := members[0], members[1]
 	for _, label := range []string{"lost", "destroyed", "stays"} {
 		newKey(t, a, "demo", ecKey(label))
@@ -133,7 +134,7 @@ func TestKeysFromBackup(t *testing.T) {
 			}
 		}
 	}
-	if _, err := a.Cluster.Apply(t.Context(), &cluster.DestroyKey{Slot: "demo", Key: prints["destroyed"], Label: "destroyed"}, console); err != nil {
+	if _, err := a.Cluster.Apply(t.Context(), &fsm.DestroyKey{Slot: "demo", Key: prints["destroyed"], Label: "destroyed"}, console); err != nil {
 		t.Fatal(err)
 	}
 	nodetest.Eventually(t, "the keys are gone", func() bool {
@@ -261,12 +262,12 @@ func objectsOf(t testing.TB, token *hsm.Token) hsm.Objects {
 func TestRestoreForOneSlot(t *testing.T) {
 	t.Parallel()
 	m := newCluster(t, 1)[0]
-	newSlot(t, []*Member{m}, "mine", cluster.Generated)
-	newSlot(t, []*Member{m}, "theirs", cluster.Generated)
+	newSlot(t, []*Member{m}, "mine", fsm.Generated)
+	newSlot(t, []*Member{m}, "theirs", fsm.Generated)
 	newKey(t, m, "mine", ecKey("one"))
 	newKey(t, m, "theirs", ecKey("two"))
-	carl := cluster.Actor{Kind: cluster.ByAccount, Name: "carl"}
-	if _, err := m.Cluster.Apply(t.Context(), &cluster.PutAccount{Name: "carl", Hash: "$argon2id$v=19$m=8,t=1,p=1$c2FsdHNhbHQ$aGFzaGhhc2hoYXNoaGFzaA", New: true, Roles: []cluster.RoleGrant{{Role: cluster.CryptoOfficer, Slots: []string{"mine"}}}}, console); err != nil {
+	carl := fsm.Actor{Kind: fsm.ByAccount, Name: "carl"}
+	if _, err := m.Cluster.Apply(t.Context(), &fsm.PutAccount{Name: "carl", Hash: "$argon2id$v=19$m=8,t=1,p=1$c2FsdHNhbHQ$aGFzaGhhc2hoYXNoaGFzaA", New: true, Roles: []cluster.RoleGrant{{Role: fsm.CryptoOfficer, Slots: []string{"mine"}}}}, console); err != nil {
 		t.Fatal(err)
 	}
 	code := backup.NewCode()
@@ -285,14 +286,14 @@ func TestRestoreForOneSlot(t *testing.T) {
 	}
 	var opened []string
 	for _, e := range m.State().Audit {
-		if e.Act == "backup.open" && e.Result == cluster.Done {
+		if e.Act == "backup.open" && e.Result == fsm.Done {
 			opened = append(opened, e.Object)
 		}
 	}
 	if !slices.Equal(opened, []string{"slot/mine"}) {
 		t.Errorf("opened are the keys of %v", opened)
 	}
-	if _, err := open("theirs"); !errors.Is(err, cluster.Denied) {
+	if _, err := open("theirs"); !errors.Is(err, fsm.Denied) {
 		t.Errorf("another's slot by name: %v", err)
 	}
 }
@@ -301,7 +302,7 @@ func TestRestoreForOneSlot(t *testing.T) {
 func TestRestoreInterrupted(t *testing.T) {
 	t.Parallel()
 	m := newCluster(t, 1)[0]
-	newSlot(t, []*Member{m}, "demo", cluster.Generated)
+	newSlot(t, []*Member{m}, "demo", fsm.Generated)
 	k := newKey(t, m, "demo", ecKey("one"))
 	code := backup.NewCode()
 	file, _ := keysBackedUp(t, m, code)
@@ -344,8 +345,8 @@ func TestRestoreInterrupted(t *testing.T) {
 func TestRestoreToAnotherCluster(t *testing.T) {
 	t.Parallel()
 	lost, fresh := newCluster(t, 1)[0], newCluster(t, 1)[0]
-	newSlot(t, []*Member{lost}, "demo", cluster.Generated)
-	newSlot(t, []*Member{fresh}, "demo", cluster.Generated)
+	newSlot(t, []*Member{lost}, "demo", fsm.Generated)
+	newSlot(t, []*Member{fresh}, "demo", fsm.Generated)
 	k := newKey(t, lost, "demo", ecKey("ca"))
 	code := backup.NewCode()
 	file, _ := keysBackedUp(t, lost, code)
@@ -367,7 +368,7 @@ func TestRestoreToAnotherCluster(t *testing.T) {
 		t.Error("the key is not on the token of the other cluster")
 	}
 	for _, act := range []string{"backup.open", "backup.restore"} {
-		if !slices.ContainsFunc(fresh.State().Audit, func(e cluster.Entry) bool {
+		if !slices.ContainsFunc(fresh.State().Audit, func(e fsm.Entry) bool {
 			return e.Act == act && e.Object == "slot/demo" && e.Actor == console && strings.Contains(e.Detail, "1 key")
 		}) {
 			t.Errorf("the audit log has no %s", act)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -37,9 +38,9 @@ func threePeople(t *testing.T, m *Member) {
 		t.Fatal(err)
 	}
 	hash := m.State().Accounts["anna"].Hash
-	for _, cmd := range []cluster.Command{
-		&cluster.PutAccount{Name: "carl", New: true, Hash: hash, Roles: []cluster.RoleGrant{{Role: cluster.CryptoOfficer}}},
-		&cluster.PutAccount{Name: "olga", New: true, Hash: hash, Roles: []cluster.RoleGrant{{Role: cluster.SecurityOfficer}}},
+	for _, cmd := range []fsm.Command{
+		&fsm.PutAccount{Name: "carl", New: true, Hash: hash, Roles: []cluster.RoleGrant{{Role: fsm.CryptoOfficer}}},
+		&fsm.PutAccount{Name: "olga", New: true, Hash: hash, Roles: []cluster.RoleGrant{{Role: fsm.SecurityOfficer}}},
 	} {
 		if _, err := m.Cluster.Apply(t.Context(), cmd, console); err != nil {
 			t.Fatal(err)
@@ -75,7 +76,7 @@ func TestRestoreCluster(t *testing.T) {
 	t.Parallel()
 	testenv.Smoke(t)
 	members := newCluster(t, 2)
-	newSlot(t, members, "payments", cluster.Generated)
+	newSlot(t, members, "payments", fsm.Generated)
 	old := members[0]
 	newKey(t, old, "payments", ecKey("ca-2026"))
 	nodetest.Eventually(t, "the key is known", func() bool { return len(old.State().Keys["payments"]["node1"].Keys) == 1 })
@@ -140,7 +141,7 @@ func TestRestoreCluster(t *testing.T) {
 	if _, err := m.Accounts.Login(t.Context(), "carl", annasPassword, "test"); err == nil {
 		t.Error("carl can log in")
 	}
-	newSlot(t, []*Member{m}, "payments", cluster.Generated) // takes the place of the lost tokens
+	newSlot(t, []*Member{m}, "payments", fsm.Generated) // takes the place of the lost tokens
 
 	// The recovery code confirms the new owner, so the next backup can be restored as well.
 	_, f, err := m.Backups.Download(t.Context(), console)
@@ -176,7 +177,7 @@ func TestRestoreWithHSM(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	newSlot(t, []*Member{old}, "payments", cluster.Generated)
+	newSlot(t, []*Member{old}, "payments", fsm.Generated)
 	key := newKey(t, old, "payments", ecKey("ca-2026"))
 	nodetest.Eventually(t, "the key is known", func() bool { return len(old.State().Keys["payments"]["node1"].Keys) == 1 })
 	file, code := saved(t, old)
@@ -233,12 +234,12 @@ func TestRestoreWithHSM(t *testing.T) {
 	}
 	nodetest.Eventually(t, "the slot opens", func() bool {
 		v, err := m.Slots.One("payments")
-		return err == nil && v.State == cluster.Active
+		return err == nil && v.State == fsm.Active
 	})
 	signWith(t, m, "payments", key)
 	nodetest.Eventually(t, "the checklist has seen the key on its token", func() bool {
 		l, err := m.Restores.Checklist()
-		return err == nil && l.Item(cluster.ItemSlots).State == "done" && l.Item(cluster.ItemKeys).State == "done" && l.Item(cluster.ItemOwner).State == "done"
+		return err == nil && l.Item(fsm.ItemSlots).State == "done" && l.Item(fsm.ItemKeys).State == "done" && l.Item(fsm.ItemOwner).State == "done"
 	})
 	if left, _ := filepath.Glob(cfg.Dir + "/*.restored"); len(left) > 0 {
 		t.Errorf("left are %v", left)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/slots"
@@ -88,8 +89,8 @@ func state(t testing.TB, m *Member, label string, want cluster.SeatState) slots.
 func TestRotate(t *testing.T) {
 	t.Parallel()
 	m := newCluster(t, 1)[0]
-	newSlot(t, []*Member{m}, "auto", cluster.Generated)
-	before, first := storedCode(t, m, "auto"), state(t, m, "auto", cluster.Active)
+	newSlot(t, []*Member{m}, "auto", fsm.Generated)
+	before, first := storedCode(t, m, "auto"), state(t, m, "auto", fsm.Active)
 	if err := m.Slots.Rotate(t.Context(), console, "auto"); err != nil {
 		t.Fatal(err)
 	}
@@ -105,7 +106,7 @@ func TestRotate(t *testing.T) {
 		t.Errorf("trying the new code: %v", err)
 	}
 	m = reopen(t, m)
-	state(t, m, "auto", cluster.Active)
+	state(t, m, "auto", fsm.Active)
 
 	changed := []byte("changed by another program")
 	behindOurBack(t, m, "auto", code, changed)
@@ -113,7 +114,7 @@ func TestRotate(t *testing.T) {
 	if !errors.Is(err, hsm.WrongCode) || !acts.IsRefusal(err) {
 		t.Errorf("trying a code that is not right any more: %v", err)
 	}
-	v := state(t, m, "auto", cluster.Active) // the session is not touched
+	v := state(t, m, "auto", fsm.Active) // the session is not touched
 	if !v.CodeRefused {
 		t.Errorf("the slot is shown as %+v", v)
 	}
@@ -121,7 +122,7 @@ func TestRotate(t *testing.T) {
 	for name, again := range map[string]error{
 		"try":    m.Slots.TryCode(t.Context(), console, "auto"),
 		"rotate": m.Slots.Rotate(t.Context(), console, "auto"),
-		"manual": m.Slots.SetMode(t.Context(), console, "auto", cluster.Manual, nil, []byte("a new manual code")),
+		"manual": m.Slots.SetMode(t.Context(), console, "auto", fsm.Manual, nil, []byte("a new manual code")),
 	} {
 		if !acts.IsRefusal(again) || errors.Is(again, hsm.WrongCode) {
 			t.Errorf("%s, with a code that is known to be wrong: %v", name, again)
@@ -137,25 +138,25 @@ func TestRotate(t *testing.T) {
 	if err := m.node.modules[0].Restart(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if v := state(t, m, "auto", cluster.Down); !v.CodeRefused || tokenOf(t, m, "auto").CodeCountLow {
+	if v := state(t, m, "auto", fsm.Down); !v.CodeRefused || tokenOf(t, m, "auto").CodeCountLow {
 		t.Errorf("after a restart of the module: %+v", v)
 	}
 	m = reopen(t, m)
-	if v := state(t, m, "auto", cluster.Down); !v.CodeRefused || !strings.Contains(v.Reason, "another program") {
+	if v := state(t, m, "auto", fsm.Down); !v.CodeRefused || !strings.Contains(v.Reason, "another program") {
 		t.Errorf("after a restart: %+v", v)
 	}
 	if tokenOf(t, m, "auto").CodeCountLow {
 		t.Error("the refused code was tried again")
 	}
-	if err := m.Slots.SetMode(t.Context(), console, "auto", cluster.Generated, bytes.Clone(changed), nil); err != nil {
+	if err := m.Slots.SetMode(t.Context(), console, "auto", fsm.Generated, bytes.Clone(changed), nil); err != nil {
 		t.Fatalf("giving the node the present code: %v", err)
 	}
-	if v := state(t, m, "auto", cluster.Active); v.CodeRefused {
+	if v := state(t, m, "auto", fsm.Active); v.CodeRefused {
 		t.Error("the code still counts as refused")
 	}
 	alerts := 0
 	for _, e := range m.State().Audit {
-		if e.Act == cluster.NoteCodeDiffers {
+		if e.Act == fsm.NoteCodeDiffers {
 			alerts++
 		}
 	}
@@ -165,12 +166,12 @@ func TestRotate(t *testing.T) {
 
 	// A person has a refused code tried again: first while the slot is open, then after it has closed.
 	code = storedCode(t, m, "auto")
-	for _, before := range []cluster.SeatState{cluster.Active, cluster.Down} {
+	for _, before := range []cluster.SeatState{fsm.Active, fsm.Down} {
 		behindOurBack(t, m, "auto", bytes.Clone(code), bytes.Clone(changed))
 		if err := m.Slots.TryCode(t.Context(), console, "auto"); !errors.Is(err, hsm.WrongCode) {
 			t.Fatal(err)
 		}
-		if before == cluster.Down {
+		if before == fsm.Down {
 			m = reopen(t, m)
 		}
 		if err := m.Slots.RetryCode(t.Context(), console, "auto"); !errors.Is(err, hsm.WrongCode) || !state(t, m, "auto", before).CodeRefused {
@@ -184,7 +185,7 @@ func TestRotate(t *testing.T) {
 			open, _ := m.node.modules[0].Token(v.Serial).Holds(code)
 			return open
 		})
-		if state(t, m, "auto", cluster.Active).CodeRefused {
+		if state(t, m, "auto", fsm.Active).CodeRefused {
 			t.Errorf("%s, and the code is right again: it still counts as refused", before)
 		}
 	}

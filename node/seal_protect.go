@@ -6,34 +6,34 @@ import (
 	"math"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/guess"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/nodekey"
 )
 
-// Protect switches what protects this node's key: cluster.ByFile, ByPassphrase (which also gives it
+// Protect switches what protects this node's key: fsm.ByFile, ByPassphrase (which also gives it
 // another passphrase) or ByTPM. The key stays the same, so nothing that is sealed is touched.
-func (m *Member) Protect(ctx context.Context, actor cluster.Actor, by string, passphrase []byte) error {
+func (m *Member) Protect(ctx context.Context, actor fsm.Actor, by string, passphrase []byte) error {
 	defer clear(passphrase)
 	k := m.node.sealer
 	now := k.Where()
 	switch by {
-	case cluster.ByPassphrase:
+	case fsm.ByPassphrase:
 		if err := nodekey.CheckPassphrase(passphrase); err != nil {
 			return err
 		}
 		if err := k.CheckFile(passphrase); err != nil {
 			return err
 		}
-	case cluster.ByTPM, cluster.ByFile:
+	case fsm.ByTPM, fsm.ByFile:
 		if now.Protector == by {
 			return acts.Refuse("the node key of %s is already protected this way: %s", m.Name(), now.Where)
 		}
 	default:
-		return acts.Refuse("the protection must be %q, %q or %q, not %q", cluster.ByFile, cluster.ByPassphrase, cluster.ByTPM, by)
+		return acts.Refuse("the protection must be %q, %q or %q, not %q", fsm.ByFile, fsm.ByPassphrase, fsm.ByTPM, by)
 	}
-	act := acts.Act{Actor: actor, Permission: cluster.MayManageCodes, Name: "node.protect", Object: "node/" + m.Name(),
+	act := acts.Act{Actor: actor, Permission: fsm.MayManageCodes, Name: "node.protect", Object: "node/" + m.Name(),
 		Detail: "from " + now.Protector + " to " + by}
 	err := m.host.Acts.Do(ctx, act, func() error {
 		return k.Protect(by, passphrase, m.node.cfg.Fault)
@@ -53,11 +53,11 @@ func (n *Node) Sealing() nodekey.Sealing { return n.sealer.Where() }
 // Unseal opens the node key with a passphrase and resumes the node's work in the cluster. If a TPM
 // protects the key, passphrase is not used and the TPM is asked again.
 func (n *Node) Unseal(ctx context.Context, passphrase []byte) error {
-	return n.UnsealBy(ctx, passphrase, cluster.Actor{Kind: cluster.ByNode, Name: n.cfg.Name})
+	return n.UnsealBy(ctx, passphrase, fsm.Actor{Kind: fsm.ByNode, Name: n.cfg.Name})
 }
 
 // UnsealBy is Unseal on behalf of an actor. The audit entry is written afterwards, because a sealed node cannot write one.
-func (n *Node) UnsealBy(ctx context.Context, passphrase []byte, by cluster.Actor) error {
+func (n *Node) UnsealBy(ctx context.Context, passphrase []byte, by fsm.Actor) error {
 	defer clear(passphrase)
 	n.unsealing.Lock()
 	defer n.unsealing.Unlock()
@@ -92,12 +92,12 @@ func (n *Node) UnsealBy(ctx context.Context, passphrase []byte, by cluster.Actor
 }
 
 // recordUnsealing logs who opened the node key. The key is open already, so a refusal changes nothing.
-func (m *Member) recordUnsealing(by cluster.Actor, wrong int) {
+func (m *Member) recordUnsealing(by fsm.Actor, wrong int) {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
-	permission := cluster.MayManageCodes
-	if by.Kind == cluster.ByNode {
-		permission = cluster.MayTendCodes
+	permission := fsm.MayManageCodes
+	if by.Kind == fsm.ByNode {
+		permission = fsm.MayTendCodes
 	}
 	detail := "by " + m.node.sealer.Where().Protector
 	if wrong > 0 {

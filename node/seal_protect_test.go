@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/nodekey"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -63,7 +63,7 @@ func TestProtect(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	newSlot(t, []*Member{m}, "auto", cluster.Generated)
+	newSlot(t, []*Member{m}, "auto", fsm.Generated)
 	protect := func(by string) {
 		t.Helper()
 		if err := m.Protect(t.Context(), console, by, []byte(testPassphrase)); err != nil {
@@ -93,16 +93,16 @@ func TestProtect(t *testing.T) {
 		if m, err = n.Member(); err != nil {
 			t.Fatal(err)
 		}
-		state(t, m, "auto", cluster.Active)
+		state(t, m, "auto", fsm.Active)
 	}
 
-	protect(cluster.ByPassphrase)
+	protect(fsm.ByPassphrase)
 	has("node.key.sealed")
 	restart()
 	if _, err := n.Member(); !errors.Is(err, nodekey.ErrSealed) {
 		t.Fatalf("a node whose passphrase nobody has entered: %v", err)
 	}
-	if s := n.Sealing(); !strings.Contains(s.Sealed, "passphrase") || s.Protector != cluster.ByPassphrase {
+	if s := n.Sealing(); !strings.Contains(s.Sealed, "passphrase") || s.Protector != fsm.ByPassphrase {
 		t.Errorf("it says %+v", s)
 	}
 	if _, err := n.Found(t.Context(), console, "again"); !errors.Is(err, nodekey.ErrSealed) {
@@ -120,7 +120,7 @@ func TestProtect(t *testing.T) {
 	}
 	works()
 	nodetest.Eventually(t, "who has opened the node key is in the audit trail", func() bool {
-		return slices.ContainsFunc(m.State().Audit, func(e cluster.Entry) bool {
+		return slices.ContainsFunc(m.State().Audit, func(e fsm.Entry) bool {
 			return e.Act == "node.unseal" && e.Actor == console && e.Object == "node/node1" && strings.Contains(e.Detail, "by passphrase, after 1 wrong passphrase")
 		})
 	})
@@ -128,7 +128,7 @@ func TestProtect(t *testing.T) {
 		t.Errorf("unsealing again: %v", err)
 	}
 
-	protect(cluster.ByTPM)
+	protect(fsm.ByTPM)
 	has("node.key.sealed")
 	restart()
 	works()
@@ -144,7 +144,7 @@ func TestProtect(t *testing.T) {
 	}
 	restart()
 	works()
-	protect(cluster.ByFile)
+	protect(fsm.ByFile)
 	has("node.key")
 	restart()
 	works()

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -92,7 +93,7 @@ func TestSettings(t *testing.T) {
 	t.Run("lease", func(t *testing.T) { leaseOfAnother(t, a, b, change) })
 	t.Run("clocks", func(t *testing.T) { clockLimitHolds(t, a, b, clocks["node2"]) })
 	t.Run("packages", func(t *testing.T) {
-		newSlot(t, members, "demo", cluster.Generated)
+		newSlot(t, members, "demo", fsm.Generated)
 		newKey(t, a, "demo", ecKey("one"))
 		waitFor(t, a, "one", "node2", coverage.Missing)
 		if h := ship(t, a, b, "demo", "node2").Header; h.Expires.Sub(h.Created) != 2*time.Hour {
@@ -109,13 +110,13 @@ func leaseOfAnother(t *testing.T, a, b *Member, change func(*Member, bool, ...st
 	}
 	mine := a.Settings.View(console)
 	nodetest.Eventually(t, "node2 sees who edits", func() bool { return b.Settings.View(console).Lease != nil })
-	if l := b.Settings.View(console).Lease; l.Yours || l.Node != "node1" || !mine.Lease.Yours || l.Until.Sub(l.Since) != cluster.LeaseTime {
+	if l := b.Settings.View(console).Lease; l.Yours || l.Node != "node1" || !mine.Lease.Yours || l.Until.Sub(l.Since) != fsm.LeaseTime {
 		t.Errorf("node1 sees %+v, node2 %+v", mine.Lease, l)
 	}
-	if err := change(b, false, "notice", "theirs"); !errors.Is(err, cluster.Conflict) || !strings.Contains(err.Error(), "root on node1") {
+	if err := change(b, false, "notice", "theirs"); !errors.Is(err, fsm.Conflict) || !strings.Contains(err.Error(), "root on node1") {
 		t.Errorf("a change beside the lease: %v", err)
 	}
-	if err := b.Settings.Save(ctx, console, mine.Lease.ID, mine.Version, cluster.Settings{}); !errors.Is(err, cluster.Conflict) {
+	if err := b.Settings.Save(ctx, console, mine.Lease.ID, mine.Version, cluster.Settings{}); !errors.Is(err, fsm.Conflict) {
 		t.Errorf("a change under the lease of another: %v", err)
 	}
 	if err := b.Settings.TakeOver(ctx, console, "other"); !acts.IsRefusal(err) {
@@ -125,7 +126,7 @@ func leaseOfAnother(t *testing.T, a, b *Member, change func(*Member, bool, ...st
 		t.Fatal(err)
 	}
 	err := a.Settings.Save(ctx, console, mine.Lease.ID, mine.Version, cluster.Settings{Notice: "mine"})
-	if !errors.Is(err, cluster.Expired) || !strings.Contains(err.Error(), "by root on node2") {
+	if !errors.Is(err, fsm.Expired) || !strings.Contains(err.Error(), "by root on node2") {
 		t.Errorf("saving what was taken over: %v", err)
 	}
 	if a.Settings.Notice() != "theirs" {

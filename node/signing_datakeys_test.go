@@ -10,6 +10,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/internal/p11client/p11clienttest"
 	"github.com/keyferry/keyferry/node/issuing"
@@ -34,9 +35,9 @@ func TestDataKeys(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 3)
 	first, restoring := members[0], members[2]
-	newSlot(t, members, objectSlot, cluster.Manual)
+	newSlot(t, members, objectSlot, fsm.Manual)
 	for _, n := range []issuing.NewKey{{Label: "disk", Decrypt: true}, {Label: "signs"}, {Label: "master", Type: "aes-256-wrap"}, {Label: "data", Type: "aes-256"}} {
-		n.Kind, n.Uncertified = cluster.UseOther, true
+		n.Kind, n.Uncertified = fsm.UseOther, true
 		if _, err := first.Issuing.Create(t.Context(), console, objectSlot, n); err != nil {
 			t.Fatal(err)
 		}
@@ -61,7 +62,7 @@ func TestDataKeys(t *testing.T) {
 			}
 		}
 	}
-	travellers(t, first, objectSlot, cluster.SyncPolicy{Mode: cluster.Automatic, Nodes: []string{"node1", "node2"}})
+	travellers(t, first, objectSlot, cluster.SyncPolicy{Mode: fsm.Automatic, Nodes: []string{"node1", "node2"}})
 	arrived(members[1])
 	code := recoveryCode(t, first)
 	file := downloaded(t, first)

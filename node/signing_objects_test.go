@@ -21,6 +21,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/internal/p11client/p11clienttest"
 	"github.com/keyferry/keyferry/node/issuing"
@@ -202,11 +203,11 @@ func TestClientObjects(t *testing.T) {
 		}
 		configs = append(configs, *c)
 	})
-	newSlot(t, members, objectSlot, cluster.Manual)
+	newSlot(t, members, objectSlot, fsm.Manual)
 	policy := func(t *testing.T, p cluster.SyncPolicy) { travellers(t, members[0], objectSlot, p) }
-	automatic := cluster.SyncPolicy{Mode: cluster.Automatic}
+	automatic := cluster.SyncPolicy{Mode: fsm.Automatic}
 	policy(t, automatic)
-	all := newPKCS11Program(t, members, cluster.SigningClient{Name: "all", NewKeys: cluster.UseOther})
+	all := newPKCS11Program(t, members, cluster.SigningClient{Name: "all", NewKeys: fsm.UseOther})
 	all.finds(members, "none", "")
 
 	t.Run("EJBCA", func(t *testing.T) {
@@ -222,7 +223,7 @@ func TestClientObjects(t *testing.T) {
 		granted(p, p11client.OpStore, storing(certificateFor(t, key.Value, "dummy", "dummy", false), "signKey", "signKey"))
 		p.finds(members, "signKey", "private: public: certificate:signKey")
 		p.on(members[2]).signs(key)
-		if !slices.ContainsFunc(members[0].State().Audit, func(e cluster.Entry) bool { return e.Act == "key.rename" && e.Actor.String() == "client/all" }) {
+		if !slices.ContainsFunc(members[0].State().Audit, func(e fsm.Entry) bool { return e.Act == "key.rename" && e.Actor.String() == "client/all" }) {
 			t.Error("the audit log does not name the client")
 		}
 	})
@@ -296,7 +297,7 @@ func TestClientObjects(t *testing.T) {
 	})
 
 	t.Run("a refused step of Java's import is undone", func(t *testing.T) {
-		p := newPKCS11Program(t, members, cluster.SigningClient{Name: "java", Uses: []string{cluster.UseOther}, Rights: []string{"create", "certificates"}})
+		p := newPKCS11Program(t, members, cluster.SigningClient{Name: "java", Uses: []string{fsm.UseOther}, Rights: []string{"create", "certificates"}})
 		key := granted(p, p11client.OpGenerate, p256("jar", "17"))[0]
 		signer, _ := ecdsa.GenerateKey(elliptic.P256(), rand.Reader) // the history keeps only true issuers
 		old := granted(p, p11client.OpStore, storing(certificateBy(t, signer, key.Value, "jar", "Old", false), "jar", "17"))[0]
@@ -333,7 +334,7 @@ func TestClientObjects(t *testing.T) {
 	})
 
 	t.Run("steps of NSS, p11tool and a rotation", func(t *testing.T) {
-		p := newPKCS11Program(t, members, cluster.SigningClient{Name: "tools", Uses: []string{cluster.UseOther}, Rights: []string{"create", "certificates"}})
+		p := newPKCS11Program(t, members, cluster.SigningClient{Name: "tools", Uses: []string{fsm.UseOther}, Rights: []string{"create", "certificates"}})
 		certify := func(key p11client.Object, label, id string) p11client.Object {
 			return granted(p, p11client.OpStore, storing(certificateFor(t, key.Value, label, label, false), label, id))[0]
 		}
@@ -431,8 +432,8 @@ func TestClientObjects(t *testing.T) {
 		authority := granted(p, p11client.OpStore, storing(certificateFor(t, root.Value, "Root", "Root", true), "root", "root"))[0]
 		granted(p, p11client.OpStore, storing(certificateFor(t, server.Value, "server", "Root", false), "server", "server"))
 		newKey(t, p.m, objectSlot, hsm.KeySpec{Type: "AES", Bits: 128, Label: "secret", ID: []byte("secret"), Extractable: true})
-		tls := newPKCS11Program(t, members, cluster.SigningClient{Name: "tls", Uses: []string{cluster.UseOther}})
-		named := newPKCS11Program(t, members, cluster.SigningClient{Name: "named", Keys: []string{"server", "spare", "root"}, Uses: []string{cluster.UseOther}})
+		tls := newPKCS11Program(t, members, cluster.SigningClient{Name: "tls", Uses: []string{fsm.UseOther}})
+		named := newPKCS11Program(t, members, cluster.SigningClient{Name: "named", Keys: []string{"server", "spare", "root"}, Uses: []string{fsm.UseOther}})
 		signer := newPKCS11Program(t, members, cluster.SigningClient{Name: "signer", Keys: []string{"server", "next"}, Rights: []string{"sign"}})
 
 		tls.finds(members, "root", "certificate:root") // as the issuer of its key
@@ -502,7 +503,7 @@ func TestClientObjects(t *testing.T) {
 		renewed := p.create("renewed")
 		old := granted(p, p11client.OpStore, storing(certificateFor(t, renewed.Value, "renewed", "renewed", true), "renewed", "renewed"))[0]
 		p.finds(members, "none", "")
-		policy(t, cluster.SyncPolicy{Mode: cluster.ByHand, Ready: 1})
+		policy(t, cluster.SyncPolicy{Mode: fsm.ByHand, Ready: 1})
 		defer policy(t, automatic)
 		denied(p, p11client.RightDenied, "create-single", p11client.OpGenerate, p256("alone", ""))
 		key := single.create("alone")
@@ -542,7 +543,7 @@ func TestClientObjects(t *testing.T) {
 		if err := closed.Slots.Deactivate(t.Context(), console, objectSlot); err != nil {
 			t.Fatal(err)
 		}
-		nodetest.Eventually(t, "node1 knows", func() bool { return p.m.State().Slots[objectSlot].Seats["node3"].State != cluster.Active })
+		nodetest.Eventually(t, "node1 knows", func() bool { return p.m.State().Slots[objectSlot].Seats["node3"].State != fsm.Active })
 		granted(p, p11client.OpRename, renaming(key, "final", "final"))
 		pair := granted(p, p11client.OpFreeze, p11client.Freeze{Key: key.Ref})
 		if len(pair) != 2 || !pair[0].Details.Fixed || !pair[1].Details.Fixed {
@@ -580,8 +581,8 @@ func TestClientObjects(t *testing.T) {
 			}
 		}
 		denied(p.on(closed), p11client.SlotClosed, "", p11client.OpGenerate, p256("closed", ""))
-		nodetest.Eventually(t, "node1 knows", func() bool { return p.m.State().Slots[objectSlot].Seats["node3"].State != cluster.Active })
-		policy(t, cluster.SyncPolicy{Mode: cluster.Automatic, Ready: 3})
+		nodetest.Eventually(t, "node1 knows", func() bool { return p.m.State().Slots[objectSlot].Seats["node3"].State != fsm.Active })
+		policy(t, cluster.SyncPolicy{Mode: fsm.Automatic, Ready: 3})
 		denied(p, p11client.Unavailable, "closed on node3", p11client.OpGenerate, p256("three", ""))
 		policy(t, automatic)
 		granted(p, p11client.OpDestroy, destroying(old))
@@ -605,7 +606,7 @@ func TestClientObjects(t *testing.T) {
 			own := granted(p, p11client.OpStore, storing(certificateFor(t, key.Value, "own", "own", false), "own", "moved"))[0]
 			granted(p, p11client.OpDestroy, destroying(own))
 		}
-		if r := p.m.State().Certificates.Of(objectSlot, key.Ref, cluster.KeptRemoved); len(r) != 3 || r[0].Evictable || !r[1].Evictable || !r[2].Evictable {
+		if r := p.m.State().Certificates.Of(objectSlot, key.Ref, fsm.KeptRemoved); len(r) != 3 || r[0].Evictable || !r[1].Evictable || !r[2].Evictable {
 			t.Errorf("the history: %+v", r)
 		}
 	})
@@ -652,9 +653,9 @@ func TestFreezingFails(t *testing.T) {
 	t.Parallel()
 	var faulty *hsmtest.Faulty
 	members := newCluster(t, 2, misbehaving(t, "node2", &faulty))
-	newSlot(t, members, objectSlot, cluster.Manual)
-	travellers(t, members[0], objectSlot, cluster.SyncPolicy{Mode: cluster.Automatic, Ready: 1})
-	p, other := newPKCS11Program(t, members, cluster.SigningClient{Name: "fabric", NewKeys: cluster.UseOther}), members[1]
+	newSlot(t, members, objectSlot, fsm.Manual)
+	travellers(t, members[0], objectSlot, cluster.SyncPolicy{Mode: fsm.Automatic, Ready: 1})
+	p, other := newPKCS11Program(t, members, cluster.SigningClient{Name: "fabric", NewKeys: fsm.UseOther}), members[1]
 	p.finds(members, "none", "")
 	half, late := p11client.Freeze{Key: p.create("half").Ref}, p11client.Freeze{Key: p.create("late").Ref}
 	p.finds(members, "half", "private:half public:half")

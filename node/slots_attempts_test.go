@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/people"
 )
@@ -84,7 +84,7 @@ func TestTriesAtOnce(t *testing.T) {
 func TestCodeChangedOnOneNode(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2)
-	newSlot(t, members, "ca", cluster.Manual)
+	newSlot(t, members, "ca", fsm.Manual)
 	for i, m := range members {
 		if err := m.Slots.ChangeCode(t.Context(), console, "ca", []byte(manualCode), []byte("battery staple")); err != nil {
 			t.Fatal(err)

@@ -10,6 +10,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -69,7 +70,7 @@ func TestTakeLegacyToken(t *testing.T) {
 	one, two := members[0], members[1]
 	ctx := t.Context()
 	token := legacy(t, one, "LegacyCA", "root-ca")
-	take := slots.NewSlot{Label: "LegacyCA", Serial: token.Serial, Mode: cluster.Generated}
+	take := slots.NewSlot{Label: "LegacyCA", Serial: token.Serial, Mode: fsm.Generated}
 	create := func(m *Member, n slots.NewSlot) error {
 		n.Code = []byte(manualCode)
 		return m.Slots.Create(ctx, console, n)
@@ -78,7 +79,7 @@ func TestTakeLegacyToken(t *testing.T) {
 	if got := unconfirmed(t, err); !slices.Equal(got, []string{"replace_code"}) || !strings.Contains(err.Error(), "CKR_PIN_INCORRECT") {
 		t.Errorf("%v: %v", got, err)
 	}
-	take.Mode = cluster.Manual
+	take.Mode = fsm.Manual
 	if err := create(one, take); err != nil {
 		t.Fatal(err)
 	}
@@ -91,7 +92,7 @@ func TestTakeLegacyToken(t *testing.T) {
 
 	// Where the slot is there already and automatic, keys would go to the others at once.
 	waitFor(t, one, "root-ca", "node1", coverage.Present)
-	if err := one.Sync.SetPolicy(ctx, console, "LegacyCA", cluster.SyncPolicy{Mode: cluster.Automatic}, nil); err != nil {
+	if err := one.Sync.SetPolicy(ctx, console, "LegacyCA", cluster.SyncPolicy{Mode: fsm.Automatic}, nil); err != nil {
 		t.Fatal(err)
 	}
 	second := legacy(t, two, "LegacyCA", "sub-ca")
@@ -112,13 +113,13 @@ func TestTakeLegacyToken(t *testing.T) {
 	waitFor(t, one, "root-ca", "node2", coverage.Present)
 
 	empty := legacy(t, two, "Empty") // has nothing that could go anywhere
-	if err := create(two, slots.NewSlot{Label: "Empty", Serial: empty.Serial, Mode: cluster.Generated, ReplaceCode: true}); err != nil {
+	if err := create(two, slots.NewSlot{Label: "Empty", Serial: empty.Serial, Mode: fsm.Generated, ReplaceCode: true}); err != nil {
 		t.Fatal(err)
 	}
 	if err := empty.TryCode(ctx, []byte(manualCode)); !errors.Is(err, hsm.WrongCode) {
 		t.Errorf("the code was to be replaced: %v", err)
 	}
-	if p := two.State().Slots["Empty"].Sync; p.Mode != cluster.Automatic {
+	if p := two.State().Slots["Empty"].Sync; p.Mode != fsm.Automatic {
 		t.Errorf("a token without keys is as a new one: %+v", p)
 	}
 }
@@ -128,21 +129,21 @@ func TestGuardedElsewhere(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2)
 	one, two := members[0], members[1]
-	newSlot(t, members[:1], "Root", cluster.Manual)
+	newSlot(t, members[:1], "Root", fsm.Manual)
 	nodetest.Eventually(t, "node2 knows the slot", func() bool { return len(two.State().Slots["Root"].Seats) == 1 })
-	if mode := slots.UsualMode(two.State().Slots["Root"].Seats, false); mode != cluster.Manual {
+	if mode := slots.UsualMode(two.State().Slots["Root"].Seats, false); mode != fsm.Manual {
 		t.Errorf("the usual mode is %s", mode)
 	}
-	alone := slots.NewSlot{Label: "Root", Mode: cluster.Generated}
+	alone := slots.NewSlot{Label: "Root", Mode: fsm.Generated}
 	if got := unconfirmed(t, two.Slots.Create(t.Context(), console, alone)); !slices.Equal(got, []string{"open_alone"}) {
 		t.Errorf("it takes %v", got)
 	}
-	if err := two.Slots.Create(t.Context(), console, slots.NewSlot{Label: "Root", Mode: cluster.Shared}); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "custodians") {
+	if err := two.Slots.Create(t.Context(), console, slots.NewSlot{Label: "Root", Mode: fsm.Shared}); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "custodians") {
 		t.Errorf("in shared mode: %v", err)
 	}
-	newPerson(t, one, "vera", cluster.SecurityOfficer)
-	newPerson(t, one, "otto", cluster.SecurityOfficer) // one officer alone cannot be under a policy
-	if err := one.Approvals.SetPolicy(t.Context(), console, "slot.set-mode", 1, cluster.SecurityOfficer, nil); err != nil {
+	newPerson(t, one, "vera", fsm.SecurityOfficer)
+	newPerson(t, one, "otto", fsm.SecurityOfficer) // one officer alone cannot be under a policy
+	if err := one.Approvals.SetPolicy(t.Context(), console, "slot.set-mode", 1, fsm.SecurityOfficer, nil); err != nil {
 		t.Fatal(err)
 	}
 	alone.OpenAlone = true

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/backups"
 )
@@ -30,7 +30,7 @@ func (m *Member) Unsaved(ctx context.Context, slot string) backups.Unsaved {
 
 // Deactivate closes a slot on this node, and returns the keys that are left without a backup. With backUp it backs them up first, and
 // leaves the slot open if that fails.
-func (m *Member) Deactivate(ctx context.Context, actor cluster.Actor, slot string, backUp bool) (backups.Unsaved, error) {
+func (m *Member) Deactivate(ctx context.Context, actor fsm.Actor, slot string, backUp bool) (backups.Unsaved, error) {
 	if backUp && m.Slots.IsOpen(slot) {
 		if err := m.Slots.CheckDeactivate(ctx, actor, slot); err != nil {
 			return backups.Unsaved{}, err

@@ -5,6 +5,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/keysync"
@@ -42,7 +43,7 @@ func (d slotDomains) NewOfficer(ctx context.Context, slot string, limit int) ([]
 	return d.m.Domains.NewOfficer(ctx, slot, limit)
 }
 
-func (d slotDomains) Enter(ctx context.Context, actor cluster.Actor, slot string, officer []byte) error {
+func (d slotDomains) Enter(ctx context.Context, actor fsm.Actor, slot string, officer []byte) error {
 	return d.m.Domains.Enter(ctx, actor, slot, officer)
 }
 

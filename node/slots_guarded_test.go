@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/custody"
 	"github.com/keyferry/keyferry/node/keyforms"
@@ -19,13 +19,13 @@ import (
 func TestTokenInGuardedSlot(t *testing.T) {
 	t.Parallel()
 	m := newCluster(t, 2)
-	if err := m[0].Slots.Create(t.Context(), console, slots.NewSlot{Label: "rootca", Mode: cluster.Manual, Code: []byte(manualCode), Sync: cluster.Automatic}); err != nil {
+	if err := m[0].Slots.Create(t.Context(), console, slots.NewSlot{Label: "rootca", Mode: fsm.Manual, Code: []byte(manualCode), Sync: fsm.Automatic}); err != nil {
 		t.Fatal(err)
 	}
 	newKey(t, m[0], "rootca", ecKey("root"))
-	carl, sofie := newPerson(t, m[0], "carl", cluster.CryptoOfficer), newPerson(t, m[0], "sofie", cluster.SecurityOfficer)
+	carl, sofie := newPerson(t, m[0], "carl", fsm.CryptoOfficer), newPerson(t, m[0], "sofie", fsm.SecurityOfficer)
 	nodetest.Eventually(t, "node2 knows carl", func() bool { _, known := m[1].State().Accounts["carl"]; return known })
-	if err := m[1].Slots.Create(t.Context(), carl, slots.NewSlot{Label: "rootca", Mode: cluster.Manual, Code: []byte("carls own code")}); err != nil {
+	if err := m[1].Slots.Create(t.Context(), carl, slots.NewSlot{Label: "rootca", Mode: fsm.Manual, Code: []byte("carls own code")}); err != nil {
 		t.Fatal(err)
 	}
 	if v, err := m[1].Slots.One("rootca"); err != nil || !v.Waits {
@@ -42,14 +42,14 @@ func TestTokenInGuardedSlot(t *testing.T) {
 	if err := m[1].Slots.Deactivate(t.Context(), carl, "rootca"); err != nil {
 		t.Fatal(err)
 	}
-	nodetest.Eventually(t, "node1 knows that the slot is closed on node2", func() bool { return m[0].State().Slots["rootca"].Seats["node2"].State == cluster.Down })
+	nodetest.Eventually(t, "node1 knows that the slot is closed on node2", func() bool { return m[0].State().Slots["rootca"].Seats["node2"].State == fsm.Down })
 	if job, err := m[0].Custody.Activate(t.Context(), console, custody.Activation{Codes: []custody.CodeFor{{Slot: "rootca", Code: []byte(manualCode)}}}); err == nil {
 		t.Errorf("the code that people enter goes to the new token, too: %+v", job)
 	}
 	if err := m[1].Slots.Activate(t.Context(), carl, "rootca", []byte("carls own code")); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := m[1].Slots.Admit(t.Context(), carl, "rootca", "node2"); !errors.Is(err, cluster.Denied) {
+	if _, err := m[1].Slots.Admit(t.Context(), carl, "rootca", "node2"); !errors.Is(err, fsm.Denied) {
 		t.Errorf("he lets himself in: %v", err)
 	}
 	if _, err := m[0].Slots.Admit(t.Context(), sofie, "rootca", "node2"); err != nil {
@@ -63,22 +63,22 @@ func TestApproversSeeTheKeys(t *testing.T) {
 	t.Parallel()
 	m := newCluster(t, 2)
 	first := m[0]
-	newSlot(t, m, "demo", cluster.Generated)
+	newSlot(t, m, "demo", fsm.Generated)
 	keys := map[string]string{}
 	for _, label := range []string{"root-ca", "tls-test"} {
 		keys[label] = keyforms.Fingerprint(newKey(t, first, "demo", ecKey(label)))
 		waitFor(t, first, label, "node2", coverage.Missing)
 	}
-	anna, vera := newPerson(t, first, "anna", cluster.CryptoOfficer), newPerson(t, first, "vera", cluster.Auditor)
-	newPerson(t, first, "heidi", cluster.Auditor)
+	anna, vera := newPerson(t, first, "anna", fsm.CryptoOfficer), newPerson(t, first, "vera", fsm.Auditor)
+	newPerson(t, first, "heidi", fsm.Auditor)
 	for _, act := range []string{"sync.build", "key.remove-here", "key.destroy", "seat.remove"} {
-		if err := first.Approvals.SetPolicy(t.Context(), console, act, 1, cluster.Auditor, nil); err != nil {
+		if err := first.Approvals.SetPolicy(t.Context(), console, act, 1, fsm.Auditor, nil); err != nil {
 			t.Fatal(err)
 		}
 	}
 	asked := func(what string, err error, want ...string) {
 		t.Helper()
-		e, ok := errors.AsType[*cluster.Error](err)
+		e, ok := errors.AsType[*fsm.Error](err)
 		if !ok || e.Approval == "" {
 			t.Fatalf("%s: %v", what, err)
 		}
@@ -104,7 +104,7 @@ func TestApproversSeeTheKeys(t *testing.T) {
 	}
 	_, err := first.Sync.Build(t.Context(), anna, "demo", nil)
 	asked("a package of both", err, "root-ca", "tls-test")
-	_, err = first.Cluster.Apply(t.Context(), &cluster.DestroyKey{Slot: "demo", Key: keys["root-ca"], Label: "root-ca"}, anna)
+	_, err = first.Cluster.Apply(t.Context(), &fsm.DestroyKey{Slot: "demo", Key: keys["root-ca"], Label: "root-ca"}, anna)
 	asked("to destroy one", err, "root-ca")
 	_, err = first.Slots.Remove(t.Context(), anna, "demo", true)
 	asked("to remove the slot", err, "root-ca", "tls-test")

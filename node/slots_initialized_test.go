@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/slots"
@@ -37,7 +37,7 @@ func TestInitializedByOthers(t *testing.T) {
 			}
 		}
 	}
-	modes := map[string]string{"kept": slots.Kept, "manual": cluster.Manual}
+	modes := map[string]string{"kept": slots.Kept, "manual": fsm.Manual}
 	for label, mode := range modes {
 		made, err := m.node.modules[0].InitToken(t.Context(), label, []byte(officer), []byte(manualCode))
 		if err != nil {
@@ -57,7 +57,7 @@ func TestInitializedByOthers(t *testing.T) {
 		}
 		nodetest.Eventually(t, label+" says that its token was initialized", func() bool {
 			seat := m.State().Slots[label].Seats["node1"]
-			return seat.State == cluster.Down && strings.Contains(seat.Reason, "initialized the token again")
+			return seat.State == fsm.Down && strings.Contains(seat.Reason, "initialized the token again")
 		})
 	}
 	if slices.ContainsFunc(m.Keys.Coverage(), func(k coverage.KeyCoverage) bool { return k.Nodes["node1"] == coverage.Present }) {

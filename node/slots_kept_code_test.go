@@ -11,6 +11,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/slots"
@@ -40,7 +41,7 @@ func TestKeptCode(t *testing.T) {
 			var tool hsm.Config
 			device, with := besides(t, name, &token, &tool)
 			m := newCluster(t, 1, with)[0]
-			n := slots.NewSlot{Label: "ManagementCA", Module: name, Serial: token.Serial, Mode: cluster.Generated, ReplaceCode: true}
+			n := slots.NewSlot{Label: "ManagementCA", Module: name, Serial: token.Serial, Mode: fsm.Generated, ReplaceCode: true}
 			create := func() error {
 				n.Code = []byte(device.Code)
 				return m.Slots.Create(t.Context(), console, n)
@@ -59,7 +60,7 @@ func TestKeptCode(t *testing.T) {
 				t.Fatal(err)
 			}
 			seat := func() cluster.Seat { return m.State().Slots["ManagementCA"].Seats["node1"] }
-			nodetest.Eventually(t, "the slot is open, and the cluster knows how", func() bool { return seat().State == cluster.Active && seat().Kept && seat().Mode == cluster.Manual })
+			nodetest.Eventually(t, "the slot is open, and the cluster knows how", func() bool { return seat().State == fsm.Active && seat().Kept && seat().Mode == fsm.Manual })
 			for what, err := range map[string]error{
 				"a change of the code": m.Slots.ChangeCode(t.Context(), console, "ManagementCA", []byte(device.Code), []byte("0001:another code")),
 				"closing it":           m.Slots.Deactivate(t.Context(), console, "ManagementCA"),
@@ -79,7 +80,7 @@ func TestKeptCode(t *testing.T) {
 				}
 			}
 			m.Slots.AttestNow(t.Context(), "ManagementCA") // the seat then has the family of the device
-			if err := m.Sync.SetPolicy(t.Context(), console, "ManagementCA", cluster.SyncPolicy{Mode: cluster.Automatic, Seal: true}, nil); (err != nil) != (name != "nshield") {
+			if err := m.Sync.SetPolicy(t.Context(), console, "ManagementCA", cluster.SyncPolicy{Mode: fsm.Automatic, Seal: true}, nil); (err != nil) != (name != "nshield") {
 				t.Errorf("sealing keys: %v", err)
 			}
 
@@ -92,7 +93,7 @@ func TestKeptCode(t *testing.T) {
 			m = again
 			nodetest.Eventually(t, "the slot after a restart", func() bool {
 				v, err := m.Slots.One("ManagementCA")
-				return err == nil && v.State == cluster.Active && v.Kept
+				return err == nil && v.State == fsm.Active && v.Kept
 			})
 
 			// The maker's tool changes the code.
@@ -117,13 +118,13 @@ func TestKeptCode(t *testing.T) {
 			if err := m.Slots.SetMode(t.Context(), console, "ManagementCA", slots.Kept, slices.Clone(changed), nil); err != nil {
 				t.Fatal(err)
 			}
-			if v, _ := m.Slots.One("ManagementCA"); v.CodeRefused || !v.Kept || v.State != cluster.Active {
+			if v, _ := m.Slots.One("ManagementCA"); v.CodeRefused || !v.Kept || v.State != fsm.Active {
 				t.Errorf("after the new code was entered: %+v", v)
 			}
-			if err := m.Slots.SetMode(t.Context(), console, "ManagementCA", cluster.Manual, nil, nil); err != nil {
+			if err := m.Slots.SetMode(t.Context(), console, "ManagementCA", fsm.Manual, nil, nil); err != nil {
 				t.Fatal(err)
 			}
-			if rec := storedSeat(t, m, "ManagementCA"); rec.Code != nil || rec.Mode != cluster.Manual {
+			if rec := storedSeat(t, m, "ManagementCA"); rec.Code != nil || rec.Mode != fsm.Manual {
 				t.Errorf("in manual mode the node still has the code: %+v", rec.Mode)
 			}
 		})

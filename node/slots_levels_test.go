@@ -7,6 +7,7 @@ import (
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -27,15 +28,15 @@ func TestLevelKeepsKeys(t *testing.T) {
 		}
 	})
 	one, two := members[0], members[1]
-	if err := one.Slots.Create(t.Context(), console, NewSlot{Label: "demo", Module: "nshield", Serial: token.Serial, Mode: slots.Kept, Code: []byte(device.Code), Sync: cluster.ByHand}); err != nil {
+	if err := one.Slots.Create(t.Context(), console, NewSlot{Label: "demo", Module: "nshield", Serial: token.Serial, Mode: slots.Kept, Code: []byte(device.Code), Sync: fsm.ByHand}); err != nil {
 		t.Fatal(err)
 	}
-	if err := two.Slots.Create(t.Context(), console, NewSlot{Label: "demo", Mode: cluster.Generated, OpenAlone: true}); err != nil {
+	if err := two.Slots.Create(t.Context(), console, NewSlot{Label: "demo", Mode: fsm.Generated, OpenAlone: true}); err != nil {
 		t.Fatal(err)
 	}
 	nodetest.Eventually(t, "node1 knows that the token of node2 is software", func() bool {
 		seat := one.State().Slots["demo"].Seats["node2"]
-		return seat.Level == cluster.LevelSoftware && seat.Software && seat.Receiver != ""
+		return seat.Level == fsm.LevelSoftware && seat.Software && seat.Receiver != ""
 	})
 	if seat := one.State().Slots["demo"].Seats["node1"]; seat.Level != 0 || seat.Software {
 		t.Errorf("the HSM has the level %d, software %v", seat.Level, seat.Software)
@@ -77,7 +78,7 @@ func TestLevelKeepsKeys(t *testing.T) {
 	if _, err := one.Sync.Build(t.Context(), console, "demo", []string{"node2"}); err == nil || !strings.Contains(err.Error(), why) {
 		t.Errorf("a new package: %v", err)
 	}
-	travellers(t, one, "demo", cluster.SyncPolicy{Mode: cluster.Automatic})
+	travellers(t, one, "demo", cluster.SyncPolicy{Mode: fsm.Automatic})
 	nodetest.Eventually(t, "coverage names the level", func() bool {
 		k := one.Keys.Coverage()
 		return len(k) == 1 && k[0].Nodes["node2"] == coverage.Missing && k[0].Ways["node2"] == coverage.WayBlocked && strings.Contains(k[0].Reasons["node2"], why)

@@ -4,8 +4,8 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/slots"
 )
@@ -15,8 +15,8 @@ import (
 func TestSinceOpened(t *testing.T) {
 	t.Parallel()
 	m := newCluster(t, 1)[0]
-	newSlot(t, []*Member{m}, "first", cluster.Manual)
-	newSlot(t, []*Member{m}, "second", cluster.Manual)
+	newSlot(t, []*Member{m}, "first", fsm.Manual)
+	newSlot(t, []*Member{m}, "second", fsm.Manual)
 	view := func(label string) slots.View {
 		t.Helper()
 		v, err := m.Slots.One(label)
@@ -39,7 +39,7 @@ func TestSinceOpened(t *testing.T) {
 	}
 	nodetest.Eventually(t, "the cluster knows that it is open", func() bool {
 		seat := m.State().Slots["second"].Seats["node1"]
-		return seat.ClosedBy == "" && seat.State == cluster.Active
+		return seat.ClosedBy == "" && seat.State == fsm.Active
 	})
 	if v := view("second"); !v.Since.After(closed) || v.ClosedBy != "" {
 		t.Errorf("the second slot is open since %v, and was closed at %v by %q", v.Since, closed, v.ClosedBy)
@@ -50,7 +50,7 @@ func TestSinceOpened(t *testing.T) {
 	}
 	nodetest.Eventually(t, "the module runs again", func() bool {
 		now := m.node.modules[0].PID()
-		return now != 0 && now != pid && view("first").State == cluster.Active
+		return now != 0 && now != pid && view("first").State == fsm.Active
 	})
 	if after := view("first"); !after.Since.Equal(before.Since) || after.By != before.By {
 		t.Errorf("the first slot is open since %v by %s; it was %v by %s", after.Since, after.By, before.Since, before.By)
@@ -62,7 +62,7 @@ func TestDeactivateDuringCheck(t *testing.T) {
 	t.Parallel()
 	var faulty *hsmtest.Faulty
 	m := newCluster(t, 1, misbehaving(t, "node1", &faulty))[0]
-	newSlot(t, []*Member{m}, "demo", cluster.Manual)
+	newSlot(t, []*Member{m}, "demo", fsm.Manual)
 	faulty.Set(t, hsmtest.Fault{Call: "C_FindObjectsInit", Slot: slotID(t, m, "demo"), Do: hsmtest.Slow, Value: 4000, Once: true})
 	m.Slots.Reattest(m.node.cfg.Modules[0].Name)
 	nodetest.Eventually(t, "the check has begun", faulty.Happened)

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
@@ -16,7 +16,7 @@ func TestSlotIsForSomeKeys(t *testing.T) {
 	members := newCluster(t, 2)
 	one, two := members[0], members[1]
 	for _, m := range members {
-		if err := m.Slots.Create(t.Context(), console, NewSlot{Label: "ca", Mode: cluster.Generated, OpenAlone: true, Sync: cluster.ByHand}); err != nil {
+		if err := m.Slots.Create(t.Context(), console, NewSlot{Label: "ca", Mode: fsm.Generated, OpenAlone: true, Sync: fsm.ByHand}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -28,7 +28,7 @@ func TestSlotIsForSomeKeys(t *testing.T) {
 	}
 	limit := func(uses ...string) {
 		t.Helper()
-		p, err := one.Slots.SetPartition(t.Context(), console, &cluster.SetPartition{Slot: "ca", Uses: uses, Accounts: cluster.AllAccounts})
+		p, err := one.Slots.SetPartition(t.Context(), console, &fsm.SetPartition{Slot: "ca", Uses: uses, Accounts: fsm.AllAccounts})
 		if err != nil || len(p.Uses) != len(uses) {
 			t.Fatalf("%+v, %v", p, err)
 		}
@@ -43,12 +43,12 @@ func TestSlotIsForSomeKeys(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	kind(root.Fingerprint, cluster.UseCA)
-	responder, err := one.Issuing.Create(t.Context(), console, "ca", issuing.NewKey{Label: "ocsp", Kind: cluster.UseOCSP})
+	kind(root.Fingerprint, fsm.UseCA)
+	responder, err := one.Issuing.Create(t.Context(), console, "ca", issuing.NewKey{Label: "ocsp", Kind: fsm.UseOCSP})
 	if err != nil {
 		t.Fatal(err)
 	}
-	kind(responder.Fingerprint, cluster.UseOCSP)
+	kind(responder.Fingerprint, fsm.UseOCSP)
 	if s, err := one.Issuing.Status(t.Context(), "ca", responder.Fingerprint); err != nil || s.Next.Use != issuing.ForOCSP {
 		t.Errorf("its certificate is proposed for %q, %v", s.Next.Use, err)
 	}
@@ -56,19 +56,19 @@ func TestSlotIsForSomeKeys(t *testing.T) {
 	if err := one.Issuing.Issue(t.Context(), console, "ca", responder.Fingerprint, tls); err != nil {
 		t.Fatal(err)
 	}
-	kind(responder.Fingerprint, cluster.UseOther)
+	kind(responder.Fingerprint, fsm.UseOther)
 
-	limit(cluster.UseNewOther)
-	_, err = one.Issuing.Create(t.Context(), console, "ca", issuing.NewKey{Label: "ca", Kind: cluster.UseCA})
+	limit(fsm.UseNewOther)
+	_, err = one.Issuing.Create(t.Context(), console, "ca", issuing.NewKey{Label: "ca", Kind: fsm.UseCA})
 	says("a new CA key", err, "does not allow new CA keys")
 	server, err := one.Issuing.Create(t.Context(), console, "ca", issuing.NewKey{Label: "server"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	kind(server.Fingerprint, cluster.UseOther)
+	kind(server.Fingerprint, fsm.UseOther)
 	says("a certificate of the CA", one.Issuing.Issue(t.Context(), console, "ca", root.Fingerprint, issuing.Order{Wanted: issuing.Wanted{Use: issuing.ForCA, Name: "Root"}}), "does not allow CA keys")
 
-	limit(cluster.UseNewCA, cluster.UseOther)
+	limit(fsm.UseNewCA, fsm.UseOther)
 	job, err := one.Sync.Build(t.Context(), console, "ca", nil)
 	if err == nil {
 		_, err = one.Jobs.Wait(t.Context(), job)
@@ -76,7 +76,7 @@ func TestSlotIsForSomeKeys(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	limit(cluster.UseOther) // while the package is on its way
+	limit(fsm.UseOther) // while the package is on its way
 	nodetest.Eventually(t, "node2 knows that", func() bool { return len(two.State().Slots["ca"].Partition.Uses) == 1 })
 	list, err := one.Sync.List()
 	if err != nil || len(list) != 1 {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -19,19 +20,19 @@ func TestSlotSync(t *testing.T) {
 	members := newCluster(t, 2)
 	a, b := members[0], members[1]
 	create := func(m *Member, label, sync string) error {
-		return m.Slots.Create(t.Context(), console, slots.NewSlot{Label: label, Mode: cluster.Generated, Sync: sync})
+		return m.Slots.Create(t.Context(), console, slots.NewSlot{Label: label, Mode: fsm.Generated, Sync: sync})
 	}
-	if usual := slots.UsualSync(a.State(), "CA"); usual != cluster.Automatic {
+	if usual := slots.UsualSync(a.State(), "CA"); usual != fsm.Automatic {
 		t.Errorf("a new slot is %q", usual)
 	}
 	if err := create(a, "CA", "soon"); !acts.IsRefusal(err) {
 		t.Errorf("a mode that there is not: %v", err)
 	}
-	if err := create(a, "CA", cluster.OnApproval); err != nil {
+	if err := create(a, "CA", fsm.OnApproval); err != nil {
 		t.Fatal(err)
 	}
 	nodetest.Eventually(t, "node2 knows the slot", func() bool { _, err := b.Sync.Policy("CA"); return err == nil })
-	if err := create(b, "CA", cluster.Automatic); !acts.IsRefusal(err) || !strings.Contains(err.Error(), `mode "approval"`) {
+	if err := create(b, "CA", fsm.Automatic); !acts.IsRefusal(err) || !strings.Contains(err.Error(), `mode "approval"`) {
 		t.Errorf("another mode on the second node: %v", err)
 	}
 	if usual := slots.UsualSync(b.State(), " CA "); usual != "" {
@@ -41,7 +42,7 @@ func TestSlotSync(t *testing.T) {
 		t.Fatal(err)
 	}
 	p, err := b.Sync.Policy("CA")
-	if err != nil || p.Mode != cluster.OnApproval || p.Version == 0 || p.By == "" {
+	if err != nil || p.Mode != fsm.OnApproval || p.Version == 0 || p.By == "" {
 		t.Fatalf("the policy is %+v, %v", p, err)
 	}
 	nodetest.Eventually(t, "both take part", func() bool { p, err := a.Sync.Policy("CA"); return err == nil && len(p.Takes) == 2 })
@@ -49,14 +50,14 @@ func TestSlotSync(t *testing.T) {
 	for what, bad := range map[string]cluster.SyncPolicy{
 		"an unknown mode":       {Mode: "sometimes"},
 		"no mode":               {},
-		"an unknown kind":       {Mode: cluster.Automatic, Types: []string{"DSA"}},
-		"a stranger":            {Mode: cluster.Automatic, Nodes: []string{"node1", "node9"}},
-		"no name":               {Mode: cluster.Automatic, Nodes: []string{""}},
-		"less than nothing":     {Mode: cluster.Automatic, Most: -1},
-		"never ready":           {Mode: cluster.Automatic, Ready: -1},
-		"ready on too many":     {Mode: cluster.Automatic, Nodes: []string{"node1"}, Ready: 2},
-		"ready on more than is": {Mode: cluster.Automatic, Ready: 3},
-		"sealed by hand":        {Mode: cluster.ByHand, Seal: true},
+		"an unknown kind":       {Mode: fsm.Automatic, Types: []string{"DSA"}},
+		"a stranger":            {Mode: fsm.Automatic, Nodes: []string{"node1", "node9"}},
+		"no name":               {Mode: fsm.Automatic, Nodes: []string{""}},
+		"less than nothing":     {Mode: fsm.Automatic, Most: -1},
+		"never ready":           {Mode: fsm.Automatic, Ready: -1},
+		"ready on too many":     {Mode: fsm.Automatic, Nodes: []string{"node1"}, Ready: 2},
+		"ready on more than is": {Mode: fsm.Automatic, Ready: 3},
+		"sealed by hand":        {Mode: fsm.ByHand, Seal: true},
 	} {
 		if err := a.Sync.SetPolicy(t.Context(), console, "CA", bad, nil); !acts.IsRefusal(err) {
 			t.Errorf("%s: %v", what, err)
@@ -65,17 +66,17 @@ func TestSlotSync(t *testing.T) {
 			t.Errorf("%s, only looked at: %v", what, err)
 		}
 	}
-	if err := a.Sync.SetPolicy(t.Context(), console, "nix", cluster.SyncPolicy{Mode: cluster.Automatic}, nil); !errors.Is(err, cluster.NotFound) {
+	if err := a.Sync.SetPolicy(t.Context(), console, "nix", cluster.SyncPolicy{Mode: fsm.Automatic}, nil); !errors.Is(err, fsm.NotFound) {
 		t.Errorf("no such slot: %v", err)
 	}
-	good := cluster.SyncPolicy{Mode: cluster.Automatic, Nodes: []string{"node2", "node1", "node2"}, Types: []string{"RSA", "EC", "RSA"}, Most: 7, Ready: 2, By: "mallory", Version: 99}
+	good := cluster.SyncPolicy{Mode: fsm.Automatic, Nodes: []string{"node2", "node1", "node2"}, Types: []string{"RSA", "EC", "RSA"}, Most: 7, Ready: 2, By: "mallory", Version: 99}
 	if err := b.Sync.SetPolicy(t.Context(), console, "CA", good, &p.Version); err != nil {
 		t.Fatal(err)
 	}
 	if now, err := b.Sync.Policy("CA"); err != nil || fmt.Sprint(now.Nodes, now.Types, now.Most, now.Ready) != "[node1 node2] [EC RSA] 7 2" || now.By == "mallory" || now.Version == 99 {
 		t.Errorf("the policy is %+v, %v", now, err)
 	}
-	if err := b.Sync.SetPolicy(t.Context(), console, "CA", good, &p.Version); !errors.Is(err, cluster.Changed) {
+	if err := b.Sync.SetPolicy(t.Context(), console, "CA", good, &p.Version); !errors.Is(err, fsm.Changed) {
 		t.Errorf("a policy that was changed meanwhile: %v", err)
 	}
 	for _, c := range []keysync.Choice{{Slot: "CA", All: true}, {Slot: "nix", All: true}} {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/slots"
 )
 
@@ -20,10 +21,10 @@ func TestSlotWithoutLongestCode(t *testing.T) {
 		c.Modules = append(c.Modules, ModuleConfig{Name: "unlimited", Path: cfg.Path, Env: cfg.Env})
 	})[0]
 
-	if err := m.Slots.Create(t.Context(), console, slots.NewSlot{Label: "ca", Module: "unlimited", Mode: cluster.Generated}); err != nil {
+	if err := m.Slots.Create(t.Context(), console, slots.NewSlot{Label: "ca", Module: "unlimited", Mode: fsm.Generated}); err != nil {
 		t.Fatal(err)
 	}
-	if seat := m.State().Slots["ca"].Seats[m.Name()]; seat.State != cluster.Active {
+	if seat := m.State().Slots["ca"].Seats[m.Name()]; seat.State != fsm.Active {
 		t.Errorf("the cluster has %+v", seat)
 	}
 }
@@ -52,15 +53,15 @@ func TestRefusedSlotIsUndone(t *testing.T) {
 				serial = token.Serial
 			}
 		}
-		seat := cluster.Seat{Module: "elsewhere", Serial: serial, Mode: cluster.Manual, State: cluster.Down}
-		if _, err := m.Cluster.Apply(ctx, &cluster.PutSeat{Slot: "other", Seat: seat}, console); err != nil {
+		seat := cluster.Seat{Module: "elsewhere", Serial: serial, Mode: fsm.Manual, State: fsm.Down}
+		if _, err := m.Cluster.Apply(ctx, &fsm.PutSeat{Slot: "other", Seat: seat}, console); err != nil {
 			t.Fatal(err)
 		}
 	}))
-	create := slots.NewSlot{Label: "ca", Mode: cluster.Generated}
+	create := slots.NewSlot{Label: "ca", Mode: fsm.Generated}
 	err := m.Slots.Create(ctx, console, create)
 	stored.Store(nil)
-	if !errors.Is(err, cluster.Conflict) || !strings.Contains(err.Error(), "was not created") {
+	if !errors.Is(err, fsm.Conflict) || !strings.Contains(err.Error(), "was not created") {
 		t.Fatalf("creating the slot: %v", err)
 	}
 
@@ -71,13 +72,13 @@ func TestRefusedSlotIsUndone(t *testing.T) {
 		t.Error("the token is still open")
 	}
 
-	if _, err := m.Cluster.Apply(ctx, &cluster.RemoveSeat{Slot: "other", Node: m.Name()}, console); err != nil {
+	if _, err := m.Cluster.Apply(ctx, &fsm.RemoveSeat{Slot: "other", Node: m.Name()}, console); err != nil {
 		t.Fatal(err)
 	}
 	if err := m.Slots.Create(ctx, console, create); err != nil {
 		t.Fatalf("the second attempt, with the code that the node has kept: %v", err)
 	}
-	if seat := m.State().Slots["ca"].Seats[m.Name()]; seat.Serial != serial || seat.State != cluster.Active {
+	if seat := m.State().Slots["ca"].Seats[m.Name()]; seat.Serial != serial || seat.State != fsm.Active {
 		t.Errorf("the slot has %+v, want the token %s", seat, serial)
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -26,7 +27,7 @@ func TestRemoveSlot(t *testing.T) {
 	}
 	m, _ := n.Member()
 	ctx := t.Context()
-	newSlot(t, []*Member{m}, "IssuinCA", cluster.Generated) // mistyped, and noticed at once
+	newSlot(t, []*Member{m}, "IssuinCA", fsm.Generated) // mistyped, and noticed at once
 	l, err := m.Slots.Remove(ctx, console, "IssuinCA", false)
 	if err != nil || !l.Last || !l.Keeps || l.Delete != "softhsm2-util --delete-token --serial "+l.Serial {
 		t.Errorf("an empty slot: %+v, %v", l, err)
@@ -34,13 +35,13 @@ func TestRemoveSlot(t *testing.T) {
 	if _, there := m.State().Slots["IssuinCA"]; there || len(m.Slots.Here()) > 0 {
 		t.Errorf("it is still there: %+v", m.Slots.Here())
 	}
-	if _, err := m.Slots.Remove(ctx, console, "IssuinCA", false); !errors.Is(err, cluster.NotFound) {
+	if _, err := m.Slots.Remove(ctx, console, "IssuinCA", false); !errors.Is(err, fsm.NotFound) {
 		t.Errorf("once more: %v", err)
 	}
 
-	newSlot(t, []*Member{m}, "CA", cluster.Generated)
+	newSlot(t, []*Member{m}, "CA", fsm.Generated)
 	newKey(t, m, "CA", ecKey("root-ca"))
-	if _, err := m.Cluster.Apply(ctx, &cluster.PutApp{App: cluster.App{Name: "ejbca", Slots: []string{"CA"}, Restart: cluster.Restart{Kind: cluster.RestartNone}}}, console); err != nil {
+	if _, err := m.Cluster.Apply(ctx, &fsm.PutApp{App: fsm.App{Name: "ejbca", Slots: []string{"CA"}, Restart: cluster.Restart{Kind: fsm.RestartNone}}}, console); err != nil {
 		t.Fatal(err)
 	}
 	_, err = m.Slots.Remove(ctx, console, "CA", false)
@@ -67,26 +68,26 @@ func TestRemoveSlot(t *testing.T) {
 		if err := m.Slots.Create(ctx, console, n); err != nil {
 			t.Fatal(err)
 		}
-		if v, err := m.Slots.One("CA"); err != nil || v.Serial != first.Serial || v.Mode != mode || v.State != cluster.Active {
+		if v, err := m.Slots.One("CA"); err != nil || v.Serial != first.Serial || v.Mode != mode || v.State != fsm.Active {
 			t.Errorf("%+v, %v", v, err)
 		}
 		waitFor(t, m, "root-ca", "node1", coverage.Present)
 	}
-	comesBack(slots.NewSlot{Mode: cluster.Generated}, cluster.Generated)
+	comesBack(slots.NewSlot{Mode: fsm.Generated}, fsm.Generated)
 	if p := m.State().Slots["CA"].Sync; p.ByItself() {
 		t.Errorf("its keys travel without anybody's word: %+v", p)
 	}
 	if _, err := m.Slots.Remove(ctx, console, "CA", true); err != nil {
 		t.Fatal(err)
 	}
-	comesBack(slots.NewSlot{Mode: cluster.Manual, Code: []byte(manualCode)}, cluster.Manual)
+	comesBack(slots.NewSlot{Mode: fsm.Manual, Code: []byte(manualCode)}, fsm.Manual)
 	if l, err := m.Slots.Remove(ctx, console, "CA", true); err != nil || l.Keeps {
 		t.Errorf("%+v, %v", l, err)
 	}
-	if err := m.Slots.Create(ctx, console, slots.NewSlot{Label: "CA", Mode: cluster.Manual, Code: []byte(manualCode)}); !acts.IsRefusal(err) || !strings.Contains(err.Error(), first.Serial) {
+	if err := m.Slots.Create(ctx, console, slots.NewSlot{Label: "CA", Mode: fsm.Manual, Code: []byte(manualCode)}); !acts.IsRefusal(err) || !strings.Contains(err.Error(), first.Serial) {
 		t.Errorf("people know the code of the token that is there: %v", err)
 	}
-	comesBack(slots.NewSlot{Mode: cluster.Manual, Serial: first.Serial, Code: []byte(manualCode)}, cluster.Manual)
+	comesBack(slots.NewSlot{Mode: fsm.Manual, Serial: first.Serial, Code: []byte(manualCode)}, fsm.Manual)
 	checkNoCodes(t, m, manualCode)
 }
 
@@ -95,7 +96,7 @@ func TestRemoveSlotWithoutToken(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2)
 	one, two := members[0], members[1]
-	newSlot(t, members, "CA", cluster.Generated)
+	newSlot(t, members, "CA", fsm.Generated)
 	old, err := two.Slots.One("CA")
 	if err != nil {
 		t.Fatal(err)
@@ -104,21 +105,21 @@ func TestRemoveSlotWithoutToken(t *testing.T) {
 	if err := two.node.modules[0].Restart(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	nodetest.Eventually(t, "node2 notices", func() bool { v, _ := two.Slots.One("CA"); return v.State != cluster.Active })
+	nodetest.Eventually(t, "node2 notices", func() bool { v, _ := two.Slots.One("CA"); return v.State != fsm.Active })
 	if _, err := two.Slots.Remove(t.Context(), console, "CA", true); err != nil {
 		t.Fatal(err)
 	}
 	nodetest.Eventually(t, "node1 knows", func() bool { return len(one.State().Slots["CA"].Seats) == 1 })
 	newKey(t, one, "CA", ecKey("made-meanwhile"))
-	if err := two.Slots.Create(t.Context(), console, slots.NewSlot{Label: "CA", Mode: cluster.Generated}); err != nil {
+	if err := two.Slots.Create(t.Context(), console, slots.NewSlot{Label: "CA", Mode: fsm.Generated}); err != nil {
 		t.Fatal(err)
 	}
-	if v, err := two.Slots.One("CA"); err != nil || v.Serial == old.Serial || v.State != cluster.Active {
+	if v, err := two.Slots.One("CA"); err != nil || v.Serial == old.Serial || v.State != fsm.Active {
 		t.Errorf("%+v, %v", v, err)
 	}
 	waitFor(t, one, "made-meanwhile", "node2", coverage.Missing)
 
-	byHand := slots.NewSlot{Label: "by-hand", Mode: cluster.Manual, Code: []byte(manualCode)}
+	byHand := slots.NewSlot{Label: "by-hand", Mode: fsm.Manual, Code: []byte(manualCode)}
 	if err := two.Slots.Create(t.Context(), console, byHand); err != nil {
 		t.Fatal(err)
 	}
@@ -153,23 +154,23 @@ func TestRemoveSlotByOthersLeave(t *testing.T) {
 	t.Parallel()
 	m := newCluster(t, 1)[0]
 	ctx := t.Context()
-	anna := newPerson(t, m, "anna", cluster.CryptoOfficer)
-	vera := newPerson(t, m, "vera", cluster.SecurityOfficer)
-	newPerson(t, m, "sofie", cluster.SecurityOfficer)
+	anna := newPerson(t, m, "anna", fsm.CryptoOfficer)
+	vera := newPerson(t, m, "vera", fsm.SecurityOfficer)
+	newPerson(t, m, "sofie", fsm.SecurityOfficer)
 	for _, label := range []string{"CA", "empty"} {
-		newSlot(t, []*Member{m}, label, cluster.Generated)
+		newSlot(t, []*Member{m}, label, fsm.Generated)
 	}
 	newKey(t, m, "CA", ecKey("root-ca"))
 	waitFor(t, m, "root-ca", "node1", coverage.Present)
-	if err := m.Approvals.SetPolicy(ctx, console, "key.destroy", 1, cluster.SecurityOfficer, nil); err != nil {
+	if err := m.Approvals.SetPolicy(ctx, console, "key.destroy", 1, fsm.SecurityOfficer, nil); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := m.Slots.Remove(ctx, anna, "empty", false); err != nil {
 		t.Errorf("an empty slot: %v", err)
 	}
 	_, err := m.Slots.Remove(ctx, anna, "CA", true)
-	e, ok := errors.AsType[*cluster.Error](err)
-	if !ok || e.Code != cluster.NeedsApproval || e.Approval == "" {
+	e, ok := errors.AsType[*fsm.Error](err)
+	if !ok || e.Code != fsm.NeedsApproval || e.Approval == "" {
 		t.Fatalf("a slot with the only copy of a key: %v", err)
 	}
 	if err := m.Approvals.Approve(ctx, vera, e.Approval, m.State().Approvals[e.Approval].Hash); err != nil {
@@ -178,9 +179,9 @@ func TestRemoveSlotByOthersLeave(t *testing.T) {
 	if _, err := m.Slots.Remove(ctx, anna, "CA", true); err != nil || len(m.Slots.Here()) > 0 {
 		t.Errorf("once it was approved: %v", err)
 	}
-	vic := newPerson(t, m, "vic", cluster.CryptoUser)
-	newSlot(t, []*Member{m}, "third", cluster.Generated)
-	if _, err := m.Slots.Remove(ctx, vic, "third", true); !errors.Is(err, cluster.Denied) {
+	vic := newPerson(t, m, "vic", fsm.CryptoUser)
+	newSlot(t, []*Member{m}, "third", fsm.Generated)
+	if _, err := m.Slots.Remove(ctx, vic, "third", true); !errors.Is(err, fsm.Denied) {
 		t.Errorf("by somebody who may only open slots: %v", err)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/access"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/escrow"
@@ -26,12 +27,12 @@ import (
 type desk struct {
 	*testing.T
 	m           *Member
-	carl, sofie cluster.Actor
+	carl, sofie fsm.Actor
 }
 
 func newDesk(t *testing.T, m *Member) desk {
-	newPerson(t, m, "vera", cluster.SecurityOfficer) // a policy needs two
-	return desk{t, m, newPerson(t, m, "carl", cluster.CryptoOfficer), newPerson(t, m, "sofie", cluster.SecurityOfficer)}
+	newPerson(t, m, "vera", fsm.SecurityOfficer) // a policy needs two
+	return desk{t, m, newPerson(t, m, "carl", fsm.CryptoOfficer), newPerson(t, m, "sofie", fsm.SecurityOfficer)}
 }
 
 func (d desk) must(err error) {
@@ -41,7 +42,7 @@ func (d desk) must(err error) {
 	}
 }
 
-func (d desk) apply(cmd cluster.Command) {
+func (d desk) apply(cmd fsm.Command) {
 	d.Helper()
 	_, err := d.m.Cluster.Apply(d.Context(), cmd, console)
 	d.must(err)
@@ -49,7 +50,7 @@ func (d desk) apply(cmd cluster.Command) {
 
 func (d desk) policy(act string) {
 	d.Helper()
-	d.apply(&cluster.SetPolicy{Act: act, Needs: 1, Role: cluster.SecurityOfficer})
+	d.apply(&fsm.SetPolicy{Act: act, Needs: 1, Role: fsm.SecurityOfficer})
 }
 
 // key creates a key without a certificate, and returns its fingerprint once the cluster knows what it is for.
@@ -66,11 +67,11 @@ func (d desk) holds(slot, fp, kind string) {
 	d.Helper()
 	nodetest.Eventually(d, "slot "+slot+" has the key, for "+kind, func() bool {
 		h, listed := d.m.State().Keys[slot][d.m.Name()].Keys[fp]
-		return listed && (h.Use == kind || h.Use == "" && kind == cluster.UseOther)
+		return listed && (h.Use == kind || h.Use == "" && kind == fsm.UseOther)
 	})
 }
 
-func (d desk) remove(actor cluster.Actor, label string) slots.Leaving {
+func (d desk) remove(actor fsm.Actor, label string) slots.Leaving {
 	d.Helper()
 	l, err := d.m.Slots.Remove(d.Context(), actor, label, true)
 	d.must(err)
@@ -78,16 +79,16 @@ func (d desk) remove(actor cluster.Actor, label string) slots.Leaving {
 }
 
 // create can be repeated with the same code.
-func (d desk) create(actor cluster.Actor, n slots.NewSlot) error {
+func (d desk) create(actor fsm.Actor, n slots.NewSlot) error {
 	n.Code = bytes.Clone(n.Code)
 	return d.m.Slots.Create(d.Context(), actor, n)
 }
 
 // approve wants err to be a request for approval, and has a security officer approve it.
-func (d desk) approve(err error) cluster.Approval {
+func (d desk) approve(err error) fsm.Approval {
 	d.Helper()
-	e, ok := errors.AsType[*cluster.Error](err)
-	if !ok || e.Code != cluster.NeedsApproval || e.Approval == "" {
+	e, ok := errors.AsType[*fsm.Error](err)
+	if !ok || e.Code != fsm.NeedsApproval || e.Approval == "" {
 		d.Fatalf("got %v, want a request for approval", err)
 	}
 	a := d.m.State().Approvals[e.Approval]
@@ -106,17 +107,17 @@ func (d desk) seated(label, serial, mode string) {
 // limit has a slot be for CA keys only, and for some accounts.
 func (d desk) limit(label string, accounts ...string) {
 	d.Helper()
-	d.apply(&cluster.SetPartition{Slot: label, Uses: []string{cluster.UseNewCA}, Accounts: cluster.SelectedAccounts, Selected: accounts})
+	d.apply(&fsm.SetPartition{Slot: label, Uses: []string{fsm.UseNewCA}, Accounts: fsm.SelectedAccounts, Selected: accounts})
 }
 
 func (d desk) limited(label string, accounts ...string) {
 	d.Helper()
-	if p := d.m.State().Slots[label].Partition; !slices.Equal(p.Uses, []string{cluster.UseNewCA}) || !slices.Equal(p.Selected, accounts) {
+	if p := d.m.State().Slots[label].Partition; !slices.Equal(p.Uses, []string{fsm.UseNewCA}) || !slices.Equal(p.Selected, accounts) {
 		d.Errorf("slot %s has lost its uses and accounts: %+v", label, p)
 	}
 }
 
-var rootKey = issuing.NewKey{Label: "root", Kind: cluster.UseCA}
+var rootKey = issuing.NewKey{Label: "root", Kind: fsm.UseCA}
 
 // A crypto officer gets the code of a generated token only with the approval of a security officer, also if the cluster does not
 // remember the token.
@@ -124,26 +125,26 @@ func TestTakeBackInManualMode(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, newCluster(t, 1)[0])
 	for _, label := range []string{"remembered", "forgotten"} {
-		newSlot(t, []*Member{d.m}, label, cluster.Generated)
+		newSlot(t, []*Member{d.m}, label, fsm.Generated)
 		fp := d.key(label, rootKey)
 		serial := d.remove(d.carl, label).Serial
 		if label == "forgotten" {
-			if _, err := d.m.Slots.Forget(t.Context(), d.carl, label, true); !errors.Is(err, cluster.Denied) {
+			if _, err := d.m.Slots.Forget(t.Context(), d.carl, label, true); !errors.Is(err, fsm.Denied) {
 				t.Errorf("a crypto officer has a slot forgotten: %v", err)
 			}
 			_, err := d.m.Slots.Forget(t.Context(), d.sofie, label, true)
 			d.must(err)
 		}
-		own := slots.NewSlot{Label: label, Mode: cluster.Manual, Code: []byte(manualCode)}
+		own := slots.NewSlot{Label: label, Mode: fsm.Manual, Code: []byte(manualCode)}
 		err := d.create(d.carl, own)
 		if _, absent := d.m.Slots.One(label); absent == nil {
 			t.Fatalf("%s: the token came back without an approval: %v", label, err)
 		}
 		d.approve(err)
 		d.must(d.create(d.carl, own))
-		d.seated(label, serial, cluster.Manual)
+		d.seated(label, serial, fsm.Manual)
 		if label == "remembered" {
-			d.holds(label, fp, cluster.UseCA)
+			d.holds(label, fp, fsm.UseCA)
 		}
 		d.must(outside(t, d.m).Token(serial).TryCode(t.Context(), []byte(manualCode)))
 	}
@@ -155,16 +156,16 @@ func TestTakeBackDuringUpgrade(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2, func(c *Config) { c.Protocol = 3 })
 	d := newDesk(t, members[0])
-	newSlot(t, members[:1], "ca", cluster.Generated)
-	newSlot(t, members[1:], "ca", cluster.Manual)
+	newSlot(t, members[:1], "ca", fsm.Generated)
+	newSlot(t, members[1:], "ca", fsm.Manual)
 	nodetest.CatchUp(t, members[1], d.m)
 	l := d.remove(d.carl, "ca")
 	if l.Memory() != "" {
 		t.Errorf("nothing is remembered, but people read: %s", l.Memory())
 	}
-	refused := func(actor cluster.Actor) {
+	refused := func(actor fsm.Actor) {
 		t.Helper()
-		if err := d.create(actor, slots.NewSlot{Label: "ca", Mode: cluster.Manual, Code: []byte(manualCode)}); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "in generated mode") {
+		if err := d.create(actor, slots.NewSlot{Label: "ca", Mode: fsm.Manual, Code: []byte(manualCode)}); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "in generated mode") {
 			t.Fatalf("manual mode for %s: %v", actor, err)
 		}
 	}
@@ -174,7 +175,7 @@ func TestTakeBackDuringUpgrade(t *testing.T) {
 	back := slots.NewSlot{Label: "ca", Mode: d.m.Slots.Return(t.Context(), slots.NewSlot{Label: "ca"}).Mode, OpenAlone: true}
 	d.approve(d.create(d.carl, back))
 	d.must(d.create(d.carl, back))
-	d.seated("ca", l.Serial, cluster.Generated)
+	d.seated("ca", l.Serial, fsm.Generated)
 }
 
 // A token whose code people had opens unattended only with the approval of a security officer. The mode that it had needs none.
@@ -182,8 +183,8 @@ func TestTakeOverInAnotherMode(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, newCluster(t, 1)[0])
 	var n slots.NewSlot
-	for _, mode := range []string{cluster.Generated, slots.Kept} {
-		newSlot(t, []*Member{d.m}, mode, cluster.Manual)
+	for _, mode := range []string{fsm.Generated, slots.Kept} {
+		newSlot(t, []*Member{d.m}, mode, fsm.Manual)
 		d.key(mode, rootKey)
 		n = slots.NewSlot{Label: mode, Serial: d.remove(d.carl, mode).Serial, Mode: mode, Code: []byte(manualCode), ReplaceCode: true}
 		d.approve(d.create(d.carl, n))
@@ -203,22 +204,22 @@ func TestTokenComesBackElsewhere(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2, sharing(t, "node1", "node2"))
 	d := newDesk(t, members[0])
-	newSlot(t, members[:1], "ca", cluster.Manual)
+	newSlot(t, members[:1], "ca", fsm.Manual)
 	fp := d.key("ca", rootKey)
 	d.limit("ca", "carl")
 	serial := d.remove(d.carl, "ca").Serial
 
-	n := slots.NewSlot{Label: "plain", Serial: serial, Mode: cluster.Manual, Code: []byte(manualCode)}
-	if r := d.m.Slots.Return(t.Context(), n); r.Mode != cluster.Manual || !strings.Contains(r.Note, "was in slot ca") || !strings.Contains(r.Note, "accounts (carl)") {
+	n := slots.NewSlot{Label: "plain", Serial: serial, Mode: fsm.Manual, Code: []byte(manualCode)}
+	if r := d.m.Slots.Return(t.Context(), n); r.Mode != fsm.Manual || !strings.Contains(r.Note, "was in slot ca") || !strings.Contains(r.Note, "accounts (carl)") {
 		t.Errorf("before the token is taken: %+v", r)
 	}
 	if r := access.Shown(access.Hidden{Labels: []string{"ca"}}, d.m.Slots.Return(t.Context(), n)); strings.Contains(r.Note, "carl") {
 		t.Errorf("somebody who does not see the slot reads: %s", r.Note)
 	}
 	d.must(d.create(d.carl, n))
-	d.seated("plain", serial, cluster.Manual)
+	d.seated("plain", serial, fsm.Manual)
 	d.limited("plain", "carl")
-	d.holds("plain", fp, cluster.UseCA)
+	d.holds("plain", fp, fsm.UseCA)
 	d.remove(d.carl, "plain")
 
 	nodetest.CatchUp(t, members[0], members[1])
@@ -235,9 +236,9 @@ func TestTokenComesBackElsewhere(t *testing.T) {
 		t.Errorf("the request names the slots %v", from)
 	}
 	d.must(d.create(d.carl, n))
-	d.seated("moved", serial, cluster.Manual)
+	d.seated("moved", serial, fsm.Manual)
 	d.limited("moved", "carl")
-	d.holds("moved", fp, cluster.UseCA)
+	d.holds("moved", fp, fsm.UseCA)
 }
 
 // A token keeps its security level when a crypto officer removes its slot and creates it again, so its keys stay out of software.
@@ -254,12 +255,12 @@ func TestLevelOutlivesTheSlot(t *testing.T) {
 		}
 	})
 	d := newDesk(t, members[0])
-	d.must(d.create(console, slots.NewSlot{Label: "ca", Module: device.Name, Serial: token.Serial, Mode: cluster.Generated, ReplaceCode: true, Code: []byte(device.Code), Sync: cluster.ByHand}))
+	d.must(d.create(console, slots.NewSlot{Label: "ca", Module: device.Name, Serial: token.Serial, Mode: fsm.Generated, ReplaceCode: true, Code: []byte(device.Code), Sync: fsm.ByHand}))
 	_, err := d.m.Slots.SetLevel(t.Context(), console, "ca", "node1", 3)
 	d.must(err)
 	nodetest.CatchUp(t, d.m, members[1])
-	newSlot(t, members[1:], "ca", cluster.Generated)
-	travellers(t, d.m, "ca", cluster.SyncPolicy{Mode: cluster.Automatic})
+	newSlot(t, members[1:], "ca", fsm.Generated)
+	travellers(t, d.m, "ca", cluster.SyncPolicy{Mode: fsm.Automatic})
 	newKey(t, d.m, "ca", ecKey("root"))
 	heldBack := func() {
 		t.Helper()
@@ -275,14 +276,14 @@ func TestLevelOutlivesTheSlot(t *testing.T) {
 	if l := d.remove(d.carl, "ca"); !strings.Contains(l.Memory(), "security level 3") {
 		t.Errorf("people read: %s", l.Memory())
 	}
-	back := slots.NewSlot{Label: "ca", Mode: cluster.Generated}
+	back := slots.NewSlot{Label: "ca", Mode: fsm.Generated}
 	d.approve(d.create(d.carl, back))
 	if got := unconfirmed(t, d.create(d.carl, back)); !slices.Equal(got, []string{"send_keys"}) {
 		t.Errorf("to be confirmed: %v", got)
 	}
 	back.SendKeys = true
 	d.must(d.create(d.carl, back))
-	d.seated("ca", token.Serial, cluster.Generated)
+	d.seated("ca", token.Serial, fsm.Generated)
 	if level := d.m.State().Slots["ca"].Seats["node1"].Level; level != 3 {
 		t.Fatalf("the token came back with level %d", level)
 	}
@@ -305,18 +306,18 @@ func (d desk) certify(slot, fp, use string) {
 func TestRestoreAfterRemoval(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, newCluster(t, 1)[0])
-	newSlot(t, []*Member{d.m}, "ca", cluster.Generated)
+	newSlot(t, []*Member{d.m}, "ca", fsm.Generated)
 	root := d.key("ca", rootKey)
-	late := d.key("ca", issuing.NewKey{Label: "late", Kind: cluster.UseOther})
+	late := d.key("ca", issuing.NewKey{Label: "late", Kind: fsm.UseOther})
 	d.certify("ca", late, issuing.ForCode)
 	code := recoveryCode(t, d.m)
 	file := downloaded(t, d.m)
 	d.certify("ca", late, issuing.ForCA)
-	d.holds("ca", late, cluster.UseCA)
+	d.holds("ca", late, fsm.UseCA)
 	d.limit("ca", "carl")
 	deleteToken(t, d.m, d.remove(d.carl, "ca").Serial)
 
-	d.must(d.create(d.carl, slots.NewSlot{Label: "ca", Mode: cluster.Manual, Code: []byte(manualCode)}))
+	d.must(d.create(d.carl, slots.NewSlot{Label: "ca", Mode: fsm.Manual, Code: []byte(manualCode)}))
 	opened, err := d.m.Restores.Open(t.Context(), d.carl, bytes.NewReader(file), int64(len(file)), []byte(code))
 	d.must(err)
 	if _, err = d.m.Restores.Restore(t.Context(), d.carl, restore.Choice{ID: opened.ID}); err == nil || !strings.Contains(err.Error(), "not admitted") {
@@ -331,8 +332,8 @@ func TestRestoreAfterRemoval(t *testing.T) {
 	_, err = finish(t, d.m, jobs[0], nil)
 	d.must(err)
 	d.limited("ca", "carl")
-	d.holds("ca", root, cluster.UseCA)
-	d.holds("ca", late, cluster.UseCA)
+	d.holds("ca", root, fsm.UseCA)
+	d.holds("ca", late, fsm.UseCA)
 }
 
 // A key in escrow that has become a CA key since is one in the slot to which it is recovered. Approvers read where it comes from.
@@ -340,14 +341,14 @@ func TestRecoveredKeyKeepsItsPurpose(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, newCluster(t, 1)[0])
 	for _, label := range []string{"vault", "ca", "spare"} {
-		newSlot(t, []*Member{d.m}, label, cluster.Generated)
+		newSlot(t, []*Member{d.m}, label, fsm.Generated)
 	}
 	allowEscrow(t, d.m, "vault")
 	_, err := d.m.Escrow.CreateMaster(t.Context(), console, escrow.NewMaster{Slot: "vault", Label: "master"})
 	d.must(err)
-	fp := d.key("ca", issuing.NewKey{Label: "late", Kind: cluster.UseOther, Escrow: true})
+	fp := d.key("ca", issuing.NewKey{Label: "late", Kind: fsm.UseOther, Escrow: true})
 	d.certify("ca", fp, issuing.ForCA)
-	d.holds("ca", fp, cluster.UseCA)
+	d.holds("ca", fp, fsm.UseCA)
 	d.policy("escrow.recover")
 
 	r := escrow.Recovery{Key: fp, Slot: "spare"}
@@ -358,15 +359,15 @@ func TestRecoveredKeyKeepsItsPurpose(t *testing.T) {
 	job, err := d.m.Escrow.Recover(t.Context(), d.carl, r)
 	_, err = finish(t, d.m, job, err)
 	d.must(err)
-	d.holds("spare", fp, cluster.UseCA)
+	d.holds("spare", fp, fsm.UseCA)
 }
 
 // A key that gets the name by which a signing client knows another key answers to the policy on signing clients.
 func TestRenameForSigningClient(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, newCluster(t, 1)[0])
-	newSlot(t, []*Member{d.m}, "code", cluster.Generated)
-	nightly, release := d.key("code", issuing.NewKey{Label: "nightly", Kind: cluster.UseOther}), d.key("code", issuing.NewKey{Label: "release", Kind: cluster.UseOther})
+	newSlot(t, []*Member{d.m}, "code", fsm.Generated)
+	nightly, release := d.key("code", issuing.NewKey{Label: "nightly", Kind: fsm.UseOther}), d.key("code", issuing.NewKey{Label: "release", Kind: fsm.UseOther})
 	_, err := d.m.Signing.Add(t.Context(), console, signing.NewClient{Name: "build", Slot: "code", Keys: []string{"nightly"}})
 	d.must(err)
 	d.policy("signing.add")
@@ -389,16 +390,16 @@ func TestRenameForSigningClient(t *testing.T) {
 func TestOneAdministratorTakesTokensBack(t *testing.T) {
 	t.Parallel()
 	d := desk{T: t, m: newCluster(t, 1)[0]}
-	admin := newPerson(t, d.m, "admin", cluster.SecurityOfficer, cluster.CryptoOfficer)
-	newSlot(t, []*Member{d.m}, "ca", cluster.Generated)
+	admin := newPerson(t, d.m, "admin", fsm.SecurityOfficer, fsm.CryptoOfficer)
+	newSlot(t, []*Member{d.m}, "ca", fsm.Generated)
 	fp := d.key("ca", rootKey)
 	d.limit("ca", "admin")
-	travellers(t, d.m, "ca", cluster.SyncPolicy{Mode: cluster.OnApproval, Most: 7})
+	travellers(t, d.m, "ca", cluster.SyncPolicy{Mode: fsm.OnApproval, Most: 7})
 	serial := d.m.State().Slots["ca"].Seats["node1"].Serial
 	label := "ca"
 	for _, n := range []slots.NewSlot{
-		{Label: "ca", Mode: cluster.Generated},
-		{Label: "ca", Mode: cluster.Manual, Code: []byte(manualCode)},
+		{Label: "ca", Mode: fsm.Generated},
+		{Label: "ca", Mode: fsm.Manual, Code: []byte(manualCode)},
 		{Label: "renamed", Serial: serial, Mode: slots.Kept, Code: []byte(manualCode)},
 	} {
 		d.remove(admin, label)
@@ -409,8 +410,8 @@ func TestOneAdministratorTakesTokensBack(t *testing.T) {
 		d.must(d.create(admin, n))
 		d.seated(label, serial, n.Mode)
 		d.limited(label, "admin")
-		d.holds(label, fp, cluster.UseCA)
-		if p := d.m.State().Slots[label].Sync; p.Mode != cluster.OnApproval || p.Most != 7 {
+		d.holds(label, fp, fsm.UseCA)
+		if p := d.m.State().Slots[label].Sync; p.Mode != fsm.OnApproval || p.Most != 7 {
 			t.Errorf("%s mode: the sync policy is %+v", n.Mode, p)
 		}
 	}
@@ -425,13 +426,13 @@ func TestTokenComesBackInAnotherMode(t *testing.T) {
 	var f *hsmtest.Faulty
 	m := newCluster(t, 1, misbehaving(t, "node1", &f))[0]
 	d := newDesk(t, m)
-	for was, mode := range map[string]string{cluster.Generated: cluster.Manual, cluster.Manual: cluster.Generated} {
+	for was, mode := range map[string]string{fsm.Generated: fsm.Manual, fsm.Manual: fsm.Generated} {
 		f.Set(t)
 		newSlot(t, []*Member{m}, was, was)
 		d.key(was, rootKey)
 		serial := d.remove(console, was).Serial
 		n := slots.NewSlot{Label: was, Mode: mode, Code: []byte(manualCode), ReplaceCode: true}
-		if was == cluster.Manual { // the node finds the other token by the code that it has kept
+		if was == fsm.Manual { // the node finds the other token by the code that it has kept
 			n.Serial = serial
 		}
 		f.Set(t, hsmtest.Fault{Call: "C_SetPIN", Do: hsmtest.Return, Value: 0xa2}) // CKR_PIN_LEN_RANGE

@@ -11,6 +11,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/custody"
@@ -40,7 +41,7 @@ func takeOn(t *testing.T, m *Member, label, serial string) {
 	if err := m.node.modules[0].Restart(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if err := m.Slots.Create(t.Context(), console, slots.NewSlot{Label: label, Mode: cluster.Manual, Code: []byte(manualCode), Serial: serial}); err != nil {
+	if err := m.Slots.Create(t.Context(), console, slots.NewSlot{Label: label, Mode: fsm.Manual, Code: []byte(manualCode), Serial: serial}); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -48,12 +49,12 @@ func takeOn(t *testing.T, m *Member, label, serial string) {
 // sharedSlot gives all members a token in a slot; those that share a SoftHSM get the one of the first.
 func sharedSlot(t *testing.T, members []*Member, label string, same int) {
 	t.Helper()
-	newSlot(t, members[:1], label, cluster.Manual)
+	newSlot(t, members[:1], label, fsm.Manual)
 	for _, m := range members[1:same] {
 		takeOn(t, m, label, members[0].State().Slots[label].Seats[members[0].Name()].Serial)
 	}
 	for _, m := range members[same:] {
-		newSlot(t, []*Member{m}, label, cluster.Manual)
+		newSlot(t, []*Member{m}, label, fsm.Manual)
 	}
 	for _, m := range members {
 		nodetest.Eventually(t, m.Name()+" knows who sees the same token", func() bool {
@@ -87,11 +88,11 @@ func TestOneTokenOfTwoNodes(t *testing.T) {
 	if err := remove(false); err == nil || !strings.Contains(err.Error(), "node1 and node2 see the same token, which alone holds the key") {
 		t.Errorf("the last copy: %v", err)
 	}
-	travellers(t, members[0], "demo", cluster.SyncPolicy{Mode: cluster.ByDevice})
+	travellers(t, members[0], "demo", cluster.SyncPolicy{Mode: fsm.ByDevice})
 	if _, err := members[0].Sync.Build(t.Context(), console, "demo", []string{"node3"}); err == nil || !strings.Contains(err.Error(), "copy the keys of this slot themselves") {
 		t.Errorf("a package where the device copies keys: %v", err)
 	}
-	travellers(t, members[0], "demo", cluster.SyncPolicy{Mode: cluster.Automatic})
+	travellers(t, members[0], "demo", cluster.SyncPolicy{Mode: fsm.Automatic})
 	waitFor(t, members[0], "ca", "node3", coverage.Present)
 	newKey(t, members[2], "demo", ecKey("other"))
 	waitFor(t, members[0], "other", "node1", coverage.Present)
@@ -103,7 +104,7 @@ func TestOneTokenOfTwoNodes(t *testing.T) {
 		held := members[0].State().Keys["demo"]
 		return len(held["node1"].Gone) == 1 && len(held["node2"].Gone) == 1
 	})
-	if !slices.ContainsFunc(members[0].State().Audit, func(e cluster.Entry) bool {
+	if !slices.ContainsFunc(members[0].State().Audit, func(e fsm.Entry) bool {
 		return e.Act == "key.remove-here" && strings.Contains(e.Detail, "from node/node2 and node/node1")
 	}) {
 		t.Error("the trail does not say that the key was removed for both nodes")
@@ -153,7 +154,7 @@ func TestCodeOfOneToken(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2, sharing(t, "node1", "node2"))
 	a, b := members[0], members[1]
-	newSlot(t, members[:1], "demo", cluster.Manual)
+	newSlot(t, members[:1], "demo", fsm.Manual)
 	serial := a.State().Slots["demo"].Seats["node1"].Serial
 	if err := b.node.modules[0].Restart(t.Context()); err != nil { // so that it shows the token
 		t.Fatal(err)
@@ -164,7 +165,7 @@ func TestCodeOfOneToken(t *testing.T) {
 			t.Errorf("%s: %v", what, err)
 		}
 	}
-	lockedOut("to take it with a generated code", b.Slots.Create(t.Context(), console, slots.NewSlot{Label: "demo", Mode: cluster.Generated, Code: []byte(manualCode), Serial: serial, ReplaceCode: true, OpenAlone: true}))
+	lockedOut("to take it with a generated code", b.Slots.Create(t.Context(), console, slots.NewSlot{Label: "demo", Mode: fsm.Generated, Code: []byte(manualCode), Serial: serial, ReplaceCode: true, OpenAlone: true}))
 	if _, err := b.Slots.One("demo"); err == nil {
 		t.Error("the token is in the slot all the same")
 	}
@@ -173,11 +174,11 @@ func TestCodeOfOneToken(t *testing.T) {
 		v, err := a.Slots.One("demo")
 		return err == nil && fmt.Sprint(v.Same.Items()) == "[node2]"
 	})
-	lockedOut("generated mode", a.Slots.SetMode(t.Context(), console, "demo", cluster.Generated, []byte(manualCode), nil))
+	lockedOut("generated mode", a.Slots.SetMode(t.Context(), console, "demo", fsm.Generated, []byte(manualCode), nil))
 	lockedOut("new codes by schedule", a.Slots.SetRotation(t.Context(), console, "demo", 30))
 	lockedOut("custodians", a.Custody.Publish(t.Context(), console, custody.NewCustody{Slot: "demo", Threshold: 2, Holders: []string{"alice", "bob"}}))
 
-	newSlot(t, members[:1], "kept", cluster.Generated)
+	newSlot(t, members[:1], "kept", fsm.Generated)
 	token, err := a.Slots.Token("kept")
 	if err != nil {
 		t.Fatal(err)
@@ -186,7 +187,7 @@ func TestCodeOfOneToken(t *testing.T) {
 	if err := b.node.modules[0].Restart(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if err := b.Slots.Create(t.Context(), console, slots.NewSlot{Label: "kept", Mode: cluster.Manual, Code: code, Serial: token.Serial}); err != nil {
+	if err := b.Slots.Create(t.Context(), console, slots.NewSlot{Label: "kept", Mode: fsm.Manual, Code: code, Serial: token.Serial}); err != nil {
 		t.Fatal(err)
 	}
 	nodetest.Eventually(t, "node1 knows who sees the token whose code it keeps", func() bool {
@@ -201,7 +202,7 @@ func TestCodeOfOneToken(t *testing.T) {
 	}
 	nodetest.Eventually(t, "node2 asks for the new code", func() bool {
 		seat := a.State().Slots["demo"].Seats["node2"]
-		return seat.State == cluster.Down && seat.Reason == "the authentication code of this token was changed on node1: enter the new one here"
+		return seat.State == fsm.Down && seat.Reason == "the authentication code of this token was changed on node1: enter the new one here"
 	})
 	if err := b.node.modules[0].Restart(t.Context()); err != nil {
 		t.Fatal(err)
@@ -226,7 +227,7 @@ func TestCodeOfOneToken(t *testing.T) {
 		time.Sleep(100 * time.Millisecond)
 	}
 	for _, m := range members {
-		if v, err := m.Slots.One("demo"); err != nil || v.State != cluster.Active {
+		if v, err := m.Slots.One("demo"); err != nil || v.State != fsm.Active {
 			t.Errorf("%s: %+v, %v", m.Name(), v, err)
 		}
 	}
@@ -238,7 +239,7 @@ func TestTwoTransportKeys(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2)
 	a, b := members[0], members[1]
-	newSlot(t, members, "demo", cluster.Manual)
+	newSlot(t, members, "demo", fsm.Manual)
 	newKey(t, a, "demo", ecKey("before"))
 	waitFor(t, a, "before", "node2", coverage.Missing)
 	packages := []coverage.Staged{ship(t, a, b, "demo", "node2")}

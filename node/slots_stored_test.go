@@ -3,13 +3,13 @@ package node
 import (
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/store"
 )
 
 // seatStored is a node's record of its token in a slot, as far as tests look at it.
 type seatStored struct {
-	Carried              *cluster.CarrySeat
+	Carried              *fsm.CarrySeat
 	Module, Serial, Mode string
 	Code, Pending        []byte // sealed
 	Refused, Leaving     bool

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/modules"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/slots"
@@ -33,7 +33,7 @@ func TestSharedSerials(t *testing.T) {
 	var faulty *hsmtest.Faulty
 	m := newCluster(t, 1, sameSerials(t, "node1", &faulty))[0]
 	for _, label := range []string{"payroll", "invoices"} {
-		newSlot(t, []*Member{m}, label, cluster.Generated)
+		newSlot(t, []*Member{m}, label, fsm.Generated)
 	}
 	mod := m.node.modules[0]
 	for _, label := range []string{"archive", "vault"} {
@@ -42,7 +42,7 @@ func TestSharedSerials(t *testing.T) {
 		}
 	}
 	take := func(serial, label, code string) error {
-		return m.Slots.Create(t.Context(), console, slots.NewSlot{Label: label, Serial: serial, Mode: cluster.Manual, Code: []byte(code)})
+		return m.Slots.Create(t.Context(), console, slots.NewSlot{Label: label, Serial: serial, Mode: fsm.Manual, Code: []byte(code)})
 	}
 	if err := take(tpmSerial, "archive", manualCode+"archive"); err != nil { // as the device's tool shows it
 		t.Error(err)
@@ -65,7 +65,7 @@ func TestSharedSerials(t *testing.T) {
 	}
 	m = reopen(t, m)
 	for _, label := range []string{"payroll", "invoices"} {
-		state(t, m, label, cluster.Active)
+		state(t, m, label, fsm.Active)
 	}
 	for _, label := range []string{"archive", "vault"} {
 		if err := m.Slots.Activate(t.Context(), console, label, []byte(manualCode+label)); err != nil {
@@ -108,10 +108,10 @@ func TestTakeNewToken(t *testing.T) {
 	if !slices.ContainsFunc(overview, func(v modules.TokenView) bool { return v.Serial == made.Serial && v.Use == modules.UseNone }) {
 		t.Errorf("the overview does not show the new token: %+v", overview)
 	}
-	take := func(by cluster.Actor, serial string) error {
-		return m.Slots.Create(t.Context(), by, slots.NewSlot{Label: "archive", Serial: serial, Mode: cluster.Manual, Code: []byte(manualCode)})
+	take := func(by fsm.Actor, serial string) error {
+		return m.Slots.Create(t.Context(), by, slots.NewSlot{Label: "archive", Serial: serial, Mode: fsm.Manual, Code: []byte(manualCode)})
 	}
-	if err := take(cluster.Actor{Kind: cluster.ByAccount, Name: "nobody"}, made.Serial); !errors.Is(err, cluster.Denied) || mod.PID() != before {
+	if err := take(fsm.Actor{Kind: fsm.ByAccount, Name: "nobody"}, made.Serial); !errors.Is(err, fsm.Denied) || mod.PID() != before {
 		t.Errorf("somebody who may not: %v; the module was process %d and is %d", err, before, mod.PID())
 	}
 	if err := take(console, "0123"); err == nil || !strings.Contains(err.Error(), "has no token with the serial number 0123") {
@@ -120,7 +120,7 @@ func TestTakeNewToken(t *testing.T) {
 	if err := take(console, made.Serial); err != nil {
 		t.Error(err)
 	}
-	state(t, m, "archive", cluster.Active)
+	state(t, m, "archive", fsm.Active)
 }
 
 // TestReaddress starts a node whose records are of a program that went by serial numbers alone: two slots have one address,
@@ -134,7 +134,7 @@ func TestReaddress(t *testing.T) {
 		c.Modules, faulty = append(c.Modules, ModuleConfig{Name: "tpm", Path: tpm.Path, Env: tpm.Env}), f
 	})[0]
 	for _, label := range []string{"payroll", "invoices"} {
-		if err := m.Slots.Create(t.Context(), console, slots.NewSlot{Label: label, Module: "tpm", Mode: cluster.Generated}); err != nil {
+		if err := m.Slots.Create(t.Context(), console, slots.NewSlot{Label: label, Module: "tpm", Mode: fsm.Generated}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -144,7 +144,7 @@ func TestReaddress(t *testing.T) {
 	before := faulty.Logins(t)
 	m = reopen(t, m)
 	for _, label := range []string{"payroll", "invoices"} {
-		state(t, m, label, cluster.Active)
+		state(t, m, label, fsm.Active)
 	}
 	for label, serial := range map[string]string{"payroll": tpmSerial, "invoices": tpmSerial + ":invoices"} {
 		if rec := storedSeat(t, m, label); rec.Serial != serial || rec.Refused {

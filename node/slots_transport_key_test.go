@@ -9,6 +9,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/miekg/pkcs11"
@@ -21,8 +22,8 @@ func TestTransportKeyRemoved(t *testing.T) {
 	var faulty *hsmtest.Faulty
 	var module ModuleConfig
 	members := newCluster(t, 2, misbehaving(t, "node2", &faulty), func(c *Config) { module = c.Modules[0] })
-	newSlot(t, members, "demo", cluster.Manual)
-	travellers(t, members[0], "demo", cluster.SyncPolicy{Mode: cluster.Automatic})
+	newSlot(t, members, "demo", fsm.Manual)
+	travellers(t, members[0], "demo", cluster.SyncPolicy{Mode: fsm.Automatic})
 	other := hsmtest.NewForeign(t, hsm.Config{Path: module.Path, Env: module.Env}, "demo", manualCode)
 	transport := []byte(identity.TransportID + "/node2")
 	stated := func() string { return members[0].State().Slots["demo"].Seats["node2"].Receiver }

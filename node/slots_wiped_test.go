@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
@@ -18,12 +19,12 @@ func (r retiring) takeAgain(t *testing.T) {
 	if _, err := m.Slots.Remove(t.Context(), console, "zones", true); err != nil {
 		t.Fatal(err)
 	}
-	n := NewSlot{Label: "zones", Mode: cluster.Manual, Code: []byte(manualCode), Serial: seat.Serial, SendKeys: true}
+	n := NewSlot{Label: "zones", Mode: fsm.Manual, Code: []byte(manualCode), Serial: seat.Serial, SendKeys: true}
 	if err := m.Slots.Create(t.Context(), console, n); err != nil {
 		t.Fatal(err)
 	}
 	if r.state().Slots["zones"].Seats["node1"].Waits {
-		if _, err := m.Cluster.Apply(t.Context(), &cluster.AdmitSeat{Slot: "zones", Node: "node1", Serial: seat.Serial}, console); err != nil {
+		if _, err := m.Cluster.Apply(t.Context(), &fsm.AdmitSeat{Slot: "zones", Node: "node1", Serial: seat.Serial}, console); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -51,12 +52,12 @@ func TestWipedTokenGetsItsKeys(t *testing.T) {
 	t.Parallel()
 	r := newRetiring(t, 2)
 	deleted := r.make("deleted")[0]
-	travellers(t, r.members[0], "zones", cluster.SyncPolicy{Mode: cluster.Automatic})
+	travellers(t, r.members[0], "zones", cluster.SyncPolicy{Mode: fsm.Automatic})
 	r.program.Delete([]byte("deleted"))
 	r.gone(deleted)
 	r.takeAgain(t)
 
-	travellers(t, r.members[0], "zones", cluster.SyncPolicy{Mode: cluster.Automatic, Deletions: 5})
+	travellers(t, r.members[0], "zones", cluster.SyncPolicy{Mode: fsm.Automatic, Deletions: 5})
 	wiped := r.make("wiped")[0]
 	r.wipe(t)
 	if g := r.gone(wiped); !g.Due.IsZero() {

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/acts"
 )
@@ -52,7 +52,7 @@ type LeftBehind struct {
 // see the cluster itself knows nothing.
 func (st *standing) serve(w http.ResponseWriter, r *http.Request) {
 	s := st.m.State()
-	if !st.m.ready.Load() || !st.m.Cluster.Status().Quorum || s.Nodes[st.m.Name()].Status != cluster.Connected {
+	if !st.m.ready.Load() || !st.m.Cluster.Status().Quorum || s.Nodes[st.m.Name()].Status != fsm.Connected {
 		http.Error(w, "unknown at the moment", http.StatusServiceUnavailable)
 		return
 	}
@@ -119,7 +119,7 @@ func (st *standing) check(ctx context.Context) {
 	s := st.m.State()
 	self, here := s.Nodes[st.m.Name()]
 	switch {
-	case s.Cluster.ID == "" || here && self.Status != cluster.Connected: // still on its way in
+	case s.Cluster.ID == "" || here && self.Status != fsm.Connected: // still on its way in
 		return
 	case st.m.Left() != nil: // for good
 		return
@@ -179,7 +179,7 @@ func (st *standing) ask(ctx context.Context, name string) (standingAnswer, error
 	ctx, cancel := context.WithTimeout(ctx, standingTime)
 	defer cancel()
 	st.m.Identity.mu.Lock()
-	key := cluster.KeyHash(st.m.Identity.pic)
+	key := fsm.KeyHash(st.m.Identity.pic)
 	st.m.Identity.mu.Unlock()
 	q := url.Values{"node": {st.m.Name()}, "key": {key}}
 	var a standingAnswer

@@ -5,9 +5,9 @@ import (
 	"context"
 	"crypto/x509"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/errs"
 	"github.com/keyferry/keyferry/node/acts"
 )
@@ -30,12 +30,12 @@ const ownerAct = "owner.make" // as the audit trail has it
 
 // ReplaceOwner puts the cluster under another owner: a key that is made here, or where poc is given, the one that has
 // made it elsewhere. It ends when the last node is certified; see cluster.State.Awaited.
-func (m *Member) ReplaceOwner(ctx context.Context, actor cluster.Actor, poc *x509.Certificate) error {
+func (m *Member) ReplaceOwner(ctx context.Context, actor fsm.Actor, poc *x509.Certificate) error {
 	how := "a key on this node"
 	if poc != nil {
 		how = "brought, SHA-256 " + identity.Fingerprint(poc)
 	}
-	return m.renewal.do(ctx, acts.Act{Actor: actor, Permission: cluster.MayManageNodes, Name: ownerAct, Object: "cluster/" + m.State().Cluster.ID, Detail: how}, func() (err error) {
+	return m.renewal.do(ctx, acts.Act{Actor: actor, Permission: fsm.MayManageNodes, Name: ownerAct, Object: "cluster/" + m.State().Cluster.ID, Detail: how}, func() (err error) {
 		if poc == nil {
 			if poc, err = m.Identity.makeOwner(ctx); err != nil {
 				return err
@@ -45,7 +45,7 @@ func (m *Member) ReplaceOwner(ctx context.Context, actor cluster.Actor, poc *x50
 			return acts.Refuse("%w", err)
 		}
 		m.node.cfg.Fault("owner: made")
-		_, err = m.Cluster.Apply(ctx, &cluster.ReplaceOwner{Owner: poc.Raw}, actor)
+		_, err = m.Cluster.Apply(ctx, &fsm.ReplaceOwner{Owner: poc.Raw}, actor)
 		m.node.cfg.Fault("owner: known")
 		return err
 	})
@@ -126,5 +126,5 @@ func (rn *renewal) certifiedUnder(ctx context.Context, next, pic *x509.Certifica
 		return err
 	}
 	rn.m.node.cfg.Fault("owner: certified")
-	return rn.m.host.Apply(ctx, &cluster.CertifyUnder{Owner: cluster.CertificateHash(next.Raw), Identity: pic.Raw, Key: cluster.KeyHash(pic)}, rn.m.self())
+	return rn.m.host.Apply(ctx, &fsm.CertifyUnder{Owner: fsm.CertificateHash(next.Raw), Identity: pic.Raw, Key: fsm.KeyHash(pic)}, rn.m.self())
 }

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/audit"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -42,7 +42,7 @@ func TestAuditLogOutlivesTheState(t *testing.T) {
 	var writers sync.WaitGroup
 	for range 256 {
 		writers.Go(func() {
-			note := &cluster.RecordNote{Actor: console, Act: cluster.NoteLogin, Object: "account/anna", Result: cluster.Done}
+			note := &fsm.RecordNote{Actor: console, Act: fsm.NoteLogin, Object: "account/anna", Result: fsm.Done}
 			for lost.State().Audit[0].Seq == 1 {
 				if _, err := lost.Cluster.Apply(t.Context(), note, lost.self()); err != nil {
 					t.Error(err)
@@ -52,7 +52,7 @@ func TestAuditLogOutlivesTheState(t *testing.T) {
 		})
 	}
 	writers.Wait()
-	carl := cluster.Actor{Kind: cluster.ByAccount, Name: "carl"} // who would not see isolated slots
+	carl := fsm.Actor{Kind: fsm.ByAccount, Name: "carl"} // who would not see isolated slots
 	if err := lost.Trail.Export(t.Context(), carl, new(bytes.Buffer), time.Time{}, time.Time{}); err == nil {
 		t.Error("a crypto officer can export")
 	}
@@ -94,7 +94,7 @@ func TestAuditLogOutlivesTheState(t *testing.T) {
 	joined, err := late.Member()
 	must(err)
 	nodetest.Eventually(t, "it has joined", func() bool {
-		return joined.State().Nodes["node8"].Status == cluster.Connected && joined.Peers.Answers("node7")
+		return joined.State().Nodes["node8"].Status == fsm.Connected && joined.Peers.Answers("node7")
 	})
 	exportsAll(joined)
 }

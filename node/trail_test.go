@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/audit"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/store"
@@ -20,11 +21,11 @@ func TestTrail(t *testing.T) {
 	members := newCluster(t, 2)
 	ctx := t.Context()
 	for _, m := range members {
-		if err := m.Trail.Sign(ctx, m.State()); err != nil && !errors.Is(err, cluster.Conflict) { // it may have signed by itself already
+		if err := m.Trail.Sign(ctx, m.State()); err != nil && !errors.Is(err, fsm.Conflict) { // it may have signed by itself already
 			t.Fatalf("%s: %v", m.Name(), err)
 		}
 	}
-	if err := members[0].Trail.Sign(ctx, members[0].State()); !errors.Is(err, cluster.Conflict) {
+	if err := members[0].Trail.Sign(ctx, members[0].State()); !errors.Is(err, fsm.Conflict) {
 		t.Errorf("signing the same again: %v", err)
 	}
 	m := members[0]
@@ -53,7 +54,7 @@ func TestTrail(t *testing.T) {
 	if err != nil || !v.Intact() || len(v.Signed) != 2 || v.Exporter != "node1" {
 		t.Errorf("verdict %+v, %v", v, err)
 	}
-	if e := newestEntry(m.State()); e.Act != "audit.export" || e.Result != cluster.Done {
+	if e := newestEntry(m.State()); e.Act != "audit.export" || e.Result != fsm.Done {
 		t.Errorf("the export is recorded as %+v", e)
 	}
 	nodetest.Eventually(t, "the chain is checked to its end", func() bool {
@@ -75,7 +76,7 @@ func TestTrail(t *testing.T) {
 	m.Trail.Look(ctx, m.State()) // once is enough
 	alarms := 0
 	for _, e := range m.State().Audit {
-		if e.Alert == cluster.AlertTrail {
+		if e.Alert == fsm.AlertTrail {
 			alarms++
 		}
 	}
@@ -114,4 +115,4 @@ func TestTrailIsSignedAtTheEnd(t *testing.T) {
 	}
 }
 
-func newestEntry(s *cluster.State) cluster.Entry { return s.Audit[len(s.Audit)-1] }
+func newestEntry(s *cluster.State) fsm.Entry { return s.Audit[len(s.Audit)-1] }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keyforms"
@@ -17,7 +18,7 @@ import (
 // travellers make keys of a slot travel by themselves.
 func travellers(t testing.TB, m *Member, label string, p cluster.SyncPolicy) {
 	t.Helper()
-	if _, err := m.Cluster.Apply(t.Context(), &cluster.SetSync{Slot: label, Sync: p}, console); err != nil {
+	if _, err := m.Cluster.Apply(t.Context(), &fsm.SetSync{Slot: label, Sync: p}, console); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -48,9 +49,9 @@ func TestKeysTravel(t *testing.T) {
 	t.Parallel()
 	testenv.Smoke(t)
 	members := newCluster(t, 3)
-	newSlot(t, members, "demo", cluster.Generated)
+	newSlot(t, members, "demo", fsm.Generated)
 	newKey(t, members[0], "demo", ecKey("before"))
-	travellers(t, members[0], "demo", cluster.SyncPolicy{Mode: cluster.Automatic})
+	travellers(t, members[0], "demo", cluster.SyncPolicy{Mode: fsm.Automatic})
 	travelled(t, members, "demo", 1)
 	for i := range 5 {
 		newKey(t, members[0], "demo", ecKey(fmt.Sprintf("one-%d", i)))
@@ -87,8 +88,8 @@ func TestKeysTravel(t *testing.T) {
 func TestRemovedAndDestroyed(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 3)
-	newSlot(t, members, "demo", cluster.Manual)
-	travellers(t, members[0], "demo", cluster.SyncPolicy{Mode: cluster.Automatic, Seal: true})
+	newSlot(t, members, "demo", fsm.Manual)
+	travellers(t, members[0], "demo", cluster.SyncPolicy{Mode: fsm.Automatic, Seal: true})
 	one, two := newKey(t, members[0], "demo", ecKey("one")), newKey(t, members[0], "demo", ecKey("two"))
 	travelled(t, members, "demo", 2)
 	s := func() *cluster.State { return members[0].State() }
@@ -113,7 +114,7 @@ func TestRemovedAndDestroyed(t *testing.T) {
 		}
 	})
 	t.Run("removed by another program", func(t *testing.T) {
-		travellers(t, members[0], "demo", cluster.SyncPolicy{Mode: cluster.Automatic})
+		travellers(t, members[0], "demo", cluster.SyncPolicy{Mode: fsm.Automatic})
 		three := newKey(t, members[0], "demo", ecKey("three"))
 		fp := keyforms.Fingerprint(three)
 		nodetest.Eventually(t, "all have the third key", func() bool {
@@ -192,21 +193,21 @@ func TestPolicyChangedMeanwhile(t *testing.T) {
 	changing := "changing"
 	stop := func(step string) {
 		if next := at.Load(); next != nil && *next == step && at.CompareAndSwap(next, &changing) {
-			travellers(t, members[0], "demo", cluster.SyncPolicy{Mode: cluster.ByHand})
+			travellers(t, members[0], "demo", cluster.SyncPolicy{Mode: fsm.ByHand})
 			at.Store(nil)
 		}
 	}
 	members = newCluster(t, 2, func(c *Config) { c.Fault = stop })
-	newSlot(t, members, "demo", cluster.Manual)
+	newSlot(t, members, "demo", fsm.Manual)
 	for i, step := range []string{"build: kept", "build: recorded"} {
 		at.Store(&step)
-		travellers(t, members[0], "demo", cluster.SyncPolicy{Mode: cluster.Automatic})
+		travellers(t, members[0], "demo", cluster.SyncPolicy{Mode: fsm.Automatic})
 		newKey(t, members[0], "demo", ecKey(step))
 		nodetest.Eventually(t, "the policy is changed at "+step, func() bool { return at.Load() == nil })
 		if step == "build: kept" { // afterwards the receiver may be quicker
 			waitFor(t, members[1], step, "node2", coverage.Missing)
 		}
-		travellers(t, members[0], "demo", cluster.SyncPolicy{Mode: cluster.Automatic})
+		travellers(t, members[0], "demo", cluster.SyncPolicy{Mode: fsm.Automatic})
 		travelled(t, members, "demo", i+1)
 	}
 }

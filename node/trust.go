@@ -13,6 +13,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/syncpkg"
@@ -26,13 +27,13 @@ type Trust struct{ m *Member }
 
 // Set makes or removes the edge by which node trusting takes packages from node trusted. An edge to a node
 // whose certificate does not hold is not made: nothing could come by it.
-func (t *Trust) Set(ctx context.Context, actor cluster.Actor, trusting, trusted string, trust bool) error {
+func (t *Trust) Set(ctx context.Context, actor fsm.Actor, trusting, trusted string, trust bool) error {
 	if n, ok := t.m.State().Nodes[trusted]; ok && trust {
 		if _, err := t.m.Trust.believe(n, t.m.node.cfg.Now()); err != nil {
 			return acts.Refuse("%w; so nobody can trust it", err)
 		}
 	}
-	return t.m.host.Apply(ctx, &cluster.SetTrust{Trusting: trusting, Trusted: trusted, Trust: trust}, actor)
+	return t.m.host.Apply(ctx, &fsm.SetTrust{Trusting: trusting, Trusted: trusted, Trust: trust}, actor)
 }
 
 // believe returns the identity key that a member is registered with, if its certificate is good now: made by
@@ -81,7 +82,7 @@ func (t *Trust) keyNamed(n cluster.Node, kid string, now time.Time) (key *ecdsa.
 func (m *Member) IdentityKey(name, kid string) (*ecdsa.PublicKey, error) {
 	n, ok := m.State().Nodes[name]
 	if !ok {
-		return nil, acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("there is no node %q in this cluster", name)})
+		return nil, acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: fmt.Sprintf("there is no node %q in this cluster", name)})
 	}
 	if kid == "" {
 		pic, err := x509.ParseCertificate(n.Identity)
@@ -96,7 +97,7 @@ func (m *Member) IdentityKey(name, kid string) (*ecdsa.PublicKey, error) {
 	}
 	key, _, err := m.Trust.keyNamed(n, kid, m.node.cfg.Now())
 	if err != nil {
-		return nil, acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("node %q has and had no identity key with that thumbprint", name)})
+		return nil, acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: fmt.Sprintf("node %q has and had no identity key with that thumbprint", name)})
 	}
 	return key, nil
 }

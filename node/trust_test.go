@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/journal"
@@ -135,7 +135,7 @@ func TestTrustDecides(t *testing.T) {
 		}
 	})
 	a, b := members[0], members[1]
-	newSlot(t, members, "demo", cluster.Generated)
+	newSlot(t, members, "demo", fsm.Generated)
 	newKey(t, a, "demo", ecKey("one"))
 	waitFor(t, a, "one", "node2", coverage.Missing)
 	stage := func(file []byte) error {
@@ -225,8 +225,8 @@ func wrongCertificates(t *testing.T, members []*Member, stage func([]byte) error
 			if bytes.Equal(a.State().Nodes["node1"].Identity, pic.Raw) {
 				return bytes.Equal(b.State().Nodes["node1"].Identity, pic.Raw)
 			}
-			_, err := a.Cluster.Apply(t.Context(), &cluster.ReplaceIdentity{Identity: pic.Raw, Key: cluster.KeyHash(pic)}, console)
-			if err != nil && !errors.Is(err, cluster.Uncertain) { // a slow machine may change its leader
+			_, err := a.Cluster.Apply(t.Context(), &fsm.ReplaceIdentity{Identity: pic.Raw, Key: fsm.KeyHash(pic)}, console)
+			if err != nil && !errors.Is(err, fsm.Uncertain) { // a slow machine may change its leader
 				t.Fatal(err)
 			}
 			return false
@@ -276,7 +276,7 @@ func stoppedImport(t *testing.T, members []*Member, next *atomic.Pointer[hook]) 
 	nodetest.Eventually(t, "the trail tells of the import that was stopped, and of one that was interrupted before", func() bool {
 		refusals := 0
 		for _, e := range b.State().Audit {
-			if e.Act == "sync.import" && e.Result == cluster.Refused && strings.Contains(e.Detail, "no longer trusts") {
+			if e.Act == "sync.import" && e.Result == fsm.Refused && strings.Contains(e.Detail, "no longer trusts") {
 				refusals++
 			}
 		}

@@ -3,7 +3,7 @@ package node
 import (
 	"context"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/modules"
 	"github.com/keyferry/keyferry/node/tokens"
 )
@@ -76,16 +76,16 @@ func CheckCode(code []byte) error { return tokens.CheckCode(code, 0, 0) }
 func (m *Member) Overview(ctx context.Context) []modules.View { return m.Modules.Overview(ctx) }
 
 // Reload restarts a module of this node.
-func (m *Member) Reload(ctx context.Context, actor cluster.Actor, module string) error {
+func (m *Member) Reload(ctx context.Context, actor fsm.Actor, module string) error {
 	return m.Modules.Reload(ctx, actor, module)
 }
 
 // Withdraw makes a one-time code for a joining node worthless. The code is named by its hash.
-func (m *Member) Withdraw(ctx context.Context, actor cluster.Actor, hash string) error {
-	return m.host.Apply(ctx, &cluster.RemoveInvite{Hash: hash}, actor)
+func (m *Member) Withdraw(ctx context.Context, actor fsm.Actor, hash string) error {
+	return m.host.Apply(ctx, &fsm.RemoveInvite{Hash: hash}, actor)
 }
 
 // SetVote says whether a node may vote.
-func (m *Member) SetVote(ctx context.Context, actor cluster.Actor, node string, may bool) error {
-	return m.host.Apply(ctx, &cluster.SetVote{Node: node, May: may}, actor)
+func (m *Member) SetVote(ctx context.Context, actor fsm.Actor, node string, may bool) error {
+	return m.host.Apply(ctx, &fsm.SetVote{Node: node, May: may}, actor)
 }

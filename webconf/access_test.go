@@ -10,6 +10,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access"
 	"github.com/keyferry/keyferry/internal/access/explain"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/approvals"
@@ -23,9 +24,9 @@ func TestWhoCanUse(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
-	a.slot(t, "CA", cluster.Generated)
-	sofie, carl := a.colleague(t, "sofie", cluster.RoleGrant{Role: cluster.SecurityOfficer}), a.colleague(t, "carl", cluster.RoleGrant{Role: cluster.CryptoOfficer})
-	vera, api := a.colleague(t, "vera", cluster.RoleGrant{Role: cluster.Auditor}), newSocket(t, a.web)
+	a.slot(t, "CA", fsm.Generated)
+	sofie, carl := a.colleague(t, "sofie", cluster.RoleGrant{Role: fsm.SecurityOfficer}), a.colleague(t, "carl", cluster.RoleGrant{Role: fsm.CryptoOfficer})
+	vera, api := a.colleague(t, "vera", cluster.RoleGrant{Role: fsm.Auditor}), newSocket(t, a.web)
 	carl.follow(carl.post("/slots/CA/new-key", "label", "root", "type", issuing.DefaultType)).wants(t, http.StatusOK, "The key root was created")
 	fp := a.fingerprint(t, "root")
 	vera.get("/coverage/CA/"+fp).wants(t, http.StatusOK, "Who can use this key", "As crypto officer: alice and carl", "Root on node1", "What Keyferry cannot know")
@@ -40,10 +41,10 @@ func TestWhoCanUse(t *testing.T) {
 	}
 
 	// The record with which a restore begins stands in for a whole one.
-	a.slot(t, "test", cluster.Generated)
-	a.colleague(t, "tess", cluster.RoleGrant{Role: cluster.CryptoOfficer, Slots: []string{"test"}})
-	restore := acts.Act{Permission: cluster.MaySynchronize, Name: "backup.restore", Object: "slot/test", Key: cluster.ActKey{Fingerprint: fp, Label: "root"}}
-	_, err := a.Cluster.Apply(t.Context(), restore.Begin(cluster.NewID()), cluster.Actor{Kind: cluster.ByAccount, Name: "carl"})
+	a.slot(t, "test", fsm.Generated)
+	a.colleague(t, "tess", cluster.RoleGrant{Role: fsm.CryptoOfficer, Slots: []string{"test"}})
+	restore := acts.Act{Permission: fsm.MaySynchronize, Name: "backup.restore", Object: "slot/test", Key: fsm.ActKey{Fingerprint: fp, Label: "root"}}
+	_, err := a.Cluster.Apply(t.Context(), restore.Begin(fsm.NewID()), fsm.Actor{Kind: fsm.ByAccount, Name: "carl"})
 	if httperr.Approval(err) == "" {
 		t.Fatalf("a crypto officer restores a key where others work with it: %v", err)
 	}
@@ -52,7 +53,7 @@ func TestWhoCanUse(t *testing.T) {
 	sofie.get(request).wants(t, http.StatusOK, "Keys come from", "Keys from slot CA, in slot test", "even without a policy: security officers decide which people work with keys")
 
 	// A policy for another role comes on top, and both count.
-	if err := a.Approvals.SetPolicy(t.Context(), root, "backup.restore", 1, cluster.Auditor, nil); err != nil {
+	if err := a.Approvals.SetPolicy(t.Context(), root, "backup.restore", 1, fsm.Auditor, nil); err != nil {
 		t.Fatal(err)
 	}
 	vera.follow(vera.approves(request)).wants(t, http.StatusOK, "Waiting: 1 of 2", "1 approval by the role Auditor, under the policy on “Restore keys from a backup”.")
@@ -94,25 +95,25 @@ func TestWhatStaysBehind(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	apply := func(cmd cluster.Command) {
+	apply := func(cmd fsm.Command) {
 		t.Helper()
 		_, err := a.Cluster.Apply(t.Context(), cmd, root)
 		must(err)
 	}
-	alice, carl, api := a.loggedIn(t), a.colleague(t, "carl", cluster.RoleGrant{Role: cluster.CryptoOfficer}), newSocket(t, a.web)
-	a.colleague(t, "sofie", cluster.RoleGrant{Role: cluster.SecurityOfficer})
-	a.slot(t, "CA", cluster.Manual)
-	a.slot(t, "vault", cluster.Generated)
-	a.slot(t, "spare", cluster.Generated)
-	apply(&cluster.SetPartition{Slot: "vault", Uses: cluster.Uses(), Accounts: cluster.AllAccounts})
+	alice, carl, api := a.loggedIn(t), a.colleague(t, "carl", cluster.RoleGrant{Role: fsm.CryptoOfficer}), newSocket(t, a.web)
+	a.colleague(t, "sofie", cluster.RoleGrant{Role: fsm.SecurityOfficer})
+	a.slot(t, "CA", fsm.Manual)
+	a.slot(t, "vault", fsm.Generated)
+	a.slot(t, "spare", fsm.Generated)
+	apply(&fsm.SetPartition{Slot: "vault", Uses: fsm.Uses(), Accounts: fsm.AllAccounts})
 	_, err := a.Escrow.CreateMaster(t.Context(), root, escrow.NewMaster{Slot: "vault", Label: "master"})
 	must(err)
-	key, err := a.Issuing.Create(t.Context(), root, "CA", issuing.NewKey{Label: "root", Kind: cluster.UseCA, Escrow: true})
+	key, err := a.Issuing.Create(t.Context(), root, "CA", issuing.NewKey{Label: "root", Kind: fsm.UseCA, Escrow: true})
 	must(err)
-	eventually(t, "the key is listed", func() bool { return a.State().Keys["CA"]["node1"].Keys[key.Fingerprint].Use == cluster.UseCA })
-	apply(&cluster.SetPartition{Slot: "CA", Uses: []string{cluster.UseNewCA}, Accounts: cluster.SelectedAccounts, Selected: []string{"carl"}})
+	eventually(t, "the key is listed", func() bool { return a.State().Keys["CA"]["node1"].Keys[key.Fingerprint].Use == fsm.UseCA })
+	apply(&fsm.SetPartition{Slot: "CA", Uses: []string{fsm.UseNewCA}, Accounts: fsm.SelectedAccounts, Selected: []string{"carl"}})
 
-	apply(&cluster.PutApp{App: cluster.App{Name: "ejbca", Slots: []string{"CA"}, Nodes: []string{}, Restart: cluster.Restart{Kind: cluster.RestartNone}}})
+	apply(&fsm.PutApp{App: fsm.App{Name: "ejbca", Slots: []string{"CA"}, Nodes: []string{}, Restart: cluster.Restart{Kind: fsm.RestartNone}}})
 	alice.follow(alice.post("/applications/ejbca/remove", "name", "ejbca")).wants(t, http.StatusOK, "keeps any authentication code that it got for slot CA")
 
 	left, err := a.Slots.Remove(t.Context(), root, "CA", true)
@@ -123,10 +124,10 @@ func TestWhatStaysBehind(t *testing.T) {
 	alice.get("/slots/CA/forget").wants(t, http.StatusOK, "Escrow still has the key root.")
 
 	// The slot of a request is removed. The record with which a restore begins stands in for a whole one.
-	a.slot(t, "gone", cluster.Manual)
-	apply(&cluster.SetPartition{Slot: "gone", Uses: cluster.Uses(), Accounts: cluster.AllAccounts})
-	restore := acts.Act{Permission: cluster.MaySynchronize, Name: "backup.restore", Object: "slot/gone", Key: cluster.ActKey{Fingerprint: key.Fingerprint, Label: "root"}}
-	_, err = a.Cluster.Apply(t.Context(), restore.Begin(cluster.NewID()), cluster.Actor{Kind: cluster.ByAccount, Name: "carl"})
+	a.slot(t, "gone", fsm.Manual)
+	apply(&fsm.SetPartition{Slot: "gone", Uses: fsm.Uses(), Accounts: fsm.AllAccounts})
+	restore := acts.Act{Permission: fsm.MaySynchronize, Name: "backup.restore", Object: "slot/gone", Key: fsm.ActKey{Fingerprint: key.Fingerprint, Label: "root"}}
+	_, err = a.Cluster.Apply(t.Context(), restore.Begin(fsm.NewID()), fsm.Actor{Kind: fsm.ByAccount, Name: "carl"})
 	if httperr.Approval(err) == "" {
 		t.Fatalf("got %v, want a request", err)
 	}
@@ -136,18 +137,18 @@ func TestWhatStaysBehind(t *testing.T) {
 	carl.get(first).wants(t, http.StatusOK, "needs no approval now, or is no longer possible", "Withdraw request")
 
 	// A request is approved, and then somebody else would gain access by it.
-	must(a.Approvals.SetPolicy(t.Context(), root, "escrow.recover", 1, cluster.SecurityOfficer, nil))
+	must(a.Approvals.SetPolicy(t.Context(), root, "escrow.recover", 1, fsm.SecurityOfficer, nil))
 	request := carl.post(page+"/recover", "slot", "spare").location()
 	alice.get(request).wants(t, http.StatusOK, "Slot spare takes over the purposes and accounts", "to be put into slot spare")
 	alice.approves(request)
-	apply(&cluster.PutApp{App: cluster.App{Name: "reader", Slots: []string{"spare"}, Nodes: []string{}, Restart: cluster.Restart{Kind: cluster.RestartNone}, Delivery: cluster.Delivery{Kind: cluster.DeliverFile}}})
+	apply(&fsm.PutApp{App: fsm.App{Name: "reader", Slots: []string{"spare"}, Nodes: []string{}, Restart: cluster.Restart{Kind: fsm.RestartNone}, Delivery: fsm.Delivery{Kind: fsm.DeliverFile}}})
 	for name, b := range map[string]*browser{"alice": alice, "carl": carl} {
 		r := b.get(request)
 		r.wants(t, http.StatusOK, "This request is outdated.")
 		if strings.Contains(r.body, "Approve request") || strings.Contains(r.body, "ready to run") || strings.Contains(r.body, "Reject request") != (name == "alice") {
 			t.Errorf("%s is offered: %s", name, r.text())
 		}
-		if n := approvals.WaitFor(a.State(), cluster.Actor{Kind: cluster.ByAccount, Name: name}, time.Now()); n > 0 {
+		if n := approvals.WaitFor(a.State(), fsm.Actor{Kind: fsm.ByAccount, Name: name}, time.Now()); n > 0 {
 			t.Errorf("%d requests wait for %s", n, name)
 		}
 	}
@@ -159,7 +160,7 @@ func TestWhatStaysBehind(t *testing.T) {
 	alice.approves(carl.post(page+"/recover", "slot", "spare").location())
 	carl.follow(carl.post(page+"/recover", "slot", "spare")).wants(t, http.StatusOK, "Slot spare takes over the purposes and accounts", "Accounts: carl.")
 
-	must(a.Slots.Create(t.Context(), root, slots.NewSlot{Label: "moved", Serial: left.Serial, Mode: cluster.Manual, Code: []byte(testCode)}))
+	must(a.Slots.Create(t.Context(), root, slots.NewSlot{Label: "moved", Serial: left.Serial, Mode: fsm.Manual, Code: []byte(testCode)}))
 	if r := alice.get("/slots"); !strings.Contains(r.body, `now in slot <a href="/slots/moved">`) || strings.Contains(r.text(), "Take back on node1 : slot CA") {
 		t.Errorf("a token that is in another slot: %s", r.text())
 	}
@@ -167,7 +168,7 @@ func TestWhatStaysBehind(t *testing.T) {
 		return strings.Contains(carl.get(first).body, "slots <b>CA, moved and spare</b>")
 	})
 
-	must(a.Approvals.SetPolicy(t.Context(), root, "slot.partition", 1, cluster.SecurityOfficer, nil))
+	must(a.Approvals.SetPolicy(t.Context(), root, "slot.partition", 1, fsm.SecurityOfficer, nil))
 	request = alice.post("/slots/CA/forget", "name", "CA").location()
 	alice.get(request).wants(t, http.StatusOK, "Given up: the purposes and accounts", "Escrow still has the key root.")
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/web/authn"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -29,19 +30,19 @@ import (
 func tokenRows(now time.Time, text string) []peoplepages.TokenRow {
 	return []peoplepages.TokenRow{
 		peoplepages.NewTokenRow(authn.Token{ID: text + ".0123abcd", Name: text, Created: now, Expires: now.Add(time.Hour),
-			Current: []cluster.RoleGrant{{Role: cluster.Auditor}, {Role: cluster.CryptoOfficer, Slots: []string{text, "b"}}}}),
+			Current: []cluster.RoleGrant{{Role: fsm.Auditor}, {Role: fsm.CryptoOfficer, Slots: []string{text, "b"}}}}),
 		peoplepages.NewTokenRow(authn.Token{ID: "old.0123abcd", Name: "old", Created: now.Add(-48 * time.Hour), Expires: now.Add(-time.Hour), Expired: true}),
 		peoplepages.NewTokenRow(authn.Token{ID: "new.0123abcd", Name: "new", Created: now, Expires: now.Add(time.Hour), Pending: true}),
 	}
 }
 
 func tokenPages(v *situation.Situation, text string) []base.Page {
-	account := cluster.Account{Roles: []cluster.RoleGrant{{Role: cluster.SecurityOfficer}, {Role: cluster.CryptoOfficer}, {Role: cluster.CryptoUser, Slots: []string{text}}}}
+	account := fsm.Account{Roles: []cluster.RoleGrant{{Role: fsm.SecurityOfficer}, {Role: fsm.CryptoOfficer}, {Role: fsm.CryptoUser, Slots: []string{text}}}}
 	wrong := failed("token", text)
 	wrong.Fail("roles", "%s", text)
 	row := tokenRows(v.Now, text)[0]
 	return []base.Page{
-		{Name: "newtoken", Title: "Create API token", Nav: "/account", Form: base.NewForm("token", nil), Data: peoplepages.NewTokenFormView(v.State, cluster.Account{})},
+		{Name: "newtoken", Title: "Create API token", Nav: "/account", Form: base.NewForm("token", nil), Data: peoplepages.NewTokenFormView(v.State, fsm.Account{})},
 		{Name: "newtoken", Title: "Create API token", Nav: "/account", Form: base.NewForm("token", nil), Data: peoplepages.NewTokenFormView(v.State, account)},
 		{Name: "newtoken", Title: "Create API token", Nav: "/account", Form: wrong, Data: peoplepages.NewTokenFormView(v.State, account)},
 		peoplepages.CreatedTokenPage(row, "kfa_"+strings.Repeat("W", 26), text, true, nil), peoplepages.CreatedTokenPage(row, "kfa_x", text, false, waitsFor(text)),
@@ -90,19 +91,19 @@ func TestTokenPages(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
-	a.slot(t, "payments", cluster.Generated)
+	a.slot(t, "payments", fsm.Generated)
 	alice := a.loggedIn(t)
-	carl := a.colleague(t, "carl", cluster.RoleGrant{Role: cluster.CryptoOfficer})
+	carl := a.colleague(t, "carl", cluster.RoleGrant{Role: fsm.CryptoOfficer})
 	create := func(b *browser, name string, more ...string) reply {
-		return b.post("/account/tokens", append([]string{"name", name, "days", "30", "role", cluster.CryptoOfficer}, more...)...)
+		return b.post("/account/tokens", append([]string{"name", name, "days", "30", "role", fsm.CryptoOfficer}, more...)...)
 	}
-	authenticate := func(secret string) (cluster.Actor, error) { return authn.Authenticate(a.State(), secret, time.Now()) }
+	authenticate := func(secret string) (fsm.Actor, error) { return authn.Authenticate(a.State(), secret, time.Now()) }
 
 	t.Run("create and revoke", func(t *testing.T) {
 		carl.get(peoplepages.NewTokenPath).wants(t, http.StatusOK, "Crypto Officer", "payments")
 		carl.post("/account/tokens", "name", "ci", "days", "0").wants(t, http.StatusUnprocessableEntity, "Select at least one role.", "from 1 to 365")
-		create(carl, "ci", "role", cluster.SecurityOfficer).wants(t, http.StatusForbidden, "security-officer")
-		made := create(carl, "ci", "slots-"+cluster.CryptoOfficer, "payments")
+		create(carl, "ci", "role", fsm.SecurityOfficer).wants(t, http.StatusForbidden, "security-officer")
+		made := create(carl, "ci", "slots-"+fsm.CryptoOfficer, "payments")
 		made.wants(t, http.StatusOK, "Crypto Officer for payments", "keyferry --url "+a.site.URL+" --token-file ci.token --ca-file owner.pem status")
 		secret := tokenSecret.FindString(made.body)
 		actor, err := authenticate(secret)
@@ -113,7 +114,7 @@ func TestTokenPages(t *testing.T) {
 			t.Errorf("the example with curl prints %s", out)
 		}
 		create(carl, "ci").wants(t, http.StatusUnprocessableEntity, "already")
-		if _, err := a.Cluster.Apply(t.Context(), &cluster.PutAccount{Name: "x", Hash: weakHash(), New: true}, actor); !errors.Is(err, cluster.Denied) {
+		if _, err := a.Cluster.Apply(t.Context(), &fsm.PutAccount{Name: "x", Hash: weakHash(), New: true}, actor); !errors.Is(err, fsm.Denied) {
 			t.Fatalf("a token adds an account: %v", err)
 		}
 		for page, b := range map[string]*browser{"/account": carl, paths.Login("carl"): alice, "/audit?text=" + actor.Token + "&result=refused": alice} {
@@ -183,9 +184,9 @@ func TestTokenPages(t *testing.T) {
 
 	t.Run("policy", func(t *testing.T) {
 		a.unhurried()
-		a.colleague(t, "sam", cluster.RoleGrant{Role: cluster.SecurityOfficer})
-		a.colleague(t, "sue", cluster.RoleGrant{Role: cluster.SecurityOfficer})
-		if _, err := a.Cluster.Apply(t.Context(), &cluster.SetPolicy{Act: "account.put", Needs: 1, Role: cluster.SecurityOfficer}, root); err != nil {
+		a.colleague(t, "sam", cluster.RoleGrant{Role: fsm.SecurityOfficer})
+		a.colleague(t, "sue", cluster.RoleGrant{Role: fsm.SecurityOfficer})
+		if _, err := a.Cluster.Apply(t.Context(), &fsm.SetPolicy{Act: "account.put", Needs: 1, Role: fsm.SecurityOfficer}, root); err != nil {
 			t.Fatal(err)
 		}
 		made := create(carl, "waits")

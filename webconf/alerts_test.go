@@ -20,6 +20,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/metrics"
 	"github.com/keyferry/keyferry/internal/status/notify"
 	"github.com/keyferry/keyferry/internal/status/situation"
@@ -44,7 +45,7 @@ type alertCase struct {
 	alerts []string
 }
 
-func changeBackups(v *situation.Situation, node string, change func(*cluster.BackupRun)) {
+func changeBackups(v *situation.Situation, node string, change func(*fsm.BackupRun)) {
 	for name, runs := range v.State.Backup.Runs {
 		if node == "" || name == node {
 			change(&runs[0])
@@ -76,14 +77,14 @@ func alertCases() []alertCase {
 	type s = *situation.Situation
 	drilled := func(v s, ago time.Duration) {
 		v.State.Backup.Code.Set = v.Now.Add(-400 * aDay)
-		v.State.Backup.Drills = []cluster.Drill{{Time: v.Now.Add(-ago), Proved: 1}}
+		v.State.Backup.Drills = []fsm.Drill{{Time: v.Now.Add(-ago), Proved: 1}}
 	}
 	return []alertCase{
 		{"well", func(s) {}, nil},
 		{"offline", func(v s) { pagetest.ChangeHealth(v, "node2", func(n *acts.Seen) { n.Answers = false }) }, []string{`NodeUnreachable node="node2"`}},
 		{"minority", func(v s) { v.Status.Quorum = false }, []string{`NoMajority instance="a"`, `NoMajority instance="b"`}},
 		{"module", func(v s) { v.Modules["luna"] = modules.Health{Err: errors.New("it ended")} }, []string{`ModuleDown instance="a",module="luna"`, `ModuleDown instance="b",module="luna"`}},
-		{"closed", func(v s) { v.Slots[0].Mode, v.Slots[0].State = cluster.Manual, cluster.Down }, []string{`SlotClosed node="node1",slot="Slot01"`}},
+		{"closed", func(v s) { v.Slots[0].Mode, v.Slots[0].State = fsm.Manual, fsm.Down }, []string{`SlotClosed node="node1",slot="Slot01"`}},
 		{"missing", func(v s) {
 			v.Coverage[0].Nodes["node2"], v.Coverage[0].Holders = coverage.Missing, []string{"node1", "node3"}
 			v.Summary = coverage.Summarize(v.Coverage)
@@ -97,15 +98,15 @@ func alertCases() []alertCase {
 		{"undelivered", func(v s) { v.Failing = []cluster.NoticeRecipient{{Name: "chat", Failures: 5}} }, []string{`StatusProblem kind="` + notify.KindRecipient + `"`}},
 		{"swap", func(v s) { v.Swappable = "it is on" }, []string{`StatusWarning kind="swap",node="node1"`}},
 
-		{"never-backed-up", func(v s) { v.State.Backup = cluster.Backup{} }, []string{"BackupMissing", "BackupIncomplete"}},
-		{"backup-failed", func(v s) { changeBackups(v, "node2", func(r *cluster.BackupRun) { r.Error = "no space" }) }, []string{`BackupOld node="node2",target="nas"`, `StatusWarning kind="backup_fails",node="node2"`}},
-		{"backup-old", func(v s) { changeBackups(v, "node2", func(r *cluster.BackupRun) { r.Good = v.Now.Add(-3 * aDay) }) }, []string{`BackupOld node="node2"`, `StatusWarning kind="backup_fails",node="node2"`}},
+		{"never-backed-up", func(v s) { v.State.Backup = fsm.Backup{} }, []string{"BackupMissing", "BackupIncomplete"}},
+		{"backup-failed", func(v s) { changeBackups(v, "node2", func(r *fsm.BackupRun) { r.Error = "no space" }) }, []string{`BackupOld node="node2",target="nas"`, `StatusWarning kind="backup_fails",node="node2"`}},
+		{"backup-old", func(v s) { changeBackups(v, "node2", func(r *fsm.BackupRun) { r.Good = v.Now.Add(-3 * aDay) }) }, []string{`BackupOld node="node2"`, `StatusWarning kind="backup_fails",node="node2"`}},
 		{"backup-weekly", func(v s) {
 			v.State.Backup.Plan.Every = 7 * 24
 			pagetest.BackUp(v.State)
-			changeBackups(v, "", func(r *cluster.BackupRun) { r.Good = v.Now.Add(-6 * aDay) })
+			changeBackups(v, "", func(r *fsm.BackupRun) { r.Good = v.Now.Add(-6 * aDay) })
 		}, nil},
-		{"backup-local", func(v s) { changeBackups(v, "", func(r *cluster.BackupRun) { r.Local = true }) }, []string{"BackupOnNodesOnly"}},
+		{"backup-local", func(v s) { changeBackups(v, "", func(r *fsm.BackupRun) { r.Local = true }) }, []string{"BackupOnNodesOnly"}},
 		{"never-drilled", func(v s) { v.State.Backup.Code.Set = v.Now.Add(-181 * aDay) }, []string{"BackupDrillDue"}},
 		{"drill-old", func(v s) { drilled(v, 181*aDay) }, []string{"BackupDrillDue"}},
 		{"drill-recent", func(v s) { drilled(v, 179*aDay) }, nil},

@@ -13,6 +13,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/web/authn"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -27,13 +28,13 @@ func TestKeysWithSlotTokens(t *testing.T) {
 	ctx, nodes := t.Context(), newCluster(t, 2)
 	a, b := nodes[0], nodes[1]
 	a.administrator(t)
-	a.slot(t, "other", cluster.Generated)
-	a.slot(t, "payments", cluster.Generated)
-	b.slot(t, "payments", cluster.Generated)
-	a.colleague(t, "carl", cluster.RoleGrant{Role: cluster.CryptoOfficer})
+	a.slot(t, "other", fsm.Generated)
+	a.slot(t, "payments", fsm.Generated)
+	b.slot(t, "payments", fsm.Generated)
+	a.colleague(t, "carl", cluster.RoleGrant{Role: fsm.CryptoOfficer})
 	clientsFor := func(slot string) (onA, onB *api.Client) {
-		req := authn.TokenRequest{Name: slot, Roles: []cluster.RoleGrant{{Role: cluster.CryptoOfficer, Slots: []string{slot}}}}
-		_, secret, err := authn.CreateToken(ctx, a.Cluster, cluster.Actor{Kind: cluster.ByAccount, Name: "carl"}, req, time.Now())
+		req := authn.TokenRequest{Name: slot, Roles: []cluster.RoleGrant{{Role: fsm.CryptoOfficer, Slots: []string{slot}}}}
+		_, secret, err := authn.CreateToken(ctx, a.Cluster, fsm.Actor{Kind: fsm.ByAccount, Name: "carl"}, req, time.Now())
 		if err != nil {
 			t.Fatal(err)
 		}

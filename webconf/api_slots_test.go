@@ -7,6 +7,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/web/authn"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/signing"
@@ -18,10 +19,10 @@ func TestTokenForOneSlot(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
-	a.colleague(t, "carl", cluster.RoleGrant{Role: cluster.CryptoOfficer})
-	a.slot(t, "own", cluster.Manual)
-	request := authn.TokenRequest{Name: "ci", Roles: []cluster.RoleGrant{{Role: cluster.CryptoOfficer, Slots: []string{"own"}}}}
-	_, secret, err := authn.CreateToken(t.Context(), a.Cluster, cluster.Actor{Kind: cluster.ByAccount, Name: "carl"}, request, time.Now())
+	a.colleague(t, "carl", cluster.RoleGrant{Role: fsm.CryptoOfficer})
+	a.slot(t, "own", fsm.Manual)
+	request := authn.TokenRequest{Name: "ci", Roles: []cluster.RoleGrant{{Role: fsm.CryptoOfficer, Slots: []string{"own"}}}}
+	_, secret, err := authn.CreateToken(t.Context(), a.Cluster, fsm.Actor{Kind: fsm.ByAccount, Name: "carl"}, request, time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -38,9 +39,9 @@ func TestTokenForOneSlot(t *testing.T) {
 
 	s.ask(get, "/new-slot?label=own", nil, http.StatusOK, nil)
 	denied(s.send(get, "/new-slot?label=other", "", nil))
-	s.refused(s.asks(post, "/slots", slots.NewSlot{Label: " own ", Mode: cluster.Generated}), http.StatusConflict, "conflict")
-	denied(s.asks(post, "/slots", slots.NewSlot{Label: "other", Mode: cluster.Generated}))
-	a.slot(t, "other", cluster.Manual)
+	s.refused(s.asks(post, "/slots", slots.NewSlot{Label: " own ", Mode: fsm.Generated}), http.StatusConflict, "conflict")
+	denied(s.asks(post, "/slots", slots.NewSlot{Label: "other", Mode: fsm.Generated}))
+	a.slot(t, "other", fsm.Manual)
 
 	s.refused(s.asks(post, "/signing-clients", signing.NewClient{Name: "own", Slot: "own"}), http.StatusForbidden, "socket_only")
 	for _, label := range []string{"own", "other"} {

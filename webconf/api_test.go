@@ -13,6 +13,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/acts"
@@ -111,16 +112,16 @@ func TestAPI(t *testing.T) {
 	apiSlotsTest(t, first, second, one, two)
 	apiSyncTest(t, first, second, one, two)
 	apiAppsTest(t, one)
-	var entries []cluster.Entry
+	var entries []fsm.Entry
 	one.ask(get, "/audit?limit=1000", nil, http.StatusOK, &entries)
 	if len(entries) < 20 || entries[0].Seq <= entries[1].Seq || entries[len(entries)-1].Seq != 1 {
 		t.Errorf("%d entries", len(entries))
 	}
 	me, _ := user.Current()
-	if a := entries[len(entries)-1].Actor; a != (cluster.Actor{Kind: cluster.ByConsole, Name: me.Username}) {
+	if a := entries[len(entries)-1].Actor; a != (fsm.Actor{Kind: fsm.ByConsole, Name: me.Username}) {
 		t.Errorf("the cluster was founded by %v", a)
 	}
-	var older []cluster.Entry
+	var older []fsm.Entry
 	one.ask(get, fmt.Sprintf("/audit?limit=2&before=%d", entries[3].Seq), nil, http.StatusOK, &older)
 	if len(older) != 2 || older[0].Seq != entries[4].Seq {
 		t.Errorf("older: %v", older)
@@ -145,15 +146,15 @@ func apiSlotsTest(t *testing.T, first, second *appliance, one, two *socket) {
 	t.Helper()
 	var v slots.View
 	for i, s := range []*socket{one, two} { // the second has what the first has said
-		s.ask(post, "/slots", slots.NewSlot{Label: "a/b c", Mode: cluster.Manual, Code: []byte(testCode), Sync: []string{cluster.ByHand, ""}[i]}, http.StatusOK, &v)
-		if v.Label != "a/b c" || v.State != cluster.Active || v.Mode != cluster.Manual {
+		s.ask(post, "/slots", slots.NewSlot{Label: "a/b c", Mode: fsm.Manual, Code: []byte(testCode), Sync: []string{fsm.ByHand, ""}[i]}, http.StatusOK, &v)
+		if v.Label != "a/b c" || v.State != fsm.Active || v.Mode != fsm.Manual {
 			t.Errorf("slot: %+v", v)
 		}
 		nodetest.CatchUp(t, first.Member, second.Member)
 	}
 	const slot = "/slots/a%2Fb%20c"
 	one.ask(post, slot+"/deactivate", struct{}{}, http.StatusOK, &v)
-	if v.State != cluster.Down {
+	if v.State != fsm.Down {
 		t.Errorf("deactivated: %+v", v)
 	}
 	if m := one.refused(one.send(post, slot+"/activate", "application/json", strings.NewReader(`{"code":"d3Jvbmc="}`)), http.StatusConflict, "refused"); !strings.Contains(m, "is wrong") {
@@ -161,8 +162,8 @@ func apiSlotsTest(t *testing.T, first, second *appliance, one, two *socket) {
 	}
 	one.ask(post, slot+"/activate", map[string][]byte{"code": []byte(testCode)}, http.StatusOK, &v)
 	one.ask(post, slot+"/code", map[string][]byte{"old": []byte(testCode), "new": []byte("another code")}, http.StatusOK, &v)
-	one.ask(post, slot+"/mode", map[string]any{"mode": cluster.Generated, "old": []byte("another code")}, http.StatusOK, &v)
-	if v.Mode != cluster.Generated || v.State != cluster.Active {
+	one.ask(post, slot+"/mode", map[string]any{"mode": fsm.Generated, "old": []byte("another code")}, http.StatusOK, &v)
+	if v.Mode != fsm.Generated || v.State != fsm.Active {
 		t.Errorf("generated: %+v", v)
 	}
 	since := v.CodeSince
@@ -171,7 +172,7 @@ func apiSlotsTest(t *testing.T, first, second *appliance, one, two *socket) {
 	if one.ask(post, slot+"/test", struct{}{}, http.StatusOK, &tested); tested.Slot != "a/b c" || len(tested.Abilities) == 0 || len(tested.Limits) > 0 {
 		t.Errorf("tested: %+v", tested)
 	}
-	if one.ask(post, slot+"/rotate", struct{}{}, http.StatusOK, &v); !v.CodeSince.After(since) || v.State != cluster.Active {
+	if one.ask(post, slot+"/rotate", struct{}{}, http.StatusOK, &v); !v.CodeSince.After(since) || v.State != fsm.Active {
 		t.Errorf("after a new code: %+v", v)
 	}
 	var custody []custody.HeldCode
@@ -184,10 +185,10 @@ func apiSlotsTest(t *testing.T, first, second *appliance, one, two *socket) {
 	one.refused(one.send(get, "/forecast?node=node9", "", nil), http.StatusNotFound, "not_found")
 	var rotation map[string]any
 	one.ask(post, slot+"/rotation", map[string]int{"days": 90}, http.StatusOK, &rotation)
-	one.ask(post, slot+"/mode", map[string]any{"mode": cluster.Manual, "new": []byte(testCode)}, http.StatusOK, &v)
+	one.ask(post, slot+"/mode", map[string]any{"mode": fsm.Manual, "new": []byte(testCode)}, http.StatusOK, &v)
 	var all api.ListSlotsResponse
 	one.ask(get, "/slots", nil, http.StatusOK, &all)
-	if len(all.Here) != 1 || len(all.Slots) != 1 || len(all.Slots[0].Seats) != 2 || all.Slots[0].Seats["node2"].Mode != cluster.Manual {
+	if len(all.Here) != 1 || len(all.Slots) != 1 || len(all.Slots[0].Seats) != 2 || all.Slots[0].Seats["node2"].Mode != fsm.Manual {
 		t.Errorf("slots: %+v", all)
 	}
 	var modules []modules.View
@@ -319,8 +320,8 @@ func apiImportTest(t *testing.T, one, two *socket, digest, file string) {
 
 func apiAppsTest(t *testing.T, s *socket) {
 	t.Helper()
-	app := cluster.App{Name: "ejbca", Slots: []string{"a/b c"}, Restart: cluster.Restart{Kind: cluster.RestartCommand, Target: "restart-ok"}}
-	var got cluster.App
+	app := fsm.App{Name: "ejbca", Slots: []string{"a/b c"}, Restart: cluster.Restart{Kind: fsm.RestartCommand, Target: "restart-ok"}}
+	var got fsm.App
 	s.ask(put, "/applications/ejbca", app, http.StatusOK, &got)
 	if got.Name != "ejbca" || got.Restart.Target != "restart-ok" {
 		t.Errorf("application: %+v", got)
@@ -331,21 +332,21 @@ func apiAppsTest(t *testing.T, s *socket) {
 	if !run.OK {
 		t.Errorf("restart: %+v", run)
 	}
-	app.Delivery = cluster.Delivery{Kind: cluster.DeliverFile, Owner: "nobody"}
+	app.Delivery = fsm.Delivery{Kind: fsm.DeliverFile, Owner: "nobody"}
 	s.ask(put, "/applications/ejbca", app, http.StatusOK, &got)
 	var state api.GetApplicationResponse
 	s.ask(get, "/applications/ejbca", nil, http.StatusOK, &state)
-	if state.Delivery.Mode != cluster.ModeOwner || len(state.Files) != 1 || state.Files[0].Problem == "" || !state.Runs["node1"].OK {
+	if state.Delivery.Mode != fsm.ModeOwner || len(state.Files) != 1 || state.Files[0].Problem == "" || !state.Runs["node1"].OK {
 		t.Errorf("state of the application: %+v", state)
 	}
 	s.refused(s.send(get, "/applications/other", "", nil), http.StatusNotFound, "not_found")
-	app.Delivery, app.Restart.Target = cluster.Delivery{}, "restart-broken"
+	app.Delivery, app.Restart.Target = fsm.Delivery{}, "restart-broken"
 	s.ask(put, "/applications/ejbca", app, http.StatusOK, nil)
 	s.ask(post, "/applications/ejbca/restart", struct{}{}, http.StatusOK, &run)
 	if run.OK || !strings.Contains(run.Detail, "not installed") {
 		t.Errorf("a restart that fails: %+v", run)
 	}
-	var list []cluster.App
+	var list []fsm.App
 	s.ask(get, "/applications", nil, http.StatusOK, &list)
 	if len(list) != 1 || !strings.Contains(list[0].Runs["node1"].Detail, "not installed") { // node2 may have restarted it after a late import
 		t.Errorf("applications: %+v", list)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node"
 )
 
@@ -18,12 +19,12 @@ func TestSignedApprovalInABrowser(t *testing.T) {
 		cfg.WebURL, cfg.PasskeyDomain = strings.Replace(cfg.WebURL, "127.0.0.1", "localhost", 1), "localhost"
 	})[0]
 	a.administrator(t)
-	officer := cluster.RoleGrant{Role: cluster.SecurityOfficer}
-	bob, emil := a.colleague(t, "bob", officer, cluster.RoleGrant{Role: cluster.CryptoOfficer}), a.colleague(t, "emil", officer)
-	if err := a.Apps.Put(t.Context(), root, cluster.App{Name: "ejbca", Slots: []string{}, Nodes: []string{}, Restart: cluster.Restart{Kind: cluster.RestartNone}}, nil); err != nil {
+	officer := cluster.RoleGrant{Role: fsm.SecurityOfficer}
+	bob, emil := a.colleague(t, "bob", officer, cluster.RoleGrant{Role: fsm.CryptoOfficer}), a.colleague(t, "emil", officer)
+	if err := a.Apps.Put(t.Context(), root, fsm.App{Name: "ejbca", Slots: []string{}, Nodes: []string{}, Restart: cluster.Restart{Kind: fsm.RestartNone}}, nil); err != nil {
 		t.Fatal(err)
 	}
-	bob.post("/policies", "act", "app.remove", "needs", "1", "role", cluster.SecurityOfficer, "signed", "yes").
+	bob.post("/policies", "act", "app.remove", "needs", "1", "role", fsm.SecurityOfficer, "signed", "yes").
 		wants(t, http.StatusUnprocessableEntity, "0 other accounts with the role security-officer and a passkey could approve")
 
 	c.authenticator()
@@ -39,10 +40,10 @@ func TestSignedApprovalInABrowser(t *testing.T) {
 	// A policy needs somebody to spare, so another officer has a passkey, too.
 	dora := a.colleague(t, "dora", officer)
 	device := cluster.Passkey{ID: []byte("dora's"), Key: a.State().Accounts[testAccount].Passkeys[0].Key, Name: "red key"}
-	if _, err := a.Cluster.Apply(t.Context(), &cluster.AddPasskey{Name: "dora", Passkey: device}, cluster.Actor{Kind: cluster.ByAccount, Name: "dora"}); err != nil {
+	if _, err := a.Cluster.Apply(t.Context(), &fsm.AddPasskey{Name: "dora", Passkey: device}, fsm.Actor{Kind: fsm.ByAccount, Name: "dora"}); err != nil {
 		t.Fatal(err)
 	}
-	bob.follow(bob.post("/policies", "act", "app.remove", "needs", "1", "role", cluster.SecurityOfficer, "signed", "yes")).wants(t, http.StatusOK, "signed with passkeys")
+	bob.follow(bob.post("/policies", "act", "app.remove", "needs", "1", "role", fsm.SecurityOfficer, "signed", "yes")).wants(t, http.StatusOK, "signed with passkeys")
 
 	request := bob.post("/applications/ejbca/remove", "name", "ejbca").location()
 	hash := a.State().Approvals[strings.TrimPrefix(request, "/approvals/")].Hash
@@ -63,8 +64,8 @@ func TestSignedApprovalInABrowser(t *testing.T) {
 
 	// A passkey for somebody who approves takes approvals as well.
 	bob.get("/policies").wants(t, http.StatusOK, "signed with passkeys")
-	if _, err := a.Cluster.Apply(t.Context(), &cluster.AddPasskey{Name: "emil", Passkey: cluster.Passkey{ID: []byte("emil's"), Key: device.Key, Name: "x"}},
-		cluster.Actor{Kind: cluster.ByAccount, Name: "emil"}); err == nil || !strings.Contains(err.Error(), "needs the approval") {
+	if _, err := a.Cluster.Apply(t.Context(), &fsm.AddPasskey{Name: "emil", Passkey: cluster.Passkey{ID: []byte("emil's"), Key: device.Key, Name: "x"}},
+		fsm.Actor{Kind: fsm.ByAccount, Name: "emil"}); err == nil || !strings.Contains(err.Error(), "needs the approval") {
 		t.Errorf("a passkey for an approver: %v", err)
 	}
 }

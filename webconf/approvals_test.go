@@ -12,6 +12,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/approvals"
 	"github.com/keyferry/keyferry/node/slots"
 	"golang.org/x/crypto/argon2"
@@ -26,7 +27,7 @@ func weakHash() string {
 // colleague makes a person with the password of the tests, at a hash that costs nothing, and logs them in.
 func (a *appliance) colleague(t testing.TB, name string, roles ...cluster.RoleGrant) *browser {
 	t.Helper()
-	if _, err := a.Cluster.Apply(t.Context(), &cluster.PutAccount{Name: name, Roles: roles, Hash: weakHash(), New: true}, root); err != nil {
+	if _, err := a.Cluster.Apply(t.Context(), &fsm.PutAccount{Name: name, Roles: roles, Hash: weakHash(), New: true}, root); err != nil {
 		t.Fatal(err)
 	}
 	b := a.browser(t)
@@ -54,10 +55,10 @@ func TestApprovals(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
-	alice, officer := a.loggedIn(t), cluster.RoleGrant{Role: cluster.SecurityOfficer}
-	bob, dora := a.colleague(t, "bob", officer), a.colleague(t, "dora", cluster.RoleGrant{Role: cluster.Auditor})
+	alice, officer := a.loggedIn(t), cluster.RoleGrant{Role: fsm.SecurityOfficer}
+	bob, dora := a.colleague(t, "bob", officer), a.colleague(t, "dora", cluster.RoleGrant{Role: fsm.Auditor})
 	for _, name := range []string{"ejbca", "nginx"} {
-		if err := a.Apps.Put(t.Context(), root, cluster.App{Name: name, Slots: []string{}, Nodes: []string{}, Restart: cluster.Restart{Kind: cluster.RestartNone}}, nil); err != nil {
+		if err := a.Apps.Put(t.Context(), root, fsm.App{Name: name, Slots: []string{}, Nodes: []string{}, Restart: cluster.Restart{Kind: fsm.RestartNone}}, nil); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -65,14 +66,14 @@ func TestApprovals(t *testing.T) {
 	for _, bad := range [][]string{{"act", "app.remove", "needs", "0"}, {"act", "app.remove", "needs", "x"}, {"act", "app.remove", "needs", "-1"}, {"act", "fly", "needs", "1"},
 		{"act", "app.remove", "needs", "5"}, {"act", "app.remove", "needs", "1", "role", "king"}} {
 		if len(bad) == 4 {
-			bad = append(bad, "role", cluster.SecurityOfficer)
+			bad = append(bad, "role", fsm.SecurityOfficer)
 		}
 		if r := alice.post("/policies", bad...); r.status != http.StatusUnprocessableEntity {
 			t.Errorf("%q: %d", bad, r.status)
 		}
 	}
-	dora.post("/policies", "act", "app.remove", "needs", "1", "role", cluster.Auditor).wants(t, http.StatusForbidden)
-	alice.follow(alice.post("/policies", "act", "app.remove", "needs", "1", "role", cluster.SecurityOfficer)).wants(t, http.StatusOK, "This action now needs approval: Remove application.")
+	dora.post("/policies", "act", "app.remove", "needs", "1", "role", fsm.Auditor).wants(t, http.StatusForbidden)
+	alice.follow(alice.post("/policies", "act", "app.remove", "needs", "1", "role", fsm.SecurityOfficer)).wants(t, http.StatusOK, "This action now needs approval: Remove application.")
 
 	r := alice.post("/applications/ejbca/remove", "name", "ejbca")
 	request := r.location()
@@ -124,12 +125,12 @@ func apiApprovalsTest(t *testing.T, a *appliance, s *socket, bob, alice *browser
 	var list []approvals.View
 	s.ask(get, "/approvals", nil, http.StatusOK, &list)
 	one := list[0]
-	if one.State != cluster.ApprovalWaiting || !one.Mine || one.MayDecide || one.Needs != 2 || one.Asker.Kind != cluster.ByConsole || !strings.Contains(one.Exactly, `"nginx"`) {
+	if one.State != fsm.ApprovalWaiting || !one.Mine || one.MayDecide || one.Needs != 2 || one.Asker.Kind != fsm.ByConsole || !strings.Contains(one.Exactly, `"nginx"`) {
 		t.Errorf("the request is %+v", one)
 	}
 	var v approvals.View
 	s.ask(post, "/approvals/"+one.ID+"/withdraw", struct{}{}, http.StatusOK, &v)
-	if v.State != cluster.ApprovalWithdrawn {
+	if v.State != fsm.ApprovalWithdrawn {
 		t.Errorf("withdrawn: %+v", v)
 	}
 	s.refused(s.send(remove, "/applications/nginx", "", nil), http.StatusConflict, "needs_approval")
@@ -145,7 +146,7 @@ func apiApprovalsTest(t *testing.T, a *appliance, s *socket, bob, alice *browser
 		}
 	}
 	var policies []cluster.Policy
-	s.ask(put, "/policies/account.reset", map[string]any{"needs": 1, "role": cluster.SecurityOfficer}, http.StatusOK, &policies)
+	s.ask(put, "/policies/account.reset", map[string]any{"needs": 1, "role": fsm.SecurityOfficer}, http.StatusOK, &policies)
 	if len(policies) != 2 {
 		t.Errorf("policies: %+v", policies)
 	}
@@ -160,7 +161,7 @@ func passwordsThatWait(t *testing.T, a *appliance, alice, bob *browser) {
 	password := temporary(t, r)
 	request := ""
 	for id, v := range a.State().Approvals {
-		if v.Kind == "account.reset" && v.State == cluster.ApprovalWaiting {
+		if v.Kind == "account.reset" && v.State == fsm.ApprovalWaiting {
 			request = "/approvals/" + id
 		}
 	}
@@ -178,7 +179,7 @@ func passwordsThatWait(t *testing.T, a *appliance, alice, bob *browser) {
 // invitationThatWaits: the code is in the one answer that there is, and its life begins with the approval.
 func invitationThatWaits(t *testing.T, a *appliance, s *socket, alice, bob *browser) {
 	t.Helper()
-	if err := a.Approvals.SetPolicy(t.Context(), root, "invite.add", 1, cluster.SecurityOfficer, nil); err != nil {
+	if err := a.Approvals.SetPolicy(t.Context(), root, "invite.add", 1, fsm.SecurityOfficer, nil); err != nil {
 		t.Fatal(err)
 	}
 	alice.post("/cluster/invitations", "node", "node8", "hours", "2").wants(t, http.StatusOK, "Valid for 2 h once it is approved", "Until then, it cannot be used.")
@@ -188,7 +189,7 @@ func invitationThatWaits(t *testing.T, a *appliance, s *socket, alice, bob *brow
 	if i.Code == "" || i.Fingerprint == "" || !i.Expires.IsZero() || i.Seconds != 3*3600 || !strings.Contains(i.Waits, "2 people") {
 		t.Errorf("the invitation is %+v", i)
 	}
-	hash, err := cluster.HashCode(i.Code)
+	hash, err := fsm.HashCode(i.Code)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -197,7 +198,7 @@ func invitationThatWaits(t *testing.T, a *appliance, s *socket, alice, bob *brow
 	}
 	var waiting []string
 	for _, v := range a.Approvals.List(root) {
-		if v.Act == "invite.add" && v.Detail == "node9" && v.State == cluster.ApprovalWaiting {
+		if v.Act == "invite.add" && v.Detail == "node9" && v.State == fsm.ApprovalWaiting {
 			waiting = append(waiting, v.ID)
 		}
 	}
@@ -218,12 +219,12 @@ func TestApprovedIsDone(t *testing.T) {
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
 	alice := a.loggedIn(t)
-	bob := a.colleague(t, "bob", cluster.RoleGrant{Role: cluster.SecurityOfficer})
-	if err := a.Slots.Create(t.Context(), root, slots.NewSlot{Label: "CA", Mode: cluster.Generated}); err != nil {
+	bob := a.colleague(t, "bob", cluster.RoleGrant{Role: fsm.SecurityOfficer})
+	if err := a.Slots.Create(t.Context(), root, slots.NewSlot{Label: "CA", Mode: fsm.Generated}); err != nil {
 		t.Fatal(err)
 	}
 	for _, act := range []string{"slot.rotate", "slot.set-mode"} {
-		if err := a.Approvals.SetPolicy(t.Context(), root, act, 1, cluster.SecurityOfficer, nil); err != nil {
+		if err := a.Approvals.SetPolicy(t.Context(), root, act, 1, fsm.SecurityOfficer, nil); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -262,7 +263,7 @@ func TestApprovedIsDone(t *testing.T) {
 		t.Errorf("the page of a request with a code: %s", r.body)
 	}
 	alice.follow(alice.post("/slots/CA/mode", withCode...)).wants(t, http.StatusOK, "CA")
-	if slot().Mode != cluster.Manual {
+	if slot().Mode != fsm.Manual {
 		t.Errorf("the mode is %s", slot().Mode)
 	}
 }

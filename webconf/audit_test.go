@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/audit"
 	"github.com/keyferry/keyferry/node/people"
@@ -35,12 +36,12 @@ func TestExportAudit(t *testing.T) {
 		t.Errorf("an export of nothing: %+v, %v", v, err)
 	}
 	b.post("/audit/export", "since", "yesterday").wants(t, http.StatusBadRequest)
-	root := cluster.Actor{Kind: cluster.ByConsole, Name: "root"}
-	officer, user := []cluster.RoleGrant{{Role: cluster.SecurityOfficer}}, []cluster.RoleGrant{{Role: cluster.CryptoUser}}
+	root := fsm.Actor{Kind: fsm.ByConsole, Name: "root"}
+	officer, user := []cluster.RoleGrant{{Role: fsm.SecurityOfficer}}, []cluster.RoleGrant{{Role: fsm.CryptoUser}}
 	if _, err := a.Accounts.Add(t.Context(), root, people.NewPerson{Name: "sonja", Roles: officer}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := a.Cluster.Apply(t.Context(), &cluster.PutAccount{Name: testAccount, Roles: user}, root); err != nil {
+	if _, err := a.Cluster.Apply(t.Context(), &fsm.PutAccount{Name: testAccount, Roles: user}, root); err != nil {
 		t.Fatal(err)
 	}
 	b.post("/audit/export").wants(t, http.StatusForbidden)
@@ -53,7 +54,7 @@ func TestAuditEntry(t *testing.T) {
 	a.administrator(t)
 	b := a.loggedIn(t)
 	first, _ := a.State().EntryAt(1)
-	b.get("/audit/1").wants(t, http.StatusOK, "Cluster created", "Integrity", first.Hash[:4], cluster.ChainStart(a.State().Cluster.ID)[:4])
+	b.get("/audit/1").wants(t, http.StatusOK, "Cluster created", "Integrity", first.Hash[:4], fsm.ChainStart(a.State().Cluster.ID)[:4])
 	b.get("/audit/99999").wants(t, http.StatusNotFound, "The audit log has no entry 99999")
 	b.get("/audit/x").wants(t, http.StatusBadRequest)
 	b.get("/audit?act=cluster.create&who=root&since=2026-01-01").wants(t, http.StatusOK, "Cluster created")
@@ -64,7 +65,7 @@ func TestSeal(t *testing.T) {
 	checked := audit.AuditStatus{CheckedFrom: 5, CheckedTo: 9}
 	damaged := checked
 	damaged.Damage = "entry 7 does not fit"
-	none := func(uint64) (cluster.Checkpoint, bool, error) { return cluster.Checkpoint{}, false, nil }
+	none := func(uint64) (fsm.Checkpoint, bool, error) { return fsm.Checkpoint{}, false, nil }
 	for _, c := range []struct {
 		status audit.AuditStatus
 		seq    uint64

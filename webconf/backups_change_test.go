@@ -7,8 +7,8 @@ import (
 	"net/http"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/domains"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -36,15 +36,15 @@ func TestChangeByPages(t *testing.T) {
 	}
 	first := newCode("No change")
 	for _, label := range []string{"one", "spared", "two"} {
-		must(a.Slots.Create(t.Context(), root, slots.NewSlot{Label: label, Mode: cluster.Generated, Domain: true}))
+		must(a.Slots.Create(t.Context(), root, slots.NewSlot{Label: label, Mode: fsm.Generated, Domain: true}))
 	}
-	a.slot(t, "ca", cluster.Manual)
+	a.slot(t, "ca", fsm.Manual)
 	generate(t, a.application(t, "ca"), ecKey("root"))
 	a.sees(t, 1)
 	b.post(base.ChangeCodePath).wants(t, http.StatusSeeOther)
 	a.verdictOn(t, "root", catalog.Local)
 	must(a.Slots.Deactivate(t.Context(), root, "ca"))
-	eventually(t, "ca is closed", func() bool { return a.State().Slots["ca"].Seats[a.Name()].State != cluster.Active })
+	eventually(t, "ca is closed", func() bool { return a.State().Slots["ca"].Seats[a.Name()].State != fsm.Active })
 	b.get("/backups/code?replace").wants(t, http.StatusOK, "key domain of slot one", "key domain of slot two", "Activate slot ca")
 
 	shown, err := a.Domains.NewSpare(t.Context(), root, "spared")

@@ -12,6 +12,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/peer/outbound"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
@@ -29,10 +30,10 @@ func destinationPages(text string) []base.Page {
 	return []base.Page{
 		backuppages.TrialsPage([]backups.Trial{{Target: "s3", Address: text, Steps: steps, Left: text}, {Target: "nas", Address: "/mnt/nas", Good: true, Steps: steps[:1]}}),
 		{Name: "destinations", Title: "Destinations", Nav: paths.Destinations, Data: backuppages.DestinationViews(
-			&cluster.State{Destinations: map[string]cluster.Destination{"vault": {Name: "vault", Address: text, PublicKey: text}}},
-			[]outbound.Fixed{{Name: "nas", Address: text}}, []situation.BackupRow{{Node: "node1", BackupRun: cluster.BackupRun{Target: "local", Error: text},
+			&cluster.State{Destinations: map[string]fsm.Destination{"vault": {Name: "vault", Address: text, PublicKey: text}}},
+			[]outbound.Fixed{{Name: "nas", Address: text}}, []situation.BackupRow{{Node: "node1", BackupRun: fsm.BackupRun{Target: "local", Error: text},
 				Mark: words.Mark{Tone: words.Bad, Icon: "bad", Word: "Failed"}},
-				{Node: "node2", BackupRun: cluster.BackupRun{Target: "vault", Address: "/mnt/other"}, Mark: words.Mark{Tone: words.Bad, Icon: "bad", Word: "Failed"}}})},
+				{Node: "node2", BackupRun: fsm.BackupRun{Target: "vault", Address: "/mnt/other"}, Mark: words.Mark{Tone: words.Bad, Icon: "bad", Word: "Failed"}}})},
 		{Name: "outboundkinds", Title: "Add a destination", Nav: paths.Destinations, Data: outboundform.KindsView{Path: backuppages.NewDestinationPath, Kinds: backuppages.DestinationKinds}},
 		backuppages.DrillPageOf(backuppages.DrillView{Choice: backuppages.BackupChoice{Unlisted: []backups.Stored{{Target: "s3", Error: text}}}}, nil),
 	}
@@ -48,7 +49,7 @@ func TestDestinationsByPages(t *testing.T) {
 		c.Backups = []backups.Target{{Name: "usb", Directory: gone}, {Name: "nas", Directory: nas}}
 	})[0]
 	a.administrator(t)
-	a.slot(t, "CA", cluster.Manual)
+	a.slot(t, "CA", fsm.Manual)
 	if _, err := a.application(t, "CA").Generate(t.Context(), hsm.KeySpec{Type: "EC", Curve: "P-256", ID: []byte{1}, Label: "root-ca", Usage: hsm.UseSign, Extractable: true}); err != nil {
 		t.Fatal(err)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/webconf/paths"
@@ -57,8 +58,8 @@ func TestBackupOffers(t *testing.T) {
 		c.Backups = []backups.Target{{Name: "nas", Directory: nas}}
 	})[0]
 	a.administrator(t)
-	alice, uma := a.loggedIn(t), a.colleague(t, "uma", cluster.RoleGrant{Role: cluster.CryptoUser})
-	a.slot(t, "ca", cluster.Manual)
+	alice, uma := a.loggedIn(t), a.colleague(t, "uma", cluster.RoleGrant{Role: fsm.CryptoUser})
+	a.slot(t, "ca", fsm.Manual)
 	app, fixed := a.application(t, "ca"), ecKey("fixed")
 	fixed.Extractable = false
 	generate(t, app, ecKey("root"), fixed)
@@ -109,7 +110,7 @@ func TestBackupOffers(t *testing.T) {
 	path := paths.Key("ca", stays.Fingerprint)
 	alice.get(path).wants(t, http.StatusOK, "No backup restores this key", "Accept key")
 	alice.follow(alice.post(path+"/accept", "reason", "cloned by the HSM")).wants(t, http.StatusOK, "Accepted: the key fixed")
-	if !slices.ContainsFunc(a.State().Audit, func(e cluster.Entry) bool { return strings.Contains(e.Detail, "no backup restores it: cloned") }) {
+	if !slices.ContainsFunc(a.State().Audit, func(e fsm.Entry) bool { return strings.Contains(e.Detail, "no backup restores it: cloned") }) {
 		t.Error("the audit log does not say that no backup restores the key")
 	}
 }
@@ -122,7 +123,7 @@ func TestSealAfterBackup(t *testing.T) {
 	a.administrator(t)
 	alice := a.loggedIn(t)
 	for _, n := range nodes {
-		n.slot(t, "ca", cluster.Manual)
+		n.slot(t, "ca", fsm.Manual)
 	}
 	form := []string{"sync", "automatic", "type", "EC", "seal", "yes", "backup_first", "yes"}
 	alice.get("/slots/ca/sync").wants(t, http.StatusOK, "backed up before they are made non-extractable?")
@@ -145,7 +146,7 @@ func TestSealAfterBackup(t *testing.T) {
 		}
 	}
 	for _, n := range nodes {
-		eventually(t, "the slot is reported closed", func() bool { return n.State().Slots["ca"].Seats[n.Name()].State != cluster.Active })
+		eventually(t, "the slot is reported closed", func() bool { return n.State().Slots["ca"].Seats[n.Name()].State != fsm.Active })
 	}
 	a.firstBackup(t)
 	opened := time.Now()

@@ -13,6 +13,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/change"
 	"github.com/keyferry/keyferry/internal/backups/restoreflow"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node"
@@ -30,19 +31,19 @@ import (
 // backupPages are those about backups, before there are any and in each state.
 func backupPages(v *situation.Situation, text string) (list []base.Page) {
 	plain := *v.State
-	plain.Backup = cluster.Backup{}
-	runs := []cluster.BackupRun{
+	plain.Backup = fsm.Backup{}
+	runs := []fsm.BackupRun{
 		{Target: "nas", Time: v.Now, Good: v.Now.Add(-time.Hour), File: text, Size: 3 << 20, Before: 9 << 20},
 		{Target: "usb", Time: v.Now, Good: v.Now.Add(-100 * time.Hour), File: text, Size: 1, Error: text, Local: true},
 		{Target: "new"},
 	}
 	full := plain
-	full.Backup = cluster.Backup{Code: cluster.RecoveryCode{Public: []byte{1}, Set: v.Now, By: "account/" + text}, Runs: map[string][]cluster.BackupRun{"node1": runs},
+	full.Backup = fsm.Backup{Code: cluster.RecoveryCode{Public: []byte{1}, Set: v.Now, By: "account/" + text}, Runs: map[string][]fsm.BackupRun{"node1": runs},
 		After: &cluster.Restored{Time: v.Now.Add(time.Hour), By: "console/" + text, From: "node1", Made: v.Now, Closed: []string{text}}}
-	full.Backup.Drills = []cluster.Drill{{ID: "drill-1", Node: "node1", Time: v.Now, By: "account/" + text, From: "node1", Made: v.Now, Proved: 1}, {ID: "drill-2", Node: "node2", Time: v.Now, By: "console/root", From: "node1", Failed: 1, Absent: 1}}
-	full.Accounts = map[string]cluster.Account{text: {Name: text, FullName: text, Disabled: true, Roles: []cluster.RoleGrant{{Role: cluster.Auditor}}}}
+	full.Backup.Drills = []fsm.Drill{{ID: "drill-1", Node: "node1", Time: v.Now, By: "account/" + text, From: "node1", Made: v.Now, Proved: 1}, {ID: "drill-2", Node: "node2", Time: v.Now, By: "console/root", From: "node1", Failed: 1, Absent: 1}}
+	full.Accounts = map[string]fsm.Account{text: {Name: text, FullName: text, Disabled: true, Roles: []cluster.RoleGrant{{Role: fsm.Auditor}}}}
 	good := full
-	good.Backup.Code.Owner, good.Backup.After = cluster.CertificateHash(v.State.Cluster.Owner), nil
+	good.Backup.Code.Owner, good.Backup.After = fsm.CertificateHash(v.State.Cluster.Owner), nil
 	for _, s := range []*cluster.State{&plain, &full, &good} {
 		one := *v
 		one.State = s
@@ -81,7 +82,7 @@ func drillPages(v *situation.Situation, text string) []base.Page {
 	}
 	d.Tokens = []syncpkg.DrillToken{{Slot: "ca", HSM: text, Module: text, Serial: text}, {Slot: text, HSM: text, Unproved: text}}
 	result := backuppages.NewDrillResultView(d, "", "drill-1")
-	result.Sum = cluster.Drill{By: "account/" + text, Proved: 2, OpenedOnly: 2, Failed: 1, Absent: 1, KeysOnly: true}
+	result.Sum = fsm.Drill{By: "account/" + text, Proved: 2, OpenedOnly: 2, Failed: 1, Absent: 1, KeysOnly: true}
 	cards := backuppages.DrillView{Open: &restore.Opened{ID: "1", Node: text, Cluster: text, Created: v.Now, Cards: &restore.Cards{Need: 2, Missing: 1, Cards: []restore.Card{{Holder: text, Check: "ab"}, {Check: "cd", Read: true}}}}}
 	cards.Prompt = &cardprompt.Prompt{Button: "Read card", Path: backuppages.DrillCardsPath + "1"}
 	return []base.Page{backuppages.DrillPageOf(cards, nil), backuppages.DrillPageOf(cards, failed("card", text)), backuppages.DrillPageOf(backuppages.DrillView{}, nil), backuppages.DrillPageOf(stored, failed("backup", text)), backuppages.DrillResultPageOf(result), backuppages.DrillResultPageOf(backuppages.NewDrillResultView(syncpkg.Drill{Node: "node1"}, "", "drill-2"))}
@@ -91,7 +92,7 @@ func drillPages(v *situation.Situation, text string) []base.Page {
 func restorePages(text string) (list []base.Page) {
 	v := restore.ClusterView{Cluster: text, Node: "node1", Created: time.Now(), Nodes: []string{"node1"}, People: []restore.Account{{Name: text}, {Name: "b"}}}
 	same, obstacle := v, v
-	same.SameHSM, same.Slots, same.Approval = true, []string{text}, &restore.Approval{Needs: 1, Role: cluster.Auditor}
+	same.SameHSM, same.Slots, same.Approval = true, []string{text}, &restore.Approval{Needs: 1, Role: fsm.Auditor}
 	same.Restorers, same.Clients = cluster.Restorers{Needed: []string{text, "b", "c"}, Instead: []string{text}, Beyond: []string{text}}, []string{text}
 	obstacle.Obstacle = text
 	files, texts := []restoreflow.File{{Name: text, Node: text, Created: v.Created}}, []string{text}
@@ -115,7 +116,7 @@ func TestBackupsByPages(t *testing.T) {
 	a := newCluster(t, 1, func(c *node.Config) { c.Backups = []backups.Target{{Name: "nas", Directory: nas}} })[0]
 	a.administrator(t)
 	b := a.loggedIn(t)
-	a.colleague(t, "bob", cluster.RoleGrant{Role: cluster.CryptoOfficer})
+	a.colleague(t, "bob", cluster.RoleGrant{Role: fsm.CryptoOfficer})
 	b.get("/alerts").wants(t, http.StatusOK, "There are no backups of this cluster")
 	b.get("/backups").wants(t, http.StatusOK, "Create recovery code")
 

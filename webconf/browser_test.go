@@ -22,6 +22,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/dev/browsertest"
 	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node/people"
@@ -220,18 +221,18 @@ func trouble(t *testing.T, nodes []*appliance) (made, waiting, imported string) 
 	t.Helper()
 	first := nodes[0]
 	for _, a := range nodes {
-		a.slot(t, "ManagementCA", cluster.Manual)
-		a.slot(t, "IssuingCA-G2", cluster.Generated)
+		a.slot(t, "ManagementCA", fsm.Manual)
+		a.slot(t, "IssuingCA-G2", fsm.Generated)
 		if a != nodes[2] {
-			a.slot(t, "Timestamping", cluster.Manual)
+			a.slot(t, "Timestamping", fsm.Manual)
 		}
 	}
-	for _, app := range []cluster.App{
-		{Name: "ejbca", Slots: []string{"ManagementCA", "IssuingCA-G2"}, Nodes: []string{}, Restart: cluster.Restart{Kind: cluster.RestartCommand, Target: "restart-ok"}},
-		{Name: "signserver", Slots: []string{"Timestamping"}, Nodes: []string{"node1", "node2"}, Restart: cluster.Restart{Kind: cluster.RestartCommand, Target: "restart-broken"}},
+	for _, app := range []fsm.App{
+		{Name: "ejbca", Slots: []string{"ManagementCA", "IssuingCA-G2"}, Nodes: []string{}, Restart: cluster.Restart{Kind: fsm.RestartCommand, Target: "restart-ok"}},
+		{Name: "signserver", Slots: []string{"Timestamping"}, Nodes: []string{"node1", "node2"}, Restart: cluster.Restart{Kind: fsm.RestartCommand, Target: "restart-broken"}},
 	} {
 		if app.Name == "ejbca" {
-			app.Delivery = cluster.Delivery{Kind: cluster.DeliverFile, Group: ownGroup(t), Mode: cluster.ModeGroup, Manual: true}
+			app.Delivery = fsm.Delivery{Kind: fsm.DeliverFile, Group: ownGroup(t), Mode: fsm.ModeGroup, Manual: true}
 		} else {
 			app.After = []string{"ejbca"}
 		}
@@ -242,7 +243,7 @@ func trouble(t *testing.T, nodes []*appliance) (made, waiting, imported string) 
 			t.Fatalf("%s: %v", app.Name, err)
 		}
 	}
-	otto := people.NewPerson{Name: "otto", FullName: "Otto Normal", Roles: []cluster.RoleGrant{{Role: cluster.CryptoUser, Slots: []string{"ManagementCA", "Timestamping"}}, {Role: cluster.Auditor}}}
+	otto := people.NewPerson{Name: "otto", FullName: "Otto Normal", Roles: []cluster.RoleGrant{{Role: fsm.CryptoUser, Slots: []string{"ManagementCA", "Timestamping"}}, {Role: fsm.Auditor}}}
 	if _, err := first.Accounts.Add(t.Context(), root, otto); err != nil {
 		t.Fatal(err)
 	}
@@ -272,11 +273,11 @@ func trouble(t *testing.T, nodes []*appliance) (made, waiting, imported string) 
 // wantsApproval makes a policy, and a request that waits for somebody.
 func wantsApproval(t *testing.T, first *appliance) {
 	t.Helper()
-	first.colleague(t, "olga", cluster.RoleGrant{Role: cluster.SecurityOfficer}) // one officer alone cannot be under a policy
-	if err := first.Approvals.SetPolicy(t.Context(), root, "node.remove", 1, cluster.SecurityOfficer, nil); err != nil {
+	first.colleague(t, "olga", cluster.RoleGrant{Role: fsm.SecurityOfficer}) // one officer alone cannot be under a policy
+	if err := first.Approvals.SetPolicy(t.Context(), root, "node.remove", 1, fsm.SecurityOfficer, nil); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := first.Cluster.Apply(t.Context(), &cluster.RemoveNode{Node: "node3"}, root); !errors.Is(err, cluster.NeedsApproval) {
+	if _, err := first.Cluster.Apply(t.Context(), &fsm.RemoveNode{Node: "node3"}, root); !errors.Is(err, fsm.NeedsApproval) {
 		t.Fatalf("removing a node: %v", err)
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cards/cardworker"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/dev/pivcard"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -24,7 +25,7 @@ func TestPINOfAnyCard(t *testing.T) {
 	})
 	a := nodes[0]
 	a.administrator(t)
-	r, officer, user := cardRoom{a, t, readers}, a.loggedIn(t), a.colleague(t, "anna", cluster.RoleGrant{Role: cluster.CryptoUser})
+	r, officer, user := cardRoom{a, t, readers}, a.loggedIn(t), a.colleague(t, "anna", cluster.RoleGrant{Role: fsm.CryptoUser})
 	admins, other := pivcard.NewYubiKey(t, pivcard.Firmware54), pivcard.NewYubiKey(t, pivcard.Firmware54)
 	choice := regexp.MustCompile(`(?s)name="inserted" value="(\w+)".*?Serial number <code>(\w+)`)
 	readers.Insert(t, 0, admins)
@@ -45,15 +46,15 @@ func TestPINOfAnyCard(t *testing.T) {
 		t.Errorf("the card has seen %d PINs, and the other one %d", admins.PINsSeen(), other.PINsSeen())
 	}
 	officer.follow(change(officer, pivcard.DefaultPIN)).wants(t, http.StatusOK, shown[2], "has been changed")
-	recorded := func(e cluster.Entry) bool {
-		return e.Act == "card.pin" && e.Result == cluster.Done && e.Object == "card/"+shown[2]
+	recorded := func(e fsm.Entry) bool {
+		return e.Act == "card.pin" && e.Result == fsm.Done && e.Object == "card/"+shown[2]
 	}
 	if admins.PIN() != "24494897" || !slices.ContainsFunc(a.State().Audit, recorded) {
 		t.Errorf("the change is not recorded, or the PIN is wrong: %s", admins.PIN())
 	}
 
 	// The library for cards shows the tokens of the other node.
-	nodes[1].slot(t, "CA", cluster.Manual)
+	nodes[1].slot(t, "CA", fsm.Manual)
 	a.Readers.Configure(hsms[1])
 	page := r.shows(officer, base.PINPath, "is the token of a slot")
 	page.wants(t, http.StatusOK, "is an admin token")

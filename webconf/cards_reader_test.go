@@ -11,6 +11,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/dev/pivcard"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/acts"
@@ -25,7 +26,7 @@ type cardRoom struct {
 	readers *pivcard.Readers
 }
 
-func checkOf(k *pivcard.Card) string { return cluster.CardCheck(k.Point()) }
+func checkOf(k *pivcard.Card) string { return fsm.CardCheck(k.Point()) }
 
 // shows returns a page once it has a text: the list of cards can be a second old.
 func (r cardRoom) shows(b *browser, path, text string) (page reply) {
@@ -72,7 +73,7 @@ func (r cardRoom) result(started reply) acts.Opening {
 
 func (r cardRoom) closed() bool {
 	v, err := r.Slots.One("CA")
-	return err == nil && v.State == cluster.Down
+	return err == nil && v.State == fsm.Down
 }
 
 // TestCardsInTheReader goes through the life of custodians' cards with a reader on the node, and its faults.
@@ -81,8 +82,8 @@ func TestCardsInTheReader(t *testing.T) {
 	readers := pivcard.Start(t)
 	a := newCluster(t, 1, func(cfg *node.Config) { cfg.Cards = readers.Config(t) })[0]
 	a.administrator(t)
-	a.slot(t, "CA", cluster.Generated)
-	r, officer, user := cardRoom{a, t, readers}, a.loggedIn(t), cluster.RoleGrant{Role: cluster.CryptoUser}
+	a.slot(t, "CA", fsm.Generated)
+	r, officer, user := cardRoom{a, t, readers}, a.loggedIn(t), cluster.RoleGrant{Role: fsm.CryptoUser}
 	anna, bert, dora := a.colleague(t, "anna", user), a.colleague(t, "bert", user), a.colleague(t, "dora", user)
 	annas, spare, berts := pivcard.NewCard(t, elliptic.P256(), "31415926"), pivcard.NewCard(t, elliptic.P384(), "27182818"), pivcard.NewCard(t, elliptic.P256(), "16180339")
 	register := func(b *browser) reply { return b.post("/account/cards", "password", testPassword) }
@@ -178,8 +179,8 @@ func TestCardsInTheReader(t *testing.T) {
 	}
 
 	// Under a policy, the card keeps its PIN until the hand-over is approved.
-	a.colleague(t, "vera", cluster.RoleGrant{Role: cluster.SecurityOfficer})
-	if _, err := a.Cluster.Apply(t.Context(), &cluster.SetPolicy{Act: "custody.put", Needs: 1, Role: cluster.SecurityOfficer}, root); err != nil {
+	a.colleague(t, "vera", cluster.RoleGrant{Role: fsm.SecurityOfficer})
+	if _, err := a.Cluster.Apply(t.Context(), &fsm.SetPolicy{Act: "custody.put", Needs: 1, Role: fsm.SecurityOfficer}, root); err != nil {
 		t.Fatal(err)
 	}
 	path = officer.post(paths.Card(checkOf(berts))+"/hand-over", "account", "bert").location()
@@ -191,7 +192,7 @@ func TestCardsInTheReader(t *testing.T) {
 	foreign := pivcard.NewCard(t, elliptic.P256(), pivcard.DefaultPIN)
 	r.insert(officer, base.PINPath, foreign).wants(t, http.StatusOK, "not registered in this cluster")
 	untouched(foreign, "an auditor", func() {
-		present(a.colleague(t, "otto", cluster.RoleGrant{Role: cluster.Auditor}), base.PINPath, foreign, "55667788", "new", "24494897", "again", "24494897").wants(t, http.StatusUnprocessableEntity, "No PIN was tried")
+		present(a.colleague(t, "otto", cluster.RoleGrant{Role: fsm.Auditor}), base.PINPath, foreign, "55667788", "new", "24494897", "again", "24494897").wants(t, http.StatusUnprocessableEntity, "No PIN was tried")
 	})
 	present(officer, base.PINPath, foreign, foreign.PIN(), "new", "24494897", "again", "24494897").wants(t, http.StatusSeeOther)
 	if berts.PIN() != "17320508" || foreign.PIN() != "24494897" {
@@ -213,8 +214,8 @@ func TestCardsInTheReader(t *testing.T) {
 			t.Errorf("the PIN %s is in the state or the log", pin)
 		}
 	}
-	for _, want := range [][2]string{{"card.pin", cluster.Done}, {"card.pin", cluster.Refused}, {"card.answer", cluster.Refused}, {"custodian.hand-over", cluster.Done}, {"custody.ask-card", cluster.Done}} {
-		if !slices.ContainsFunc(a.State().Audit, func(e cluster.Entry) bool { return e.Act == want[0] && e.Result == want[1] }) {
+	for _, want := range [][2]string{{"card.pin", fsm.Done}, {"card.pin", fsm.Refused}, {"card.answer", fsm.Refused}, {"custodian.hand-over", fsm.Done}, {"custody.ask-card", fsm.Done}} {
+		if !slices.ContainsFunc(a.State().Audit, func(e fsm.Entry) bool { return e.Act == want[0] && e.Result == want[1] }) {
 			t.Errorf("the audit log lacks %v", want)
 		}
 	}
@@ -226,7 +227,7 @@ func TestBackupCardsInTheReader(t *testing.T) {
 	soft := pivcard.NewSoftware(t)
 	a := newCluster(t, 1, func(cfg *node.Config) { cfg.Cards = soft.Config() })[0]
 	a.administrator(t)
-	a.slot(t, "CA", cluster.Manual)
+	a.slot(t, "CA", fsm.Manual)
 	if _, err := a.application(t, "CA").Generate(t.Context(), hsm.KeySpec{Type: "EC", Curve: "P-256", ID: []byte("ca"), Label: "ca", Usage: hsm.UseSign, Extractable: true}); err != nil {
 		t.Fatal(err)
 	}
@@ -244,7 +245,7 @@ func TestBackupCardsInTheReader(t *testing.T) {
 	for _, name := range []string{"first", "spare", "new"} {
 		k := pivcard.NewSoftwareCard(t, name, "31415926")
 		soft.Insert(t, k)
-		points, checks = append(points, hex.EncodeToString(k.Point)), append(checks, cluster.CardCheck(k.Point))
+		points, checks = append(points, hex.EncodeToString(k.Point)), append(checks, fsm.CardCheck(k.Point))
 	}
 	uses := func(path string, card int) reply { return b.post(path, "inserted", points[card], "pin", "31415926") }
 	opening := func() (list []string) {
@@ -280,7 +281,7 @@ func TestBackupCardsInTheReader(t *testing.T) {
 	uses(b.post(paths.Card(checks[2])+"/spare").location(), 0).wants(t, http.StatusConflict, "same share as another person")
 
 	// Nobody else tries PINs on a card for backups, and a custodian's software card stays marked.
-	bert := a.colleague(t, "bert", cluster.RoleGrant{Role: cluster.CryptoUser})
+	bert := a.colleague(t, "bert", cluster.RoleGrant{Role: fsm.CryptoUser})
 	path = bert.post("/account/cards", "password", testPassword).location()
 	bert.post(path, "inserted", points[2], "pin", "55667788").wants(t, http.StatusUnprocessableEntity, "No PIN was tried")
 	bert.follow(bert.post(path, "inserted", points[0], "pin", "31415926")).wants(t, http.StatusOK, "Software card Has no share yet")

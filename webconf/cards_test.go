@@ -13,9 +13,9 @@ import (
 
 	"github.com/keyferry/keyferry/card"
 	"github.com/keyferry/keyferry/card/reader"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cards"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/custody"
@@ -94,7 +94,7 @@ func TestCardsByPages(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
-	a.slot(t, "CA", cluster.Manual)
+	a.slot(t, "CA", fsm.Manual)
 	token := a.application(t, "CA")
 	key, err := token.Generate(t.Context(), hsm.KeySpec{Type: "EC", Curve: "P-256", ID: []byte("ca"), Label: "ca-2026", Usage: hsm.UseSign, Extractable: true})
 	if err != nil {
@@ -129,7 +129,7 @@ func TestCardsByPages(t *testing.T) {
 			to = "/backups/cards/answer"
 		}
 		b.follow(b.post(to, "holder", holder, "answer", answers(t, asked, k))).wants(t, http.StatusOK, "is registered", holder)
-		cards, chosen = append(cards, k), append(chosen, "card", cluster.CardCheck(k.PublicKey().Bytes()))
+		cards, chosen = append(cards, k), append(chosen, "card", fsm.CardCheck(k.PublicKey().Bytes()))
 	}
 	b.post("/backups/cards", append([]string{"need", "2"}, chosen...)...).wants(t, http.StatusUnprocessableEntity, "Confirm that you know this")
 	b.post("/backups/cards", append([]string{"need", "4", "known", "yes"}, chosen...)...).wants(t, http.StatusUnprocessableEntity, "4 of 3 people")

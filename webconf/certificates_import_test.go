@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/webconf/paths"
@@ -32,7 +32,7 @@ func TestCertificateIsReplacedAndPutBack(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
-	a.slot(t, "CA", cluster.Generated)
+	a.slot(t, "CA", fsm.Generated)
 	b := a.loggedIn(t)
 	_, outside, _ := ed25519.GenerateKey(nil)
 	requests := func(key issuing.NewKey, wanted issuing.Wanted) (page string, answer func(ca bool) string) {
@@ -64,7 +64,7 @@ func TestCertificateIsReplacedAndPutBack(t *testing.T) {
 	b.upload(page+"/import", "file", "a.crt", answer(false)).wants(t, http.StatusSeeOther)
 	b.get(page+"/kept/request.csr").wants(t, http.StatusNotFound)
 
-	page, answer = requests(issuing.NewKey{Label: "chosen", Kind: cluster.UseCA}, server)
+	page, answer = requests(issuing.NewKey{Label: "chosen", Kind: fsm.UseCA}, server)
 	b.upload(page+"/import", "file", "a.crt", answer(false)).wants(t, http.StatusConflict, "The key is a CA key and becomes", "none on this node")
 
 	page, answer = requests(issuing.NewKey{Label: "issuing"}, issuing.Wanted{Use: issuing.ForCA, Name: "Issuing"})

@@ -19,6 +19,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
@@ -28,7 +29,7 @@ func withRoot(t *testing.T) (*appliance, string) {
 	t.Helper()
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
-	a.slot(t, "CA", cluster.Generated)
+	a.slot(t, "CA", fsm.Generated)
 	key, err := a.Issuing.Create(t.Context(), root, "CA", issuing.NewKey{Label: "root"})
 	if err == nil {
 		err = a.Issuing.Issue(t.Context(), root, "CA", key.Fingerprint, issuing.Order{Wanted: issuing.Wanted{Use: issuing.ForCA, Name: "Example Root CA", Organization: "Example", Unit: "PKI", Days: 3650,
@@ -101,7 +102,7 @@ func TestCommonNameAsHost(t *testing.T) {
 func TestApproversSeeTheCertificate(t *testing.T) {
 	t.Parallel()
 	a, ca := withRoot(t)
-	alice, bob := a.loggedIn(t), a.colleague(t, "bob", cluster.RoleGrant{Role: cluster.SecurityOfficer})
+	alice, bob := a.loggedIn(t), a.colleague(t, "bob", cluster.RoleGrant{Role: fsm.SecurityOfficer})
 	sign := paths.Certificate("CA", ca) + "/sign"
 	request := string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE REQUEST", Bytes: requestNamed(t, "www.example.com")}))
 	alice.post(sign, "request", request).wants(t, http.StatusUnprocessableEntity, "Nothing was signed: the request asks for a CA certificate")
@@ -113,7 +114,7 @@ func TestApproversSeeTheCertificate(t *testing.T) {
 		}
 	}
 
-	if err := a.Approvals.SetPolicy(t.Context(), root, "certificate.issue", 1, cluster.SecurityOfficer, nil); err != nil {
+	if err := a.Approvals.SetPolicy(t.Context(), root, "certificate.issue", 1, fsm.SecurityOfficer, nil); err != nil {
 		t.Fatal(err)
 	}
 	long := requestNamed(t, strings.Repeat("\x01", 11_000))

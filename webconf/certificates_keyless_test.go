@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/keylist"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -16,14 +17,14 @@ import (
 
 // keylessPage is the list of certificates where node1 has n certificates without a key in Slot01.
 func keylessPage(v *situation.Situation, text string, n int) base.Page {
-	inv := cluster.Inventory{Reported: v.Now, Keyless: cluster.Objects{Held: map[string]cluster.Datum{}}}
+	inv := fsm.Inventory{Reported: v.Now, Keyless: cluster.Objects{Held: map[string]fsm.Datum{}}}
 	for i := range n {
 		digest := fmt.Sprintf("%064x", i)
-		inv.Keyless.Held[digest] = cluster.Datum{Label: text, Subject: "CN=" + text, Digest: digest}
+		inv.Keyless.Held[digest] = fsm.Datum{Label: text, Subject: "CN=" + text, Digest: digest}
 	}
 	state, with := *v.State, *v
 	state.Keys, with.State = maps.Clone(state.Keys), &state
-	state.Keys["Slot01"] = map[string]cluster.Inventory{"node1": inv, "node2": {Reported: v.Now}}
+	state.Keys["Slot01"] = map[string]fsm.Inventory{"node1": inv, "node2": {Reported: v.Now}}
 	return certpages.NewCertificatesPage(&with, asking(situation.KeyFilter{Show: keylist.ShowKeyless}, "", 1))
 }
 

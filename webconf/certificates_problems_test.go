@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/node/issuing"
@@ -86,7 +86,7 @@ func TestKeyFromThePage(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
-	a.slot(t, "CA", cluster.Generated)
+	a.slot(t, "CA", fsm.Generated)
 	b := a.loggedIn(t)
 	b.get("/slots/CA").wants(t, http.StatusOK, "Create key")
 	b.get("/slots/CA/new-key").wants(t, http.StatusOK, "EC P-256", "RSA 4096", "This key needs a certificate")

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/slots"
@@ -24,7 +24,7 @@ func conflictPages(v *situation.Situation, text string) (list []base.Page) {
 	side := func(name, print, id string, nodes ...string) coverage.KeyDetails {
 		d := coverage.KeyDetails{KeyCoverage: coverage.KeyCoverage{Slot: slot, Key: coverage.KeyName{Label: name, ID: id, Type: "EC P-256", Class: "private", Fingerprint: strings.Repeat(print, 16)}, Holders: nodes, Alone: len(nodes) == 1, Since: v.Now}}
 		for _, n := range nodes {
-			d.Copies = append(d.Copies, coverage.KeyCopy{Node: n, Held: cluster.Held{Label: name, ID: id, Since: v.Now}})
+			d.Copies = append(d.Copies, coverage.KeyCopy{Node: n, Held: fsm.Held{Label: name, ID: id, Since: v.Now}})
 		}
 		d.Beside = []coverage.KeyCert{{Nodes: nodes, Here: nodes[0] == v.Node, Subject: "CN=" + text, Until: v.Now}, {Nodes: nodes, Here: nodes[0] == v.Node, Problem: text}}
 		return d
@@ -32,9 +32,9 @@ func conflictPages(v *situation.Situation, text string) (list []base.Page) {
 	here, there, wide, apart := side(text, "a1b2", "6d6733", "node1"), side(text, "c3d4", "6d6733", "node2"), side(text, "e5f6", "01", "node1", "node3"), side("", "0789", "02", "node2")
 	apart.Beside = nil
 	named := wide
-	named.Copies = []coverage.KeyCopy{wide.Copies[0], {Node: "node3", Held: cluster.Held{Label: "old", ID: "02", Since: v.Now}}}
+	named.Copies = []coverage.KeyCopy{wide.Copies[0], {Node: "node3", Held: fsm.Held{Label: "old", ID: "02", Since: v.Now}}}
 	open := *v
-	open.Slots = []slots.View{{Label: slot, Node: v.Node, State: cluster.Active}}
+	open.Slots = []slots.View{{Label: slot, Node: v.Node, State: fsm.Active}}
 	stands := coverage.KeyConflict{Keys: [2]coverage.KeyDetails{here, there}, Label: text, ID: "6d6733"}
 	for _, f := range []*base.Form{nil, failed("rename", text), failed("remove", text)} {
 		list = append(list, keypages.ConflictPageOf(&open, stands, f))

@@ -18,6 +18,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -36,15 +37,15 @@ func keyPages(v *situation.Situation, text string) []base.Page {
 	}}
 	full.Differ, full.Unlike = true, []coverage.Unlike{{Attribute: "start date", Values: map[string]string{"node1": text, "node2": "none"}}}
 	for i, n := range v.Names() {
-		full.Copies = append(full.Copies, coverage.KeyCopy{Node: n, Held: cluster.Held{Label: text, ID: "0a", Certificates: i % 3, Since: v.Now}})
+		full.Copies = append(full.Copies, coverage.KeyCopy{Node: n, Held: fsm.Held{Label: text, ID: "0a", Certificates: i % 3, Since: v.Now}})
 	}
 	stuck, accepted := plain, plain
 	stuck.Stays, stuck.Alone, stuck.Holders, stuck.Accepted = true, true, []string{"node1"}, nil
-	accepted.Stays, accepted.Accepted = true, &cluster.Acceptance{Slot: k.Slot, Key: k.Key.Fingerprint, Nodes: []string{"node1"}, Time: v.Now, By: "account/" + text, Reason: text}
+	accepted.Stays, accepted.Accepted = true, &fsm.Acceptance{Slot: k.Slot, Key: k.Key.Fingerprint, Nodes: []string{"node1"}, Time: v.Now, By: "account/" + text, Reason: text}
 	var list []base.Page
 	for _, d := range []coverage.KeyDetails{plain, full, stuck, accepted} {
 		view := keypages.NewKeyView(waitingFor(v, d), d)
-		view.Unmet = cluster.Unmet{Client: text, Attributes: []string{cluster.NotExtractable, text}, Sealable: true}
+		view.Unmet = cluster.Unmet{Client: text, Attributes: []string{fsm.NotExtractable, text}, Sealable: true}
 		list = append(list, base.Page{Name: "key", Title: "Key", Form: failed("accept", text), Nav: "/keys", Data: view})
 	}
 	return list
@@ -107,7 +108,7 @@ func TestCoverageFiles(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
-	a.slot(t, "ca", cluster.Manual)
+	a.slot(t, "ca", fsm.Manual)
 	token := a.application(t, "ca")
 	generate(t, token, ecKey("=one"), ecKey("two"))
 	a.sees(t, 2)

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
 
@@ -75,7 +75,7 @@ func TestCoverageEvents(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
-	a.slot(t, "ca", cluster.Manual)
+	a.slot(t, "ca", fsm.Manual)
 	b, other := a.loggedIn(t), a.loggedIn(t)
 	path := func() string {
 		return fmt.Sprintf("/coverage/events?turn=%d", a.web.console.Situations.Look(a.Member).Turn)

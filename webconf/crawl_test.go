@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/node/signing"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -120,20 +121,20 @@ func TestOffers(t *testing.T) {
 		}
 	}
 	for _, label := range []string{"mine", "theirs"} {
-		a.slot(t, label, cluster.Manual)
-		must(a.Issuing.Create(t.Context(), root, label, issuing.NewKey{Label: "release", Kind: cluster.UseOther}))
+		a.slot(t, label, fsm.Manual)
+		must(a.Issuing.Create(t.Context(), root, label, issuing.NewKey{Label: "release", Kind: fsm.UseOther}))
 		must(a.Signing.Add(t.Context(), root, signing.NewClient{Name: label, Slot: label}))
 	}
-	nodes[1].slot(t, "theirs", cluster.Manual)
+	nodes[1].slot(t, "theirs", fsm.Manual)
 	must(nil, nodes[1].Slots.Deactivate(t.Context(), root, "theirs"))
-	must(nil, a.Apps.Put(t.Context(), root, cluster.App{Name: "ejbca", Slots: []string{"mine"}, Restart: cluster.Restart{Kind: cluster.RestartSystemd, Target: "ejbca.service"}}, nil))
+	must(nil, a.Apps.Put(t.Context(), root, fsm.App{Name: "ejbca", Slots: []string{"mine"}, Restart: cluster.Restart{Kind: fsm.RestartSystemd, Target: "ejbca.service"}}, nil))
 	people := map[string]*browser{
-		"auditor":          a.colleague(t, "otto", cluster.RoleGrant{Role: cluster.Auditor}),
-		"crypto user":      a.colleague(t, "uma", cluster.RoleGrant{Role: cluster.CryptoUser}),
-		"crypto officer":   a.colleague(t, "carl", cluster.RoleGrant{Role: cluster.CryptoOfficer, Slots: []string{"mine"}}),
-		"security officer": a.colleague(t, "sofia", cluster.RoleGrant{Role: cluster.SecurityOfficer}),
+		"auditor":          a.colleague(t, "otto", cluster.RoleGrant{Role: fsm.Auditor}),
+		"crypto user":      a.colleague(t, "uma", cluster.RoleGrant{Role: fsm.CryptoUser}),
+		"crypto officer":   a.colleague(t, "carl", cluster.RoleGrant{Role: fsm.CryptoOfficer, Slots: []string{"mine"}}),
+		"security officer": a.colleague(t, "sofia", cluster.RoleGrant{Role: fsm.SecurityOfficer}),
 	}
-	must(nil, a.Approvals.SetPolicy(t.Context(), root, "node.remove", 1, cluster.SecurityOfficer, nil))
+	must(nil, a.Approvals.SetPolicy(t.Context(), root, "node.remove", 1, fsm.SecurityOfficer, nil))
 	people["auditor"].get("/applications/ejbca").wants(t, http.StatusOK, "node1 cannot restart this application", "restart_units")
 
 	forms := map[string][]offer{}

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
@@ -50,7 +51,7 @@ func TestCARemembersItsCRLAddress(t *testing.T) {
 func TestFirstRevocation(t *testing.T) {
 	t.Parallel()
 	a, ca := withRoot(t)
-	alice, bob := a.loggedIn(t), a.colleague(t, "bob", cluster.RoleGrant{Role: cluster.SecurityOfficer})
+	alice, bob := a.loggedIn(t), a.colleague(t, "bob", cluster.RoleGrant{Role: fsm.SecurityOfficer})
 	sub := newSubCA(t, a, alice, "Bad <CA>", ca, "")
 	web, err := a.Issuing.Create(t.Context(), root, "CA", issuing.NewKey{Label: "web"})
 	if err == nil {
@@ -65,7 +66,7 @@ func TestFirstRevocation(t *testing.T) {
 		t.Error("a renewal does not propose its issuer")
 	}
 	for _, act := range []string{"certificate.revoke", "certificate.issue"} {
-		if err := a.Approvals.SetPolicy(t.Context(), root, act, 1, cluster.SecurityOfficer, nil); err != nil {
+		if err := a.Approvals.SetPolicy(t.Context(), root, act, 1, fsm.SecurityOfficer, nil); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -23,7 +24,7 @@ func crlPages(now time.Time, text string) (list []base.Page) {
 	issued := []issuing.Issued{{Serial: "1f", Subject: text, Until: now, CA: true}, {Serial: "2f", Revoked: &issuing.Revoked{Time: now, Reason: "superseded"}}}
 	off := issuing.CRLStatus{Slot: "Slot01", Label: text, Fingerprint: "0a"}
 	empty := off
-	empty.Settings = cluster.CRLSettings{On: true, Days: 7}
+	empty.Settings = fsm.CRLSettings{On: true, Days: 7}
 	signed := empty
 	signed.Current, signed.Unlisted, signed.Certificates = &issuing.CurrentCRL{Number: "7", ThisUpdate: now, NextUpdate: now, By: text}, 1, issued
 	doubted := signed
@@ -51,7 +52,7 @@ func crlPages(now time.Time, text string) (list []base.Page) {
 func TestRevokeInTheConsole(t *testing.T) {
 	t.Parallel()
 	a, ca := withRoot(t)
-	alice, bob, anyone := a.loggedIn(t), a.colleague(t, "bob", cluster.RoleGrant{Role: cluster.SecurityOfficer}), a.browser(t)
+	alice, bob, anyone := a.loggedIn(t), a.colleague(t, "bob", cluster.RoleGrant{Role: fsm.SecurityOfficer}), a.browser(t)
 	if r := alice.get("/slots/CA/new-key"); !strings.Contains(r.body, `value="ec-p384" selected`) {
 		t.Error("the form does not propose P-384 for a CA key")
 	}
@@ -81,7 +82,7 @@ func TestRevokeInTheConsole(t *testing.T) {
 	anyone.get(public, "If-None-Match", first.header.Get("ETag")).wants(t, http.StatusNotModified)
 	alice.upload(page+"/import", "file", "a.crl", chain).wants(t, http.StatusUnprocessableEntity, "has no CRL")
 
-	if err := a.Approvals.SetPolicy(t.Context(), root, "certificate.revoke", 1, cluster.SecurityOfficer, nil); err != nil {
+	if err := a.Approvals.SetPolicy(t.Context(), root, "certificate.revoke", 1, fsm.SecurityOfficer, nil); err != nil {
 		t.Fatal(err)
 	}
 	alice.upload(page+"/revoke", "file", "chain.pem", chain).wants(t, http.StatusUnprocessableEntity, "Choose the reason", "BEGIN CERTIFICATE")
@@ -120,10 +121,10 @@ func TestNodesSignListsAtOnce(t *testing.T) {
 	const rounds = 5
 	nodes := newCluster(t, 2)
 	for _, a := range nodes {
-		a.slot(t, "CA", cluster.Generated)
+		a.slot(t, "CA", fsm.Generated)
 	}
 	a := nodes[0]
-	_, err := a.Cluster.Apply(t.Context(), &cluster.SetSync{Slot: "CA", Sync: cluster.SyncPolicy{Mode: cluster.Automatic}}, root)
+	_, err := a.Cluster.Apply(t.Context(), &fsm.SetSync{Slot: "CA", Sync: cluster.SyncPolicy{Mode: fsm.Automatic}}, root)
 	key, other := a.Issuing.Create(t.Context(), root, "CA", issuing.NewKey{Label: "root"})
 	if err != nil || other != nil {
 		t.Fatal(err, other)
@@ -157,7 +158,7 @@ func TestNodesSignListsAtOnce(t *testing.T) {
 	}
 
 	// A node that lacks the CA's new name signs nothing. With automatic renewal, it would otherwise never stop.
-	_, err = a.Cluster.Apply(t.Context(), &cluster.SetSync{Slot: "CA", Sync: cluster.SyncPolicy{Mode: cluster.ByHand}}, root)
+	_, err = a.Cluster.Apply(t.Context(), &fsm.SetSync{Slot: "CA", Sync: cluster.SyncPolicy{Mode: fsm.ByHand}}, root)
 	st, other := a.Issuing.Status(t.Context(), "CA", key.Fingerprint)
 	if err != nil || other != nil {
 		t.Fatal(err, other)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/custody"
 	"github.com/keyferry/keyferry/webconf/internal/pagetest"
@@ -24,7 +25,7 @@ func TestCustodianForms(t *testing.T) {
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
 	b := a.loggedIn(t)
-	a.slot(t, "CA", cluster.Manual)
+	a.slot(t, "CA", fsm.Manual)
 	refused := func(path, want string, fields ...string) {
 		t.Helper()
 		r := b.post(path, fields...)
@@ -72,8 +73,8 @@ func TestCustodianForms(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.get("/activate").wants(t, http.StatusOK, "Authentication code of CA")
-	a.slot(t, "tls", cluster.Generated)
-	auditor, other := a.colleague(t, "dora", cluster.RoleGrant{Role: cluster.Auditor}), a.colleague(t, "otto", cluster.RoleGrant{Role: cluster.CryptoUser, Slots: []string{"tls"}})
+	a.slot(t, "tls", fsm.Generated)
+	auditor, other := a.colleague(t, "dora", cluster.RoleGrant{Role: fsm.Auditor}), a.colleague(t, "otto", cluster.RoleGrant{Role: fsm.CryptoUser, Slots: []string{"tls"}})
 	auditor.get("/activate").wants(t, http.StatusOK, "A crypto officer or a crypto user can activate them")
 	auditor.get(custody).wants(t, http.StatusOK, "Only a security officer can set or change custodians")
 	other.get("/activate").wants(t, http.StatusOK, "You do not have a role for this slot")
@@ -125,30 +126,30 @@ func TestCustodianAtTheConsole(t *testing.T) {
 	who := map[string]string{}
 	for _, e := range a.State().Audit {
 		who[e.Act] = e.Actor.String() + " " + e.Object + " " + e.Result
-		if e.Act == cluster.NoteShareRefused {
+		if e.Act == fsm.NoteShareRefused {
 			refused++
 		}
 	}
 	if refused != 2 {
 		t.Errorf("%d wrong passphrases are recorded, want 2", refused)
 	}
-	if e, ok := who[cluster.NoteLogin]; ok {
+	if e, ok := who[fsm.NoteLogin]; ok {
 		t.Errorf("a login is recorded, though nobody logged in: %s", e)
 	}
 	current, err := user.Current()
 	if err != nil {
 		t.Fatal(err)
 	}
-	me := cluster.Actor{Kind: cluster.ByConsole, Name: current.Username}
+	me := fsm.Actor{Kind: fsm.ByConsole, Name: current.Username}
 	for act, want := range map[string]string{
-		"custodian.put":          "account/" + testAccount + " account/" + testAccount + " done",
-		cluster.NoteShareRefused: me.String() + " account/" + testAccount + " refused",
+		"custodian.put":      "account/" + testAccount + " account/" + testAccount + " done",
+		fsm.NoteShareRefused: me.String() + " account/" + testAccount + " refused",
 	} {
 		if who[act] != want {
 			t.Errorf("%s is recorded as %q, want %q", act, who[act], want)
 		}
 	}
-	if _, err := a.Custody.Activate(t.Context(), cluster.Actor{Kind: cluster.ByAccount, Name: "bob"}, custody.Activation{As: testAccount, Passphrase: []byte(testPassphrase)}); !acts.IsRefusal(err) {
+	if _, err := a.Custody.Activate(t.Context(), fsm.Actor{Kind: fsm.ByAccount, Name: "bob"}, custody.Activation{As: testAccount, Passphrase: []byte(testPassphrase)}); !acts.IsRefusal(err) {
 		t.Errorf("somebody who is logged in gives another's share: %v", err)
 	}
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -23,14 +24,14 @@ func destroyPages(v *situation.Situation, text string) (list []base.Page) {
 	for _, f := range []*base.Form{base.NewForm("destroy", nil), failed("destroy", text)} {
 		list = append(list, keypages.DestroyPageOf(v, k, f))
 	}
-	d := cluster.Destruction{Slot: text, Key: cluster.Held{Label: text, Type: "EC P-256", Fingerprint: "ab12"}, Time: v.Now, By: "account/" + text, Reason: text,
-		Nodes: map[string]cluster.Destroyed{"node1": {Time: v.Now}, "node2": {Problem: text}, "node3": {}}}
+	d := fsm.Destruction{Slot: text, Key: fsm.Held{Label: text, Type: "EC P-256", Fingerprint: "ab12"}, Time: v.Now, By: "account/" + text, Reason: text,
+		Nodes: map[string]fsm.Destroyed{"node1": {Time: v.Now}, "node2": {Problem: text}, "node3": {}}}
 	ordered := keypages.DestroyPageOf(v, k, base.NewForm("destroy", nil))
 	data := ordered.Data.(keypages.DestroyView)
 	data.Ordered = &d
 	ordered.Data = data
 	list = append(list, ordered)
-	for _, all := range [][]cluster.Destruction{{d, {Slot: "b", Key: cluster.Held{ID: "02", Type: "RSA 2048", Fingerprint: "cd34"}, Time: v.Now, By: "console/root"}}, {}} {
+	for _, all := range [][]fsm.Destruction{{d, {Slot: "b", Key: fsm.Held{ID: "02", Type: "RSA 2048", Fingerprint: "cd34"}, Time: v.Now, By: "console/root"}}, {}} {
 		list = append(list, keypages.NewDestroyedPage(listing.Request{}, all))
 	}
 	gone := cluster.Vanished{Slot: text, Key: d.Key, Time: v.Now, Node: text}
@@ -49,9 +50,9 @@ func TestDestroyKey(t *testing.T) {
 	nodes := newCluster(t, 2)
 	a := nodes[0]
 	a.administrator(t)
-	alice, vera := a.loggedIn(t), a.colleague(t, "vera", cluster.RoleGrant{Role: cluster.Auditor})
+	alice, vera := a.loggedIn(t), a.colleague(t, "vera", cluster.RoleGrant{Role: fsm.Auditor})
 	for _, n := range nodes {
-		n.slot(t, "ca", cluster.Manual)
+		n.slot(t, "ca", fsm.Manual)
 	}
 	generate(t, a.application(t, "ca"), ecKey("ca-1"), ecKey("ca-2"))
 	find := func(label string) (fp string) {
@@ -88,12 +89,12 @@ func TestDestroyKey(t *testing.T) {
 		return c.send(post, "/slots/ca/key/ca-2/destroy", "application/json", strings.NewReader(`{"label": "`+label+`"}`))
 	}
 	c.refused(order("ca-1"), http.StatusConflict, "changed")
-	var d cluster.Destruction
+	var d fsm.Destruction
 	if r := order("ca-2"); r.status != http.StatusOK || json.Unmarshal([]byte(r.body), &d) != nil || d.Key.Fingerprint != two {
 		t.Errorf("%d %s", r.status, r.body)
 	}
 	eventually(t, "node1 has destroyed the other", func() bool { return find("ca-2") == "" })
-	var all []cluster.Destruction
+	var all []fsm.Destruction
 	if c.ask(get, "/keys/destroyed", nil, http.StatusOK, &all); len(all) != 2 || all[0].Key.Label != "ca-2" {
 		t.Errorf("%+v", all)
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -18,10 +19,10 @@ import (
 // escrowPages are the pages about keys in escrow.
 func escrowPages(v *situation.Situation, text string) (list []base.Page) {
 	key := escrow.Key{Fingerprint: strings.Repeat("0a", 32), Label: text, Type: "EC P-256", Slot: text, Since: v.Now, By: "account/" + text, Master: text, SHA256: strings.Repeat("0b", 32), Nodes: []string{v.Node}}
-	key.Source, key.Copy = v.Node, coverage.EscrowCopy{State: cluster.EscrowVerified, Node: v.Node, Time: v.Now}
+	key.Source, key.Copy = v.Node, coverage.EscrowCopy{State: fsm.EscrowVerified, Node: v.Node, Time: v.Now}
 	lost, waits, replaced := key, key, key
-	lost.Nodes, lost.Copy = nil, coverage.EscrowCopy{State: cluster.EscrowFailed, Node: v.Node, Time: v.Now, Problem: text}
-	waits.Copy = coverage.EscrowCopy{State: cluster.EscrowUnverified, Needs: text}
+	lost.Nodes, lost.Copy = nil, coverage.EscrowCopy{State: fsm.EscrowFailed, Node: v.Node, Time: v.Now, Problem: text}
+	waits.Copy = coverage.EscrowCopy{State: fsm.EscrowUnverified, Needs: text}
 	replaced.Copy = lost.Copy
 	replaced.Copy.Replacement = &waits.Copy
 	list = append(list, backuppages.NewEscrowedPage(backuppages.EscrowedView{Key: waits, Node: v.Node}, base.NewForm("recover", nil)), backuppages.NewEscrowedPage(backuppages.EscrowedView{Key: replaced, Node: v.Node}, base.NewForm("recover", nil)))
@@ -43,13 +44,13 @@ func TestEscrowPages(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
-	a.slot(t, "CA", cluster.Generated)
-	a.slot(t, "vault", cluster.Generated)
-	sofie, carl := a.colleague(t, "sofie", cluster.RoleGrant{Role: cluster.SecurityOfficer}), a.colleague(t, "carl", cluster.RoleGrant{Role: cluster.CryptoOfficer})
-	vera := a.colleague(t, "vera", cluster.RoleGrant{Role: cluster.Auditor})
+	a.slot(t, "CA", fsm.Generated)
+	a.slot(t, "vault", fsm.Generated)
+	sofie, carl := a.colleague(t, "sofie", cluster.RoleGrant{Role: fsm.SecurityOfficer}), a.colleague(t, "carl", cluster.RoleGrant{Role: fsm.CryptoOfficer})
+	vera := a.colleague(t, "vera", cluster.RoleGrant{Role: fsm.Auditor})
 
 	sofie.get("/escrow").wants(t, http.StatusOK, "To do: Allow key escrow in a slot", "To do: Set a policy")
-	if _, err := a.Cluster.Apply(t.Context(), &cluster.SetPartition{Slot: "vault", Uses: []string{cluster.UseEscrow}, Accounts: cluster.AllAccounts}, root); err != nil {
+	if _, err := a.Cluster.Apply(t.Context(), &fsm.SetPartition{Slot: "vault", Uses: []string{fsm.UseEscrow}, Accounts: fsm.AllAccounts}, root); err != nil {
 		t.Fatal(err)
 	}
 	carl.post("/escrow/master-keys", "slot", "vault", "label", "escrow-2026").wants(t, http.StatusForbidden)
@@ -70,7 +71,7 @@ func TestEscrowPages(t *testing.T) {
 	eventually(t, "the page says that the key is lost", func() bool { return strings.Contains(carl.get(page).body, "No slot has it any more.") })
 	vera.get(page).wants(t, http.StatusOK, "Who can use this key", "No token of a current slot is known to have this key.", "Can open the copy in escrow")
 	carl.post(page+"/recover", "slot", "CA").wants(t, http.StatusUnprocessableEntity, "nobody can recover a key from escrow alone")
-	if err := a.Approvals.SetPolicy(t.Context(), root, "escrow.recover", 1, cluster.Auditor, nil); err != nil {
+	if err := a.Approvals.SetPolicy(t.Context(), root, "escrow.recover", 1, fsm.Auditor, nil); err != nil {
 		t.Fatal(err)
 	}
 	request := carl.post(page+"/recover", "slot", "CA").location()
@@ -91,11 +92,11 @@ func TestEscrowUnderPolicies(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
-	a.slot(t, "CA", cluster.Generated)
-	a.slot(t, "vault", cluster.Generated)
-	sofie, carl := a.colleague(t, "sofie", cluster.RoleGrant{Role: cluster.SecurityOfficer}), a.colleague(t, "carl", cluster.RoleGrant{Role: cluster.CryptoOfficer})
-	vera := a.colleague(t, "vera", cluster.RoleGrant{Role: cluster.Auditor})
-	apply := func(cmd cluster.Command) {
+	a.slot(t, "CA", fsm.Generated)
+	a.slot(t, "vault", fsm.Generated)
+	sofie, carl := a.colleague(t, "sofie", cluster.RoleGrant{Role: fsm.SecurityOfficer}), a.colleague(t, "carl", cluster.RoleGrant{Role: fsm.CryptoOfficer})
+	vera := a.colleague(t, "vera", cluster.RoleGrant{Role: fsm.Auditor})
+	apply := func(cmd fsm.Command) {
 		t.Helper()
 		if _, err := a.Cluster.Apply(t.Context(), cmd, root); err != nil {
 			t.Fatal(err)
@@ -107,9 +108,9 @@ func TestEscrowUnderPolicies(t *testing.T) {
 			t.Fatalf("%d keys are in escrow, want %d", got, want)
 		}
 	}
-	apply(&cluster.SetPartition{Slot: "vault", Uses: []string{cluster.UseEscrow}, Accounts: cluster.AllAccounts})
-	apply(&cluster.SetPolicy{Act: "sync.build", Needs: 1, Role: cluster.Auditor})
-	apply(&cluster.SetPolicy{Act: "key.destroy", Needs: 1, Role: cluster.Auditor})
+	apply(&fsm.SetPartition{Slot: "vault", Uses: []string{fsm.UseEscrow}, Accounts: fsm.AllAccounts})
+	apply(&fsm.SetPolicy{Act: "sync.build", Needs: 1, Role: fsm.Auditor})
+	apply(&fsm.SetPolicy{Act: "key.destroy", Needs: 1, Role: fsm.Auditor})
 	sofie.follow(sofie.post("/escrow/master-keys", "slot", "vault", "label", "first")).wants(t, http.StatusOK, "Used for new keys")
 
 	create := []string{"label", "root-2026", "type", issuing.DefaultType, "escrow", "yes"}
@@ -142,8 +143,8 @@ func TestEscrowUnderPolicies(t *testing.T) {
 	// A member registers another public key under the fingerprint that approvers know.
 	escrow := a.State().Escrow
 	second, first := escrow.ActiveMaster(), escrow.Keys[a.fingerprint(t, "root-2026")].Master
-	apply(&cluster.RemoveMaster{Key: second})
-	apply(&cluster.AddMaster{Key: second, Slot: "vault", Label: "second", Public: escrow.Masters[first].Public, Active: true})
+	apply(&fsm.RemoveMaster{Key: second})
+	apply(&fsm.AddMaster{Key: second, Slot: "vault", Label: "second", Public: escrow.Masters[first].Public, Active: true})
 	vera.approves(carl.post(take).location())
 	carl.post(take).wants(t, http.StatusUnprocessableEntity, "does not match its fingerprint")
 	kept(1)

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/web/authn"
 	"github.com/keyferry/keyferry/webconf/internal/pagetest"
 	"github.com/pquerna/otp/totp"
@@ -273,7 +274,7 @@ func TestOthersLogin(t *testing.T) {
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
 	hash := a.State().Accounts[testAccount].Hash
-	bob := cluster.PutAccount{Name: "bob", Hash: hash, Roles: []cluster.RoleGrant{{Role: cluster.Auditor}}, New: true}
+	bob := fsm.PutAccount{Name: "bob", Hash: hash, Roles: []cluster.RoleGrant{{Role: fsm.Auditor}}, New: true}
 	if _, err := a.Cluster.Apply(t.Context(), &bob, root); err != nil {
 		t.Fatal(err)
 	}
@@ -292,8 +293,8 @@ func TestOthersLogin(t *testing.T) {
 	officer.post(path, "name", "alice").wants(t, http.StatusUnprocessableEntity, "type the name of the account")
 	officer.follow(officer.post(path, "name", "bob")).wants(t, http.StatusOK, " of bob.")
 
-	lock := &cluster.ReportLock{Name: "bob", Tries: 10, Until: time.Now().Add(time.Hour)}
-	if _, err := a.Cluster.Apply(t.Context(), lock, cluster.Actor{Kind: cluster.ByNode, Name: a.Name()}); err != nil {
+	lock := &fsm.ReportLock{Name: "bob", Tries: 10, Until: time.Now().Add(time.Hour)}
+	if _, err := a.Cluster.Apply(t.Context(), lock, fsm.Actor{Kind: fsm.ByNode, Name: a.Name()}); err != nil {
 		t.Fatal(err)
 	}
 	a.browser(t).post("/login", "name", "bob", "password", testPassword).wants(t, http.StatusTooManyRequests, "is locked until")

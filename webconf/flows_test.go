@@ -13,8 +13,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/webconf/paths"
@@ -164,7 +164,7 @@ func TestExchangeByPages(t *testing.T) {
 	nodes := newCluster(t, 2)
 	first, second := nodes[0], nodes[1]
 	first.administrator(t)
-	first.slot(t, "CA", cluster.Manual)
+	first.slot(t, "CA", fsm.Manual)
 	generate(t, first.application(t, "CA"), ecKey("root-ca"), ecKey("sub-ca"))
 	first.sees(t, 2)
 	one := first.loggedIn(t)
@@ -176,7 +176,7 @@ func TestExchangeByPages(t *testing.T) {
 	two := second.loggedIn(t)
 	two.get("/slots").wants(t, http.StatusOK, "No token on node2")
 	two.get("/slots/CA").wants(t, http.StatusOK, "node2 No token", "Create here : on node2")
-	second.slot(t, "CA", cluster.Manual)
+	second.slot(t, "CA", fsm.Manual)
 	eventually(t, "node2 can receive", func() bool { return first.State().Slots["CA"].Seats["node2"].Receiver != "" })
 	one.get("/sync?slot=CA").wants(t, http.StatusOK, "node2 is missing 2 keys", "root-ca", "sub-ca", "Create package")
 	chooseKeys(t, first, one)
@@ -350,7 +350,7 @@ func TestApplicationForms(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
-	a.slot(t, "CA", cluster.Generated)
+	a.slot(t, "CA", fsm.Generated)
 	b := a.loggedIn(t)
 	b.post("/new-application", "name", "Bad Name", "kind", "none").wants(t, http.StatusUnprocessableEntity, "is not valid: use 1 to 63 letters")
 	b.post("/new-application", "name", "ejbca", "kind", "command", "target", "../evil").wants(t, http.StatusUnprocessableEntity, "use the name of a file in the restart directory")

@@ -11,6 +11,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/node/libraries"
@@ -222,24 +223,24 @@ func clusterWithForms(t *testing.T) *appliance {
 	}
 	a.administrator(t)
 	for _, name := range []string{"otto", "uma"} {
-		a.colleague(t, name, cluster.RoleGrant{Role: cluster.CryptoUser}).post("/account/custodian", "new", testPassphrase, "again", testPassphrase)
+		a.colleague(t, name, cluster.RoleGrant{Role: fsm.CryptoUser}).post("/account/custodian", "new", testPassphrase, "again", testPassphrase)
 	}
 	a.firstBackup(t)
 	for _, n := range nodes {
-		must(nil, n.Slots.Create(ctx, root, slots.NewSlot{Label: "mine", Mode: cluster.Manual, Code: []byte(testCode), Sync: cluster.OnApproval, Uses: cluster.Uses()}))
+		must(nil, n.Slots.Create(ctx, root, slots.NewSlot{Label: "mine", Mode: fsm.Manual, Code: []byte(testCode), Sync: fsm.OnApproval, Uses: fsm.Uses()}))
 	}
 	for _, n := range nodes[:2] {
 		generate(t, n.application(t, "mine"), ecKey("conflict"))
-		n.slot(t, "theirs", cluster.Manual)
+		n.slot(t, "theirs", fsm.Manual)
 	}
 	must(nil, nodes[1].Slots.Deactivate(ctx, root, "theirs"))
-	key, err := a.Issuing.Create(ctx, root, "mine", issuing.NewKey{Label: "ca", Kind: cluster.UseCA})
+	key, err := a.Issuing.Create(ctx, root, "mine", issuing.NewKey{Label: "ca", Kind: fsm.UseCA})
 	must(nil, err)
 	must(a.Issuing.Certify(ctx, root, "mine", key.Fingerprint, issuing.Order{Wanted: issuing.Wanted{Use: issuing.ForCA, Name: "CA"}, SelfSigned: true}))
 	must(nil, a.CRLs.Change(ctx, root, "mine", key.Fingerprint, issuing.CRLChange{On: new(true)}))
 	generate(t, a.application(t, "mine"), hsm.KeySpec{Type: "EC", Curve: "P-256", ID: []byte("stays"), Label: "stays", Usage: hsm.UseSign})
 	must(a.Signing.Add(ctx, root, signing.NewClient{Name: "theirs", Slot: "theirs"}))
-	must(nil, a.Apps.Put(ctx, root, cluster.App{Name: "ejbca", Slots: []string{"mine"}, Restart: cluster.Restart{Kind: cluster.RestartCommand, Target: "restart-ok"}}, nil))
+	must(nil, a.Apps.Put(ctx, root, fsm.App{Name: "ejbca", Slots: []string{"mine"}, Restart: cluster.Restart{Kind: fsm.RestartCommand, Target: "restart-ok"}}, nil))
 	a.sees(t, 4)
 	nodetest.Settle(t, a.Member, nodes[1].Member, nodes[2].Member)
 	return a

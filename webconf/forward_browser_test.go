@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // TestOneLoginInABrowser imports a key on another node, which takes a script, and looks at the pages that only one login has.
@@ -13,7 +13,7 @@ func TestOneLoginInABrowser(t *testing.T) {
 	c, files, nodes := newChromium(t), newKeyFiles(t), newCluster(t, 2)
 	one, two := nodes[0], nodes[1]
 	one.administrator(t)
-	two.slot(t, "web", cluster.Manual)
+	two.slot(t, "web", fsm.Manual)
 
 	p := importPage{c, files, one.site.URL + "/on/node2/slots/web/import-key"}
 	c.do(chromedp.Navigate(p.url), chromedp.WaitVisible(chromedp.ID("login-name")), chromedp.SendKeys(chromedp.ID("login-name"), testAccount), chromedp.SendKeys(chromedp.ID("login-password"), testPassword),
@@ -21,6 +21,6 @@ func TestOneLoginInABrowser(t *testing.T) {
 	p.submit("openssl.p12", keyFilePassword, "www", "", "The key www was imported on node2.", "Delete the file")
 	signsAs(t, two, "www", files.certificate("www"))
 
-	results := one.loggedIn(t).post("/new-slot", selecting("slot", "/new-slot", "node1 node2", "label", "web", "mode", cluster.Manual, "code", testCode, "again", testCode)...)
+	results := one.loggedIn(t).post("/new-slot", selecting("slot", "/new-slot", "node1 node2", "label", "web", "mode", fsm.Manual, "code", testCode, "again", testCode)...)
 	c.look(t, []seen{at(one, "on-node", "/on/node2/protection"), at(one, "results", results.location()), at(one, "choice", "/new-slot?label=web")})
 }

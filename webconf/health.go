@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/modules"
@@ -93,7 +93,7 @@ func readinessOf(c *base.Call) readiness {
 		return readiness{sealed: errors.Is(c.NoMember, nodekey.ErrSealed)}
 	}
 	return readiness{
-		member: true, removed: m.StillMember() != nil, joined: m.State().Nodes[m.Name()].Status == cluster.Connected, majority: m.Cluster.Status().Quorum,
+		member: true, removed: m.StillMember() != nil, joined: m.State().Nodes[m.Name()].Status == fsm.Connected, majority: m.Cluster.Status().Quorum,
 		modules: m.Node().ModuleHealth(), slots: m.Slots.Here(), overdue: m.Overdue(),
 	}
 }
@@ -127,7 +127,7 @@ func (v readiness) notReadyReason(want readinessQuery) string {
 // usable reports whether a slot is open on this node and its HSM responds.
 func (v readiness) usable(label string) bool {
 	open := func(s slots.View) bool {
-		return s.Label == label && s.State == cluster.Active && v.modules[s.Module].Up
+		return s.Label == label && s.State == fsm.Active && v.modules[s.Module].Up
 	}
 	hangs := func(o acts.Overdue) bool {
 		return o.What == acts.DueKeys && o.Name == label && o.Cause == acts.CauseHSM

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/web/authn"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/internal/slotpages"
@@ -23,21 +24,21 @@ var hostileRoles = []struct {
 	name  string
 	roles []cluster.RoleGrant
 }{
-	{"so", []cluster.RoleGrant{{Role: cluster.SecurityOfficer}}},
-	{"co", []cluster.RoleGrant{{Role: cluster.CryptoOfficer}}},
-	{"auditor", []cluster.RoleGrant{{Role: cluster.Auditor}}},
+	{"so", []cluster.RoleGrant{{Role: fsm.SecurityOfficer}}},
+	{"co", []cluster.RoleGrant{{Role: fsm.CryptoOfficer}}},
+	{"auditor", []cluster.RoleGrant{{Role: fsm.Auditor}}},
 }
 
 // pathValues are what stands in the place of a path's parameters where a request is good.
 var pathValues = map[string]string{":label": "payments", ":name": "victim", ":node": "node1", ":trusting": "node1", ":trusted": "node1",
-	":seq": "1", ":factor": cluster.FactorTOTP, ":act": "slot.create", ":package": strings.Repeat("a", 32)}
+	":seq": "1", ":factor": fsm.FactorTOTP, ":act": "slot.create", ":package": strings.Repeat("a", 32)}
 
 // goodForm has every field that some form has, with what people may enter there.
 func goodForm() url.Values {
 	v := url.Values{}
 	for field, value := range map[string]string{
-		"name": "victim", "full_name": "Vic Tim", "label": "fresh", "slot": "payments", "slots": "payments", "mode": cluster.Generated, "node": "node1", "nodes": "node1",
-		"to": "node2", "trusting": "node1", "trusted": "node2", "role": cluster.Auditor, "kind": cluster.RestartNone, "days": "30", "hours": "1", "needs": "1", "threshold": "2",
+		"name": "victim", "full_name": "Vic Tim", "label": "fresh", "slot": "payments", "slots": "payments", "mode": fsm.Generated, "node": "node1", "nodes": "node1",
+		"to": "node2", "trusting": "node1", "trusted": "node2", "role": fsm.Auditor, "kind": fsm.RestartNone, "days": "30", "hours": "1", "needs": "1", "threshold": "2",
 		"holder": testAccount, "act": "slot.create", "module": "softhsm", "serial": "1", "sync": "off", "reason": "because", "confirm": "payments", "what": "codes", "which": "all",
 		"theme": "dark", "next": "/slots", "version": "0", "lease": "x", "id": "x", "step": "1", "take": "all", "address": "127.0.0.1:1", "key": strings.Repeat("ab", 32),
 		"from": "1", "last": "10", "by": "hand", "hash": strings.Repeat("ab", 32), "certificate": "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n",
@@ -111,11 +112,11 @@ func (a *appliance) cookieOf(t testing.TB, name string, roles []cluster.RoleGran
 	t.Helper()
 	if now, ok := a.State().Accounts[name]; !ok || now.Disabled || now.MustChange {
 		if ok {
-			if _, err := a.Cluster.Apply(t.Context(), &cluster.RemoveAccount{Name: name}, root); err != nil {
+			if _, err := a.Cluster.Apply(t.Context(), &fsm.RemoveAccount{Name: name}, root); err != nil {
 				t.Fatal(err)
 			}
 		}
-		if _, err := a.Cluster.Apply(t.Context(), &cluster.PutAccount{Name: name, Roles: roles, Hash: weakHash(), New: true}, root); err != nil {
+		if _, err := a.Cluster.Apply(t.Context(), &fsm.PutAccount{Name: name, Roles: roles, Hash: weakHash(), New: true}, root); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -161,7 +162,7 @@ func TestHostile(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
-	a.slot(t, "payments", cluster.Generated)
+	a.slot(t, "payments", fsm.Generated)
 	a.cookieOf(t, "so", hostileRoles[0].roles)
 	console := a.web.Handler()
 	for _, r := range consoleRoutes() {
@@ -184,9 +185,9 @@ func TestHostile(t *testing.T) {
 		}
 		cases := all
 		for _, who := range hostileRoles {
-			actor := cluster.Actor{Kind: cluster.ByAccount, Name: who.name}
+			actor := fsm.Actor{Kind: fsm.ByAccount, Name: who.name}
 			a.cookieOf(t, who.name, who.roles)
-			if r.Permission != base.Public && r.Permission != base.LoggedIn && cluster.Authorize(a.State(), actor, a.Name(), r.Permission, cluster.AnySlot) != nil {
+			if r.Permission != base.Public && r.Permission != base.LoggedIn && fsm.Authorize(a.State(), actor, a.Name(), r.Permission, fsm.AnySlot) != nil {
 				for _, c := range wrong {
 					if code := hostile(t, console, r, c, formType, c.form, a.cookieOf(t, who.name, who.roles)); code != http.StatusForbidden {
 						t.Errorf("%s %s, %s: %d for %s, who may not", r.Method, r.Path, c.name, code, who.name)
@@ -248,7 +249,7 @@ func TestHostileStart(t *testing.T) {
 func FuzzRequest(f *testing.F) {
 	a := newCluster(f, 1)[0]
 	a.administrator(f)
-	a.slot(f, "payments", cluster.Generated)
+	a.slot(f, "payments", fsm.Generated)
 	console := a.web.Handler()
 	routes := slices.DeleteFunc(consoleRoutes(), func(r base.Route) bool { return r.Path == "/coverage/events" }) // does not end
 	good := hostileCases(base.MaxForm)[7]
@@ -269,4 +270,4 @@ func FuzzRequest(f *testing.F) {
 // unsendable is what no client gets into an address.
 var unsendable = regexp.MustCompile(`[\x00-\x20\x7f#]`)
 
-var everything = []cluster.RoleGrant{{Role: cluster.SecurityOfficer}, {Role: cluster.CryptoOfficer}}
+var everything = []cluster.RoleGrant{{Role: fsm.SecurityOfficer}, {Role: fsm.CryptoOfficer}}

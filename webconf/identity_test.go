@@ -16,6 +16,7 @@ import (
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/web/webcert"
@@ -79,10 +80,10 @@ func TestIdentityPages(t *testing.T) {
 	nodes := newCluster(t, 2)
 	a := nodes[0]
 	a.administrator(t)
-	a.slot(t, "payments", cluster.Generated)
-	nodes[1].slot(t, "payments", cluster.Generated)
-	alice, bob := a.loggedIn(t), a.colleague(t, "bob", cluster.RoleGrant{Role: cluster.SecurityOfficer})
-	carl := a.colleague(t, "carl", cluster.RoleGrant{Role: cluster.CryptoOfficer})
+	a.slot(t, "payments", fsm.Generated)
+	nodes[1].slot(t, "payments", fsm.Generated)
+	alice, bob := a.loggedIn(t), a.colleague(t, "bob", cluster.RoleGrant{Role: fsm.SecurityOfficer})
+	carl := a.colleague(t, "carl", cluster.RoleGrant{Role: fsm.CryptoOfficer})
 	alice.get("/identity").wants(t, http.StatusOK, "Every node accepts packages from every other node", "holds the owner key", "Valid")
 	const edge = "/identity/trust/node2/node1"
 	alice.get(edge).wants(t, http.StatusOK, "What stops without this trust", "payments", "no other node", "node1 still accepts packages from node2", "Remove trust of node2 in node1")
@@ -104,7 +105,7 @@ func TestIdentityPages(t *testing.T) {
 	renewByForm(t, a, alice, carl)
 	keysByForm(t, a, alice, carl)
 	identityAPI(t, a)
-	if err := a.Approvals.SetPolicy(t.Context(), root, "trust.set", 1, cluster.SecurityOfficer, nil); err != nil {
+	if err := a.Approvals.SetPolicy(t.Context(), root, "trust.set", 1, fsm.SecurityOfficer, nil); err != nil {
 		t.Fatal(err)
 	}
 	request := alice.post(edge + "/remove").location()

@@ -7,6 +7,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
@@ -18,9 +19,9 @@ func TestAcceptKeys(t *testing.T) {
 	nodes := newCluster(t, 2)
 	a := nodes[0]
 	a.administrator(t)
-	alice, vera := a.loggedIn(t), a.colleague(t, "vera", cluster.RoleGrant{Role: cluster.Auditor})
+	alice, vera := a.loggedIn(t), a.colleague(t, "vera", cluster.RoleGrant{Role: fsm.Auditor})
 	for _, n := range nodes {
-		n.slot(t, "ca", cluster.Manual)
+		n.slot(t, "ca", fsm.Manual)
 	}
 	var specs []hsm.KeySpec
 	for _, name := range []string{"stays-1", "stays-2", "stays-3"} {

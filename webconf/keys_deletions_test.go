@@ -12,6 +12,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
@@ -24,11 +25,11 @@ func TestDeletionByPages(t *testing.T) {
 	a := nodes[0]
 	a.administrator(t)
 	for _, n := range nodes {
-		n.slot(t, "Zones", cluster.Manual)
+		n.slot(t, "Zones", fsm.Manual)
 	}
 	b, console, program := a.loggedIn(t), newSocket(t, a.web), a.application(t, "Zones")
-	otto := a.colleague(t, "otto", cluster.RoleGrant{Role: cluster.SecurityOfficer})
-	b.follow(b.post("/policies", "act", "key.destroy", "needs", "1", "role", cluster.SecurityOfficer)).wants(t, http.StatusOK, "This action now needs approval")
+	otto := a.colleague(t, "otto", cluster.RoleGrant{Role: fsm.SecurityOfficer})
+	b.follow(b.post("/policies", "act", "key.destroy", "needs", "1", "role", fsm.SecurityOfficer)).wants(t, http.StatusOK, "This action now needs approval")
 	approved := func(r reply) {
 		t.Helper()
 		if !strings.HasPrefix(r.location(), "/approvals/") {

@@ -29,6 +29,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/dev/pivcard"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node"
@@ -65,7 +66,7 @@ func newOnDevice(t *testing.T, nodes int, device hsm.Config, code string) onDevi
 			}
 			return serial != ""
 		})
-		d.must(a.Slots.Create(t.Context(), root, slots.NewSlot{Label: "ca", Module: "device", Serial: serial, Mode: cluster.Manual, Code: []byte(code)}))
+		d.must(a.Slots.Create(t.Context(), root, slots.NewSlot{Label: "ca", Module: "device", Serial: serial, Mode: fsm.Manual, Code: []byte(code)}))
 		d.must(a.Keys.Look(t.Context(), "ca"))
 	}
 	return d
@@ -98,7 +99,7 @@ func (d onDevice) certificate(fp string) *x509.Certificate {
 
 // sign has a program ask for a signature over a digest.
 func (d onDevice) sign(fp, mechanism, hash string, digest []byte) ([]byte, error) {
-	client, err := d.Signing.Add(d.t.Context(), root, signing.NewClient{Name: strings.ToLower(rand.Text()), Slot: "ca", Uses: cluster.KeyKinds()})
+	client, err := d.Signing.Add(d.t.Context(), root, signing.NewClient{Name: strings.ToLower(rand.Text()), Slot: "ca", Uses: fsm.KeyKinds()})
 	d.must(err)
 	s, err := d.Signing.Sign(d.t.Context(), signing.Credential{Token: client.Token}, signing.Request{Key: fp, Mechanism: mechanism, Hash: hash, Digest: base64.StdEncoding.EncodeToString(digest)})
 	return s.Signature, err
@@ -124,7 +125,7 @@ func (d onDevice) hierarchy(rootKey, issuingKey string) {
 		if err != nil || after.Chain[0].SHA256 == before.Chain[0].SHA256 || len(after.Chain) != len(before.Chain) || len(after.Earlier) != 1 || after.Problem != "" {
 			t.Fatalf("after a renewal: %+v, %v", after, err)
 		}
-		if held := d.State().Keys["ca"]["node1"].Keys[fp]; held.Certificates == 0 || held.Use != cluster.UseCA || held.Extractable {
+		if held := d.State().Keys["ca"]["node1"].Keys[fp]; held.Certificates == 0 || held.Use != fsm.UseCA || held.Extractable {
 			t.Errorf("the cluster knows %+v", held)
 		}
 	}
@@ -152,7 +153,7 @@ func (d onDevice) calm() {
 			d.t.Errorf("%s: %s %s", p.Severity, p.Text, p.Remedy)
 		}
 	}
-	if v := d.Slots.Here()[0]; v.State != cluster.Active || v.Reason != "" {
+	if v := d.Slots.Here()[0]; v.State != fsm.Active || v.Reason != "" {
 		d.t.Errorf("the slot: %+v", v)
 	}
 	if log := d.log.String(); strings.Contains(log, "level=ERROR") {
@@ -200,7 +201,7 @@ func TestKeysInNSS(t *testing.T) {
 		}
 	})[0]
 	create := func(name string) error {
-		return a.Slots.Create(t.Context(), root, slots.NewSlot{Label: name, Module: name, Mode: cluster.Manual, Code: []byte(testCode)})
+		return a.Slots.Create(t.Context(), root, slots.NewSlot{Label: name, Module: name, Mode: fsm.Manual, Code: []byte(testCode)})
 	}
 	if err := create("first"); err != nil {
 		t.Fatal(err)
@@ -277,7 +278,7 @@ func TestKeysInCloudKMS(t *testing.T) {
 		d.must(err)
 	}
 	eventually(t, "the slot is removed", func() bool { return len(d.State().Slots["ca"].Seats) == 0 })
-	d.must(d.Slots.Create(t.Context(), root, slots.NewSlot{Label: "again", Module: "device", Serial: seat.Serial, Mode: cluster.Manual, Code: []byte(testCode)}))
+	d.must(d.Slots.Create(t.Context(), root, slots.NewSlot{Label: "again", Module: "device", Serial: seat.Serial, Mode: fsm.Manual, Code: []byte(testCode)}))
 	if s, err := d.Issuing.Status(t.Context(), "again", rootKey); err != nil || len(s.Chain) != 1 || s.Chain[0].SHA256 != keyforms.SHA256(certificate.Raw) {
 		t.Errorf("under another label: %+v, %v", s.Chain, err)
 	}
@@ -295,7 +296,7 @@ func (d onDevice) stateIn(file *os.File, manifest backup.Manifest, code *backup.
 	d.must(err)
 	in, err := gzip.NewReader(packed)
 	d.must(err)
-	state, err := cluster.ReadBackup(in)
+	state, err := fsm.ReadBackup(in)
 	d.must(err)
 	return state
 }
@@ -416,7 +417,7 @@ func TestKeysOnYubiKey(t *testing.T) {
 	if err := d.Keys.RemoveHere(t.Context(), root, "ca", rootKey, label, true); err == nil || !strings.Contains(err.Error(), "ykman") {
 		t.Errorf("removing a key: %v", err)
 	}
-	if _, err := d.Cluster.Apply(t.Context(), &cluster.DestroyKey{Slot: "ca", Key: rootKey, Label: label}, root); err == nil || !strings.Contains(err.Error(), "cannot be destroyed") || len(d.State().Destroyed) > 0 {
+	if _, err := d.Cluster.Apply(t.Context(), &fsm.DestroyKey{Slot: "ca", Key: rootKey, Label: label}, root); err == nil || !strings.Contains(err.Error(), "cannot be destroyed") || len(d.State().Destroyed) > 0 {
 		t.Errorf("destroying a key: %v", err)
 	}
 
@@ -426,8 +427,8 @@ func TestKeysOnYubiKey(t *testing.T) {
 	asked.wants(t, http.StatusUnprocessableEntity, "the certificate of Root CA", "Destroy what is in PIV slot 9a")
 	confirm := []string{"replaces", regexp.MustCompile(`name="replaces" value="(9a-\w+)"`).FindStringSubmatch(asked.body)[1]}
 	send("82", pivcard.ManagementKey, confirm...).wants(t, http.StatusUnprocessableEntity, "what is there: the RSA 2048 key")
-	vera := d.colleague(t, "vera", cluster.RoleGrant{Role: cluster.Auditor})
-	_, err = d.Cluster.Apply(t.Context(), &cluster.SetPolicy{Act: "key.destroy", Needs: 1, Role: cluster.Auditor}, root)
+	vera := d.colleague(t, "vera", cluster.RoleGrant{Role: fsm.Auditor})
+	_, err = d.Cluster.Apply(t.Context(), &fsm.SetPolicy{Act: "key.destroy", Needs: 1, Role: fsm.Auditor}, root)
 	d.must(err)
 	request := send("9a", pivcard.ManagementKey, confirm...).location()
 	if !strings.HasPrefix(request, "/approvals/") || !old.Equal(card.PublicKey(pivcard.Authentication)) {

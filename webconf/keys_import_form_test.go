@@ -16,6 +16,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/webconf/internal/keypages"
 )
 
@@ -46,11 +47,11 @@ func TestImportKeyForm(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
-	a.slot(t, "CA", cluster.Generated)
-	a.slot(t, "vault", cluster.Generated)
+	a.slot(t, "CA", fsm.Generated)
+	a.slot(t, "vault", fsm.Generated)
 	b := a.loggedIn(t)
 	const path, advice = "/slots/CA/import-key", "Delete the file"
-	apply := func(cmd cluster.Command) {
+	apply := func(cmd fsm.Command) {
 		t.Helper()
 		if _, err := a.Cluster.Apply(t.Context(), cmd, root); err != nil {
 			t.Fatal(err)
@@ -62,7 +63,7 @@ func TestImportKeyForm(t *testing.T) {
 	}
 
 	released, certificate := wrappedKeyForm(t, a, "CA", "released", time.Now())
-	r := b.follow(b.post(path, append(released, "use", cluster.UseCA)...))
+	r := b.follow(b.post(path, append(released, "use", fsm.UseCA)...))
 	r.wants(t, http.StatusOK, "The key released was imported on node1.")
 	lacks(t, r, advice)
 	b.post(path, slices.Concat([]string{"label", "again"}, released[2:])...).wants(t, http.StatusUnprocessableEntity, "This key is already in slot", "Choose the file")
@@ -78,10 +79,10 @@ func TestImportKeyForm(t *testing.T) {
 	padding := strings.Repeat("/", keypages.MaxKeyCertificates-1000) + "\n"
 	b.follow(b.post(path, withCertificate("large", time.Now(), padding)...)).wants(t, http.StatusOK, "Its certificate was imported.", advice)
 
-	apply(&cluster.SetPartition{Slot: "vault", Uses: []string{cluster.UseEscrow}, Accounts: cluster.AllAccounts})
+	apply(&fsm.SetPartition{Slot: "vault", Uses: []string{fsm.UseEscrow}, Accounts: fsm.AllAccounts})
 	b.follow(b.post("/escrow/master-keys", "slot", "vault", "label", "master")).wants(t, http.StatusOK, "Used for new keys")
-	vera := a.colleague(t, "vera", cluster.RoleGrant{Role: cluster.Auditor})
-	apply(&cluster.SetPolicy{Act: "sync.build", Needs: 1, Role: cluster.Auditor})
+	vera := a.colleague(t, "vera", cluster.RoleGrant{Role: fsm.Auditor})
+	apply(&fsm.SetPolicy{Act: "sync.build", Needs: 1, Role: fsm.Auditor})
 	approved := append(withCertificate("approved", time.Now(), ""), "escrow", "yes")
 	request := b.post(path, approved...).location()
 	b.get(request).wants(t, http.StatusOK, "Import key with escrow", "Waiting for approval")
@@ -92,6 +93,6 @@ func TestImportKeyForm(t *testing.T) {
 	b.follow(b.post(path, approved...)).wants(t, http.StatusOK, "Its certificate was imported.", advice)
 
 	// The certificate decides, although the slot would take the key for another use.
-	apply(&cluster.SetPartition{Slot: "CA", Uses: []string{cluster.UseOther}, Accounts: cluster.AllAccounts})
+	apply(&fsm.SetPartition{Slot: "CA", Uses: []string{fsm.UseOther}, Accounts: fsm.AllAccounts})
 	b.post(path, withCertificate("refused", time.Now(), "")...).wants(t, http.StatusUnprocessableEntity, "CA keys")
 }

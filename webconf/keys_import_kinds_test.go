@@ -8,9 +8,9 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -30,7 +30,7 @@ func TestImportKeyToOpenCryptoki(t *testing.T) {
 		c.Modules = append(c.Modules, node.ModuleConfig{Name: "device", Path: cfg.Path, Env: cfg.Env})
 	})[0]
 	a.administrator(t)
-	if err := a.Slots.Create(t.Context(), root, slots.NewSlot{Label: "web", Module: "device", Serial: info.Tokens[0].Serial, Mode: cluster.Manual, Code: []byte(hsmtest.OpenCryptokiCode)}); err != nil {
+	if err := a.Slots.Create(t.Context(), root, slots.NewSlot{Label: "web", Module: "device", Serial: info.Tokens[0].Serial, Mode: fsm.Manual, Code: []byte(hsmtest.OpenCryptokiCode)}); err != nil {
 		t.Fatal(err)
 	}
 	nodetest.Eventually(t, "the token is tested", func() bool { return strings.Contains(a.State().Slots["web"].Seats["node1"].Opens, hsm.SchemeRSA) })
@@ -51,10 +51,10 @@ func TestImportKeyToOpenCryptoki(t *testing.T) {
 func importsEd25519(t *testing.T, p importPage, a *appliance) {
 	p.open()
 	if !hsmtest.SoftHSM27(t) {
-		p.submit("ed25519.pem", "", "edwards", cluster.UseOther, "cannot unwrap Ed25519 keys")
+		p.submit("ed25519.pem", "", "edwards", fsm.UseOther, "cannot unwrap Ed25519 keys")
 		return
 	}
-	p.submit("ed25519.pem", "", "edwards", cluster.UseOther, "The key edwards was imported on node1. Delete the file")
+	p.submit("ed25519.pem", "", "edwards", fsm.UseOther, "The key edwards was imported on node1. Delete the file")
 
 	fp := fingerprintOf(t, a, "edwards")
 	if err := a.Issuing.Issue(t.Context(), root, "web", fp, issuing.Order{Wanted: issuing.Wanted{Use: issuing.ForCode, Name: "Example"}}); err != nil {

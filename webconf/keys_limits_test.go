@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/modules"
 	"github.com/keyferry/keyferry/webconf/internal/pagetest"
@@ -21,11 +21,11 @@ func TestLimitProblems(t *testing.T) {
 		severity string
 		text     string
 	}{
-		{cluster.ByHand, nil, "", ""},
-		{cluster.ByHand, []modules.KeyLimit{sends}, situation.Info, "no private keys leave slot Slot01"},
-		{cluster.Automatic, []modules.KeyLimit{sends}, situation.Warn, "no private keys leave slot Slot01"},
-		{cluster.Automatic, []modules.KeyLimit{takes}, situation.Warn, "takes no private keys"},
-		{cluster.Automatic, []modules.KeyLimit{sends, takes}, situation.Warn, "neither to node1 nor from it"},
+		{fsm.ByHand, nil, "", ""},
+		{fsm.ByHand, []modules.KeyLimit{sends}, situation.Info, "no private keys leave slot Slot01"},
+		{fsm.Automatic, []modules.KeyLimit{sends}, situation.Warn, "no private keys leave slot Slot01"},
+		{fsm.Automatic, []modules.KeyLimit{takes}, situation.Warn, "takes no private keys"},
+		{fsm.Automatic, []modules.KeyLimit{sends, takes}, situation.Warn, "neither to node1 nor from it"},
 	} {
 		v := pagetest.PlainSituation(2, 1, 1)
 		slot := v.State.Slots["Slot01"]
@@ -53,7 +53,7 @@ func TestGapProblems(t *testing.T) {
 	slot := v.State.Slots["Slot01"]
 	seat := slot.Seats["node2"]
 	seat.Sends, seat.Opens, seat.ReceiverRSA = hsm.SchemeRSA, hsm.SchemeRSA, "jws"
-	slot.Seats["node2"], slot.Sync.Mode = seat, cluster.Automatic
+	slot.Seats["node2"], slot.Sync.Mode = seat, fsm.Automatic
 	v.State.Slots["Slot01"] = slot
 	list := v.GapProblems()
 	if len(list) != 2 || list[0].Severity != situation.Warn || list[0].Text != "Keys of slot Slot01 cannot be copied from node1 to node2." || !strings.HasPrefix(list[0].Remedy, "The HSM of node1 wraps keys by ECDH only, and that of node2 unwraps them by RSA-OAEP") ||

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/internal/keypages"
@@ -24,7 +25,7 @@ func TestNotOffered(t *testing.T) {
 	}
 	for _, fixed := range []bool{true, false} {
 		v := pagetest.PlainSituation(1, 1, 1)
-		v.Slots[0].Fixed, v.Slots[0].FixedKeys, v.Slots[0].Mode = fixed, fixed, cluster.Manual
+		v.Slots[0].Fixed, v.Slots[0].FixedKeys, v.Slots[0].Mode = fixed, fixed, fsm.Manual
 		custodians, err := slotpages.NewCustodiansView(v, "Slot01", nil)
 		if err != nil {
 			t.Fatal(err)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/keylist"
 	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/internal/status/situation"
@@ -128,9 +129,9 @@ func TestKeyPages(t *testing.T) {
 	nodes := newCluster(t, 2)
 	one, two := nodes[0], nodes[1]
 	one.administrator(t)
-	one.slot(t, "Root CA", cluster.Manual)
-	two.slot(t, "Root CA", cluster.Manual)
-	two.slot(t, "Issuing", cluster.Generated)
+	one.slot(t, "Root CA", fsm.Manual)
+	two.slot(t, "Root CA", fsm.Manual)
+	two.slot(t, "Issuing", fsm.Generated)
 	b := one.loggedIn(t)
 	shows := func(path string, texts ...string) {
 		t.Helper()
@@ -193,7 +194,7 @@ func TestKeyPages(t *testing.T) {
 		t.Errorf("a certificate is not known: %s", page)
 	}
 
-	if err := one.Sync.SetPolicy(t.Context(), root, "Root CA", cluster.SyncPolicy{Mode: cluster.Automatic}, nil); err != nil {
+	if err := one.Sync.SetPolicy(t.Context(), root, "Root CA", cluster.SyncPolicy{Mode: fsm.Automatic}, nil); err != nil {
 		t.Fatal(err)
 	}
 	shows(key, "2 of 2", "First seen on node2", "Package from node1 imported on node2", "Key created on node1", "Certificate created on node1", "Certificate for CN=Example Issuing signed on node1")
@@ -210,7 +211,7 @@ func TestKeyPages(t *testing.T) {
 		t.Errorf("the page of a key in a closed slot: %s", page)
 	}
 
-	vera := one.colleague(t, "vera", cluster.RoleGrant{Role: cluster.Auditor})
+	vera := one.colleague(t, "vera", cluster.RoleGrant{Role: fsm.Auditor})
 	for text, want := range map[string]string{"node2": paths.Node("node2"), "VERA": paths.Person("vera"), "issuing": paths.Slot("Issuing"), "smart card as a custodian": "/guides/smart-cards#use-a-smart-card-as-a-custodian", "download backup": paths.Backups} {
 		if _, main, _ := strings.Cut(vera.get("/search?q="+url.QueryEscape(text)).body, `class="searching"`); !strings.Contains(main, `href="`+want+`"`) {
 			t.Errorf("a search for %q does not find %s", text, want)
@@ -227,7 +228,7 @@ func TestKeyPages(t *testing.T) {
 func BenchmarkKeyLists(b *testing.B) {
 	v := pagetest.Certified(pagetest.PlainSituation(3, 5, 100_000), "Server")
 	for i := range 100_000 {
-		v.State.Audit = append(v.State.Audit, cluster.Entry{Seq: uint64(i), Time: time.Now(), Node: "node1", Actor: root, Act: "key.create", Object: "slot/Slot01", Result: cluster.Done, Detail: fmt.Sprintf("EC P-256 key \"key-%d\", ID c0ffee, on node/node1", i)})
+		v.State.Audit = append(v.State.Audit, fsm.Entry{Seq: uint64(i), Time: time.Now(), Node: "node1", Actor: root, Act: "key.create", Object: "slot/Slot01", Result: fsm.Done, Detail: fmt.Sprintf("EC P-256 key \"key-%d\", ID c0ffee, on node/node1", i)})
 	}
 	var all situation.KeyFilter
 	for name, build := range map[string]func() base.Page{

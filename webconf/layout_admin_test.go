@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/web/auditlog"
@@ -23,12 +24,12 @@ import (
 
 // waitsFor is the error of an action that others have to approve.
 func waitsFor(text string) error {
-	return &cluster.Error{Code: cluster.NeedsApproval, Message: text, Approval: "abc"}
+	return &fsm.Error{Code: fsm.NeedsApproval, Message: text, Approval: "abc"}
 }
 
 // adminPages are those of applications, nodes, people, policies and the audit log.
 func adminPages(v *situation.Situation, text string) []base.Page {
-	policies := []approvals.PolicyView{{Policy: cluster.Policy{Act: "sync.build", Needs: 2, Role: cluster.SecurityOfficer, Signed: true, Set: v.Now, By: "account/" + text}, Could: 3},
+	policies := []approvals.PolicyView{{Policy: cluster.Policy{Act: "sync.build", Needs: 2, Role: fsm.SecurityOfficer, Signed: true, Set: v.Now, By: "account/" + text}, Could: 3},
 		{Policy: cluster.Policy{Act: text, Needs: 1, Role: text}, Could: 1}}
 	invitation := node.Invitation{Code: "AAAA-BBBB", Fingerprint: "AA:BB", Address: "node1:1", Expires: v.Now, Seconds: 3600}
 	waiting := node.Invitation{Code: "AAAA-BBBB", Fingerprint: "AA:BB", Address: text, Node: "node4", Seconds: 5400, Certified: true}
@@ -58,8 +59,8 @@ func applicationPages(v *situation.Situation, text string) []base.Page {
 
 func peoplePages(v *situation.Situation, text string) []base.Page {
 	people := []people.Person{
-		{Name: "alice", FullName: text, Factors: []string{"totp", "passkey", "certificate"}, LockedOn: []string{text}, Roles: []cluster.RoleGrant{{Role: cluster.SecurityOfficer}, {Role: cluster.CryptoOfficer}}, Created: v.Now, By: "console/" + text, LastLogin: v.Now},
-		{Name: "otto", FullName: text, Roles: []cluster.RoleGrant{{Role: cluster.CryptoUser, Slots: []string{text, "Slot01"}}}, Created: v.Now, By: "account/alice", MustChange: true},
+		{Name: "alice", FullName: text, Factors: []string{"totp", "passkey", "certificate"}, LockedOn: []string{text}, Roles: []cluster.RoleGrant{{Role: fsm.SecurityOfficer}, {Role: fsm.CryptoOfficer}}, Created: v.Now, By: "console/" + text, LastLogin: v.Now},
+		{Name: "otto", FullName: text, Roles: []cluster.RoleGrant{{Role: fsm.CryptoUser, Slots: []string{text, "Slot01"}}}, Created: v.Now, By: "account/alice", MustChange: true},
 		{Name: "berta", Roles: []cluster.RoleGrant{}, Created: v.Now, By: "account/alice"},
 		{Name: "dora", Disabled: true, Created: v.Now, By: "account/alice"},
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	model "github.com/keyferry/keyferry/internal/dev/statetest"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/acts"
@@ -123,7 +124,7 @@ func BenchmarkPlannedPages(b *testing.B) {
 		overview("after a node has gone offline", func() { m.seen = model.Set(m.seen, "node2", acts.Seen{Last: time.Now()}) })
 		overview("after a node has lost the keys of all slots", func() {
 			for label := range m.state.Slots {
-				m.state = model.WithInventory(m.state, label, "node3", func(inv *cluster.Inventory) { inv.Keys = nil })
+				m.state = model.WithInventory(m.state, label, "node3", func(inv *fsm.Inventory) { inv.Keys = nil })
 			}
 		})
 		allPages("after a new key, while that node lacks them", newKey)

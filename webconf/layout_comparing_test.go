@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/webconf/internal/alertpages"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -38,7 +38,7 @@ func TestPagesWhileComparing(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
-	a.slot(t, "demo", cluster.Manual)
+	a.slot(t, "demo", fsm.Manual)
 	generate(t, a.application(t, "demo"), ecKey("first"))
 	a.sees(t, 1)
 	source := new(situation.Source)
@@ -75,7 +75,7 @@ func TestPagesWhileComparing(t *testing.T) {
 				t.Errorf("%s is not current: %s", path, file)
 			}
 		}
-		p := base.Page{Name: "alerts", Title: "Alerts", Data: alertpages.NewAlertsView(now, nil), Frame: base.Frame{Menu: base.Menu, HeaderCounts: base.HeaderCountsOf(now, nil, cluster.Actor{})}}
+		p := base.Page{Name: "alerts", Title: "Alerts", Data: alertpages.NewAlertsView(now, nil), Frame: base.Frame{Menu: base.Menu, HeaderCounts: base.HeaderCountsOf(now, nil, fsm.Actor{})}}
 		d, err := a.web.console.Views.RenderPage(p)
 		if html := string(d.HTML); err != nil || strings.Contains(html, "<h2>No alerts</h2>") || !strings.Contains(html, "not known yet") {
 			t.Errorf("without alerts: %v\n%s", err, html)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/webconf/internal/pagetest"
 	"github.com/keyferry/keyferry/webconf/paths"
@@ -15,7 +16,7 @@ import (
 // TestLockProblems: a lock is a problem for as long as it holds.
 func TestLockProblems(t *testing.T) {
 	v := pagetest.PlainSituation(3, 1, 0)
-	v.State.Accounts["bob"] = cluster.Account{Name: "bob", Locks: []cluster.Lock{{Node: "node1", Until: v.Now.Add(-time.Second)}, {Node: "node2", Until: v.Now.Add(time.Minute)}}}
+	v.State.Accounts["bob"] = fsm.Account{Name: "bob", Locks: []cluster.Lock{{Node: "node1", Until: v.Now.Add(-time.Second)}, {Node: "node2", Until: v.Now.Add(time.Minute)}}}
 	pagetest.BackUp(v.State)
 	list := v.Problems()
 	if len(list) != 1 || list[0].Severity != situation.Warn || list[0].Path != paths.Login("bob") || list[0].Text != "Too many wrong passwords for the account bob: it is locked on node2." {
@@ -49,7 +50,7 @@ func TestLoginAPI(t *testing.T) {
 		t.Errorf("factors: %+v", factors)
 	}
 	s.ask(post, "/people/alice/factors/remove", map[string]string{"factor": "certificate"}, 204, nil)
-	if _, err := a.Cluster.Apply(t.Context(), &cluster.ReportLock{Name: "alice", Tries: 10, Until: time.Now().Add(time.Hour)}, cluster.Actor{Kind: cluster.ByNode, Name: "node1"}); err != nil {
+	if _, err := a.Cluster.Apply(t.Context(), &fsm.ReportLock{Name: "alice", Tries: 10, Until: time.Now().Add(time.Hour)}, fsm.Actor{Kind: fsm.ByNode, Name: "node1"}); err != nil {
 		t.Fatal(err)
 	}
 	s.ask(get, "/people/alice/factors", nil, 200, &factors)

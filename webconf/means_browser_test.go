@@ -7,22 +7,23 @@ import (
 
 	"github.com/chromedp/chromedp"
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node"
 )
 
 // variety gives two people every way to log in, and makes a node take no password of one of them.
 func variety(t *testing.T, a *appliance) {
 	t.Helper()
-	bob := cluster.PutAccount{Name: "bob", FullName: "Bob Builder", Hash: a.State().Accounts[testAccount].Hash, Roles: []cluster.RoleGrant{{Role: cluster.Auditor}}, New: true}
+	bob := fsm.PutAccount{Name: "bob", FullName: "Bob Builder", Hash: a.State().Accounts[testAccount].Hash, Roles: []cluster.RoleGrant{{Role: fsm.Auditor}}, New: true}
 	if _, err := a.Cluster.Apply(t.Context(), &bob, root); err != nil {
 		t.Fatal(err)
 	}
 	for i, name := range []string{testAccount, "bob"} {
-		person := cluster.Actor{Kind: cluster.ByAccount, Name: name}
+		person := fsm.Actor{Kind: fsm.ByAccount, Name: name}
 		cert := clientCertificate(t, "Person "+name, nil)
-		for _, cmd := range []cluster.Command{
-			&cluster.AddPasskey{Name: name, Passkey: cluster.Passkey{ID: []byte{byte(i)}, Key: []byte("key"), Name: "blue security key"}},
-			&cluster.AddPasskey{Name: name, Passkey: cluster.Passkey{ID: []byte{byte(i), 1}, Key: []byte("key"), Name: "telephone", Synced: true}},
+		for _, cmd := range []fsm.Command{
+			&fsm.AddPasskey{Name: name, Passkey: cluster.Passkey{ID: []byte{byte(i)}, Key: []byte("key"), Name: "blue security key"}},
+			&fsm.AddPasskey{Name: name, Passkey: cluster.Passkey{ID: []byte{byte(i), 1}, Key: []byte("key"), Name: "telephone", Synced: true}},
 		} {
 			if _, err := a.Cluster.Apply(t.Context(), cmd, person); err != nil {
 				t.Fatal(err)
@@ -32,8 +33,8 @@ func variety(t *testing.T, a *appliance) {
 			t.Fatal(err)
 		}
 	}
-	lock := &cluster.ReportLock{Name: "bob", Tries: 10, Until: time.Now().Add(time.Hour)}
-	if _, err := a.Cluster.Apply(t.Context(), lock, cluster.Actor{Kind: cluster.ByNode, Name: a.Name()}); err != nil {
+	lock := &fsm.ReportLock{Name: "bob", Tries: 10, Until: time.Now().Add(time.Hour)}
+	if _, err := a.Cluster.Apply(t.Context(), lock, fsm.Actor{Kind: fsm.ByNode, Name: a.Name()}); err != nil {
 		t.Fatal(err)
 	}
 }

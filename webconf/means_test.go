@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/people"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -13,10 +14,10 @@ import (
 
 // meansOf is how somebody logs in who has everything, under names that want to be more.
 func meansOf(v *situation.Situation, text string, own bool) peoplepages.MeansView {
-	account := cluster.Account{Name: "alice", Factors: cluster.Factors{
+	account := fsm.Account{Name: "alice", Factors: fsm.Factors{
 		TOTP:     cluster.TOTP{Sealed: []byte("x"), Created: v.Now},
 		Passkeys: []cluster.Passkey{{ID: []byte{1}, Name: text, Created: v.Now}, {ID: []byte{2}, Name: text + "2", Synced: true}},
-		Certificates: []cluster.ClientCertificate{{Fingerprint: strings.Repeat("0", 64), Name: text, Subject: text, NotAfter: v.Now.Add(time.Hour)},
+		Certificates: []fsm.ClientCertificate{{Fingerprint: strings.Repeat("0", 64), Name: text, Subject: text, NotAfter: v.Now.Add(time.Hour)},
 			{Fingerprint: strings.Repeat("1", 64), Name: text + "2", NotAfter: v.Now.Add(-time.Hour)}},
 	}, Locks: []cluster.Lock{{Node: text, Tries: 10, Since: v.Now, Until: v.Now.Add(time.Hour)}, {Node: "node2", Until: v.Now.Add(-time.Hour)}}}
 	m := peoplepages.NewMeansView(account, v.Now)
@@ -29,10 +30,10 @@ func meansOf(v *situation.Situation, text string, own bool) peoplepages.MeansVie
 
 // meansPages are the pages about logging in, for people who are.
 func meansPages(v *situation.Situation, text string) []base.Page {
-	bare := peoplepages.NewMeansView(cluster.Account{Name: "bob"}, v.Now)
+	bare := peoplepages.NewMeansView(fsm.Account{Name: "bob"}, v.Now)
 	bare.Own, bare.Base, bare.PasskeyProblem = true, "/account", text
 	account := func(m peoplepages.MeansView) base.Page {
-		return base.Page{Name: "account", Title: "Account", Nav: "/account", Data: peoplepages.AccountView{Account: cluster.Account{Name: m.Name, FullName: text}, Roles: []string{text}, Idle: "15 min", Life: "8 h", MeansView: m, CustodianView: peoplepages.NewCustodianView(v.State, m.Name)}}
+		return base.Page{Name: "account", Title: "Account", Nav: "/account", Data: peoplepages.AccountView{Account: fsm.Account{Name: m.Name, FullName: text}, Roles: []string{text}, Idle: "15 min", Life: "8 h", MeansView: m, CustodianView: peoplepages.NewCustodianView(v.State, m.Name)}}
 	}
 	theirs := meansOf(v, text, false)
 	theirs.Base = "/people/alice/login"

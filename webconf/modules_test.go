@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/libraries"
@@ -67,7 +67,7 @@ func TestRegisterModule(t *testing.T) {
 	faults.Set(t)
 
 	b.follow(register("second", "Rack 2", "secret-SOFTHSM2_CONF", conf)).wants(t, http.StatusOK, "Module rack-2 is registered and running", "Rack 2")
-	b.follow(b.post("/new-slot", "label", "CA", "module", "rack-2", "mode", cluster.Generated, "sync", cluster.ByHand)).wants(t, http.StatusOK, "Slot CA is ready")
+	b.follow(b.post("/new-slot", "label", "CA", "module", "rack-2", "mode", fsm.Generated, "sync", fsm.ByHand)).wants(t, http.StatusOK, "Slot CA is ready")
 	root := b.post("/slots/CA/new-key", "label", "root", "type", "ec-p384", "certificate", "yes").location()
 	b.follow(b.post(root, "use", "ca", "signer", "self", "common_name", "Root CA")).wants(t, http.StatusOK, "The certificate was created.")
 	b.get("/hsm").wants(t, http.StatusOK, "1 of 1 slot connected, 1 active", "module rack-2 on node1")
@@ -76,7 +76,7 @@ func TestRegisterModule(t *testing.T) {
 	b.follow(b.post("/hsm/modules/rack-2", "nickname", "Rack 3")).wants(t, http.StatusOK, "Rack 3")
 
 	b.follow(b.post("/hsm/modules/rack-2", "disabled", "yes")).wants(t, http.StatusOK, "Module rack-2 is disabled")
-	if s, err := a.Slots.One("CA"); err != nil || s.State == cluster.Active {
+	if s, err := a.Slots.One("CA"); err != nil || s.State == fsm.Active {
 		t.Errorf("the slot of a disabled module: %+v, %v", s, err)
 	}
 	b.get("/hsm").wants(t, http.StatusOK, "0 of 1 slot connected", "(Rack 3)", "Enable the module")

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/hsms"
@@ -54,9 +55,9 @@ func TestNodePage(t *testing.T) {
 		"down after reports": {func(s *acts.Seen) { s.Health.Modules = []string{"luna"} }, full, true, []string{"Not running"}, []string{"Running"}},
 	} {
 		v := pagetest.PlainSituation(2, 1, 1)
-		restart := cluster.Restart{Kind: cluster.RestartCommand, Target: "restart"}
-		v.State.Apps["ejbca"] = cluster.App{Name: "ejbca", Restart: restart, Runs: map[string]cluster.Run{"node2": {Time: v.Now, OK: true}}}
-		v.State.Apps["elsewhere"] = cluster.App{Name: "elsewhere", Restart: restart, Nodes: []string{"node1"}, Runs: map[string]cluster.Run{"node2": {Time: v.Now, OK: true}}}
+		restart := cluster.Restart{Kind: fsm.RestartCommand, Target: "restart"}
+		v.State.Apps["ejbca"] = fsm.App{Name: "ejbca", Restart: restart, Runs: map[string]cluster.Run{"node2": {Time: v.Now, OK: true}}}
+		v.State.Apps["elsewhere"] = fsm.App{Name: "elsewhere", Restart: restart, Nodes: []string{"node1"}, Runs: map[string]cluster.Run{"node2": {Time: v.Now, OK: true}}}
 		v.IdentityEnds = map[string]time.Time{"node2": v.Now.AddDate(1, 0, 0)}
 		seen := v.Seen["node2"]
 		seen.Health.Uptime = 72 * time.Hour

@@ -13,6 +13,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -26,7 +27,7 @@ func TestRemoveNode(t *testing.T) {
 	nodes := newCluster(t, 2)
 	a, gone := nodes[0], nodes[1]
 	a.administrator(t)
-	alice, bob := a.loggedIn(t), a.colleague(t, "bob", cluster.RoleGrant{Role: cluster.SecurityOfficer})
+	alice, bob := a.loggedIn(t), a.colleague(t, "bob", cluster.RoleGrant{Role: fsm.SecurityOfficer})
 	alice.get("/cluster/remove/node2").wants(t, http.StatusOK, "Remove node", "Its HSM and the keys in it are not changed")
 	if r := alice.get("/cluster/replace/node2"); strings.Contains(r.text(), "Done") {
 		t.Errorf("a step is done before the replacement has begun: %s", r.text())
@@ -37,7 +38,7 @@ func TestRemoveNode(t *testing.T) {
 		alice.post("/cluster/remove", "name", wrong).wants(t, http.StatusUnprocessableEntity, "exactly as in the table")
 	}
 	alice.post("/cluster/remove", "name", "node1").wants(t, http.StatusUnprocessableEntity, "cannot remove itself")
-	a.colleague(t, "carl", cluster.RoleGrant{Role: cluster.CryptoOfficer}).post("/cluster/remove", "name", "node2").wants(t, http.StatusForbidden)
+	a.colleague(t, "carl", cluster.RoleGrant{Role: fsm.CryptoOfficer}).post("/cluster/remove", "name", "node2").wants(t, http.StatusForbidden)
 	alice.get("/cluster/replace/node2").wants(t, http.StatusOK, "Contents of node2", "no token in a slot", "The node is online")
 	alice.get("/cluster/replace/Node%20X").wants(t, http.StatusBadRequest)
 	s := newSocket(t, a.web)
@@ -61,7 +62,7 @@ func TestRemoveNode(t *testing.T) {
 		t.Errorf("the node with the owner key: %+v", l)
 	}
 	s.refused(s.send(remove, "/cluster/nodes/node3", "", nil), http.StatusNotFound, "not_found")
-	if err := a.Approvals.SetPolicy(t.Context(), root, "node.remove", 1, cluster.SecurityOfficer, nil); err != nil {
+	if err := a.Approvals.SetPolicy(t.Context(), root, "node.remove", 1, fsm.SecurityOfficer, nil); err != nil {
 		t.Fatal(err)
 	}
 	s.refused(s.send(remove, "/cluster/nodes/node2", "", nil), http.StatusConflict, "needs_approval")
@@ -101,7 +102,7 @@ func TestRemoveNode(t *testing.T) {
 		}
 	}
 	there.get("/removed").wants(t, http.StatusOK, "node2 was removed from its cluster", "Its slots are closed", "Use this machine again", "keyferry-admin")
-	there.post("/new-slot", "label", "payments", "mode", cluster.Generated).wants(t, http.StatusConflict, "was removed from cluster")
+	there.post("/new-slot", "label", "payments", "mode", fsm.Generated).wants(t, http.StatusConflict, "was removed from cluster")
 	if r := there.post("/logout"); r.location() != "/login" {
 		t.Errorf("leaving a removed node: %d to %q", r.status, r.location())
 	}
@@ -126,11 +127,11 @@ func TestEnteringNodes(t *testing.T) {
 		ago    time.Duration
 		want   string
 	}{
-		{cluster.Initializing, time.Second, "should report within a few seconds"},
-		{cluster.Connecting, time.Minute, "is loading the data of the cluster"},
-		{cluster.Initializing, time.Hour, "join again there while the invitation code is valid"},
-		{cluster.Connecting, 11 * time.Minute, "Otherwise remove the node here"},
-		{cluster.Connected, time.Second, ""},
+		{fsm.Initializing, time.Second, "should report within a few seconds"},
+		{fsm.Connecting, time.Minute, "is loading the data of the cluster"},
+		{fsm.Initializing, time.Hour, "join again there while the invitation code is valid"},
+		{fsm.Connecting, 11 * time.Minute, "Otherwise remove the node here"},
+		{fsm.Connected, time.Second, ""},
 	} {
 		v := pagetest.PlainSituation(2, 0, 0)
 		n := v.State.Nodes["node2"]
@@ -147,7 +148,7 @@ func TestEnteringNodes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	hash, err := cluster.HashCode(inv.Code)
+	hash, err := fsm.HashCode(inv.Code)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -164,8 +165,8 @@ func TestEnteringNodes(t *testing.T) {
 		t.Fatal(err)
 	}
 	self := a.State().Nodes["node1"]
-	self.Name, self.Identity, self.Key, self.Serial, self.PeerAddress = "node2", der, cluster.KeyHash(pic), "other", "127.0.0.1:1"
-	if _, err := a.Cluster.Apply(t.Context(), &cluster.AdmitNode{Invite: hash, Node: self}, cluster.Actor{Kind: cluster.ByNode, Name: "node1"}); err != nil {
+	self.Name, self.Identity, self.Key, self.Serial, self.PeerAddress = "node2", der, fsm.KeyHash(pic), "other", "127.0.0.1:1"
+	if _, err := a.Cluster.Apply(t.Context(), &fsm.AdmitNode{Invite: hash, Node: self}, fsm.Actor{Kind: fsm.ByNode, Name: "node1"}); err != nil {
 		t.Fatal(err)
 	}
 	r := b.get("/cluster")

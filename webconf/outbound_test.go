@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/webconf/internal/alertpages"
@@ -37,8 +38,8 @@ func TestAddedDestinationAndRecipient(t *testing.T) {
 	a := nodes[0]
 	a.administrator(t)
 	b := a.loggedIn(t)
-	bob := a.colleague(t, "bob", cluster.RoleGrant{Role: cluster.SecurityOfficer})
-	b.post("/policies", "act", "recipient.set", "needs", "1", "role", cluster.SecurityOfficer).wants(t, http.StatusSeeOther)
+	bob := a.colleague(t, "bob", cluster.RoleGrant{Role: fsm.SecurityOfficer})
+	b.post("/policies", "act", "recipient.set", "needs", "1", "role", fsm.SecurityOfficer).wants(t, http.StatusSeeOther)
 
 	recipient := []string{"kind", "json", "name", "tickets", "severity", "bad", "bearer_secret", "secret-bearer", "url"}
 	refused := b.post(alertpages.NewRecipientPath, append(recipient, "https://other.example/secret-path")...)

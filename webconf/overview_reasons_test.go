@@ -9,6 +9,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -42,10 +43,10 @@ func onlyOnNode1(v *situation.Situation) {
 // backUpKey puts a key of node1 into a stored backup.
 func backUpKey(v *situation.Situation, k coverage.KeyCoverage) {
 	fp := k.Key.Fingerprint
-	held := map[string]cluster.Held{fp: {Fingerprint: fp, Label: k.Key.Label, Extractable: true}}
-	v.State.Keys[k.Slot] = map[string]cluster.Inventory{"node1": {Keys: held}}
+	held := map[string]fsm.Held{fp: {Fingerprint: fp, Label: k.Key.Label, Extractable: true}}
+	v.State.Keys[k.Slot] = map[string]fsm.Inventory{"node1": {Keys: held}}
 	file := cluster.StoredBackup{Target: "nas", File: "backup.tar", Opens: catalog.Opens(v.State), Keys: catalog.KeysOf([]string{fp}, held)}
-	v.State.Backup.Keys = map[string]cluster.BackedUp{"node1 " + k.Slot: {Files: []cluster.StoredBackup{file}}}
+	v.State.Backup.Keys = map[string]fsm.BackedUp{"node1 " + k.Slot: {Files: []cluster.StoredBackup{file}}}
 }
 
 // TestPagesGiveReasons: a color or a figure comes with its cause, and with advice that fits.
@@ -88,7 +89,7 @@ func TestPagesGiveReasons(t *testing.T) {
 	}
 	key := func(v sit) base.Page {
 		k := v.Coverage[0]
-		copies := []coverage.KeyCopy{{Node: "node1", Held: cluster.Held{Label: k.Key.Label, ID: k.Key.ID}}, {Node: "node2", Held: cluster.Held{Label: "old"}}}
+		copies := []coverage.KeyCopy{{Node: "node1", Held: fsm.Held{Label: k.Key.Label, ID: k.Key.ID}}, {Node: "node2", Held: fsm.Held{Label: "old"}}}
 		return base.Page{Name: "key", Nav: "/keys", Data: keypages.NewKeyView(v, coverage.KeyDetails{KeyCoverage: k, Copies: copies, Unlike: coverage.Differences(copies)})}
 	}
 	renamed := func(age time.Duration, way coverage.WayState) func(sit) {
@@ -105,14 +106,14 @@ func TestPagesGiveReasons(t *testing.T) {
 		}
 	}
 	client := func(v sit) base.Page {
-		until, seen := v.Now.AddDate(1, 0, 0), cluster.Contact{Seen: v.Now}
+		until, seen := v.Now.AddDate(1, 0, 0), fsm.Contact{Seen: v.Now}
 		return clientpages.ClientPageOf(clientpages.NewClientView(v, cluster.SigningClient{Name: "ejbca", Slot: "Slot01", PKCS11: true, Until: until,
 			Machine:  cluster.Machine{Name: "ca1", Enrolled: v.Now, Certificate: cluster.MachineCertificate{Hash: strings.Repeat("0a", 32), Until: until}},
-			Contacts: map[string]cluster.Contact{"node1": seen, "node2": seen, "node3": seen}}, fixedKeys{}))
+			Contacts: map[string]fsm.Contact{"node1": seen, "node2": seen, "node3": seen}}, fixedKeys{}))
 	}
 	application := func(delivery string) func(sit) base.Page {
 		return func(v sit) base.Page {
-			a := cluster.App{Name: "web", Slots: []string{"Slot01"}, Delivery: cluster.Delivery{Kind: delivery},
+			a := fsm.App{Name: "web", Slots: []string{"Slot01"}, Delivery: fsm.Delivery{Kind: delivery},
 				Runs: map[string]cluster.Run{"node1": {Time: v.Now, OK: true, Reason: "asked for by account/admin"}}}
 			return clientpages.ApplicationPageOf(v, a, nil, nil)
 		}
@@ -133,7 +134,7 @@ func TestPagesGiveReasons(t *testing.T) {
 		"a new key does not arrive": {created(time.Hour), front, []string{"verdict bad", "1 missing", "Show alert"}, nil},
 		"a restart has closed slots in two modes": {func(v sit) {
 			pagetest.CloseEverywhere(v, "Slot01", "")
-			pagetest.CloseSeat(v, "Slot02", "node2", cluster.Shared, "")
+			pagetest.CloseSeat(v, "Slot02", "node2", fsm.Shared, "")
 		}, front,
 			[]string{`<a href="/activate">Activate</a>`}, []string{"Show details"}},
 		"no address is allowed": {func(sit) {}, func(sit) base.Page {
@@ -145,15 +146,15 @@ func TestPagesGiveReasons(t *testing.T) {
 		"a client in contact":              {func(sit) {}, client, []string{"In contact"}, []string{"banner warn"}},
 		"a client of an offline node":      {func(v sit) { pagetest.TakeOffline(v, "node3") }, client, []string{"Misses a node", "offline: node3"}, []string{"In contact"}},
 		"a client of a closed slot":        {func(v sit) { pagetest.CloseEverywhere(v, "Slot01", "") }, client, []string{"Slot not active", "cannot use its keys"}, nil},
-		"a client of a partly closed slot": {func(v sit) { pagetest.CloseSeat(v, "Slot01", "node2", cluster.Manual, "") }, client, []string{"Slot closed on node2"}, nil},
-		"an application without a code":    {func(sit) {}, application(cluster.DeliverNone), []string{"gets no authentication code for slot Slot01", "requested by admin"}, nil},
-		"an application with a code":       {func(sit) {}, application(cluster.DeliverFile), nil, []string{"gets no"}},
+		"a client of a partly closed slot": {func(v sit) { pagetest.CloseSeat(v, "Slot01", "node2", fsm.Manual, "") }, client, []string{"Slot closed on node2"}, nil},
+		"an application without a code":    {func(sit) {}, application(fsm.DeliverNone), []string{"gets no authentication code for slot Slot01", "requested by admin"}, nil},
+		"an application with a code":       {func(sit) {}, application(fsm.DeliverFile), nil, []string{"gets no"}},
 		"a recipient exists": {func(v sit) { v.State.Notices.Recipients = []cluster.NoticeRecipient{{Name: "ops"}} }, alerts,
 			[]string{"who is notified of new ones"}, []string{"To hear of new ones"}},
 		"an offline and a faulty node": {func(v sit) {
 			pagetest.TakeOffline(v, "node3")
-			web := cluster.App{Name: "web", Restart: cluster.Restart{Kind: cluster.RestartCommand}, Runs: map[string]cluster.Run{"node1": {}}}
-			v.State.Apps = map[string]cluster.App{"web": web}
+			web := fsm.App{Name: "web", Restart: cluster.Restart{Kind: fsm.RestartCommand}, Runs: map[string]cluster.Run{"node1": {}}}
+			v.State.Apps = map[string]fsm.App{"web": web}
 		}, front, []string{"Faulty: node1. Offline: node3"}, nil},
 		"another node lacks keys": {func(v sit) { pagetest.SetPresence(v, "", coverage.Missing, "node3") }, node2, nil, []string{"needs attention", "missing"}},
 		"an older node": {func(v sit) {
@@ -180,7 +181,7 @@ func TestPagesGiveReasons(t *testing.T) {
 			[]string{"No slots: node3", "None on node3", `href="/on/node3/add-slots"`}, []string{"All healthy", "On all their nodes"}},
 		"a slot on one node": {onlyOnNode1, front,
 			[]string{"1 not created on every node", "not on node2 and node3", `href="/new-slot?label=Slot01&on=node2&on=node3"`, `"toned mute" title="Active on the nodes that have it"`}, nil},
-		"different modes":               {func(v sit) { v.Slots[0].Mode = cluster.Manual }, front, []string{"1 with different modes", "Differs by node"}, []string{"On all nodes"}},
+		"different modes":               {func(v sit) { v.Slots[0].Mode = fsm.Manual }, front, []string{"1 with different modes", "Differs by node"}, []string{"On all nodes"}},
 		"slots, with one on one node":   {onlyOnNode1, slots, []string{"No token"}, []string{"not confirmed"}},
 		"slots, with an offline node":   {func(v sit) { pagetest.TakeOffline(v, "node3") }, slots, []string{"2 keys not confirmed"}, nil},
 		"sync, with a slot on one node": {onlyOnNode1, sync, []string{"Slot not on node2 and node3"}, []string{"Not known"}},

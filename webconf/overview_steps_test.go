@@ -10,6 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/overview"
 	"github.com/keyferry/keyferry/internal/status/notify"
 	"github.com/keyferry/keyferry/internal/status/situation"
@@ -33,14 +34,14 @@ func overviewWithSteps(v *situation.Situation, hidden bool) base.Page {
 // TestFirstSteps takes one thing away from a safe cluster, and checks which steps are no longer done.
 func TestFirstSteps(t *testing.T) {
 	type sit = *situation.Situation
-	account := func(name string, change func(*cluster.Account)) func(sit) {
+	account := func(name string, change func(*fsm.Account)) func(sit) {
 		return func(v sit) {
 			a := v.State.Accounts[name]
 			change(&a)
 			v.State.Accounts[name] = a
 		}
 	}
-	runs := func(change func(*cluster.BackupRun)) func(sit) {
+	runs := func(change func(*fsm.BackupRun)) func(sit) {
 		return func(v sit) {
 			for _, runs := range v.State.Backup.Runs {
 				change(&runs[0])
@@ -61,21 +62,21 @@ func TestFirstSteps(t *testing.T) {
 		"no key":             {func(v sit) { v.Coverage = nil }, "4 open /new-key, 6 open "},
 		"the slot is closed": {func(v sit) { pagetest.CloseEverywhere(v, "Slot01", "") }, "3 unconfirmed /slots, 4 unconfirmed /keys"},
 
-		"no recovery code":       {func(v sit) { v.State.Backup = cluster.Backup{} }, "2 open /backups/code, 5 open , 6 open "},
-		"backups on the nodes":   {runs(func(r *cluster.BackupRun) { r.Local = true }), "5 open /backups/new-destination"},
-		"nothing was written":    {runs(func(r *cluster.BackupRun) { r.Good, r.Error = time.Time{}, "refused" }), "5 open /backups/destinations, 6 open "},
-		"the destination is off": {runs(func(r *cluster.BackupRun) { r.Unlisted = "refused" }), "5 unconfirmed /backups"},
+		"no recovery code":       {func(v sit) { v.State.Backup = fsm.Backup{} }, "2 open /backups/code, 5 open , 6 open "},
+		"backups on the nodes":   {runs(func(r *fsm.BackupRun) { r.Local = true }), "5 open /backups/new-destination"},
+		"nothing was written":    {runs(func(r *fsm.BackupRun) { r.Good, r.Error = time.Time{}, "refused" }), "5 open /backups/destinations, 6 open "},
+		"the destination is off": {runs(func(r *fsm.BackupRun) { r.Unlisted = "refused" }), "5 unconfirmed /backups"},
 		"no drill":               {func(v sit) { v.State.Backup.Drills = nil }, "6 open /backups/drills"},
 		"a drill of no keys":     {func(v sit) { v.State.Backup.Drills[0].Proved = 0 }, "6 open /backups/drills"},
 		"a failed drill":         {func(v sit) { v.State.Backup.Drills[0].Failed = 1 }, "6 open /backups/drills"},
 		"a drill of an old code": {func(v sit) { v.State.Backup.Drills[0].Opens = "old" }, "6 open /backups/drills"},
 		"a later drill failed": {func(v sit) {
-			v.State.Backup.Drills = append(v.State.Backup.Drills, cluster.Drill{Time: v.Now, Failed: 1, Opens: catalog.Opens(v.State)})
+			v.State.Backup.Drills = append(v.State.Backup.Drills, fsm.Drill{Time: v.Now, Failed: 1, Opens: catalog.Opens(v.State)})
 		}, "6 unconfirmed /backups/drills"},
 
 		"an added destination on a node": {func(v sit) {
-			runs(func(r *cluster.BackupRun) { r.Local = true })(v)
-			v.State.Destinations = map[string]cluster.Destination{"nas": {}}
+			runs(func(r *fsm.BackupRun) { r.Local = true })(v)
+			v.State.Destinations = map[string]fsm.Destination{"nas": {}}
 		}, "5 open /backups/destinations"},
 		"a recipient that no node can use": {func(v sit) {
 			v.State.Notices.Recipients, v.State.Recipients = nil, map[string]cluster.Recipient{"ops": {}}
@@ -88,12 +89,12 @@ func TestFirstSteps(t *testing.T) {
 		"no longer allowed":     {func(v sit) { v.Outlets = []notify.Outlet{{Name: "ops", Unusable: "not allowed"}} }, "7 unconfirmed /notifications"},
 		"the recipient fails":   {func(v sit) { v.State.Notices.Recipients[0].Failures = 1 }, "7 unconfirmed /notifications"},
 
-		"a disabled officer":   {account("second", func(a *cluster.Account) { a.Disabled = true }), "8 open /new-person?role=" + cluster.SecurityOfficer},
-		"the founder":          {account("officer", func(a *cluster.Account) { a.Given.By = "root" }), ""},
-		"a temporary password": {account("second", func(a *cluster.Account) { a.MustChange = true }), "8 open /people"},
-		"only a passkey": {account("officer", func(a *cluster.Account) { a.Factors = cluster.Factors{Passkeys: []cluster.Passkey{{}}} }),
+		"a disabled officer":   {account("second", func(a *fsm.Account) { a.Disabled = true }), "8 open /new-person?role=" + fsm.SecurityOfficer},
+		"the founder":          {account("officer", func(a *fsm.Account) { a.Given.By = "root" }), ""},
+		"a temporary password": {account("second", func(a *fsm.Account) { a.MustChange = true }), "8 open /people"},
+		"only a passkey": {account("officer", func(a *fsm.Account) { a.Factors = fsm.Factors{Passkeys: []cluster.Passkey{{}}} }),
 			"9 open /account/totp"},
-		"the other has no factor": {account("second", func(a *cluster.Account) { a.Factors = cluster.Factors{} }), "9 open /people"},
+		"the other has no factor": {account("second", func(a *fsm.Account) { a.Factors = fsm.Factors{} }), "9 open /people"},
 	} {
 		v := pagetest.SafeSituation()
 		c.change(v)
@@ -123,8 +124,8 @@ func TestFirstSteps(t *testing.T) {
 func TestBackupFollows(t *testing.T) {
 	for age, want := range map[time.Duration]string{time.Second: "mute", time.Hour: "warn"} {
 		v := pagetest.SafeSituation()
-		v.State.Accounts["new"] = cluster.Account{Name: "new"}
-		v.State.Audit = []cluster.Entry{{Time: v.Now.Add(-age)}}
+		v.State.Accounts["new"] = fsm.Account{Name: "new"}
+		v.State.Audit = []fsm.Entry{{Time: v.Now.Add(-age)}}
 		if o := overview.Of(v, v.Alerts()); o.Verdict.Tone != want || o.Tiles[3].Mark.Tone != want {
 			t.Errorf("after %v: %+v, %+v", age, o.Verdict, o.Tiles[3])
 		}
@@ -139,8 +140,8 @@ func TestBackupFollows(t *testing.T) {
 // firstStepsPages returns the pages of the first steps in each of their states.
 func firstStepsPages(v *situation.Situation, text string) []base.Page {
 	offers := slotpages.AddSlotsView{Node: v.Node}
-	offers.Add(slotpages.SlotOffer{Slot: text, Mode: cluster.Manual, Module: text, Notes: []string{text}})
-	offers.Add(slotpages.SlotOffer{Slot: "b", Mode: cluster.Generated, Module: text})
+	offers.Add(slotpages.SlotOffer{Slot: text, Mode: fsm.Manual, Module: text, Notes: []string{text}})
+	offers.Add(slotpages.SlotOffer{Slot: "b", Mode: fsm.Generated, Module: text})
 	offers.Add(slotpages.SlotOffer{Slot: text, Notes: []string{text}, Link: base.Crumb{Text: "Show tokens", Path: "/hsm"}})
 	return []base.Page{overviewWithSteps(v, false), overviewWithSteps(v, true),
 		slotpages.AddSlotsPageOf(offers, base.NewForm("add", nil)), slotpages.AddSlotsPageOf(slotpages.AddSlotsView{Node: v.Node}, base.NewForm("add", nil))}

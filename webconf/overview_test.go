@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/overview"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/acts"
@@ -35,7 +36,7 @@ func TestOverview(t *testing.T) {
 	}{
 		"healthy": {func(*situation.Situation) {}, "ok: " + healthy, "ok ok ok ok", "ok ok ok", nil},
 		"no keys": {func(v *situation.Situation) { v.Coverage = nil }, "mute: There are no keys yet.", "ok ok mute ok", "ok ok ok", nil},
-		"no backups": {func(v *situation.Situation) { v.State.Backup = cluster.Backup{} },
+		"no backups": {func(v *situation.Situation) { v.State.Backup = fsm.Backup{} },
 			"warn: All 4 keys are usable. There are no backups.", "ok ok ok warn", "ok ok ok", []string{"note no_backups"}},
 		"backups on the nodes": {func(v *situation.Situation) {
 			for _, runs := range v.State.Backup.Runs {
@@ -54,12 +55,12 @@ func TestOverview(t *testing.T) {
 			"bad: 2 of 4 keys are not usable on any node. All are backed up.", "warn bad mute ok", "warn warn warn", []string{"slot_closed"}},
 		"a key in no backup, in a closed slot": {func(v *situation.Situation) {
 			pagetest.CloseEverywhere(v, "Slot01", "")
-			v.State.Keys["Slot01"] = map[string]cluster.Inventory{"node1": {Keys: map[string]cluster.Held{"0a": {Fingerprint: "0a", Label: "root", Extractable: true}}}}
+			v.State.Keys["Slot01"] = map[string]fsm.Inventory{"node1": {Keys: map[string]fsm.Held{"0a": {Fingerprint: "0a", Label: "root", Extractable: true}}}}
 		}, "bad: 2 of 4 keys are not usable on any node. 1 key is in no backup.", "warn bad mute warn", "warn warn warn", []string{"slot_closed > keys_not_backed_up"}},
 		"a key cannot leave its HSM": {func(v *situation.Situation) {
 			k := &v.Coverage[0]
 			k.Nodes["node2"], k.Stays = coverage.Missing, true
-			v.State.Keys[k.Slot] = map[string]cluster.Inventory{"node1": {Keys: map[string]cluster.Held{"0a": {Fingerprint: "0a", Obstacle: "not extractable"}}}}
+			v.State.Keys[k.Slot] = map[string]fsm.Inventory{"node1": {Keys: map[string]fsm.Held{"0a": {Fingerprint: "0a", Obstacle: "not extractable"}}}}
 		}, "warn: All 4 keys are usable, but 1 is missing on some nodes. 1 key is in no backup.", "warn ok bad warn", "ok warn ok", []string{"keys_not_copyable > keys_not_backed_up"}},
 		"a root slot is deactivated": {func(v *situation.Situation) { pagetest.CloseEverywhere(v, "Slot01", "account/alice") },
 			"ok: 2 keys are usable, and 2 are in a deactivated slot. All are backed up.", "ok mute mute ok", "ok ok ok", []string{"note slot_closed"}},
@@ -83,7 +84,7 @@ func TestOverview(t *testing.T) {
 				s.Health.Findings, s.Health.Modules, s.Health.Admin = nil, []string{"softhsm"}, false
 			})
 			seat := v.State.Slots["Slot01"].Seats["node2"]
-			seat.State = cluster.Broken
+			seat.State = fsm.Broken
 			v.State.Slots["Slot01"].Seats["node2"] = seat
 		}, "bad: All 4 keys are usable, but 2 are not confirmed on some nodes. All are backed up.", "bad warn mute ok", "bad bad ok", []string{"module_down module_down > slot_broken admin_token_closed"}},
 		"another node reports damage": {func(v *situation.Situation) {
@@ -141,7 +142,7 @@ func TestOverview(t *testing.T) {
 		if want := fmt.Sprintf(form, c.verdict, c.tiles, c.markers, c.alerts); got != want {
 			t.Errorf("%s:\n%s\nwant %s", name, got, want)
 		}
-		if want := len(slices.DeleteFunc(grouped, func(s string) bool { return strings.HasPrefix(s, "note") })); base.HeaderCountsOf(v, alerts, cluster.Actor{}).Alerts != want {
+		if want := len(slices.DeleteFunc(grouped, func(s string) bool { return strings.HasPrefix(s, "note") })); base.HeaderCountsOf(v, alerts, fsm.Actor{}).Alerts != want {
 			t.Errorf("%s: the header does not count %d alerts", name, want)
 		}
 		for _, s := range o.Slots {
@@ -156,7 +157,7 @@ func TestOverview(t *testing.T) {
 func TestOverviewOfAcceptedGap(t *testing.T) {
 	v := pagetest.PlainSituation(3, 1, 2)
 	k := &v.Coverage[0]
-	k.Nodes["node3"], k.Holders, k.Accepted = coverage.Missing, []string{"node1", "node2"}, &cluster.Acceptance{}
+	k.Nodes["node3"], k.Holders, k.Accepted = coverage.Missing, []string{"node1", "node2"}, &fsm.Acceptance{}
 	v.Summary = coverage.Summarize(v.Coverage)
 	o := overview.Of(v, v.Alerts())
 	if tile, copies := o.Tiles[2], o.Slots[0].Copies; tile.Count != 1 || tile.Mark.Word != "1 accepted with gaps" || copies.Mark.Tone == "ok" {
@@ -170,13 +171,13 @@ func TestWaitsForCustodians(t *testing.T) {
 	v.Needs = []acts.ShareNeed{{Slot: "Slot01", Purpose: acts.ForOpening, Splits: []string{"s1"}, Threshold: 2}}
 	pagetest.ChangeHealth(v, "node2", func(s *acts.Seen) { s.Health.Needs = v.Needs })
 	for account, mine := range map[string]bool{"alice": true, "dora": false} {
-		w := overview.Waits(v, cluster.Actor{Kind: cluster.ByAccount, Name: account})
+		w := overview.Waits(v, fsm.Actor{Kind: fsm.ByAccount, Name: account})
 		if len(w) != 1 || w[0].Mine != mine || w[0].Detail != "on node1 and node2, 0 of 2 custodians so far" {
 			t.Errorf("%s: %+v", account, w)
 		}
 	}
 	pagetest.CloseEverywhere(v, "Slot01", "account/alice")
-	if w := overview.Waits(v, cluster.Actor{Kind: cluster.ByAccount, Name: "alice"}); len(w) != 0 {
+	if w := overview.Waits(v, fsm.Actor{Kind: fsm.ByAccount, Name: "alice"}); len(w) != 0 {
 		t.Errorf("for a deactivated slot: %+v", w)
 	}
 }
@@ -196,7 +197,7 @@ func TestOverviewOfARealCluster(t *testing.T) {
 	nodes := newCluster(t, 2)
 	a := nodes[0]
 	a.administrator(t)
-	alice, auditor := a.loggedIn(t), a.colleague(t, "otto", cluster.RoleGrant{Role: cluster.Auditor})
+	alice, auditor := a.loggedIn(t), a.colleague(t, "otto", cluster.RoleGrant{Role: fsm.Auditor})
 	links := func(b *browser, path string) bool { return strings.Contains(b.get("/").body, `href="`+path+`"`) }
 
 	alice.get("/").wants(t, http.StatusOK, "There are no keys yet.", "First steps", "0 of 9 done", "2 so far", "Create slot")
@@ -206,7 +207,7 @@ func TestOverviewOfARealCluster(t *testing.T) {
 	eventually(t, "node2 has reported", func() bool { return strings.Contains(alice.get("/").text(), "Healthy, but neither may fail") })
 	dismissesSteps(t, alice, auditor)
 
-	a.slot(t, "CA", cluster.Manual)
+	a.slot(t, "CA", fsm.Manual)
 	generate(t, a.application(t, "CA"), ecKey("root"))
 	a.sees(t, 1)
 	alice.follow(alice.post("/backups/code/confirm", "code", shownCode.FindString(alice.post("/backups/code").body)))
@@ -223,8 +224,8 @@ func TestOverviewOfARealCluster(t *testing.T) {
 	})
 
 	t.Run("a node without slots is offered all", func(t *testing.T) {
-		a.slot(t, "Web", cluster.Generated)
-		addsSlots(t, alice, a.colleague(t, "bob", cluster.RoleGrant{Role: cluster.CryptoOfficer, Slots: []string{"CA"}}), nodes[1])
+		a.slot(t, "Web", fsm.Generated)
+		addsSlots(t, alice, a.colleague(t, "bob", cluster.RoleGrant{Role: fsm.CryptoOfficer, Slots: []string{"CA"}}), nodes[1])
 	})
 
 	t.Run("alerts lead to pages", func(t *testing.T) {

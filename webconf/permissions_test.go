@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
@@ -22,13 +23,13 @@ var roleColumns = []struct {
 	roles []cluster.RoleGrant
 }{
 	{"none", nil},
-	{"auditor", []cluster.RoleGrant{{Role: cluster.Auditor}}},
-	{"cu-here", []cluster.RoleGrant{{Role: cluster.CryptoUser, Slots: []string{"payments"}}}},
-	{"cu-other", []cluster.RoleGrant{{Role: cluster.CryptoUser, Slots: []string{"other"}}}},
-	{"co", []cluster.RoleGrant{{Role: cluster.CryptoOfficer}}},
-	{"co-here", []cluster.RoleGrant{{Role: cluster.CryptoOfficer, Slots: []string{"payments"}}}},
-	{"co-other", []cluster.RoleGrant{{Role: cluster.CryptoOfficer, Slots: []string{"other"}}}},
-	{"so", []cluster.RoleGrant{{Role: cluster.SecurityOfficer}}},
+	{"auditor", []cluster.RoleGrant{{Role: fsm.Auditor}}},
+	{"cu-here", []cluster.RoleGrant{{Role: fsm.CryptoUser, Slots: []string{"payments"}}}},
+	{"cu-other", []cluster.RoleGrant{{Role: fsm.CryptoUser, Slots: []string{"other"}}}},
+	{"co", []cluster.RoleGrant{{Role: fsm.CryptoOfficer}}},
+	{"co-here", []cluster.RoleGrant{{Role: fsm.CryptoOfficer, Slots: []string{"payments"}}}},
+	{"co-other", []cluster.RoleGrant{{Role: fsm.CryptoOfficer, Slots: []string{"other"}}}},
+	{"so", []cluster.RoleGrant{{Role: fsm.SecurityOfficer}}},
 }
 
 // stubbed are routes whose handlers do nothing: what is left is the way to them.
@@ -51,8 +52,8 @@ func TestPermissions(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
-	a.slot(t, "payments", cluster.Generated)
-	a.slot(t, "other", cluster.Generated)
+	a.slot(t, "payments", fsm.Generated)
+	a.slot(t, "other", fsm.Generated)
 	var people []*browser
 	for _, c := range roleColumns {
 		people = append(people, a.colleague(t, c.name, c.roles...))
@@ -139,16 +140,16 @@ func TestOtherSlots(t *testing.T) {
 	nodes := newCluster(t, 2)
 	a := nodes[0]
 	a.administrator(t)
-	a.slot(t, "payments", cluster.Generated)
-	a.slot(t, "other", cluster.Manual)
-	nodes[1].slot(t, "other", cluster.Manual)
+	a.slot(t, "payments", fsm.Generated)
+	a.slot(t, "other", fsm.Manual)
+	nodes[1].slot(t, "other", fsm.Manual)
 	generate(t, a.application(t, "other"), ecKey("one"))
-	b := a.colleague(t, "carl", cluster.RoleGrant{Role: cluster.CryptoOfficer, Slots: []string{"payments"}})
-	b.post("/new-slot", "label", "third", "mode", cluster.Generated).wants(t, http.StatusForbidden, "You need the role Crypto Officer for slot third to create slots")
+	b := a.colleague(t, "carl", cluster.RoleGrant{Role: fsm.CryptoOfficer, Slots: []string{"payments"}})
+	b.post("/new-slot", "label", "third", "mode", fsm.Generated).wants(t, http.StatusForbidden, "You need the role Crypto Officer for slot third to create slots")
 	if _, ok := a.State().Slots["third"]; ok {
 		t.Error("a slot was made")
 	}
-	b.post("/new-application", "name", "x", "kind", cluster.RestartNone, "slots", "other").wants(t, http.StatusForbidden)
+	b.post("/new-application", "name", "x", "kind", fsm.RestartNone, "slots", "other").wants(t, http.StatusForbidden)
 	before := fmt.Sprint(a.State().Apps, a.State().Packages)
 	eventually(t, "a key can travel to node2", func() bool {
 		p, err := a.Sync.Plan("other", []string{"node2"})
@@ -158,8 +159,8 @@ func TestOtherSlots(t *testing.T) {
 	if err != nil || job.State != acts.JobFailed || !strings.Contains(job.Error, "not for slot") {
 		t.Errorf("a package of another slot: %+v, %v", job, err)
 	}
-	if trail := a.State().Audit; !slices.ContainsFunc(trail, func(e cluster.Entry) bool {
-		return e.Act == "sync.build" && e.Result == cluster.Refused && e.Actor.Name == "carl"
+	if trail := a.State().Audit; !slices.ContainsFunc(trail, func(e fsm.Entry) bool {
+		return e.Act == "sync.build" && e.Result == fsm.Refused && e.Actor.Name == "carl"
 	}) {
 		t.Error("the refused package is not in the audit trail")
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/internal/clientpages"
 	"github.com/keyferry/keyferry/webconf/paths"
@@ -32,7 +33,7 @@ func connectPrograms(t *testing.T, a *appliance, b *browser, key string) {
 	b.post(clientpages.SigningPath, form("which", clientpages.TheseKeys, "uses", "other")...).wants(t, http.StatusUnprocessableEntity, "Select at least one key")
 	b.post(clientpages.SigningPath, form("which", clientpages.AllKeys, "keys-code", key)...).wants(t, http.StatusUnprocessableEntity, "Select at least one purpose")
 	b.post(clientpages.SigningPath, form("which", clientpages.TheseKeys, "keys-code", key, "uses", "ca")...).wants(t, http.StatusOK, "Enrollment code of remote")
-	saved("these keys, with a hidden purpose", cluster.UseOther, key)
+	saved("these keys, with a hidden purpose", fsm.UseOther, key)
 	for _, path := range []string{base.ProgramsPath, clientpages.SigningPath, base.ProgramsPath + "?slot=code", paths.Slot("code"), paths.Key("code", key)} {
 		b.get(path).wants(t, http.StatusOK, "local Application on all nodes", "remote PKCS#11 client", "Sign and destroy keys Only release 2026")
 	}
@@ -40,14 +41,14 @@ func connectPrograms(t *testing.T, a *appliance, b *browser, key string) {
 	b.get(base.ProgramsPath+"?slot=tls").wants(t, http.StatusOK, "No programs yet")
 
 	b.post(edit, form("which", clientpages.AllKeys, "keys-code", key, "uses", "ca")...).wants(t, http.StatusSeeOther)
-	saved("all keys, with a hidden key", cluster.UseCA)
+	saved("all keys, with a hidden key", fsm.UseCA)
 	if strings.Contains(b.get(paths.Key("code", key)).text(), "remote PKCS#11 client") {
 		t.Error("the key lists a client for another purpose")
 	}
 	b.post(edit, form("keys-code", key, "uses", "ca")...).wants(t, http.StatusSeeOther) // as the command line can
 	b.get(edit).wants(t, http.StatusOK, "Keep it limited to keys for")
 	b.post(edit, form("which", clientpages.TheseKeys, "keys-code", key, "keep_uses", "yes")...).wants(t, http.StatusSeeOther)
-	saved("saved as it was shown", cluster.UseCA, key)
+	saved("saved as it was shown", fsm.UseCA, key)
 
 	b.post("/signing-clients/revoke", "name", "remote").wants(t, http.StatusSeeOther)
 	b.post("/applications/local/remove", "name", "local").wants(t, http.StatusSeeOther)
@@ -58,20 +59,20 @@ func TestApplicationLacksCode(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
-	b := a.colleague(t, "otto", cluster.RoleGrant{Role: cluster.Auditor})
-	a.slot(t, "tls", cluster.Generated)
-	put := func(d cluster.Delivery) {
-		if err := a.Apps.Put(t.Context(), root, cluster.App{Name: "web", Slots: []string{"tls"}, Restart: cluster.Restart{Kind: cluster.RestartNone}, Delivery: d}, nil); err != nil {
+	b := a.colleague(t, "otto", cluster.RoleGrant{Role: fsm.Auditor})
+	a.slot(t, "tls", fsm.Generated)
+	put := func(d fsm.Delivery) {
+		if err := a.Apps.Put(t.Context(), root, fsm.App{Name: "web", Slots: []string{"tls"}, Restart: cluster.Restart{Kind: fsm.RestartNone}, Delivery: d}, nil); err != nil {
 			t.Fatal(err)
 		}
 	}
-	put(cluster.Delivery{Kind: cluster.DeliverFile, Owner: "nobody-at-all"})
+	put(fsm.Delivery{Kind: fsm.DeliverFile, Owner: "nobody-at-all"})
 	eventually(t, "the failed delivery", func() bool { return strings.Contains(b.get("/alerts").text(), "web cannot log in on node1") })
-	if err := a.Slots.SetMode(t.Context(), root, "tls", cluster.Manual, nil, []byte(testPassword)); err != nil {
+	if err := a.Slots.SetMode(t.Context(), root, "tls", fsm.Manual, nil, []byte(testPassword)); err != nil {
 		t.Fatal(err)
 	}
 	b.get("/alerts").wants(t, http.StatusOK, "web gets no authentication code for slot tls on node1", "Before it restarts")
 	b.get(base.ProgramsPath).wants(t, http.StatusOK, "Lacks a code", "but it lacks an authentication code")
-	put(cluster.Delivery{Kind: cluster.DeliverFile, Manual: true})
+	put(fsm.Delivery{Kind: fsm.DeliverFile, Manual: true})
 	eventually(t, "the end of the alert", func() bool { return !strings.Contains(b.get("/alerts").text(), "Application web") })
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access/explain"
 	"github.com/keyferry/keyferry/internal/access/review"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/internal/console/overview"
 	"github.com/keyferry/keyferry/internal/status/situation"
@@ -129,8 +130,8 @@ func plainPages(v *situation.Situation, text string) []base.Page {
 
 // coveringOf is a signature of node2 that is good, or not.
 func coveringOf(err error) auditpages.Covering {
-	return func(seq uint64) (cluster.Checkpoint, bool, error) {
-		return cluster.Checkpoint{Node: "node2", Seq: seq + 1, Time: time.Now()}, true, err
+	return func(seq uint64) (fsm.Checkpoint, bool, error) {
+		return fsm.Checkpoint{Node: "node2", Seq: seq + 1, Time: time.Now()}, true, err
 	}
 }
 
@@ -138,7 +139,7 @@ func auditEntryPages(v *situation.Situation, text string) (list []base.Page) {
 	if len(v.State.Audit) == 0 {
 		return nil
 	}
-	none := func(uint64) (cluster.Checkpoint, bool, error) { return cluster.Checkpoint{}, false, nil }
+	none := func(uint64) (fsm.Checkpoint, bool, error) { return fsm.Checkpoint{}, false, nil }
 	for _, cover := range []auditpages.Covering{coveringOf(nil), coveringOf(errors.New(text)), none} {
 		for _, seq := range []uint64{1, 2, uint64(len(v.State.Audit))} {
 			data, err := auditpages.NewAuditEntryView(v, seq, cover)
@@ -153,7 +154,7 @@ func auditEntryPages(v *situation.Situation, text string) (list []base.Page) {
 
 func approvalPages(v *situation.Situation, text string) []base.Page {
 	plain := approvals.View{ID: "abc", Hash: fmt.Sprintf("%064x", 7), Act: "node.remove", Object: "node/" + text, Detail: text, Exactly: text, Node: "node1",
-		Asker: cluster.Actor{Kind: cluster.ByAccount, Name: text}, Created: v.Now, Expires: v.Now.Add(time.Hour), State: cluster.ApprovalWaiting, Has: 1, Needs: 2,
+		Asker: fsm.Actor{Kind: fsm.ByAccount, Name: text}, Created: v.Now, Expires: v.Now.Add(time.Hour), State: fsm.ApprovalWaiting, Has: 1, Needs: 2,
 		Votes: []cluster.Vote{{Account: text, Node: "node2", Time: v.Now}}}
 	change := func(f func(*approvals.View)) approvals.View { a := plain; f(&a); return a }
 	all := []approvals.View{plain,
@@ -163,7 +164,7 @@ func approvalPages(v *situation.Situation, text string) []base.Page {
 		change(func(a *approvals.View) { a.Mine, a.Repeats, a.Has = true, true, 2 }),
 		change(func(a *approvals.View) { a.Needs, a.Access = 0, &explain.Outlook{Summary: text, Warning: text} }),
 		change(func(a *approvals.View) {
-			a.From, a.Requires = []string{text, "ca"}, []cluster.Requirement{{Act: text, Role: text, Signed: true, Needs: 2}, {Act: "seat.level", Officer: true, Role: cluster.SecurityOfficer, Needs: 1}}
+			a.From, a.Requires = []string{text, "ca"}, []cluster.Requirement{{Act: text, Role: text, Signed: true, Needs: 2}, {Act: "seat.level", Officer: true, Role: fsm.SecurityOfficer, Needs: 1}}
 			a.Access = &explain.Outlook{Summary: text, Sections: []explain.Section{{Title: text, Note: text, Lines: []explain.Line{{Who: text, How: text, Before: text, Names: []string{text, "b"}}}}}}
 		}),
 		change(func(a *approvals.View) {
@@ -171,13 +172,13 @@ func approvalPages(v *situation.Situation, text string) []base.Page {
 			a.Keys, a.Reaches, a.Notes, a.Void = []approvals.Key{key, {Slot: "ca", Fingerprint: "12"}}, []approvals.Key{key}, []string{text}, []string{text}
 		}),
 	}
-	for _, state := range []cluster.ApprovalState{cluster.ApprovalUsed, cluster.ApprovalFailed, cluster.ApprovalRejected, cluster.ApprovalWithdrawn, cluster.ApprovalExpired} {
+	for _, state := range []fsm.ApprovalState{fsm.ApprovalUsed, fsm.ApprovalFailed, fsm.ApprovalRejected, fsm.ApprovalWithdrawn, fsm.ApprovalExpired} {
 		all = append(all, change(func(a *approvals.View) { a.State, a.Ended, a.Result, a.Act = state, v.Now, text, "policy.remove" }))
 	}
-	policies := []approvals.PolicyView{{Policy: cluster.Policy{Act: "sync.build", Needs: 2, Role: cluster.SecurityOfficer, Set: v.Now, By: "account/" + text}, Could: 3}, {Policy: cluster.Policy{Act: text, Needs: 1, Role: text}, Could: 1}}
+	policies := []approvals.PolicyView{{Policy: cluster.Policy{Act: "sync.build", Needs: 2, Role: fsm.SecurityOfficer, Set: v.Now, By: "account/" + text}, Could: 3}, {Policy: cluster.Policy{Act: text, Needs: 1, Role: text}, Could: 1}}
 	list := []base.Page{
 		{Name: "approvals", Title: "Approvals", Nav: "/approvals", Data: peoplepages.NewApprovalsView(listing.Request{}, nil, nil, nil)},
-		{Name: "approvals", Title: "Approvals", Nav: "/approvals", Data: peoplepages.NewApprovalsView(listing.Request{}, all, overview.Waits(v, cluster.Actor{Kind: cluster.ByAccount, Name: "alice"}), policies)},
+		{Name: "approvals", Title: "Approvals", Nav: "/approvals", Data: peoplepages.NewApprovalsView(listing.Request{}, all, overview.Waits(v, fsm.Actor{Kind: fsm.ByAccount, Name: "alice"}), policies)},
 	}
 	for _, a := range all {
 		for _, f := range []*base.Form{nil, failed("reject", text), failed("approve", text)} {
@@ -192,7 +193,7 @@ func approvalPages(v *situation.Situation, text string) []base.Page {
 }
 
 func jobPages(v *situation.Situation, text string) []base.Page {
-	actor := cluster.Actor{Kind: cluster.ByAccount, Name: text}
+	actor := fsm.Actor{Kind: fsm.ByAccount, Name: text}
 	staged := &coverage.Staged{SHA256: fmt.Sprintf("%064x", 1), Header: syncpkg.Header{ID: fmt.Sprintf("%032x", 1), Slot: text, Receivers: []string{"node2", "node3"}, Expires: v.Now}}
 	report := &acts.ImportReport{Package: staged.Header.ID, Slot: text, Imported: 1, There: 1, Conflicts: 1, Failed: 1, Keys: receiptOf(text).Keys, Receipt: true, Unkept: text,
 		Restarts: []acts.RestartResult{{App: text, OK: true}, {App: "b", Detail: text}}}

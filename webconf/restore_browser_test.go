@@ -19,6 +19,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/backups/checklist"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/webconf/paths"
@@ -44,8 +45,8 @@ func loseCluster(t *testing.T) ruin {
 	a := nodes[0]
 	a.administrator(t)
 	b := a.loggedIn(t)
-	a.slot(t, "Root", cluster.Manual)
-	a.slot(t, "TLS", cluster.Generated)
+	a.slot(t, "Root", fsm.Manual)
+	a.slot(t, "TLS", fsm.Generated)
 	certify := b.post("/slots/Root/new-key", "label", "ca-2026", "type", "ec-p256", "certificate", "yes").location()
 	b.follow(b.post(certify, "use", "ca", "signer", "self", "common_name", "Root CA")).wants(t, http.StatusOK, "The certificate was created.")
 	file := regexp.MustCompile(`/coverage/Root/\w+/certificate/[\w.-]+\.pem`).FindString(b.get(certify).body)
@@ -58,14 +59,14 @@ func loseCluster(t *testing.T) ruin {
 		t.Fatal(err)
 	}
 	b.post("/slots/TLS/new-key", "label", "web", "type", "ec-p256").wants(t, http.StatusSeeOther)
-	nodes[1].slot(t, "Lab", cluster.Manual)
+	nodes[1].slot(t, "Lab", fsm.Manual)
 	generate(t, nodes[1].application(t, "Lab"), ecKey("trial"))
 	a.sees(t, 3)
 	b.post("/signing-clients", "name", "build", "slot", "TLS", "uses", "other", "days", "30", "per_minute", "60").wants(t, http.StatusOK, "build")
-	a.colleague(t, "vera", cluster.RoleGrant{Role: cluster.SecurityOfficer})
-	a.colleague(t, "walter", cluster.RoleGrant{Role: cluster.SecurityOfficer})
-	a.colleague(t, "carl", cluster.RoleGrant{Role: cluster.CryptoUser})
-	if _, err := a.Cluster.Apply(t.Context(), &cluster.SetPolicy{Act: "backup.restore", Needs: 2, Role: cluster.SecurityOfficer}, root); err != nil {
+	a.colleague(t, "vera", cluster.RoleGrant{Role: fsm.SecurityOfficer})
+	a.colleague(t, "walter", cluster.RoleGrant{Role: fsm.SecurityOfficer})
+	a.colleague(t, "carl", cluster.RoleGrant{Role: fsm.CryptoUser})
+	if _, err := a.Cluster.Apply(t.Context(), &fsm.SetPolicy{Act: "backup.restore", Needs: 2, Role: fsm.SecurityOfficer}, root); err != nil {
 		t.Fatal(err)
 	}
 	r.code = shownCode.FindString(b.post("/backups/code").body)
@@ -194,7 +195,7 @@ func TestWholeRestoreInABrowser(t *testing.T) {
 	v.open(paths.Checklist)
 	v.press(item("slots"), "Create slot TLS")
 	v.press("main form", "Create slot")
-	if mode := a.State().Slots["Root"].Seats["node8"].Mode; mode != cluster.Manual {
+	if mode := a.State().Slots["Root"].Seats["node8"].Mode; mode != fsm.Manual {
 		t.Errorf("the root slot is in %s mode", mode)
 	}
 

@@ -4,6 +4,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/checklist"
 	"github.com/keyferry/keyferry/internal/backups/sheet"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/webconf/internal/backuppages"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -11,26 +12,26 @@ import (
 
 // checklistPages show the checklist with each item open, with dismissals, and finished.
 func checklistPages(v *situation.Situation, text string) (list []base.Page) {
-	rolledBack, items := *v.State, []string{cluster.ItemChanges, cluster.ItemCode, cluster.ItemCards, cluster.ItemPeople}
+	rolledBack, items := *v.State, []string{fsm.ItemChanges, fsm.ItemCode, fsm.ItemCards, fsm.ItemPeople}
 	rolledBack.Backup.Recheck, rolledBack.Backup.Rollback.Later.File = cluster.Recheck{Time: v.Now, Items: items, Open: items}, text
 	list = append(list, backuppages.ChecklistPageOf(backuppages.NewChecklistView(v, checklist.Current(&rolledBack, nil), "AB:CD"), nil))
 	after := cluster.Restored{Time: v.Now, By: "console/" + text, From: "node1", Made: v.Now, Closed: []string{text}, Nodes: append(v.Names(), text), NewOwner: true,
-		Slots: map[string]cluster.LostSlot{text: {Label: text, Mode: cluster.Manual, Module: text, Keys: map[string]cluster.LostKey{
+		Slots: map[string]cluster.LostSlot{text: {Label: text, Mode: fsm.Manual, Module: text, Keys: map[string]cluster.LostKey{
 			"a": {Label: text, Uploaded: true}, "b": {Label: text, Stored: "nas/" + text}, "c": {Bound: true}, "d": {}}}}}
 	lost := map[string]cluster.LostOutbound{text: {Address: text, Node: text}}
-	after.Setup = cluster.LostSetup{Protectors: map[string]string{"node1": cluster.ByPassphrase}, Destinations: lost, Recipients: lost}
+	after.Setup = cluster.LostSetup{Protectors: map[string]string{"node1": fsm.ByPassphrase}, Destinations: lost, Recipients: lost}
 	dismissed := after
-	dismissed.Dismissed = []cluster.Dismissal{{Item: cluster.ItemKeys, Slot: text, Keys: 1, Time: v.Now, By: "account/" + text, Reason: text}, {Item: cluster.ItemOwner, Time: v.Now, By: "console/root", Reason: text}}
+	dismissed.Dismissed = []fsm.Dismissal{{Item: fsm.ItemKeys, Slot: text, Keys: 1, Time: v.Now, By: "account/" + text, Reason: text}, {Item: fsm.ItemOwner, Time: v.Now, By: "console/root", Reason: text}}
 	finished := dismissed
 	finished.Finished = v.Now
 	for _, after := range []cluster.Restored{after, dismissed, finished} {
 		s := *v.State
 		s.Backup.After, s.Slots = &after, map[string]cluster.Slot{text: {Label: text}}
-		s.Accounts = map[string]cluster.Account{text: {Name: text, Disabled: true}}
+		s.Accounts = map[string]fsm.Account{text: {Name: text, Disabled: true}}
 		s.SigningClients = map[string]cluster.SigningClient{text: {Name: text, Slot: text, Suspended: true}}
 		l := checklist.Of(&s, nil)
 		l.Uploaded = true
-		list = append(list, backuppages.ChecklistPageOf(backuppages.NewChecklistView(v, l, "AB:CD"), nil), backuppages.ChecklistPageOf(backuppages.NewChecklistView(v, l, "AB:CD"), failed(cluster.ItemKeys, text)))
+		list = append(list, backuppages.ChecklistPageOf(backuppages.NewChecklistView(v, l, "AB:CD"), nil), backuppages.ChecklistPageOf(backuppages.NewChecklistView(v, l, "AB:CD"), failed(fsm.ItemKeys, text)))
 	}
 	list = append(list, backuppages.SheetPageOf(sheet.Of(v.State, situation.NewBackups(v).Coverage, v.Now, sheet.Row{Name: text, Detail: text})))
 	return append(list, base.Page{Name: "restorekeys", Title: "Restore keys", Nav: "/backups", Form: failed("uploaded", text), Data: backuppages.OpenedView{Uploaded: &after}})

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/signing"
 )
 
@@ -21,12 +22,12 @@ func TestRestoreUnderPolicies(t *testing.T) {
 	if _, err := a.Signing.Add(t.Context(), root, signing.NewClient{Name: "build", Slot: "CA"}); err != nil {
 		t.Fatal(err)
 	}
-	for name, role := range map[string]string{"olga": cluster.SecurityOfficer, "otto": cluster.SecurityOfficer, "ute": cluster.Auditor} {
+	for name, role := range map[string]string{"olga": fsm.SecurityOfficer, "otto": fsm.SecurityOfficer, "ute": fsm.Auditor} {
 		a.colleague(t, name, cluster.RoleGrant{Role: role})
 	}
 	code := shownCode.FindString(b.post("/backups/code").body)
 	b.follow(b.post("/backups/code/confirm", "code", code)).wants(t, http.StatusOK, "The recovery code is correct")
-	for _, p := range []*cluster.SetPolicy{{Act: "escrow.recover", Needs: 2, Role: cluster.SecurityOfficer}, {Act: "signing.add", Needs: 1, Role: cluster.Auditor}} {
+	for _, p := range []*fsm.SetPolicy{{Act: "escrow.recover", Needs: 2, Role: fsm.SecurityOfficer}, {Act: "signing.add", Needs: 1, Role: fsm.Auditor}} {
 		if _, err := a.Cluster.Apply(t.Context(), p, root); err != nil {
 			t.Fatal(err)
 		}

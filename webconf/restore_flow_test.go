@@ -20,6 +20,7 @@ import (
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/backups/checklist"
 	"github.com/keyferry/keyferry/internal/backups/restoreflow"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/custody"
 	"github.com/keyferry/keyferry/node/escrow"
 	"github.com/keyferry/keyferry/node/issuing"
@@ -31,7 +32,7 @@ import (
 )
 
 func flowPages(text string) []base.Page {
-	v := restoreflow.View{Restored: true, Unlocked: true, Until: time.Now().Add(time.Hour), By: cluster.Actor{Kind: cluster.ByAccount, Name: text}}
+	v := restoreflow.View{Restored: true, Unlocked: true, Until: time.Now().Add(time.Hour), By: fsm.Actor{Kind: fsm.ByAccount, Name: text}}
 	done := backuppages.FlowPageOf(backuppages.NewFlowView(v, nil), nil)
 	for _, need := range []restoreflow.Need{restoreflow.NewCode, restoreflow.Code, restoreflow.Module, restoreflow.Files, restoreflow.Person} {
 		v.Steps = append(v.Steps, restoreflow.Step{Slot: text, State: restoreflow.Waiting, Need: need, Outdated: true, Text: text, Problems: []string{text}})
@@ -53,11 +54,11 @@ func (a *appliance) giveShares(t *testing.T) {
 	t.Helper()
 	eventually(t, "the custodians have set their code", func() bool {
 		for _, name := range []string{"anna", "bert"} {
-			if job, err := a.Custody.Activate(t.Context(), cluster.Actor{Kind: cluster.ByAccount, Name: name}, custody.Activation{Passphrase: []byte(testPassphrase)}); err == nil {
+			if job, err := a.Custody.Activate(t.Context(), fsm.Actor{Kind: fsm.ByAccount, Name: name}, custody.Activation{Passphrase: []byte(testPassphrase)}); err == nil {
 				_, _ = a.Jobs.Wait(t.Context(), job) // the seats show the result
 			}
 		}
-		return !slices.ContainsFunc(slices.Collect(maps.Values(a.State().Slots["shared"].Seats)), func(s cluster.Seat) bool { return s.Mode != cluster.Shared })
+		return !slices.ContainsFunc(slices.Collect(maps.Values(a.State().Slots["shared"].Seats)), func(s cluster.Seat) bool { return s.Mode != fsm.Shared })
 	})
 }
 
@@ -87,28 +88,28 @@ func loseEightSlots(t *testing.T) (nas, code string, lost *cluster.State) {
 	for _, label := range eightSlots {
 		for _, n := range nodes {
 			nodetest.CatchUp(t, a.Member, n.Member)
-			slot := slots.NewSlot{Label: label, Mode: cluster.Generated, Sync: cluster.Automatic, Domain: label == "domain"}
+			slot := slots.NewSlot{Label: label, Mode: fsm.Generated, Sync: fsm.Automatic, Domain: label == "domain"}
 			if label == "manual" || label == "root" {
-				slot.Mode, slot.Code = cluster.Manual, []byte(testCode)
+				slot.Mode, slot.Code = fsm.Manual, []byte(testCode)
 			}
 			succeeds(t, n.Slots.Create(ctx, root, slot))
 		}
-		_, err := a.Issuing.Create(ctx, root, label, issuing.NewKey{Label: label, Kind: cluster.UseCA, Uncertified: true})
+		_, err := a.Issuing.Create(ctx, root, label, issuing.NewKey{Label: label, Kind: fsm.UseCA, Uncertified: true})
 		succeeds(t, err)
 	}
-	_, err := a.Slots.SetPartition(ctx, root, &cluster.SetPartition{Slot: "escrow", Uses: cluster.Uses(), Accounts: cluster.AllAccounts})
+	_, err := a.Slots.SetPartition(ctx, root, &fsm.SetPartition{Slot: "escrow", Uses: fsm.Uses(), Accounts: fsm.AllAccounts})
 	succeeds(t, err)
 	_, err = a.Escrow.CreateMaster(ctx, root, escrow.NewMaster{Slot: "escrow", Label: "master", Active: true})
 	succeeds(t, err, a.Escrow.Take(ctx, root, "web", catalog.OfSlot(a.State(), "web")[0].Fingerprint))
 	for _, name := range []string{"anna", "bert"} {
-		c := a.colleague(t, name, cluster.RoleGrant{Role: cluster.CryptoUser})
+		c := a.colleague(t, name, cluster.RoleGrant{Role: fsm.CryptoUser})
 		c.follow(c.post("/account/custodian", "new", testPassphrase, "again", testPassphrase))
 	}
 	succeeds(t, a.Custody.Publish(ctx, root, custody.NewCustody{Slot: "shared", Threshold: 2, Holders: []string{"anna", "bert"}}))
 	a.giveShares(t)
 	eventually(t, "each node has all keys", func() bool { return strings.Count(protections(a.State()), "\n") == 3*9 })
 	succeeds(t, os.WriteFile(nas+"/earlier.tar", []byte(b.post("/backups/file").body), 0o600),
-		a.Sync.SetPolicy(ctx, root, "sealed", cluster.SyncPolicy{Mode: cluster.Automatic, Seal: true}, nil))
+		a.Sync.SetPolicy(ctx, root, "sealed", cluster.SyncPolicy{Mode: fsm.Automatic, Seal: true}, nil))
 	eventually(t, "the key is sealed", func() bool { return strings.Count(protections(a.State()), "sealed ca false") == 3 })
 	for _, n := range nodes {
 		succeeds(t, n.Slots.Deactivate(ctx, root, "root"))
@@ -197,7 +198,7 @@ func TestGuidedRestoreInABrowser(t *testing.T) {
 		n.Member, err = empty.Member()
 		succeeds(t, err)
 		nodes = append(nodes, n)
-		eventually(t, name+" answers", func() bool { return a.Peers.Answers(name) && n.State().Nodes[name].Status == cluster.Connected })
+		eventually(t, name+" answers", func() bool { return a.Peers.Answers(name) && n.State().Nodes[name].Status == fsm.Connected })
 		v.open(paths.Checklist)
 		v.press("main", "Continue on "+name)
 		v.chooseCodes()
@@ -208,7 +209,7 @@ func TestGuidedRestoreInABrowser(t *testing.T) {
 		a.giveShares(t)
 		n.rests(t, 8)
 	}
-	succeeds(t, a.Restores.Dismiss(t.Context(), root, checklist.Dismissal{Item: cluster.ItemOwner, Reason: "handed out"}))
+	succeeds(t, a.Restores.Dismiss(t.Context(), root, checklist.Dismissal{Item: fsm.ItemOwner, Reason: "handed out"}))
 	defer func() {
 		if list, _ := a.Restores.Checklist(); t.Failed() {
 			t.Logf("before:\n%safter:\n%s%+v", protections(lost), protections(a.State()), list.Items)

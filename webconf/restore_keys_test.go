@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/webconf/paths"
@@ -55,7 +55,7 @@ func backedUp(t *testing.T) (a *appliance, file []byte, code string) {
 	nas := t.TempDir()
 	a = newCluster(t, 1, func(c *node.Config) { c.Backups = []backups.Target{{Name: "nas", Directory: nas}} })[0]
 	a.administrator(t)
-	a.slot(t, "CA", cluster.Manual)
+	a.slot(t, "CA", fsm.Manual)
 	token := a.application(t, "CA")
 	var keys []hsm.Key
 	for _, label := range []string{"ca-lost", "ca-destroyed"} {
@@ -95,7 +95,7 @@ func backedUp(t *testing.T) (a *appliance, file []byte, code string) {
 	if _, err := token.DestroyKeys(t.Context(), keys[:1]); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := a.Cluster.Apply(t.Context(), &cluster.DestroyKey{Slot: "CA", Key: a.fingerprint(t, "ca-destroyed"), Label: "ca-destroyed"}, root); err != nil {
+	if _, err := a.Cluster.Apply(t.Context(), &fsm.DestroyKey{Slot: "CA", Key: a.fingerprint(t, "ca-destroyed"), Label: "ca-destroyed"}, root); err != nil {
 		t.Fatal(err)
 	}
 	look(0)
@@ -209,7 +209,7 @@ func TestRestoreKeysInABrowser(t *testing.T) {
 	t.Parallel()
 	c := newChromium(t)
 	a, file, code := backedUp(t)
-	open, err := a.Restores.Open(t.Context(), cluster.Actor{Kind: cluster.ByAccount, Name: testAccount}, bytes.NewReader(file), int64(len(file)), []byte(code))
+	open, err := a.Restores.Open(t.Context(), fsm.Actor{Kind: fsm.ByAccount, Name: testAccount}, bytes.NewReader(file), int64(len(file)), []byte(code))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,9 +13,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
@@ -63,10 +63,10 @@ func TestLostClusterSignsAgain(t *testing.T) {
 	for i, holder := range holders {
 		asked := b.follow(b.post("/backups/cards/request", "holder", holder))
 		b.follow(b.post("/backups/cards/answer", "holder", holder, "answer", answers(t, asked, cards[i]))).wants(t, http.StatusOK, "is registered")
-		choice = append(choice, "card", cluster.CardCheck(cards[i].PublicKey().Bytes()))
+		choice = append(choice, "card", fsm.CardCheck(cards[i].PublicKey().Bytes()))
 	}
 	b.follow(b.post("/backups/cards", choice...)).wants(t, http.StatusOK, "the cards of 2 of 3 people")
-	succeeds(t, a.Slots.Create(t.Context(), root, slots.NewSlot{Label: "Bank", Mode: cluster.Generated, Domain: true}))
+	succeeds(t, a.Slots.Create(t.Context(), root, slots.NewSlot{Label: "Bank", Mode: fsm.Generated, Domain: true}))
 	file := []byte(b.post("/backups/file").body)
 	for _, a := range lost {
 		a.Node().Close()

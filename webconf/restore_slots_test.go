@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // TestSlotsAreRestoredSeparately: a closed slot and a pending approval hold up only their own keys, and a repeated form continues.
@@ -16,7 +17,7 @@ func TestSlotsAreRestoredSeparately(t *testing.T) {
 	b := a.loggedIn(t)
 	slots := []string{"closed", "first", "second"}
 	for _, slot := range slots {
-		a.slot(t, slot, cluster.Manual)
+		a.slot(t, slot, fsm.Manual)
 		b.post("/slots/"+slot+"/new-key", "label", "key-"+slot, "type", "ec-p256").wants(t, http.StatusSeeOther)
 	}
 	a.sees(t, 3)
@@ -31,7 +32,7 @@ func TestSlotsAreRestoredSeparately(t *testing.T) {
 	for _, slot := range slots {
 		for fp, k := range a.State().Keys[slot]["node1"].Keys {
 			prints[slot] = fp
-			if _, err := a.Cluster.Apply(t.Context(), &cluster.DestroyKey{Slot: slot, Key: fp, Label: k.Label}, root); err != nil {
+			if _, err := a.Cluster.Apply(t.Context(), &fsm.DestroyKey{Slot: slot, Key: fp, Label: k.Label}, root); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -40,8 +41,8 @@ func TestSlotsAreRestoredSeparately(t *testing.T) {
 	if err := a.Slots.Deactivate(t.Context(), root, "closed"); err != nil {
 		t.Fatal(err)
 	}
-	vera := a.colleague(t, "vera", cluster.RoleGrant{Role: cluster.Auditor})
-	if _, err := a.Cluster.Apply(t.Context(), &cluster.SetPolicy{Act: "backup.restore", Needs: 1, Role: cluster.Auditor}, root); err != nil {
+	vera := a.colleague(t, "vera", cluster.RoleGrant{Role: fsm.Auditor})
+	if _, err := a.Cluster.Apply(t.Context(), &fsm.SetPolicy{Act: "backup.restore", Needs: 1, Role: fsm.Auditor}, root); err != nil {
 		t.Fatal(err)
 	}
 	approve := func(slot string) {

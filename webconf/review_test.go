@@ -12,6 +12,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access/review"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/signing"
@@ -25,9 +26,9 @@ func TestLossIsConfirmed(t *testing.T) {
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
 	b, s := a.loggedIn(t), newSocket(t, a.web)
-	a.slot(t, "CA", cluster.Manual)
+	a.slot(t, "CA", fsm.Manual)
 	for _, name := range []string{"anna", "bert"} {
-		c := a.colleague(t, name, cluster.RoleGrant{Role: cluster.CryptoUser})
+		c := a.colleague(t, name, cluster.RoleGrant{Role: fsm.CryptoUser})
 		c.follow(c.post("/account/custodian", "new", testPassphrase, "again", testPassphrase)).wants(t, http.StatusOK, "You are a custodian")
 	}
 	b.follow(b.post("/slots/CA/custody", "what", "code", "threshold", "2", "holder", "anna", "holder", "bert")).wants(t, http.StatusOK, "Every custodian is needed")
@@ -58,16 +59,16 @@ func TestLossOnAnotherNode(t *testing.T) {
 	a := nodes[0]
 	a.administrator(t)
 	b := a.loggedIn(t)
-	a.slot(t, "CA", cluster.Manual)
+	a.slot(t, "CA", fsm.Manual)
 	for _, name := range []string{"anna", "bert"} {
-		c := a.colleague(t, name, cluster.RoleGrant{Role: cluster.CryptoUser})
+		c := a.colleague(t, name, cluster.RoleGrant{Role: fsm.CryptoUser})
 		c.follow(c.post("/account/custodian", "new", testPassphrase, "again", testPassphrase))
 	}
 	b.follow(b.post("/slots/CA/custody", "what", "code", "threshold", "2", "holder", "anna", "holder", "bert"))
 
 	// node1 loses nothing, but keeps the slot until the loss on node2 is confirmed.
 	for _, n := range nodes {
-		n.slot(t, "web", cluster.Manual)
+		n.slot(t, "web", fsm.Manual)
 	}
 	key := ecKey("fixed")
 	key.Extractable = false
@@ -84,12 +85,12 @@ func TestLossOnAnotherNode(t *testing.T) {
 		if c.ReadForm("try", "code").Secret("code") != testCode {
 			t.Error("the form has lost its code")
 		}
-		if _, err := c.Member.Cluster.Apply(c.Request().Context(), &cluster.SetIsolation{Slot: "CA", Isolated: true}, c.Actor); err != nil {
+		if _, err := c.Member.Cluster.Apply(c.Request().Context(), &fsm.SetIsolation{Slot: "CA", Isolated: true}, c.Actor); err != nil {
 			return err
 		}
 		return c.Done("/slots", "It is isolated.")
 	}
-	nodes[1].web.console.ServeForwarded([]base.Route{base.Post("/slots/:label/try", cluster.MayView, isolate).Selectable("Isolate slot")})
+	nodes[1].web.console.ServeForwarded([]base.Route{base.Post("/slots/:label/try", fsm.MayView, isolate).Selectable("Isolate slot")})
 	field := regexp.MustCompile(`type="(?:hidden|checkbox)" name="(review_id|accept_loss)" value="(.*?)"`)
 	for to, fields := range map[string][]string{"/on/node2" + path: nil, path: selecting("try", "/slots/CA", "node1 node2")} {
 		asked := b.post(to, append(fields, "code", testCode)...)
@@ -103,7 +104,7 @@ func TestLossOnAnotherNode(t *testing.T) {
 			again = append(again, m[1:]...)
 		}
 		b.follow(b.post(to, again...)).wants(t, http.StatusOK, "It is isolated.")
-		if _, err := a.Cluster.Apply(t.Context(), &cluster.SetIsolation{Slot: "CA"}, root); err != nil {
+		if _, err := a.Cluster.Apply(t.Context(), &fsm.SetIsolation{Slot: "CA"}, root); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -135,23 +136,23 @@ func TestReviewOfPrograms(t *testing.T) {
 	a.administrator(t)
 	b := a.loggedIn(t)
 	for _, n := range nodes {
-		succeeds(t, n.Slots.Create(t.Context(), root, slots.NewSlot{Label: "web", Mode: cluster.Generated, Sync: cluster.Automatic}))
+		succeeds(t, n.Slots.Create(t.Context(), root, slots.NewSlot{Label: "web", Mode: fsm.Generated, Sync: fsm.Automatic}))
 	}
 	settle := func() { nodetest.Settle(t, a.Member, nodes[1].Member) }
 	addApp := func(name string) {
-		_, err := a.Cluster.Apply(t.Context(), &cluster.PutApp{App: cluster.App{Name: name, Slots: []string{"web"}, Nodes: []string{"node2"},
-			Restart: cluster.Restart{Kind: cluster.RestartNone}, Delivery: cluster.Delivery{Kind: cluster.DeliverFile}}}, root)
+		_, err := a.Cluster.Apply(t.Context(), &fsm.PutApp{App: fsm.App{Name: name, Slots: []string{"web"}, Nodes: []string{"node2"},
+			Restart: cluster.Restart{Kind: fsm.RestartNone}, Delivery: fsm.Delivery{Kind: fsm.DeliverFile}}}, root)
 		succeeds(t, err)
 	}
 	addApp("nginx")
 	settle()
 	b.follow(b.send("/slots/web/new-key", "label", "tls", "type", issuing.DefaultType)) // it has no consequences
-	_, err := a.Signing.Add(t.Context(), root, signing.NewClient{Name: "builds", Slot: "web", Uses: cluster.KeyKinds()})
+	_, err := a.Signing.Add(t.Context(), root, signing.NewClient{Name: "builds", Slot: "web", Uses: fsm.KeyKinds()})
 	succeeds(t, err)
 	settle()
 
 	const mode = "/slots/web/mode"
-	fields := []string{"mode", cluster.Manual, "new", testCode, "again", testCode}
+	fields := []string{"mode", fsm.Manual, "new", testCode, "again", testCode}
 	for to, fields := range map[string][]string{"/on/node2" + mode: fields, mode: selecting("mode", mode, "node2", fields...)} {
 		asked := b.send(to, fields...)
 		asked.wants(t, http.StatusConflict, "Application nginx")
@@ -166,12 +167,12 @@ func TestReviewOfPrograms(t *testing.T) {
 	again := b.confirmReview(asked)
 	again.wants(t, http.StatusConflict, "The consequences have changed", "Application haproxy")
 	b.confirmReview(asked).wants(t, http.StatusConflict, "already confirmed")
-	if strings.Contains(again.body, testCode) || a.State().Slots["web"].Seats["node1"].Mode != cluster.Generated {
+	if strings.Contains(again.body, testCode) || a.State().Slots["web"].Seats["node1"].Mode != fsm.Generated {
 		t.Fatal("the review has the code, or comes too late")
 	}
 	b.follow(b.confirmReview(again))
 	settle()
-	if seats := a.State().Slots["web"].Seats; seats["node1"].Mode != cluster.Manual || seats["node2"].Mode != cluster.Manual {
+	if seats := a.State().Slots["web"].Seats; seats["node1"].Mode != fsm.Manual || seats["node2"].Mode != fsm.Manual {
 		t.Fatalf("after the confirmation: %+v", seats)
 	}
 
@@ -191,9 +192,9 @@ func TestReviewOfEscrowInABrowser(t *testing.T) {
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
 	b := a.loggedIn(t)
-	a.slot(t, "CA", cluster.Manual)
-	a.slot(t, "vault", cluster.Generated)
-	_, err := a.Cluster.Apply(t.Context(), &cluster.SetPartition{Slot: "vault", Uses: []string{cluster.UseEscrow}, Accounts: cluster.AllAccounts}, root)
+	a.slot(t, "CA", fsm.Manual)
+	a.slot(t, "vault", fsm.Generated)
+	_, err := a.Cluster.Apply(t.Context(), &fsm.SetPartition{Slot: "vault", Uses: []string{fsm.UseEscrow}, Accounts: fsm.AllAccounts}, root)
 	succeeds(t, err)
 	b.follow(b.post("/escrow/master-keys", "slot", "vault", "label", "escrow-2026"))
 	const undone = "This undoes the protection of slot CA: root on a node can open the copy at any time."
@@ -217,10 +218,10 @@ func TestReviewOfEscrowInABrowser(t *testing.T) {
 	v.press("main", "Keep in escrow")
 	v.press("main", "Confirm")
 	v.sees("main", "The key is in escrow.")
-	b.send("/slots/vault/mode", "mode", cluster.Manual, "new", testCode, "again", testCode).wants(t, http.StatusConflict, "access to 1 key in escrow")
-	b.follow(b.post("/slots/CA/mode", "mode", cluster.Generated, "old", testCode))
+	b.send("/slots/vault/mode", "mode", fsm.Manual, "new", testCode, "again", testCode).wants(t, http.StatusConflict, "access to 1 key in escrow")
+	b.follow(b.post("/slots/CA/mode", "mode", fsm.Generated, "old", testCode))
 	nodetest.Settle(t, a.Member)
-	b.send("/slots/CA/mode", "mode", cluster.Manual, "new", testCode, "again", testCode).wants(t, http.StatusConflict, "Escrow undoes the protection")
+	b.send("/slots/CA/mode", "mode", fsm.Manual, "new", testCode, "again", testCode).wants(t, http.StatusConflict, "Escrow undoes the protection")
 }
 
 func TestGate(t *testing.T) {
@@ -228,8 +229,8 @@ func TestGate(t *testing.T) {
 	a := newCluster(t, 1)[0]
 	gate := review.Gate{Node: a.Name(), Peers: a.Peers, Log: a.Member}
 	outdated := a.State()
-	a.slot(t, "CA", cluster.Generated)
-	err := outdated.Review(gate.Guard(t.Context()), &cluster.SetIsolation{Slot: "CA", Isolated: true}, root)
+	a.slot(t, "CA", fsm.Generated)
+	err := outdated.Review(gate.Guard(t.Context()), &fsm.SetIsolation{Slot: "CA", Isolated: true}, root)
 	if _, stopped := review.Of(err); !stopped {
 		t.Errorf("a command that only an outdated state refuses is not reviewed: %v", err)
 	}

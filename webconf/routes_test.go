@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
@@ -133,7 +133,7 @@ func TestLabels(t *testing.T) {
 	a.administrator(t)
 	b := a.loggedIn(t)
 	for _, label := range []string{"new", "a b", "a/b", "50% of 100%", "a%2Fb", "a+b&c=d", "ä?#;", `"quoted" <b>`} {
-		r := b.post("/new-slot", "label", label, "mode", cluster.Manual, "code", testCode, "again", testCode)
+		r := b.post("/new-slot", "label", label, "mode", fsm.Manual, "code", testCode, "again", testCode)
 		if r.status != http.StatusSeeOther || r.location() != "/slots/"+url.PathEscape(label) {
 			t.Errorf("%s: %d to %s: %s", label, r.status, r.location(), r.text())
 			continue

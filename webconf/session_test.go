@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // TestLogin: right and wrong passwords, a new token at each login, logout, and what ends sessions from
@@ -58,11 +59,11 @@ func TestSessionsEndWithTheAccount(t *testing.T) {
 	other.get("/login").wants(t, http.StatusOK)
 	other.post("/login", "name", testAccount, "password", testPassword).wants(t, http.StatusUnauthorized)
 
-	bob := cluster.PutAccount{Name: "bob", Hash: a.State().Accounts[testAccount].Hash, Roles: []cluster.RoleGrant{{Role: cluster.SecurityOfficer}}, New: true}
+	bob := fsm.PutAccount{Name: "bob", Hash: a.State().Accounts[testAccount].Hash, Roles: []cluster.RoleGrant{{Role: fsm.SecurityOfficer}}, New: true}
 	if _, err := a.Cluster.Apply(t.Context(), &bob, root); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := a.Cluster.Apply(t.Context(), &cluster.RemoveAccount{Name: testAccount}, root); err != nil {
+	if _, err := a.Cluster.Apply(t.Context(), &fsm.RemoveAccount{Name: testAccount}, root); err != nil {
 		t.Fatal(err)
 	}
 	mine.get("/").wants(t, http.StatusSeeOther)

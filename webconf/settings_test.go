@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/settings"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -34,7 +35,7 @@ func settingsState(v nodepages.SettingsView) string {
 
 // settingsPages are the settings while nobody changes them, the reader does, or somebody else; and after that.
 func settingsPages(v *situation.Situation, text string) (list []base.Page) {
-	actor := cluster.Actor{Kind: cluster.ByAccount, Name: "alice"}
+	actor := fsm.Actor{Kind: fsm.ByAccount, Name: "alice"}
 	plain := settings.View{Settings: []settings.Value{
 		{Key: "clock_limit", Value: "30", Time: 30 * time.Second, Unit: "seconds", Source: "configuration"}, {Key: "session_idle", Set: true, Value: "20", Time: 20 * time.Minute, Unit: "minutes", Source: "cluster"},
 		{Key: "package_life", Value: "168", Time: 168 * time.Hour, Unit: "hours", Source: "default"}, {Key: "notice", Source: "default"}}}
@@ -42,7 +43,7 @@ func settingsPages(v *situation.Situation, text string) (list []base.Page) {
 	full.Settings = append([]settings.Value{}, plain.Settings...)
 	full.Settings[3] = settings.Value{Key: "notice", Set: true, Value: text + " " + strings.Repeat("staffonly", 50), Source: "cluster"}
 	full.Version, full.Changed, full.By = 7, v.Now.Add(-time.Hour), "account/"+text
-	lease := settings.Lease{ID: text, Holder: cluster.Actor{Kind: cluster.ByAccount, Name: text}, Node: "node2", Since: v.Now, Until: v.Now.Add(cluster.LeaseTime)}
+	lease := settings.Lease{ID: text, Holder: fsm.Actor{Kind: fsm.ByAccount, Name: text}, Node: "node2", Since: v.Now, Until: v.Now.Add(fsm.LeaseTime)}
 	mine, lost := lease, lease
 	mine.Yours, lost.TakenFrom = true, actor.String()
 	for _, s := range []settings.View{plain, full} {
@@ -117,9 +118,9 @@ func TestSettings(t *testing.T) {
 	a, b := nodes[0], nodes[1]
 	a.administrator(t)
 	alice := a.loggedIn(t)
-	officer := cluster.RoleGrant{Role: cluster.SecurityOfficer}
+	officer := cluster.RoleGrant{Role: fsm.SecurityOfficer}
 	berta := a.colleague(t, "berta", officer)
-	carl := a.colleague(t, "carl", cluster.RoleGrant{Role: cluster.CryptoOfficer})
+	carl := a.colleague(t, "carl", cluster.RoleGrant{Role: fsm.CryptoOfficer})
 
 	lacks(t, carl.get("/cluster/settings"), "Change settings", "Take over")
 	alice.get("/cluster").wants(t, http.StatusOK, "Settings")

@@ -9,7 +9,7 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/node/signing"
 	"github.com/keyferry/keyferry/node/signing/signclient"
@@ -20,8 +20,8 @@ func TestDecrypt(t *testing.T) {
 	t.Parallel()
 	nodes := newCluster(t, 2)
 	one, two := nodes[0], nodes[1]
-	two.slot(t, "mail", cluster.Manual)
-	made, err := two.Issuing.Create(t.Context(), root, "mail", issuing.NewKey{Label: "inbox", Type: "rsa-2048", Decrypt: true, Kind: cluster.UseOther})
+	two.slot(t, "mail", fsm.Manual)
+	made, err := two.Issuing.Create(t.Context(), root, "mail", issuing.NewKey{Label: "inbox", Type: "rsa-2048", Decrypt: true, Kind: fsm.UseOther})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -33,7 +33,7 @@ func TestDecrypt(t *testing.T) {
 		return &signclient.Client{URL: one.site.URL, Token: added.Token, HTTP: one.browser(t).client}
 	}
 	eventually(t, "node1 knows the key", func() bool { _, has := one.State().Keys["mail"]["node2"].Keys[made.Fingerprint]; return has })
-	signs, reads := program("signs"), program("reads", cluster.RightDecrypt)
+	signs, reads := program("signs"), program("reads", fsm.RightDecrypt)
 	eventually(t, "node2 knows the clients", func() bool { return len(two.State().SigningClients) == 2 })
 	signer, err := signs.Signer(t.Context(), "inbox")
 	if err != nil {

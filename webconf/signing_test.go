@@ -20,6 +20,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/internal/p11client/p11clienttest"
@@ -39,17 +40,17 @@ func (k fixedKeys) Keys(string) []signing.Key                 { return slices.Cl
 func (k fixedKeys) Warnings(c cluster.SigningClient) []string { return c.Keys }
 
 func signingPages(v *situation.Situation, text string) []base.Page {
-	keys := fixedKeys{{Held: cluster.Held{Fingerprint: "01", Label: text, Type: "EC P-256"}, Purpose: cluster.UseCA}, {Held: cluster.Held{Fingerprint: "02", ID: "02"}, Purpose: cluster.UseOther}}
-	c := cluster.SigningClient{Name: "build", Slot: text, Keys: []string{text, "gone"}, Uses: []string{cluster.UseOther}, Until: v.Now.Add(time.Hour), PerMinute: 600, Suspended: true,
+	keys := fixedKeys{{Held: fsm.Held{Fingerprint: "01", Label: text, Type: "EC P-256"}, Purpose: fsm.UseCA}, {Held: fsm.Held{Fingerprint: "02", ID: "02"}, Purpose: fsm.UseOther}}
+	c := cluster.SigningClient{Name: "build", Slot: text, Keys: []string{text, "gone"}, Uses: []string{fsm.UseOther}, Until: v.Now.Add(time.Hour), PerMinute: 600, Suspended: true,
 		Signed: map[string]cluster.Signed{"node1": {Count: 1200, Last: v.Now}}}
-	old := cluster.SigningClient{Name: "old", Slot: text, Uses: cluster.KeyKinds(), Certificate: strings.Repeat("0a", 32), Until: v.Now.Add(-time.Hour), PerMinute: 1}
-	waiting := cluster.SigningClient{Name: "nginx", Slot: text, Uses: cluster.KeyKinds(), Until: c.Until, PKCS11: true, Code: cluster.EnrollmentCode{Until: c.Until}}
+	old := cluster.SigningClient{Name: "old", Slot: text, Uses: fsm.KeyKinds(), Certificate: strings.Repeat("0a", 32), Until: v.Now.Add(-time.Hour), PerMinute: 1}
+	waiting := cluster.SigningClient{Name: "nginx", Slot: text, Uses: fsm.KeyKinds(), Until: c.Until, PKCS11: true, Code: fsm.EnrollmentCode{Until: c.Until}}
 	s, module := v.State, waiting
-	module.Name, module.Rights, module.Contacts = "ejbca", cluster.ClientRights(), map[string]cluster.Contact{"node1": {Seen: v.Now, Used: v.Now, WrongPINs: 2, LastWrongPIN: v.Now}}
+	module.Name, module.Rights, module.Contacts = "ejbca", fsm.ClientRights(), map[string]fsm.Contact{"node1": {Seen: v.Now, Used: v.Now, WrongPINs: 2, LastWrongPIN: v.Now}}
 	module.Machine = cluster.Machine{Name: text, Address: text, Enrolled: v.Now, Certificate: cluster.MachineCertificate{Hash: old.Certificate, Until: c.Until}}
 	replicas := module
 	replicas.Replicas, replicas.Machine.Previous = true, cluster.MachineCertificate{Hash: old.Certificate, Until: v.Now.Add(time.Hour)}
-	replicas.Copies = []cluster.ClientCopy{{Name: text, Address: text, Certificate: old.Certificate, Seen: v.Now}}
+	replicas.Copies = []fsm.ClientCopy{{Name: text, Address: text, Certificate: old.Certificate, Seen: v.Now}}
 	connected, state := *v, *s
 	connected.State, state.SigningClients = &state, map[string]cluster.SigningClient{"build": c, "old": old, "ejbca": module, "nginx": waiting, "pods": replicas}
 	used := clientpages.NewClientView(v, c, keys)
@@ -72,12 +73,12 @@ func TestSigning(t *testing.T) {
 	curl, openssl := hsmtest.Tool(t, "curl"), hsmtest.Tool(t, "openssl")
 	nodes := newCluster(t, 2)
 	one, two := nodes[0], nodes[1]
-	one.slot(t, "code", cluster.Manual)
-	two.slot(t, "code", cluster.Manual)
-	if err := one.Sync.SetPolicy(t.Context(), root, "code", cluster.SyncPolicy{Mode: cluster.Automatic}, nil); err != nil {
+	one.slot(t, "code", fsm.Manual)
+	two.slot(t, "code", fsm.Manual)
+	if err := one.Sync.SetPolicy(t.Context(), root, "code", cluster.SyncPolicy{Mode: fsm.Automatic}, nil); err != nil {
 		t.Fatal(err)
 	}
-	made, err := one.Issuing.Create(t.Context(), root, "code", issuing.NewKey{Label: "release 2026", Kind: cluster.UseOther})
+	made, err := one.Issuing.Create(t.Context(), root, "code", issuing.NewKey{Label: "release 2026", Kind: fsm.UseOther})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -85,7 +86,7 @@ func TestSigning(t *testing.T) {
 	if err := one.Slots.Deactivate(t.Context(), root, "code"); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "node1 has closed the slot", func() bool { return one.State().Slots["code"].Seats["node1"].State != cluster.Active })
+	eventually(t, "node1 has closed the slot", func() bool { return one.State().Slots["code"].Seats["node1"].State != fsm.Active })
 
 	api := newSocket(t, one.web)
 	var byToken struct {
@@ -212,18 +213,18 @@ func editSigningClient(t *testing.T, a *appliance, b *browser, key string) {
 	b.get(path).wants(t, http.StatusOK, "Cannot use a key")
 	before := a.State().SigningClients["revoke"]
 	change := []string{"slot", "code", "keys-code", key, "per_minute", "2", "version", base.VersionText(before.Version)}
-	a.slot(t, "tls", cluster.Generated)
-	other := a.colleague(t, "tina", cluster.RoleGrant{Role: cluster.CryptoOfficer, Slots: []string{"tls"}})
+	a.slot(t, "tls", fsm.Generated)
+	other := a.colleague(t, "tina", cluster.RoleGrant{Role: fsm.CryptoOfficer, Slots: []string{"tls"}})
 	other.get(path+"/edit").wants(t, http.StatusForbidden)
 	other.post(path+"/edit", change...).wants(t, http.StatusForbidden)
 	b.follow(b.post(path+"/edit", change...)).wants(t, http.StatusOK, "has been saved", "Valid", "2 requests per minute")
-	if c := a.State().SigningClients["revoke"]; c.Token != before.Token || !c.Until.Equal(before.Until) || !slices.Equal(c.Uses, []string{cluster.UseOther}) {
+	if c := a.State().SigningClients["revoke"]; c.Token != before.Token || !c.Until.Equal(before.Until) || !slices.Equal(c.Uses, []string{fsm.UseOther}) {
 		t.Errorf("after the change: %+v", c)
 	}
 	b.post(path+"/edit", change...).wants(t, http.StatusConflict, testAccount)
-	b.post(path+"/edit", "slot", "code", "uses", cluster.UseOther, "per_minute", "2").wants(t, http.StatusUnprocessableEntity, "Choose whether the client may use all keys")
+	b.post(path+"/edit", "slot", "code", "uses", fsm.UseOther, "per_minute", "2").wants(t, http.StatusUnprocessableEntity, "Choose whether the client may use all keys")
 	var changed api.ChangeSigningClientResponse
-	newSocket(t, a.web).ask(put, path, signing.ClientChange{Keys: &[]string{}, Uses: []string{cluster.UseOCSP}}, http.StatusOK, &changed)
+	newSocket(t, a.web).ask(put, path, signing.ClientChange{Keys: &[]string{}, Uses: []string{fsm.UseOCSP}}, http.StatusOK, &changed)
 	if len(changed.Keys) > 0 || changed.PerMinute != 2 || changed.Token != "" || len(changed.Warnings) != 1 {
 		t.Errorf("the API answers %+v", changed)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/hsms"
 	"github.com/keyferry/keyferry/node/modules"
@@ -87,9 +88,9 @@ func TestProblems(t *testing.T) {
 		t.Errorf("the missing quorum is not the first: %+v", list[0])
 	}
 	locked := pagetest.PlainSituation(1, 0, 0)
-	locked.State.Accounts["bob"] = cluster.Account{Name: "bob", Locks: []cluster.Lock{{Node: "node1", Until: locked.Now.Add(time.Hour)}}}
+	locked.State.Accounts["bob"] = fsm.Account{Name: "bob", Locks: []cluster.Lock{{Node: "node1", Until: locked.Now.Add(time.Hour)}}}
 	pagetest.BackUp(locked.State)
-	if a := base.HeaderCountsOf(locked, locked.Alerts(), cluster.Actor{}); a.Alerts != 1 || a.Stale != nil {
+	if a := base.HeaderCountsOf(locked, locked.Alerts(), fsm.Actor{}); a.Alerts != 1 || a.Stale != nil {
 		t.Errorf("with a locked account, the header has %+v", a)
 	}
 }
@@ -99,7 +100,7 @@ func TestSlotsOfAModuleThatIsDown(t *testing.T) {
 	v := pagetest.PlainSituation(1, 2, 0)
 	v.Modules["softhsm"] = modules.Health{Err: errors.New("gone")}
 	for i := range v.Slots {
-		v.Slots[i].State, v.Slots[i].Reason = cluster.Broken, "module softhsm is not running"
+		v.Slots[i].State, v.Slots[i].Reason = fsm.Broken, "module softhsm is not running"
 	}
 	if list := v.Problems(); len(list) != 1 {
 		t.Errorf("%d problems: %+v", len(list), list)

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/slots"
 )
 
@@ -15,10 +16,10 @@ func TestLetTokenTakePart(t *testing.T) {
 	nodes := newCluster(t, 2)
 	one, two := nodes[0], nodes[1]
 	one.administrator(t)
-	one.slot(t, "rootca", cluster.Manual)
-	carl, sofie := one.colleague(t, "carl", cluster.RoleGrant{Role: cluster.CryptoOfficer}), one.colleague(t, "sofie", cluster.RoleGrant{Role: cluster.SecurityOfficer})
+	one.slot(t, "rootca", fsm.Manual)
+	carl, sofie := one.colleague(t, "carl", cluster.RoleGrant{Role: fsm.CryptoOfficer}), one.colleague(t, "sofie", cluster.RoleGrant{Role: fsm.SecurityOfficer})
 	eventually(t, "node2 knows carl", func() bool { _, known := two.State().Accounts["carl"]; return known })
-	if err := two.Slots.Create(t.Context(), cluster.Actor{Kind: cluster.ByAccount, Name: "carl"}, slots.NewSlot{Label: "rootca", Mode: cluster.Manual, Code: []byte(testCode)}); err != nil {
+	if err := two.Slots.Create(t.Context(), fsm.Actor{Kind: fsm.ByAccount, Name: "carl"}, slots.NewSlot{Label: "rootca", Mode: fsm.Manual, Code: []byte(testCode)}); err != nil {
 		t.Fatal(err)
 	}
 	eventually(t, "node1 knows the token of node2", func() bool { return one.State().Slots["rootca"].Seats["node2"].Waits })

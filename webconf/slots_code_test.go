@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/slots"
 )
@@ -28,7 +28,7 @@ func TestNamedCode(t *testing.T) {
 	password := device.Code[4:]
 	b.get("/new-slot?module="+device.Name+"&serial="+token.Serial).wants(t, http.StatusOK, "Number of the authentication key", "Password")
 	take := func(number string) reply {
-		return b.post("/new-slot", "label", "hard", "serial", token.Serial, "module", device.Name, "sync", "manual", "mode", cluster.Manual, "named-present", "key", "name-present", number, "present", password)
+		return b.post("/new-slot", "label", "hard", "serial", token.Serial, "module", device.Name, "sync", "manual", "mode", fsm.Manual, "named-present", "key", "name-present", number, "present", password)
 	}
 	if page := take("first"); !strings.Contains(page.body, `value="first"`) || strings.Contains(page.body, password) {
 		t.Error("the form does not keep the number, or keeps the password")

@@ -1,7 +1,7 @@
 package webconf
 
 import (
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/domains"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/slots"
@@ -17,7 +17,7 @@ func domainPages(v *situation.Situation, text string) (list []base.Page) {
 			d.Needs = map[string]domains.Needs{step: {Officer: true, Code: true, Previous: step == domains.Relock, Spare: step == domains.Relock}, domains.AddSpare: {}}
 		}
 		if step != domains.Create {
-			d.Check, d.Domain = "0123 4567 89ab cdef", cluster.Domain{Created: v.Now, By: "account/alice", Node: v.Node}
+			d.Check, d.Domain = "0123 4567 89ab cdef", fsm.Domain{Created: v.Now, By: "account/alice", Node: v.Node}
 			d.Spare, d.Risk = &domains.Spare{Check: d.Check, Created: v.Now}, text
 			d.Offer = "After 12:15 UTC, a token needs the recovery code to join."
 			d.Tokens = []domains.Seat{{Node: "node1", Joined: true, Check: d.Check}, {Node: "node2", Joined: true, Exposed: 2}, {Node: "node3", Problem: text}}

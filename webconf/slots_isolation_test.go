@@ -14,6 +14,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/keylist"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/web/auditlog"
@@ -50,7 +51,7 @@ func newTwoTeams(t *testing.T) twoTeams {
 			t.Fatal(err)
 		}
 	}
-	apply := func(cmd cluster.Command) {
+	apply := func(cmd fsm.Command) {
 		t.Helper()
 		_, err := a.Cluster.Apply(ctx, cmd, root)
 		must(err)
@@ -71,23 +72,23 @@ func newTwoTeams(t *testing.T) twoTeams {
 	}
 	a.administrator(t)
 	for _, label := range []string{"open", goneSlot} {
-		a.slot(t, label, cluster.Generated)
+		a.slot(t, label, fsm.Generated)
 	}
 	for _, n := range nodes {
-		n.slot(t, hiddenSlot, cluster.Manual)
+		n.slot(t, hiddenSlot, fsm.Manual)
 	}
 	officer := func(slots ...string) cluster.RoleGrant {
-		return cluster.RoleGrant{Role: cluster.CryptoOfficer, Slots: slots}
+		return cluster.RoleGrant{Role: fsm.CryptoOfficer, Slots: slots}
 	}
 	w := twoTeams{nodes: nodes, people: map[string]*browser{testAccount: a.loggedIn(t)}}
 	for name, role := range map[string]cluster.RoleGrant{"ida": officer(hiddenSlot), "ivo": officer(hiddenSlot), "otto": officer("open"), "carl": officer()} {
 		w.people[name] = a.colleague(t, name, role)
 	}
-	apply(&cluster.SetPartition{Slot: "open", Uses: cluster.Uses(), Accounts: cluster.AllAccounts})
-	apply(&cluster.SetPartition{Slot: hiddenSlot, Name: "zyxtitle", Uses: cluster.Uses(), Accounts: cluster.AllAccounts})
+	apply(&fsm.SetPartition{Slot: "open", Uses: fsm.Uses(), Accounts: fsm.AllAccounts})
+	apply(&fsm.SetPartition{Slot: hiddenSlot, Name: "zyxtitle", Uses: fsm.Uses(), Accounts: fsm.AllAccounts})
 	_, err := a.Escrow.CreateMaster(ctx, root, escrow.NewMaster{Slot: "open", Label: "master"})
 	must(err)
-	mine, key := create("open", issuing.NewKey{Label: "ours"}), create(hiddenSlot, issuing.NewKey{Label: "zyxkey", Kind: cluster.UseCA, Escrow: true})
+	mine, key := create("open", issuing.NewKey{Label: "ours"}), create(hiddenSlot, issuing.NewKey{Label: "zyxkey", Kind: fsm.UseCA, Escrow: true})
 	doomed, left := create(hiddenSlot, issuing.NewKey{Label: "zyxdoomed"}), create(goneSlot, issuing.NewKey{Label: "zyxleft"})
 	_, err = a.Issuing.Certify(ctx, root, hiddenSlot, key, issuing.Order{Wanted: issuing.Wanted{Use: issuing.ForCA, Name: "zyxsubject", Days: 2}})
 	must(err)
@@ -98,7 +99,7 @@ func newTwoTeams(t *testing.T) twoTeams {
 	}
 	must(a.Signing.Revoke(ctx, root, "zyxrevoked"))
 	for name, slots := range map[string][]string{"zyxapp": {hiddenSlot}, "both": {hiddenSlot, "open"}} {
-		apply(&cluster.PutApp{App: cluster.App{Name: name, Slots: slots, Restart: cluster.Restart{Kind: cluster.RestartNone}}})
+		apply(&fsm.PutApp{App: fsm.App{Name: name, Slots: slots, Restart: cluster.Restart{Kind: fsm.RestartNone}}})
 	}
 	eventually(t, "node2 can receive", func() bool { return a.State().Slots[hiddenSlot].Seats["node2"].Receiver != "" })
 	built := finish(a.Sync.Build(ctx, root, hiddenSlot, []string{"node2"}, key))
@@ -119,10 +120,10 @@ func newTwoTeams(t *testing.T) twoTeams {
 	alice.follow(alice.post("/slots/"+hiddenSlot+"/isolation", "isolated", "yes")).wants(t, http.StatusOK, "is now isolated", "End isolation")
 	alice.post("/slots/open/isolation", "isolated", "yes").wants(t, http.StatusUnprocessableEntity, "master escrow key")
 	alice.follow(alice.post("/policies", "slot", hiddenSlot, "act", "key.destroy", "needs", "1")).wants(t, http.StatusOK, "by the slot’s own officers")
-	apply(&cluster.SetIsolation{Slot: goneSlot, Isolated: true})
+	apply(&fsm.SetIsolation{Slot: goneSlot, Isolated: true})
 	_, err = a.Slots.Remove(ctx, root, goneSlot, true)
 	must(err)
-	request := httperr.Approval(a.Keys.Destroy(ctx, cluster.Actor{Kind: cluster.ByAccount, Name: "ida"}, hiddenSlot, key, "zyxkey", "zyxwish"))
+	request := httperr.Approval(a.Keys.Destroy(ctx, fsm.Actor{Kind: fsm.ByAccount, Name: "ida"}, hiddenSlot, key, "zyxkey", "zyxwish"))
 	w.people["ivo"].get("/approvals/"+request).wants(t, http.StatusOK, "1 approval by the own officers of slot "+hiddenSlot)
 
 	pack := packageID(t, a, built.Result)
@@ -257,7 +258,7 @@ func TestIsolatedSlot(t *testing.T) {
 	w := newTwoTeams(t)
 	a := w.nodes[0]
 	token := func(name string, roles ...cluster.RoleGrant) string {
-		_, secret, err := authn.CreateToken(t.Context(), a.Cluster, cluster.Actor{Kind: cluster.ByAccount, Name: name},
+		_, secret, err := authn.CreateToken(t.Context(), a.Cluster, fsm.Actor{Kind: fsm.ByAccount, Name: name},
 			authn.TokenRequest{Name: "t" + strconv.Itoa(len(roles)), Roles: roles}, time.Now())
 		if err != nil {
 			t.Fatal(err)
@@ -292,7 +293,7 @@ func TestIsolatedSlot(t *testing.T) {
 			wrong.wants(t, http.StatusNotFound, "isolated")
 		}
 	}
-	all, theirs := a.web.console.Situations.Look(a.Member), a.web.console.Situations.Look(a.For(cluster.Actor{Kind: cluster.ByAccount, Name: "otto"}))
+	all, theirs := a.web.console.Situations.Look(a.Member), a.web.console.Situations.Look(a.For(fsm.Actor{Kind: fsm.ByAccount, Name: "otto"}))
 	if theirs.Summary.Keys != 2 || len(theirs.Slots) != 1 {
 		t.Errorf("the other team counts %d keys in %d slots, want its 2 in 1", theirs.Summary.Keys, len(theirs.Slots))
 	}
@@ -304,7 +305,7 @@ func TestIsolatedSlot(t *testing.T) {
 
 	w.wantsNoDecisionByWording(t)
 
-	limited := token(testAccount, cluster.RoleGrant{Role: cluster.CryptoOfficer, Slots: []string{"open"}})
+	limited := token(testAccount, cluster.RoleGrant{Role: fsm.CryptoOfficer, Slots: []string{"open"}})
 	for secret, where := range run(testAccount, func(p probe) { p.operations(t, limited, reads) }) {
 		t.Errorf("a token for the other slot finds %s:%.1500s", secret, where)
 	}
@@ -345,7 +346,7 @@ func (w twoTeams) wantsNoDecisionByWording(t *testing.T) {
 	t.Helper()
 	state, key := w.nodes[0].State(), &coverage.KeyCoverage{Slot: hiddenSlot, Key: coverage.KeyName{Fingerprint: w.values["key"][0]}}
 	shown := func(s *cluster.State) (numbers []uint64) {
-		for _, e := range new(cluster.Views).For(s, cluster.Actor{Kind: cluster.ByAccount, Name: "otto"}).Audit {
+		for _, e := range new(cluster.Views).For(s, fsm.Actor{Kind: fsm.ByAccount, Name: "otto"}).Audit {
 			numbers = append(numbers, e.Seq)
 		}
 		return numbers
@@ -365,7 +366,7 @@ func (w twoTeams) wantsNoDecisionByWording(t *testing.T) {
 		}
 		search := auditlog.Filter{Text: "zyxkey"}.In(&s)
 		for _, act := range []string{"key.create", "certificate.issue", "sync.build", "package.record", "approval.request"} {
-			if !slices.ContainsFunc(s.Audit, func(e cluster.Entry) bool { return e.Act == act && search.Matches(e, "") }) {
+			if !slices.ContainsFunc(s.Audit, func(e fsm.Entry) bool { return e.Act == act && search.Matches(e, "") }) {
 				t.Errorf("with the detail %q, a search for the key's label lacks %s", detail, act)
 			}
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/web/authn"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/backups"
@@ -28,25 +29,25 @@ func TestTextsAboutIsolatedSlot(t *testing.T) {
 		}
 	}
 	a.administrator(t)
-	a.slot(t, "open", cluster.Generated)
-	a.slot(t, "former", cluster.Manual)
+	a.slot(t, "open", fsm.Generated)
+	a.slot(t, "former", fsm.Manual)
 	serial := a.State().Slots["former"].Seats["node1"].Serial
 	must(a.Slots.Remove(ctx, root, "former", true))
-	must(nil, a.Slots.Create(ctx, root, slots.NewSlot{Label: hiddenSlot, Mode: cluster.Manual, Serial: serial, Code: []byte(testCode)}))
+	must(nil, a.Slots.Create(ctx, root, slots.NewSlot{Label: hiddenSlot, Mode: fsm.Manual, Serial: serial, Code: []byte(testCode)}))
 	must(a.Issuing.Create(ctx, root, hiddenSlot, issuing.NewKey{Label: "zyxkey"}))
 	eventually(t, "the key is listed", func() bool { return len(a.State().Keys[hiddenSlot]["node1"].Keys) == 1 })
 	must(nil, a.Slots.Deactivate(ctx, root, hiddenSlot))
-	for _, app := range []cluster.App{{Name: "zyxapp", Slots: []string{hiddenSlot}}, {Name: "shop", Slots: []string{"open"}, After: []string{"zyxapp"}}} {
-		app.Restart.Kind = cluster.RestartNone
-		must(a.Cluster.Apply(ctx, &cluster.PutApp{App: app}, root))
+	for _, app := range []fsm.App{{Name: "zyxapp", Slots: []string{hiddenSlot}}, {Name: "shop", Slots: []string{"open"}, After: []string{"zyxapp"}}} {
+		app.Restart.Kind = fsm.RestartNone
+		must(a.Cluster.Apply(ctx, &fsm.PutApp{App: app}, root))
 	}
 	code, err := a.Backups.NewCode(root, false)
 	must(code, err)
 	must(nil, a.Backups.ConfirmCode(ctx, root, code))
-	must(a.Cluster.Apply(ctx, &cluster.SetIsolation{Slot: hiddenSlot, Isolated: true}, root))
+	must(a.Cluster.Apply(ctx, &fsm.SetIsolation{Slot: hiddenSlot, Isolated: true}, root))
 
-	for name, b := range map[string]*browser{testAccount: a.loggedIn(t), "carl": a.colleague(t, "carl", cluster.RoleGrant{Role: cluster.CryptoOfficer})} {
-		_, token, err := authn.CreateToken(ctx, a.Cluster, cluster.Actor{Kind: cluster.ByAccount, Name: name}, authn.TokenRequest{Name: "t"}, time.Now())
+	for name, b := range map[string]*browser{testAccount: a.loggedIn(t), "carl": a.colleague(t, "carl", cluster.RoleGrant{Role: fsm.CryptoOfficer})} {
+		_, token, err := authn.CreateToken(ctx, a.Cluster, fsm.Actor{Kind: fsm.ByAccount, Name: name}, authn.TokenRequest{Name: "t"}, time.Now())
 		must(token, err)
 		check := func(r reply, revealing string) {
 			t.Helper()

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
@@ -14,8 +15,8 @@ func TestSecurityLevel(t *testing.T) {
 	t.Parallel()
 	one := newCluster(t, 1)[0]
 	one.administrator(t)
-	anna := one.colleague(t, "anna", cluster.RoleGrant{Role: cluster.SecurityOfficer}, cluster.RoleGrant{Role: cluster.CryptoOfficer})
-	one.slot(t, "soft", cluster.Generated)
+	anna := one.colleague(t, "anna", cluster.RoleGrant{Role: fsm.SecurityOfficer}, cluster.RoleGrant{Role: fsm.CryptoOfficer})
+	one.slot(t, "soft", fsm.Generated)
 	eventually(t, "the cluster knows that the token is software", func() bool { return one.State().Slots["soft"].Seats["node1"].Software })
 	page := anna.get("/slots/soft/level")
 	page.wants(t, http.StatusOK, "1: software")
@@ -24,9 +25,9 @@ func TestSecurityLevel(t *testing.T) {
 	}
 	anna.post("/slots/soft/level", "node", "node1", "level", "3").wants(t, http.StatusUnprocessableEntity, "is software, so its security level is 1")
 
-	seat := cluster.Seat{Module: "luna", Serial: "1234", Mode: cluster.Manual, State: cluster.Down, MaxCode: 255}
+	seat := cluster.Seat{Module: "luna", Serial: "1234", Mode: fsm.Manual, State: fsm.Down, MaxCode: 255}
 	seat.Relay = coverage.RelaySoftware
-	if _, err := one.Cluster.Apply(t.Context(), &cluster.PutSeat{Slot: "hard", Seat: seat}, root); err != nil {
+	if _, err := one.Cluster.Apply(t.Context(), &fsm.PutSeat{Slot: "hard", Seat: seat}, root); err != nil {
 		t.Fatal(err)
 	}
 	anna.get("/slots/hard/level").wants(t, http.StatusOK, "Not set", "Set security level")

@@ -9,6 +9,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node"
 )
 
@@ -45,9 +46,9 @@ func TestRootAndIssuingCA(t *testing.T) {
 	w.click("Offline root")
 	w.sees("main", "This is final", "never be kept in escrow")
 	w.inspect("ca-slot-proposed")
-	for _, mode := range []string{cluster.Generated, cluster.Manual} { // while the settings are folded
+	for _, mode := range []string{fsm.Generated, fsm.Manual} { // while the settings are folded
 		evaluate[bool](c, `document.querySelector("[name=mode][value=`+mode+`]").checked = true`)
-		if shown := strings.Contains(w.text("main"), "Proposed settings"); shown != (mode == cluster.Manual) {
+		if shown := strings.Contains(w.text("main"), "Proposed settings"); shown != (mode == fsm.Manual) {
 			t.Errorf("in %s mode, the proposal is shown: %v", mode, shown)
 		}
 	}
@@ -114,16 +115,16 @@ func TestSlotForm(t *testing.T) {
 	b.get("/new-slot?for=fun").wants(t, http.StatusConflict, "choose one of offline-root")
 
 	// Correcting the label does not make the synchronization automatic.
-	refused := create(b, b.get("/new-slot"), "label", "vault", "sync", cluster.ByHand)
+	refused := create(b, b.get("/new-slot"), "label", "vault", "sync", fsm.ByHand)
 	refused.wants(t, http.StatusUnprocessableEntity, "already has a slot")
 	create(b, refused, "label", "files")
 	has("files", "generated manual")
 	create(b, b.get("/new-slot?label=files"), "label", "renamed")
 	has("renamed", "generated manual")
 
-	carl := a.colleague(t, "carl", cluster.RoleGrant{Role: cluster.CryptoOfficer})
+	carl := a.colleague(t, "carl", cluster.RoleGrant{Role: fsm.CryptoOfficer})
 	form := carl.get("/new-slot?for=servers")
-	create(carl, form, "label", "web", "use", cluster.UseEscrow).wants(t, http.StatusUnprocessableEntity, "needs a security officer")
+	create(carl, form, "label", "web", "use", fsm.UseEscrow).wants(t, http.StatusUnprocessableEntity, "needs a security officer")
 	create(carl, form, "label", "web")
 	has("web", "generated automatic")
 

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keysync"
@@ -17,7 +18,7 @@ import (
 // together has node1 and node2 see the same tokens, which alone hold all keys.
 func together(v *situation.Situation) *situation.Situation {
 	for i := range v.Slots {
-		v.Slots[i].Same, v.Slots[i].Mode = cluster.ListOf("node2"), cluster.Manual
+		v.Slots[i].Same, v.Slots[i].Mode = fsm.ListOf("node2"), fsm.Manual
 	}
 	for i := range v.Coverage {
 		k := &v.Coverage[i]
@@ -41,7 +42,7 @@ func TestOneToken(t *testing.T) {
 	v := together(pagetest.PlainSituation(3, 1, 2))
 	cloud := together(pagetest.PlainSituation(3, 1, 1))
 	watched := cloud.State.Slots["Slot01"]
-	watched.Sync.Mode = cluster.ByDevice
+	watched.Sync.Mode = fsm.ByDevice
 	cloud.State.Slots["Slot01"], cloud.Coverage[0].Device, cloud.Coverage[0].Hidden = watched, true, true
 	conflict := conflictPages(v, "pair")[0]
 	pair := conflict.Data.(keypages.ConflictView)

@@ -11,6 +11,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/node/slots"
 )
@@ -57,7 +58,7 @@ func TestTakeToken(t *testing.T) {
 	b.post("/hsm/reload", "module", "luna").wants(t, http.StatusNotFound)
 	form := b.get(takeLink(t, b, token.Serial))
 	form.wants(t, http.StatusOK, "Take over token", "Current authentication code of the token", "get CKR_PIN_INCORRECT", "the token shows 1 public key")
-	if !checked(form, "mode", cluster.Manual) || !checked(form, "sync", cluster.ByHand) {
+	if !checked(form, "mode", fsm.Manual) || !checked(form, "sync", fsm.ByHand) {
 		t.Errorf("the form does not propose to leave things as they are: %s", form.body)
 	}
 	fields := func(mode, code string, more ...string) []string {
@@ -94,13 +95,13 @@ func TestRemovedSlotPages(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
-	alice, carl := a.loggedIn(t), a.colleague(t, "carl", cluster.RoleGrant{Role: cluster.CryptoOfficer})
-	a.slot(t, "ca", cluster.Generated)
+	alice, carl := a.loggedIn(t), a.colleague(t, "carl", cluster.RoleGrant{Role: fsm.CryptoOfficer})
+	a.slot(t, "ca", fsm.Generated)
 	if _, err := a.Issuing.Create(t.Context(), root, "ca", issuing.NewKey{Label: "root"}); err != nil {
 		t.Fatal(err)
 	}
 	a.sees(t, 1)
-	if err := a.Sync.SetPolicy(t.Context(), root, "ca", cluster.SyncPolicy{Mode: cluster.OnApproval}, nil); err != nil {
+	if err := a.Sync.SetPolicy(t.Context(), root, "ca", cluster.SyncPolicy{Mode: fsm.OnApproval}, nil); err != nil {
 		t.Fatal(err)
 	}
 	alice.follow(alice.post("/slots/ca/uses", "version", "0", "use", "new-ca", "accounts", "selected", "account", "carl")).wants(t, http.StatusOK, "has been saved")
@@ -114,7 +115,7 @@ func TestRemovedSlotPages(t *testing.T) {
 	remove()
 	form := carl.get("/new-slot?label=ca")
 	form.wants(t, http.StatusOK, "gets its earlier token", guards, "is as it was before the slot was removed")
-	if !checked(form, "mode", cluster.Generated) {
+	if !checked(form, "mode", fsm.Generated) {
 		t.Error("the form proposes another mode than the token had")
 	}
 	// A form that was opened without a label proposes automatic synchronization.
@@ -142,15 +143,15 @@ func TestSlotsOfPeopleInABrowser(t *testing.T) {
 	one, two := nodes[0], nodes[1]
 	one.administrator(t)
 	token := one.legacy(t, "LegacyCA")
-	two.slot(t, "LegacyCA", cluster.Manual)
-	if err := two.Sync.SetPolicy(t.Context(), root, "LegacyCA", cluster.SyncPolicy{Mode: cluster.Automatic}, nil); err != nil {
+	two.slot(t, "LegacyCA", fsm.Manual)
+	if err := two.Sync.SetPolicy(t.Context(), root, "LegacyCA", cluster.SyncPolicy{Mode: fsm.Automatic}, nil); err != nil {
 		t.Fatal(err)
 	}
-	one.slot(t, "Signing", cluster.Manual)
+	one.slot(t, "Signing", fsm.Manual)
 	eventually(t, "both nodes know the slots", func() bool {
 		return len(two.State().Slots) == 2 && len(one.State().Slots) == 2 && one.State().Slots["LegacyCA"].Sync.ByItself()
 	})
-	if err := two.Slots.Create(t.Context(), root, slots.NewSlot{Label: "Signing", Mode: cluster.Generated, OpenAlone: true}); err != nil {
+	if err := two.Slots.Create(t.Context(), root, slots.NewSlot{Label: "Signing", Mode: fsm.Generated, OpenAlone: true}); err != nil {
 		t.Fatal(err)
 	}
 	generate(t, one.application(t, "Signing"), ecKey("signer"))

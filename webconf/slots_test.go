@@ -11,6 +11,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/acts"
@@ -33,8 +34,8 @@ func slotPages(v *situation.Situation, text string) []base.Page {
 		{Name: "hsm", Title: "HSMs", Nav: "/hsm", Data: hsmpages.NewHSMView(v, hsms.Overview{}, nil, false)},
 		{Name: "restart", Title: "Restart forecast", Nav: "/restart", Data: nodepages.NewRestartView(v, listing.Request{})},
 		{Name: "custody", Title: "Custody", Nav: "/custody", Data: nodepages.NewCustodyView(v, listing.Request{})},
-		{Name: "protection", Title: "Protection", Nav: "/hsm", Data: nodepages.NewProtectionView(v, nodekey.Sealing{Protector: cluster.ByFile, Where: text, Risk: text}, nodekey.SealConfig{})},
-		{Name: "protection", Title: "Protection", Nav: "/hsm", Form: failed("protect", text), Data: nodepages.NewProtectionView(v, nodekey.Sealing{Protector: cluster.ByTPM, Where: text, Risk: text}, nodekey.SealConfig{TPM: text, PassphraseFile: text})},
+		{Name: "protection", Title: "Protection", Nav: "/hsm", Data: nodepages.NewProtectionView(v, nodekey.Sealing{Protector: fsm.ByFile, Where: text, Risk: text}, nodekey.SealConfig{})},
+		{Name: "protection", Title: "Protection", Nav: "/hsm", Form: failed("protect", text), Data: nodepages.NewProtectionView(v, nodekey.Sealing{Protector: fsm.ByTPM, Where: text, Risk: text}, nodekey.SealConfig{TPM: text, PassphraseFile: text})},
 	}
 	nodes := base.NewNodeChoice(v, "slot", func(node string) base.NodeOffer { return slotpages.OfferNewSlot(v, "Slot01", node) })
 	for _, serial := range []string{"", "0123"} {
@@ -48,10 +49,10 @@ func slotPages(v *situation.Situation, text string) []base.Page {
 	list = append(list, base.Page{Name: "newslot", Title: "New slot", Nav: "/slots", Form: f, Data: slotpages.SlotFormView{Serial: text, Module: text, Guards: []string{"node2"},
 		Shared: true, Apps: []string{text}, Travels: text, GoTo: []string{"node2"}, Seen: 3, Return: slots.Return{Note: text, Sync: &cluster.SyncPolicy{}}}})
 
-	token := slots.RemovedToken{FormerToken: cluster.FormerToken{Node: v.Node, Module: text, Serial: text, Mode: cluster.Manual, Level: 3}}
+	token := slots.RemovedToken{FormerToken: fsm.FormerToken{Node: v.Node, Module: text, Serial: text, Mode: fsm.Manual, Level: 3}}
 	all := slotpages.NewSlotsView(v, listing.Request{})
 	all.Removed = slotpages.RemovedSlots(v, []slots.Removed{{Slot: text, Current: true},
-		{Slot: text, Tokens: []slots.RemovedToken{token}, Partition: cluster.Partition{Version: 1, Uses: cluster.Uses(), Accounts: cluster.SelectedAccounts, Selected: []string{text}}}})
+		{Slot: text, Tokens: []slots.RemovedToken{token}, Partition: cluster.Partition{Version: 1, Uses: fsm.Uses(), Accounts: fsm.SelectedAccounts, Selected: []string{text}}}})
 	list = append(list, slotList(v), base.Page{Name: "slots", Title: "Slots", Nav: "/slots", Data: all},
 		base.Page{Name: "forget", Title: "Forget", Nav: "/slots", Form: failed("forget", text), Data: slotpages.ForgetView{Label: text, Removed: all.Removed, Keys: []string{text}, Copies: []string{text}}})
 
@@ -144,13 +145,13 @@ func TestSlotStates(t *testing.T) {
 		v.State.Slots["Slot01"].Seats[node] = seat
 	}
 	healthy, mixed, large := pagetest.PlainSituation(3, 1, 1), pagetest.PlainSituation(5, 1, 1), pagetest.PlainSituation(100, 1, 1)
-	change(mixed, "node2", func(s *cluster.Seat) { s.Mode, s.State = cluster.Manual, cluster.Down })
+	change(mixed, "node2", func(s *cluster.Seat) { s.Mode, s.State = fsm.Manual, fsm.Down })
 	change(mixed, "node5", func(s *cluster.Seat) { s.CodeRefused = true })
 	mixed.Seen["node3"] = acts.Seen{}
 	delete(mixed.State.Slots["Slot01"].Seats, "node4")
-	mixed.State.Apps["ejbca"] = cluster.App{Name: "ejbca", Slots: []string{"Slot01"}, Nodes: []string{"node2"}}
-	healthy.State.Apps["web"] = cluster.App{Name: "web", Slots: []string{"Slot01"}, Delivery: cluster.Delivery{Kind: cluster.DeliverFile}}
-	change(large, "node99", func(s *cluster.Seat) { s.State = cluster.Broken })
+	mixed.State.Apps["ejbca"] = fsm.App{Name: "ejbca", Slots: []string{"Slot01"}, Nodes: []string{"node2"}}
+	healthy.State.Apps["web"] = fsm.App{Name: "web", Slots: []string{"Slot01"}, Delivery: fsm.Delivery{Kind: fsm.DeliverFile}}
+	change(large, "node99", func(s *cluster.Seat) { s.State = fsm.Broken })
 	for _, c := range []struct {
 		v           *situation.Situation
 		page        base.Page
@@ -216,14 +217,14 @@ func TestSlotOnAllNodes(t *testing.T) {
 		return b.follow(b.post(action, selecting(form, page, strings.Join(on, " "), fields...)...))
 	}
 	const done = " node1 and node2. "
-	send("slot", "/new-slot", "label", "ca", "mode", cluster.Generated, "sync", cluster.Automatic).wants(t, http.StatusOK, done)
+	send("slot", "/new-slot", "label", "ca", "mode", fsm.Generated, "sync", fsm.Automatic).wants(t, http.StatusOK, done)
 	if _, err := one.Issuing.Create(t.Context(), root, "ca", issuing.NewKey{Label: "root"}); err != nil {
 		t.Fatal(err)
 	}
 	eventually(t, "node2 has the key", func() bool { return len(one.State().Keys["ca"]["node2"].Keys) == 1 })
 
 	// A current code that was typed for another choice is not tried.
-	send("mode", slot+"/mode", "mode", cluster.Manual, "old", "left in the form", "new", testCode, "again", testCode).wants(t, http.StatusOK, done)
+	send("mode", slot+"/mode", "mode", fsm.Manual, "old", "left in the form", "new", testCode, "again", testCode).wants(t, http.StatusOK, done)
 	b.get(slot+"/deactivate?on=node2").wants(t, http.StatusOK, "There is no current backup of the key root")
 	if u := two.Backups.UnsavedOn("node1", "ca"); len(u.Keys) != 1 {
 		t.Errorf("node2 finds these keys of node1 without a backup: %v", u.Keys)
@@ -232,7 +233,7 @@ func TestSlotOnAllNodes(t *testing.T) {
 	send("activate", slot+"/activate", "code", testCode).wants(t, http.StatusOK, done)
 	send("code", slot+"/code", "old", testCode, "new", "another code", "again", "another code").wants(t, http.StatusOK, done)
 	send("mode", slot+"/mode", "mode", slots.Kept, "old", "another code").wants(t, http.StatusOK, done)
-	b.post(slot+"/mode", "mode", cluster.Manual, "new", testCode, "again", "mistyped").wants(t, http.StatusUnprocessableEntity, "The two entries")
+	b.post(slot+"/mode", "mode", fsm.Manual, "new", testCode, "again", "mistyped").wants(t, http.StatusUnprocessableEntity, "The two entries")
 	b.get("/on/node2"+slot+"/token").wants(t, http.StatusOK, "Node node2", "Stored: people have it")
 
 	// Another program changes the code on node2, which is repaired through node1.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keysync"
@@ -36,7 +37,7 @@ func waitingOf(slot, mode, text string, keys int, at time.Time) keysync.Waiting 
 
 // deletedOf is keys of a slot that a program has deleted on node1, one of them with most keys of the token.
 func deletedOf(slot, text string, at time.Time) keysync.Waiting {
-	w := keysync.Waiting{Slot: slot, Mode: cluster.Automatic}
+	w := keysync.Waiting{Slot: slot, Mode: fsm.Automatic}
 	for i := range 4 {
 		d := &coverage.Deletion{Node: "node1", At: at.Add(-time.Minute), Due: at.Add(time.Duration(i+1) * time.Hour), On: []string{"node2", "node3"}[:1+i%2], Loss: i == 3, Certs: i == 2}
 		w.Deletions = append(w.Deletions, keysync.WaitingKey{Key: coverage.KeyName{Label: fmt.Sprintf("%s-%d", text, i), Type: "EC P-256", Fingerprint: fmt.Sprintf("%064x", i)},
@@ -60,7 +61,7 @@ func waitingFor(v *situation.Situation, d coverage.KeyDetails) *situation.Situat
 // waitingPages are the keys that wait: none, few and many.
 func waitingPages(v *situation.Situation, text string) []base.Page {
 	var list []base.Page
-	for _, l := range [][]keysync.Waiting{nil, {waitingOf(text, cluster.OnApproval, text, 5, v.Now), waitingOf("b", cluster.ByHand, text, 1, v.Now)}, {waitingOf("c", cluster.Automatic, text, 300, v.Now)}, {deletedOf(text, text, v.Now)}} {
+	for _, l := range [][]keysync.Waiting{nil, {waitingOf(text, fsm.OnApproval, text, 5, v.Now), waitingOf("b", fsm.ByHand, text, 1, v.Now)}, {waitingOf("c", fsm.Automatic, text, 300, v.Now)}, {deletedOf(text, text, v.Now)}} {
 		for _, f := range []*base.Form{nil, failed("release", text)} {
 			keys := peoplepages.AllWaitingKeys(l, f, func(cluster.Permission, string) bool { return f == nil })
 			list = append(list, base.Page{Name: "approvals", Title: "Approvals", Nav: "/approvals", Form: f, Data: peoplepages.ApprovalsView{Keys: keys}})
@@ -72,7 +73,7 @@ func waitingPages(v *situation.Situation, text string) []base.Page {
 // slotSyncPages are how keys travel, in each mode, and what another policy would do.
 func slotSyncPages(v *situation.Situation, text string) []base.Page {
 	var list []base.Page
-	full := cluster.SyncPolicy{Mode: cluster.OnApproval, Nodes: []string{"node1", "node2"}, Types: []string{"EC", "RSA"}, Most: 10, Seal: true, Ready: 2, Deletions: 60, By: "account/" + text, Set: v.Now, Version: 7}
+	full := cluster.SyncPolicy{Mode: fsm.OnApproval, Nodes: []string{"node1", "node2"}, Types: []string{"EC", "RSA"}, Most: 10, Seal: true, Ready: 2, Deletions: 60, By: "account/" + text, Set: v.Now, Version: 7}
 	ways := map[coverage.WayState]int{}
 	for i, s := range append(keypages.WayOrder, "") {
 		ways[s] = i + 1
@@ -83,7 +84,7 @@ func slotSyncPages(v *situation.Situation, text string) []base.Page {
 	}
 	facts := []keysync.DataObject{{Application: text, Label: text, ObjectID: "2a0304", Size: 7, Nodes: map[string]coverage.Presence{"node1": coverage.Present, "node2": coverage.Present}},
 		{Nodes: map[string]coverage.Presence{"node1": coverage.Present, "node2": coverage.Differs, "node3": coverage.Missing, "node4": coverage.Removed, "node5": coverage.SlotDown}, Reasons: map[string]string{"node1": text, "node2": text}}}
-	for _, p := range []keysync.SlotSync{{Slot: text, SyncPolicy: cluster.SyncPolicy{Mode: cluster.ByHand}, Objects: facts}, {Slot: text, SyncPolicy: full, Takes: []string{"node1", "node2"}, Ways: ways, Objects: facts}} {
+	for _, p := range []keysync.SlotSync{{Slot: text, SyncPolicy: cluster.SyncPolicy{Mode: fsm.ByHand}, Objects: facts}, {Slot: text, SyncPolicy: full, Takes: []string{"node1", "node2"}, Ways: ways, Objects: facts}} {
 		entered := keypages.PolicyForm(keysync.SlotSync{SyncPolicy: full})
 		entered.Name = "policy"
 		for _, field := range []string{"node", "type", "most", "ready", "delay", "confirm", ""} {
@@ -112,7 +113,7 @@ func TestWaitingProblems(t *testing.T) {
 	} {
 		v := pagetest.PlainSituation(3, 1, 1)
 		for i := range c.slots {
-			v.Waiting = append(v.Waiting, waitingOf(fmt.Sprintf("S%d", i), cluster.OnApproval, "k", c.keys, v.Now))
+			v.Waiting = append(v.Waiting, waitingOf(fmt.Sprintf("S%d", i), fsm.OnApproval, "k", c.keys, v.Now))
 		}
 		var texts []string
 		for _, p := range v.WaitingProblems() {
@@ -145,7 +146,7 @@ func apiPolicyTest(t *testing.T, one, two *socket, token *hsm.Token) {
 	const path = "/slots/a%2Fb%20c/sync"
 	var p keysync.SlotSync
 	one.ask(get, path, nil, http.StatusOK, &p)
-	if p.Mode != cluster.ByHand || len(p.Takes) != 2 || len(p.Ways) != 0 {
+	if p.Mode != fsm.ByHand || len(p.Takes) != 2 || len(p.Ways) != 0 {
 		t.Errorf("policy: %+v", p)
 	}
 	generate(t, token, ecKey("third"))
@@ -156,14 +157,14 @@ func apiPolicyTest(t *testing.T, one, two *socket, token *hsm.Token) {
 		return p.Ways[coverage.WayByHand] == 1
 	})
 	var f keysync.Foresight
-	two.ask(put, path, map[string]any{"mode": cluster.Automatic, "dry_run": true}, http.StatusOK, &f)
+	two.ask(put, path, map[string]any{"mode": fsm.Automatic, "dry_run": true}, http.StatusOK, &f)
 	if len(f.Ways) != 1 || f.Ways[0].Key.Label != "third" || f.Ways[0].Node != "node2" || f.Ways[0].From != "node1" || f.Ways[0].Then != coverage.WayDue {
 		t.Errorf("what would move: %+v", f)
 	}
 	was := p.Version
-	two.ask(put, path, map[string]any{"mode": cluster.OnApproval, "ready": 2, "version": was}, http.StatusOK, &p)
+	two.ask(put, path, map[string]any{"mode": fsm.OnApproval, "ready": 2, "version": was}, http.StatusOK, &p)
 	two.ask(put, path, map[string]any{"most": 50}, http.StatusOK, &p)
-	if p.Mode != cluster.OnApproval || p.Ready != 2 || p.Most != 50 || p.Version == was {
+	if p.Mode != fsm.OnApproval || p.Ready != 2 || p.Most != 50 || p.Version == was {
 		t.Errorf("what is not named does not stay: %+v", p)
 	}
 	var waits []keysync.Waiting
@@ -200,7 +201,7 @@ func TestPolicyByPages(t *testing.T) {
 	b.follow(b.post("/new-slot", "label", "CA", "mode", "manual", "code", testCode, "again", testCode, "sync", "manual")).wants(t, http.StatusOK, "Keys are synchronized by package file")
 	eventually(t, "node2 knows the slot", func() bool { _, ok := nodes[1].State().Slots["CA"]; return ok })
 	b.get("/new-slot?label=CA").wants(t, http.StatusOK, "Key synchronization is already set for this slot on all nodes")
-	nodes[1].slot(t, "CA", cluster.Manual)
+	nodes[1].slot(t, "CA", fsm.Manual)
 	eventually(t, "node2 can receive", func() bool { return a.State().Slots["CA"].Seats["node2"].Receiver != "" })
 	generate(t, a.application(t, "CA"), ecKey("ca"))
 	eventually(t, "node2 says what it lacks", func() bool {
@@ -243,7 +244,7 @@ func TestPolicyByPages(t *testing.T) {
 	b.post(path, with("look", "sync", "approval")...).wants(t, http.StatusOK, "Nothing is changed yet", "Awaiting release", "EC", "node2")
 	b.post(path, with("edit", "sync", "approval")...).wants(t, http.StatusOK, "Preview changes")
 	b.post(path, with("set", "sync", "approval", "seal", "yes")...).wants(t, http.StatusUnprocessableEntity, "Type the label of the slot")
-	if p := a.State().Slots["CA"].Sync; p.Mode != cluster.ByHand {
+	if p := a.State().Slots["CA"].Sync; p.Mode != fsm.ByHand {
 		t.Fatalf("looking has changed it: %+v", p)
 	}
 	b.follow(b.post(path, with("set", "sync", "approval")...)).wants(t, http.StatusOK, "has been changed on every node", "1 key awaiting a decision")
@@ -259,8 +260,8 @@ func TestPolicyByPages(t *testing.T) {
 	b.post("/sync/release", "slot", "CA", "all", "yes", "seen", "other").wants(t, http.StatusConflict, "The list of keys for slot CA has changed")
 	b.post("/sync/restore", "slot", "CA", "key", fingerprintOf(t, a, "ca")).wants(t, http.StatusUnprocessableEntity, "was removed on a node")
 	b.post("/sync/release", "slot", "none", "key", "ca").wants(t, http.StatusUnprocessableEntity, "There is no slot")
-	a.slot(t, "other", cluster.Generated)
-	other := a.colleague(t, "olga", cluster.RoleGrant{Role: cluster.CryptoOfficer, Slots: []string{"other"}})
+	a.slot(t, "other", fsm.Generated)
+	other := a.colleague(t, "olga", cluster.RoleGrant{Role: fsm.CryptoOfficer, Slots: []string{"other"}})
 	other.get("/sync/waiting").wants(t, http.StatusOK, "A crypto officer of this slot can decide")
 	if mine, theirs := b.decisions(), other.decisions(); mine != "1" || theirs != "0" {
 		t.Errorf("the header counts %s for an officer of the slot, and %s for another", mine, theirs)
@@ -269,8 +270,8 @@ func TestPolicyByPages(t *testing.T) {
 	other.post(path, with("set", "sync", "automatic")...).wants(t, http.StatusForbidden)
 
 	// The policy on the act binds the button: it asks, and what was asked for is done once somebody has approved.
-	otto := a.colleague(t, "otto", cluster.RoleGrant{Role: cluster.SecurityOfficer})
-	b.follow(b.post("/policies", "act", "sync.release", "needs", "1", "role", cluster.SecurityOfficer)).wants(t, http.StatusOK, "This action now needs approval")
+	otto := a.colleague(t, "otto", cluster.RoleGrant{Role: fsm.SecurityOfficer})
+	b.follow(b.post("/policies", "act", "sync.release", "needs", "1", "role", fsm.SecurityOfficer)).wants(t, http.StatusOK, "This action now needs approval")
 	asked := b.post("/sync/release", "slot", "CA", "all", "yes", "seen", seen)
 	if !strings.HasPrefix(asked.location(), "/approvals/") {
 		t.Fatalf("a release that needs approval: %d %s", asked.status, asked.text())

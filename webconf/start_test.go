@@ -12,6 +12,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/internal/daemonpages"
@@ -159,7 +160,7 @@ func joinByPages(t *testing.T, first *appliance) {
 			t.Error("the code is shown again")
 		}
 	}
-	unknown, _ := cluster.NewJoinCode()
+	unknown, _ := fsm.NewJoinCode()
 	for pasted, want := range map[string]string{inv.Code: "not an invitation", inv.Text()[:100]: "incomplete"} {
 		r := b.post("/join/invitation", "invitation", pasted, "admin_token", "mine")
 		if r.has(t, want, `value="mine"`); strings.Contains(r.body, pasted) {
@@ -185,7 +186,7 @@ func joinByPages(t *testing.T, first *appliance) {
 		t.Fatal(err)
 	}
 	last.wants(t, http.StatusOK, "This node is now in cluster ca-prod", real, "Log in with your account of the cluster")
-	if s := first.State().Nodes["node2"].Status; s != cluster.Connected {
+	if s := first.State().Nodes["node2"].Status; s != fsm.Connected {
 		t.Errorf("node2 is %s", s)
 	}
 	if strings.Contains(a.log.String(), inv.Code) || strings.Contains(a.log.String(), unknown) {
@@ -233,7 +234,7 @@ func TestStartPermissions(t *testing.T) {
 func startPages(text string) (list []base.Page) {
 	v := daemonpages.StartView{Node: "node1", Version: text, Peer: text, Web: text, Module: text, Fingerprint: "AA:BB", Life: "15 min"}
 	list = append(list, base.Page{Name: "start", Title: "Start", Form: base.NewForm("start", nil), Data: v}, base.Page{Name: "start", Title: "Start", Form: failed("start", text), Data: v})
-	for _, e := range []node.Entry{{}, {Founding: true}, {Stage: cluster.Initializing}} {
+	for _, e := range []node.Entry{{}, {Founding: true}, {Stage: fsm.Initializing}} {
 		v.Entered, v.Entry, v.Failed = true, e, ""
 		if e != (node.Entry{}) {
 			v.Failed = text
@@ -248,8 +249,8 @@ func startPages(text string) (list []base.Page) {
 	list = append(list, base.Page{Name: "join", Title: "Join", Form: failed("look", text), Data: daemonpages.JoinView{Node: "node1"}}, base.Page{Name: "join", Title: "Join", Form: failed("join", text), Data: daemonpages.JoinView{Node: "node1", Address: text, Seen: "AA:BB:", End: daemonpages.EndDigits}})
 	list = append(list, base.Page{Name: "leaving", Title: "One moment"})
 	for _, founding := range []bool{false, true} {
-		list = append(list, base.Page{Name: "entering", Title: "Enter", Refresh: 2, Data: daemonpages.EnteringView{Entry: node.Entry{Founding: founding, Stage: cluster.Initializing}}},
-			base.Page{Name: "entering", Title: "Enter", Refresh: 2, Data: daemonpages.EnteringView{Entry: node.Entry{Founding: founding, Stage: cluster.Connecting}, Fingerprint: "AA:BB", Keeps: founding}},
+		list = append(list, base.Page{Name: "entering", Title: "Enter", Refresh: 2, Data: daemonpages.EnteringView{Entry: node.Entry{Founding: founding, Stage: fsm.Initializing}}},
+			base.Page{Name: "entering", Title: "Enter", Refresh: 2, Data: daemonpages.EnteringView{Entry: node.Entry{Founding: founding, Stage: fsm.Connecting}, Fingerprint: "AA:BB", Keeps: founding}},
 			base.Page{Name: "entered", Title: "Entered", Data: daemonpages.DoneView{Node: "node1", Cluster: text, Account: text, Fingerprint: "AA:BB", Founding: founding}},
 			base.Page{Name: "entered", Title: "Entered", Data: daemonpages.DoneView{Node: "node1", Cluster: text, Fingerprint: "AA:BB", Founding: founding, Warning: text}},
 			base.Page{Name: "entered", Title: "Entered", Data: daemonpages.DoneView{Node: "node1", Cluster: text, Running: true}})

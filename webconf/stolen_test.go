@@ -11,6 +11,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -20,12 +21,12 @@ import (
 // stolenPages are what a stolen node holds, before it is declared stolen and after.
 func stolenPages(v *situation.Situation, text string) (list []base.Page) {
 	keys := []coverage.TheftKey{
-		{Slot: text, Mode: cluster.Generated, Key: cluster.Held{Label: text, Type: "EC P-256", Certificates: 1}, Others: []string{"node1", text}, Apps: []string{text}, Name: "a"},
-		{Slot: "b", Mode: cluster.Shared, Key: cluster.Held{ID: "0102", Type: "RSA 2048"}, Name: "b", Dealt: v.Now, By: "account/" + text},
-		{Slot: "b", Mode: cluster.Manual, Key: cluster.Held{Label: "root-2026", Type: "EC P-384"}, Name: "c", Escrow: true},
+		{Slot: text, Mode: fsm.Generated, Key: fsm.Held{Label: text, Type: "EC P-256", Certificates: 1}, Others: []string{"node1", text}, Apps: []string{text}, Name: "a"},
+		{Slot: "b", Mode: fsm.Shared, Key: fsm.Held{ID: "0102", Type: "RSA 2048"}, Name: "b", Dealt: v.Now, By: "account/" + text},
+		{Slot: "b", Mode: fsm.Manual, Key: fsm.Held{Label: "root-2026", Type: "EC P-384"}, Name: "c", Escrow: true},
 	}
-	full := coverage.Theft{Losses: coverage.Losses{Node: "node2", Member: true, Owner: true, Keys: 2}, Protector: cluster.ByTPM, Held: keys, Packages: 2, Invites: 1, Open: 1}
-	for _, t := range []coverage.Theft{full, {Losses: coverage.Losses{Node: "node2", Member: true}, Protector: cluster.ByPassphrase}} {
+	full := coverage.Theft{Losses: coverage.Losses{Node: "node2", Member: true, Owner: true, Keys: 2}, Protector: fsm.ByTPM, Held: keys, Packages: 2, Invites: 1, Open: 1}
+	for _, t := range []coverage.Theft{full, {Losses: coverage.Losses{Node: "node2", Member: true}, Protector: fsm.ByPassphrase}} {
 		for _, f := range []*base.Form{base.NewForm("stolen", nil), failed("stolen", text)} {
 			list = append(list, nodepages.StolenRemoval.PageOf(v, t, f))
 		}
@@ -46,9 +47,9 @@ func TestStolenNode(t *testing.T) {
 	nodes := newCluster(t, 3)
 	a, thief := nodes[0], nodes[2]
 	a.administrator(t)
-	alice, carl := a.loggedIn(t), a.colleague(t, "carl", cluster.RoleGrant{Role: cluster.CryptoOfficer})
+	alice, carl := a.loggedIn(t), a.colleague(t, "carl", cluster.RoleGrant{Role: fsm.CryptoOfficer})
 	for _, n := range nodes {
-		n.slot(t, "payments", cluster.Manual)
+		n.slot(t, "payments", fsm.Manual)
 	}
 	generate(t, thief.application(t, "payments"), ecKey("ca-1"), hsm.KeySpec{Type: "EC", Curve: "P-256", ID: []byte("two"), Label: "ca-2", Usage: hsm.UseSign, Extractable: true})
 	eventually(t, "node1 knows the keys of node3", func() bool { return len(a.State().Keys["payments"]["node3"].Keys) == 2 })
@@ -73,7 +74,7 @@ func TestStolenNode(t *testing.T) {
 		eventually(t, n.Name()+" refuses node3", func() bool {
 			s := n.State()
 			_, member := s.Nodes["node3"]
-			open := slices.ContainsFunc(slices.Collect(maps.Values(s.Invites)), func(i cluster.Invite) bool { return i.Used == "" })
+			open := slices.ContainsFunc(slices.Collect(maps.Values(s.Invites)), func(i fsm.Invite) bool { return i.Used == "" })
 			return !member && !s.Trusts(n.Name(), "node3") && !open
 		})
 	}

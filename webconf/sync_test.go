@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -92,9 +93,9 @@ func TestCarryWithOneLogin(t *testing.T) {
 	nodes := newCluster(t, 3)
 	first, second, third := nodes[0], nodes[1], nodes[2]
 	first.administrator(t)
-	second.slot(t, "CA", cluster.Manual)
+	second.slot(t, "CA", fsm.Manual)
 	eventually(t, "node3 knows the slot", func() bool { return len(third.State().Slots["CA"].Seats) == 1 })
-	third.slot(t, "CA", cluster.Manual)
+	third.slot(t, "CA", fsm.Manual)
 	generate(t, second.application(t, "CA"), ecKey("root-ca"))
 	b := first.loggedIn(t)
 	var page reply
@@ -142,7 +143,7 @@ func TestCarryWithOneLogin(t *testing.T) {
 	b.follow(b.post("/backups", "on-form", "now", "on-page", "/backups")).wants(t, http.StatusUnprocessableEntity, "Select at least one node")
 	b.get("/on/node2/backups/drills").wants(t, http.StatusOK, "Run a drill on node2")
 
-	auditor := first.colleague(t, "vera", cluster.RoleGrant{Role: cluster.Auditor})
+	auditor := first.colleague(t, "vera", cluster.RoleGrant{Role: fsm.Auditor})
 	for _, path := range []string{"/sync", "/sync?slot=CA", "/backups", "/backups/drills", "/backups/cards", "/escrow"} {
 		page := auditor.get(path)
 		if _, content, _ := strings.Cut(page.body, "<main"); page.status != http.StatusOK || strings.Contains(content, "<button") {
@@ -174,13 +175,13 @@ func TestCopiesOfASlot(t *testing.T) {
 		v := pagetest.PlainSituation(2, 1, 1)
 		k := &v.Coverage[0]
 		k.Nodes, k.Holders = map[string]coverage.Presence{"node1": coverage.Present, "node2": c.second}, []string{"node1"}
-		v.State.Keys = map[string]map[string]cluster.Inventory{k.Slot: {}}
+		v.State.Keys = map[string]map[string]fsm.Inventory{k.Slot: {}}
 		for name, seat := range v.State.Slots[k.Slot].Seats {
 			seat.Receiver = "statement"
 			v.State.Slots[k.Slot].Seats[name] = seat
-			report := cluster.Inventory{Keys: map[string]cluster.Held{}}
+			report := fsm.Inventory{Keys: map[string]fsm.Held{}}
 			if name == "node1" || c.reported {
-				report.Keys[k.Key.Fingerprint] = cluster.Held{Fingerprint: k.Key.Fingerprint, Obstacle: c.obstacle}
+				report.Keys[k.Key.Fingerprint] = fsm.Held{Fingerprint: k.Key.Fingerprint, Obstacle: c.obstacle}
 			}
 			v.State.Keys[k.Slot][name] = report
 		}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // TestTemporaryPassword: with it there is no form, and no route, that leaves a way back for whoever set it.
@@ -15,7 +16,7 @@ func TestTemporaryPassword(t *testing.T) {
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
 	alice := a.loggedIn(t)
-	a.colleague(t, "bob", cluster.RoleGrant{Role: cluster.Auditor})
+	a.colleague(t, "bob", cluster.RoleGrant{Role: fsm.Auditor})
 	cert := clientCertificate(t, "Bob", nil).Certificate[0]
 	alice.uploadCertificate("/people/bob/login/certificates", cert, "password", testPassword).wants(t, http.StatusSeeOther)
 	password := temporary(t, alice.post("/people/bob/password"))

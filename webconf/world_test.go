@@ -20,10 +20,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/apps"
@@ -50,7 +50,7 @@ const (
 	remove = http.MethodDelete
 )
 
-var root = cluster.Actor{Kind: cluster.ByConsole, Name: "root"}
+var root = fsm.Actor{Kind: fsm.ByConsole, Name: "root"}
 
 // An appliance is one node with its console, on a SoftHSM of its own.
 type appliance struct {
@@ -150,7 +150,7 @@ func newCluster(t testing.TB, count int, change ...func(*node.Config)) []*applia
 		a.pace.Store(&pace{own: a.Member, all: members})
 		eventually(t, a.Name()+" sees all nodes", func() bool {
 			for _, n := range a.State().Nodes {
-				if n.Status != cluster.Connected || !a.Peers.Seen(n.Name).Answers {
+				if n.Status != fsm.Connected || !a.Peers.Seen(n.Name).Answers {
 					return false
 				}
 			}
@@ -183,7 +183,7 @@ func (a *appliance) administrator(t testing.TB) {
 func (a *appliance) slot(t testing.TB, label, mode string) {
 	t.Helper()
 	n := slots.NewSlot{Label: label, Mode: mode}
-	if mode == cluster.Manual {
+	if mode == fsm.Manual {
 		n.Code = []byte(testCode)
 	}
 	if err := a.Slots.Create(t.Context(), root, n); err != nil {

@@ -16,10 +16,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/daemon/config"
 	"github.com/keyferry/keyferry/internal/dev/pivcard"
 	"github.com/keyferry/keyferry/node"
@@ -202,7 +202,7 @@ func (c *cardCluster) majority() {
 			c.read(n, &s, "status")
 			online := 0
 			for _, other := range s.Nodes {
-				if other.Answers && other.Status == string(cluster.Connected) {
+				if other.Answers && other.Status == string(fsm.Connected) {
 					online++
 				}
 			}
@@ -308,7 +308,7 @@ func (c *cardCluster) signer(n *cardNode, slot string) *ecdsa.PublicKey {
 func (c *cardCluster) signs(slot string, nodes ...*cardNode) {
 	c.t.Helper()
 	for _, n := range nodes {
-		n.wait(n.name+" has listed the keys of "+slot, func() bool { v := n.slot(slot); return v.State == cluster.Active && !v.Listed.IsZero() })
+		n.wait(n.name+" has listed the keys of "+slot, func() bool { v := n.slot(slot); return v.State == fsm.Active && !v.Listed.IsZero() })
 		if !c.signer(n, slot).Equal(c.keys[slot]) {
 			c.t.Errorf("%s signs with another key", n.name)
 		}
@@ -319,7 +319,7 @@ func (c *cardCluster) signs(slot string, nodes ...*cardNode) {
 func (c *cardCluster) closed(after, slot string, nodes ...*cardNode) {
 	c.t.Helper()
 	for _, n := range nodes {
-		if v := n.slot(slot); v.State != cluster.Down {
+		if v := n.slot(slot); v.State != fsm.Down {
 			c.t.Fatalf("after %s, slot %s is %s on %s", after, slot, v.State, n.name)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/peer/outbound"
 	"github.com/keyferry/keyferry/internal/status/notify"
 	"github.com/keyferry/keyferry/internal/web/authn"
@@ -66,7 +67,7 @@ func nodeNames(ctx context.Context, c *api.Client, _ string) []string {
 
 func destinationNames(ctx context.Context, c *api.Client, _ string) []string {
 	v, _ := api.ListDestinations.Call(ctx, c, api.None{})
-	return append(base.Each(v.Added, func(d cluster.Destination) string { return d.Name }), base.Each(v.Fixed, func(d outbound.Fixed) string { return d.Name })...)
+	return append(base.Each(v.Added, func(d fsm.Destination) string { return d.Name }), base.Each(v.Fixed, func(d outbound.Fixed) string { return d.Name })...)
 }
 
 func recipientNames(ctx context.Context, c *api.Client, _ string) []string {
@@ -85,7 +86,7 @@ func keyTypes(ctx context.Context, c *api.Client, slot string) []string {
 
 // sourceOf returns the values of an argument or flag, by its name in lowercase. It returns nil for free text.
 func sourceOf(name string) source {
-	applications := listedBy(api.ListApplications, func(a cluster.App) string { return a.Name })
+	applications := listedBy(api.ListApplications, func(a fsm.App) string { return a.Name })
 	clients := listedBy(api.ListSigningClients, func(c signing.Standing) string { return c.Name })
 	switch name {
 	case "slot", "ca-slot":
@@ -117,17 +118,17 @@ func sourceOf(name string) source {
 	case "type":
 		return keyTypes
 	case "types":
-		return fixed(cluster.KeyFamilies()...)
+		return fixed(fsm.KeyFamilies()...)
 	case "role":
-		return fixed(cluster.Roles()...)
+		return fixed(fsm.Roles()...)
 	case "rights":
-		return fixed(cluster.ClientRights()...)
+		return fixed(fsm.ClientRights()...)
 	case "purpose", "new-keys":
-		return fixed(cluster.KeyKinds()...)
+		return fixed(fsm.KeyKinds()...)
 	case "allow":
-		return fixed(cluster.Uses()...)
+		return fixed(fsm.Uses()...)
 	case "action":
-		return fixed(base.Each(cluster.PolicyActs(), func(p cluster.PolicyAct) string { return p.Act })...)
+		return fixed(base.Each(fsm.PolicyActs(), func(p cluster.PolicyAct) string { return p.Act })...)
 	case "setting":
 		return fixed(settings.Keys()...)
 	case "output":

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/daemon/config"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/sys/softhsm"
@@ -104,7 +104,7 @@ func TestDomainIsRefusedBeforeItsSlot(t *testing.T) {
 	n.daemon.stop()
 
 	startWith(lineToAdd.FindStringSubmatch(err.Error())[1])
-	n.wait("the node has opened its tokens", func() bool { return n.slot("plain").State == cluster.Active })
+	n.wait("the node has opened its tokens", func() bool { return n.slot("plain").State == fsm.Active })
 	n.must("", "slots", "create", "ca", "--domain")
 	n.backsUpNewKey("root", code)
 }
@@ -126,7 +126,7 @@ func (n *loneNode) backsUpNewKey(label, code string) {
 	n.t.Helper()
 	n.wait("the token is in the domain", func() bool {
 		domain := exchange{Body: []byte(n.must("", "domains", "show", "ca", "-o", "json"))}
-		return domain.get("tokens.0.joined") == "true" && n.slot("ca").State == cluster.Active
+		return domain.get("tokens.0.joined") == "true" && n.slot("ca").State == fsm.Active
 	})
 	n.must("", "keys", "create", "ca", label, "--no-certificate")
 

@@ -13,9 +13,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/daemon/config"
 	"github.com/keyferry/keyferry/node/approvals"
 	"github.com/keyferry/keyferry/node/escrow"
@@ -124,7 +124,7 @@ func TestOperatorRecoversKey(t *testing.T) {
 	approved := func() {
 		t.Helper()
 		// A daemon that has just started answers before its slots are open.
-		n.wait("the slots are open", func() bool { return n.slot("pki").State == cluster.Active && n.slot("vault").State == cluster.Active })
+		n.wait("the slots are open", func() bool { return n.slot("pki").State == fsm.Active && n.slot("vault").State == fsm.Active })
 		if _, err := n.keyferry("", "escrow", "recover", "root-2026"); err == nil || !strings.Contains(err.Error(), "approval of 2 people") {
 			t.Fatalf("without an approval: %v", err)
 		}

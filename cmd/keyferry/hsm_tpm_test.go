@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/daemon/config"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -88,7 +88,7 @@ func TestLaterKeyOnTPM(t *testing.T) {
 
 	tool("--change-pin", "--new-pin", "another code")
 	n.wait("the slot says that keys may be missing", func() bool { return strings.Contains(n.slot("ca").Unnoticed, "new authentication code") })
-	if v := n.slot("ca"); v.State != cluster.Active || !v.Since.Equal(since) || v.Keys != 1 || !v.CodeRefused {
+	if v := n.slot("ca"); v.State != fsm.Active || !v.Since.Equal(since) || v.Keys != 1 || !v.CodeRefused {
 		t.Errorf("%+v", v)
 	}
 }

@@ -17,11 +17,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/daemon/config"
 	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node/acts"
@@ -174,11 +174,11 @@ func softSlot(serial string) uint64 {
 func (n *loneNode) opens(label string, codes ...string) string {
 	n.t.Helper()
 	waits := func(v slots.View) bool {
-		return v.Mode == cluster.Manual && strings.HasPrefix(v.Reason, "waits for")
+		return v.Mode == fsm.Manual && strings.HasPrefix(v.Reason, "waits for")
 	}
 	var v slots.View
-	n.wait("slot "+label+" is active, or waits for its code", func() bool { v = n.slot(label); return v.State == cluster.Active || waits(v) })
-	if v.State == cluster.Active {
+	n.wait("slot "+label+" is active, or waits for its code", func() bool { v = n.slot(label); return v.State == fsm.Active || waits(v) })
+	if v.State == fsm.Active {
 		return v.Mode
 	}
 	if len(codes) > 1 && !strings.Contains(v.Reason, "try the new code first") {

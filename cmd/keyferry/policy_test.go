@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/miekg/pkcs11"
@@ -35,7 +35,7 @@ func policyByCommand(t *testing.T, d *testDemo) {
 		t.Errorf("dry run:\n%s", out)
 	}
 	p := asJSON[keysync.SlotSync](t, d, 1, "slots", "policy", demoCA, "--sync", "approval", "--nodes", "node1,node2", "--ready", "2")
-	if p.Mode != cluster.OnApproval || len(p.Nodes) != 2 || p.Ready != 2 || !strings.HasPrefix(p.By, "console/") {
+	if p.Mode != fsm.OnApproval || len(p.Nodes) != 2 || p.Ready != 2 || !strings.HasPrefix(p.By, "console/") {
 		t.Errorf("set: %+v", p)
 	}
 	if out := d.must(t, 1, "", "slots", "policy", demoCA); !strings.Contains(out, "node1, node2") || !strings.Contains(out, "after release by a person") {

@@ -14,6 +14,7 @@ import (
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/daemon/demo"
 	"github.com/keyferry/keyferry/internal/dev/browsertest"
 )
@@ -44,7 +45,7 @@ func powerCut(all, t *testing.T, d *testDemo) {
 	})
 	d.must(t, 1, "passphrase of anna\nanother passphrase\n", "custodians", "change", "anna")
 	d.settle(t, "node1 knows of the other passphrase too", func() bool {
-		var puts []cluster.Entry
+		var puts []fsm.Entry
 		err := json.Unmarshal([]byte(d.must(t, 0, "", "audit", "-o", "json", "--act", "custodian.put")), &puts)
 		return err == nil && len(puts) == len(people)+1
 	})

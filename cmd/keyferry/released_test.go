@@ -22,6 +22,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/daemon/config"
 	"github.com/keyferry/keyferry/internal/dev/hsmcard"
 	"github.com/keyferry/keyferry/internal/web/authn"
@@ -53,7 +54,7 @@ func (r release) unpack(t *testing.T, archive, dir string) {
 
 func eachRelease(t *testing.T, test func(*testing.T, release)) {
 	t.Parallel()
-	for r := release(3); r < cluster.Protocol; r++ {
+	for r := release(3); r < fsm.Protocol; r++ {
 		t.Run(r.String(), func(t *testing.T) {
 			t.Parallel()
 			test(t, r)
@@ -139,7 +140,7 @@ func testReleasedNode(t *testing.T, r release) {
 	n := newReleased(t, r, dir, "node1", plainNode)
 	n.daemon = startDaemon(t, "serve-at", n.Time, n.conf) // while its certificates are valid
 	n.wait("the daemon answers", func() bool { _, err := n.keyferry("", "status"); return err == nil })
-	n.wait("the stored code opens its slot", func() bool { return n.slot(demoAuto).State == cluster.Active })
+	n.wait("the stored code opens its slot", func() bool { return n.slot(demoAuto).State == fsm.Active })
 	n.activate(demoCA)
 	if r >= withDomains {
 		n.activate(releasedDomain)
@@ -165,7 +166,7 @@ func testReleasedNode(t *testing.T, r release) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	if got := c.State().Protocol(); got != cluster.Protocol {
+	if got := c.State().Protocol(); got != fsm.Protocol {
 		t.Errorf("the cluster speaks protocol %d", got)
 	}
 	if r >= withClients {
@@ -182,7 +183,7 @@ func (n *releasedNode) activate(slot string) {
 		if _, err := n.keyferry(n.Code+"\n", "slots", "activate", slot); err != nil {
 			n.t.Log(err)
 		}
-		return n.slot(slot).State == cluster.Active
+		return n.slot(slot).State == fsm.Active
 	})
 }
 
@@ -212,7 +213,7 @@ func testReleasedBackup(t *testing.T, r release) {
 			n.must("", "slots", "create", k.Slot)
 		}
 	}
-	if ca, auto := n.slot(demoCA).Mode, n.slot(demoAuto).Mode; ca != cluster.Manual || auto != cluster.Generated {
+	if ca, auto := n.slot(demoCA).Mode, n.slot(demoAuto).Mode; ca != fsm.Manual || auto != fsm.Generated {
 		t.Errorf("the slots have come back in the modes %s and %s", ca, auto)
 	}
 	n.must(n.Recovery+"\n", "backup", "restore", file, "--all-slots")
@@ -329,12 +330,12 @@ func (n *releasedNode) checkState() {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var entries []cluster.Entry
+	var entries []fsm.Entry
 	if err := json.Unmarshal([]byte(n.must("", "audit", "--limit", "1000", "-o", "json")), &entries); err != nil {
 		t.Fatal(err)
 	}
 	slices.Reverse(entries)
-	end := slices.IndexFunc(entries, func(e cluster.Entry) bool { return e.Act == "backup.code" })
+	end := slices.IndexFunc(entries, func(e fsm.Entry) bool { return e.Act == "backup.code" })
 	if end < 0 || entries[0].Seq != 1 || !bytes.Contains(exported, []byte(entries[end].Hash)) {
 		t.Fatalf("the audit log of %d entries does not lead to the exported entry for the recovery code (%d)", len(entries), end)
 	}

@@ -13,9 +13,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/daemon"
 	"github.com/keyferry/keyferry/internal/daemon/config"
 	"github.com/keyferry/keyferry/node"
@@ -160,7 +160,7 @@ func TestReload(t *testing.T) {
 	systemd.expect("RELOADING=1")
 	systemd.expect("READY=1", "Applied: metrics, backup.")
 	n.wait("the key is in the built-in destination", func() bool { return backedUpIn(filepath.Join(dir, "data", "backups")) })
-	if metrics(2) || !metrics(3) || problem(failed) || problem(pending) || n.slot("ca").State != cluster.Active {
+	if metrics(2) || !metrics(3) || problem(failed) || problem(pending) || n.slot("ca").State != fsm.Active {
 		t.Errorf("metrics: %t and %t\n%s", metrics(2), metrics(3), n.must("", "status"))
 	}
 
@@ -176,7 +176,7 @@ func TestReload(t *testing.T) {
 		return os.Chtimes(n.conf, time.Time{}, time.Unix(1, 0)) == nil && unapplied()
 	})
 	var recorded []string
-	for _, e := range answerOf[[]cluster.Entry](n, "audit", "--act", "node.configure") {
+	for _, e := range answerOf[[]fsm.Entry](n, "audit", "--act", "node.configure") {
 		recorded = append(recorded, e.Result)
 	}
 	if slices.Sort(recorded); strings.Join(recorded, " ") != "done done failed started started started" {

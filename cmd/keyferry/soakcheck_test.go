@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -117,8 +117,8 @@ func (s *soak) trail(t *testing.T) map[changed]int {
 	}
 	found := map[changed]int{}
 	for line := range bytes.Lines(b) {
-		var l struct{ Entry cluster.Entry }
-		if json.Unmarshal(line, &l) == nil && l.Entry.Result == cluster.Done {
+		var l struct{ Entry fsm.Entry }
+		if json.Unmarshal(line, &l) == nil && l.Entry.Result == fsm.Done {
 			found[changed{l.Entry.Act, l.Entry.Object}]++
 		}
 	}

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // oneLogin uses the console of the first node, which is newer, for the second. A program before protocol 4 takes no forwarded
@@ -28,7 +28,7 @@ func (u *upgrade) oneLogin() {
 		}
 	}
 	create := func(nodes ...string) *http.Response {
-		fields := []string{"label", "Everywhere", "mode", cluster.Generated}
+		fields := []string{"label", "Everywhere", "mode", fsm.Generated}
 		for _, name := range nodes {
 			fields = append(fields, "on", name)
 		}
@@ -45,7 +45,7 @@ func (u *upgrade) oneLogin() {
 	u.works("with two newer nodes")
 	shows(create(older.Name), "is ready on "+older.Name)
 	u.works("after a forwarded form")
-	if out := u.must(2, "", "audit", "--act", cluster.NoteLogin, "-o", "json"); !strings.Contains(out, "through "+u.Nodes[0].Name) {
+	if out := u.must(2, "", "audit", "--act", fsm.NoteLogin, "-o", "json"); !strings.Contains(out, "through "+u.Nodes[0].Name) {
 		u.t.Errorf("the older node's audit log does not show the forwarded form:\n%s", out)
 	}
 	u.replace(1, u.older)
@@ -54,7 +54,7 @@ func (u *upgrade) oneLogin() {
 // forwards has the first node, which is newer, forward a form to the second, whose older program takes such requests.
 func (u *upgrade) forwards() {
 	v, older := u.administrator(), u.Nodes[1].Name
-	posted := v.post(http.StatusSeeOther, "/new-slot", "label", "Everywhere", "mode", cluster.Generated, "on", u.Nodes[0].Name, "on", older)
+	posted := v.post(http.StatusSeeOther, "/new-slot", "label", "Everywhere", "mode", fsm.Generated, "on", u.Nodes[0].Name, "on", older)
 	if text := v.read(v.do(http.MethodGet, posted.Header.Get("Location"), nil)); !strings.Contains(text, "is ready on "+u.Nodes[0].Name+" and "+older) {
 		u.t.Errorf("a form for a newer and an older node:\n%s", text)
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/daemon/demo"
 	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node"
@@ -60,7 +61,7 @@ func TestUpgrade(t *testing.T) {
 		newUpgrade(t, program{old, "serve", "--config"}).test(true)
 		return
 	}
-	for protocol := 2; protocol < cluster.Protocol; protocol++ {
+	for protocol := 2; protocol < fsm.Protocol; protocol++ {
 		t.Run(fmt.Sprint("from protocol ", protocol), func(t *testing.T) {
 			t.Parallel()
 			newUpgrade(t, program{os.Args[0], "serve-older", strconv.Itoa(protocol)}).test(false)
@@ -120,7 +121,7 @@ func (u *upgrade) test(long bool) {
 		registerCard()
 	}
 	u.noAlerts()
-	if got := u.stopped(0).Protocol(); got != cluster.Protocol {
+	if got := u.stopped(0).Protocol(); got != fsm.Protocol {
 		u.t.Fatalf("the upgraded cluster speaks protocol %d", got)
 	}
 	u.noWayBack()
@@ -129,7 +130,7 @@ func (u *upgrade) test(long bool) {
 func newUpgrade(t *testing.T, older program) *upgrade {
 	testenv.Large(t)
 	hsmtest.SoftHSMLibrary(t)
-	c, err := demo.NewCluster(demo.Options{Dir: t.TempDir(), PortBase: hsmtest.Ports(t, demo.PortCount), Sync: cluster.Automatic, Out: io.Discard})
+	c, err := demo.NewCluster(demo.Options{Dir: t.TempDir(), PortBase: hsmtest.Ports(t, demo.PortCount), Sync: fsm.Automatic, Out: io.Discard})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -182,7 +183,7 @@ func (u *upgrade) openSlots(n *demo.Node) {
 	u.done(n.Await(ctx, "the slot "+demoCA+" is active", func() (bool, error) {
 		u.done(u.OpenSlots(ctx))
 		list, err := api.ListSlots.Call(ctx, client, api.None{})
-		return slices.ContainsFunc(list.Here, func(v slots.View) bool { return v.Label == demoCA && v.State == cluster.Active }), err
+		return slices.ContainsFunc(list.Here, func(v slots.View) bool { return v.Label == demoCA && v.State == fsm.Active }), err
 	}))
 }
 
@@ -267,7 +268,7 @@ func (u *upgrade) removeSlot() (returns func()) {
 // noAlerts checks that no node took a command of another version for a forged one.
 func (u *upgrade) noAlerts() {
 	u.t.Helper()
-	if out := u.must(0, "", "audit", "--act", cluster.NoteForged, "-o", "json"); strings.Contains(out, cluster.NoteForged) {
+	if out := u.must(0, "", "audit", "--act", fsm.NoteForged, "-o", "json"); strings.Contains(out, fsm.NoteForged) {
 		u.t.Errorf("the audit log has alerts:\n%s", out)
 	}
 }
@@ -276,7 +277,7 @@ func (u *upgrade) noAlerts() {
 func (u *upgrade) missing(i int) string {
 	var coverage []coverage.KeyCoverage
 	var apps []json.RawMessage
-	var trails [2][]cluster.Entry
+	var trails [2][]fsm.Entry
 	for out, question := range map[any][]string{&coverage: {"coverage"}, &apps: {"apps"}, &trails[0]: {"audit", "--limit", "1"}} {
 		u.done(json.Unmarshal([]byte(u.must(i, "", append(question, "-o", "json")...)), out))
 	}
@@ -312,7 +313,7 @@ func (u *upgrade) behind(i int) {
 		clients.Go(func() {
 			for range 160 { // together more than the leader keeps of its log
 				name := fmt.Sprintf("app-%d", 1+c%u.apps)
-				app := cluster.App{Slots: []string{demoCA}, Restart: cluster.Restart{Kind: cluster.RestartNone}}
+				app := fsm.App{Slots: []string{demoCA}, Restart: cluster.Restart{Kind: fsm.RestartNone}}
 				q := api.PutApplicationRequest{ApplicationRef: api.ApplicationRef{Application: name}, App: app}
 				if _, err := api.PutApplication.Call(u.t.Context(), leader, q); err != nil {
 					u.t.Error(err)

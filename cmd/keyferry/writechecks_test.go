@@ -12,6 +12,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 	"go.etcd.io/bbolt"
 )
@@ -67,7 +68,7 @@ func (w *writers) keys() string {
 }
 
 func (w *writers) trail() string {
-	entries, err := read[[]cluster.Entry](w, "audit", "--limit", "1000")
+	entries, err := read[[]fsm.Entry](w, "audit", "--limit", "1000")
 	if err != nil {
 		return err.Error()
 	}
@@ -80,14 +81,14 @@ func (w *writers) trail() string {
 }
 
 // compareTrail finds acts that have not ended, and confirmed ones that are not there.
-func compareTrail(entries []cluster.Entry, confirmed map[string]int) string {
+func compareTrail(entries []fsm.Entry, confirmed map[string]int) string {
 	open, done := map[string]string{}, map[string]int{}
 	for _, e := range entries {
 		delete(open, e.ActID)
-		if e.Result == cluster.Started {
+		if e.Result == fsm.Started {
 			open[e.ActID] = e.Act + " " + e.Object
 		}
-		if e.Result == cluster.Done && e.Node == "node2" {
+		if e.Result == fsm.Done && e.Node == "node2" {
 			done[e.Act+" "+e.Object]++
 		}
 	}

@@ -14,10 +14,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/daemon/config"
 	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node"
@@ -66,7 +66,7 @@ func newWriters(t *testing.T) *writers {
 	}
 	w.victim.must(in.Code+"\n", "join", "--address", in.Address, "--fingerprint", in.Fingerprint)
 	for _, n := range []*loneNode{w.well, w.victim} {
-		n.must(makersCode+"\n", "slots", "create", "by-hand", "--mode", cluster.Manual)
+		n.must(makersCode+"\n", "slots", "create", "by-hand", "--mode", fsm.Manual)
 	}
 	w.victim.must("", "slots", "create", "own")
 	w.victim.must("", "apps", "add", "reader", "--slot", "own", "--node", "node2", "--codes", "file")
@@ -150,7 +150,7 @@ func (w *writers) haveLead(name string, n, other *loneNode) {
 func (w *writers) open(n *loneNode) {
 	w.t.Helper()
 	w.victim.wait("the slot is open", func() bool {
-		if n.slot("by-hand").State == cluster.Active {
+		if n.slot("by-hand").State == fsm.Active {
 			return true
 		}
 		n.keyferry(makersCode+"\n", "slots", "activate", "by-hand")

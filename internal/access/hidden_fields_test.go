@@ -64,7 +64,6 @@ func TestResponseFields(t *testing.T) {
 	}
 	for name := range strings.SplitSeq(union[1], "|") {
 		name = strings.Trim(name, "[]* \t\n")
-		name = strings.Replace(name, "cluster.", "fsm.", 1) // reflection does not know aliases
 		if !slices.ContainsFunc(responses, func(r response) bool { return r.filtered && strings.TrimLeft(r.String(), "[]*") == name }) {
 			t.Errorf("pages show %s, which no operation returns: add it to onlyInPages", name)
 		}

@@ -4,25 +4,26 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/apps"
 )
 
 // ListApplications returns the programs that use slots, ordered by name.
-var ListApplications = declare[[]cluster.App](Spec{
+var ListApplications = declare[[]fsm.App](Spec{
 	Name: "ListApplications", Summary: "List applications",
-	Method: get, Path: "/applications", May: cluster.MayView, Reach: Network,
+	Method: get, Path: "/applications", May: fsm.MayView, Reach: Network,
 }, Page{})
 
 // GetApplication returns an application with its state on each node.
 var GetApplication = declare[GetApplicationResponse](Spec{
 	Name: "GetApplication", Summary: "Get an application",
-	Method: get, Path: "/applications/:name", May: cluster.MayView, Reach: Network,
+	Method: get, Path: "/applications/:name", May: fsm.MayView, Reach: Network,
 }, exampleApplication)
 
 // GetApplicationResponse is the response of GetApplication.
 type GetApplicationResponse struct {
-	cluster.App
+	fsm.App
 	States map[string]ApplicationState `json:"states"`          // By the name of the node.
 	Files  []apps.CodeFile             `json:"files,omitempty"` // The files with its codes on this node.
 }
@@ -38,32 +39,32 @@ type ApplicationState struct {
 
 // PutApplication adds an application, or replaces all its settings. With a version, it does so only if the
 // application still has that version. The fields runs and turns are ignored.
-var PutApplication = declare[cluster.App](Spec{
+var PutApplication = declare[fsm.App](Spec{
 	Name: "PutApplication", Summary: "Add or change an application",
-	Method: put, Path: "/applications/:name", May: cluster.MayManageApps, Reach: Network, DryRun: true,
+	Method: put, Path: "/applications/:name", May: fsm.MayManageApps, Reach: Network, DryRun: true,
 }, PutApplicationRequest{
 	ApplicationRef: exampleApplication,
-	App:            cluster.App{Slots: []string{"payments"}, Nodes: []string{}, Restart: cluster.Restart{Kind: cluster.RestartSystemd, Target: "nginx.service"}},
+	App:            fsm.App{Slots: []string{"payments"}, Nodes: []string{}, Restart: cluster.Restart{Kind: fsm.RestartSystemd, Target: "nginx.service"}},
 })
 
 // PutApplicationRequest is the request of PutApplication.
 type PutApplicationRequest struct {
 	ApplicationRef
-	cluster.App
+	fsm.App
 	Name *string `json:"name,omitzero"` // If present, it must be the name in the path.
 }
 
 // RemoveApplication removes an application from Keyferry. The program itself is not changed.
 var RemoveApplication = declare[None](Spec{
 	Name: "RemoveApplication", Summary: "Remove an application",
-	Method: del, Path: "/applications/:name", May: cluster.MayManageApps, Reach: Network, DryRun: true,
+	Method: del, Path: "/applications/:name", May: fsm.MayManageApps, Reach: Network, DryRun: true,
 }, exampleApplication)
 
 // RestartApplication restarts an application on this node now, without waiting for its slots or for other
 // nodes. That can take minutes. If the restart was tried and has failed, the status is 200 and ok is false.
 var RestartApplication = declare[acts.RestartResult](Spec{
 	Name: "RestartApplication", Summary: "Restart an application on this node",
-	Method: post, Path: "/applications/:name/restart", May: cluster.MayRestartApps, Reach: Network,
+	Method: post, Path: "/applications/:name/restart", May: fsm.MayRestartApps, Reach: Network,
 }, exampleApplication)
 
 // ApplicationRef names an application.

@@ -4,16 +4,16 @@ import (
 	"io"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/audit"
 )
 
 // ListAuditEntries returns entries of the audit log, the newest first. If there are more, the Link
 // header has the address of the next page. It covers the newest 90,000 to 100,000 entries; ExportAudit has all.
-var ListAuditEntries = declare[[]cluster.Entry](Spec{
+var ListAuditEntries = declare[[]fsm.Entry](Spec{
 	Name: "ListAuditEntries", Summary: "List entries of the audit log",
-	Method: get, Path: "/audit", May: cluster.MayView, Reach: Network,
-}, ListAuditEntriesRequest{Limit: 20, AuditFilter: AuditFilter{Result: cluster.Refused}})
+	Method: get, Path: "/audit", May: fsm.MayView, Reach: Network,
+}, ListAuditEntriesRequest{Limit: 20, AuditFilter: AuditFilter{Result: fsm.Refused}})
 
 // ListAuditEntriesRequest is the request of ListAuditEntries.
 type ListAuditEntriesRequest struct {
@@ -37,7 +37,7 @@ type AuditFilter struct {
 // GetAuditStatus returns how far this node has checked the audit log, and how far each node has signed it.
 var GetAuditStatus = declare[audit.AuditStatus](Spec{
 	Name: "GetAuditStatus", Summary: "Get the status of the audit log",
-	Method: get, Path: "/audit/status", May: cluster.MayView, Reach: Network,
+	Method: get, Path: "/audit/status", May: fsm.MayView, Reach: Network,
 }, None{})
 
 // ExportAudit returns the audit log as JSON lines, with the signatures of the nodes. The export is
@@ -46,7 +46,7 @@ var GetAuditStatus = declare[audit.AuditStatus](Spec{
 // which also detects one that was cut off.
 var ExportAudit = declare[File](Spec{
 	Name: "ExportAudit", Summary: "Export the audit log",
-	Method: post, Path: "/audit/export", May: cluster.MayExportAudit, Reach: Network, Produces: "application/jsonl",
+	Method: post, Path: "/audit/export", May: fsm.MayExportAudit, Reach: Network, Produces: "application/jsonl",
 }, ExportAuditRequest{Since: time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC)})
 
 // ExportAuditRequest is the request of ExportAudit.
@@ -59,7 +59,7 @@ type ExportAuditRequest struct {
 // Importing it again changes nothing.
 var ImportAuditFile = declare[audit.File](Spec{
 	Name: "ImportAuditFile", Summary: "Import a file of the audit log",
-	Method: post, Path: "/audit/files", May: cluster.MayManageNodes, MaxBody: audit.MaxFile,
+	Method: post, Path: "/audit/files", May: fsm.MayManageNodes, MaxBody: audit.MaxFile,
 }, AuditFile{})
 
 // An AuditFile is a request whose body is a file of the audit log.
@@ -70,7 +70,7 @@ type AuditFile struct {
 // AcceptAuditGap records that the entries which are missing on this node are lost. Its exports then begin after them.
 var AcceptAuditGap = declare[None](Spec{
 	Name: "AcceptAuditGap", Summary: "Accept a gap in the audit log",
-	Method: post, Path: "/audit/accept-gap", May: cluster.MayManageNodes,
+	Method: post, Path: "/audit/accept-gap", May: fsm.MayManageNodes,
 }, AcceptAuditGapRequest{Last: 20000})
 
 // AcceptAuditGapRequest is the request of AcceptAuditGap.

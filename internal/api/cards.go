@@ -1,7 +1,7 @@
 package api
 
 import (
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/backups"
 )
 
@@ -11,7 +11,7 @@ import (
 // "keyferry card answer", and the same caller sends the answer to AddCard on this node within an hour.
 var CreateCardRequest = declare[backups.CardRequest](Spec{
 	Name: "CreateCardRequest", Summary: "Begin to register a smart card",
-	Method: post, Path: "/backups/cards/request", May: cluster.MayManageBackups,
+	Method: post, Path: "/backups/cards/request", May: fsm.MayManageBackups,
 }, CardHolder{Holder: "Anna Berg"})
 
 // A CardHolder is the person who has a smart card.
@@ -23,7 +23,7 @@ type CardHolder struct {
 // until it is chosen with UseCards.
 var AddCard = declare[backups.View](Spec{
 	Name: "AddCard", Summary: "Register a smart card",
-	Method: post, Path: "/backups/cards", May: cluster.MayManageBackups,
+	Method: post, Path: "/backups/cards", May: fsm.MayManageBackups,
 }, exampleCardAnswer)
 
 // A CardAnswer is a smart card's answer to a request.
@@ -36,7 +36,7 @@ type CardAnswer struct {
 // opens those keys again.
 var UseCards = declare[backups.View](Spec{
 	Name: "UseCards", Summary: "Choose the smart cards that protect backups",
-	Method: put, Path: "/backups/cards", May: cluster.MayManageBackups, DryRun: true,
+	Method: put, Path: "/backups/cards", May: fsm.MayManageBackups, DryRun: true,
 }, UseCardsRequest{Need: 2, Cards: []string{"Anna Berg", "Bob", "Carla"}})
 
 // UseCardsRequest is the request of UseCards.
@@ -49,7 +49,7 @@ type UseCardsRequest struct {
 // SetCardHolder records that another person now has a smart card.
 var SetCardHolder = declare[backups.View](Spec{
 	Name: "SetCardHolder", Summary: "Change the holder of a smart card",
-	Method: post, Path: "/backups/cards/holder", May: cluster.MayManageBackups,
+	Method: post, Path: "/backups/cards/holder", May: fsm.MayManageBackups,
 }, SetCardHolderRequest{Card: "Bob", Holder: "Carla"})
 
 // SetCardHolderRequest is the request of SetCardHolder.
@@ -61,7 +61,7 @@ type SetCardHolderRequest struct {
 // RemoveCard removes a smart card that does not open the keys in new backups.
 var RemoveCard = declare[backups.View](Spec{
 	Name: "RemoveCard", Summary: "Remove a smart card",
-	Method: post, Path: "/backups/cards/remove", May: cluster.MayManageBackups, DryRun: true,
+	Method: post, Path: "/backups/cards/remove", May: fsm.MayManageBackups, DryRun: true,
 }, RemoveCardRequest{Card: "Bob"})
 
 // RemoveCardRequest is the request of RemoveCard.

@@ -1,8 +1,8 @@
 package api
 
 import (
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/recovery"
@@ -11,7 +11,7 @@ import (
 // InviteNode creates an invitation code with which one new node can join the cluster.
 var InviteNode = declare[Invitation](Spec{
 	Name: "InviteNode", Summary: "Invite a new node",
-	Method: post, Path: "/cluster/invitations", May: cluster.MayManageNodes,
+	Method: post, Path: "/cluster/invitations", May: fsm.MayManageNodes,
 }, InviteNodeRequest{Node: "node3", Hours: 1})
 
 // InviteNodeRequest is the request of InviteNode.
@@ -31,7 +31,7 @@ type Invitation struct {
 // but the cluster does not wait for it.
 var SetVote = declare[None](Spec{
 	Name: "SetVote", Summary: "Allow or deny a node a vote",
-	Method: put, Path: "/cluster/nodes/:node/vote", May: cluster.MayManageNodes, Reach: Network,
+	Method: put, Path: "/cluster/nodes/:node/vote", May: fsm.MayManageNodes, Reach: Network,
 }, SetVoteRequest{NodeRef: exampleNode, May: new(false)})
 
 // SetVoteRequest is the request of SetVote.
@@ -44,21 +44,21 @@ type SetVoteRequest struct {
 // same log entry. Nodes that are offline are listed with an error, and are not compared.
 var CompareNodes = declare[node.Agreement](Spec{
 	Name: "CompareNodes", Summary: "Compare the data of all nodes",
-	Method: get, Path: "/cluster/agreement", May: cluster.MayView, Reach: Network,
+	Method: get, Path: "/cluster/agreement", May: fsm.MayView, Reach: Network,
 }, None{})
 
 // RejoinCluster gives up this node's data of the cluster, if CompareNodes reports a split. The node saves
 // its audit log in a signed file, and takes the data of the other side at its next start. Its tokens stay.
 var RejoinCluster = declare[node.Rejoined](Spec{
 	Name: "RejoinCluster", Summary: "Replace this node's data with that of the others",
-	Method: post, Path: "/cluster/rejoin", May: cluster.MayManageNodes,
+	Method: post, Path: "/cluster/rejoin", May: fsm.MayManageNodes,
 }, None{})
 
 // LocateNode tells this node the new address of another, which must prove its identity there. It needs
 // no majority. Use it if all nodes have moved: a single one that moves is found automatically.
 var LocateNode = declare[None](Spec{
 	Name: "LocateNode", Summary: "Tell this node the new address of another",
-	Method: put, Path: "/cluster/nodes/:node/address", May: cluster.MayManageNodes,
+	Method: put, Path: "/cluster/nodes/:node/address", May: fsm.MayManageNodes,
 }, LocateNodeRequest{NodeRef: exampleNode, Address: "192.0.2.12:7443"})
 
 // LocateNodeRequest is the request of LocateNode.
@@ -71,7 +71,7 @@ type LocateNodeRequest struct {
 // node's last report. For an unknown name, member is false.
 var GetNodeLosses = declare[NodeLosses](Spec{
 	Name: "GetNodeLosses", Summary: "Get what is lost with a node",
-	Method: get, Path: "/cluster/nodes/:node/losses", May: cluster.MayView, Reach: Network,
+	Method: get, Path: "/cluster/nodes/:node/losses", May: fsm.MayView, Reach: Network,
 }, exampleNode)
 
 // NodeLosses is the response of GetNodeLosses.
@@ -84,7 +84,7 @@ type NodeLosses struct {
 // then missing in the cluster: see GetNodeLosses.
 var RemoveNode = declare[None](Spec{
 	Name: "RemoveNode", Summary: "Remove a node, or declare it stolen",
-	Method: del, Path: "/cluster/nodes/:node", May: cluster.MayManageNodes, Reach: Network, DryRun: true,
+	Method: del, Path: "/cluster/nodes/:node", May: fsm.MayManageNodes, Reach: Network, DryRun: true,
 }, RemoveNodeRequest{NodeRef: exampleNode})
 
 // RemoveNodeRequest is the request of RemoveNode.
@@ -101,7 +101,7 @@ type RemoveNodeRequest struct {
 // name. The invitation is valid for 24 hours.
 var ReplaceNode = declare[Invitation](Spec{
 	Name: "ReplaceNode", Summary: "Replace a broken node",
-	Method: post, Path: "/cluster/nodes/:node/replace", May: cluster.MayManageNodes, DryRun: true,
+	Method: post, Path: "/cluster/nodes/:node/replace", May: fsm.MayManageNodes, DryRun: true,
 }, ReplaceNodeRequest{NodeRef: exampleNode})
 
 // ReplaceNodeRequest is the request of ReplaceNode.
@@ -114,19 +114,19 @@ type ReplaceNodeRequest struct {
 // GetTheft returns what would be compromised if a node were stolen. It changes nothing.
 var GetTheft = declare[coverage.Theft](Spec{
 	Name: "GetTheft", Summary: "Get what a theft of a node would compromise",
-	Method: get, Path: "/cluster/nodes/:node/theft", May: cluster.MayView, Reach: Network,
+	Method: get, Path: "/cluster/nodes/:node/theft", May: fsm.MayView, Reach: Network,
 }, exampleNode)
 
 // ListThefts returns the nodes that were declared stolen, the latest first, with the keys that they held.
 var ListThefts = declare[[]coverage.Theft](Spec{
 	Name: "ListThefts", Summary: "List stolen nodes and their keys",
-	Method: get, Path: "/cluster/stolen", May: cluster.MayView, Reach: Network,
+	Method: get, Path: "/cluster/stolen", May: fsm.MayView, Reach: Network,
 }, None{})
 
 // SettleTheft records that keys of a stolen node were replaced or revoked, or are no longer needed.
 var SettleTheft = declare[None](Spec{
 	Name: "SettleTheft", Summary: "Mark keys of a stolen node as resolved",
-	Method: post, Path: "/cluster/stolen", May: cluster.MayManageNodes, Reach: Network,
+	Method: post, Path: "/cluster/stolen", May: fsm.MayManageNodes, Reach: Network,
 }, SettleTheftRequest{Record: "k7m2q4xw6b3d5hzat2v7c4nr6e"})
 
 // SettleTheftRequest is the request of SettleTheft.
@@ -139,15 +139,15 @@ type SettleTheftRequest struct {
 // each node is, which keys are not on this node, and the sentence that ForceRecovery needs.
 var GetRemains = declare[recovery.Remains](Spec{
 	Name: "GetRemains", Summary: "Get what is left after the loss of the majority",
-	Method: get, Path: "/cluster/recover", May: cluster.MayView, Reach: Network,
+	Method: get, Path: "/cluster/recover", May: fsm.MayView, Reach: Network,
 }, None{})
 
 // ForceRecovery makes this node continue alone after a permanent loss of the majority. The other
 // nodes are left behind and have to join again. Make sure that they are off, or there may be two
 // clusters. If a policy applies to removing nodes, approvers must first agree in WebConf on this node.
-var ForceRecovery = declare[cluster.Forced](Spec{
+var ForceRecovery = declare[fsm.Forced](Spec{
 	Name: "ForceRecovery", Summary: "Continue with this node alone",
-	Method: post, Path: "/cluster/recover", May: cluster.MayManageNodes,
+	Method: post, Path: "/cluster/recover", May: fsm.MayManageNodes,
 }, ForceRecoveryRequest{Sentence: "FORCE NODE1 TO RULE WITHOUT NODE2"})
 
 // ForceRecoveryRequest is the request of ForceRecovery.
@@ -160,12 +160,12 @@ type ForceRecoveryRequest struct {
 // cluster at its next start, but keeps its tokens and their codes.
 var LeaveCluster = declare[None](Spec{
 	Name: "LeaveCluster", Summary: "Prepare a removed node to join again",
-	Method: post, Path: "/cluster/leave", May: cluster.MayManageNodes, Always: true, Lenient: true,
+	Method: post, Path: "/cluster/leave", May: fsm.MayManageNodes, Always: true, Lenient: true,
 }, None{})
 
 // StayInCluster lets this node, which was left behind, continue with the others that were. Call it on
 // each of them if the wrong node was forced to continue.
 var StayInCluster = declare[None](Spec{
 	Name: "StayInCluster", Summary: "Continue with the nodes that were left behind",
-	Method: post, Path: "/cluster/stay", May: cluster.MayManageNodes, Always: true, Lenient: true,
+	Method: post, Path: "/cluster/stay", May: fsm.MayManageNodes, Always: true, Lenient: true,
 }, None{})

@@ -1,7 +1,7 @@
 package api
 
 import (
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/slots"
@@ -13,7 +13,7 @@ var exampleCode = []byte("example-code")
 // cluster has no majority.
 var ActivateSlot = declare[slots.View](Spec{
 	Name: "ActivateSlot", Summary: "Activate a slot on this node",
-	Method: post, Path: "/slots/:slot/activate", May: cluster.MayActivate, Reach: Network,
+	Method: post, Path: "/slots/:slot/activate", May: fsm.MayActivate, Reach: Network,
 }, CodeRequest{SlotRef: exampleSlot, Code: exampleCode})
 
 // A CodeRequest has the authentication code of a slot.
@@ -33,7 +33,7 @@ type CodeRequest struct {
 // CreateShareRequest. Only the node's Unix socket accepts these.
 var ActivateSlots = declare[StartedJob](Spec{
 	Name: "ActivateSlots", Summary: "Activate slots on several nodes",
-	Method: post, Path: "/activate", May: cluster.MayActivate, Reach: Network, MaxBody: MaxKeyList,
+	Method: post, Path: "/activate", May: fsm.MayActivate, Reach: Network, MaxBody: MaxKeyList,
 }, ActivateSlotsRequest{Codes: []SlotCode{{Slot: "payments", Code: exampleCode}}})
 
 // ActivateSlotsRequest is the request of ActivateSlots.
@@ -58,14 +58,14 @@ type SlotCode struct {
 // backed up while the slot is closed.
 var GetUnsavedKeys = declare[backups.Unsaved](Spec{
 	Name: "GetUnsavedKeys", Summary: "List the keys of a slot that need a backup",
-	Method: get, Path: "/slots/:slot/unsaved", May: cluster.MayActivate, Reach: Network,
+	Method: get, Path: "/slots/:slot/unsaved", May: fsm.MayActivate, Reach: Network,
 }, exampleSlot)
 
 // DeactivateSlot closes a manual or shared slot on this node until it is activated again. Sessions that
 // applications have opened continue.
 var DeactivateSlot = declare[DeactivateSlotResponse](Spec{
 	Name: "DeactivateSlot", Summary: "Close a slot on this node",
-	Method: post, Path: "/slots/:slot/deactivate", May: cluster.MayActivate, Reach: Network, DryRun: true,
+	Method: post, Path: "/slots/:slot/deactivate", May: fsm.MayActivate, Reach: Network, DryRun: true,
 }, DeactivateSlotRequest{SlotRef: exampleSlot, Backup: true})
 
 // DeactivateSlotRequest is the request of DeactivateSlot.
@@ -83,7 +83,7 @@ type DeactivateSlotResponse struct {
 // ChangeCode changes the code of a manual slot on this node. Open sessions of applications may break.
 var ChangeCode = declare[slots.View](Spec{
 	Name: "ChangeCode", Summary: "Change the authentication code of a manual slot",
-	Method: post, Path: "/slots/:slot/code", May: cluster.MayManageSlots, Reach: Network, DryRun: true,
+	Method: post, Path: "/slots/:slot/code", May: fsm.MayManageSlots, Reach: Network, DryRun: true,
 }, ChangeCodeRequest{SlotRef: exampleSlot, Old: exampleCode, New: []byte("new-example-code")})
 
 // ChangeCodeRequest is the request of ChangeCode.
@@ -97,8 +97,8 @@ type ChangeCodeRequest struct {
 // LeaveCustody.
 var SetMode = declare[slots.View](Spec{
 	Name: "SetMode", Summary: "Change who has the authentication code of a slot",
-	Method: post, Path: "/slots/:slot/mode", May: cluster.MayManageCodes, Reach: Network, DryRun: true,
-}, SetModeRequest{SlotRef: exampleSlot, Mode: cluster.Generated, Old: exampleCode})
+	Method: post, Path: "/slots/:slot/mode", May: fsm.MayManageCodes, Reach: Network, DryRun: true,
+}, SetModeRequest{SlotRef: exampleSlot, Mode: fsm.Generated, Old: exampleCode})
 
 // SetModeRequest is the request of SetMode.
 type SetModeRequest struct {
@@ -116,14 +116,14 @@ type SetModeRequest struct {
 // Keyferry get the new one.
 var RotateCode = declare[slots.View](Spec{
 	Name: "RotateCode", Summary: "Replace a generated authentication code",
-	Method: post, Path: "/slots/:slot/rotate", May: cluster.MayTendCodes, Reach: Network, DryRun: true,
+	Method: post, Path: "/slots/:slot/rotate", May: fsm.MayTendCodes, Reach: Network, DryRun: true,
 }, exampleSlot)
 
 // TryCode logs in to this node's token once with the stored code, as after a restart. It fails if the
 // token refuses the code.
 var TryCode = declare[slots.View](Spec{
 	Name: "TryCode", Summary: "Check a stored authentication code",
-	Method: post, Path: "/slots/:slot/try", May: cluster.MayTendCodes, Reach: Network,
+	Method: post, Path: "/slots/:slot/try", May: fsm.MayTendCodes, Reach: Network,
 }, TryCodeRequest{SlotRef: exampleSlot})
 
 // TryCodeRequest is the request of TryCode.
@@ -137,7 +137,7 @@ type TryCodeRequest struct {
 // SetRotation sets how often all nodes replace their generated codes of a slot.
 var SetRotation = declare[SetRotationResponse](Spec{
 	Name: "SetRotation", Summary: "Replace generated authentication codes regularly",
-	Method: post, Path: "/slots/:slot/rotation", May: cluster.MayManageCodes, Reach: Network,
+	Method: post, Path: "/slots/:slot/rotation", May: fsm.MayManageCodes, Reach: Network,
 }, SetRotationRequest{SlotRef: exampleSlot, Days: 90})
 
 // SetRotationRequest is the request of SetRotation.
@@ -156,7 +156,7 @@ type SetRotationResponse struct {
 // which applications would stop. For other nodes, it is based on what they last reported.
 var ListForecasts = declare[[]coverage.Forecast](Spec{
 	Name: "ListForecasts", Summary: "Show what a restart would do",
-	Method: get, Path: "/forecast", May: cluster.MayView, Reach: Network,
+	Method: get, Path: "/forecast", May: fsm.MayView, Reach: Network,
 }, ListForecastsRequest{Node: "node2"})
 
 // ListForecastsRequest is the request of ListForecasts.

@@ -1,14 +1,14 @@
 package api
 
 import (
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/domains"
 )
 
 // GetDomain returns the key domain of a slot, which tokens are in it, and what a ceremony on this node needs.
 var GetDomain = declare[domains.View](Spec{
 	Name: "GetDomain", Summary: "Get the key domain of a slot",
-	Method: get, Path: "/slots/:slot/domain", May: cluster.MayView, Reach: Network,
+	Method: get, Path: "/slots/:slot/domain", May: fsm.MayView, Reach: Network,
 }, exampleSlot)
 
 // HoldCeremony creates, joins, replaces or relocks the key domain of a slot that is active on this node.
@@ -16,14 +16,14 @@ var GetDomain = declare[domains.View](Spec{
 // Codes are in base64. If the response has "cards", give their answers to AnswerBackupCard.
 var HoldCeremony = declare[domains.View](Spec{
 	Name: "HoldCeremony", Summary: "Hold a ceremony for the key domain of a slot",
-	Method: post, Path: "/slots/:slot/domain", May: cluster.MayManageSlots, Reach: Network,
+	Method: post, Path: "/slots/:slot/domain", May: fsm.MayManageSlots, Reach: Network,
 }, CeremonyRequest{SlotRef: exampleSlot, Request: domains.Request{Step: domains.Join}})
 
 // CreateSpareCode returns a new spare code for the key domain of a slot, once. It takes effect only
 // if the same caller sends it to HoldCeremony on this node, with the step "spare".
 var CreateSpareCode = declare[SpareCode](Spec{
 	Name: "CreateSpareCode", Summary: "Create a spare code for a key domain",
-	Method: post, Path: "/slots/:slot/domain/spare", May: cluster.MayManageSlots,
+	Method: post, Path: "/slots/:slot/domain/spare", May: fsm.MayManageSlots,
 }, exampleSlot)
 
 // SpareCode is the response of CreateSpareCode.

@@ -1,21 +1,21 @@
 package api
 
 import (
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/escrow"
 )
 
 // GetEscrow returns the master escrow keys, and the keys in escrow with the state of their copies.
 var GetEscrow = declare[escrow.View](Spec{
 	Name: "GetEscrow", Summary: "Get the keys in escrow",
-	Method: get, Path: "/escrow", May: cluster.MayView, Reach: Network,
+	Method: get, Path: "/escrow", May: fsm.MayView, Reach: Network,
 }, None{})
 
 // SetEscrowSlot chooses the slot whose active master escrow key is used for new keys. The slot must
 // allow key escrow, and its tokens need the highest security level that other slots have.
 var SetEscrowSlot = declare[escrow.View](Spec{
 	Name: "SetEscrowSlot", Summary: "Set the default escrow slot",
-	Method: put, Path: "/escrow/slot", May: cluster.MayManageEscrow, Reach: Network,
+	Method: put, Path: "/escrow/slot", May: fsm.MayManageEscrow, Reach: Network,
 }, SetEscrowSlotRequest{Slot: "vault"})
 
 // SetEscrowSlotRequest is the request of SetEscrowSlot.
@@ -27,7 +27,7 @@ type SetEscrowSlotRequest struct {
 // backed up like any key of its slot.
 var CreateMasterKey = declare[escrow.View](Spec{
 	Name: "CreateMasterKey", Summary: "Create a master escrow key",
-	Method: post, Path: "/escrow/master-keys", May: cluster.MayManageEscrow, Reach: Network,
+	Method: post, Path: "/escrow/master-keys", May: fsm.MayManageEscrow, Reach: Network,
 }, CreateMasterKeyRequest{Slot: "vault", Label: "escrow-2026"})
 
 // CreateMasterKeyRequest is the request of CreateMasterKey.
@@ -41,14 +41,14 @@ type CreateMasterKeyRequest struct {
 // escrow keep theirs.
 var ActivateMasterKey = declare[escrow.View](Spec{
 	Name: "ActivateMasterKey", Summary: "Activate a master escrow key",
-	Method: post, Path: "/escrow/master-keys/activate", May: cluster.MayManageEscrow, Reach: Network,
+	Method: post, Path: "/escrow/master-keys/activate", May: fsm.MayManageEscrow, Reach: Network,
 }, EscrowKeyRef{Key: "escrow-2026"})
 
 // RemoveMasterKey removes a master escrow key that no key in escrow needs. It stays on its tokens
 // as an ordinary key.
 var RemoveMasterKey = declare[escrow.View](Spec{
 	Name: "RemoveMasterKey", Summary: "Remove a master escrow key",
-	Method: post, Path: "/escrow/master-keys/remove", May: cluster.MayManageEscrow, Reach: Network, DryRun: true,
+	Method: post, Path: "/escrow/master-keys/remove", May: fsm.MayManageEscrow, Reach: Network, DryRun: true,
 }, EscrowKeyRef{Key: "escrow-2025"})
 
 // EscrowKeyRef names a master escrow key or a key in escrow.
@@ -61,7 +61,7 @@ type EscrowKeyRef struct {
 // once the response or GetEscrow shows it as verified.
 var EscrowKey = declare[escrow.View](Spec{
 	Name: "EscrowKey", Summary: "Put a key into escrow",
-	Method: post, Path: "/slots/:slot/key/:key/escrow", May: cluster.MayManageKeys, Reach: Network, Lenient: true, DryRun: true,
+	Method: post, Path: "/slots/:slot/key/:key/escrow", May: fsm.MayManageKeys, Reach: Network, Lenient: true, DryRun: true,
 }, exampleKey)
 
 // RecoverEscrowedKey imports a key from escrow into a slot of this node, by default the one where it
@@ -69,11 +69,11 @@ var EscrowKey = declare[escrow.View](Spec{
 // and the same call starts the job once it is approved.
 var RecoverEscrowedKey = declare[StartedJob](Spec{
 	Name: "RecoverEscrowedKey", Summary: "Recover a key from escrow",
-	Method: post, Path: "/escrow/keys/recover", May: cluster.MayRecover, Reach: Network,
+	Method: post, Path: "/escrow/keys/recover", May: fsm.MayRecover, Reach: Network,
 }, escrow.Recovery{Key: "root-ca"})
 
 // RemoveEscrowedKey deletes the copy of a key in escrow. The key stays on its tokens.
 var RemoveEscrowedKey = declare[escrow.View](Spec{
 	Name: "RemoveEscrowedKey", Summary: "Remove a key from escrow",
-	Method: post, Path: "/escrow/keys/remove", May: cluster.MayManageEscrow, Reach: Network, DryRun: true,
+	Method: post, Path: "/escrow/keys/remove", May: fsm.MayManageEscrow, Reach: Network, DryRun: true,
 }, EscrowKeyRef{Key: "root-ca"})

@@ -5,6 +5,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/access/explain"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/inventory"
 	"github.com/keyferry/keyferry/node/issuing"
@@ -13,7 +14,7 @@ import (
 // GetKey returns a key with its state on each node, its certificates and its newest backup.
 var GetKey = declare[GetKeyResponse](Spec{
 	Name: "GetKey", Summary: "Get a key",
-	Method: get, Path: "/slots/:slot/key/:key", May: cluster.MayView, Reach: Network,
+	Method: get, Path: "/slots/:slot/key/:key", May: fsm.MayView, Reach: Network,
 }, exampleKey)
 
 // GetKeyResponse is the response of GetKey.
@@ -34,21 +35,21 @@ type GetKeyResponse struct {
 // escrow or on removed tokens.
 var GetKeyAccess = declare[explain.Answer](Spec{
 	Name: "GetKeyAccess", Summary: "Show who can use a key",
-	Method: get, Path: "/slots/:slot/key/:key/access", May: cluster.MayView, Reach: Network,
+	Method: get, Path: "/slots/:slot/key/:key/access", May: fsm.MayView, Reach: Network,
 }, exampleKey)
 
 // ListKeyTypes returns the types of keys that this node's token can create. The slot must be
 // active on this node.
 var ListKeyTypes = declare[[]issuing.KeyType](Spec{
 	Name: "ListKeyTypes", Summary: "List the types of keys that a token can create",
-	Method: get, Path: "/slots/:slot/keys/types", May: cluster.MayView, Reach: Network,
+	Method: get, Path: "/slots/:slot/keys/types", May: fsm.MayView, Reach: Network,
 }, exampleSlot)
 
 // GetKeyOffer returns the options for a new key on this node's token: the types, whether keys
 // must stay on the device, and the PIV slots of a YubiKey. The slot must be active on this node.
 var GetKeyOffer = declare[issuing.Offer](Spec{
 	Name: "GetKeyOffer", Summary: "Show what can be chosen for a new key",
-	Method: get, Path: "/slots/:slot/keys/offer", May: cluster.MayManageKeys, Reach: Network,
+	Method: get, Path: "/slots/:slot/keys/offer", May: fsm.MayManageKeys, Reach: Network,
 }, exampleSlot)
 
 // CreateKey creates a key pair on this node's token. A slow HSM can take minutes, and continues if
@@ -56,7 +57,7 @@ var GetKeyOffer = declare[issuing.Offer](Spec{
 // before you rely on it.
 var CreateKey = declare[issuing.Created](Spec{
 	Name: "CreateKey", Summary: "Create a key",
-	Method: post, Path: "/slots/:slot/keys", May: cluster.MayManageKeys, Reach: Network, DryRun: true,
+	Method: post, Path: "/slots/:slot/keys", May: fsm.MayManageKeys, Reach: Network, DryRun: true,
 }, CreateKeyRequest{SlotRef: exampleSlot, NewKey: issuing.NewKey{Type: "ec-p384", Label: "root-ca"}})
 
 // CreateKeyRequest is the request of CreateKey.
@@ -70,7 +71,7 @@ type CreateKeyRequest struct {
 // belongs to this node's token, so send both requests to the same node.
 var GetTransportKey = declare[GetTransportKeyResponse](Spec{
 	Name: "GetTransportKey", Summary: "Get the public key for importing private keys",
-	Method: get, Path: "/slots/:slot/keys/receiver", May: cluster.MayManageKeys, Reach: Network,
+	Method: get, Path: "/slots/:slot/keys/receiver", May: fsm.MayManageKeys, Reach: Network,
 }, exampleSlot)
 
 // GetTransportKeyResponse is the response of GetTransportKey.
@@ -83,7 +84,7 @@ type GetTransportKeyResponse struct {
 // binary values of the example are placeholders.
 var ImportKey = declare[issuing.Created](Spec{
 	Name: "ImportKey", Summary: "Import a wrapped private key",
-	Method: post, Path: "/slots/:slot/keys/import", May: cluster.MayManageKeys, Reach: Network, DryRun: true,
+	Method: post, Path: "/slots/:slot/keys/import", May: fsm.MayManageKeys, Reach: Network, DryRun: true,
 }, ImportKeyRequest{exampleSlot, issuing.BroughtKey{
 	NewKey:  issuing.NewKey{Label: "www"},
 	Carried: hsm.Carried{Ephemeral: []byte("example-point"), PackageKey: []byte("example-package-key"), Blob: []byte("example-blob")},
@@ -100,7 +101,7 @@ type ImportKeyRequest struct {
 // certificates. Other nodes follow if the keys of the slot are copied automatically or after release.
 var RenameKey = declare[KeyChange](Spec{
 	Name: "RenameKey", Summary: "Rename a key",
-	Method: post, Path: "/slots/:slot/key/:key/rename", May: cluster.MayManageKeys, Reach: Network, DryRun: true,
+	Method: post, Path: "/slots/:slot/key/:key/rename", May: fsm.MayManageKeys, Reach: Network, DryRun: true,
 }, RenameKeyRequest{exampleKey, inventory.NewNames{Label: "root-ca-2026"}})
 
 // RenameKeyRequest is the request of RenameKey.
@@ -121,7 +122,7 @@ type KeyChange struct {
 // keep it, and it is not copied back before RestoreRemovedKeys.
 var RemoveKey = declare[KeyChange](Spec{
 	Name: "RemoveKey", Summary: "Remove a key from one node",
-	Method: post, Path: "/slots/:slot/key/:key/remove", May: cluster.MayManageKeys, Reach: Network, DryRun: true,
+	Method: post, Path: "/slots/:slot/key/:key/remove", May: fsm.MayManageKeys, Reach: Network, DryRun: true,
 }, RemoveKeyRequest{KeyRef: exampleKey, Name: "root-ca"})
 
 // RemoveKeyRequest is the request of RemoveKey.
@@ -133,9 +134,9 @@ type RemoveKeyRequest struct {
 
 // DestroyKey orders every node to destroy a key. Each does so as soon as its slot is active, and
 // ListDestroyedKeys shows the progress. Only a backup or escrow can restore the key.
-var DestroyKey = declare[cluster.Destruction](Spec{
+var DestroyKey = declare[fsm.Destruction](Spec{
 	Name: "DestroyKey", Summary: "Destroy a key on every node",
-	Method: post, Path: "/slots/:slot/key/:key/destroy", May: cluster.MayManageKeys, Reach: Network, DryRun: true,
+	Method: post, Path: "/slots/:slot/key/:key/destroy", May: fsm.MayManageKeys, Reach: Network, DryRun: true,
 }, DestroyKeyRequest{KeyRef: exampleKey, Label: "root-ca", Reason: "The CA has been retired."})
 
 // DestroyKeyRequest is the request of DestroyKey.
@@ -147,17 +148,17 @@ type DestroyKeyRequest struct {
 
 // ListDestroyedKeys returns the orders to destroy keys with the progress on each node, the newest
 // first. If there are none and no page is requested, the response is null.
-var ListDestroyedKeys = declare[[]cluster.Destruction](Spec{
+var ListDestroyedKeys = declare[[]fsm.Destruction](Spec{
 	Name: "ListDestroyedKeys", Summary: "List destroyed keys",
-	Method: get, Path: "/keys/destroyed", May: cluster.MayView, Reach: Network, NullIfEmpty: true,
+	Method: get, Path: "/keys/destroyed", May: fsm.MayView, Reach: Network, NullIfEmpty: true,
 }, Page{})
 
 // SetKeyPurpose changes what a key is for, and so which clients may use it. It needs the same
 // approvals as adding a client. A key cannot get a less strict purpose than its certificate states.
 var SetKeyPurpose = declare[SetKeyPurposeResponse](Spec{
 	Name: "SetKeyPurpose", Summary: "Change the purpose of a key",
-	Method: post, Path: "/slots/:slot/key/:key/purpose", May: cluster.MayManageKeys, Reach: Network, DryRun: true,
-}, SetKeyPurposeRequest{exampleKey, cluster.UseOther})
+	Method: post, Path: "/slots/:slot/key/:key/purpose", May: fsm.MayManageKeys, Reach: Network, DryRun: true,
+}, SetKeyPurposeRequest{exampleKey, fsm.UseOther})
 
 // SetKeyPurposeRequest is the request of SetKeyPurpose.
 type SetKeyPurposeRequest struct {

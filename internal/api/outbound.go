@@ -2,28 +2,29 @@ package api
 
 import (
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/peer/outbound"
 )
 
 // ListDestinations returns the destinations for backups, without their secrets.
 var ListDestinations = declare[Destinations](Spec{
 	Name: "ListDestinations", Summary: "List the destinations for backups",
-	Method: get, Path: "/backups/destinations", May: cluster.MayView, Reach: Network,
+	Method: get, Path: "/backups/destinations", May: fsm.MayView, Reach: Network,
 }, None{})
 
 // Destinations is the response of ListDestinations.
 type Destinations struct {
-	Added   []cluster.Destination `json:"added"`             // Those of the whole cluster.
-	Fixed   []outbound.Fixed      `json:"fixed"`             // Those in the configuration file of this node.
-	Allowed []string              `json:"allowed_addresses"` // What this node may reach for added destinations and recipients.
+	Added   []fsm.Destination `json:"added"`             // Those of the whole cluster.
+	Fixed   []outbound.Fixed  `json:"fixed"`             // Those in the configuration file of this node.
+	Allowed []string          `json:"allowed_addresses"` // What this node may reach for added destinations and recipients.
 }
 
 // PutDestination adds a destination for the backups of all nodes, or replaces its settings. Each node
 // uses it only if allowed_addresses in its configuration has the address. For an SFTP server, add the
 // public key in the response to the authorized_keys of the user.
-var PutDestination = declare[cluster.Destination](Spec{
+var PutDestination = declare[fsm.Destination](Spec{
 	Name: "PutDestination", Summary: "Add or change a destination for backups",
-	Method: put, Path: "/backups/destinations/:name", May: cluster.MayManageBackups, Reach: Network,
+	Method: put, Path: "/backups/destinations/:name", May: fsm.MayManageBackups, Reach: Network,
 }, PutDestinationRequest{DestinationRef{"nas"}, outbound.DestinationSettings{Address: "/mnt/nas/keyferry"}})
 
 // PutDestinationRequest is the request of PutDestination.
@@ -36,7 +37,7 @@ type PutDestinationRequest struct {
 // count as backups.
 var RemoveDestination = declare[None](Spec{
 	Name: "RemoveDestination", Summary: "Remove a destination for backups",
-	Method: del, Path: "/backups/destinations/:name", May: cluster.MayManageBackups, Reach: Network, DryRun: true,
+	Method: del, Path: "/backups/destinations/:name", May: fsm.MayManageBackups, Reach: Network, DryRun: true,
 }, DestinationRef{"nas"})
 
 // DestinationRef names a destination for backups.
@@ -48,14 +49,14 @@ type DestinationRef struct {
 // secrets. GetNotifications has their deliveries, and those of the configuration files.
 var ListRecipients = declare[[]cluster.Recipient](Spec{
 	Name: "ListRecipients", Summary: "List added recipients",
-	Method: get, Path: "/notifications/recipients", May: cluster.MayView, Reach: Network,
+	Method: get, Path: "/notifications/recipients", May: fsm.MayView, Reach: Network,
 }, Page{})
 
 // PutRecipient adds a recipient of notifications for all nodes, or replaces its settings. Each node
 // uses it only if allowed_addresses in its configuration has the server.
 var PutRecipient = declare[cluster.Recipient](Spec{
 	Name: "PutRecipient", Summary: "Add or change a recipient",
-	Method: put, Path: "/notifications/recipients/:name", May: cluster.MayManageNodes, Reach: Network,
+	Method: put, Path: "/notifications/recipients/:name", May: fsm.MayManageNodes, Reach: Network,
 }, PutRecipientRequest{RecipientRef{"pki-team"},
 	outbound.RecipientSettings{Kind: "mail", To: []string{"pki@example.com"}, From: "keyferry@example.com", SMTP: "mail.example.com:587"}})
 
@@ -68,7 +69,7 @@ type PutRecipientRequest struct {
 // RemoveRecipient removes an added recipient from all nodes.
 var RemoveRecipient = declare[None](Spec{
 	Name: "RemoveRecipient", Summary: "Remove a recipient",
-	Method: del, Path: "/notifications/recipients/:name", May: cluster.MayManageNodes, Reach: Network,
+	Method: del, Path: "/notifications/recipients/:name", May: fsm.MayManageNodes, Reach: Network,
 }, RecipientRef{"pki-team"})
 
 // RecipientRef names a recipient of notifications.

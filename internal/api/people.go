@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/people"
 )
 
@@ -20,14 +21,14 @@ var examplePerson = PersonRef{Name: "anna"}
 // ListPeople returns all accounts with their roles, ordered by name.
 var ListPeople = declare[[]people.Person](Spec{
 	Name: "ListPeople", Summary: "List people",
-	Method: get, Path: "/people", May: cluster.MayView, Reach: Network,
+	Method: get, Path: "/people", May: fsm.MayView, Reach: Network,
 }, Page{})
 
 // AddPerson creates an account with a temporary password.
 var AddPerson = declare[TemporaryPassword](Spec{
 	Name: "AddPerson", Summary: "Create an account",
-	Method: post, Path: "/people", May: cluster.MayManageAccounts, DryRun: true,
-}, AddPersonRequest{Name: "anna", Roles: []cluster.RoleGrant{{Role: cluster.CryptoUser, Slots: []string{"payments"}}}})
+	Method: post, Path: "/people", May: fsm.MayManageAccounts, DryRun: true,
+}, AddPersonRequest{Name: "anna", Roles: []cluster.RoleGrant{{Role: fsm.CryptoUser, Slots: []string{"payments"}}}})
 
 // AddPersonRequest is the request of AddPerson.
 type AddPersonRequest struct {
@@ -49,7 +50,7 @@ type TemporaryPassword struct {
 // ChangePerson changes the fields of an account that the request has, and leaves the others.
 var ChangePerson = declare[people.Person](Spec{
 	Name: "ChangePerson", Summary: "Change an account",
-	Method: put, Path: "/people/:name", May: cluster.MayManageAccounts, Reach: Network, DryRun: true,
+	Method: put, Path: "/people/:name", May: fsm.MayManageAccounts, Reach: Network, DryRun: true,
 }, ChangePersonRequest{PersonRef: examplePerson, Disabled: new(true)})
 
 // ChangePersonRequest is the request of ChangePerson.
@@ -64,25 +65,25 @@ type ChangePersonRequest struct {
 // sessions and API tokens end.
 var ResetPassword = declare[TemporaryPassword](Spec{
 	Name: "ResetPassword", Summary: "Set a temporary password",
-	Method: post, Path: "/people/:name/password", May: cluster.MayManageAccounts,
+	Method: post, Path: "/people/:name/password", May: fsm.MayManageAccounts,
 }, examplePerson)
 
 // RemovePerson removes an account. Its name stays in the audit log.
 var RemovePerson = declare[None](Spec{
 	Name: "RemovePerson", Summary: "Remove an account",
-	Method: del, Path: "/people/:name", May: cluster.MayManageAccounts, Reach: Network, DryRun: true,
+	Method: del, Path: "/people/:name", May: fsm.MayManageAccounts, Reach: Network, DryRun: true,
 }, examplePerson)
 
 // UnlockPerson lets another user log in again after too many wrong passwords, on all nodes.
 var UnlockPerson = declare[None](Spec{
 	Name: "UnlockPerson", Summary: "Unlock an account",
-	Method: post, Path: "/people/:name/unlock", May: cluster.MayManageAccounts, Reach: Network,
+	Method: post, Path: "/people/:name/unlock", May: fsm.MayManageAccounts, Reach: Network,
 }, examplePerson)
 
 // ListSessions returns the browser sessions of another user on all nodes that are online.
 var ListSessions = declare[ListSessionsResponse](Spec{
 	Name: "ListSessions", Summary: "List the sessions of a person",
-	Method: get, Path: "/people/:name/sessions", May: cluster.MayManageAccounts, Reach: Network,
+	Method: get, Path: "/people/:name/sessions", May: fsm.MayManageAccounts, Reach: Network,
 }, examplePerson)
 
 // ListSessionsResponse is the response of ListSessions.
@@ -95,7 +96,7 @@ type ListSessionsResponse struct {
 // node ends all of them as soon as it is back.
 var EndSessions = declare[None](Spec{
 	Name: "EndSessions", Summary: "End sessions of a person",
-	Method: post, Path: "/people/:name/sessions/end", May: cluster.MayManageAccounts, Reach: Network,
+	Method: post, Path: "/people/:name/sessions/end", May: fsm.MayManageAccounts, Reach: Network,
 }, EndSessionsRequest{PersonRef: examplePerson})
 
 // EndSessionsRequest is the request of EndSessions. It has both node and id, or neither.
@@ -108,7 +109,7 @@ type EndSessionsRequest struct {
 // ListFactors returns the login methods of another user, in addition to the password.
 var ListFactors = declare[ListFactorsResponse](Spec{
 	Name: "ListFactors", Summary: "List the login methods of a person",
-	Method: get, Path: "/people/:name/factors", May: cluster.MayManageAccounts, Reach: Network,
+	Method: get, Path: "/people/:name/factors", May: fsm.MayManageAccounts, Reach: Network,
 }, examplePerson)
 
 // ListFactorsResponse is the response of ListFactors.
@@ -132,7 +133,7 @@ type Factor struct {
 // certificate is accepted, no matter who issued it.
 var AddLoginCertificate = declare[None](Spec{
 	Name: "AddLoginCertificate", Summary: "Let a person log in with a certificate",
-	Method: post, Path: "/people/:name/factors/certificate", May: cluster.MayManageAccounts,
+	Method: post, Path: "/people/:name/factors/certificate", May: fsm.MayManageAccounts,
 }, AddLoginCertificateRequest{PersonRef: examplePerson, Label: "Smart card", Certificate: []byte("-----BEGIN CERTIFICATE-----\n...")})
 
 // AddLoginCertificateRequest is the request of AddLoginCertificate.
@@ -145,8 +146,8 @@ type AddLoginCertificateRequest struct {
 // RemoveFactor removes a login method of another user, for example after the loss of a device.
 var RemoveFactor = declare[None](Spec{
 	Name: "RemoveFactor", Summary: "Remove a login method of a person",
-	Method: post, Path: "/people/:name/factors/remove", May: cluster.MayManageAccounts,
-}, RemoveFactorRequest{PersonRef: examplePerson, Factor: cluster.FactorTOTP})
+	Method: post, Path: "/people/:name/factors/remove", May: fsm.MayManageAccounts,
+}, RemoveFactorRequest{PersonRef: examplePerson, Factor: fsm.FactorTOTP})
 
 // RemoveFactorRequest is the request of RemoveFactor.
 type RemoveFactorRequest struct {

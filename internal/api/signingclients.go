@@ -2,19 +2,20 @@ package api
 
 import (
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/signing"
 )
 
 // ListSigningClients returns the programs that may use keys over HTTPS or with the PKCS#11 module, ordered by name.
 var ListSigningClients = declare[[]signing.Standing](Spec{
 	Name: "ListSigningClients", Summary: "List clients",
-	Method: get, Path: "/signing-clients", May: cluster.MayView, Reach: Network,
+	Method: get, Path: "/signing-clients", May: fsm.MayView, Reach: Network,
 }, Page{})
 
 // GetSigningClient returns one client, with any reasons why it cannot use its keys or rights.
 var GetSigningClient = declare[GetSigningClientResponse](Spec{
 	Name: "GetSigningClient", Summary: "Show a client",
-	Method: get, Path: "/signing-clients/:name", May: cluster.MayView, Reach: Network,
+	Method: get, Path: "/signing-clients/:name", May: fsm.MayView, Reach: Network,
 }, exampleSigningClient)
 
 // GetSigningClientResponse is the response of GetSigningClient.
@@ -28,8 +29,8 @@ type GetSigningClientResponse struct {
 // applies, they work once the request is approved. An API token cannot do this, because the new credential would outlast it.
 var AddSigningClient = declare[AddSigningClientResponse](Spec{
 	Name: "AddSigningClient", Summary: "Add a client",
-	Method: post, Path: "/signing-clients", May: cluster.MayManageKeys, DryRun: true,
-}, signing.NewClient{Name: "build-server", Slot: "payments", Keys: []string{"release-2026"}, Uses: []string{cluster.UseOther}, Days: 90, PerMinute: 600})
+	Method: post, Path: "/signing-clients", May: fsm.MayManageKeys, DryRun: true,
+}, signing.NewClient{Name: "build-server", Slot: "payments", Keys: []string{"release-2026"}, Uses: []string{fsm.UseOther}, Days: 90, PerMinute: 600})
 
 // AddSigningClientResponse is the response of AddSigningClient and CreateEnrollmentCode.
 type AddSigningClientResponse struct {
@@ -44,7 +45,7 @@ type AddSigningClientResponse struct {
 // It needs the same approvals as adding a client. An API token cannot do this.
 var CreateEnrollmentCode = declare[AddSigningClientResponse](Spec{
 	Name: "CreateEnrollmentCode", Summary: "Create a new enrollment code for a PKCS#11 client",
-	Method: post, Path: "/signing-clients/:name/code", May: cluster.MayManageKeys,
+	Method: post, Path: "/signing-clients/:name/code", May: fsm.MayManageKeys,
 }, SigningClientRef{Name: "ejbca"})
 
 // ChangeSigningClient changes the slot, keys, rights or limits of a client, and keeps its secret or certificate.
@@ -52,7 +53,7 @@ var CreateEnrollmentCode = declare[AddSigningClientResponse](Spec{
 // as adding a client. An API token cannot do this.
 var ChangeSigningClient = declare[ChangeSigningClientResponse](Spec{
 	Name: "ChangeSigningClient", Summary: "Change a client",
-	Method: put, Path: "/signing-clients/:name", May: cluster.MayManageKeys, DryRun: true,
+	Method: put, Path: "/signing-clients/:name", May: fsm.MayManageKeys, DryRun: true,
 }, ChangeSigningClientRequest{SigningClientRef: exampleSigningClient, ClientChange: signing.ClientChange{Keys: &[]string{"release-2027"}, Days: 90}})
 
 // ChangeSigningClientRequest is the request of ChangeSigningClient.
@@ -72,13 +73,13 @@ type ChangeSigningClientResponse struct {
 // It needs the same approvals as adding a client.
 var ResumeSigningClient = declare[None](Spec{
 	Name: "ResumeSigningClient", Summary: "Resume a client",
-	Method: post, Path: "/signing-clients/:name/resume", May: cluster.MayManageKeys, Lenient: true, DryRun: true,
+	Method: post, Path: "/signing-clients/:name/resume", May: fsm.MayManageKeys, Lenient: true, DryRun: true,
 }, exampleSigningClient)
 
 // RevokeSigningClient revokes a client on all nodes.
 var RevokeSigningClient = declare[None](Spec{
 	Name: "RevokeSigningClient", Summary: "Revoke a client",
-	Method: del, Path: "/signing-clients/:name", May: cluster.MayManageKeys, Reach: Network, DryRun: true,
+	Method: del, Path: "/signing-clients/:name", May: fsm.MayManageKeys, Reach: Network, DryRun: true,
 }, exampleSigningClient)
 
 // SigningClientRef names a client.

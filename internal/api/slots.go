@@ -3,6 +3,7 @@ package api
 import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access/explain"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/keyferry/keyferry/node/modules"
 	"github.com/keyferry/keyferry/node/slots"
@@ -11,7 +12,7 @@ import (
 // ListSlots returns the slots of the cluster, and the state of their tokens on this node.
 var ListSlots = declare[ListSlotsResponse](Spec{
 	Name: "ListSlots", Summary: "List slots",
-	Method: get, Path: "/slots", May: cluster.MayView, Reach: Network,
+	Method: get, Path: "/slots", May: fsm.MayView, Reach: Network,
 }, None{})
 
 // ListSlotsResponse is the response of ListSlots.
@@ -26,7 +27,7 @@ type ListSlotsResponse struct {
 // removed, with its mode and the synchronization of its slot. It changes nothing.
 var PreviewSlot = declare[slots.Return](Spec{
 	Name: "PreviewSlot", Summary: "Preview the creation of a slot",
-	Method: get, Path: "/new-slot", May: cluster.MayManageSlots, Reach: Network,
+	Method: get, Path: "/new-slot", May: fsm.MayManageSlots, Reach: Network,
 }, PreviewSlotRequest{Label: "payments"})
 
 // PreviewSlotRequest is the request of PreviewSlot.
@@ -44,8 +45,8 @@ type PreviewSlotRequest struct {
 // tokens need the code, in base64. If the request must be confirmed, the error lists the fields to set.
 var CreateSlot = declare[CreateSlotResponse](Spec{
 	Name: "CreateSlot", Summary: "Create a slot on this node",
-	Method: post, Path: "/slots", May: cluster.MayManageSlots, Reach: Network, DryRun: true,
-}, slots.NewSlot{Label: "payments", Mode: cluster.Generated})
+	Method: post, Path: "/slots", May: fsm.MayManageSlots, Reach: Network, DryRun: true,
+}, slots.NewSlot{Label: "payments", Mode: fsm.Generated})
 
 // CreateSlotResponse is the response of CreateSlot.
 type CreateSlotResponse struct {
@@ -57,7 +58,7 @@ type CreateSlotResponse struct {
 // GetSlotLosses returns what is lost if some nodes remove a slot, one after the other.
 var GetSlotLosses = declare[[]slots.Leaving](Spec{
 	Name: "GetSlotLosses", Summary: "Get what is lost if nodes remove a slot",
-	Method: get, Path: "/slots/:slot/losses", May: cluster.MayManageSlots, Reach: Network,
+	Method: get, Path: "/slots/:slot/losses", May: fsm.MayManageSlots, Reach: Network,
 }, SlotLossesRequest{SlotRef: exampleSlot, Nodes: "node1,node2"})
 
 // SlotLossesRequest is the request of GetSlotLosses.
@@ -69,7 +70,7 @@ type SlotLossesRequest struct {
 // RemoveSlot removes a slot from this node. Its token stays in the HSM with its keys.
 var RemoveSlot = declare[slots.Leaving](Spec{
 	Name: "RemoveSlot", Summary: "Remove a slot from this node",
-	Method: post, Path: "/slots/:slot/remove", May: cluster.MayManageSlots, Reach: Network, DryRun: true,
+	Method: post, Path: "/slots/:slot/remove", May: fsm.MayManageSlots, Reach: Network, DryRun: true,
 }, RemoveSlotRequest{SlotRef: exampleSlot, Confirm: true})
 
 // RemoveSlotRequest is the request of RemoveSlot.
@@ -82,7 +83,7 @@ type RemoveSlotRequest struct {
 // returns it. No token and no key is deleted.
 var ForgetSlot = declare[[]slots.Removed](Spec{
 	Name: "ForgetSlot", Summary: "Forget the protections of removed tokens",
-	Method: post, Path: "/slots/:slot/forget", May: cluster.MayManageCodes, Reach: Network, DryRun: true,
+	Method: post, Path: "/slots/:slot/forget", May: fsm.MayManageCodes, Reach: Network, DryRun: true,
 }, ForgetSlotRequest{SlotRef: exampleSlot, Confirm: true})
 
 // ForgetSlotRequest is the request of ForgetSlot.
@@ -95,7 +96,7 @@ type ForgetSlotRequest struct {
 // keys are copied to or from that token.
 var AdmitToken = declare[cluster.Seat](Spec{
 	Name: "AdmitToken", Summary: "Admit a token to a slot",
-	Method: post, Path: "/slots/:slot/admit", May: cluster.MayManageCodes, Reach: Network, DryRun: true,
+	Method: post, Path: "/slots/:slot/admit", May: fsm.MayManageCodes, Reach: Network, DryRun: true,
 }, AdmitTokenRequest{SlotRef: exampleSlot, Node: "node2"})
 
 // AdmitTokenRequest is the request of AdmitToken.
@@ -107,7 +108,7 @@ type AdmitTokenRequest struct {
 // SetLevel sets the security level of a node's token. A key is never copied to a token of a lower level.
 var SetLevel = declare[cluster.Seat](Spec{
 	Name: "SetLevel", Summary: "Set the security level of a token",
-	Method: post, Path: "/slots/:slot/level", May: cluster.MayManageCodes, Reach: Network, DryRun: true,
+	Method: post, Path: "/slots/:slot/level", May: fsm.MayManageCodes, Reach: Network, DryRun: true,
 }, SetLevelRequest{SlotRef: exampleSlot, Node: "node2", Level: 3})
 
 // SetLevelRequest is the request of SetLevel.
@@ -121,26 +122,26 @@ type SetLevelRequest struct {
 // active. The test restarts the token's module and leaves nothing on the token.
 var TestSlot = declare[modules.SlotTest](Spec{
 	Name: "TestSlot", Summary: "Test what the HSM allows",
-	Method: post, Path: "/slots/:slot/test", May: cluster.MayManageSlots, Reach: Network,
+	Method: post, Path: "/slots/:slot/test", May: fsm.MayManageSlots, Reach: Network,
 }, exampleSlot)
 
 // GetSlotAccess returns who can use or obtain the keys of a slot, also of a removed one.
 var GetSlotAccess = declare[explain.Answer](Spec{
 	Name: "GetSlotAccess", Summary: "Show who can use the keys of a slot",
-	Method: get, Path: "/slots/:slot/access", May: cluster.MayView, Reach: Network,
+	Method: get, Path: "/slots/:slot/access", May: fsm.MayView, Reach: Network,
 }, exampleSlot)
 
 // GetSlotUses returns what a slot may be used for, and by which accounts.
 var GetSlotUses = declare[cluster.Partition](Spec{
 	Name: "GetSlotUses", Summary: "Get the allowed purposes of a slot",
-	Method: get, Path: "/slots/:slot/uses", May: cluster.MayView, Reach: Network,
+	Method: get, Path: "/slots/:slot/uses", May: fsm.MayView, Reach: Network,
 }, exampleSlot)
 
 // SetSlotUses changes what a slot may be used for, and by which accounts. Fields that are left out
 // stay as they are. Programs that use the token through PKCS#11 are not restricted.
 var SetSlotUses = declare[cluster.Partition](Spec{
 	Name: "SetSlotUses", Summary: "Change the allowed purposes of a slot",
-	Method: put, Path: "/slots/:slot/uses", May: cluster.MayManageCodes, Reach: Network, DryRun: true,
+	Method: put, Path: "/slots/:slot/uses", May: fsm.MayManageCodes, Reach: Network, DryRun: true,
 }, SetSlotUsesRequest{SlotRef: exampleSlot, Name: new("Payments 2026"), Uses: &[]string{"new-other", "other"}})
 
 // SetSlotUsesRequest is the request of SetSlotUses.
@@ -156,15 +157,15 @@ type SetSlotUsesRequest struct {
 // GetSyncPolicy returns how the keys of a slot are synchronized, and how many are missing on nodes.
 var GetSyncPolicy = declare[keysync.SlotSync](Spec{
 	Name: "GetSyncPolicy", Summary: "Get the synchronization settings of a slot",
-	Method: get, Path: "/slots/:slot/sync", May: cluster.MayView, Reach: Network,
+	Method: get, Path: "/slots/:slot/sync", May: fsm.MayView, Reach: Network,
 }, exampleSlot)
 
 // SetSyncPolicy changes how the keys of a slot are synchronized, and returns the same as GetSyncPolicy.
 // Fields that are left out stay as they are. A dry run returns what would happen to the keys instead.
 var SetSyncPolicy = declare[SetSyncPolicyResponse](Spec{
 	Name: "SetSyncPolicy", Summary: "Change the synchronization settings of a slot",
-	Method: put, Path: "/slots/:slot/sync", May: cluster.MayManageSlots, Reach: Network, DryRun: true,
-}, SetSyncPolicyRequest{SlotRef: exampleSlot, Mode: new(cluster.Automatic), Most: new(50)})
+	Method: put, Path: "/slots/:slot/sync", May: fsm.MayManageSlots, Reach: Network, DryRun: true,
+}, SetSyncPolicyRequest{SlotRef: exampleSlot, Mode: new(fsm.Automatic), Most: new(50)})
 
 // SetSyncPolicyRequest is the request of SetSyncPolicy.
 type SetSyncPolicyRequest struct {
@@ -190,14 +191,14 @@ type SetSyncPolicyResponse = Either[keysync.SlotSync, keysync.Foresight]
 // GetWrappingKey returns the wrapping key of a slot, the tokens that have it, and those that this node's token offers.
 var GetWrappingKey = declare[slots.WrappingView](Spec{
 	Name: "GetWrappingKey", Summary: "Get the wrapping key of a slot",
-	Method: get, Path: "/slots/:slot/wrapping-key", May: cluster.MayView, Reach: Network,
+	Method: get, Path: "/slots/:slot/wrapping-key", May: fsm.MayView, Reach: Network,
 }, exampleSlot)
 
 // SetWrappingKey lets the tokens of a slot copy and back up keys under a key that their owner has put on each
 // device. This node's token must have it. The holders of its shares can open all that it wraps.
 var SetWrappingKey = declare[slots.WrappingView](Spec{
 	Name: "SetWrappingKey", Summary: "Choose the wrapping key of a slot",
-	Method: put, Path: "/slots/:slot/wrapping-key", May: cluster.MayManageCodes, DryRun: true,
+	Method: put, Path: "/slots/:slot/wrapping-key", May: fsm.MayManageCodes, DryRun: true,
 }, SetWrappingKeyRequest{SlotRef: exampleSlot, Name: "yubihsm:0010", Holders: "2 of Ann, Bob and Eve"})
 
 // SetWrappingKeyRequest is the request of SetWrappingKey.
@@ -210,5 +211,5 @@ type SetWrappingKeyRequest struct {
 // EndWrappingKey stops using the wrapping key of a slot. It stays on the devices, but backups that need it no longer count.
 var EndWrappingKey = declare[slots.WrappingView](Spec{
 	Name: "EndWrappingKey", Summary: "Stop using the wrapping key of a slot",
-	Method: del, Path: "/slots/:slot/wrapping-key", May: cluster.MayManageCodes, DryRun: true,
+	Method: del, Path: "/slots/:slot/wrapping-key", May: fsm.MayManageCodes, DryRun: true,
 }, exampleSlot)

@@ -12,6 +12,7 @@ import (
 	"github.com/keyferry/keyferry/card/reader"
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cards/cardworker"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/custody"
 )
@@ -45,7 +46,7 @@ type Inserted struct {
 func (in Inserted) Number() string { return cmp.Or(in.YubiKey, in.Serial) }
 
 // Inserted lists the cards, and whether the actor can use each for a request. Without a request, it is for a change of the PIN.
-func (c *Cards) Inserted(ctx context.Context, actor cluster.Actor, asked *card.Asked) ([]Inserted, error) {
+func (c *Cards) Inserted(ctx context.Context, actor fsm.Actor, asked *card.Asked) ([]Inserted, error) {
 	cards, err := c.readers.Cards(ctx)
 	if err != nil {
 		return nil, acts.Refusing(err)
@@ -103,11 +104,11 @@ func keyOf(s *cluster.State, k reader.Card, asked *card.Asked) (custody.Card, er
 }
 
 // mayUse returns why an actor may not enter the PIN of a card, or nil. The request is the actor's own, and was authorized when it was made.
-func (c *Cards) mayUse(s *cluster.State, actor cluster.Actor, k custody.Card, asked *card.Asked) error {
+func (c *Cards) mayUse(s *cluster.State, actor fsm.Actor, k custody.Card, asked *card.Asked) error {
 	may := func(p cluster.Permission) bool {
-		return cluster.Authorize(s, actor, c.h.Name(), p, cluster.AnySlot) == nil
+		return fsm.Authorize(s, actor, c.h.Name(), p, fsm.AnySlot) == nil
 	}
-	officer := may(cluster.MayManageBackups)
+	officer := may(fsm.MayManageBackups)
 	switch {
 	case asked != nil && !asked.Accepts(k.Point):
 		return acts.Refuse("it is not a card that this request is for")
@@ -120,19 +121,19 @@ func (c *Cards) mayUse(s *cluster.State, actor cluster.Actor, k custody.Card, as
 		if err := s.MayAddCard(asked.Custodian, k.Point); err != nil {
 			return acts.Refusing(err)
 		}
-	case officer, actor.Kind == cluster.ByAccount && k.Custodian == actor.Name:
+	case officer, actor.Kind == fsm.ByAccount && k.Custodian == actor.Name:
 		return nil
 	case k.Known():
 		return acts.Refuse("it is not your card: only a security officer can change its PIN here")
 	}
-	if !officer && !may(cluster.MayActivate) {
+	if !officer && !may(fsm.MayActivate) {
 		return acts.Refuse("only officers and crypto users can use the reader of a node for a card that is not theirs yet")
 	}
 	return nil
 }
 
 // Answer answers the actor's request with the card that has a public key. It clears the PIN, which is empty for a PIN pad.
-func (c *Cards) Answer(ctx context.Context, actor cluster.Actor, asked card.Asked, point, pin []byte) (answer string, err error) {
+func (c *Cards) Answer(ctx context.Context, actor fsm.Actor, asked card.Asked, point, pin []byte) (answer string, err error) {
 	defer clear(pin)
 	err = c.do(ctx, acts.Act{Actor: actor, Name: "card.answer", Detail: "; request number " + asked.Number()}, point, &asked, func(string) error {
 		answer, err = c.readers.Answer(ctx, point, pin, asked)
@@ -143,7 +144,7 @@ func (c *Cards) Answer(ctx context.Context, actor cluster.Actor, asked card.Aske
 
 // ChangePIN gives the card with an ID or a public key another PIN, and returns its check value or serial number. It clears both PINs,
 // which are empty for a PIN pad.
-func (c *Cards) ChangePIN(ctx context.Context, actor cluster.Actor, id, old, next []byte) (changed string, err error) {
+func (c *Cards) ChangePIN(ctx context.Context, actor fsm.Actor, id, old, next []byte) (changed string, err error) {
 	defer clear(old)
 	defer clear(next)
 	err = c.do(ctx, acts.Act{Actor: actor, Name: "card.pin"}, id, nil, func(name string) error {
@@ -166,7 +167,7 @@ func (c *Cards) do(ctx context.Context, act acts.Act, id []byte, asked *card.Ask
 	}
 	in := cards[i]
 	name := cmp.Or(in.Known.Check, in.Number())
-	act.Permission, act.Object = cluster.MayKeepAccount, "card/"+name
+	act.Permission, act.Object = fsm.MayKeepAccount, "card/"+name
 	act.Detail = in.Known.Owner() + ", in a reader of node " + c.h.Name() + act.Detail
 	err = c.h.Acts.DoLocally(ctx, act, func() error {
 		if in.Refusal != nil {

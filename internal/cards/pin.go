@@ -9,6 +9,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/cards/cardworker"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -21,7 +22,7 @@ var (
 // checkNoToken refuses the tokens of all nodes, because a card can be carried from one to another.
 func checkNoToken(s *cluster.State, k reader.Card) error {
 	for _, slot := range slices.AppendSeq(slices.Collect(maps.Values(s.Slots)), maps.Values(s.Removed)) {
-		if slices.ContainsFunc(slot.Former.Tokens, func(t cluster.FormerToken) bool { return t.Serial != "" && cardworker.IsToken(k, t.Serial) }) {
+		if slices.ContainsFunc(slot.Former.Tokens, func(t fsm.FormerToken) bool { return t.Serial != "" && cardworker.IsToken(k, t.Serial) }) {
 			return ErrSlotToken
 		}
 		for _, seat := range slot.Seats {
@@ -39,13 +40,13 @@ func checkNoToken(s *cluster.State, k reader.Card) error {
 }
 
 // mayChangePIN returns why an actor may not change the PIN of a card, or nil.
-func (c *Cards) mayChangePIN(s *cluster.State, actor cluster.Actor, in Inserted) error {
+func (c *Cards) mayChangePIN(s *cluster.State, actor fsm.Actor, in Inserted) error {
 	switch err := checkNoToken(s, in.Card); {
 	case err != nil:
 		return acts.Refusing(err)
 	case in.ID == nil:
 		return acts.Refuse(`it shows no serial number, so it could be mistaken for another card: run "keyferry card pin" at a desk`)
-	case len(in.Keys) == 0 && cluster.Authorize(s, actor, c.h.Name(), cluster.MayManageBackups, cluster.AnySlot) != nil:
+	case len(in.Keys) == 0 && fsm.Authorize(s, actor, c.h.Name(), fsm.MayManageBackups, fsm.AnySlot) != nil:
 		return acts.Refuse("it may be the card of an HSM's administrator: only a security officer can change its PIN here")
 	}
 	return c.mayUse(s, actor, in.Known, nil)

@@ -9,7 +9,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/daemon/config"
 	"github.com/keyferry/keyferry/internal/sys/unixsock"
 	"github.com/keyferry/keyferry/webconf"
@@ -70,7 +70,7 @@ func (d *daemon) listen(ctx context.Context, hangup <-chan os.Signal) error {
 			d.log.Info("WebConf is open", "url", cfg.WebConf.URL)
 			d.notifyReady()
 		case <-hangup:
-			d.Reload(ctx, cluster.Actor{Kind: cluster.ByConsole, Name: "SIGHUP"}) // logs its own result
+			d.Reload(ctx, fsm.Actor{Kind: fsm.ByConsole, Name: "SIGHUP"}) // logs its own result
 		case err := <-failed:
 			return err
 		case <-ctx.Done():

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/daemon/config"
 	"github.com/keyferry/keyferry/internal/peer/memberfile"
 	"github.com/keyferry/keyferry/node"
@@ -20,7 +20,7 @@ import (
 )
 
 // Reload implements webconf.Reloader.
-func (d *daemon) Reload(ctx context.Context, actor cluster.Actor) (node.Reloaded, error) {
+func (d *daemon) Reload(ctx context.Context, actor fsm.Actor) (node.Reloaded, error) {
 	d.reloading.Lock()
 	defer d.reloading.Unlock()
 	d.systemd.reloading()
@@ -43,7 +43,7 @@ func (d *daemon) Reload(ctx context.Context, actor cluster.Actor) (node.Reloaded
 	return r, nil
 }
 
-func (d *daemon) reload(ctx context.Context, actor cluster.Actor, r *node.Reloaded) error {
+func (d *daemon) reload(ctx context.Context, actor fsm.Actor, r *node.Reloaded) error {
 	file, err := config.Read(d.path)
 	if errors.Is(err, fs.ErrPermission) {
 		return fmt.Errorf(`%w. The daemon's user must be able to read it: "keyferry serve --check" names the remedy`, err)
@@ -173,8 +173,8 @@ func (d *daemon) prepareRecipients(cfg config.File) (func(), error) {
 	if err != nil {
 		return nil, err
 	}
-	if err = cfg.CheckRecipientFiles(); len(recipients) > cluster.MaxRecipients {
-		err = fmt.Errorf("there are %d [[notify]] sections, and a cluster serves %d at most", len(recipients), cluster.MaxRecipients)
+	if err = cfg.CheckRecipientFiles(); len(recipients) > fsm.MaxRecipients {
+		err = fmt.Errorf("there are %d [[notify]] sections, and a cluster serves %d at most", len(recipients), fsm.MaxRecipients)
 	}
 	return func() { d.node.Reporter().SetRecipients(recipients) }, err
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/text"
 )
 
@@ -21,35 +22,35 @@ type Recorder struct {
 	h *Host
 
 	mu  sync.Mutex
-	own map[string]*cluster.EndAct // acts of this process whose end the cluster may not know; nil while running
+	own map[string]*fsm.EndAct // acts of this process whose end the cluster may not know; nil while running
 
 	wrong wrongSecrets
 }
 
-func newRecorder(h *Host) *Recorder { return &Recorder{h: h, own: map[string]*cluster.EndAct{}} }
+func newRecorder(h *Host) *Recorder { return &Recorder{h: h, own: map[string]*fsm.EndAct{}} }
 
 // An Act is an audited action. The audit log shows its name and object.
 type Act struct {
-	Actor      cluster.Actor
+	Actor      fsm.Actor
 	Permission cluster.Permission
 	Name       string // "slot.activate"
 	Object     string // "slot/payments"
 	Detail     string
 
-	Kinds  []string       // the kinds of its keys, which the slot's purpose must allow
-	Key    cluster.ActKey // the key that gets a certificate, or goes into escrow
-	Signer string         // the slot of the signing CA key, unless the key signs itself
-	Escrow string         // fingerprint of the master escrow key for which it wraps a key
+	Kinds  []string   // the kinds of its keys, which the slot's purpose must allow
+	Key    fsm.ActKey // the key that gets a certificate, or goes into escrow
+	Signer string     // the slot of the signing CA key, unless the key signs itself
+	Escrow string     // fingerprint of the master escrow key for which it wraps a key
 
-	Renamed cluster.KeyNames // the new names of a key
-	Last    bool             // see cluster.BeginAct
-	Package string           // likewise
-	Offline []string         // likewise
+	Renamed fsm.KeyNames // the new names of a key
+	Last    bool         // see fsm.BeginAct
+	Package string       // likewise
+	Offline []string     // likewise
 
 	Unabridged bool   // approvers must be able to read all of Detail, and the audit log gets more than one line of it
 	Outcome    string // the detail of the success record; unlike Detail, approvals do not cover it
 
-	Claims    []string      // see cluster.BeginAct
+	Claims    []string      // see fsm.BeginAct
 	Reserves  []string      // likewise
 	OutcomeOf func() string // replaces an Outcome that is known only after the success
 
@@ -99,19 +100,19 @@ func Refusing(err error) error { return refusal{err} }
 
 // AskFor requests approval, if a policy requires it, for an act that a job is about to begin, so that the requester learns of
 // it at once. begin must equal the later record, except for its ID.
-func (a *Recorder) AskFor(ctx context.Context, actor cluster.Actor, begin *cluster.BeginAct) error {
-	begin.ID = cluster.NewID()
+func (a *Recorder) AskFor(ctx context.Context, actor fsm.Actor, begin *fsm.BeginAct) error {
+	begin.ID = fsm.NewID()
 	a.h.State().Spare(begin)
 	return a.h.Cluster.Ask(ctx, begin, actor)
 }
 
 // Begin returns the first record of an act.
-func (a Act) Begin(id string) *cluster.BeginAct {
-	begin := &cluster.BeginAct{ID: id, Act: a.Name, Object: a.Object, Detail: Line(a.Detail), Permission: a.Permission, Slot: a.slot(),
-		Kinds: cluster.ListOf(a.Kinds...), Signer: a.Signer, Escrow: a.Escrow, Renamed: a.Renamed, Last: a.Last, Package: a.Package,
-		Claims: cluster.ListOf(a.Claims...), Reserves: cluster.ListOf(a.Reserves...), Scope: a.Scope, Offline: cluster.ListOf(a.Offline...)}
+func (a Act) Begin(id string) *fsm.BeginAct {
+	begin := &fsm.BeginAct{ID: id, Act: a.Name, Object: a.Object, Detail: Line(a.Detail), Permission: a.Permission, Slot: a.slot(),
+		Kinds: fsm.ListOf(a.Kinds...), Signer: a.Signer, Escrow: a.Escrow, Renamed: a.Renamed, Last: a.Last, Package: a.Package,
+		Claims: fsm.ListOf(a.Claims...), Reserves: fsm.ListOf(a.Reserves...), Scope: a.Scope, Offline: fsm.ListOf(a.Offline...)}
 	if a.Key.Fingerprint != "" {
-		begin.Keys = cluster.ListOf(a.Key)
+		begin.Keys = fsm.ListOf(a.Key)
 	}
 	if begin.Detail != a.Detail {
 		begin.Digest, begin.Whole = fmt.Sprintf("%x", sha256.Sum256([]byte(a.Detail))), text.Sanitize(a.Detail, maxDetail)
@@ -139,29 +140,29 @@ func (a *Recorder) needsApproval(act Act) bool {
 }
 
 // DoAs is Do for an act with a prepared first record. Fields that a member's program does not know are omitted.
-func (a *Recorder) DoAs(ctx context.Context, actor cluster.Actor, begin *cluster.BeginAct, f func() error) error {
+func (a *Recorder) DoAs(ctx context.Context, actor fsm.Actor, begin *fsm.BeginAct, f func() error) error {
 	return a.DoWithOutcome(ctx, actor, begin, func() string { return "" }, f)
 }
 
 // DoWithOutcome is DoAs for an act whose success record has a detail. outcome is called once f has succeeded.
-func (a *Recorder) DoWithOutcome(ctx context.Context, actor cluster.Actor, begin *cluster.BeginAct, outcome func() string, f func() error) error {
+func (a *Recorder) DoWithOutcome(ctx context.Context, actor fsm.Actor, begin *fsm.BeginAct, outcome func() string, f func() error) error {
 	return a.Run(ctx, actor, begin, Act{OutcomeOf: outcome}.outcome, f)
 }
 
 // Run is DoWithOutcome for an act that may create a key.
-func (a *Recorder) Run(ctx context.Context, actor cluster.Actor, begin *cluster.BeginAct, outcome func() Outcome, f func() error) error {
+func (a *Recorder) Run(ctx context.Context, actor fsm.Actor, begin *fsm.BeginAct, outcome func() Outcome, f func() error) error {
 	if err := a.h.Member(); err != nil {
 		return err
 	}
 	id := a.begin()
 	begin.ID = id
 	a.h.State().Spare(begin)
-	// After cluster.Behind the act is recorded, and this node sees that a moment later.
-	if _, err := a.h.Cluster.Apply(ctx, begin, actor); err != nil && !errors.Is(err, cluster.Behind) {
-		if errors.Is(err, cluster.Uncertain) { // only the record is uncertain
-			err = &cluster.Error{Code: cluster.NoLeader, Message: "the cluster lost its leader while the action was being recorded: try again"}
+	// After fsm.Behind the act is recorded, and this node sees that a moment later.
+	if _, err := a.h.Cluster.Apply(ctx, begin, actor); err != nil && !errors.Is(err, fsm.Behind) {
+		if errors.Is(err, fsm.Uncertain) { // only the record is uncertain
+			err = &fsm.Error{Code: fsm.NoLeader, Message: "the cluster lost its leader while the action was being recorded: try again"}
 		}
-		if !errors.Is(err, cluster.NeedsApproval) { // that error says it already
+		if !errors.Is(err, fsm.NeedsApproval) { // that error says it already
 			err = fmt.Errorf("nothing was done: %w", err)
 		}
 		a.ended(id, Outcome{}, err) // the first record may be in the log anyway
@@ -180,16 +181,16 @@ func (a *Recorder) Run(ctx context.Context, actor cluster.Actor, begin *cluster.
 }
 
 // checkCurrent refuses an act with claims that this node has not seen begin: it may not know what their last holder has changed.
-func (a *Recorder) checkCurrent(begin *cluster.BeginAct) error {
+func (a *Recorder) checkCurrent(begin *fsm.BeginAct) error {
 	if _, seen := a.h.State().Acts[begin.ID]; seen || len(begin.Claims.Items())+len(begin.Reserves.Items()) == 0 {
 		return nil
 	}
-	return Refusing(&cluster.Error{Code: cluster.Changed, Message: "nothing was done, because " + a.h.Name() + " is behind the other nodes: try again"})
+	return Refusing(&fsm.Error{Code: fsm.Changed, Message: "nothing was done, because " + a.h.Name() + " is behind the other nodes: try again"})
 }
 
 // begin registers a running act and returns its ID.
 func (a *Recorder) begin() (id string) {
-	id = cluster.NewID()
+	id = fsm.NewID()
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.own[id] = nil
@@ -197,8 +198,8 @@ func (a *Recorder) begin() (id string) {
 }
 
 // ended remembers the result of an act until the cluster has it.
-func (a *Recorder) ended(id string, outcome Outcome, err error) *cluster.EndAct {
-	end := &cluster.EndAct{ID: id, Result: resultOf(err), Detail: Line(outcome.Detail), Key: outcome.Key}
+func (a *Recorder) ended(id string, outcome Outcome, err error) *fsm.EndAct {
+	end := &fsm.EndAct{ID: id, Result: resultOf(err), Detail: Line(outcome.Detail), Key: outcome.Key}
 	a.h.State().Spare(end)
 	if err != nil {
 		end.Detail = Line(err.Error())
@@ -210,11 +211,11 @@ func (a *Recorder) ended(id string, outcome Outcome, err error) *cluster.EndAct 
 }
 
 // end records how an act ended. A record that cannot be made now waits in the outbox.
-func (a *Recorder) end(id string, actor cluster.Actor, outcome Outcome, err error) {
+func (a *Recorder) end(id string, actor fsm.Actor, outcome Outcome, err error) {
 	w := outboxRecord{End: a.ended(id, outcome, err), Actor: actor}
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
-	if _, err := a.h.Cluster.Apply(ctx, w.command(), a.h.Self()); err != nil && !errors.Is(err, cluster.NotFound) {
+	if _, err := a.h.Cluster.Apply(ctx, w.command(), a.h.Self()); err != nil && !errors.Is(err, fsm.NotFound) {
 		a.enqueue(w)
 	}
 }
@@ -222,11 +223,11 @@ func (a *Recorder) end(id string, actor cluster.Actor, outcome Outcome, err erro
 func resultOf(err error) string {
 	switch {
 	case err == nil:
-		return cluster.Done
+		return fsm.Done
 	case IsRefusal(err):
-		return cluster.Refused
+		return fsm.Refused
 	}
-	return cluster.Failed
+	return fsm.Failed
 }
 
 // DoLocally is Do for acts that must work without a quorum, such as opening a slot. Without one, the act is authorized
@@ -241,7 +242,7 @@ func (a *Recorder) DoLocally(ctx context.Context, act Act, f func() error) error
 	if err := a.h.State().CheckAPIToken(act.Actor, a.h.Now()); err != nil {
 		return err
 	}
-	if err := cluster.Authorize(a.h.State(), act.Actor, a.h.Name(), act.Permission, act.slot()); err != nil {
+	if err := fsm.Authorize(a.h.State(), act.Actor, a.h.Name(), act.Permission, act.slot()); err != nil {
 		return err
 	}
 	if err := a.h.State().CheckUses(act.Begin(""), act.Actor); err != nil {
@@ -255,7 +256,7 @@ func (a *Recorder) DoLocally(ctx context.Context, act Act, f func() error) error
 	}
 	began := time.Now().UTC().Format(time.RFC3339)
 	id := a.begin()
-	begin := &cluster.BeginAct{ID: id, Act: act.Name, Object: act.Object, Permission: act.Permission, Slot: act.slot(), Kinds: cluster.ListOf(act.Kinds...),
+	begin := &fsm.BeginAct{ID: id, Act: act.Name, Object: act.Object, Permission: act.Permission, Slot: act.slot(), Kinds: fsm.ListOf(act.Kinds...),
 		Detail: Line("begun at " + began + " without a quorum; " + act.Detail), Scope: act.Scope}
 	a.h.State().Spare(&begin.Scope)
 	if err := a.enqueue(outboxRecord{Begin: begin, Actor: act.Actor}); err != nil {
@@ -271,16 +272,16 @@ func (a *Recorder) DoLocally(ctx context.Context, act Act, f func() error) error
 // Note records an event that changes no replicated state, such as a login or the arrival of a share. act is one of
 // cluster.Note...; object and detail must hold no secret. If the cluster cannot accept the note now, it waits in the outbox,
 // with its time. An error means that the note is invalid or cannot be stored.
-func (a *Recorder) Note(ctx context.Context, actor cluster.Actor, act, object, result, detail string) error {
-	n := &cluster.RecordNote{Actor: actor, Act: act, Object: Line(object), Result: result, Detail: Line(detail)}
+func (a *Recorder) Note(ctx context.Context, actor fsm.Actor, act, object, result, detail string) error {
+	n := &fsm.RecordNote{Actor: actor, Act: act, Object: Line(object), Result: result, Detail: Line(detail)}
 	at := time.Now().UTC()
-	var err error = cluster.NoLeader
+	var err error = fsm.NoLeader
 	if a.h.Cluster.Status().Quorum && a.h.Removed().IsZero() { // a removed node briefly still sees the leader
-		if _, err = a.h.Cluster.Apply(ctx, n, a.h.Self()); err == nil || errors.Is(err, cluster.Behind) {
+		if _, err = a.h.Cluster.Apply(ctx, n, a.h.Self()); err == nil || errors.Is(err, fsm.Behind) {
 			return nil
 		}
 	}
-	if errors.Is(err, cluster.Invalid) || errors.Is(err, cluster.Denied) {
+	if errors.Is(err, fsm.Invalid) || errors.Is(err, fsm.Denied) {
 		return err
 	}
 	n.Detail = Line("at " + at.Format(time.RFC3339) + " without a quorum; " + detail)
@@ -294,10 +295,10 @@ func IsRefusal(err error) bool {
 }
 
 // KeysOf lists a node's keys for an act. The order is fixed, because an approval covers exactly this list.
-func KeysOf(held cluster.Inventory, prints []string) []cluster.ActKey {
-	list := make([]cluster.ActKey, 0, len(prints))
+func KeysOf(held fsm.Inventory, prints []string) []fsm.ActKey {
+	list := make([]fsm.ActKey, 0, len(prints))
 	for _, fp := range slices.Sorted(slices.Values(prints)) {
-		list = append(list, cluster.ActKey{Fingerprint: fp, Label: held.Keys[fp].Label})
+		list = append(list, fsm.ActKey{Fingerprint: fp, Label: held.Keys[fp].Label})
 	}
 	return list
 }

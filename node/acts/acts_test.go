@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/keyforms"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -15,7 +16,7 @@ import (
 func newUsers(t *testing.T, h *acts.Host, names ...string) {
 	t.Helper()
 	for _, name := range names {
-		put := &cluster.PutAccount{Name: name, Roles: []cluster.RoleGrant{{Role: cluster.CryptoUser}}, New: true,
+		put := &fsm.PutAccount{Name: name, Roles: []cluster.RoleGrant{{Role: fsm.CryptoUser}}, New: true,
 			Hash: "$argon2id$v=19$m=65536,t=3,p=1$c2FsdHNhbHQ$aGFzaGhhc2hoYXNoaGFzaA"}
 		if _, err := h.Cluster.Apply(t.Context(), put, nodetest.Console); err != nil {
 			t.Fatal(err)
@@ -31,14 +32,14 @@ func TestActsAreRecordedAsTheyWere(t *testing.T) {
 	nodetest.Run(t, h.Acts.Flush)
 	newUsers(t, h, "carl")
 	put := func(disabled bool) error {
-		_, err := h.Cluster.Apply(t.Context(), &cluster.PutAccount{Name: "carl", Roles: []cluster.RoleGrant{{Role: cluster.CryptoUser}}, Disabled: disabled}, nodetest.Console)
+		_, err := h.Cluster.Apply(t.Context(), &fsm.PutAccount{Name: "carl", Roles: []cluster.RoleGrant{{Role: fsm.CryptoUser}}, Disabled: disabled}, nodetest.Console)
 		return err
 	}
-	carl := acts.Act{Actor: cluster.Actor{Kind: cluster.ByAccount, Name: "carl"}, Permission: cluster.MayActivate, Name: "slot.activate", Object: "slot/demo"}
-	recorded := func(id, alert string, began, ended cluster.Entry) {
+	carl := acts.Act{Actor: fsm.Actor{Kind: fsm.ByAccount, Name: "carl"}, Permission: fsm.MayActivate, Name: "slot.activate", Object: "slot/demo"}
+	recorded := func(id, alert string, began, ended fsm.Entry) {
 		t.Helper()
 		if began.ActID == "" || began.ActID != ended.ActID || id != "" && began.ActID != id || began.Actor != carl.Actor || ended.Actor != carl.Actor ||
-			began.Result != cluster.Started || ended.Result != cluster.Done || began.Alert != alert || ended.Alert != "" {
+			began.Result != fsm.Started || ended.Result != fsm.Done || began.Alert != alert || ended.Alert != "" {
 			t.Errorf("recorded as\n%+v\n%+v", began, ended)
 		}
 		if len(h.State().Acts) != 0 || len(h.State().Approvals) != 0 {
@@ -47,15 +48,15 @@ func TestActsAreRecordedAsTheyWere(t *testing.T) {
 	}
 	offline := func(a acts.Act, id string) {
 		t.Helper()
-		if err := h.Acts.Offline(a, &cluster.EndAct{ID: id, Result: cluster.Done}); err != nil {
+		if err := h.Acts.Offline(a, &fsm.EndAct{ID: id, Result: fsm.Done}); err != nil {
 			t.Fatal(err)
 		}
 		nodetest.Eventually(t, "act "+id+" is in the trail", func() bool {
 			last := h.State().Audit[len(h.State().Audit)-1]
-			return last.ActID == id && last.Result != cluster.Started
+			return last.ActID == id && last.Result != fsm.Started
 		})
 	}
-	last := func() (began, ended cluster.Entry) {
+	last := func() (began, ended fsm.Entry) {
 		trail := h.State().Audit
 		return trail[len(trail)-2], trail[len(trail)-1]
 	}
@@ -70,8 +71,8 @@ func TestActsAreRecordedAsTheyWere(t *testing.T) {
 	// He was disabled by the majority while this node was alone.
 	offline(carl, "act-alone")
 	began, ended := last()
-	recorded("act-alone", cluster.AlertDenied, began, ended)
-	if err := h.Acts.Do(t.Context(), carl, func() error { return nil }); !errors.Is(err, cluster.Denied) {
+	recorded("act-alone", fsm.AlertDenied, began, ended)
+	if err := h.Acts.Do(t.Context(), carl, func() error { return nil }); !errors.Is(err, fsm.Denied) {
 		t.Errorf("and now: %v", err)
 	}
 
@@ -80,7 +81,7 @@ func TestActsAreRecordedAsTheyWere(t *testing.T) {
 		t.Fatal(err)
 	}
 	newUsers(t, h, "dora")
-	if _, err := h.Cluster.Apply(t.Context(), &cluster.SetPolicy{Act: "slot.rotate", Needs: 1, Role: cluster.CryptoUser}, nodetest.Console); err != nil {
+	if _, err := h.Cluster.Apply(t.Context(), &fsm.SetPolicy{Act: "slot.rotate", Needs: 1, Role: fsm.CryptoUser}, nodetest.Console); err != nil {
 		t.Fatal(err)
 	}
 	carl.Name = "slot.rotate"
@@ -94,7 +95,7 @@ func TestActsAreRecordedAsTheyWere(t *testing.T) {
 	}
 	nodetest.Eventually(t, "act-killed has ended", func() bool {
 		_, ended = last()
-		return ended.ActID == "act-killed" && ended.Result == cluster.Failed && strings.Contains(ended.Detail, "the node stopped")
+		return ended.ActID == "act-killed" && ended.Result == fsm.Failed && strings.Contains(ended.Detail, "the node stopped")
 	})
 }
 
@@ -104,7 +105,7 @@ func TestInterruptedActs(t *testing.T) {
 	h := nodetest.Host(t)
 	begin := func(id string) {
 		t.Helper()
-		open := acts.Act{Actor: nodetest.Console, Permission: cluster.MayActivate, Name: "slot.activate", Object: "slot/" + id}
+		open := acts.Act{Actor: nodetest.Console, Permission: fsm.MayActivate, Name: "slot.activate", Object: "slot/" + id}
 		if _, err := h.Cluster.Apply(t.Context(), open.Begin(id), nodetest.Console); err != nil {
 			t.Fatal(err)
 		}
@@ -113,9 +114,9 @@ func TestInterruptedActs(t *testing.T) {
 	begin("done")
 	again := acts.NewHost(*h).Acts
 	var ran string
-	if err := again.Do(t.Context(), acts.Act{Actor: nodetest.Console, Permission: cluster.MayActivate, Name: "slot.activate", Object: "slot/now"}, func() error {
+	if err := again.Do(t.Context(), acts.Act{Actor: nodetest.Console, Permission: fsm.MayActivate, Name: "slot.activate", Object: "slot/now"}, func() error {
 		// Its end waits since the cluster was away, and the clock of the leader is behind that of this node.
-		if err := h.Acts.LateEnd(nodetest.Console, &cluster.EndAct{ID: "done", Result: cluster.Done}); err != nil {
+		if err := h.Acts.LateEnd(nodetest.Console, &fsm.EndAct{ID: "done", Result: fsm.Done}); err != nil {
 			return err
 		}
 		err := again.FlushOnce(t.Context())
@@ -133,7 +134,7 @@ func TestInterruptedActs(t *testing.T) {
 	for _, e := range h.State().Audit {
 		results[e.Object] = e.Result
 	}
-	if results["slot/cut-off"] != cluster.Failed || results["slot/done"] != cluster.Done || results["slot/now"] != cluster.Done {
+	if results["slot/cut-off"] != fsm.Failed || results["slot/done"] != fsm.Done || results["slot/now"] != fsm.Done {
 		t.Errorf("the trail says: %v", results)
 	}
 }
@@ -145,9 +146,9 @@ func TestClaimsOnSlowNode(t *testing.T) {
 	slow.Cluster = nodetest.Late(h.Cluster)
 	claims := keyforms.NameClaims("web", nil)
 	for _, act := range []acts.Act{{Claims: claims}, {Reserves: claims}} {
-		act.Actor, act.Permission, act.Name, act.Object = nodetest.Console, cluster.MayManageKeys, "key.create", "slot/demo"
+		act.Actor, act.Permission, act.Name, act.Object = nodetest.Console, fsm.MayManageKeys, "key.create", "slot/demo"
 		err := acts.NewHost(slow).Acts.Do(t.Context(), act, func() error { return errors.New("it has run") })
-		if !errors.Is(err, cluster.Changed) || !acts.IsRefusal(err) || len(h.State().Acts) != 0 {
+		if !errors.Is(err, fsm.Changed) || !acts.IsRefusal(err) || len(h.State().Acts) != 0 {
 			t.Errorf("error %v; still open: %v", err, h.State().Acts)
 		}
 	}
@@ -160,7 +161,7 @@ func TestActOnSlowNode(t *testing.T) {
 	slow := *h
 	slow.Cluster = nodetest.Late(h.Cluster)
 	done := false
-	err := acts.NewHost(slow).Acts.Do(t.Context(), acts.Act{Actor: nodetest.Console, Permission: cluster.MayActivate, Name: "slot.activate", Object: "slot/demo"}, func() error { done = true; return nil })
+	err := acts.NewHost(slow).Acts.Do(t.Context(), acts.Act{Actor: nodetest.Console, Permission: fsm.MayActivate, Name: "slot.activate", Object: "slot/demo"}, func() error { done = true; return nil })
 	if err != nil || !done || len(h.State().Acts) != 0 {
 		t.Errorf("done: %v, %v; still open: %v", done, err, h.State().Acts)
 	}
@@ -183,16 +184,16 @@ func TestLongActsDiffer(t *testing.T) {
 
 type leaderless struct{ acts.Replica }
 
-func (leaderless) Apply(context.Context, cluster.Command, cluster.Actor) (uint64, error) {
-	return 0, &cluster.Error{Code: cluster.NoLeader, Message: "no leader answers"}
+func (leaderless) Apply(context.Context, fsm.Command, fsm.Actor) (uint64, error) {
+	return 0, &fsm.Error{Code: fsm.NoLeader, Message: "no leader answers"}
 }
 
 func TestNothingDoneIsSaidOnce(t *testing.T) {
 	t.Parallel()
 	h := nodetest.Host(t)
 	h.Cluster = leaderless{h.Cluster}
-	err := h.Acts.Do(t.Context(), acts.Act{Actor: nodetest.Console, Permission: cluster.MayActivate, Name: "slot.activate", Object: "slot/demo"}, nil)
-	if !errors.Is(err, cluster.NoLeader) || err.Error() != "nothing was done: no leader answers" {
+	err := h.Acts.Do(t.Context(), acts.Act{Actor: nodetest.Console, Permission: fsm.MayActivate, Name: "slot.activate", Object: "slot/demo"}, nil)
+	if !errors.Is(err, fsm.NoLeader) || err.Error() != "nothing was done: no leader answers" {
 		t.Error(err)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/pending"
 	"github.com/keyferry/keyferry/node/store"
 )
@@ -49,20 +50,20 @@ func (h *Host) Name() string { return h.Node }
 func (h *Host) State() *cluster.State { return h.Cluster.State() }
 
 // StateFor returns the state as an actor may see it: without the isolated slots of others.
-func (h *Host) StateFor(actor cluster.Actor) *cluster.State { return h.views.For(h.State(), actor) }
+func (h *Host) StateFor(actor fsm.Actor) *cluster.State { return h.views.For(h.State(), actor) }
 
 // Apply is Cluster.Apply for callers that do not need the log index.
-func (h *Host) Apply(ctx context.Context, cmd cluster.Command, actor cluster.Actor) error {
+func (h *Host) Apply(ctx context.Context, cmd fsm.Command, actor fsm.Actor) error {
 	_, err := h.Cluster.Apply(ctx, cmd, actor)
 	return err
 }
 
 // Self returns the actor for the node's automatic actions.
-func (h *Host) Self() cluster.Actor { return cluster.Actor{Kind: cluster.ByNode, Name: h.Node} }
+func (h *Host) Self() fsm.Actor { return fsm.Actor{Kind: fsm.ByNode, Name: h.Node} }
 
 // NoSlot returns the error for a slot in which this node has no token.
 func (h *Host) NoSlot(label string) error {
-	return Refusing(&cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("there is no slot %q on node %s", label, h.Node)})
+	return Refusing(&fsm.Error{Code: fsm.NotFound, Message: fmt.Sprintf("there is no slot %q on node %s", label, h.Node)})
 }
 
 // A Replica gives access to the replicated state. It is a *cluster.Cluster; simulated nodes in one process share one.
@@ -70,12 +71,12 @@ type Replica interface {
 	State() *cluster.State
 	Watch() (*cluster.State, <-chan struct{})
 	Status() cluster.Status
-	Apply(ctx context.Context, cmd cluster.Command, actor cluster.Actor) (uint64, error)
-	Ask(ctx context.Context, cmd cluster.Command, actor cluster.Actor) error
+	Apply(ctx context.Context, cmd fsm.Command, actor fsm.Actor) (uint64, error)
+	Ask(ctx context.Context, cmd fsm.Command, actor fsm.Actor) error
 	HandOver(to string) error
 	Reach() (cluster.Reach, error)
 	Forged() []cluster.Forged
-	Force(cmd *cluster.ForceRule, actor cluster.Actor) error
+	Force(cmd *fsm.ForceRule, actor fsm.Actor) error
 	Close() error
 }
 

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/store"
 )
 
@@ -28,8 +28,8 @@ type Job struct {
 	ID     string        `json:"id"`
 	Kind   string        `json:"kind"`         // "build" (of a package), "import", "activate", "restart" or "drill"
 	Object string        `json:"object"`       // what it works on, such as "slot/payments"
-	Actor  cluster.Actor `json:"actor"`        // who started it
-	For    cluster.Actor `json:"for,omitzero"` // the person for whom a node has started it
+	Actor  fsm.Actor     `json:"actor"`        // who started it
+	For    fsm.Actor     `json:"for,omitzero"` // the person for whom a node has started it
 	State  string        `json:"state"`        // JobRunning, JobDone or JobFailed; it also fails if only some keys or slots do
 	Began  time.Time     `json:"began"`
 	Ended  time.Time     `json:"ended,omitzero"`   // zero while it is running
@@ -78,7 +78,7 @@ const (
 )
 
 // Starter returns who has asked for the job.
-func (j Job) Starter() cluster.Actor { return cmp.Or(j.For, j.Actor) }
+func (j Job) Starter() fsm.Actor { return cmp.Or(j.For, j.Actor) }
 
 func newJobs(h *Host) *Jobs {
 	ctx, cancel := context.WithCancel(context.Background())
@@ -94,18 +94,18 @@ func (j *Jobs) Close() {
 }
 
 // Start runs f as a job. Its context ends with the node, not with the request that began it.
-func (j *Jobs) Start(kind, object string, actor cluster.Actor, f func(context.Context, *Progress) error) *Job {
+func (j *Jobs) Start(kind, object string, actor fsm.Actor, f func(context.Context, *Progress) error) *Job {
 	return j.start(&Job{Kind: kind, Object: object, Actor: actor}, f)
 }
 
 // StartImport is Start for the import of the package with an ID.
-func (j *Jobs) StartImport(slot, id string, actor cluster.Actor, f func(context.Context, *Progress) error) *Job {
+func (j *Jobs) StartImport(slot, id string, actor fsm.Actor, f func(context.Context, *Progress) error) *Job {
 	job := &Job{Kind: "import", Object: "slot/" + slot, Actor: actor}
 	if b := j.h.State().Packages[id].Backup; b != nil && b.Escrow {
 		job.From = "escrow"
 		// The node imports the key for the person whose recovery was approved.
 		log := j.h.State().Audit
-		if i := slices.IndexFunc(log, func(e cluster.Entry) bool { return e.ActID == b.ID }); i >= 0 && actor.Kind == cluster.ByNode {
+		if i := slices.IndexFunc(log, func(e fsm.Entry) bool { return e.ActID == b.ID }); i >= 0 && actor.Kind == fsm.ByNode {
 			job.For = log[i].Actor
 		}
 	} else if b != nil {
@@ -115,7 +115,7 @@ func (j *Jobs) StartImport(slot, id string, actor cluster.Actor, f func(context.
 }
 
 func (j *Jobs) start(job *Job, f func(context.Context, *Progress) error) *Job {
-	job.ID, job.State, job.Began, job.done = cluster.NewID(), JobRunning, time.Now().UTC(), make(chan struct{})
+	job.ID, job.State, job.Began, job.done = fsm.NewID(), JobRunning, time.Now().UTC(), make(chan struct{})
 	j.mu.Lock()
 	j.running[job.ID] = job
 	j.mu.Unlock()
@@ -231,7 +231,7 @@ func (j *Jobs) Get(id string) (Job, error) {
 			return job, nil
 		}
 	}
-	return Job{}, Refusing(&cluster.Error{Code: cluster.NotFound, Message: "this job does not exist; the list keeps only the newest"})
+	return Job{}, Refusing(&fsm.Error{Code: fsm.NotFound, Message: "this job does not exist; the list keeps only the newest"})
 }
 
 // Wait waits until the job or ctx ends, and returns the job's state and error.

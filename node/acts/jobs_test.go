@@ -6,7 +6,7 @@ import (
 	"log/slog"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/store"
 )
 
@@ -21,7 +21,7 @@ func TestJobIsThereAtItsEnd(t *testing.T) {
 	t.Cleanup(jobs.Close)
 	for i := range 50 {
 		end := make(chan struct{})
-		job := jobs.Start("build", "slot/CA", cluster.Actor{}, func(context.Context, *Progress) error {
+		job := jobs.Start("build", "slot/CA", fsm.Actor{}, func(context.Context, *Progress) error {
 			<-end
 			return errors.New("it failed")
 		})

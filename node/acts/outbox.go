@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/errs"
 	"github.com/keyferry/keyferry/node/store"
 	"go.etcd.io/bbolt"
@@ -15,19 +15,19 @@ import (
 
 // An outboxRecord is a record that waits for a quorum. One of Begin, End and Note is set.
 type outboxRecord struct {
-	Begin *cluster.BeginAct   `json:",omitempty"`
-	End   *cluster.EndAct     `json:",omitempty"`
-	Note  *cluster.RecordNote `json:",omitempty"`
-	Actor cluster.Actor       // of the act
+	Begin *fsm.BeginAct   `json:",omitempty"`
+	End   *fsm.EndAct     `json:",omitempty"`
+	Note  *fsm.RecordNote `json:",omitempty"`
+	Actor fsm.Actor       // of the act
 }
 
 // command returns a command of the node, never of the actor: a past event must not be refused because the actor's
 // account was removed or a policy was added since.
-func (w outboxRecord) command() cluster.Command {
+func (w outboxRecord) command() fsm.Command {
 	if w.Note != nil {
 		return w.Note
 	}
-	return &cluster.RecordAct{Actor: w.Actor, Begin: w.Begin, End: w.End}
+	return &fsm.RecordAct{Actor: w.Actor, Begin: w.Begin, End: w.End}
 }
 
 // maxWaitingNotes limits the notes in the outbox, so that password guessing without a quorum cannot fill the disk.
@@ -90,7 +90,7 @@ func (a *Recorder) flushOnce(ctx context.Context) error {
 		if end.Detail != stoppedDetail { // the act has just ended, and this overtakes its own record
 			w.Actor = act.Actor
 		}
-		if _, err := a.h.Cluster.Apply(ctx, w.command(), a.h.Self()); err != nil && !errors.Is(err, cluster.NotFound) {
+		if _, err := a.h.Cluster.Apply(ctx, w.command(), a.h.Self()); err != nil && !errors.Is(err, fsm.NotFound) {
 			return err
 		}
 	}
@@ -117,12 +117,12 @@ func (a *Recorder) endedIDs() (ids []string) {
 const stoppedDetail = "the node stopped before this ended; see the entries after it for the result"
 
 // endRecord returns the end record for an act of this node that is open in the audit log, unless it is still running.
-func (a *Recorder) endRecord(id string) (end *cluster.EndAct, runs bool) {
+func (a *Recorder) endRecord(id string) (end *fsm.EndAct, runs bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	end, known := a.own[id]
 	if !known {
-		end = &cluster.EndAct{ID: id, Result: cluster.Failed, Detail: stoppedDetail}
+		end = &fsm.EndAct{ID: id, Result: fsm.Failed, Detail: stoppedDetail}
 	}
 	return end, end == nil
 }
@@ -145,9 +145,9 @@ func (a *Recorder) flushOutbox(ctx context.Context) error {
 		}
 		_, err = a.h.Cluster.Apply(ctx, w.command(), a.h.Self())
 		switch {
-		case err == nil, errors.Is(err, cluster.Conflict), errors.Is(err, cluster.NotFound):
+		case err == nil, errors.Is(err, fsm.Conflict), errors.Is(err, fsm.NotFound):
 			// recorded now, or before
-		case errors.Is(err, cluster.Invalid), errors.Is(err, cluster.Denied):
+		case errors.Is(err, fsm.Invalid), errors.Is(err, fsm.Denied):
 			a.h.Log.Error("a record in the outbox cannot be taken and is given up", "record", w.command().Kind(), "error", err)
 		default:
 			return err

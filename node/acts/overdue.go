@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // Overdue describes a check or a report to the cluster that keeps failing on a node. Meanwhile all nodes use the last known state.
@@ -69,13 +69,13 @@ func (o *OverdueList) Tried(what, name string, err error) {
 }
 
 func causeOf(what string, err error) string {
-	e, ok := errors.AsType[*cluster.Error](err)
+	e, ok := errors.AsType[*fsm.Error](err)
 	switch {
 	case !ok && (what == DueKeys || what == DueMark):
 		return CauseHSM
 	case !ok:
 		return CauseNode
-	case e.Code == cluster.NoLeader || e.Code == cluster.Uncertain || e.Code == cluster.Behind:
+	case e.Code == fsm.NoLeader || e.Code == fsm.Uncertain || e.Code == fsm.Behind:
 		return CauseMajority
 	}
 	return CauseCluster

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/guess"
 )
 
@@ -20,14 +20,14 @@ const (
 
 // A WrongSecret is an attempt with a secret that was not accepted. It must not contain the secret.
 type WrongSecret struct {
-	Actor  cluster.Actor // the node itself if a stranger has sent it
-	Act    string        // one of cluster.NoteWrong…
+	Actor  fsm.Actor // the node itself if a stranger has sent it
+	Act    string    // one of cluster.NoteWrong…
 	Object string
 	Detail string
 }
 
 type guesser struct {
-	actor cluster.Actor
+	actor fsm.Actor
 	act   string
 }
 
@@ -84,8 +84,8 @@ func (a *Recorder) RecordWrongSecret(w WrongSecret) {
 }
 
 // RefuseCardAnswer records why the answer of a smart card was not accepted, and returns that as a refusal.
-func (a *Recorder) RefuseCardAnswer(actor cluster.Actor, why error) error {
-	a.RecordWrongSecret(WrongSecret{Actor: actor, Act: cluster.NoteWrongCard, Object: "node/" + a.h.Name(), Detail: why.Error()})
+func (a *Recorder) RefuseCardAnswer(actor fsm.Actor, why error) error {
+	a.RecordWrongSecret(WrongSecret{Actor: actor, Act: fsm.NoteWrongCard, Object: "node/" + a.h.Name(), Detail: why.Error()})
 	return Refusing(why)
 }
 
@@ -93,10 +93,10 @@ func (a *Recorder) RefuseCardAnswer(actor cluster.Actor, why error) error {
 func (a *Recorder) noteWrongSecret(w WrongSecret) {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
-	if a.h.State().Protocol() < cluster.ProtocolWrongSecrets {
-		w.Act, w.Detail = cluster.NoteLoginRefused, w.Act+": "+w.Detail
+	if a.h.State().Protocol() < fsm.ProtocolWrongSecrets {
+		w.Act, w.Detail = fsm.NoteLoginRefused, w.Act+": "+w.Detail
 	}
-	if err := a.Note(ctx, w.Actor, w.Act, w.Object, cluster.Refused, w.Detail); err != nil {
+	if err := a.Note(ctx, w.Actor, w.Act, w.Object, fsm.Refused, w.Detail); err != nil {
 		a.h.Log.Error("a wrong secret was not recorded", "act", w.Act, "object", w.Object, "error", err)
 	}
 }

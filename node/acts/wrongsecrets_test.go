@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
 
@@ -14,11 +14,11 @@ func TestWrongSecretsAreLimited(t *testing.T) {
 		summaries, entries := make(chan int, 2), 0
 		summarize := func(_ WrongSecret, count int) { summaries <- count }
 		for range 1000 {
-			if limit.admit(WrongSecret{Act: cluster.NoteWrongEnrollment}, summarize) {
+			if limit.admit(WrongSecret{Act: fsm.NoteWrongEnrollment}, summarize) {
 				entries++
 			}
 		}
-		if !limit.admit(WrongSecret{Act: cluster.NoteWrongToOpen}, summarize) {
+		if !limit.admit(WrongSecret{Act: fsm.NoteWrongToOpen}, summarize) {
 			t.Error("wrong enrollment codes hide a wrong recovery code")
 		}
 		time.Sleep(3 * wrongSecretPeriod)

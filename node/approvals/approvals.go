@@ -12,6 +12,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access/explain"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/people"
 )
@@ -29,26 +30,26 @@ func New(h *acts.Host, passkeys *people.Passkeys) *Approvals {
 // A View is a request for approval, as one caller sees it. Unless Repeats is true, the last approval performs the action.
 // Otherwise the state stays "waiting" until the requester repeats the action, which is possible once Approved is true.
 type View struct {
-	ID      string                `json:"id"`
-	Hash    string                `json:"hash"`              // identifies the exact action that is approved
-	Act     string                `json:"act"`               // the kind of action, such as "node.remove"
-	Object  string                `json:"object"`            // what it is about, such as "node/node2"
-	Detail  string                `json:"detail,omitempty"`  // the action, for display
-	Exactly string                `json:"exactly,omitempty"` // the command as indented JSON, without password hashes
-	Keys    []Key                 `json:"keys,omitempty"`    // the keys that the action names
-	Reaches []Key                 `json:"reaches,omitempty"` // if it names no keys, those that it would affect now; not in lists
-	Notes   []string              `json:"notes,omitempty"`   // what to know before approving it; not in lists
-	Node    string                `json:"node"`              // the node on which it was requested
-	Asker   cluster.Actor         `json:"asker"`             // who requested it
-	Created time.Time             `json:"created"`
-	Expires time.Time             `json:"expires"` // when it expires, unless it has ended before
-	State   cluster.ApprovalState `json:"state"`
-	Has     int                   `json:"has"`              // the number of approvals that count now
-	Needs   int                   `json:"needs"`            // the number of approvals required; 0 if the action needs none now, or is no longer possible
-	Votes   []cluster.Vote        `json:"votes"`            // the approvals that were given
-	Void    []string              `json:"void,omitempty"`   // accounts whose approval no longer counts
-	Ended   time.Time             `json:"ended,omitzero"`   // when it was used, rejected or withdrawn, or has failed
-	Result  string                `json:"result,omitempty"` // how it ended, for display
+	ID      string            `json:"id"`
+	Hash    string            `json:"hash"`              // identifies the exact action that is approved
+	Act     string            `json:"act"`               // the kind of action, such as "node.remove"
+	Object  string            `json:"object"`            // what it is about, such as "node/node2"
+	Detail  string            `json:"detail,omitempty"`  // the action, for display
+	Exactly string            `json:"exactly,omitempty"` // the command as indented JSON, without password hashes
+	Keys    []Key             `json:"keys,omitempty"`    // the keys that the action names
+	Reaches []Key             `json:"reaches,omitempty"` // if it names no keys, those that it would affect now; not in lists
+	Notes   []string          `json:"notes,omitempty"`   // what to know before approving it; not in lists
+	Node    string            `json:"node"`              // the node on which it was requested
+	Asker   fsm.Actor         `json:"asker"`             // who requested it
+	Created time.Time         `json:"created"`
+	Expires time.Time         `json:"expires"` // when it expires, unless it has ended before
+	State   fsm.ApprovalState `json:"state"`
+	Has     int               `json:"has"`              // the number of approvals that count now
+	Needs   int               `json:"needs"`            // the number of approvals required; 0 if the action needs none now, or is no longer possible
+	Votes   []cluster.Vote    `json:"votes"`            // the approvals that were given
+	Void    []string          `json:"void,omitempty"`   // accounts whose approval no longer counts
+	Ended   time.Time         `json:"ended,omitzero"`   // when it was used, rejected or withdrawn, or has failed
+	Result  string            `json:"result,omitempty"` // how it ended, for display
 
 	From     []string              `json:"from,omitempty"`     // the slots that its keys come from
 	Requires []cluster.Requirement `json:"requires,omitempty"` // why it needs approval; only while it waits
@@ -68,14 +69,14 @@ type View struct {
 
 // Ready reports whether an act on an HSM waits only for its requester to repeat it.
 func (v View) Ready() bool {
-	return v.State == cluster.ApprovalWaiting && v.Repeats && !v.Outdated && v.Needs > 0 && v.Has >= v.Needs
+	return v.State == fsm.ApprovalWaiting && v.Repeats && !v.Outdated && v.Needs > 0 && v.Has >= v.Needs
 }
 
 // IsVoid reports whether the approval of an account does not count any more.
 func (v View) IsVoid(account string) bool { return slices.Contains(v.Void, account) }
 
 // List returns the stored requests that the actor may see, the newest first.
-func (a *Approvals) List(actor cluster.Actor) []View {
+func (a *Approvals) List(actor fsm.Actor) []View {
 	view, now := a.h.StateFor(actor), time.Now()
 	list := []View{}
 	for _, approval := range view.Whole().Approvals {
@@ -88,28 +89,28 @@ func (a *Approvals) List(actor cluster.Actor) []View {
 }
 
 // Get returns one request.
-func (a *Approvals) Get(actor cluster.Actor, id string) (View, error) {
+func (a *Approvals) Get(actor fsm.Actor, id string) (View, error) {
 	s := a.h.StateFor(actor)
 	approval, ok := s.Whole().Approvals[id]
 	if ok {
 		s, ok = stateFor(s, approval, actor, time.Now())
 	}
 	if !ok {
-		return View{}, &cluster.Error{Code: cluster.NotFound, Message: "there is no request for approval \"" + acts.Line(id) + "\""}
+		return View{}, &fsm.Error{Code: fsm.NotFound, Message: "there is no request for approval \"" + acts.Line(id) + "\""}
 	}
 	v := detailedView(s, approval, actor, a.h.Name(), time.Now())
-	if act, ok := approval.Asks().(*cluster.BeginAct); ok {
+	if act, ok := approval.Asks().(*fsm.BeginAct); ok {
 		v.Detail = cmp.Or(act.Whole, v.Detail)
 	}
 	v.Notes = append(approverNotes(s, approval), privilegeNotes(approval)...)
-	if v.State == cluster.ApprovalWaiting {
+	if v.State == fsm.ApprovalWaiting {
 		v.Notes = append(v.Notes, consequences(s, approval)...)
-		if remove, _ := approval.Asks().(*cluster.RemoveNode); remove != nil && remove.Node == a.h.Name() {
+		if remove, _ := approval.Asks().(*fsm.RemoveNode); remove != nil && remove.Node == a.h.Name() {
 			v.Notes = append(v.Notes, "You are on the node that this removes. After the last approval it refuses you, so check the result on another node.")
 		}
 	}
 	switch g, grants := clientGrant(s, approval); {
-	case grants && v.State == cluster.ApprovalWaiting && !v.Outdated:
+	case grants && v.State == fsm.ApprovalWaiting && !v.Outdated:
 		if v.Notes = append(v.Notes, clientNotes(s, g)...); len(g.KeyNames) > 0 {
 			v.Keys = grantedKeys(s, g)
 		} else {
@@ -123,11 +124,11 @@ func (a *Approvals) Get(actor cluster.Actor, id string) (View, error) {
 
 // detailedView returns the view of a request with its keys and, while it waits, its reasons and consequences. For one that has
 // ended they would come from another State than the approvers saw.
-func detailedView(s *cluster.State, a cluster.Approval, actor cluster.Actor, node string, now time.Time) View {
+func detailedView(s *cluster.State, a fsm.Approval, actor fsm.Actor, node string, now time.Time) View {
 	v := viewApproval(s.Whole(), a, actor, node, now)
 	v.Approved = v.Ready()
 	v.Keys, v.From = requestedKeys(s, a), a.From.Items()
-	if v.State == cluster.ApprovalWaiting {
+	if v.State == fsm.ApprovalWaiting {
 		v.Requires, v.Access = requirements(s, a), new(explain.Request(s, a))
 		v.From = slices.Compact(slices.Sorted(slices.Values(append(s.OriginsOf(a), v.From...))))
 		if v.Needs == 0 && len(v.Access.Sections) == 0 { // "nobody" would also be the answer for what is no longer possible
@@ -137,7 +138,7 @@ func detailedView(s *cluster.State, a cluster.Approval, actor cluster.Actor, nod
 	return v
 }
 
-func viewApproval(s *cluster.State, a cluster.Approval, actor cluster.Actor, node string, now time.Time) View {
+func viewApproval(s *cluster.State, a fsm.Approval, actor fsm.Actor, node string, now time.Time) View {
 	v := View{ID: a.ID, Hash: a.Hash, Act: a.Act, Object: a.Object, Detail: a.Detail, Exactly: commandJSON(a), Node: a.Node, Asker: a.Asker,
 		Created: a.Created, Expires: a.Expires, State: a.StateAt(now), Votes: a.Votes, Ended: a.Ended, Result: a.Result, Repeats: a.Repeats(),
 		Owned: s.AskedBy(a, actor, node)}
@@ -149,14 +150,14 @@ func viewApproval(s *cluster.State, a cluster.Approval, actor cluster.Actor, nod
 		v.Votes = []cluster.Vote{}
 	}
 	for _, vote := range a.Votes {
-		if v.State == cluster.ApprovalWaiting && !s.Counts(a, vote) {
+		if v.State == fsm.ApprovalWaiting && !s.Counts(a, vote) {
 			v.Void = append(v.Void, vote.Account)
 		}
 	}
-	v.Voted = actor.Kind == cluster.ByAccount && !v.IsVoid(actor.Name) &&
+	v.Voted = actor.Kind == fsm.ByAccount && !v.IsVoid(actor.Name) &&
 		slices.ContainsFunc(a.Votes, func(vote cluster.Vote) bool { return vote.Account == actor.Name })
 	v.Has, v.Needs = s.Votes(a)
-	if v.State == cluster.ApprovalWaiting {
+	if v.State == fsm.ApprovalWaiting {
 		v.Outdated, v.MayReject = v.Needs > 0 && s.Outdated(a), s.MayDecide(a, actor) == nil
 		v.MayDecide, v.Stalled = v.MayReject && !v.Outdated, v.stalled()
 	}
@@ -164,10 +165,10 @@ func viewApproval(s *cluster.State, a cluster.Approval, actor cluster.Actor, nod
 }
 
 // WaitFor counts the requests that wait for the actor to decide them, or to repeat the approved action.
-func WaitFor(s *cluster.State, actor cluster.Actor, now time.Time) int {
+func WaitFor(s *cluster.State, actor fsm.Actor, now time.Time) int {
 	n := 0
 	for id, a := range s.Whole().Approvals {
-		if a.StateAt(now) != cluster.ApprovalWaiting { // every page calls this, and evaluating a request compares States
+		if a.StateAt(now) != fsm.ApprovalWaiting { // every page calls this, and evaluating a request compares States
 			continue
 		}
 		_, shown := s.Approvals[id]
@@ -179,7 +180,7 @@ func WaitFor(s *cluster.State, actor cluster.Actor, now time.Time) int {
 }
 
 // commandJSON returns the command as JSON for approvers, without the hashes of passwords and API tokens.
-func commandJSON(a cluster.Approval) string {
+func commandJSON(a fsm.Approval) string {
 	if len(a.Data) == 0 {
 		return ""
 	}
@@ -189,9 +190,9 @@ func commandJSON(a cluster.Approval) string {
 	}
 	if hash := fields["hash"]; bytes.HasPrefix(hash, []byte(`"$argon2`)) {
 		fields["hash"] = json.RawMessage(`"of a password, not shown"`)
-	} else if _, token := a.Asks().(*cluster.CreateAPIToken); token {
+	} else if _, token := a.Asks().(*fsm.CreateAPIToken); token {
 		fields["hash"] = json.RawMessage(`"of the secret, not shown"`)
-	} else if _, carried := a.Asks().(*cluster.CarrySeat); carried {
+	} else if _, carried := a.Asks().(*fsm.CarrySeat); carried {
 		return "" // passphrases could be guessed from its custodian keys
 	}
 	b, err := json.MarshalIndent(fields, "", "  ")
@@ -202,18 +203,18 @@ func commandJSON(a cluster.Approval) string {
 }
 
 // Approve approves exactly the act with the hash that the person saw.
-func (a *Approvals) Approve(ctx context.Context, actor cluster.Actor, id, hash string) error {
-	return a.h.Apply(ctx, &cluster.Approve{ID: id, Hash: hash}, actor)
+func (a *Approvals) Approve(ctx context.Context, actor fsm.Actor, id, hash string) error {
+	return a.h.Apply(ctx, &fsm.Approve{ID: id, Hash: hash}, actor)
 }
 
 // Reject ends a request.
-func (a *Approvals) Reject(ctx context.Context, actor cluster.Actor, id, reason string) error {
-	return a.h.Apply(ctx, &cluster.Reject{ID: id, Reason: strings.TrimSpace(reason)}, actor)
+func (a *Approvals) Reject(ctx context.Context, actor fsm.Actor, id, reason string) error {
+	return a.h.Apply(ctx, &fsm.Reject{ID: id, Reason: strings.TrimSpace(reason)}, actor)
 }
 
 // Withdraw ends a request of the actor's own.
-func (a *Approvals) Withdraw(ctx context.Context, actor cluster.Actor, id string) error {
-	return a.h.Apply(ctx, &cluster.Withdraw{ID: id}, actor)
+func (a *Approvals) Withdraw(ctx context.Context, actor fsm.Actor, id string) error {
+	return a.h.Apply(ctx, &fsm.Withdraw{ID: id}, actor)
 }
 
 // A PolicyView is a policy: how many people must approve a kind of action, and how many could.
@@ -240,17 +241,17 @@ func AllPolicies(s *cluster.State) []PolicyView {
 }
 
 // SetPolicy creates or changes a policy. replaces is the version that the actor saw, 0 for a new policy, or nil to skip
-// the check. It returns cluster.Changed if the version differs.
-func (a *Approvals) SetPolicy(ctx context.Context, actor cluster.Actor, act string, needs int, role string, replaces *uint64) error {
-	return a.PutPolicy(ctx, actor, &cluster.SetPolicy{Act: act, Needs: needs, Role: role, Replaces: replaces, Signed: a.h.State().Policies[act].Signed})
+// the check. It returns fsm.Changed if the version differs.
+func (a *Approvals) SetPolicy(ctx context.Context, actor fsm.Actor, act string, needs int, role string, replaces *uint64) error {
+	return a.PutPolicy(ctx, actor, &fsm.SetPolicy{Act: act, Needs: needs, Role: role, Replaces: replaces, Signed: a.h.State().Policies[act].Signed})
 }
 
 // PutPolicy is SetPolicy that also sets whether approvals must be signed with passkeys.
-func (a *Approvals) PutPolicy(ctx context.Context, actor cluster.Actor, policy *cluster.SetPolicy) error {
+func (a *Approvals) PutPolicy(ctx context.Context, actor fsm.Actor, policy *fsm.SetPolicy) error {
 	return a.h.Apply(ctx, policy, actor)
 }
 
 // RemovePolicy removes a policy. replaces is as for SetPolicy.
-func (a *Approvals) RemovePolicy(ctx context.Context, actor cluster.Actor, act string, replaces *uint64) error {
-	return a.h.Apply(ctx, &cluster.RemovePolicy{Act: act, Replaces: replaces}, actor)
+func (a *Approvals) RemovePolicy(ctx context.Context, actor fsm.Actor, act string, replaces *uint64) error {
+	return a.h.Apply(ctx, &fsm.RemovePolicy{Act: act, Replaces: replaces}, actor)
 }

@@ -6,10 +6,11 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 func TestCustodianKeysAreNotShown(t *testing.T) {
-	a := cluster.Approval{Kind: new(cluster.CarrySeat).Kind(), Data: []byte(`{"custodians":{"anna":{"sealed":"$argon2id$"}}}`)}
+	a := fsm.Approval{Kind: new(fsm.CarrySeat).Kind(), Data: []byte(`{"custodians":{"anna":{"sealed":"$argon2id$"}}}`)}
 	if shown := commandJSON(a); shown != "" {
 		t.Errorf("approvers see %s", shown)
 	}
@@ -18,19 +19,19 @@ func TestCustodianKeysAreNotShown(t *testing.T) {
 func TestChangedDestinationIsShown(t *testing.T) {
 	const hostKey = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIHdn3Jpkw+T2n/RT8WOXBjn5A+7A+NsAKvbWM90udNIv"
 	const fingerprint = "SHA256:qrv75qhbn3bPSihV1/KoCAXivCxZf+X5tqBf5eS5xjc" // by ssh-keygen -l
-	old := cluster.Destination{Name: "vault", Address: "sftp://keyferry@vault/backups", HostKey: "earlier", Secret: "1"}
-	s := &cluster.State{Destinations: map[string]cluster.Destination{"vault": old}}
-	for want, change := range map[string]func(*cluster.Destination){
-		"host key changes from earlier to " + fingerprint: func(d *cluster.Destination) { d.HostKey = hostKey },
-		"host key is " + fingerprint:                      func(d *cluster.Destination) { d.Name, d.HostKey = "new", hostKey },
-		"region changes from (not set) to eu-west-1":      func(d *cluster.Destination) { d.Region = "eu-west-1" },
-		"CA certificates":                                 func(d *cluster.Destination) { d.Issuers = "other" },
-		"another key":                                     func(d *cluster.Destination) { d.Secret = "2" },
+	old := fsm.Destination{Name: "vault", Address: "sftp://keyferry@vault/backups", HostKey: "earlier", Secret: "1"}
+	s := &cluster.State{Destinations: map[string]fsm.Destination{"vault": old}}
+	for want, change := range map[string]func(*fsm.Destination){
+		"host key changes from earlier to " + fingerprint: func(d *fsm.Destination) { d.HostKey = hostKey },
+		"host key is " + fingerprint:                      func(d *fsm.Destination) { d.Name, d.HostKey = "new", hostKey },
+		"region changes from (not set) to eu-west-1":      func(d *fsm.Destination) { d.Region = "eu-west-1" },
+		"CA certificates":                                 func(d *fsm.Destination) { d.Issuers = "other" },
+		"another key":                                     func(d *fsm.Destination) { d.Secret = "2" },
 	} {
-		cmd := &cluster.SetDestination{Destination: old}
+		cmd := &fsm.SetDestination{Destination: old}
 		change(&cmd.Destination)
 		data, _ := json.Marshal(cmd)
-		if notes := consequences(s, cluster.Approval{Kind: cmd.Kind(), Data: data}); len(notes) > 2 || !strings.Contains(strings.Join(notes, " "), want) {
+		if notes := consequences(s, fsm.Approval{Kind: cmd.Kind(), Data: data}); len(notes) > 2 || !strings.Contains(strings.Join(notes, " "), want) {
 			t.Errorf("approvers read %q; want %q", notes, want)
 		}
 	}

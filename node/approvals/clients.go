@@ -8,14 +8,15 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
 // aboutClient reports whether a request is about a signing client.
-func aboutClient(a cluster.Approval) bool { return strings.HasPrefix(a.Object, "signing-client/") }
+func aboutClient(a fsm.Approval) bool { return strings.HasPrefix(a.Object, "signing-client/") }
 
 // clientGrant returns what the signing client of such a request would get.
-func clientGrant(s *cluster.State, a cluster.Approval) (access.Grant, bool) {
+func clientGrant(s *cluster.State, a fsm.Approval) (access.Grant, bool) {
 	if aboutClient(a) {
 		for _, c := range s.AccessChanges(a) {
 			if c.Way == access.Client {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
@@ -30,8 +31,8 @@ func (k Key) Where() string {
 }
 
 // requestedKeys returns the keys that a request names, which its hash covers. Labels that it lacks come from the cluster's records.
-func requestedKeys(s *cluster.State, a cluster.Approval) (list []Key) {
-	if act, begins := a.Asks().(*cluster.BeginAct); begins {
+func requestedKeys(s *cluster.State, a fsm.Approval) (list []Key) {
+	if act, begins := a.Asks().(*fsm.BeginAct); begins {
 		for _, k := range act.Keys.Items() {
 			list = append(list, Key{a.Slot, k.Label, s.LastKnown(a.Slot, a.Node, k.Fingerprint).Type, k.Fingerprint,
 				a.Act == "escrow.recover" || a.Act == "backup.restore"})
@@ -48,16 +49,16 @@ func requestedKeys(s *cluster.State, a cluster.Approval) (list []Key) {
 }
 
 // affectedKeys returns the keys of the slots that a request affects or, for a node, the keys that only it has.
-func affectedKeys(s *cluster.State, a cluster.Approval) []Key {
+func affectedKeys(s *cluster.State, a fsm.Approval) []Key {
 	slots := []string{a.Slot}
 	switch c := a.Asks().(type) {
-	case *cluster.PutApp:
+	case *fsm.PutApp:
 		if c.App.Delivery.Delivers() { // the code gives access to all of them
 			slots = c.App.Slots
 		}
-	case *cluster.ForgetDestroyed: // it concerns no key that a node has
+	case *fsm.ForgetDestroyed: // it concerns no key that a node has
 		return nil
-	case *cluster.RemoveNode:
+	case *fsm.RemoveNode:
 		var list []Key
 		for _, k := range s.HeldOnlyBy([]string{c.Node})[c.Node] {
 			list = append(list, Key{k.Slot, k.Key.Label, k.Key.Type, k.Key.Fingerprint, false})
@@ -81,10 +82,10 @@ func sortedKeys(list []Key) []Key {
 }
 
 // approverNotes returns warnings about who else can log in to the accounts that a request makes approvers.
-func approverNotes(s *cluster.State, a cluster.Approval) []string {
+func approverNotes(s *cluster.State, a fsm.Approval) []string {
 	var notes []string
 	switch c := a.Asks().(type) {
-	case *cluster.PutAccount:
+	case *fsm.PutAccount:
 		if c.New {
 			return []string{fmt.Sprintf("%s knows the first password of %s. "+
 				"Anyone who logs in with it first can approve as %s: ask %s in person whether they did.",
@@ -93,7 +94,7 @@ func approverNotes(s *cluster.State, a cluster.Approval) []string {
 		if len(c.Roles) > 0 && !c.Disabled {
 			notes = loginNotes(s.Accounts[c.Name])
 		}
-	case *cluster.SetPolicy:
+	case *fsm.SetPolicy:
 		for _, name := range slices.Sorted(maps.Keys(s.Accounts)) {
 			if account := s.Accounts[name]; account.Has(c.Role) {
 				notes = append(notes, loginNotes(account)...)
@@ -104,7 +105,7 @@ func approverNotes(s *cluster.State, a cluster.Approval) []string {
 }
 
 // loginNotes returns warnings about ways in which others may log in to an account.
-func loginNotes(a cluster.Account) []string {
+func loginNotes(a fsm.Account) []string {
 	var notes []string
 	if g := a.Given; g.By != "" {
 		state := "and it has not been changed since"
@@ -117,7 +118,7 @@ func loginNotes(a cluster.Account) []string {
 		switch {
 		case c.By == "":
 			notes = append(notes, fmt.Sprintf("The certificate %q logs in as %s. Who added it was not recorded %s.", c.Name, a.Name, onDay(c.Created)))
-		case strings.TrimPrefix(c.By, cluster.ByAccount+"/") != a.Name:
+		case strings.TrimPrefix(c.By, fsm.ByAccount+"/") != a.Name:
 			notes = append(notes, fmt.Sprintf("%s has added the certificate %q, which logs in as %s. It is removed if %s begins to approve.",
 				c.By, c.Name, a.Name, a.Name))
 		}

@@ -9,12 +9,13 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // The detail of a request is hashed into the audit log, so it cannot be extended. These notes have the other settings that decide who
 // gets backups and notifications.
 
-func destinationNotes(old, d cluster.Destination) []string {
+func destinationNotes(old, d fsm.Destination) []string {
 	if old.Name == "" {
 		return unless(d.HostKey == "", "The server's host key is "+sshFingerprint(d.HostKey)+". Compare it with that on the server.")
 	}

@@ -8,16 +8,17 @@ import (
 	"github.com/go-webauthn/webauthn/protocol"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/people"
 )
 
 // SignOptions returns PublicKeyCredentialRequestOptionsJSON for the browser, or "" if the actor's approval needs no signature.
 // The challenge is derived from the request, so a passkey signs exactly what was requested, and every node can verify that.
-func (a *Approvals) SignOptions(actor cluster.Actor, id string) (string, error) {
+func (a *Approvals) SignOptions(actor fsm.Actor, id string) (string, error) {
 	s := a.h.State()
 	approval, ok := s.Approvals[id]
-	if !ok || actor.Kind != cluster.ByAccount || !s.NeedsSignature(approval) {
+	if !ok || actor.Kind != fsm.ByAccount || !s.NeedsSignature(approval) {
 		return "", nil
 	}
 	if err := a.passkeys.Offered(); err != nil {
@@ -43,12 +44,12 @@ func (a *Approvals) SignOptions(actor cluster.Actor, id string) (string, error) 
 }
 
 // ApproveSigned approves with the authenticator's response to SignOptions.
-func (a *Approvals) ApproveSigned(ctx context.Context, actor cluster.Actor, id, hash string, answer []byte) error {
+func (a *Approvals) ApproveSigned(ctx context.Context, actor fsm.Actor, id, hash string, answer []byte) error {
 	parsed, err := protocol.ParseCredentialRequestResponseBytes(answer)
 	if err != nil {
 		return acts.Refuse("the browser sent an invalid answer: try again")
 	}
 	raw := parsed.Raw.AssertionResponse
 	signature := &cluster.Signature{Passkey: parsed.RawID, Client: raw.ClientDataJSON, Authenticator: raw.AuthenticatorData, Signature: raw.Signature}
-	return a.h.Apply(ctx, &cluster.Approve{ID: id, Hash: hash, Signature: signature}, actor)
+	return a.h.Apply(ctx, &fsm.Approve{ID: id, Hash: hash, Signature: signature}, actor)
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access/explain"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // A Progress counts the approvals of a request.
@@ -43,21 +44,21 @@ func (v View) stalled() string {
 }
 
 // consequences returns notes on the side effects that a request would have now.
-func consequences(s *cluster.State, a cluster.Approval) (notes []string) {
+func consequences(s *cluster.State, a fsm.Approval) (notes []string) {
 	switch c := a.Asks().(type) {
-	case *cluster.PutApp:
+	case *fsm.PutApp:
 		notes = append(notes, explain.KeepsCodes(s.Apps[c.App.Name], c.App))
-	case *cluster.SetDestination:
+	case *fsm.SetDestination:
 		notes = destinationNotes(s.Destinations[c.Destination.Name], c.Destination)
-	case *cluster.SetRecipient:
+	case *fsm.SetRecipient:
 		notes = recipientNotes(s.Recipients[c.Recipient.Name], c.Recipient)
-	case *cluster.RemoveApp:
-		notes = append(notes, explain.KeepsCodes(s.Apps[c.Name], cluster.App{}))
-	case *cluster.BeginAct:
+	case *fsm.RemoveApp:
+		notes = append(notes, explain.KeepsCodes(s.Apps[c.Name], fsm.App{}))
+	case *fsm.BeginAct:
 		if slot, there := s.Slots[a.Slot]; there { // a new slot loses nobody
 			notes = append(notes, explain.TakesOver(slot, s.Inherited(a)))
 		}
-	case *cluster.ForgetSlot:
+	case *fsm.ForgetSlot:
 		for _, slot := range append(slices.Collect(maps.Values(s.Removed)), s.Slots[c.Slot]) {
 			if slot.Label == c.Slot && !slot.Former.IsZero() {
 				notes = append(notes, catalog.Remaining(s, slot)...)
@@ -69,9 +70,9 @@ func consequences(s *cluster.State, a cluster.Approval) (notes []string) {
 }
 
 // privilegeNotes returns notes on powers that a request grants and that the list of key users does not show.
-func privilegeNotes(a cluster.Approval) []string {
+func privilegeNotes(a fsm.Approval) []string {
 	act := a.Act
-	if begin, _ := a.Asks().(*cluster.BeginAct); begin != nil && begin.Revokes.Entry.Serial != "" {
+	if begin, _ := a.Asks().(*fsm.BeginAct); begin != nil && begin.Revokes.Entry.Serial != "" {
 		act = "certificate.revoke"
 	}
 	switch act {
@@ -86,7 +87,7 @@ func privilegeNotes(a cluster.Approval) []string {
 		return []string{"A revocation cannot be undone. The key that is named here is that of the CA, and stays usable."}
 	case "crl.confirm":
 		return []string{"If the key has signed a later CRL, the next one lacks its revocations."}
-	case cluster.ActImportCRL:
+	case fsm.ActImportCRL:
 		return []string{"Its revocations cannot be undone. Certificates on hold become valid again if it no longer has them."}
 	case "account.reset":
 		return []string{"The requester knows the temporary password, and could log in with all rights of the account."}

@@ -10,8 +10,8 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/codefiles"
 )
@@ -34,8 +34,8 @@ type delivery struct {
 }
 
 // Files lists the files from which an application on this node reads the codes of its slots. Each exists while its slot is open.
-func (a *Apps) Files(app cluster.App) []CodeFile {
-	if app.Delivery.Kind != cluster.DeliverFile || !app.On(a.h.Name()) {
+func (a *Apps) Files(app fsm.App) []CodeFile {
+	if app.Delivery.Kind != fsm.DeliverFile || !app.On(a.h.Name()) {
 		return nil
 	}
 	a.delivery.mu.Lock()
@@ -72,7 +72,7 @@ func (a *Apps) deliver(ctx context.Context) {
 	apps := a.localApps()
 	for _, name := range slices.Sorted(maps.Keys(apps)) {
 		app := apps[name]
-		if app.Delivery.Kind != cluster.DeliverFile {
+		if app.Delivery.Kind != fsm.DeliverFile {
 			continue
 		}
 		for _, label := range app.Slots {
@@ -113,7 +113,7 @@ func (a *Apps) deliver(ctx context.Context) {
 }
 
 // deliverFile writes the code of a slot to a file. A write is audited; finding the file up to date is not.
-func (a *Apps) deliverFile(ctx context.Context, app cluster.App, label string) error {
+func (a *Apps) deliverFile(ctx context.Context, app fsm.App, label string) error {
 	code, err := a.slots.Code(label)
 	if err != nil {
 		return err
@@ -121,13 +121,13 @@ func (a *Apps) deliverFile(ctx context.Context, app cluster.App, label string) e
 	defer clear(code)
 	return a.codes.Put(app.Name, label, code, app.Delivery, func(write func() error) error {
 		detail := "the code of slot " + label + " to " + a.codes.Path(app.Name, label) + ", node " + a.h.Name()
-		act := acts.Act{Actor: a.h.Self(), Permission: cluster.MayRestartApps, Name: "app.deliver", Object: "app/" + app.Name, Detail: detail}
+		act := acts.Act{Actor: a.h.Self(), Permission: fsm.MayRestartApps, Name: "app.deliver", Object: "app/" + app.Name, Detail: detail}
 		return a.h.Acts.DoLocally(ctx, act, write)
 	})
 }
 
 // FileProblem returns an error if a code of the application could not be delivered.
-func (a *Apps) FileProblem(app cluster.App) error {
+func (a *Apps) FileProblem(app fsm.App) error {
 	a.delivery.mu.Lock()
 	defer a.delivery.mu.Unlock()
 	for _, label := range app.Slots {
@@ -140,7 +140,7 @@ func (a *Apps) FileProblem(app cluster.App) error {
 
 // stdinCodes returns the codes of an application's open slots for the standard input of its restart command:
 // label, tab, code, newline. The caller clears the result.
-func (a *Apps) stdinCodes(app cluster.App) ([]byte, error) {
+func (a *Apps) stdinCodes(app fsm.App) ([]byte, error) {
 	const maxLine = 32 + 1 + hsm.MaxCode + 1
 	b := make([]byte, 0, maxLine*len(app.Slots)) // never reallocated, so that no copy is left behind
 	for _, label := range app.Slots {

@@ -6,10 +6,11 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // inOrder sorts applications after their dependencies, and otherwise by name. The cluster refuses cycles.
-func inOrder(apps map[string]cluster.App, names []string) []string {
+func inOrder(apps map[string]fsm.App, names []string) []string {
 	var all []string
 	seen := map[string]bool{}
 	var visit func(name string)
@@ -31,7 +32,7 @@ func inOrder(apps map[string]cluster.App, names []string) []string {
 
 // waits returns what keeps an application from starting on a node, or "". slot reports whether the node has a token in a
 // slot, and whether that is open.
-func waits(apps map[string]cluster.App, name, node string, slot func(label string) (there, open bool)) string {
+func waits(apps map[string]fsm.App, name, node string, slot func(label string) (there, open bool)) string {
 	app := apps[name]
 	here := 0
 	for _, label := range app.Slots {
@@ -62,7 +63,7 @@ func waits(apps map[string]cluster.App, name, node string, slot func(label strin
 func AppWaits(s *cluster.State, name, node string) string {
 	return waits(s.Apps, name, node, func(label string) (there, open bool) {
 		seat, there := s.Slots[label].Seats[node]
-		return there, seat.State == cluster.Active
+		return there, seat.State == fsm.Active
 	})
 }
 
@@ -75,9 +76,9 @@ func (a *Apps) Waits(name, node string) string {
 }
 
 // localApps returns the applications of this node.
-func (a *Apps) localApps() map[string]cluster.App {
+func (a *Apps) localApps() map[string]fsm.App {
 	apps := maps.Clone(a.h.State().Apps)
-	maps.DeleteFunc(apps, func(_ string, app cluster.App) bool { return !app.On(a.h.Name()) })
+	maps.DeleteFunc(apps, func(_ string, app fsm.App) bool { return !app.On(a.h.Name()) })
 	return apps
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/codefiles"
@@ -33,7 +34,7 @@ type Apps struct {
 
 	mu         sync.Mutex
 	seen       map[string]bool // by application: whether it was waiting at the last check
-	unreported map[string]*cluster.ReportRun
+	unreported map[string]*fsm.ReportRun
 }
 
 // KubernetesConfig describes a Kubernetes cluster whose workloads can be restarted.
@@ -66,19 +67,19 @@ type Config struct {
 // SlotCodes gives applications access to the node's slots.
 type SlotCodes interface {
 	Opened(slot string) (there, open bool)
-	Withheld(app cluster.App, slot string) string // why the application does not get the code now; empty: it does
-	TokenLabel(slot string) string                // the label of its token
-	Comes(slot string) bool                       // whether the code will be available in a moment, automatically
-	Code(slot string) ([]byte, error)             // ErrSlotClosed if the slot is not open; the caller clears it
+	Withheld(app fsm.App, slot string) string // why the application does not get the code now; empty: it does
+	TokenLabel(slot string) string            // the label of its token
+	Comes(slot string) bool                   // whether the code will be available in a moment, automatically
+	Code(slot string) ([]byte, error)         // ErrSlotClosed if the slot is not open; the caller clears it
 }
 
 func New(h *acts.Host, slots SlotCodes, cfg Config) *Apps {
 	a := &Apps{h: h, slots: slots, cfg: cfg, runner: newRunner(), codes: codefiles.New(cfg.CodesDir, h.Name(), h.Write), wake: make(chan struct{}, 1),
-		boot: bootID(), seen: map[string]bool{}, unreported: map[string]*cluster.ReportRun{}}
+		boot: bootID(), seen: map[string]bool{}, unreported: map[string]*fsm.ReportRun{}}
 	r := a.runner
 	r.apps, r.waits, r.run, r.report, r.self = a.localApps, a.waits, a.restart, a.report, h.Self()
 	r.takeTurn = a.takeTurn
-	r.waiting = func(ctx context.Context, name string) { a.announce(ctx, name, cluster.TurnWait) }
+	r.waiting = func(ctx context.Context, name string) { a.announce(ctx, name, fsm.TurnWait) }
 	return a
 }
 
@@ -100,21 +101,21 @@ func (a *Apps) targets() Config {
 func (a *Apps) Restarts(ctx context.Context) { a.runner.loop(ctx) }
 
 // Put creates or changes an application. replaces is the version that the actor saw, 0 for a new application, or nil to
-// skip the check. It returns cluster.Changed if the version differs.
-func (a *Apps) Put(ctx context.Context, actor cluster.Actor, app cluster.App, replaces *uint64) error {
+// skip the check. It returns fsm.Changed if the version differs.
+func (a *Apps) Put(ctx context.Context, actor fsm.Actor, app fsm.App, replaces *uint64) error {
 	app.Version, app.Runs, app.Turns = 0, nil, nil // set by the cluster, and not covered by approvals
-	return a.h.Apply(ctx, &cluster.PutApp{App: app, Replaces: replaces}, actor)
+	return a.h.Apply(ctx, &fsm.PutApp{App: app, Replaces: replaces}, actor)
 }
 
 // Remove forgets an application. The program itself is not touched.
-func (a *Apps) Remove(ctx context.Context, actor cluster.Actor, name string) error {
-	return a.h.Apply(ctx, &cluster.RemoveApp{Name: name}, actor)
+func (a *Apps) Remove(ctx context.Context, actor fsm.Actor, name string) error {
+	return a.h.Apply(ctx, &fsm.RemoveApp{Name: name}, actor)
 }
 
 // List returns the applications, by name.
-func (a *Apps) List() []cluster.App {
+func (a *Apps) List() []fsm.App {
 	apps := a.h.State().Apps
-	list := make([]cluster.App, 0, len(apps))
+	list := make([]fsm.App, 0, len(apps))
 	for _, name := range slices.Sorted(maps.Keys(apps)) {
 		list = append(list, apps[name])
 	}
@@ -122,10 +123,10 @@ func (a *Apps) List() []cluster.App {
 }
 
 // Get returns the application with a name.
-func (a *Apps) Get(name string) (cluster.App, error) {
+func (a *Apps) Get(name string) (fsm.App, error) {
 	app, ok := a.h.State().Apps[name]
 	if !ok {
-		return app, &cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("there is no application %q", name)}
+		return app, &fsm.Error{Code: fsm.NotFound, Message: fmt.Sprintf("there is no application %q", name)}
 	}
 	return app, nil
 }
@@ -134,7 +135,7 @@ func (a *Apps) Get(name string) (cluster.App, error) {
 func (a *Apps) Using(slot string) []string {
 	names := []string{}
 	for name, app := range a.localApps() {
-		if slices.Contains(app.Slots, slot) && app.Restart.Kind != cluster.RestartNone {
+		if slices.Contains(app.Slots, slot) && app.Restart.Kind != fsm.RestartNone {
 			names = append(names, name)
 		}
 	}
@@ -144,7 +145,7 @@ func (a *Apps) Using(slot string) []string {
 
 // Restart restarts an application on this node at a user's request, even if it waits for a slot or for its turn.
 // A failed restart is retried.
-func (a *Apps) Restart(ctx context.Context, actor cluster.Actor, name string) (acts.RestartResult, error) {
+func (a *Apps) Restart(ctx context.Context, actor fsm.Actor, name string) (acts.RestartResult, error) {
 	if err := a.restartable(name); err != nil {
 		return acts.RestartResult{}, err
 	}
@@ -157,7 +158,7 @@ func (a *Apps) Restart(ctx context.Context, actor cluster.Actor, name string) (a
 }
 
 // RestartJob runs Restart as a job, because it can take minutes.
-func (a *Apps) RestartJob(actor cluster.Actor, name string) (*acts.Job, error) {
+func (a *Apps) RestartJob(actor fsm.Actor, name string) (*acts.Job, error) {
 	if err := a.restartable(name); err != nil {
 		return nil, err
 	}
@@ -178,8 +179,8 @@ func (a *Apps) restartable(name string) error {
 	app, ok := a.h.State().Apps[name]
 	switch {
 	case !ok:
-		return acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("there is no application %q", name)})
-	case app.Restart.Kind == cluster.RestartNone:
+		return acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: fmt.Sprintf("there is no application %q", name)})
+	case app.Restart.Kind == fsm.RestartNone:
 		return acts.Refuse("it is not set how application %q is restarted: set that first", name)
 	case !app.On(a.h.Name()):
 		return acts.Refuse("application %q does not run on node %s", name, a.h.Name())
@@ -310,7 +311,7 @@ type appRecord struct {
 }
 
 // forget drops the records of removed applications.
-func (a *Apps) forget(apps map[string]cluster.App) {
+func (a *Apps) forget(apps map[string]fsm.App) {
 	for name := range a.seen {
 		if _, ok := apps[name]; ok {
 			continue
@@ -325,9 +326,9 @@ func (a *Apps) forget(apps map[string]cluster.App) {
 const actRestart = "app.restart"
 
 // restart restarts an application as an audited act, and reports the result to the cluster.
-func (a *Apps) restart(ctx context.Context, app cluster.App, actor cluster.Actor, run cluster.Run) (tried bool, err error) {
+func (a *Apps) restart(ctx context.Context, app fsm.App, actor fsm.Actor, run cluster.Run) (tried bool, err error) {
 	detail := fmt.Sprintf("node %s: %s; try %d of %d", a.h.Name(), run.Reason, run.Try, run.Tries)
-	act := acts.Act{Actor: actor, Permission: cluster.MayRestartApps, Name: actRestart, Object: "app/" + app.Name, Detail: detail}
+	act := acts.Act{Actor: actor, Permission: fsm.MayRestartApps, Name: actRestart, Object: "app/" + app.Name, Detail: detail}
 	err = a.h.Acts.DoLocally(ctx, act, func() error {
 		tried = true
 		a.setUnderWay(app.Name)
@@ -355,7 +356,7 @@ func (a *Apps) restart(ctx context.Context, app cluster.App, actor cluster.Actor
 // report sends the result of a restart to the cluster, now or once there is a quorum.
 func (a *Apps) report(ctx context.Context, app string, run cluster.Run) {
 	a.mu.Lock()
-	a.unreported[app] = &cluster.ReportRun{App: app, Run: run}
+	a.unreported[app] = &fsm.ReportRun{App: app, Run: run}
 	a.mu.Unlock()
 	a.reportAll(ctx)
 }
@@ -377,7 +378,7 @@ func (a *Apps) reportAll(ctx context.Context) {
 	a.mu.Unlock()
 	for name, c := range left {
 		_, err := a.h.Cluster.Apply(ctx, c, a.h.Self())
-		if errors.Is(err, cluster.NotFound) {
+		if errors.Is(err, fsm.NotFound) {
 			err = nil
 		}
 		a.h.Overdue.Tried(acts.DueApp, name, err)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/proc"
 	"github.com/keyferry/keyferry/node/codefiles"
 )
@@ -27,59 +28,59 @@ const (
 // describeRestart describes how an application is restarted.
 func describeRestart(r cluster.Restart) string {
 	switch r.Kind {
-	case cluster.RestartSystemd:
+	case fsm.RestartSystemd:
 		return "systemd unit " + r.Target
-	case cluster.RestartKubernetes:
+	case fsm.RestartKubernetes:
 		return "rollout of " + r.Target
 	}
 	return r.Kind + " " + r.Target
 }
 
-func timeoutOf(app cluster.App) time.Duration {
-	if app.Restart.Kind == cluster.RestartKubernetes {
+func timeoutOf(app fsm.App) time.Duration {
+	if app.Restart.Kind == fsm.RestartKubernetes {
 		return rolloutTimeout
 	}
 	return restartTimeout
 }
 
 // restartBy delivers the codes of an application's slots and restarts it by its configured method.
-func (a *Apps) restartBy(ctx context.Context, app cluster.App, reason string) error {
+func (a *Apps) restartBy(ctx context.Context, app fsm.App, reason string) error {
 	ctx, cancel := context.WithTimeout(ctx, timeoutOf(app))
 	defer cancel()
-	if app.Delivery.Kind == cluster.DeliverFile {
+	if app.Delivery.Kind == fsm.DeliverFile {
 		a.deliver(ctx)
 		if err := a.FileProblem(app); err != nil {
 			return err
 		}
 	}
 	switch app.Restart.Kind {
-	case cluster.RestartCommand:
+	case fsm.RestartCommand:
 		return a.runCommand(ctx, app)
-	case cluster.RestartSystemd:
+	case fsm.RestartSystemd:
 		if err := a.CheckRestart(app); err != nil {
 			return err
 		}
 		return restartUnit(ctx, app.Restart.Target)
-	case cluster.RestartKubernetes:
+	case fsm.RestartKubernetes:
 		return a.rollOut(ctx, app.Restart.Target)
-	case cluster.RestartWebhook:
+	case fsm.RestartWebhook:
 		return a.callWebhook(ctx, app, reason)
 	}
 	return fmt.Errorf("unknown way to restart an application: %q", app.Restart.Kind)
 }
 
 // CheckRestart returns why this node cannot restart an application, as far as its configuration and files tell.
-func (a *Apps) CheckRestart(app cluster.App) (err error) {
+func (a *Apps) CheckRestart(app fsm.App) (err error) {
 	switch target := app.Restart.Target; app.Restart.Kind {
-	case cluster.RestartCommand:
+	case fsm.RestartCommand:
 		_, err = a.command(target)
-	case cluster.RestartSystemd:
+	case fsm.RestartSystemd:
 		if !slices.Contains(a.targets().Units, target) {
 			err = fmt.Errorf("node %s may not restart unit %s: root has to add it to restart_units in the configuration there", a.h.Name(), target)
 		}
-	case cluster.RestartKubernetes:
+	case fsm.RestartKubernetes:
 		_, err = a.workload(target)
-	case cluster.RestartWebhook:
+	case fsm.RestartWebhook:
 		_, err = a.webhook(target)
 	}
 	return err
@@ -99,14 +100,14 @@ func (a *Apps) command(name string) (string, error) {
 	return path, CheckCommand(path)
 }
 
-func (a *Apps) runCommand(ctx context.Context, app cluster.App) error {
+func (a *Apps) runCommand(ctx context.Context, app fsm.App) error {
 	path, err := a.command(app.Restart.Target)
 	if err != nil {
 		return err
 	}
 	cmd := exec.CommandContext(ctx, path)
 	var lines []byte
-	if app.Delivery.Kind == cluster.DeliverStdin {
+	if app.Delivery.Kind == fsm.DeliverStdin {
 		if lines, err = a.stdinCodes(app); err != nil {
 			return err
 		}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
@@ -19,7 +20,7 @@ import (
 type stage struct {
 	*runner
 	began time.Time
-	all   map[string]cluster.App
+	all   map[string]fsm.App
 	wait  map[string]string
 	fail  map[string]int // how many more times it fails
 	log   []string
@@ -30,14 +31,14 @@ type stage struct {
 // playRunner runs f beside a runner, in a bubble.
 func playRunner(t *testing.T, after map[string][]string, f func(t *testing.T, s *stage)) {
 	testenv.Bubble(t, func(t *testing.T) {
-		s := &stage{runner: newRunner(), began: time.Now(), all: map[string]cluster.App{}, wait: map[string]string{}, fail: map[string]int{}}
+		s := &stage{runner: newRunner(), began: time.Now(), all: map[string]fsm.App{}, wait: map[string]string{}, fail: map[string]int{}}
 		for name, after := range after {
-			s.all[name] = cluster.App{Name: name, After: after, Restart: cluster.Restart{Kind: cluster.RestartCommand, Target: "x"}}
+			s.all[name] = fsm.App{Name: name, After: after, Restart: cluster.Restart{Kind: fsm.RestartCommand, Target: "x"}}
 		}
-		s.apps = func() map[string]cluster.App { return s.all }
+		s.apps = func() map[string]fsm.App { return s.all }
 		s.waits = func(name string) string { return s.wait[name] }
-		s.self = cluster.Actor{Kind: cluster.ByNode, Name: "node1"}
-		s.run = func(_ context.Context, app cluster.App, actor cluster.Actor, run cluster.Run) (bool, error) {
+		s.self = fsm.Actor{Kind: fsm.ByNode, Name: "node1"}
+		s.run = func(_ context.Context, app fsm.App, actor fsm.Actor, run cluster.Run) (bool, error) {
 			if actor.Name == "nobody" {
 				return false, errors.New("denied")
 			}
@@ -170,7 +171,7 @@ func TestRestartNotPermitted(t *testing.T) {
 		s.fail["a"] = 1
 		s.schedule(running, "r", "a")
 		time.Sleep(5 * time.Second)
-		if _, err := s.force(t.Context(), cluster.Actor{Kind: cluster.ByAccount, Name: "nobody"}, "a", "by hand"); err == nil {
+		if _, err := s.force(t.Context(), fsm.Actor{Kind: fsm.ByAccount, Name: "nobody"}, "a", "by hand"); err == nil {
 			t.Error("it was permitted")
 		}
 		s.wants(t, "   1 a fails (r, 1/4)", "  12 a up (r, 2/4)")
@@ -220,10 +221,10 @@ func TestRestartWaitsForItsTurn(t *testing.T) {
 func TestAppWaits(t *testing.T) {
 	s := &cluster.State{
 		Slots: map[string]cluster.Slot{
-			"open":   {Seats: map[string]cluster.Seat{"node1": {State: cluster.Active}, "node2": {State: cluster.Down}}},
-			"closed": {Seats: map[string]cluster.Seat{"node1": {State: cluster.Down}}},
+			"open":   {Seats: map[string]cluster.Seat{"node1": {State: fsm.Active}, "node2": {State: fsm.Down}}},
+			"closed": {Seats: map[string]cluster.Seat{"node1": {State: fsm.Down}}},
 		},
-		Apps: map[string]cluster.App{
+		Apps: map[string]fsm.App{
 			"ready": {Slots: []string{"open"}}, "shut": {Slots: []string{"open", "closed"}}, "plain": {},
 			"later": {After: []string{"plain", "shut"}}, "away": {Nodes: []string{"node2"}, Slots: []string{"closed"}}, "free": {After: []string{"away"}},
 		},

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // Nodes restart an application one after the other, and stop where it does not come back. DESIGN.md has the reasons.
@@ -24,7 +25,7 @@ const (
 )
 
 const (
-	// protocolTurns is the first protocol with cluster.TakeTurn.
+	// protocolTurns is the first protocol with fsm.TakeTurn.
 	protocolTurns = 4
 	// turnMargin extends a turn beyond the timeout of a restart. It covers the audit records and the report.
 	turnMargin = time.Minute
@@ -48,7 +49,7 @@ var inLine = Hold{Cause: "it waits for its turn"}
 // A round is the restarts of one application on all nodes, as this node sees them.
 type round struct {
 	state   *cluster.State
-	app     cluster.App
+	app     fsm.App
 	quorum  bool
 	answers func(node string) bool
 	now     time.Time
@@ -138,11 +139,11 @@ func (r round) staggered(node string, since time.Time) time.Time {
 func (r round) turnKind(node string, u urgency) string {
 	switch {
 	case u == running:
-		return cluster.TurnSafe
+		return fsm.TurnSafe
 	case u == maybeDown && !slices.ContainsFunc(r.others(node), r.restarting):
-		return cluster.TurnNext
+		return fsm.TurnNext
 	}
-	return cluster.TurnNow
+	return fsm.TurnNow
 }
 
 // hasTurns reports whether a node has to ask for turns, and can.
@@ -150,7 +151,7 @@ func (r round) hasTurns(node string) bool {
 	return r.quorum && r.state.Protocol() >= protocolTurns && len(r.others(node)) > 0
 }
 
-func turnLength(app cluster.App) time.Duration { return timeoutOf(app) + turnMargin }
+func turnLength(app fsm.App) time.Duration { return timeoutOf(app) + turnMargin }
 
 // takeTurn takes this node's turn to restart an application, or returns why it has to wait.
 func (a *Apps) takeTurn(ctx context.Context, name string, u urgency, since time.Time) Hold {
@@ -167,7 +168,7 @@ func (a *Apps) takeTurn(ctx context.Context, name string, u urgency, since time.
 		err = a.askTurn(ctx, r.app, r.turnKind(me, u))
 	}
 	switch {
-	case errors.Is(err, cluster.Conflict): // another node was faster
+	case errors.Is(err, fsm.Conflict): // another node was faster
 		return inLine
 	case err != nil && u == running:
 		return Hold{"the cluster has not granted its turn: " + err.Error(), "Keyferry keeps asking."}
@@ -190,7 +191,7 @@ func (a *Apps) claim(ctx context.Context) {
 		return
 	}
 	if app.Turns[a.h.Name()].Until.IsZero() {
-		a.announce(ctx, app.Name, cluster.TurnNow)
+		a.announce(ctx, app.Name, fsm.TurnNow)
 	}
 }
 
@@ -198,7 +199,7 @@ func (a *Apps) claim(ctx context.Context) {
 func (a *Apps) announce(ctx context.Context, name, way string) {
 	r, me := a.round(name), a.h.Name()
 	turn, known := r.app.Turns[me]
-	if !r.hasTurns(me) || way == cluster.TurnWait && known && turn.Until.IsZero() {
+	if !r.hasTurns(me) || way == fsm.TurnWait && known && turn.Until.IsZero() {
 		return
 	}
 	if err := a.askTurn(ctx, r.app, way); err != nil {
@@ -206,10 +207,10 @@ func (a *Apps) announce(ctx context.Context, name, way string) {
 	}
 }
 
-func (a *Apps) askTurn(ctx context.Context, app cluster.App, way string) error {
+func (a *Apps) askTurn(ctx context.Context, app fsm.App, way string) error {
 	ctx, cancel := context.WithTimeout(ctx, turnTimeout)
 	defer cancel()
-	return a.h.Apply(ctx, &cluster.TakeTurn{App: app.Name, Way: way, Seconds: int(turnLength(app).Seconds())}, a.h.Self())
+	return a.h.Apply(ctx, &fsm.TakeTurn{App: app.Name, Way: way, Seconds: int(turnLength(app).Seconds())}, a.h.Self())
 }
 
 // Holds returns, by node, why an application that is due for a restart has not been restarted yet.

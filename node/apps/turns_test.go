@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
 
@@ -25,11 +26,11 @@ func TestHold(t *testing.T) {
 	}
 	on := func(nodes ...string) change { return func(r *round) { r.app.Nodes = nodes } }
 	noQuorum := func(r *round) { r.quorum = false }
-	closed := func(r *round) { r.state.Slots["ca"].Seats["node2"] = cluster.Seat{State: cluster.Down} }
+	closed := func(r *round) { r.state.Slots["ca"].Seats["node2"] = cluster.Seat{State: fsm.Down} }
 	noToken := func(r *round) { delete(r.state.Slots["ca"].Seats, "node2") }
 	older := func(r *round) { r.state.Nodes["node2"] = cluster.Node{Protocol: 3} }
 	acting := func(r *round) {
-		r.state.Acts = map[string]cluster.Act{"1": {Node: "node2", Act: actRestart, Object: "app/ejbca", Started: now}}
+		r.state.Acts = map[string]fsm.Act{"1": {Node: "node2", Act: actRestart, Object: "app/ejbca", Started: now}}
 	}
 	const busy, last = "being restarted on node2", "last running instance"
 	for name, c := range map[string]struct {
@@ -58,14 +59,14 @@ func TestHold(t *testing.T) {
 	} {
 		s := &cluster.State{Nodes: map[string]cluster.Node{}, Slots: map[string]cluster.Slot{"ca": {Seats: map[string]cluster.Seat{}}}}
 		for _, n := range []string{"node1", "node2", "node3"} {
-			s.Nodes[n], s.Slots["ca"].Seats[n] = cluster.Node{Protocol: protocolTurns}, cluster.Seat{State: cluster.Active}
+			s.Nodes[n], s.Slots["ca"].Seats[n] = cluster.Node{Protocol: protocolTurns}, cluster.Seat{State: fsm.Active}
 		}
-		r := round{state: s, app: cluster.App{Name: "ejbca", Slots: []string{"ca"}}, quorum: true, now: now}
+		r := round{state: s, app: fsm.App{Name: "ejbca", Slots: []string{"ca"}}, quorum: true, now: now}
 		silent()(&r)
 		for _, change := range c.changes {
 			change(&r)
 		}
-		s.Apps = map[string]cluster.App{"ejbca": r.app}
+		s.Apps = map[string]fsm.App{"ejbca": r.app}
 		for u, want := range map[urgency]string{running: c.running, maybeDown: c.maybeDown, down: ""} {
 			h := r.hold("node1", u, now.Add(-time.Hour))
 			if (h.Cause == "") != (want == "") || !strings.Contains(h.Cause, want) || h.Stopped() != (u == running && c.stopped) {
@@ -92,9 +93,9 @@ func (s *oneSlot) Opened(string) (there, open bool) { return true, s.open }
 // Only the first restart after a boot is certain that the application is down, however often the daemon starts before it.
 func TestUrgencyAfterStart(t *testing.T) {
 	h := nodetest.Host(t)
-	seat := cluster.Seat{Serial: "1", Module: "softhsm", Mode: cluster.Manual, State: cluster.Active}
-	app := cluster.App{Name: "ejbca", Slots: []string{"ca"}, Restart: cluster.Restart{Kind: cluster.RestartCommand, Target: "x"}}
-	for _, c := range []cluster.Command{&cluster.PutSeat{Slot: "ca", Seat: seat}, &cluster.PutApp{App: app}} {
+	seat := cluster.Seat{Serial: "1", Module: "softhsm", Mode: fsm.Manual, State: fsm.Active}
+	app := fsm.App{Name: "ejbca", Slots: []string{"ca"}, Restart: cluster.Restart{Kind: fsm.RestartCommand, Target: "x"}}
+	for _, c := range []fsm.Command{&fsm.PutSeat{Slot: "ca", Seat: seat}, &fsm.PutApp{App: app}} {
 		if _, err := h.Cluster.Apply(t.Context(), c, nodetest.Console); err != nil {
 			t.Fatal(err)
 		}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -152,7 +153,7 @@ func (a *Archive) writeFiles(ctx context.Context, s *cluster.State) error {
 	return nil
 }
 
-func (a *Archive) writeFile(ctx context.Context, s *cluster.State, entries []cluster.Entry) error {
+func (a *Archive) writeFile(ctx context.Context, s *cluster.State, entries []fsm.Entry) error {
 	content, err := a.encode(ctx, s, entries)
 	if err != nil {
 		return err
@@ -165,8 +166,8 @@ func (a *Archive) writeFile(ctx context.Context, s *cluster.State, entries []clu
 }
 
 // Import adds a file of the archive of any node, such as one from a backup.
-func (a *Archive) Import(ctx context.Context, actor cluster.Actor, from io.Reader) (f File, err error) {
-	if err := cluster.Authorize(a.h.State(), actor, a.h.Name(), cluster.MayManageNodes, ""); err != nil {
+func (a *Archive) Import(ctx context.Context, actor fsm.Actor, from io.Reader) (f File, err error) {
+	if err := fsm.Authorize(a.h.State(), actor, a.h.Name(), fsm.MayManageNodes, ""); err != nil {
 		return f, err
 	}
 	content, err := readContent(from)
@@ -176,7 +177,7 @@ func (a *Archive) Import(ctx context.Context, actor cluster.Actor, from io.Reade
 	if err != nil {
 		return f, acts.Refuse("the file was not imported: %w", err)
 	}
-	act := acts.Act{Actor: actor, Permission: cluster.MayManageNodes, Name: "audit.import", Object: "node/" + a.h.Name(), Detail: f.Name}
+	act := acts.Act{Actor: actor, Permission: fsm.MayManageNodes, Name: "audit.import", Object: "node/" + a.h.Name(), Detail: f.Name}
 	return f, a.locked(ctx, func() error {
 		a.update(ctx, false)
 		if _, there := a.index.Files[f.Name]; there {
@@ -194,14 +195,14 @@ func (a *Archive) Import(ctx context.Context, actor cluster.Actor, from io.Reade
 
 // AcceptGap records that the missing entries up to last are lost. The exports of this node then begin after them. No file is
 // deleted, and the entries count again if their files are found.
-func (a *Archive) AcceptGap(ctx context.Context, actor cluster.Actor, last uint64) error {
+func (a *Archive) AcceptGap(ctx context.Context, actor fsm.Actor, last uint64) error {
 	return a.locked(ctx, func() error {
 		a.update(ctx, true)
 		st := a.published.Load().status
 		if st.MissingTo == 0 || st.MissingTo != last {
 			return acts.Refuse("no gap in the audit files of %s ends with entry %d: see \"keyferry audit status\"", a.h.Name(), last)
 		}
-		act := acts.Act{Actor: actor, Permission: cluster.MayManageNodes, Name: "audit.accept-gap", Object: "node/" + a.h.Name(),
+		act := acts.Act{Actor: actor, Permission: fsm.MayManageNodes, Name: "audit.accept-gap", Object: "node/" + a.h.Name(),
 			Detail: fmt.Sprintf("%s missing; exports of this node begin with entry %d", EntriesAre(st.MissingFrom, last), last+1)}
 		defer a.update(ctx, false)
 		return a.h.Acts.DoLocally(ctx, act, func() error { return a.beginWith(last+1, EarlierLost) })

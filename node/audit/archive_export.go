@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -58,7 +59,7 @@ func (a *Archive) export(ctx context.Context, to io.Writer, since, until time.Ti
 }
 
 // selectRange is Between for files and the entries that follow them. The first and the last file may have entries outside the range.
-func selectRange(older []File, recent []cluster.Entry, since, until time.Time) ([]File, []cluster.Entry) {
+func selectRange(older []File, recent []fsm.Entry, since, until time.Time) ([]File, []fsm.Entry) {
 	from := slices.IndexFunc(older, func(f File) bool { return !f.Newest.Before(since) })
 	if from < 0 {
 		return nil, Between(recent, since, until)
@@ -72,7 +73,7 @@ func selectRange(older []File, recent []cluster.Entry, since, until time.Time) (
 
 // headerFor returns the header for an export, and the files whose signers it lists. It lacks some only after hundreds of
 // identities, or for a key that was used under two names. The later signatures cover those files as well.
-func (a *Archive) headerFor(s *cluster.State, older []File, recent []cluster.Entry) (header, map[string]bool, error) {
+func (a *Archive) headerFor(s *cluster.State, older []File, recent []fsm.Entry) (header, map[string]bool, error) {
 	signers := newSignerList(s, signersOf(s, Signer{a.h.Name(), a.keys.NodeCertificate()}))
 	format, signed := formatOf(recent), map[string]bool{}
 	for _, f := range slices.Backward(older) {

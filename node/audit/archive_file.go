@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -52,7 +53,7 @@ func digest(content []byte) string { return acts.DigestHex(content) }
 
 // encode returns the content of the file for some entries of s. It leaves out invalid signatures, such as those of a node
 // with a wrong clock: they prove nothing, and would keep the entries out of the archive.
-func (a *Archive) encode(ctx context.Context, s *cluster.State, entries []cluster.Entry) ([]byte, error) {
+func (a *Archive) encode(ctx context.Context, s *cluster.State, entries []fsm.Entry) ([]byte, error) {
 	pik, err := a.keys.Signer()
 	if err != nil {
 		return nil, err
@@ -107,8 +108,8 @@ func (a *Archive) inspect(s *cluster.State, content []byte) (File, error) {
 }
 
 // timeRange returns the earliest and the latest time of some entries. They need not be in order, if clocks were wrong.
-func timeRange(entries []cluster.Entry) (oldest, newest time.Time) {
-	byTime := func(a, b cluster.Entry) int { return a.Time.Compare(b.Time) }
+func timeRange(entries []fsm.Entry) (oldest, newest time.Time) {
+	byTime := func(a, b fsm.Entry) int { return a.Time.Compare(b.Time) }
 	return slices.MinFunc(entries, byTime).Time, slices.MaxFunc(entries, byTime).Time
 }
 
@@ -184,7 +185,7 @@ func readPart(content []byte) (part, error) {
 			p.before = l.Header.Before
 		case l.Entry != nil:
 			if l.Entry.Reason != "" { // the hash does not cover these words
-				l.Entry.Detail = cluster.Sentence(l.Entry.Reason, l.Entry.Values)
+				l.Entry.Detail = fsm.Sentence(l.Entry.Reason, l.Entry.Values)
 			}
 			p.entries, last = append(p.entries, *l.Entry), l.Entry.Seq
 		case l.Signature != "":

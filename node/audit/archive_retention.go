@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/files"
 	"github.com/keyferry/keyferry/node/acts"
 )
@@ -78,7 +79,7 @@ func (a *Archive) prune(ctx context.Context, s *cluster.State) error {
 		return nil
 	}
 	first, last := old[0], old[len(old)-1]
-	act := acts.Act{Actor: a.h.Self(), Permission: cluster.MayMakeBackups, Name: "audit.prune", Object: "node/" + a.h.Name(),
+	act := acts.Act{Actor: a.h.Self(), Permission: fsm.MayMakeBackups, Name: "audit.prune", Object: "node/" + a.h.Name(),
 		Detail: fmt.Sprintf("entries %d to %d, from %s to %s, the last with the hash %s; the files are kept %s",
 			first.First, last.Last, first.Oldest.UTC().Format(time.DateOnly), last.Newest.UTC().Format(time.DateOnly), last.Hash, r)}
 	if time.Since(a.pruneFailed) < pruneRetry {

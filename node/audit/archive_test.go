@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/store"
@@ -149,7 +150,7 @@ func (n *archivist) file(last int) string {
 
 func (n *archivist) recorded(act string) string {
 	for _, e := range n.records.State().Audit {
-		if e.Act == act && e.Result == cluster.Started {
+		if e.Act == act && e.Result == fsm.Started {
 			return e.Detail
 		}
 	}
@@ -445,7 +446,7 @@ func TestArchiveRetention(t *testing.T) {
 	t.Parallel()
 	w := newSignedTrail(t, 0)
 	for i := range 65 {
-		w.state.Audit = append(w.state.Audit, cluster.Entry{Seq: uint64(i + 1), Time: trailEpoch.AddDate(0, 0, i)})
+		w.state.Audit = append(w.state.Audit, fsm.Entry{Seq: uint64(i + 1), Time: trailEpoch.AddDate(0, 0, i)})
 	}
 	w.chain()
 	n, other := newArchivist(t, w, "node1").recording(), newArchivist(t, w, "node2")

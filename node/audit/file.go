@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
@@ -53,10 +54,10 @@ func ParseMoment(s string, end bool) (time.Time, error) {
 
 // A line of the file: exactly one of its fields is set.
 type line struct {
-	Header    *header        `json:"header,omitempty"`
-	Entry     *cluster.Entry `json:"entry,omitempty"`
-	Signature string         `json:"signature,omitempty"` // JWS
-	End       string         `json:"end,omitempty"`       // JWS
+	Header    *header    `json:"header,omitempty"`
+	Entry     *fsm.Entry `json:"entry,omitempty"`
+	Signature string     `json:"signature,omitempty"` // JWS
+	End       string     `json:"end,omitempty"`       // JWS
 }
 
 type header struct {
@@ -103,8 +104,8 @@ func (w *lineWriter) write(l line) error {
 
 // Between returns the entries from the first that is not before since to the last that is not after until.
 // The result has no gaps, even if the clocks of the leaders disagreed.
-func Between(audit []cluster.Entry, since, until time.Time) []cluster.Entry {
-	from := slices.IndexFunc(audit, func(e cluster.Entry) bool { return !e.Time.Before(since) })
+func Between(audit []fsm.Entry, since, until time.Time) []fsm.Entry {
+	from := slices.IndexFunc(audit, func(e fsm.Entry) bool { return !e.Time.Before(since) })
 	if from < 0 {
 		return nil
 	}
@@ -117,7 +118,7 @@ func Between(audit []cluster.Entry, since, until time.Time) []cluster.Entry {
 
 // Write exports entries, a range of the audit log of s, and signs them as node. pic is that node's identity
 // certificate, issued by the owner of s.
-func Write(ctx context.Context, to io.Writer, s *cluster.State, entries []cluster.Entry, node string, pic []byte, signer crypto.Signer) error {
+func Write(ctx context.Context, to io.Writer, s *cluster.State, entries []fsm.Entry, node string, pic []byte, signer crypto.Signer) error {
 	h := newHeader(s, formatOf(entries), signersOf(s, Signer{node, pic}))
 	return writeParts(ctx, to, h, partOf(s, entries).alone, node, signer)
 }
@@ -125,12 +126,12 @@ func Write(ctx context.Context, to io.Writer, s *cluster.State, entries []cluste
 // A part is a range of the audit log.
 type part struct {
 	before     string // the hash before its first entry
-	entries    []cluster.Entry
+	entries    []fsm.Entry
 	signatures map[uint64][]string // by entry
 }
 
 // partOf returns a range of the audit log of s with its signatures.
-func partOf(s *cluster.State, entries []cluster.Entry) part {
+func partOf(s *cluster.State, entries []fsm.Entry) part {
 	p := part{before: s.AuditBase, entries: entries, signatures: map[uint64][]string{}}
 	if len(entries) > 0 {
 		if before, ok := s.EntryAt(entries[0].Seq - 1); ok {
@@ -159,13 +160,13 @@ func (p part) between(since, until time.Time) part {
 }
 
 // formatOf returns the oldest format that can hold the entries.
-func formatOf(entries []cluster.Entry) string {
+func formatOf(entries []fsm.Entry) string {
 	switch {
-	case slices.ContainsFunc(entries, func(e cluster.Entry) bool { return e.Scoped }):
+	case slices.ContainsFunc(entries, func(e fsm.Entry) bool { return e.Scoped }):
 		return formatScopes
-	case slices.ContainsFunc(entries, func(e cluster.Entry) bool { return e.Actor.Token != "" }):
+	case slices.ContainsFunc(entries, func(e fsm.Entry) bool { return e.Actor.Token != "" }):
 		return formatTokens
-	case slices.ContainsFunc(entries, func(e cluster.Entry) bool { return e.Reason != "" }):
+	case slices.ContainsFunc(entries, func(e fsm.Entry) bool { return e.Reason != "" }):
 		return formatReasons
 	}
 	return format
@@ -230,7 +231,7 @@ func signersOf(s *cluster.State, exporter Signer) []Signer {
 		return slices.ContainsFunc(list, func(a Signer) bool { return a.Node == name })
 	}
 	for name, n := range s.Nodes {
-		if _, listed := s.Signers[cluster.CertificateHash(n.Identity)]; !listed && signed(name) && !bytes.Equal(n.Identity, exporter.Identity) {
+		if _, listed := s.Signers[fsm.CertificateHash(n.Identity)]; !listed && signed(name) && !bytes.Equal(n.Identity, exporter.Identity) {
 			list = append(list, Signer{name, n.Identity})
 		}
 	}

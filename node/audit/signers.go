@@ -11,6 +11,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
@@ -90,7 +91,7 @@ func (t signatureCounts) list() []Signatures {
 }
 
 // VerifyCheckpoint checks that a signature of the audit log of s was made by a member that one of the owners has certified.
-func VerifyCheckpoint(s *cluster.State, c cluster.Checkpoint, owners []*x509.Certificate) error {
+func VerifyCheckpoint(s *cluster.State, c fsm.Checkpoint, owners []*x509.Certificate) error {
 	signer, ok := s.Signers[c.Signer]
 	if !ok || signer.Node != c.Node {
 		return fmt.Errorf("the identity that signed for %s is not known", c.Node)
@@ -219,7 +220,7 @@ func (l *signerList) add(identities ...Signer) (all bool) {
 }
 
 // valid reports whether Verify accepts a signature of an entry under a header with this list.
-func (l *signerList) valid(clusterID, jws string, e cluster.Entry) bool {
+func (l *signerList) valid(clusterID, jws string, e fsm.Entry) bool {
 	key := ""
 	c, err := syncpkg.VerifyAuditCheckpoint(jws, l.keys.trustRecording(clusterID, &key))
 	return err == nil && c.Seq == e.Seq && c.Hash == e.Hash && l.keys[key].certifiedAt(c.Time)

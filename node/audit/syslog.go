@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/acts"
 	"golang.org/x/sys/unix"
@@ -95,7 +95,7 @@ func (y *Syslog) Watch(ctx context.Context) {
 		if from > 0 {
 			y.h.Log.Error("audit entries were forgotten before they were queued for syslog", "from", from, "to", to)
 			detail := fmt.Sprintf("%s no longer kept and not sent", EntriesAre(from, to))
-			y.h.Acts.Note(ctx, y.h.Self(), cluster.NoteSyslogGap, "node/"+y.h.Name(), cluster.Failed, detail)
+			y.h.Acts.Note(ctx, y.h.Self(), fsm.NoteSyslogGap, "node/"+y.h.Name(), fsm.Failed, detail)
 		}
 		select {
 		case <-changed:

@@ -15,6 +15,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/store"
@@ -53,14 +54,14 @@ func fillQueue(t testing.TB, y *Syslog, last int) {
 
 // newTestTrail is a trail of n entries, of which every third is of node2.
 func newTestTrail(n int) *cluster.State {
-	s := &cluster.State{Cluster: cluster.Info{ID: "c1"}}
+	s := &cluster.State{Cluster: fsm.Info{ID: "c1"}}
 	for i := 1; i <= n; i++ {
 		name := "node1"
 		if i%3 == 0 {
 			name = "node2"
 		}
-		s.Audit = append(s.Audit, cluster.Entry{Seq: uint64(i), Time: trailEpoch, Node: name, Actor: cluster.Actor{Kind: cluster.ByAccount, Name: "anna"},
-			Act: "slot.activate", Object: "slot/x", Result: cluster.Done, Detail: strings.Repeat("text ", 60), Hash: fmt.Sprintf("%064x", i)})
+		s.Audit = append(s.Audit, fsm.Entry{Seq: uint64(i), Time: trailEpoch, Node: name, Actor: fsm.Actor{Kind: fsm.ByAccount, Name: "anna"},
+			Act: "slot.activate", Object: "slot/x", Result: fsm.Done, Detail: strings.Repeat("text ", 60), Hash: fmt.Sprintf("%064x", i)})
 	}
 	return s
 }
@@ -311,7 +312,7 @@ action(type="omfile" file=%[5]q template="line")
 }
 
 func TestSyslogNamesAPIToken(t *testing.T) {
-	e := cluster.Entry{Seq: 1, Time: trailEpoch, Node: "node1", Actor: cluster.Actor{Kind: cluster.ByAccount, Name: "anna", Token: "ci.abcdefgh"}, Act: "key.create", Result: cluster.Done}
+	e := fsm.Entry{Seq: 1, Time: trailEpoch, Node: "node1", Actor: fsm.Actor{Kind: fsm.ByAccount, Name: "anna", Token: "ci.abcdefgh"}, Act: "key.create", Result: fsm.Done}
 	text := syslogMessage(e, "c1", SyslogFacilities["local0"])
 	if !strings.Contains(text, `apiToken="ci.abcdefgh"`) || !strings.Contains(text, "account/anna with API token ci.abcdefgh: key.create") {
 		t.Errorf("message %q", text)
@@ -319,14 +320,14 @@ func TestSyslogNamesAPIToken(t *testing.T) {
 }
 
 func TestSyslogMessage(t *testing.T) {
-	e := cluster.Entry{Seq: 7, Time: trailEpoch.Add(123456789), Node: "node1", Actor: cluster.Actor{Kind: cluster.ByConsole, Name: `ro"ot`}, Act: strings.Repeat("long.act", 8),
-		Object: `slot/a]b\c`, Result: cluster.Done, Detail: "Grüße", Hash: strings.Repeat("ab", 32), ActID: "x"}
-	e.Scope = cluster.Scope{Scoped: true, Slots: cluster.ListOf(`a]b\c`, "root ca"), Keys: cluster.ListOf("aa", "bb"), Related: `certificate/CN="x"`}
-	for want, change := range map[uint8]func(*cluster.Entry){
-		severityInfo:    func(e *cluster.Entry) {},
-		severityWarning: func(e *cluster.Entry) { e.Result = cluster.Refused },
-		severityError:   func(e *cluster.Entry) { e.Result = cluster.Failed },
-		severityAlert:   func(e *cluster.Entry) { e.Alert = cluster.AlertDenied },
+	e := fsm.Entry{Seq: 7, Time: trailEpoch.Add(123456789), Node: "node1", Actor: fsm.Actor{Kind: fsm.ByConsole, Name: `ro"ot`}, Act: strings.Repeat("long.act", 8),
+		Object: `slot/a]b\c`, Result: fsm.Done, Detail: "Grüße", Hash: strings.Repeat("ab", 32), ActID: "x"}
+	e.Scope = cluster.Scope{Scoped: true, Slots: fsm.ListOf(`a]b\c`, "root ca"), Keys: fsm.ListOf("aa", "bb"), Related: `certificate/CN="x"`}
+	for want, change := range map[uint8]func(*fsm.Entry){
+		severityInfo:    func(e *fsm.Entry) {},
+		severityWarning: func(e *fsm.Entry) { e.Result = fsm.Refused },
+		severityError:   func(e *fsm.Entry) { e.Result = fsm.Failed },
+		severityAlert:   func(e *fsm.Entry) { e.Alert = fsm.AlertDenied },
 	} {
 		e := e
 		change(&e)

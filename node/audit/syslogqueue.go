@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/store"
 	"go.etcd.io/bbolt"
 )
@@ -81,9 +82,9 @@ func (q *syslogQueue) copy(s *cluster.State, node string) (from, to uint64, err 
 	return from, to, nil
 }
 
-func (q *syslogQueue) copyBatch(entries []cluster.Entry, node string) error {
+func (q *syslogQueue) copyBatch(entries []fsm.Entry, node string) error {
 	last := entries[len(entries)-1].Seq
-	var own []cluster.Entry
+	var own []fsm.Entry
 	for _, e := range entries {
 		if e.Node == node {
 			own = append(own, e)
@@ -104,7 +105,7 @@ func (q *syslogQueue) copyBatch(entries []cluster.Entry, node string) error {
 }
 
 // save writes entries and the cursor in one durable step.
-func (q *syslogQueue) save(cursor uint64, entries []cluster.Entry) error {
+func (q *syslogQueue) save(cursor uint64, entries []fsm.Entry) error {
 	err := q.store.Update(store.Syslog, func(queue *bbolt.Bucket) error {
 		for _, e := range entries {
 			b, err := json.Marshal(e)
@@ -130,11 +131,11 @@ func (q *syslogQueue) save(cursor uint64, entries []cluster.Entry) error {
 }
 
 // after returns up to n entries with numbers above seq, in order.
-func (q *syslogQueue) after(seq uint64, n int) (entries []cluster.Entry, err error) {
+func (q *syslogQueue) after(seq uint64, n int) (entries []fsm.Entry, err error) {
 	err = q.store.View(func(tx *bbolt.Tx) error {
 		c := tx.Bucket(store.Syslog).Cursor()
 		for k, b := c.Seek(seqKey(seq + 1)); k != nil && len(entries) < n; k, b = c.Next() {
-			var e cluster.Entry
+			var e fsm.Entry
 			if err := json.Unmarshal(b, &e); err != nil {
 				return err
 			}

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // TestAuditByPublicTools runs the commands of internal/cluster/fsm/AUDIT.md as they stand, on a good file and on bad ones.
@@ -28,7 +28,7 @@ func TestAuditByPublicTools(t *testing.T) {
 		script += block
 	}
 	w := newSignedTrail(t, 4)
-	w.state.Audit[2].Alert, w.state.Audit[3].ActID = cluster.AlertDenied, "act-1"
+	w.state.Audit[2].Alert, w.state.Audit[3].ActID = fsm.AlertDenied, "act-1"
 	w.state.Audit[1].Detail = ""
 	w.state.Audit[0].Reason, w.state.Audit[0].Values = "no-trust", "node1\tnode2"
 	w.state.Audit[3].Reason = "totp-used"

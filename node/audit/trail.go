@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/store"
 	"github.com/keyferry/keyferry/syncpkg"
@@ -29,11 +30,11 @@ type Trail struct {
 	began time.Time
 
 	mu       sync.Mutex
-	checked  cluster.Entry // the last verified entry
-	base     uint64        // the first verified entry
-	damage   string        // what is wrong with the trail; empty: nothing
-	waiting  time.Time     // when the oldest entry without this node's signature was first seen
-	signErr  error         // why the last attempt to sign did not work
+	checked  fsm.Entry // the last verified entry
+	base     uint64    // the first verified entry
+	damage   string    // what is wrong with the trail; empty: nothing
+	waiting  time.Time // when the oldest entry without this node's signature was first seen
+	signErr  error     // why the last attempt to sign did not work
 	verified map[string]error
 }
 
@@ -119,7 +120,7 @@ func (t *Trail) Look(ctx context.Context, s *cluster.State) {
 		return
 	}
 	t.h.Log.Error("the audit trail is not what it was", "error", err)
-	if err := t.h.Acts.Note(ctx, t.h.Self(), cluster.NoteAuditDiffers, "cluster/"+s.Cluster.ID, cluster.Failed, err.Error()); err != nil {
+	if err := t.h.Acts.Note(ctx, t.h.Self(), fsm.NoteAuditDiffers, "cluster/"+s.Cluster.ID, fsm.Failed, err.Error()); err != nil {
 		t.h.Log.Error("that could not be recorded", "error", err)
 	}
 }
@@ -134,7 +135,7 @@ func (t *Trail) check(s *cluster.State) error {
 		prev, from = e.Hash, int(e.Seq-s.Audit[0].Seq)+1
 	} else {
 		t.base = s.Audit[0].Seq
-		if t.base == 1 && prev != cluster.ChainStart(s.Cluster.ID) {
+		if t.base == 1 && prev != fsm.ChainStart(s.Cluster.ID) {
 			return errors.New("the audit trail begins as that of another cluster")
 		}
 	}
@@ -166,7 +167,7 @@ func (t *Trail) compare(s *cluster.State) error {
 }
 
 // lastEntry returns the newest entry, or the zero Entry.
-func lastEntry(s *cluster.State) (e cluster.Entry) {
+func lastEntry(s *cluster.State) (e fsm.Entry) {
 	if n := len(s.Audit); n > 0 {
 		e = s.Audit[n-1]
 	}
@@ -174,7 +175,7 @@ func lastEntry(s *cluster.State) (e cluster.Entry) {
 }
 
 // lastCheckpoint returns the newest signature of a node.
-func lastCheckpoint(s *cluster.State, node string) (c cluster.Checkpoint) {
+func lastCheckpoint(s *cluster.State, node string) (c fsm.Checkpoint) {
 	for _, other := range s.Checkpoints {
 		if other.Node == node && other.Seq > c.Seq {
 			c = other
@@ -238,7 +239,7 @@ func (t *Trail) Sign(ctx context.Context, s *cluster.State) (err error) {
 	if err := t.h.Store.Put(store.Trail, store.Single, ownCheckpoint{e.Seq, e.Hash, jws}); err != nil {
 		return err
 	}
-	return t.h.Apply(ctx, &cluster.SignAudit{Seq: e.Seq, Hash: e.Hash, Signer: signer, Statement: jws}, t.h.Self())
+	return t.h.Apply(ctx, &fsm.SignAudit{Seq: e.Seq, Hash: e.Hash, Signer: signer, Statement: jws}, t.h.Self())
 }
 
 // finalSignTimeout limits the signing of new entries when a node stops: a busy disk may need some seconds.
@@ -280,7 +281,7 @@ func (t *Trail) SignError() error {
 
 // Covering finds the first signature of entry seq or a later one, and verifies it against this node's owner
 // certificate. ok is false when no node has signed that far.
-func (t *Trail) Covering(s *cluster.State, seq uint64) (c cluster.Checkpoint, ok bool, err error) {
+func (t *Trail) Covering(s *cluster.State, seq uint64) (c fsm.Checkpoint, ok bool, err error) {
 	for _, other := range s.Checkpoints {
 		if other.Seq >= seq && (!ok || other.Seq < c.Seq) {
 			c, ok = other, true
@@ -293,7 +294,7 @@ func (t *Trail) Covering(s *cluster.State, seq uint64) (c cluster.Checkpoint, ok
 }
 
 // Verify checks a signature: that it fits the trail, and that a member of this cluster made it.
-func (t *Trail) Verify(s *cluster.State, c cluster.Checkpoint) error {
+func (t *Trail) Verify(s *cluster.State, c fsm.Checkpoint) error {
 	if e, ok := s.EntryAt(c.Seq); !ok || e.Hash != c.Hash {
 		return fmt.Errorf("entry %d is not the one that %s signed", c.Seq, c.Node)
 	}
@@ -327,7 +328,7 @@ func (t *Trail) reportForged(ctx context.Context) {
 				t.h.Name(), strings.Join(f.Changed, ", "))
 		}
 		t.h.Log.Error("the cluster's log or state was made up", "index", f.Index, "what", detail)
-		err := t.h.Acts.Note(ctx, t.h.Self(), cluster.NoteForged, "node/"+t.h.Name(), cluster.Failed, detail)
+		err := t.h.Acts.Note(ctx, t.h.Self(), fsm.NoteForged, "node/"+t.h.Name(), fsm.Failed, detail)
 		if err == nil {
 			continue
 		}

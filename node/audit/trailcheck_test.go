@@ -6,16 +6,17 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
 // chained is the state of a cluster with n audit entries.
 func chained(n int) *cluster.State {
-	s := &cluster.State{Cluster: cluster.Info{ID: "c1"}, AuditBase: cluster.ChainStart("c1")}
+	s := &cluster.State{Cluster: fsm.Info{ID: "c1"}, AuditBase: fsm.ChainStart("c1")}
 	prev := s.AuditBase
 	for i := range n {
-		e := cluster.Entry{Seq: uint64(i + 1), Act: "slot.activate", Result: cluster.Done}
+		e := fsm.Entry{Seq: uint64(i + 1), Act: "slot.activate", Result: fsm.Done}
 		e.Hash = e.Chained(prev)
 		prev = e.Hash
 		s.Audit = append(s.Audit, e)
@@ -44,7 +45,7 @@ func TestTrailCheck(t *testing.T) {
 	if err := NewTrail(nil, nil, nil).check(s); err != nil {
 		t.Errorf("a shortened trail: %v", err)
 	}
-	s.AuditBase = cluster.ChainStart("c1")
+	s.AuditBase = fsm.ChainStart("c1")
 	if err := NewTrail(nil, nil, nil).check(s); err == nil {
 		t.Error("a shortened trail with another base passes")
 	}
@@ -58,7 +59,7 @@ func TestTrailDue(t *testing.T) {
 		if _, some := trail.due(s, time.Now()); some {
 			t.Error("there is nothing to sign")
 		}
-		s.Audit = []cluster.Entry{{Seq: 1}}
+		s.Audit = []fsm.Entry{{Seq: 1}}
 		first := time.Now()
 		for range 3 {
 			if due, some := trail.due(s, time.Now()); !some || !due.Equal(first.Add(signEvery)) {
@@ -69,19 +70,19 @@ func TestTrailDue(t *testing.T) {
 		young, now := NewTrail(trail.h, nil, nil), time.Now()
 		for age, want := range map[time.Duration]time.Duration{0: signFirst, 7 * time.Second: 7 * time.Second, 4 * time.Minute: 4 * time.Minute, time.Hour: signEvery} {
 			young.waiting = time.Time{}
-			if due, some := young.due(&cluster.State{Audit: []cluster.Entry{{Seq: 1, Time: now.Add(-age)}}}, now); !some || due.Sub(now) != want {
+			if due, some := young.due(&cluster.State{Audit: []fsm.Entry{{Seq: 1, Time: now.Add(-age)}}}, now); !some || due.Sub(now) != want {
 				t.Errorf("a trail that is %v old is signed after %v, %v", age, due.Sub(now), some)
 			}
 		}
-		s.Checkpoints = []cluster.Checkpoint{{Node: "node2", Seq: 1}}
+		s.Checkpoints = []fsm.Checkpoint{{Node: "node2", Seq: 1}}
 		if _, some := trail.due(s, time.Now()); !some {
 			t.Error("another node's signature counts as this one's")
 		}
-		s.Audit = []cluster.Entry{{Seq: signAfter}}
+		s.Audit = []fsm.Entry{{Seq: signAfter}}
 		if due, some := trail.due(s, time.Now()); !some || due.After(time.Now()) {
 			t.Errorf("500 entries: due %v, %v", due, some)
 		}
-		s.Checkpoints = []cluster.Checkpoint{{Node: "node1", Seq: signAfter}}
+		s.Checkpoints = []fsm.Checkpoint{{Node: "node1", Seq: signAfter}}
 		if _, some := trail.due(s, time.Now()); some {
 			t.Error("all is signed")
 		}

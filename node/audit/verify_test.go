@@ -14,6 +14,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
@@ -38,17 +39,17 @@ func newSignedTrail(t testing.TB, n int) *signedTrail {
 	if w.poc, err = x509.ParseCertificate(der); err != nil {
 		t.Fatal(err)
 	}
-	w.state = &cluster.State{Cluster: cluster.Info{ID: "c1", Name: "Test", Owner: der}, Nodes: map[string]cluster.Node{}, Signers: map[string]cluster.Signer{}}
+	w.state = &cluster.State{Cluster: fsm.Info{ID: "c1", Name: "Test", Owner: der}, Nodes: map[string]cluster.Node{}, Signers: map[string]cluster.Signer{}}
 	for _, name := range []string{"node1", "node2"} {
 		w.keys[name] = newP521(t)
 		pic := w.identity(t, name, w.keys[name], trailEpoch)
-		w.state.Nodes[name] = cluster.Node{Name: name, Key: cluster.KeyHash(pic), Identity: pic.Raw}
-		w.state.Signers[cluster.CertificateHash(pic.Raw)] = cluster.Signer{Node: name, Identity: pic.Raw}
+		w.state.Nodes[name] = cluster.Node{Name: name, Key: fsm.KeyHash(pic), Identity: pic.Raw}
+		w.state.Signers[fsm.CertificateHash(pic.Raw)] = cluster.Signer{Node: name, Identity: pic.Raw}
 	}
-	w.state.AuditBase = cluster.ChainStart("c1")
+	w.state.AuditBase = fsm.ChainStart("c1")
 	for i := range n {
-		w.state.Audit = append(w.state.Audit, cluster.Entry{Seq: uint64(i + 1), Time: trailEpoch.Add(time.Duration(i) * time.Second), Node: "node1",
-			Actor: cluster.Actor{Kind: cluster.ByAccount, Name: "anna"}, Act: "slot.activate", Object: "slot/payments <&>", Result: cluster.Done, Detail: fmt.Sprintf("in %d s, Grüße", i)})
+		w.state.Audit = append(w.state.Audit, fsm.Entry{Seq: uint64(i + 1), Time: trailEpoch.Add(time.Duration(i) * time.Second), Node: "node1",
+			Actor: fsm.Actor{Kind: fsm.ByAccount, Name: "anna"}, Act: "slot.activate", Object: "slot/payments <&>", Result: fsm.Done, Detail: fmt.Sprintf("in %d s, Grüße", i)})
 	}
 	w.chain()
 	for i := 5; i <= n; i += 5 {
@@ -106,7 +107,7 @@ func (w *signedTrail) sign(t testing.TB, node string, seq uint64) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.state.Checkpoints = append(w.state.Checkpoints, cluster.Checkpoint{Node: node, Seq: seq, Hash: e.Hash, Time: e.Time, Signer: cluster.CertificateHash(w.state.Nodes[node].Identity), Statement: jws})
+	w.state.Checkpoints = append(w.state.Checkpoints, fsm.Checkpoint{Node: node, Seq: seq, Hash: e.Hash, Time: e.Time, Signer: fsm.CertificateHash(w.state.Nodes[node].Identity), Statement: jws})
 }
 
 // export writes the trail as node1 exports it, in lines with their newlines.
@@ -150,7 +151,7 @@ func TestVerifyAudit(t *testing.T) {
 	if got := strings.Join(v.Notes, "\n"); got != "the entries after 20 are vouched for by the end line of node1 alone" {
 		t.Errorf("notes:\n%s", got)
 	}
-	if v := verify(t, w.export(t), nil); !v.Intact() || v.Anchored || v.Owner != cluster.CertificateHash(w.poc.Raw) {
+	if v := verify(t, w.export(t), nil); !v.Intact() || v.Anchored || v.Owner != fsm.CertificateHash(w.poc.Raw) {
 		t.Errorf("without an owner certificate: %+v", v)
 	}
 	w.state.AuditBase, w.state.Audit = w.state.Audit[6].Hash, w.state.Audit[7:] // the oldest were forgotten
@@ -302,7 +303,7 @@ func TestVerifyAuditForged(t *testing.T) {
 	stranger := newSignedTrail(t, 23)
 	made := stranger.export(t)
 	check("another cluster's owner", made, "the file names another owner certificate", "the owner certificate does not vouch for a signer", "the end line does not hold")
-	if v := verify(t, made, nil); !v.Intact() || v.Anchored || v.Owner == cluster.CertificateHash(w.poc.Raw) {
+	if v := verify(t, made, nil); !v.Intact() || v.Anchored || v.Owner == fsm.CertificateHash(w.poc.Raw) {
 		t.Errorf("without an owner certificate a whole file passes, with another fingerprint: %+v", v)
 	}
 	check("certificates replaced", append([]string{made[0]}, good[1:]...), "the file names another owner certificate", "does not hold")
@@ -414,7 +415,7 @@ func TestVerifyAuditAPITokens(t *testing.T) {
 // words that this program does not know, is verified like any other.
 func TestVerifyAuditReasons(t *testing.T) {
 	w := newSignedTrail(t, 9)
-	for i, e := range []cluster.Entry{{Reason: "no-app", Values: "ejbca", Detail: cluster.Sentence("no-app", "ejbca")}, {Reason: "of-later", Values: "a\tb", Detail: "a is not b"}} {
+	for i, e := range []fsm.Entry{{Reason: "no-app", Values: "ejbca", Detail: fsm.Sentence("no-app", "ejbca")}, {Reason: "of-later", Values: "a\tb", Detail: "a is not b"}} {
 		w.state.Audit[3+i].Reason, w.state.Audit[3+i].Values, w.state.Audit[3+i].Detail = e.Reason, e.Values, e.Detail
 	}
 	w.chain()

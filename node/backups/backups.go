@@ -15,9 +15,9 @@ import (
 
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/card"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/errs"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -90,7 +90,7 @@ var errStopped = errs.Mark(errs.ErrUnavailable, "the node was stopped before the
 
 func New(h *acts.Host, around Around) *Backups {
 	b := &Backups{h: h, deps: around, closing: make(chan struct{}), wake: make(chan struct{}, 1)}
-	known, err := store.Get[[]cluster.BackupRun](h.Store, store.Backups, store.Single)
+	known, err := store.Get[[]fsm.BackupRun](h.Store, store.Backups, store.Single)
 	if err != nil && !errors.Is(err, store.ErrAbsent) {
 		h.Log.Error("it is not known how the last backups went", "error", err)
 	}
@@ -102,7 +102,7 @@ func New(h *acts.Host, around Around) *Backups {
 	}
 	targets := b.newTargets(around.Targets, around.Added)
 	for _, t := range targets {
-		if i := slices.IndexFunc(known, func(r cluster.BackupRun) bool { return r.Target == t.Name }); i >= 0 {
+		if i := slices.IndexFunc(known, func(r fsm.BackupRun) bool { return r.Target == t.Name }); i >= 0 {
 			t.run = known[i]
 		}
 	}
@@ -111,12 +111,12 @@ func New(h *acts.Host, around Around) *Backups {
 }
 
 // Run creates a backup and stores it at each target. The error names each that failed.
-func (b *Backups) Run(ctx context.Context, actor cluster.Actor) (backup.Manifest, error) {
+func (b *Backups) Run(ctx context.Context, actor fsm.Actor) (backup.Manifest, error) {
 	return b.run(ctx, actor, b.active(), false, func(*target) {})
 }
 
 // run creates a backup and stores it at some targets. done is called for each as soon as it has ended there.
-func (b *Backups) run(ctx context.Context, actor cluster.Actor, targets []*target, automatic bool, done func(*target)) (backup.Manifest, error) {
+func (b *Backups) run(ctx context.Context, actor fsm.Actor, targets []*target, automatic bool, done func(*target)) (backup.Manifest, error) {
 	var names []string
 	for _, t := range targets {
 		names = append(names, t.Name)
@@ -217,7 +217,7 @@ func (t *target) put(f *os.File, size int64, m backup.Manifest, closing <-chan s
 
 // recordResult records the result of a backup at a target.
 func (b *Backups) recordResult(t *target, stored catalog.Record, err error) {
-	b.updateRun(t, func(r *cluster.BackupRun) {
+	b.updateRun(t, func(r *fsm.BackupRun) {
 		r.Time, r.Error = b.h.Now().UTC().Truncate(time.Second), ""
 		switch {
 		case err != nil:
@@ -231,7 +231,7 @@ func (b *Backups) recordResult(t *target, stored catalog.Record, err error) {
 }
 
 // updateRun changes and stores the run of a target.
-func (b *Backups) updateRun(t *target, change func(*cluster.BackupRun)) {
+func (b *Backups) updateRun(t *target, change func(*fsm.BackupRun)) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	before := t.run
@@ -242,7 +242,7 @@ func (b *Backups) updateRun(t *target, change func(*cluster.BackupRun)) {
 
 // storeRuns stores the runs of all targets. The caller holds b.mu.
 func (b *Backups) storeRuns() {
-	var runs []cluster.BackupRun
+	var runs []fsm.BackupRun
 	for _, t := range b.all() {
 		runs = append(runs, t.run)
 	}
@@ -253,7 +253,7 @@ func (b *Backups) storeRuns() {
 
 // Download creates a backup for a user to download. It does not count as stored, because its location is unknown. The caller
 // closes the file.
-func (b *Backups) Download(ctx context.Context, actor cluster.Actor) (backup.Manifest, *os.File, error) {
+func (b *Backups) Download(ctx context.Context, actor fsm.Actor) (backup.Manifest, *os.File, error) {
 	made, err := b.create(ctx, actor, "to be downloaded", func(newBackup) error { return nil })
 	return made.Manifest, made.file, err
 }

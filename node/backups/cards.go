@@ -12,6 +12,7 @@ import (
 	"github.com/keyferry/keyferry/card"
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -28,9 +29,9 @@ type CardRequest struct {
 }
 
 // AskCard creates a request to register a card for holder.
-func (b *Backups) AskCard(actor cluster.Actor, holder string) (CardRequest, error) {
+func (b *Backups) AskCard(actor fsm.Actor, holder string) (CardRequest, error) {
 	s, now := b.h.State(), b.h.Now().UTC()
-	if err := cluster.Authorize(s, actor, b.h.Name(), cluster.MayManageBackups, ""); err != nil {
+	if err := fsm.Authorize(s, actor, b.h.Name(), fsm.MayManageBackups, ""); err != nil {
 		return CardRequest{}, err
 	}
 	holder = strings.TrimSpace(holder)
@@ -43,24 +44,24 @@ func (b *Backups) AskCard(actor cluster.Actor, holder string) (CardRequest, erro
 }
 
 // AddCard registers the card that gave this answer, and returns its check value. A card that is known gets another holder.
-func (b *Backups) AddCard(ctx context.Context, actor cluster.Actor, answer []byte) (string, error) {
+func (b *Backups) AddCard(ctx context.Context, actor fsm.Actor, answer []byte) (string, error) {
 	r, point, err := b.cardRequests.Registered(answer, actor.String(), b.h.Now())
 	if err != nil {
 		return "", b.h.Acts.RefuseCardAnswer(actor, err)
 	}
-	return cluster.CardCheck(point), b.h.Apply(ctx, &cluster.PutBackupCard{Point: point, Holder: r.Holder}, actor)
+	return fsm.CardCheck(point), b.h.Apply(ctx, &fsm.PutBackupCard{Point: point, Holder: r.Holder}, actor)
 }
 
 // futureLock stands for a lock in a review, which comes before the HSM creates the backup key.
 const futureLock = "{}"
 
 // Protect creates a backup key that any need of the cards can open, and uses it for later backups. cards are check values.
-func (b *Backups) Protect(ctx context.Context, actor cluster.Actor, need int, cards []string) error {
+func (b *Backups) Protect(ctx context.Context, actor fsm.Actor, need int, cards []string) error {
 	s := b.h.State()
-	if err := cluster.Authorize(s, actor, b.h.Name(), cluster.MayManageBackups, ""); err != nil {
+	if err := fsm.Authorize(s, actor, b.h.Name(), fsm.MayManageBackups, ""); err != nil {
 		return err
 	}
-	cmd := &cluster.ProtectBackups{Need: need, Replaces: s.Backup.Cards.Digest(), Lock: []byte(futureLock)}
+	cmd := &fsm.ProtectBackups{Need: need, Replaces: s.Backup.Cards.Digest(), Lock: []byte(futureLock)}
 	var people []string // each has a share, and all their cards open it
 	var points [][]byte
 	var copies []hsm.Copy
@@ -102,8 +103,8 @@ func (b *Backups) Protect(ctx context.Context, actor cluster.Actor, need int, ca
 }
 
 // FindCard finds a card by its check value, with or without blanks, or by its holder.
-func FindCard(s *cluster.State, name string) (cluster.BackupCard, error) {
-	var found []cluster.BackupCard
+func FindCard(s *cluster.State, name string) (fsm.BackupCard, error) {
+	var found []fsm.BackupCard
 	for _, c := range s.Backup.Cards.Known {
 		if c.Holder == name || strings.EqualFold(strings.ReplaceAll(c.Check(), " ", ""), strings.ReplaceAll(name, " ", "")) {
 			found = append(found, c)
@@ -111,11 +112,11 @@ func FindCard(s *cluster.State, name string) (cluster.BackupCard, error) {
 	}
 	switch len(found) {
 	case 0:
-		return cluster.BackupCard{}, acts.Refuse("no smart card %q is registered", name)
+		return fsm.BackupCard{}, acts.Refuse("no smart card %q is registered", name)
 	case 1:
 		return found[0], nil
 	}
-	return cluster.BackupCard{}, acts.Refuse("%s has several cards: name one by its check value", name)
+	return fsm.BackupCard{}, acts.Refuse("%s has several cards: name one by its check value", name)
 }
 
 // CardsView lists the smart cards for backups.
@@ -158,7 +159,7 @@ func (v CardsView) Holders() (names []string) {
 	return names
 }
 
-func cardsView(c cluster.BackupCards) CardsView {
+func cardsView(c fsm.BackupCards) CardsView {
 	v := CardsView{Need: c.Need, Set: c.Set, By: c.By, Cards: []CardView{}}
 	if lock, err := ReadLock(c.Lock); err == nil {
 		v.Check = card.Check(lock.Public)
@@ -170,10 +171,10 @@ func cardsView(c cluster.BackupCards) CardsView {
 }
 
 // HolderNames returns the card holder for each share of a lock, or "" if unknown.
-func HolderNames(lock hsm.Lock, known []cluster.BackupCard) []string {
+func HolderNames(lock hsm.Lock, known []fsm.BackupCard) []string {
 	names := make([]string, len(lock.Shares))
 	for i, s := range lock.Shares {
-		j := slices.IndexFunc(known, func(c cluster.BackupCard) bool {
+		j := slices.IndexFunc(known, func(c fsm.BackupCard) bool {
 			return slices.ContainsFunc(s.Holders, func(h hsm.Holder) bool { return bytes.Equal(h.Point, c.Point) })
 		})
 		if j >= 0 {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/acts"
 )
@@ -36,7 +37,7 @@ func (u Unsaved) String() string {
 // Unsaved returns the keys of a slot that a backup of this node would protect better than they are now.
 func (b *Backups) Unsaved(slot string) Unsaved {
 	s := b.h.State()
-	remote := slices.ContainsFunc(b.Runs(), func(r cluster.BackupRun) bool { return !r.Local })
+	remote := slices.ContainsFunc(b.Runs(), func(r fsm.BackupRun) bool { return !r.Local })
 	return Unsaved{append([]catalog.Key{}, b.verified().Unsaved(s, b.h.Name(), slot, remote)...), !catalog.Possible(s)}
 }
 
@@ -46,14 +47,14 @@ func (b *Backups) UnsavedOn(node, slot string) Unsaved {
 		return b.Unsaved(slot)
 	}
 	s := b.h.State()
-	remote := slices.ContainsFunc(s.Backup.Runs[node], func(r cluster.BackupRun) bool { return !r.Local && r.Target != "" })
+	remote := slices.ContainsFunc(s.Backup.Runs[node], func(r fsm.BackupRun) bool { return !r.Local && r.Target != "" })
 	return Unsaved{catalog.Catalog{}.Unsaved(s, node, slot, remote), !catalog.Possible(s)}
 }
 
 // Save returns once no key of a slot is Unsaved. It only brings forward the automatic backup, and reveals nothing, so the
 // permission to close the slot is enough.
-func (b *Backups) Save(ctx context.Context, actor cluster.Actor, slot string) error {
-	if err := cluster.Authorize(b.h.State(), actor, b.h.Name(), cluster.MayActivate, slot); err != nil {
+func (b *Backups) Save(ctx context.Context, actor fsm.Actor, slot string) error {
+	if err := fsm.Authorize(b.h.State(), actor, b.h.Name(), fsm.MayActivate, slot); err != nil {
 		return acts.Refusing(err)
 	}
 	asked := map[*target]bool{}
@@ -116,7 +117,7 @@ func (b *Backups) failures() string {
 func (b *Backups) hurryIfOpened(s *cluster.State) {
 	opened := map[string]time.Time{}
 	for label, slot := range s.Slots {
-		if seat := slot.Seats[b.h.Name()]; seat.State == cluster.Active && seat.Mode != cluster.Generated {
+		if seat := slot.Seats[b.h.Name()]; seat.State == fsm.Active && seat.Mode != fsm.Generated {
 			if opened[label] = seat.Opened; !seat.Opened.Equal(b.opened[label]) {
 				for _, t := range b.all() {
 					t.pace.Hurry()

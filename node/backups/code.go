@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -19,7 +19,7 @@ const confirmTimeout = 30 * time.Minute
 // pendingCodes holds the recovery codes that were shown and not yet confirmed, by user.
 type pendingCodes struct {
 	mu    sync.Mutex
-	shown map[cluster.Actor]shownCode
+	shown map[fsm.Actor]shownCode
 }
 
 type shownCode struct {
@@ -28,17 +28,17 @@ type shownCode struct {
 	replaces string // digest of the code that it was created to replace
 }
 
-func (n *pendingCodes) put(actor cluster.Actor, c *backup.Code, over string) {
+func (n *pendingCodes) put(actor fsm.Actor, c *backup.Code, over string) {
 	n.forget(actor)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.shown == nil {
-		n.shown = map[cluster.Actor]shownCode{}
+		n.shown = map[fsm.Actor]shownCode{}
 	}
 	n.shown[actor] = shownCode{c, time.AfterFunc(confirmTimeout, func() { n.forget(actor) }), over}
 }
 
-func (n *pendingCodes) forget(actor cluster.Actor) {
+func (n *pendingCodes) forget(actor fsm.Actor) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if s, ok := n.shown[actor]; ok {
@@ -50,7 +50,7 @@ func (n *pendingCodes) forget(actor cluster.Actor) {
 
 // differs compares a code with the one that was shown: see backup.Code. One that was shown while the cluster had another code
 // than the current one no longer counts.
-func (n *pendingCodes) differs(actor cluster.Actor, typed *backup.Code, current string) (group int, shown bool) {
+func (n *pendingCodes) differs(actor fsm.Actor, typed *backup.Code, current string) (group int, shown bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	s, ok := n.shown[actor]
@@ -61,9 +61,9 @@ func (n *pendingCodes) differs(actor cluster.Actor, typed *backup.Code, current 
 }
 
 // NewCode creates a recovery code for a user to write down. Nothing changes before ConfirmCode. The caller clears the result.
-func (b *Backups) NewCode(actor cluster.Actor, replace bool) ([]byte, error) {
+func (b *Backups) NewCode(actor fsm.Actor, replace bool) ([]byte, error) {
 	s := b.h.State()
-	if err := cluster.Authorize(s, actor, b.h.Name(), cluster.MayManageBackups, ""); err != nil {
+	if err := fsm.Authorize(s, actor, b.h.Name(), fsm.MayManageBackups, ""); err != nil {
 		return nil, err
 	}
 	if err := actor.InPerson(); err != nil {
@@ -81,17 +81,17 @@ func (b *Backups) NewCode(actor cluster.Actor, replace bool) ([]byte, error) {
 }
 
 // DiscardCode forgets the actor's unconfirmed recovery code.
-func (b *Backups) DiscardCode(actor cluster.Actor) { b.codes.forget(actor) }
+func (b *Backups) DiscardCode(actor fsm.Actor) { b.codes.forget(actor) }
 
 // ConfirmCode accepts a recovery code that a user has typed. A new code takes effect; the current code confirms the cluster's
 // current owner.
-func (b *Backups) ConfirmCode(ctx context.Context, actor cluster.Actor, typed []byte) error {
+func (b *Backups) ConfirmCode(ctx context.Context, actor fsm.Actor, typed []byte) error {
 	defer clear(typed)
 	if err := actor.InPerson(); err != nil {
 		return err
 	}
 	wrong := func(detail string) {
-		b.h.Acts.RecordWrongSecret(acts.WrongSecret{Actor: actor, Act: cluster.NoteWrongToConfirm, Object: "node/" + b.h.Name(), Detail: detail})
+		b.h.Acts.RecordWrongSecret(acts.WrongSecret{Actor: actor, Act: fsm.NoteWrongToConfirm, Object: "node/" + b.h.Name(), Detail: detail})
 	}
 	c, err := backup.ParseCode(typed)
 	if err != nil {
@@ -105,7 +105,7 @@ func (b *Backups) ConfirmCode(ctx context.Context, actor cluster.Actor, typed []
 	}
 	s := b.h.State()
 	old := s.Backup.Code.Digest()
-	cmd := &cluster.SetRecoveryCode{Public: public, Owner: cluster.CertificateHash(s.Cluster.Owner)}
+	cmd := &fsm.SetRecoveryCode{Public: public, Owner: fsm.CertificateHash(s.Cluster.Owner)}
 	group, shown := b.codes.differs(actor, c, old)
 	if old == backup.Digest(public) && shown { // or the person would believe that the code was replaced
 		return acts.Refuse(`that is the current recovery code: to replace it, type the new one. To keep it, run "keyferry backup code --again"`)
@@ -114,7 +114,7 @@ func (b *Backups) ConfirmCode(ctx context.Context, actor cluster.Actor, typed []
 		switch {
 		case !shown && old == "":
 			return acts.Refuse("no new recovery code waits to be confirmed by you on node %s: create one first", b.h.Name())
-		case !shown && s.Backup.Recheck.Asks(cluster.ItemCode):
+		case !shown && s.Backup.Recheck.Asks(fsm.ItemCode):
 			wrong("wrong recovery code")
 			return acts.Refuse("that is not the recovery code of this cluster, which may have returned to an earlier one: " +
 				`keep this paper for its backups, and create a new code with "keyferry backup code --replace"`)

@@ -15,6 +15,7 @@ import (
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/keyferry/keyferry/node/slots"
@@ -59,12 +60,12 @@ type newBackup struct {
 }
 
 // create creates and verifies a backup, and passes it to use, as one audited act. The caller closes the file.
-func (b *Backups) create(ctx context.Context, actor cluster.Actor, detail string, use func(newBackup) error) (m newBackup, err error) {
+func (b *Backups) create(ctx context.Context, actor fsm.Actor, detail string, use func(newBackup) error) (m newBackup, err error) {
 	if b.h.State().Backup.Code.Digest() == "" {
 		return m, acts.Refuse("this cluster has no recovery code yet, and without one nobody could open a backup: " +
 			"create it on the page Backups, or with \"keyferry backup code\"")
 	}
-	act := acts.Act{Actor: actor, Permission: cluster.MayMakeBackups, Name: createAct, Object: "node/" + b.h.Name(), Detail: detail + b.disclosure()}
+	act := acts.Act{Actor: actor, Permission: fsm.MayMakeBackups, Name: createAct, Object: "node/" + b.h.Name(), Detail: detail + b.disclosure()}
 	err = b.h.Acts.DoLocally(ctx, act, func() error {
 		b.making.Lock() // not held while storing, because a destination may hang
 		m, err = b.file(ctx)
@@ -173,7 +174,7 @@ func (b *Backups) write(ctx context.Context, staged, to *os.File) (newBackup, er
 		Node:    b.h.Name(), Created: created, Program: b.deps.Version,
 		Protocol: s.Protocol(), Index: s.Index, Audit: last, Owner: poc, Identity: pic, Level: keys.level, Lock: keys.lock, LeftOut: keys.left,
 	}
-	if s.Backup.Code.Owner == cluster.CertificateHash(poc) { // otherwise the recovery code must be entered again
+	if s.Backup.Code.Owner == fsm.CertificateHash(poc) { // otherwise the recovery code must be entered again
 		m.Vouch = s.Backup.Code.Vouch
 	}
 	if m, err = w.Finish(to, m, pik); err != nil {

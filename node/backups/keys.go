@@ -18,6 +18,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/rewrap"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -155,7 +156,7 @@ func (b *Backups) addKeys(ctx context.Context, w *backup.Writer, s *cluster.Stat
 			}
 			why := hsmCause(err)
 			switch {
-			case acts.IsRefusal(err) && s.Slots[slot].Seats[me].State == cluster.Down: // as slots with root keys usually are
+			case acts.IsRefusal(err) && s.Slots[slot].Seats[me].State == fsm.Down: // as slots with root keys usually are
 				why = "the slot was closed at that time"
 			case hsm.IsFull(err):
 				why = "its HSM is full, and needs room for a temporary key"

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/store"
 )
 
@@ -14,7 +15,7 @@ func lockRecord(lock []byte, code string, cards bool) string {
 	if cards { // they outlast a recovery code
 		code = ""
 	}
-	return "lock/" + cluster.LockID(lock) + "/" + code
+	return "lock/" + fsm.LockID(lock) + "/" + code
 }
 
 // RememberLock records a genuine lock. code is the digest of the recovery code at that time.
@@ -23,22 +24,22 @@ func RememberLock(st *store.Store, lock []byte, code string, cards bool) error {
 }
 
 // KnowsLock reports whether this node has recorded the current lock as genuine.
-func KnowsLock(st *store.Store, b cluster.Backup) bool {
+func KnowsLock(st *store.Store, b fsm.Backup) bool {
 	known, _ := store.Get[bool](st, store.Domains, lockRecord(b.KeyLock(), b.Code.Digest(), b.Cards.Need > 0))
 	return known
 }
 
 // knownLocks returns the IDs of the genuine locks that a node needs to go on with a state: the current one, if this node knows it.
-func knownLocks(st *store.Store, b cluster.Backup) []string {
+func knownLocks(st *store.Store, b fsm.Backup) []string {
 	if !KnowsLock(st, b) {
 		return nil
 	}
-	return []string{cluster.LockID(b.KeyLock())}
+	return []string{fsm.LockID(b.KeyLock())}
 }
 
 // RestoreLocks records the current lock of a restored state as genuine, if it was so for the node that created the backup.
-func (n *Secrets) RestoreLocks(st *store.Store, b cluster.Backup) error {
-	if !slices.Contains(n.Locks, cluster.LockID(b.KeyLock())) {
+func (n *Secrets) RestoreLocks(st *store.Store, b fsm.Backup) error {
+	if !slices.Contains(n.Locks, fsm.LockID(b.KeyLock())) {
 		return nil
 	}
 	return RememberLock(st, b.KeyLock(), b.Code.Digest(), b.Cards.Need > 0)

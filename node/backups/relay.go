@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/rewrap"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -32,7 +33,7 @@ func (b *Backups) relayed(seat cluster.Seat, err error) {
 func (b *Backups) disclosure() string {
 	level := 0
 	for _, slot := range b.h.State().Slots {
-		if seat := slot.Seats[b.h.Name()]; seat.State == cluster.Active && (coverage.NeedsRelay(seat.Wrapping) || seat.Sends == coverage.Untested) {
+		if seat := slot.Seats[b.h.Name()]; seat.State == fsm.Active && (coverage.NeedsRelay(seat.Wrapping) || seat.Sends == coverage.Untested) {
 			level = max(level, seat.Level)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -15,11 +16,11 @@ import (
 const protocolRuns = 3
 
 // Runs returns the result of the last backup at each destination of this node.
-func (b *Backups) Runs() []cluster.BackupRun {
+func (b *Backups) Runs() []fsm.BackupRun {
 	s, verified := b.h.State(), b.verified()
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	var runs []cluster.BackupRun
+	var runs []fsm.BackupRun
 	for _, t := range b.active() {
 		r, newest := t.run, verified.At(t.Name).Newest(s)
 		r.Opens, r.Guards, r.Codes = newest.Opens, newest.Guards, newest.Codes
@@ -57,7 +58,7 @@ func (b *Backups) report(ctx context.Context) {
 }
 
 // pendingReports returns the reports that differ from s. The runs come last, so a backup that they name is already counted.
-func (b *Backups) pendingReports(s *cluster.State) (reports []cluster.Command) {
+func (b *Backups) pendingReports(s *cluster.State) (reports []fsm.Command) {
 	me, runs := b.h.Name(), b.Runs()
 	if report := b.rollbackReport(s); report != nil {
 		reports = append(reports, report)
@@ -71,7 +72,7 @@ func (b *Backups) pendingReports(s *cluster.State) (reports []cluster.Command) {
 		}
 		for _, slot := range slots {
 			if files := verified.Report(s, slot); !reflect.DeepEqual(files, s.BackedUp(me, slot)) {
-				reports = append(reports, &cluster.ReportBackedUp{Slot: slot, Files: files})
+				reports = append(reports, &fsm.ReportBackedUp{Slot: slot, Files: files})
 			}
 		}
 	}
@@ -82,7 +83,7 @@ func (b *Backups) pendingReports(s *cluster.State) (reports []cluster.Command) {
 		runs = nil // the built-in destination begins with the recovery code
 	}
 	if !slices.Equal(runs, s.Backup.Runs[me]) {
-		reports = append(reports, &cluster.ReportBackups{Runs: runs})
+		reports = append(reports, &fsm.ReportBackups{Runs: runs})
 	}
 	return reports
 }

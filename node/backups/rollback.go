@@ -12,6 +12,7 @@ import (
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -29,20 +30,20 @@ type fileID struct {
 // pointCache holds the files of a destination that findLater need not read again. The point is zero for a file that proves nothing.
 type pointCache struct {
 	mu     sync.Mutex
-	points map[fileID]cluster.BackupPoint
+	points map[fileID]fsm.BackupPoint
 }
 
 // add keeps a point that the file already has.
-func (c *pointCache) add(id fileID, p cluster.BackupPoint) {
+func (c *pointCache) add(id fileID, p fsm.BackupPoint) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.points == nil {
-		c.points = map[fileID]cluster.BackupPoint{}
+		c.points = map[fileID]fsm.BackupPoint{}
 	}
 	c.points[id] = cmp.Or(c.points[id], p)
 }
 
-func (c *pointCache) all() map[fileID]cluster.BackupPoint {
+func (c *pointCache) all() map[fileID]fsm.BackupPoint {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return maps.Clone(c.points)
@@ -56,7 +57,7 @@ func (c *pointCache) prune(s *cluster.State, files []File) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	maps.DeleteFunc(c.points, func(id fileID, p cluster.BackupPoint) bool { return !listed[id] && !s.Reveals(p) })
+	maps.DeleteFunc(c.points, func(id fileID, p fsm.BackupPoint) bool { return !listed[id] && !s.Reveals(p) })
 }
 
 // CheckRollback looks for a later backup now, and tells the cluster. A snapshot can resume with a revocation list that is due before
@@ -98,9 +99,9 @@ func (b *Backups) findLater(ctx context.Context, t *target, files []File) {
 		if err != nil { // the next survey tries again
 			continue
 		}
-		var p cluster.BackupPoint
+		var p fsm.BackupPoint
 		if f != nil && f.Manifest.Cluster.ID == s.Cluster.ID {
-			p = catalog.PointOf(f.Manifest, cluster.KeyHash(f.Identity))
+			p = catalog.PointOf(f.Manifest, fsm.KeyHash(f.Identity))
 			p.File = acts.Line(t.Name + "/" + file.Name)
 		}
 		if t.points.add(id, p); s.Reveals(p) {
@@ -126,11 +127,11 @@ func (b *Backups) suspects(s *cluster.State, t *target, files []File) []File {
 }
 
 // rollbackReport returns the report of the newest verified backup that reveals a rollback, or nil.
-func (b *Backups) rollbackReport(s *cluster.State) (report *cluster.ReportRollback) {
+func (b *Backups) rollbackReport(s *cluster.State) (report *fsm.ReportRollback) {
 	for _, t := range b.all() {
 		for _, p := range t.points.all() {
 			if s.Reveals(p) && (report == nil || p.Created.After(report.Later.Created)) {
-				report = &cluster.ReportRollback{Later: p}
+				report = &fsm.ReportRollback{Later: p}
 			}
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
@@ -28,7 +29,7 @@ func TestLaterBackupIsFound(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	m, h, dir, signer := f.Manifest, nodetest.Host(t), t.TempDir(), cluster.KeyHash(f.Identity)
+	m, h, dir, signer := f.Manifest, nodetest.Host(t), t.TempDir(), fsm.KeyHash(f.Identity)
 	if err := os.Mkdir(filepath.Join(dir, "packages"), 0o700); err != nil {
 		t.Fatal(err)
 	}
@@ -43,7 +44,7 @@ func TestLaterBackupIsFound(t *testing.T) {
 			if err := newPlace(t, target).Put(t.Context(), bytes.NewReader(content), int64(len(content)), m); err != nil {
 				t.Fatal(err)
 			}
-			s := &cluster.State{Nodes: map[string]cluster.Node{m.Node: {Key: c.key, Protocol: cluster.Protocol}}}
+			s := &cluster.State{Nodes: map[string]cluster.Node{m.Node: {Key: c.key, Protocol: fsm.Protocol}}}
 			s.Cluster.ID, s.Cluster.Name, s.Cluster.Generation = c.cluster, m.Cluster.Name, m.Cluster.Generation
 			early := *h
 			early.Node, early.Cluster = m.Node, fixedReplica{h.Cluster, s}

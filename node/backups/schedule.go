@@ -10,6 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/retry"
 )
 
@@ -99,17 +100,17 @@ func (b *Backups) wakeUp() { retry.Wake(b.wake) }
 
 // Due reports whether a scheduled backup is missing at some target. One that failed is tried again after a while.
 func (b *Backups) Due(s *cluster.State, now time.Time) bool {
-	return slices.ContainsFunc(b.Runs(), func(r cluster.BackupRun) bool { return b.scheduled(s, r, now) })
+	return slices.ContainsFunc(b.Runs(), func(r fsm.BackupRun) bool { return b.scheduled(s, r, now) })
 }
 
-func (b *Backups) scheduled(s *cluster.State, r cluster.BackupRun, now time.Time) bool {
+func (b *Backups) scheduled(s *cluster.State, r fsm.BackupRun, now time.Time) bool {
 	last := Scheduled(s.Backup.Plan, b.h.Name(), now)
 	missing := func(t time.Time) bool { return t.Before(last) || t.After(now) } // the clock may have been ahead
 	return catalog.Possible(s) && missing(r.Good) && (missing(r.Time) || now.Sub(r.Time) >= retryAfter)
 }
 
 // Scheduled returns a node's last scheduled backup time before now. Each node has its own minute, so that not all write at once.
-func Scheduled(plan cluster.BackupPlan, node string, now time.Time) time.Time {
+func Scheduled(plan fsm.BackupPlan, node string, now time.Time) time.Time {
 	h := fnv.New32a()
 	h.Write([]byte(node))
 	first := time.Duration(plan.At)*time.Hour + time.Duration(h.Sum32()%60)*time.Minute
@@ -119,7 +120,7 @@ func Scheduled(plan cluster.BackupPlan, node string, now time.Time) time.Time {
 }
 
 // Every returns the interval between two backups.
-func Every(plan cluster.BackupPlan) time.Duration {
+func Every(plan fsm.BackupPlan) time.Duration {
 	return time.Duration(cmp.Or(plan.Every, 24)) * time.Hour
 }
 

@@ -4,19 +4,19 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 func TestScheduled(t *testing.T) {
 	now := time.Date(2026, 12, 18, 13, 30, 0, 0, time.UTC)
 	for name, c := range map[string]struct {
-		plan cluster.BackupPlan
+		plan fsm.BackupPlan
 		most time.Duration
 	}{
-		"usual":    {cluster.BackupPlan{}, 24 * time.Hour},
-		"at three": {cluster.BackupPlan{Every: 24, At: 3}, 24 * time.Hour},
-		"hourly":   {cluster.BackupPlan{Every: 1}, time.Hour},
-		"weekly":   {cluster.BackupPlan{Every: 168, At: 23}, 168 * time.Hour},
+		"usual":    {fsm.BackupPlan{}, 24 * time.Hour},
+		"at three": {fsm.BackupPlan{Every: 24, At: 3}, 24 * time.Hour},
+		"hourly":   {fsm.BackupPlan{Every: 1}, time.Hour},
+		"weekly":   {fsm.BackupPlan{Every: 168, At: 23}, 168 * time.Hour},
 	} {
 		last := Scheduled(c.plan, "node1", now)
 		if last.After(now) || now.Sub(last) >= c.most || c.plan.Every != 1 && last.Hour() != c.plan.At {
@@ -26,7 +26,7 @@ func TestScheduled(t *testing.T) {
 			t.Errorf("%s: %s, and at that time %s", name, last, again)
 		}
 	}
-	if Scheduled(cluster.BackupPlan{}, "node1", now).Equal(Scheduled(cluster.BackupPlan{}, "node2", now)) {
+	if Scheduled(fsm.BackupPlan{}, "node1", now).Equal(Scheduled(fsm.BackupPlan{}, "node2", now)) {
 		t.Error("all nodes write at the same time")
 	}
 }

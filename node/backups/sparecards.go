@@ -7,22 +7,22 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/card"
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
 // CardAsked returns the open request of AskCard with an ID.
-func (b *Backups) CardAsked(actor cluster.Actor, id string) (card.Asked, error) {
+func (b *Backups) CardAsked(actor fsm.Actor, id string) (card.Asked, error) {
 	a, err := b.cardRequests.Find(id, actor.String(), b.h.Now())
 	if err != nil {
-		return a, acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: err.Error()})
+		return a, acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: err.Error()})
 	}
 	return a, nil
 }
 
 // AddSpare registers the card that gave an answer to AskCard for the holder of another card, and returns its check value. If that one
 // opens the keys in backups, there is a new backup key, which the spare opens too. If it is lost, the spare takes its place.
-func (b *Backups) AddSpare(ctx context.Context, actor cluster.Actor, answer []byte, of cluster.BackupCard, lost bool) (string, error) {
+func (b *Backups) AddSpare(ctx context.Context, actor fsm.Actor, answer []byte, of fsm.BackupCard, lost bool) (string, error) {
 	r, point, err := b.cardRequests.Registered(answer, actor.String(), b.h.Now())
 	if err != nil {
 		return "", b.h.Acts.RefuseCardAnswer(actor, err)
@@ -30,11 +30,11 @@ func (b *Backups) AddSpare(ctx context.Context, actor cluster.Actor, answer []by
 	if r.Holder != of.Holder {
 		return "", acts.Refuse("the card %s is registered for %s now: begin again", of.Check(), of.Holder)
 	}
-	check, cards := cluster.CardCheck(point), b.h.State().Backup.Cards
+	check, cards := fsm.CardCheck(point), b.h.State().Backup.Cards
 	chosen := []string{check}
 	for _, k := range cards.Known {
 		switch {
-		case k.Share > 0 && (!lost || k.Check() != of.Check()) && slices.ContainsFunc(cards.Known, func(other cluster.BackupCard) bool {
+		case k.Share > 0 && (!lost || k.Check() != of.Check()) && slices.ContainsFunc(cards.Known, func(other fsm.BackupCard) bool {
 			return other.Share == k.Share && other.Holder != k.Holder && (!lost || other.Check() != of.Check())
 		}): // each would get a share of their own
 			return "", acts.Refuse("since a hand-over, the card of %s has the same share as another person's: "+
@@ -45,7 +45,7 @@ func (b *Backups) AddSpare(ctx context.Context, actor cluster.Actor, answer []by
 			chosen = append(chosen, k.Check())
 		}
 	}
-	if _, err := b.h.Cluster.Apply(ctx, &cluster.PutBackupCard{Point: point, Holder: of.Holder}, actor); err != nil {
+	if _, err := b.h.Cluster.Apply(ctx, &fsm.PutBackupCard{Point: point, Holder: of.Holder}, actor); err != nil {
 		return "", err
 	}
 	if of.Share > 0 {
@@ -54,15 +54,15 @@ func (b *Backups) AddSpare(ctx context.Context, actor cluster.Actor, answer []by
 		}
 	}
 	if lost {
-		_, err = b.h.Cluster.Apply(ctx, &cluster.RemoveBackupCard{Point: of.Point}, actor)
+		_, err = b.h.Cluster.Apply(ctx, &fsm.RemoveBackupCard{Point: of.Point}, actor)
 	}
 	return check, err
 }
 
 // ReviewSpare shows what the new backup key of AddSpare leads to, before anybody presents a card.
-func (b *Backups) ReviewSpare(ctx context.Context, actor cluster.Actor) error {
+func (b *Backups) ReviewSpare(ctx context.Context, actor fsm.Actor) error {
 	s := b.h.State()
-	cmd := &cluster.ProtectBackups{Need: s.Backup.Cards.Need, Replaces: s.Backup.Cards.Digest(), Lock: []byte(futureLock)}
+	cmd := &fsm.ProtectBackups{Need: s.Backup.Cards.Need, Replaces: s.Backup.Cards.Digest(), Lock: []byte(futureLock)}
 	for _, k := range s.Backup.Cards.Known {
 		if k.Share > 0 {
 			cmd.Cards, cmd.Holders = append(cmd.Cards, k.Point), append(cmd.Holders, k.Holder)

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -62,7 +62,7 @@ func (b *Backups) survey(ctx context.Context, t *target) bool {
 	if ctx.Err() != nil {
 		return false
 	}
-	b.updateRun(t, func(r *cluster.BackupRun) {
+	b.updateRun(t, func(r *fsm.BackupRun) {
 		t.surveyed = time.Now()
 		if err != nil {
 			r.Unlisted = acts.Line(err.Error())
@@ -193,7 +193,7 @@ func (b *Backups) adopt(ctx context.Context, t *target, files []File, local bool
 		if err != nil { // it may belong to another user, or be archived; that says nothing about the others
 			b.h.Log.Warn("a stored backup cannot be read, and does not count", "destination", t.Name, "error", err)
 		}
-		if f == nil || f.Manifest.FileName() != file.Name || f.Manifest.Cluster.ID != s.Cluster.ID || !s.Nodes[me].Had(cluster.KeyHash(f.Identity)) {
+		if f == nil || f.Manifest.FileName() != file.Name || f.Manifest.Cluster.ID != s.Cluster.ID || !s.Nodes[me].Had(fsm.KeyHash(f.Identity)) {
 			continue
 		}
 		r := catalog.Deduce(f.Manifest, s)

@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // A target is a Target with its runtime state.
@@ -25,7 +25,7 @@ type target struct {
 	points    pointCache
 	audit     auditCopies
 
-	run           cluster.BackupRun // guarded by Backups.mu, as is the rest
+	run           fsm.BackupRun // guarded by Backups.mu, as is the rest
 	pace          catalog.Pace
 	storing       bool      // Watch waits for a backup there
 	surveyRunning bool      // or for a survey
@@ -55,7 +55,7 @@ func (b *Backups) newTargets(settings []Target, added []Added) (list []*target) 
 	list = b.withBuiltIn(append(list, b.addedTargets(added, settings)...), len(list) > 0)
 	for _, t := range list {
 		_, directory := t.directory()
-		t.run, t.pace.Quiet, t.skipped = cluster.BackupRun{Target: t.Name, Local: directory || t.onLoopback()}, b.deps.Quiet, map[string]bool{}
+		t.run, t.pace.Quiet, t.skipped = fsm.BackupRun{Target: t.Name, Local: directory || t.onLoopback()}, b.deps.Quiet, map[string]bool{}
 		t.audit = auditCopies{busy: make(chan struct{}, 1), read: map[string]auditCopy{}}
 	}
 	return list

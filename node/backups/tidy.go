@@ -9,6 +9,7 @@ import (
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // prune forgets the backups at a target that are no longer needed, and deletes them if it is a directory.
@@ -27,7 +28,7 @@ func (b *Backups) prune(t *target) {
 			}
 		} else if !near {
 			t.skipped[r.File] = true
-			t.points.add(fileID{r.File, r.Size}, cluster.BackupPoint{})
+			t.points.add(fileID{r.File, r.Size}, fsm.BackupPoint{})
 		}
 		b.catalog.drop(r)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
@@ -19,7 +20,7 @@ type restoredReplica struct {
 }
 
 func (r restoredReplica) State() *cluster.State {
-	return &cluster.State{Backup: cluster.Backup{After: r.after}}
+	return &cluster.State{Backup: fsm.Backup{After: r.after}}
 }
 
 func TestOldBackupsWaitForTheRestore(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/backups/checklist"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // A View is the state of the backups of all nodes.
@@ -21,7 +22,7 @@ type View struct {
 	After *cluster.Restored `json:"restored,omitempty"`     // the last restore of the whole cluster
 	Still []string          `json:"still_closed,omitempty"` // accounts that a restore has disabled, and that are still disabled
 
-	Drills []cluster.Drill `json:"drills"` // the newest first
+	Drills []fsm.Drill `json:"drills"` // the newest first
 
 	Coverage Coverage `json:"coverage"`
 	Opens    string   `json:"opens"` // digest of the recovery code and the backup key that new backups need
@@ -41,7 +42,7 @@ type Coverage struct {
 }
 
 // Drilled returns the last drill that has passed with the current recovery code and cards, or nil.
-func (v View) Drilled() *cluster.Drill {
+func (v View) Drilled() *fsm.Drill {
 	for i, d := range v.Drills {
 		if d.Passed() && !d.Partial && d.OpenedOnly == 0 && v.IsCurrent(d) {
 			return &v.Drills[i]
@@ -52,7 +53,7 @@ func (v View) Drilled() *cluster.Drill {
 
 // DrilledKeysOnly reports whether the newest backup with a current drill could not restore the cluster. Older ones only add keys.
 func (v View) DrilledKeysOnly() bool {
-	var newest cluster.Drill
+	var newest fsm.Drill
 	for _, d := range v.Drills {
 		if v.IsCurrent(d) && d.Made.After(newest.Made) {
 			newest = d
@@ -62,7 +63,7 @@ func (v View) DrilledKeysOnly() bool {
 }
 
 // IsCurrent reports whether a drill has used the current recovery code and cards. None counts while those are in doubt.
-func (v View) IsCurrent(d cluster.Drill) bool {
+func (v View) IsCurrent(d fsm.Drill) bool {
 	return !v.Coverage.Unproved && (d.Opens == v.Opens || d.Opens == "" && d.Time.After(v.Changed()))
 }
 
@@ -75,7 +76,7 @@ func (v View) ForDrill(list []Stored, limit int) []Stored {
 			return 3
 		case !v.IsLast(f): // this does not depend on a clock
 			return 2
-		case !needed && v.hasRun(func(r cluster.BackupRun) bool { return r.File == f.File && r.Opens != v.Opens }):
+		case !needed && v.hasRun(func(r fsm.BackupRun) bool { return r.File == f.File && r.Opens != v.Opens }):
 			return 2 // its node has stored none since the recovery code or the cards were replaced
 		case !needed:
 			return 1
@@ -97,10 +98,10 @@ func (v View) Changed() time.Time {
 
 // IsLast reports whether a file is the last good backup of a node at a destination.
 func (v View) IsLast(f Stored) bool {
-	return v.hasRun(func(r cluster.BackupRun) bool { return r.File == f.File })
+	return v.hasRun(func(r fsm.BackupRun) bool { return r.File == f.File })
 }
 
-func (v View) hasRun(is func(cluster.BackupRun) bool) bool {
+func (v View) hasRun(is func(fsm.BackupRun) bool) bool {
 	return slices.ContainsFunc(v.Nodes, func(n NodeView) bool { return slices.ContainsFunc(n.Runs, is) })
 }
 
@@ -114,10 +115,10 @@ type CodeView struct {
 
 // A NodeView is the state of one node's backups.
 type NodeView struct {
-	Node string              `json:"node"`
-	Runs []cluster.BackupRun `json:"targets"`       // the last backup to each destination; empty if it stores none
-	Good time.Time           `json:"good,omitzero"` // when a backup last succeeded, at any destination
-	Next time.Time           `json:"next"`          // when the next one is scheduled
+	Node string          `json:"node"`
+	Runs []fsm.BackupRun `json:"targets"`       // the last backup to each destination; empty if it stores none
+	Good time.Time       `json:"good,omitzero"` // when a backup last succeeded, at any destination
+	Next time.Time       `json:"next"`          // when the next one is scheduled
 
 	LeftOut []backup.LeftOut `json:"left_out,omitempty"` // keys that are not in the backup that was just created
 }
@@ -128,7 +129,7 @@ func Overview(s *cluster.State, now time.Time) View { return OverviewWith(s, cat
 // OverviewWith is Overview for a caller that has the coverage of s.
 func OverviewWith(s *cluster.State, c catalog.Coverage, now time.Time) View {
 	v := View{Every: int(Every(s.Backup.Plan) / time.Hour), At: s.Backup.Plan.At, Nodes: []NodeView{}, After: s.Backup.After, Still: s.StillClosed()}
-	restoring := s.Unfinished() && checklist.Exists(s) && checklist.Of(s, nil).Item(cluster.ItemKeys).State == checklist.Open
+	restoring := s.Unfinished() && checklist.Exists(s) && checklist.Of(s, nil).Item(fsm.ItemKeys).State == checklist.Open
 	v.Opens = catalog.Opens(s)
 	v.Coverage = Coverage{Coverage: c, Complete: c.Complete() && !restoring, Elsewhere: c.Survives() && !restoring, Restoring: restoring,
 		Count: map[catalog.Status]int{}, Files: c.Needed()}
@@ -136,16 +137,16 @@ func OverviewWith(s *cluster.State, c catalog.Coverage, now time.Time) View {
 		v.Coverage.Count[k.Status]++
 	}
 	if c := s.Backup.Code; c.Digest() != "" {
-		v.Code = &CodeView{Set: c.Set, By: c.By, Check: cluster.CheckValue(c.Digest()), Confirmed: c.Owner == cluster.CertificateHash(s.Cluster.Owner)}
+		v.Code = &CodeView{Set: c.Set, By: c.By, Check: fsm.CheckValue(c.Digest()), Confirmed: c.Owner == fsm.CertificateHash(s.Cluster.Owner)}
 	}
-	v.Drills = append([]cluster.Drill{}, s.Backup.Drills...)
+	v.Drills = append([]fsm.Drill{}, s.Backup.Drills...)
 	slices.Reverse(v.Drills)
 	v.Cards = cardsView(s.Backup.Cards)
 	v.Coverage.Drilled = catalog.DrilledKeys(s, c.Keys, v.Changed(), now)
 	for _, name := range slices.Sorted(maps.Keys(s.Nodes)) {
 		n := NodeView{Node: name, Runs: s.Backup.Runs[name], Next: Scheduled(s.Backup.Plan, name, now).Add(Every(s.Backup.Plan))}
 		if n.Runs == nil {
-			n.Runs = []cluster.BackupRun{}
+			n.Runs = []fsm.BackupRun{}
 		}
 		for _, r := range n.Runs {
 			if r.Good.After(n.Good) {

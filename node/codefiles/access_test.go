@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"golang.org/x/sys/unix"
 )
@@ -16,8 +16,8 @@ import (
 // deliverToOthers delivers codes to another user and group, and compares what getfacl prints of the file.
 func deliverToOthers(t *testing.T, wantOwner, wantGroup string) {
 	c := New(filepath.Join(hsmtest.InMemory(t), "codes"), "node1", unhindered)
-	for mode, want := range map[string]string{cluster.ModeOwner: wantOwner, cluster.ModeGroup: wantGroup} {
-		d := cluster.Delivery{Kind: cluster.DeliverFile, Owner: "12345", Group: "54321", Mode: mode}
+	for mode, want := range map[string]string{fsm.ModeOwner: wantOwner, fsm.ModeGroup: wantGroup} {
+		d := fsm.Delivery{Kind: fsm.DeliverFile, Owner: "12345", Group: "54321", Mode: mode}
 		if !written(t, c, "app", "s", "code", d) || written(t, c, "app", "s", "code", d) {
 			t.Errorf("mode %s: the code is not written exactly once", mode)
 		}
@@ -30,7 +30,7 @@ func deliverToOthers(t *testing.T, wantOwner, wantGroup string) {
 			t.Errorf("mode %s: getfacl prints %q, %v", mode, got, err)
 		}
 	}
-	d := cluster.Delivery{Kind: cluster.DeliverFile, Owner: "12346", Group: "54321", Mode: cluster.ModeGroup}
+	d := fsm.Delivery{Kind: fsm.DeliverFile, Owner: "12346", Group: "54321", Mode: fsm.ModeGroup}
 	if !written(t, c, "app", "s", "code", d) {
 		t.Error("the file stays with the former user")
 	}
@@ -66,7 +66,7 @@ func TestInheritedList(t *testing.T) {
 		t.Fatalf("%v: %s", err, out)
 	}
 	c := New(filepath.Join(dir, "codes"), "node1", unhindered)
-	d := cluster.Delivery{Kind: cluster.DeliverFile, Mode: cluster.ModeGroup}
+	d := fsm.Delivery{Kind: fsm.DeliverFile, Mode: fsm.ModeGroup}
 	if !written(t, c, "app", "s", "code", d) || written(t, c, "app", "s", "code", d) {
 		t.Error("the code is not written exactly once")
 	}

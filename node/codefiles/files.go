@@ -17,7 +17,7 @@ import (
 
 	"github.com/keyferry/keyferry/internal/keys/p11uri"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"golang.org/x/sys/unix"
 )
 
@@ -216,7 +216,7 @@ func (c *Files) claim(fd int) error {
 }
 
 // Put writes the code of a slot for an application, unless the file is up to date.
-func (c *Files) Put(app, slot string, code []byte, d cluster.Delivery, write func(func() error) error) error {
+func (c *Files) Put(app, slot string, code []byte, d fsm.Delivery, write func(func() error) error) error {
 	uid, gid, err := owner(d)
 	if err != nil {
 		return err
@@ -406,7 +406,7 @@ func list(fd int) ([]string, error) {
 }
 
 // owner finds the user and group that a file is to belong to, on this node.
-func owner(d cluster.Delivery) (uid, gid int, err error) {
+func owner(d fsm.Delivery) (uid, gid int, err error) {
 	uid, gid = os.Getuid(), os.Getgid()
 	if d.Owner != "" {
 		u, err := user.Lookup(d.Owner)

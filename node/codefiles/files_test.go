@@ -9,14 +9,14 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"golang.org/x/sys/unix"
 )
 
 // written puts a code and tells whether it had to be written.
-func written(t testing.TB, c *Files, app, slot, code string, d cluster.Delivery) bool {
+func written(t testing.TB, c *Files, app, slot, code string, d fsm.Delivery) bool {
 	t.Helper()
 	wrote := false
 	if err := c.Put(app, slot, []byte(code), d, func(f func() error) error { wrote = true; return f() }); err != nil {
@@ -27,7 +27,7 @@ func written(t testing.TB, c *Files, app, slot, code string, d cluster.Delivery)
 
 func unhindered(_ string, write func() error) error { return write() }
 
-var toOwner = cluster.Delivery{Kind: cluster.DeliverFile, Mode: cluster.ModeOwner}
+var toOwner = fsm.Delivery{Kind: fsm.DeliverFile, Mode: fsm.ModeOwner}
 
 func TestCodeFile(t *testing.T) {
 	c := New(filepath.Join(hsmtest.InMemory(t), "a", "codes"), "node1", unhindered)
@@ -48,7 +48,7 @@ func TestCodeFile(t *testing.T) {
 		t.Errorf("the file has %q, %v", b, err)
 	}
 	again := toOwner
-	again.Mode = cluster.ModeGroup
+	again.Mode = fsm.ModeGroup
 	if !written(t, c, "nginx", "web", "secret", again) || !written(t, c, "nginx", "web", "newer", again) {
 		t.Error("another mode or code did not get there")
 	}
@@ -83,8 +83,8 @@ func TestCodeFileCutOff(t *testing.T) {
 // Owner and group are found on the node; a file never belongs to an accidental user.
 func TestCodeFileOwner(t *testing.T) {
 	c := New(filepath.Join(hsmtest.InMemory(t), "codes"), "node1", unhindered)
-	for _, d := range []cluster.Delivery{{Owner: "no-such-user"}, {Group: "no-such-group"}} {
-		d.Kind, d.Mode = cluster.DeliverFile, cluster.ModeOwner
+	for _, d := range []fsm.Delivery{{Owner: "no-such-user"}, {Group: "no-such-group"}} {
+		d.Kind, d.Mode = fsm.DeliverFile, fsm.ModeOwner
 		err := c.Put("app", "s", []byte("x"), d, func(f func() error) error { return f() })
 		if err == nil || !strings.Contains(err.Error(), "on this node") {
 			t.Errorf("%+v: %v", d, err)
@@ -94,13 +94,13 @@ func TestCodeFileOwner(t *testing.T) {
 		hsmtest.Missing(t, "the right to give files away (root)")
 	}
 	for _, c2 := range []struct {
-		d        cluster.Delivery
+		d        fsm.Delivery
 		uid, gid uint32
 	}{
-		{cluster.Delivery{Owner: "nobody"}, 65534, 65534}, {cluster.Delivery{Owner: "nobody", Group: "daemon"}, 65534, 1},
-		{cluster.Delivery{Owner: "12345", Group: "54321"}, 12345, 54321}, {cluster.Delivery{Owner: "0"}, 0, 0},
+		{fsm.Delivery{Owner: "nobody"}, 65534, 65534}, {fsm.Delivery{Owner: "nobody", Group: "daemon"}, 65534, 1},
+		{fsm.Delivery{Owner: "12345", Group: "54321"}, 12345, 54321}, {fsm.Delivery{Owner: "0"}, 0, 0},
 	} {
-		c2.d.Kind, c2.d.Mode = cluster.DeliverFile, cluster.ModeGroup
+		c2.d.Kind, c2.d.Mode = fsm.DeliverFile, fsm.ModeGroup
 		written(t, c, "app", "s", "code", c2.d)
 		info, err := os.Stat(c.Path("app", "s"))
 		if err != nil {

@@ -8,7 +8,7 @@ import (
 	"time"
 	"unique"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/keycache"
 	"github.com/keyferry/keyferry/node/acts"
 )
@@ -25,7 +25,7 @@ type keyRow struct {
 
 func newKeyTable() *keycache.Table[keyRow] {
 	return &keycache.Table[keyRow]{
-		Add: func(s *keyRow, node string, h cluster.Held) {
+		Add: func(s *keyRow, node string, h fsm.Held) {
 			if len(s.Holders) == 0 || s.obstacle != "" { // as obstacleOf
 				s.obstacle = h.Obstacle
 			}
@@ -100,7 +100,7 @@ func (s *cachedSlot) prepare(c *comparison) {
 }
 
 // deletedKeys returns the fingerprints of the keys that may have a Deletion.
-func deletedKeys(held map[string]cluster.Inventory) map[string]bool {
+func deletedKeys(held map[string]fsm.Inventory) map[string]bool {
 	deleted := map[string]bool{}
 	for _, inv := range held {
 		for fp, gone := range inv.Gone {

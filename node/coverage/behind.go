@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/reconcile"
 )
 
@@ -62,7 +63,7 @@ func (w *wayfinder) trip(node, fp string) cluster.Trip {
 }
 
 // originFirst orders copies of a key: the latest change first, and the copy where it was made before those that followed.
-func originFirst(a, b cluster.Held) int {
+func originFirst(a, b fsm.Held) int {
 	if later := b.StoredSince.Compare(a.StoredSince); later != 0 {
 		return later
 	}

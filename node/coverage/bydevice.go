@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // An HA group, a security world or a cloud cluster copies keys itself. If an administrator has declared that, Keyferry copies
@@ -18,13 +19,13 @@ func notCopied(node string) string {
 
 // hidden reports whether the copies of a slot's keys cannot be counted: the device makes them, and all nodes see one token.
 func (c *comparison) hidden() bool {
-	return c.slot.Sync.Mode == cluster.ByDevice && c.same.One(slices.Sorted(maps.Keys(c.slot.Seats)))
+	return c.slot.Sync.Mode == fsm.ByDevice && c.same.One(slices.Sorted(maps.Keys(c.slot.Seats)))
 }
 
 // SeemReplicated returns the sorted nodes of a slot whose HSMs seem to copy keys themselves: they see the same token, or tokens
 // with the same serial number and keys. It is empty once an administrator has declared that.
 func SeemReplicated(s *cluster.State, slot cluster.Slot) []string {
-	if slot.Sync.Mode == cluster.ByDevice {
+	if slot.Sync.Mode == fsm.ByDevice {
 		return nil
 	}
 	hardware := maps.Clone(slot.Seats)
@@ -49,7 +50,7 @@ func SeemReplicated(s *cluster.State, slot cluster.Slot) []string {
 }
 
 // sameKeys reports whether two tokens have the same keys, and any at all.
-func sameKeys(a, b map[string]cluster.Held) bool {
+func sameKeys(a, b map[string]fsm.Held) bool {
 	for fp := range a {
 		if _, has := b[fp]; !has {
 			return false

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // clustered is a slot whose tokens have these serial numbers on node1, node2 and node3. Their HSM does not take Keyferry's transport key.
@@ -39,11 +40,11 @@ func TestCopiedByDevice(t *testing.T) {
 		missing int
 		seem    string
 	}{
-		{"nobody has said so", clustered(cluster.ByHand, everywhere, "7", "7", "7"), 3, false, false, 0, "node1 node2 node3"},
-		{"one cluster", clustered(cluster.ByDevice, everywhere, "7", "7", "7"), 1, false, true, 0, ""},
-		{"an HA group", clustered(cluster.ByDevice, everywhere, "7", "8", "9"), 3, false, false, 0, ""},
-		{"an HA group that is behind", clustered(cluster.ByDevice, onOne, "7", "8", "9"), 3, true, false, 2, ""},
-		{"one serial number and other keys", clustered(cluster.ByHand, onOne, "0", "0", "0"), 3, true, false, 2, ""},
+		{"nobody has said so", clustered(fsm.ByHand, everywhere, "7", "7", "7"), 3, false, false, 0, "node1 node2 node3"},
+		{"one cluster", clustered(fsm.ByDevice, everywhere, "7", "7", "7"), 1, false, true, 0, ""},
+		{"an HA group", clustered(fsm.ByDevice, everywhere, "7", "8", "9"), 3, false, false, 0, ""},
+		{"an HA group that is behind", clustered(fsm.ByDevice, onOne, "7", "8", "9"), 3, true, false, 2, ""},
+		{"one serial number and other keys", clustered(fsm.ByHand, onOne, "0", "0", "0"), 3, true, false, 2, ""},
 	} {
 		slot := c.state.Slots["ca"]
 		k := Of(c.state, allAnswer, time.Now())[0]
@@ -59,7 +60,7 @@ func TestCopiedByDevice(t *testing.T) {
 		if seem := strings.Join(SeemReplicated(c.state, slot), " "); seem != c.seem {
 			t.Errorf("%s: %q seem to be replicated", c.name, seem)
 		}
-		if slot.Sync.Mode != cluster.ByDevice || missing == 0 {
+		if slot.Sync.Mode != fsm.ByDevice || missing == 0 {
 			continue
 		}
 		if !strings.Contains(k.Reasons["node2"], "check the replication of the HSM") || k.Stays {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/keycache"
 	"github.com/keyferry/keyferry/internal/sys/cow"
 	"github.com/keyferry/keyferry/node/acts"
@@ -40,7 +41,7 @@ type cachedSlot struct {
 type inputs struct {
 	state    *cluster.State // for its members, trust, acceptances and destructions
 	slot     cluster.Slot
-	held     map[string]cluster.Inventory
+	held     map[string]fsm.Inventory
 	packages map[string]cluster.Package // of the slot
 	offline  map[string]time.Time       // by node: when it last answered
 }

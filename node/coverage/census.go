@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/keycache"
 )
 
@@ -15,10 +16,10 @@ import (
 // are safe for concurrent use.
 type Census struct {
 	mu      sync.Mutex
-	counted map[string]map[string]cluster.Held // by node: the keys that it was counted with
-	nodes   []string                           // that have a token in the slot, in order
-	keys    map[string]keyHolders              // by fingerprint
-	byName  map[name][]string                  // see names; nil if it must be rebuilt
+	counted map[string]map[string]fsm.Held // by node: the keys that it was counted with
+	nodes   []string                       // that have a token in the slot, in order
+	keys    map[string]keyHolders          // by fingerprint
+	byName  map[name][]string              // see names; nil if it must be rebuilt
 	same    KnownTokens
 	idle    map[string]*idleCheck // by sender
 }
@@ -35,14 +36,14 @@ type keyHolders struct {
 // A name is a CKA_ID or a CKA_LABEL.
 type name struct{ what, is string }
 
-func namesOf(h cluster.Held) [2]name { return [2]name{{"ID", h.ID}, {"label", h.Label}} }
+func namesOf(h fsm.Held) [2]name { return [2]name{{"ID", h.ID}, {"label", h.Label}} }
 
 func NewCensus() *Census {
-	return &Census{counted: map[string]map[string]cluster.Held{}, keys: map[string]keyHolders{}, idle: map[string]*idleCheck{}}
+	return &Census{counted: map[string]map[string]fsm.Held{}, keys: map[string]keyHolders{}, idle: map[string]*idleCheck{}}
 }
 
 // update updates the census from the inventories of the nodes with a token in a slot.
-func (c *Census) update(slot cluster.Slot, held map[string]cluster.Inventory) {
+func (c *Census) update(slot cluster.Slot, held map[string]fsm.Inventory) {
 	changed := map[string]struct{}{}
 	for _, node := range c.nodes {
 		if _, seated := slot.Seats[node]; !seated {
@@ -84,7 +85,7 @@ func (c *Census) update(slot cluster.Slot, held map[string]cluster.Inventory) {
 }
 
 // count stores the keys of one node, and adds those that differ to changed.
-func (c *Census) count(node string, now map[string]cluster.Held, changed map[string]struct{}) {
+func (c *Census) count(node string, now map[string]fsm.Held, changed map[string]struct{}) {
 	keycache.AddChanges(changed, c.counted[node], now)
 	if c.counted[node] = now; now == nil {
 		delete(c.counted, node)
@@ -97,7 +98,7 @@ type holdersBuilder struct {
 	first copyProfile
 }
 
-func (c *holdersBuilder) add(node string, h cluster.Held) {
+func (c *holdersBuilder) add(node string, h fsm.Held) {
 	c.nodes, c.differ = append(c.nodes, node), c.differ || h.Certs != c.first.certs || h.Stored != c.first.stored
 	if len(c.names) > 0 && h.ID == c.first.id && h.Label == c.first.label {
 		return

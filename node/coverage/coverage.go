@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/entries"
 	"github.com/keyferry/keyferry/node/acts"
 )
@@ -53,8 +54,8 @@ type KeyCoverage struct {
 
 	Deletion *Deletion `json:"deletion,omitempty"` // set if a program has deleted it or its certificates on a node, and others are about to follow
 
-	Stays    bool                `json:"stays,omitempty"`    // it cannot be copied to other nodes, and that cannot be changed
-	Accepted *cluster.Acceptance `json:"accepted,omitempty"` // set if a user has accepted that it stays where it is: other nodes are then no gap
+	Stays    bool            `json:"stays,omitempty"`    // it cannot be copied to other nodes, and that cannot be changed
+	Accepted *fsm.Acceptance `json:"accepted,omitempty"` // set if a user has accepted that it stays where it is: other nodes are then no gap
 
 	Since   time.Time   `json:"since"`                         // when the first node reported it
 	Holders []string    `json:"holders"`                       // the nodes that have the key
@@ -75,11 +76,11 @@ type KeyCoverage struct {
 // A copyProfile is equal for copies with the same names and objects.
 type copyProfile struct {
 	id, label, stored string
-	certs             cluster.Certs
+	certs             fsm.Certs
 	extra             int
 }
 
-func profileOf(h cluster.Held) copyProfile {
+func profileOf(h fsm.Held) copyProfile {
 	return copyProfile{h.ID, h.Label, h.Stored, h.Certs, h.Extra}
 }
 
@@ -94,7 +95,7 @@ type KeyName struct {
 	ID          string `json:"id"`          // CKA_ID, in hexadecimal
 	Label       string `json:"label"`       // CKA_LABEL
 	Type        string `json:"type"`        // such as "EC P-384", "RSA 2048" or "AES 256"
-	Class       string `json:"class"`       // cluster.PrivateKey or cluster.SecretKey
+	Class       string `json:"class"`       // fsm.PrivateKey or fsm.SecretKey
 	Fingerprint string `json:"fingerprint"` // the same on every node that has the key
 }
 
@@ -138,7 +139,7 @@ func Of(s *cluster.State, seen func(string) acts.Seen, now time.Time) []KeyCover
 type comparison struct {
 	state   *cluster.State
 	slot    cluster.Slot
-	held    map[string]cluster.Inventory
+	held    map[string]fsm.Inventory
 	names   map[name][]string // fingerprints of the keys that have it on some node
 	answers map[string]acts.Seen
 	found   map[conflictQuery]string // cached results of otherKey
@@ -224,7 +225,7 @@ func (c *comparison) findWays(in *Census) {
 }
 
 // add counts a node that holds the key.
-func (k *KeyCoverage) add(node string, h cluster.Held) {
+func (k *KeyCoverage) add(node string, h fsm.Held) {
 	if k.Key.Fingerprint == "" {
 		k.Key = KeyName{ID: h.ID, Label: h.Label, Type: h.Type, Class: h.Class, Fingerprint: h.Fingerprint}
 	}
@@ -270,7 +271,7 @@ func (c *comparison) fill(k *KeyCoverage) {
 
 // describe adds what follows from the slot and from the key's obstacle.
 func (c *comparison) describe(k *KeyCoverage) {
-	k.Device, k.Same = c.slot.Sync.Mode == cluster.ByDevice, c.groups
+	k.Device, k.Same = c.slot.Sync.Mode == fsm.ByDevice, c.groups
 	k.Stays = !k.Device && isPermanent(k.obstacle)
 	if a, accepted := c.state.Acceptance(c.slot.Label, k.Key.Fingerprint); accepted {
 		k.Accepted = new(a)
@@ -342,7 +343,7 @@ func (c *comparison) since(k *KeyCoverage, node string, p Presence) time.Time {
 		return Latest(changed, c.held[node].Keys[k.Key.Fingerprint].Since)
 	case p == Removed || p == Missing && removed:
 		return gone.At
-	case other != "" && (p == Missing || p == Unknown && seat.State == cluster.Active):
+	case other != "" && (p == Missing || p == Unknown && seat.State == fsm.Active):
 		return c.held[other].Keys[k.Key.Fingerprint].Since
 	case ok && p == Unknown:
 		return seat.Since
@@ -353,7 +354,7 @@ func (c *comparison) since(k *KeyCoverage, node string, p Presence) time.Time {
 }
 
 // namedLike lists the keys that have the ID or the label of one key on some node.
-func namedLike(held map[string]cluster.Inventory, key KeyName) map[name][]string {
+func namedLike(held map[string]fsm.Inventory, key KeyName) map[name][]string {
 	names, listed := map[name][]string{}, map[[2]string]bool{}
 	for _, inv := range held {
 		for fp, h := range inv.Keys {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -23,7 +24,7 @@ func TestOneKey(t *testing.T) {
 	})
 	s.Trust["node3"] = nil
 	secret := s.Keys["ca"]["node1"].Keys["fa"]
-	secret.Class = cluster.SecretKey
+	secret.Class = fsm.SecretKey
 	s.Keys["ca"]["node1"].Keys["fa"] = secret
 	want := map[string]string{
 		"f1": "present present missing", "f2": "present missing missing", "f3": "present missing present", "f5": "present differs missing", "f9": "present missing missing",
@@ -67,29 +68,29 @@ func TestGapsByPolicy(t *testing.T) {
 		says   string
 	}{
 		{"by hand", cluster.SyncPolicy{}, nil, Missing, "", "create a package for node3"},
-		{"by itself", cluster.SyncPolicy{Mode: cluster.Automatic}, nil, Missing, WayDue, "node1 sends it"},
-		{"to be released", cluster.SyncPolicy{Mode: cluster.OnApproval}, nil, Missing, WayReleases, "must be released for node3"},
-		{"another kind", cluster.SyncPolicy{Mode: cluster.Automatic, Types: []string{"RSA"}}, nil, Missing, WayBlocked, "is not set to copy EC P-256 keys"},
-		{"left out", cluster.SyncPolicy{Mode: cluster.Automatic, Nodes: []string{"node1", "node2"}}, nil, LeftOut, "", "is left out"},
-		{"an HSM that wraps keys in another way", cluster.SyncPolicy{Mode: cluster.Automatic}, func(s *cluster.State) {
+		{"by itself", cluster.SyncPolicy{Mode: fsm.Automatic}, nil, Missing, WayDue, "node1 sends it"},
+		{"to be released", cluster.SyncPolicy{Mode: fsm.OnApproval}, nil, Missing, WayReleases, "must be released for node3"},
+		{"another kind", cluster.SyncPolicy{Mode: fsm.Automatic, Types: []string{"RSA"}}, nil, Missing, WayBlocked, "is not set to copy EC P-256 keys"},
+		{"left out", cluster.SyncPolicy{Mode: fsm.Automatic, Nodes: []string{"node1", "node2"}}, nil, LeftOut, "", "is left out"},
+		{"an HSM that wraps keys in another way", cluster.SyncPolicy{Mode: fsm.Automatic}, func(s *cluster.State) {
 			seat := s.Slots["ca"].Seats["node3"]
 			seat.Sends, seat.Opens, seat.ReceiverRSA = hsm.SchemeRSA, hsm.SchemeRSA, "jws"
 			s.Slots["ca"].Seats["node3"] = seat
 		}, Missing, WayBlocked, "the HSM of node2 wraps keys by ECDH only, and that of node3 unwraps them by RSA-OAEP with SHA-256 only. Allow the same mechanism on both, or add a node"},
-		{"under way", cluster.SyncPolicy{Mode: cluster.Automatic}, func(s *cluster.State) {
+		{"under way", cluster.SyncPolicy{Mode: fsm.Automatic}, func(s *cluster.State) {
 			s.Packages = map[string]cluster.Package{"p1": {ID: "p1", Slot: "ca", Source: "node1", Receivers: []string{"node3"}, Keys: []string{"f1"}, Auto: true, Expires: now.Add(time.Hour)}}
 		}, Missing, WayGoing, "in package p1"},
-		{"refused once", cluster.SyncPolicy{Mode: cluster.Automatic}, func(s *cluster.State) {
+		{"refused once", cluster.SyncPolicy{Mode: fsm.Automatic}, func(s *cluster.State) {
 			s.Packages = map[string]cluster.Package{"p1": {ID: "p1", Slot: "ca", Source: "node1", Receivers: []string{"node3"}, Keys: []string{"f1"}, Auto: true, Expires: now.Add(time.Hour),
 				Refusals: map[string]cluster.Refusal{"node3": {Node: "node3", Time: now.Add(-time.Second), Reason: "the disk is full"}}}}
 		}, Missing, WayDue, "1 package did not bring it to node3 (the disk is full); it is tried again at 12:00:04 UTC"},
-		{"at a lower level", cluster.SyncPolicy{Mode: cluster.Automatic}, levels(2, 3, 1), Missing, WayBlocked, "(security level 1): keys never go to a lower level"},
+		{"at a lower level", cluster.SyncPolicy{Mode: fsm.Automatic}, levels(2, 3, 1), Missing, WayBlocked, "(security level 1): keys never go to a lower level"},
 		{"at a lower level, by hand", cluster.SyncPolicy{}, levels(2, 3, 1), Missing, "", "(security level 1): keys never go to a lower level"},
-		{"without a level", cluster.SyncPolicy{Mode: cluster.Automatic}, levels(2, 2, 0), Missing, WayBlocked, "whose token has no security level yet"},
-		{"from the one whose level is no higher", cluster.SyncPolicy{Mode: cluster.Automatic}, levels(3, 2, 2), Missing, WayDue, "node2 sends it"},
-		{"removed there", cluster.SyncPolicy{Mode: cluster.Automatic}, func(s *cluster.State) {
+		{"without a level", cluster.SyncPolicy{Mode: fsm.Automatic}, levels(2, 2, 0), Missing, WayBlocked, "whose token has no security level yet"},
+		{"from the one whose level is no higher", cluster.SyncPolicy{Mode: fsm.Automatic}, levels(3, 2, 2), Missing, WayDue, "node2 sends it"},
+		{"removed there", cluster.SyncPolicy{Mode: fsm.Automatic}, func(s *cluster.State) {
 			inv := s.Keys["ca"]["node3"]
-			inv.Gone = map[string]cluster.Gone{"f1": {At: now.Add(-time.Hour)}}
+			inv.Gone = map[string]fsm.Gone{"f1": {At: now.Add(-time.Hour)}}
 			s.Keys["ca"]["node3"] = inv
 		}, Removed, "", "it was removed on node3 at 2026-05-02 11:00:00 UTC"},
 	} {
@@ -141,7 +142,7 @@ func TestAgeOfGaps(t *testing.T) {
 		t.Errorf("of a silent node it is unknown since %v", got)
 	}
 	seat := s.Slots["ca"].Seats["node3"]
-	seat.State, seat.Since = cluster.Down, late.Add(2*time.Hour)
+	seat.State, seat.Since = fsm.Down, late.Add(2*time.Hour)
 	s.Slots["ca"].Seats["node3"] = seat
 	if got := age("node3", allAnswer); !got.Equal(seat.Since) {
 		t.Errorf("of a closed slot it is unknown since %v", got)
@@ -171,7 +172,7 @@ func TestCoverageIsLinear(t *testing.T) {
 		}
 		s := heldBy(map[string][]string{"node1": one, "node2": two})
 		slot := s.Slots["ca"]
-		slot.Sync.Mode = cluster.Automatic
+		slot.Sync.Mode = fsm.Automatic
 		s.Slots["ca"] = slot
 		best := time.Duration(math.MaxInt64)
 		for range 3 { // the least disturbed one counts
@@ -207,7 +208,7 @@ func TestFindKey(t *testing.T) {
 func TestCertificatesDiffer(t *testing.T) {
 	s := heldBy(map[string][]string{"node1": {"ca 01 f1", "b 02 f2"}, "node2": {"ca 01 f1", "b 02 f2"}, "node3": {"ca 01 f1"}})
 	h := s.Keys["ca"]["node3"].Keys["f1"]
-	h.Certificates, h.Certs = 1, cluster.NewCerts([]string{strings.Repeat("ab", 32)})
+	h.Certificates, h.Certs = 1, fsm.NewCerts([]string{strings.Repeat("ab", 32)})
 	s.Keys["ca"]["node3"].Keys["f1"] = h
 	for _, k := range Of(s, allAnswer, time.Now()) {
 		if k.Differ != (k.Key.Label == "ca") {
@@ -215,7 +216,7 @@ func TestCertificatesDiffer(t *testing.T) {
 		}
 	}
 	one, two := strings.Repeat("ab", 32), strings.Repeat("cd", 32)
-	d := KeyDetails{Beside: []KeyCert{{SHA256: one, Here: true}}, Copies: []KeyCopy{{"node1", h}, {"node2", h}, {"node3", cluster.Held{Certs: cluster.NewCerts([]string{two})}}}}
+	d := KeyDetails{Beside: []KeyCert{{SHA256: one, Here: true}}, Copies: []KeyCopy{{"node1", h}, {"node2", h}, {"node3", fsm.Held{Certs: fsm.NewCerts([]string{two})}}}}
 	d.Spread("node1")
 	if len(d.Beside) != 2 || fmt.Sprint(d.Beside[0].Nodes, d.Beside[1].Nodes) != "[node1 node2] [node3]" || !strings.HasPrefix(two, d.Beside[1].SHA256) {
 		t.Errorf("%+v", d.Beside)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // OutsideDomain says why a token neither receives nor creates keys, with the remedy.
@@ -41,7 +42,7 @@ func ProtectionOf(s *cluster.State, label, fingerprint string) *Protection {
 			continue
 		}
 		copies++
-		switch p.Secret = h.Class == cluster.SecretKey; {
+		switch p.Secret = h.Class == fsm.SecretKey; {
 		case !h.Protected:
 			why := ObstacleCode(h.Obstacle)
 			p.Stuck = (p.Stuck || len(p.Exposed) == 0) && h.Sensitive && (why == ObstacleType || why == ObstacleWithheld)

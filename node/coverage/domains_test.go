@@ -5,16 +5,17 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 func TestProtectionWords(t *testing.T) {
-	open := cluster.Held{Class: cluster.PrivateKey, Sensitive: true, Extractable: true}
+	open := fsm.Held{Class: fsm.PrivateKey, Sensitive: true, Extractable: true}
 	stuck, sealed, fixed := open, open, open
 	stuck.Obstacle = ObstacleType
 	sealed.Extractable, sealed.Protected, sealed.Born = false, true, true
 	fixed.Extractable = false
 	for name, c := range map[string]struct {
-		one, other cluster.Held
+		one, other fsm.Held
 		want       string // empty: the page has no line on the domain
 	}{
 		"exposed":               {open, open, "can take a copy"},
@@ -23,9 +24,9 @@ func TestProtectionWords(t *testing.T) {
 		"sealed":                {sealed, sealed, "Protected since its creation"},
 		"never extractable":     {fixed, fixed, ""},
 	} {
-		s := &cluster.State{Slots: map[string]cluster.Slot{"vault": {Domain: cluster.Domain{ID: "01"}}},
-			Keys: map[string]map[string]cluster.Inventory{"vault": {
-				"node1": {Keys: map[string]cluster.Held{"key": c.one}}, "node2": {Keys: map[string]cluster.Held{"key": c.other}}}}}
+		s := &cluster.State{Slots: map[string]cluster.Slot{"vault": {Domain: fsm.Domain{ID: "01"}}},
+			Keys: map[string]map[string]fsm.Inventory{"vault": {
+				"node1": {Keys: map[string]fsm.Held{"key": c.one}}, "node2": {Keys: map[string]fsm.Held{"key": c.other}}}}}
 		if p := ProtectionOf(s, "vault", "key"); (p == nil) != (c.want == "") || p != nil && !strings.Contains(p.Words(), c.want) {
 			t.Errorf("%s: %+v, want %q", name, p, c.want)
 		}

@@ -7,23 +7,24 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
 // DoubtOf returns the doubt that a node has reported about a key's identity. Older programs report none: they trusted the ID.
-func DoubtOf(h cluster.Held) (d hsm.Doubt, reported bool) {
+func DoubtOf(h fsm.Held) (d hsm.Doubt, reported bool) {
 	code, reported := h.Doubt()
 	return hsm.Doubt{Code: hsm.DoubtCode(code)}, reported
 }
 
 // Certain reports whether a node has reported a key as identified beyond doubt. Irreversible automatic actions require it.
-func Certain(h cluster.Held) bool {
+func Certain(h fsm.Held) bool {
 	_, reported := h.Doubt()
 	return reported && h.Identified()
 }
 
 // WhyUnidentified explains why a key is not identified, and what to do.
-func WhyUnidentified(h cluster.Held) hsm.Doubt {
+func WhyUnidentified(h fsm.Held) hsm.Doubt {
 	if d, reported := DoubtOf(h); reported {
 		return d
 	}
@@ -31,14 +32,14 @@ func WhyUnidentified(h cluster.Held) hsm.Doubt {
 }
 
 // Shares reports whether another node is known to have the key that a node holds as mine. The fingerprint is enough only if the
-// key is identified on both nodes, or if they see the same token. To count copies, use cluster.Copies.
-func (t Tokens) Shares(held map[string]cluster.Inventory, node string, mine cluster.Held, other string) bool {
+// key is identified on both nodes, or if they see the same token. To count copies, use fsm.Copies.
+func (t Tokens) Shares(held map[string]fsm.Inventory, node string, mine fsm.Held, other string) bool {
 	theirs, has := held[other].Keys[mine.Fingerprint]
 	return has && other != node && (t.Same(node, other) || mine.Identified() && theirs.Identified())
 }
 
 // Sharers lists, in order, the other nodes that are known to have the key that a node holds as mine.
-func (t Tokens) Sharers(held map[string]cluster.Inventory, node string, mine cluster.Held) []string {
+func (t Tokens) Sharers(held map[string]fsm.Inventory, node string, mine fsm.Held) []string {
 	nodes := []string{}
 	for other := range held {
 		if t.Shares(held, node, mine, other) {

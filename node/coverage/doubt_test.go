@@ -7,11 +7,12 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
 // withKey is a slot in which node1 and node2 report keys with the same names and fingerprint.
-func withKey(mode string, first, second cluster.Held, serials ...string) *cluster.State {
+func withKey(mode string, first, second fsm.Held, serials ...string) *cluster.State {
 	s := clustered(mode, nil, serials...)
 	s.Keys["ca"]["node1"].Keys[first.Fingerprint], s.Keys["ca"]["node2"].Keys[second.Fingerprint] = first, second
 	return s
@@ -20,13 +21,13 @@ func withKey(mode string, first, second cluster.Held, serials ...string) *cluste
 // TestMatchByName checks everything that counts copies, with reports of current and of older nodes.
 func TestMatchByName(t *testing.T) {
 	// The fingerprint is the one that programs of protocol 2 report for these names.
-	named := cluster.Held{Fingerprint: "523dbb37a1cdeeae070fbbbe6a8c3cc5575d8c8054897e5fbd5132f7b4fca36f", Class: cluster.PrivateKey, Type: "0x4A", ID: "01", Label: "pq", Obstacle: ObstacleExtractable}
-	with := func(h cluster.Held, traits string) cluster.Held { h.Traits = traits; return h }
-	proved := cluster.Held{Fingerprint: "a", Class: cluster.PrivateKey, Type: "EC P-256", ID: "01", Label: "pq", Obstacle: ObstacleExtractable}
+	named := fsm.Held{Fingerprint: "523dbb37a1cdeeae070fbbbe6a8c3cc5575d8c8054897e5fbd5132f7b4fca36f", Class: fsm.PrivateKey, Type: "0x4A", ID: "01", Label: "pq", Obstacle: ObstacleExtractable}
+	with := func(h fsm.Held, traits string) fsm.Held { h.Traits = traits; return h }
+	proved := fsm.Held{Fingerprint: "a", Class: fsm.PrivateKey, Type: "EC P-256", ID: "01", Label: "pq", Obstacle: ObstacleExtractable}
 	aliased := proved // it has the label of its certificate
-	aliased.Fingerprint = cluster.Nameprint(cluster.PrivateKey, "EC", "01", "", 0)
+	aliased.Fingerprint = fsm.Nameprint(fsm.PrivateKey, "EC", "01", "", 0)
 	for name, c := range map[string]struct {
-		first, second cluster.Held
+		first, second fsm.Held
 		present, last []string
 	}{
 		"names only":              {with(named, "k6"), with(named, "k6"), nil, []string{"node1", "node2"}},
@@ -38,7 +39,7 @@ func TestMatchByName(t *testing.T) {
 		"both proved":             {with(proved, "k0"), with(proved, "k0"), []string{"node1", "node2"}, nil},
 		"sealed on an older node": {with(proved, "k0"), with(proved, "u1"), []string{"node1", "node2"}, nil},
 	} {
-		s, now := withKey(cluster.ByHand, c.first, c.second), time.Now()
+		s, now := withKey(fsm.ByHand, c.first, c.second), time.Now()
 		list := Of(s, allAnswer, now)
 		ready, err := Ready(s, Wanted{Slot: "ca", Label: "pq", Nodes: 2}, allAnswer, now)
 		if err != nil || !slices.Equal(ready.Nodes, c.present) || ready.Ready != (c.last == nil) {
@@ -57,7 +58,7 @@ func TestMatchByName(t *testing.T) {
 		}
 	}
 
-	s := withKey(cluster.ByDevice, with(named, "k6"), with(named, "k6"), "one", "one", "another")
+	s := withKey(fsm.ByDevice, with(named, "k6"), with(named, "k6"), "one", "one", "another")
 	k := Of(s, allAnswer, time.Now())[0]
 	if k.Nodes["node1"] != Present || k.Nodes["node2"] != Present || Lost(s, "node1").Alone != 0 {
 		t.Errorf("nodes that see the same token: %+v", k)
@@ -76,12 +77,12 @@ func TestCoverageInDoubt(t *testing.T) {
 	}{
 		"both certain": {"k0", "k0", Present}, "one in doubt": {"k0", "k3", Unknown}, "an older program": {"k0", "u1", Present},
 	} {
-		seat := cluster.Seat{State: cluster.Active}
-		inventory := func(traits string) cluster.Inventory {
-			return cluster.Inventory{Reported: time.Now(), Keys: map[string]cluster.Held{"a": {Fingerprint: "a", Class: cluster.PrivateKey, Traits: traits}}}
+		seat := cluster.Seat{State: fsm.Active}
+		inventory := func(traits string) fsm.Inventory {
+			return fsm.Inventory{Reported: time.Now(), Keys: map[string]fsm.Held{"a": {Fingerprint: "a", Class: fsm.PrivateKey, Traits: traits}}}
 		}
 		s := &cluster.State{Nodes: map[string]cluster.Node{"node1": {}, "node2": {}},
-			Keys: map[string]map[string]cluster.Inventory{"ca": {"node1": inventory(c.first), "node2": inventory(c.second)}}}
+			Keys: map[string]map[string]fsm.Inventory{"ca": {"node1": inventory(c.first), "node2": inventory(c.second)}}}
 		slot := cluster.Slot{Label: "ca", Seats: map[string]cluster.Seat{"node1": seat, "node2": seat}}
 		k := OneKey(s, slot, "a", func(string) acts.Seen { return acts.Seen{Answers: true} }, time.Now())
 		if k.Nodes["node1"] != Present || k.Nodes["node2"] != c.want || (k.Reasons["node2"] == "") != (c.want == Present) {

@@ -9,16 +9,17 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/pubkey"
 )
 
 // An EscrowCopy says whether the copy of a key in escrow can be relied on.
 type EscrowCopy struct {
-	State   cluster.EscrowVerdict `json:"state"`
-	Node    string                `json:"checked_by,omitempty"` // the node whose check decides the state
-	Time    time.Time             `json:"checked,omitzero"`
-	Problem string                `json:"problem,omitempty"`   // why it has failed
-	Needs   string                `json:"waits_for,omitempty"` // what has to happen before it can be verified
+	State   fsm.EscrowVerdict `json:"state"`
+	Node    string            `json:"checked_by,omitempty"` // the node whose check decides the state
+	Time    time.Time         `json:"checked,omitzero"`
+	Problem string            `json:"problem,omitempty"`   // why it has failed
+	Needs   string            `json:"waits_for,omitempty"` // what has to happen before it can be verified
 
 	Replacement *EscrowCopy `json:"replacement,omitempty"` // of a failed copy; it takes its place once another node has verified it
 }
@@ -32,8 +33,8 @@ func EscrowCopyOf(s *cluster.State, fingerprint string) EscrowCopy {
 	c := escrowCopy(s, e, s.EscrowVerdict(e))
 	if e, waits := s.Escrow.Replacements[fingerprint]; waits {
 		state := s.EscrowVerdict(e)
-		if state == cluster.EscrowSelfVerified { // not enough for a replacement
-			state = cluster.EscrowUnverified
+		if state == fsm.EscrowSelfVerified { // not enough for a replacement
+			state = fsm.EscrowUnverified
 		}
 		c.Replacement = new(escrowCopy(s, e, state))
 	}
@@ -43,19 +44,19 @@ func EscrowCopyOf(s *cluster.State, fingerprint string) EscrowCopy {
 // InEscrowSince returns when a key was escrowed; zero unless its copy is verified. A cluster with older programs verifies no copies,
 // and answers as those do.
 func InEscrowSince(s *cluster.State, fingerprint string) time.Time {
-	if e := s.Escrow.Keys[fingerprint]; s.Protocol() < cluster.ProtocolVerified || s.EscrowVerdict(e).Good() {
+	if e := s.Escrow.Keys[fingerprint]; s.Protocol() < fsm.ProtocolVerified || s.EscrowVerdict(e).Good() {
 		return e.Time
 	}
 	return time.Time{}
 }
 
-func escrowCopy(s *cluster.State, e cluster.Escrowed, state cluster.EscrowVerdict) EscrowCopy {
-	if state == cluster.EscrowUnverified {
+func escrowCopy(s *cluster.State, e fsm.Escrowed, state fsm.EscrowVerdict) EscrowCopy {
+	if state == fsm.EscrowUnverified {
 		return EscrowCopy{State: state, Needs: verifierNeeded(s, e)}
 	}
 	for _, node := range slices.Sorted(maps.Keys(e.Checks)) {
 		check := e.Checks[node]
-		if (check.Problem == "") == state.Good() && (state != cluster.EscrowVerified || node != e.Node) {
+		if (check.Problem == "") == state.Good() && (state != fsm.EscrowVerified || node != e.Node) {
 			return EscrowCopy{State: state, Node: node, Time: check.Time, Problem: check.Problem}
 		}
 	}
@@ -63,12 +64,12 @@ func escrowCopy(s *cluster.State, e cluster.Escrowed, state cluster.EscrowVerdic
 }
 
 // CanVerify reports whether the token with which a node opens a copy in escrow takes keys of its type.
-func CanVerify(s *cluster.State, e cluster.Escrowed, node string) bool {
+func CanVerify(s *cluster.State, e fsm.Escrowed, node string) bool {
 	return CannotReceive(s, s.Escrow.Masters[e.Master].Slot, node, e.Type) == ""
 }
 
 // verifierNeeded says what has to happen before a copy can be verified.
-func verifierNeeded(s *cluster.State, e cluster.Escrowed) string {
+func verifierNeeded(s *cluster.State, e fsm.Escrowed) string {
 	master, nodes := s.Escrow.Masters[e.Master], s.EscrowVerifiers(e.Master)
 	if _, said := e.Checks[e.Node]; said || len(nodes) > 1 {
 		nodes = slices.DeleteFunc(nodes, func(node string) bool { return node == e.Node })
@@ -89,7 +90,7 @@ func verifierNeeded(s *cluster.State, e cluster.Escrowed) string {
 		needs += " and has passed the self-test for " + e.Type
 	}
 	switch {
-	case s.Protocol() < cluster.ProtocolVerified:
+	case s.Protocol() < fsm.ProtocolVerified:
 		return "all nodes must be upgraded"
 	case len(nodes) == 0:
 		return fmt.Sprintf("the master escrow key %s must get to another node, whose HSM supports %s", master.Label, needs)
@@ -98,7 +99,7 @@ func verifierNeeded(s *cluster.State, e cluster.Escrowed) string {
 }
 
 // Failed reports whether a node has found the copy to be useless.
-func (c EscrowCopy) Failed() bool { return c.State == cluster.EscrowFailed }
+func (c EscrowCopy) Failed() bool { return c.State == fsm.EscrowFailed }
 
 // Newest returns the pending replacement, or else the copy.
 func (c EscrowCopy) Newest() EscrowCopy {
@@ -112,11 +113,11 @@ func (c EscrowCopy) Newest() EscrowCopy {
 func (c EscrowCopy) Words() string {
 	var text string
 	switch c.State {
-	case cluster.EscrowVerified:
+	case fsm.EscrowVerified:
 		text = "was verified by " + c.Node
-	case cluster.EscrowSelfVerified:
+	case fsm.EscrowSelfVerified:
 		text = "was verified only by " + c.Node + ", which created it: no other node has the master escrow key"
-	case cluster.EscrowFailed:
+	case fsm.EscrowFailed:
 		text = "failed its check on " + c.Node + ": " + c.Problem
 	default:
 		text = "is not verified yet: " + c.Needs

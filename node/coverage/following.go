@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // A Deletion is a key that a program has deleted on a node, and that others are about to destroy.
@@ -85,11 +86,11 @@ func DeletionOf(s *cluster.State, label, fp string) *Deletion {
 }
 
 // orderedBy says who has ordered that a key is destroyed.
-func orderedBy(d cluster.Destruction) string {
+func orderedBy(d fsm.Destruction) string {
 	if d.DeletedOn == "" {
 		return fmt.Sprintf("%s ordered at %s that it is destroyed everywhere", d.By, formatTime(d.Time))
 	}
-	if d.Ender() == cluster.EndedByLoss {
+	if d.Ender() == fsm.EndedByLoss {
 		return fmt.Sprintf("%s confirmed its loss at %s", d.By, formatTime(d.Time))
 	}
 	return fmt.Sprintf("another program deleted it on %s at %s, and the other nodes followed at %s", d.DeletedOn, formatTime(d.DeletedAt), formatTime(d.Time))

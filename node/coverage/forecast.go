@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -72,7 +73,7 @@ func NewForecast(s *cluster.State, node string, around Surroundings) Forecast {
 	if !seen.Answers {
 		f.Doubt = fmt.Sprintf("%s is offline, so this is based on its last report.", node)
 	}
-	if s.Nodes[node].Protector == cluster.ByPassphrase {
+	if s.Nodes[node].Protector == fsm.ByPassphrase {
 		f.Waits = "somebody has to enter the passphrase of its node key on it (keyferry unseal)"
 	}
 	f.Quorum = withoutVoter(node, around)
@@ -96,15 +97,15 @@ func NewForecast(s *cluster.State, node string, around Surroundings) Forecast {
 // staysClosed returns why a slot does not open after a restart, or "".
 func staysClosed(s *cluster.State, slot cluster.Slot, seat cluster.Seat, seen acts.Seen) string {
 	switch {
-	case seat.Mode == cluster.Manual && !seat.Kept:
+	case seat.Mode == fsm.Manual && !seat.Kept:
 		return fmt.Sprintf("somebody who knows its authentication code has to enter it on %s", seat.Node)
-	case seat.Mode == cluster.Shared:
+	case seat.Mode == fsm.Shared:
 		return sharedCodeReason(s, slot, seat)
 	case seat.CodeRefused:
 		return "its token refuses the stored code, because another program has changed it or the token is locked. Repair that before the restart"
 	case seen.Answers && slices.Contains(seen.Health.Modules, seat.Module):
 		return fmt.Sprintf("its module %s is not running", seat.Module)
-	case seat.State == cluster.Broken:
+	case seat.State == fsm.Broken:
 		return "it does not work at the moment: " + seat.Reason
 	}
 	return ""
@@ -112,14 +113,14 @@ func staysClosed(s *cluster.State, slot cluster.Slot, seat cluster.Seat, seen ac
 
 // WhoOpens says who has to activate a token that is closed.
 func WhoOpens(s *cluster.State, slot cluster.Slot, seat cluster.Seat) string {
-	if seat.Mode == cluster.Shared {
+	if seat.Mode == fsm.Shared {
 		return sharedCodeReason(s, slot, seat)
 	}
 	people := slices.DeleteFunc(slices.Sorted(maps.Keys(s.Accounts)), func(name string) bool {
-		return cluster.Authorize(s, cluster.Actor{Kind: cluster.ByAccount, Name: name}, seat.Node, cluster.MayActivate, slot.Label) != nil
+		return fsm.Authorize(s, fsm.Actor{Kind: fsm.ByAccount, Name: name}, seat.Node, fsm.MayActivate, slot.Label) != nil
 	})
 	who := "somebody has to activate it on " + seat.Node
-	if seat.Mode == cluster.Manual && !seat.Kept {
+	if seat.Mode == fsm.Manual && !seat.Kept {
 		who = "somebody who knows its authentication code has to enter it on " + seat.Node
 	}
 	if len(people) > 0 {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // A sender that was idle notices each event that gives it work.
@@ -14,8 +15,8 @@ func TestIdleEnds(t *testing.T) {
 		p   cluster.Package
 		now time.Time
 	}
-	holds := func(fp, stored string) cluster.Inventory {
-		return cluster.Inventory{Keys: map[string]cluster.Held{fp: {Fingerprint: fp, Stored: stored}}}
+	holds := func(fp, stored string) fsm.Inventory {
+		return fsm.Inventory{Keys: map[string]fsm.Held{fp: {Fingerprint: fp, Stored: stored}}}
 	}
 	for name, event := range map[string]func(w *world){
 		"new key":          func(w *world) { w.Keys["s"]["a"] = holds("new", "") },
@@ -31,7 +32,7 @@ func TestIdleEnds(t *testing.T) {
 	} {
 		w, c := world{now: time.Now(), State: &cluster.State{Nodes: map[string]cluster.Node{"a": {}, "b": {}, "c": {}, "d": {}},
 			Slots: map[string]cluster.Slot{"s": {Seats: map[string]cluster.Seat{"a": {}, "b": {}, "c": {}}}},
-			Keys:  map[string]map[string]cluster.Inventory{"s": {"a": holds("k", ""), "b": holds("k", "")}}}}, NewCensus()
+			Keys:  map[string]map[string]fsm.Inventory{"s": {"a": holds("k", ""), "b": holds("k", "")}}}}, NewCensus()
 		w.p = cluster.Package{ID: "p", Slot: "s", Auto: true, Keys: []string{"k"}, Receivers: []string{"c"}, Expires: w.now.Add(time.Hour)}
 		idle := func() bool {
 			w.Packages = map[string]cluster.Package{w.p.ID: w.p}

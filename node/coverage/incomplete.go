@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/reconcile"
 )
 
@@ -118,7 +119,7 @@ func (c *comparison) faults(k *KeyCoverage, node string, crowded []string) (f fa
 }
 
 // mayBeAside reports, without decoding its entry, whether a copy may have a certificate that has lost its label to a later one.
-func mayBeAside(h cluster.Held) bool { return strings.Contains(h.Entry.String(), reconcile.Aside) }
+func mayBeAside(h fsm.Held) bool { return strings.Contains(h.Entry.String(), reconcile.Aside) }
 
 func describeObject(d reconcile.Difference) string {
 	switch d.Part {
@@ -130,7 +131,7 @@ func describeObject(d reconcile.Difference) string {
 	return fmt.Sprintf("the certificate %.8s", d.Digest)
 }
 
-func describeDifference(d reconcile.Difference, mine cluster.Held) string {
+func describeDifference(d reconcile.Difference, mine fsm.Held) string {
 	switch {
 	case d.Part == reconcile.PartID:
 		return "it has another ID there (" + cmp.Or(mine.ID, "none") + ")"

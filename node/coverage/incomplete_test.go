@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/reconcile"
 	"github.com/keyferry/keyferry/node/acts"
 )
@@ -20,9 +21,9 @@ func TestIncomplete(t *testing.T) {
 	}{
 		"automatic":      {want: Incomplete, says: `another label there ("old"). It is updated automatically from node1`},
 		"sender offline": {offline: "node1", want: Incomplete, says: "once node1 is online again"},
-		"manual": {change: func(_ *cluster.State, slot *cluster.Slot) { slot.Sync.Mode = cluster.ByHand },
+		"manual": {change: func(_ *cluster.State, slot *cluster.Slot) { slot.Sync.Mode = fsm.ByHand },
 			want: Incomplete, says: "Create a certificate package on node1, and import it on node3"},
-		"sender closed": {change: func(_ *cluster.State, slot *cluster.Slot) { slot.Seats["node1"] = cluster.Seat{State: cluster.Down} },
+		"sender closed": {change: func(_ *cluster.State, slot *cluster.Slot) { slot.Seats["node1"] = cluster.Seat{State: fsm.Down} },
 			want: Incomplete, says: "the slot is closed on node1"},
 		"no trust": {change: func(s *cluster.State, _ *cluster.Slot) { s.Trust["node3"] = nil },
 			want: Incomplete, says: "node3 does not trust node1"},
@@ -35,11 +36,11 @@ func TestIncomplete(t *testing.T) {
 			for node, version := range map[string]reconcile.Version{"node1": 7, "node2": 0, "node3": 0} {
 				h, seat := s.Keys["ca"][node].Keys["f1"], slot.Seats[node]
 				h.Stored, h.Entry = h.Label, reconcile.Entry{ID: reconcile.Name{Digest: h.ID}, Label: reconcile.Name{Digest: h.Label, Version: version}}.Encode()
-				s.Nodes[node] = cluster.Node{Name: node, Protocol: cluster.Protocol}
+				s.Nodes[node] = cluster.Node{Name: node, Protocol: fsm.Protocol}
 				seat.Receiver = "statement of " + node
 				s.Keys["ca"][node].Keys["f1"], slot.Seats[node] = h, seat
 			}
-			if slot.Sync.Mode = cluster.Automatic; c.change != nil {
+			if slot.Sync.Mode = fsm.Automatic; c.change != nil {
 				c.change(s, &slot)
 			}
 			s.Slots["ca"] = slot

@@ -10,6 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/certs"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/pubkey"
@@ -46,7 +47,7 @@ func (d KeyDetails) TypeWords() string {
 // A KeyCopy is a key on one node, as that node has reported it.
 type KeyCopy struct {
 	Node string `json:"node"`
-	cluster.Held
+	fsm.Held
 }
 
 // A KeyCert is a certificate that is stored with a key.
@@ -83,7 +84,7 @@ func (d *KeyDetails) Spread(here string) {
 				d.Beside = append(d.Beside, KeyCert{SHA256: digest})
 			}
 			d.Beside[i].Nodes = append(d.Beside[i].Nodes, copy.Node)
-			if len(d.Beside[i].SHA256) == cluster.CertDigest {
+			if len(d.Beside[i].SHA256) == fsm.CertDigest {
 				d.Beside[i].complete(copy.Summaries.Items())
 			}
 		}
@@ -94,7 +95,7 @@ func (d *KeyDetails) Spread(here string) {
 }
 
 // complete fills in a certificate of which only the digest is known, if one of the summaries is of it.
-func (c *KeyCert) complete(summaries []cluster.CertificateSummary) {
+func (c *KeyCert) complete(summaries []fsm.CertificateSummary) {
 	for _, s := range summaries {
 		if strings.HasPrefix(s.SHA256, c.SHA256) {
 			c.SHA256, c.Subject, c.Serial, c.From, c.Until, c.Foreign = s.SHA256, s.Subject, s.Serial, s.From, s.Until, s.Foreign
@@ -106,16 +107,16 @@ func (c *KeyCert) complete(summaries []cluster.CertificateSummary) {
 }
 
 // HeldIn returns some node's record of a key, or an error that says whether the slot or the key is unknown.
-func HeldIn(s *cluster.State, slot, fingerprint string) (cluster.Held, error) {
+func HeldIn(s *cluster.State, slot, fingerprint string) (fsm.Held, error) {
 	if _, ok := s.Slots[slot]; !ok {
-		return cluster.Held{}, refuse(cluster.NotFound, "there is no slot %q", slot)
+		return fsm.Held{}, refuse(fsm.NotFound, "there is no slot %q", slot)
 	}
 	for _, inv := range s.Keys[slot] {
 		if h, ok := inv.Keys[fingerprint]; ok {
 			return h, nil
 		}
 	}
-	return cluster.Held{}, refuse(cluster.NotFound, "no node holds a key with that fingerprint in slot %q", slot)
+	return fsm.Held{}, refuse(fsm.NotFound, "no node holds a key with that fingerprint in slot %q", slot)
 }
 
 // Describe parses a certificate that another program has stored with a key.
@@ -134,16 +135,16 @@ func Describe(c hsm.Certificate, key hsm.Key) KeyCert {
 }
 
 // HasName reports whether name is the label of a key, its ID, or at least 8 characters of the beginning of its fingerprint.
-func HasName(h cluster.Held, name string) bool {
+func HasName(h fsm.Held, name string) bool {
 	low := strings.ToLower(name)
 	return h.Label == name || h.ID == low || h.Fingerprint == low || len(low) >= 8 && strings.HasPrefix(h.Fingerprint, low)
 }
 
 func FindKey(s *cluster.State, slot, name string) (string, error) {
 	if _, ok := s.Slots[slot]; !ok {
-		return "", refuse(cluster.NotFound, "there is no slot %q", slot)
+		return "", refuse(fsm.NotFound, "there is no slot %q", slot)
 	}
-	found := map[string]cluster.Held{}
+	found := map[string]fsm.Held{}
 	for _, inv := range s.Keys[slot] {
 		for fp, h := range inv.Keys {
 			if HasName(h, name) {
@@ -153,11 +154,11 @@ func FindKey(s *cluster.State, slot, name string) (string, error) {
 	}
 	fp, err := onlyKey(slot, found)
 	if err == nil && fp == "" {
-		err = refuse(cluster.NotFound, "no node holds a key with the label, ID or fingerprint %q in slot %q", name, slot)
+		err = refuse(fsm.NotFound, "no node holds a key with the label, ID or fingerprint %q in slot %q", name, slot)
 	}
 	return fp, err
 }
 
-func refuse(code cluster.Code, format string, args ...any) error {
-	return acts.Refusing(&cluster.Error{Code: code, Message: fmt.Sprintf(format, args...)})
+func refuse(code fsm.Code, format string, args ...any) error {
+	return acts.Refusing(&fsm.Error{Code: code, Message: fmt.Sprintf(format, args...)})
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // Losses describes what the cluster would lose with a node, according to the replicated state.
@@ -44,7 +45,7 @@ func Lost(s *cluster.State, name string) Losses {
 		if !ok {
 			continue
 		}
-		one := LossesSlot{Slot: label, Shared: seat.Mode == cluster.Shared || seat.Next > 0, Others: []string{}}
+		one := LossesSlot{Slot: label, Shared: seat.Mode == fsm.Shared || seat.Next > 0, Others: []string{}}
 		one.Incomplete = s.Keys[label][name].Incomplete
 		for _, other := range slices.Sorted(maps.Keys(s.Slots[label].Seats)) {
 			if other != name {

@@ -5,28 +5,29 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 func TestLosses(t *testing.T) {
-	keys := func(fingerprints ...string) cluster.Inventory {
-		i := cluster.Inventory{Keys: map[string]cluster.Held{}}
+	keys := func(fingerprints ...string) fsm.Inventory {
+		i := fsm.Inventory{Keys: map[string]fsm.Held{}}
 		for _, fp := range fingerprints {
-			i.Keys[fp] = cluster.Held{Fingerprint: fp}
+			i.Keys[fp] = fsm.Held{Fingerprint: fp}
 		}
 		return i
 	}
 	s := &cluster.State{
 		Nodes: map[string]cluster.Node{"node1": {Name: "node1"}, "node2": {Name: "node2"}, "node3": {Name: "node3"}},
 		Slots: map[string]cluster.Slot{
-			"payments": {Label: "payments", Seats: map[string]cluster.Seat{"node1": {}, "node2": {Mode: cluster.Shared}}},
+			"payments": {Label: "payments", Seats: map[string]cluster.Seat{"node1": {}, "node2": {Mode: fsm.Shared}}},
 			"ca":       {Label: "ca", Seats: map[string]cluster.Seat{"node2": {Next: 1}}},
 			"tsa":      {Label: "tsa", Seats: map[string]cluster.Seat{"node1": {}}},
 		},
-		Keys: map[string]map[string]cluster.Inventory{
+		Keys: map[string]map[string]fsm.Inventory{
 			"payments": {"node1": keys("a", "b"), "node2": keys("b", "c")},
 			"ca":       {"node2": keys("d")},
 		},
-		Apps: map[string]cluster.App{"here": {Nodes: []string{"node2"}}, "both": {Nodes: []string{"node1", "node2"}}, "all": {}},
+		Apps: map[string]fsm.App{"here": {Nodes: []string{"node2"}}, "both": {Nodes: []string{"node1", "node2"}}, "all": {}},
 	}
 	want := Losses{Node: "node2", Member: true, Keys: 3, Alone: 2, Apps: []string{"here"}, Slots: []LossesSlot{
 		{Slot: "ca", Keys: 1, Alone: 1, Shared: true, Others: []string{}}, {Slot: "payments", Keys: 2, Alone: 1, Shared: true, Others: []string{"node1"}}}}

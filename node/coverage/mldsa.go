@@ -7,6 +7,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/pubkey"
 )
 
@@ -28,7 +29,7 @@ func CannotReceive(s *cluster.State, slot, node, typ string) string {
 		return OutsideDomain(slot, node)
 	case !pubkey.IsMLDSA(typ) || slices.Contains(strings.Fields(seat.MLDSA), typ):
 		return ""
-	case s.Protocol() < cluster.ProtocolMLDSA:
+	case s.Protocol() < fsm.ProtocolMLDSA:
 		return ObstacleWords(ObstacleUpgrade)
 	case seat.Opens == Untested:
 		return fmt.Sprintf("the HSM of %s is being tested", node)
@@ -39,14 +40,14 @@ func CannotReceive(s *cluster.State, slot, node, typ string) string {
 // Unable reports whether a node is sent no key of a type for as long as it has its HSM.
 func Unable(s *cluster.State, slot, node, typ string) bool {
 	seat, seated := s.Slots[slot].Seats[node]
-	return pubkey.IsMLDSA(typ) && seated && seat.Receiver != "" && seat.Opens != Untested && s.Slots[slot].Sync.Mode != cluster.ByDevice &&
-		s.Protocol() >= cluster.ProtocolMLDSA && !slices.Contains(strings.Fields(seat.MLDSA), typ)
+	return pubkey.IsMLDSA(typ) && seated && seat.Receiver != "" && seat.Opens != Untested && s.Slots[slot].Sync.Mode != fsm.ByDevice &&
+		s.Protocol() >= fsm.ProtocolMLDSA && !slices.Contains(strings.Fields(seat.MLDSA), typ)
 }
 
 // notSent is CannotReceive with the remedy that the slot's policy offers.
 func notSent(s *cluster.State, slot, node, typ string) string {
 	why := CannotReceive(s, slot, node, typ)
-	if Unable(s, slot, node, typ) && s.Slots[slot].Sync.Moves(cluster.Held{Type: typ}) {
+	if Unable(s, slot, node, typ) && s.Slots[slot].Sync.Moves(fsm.Held{Type: typ}) {
 		why += ", or leave ML-DSA out of the key types in the slot's synchronization settings"
 	}
 	return why
@@ -54,6 +55,6 @@ func notSent(s *cluster.State, slot, node, typ string) string {
 
 // mayBeOne reports whether two keys with a common name may be the same ML-DSA key, because one of them is still listed as an older
 // program did. That ends when its slot is open on an upgraded node.
-func mayBeOne(a, b cluster.Held) bool {
+func mayBeOne(a, b fsm.Held) bool {
 	return a.Type == hsm.NumberedMLDSA && pubkey.IsMLDSA(b.Type) || b.Type == hsm.NumberedMLDSA && pubkey.IsMLDSA(a.Type)
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/pubkey"
 )
 
@@ -42,13 +43,13 @@ func TestWayOfMLDSA(t *testing.T) {
 			}
 		}
 		for name, n := range s.Nodes {
-			n.Protocol = cluster.Protocol
+			n.Protocol = fsm.Protocol
 			s.Nodes[name] = n
 		}
 		slot := s.Slots["ca"]
 		seat := slot.Seats["node2"]
 		seat.Receiver, seat.MLDSA = "statement", c.takes
-		slot.Seats["node2"], slot.Sync = seat, cluster.SyncPolicy{Mode: cluster.Automatic, Types: c.only}
+		slot.Seats["node2"], slot.Sync = seat, cluster.SyncPolicy{Mode: fsm.Automatic, Types: c.only}
 		s.Slots["ca"] = slot
 		k := OneKey(s, slot, "f1", allAnswer, time.Now())
 		if k.Ways["node2"] != c.want || !strings.Contains(k.Reasons["node2"], c.says) || (k.Nodes["node2"] == Missing) != (c.want != "") {
@@ -61,7 +62,7 @@ func TestWayOfMLDSA(t *testing.T) {
 func TestVerifierOfMLDSA(t *testing.T) {
 	s := heldBy(map[string][]string{"node1": {"escrow 01 f1"}, "node2": {"escrow 01 f1"}})
 	for name, n := range s.Nodes {
-		n.Protocol = cluster.Protocol
+		n.Protocol = fsm.Protocol
 		s.Nodes[name] = n
 	}
 	s.Escrow.Masters = map[string]cluster.MasterKey{"f1": {Slot: "ca", Label: "escrow"}}
@@ -73,7 +74,7 @@ func TestVerifierOfMLDSA(t *testing.T) {
 		seat := s.Slots["ca"].Seats["node2"]
 		seat.MLDSA = c.takes
 		s.Slots["ca"].Seats["node2"] = seat
-		e := cluster.Escrowed{Node: "node1", Type: c.typ, Master: "f1"}
+		e := fsm.Escrowed{Node: "node1", Type: c.typ, Master: "f1"}
 		if got := verifierNeeded(s, e); !strings.Contains(got, c.says) || CanVerify(s, e, "node2") != strings.HasPrefix(c.says, "node2") {
 			t.Errorf("%+v: %s", c, got)
 		}

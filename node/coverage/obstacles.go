@@ -6,12 +6,12 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// An obstacle keeps a key on its token. cluster.Held stores it as a code, optionally followed by a colon and a value; decisions
+// An obstacle keeps a key on its token. fsm.Held stores it as a code, optionally followed by a colon and a value; decisions
 // use only the code. Until all members speak ProtocolObstacles, a node reports the sentence that older programs know, which
 // they match by prefix in two cases. States keep such sentences, so ObstacleCode reads both forms.
 const (
@@ -26,11 +26,11 @@ const (
 	ObstacleAlways       = "always-authenticate"
 	ObstacleNoProof      = "no-signature"
 	ObstacleDestroyed    = "destroyed"
-	ObstacleType         = "type"                       // its certificates can be copied
-	ObstacleFormat       = "format"                     // its certificates cannot be copied either; value: what packages cannot express
-	ObstacleDoubt        = "doubt"                      // value: the number of the hsm.DoubtCode, and what the module says
-	ObstacleWithheld     = "withheld"                   // value: the error
-	obstacleCertificates = cluster.ObstacleCertificates // value: how many it has
+	ObstacleType         = "type"                   // its certificates can be copied
+	ObstacleFormat       = "format"                 // its certificates cannot be copied either; value: what packages cannot express
+	ObstacleDoubt        = "doubt"                  // value: the number of the hsm.DoubtCode, and what the module says
+	ObstacleWithheld     = "withheld"               // value: the error
+	obstacleCertificates = fsm.ObstacleCertificates // value: how many it has
 )
 
 const ProtocolObstacles = 3
@@ -161,7 +161,7 @@ func withValue(text, code, value string) string {
 }
 
 // InWords returns h with its obstacle as a sentence, for the console and the API.
-func InWords(h cluster.Held) cluster.Held {
+func InWords(h fsm.Held) fsm.Held {
 	h.Obstacle = ObstacleWords(h.Obstacle)
 	return h
 }

@@ -6,16 +6,16 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
 // TestChosenKeys: a package holds what was chosen, or nothing is made and the reason is told.
 func TestChosenKeys(t *testing.T) {
-	held := map[string]cluster.Held{}
+	held := map[string]fsm.Held{}
 	var planned []PlannedKey
 	add := func(fp, id, label, problem string, lacking ...string) {
-		held[fp] = cluster.Held{ID: id, Label: label}
+		held[fp] = fsm.Held{ID: id, Label: label}
 		if len(lacking) > 0 {
 			planned = append(planned, PlannedKey{KeyName{ID: id, Label: label, Fingerprint: fp}, lacking, problem})
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/entries"
 	"github.com/keyferry/keyferry/node/acts"
 )
@@ -26,7 +27,7 @@ func (c *comparison) unavailable(node string, has bool) (Presence, string) {
 		return SlotDown, c.noSlot(node, false)
 	case !c.answers[node].Answers:
 		return Unknown, fmt.Sprintf("%s is offline; %s", node, was)
-	case seat.State != cluster.Active:
+	case seat.State != fsm.Active:
 		return SlotDown, fmt.Sprintf("the slot is closed on %s: %s; %s", node, cmp.Or(seat.Reason, string(seat.State)), was)
 	case c.held[node].Reported.IsZero():
 		return Unknown, fmt.Sprintf("%s has not listed its keys yet", node)
@@ -70,13 +71,13 @@ func (c *comparison) presence(k *KeyCoverage, node string) (Presence, string) {
 		return c.unlisted(k, node, other)
 	}
 	if c.slot.Seats[node].Waits {
-		return LeftOut, cluster.Outside(c.slot.Label, node)
+		return LeftOut, fsm.Outside(c.slot.Label, node)
 	}
 	if !c.slot.Sync.Takes(node) {
 		return LeftOut, fmt.Sprintf("%s is left out by the synchronization settings of slot %q", node, c.slot.Label)
 	}
 	unable := Unable(c.state, c.slot.Label, node, k.Key.Type)
-	if unable && !c.slot.Sync.Moves(cluster.Held{Type: k.Key.Type}) {
+	if unable && !c.slot.Sync.Moves(fsm.Held{Type: k.Key.Type}) {
 		return LeftOut, fmt.Sprintf("the HSM of %s cannot take %s keys, and the synchronization settings of slot %q leave that type out", node, k.Key.Type,
 			c.slot.Label)
 	}
@@ -139,7 +140,7 @@ func (c *comparison) otherKey(n name, k *KeyCoverage, node string) (first string
 	if len(list) == 0 || len(list) == 1 && list[0] == k.Key.Fingerprint {
 		return ""
 	}
-	asked := conflictQuery{n, node, strings.Join(k.Holders, "\x00"), n.what == "label" && cluster.MayShareLabel(k.Key.Class, k.Key.ID)}
+	asked := conflictQuery{n, node, strings.Join(k.Holders, "\x00"), n.what == "label" && fsm.MayShareLabel(k.Key.Class, k.Key.ID)}
 	if known, ok := c.found[asked]; ok {
 		return known
 	}
@@ -160,7 +161,7 @@ func (c *comparison) otherKey(n name, k *KeyCoverage, node string) (first string
 }
 
 // obstacleOf returns why no holder can send the key, or "" if one can.
-func obstacleOf(c *KeyCoverage, held map[string]cluster.Inventory) string {
+func obstacleOf(c *KeyCoverage, held map[string]fsm.Inventory) string {
 	obstacle := ""
 	for _, node := range c.Holders {
 		h := held[node].Keys[c.Key.Fingerprint]

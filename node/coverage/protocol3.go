@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // This file is for copies without an entry: while some node still speaks protocol 3, the last change to a key counts as a whole.
@@ -16,7 +17,7 @@ import (
 type Removals map[string]time.Time
 
 // RemovalsOf collects the removals of a key from the inventories of a slot.
-func RemovalsOf(held map[string]cluster.Inventory, fp string) Removals {
+func RemovalsOf(held map[string]fsm.Inventory, fp string) Removals {
 	r := Removals{}
 	for _, inv := range held {
 		h := inv.Keys[fp]
@@ -32,21 +33,21 @@ func RemovalsOf(held map[string]cluster.Inventory, fp string) Removals {
 }
 
 // Outdated reports whether a copy of the key has a certificate only because it has not followed the removal.
-func (r Removals) Outdated(h cluster.Held, digest string) bool {
+func (r Removals) Outdated(h fsm.Held, digest string) bool {
 	return r[digest].After(h.StoredSince)
 }
 
 // Offered returns a copy of the key without its outdated certificates, which must not spread to nodes that never had them.
-func (r Removals) Offered(h cluster.Held) cluster.Held {
+func (r Removals) Offered(h fsm.Held) fsm.Held {
 	if len(r) > 0 {
-		h.Certs = cluster.NewCerts(slices.DeleteFunc(h.Certs.List(), func(digest string) bool { return r.Outdated(h, digest) }))
+		h.Certs = fsm.NewCerts(slices.DeleteFunc(h.Certs.List(), func(digest string) bool { return r.Outdated(h, digest) }))
 	}
 	return h
 }
 
 // behindInProtocol3 adds the copies of a key that are behind, with the time of the last change that each lacks.
 func (w *wayfinder) behindInProtocol3(fp string, lacking map[cluster.Pair]time.Time) {
-	var versions map[[2]string]cluster.Held
+	var versions map[[2]string]fsm.Held
 	for _, node := range w.keys[fp].nodes {
 		h := w.held[node].Keys[fp]
 		if !h.Entry.IsZero() || !w.takes(node) {
@@ -70,8 +71,8 @@ func (w *wayfinder) behindInProtocol3(fp string, lacking map[cluster.Pair]time.T
 }
 
 // versions returns the different forms in which a key is stored. They are few, however many nodes there are.
-func (w *wayfinder) versions(fp string) map[[2]string]cluster.Held {
-	versions := map[[2]string]cluster.Held{}
+func (w *wayfinder) versions(fp string) map[[2]string]fsm.Held {
+	versions := map[[2]string]fsm.Held{}
 	for _, node := range w.keys[fp].nodes {
 		if w.held[node].Bared[fp].After(w.now) { // the others follow later
 			continue
@@ -86,7 +87,7 @@ func (w *wayfinder) versions(fp string) map[[2]string]cluster.Held {
 }
 
 // offered returns a node's copy of a key without its outdated certificates.
-func (w *wayfinder) offered(node, fp string) cluster.Held {
+func (w *wayfinder) offered(node, fp string) fsm.Held {
 	if w.removals[fp] == nil {
 		w.removals[fp] = RemovalsOf(w.held, fp)
 	}
@@ -94,7 +95,7 @@ func (w *wayfinder) offered(node, fp string) cluster.Held {
 }
 
 // sharedTokenHas reports whether another node with the same token has the key with the certificates of o.
-func (w *wayfinder) sharedTokenHas(node, fp string, o cluster.Held) bool {
+func (w *wayfinder) sharedTokenHas(node, fp string, o fsm.Held) bool {
 	return slices.ContainsFunc(w.same[node], func(other string) bool {
 		h, has := w.held[other].Keys[fp]
 		return has && other != node && !h.Behind(o)

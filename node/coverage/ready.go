@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -61,11 +62,11 @@ func Ready(s *cluster.State, w Wanted, seen func(string) acts.Seen, now time.Tim
 	slot, ok := s.Slots[w.Slot]
 	switch {
 	case !ok:
-		return Readiness{}, refuse(cluster.NotFound, "there is no slot %q", w.Slot)
+		return Readiness{}, refuse(fsm.NotFound, "there is no slot %q", w.Slot)
 	case w.Label == "" && w.ID == "":
-		return Readiness{}, refuse(cluster.Invalid, "name the key by its label, its ID or both")
+		return Readiness{}, refuse(fsm.Invalid, "name the key by its label, its ID or both")
 	case w.ID != strings.ToLower(w.ID) || strings.Trim(w.ID, "0123456789abcdef") != "":
-		return Readiness{}, refuse(cluster.Invalid, "the ID %q is not written in hexadecimal digits, in lower case", w.ID)
+		return Readiness{}, refuse(fsm.Invalid, "the ID %q is not written in hexadecimal digits, in lower case", w.ID)
 	}
 	part := TakesPart(slot)
 	r := Readiness{Slot: w.Slot, Wanted: w.Nodes, Nodes: []string{}, Missing: []Lack{}}
@@ -73,7 +74,7 @@ func Ready(s *cluster.State, w Wanted, seen func(string) acts.Seen, now time.Tim
 		r.Wanted = readyOn(slot, part)
 	}
 	if r.Wanted < 1 || r.Wanted > len(part) {
-		return r, refuse(cluster.Invalid, "a key of slot %q can be on 1 to %d nodes, not on %d", w.Slot, len(part), r.Wanted)
+		return r, refuse(fsm.Invalid, "a key of slot %q can be on 1 to %d nodes, not on %d", w.Slot, len(part), r.Wanted)
 	}
 	fp, err := named(s.Keys[w.Slot], w)
 	if err != nil {
@@ -107,10 +108,10 @@ func WantedKeys(slot string, labels, ids []string, nodes int) ([]Wanted, error) 
 	n := max(len(labels), len(ids), 1)
 	switch {
 	case len(labels) > 0 && len(ids) > 0 && len(labels) != len(ids):
-		return nil, refuse(cluster.Invalid, "%s and %s do not form pairs: name all keys by label, all by ID, or each by both",
+		return nil, refuse(fsm.Invalid, "%s and %s do not form pairs: name all keys by label, all by ID, or each by both",
 			acts.Plural(len(labels), "label"), acts.Plural(len(ids), "ID"))
 	case n > MaxWanted:
-		return nil, refuse(cluster.Invalid, "%d keys are named, and at most %d are allowed: wait for them in parts", n, MaxWanted)
+		return nil, refuse(fsm.Invalid, "%d keys are named, and at most %d are allowed: wait for them in parts", n, MaxWanted)
 	}
 	keys := slices.Repeat([]Wanted{{Slot: slot, Nodes: nodes}}, n)
 	for i, label := range labels {
@@ -154,8 +155,8 @@ func TakesPart(slot cluster.Slot) []string {
 }
 
 // named returns the fingerprint of the one key that matches w, or "" if no node has reported one.
-func named(held map[string]cluster.Inventory, w Wanted) (string, error) {
-	found := map[string]cluster.Held{}
+func named(held map[string]fsm.Inventory, w Wanted) (string, error) {
+	found := map[string]fsm.Held{}
 	for _, inv := range held {
 		for fp, h := range inv.Keys {
 			if (w.Label == "" || h.Label == w.Label) && (w.ID == "" || h.ID == w.ID) {
@@ -167,7 +168,7 @@ func named(held map[string]cluster.Inventory, w Wanted) (string, error) {
 }
 
 // onlyKey returns the fingerprint of the only key in found, or "" if there is none.
-func onlyKey(slot string, found map[string]cluster.Held) (string, error) {
+func onlyKey(slot string, found map[string]fsm.Held) (string, error) {
 	fps := slices.Sorted(maps.Keys(found))
 	switch len(fps) {
 	case 0:
@@ -183,6 +184,6 @@ func onlyKey(slot string, found map[string]cluster.Held) (string, error) {
 	if len(fps) > limit {
 		list = append(list, fmt.Sprintf("%d more", len(fps)-limit))
 	}
-	return "", refuse(cluster.Conflict, "%d keys of slot %q have this name: %s. Use the ID or the fingerprint of the one you mean",
+	return "", refuse(fsm.Conflict, "%d keys of slot %q have this name: %s. Use the ID or the fingerprint of the one you mean",
 		len(fps), slot, strings.Join(list, ", "))
 }

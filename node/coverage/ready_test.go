@@ -7,26 +7,27 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
 // heldBy is a slot of three nodes, which hold these keys: "label id fingerprint".
 func heldBy(nodes map[string][]string) *cluster.State {
 	now := time.Date(2026, 5, 1, 12, 0, 0, 0, time.UTC)
-	s := &cluster.State{Nodes: map[string]cluster.Node{}, Trust: map[string][]cluster.Edge{}, Slots: map[string]cluster.Slot{"ca": {Label: "ca", Seats: map[string]cluster.Seat{}}},
-		Keys: map[string]map[string]cluster.Inventory{"ca": {}}}
+	s := &cluster.State{Nodes: map[string]cluster.Node{}, Trust: map[string][]fsm.Edge{}, Slots: map[string]cluster.Slot{"ca": {Label: "ca", Seats: map[string]cluster.Seat{}}},
+		Keys: map[string]map[string]fsm.Inventory{"ca": {}}}
 	for _, name := range []string{"node1", "node2", "node3"} {
 		s.Nodes[name] = cluster.Node{Name: name, Joined: now}
 		for _, other := range []string{"node1", "node2", "node3"} {
 			if other != name {
-				s.Trust[name] = append(s.Trust[name], cluster.Edge{Node: other, Since: now})
+				s.Trust[name] = append(s.Trust[name], fsm.Edge{Node: other, Since: now})
 			}
 		}
-		s.Slots["ca"].Seats[name] = cluster.Seat{Node: name, State: cluster.Active, Since: now}
-		inv := cluster.Inventory{Keys: map[string]cluster.Held{}, Reported: now}
+		s.Slots["ca"].Seats[name] = cluster.Seat{Node: name, State: fsm.Active, Since: now}
+		inv := fsm.Inventory{Keys: map[string]fsm.Held{}, Reported: now}
 		for _, k := range nodes[name] {
 			f := strings.Fields(k)
-			inv.Keys[f[2]] = cluster.Held{Label: f[0], ID: f[1], Fingerprint: f[2], Class: cluster.PrivateKey, Type: "EC P-256", Since: now.Add(time.Hour)}
+			inv.Keys[f[2]] = fsm.Held{Label: f[0], ID: f[1], Fingerprint: f[2], Class: fsm.PrivateKey, Type: "EC P-256", Since: now.Add(time.Hour)}
 		}
 		s.Keys["ca"][name] = inv
 	}
@@ -90,7 +91,7 @@ func TestReadiness(t *testing.T) {
 func TestReadyNodes(t *testing.T) {
 	s := heldBy(map[string][]string{"node1": {"ca 01 f1"}, "node2": {"ca 01 f1"}, "node3": {"ca 01 f1"}})
 	seat := s.Slots["ca"].Seats["node2"]
-	seat.State, seat.Reason = cluster.Down, "waits for its code"
+	seat.State, seat.Reason = fsm.Down, "waits for its code"
 	s.Slots["ca"].Seats["node2"] = seat
 	r, err := Ready(s, Wanted{Slot: "ca", Label: "ca", Nodes: 2}, func(n string) acts.Seen { return acts.Seen{Answers: n != "node3"} }, time.Now())
 	if err != nil || r.Ready || fmt.Sprint(r.Nodes) != "[node1]" || len(r.Missing) != 2 || !strings.Contains(r.Missing[0].Reason, "waits for its code") || !strings.Contains(r.Missing[1].Reason, "is offline") {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/pubkey"
 )
 
@@ -17,17 +18,17 @@ func TestUnableNode(t *testing.T) {
 		want   Presence
 		says   string
 	}{
-		{cluster.SyncPolicy{Mode: cluster.Automatic}, "", Missing, "leave ML-DSA out of the key types"},
-		{cluster.SyncPolicy{Mode: cluster.ByHand}, "", Missing, "leave ML-DSA out of the key types"},
-		{cluster.SyncPolicy{Mode: cluster.Automatic, Types: []string{"EC"}}, "", LeftOut, "cannot take ML-DSA-65 keys"},
-		{cluster.SyncPolicy{Mode: cluster.Automatic, Types: []string{"EC"}}, pubkey.MLDSA65, Missing, "create a package"},
+		{cluster.SyncPolicy{Mode: fsm.Automatic}, "", Missing, "leave ML-DSA out of the key types"},
+		{cluster.SyncPolicy{Mode: fsm.ByHand}, "", Missing, "leave ML-DSA out of the key types"},
+		{cluster.SyncPolicy{Mode: fsm.Automatic, Types: []string{"EC"}}, "", LeftOut, "cannot take ML-DSA-65 keys"},
+		{cluster.SyncPolicy{Mode: fsm.Automatic, Types: []string{"EC"}}, pubkey.MLDSA65, Missing, "create a package"},
 	} {
 		s := heldBy(map[string][]string{"node1": {"ca 01 f1"}})
 		h := s.Keys["ca"]["node1"].Keys["f1"]
 		h.Type = pubkey.MLDSA65
 		s.Keys["ca"]["node1"].Keys["f1"] = h
 		for name, n := range s.Nodes {
-			n.Protocol = cluster.Protocol
+			n.Protocol = fsm.Protocol
 			s.Nodes[name] = n
 		}
 		slot := s.Slots["ca"]

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/cow"
 	"github.com/keyferry/keyferry/internal/sys/text"
 )
@@ -79,7 +80,7 @@ func (t Tokens) Groups() [][]string {
 }
 
 // Holder returns another node that sees a node's token and has reported a key on it, or "".
-func (t Tokens) Holder(held map[string]cluster.Inventory, node, fp string) string {
+func (t Tokens) Holder(held map[string]fsm.Inventory, node, fp string) string {
 	for _, other := range t[node] {
 		if _, has := held[other].Keys[fp]; has && other != node {
 			return other
@@ -98,7 +99,7 @@ func (t Tokens) OnlyOn(node string) string {
 
 // A removal describes a key that was removed from a token. node is the one on which users decide about it.
 type removal struct {
-	cluster.Gone
+	fsm.Gone
 	node     string
 	seen     []string // nodes that see the token; none where it is the node's own
 	released bool     // it may be copied back through that node
@@ -106,7 +107,7 @@ type removal struct {
 
 // removed reports whether a key was removed from a node's token. All nodes that see the token report it; the first report
 // counts, so that users decide only once. On the node for which it was released, it no longer counts as removed.
-func (t Tokens) removed(held map[string]cluster.Inventory, node, fp string) (first removal, is bool) {
+func (t Tokens) removed(held map[string]fsm.Inventory, node, fp string) (first removal, is bool) {
 	if gone, here := held[node].Gone[fp]; here {
 		first, is = removal{Gone: gone, node: node, seen: t[node]}, true
 	}
@@ -143,8 +144,8 @@ func (r removal) elsewhere() string {
 
 // Destructions returns the orders to destroy keys everywhere, the newest first. A destruction that one node reports also counts
 // for those that see the same token, unless they list the key with their slot open.
-func Destructions(s *cluster.State) []cluster.Destruction {
-	list := slices.SortedFunc(maps.Values(s.Destroyed), func(a, b cluster.Destruction) int {
+func Destructions(s *cluster.State) []fsm.Destruction {
+	list := slices.SortedFunc(maps.Values(s.Destroyed), func(a, b fsm.Destruction) int {
 		return cmp.Or(b.Time.Compare(a.Time), cmp.Compare(a.Slot, b.Slot), cmp.Compare(a.Key.Fingerprint, b.Key.Fingerprint))
 	})
 	for i, d := range list {
@@ -156,7 +157,7 @@ func Destructions(s *cluster.State) []cluster.Destruction {
 		list[i].Nodes = maps.Clone(d.Nodes)
 		for node, n := range d.Nodes {
 			_, shown := held[node].Keys[d.Key.Fingerprint]
-			if !n.Time.IsZero() || shown && slot.Seats[node].State == cluster.Active {
+			if !n.Time.IsZero() || shown && slot.Seats[node].State == fsm.Active {
 				continue
 			}
 			for _, other := range same[node] {

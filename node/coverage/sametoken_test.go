@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // seeing has nodes of the slot ca state the transport key of one token each, and some of them the same.
@@ -47,7 +48,7 @@ func TestSameTokens(t *testing.T) {
 func TestCoverageOfOneToken(t *testing.T) {
 	gone := func(s *cluster.State, node string, at time.Time) {
 		inv := s.Keys["ca"][node]
-		inv.Gone = map[string]cluster.Gone{"f1": {At: at}}
+		inv.Gone = map[string]fsm.Gone{"f1": {At: at}}
 		s.Keys["ca"][node] = inv
 	}
 	for _, c := range []struct {
@@ -84,7 +85,7 @@ func TestCoverageOfOneToken(t *testing.T) {
 		}
 		s := seeing(heldBy(held), "node1 node2", "node3")
 		slot := s.Slots["ca"]
-		slot.Sync.Mode = cluster.Automatic
+		slot.Sync.Mode = fsm.Automatic
 		s.Slots["ca"] = slot
 		if c.do != nil {
 			c.do(s)
@@ -114,9 +115,9 @@ func TestCoverageOfOneToken(t *testing.T) {
 func TestCertificatesOfOneToken(t *testing.T) {
 	s := seeing(heldBy(map[string][]string{"node1": {"ca 01 f1"}, "node2": {"ca 01 f1"}, "node3": {"ca 01 f1"}}), "node1 node2")
 	h := s.Keys["ca"]["node1"].Keys["f1"]
-	h.Certificates, h.Certs, h.CertsSince = 1, cluster.NewCerts([]string{strings.Repeat("ab", 32)}), moment
+	h.Certificates, h.Certs, h.CertsSince = 1, fsm.NewCerts([]string{strings.Repeat("ab", 32)}), moment
 	s.Keys["ca"]["node1"].Keys["f1"] = h
-	list := Ways(s, "ca", cluster.SyncPolicy{Mode: cluster.Automatic}, moment)
+	list := Ways(s, "ca", cluster.SyncPolicy{Mode: fsm.Automatic}, moment)
 	if len(list) != 1 || list[0].Node != "node3" || !list[0].Certs || fmt.Sprint(list[0].Senders) != "[node1]" {
 		t.Errorf("%+v", list)
 	}
@@ -125,14 +126,14 @@ func TestCertificatesOfOneToken(t *testing.T) {
 // TestDestroyedOnOneToken: what node1 has destroyed is gone for node2, whose slot is closed, and not for node3.
 func TestDestroyedOnOneToken(t *testing.T) {
 	s := seeing(heldBy(map[string][]string{"node2": {"ca 01 f1"}, "node3": {"ca 01 f1"}}), "node1 node2", "node3")
-	d := cluster.Destruction{Slot: "ca", Key: cluster.Held{Fingerprint: "f1"},
-		Nodes: map[string]cluster.Destroyed{"node1": {Time: moment}, "node2": {}, "node3": {}}}
-	s.Destroyed = map[string]cluster.Destruction{d.Name(): d}
+	d := fsm.Destruction{Slot: "ca", Key: fsm.Held{Fingerprint: "f1"},
+		Nodes: map[string]fsm.Destroyed{"node1": {Time: moment}, "node2": {}, "node3": {}}}
+	s.Destroyed = map[string]fsm.Destruction{d.Name(): d}
 	if open := Destructions(s)[0].Open(); open != 2 {
 		t.Errorf("%d nodes have it, and node2 shows it", open)
 	}
 	seat := s.Slots["ca"].Seats["node2"]
-	seat.State = cluster.Down
+	seat.State = fsm.Down
 	s.Slots["ca"].Seats["node2"] = seat
 	if got := Destructions(s)[0]; got.Open() != 1 || !got.Nodes["node3"].Time.IsZero() || d.Open() != 2 {
 		t.Errorf("%+v", got.Nodes)

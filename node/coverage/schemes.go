@@ -8,6 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/selftests"
 )
 
@@ -212,6 +213,6 @@ func FailsTrial(w cluster.Wrapping) bool { return NeedsRelay(w) && w.Opens == no
 // ThroughSoftware returns the nodes whose backups pass the package keys of a token with level 2 or 3 through software.
 func ThroughSoftware(slot cluster.Slot) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(slot.Seats)), func(node string) bool {
-		return slot.Seats[node].Level <= cluster.LevelSoftware || slot.Seats[node].Relay != RelaySoftware
+		return slot.Seats[node].Level <= fsm.LevelSoftware || slot.Seats[node].Relay != RelaySoftware
 	})
 }

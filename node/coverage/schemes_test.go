@@ -6,6 +6,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // TestSchemes: how keys go between nodes whose HSMs wrap them in different ways, and what is said where they cannot.
@@ -49,9 +50,9 @@ func TestSchemes(t *testing.T) {
 			t.Errorf("%s to %s: settling %v", c.from, c.to, got)
 		}
 	}
-	const never = cluster.Protocol + 1
+	const never = fsm.Protocol + 1
 	for node, since := range map[string]int{"soft": 3, "older": 3, "both": 3, "cloud": 4, "small": 4, "card": never, "testing": 3} {
-		for protocol := 3; protocol <= cluster.Protocol; protocol++ {
+		for protocol := 3; protocol <= fsm.Protocol; protocol++ {
 			s := &cluster.State{Slots: map[string]cluster.Slot{"pki": slot}, Nodes: map[string]cluster.Node{node: {Protocol: protocol}}}
 			if got := BacksUp(s, "pki", node); got != (protocol >= since) {
 				t.Errorf("%s backs up keys with protocol %d: %v", node, protocol, got)

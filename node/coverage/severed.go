@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // TrustEdge is the trust of one node in another, as it is, or as it was until it was removed.
@@ -54,12 +55,12 @@ type SeveredPackage struct {
 func Sever(s *cluster.State, trusting, trusted string, now time.Time) (Severed, error) {
 	for _, name := range []string{trusting, trusted} {
 		if _, ok := s.Nodes[name]; !ok {
-			return Severed{}, refuse(cluster.NotFound, "there is no node %q in this cluster", name)
+			return Severed{}, refuse(fsm.NotFound, "there is no node %q in this cluster", name)
 		}
 	}
 	e, ok := s.Edge(trusting, trusted)
 	if !ok || !e.Holds() {
-		return Severed{}, refuse(cluster.NotFound, "node %q does not trust node %q, so there is no trust to remove", trusting, trusted)
+		return Severed{}, refuse(fsm.NotFound, "node %q does not trust node %q, so there is no trust to remove", trusting, trusted)
 	}
 	v := Severed{Trusting: trusting, Trusted: trusted, Edge: TrustEdge{trusting, trusted, e.Since, e.Removed, e.By}, Mutual: s.Trusts(trusted, trusting),
 		Slots: []SeveredSlot{}, Packages: []SeveredPackage{}}

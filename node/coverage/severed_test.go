@@ -7,18 +7,19 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
 // TestSevered counts what would not come any more, by a made-up state.
 func TestSevered(t *testing.T) {
 	now := time.Now()
-	inventory := func(prints ...string) cluster.Inventory {
-		keys := map[string]cluster.Held{}
+	inventory := func(prints ...string) fsm.Inventory {
+		keys := map[string]fsm.Held{}
 		for _, fp := range prints {
-			keys[fp] = cluster.Held{Fingerprint: fp}
+			keys[fp] = fsm.Held{Fingerprint: fp}
 		}
-		return cluster.Inventory{Keys: keys}
+		return fsm.Inventory{Keys: keys}
 	}
 	seats := func(names ...string) map[string]cluster.Seat {
 		m := map[string]cluster.Seat{}
@@ -34,12 +35,12 @@ func TestSevered(t *testing.T) {
 	}
 	s := &cluster.State{
 		Nodes: map[string]cluster.Node{"a": {Name: "a"}, "b": {Name: "b"}, "c": {Name: "c"}, "d": {Name: "d"}},
-		Trust: map[string][]cluster.Edge{
+		Trust: map[string][]fsm.Edge{
 			"b": {{Node: "a", Since: since, By: "account/anna"}, {Node: "c", Since: since}, {Node: "d", Since: since, Removed: now}},
 			"a": {{Node: "b", Since: since}},
 		},
 		Slots: map[string]cluster.Slot{"one": {Seats: seats("a", "b", "c", "d")}, "two": {Seats: seats("a", "b")}, "three": {Seats: seats("a", "c")}},
-		Keys: map[string]map[string]cluster.Inventory{
+		Keys: map[string]map[string]fsm.Inventory{
 			"one": {"a": inventory("1", "2", "3", "4"), "b": inventory("1"), "c": inventory("2"), "d": inventory("3")},
 			"two": {"a": inventory("5")}, "three": {"a": inventory("6")},
 		},
@@ -64,7 +65,7 @@ func TestSevered(t *testing.T) {
 		t.Errorf("%+v", one)
 	}
 	for _, pair := range [][2]string{{"b", "d"}, {"c", "a"}, {"b", "x"}, {"x", "a"}} {
-		if _, err := Sever(s, pair[0], pair[1], now); !acts.IsRefusal(err) || !errors.Is(err, cluster.NotFound) {
+		if _, err := Sever(s, pair[0], pair[1], now); !acts.IsRefusal(err) || !errors.Is(err, fsm.NotFound) {
 			t.Errorf("%v: %v", pair, err)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // TestTally: what counts as ready goes by the policy of the slot; gaps have an age by their kind.
@@ -21,7 +22,7 @@ func TestTally(t *testing.T) {
 		{"on all nodes", cluster.SyncPolicy{}, 3, 1, 3, map[Presence]int{Present: 1, Missing: 3}},
 		{"on two", cluster.SyncPolicy{Ready: 2}, 2, 2, 2, map[Presence]int{Present: 1, Missing: 3}},
 		{"on more than there are", cluster.SyncPolicy{Ready: 9}, 3, 1, 3, map[Presence]int{Present: 1, Missing: 3}},
-		{"without node3", cluster.SyncPolicy{Mode: cluster.Automatic, Nodes: []string{"node1", "node2"}}, 2, 2, 2, map[Presence]int{Present: 1, LeftOut: 3}},
+		{"without node3", cluster.SyncPolicy{Mode: fsm.Automatic, Nodes: []string{"node1", "node2"}}, 2, 2, 2, map[Presence]int{Present: 1, LeftOut: 3}},
 	} {
 		s := heldBy(held)
 		slot := s.Slots["ca"]

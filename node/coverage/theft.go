@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // A Theft lists what is compromised if a node is stolen or taken over, and what declaring it stolen withdraws.
@@ -25,14 +26,14 @@ type Theft struct {
 
 // TheftKey is a key that a stolen node holds.
 type TheftKey struct {
-	Slot   string       `json:"slot"`
-	Mode   string       `json:"mode"` // who had the code of its token
-	Key    cluster.Held `json:"key"`
-	Others []string     `json:"others"`         // nodes that hold it, too
-	Apps   []string     `json:"applications"`   // the applications that use the slot
-	Name   string       `json:"name"`           // identifies the key when it is marked as resolved; see SettleStolen
-	Dealt  time.Time    `json:"dealt,omitzero"` // when it was marked as resolved
-	By     string       `json:"by,omitempty"`
+	Slot   string    `json:"slot"`
+	Mode   string    `json:"mode"` // who had the code of its token
+	Key    fsm.Held  `json:"key"`
+	Others []string  `json:"others"`         // nodes that hold it, too
+	Apps   []string  `json:"applications"`   // the applications that use the slot
+	Name   string    `json:"name"`           // identifies the key when it is marked as resolved; see SettleStolen
+	Dealt  time.Time `json:"dealt,omitzero"` // when it was marked as resolved
+	By     string    `json:"by,omitempty"`
 
 	Escrow bool `json:"escrow,omitempty"` // the node had the master escrow key that opens it, and not the key itself
 }
@@ -41,7 +42,7 @@ type TheftKey struct {
 func TheftOf(s *cluster.State, l Losses, now time.Time) Theft {
 	name := l.Node
 	v := Theft{Losses: l, Protector: s.Nodes[name].Protector, Held: []TheftKey{}}
-	copies := map[string]cluster.Copies{}
+	copies := map[string]fsm.Copies{}
 	for label := range s.Slots {
 		copies[label] = s.Copies(label)
 	}

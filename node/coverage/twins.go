@@ -14,12 +14,13 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // The attributes of a key are compared with the package at import, and from then on between the nodes that hold it, since
 // other programs can change them.
 
-// Traits encodes the attributes for which cluster.Held has no field: a letter for each, and its value. The replicated state
+// Traits encodes the attributes for which fsm.Held has no field: a letter for each, and its value. The replicated state
 // has them for each key on each node, so they are short, such as "u1 p4 b~ e~ k0". Usages are the bits of hsm.Usage, dates
 // have eight digits, long values are replaced by a digest, and unset ones are omitted. A ~ marks an attribute that the
 // module is known not to preserve.
@@ -51,28 +52,28 @@ func Traits(k hsm.Key, u hsm.Unkept) string {
 		mechanisms = binary.BigEndian.AppendUint32(mechanisms, m)
 	}
 	add("m", shortDigest(mechanisms), false)
-	add(cluster.DoubtTrait, strconv.Itoa(int(k.Doubt.Code)), false)
+	add(fsm.DoubtTrait, strconv.Itoa(int(k.Doubt.Code)), false)
 	return strings.Join(parts, " ")
 }
 
 // Undestroyable reports whether a copy of a key has CKA_DESTROYABLE set to false.
-func Undestroyable(h cluster.Held) bool { return hsm.Rules(traitBits(h, "r"))&hsm.NotDestroyable != 0 }
+func Undestroyable(h fsm.Held) bool { return hsm.Rules(traitBits(h, "r"))&hsm.NotDestroyable != 0 }
 
 // ProtectsKeys reports whether a secret key may wrap, unwrap or derive keys on any node of a slot. No client may apply it to data then.
 func ProtectsKeys(s *cluster.State, slot, fingerprint string) bool {
-	return usages(s, slot, fingerprint, cluster.SecretKey, "")&hsm.ProtectsKeys != 0
+	return usages(s, slot, fingerprint, fsm.SecretKey, "")&hsm.ProtectsKeys != 0
 }
 
 // OnlyWraps reports whether an AES key wraps or unwraps, and has no usage on any node that would open what it has wrapped.
 func OnlyWraps(s *cluster.State, slot, fingerprint string) bool {
-	return onlyWraps(usages(s, slot, fingerprint, cluster.SecretKey, hsm.AES))
+	return onlyWraps(usages(s, slot, fingerprint, fsm.SecretKey, hsm.AES))
 }
 
 func onlyWraps(u hsm.Usage) bool { return u&hsm.ProtectsKeys != 0 && u&hsm.OpensWrapped == 0 }
 
 // Derives reports whether an EC key may derive on any node of a slot.
 func Derives(s *cluster.State, slot, fingerprint string) bool {
-	return usages(s, slot, fingerprint, cluster.PrivateKey, "EC")&hsm.UseDerive != 0
+	return usages(s, slot, fingerprint, fsm.PrivateKey, "EC")&hsm.UseDerive != 0
 }
 
 // usages returns the usages of all copies of a key, if it has the class and its type begins with family.
@@ -86,7 +87,7 @@ func usages(s *cluster.State, slot, fingerprint, class, family string) (u hsm.Us
 }
 
 // traitBits returns the value of an attribute that Traits has encoded as bits.
-func traitBits(h cluster.Held, letter string) uint64 {
+func traitBits(h fsm.Held, letter string) uint64 {
 	for trait := range strings.FieldsSeq(h.Traits) {
 		if value, found := strings.CutPrefix(trait, letter); found {
 			bits, _ := strconv.ParseUint(strings.TrimSuffix(value, "~"), 16, 16)
@@ -122,7 +123,7 @@ type attribute struct {
 }
 
 // Attributes returns the attributes of a key on a node, the same ones in the same order for each key.
-func Attributes(h cluster.Held) []attribute {
+func Attributes(h fsm.Held) []attribute {
 	traits := map[byte]string{}
 	for _, part := range strings.Fields(h.Traits) {
 		traits[part[0]] = part[1:]
@@ -195,7 +196,7 @@ func Differences(copies []KeyCopy) []Unlike {
 			}
 		}
 	}
-	for _, a := range Attributes(cluster.Held{}) {
+	for _, a := range Attributes(fsm.Held{}) {
 		if all := slices.Sorted(maps.Values(values[a.Name])); len(slices.Compact(all)) > 1 {
 			list = append(list, Unlike{a.Name, values[a.Name]})
 		}
@@ -205,7 +206,7 @@ func Differences(copies []KeyCopy) []Unlike {
 
 // Unkept returns the attributes of an imported key that differ from the package: those that the token has lost, and those
 // that its module is known not to preserve.
-func Unkept(promised, found cluster.Held) (lost, never []string) {
+func Unkept(promised, found fsm.Held) (lost, never []string) {
 	if promised.Label == "" { // it has that of a certificate, and there may be several
 		promised.Label = found.Label
 	}

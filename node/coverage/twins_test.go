@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keyforms"
 )
@@ -19,8 +19,8 @@ func TestUnkept(t *testing.T) {
 	promised := hsm.Key{Class: hsm.PrivateKey, Type: "EC", ID: []byte{1}, Label: "ca", Public: []byte{1}, Usage: hsm.UseSign,
 		Sensitive: true, Extractable: true, Start: date, Subject: []byte{0x30, 0}, Mechanisms: []uint32{0x1041},
 		PublicObject: true, PublicUsage: hsm.UseVerify, PublicStored: hsm.Stored{ID: []byte{1}, Label: "ca"}}
-	held := func(k hsm.Key, u hsm.Unkept) cluster.Held {
-		return keyforms.Held(hsm.Objects{Keys: []hsm.Key{k}, Unkept: u}, cluster.Protocol)[keyforms.Fingerprint(k)]
+	held := func(k hsm.Key, u hsm.Unkept) fsm.Held {
+		return keyforms.Held(hsm.Objects{Keys: []hsm.Key{k}, Unkept: u}, fsm.Protocol)[keyforms.Fingerprint(k)]
 	}
 	first := coverage.KeyCopy{Node: "node1", Held: held(promised, hsm.Unkept{})}
 	for _, c := range []struct {
@@ -66,7 +66,7 @@ func TestUnkept(t *testing.T) {
 			t.Errorf("%s: between nodes %q, want %q", c.name, got, c.unlike)
 		}
 	}
-	silent := coverage.KeyCopy{Node: "node2", Held: cluster.Held{ID: "01", Label: "ca", Sensitive: true, Extractable: true}}
+	silent := coverage.KeyCopy{Node: "node2", Held: fsm.Held{ID: "01", Label: "ca", Sensitive: true, Extractable: true}}
 	if got := coverage.Differences([]coverage.KeyCopy{first, silent}); len(got) != 0 {
 		t.Errorf("of a node that has told nothing: %+v", got)
 	}
@@ -98,7 +98,7 @@ func TestUnkeptByModules(t *testing.T) {
 			t.Fatal(err)
 		}
 		fp := keyforms.Fingerprint(key)
-		lost, never := coverage.Unkept(keyforms.Held(hsm.Objects{Keys: []hsm.Key{key}}, cluster.Protocol)[fp], keyforms.Held(o, cluster.Protocol)[fp])
+		lost, never := coverage.Unkept(keyforms.Held(hsm.Objects{Keys: []hsm.Key{key}}, fsm.Protocol)[fp], keyforms.Held(o, fsm.Protocol)[fp])
 		if got := strings.Join(never, ", "); len(lost) > 0 || got != c.never {
 			t.Errorf("%s lost %q, and never keeps %q; want %q", c.cfg.Name, lost, got, c.never)
 		}

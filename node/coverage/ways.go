@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/entries"
 	"github.com/keyferry/keyferry/node/acts"
 )
@@ -90,7 +91,7 @@ func (c *Census) Ways(s *cluster.State, label string, policy cluster.SyncPolicy,
 	w.waiting = w.trips.Waiting(w.lacks)
 	w.unable = map[string]bool{}
 	for _, node := range c.nodes {
-		if !w.takes(node) || slot.Seats[node].State != cluster.Active {
+		if !w.takes(node) || slot.Seats[node].State != fsm.Active {
 			w.unable[node] = true
 		}
 	}
@@ -107,7 +108,7 @@ func (c *Census) Ways(s *cluster.State, label string, policy cluster.SyncPolicy,
 type wayfinder struct {
 	s       *cluster.State
 	slot    cluster.Slot
-	held    map[string]cluster.Inventory
+	held    map[string]fsm.Inventory
 	policy  cluster.SyncPolicy
 	trips   cluster.Trips
 	reports *entries.Slot
@@ -180,7 +181,7 @@ func (w *wayfinder) to(node string, prints []string) []Way {
 }
 
 // way returns the way of one key to one node that lacks it.
-func (w *wayfinder) way(fp, node string, inv cluster.Inventory) Way {
+func (w *wayfinder) way(fp, node string, inv fsm.Inventory) Way {
 	mine, has := inv.Keys[fp]
 	way := Way{Key: fp, Node: node, Certs: has}
 	say := func(s WayState, format string, args ...any) Way {
@@ -206,7 +207,7 @@ func (w *wayfinder) way(fp, node string, inv cluster.Inventory) Way {
 		way.State, way.Package = WayGoing, trip.Package
 		return way
 	}
-	if w.policy.Mode == cluster.ByDevice {
+	if w.policy.Mode == fsm.ByDevice {
 		return say(WayByDevice, "%s", notCopied(node))
 	}
 	var why string
@@ -248,7 +249,7 @@ func (w *wayfinder) way(fp, node string, inv cluster.Inventory) Way {
 }
 
 // blocker returns why a key that others could send is not due: its receiver is not ready, or a user has to act.
-func (w *wayfinder) blocker(fp, node string, h cluster.Held) (WayState, string) {
+func (w *wayfinder) blocker(fp, node string, h fsm.Held) (WayState, string) {
 	inv, seat := w.held[node], w.slot.Seats[node]
 	_, has := inv.Keys[fp]
 	switch _, released := inv.Released[fp]; {
@@ -256,7 +257,7 @@ func (w *wayfinder) blocker(fp, node string, h cluster.Held) (WayState, string) 
 		return WayWaits, fmt.Sprintf("the HSM of %s receives no packages", node)
 	case seat.Receiver == "":
 		return WayWaits, fmt.Sprintf("the slot has never been active on %s, so it has no key to receive packages with: activate it there", node)
-	case seat.State != cluster.Active:
+	case seat.State != fsm.Active:
 		return WayWaits, fmt.Sprintf("the slot is closed on %s: %s", node, cmp.Or(seat.Reason, string(seat.State)))
 	case seat.Reason != "":
 		return WayWaits, fmt.Sprintf("%s: %s", node, seat.Reason)
@@ -272,7 +273,7 @@ func (w *wayfinder) blocker(fp, node string, h cluster.Held) (WayState, string) 
 		return WayByHand, fmt.Sprintf("create a package for %s", node)
 	case !w.policy.Moves(h):
 		return WayBlocked, fmt.Sprintf("the slot is not set to copy %s keys automatically: create a package", h.Type)
-	case w.policy.Mode == cluster.OnApproval && !released && !has:
+	case w.policy.Mode == fsm.OnApproval && !released && !has:
 		return WayReleases, fmt.Sprintf("it must be released for %s", node)
 	case w.waiting[node] >= MaxWaiting:
 		return WayWaits, fmt.Sprintf("%s are already waiting for %s; it is in the next one, as soon as one of them has been imported",
@@ -292,7 +293,7 @@ func (w *wayfinder) pendingDeletion(fp, node string) *Deletion {
 
 // senders returns the nodes that could send a key to another: those that hold it, that the receiver trusts, and that no
 // rule excludes. The one that had it first comes first.
-func (w *wayfinder) senders(fp, to string, mine cluster.Held) (list []string, why string) {
+func (w *wayfinder) senders(fp, to string, mine fsm.Held) (list []string, why string) {
 	if able := w.ableSenders(fp); mine.Fingerprint == "" && len(able) > 0 && w.trustsAll(to) && !w.mixed {
 		return able, ""
 	}
@@ -317,7 +318,7 @@ func (w *wayfinder) senders(fp, to string, mine cluster.Held) (list []string, wh
 			trusted = true
 		case mine.Fingerprint == "" && w.slot.Lowers(node, to):
 			high = node
-		case w.slot.Seats[node].State != cluster.Active:
+		case w.slot.Seats[node].State != fsm.Active:
 			trusted, closed = true, append(closed, node)
 		case w.mixed && mine.Fingerprint == "" && Scheme(w.slot, node, to) == "":
 			trusted, apart = true, node
@@ -334,7 +335,7 @@ func (w *wayfinder) senders(fp, to string, mine cluster.Held) (list []string, wh
 	case apart != "":
 		return nil, NoScheme(w.slot, apart, to)
 	case waits != "":
-		return nil, cluster.Outside(w.slot.Label, waits)
+		return nil, fsm.Outside(w.slot.Label, waits)
 	case high != "":
 		return nil, w.slot.TooLow(high, to)
 	case trusted:

@@ -8,6 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/card"
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -21,21 +22,21 @@ type Cards struct {
 }
 
 // Request returns the open request of an actor with an ID.
-func (k *Cards) Request(actor cluster.Actor, id string) (card.Asked, error) {
+func (k *Cards) Request(actor fsm.Actor, id string) (card.Asked, error) {
 	a, err := k.requests.Find(id, actor.String(), k.c.h.Now())
 	if err != nil {
-		return a, acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: err.Error()})
+		return a, acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: err.Error()})
 	}
 	return a, nil
 }
 
-func (k *Cards) request(actor cluster.Actor, custodian string, life time.Duration) card.Request {
+func (k *Cards) request(actor fsm.Actor, custodian string, life time.Duration) card.Request {
 	h := k.c.h
 	return card.Request{Cluster: h.State().Cluster.Name, Node: h.Name(), By: actor.String(), Until: h.Now().UTC().Add(life), Custodian: custodian}
 }
 
 // requestShares creates a request for shares, and records its number in the audit log.
-func (k *Cards) requestShares(ctx context.Context, actor cluster.Actor, r card.Request, p cluster.Permission, object, purpose string) (card.Asked, error) {
+func (k *Cards) requestShares(ctx context.Context, actor fsm.Actor, r card.Request, p cluster.Permission, object, purpose string) (card.Asked, error) {
 	a, err := k.requests.Give(r, k.c.h.Now())
 	if err != nil {
 		return a, err
@@ -44,7 +45,7 @@ func (k *Cards) requestShares(ctx context.Context, actor cluster.Actor, r card.R
 	for _, w := range r.Wanted {
 		slots = append(slots, w.Slot)
 	}
-	act := acts.Act{Actor: actor, Permission: p, Name: "custody.ask-card", Object: object, Scope: cluster.NewScope(slots),
+	act := acts.Act{Actor: actor, Permission: p, Name: "custody.ask-card", Object: object, Scope: fsm.NewScope(slots),
 		Detail: fmt.Sprintf("request number %s to a card of %s, %s", a.Number(), r.Custodian, purpose)}
 	if err := k.c.h.Acts.DoLocally(ctx, act, func() error { return nil }); err != nil {
 		return card.Asked{}, err
@@ -53,7 +54,7 @@ func (k *Cards) requestShares(ctx context.Context, actor cluster.Actor, r card.R
 }
 
 // takeAnswer verifies the answer to a request about an account's cards, and records a refusal. The caller wipes the result.
-func (k *Cards) takeAnswer(ctx context.Context, actor cluster.Actor, account string, answer []byte, expected func(card.Asked) bool) (card.Taken, error) {
+func (k *Cards) takeAnswer(ctx context.Context, actor fsm.Actor, account string, answer []byte, expected func(card.Asked) bool) (card.Taken, error) {
 	h := k.c.h
 	t, err := k.requests.Take(answer, actor.String(), h.Now(), func(a card.Asked) bool { return a.Custodian == account && expected(a) })
 	if err == nil && t.Do == card.Give && h.State().CardCustodian(t.Point) != account {
@@ -61,25 +62,25 @@ func (k *Cards) takeAnswer(ctx context.Context, actor cluster.Actor, account str
 	}
 	if err != nil {
 		t.Wipe()
-		h.Acts.Note(ctx, actor, cluster.NoteShareRefused, "account/"+account, cluster.Refused, "answer of a card: "+err.Error())
+		h.Acts.Note(ctx, actor, fsm.NoteShareRefused, "account/"+account, fsm.Refused, "answer of a card: "+err.Error())
 		return card.Taken{}, acts.Refusing(err)
 	}
 	if t.Do == card.Give { // after a loss, the log must show whether this card was used
 		detail := "the card of " + account + " has answered request number " + t.Number()
-		h.Acts.Note(ctx, actor, cluster.NoteShareEntered, "card/"+card.Check(t.Point), cluster.Done, detail)
+		h.Acts.Note(ctx, actor, fsm.NoteShareEntered, "card/"+card.Check(t.Point), fsm.Done, detail)
 	}
 	return t, nil
 }
 
 // Register asks a card to register for the actor, whose password the caller has checked. A first card takes the place of a
 // passphrase in new splits, so it needs that passphrase, which is wiped.
-func (k *Cards) Register(ctx context.Context, actor cluster.Actor, passphrase []byte) (card.Asked, error) {
+func (k *Cards) Register(ctx context.Context, actor fsm.Actor, passphrase []byte) (card.Asked, error) {
 	defer clear(passphrase)
 	if err := k.c.checkPerson(actor); err != nil {
 		return card.Asked{}, err
 	}
 	s := k.c.h.State()
-	if err := s.Follows(&cluster.AddCustodianCard{}); err != nil {
+	if err := s.Follows(&fsm.AddCustodianCard{}); err != nil {
 		return card.Asked{}, err
 	}
 	if err := s.MayAddCard(actor.Name, nil); err != nil {
@@ -98,7 +99,7 @@ func (k *Cards) Register(ctx context.Context, actor cluster.Actor, passphrase []
 }
 
 // NeedsPassphrase reports whether Register asks a custodian for the passphrase.
-func NeedsPassphrase(c cluster.Custodian) bool { return c.HasPassphrase() && len(c.Cards) == 0 }
+func NeedsPassphrase(c fsm.Custodian) bool { return c.HasPassphrase() && len(c.Cards) == 0 }
 
 // Added is the result of an answer to Register.
 type Added struct {
@@ -107,7 +108,7 @@ type Added struct {
 }
 
 // Add takes the answer to Register, or to Added.Next.
-func (k *Cards) Add(ctx context.Context, actor cluster.Actor, answer []byte) (Added, error) {
+func (k *Cards) Add(ctx context.Context, actor fsm.Actor, answer []byte) (Added, error) {
 	if err := k.c.checkPerson(actor); err != nil {
 		return Added{}, err
 	}
@@ -116,7 +117,7 @@ func (k *Cards) Add(ctx context.Context, actor cluster.Actor, answer []byte) (Ad
 		return Added{}, err
 	}
 	defer t.Wipe()
-	cmd := &cluster.AddCustodianCard{Account: actor.Name, Point: t.Point, Software: t.File}
+	cmd := &fsm.AddCustodianCard{Account: actor.Name, Point: t.Point, Software: t.File}
 	s := k.c.h.State()
 	switch {
 	case t.Spare != nil:
@@ -132,7 +133,7 @@ func (k *Cards) Add(ctx context.Context, actor cluster.Actor, answer []byte) (Ad
 }
 
 // askForSpare asks the registered cards of the actor for the shares that a spare lacks.
-func (k *Cards) askForSpare(ctx context.Context, s *cluster.State, actor cluster.Actor, spare []byte, software bool) (card.Asked, error) {
+func (k *Cards) askForSpare(ctx context.Context, s *cluster.State, actor fsm.Actor, spare []byte, software bool) (card.Asked, error) {
 	if err := s.MayAddCard(actor.Name, spare); err != nil {
 		return card.Asked{}, err
 	}
@@ -146,11 +147,11 @@ func (k *Cards) askForSpare(ctx context.Context, s *cluster.State, actor cluster
 	}) {
 		r.Wanted = append(r.Wanted, k.c.shareRequest(s, share))
 	}
-	return k.requestShares(ctx, actor, r, cluster.MayKeepAccount, "account/"+actor.Name, "for the spare card "+card.Check(spare))
+	return k.requestShares(ctx, actor, r, fsm.MayKeepAccount, "account/"+actor.Name, "for the spare card "+card.Check(spare))
 }
 
 // copies verifies the shares that a card has given, and encrypts them for its spare.
-func (k *Cards) copies(s *cluster.State, t card.Taken) (list []cluster.CopiedShare, err error) {
+func (k *Cards) copies(s *cluster.State, t card.Taken) (list []fsm.CopiedShare, err error) {
 	for i, w := range t.Wanted {
 		if t.Shares[i] == nil {
 			continue
@@ -163,18 +164,18 @@ func (k *Cards) copies(s *cluster.State, t card.Taken) (list []cluster.CopiedSha
 		if err != nil {
 			return nil, err
 		}
-		list = append(list, cluster.CopiedShare{Slot: w.Slot, Split: w.Split, Sealed: copied.Sealed})
+		list = append(list, fsm.CopiedShare{Slot: w.Slot, Split: w.Split, Sealed: copied.Sealed})
 	}
 	return list, nil
 }
 
 // Remove ends the registration of a custodian's card.
-func (k *Cards) Remove(ctx context.Context, actor cluster.Actor, point []byte) error {
+func (k *Cards) Remove(ctx context.Context, actor fsm.Actor, point []byte) error {
 	account := k.c.h.State().CardCustodian(point)
 	if account == "" {
 		return acts.Refuse("the card %s is not registered for a custodian", card.Check(point))
 	}
-	return k.c.h.Apply(ctx, &cluster.RemoveCustodianCard{Account: account, Point: point}, actor)
+	return k.c.h.Apply(ctx, &fsm.RemoveCustodianCard{Account: account, Point: point}, actor)
 }
 
 // A HandOver says who gets a card.
@@ -184,7 +185,7 @@ type HandOver struct {
 	Holder  string // for a card that is registered for backups
 }
 
-func (o HandOver) command(s *cluster.State, software bool) (cluster.Command, error) {
+func (o HandOver) command(s *cluster.State, software bool) (fsm.Command, error) {
 	known := KnownCard(s, o.Point)
 	if known.Holder == "" {
 		o.Holder = ""
@@ -193,15 +194,15 @@ func (o HandOver) command(s *cluster.State, software bool) (cluster.Command, err
 	case known.ForSlots() && o.Account == "":
 		return nil, acts.Refuse("name the account of the person who gets the card")
 	case known.ForSlots():
-		return &cluster.HandOverCard{Point: o.Point, From: known.Custodian, Account: o.Account, Holder: o.Holder, Software: software || known.Software}, nil
+		return &fsm.HandOverCard{Point: o.Point, From: known.Custodian, Account: o.Account, Holder: o.Holder, Software: software || known.Software}, nil
 	case known.Holder == "":
 		return nil, acts.Refuse("the card %s is not registered", known.Check)
 	}
-	return &cluster.PutBackupCard{Point: o.Point, Holder: o.Holder}, nil
+	return &fsm.PutBackupCard{Point: o.Point, Holder: o.Holder}, nil
 }
 
 // AskHandOver asks a card to prove its presence. It first runs the checks of HandOver, so that no PIN is entered in vain.
-func (k *Cards) AskHandOver(actor cluster.Actor, o HandOver) (card.Asked, error) {
+func (k *Cards) AskHandOver(actor fsm.Actor, o HandOver) (card.Asked, error) {
 	s := k.c.h.State()
 	o.Holder = strings.TrimSpace(o.Holder)
 	cmd, err := o.command(s, false)
@@ -211,7 +212,7 @@ func (k *Cards) AskHandOver(actor cluster.Actor, o HandOver) (card.Asked, error)
 	if err := s.Refuses(cmd, actor, k.c.h.Name()); err != nil {
 		return card.Asked{}, err
 	}
-	if _, forSlots := cmd.(*cluster.HandOverCard); !forSlots {
+	if _, forSlots := cmd.(*fsm.HandOverCard); !forSlots {
 		o.Account = ""
 	}
 	r := k.request(actor, o.Account, registerLife)
@@ -220,14 +221,14 @@ func (k *Cards) AskHandOver(actor cluster.Actor, o HandOver) (card.Asked, error)
 }
 
 // NeedsApproval reports whether the hand-over in a request will wait for others.
-func (k *Cards) NeedsApproval(actor cluster.Actor, a card.Asked) bool {
+func (k *Cards) NeedsApproval(actor fsm.Actor, a card.Asked) bool {
 	s := k.c.h.State()
 	cmd, err := HandOver{a.Cards[0], a.Custodian, a.Holder}.command(s, false)
 	return err == nil && s.NeedsApproval(cmd, actor, k.c.h.Name(), k.c.h.Now())
 }
 
 // HandOver takes the answer to AskHandOver, and returns the public key of the card.
-func (k *Cards) HandOver(ctx context.Context, actor cluster.Actor, answer []byte) ([]byte, error) {
+func (k *Cards) HandOver(ctx context.Context, actor fsm.Actor, answer []byte) ([]byte, error) {
 	t, err := k.requests.Take(answer, actor.String(), k.c.h.Now(), card.Asked.HandsOver)
 	if err != nil {
 		return nil, k.c.h.Acts.RefuseCardAnswer(actor, err)

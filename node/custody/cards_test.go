@@ -10,6 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/card"
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
@@ -130,7 +131,7 @@ func TestCardsOpen(t *testing.T) {
 
 	// A share counts only while its custodian has the role.
 	w.presents("clara", clara, acts.Waits, "1 of 2")
-	w.apply(&cluster.PutAccount{Name: "clara", Roles: []cluster.RoleGrant{{Role: cluster.Auditor}}}, nodetest.Console)
+	w.apply(&fsm.PutAccount{Name: "clara", Roles: []cluster.RoleGrant{{Role: fsm.Auditor}}}, nodetest.Console)
 	_, err = w.AskCard(t.Context(), person("clara"), Activation{})
 	wantError(t, "without the role", err, "clara")
 	w.presents("anna", spare, acts.Waits, "1 of 2")
@@ -197,7 +198,7 @@ func TestSharesForOneNewCode(t *testing.T) {
 	w.register("berta", nil)
 	w.share(1, true, "anna")
 	current := w.split.ID
-	w.apply(&cluster.ReportSeat{Slot: "vault", State: cluster.Active, Next: w.split.Generation}, w.h.Self())
+	w.apply(&fsm.ReportSeat{Slot: "vault", State: fsm.Active, Next: w.split.Generation}, w.h.Self())
 	changeTo := func(name string) {
 		w.share(1, true, name)
 		w.token.waits = []acts.ShareNeed{{Slot: "vault", Purpose: acts.ForSwitching, Splits: []string{w.split.ID, current}}}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/keyferry/keyferry/card"
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -19,7 +20,7 @@ const needsTimeout = 10 * time.Second
 
 // AskCard asks a custodian's cards for the shares that nodes wait for. Activate takes the answer. The audit log gets the number of the
 // request first, so that a custodian who gets it from another person can check that it is from a node.
-func (c *Custody) AskCard(ctx context.Context, actor cluster.Actor, a Activation) (card.Asked, error) {
+func (c *Custody) AskCard(ctx context.Context, actor fsm.Actor, a Activation) (card.Asked, error) {
 	custodian, err := c.acting(actor, a.As)
 	if err != nil {
 		return card.Asked{}, err
@@ -46,7 +47,7 @@ func (c *Custody) AskCard(ctx context.Context, actor cluster.Actor, a Activation
 		slots = append(slots, w.Slot)
 	}
 	slices.Sort(slots)
-	return c.Cards.requestShares(ctx, actor, r, cluster.MayActivate, "slot/"+slots[0], "for "+strings.Join(slices.Compact(slots), ", "))
+	return c.Cards.requestShares(ctx, actor, r, fsm.MayActivate, "slot/"+slots[0], "for "+strings.Join(slices.Compact(slots), ", "))
 }
 
 type nodeNeed struct {
@@ -134,7 +135,7 @@ func purposeOf(s *cluster.State, n nodeNeed) card.Purpose {
 }
 
 // readCardAnswer verifies a card's answer to AskCard. Like a passphrase, it authenticates the custodian.
-func (c *Custody) readCardAnswer(ctx context.Context, actor cluster.Actor, a *Activation) (credential, cluster.Actor, error) {
+func (c *Custody) readCardAnswer(ctx context.Context, actor fsm.Actor, a *Activation) (credential, fsm.Actor, error) {
 	custodian, err := c.acting(actor, a.As)
 	if err != nil {
 		return nil, actor, err

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/slots"
@@ -28,13 +29,13 @@ type NewCustody struct {
 
 // Publish splits a new code for a slot and publishes it. No token has it yet: each takes it once enough of
 // the custodians have taken part.
-func (c *Custody) Publish(ctx context.Context, actor cluster.Actor, n NewCustody) error {
+func (c *Custody) Publish(ctx context.Context, actor fsm.Actor, n NewCustody) error {
 	s := c.h.State()
 	slot, ok := s.Slots[n.Slot]
 	if !ok {
-		return acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("there is no slot %q", n.Slot)})
+		return acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: fmt.Sprintf("there is no slot %q", n.Slot)})
 	}
-	if err := cluster.Authorize(s, actor, c.h.Name(), cluster.MayManageCodes, n.Slot); err != nil {
+	if err := fsm.Authorize(s, actor, c.h.Name(), fsm.MayManageCodes, n.Slot); err != nil {
 		return err
 	}
 	if len(n.Nodes) == 0 {
@@ -76,7 +77,7 @@ func (c *Custody) checkTokens(slot cluster.Slot, nodes []string) error {
 }
 
 // publish splits a secret and replicates the split. base is the split that it follows.
-func (c *Custody) publish(ctx context.Context, actor cluster.Actor, n NewCustody, base cluster.Split, generation int, secret []byte) error {
+func (c *Custody) publish(ctx context.Context, actor fsm.Actor, n NewCustody, base cluster.Split, generation int, secret []byte) error {
 	cmd, err := c.split(n, base, generation, secret)
 	if err != nil {
 		return err
@@ -85,7 +86,7 @@ func (c *Custody) publish(ctx context.Context, actor cluster.Actor, n NewCustody
 }
 
 // reviewReplacement shows what follows once the custodians agree. Only they have the secret, so it splits a random one.
-func (c *Custody) reviewReplacement(ctx context.Context, actor cluster.Actor, n NewCustody, base cluster.Split) error {
+func (c *Custody) reviewReplacement(ctx context.Context, actor fsm.Actor, n NewCustody, base cluster.Split) error {
 	secret, err := newSecret()
 	if err != nil {
 		return err
@@ -98,7 +99,7 @@ func (c *Custody) reviewReplacement(ctx context.Context, actor cluster.Actor, n 
 	return c.h.State().Review(ctx, cmd, actor)
 }
 
-func (c *Custody) split(n NewCustody, base cluster.Split, generation int, secret []byte) (*cluster.PutSplit, error) {
+func (c *Custody) split(n NewCustody, base cluster.Split, generation int, secret []byte) (*fsm.PutSplit, error) {
 	holders, err := c.holders(n)
 	if err != nil {
 		return nil, err
@@ -107,20 +108,20 @@ func (c *Custody) split(n NewCustody, base cluster.Split, generation int, secret
 	if generation == base.Generation {
 		sealedAs = base.SealedAs
 	}
-	name := c.nameOf(n.Slot, cluster.Split{ID: cluster.NewID(), Generation: generation, SealedAs: sealedAs})
+	name := c.nameOf(n.Slot, cluster.Split{ID: fsm.NewID(), Generation: generation, SealedAs: sealedAs})
 	p, err := name.makeSplit(secret, n.Threshold, holders, n.Nodes)
 	if err != nil {
 		return nil, err
 	}
 	p.Cards, p.Generation, p.SealedAs = n.Cards, generation, sealedAs
-	return &cluster.PutSplit{Slot: n.Slot, Base: base.ID, Split: p}, nil
+	return &fsm.PutSplit{Slot: n.Slot, Base: base.ID, Split: p}, nil
 }
 
 // holders validates the custodians and returns their keys.
 func (c *Custody) holders(n NewCustody) ([]holder, error) {
 	names := slices.Clone(n.Holders)
 	slices.Sort(names)
-	switch least := cluster.FewestCustodians(n.Cards); {
+	switch least := fsm.FewestCustodians(n.Cards); {
 	case n.Cards && (len(names) < least || n.Threshold < least):
 		return nil, acts.Refuse("at least one custodian must be named and needed")
 	case len(names) < least:
@@ -152,12 +153,12 @@ func (c *Custody) holders(n NewCustody) ([]holder, error) {
 }
 
 // Withdraw removes a split whose code no token has yet.
-func (c *Custody) Withdraw(ctx context.Context, actor cluster.Actor, label string) error {
+func (c *Custody) Withdraw(ctx context.Context, actor fsm.Actor, label string) error {
 	p, ok := c.h.State().Slots[label].Newest()
 	if !ok {
 		return acts.Refuse("slot %q has no custodians", label)
 	}
-	return c.h.Apply(ctx, &cluster.RemoveSplit{Slot: label, Split: p.ID}, actor)
+	return c.h.Apply(ctx, &fsm.RemoveSplit{Slot: label, Split: p.ID}, actor)
 }
 
 // requestLife is the time that custodians have to agree to a request.
@@ -169,7 +170,7 @@ type request struct {
 	purpose string
 	slot    string
 	split   string // that was the newest when it was made
-	actor   cluster.Actor
+	actor   fsm.Actor
 	until   time.Time
 
 	custody NewCustody // for ForReplacing
@@ -181,7 +182,7 @@ func (r *request) detail(node string) string {
 	if r.purpose == acts.ForReplacing {
 		return fmt.Sprintf("the custodians become %s, %d of %d; the code stays", strings.Join(r.custody.Holders, ", "), r.custody.Threshold, len(r.custody.Holders))
 	}
-	if r.mode == cluster.Generated {
+	if r.mode == fsm.Generated {
 		return "node " + node + " makes a code of its own for the slot and keeps it"
 	}
 	return "the slot gets a code on node " + node + " that " + r.actor.Name + " has chosen"
@@ -200,8 +201,8 @@ func newRequests(h *acts.Host) requests { return requests{h: h, pending: map[str
 
 // submit stores a request, as an audited act.
 func (c *requests) submit(ctx context.Context, r *request, what string) (string, error) {
-	r.id, r.until = cluster.NewID(), time.Now().Add(requestLife)
-	act := acts.Act{Actor: r.actor, Permission: cluster.MayManageCodes, Name: "custody.request", Object: "slot/" + r.slot, Detail: what}
+	r.id, r.until = fsm.NewID(), time.Now().Add(requestLife)
+	act := acts.Act{Actor: r.actor, Permission: fsm.MayManageCodes, Name: "custody.request", Object: "slot/" + r.slot, Detail: what}
 	err := c.h.Acts.Do(ctx, act, func() error {
 		c.reqMu.Lock()
 		defer c.reqMu.Unlock()
@@ -252,7 +253,7 @@ func (c *Custody) Tend(ctx context.Context) {
 }
 
 // Replace requests new custodians for a slot's current code. It takes effect once enough current custodians agree at this node.
-func (c *Custody) Replace(ctx context.Context, actor cluster.Actor, n NewCustody) (string, error) {
+func (c *Custody) Replace(ctx context.Context, actor fsm.Actor, n NewCustody) (string, error) {
 	p, ok := c.h.State().Slots[n.Slot].Newest()
 	if !ok {
 		return "", acts.Refuse("slot %q has no custodians yet", n.Slot)
@@ -277,10 +278,10 @@ func (c *Custody) Replace(ctx context.Context, actor cluster.Actor, n NewCustody
 }
 
 // Leave asks the custodians of a shared slot to let this node's token have its own code again, generated or chosen by the user.
-func (c *Custody) Leave(ctx context.Context, actor cluster.Actor, label, mode string, code []byte) (string, error) {
+func (c *Custody) Leave(ctx context.Context, actor fsm.Actor, label, mode string, code []byte) (string, error) {
 	generation, err := c.deps.Slots.MayLeaveShared(label, mode, code)
 	if err == nil { // the act that follows once the custodians agree
-		err = c.h.State().Review(ctx, &cluster.BeginAct{Act: "slot.set-mode", Permission: cluster.MayManageCodes, Slot: label, Mode: mode}, actor)
+		err = c.h.State().Review(ctx, &fsm.BeginAct{Act: "slot.set-mode", Permission: fsm.MayManageCodes, Slot: label, Mode: mode}, actor)
 	}
 	if err != nil {
 		clear(code)
@@ -332,7 +333,7 @@ func (c *Custody) replace(ctx context.Context, n acts.ShareNeed, secret []byte) 
 }
 
 // carryOut performs the action of a need with the secrets of its splits, which the caller wipes. entered is the time of the last share.
-func (c *Custody) carryOut(ctx context.Context, actor cluster.Actor, n acts.ShareNeed, secrets map[string][]byte,
+func (c *Custody) carryOut(ctx context.Context, actor fsm.Actor, n acts.ShareNeed, secrets map[string][]byte,
 	entered time.Time) (result, detail string, err error) {
 	slot := c.h.State().Slots[n.Slot]
 	var codes []slots.SharedCode

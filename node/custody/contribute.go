@@ -12,12 +12,13 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/tokens"
 )
 
 // contribute hands the custodian's shares to every node that needs them, and wipes the key.
-func (c *Custody) contribute(ctx context.Context, actor cluster.Actor, keys credential, nodes, requests []string, r *openings) {
+func (c *Custody) contribute(ctx context.Context, actor fsm.Actor, keys credential, nodes, requests []string, r *openings) {
 	defer keys.wipe()
 	s := c.h.State()
 	var work sync.WaitGroup
@@ -37,7 +38,7 @@ func (c *Custody) contribute(ctx context.Context, actor cluster.Actor, keys cred
 	work.Wait()
 }
 
-func (c *Custody) contributeTo(ctx context.Context, s *cluster.State, node string, actor cluster.Actor, keys credential, requests []string, r *openings) {
+func (c *Custody) contributeTo(ctx context.Context, s *cluster.State, node string, actor fsm.Actor, keys credential, requests []string, r *openings) {
 	needs, err := c.needsOf(ctx, node)
 	if err != nil {
 		if list := c.unreached(s, node, actor.Name); len(list) > 0 {
@@ -92,7 +93,7 @@ func (c *Custody) unreached(s *cluster.State, node, account string) []acts.Openi
 	for _, label := range slices.Sorted(maps.Keys(s.Slots)) {
 		seat := s.Slots[label].Seats[node]
 		p, ok := s.Slots[label].Generation(seat.Generation)
-		if ok && seat.Mode == cluster.Shared && s.Holds(label, account, p) == nil {
+		if ok && seat.Mode == fsm.Shared && s.Holds(label, account, p) == nil {
 			list = append(list, acts.Opening{Slot: label, Node: node, Result: acts.Unreachable, Detail: "it is offline; nothing was sent to it"})
 		}
 	}
@@ -177,7 +178,7 @@ func (c *Custody) share(s *cluster.State, n acts.ShareNeed, p cluster.Split, acc
 }
 
 // sendShares sends shares to a node and returns the results.
-func (c *Custody) sendShares(ctx context.Context, node string, actor cluster.Actor, given []givenShare) ([]acts.Opening, error) {
+func (c *Custody) sendShares(ctx context.Context, node string, actor fsm.Actor, given []givenShare) ([]acts.Opening, error) {
 	if node == c.h.Name() {
 		return c.accept(ctx, actor, given), nil
 	}
@@ -217,7 +218,7 @@ func readShares(secret []byte) ([]givenShare, error) {
 }
 
 // accept stores a custodian's shares, and performs the actions that now have enough.
-func (c *Custody) accept(ctx context.Context, actor cluster.Actor, given []givenShare) []acts.Opening {
+func (c *Custody) accept(ctx context.Context, actor fsm.Actor, given []givenShare) []acts.Opening {
 	entered := tokens.JustNow()
 	var list []acts.Opening
 	var touched []needKey
@@ -258,17 +259,17 @@ func priorityOf(k needKey) int {
 	return slices.Index([]string{acts.ForOpening, acts.ForReplacing, acts.ForSwitching, acts.ForLeaving}, k.purpose)
 }
 
-func (c *Custody) acceptOne(ctx context.Context, actor cluster.Actor, n acts.ShareNeed, needed bool, k needKey, g givenShare) (again bool, err error) {
+func (c *Custody) acceptOne(ctx context.Context, actor fsm.Actor, n acts.ShareNeed, needed bool, k needKey, g givenShare) (again bool, err error) {
 	if !needed {
 		return false, acts.Refuse("node %s no longer needs this: reload the page", c.h.Name())
 	}
 	s := c.h.State()
 	p := splitOf(s.Slots[g.Slot], g.Split)
 	refused := func(err error) (bool, error) {
-		c.h.Acts.Note(ctx, actor, cluster.NoteShareRefused, "slot/"+g.Slot, cluster.Refused, err.Error())
+		c.h.Acts.Note(ctx, actor, fsm.NoteShareRefused, "slot/"+g.Slot, fsm.Refused, err.Error())
 		return false, acts.Refusing(err)
 	}
-	if actor.Kind != cluster.ByAccount || actor.Token != "" {
+	if actor.Kind != fsm.ByAccount || actor.Token != "" {
 		return refused(errors.New("only a custodian with an account can give a share"))
 	}
 	if !slices.Contains(n.Splits, g.Split) {
@@ -285,7 +286,7 @@ func (c *Custody) acceptOne(ctx context.Context, actor cluster.Actor, n acts.Sha
 	}
 	have, _ := c.have(k, g.Split, func(a string) bool { return s.Holds(g.Slot, a, p) == nil })
 	detail := fmt.Sprintf("to %s on node %s: %d of %d", describePurpose(g.Purpose), c.h.Name(), have, p.Threshold)
-	c.h.Acts.Note(ctx, actor, cluster.NoteShareEntered, "slot/"+g.Slot, cluster.Done, detail)
+	c.h.Acts.Note(ctx, actor, fsm.NoteShareEntered, "slot/"+g.Slot, fsm.Done, detail)
 	return false, nil
 }
 
@@ -302,7 +303,7 @@ func describePurpose(purpose string) string {
 }
 
 // advance performs the action of a need if there are enough shares, and otherwise reports the count.
-func (c *Custody) advance(ctx context.Context, actor cluster.Actor, n acts.ShareNeed, entered time.Time) acts.Opening {
+func (c *Custody) advance(ctx context.Context, actor fsm.Actor, n acts.ShareNeed, entered time.Time) acts.Opening {
 	o := acts.Opening{Slot: n.Slot, Node: c.h.Name(), Result: acts.Waits}
 	s := c.h.State()
 	slot := s.Slots[n.Slot]

@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/nodekey"
 	"github.com/keyferry/keyferry/node/people"
@@ -22,7 +23,7 @@ var errWrongPassphrase = errors.New("the custodian passphrase is wrong")
 
 // SetUp creates a custodian key for the acting account, sealed under a passphrase. With replace it discards an existing
 // key, and so the shares that it opens.
-func (c *keyring) SetUp(ctx context.Context, actor cluster.Actor, passphrase []byte, replace bool) error {
+func (c *keyring) SetUp(ctx context.Context, actor fsm.Actor, passphrase []byte, replace bool) error {
 	defer clear(passphrase)
 	if err := c.checkPerson(actor); err != nil {
 		return err
@@ -42,17 +43,17 @@ func (c *keyring) SetUp(ctx context.Context, actor cluster.Actor, passphrase []b
 		return err
 	}
 	defer clear(seed)
-	id := cluster.NewID()
+	id := fsm.NewID()
 	sealed, err := c.sealKey(ctx, actor.Name, id, seed, passphrase)
 	if err != nil {
 		return err
 	}
-	return c.h.Apply(ctx, &cluster.PutCustodian{Account: actor.Name, Key: id, Public: key.PublicKey().Bytes(), Sealed: sealed}, actor)
+	return c.h.Apply(ctx, &fsm.PutCustodian{Account: actor.Name, Key: id, Public: key.PublicKey().Bytes(), Sealed: sealed}, actor)
 }
 
 // Change seals a custodian key under another passphrase. The key is the actor's or, at a node's console, that of account,
 // which the old passphrase authenticates. A wrong one is recorded in the audit log.
-func (c *keyring) Change(ctx context.Context, actor cluster.Actor, account string, old, passphrase []byte) error {
+func (c *keyring) Change(ctx context.Context, actor fsm.Actor, account string, old, passphrase []byte) error {
 	defer clear(old)
 	defer clear(passphrase)
 	if err := nodekey.CheckPassphrase(passphrase); err != nil {
@@ -71,19 +72,19 @@ func (c *keyring) Change(ctx context.Context, actor cluster.Actor, account strin
 	if err != nil {
 		return err
 	}
-	return c.h.Apply(ctx, &cluster.PutCustodian{Account: custodian.Name, Key: id, Sealed: sealed}, custodian)
+	return c.h.Apply(ctx, &fsm.PutCustodian{Account: custodian.Name, Key: id, Sealed: sealed}, custodian)
 }
 
 // checkPerson refuses actors that are not accounts: a custodian is one person.
-func (c *keyring) checkPerson(actor cluster.Actor) error {
-	if actor.Kind != cluster.ByAccount {
+func (c *keyring) checkPerson(actor fsm.Actor) error {
+	if actor.Kind != fsm.ByAccount {
 		return acts.Refuse("a custodian needs an account: log in, or name the account with --as")
 	}
 	if err := actor.InPerson(); err != nil {
 		return acts.Refusing(err)
 	}
 	if _, ok := c.h.State().Accounts[actor.Name]; !ok {
-		return acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("there is no account %q", actor.Name)})
+		return acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: fmt.Sprintf("there is no account %q", actor.Name)})
 	}
 	return nil
 }
@@ -101,10 +102,10 @@ func (c *keyring) unlock(ctx context.Context, account string, passphrase []byte,
 	if len(passphrase) == 0 || len(passphrase) > nodekey.MaxPassphrase {
 		return nil, acts.Refusing(errWrongPassphrase)
 	}
-	sealed, keys := []cluster.Custodian{custodian}, custodianKeys{}
+	sealed, keys := []fsm.Custodian{custodian}, custodianKeys{}
 	for id, k := range custodian.Carried {
 		if carried && len(c.h.State().Shares(func(share cluster.Share) bool { return share.Key == id })) > 0 {
-			sealed = append(sealed, cluster.Custodian{Key: id, Sealed: k.Sealed})
+			sealed = append(sealed, fsm.Custodian{Key: id, Sealed: k.Sealed})
 		}
 	}
 	return keys, c.people.Guess(ctx, custodianTries+account, func() (wrong bool, err error) {
@@ -132,7 +133,7 @@ func (c *keyring) sealKey(ctx context.Context, account, id string, seed, passphr
 }
 
 // openKey reverses sealKey. It returns errWrongPassphrase for a wrong passphrase.
-func (c *keyring) openKey(ctx context.Context, account string, custodian cluster.Custodian, passphrase []byte) ([]byte, error) {
+func (c *keyring) openKey(ctx context.Context, account string, custodian fsm.Custodian, passphrase []byte) ([]byte, error) {
 	seed, err := c.people.OpenSealed(ctx, custodian.Sealed, passphrase, c.keyName(account, custodian.Key))
 	switch {
 	case errors.Is(err, people.ErrSealedUnder):
@@ -157,26 +158,26 @@ func (n splitName) openShare(account string, share cluster.Share, seed []byte) (
 }
 
 // acting returns the custodian: the actor, or the account that a user at a node's console claims. The caller must authenticate it.
-func (c *keyring) acting(actor cluster.Actor, as string) (cluster.Actor, error) {
+func (c *keyring) acting(actor fsm.Actor, as string) (fsm.Actor, error) {
 	if as != "" {
-		if actor.Kind != cluster.ByConsole {
+		if actor.Kind != fsm.ByConsole {
 			return actor, acts.Refuse("you can only give your own share")
 		}
-		actor = cluster.Actor{Kind: cluster.ByAccount, Name: as}
+		actor = fsm.Actor{Kind: fsm.ByAccount, Name: as}
 	}
 	return actor, c.checkPerson(actor)
 }
 
 // open decrypts the custodian key of the actor, or of the account that a user at a node's console claims, and returns that
 // custodian as the actor for what follows. A wrong passphrase is recorded for the account, in the name of the original actor.
-func (c *keyring) open(ctx context.Context, actor cluster.Actor, as string, passphrase []byte, carried bool) (custodianKeys, cluster.Actor, error) {
+func (c *keyring) open(ctx context.Context, actor fsm.Actor, as string, passphrase []byte, carried bool) (custodianKeys, fsm.Actor, error) {
 	custodian, err := c.acting(actor, as)
 	if err != nil {
 		return nil, actor, err
 	}
 	keys, err := c.unlock(ctx, custodian.Name, passphrase, carried)
 	if errors.Is(err, errWrongPassphrase) {
-		c.h.Acts.Note(ctx, actor, cluster.NoteShareRefused, "account/"+custodian.Name, cluster.Refused, "wrong custodian passphrase")
+		c.h.Acts.Note(ctx, actor, fsm.NoteShareRefused, "account/"+custodian.Name, fsm.Refused, "wrong custodian passphrase")
 	}
 	if err != nil {
 		return nil, actor, err

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/slots"
 )
@@ -23,7 +24,7 @@ type HeldCode struct {
 	Protector string            `json:"protector,omitempty"`    // what protects the node key that encrypts a generated code
 	Rotate    int               `json:"rotate_every,omitempty"` // days after which a generated code is replaced
 	Due       time.Time         `json:"rotation_due,omitzero"`
-	cluster.CodeFacts
+	fsm.CodeFacts
 }
 
 // CustodyMap lists who holds which code, by slot and node.
@@ -36,12 +37,12 @@ func CustodyMap(s *cluster.State) []HeldCode {
 			seat := slot.Seats[name]
 			c := HeldCode{Slot: label, Node: name, Mode: seat.Mode, State: seat.State, CodeFacts: seat.CodeFacts}
 			switch seat.Mode {
-			case cluster.Generated:
+			case fsm.Generated:
 				c.Protector, c.Rotate, c.Due = s.Nodes[name].Protector, slot.RotateEvery, slots.RotationDue(slot, seat)
 				if same[name] != nil { // see slots.OwnCode
 					c.Due = time.Time{}
 				}
-			case cluster.Manual:
+			case fsm.Manual:
 				if seat.Kept {
 					c.Protector = s.Nodes[name].Protector
 				}

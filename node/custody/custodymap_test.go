@@ -4,24 +4,25 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 func TestCustodyMap(t *testing.T) {
 	seats := func(mode string) map[string]cluster.Seat {
-		return map[string]cluster.Seat{"node1": {Node: "node1", Module: "softhsm", Mode: mode, State: cluster.Active}}
+		return map[string]cluster.Seat{"node1": {Node: "node1", Module: "softhsm", Mode: mode, State: fsm.Active}}
 	}
 	s := &cluster.State{
-		Nodes: map[string]cluster.Node{"node1": {Name: "node1", Protector: cluster.ByFile}, "node2": {Name: "node2", Protector: cluster.ByFile}},
+		Nodes: map[string]cluster.Node{"node1": {Name: "node1", Protector: fsm.ByFile}, "node2": {Name: "node2", Protector: fsm.ByFile}},
 		Slots: map[string]cluster.Slot{
-			"auto": {Label: "auto", Seats: seats(cluster.Generated), RotateEvery: 90},
-			"hand": {Label: "hand", Seats: seats(cluster.Manual)},
+			"auto": {Label: "auto", Seats: seats(fsm.Generated), RotateEvery: 90},
+			"hand": {Label: "hand", Seats: seats(fsm.Manual)},
 		},
 	}
 	list := CustodyMap(s)
-	if len(list) != 2 || list[0].Slot != "auto" || list[0].Protector != cluster.ByFile || list[0].Rotate != 90 || list[0].Due.IsZero() {
+	if len(list) != 2 || list[0].Slot != "auto" || list[0].Protector != fsm.ByFile || list[0].Rotate != 90 || list[0].Due.IsZero() {
 		t.Errorf("custody: %+v", list)
 	}
-	if hand := list[1]; hand.Mode != cluster.Manual || hand.Protector != "" || !hand.Due.IsZero() {
+	if hand := list[1]; hand.Mode != fsm.Manual || hand.Protector != "" || !hand.Due.IsZero() {
 		t.Errorf("a manual slot: %+v", hand)
 	}
 }

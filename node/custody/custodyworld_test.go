@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/people"
@@ -17,7 +18,7 @@ import (
 
 const passphrase = "a passphrase of "
 
-func person(name string) cluster.Actor { return cluster.Actor{Kind: cluster.ByAccount, Name: name} }
+func person(name string) fsm.Actor { return fsm.Actor{Kind: fsm.ByAccount, Name: name} }
 
 // A world is a node without an HSM that has a slot "vault" with custodians: any two of those who are named.
 type world struct {
@@ -38,7 +39,7 @@ func (f *slotsOf) One(slot string) (slots.View, error) { return slots.View{Label
 
 func (f *slotsOf) AwaitShares() []acts.ShareNeed { return slices.Clone(f.waits) }
 
-func (f *slotsOf) OpenShared(_ context.Context, _ cluster.Actor, _ string, _ int, codes []slots.SharedCode, _ time.Time) (err error) {
+func (f *slotsOf) OpenShared(_ context.Context, _ fsm.Actor, _ string, _ int, codes []slots.SharedCode, _ time.Time) (err error) {
 	f.opened, err = codes[0].Derive(4, 255)
 	f.waits = nil
 	return err
@@ -50,10 +51,10 @@ func newWorld(t testing.TB, names ...string) *world {
 	w := &world{t: t, token: &slotsOf{}}
 	w.Custody = New(h, Around{Slots: w.token, People: people.New(h, people.Around{WeakHashes: true}), ClusterName: func() string { return "Test" }})
 	t.Cleanup(w.Close)
-	seat := cluster.Seat{Module: "softhsm", Serial: "2", Mode: cluster.Generated, State: cluster.Active, MinCode: 4, MaxCode: 255}
-	w.apply(&cluster.PutSeat{Slot: "vault", Seat: seat}, h.Self())
+	seat := cluster.Seat{Module: "softhsm", Serial: "2", Mode: fsm.Generated, State: fsm.Active, MinCode: 4, MaxCode: 255}
+	w.apply(&fsm.PutSeat{Slot: "vault", Seat: seat}, h.Self())
 	for _, name := range names {
-		w.apply(&cluster.PutAccount{Name: name, Roles: []cluster.RoleGrant{{Role: cluster.CryptoUser}}, New: true,
+		w.apply(&fsm.PutAccount{Name: name, Roles: []cluster.RoleGrant{{Role: fsm.CryptoUser}}, New: true,
 			Hash: "$argon2id$v=19$m=65536,t=3,p=1$c2FsdHNhbHQ$aGFzaGhhc2hoYXNoaGFzaA"}, nodetest.Console)
 		if err := w.SetUp(t.Context(), person(name), []byte(passphrase+name), false); err != nil {
 			t.Fatal(err)
@@ -66,7 +67,7 @@ func newWorld(t testing.TB, names ...string) *world {
 	return w
 }
 
-func (w *world) apply(c cluster.Command, by cluster.Actor) {
+func (w *world) apply(c fsm.Command, by fsm.Actor) {
 	w.t.Helper()
 	if _, err := w.h.Cluster.Apply(w.t.Context(), c, by); err != nil {
 		w.t.Fatal(err)
@@ -116,12 +117,12 @@ func TestSharesAreNotKept(t *testing.T) {
 func TestSharesOfOthers(t *testing.T) {
 	t.Parallel()
 	m := newWorld(t, "anna", "berta", "clara")
-	m.apply(&cluster.RemoveAccount{Name: "anna"}, nodetest.Console)
+	m.apply(&fsm.RemoveAccount{Name: "anna"}, nodetest.Console)
 	p := m.split
 	m.token.waits = []acts.ShareNeed{{Slot: "vault", Purpose: acts.ForOpening, Splits: []string{p.ID}}}
 	junk := make([]byte, shareSize)
 	for name, c := range map[string]struct {
-		actor cluster.Actor
+		actor fsm.Actor
 		given givenShare
 		says  string
 	}{
@@ -150,7 +151,7 @@ func TestSharesForTheirSplit(t *testing.T) {
 	s := *w.h.State()
 	slot := s.Slots["vault"]
 	p, _ := slot.Newest()
-	seats := map[string]cluster.Seat{"node9": {Node: "node9", Mode: cluster.Shared, Generation: p.Generation, State: cluster.Down}}
+	seats := map[string]cluster.Seat{"node9": {Node: "node9", Mode: fsm.Shared, Generation: p.Generation, State: fsm.Down}}
 	for k, v := range slot.Seats {
 		seats[k] = v
 	}

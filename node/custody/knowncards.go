@@ -10,6 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/card"
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -110,5 +111,5 @@ func FindCard(s *cluster.State, check string) (Card, error) {
 		}
 	}
 	message := fmt.Sprintf("no smart card with the check value %q is registered", acts.Line(check))
-	return Card{}, acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: message})
+	return Card{}, acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: message})
 }

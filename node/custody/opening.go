@@ -13,6 +13,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/guess"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/tokens"
@@ -50,7 +51,7 @@ const openTimeout = 90 * time.Second
 
 // Activate opens slots on all nodes, as a job with a result for each slot and node. Codes are tried in parallel, but each on one token
 // after the other, until one refuses it. Codes and passphrase are wiped.
-func (c *Custody) Activate(ctx context.Context, actor cluster.Actor, a Activation) (*acts.Job, error) {
+func (c *Custody) Activate(ctx context.Context, actor fsm.Actor, a Activation) (*acts.Job, error) {
 	wipe := func() {
 		for _, code := range a.Codes {
 			clear(code.Code)
@@ -132,7 +133,7 @@ func (c *Custody) targets(ctx context.Context, a Activation) (list []target, mis
 	for _, code := range a.Codes {
 		seats := s.Slots[code.Slot].Seats
 		if len(seats) == 0 {
-			return nil, nil, acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("there is no slot %q in this cluster", code.Slot)})
+			return nil, nil, acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: fmt.Sprintf("there is no slot %q in this cluster", code.Slot)})
 		}
 		if len(code.Code) == 0 {
 			return nil, nil, acts.Refuse("enter the authentication code of slot %q", code.Slot)
@@ -150,7 +151,7 @@ func (c *Custody) targets(ctx context.Context, a Activation) (list []target, mis
 			case own[code.Slot+"\x00"+name]:
 			case has && c.closed(s, code.Slot, name):
 				nodes = append(nodes, name)
-			case named || seat.Mode == cluster.Manual && !seat.Waits:
+			case named || seat.Mode == fsm.Manual && !seat.Waits:
 				others = append(others, name)
 			}
 		}
@@ -193,7 +194,7 @@ func (c *Custody) notActive(ctx context.Context, s *cluster.State, label string,
 			o.Detail = "it does not have this slot"
 		case !online:
 			o.Result, o.Detail = acts.Unreachable, offlineDetail
-		case seat.State == cluster.Active:
+		case seat.State == fsm.Active:
 			continue
 		case seat.Waits:
 			o.Detail = "its token is not admitted to the slot yet; activate it on that node"
@@ -211,14 +212,14 @@ const offlineDetail = "it is offline; nothing was sent to it"
 func (c *Custody) closed(s *cluster.State, label, node string) bool {
 	if node == c.h.Name() {
 		v, err := c.deps.Slots.One(label)
-		return err == nil && v.Mode == cluster.Manual && v.State == cluster.Down
+		return err == nil && v.Mode == fsm.Manual && v.State == fsm.Down
 	}
 	seat := s.Slots[label].Seats[node]
-	return seat.Mode == cluster.Manual && seat.State != cluster.Active && !seat.Waits // the code of a waiting token is another one
+	return seat.Mode == fsm.Manual && seat.State != fsm.Active && !seat.Waits // the code of a waiting token is another one
 }
 
 // openOne gives one token its code, here or on the other node. refused says that the token may have counted a failed attempt.
-func (c *Custody) openOne(ctx context.Context, actor cluster.Actor, t CodeFor, online bool, entered time.Time) (o acts.Opening, refused bool) {
+func (c *Custody) openOne(ctx context.Context, actor fsm.Actor, t CodeFor, online bool, entered time.Time) (o acts.Opening, refused bool) {
 	ctx, cancel := context.WithTimeout(ctx, openTimeout)
 	defer cancel()
 	o = acts.Opening{Slot: t.Slot, Node: t.Node}

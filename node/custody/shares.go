@@ -14,6 +14,7 @@ import (
 	"github.com/cloudflare/circl/secretsharing"
 	"github.com/keyferry/keyferry/card"
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/tokens"
 )
@@ -88,7 +89,7 @@ type holder struct {
 	account string
 	key     string // id
 	public  []byte
-	cards   []cluster.CustodianCard
+	cards   []fsm.CustodianCard
 }
 
 // sealShare encrypts a share for its holder.
@@ -99,7 +100,7 @@ func (n splitName) sealShare(h holder, index int, value []byte) (cluster.Share, 
 		if err != nil {
 			return share, fmt.Errorf("the card %s of %s cannot be used: %w", c.Check(), h.account, err)
 		}
-		share.Cards = append(share.Cards, cluster.CardShare(copied))
+		share.Cards = append(share.Cards, fsm.CardShare(copied))
 	}
 	share.Check = n.checkOf(share, value)
 	if len(h.cards) > 0 {

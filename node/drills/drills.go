@@ -12,13 +12,14 @@ import (
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
 // Recorded are keys that a node had, by slot and fingerprint.
-type Recorded map[string]map[string]cluster.Held
+type Recorded map[string]map[string]fsm.Held
 
 // RecordedBy returns a node's keys in the given slots, or in all if none is named.
 func RecordedBy(s *cluster.State, node string, slots []string) Recorded {
@@ -95,7 +96,7 @@ func TokenWords(t syncpkg.DrillToken) string {
 }
 
 // Counts says how many keys had each result.
-func Counts(d cluster.Drill) string {
+func Counts(d fsm.Drill) string {
 	text := fmt.Sprintf("%d verified", d.Proved-d.OpenedOnly)
 	if d.OpenedOnly > 0 {
 		text += fmt.Sprintf(", %d opened only", d.OpenedOnly)
@@ -117,7 +118,7 @@ func (l *List) missing() (list []syncpkg.DrilledKey) {
 }
 
 // missingReason returns the reason that a key is not in the backup. The manifest counts such keys, and names none.
-func (l *List) missingReason(slot string, h cluster.Held) string {
+func (l *List) missingReason(slot string, h fsm.Held) string {
 	if h.Obstacle != "" {
 		return coverage.ObstacleWords(h.Obstacle)
 	}
@@ -170,8 +171,8 @@ func Explain(d syncpkg.Drill, s *cluster.State) (excused int) {
 }
 
 // Summary returns the cluster's record of a drill.
-func Summary(id string, by cluster.Actor, d syncpkg.Drill) cluster.Drill {
-	s := cluster.Drill{ID: id, By: by.String(), Backup: d.Backup.ID, From: d.Backup.Node, Made: d.Backup.Created}
+func Summary(id string, by fsm.Actor, d syncpkg.Drill) fsm.Drill {
+	s := fsm.Drill{ID: id, By: by.String(), Backup: d.Backup.ID, From: d.Backup.Node, Made: d.Backup.Created}
 	for _, k := range d.Keys {
 		switch k.Result {
 		case syncpkg.Proved, syncpkg.Unknown:
@@ -189,36 +190,36 @@ func Summary(id string, by cluster.Actor, d syncpkg.Drill) cluster.Drill {
 }
 
 // Reports returns the commands that record the result of each key. A drill counts only if the current recovery code and cards have opened it.
-func Reports(d syncpkg.Drill, s *cluster.State, opens string) []cluster.Command {
+func Reports(d syncpkg.Drill, s *cluster.State, opens string) []fsm.Command {
 	return reportsAt(d, s, opens, s.Index)
 }
 
 // Reports is like the function Reports, but also says which backup was tested.
-func (l *List) Reports(d syncpkg.Drill, s *cluster.State) []cluster.Command {
+func (l *List) Reports(d syncpkg.Drill, s *cluster.State) []fsm.Command {
 	return reportsAt(d, s, catalog.OpensOf(l.backup), min(l.backup.Index, s.Index)) // a restore of the cluster sets its index back
 }
 
-func reportsAt(d syncpkg.Drill, s *cluster.State, opens string, index uint64) (reports []cluster.Command) {
-	if s.Protocol() < cluster.ProtocolExpected || opens != catalog.Opens(s) {
+func reportsAt(d syncpkg.Drill, s *cluster.State, opens string, index uint64) (reports []fsm.Command) {
+	if s.Protocol() < fsm.ProtocolExpected || opens != catalog.Opens(s) {
 		return nil
 	}
 	type group struct{ slot, result string }
-	open := map[group]*cluster.ReportTested{}
+	open := map[group]*fsm.ReportTested{}
 	for _, k := range d.Keys {
-		g := group{k.Slot, cluster.TestFailed}
+		g := group{k.Slot, fsm.TestFailed}
 		switch k.Result {
 		case syncpkg.Proved, syncpkg.Unknown:
-			g.result = cluster.TestVerified
+			g.result = fsm.TestVerified
 		case syncpkg.Missing:
-			g.result = cluster.TestMissing
+			g.result = fsm.TestMissing
 		}
 		if d.OpenedOnly(k) {
-			if g.result = cluster.TestOpened; s.Protocol() < cluster.ProtocolDrillTokens {
+			if g.result = fsm.TestOpened; s.Protocol() < fsm.ProtocolDrillTokens {
 				continue
 			}
 		}
-		if r := open[g]; r == nil || len(r.Keys) == cluster.MaxTestedKeys {
-			open[g] = &cluster.ReportTested{Slot: g.slot, Opens: opens, Result: g.result, From: d.Backup.Node, Index: index}
+		if r := open[g]; r == nil || len(r.Keys) == fsm.MaxTestedKeys {
+			open[g] = &fsm.ReportTested{Slot: g.slot, Opens: opens, Result: g.result, From: d.Backup.Node, Index: index}
 			s.Spare(open[g])
 			reports = append(reports, open[g])
 		}

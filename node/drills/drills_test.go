@@ -7,6 +7,7 @@ import (
 
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/syncpkg"
 )
@@ -14,10 +15,10 @@ import (
 // TestList: each key is named once, with the reason where it could not be restored.
 func TestList(t *testing.T) {
 	print := func(c string) string { return strings.Repeat(c, 64) }
-	held := func(label, obstacle string) cluster.Held { return cluster.Held{Label: label, Obstacle: obstacle} }
-	s := &cluster.State{Keys: map[string]map[string]cluster.Inventory{
-		"ca":    {"node1": {Keys: map[string]cluster.Held{print("1"): held("good", ""), print("2"): held("bad", ""), print("3"): held("fixed", coverage.ObstacleExtractable)}}},
-		"vault": {"node1": {Keys: map[string]cluster.Held{print("4"): held("closed", "")}}, "node2": {Keys: map[string]cluster.Held{print("5"): held("elsewhere", "")}}},
+	held := func(label, obstacle string) fsm.Held { return fsm.Held{Label: label, Obstacle: obstacle} }
+	s := &cluster.State{Keys: map[string]map[string]fsm.Inventory{
+		"ca":    {"node1": {Keys: map[string]fsm.Held{print("1"): held("good", ""), print("2"): held("bad", ""), print("3"): held("fixed", coverage.ObstacleExtractable)}}},
+		"vault": {"node1": {Keys: map[string]fsm.Held{print("4"): held("closed", "")}}, "node2": {Keys: map[string]fsm.Held{print("5"): held("elsewhere", "")}}},
 	}}
 	m := backup.Manifest{ID: strings.Repeat("ab", 16), Node: "node1", Created: time.Now(), LeftOut: []backup.LeftOut{{Slot: "ca", Keys: 1, Why: "not extractable"}, {Slot: "vault", Keys: 1, Why: "the slot is closed"}}}
 	l := NewList(m, RecordedBy(s, "node1", nil))
@@ -38,7 +39,7 @@ func TestList(t *testing.T) {
 			t.Errorf("want %q in\n%s", want, strings.Join(got, "\n"))
 		}
 	}
-	if c := Summary("drill-1", cluster.Actor{Kind: cluster.ByAccount, Name: "anna"}, d); c.Proved != 2 || c.Failed != 1 || c.Absent != 2 || c.Good() || c.By != "account/anna" {
+	if c := Summary("drill-1", fsm.Actor{Kind: fsm.ByAccount, Name: "anna"}, d); c.Proved != 2 || c.Failed != 1 || c.Absent != 2 || c.Good() || c.By != "account/anna" {
 		t.Errorf("the cluster is told %+v", c)
 	}
 	if one := RecordedBy(s, "node1", []string{"vault"}); len(one) != 1 {

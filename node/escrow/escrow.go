@@ -15,6 +15,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/issuing"
@@ -45,7 +46,7 @@ type Imports interface {
 	KeepFile(file []byte, auto bool) (coverage.Staged, error)
 	Discard(s coverage.Staged) error
 	Here(ctx context.Context, slot string) (hsm.Objects, error)
-	Import(ctx context.Context, actor cluster.Actor, digest string) (*acts.Job, error)
+	Import(ctx context.Context, actor fsm.Actor, digest string) (*acts.Job, error)
 }
 
 // Peers are the other nodes.

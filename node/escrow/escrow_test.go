@@ -8,6 +8,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -33,8 +34,8 @@ func TestMasterOnWeakDevice(t *testing.T) {
 		t.Fatal(err)
 	}
 	h := nodetest.Host(t)
-	for _, cmd := range []cluster.Command{&cluster.PutSeat{Slot: "vault", Seat: cluster.Seat{Module: "weak", Serial: info.Serial, Mode: cluster.Manual, State: cluster.Active, MinCode: 4, MaxCode: 64}},
-		&cluster.SetPartition{Slot: "vault", Uses: []string{cluster.UseEscrow}, Accounts: cluster.AllAccounts}} {
+	for _, cmd := range []fsm.Command{&fsm.PutSeat{Slot: "vault", Seat: cluster.Seat{Module: "weak", Serial: info.Serial, Mode: fsm.Manual, State: fsm.Active, MinCode: 4, MaxCode: 64}},
+		&fsm.SetPartition{Slot: "vault", Uses: []string{fsm.UseEscrow}, Accounts: fsm.AllAccounts}} {
 		if _, err := h.Cluster.Apply(t.Context(), cmd, nodetest.Console); err != nil {
 			t.Fatal(err)
 		}

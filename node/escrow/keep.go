@@ -8,8 +8,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/rewrap"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -37,7 +37,7 @@ func (w wrapped) address(clusterID string, master []byte) rewrap.Address {
 	return rewrap.Address{Header: h, Receiver: receiver, Transport: master, Bonded: true}
 }
 
-func read(e cluster.Escrowed) (w wrapped, err error) {
+func read(e fsm.Escrowed) (w wrapped, err error) {
 	if err = json.Unmarshal(e.Wrapped, &w); err == nil {
 		err = w.Key.Validate()
 	}
@@ -93,8 +93,8 @@ func (e *Escrow) Keep(ctx context.Context, act acts.Act, slot string, token *hsm
 	if !fitsPurpose(kind, w.Key) { // the key has just got its certificate
 		kind = purposeOf(w.Key)
 	}
-	put := &cluster.PutEscrowed{Key: keyforms.Fingerprint(key),
-		Escrowed: cluster.Escrowed{Slot: slot, Label: label(key), Type: key.Kind(), Use: kind, Master: master, SHA256: acts.DigestHex(text), Wrapped: text}}
+	put := &fsm.PutEscrowed{Key: keyforms.Fingerprint(key),
+		Escrowed: fsm.Escrowed{Slot: slot, Label: label(key), Type: key.Kind(), Use: kind, Master: master, SHA256: acts.DigestHex(text), Wrapped: text}}
 	if _, err := e.h.Cluster.Apply(ctx, put, act.Actor); err != nil {
 		return err
 	}
@@ -146,22 +146,22 @@ func withoutRelay(slot string, err error) error {
 }
 
 // Drop ends the escrow of a key. The key itself stays where it is.
-func (e *Escrow) Drop(ctx context.Context, actor cluster.Actor, name string) error {
+func (e *Escrow) Drop(ctx context.Context, actor fsm.Actor, name string) error {
 	fp, kept, err := find(e.h.State(), name)
 	if err != nil {
 		return err
 	}
-	return e.h.Apply(ctx, &cluster.DropEscrowed{Key: fp, Label: kept.Label}, actor)
+	return e.h.Apply(ctx, &fsm.DropEscrowed{Key: fp, Label: kept.Label}, actor)
 }
 
 // Take escrows a key that is already on this node's token. If it is in escrow, the new copy has the current certificates and
 // master escrow key.
-func (e *Escrow) Take(ctx context.Context, actor cluster.Actor, slot, fingerprint string) error {
+func (e *Escrow) Take(ctx context.Context, actor fsm.Actor, slot, fingerprint string) error {
 	if err := e.h.State().CheckReplaceEscrowed(fingerprint); err != nil {
 		return acts.Refusing(err)
 	}
 	kind := e.h.State().KeyKind(slot, fingerprint)
-	if kind == cluster.UseEscrow {
+	if kind == fsm.UseEscrow {
 		return acts.Refuse("a master escrow key cannot be in escrow: make sure that it is on several nodes and in your backups")
 	}
 	token, err := e.deps.Slots.Token(slot)
@@ -179,9 +179,9 @@ func (e *Escrow) Take(ctx context.Context, actor cluster.Actor, slot, fingerprin
 		if why := keyforms.ObstacleIn(k, e.h.State().Protocol()); why != "" {
 			return acts.Refuse("the key %s cannot be in escrow: %s", k.Name(), coverage.ObstacleWords(why))
 		}
-		act := acts.Act{Actor: actor, Permission: cluster.MayManageKeys, Name: "escrow.take", Object: "slot/" + slot,
+		act := acts.Act{Actor: actor, Permission: fsm.MayManageKeys, Name: "escrow.take", Object: "slot/" + slot,
 			Detail: fmt.Sprintf("key %q (fingerprint %s) on node/%s", label(k), acts.Short(fingerprint), e.h.Name())}
-		act.Key = cluster.ActKey{Fingerprint: fingerprint, Label: label(k)}
+		act.Key = fsm.ActKey{Fingerprint: fingerprint, Label: label(k)}
 		if err := e.Prepare(slot, &act); err != nil {
 			return err
 		}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/rewrap"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -28,9 +29,9 @@ type NewMaster struct {
 }
 
 // CreateMaster creates a master escrow key on this node's token. It is synchronized and backed up like any key of its slot.
-func (e *Escrow) CreateMaster(ctx context.Context, actor cluster.Actor, n NewMaster) (issuing.Created, error) {
+func (e *Escrow) CreateMaster(ctx context.Context, actor fsm.Actor, n NewMaster) (issuing.Created, error) {
 	if s, there := e.h.State().Slots[n.Slot]; there {
-		if err := s.Refuses(actor, cluster.UseEscrow); err != nil {
+		if err := s.Refuses(actor, fsm.UseEscrow); err != nil {
 			return issuing.Created{}, acts.Refusing(err)
 		}
 	}
@@ -38,11 +39,11 @@ func (e *Escrow) CreateMaster(ctx context.Context, actor cluster.Actor, n NewMas
 	if err != nil {
 		return issuing.Created{}, err
 	}
-	act := acts.Act{Actor: actor, Permission: cluster.MayManageEscrow, Name: "escrow.create",
+	act := acts.Act{Actor: actor, Permission: fsm.MayManageEscrow, Name: "escrow.create",
 		Detail:  fmt.Sprintf("master escrow key %q on node/%s", n.Label, e.h.Name()),
 		Outcome: fmt.Sprintf("ID %x", spec.ID)} // random, so an approval cannot cover it
 	return e.deps.Issuing.Generate(ctx, n.Slot, act, spec, func(ctx context.Context, token *hsm.Token, key hsm.Key) error {
-		add := &cluster.AddMaster{Key: keyforms.Fingerprint(key), Slot: n.Slot, Label: n.Label, Active: n.Active}
+		add := &fsm.AddMaster{Key: keyforms.Fingerprint(key), Slot: n.Slot, Label: n.Label, Active: n.Active}
 		h := masterKey{token: token, key: key, public: key.Public}
 		if key.Type == pubkey.RSA {
 			add.RSA = key.Public
@@ -75,7 +76,7 @@ func (e *Escrow) masterSpec(n NewMaster) (hsm.KeySpec, error) {
 		return spec, acts.Refuse("the HSM of slot %q cannot use a master escrow key, which takes ECDH or RSA-OAEP on its own: choose a slot on another HSM", n.Slot)
 	}
 	spec.Type, spec.Curve, spec.Bits, spec.Usage = pubkey.RSA, "", masterBits, hsm.UseUnwrap
-	if err := s.Follows(&cluster.AddMaster{RSA: []byte{0}}); err != nil {
+	if err := s.Follows(&fsm.AddMaster{RSA: []byte{0}}); err != nil {
 		return spec, acts.Refuse("the HSM of slot %q needs a master escrow key of the type RSA, but %w", n.Slot, err)
 	}
 	return spec, nil
@@ -135,21 +136,21 @@ func (h masterKey) selfTest(ctx context.Context) error {
 }
 
 // Activate makes a master escrow key the only active one of its slot.
-func (e *Escrow) Activate(ctx context.Context, actor cluster.Actor, name string) error {
+func (e *Escrow) Activate(ctx context.Context, actor fsm.Actor, name string) error {
 	fp, err := e.master(name)
 	if err != nil {
 		return err
 	}
-	return e.h.Apply(ctx, &cluster.ActivateMaster{Key: fp}, actor)
+	return e.h.Apply(ctx, &fsm.ActivateMaster{Key: fp}, actor)
 }
 
 // RemoveMaster takes a key off the list of master escrow keys. It stays on its tokens as an ordinary key.
-func (e *Escrow) RemoveMaster(ctx context.Context, actor cluster.Actor, name string) error {
+func (e *Escrow) RemoveMaster(ctx context.Context, actor fsm.Actor, name string) error {
 	fp, err := e.master(name)
 	if err != nil {
 		return err
 	}
-	return e.h.Apply(ctx, &cluster.RemoveMaster{Key: fp}, actor)
+	return e.h.Apply(ctx, &fsm.RemoveMaster{Key: fp}, actor)
 }
 
 // master finds a master escrow key by its fingerprint or label.
@@ -159,7 +160,7 @@ func (e *Escrow) master(name string) (fp string, err error) {
 	case several:
 		return "", acts.Refuse("several master escrow keys have the label %q: use the fingerprint", acts.Clipped(name))
 	case fp == "":
-		return "", acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("there is no master escrow key %q", acts.Clipped(name))})
+		return "", acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: fmt.Sprintf("there is no master escrow key %q", acts.Clipped(name))})
 	}
 	return fp, nil
 }
@@ -181,6 +182,6 @@ func named[K any](keys map[string]K, label func(K) string, name string) (fp stri
 }
 
 // UseSlot selects the slot whose active master escrow key is used for new keys.
-func (e *Escrow) UseSlot(ctx context.Context, actor cluster.Actor, slot string) error {
-	return e.h.Apply(ctx, &cluster.SetEscrowSlot{Slot: slot}, actor)
+func (e *Escrow) UseSlot(ctx context.Context, actor fsm.Actor, slot string) error {
+	return e.h.Apply(ctx, &fsm.SetEscrowSlot{Slot: slot}, actor)
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/rewrap"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/keyforms"
@@ -44,7 +45,7 @@ func (e *Escrow) openers(s *cluster.State, master string) (open []string) {
 	slot := s.Escrow.Masters[master].Slot
 	for _, node := range Holders(s, slot, master) {
 		switch {
-		case s.Slots[slot].Seats[node].State != cluster.Active:
+		case s.Slots[slot].Seats[node].State != fsm.Active:
 		case node == e.h.Name():
 			open = slices.Insert(open, 0, node)
 		case e.deps.Peers.Answers(node):
@@ -156,7 +157,7 @@ func (e *Escrow) handle(ctx context.Context, to string, q peerRequest) (a peerRe
 }
 
 // awaitAct waits briefly for an act that another node has just begun.
-func (e *Escrow) awaitAct(ctx context.Context, id string) (*cluster.State, cluster.Act) {
+func (e *Escrow) awaitAct(ctx context.Context, id string) (*cluster.State, fsm.Act) {
 	s := acts.AwaitState(ctx, e.h.Cluster, 3*time.Second, func(s *cluster.State) bool {
 		_, there := s.Acts[id]
 		return there

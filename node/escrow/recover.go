@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/rewrap"
 	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/acts"
@@ -25,7 +26,7 @@ type Recovery struct {
 
 // Recover puts a key from escrow on this node's token. The first time it asks others to approve exactly this; once they have, it is
 // repeated. The key then comes in a package of this node for itself, so the rest is an ordinary import.
-func (e *Escrow) Recover(ctx context.Context, actor cluster.Actor, r Recovery) (*acts.Job, error) {
+func (e *Escrow) Recover(ctx context.Context, actor fsm.Actor, r Recovery) (*acts.Job, error) {
 	s := e.h.State()
 	fp, kept, err := find(s, r.Key)
 	if err != nil {
@@ -50,13 +51,13 @@ func (e *Escrow) Recover(ctx context.Context, actor cluster.Actor, r Recovery) (
 	if err != nil {
 		return nil, err
 	}
-	begin := acts.Act{Actor: actor, Permission: cluster.MayRecover, Name: "escrow.recover", Object: "slot/" + r.Slot,
+	begin := acts.Act{Actor: actor, Permission: fsm.MayRecover, Name: "escrow.recover", Object: "slot/" + r.Slot,
 		Detail: fmt.Sprintf("key %q (fingerprint %s) of slot %q from escrow, to slot %q on node/%s",
 			kept.Label, acts.Short(fp), kept.Slot, r.Slot, e.h.Name())}.Begin("")
 	if e.schemeOf(kept) != rewrap.SchemeOf(transport) {
 		begin.Detail += rewrap.Disclosure(e.deps.Admin, max(kept.Level, s.Slots[r.Slot].Seats[e.h.Name()].Level))
 	}
-	begin.Keys, begin.Nodes = cluster.ListOf(cluster.ActKey{Fingerprint: fp, Label: kept.Label}), cluster.ListOf(e.h.Name())
+	begin.Keys, begin.Nodes = fsm.ListOf(fsm.ActKey{Fingerprint: fp, Label: kept.Label}), fsm.ListOf(e.h.Name())
 	var digest string
 	err = e.h.Acts.DoAs(ctx, actor, begin, func() error {
 		digest, err = e.pack(context.WithoutCancel(ctx), begin.ID, r.Slot, transport, kept, w)
@@ -72,13 +73,13 @@ func (e *Escrow) Recover(ctx context.Context, actor cluster.Actor, r Recovery) (
 	return job, nil
 }
 
-func find(s *cluster.State, name string) (fp string, kept cluster.Escrowed, err error) {
-	fp, several := named(s.Escrow.Keys, func(k cluster.Escrowed) string { return k.Label }, name)
+func find(s *cluster.State, name string) (fp string, kept fsm.Escrowed, err error) {
+	fp, several := named(s.Escrow.Keys, func(k fsm.Escrowed) string { return k.Label }, name)
 	switch {
 	case several:
 		return "", kept, acts.Refuse("several keys in escrow have the label %q: use the fingerprint", acts.Clipped(name))
 	case fp == "":
-		return "", kept, acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("the key %q is not in escrow", acts.Clipped(name))})
+		return "", kept, acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: fmt.Sprintf("the key %q is not in escrow", acts.Clipped(name))})
 	}
 	return fp, s.Escrow.Keys[fp], nil
 }
@@ -102,7 +103,7 @@ func (e *Escrow) checkTarget(ctx context.Context, slot string, k syncpkg.Key) er
 }
 
 // transportKey returns the transport key by which the token of a slot takes a key from escrow.
-func (e *Escrow) transportKey(ctx context.Context, slot string, kept cluster.Escrowed) ([]byte, error) {
+func (e *Escrow) transportKey(ctx context.Context, slot string, kept fsm.Escrowed) ([]byte, error) {
 	token, err := e.deps.Slots.Token(slot)
 	if err != nil {
 		return nil, err
@@ -116,13 +117,13 @@ func (e *Escrow) transportKey(ctx context.Context, slot string, kept cluster.Esc
 }
 
 // schemeOf returns the scheme of the master escrow key that opens a copy.
-func (e *Escrow) schemeOf(kept cluster.Escrowed) string {
+func (e *Escrow) schemeOf(kept fsm.Escrowed) string {
 	return rewrap.SchemeOf(e.h.State().Escrow.Masters[kept.Master].Transport())
 }
 
 // fetch has the HSM with the master escrow key wrap the package key of a copy for an address: through a relay, if that has the other
 // scheme.
-func (e *Escrow) fetch(ctx context.Context, act string, kept cluster.Escrowed, to rewrap.Address) (rewrap.Bundle, error) {
+func (e *Escrow) fetch(ctx context.Context, act string, kept fsm.Escrowed, to rewrap.Address) (rewrap.Bundle, error) {
 	ask := func(to rewrap.Address) (rewrap.Bundle, error) {
 		a, err := e.send(ctx, peerRequest{Master: kept.Master, Act: act, Package: to.Header.ID, Transport: to.Transport})
 		return rewrap.Bundle{Ephemeral: a.Ephemeral, PackageKey: a.PackageKey}, err
@@ -149,7 +150,7 @@ func (e *Escrow) fetch(ctx context.Context, act string, kept cluster.Escrowed, t
 }
 
 // pack has the key rewrapped for a token of this node, and stores the result as a package.
-func (e *Escrow) pack(ctx context.Context, act, slot string, transport []byte, kept cluster.Escrowed, w wrapped) (digest string, err error) {
+func (e *Escrow) pack(ctx context.Context, act, slot string, transport []byte, kept fsm.Escrowed, w wrapped) (digest string, err error) {
 	me := e.h.Name()
 	now := e.h.Now().UTC()
 	h := syncpkg.Header{ID: syncpkg.NewID(), Cluster: e.h.State().Cluster.ID, Source: me, Slot: slot, Created: now, Expires: now.Add(e.deps.Life())}
@@ -176,10 +177,10 @@ func (e *Escrow) pack(ctx context.Context, act, slot string, transport []byte, k
 	if err != nil {
 		return "", err
 	}
-	_, err = e.h.Cluster.Apply(ctx, &cluster.RecordPackage{Package: cluster.Package{ID: h.ID, Slot: slot, Receivers: []string{me},
+	_, err = e.h.Cluster.Apply(ctx, &fsm.RecordPackage{Package: cluster.Package{ID: h.ID, Slot: slot, Receivers: []string{me},
 		Keys:   []string{w.Key.Fingerprint()},
 		SHA256: staged.SHA256, Head: staged.Head, Size: staged.Size, Expires: h.Expires,
-		Backup: &cluster.FromBackup{ID: act, Node: kept.Node, Made: kept.Time, Escrow: true}}}, e.h.Self())
+		Backup: &fsm.FromBackup{ID: act, Node: kept.Node, Made: kept.Time, Escrow: true}}}, e.h.Self())
 	if err != nil {
 		return "", errors.Join(fmt.Errorf("recording the package: %w", err), e.deps.Imports.Discard(staged))
 	}

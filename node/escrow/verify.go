@@ -9,6 +9,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -27,7 +28,7 @@ const (
 // A listedCopy copy is one that the cluster has recorded for a key.
 type listedCopy struct {
 	fingerprint string
-	cluster.Escrowed
+	fsm.Escrowed
 }
 
 // Verify checks the copies that this node can open and that no other node has verified, and reports the results.
@@ -66,13 +67,13 @@ func (e *Escrow) Verify(ctx context.Context) {
 func (e *Escrow) due(s *cluster.State, tried map[string]time.Time) (due []listedCopy) {
 	me, open := e.h.Name(), map[string]bool{}
 	for fp, m := range s.Escrow.Masters {
-		if s.Slots[m.Slot].Seats[me].State == cluster.Active && slices.Contains(s.EscrowVerifiers(fp), me) {
+		if s.Slots[m.Slot].Seats[me].State == fsm.Active && slices.Contains(s.EscrowVerifiers(fp), me) {
 			if _, err := e.deps.Slots.Token(m.Slot); err == nil { // after a restart, the state may be out of date
 				open[fp] = true
 			}
 		}
 	}
-	if len(open) == 0 || s.Protocol() < cluster.ProtocolVerified || !e.h.Cluster.Status().Quorum {
+	if len(open) == 0 || s.Protocol() < fsm.ProtocolVerified || !e.h.Cluster.Status().Quorum {
 		return nil
 	}
 	for digest, at := range tried {
@@ -80,13 +81,13 @@ func (e *Escrow) due(s *cluster.State, tried map[string]time.Time) (due []listed
 			delete(tried, digest)
 		}
 	}
-	for _, copies := range []map[string]cluster.Escrowed{s.Escrow.Keys, s.Escrow.Replacements} {
+	for _, copies := range []map[string]fsm.Escrowed{s.Escrow.Keys, s.Escrow.Replacements} {
 		for fp, c := range copies {
 			said, checked := c.Checks[me]
 			if !open[c.Master] || !coverage.CanVerify(s, c, me) || c.Confirmed() || checked && said.Problem == "" || !tried[c.Digest()].IsZero() {
 				continue
 			}
-			if due = append(due, listedCopy{fp, c}); len(due) == cluster.MaxEscrowResults {
+			if due = append(due, listedCopy{fp, c}); len(due) == fsm.MaxEscrowResults {
 				return due
 			}
 		}
@@ -96,7 +97,7 @@ func (e *Escrow) due(s *cluster.State, tried map[string]time.Time) (due []listed
 
 // report checks some copies, and reports new results to the cluster. The error is about those that this node cannot decide now.
 func (e *Escrow) report(ctx context.Context, s *cluster.State, due []listedCopy, tried map[string]time.Time) (undecided error) {
-	var results []cluster.EscrowResult
+	var results []fsm.EscrowResult
 	held, broken := map[string]masterKey{}, map[string]bool{} // by master escrow key
 	for _, c := range due {
 		if broken[c.Master] {
@@ -121,13 +122,13 @@ func (e *Escrow) report(ctx context.Context, s *cluster.State, due []listedCopy,
 		case said && problem != "":
 			tried[c.Digest()] = time.Now()
 		default:
-			results = append(results, cluster.EscrowResult{Key: c.fingerprint, Copy: c.Digest(), Problem: problem})
+			results = append(results, fsm.EscrowResult{Key: c.fingerprint, Copy: c.Digest(), Problem: problem})
 		}
 	}
 	if len(results) == 0 {
 		return undecided
 	}
-	if _, err := e.h.Cluster.Apply(ctx, &cluster.ReportEscrowed{Results: results}, e.h.Self()); err != nil {
+	if _, err := e.h.Cluster.Apply(ctx, &fsm.ReportEscrowed{Results: results}, e.h.Self()); err != nil {
 		return err
 	}
 	for _, r := range results {
@@ -155,7 +156,7 @@ func (h masterKey) judge(ctx context.Context, c listedCopy) (problem string, err
 }
 
 // verify checks all that is listed about a recorded copy.
-func (h masterKey) verify(ctx context.Context, fingerprint string, c cluster.Escrowed) error {
+func (h masterKey) verify(ctx context.Context, fingerprint string, c fsm.Escrowed) error {
 	w, err := h.prove(ctx, fingerprint, c)
 	switch {
 	case err != nil:
@@ -169,7 +170,7 @@ func (h masterKey) verify(ctx context.Context, fingerprint string, c cluster.Esc
 }
 
 // prove checks that a recorded copy is the key with a fingerprint, and has the listed origin.
-func (h masterKey) prove(ctx context.Context, fingerprint string, c cluster.Escrowed) (wrapped, error) {
+func (h masterKey) prove(ctx context.Context, fingerprint string, c fsm.Escrowed) (wrapped, error) {
 	w, err := read(c)
 	switch {
 	case err != nil:
@@ -205,7 +206,7 @@ func purposeOf(k syncpkg.Key) string {
 // fitsPurpose reports whether a purpose fits a key. It may be stricter than the certificates say: the key may have another one on another node.
 func fitsPurpose(use string, k syncpkg.Key) bool {
 	purpose := purposeOf(k)
-	return purpose == "" || use == purpose || use == cluster.UseCA
+	return purpose == "" || use == purpose || use == fsm.UseCA
 }
 
 // awaitVerdict waits a moment for the verdict on the newest copy of a key, as long as a node that can give it is within reach.
@@ -215,7 +216,7 @@ func (e *Escrow) awaitVerdict(ctx context.Context, fingerprint string) {
 		if !replaces {
 			c = s.Escrow.Keys[fingerprint]
 		}
-		if s.Protocol() < cluster.ProtocolVerified || s.EscrowVerdict(c) != cluster.EscrowUnverified {
+		if s.Protocol() < fsm.ProtocolVerified || s.EscrowVerdict(c) != fsm.EscrowUnverified {
 			return true
 		}
 		return !slices.ContainsFunc(e.openers(s, c.Master), func(node string) bool {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/store"
 )
@@ -66,7 +67,7 @@ func New(h *acts.Host, others Others, own func(ctx context.Context, now bool) []
 func (o *HSMs) List(ctx context.Context, now bool) Overview { return o.ListFor(ctx, o.h.Self(), now) }
 
 // ListFor is List without the slots that an actor does not see.
-func (o *HSMs) ListFor(ctx context.Context, actor cluster.Actor, now bool) Overview {
+func (o *HSMs) ListFor(ctx context.Context, actor fsm.Actor, now bool) Overview {
 	if now {
 		o.fetch(ctx, func(string) bool { return true }, Path+"?now")
 	}

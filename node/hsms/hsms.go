@@ -9,6 +9,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // An Overview lists the HSMs of all nodes.
@@ -127,7 +128,7 @@ func list(s *cluster.State, reports map[string]Report, answers func(node string)
 				continue
 			}
 			// A working token may be missing from the report: it is newer, or the node runs an older program and reports nothing.
-			unreported := !told.After(seat.Since) && seat.State != cluster.Broken
+			unreported := !told.After(seat.Since) && seat.State != fsm.Broken
 			i := slices.IndexFunc(hsms, func(h HSM) bool { return h.Module == seat.Module })
 			if i < 0 {
 				i, hsms = len(hsms), append(hsms, HSM{Module: seat.Module, Up: unreported})
@@ -139,7 +140,7 @@ func list(s *cluster.State, reports map[string]Report, answers func(node string)
 			}
 			t := &h.Tokens[j]
 			t.Slot, t.Connected = label, t.Connected && h.Up && online
-			t.Open = t.Connected && seat.State == cluster.Active
+			t.Open = t.Connected && seat.State == fsm.Active
 			t.Next = nextStep(seat, *t, h.Up && online)
 			if t.Task != nil && t.Next == nil && !asked[*t.Task] {
 				asked[*t.Task] = true
@@ -193,11 +194,11 @@ func nextStep(seat cluster.Seat, t Token, up bool) *Next {
 		return next(Insert)
 	case seat.CodeRefused:
 		return next(MendCode)
-	case seat.State == cluster.Down && seat.Mode == cluster.Shared:
+	case seat.State == fsm.Down && seat.Mode == fsm.Shared:
 		return next(Custodians)
-	case seat.State == cluster.Down && seat.Mode == cluster.Manual:
+	case seat.State == fsm.Down && seat.Mode == fsm.Manual:
 		return next(EnterCode)
-	case seat.State == cluster.Broken:
+	case seat.State == fsm.Broken:
 		return next(Mend)
 	case seat.Waits:
 		return next(Admit)

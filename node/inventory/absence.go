@@ -9,6 +9,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // A listing alone does not prove that a key is gone, because a module's search may leave out objects. The worker asks for the handles
@@ -31,7 +32,7 @@ type gaps struct {
 }
 
 // note records a new listing. before and now are the keys of the previous listing and of this one.
-func (g *gaps) note(objects hsm.Objects, before, now map[string]cluster.Held) {
+func (g *gaps) note(objects hsm.Objects, before, now map[string]fsm.Held) {
 	worker := objects.Generation >> 32
 	if worker != g.worker {
 		*g = gaps{worker: worker}
@@ -52,7 +53,7 @@ func (g *gaps) note(objects hsm.Objects, before, now map[string]cluster.Held) {
 	g.addHandled(now)
 }
 
-func (g *gaps) addHandled(keys map[string]cluster.Held) {
+func (g *gaps) addHandled(keys map[string]fsm.Held) {
 	for fp, h := range keys {
 		g.handled[fp] = true
 		for _, digest := range h.Certs.List() {
@@ -68,12 +69,12 @@ func (g *gaps) proves(fingerprintOrDigest string) bool {
 }
 
 // mayHideCertificates reports whether a key may still have certificates that it had, and that the listing lacks.
-func (g *gaps) mayHideCertificates(was, now cluster.Held) bool {
+func (g *gaps) mayHideCertificates(was, now fsm.Held) bool {
 	return g.incomplete && slices.ContainsFunc(lostCertificates(was, now), func(digest string) bool { return !g.proves(digest) })
 }
 
 // withoutRemovals returns a report of objects without keys that removes none if the listing is incomplete, or nil if nothing is left.
-func (g *gaps) withoutRemovals(r *cluster.ReportData, known cluster.Objects) *cluster.ReportData {
+func (g *gaps) withoutRemovals(r *fsm.ReportData, known cluster.Objects) *fsm.ReportData {
 	if r == nil || !g.incomplete {
 		return r
 	}
@@ -84,7 +85,7 @@ func (g *gaps) withoutRemovals(r *cluster.ReportData, known cluster.Objects) *cl
 	return r
 }
 
-func lostCertificates(was, now cluster.Held) []string {
+func lostCertificates(was, now fsm.Held) []string {
 	if was.Certs == now.Certs {
 		return nil
 	}
@@ -110,7 +111,7 @@ func (k *Keys) proveAbsence(ctx context.Context, label string, s *slotScan, toke
 // finds. An incomplete listing may lack any part of a key, so all keys are searched for once. The caller holds s.scanMu.
 func (k *Keys) seekMissing(ctx context.Context, label string, s *slotScan, token *hsm.Token) error {
 	all := s.gaps.incomplete && !s.gaps.soughtAll
-	var missing []cluster.Held
+	var missing []fsm.Held
 	for fp, was := range k.h.State().Keys[label][k.h.Name()].Keys {
 		now, listed := s.held[fp]
 		if all || !listed || len(lostCertificates(was, now)) > 0 {
@@ -143,7 +144,7 @@ func (k *Keys) Seek(ctx context.Context, label string, prints []string) error {
 
 	state := k.h.State()
 	mine := state.Keys[label][k.h.Name()]
-	var keys []cluster.Held
+	var keys []fsm.Held
 	for _, fp := range prints {
 		order, _ := state.Destruction(label, fp)
 		keys = append(keys, mine.Keys[fp], mine.Gone[fp].Key, order.Key)
@@ -153,7 +154,7 @@ func (k *Keys) Seek(ctx context.Context, label string, prints []string) error {
 }
 
 // namesOfHeld returns the names of keys. Those that the cluster has shortened or escaped find nothing.
-func namesOfHeld(keys []cluster.Held) hsm.Names {
+func namesOfHeld(keys []fsm.Held) hsm.Names {
 	var names hsm.Names
 	for _, h := range keys {
 		id, err := hex.DecodeString(h.ID)
@@ -169,7 +170,7 @@ func namesOfHeld(keys []cluster.Held) hsm.Names {
 
 // report adds to the reports of a scan whether the listing is incomplete, and adds a report if only that has changed. It returns when
 // to report again.
-func (g *gaps) report(state *cluster.State, slot, node string, reports []*cluster.ReportKeys, now time.Time) (_ []*cluster.ReportKeys, again time.Time) {
+func (g *gaps) report(state *cluster.State, slot, node string, reports []*fsm.ReportKeys, now time.Time) (_ []*fsm.ReportKeys, again time.Time) {
 	if state.Protocol() < protocolIncomplete {
 		return reports, time.Time{}
 	}
@@ -182,7 +183,7 @@ func (g *gaps) report(state *cluster.State, slot, node string, reports []*cluste
 	}
 
 	if len(reports) == 0 && incomplete != known.Incomplete {
-		reports = append(reports, &cluster.ReportKeys{Slot: slot, Complete: true, Loose: known.Loose})
+		reports = append(reports, &fsm.ReportKeys{Slot: slot, Complete: true, Loose: known.Loose})
 	}
 	for _, r := range reports {
 		r.ListingIncomplete = incomplete

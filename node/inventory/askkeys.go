@@ -12,6 +12,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -174,7 +175,7 @@ func (k *Keys) AllReady(ctx context.Context, keys []coverage.Wanted, wait time.D
 			coverage.MaxWaiters, k.h.Name())
 	}
 	defer k.waiters.Add(-1)
-	if k.h.State().Slots[w.Slot].Seats[k.h.Name()].State == cluster.Active { // the key may be a moment old
+	if k.h.State().Slots[w.Slot].Seats[k.h.Name()].State == fsm.Active { // the key may be a moment old
 		if err := k.lookAfter(ctx, w.Slot, func(t *hsm.Token) (hsm.Objects, error) { return t.Named(ctx, namesOf(keys)) }); err != nil {
 			k.h.Log.Warn("the keys of a slot cannot be listed", "slot", w.Slot, "error", err)
 		}
@@ -233,29 +234,29 @@ func (k *Keys) rest(ctx context.Context, pause <-chan time.Time, before *cluster
 }
 
 // Accept records that a key which cannot be copied stays where it is on purpose.
-func (k *Keys) Accept(ctx context.Context, actor cluster.Actor, slot, fingerprint, reason string) error {
+func (k *Keys) Accept(ctx context.Context, actor fsm.Actor, slot, fingerprint, reason string) error {
 	h, err := coverage.HeldIn(k.h.State(), slot, fingerprint)
 	if err != nil {
 		return err
 	}
 	s := k.h.State()
 	backup := catalog.OfKey(s, slot, fingerprint).BackupState()
-	accept := &cluster.AcceptKey{Slot: slot, Key: fingerprint, Label: h.Label, Reason: strings.TrimSpace(reason),
-		NoBackup: backup == cluster.BackupNone, Backup: backup}
+	accept := &fsm.AcceptKey{Slot: slot, Key: fingerprint, Label: h.Label, Reason: strings.TrimSpace(reason),
+		NoBackup: backup == fsm.BackupNone, Backup: backup}
 	s.Spare(accept)
 	return k.h.Apply(ctx, accept, actor)
 }
 
-// SetPurpose changes what a key is for. kind is one of cluster.KeyKinds.
-func (k *Keys) SetPurpose(ctx context.Context, actor cluster.Actor, slot, fingerprint, kind string) error {
+// SetPurpose changes what a key is for. kind is one of fsm.KeyKinds.
+func (k *Keys) SetPurpose(ctx context.Context, actor fsm.Actor, slot, fingerprint, kind string) error {
 	h, err := coverage.HeldIn(k.h.State(), slot, fingerprint)
 	if err == nil {
-		_, err = k.h.Cluster.Apply(ctx, &cluster.SetPurpose{Slot: slot, Key: fingerprint, Label: h.Label, Use: kind}, actor)
+		_, err = k.h.Cluster.Apply(ctx, &fsm.SetPurpose{Slot: slot, Key: fingerprint, Label: h.Label, Use: kind}, actor)
 	}
 	return err
 }
 
 // ReportAgain reverts an Accept.
-func (k *Keys) ReportAgain(ctx context.Context, actor cluster.Actor, slot, fingerprint string) error {
-	return k.h.Apply(ctx, &cluster.ReportKeyAgain{Slot: slot, Key: fingerprint}, actor)
+func (k *Keys) ReportAgain(ctx context.Context, actor fsm.Actor, slot, fingerprint string) error {
+	return k.h.Apply(ctx, &fsm.ReportKeyAgain{Slot: slot, Key: fingerprint}, actor)
 }

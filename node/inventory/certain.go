@@ -10,6 +10,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keyforms"
@@ -36,7 +37,7 @@ func checkDestroyable(s *cluster.State, slot, fp string) error {
 
 // checkUnprotected refuses an order to destroy a key with CKA_DESTROYABLE=false. A person may still give it if some copies lack that
 // protection, since the key may have leaked.
-func checkUnprotected(s *cluster.State, actor cluster.Actor, slot, fp string) error {
+func checkUnprotected(s *cluster.State, actor fsm.Actor, slot, fp string) error {
 	var protected []string
 	others := false
 	for _, node := range slices.Sorted(maps.Keys(s.Keys[slot])) {
@@ -46,15 +47,15 @@ func checkUnprotected(s *cluster.State, actor cluster.Actor, slot, fp string) er
 			others = true
 		}
 	}
-	if len(protected) == 0 || others && actor.Kind != cluster.ByClient {
+	if len(protected) == 0 || others && actor.Kind != fsm.ByClient {
 		return nil
 	}
-	return acts.Refusing(&cluster.Error{Code: cluster.Conflict, Message: fmt.Sprintf("nothing is destroyed, because the key has CKA_DESTROYABLE=false on %s: "+
+	return acts.Refusing(&fsm.Error{Code: fsm.Conflict, Message: fmt.Sprintf("nothing is destroyed, because the key has CKA_DESTROYABLE=false on %s: "+
 		"delete it with the tools of the HSM, or revoke its certificates and replace it", coverage.ListOf(protected))})
 }
 
 // checkChangeable refuses to change a key whose identity is in doubt. On its own token, names are enough to identify it.
-func checkChangeable(h cluster.Held, node string) error {
+func checkChangeable(h fsm.Held, node string) error {
 	if d, _ := coverage.DoubtOf(h); d.Code != 0 && d.Code != hsm.DoubtNames {
 		return acts.Refuse("nothing was changed, because %s is not certain which key this is: %s", node, d)
 	}
@@ -101,7 +102,7 @@ func Lingers(s *cluster.State, slot, me, fp string, objects hsm.Objects) string 
 
 // MayBe returns why an object of a token may still be the key that was there until some time, or "". known are the keys
 // that the node has reported.
-func MayBe(known map[string]cluster.Held, fp string, was cluster.Held, until time.Time, objects hsm.Objects) string {
+func MayBe(known map[string]fsm.Held, fp string, was fsm.Held, until time.Time, objects hsm.Objects) string {
 	for _, k := range objects.Keys {
 		now := keyforms.Fingerprint(k)
 		before, listed := known[now]

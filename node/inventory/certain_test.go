@@ -7,6 +7,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/keyforms"
 )
@@ -36,10 +37,10 @@ func TestLingers(t *testing.T) {
 		"an object cannot be read": {keyforms.Fingerprint(key), hsm.Objects{Loose: 2, Unread: 1}, time.Time{}, "fails to read 1 object"},
 		"an object is half made":   {keyforms.Fingerprint(key), hsm.Objects{Loose: 1}, time.Time{}, ""},
 	} {
-		d := cluster.Destruction{Slot: "ca", Time: ordered, Key: cluster.Held{Fingerprint: c.fp, Class: cluster.PrivateKey, Type: "EC P-256"}}
-		s := &cluster.State{Destroyed: map[string]cluster.Destruction{d.Name(): d}, Keys: map[string]map[string]cluster.Inventory{}}
+		d := fsm.Destruction{Slot: "ca", Time: ordered, Key: fsm.Held{Fingerprint: c.fp, Class: fsm.PrivateKey, Type: "EC P-256"}}
+		s := &cluster.State{Destroyed: map[string]fsm.Destruction{d.Name(): d}, Keys: map[string]map[string]fsm.Inventory{}}
 		if !c.since.IsZero() {
-			s.Keys["ca"] = map[string]cluster.Inventory{"node1": {Keys: map[string]cluster.Held{keyforms.Fingerprint(inDoubt): {Since: c.since}}}}
+			s.Keys["ca"] = map[string]fsm.Inventory{"node1": {Keys: map[string]fsm.Held{keyforms.Fingerprint(inDoubt): {Since: c.since}}}}
 		}
 		if got := Lingers(s, "ca", "node1", c.fp, c.objects); !strings.Contains(got, c.says) || (got == "") != (c.says == "") {
 			t.Errorf("%s: %q, want %q", name, got, c.says)

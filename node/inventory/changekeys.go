@@ -7,9 +7,9 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/keyforms"
 )
@@ -30,7 +30,7 @@ func (k *Keys) Change(ctx context.Context, label string, act acts.Act, prints []
 		wanted[fp] = true
 	}
 	listedAs := keyforms.Fingerprint
-	if act.Actor.Kind != cluster.ByNode { // users see an ML-DSA key under its names until all nodes are upgraded; orders never use those
+	if act.Actor.Kind != fsm.ByNode { // users see an ML-DSA key under its names until all nodes are upgraded; orders never use those
 		former := keyforms.Formerly(objects)
 		listedAs = func(k hsm.Key) string {
 			fp := keyforms.Fingerprint(k)
@@ -51,10 +51,10 @@ func (k *Keys) Change(ctx context.Context, label string, act acts.Act, prints []
 		return results, nil
 	}
 	var unchanged error // of some keys; it is in the act's record and in the results
-	act.Scope = cluster.NewScope(nil, prints...)
+	act.Scope = fsm.NewScope(nil, prints...)
 	begin := act.Begin("")
-	if act.Actor.Kind != cluster.ByNode {
-		begin.Keys = cluster.ListOf(acts.KeysOf(k.h.State().Keys[label][k.h.Name()], prints)...)
+	if act.Actor.Kind != fsm.ByNode {
+		begin.Keys = fsm.ListOf(acts.KeysOf(k.h.State().Keys[label][k.h.Name()], prints)...)
 	}
 	err = k.h.Acts.DoAs(ctx, act.Actor, begin, func() error {
 		for batch := range slices.Chunk(keys, hsm.MaxBatch) {

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -73,7 +73,7 @@ func (d *scanHistory) removed(slot string, missing []string, shown func(fp strin
 }
 
 // early returns the new keys that are not reported yet, because their public keys may still come, and when to scan again.
-func (d *scanHistory) early(slot string, held, known map[string]cluster.Held, now time.Time) (early map[string]bool, again time.Time) {
+func (d *scanHistory) early(slot string, held, known map[string]fsm.Held, now time.Time) (early map[string]bool, again time.Time) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	early = map[string]bool{}
@@ -101,7 +101,7 @@ func (d *scanHistory) early(slot string, held, known map[string]cluster.Held, no
 
 // successors returns the new keys with a name of a missing key that does not count as gone yet. If the cluster listed both, other
 // nodes would see no conflict, and import the new one beside the old one.
-func (d *scanHistory) successors(slot string, held, known map[string]cluster.Held) map[string]bool {
+func (d *scanHistory) successors(slot string, held, known map[string]fsm.Held) map[string]bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	ids, labels, found := map[string]bool{}, map[string]bool{}, map[string]bool{}
@@ -140,7 +140,7 @@ func (d *scanHistory) released(slot string) {
 }
 
 // held returns h with its remembered obstacle.
-func (d *scanHistory) held(slot string, h cluster.Held, now time.Time) cluster.Held {
+func (d *scanHistory) held(slot string, h fsm.Held, now time.Time) fsm.Held {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	k := heldKey{slot, h.Fingerprint}

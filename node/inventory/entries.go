@@ -9,6 +9,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/entries"
 	"github.com/keyferry/keyferry/internal/keys/reconcile"
 	"github.com/keyferry/keyferry/internal/sys/retry"
@@ -63,7 +64,7 @@ func (k *Keys) forgetChanges(label string, s *slotScan) error {
 }
 
 // versioned returns a key that was seen on the token, with the versions of its parts. The caller holds s.scanMu.
-func (k *Keys) versioned(state *cluster.State, reports *entries.Slot, label string, s *slotScan, h cluster.Held) cluster.Held {
+func (k *Keys) versioned(state *cluster.State, reports *entries.Slot, label string, s *slotScan, h fsm.Held) fsm.Held {
 	me, fp := k.h.Name(), h.Fingerprint
 	known, listed := state.Keys[label][me].Keys[fp]
 	c, changing := s.changes[fp]
@@ -92,7 +93,7 @@ func (k *Keys) versioned(state *cluster.State, reports *entries.Slot, label stri
 
 // lastReport returns the latest report on a key by the nodes that see one token. Otherwise one of them would mistake a
 // write of another for a program's change.
-func lastReport(state *cluster.State, label, me string, known cluster.Held) cluster.Held {
+func lastReport(state *cluster.State, label, me string, known fsm.Held) fsm.Held {
 	for _, other := range state.Slots[label].SameCertificates()[me] {
 		if h := state.Keys[label][other].Keys[known.Fingerprint]; !h.Entry.IsZero() && h.CertsSince.After(known.CertsSince) {
 			known = h
@@ -107,7 +108,7 @@ func (s *slotScan) stores(digest string) bool {
 }
 
 // following reports whether this node, and no program, has removed the certificates of a key. The caller holds s.scanMu.
-func (k *Keys) following(label string, s *slotScan, h cluster.Held) bool {
+func (k *Keys) following(label string, s *slotScan, h fsm.Held) bool {
 	if c, changing := s.changes[h.Fingerprint]; changing {
 		return !c.To.Certified()
 	}

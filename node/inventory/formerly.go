@@ -5,19 +5,19 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
-// Programs before cluster.ProtocolMLDSA list ML-DSA keys by their names, so an upgrade changes the fingerprint of such a key. That
+// Programs before fsm.ProtocolMLDSA list ML-DSA keys by their names, so an upgrade changes the fingerprint of such a key. That
 // must not look as if the key had been deleted.
 
 // formerFingerprints maps the fingerprints of keys to their former ones; see keyforms.Formerly.
 type formerFingerprints map[string]string
 
 // keep leaves keys under the fingerprints that the cluster knows, as long as some node would take the change for a deletion.
-func (f formerFingerprints) keep(held, known map[string]cluster.Held, protocol int) {
-	if protocol >= cluster.ProtocolMLDSA {
+func (f formerFingerprints) keep(held, known map[string]fsm.Held, protocol int) {
+	if protocol >= fsm.ProtocolMLDSA {
 		return
 	}
 	for fp, former := range f {
@@ -30,8 +30,8 @@ func (f formerFingerprints) keep(held, known map[string]cluster.Held, protocol i
 }
 
 // markIdentified marks the removed keys in reports that are still there under a new fingerprint.
-func (f formerFingerprints) markIdentified(reports []*cluster.ReportKeys, protocol int) {
-	if protocol < cluster.ProtocolMLDSA {
+func (f formerFingerprints) markIdentified(reports []*fsm.ReportKeys, protocol int) {
+	if protocol < fsm.ProtocolMLDSA {
 		return
 	}
 	there := slices.Sorted(maps.Values(f))

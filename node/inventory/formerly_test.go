@@ -8,6 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keyforms"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -37,23 +38,23 @@ func TestUpgradeIdentifiesMLDSA(t *testing.T) {
 			t.Errorf("beside an older program, one of %d keys is listed as %+v", len(held), h)
 		}
 	}
-	if k := after.Keys[0]; keyforms.ObstacleIn(k, 3) != coverage.ObstacleUpgrade || !keyforms.Newer(after, 3)[keyforms.Fingerprint(k)] || keyforms.ObstacleIn(k, cluster.Protocol) != "" {
+	if k := after.Keys[0]; keyforms.ObstacleIn(k, 3) != coverage.ObstacleUpgrade || !keyforms.Newer(after, 3)[keyforms.Fingerprint(k)] || keyforms.ObstacleIn(k, fsm.Protocol) != "" {
 		t.Error("the key does not wait for the upgrade, or still does after it")
 	}
 
 	h := nodetest.Host(t)
-	apply := func(actor cluster.Actor, c cluster.Command) {
+	apply := func(actor fsm.Actor, c fsm.Command) {
 		t.Helper()
 		if _, err := h.Cluster.Apply(t.Context(), c, actor); err != nil {
 			t.Fatal(err)
 		}
 	}
-	apply(nodetest.Console, &cluster.PutSeat{Slot: "ca", Seat: cluster.Seat{Module: "hsm", Serial: "1", Mode: cluster.Generated, State: cluster.Active, Receiver: "x"}})
-	apply(h.Self(), &cluster.ReportKeys{Slot: "ca", Put: slices.Collect(maps.Values(known)), Complete: true})
-	held = keyforms.Held(after, cluster.Protocol)
-	former.keep(held, known, cluster.Protocol)
+	apply(nodetest.Console, &fsm.PutSeat{Slot: "ca", Seat: cluster.Seat{Module: "hsm", Serial: "1", Mode: fsm.Generated, State: fsm.Active, Receiver: "x"}})
+	apply(h.Self(), &fsm.ReportKeys{Slot: "ca", Put: slices.Collect(maps.Values(known)), Complete: true})
+	held = keyforms.Held(after, fsm.Protocol)
+	former.keep(held, known, fsm.Protocol)
 	reports, _ := h.State().Report("ca", h.Name(), maps.Values(held), slices.Collect(maps.Keys(known)), 0)
-	former.markIdentified(reports, cluster.Protocol)
+	former.markIdentified(reports, fsm.Protocol)
 	apply(h.Self(), reports[0])
 	inv := h.State().Keys["ca"][h.Name()]
 	if _, deleted := inv.Gone[keyforms.Nameprint(before.Keys[2])]; !deleted || len(inv.Gone) != 1 || len(inv.Keys) != 2 {
@@ -61,7 +62,7 @@ func TestUpgradeIdentifiesMLDSA(t *testing.T) {
 	}
 
 	fp := keyforms.Fingerprint(after.Keys[0])
-	apply(h.Self(), &cluster.ReportKeys{Slot: "ca", Remove: []string{fp}, Identified: []string{fp}})
+	apply(h.Self(), &fsm.ReportKeys{Slot: "ca", Remove: []string{fp}, Identified: []string{fp}})
 	if _, deleted := h.State().Keys["ca"][h.Name()].Gone[fp]; !deleted {
 		t.Error("a node can hide the removal of an identified key")
 	}

@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/entries"
 	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/acts"
@@ -67,7 +67,7 @@ type slotScan struct {
 	protocol   int // of the cluster then
 	generation uint64
 	epoch      uint64 // of the module's child
-	held       map[string]cluster.Held
+	held       map[string]fsm.Held
 	newer      map[string]bool // keys that programs of an earlier protocol cannot import
 	formerly   formerFingerprints
 	ofDevice   deviceKeys
@@ -85,11 +85,11 @@ type slotScan struct {
 	large  atomic.Bool                // see hsm.Objects
 	listed atomic.Pointer[listing]    // for readers that do not wait for scanMu; nil where the token does not store its certificates
 
-	kept         map[string]cluster.CertificateRecord // that the listing includes; nil where the token stores its certificates
+	kept         map[string]fsm.CertificateRecord // that the listing includes; nil where the token stores its certificates
 	certificates []hsm.Certificate
 	changes      map[string]change // by fingerprint; nil until they are loaded
 
-	data     map[string]cluster.Datum
+	data     map[string]fsm.Datum
 	keyless  keyless
 	gaps     gaps
 	noData   bool // the module keeps none
@@ -219,7 +219,7 @@ func (k *Keys) scanLocked(ctx context.Context, label string, s *slotScan, depth 
 	return o, err
 }
 
-func sameRecord(a, b cluster.CertificateRecord) bool {
+func sameRecord(a, b fsm.CertificateRecord) bool {
 	return a.Follows == b.Follows && slices.EqualFunc(a.DER, b.DER, bytes.Equal)
 }
 
@@ -299,7 +299,7 @@ func (k *Keys) report(ctx context.Context, label string, s *slotScan, token *hsm
 	}
 	known, reported := state.Keys[label][k.h.Name()].Keys, entries.In(state, state.Slots[label], k.h.Now())
 	early, later := k.history.early(label, s.held, known, now)
-	found := func(yield func(cluster.Held) bool) {
+	found := func(yield func(fsm.Held) bool) {
 		for fp, h := range s.held {
 			if s.gaps.mayHideCertificates(known[fp], h) {
 				continue
@@ -340,7 +340,7 @@ func (k *Keys) report(ctx context.Context, label string, s *slotScan, token *hsm
 	s.formerly.markIdentified(reports, state.Protocol())
 	s.ofDevice.mark(reports)
 	k.markWiped(state, label, s, reports)
-	if err := k.marks.markDeleted(ctx, state, label, token, reports, func(h cluster.Held) bool { return k.following(label, s, h) }); err != nil {
+	if err := k.marks.markDeleted(ctx, state, label, token, reports, func(h fsm.Held) bool { return k.following(label, s, h) }); err != nil {
 		return again, err
 	}
 	for _, r := range reports {

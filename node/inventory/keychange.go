@@ -12,6 +12,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/errs"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -33,7 +34,7 @@ func AboutID(err error) bool { return errors.Is(err, issuing.ErrID) }
 
 // Rename renames a key on this node's token, with its public key and its certificates. Other nodes follow if the slot
 // copies keys automatically. Names that another key of the slot has are refused.
-func (k *Keys) Rename(ctx context.Context, actor cluster.Actor, slot, fingerprint string, n NewNames) error {
+func (k *Keys) Rename(ctx context.Context, actor fsm.Actor, slot, fingerprint string, n NewNames) error {
 	n.ID = strings.ToLower(n.ID)
 	id, err := n.check()
 	if err != nil {
@@ -58,8 +59,8 @@ func (k *Keys) Rename(ctx context.Context, actor cluster.Actor, slot, fingerprin
 	if err := checkNamesFree(k.h.State().Keys[slot], h, n); err != nil {
 		return err
 	}
-	rename := acts.Act{Actor: actor, Permission: cluster.MayManageKeys, Name: "key.rename", Object: "slot/" + slot,
-		Renamed:  cluster.KeyNames{Label: n.Label, ID: n.ID},
+	rename := acts.Act{Actor: actor, Permission: fsm.MayManageKeys, Name: "key.rename", Object: "slot/" + slot,
+		Renamed:  fsm.KeyNames{Label: n.Label, ID: n.ID},
 		Reserves: keyforms.NameClaims(label, id),
 		Last:     !h.Identified(), // it is listed by its names
 		Detail:   fmt.Sprintf("key %q, ID %s (fingerprint %s) on node/%s becomes %q, ID %s", h.Label, h.ID, acts.Short(fingerprint), k.h.Name(), n.Label, n.ID)}
@@ -85,15 +86,15 @@ func (k *Keys) Rename(ctx context.Context, actor cluster.Actor, slot, fingerprin
 
 // RemoveHere permanently removes a key from this node's token, with its public key and its certificates. name is the user's
 // confirmation: the key's label here, or its ID if it has none. The last copy in the cluster is removed only if last is set.
-func (k *Keys) RemoveHere(ctx context.Context, actor cluster.Actor, slot, fingerprint, name string, last bool) error {
+func (k *Keys) RemoveHere(ctx context.Context, actor fsm.Actor, slot, fingerprint, name string, last bool) error {
 	err := k.removeHere(ctx, actor, slot, fingerprint, name, last)
-	if cluster.LossID(err) != "" { // another node was faster, so this is now the last copy
+	if fsm.LossID(err) != "" { // another node was faster, so this is now the last copy
 		return k.removeHere(ctx, actor, slot, fingerprint, name, last)
 	}
 	return err
 }
 
-func (k *Keys) removeHere(ctx context.Context, actor cluster.Actor, slot, fingerprint, name string, last bool) error {
+func (k *Keys) removeHere(ctx context.Context, actor fsm.Actor, slot, fingerprint, name string, last bool) error {
 	s := k.h.State()
 	h, err := k.localKey(s, slot, fingerprint)
 	if err != nil {
@@ -110,7 +111,7 @@ func (k *Keys) removeHere(ctx context.Context, actor cluster.Actor, slot, finger
 			onlyHere(s.Keys[slot], same, k.h.Name(), fingerprint, offline), catalog.FallbackOf(s, slot, fingerprint).Words()))
 		return u.Refusal()
 	}
-	remove := acts.Act{Actor: actor, Permission: cluster.MayManageKeys, Name: "key.remove-here", Object: "slot/" + slot, Offline: offline,
+	remove := acts.Act{Actor: actor, Permission: fsm.MayManageKeys, Name: "key.remove-here", Object: "slot/" + slot, Offline: offline,
 		Detail: fmt.Sprintf("key %q, ID %s (fingerprint %s) from node/%s", h.Label, h.ID, acts.Short(fingerprint), k.h.Name())}
 	for _, other := range same.Others(k.h.Name()) {
 		remove.Detail += " and node/" + other
@@ -127,7 +128,7 @@ func (k *Keys) removeHere(ctx context.Context, actor cluster.Actor, slot, finger
 }
 
 // onlyHere says why the key on a node is its last copy.
-func onlyHere(held map[string]cluster.Inventory, same coverage.Tokens, node, fingerprint string, offline []string) string {
+func onlyHere(held map[string]fsm.Inventory, same coverage.Tokens, node, fingerprint string, offline []string) string {
 	alike := slices.DeleteFunc(same.Without(node, slices.Sorted(maps.Keys(held))), func(other string) bool {
 		_, has := held[other].Keys[fingerprint]
 		return !has || other == node
@@ -187,9 +188,9 @@ func (k *Keys) reportChange(ctx context.Context, slot string) {
 }
 
 // localKey returns this node's record of a key, or why the key cannot be changed here.
-func (k *Keys) localKey(s *cluster.State, slot, fingerprint string) (cluster.Held, error) {
+func (k *Keys) localKey(s *cluster.State, slot, fingerprint string) (fsm.Held, error) {
 	if _, err := coverage.HeldIn(s, slot, fingerprint); err != nil {
-		return cluster.Held{}, err
+		return fsm.Held{}, err
 	}
 	h, ok := s.Keys[slot][k.h.Name()].Keys[fingerprint]
 	if !ok {
@@ -204,7 +205,7 @@ func (k *Keys) localKey(s *cluster.State, slot, fingerprint string) (cluster.Hel
 
 // checkNamesFree refuses new names that another key of the slot has, on any node. Unlike programs, people get no shared labels:
 // they name keys by them.
-func checkNamesFree(held map[string]cluster.Inventory, h cluster.Held, n NewNames) error {
+func checkNamesFree(held map[string]fsm.Inventory, h fsm.Held, n NewNames) error {
 	for _, node := range slices.Sorted(maps.Keys(held)) {
 		for fp, other := range held[node].Keys {
 			switch {
@@ -224,7 +225,7 @@ func checkNamesFree(held map[string]cluster.Inventory, h cluster.Held, n NewName
 func (n NewNames) check() ([]byte, error) {
 	switch {
 	case n.Label == "" && n.ID == "":
-		return nil, acts.Refusing(&cluster.Error{Code: cluster.Invalid, Message: "enter the new label, the new ID or both"})
+		return nil, acts.Refusing(&fsm.Error{Code: fsm.Invalid, Message: "enter the new label, the new ID or both"})
 	case issuing.CheckLabel(n.Label) != nil:
 		return nil, issuing.CheckLabel(n.Label)
 	case n.ID == "":
@@ -234,22 +235,22 @@ func (n NewNames) check() ([]byte, error) {
 }
 
 // Destroy orders every node to destroy a key. It is named by its fingerprint, and by its label as the author saw it.
-func (k *Keys) Destroy(ctx context.Context, actor cluster.Actor, slot, fingerprint, label, reason string) error {
+func (k *Keys) Destroy(ctx context.Context, actor fsm.Actor, slot, fingerprint, label, reason string) error {
 	if err := checkDestroyable(k.h.State(), slot, fingerprint); err != nil {
 		return err
 	}
 	if err := checkUnprotected(k.h.State(), actor, slot, fingerprint); err != nil {
 		return err
 	}
-	return k.h.Apply(ctx, &cluster.DestroyKey{Slot: slot, Key: fingerprint, Label: label, Reason: strings.TrimSpace(reason)}, actor)
+	return k.h.Apply(ctx, &fsm.DestroyKey{Slot: slot, Key: fingerprint, Label: label, Reason: strings.TrimSpace(reason)}, actor)
 }
 
 // Restore lets keys come back to a node where they were removed.
-func (k *Keys) Restore(ctx context.Context, actor cluster.Actor, slot, node string, fingerprints []string) error {
-	return k.h.Apply(ctx, &cluster.RestoreKeys{Slot: slot, Node: node, Keys: fingerprints}, actor)
+func (k *Keys) Restore(ctx context.Context, actor fsm.Actor, slot, node string, fingerprints []string) error {
+	return k.h.Apply(ctx, &fsm.RestoreKeys{Slot: slot, Node: node, Keys: fingerprints}, actor)
 }
 
 // Destroyed returns the orders to destroy keys everywhere, the newest first.
-func (k *Keys) Destroyed() []cluster.Destruction {
+func (k *Keys) Destroyed() []fsm.Destruction {
 	return coverage.Destructions(k.h.State())
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/keyforms"
 )
@@ -46,8 +47,8 @@ func (k *Keys) reportKeyless(ctx context.Context, label string, s *slotScan) (ag
 
 // held describes the certificates that can be reported now, and returns when the next one can. Whether one was left behind is
 // decided once, because the cluster forgets old keys.
-func (l *keyless) held(s *cluster.State, slot, me string, now time.Time) (held map[string]cluster.Datum, again time.Time) {
-	held, first := make(map[string]cluster.Datum, len(l.found)), l.since
+func (l *keyless) held(s *cluster.State, slot, me string, now time.Time) (held map[string]fsm.Datum, again time.Time) {
+	held, first := make(map[string]fsm.Datum, len(l.found)), l.since
 	l.since = map[string]time.Time{}
 	var past *keyHistory
 	for digest, c := range l.found {
@@ -64,7 +65,7 @@ func (l *keyless) held(s *cluster.State, slot, me string, now time.Time) (held m
 			if past == nil {
 				past = historyOf(s, slot, me)
 			}
-			if past.here[digest[:cluster.CertDigest]] { // a key has a second object with it, or is about to be reported as gone
+			if past.here[digest[:fsm.CertDigest]] { // a key has a second object with it, or is about to be reported as gone
 				continue
 			}
 			left = past.covers(digest, c)
@@ -80,7 +81,7 @@ func (l *keyless) held(s *cluster.State, slot, me string, now time.Time) (held m
 
 // listedElsewhere reports whether another node has reported a certificate. This may be its copy, which must be reported at once, or
 // it would be copied again.
-func listedElsewhere(held map[string]cluster.Inventory, digest string) bool {
+func listedElsewhere(held map[string]fsm.Inventory, digest string) bool {
 	for _, inv := range held {
 		if _, listed := inv.Keyless.Held[digest]; listed {
 			return true
@@ -98,12 +99,12 @@ type keyHistory struct {
 
 func historyOf(s *cluster.State, slot, me string) *keyHistory {
 	p := &keyHistory{keys: map[string]bool{}, former: map[string]bool{}, here: map[string]bool{}}
-	add := func(to map[string]bool, certs cluster.Certs) {
+	add := func(to map[string]bool, certs fsm.Certs) {
 		for digest := range strings.FieldsSeq(string(certs)) {
 			to[digest] = true
 		}
 	}
-	removed := func(h cluster.Held) {
+	removed := func(h fsm.Held) {
 		p.keys[h.Fingerprint] = true
 		add(p.former, h.Certs)
 		add(p.former, h.CertsGone)
@@ -130,5 +131,5 @@ func historyOf(s *cluster.State, slot, me string) *keyHistory {
 
 // covers reports whether a certificate has belonged to a key of the slot, or certifies one.
 func (p *keyHistory) covers(digest string, c hsm.Certificate) bool {
-	return p.former[digest[:cluster.CertDigest]] || p.keys[keyforms.Certified(c)]
+	return p.former[digest[:fsm.CertDigest]] || p.keys[keyforms.Certified(c)]
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/cow"
 	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/acts"
@@ -41,7 +42,7 @@ func (m mark) on(token *hsm.Token, own hsm.Key) bool {
 }
 
 // markDigests returns the digests that a mark stores for a key: one of the key, and one of the key with its certificates.
-func markDigests(h cluster.Held) []string {
+func markDigests(h fsm.Held) []string {
 	brief := func(s string) string {
 		sum := sha256.Sum256([]byte(s))
 		return hex.EncodeToString(sum[:8])
@@ -66,8 +67,8 @@ type marks struct {
 type markedSlot struct {
 	mark
 	covered map[string]bool
-	seen    map[string]cluster.Held // keys of the replicated state for which nothing is left to do
-	next    time.Time               // no new mark before
+	seen    map[string]fsm.Held // keys of the replicated state for which nothing is left to do
+	next    time.Time           // no new mark before
 	rest    retry.Rest
 }
 
@@ -102,11 +103,11 @@ func (k *markedSlot) set(m mark) {
 }
 
 // saw reports whether keys are those for which nothing is left to do.
-func (k *markedSlot) saw(known map[string]cluster.Held) bool {
+func (k *markedSlot) saw(known map[string]fsm.Held) bool {
 	return cow.Same(known, k.seen)
 }
 
-func (k *markedSlot) covers(h cluster.Held) bool {
+func (k *markedSlot) covers(h fsm.Held) bool {
 	for _, c := range markDigests(h) {
 		if !k.covered[c] {
 			return false
@@ -243,7 +244,7 @@ func (m *marks) forgetAll(k *markedSlot) error {
 }
 
 // write puts a new mark on a token, and records the keys that are there. Nothing is written while Keyferry's own key is being created.
-func (m *marks) write(ctx context.Context, label string, token *hsm.Token, k *markedSlot, known map[string]cluster.Held) (written bool, err error) {
+func (m *marks) write(ctx context.Context, label string, token *hsm.Token, k *markedSlot, known map[string]fsm.Held) (written bool, err error) {
 	before, err := token.Objects(ctx, 0, true)
 	if err != nil {
 		return false, err
@@ -306,7 +307,7 @@ func random(n int) []byte {
 // deleted returns those of prints whose key or certificates another program has certainly deleted from the token. ours
 // reports whether this node has removed the certificates itself. The caller holds slotScan.scanMu.
 func (m *marks) deleted(ctx context.Context, s *cluster.State, label string, token *hsm.Token, prints []string,
-	ours func(cluster.Held) bool) ([]string, error) {
+	ours func(fsm.Held) bool) ([]string, error) {
 	if len(prints) == 0 || !m.follows(s, label) || m.removing(label) {
 		return nil, nil
 	}
@@ -343,13 +344,13 @@ func (m *marks) deleted(ctx context.Context, s *cluster.State, label string, tok
 }
 
 // moved reports whether a certificate that a key had is still on the token, under another ID.
-func moved(was, now cluster.Held) bool {
+func moved(was, now fsm.Held) bool {
 	return slices.ContainsFunc(now.Astray.List(), func(digest string) bool { return slices.Contains(was.Certs.List(), digest) })
 }
 
 // markDeleted marks the keys in reports that another program has deleted, or whose certificates it has deleted.
-func (m *marks) markDeleted(ctx context.Context, s *cluster.State, label string, token *hsm.Token, reports []*cluster.ReportKeys,
-	ours func(cluster.Held) bool) error {
+func (m *marks) markDeleted(ctx context.Context, s *cluster.State, label string, token *hsm.Token, reports []*fsm.ReportKeys,
+	ours func(fsm.Held) bool) error {
 	known := s.Keys[label][m.h.Name()].Keys
 	var prints []string
 	for _, r := range reports {

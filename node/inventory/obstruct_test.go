@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // TestVanishedKeyIsNotWithheld: a key whose handle became invalid during an export is tried again; one that the HSM refuses is not.
@@ -15,7 +15,7 @@ func TestVanishedKeyIsNotWithheld(t *testing.T) {
 	for why, withheld := range map[error]bool{fmt.Errorf("wrapping: %w", hsm.NoKey): false, errors.New("CKR_KEY_NOT_WRAPPABLE"): true} {
 		d, now := newScanHistory(), time.Now()
 		d.obstruct("ca", "ab", why, now)
-		if h := d.held("ca", cluster.Held{Fingerprint: "ab"}, now); (h.Obstacle != "") != withheld {
+		if h := d.held("ca", fsm.Held{Fingerprint: "ab"}, now); (h.Obstacle != "") != withheld {
 			t.Errorf("after %v, the obstacle is %q", why, h.Obstacle)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/reconcile"
 	"github.com/keyferry/keyferry/node/store"
 	"go.etcd.io/bbolt"
@@ -46,7 +47,7 @@ func newFollower(s *store.Store) (*Follower, error) {
 }
 
 // Begin records the keys that are being changed to match another node, by fingerprint.
-func (f *Follower) Begin(slot string, to map[string]cluster.Held) error {
+func (f *Follower) Begin(slot string, to map[string]fsm.Held) error {
 	for fp, h := range to {
 		l := followed{Slot: slot, Key: fp, Like: h.Stored, Since: h.StoredSince}
 		if err := f.store.Put(store.Followed, l.id(), l); err != nil {
@@ -61,7 +62,7 @@ func (f *Follower) Begin(slot string, to map[string]cluster.Held) error {
 }
 
 // End records the results. A key whose change failed is reported as it was, so that it is tried again.
-func (f *Follower) End(slot string, was, is map[string]cluster.Held, failed map[string]bool) error {
+func (f *Follower) End(slot string, was, is map[string]fsm.Held, failed map[string]bool) error {
 	var errs []error
 	for fp := range was {
 		k := heldKey{slot, fp}
@@ -81,7 +82,7 @@ func (f *Follower) End(slot string, was, is map[string]cluster.Held, failed map[
 }
 
 // made reports whether a key is still as this node has changed it.
-func (f *Follower) made(slot string, h cluster.Held) bool {
+func (f *Follower) made(slot string, h fsm.Held) bool {
 	k := heldKey{slot, h.Fingerprint}
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -90,7 +91,7 @@ func (f *Follower) made(slot string, h cluster.Held) bool {
 }
 
 // Told returns a key as it is reported to the cluster.
-func (f *Follower) Told(slot string, h cluster.Held) cluster.Held {
+func (f *Follower) Told(slot string, h fsm.Held) fsm.Held {
 	k := heldKey{slot, h.Fingerprint}
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -138,7 +139,7 @@ func (f *Follower) prune(s *cluster.State, node string) error {
 }
 
 // earlier returns what is known of a key that was listed before protocol 4, and is now seen as h.
-func (f *Follower) earlier(held map[string]cluster.Inventory, slot string, known, h cluster.Held) reconcile.Legacy {
+func (f *Follower) earlier(held map[string]fsm.Inventory, slot string, known, h fsm.Held) reconcile.Legacy {
 	changed := known.Stored != "" && f.Told(slot, h).Stored != known.Stored
 	was := reconcile.Legacy{
 		Latest:   !known.StoredSince.IsZero() && (changed || h.Stored == known.Stored), // else the token has not kept what it followed

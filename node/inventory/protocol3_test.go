@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/store"
 )
 
@@ -17,8 +17,8 @@ func TestFollower(t *testing.T) {
 	}
 	defer s.Close()
 	since := time.Date(2026, 1, 2, 0, 0, 0, 0, time.UTC)
-	key := func(stored string) cluster.Held { return cluster.Held{Fingerprint: "fp", Stored: stored} }
-	like := map[string]cluster.Held{"fp": {Stored: "theirs", StoredSince: since}}
+	key := func(stored string) fsm.Held { return fsm.Held{Fingerprint: "fp", Stored: stored} }
+	like := map[string]fsm.Held{"fp": {Stored: "theirs", StoredSince: since}}
 	f, err := newFollower(s)
 	if err != nil {
 		t.Fatal(err)
@@ -34,7 +34,7 @@ func TestFollower(t *testing.T) {
 		t.Fatal(err)
 	}
 	told("half changed", "between", "theirs", since)
-	if err := f.End("demo", map[string]cluster.Held{"fp": key("mine")}, map[string]cluster.Held{"fp": key("kept")}, nil); err != nil {
+	if err := f.End("demo", map[string]fsm.Held{"fp": key("mine")}, map[string]fsm.Held{"fp": key("kept")}, nil); err != nil {
 		t.Fatal(err)
 	}
 	told("as the token keeps it", "kept", "theirs", since)
@@ -58,7 +58,7 @@ func TestFollower(t *testing.T) {
 	if err := f.Begin("demo", like); err != nil {
 		t.Fatal(err)
 	}
-	if err := f.End("demo", map[string]cluster.Held{"fp": key("mine")}, map[string]cluster.Held{"fp": key("half")}, map[string]bool{"fp": true}); err != nil {
+	if err := f.End("demo", map[string]fsm.Held{"fp": key("mine")}, map[string]fsm.Held{"fp": key("half")}, map[string]bool{"fp": true}); err != nil {
 		t.Fatal(err)
 	}
 	told("when it failed", "half", "mine", time.Time{})

@@ -2,6 +2,7 @@ package inventory
 
 import (
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/keyforms"
 )
 
@@ -23,7 +24,7 @@ func (k *Keys) intendedFor(s *cluster.State, label, fingerprint string) string {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	in := k.intended[fingerprint]
-	if in.reported[label] && s.Protocol() >= cluster.ProtocolPurposes {
+	if in.reported[label] && s.Protocol() >= fsm.ProtocolPurposes {
 		return ""
 	}
 	return in.kind
@@ -42,9 +43,9 @@ func (k *Keys) markIntended(label string) {
 }
 
 // withPurpose returns a key with the purpose to report: that of its certificates or, if they do not decide it, that from Intend.
-// Before cluster.ProtocolPurposes a report replaces the purpose, so it has to repeat what the cluster knows.
-func (k *Keys) withPurpose(s *cluster.State, label string, h cluster.Held, undecided bool) cluster.Held {
-	if h.Class != cluster.PrivateKey {
+// Before fsm.ProtocolPurposes a report replaces the purpose, so it has to repeat what the cluster knows.
+func (k *Keys) withPurpose(s *cluster.State, label string, h fsm.Held, undecided bool) fsm.Held {
+	if h.Class != fsm.PrivateKey {
 		return h
 	}
 	certified := h.Certificates > 0 && (!undecided || h.Use != "")
@@ -54,7 +55,7 @@ func (k *Keys) withPurpose(s *cluster.State, label string, h cluster.Held, undec
 	if _, listed := s.Keys[label][k.h.Name()].Keys[h.Fingerprint]; !listed && k.Carried != nil && s.LastKnown(label, "", h.Fingerprint).Fingerprint == "" {
 		h.Use = keyforms.Stricter(h.Use, k.Carried(label, h.Fingerprint))
 	}
-	if s.Protocol() >= cluster.ProtocolPurposes {
+	if s.Protocol() >= fsm.ProtocolPurposes {
 		return h
 	}
 	// A key can come back with a certificate from before it was a CA key. Then only another certificate changes its purpose.
@@ -68,7 +69,7 @@ func (k *Keys) withPurpose(s *cluster.State, label string, h cluster.Held, undec
 }
 
 // heldIn reports whether some node has a key.
-func heldIn(held map[string]cluster.Inventory, fingerprint string) bool {
+func heldIn(held map[string]fsm.Inventory, fingerprint string) bool {
 	for _, inv := range held {
 		if _, has := inv.Keys[fingerprint]; has {
 			return true

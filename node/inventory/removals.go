@@ -4,7 +4,7 @@ import (
 	"context"
 	"maps"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // unsettledRemovals returns the acts, by fingerprint, that have ended and may have left their key on the token.
@@ -21,7 +21,7 @@ func (k *Keys) unsettledRemovals(label string, s *slotScan) map[string]string {
 
 // reportSurvivors lets the copies count again that a complete scan has found after these acts.
 func (k *Keys) reportSurvivors(ctx context.Context, label string, s *slotScan, acts map[string]string) error {
-	r := &cluster.ReportKeys{Slot: label}
+	r := &fsm.ReportKeys{Slot: label}
 	for fp, id := range acts {
 		if _, there := s.held[fp]; there {
 			r.Survived = append(r.Survived, id)

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // SoftHSM does not tell the size of a secret key that it has unwrapped. A node takes it from the package, and repeats it in later reports.
@@ -12,8 +13,8 @@ import (
 func (k *Keys) ExpectType(fingerprint, kind string) { k.types.Store(fingerprint, kind) }
 
 // withSize returns a key with its size, if the token does not tell that and it is known.
-func (k *Keys) withSize(s *cluster.State, label string, h cluster.Held) cluster.Held {
-	if h.Class != cluster.SecretKey {
+func (k *Keys) withSize(s *cluster.State, label string, h fsm.Held) fsm.Held {
+	if h.Class != fsm.SecretKey {
 		return h
 	}
 	take := func(kind string) {

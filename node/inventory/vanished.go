@@ -6,23 +6,24 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
 // ConfirmLoss records that vanished keys of a slot are gone for good, and returns them. Each name must match exactly one.
-func (k *Keys) ConfirmLoss(ctx context.Context, actor cluster.Actor, slot string, names []string, reason string) ([]cluster.Vanished, error) {
-	return k.confirm(ctx, actor, &cluster.ConfirmLoss{Slot: slot, Reason: strings.TrimSpace(reason)}, names)
+func (k *Keys) ConfirmLoss(ctx context.Context, actor fsm.Actor, slot string, names []string, reason string) ([]cluster.Vanished, error) {
+	return k.confirm(ctx, actor, &fsm.ConfirmLoss{Slot: slot, Reason: strings.TrimSpace(reason)}, names)
 }
 
 // ConfirmCertificateLoss is ConfirmLoss for keys that stay, and whose certificates have vanished.
-func (k *Keys) ConfirmCertificateLoss(ctx context.Context, actor cluster.Actor, slot string, names []string, reason string) ([]cluster.Vanished, error) {
-	return k.confirm(ctx, actor, &cluster.ConfirmLoss{Slot: slot, Reason: strings.TrimSpace(reason), Certificates: true}, names)
+func (k *Keys) ConfirmCertificateLoss(ctx context.Context, actor fsm.Actor, slot string, names []string, reason string) ([]cluster.Vanished, error) {
+	return k.confirm(ctx, actor, &fsm.ConfirmLoss{Slot: slot, Reason: strings.TrimSpace(reason), Certificates: true}, names)
 }
 
-func (k *Keys) confirm(ctx context.Context, actor cluster.Actor, cmd *cluster.ConfirmLoss, names []string) ([]cluster.Vanished, error) {
-	if len(names) == 0 || len(names) > cluster.MaxConfirmedKeys {
-		return nil, acts.Refuse("nothing was confirmed: name 1 to %d vanished keys", cluster.MaxConfirmedKeys)
+func (k *Keys) confirm(ctx context.Context, actor fsm.Actor, cmd *fsm.ConfirmLoss, names []string) ([]cluster.Vanished, error) {
+	if len(names) == 0 || len(names) > fsm.MaxConfirmedKeys {
+		return nil, acts.Refuse("nothing was confirmed: name 1 to %d vanished keys", fsm.MaxConfirmedKeys)
 	}
 	all, what := k.h.State().VanishedKeys(), "key"
 	if cmd.Certificates {

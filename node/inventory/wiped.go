@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/store"
 	"github.com/keyferry/keyferry/node/tokens"
 )
@@ -26,12 +27,12 @@ type wipeWatch struct {
 func besideRecord(slot string) string { return "\x00transport/" + slot }
 
 // markWiped marks the removed keys in reports that went with a wipe. If it cannot tell, they count as removed one by one.
-func (k *Keys) markWiped(state *cluster.State, label string, s *slotScan, reports []*cluster.ReportKeys) {
+func (k *Keys) markWiped(state *cluster.State, label string, s *slotScan, reports []*fsm.ReportKeys) {
 	err := s.wipe.compare(k.h.Store, label, s.held, state.Keys[label][k.h.Name()].Keys)
 	if err != nil {
 		k.h.Log.Warn("the record of a token's transport key cannot be read or stored", "slot", label, "error", err)
 	}
-	if state.Protocol() < cluster.ProtocolWiped {
+	if state.Protocol() < fsm.ProtocolWiped {
 		return
 	}
 
@@ -45,7 +46,7 @@ func (k *Keys) markWiped(state *cluster.State, label string, s *slotScan, report
 }
 
 // compare compares the keys of a listing with those that the cluster knows.
-func (w *wipeWatch) compare(db *store.Store, slot string, held, known map[string]cluster.Held) error {
+func (w *wipeWatch) compare(db *store.Store, slot string, held, known map[string]fsm.Held) error {
 	if !w.loaded {
 		beside, err := store.Get[[]byte](db, store.Marks, besideRecord(slot))
 		if err != nil && !errors.Is(err, store.ErrAbsent) {
@@ -73,7 +74,7 @@ func (w *wipeWatch) compare(db *store.Store, slot string, held, known map[string
 	return w.remember(db, slot)
 }
 
-func (w *wipeWatch) showsWipe(held, known map[string]cluster.Held) bool {
+func (w *wipeWatch) showsWipe(held, known map[string]fsm.Held) bool {
 	for fp := range known {
 		if _, left := held[fp]; left {
 			return false

@@ -11,8 +11,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/tokens"
 	"github.com/keyferry/keyferry/pubkey"
@@ -115,7 +115,7 @@ func (b BroughtKey) unwrap(ctx context.Context, token *hsm.Token, transport toke
 }
 
 // Bring imports a private key from a file into this node's token, which verifies it against the announced public key.
-func (i *Issuing) Bring(ctx context.Context, actor cluster.Actor, slot string, b BroughtKey) (Created, error) {
+func (i *Issuing) Bring(ctx context.Context, actor fsm.Actor, slot string, b BroughtKey) (Created, error) {
 	key, err := b.key()
 	if err != nil {
 		return Created{}, err
@@ -151,10 +151,10 @@ func (i *Issuing) Bring(ctx context.Context, actor cluster.Actor, slot string, b
 			return Created{}, acts.Refuse("this key is already in slot %q, with the label %q", slot, hsm.Shown(k.Label))
 		}
 	}
-	act := acts.Act{Actor: actor, Name: "key.import", Kinds: []string{what}, Scope: cluster.NewScope(nil, made.Fingerprint),
+	act := acts.Act{Actor: actor, Name: "key.import", Kinds: []string{what}, Scope: fsm.NewScope(nil, made.Fingerprint),
 		Detail: fmt.Sprintf("%s key %s (fingerprint %s), from a file, on node/%s", made.Type, b.names(key.ID), acts.Short(made.Fingerprint), i.h.Name())}
 	if b.Escrow {
-		act.Key = cluster.ActKey{Fingerprint: made.Fingerprint, Label: b.Label}
+		act.Key = fsm.ActKey{Fingerprint: made.Fingerprint, Label: b.Label}
 		if err := i.Escrow.Prepare(slot, &act); err != nil {
 			return Created{}, err
 		}

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/tokens"
@@ -60,7 +60,7 @@ func TestBring(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if !slices.ContainsFunc(i.h.State().Audit, func(e cluster.Entry) bool { return e.Act == "key.import" && e.Keys == cluster.ListOf(made.Fingerprint) }) {
+		if !slices.ContainsFunc(i.h.State().Audit, func(e fsm.Entry) bool { return e.Act == "key.import" && e.Keys == fsm.ListOf(made.Fingerprint) }) {
 			t.Errorf("%s: no audit entry of the import has the key", label)
 		}
 		if err := i.Issue(t.Context(), nodetest.Console, "CA", made.Fingerprint, Order{Wanted: Wanted{Use: ForCA, Name: label}}); err != nil {

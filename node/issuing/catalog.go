@@ -4,7 +4,7 @@ import (
 	"encoding/pem"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/certs"
 )
 
@@ -28,12 +28,12 @@ func briefOf(der []byte) *Brief {
 	if err != nil {
 		return nil
 	}
-	return BriefOf(fingerprintIn(c), cluster.CertificateSummary{SHA256: c.SHA256(), Subject: c.Subject.String(), Name: c.Subject.CommonName(),
+	return BriefOf(fingerprintIn(c), fsm.CertificateSummary{SHA256: c.SHA256(), Subject: c.Subject.String(), Name: c.Subject.CommonName(),
 		Serial: c.Serial.Text(16), Issuer: c.Issuer.Digest(), From: c.NotBefore, Until: c.NotAfter, CA: c.IsCA(), CAName: c.Subject.Digest()})
 }
 
 // BriefOf converts the summary of a certificate for the key with a fingerprint.
-func BriefOf(fingerprint string, c cluster.CertificateSummary) *Brief {
+func BriefOf(fingerprint string, c fsm.CertificateSummary) *Brief {
 	before, name := renewOther, ""
 	if c.CA {
 		before, name = renewCA, c.CAName
@@ -52,10 +52,10 @@ func (b *Brief) NeedsRenewal(now time.Time) bool {
 type Catalog map[string]*Brief
 
 // Add adds a certificate.
-func (c Catalog) Add(b *Brief) { c[b.SHA256[:cluster.CertDigest]] = b }
+func (c Catalog) Add(b *Brief) { c[b.SHA256[:fsm.CertDigest]] = b }
 
-// Find returns the certificate with a SHA-256 or a digest of cluster.Certs, or nil.
-func (c Catalog) Find(digest string) *Brief { return c[digest[:min(len(digest), cluster.CertDigest)]] }
+// Find returns the certificate with a SHA-256 or a digest of fsm.Certs, or nil.
+func (c Catalog) Find(digest string) *Brief { return c[digest[:min(len(digest), fsm.CertDigest)]] }
 
 // Catalog returns the certificates of a slot. Callers must not change them.
 func (i *Issuing) Catalog(slot string) Catalog {

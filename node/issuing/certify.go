@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/certs"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/keyforms"
@@ -34,7 +34,7 @@ type Certified struct {
 }
 
 // Preview returns what Certify would sign.
-func (i *Issuing) Preview(ctx context.Context, actor cluster.Actor, slot, fingerprint string, o Order) (Plan, error) {
+func (i *Issuing) Preview(ctx context.Context, actor fsm.Actor, slot, fingerprint string, o Order) (Plan, error) {
 	_, d, err := i.draftOrder(ctx, actor, slot, fingerprint, o)
 	if err != nil {
 		return Plan{}, err
@@ -43,13 +43,13 @@ func (i *Issuing) Preview(ctx context.Context, actor cluster.Actor, slot, finger
 }
 
 // Issue is Certify without the plan.
-func (i *Issuing) Issue(ctx context.Context, actor cluster.Actor, slot, fingerprint string, o Order) error {
+func (i *Issuing) Issue(ctx context.Context, actor fsm.Actor, slot, fingerprint string, o Order) error {
 	_, err := i.Certify(ctx, actor, slot, fingerprint, o)
 	return err
 }
 
 // Certify signs a certificate for a key and puts it on the token. It returns the plan that it carried out.
-func (i *Issuing) Certify(ctx context.Context, actor cluster.Actor, slot, fingerprint string, o Order) (Plan, error) {
+func (i *Issuing) Certify(ctx context.Context, actor fsm.Actor, slot, fingerprint string, o Order) (Plan, error) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	h, d, err := i.draftOrder(ctx, actor, slot, fingerprint, o)
@@ -82,7 +82,7 @@ func (h tokenKey) auditDetail() string {
 	return fmt.Sprintf("for key %s, fingerprint %s", h.key.Name(), acts.Short(h.actKey().Fingerprint))
 }
 
-func (i *Issuing) draftOrder(ctx context.Context, actor cluster.Actor, slot, fingerprint string, o Order) (tokenKey, *draft, error) {
+func (i *Issuing) draftOrder(ctx context.Context, actor fsm.Actor, slot, fingerprint string, o Order) (tokenKey, *draft, error) {
 	h, err := i.find(ctx, slot, fingerprint)
 	if err != nil {
 		return h, nil, err
@@ -105,7 +105,7 @@ func (i *Issuing) draftOrder(ctx context.Context, actor cluster.Actor, slot, fin
 		return h, nil, fieldError{"use", invalid("the certificate of an OCSP responder has to be signed by the CA whose certificates it answers for: " +
 			"choose that CA key, or create a request")}
 	}
-	if d.old != nil && useOf(d.cert) == useOf(d.old) && h.purpose() == cluster.UseCA && h.kindWith(d.cert) != cluster.UseCA {
+	if d.old != nil && useOf(d.cert) == useOf(d.old) && h.purpose() == fsm.UseCA && h.kindWith(d.cert) != fsm.UseCA {
 		// A program has stored that certificate. Renewing it must not give the key to the clients for other purposes.
 		return h, nil, fieldError{"use", invalid("the key is a CA key, but its current certificate is not that of a CA: choose the purpose CA, " +
 			"or first change the purpose of the key (\"keyferry keys purpose\")")}
@@ -146,7 +146,7 @@ func (i *Issuing) draftOrder(ctx context.Context, actor cluster.Actor, slot, fin
 // checkReplaces refuses to replace a certificate that the author of an order has not seen.
 func (i *Issuing) checkReplaces(h tokenKey, seen string) error {
 	changed := func(format string, args ...any) error {
-		return acts.Refusing(&cluster.Error{Code: cluster.Changed, Message: "nothing was done: " + fmt.Sprintf(format, args...)})
+		return acts.Refusing(&fsm.Error{Code: fsm.Changed, Message: "nothing was done: " + fmt.Sprintf(format, args...)})
 	}
 	if len(h.chain) > 0 {
 		if h.chain[0].SHA256() != strings.ToLower(seen) {
@@ -172,8 +172,8 @@ func (i *Issuing) certifiedOn(slot, fingerprint string) string {
 }
 
 // caKey finds a key with which the actor may certify others.
-func (i *Issuing) caKey(ctx context.Context, actor cluster.Actor, slot, fingerprint string) (tokenKey, error) {
-	if err := cluster.Authorize(i.h.State(), actor, i.h.Name(), cluster.MayManageKeys, slot); err != nil {
+func (i *Issuing) caKey(ctx context.Context, actor fsm.Actor, slot, fingerprint string) (tokenKey, error) {
+	if err := fsm.Authorize(i.h.State(), actor, i.h.Name(), fsm.MayManageKeys, slot); err != nil {
 		return tokenKey{}, err
 	}
 	by, err := i.find(ctx, slot, fingerprint)
@@ -185,7 +185,7 @@ func (i *Issuing) caKey(ctx context.Context, actor cluster.Actor, slot, fingerpr
 
 // Request creates a certificate request (PKCS #10, DER) that another CA signs. For a renewal, it asks for the subject and the
 // extensions of the current certificate.
-func (i *Issuing) Request(ctx context.Context, actor cluster.Actor, slot, fingerprint string, w Wanted) ([]byte, error) {
+func (i *Issuing) Request(ctx context.Context, actor fsm.Actor, slot, fingerprint string, w Wanted) ([]byte, error) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	h, err := i.find(ctx, slot, fingerprint)

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/certs"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -61,7 +61,7 @@ func TestCAWithItsCertificates(t *testing.T) {
 	openssl := hsmtest.Tool(t, "openssl")
 	i, _ := newIssuing(t)
 	root, ca := i.made(t, NewKey{Label: "root", Type: "ec-p384"}), i.made(t, NewKey{Label: "ca", Type: "rsa-3072"})
-	server, code, ocsp := i.made(t, NewKey{Label: "server"}), i.made(t, NewKey{Label: "code", Type: "rsa-3072"}), i.made(t, NewKey{Label: "ocsp", Kind: cluster.UseOCSP})
+	server, code, ocsp := i.made(t, NewKey{Label: "server"}), i.made(t, NewKey{Label: "code", Type: "rsa-3072"}), i.made(t, NewKey{Label: "ocsp", Kind: fsm.UseOCSP})
 	if s := i.status(t, root); !s.Waits || s.Next.Name != "root" || s.Next.Use != ForCA {
 		t.Errorf("a new key: %+v", s)
 	}
@@ -134,7 +134,7 @@ func TestCAWithItsCertificates(t *testing.T) {
 	// A renewal replaces the certificate that its author saw, and no other.
 	before := i.status(t, root)
 	again := Order{Wanted: before.Next}
-	if err := i.Issue(t.Context(), nodetest.Console, "CA", root, again); !errors.Is(err, cluster.Changed) {
+	if err := i.Issue(t.Context(), nodetest.Console, "CA", root, again); !errors.Is(err, fsm.Changed) {
 		t.Errorf("a second certificate: %v", err)
 	}
 	again.Replaces = before.Chain[0].SHA256
@@ -174,7 +174,7 @@ func TestTwoPeople(t *testing.T) {
 		}()
 	}
 	one, two := <-results, <-results
-	if (one == nil) == (two == nil) || !errors.Is(errors.Join(one, two), cluster.Changed) {
+	if (one == nil) == (two == nil) || !errors.Is(errors.Join(one, two), fsm.Changed) {
 		t.Errorf("%v; %v", one, two)
 	}
 	if o, err := token.Objects(t.Context(), 0, true); err != nil || len(o.Certificates) != 1 {

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/certs"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/keyforms"
@@ -20,7 +20,7 @@ type Unconfirmed struct {
 	Before       *Certificate // nil where the key has none on this node
 	After        Certificate
 	ChainPEM     string // After with its issuers
-	Was, Becomes string // what the key is for: one of cluster.HeldKinds
+	Was, Becomes string // what the key is for: one of fsm.HeldKinds
 	Consequences []string
 }
 
@@ -39,21 +39,21 @@ func (i *Issuing) unconfirmed(h tokenKey, chain []*certs.Certificate, consequenc
 	return acts.Refusing(u)
 }
 
-var purposeNames = map[string]string{cluster.UseCA: "a CA key", cluster.UseOCSP: "an OCSP responder key",
-	cluster.UseOther: "a key for other purposes", cluster.UseEscrow: "a master escrow key"}
+var purposeNames = map[string]string{fsm.UseCA: "a CA key", fsm.UseOCSP: "an OCSP responder key",
+	fsm.UseOther: "a key for other purposes", fsm.UseEscrow: "a master escrow key"}
 
 // purposeOf returns the purpose that the cluster assigns to the key once it has c.
 func (h tokenKey) purposeOf(c *certs.Certificate) string {
 	if c.OldRoot() {
 		return h.purpose()
 	}
-	return cmp.Or(keyforms.KindOf(h.key, []hsm.Certificate{{ID: h.key.ID, DER: c.Raw}}), cluster.UseOther)
+	return cmp.Or(keyforms.KindOf(h.key, []hsm.Certificate{{ID: h.key.ID, DER: c.Raw}}), fsm.UseOther)
 }
 
 // purpose returns what the key is for: by its certificate, unless the cluster knows of a stricter purpose.
 func (h tokenKey) purpose() string {
 	known := h.node.h.State().KeyKind(h.slot, keyforms.Fingerprint(h.key))
-	if own := keyforms.KindOf(h.key, h.certificatesWithID()); own != "" && (known == cluster.UseOther || known == cluster.UseOCSP) {
+	if own := keyforms.KindOf(h.key, h.certificatesWithID()); own != "" && (known == fsm.UseOther || known == fsm.UseOCSP) {
 		return own
 	}
 	return known
@@ -62,7 +62,7 @@ func (h tokenKey) purpose() string {
 // changesPurpose is cluster.State.ChangesPurpose with the records that only this node has.
 func (i *Issuing) changesPurpose(slot, fingerprint, kind string) bool {
 	state := i.h.State()
-	settled, _, err := i.records(slot, fingerprint, cluster.KeptPurpose)
+	settled, _, err := i.records(slot, fingerprint, fsm.KeptPurpose)
 	return state.ChangesPurpose(slot, fingerprint, kind) || (len(settled) > 0 || err != nil) && state.KeyKind(slot, fingerprint) != kind
 }
 
@@ -133,7 +133,7 @@ func uncheckedRoot(c *certs.Certificate) error {
 // issuedBy returns the certificates on the token and in the records that name the key's certificate as their issuer.
 func (i *Issuing) issuedBy(h tokenKey) ([]*certs.Certificate, error) {
 	list := h.allCertificates()
-	records, _, err := i.records(h.slot, keyforms.Fingerprint(h.key), cluster.KeptIssued)
+	records, _, err := i.records(h.slot, keyforms.Fingerprint(h.key), fsm.KeptIssued)
 	for _, r := range records {
 		if c, err := certs.Parse(r.DER[0]); err == nil {
 			list = append(list, c)

@@ -13,9 +13,9 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/certs"
 	"github.com/keyferry/keyferry/internal/keys/domains/newkeys"
 	"github.com/keyferry/keyferry/node/acts"
@@ -31,7 +31,7 @@ type NewKey struct {
 	Decrypt bool `json:"decrypt,omitempty"`
 	// Uncertified is true if the key gets no certificate in Keyferry, because the program that uses it has its own, or needs none.
 	Uncertified bool `json:"uncertified,omitempty"`
-	// Kind is the purpose of the key: cluster.UseCA, cluster.UseOCSP or cluster.UseOther. The default is the first of these that the
+	// Kind is the purpose of the key: fsm.UseCA, fsm.UseOCSP or fsm.UseOther. The default is the first of these that the
 	// slot allows. AES and HMAC keys have only the last.
 	Kind string `json:"use,omitempty"`
 	// Escrow also puts the key into escrow. If that is not possible, no key is stored.
@@ -61,12 +61,12 @@ type Created struct {
 
 // Create creates a key pair or a secret key on this node's token. It can be copied to other nodes and into backups, but leaves the token only
 // wrapped. Programs find it by label or ID, which its public key has, too.
-func (i *Issuing) Create(ctx context.Context, actor cluster.Actor, slot string, n NewKey) (Created, error) {
+func (i *Issuing) Create(ctx context.Context, actor fsm.Actor, slot string, n NewKey) (Created, error) {
 	return i.CreateWith(ctx, actor, slot, n, OnDevice{})
 }
 
 // CreateWith is Create for a key that may have to stay on its device.
-func (i *Issuing) CreateWith(ctx context.Context, actor cluster.Actor, slot string, n NewKey, d OnDevice) (made Created, err error) {
+func (i *Issuing) CreateWith(ctx context.Context, actor fsm.Actor, slot string, n NewKey, d OnDevice) (made Created, err error) {
 	token, err := i.slots.Token(slot)
 	if err != nil {
 		return made, err
@@ -76,13 +76,13 @@ func (i *Issuing) CreateWith(ctx context.Context, actor cluster.Actor, slot stri
 		return made, err
 	}
 	if spec.Secret() {
-		n.Kind, n.Uncertified = cluster.UseOther, true
+		n.Kind, n.Uncertified = fsm.UseOther, true
 	} else if n.ID == "" && len(spec.ID) > 0 { // some devices choose it
 		if spec.ID, err = i.defaultID(ctx, token, slot, spec.Label); err != nil {
 			return made, err
 		}
 	}
-	what, err := i.resolvePurpose(slot, n.Kind, cluster.NewKeyUse)
+	what, err := i.resolvePurpose(slot, n.Kind, fsm.NewKeyUse)
 	if err != nil {
 		return made, err
 	}
@@ -133,9 +133,9 @@ func (i *Issuing) created(slot string, key hsm.Key) Created {
 }
 
 // accept records that a new key is meant to stay on its device, so that it is not reported as missing on other nodes.
-func (i *Issuing) accept(ctx context.Context, actor cluster.Actor, made Created) {
-	accept := &cluster.AcceptKey{Slot: made.Slot, Key: made.Fingerprint, Label: hsm.Shown(made.Label),
-		Reason: "It was created as not extractable.", NoBackup: true, Backup: cluster.BackupNone}
+func (i *Issuing) accept(ctx context.Context, actor fsm.Actor, made Created) {
+	accept := &fsm.AcceptKey{Slot: made.Slot, Key: made.Fingerprint, Label: hsm.Shown(made.Label),
+		Reason: "It was created as not extractable.", NoBackup: true, Backup: fsm.BackupNone}
 	i.h.State().Spare(accept)
 	if _, err := i.h.Cluster.Apply(ctx, accept, actor); err != nil {
 		i.h.Log.Warn("a key that is not extractable was not accepted as such", "slot", made.Slot, "key", made.Fingerprint, "error", err)
@@ -344,7 +344,7 @@ func (i *Issuing) knownBefore(ctx context.Context, slot string, token *hsm.Token
 }
 
 // undo destroys a key that was just created or imported, after the error why. Another node may already have a copy.
-func (i *Issuing) undo(ctx context.Context, actor cluster.Actor, slot string, token *hsm.Token, key hsm.Key, why error) error {
+func (i *Issuing) undo(ctx context.Context, actor fsm.Actor, slot string, token *hsm.Token, key hsm.Key, why error) error {
 	fp := keyforms.Fingerprint(key)
 	removed, err := token.DestroyKeys(ctx, []hsm.Key{key})
 	if err == nil && removed[0].Err != nil {
@@ -352,7 +352,7 @@ func (i *Issuing) undo(ctx context.Context, actor cluster.Actor, slot string, to
 	}
 	for node, held := range i.h.State().Keys[slot] {
 		if _, has := held.Keys[fp]; has && node != i.h.Name() {
-			_, ordered := i.h.Cluster.Apply(ctx, &cluster.DestroyKey{Slot: slot, Key: fp, Label: held.Keys[fp].Label,
+			_, ordered := i.h.Cluster.Apply(ctx, &fsm.DestroyKey{Slot: slot, Key: fp, Label: held.Keys[fp].Label,
 				Reason: "it could not be completed on the node that created it"}, actor)
 			err = errors.Join(err, ordered)
 			break

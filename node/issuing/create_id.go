@@ -11,6 +11,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/text"
 )
 
@@ -42,7 +43,7 @@ func (i *Issuing) defaultID(ctx context.Context, token *hsm.Token, slot, label s
 // HadID reports whether a key of a slot has an ID in hexadecimal, or had it before it was removed, was destroyed or vanished. The key with
 // the fingerprint except does not count.
 func HadID(s *cluster.State, slot, id, except string) bool {
-	has := func(h *cluster.Held) bool { return h.ID == id && (except == "" || h.Fingerprint != except) }
+	has := func(h *fsm.Held) bool { return h.ID == id && (except == "" || h.Fingerprint != except) }
 	for _, inv := range s.Keys[slot] {
 		for _, h := range inv.Keys {
 			if has(&h) {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/certs"
 	"github.com/keyferry/keyferry/node/acts"
 )
@@ -20,10 +21,10 @@ const DefaultCRLDays = 365
 
 // A CRLStatus describes the revocation list of a key, and the certificates that it has signed.
 type CRLStatus struct {
-	Slot        string              `json:"slot"`
-	Label       string              `json:"label"`
-	Fingerprint string              `json:"fingerprint"`
-	Settings    cluster.CRLSettings `json:"settings"`
+	Slot        string          `json:"slot"`
+	Label       string          `json:"label"`
+	Fingerprint string          `json:"fingerprint"`
+	Settings    fsm.CRLSettings `json:"settings"`
 
 	// Unconfirmed is true after a restore, a forced recovery, a rollback or a time without lists. Until the last published list is imported, or a person
 	// confirms that there is no later one, no list is signed or served.
@@ -76,7 +77,7 @@ type Revoked struct {
 // RevokedIn returns the revocation of a certificate, or nil. issuer is the digest of a name.
 func RevokedIn(s *cluster.State, issuer, serial, subject string) *Revoked {
 	if r, revoked := s.RevocationOf(issuer, serial, acts.Line(subject)); revoked {
-		return &Revoked{r.Time, cluster.RevocationReasons[r.Reason]}
+		return &Revoked{r.Time, fsm.RevocationReasons[r.Reason]}
 	}
 	return nil
 }
@@ -92,7 +93,7 @@ func CRLDue(l cluster.SignedCRL, now time.Time) bool {
 
 // KeyLabel returns the label of a key as the cluster lists it, or else the beginning of its fingerprint.
 func KeyLabel(s *cluster.State, slot, fingerprint string) (label string, listed bool) {
-	var latest cluster.Held
+	var latest fsm.Held
 	for _, inventory := range s.Keys[slot] {
 		if h, has := inventory.Keys[fingerprint]; has && (!listed || h.Label > latest.Label) { // the same on all nodes
 			latest, listed = h, true
@@ -117,7 +118,7 @@ func (c CRLs) Status(slot, fingerprint string) (CRLStatus, error) {
 }
 
 // CRLSummary returns the status of a list without its certificates.
-func CRLSummary(s *cluster.State, l cluster.CRL, now time.Time) CRLStatus {
+func CRLSummary(s *cluster.State, l fsm.CRL, now time.Time) CRLStatus {
 	label, listed := KeyLabel(s, l.Slot, l.Key)
 	v := CRLStatus{Slot: l.Slot, Label: label, Fingerprint: l.Key, Settings: l.Settings, Unconfirmed: l.Settings.On && s.Unconfirmed(l),
 		Unlisted: len(l.Unlisted()), Uncovered: Uncovered(s, l, now)}
@@ -134,7 +135,7 @@ func CRLSummary(s *cluster.State, l cluster.CRL, now time.Time) CRLStatus {
 }
 
 // Uncovered counts the revoked certificates that may still be valid, and that no list covers because the CA had another name then.
-func Uncovered(s *cluster.State, l cluster.CRL, now time.Time) (n int) {
+func Uncovered(s *cluster.State, l fsm.CRL, now time.Time) (n int) {
 	name := s.CAName(l)
 	if !slices.ContainsFunc(l.Revocations, func(r cluster.Revocation) bool { return r.Issuer != name }) { // alerts ask often
 		return 0
@@ -148,7 +149,7 @@ func Uncovered(s *cluster.State, l cluster.CRL, now time.Time) (n int) {
 }
 
 // certificatesOf merges the records of a key's certificates with its revocations.
-func certificatesOf(s *cluster.State, l cluster.CRL) []Issued {
+func certificatesOf(s *cluster.State, l fsm.CRL) []Issued {
 	list, at, name := []Issued{}, map[string]int{}, s.CAName(l)
 	entry := func(serial string) *Issued {
 		if _, known := at[serial]; !known {
@@ -156,7 +157,7 @@ func certificatesOf(s *cluster.State, l cluster.CRL) []Issued {
 		}
 		return &list[at[serial]]
 	}
-	for _, r := range s.Certificates.Of(l.Slot, l.Key, cluster.KeptIssued) { // earlier releases wrote only these
+	for _, r := range s.Certificates.Of(l.Slot, l.Key, fsm.KeptIssued) { // earlier releases wrote only these
 		if c, err := certs.Parse(r.DER[0]); err == nil {
 			*entry(c.Serial.Text(16)) = fromRecord(issuedRecord(l.Slot, l.Key, c, r.Time))
 		}
@@ -169,7 +170,7 @@ func certificatesOf(s *cluster.State, l cluster.CRL) []Issued {
 	for _, r := range l.Revocations {
 		e := entry(r.Serial)
 		e.Subject, e.issuer = cmp.Or(e.Subject, r.Subject), r.Issuer
-		e.Revoked, e.Listed = &Revoked{r.Time, cluster.RevocationReasons[r.Reason]}, l.Lists(r)
+		e.Revoked, e.Listed = &Revoked{r.Time, fsm.RevocationReasons[r.Reason]}, l.Lists(r)
 	}
 	for i, e := range list {
 		list[i].Uncovered = len(l.Current.DER) > 0 && e.issuer != l.Current.Issuer && e.issuer != name
@@ -184,12 +185,12 @@ func certificatesOf(s *cluster.State, l cluster.CRL) []Issued {
 	return list
 }
 
-func issuedRecord(slot, fingerprint string, c *certs.Certificate, signed time.Time) cluster.IssuedCertificate {
-	return cluster.IssuedCertificate{Slot: slot, Key: fingerprint, Issuer: c.Issuer.Digest(), Serial: c.Serial.Text(16),
+func issuedRecord(slot, fingerprint string, c *certs.Certificate, signed time.Time) fsm.IssuedCertificate {
+	return fsm.IssuedCertificate{Slot: slot, Key: fingerprint, Issuer: c.Issuer.Digest(), Serial: c.Serial.Text(16),
 		Subject: acts.Line(c.Subject.String()), Until: c.NotAfter, CA: c.IsCA(), Time: signed}
 }
 
-func fromRecord(r cluster.IssuedCertificate) Issued {
+func fromRecord(r fsm.IssuedCertificate) Issued {
 	return Issued{Serial: r.Serial, Subject: r.Subject, Signed: r.Time, Until: r.Until, CA: r.CA, issuer: r.Issuer}
 }
 
@@ -202,13 +203,13 @@ type CRLChange struct {
 }
 
 // Change switches the lists of a key on or off, or changes their settings.
-func (c CRLs) Change(ctx context.Context, actor cluster.Actor, slot, fingerprint string, change CRLChange) error {
+func (c CRLs) Change(ctx context.Context, actor fsm.Actor, slot, fingerprint string, change CRLChange) error {
 	l, err := c.h.State().CRLOf(slot, fingerprint)
 	if err != nil {
 		return err
 	}
 	was := l.Settings
-	set := &cluster.SetCRL{Of: cluster.CRLRef{Slot: slot, Key: fingerprint}, Replaces: &was, Issuer: l.Issuer, PublicKey: l.PublicKey, Settings: cluster.CRLSettings{
+	set := &fsm.SetCRL{Of: fsm.CRLRef{Slot: slot, Key: fingerprint}, Replaces: &was, Issuer: l.Issuer, PublicKey: l.PublicKey, Settings: fsm.CRLSettings{
 		On: *cmp.Or(change.On, &was.On), Days: *cmp.Or(change.Days, new(cmp.Or(was.Days, DefaultCRLDays))),
 		Public: *cmp.Or(change.Public, &was.Public), Automatic: *cmp.Or(change.Automatic, &was.Automatic)}}
 	if set.Settings.On && !was.On {
@@ -222,8 +223,8 @@ func (c CRLs) Change(ctx context.Context, actor cluster.Actor, slot, fingerprint
 }
 
 // signingKey finds a key whose certificate lets it sign lists.
-func (c CRLs) signingKey(ctx context.Context, actor cluster.Actor, slot, fingerprint string) (tokenKey, error) {
-	if err := cluster.Authorize(c.h.State(), actor, c.h.Name(), signPermission(actor), slot); err != nil {
+func (c CRLs) signingKey(ctx context.Context, actor fsm.Actor, slot, fingerprint string) (tokenKey, error) {
+	if err := fsm.Authorize(c.h.State(), actor, c.h.Name(), signPermission(actor), slot); err != nil {
 		return tokenKey{}, err
 	}
 	h, err := c.find(ctx, slot, fingerprint)
@@ -241,8 +242,8 @@ func (c CRLs) signingKey(ctx context.Context, actor cluster.Actor, slot, fingerp
 }
 
 // Confirm records that a key has signed no later list than the one that the cluster knows.
-func (c CRLs) Confirm(ctx context.Context, actor cluster.Actor, slot, fingerprint string) error {
-	confirm := &cluster.ConfirmCRL{Of: cluster.CRLRef{Slot: slot, Key: fingerprint}, Generation: c.h.State().Era()}
+func (c CRLs) Confirm(ctx context.Context, actor fsm.Actor, slot, fingerprint string) error {
+	confirm := &fsm.ConfirmCRL{Of: fsm.CRLRef{Slot: slot, Key: fingerprint}, Generation: c.h.State().Era()}
 	return c.h.Apply(ctx, confirm, actor)
 }
 
@@ -266,10 +267,10 @@ func (c CRLs) Public(fingerprint string) (cluster.SignedCRL, error) {
 	return current(s, l)
 }
 
-func current(s *cluster.State, l cluster.CRL) (cluster.SignedCRL, error) {
+func current(s *cluster.State, l fsm.CRL) (cluster.SignedCRL, error) {
 	switch {
 	case s.Unconfirmed(l):
-		return cluster.SignedCRL{}, &cluster.Error{Code: cluster.Conflict, Message: cluster.Sentence("crl-unconfirmed", "")}
+		return cluster.SignedCRL{}, &fsm.Error{Code: fsm.Conflict, Message: fsm.Sentence("crl-unconfirmed", "")}
 	case len(l.Current.DER) == 0:
 		return cluster.SignedCRL{}, notFound("this key has not signed a CRL yet")
 	}

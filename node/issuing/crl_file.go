@@ -13,6 +13,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/certs"
 )
 
@@ -27,7 +28,7 @@ const (
 type foundCRL struct {
 	*certs.CRL
 	signed  cluster.SignedCRL
-	entries cluster.CRL // only its Revocations
+	entries fsm.CRL // only its Revocations
 }
 
 func newFoundCRL(list *certs.CRL, der []byte) foundCRL {
@@ -79,7 +80,7 @@ type crlFile struct {
 
 // A crlReader finds the lists of one CA key.
 type crlReader struct {
-	record    cluster.CRL
+	record    fsm.CRL
 	subject   string // of the CA
 	otherName bool   // see Importing
 	imported  *foundCRL
@@ -89,7 +90,7 @@ type crlReader struct {
 // read fails unless the file has a list that can be taken over.
 func (r crlReader) read(file []byte) (f crlFile, err error) {
 	if len(file) > MaxCRLFile {
-		return f, invalid("the file is too large: an import takes %d MiB, and %d entries", MaxCRLFile>>20, cluster.MaxImported)
+		return f, invalid("the file is too large: an import takes %d MiB, and %d entries", MaxCRLFile>>20, fsm.MaxImported)
 	}
 	objects, err := identity.Objects(file)
 	switch {
@@ -149,10 +150,10 @@ func (r crlReader) obstacle(list *certs.CRL, size int, signature error) string {
 	switch {
 	case signature != nil:
 		return fmt.Sprintf("cannot be checked, because %v: have it signed again with SHA-256", signature)
-	case len(list.Entries) > cluster.MaxRevocations:
-		return fmt.Sprintf("has %d entries, and an import allows %d: %s", len(list.Entries), cluster.MaxImported, elsewhere)
-	case size > cluster.MaxCRLSize:
-		return fmt.Sprintf("has %d bytes, and %d are allowed: %s", size, cluster.MaxCRLSize, elsewhere)
+	case len(list.Entries) > fsm.MaxRevocations:
+		return fmt.Sprintf("has %d entries, and an import allows %d: %s", len(list.Entries), fsm.MaxImported, elsewhere)
+	case size > fsm.MaxCRLSize:
+		return fmt.Sprintf("has %d bytes, and %d are allowed: %s", size, fsm.MaxCRLSize, elsewhere)
 	case list.Indirect:
 		return "has entries for other issuers, which Keyferry cannot continue: " + elsewhere
 	case list.Unknown != "": // RFC 5280, sections 5.2 and 5.3
@@ -166,12 +167,12 @@ func (r crlReader) obstacle(list *certs.CRL, size int, signature error) string {
 			"add --other-name to take its entries over under the name of the CA", list.Issuer, r.subject)
 	}
 	for _, e := range list.Entries {
-		revokes := e.Reason >= 0 && e.Reason < len(cluster.RevocationReasons) && cluster.RevocationReasons[e.Reason] != ""
-		if !revokes && (e.Reason != cluster.ReasonRelease || list.Base == nil) {
+		revokes := e.Reason >= 0 && e.Reason < len(fsm.RevocationReasons) && fsm.RevocationReasons[e.Reason] != ""
+		if !revokes && (e.Reason != fsm.ReasonRelease || list.Base == nil) {
 			return fmt.Sprintf("has the reason code %d for the serial number %.64s, which it cannot have: correct it in the CA program", e.Reason, e.Serial.Text(16))
 		}
-		if e.Serial.BitLen() > 4*cluster.MaxSerial {
-			return fmt.Sprintf("has a serial number of more than %d bytes: correct it in the CA program", cluster.MaxSerial/2)
+		if e.Serial.BitLen() > 4*fsm.MaxSerial {
+			return fmt.Sprintf("has a serial number of more than %d bytes: correct it in the CA program", fsm.MaxSerial/2)
 		}
 	}
 	return ""

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/certs"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/keyforms"
@@ -24,26 +25,26 @@ type Importing struct {
 }
 
 // Import is ImportAll for lists with the name of the CA.
-func (c CRLs) Import(ctx context.Context, actor cluster.Actor, slot, fingerprint string, file []byte) (Review, error) {
+func (c CRLs) Import(ctx context.Context, actor fsm.Actor, slot, fingerprint string, file []byte) (Review, error) {
 	return c.ImportAll(ctx, actor, slot, fingerprint, Importing{File: file})
 }
 
 // PreviewImport returns what ImportAll would do.
 func (c CRLs) PreviewImport(slot, fingerprint string, in Importing) (Review, error) {
-	_, review, err := draftImport(c.h.State(), cluster.CRLRef{Slot: slot, Key: fingerprint}, in, c.h.Now())
+	_, review, err := draftImport(c.h.State(), fsm.CRLRef{Slot: slot, Key: fingerprint}, in, c.h.Now())
 	return review, err
 }
 
 // ImportAll continues the lists in a file: later lists have their entries, and higher numbers.
-func (c CRLs) ImportAll(ctx context.Context, actor cluster.Actor, slot, fingerprint string, in Importing) (Review, error) {
+func (c CRLs) ImportAll(ctx context.Context, actor fsm.Actor, slot, fingerprint string, in Importing) (Review, error) {
 	s := c.h.State()
-	cmd, v, err := draftImport(s, cluster.CRLRef{Slot: slot, Key: fingerprint}, in, c.h.Now())
+	cmd, v, err := draftImport(s, fsm.CRLRef{Slot: slot, Key: fingerprint}, in, c.h.Now())
 	if err != nil {
 		return Review{}, err
 	}
 	label, _ := KeyLabel(s, slot, fingerprint)
-	begin := acts.Act{Actor: actor, Permission: cluster.MayManageKeys, Name: cluster.ActImportCRL, Object: "slot/" + slot, Unabridged: true,
-		Key: cluster.ActKey{Fingerprint: fingerprint, Label: label}, Detail: detail("for key "+acts.Short(fingerprint), v.Parts)}.Begin("")
+	begin := acts.Act{Actor: actor, Permission: fsm.MayManageKeys, Name: fsm.ActImportCRL, Object: "slot/" + slot, Unabridged: true,
+		Key: fsm.ActKey{Fingerprint: fingerprint, Label: label}, Detail: detail("for key "+acts.Short(fingerprint), v.Parts)}.Begin("")
 	return v, c.h.Acts.DoAs(ctx, actor, begin, func() error {
 		cmd.Act = begin.ID
 		return c.report(ctx, cmd.InParts(s)...)
@@ -51,9 +52,9 @@ func (c CRLs) ImportAll(ctx context.Context, actor cluster.Actor, slot, fingerpr
 }
 
 // report sends commands within an act.
-func (c CRLs) report(ctx context.Context, commands ...cluster.Command) error {
+func (c CRLs) report(ctx context.Context, commands ...fsm.Command) error {
 	for _, cmd := range commands {
-		if _, err := c.h.Cluster.Apply(context.WithoutCancel(ctx), cmd, c.h.Self()); err != nil && !errors.Is(err, cluster.Behind) {
+		if _, err := c.h.Cluster.Apply(context.WithoutCancel(ctx), cmd, c.h.Self()); err != nil && !errors.Is(err, fsm.Behind) {
 			return err
 		}
 	}
@@ -67,7 +68,7 @@ type crlImport struct {
 	current *foundCRL // nil if the key has no list
 }
 
-func draftImport(s *cluster.State, of cluster.CRLRef, in Importing, now time.Time) (*cluster.ImportCRL, Review, error) {
+func draftImport(s *cluster.State, of fsm.CRLRef, in Importing, now time.Time) (*fsm.ImportCRL, Review, error) {
 	l, err := s.ActiveCRL(of.Slot, of.Key)
 	if err != nil {
 		return nil, Review{}, err
@@ -90,11 +91,11 @@ func draftImport(s *cluster.State, of cluster.CRLRef, in Importing, now time.Tim
 	s.Spare(&cmd.List)
 	merged, err := cmd.Merged(s, s.Index+1, now)
 	if err == nil {
-		cmd.Changes = d.changes(merged, s.Protocol() >= cluster.ProtocolLongCRLs)
+		cmd.Changes = d.changes(merged, s.Protocol() >= fsm.ProtocolLongCRLs)
 		merged, err = cmd.Merged(s, s.Index+1, now)
 	}
-	if s.Protocol() < cluster.ProtocolLongCRLs && errors.Is(err, cluster.Full) {
-		err = fmt.Errorf("%w, or upgrade all nodes, which allows %d", err, cluster.MaxImported)
+	if s.Protocol() < fsm.ProtocolLongCRLs && errors.Is(err, fsm.Full) {
+		err = fmt.Errorf("%w, or upgrade all nodes, which allows %d", err, fsm.MaxImported)
 	}
 	if err = cmp.Or(err, s.Follows(cmd)); err != nil {
 		return nil, Review{}, err
@@ -109,8 +110,8 @@ func draftImport(s *cluster.State, of cluster.CRLRef, in Importing, now time.Tim
 }
 
 // command returns the import of the latest list that programs can use as the current one.
-func (d crlImport) command(of cluster.CRLRef) *cluster.ImportCRL {
-	cmd := &cluster.ImportCRL{Of: of}
+func (d crlImport) command(of fsm.CRLRef) *fsm.ImportCRL {
+	cmd := &fsm.ImportCRL{Of: of}
 	for _, l := range d.lists {
 		if l.Base == nil && l.signed.Issuer == d.record.Issuer {
 			cmd.List, cmd.Entries = l.signed, l.entries.Revocations
@@ -126,24 +127,24 @@ func (d crlImport) command(of cluster.CRLRef) *cluster.ImportCRL {
 // strength orders the entries for one certificate: a revocation outlasts any hold, and a hold any release of another hold.
 func strength(r cluster.Revocation) int {
 	switch r.Reason {
-	case cluster.ReasonRelease:
+	case fsm.ReasonRelease:
 		return 1
-	case cluster.ReasonHold:
+	case fsm.ReasonHold:
 		return 2
 	}
 	return 3
 }
 
 // changes returns what all lists together say that merged does not. Older nodes can only add entries.
-func (d crlImport) changes(merged cluster.CRL, alters bool) (changes []cluster.Revocation) {
+func (d crlImport) changes(merged fsm.CRL, alters bool) (changes []cluster.Revocation) {
 	type claim struct {
 		cluster.Revocation
 		news bool // from a later list than the current one, so its reason replaces an earlier one
 	}
 	strongest := map[string]claim{}
 	consider := func(r cluster.Revocation, in foundCRL, news bool) {
-		if r.Reason == cluster.ReasonHold && d.releases(r, in) {
-			r.Reason = cluster.ReasonRelease
+		if r.Reason == fsm.ReasonHold && d.releases(r, in) {
+			r.Reason = fsm.ReasonRelease
 		}
 		if before, has := strongest[r.Serial]; !has || strength(r) > strength(before.Revocation) || news && strength(r) == strength(before.Revocation) {
 			strongest[r.Serial] = claim{cluster.Revocation{Serial: r.Serial, Reason: r.Reason, Time: r.Time, InvalidSince: r.InvalidSince}, news}
@@ -163,8 +164,8 @@ func (d crlImport) changes(merged cluster.CRL, alters bool) (changes []cluster.R
 	for _, serial := range slices.Sorted(maps.Keys(strongest)) {
 		want := strongest[serial]
 		r, has := merged.Revocation(serial)
-		differs := r.Reason != want.Reason && (r.Reason == cluster.ReasonHold || want.news)
-		if !has && want.Reason != cluster.ReasonRelease || has && alters && differs {
+		differs := r.Reason != want.Reason && (r.Reason == fsm.ReasonHold || want.news)
+		if !has && want.Reason != fsm.ReasonRelease || has && alters && differs {
 			changes = append(changes, want.Revocation)
 		}
 	}
@@ -173,9 +174,9 @@ func (d crlImport) changes(merged cluster.CRL, alters bool) (changes []cluster.R
 
 // repeats reports whether the file has the same hold as an entry of the record.
 func (d crlImport) repeats(hold cluster.Revocation) bool {
-	return hold.Reason == cluster.ReasonHold && slices.ContainsFunc(d.lists, func(l foundCRL) bool {
+	return hold.Reason == fsm.ReasonHold && slices.ContainsFunc(d.lists, func(l foundCRL) bool {
 		r, _ := l.entries.Revocation(hold.Serial)
-		return r.Reason == cluster.ReasonHold && r.Time.Equal(hold.Time)
+		return r.Reason == fsm.ReasonHold && r.Time.Equal(hold.Time)
 	})
 }
 
@@ -195,13 +196,13 @@ func (d crlImport) releases(hold cluster.Revocation, in foundCRL) bool {
 	ends := func(l foundCRL) bool {
 		r, has := l.entries.Revocation(hold.Serial)
 		return l.compare(in) > 0 && l.signed.Issuer == in.signed.Issuer && !l.ThisUpdate.Before(hold.Time) &&
-			(has && r.Reason == cluster.ReasonRelease || !has && l.Base == nil && (l.Scope == "" || l.Scope == in.Scope))
+			(has && r.Reason == fsm.ReasonRelease || !has && l.Base == nil && (l.Scope == "" || l.Scope == in.Scope))
 	}
 	return slices.ContainsFunc(d.lists, ends) || d.imported != nil && ends(*d.imported)
 }
 
 // review describes an import. Its parts depend only on the file, so that an approval stays valid.
-func (d crlImport) review(after cluster.CRL) (v Review) {
+func (d crlImport) review(after fsm.CRL) (v Review) {
 	const named = 10
 	last, others := d.lists[len(d.lists)-1], d.lists[:len(d.lists)-1]
 	v.add("Issuer", last.Issuer.String())
@@ -224,19 +225,19 @@ func (d crlImport) review(after cluster.CRL) (v Review) {
 	return v
 }
 
-func (d crlImport) explainEntries(v *Remarks, after cluster.CRL) {
+func (d crlImport) explainEntries(v *Remarks, after fsm.CRL) {
 	added, held, released := 0, 0, map[string]bool{}
 	for _, r := range after.Revocations {
 		if _, had := d.record.Revocation(r.Serial); !had {
 			added++
 		}
-		if r.Reason == cluster.ReasonHold {
+		if r.Reason == fsm.ReasonHold {
 			held++
 		}
 	}
 	for _, l := range append(slices.Clip(d.lists), foundCRL{entries: d.record}) {
 		for _, r := range l.entries.Revocations {
-			if _, stays := after.Revocation(r.Serial); !stays && r.Reason == cluster.ReasonHold {
+			if _, stays := after.Revocation(r.Serial); !stays && r.Reason == fsm.ReasonHold {
 				released[r.Serial] = true
 			}
 		}
@@ -251,7 +252,7 @@ func (d crlImport) explainEntries(v *Remarks, after cluster.CRL) {
 	}
 }
 
-func (d crlImport) explainLists(v *Remarks, after cluster.CRL) {
+func (d crlImport) explainLists(v *Remarks, after fsm.CRL) {
 	const named = 10
 	warn := func(format string, args ...any) {
 		if text := fmt.Sprintf(format, args...); !slices.Contains(v.Warnings, text) {

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/certs"
 )
 
@@ -57,14 +58,14 @@ func stateWithCA(t *testing.T, protocol int) *cluster.State {
 	if err != nil || other != nil {
 		t.Fatal(err, other)
 	}
-	return &cluster.State{Index: 1, Nodes: map[string]cluster.Node{"node1": {Protocol: protocol}}, CRLs: map[string]cluster.CRL{
-		"key": {Slot: "CA", Key: "key", Settings: cluster.CRLSettings{On: true}, Issuer: list.Issuer.Digest(), PublicKey: public}}}
+	return &cluster.State{Index: 1, Nodes: map[string]cluster.Node{"node1": {Protocol: protocol}}, CRLs: map[string]fsm.CRL{
+		"key": {Slot: "CA", Key: "key", Settings: fsm.CRLSettings{On: true}, Issuer: list.Issuer.Digest(), PublicKey: public}}}
 }
 
 // importInto changes s as the cluster would, and returns all that the import says.
 func importInto(t *testing.T, s *cluster.State, in Importing) string {
 	t.Helper()
-	cmd, review, err := draftImport(s, cluster.CRLRef{Slot: "CA", Key: "key"}, in, importTime)
+	cmd, review, err := draftImport(s, fsm.CRLRef{Slot: "CA", Key: "key"}, in, importTime)
 	if err != nil {
 		return "refused: " + err.Error()
 	}
@@ -78,7 +79,7 @@ func importInto(t *testing.T, s *cluster.State, in Importing) string {
 func TestImportAccountsForEachList(t *testing.T) {
 	type entries = map[int64]int
 	type file = []oldList
-	const final, hold, release = 1, cluster.ReasonHold, cluster.ReasonRelease
+	const final, hold, release = 1, fsm.ReasonHold, fsm.ReasonRelease
 	extension := func(id int, value ...byte) []pkix.Extension {
 		return []pkix.Extension{{Id: []int{2, 5, 29, id}, Value: value}}
 	}
@@ -123,9 +124,9 @@ func TestImportAccountsForEachList(t *testing.T) {
 		"an unknown extension":   {files: []file{{{number: 7}, unknown}}, want: "8", says: "Left out: the CRL 8"},
 		"from the future":        {files: []file{{{number: 7}, {number: 101}}}, want: "8", says: "is not valid yet"},
 	} {
-		s, said := stateWithCA(t, cluster.Protocol), ""
+		s, said := stateWithCA(t, fsm.Protocol), ""
 		if c.older {
-			s = stateWithCA(t, cluster.ProtocolCRLs)
+			s = stateWithCA(t, fsm.ProtocolCRLs)
 		}
 		for _, lists := range c.files {
 			in := Importing{OtherName: c.otherName}
@@ -149,7 +150,7 @@ func TestImportAccountsForEachList(t *testing.T) {
 
 func TestImportNamesOtherObjects(t *testing.T) {
 	der, long := oldList{number: 7}.der(t), oldList{entries: map[int64]int{}}
-	for serial := range int64(cluster.MaxImported + 1) {
+	for serial := range int64(fsm.MaxImported + 1) {
 		long.entries[serial] = 0
 	}
 	for says, file := range map[string][]byte{
@@ -161,14 +162,14 @@ func TestImportNamesOtherObjects(t *testing.T) {
 		"as an archive has":                         slices.Concat([]byte("PK\x03\x04"), CRLPEM(der), []byte("PK\x03\x04")),
 		"20001 entries, and an import allows 20000": long.der(t),
 	} {
-		if said := importInto(t, stateWithCA(t, cluster.Protocol), Importing{File: file}); !strings.Contains(said, says) {
+		if said := importInto(t, stateWithCA(t, fsm.Protocol), Importing{File: file}); !strings.Contains(said, says) {
 			t.Errorf("got %s, want %s", said, says)
 		}
 	}
 }
 
 func TestHoldIsReleasedAfterKeyferryHasSigned(t *testing.T) {
-	s, held := stateWithCA(t, cluster.Protocol), oldList{number: 7, entries: map[int64]int{1: cluster.ReasonHold}}
+	s, held := stateWithCA(t, fsm.Protocol), oldList{number: 7, entries: map[int64]int{1: fsm.ReasonHold}}
 	importInto(t, s, Importing{File: held.der(t)})
 	l := s.CRLs["key"]
 	l.Current.DER, l.Current.Imported, l.Current.ThisUpdate = oldList{number: 99, entries: held.entries}.der(t), false, importTime
@@ -184,7 +185,7 @@ func TestHoldIsReleasedAfterKeyferryHasSigned(t *testing.T) {
 
 func TestChainRevoked(t *testing.T) {
 	ca := func(name, issuer, serial string) *Brief { return &Brief{CAName: name, Issuer: issuer, Serial: serial} }
-	s := &cluster.State{CRLs: map[string]cluster.CRL{"root": {Revocations: []cluster.Revocation{{Issuer: "root", Serial: "1"}}}}}
+	s := &cluster.State{CRLs: map[string]fsm.CRL{"root": {Revocations: []cluster.Revocation{{Issuer: "root", Serial: "1"}}}}}
 	named := map[string][]*Brief{"root": {ca("root", "root", "0")}, "policy": {ca("policy", "root", "1")}, "x": {ca("x", "y", "3")}, "y": {ca("y", "x", "4")}}
 	revoked := func(issuer string) bool { return chainRevoked(s, ca("issuing", issuer, "9"), named, map[*Brief]bool{}) }
 	if !revoked("policy") || revoked("root") || revoked("x") || revoked("unknown") {
@@ -196,7 +197,7 @@ func TestChainRevoked(t *testing.T) {
 }
 
 func TestImportThatLeavesOutAListConfirmsNothing(t *testing.T) {
-	s := stateWithCA(t, cluster.Protocol)
+	s := stateWithCA(t, fsm.Protocol)
 	record := s.CRLs["key"]
 	record.Paused = true
 	s.CRLs["key"] = record
@@ -211,7 +212,7 @@ func TestImportThatLeavesOutAListConfirmsNothing(t *testing.T) {
 
 func TestImportLimitsTheFile(t *testing.T) {
 	file := append(CRLPEM(oldList{number: 7}.der(t)), bytes.Repeat([]byte("\n"), MaxCRLFile)...)
-	if says := importInto(t, stateWithCA(t, cluster.Protocol), Importing{File: file}); !strings.Contains(says, "takes 8 MiB") {
+	if says := importInto(t, stateWithCA(t, fsm.Protocol), Importing{File: file}); !strings.Contains(says, "takes 8 MiB") {
 		t.Error(says)
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/certs"
 	"github.com/keyferry/keyferry/node/acts"
 )
@@ -36,7 +37,7 @@ func reasonCode(name string) (int, error) {
 	var names []string
 	for _, r := range Reasons {
 		if names = append(names, r.Name); strings.EqualFold(plain.Replace(name), plain.Replace(r.Name)) {
-			return slices.Index(cluster.RevocationReasons[:], r.Name), nil
+			return slices.Index(fsm.RevocationReasons[:], r.Name), nil
 		}
 	}
 	return 0, fieldError{"reason", invalid("choose the reason: %s", strings.Join(names, ", "))}
@@ -69,7 +70,7 @@ func (c CRLs) PreviewRevoke(slot, fingerprint string, r Revoking) (Review, error
 }
 
 // Revoke adds a certificate to all later lists of a key, or changes the reason of its revocation.
-func (c CRLs) Revoke(ctx context.Context, actor cluster.Actor, slot, fingerprint string, r Revoking) (Review, error) {
+func (c CRLs) Revoke(ctx context.Context, actor fsm.Actor, slot, fingerprint string, r Revoking) (Review, error) {
 	cmd, review, err := c.draftRevocation(c.h.State(), slot, fingerprint, r)
 	if err == nil {
 		_, err = c.h.Cluster.Apply(ctx, cmd, actor)
@@ -84,7 +85,7 @@ type SignedRevoking struct {
 }
 
 // PreviewRevokeAndSign returns what RevokeAndSign would do.
-func (c CRLs) PreviewRevokeAndSign(ctx context.Context, actor cluster.Actor, slot, fingerprint string, r SignedRevoking) (Review, error) {
+func (c CRLs) PreviewRevokeAndSign(ctx context.Context, actor fsm.Actor, slot, fingerprint string, r SignedRevoking) (Review, error) {
 	d, review, err := c.draftSignedRevocation(ctx, actor, slot, fingerprint, r)
 	if err == nil {
 		review.Warnings = append(review.Warnings, d.plan(c.h.Now()).Warnings...)
@@ -93,7 +94,7 @@ func (c CRLs) PreviewRevokeAndSign(ctx context.Context, actor cluster.Actor, slo
 }
 
 // RevokeAndSign is Revoke and then Sign, as one act with one request for approval. It returns the number of the list.
-func (c CRLs) RevokeAndSign(ctx context.Context, actor cluster.Actor, slot, fingerprint string, r SignedRevoking) (Review, string, error) {
+func (c CRLs) RevokeAndSign(ctx context.Context, actor fsm.Actor, slot, fingerprint string, r SignedRevoking) (Review, string, error) {
 	if err := c.checkRollback(ctx); err != nil {
 		return Review{}, "", err
 	}
@@ -107,9 +108,9 @@ func (c CRLs) RevokeAndSign(ctx context.Context, actor cluster.Actor, slot, fing
 }
 
 // draftSignedRevocation returns the list as it will be after the revocation.
-func (c CRLs) draftSignedRevocation(ctx context.Context, actor cluster.Actor, slot, fingerprint string, r SignedRevoking) (d crlDraft, v Review, err error) {
+func (c CRLs) draftSignedRevocation(ctx context.Context, actor fsm.Actor, slot, fingerprint string, r SignedRevoking) (d crlDraft, v Review, err error) {
 	s := c.h.State().Whole()
-	begin := &cluster.BeginAct{Act: cluster.ActSignCRL, Slot: slot, Keys: cluster.ListOf(cluster.ActKey{Fingerprint: fingerprint})}
+	begin := &fsm.BeginAct{Act: fsm.ActSignCRL, Slot: slot, Keys: fsm.ListOf(fsm.ActKey{Fingerprint: fingerprint})}
 	l, err := s.CRLOf(slot, fingerprint)
 	if err != nil {
 		return d, v, err
@@ -121,8 +122,8 @@ func (c CRLs) draftSignedRevocation(ctx context.Context, actor cluster.Actor, sl
 			return d, v, err
 		}
 		l.Settings.On, l.Issuer, l.PublicKey = true, h.chain[0].Subject.Digest(), h.chain[0].PublicKey
-		enabled.CRLs = map[string]cluster.CRL{fingerprint: l}
-		begin.Revokes = cluster.ActRevocation{Days: cmp.Or(l.Settings.Days, DefaultCRLDays), PublicKey: hex.EncodeToString(l.PublicKey)}
+		enabled.CRLs = map[string]fsm.CRL{fingerprint: l}
+		begin.Revokes = fsm.ActRevocation{Days: cmp.Or(l.Settings.Days, DefaultCRLDays), PublicKey: hex.EncodeToString(l.PublicKey)}
 	}
 	cmd, v, err := c.draftRevocation(&enabled, slot, fingerprint, r.Revoking)
 	if err != nil {
@@ -141,7 +142,7 @@ func (c CRLs) draftSignedRevocation(ctx context.Context, actor cluster.Actor, sl
 	return d, v, err
 }
 
-func (c CRLs) draftRevocation(s *cluster.State, slot, fingerprint string, r Revoking) (*cluster.RevokeCertificate, Review, error) {
+func (c CRLs) draftRevocation(s *cluster.State, slot, fingerprint string, r Revoking) (*fsm.RevokeCertificate, Review, error) {
 	var v Review
 	l, err := s.ActiveCRL(slot, fingerprint)
 	if err != nil {
@@ -160,7 +161,7 @@ func (c CRLs) draftRevocation(s *cluster.State, slot, fingerprint string, r Revo
 	if err != nil {
 		return nil, v, err
 	}
-	cmd := &cluster.RevokeCertificate{Of: cluster.CRLRef{Slot: slot, Key: fingerprint},
+	cmd := &fsm.RevokeCertificate{Of: fsm.CRLRef{Slot: slot, Key: fingerprint},
 		Entry: cluster.Revocation{Issuer: target.issuer, Serial: target.Serial, Subject: target.Subject, Reason: reason}}
 	if err := cmd.Check(s); err != nil {
 		return nil, v, err
@@ -171,16 +172,16 @@ func (c CRLs) draftRevocation(s *cluster.State, slot, fingerprint string, r Revo
 	if !target.Until.IsZero() {
 		v.add("Valid until", formatMinute(target.Until))
 	}
-	v.add("Reason", cluster.RevocationReasons[reason])
+	v.add("Reason", fsm.RevocationReasons[reason])
 	v.add("Issued by", keyInSlot(label, slot))
 	if before, revoked := l.Revocation(target.Serial); revoked {
-		v.Notes = append(v.Notes, "It was revoked on "+day(before.Time)+", as "+cluster.RevocationReasons[before.Reason]+". Only the reason changes.")
+		v.Notes = append(v.Notes, "It was revoked on "+day(before.Time)+", as "+fsm.RevocationReasons[before.Reason]+". Only the reason changes.")
 	} else if target.Until.IsZero() {
 		v.Warnings = append(v.Warnings, "Keyferry cannot check that this key has signed a certificate with this serial number.")
 	} else if target.CA {
 		v.Warnings = append(v.Warnings, "This is the certificate of a CA. Programs that check the CRL also reject all certificates below it.")
 	}
-	if cluster.RevocationReasons[reason] == "ca-compromise" {
+	if fsm.RevocationReasons[reason] == "ca-compromise" {
 		v.Notes = append(v.Notes, "The rules for public CAs do not list this reason, so zlint reports it. Under those rules, use key-compromise.")
 	}
 	if !target.Until.IsZero() && c.h.Now().After(target.Until) {
@@ -190,7 +191,7 @@ func (c CRLs) draftRevocation(s *cluster.State, slot, fingerprint string, r Revo
 }
 
 // find returns the certificate that r names.
-func (r Revoking) find(s *cluster.State, l cluster.CRL, v *Remarks) (Issued, error) {
+func (r Revoking) find(s *cluster.State, l fsm.CRL, v *Remarks) (Issued, error) {
 	if (r.Serial == "") == (len(r.File) == 0) {
 		return Issued{}, fieldError{"file", invalid("name the certificate either by its serial number or by its file")}
 	}
@@ -214,7 +215,7 @@ func (r Revoking) find(s *cluster.State, l cluster.CRL, v *Remarks) (Issued, err
 }
 
 // issuedIn returns the one certificate in a file that the key of a list has signed for another key.
-func issuedIn(file []byte, l cluster.CRL) (*certs.Certificate, error) {
+func issuedIn(file []byte, l fsm.CRL) (*certs.Certificate, error) {
 	list, err := identity.CertificatesDER(file)
 	if err != nil {
 		return nil, invalid("%v", err)

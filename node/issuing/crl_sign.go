@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/certs"
 	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/acts"
@@ -29,22 +30,22 @@ type CRLPlan struct {
 
 // A crlDraft is a list that is not signed yet. Previews, approvals and the signature all come from it.
 type crlDraft struct {
-	record    cluster.CRL
+	record    fsm.CRL
 	key       tokenKey
 	signer    crypto.Signer
 	algorithm []byte
-	revokes   cluster.ActRevocation // that record has already, and the act will add
+	revokes   fsm.ActRevocation // that record has already, and the act will add
 }
 
 // signPermission returns the permission with which an actor signs a list. Nodes may not manage keys.
-func signPermission(actor cluster.Actor) cluster.Permission {
-	if actor.Kind == cluster.ByNode {
-		return cluster.MaySynchronize
+func signPermission(actor fsm.Actor) cluster.Permission {
+	if actor.Kind == fsm.ByNode {
+		return fsm.MaySynchronize
 	}
-	return cluster.MayManageKeys
+	return fsm.MayManageKeys
 }
 
-func (c CRLs) draft(ctx context.Context, s *cluster.State, actor cluster.Actor, slot, fingerprint string) (d crlDraft, err error) {
+func (c CRLs) draft(ctx context.Context, s *cluster.State, actor fsm.Actor, slot, fingerprint string) (d crlDraft, err error) {
 	if d.record, err = s.SignableCRL(slot, fingerprint, actor); err != nil {
 		return d, err
 	}
@@ -116,7 +117,7 @@ func (d crlDraft) plan(now time.Time) (p CRLPlan) {
 }
 
 func describeEntry(r cluster.Revocation) string {
-	return fmt.Sprintf("%s, serial number %s, %s", cmp.Or(r.Subject, "subject not known"), r.Serial, cluster.RevocationReasons[r.Reason])
+	return fmt.Sprintf("%s, serial number %s, %s", cmp.Or(r.Subject, "subject not known"), r.Serial, fsm.RevocationReasons[r.Reason])
 }
 
 func keyInSlot(label, slot string) string { return fmt.Sprintf("key %q in slot %q", label, slot) }
@@ -138,7 +139,7 @@ func (d crlDraft) list(number *big.Int, now time.Time) *certs.CRL {
 }
 
 // Preview returns what Sign would sign.
-func (c CRLs) Preview(ctx context.Context, actor cluster.Actor, slot, fingerprint string) (CRLPlan, error) {
+func (c CRLs) Preview(ctx context.Context, actor fsm.Actor, slot, fingerprint string) (CRLPlan, error) {
 	d, err := c.draft(ctx, c.h.State(), actor, slot, fingerprint)
 	if err != nil {
 		return CRLPlan{}, err
@@ -147,7 +148,7 @@ func (c CRLs) Preview(ctx context.Context, actor cluster.Actor, slot, fingerprin
 }
 
 // Sign signs a list with all revocations of a key, and makes it the current one. planned is the digest of a preview, or "".
-func (c CRLs) Sign(ctx context.Context, actor cluster.Actor, slot, fingerprint, planned string) (CRLPlan, error) {
+func (c CRLs) Sign(ctx context.Context, actor fsm.Actor, slot, fingerprint, planned string) (CRLPlan, error) {
 	if err := c.checkRollback(ctx); err != nil {
 		return CRLPlan{}, err
 	}
@@ -169,13 +170,13 @@ func (c CRLs) checkRollback(ctx context.Context) error {
 }
 
 // signDraft runs the act that signs a draft.
-func (c CRLs) signDraft(ctx context.Context, actor cluster.Actor, d crlDraft, planned string) (CRLPlan, error) {
+func (c CRLs) signDraft(ctx context.Context, actor fsm.Actor, d crlDraft, planned string) (CRLPlan, error) {
 	p, slot, fingerprint := d.plan(c.h.Now()), d.record.Slot, d.record.Key
 	if planned != "" && planned != p.Digest {
-		return CRLPlan{}, acts.Refusing(&cluster.Error{Code: cluster.Changed, Message: "nothing was signed: the CRL would differ from its preview, " +
+		return CRLPlan{}, acts.Refusing(&fsm.Error{Code: fsm.Changed, Message: "nothing was signed: the CRL would differ from its preview, " +
 			"because its entries, its settings or the CA's certificate have changed. Preview it again"})
 	}
-	begin := acts.Act{Permission: signPermission(actor), Name: cluster.ActSignCRL, Object: "slot/" + slot, Kinds: []string{cluster.UseCA},
+	begin := acts.Act{Permission: signPermission(actor), Name: fsm.ActSignCRL, Object: "slot/" + slot, Kinds: []string{fsm.UseCA},
 		Key: d.key.actKey(), Unabridged: true,
 		Detail: detail("with key "+acts.Short(fingerprint), append(slices.Clip(p.Parts), Part{Name: "Digest", Values: []string{p.Digest}}))}.Begin("")
 	begin.Revokes = d.revokes
@@ -186,7 +187,7 @@ func (c CRLs) signDraft(ctx context.Context, actor cluster.Actor, d crlDraft, pl
 	}
 	err := c.h.Acts.DoWithOutcome(ctx, actor, begin, outcome, func() (err error) {
 		if d.revokes.Entry.Serial == "" {
-			signed, err = c.sign(ctx, d, begin.ID, actor.Kind != cluster.ByNode)
+			signed, err = c.sign(ctx, d, begin.ID, actor.Kind != fsm.ByNode)
 		} else if signed, err = c.signRevoked(ctx, d, begin.ID, p.Digest); err != nil {
 			err = fmt.Errorf("the certificate was revoked, but you have to sign the CRL again: %w", err)
 		}
@@ -208,13 +209,13 @@ func (c CRLs) signRevoked(ctx context.Context, d crlDraft, act, digest string) (
 // it may have used up an approval.
 func (c CRLs) sign(ctx context.Context, d crlDraft, act string, insist bool) (signed cluster.SignedCRL, err error) {
 	const attempts = 10
-	of, number := cluster.CRLRef{Slot: d.record.Slot, Key: d.record.Key}, d.record.NextNumber()
+	of, number := fsm.CRLRef{Slot: d.record.Slot, Key: d.record.Key}, d.record.NextNumber()
 	for n := 1; ; n++ {
-		if err = c.report(ctx, &cluster.ReserveCRL{Of: of, Act: act, Number: number.String(), Version: d.record.Version}); err == nil {
+		if err = c.report(ctx, &fsm.ReserveCRL{Of: of, Act: act, Number: number.String(), Version: d.record.Version}); err == nil {
 			break
 		}
 		now := c.h.State().CRLs[of.Key]
-		if !errors.Is(err, cluster.Changed) || !insist || n == attempts || now.Version != d.record.Version {
+		if !errors.Is(err, fsm.Changed) || !insist || n == attempts || now.Version != d.record.Version {
 			return signed, acts.Refusing(fmt.Errorf("nothing was signed: %w", err))
 		}
 		number, d.record.Current = now.NextNumber(), now.Current
@@ -228,7 +229,7 @@ func (c CRLs) sign(ctx context.Context, d crlDraft, act string, insist bool) (si
 	c.h.Fault("crl: signed")
 	signed = signedCRL(list, der)
 	signed.Covers = d.record.Version
-	if err := c.report(ctx, cluster.StoreCRL{Of: of, Act: act, List: signed}.InParts(c.h.State())...); err != nil {
+	if err := c.report(ctx, fsm.StoreCRL{Of: of, Act: act, List: signed}.InParts(c.h.State())...); err != nil {
 		return signed, fmt.Errorf("the CRL with the number %s was signed, but may not have become the current one: %w", number, err)
 	}
 	return signed, nil
@@ -260,7 +261,7 @@ func (c CRLs) Renew(ctx context.Context) {
 			turn := cmp.Or(turns[id], time.Now().Add(time.Duration(place)*renewTurn))
 			if !time.Now().Before(turn) {
 				_, err := c.Sign(ctx, c.h.Self(), l.Slot, l.Key, "")
-				if turn = time.Now().Add(renewTurn); err != nil && !errors.Is(err, cluster.Changed) && !errors.Is(err, cluster.NoLeader) {
+				if turn = time.Now().Add(renewTurn); err != nil && !errors.Is(err, fsm.Changed) && !errors.Is(err, fsm.NoLeader) {
 					turn = time.Now().Add(renewRetry)
 					c.h.Log.Warn("a revocation list was not renewed", "slot", l.Slot, "key", l.Key, "error", err)
 				}
@@ -273,7 +274,7 @@ func (c CRLs) Renew(ctx context.Context) {
 }
 
 // placeToRenew reports whether this node should renew a list, and how many others may do it first.
-func (c CRLs) placeToRenew(s *cluster.State, l cluster.CRL) (place int, due bool) {
+func (c CRLs) placeToRenew(s *cluster.State, l fsm.CRL) (place int, due bool) {
 	if _, err := s.SignableCRL(l.Slot, l.Key, c.h.Self()); err != nil {
 		return 0, false
 	}
@@ -283,7 +284,7 @@ func (c CRLs) placeToRenew(s *cluster.State, l cluster.CRL) (place int, due bool
 	}
 	able := slices.DeleteFunc(slices.Sorted(maps.Keys(s.Keys[l.Slot])), func(node string) bool {
 		_, has := s.Keys[l.Slot][node].Keys[l.Key]
-		return !has || s.Slots[l.Slot].Seats[node].State != cluster.Active
+		return !has || s.Slots[l.Slot].Seats[node].State != fsm.Active
 	})
 	place = slices.Index(able, c.h.Name())
 	return place, place >= 0

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/certs"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/keyforms"
@@ -149,7 +149,7 @@ func (d *draft) addCRLAddress(t Terms) {
 	if declined || d.sameIssuer() || c.Extensions.Has(certs.CRLDistribution) || useOf(c) == ForOCSP { // programs do not check a responder
 		return
 	}
-	by := d.signingKey.record(cluster.KeptIssued)
+	by := d.signingKey.record(fsm.KeptIssued)
 	for _, r := range slices.Backward(d.signingKey.node.h.State().Certificates.Of(by.Slot, by.Key, by.As)) {
 		last, err := certs.Parse(r.DER[0])
 		if err != nil {

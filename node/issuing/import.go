@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/certs"
 	"github.com/keyferry/keyferry/node/acts"
 )
@@ -24,12 +24,12 @@ const NoCertificate = "none"
 
 // Import puts the certificate that a CA has signed on the token, with those of its issuers. They may come in any order, and issuers also
 // later. An import that needs confirmation is refused with an *Unconfirmed.
-func (i *Issuing) Import(ctx context.Context, actor cluster.Actor, slot, fingerprint string, file []byte) error {
+func (i *Issuing) Import(ctx context.Context, actor fsm.Actor, slot, fingerprint string, file []byte) error {
 	return i.ImportWith(ctx, actor, slot, fingerprint, file, Consent{})
 }
 
 // ImportWith is Import with the user's consent.
-func (i *Issuing) ImportWith(ctx context.Context, actor cluster.Actor, slot, fingerprint string, file []byte, consent Consent) error {
+func (i *Issuing) ImportWith(ctx context.Context, actor fsm.Actor, slot, fingerprint string, file []byte, consent Consent) error {
 	list, err := identity.CertificatesDER(file)
 	if err != nil {
 		return invalid("%v", err)
@@ -38,7 +38,7 @@ func (i *Issuing) ImportWith(ctx context.Context, actor cluster.Actor, slot, fin
 }
 
 // PutBack makes an earlier certificate of a key the current one. It is named by its SHA-256, or by the beginning of that.
-func (i *Issuing) PutBack(ctx context.Context, actor cluster.Actor, slot, fingerprint, sha256 string, consent Consent) error {
+func (i *Issuing) PutBack(ctx context.Context, actor fsm.Actor, slot, fingerprint, sha256 string, consent Consent) error {
 	s, err := i.Status(ctx, slot, fingerprint)
 	if err != nil {
 		return err
@@ -64,13 +64,13 @@ func FindKept(list []Kept, sha256 string) (Kept, error) {
 		return Kept{}, invalid("name the certificate by its SHA-256, or by at least its first %d digits", fewest)
 	case len(list) == 0:
 		message := fmt.Sprintf("no such certificate with the SHA-256 %.64q is kept for this key: list its certificates again", sha256)
-		return Kept{}, acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: message})
+		return Kept{}, acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: message})
 	}
 	return list[0], nil
 }
 
 // install stores certificates from a file or, if earlier is set, from the key's records.
-func (i *Issuing) install(ctx context.Context, actor cluster.Actor, slot, fingerprint string, list [][]byte, consent Consent, earlier bool) error {
+func (i *Issuing) install(ctx context.Context, actor fsm.Actor, slot, fingerprint string, list [][]byte, consent Consent, earlier bool) error {
 	var brought []*certs.Certificate
 	for n, der := range list {
 		c, err := certs.Parse(der)
@@ -89,7 +89,7 @@ func (i *Issuing) install(ctx context.Context, actor cluster.Actor, slot, finger
 		return err
 	}
 	if seen := strings.ToLower(consent.Replaces); seen != "" && seen != h.current() && (seen != NoCertificate || len(h.chain) > 0) {
-		return acts.Refusing(&cluster.Error{Code: cluster.Changed,
+		return acts.Refusing(&fsm.Error{Code: fsm.Changed,
 			Message: "nothing was done: the certificate of the key has changed in the meantime. Check it, then try again"})
 	}
 	chain, err := h.choose(brought, earlier)

@@ -8,8 +8,8 @@ import (
 	"hash/maphash"
 	"sync"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -52,11 +52,11 @@ func New(h *acts.Host, slots Slots) *Issuing {
 
 // invalid returns a refusal of invalid input.
 func invalid(format string, args ...any) error {
-	return acts.Refusing(&cluster.Error{Code: cluster.Invalid, Message: fmt.Sprintf(format, args...)})
+	return acts.Refusing(&fsm.Error{Code: fsm.Invalid, Message: fmt.Sprintf(format, args...)})
 }
 
 func notFound(format string, args ...any) error {
-	return acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf(format, args...)})
+	return acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: fmt.Sprintf(format, args...)})
 }
 
 // change is do for an act that changes what applications find on the token.
@@ -72,7 +72,7 @@ func (i *Issuing) change(ctx context.Context, slot, what string, act acts.Act, f
 
 // do runs f as an act on a slot. f ignores the cancellation of ctx: otherwise a key could exist and be recorded as failed.
 func (i *Issuing) do(ctx context.Context, slot string, act acts.Act, f func(context.Context) error) error {
-	act.Permission, act.Object = cmp.Or(act.Permission, cluster.MayManageKeys), "slot/"+slot
+	act.Permission, act.Object = cmp.Or(act.Permission, fsm.MayManageKeys), "slot/"+slot
 	if err := i.checkPurpose(slot, act); err != nil {
 		return err
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/keyforms"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -100,15 +101,15 @@ func TestCreate(t *testing.T) {
 		says string
 		code error
 	}{
-		"no label":         {"CA", NewKey{}, "enter a label", cluster.Invalid},
-		"long label":       {"CA", NewKey{Label: strings.Repeat("x", 300)}, "300 bytes; at most 255", cluster.Invalid},
-		"unprintable":      {"CA", NewKey{Label: "a\x00b"}, "cannot be printed", cluster.Invalid},
-		"unknown type":     {"CA", NewKey{Label: "x", Type: "dsa-1024"}, "Choose one of ec-p256, ec-p384", cluster.Invalid},
+		"no label":         {"CA", NewKey{}, "enter a label", fsm.Invalid},
+		"long label":       {"CA", NewKey{Label: strings.Repeat("x", 300)}, "300 bytes; at most 255", fsm.Invalid},
+		"unprintable":      {"CA", NewKey{Label: "a\x00b"}, "cannot be printed", fsm.Invalid},
+		"unknown type":     {"CA", NewKey{Label: "x", Type: "dsa-1024"}, "Choose one of ec-p256, ec-p384", fsm.Invalid},
 		"taken label":      {"CA", NewKey{Label: "tls"}, `a key with the label "tls" already exists on node1`, nil},
 		"taken ID":         {"CA", NewKey{Label: "x", ID: "A1B2"}, "a key with the ID a1b2 already exists", ErrID},
 		"odd ID":           {"CA", NewKey{Label: "x", ID: "abc"}, "hexadecimal", ErrID},
 		"ID of a node key": {"CA", NewKey{Label: "x", ID: "6b657966657272793a78"}, "reserved", ErrID},
-		"decrypting":       {"CA", NewKey{Label: "x", Type: "ed25519", Decrypt: true}, "for signing only", cluster.Invalid},
+		"decrypting":       {"CA", NewKey{Label: "x", Type: "ed25519", Decrypt: true}, "for signing only", fsm.Invalid},
 		"closed slot":      {"other", NewKey{Label: "x"}, "is closed", nil},
 	} {
 		_, err := i.Create(t.Context(), nodetest.Console, c.slot, c.key)
@@ -139,7 +140,7 @@ func TestDefaultID(t *testing.T) {
 			t.Errorf("%s gets the ID %q: %v", label, id, err)
 		}
 	}
-	s := &cluster.State{Destroyed: map[string]cluster.Destruction{"a": {Slot: "CA", Key: cluster.Held{ID: "01"}}, "b": {Slot: "TLS", Key: cluster.Held{ID: "02"}}},
+	s := &cluster.State{Destroyed: map[string]fsm.Destruction{"a": {Slot: "CA", Key: fsm.Held{ID: "01"}}, "b": {Slot: "TLS", Key: fsm.Held{ID: "02"}}},
 		SigningClients: map[string]cluster.SigningClient{"app": {Slot: "CA", Keys: []string{"03"}}}}
 	for id, want := range map[byte]bool{1: true, 2: false, 3: true} {
 		if used := isUsed(s, "CA", []byte{id}); used != want {

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/pubkey"
 )
@@ -132,8 +132,8 @@ func spec(ctx context.Context, token *hsm.Token, slot string, n NewKey, d OnDevi
 		return s, invalid("a label in a NetHSM has at most 128 letters, digits, hyphens, underscores and dots, and begins with a letter or digit")
 	case preset && n.ID != "":
 		return s, idError{invalid("the device of slot %q chooses the ID: leave it out", slot)}
-	case s.Secret() && n.Kind != "" && n.Kind != cluster.UseOther:
-		return s, fieldError{"use", invalid("%s keys cannot sign certificates or OCSP responses: choose the purpose %q", t.Words, cluster.UseOther)}
+	case s.Secret() && n.Kind != "" && n.Kind != fsm.UseOther:
+		return s, fieldError{"use", invalid("%s keys cannot sign certificates or OCSP responses: choose the purpose %q", t.Words, fsm.UseOther)}
 	case s.Secret() && n.Escrow:
 		return s, fieldError{"type", invalid("escrow takes only private keys: backups have %s keys", t.Words)}
 	case s.Secret() && s.Usage&hsm.UseWrap != 0 && n.Decrypt:

@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/certs"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/keyforms"
@@ -140,7 +140,7 @@ func (i *Issuing) createInPIVSlot(ctx context.Context, token *hsm.Token, slot st
 		if err := i.checkCreation(ctx, token, slot, act, place, managementKey); err != nil {
 			return err
 		}
-		remove := acts.Act{Actor: act.Actor, Permission: cluster.MayManageKeys, Name: "key.remove-here", Object: "slot/" + slot,
+		remove := acts.Act{Actor: act.Actor, Permission: fsm.MayManageKeys, Name: "key.remove-here", Object: "slot/" + slot,
 			Detail: fmt.Sprintf("what is in PIV slot %s on node/%s, for a new key: %s", place.Name, i.h.Name(), describePIVSlot(place).Holds)}
 		if place.Key != nil {
 			remove.Key, remove.Last = tokenKey{key: *place.Key}.actKey(), true // the confirmation has named it
@@ -152,7 +152,7 @@ func (i *Issuing) createInPIVSlot(ctx context.Context, token *hsm.Token, slot st
 
 // checkCreation checks that a creation will be allowed, before the enclosing removal uses up its approvals.
 func (i *Issuing) checkCreation(ctx context.Context, token *hsm.Token, slot string, create acts.Act, place hsm.PIVSlot, managementKey []byte) error {
-	create.Permission, create.Object = cluster.MayManageKeys, "slot/"+slot
+	create.Permission, create.Object = fsm.MayManageKeys, "slot/"+slot
 	if err := i.h.State().CheckUses(create.Begin(""), create.Actor); err != nil {
 		return err
 	}
@@ -170,7 +170,7 @@ func (i *Issuing) explainInterruptedWrite(ctx context.Context, slot string, caus
 }
 
 // WriteCertificate writes the certificate that the cluster keeps for a key to its YubiKey, where applications find it.
-func (i *Issuing) WriteCertificate(ctx context.Context, actor cluster.Actor, slot, fingerprint, managementKey string) error {
+func (i *Issuing) WriteCertificate(ctx context.Context, actor fsm.Actor, slot, fingerprint, managementKey string) error {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	h, err := i.find(ctx, slot, fingerprint)
@@ -194,7 +194,7 @@ func (i *Issuing) WriteCertificate(ctx context.Context, actor cluster.Actor, slo
 		return s.Key != nil && bytes.Equal(s.Key.Public, h.key.Public) && s.ID == h.key.ID[0]
 	})
 	if at < 0 || slots[at].Certificate != nil && !bytes.Equal(slots[at].Certificate, h.onToken) && h.isFor(slots[at].Certificate) {
-		return acts.Refusing(&cluster.Error{Code: cluster.Changed,
+		return acts.Refusing(&fsm.Error{Code: fsm.Changed,
 			Message: "nothing was done: another program has changed the PIV slot. Check the key, then try again"})
 	}
 	if there := slots[at]; there.Certificate != nil && !h.isFor(there.Certificate) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/certs"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/keyforms"
@@ -133,10 +134,10 @@ func (d *draft) plan() Plan {
 func formatMinute(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 UTC") }
 
 // act returns the act that signs the draft. planned is the digest of the plan that its author saw, or "".
-func (d *draft) act(actor cluster.Actor, planned string) (acts.Act, error) {
+func (d *draft) act(actor fsm.Actor, planned string) (acts.Act, error) {
 	p := d.plan()
 	if planned != "" && planned != p.Digest {
-		return acts.Act{}, acts.Refusing(&cluster.Error{Code: cluster.Changed, Message: "nothing was signed: the certificate would differ from its preview, " +
+		return acts.Act{}, acts.Refusing(&fsm.Error{Code: fsm.Changed, Message: "nothing was signed: the certificate would differ from its preview, " +
 			"because the input or the issuer's certificate has changed. Preview it again"})
 	}
 	parts, about := p.Parts, d.record.Detail+", signed with key "+acts.Short(keyforms.Fingerprint(d.signingKey.key))
@@ -146,7 +147,7 @@ func (d *draft) act(actor cluster.Actor, planned string) (acts.Act, error) {
 	act := d.record
 	act.Actor, act.Unabridged = actor, true
 	if !d.self {
-		act.Scope = cluster.Scope{Keys: cluster.ListOf(keyforms.Fingerprint(d.signingKey.key)), Related: acts.Line(cluster.RelatedCertificate + d.cert.Subject.String())}
+		act.Scope = cluster.Scope{Keys: fsm.ListOf(keyforms.Fingerprint(d.signingKey.key)), Related: acts.Line(fsm.RelatedCertificate + d.cert.Subject.String())}
 	}
 	act.Detail = detail(about, append(parts, Part{Name: "Digest", Values: []string{p.Digest}}))
 	act.Outcome = fmt.Sprintf("serial number %x, valid from %s until %s",
@@ -155,7 +156,7 @@ func (d *draft) act(actor cluster.Actor, planned string) (acts.Act, error) {
 }
 
 // preview returns the plan of a draft, unless the slots would refuse to sign it.
-func (i *Issuing) preview(actor cluster.Actor, slot string, d *draft) (Plan, error) {
+func (i *Issuing) preview(actor fsm.Actor, slot string, d *draft) (Plan, error) {
 	act, err := d.act(actor, "")
 	if err != nil {
 		return Plan{}, err
@@ -184,7 +185,7 @@ func detail(about string, parts []Part) string {
 
 // PartsIn splits the detail of an act that signs or imports a certificate, a request or a revocation list. Other acts have no parts.
 func PartsIn(act, detail string) (about string, parts []Part) {
-	if !slices.Contains([]string{"certificate.issue", "certificate.request", "certificate.import", cluster.ActSignCRL, cluster.ActImportCRL}, act) {
+	if !slices.Contains([]string{"certificate.issue", "certificate.request", "certificate.import", fsm.ActSignCRL, fsm.ActImportCRL}, act) {
 		return detail, nil
 	}
 	texts := strings.Split(detail, separator)

@@ -17,7 +17,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
@@ -69,7 +69,7 @@ func (r Remarks) text() string { return strings.Join(slices.Concat(r.Warnings, r
 func TestPreviewIsWhatIsSigned(t *testing.T) {
 	t.Parallel()
 	i, _ := newIssuing(t)
-	root, web := i.made(t, NewKey{Label: "root"}), i.made(t, NewKey{Label: "web", Kind: cluster.UseOther})
+	root, web := i.made(t, NewKey{Label: "root"}), i.made(t, NewKey{Label: "web", Kind: fsm.UseOther})
 	i.certified(t, root, Order{Wanted: Wanted{Use: ForCA, Name: "Root"}})
 	o := Order{Wanted: Wanted{Use: ForTLS, Organization: "a | Type: x"}, IssuerSlot: "CA", IssuerKey: root}
 	for _, name := range strings.Fields("a b c d e f g h i j k l m n o p q r s t u v w x y z") {
@@ -89,12 +89,12 @@ func TestPreviewIsWhatIsSigned(t *testing.T) {
 	} {
 		other := o
 		change(&other)
-		if _, err := i.certify(t, web, other); !errors.Is(err, cluster.Changed) {
+		if _, err := i.certify(t, web, other); !errors.Is(err, fsm.Changed) {
 			t.Errorf("with another %s: %v", name, err)
 		}
 	}
 	_, c := i.certified(t, web, o)
-	var records []cluster.Entry
+	var records []fsm.Entry
 	for _, e := range i.h.State().Audit[entries:] {
 		if e.Act == "certificate.issue" {
 			records = append(records, e)

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/certs"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/keyforms"
@@ -43,8 +43,8 @@ type PendingRequest struct {
 }
 
 // local returns the records of a key that only this node has.
-func (i *Issuing) local(slot, fingerprint string) (cluster.CertificateRecords, error) {
-	list, err := store.Get[cluster.CertificateRecords](i.h.Store, store.Certificates, slot+"/"+fingerprint)
+func (i *Issuing) local(slot, fingerprint string) (fsm.CertificateRecords, error) {
+	list, err := store.Get[fsm.CertificateRecords](i.h.Store, store.Certificates, slot+"/"+fingerprint)
 	if errors.Is(err, store.ErrAbsent) {
 		return nil, nil
 	}
@@ -52,38 +52,38 @@ func (i *Issuing) local(slot, fingerprint string) (cluster.CertificateRecords, e
 }
 
 // keep adds a record for a key, within an act.
-func (i *Issuing) keep(ctx context.Context, r cluster.CertificateRecord) error {
+func (i *Issuing) keep(ctx context.Context, r fsm.CertificateRecord) error {
 	state := i.h.State()
 	list, err := i.local(r.Slot, r.Key)
 	if err != nil {
 		return err
 	}
-	if state.Protocol() < cluster.ProtocolRecords {
+	if state.Protocol() < fsm.ProtocolRecords {
 		act, _ := state.Recording(i.h.Name(), r)
 		r.Time, r.By = i.h.Now().UTC(), act.Actor.String()
 		return i.h.Store.Put(store.Certificates, r.Slot+"/"+r.Key, list.With(r))
 	}
 	// Move local records of this kind to the cluster.
 	for _, old := range append(list.Of(r.Slot, r.Key, r.As), r) {
-		if _, err := i.h.Cluster.Apply(ctx, &cluster.KeepCertificate{Record: old}, i.h.Self()); err != nil && !errors.Is(err, cluster.Behind) {
+		if _, err := i.h.Cluster.Apply(ctx, &fsm.KeepCertificate{Record: old}, i.h.Self()); err != nil && !errors.Is(err, fsm.Behind) {
 			return err
 		}
 	}
-	if rest := slices.DeleteFunc(slices.Clone(list), func(old cluster.CertificateRecord) bool { return old.As == r.As }); len(rest) < len(list) {
+	if rest := slices.DeleteFunc(slices.Clone(list), func(old fsm.CertificateRecord) bool { return old.As == r.As }); len(rest) < len(list) {
 		return i.h.Store.Put(store.Certificates, r.Slot+"/"+r.Key, rest)
 	}
 	return nil
 }
 
-func (h tokenKey) record(as string, der ...[]byte) cluster.CertificateRecord {
-	return cluster.CertificateRecord{Slot: h.slot, Key: keyforms.Fingerprint(h.key), As: as, DER: der}
+func (h tokenKey) record(as string, der ...[]byte) fsm.CertificateRecord {
+	return fsm.CertificateRecord{Slot: h.slot, Key: keyforms.Fingerprint(h.key), As: as, DER: der}
 }
 
 // withIssuers returns a certificate and as many of its issuers as fit into a record.
 func withIssuers(der []byte, issuers []*certs.Certificate) [][]byte {
 	list, size := [][]byte{der}, len(der)
 	for _, c := range issuers {
-		if size += len(c.Raw); size > cluster.MaxKeptSize || len(list) == cluster.MaxKeptChain {
+		if size += len(c.Raw); size > fsm.MaxKeptSize || len(list) == fsm.MaxKeptChain {
 			break
 		}
 		list = append(list, c.Raw)
@@ -97,24 +97,24 @@ func (i *Issuing) keepEarlier(ctx context.Context, h tokenKey, der []byte, next 
 	if c, err := certs.Parse(der); err == nil {
 		issuers = h.chainOf(c, nil).Certificates[1:]
 	}
-	r := h.record(cluster.KeptEarlier, withIssuers(der, issuers)...)
+	r := h.record(fsm.KeptEarlier, withIssuers(der, issuers)...)
 	r.Next = next.SHA256()
 	return i.keep(ctx, r)
 }
 
 // keepLatest records the certificate that has just replaced another, in case the key is lost before the next backup. A failure is only logged.
 func (i *Issuing) keepLatest(ctx context.Context, h tokenKey, chain []*certs.Certificate) {
-	if i.h.State().Protocol() < cluster.ProtocolLatest {
+	if i.h.State().Protocol() < fsm.ProtocolLatest {
 		return
 	}
-	if err := i.keep(ctx, h.record(cluster.KeptLatest, withIssuers(chain[0].Raw, chain[1:])...)); err != nil {
+	if err := i.keep(ctx, h.record(fsm.KeptLatest, withIssuers(chain[0].Raw, chain[1:])...)); err != nil {
 		i.h.Log.Warn("a new certificate was not added to the history", "key", h.key.Name(), "error", err)
 	}
 }
 
 // checkCanStore refuses a certificate that neither the token nor the cluster can keep.
 func (h tokenKey) checkCanStore() error {
-	if h.objects.Unkept.Certificates && h.node.h.State().Protocol() < cluster.ProtocolRecords {
+	if h.objects.Unkept.Certificates && h.node.h.State().Protocol() < fsm.ProtocolRecords {
 		return acts.Refuse("the device of slot %q cannot store certificates, and the cluster keeps them only once all nodes are upgraded", h.slot)
 	}
 	return nil
@@ -125,23 +125,23 @@ func (h tokenKey) checkCanStore() error {
 func (h tokenKey) keepCurrent(ctx context.Context, chain []*certs.Certificate) error {
 	before := h.node.h.State().CurrentCertificates(h.slot)[keyforms.Fingerprint(h.key)].DER
 	if len(before) > 0 && !bytes.Equal(before[0], chain[0].Raw) && keyforms.SHA256(before[0]) != h.current() {
-		displaced := h.record(cluster.KeptEarlier, before...)
+		displaced := h.record(fsm.KeptEarlier, before...)
 		displaced.Next = chain[0].SHA256()
 		if err := h.node.keep(ctx, displaced); err != nil {
 			return err
 		}
 	}
-	r := h.record(cluster.KeptCurrent, withIssuers(chain[0].Raw, chain[1:])...)
+	r := h.record(fsm.KeptCurrent, withIssuers(chain[0].Raw, chain[1:])...)
 	r.Follows = keyforms.SHA256(h.onToken)
 	return h.node.keep(ctx, r)
 }
 
 // recordAwaitingCertificate records that a key on such a token awaits a certificate. A failure only loses the reminder.
 func (i *Issuing) recordAwaitingCertificate(ctx context.Context, h tokenKey) {
-	if i.h.State().Protocol() < cluster.ProtocolRecords {
+	if i.h.State().Protocol() < fsm.ProtocolRecords {
 		return
 	}
-	if err := i.keep(ctx, h.record(cluster.KeptCurrent)); err != nil {
+	if err := i.keep(ctx, h.record(fsm.KeptCurrent)); err != nil {
 		i.h.Log.Warn("it was not recorded that a key needs a certificate", "key", h.key.Name(), "error", err)
 	}
 }
@@ -160,9 +160,9 @@ func (h tokenKey) notOnToken() bool {
 // keepIssued records a certificate that a CA key has signed for another key: the last ones whole, and all by their serial numbers.
 // The certificate must not be stored or handed out if this fails.
 func (i *Issuing) keepIssued(ctx context.Context, by tokenKey, c *certs.Certificate) error {
-	r := by.record(cluster.KeptIssued, withIssuers(c.Raw, by.chain)...)
-	if i.h.State().Protocol() >= cluster.ProtocolCRLs {
-		if err := (CRLs{i}).report(ctx, &cluster.RecordIssued{Certificate: issuedRecord(r.Slot, r.Key, c, time.Time{})}); err != nil {
+	r := by.record(fsm.KeptIssued, withIssuers(c.Raw, by.chain)...)
+	if i.h.State().Protocol() >= fsm.ProtocolCRLs {
+		if err := (CRLs{i}).report(ctx, &fsm.RecordIssued{Certificate: issuedRecord(r.Slot, r.Key, c, time.Time{})}); err != nil {
 			return err
 		}
 	}
@@ -175,9 +175,9 @@ func (i *Issuing) keepRequest(ctx context.Context, h tokenKey, der []byte) error
 	if err != nil {
 		return err
 	}
-	r := h.record(cluster.KeptRequest, der)
+	r := h.record(fsm.KeptRequest, der)
 	r.Follows = h.current()
-	if asCertificate(request).IsCA() && i.h.State().KeyKind(r.Slot, r.Key) == cluster.UseCA {
+	if asCertificate(request).IsCA() && i.h.State().KeyKind(r.Slot, r.Key) == fsm.UseCA {
 		i.recordPurpose(ctx, r.Slot, r.Key)
 	}
 	return i.keep(ctx, r)
@@ -185,17 +185,17 @@ func (i *Issuing) keepRequest(ctx context.Context, h tokenKey, der []byte) error
 
 // recordPurpose records that the purpose of a key was chosen, and is not just the default. A failure is only logged.
 func (i *Issuing) recordPurpose(ctx context.Context, slot, fingerprint string) {
-	if len(i.h.State().Certificates.Of(slot, fingerprint, cluster.KeptPurpose)) > 0 {
+	if len(i.h.State().Certificates.Of(slot, fingerprint, fsm.KeptPurpose)) > 0 {
 		return
 	}
-	if err := i.keep(ctx, cluster.CertificateRecord{Slot: slot, Key: fingerprint, As: cluster.KeptPurpose}); err != nil {
+	if err := i.keep(ctx, fsm.CertificateRecord{Slot: slot, Key: fingerprint, As: fsm.KeptPurpose}); err != nil {
 		i.h.Log.Warn("the purpose of a key was not recorded", "slot", slot, "key", fingerprint, "error", err)
 	}
 }
 
 // changePurpose gives a key the purpose of the certificate that the running act has stored. A report could only make it stricter.
 func (h tokenKey) changePurpose(ctx context.Context) error {
-	r := h.record(cluster.KeptPurpose)
+	r := h.record(fsm.KeptPurpose)
 	kind, changes := h.node.h.State().CertifiedPurpose(h.node.h.Name(), r.Slot, r.Key)
 	if !changes {
 		return nil
@@ -208,9 +208,9 @@ func (h tokenKey) changePurpose(ctx context.Context) error {
 
 // afterStore updates the records of a key that has just received a new certificate.
 func (i *Issuing) afterStore(ctx context.Context, h tokenKey) {
-	answered := h.record(cluster.KeptRequest)
+	answered := h.record(fsm.KeptRequest)
 	i.recordPurpose(ctx, answered.Slot, answered.Key)
-	requests, _, err := i.records(answered.Slot, answered.Key, cluster.KeptRequest)
+	requests, _, err := i.records(answered.Slot, answered.Key, fsm.KeptRequest)
 	if len(requests) > 0 {
 		err = i.keep(ctx, answered)
 	}
@@ -220,7 +220,7 @@ func (i *Issuing) afterStore(ctx context.Context, h tokenKey) {
 }
 
 // records returns a key's records of one kind, and how many at the start of the list are local.
-func (i *Issuing) records(slot, fingerprint, as string) (list cluster.CertificateRecords, local int, err error) {
+func (i *Issuing) records(slot, fingerprint, as string) (list fsm.CertificateRecords, local int, err error) {
 	state := i.h.State()
 	if d, destroyed := state.Destruction(slot, fingerprint); destroyed && d.DeletedOn == "" {
 		return nil, 0, nil
@@ -252,18 +252,18 @@ func (i *Issuing) kept(h tokenKey, kinds ...string) (list []Kept, err error) {
 	}), nil
 }
 
-func (i *Issuing) describeKept(c *certs.Certificate, r cluster.CertificateRecord, local bool) Kept {
+func (i *Issuing) describeKept(c *certs.Certificate, r fsm.CertificateRecord, local bool) Kept {
 	var chain bytes.Buffer
 	for _, der := range r.DER {
 		chain.Write(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
 	}
 	return Kept{Certificate: i.describeNow(c), Name: c.Subject.CommonName(), Recorded: r.Time, By: r.By, ChainPEM: chain.String(), Local: local,
-		Removed: r.As == cluster.KeptRemoved && r.Next == ""}
+		Removed: r.As == fsm.KeptRemoved && r.Next == ""}
 }
 
 // pending returns the latest request of a key, and the SHA-256 of the certificate that the key had then.
 func (i *Issuing) pending(slot, fingerprint string) (request *PendingRequest, follows string, err error) {
-	records, _, err := i.records(slot, fingerprint, cluster.KeptRequest)
+	records, _, err := i.records(slot, fingerprint, fsm.KeptRequest)
 	if len(records) == 0 {
 		return nil, "", err
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/keyforms"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -84,7 +85,7 @@ func TestImportAsksForConfirmation(t *testing.T) {
 		if u, ok := errors.AsType[*Unconfirmed](m.try(Consent{}, c)); !ok || !strings.Contains(u.Error(), says) || u.Before.SHA256 != good.SHA256 {
 			t.Errorf("%s: %v", says, u)
 		}
-		if err := m.try(Consent{Confirm: true, Replaces: NoCertificate}, c); !errors.Is(err, cluster.Changed) {
+		if err := m.try(Consent{Confirm: true, Replaces: NoCertificate}, c); !errors.Is(err, fsm.Changed) {
 			t.Errorf("%s, confirmed for another certificate: %v", says, err)
 		}
 	}
@@ -151,9 +152,9 @@ func (a altered) State() *cluster.State {
 	return &s
 }
 
-func (a altered) Apply(ctx context.Context, cmd cluster.Command, actor cluster.Actor) (uint64, error) {
-	if _, keeps := cmd.(*cluster.KeepCertificate); keeps && a.fails {
-		return 0, cluster.NoLeader
+func (a altered) Apply(ctx context.Context, cmd fsm.Command, actor fsm.Actor) (uint64, error) {
+	if _, keeps := cmd.(*fsm.KeepCertificate); keeps && a.fails {
+		return 0, fsm.NoLeader
 	}
 	return a.Replica.Apply(ctx, cmd, actor)
 }
@@ -180,7 +181,7 @@ func TestRecordsInAnOlderCluster(t *testing.T) {
 
 	m.h.Cluster = altered{current, nil, true}
 	before := m.status(t, m.key).Chain[0].SHA256
-	if err := m.try(Consent{}, m.signedBy(root, nil)); !errors.Is(err, cluster.NoLeader) || m.status(t, m.key).Chain[0].SHA256 != before {
+	if err := m.try(Consent{}, m.signedBy(root, nil)); !errors.Is(err, fsm.NoLeader) || m.status(t, m.key).Chain[0].SHA256 != before {
 		t.Errorf("a certificate was replaced without a record: %v", err)
 	}
 	m.h.Cluster = current

@@ -9,6 +9,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/certs"
 	"github.com/keyferry/keyferry/internal/sys/text"
 	"github.com/keyferry/keyferry/node/acts"
@@ -26,8 +27,8 @@ func (i *Issuing) Removed(o hsm.Objects, stored hsm.Certificate) *cluster.Remove
 	return &cluster.RemovedCertificate{DER: withIssuers(stored.DER, issuers), Label: []byte(text.Clip(stored.Label, hsm.MaxLabel, ""))}
 }
 
-// KeepRemoved records on this node a certificate that a client is about to remove. It is for clusters before cluster.ProtocolRemoved.
-func (i *Issuing) KeepRemoved(by cluster.Actor, slot, fingerprint string, c cluster.RemovedCertificate) error {
+// KeepRemoved records on this node a certificate that a client is about to remove. It is for clusters before fsm.ProtocolRemoved.
+func (i *Issuing) KeepRemoved(by fsm.Actor, slot, fingerprint string, c cluster.RemovedCertificate) error {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	list, err := i.local(slot, fingerprint)
@@ -42,12 +43,12 @@ func (i *Issuing) KeepRemoved(by cluster.Actor, slot, fingerprint string, c clus
 
 // storeImported is store within an import. If a program has removed the certificate and left the key without one, the other nodes are
 // ordered to store it: synchronization does not copy it to a token from which it was deleted. It gets its label back if that is recorded.
-func (h tokenKey) storeImported(ctx context.Context, actor cluster.Actor, chain []*certs.Certificate) error {
-	removed, _, err := h.node.records(h.slot, keyforms.Fingerprint(h.key), cluster.KeptRemoved)
+func (h tokenKey) storeImported(ctx context.Context, actor fsm.Actor, chain []*certs.Certificate) error {
+	removed, _, err := h.node.records(h.slot, keyforms.Fingerprint(h.key), fsm.KeptRemoved)
 	if err != nil {
 		return err
 	}
-	i := slices.IndexFunc(removed, func(r cluster.CertificateRecord) bool { return bytes.Equal(r.DER[0], chain[0].Raw) })
+	i := slices.IndexFunc(removed, func(r fsm.CertificateRecord) bool { return bytes.Equal(r.DER[0], chain[0].Raw) })
 	if i >= 0 && len(h.chain) == 0 {
 		h.label = string(removed[i].Label)
 	}
@@ -62,28 +63,28 @@ func (h tokenKey) storeImported(ctx context.Context, actor cluster.Actor, chain 
 // wasDeleted reports whether this node has seen a certificate of the key disappear from its token.
 func (h tokenKey) wasDeleted(c *certs.Certificate) bool {
 	held := h.node.h.State().Keys[h.slot][h.node.h.Name()].Keys[keyforms.Fingerprint(h.key)]
-	return h.node.h.State().Protocol() >= cluster.ProtocolRemoved && slices.Contains(held.CertsGone.List(), c.SHA256()[:cluster.CertDigest])
+	return h.node.h.State().Protocol() >= fsm.ProtocolRemoved && slices.Contains(held.CertsGone.List(), c.SHA256()[:fsm.CertDigest])
 }
 
 // orderBack has the nodes with other tokens store a certificate for the key.
-func (h tokenKey) orderBack(ctx context.Context, actor cluster.Actor, c *certs.Certificate) error {
+func (h tokenKey) orderBack(ctx context.Context, actor fsm.Actor, c *certs.Certificate) error {
 	state, me := h.node.h.State(), h.node.h.Name()
-	order := &cluster.OrderCertificate{Slot: h.slot, SHA256: c.SHA256(),
-		Order: cluster.CertificateOrder{DER: c.Raw, ID: h.key.ID, Label: []byte(h.alias()), Key: keyforms.Fingerprint(h.key)}}
+	order := &fsm.OrderCertificate{Slot: h.slot, SHA256: c.SHA256(),
+		Order: fsm.CertificateOrder{DER: c.Raw, ID: h.key.ID, Label: []byte(h.alias()), Key: keyforms.Fingerprint(h.key)}}
 	same := coverage.Tokens(state.Slots[h.slot].SameCertificates()).Others(me)
 	order.Nodes = slices.DeleteFunc(coverage.TakesPart(state.Slots[h.slot]), func(node string) bool {
 		return node == me || !state.Trusts(node, me) || slices.Contains(same, node)
 	})
-	if len(order.Nodes) == 0 || len(c.Raw) > cluster.MaxOrdered || !state.Slots[h.slot].Takes(me) {
+	if len(order.Nodes) == 0 || len(c.Raw) > fsm.MaxOrdered || !state.Slots[h.slot].Takes(me) {
 		return nil
 	}
-	var latest cluster.Act
+	var latest fsm.Act
 	for id, act := range state.Acts {
 		if act.Node == me && act.Actor == actor && act.Act == "certificate.import" && act.Started.After(latest.Started) {
 			latest, order.Act = act, id
 		}
 	}
-	if _, err := h.node.h.Cluster.Apply(ctx, order, h.node.h.Self()); err != nil && !errors.Is(err, cluster.Behind) {
+	if _, err := h.node.h.Cluster.Apply(ctx, order, h.node.h.Self()); err != nil && !errors.Is(err, fsm.Behind) {
 		return fmt.Errorf("the certificate was not stored, because it could not be passed on to the other nodes: %w", err)
 	}
 	return nil

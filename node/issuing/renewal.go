@@ -10,6 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/certs"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/keyforms"
@@ -44,7 +45,7 @@ func fingerprintIn(c *certs.Certificate) string {
 }
 
 // earlierIssuer finds the CA key that signed the current certificate of h, in the open slots of this node.
-func (i *Issuing) earlierIssuer(ctx context.Context, actor cluster.Actor, h tokenKey) (tokenKey, error) {
+func (i *Issuing) earlierIssuer(ctx context.Context, actor fsm.Actor, h tokenKey) (tokenKey, error) {
 	const otherwise = `To have that CA sign elsewhere, create a request with "keyferry keys request"`
 	old, state := h.chain[0], i.h.State()
 	var denied error
@@ -65,7 +66,7 @@ func (i *Issuing) earlierIssuer(ctx context.Context, actor cluster.Actor, h toke
 			}
 			by, err := i.caKey(ctx, actor, slot, key)
 			switch {
-			case errors.Is(err, cluster.Denied):
+			case errors.Is(err, fsm.Denied):
 				denied = err
 			case err != nil:
 				return tokenKey{}, err

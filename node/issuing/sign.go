@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/certs"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/pubkey"
@@ -66,7 +66,7 @@ func proposal(r *certs.Request) Wanted {
 }
 
 // PreviewSigning returns what SignRequest would sign.
-func (i *Issuing) PreviewSigning(ctx context.Context, actor cluster.Actor, slot, fingerprint string, s Signing) (Plan, error) {
+func (i *Issuing) PreviewSigning(ctx context.Context, actor fsm.Actor, slot, fingerprint string, s Signing) (Plan, error) {
 	d, err := i.draftSigning(ctx, actor, slot, fingerprint, s)
 	if err != nil {
 		return Plan{}, err
@@ -75,13 +75,13 @@ func (i *Issuing) PreviewSigning(ctx context.Context, actor cluster.Actor, slot,
 }
 
 // Sign is SignRequest with the defaults. It returns the certificate with its chain (PEM).
-func (i *Issuing) Sign(ctx context.Context, actor cluster.Actor, slot, fingerprint string, file []byte, days int) (string, error) {
+func (i *Issuing) Sign(ctx context.Context, actor fsm.Actor, slot, fingerprint string, file []byte, days int) (string, error) {
 	signed, err := i.SignRequest(ctx, actor, slot, fingerprint, Signing{Request: file, Days: days})
 	return signed.Chain, err
 }
 
 // SignRequest certifies the key in a request with a CA key on this node.
-func (i *Issuing) SignRequest(ctx context.Context, actor cluster.Actor, slot, fingerprint string, s Signing) (Signed, error) {
+func (i *Issuing) SignRequest(ctx context.Context, actor fsm.Actor, slot, fingerprint string, s Signing) (Signed, error) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	d, err := i.draftSigning(ctx, actor, slot, fingerprint, s)
@@ -109,7 +109,7 @@ func (i *Issuing) SignRequest(ctx context.Context, actor cluster.Actor, slot, fi
 	return signed, nil
 }
 
-func (i *Issuing) draftSigning(ctx context.Context, actor cluster.Actor, slot, fingerprint string, s Signing) (*draft, error) {
+func (i *Issuing) draftSigning(ctx context.Context, actor fsm.Actor, slot, fingerprint string, s Signing) (*draft, error) {
 	r, _, err := readRequest(s.Request)
 	if err != nil {
 		return nil, err
@@ -142,7 +142,7 @@ func (i *Issuing) draftSigning(ctx context.Context, actor cluster.Actor, slot, f
 		return nil, err
 	}
 	d.explainRequest(r)
-	d.record = acts.Act{Name: "certificate.issue", Detail: "for a request", Kinds: []string{cluster.UseCA}, Key: d.signingKey.actKey()}
+	d.record = acts.Act{Name: "certificate.issue", Detail: "for a request", Kinds: []string{fsm.UseCA}, Key: d.signingKey.actKey()}
 	return d, nil
 }
 

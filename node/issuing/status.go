@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/certs"
 )
 
@@ -79,7 +79,7 @@ func (i *Issuing) Status(ctx context.Context, slot, fingerprint string) (Status,
 	s := Status{Slot: slot, Node: i.h.Name(), Label: hsm.Shown(h.key.Label), Type: h.key.Kind(), Fingerprint: fingerprint,
 		Waits: awaitsCertificate(h.objects, h.key), Missing: h.missing, Chain: []Certificate{}, Next: h.next()}
 	if known, listed := i.h.State().Keys[slot][i.h.Name()].Keys[fingerprint]; listed && s.Waits { // default to the key's stated purpose
-		s.Next.Use = map[string]string{cluster.UseCA: ForCA, cluster.UseOCSP: ForOCSP, "": ForTLS}[known.Use]
+		s.Next.Use = map[string]string{fsm.UseCA: ForCA, fsm.UseOCSP: ForOCSP, "": ForTLS}[known.Use]
 	}
 	for _, c := range h.chain {
 		s.Chain = append(s.Chain, i.describeNow(c))
@@ -98,10 +98,10 @@ func (i *Issuing) Status(ctx context.Context, slot, fingerprint string) (Status,
 }
 
 func (i *Issuing) addRecords(s *Status, h tokenKey) (err error) {
-	if s.Earlier, err = i.kept(h, cluster.KeptEarlier, cluster.KeptRemoved, cluster.KeptLatest); err != nil {
+	if s.Earlier, err = i.kept(h, fsm.KeptEarlier, fsm.KeptRemoved, fsm.KeptLatest); err != nil {
 		return err
 	}
-	if s.Issued, err = i.kept(h, cluster.KeptIssued); err != nil {
+	if s.Issued, err = i.kept(h, fsm.KeptIssued); err != nil {
 		return err
 	}
 	request, follows, err := i.pending(s.Slot, s.Fingerprint)

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/store"
 	"go.etcd.io/bbolt"
 )
@@ -21,7 +21,7 @@ type Head struct {
 	File    string // SHA-256 of the package file, which the node keeps
 	Slot    string
 	Serial  string // of the token
-	Actor   cluster.Actor
+	Actor   fsm.Actor
 	Began   time.Time
 }
 

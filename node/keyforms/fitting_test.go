@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
@@ -13,11 +13,11 @@ import (
 func TestFitting(t *testing.T) {
 	key := hsm.Key{Class: hsm.PrivateKey, Type: "EC", Curve: "P-256", ID: []byte{1}, Public: make([]byte, 91)}
 	keys := slices.Repeat([]hsm.Key{key}, 5000)
-	if n := NewShelf(hsm.Objects{}, cluster.Protocol).Fitting(keys); n != len(keys) {
+	if n := NewShelf(hsm.Objects{}, fsm.Protocol).Fitting(keys); n != len(keys) {
 		t.Errorf("%d keys without certificates fit", n)
 	}
 	const chain = 20 << 10 // three certificates by ML-DSA-87
-	shelf := NewShelf(hsm.Objects{Certificates: []hsm.Certificate{{ID: key.ID, DER: make([]byte, chain)}}}, cluster.Protocol)
+	shelf := NewShelf(hsm.Objects{Certificates: []hsm.Certificate{{ID: key.ID, DER: make([]byte, chain)}}}, fsm.Protocol)
 	if n := shelf.Fitting(keys); n < 1000 || n*chain*4/3 > syncpkg.MaxBody {
 		t.Errorf("%d keys with a large chain fit", n)
 	}

@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/entries"
 	"github.com/keyferry/keyferry/internal/keys/reconcile"
 	"github.com/keyferry/keyferry/node/acts"
@@ -19,7 +19,7 @@ import (
 )
 
 // Held converts a listing to the replicated form of a protocol, by fingerprint. It omits the node's own keys.
-func Held(o hsm.Objects, protocol int) map[string]cluster.Held {
+func Held(o hsm.Objects, protocol int) map[string]fsm.Held {
 	return new(Memo).Held(o, protocol)
 }
 
@@ -39,8 +39,8 @@ func ByFingerprint(o hsm.Objects, fingerprints []string) map[string]hsm.Key {
 }
 
 // heldOf describes one key with the certificates that go with it.
-func heldOf(key hsm.Key, beside []hsm.Certificate, unkept hsm.Unkept, protocol int) cluster.Held {
-	h := cluster.Held{
+func heldOf(key hsm.Key, beside []hsm.Certificate, unkept hsm.Unkept, protocol int) fsm.Held {
+	h := fsm.Held{
 		Fingerprint: Fingerprint(key), Class: string(key.Class), Type: key.Kind(), ID: hex.EncodeToString(key.ID), Label: hsm.Shown(cmp.Or(key.Label, key.Alias)),
 		Extractable: key.Extractable, Sensitive: key.Sensitive, Obstacle: Obstacle(key),
 		Certificates: len(beside), Certs: Certs(beside), Traits: coverage.Traits(key, unkept),
@@ -51,7 +51,7 @@ func heldOf(key hsm.Key, beside []hsm.Certificate, unkept hsm.Unkept, protocol i
 	if protocol >= reconcile.Protocol {
 		h.Entry = entries.Of(key, beside).Encode()
 	}
-	if protocol >= cluster.ProtocolSummaries {
+	if protocol >= fsm.ProtocolSummaries {
 		h.Summaries = summaries(key, beside)
 		h.Protected, h.Born = key.Class == hsm.PrivateKey && key.Sensitive && key.WrapTrusted, key.Born
 	}
@@ -63,7 +63,7 @@ const protocolPackages = 3
 
 // Newer returns the fingerprints of the keys that need a package version which some node of this protocol cannot read.
 func Newer(o hsm.Objects, protocol int) map[string]bool {
-	if protocol >= cluster.ProtocolMLDSA {
+	if protocol >= fsm.ProtocolMLDSA {
 		return nil
 	}
 	newer := map[string]bool{}
@@ -76,12 +76,12 @@ func Newer(o hsm.Objects, protocol int) map[string]bool {
 }
 
 // Certs returns the digests of certificates.
-func Certs(certs []hsm.Certificate) cluster.Certs {
+func Certs(certs []hsm.Certificate) fsm.Certs {
 	var digests []string
 	for _, c := range certs {
 		digests = append(digests, Digest(c.DER))
 	}
-	return cluster.NewCerts(digests)
+	return fsm.NewCerts(digests)
 }
 
 // Fingerprint identifies a key on any token. A key whose public key or check value is unavailable is identified by its names, and
@@ -95,7 +95,7 @@ func Fingerprint(k hsm.Key) string {
 
 // Nameprint identifies a key by its names.
 func Nameprint(k hsm.Key) string {
-	return cluster.Nameprint(string(k.Class), k.NameType(), hex.EncodeToString(k.ID), k.Label, k.Twin)
+	return fsm.Nameprint(string(k.Class), k.NameType(), hex.EncodeToString(k.ID), k.Label, k.Twin)
 }
 
 // Obstacle returns why a key cannot be copied to other nodes, as one of the obstacles of package coverage, or "".
@@ -145,7 +145,7 @@ func ObstacleIn(k hsm.Key, protocol int) string {
 }
 
 func tooNew(k hsm.Key, protocol int) bool {
-	return protocol < cluster.ProtocolMLDSA && pubkey.IsMLDSA(k.Type)
+	return protocol < fsm.ProtocolMLDSA && pubkey.IsMLDSA(k.Type)
 }
 
 // Formerly maps the fingerprints of ML-DSA keys to those that older versions, which know only their names, give them.

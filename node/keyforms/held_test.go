@@ -3,8 +3,8 @@ package keyforms
 import (
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
@@ -14,14 +14,14 @@ func TestCerts(t *testing.T) {
 	other := hsm.Certificate{ID: []byte{2}, DER: []byte("a")}
 	key := hsm.Key{Class: hsm.PrivateKey, Type: "RSA", ID: []byte{1}, Public: []byte{1}}
 	hash := func(certs ...hsm.Certificate) string {
-		for _, h := range Held(hsm.Objects{Keys: []hsm.Key{key}, Certificates: certs}, cluster.Protocol) {
+		for _, h := range Held(hsm.Objects{Keys: []hsm.Key{key}, Certificates: certs}, fsm.Protocol) {
 			return string(h.Certs)
 		}
 		t.Fatal("the key is missing")
 		return ""
 	}
 	one := hash(a)
-	if len(one) != cluster.CertDigest {
+	if len(one) != fsm.CertDigest {
 		t.Errorf("digest %q", one)
 	}
 	for name, c := range map[string]struct {

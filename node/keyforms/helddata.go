@@ -9,6 +9,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -21,11 +22,11 @@ func DataName(d hsm.Data) string {
 func Digest(b []byte) string { return acts.DigestHex(b) }
 
 // HeldData converts the data objects of a listing to the replicated form.
-func HeldData(o hsm.Objects) map[string]cluster.Datum {
-	held := make(map[string]cluster.Datum, len(o.Data))
+func HeldData(o hsm.Objects) map[string]fsm.Datum {
+	held := make(map[string]fsm.Datum, len(o.Data))
 	for _, d := range o.Data {
 		name := DataName(d)
-		one := cluster.Datum{Application: Shown(string(d.Application)), Label: Shown(string(d.Label)), ObjectID: Shown(hex.EncodeToString(d.ObjectID)), Size: d.Size}
+		one := fsm.Datum{Application: Shown(string(d.Application)), Label: Shown(string(d.Label)), ObjectID: Shown(hex.EncodeToString(d.ObjectID)), Size: d.Size}
 		if err := d.Check(); err != nil {
 			one.Obstacle = acts.Line(err.Error())
 		} else {
@@ -39,19 +40,19 @@ func HeldData(o hsm.Objects) map[string]cluster.Datum {
 	return held
 }
 
-// ListedData limits held to cluster.MaxData objects, preferring those that the cluster already knows.
-func ListedData(held, known map[string]cluster.Datum) map[string]cluster.Datum {
-	if len(held) <= cluster.MaxData {
+// ListedData limits held to fsm.MaxData objects, preferring those that the cluster already knows.
+func ListedData(held, known map[string]fsm.Datum) map[string]fsm.Datum {
+	if len(held) <= fsm.MaxData {
 		return held
 	}
-	listed := map[string]cluster.Datum{}
+	listed := map[string]fsm.Datum{}
 	for name := range known {
 		if d, still := held[name]; still {
 			listed[name] = d
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(held)) {
-		if len(listed) == cluster.MaxData {
+		if len(listed) == fsm.MaxData {
 			break
 		}
 		listed[name] = held[name]
@@ -62,25 +63,25 @@ func ListedData(held, known map[string]cluster.Datum) map[string]cluster.Datum {
 // Shown sanitizes and shortens the name of a data object for display.
 func Shown(s string) string {
 	s = acts.Line(strings.ToValidUTF8(strings.TrimRight(s, "\x00"), "?"))
-	return strings.ToValidUTF8(s[:min(len(s), cluster.MaxDataName)], "") // a letter may be cut in two
+	return strings.ToValidUTF8(s[:min(len(s), fsm.MaxDataName)], "") // a letter may be cut in two
 }
 
 // DataReport returns the unreported changes to a token's data objects, or nil. none says that its module cannot store any.
-func DataReport(data map[string]cluster.Datum, none bool, inv cluster.Inventory) *cluster.ReportData {
-	c := &cluster.ReportData{}
+func DataReport(data map[string]fsm.Datum, none bool, inv fsm.Inventory) *fsm.ReportData {
+	c := &fsm.ReportData{}
 	switch {
 	case none:
 		c.Problem = "its HSM cannot store data objects"
-	case len(data) >= cluster.MaxData:
-		c.Problem = fmt.Sprintf("its token has %d public data objects; only %d are synchronized", len(data), cluster.MaxData)
+	case len(data) >= fsm.MaxData:
+		c.Problem = fmt.Sprintf("its token has %d public data objects; only %d are synchronized", len(data), fsm.MaxData)
 	}
 	return changes(c, data, inv.Objects(false))
 }
 
 // changes fills c with the differences between a token and the replicated state. It returns nil if there are none.
-func changes(c *cluster.ReportData, found map[string]cluster.Datum, known cluster.Objects) *cluster.ReportData {
+func changes(c *fsm.ReportData, found map[string]fsm.Datum, known cluster.Objects) *fsm.ReportData {
 	held := ListedData(found, known.Held)
-	c.Put = map[string]cluster.Datum{}
+	c.Put = map[string]fsm.Datum{}
 	for name, d := range held {
 		if old, listed := known.Held[name]; !listed || old != d {
 			c.Put[name] = d

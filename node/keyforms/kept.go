@@ -9,6 +9,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // WithKept returns a listing as it would be if its token stored the certificates that the cluster keeps for it. So purposes, expiry
@@ -51,8 +52,8 @@ func WithKept(o hsm.Objects, s *cluster.State, slot string) hsm.Objects {
 
 // replaced reports whether a certificate is among the earlier ones of a key.
 func replaced(s *cluster.State, fingerprint string, der []byte) bool {
-	return slices.ContainsFunc(s.Certificates, func(r cluster.CertificateRecord) bool {
-		return r.As == cluster.KeptEarlier && r.Key == fingerprint && bytes.Equal(r.DER[0], der)
+	return slices.ContainsFunc(s.Certificates, func(r fsm.CertificateRecord) bool {
+		return r.As == fsm.KeptEarlier && r.Key == fingerprint && bytes.Equal(r.DER[0], der)
 	})
 }
 

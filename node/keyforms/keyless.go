@@ -7,9 +7,9 @@ import (
 	"encoding/hex"
 	"fmt"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/pubkey"
 )
 
@@ -41,8 +41,8 @@ func (m *Memo) Keyless(o hsm.Objects) map[string]hsm.Certificate {
 }
 
 // HeldCertificate describes a certificate without a key for the cluster.
-func HeldCertificate(c hsm.Certificate) cluster.Datum {
-	d := cluster.Datum{Label: Shown(c.Label), ObjectID: Shown(hex.EncodeToString(c.ID)), Size: len(c.DER)}
+func HeldCertificate(c hsm.Certificate) fsm.Datum {
+	d := fsm.Datum{Label: Shown(c.Label), ObjectID: Shown(hex.EncodeToString(c.ID)), Size: len(c.DER)}
 	names, err := pubkey.CertificateNames(c.DER)
 	var subject pkix.RDNSequence
 	if _, err := asn1.Unmarshal(names.Subject, &subject); err == nil {
@@ -79,10 +79,10 @@ func (s *Shelf) Certified(c hsm.Certificate) string {
 }
 
 // CertificateReport is DataReport for certificates without a key.
-func CertificateReport(held map[string]cluster.Datum, inv cluster.Inventory) *cluster.ReportData {
-	c := &cluster.ReportData{Certificates: true}
-	if len(held) >= cluster.MaxData {
-		c.Problem = fmt.Sprintf("its token has %d certificates without a key; only %d are listed", len(held), cluster.MaxData)
+func CertificateReport(held map[string]fsm.Datum, inv fsm.Inventory) *fsm.ReportData {
+	c := &fsm.ReportData{Certificates: true}
+	if len(held) >= fsm.MaxData {
+		c.Problem = fmt.Sprintf("its token has %d certificates without a key; only %d are listed", len(held), fsm.MaxData)
 	}
 	return changes(c, held, inv.Keyless)
 }

@@ -6,11 +6,12 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/pubkey"
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// KindOf returns the purpose that a key's certificates state: cluster.UseCA, cluster.UseOCSP, or "" for any other or none.
+// KindOf returns the purpose that a key's certificates state: fsm.UseCA, fsm.UseOCSP, or "" for any other or none.
 func KindOf(k hsm.Key, certs []hsm.Certificate) (kind string) {
 	for _, c := range certs {
 		if !bytes.Equal(c.ID, k.ID) { // an issuer's certificate
@@ -24,9 +25,9 @@ func KindOf(k hsm.Key, certs []hsm.Certificate) (kind string) {
 			continue
 		}
 		if use.CA {
-			return cluster.UseCA
+			return fsm.UseCA
 		}
-		kind = cluster.UseOCSP
+		kind = fsm.UseOCSP
 	}
 	return kind
 }
@@ -51,7 +52,7 @@ var basicConstraints = []byte{6, 3, 0x55, 0x1d, 0x13}
 
 // Stricter chooses between two purposes of a key: a CA before an OCSP responder, and that before any other.
 func Stricter(a, b string) string {
-	if b == cluster.UseCA || b == cluster.UseOCSP && a != cluster.UseCA {
+	if b == fsm.UseCA || b == fsm.UseOCSP && a != fsm.UseCA {
 		return b
 	}
 	return a
@@ -81,5 +82,5 @@ func Kinds(s *cluster.State, slot string, keys []syncpkg.Key) []string {
 		}
 		found[kind] = true
 	}
-	return slices.DeleteFunc(cluster.HeldKinds(), func(kind string) bool { return !found[kind] })
+	return slices.DeleteFunc(fsm.HeldKinds(), func(kind string) bool { return !found[kind] })
 }

@@ -3,9 +3,9 @@ package keyforms
 import (
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/reconcile"
 )
 
@@ -17,7 +17,7 @@ type Memo struct {
 
 type memoEntry struct {
 	from heldInputs
-	held cluster.Held
+	held fsm.Held
 }
 
 // heldInputs holds all inputs of heldOf.
@@ -34,16 +34,16 @@ func (in *heldInputs) equal(other *heldInputs) bool {
 }
 
 // Held returns the same as the function Held, with the certificates of s already parsed.
-func (s *Shelf) Held(o hsm.Objects, protocol int) map[string]cluster.Held {
+func (s *Shelf) Held(o hsm.Objects, protocol int) map[string]fsm.Held {
 	return (&Memo{shelf: s}).Held(o, protocol)
 }
 
 // Held returns the same as the function Held.
-func (m *Memo) Held(o hsm.Objects, protocol int) map[string]cluster.Held {
+func (m *Memo) Held(o hsm.Objects, protocol int) map[string]fsm.Held {
 	shelf := m.shelf.Next(o, protocol)
 	before, astray := m.keys, shelf.misfiled(o)
 	m.shelf, m.keys = shelf, make(map[hsm.Ref]*memoEntry, len(o.Keys))
-	held := make(map[string]cluster.Held, len(o.Keys))
+	held := make(map[string]fsm.Held, len(o.Keys))
 	for _, key := range o.Keys {
 		if identity.IsOwn(key.ID) {
 			continue

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/certs"
 	"github.com/keyferry/keyferry/internal/sys/text"
 	"github.com/keyferry/keyferry/node/acts"
@@ -15,14 +15,14 @@ import (
 )
 
 // summaries describes the certificates that have the ID of a key. Its own come first, the one that expires last before the others.
-func summaries(key hsm.Key, beside []hsm.Certificate) cluster.List[cluster.CertificateSummary] {
-	var list []cluster.CertificateSummary
+func summaries(key hsm.Key, beside []hsm.Certificate) fsm.List[fsm.CertificateSummary] {
+	var list []fsm.CertificateSummary
 	for _, c := range beside {
 		if bytes.Equal(c.ID, key.ID) {
 			list = append(list, summary(key, c.DER))
 		}
 	}
-	rank := func(c cluster.CertificateSummary) int {
+	rank := func(c fsm.CertificateSummary) int {
 		switch {
 		case c.Foreign:
 			return 2
@@ -31,26 +31,26 @@ func summaries(key hsm.Key, beside []hsm.Certificate) cluster.List[cluster.Certi
 		}
 		return 0
 	}
-	slices.SortFunc(list, func(a, b cluster.CertificateSummary) int {
+	slices.SortFunc(list, func(a, b fsm.CertificateSummary) int {
 		return cmp.Or(rank(a)-rank(b), b.Until.Compare(a.Until), cmp.Compare(a.SHA256, b.SHA256))
 	})
 	list = slices.Compact(list)
-	return cluster.ListOf(list[:min(len(list), cluster.MaxSummaries)]...)
+	return fsm.ListOf(list[:min(len(list), fsm.MaxSummaries)]...)
 }
 
-func summary(key hsm.Key, der []byte) cluster.CertificateSummary {
+func summary(key hsm.Key, der []byte) fsm.CertificateSummary {
 	c, err := certs.Parse(der)
 	if err != nil || !encodable(c.NotBefore) || !encodable(c.NotAfter) {
-		return cluster.CertificateSummary{SHA256: Digest(der), Unreadable: true}
+		return fsm.CertificateSummary{SHA256: Digest(der), Unreadable: true}
 	}
 	use, _ := pubkey.UseOfCertificate(der)
 	caName := ""
 	if c.IsCA() {
 		caName = c.Subject.Digest()
 	}
-	return cluster.CertificateSummary{SHA256: Digest(der), Subject: acts.Line(c.Subject.String()), Name: acts.Line(c.Subject.CommonName()),
+	return fsm.CertificateSummary{SHA256: Digest(der), Subject: acts.Line(c.Subject.String()), Name: acts.Line(c.Subject.CommonName()),
 		Issuer: c.Issuer.Digest(), CAName: caName,
-		Serial: text.Clip(c.Serial.Text(16), cluster.MaxSerial-len("…"), "…"), From: c.NotBefore.UTC(), Until: c.NotAfter.UTC(), CA: c.IsCA(),
+		Serial: text.Clip(c.Serial.Text(16), fsm.MaxSerial-len("…"), "…"), From: c.NotBefore.UTC(), Until: c.NotAfter.UTC(), CA: c.IsCA(),
 		OCSP: use.OCSP, Foreign: len(key.Public) > 0 && parse(der).public != string(key.Public)}
 }
 

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 func TestSummaries(t *testing.T) {
@@ -26,14 +26,14 @@ func TestSummaries(t *testing.T) {
 		}
 		o.Certificates = append(o.Certificates, hsm.Certificate{ID: key.ID, DER: der})
 	}
-	h := Held(o, cluster.ProtocolSummaries)[Fingerprint(key)]
+	h := Held(o, fsm.ProtocolSummaries)[Fingerprint(key)]
 	list := h.Summaries.Items()
 	if len(list) != 4 || list[0].Until.Year() != 2040 || list[0].Subject != "CN=Root" || list[0].Serial != "beef" || list[0].Foreign ||
 		list[1].Until.Year() != 2030 || !list[2].Unreadable || !list[3].Foreign {
 		t.Errorf("%+v", list)
 	}
 	// So the upgrade changes nothing that nodes or backups compare.
-	if h.Summaries = (cluster.List[cluster.CertificateSummary]{}); h != Held(o, cluster.ProtocolSummaries-1)[Fingerprint(key)] {
+	if h.Summaries = (fsm.List[fsm.CertificateSummary]{}); h != Held(o, fsm.ProtocolSummaries-1)[Fingerprint(key)] {
 		t.Error("an older protocol has summaries, or differs in more than those")
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/store"
 	"github.com/keyferry/keyferry/syncpkg"
@@ -50,7 +51,7 @@ func (y *Receipts) checkReceipt(r io.Reader) (syncpkg.Receipt, string, error) {
 }
 
 // BringReceipt verifies an uploaded receipt like CheckReceipt and records it in the cluster. A known receipt changes nothing.
-func (y *Receipts) BringReceipt(ctx context.Context, actor cluster.Actor, r io.Reader) (syncpkg.Receipt, error) {
+func (y *Receipts) BringReceipt(ctx context.Context, actor fsm.Actor, r io.Reader) (syncpkg.Receipt, error) {
 	receipt, jws, err := y.checkReceipt(r)
 	if err != nil {
 		return receipt, err
@@ -59,7 +60,7 @@ func (y *Receipts) BringReceipt(ctx context.Context, actor cluster.Actor, r io.R
 	if !p.Awaits(receipt.Node) || p.Receipts[receipt.Node].Statement == jws {
 		return receipt, nil
 	}
-	c := &cluster.BringReceipt{Package: p.ID, Slot: p.Slot, Receipt: summarizeReceipt(receipt)}
+	c := &fsm.BringReceipt{Package: p.ID, Slot: p.Slot, Receipt: summarizeReceipt(receipt)}
 	if fitsReplicated(jws, p) {
 		c.Receipt.Statement = jws
 	} else if err := y.h.Store.Put(store.Receipts, uploadedReceiptKey(p.ID, receipt.Node),

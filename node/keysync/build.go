@@ -14,6 +14,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/inventory"
@@ -31,18 +32,18 @@ type Builder struct {
 
 // Build creates, stores and records a package with the keys that the named nodes lack, or by default all nodes that can receive one.
 // keys, if given, limits it to these fingerprints, IDs or labels.
-func (y *Builder) Build(ctx context.Context, actor cluster.Actor, slot string, to []string, keys ...string) (*acts.Job, error) {
+func (y *Builder) Build(ctx context.Context, actor fsm.Actor, slot string, to []string, keys ...string) (*acts.Job, error) {
 	y.awaitSelfTests(ctx, slot, to)
 	return y.buildPlan(ctx, actor, y.Plan, slot, to, keys)
 }
 
 // BuildCertificates is like Build, for the missing certificates of keys that the named nodes already have. It also delivers renewed
 // certificates for keys that cannot leave their tokens.
-func (y *Builder) BuildCertificates(ctx context.Context, actor cluster.Actor, slot string, to []string, keys ...string) (*acts.Job, error) {
+func (y *Builder) BuildCertificates(ctx context.Context, actor fsm.Actor, slot string, to []string, keys ...string) (*acts.Job, error) {
 	return y.buildPlan(ctx, actor, y.PlanCertificates, slot, to, keys)
 }
 
-func (y *Builder) buildPlan(ctx context.Context, actor cluster.Actor, plan func(string, []string) (coverage.Plan, error),
+func (y *Builder) buildPlan(ctx context.Context, actor fsm.Actor, plan func(string, []string) (coverage.Plan, error),
 	slot string, to, keys []string) (*acts.Job, error) {
 	if err := y.around.Keys.Look(ctx, slot); err != nil { // include keys that were just created
 		return nil, err
@@ -67,11 +68,11 @@ func (y *Builder) buildPlan(ctx context.Context, actor cluster.Actor, plan func(
 	if y.h.State().Covers(slot, buildAct) { // an approval is of exactly these keys for exactly these receivers
 		detail += ", digest " + digestOfPlan(receivers, prints)
 	}
-	build := acts.Act{Actor: actor, Permission: cluster.MaySynchronize, Name: buildAct, Object: "slot/" + slot, Detail: detail,
-		Kinds: y.h.State().KindsOf(slot, prints), Scope: cluster.NewScope(nil, prints...)}.Begin("")
+	build := acts.Act{Actor: actor, Permission: fsm.MaySynchronize, Name: buildAct, Object: "slot/" + slot, Detail: detail,
+		Kinds: y.h.State().KindsOf(slot, prints), Scope: fsm.NewScope(nil, prints...)}.Begin("")
 	if y.h.State().Covers(slot, buildAct) || y.h.State().Covers(slot, "keys.restore") {
-		build.Keys = cluster.ListOf(acts.KeysOf(y.h.State().Keys[slot][y.h.Name()], prints)...)
-		build.Nodes = cluster.ListOf(nodesOf(receivers)...)
+		build.Keys = fsm.ListOf(acts.KeysOf(y.h.State().Keys[slot][y.h.Name()], prints)...)
+		build.Nodes = fsm.ListOf(nodesOf(receivers)...)
 	}
 	if err := y.h.Acts.AskFor(ctx, actor, build); err != nil {
 		return nil, err
@@ -120,7 +121,7 @@ type buildRequest struct {
 }
 
 // build exports the keys, then seals, signs, stores and records the package.
-func (y *Builder) build(ctx context.Context, actor cluster.Actor, o buildRequest, pr *acts.Progress) error {
+func (y *Builder) build(ctx context.Context, actor fsm.Actor, o buildRequest, pr *acts.Progress) error {
 	now, slot, receivers := y.h.Now().UTC(), o.slot, o.receivers
 	h := syncpkg.Header{ID: syncpkg.NewID(), Cluster: y.h.State().Cluster.ID, Source: y.h.Name(), Slot: slot,
 		Created: now, Expires: now.Add(y.around.Settings.PackageLife())}
@@ -176,12 +177,12 @@ func (y *Builder) build(ctx context.Context, actor cluster.Actor, o buildRequest
 		prints = append(prints, k.Fingerprint())
 	}
 	nodes := nodesOf(receivers)
-	_, err = y.h.Cluster.Apply(ctx, &cluster.RecordPackage{Package: cluster.Package{
+	_, err = y.h.Cluster.Apply(ctx, &fsm.RecordPackage{Package: cluster.Package{
 		ID: h.ID, Slot: slot, Receivers: nodes, Keys: prints, SHA256: staged.SHA256, Head: staged.Head, Size: staged.Size, Expires: h.Expires, Auto: o.auto,
 		Listed: from.State.LastReport(slot, prints),
 	}}, actor)
 	// Another node was faster, or a user decided otherwise. If the package is recorded, the command was only applied twice.
-	if _, recorded := y.h.State().Packages[h.ID]; o.auto && !recorded && errors.Is(err, cluster.Conflict) {
+	if _, recorded := y.h.State().Packages[h.ID]; o.auto && !recorded && errors.Is(err, fsm.Conflict) {
 		return errors.Join(err, y.files.Discard(staged))
 	}
 	y.h.Fault("build: recorded")

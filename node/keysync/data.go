@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/text"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -40,7 +41,7 @@ func displayName(application, label, id string) string {
 // A slotObject is a data object across all participating nodes.
 type slotObject struct {
 	name     string
-	first    cluster.Datum
+	first    fsm.Datum
 	values   map[string][]string // by digest: the nodes that hold it
 	obstacle string              // why it cannot leave a node
 	same     coverage.Tokens
@@ -122,13 +123,13 @@ func (o *slotObject) commonStatus(s *cluster.State, slot cluster.Slot, node stri
 		come.digest, others = value, append(others, with...)
 	}
 	for _, other := range others {
-		if s.Trusts(node, other) && slot.Seats[other].State == cluster.Active {
+		if s.Trusts(node, other) && slot.Seats[other].State == fsm.Active {
 			come.from = append(come.from, other)
 		}
 	}
 	slices.Sort(others)
 	switch {
-	case seat.State != cluster.Active:
+	case seat.State != fsm.Active:
 		return objectStatus{presence: coverage.SlotDown, reason: fmt.Sprintf("the slot is closed on %s: %s", node, cmp.Or(seat.Reason, string(seat.State)))}
 	case has && mine.Obstacle != "":
 		return objectStatus{presence: coverage.Present, reason: "it cannot be copied to other nodes: " + mine.Obstacle}

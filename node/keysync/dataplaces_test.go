@@ -7,39 +7,40 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keyforms"
 )
 
 // TestDataPlaces: what becomes of a data object on each node, by what all of them hold.
 func TestDataPlaces(t *testing.T) {
-	x, y := cluster.Datum{Label: "fact", Digest: keyforms.Digest([]byte("x"))}, cluster.Datum{Label: "fact", Digest: keyforms.Digest([]byte("y"))}
-	large := cluster.Datum{Label: "fact", Obstacle: "it is too large"}
-	holds := func(nodes string, d cluster.Datum) func(*cluster.State) {
+	x, y := fsm.Datum{Label: "fact", Digest: keyforms.Digest([]byte("x"))}, fsm.Datum{Label: "fact", Digest: keyforms.Digest([]byte("y"))}
+	large := fsm.Datum{Label: "fact", Obstacle: "it is too large"}
+	holds := func(nodes string, d fsm.Datum) func(*cluster.State) {
 		return func(s *cluster.State) {
 			for _, node := range strings.Fields(nodes) {
 				inv := s.Keys["CA"][node]
-				inv.Data = map[string]cluster.Datum{"n": d}
+				inv.Data = map[string]fsm.Datum{"n": d}
 				s.Keys["CA"][node] = inv
 			}
 		}
 	}
-	change := func(node string, f func(*cluster.Inventory)) func(*cluster.State) {
+	change := func(node string, f func(*fsm.Inventory)) func(*cluster.State) {
 		return func(s *cluster.State) {
 			inv := s.Keys["CA"][node]
 			f(&inv)
 			s.Keys["CA"][node] = inv
 		}
 	}
-	removed := func(node string, d cluster.Datum) func(*cluster.State) {
-		return change(node, func(i *cluster.Inventory) {
-			i.DataGone = map[string]cluster.GoneDatum{"n": {Digest: d.Digest, At: syncNow}}
+	removed := func(node string, d fsm.Datum) func(*cluster.State) {
+		return change(node, func(i *fsm.Inventory) {
+			i.DataGone = map[string]fsm.GoneDatum{"n": {Digest: d.Digest, At: syncNow}}
 		})
 	}
 	closed := func(node string) func(*cluster.State) {
-		return func(s *cluster.State) { s.Slots["CA"].Seats[node] = cluster.Seat{Node: node, State: cluster.Down} }
+		return func(s *cluster.State) { s.Slots["CA"].Seats[node] = cluster.Seat{Node: node, State: fsm.Down} }
 	}
-	on := cluster.SyncPolicy{Mode: cluster.Automatic, Data: true}
+	on := cluster.SyncPolicy{Mode: fsm.Automatic, Data: true}
 	some := on
 	some.Nodes = []string{"node2", "node3"}
 	for _, c := range []struct {
@@ -50,7 +51,7 @@ func TestDataPlaces(t *testing.T) {
 		reason string // on some node
 		from   string // "node: value of node"
 	}{
-		{"switched off", cluster.SyncPolicy{Mode: cluster.Automatic}, []func(*cluster.State){holds("node1", x)}, "", "", ""},
+		{"switched off", cluster.SyncPolicy{Mode: fsm.Automatic}, []func(*cluster.State){holds("node1", x)}, "", "", ""},
 		{"on one", on, []func(*cluster.State){holds("node1", x)}, "present missing missing", "copied to node2 automatically, from node1", "node2: x of node1, node3: x of node1"},
 		{"everywhere", on, []func(*cluster.State){holds("node1 node2 node3", x)}, "present present present", "", ""},
 		{"two values", on, []func(*cluster.State){holds("node1", x), holds("node2", y)}, "differs differs missing", "node1 and node2 have different values", ""},
@@ -59,7 +60,7 @@ func TestDataPlaces(t *testing.T) {
 		{"one of two wrong ones removed", on, []func(*cluster.State){holds("node1", x), holds("node3", y), removed("node2", y)}, "differs missing differs", "", "node2: x of node1"},
 		{"too large", on, []func(*cluster.State){holds("node1", large)}, "present missing missing", "it is too large", ""},
 		{"too large on one", on, []func(*cluster.State){holds("node1", large), holds("node2", x)}, "present present missing", "it cannot be copied", "node3: x of node2"},
-		{"a token that takes none", on, []func(*cluster.State){holds("node1 node3", x), change("node2", func(i *cluster.Inventory) { i.DataProblem = "cannot store data objects" })}, "present missing present", "cannot store data objects", ""},
+		{"a token that takes none", on, []func(*cluster.State){holds("node1 node3", x), change("node2", func(i *fsm.Inventory) { i.DataProblem = "cannot store data objects" })}, "present missing present", "cannot store data objects", ""},
 		{"no trust", on, []func(*cluster.State){holds("node1", x), func(s *cluster.State) { s.Trust["node2"] = nil }}, "present missing missing", "node2 does not trust node1", "node3: x of node1"},
 		{"the source is closed", on, []func(*cluster.State){holds("node1", x), closed("node1")}, "slot down missing missing", "or the slot is closed there", ""},
 		{"the receiver is closed", on, []func(*cluster.State){holds("node1 node3", x), closed("node2")}, "present slot down present", "the slot is closed on node2", ""},

@@ -13,6 +13,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -67,7 +68,7 @@ func (y *engine) startDueDeletions(ctx context.Context, s *cluster.State) (again
 		if len(confirm) > 0 {
 			again = retry.Soonest(again, y.tasks.begin(y.h.Go, "follow/"+label, func() error {
 				err := y.confirmDeletions(ctx, label, confirm)
-				if err != nil && !errors.Is(err, cluster.Conflict) { // a conflict only means that this node's clock is ahead
+				if err != nil && !errors.Is(err, fsm.Conflict) { // a conflict only means that this node's clock is ahead
 					y.uptime.interrupt(label)
 				}
 				return err
@@ -83,7 +84,7 @@ func (y *engine) startDueDeletions(ctx context.Context, s *cluster.State) (again
 // reportsAbsent reports whether the node absent is offline and this is the first online node that can report it.
 func (y *engine) reportsAbsent(s *cluster.State, slot cluster.Slot, absent string) bool {
 	online := func(node string) bool { return node == y.h.Name() || y.around.Peers.Seen(node).Answers }
-	if online(absent) || s.Follows(&cluster.FollowDeletion{Missed: absent}) != nil {
+	if online(absent) || s.Follows(&fsm.FollowDeletion{Missed: absent}) != nil {
 		return false
 	}
 	nodes := coverage.TakesPart(slot)
@@ -95,9 +96,9 @@ func (y *engine) reportsAbsent(s *cluster.State, slot cluster.Slot, absent strin
 func (y *engine) postpone(ctx context.Context, label string, missed []cluster.Pair) error {
 	var errs []error
 	for _, p := range missed {
-		c := &cluster.FollowDeletion{Slot: label, Key: p.Key, Missed: p.Node, Problem: p.Node + " was offline, or the slot was closed there, when the delay ended"}
+		c := &fsm.FollowDeletion{Slot: label, Key: p.Key, Missed: p.Node, Problem: p.Node + " was offline, or the slot was closed there, when the delay ended"}
 		y.h.State().Spare(c)
-		if _, err := y.h.Cluster.Apply(ctx, c, y.h.Self()); !errors.Is(err, cluster.NotFound) {
+		if _, err := y.h.Cluster.Apply(ctx, c, y.h.Self()); !errors.Is(err, fsm.NotFound) {
 			errs = append(errs, err)
 		}
 	}
@@ -131,7 +132,7 @@ func (y *engine) confirmDeletions(ctx context.Context, label string, prints []st
 		if at, pending := due[fp]; !pending || at.After(y.h.Now()) { // a user has decided otherwise in the meantime
 			continue
 		}
-		c := &cluster.FollowDeletion{Slot: label, Key: fp}
+		c := &fsm.FollowDeletion{Slot: label, Key: fp}
 		if g, gone := held.Gone[fp]; gone {
 			c.Problem = acts.Line(inventory.MayBe(held.Keys, fp, g.Key, g.At, objects))
 		} else if objects.Incomplete {
@@ -140,7 +141,7 @@ func (y *engine) confirmDeletions(ctx context.Context, label string, prints []st
 		brief, cancel := context.WithTimeout(ctx, confirmLimit)
 		_, err := y.h.Cluster.Apply(brief, c, y.h.Self())
 		cancel()
-		if err != nil && !errors.Is(err, cluster.NotFound) {
+		if err != nil && !errors.Is(err, fsm.NotFound) {
 			return err
 		}
 	}
@@ -148,17 +149,17 @@ func (y *engine) confirmDeletions(ctx context.Context, label string, prints []st
 }
 
 // Keep cancels the deletion of keys that a program deleted on one node, and restores them there if that needs no approval.
-func (y *Decisions) Keep(ctx context.Context, actor cluster.Actor, c Choice) (Decided, error) {
+func (y *Decisions) Keep(ctx context.Context, actor fsm.Actor, c Choice) (Decided, error) {
 	return y.decide(c, "is about to be deleted", func(w Waiting) []WaitingKey { return w.Deletions }, func(keys, _ []string) error {
-		return y.h.Apply(ctx, &cluster.KeepKeys{Slot: c.Slot, Keys: keys}, actor)
+		return y.h.Apply(ctx, &fsm.KeepKeys{Slot: c.Slot, Keys: keys}, actor)
 	})
 }
 
 // FollowNow makes the other nodes delete the keys immediately, even if a token has lost most of its keys.
-func (y *Decisions) FollowNow(ctx context.Context, actor cluster.Actor, c Choice) (Decided, error) {
+func (y *Decisions) FollowNow(ctx context.Context, actor fsm.Actor, c Choice) (Decided, error) {
 	before := deletions(y.h.State(), c.Slot)
 	d, err := y.decide(c, "is about to be deleted", func(w Waiting) []WaitingKey { return w.Deletions }, func(keys, _ []string) error {
-		return y.h.Apply(ctx, &cluster.ConfirmDeletions{Slot: c.Slot, Keys: keys}, actor)
+		return y.h.Apply(ctx, &fsm.ConfirmDeletions{Slot: c.Slot, Keys: keys}, actor)
 	})
 	for _, k := range before {
 		if !k.Deletion.Certs && slices.Contains(d.Fingerprints, k.Key.Fingerprint) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/entries"
 	"github.com/keyferry/keyferry/internal/keys/rewrap"
 	"github.com/keyferry/keyferry/node/acts"
@@ -53,7 +54,7 @@ func (i *importLocks) Acquire(slot string) (release func(), ok bool) {
 }
 
 // Import puts the keys of a stored package on this node's token. It skips existing keys, so it can be repeated.
-func (y *Importer) Import(ctx context.Context, actor cluster.Actor, digest string) (*acts.Job, error) {
+func (y *Importer) Import(ctx context.Context, actor fsm.Actor, digest string) (*acts.Job, error) {
 	s, err := y.files.Get(digest)
 	if err != nil {
 		return nil, err
@@ -69,10 +70,10 @@ func (y *Importer) Import(ctx context.Context, actor cluster.Actor, digest strin
 	}
 	detail := fmt.Sprintf("package %s from %s, %s", s.Header.ID, s.Header.Source, acts.Plural(s.Header.Keys, "key"))
 	begin := importAct(y.h.State(), actor, slot, s.Header.ID, detail)
-	if actor.Kind != cluster.ByNode {
+	if actor.Kind != fsm.ByNode {
 		state := y.h.State()
 		begin.Kinds = keyforms.Kinds(state, slot, pkg.Content.Keys)
-		if state.Packages[s.Header.ID].Backup != nil && state.Protocol() >= cluster.ProtocolExpected {
+		if state.Packages[s.Header.ID].Backup != nil && state.Protocol() >= fsm.ProtocolExpected {
 			begin.Package = s.Header.ID
 		}
 		if err := y.h.State().CheckUses(begin.Begin(""), actor); err != nil { // fail before the job starts
@@ -86,7 +87,7 @@ func (y *Importer) Import(ctx context.Context, actor cluster.Actor, digest strin
 	return y.h.Jobs.StartImport(slot, s.Header.ID, actor, func(ctx context.Context, pr *acts.Progress) error {
 		defer release()
 		do := y.h.Acts.Do
-		if actor.Kind != cluster.ByNode { // a user can import on a node that is cut off
+		if actor.Kind != fsm.ByNode { // a user can import on a node that is cut off
 			do = y.h.Acts.DoLocally
 		}
 		return do(ctx, begin, func() error {
@@ -114,7 +115,7 @@ type importRun struct {
 const maxAttempts = 3
 
 // run imports, signs the receipt, and restarts applications.
-func (y *Importer) run(ctx context.Context, s coverage.Staged, actor cluster.Actor, pr *acts.Progress) error {
+func (y *Importer) run(ctx context.Context, s coverage.Staged, actor fsm.Actor, pr *acts.Progress) error {
 	pkg, err := y.open(s)
 	if err != nil {
 		return err
@@ -390,8 +391,8 @@ func (r *importRun) allThere(o hsm.Objects) (refs []hsm.Ref, all bool) {
 	return refs, len(found) == len(named)
 }
 
-func importAct(s *cluster.State, actor cluster.Actor, slot, id, detail string) acts.Act {
-	scope := cluster.NewScope(nil, s.Packages[id].Keys...)
-	scope.Related = cluster.RelatedPackage + id
-	return acts.Act{Actor: actor, Permission: cluster.MaySynchronize, Name: "sync.import", Object: "slot/" + slot, Detail: detail, Scope: scope}
+func importAct(s *cluster.State, actor fsm.Actor, slot, id, detail string) acts.Act {
+	scope := fsm.NewScope(nil, s.Packages[id].Keys...)
+	scope.Related = fsm.RelatedPackage + id
+	return acts.Act{Actor: actor, Permission: fsm.MaySynchronize, Name: "sync.import", Object: "slot/" + slot, Detail: detail, Scope: scope}
 }

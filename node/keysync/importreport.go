@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -37,7 +37,7 @@ func (r *importRun) report() *acts.ImportReport {
 // compare reads the imported keys back and describes the attributes that differ from the package. A difference is not an error,
 // since the keys are present and verified.
 func (r *importRun) compare(ctx context.Context) string {
-	promised, protocol := map[string]cluster.Held{}, r.y.h.State().Protocol()
+	promised, protocol := map[string]fsm.Held{}, r.y.h.State().Protocol()
 	for _, k := range r.pkg.Content.Keys {
 		if in, err := r.incoming(k); err == nil && r.results[k.Fingerprint()].Result == syncpkg.Imported {
 			maps.Copy(promised, keyforms.Held(hsm.Objects{Keys: []hsm.Key{in.Key}, Certificates: in.Certificates}, protocol))

@@ -12,6 +12,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keyforms"
@@ -26,7 +27,7 @@ const CertificatesPath = "/node/v1/certificates/"
 var keylessKind = objectKind{
 	certificates: true, noun: "certificate", path: CertificatesPath, maxSize: keyforms.MaxKeyless,
 	batchSize: 2, // so that the digest of each fits in the audit entry
-	act:       acts.Act{Permission: cluster.MaySynchronize, Name: "certs.take"},
+	act:       acts.Act{Permission: fsm.MaySynchronize, Name: "certs.take"},
 	copied:    func(p cluster.SyncPolicy) bool { return p.Certificates },
 	name:      func(d hsm.Data) string { return keyforms.Digest(d.Value) },
 	valid: func(d hsm.Data) bool {
@@ -47,7 +48,7 @@ func asCertificate(d hsm.Data) hsm.Certificate {
 }
 
 // listedCertificate reports whether a node has reported a certificate under these names, as one that can be copied.
-func listedCertificate(d hsm.Data, held map[string]cluster.Datum) bool {
+func listedCertificate(d hsm.Data, held map[string]fsm.Datum) bool {
 	known := held[keyforms.Digest(d.Value)]
 	return known.Digest != "" && known == keyforms.HeldCertificate(asCertificate(d))
 }
@@ -77,7 +78,7 @@ type slotKeys struct {
 	ids, labels map[string]bool
 }
 
-func keysOf(held map[string]cluster.Inventory) slotKeys {
+func keysOf(held map[string]fsm.Inventory) slotKeys {
 	k := slotKeys{certs: map[[2]string]bool{}, ids: map[string]bool{}, labels: map[string]bool{}}
 	for node, inv := range held {
 		for _, h := range inv.Keys {
@@ -92,7 +93,7 @@ func keysOf(held map[string]cluster.Inventory) slotKeys {
 
 // withKey reports whether the certificate belongs to a key on node.
 func (o *slotObject) withKey(node string) bool {
-	return o.keys().certs[[2]string{node, o.name[:cluster.CertDigest]}]
+	return o.keys().certs[[2]string{node, o.name[:fsm.CertDigest]}]
 }
 
 // certificateStatus refines place, the result of the common rules, with the rules for certificates.
@@ -133,7 +134,7 @@ func (o *slotObject) certificateStatus(s *cluster.State, slot cluster.Slot, node
 }
 
 // nameConflict returns why the certificate cannot be stored on node under its names on source, or "" if it can.
-func (o *slotObject) nameConflict(held map[string]cluster.Inventory, node, source string) string {
+func (o *slotObject) nameConflict(held map[string]fsm.Inventory, node, source string) string {
 	d := held[source].Keyless.Held[o.name]
 	switch {
 	case d.ObjectID != "" && o.keys().ids[d.ObjectID]:

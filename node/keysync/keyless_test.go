@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/keyforms"
 )
@@ -13,7 +14,7 @@ import (
 // TestKeylessPlaces: what becomes of a certificate without a key that node1 has, on node2 and node3.
 func TestKeylessPlaces(t *testing.T) {
 	name, another := keyforms.Digest([]byte("x")), keyforms.Digest([]byte("y"))
-	change := func(node string, f func(*cluster.Inventory)) func(*cluster.State) {
+	change := func(node string, f func(*fsm.Inventory)) func(*cluster.State) {
 		return func(s *cluster.State) {
 			inv := s.Keys["CA"][node]
 			f(&inv)
@@ -21,17 +22,17 @@ func TestKeylessPlaces(t *testing.T) {
 		}
 	}
 	holds := func(node, digest string) func(*cluster.State) {
-		return change(node, func(i *cluster.Inventory) {
-			i.Keyless.Held = map[string]cluster.Datum{digest: {Label: "partner", ObjectID: "1a", Digest: digest}}
+		return change(node, func(i *fsm.Inventory) {
+			i.Keyless.Held = map[string]fsm.Datum{digest: {Label: "partner", ObjectID: "1a", Digest: digest}}
 		})
 	}
-	deleted := change("node2", func(i *cluster.Inventory) {
-		i.Keyless.Gone = map[string]cluster.GoneDatum{name: {Digest: name, At: syncNow}}
+	deleted := change("node2", func(i *fsm.Inventory) {
+		i.Keyless.Gone = map[string]fsm.GoneDatum{name: {Digest: name, At: syncNow}}
 	})
-	key := func(h cluster.Held) func(*cluster.State) {
-		return change("node2", func(i *cluster.Inventory) { i.Keys = map[string]cluster.Held{"k": h} })
+	key := func(h fsm.Held) func(*cluster.State) {
+		return change("node2", func(i *fsm.Inventory) { i.Keys = map[string]fsm.Held{"k": h} })
 	}
-	issued := key(cluster.Held{Certs: cluster.NewCerts([]string{name})})
+	issued := key(fsm.Held{Certs: fsm.NewCerts([]string{name})})
 	for what, c := range map[string]struct {
 		is               []func(*cluster.State)
 		want, to, reason string
@@ -41,10 +42,10 @@ func TestKeylessPlaces(t *testing.T) {
 		"deleted on one":       {[]func(*cluster.State){deleted}, "removed missing", "", "no longer copied"},
 		"now an issuer on one": {[]func(*cluster.State){deleted, issued}, "present missing", "node3", ""},
 		"its label is taken":   {[]func(*cluster.State){holds("node2", another)}, "differs missing", "node3", "another certificate with this label"},
-		"the ID of a key":      {[]func(*cluster.State){key(cluster.Held{ID: "1a"})}, "differs differs", "", "has its ID"},
-		"the label of a key":   {[]func(*cluster.State){key(cluster.Held{Label: "partner"})}, "differs differs", "", "has its label"},
+		"the ID of a key":      {[]func(*cluster.State){key(fsm.Held{ID: "1a"})}, "differs differs", "", "has its ID"},
+		"the label of a key":   {[]func(*cluster.State){key(fsm.Held{Label: "partner"})}, "differs differs", "", "has its label"},
 	} {
-		s := syncState(cluster.SyncPolicy{Mode: cluster.Automatic, Certificates: true}, 0)
+		s := syncState(cluster.SyncPolicy{Mode: fsm.Automatic, Certificates: true}, 0)
 		for _, f := range append(c.is, holds("node1", name)) {
 			f(s)
 		}

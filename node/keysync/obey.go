@@ -11,6 +11,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -53,7 +54,7 @@ func (y *engine) destroyHere(ctx context.Context, label string, prints []string)
 	if err := y.around.Keys.Seek(ctx, label, prints); err != nil {
 		return err
 	}
-	destroy := acts.Act{Actor: y.h.Self(), Permission: cluster.MaySynchronize, Name: "key.destroy-here", Object: "slot/" + label,
+	destroy := acts.Act{Actor: y.h.Self(), Permission: fsm.MaySynchronize, Name: "key.destroy-here", Object: "slot/" + label,
 		Detail: "by order: " + acts.ListKeys(prints)}
 	results, err := y.around.Keys.Change(ctx, label, destroy, prints, func(token *hsm.Token, ctx context.Context, keys []hsm.Key) ([]hsm.Changed, error) {
 		for _, fp := range prints { // no order can be withdrawn from now on
@@ -91,7 +92,7 @@ func (y *engine) destroyHere(ctx context.Context, label string, prints []string)
 		if problem != "" {
 			errs = append(errs, fmt.Errorf("key %s: %s", acts.Short(fp), problem))
 		}
-		_, err := y.h.Cluster.Apply(ctx, &cluster.ReportDestroyed{Slot: label, Key: fp, Problem: problem}, y.h.Self())
+		_, err := y.h.Cluster.Apply(ctx, &fsm.ReportDestroyed{Slot: label, Key: fp, Problem: problem}, y.h.Self())
 		errs = append(errs, err)
 	}
 	y.around.Keys.Nudge()
@@ -152,7 +153,7 @@ func (y *engine) sealHere(ctx context.Context, label string, prints []string) er
 	if !y.h.State().Slots[label].Sync.Seal {
 		why = "as their clients have asked: "
 	}
-	seal := acts.Act{Actor: y.h.Self(), Permission: cluster.MaySynchronize, Name: "key.seal", Object: "slot/" + label,
+	seal := acts.Act{Actor: y.h.Self(), Permission: fsm.MaySynchronize, Name: "key.seal", Object: "slot/" + label,
 		Detail: why + acts.ListKeys(prints)}
 	results, err := y.around.Keys.Change(ctx, label, seal, prints, (*hsm.Token).Seal)
 	if err != nil {

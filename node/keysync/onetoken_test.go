@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // TestSealOneToken: a key is sealed once it is on two tokens, and not once two nodes have it.
@@ -32,15 +33,15 @@ func TestSealOneToken(t *testing.T) {
 func TestDataOfOneToken(t *testing.T) {
 	s := onTokens(heldBy(nil), "node1 node2", "node3")
 	slot := s.Slots["ca"]
-	slot.Sync = cluster.SyncPolicy{Mode: cluster.Automatic, Data: true}
+	slot.Sync = cluster.SyncPolicy{Mode: fsm.Automatic, Data: true}
 	s.Slots["ca"] = slot
 	hold := func(node, name, digest string) {
 		inv := s.Keys["ca"][node]
 		inv.Data = maps.Clone(inv.Data)
 		if inv.Data == nil {
-			inv.Data = map[string]cluster.Datum{}
+			inv.Data = map[string]fsm.Datum{}
 		}
-		inv.Data[name] = cluster.Datum{Label: name, Digest: digest}
+		inv.Data[name] = fsm.Datum{Label: name, Digest: digest}
 		s.Keys["ca"][node] = inv
 	}
 	hold("node1", "a", "1")
@@ -71,20 +72,20 @@ func onTokens(s *cluster.State, tokens ...string) *cluster.State {
 // heldBy is a slot of three nodes, which hold these keys: "label id fingerprint".
 func heldBy(nodes map[string][]string) *cluster.State {
 	now := time.Date(2026, 5, 1, 12, 0, 0, 0, time.UTC)
-	s := &cluster.State{Nodes: map[string]cluster.Node{}, Trust: map[string][]cluster.Edge{}, Slots: map[string]cluster.Slot{"ca": {Label: "ca", Seats: map[string]cluster.Seat{}}},
-		Keys: map[string]map[string]cluster.Inventory{"ca": {}}}
+	s := &cluster.State{Nodes: map[string]cluster.Node{}, Trust: map[string][]fsm.Edge{}, Slots: map[string]cluster.Slot{"ca": {Label: "ca", Seats: map[string]cluster.Seat{}}},
+		Keys: map[string]map[string]fsm.Inventory{"ca": {}}}
 	for _, name := range []string{"node1", "node2", "node3"} {
 		s.Nodes[name] = cluster.Node{Name: name, Joined: now}
 		for _, other := range []string{"node1", "node2", "node3"} {
 			if other != name {
-				s.Trust[name] = append(s.Trust[name], cluster.Edge{Node: other, Since: now})
+				s.Trust[name] = append(s.Trust[name], fsm.Edge{Node: other, Since: now})
 			}
 		}
-		s.Slots["ca"].Seats[name] = cluster.Seat{Node: name, State: cluster.Active, Since: now}
-		inv := cluster.Inventory{Keys: map[string]cluster.Held{}, Reported: now}
+		s.Slots["ca"].Seats[name] = cluster.Seat{Node: name, State: fsm.Active, Since: now}
+		inv := fsm.Inventory{Keys: map[string]fsm.Held{}, Reported: now}
 		for _, k := range nodes[name] {
 			f := strings.Fields(k)
-			inv.Keys[f[2]] = cluster.Held{Label: f[0], ID: f[1], Fingerprint: f[2], Class: cluster.PrivateKey, Type: "EC P-256", Since: now.Add(time.Hour)}
+			inv.Keys[f[2]] = fsm.Held{Label: f[0], ID: f[1], Fingerprint: f[2], Class: fsm.PrivateKey, Type: "EC P-256", Since: now.Add(time.Hour)}
 		}
 		s.Keys["ca"][name] = inv
 	}

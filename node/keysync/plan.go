@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/entries"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -20,7 +21,7 @@ import (
 // Plan returns the keys of a slot that the named nodes lack, or by default all other nodes.
 func (y *Builder) Plan(slot string, to []string) (coverage.Plan, error) {
 	p := coverage.Plan{Slot: slot, Receivers: []coverage.Receiver{}, Keys: []coverage.PlannedKey{}}
-	return y.plan(p, to, func(_ string, _, theirs cluster.Held) bool { return theirs.Fingerprint == "" })
+	return y.plan(p, to, func(_ string, _, theirs fsm.Held) bool { return theirs.Fingerprint == "" })
 }
 
 // PlanCertificates returns the keys of this node whose names or certificates other nodes do not have yet.
@@ -28,7 +29,7 @@ func (y *Builder) PlanCertificates(slot string, to []string) (coverage.Plan, err
 	s := y.h.State()
 	reports := entries.In(s, s.Slots[slot], y.h.Now())
 	p := coverage.Plan{Slot: slot, Receivers: []coverage.Receiver{}, Keys: []coverage.PlannedKey{}, Certificates: true}
-	return y.plan(p, to, func(node string, mine, theirs cluster.Held) bool {
+	return y.plan(p, to, func(node string, mine, theirs fsm.Held) bool {
 		if !theirs.Entry.IsZero() {
 			return mine.Entry != theirs.Entry && reports.Helps(y.h.Name(), node, mine.Fingerprint)
 		}
@@ -37,7 +38,7 @@ func (y *Builder) PlanCertificates(slot string, to []string) (coverage.Plan, err
 }
 
 // plan fills in a plan with what nodes lack.
-func (y *Builder) plan(p coverage.Plan, to []string, lacks func(node string, mine, theirs cluster.Held) bool) (coverage.Plan, error) {
+func (y *Builder) plan(p coverage.Plan, to []string, lacks func(node string, mine, theirs fsm.Held) bool) (coverage.Plan, error) {
 	slot := p.Slot
 	s := y.h.State()
 	me := y.h.Name()
@@ -86,7 +87,7 @@ func (y *Builder) plan(p coverage.Plan, to []string, lacks func(node string, min
 		if p.Certificates && coverage.ObstacleCode(h.Obstacle) != coverage.ObstacleFormat {
 			h.Obstacle = "" // certificates are copied without their key
 		}
-		if p.Certificates && pubkey.IsMLDSA(h.Type) && s.Protocol() < cluster.ProtocolMLDSA { // an older receiver would refuse the package
+		if p.Certificates && pubkey.IsMLDSA(h.Type) && s.Protocol() < fsm.ProtocolMLDSA { // an older receiver would refuse the package
 			h.Obstacle = coverage.ObstacleUpgrade
 		}
 		if _, ordered := s.Destruction(slot, fp); ordered {

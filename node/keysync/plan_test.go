@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/pubkey"
 )
@@ -25,11 +26,11 @@ func TestChooseReceivers(t *testing.T) {
 
 // TestSameTypes: no package brings a node a key that its HSM cannot take.
 func TestSameTypes(t *testing.T) {
-	pq := cluster.Inventory{Keys: map[string]cluster.Held{"pq": {Type: pubkey.MLDSA65}, "ec": {Type: "EC P-256"}}}
+	pq := fsm.Inventory{Keys: map[string]fsm.Held{"pq": {Type: pubkey.MLDSA65}, "ec": {Type: "EC P-256"}}}
 	s := &cluster.State{
-		Nodes: map[string]cluster.Node{"node1": {Protocol: cluster.Protocol}},
+		Nodes: map[string]cluster.Node{"node1": {Protocol: fsm.Protocol}},
 		Slots: map[string]cluster.Slot{"ca": {Seats: map[string]cluster.Seat{"node2": {Wrapping: cluster.Wrapping{MLDSA: pubkey.MLDSA65}}}}},
-		Keys:  map[string]map[string]cluster.Inventory{"ca": {"node1": pq, "node4": pq}},
+		Keys:  map[string]map[string]fsm.Inventory{"ca": {"node1": pq, "node4": pq}},
 	}
 	for _, c := range []struct{ other, keys, says string }{
 		{"node3", "ec", ""},

@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/entries"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -80,7 +80,7 @@ func (y *Importer) open(s coverage.Staged) (*syncpkg.Package, error) {
 }
 
 // Preview opens a package and compares it with what is on the token, without changing anything.
-func (y *Importer) Preview(ctx context.Context, actor cluster.Actor, digest string) (Preview, error) {
+func (y *Importer) Preview(ctx context.Context, actor fsm.Actor, digest string) (Preview, error) {
 	s, err := y.files.Get(digest)
 	if err != nil {
 		return Preview{}, err
@@ -145,7 +145,7 @@ func (y *Importer) fromBackup(id, sha256 string) bool {
 
 // sourceHolds returns the keys on the source's token, by fingerprint. It leaves out those that have got a name of the package's keys only
 // here: the source has not put them side by side under that name.
-func (y *Importer) sourceHolds(p *syncpkg.Package, here hsm.Objects) map[string]cluster.Held {
+func (y *Importer) sourceHolds(p *syncpkg.Package, here hsm.Objects) map[string]fsm.Held {
 	h := p.Head.Header
 	if h.Source == y.h.Name() {
 		return BesideEachOther(p)
@@ -176,7 +176,7 @@ func (y *Importer) sourceHolds(p *syncpkg.Package, here hsm.Objects) map[string]
 
 // ActionFor compares a key with the token. Another key with the same ID, or with a label that they may not share, is a conflict,
 // unless the source holds both.
-func ActionFor(k syncpkg.Key, o hsm.Objects, beside map[string]cluster.Held) (action, why string) {
+func ActionFor(k syncpkg.Key, o hsm.Objects, beside map[string]fsm.Held) (action, why string) {
 	id, label := conflictNames(k)
 	fp := k.Fingerprint()
 	if len(k.Wrapped) == 0 { // certificates alone
@@ -185,10 +185,10 @@ func ActionFor(k syncpkg.Key, o hsm.Objects, beside map[string]cluster.Held) (ac
 		}
 		return ActionRefuse, "the package contains only names and certificates for it, but the key is not on the token"
 	}
-	action, shareable := ActionImport, cluster.MayShareLabel(k.Class, k.ID)
+	action, shareable := ActionImport, fsm.MayShareLabel(k.Class, k.ID)
 	for _, have := range o.Keys {
 		sameID, sameLabel := len(id) > 0 && bytes.Equal(have.ID, id), label != "" && cmp.Or(have.Label, have.Alias) == label
-		if sameLabel && shareable && cluster.MayShareLabel(string(have.Class), hex.EncodeToString(have.ID)) {
+		if sameLabel && shareable && fsm.MayShareLabel(string(have.Class), hex.EncodeToString(have.ID)) {
 			sameLabel = false
 		}
 		if identity.IsOwn(have.ID) || !sameID && !sameLabel && !bytes.Equal(have.Public, k.Public) { // avoids computing thousands of fingerprints
@@ -226,10 +226,10 @@ func (y *Importer) clockNote(name string) string {
 }
 
 // BesideEachOther returns the keys of a package as a set for ActionFor. They were on one token, so they do not conflict.
-func BesideEachOther(p *syncpkg.Package) map[string]cluster.Held {
-	held := make(map[string]cluster.Held, len(p.Content.Keys))
+func BesideEachOther(p *syncpkg.Package) map[string]fsm.Held {
+	held := make(map[string]fsm.Held, len(p.Content.Keys))
 	for _, k := range p.Content.Keys {
-		held[k.Fingerprint()] = cluster.Held{}
+		held[k.Fingerprint()] = fsm.Held{}
 	}
 	return held
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/entries"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keyforms"
@@ -26,7 +27,7 @@ func (r *importRun) adapt(ctx context.Context, objects hsm.Objects) error {
 	mine := a.state.Keys[r.slot][a.node].Keys
 	follower, now := r.y.around.Keys.Follower(), keyforms.Held(objects, keyforms.ProtocolStored)
 	var list []hsm.Adaptation
-	was, like := map[string]cluster.Held{}, map[string]cluster.Held{}
+	was, like := map[string]fsm.Held{}, map[string]fsm.Held{}
 	for _, k := range r.pkg.Content.Keys {
 		fp := k.Fingerprint()
 		if r.results[fp].Result != syncpkg.AlreadyThere {
@@ -53,7 +54,7 @@ func (r *importRun) adapt(ctx context.Context, objects hsm.Objects) error {
 }
 
 // change applies adaptations. was and like hold the reported state of their keys before and after.
-func (r *importRun) change(ctx context.Context, list []hsm.Adaptation, was, like map[string]cluster.Held) error {
+func (r *importRun) change(ctx context.Context, list []hsm.Adaptation, was, like map[string]fsm.Held) error {
 	if len(list) == 0 {
 		return nil
 	}
@@ -73,7 +74,7 @@ func (r *importRun) change(ctx context.Context, list []hsm.Adaptation, was, like
 // An adaptation is a change to one key on the token, and how the key is reported after it.
 type adaptation struct {
 	hsm.Adaptation
-	like cluster.Held
+	like fsm.Held
 }
 
 // An adapter decides what a package with names and certificates changes on a token.
@@ -98,7 +99,7 @@ func (a adapter) plan(have hsm.Key, in hsm.Incoming, missing []hsm.Certificate) 
 		case record.Auto, mine.StoredSince.After(a.header.Created):
 			return a.merge(have, in.Certificates, missing)
 		}
-		return a.follow(have, in, cluster.Held{Stored: sent, StoredSince: cmp.Or(record.Listed, a.header.Created)})
+		return a.follow(have, in, fsm.Held{Stored: sent, StoredSince: cmp.Or(record.Listed, a.header.Created)})
 	}
 	if mine.StoredSince.After(theirs.StoredSince) || mine.Stored == theirs.Stored && sent != theirs.Stored {
 		return a.merge(have, in.Certificates, missing)
@@ -109,7 +110,7 @@ func (a adapter) plan(have hsm.Key, in hsm.Incoming, missing []hsm.Certificate) 
 	return a.follow(have, in, theirs)
 }
 
-func (a adapter) follow(have hsm.Key, in hsm.Incoming, like cluster.Held) *adaptation {
+func (a adapter) follow(have hsm.Key, in hsm.Incoming, like fsm.Held) *adaptation {
 	replaced := a.replaced(keyforms.Fingerprint(have), in.Certificates)
 	return &adaptation{hsm.Adaptation{Key: have, Beside: certificatesWithID(a.objects, have.ID), Like: in, Replaced: replaced}, like}
 }
@@ -137,7 +138,7 @@ func (a adapter) merge(have hsm.Key, brought, missing []hsm.Certificate) *adapta
 			latest = latest && (inv.Keys[fp].Stored == mine.Stored || !inv.Keys[fp].StoredSince.After(mine.StoredSince))
 		}
 		if latest {
-			change.like = cluster.Held{}
+			change.like = fsm.Held{}
 		}
 		if theirs.StoredSince.After(mine.CertsSince) { // else the old certificate may have been added here again
 			change.Replaced = a.replaced(fp, brought)
@@ -146,7 +147,7 @@ func (a adapter) merge(have hsm.Key, brought, missing []hsm.Certificate) *adapta
 	return change
 }
 
-func removedFrom(h cluster.Held, c hsm.Certificate) bool {
+func removedFrom(h fsm.Held, c hsm.Certificate) bool {
 	return slices.Contains(h.CertsGone.List(), entries.Digest(c.DER))
 }
 

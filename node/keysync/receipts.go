@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/store"
 	"github.com/keyferry/keyferry/syncpkg"
@@ -31,7 +32,7 @@ type storedReceipt struct {
 	JWS     string
 	Receipt cluster.Receipt
 	Sent    bool     // the cluster has it
-	Back    []string `json:",omitempty"` // see cluster.RecordReceipt
+	Back    []string `json:",omitempty"` // see fsm.RecordReceipt
 }
 
 // maxReplicated bounds the receipts that are replicated in full. Others fetch longer ones from the node that stores them.
@@ -85,11 +86,11 @@ func (y *Receipts) sendReceipt(ctx context.Context, p *syncpkg.Package, rep *act
 }
 
 func (y *Receipts) recordReceipt(ctx context.Context, k storedReceipt) error {
-	told := &cluster.RecordReceipt{Package: k.Package, Receipt: k.Receipt, Back: cluster.ListOf(k.Back...)}
+	told := &fsm.RecordReceipt{Package: k.Package, Receipt: k.Receipt, Back: fsm.ListOf(k.Back...)}
 	y.h.State().Spare(told)
 	y.h.State().Spare(&told.Receipt)
 	_, err := y.h.Cluster.Apply(ctx, told, y.h.Self())
-	if err != nil && !errors.Is(err, cluster.NotFound) { // not found: the record of the package was forgotten
+	if err != nil && !errors.Is(err, fsm.NotFound) { // not found: the record of the package was forgotten
 		y.allRecorded.Store(false)
 		return err
 	}
@@ -130,7 +131,7 @@ func (y *Receipts) Receipt(ctx context.Context, id, node string) (syncpkg.Receip
 	}
 	if !ok {
 		message := fmt.Sprintf("there is no receipt of node %s for package %s", node, id)
-		return syncpkg.Receipt{}, "", acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: message})
+		return syncpkg.Receipt{}, "", acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: message})
 	}
 	jws := r.Statement
 	if jws == "" {

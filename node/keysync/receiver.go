@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/errs"
 	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/acts"
@@ -90,7 +91,7 @@ func (y *engine) othersTurn(s *cluster.State, p cluster.Package) bool {
 		_, done := p.Receipts[other]
 		_, refused := p.Refusals[other]
 		return other < me && slices.Contains(p.Receivers, other) && !done && !refused &&
-			slot.Takes(other) && slot.Seats[other].State == cluster.Active && y.around.Peers.Seen(other).Answers
+			slot.Takes(other) && slot.Seats[other].State == fsm.Active && y.around.Peers.Seen(other).Answers
 	})
 }
 
@@ -160,7 +161,7 @@ func checkStillWanted(s *cluster.State, p cluster.Package, me string) error {
 		if _, gone := inv.Gone[fp]; gone {
 			return acts.Refuse("key %s was removed on %s in the meantime", acts.Short(fp), me)
 		}
-		if policy.Mode == cluster.OnApproval && !has && !released {
+		if policy.Mode == fsm.OnApproval && !has && !released {
 			return acts.Refuse("key %s must be released for %s", acts.Short(fp), me)
 		}
 	}
@@ -227,7 +228,7 @@ func (y *engine) retryOrRefuse(ctx context.Context, p cluster.Package, err error
 		return err
 	}
 	os.Remove(y.files.part(p.SHA256))
-	_, told := y.h.Cluster.Apply(ctx, &cluster.RefusePackage{Package: p.ID, Reason: acts.Line(err.Error())}, y.h.Self())
+	_, told := y.h.Cluster.Apply(ctx, &fsm.RefusePackage{Package: p.ID, Reason: acts.Line(err.Error())}, y.h.Self())
 	y.h.Log.Warn("a package is given up for another one", "package", p.ID, "slot", p.Slot, "error", err)
 	return told
 }
@@ -238,7 +239,7 @@ func (y *engine) hasOtherSender(p cluster.Package) bool {
 	s, me := y.h.State(), y.h.Name()
 	for node, inv := range s.Keys[p.Slot] {
 		slot := s.Slots[p.Slot]
-		if node == me || node == p.Source || !s.Trusts(me, node) || !slot.Takes(node) || slot.Seats[node].State != cluster.Active ||
+		if node == me || node == p.Source || !s.Trusts(me, node) || !slot.Takes(node) || slot.Seats[node].State != fsm.Active ||
 			!y.around.Peers.Seen(node).Answers {
 			continue
 		}

@@ -5,14 +5,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
 // TestRefusalsAreBounded: the same package is told once a day, and somebody with 10,000 files fills no trail.
 func TestRefusalsAreBounded(t *testing.T) {
-	r := &refusalLimiter{audited: map[refusalKey]time.Time{}, spans: map[cluster.Actor]refusalWindow{}}
-	mallory, anna := cluster.Actor{Kind: cluster.ByAccount, Name: "mallory"}, cluster.Actor{Kind: cluster.ByAccount, Name: "anna"}
+	r := &refusalLimiter{audited: map[refusalKey]time.Time{}, spans: map[fsm.Actor]refusalWindow{}}
+	mallory, anna := fsm.Actor{Kind: fsm.ByAccount, Name: "mallory"}, fsm.Actor{Kind: fsm.ByAccount, Name: "anna"}
 	now := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	one := refusalKey{mallory, "digest", syncpkg.ErrSignature}
 	if l := r.add(one, now); l != (auditDecision{entry: true}) {

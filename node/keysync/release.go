@@ -12,6 +12,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -62,7 +63,7 @@ func (c *WaitingCache) Of(s *cluster.State, now time.Time) []Waiting {
 	c.counted = map[string]*coverage.Census{}
 	for _, label := range slices.Sorted(maps.Keys(s.Slots)) {
 		p := s.Slots[label].Sync
-		holds := p.Mode == cluster.OnApproval || p.ByItself() && p.Most > 0
+		holds := p.Mode == fsm.OnApproval || p.ByItself() && p.Most > 0
 		for _, inv := range s.Keys[label] {
 			holds = holds || len(inv.Gone)+len(inv.Bared) > 0
 		}
@@ -79,7 +80,7 @@ func (c *WaitingCache) Of(s *cluster.State, now time.Time) []Waiting {
 
 func slotWaiting(s *cluster.State, label string, census *coverage.Census, now time.Time) Waiting {
 	policy, held := s.Slots[label].Sync, s.Keys[label]
-	w := Waiting{Slot: label, Mode: cmp.Or(policy.Mode, cluster.ByHand), Releases: []WaitingKey{}, Removed: []WaitingKey{}}
+	w := Waiting{Slot: label, Mode: cmp.Or(policy.Mode, fsm.ByHand), Releases: []WaitingKey{}, Removed: []WaitingKey{}}
 	releases, removed := map[string]*WaitingKey{}, map[string]*WaitingKey{}
 	for _, way := range census.Ways(s, label, policy, now) {
 		into := releases
@@ -138,14 +139,14 @@ type Decided struct {
 }
 
 // Release allows waiting keys to be copied, as soon as a node that holds them can send them.
-func (y *Decisions) Release(ctx context.Context, actor cluster.Actor, c Choice) (Decided, error) {
+func (y *Decisions) Release(ctx context.Context, actor fsm.Actor, c Choice) (Decided, error) {
 	return y.decide(c, "waits to be released", func(w Waiting) []WaitingKey { return w.Releases }, func(keys, nodes []string) error {
-		return y.h.Apply(ctx, &cluster.ReleaseKeys{Slot: c.Slot, Keys: keys, Nodes: nodes}, actor)
+		return y.h.Apply(ctx, &fsm.ReleaseKeys{Slot: c.Slot, Keys: keys, Nodes: nodes}, actor)
 	})
 }
 
 // Restore allows keys back on nodes where they were removed. In manual mode, it allows packages to contain them.
-func (y *Decisions) Restore(ctx context.Context, actor cluster.Actor, c Choice) (Decided, error) {
+func (y *Decisions) Restore(ctx context.Context, actor fsm.Actor, c Choice) (Decided, error) {
 	return y.decide(c, "was removed on a node", func(w Waiting) []WaitingKey { return w.Removed }, func(keys, nodes []string) error {
 		for _, node := range nodes {
 			if err := y.around.Keys.Restore(ctx, actor, c.Slot, node, keys); err != nil {
@@ -171,7 +172,7 @@ func (y *Decisions) decide(c Choice, what string, of func(Waiting) []WaitingKey,
 	for _, g := range batches(chosen) {
 		err := do(g.keys, g.nodes)
 		switch {
-		case errors.Is(err, cluster.NeedsApproval):
+		case errors.Is(err, fsm.NeedsApproval):
 			if waits == nil {
 				waits = err
 			}
@@ -239,7 +240,7 @@ func resolveKey(list []WaitingKey, name, what string) (fingerprint string, err e
 		if k.Key.Fingerprint == name {
 			return name, nil
 		}
-		if name != "" && coverage.HasName(cluster.Held{Fingerprint: k.Key.Fingerprint, Label: k.Key.Label, ID: k.Key.ID}, name) {
+		if name != "" && coverage.HasName(fsm.Held{Fingerprint: k.Key.Fingerprint, Label: k.Key.Label, ID: k.Key.ID}, name) {
 			found = append(found, k.Key.Fingerprint)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
@@ -19,7 +20,7 @@ func TestEarlierPackagesDoNotDelayARestoredKey(t *testing.T) {
 		sent := s.Keys["ca"]["node1"].Keys["aa"].Since.Add(c.sent)
 		s.Packages = map[string]cluster.Package{"p": {ID: "p", Slot: "ca", Source: "node1", Auto: true, Receivers: []string{"node2"},
 			Keys: []string{"aa"}, Created: sent, Expires: sent.Add(time.Hour), Receipts: map[string]cluster.Receipt{"node2": {Time: sent, Present: 1}}}}
-		ways := coverage.Ways(s, "ca", cluster.SyncPolicy{Mode: cluster.Automatic}, sent.Add(2*time.Minute))
+		ways := coverage.Ways(s, "ca", cluster.SyncPolicy{Mode: fsm.Automatic}, sent.Add(2*time.Minute))
 		if len(ways) != 1 || ways[0].Tries != c.tries {
 			t.Errorf("a package %s: want %d failed tries, got %+v", c.name, c.tries, ways)
 		}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -35,11 +36,11 @@ type engine struct {
 
 // A transferer moves keys between tokens and package files. The engine implements it; simulations with more nodes than HSMs replace it.
 type transferer interface {
-	build(ctx context.Context, actor cluster.Actor, o buildRequest, pr *acts.Progress) error
+	build(ctx context.Context, actor fsm.Actor, o buildRequest, pr *acts.Progress) error
 	bring(ctx context.Context, p cluster.Package) error
 }
 
-func (y *engine) build(ctx context.Context, actor cluster.Actor, o buildRequest, pr *acts.Progress) error {
+func (y *engine) build(ctx context.Context, actor fsm.Actor, o buildRequest, pr *acts.Progress) error {
 	return y.builder.build(ctx, actor, o, pr)
 }
 
@@ -377,11 +378,11 @@ func (y *engine) send(ctx context.Context, to []string, o buildRequest) error {
 		what = "certificates of " + what
 	}
 	job := y.h.Jobs.Start("build", "slot/"+o.slot, y.h.Self(), func(ctx context.Context, pr *acts.Progress) error {
-		build := acts.Act{Actor: y.h.Self(), Permission: cluster.MaySynchronize, Name: buildAct, Object: "slot/" + o.slot,
-			Detail: what + " for " + receiverNames(o.receivers) + ", by the synchronization settings of the slot", Scope: cluster.NewScope(nil, o.keys...)}
+		build := acts.Act{Actor: y.h.Self(), Permission: fsm.MaySynchronize, Name: buildAct, Object: "slot/" + o.slot,
+			Detail: what + " for " + receiverNames(o.receivers) + ", by the synchronization settings of the slot", Scope: fsm.NewScope(nil, o.keys...)}
 		return y.h.Acts.Do(ctx, build, func() error {
 			err := y.transferer.build(ctx, y.h.Self(), o, pr)
-			if errors.Is(err, cluster.Conflict) {
+			if errors.Is(err, fsm.Conflict) {
 				pr.Say("not needed: %v", err)
 				return nil
 			}

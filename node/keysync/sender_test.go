@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
 
@@ -15,8 +16,8 @@ func TestSenderWakesAfterReceipt(t *testing.T) {
 		Created: now, Expires: now.Add(time.Hour), Receipts: map[string]cluster.Receipt{}}
 	s := &cluster.State{
 		Nodes:    map[string]cluster.Node{"node1": {}, "node2": {}},
-		Slots:    map[string]cluster.Slot{"demo": {Label: "demo", Sync: cluster.SyncPolicy{Mode: cluster.Automatic}, Seats: map[string]cluster.Seat{"node1": {}, "node2": {}}}},
-		Keys:     map[string]map[string]cluster.Inventory{"demo": {"node1": {Keys: map[string]cluster.Held{"key": {Fingerprint: "key"}}}}},
+		Slots:    map[string]cluster.Slot{"demo": {Label: "demo", Sync: cluster.SyncPolicy{Mode: fsm.Automatic}, Seats: map[string]cluster.Seat{"node1": {}, "node2": {}}}},
+		Keys:     map[string]map[string]fsm.Inventory{"demo": {"node1": {Keys: map[string]fsm.Held{"key": {Fingerprint: "key"}}}}},
 		Packages: map[string]cluster.Package{"package": p},
 	}
 	y := &engine{h: nodetest.Host(t), tasks: newScheduler()}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/store"
 	"github.com/keyferry/keyferry/syncpkg"
@@ -28,20 +29,20 @@ type simToken struct {
 	n *simNode
 
 	mu      sync.Mutex
-	held    map[string]map[string]cluster.Held // by slot and fingerprint
-	files   map[string][]cluster.Held          // packages, by SHA-256
-	put     map[string]int                     // by slot and fingerprint: how often the key was put on the token
-	refuses func(fp string) bool               // keys that the token does not take
-	dies    func(step string) bool             // whether the daemon ends at a step
-	reports map[string]chan struct{}           // held by whoever reports a slot; who waits for a mutex would stop time
+	held    map[string]map[string]fsm.Held // by slot and fingerprint
+	files   map[string][]fsm.Held          // packages, by SHA-256
+	put     map[string]int                 // by slot and fingerprint: how often the key was put on the token
+	refuses func(fp string) bool           // keys that the token does not take
+	dies    func(step string) bool         // whether the daemon ends at a step
+	reports map[string]chan struct{}       // held by whoever reports a slot; who waits for a mutex would stop time
 }
 
 func never(string) bool { return false }
 
 func newSimToken(n *simNode) *simToken {
-	t := &simToken{n: n, held: map[string]map[string]cluster.Held{}, files: map[string][]cluster.Held{}, put: map[string]int{}, refuses: never, dies: never, reports: map[string]chan struct{}{}}
+	t := &simToken{n: n, held: map[string]map[string]fsm.Held{}, files: map[string][]fsm.Held{}, put: map[string]int{}, refuses: never, dies: never, reports: map[string]chan struct{}{}}
 	for i := range n.w.size.slots {
-		t.held[simSlot(i)], t.reports[simSlot(i)] = map[string]cluster.Held{}, make(chan struct{}, 1)
+		t.held[simSlot(i)], t.reports[simSlot(i)] = map[string]fsm.Held{}, make(chan struct{}, 1)
 	}
 	return t
 }
@@ -60,7 +61,7 @@ func (t *simToken) generate(slot string, keys int) {
 	for range keys {
 		id := make([]byte, 52)
 		rand.Read(id)
-		h := cluster.Held{Fingerprint: hex.EncodeToString(id[:32]), Class: cluster.PrivateKey, Type: "EC P-256", ID: hex.EncodeToString(id[32:]), Label: fmt.Sprintf("key-%x", id[:6]), Extractable: true, Sensitive: true}
+		h := fsm.Held{Fingerprint: hex.EncodeToString(id[:32]), Class: fsm.PrivateKey, Type: "EC P-256", ID: hex.EncodeToString(id[32:]), Label: fmt.Sprintf("key-%x", id[:6]), Extractable: true, Sensitive: true}
 		t.held[slot][h.Fingerprint] = h
 	}
 }
@@ -102,7 +103,7 @@ type simPorter struct {
 }
 
 // build keeps a package of what the token holds, and records it.
-func (p *simPorter) build(ctx context.Context, actor cluster.Actor, o buildRequest, pr *acts.Progress) error {
+func (p *simPorter) build(ctx context.Context, actor fsm.Actor, o buildRequest, pr *acts.Progress) error {
 	t := p.n.token
 	time.Sleep(time.Duration(len(o.keys)) * simWrap)
 	if t.ends("build: exported") {
@@ -125,7 +126,7 @@ func (p *simPorter) build(ctx context.Context, actor cluster.Actor, o buildReque
 	for _, r := range o.receivers {
 		record.Receivers = append(record.Receivers, r.Node)
 	}
-	_, err := p.run.h.Cluster.Apply(ctx, &cluster.RecordPackage{Package: record}, actor)
+	_, err := p.run.h.Cluster.Apply(ctx, &fsm.RecordPackage{Package: record}, actor)
 	if t.ends("build: recorded") {
 		return context.Canceled
 	}
@@ -139,12 +140,12 @@ func (p *simPorter) bring(ctx context.Context, record cluster.Package) error {
 	if file == nil {
 		return errUnreachable
 	}
-	imports := acts.Act{Actor: m.h.Self(), Permission: cluster.MaySynchronize, Name: "sync.import", Object: "slot/" + record.Slot, Detail: "package " + record.ID}
+	imports := acts.Act{Actor: m.h.Self(), Permission: fsm.MaySynchronize, Name: "sync.import", Object: "slot/" + record.Slot, Detail: "package " + record.ID}
 	return m.h.Acts.Do(ctx, imports, func() error { return p.unpack(ctx, record, file) })
 }
 
 // unpack puts the keys of a package on the token, and tells the cluster.
-func (p *simPorter) unpack(ctx context.Context, record cluster.Package, file []cluster.Held) error {
+func (p *simPorter) unpack(ctx context.Context, record cluster.Package, file []fsm.Held) error {
 	t, m, receipt := p.n.token, p.run, cluster.Receipt{}
 	for _, h := range file {
 		t.mu.Lock()
@@ -180,7 +181,7 @@ func (p *simPorter) unpack(ctx context.Context, record cluster.Package, file []c
 	return errors.Join(p.run.sync.recordReceipt(ctx, kept), t.report(ctx, record.Slot))
 }
 
-func (p *simPorter) fetch(record cluster.Package) []cluster.Held {
+func (p *simPorter) fetch(record cluster.Package) []fsm.Held {
 	for _, name := range p.run.sync.fileHolders(record) {
 		for _, other := range p.n.w.nodes {
 			if other.name != name || other.member() == nil || other.cut.Load() != nil || p.n.cut.Load() != nil {

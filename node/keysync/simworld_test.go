@@ -29,6 +29,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/store"
@@ -161,16 +162,16 @@ func (w *simWorld) admit(i int) {
 	}
 	pic, _ := x509.ParseCertificate(der)
 	self := cluster.Node{Name: n.name, Serial: "serial-" + n.name, PeerAddress: n.name + ".example:8441", WebURL: "https://" + n.name + ".example",
-		Version: "1", Protocol: cluster.Protocol, Identity: der, Key: cluster.KeyHash(pic)}
-	console, daemon := cluster.Actor{Kind: cluster.ByConsole, Name: "root"}, cluster.Actor{Kind: cluster.ByNode, Name: n.name}
+		Version: "1", Protocol: fsm.Protocol, Identity: der, Key: fsm.KeyHash(pic)}
+	console, daemon := fsm.Actor{Kind: fsm.ByConsole, Name: "root"}, fsm.Actor{Kind: fsm.ByNode, Name: n.name}
 	if i == 0 {
-		w.must(n.name, console, &cluster.CreateCluster{ID: "simulation", Name: "Simulation", Owner: w.poc.Raw, Node: self})
+		w.must(n.name, console, &fsm.CreateCluster{ID: "simulation", Name: "Simulation", Owner: w.poc.Raw, Node: self})
 	} else {
-		_, hash := cluster.NewJoinCode()
-		w.must(simName(0), console, &cluster.AddInvite{Hash: hash, Seconds: 60})
-		w.must(simName(0), cluster.Actor{Kind: cluster.ByNode, Name: simName(0)}, &cluster.AdmitNode{Invite: hash, Node: self})
+		_, hash := fsm.NewJoinCode()
+		w.must(simName(0), console, &fsm.AddInvite{Hash: hash, Seconds: 60})
+		w.must(simName(0), fsm.Actor{Kind: fsm.ByNode, Name: simName(0)}, &fsm.AdmitNode{Invite: hash, Node: self})
 		if i < w.size.voters {
-			w.must(n.name, daemon, &cluster.ConnectNode{Status: cluster.Connected})
+			w.must(n.name, daemon, &fsm.ConnectNode{Status: fsm.Connected})
 		}
 	}
 	w.nodes = append(w.nodes, n)
@@ -181,8 +182,8 @@ func (w *simWorld) admit(i int) {
 		if err != nil {
 			w.t.Fatal(err)
 		}
-		w.must(n.name, console, &cluster.PutSeat{Slot: simSlot(slot), Sync: cluster.Automatic, Seat: cluster.Seat{Module: "simulated", Serial: fmt.Sprintf("%s-%02d", n.name, slot),
-			Mode: cluster.Generated, State: cluster.Active, Receiver: statement, MinCode: 4, MaxCode: 255}})
+		w.must(n.name, console, &fsm.PutSeat{Slot: simSlot(slot), Sync: fsm.Automatic, Seat: cluster.Seat{Module: "simulated", Serial: fmt.Sprintf("%s-%02d", n.name, slot),
+			Mode: fsm.Generated, State: fsm.Active, Receiver: statement, MinCode: 4, MaxCode: 255}})
 	}
 }
 
@@ -198,7 +199,7 @@ func (w *simWorld) leader() *cluster.Cluster {
 	}
 }
 
-func (w *simWorld) must(node string, actor cluster.Actor, cmd cluster.Command) {
+func (w *simWorld) must(node string, actor fsm.Actor, cmd fsm.Command) {
 	w.t.Helper()
 	if _, err := w.propose(context.Background(), node, actor, cmd); err != nil {
 		w.t.Fatalf("%s of %s: %v", cmd.Kind(), node, err)
@@ -206,7 +207,7 @@ func (w *simWorld) must(node string, actor cluster.Actor, cmd cluster.Command) {
 }
 
 // propose has the leader carry out a command of a node, as if it came over a link.
-func (w *simWorld) propose(ctx context.Context, node string, actor cluster.Actor, cmd cluster.Command) (uint64, error) {
+func (w *simWorld) propose(ctx context.Context, node string, actor fsm.Actor, cmd fsm.Command) (uint64, error) {
 	data, err := json.Marshal(cmd)
 	if err != nil {
 		return 0, err
@@ -389,9 +390,9 @@ func (r *simReplica) Status() cluster.Status {
 	return status
 }
 
-var errSimCut = &cluster.Error{Code: cluster.NoLeader, Message: "the node is cut off"}
+var errSimCut = &fsm.Error{Code: fsm.NoLeader, Message: "the node is cut off"}
 
-func (r *simReplica) Apply(ctx context.Context, cmd cluster.Command, actor cluster.Actor) (uint64, error) {
+func (r *simReplica) Apply(ctx context.Context, cmd fsm.Command, actor fsm.Actor) (uint64, error) {
 	if r.run.ended.Load() || r.n.cut.Load() != nil {
 		return 0, errSimCut
 	}

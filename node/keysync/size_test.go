@@ -9,29 +9,30 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
 // fullSlot is one slot as large as the design has it: 100 nodes that hold the same 5,000 keys.
 func fullSlot() *cluster.State {
-	s := &cluster.State{Nodes: map[string]cluster.Node{}, Trust: map[string][]cluster.Edge{}, Slots: map[string]cluster.Slot{}, Keys: map[string]map[string]cluster.Inventory{"CA": {}}}
-	slot := cluster.Slot{Label: "CA", Seats: map[string]cluster.Seat{}, Sync: cluster.SyncPolicy{Mode: cluster.Automatic}}
+	s := &cluster.State{Nodes: map[string]cluster.Node{}, Trust: map[string][]fsm.Edge{}, Slots: map[string]cluster.Slot{}, Keys: map[string]map[string]fsm.Inventory{"CA": {}}}
+	slot := cluster.Slot{Label: "CA", Seats: map[string]cluster.Seat{}, Sync: cluster.SyncPolicy{Mode: fsm.Automatic}}
 	for i := range 100 {
 		name := simName(i)
-		s.Nodes[name] = cluster.Node{Name: name, Status: cluster.Connected}
-		slot.Seats[name] = cluster.Seat{Node: name, State: cluster.Active, Receiver: "statement"}
+		s.Nodes[name] = cluster.Node{Name: name, Status: fsm.Connected}
+		slot.Seats[name] = cluster.Seat{Node: name, State: fsm.Active, Receiver: "statement"}
 		for j := range 100 {
 			if j != i {
-				s.Trust[name] = append(s.Trust[name], cluster.Edge{Node: simName(j), Since: syncNow})
+				s.Trust[name] = append(s.Trust[name], fsm.Edge{Node: simName(j), Since: syncNow})
 			}
 		}
-		keys := make(map[string]cluster.Held, 5000)
+		keys := make(map[string]fsm.Held, 5000)
 		for k := range 5000 {
 			fp := fmt.Sprintf("%064x", k)
-			keys[fp] = cluster.Held{Fingerprint: fp, Label: fp[50:], ID: fp[40:], Extractable: true, Since: syncNow, Class: cluster.PrivateKey, Type: "EC P-256"}
+			keys[fp] = fsm.Held{Fingerprint: fp, Label: fp[50:], ID: fp[40:], Extractable: true, Since: syncNow, Class: fsm.PrivateKey, Type: "EC P-256"}
 		}
-		s.Keys["CA"][name] = cluster.Inventory{Reported: syncNow, Keys: keys}
+		s.Keys["CA"][name] = fsm.Inventory{Reported: syncNow, Keys: keys}
 	}
 	s.Slots["CA"] = slot
 	return s
@@ -44,7 +45,7 @@ func withKey(s *cluster.State, node, fp string) *cluster.State {
 	next.Keys["CA"] = maps.Clone(s.Keys["CA"])
 	inv := next.Keys["CA"][node]
 	inv.Keys = maps.Clone(inv.Keys)
-	inv.Keys[fp] = cluster.Held{Fingerprint: fp, Label: fp, ID: fp[:40], Extractable: true, Since: syncNow, Class: cluster.PrivateKey, Type: "EC P-256"}
+	inv.Keys[fp] = fsm.Held{Fingerprint: fp, Label: fp, ID: fp[:40], Extractable: true, Since: syncNow, Class: fsm.PrivateKey, Type: "EC P-256"}
 	next.Keys["CA"][node] = inv
 	return &next
 }

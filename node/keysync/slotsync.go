@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -21,7 +22,7 @@ type SlotSync struct {
 	Takes []string                  `json:"takes_part"` // nodes that have a token in the slot and take part
 	Ways  map[coverage.WayState]int `json:"ways"`       // the number of missing keys by state, counted once for each node that lacks them
 
-	Replicated []string `json:"seem_replicated,omitempty"` // nodes whose HSMs seem to copy keys themselves, although the mode is not cluster.ByDevice
+	Replicated []string `json:"seem_replicated,omitempty"` // nodes whose HSMs seem to copy keys themselves, although the mode is not fsm.ByDevice
 
 	Objects []DataObject `json:"data_objects,omitempty"` // the public data objects, if they are copied
 
@@ -38,7 +39,7 @@ func (y *Decisions) Policy(label string) (SlotSync, error) {
 	v := SlotSync{Slot: label, SyncPolicy: slot.Sync, Takes: coverage.TakesPart(slot),
 		Ways:    countWays(coverage.Ways(s, label, slot.Sync, y.h.Now())),
 		Objects: dataObjects(s, slot), Replicated: coverage.SeemReplicated(s, slot)}
-	v.Mode = cmp.Or(v.Mode, cluster.ByHand)
+	v.Mode = cmp.Or(v.Mode, fsm.ByHand)
 	if v.BackupFirst {
 		_, v.AwaitBackup, _ = countSealing(s, label, slot.Sync)
 	}
@@ -46,7 +47,7 @@ func (y *Decisions) Policy(label string) (SlotSync, error) {
 }
 
 func noSlot(label string) error {
-	return acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("there is no slot %q in this cluster", acts.Clipped(label))})
+	return acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: fmt.Sprintf("there is no slot %q in this cluster", acts.Clipped(label))})
 }
 
 func countWays(list []coverage.Way) map[coverage.WayState]int {
@@ -58,12 +59,12 @@ func countWays(list []coverage.Way) map[coverage.WayState]int {
 }
 
 // SetPolicy changes the synchronization policy of a slot. replaces is the version that the actor saw, or nil for any.
-func (y *Decisions) SetPolicy(ctx context.Context, actor cluster.Actor, label string, p cluster.SyncPolicy, replaces *uint64) error {
+func (y *Decisions) SetPolicy(ctx context.Context, actor fsm.Actor, label string, p cluster.SyncPolicy, replaces *uint64) error {
 	p, err := y.normalizePolicy(label, p)
 	if err != nil {
 		return err
 	}
-	return y.h.Apply(ctx, &cluster.SetSync{Slot: label, Sync: p, Replaces: replaces}, actor)
+	return y.h.Apply(ctx, &fsm.SetSync{Slot: label, Sync: p, Replaces: replaces}, actor)
 }
 
 // normalizePolicy normalizes and validates a policy. The cluster validates it again when it applies the command.
@@ -75,7 +76,7 @@ func (y *Decisions) normalizePolicy(label string, p cluster.SyncPolicy) (cluster
 	}
 	p = cluster.SyncPolicy{Mode: p.Mode, Nodes: distinct(p.Nodes), Types: distinct(p.Types), Most: p.Most, Seal: p.Seal,
 		BackupFirst: p.BackupFirst, Ready: p.Ready, Data: p.Data, Certificates: p.Certificates, Deletions: p.Deletions}
-	if err := cluster.CheckSync(p); err != nil {
+	if err := fsm.CheckSync(p); err != nil {
 		return p, acts.Refuse("%w", err)
 	}
 	if p.Seal && !slot.Sync.Seal && y.around.Slots.FixedKeys(label) {

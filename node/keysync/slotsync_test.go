@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -17,16 +18,16 @@ var syncNow = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 // syncState is a cluster of three nodes that trust one another, each with an open token in the slot CA under the
 // policy. node1 holds the keys k00, k01, ...; the other nodes hold none.
 func syncState(p cluster.SyncPolicy, keys int) *cluster.State {
-	s := &cluster.State{Nodes: map[string]cluster.Node{}, Trust: map[string][]cluster.Edge{}, Slots: map[string]cluster.Slot{}, Keys: map[string]map[string]cluster.Inventory{"CA": {}}}
+	s := &cluster.State{Nodes: map[string]cluster.Node{}, Trust: map[string][]fsm.Edge{}, Slots: map[string]cluster.Slot{}, Keys: map[string]map[string]fsm.Inventory{"CA": {}}}
 	slot := cluster.Slot{Label: "CA", Seats: map[string]cluster.Seat{}, Sync: p}
 	names := []string{"node1", "node2", "node3"}
 	for _, name := range names {
-		s.Nodes[name] = cluster.Node{Name: name, Status: cluster.Connected, Protocol: cluster.Protocol}
-		slot.Seats[name] = cluster.Seat{Node: name, State: cluster.Active, Receiver: "statement"}
-		s.Keys["CA"][name] = cluster.Inventory{Reported: syncNow, Keys: map[string]cluster.Held{}, Gone: map[string]cluster.Gone{}, Released: map[string]time.Time{}}
+		s.Nodes[name] = cluster.Node{Name: name, Status: fsm.Connected, Protocol: fsm.Protocol}
+		slot.Seats[name] = cluster.Seat{Node: name, State: fsm.Active, Receiver: "statement"}
+		s.Keys["CA"][name] = fsm.Inventory{Reported: syncNow, Keys: map[string]fsm.Held{}, Gone: map[string]fsm.Gone{}, Released: map[string]time.Time{}}
 		for _, other := range names {
 			if other != name {
-				s.Trust[name] = append(s.Trust[name], cluster.Edge{Node: other, Since: syncNow})
+				s.Trust[name] = append(s.Trust[name], fsm.Edge{Node: other, Since: syncNow})
 			}
 		}
 	}
@@ -40,8 +41,8 @@ func syncState(p cluster.SyncPolicy, keys int) *cluster.State {
 // holds gives a node the key with a number: each third is an RSA key.
 func holds(s *cluster.State, node string, i int) {
 	fp := fmt.Sprintf("%064x", i)
-	s.Keys["CA"][node].Keys[fp] = cluster.Held{Fingerprint: fp, Label: fmt.Sprintf("k%02d", i), ID: fmt.Sprintf("%04x", i), Extractable: true, Since: syncNow,
-		Class: cluster.PrivateKey, Type: []string{"RSA 2048", "EC P-256", "EC P-384"}[i%3], Traits: "k0"}
+	s.Keys["CA"][node].Keys[fp] = fsm.Held{Fingerprint: fp, Label: fmt.Sprintf("k%02d", i), ID: fmt.Sprintf("%04x", i), Extractable: true, Since: syncNow,
+		Class: fsm.PrivateKey, Type: []string{"RSA 2048", "EC P-256", "EC P-384"}[i%3], Traits: "k0"}
 }
 
 func wayStates(m map[coverage.WayState]int) string {
@@ -55,7 +56,7 @@ func wayStates(m map[coverage.WayState]int) string {
 
 // TestForesee tells what would move before a policy is set.
 func TestForesee(t *testing.T) {
-	auto, approval, hand := cluster.SyncPolicy{Mode: cluster.Automatic}, cluster.SyncPolicy{Mode: cluster.OnApproval}, cluster.SyncPolicy{}
+	auto, approval, hand := cluster.SyncPolicy{Mode: fsm.Automatic}, cluster.SyncPolicy{Mode: fsm.OnApproval}, cluster.SyncPolicy{}
 	with := func(p cluster.SyncPolicy, f func(*cluster.SyncPolicy)) cluster.SyncPolicy { f(&p); return p }
 	for _, c := range []struct {
 		what       string
@@ -95,11 +96,11 @@ func TestForesee(t *testing.T) {
 
 // TestWaitingKeys lists what people have to decide, and takes their choice.
 func TestWaitingKeys(t *testing.T) {
-	s := syncState(cluster.SyncPolicy{Mode: cluster.OnApproval}, 4)
+	s := syncState(cluster.SyncPolicy{Mode: fsm.OnApproval}, 4)
 	s.Keys["CA"]["node2"].Released[fmt.Sprintf("%064x", 0)] = syncNow // which needs nobody any more
 	holds(s, "node3", 1)
-	s.Keys["CA"]["node2"].Gone[fmt.Sprintf("%064x", 2)] = cluster.Gone{At: syncNow}
-	s.Keys["CA"]["node3"].Gone[fmt.Sprintf("%064x", 77)] = cluster.Gone{At: syncNow} // which nobody holds
+	s.Keys["CA"]["node2"].Gone[fmt.Sprintf("%064x", 2)] = fsm.Gone{At: syncNow}
+	s.Keys["CA"]["node3"].Gone[fmt.Sprintf("%064x", 77)] = fsm.Gone{At: syncNow} // which nobody holds
 	list := waitingKeys(s, syncNow)
 	if len(list) != 1 || list[0].Slot != "CA" {
 		t.Fatalf("waiting: %+v", list)
@@ -117,7 +118,7 @@ func TestWaitingKeys(t *testing.T) {
 	if got := lines(list[0].Removed); got != "k02 node2" || !list[0].Removed[0].At["node2"].Equal(syncNow) {
 		t.Errorf("removed: %s, %v", got, list[0].Removed[0].At)
 	}
-	for _, mode := range []cluster.SyncPolicy{{}, {Mode: cluster.Automatic}, {Mode: cluster.Automatic, Most: 100}} {
+	for _, mode := range []cluster.SyncPolicy{{}, {Mode: fsm.Automatic}, {Mode: fsm.Automatic, Most: 100}} {
 		if list := waitingKeys(syncState(mode, 4), syncNow); len(list) != 0 {
 			t.Errorf("under %+v there wait %+v", mode, list)
 		}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/inventory"
 	"github.com/keyferry/keyferry/syncpkg"
@@ -86,7 +87,7 @@ type Apps interface {
 func New(h *acts.Host, around Around) *Sync {
 	trust := &trustChecker{h: h, around: around, cache: receiverKeyCache{seen: map[[3]string]verifiedKeys{}}}
 	files := &Files{h: h, around: around, trust: trust, staging: make(chan struct{}, maxStaging),
-		refusals: refusalLimiter{audited: map[refusalKey]time.Time{}, spans: map[cluster.Actor]refusalWindow{}}}
+		refusals: refusalLimiter{audited: map[refusalKey]time.Time{}, spans: map[fsm.Actor]refusalWindow{}}}
 	builder := &Builder{h: h, around: around, trust: trust, files: files}
 	receipts := &Receipts{h: h, around: around, trust: trust}
 	imports := &Importer{h: h, around: around, trust: trust, files: files, receipts: receipts,

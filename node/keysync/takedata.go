@@ -15,6 +15,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/keyforms"
@@ -36,25 +37,25 @@ type objectKind struct {
 	copied func(cluster.SyncPolicy) bool
 	name   func(hsm.Data) string // in the replicated state
 	valid  func(hsm.Data) bool
-	listed func(hsm.Data, map[string]cluster.Datum) bool // a node has reported it as one that can be copied
+	listed func(hsm.Data, map[string]fsm.Datum) bool // a node has reported it as one that can be copied
 	list   func(hsm.Objects) []hsm.Data
 	store  func(*hsm.Token, context.Context, []hsm.Data) error
 }
 
 var dataKind = objectKind{
-	noun: "data object", path: DataPath, maxSize: hsm.MaxData, batchSize: cluster.MaxData,
-	act:    acts.Act{Permission: cluster.MaySynchronize, Name: "data.take"},
+	noun: "data object", path: DataPath, maxSize: hsm.MaxData, batchSize: fsm.MaxData,
+	act:    acts.Act{Permission: fsm.MaySynchronize, Name: "data.take"},
 	copied: func(p cluster.SyncPolicy) bool { return p.Data },
 	name:   keyforms.DataName,
 	valid:  func(d hsm.Data) bool { return d.Check() == nil },
-	listed: func(d hsm.Data, held map[string]cluster.Datum) bool { return held[keyforms.DataName(d)].Digest != "" },
+	listed: func(d hsm.Data, held map[string]fsm.Datum) bool { return held[keyforms.DataName(d)].Digest != "" },
 	list:   func(o hsm.Objects) []hsm.Data { return o.Data },
 	store:  (*hsm.Token).StoreData,
 }
 
 // maxResponseSize bounds the size of a response: each object has names of 255 bytes and a value, in base64.
 func (k objectKind) maxResponseSize() int64 {
-	return int64(cluster.MaxData * 2 * (k.maxSize + 3*hsm.MaxLabel))
+	return int64(fsm.MaxData * 2 * (k.maxSize + 3*hsm.MaxLabel))
 }
 
 // dataDue starts to copy the data objects and certificates that this node lacks, and returns when to check again.
@@ -117,7 +118,7 @@ func (y *engine) copyData(ctx context.Context, label, source string, kind object
 	}
 	s := y.h.State()
 	wanted := y.missingData(s, label, kind)[source] // the policy may have changed during the fetch
-	room := cluster.MaxData - len(s.Keys[label][y.h.Name()].Objects(kind.certificates).Held)
+	room := fsm.MaxData - len(s.Keys[label][y.h.Name()].Objects(kind.certificates).Held)
 	if len(wanted) == 0 {
 		return nil
 	}
@@ -170,7 +171,7 @@ func (y *engine) fetchData(ctx context.Context, label, source string, kind objec
 	defer cancel()
 	err = y.around.Peers.Get(ctx, source, kind.path+url.PathEscape(label), func(r io.Reader) error {
 		answer := json.NewDecoder(io.LimitReader(r, kind.maxResponseSize()))
-		for range cluster.MaxData { // one by one, so that a short text cannot become a long list
+		for range fsm.MaxData { // one by one, so that a short text cannot become a long list
 			var d hsm.Data
 			if err := answer.Decode(&d); errors.Is(err, io.EOF) {
 				return nil

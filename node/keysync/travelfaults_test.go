@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/store"
@@ -48,7 +49,7 @@ func TestWays(t *testing.T) {
 		slot.Seats = seats
 		s.Slots["CA"] = slot
 	}
-	auto := cluster.SyncPolicy{Mode: cluster.Automatic}
+	auto := cluster.SyncPolicy{Mode: fsm.Automatic}
 	for _, c := range []struct {
 		what   string
 		policy cluster.SyncPolicy
@@ -59,24 +60,24 @@ func TestWays(t *testing.T) {
 	}{
 		{"nothing in the way", auto, func(*cluster.State) {}, coverage.WayDue, "", "node1"},
 		{"by hand", cluster.SyncPolicy{}, func(*cluster.State) {}, coverage.WayByHand, "create a package", "node1"},
-		{"not released", cluster.SyncPolicy{Mode: cluster.OnApproval}, func(*cluster.State) {}, coverage.WayReleases, "must be released for node2", "node1"},
-		{"released", cluster.SyncPolicy{Mode: cluster.OnApproval}, func(s *cluster.State) { s.Keys["CA"]["node2"].Released[syncKey(0)] = syncNow }, coverage.WayDue, "", "node1"},
-		{"another kind", cluster.SyncPolicy{Mode: cluster.Automatic, Types: []string{"EC"}}, func(*cluster.State) {}, coverage.WayBlocked,
+		{"not released", cluster.SyncPolicy{Mode: fsm.OnApproval}, func(*cluster.State) {}, coverage.WayReleases, "must be released for node2", "node1"},
+		{"released", cluster.SyncPolicy{Mode: fsm.OnApproval}, func(s *cluster.State) { s.Keys["CA"]["node2"].Released[syncKey(0)] = syncNow }, coverage.WayDue, "", "node1"},
+		{"another kind", cluster.SyncPolicy{Mode: fsm.Automatic, Types: []string{"EC"}}, func(*cluster.State) {}, coverage.WayBlocked,
 			"is not set to copy RSA", "node1"},
-		{"the receiver does not take part", cluster.SyncPolicy{Mode: cluster.Automatic, Nodes: []string{"node1", "node3"}}, func(*cluster.State) {}, "", "", ""},
-		{"the sender does not take part", cluster.SyncPolicy{Mode: cluster.Automatic, Nodes: []string{"node2", "node3"}}, func(*cluster.State) {},
+		{"the receiver does not take part", cluster.SyncPolicy{Mode: fsm.Automatic, Nodes: []string{"node1", "node3"}}, func(*cluster.State) {}, "", "", ""},
+		{"the sender does not take part", cluster.SyncPolicy{Mode: fsm.Automatic, Nodes: []string{"node2", "node3"}}, func(*cluster.State) {},
 			coverage.WayBlocked, "is left out", ""},
-		{"removed there", auto, func(s *cluster.State) { s.Keys["CA"]["node2"].Gone[syncKey(0)] = cluster.Gone{At: syncNow} }, coverage.WayRemoved, "removed on node2", ""},
+		{"removed there", auto, func(s *cluster.State) { s.Keys["CA"]["node2"].Gone[syncKey(0)] = fsm.Gone{At: syncNow} }, coverage.WayRemoved, "removed on node2", ""},
 		{"destroyed by order", auto, func(s *cluster.State) {
-			d := cluster.Destruction{Slot: "CA", Key: s.Keys["CA"]["node1"].Keys[syncKey(0)], By: "root"}
-			s.Destroyed = map[string]cluster.Destruction{d.Name(): d}
+			d := fsm.Destruction{Slot: "CA", Key: s.Keys["CA"]["node1"].Keys[syncKey(0)], By: "root"}
+			s.Destroyed = map[string]fsm.Destruction{d.Name(): d}
 		}, coverage.WayBlocked, "destroyed everywhere", ""},
 		{"closed at the receiver", auto, func(s *cluster.State) {
-			seat(s, "node2", func(x *cluster.Seat) { x.State, x.Reason = cluster.Down, "no code" })
+			seat(s, "node2", func(x *cluster.Seat) { x.State, x.Reason = fsm.Down, "no code" })
 		}, coverage.WayWaits, "no code", "node1"},
 		{"never open at the receiver", auto, func(s *cluster.State) { seat(s, "node2", func(x *cluster.Seat) { x.Receiver = "" }) }, coverage.WayWaits,
 			"has never been active", "node1"},
-		{"closed at the sender", auto, func(s *cluster.State) { seat(s, "node1", func(x *cluster.Seat) { x.State = cluster.Down }) }, coverage.WayBlocked, "closed on node1", ""},
+		{"closed at the sender", auto, func(s *cluster.State) { seat(s, "node1", func(x *cluster.Seat) { x.State = fsm.Down }) }, coverage.WayBlocked, "closed on node1", ""},
 		{"not listed yet", auto, func(s *cluster.State) {
 			inv := s.Keys["CA"]["node2"]
 			inv.Reported = time.Time{}
@@ -92,13 +93,13 @@ func TestWays(t *testing.T) {
 		{"certificates of a key that cannot leave its token", auto, func(s *cluster.State) {
 			holds(s, "node2", 0)
 			h := s.Keys["CA"]["node1"].Keys[syncKey(0)]
-			h.Obstacle, h.Certificates, h.Certs = coverage.ObstacleExtractable, 1, cluster.NewCerts([]string{strings.Repeat("ab", 32)})
+			h.Obstacle, h.Certificates, h.Certs = coverage.ObstacleExtractable, 1, fsm.NewCerts([]string{strings.Repeat("ab", 32)})
 			s.Keys["CA"]["node1"].Keys[syncKey(0)] = h
 		}, coverage.WayDue, "", "node1"},
 		{"certificates for an older program", auto, func(s *cluster.State) {
 			holds(s, "node2", 0)
 			h := s.Keys["CA"]["node1"].Keys[syncKey(0)]
-			h.Certificates, h.Certs = 1, cluster.NewCerts([]string{strings.Repeat("ab", 32)})
+			h.Certificates, h.Certs = 1, fsm.NewCerts([]string{strings.Repeat("ab", 32)})
 			s.Keys["CA"]["node1"].Keys[syncKey(0)] = h
 			n := s.Nodes["node2"]
 			n.Protocol = 1
@@ -107,7 +108,7 @@ func TestWays(t *testing.T) {
 		{"certificates of a kind that no package has", auto, func(s *cluster.State) {
 			holds(s, "node2", 0)
 			h := s.Keys["CA"]["node1"].Keys[syncKey(0)]
-			h.Obstacle, h.Certificates, h.Certs = coverage.ObstacleFormat+": a strange curve", 1, cluster.NewCerts([]string{strings.Repeat("ab", 32)})
+			h.Obstacle, h.Certificates, h.Certs = coverage.ObstacleFormat+": a strange curve", 1, fsm.NewCerts([]string{strings.Repeat("ab", 32)})
 			s.Keys["CA"]["node1"].Keys[syncKey(0)] = h
 		}, coverage.WayBlocked, "strange curve", ""},
 		{"another key of that name", auto, func(s *cluster.State) {
@@ -166,7 +167,7 @@ func TestTurns(t *testing.T) {
 	now := syncNow
 	peers := &simPeers{seen: map[string]acts.Seen{}}
 	y := New(acts.NewHost(acts.Host{Node: "node3", Now: func() time.Time { return now }}), Around{Peers: peers})
-	s := syncState(cluster.SyncPolicy{Mode: cluster.Automatic}, 1)
+	s := syncState(cluster.SyncPolicy{Mode: fsm.Automatic}, 1)
 	holds(s, "node3", 0)
 	at := func(d time.Duration) (int, time.Duration) {
 		now = syncNow.Add(d)
@@ -226,15 +227,15 @@ func TestUnwanted(t *testing.T) {
 		f      func(*cluster.State)
 		says   string // "": it is taken
 	}{
-		{"as it was", cluster.SyncPolicy{Mode: cluster.Automatic}, func(*cluster.State) {}, ""},
-		{"by hand", cluster.SyncPolicy{Mode: cluster.ByHand}, func(*cluster.State) {}, "no longer copied automatically"},
-		{"the receiver taken out", cluster.SyncPolicy{Mode: cluster.Automatic, Nodes: []string{"node1"}}, func(*cluster.State) {}, "node2 no longer participates"},
-		{"the source taken out", cluster.SyncPolicy{Mode: cluster.Automatic, Nodes: []string{"node2"}}, func(*cluster.State) {}, "node1 no longer participates"},
-		{"only on release", cluster.SyncPolicy{Mode: cluster.OnApproval}, func(*cluster.State) {}, "must be released"},
-		{"released", cluster.SyncPolicy{Mode: cluster.OnApproval}, func(s *cluster.State) { s.Keys["CA"]["node2"].Released[syncKey(0)] = syncNow }, ""},
-		{"certificates of a key that is there", cluster.SyncPolicy{Mode: cluster.OnApproval}, func(s *cluster.State) { holds(s, "node2", 0) }, ""},
-		{"brought by hand, and removed", cluster.SyncPolicy{Mode: cluster.Automatic}, func(s *cluster.State) { s.Keys["CA"]["node2"].Gone[syncKey(0)] = cluster.Gone{At: syncNow} }, "removed on node2"},
-		{"the slot is gone", cluster.SyncPolicy{Mode: cluster.Automatic}, func(s *cluster.State) { delete(s.Slots, "CA") }, "no longer copied automatically"},
+		{"as it was", cluster.SyncPolicy{Mode: fsm.Automatic}, func(*cluster.State) {}, ""},
+		{"by hand", cluster.SyncPolicy{Mode: fsm.ByHand}, func(*cluster.State) {}, "no longer copied automatically"},
+		{"the receiver taken out", cluster.SyncPolicy{Mode: fsm.Automatic, Nodes: []string{"node1"}}, func(*cluster.State) {}, "node2 no longer participates"},
+		{"the source taken out", cluster.SyncPolicy{Mode: fsm.Automatic, Nodes: []string{"node2"}}, func(*cluster.State) {}, "node1 no longer participates"},
+		{"only on release", cluster.SyncPolicy{Mode: fsm.OnApproval}, func(*cluster.State) {}, "must be released"},
+		{"released", cluster.SyncPolicy{Mode: fsm.OnApproval}, func(s *cluster.State) { s.Keys["CA"]["node2"].Released[syncKey(0)] = syncNow }, ""},
+		{"certificates of a key that is there", cluster.SyncPolicy{Mode: fsm.OnApproval}, func(s *cluster.State) { holds(s, "node2", 0) }, ""},
+		{"brought by hand, and removed", cluster.SyncPolicy{Mode: fsm.Automatic}, func(s *cluster.State) { s.Keys["CA"]["node2"].Gone[syncKey(0)] = fsm.Gone{At: syncNow} }, "removed on node2"},
+		{"the slot is gone", cluster.SyncPolicy{Mode: fsm.Automatic}, func(s *cluster.State) { delete(s.Slots, "CA") }, "no longer copied automatically"},
 	} {
 		s := syncState(c.policy, 1)
 		sentPackage(s, "1")

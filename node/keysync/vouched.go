@@ -11,6 +11,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/syncpkg"
 )
@@ -78,7 +79,7 @@ func (y *trustChecker) receiver(s *cluster.State, slot, name string, certs bool)
 		return syncpkg.ReceiverKeys{}, fmt.Sprintf("it does not have slot %q: create it there first", slot)
 	case seat.Waits:
 		return syncpkg.ReceiverKeys{}, "its token is not admitted to the slot yet: admit it on the slot's page"
-	case s.Slots[slot].Sync.Mode == cluster.ByDevice:
+	case s.Slots[slot].Sync.Mode == fsm.ByDevice:
 		return syncpkg.ReceiverKeys{}, "the HSMs copy the keys of this slot themselves"
 	case seat.Receiver == "" && seat.Opens == coverage.TellSchemes(nil):
 		return syncpkg.ReceiverKeys{}, cmp.Or(coverage.NoWrappingKey(s.Slots[slot], y.h.Name(), name), "its HSM receives no packages")

@@ -10,6 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/slots"
@@ -185,7 +186,7 @@ func (m *Modules) KeyLimits() []KeyLimit {
 func (m *Modules) Unfinished() map[string]string {
 	causes := map[string]string{}
 	for _, s := range m.around.Slots.Here() {
-		if t, _ := m.testOf(s.Module, s.Serial); t.Failure != "" && s.State == cluster.Active {
+		if t, _ := m.testOf(s.Module, s.Serial); t.Failure != "" && s.State == fsm.Active {
 			causes[s.Label] = t.Failure
 		}
 	}
@@ -272,19 +273,19 @@ func (m *Modules) Tested(label string) []hsm.Ability {
 
 // TestSlot tests the token of a slot now, for example after a policy of the HSM has changed. It restarts the module first: some
 // notice a new policy only then, and keys that the old one blocked are tried again.
-func (m *Modules) TestSlot(ctx context.Context, actor cluster.Actor, label string) (SlotTest, error) {
+func (m *Modules) TestSlot(ctx context.Context, actor fsm.Actor, label string) (SlotTest, error) {
 	here, err := m.around.Slots.One(label)
 	if err != nil {
 		return SlotTest{}, err
 	}
-	if here.State != cluster.Active {
+	if here.State != fsm.Active {
 		return SlotTest{}, acts.Refuse("slot %q is closed, and only an active token can be tested: activate the slot first", label)
 	}
 	mod, err := m.around.Module(here.Module)
 	if err != nil {
 		return SlotTest{}, err
 	}
-	act := acts.Act{Actor: actor, Permission: cluster.MayManageSlots, Name: "slot.test", Object: "slot/" + label, Detail: "node " + m.h.Name()}
+	act := acts.Act{Actor: actor, Permission: fsm.MayManageSlots, Name: "slot.test", Object: "slot/" + label, Detail: "node " + m.h.Name()}
 	if err := m.h.Acts.DoLocally(ctx, act, func() error {
 		if err := mod.Restart(ctx); err != nil {
 			return err

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/access"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/slots"
 )
 
@@ -33,7 +33,7 @@ type TokenView struct {
 	Slot    string `json:"slot,omitempty"`
 	Problem string `json:"problem,omitempty"`
 
-	Same cluster.List[string] `json:"same_token,omitzero"` // other nodes that see it, too
+	Same fsm.List[string] `json:"same_token,omitzero"` // other nodes that see it, too
 }
 
 // Conceal is for access.Filter. It removes the tokens of hidden slots, and those that have left one and still have its label.
@@ -114,7 +114,7 @@ func (m *Modules) tokenView(module string, t hsm.TokenInfo, here []slots.View) T
 		}
 	case i >= 0:
 		v.Use, v.Slot, v.Same = UseSlot, here[i].Label, here[i].Same
-		if here[i].State != cluster.Active {
+		if here[i].State != fsm.Active {
 			v.Problem = here[i].Reason
 		}
 	case !t.Initialized:

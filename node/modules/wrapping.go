@@ -7,6 +7,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/selftests"
 	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -87,7 +88,7 @@ func (m *Modules) Equip(ctx context.Context) {
 				mixed[here.Label] = now
 				m.around.Slots.Reattest(here.Module)
 			}
-			if time.Now().Before(next[here.Label]) || s.Protocol() < protocolWrapping || here.State != cluster.Active ||
+			if time.Now().Before(next[here.Label]) || s.Protocol() < protocolWrapping || here.State != fsm.Active ||
 				slot.Seats[m.h.Name()].ReceiverRSA != "" || !coverage.NeedsRSA(slot, m.h.Name()) {
 				continue
 			}

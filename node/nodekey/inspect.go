@@ -7,7 +7,7 @@ import (
 	"io/fs"
 	"os"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/files"
 )
 
@@ -30,7 +30,7 @@ func Inspect(dir, name string, sample []byte) (path string, err error) {
 	switch {
 	case err != nil:
 		return path, err
-	case k.use(key, cluster.ByFile) != nil:
+	case k.use(key, fsm.ByFile) != nil:
 		return path, fmt.Errorf("has %d bytes instead of 32", len(key))
 	case bytes.Count(key, []byte{0}) == len(key):
 		return path, errors.New("has only zeros")

@@ -11,7 +11,7 @@ import (
 	"os"
 	"unicode/utf8"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/files"
 	"github.com/keyferry/keyferry/node/acts"
 	"golang.org/x/crypto/argon2"
@@ -23,7 +23,7 @@ const sealedFormat = "keyferry-node-key-1"
 // A sealedKey is the content of node.key.sealed: the node key, encrypted under a passphrase or a TPM.
 type sealedKey struct {
 	Format    string       `json:"format"`
-	Protector string       `json:"protector"` // cluster.ByPassphrase or cluster.ByTPM
+	Protector string       `json:"protector"` // fsm.ByPassphrase or fsm.ByTPM
 	Argon2    *argonParams `json:"argon2id,omitempty"`
 	Sealed    []byte       `json:"sealed,omitempty"` // AES-256-GCM under the key that argon2id derives from the passphrase
 	TPM       *tpmBlob     `json:"tpm,omitempty"`
@@ -101,8 +101,8 @@ func readSealed(path string) (sealedKey, error) {
 		return k, fmt.Errorf("%s cannot be read: it is damaged, or was written by another version. Restore it from a backup", path)
 	}
 	switch a := k.Argon2; {
-	case k.Protector == cluster.ByTPM && k.TPM != nil:
-	case k.Protector == cluster.ByPassphrase && a != nil && len(a.Salt) == keySalt && a.Passes >= 1 && a.Passes <= 16 &&
+	case k.Protector == fsm.ByTPM && k.TPM != nil:
+	case k.Protector == fsm.ByPassphrase && a != nil && len(a.Salt) == keySalt && a.Passes >= 1 && a.Passes <= 16 &&
 		a.Memory >= 8 && a.Memory <= 1<<20 && a.Threads >= 1 && a.Threads <= 16:
 	default:
 		return k, fmt.Errorf("%s says that the node key is protected by %q, in a form that this version does not support", path, k.Protector)
@@ -113,7 +113,7 @@ func readSealed(path string) (sealedKey, error) {
 // sealKey encrypts the node key under the protector by.
 func sealKey(cfg SealConfig, by string, key, passphrase []byte) (sealedKey, error) {
 	k := sealedKey{Format: sealedFormat, Protector: by}
-	if by == cluster.ByTPM {
+	if by == fsm.ByTPM {
 		blob, err := tpmSeal(cfg.TPM, key)
 		k.TPM = &blob
 		return k, err
@@ -132,7 +132,7 @@ func sealKey(cfg SealConfig, by string, key, passphrase []byte) (sealedKey, erro
 
 // open decrypts the node key.
 func (k sealedKey) open(cfg SealConfig, passphrase []byte) ([]byte, error) {
-	if k.Protector == cluster.ByTPM {
+	if k.Protector == fsm.ByTPM {
 		return tpmOpen(cfg.TPM, *k.TPM)
 	}
 	if len(passphrase) > MaxPassphrase {

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -42,7 +42,7 @@ func TestPassphraseFile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := k.Protect(cluster.ByPassphrase, []byte(passphrase0), func(string) {}); err != nil {
+	if err := k.Protect(fsm.ByPassphrase, []byte(passphrase0), func(string) {}); err != nil {
 		t.Fatal(err)
 	}
 	for _, c := range []struct{ content, says string }{
@@ -56,7 +56,7 @@ func TestPassphraseFile(t *testing.T) {
 			t.Fatal(err)
 		}
 		got, err := k.Open("name", sealed)
-		if s := k.Where(); c.says == "" && (err != nil || string(got) != "value" || s.Protector != cluster.ByCredential) ||
+		if s := k.Where(); c.says == "" && (err != nil || string(got) != "value" || s.Protector != fsm.ByCredential) ||
 			c.says != "" && (!errors.Is(err, ErrSealed) || !strings.Contains(s.Sealed, c.says)) {
 			t.Errorf("%.40q: %q, %v, %+v", c.content, got, err, s)
 		}
@@ -75,8 +75,8 @@ func TestPassphraseFile(t *testing.T) {
 // TestProtectCutOff ends a switch at each of its steps. Whatever counts then opens, to the same key.
 func TestProtectCutOff(t *testing.T) {
 	cheapTerms(t)
-	for _, from := range []string{cluster.ByFile, cluster.ByPassphrase} {
-		to := map[string]string{cluster.ByFile: cluster.ByPassphrase, cluster.ByPassphrase: cluster.ByFile}[from]
+	for _, from := range []string{fsm.ByFile, fsm.ByPassphrase} {
+		to := map[string]string{fsm.ByFile: fsm.ByPassphrase, fsm.ByPassphrase: fsm.ByFile}[from]
 		for _, step := range []string{"written", "proved", "renamed", "switched", ""} {
 			t.Run(fmt.Sprintf("%s to %s, %s", from, to, step), func(t *testing.T) {
 				dir := t.TempDir()
@@ -85,7 +85,7 @@ func TestProtectCutOff(t *testing.T) {
 					t.Fatal(err)
 				}
 				key := bytes.Clone(k.key)
-				if from == cluster.ByPassphrase {
+				if from == fsm.ByPassphrase {
 					if err := k.Protect(from, []byte(passphrase0), func(string) {}); err != nil {
 						t.Fatal(err)
 					}
@@ -119,7 +119,7 @@ func TestProtectCutOff(t *testing.T) {
 				if !bytes.Equal(again.key, key) {
 					t.Error("it is another key")
 				}
-				if err := again.Protect(cluster.ByFile, nil, func(string) {}); err != nil {
+				if err := again.Protect(fsm.ByFile, nil, func(string) {}); err != nil {
 					t.Fatal(err)
 				}
 				if left, _ := filepath.Glob(filepath.Join(dir, "*.old")); left != nil {
@@ -138,7 +138,7 @@ func TestDamagedKeys(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := k.Protect(cluster.ByPassphrase, []byte(passphrase0), func(string) {}); err != nil {
+	if err := k.Protect(fsm.ByPassphrase, []byte(passphrase0), func(string) {}); err != nil {
 		t.Fatal(err)
 	}
 	path := filepath.Join(dir, sealedFile)

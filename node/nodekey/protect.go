@@ -10,7 +10,7 @@ import (
 	"os"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/store"
 )
@@ -40,7 +40,7 @@ func (k *Key) Protect(by string, passphrase []byte, fault func(string)) error {
 	if k.key == nil {
 		return acts.Refusing(ErrSealed)
 	}
-	if by == cluster.ByFile {
+	if by == fsm.ByFile {
 		if err := store.WriteFile(k.path(keyFile), k.key); err != nil { // in effect from here on
 			return err
 		}
@@ -79,7 +79,7 @@ func (k *Key) Protect(by string, passphrase []byte, fault func(string)) error {
 	if err := store.SyncDir(k.dir); err != nil {
 		return err
 	}
-	k.by, k.interactive = by, by == cluster.ByPassphrase && k.cfg.PassphraseFile == ""
+	k.by, k.interactive = by, by == fsm.ByPassphrase && k.cfg.PassphraseFile == ""
 	fault("protect: switched")
 	return store.WipeFile(k.path(wipedFile))
 }
@@ -121,6 +121,6 @@ func (k *Key) Unseal(passphrase []byte) error {
 	if err := k.openSealed(kept, passphrase); err != nil {
 		return err
 	}
-	k.interactive = kept.Protector == cluster.ByPassphrase
+	k.interactive = kept.Protector == fsm.ByPassphrase
 	return nil
 }

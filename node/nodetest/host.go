@@ -18,12 +18,13 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/store"
 )
 
 // Console is root at the console of the node.
-var Console = cluster.Actor{Kind: cluster.ByConsole, Name: "root"}
+var Console = fsm.Actor{Kind: fsm.ByConsole, Name: "root"}
 
 // Host returns node1, the only node of a real cluster. Its acts are recorded as on any node.
 func Host(t testing.TB) *acts.Host {
@@ -54,8 +55,8 @@ func Host(t testing.TB) *acts.Host {
 	})
 	cert := certificate(t)
 	node := cluster.Node{Name: "node1", Serial: "1", PeerAddress: "node1:7443", WebURL: "https://node1:8443",
-		Protocol: cluster.Protocol, Identity: cert.Raw, Key: cluster.KeyHash(cert)}
-	_, err = c.Apply(t.Context(), &cluster.CreateCluster{ID: cluster.NewID(), Name: "Test", Owner: cert.Raw, Node: node}, h.Self())
+		Protocol: fsm.Protocol, Identity: cert.Raw, Key: fsm.KeyHash(cert)}
+	_, err = c.Apply(t.Context(), &fsm.CreateCluster{ID: fsm.NewID(), Name: "Test", Owner: cert.Raw, Node: node}, h.Self())
 	must(err)
 	return h
 }

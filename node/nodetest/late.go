@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -18,7 +19,7 @@ type late struct {
 
 func (l late) State() *cluster.State { return l.state }
 
-func (l late) Apply(ctx context.Context, cmd cluster.Command, actor cluster.Actor) (uint64, error) {
+func (l late) Apply(ctx context.Context, cmd fsm.Command, actor fsm.Actor) (uint64, error) {
 	index, err := l.Replica.Apply(ctx, cmd, actor)
-	return index, cmp.Or[error](err, &cluster.Error{Code: cluster.Behind, Message: "done, and not seen here yet"})
+	return index, cmp.Or[error](err, &fsm.Error{Code: fsm.Behind, Message: "done, and not seen here yet"})
 }

@@ -13,6 +13,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/guess"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/store"
@@ -90,7 +91,7 @@ func (a *Accounts) CreateFirst(ctx context.Context, code, name, password string)
 	if err := CheckPassword(password); err != nil { // before a try is counted
 		return err
 	}
-	if err := cluster.CheckAccountName(name); err != nil {
+	if err := fsm.CheckAccountName(name); err != nil {
 		return acts.Refusing(err)
 	}
 	if err := a.around.CheckCode(code); err != nil {
@@ -100,8 +101,8 @@ func (a *Accounts) CreateFirst(ctx context.Context, code, name, password string)
 	if err != nil {
 		return err
 	}
-	actor := cluster.Actor{Kind: cluster.ByConsole, Name: FirstStart}
-	if _, err := a.h.Cluster.Apply(ctx, &cluster.PutAccount{Name: name, Hash: hash, Roles: firstRoles(), New: true}, actor); err != nil {
+	actor := fsm.Actor{Kind: fsm.ByConsole, Name: FirstStart}
+	if _, err := a.h.Cluster.Apply(ctx, &fsm.PutAccount{Name: name, Hash: hash, Roles: firstRoles(), New: true}, actor); err != nil {
 		return err
 	}
 	return a.h.Store.Drop(store.Start, store.Single)
@@ -109,11 +110,11 @@ func (a *Accounts) CreateFirst(ctx context.Context, code, name, password string)
 
 // firstRoles returns the roles of the first account, which may do everything until it assigns roles to others.
 func firstRoles() []cluster.RoleGrant {
-	return []cluster.RoleGrant{{Role: cluster.SecurityOfficer}, {Role: cluster.CryptoOfficer}}
+	return []cluster.RoleGrant{{Role: fsm.SecurityOfficer}, {Role: fsm.CryptoOfficer}}
 }
 
 // ChangePassword sets a new password for the account that is logged in.
-func (a *Accounts) ChangePassword(ctx context.Context, actor cluster.Actor, old, password string) error {
+func (a *Accounts) ChangePassword(ctx context.Context, actor fsm.Actor, old, password string) error {
 	account, err := a.confirm(ctx, actor, old)
 	if err != nil {
 		return err
@@ -132,7 +133,7 @@ func (a *Accounts) ChangePassword(ctx context.Context, actor cluster.Actor, old,
 	if err != nil {
 		return err
 	}
-	return a.h.Apply(ctx, &cluster.SetPassword{Hash: hash, TOTP: totp}, actor)
+	return a.h.Apply(ctx, &fsm.SetPassword{Hash: hash, TOTP: totp}, actor)
 }
 
 // CheckPassword refuses a new password that is too short, too long or easy to guess.
@@ -224,7 +225,7 @@ func (a *Accounts) NewFirstCode() (string, error) {
 }
 
 // Knows reports whether password is that of a. It takes as long for the zero Account, and counts no attempts.
-func Knows(ctx context.Context, a cluster.Account, password string) (bool, error) {
+func Knows(ctx context.Context, a fsm.Account, password string) (bool, error) {
 	check := New(nil, Around{})
 	hash := a.Hash
 	if hash == "" {

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
 
@@ -42,6 +43,6 @@ func TestTemporaryPasswordOnSlowNode(t *testing.T) {
 			t.Errorf("error %v; the password works: %t", err, right)
 		}
 	}
-	works(late().Add(t.Context(), nodetest.Console, NewPerson{Name: "bob", Roles: []cluster.RoleGrant{{Role: cluster.Auditor}}}))
+	works(late().Add(t.Context(), nodetest.Console, NewPerson{Name: "bob", Roles: []cluster.RoleGrant{{Role: fsm.Auditor}}}))
 	works(late().ResetPassword(t.Context(), nodetest.Console, "bob"))
 }

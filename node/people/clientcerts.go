@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/text"
 	"github.com/keyferry/keyferry/node/acts"
 )
@@ -57,7 +57,7 @@ func checkUsableForLogin(cert *x509.Certificate, now time.Time) error {
 
 // AddCertificate registers a certificate for the actor's account or, with the right to manage accounts, for another. name is for
 // display, and defaults to the subject.
-func (a *Accounts) AddCertificate(ctx context.Context, actor cluster.Actor, account, name string, cert *x509.Certificate) error {
+func (a *Accounts) AddCertificate(ctx context.Context, actor fsm.Actor, account, name string, cert *x509.Certificate) error {
 	if err := checkUsableForLogin(cert, time.Now()); err != nil {
 		return err
 	}
@@ -65,9 +65,9 @@ func (a *Accounts) AddCertificate(ctx context.Context, actor cluster.Actor, acco
 	if name == "" {
 		name = clipName(subject)
 	}
-	c := cluster.ClientCertificate{Fingerprint: cluster.CertificateHash(cert.Raw), Subject: subject, Issuer: cert.RawIssuer,
+	c := fsm.ClientCertificate{Fingerprint: fsm.CertificateHash(cert.Raw), Subject: subject, Issuer: cert.RawIssuer,
 		NotAfter: cert.NotAfter.UTC(), Name: name}
-	return a.h.Apply(ctx, &cluster.AddCertificate{Name: account, Certificate: c}, actor)
+	return a.h.Apply(ctx, &fsm.AddCertificate{Name: account, Certificate: c}, actor)
 }
 
 // clipName shortens a text to the length of a factor's name.
@@ -81,18 +81,18 @@ func clipName(s string) string {
 
 // CertificateAccount returns the account for which a certificate is registered, or "". Only LoginByCertificate decides on a login.
 func (a *Accounts) CertificateAccount(cert *x509.Certificate) string {
-	return a.h.State().CertificateOwner(cluster.CertificateHash(cert.Raw))
+	return a.h.State().CertificateOwner(fsm.CertificateHash(cert.Raw))
 }
 
 // LoginByCertificate logs in the holder of a certificate. It must come from a TLS handshake, which proves the private key.
 func (a *Accounts) LoginByCertificate(ctx context.Context, cert *x509.Certificate, from string) (*Login, error) {
 	s := a.h.State()
-	account, ok := s.Accounts[s.CertificateOwner(cluster.CertificateHash(cert.Raw))]
+	account, ok := s.Accounts[s.CertificateOwner(fsm.CertificateHash(cert.Raw))]
 	if !ok || account.Disabled {
 		return nil, acts.Refuse("this certificate is not registered for an account that can log in")
 	}
 	if err := checkUsableForLogin(cert, time.Now()); err != nil {
-		a.h.Acts.Note(ctx, a.h.Self(), cluster.NoteLoginRefused, "account/"+account.Name, cluster.Refused, err.Error()+", from "+from)
+		a.h.Acts.Note(ctx, a.h.Self(), fsm.NoteLoginRefused, "account/"+account.Name, fsm.Refused, err.Error()+", from "+from)
 		return nil, err
 	}
 	l := newLogin(account, "certificate", from)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/guess"
 )
 
@@ -92,7 +93,7 @@ func (a *Accounts) recordFailure(name, from string) {
 		a.h.Go(func() {
 			ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 			defer cancel()
-			a.h.Acts.Note(ctx, a.h.Self(), cluster.NoteLoginRefused, "account/"+name, cluster.Refused, "wrong password or authenticator code from "+from)
+			a.h.Acts.Note(ctx, a.h.Self(), fsm.NoteLoginRefused, "account/"+name, fsm.Refused, "wrong password or authenticator code from "+from)
 		})
 	case f.Count >= lockAfter:
 		a.h.Go(func() { a.reportLock(name, f, from) })
@@ -104,8 +105,8 @@ func (a *Accounts) reportLock(name string, f guess.Record, from string) {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
 	a.h.Log.Warn("an account is locked after wrong passwords", "tries", f.Count, "from", from)
-	if _, err := a.h.Cluster.Apply(ctx, &cluster.ReportLock{Name: name, Tries: f.Count, Until: f.Until}, a.h.Self()); err != nil {
-		a.h.Acts.Note(ctx, a.h.Self(), cluster.NoteLocked, "account/"+name, cluster.Done,
+	if _, err := a.h.Cluster.Apply(ctx, &fsm.ReportLock{Name: name, Tries: f.Count, Until: f.Until}, a.h.Self()); err != nil {
+		a.h.Acts.Note(ctx, a.h.Self(), fsm.NoteLocked, "account/"+name, fsm.Done,
 			fmt.Sprintf("%d wrong passwords in a row; this node refuses passwords until %s", f.Count, f.Until.UTC().Format(time.RFC3339)))
 		return
 	}
@@ -113,6 +114,6 @@ func (a *Accounts) reportLock(name string, f guess.Record, from string) {
 }
 
 // Unlock lets an account try passwords again, on every node.
-func (a *Accounts) Unlock(ctx context.Context, actor cluster.Actor, name string) error {
-	return a.h.Apply(ctx, &cluster.UnlockAccount{Name: name}, actor)
+func (a *Accounts) Unlock(ctx context.Context, actor fsm.Actor, name string) error {
+	return a.h.Apply(ctx, &fsm.UnlockAccount{Name: name}, actor)
 }

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -33,11 +33,11 @@ func (l *Login) NeedsCode() bool {
 }
 
 // Actor returns the actor of a completed login.
-func (l *Login) Actor() cluster.Actor {
-	return cluster.Actor{Kind: cluster.ByAccount, Name: l.Account}
+func (l *Login) Actor() fsm.Actor {
+	return fsm.Actor{Kind: fsm.ByAccount, Name: l.Account}
 }
 
-func newLogin(account cluster.Account, method, from string) *Login {
+func newLogin(account fsm.Account, method, from string) *Login {
 	return &Login{Account: account.Name, Method: method, Hash: account.Hash, Epoch: account.SessionEpoch, from: from}
 }
 
@@ -83,8 +83,8 @@ func (a *Accounts) Login(ctx context.Context, name, password, from string) (*Log
 }
 
 // checkPassword checks a password, and counts a wrong one. A disabled account is treated as unknown.
-func (a *Accounts) checkPassword(ctx context.Context, name, password, from string) (cluster.Account, error) {
-	none := cluster.Account{}
+func (a *Accounts) checkPassword(ctx context.Context, name, password, from string) (fsm.Account, error) {
+	none := fsm.Account{}
 	if len(name) > 64 || len(password) > maxPassword {
 		return none, ErrLogin
 	}
@@ -147,23 +147,23 @@ func (a *Accounts) Code(ctx context.Context, l *Login, code string) error {
 // recordLogin records a complete login.
 func (a *Accounts) recordLogin(ctx context.Context, l *Login) error {
 	a.queue.remember(l.from)
-	return a.h.Acts.Note(ctx, l.Actor(), cluster.NoteLogin, "account/"+l.Account, cluster.Done, "by "+l.Method+" from "+l.from)
+	return a.h.Acts.Note(ctx, l.Actor(), fsm.NoteLogin, "account/"+l.Account, fsm.Done, "by "+l.Method+" from "+l.from)
 }
 
 // Left records a logout.
-func (a *Accounts) Left(ctx context.Context, actor cluster.Actor, from string) error {
-	return a.h.Acts.Note(ctx, actor, cluster.NoteLogout, "account/"+actor.Name, cluster.Done, "from "+from)
+func (a *Accounts) Left(ctx context.Context, actor fsm.Actor, from string) error {
+	return a.h.Acts.Note(ctx, actor, fsm.NoteLogout, "account/"+actor.Name, fsm.Done, "from "+from)
 }
 
 // Confirm checks the actor's password again, before an action that would give lasting access from an unattended session.
-func (a *Accounts) Confirm(ctx context.Context, actor cluster.Actor, password string) error {
+func (a *Accounts) Confirm(ctx context.Context, actor fsm.Actor, password string) error {
 	_, err := a.confirm(ctx, actor, password)
 	return err
 }
 
-func (a *Accounts) confirm(ctx context.Context, actor cluster.Actor, password string) (cluster.Account, error) {
+func (a *Accounts) confirm(ctx context.Context, actor fsm.Actor, password string) (fsm.Account, error) {
 	if err := actor.InPerson(); err != nil {
-		return cluster.Account{}, err
+		return fsm.Account{}, err
 	}
 	account, err := a.checkPassword(ctx, actor.Name, password, "a session")
 	if errors.Is(err, ErrLogin) {
@@ -188,16 +188,16 @@ func (a *Accounts) Prove(ctx context.Context, name, password, from string) error
 }
 
 // factorKinds lists an account's kinds of login factor.
-func factorKinds(f cluster.Factors) []string {
+func factorKinds(f fsm.Factors) []string {
 	kinds := []string{}
 	if len(f.TOTP.Sealed) > 0 {
-		kinds = append(kinds, cluster.FactorTOTP)
+		kinds = append(kinds, fsm.FactorTOTP)
 	}
 	if len(f.Passkeys) > 0 {
-		kinds = append(kinds, cluster.FactorPasskey)
+		kinds = append(kinds, fsm.FactorPasskey)
 	}
 	if len(f.Certificates) > 0 {
-		kinds = append(kinds, cluster.FactorCertificate)
+		kinds = append(kinds, fsm.FactorCertificate)
 	}
 	return kinds
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/go-webauthn/webauthn/protocol"
 	"github.com/go-webauthn/webauthn/webauthn"
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -90,7 +91,7 @@ type Ceremony struct {
 
 // webauthnUser adapts an account to webauthn.User.
 type webauthnUser struct {
-	account cluster.Account
+	account fsm.Account
 	cluster string
 }
 
@@ -156,8 +157,8 @@ func (p *Passkeys) FinishLogin(ctx context.Context, c *Ceremony, answer []byte, 
 	}
 	if err != nil {
 		p.h.Log.Warn("a passkey was refused", "account", account.Name, "error", detailOf(err))
-		p.h.Acts.Note(ctx, p.h.Self(), cluster.NoteLoginRefused, "account/"+account.Name, cluster.Refused, "passkey from "+from+": "+err.Error())
-		if errors.Is(err, cluster.Denied) {
+		p.h.Acts.Note(ctx, p.h.Self(), fsm.NoteLoginRefused, "account/"+account.Name, fsm.Refused, "passkey from "+from+": "+err.Error())
+		if errors.Is(err, fsm.Denied) {
 			return nil, acts.Refusing(err)
 		}
 		return nil, errPasskey
@@ -167,7 +168,7 @@ func (p *Passkeys) FinishLogin(ctx context.Context, c *Ceremony, answer []byte, 
 }
 
 // useCount replicates the signature counter, and refuses one that has decreased.
-func (p *Passkeys) useCount(ctx context.Context, account cluster.Account, id []byte, count uint32) error {
+func (p *Passkeys) useCount(ctx context.Context, account fsm.Account, id []byte, count uint32) error {
 	for _, k := range account.Passkeys {
 		if string(k.ID) != string(id) {
 			continue
@@ -179,8 +180,8 @@ func (p *Passkeys) useCount(ctx context.Context, account cluster.Account, id []b
 	if !p.h.Cluster.Status().Quorum {
 		return nil
 	}
-	_, err := p.h.Cluster.Apply(ctx, &cluster.ReportFactor{Name: account.Name, Factor: cluster.FactorPasskey, ID: id, Counter: uint64(count)}, p.h.Self())
-	if errors.Is(err, cluster.NoLeader) || errors.Is(err, cluster.Uncertain) || errors.Is(err, cluster.Behind) {
+	_, err := p.h.Cluster.Apply(ctx, &fsm.ReportFactor{Name: account.Name, Factor: fsm.FactorPasskey, ID: id, Counter: uint64(count)}, p.h.Self())
+	if errors.Is(err, fsm.NoLeader) || errors.Is(err, fsm.Uncertain) || errors.Is(err, fsm.Behind) {
 		return nil // as without a quorum
 	}
 	return err
@@ -195,11 +196,11 @@ func detailOf(err error) string {
 }
 
 // BeginRegister creates a challenge for a new passkey of the actor. It requires the password, because a passkey outlives the session.
-func (p *Passkeys) BeginRegister(ctx context.Context, actor cluster.Actor, password, name string) (*Ceremony, error) {
+func (p *Passkeys) BeginRegister(ctx context.Context, actor fsm.Actor, password, name string) (*Ceremony, error) {
 	if p.unavailable != nil {
 		return nil, p.unavailable
 	}
-	if err := cluster.CheckFactorName(name); err != nil {
+	if err := fsm.CheckFactorName(name); err != nil {
 		return nil, acts.Refusing(err)
 	}
 	account, err := p.accounts.confirm(ctx, actor, password)
@@ -216,7 +217,7 @@ func (p *Passkeys) BeginRegister(ctx context.Context, actor cluster.Actor, passw
 }
 
 // FinishRegister adds the new passkey to the actor's account.
-func (p *Passkeys) FinishRegister(ctx context.Context, actor cluster.Actor, c *Ceremony, answer []byte) error {
+func (p *Passkeys) FinishRegister(ctx context.Context, actor fsm.Actor, c *Ceremony, answer []byte) error {
 	if p.unavailable != nil {
 		return p.unavailable
 	}
@@ -233,5 +234,5 @@ func (p *Passkeys) FinishRegister(ctx context.Context, actor cluster.Actor, c *C
 		return acts.Refuse("the passkey was refused: it is not for this address, or your device did not ask for your fingerprint or PIN")
 	}
 	key := cluster.Passkey{ID: made.ID, Key: made.PublicKey, Count: made.Authenticator.SignCount, Synced: made.Flags.BackupEligible, Name: c.name}
-	return p.h.Apply(ctx, &cluster.AddPasskey{Name: actor.Name, Passkey: key}, actor)
+	return p.h.Apply(ctx, &fsm.AddPasskey{Name: actor.Name, Passkey: key}, actor)
 }

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -76,14 +77,14 @@ func TestPasskeys(t *testing.T) {
 	m := newNode(t)
 	m.Passkeys = NewPasskeys(m.Host, m.Accounts, "localhost", console)
 	withAlice(t, m)
-	alice := cluster.Actor{Kind: cluster.ByAccount, Name: aliceName}
+	alice := fsm.Actor{Kind: fsm.ByAccount, Name: aliceName}
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		t.Fatal(err)
 	}
 	good := authenticator{key: key, id: []byte("a passkey"), handle: m.Passkeys.person(aliceName).WebAuthnID(), count: 5, domain: "localhost", origin: console, flags: 1 | 4}
 	passkey := cluster.Passkey{ID: good.id, Key: good.cose(t), Count: 4, Name: "blue key"}
-	if _, err := m.Cluster.Apply(t.Context(), &cluster.AddPasskey{Name: aliceName, Passkey: passkey}, alice); err != nil {
+	if _, err := m.Cluster.Apply(t.Context(), &fsm.AddPasskey{Name: aliceName, Passkey: passkey}, alice); err != nil {
 		t.Fatal(err)
 	}
 	try := func(change func(*authenticator)) error {
@@ -142,7 +143,7 @@ func TestPasskeys(t *testing.T) {
 	if got := m.State().Accounts[aliceName].Passkeys[0].Count; got != 6 {
 		t.Errorf("the counter is %d", got)
 	}
-	if _, err := m.Cluster.Apply(t.Context(), &cluster.RemoveFactor{Name: aliceName, Factor: cluster.FactorPasskey, ID: "612070617373" + "6b6579"}, alice); err != nil {
+	if _, err := m.Cluster.Apply(t.Context(), &fsm.RemoveFactor{Name: aliceName, Factor: fsm.FactorPasskey, ID: "612070617373" + "6b6579"}, alice); err != nil {
 		t.Fatal(err)
 	}
 	if err := try(func(a *authenticator) { a.count = 7 }); !errors.Is(err, errPasskey) {
@@ -159,19 +160,19 @@ func TestLostPasskey(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	alice, root := cluster.Actor{Kind: cluster.ByAccount, Name: aliceName}, cluster.Actor{Kind: cluster.ByConsole, Name: "root"}
-	add := func(id string) cluster.Command {
-		return &cluster.AddPasskey{Name: aliceName, Passkey: cluster.Passkey{ID: []byte(id), Key: (&authenticator{key: key}).cose(t), Name: id}}
+	alice, root := fsm.Actor{Kind: fsm.ByAccount, Name: aliceName}, fsm.Actor{Kind: fsm.ByConsole, Name: "root"}
+	add := func(id string) fsm.Command {
+		return &fsm.AddPasskey{Name: aliceName, Passkey: cluster.Passkey{ID: []byte(id), Key: (&authenticator{key: key}).cose(t), Name: id}}
 	}
 	for _, step := range []struct {
-		do cluster.Command
-		by cluster.Actor
-	}{{add("lost"), alice}, {&cluster.RemoveFactor{Name: aliceName, Factor: cluster.FactorPasskey, ID: "6c6f7374"}, root}, {add("new"), alice}} {
+		do fsm.Command
+		by fsm.Actor
+	}{{add("lost"), alice}, {&fsm.RemoveFactor{Name: aliceName, Factor: fsm.FactorPasskey, ID: "6c6f7374"}, root}, {add("new"), alice}} {
 		if _, err := m.Cluster.Apply(t.Context(), step.do, step.by); err != nil {
 			t.Fatalf("%s: %v", step.do.Kind(), err)
 		}
 	}
-	if s := m.State(); len(s.Accounts) != 1 || !s.Accounts[aliceName].Has(cluster.SecurityOfficer) || s.Accounts[aliceName].Passkeys[0].Name != "new" {
+	if s := m.State(); len(s.Accounts) != 1 || !s.Accounts[aliceName].Has(fsm.SecurityOfficer) || s.Accounts[aliceName].Passkeys[0].Name != "new" {
 		t.Errorf("the accounts are %+v", s.Accounts)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -23,7 +24,7 @@ type Person struct {
 	By         string              `json:"by"`                  // who created it
 	Version    uint64              `json:"version"`             // increases when the full name, the roles or Disabled change
 	LastLogin  time.Time           `json:"last_login,omitzero"` // zero if the audit log has no login
-	// Factors lists the login methods besides the password: cluster.FactorTOTP, cluster.FactorPasskey or cluster.FactorCertificate.
+	// Factors lists the login methods besides the password: fsm.FactorTOTP, fsm.FactorPasskey or fsm.FactorCertificate.
 	Factors  []string `json:"factors"`
 	LockedOn []string `json:"locked_on,omitempty"` // nodes that currently refuse its password, after too many wrong ones
 }
@@ -62,30 +63,30 @@ func (a *Accounts) Person(name string) (Person, error) {
 	s := a.h.State()
 	account, ok := s.Accounts[name]
 	if !ok {
-		return Person{}, &cluster.Error{Code: cluster.NotFound, Message: "there is no account \"" + acts.Line(name) + "\""}
+		return Person{}, &fsm.Error{Code: fsm.NotFound, Message: "there is no account \"" + acts.Line(name) + "\""}
 	}
 	return personOf(account, lastLogins(s)[name]), nil
 }
 
 // Account returns an account with its credentials.
-func (a *Accounts) Account(name string) (cluster.Account, error) {
+func (a *Accounts) Account(name string) (fsm.Account, error) {
 	account, ok := a.h.State().Accounts[name]
 	if !ok {
-		return account, &cluster.Error{Code: cluster.NotFound, Message: "there is no such account"}
+		return account, &fsm.Error{Code: fsm.NotFound, Message: "there is no such account"}
 	}
 	return account, nil
 }
 
 // Other is Account for managing the login methods of others. It refuses the actor's own account, which requires the password.
-func (a *Accounts) Other(actor cluster.Actor, name string) (cluster.Account, error) {
+func (a *Accounts) Other(actor fsm.Actor, name string) (fsm.Account, error) {
 	account, err := a.Account(name)
-	if err == nil && actor.Kind == cluster.ByAccount && name == actor.Name {
-		err = &cluster.Error{Code: cluster.Conflict, Message: `this is your own account: change its login methods on the page "Your account"`}
+	if err == nil && actor.Kind == fsm.ByAccount && name == actor.Name {
+		err = &fsm.Error{Code: fsm.Conflict, Message: `this is your own account: change its login methods on the page "Your account"`}
 	}
 	return account, err
 }
 
-func personOf(a cluster.Account, seen time.Time) Person {
+func personOf(a fsm.Account, seen time.Time) Person {
 	p := Person{Name: a.Name, FullName: a.FullName, Roles: a.Roles, Disabled: a.Disabled, MustChange: a.MustChange,
 		Created: a.Created, By: a.By, Version: a.Version, LastLogin: seen}
 	if p.Roles == nil {
@@ -106,7 +107,7 @@ func lastLogins(s *cluster.State) map[string]time.Time {
 	for i := len(s.Audit) - 1; i >= 0 && len(seen) < len(s.Accounts); i-- {
 		e := s.Audit[i]
 		name, ok := strings.CutPrefix(e.Object, "account/")
-		if !ok || e.Act != cluster.NoteLogin || e.Result != cluster.Done {
+		if !ok || e.Act != fsm.NoteLogin || e.Result != fsm.Done {
 			continue
 		}
 		if _, known := s.Accounts[name]; known && seen[name].IsZero() {
@@ -118,28 +119,28 @@ func lastLogins(s *cluster.State) map[string]time.Time {
 
 // Add creates an account with a temporary password, which is returned and not stored, and must be changed at the first login. If the
 // error asks for approval, the password works once it is approved.
-func (a *Accounts) Add(ctx context.Context, actor cluster.Actor, p NewPerson) (password string, err error) {
-	if err := cluster.CheckAccountName(p.Name); err != nil {
+func (a *Accounts) Add(ctx context.Context, actor fsm.Actor, p NewPerson) (password string, err error) {
+	if err := fsm.CheckAccountName(p.Name); err != nil {
 		return "", acts.Refusing(err)
 	}
 	password, hash, err := a.temporary(ctx)
 	if err != nil {
 		return "", err
 	}
-	_, err = a.h.Cluster.Apply(ctx, &cluster.PutAccount{Name: p.Name, FullName: strings.TrimSpace(p.FullName), Roles: p.Roles,
+	_, err = a.h.Cluster.Apply(ctx, &fsm.PutAccount{Name: p.Name, FullName: strings.TrimSpace(p.FullName), Roles: p.Roles,
 		New: true, Hash: hash, Temporary: true}, actor)
 	return password, unlessBehind(err)
 }
 
-// Change updates an account; disabling it ends its sessions. It returns cluster.Changed if the account is no longer at c.Replaces.
-func (a *Accounts) Change(ctx context.Context, actor cluster.Actor, name string, c PersonChange) error {
-	_, err := a.h.Cluster.Apply(ctx, &cluster.PutAccount{Name: name, FullName: strings.TrimSpace(c.FullName), Roles: c.Roles,
+// Change updates an account; disabling it ends its sessions. It returns fsm.Changed if the account is no longer at c.Replaces.
+func (a *Accounts) Change(ctx context.Context, actor fsm.Actor, name string, c PersonChange) error {
+	_, err := a.h.Cluster.Apply(ctx, &fsm.PutAccount{Name: name, FullName: strings.TrimSpace(c.FullName), Roles: c.Roles,
 		Disabled: c.Disabled, Replaces: c.Replaces}, actor)
 	return err
 }
 
 // Disable disables or enables an account.
-func (a *Accounts) Disable(ctx context.Context, actor cluster.Actor, name string, disabled bool) error {
+func (a *Accounts) Disable(ctx context.Context, actor fsm.Actor, name string, disabled bool) error {
 	p, err := a.Person(name)
 	if err != nil {
 		return err
@@ -151,7 +152,7 @@ func (a *Accounts) Disable(ctx context.Context, actor cluster.Actor, name string
 }
 
 // ResetPassword gives an account a temporary password as Add does. Its sessions end.
-func (a *Accounts) ResetPassword(ctx context.Context, actor cluster.Actor, name string) (password string, err error) {
+func (a *Accounts) ResetPassword(ctx context.Context, actor fsm.Actor, name string) (password string, err error) {
 	if _, err := a.Person(name); err != nil {
 		return "", err
 	}
@@ -159,20 +160,20 @@ func (a *Accounts) ResetPassword(ctx context.Context, actor cluster.Actor, name 
 	if err != nil {
 		return "", err
 	}
-	return password, unlessBehind(a.h.Apply(ctx, &cluster.ResetPassword{Name: name, Hash: hash}, actor))
+	return password, unlessBehind(a.h.Apply(ctx, &fsm.ResetPassword{Name: name, Hash: hash}, actor))
 }
 
 // unlessBehind drops the error of a node that has not seen its change yet: the password is set, and can be shown only now.
 func unlessBehind(err error) error {
-	if errors.Is(err, cluster.Behind) {
+	if errors.Is(err, fsm.Behind) {
 		return nil
 	}
 	return err
 }
 
 // Remove deletes an account. Its name stays in the audit log.
-func (a *Accounts) Remove(ctx context.Context, actor cluster.Actor, name string) error {
-	return a.h.Apply(ctx, &cluster.RemoveAccount{Name: name}, actor)
+func (a *Accounts) Remove(ctx context.Context, actor fsm.Actor, name string) error {
+	return a.h.Apply(ctx, &fsm.RemoveAccount{Name: name}, actor)
 }
 
 func (a *Accounts) temporary(ctx context.Context) (password, hash string, err error) {

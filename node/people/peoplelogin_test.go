@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/guess"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -117,8 +118,8 @@ func TestLockout(t *testing.T) {
 		return len(m.State().Accounts[aliceName].Locks) == 1 && reported
 	})
 	audit := m.State().Audit
-	locked := slices.IndexFunc(audit, func(e cluster.Entry) bool { return e.Act == cluster.NoteLocked })
-	if locked < 0 || audit[locked].Alert != cluster.AlertLockout || audit[locked].Object != "account/"+aliceName {
+	locked := slices.IndexFunc(audit, func(e fsm.Entry) bool { return e.Act == fsm.NoteLocked })
+	if locked < 0 || audit[locked].Alert != fsm.AlertLockout || audit[locked].Object != "account/"+aliceName {
 		t.Error("the lock is not in the audit trail, as an alert")
 	}
 	for _, e := range audit {
@@ -149,7 +150,7 @@ func TestNewPasswordIsNotLocked(t *testing.T) {
 	for _, told := range []bool{true, false} {
 		until := time.Now().Add(lockTime)
 		if told {
-			if _, err := m.Cluster.Apply(t.Context(), &cluster.ReportLock{Name: aliceName, Tries: lockAfter, Until: until}, m.Self()); err != nil {
+			if _, err := m.Cluster.Apply(t.Context(), &fsm.ReportLock{Name: aliceName, Tries: lockAfter, Until: until}, m.Self()); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -191,7 +192,7 @@ func TestFirstWrongPasswordIsRecorded(t *testing.T) {
 		return n
 	}
 	nodetest.Eventually(t, "one refusal and one login are recorded", func() bool {
-		return entries(cluster.NoteLoginRefused) == 1 && entries(cluster.NoteLogin) == 1
+		return entries(fsm.NoteLoginRefused) == 1 && entries(fsm.NoteLogin) == 1
 	})
 }
 
@@ -232,7 +233,7 @@ func TestSealedSecrets(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	account := cluster.Account{Name: aliceName, Factors: cluster.Factors{TOTP: cluster.TOTP{Salt: salt, Sealed: sealed}}}
+	account := fsm.Account{Name: aliceName, Factors: fsm.Factors{TOTP: cluster.TOTP{Salt: salt, Sealed: sealed}}}
 	if got, err := a.unseal(t.Context(), account, alicePassword); err != nil || string(got) != "the secret of alice" {
 		t.Errorf("%q, %v", got, err)
 	}
@@ -254,14 +255,14 @@ func TestStepsAreUsedOnce(t *testing.T) {
 	one := newNode(t)
 	members := []*testNode{one, {Host: one.Host, Accounts: testAccounts(one.Host)}}
 	withAlice(t, members[0])
-	e, err := members[0].Accounts.BeginTOTP(t.Context(), cluster.Actor{Kind: cluster.ByAccount, Name: aliceName}, alicePassword)
+	e, err := members[0].Accounts.BeginTOTP(t.Context(), fsm.Actor{Kind: fsm.ByAccount, Name: aliceName}, alicePassword)
 	if err != nil {
 		t.Fatal(err)
 	}
 	now := time.Now()
 	text := base32.StdEncoding.EncodeToString(e.secret)
 	first, _ := totp.GenerateCode(text, now)
-	if err := members[0].Accounts.FinishTOTP(t.Context(), cluster.Actor{Kind: cluster.ByAccount, Name: aliceName}, e, first); err != nil {
+	if err := members[0].Accounts.FinishTOTP(t.Context(), fsm.Actor{Kind: fsm.ByAccount, Name: aliceName}, e, first); err != nil {
 		t.Fatal(err)
 	}
 	nodetest.Eventually(t, "node2 knows", func() bool { return len(members[1].State().Accounts[aliceName].TOTP.Sealed) > 0 })

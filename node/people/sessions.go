@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -113,10 +113,10 @@ func (a *Accounts) Sessions(ctx context.Context, account string) (list []Session
 }
 
 // EndSession ends a session on any node: the actor's own or, with the right to manage accounts, another's.
-func (a *Accounts) EndSession(ctx context.Context, actor cluster.Actor, account, node, id string) error {
-	permission := cluster.MayManageAccounts
-	if actor.Kind == cluster.ByAccount && actor.Name == account {
-		permission = cluster.MayKeepAccount
+func (a *Accounts) EndSession(ctx context.Context, actor fsm.Actor, account, node, id string) error {
+	permission := fsm.MayManageAccounts
+	if actor.Kind == fsm.ByAccount && actor.Name == account {
+		permission = fsm.MayKeepAccount
 	}
 	if _, ok := a.h.State().Nodes[node]; !ok {
 		return acts.Refuse("there is no node %q in this cluster", node)
@@ -138,6 +138,6 @@ func (a *Accounts) EndSession(ctx context.Context, actor cluster.Actor, account,
 }
 
 // EndAllSessions ends the sessions of an account on all nodes, including offline ones when they return.
-func (a *Accounts) EndAllSessions(ctx context.Context, actor cluster.Actor, account string) error {
-	return a.h.Apply(ctx, &cluster.EndSessions{Name: account}, actor)
+func (a *Accounts) EndAllSessions(ctx context.Context, actor fsm.Actor, account string) error {
+	return a.h.Apply(ctx, &fsm.EndSessions{Name: account}, actor)
 }

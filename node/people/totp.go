@@ -12,6 +12,7 @@ import (
 
 	"github.com/boombuler/barcode/qr"
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/text"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/pquerna/otp"
@@ -44,7 +45,7 @@ func (a *Accounts) seal(ctx context.Context, account, password string, secret []
 	return salt, aead.Seal(nil, nil, secret, sealLabel(account)), nil
 }
 
-func (a *Accounts) unseal(ctx context.Context, account cluster.Account, password string) ([]byte, error) {
+func (a *Accounts) unseal(ctx context.Context, account fsm.Account, password string) ([]byte, error) {
 	aead, err := a.sealer(ctx, password, account.TOTP.Salt, a.cost)
 	if err != nil {
 		return nil, err
@@ -57,7 +58,7 @@ func (a *Accounts) unseal(ctx context.Context, account cluster.Account, password
 }
 
 // reseal seals the secret of an account under its next password; nil when it has none.
-func (a *Accounts) reseal(ctx context.Context, account cluster.Account, old, next string) (*cluster.ResealedTOTP, error) {
+func (a *Accounts) reseal(ctx context.Context, account fsm.Account, old, next string) (*cluster.ResealedTOTP, error) {
 	if len(account.TOTP.Sealed) == 0 {
 		return nil, nil
 	}
@@ -101,11 +102,11 @@ func (a *Accounts) useStep(ctx context.Context, account string, step uint64) err
 	if !a.h.Cluster.Status().Quorum {
 		return nil
 	}
-	_, err := a.h.Cluster.Apply(ctx, &cluster.ReportFactor{Name: account, Factor: cluster.FactorTOTP, Counter: step}, a.h.Self())
+	_, err := a.h.Cluster.Apply(ctx, &fsm.ReportFactor{Name: account, Factor: fsm.FactorTOTP, Counter: step}, a.h.Self())
 	switch {
-	case errors.Is(err, cluster.Denied), errors.Is(err, cluster.NotFound):
+	case errors.Is(err, fsm.Denied), errors.Is(err, fsm.NotFound):
 		return ErrCode
-	case errors.Is(err, cluster.NoLeader), errors.Is(err, cluster.Uncertain), errors.Is(err, cluster.Behind):
+	case errors.Is(err, fsm.NoLeader), errors.Is(err, fsm.Uncertain), errors.Is(err, fsm.Behind):
 		return nil // as without a quorum
 	}
 	return err
@@ -124,7 +125,7 @@ type Enrolment struct {
 }
 
 // BeginTOTP creates a TOTP secret for the actor. It needs the password to encrypt the secret.
-func (a *Accounts) BeginTOTP(ctx context.Context, actor cluster.Actor, password string) (*Enrolment, error) {
+func (a *Accounts) BeginTOTP(ctx context.Context, actor fsm.Actor, password string) (*Enrolment, error) {
 	account, err := a.confirm(ctx, actor, password)
 	if err != nil {
 		return nil, err
@@ -148,7 +149,7 @@ func (a *Accounts) BeginTOTP(ctx context.Context, actor cluster.Actor, password 
 }
 
 // FinishTOTP activates an Enrolment if code is correct.
-func (a *Accounts) FinishTOTP(ctx context.Context, actor cluster.Actor, e *Enrolment, code string) error {
+func (a *Accounts) FinishTOTP(ctx context.Context, actor fsm.Actor, e *Enrolment, code string) error {
 	if e == nil || e.account != actor.Name || time.Now().After(e.until) || a.h.State().Accounts[actor.Name].Hash != e.hash {
 		return acts.Refuse("setting up authenticator codes took too long: start again")
 	}
@@ -156,7 +157,7 @@ func (a *Accounts) FinishTOTP(ctx context.Context, actor cluster.Actor, e *Enrol
 	if !right {
 		return acts.Refuse("the authenticator code is wrong: check the clock of your device, and enter the code that it shows now")
 	}
-	_, err := a.h.Cluster.Apply(ctx, &cluster.SetTOTP{Name: actor.Name, Salt: e.salt, Sealed: e.sealed, Step: step}, actor)
+	_, err := a.h.Cluster.Apply(ctx, &fsm.SetTOTP{Name: actor.Name, Salt: e.salt, Sealed: e.sealed, Step: step}, actor)
 	if err == nil {
 		clear(e.secret)
 	}
@@ -164,8 +165,8 @@ func (a *Accounts) FinishTOTP(ctx context.Context, actor cluster.Actor, e *Enrol
 }
 
 // RemoveFactor removes a factor from the actor's account or, with the right to manage accounts, from another.
-func (a *Accounts) RemoveFactor(ctx context.Context, actor cluster.Actor, account, factor, id string) error {
-	return a.h.Apply(ctx, &cluster.RemoveFactor{Name: account, Factor: factor, ID: id}, actor)
+func (a *Accounts) RemoveFactor(ctx context.Context, actor fsm.Actor, account, factor, id string) error {
+	return a.h.Apply(ctx, &fsm.RemoveFactor{Name: account, Factor: factor, ID: id}, actor)
 }
 
 // qrMatrix encodes a text as a QR code.

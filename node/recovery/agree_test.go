@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -19,24 +20,24 @@ type cutOff struct {
 func (c *cutOff) State() *cluster.State         { return c.state }
 func (c *cutOff) Status() cluster.Status        { return cluster.Status{Voters: []string{"node1", "node2"}} }
 func (c *cutOff) Reach() (cluster.Reach, error) { return cluster.Reach{}, nil }
-func (c *cutOff) Force(*cluster.ForceRule, cluster.Actor) error {
+func (c *cutOff) Force(*fsm.ForceRule, fsm.Actor) error {
 	c.forced++
 	return nil
 }
 
 // An agreement counts once, like an approval.
 func TestAgreementIsUsedOnce(t *testing.T) {
-	member := cluster.Node{Protocol: cluster.Protocol, Joined: time.Unix(1, 0)}
-	replica := &cutOff{state: &cluster.State{Nodes: map[string]cluster.Node{"node1": member, "node2": member}, Forced: []cluster.Forced{{}},
-		Accounts: map[string]cluster.Account{"vera": {Name: "vera", Roles: []cluster.RoleGrant{{Role: cluster.Auditor}}}},
-		Policies: map[string]cluster.Policy{"node.remove": {Needs: 1, Role: cluster.Auditor}}}}
+	member := cluster.Node{Protocol: fsm.Protocol, Joined: time.Unix(1, 0)}
+	replica := &cutOff{state: &cluster.State{Nodes: map[string]cluster.Node{"node1": member, "node2": member}, Forced: []fsm.Forced{{}},
+		Accounts: map[string]fsm.Account{"vera": {Name: "vera", Roles: []cluster.RoleGrant{{Role: fsm.Auditor}}}},
+		Policies: map[string]cluster.Policy{"node.remove": {Needs: 1, Role: fsm.Auditor}}}}
 	r := New(&acts.Host{Node: "node1", Cluster: replica, Log: slog.New(slog.DiscardHandler), Member: func() error { return nil }},
 		Around{Seen: func(string) acts.Seen { return acts.Seen{} }, HoldsOwner: func() bool { return true }, Reconnect: func() {}})
 	force := func() error {
-		_, err := r.Force(cluster.Actor{Kind: cluster.ByAccount, Name: "anna"}, "FORCE NODE1 TO RULE WITHOUT NODE2", false)
+		_, err := r.Force(fsm.Actor{Kind: fsm.ByAccount, Name: "anna"}, "FORCE NODE1 TO RULE WITHOUT NODE2", false)
 		return err
 	}
-	if err := r.Agree(cluster.Actor{Kind: cluster.ByAccount, Name: "vera"}); err != nil {
+	if err := r.Agree(fsm.Actor{Kind: fsm.ByAccount, Name: "vera"}); err != nil {
 		t.Fatal(err)
 	}
 	if err := force(); err != nil {

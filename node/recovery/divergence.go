@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -47,15 +48,15 @@ type Split struct {
 	Common uint64    `json:"common"`         // the last audit entry that both sides have; 0 if they keep none in common
 	Since  time.Time `json:"since,omitzero"` // the time of that entry
 
-	Changes []cluster.Entry `json:"changes"`        // the later audit entries that people and programs have caused, oldest first
-	More    int             `json:"more,omitempty"` // the number of such entries that are left out
-	Keys    []LostKey       `json:"keys"`           // the keys that the other side does not know
+	Changes []fsm.Entry `json:"changes"`        // the later audit entries that people and programs have caused, oldest first
+	More    int         `json:"more,omitempty"` // the number of such entries that are left out
+	Keys    []LostKey   `json:"keys"`           // the keys that the other side does not know
 }
 
 // Split compares this node with one whose history differs. It returns nil if it knows of none.
-func (d *Divergence) Split(ctx context.Context, actor cluster.Actor) (*Split, error) {
+func (d *Divergence) Split(ctx context.Context, actor fsm.Actor) (*Split, error) {
 	s := d.h.StateFor(actor)
-	v := &Split{Node: d.h.Name(), Changes: []cluster.Entry{}}
+	v := &Split{Node: d.h.Name(), Changes: []fsm.Entry{}}
 	for _, name := range slices.Sorted(maps.Keys(s.Nodes)) {
 		if seen := d.peers.Seen(name); seen.Obstacle == acts.Diverged {
 			v.Others = append(v.Others, name)
@@ -83,13 +84,13 @@ func (d *Divergence) Split(ctx context.Context, actor cluster.Actor) (*Split, er
 }
 
 // addChanges lists the entries after the common one that somebody may have to repeat.
-func (v *Split) addChanges(audit []cluster.Entry) {
+func (v *Split) addChanges(audit []fsm.Entry) {
 	begun := map[string]string{} // an action names its subject when it starts
 	for _, e := range audit {
 		switch {
-		case e.Result == cluster.Started:
+		case e.Result == fsm.Started:
 			begun[e.ActID] = e.Detail
-		case e.Seq <= v.Common, e.Result != cluster.Done, e.Actor.Kind == cluster.ByNode, e.Act == cluster.NoteLogin, e.Act == cluster.NoteLogout:
+		case e.Seq <= v.Common, e.Result != fsm.Done, e.Actor.Kind == fsm.ByNode, e.Act == fsm.NoteLogin, e.Act == fsm.NoteLogout:
 		case len(v.Changes) == maxChanges:
 			v.More++
 		default:

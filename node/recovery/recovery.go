@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -83,10 +84,10 @@ type RemainsNode struct {
 
 // LostKey is a key that would be on no node of the cluster any more. It is still in the HSM where it is.
 type LostKey struct {
-	Nodes []string     `json:"nodes"` // the nodes that have it
-	Slot  string       `json:"slot"`
-	Mode  string       `json:"mode"` // who has the code of the token, on the first of them
-	Key   cluster.Held `json:"key"`
+	Nodes []string `json:"nodes"` // the nodes that have it
+	Slot  string   `json:"slot"`
+	Mode  string   `json:"mode"` // who has the code of the token, on the first of them
+	Key   fsm.Held `json:"key"`
 }
 
 // addLostKey adds a key that is on a node, and on none that stays.
@@ -101,7 +102,7 @@ func (v *Remains) addLostKey(node string, k cluster.StolenKey, listed map[string
 }
 
 // Remains previews a forced recovery on this node.
-func (r *Recovery) Remains(actor cluster.Actor) (Remains, error) {
+func (r *Recovery) Remains(actor fsm.Actor) (Remains, error) {
 	reach, err := r.h.Cluster.Reach()
 	if err != nil {
 		return Remains{}, err
@@ -191,7 +192,7 @@ func (v *Remains) countPending(s *cluster.State) {
 		}
 	}
 	for _, a := range s.Approvals {
-		if a.StateAt(now) == cluster.ApprovalWaiting {
+		if a.StateAt(now) == fsm.ApprovalWaiting {
 			v.Approvals++
 		}
 	}
@@ -217,7 +218,7 @@ func (r *Recovery) votes(sentence string) []cluster.Vote {
 }
 
 // Agree records the consent of a user who is logged in on this node.
-func (r *Recovery) Agree(actor cluster.Actor) error {
+func (r *Recovery) Agree(actor fsm.Actor) error {
 	v, err := r.Remains(actor)
 	if err != nil {
 		return err
@@ -226,7 +227,7 @@ func (r *Recovery) Agree(actor cluster.Actor) error {
 	switch {
 	case v.Obstacle != "":
 		return acts.Refuse("%s", v.Obstacle)
-	case actor.Kind != cluster.ByAccount || actor.Token != "" || !ok:
+	case actor.Kind != fsm.ByAccount || actor.Token != "" || !ok:
 		return acts.Refuse("only people who are logged in to this node can agree")
 	case v.Role == "":
 		return acts.Refuse("no policy requires the consent of others")
@@ -264,8 +265,8 @@ func (v Remains) checkForce(sentence string, behind bool) error {
 }
 
 // Force makes this node continue without the others. behind allows that even if a reachable node has a longer log.
-func (r *Recovery) Force(actor cluster.Actor, sentence string, behind bool) (cluster.Forced, error) {
-	none := cluster.Forced{}
+func (r *Recovery) Force(actor fsm.Actor, sentence string, behind bool) (fsm.Forced, error) {
+	none := fsm.Forced{}
 	if err := r.h.Member(); err != nil {
 		return none, err
 	}
@@ -277,7 +278,7 @@ func (r *Recovery) Force(actor cluster.Actor, sentence string, behind bool) (clu
 		return none, err
 	}
 	r.h.Log.Warn("this node continues without the others", "by", actor, "agreed", v.Agreed, "without", v.Sentence)
-	if err := r.h.Cluster.Force(&cluster.ForceRule{Generation: cluster.NewID(), Agreed: r.votes(v.Sentence)}, actor); err != nil {
+	if err := r.h.Cluster.Force(&fsm.ForceRule{Generation: fsm.NewID(), Agreed: r.votes(v.Sentence)}, actor); err != nil {
 		return none, err
 	}
 	r.mu.Lock()

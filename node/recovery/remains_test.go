@@ -5,20 +5,21 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
 // TestRemains: who may be forced, and what is said before.
 func TestRemains(t *testing.T) {
-	held := func(keys ...string) cluster.Inventory {
-		i := cluster.Inventory{Keys: map[string]cluster.Held{}}
+	held := func(keys ...string) fsm.Inventory {
+		i := fsm.Inventory{Keys: map[string]fsm.Held{}}
 		for _, k := range keys {
-			i.Keys[k] = cluster.Held{Fingerprint: k}
+			i.Keys[k] = fsm.Held{Fingerprint: k}
 		}
 		return i
 	}
 	s := &cluster.State{Nodes: map[string]cluster.Node{"node1": {}, "node2": {}, "node3": {}, "node4": {}, "node5": {}},
-		Keys: map[string]map[string]cluster.Inventory{"ca": {"node1": held("a"), "node2": held("a", "b"), "node3": held("b", "c")}}}
+		Keys: map[string]map[string]fsm.Inventory{"ca": {"node1": held("a"), "node2": held("a", "b"), "node3": held("b", "c")}}}
 	voters := []string{"node1", "node2", "node3", "node4", "node5"}
 	at := func(term, index uint64, answers bool) acts.Seen {
 		return acts.Seen{Answers: answers, Health: acts.Health{Reach: cluster.Reach{Term: term, Index: index}}}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/text"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -17,11 +18,11 @@ import (
 
 // An AbsentKey is a key that has vanished, is destroyed, or was removed from its last token, with the way to get it back.
 type AbsentKey struct {
-	Slot        string               `json:"slot"`
-	Key         coverage.KeyName     `json:"key"`
-	Why         string               `json:"why"`                   // what has happened to it, for people
-	Vanished    *cluster.Vanished    `json:"vanished,omitempty"`    // set if nobody has decided that it ends
-	Destruction *cluster.Destruction `json:"destruction,omitempty"` // set if somebody has; restoring it then needs a confirmation
+	Slot        string            `json:"slot"`
+	Key         coverage.KeyName  `json:"key"`
+	Why         string            `json:"why"`                   // what has happened to it, for people
+	Vanished    *cluster.Vanished `json:"vanished,omitempty"`    // set if nobody has decided that it ends
+	Destruction *fsm.Destruction  `json:"destruction,omitempty"` // set if somebody has; restoring it then needs a confirmation
 
 	Backup    catalog.File `json:"backup,omitzero"`      // the best stored backup that has it
 	Outdated  bool         `json:"outdated,omitempty"`   // that has earlier names or certificates
@@ -37,7 +38,7 @@ type AbsentKey struct {
 func (rs *Restores) Absent(slot, name string) (AbsentKey, error) {
 	s := rs.h.State()
 	found := s.AbsentKeys(slot)
-	maps.DeleteFunc(found, func(_ string, h cluster.Held) bool { return !coverage.HasName(h, name) })
+	maps.DeleteFunc(found, func(_ string, h fsm.Held) bool { return !coverage.HasName(h, name) })
 	prints := slices.Sorted(maps.Keys(found))
 	switch {
 	case len(prints) == 1:
@@ -55,11 +56,11 @@ func (rs *Restores) Absent(slot, name string) (AbsentKey, error) {
 	} else if !s.Labeled(slot).Former.IsZero() {
 		message += `. For a key of a removed token, take that token back, or use "keyferry backup restore FILE --slot"`
 	}
-	return AbsentKey{}, acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: message})
+	return AbsentKey{}, acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: message})
 }
 
 // Describe describes a key that State.AbsentKey has returned, as this node can restore it.
-func (rs *Restores) Describe(slot string, h cluster.Held) AbsentKey {
+func (rs *Restores) Describe(slot string, h fsm.Held) AbsentKey {
 	s, node := rs.h.State(), rs.h.Name()
 	_, closed := rs.around.Slots.Token(slot)
 	fp, named := h.Fingerprint, coverage.InWords(h)
@@ -102,15 +103,15 @@ func (rs *Restores) Describe(slot string, h cluster.Held) AbsentKey {
 func (k AbsentKey) Name() string { return cmp.Or(k.Key.Label, k.Key.ID) }
 
 // destroyedWords says how a key has ended.
-func destroyedWords(d cluster.Destruction) string {
+func destroyedWords(d fsm.Destruction) string {
 	at := func(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 	by := d.By[strings.Index(d.By, "/")+1:] // without the kind of actor
 	switch d.Ender() {
-	case cluster.EndedByLoss:
+	case fsm.EndedByLoss:
 		return fmt.Sprintf("confirmed as lost by %s at %s", by, at(d.Time))
-	case cluster.EndedByDeletion:
+	case fsm.EndedByDeletion:
 		return fmt.Sprintf("deleted on node %s at %s by another program, and then on every node", d.DeletedOn, at(d.DeletedAt))
-	case cluster.EndedByClient:
+	case fsm.EndedByClient:
 		return fmt.Sprintf("deleted on every node by the PKCS#11 client %s at %s", by, at(d.Time))
 	}
 	return fmt.Sprintf("destroyed on every node by order of %s at %s", by, at(d.Time))

@@ -14,6 +14,7 @@ import (
 	"github.com/keyferry/keyferry/card"
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/syncpkg"
@@ -62,7 +63,7 @@ type cardRound struct {
 }
 
 // askCards starts to open the key of a backup with smart cards.
-func (rs *Restores) askCards(ctx context.Context, actor cluster.Actor, b backupKeys, code *backup.Code, until time.Time,
+func (rs *Restores) askCards(ctx context.Context, actor fsm.Actor, b backupKeys, code *backup.Code, until time.Time,
 	packages []*syncpkg.Package, drill bool) (*cardRound, error) {
 	m := b.file.Manifest
 	names := backups.HolderNames(b.lock, rs.h.State().Backup.Cards.Known)
@@ -75,16 +76,16 @@ func (rs *Restores) askCards(ctx context.Context, actor cluster.Actor, b backupK
 			names[i] = cmp.Or(names[i], name)
 		}
 	}
-	by := cardAsker{actor, cluster.MayDrill, "backup/" + m.ID, "for a drill; backup " + m.ID}
+	by := cardAsker{actor, fsm.MayDrill, "backup/" + m.ID, "for a drill; backup " + m.ID}
 	if !drill { // Open has recorded each slot, and Restore asks for each again
-		by.permission, by.object, by.purpose = cluster.MaySynchronize, "slot/"+packages[0].Head.Header.Slot, "to restore keys; backup "+m.ID
+		by.permission, by.object, by.purpose = fsm.MaySynchronize, "slot/"+packages[0].Head.Header.Slot, "to restore keys; backup "+m.ID
 	}
 	return rs.collect(ctx, by, b.lock, card.Request{Until: until, Drill: drill, Backup: &card.Backup{Cluster: m.Cluster.Name, Node: m.Node, Created: m.Created}}, names)
 }
 
 // A cardAsker says how a request for cards and each answer are authorized and recorded.
 type cardAsker struct {
-	actor           cluster.Actor
+	actor           fsm.Actor
 	permission      cluster.Permission
 	object, purpose string
 }
@@ -127,7 +128,7 @@ func backupState(f *backup.File, code *backup.Code) (*cluster.State, error) {
 	if err != nil {
 		return nil, err
 	}
-	return cluster.ReadBackup(z)
+	return fsm.ReadBackup(z)
 }
 
 func (r *cardRound) close() {
@@ -158,13 +159,13 @@ func (r *cardRound) view() *Cards {
 	v.Missing, v.Text, v.Number = max(1, r.round.Missing()), r.round.Text(), r.round.Number()
 	again, failed := r.round.Wants(r.unused)
 	for i, s := range r.lock.Shares {
-		v.Cards = append(v.Cards, Card{r.names[i], cluster.CardCheck(s.Holders[0].Point), r.round.Given(i) && (!failed || i != again)})
+		v.Cards = append(v.Cards, Card{r.names[i], fsm.CardCheck(s.Holders[0].Point), r.round.Given(i) && (!failed || i != again)})
 	}
 	return v
 }
 
 // GiveCard accepts a card's answer to the request of Open or Unlock. The last required card continues that.
-func (rs *Restores) GiveCard(ctx context.Context, actor cluster.Actor, id string, answer []byte) (Opened, error) {
+func (rs *Restores) GiveCard(ctx context.Context, actor fsm.Actor, id string, answer []byte) (Opened, error) {
 	open, err := rs.waiting.find(id, actor, rs.h.Now())
 	if err != nil {
 		return Opened{}, err
@@ -197,10 +198,10 @@ func (rs *Restores) takeCard(ctx context.Context, r *cardRound, text []byte, ope
 	}
 	answer, err := card.ParseAnswer(text)
 	if err != nil {
-		rs.h.Acts.RecordWrongSecret(acts.WrongSecret{Actor: r.read.Actor, Act: cluster.NoteWrongCard, Object: r.read.Object, Detail: "malformed answer; " + r.read.Detail})
+		rs.h.Acts.RecordWrongSecret(acts.WrongSecret{Actor: r.read.Actor, Act: fsm.NoteWrongCard, Object: r.read.Object, Detail: "malformed answer; " + r.read.Detail})
 		return acts.Refusing(err)
 	}
-	act, which := r.read, "card "+cluster.CardCheck(answer.Point)
+	act, which := r.read, "card "+fsm.CardCheck(answer.Point)
 	if share, wanted := r.round.Wants(answer.Point); wanted && r.names[share] != "" {
 		which += " of " + r.names[share]
 	}

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/checklist"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/acts"
 )
@@ -14,18 +14,18 @@ import (
 func (rs *Restores) Checklist() (checklist.List, error) { return rs.ChecklistFor(rs.h.Self()) }
 
 // ChecklistFor is Checklist without the slots that an actor does not see.
-func (rs *Restores) ChecklistFor(actor cluster.Actor) (checklist.List, error) {
+func (rs *Restores) ChecklistFor(actor fsm.Actor) (checklist.List, error) {
 	l := checklist.Current(rs.h.StateFor(actor), rs.around.Modules())
 	if len(l.Items) == 0 {
 		const message = "there is no checklist: it begins when a cluster is restored from a backup, forced to continue or rolled back"
-		return checklist.List{}, acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: message})
+		return checklist.List{}, acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: message})
 	}
 	l.Uploaded = rs.HasUploaded()
 	return l, nil
 }
 
 // Dismiss ends an item of the checklist, or some of its keys, without doing it.
-func (rs *Restores) Dismiss(ctx context.Context, actor cluster.Actor, d checklist.Dismissal) error {
+func (rs *Restores) Dismiss(ctx context.Context, actor fsm.Actor, d checklist.Dismissal) error {
 	l, err := rs.Checklist()
 	if err != nil {
 		return err
@@ -51,7 +51,7 @@ func (rs *Restores) Finish(ctx context.Context) {
 	for {
 		s, changed := rs.h.Cluster.Watch()
 		switch {
-		case s.Nodes[rs.h.Name()].Status != cluster.Connected: // a node that joins has not seen everything yet
+		case s.Nodes[rs.h.Name()].Status != fsm.Connected: // a node that joins has not seen everything yet
 		case !s.Unfinished():
 			err := removeUploaded(rs.around.Dir)
 			if err == nil {
@@ -59,7 +59,7 @@ func (rs *Restores) Finish(ctx context.Context) {
 			}
 			rs.h.Log.Error("the uploaded backup cannot be deleted", "error", err)
 		case checklist.Of(s, rs.around.Modules()).Open == 0:
-			if _, err := rs.h.Cluster.Apply(ctx, &cluster.FinishRestore{}, rs.h.Self()); err != nil {
+			if _, err := rs.h.Cluster.Apply(ctx, &fsm.FinishRestore{}, rs.h.Self()); err != nil {
 				rs.h.Log.Info("the cluster does not know yet that the restore is finished", "error", err)
 				changed = nil // a refusal changes the state, too
 			}

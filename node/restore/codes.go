@@ -6,17 +6,17 @@ import (
 	"io"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
 // RestoreCode gives this node the authentication code of its token in a slot, from one of its own backups. It clears the recovery code.
-func (rs *Restores) RestoreCode(ctx context.Context, actor cluster.Actor, from io.ReaderAt, size int64, typed []byte, slot string) error {
+func (rs *Restores) RestoreCode(ctx context.Context, actor fsm.Actor, from io.ReaderAt, size int64, typed []byte, slot string) error {
 	defer clear(typed)
-	if err := cluster.Authorize(rs.h.State(), actor, rs.h.Name(), cluster.MayManageCodes, slot); err != nil {
+	if err := fsm.Authorize(rs.h.State(), actor, rs.h.Name(), fsm.MayManageCodes, slot); err != nil {
 		return err
 	}
-	code, err := rs.parseCode(actor, cluster.NoteWrongToOpen, typed)
+	code, err := rs.parseCode(actor, fsm.NoteWrongToOpen, typed)
 	if err != nil {
 		return err
 	}
@@ -31,7 +31,7 @@ func (rs *Restores) RestoreCode(ctx context.Context, actor cluster.Actor, from i
 	c, err := unlock(file, typed)
 	defer c.clear()
 	if errors.Is(err, backup.ErrCode) {
-		rs.h.Acts.RecordWrongSecret(acts.WrongSecret{Actor: actor, Act: cluster.NoteWrongToOpen, Object: "node/" + rs.h.Name(), Detail: "wrong recovery code"})
+		rs.h.Acts.RecordWrongSecret(acts.WrongSecret{Actor: actor, Act: fsm.NoteWrongToOpen, Object: "node/" + rs.h.Name(), Detail: "wrong recovery code"})
 		return acts.Refusing(WrongCode{err})
 	}
 	if err != nil {

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/domainkey"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -20,7 +20,7 @@ import (
 func inDomain(k syncpkg.Key) bool { return k.Domain != "" }
 
 // domainsIn returns the domains that the keys of a backup are wrapped for, by slot.
-func domainsIn(file *backup.File, code *backup.Code, packages []*syncpkg.Package) (map[string]cluster.Domain, error) {
+func domainsIn(file *backup.File, code *backup.Code, packages []*syncpkg.Package) (map[string]fsm.Domain, error) {
 	if !slices.ContainsFunc(packages, func(p *syncpkg.Package) bool { return slices.ContainsFunc(p.Content.Keys, inDomain) }) {
 		return nil, nil
 	}
@@ -28,7 +28,7 @@ func domainsIn(file *backup.File, code *backup.Code, packages []*syncpkg.Package
 	if err != nil {
 		return nil, err
 	}
-	domains := map[string]cluster.Domain{}
+	domains := map[string]fsm.Domain{}
 	for _, p := range packages {
 		slot := p.Head.Header.Slot
 		domains[slot] = then.Slots[slot].Domain

@@ -14,6 +14,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/drills"
 	"github.com/keyferry/keyferry/node/store"
@@ -28,12 +29,12 @@ const maxStoredDrills = 10
 
 // Drill opens a backup with the recovery code, which it clears, and verifies each key, or only those of slots. The job's object
 // names the result, for Drilled. If smart cards protect the keys, it returns an Opened for GiveDrillCard instead.
-func (rs *Restores) Drill(ctx context.Context, actor cluster.Actor, from io.ReaderAt, size int64, typed []byte, slots ...string) (*acts.Job, *Opened, error) {
+func (rs *Restores) Drill(ctx context.Context, actor fsm.Actor, from io.ReaderAt, size int64, typed []byte, slots ...string) (*acts.Job, *Opened, error) {
 	defer clear(typed)
-	if err := cluster.Authorize(rs.h.State(), actor, rs.h.Name(), cluster.MayDrill, ""); err != nil {
+	if err := fsm.Authorize(rs.h.State(), actor, rs.h.Name(), fsm.MayDrill, ""); err != nil {
 		return nil, nil, err
 	}
-	code, err := rs.parseCode(actor, cluster.NoteWrongToDrill, typed)
+	code, err := rs.parseCode(actor, fsm.NoteWrongToDrill, typed)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -43,7 +44,7 @@ func (rs *Restores) Drill(ctx context.Context, actor cluster.Actor, from io.Read
 			code.Clear()
 		}
 	}()
-	b, err := rs.openKeys(actor, cluster.NoteWrongToDrill, from, size, code, slots)
+	b, err := rs.openKeys(actor, fsm.NoteWrongToDrill, from, size, code, slots)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -62,9 +63,9 @@ func (rs *Restores) Drill(ctx context.Context, actor cluster.Actor, from io.Read
 	if total > syncpkg.MaxDrilled {
 		return nil, nil, acts.Refuse("the backup has %d keys, and a drill takes %d at most: name some of its slots", total, syncpkg.MaxDrilled)
 	}
-	id := rs.h.Now().UTC().Format("20060102T150405Z") + "-" + cluster.NewID()[:8]
+	id := rs.h.Now().UTC().Format("20060102T150405Z") + "-" + fsm.NewID()[:8]
 	m := b.file.Manifest
-	act := acts.Act{Actor: actor, Permission: cluster.MayDrill, Name: "backup.drill", Object: "backup/" + m.ID,
+	act := acts.Act{Actor: actor, Permission: fsm.MayDrill, Name: "backup.drill", Object: "backup/" + m.ID,
 		Detail: fmt.Sprintf("%s in the backup that node %s created at %s", acts.Plural(total, "key"), m.Node, m.Created.UTC().Format(time.RFC3339))}
 	act.Detail += rs.disclosure(b, b.packages...)
 	d := preparedDrill{id: id, actor: actor, act: act, backup: b, plan: plan, total: total,
@@ -94,13 +95,13 @@ func (rs *Restores) Drill(ctx context.Context, actor cluster.Actor, from io.Read
 // A preparedDrill holds all inputs of a drill except the backup key.
 type preparedDrill struct {
 	id       string
-	actor    cluster.Actor
+	actor    fsm.Actor
 	act      acts.Act
 	backup   backupKeys
 	plan     map[string]slotPlan
 	recorded drills.Recorded
 	total    int
-	partial  bool // see cluster.Drill
+	partial  bool // see fsm.Drill
 	keysOnly bool // likewise
 }
 
@@ -142,7 +143,7 @@ func (rs *Restores) openState(b backupKeys, code *backup.Code) (*cluster.State, 
 }
 
 // sign signs and stores the result, and records it in the cluster.
-func (r *drillRun) sign(ctx context.Context, id string, actor cluster.Actor) error {
+func (r *drillRun) sign(ctx context.Context, id string, actor fsm.Actor) error {
 	h := r.rs.h
 	pik, err := r.rs.around.Identity.Signer()
 	if err != nil {
@@ -152,7 +153,7 @@ func (r *drillRun) sign(ctx context.Context, id string, actor cluster.Actor) err
 	result := r.list.Result(s.Cluster.ID, h.Name(), h.Now())
 	excused := drills.Explain(result, s)
 	signed := result
-	if s.Protocol() < cluster.ProtocolDrillTokens { // older nodes refuse a result with unknown fields
+	if s.Protocol() < fsm.ProtocolDrillTokens { // older nodes refuse a result with unknown fields
 		signed.Tokens = nil
 	}
 	jws, err := syncpkg.SignDrill(signed, pik)
@@ -167,7 +168,7 @@ func (r *drillRun) sign(ctx context.Context, id string, actor cluster.Actor) err
 	}
 	told := drills.Summary(id, actor, result)
 	told.Excused, told.Opens, told.Partial, told.KeysOnly = excused, catalog.OpensOf(r.backup.file.Manifest), r.partial, r.keysOnly
-	record := &cluster.RecordDrill{Drill: told}
+	record := &fsm.RecordDrill{Drill: told}
 	record.Drill.Partial = r.partial || told.OpenedOnly > 0 && signed.Tokens == nil // so that it is not shown as passed
 	s.Spare(&record.Drill)
 	for _, report := range append(r.list.Reports(result, s), record) {
@@ -209,9 +210,9 @@ func (r *drillRun) sign(ctx context.Context, id string, actor cluster.Actor) err
 // Drilled fetches the result of a drill from the node that ran it, and verifies it against this node's state.
 func (rs *Restores) Drilled(ctx context.Context, id string) (d syncpkg.Drill, jws string, err error) {
 	known := rs.h.State().Backup.Drills
-	i := slices.IndexFunc(known, func(d cluster.Drill) bool { return d.ID == id })
+	i := slices.IndexFunc(known, func(d fsm.Drill) bool { return d.ID == id })
 	if i < 0 {
-		return d, "", acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: "there is no such drill, or it is too old"})
+		return d, "", acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: "there is no such drill, or it is too old"})
 	}
 	if node := known[i].Node; node != rs.h.Name() {
 		err = rs.around.Peers.Get(ctx, node, DrillPath+id, func(r io.Reader) error {
@@ -220,7 +221,7 @@ func (rs *Restores) Drilled(ctx context.Context, id string) (d syncpkg.Drill, jw
 			return err
 		})
 	} else if jws, err = store.Get[string](rs.h.Store, store.Drills, id); errors.Is(err, store.ErrAbsent) {
-		err = acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: "this node keeps only its newest results, and this one is older"})
+		err = acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: "this node keeps only its newest results, and this one is older"})
 	}
 	if err != nil {
 		return d, "", err

@@ -8,6 +8,7 @@ import (
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/syncpkg"
@@ -54,11 +55,11 @@ func TestDrillOfMLDSA(t *testing.T) {
 	t.Parallel()
 	h := nodetest.Host(t)
 	for slot, module := range map[string]string{"pki": "nss", "soft": "softhsm"} {
-		seat := cluster.Seat{Module: module, Serial: slot, Mode: cluster.Manual, State: cluster.Active, MinCode: 4, MaxCode: 64}
+		seat := cluster.Seat{Module: module, Serial: slot, Mode: fsm.Manual, State: fsm.Active, MinCode: 4, MaxCode: 64}
 		if module == "nss" {
 			seat.MLDSA = "ML-DSA-65"
 		}
-		if _, err := h.Cluster.Apply(t.Context(), &cluster.PutSeat{Slot: slot, Seat: seat}, nodetest.Console); err != nil {
+		if _, err := h.Cluster.Apply(t.Context(), &fsm.PutSeat{Slot: slot, Seat: seat}, nodetest.Console); err != nil {
 			t.Fatal(err)
 		}
 	}

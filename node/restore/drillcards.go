@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/syncpkg"
 )
@@ -21,7 +21,7 @@ type cardDrill struct {
 
 type cardDrills struct {
 	mu   sync.Mutex
-	list map[cluster.Actor]cardDrill // one for each person
+	list map[fsm.Actor]cardDrill // one for each person
 }
 
 // put stores a drill until it expires, replacing the actor's previous one.
@@ -29,7 +29,7 @@ func (l *cardDrills) put(d cardDrill) {
 	l.mu.Lock()
 	before := l.list[d.actor]
 	if l.list == nil {
-		l.list = map[cluster.Actor]cardDrill{}
+		l.list = map[fsm.Actor]cardDrill{}
 	}
 	l.list[d.actor] = d
 	l.mu.Unlock()
@@ -46,7 +46,7 @@ func (l *cardDrills) drop(d cardDrill) {
 	d.cards.close()
 }
 
-func (l *cardDrills) find(id string, actor cluster.Actor) (cardDrill, error) {
+func (l *cardDrills) find(id string, actor fsm.Actor) (cardDrill, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if d, waits := l.list[actor]; waits && d.id == id {
@@ -71,7 +71,7 @@ func (rs *Restores) askDrillCards(ctx context.Context, p preparedDrill, code *ba
 }
 
 // WaitingDrill returns the actor's drill that waits for cards.
-func (rs *Restores) WaitingDrill(actor cluster.Actor, id string) (Opened, error) {
+func (rs *Restores) WaitingDrill(actor fsm.Actor, id string) (Opened, error) {
 	d, err := rs.cardDrills.find(id, actor)
 	v := d.view
 	v.Cards = d.cards.view()
@@ -79,7 +79,7 @@ func (rs *Restores) WaitingDrill(actor cluster.Actor, id string) (Opened, error)
 }
 
 // GiveDrillCard accepts a card's answer. The last required one starts the drill, whose job is Drill in the result.
-func (rs *Restores) GiveDrillCard(ctx context.Context, actor cluster.Actor, id string, answer []byte) (Opened, error) {
+func (rs *Restores) GiveDrillCard(ctx context.Context, actor fsm.Actor, id string, answer []byte) (Opened, error) {
 	d, err := rs.cardDrills.find(id, actor)
 	if err != nil {
 		return Opened{}, err

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/pubkey"
@@ -18,7 +19,7 @@ type slotPlan struct {
 // planDrillTokens returns the plan of each slot. It refuses keys that this node would protect less than their original token did,
 // even briefly, and key types that no HSM here is known to support: their failure would discredit a good backup.
 // then returns the state in the backup.
-func (rs *Restores) planDrillTokens(actor cluster.Actor, b backupKeys, then func() (*cluster.State, error)) (map[string]slotPlan, error) {
+func (rs *Restores) planDrillTokens(actor fsm.Actor, b backupKeys, then func() (*cluster.State, error)) (map[string]slotPlan, error) {
 	module, from := rs.around.AdminModule(), b.file.Manifest.Node
 	s, me := rs.h.State(), rs.h.Name()
 	plans := map[string]slotPlan{}
@@ -36,7 +37,7 @@ func (rs *Restores) planDrillTokens(actor cluster.Actor, b backupKeys, then func
 			lacks = "may not have " + types[i]
 		}
 		plan := slotPlan{obstacle: me + " has no token in the slot: run the drill on a node that has one"}
-		if plan.guarded = seat.Level > cluster.LevelSoftware && seat.Module != module; plan.guarded {
+		if plan.guarded = seat.Level > fsm.LevelSoftware && seat.Module != module; plan.guarded {
 			lacks = "has no security level"
 		}
 		if here {
@@ -99,7 +100,7 @@ func sameToken(slot, node string, now, then *cluster.State) bool {
 }
 
 // mayBring reports whether each key of a slot is on its token already, or the actor could restore it there without approval.
-func (rs *Restores) mayBring(actor cluster.Actor, b backupKeys, slot string, uses purposes) bool {
+func (rs *Restores) mayBring(actor fsm.Actor, b backupKeys, slot string, uses purposes) bool {
 	s, me := uses.now, rs.h.Name()
 	if b.file.Manifest.Cluster.ID != s.Cluster.ID || s.Slots[slot].Seats[me].Waits {
 		return false
@@ -121,14 +122,14 @@ func (rs *Restores) mayBring(actor cluster.Actor, b backupKeys, slot string, use
 	return true
 }
 
-func (rs *Restores) restoresAlone(actor cluster.Actor, slot Slot) bool {
+func (rs *Restores) restoresAlone(actor fsm.Actor, slot Slot) bool {
 	var prints []string
 	wanted := map[slotKey]Key{}
 	for _, k := range slot.Keys {
 		prints, wanted[slotKey{slot.Slot, k.Key.Fingerprint}] = append(prints, k.Key.Fingerprint), k
 	}
 	s, act := rs.h.State(), rs.restoreAct(actor, Opened{}, slot.Slot, prints, wanted)
-	act.ID = cluster.NewID()
+	act.ID = fsm.NewID()
 	return rs.mayRestore(actor, []string{slot.Slot}) == nil && s.CheckUses(act, actor) == nil && !s.NeedsApproval(act, actor, rs.h.Name(), rs.h.Now())
 }
 

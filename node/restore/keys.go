@@ -14,6 +14,7 @@ import (
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/rewrap"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -54,7 +55,7 @@ type Key struct {
 	Key    coverage.KeyName `json:"key"`
 	Action string           `json:"action"`        // keysync.ActionImport, keysync.ActionSkip, keysync.ActionConflict or keysync.ActionRefuse
 	Why    string           `json:"why,omitempty"` // the cause of a conflict or a refusal
-	Use    string           `json:"use"`           // what it is for: cluster.UseCA, cluster.UseOCSP, cluster.UseOther or cluster.UseEscrow
+	Use    string           `json:"use"`           // what it is for: fsm.UseCA, fsm.UseOCSP, fsm.UseOther or fsm.UseEscrow
 	// Deleted says when the key was deleted on this node, by another program or a user. It is restored only if it is selected.
 	Deleted string `json:"deleted,omitempty"`
 	// Destroyed says when and by whom it was destroyed on every node. It is restored only with a confirmation.
@@ -76,7 +77,7 @@ func (k Key) Chosen() bool {
 // An openBackup is an opened backup that waits for the user's choice.
 type openBackup struct {
 	view  Opened
-	actor cluster.Actor
+	actor fsm.Actor
 	parts []part
 	cards *cardRound // nil: the recovery code was enough
 
@@ -112,7 +113,7 @@ func (r *waitingRestores) add(one openBackup, now time.Time) {
 	r.drop(oldest)
 }
 
-func (r *waitingRestores) find(id string, actor cluster.Actor, now time.Time) (openBackup, error) {
+func (r *waitingRestores) find(id string, actor fsm.Actor, now time.Time) (openBackup, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, one := range r.list {
@@ -175,7 +176,7 @@ type Choice struct {
 // Restore imports keys from an opened backup, and returns the imports. If some slots cannot be restored now, it returns the other
 // imports and an error that names these slots. The backup then stays open, and repeating the choice continues. If no keys are named,
 // slots with a Problem and refused keys are skipped without an error.
-func (rs *Restores) Restore(ctx context.Context, actor cluster.Actor, r Choice) ([]*acts.Job, error) {
+func (rs *Restores) Restore(ctx context.Context, actor fsm.Actor, r Choice) ([]*acts.Job, error) {
 	open, err := rs.waiting.find(r.ID, actor, rs.h.Now())
 	if err != nil {
 		return nil, err
@@ -200,7 +201,7 @@ func (rs *Restores) Restore(ctx context.Context, actor cluster.Actor, r Choice) 
 
 // Preview returns an opened backup with the keys selected that Restore would import, or the error with which it would refuse the
 // choice. It asks for no cards and no approval, and changes no token.
-func (rs *Restores) Preview(actor cluster.Actor, r Choice) (Opened, error) {
+func (rs *Restores) Preview(actor fsm.Actor, r Choice) (Opened, error) {
 	open, err := rs.waiting.find(r.ID, actor, rs.h.Now())
 	if err != nil {
 		return Opened{}, err
@@ -252,7 +253,7 @@ func (r openBackup) choose(q Choice) (wanted map[slotKey]Key, blocked slotErrors
 			}
 			named := false
 			for _, n := range names {
-				if n != "" && coverage.HasName(cluster.Held{Fingerprint: k.Key.Fingerprint, Label: k.Key.Label, ID: strings.ToLower(k.Key.ID)}, n) {
+				if n != "" && coverage.HasName(fsm.Held{Fingerprint: k.Key.Fingerprint, Label: k.Key.Label, ID: strings.ToLower(k.Key.ID)}, n) {
 					used[n], named, concerned = true, true, true
 				}
 			}
@@ -303,26 +304,26 @@ func destroyed(wanted map[slotKey]Key) (list []string) {
 }
 
 // restoreAct returns the first record of the restore of some keys of a slot.
-func (rs *Restores) restoreAct(actor cluster.Actor, from Opened, slot string, prints []string, wanted map[slotKey]Key) *cluster.BeginAct {
-	var names []cluster.ActKey
+func (rs *Restores) restoreAct(actor fsm.Actor, from Opened, slot string, prints []string, wanted map[slotKey]Key) *fsm.BeginAct {
+	var names []fsm.ActKey
 	for _, fp := range slices.Sorted(slices.Values(prints)) {
 		key := wanted[slotKey{slot, fp}].Key
-		name := cluster.ActKey{Fingerprint: fp, Label: hsm.Shown(key.Label), ID: key.ID}
+		name := fsm.ActKey{Fingerprint: fp, Label: hsm.Shown(key.Label), ID: key.ID}
 		rs.h.State().Spare(&name)
 		names = append(names, name)
 	}
 	detail := fmt.Sprintf("%s from the backup %s, which node %s created at %s",
 		acts.Plural(len(prints), "key"), from.Backup, from.Node, from.Created.UTC().Format(time.RFC3339))
 	kinds, _ := usesOf(slot, prints, wanted)
-	begin := acts.Act{Actor: actor, Permission: cluster.MaySynchronize, Name: "backup.restore", Object: "slot/" + slot, Detail: detail, Kinds: kinds}.Begin("")
-	begin.Keys, begin.Nodes, begin.Brings = cluster.ListOf(names...), cluster.ListOf(rs.h.Name()), from.Foreign
+	begin := acts.Act{Actor: actor, Permission: fsm.MaySynchronize, Name: "backup.restore", Object: "slot/" + slot, Detail: detail, Kinds: kinds}.Begin("")
+	begin.Keys, begin.Nodes, begin.Brings = fsm.ListOf(names...), fsm.ListOf(rs.h.Name()), from.Foreign
 	return begin
 }
 
 // packRestored seals, stores and records the package for a slot.
-func (rs *Restores) packRestored(ctx context.Context, actor cluster.Actor, from Opened, part part, wanted map[slotKey]Key) (digest string, err error) {
+func (rs *Restores) packRestored(ctx context.Context, actor fsm.Actor, from Opened, part part, wanted map[slotKey]Key) (digest string, err error) {
 	h, content := part.header, rewrap.Join(rs.h.Name(), part.bundles)
-	b := &cluster.FromBackup{ID: from.Backup, Node: from.Node, Made: from.Created, Level: part.level}
+	b := &fsm.FromBackup{ID: from.Backup, Node: from.Node, Made: from.Created, Level: part.level}
 	var prints []string
 	for _, k := range content.Keys {
 		fp := k.Fingerprint()
@@ -353,7 +354,7 @@ func (rs *Restores) packRestored(ctx context.Context, actor cluster.Actor, from 
 			return err
 		}
 		rs.h.Fault("restore: kept")
-		_, err = rs.h.Cluster.Apply(ctx, &cluster.RecordPackage{Package: cluster.Package{ID: h.ID, Slot: h.Slot, Receivers: []string{rs.h.Name()}, Keys: prints,
+		_, err = rs.h.Cluster.Apply(ctx, &fsm.RecordPackage{Package: cluster.Package{ID: h.ID, Slot: h.Slot, Receivers: []string{rs.h.Name()}, Keys: prints,
 			SHA256: staged.SHA256, Head: staged.Head, Size: staged.Size, Expires: h.Expires, Backup: b}}, actor)
 		if err != nil {
 			return errors.Join(fmt.Errorf("recording the package: %w", err), rs.around.Sync.Discard(staged))

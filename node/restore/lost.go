@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/peer/sealedprobe"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/people"
@@ -19,7 +20,7 @@ func (u *Upload) obstacle(ctx context.Context, s *cluster.State) error {
 	if err := checkClusterLost(ctx, s, u.around.PeerAddress); err != nil {
 		return err
 	}
-	if !slices.ContainsFunc(s.Restorers(nil).Needed, func(name string) bool { return s.Accounts[name].Has(cluster.SecurityOfficer) }) {
+	if !slices.ContainsFunc(s.Restorers(nil).Needed, func(name string) bool { return s.Accounts[name].Has(fsm.SecurityOfficer) }) {
 		return acts.Refuse("a restore needs the password of a security officer, and none had chosen one when this backup was created. " +
 			`Use a later backup, or create a new cluster with the same slots, and restore the keys with "keyferry backup restore --other-cluster"`)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/rewrap"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/backups"
@@ -25,23 +26,23 @@ import (
 
 // Open opens the keys in a backup with the recovery code, which it clears, and previews a restore of slots, or of all by default. It
 // verifies the backup before the HSM sees any of it, and imports no key.
-func (rs *Restores) Open(ctx context.Context, actor cluster.Actor, from io.ReaderAt, size int64, typed []byte, slots ...string) (Opened, error) {
+func (rs *Restores) Open(ctx context.Context, actor fsm.Actor, from io.ReaderAt, size int64, typed []byte, slots ...string) (Opened, error) {
 	defer clear(typed)
 	if err := rs.mayRestore(actor, slots); err != nil {
 		return Opened{}, err
 	}
-	code, err := rs.parseCode(actor, cluster.NoteWrongToOpen, typed)
+	code, err := rs.parseCode(actor, fsm.NoteWrongToOpen, typed)
 	if err != nil {
 		return Opened{}, err
 	}
 	defer code.Clear()
-	b, err := rs.openKeys(actor, cluster.NoteWrongToOpen, from, size, code, slots)
+	b, err := rs.openKeys(actor, fsm.NoteWrongToOpen, from, size, code, slots)
 	if err != nil {
 		return Opened{}, err
 	}
 	m := b.file.Manifest
 	now := rs.h.Now().UTC()
-	r := openBackup{actor: actor, progress: &progress{steps: map[string]step{}}, view: Opened{ID: cluster.NewID(), Until: now.Add(openBackupLife),
+	r := openBackup{actor: actor, progress: &progress{steps: map[string]step{}}, view: Opened{ID: fsm.NewID(), Until: now.Add(openBackupLife),
 		Backup: m.ID, Cluster: m.Cluster.Name, Node: m.Node, Created: m.Created,
 		Foreign: m.Cluster.ID != rs.h.State().Cluster.ID, Slots: []Slot{}, LeftOut: m.LeftOut, Warning: laterState(rs.h.State(), m)}}
 	var ready []*syncpkg.Package
@@ -99,12 +100,12 @@ func (rs *Restores) Open(ctx context.Context, actor cluster.Actor, from io.Reade
 }
 
 // recordOpening runs f as an act on each slot whose keys it opens, so that the audit log also records previews.
-func (rs *Restores) recordOpening(ctx context.Context, actor cluster.Actor, b backupKeys, packages []*syncpkg.Package, f func() error) error {
+func (rs *Restores) recordOpening(ctx context.Context, actor fsm.Actor, b backupKeys, packages []*syncpkg.Package, f func() error) error {
 	if len(packages) == 0 {
 		return f()
 	}
 	m, p := b.file.Manifest, packages[0]
-	act := acts.Act{Actor: actor, Permission: cluster.MaySynchronize, Name: "backup.open", Object: "slot/" + p.Head.Header.Slot,
+	act := acts.Act{Actor: actor, Permission: fsm.MaySynchronize, Name: "backup.open", Object: "slot/" + p.Head.Header.Slot,
 		Detail: fmt.Sprintf("%s in the backup %s, which node %s created at %s",
 			acts.Plural(len(p.Content.Keys), "key"), m.ID, m.Node, m.Created.UTC().Format(time.RFC3339))}
 	act.Detail += rs.disclosure(b, p)
@@ -127,7 +128,7 @@ type WrongCode struct{ error }
 func (w WrongCode) Unwrap() error { return w.error }
 
 // parseCode reads a recovery code that was entered for an act, and records one that is malformed.
-func (rs *Restores) parseCode(actor cluster.Actor, act string, typed []byte) (*backup.Code, error) {
+func (rs *Restores) parseCode(actor fsm.Actor, act string, typed []byte) (*backup.Code, error) {
 	code, err := backup.ParseCode(typed)
 	if err != nil {
 		rs.h.Acts.RecordWrongSecret(acts.WrongSecret{Actor: actor, Act: act, Object: "node/" + rs.h.Name(), Detail: "malformed recovery code"})
@@ -137,7 +138,7 @@ func (rs *Restores) parseCode(actor cluster.Actor, act string, typed []byte) (*b
 }
 
 // openKeys is readKeys for an act. It records a recovery code that does not open the backup.
-func (rs *Restores) openKeys(actor cluster.Actor, act string, from io.ReaderAt, size int64, code *backup.Code, slots []string) (backupKeys, error) {
+func (rs *Restores) openKeys(actor fsm.Actor, act string, from io.ReaderAt, size int64, code *backup.Code, slots []string) (backupKeys, error) {
 	b, err := readKeys(from, size, code, slots)
 	if errors.Is(err, backup.ErrCode) {
 		err = WrongCode{err}
@@ -158,7 +159,7 @@ func (b backupKeys) backupID() string {
 }
 
 // Opened returns the current state of a backup that the actor has opened.
-func (rs *Restores) Opened(actor cluster.Actor, id string) (Opened, error) {
+func (rs *Restores) Opened(actor fsm.Actor, id string) (Opened, error) {
 	r, err := rs.waiting.find(id, actor, rs.h.Now())
 	if err != nil {
 		return Opened{}, err
@@ -168,12 +169,12 @@ func (rs *Restores) Opened(actor cluster.Actor, id string) (Opened, error) {
 }
 
 // mayRestore checks early the permission that Restore checks again.
-func (rs *Restores) mayRestore(actor cluster.Actor, slots []string) error {
+func (rs *Restores) mayRestore(actor fsm.Actor, slots []string) error {
 	if len(slots) == 0 {
-		slots = []string{cluster.AnySlot}
+		slots = []string{fsm.AnySlot}
 	}
 	for _, slot := range slots {
-		if err := cluster.Authorize(rs.h.State(), actor, rs.h.Name(), cluster.MaySynchronize, slot); err != nil {
+		if err := fsm.Authorize(rs.h.State(), actor, rs.h.Name(), fsm.MaySynchronize, slot); err != nil {
 			return err
 		}
 	}
@@ -189,7 +190,7 @@ type backupKeys struct {
 	lock     hsm.Lock
 	packages []*syncpkg.Package
 	levels   map[string]int                 // by slot: security level of the token that the keys were on
-	domains  map[string]cluster.Domain      // by slot
+	domains  map[string]fsm.Domain          // by slot
 	under    map[string]cluster.WrappingKey // by slot
 }
 

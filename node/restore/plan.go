@@ -9,6 +9,7 @@ import (
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/keysync"
 )
 
@@ -34,7 +35,7 @@ func followPlan(s *cluster.State, m backup.Manifest, then func() (*cluster.State
 		want, expected := lost.Keys[fp]
 		_, vanished := s.VanishedKey(slot.Slot, fp)
 		switch {
-		case vanished && taken.Other(cluster.Held{Class: k.Key.Class, Label: k.Key.Label, ID: k.Key.ID}):
+		case vanished && taken.Other(fsm.Held{Class: k.Key.Class, Label: k.Key.Label, ID: k.Key.ID}):
 			k.Deleted = "it had vanished before the cluster was lost, and another key has its ID, or a label that they may not share"
 		case !expected && !vanished && m.Created.Before(s.Backup.After.Made):
 			k.Deleted = "the cluster no longer had it at " + s.Backup.After.Made.UTC().Format(time.RFC3339)

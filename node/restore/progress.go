@@ -8,7 +8,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/rewrap"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/syncpkg"
@@ -117,7 +117,7 @@ func (rs *Restores) advance(ctx context.Context, open openBackup, part part, wan
 			return s, err
 		}
 		if s.digest, err = rs.packRestored(ctx, open.actor, open.view, part, wanted); err != nil {
-			if e, ok := errors.AsType[*cluster.Error](err); ok && e.Code == cluster.NeedsApproval {
+			if e, ok := errors.AsType[*fsm.Error](err); ok && e.Code == fsm.NeedsApproval {
 				s.approval = e.Approval
 			}
 			return s, err
@@ -138,7 +138,7 @@ func (rs *Restores) advance(ctx context.Context, open openBackup, part part, wan
 type slotErrors []error
 
 func notRestored(slot string, why error) error {
-	if errors.Is(why, cluster.NeedsApproval) {
+	if errors.Is(why, fsm.NeedsApproval) {
 		return fmt.Errorf("keys of slot %q are waiting: %w", slot, why)
 	}
 	return fmt.Errorf("keys of slot %q were not restored: %w", slot, why)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/keyforms"
 	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/keyferry/keyferry/syncpkg"
@@ -35,16 +36,16 @@ func (p purposes) add(slot Slot, pkg *syncpkg.Package) error {
 	}
 	for i, k := range slot.Keys {
 		kind := kinds[k.Key.Fingerprint]
-		if kind == cluster.UseOther && k.Action != keysync.ActionSkip {
+		if kind == fsm.UseOther && k.Action != keysync.ActionSkip {
 			then, err := p.then()
 			if err != nil {
 				return err
 			}
-			if was := then.KeyKind(slot.Slot, k.Key.Fingerprint); was != cluster.UseEscrow { // only this cluster says which keys open its escrow
+			if was := then.KeyKind(slot.Slot, k.Key.Fingerprint); was != fsm.UseEscrow { // only this cluster says which keys open its escrow
 				kind = was
 			}
 		}
-		if kind != cluster.UseEscrow && k.Action != keysync.ActionSkip { // it may have become a CA key since, in a slot that was removed
+		if kind != fsm.UseEscrow && k.Action != keysync.ActionSkip { // it may have become a CA key since, in a slot that was removed
 			kind = keyforms.StrictestKind(p.now, k.Key.Fingerprint, kind)
 		}
 		slot.Keys[i].Use = kind
@@ -57,12 +58,12 @@ func usesOf(slot string, prints []string, wanted map[slotKey]Key) (kinds []strin
 	uses, found := map[string]string{}, map[string]bool{}
 	for _, fp := range prints {
 		use := wanted[slotKey{slot, fp}].Use
-		if found[use] = true; use == cluster.UseCA || use == cluster.UseOCSP {
+		if found[use] = true; use == fsm.UseCA || use == fsm.UseOCSP {
 			uses[fp] = use
 		}
 	}
 	if len(uses) == 0 {
 		uses = nil
 	}
-	return slices.DeleteFunc(cluster.HeldKinds(), func(kind string) bool { return !found[kind] }), uses
+	return slices.DeleteFunc(fsm.HeldKinds(), func(kind string) bool { return !found[kind] }), uses
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/slots"
@@ -44,7 +45,7 @@ type Around struct {
 
 	Learn func(backup.Manifest, *cluster.State, map[string][]string) // receives the keys that a drill found in a backup; may be nil
 
-	TakeCode func(ctx context.Context, actor cluster.Actor, backup string, from slots.Secret, then *cluster.State) error
+	TakeCode func(ctx context.Context, actor fsm.Actor, backup string, from slots.Secret, then *cluster.State) error
 }
 
 // Slots are the slots of this node.
@@ -57,7 +58,7 @@ type Sync interface {
 	Here(ctx context.Context, slot string) (hsm.Objects, error)
 	KeepFile(file []byte, auto bool) (coverage.Staged, error)
 	Discard(coverage.Staged) error
-	Import(ctx context.Context, actor cluster.Actor, digest string) (*acts.Job, error)
+	Import(ctx context.Context, actor fsm.Actor, digest string) (*acts.Job, error)
 }
 
 // Peers are the other nodes.

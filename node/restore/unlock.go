@@ -6,15 +6,15 @@ import (
 
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/card"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/backups"
 )
 
 // An Unlocking is a use of a backup key for the domain of a slot.
 type Unlocking struct {
-	Actor cluster.Actor
+	Actor fsm.Actor
 	Slot  string
 	Lock  hsm.Lock
 	Code  *backup.Code // needed only during Unlock
@@ -39,8 +39,8 @@ func (rs *Restores) Unlock(ctx context.Context, u Unlocking) (*Opened, error) {
 }
 
 // WrongCode records a recovery code that is wrong for the domain of a slot, and returns the refusal.
-func (rs *Restores) WrongCode(actor cluster.Actor, slot, why string) error {
-	rs.h.Acts.RecordWrongSecret(acts.WrongSecret{Actor: actor, Act: cluster.NoteWrongToOpen, Object: "slot/" + slot, Detail: "wrong recovery code for its key domain"})
+func (rs *Restores) WrongCode(actor fsm.Actor, slot, why string) error {
+	rs.h.Acts.RecordWrongSecret(acts.WrongSecret{Actor: actor, Act: fsm.NoteWrongToOpen, Object: "slot/" + slot, Detail: "wrong recovery code for its key domain"})
 	return RefuseCode(why)
 }
 
@@ -50,9 +50,9 @@ func RefuseCode(why string) error { return acts.Refusing(WrongCode{errors.New(wh
 func (rs *Restores) unlockWithCards(ctx context.Context, u Unlocking) (*Opened, error) {
 	s, now := rs.h.State(), rs.h.Now().UTC()
 	r := openBackup{actor: u.Actor, progress: &progress{steps: map[string]step{}},
-		view: Opened{ID: cluster.NewID(), Until: now.Add(openBackupLife), Cluster: s.Cluster.Name, Node: rs.h.Name(), Created: now, Slots: []Slot{}}}
+		view: Opened{ID: fsm.NewID(), Until: now.Add(openBackupLife), Cluster: s.Cluster.Name, Node: rs.h.Name(), Created: now, Slots: []Slot{}}}
 	request := card.Request{Until: r.view.Until, Domain: u.Slot, Backup: &card.Backup{Cluster: s.Cluster.Name, Node: rs.h.Name(), Created: now}}
-	by := cardAsker{u.Actor, cluster.MayManageSlots, "slot/" + u.Slot, "for the key domain of slot " + u.Slot}
+	by := cardAsker{u.Actor, fsm.MayManageSlots, "slot/" + u.Slot, "for the key domain of slot " + u.Slot}
 	var err error
 	if r.cards, err = rs.collect(ctx, by, u.Lock, request, backups.HolderNames(u.Lock, s.Backup.Cards.Known)); err != nil {
 		return nil, err

@@ -14,6 +14,7 @@ import (
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/people"
@@ -241,7 +242,7 @@ type Contents struct {
 	Secrets backups.Secrets // of the node that created Own
 	Own     *backup.File    // From, unless UseOwn has named another; its parts cannot be read
 	Code    *backup.Code
-	Keys    []cluster.FoundKey // which backups have the keys
+	Keys    []fsm.FoundKey // which backups have the keys
 
 	Decided func() // discards the upload once the node is committed to it
 }
@@ -285,7 +286,7 @@ func readState(from *backup.File, code *backup.Code) (s *cluster.State, err erro
 		if err != nil {
 			return err
 		}
-		if s, err = cluster.ReadBackup(z); err != nil {
+		if s, err = fsm.ReadBackup(z); err != nil {
 			return err
 		}
 		return z.Close()

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -98,7 +99,7 @@ func Put(s *cluster.Settings, key, text string) error {
 		}
 		*d.field(&next) = n
 	}
-	if err := cluster.CheckSettings(next); err != nil {
+	if err := fsm.CheckSettings(next); err != nil {
 		return acts.Refuse("%w", err)
 	}
 	*s = next
@@ -143,17 +144,17 @@ type View struct {
 
 // Lease is the exclusive right to change the settings.
 type Lease struct {
-	ID        string        `json:"id"`
-	Holder    cluster.Actor `json:"holder"`
-	Node      string        `json:"node"`
-	Since     time.Time     `json:"since"`
-	Until     time.Time     `json:"until"`
-	Yours     bool          `json:"yours"`
-	TakenFrom string        `json:"taken_from,omitempty"` // from whom it was taken over
+	ID        string    `json:"id"`
+	Holder    fsm.Actor `json:"holder"`
+	Node      string    `json:"node"`
+	Since     time.Time `json:"since"`
+	Until     time.Time `json:"until"`
+	Yours     bool      `json:"yours"`
+	TakenFrom string    `json:"taken_from,omitempty"` // from whom it was taken over
 }
 
 // View returns the settings as actor sees them.
-func (s *Settings) View(actor cluster.Actor) View {
+func (s *Settings) View(actor fsm.Actor) View {
 	st := s.h.State()
 	v := View{Version: st.Settings.Version, Changed: st.Settings.Set, By: st.Settings.By}
 	for _, d := range settings {
@@ -179,43 +180,43 @@ func (s *Settings) View(actor cluster.Actor) View {
 }
 
 // Take acquires the lease. It fails while another user holds it.
-func (s *Settings) Take(ctx context.Context, actor cluster.Actor) error {
-	return s.h.Apply(ctx, &cluster.TakeLease{ID: cluster.NewID()}, actor)
+func (s *Settings) Take(ctx context.Context, actor fsm.Actor) error {
+	return s.h.Apply(ctx, &fsm.TakeLease{ID: fsm.NewID()}, actor)
 }
 
 // TakeOver ends the lease from, which the actor has seen, and begins the actor's own.
-func (s *Settings) TakeOver(ctx context.Context, actor cluster.Actor, from string) error {
+func (s *Settings) TakeOver(ctx context.Context, actor fsm.Actor, from string) error {
 	l := s.h.State().Lease
 	if l.ID == "" || l.ID != from {
 		return acts.Refuse("the person from whom you wanted to take over is no longer changing settings: reload the page")
 	}
-	return s.h.Apply(ctx, &cluster.TakeOverLease{ID: cluster.NewID(), From: l.ID, Holder: l.Holder}, actor)
+	return s.h.Apply(ctx, &fsm.TakeOverLease{ID: fsm.NewID(), From: l.ID, Holder: l.Holder}, actor)
 }
 
 // Extend renews the lease for its full duration.
-func (s *Settings) Extend(ctx context.Context, actor cluster.Actor, lease string) error {
+func (s *Settings) Extend(ctx context.Context, actor fsm.Actor, lease string) error {
 	if lease == "" {
 		return errNoLease
 	}
-	return s.h.Apply(ctx, &cluster.ExtendLease{ID: lease}, actor)
+	return s.h.Apply(ctx, &fsm.ExtendLease{ID: lease}, actor)
 }
 
 // Release ends the lease without a change.
-func (s *Settings) Release(ctx context.Context, actor cluster.Actor, lease string) error {
+func (s *Settings) Release(ctx context.Context, actor fsm.Actor, lease string) error {
 	if lease == "" {
 		return errNoLease
 	}
-	return s.h.Apply(ctx, &cluster.ReleaseLease{ID: lease}, actor)
+	return s.h.Apply(ctx, &fsm.ReleaseLease{ID: lease}, actor)
 }
 
 var errNoLease = acts.Refuse("the lease is missing: create one first, and send its id")
 
 // Save sets all settings, under a lease, in place of the version that the actor saw, and ends the lease.
-func (s *Settings) Save(ctx context.Context, actor cluster.Actor, lease string, version uint64, to cluster.Settings) error {
+func (s *Settings) Save(ctx context.Context, actor fsm.Actor, lease string, version uint64, to cluster.Settings) error {
 	if lease == "" {
 		return errNoLease
 	}
-	_, err := s.h.Cluster.Apply(ctx, &cluster.SetSettings{Lease: lease, Replaces: version,
+	_, err := s.h.Cluster.Apply(ctx, &fsm.SetSettings{Lease: lease, Replaces: version,
 		ClockLimit: to.ClockLimit, SessionIdle: to.SessionIdle, PackageLife: to.PackageLife, Notice: to.Notice}, actor)
 	return err
 }
@@ -232,7 +233,7 @@ func (s *Settings) With(values map[string]string) (cluster.Settings, error) {
 }
 
 // Change acquires the lease, changes the named settings, and releases it. With takeOver, it takes the lease from its holder.
-func (s *Settings) Change(ctx context.Context, actor cluster.Actor, values map[string]string, takeOver bool) error {
+func (s *Settings) Change(ctx context.Context, actor fsm.Actor, values map[string]string, takeOver bool) error {
 	if len(values) == 0 {
 		return acts.Refuse("name a setting to change: %s", strings.Join(Keys(), ", "))
 	}
@@ -240,7 +241,7 @@ func (s *Settings) Change(ctx context.Context, actor cluster.Actor, values map[s
 		return err
 	}
 	err := s.Take(ctx, actor)
-	if l := s.h.State().Lease; takeOver && errors.Is(err, cluster.Conflict) {
+	if l := s.h.State().Lease; takeOver && errors.Is(err, fsm.Conflict) {
 		err = s.TakeOver(ctx, actor, l.ID)
 	}
 	if err != nil {

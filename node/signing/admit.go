@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/node/acts"
 )
@@ -23,7 +24,7 @@ func (c Credential) hash() string {
 	case c.Token != "":
 		return tokenHash(c.Token)
 	case len(c.Certificate) > 0:
-		return cluster.CertificateHash(c.Certificate)
+		return fsm.CertificateHash(c.Certificate)
 	}
 	return ""
 }
@@ -91,14 +92,14 @@ func (k *clientEntry) validAt(der []byte, now time.Time, node string) (err error
 func (k *clientEntry) use(now time.Time) error {
 	err := k.take(k.uses, now)
 	if err == nil {
-		k.contact.add(cluster.Contact{Seen: now, Used: now})
+		k.contact.add(fsm.Contact{Seen: now, Used: now})
 	}
 	return err
 }
 
 // query counts any other request.
 func (k *clientEntry) query(now time.Time) error {
-	k.contact.add(cluster.Contact{Seen: now})
+	k.contact.add(fsm.Contact{Seen: now})
 	return k.take(k.queries, now)
 }
 
@@ -121,7 +122,7 @@ func (s *Signing) authenticate(c p11client.Caller, now time.Time) (*clientEntry,
 	if err := s.h.Member(); err != nil {
 		return new(clientEntry), fail(503, "not_member", "%s", err)
 	}
-	hash := cluster.CertificateHash(c.Certificate)
+	hash := fsm.CertificateHash(c.Certificate)
 	k := s.registry.of(s.h.State(), now).pkcs11[hash]
 	if k == nil {
 		return new(clientEntry), fail(401, "unknown_client", "no PKCS#11 client has this certificate: "+
@@ -143,7 +144,7 @@ func (s *Signing) authenticateWithPIN(c p11client.Caller, now time.Time) (*clien
 	if err != nil || k.hasPIN(c.Proof) {
 		return k, err
 	}
-	k.contact.add(cluster.Contact{Seen: now, WrongPINs: 1, LastWrongPIN: now})
+	k.contact.add(fsm.Contact{Seen: now, WrongPINs: 1, LastWrongPIN: now})
 	if !k.pins.Allow(struct{}{}, now) {
 		time.Sleep(guessDelay)
 	}

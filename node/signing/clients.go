@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/people"
 )
@@ -55,7 +56,7 @@ type Added struct {
 }
 
 // Add registers a program. If that needs approval, the error says so, and the returned credential works once it is approved.
-func (s *Signing) Add(ctx context.Context, actor cluster.Actor, n NewClient) (Added, error) {
+func (s *Signing) Add(ctx context.Context, actor fsm.Actor, n NewClient) (Added, error) {
 	until, err := s.expiryAfter(cmp.Or(n.Days, defaultDays))
 	if n.Keys = s.wholeFingerprints(n.Slot, n.Keys); err == nil {
 		err = s.checkKeys(n.Slot, n.Keys)
@@ -72,17 +73,17 @@ func (s *Signing) Add(ctx context.Context, actor cluster.Actor, n NewClient) (Ad
 		}
 	}
 	if len(c.Uses) == 0 {
-		c.Uses = []string{cluster.UseOther}
+		c.Uses = []string{fsm.UseOther}
 	}
 	var added Added
 	switch {
 	case n.PKCS11 && len(n.Certificate) > 0:
-		err = cluster.About("certificate", acts.Refuse("a PKCS#11 client creates its own certificate: leave this one out"))
+		err = fsm.About("certificate", acts.Refuse("a PKCS#11 client creates its own certificate: leave this one out"))
 	case n.PKCS11:
 		c.PerMinute = cmp.Or(n.PerMinute, DefaultPKCS11PerMinute)
 		added.EnrollmentCode, c.Code.Hash, err = s.newCode()
 	case len(n.Certificate) > 0:
-		err = cluster.About("certificate", s.certify(&c, n.Certificate))
+		err = fsm.About("certificate", s.certify(&c, n.Certificate))
 	default:
 		added.Token = "kfs_" + rand.Text() // 130 random bits, so a plain hash keeps them secret
 		c.Token = tokenHash(added.Token)
@@ -90,7 +91,7 @@ func (s *Signing) Add(ctx context.Context, actor cluster.Actor, n NewClient) (Ad
 	if err != nil {
 		return Added{}, err
 	}
-	_, err = s.h.Cluster.Apply(ctx, &cluster.AddSigningClient{Client: c}, actor)
+	_, err = s.h.Cluster.Apply(ctx, &fsm.AddSigningClient{Client: c}, actor)
 	if added.SigningClient = redact(c); c.PKCS11 { // the cluster decides when the code expires
 		added.SigningClient = s.current(added.SigningClient, err)
 	}
@@ -114,7 +115,7 @@ func (s *Signing) certify(c *cluster.SigningClient, file []byte) error {
 	if !s.h.Now().Before(cert.NotAfter) {
 		return acts.Refuse("the certificate expired on %s", formatMinute(cert.NotAfter))
 	}
-	c.Certificate, c.Issuer = cluster.CertificateHash(cert.Raw), cert.RawIssuer
+	c.Certificate, c.Issuer = fsm.CertificateHash(cert.Raw), cert.RawIssuer
 	if c.Until.After(cert.NotAfter) {
 		c.Until = cert.NotAfter.UTC()
 	}
@@ -124,15 +125,15 @@ func (s *Signing) certify(c *cluster.SigningClient, file []byte) error {
 // normalizeRights normalizes rights for the cluster. The right to sign alone becomes nil, which nodes of earlier releases accept.
 func normalizeRights(rights []string) []string {
 	rights = slices.Clone(rights)
-	if slices.Contains(rights, cluster.RightSingleCopies) {
-		rights = append(rights, cluster.RightCreate)
+	if slices.Contains(rights, fsm.RightSingleCopies) {
+		rights = append(rights, fsm.RightCreate)
 	}
-	if slices.Contains(rights, cluster.RightWrap) {
-		rights = append(rights, cluster.RightAES)
+	if slices.Contains(rights, fsm.RightWrap) {
+		rights = append(rights, fsm.RightAES)
 	}
-	all := cluster.ClientRights()
+	all := fsm.ClientRights()
 	slices.SortStableFunc(rights, func(a, b string) int { return slices.Index(all, a) - slices.Index(all, b) })
-	if rights = slices.Compact(rights); slices.Equal(rights, []string{cluster.RightSign}) {
+	if rights = slices.Compact(rights); slices.Equal(rights, []string{fsm.RightSign}) {
 		return nil
 	}
 	return rights
@@ -141,7 +142,7 @@ func normalizeRights(rights []string) []string {
 // expiryAfter returns the expiry of a client that is valid for days from now.
 func (s *Signing) expiryAfter(days int) (time.Time, error) {
 	if days < 1 || days > maxDays {
-		return time.Time{}, cluster.About("days", &cluster.Error{Code: cluster.Invalid, Message: fmt.Sprintf("a client is valid for 1 to %d days", maxDays)})
+		return time.Time{}, fsm.About("days", &fsm.Error{Code: fsm.Invalid, Message: fmt.Sprintf("a client is valid for 1 to %d days", maxDays)})
 	}
 	return s.h.Now().UTC().Truncate(time.Second).AddDate(0, 0, days), nil
 }
@@ -167,7 +168,7 @@ func (s *Signing) checkKeys(slot string, keys []string) error {
 	state := s.h.State()
 	for _, name := range keys {
 		if _, there := state.Slots[slot]; there && len(s.names.find(state, slot, name)) == 0 {
-			return cluster.About("keys", acts.Refuse("slot %q has no private key %q: use the label, ID or fingerprint of an existing key", slot, acts.Clipped(name)))
+			return fsm.About("keys", acts.Refuse("slot %q has no private key %q: use the label, ID or fingerprint of an existing key", slot, acts.Clipped(name)))
 		}
 	}
 	return nil
@@ -176,10 +177,10 @@ func (s *Signing) checkKeys(slot string, keys []string) error {
 // purposes returns the purposes that the named keys are known to have.
 func (s *Signing) purposes(slot string, names []string) (uses []string, err error) {
 	if len(names) == 0 {
-		return nil, cluster.About("keys", acts.Refuse("a client of all keys cannot take their purposes: name keys, or name the purposes"))
+		return nil, fsm.About("keys", acts.Refuse("a client of all keys cannot take their purposes: name keys, or name the purposes"))
 	}
 	for _, k := range s.Keys(slot) {
-		if slices.ContainsFunc(names, k.HasName) && slices.Contains(cluster.KeyKinds(), k.Purpose) && !slices.Contains(uses, k.Purpose) {
+		if slices.ContainsFunc(names, k.HasName) && slices.Contains(fsm.KeyKinds(), k.Purpose) && !slices.Contains(uses, k.Purpose) {
 			uses = append(uses, k.Purpose)
 		}
 	}
@@ -202,12 +203,12 @@ type ClientChange struct {
 }
 
 // Change changes what a program may sign. Its secret or certificate stays.
-func (s *Signing) Change(ctx context.Context, actor cluster.Actor, name string, change ClientChange) error {
+func (s *Signing) Change(ctx context.Context, actor fsm.Actor, name string, change ClientChange) error {
 	old, err := s.Client(name)
 	if err != nil {
 		return err
 	}
-	c := &cluster.ChangeSigningClient{Name: name, Slot: cmp.Or(change.Slot, old.Slot), Keys: old.Keys, Uses: old.Uses, Until: old.Until, Rights: old.Rights,
+	c := &fsm.ChangeSigningClient{Name: name, Slot: cmp.Or(change.Slot, old.Slot), Keys: old.Keys, Uses: old.Uses, Until: old.Until, Rights: old.Rights,
 		PerMinute: cmp.Or(change.PerMinute, old.PerMinute), Replaces: *cmp.Or(change.Version, &old.Version), NewKeys: *cmp.Or(change.NewKeys, &old.NewKeys)}
 	if change.Keys != nil {
 		c.Keys = s.wholeFingerprints(c.Slot, *change.Keys)
@@ -222,11 +223,11 @@ func (s *Signing) Change(ctx context.Context, actor cluster.Actor, name string, 
 	}
 	if change.Rights != nil {
 		if len(change.Rights) == 0 {
-			return cluster.About("rights", &cluster.Error{Code: cluster.Invalid, Message: "choose at least one right, or revoke the client"})
+			return fsm.About("rights", &fsm.Error{Code: fsm.Invalid, Message: "choose at least one right, or revoke the client"})
 		}
 		c.Rights = normalizeRights(change.Rights)
 	}
-	if change.NewKeys == nil && (!slices.Contains(c.Uses, c.NewKeys) || !slices.Contains(c.Rights, cluster.RightCreate)) {
+	if change.NewKeys == nil && (!slices.Contains(c.Uses, c.NewKeys) || !slices.Contains(c.Rights, fsm.RightCreate)) {
 		c.NewKeys = ""
 	}
 	if change.Days != 0 {
@@ -244,18 +245,18 @@ func (s *Signing) Change(ctx context.Context, actor cluster.Actor, name string, 
 
 // attributeError attributes a refusal of the cluster to a field of the client.
 func attributeError(err error) error {
-	if e, ok := errors.AsType[*cluster.Error](err); ok {
+	if e, ok := errors.AsType[*fsm.Error](err); ok {
 		switch e.Reason {
 		case "signing-name":
-			return cluster.About("name", err)
+			return fsm.About("name", err)
 		case "signing-credential":
-			return cluster.About("certificate", err)
+			return fsm.About("certificate", err)
 		case "client-right-kind", "client-right-create":
-			return cluster.About("rights", err)
+			return fsm.About("rights", err)
 		case "client-new-keys":
-			return cluster.About("new_keys", err)
+			return fsm.About("new_keys", err)
 		case "signing-extended":
-			return cluster.About("days", err)
+			return fsm.About("days", err)
 		}
 	}
 	return err
@@ -271,19 +272,19 @@ func redact(c cluster.SigningClient) cluster.SigningClient {
 }
 
 // Revoke revokes a client on all nodes.
-func (s *Signing) Revoke(ctx context.Context, actor cluster.Actor, name string) error {
+func (s *Signing) Revoke(ctx context.Context, actor fsm.Actor, name string) error {
 	c, err := s.Client(name)
 	if err == nil {
-		_, err = s.h.Cluster.Apply(ctx, &cluster.RevokeSigningClient{Name: name, Slot: c.Slot}, actor)
+		_, err = s.h.Cluster.Apply(ctx, &fsm.RevokeSigningClient{Name: name, Slot: c.Slot}, actor)
 	}
 	return err
 }
 
 // Resume reactivates a client that a restore or a forced recovery has suspended.
-func (s *Signing) Resume(ctx context.Context, actor cluster.Actor, name string) error {
+func (s *Signing) Resume(ctx context.Context, actor fsm.Actor, name string) error {
 	c, err := s.Client(name)
 	if err == nil {
-		_, err = s.h.Cluster.Apply(ctx, &cluster.ResumeSigningClient{Name: name, Slot: c.Slot}, actor)
+		_, err = s.h.Cluster.Apply(ctx, &fsm.ResumeSigningClient{Name: name, Slot: c.Slot}, actor)
 	}
 	return err
 }
@@ -292,7 +293,7 @@ func (s *Signing) Resume(ctx context.Context, actor cluster.Actor, name string) 
 func (s *Signing) Client(name string) (cluster.SigningClient, error) {
 	c, ok := s.h.State().SigningClients[name]
 	if !ok {
-		return c, &cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("there is no client %q: it may have been revoked already", acts.Clipped(name))}
+		return c, &fsm.Error{Code: fsm.NotFound, Message: fmt.Sprintf("there is no client %q: it may have been revoked already", acts.Clipped(name))}
 	}
 	return redact(c), nil
 }

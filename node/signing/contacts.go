@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // The console shows when each client was last heard from. A node reports that for all its clients in one command.
@@ -23,19 +23,19 @@ const (
 // A contact holds a client's activity that this node has not reported yet.
 type contact struct {
 	mu      sync.Mutex
-	pending cluster.Contact
+	pending fsm.Contact
 
 	seen, used, wrong time.Time // when each was reported last
 }
 
-func (c *contact) add(news cluster.Contact) {
+func (c *contact) add(news fsm.Contact) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.pending = c.pending.Add(news)
 }
 
 // due removes and returns the activity to report now. With all, it ignores the intervals.
-func (c *contact) due(now time.Time, all bool) (report cluster.Contact, due bool) {
+func (c *contact) due(now time.Time, all bool) (report fsm.Contact, due bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	after := func(event, reported time.Time, every time.Duration) bool {
@@ -45,7 +45,7 @@ func (c *contact) due(now time.Time, all bool) (report cluster.Contact, due bool
 	if !wrong && !after(c.pending.Used, c.used, useEvery) && !after(c.pending.Seen, c.seen, contactEvery) {
 		return report, false
 	}
-	report, c.pending, c.seen = c.pending, cluster.Contact{}, now
+	report, c.pending, c.seen = c.pending, fsm.Contact{}, now
 	if !report.Used.IsZero() {
 		c.used = now
 	}
@@ -59,7 +59,7 @@ func (c *contact) due(now time.Time, all bool) (report cluster.Contact, due bool
 }
 
 // requeue restores a report that could not be sent.
-func (c *contact) requeue(report cluster.Contact) {
+func (c *contact) requeue(report fsm.Contact) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.pending, c.seen, c.used = c.pending.Add(report), time.Time{}, time.Time{}
@@ -73,7 +73,7 @@ func stamp(t time.Time) time.Time { return t.UTC().Truncate(time.Second) }
 
 func (s *Signing) reportContacts(ctx context.Context, all bool) {
 	state, now := s.h.State(), s.h.Now()
-	var report cluster.ReportContacts
+	var report fsm.ReportContacts
 	if state.Follows(&report) != nil {
 		return
 	}
@@ -81,13 +81,13 @@ func (s *Signing) reportContacts(ctx context.Context, all bool) {
 	for name, k := range clients {
 		if c, due := k.contact.due(now, all); due {
 			c.Seen, c.Used, c.LastWrongPIN = stamp(c.Seen), stamp(c.Used), stamp(c.LastWrongPIN)
-			report.Clients = append(report.Clients, cluster.ClientContact{Client: name, Since: k.Since(), Contact: c})
+			report.Clients = append(report.Clients, fsm.ClientContact{Client: name, Since: k.Since(), Contact: c})
 		}
 	}
 	if len(report.Clients) == 0 {
 		return
 	}
-	if _, err := s.h.Cluster.Apply(ctx, &report, s.h.Self()); err != nil && !errors.Is(err, cluster.Behind) {
+	if _, err := s.h.Cluster.Apply(ctx, &report, s.h.Self()); err != nil && !errors.Is(err, fsm.Behind) {
 		s.h.Log.Debug("contacts with clients were not reported yet", "error", err)
 		for _, r := range report.Clients {
 			clients[r.Client].contact.requeue(r.Contact)

@@ -8,32 +8,32 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/p11client"
 )
 
 // copyEvery is the time after which an unchanged copy is reported again.
-const copyEvery = cluster.CopyLife / 4
+const copyEvery = fsm.CopyLife / 4
 
 // pendingCopies holds the copies of a client that this node has not reported yet.
 type pendingCopies struct {
 	mu   sync.Mutex
-	byID map[string]cluster.ClientCopy
+	byID map[string]fsm.ClientCopy
 }
 
-func (p *pendingCopies) add(k cluster.ClientCopy) {
+func (p *pendingCopies) add(k fsm.ClientCopy) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.byID == nil {
-		p.byID = map[string]cluster.ClientCopy{}
+		p.byID = map[string]fsm.ClientCopy{}
 	}
-	if known, has := p.byID[k.ID]; has && !known.Stopped || !has && len(p.byID) < cluster.MaxCopies {
+	if known, has := p.byID[k.ID]; has && !known.Stopped || !has && len(p.byID) < fsm.MaxCopies {
 		p.byID[k.ID] = k
 	}
 }
 
 // take empties the list. What cannot be reported is dropped, because copies announce themselves again.
-func (p *pendingCopies) take() []cluster.ClientCopy {
+func (p *pendingCopies) take() []fsm.ClientCopy {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	defer clear(p.byID)
@@ -49,8 +49,8 @@ func (s *Signing) announce(ctx context.Context, c p11client.Caller, r p11client.
 	}
 	if err == nil {
 		host, _, _ := net.SplitHostPort(c.Address)
-		err = k.noteCopy(cluster.ClientCopy{ID: r.ID, Name: sanitize(r.Name, cluster.MaxMachineName), Address: sanitize(host, 64),
-			Certificate: cluster.CertificateHash(c.Certificate), Seen: stamp(now), Stopped: r.Stopped})
+		err = k.noteCopy(fsm.ClientCopy{ID: r.ID, Name: sanitize(r.Name, fsm.MaxMachineName), Address: sanitize(host, 64),
+			Certificate: fsm.CertificateHash(c.Certificate), Seen: stamp(now), Stopped: r.Stopped})
 	}
 	if err != nil {
 		return p11client.Welcome{}, s.refusal(k.Name, err)
@@ -58,14 +58,14 @@ func (s *Signing) announce(ctx context.Context, c p11client.Caller, r p11client.
 	return s.welcome(ctx, k.SigningClient), nil
 }
 
-func (k *clientEntry) noteCopy(news cluster.ClientCopy) error {
+func (k *clientEntry) noteCopy(news fsm.ClientCopy) error {
 	if !k.Replicas {
 		return notForReplicas(k.SigningClient)
 	}
 	if err := news.Check(); err != nil {
 		return invalid("%s", err)
 	}
-	if news.Stopped || !slices.ContainsFunc(k.Copies, func(known cluster.ClientCopy) bool {
+	if news.Stopped || !slices.ContainsFunc(k.Copies, func(known fsm.ClientCopy) bool {
 		return known.ID == news.ID && known.Certificate == news.Certificate && news.Seen.Sub(known.Seen) < copyEvery
 	}) {
 		k.copies.add(news)
@@ -76,7 +76,7 @@ func (k *clientEntry) noteCopy(news cluster.ClientCopy) error {
 func (s *Signing) reportCopies(ctx context.Context) {
 	for name, k := range s.registry.of(s.h.State(), s.h.Now()).byName {
 		if copies := k.copies.take(); len(copies) > 0 {
-			if _, err := s.h.Cluster.Apply(ctx, &cluster.ReportCopies{Client: name, Copies: copies}, s.h.Self()); err != nil && !errors.Is(err, cluster.Behind) {
+			if _, err := s.h.Cluster.Apply(ctx, &fsm.ReportCopies{Client: name, Copies: copies}, s.h.Self()); err != nil && !errors.Is(err, fsm.Behind) {
 				s.h.Log.Debug("the copies of a client were not reported", "client", name, "error", err)
 			}
 		}

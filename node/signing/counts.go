@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -30,7 +31,7 @@ type counts struct {
 type tallyKey struct {
 	client    string
 	decrypted bool   // and not signed
-	operation string // see cluster.ReportSigned
+	operation string // see fsm.ReportSigned
 }
 
 // A tally counts the operations of one client.
@@ -44,7 +45,7 @@ type tally struct {
 // Refused identifies a counter of refusals. Client is empty if the caller is unknown.
 type Refused struct{ Client, Code string }
 
-func (c *counts) used(what tallyKey, key cluster.Held, now time.Time) {
+func (c *counts) used(what tallyKey, key fsm.Held, now time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	t := c.clients[what]
@@ -86,14 +87,14 @@ func (s *Signing) Counts() (signed map[string]int, refused map[Refused]int) {
 }
 
 // due removes and returns the reports to send now. With all, it ignores reportEvery.
-func (c *counts) due(now time.Time, all bool) (reports []*cluster.ReportSigned) {
+func (c *counts) due(now time.Time, all bool) (reports []*fsm.ReportSigned) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for what, t := range c.clients {
 		if t.keys == nil || !all && now.Sub(t.reported) < reportEvery {
 			continue
 		}
-		reports = append(reports, &cluster.ReportSigned{Client: what.client, Decrypted: what.decrypted, Operation: what.operation,
+		reports = append(reports, &fsm.ReportSigned{Client: what.client, Decrypted: what.decrypted, Operation: what.operation,
 			Since: t.since.UTC().Truncate(time.Second), Keys: summary(t.keys)})
 		t.reported, t.keys = now, nil
 	}
@@ -103,18 +104,18 @@ func (c *counts) due(now time.Time, all bool) (reports []*cluster.ReportSigned) 
 // summary lists the keys that have signed most, and the others together.
 func summary(keys map[string]cluster.SignedKey) []cluster.SignedKey {
 	list := slices.SortedFunc(maps.Values(keys), func(a, b cluster.SignedKey) int { return cmp.Or(b.Count-a.Count, cmp.Compare(a.Key, b.Key)) })
-	if len(list) <= cluster.MaxSignedKeys {
+	if len(list) <= fsm.MaxSignedKeys {
 		return list
 	}
 	var rest cluster.SignedKey
-	for _, k := range list[cluster.MaxSignedKeys-1:] {
+	for _, k := range list[fsm.MaxSignedKeys-1:] {
 		rest.Count += k.Count
 	}
-	return append(list[:cluster.MaxSignedKeys-1], rest)
+	return append(list[:fsm.MaxSignedKeys-1], rest)
 }
 
 // requeue restores a report that could not be sent.
-func (c *counts) requeue(r *cluster.ReportSigned) {
+func (c *counts) requeue(r *fsm.ReportSigned) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	t := c.clients[tallyKey{r.Client, r.Decrypted, r.Operation}]
@@ -156,7 +157,7 @@ func (s *Signing) report(ctx context.Context, all bool) {
 	s.reportContacts(ctx, all)
 	s.reportCopies(ctx)
 	for _, r := range s.counts.due(s.h.Now(), all) {
-		if _, err := s.h.Cluster.Apply(ctx, r, s.h.Self()); err != nil && !errors.Is(err, cluster.Behind) {
+		if _, err := s.h.Cluster.Apply(ctx, r, s.h.Self()); err != nil && !errors.Is(err, fsm.Behind) {
 			s.h.Log.Debug("signatures were not reported yet", "client", r.Client, "error", err)
 			s.counts.requeue(r)
 		}

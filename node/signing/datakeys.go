@@ -10,6 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/pubkey"
@@ -20,7 +21,7 @@ func (s *Signing) deriveForAgent(ctx context.Context, caller p11client.Caller, r
 	if err != nil {
 		return p11client.Data{}, err
 	}
-	return s.useForData(ctx, c, r.Key, hsm.ECDH, tallyKey{operation: cluster.Agreements}, func(token *hsm.Token, objects []*key) ([]byte, error) {
+	return s.useForData(ctx, c, r.Key, hsm.ECDH, tallyKey{operation: fsm.Agreements}, func(token *hsm.Token, objects []*key) ([]byte, error) {
 		k, err := firstThat(objects, (*key).checkDerive)
 		if err != nil {
 			return nil, err
@@ -42,15 +43,15 @@ func derivesOn(name string) bool {
 const curvesToDerive = "clients derive only on curves of 256 or 384 bits, so create a key on P-256 or P-384"
 
 // deriveWarning says why a client that is meant to derive with a key cannot, if that is so.
-func deriveWarning(s *cluster.State, c cluster.SigningClient, h cluster.Held, name string) string {
-	derives, may := coverage.Derives(s, c.Slot, h.Fingerprint), c.May(cluster.RightDerive)
-	otherUse := h.Class == cluster.SecretKey || c.May(cluster.RightSign) || c.May(cluster.RightDecrypt) && strings.HasPrefix(h.Type, pubkey.RSA)
+func deriveWarning(s *cluster.State, c cluster.SigningClient, h fsm.Held, name string) string {
+	derives, may := coverage.Derives(s, c.Slot, h.Fingerprint), c.May(fsm.RightDerive)
+	otherUse := h.Class == fsm.SecretKey || c.May(fsm.RightSign) || c.May(fsm.RightDecrypt) && strings.HasPrefix(h.Type, pubkey.RSA)
 	switch {
-	case !may && !c.May(cluster.RightDecrypt):
+	case !may && !c.May(fsm.RightDecrypt):
 	case derives && !derivesOn(h.Type):
 		return fmt.Sprintf("the key %q has the type %s: %s", name, h.Type, curvesToDerive)
 	case derives && !may:
-		return fmt.Sprintf("the EC key %q decrypts by ECDH: that needs a PKCS#11 client with the right %q", name, cluster.RightDerive)
+		return fmt.Sprintf("the EC key %q decrypts by ECDH: that needs a PKCS#11 client with the right %q", name, fsm.RightDerive)
 	case !derives && may && (!otherUse || len(c.Keys) == 1):
 		return fmt.Sprintf("the key %q cannot derive: create an EC key that is also for decryption", name)
 	}
@@ -83,7 +84,7 @@ func (s *Signing) wrapForAgent(ctx context.Context, caller p11client.Caller, r p
 	if t.temporary == nil || t.temporary.Type != hsm.AES {
 		return s.refuse(c, denied)
 	}
-	return s.useWrapping(ctx, c, r.Under, r.Scheme, hsm.UseWrap, tallyKey{operation: cluster.Wrappings},
+	return s.useWrapping(ctx, c, r.Under, r.Scheme, hsm.UseWrap, tallyKey{operation: fsm.Wrappings},
 		func(ctx context.Context, token *hsm.Token, wrapping hsm.Key) ([]byte, error) {
 			key, released := s.Release(c, r.Key)
 			if !released {
@@ -111,7 +112,7 @@ func (s *Signing) unwrapForAgent(ctx context.Context, caller p11client.Caller, r
 			return s.refuse(c, invalid("an unwrapped key only encrypts and decrypts"))
 		}
 	}
-	return s.useWrapping(ctx, c, r.Key.Under, r.Key.Scheme, hsm.UseUnwrap, tallyKey{operation: cluster.Unwrappings},
+	return s.useWrapping(ctx, c, r.Key.Under, r.Key.Scheme, hsm.UseUnwrap, tallyKey{operation: fsm.Unwrappings},
 		func(ctx context.Context, token *hsm.Token, wrapping hsm.Key) ([]byte, error) {
 			result, err := token.UseDataKey(ctx, wrapping, hsm.Mechanism(r.Key.Scheme), r.Key.Bytes, op)
 			if errors.Is(err, hsm.BadWrapped) || errors.Is(err, hsm.BadCiphertext) {

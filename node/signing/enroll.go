@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/node/acts"
 )
@@ -32,7 +33,7 @@ func (s *Signing) newCode() (text, hash string, err error) {
 }
 
 // NewCode gives a PKCS#11 client a new enrollment code. If that needs approval, the error says so, and the code works once approved.
-func (s *Signing) NewCode(ctx context.Context, actor cluster.Actor, name string) (Added, error) {
+func (s *Signing) NewCode(ctx context.Context, actor fsm.Actor, name string) (Added, error) {
 	c, err := s.Client(name)
 	if err != nil {
 		return Added{}, err
@@ -41,7 +42,7 @@ func (s *Signing) NewCode(ctx context.Context, actor cluster.Actor, name string)
 	if err != nil {
 		return Added{}, err
 	}
-	_, err = s.h.Cluster.Apply(ctx, &cluster.IssueClientCode{Name: name, Slot: c.Slot, Code: hash, Replaces: c.Version}, actor)
+	_, err = s.h.Cluster.Apply(ctx, &fsm.IssueClientCode{Name: name, Slot: c.Slot, Code: hash, Replaces: c.Version}, actor)
 	return Added{SigningClient: s.current(c, err), EnrollmentCode: text}, err
 }
 
@@ -80,7 +81,7 @@ func (s *Signing) useCode(ctx context.Context, c p11client.Caller, r p11client.E
 	}
 	now := s.h.Now()
 	k := s.withCode(r.Secret, now)
-	if k != nil && k.Code.Used && k.Machine.Certificate.Hash == cluster.CertificateHash(c.Certificate) && k.hasPIN(c.Proof) {
+	if k != nil && k.Code.Used && k.Machine.Certificate.Hash == fsm.CertificateHash(c.Certificate) && k.hasPIN(c.Proof) {
 		return nil // the reply was lost
 	}
 	if err := codeProblem(k, now); err != nil {
@@ -98,14 +99,14 @@ func (s *Signing) useCode(ctx context.Context, c p11client.Caller, r p11client.E
 		return err
 	}
 	host, _, _ := net.SplitHostPort(c.Address)
-	return s.register(ctx, &cluster.EnrollClient{Name: k.Name, Code: k.Code.Hash, PIN: c.Proof.Hash(), Certificate: cert,
-		Machine: sanitize(r.Machine, cluster.MaxMachineName), Address: sanitize(host, 64)})
+	return s.register(ctx, &fsm.EnrollClient{Name: k.Name, Code: k.Code.Hash, PIN: c.Proof.Hash(), Certificate: cert,
+		Machine: sanitize(r.Machine, fsm.MaxMachineName), Address: sanitize(host, 64)})
 }
 
 // recordWrongCode records an enrollment code that does not work. The client is nil if nobody has the code.
 func (s *Signing) recordWrongCode(k *clientEntry, c p11client.Caller, why error) {
 	host, _, _ := net.SplitHostPort(c.Address)
-	w := acts.WrongSecret{Actor: s.h.Self(), Act: cluster.NoteWrongEnrollment, Object: "node/" + s.h.Name(),
+	w := acts.WrongSecret{Actor: s.h.Self(), Act: fsm.NoteWrongEnrollment, Object: "node/" + s.h.Name(),
 		Detail: "unknown enrollment code from " + sanitize(host, 64)}
 	if k != nil {
 		w.Object, w.Detail = "signing-client/"+k.Name, "from "+sanitize(host, 64)+": "+why.Error()
@@ -146,7 +147,7 @@ func (s *Signing) checkCertificate(der []byte, client string, now time.Time) (no
 	if err != nil {
 		return none, invalid("the certificate cannot be read")
 	}
-	hash, clients := cluster.CertificateHash(der), s.registry.of(s.h.State(), now)
+	hash, clients := fsm.CertificateHash(der), s.registry.of(s.h.State(), now)
 	switch other := cmp.Or(clients.pkcs11[hash], clients.https[hash]); {
 	case other != nil && other.Name != client:
 		return none, invalid("another client has this certificate: use a new key")
@@ -162,9 +163,9 @@ func (s *Signing) checkCertificate(der []byte, client string, now time.Time) (no
 }
 
 // register proposes an enrollment or a renewal. Both can be repeated, so an uncertain result needs no code of its own.
-func (s *Signing) register(ctx context.Context, cmd cluster.Command) error {
+func (s *Signing) register(ctx context.Context, cmd fsm.Command) error {
 	_, err := s.h.Cluster.Apply(ctx, cmd, s.h.Self())
-	if e, refused := errors.AsType[*cluster.Error](err); refused && e.Reason != "" {
+	if e, refused := errors.AsType[*fsm.Error](err); refused && e.Reason != "" {
 		return invalid("%s", e)
 	}
 	return err
@@ -179,7 +180,7 @@ func (s *Signing) renew(ctx context.Context, c p11client.Caller, r p11client.Ren
 		return p11client.Welcome{}, s.refusal(client.Name,
 			invalid(`the client %s is for replicas, which cannot renew their credential: run "keyferry-client credential replace" with a new code`, client.Name))
 	}
-	if client.Machine.Certificate.Hash != cluster.CertificateHash(r.Certificate) { // otherwise the reply was lost
+	if client.Machine.Certificate.Hash != fsm.CertificateHash(r.Certificate) { // otherwise the reply was lost
 		if err := s.renewTo(ctx, client, c.Certificate, r.Certificate, ""); err != nil {
 			return p11client.Welcome{}, s.refusal(client.Name, err)
 		}
@@ -199,5 +200,5 @@ func (s *Signing) renewTo(ctx context.Context, client cluster.SigningClient, fro
 	if err != nil {
 		return err
 	}
-	return s.register(ctx, &cluster.RenewClient{Name: client.Name, From: cluster.CertificateHash(from), Certificate: cert, Code: code})
+	return s.register(ctx, &fsm.RenewClient{Name: client.Name, From: fsm.CertificateHash(from), Certificate: cert, Code: code})
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/internal/p11client/p11clienttest"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -48,7 +49,7 @@ func (d *desk) later(t *testing.T, by time.Duration) {
 	t.Cleanup(func() { d.now = d.now.Add(-by) })
 }
 
-func (d *desk) entries(act, client string) (list []cluster.Entry) {
+func (d *desk) entries(act, client string) (list []fsm.Entry) {
 	for _, e := range d.h.State().Audit {
 		if e.Act == act && e.Object == "signing-client/"+client {
 			list = append(list, e)
@@ -104,7 +105,7 @@ func TestPKCS11Clients(t *testing.T) {
 		answered(t, "a long certificate", err, p11client.Invalid, "more than 90 days")
 		_, err = d.enroll(t, lasting(t, d.now.Add(time.Hour), d.now.Add(2*time.Hour)), added.EnrollmentCode)
 		answered(t, "a clock that is ahead", err, p11client.Invalid, "clocks")
-		if s := d.h.State(); s.Index != before+1 || s.Audit[len(s.Audit)-1].Act != "signing.enroll" || s.Audit[len(s.Audit)-1].Result != cluster.Refused {
+		if s := d.h.State(); s.Index != before+1 || s.Audit[len(s.Audit)-1].Act != "signing.enroll" || s.Audit[len(s.Audit)-1].Result != fsm.Refused {
 			t.Errorf("the log has %d new entries instead of one for the wrong code; the last is %+v", s.Index-before, s.Audit[len(s.Audit)-1])
 		}
 		for range 2 { // the first reply is lost
@@ -130,7 +131,7 @@ func TestPKCS11Clients(t *testing.T) {
 
 	t.Run("a code expires", func(t *testing.T) {
 		added := d.add(t, NewClient{Name: "late"})
-		d.later(t, cluster.CodeLife+time.Hour)
+		d.later(t, fsm.CodeLife+time.Hour)
 		_, err := d.enroll(t, p11clienttest.NewClient(t), added.EnrollmentCode)
 		answered(t, "late", err, p11client.Expired, "expired on")
 	})
@@ -238,9 +239,9 @@ func TestPKCS11Clients(t *testing.T) {
 	t.Run("the cluster and the protocol have the same rights", func(t *testing.T) {
 		want := []p11client.Right{p11client.RightSign, p11client.RightDecrypt, p11client.RightDerive, p11client.RightAES, p11client.RightWrap,
 			p11client.RightHMAC, p11client.RightCreate,
-			p11client.RightSingleCopies, cluster.RightSeal, p11client.RightCertificates, p11client.RightRename, p11client.RightDelete}
-		if !slices.EqualFunc(cluster.ClientRights(), want, func(a string, b p11client.Right) bool { return a == string(b) }) {
-			t.Error(cluster.ClientRights())
+			p11client.RightSingleCopies, fsm.RightSeal, p11client.RightCertificates, p11client.RightRename, p11client.RightDelete}
+		if !slices.EqualFunc(fsm.ClientRights(), want, func(a string, b p11client.Right) bool { return a == string(b) }) {
+			t.Error(fsm.ClientRights())
 		}
 	})
 }

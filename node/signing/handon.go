@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -31,9 +31,9 @@ type peerRequest struct {
 
 func (q peerRequest) right() string {
 	if q.Decrypt != nil {
-		return cluster.RightDecrypt
+		return fsm.RightDecrypt
 	}
-	return cluster.RightSign
+	return fsm.RightSign
 }
 
 type peerResponse struct {
@@ -115,7 +115,7 @@ func (s *Signing) forward(ctx context.Context, slot, key string, q peerRequest, 
 func (s *Signing) holders(slot, key string) (nodes []string) {
 	state := s.h.State()
 	for node, seat := range state.Slots[slot].Seats { // map order is random
-		if _, has := state.Keys[slot][node].Keys[key]; has && node != s.h.Name() && seat.State == cluster.Active && s.peers.Answers(node) {
+		if _, has := state.Keys[slot][node].Keys[key]; has && node != s.h.Name() && seat.State == fsm.Active && s.peers.Answers(node) {
 			nodes = append(nodes, node)
 		}
 	}
@@ -132,7 +132,7 @@ func (s *Signing) unusable(slot, key string, problems map[string]string) error {
 		case !has:
 		case node != s.h.Name() && !s.peers.Answers(node):
 			offline = append(offline, node)
-		case state.Slots[slot].Seats[node].State != cluster.Active:
+		case state.Slots[slot].Seats[node].State != fsm.Active:
 			closed = append(closed, node)
 		default:
 			other = append(other, node+": "+problems[node])

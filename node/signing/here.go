@@ -10,6 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/p11client"
 )
 
@@ -73,7 +74,7 @@ func (k *key) decrypt(ctx context.Context, token *hsm.Token, r p11client.Decrypt
 // mayBeMaster reports whether a key that decrypts could be a master escrow key that this node does not know as one. Those lack
 // CKA_DECRYPT wherever the module keeps usages.
 func (s *Signing) mayBeMaster(slot string, token *hsm.Token) bool {
-	return token.Profile().NoUsages && s.h.State().Slots[slot].Partition.Allows(cluster.UseEscrow)
+	return token.Profile().NoUsages && s.h.State().Slots[slot].Partition.Allows(fsm.UseEscrow)
 }
 
 // hidesPlaintexts reports whether data may be encrypted for this key that the client must not decrypt.
@@ -82,12 +83,12 @@ func (s *Signing) hidesPlaintexts(c cluster.SigningClient, token *hsm.Token, obj
 		return slices.ContainsFunc(objects, func(k *key) bool { return k.Usage&u != 0 })
 	}
 	if has(hsm.UseDecrypt) {
-		return !c.May(cluster.RightDecrypt) || s.mayBeMaster(c.Slot, token)
+		return !c.May(fsm.RightDecrypt) || s.mayBeMaster(c.Slot, token)
 	}
 	return has(hsm.UseUnwrap)
 }
 
-func (s *Signing) publicHere(ctx context.Context, c cluster.SigningClient, held cluster.Held) (p PublicKey, err error) {
+func (s *Signing) publicHere(ctx context.Context, c cluster.SigningClient, held fsm.Held) (p PublicKey, err error) {
 	err = s.use(ctx, c, target{Held: held}, func(token *hsm.Token, objects []*key) error {
 		k, err := firstThat(objects, func(k *key) error { return k.checkUsable(hsm.UseSign) })
 		if err != nil {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/cow"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -23,24 +24,24 @@ type keyIndex struct {
 }
 
 type slotIndex struct {
-	from map[string]cluster.Inventory // states share unchanged maps, so the same map means the same keys
-	keys map[string][]cluster.Held
+	from map[string]fsm.Inventory // states share unchanged maps, so the same map means the same keys
+	keys map[string][]fsm.Held
 }
 
 const maxCachedSlots = 1000 // bounds the caches; more than can exist
 
-func (n *keyIndex) find(s *cluster.State, slot, name string) []cluster.Held {
+func (n *keyIndex) find(s *cluster.State, slot, name string) []fsm.Held {
 	return n.of(s, slot)[name]
 }
 
 // of returns the keys of a slot by each of their names. The map is shared.
-func (n *keyIndex) of(s *cluster.State, slot string) map[string][]cluster.Held {
+func (n *keyIndex) of(s *cluster.State, slot string) map[string][]fsm.Held {
 	from := s.Keys[slot]
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	have := n.slots[slot]
 	if have.keys == nil || !cow.Same(from, have.from) {
-		have = slotIndex{from, map[string][]cluster.Held{}}
+		have = slotIndex{from, map[string][]fsm.Held{}}
 		have.fill()
 		if n.slots == nil || len(n.slots) >= maxCachedSlots {
 			n.slots = map[string]slotIndex{}
@@ -54,7 +55,7 @@ func (n slotIndex) fill() {
 	seen := map[string]bool{}
 	for _, node := range slices.Sorted(maps.Keys(n.from)) {
 		for fp, h := range n.from[node].Keys {
-			if seen[fp] || h.Class == cluster.SecretKey && cluster.SecretRight(h.Type) == "" {
+			if seen[fp] || h.Class == fsm.SecretKey && fsm.SecretRight(h.Type) == "" {
 				continue
 			}
 			seen[fp] = true
@@ -66,7 +67,7 @@ func (n slotIndex) fill() {
 }
 
 // namesOf returns the distinct names by which a client can request a key.
-func namesOf(h cluster.Held) []string {
+func namesOf(h fsm.Held) []string {
 	all := []string{h.Fingerprint}
 	for _, name := range []string{h.ID, h.Label} {
 		if name != "" && !slices.Contains(all, name) {
@@ -77,46 +78,46 @@ func namesOf(h cluster.Held) []string {
 }
 
 // resolveKey resolves the key that a client names, and checks that the client may use it.
-func (s *Signing) resolveKey(c cluster.SigningClient, slot, name string) (cluster.Held, error) {
+func (s *Signing) resolveKey(c cluster.SigningClient, slot, name string) (fsm.Held, error) {
 	if slot != "" && slot != c.Slot {
-		return cluster.Held{}, fail(403, "slot_denied", "the client %s may use keys of slot %q, not of slot %q", c.Name, c.Slot, acts.Clipped(slot))
+		return fsm.Held{}, fail(403, "slot_denied", "the client %s may use keys of slot %q, not of slot %q", c.Name, c.Slot, acts.Clipped(slot))
 	}
 	if name == "" {
-		return cluster.Held{}, invalid("the \"key\" is missing: send its label, ID or fingerprint")
+		return fsm.Held{}, invalid("the \"key\" is missing: send its label, ID or fingerprint")
 	}
 	state := s.h.State()
 	keys := s.names.find(state, c.Slot, name)
 	if slices.ContainsFunc(keys, c.SeesType) { // a secret key does not make the name of a private key ambiguous for others
-		keys = slices.DeleteFunc(slices.Clone(keys), func(h cluster.Held) bool { return !c.SeesType(h) })
+		keys = slices.DeleteFunc(slices.Clone(keys), func(h fsm.Held) bool { return !c.SeesType(h) })
 	}
 	switch {
 	case len(keys) == 0:
-		return cluster.Held{}, fail(404, "no_key", "slot %q has no private key %q", c.Slot, acts.Clipped(name))
+		return fsm.Held{}, fail(404, "no_key", "slot %q has no private key %q", c.Slot, acts.Clipped(name))
 	case len(keys) > 1:
 		var which []string
 		for _, k := range keys[:min(len(keys), 10)] {
 			which = append(which, k.Fingerprint)
 		}
 		slices.Sort(which)
-		return cluster.Held{}, fail(409, "ambiguous_key", "%d keys of slot %q are called %q: send the ID or the fingerprint instead (%s)",
+		return fsm.Held{}, fail(409, "ambiguous_key", "%d keys of slot %q are called %q: send the ID or the fingerprint instead (%s)",
 			len(keys), c.Slot, acts.Clipped(name), strings.Join(which, ", "))
 	}
 	return keys[0], mayUse(state, c, keys[0], name)
 }
 
 // MayUse refuses a key of the client's slot that the client may neither use nor see. Rights count only for secret keys.
-func MayUse(state *cluster.State, c cluster.SigningClient, key cluster.Held) error {
+func MayUse(state *cluster.State, c cluster.SigningClient, key fsm.Held) error {
 	return mayUse(state, c, key, key.Fingerprint)
 }
 
 // mayUse is MayUse for a key that the client has called by some name.
-func mayUse(state *cluster.State, c cluster.SigningClient, key cluster.Held, name string) error {
+func mayUse(state *cluster.State, c cluster.SigningClient, key fsm.Held, name string) error {
 	if !hasKey(c, key) {
 		return fail(403, "key_denied", "the client %s may not use the key %q", c.Name, acts.Clipped(name))
 	}
 	if !c.SeesType(key) {
 		return fail(403, "key_denied", "the client %s may not use the secret key %q: that needs a PKCS#11 client with the right %q",
-			c.Name, cmp.Or(key.Label, acts.Clipped(name)), cmp.Or(cluster.SecretRight(key.Type), "for its type"))
+			c.Name, cmp.Or(key.Label, acts.Clipped(name)), cmp.Or(fsm.SecretRight(key.Type), "for its type"))
 	}
 	if d, ordered := state.Destruction(c.Slot, key.Fingerprint); ordered && d.DeletedOn == "" { // a token may be unable to destroy it
 		return fail(404, "no_key", "the key %q is being destroyed", acts.Clipped(name))
@@ -126,7 +127,7 @@ func mayUse(state *cluster.State, c cluster.SigningClient, key cluster.Held, nam
 		return fail(403, "use_denied", "the client %s may not use the key %q: its purpose is %q, and the client may use keys for %s",
 			c.Name, cmp.Or(key.Label, acts.Clipped(name)), kind, strings.Join(c.Uses, ", "))
 	}
-	if err := state.Slots[c.Slot].Refuses(cluster.Actor{}, cluster.UsesOfKey(kind)...); err != nil {
+	if err := state.Slots[c.Slot].Refuses(fsm.Actor{}, fsm.UsesOfKey(kind)...); err != nil {
 		return fail(403, "use_denied", "%s", err)
 	}
 	return nil
@@ -134,7 +135,7 @@ func mayUse(state *cluster.State, c cluster.SigningClient, key cluster.Held, nam
 
 // A target is the key of a request, which its client may use.
 type target struct {
-	cluster.Held
+	fsm.Held
 	temporary *hsm.Key // set if only this node has it, and the replicated state does not
 }
 
@@ -151,7 +152,7 @@ func (s *Signing) byFingerprint(c cluster.SigningClient, fingerprint string) (ta
 	}
 	if s.Temporary != nil {
 		if k, ok := s.Temporary(c, fingerprint); ok {
-			return target{cluster.Held{Fingerprint: fingerprint, Label: "of a session"}, &k}, nil
+			return target{fsm.Held{Fingerprint: fingerprint, Label: "of a session"}, &k}, nil
 		}
 	}
 	return target{}, fail(404, "no_key", "slot %q has no key %q on %s", c.Slot, acts.Clipped(fingerprint), s.h.Name())
@@ -159,8 +160,8 @@ func (s *Signing) byFingerprint(c cluster.SigningClient, fingerprint string) (ta
 
 // A Key is a key of a slot.
 type Key struct {
-	cluster.Held
-	Purpose string // one of cluster.KeyKinds, or cluster.UseEscrow
+	fsm.Held
+	Purpose string // one of fsm.KeyKinds, or fsm.UseEscrow
 }
 
 // HasName reports whether a client can name the key in this way.
@@ -187,7 +188,7 @@ func (s *Signing) Keys(slot string) (list []Key) {
 func (s *Signing) Warnings(c cluster.SigningClient) (list []string) {
 	for _, name := range c.Keys {
 		state := s.h.State()
-		named := slices.DeleteFunc(slices.Clone(s.names.find(state, c.Slot, name)), func(h cluster.Held) bool { return MayUse(state, c, h) != nil })
+		named := slices.DeleteFunc(slices.Clone(s.names.find(state, c.Slot, name)), func(h fsm.Held) bool { return MayUse(state, c, h) != nil })
 		switch h, err := s.resolveKey(c, "", name); {
 		case c.PKCS11 && len(named) > 1:
 			list = append(list, fmt.Sprintf("%d keys of slot %q are called %q, and the client can use all of them: "+
@@ -199,7 +200,7 @@ func (s *Signing) Warnings(c cluster.SigningClient) (list []string) {
 				list = append(list, warning)
 			}
 		case coverage.OnlyWraps(state, c.Slot, h.Fingerprint):
-			list = append(list, fmt.Sprintf("the key %q only wraps other keys: that needs the right %q", name, cluster.RightWrap))
+			list = append(list, fmt.Sprintf("the key %q only wraps other keys: that needs the right %q", name, fsm.RightWrap))
 		default:
 			list = append(list, fmt.Sprintf("no client can use the key %q, because it may wrap, unwrap or derive keys: create another one in Keyferry", name))
 		}
@@ -216,8 +217,8 @@ func (s *Signing) Warnings(c cluster.SigningClient) (list []string) {
 	return []string{fmt.Sprintf("the client %s can use no key of slot %q: none has a purpose that both the client and the slot allow", c.Name, c.Slot)}
 }
 
-func refusesSecret(s *cluster.State, c cluster.SigningClient, h cluster.Held) bool {
-	return coverage.ProtectsKeys(s, c.Slot, h.Fingerprint) && !(c.May(cluster.RightWrap) && coverage.OnlyWraps(s, c.Slot, h.Fingerprint))
+func refusesSecret(s *cluster.State, c cluster.SigningClient, h fsm.Held) bool {
+	return coverage.ProtectsKeys(s, c.Slot, h.Fingerprint) && !(c.May(fsm.RightWrap) && coverage.OnlyWraps(s, c.Slot, h.Fingerprint))
 }
 
 // ClientsOf returns the names of the clients that may use a key, in order.
@@ -242,7 +243,7 @@ func ClientsLosing(s *cluster.State, slot, fingerprint, purpose string, now time
 }
 
 // hasKey reports whether the client's list of keys is empty or names h.
-func hasKey(c cluster.SigningClient, h cluster.Held) bool {
+func hasKey(c cluster.SigningClient, h fsm.Held) bool {
 	return len(c.Keys) == 0 || slices.ContainsFunc(namesOf(h), func(name string) bool { return slices.Contains(c.Keys, name) })
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/p11client"
 )
 
@@ -34,7 +35,7 @@ func (s *Signing) replaceCredential(ctx context.Context, c p11client.Caller, r p
 	if err != nil {
 		return p11client.Welcome{}, err
 	}
-	if client.Machine.Certificate.Hash != cluster.CertificateHash(r.Certificate) { // otherwise the reply was lost
+	if client.Machine.Certificate.Hash != fsm.CertificateHash(r.Certificate) { // otherwise the reply was lost
 		if err := s.replaceWithCode(ctx, client, c, r); err != nil {
 			return p11client.Welcome{}, s.refusal(client.Name, err)
 		}
@@ -55,7 +56,7 @@ func (s *Signing) replaceWithCode(ctx context.Context, client cluster.SigningCli
 	if k.Name != client.Name {
 		return invalid("the code is for the client %s, and the credential is that of %s: use the file and the code of one client", k.Name, client.Name)
 	}
-	from := cluster.CertificateHash(c.Certificate)
+	from := fsm.CertificateHash(c.Certificate)
 	for _, running := range client.CopiesInContact(now) {
 		if _, works := client.Machine.With(running.Certificate); works && running.Certificate != from && !r.EndOther {
 			return invalid("the copy %s uses the %s credential, which this would end. Put the newest file into the secret, and replace that one "+

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -15,9 +15,9 @@ import (
 // secretForAgent encrypts, decrypts or computes a MAC with a secret key.
 func (s *Signing) secretForAgent(ctx context.Context, caller p11client.Caller, r p11client.Secret) (p11client.Data, error) {
 	defer clear(r.Data)
-	right, tally := p11client.RightAES, tallyKey{operation: cluster.Encryptions}
+	right, tally := p11client.RightAES, tallyKey{operation: fsm.Encryptions}
 	if r.Scheme == p11client.HMAC {
-		right, tally = p11client.RightHMAC, tallyKey{operation: cluster.MACs}
+		right, tally = p11client.RightHMAC, tallyKey{operation: fsm.MACs}
 	} else if r.Decrypt {
 		tally = tallyKey{decrypted: true}
 	}
@@ -65,7 +65,7 @@ func secretOp(r p11client.Secret) hsm.SecretOp {
 // checkSecret refuses an operation that does not fit the key. right is the one that the operation needs.
 func (k *key) checkSecret(op hsm.SecretOp, right string) error {
 	switch {
-	case k.Class != hsm.SecretKey || cluster.SecretRight(k.Type) != right:
+	case k.Class != hsm.SecretKey || fsm.SecretRight(k.Type) != right:
 		return invalid("the key %s has the type %s, which does not fit %s", k.Name(), k.Kind(), op.Mechanism)
 	case len(k.Check) == 0:
 		return unusable("the HSM computes no check value for the key %s, so Keyferry cannot tell it from others: use another key", k.Name())

@@ -17,6 +17,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/internal/p11client/p11clienttest"
 	"github.com/keyferry/keyferry/node/keyforms"
@@ -68,8 +69,8 @@ func TestKeysOfOtherPrograms(t *testing.T) {
 		c := p11clienttest.Enroll(t, s.h.Cluster, mux, cluster.SigningClient{Name: name, Slot: "code", Rights: rights})
 		return agent{c, c.Conn(t, mux)}
 	}
-	both, macs := enroll("both", cluster.RightAES, cluster.RightHMAC), enroll("macs", cluster.RightHMAC)
-	earlier := enroll("earlier", cluster.RightSign, cluster.RightDecrypt)
+	both, macs := enroll("both", fsm.RightAES, fsm.RightHMAC), enroll("macs", fsm.RightHMAC)
+	earlier := enroll("earlier", fsm.RightSign, fsm.RightDecrypt)
 	iv, text := []byte("sixteen bytes iv"), bytes.Repeat([]byte("a data key, 16 B"), 3)
 	gcm := func(key string) p11client.Secret {
 		return p11client.Secret{Key: ref[key], Scheme: p11client.AESGCM, Data: text, IV: iv[:12], AAD: []byte("context"), Tag: 16}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/issuing"
 )
@@ -135,7 +136,7 @@ func (s *Signing) serve(ctx context.Context, client cluster.SigningClient, q pee
 	if err := requireRight(client, q.right()); err != nil {
 		return a, err
 	}
-	var key cluster.Held
+	var key fsm.Held
 	switch {
 	case q.Decrypt != nil:
 		key, a.Plaintext, err = s.decryptRequest(ctx, client, *q.Decrypt)
@@ -156,7 +157,7 @@ func (s *Signing) serve(ctx context.Context, client cluster.SigningClient, q pee
 	return a, err
 }
 
-func (s *Signing) signRequest(ctx context.Context, c cluster.SigningClient, r Request) (key cluster.Held, made Signature, err error) {
+func (s *Signing) signRequest(ctx context.Context, c cluster.SigningClient, r Request) (key fsm.Held, made Signature, err error) {
 	o, err := r.toProtocol()
 	if err != nil {
 		return key, made, err
@@ -174,7 +175,7 @@ func (s *Signing) signRequest(ctx context.Context, c cluster.SigningClient, r Re
 	return key, Signature{signature, key.Fingerprint, s.h.Name()}, nil
 }
 
-func (s *Signing) decryptRequest(ctx context.Context, c cluster.SigningClient, r DecryptRequest) (key cluster.Held, made Plaintext, err error) {
+func (s *Signing) decryptRequest(ctx context.Context, c cluster.SigningClient, r DecryptRequest) (key fsm.Held, made Plaintext, err error) {
 	o, err := r.toProtocol()
 	if err != nil {
 		return key, made, err

@@ -28,6 +28,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/node/keyforms"
@@ -74,8 +75,8 @@ func newSiteOn(t *testing.T, module hsm.Config, keys ...string) *site {
 	h := nodetest.Host(t)
 	h.Now = func() time.Time { return s.now }
 	s.Signing = New(h, s, s, nobody{})
-	seat := cluster.Seat{Module: "softhsm2", Serial: s.token.Serial, Mode: cluster.Generated, State: cluster.Active, Receiver: "x"}
-	s.apply(t, nodetest.Console, &cluster.PutSeat{Slot: "code", Seat: seat})
+	seat := cluster.Seat{Module: "softhsm2", Serial: s.token.Serial, Mode: fsm.Generated, State: fsm.Active, Receiver: "x"}
+	s.apply(t, nodetest.Console, &fsm.PutSeat{Slot: "code", Seat: seat})
 	specs := map[string]hsm.KeySpec{"rsa": {Type: "RSA", Bits: 2048}, "p256": {Type: "EC", Curve: "P-256"}, "p384": {Type: "EC", Curve: "P-384"}, "ed": {Type: "Ed25519"}}
 	for _, label := range append(keys, "p256") {
 		spec := specs[label]
@@ -88,7 +89,7 @@ func newSiteOn(t *testing.T, module hsm.Config, keys ...string) *site {
 	return s
 }
 
-func (s *site) apply(t *testing.T, actor cluster.Actor, cmd cluster.Command) {
+func (s *site) apply(t *testing.T, actor fsm.Actor, cmd fsm.Command) {
 	t.Helper()
 	if _, err := s.h.Cluster.Apply(t.Context(), cmd, actor); err != nil {
 		t.Fatal(err)
@@ -102,8 +103,8 @@ func (s *site) list(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	held := slices.Collect(maps.Values(keyforms.Held(o, cluster.Protocol)))
-	s.apply(t, s.h.Self(), &cluster.ReportKeys{Slot: "code", Put: held, Complete: true})
+	held := slices.Collect(maps.Values(keyforms.Held(o, fsm.Protocol)))
+	s.apply(t, s.h.Self(), &fsm.ReportKeys{Slot: "code", Put: held, Complete: true})
 	s.Saw("code", o)
 }
 
@@ -206,7 +207,7 @@ func TestRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.list(t)
-	all, one, cas := s.client(t, NewClient{Name: "all"}), s.client(t, NewClient{Name: "one", Keys: []string{"rsa", "twin"}}), s.client(t, NewClient{Name: "cas", Uses: []string{cluster.UseCA}})
+	all, one, cas := s.client(t, NewClient{Name: "all"}), s.client(t, NewClient{Name: "one", Keys: []string{"rsa", "twin"}}), s.client(t, NewClient{Name: "cas", Uses: []string{fsm.UseCA}})
 	good := digestOf("x", "p256", ECDSA, "sha256")
 	change := func(f func(*Request)) Request { q := good; f(&q); return q }
 	for what, c := range map[string]struct {
@@ -242,7 +243,7 @@ func TestRefused(t *testing.T) {
 	if _, err := s.Sign(t.Context(), one, digestOf("x", "rsa", RSAPSS, "sha256")); err != nil {
 		t.Errorf("a key that is allowed: %v", err)
 	}
-	s.apply(t, nodetest.Console, &cluster.SetPartition{Slot: "code", Uses: []string{cluster.UseCA}, Accounts: cluster.AllAccounts})
+	s.apply(t, nodetest.Console, &fsm.SetPartition{Slot: "code", Uses: []string{fsm.UseCA}, Accounts: fsm.AllAccounts})
 	_, err := s.Sign(t.Context(), all, good)
 	wants(t, "a slot for other keys", err, 403, "use_denied", `slot "code"`)
 	if _, err := s.Add(t.Context(), nodetest.Console, NewClient{Name: "late", Slot: "code"}); err == nil {
@@ -284,7 +285,7 @@ func TestEnds(t *testing.T) {
 	}
 	_, err = s.Sign(t.Context(), c, good)
 	wants(t, "after it was revoked", err, 401, "unknown_client", "was revoked")
-	if err := s.Revoke(t.Context(), nodetest.Console, "build"); !errors.Is(err, cluster.NotFound) {
+	if err := s.Revoke(t.Context(), nodetest.Console, "build"); !errors.Is(err, fsm.NotFound) {
 		t.Errorf("revoked twice: %v", err)
 	}
 }
@@ -294,18 +295,18 @@ func TestApproved(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
 	for _, name := range []string{"anna", "vera"} {
-		s.apply(t, nodetest.Console, &cluster.PutAccount{Name: name, Hash: "$argon2id$v=19$m=65536,t=3,p=1$c2FsdHNhbHQ$aGFzaGhhc2hoYXNoaGFzaA", New: true, Roles: []cluster.RoleGrant{{Role: cluster.CryptoOfficer}, {Role: cluster.Auditor}}})
+		s.apply(t, nodetest.Console, &fsm.PutAccount{Name: name, Hash: "$argon2id$v=19$m=65536,t=3,p=1$c2FsdHNhbHQ$aGFzaGhhc2hoYXNoaGFzaA", New: true, Roles: []cluster.RoleGrant{{Role: fsm.CryptoOfficer}, {Role: fsm.Auditor}}})
 	}
-	s.apply(t, nodetest.Console, &cluster.SetPolicy{Act: "signing.add", Needs: 1, Role: cluster.Auditor})
-	anna, good := cluster.Actor{Kind: cluster.ByAccount, Name: "anna"}, digestOf("x", "p256", ECDSA, "sha256")
+	s.apply(t, nodetest.Console, &fsm.SetPolicy{Act: "signing.add", Needs: 1, Role: fsm.Auditor})
+	anna, good := fsm.Actor{Kind: fsm.ByAccount, Name: "anna"}, digestOf("x", "p256", ECDSA, "sha256")
 	made, err := s.Add(t.Context(), anna, NewClient{Name: "build", Slot: "code"})
-	asked, _ := errors.AsType[*cluster.Error](err)
-	if !errors.Is(err, cluster.NeedsApproval) || made.Token == "" || asked.Approval == "" {
+	asked, _ := errors.AsType[*fsm.Error](err)
+	if !errors.Is(err, fsm.NeedsApproval) || made.Token == "" || asked.Approval == "" {
 		t.Fatalf("%+v, %v", made, err)
 	}
 	_, err = s.Sign(t.Context(), Credential{Token: made.Token}, good)
 	wants(t, "before it is approved", err, 401, "unknown_client", "")
-	s.apply(t, cluster.Actor{Kind: cluster.ByAccount, Name: "vera"}, &cluster.Approve{ID: asked.Approval, Hash: s.h.State().Approvals[asked.Approval].Hash})
+	s.apply(t, fsm.Actor{Kind: fsm.ByAccount, Name: "vera"}, &fsm.Approve{ID: asked.Approval, Hash: s.h.State().Approvals[asked.Approval].Hash})
 	if _, err := s.Sign(t.Context(), Credential{Token: made.Token}, good); err != nil {
 		t.Errorf("after it was approved: %v", err)
 	}
@@ -333,17 +334,17 @@ func TestChange(t *testing.T) {
 		t.Errorf("the new key cannot be used: %q", warnings)
 	}
 	wants(t, "the former key", sign("p256"), 403, "key_denied", "")
-	if warnings := change(ClientChange{Uses: []string{cluster.UseCA}}); len(warnings) != 1 || !strings.Contains(warnings[0], `key "p384": its purpose is "other"`) {
+	if warnings := change(ClientChange{Uses: []string{fsm.UseCA}}); len(warnings) != 1 || !strings.Contains(warnings[0], `key "p384": its purpose is "other"`) {
 		t.Errorf("a key of another purpose: %q", warnings)
 	}
 	if warnings := change(ClientChange{Keys: &[]string{}}); len(warnings) != 1 || !strings.Contains(warnings[0], "can use no key") {
 		t.Errorf("all keys, of another purpose: %q", warnings)
 	}
-	if warnings := change(ClientChange{Uses: []string{cluster.UseOther}, PerMinute: 1}); len(warnings) > 0 || sign("p256") != nil {
+	if warnings := change(ClientChange{Uses: []string{fsm.UseOther}, PerMinute: 1}); len(warnings) > 0 || sign("p256") != nil {
 		t.Errorf("all keys cannot be used: %q", warnings)
 	}
 	wants(t, "above the new limit", sign("p256"), 429, "throttled", "")
-	if err := s.Change(t.Context(), nodetest.Console, "build", ClientChange{Keys: &[]string{"none"}}); cluster.FieldOf(err) != "keys" {
+	if err := s.Change(t.Context(), nodetest.Console, "build", ClientChange{Keys: &[]string{"none"}}); fsm.FieldOf(err) != "keys" {
 		t.Errorf("a key that the slot does not have: %v", err)
 	}
 }
@@ -352,8 +353,8 @@ func TestUsesOfKeys(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, "p384")
 	ca := s.Keys("code")[1].Held
-	ca.Use = cluster.UseCA
-	s.apply(t, s.h.Self(), &cluster.ReportKeys{Slot: "code", Put: []cluster.Held{ca}})
+	ca.Use = fsm.UseCA
+	s.apply(t, s.h.Self(), &fsm.ReportKeys{Slot: "code", Put: []fsm.Held{ca}})
 	uses := func(name string) string {
 		c, _ := s.Client(name)
 		return strings.Join(c.Uses, " ")
@@ -362,16 +363,16 @@ func TestUsesOfKeys(t *testing.T) {
 		"other":    {Name: "default", Keys: []string{"p384"}},
 		"ca":       {Name: "derived", Keys: []string{"p384"}, UsesOfKeys: true},
 		"other ca": {Name: "both", Keys: []string{"p384", "p256"}, UsesOfKeys: true},
-		"ocsp":     {Name: "chosen", Keys: []string{"p384"}, Uses: []string{cluster.UseOCSP}, UsesOfKeys: true},
+		"ocsp":     {Name: "chosen", Keys: []string{"p384"}, Uses: []string{fsm.UseOCSP}, UsesOfKeys: true},
 	} {
 		if s.client(t, n); uses(n.Name) != want {
 			t.Errorf("%s may use %q, want %q", n.Name, uses(n.Name), want)
 		}
 	}
-	if _, err := s.Add(t.Context(), nodetest.Console, NewClient{Name: "all", Slot: "code", UsesOfKeys: true}); cluster.FieldOf(err) != "keys" {
+	if _, err := s.Add(t.Context(), nodetest.Console, NewClient{Name: "all", Slot: "code", UsesOfKeys: true}); fsm.FieldOf(err) != "keys" {
 		t.Errorf("a new client of all keys: %v", err)
 	}
-	if err := s.Change(t.Context(), nodetest.Console, "derived", ClientChange{Keys: &[]string{}, UsesOfKeys: true}); cluster.FieldOf(err) != "keys" {
+	if err := s.Change(t.Context(), nodetest.Console, "derived", ClientChange{Keys: &[]string{}, UsesOfKeys: true}); fsm.FieldOf(err) != "keys" {
 		t.Errorf("a change to all keys: %v", err)
 	}
 	err := s.Change(t.Context(), nodetest.Console, "derived", ClientChange{Keys: &[]string{"p256"}, UsesOfKeys: true})
@@ -423,10 +424,10 @@ func (c two) State() *cluster.State {
 	slot, held := s.Slots["code"], s.Keys["code"]["node1"]
 	there := slot.Seats["node1"]
 	here := there
-	here.State = cluster.Down
+	here.State = fsm.Down
 	slot.Seats = map[string]cluster.Seat{"node1": here, "node2": there}
 	s.Slots = map[string]cluster.Slot{"code": slot}
-	s.Keys = map[string]map[string]cluster.Inventory{"code": {"node1": held, "node2": held}}
+	s.Keys = map[string]map[string]fsm.Inventory{"code": {"node1": held, "node2": held}}
 	return &s
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
@@ -43,7 +44,7 @@ type Standing struct {
 // A NodeContact holds one node's last contacts with a client.
 type NodeContact struct {
 	Node string `json:"node"`
-	cluster.Contact
+	fsm.Contact
 	HasSlot bool `json:"has_slot"`
 	Recent  bool `json:"recent"` // it has reported a request from the last 20 minutes
 }
@@ -130,18 +131,18 @@ func (s *Signing) AllWarnings(c cluster.SigningClient) []string {
 func RightWarnings(s *cluster.State, c cluster.SigningClient) (list []string) {
 	slot := s.Slots[c.Slot]
 	switch {
-	case !c.May(cluster.RightCreate):
+	case !c.May(fsm.RightCreate):
 	case !slot.AllowsNew(c.Uses):
 		list = append(list, fmt.Sprintf("the client %s cannot create keys: slot %q allows no new keys for its purposes", c.Name, c.Slot))
-	case c.May(cluster.RightSingleCopies):
-	case slot.Sync.Mode != cluster.Automatic || coverage.SameTokens(slot).Count(coverage.TakesPart(slot)) < 2:
+	case c.May(fsm.RightSingleCopies):
+	case slot.Sync.Mode != fsm.Automatic || coverage.SameTokens(slot).Count(coverage.TakesPart(slot)) < 2:
 		list = append(list, fmt.Sprintf("the client %s cannot create permanent keys, because slot %q does not copy keys to a second HSM automatically: "+
 			"change that, or grant the right to create single copies", c.Name, c.Slot))
 	}
-	if (c.May(cluster.RightAES) || c.May(cluster.RightHMAC)) && !slices.Contains(c.Uses, cluster.UseOther) {
-		list = append(list, fmt.Sprintf("the client %s cannot use secret keys: they have the purpose %q, which it lacks", c.Name, cluster.UseOther))
+	if (c.May(fsm.RightAES) || c.May(fsm.RightHMAC)) && !slices.Contains(c.Uses, fsm.UseOther) {
+		list = append(list, fmt.Sprintf("the client %s cannot use secret keys: they have the purpose %q, which it lacks", c.Name, fsm.UseOther))
 	}
-	if c.May(cluster.RightDelete) && s.GuardsDestructionIn(c.Slot) {
+	if c.May(fsm.RightDelete) && s.GuardsDestructionIn(c.Slot) {
 		list = append(list, fmt.Sprintf("the client %s cannot destroy keys: a policy requires approval for that, which a program cannot request", c.Name))
 	}
 	return list
@@ -150,9 +151,9 @@ func RightWarnings(s *cluster.State, c cluster.SigningClient) (list []string) {
 // Suspension says why a suspended client cannot use keys, and what to do. It begins with "because".
 func Suspension(c cluster.SigningClient) string {
 	switch c.SuspendedAt() {
-	case cluster.NodeStolen:
+	case fsm.NodeStolen:
 		return "because its client secret has ended, since a stolen node may have seen it: a crypto officer has to revoke the client and add it again"
-	case cluster.ForcedRecovery:
+	case fsm.ForcedRecovery:
 		return "because a node continued alone, and may have missed its revocation: a crypto officer can resume or revoke it"
 	}
 	return "because the cluster was restored from a backup, and it may have been revoked since: a crypto officer can resume or revoke it"

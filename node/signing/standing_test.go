@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 func TestStanding(t *testing.T) {
@@ -17,29 +18,29 @@ func TestStanding(t *testing.T) {
 		want   ClientState
 	}{
 		"both nodes with the slot": {func(*cluster.SigningClient) {}, InContact},
-		"one is silent":            {func(c *cluster.SigningClient) { c.Contacts["two"] = cluster.Contact{Seen: now.Add(-time.Hour)} }, PartContact},
-		"only a removed node":      {func(c *cluster.SigningClient) { c.Contacts = map[string]cluster.Contact{"gone": {Seen: now}} }, NoContact},
+		"one is silent":            {func(c *cluster.SigningClient) { c.Contacts["two"] = fsm.Contact{Seen: now.Add(-time.Hour)} }, PartContact},
+		"only a removed node":      {func(c *cluster.SigningClient) { c.Contacts = map[string]fsm.Contact{"gone": {Seen: now}} }, NoContact},
 		"not renewed":              {func(c *cluster.SigningClient) { c.Machine.Certificate.Until = now }, CertificateExpired},
 		"not renewed, new code":    {func(c *cluster.SigningClient) { c.Machine.Certificate.Until, c.Code.Used = now, false }, AwaitsEnrollment},
 		"working, with a new code": {func(c *cluster.SigningClient) { c.Code.Used = false }, InContact},
 		"new":                      {func(c *cluster.SigningClient) { c.Machine, c.Code.Used = cluster.Machine{}, false }, AwaitsEnrollment},
 		"never enrolled": {func(c *cluster.SigningClient) {
-			c.Machine, c.Code = cluster.Machine{}, cluster.EnrollmentCode{Until: now}
+			c.Machine, c.Code = cluster.Machine{}, fsm.EnrollmentCode{Until: now}
 		}, CodeExpired},
 		"suspended": {func(c *cluster.SigningClient) { c.Suspended = true }, ClientSuspended},
 		"expired":   {func(c *cluster.SigningClient) { c.Until = now }, ClientExpired},
 		"HTTPS":     {func(c *cluster.SigningClient) { c.PKCS11 = false }, ClientValid},
 	} {
 		soon := now.Add(time.Hour)
-		client := cluster.SigningClient{Slot: "ca", Until: soon, PKCS11: true, Code: cluster.EnrollmentCode{Until: soon, Used: true},
-			Machine: cluster.Machine{Certificate: cluster.MachineCertificate{Hash: "01", Until: soon}}, Contacts: map[string]cluster.Contact{"one": {Seen: now}, "two": {Seen: now}}}
+		client := cluster.SigningClient{Slot: "ca", Until: soon, PKCS11: true, Code: fsm.EnrollmentCode{Until: soon, Used: true},
+			Machine: cluster.Machine{Certificate: cluster.MachineCertificate{Hash: "01", Until: soon}}, Contacts: map[string]fsm.Contact{"one": {Seen: now}, "two": {Seen: now}}}
 		c.change(&client)
 		if got := StandingOf(s, client, now).State; got != c.want {
 			t.Errorf("%s: %s", what, got)
 		}
 	}
 
-	c := cluster.SigningClient{Slot: "ca", Uses: cluster.KeyKinds(), Rights: []string{cluster.RightCreate, cluster.RightDelete}}
+	c := cluster.SigningClient{Slot: "ca", Uses: fsm.KeyKinds(), Rights: []string{fsm.RightCreate, fsm.RightDelete}}
 	s.Policies = map[string]cluster.Policy{"key.destroy": {}}
 	if got := RightWarnings(s, c); len(got) != 2 || !strings.Contains(got[0], "single copies") || !strings.Contains(got[1], "requires approval") {
 		t.Errorf("%q", got)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // Each node counts the requests of each client by the hour, in memory only. It also keeps a copy of the counts of the other nodes, so
@@ -145,7 +146,7 @@ func (s *Signing) LastDay(clients ...cluster.SigningClient) []HourOfUse {
 }
 
 // succeeded counts an operation with a key, for the audit log, the metrics and the charts.
-func (s *Signing) succeeded(c cluster.SigningClient, what tallyKey, key cluster.Held, began time.Time) {
+func (s *Signing) succeeded(c cluster.SigningClient, what tallyKey, key fsm.Held, began time.Time) {
 	now, took := s.h.Now(), time.Since(began)
 	u := Usage{Others: 1, Took: took, Slowest: took}
 	if what == (tallyKey{}) {

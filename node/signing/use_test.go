@@ -16,6 +16,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/internal/p11client/p11clienttest"
 	"github.com/keyferry/keyferry/node/keyforms"
@@ -91,8 +92,8 @@ func TestAgents(t *testing.T) {
 		return agent{c, c.Conn(t, mux)}
 	}
 	signs := enroll(cluster.SigningClient{Name: "signs"})
-	both := enroll(cluster.SigningClient{Name: "both", Rights: []string{cluster.RightSign, cluster.RightDecrypt}})
-	decrypts := enroll(cluster.SigningClient{Name: "decrypts", Rights: []string{cluster.RightDecrypt}, Keys: []string{"mail"}})
+	both := enroll(cluster.SigningClient{Name: "both", Rights: []string{fsm.RightSign, fsm.RightDecrypt}})
+	decrypts := enroll(cluster.SigningClient{Name: "decrypts", Rights: []string{fsm.RightDecrypt}, Keys: []string{"mail"}})
 	data := func(n int) []byte { return bytes.Repeat([]byte{7}, n) }
 	good := p11client.Sign{Key: ref["p256"], Scheme: p11client.ECDSA, Data: data(32)}
 	plain := []byte("a content key")
@@ -183,7 +184,7 @@ func TestAgents(t *testing.T) {
 		refusedWith(t, p11client.KeyDenied, "may not use")(decrypts.decrypt(r))
 
 		s.report(t.Context(), true)
-		if !slices.ContainsFunc(s.h.State().Audit, func(e cluster.Entry) bool {
+		if !slices.ContainsFunc(s.h.State().Audit, func(e fsm.Entry) bool {
 			return e.Object == "signing-client/decrypts" && strings.HasPrefix(e.Detail, "1 decryption with key mail")
 		}) {
 			t.Error("the audit log does not have the decryption")
@@ -210,7 +211,7 @@ func TestAgents(t *testing.T) {
 
 	t.Run("HTTPS", func(t *testing.T) {
 		q := DecryptRequest{Key: "mail", Mechanism: RSAOAEP, Hash: "sha1", Ciphertext: base(ciphertext)}
-		old, reads := s.client(t, NewClient{Name: "old"}), s.client(t, NewClient{Name: "reads", Rights: []string{cluster.RightDecrypt}})
+		old, reads := s.client(t, NewClient{Name: "old"}), s.client(t, NewClient{Name: "reads", Rights: []string{fsm.RightDecrypt}})
 		if got, err := s.Decrypt(t.Context(), reads, q); err != nil || !bytes.Equal(got.Plaintext, plain) || got.Key != ref["mail"] {
 			t.Errorf("%+v, %v", got, err)
 		}
@@ -312,12 +313,12 @@ func TestNoDecryptionBesideEscrow(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := s.client(t, NewClient{Name: "reads", Rights: []string{cluster.RightDecrypt}})
+	c := s.client(t, NewClient{Name: "reads", Rights: []string{fsm.RightDecrypt}})
 	q := DecryptRequest{Key: "master", Mechanism: RSAOAEP, Hash: "sha1", Ciphertext: base(ciphertext)}
 	if _, err := s.Decrypt(t.Context(), c, q); err != nil {
 		t.Fatal(err)
 	}
-	s.apply(t, nodetest.Console, &cluster.SetPartition{Slot: "code", Uses: []string{cluster.UseOther, cluster.UseEscrow}, Accounts: cluster.AllAccounts})
+	s.apply(t, nodetest.Console, &fsm.SetPartition{Slot: "code", Uses: []string{fsm.UseOther, fsm.UseEscrow}, Accounts: fsm.AllAccounts})
 	_, err = s.Decrypt(t.Context(), c, q)
 	wants(t, "in a slot for escrow", err, 400, "invalid", "slot for key escrow")
 }
@@ -371,7 +372,7 @@ func TestDestroyedKeyDoesNotSign(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.apply(t, nodetest.Console, &cluster.DestroyKey{Slot: "code", Key: made.Key, Label: "p256"})
+	s.apply(t, nodetest.Console, &fsm.DestroyKey{Slot: "code", Key: made.Key, Label: "p256"})
 	_, err = s.Sign(t.Context(), c, request)
 	wants(t, "after the order", err, 404, "no_key", "being destroyed")
 }

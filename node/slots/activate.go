@@ -11,6 +11,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/store"
@@ -18,12 +19,12 @@ import (
 )
 
 // Activate opens a slot of this node with a code that a user has just entered. It works without a quorum.
-func (s *opener) Activate(ctx context.Context, actor cluster.Actor, label string, code []byte) error {
+func (s *opener) Activate(ctx context.Context, actor fsm.Actor, label string, code []byte) error {
 	return s.ActivateSince(ctx, actor, label, code, tokens.JustNow())
 }
 
 // ActivateSince is Activate for a code that was entered earlier, possibly for many slots.
-func (s *opener) ActivateSince(ctx context.Context, actor cluster.Actor, label string, code []byte, entered time.Time) error {
+func (s *opener) ActivateSince(ctx context.Context, actor fsm.Actor, label string, code []byte, entered time.Time) error {
 	defer clear(code)
 	t, unlock, err := s.lock(ctx, label)
 	if err != nil {
@@ -33,19 +34,19 @@ func (s *opener) ActivateSince(ctx context.Context, actor cluster.Actor, label s
 	s.mu.Lock()
 	rec, state := t.rec, t.state
 	s.mu.Unlock()
-	if state == cluster.Active {
+	if state == fsm.Active {
 		return acts.Refuse("slot %q is already active on node %s", label, s.h.Name())
 	}
 	switch {
-	case rec.Mode == cluster.Generated && !(rec.WentBack && rec.Refused):
+	case rec.Mode == fsm.Generated && !(rec.WentBack && rec.Refused):
 		return acts.Refuse("slot %q has a generated code, which only the node knows: it is activated automatically", label)
-	case rec.Mode == cluster.Shared && !rec.Leaving:
+	case rec.Mode == fsm.Shared && !rec.Leaving:
 		return acts.Refuse("the authentication code of slot %q is split among custodians: they activate the slot together", label)
 	}
 	if len(code) == 0 {
 		return acts.Refuse("enter the authentication code of slot %q", label)
 	}
-	act := acts.Act{Actor: actor, Permission: cluster.MayActivate, Name: "slot.activate", Object: "slot/" + label, Detail: "node " + s.h.Name()}
+	act := acts.Act{Actor: actor, Permission: fsm.MayActivate, Name: "slot.activate", Object: "slot/" + label, Detail: "node " + s.h.Name()}
 	return s.h.Acts.DoLocally(ctx, act, func() error {
 		if err := s.login(ctx, t, code, actor.String(), entered); err != nil {
 			return err
@@ -61,12 +62,12 @@ func (s *opener) confirmEnteredCode(t *seat, code []byte) error {
 	if rec.isKept() {
 		return s.keepCode(t, code)
 	}
-	if rec.Mode != cluster.Manual || rec.Next > 0 {
-		if err := s.update(t, func() { t.rec.set(cluster.Manual, nil); t.rec.Told = false }); err != nil {
+	if rec.Mode != fsm.Manual || rec.Next > 0 {
+		if err := s.update(t, func() { t.rec.set(fsm.Manual, nil); t.rec.Told = false }); err != nil {
 			return err
 		}
 	}
-	if rec.Mode != cluster.Generated && s.h.State().Slots[rec.Slot].Due(s.h.Name()) {
+	if rec.Mode != fsm.Generated && s.h.State().Slots[rec.Slot].Due(s.h.Name()) {
 		s.mu.Lock()
 		t.prepare(code, time.Now())
 		s.mu.Unlock()
@@ -78,7 +79,7 @@ func (s *opener) confirmEnteredCode(t *seat, code []byte) error {
 }
 
 // Deactivate closes a manual slot until its code is entered again. Applications keep their own sessions.
-func (s *opener) Deactivate(ctx context.Context, actor cluster.Actor, label string) error {
+func (s *opener) Deactivate(ctx context.Context, actor fsm.Actor, label string) error {
 	t, unlock, err := s.lock(ctx, label)
 	if err != nil {
 		return err
@@ -96,13 +97,13 @@ func (s *opener) Deactivate(ctx context.Context, actor cluster.Actor, label stri
 	return s.h.Acts.DoLocally(ctx, act, func() error {
 		err := mod.Token(rec.Serial).Logout(ctx)
 		s.updateOrLog(t, func() { t.rec.ClosedBy = actor.String() })
-		s.set(t, cluster.Down, waitingReason(rec), nil, "")
+		s.set(t, fsm.Down, waitingReason(rec), nil, "")
 		return err
 	})
 }
 
 // CheckDeactivate returns what would stop Deactivate, for a caller that takes other steps first.
-func (s *opener) CheckDeactivate(ctx context.Context, actor cluster.Actor, label string) error {
+func (s *opener) CheckDeactivate(ctx context.Context, actor fsm.Actor, label string) error {
 	t, unlock, err := s.lock(ctx, label)
 	if err != nil {
 		return err
@@ -115,15 +116,15 @@ func (s *opener) CheckDeactivate(ctx context.Context, actor cluster.Actor, label
 	return s.h.State().Review(ctx, act.Begin(""), actor)
 }
 
-func (s *opener) deactivation(actor cluster.Actor, rec seatRecord) (act acts.Act, err error) {
+func (s *opener) deactivation(actor fsm.Actor, rec seatRecord) (act acts.Act, err error) {
 	label := rec.Slot
-	if rec.Mode == cluster.Generated {
+	if rec.Mode == fsm.Generated {
 		return act, acts.Refuse("slot %q has a generated code, so the node would activate it again at once: switch it to manual mode first", label)
 	}
 	if rec.isKept() {
 		return act, acts.Refuse("the node stores the authentication code of slot %q, so it would activate it again at once: switch it to manual mode first", label)
 	}
-	return acts.Act{Actor: actor, Permission: cluster.MayActivate, Name: "slot.deactivate", Object: "slot/" + label, Detail: "node " + s.h.Name()}, nil
+	return acts.Act{Actor: actor, Permission: fsm.MayActivate, Name: "slot.deactivate", Object: "slot/" + label, Detail: "node " + s.h.Name()}, nil
 }
 
 // login tries a code once and prepares the token to receive packages. entered is the time at which a user entered the code, or zero.
@@ -141,7 +142,7 @@ func (s *opener) login(ctx context.Context, t *seat, code []byte, by string, ent
 		if rec.ChangedOn != "" && errors.Is(err, hsm.WrongCode) { // that change is still the cause
 			reason = waitingReason(rec)
 		}
-		s.set(t, cluster.Down, reason, err, "")
+		s.set(t, fsm.Down, reason, err, "")
 		return err
 	}
 	heard := s.lastPeerCodeChange(rec.Slot)
@@ -156,13 +157,13 @@ func (s *opener) login(ctx context.Context, t *seat, code []byte, by string, ent
 		err = s.ensureReceiverKeys(ctx, t, token, keys)
 	}
 	reason := s.receiveProblem(rec.Slot, err)
-	s.set(t, cluster.Active, reason, nil, by)
+	s.set(t, fsm.Active, reason, nil, by)
 	return nil
 }
 
 // set changes the state of a seat and has it reported.
 func (s *table) set(t *seat, state cluster.SeatState, reason string, cause error, by string) {
-	open := state == cluster.Active
+	open := state == fsm.Active
 	s.mu.Lock()
 	still := !open && !t.open && t.state == state && t.reason == reason
 	if t.state != state {
@@ -194,9 +195,9 @@ func (s *opener) ModuleChanged(module string, e hsm.Event) {
 				refused = append(refused, t.rec)
 			}
 		case e.Serial != "" && e.Up: // its device is back
-			t.state, t.reason, t.open = cluster.Active, "", true
+			t.state, t.reason, t.open = fsm.Active, "", true
 		case e.Serial != "": // it did not open again
-			t.state, t.reason, t.open = cluster.Down, acts.Line(codeError(t.rec.Slot, e.Err).Error()), false
+			t.state, t.reason, t.open = fsm.Down, acts.Line(codeError(t.rec.Slot, e.Err).Error()), false
 			if t.refuse(e.Err) {
 				refused = append(refused, t.rec)
 			}
@@ -204,15 +205,15 @@ func (s *opener) ModuleChanged(module string, e hsm.Event) {
 				t.reason = initializedReason
 			}
 		case !e.Up:
-			t.state, t.reason = cluster.Broken, acts.Line(fmt.Sprintf("module %s is not running: %v", module, e.Err))
+			t.state, t.reason = fsm.Broken, acts.Line(fmt.Sprintf("module %s is not running: %v", module, e.Err))
 		case t.open && t.rec.Refused: // it was opened earlier; the code is not tried again
-			t.state, t.reason, t.open = cluster.Down, refusedReason, false
+			t.state, t.reason, t.open = fsm.Down, refusedReason, false
 		case t.open:
-			t.state, t.reason = cluster.Active, ""
+			t.state, t.reason = fsm.Active, ""
 		case t.emptied:
-			t.state, t.reason = cluster.Down, initializedReason
+			t.state, t.reason = fsm.Down, initializedReason
 		default:
-			t.state, t.reason = cluster.Down, waitingReason(t.rec)
+			t.state, t.reason = fsm.Down, waitingReason(t.rec)
 		}
 		if t.state != was { // not if the module only restarted for another slot
 			t.since = time.Now()
@@ -311,7 +312,7 @@ func (s *Slots) findCreatedToken(ctx context.Context, rec *seatRecord) (done boo
 			rec.Serial, rec.Label = t.Serial, t.Label
 			s.registerToken(*rec)
 			s.mu.Lock()
-			s.seats[rec.Slot] = &seat{rec: *rec, state: cluster.Down, reason: waitingReason(*rec), since: time.Now()}
+			s.seats[rec.Slot] = &seat{rec: *rec, state: fsm.Down, reason: waitingReason(*rec), since: time.Now()}
 			s.mu.Unlock()
 			return true, s.save(*rec)
 		}
@@ -343,8 +344,8 @@ func (s *reporter) report(ctx context.Context, t *seat) {
 		err = s.putSeat(ctx, t)
 	case known.State != state || known.Reason != reason || known.Next != rec.Next || rec.Receiver != "" && known.Receiver != rec.Receiver,
 		known.CodeFacts != facts || known.Wrapping != wrapping, software && !known.Software, noDestroy && !known.NoDestroy:
-		report := &cluster.ReportSeat{Slot: rec.Slot, State: state, Reason: reason, Receiver: rec.Receiver, Next: rec.Next,
-			CodeFacts: facts, Wrapping: wrapping, Software: software, NoDestroy: noDestroy, Manual: rec.Mode == cluster.Manual}
+		report := &fsm.ReportSeat{Slot: rec.Slot, State: state, Reason: reason, Receiver: rec.Receiver, Next: rec.Next,
+			CodeFacts: facts, Wrapping: wrapping, Software: software, NoDestroy: noDestroy, Manual: rec.Mode == fsm.Manual}
 		s.h.State().Spare(report)
 		_, err = s.h.Cluster.Apply(ctx, report, s.h.Self())
 	}
@@ -388,7 +389,7 @@ func (s *opener) closeRemoved(ctx context.Context, t *seat) error {
 	if err := mod.Token(rec.Serial).Logout(ctx); err != nil && !tokens.Interrupted(err) { // the next child opens nothing
 		return err
 	}
-	s.set(t, cluster.Down, "this node was removed from its cluster", nil, "")
+	s.set(t, fsm.Down, "this node was removed from its cluster", nil, "")
 	s.h.Log.Warn("a slot was closed, because this node was removed from its cluster", "slot", rec.Slot)
 	return nil
 }

@@ -10,15 +10,16 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // The cluster's data and the node's own can each go back in time, and a token need not go with them. So both have the shares, the
-// sealed domain key and the sealed SO PIN of a token, and each makes up for the other. See cluster.CarrySeat.
+// sealed domain key and the sealed SO PIN of a token, and each makes up for the other. See fsm.CarrySeat.
 
 // carrier stands for root on this node, who has brought it back. Unlike for the node itself, policies apply.
-var carrier = cluster.Actor{Kind: cluster.ByConsole, Name: "returning node"}
+var carrier = fsm.Actor{Kind: fsm.ByConsole, Name: "returning node"}
 
-// Pack stores what opens each token, before the node gives up the cluster's data. forked is as in cluster.CarrySeat.
+// Pack stores what opens each token, before the node gives up the cluster's data. forked is as in fsm.CarrySeat.
 func (s *table) Pack(ctx context.Context, forked time.Time) error {
 	for _, r := range s.records() {
 		t, unlock, err := s.lock(ctx, r.Slot)
@@ -78,7 +79,7 @@ func (s *Slots) CarriedPurpose(label, fingerprint string) string {
 }
 
 // carriedBy returns what a state has to open the token, or the stored record if the state lacks the token or its shares.
-func (r *seatRecord) carriedBy(s *cluster.State, node string) *cluster.CarrySeat {
+func (r *seatRecord) carriedBy(s *cluster.State, node string) *fsm.CarrySeat {
 	if slot := s.Slots[r.Slot]; slot.Seats[node].Serial != r.Serial || r.lacksSplit(slot) {
 		return r.Carried
 	}
@@ -94,7 +95,7 @@ func (r *seatRecord) announce(generation int, s *cluster.State, node string) {
 
 func (r *seatRecord) lacksSplit(slot cluster.Slot) bool {
 	_, there := r.split(slot, r.Generation)
-	return r.Mode == cluster.Shared && !there
+	return r.Mode == fsm.Shared && !there
 }
 
 // carriedSplits returns the stored splits, in a slot that has nothing else.
@@ -163,11 +164,11 @@ func (s *reporter) carryStep(ctx context.Context, t *seat) func() error {
 	switch {
 	case !rec.Told || known.Serial != rec.Serial || rec.ahead(known):
 		return nil
-	case known.Mode != rec.Mode && rec.Mode != cluster.Shared && (open || !rec.WentBack):
+	case known.Mode != rec.Mode && rec.Mode != fsm.Shared && (open || !rec.WentBack):
 		return change(func() { t.goBack(known) })
 	case shared && !open && rec.Next == 0 && known.Generation != rec.Generation && !own.SameSecret(theirs):
 		return change(func() { t.expect(known.Generation) }) // the node's data went back
-	case rec.Mode == cluster.Shared && known.Mode != cluster.Shared:
+	case rec.Mode == fsm.Shared && known.Mode != fsm.Shared:
 		return change(func() { t.rec.Told = false })
 	case rec.Carried != nil && (rec.Returns || rec.lacksSplit(slot)):
 		c := *rec.Carried
@@ -201,8 +202,8 @@ const wentBackReason = "the mode of this slot has changed since the snapshot to 
 // know. Otherwise it may have a generated code that only a backup has. The caller holds table.mu.
 func (t *seat) goBack(known cluster.Seat) {
 	t.rec.WentBack, t.rec.Told = true, !t.open
-	t.rec.Refused = t.rec.Refused || !t.open && t.rec.Code == nil && known.Mode == cluster.Generated
-	if t.state == cluster.Down && t.rec.Refused {
+	t.rec.Refused = t.rec.Refused || !t.open && t.rec.Code == nil && known.Mode == fsm.Generated
+	if t.state == fsm.Down && t.rec.Refused {
 		t.reason = waitingReason(t.rec)
 	}
 }
@@ -216,15 +217,15 @@ func (s *Slots) InRecordedMode(label string) bool {
 
 // expect records that the token may have a shared code which the node has forgotten. The caller holds table.mu.
 func (t *seat) expect(generation int) {
-	if t.rec.Next = generation; t.state == cluster.Down {
+	if t.rec.Next = generation; t.state == fsm.Down {
 		t.reason = waitingReason(t.rec)
 	}
 }
 
 // sendCarried gives the cluster what it lacks. Each refusal is in the audit log, so the next attempt waits for an hour.
-func (s *reporter) sendCarried(ctx context.Context, t *seat, c *cluster.CarrySeat) error {
+func (s *reporter) sendCarried(ctx context.Context, t *seat, c *fsm.CarrySeat) error {
 	index, err := s.h.Cluster.Apply(ctx, c, carrier)
-	if err != nil && index > 0 && !errors.Is(err, cluster.Behind) {
+	if err != nil && index > 0 && !errors.Is(err, fsm.Behind) {
 		s.mu.Lock()
 		t.carryAfter = time.Now().Add(time.Hour)
 		s.mu.Unlock()

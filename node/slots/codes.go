@@ -9,6 +9,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/errs"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -21,7 +22,7 @@ type seatRecord struct {
 	Module string
 	Serial string // hsm.TokenInfo.Serial; empty while the token is being created
 	Label  string // of the token; empty in older records, where it is that of the slot
-	Mode   string // cluster.Generated, cluster.Manual or cluster.Shared
+	Mode   string // fsm.Generated, fsm.Manual or fsm.Shared
 	Code   []byte // sealed; only in generated and kept mode
 	// Pending is a sealed code that the token may have. It is stored before the change, so one try resolves a crash.
 	Pending []byte
@@ -40,7 +41,7 @@ type seatRecord struct {
 	ChangedOn string    // a node that changed the code of the same token; cleared when the new code is entered here
 	Heard     time.Time // the last such change that this node knew of when it opened the token
 
-	By       cluster.Actor
+	By       fsm.Actor
 	From     []string        `json:",omitempty"` // IDs of the slots that the token and its keys came from: see origins.go
 	Told     bool            // the cluster has recorded it
 	Sync     string          // synchronization mode, if this seat creates the slot; cleared once recorded
@@ -58,19 +59,19 @@ type seatRecord struct {
 
 	WentBack bool `json:",omitempty"` // the cluster has recorded a later mode; cleared when it is told which one the token has
 
-	Carried *cluster.CarrySeat `json:",omitempty"` // a copy of what the cluster has to open the token: see carry.go
-	Returns bool               `json:",omitempty"` // that is from another history, and not merged yet
-	Forked  time.Time          `json:",omitzero"`  // when that history began
+	Carried *fsm.CarrySeat `json:",omitempty"` // a copy of what the cluster has to open the token: see carry.go
+	Returns bool           `json:",omitempty"` // that is from another history, and not merged yet
+	Forked  time.Time      `json:",omitzero"`  // when that history began
 
 	Restrictions *cluster.Restrictions `json:",omitempty"` // of its slot in that history; cleared once recorded
-	Purposes     map[string]string     `json:",omitempty"` // of its keys there, as cluster.Held.Use by fingerprint
+	Purposes     map[string]string     `json:",omitempty"` // of its keys there, as fsm.Held.Use by fingerprint
 }
 
 // facts returns what the cluster is told about the code. The caller holds table.mu.
-func (t *seat) facts() cluster.CodeFacts {
+func (t *seat) facts() fsm.CodeFacts {
 	r := &t.rec
-	return cluster.CodeFacts{CodeSince: r.CodeSince, CodeRefused: r.Refused, Opened: r.Opened, OpenedBy: r.OpenedBy, ClosedBy: r.ClosedBy, Kept: r.isKept(),
-		NoToken: t.noToken && t.state == cluster.Down}
+	return fsm.CodeFacts{CodeSince: r.CodeSince, CodeRefused: r.Refused, Opened: r.Opened, OpenedBy: r.OpenedBy, ClosedBy: r.ClosedBy, Kept: r.isKept(),
+		NoToken: t.noToken && t.state == fsm.Down}
 }
 
 // set makes sealed the current code. It is nil if the node stores none.
@@ -85,7 +86,7 @@ func (r *seatRecord) set(mode string, sealed []byte) {
 
 // share makes the shared code of a generation the current one.
 func (r *seatRecord) share(generation int) {
-	r.set(cluster.Shared, nil)
+	r.set(fsm.Shared, nil)
 	r.Generation, r.Told = generation, false
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/tokens"
@@ -22,7 +23,7 @@ import (
 func TestChangeWithoutAnswer(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
-	m.create(cluster.Generated, "auto")
+	m.create(fsm.Generated, "auto")
 	for name, arrived := range map[string]bool{"the change never arrived": false, "the token has the new code": true} {
 		old, code := m.stored("auto"), []byte("a code that is pending, "+name)
 		seat, unlock, err := m.lock(t.Context(), "auto")
@@ -54,7 +55,7 @@ func TestChangeWithoutAnswer(t *testing.T) {
 		nodetest.Eventually(t, "the change is settled", func() bool {
 			rec, err := m.record("auto")
 			v, verr := m.One("auto")
-			return err == nil && verr == nil && rec.Pending == nil && v.State == cluster.Active
+			return err == nil && verr == nil && rec.Pending == nil && v.State == fsm.Active
 		})
 		want := map[bool][]byte{false: old, true: code}[arrived]
 		if v := m.opened("auto"); v.CodeRefused || !bytes.Equal(m.stored("auto"), want) {
@@ -70,8 +71,8 @@ func TestChangeWithoutAnswer(t *testing.T) {
 func TestSchedule(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
-	m.create(cluster.Generated, "auto")
-	m.create(cluster.Manual, "hand")
+	m.create(fsm.Generated, "auto")
+	m.create(fsm.Manual, "hand")
 	if err := m.SetRotation(t.Context(), nodetest.Console, "auto", 30); err != nil {
 		t.Fatal(err)
 	}
@@ -121,7 +122,7 @@ func TestRotationDue(t *testing.T) {
 		earliest time.Duration
 	}{{1, day - day/10}, {5, 5*day - day/2}, {90, 89 * day}, {3650, 3649 * day}} {
 		for i := range 20 {
-			seat := cluster.Seat{Node: fmt.Sprintf("node%d", i), Mode: cluster.Generated, CodeFacts: cluster.CodeFacts{CodeSince: since}}
+			seat := cluster.Seat{Node: fmt.Sprintf("node%d", i), Mode: fsm.Generated, CodeFacts: fsm.CodeFacts{CodeSince: since}}
 			slot := cluster.Slot{Label: "slot", RotateEvery: c.days, RotateSince: since.Add(-time.Hour)}
 			got := RotationDue(slot, seat)
 			if got.Before(since.Add(c.earliest)) || got.After(since.Add(time.Duration(c.days)*day)) || got != RotationDue(slot, seat) {
@@ -139,8 +140,8 @@ func TestRotationDue(t *testing.T) {
 	if len(due) < 100 {
 		t.Errorf("80 nodes have only %d times between them, of 160", len(due))
 	}
-	for _, seat := range []cluster.Seat{{Mode: cluster.Manual}, {Mode: cluster.Generated}} {
-		days := map[string]int{cluster.Manual: 30, cluster.Generated: 0}[seat.Mode]
+	for _, seat := range []cluster.Seat{{Mode: fsm.Manual}, {Mode: fsm.Generated}} {
+		days := map[string]int{fsm.Manual: 30, fsm.Generated: 0}[seat.Mode]
 		if got := RotationDue(cluster.Slot{RotateEvery: days}, seat); !got.IsZero() {
 			t.Errorf("%s, every %d days: due %v", seat.Mode, days, got)
 		}
@@ -152,7 +153,7 @@ func TestRotationDue(t *testing.T) {
 func TestTwoChangeOneCode(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
-	m.create(cluster.Manual, "hand")
+	m.create(fsm.Manual, "hand")
 	var won, refused []string
 	var mu sync.Mutex
 	var all sync.WaitGroup
@@ -201,7 +202,7 @@ func TestTwoChangeOneCode(t *testing.T) {
 func TestRemovalCutOff(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
-	m.create(cluster.Generated, "cut-off")
+	m.create(fsm.Generated, "cut-off")
 	nodetest.Eventually(t, "the cluster knows the slot", func() bool { return len(m.h.State().Slots) == 1 })
 	rec, err := m.record("cut-off")
 	if err != nil {

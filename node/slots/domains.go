@@ -8,6 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/tokens"
 )
@@ -15,11 +16,11 @@ import (
 // Domains are the ceremonies that belong to the creation of a token in a key domain: see package domains.
 type Domains interface {
 	NewOfficer(ctx context.Context, slot string, limit int) ([]byte, cluster.Officer, error)
-	Enter(ctx context.Context, actor cluster.Actor, slot string, officer []byte) error
+	Enter(ctx context.Context, actor fsm.Actor, slot string, officer []byte) error
 }
 
 // planDomain marks the act that creates a token for a domain.
-func (s *Slots) planDomain(ctx context.Context, create *cluster.BeginAct, mod *hsm.Module, n NewSlot, back bool) error {
+func (s *Slots) planDomain(ctx context.Context, create *fsm.BeginAct, mod *hsm.Module, n NewSlot, back bool) error {
 	state := s.h.State()
 	has := state.Labeled(n.Label).Domain.ID != ""
 	var obstacle string

@@ -6,12 +6,13 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
 // Admit lets a node's token participate in a slot that is guarded on other nodes, so that keys are copied to and from it.
-func (s *Slots) Admit(ctx context.Context, actor cluster.Actor, label, node string) (cluster.Seat, error) {
-	c := &cluster.AdmitSeat{Slot: label, Node: node, Serial: s.h.State().Slots[label].Seats[node].Serial}
+func (s *Slots) Admit(ctx context.Context, actor fsm.Actor, label, node string) (cluster.Seat, error) {
+	c := &fsm.AdmitSeat{Slot: label, Node: node, Serial: s.h.State().Slots[label].Seats[node].Serial}
 	if c.Serial == "" {
 		return cluster.Seat{}, acts.Refuse("node %q has no token in slot %q", acts.Line(node), acts.Line(label))
 	}
@@ -48,7 +49,7 @@ func Guests(s *cluster.State, label string) (list []Guest) {
 }
 
 // SetPartition sets the display name, the uses and the accounts of a slot.
-func (s *Slots) SetPartition(ctx context.Context, actor cluster.Actor, c *cluster.SetPartition) (cluster.Partition, error) {
+func (s *Slots) SetPartition(ctx context.Context, actor fsm.Actor, c *fsm.SetPartition) (cluster.Partition, error) {
 	if _, err := s.h.Cluster.Apply(ctx, c, actor); err != nil {
 		return cluster.Partition{}, err
 	}
@@ -59,8 +60,8 @@ func (s *Slots) SetPartition(ctx context.Context, actor cluster.Actor, c *cluste
 const protocolLevels = 3
 
 // SetLevel sets the security level of a node's token in a slot: 1 to 3, or 0 to unset it.
-func (s *Slots) SetLevel(ctx context.Context, actor cluster.Actor, label, node string, level int) (cluster.Seat, error) {
-	c := &cluster.SetLevel{Slot: label, Node: node, Serial: s.h.State().Slots[label].Seats[node].Serial, Level: level}
+func (s *Slots) SetLevel(ctx context.Context, actor fsm.Actor, label, node string, level int) (cluster.Seat, error) {
+	c := &fsm.SetLevel{Slot: label, Node: node, Serial: s.h.State().Slots[label].Seats[node].Serial, Level: level}
 	if c.Serial == "" {
 		return cluster.Seat{}, acts.Refuse("node %q has no token in slot %q", acts.Line(node), acts.Line(label))
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -14,7 +15,7 @@ import (
 const Kept = "kept"
 
 // ModeOf returns the mode of a slot on a node as users see it.
-func ModeOf(mode string, f cluster.CodeFacts) string {
+func ModeOf(mode string, f fsm.CodeFacts) string {
 	if f.Kept {
 		return Kept
 	}
@@ -32,22 +33,22 @@ func ModeName(mode string) string {
 // clusterMode is the reverse of ModeOf.
 func clusterMode(mode string) (_ string, kept bool) {
 	if mode == Kept {
-		return cluster.Manual, true
+		return fsm.Manual, true
 	}
 	return mode, false
 }
 
 // isKept reports whether the seat is in kept mode.
-func (r *seatRecord) isKept() bool { return r.Mode == cluster.Manual && r.Code != nil }
+func (r *seatRecord) isKept() bool { return r.Mode == fsm.Manual && r.Code != nil }
 
 // opensAutomatically reports whether the node opens the slot after a restart.
-func (r *seatRecord) opensAutomatically() bool { return r.Mode == cluster.Generated || r.isKept() }
+func (r *seatRecord) opensAutomatically() bool { return r.Mode == fsm.Generated || r.isKept() }
 
 // setKept switches to kept mode. The token checks the code once.
-func (s *changer) setKept(ctx context.Context, actor cluster.Actor, t *seat, code []byte) error {
+func (s *changer) setKept(ctx context.Context, actor fsm.Actor, t *seat, code []byte) error {
 	rec := s.recordOf(t)
 	switch {
-	case rec.Mode != cluster.Manual:
+	case rec.Mode != fsm.Manual:
 		return acts.Refuse("slot %q is in %s mode, so nobody else has its authentication code: switch it to manual mode first", rec.Slot, rec.Mode)
 	case len(code) == 0:
 		return acts.Refuse("enter the current authentication code of slot %q", rec.Slot)
@@ -102,7 +103,7 @@ func (s *opener) setStored(t *seat, sealed []byte) error {
 	defer s.Nudge()
 	return s.update(t, func() {
 		since := t.rec.CodeSince
-		t.rec.set(cluster.Manual, sealed)
+		t.rec.set(fsm.Manual, sealed)
 		t.rec.CodeSince = since
 		if !t.open {
 			t.reason = waitingReason(t.rec)

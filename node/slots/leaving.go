@@ -11,6 +11,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -66,7 +67,7 @@ func (s *Slots) Leavings(label string, nodes []string) (list []Leaving) {
 			continue
 		}
 		l := s.leavingOf(state, name, seatRecord{Slot: label, Module: seat.Module, Serial: seat.Serial, Mode: seat.Mode, Next: seat.Next}, nodes[:i]...)
-		l.Keeps = seat.Mode == cluster.Generated && !seat.CodeRefused
+		l.Keeps = seat.Mode == fsm.Generated && !seat.CodeRefused
 		list = append(list, l)
 	}
 	return list
@@ -78,7 +79,7 @@ func (s *Slots) Preview(ctx context.Context, label string, nodes []string) []Lea
 	seats := s.h.State().Slots[label].Seats
 	list := s.Leavings(label, slices.DeleteFunc(slices.Clone(nodes), func(node string) bool { return seats[node].Mode == "" }))
 	for i, l := range list {
-		list[i].Listed = l.Listed || seats[l.Node].State == cluster.Active // that node lists its keys first, and asks if it finds any
+		list[i].Listed = l.Listed || seats[l.Node].State == fsm.Active // that node lists its keys first, and asks if it finds any
 	}
 	return list
 }
@@ -104,7 +105,7 @@ func (s *Slots) leavingOf(state *cluster.State, me string, rec seatRecord, gone 
 	}
 	l := Leaving{Slot: rec.Slot, Node: me, Module: rec.Module, Serial: rec.Serial, Mode: rec.Mode, Keys: len(held[me].Keys), Listed: !held[me].Reported.IsZero(),
 		Alone: []coverage.KeyName{}, Doomed: []coverage.KeyName{}, Apps: AppsOf(state, rec.Slot, me), Last: true,
-		Keeps: rec.usable(), Lost: rec.Mode == cluster.Shared || rec.Next > 0}
+		Keeps: rec.usable(), Lost: rec.Mode == fsm.Shared || rec.Next > 0}
 	if s.around.Seen != nil {
 		l.Offline = coverage.Offline(slot, me, s.around.Seen)
 	}
@@ -160,7 +161,7 @@ func (s *Slots) deleteCommand(rec seatRecord) string {
 
 // Losses lists what the removal loses, as sentences without a final period. It is empty if nothing is lost.
 func (l Leaving) Losses() (list []string) {
-	if l.Mode == cluster.Generated && !l.Keeps && len(l.Alone) > 0 {
+	if l.Mode == fsm.Generated && !l.Keeps && len(l.Alone) > 0 {
 		list = append(list, "The node forgets the stored code, which the token has refused. "+
 			"If the token was only locked, nobody can use it after that: try the stored code again first")
 	}
@@ -263,22 +264,22 @@ func someKeys(keys []coverage.KeyName) string {
 }
 
 // Remove removes a slot from this node. The token keeps its keys. If there are Losses, it requires confirmed.
-func (s *Slots) Remove(ctx context.Context, actor cluster.Actor, label string, confirmed bool) (Leaving, error) {
+func (s *Slots) Remove(ctx context.Context, actor fsm.Actor, label string, confirmed bool) (Leaving, error) {
 	l, err := s.remove(ctx, actor, label, confirmed)
-	if cluster.LossID(err) != "" { // another node was faster, which the preview now shows
+	if fsm.LossID(err) != "" { // another node was faster, which the preview now shows
 		return s.remove(ctx, actor, label, confirmed)
 	}
 	return l, err
 }
 
-func (s *Slots) remove(ctx context.Context, actor cluster.Actor, label string, confirmed bool) (Leaving, error) {
+func (s *Slots) remove(ctx context.Context, actor fsm.Actor, label string, confirmed bool) (Leaving, error) {
 	t, unlock, err := s.lock(ctx, label)
 	if err != nil {
 		return Leaving{}, err
 	}
 	defer unlock()
 	rec := s.recordOf(t)
-	if err := s.h.State().Follows(&cluster.LeaveSlot{}); err != nil {
+	if err := s.h.State().Follows(&fsm.LeaveSlot{}); err != nil {
 		return Leaving{}, acts.Refusing(err)
 	}
 	if j, busy := s.h.Jobs.On("slot/" + label); busy {
@@ -294,8 +295,8 @@ func (s *Slots) remove(ctx context.Context, actor cluster.Actor, label string, c
 	}
 	stays := fmt.Sprintf("node %s; the token %s stays in module %s, with %s", l.Node, l.Serial, l.Module, acts.Plural(l.Keys, "key"))
 	detail := strings.Join(append([]string{stays}, l.Losses()...), ". ")
-	remove := acts.Act{Actor: actor, Permission: cluster.MayManageSlots, Name: "seat.remove", Object: "slot/" + label, Detail: detail}.Begin("")
-	remove.Keys, remove.Offline = cluster.ListOf(l.lost()...), cluster.ListOf(l.Offline...)
+	remove := acts.Act{Actor: actor, Permission: fsm.MayManageSlots, Name: "seat.remove", Object: "slot/" + label, Detail: detail}.Begin("")
+	remove.Keys, remove.Offline = fsm.ListOf(l.lost()...), fsm.ListOf(l.Offline...)
 	return l, s.h.Acts.DoAs(ctx, actor, remove, func() error { return s.leave(ctx, t, rec) })
 }
 
@@ -313,7 +314,7 @@ func (s *Slots) leave(ctx context.Context, t *seat, rec seatRecord) error {
 	s.h.Fault("slot: left")
 	s.mu.Lock()
 	t.forgetPrepared()
-	t.state, t.open = cluster.Down, false
+	t.state, t.open = fsm.Down, false
 	delete(s.seats, rec.Slot)
 	s.mu.Unlock()
 	ctx = context.WithoutCancel(ctx)
@@ -339,9 +340,9 @@ func (s *Slots) closeLeft(ctx context.Context, rec seatRecord) {
 }
 
 // lost returns the keys that the removal loses, up to the limit of an act. The detail of the act has their number.
-func (l Leaving) lost() (list []cluster.ActKey) {
+func (l Leaving) lost() (list []fsm.ActKey) {
 	for _, k := range append(slices.Clone(l.Alone), l.Doomed...) {
-		list = append(list, cluster.ActKey{Fingerprint: k.Fingerprint, Label: k.Label})
+		list = append(list, fsm.ActKey{Fingerprint: k.Fingerprint, Label: k.Label})
 	}
-	return list[:min(len(list), cluster.MaxActKeys)]
+	return list[:min(len(list), fsm.MaxActKeys)]
 }

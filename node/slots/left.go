@@ -9,8 +9,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/errs"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/store"
@@ -152,8 +152,8 @@ func (s *reporter) reportRemovals(ctx context.Context) {
 		if s.h.Member() != nil {
 			return
 		}
-		_, err := s.h.Cluster.Apply(ctx, &cluster.LeaveSlot{Slot: r.Slot, Serial: r.Serial}, s.h.Self())
-		if err == nil || errors.Is(err, cluster.Behind) || errors.Is(err, cluster.NotFound) { // the cluster may never have known the seat
+		_, err := s.h.Cluster.Apply(ctx, &fsm.LeaveSlot{Slot: r.Slot, Serial: r.Serial}, s.h.Self())
+		if err == nil || errors.Is(err, fsm.Behind) || errors.Is(err, fsm.NotFound) { // the cluster may never have known the seat
 			r.Told, err = true, nil
 			if r.usable() {
 				err = s.storeLeft(r)
@@ -168,7 +168,7 @@ func (s *reporter) reportRemovals(ctx context.Context) {
 }
 
 // noticeDeleted restarts a module that still shows a token with the label of a new slot, after the HSM's own tool has deleted it.
-func (s *Slots) noticeDeleted(ctx context.Context, mod *hsm.Module, actor cluster.Actor, label string) error {
+func (s *Slots) noticeDeleted(ctx context.Context, mod *hsm.Module, actor fsm.Actor, label string) error {
 	shows := func(info hsm.Info) bool {
 		return slices.ContainsFunc(info.Tokens, func(t hsm.TokenInfo) bool { return t.Initialized && t.Label == label })
 	}
@@ -179,7 +179,7 @@ func (s *Slots) noticeDeleted(ctx context.Context, mod *hsm.Module, actor cluste
 	if now, err := mod.Fresh(ctx); err != nil || shows(now) {
 		return err
 	}
-	reload := acts.Act{Actor: actor, Permission: cluster.MayManageSlots, Name: "module.reload", Object: "slot/" + label,
+	reload := acts.Act{Actor: actor, Permission: fsm.MayManageSlots, Name: "module.reload", Object: "slot/" + label,
 		Detail: "module " + mod.Name() + ", to notice that the token was deleted"}
 	return s.h.Acts.DoLocally(ctx, reload, func() error { return mod.Restart(ctx) })
 }
@@ -211,16 +211,16 @@ func (s *Slots) keptToken(ctx context.Context, mod *hsm.Module, n NewSlot) (kept
 const protocolMemory = 4
 
 // checkTakeBack refuses to give users the code of a token that only this node can open, unless the actor could also switch its mode.
-func (s *Slots) checkTakeBack(actor cluster.Actor, kept seatRecord, n NewSlot) error {
+func (s *Slots) checkTakeBack(actor fsm.Actor, kept seatRecord, n NewSlot) error {
 	state, me := s.h.State(), s.h.Name()
 	switch {
-	case n.Mode == cluster.Generated:
+	case n.Mode == fsm.Generated:
 		return nil
 	case n.Serial != "":
 		return acts.Refuse("only node %s knows the authentication code of token %s, from its earlier slot: "+
 			"leave out the serial number, or choose generated mode", me, n.Serial)
 	case state.Protocol() >= protocolMemory:
-	case cluster.Authorize(state, actor, me, cluster.MayManageCodes, n.Label) != nil, state.CoveredAct("slot.set-mode"), state.CoveredAct("slot.change-code"):
+	case fsm.Authorize(state, actor, me, fsm.MayManageCodes, n.Label) != nil, state.CoveredAct("slot.set-mode"), state.CoveredAct("slot.change-code"):
 		return acts.Refuse("only node %s knows the authentication code of token %s, which slot %q had before: create the slot in generated mode. "+
 			"A security officer can then switch it to %s mode", me, kept.Serial, n.Label, n.Mode)
 	}
@@ -235,7 +235,7 @@ func (s *Slots) takeBack(ctx context.Context, mod *hsm.Module, kept, rec seatRec
 		return err
 	}
 	defer clear(code)
-	rec.Label, rec.Mode, rec.Code, rec.CodeSince = kept.Label, cluster.Generated, sealed, kept.CodeSince
+	rec.Label, rec.Mode, rec.Code, rec.CodeSince = kept.Label, fsm.Generated, sealed, kept.CodeSince
 	rec.Officer = kept.Officer // the cluster has refused the seat, so only this record has it
 	rec.bringIntoRange()
 	if kept.Returns {
@@ -244,7 +244,7 @@ func (s *Slots) takeBack(ctx context.Context, mod *hsm.Module, kept, rec seatRec
 	if err := s.inspectKeys(ctx, token, &rec, n); err != nil {
 		return err
 	}
-	if n.Mode == cluster.Generated {
+	if n.Mode == fsm.Generated {
 		return s.begin(ctx, rec, code, nil)
 	}
 	return s.begin(ctx, rec, code, func(t *seat) error { return s.toManual(ctx, t, nil, n.Code) })

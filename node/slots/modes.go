@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/tokens"
 )
 
 // ChangeCode replaces the code of a manual slot. The token checks the old one, once.
-func (s *changer) ChangeCode(ctx context.Context, actor cluster.Actor, label string, old, code []byte) error {
+func (s *changer) ChangeCode(ctx context.Context, actor fsm.Actor, label string, old, code []byte) error {
 	defer clear(old)
 	defer clear(code)
 	t, unlock, err := s.lockCode(ctx, label)
@@ -24,7 +24,7 @@ func (s *changer) ChangeCode(ctx context.Context, actor cluster.Actor, label str
 		return acts.Refuse("node %s stores the authentication code of slot %q and does not change it: "+
 			"change it with the HSM's own tool and enter the new one here in stored mode, or switch the slot to manual mode first", s.h.Name(), label)
 	}
-	if rec.Mode != cluster.Manual {
+	if rec.Mode != fsm.Manual {
 		return acts.Refuse("the authentication code of slot %q is generated: to choose one, switch the slot to manual mode", label)
 	}
 	if err := tokens.CheckCode(code, rec.MinCode, rec.MaxCode); err != nil {
@@ -36,7 +36,7 @@ func (s *changer) ChangeCode(ctx context.Context, actor cluster.Actor, label str
 	if err := s.checkSlotCanChangeCode(rec); err != nil {
 		return err
 	}
-	act := acts.Act{Actor: actor, Permission: cluster.MayManageSlots, Name: "slot.change-code", Object: "slot/" + label, Detail: "node " + s.h.Name()}
+	act := acts.Act{Actor: actor, Permission: fsm.MayManageSlots, Name: "slot.change-code", Object: "slot/" + label, Detail: "node " + s.h.Name()}
 	return s.h.Acts.Do(ctx, act, func() error { return s.changeManual(ctx, t, old, code) })
 }
 
@@ -53,7 +53,7 @@ func (s *changer) changeManual(ctx context.Context, t *seat, old, code []byte) e
 		return err
 	}
 	s.h.Fault("code: set on the token")
-	if err := s.update(t, func() { t.rec.set(cluster.Manual, nil) }); err != nil {
+	if err := s.update(t, func() { t.rec.set(fsm.Manual, nil) }); err != nil {
 		return err
 	}
 	s.h.Fault("code: stored")
@@ -77,11 +77,11 @@ func (e SameModeError) Error() string {
 // For generated mode, code is ignored. A slot that is already in that mode gets a new code if its stored one was refused.
 // For manual mode, code is the new code, and old is needed only if the stored code is no longer the token's.
 // A shared slot can be switched with old, too: if another program has changed the code, the custodians cannot open the token.
-func (s *changer) SetMode(ctx context.Context, actor cluster.Actor, label, mode string, old, code []byte) error {
+func (s *changer) SetMode(ctx context.Context, actor fsm.Actor, label, mode string, old, code []byte) error {
 	defer clear(old)
 	defer clear(code)
-	if mode != cluster.Generated && mode != cluster.Manual && mode != Kept {
-		return acts.Refuse("a slot's mode is %q, %q or %q, not %q", cluster.Generated, cluster.Manual, Kept, acts.Clipped(mode))
+	if mode != fsm.Generated && mode != fsm.Manual && mode != Kept {
+		return acts.Refuse("a slot's mode is %q, %q or %q, not %q", fsm.Generated, fsm.Manual, Kept, acts.Clipped(mode))
 	}
 	t, unlock, err := s.lockCode(ctx, label)
 	if err != nil {
@@ -92,7 +92,7 @@ func (s *changer) SetMode(ctx context.Context, actor cluster.Actor, label, mode 
 	switch {
 	case mode == Kept:
 		return s.setKept(ctx, actor, t, old)
-	case mode == cluster.Manual && rec.isKept() && len(code) == 0: // users already know the code
+	case mode == fsm.Manual && rec.isKept() && len(code) == 0: // users already know the code
 		return s.switchMode(ctx, actor, label, mode, "", func() error {
 			err := s.setStored(t, nil)
 			if err == nil {
@@ -101,22 +101,22 @@ func (s *changer) SetMode(ctx context.Context, actor cluster.Actor, label, mode 
 			return err
 		})
 	}
-	if rec.Mode == cluster.Shared && len(old) == 0 {
+	if rec.Mode == fsm.Shared && len(old) == 0 {
 		return acts.Refuse("slot %q is shared: its custodians have to agree to another mode. "+
 			"If another program has changed the authentication code of the token, enter its current code", label)
 	}
-	if rec.Mode == mode && !rec.isKept() && !(mode == cluster.Generated && rec.Refused) {
+	if rec.Mode == mode && !rec.isKept() && !(mode == fsm.Generated && rec.Refused) {
 		return acts.Refusing(SameModeError{Slot: label, Mode: mode, Settled: rec.Pending == nil})
 	}
-	if mode == cluster.Manual {
+	if mode == fsm.Manual {
 		if err := tokens.CheckCode(code, rec.MinCode, rec.MaxCode); err != nil {
 			return err
 		}
 	}
-	if len(old) == 0 && (mode == cluster.Generated || rec.Refused) {
+	if len(old) == 0 && (mode == fsm.Generated || rec.Refused) {
 		return acts.Refuse("enter the current authentication code of slot %q", label)
 	}
-	if mode == cluster.Generated {
+	if mode == fsm.Generated {
 		if err := s.checkCanGenerate(rec.Slot); err != nil {
 			return err
 		}
@@ -125,7 +125,7 @@ func (s *changer) SetMode(ctx context.Context, actor cluster.Actor, label, mode 
 		return err
 	}
 	return s.switchMode(ctx, actor, label, mode, "", func() error {
-		if mode == cluster.Generated {
+		if mode == fsm.Generated {
 			return s.toGenerated(ctx, t, old)
 		}
 		return s.toManual(ctx, t, old, code)
@@ -133,8 +133,8 @@ func (s *changer) SetMode(ctx context.Context, actor cluster.Actor, label, mode 
 }
 
 // switchMode runs f as the act that changes the mode of a slot. more is appended to its detail.
-func (s *changer) switchMode(ctx context.Context, actor cluster.Actor, label, mode, more string, f func() error) error {
-	begin := acts.Act{Actor: actor, Permission: cluster.MayManageCodes, Name: "slot.set-mode", Object: "slot/" + label,
+func (s *changer) switchMode(ctx context.Context, actor fsm.Actor, label, mode, more string, f func() error) error {
+	begin := acts.Act{Actor: actor, Permission: fsm.MayManageCodes, Name: "slot.set-mode", Object: "slot/" + label,
 		Detail: "to " + mode + ", node " + s.h.Name() + more}.Begin("")
 	if s.h.State().Protocol() >= protocolMemory { // the field is older, but approvals of older programs do not cover it
 		begin.Mode, begin.Kept = clusterMode(mode)
@@ -172,14 +172,14 @@ func (s *changer) toGenerated(ctx context.Context, t *seat, old []byte) error {
 		return err
 	}
 	s.h.Fault("code: set on the token")
-	if err := s.update(t, func() { t.rec.set(cluster.Generated, sealed) }); err != nil {
+	if err := s.update(t, func() { t.rec.set(fsm.Generated, sealed) }); err != nil {
 		return err
 	}
 	s.h.Fault("code: stored")
 	if err := s.useCode(ctx, t, code); err != nil {
 		return err
 	}
-	if rec.Mode == cluster.Generated && !rec.WentBack {
+	if rec.Mode == fsm.Generated && !rec.WentBack {
 		s.Nudge() // report the age of the new code
 		return nil
 	}
@@ -213,7 +213,7 @@ func (s *changer) toManual(ctx context.Context, t *seat, old, code []byte) error
 	}
 	s.h.Fault("code: set on the token")
 	if err := s.update(t, func() {
-		t.rec.set(cluster.Manual, nil)
+		t.rec.set(fsm.Manual, nil)
 		t.reason = waitingReason(t.rec) // of a closed slot; an open one has none
 		if t.open {
 			t.reason = ""

@@ -11,6 +11,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keyforms"
@@ -21,13 +22,13 @@ import (
 type NewSlot struct {
 	Label  string `json:"label"`            // the label of the slot, up to 32 bytes; required
 	Module string `json:"module,omitempty"` // the PKCS#11 module; by default that of the token that comes back or was lost in a restore, or the first one
-	// Mode is required. It says who has the code: only the node (cluster.Generated), only users (cluster.Manual), or both ("kept", for
+	// Mode is required. It says who has the code: only the node (fsm.Generated), only users (fsm.Manual), or both ("kept", for
 	// an existing token).
 	Mode   string `json:"mode"`
 	Code   []byte `json:"code,omitempty"`   // the code of a new token in manual mode, or the current code of an existing token
 	Serial string `json:"serial,omitempty"` // the serial number of an existing token to use; by default a new one is created
-	// Sync selects how keys are copied if this creates the slot: cluster.Automatic, cluster.OnApproval or cluster.ByHand; see UsualSync.
-	// In the API, the default is cluster.Automatic, unless a policy requires approval for that or the token already has keys. A token
+	// Sync selects how keys are copied if this creates the slot: fsm.Automatic, fsm.OnApproval or fsm.ByHand; see UsualSync.
+	// In the API, the default is fsm.Automatic, unless a policy requires approval for that or the token already has keys. A token
 	// that comes back keeps the setting of its earlier slot.
 	Sync string `json:"sync,omitempty"`
 
@@ -50,17 +51,17 @@ type NewSlot struct {
 // UsualMode returns the default mode of a new token, given the seats of other nodes: a slot that users guard there is guarded here
 // too. taken says that the token exists, in which case it keeps its code.
 func UsualMode(seats map[string]cluster.Seat, taken bool) string {
-	mode := cluster.Generated
+	mode := fsm.Generated
 	for _, seat := range seats {
 		switch {
-		case seat.Mode == cluster.Shared && !taken:
-			return cluster.Shared
-		case seat.Mode != cluster.Generated:
-			mode = cluster.Manual
+		case seat.Mode == fsm.Shared && !taken:
+			return fsm.Shared
+		case seat.Mode != fsm.Generated:
+			mode = fsm.Manual
 		}
 	}
 	if taken {
-		return cluster.Manual
+		return fsm.Manual
 	}
 	return mode
 }
@@ -69,24 +70,24 @@ func UsualMode(seats map[string]cluster.Seat, taken bool) string {
 func checkMode(n NewSlot) error {
 	label, mode := n.Label, n.Mode
 	switch mode {
-	case cluster.Generated, cluster.Manual:
+	case fsm.Generated, fsm.Manual:
 		return nil
 	case Kept:
 		if n.Serial != "" {
 			return nil
 		}
 		return acts.Refuse("stored mode is for tokens that exist and have an authentication code: name one by its serial number, or choose generated mode")
-	case cluster.Shared:
+	case fsm.Shared:
 		return acts.Refuse("slot %q is shared by custodians, who cannot activate a new token yet: "+
 			"create it in manual mode, with an authentication code that you choose. "+
 			"Then set the custodians of the slot again, so that they can activate this token, too", acts.Clipped(label))
 	}
-	return acts.Refuse("a slot's mode is %q, %q or %q, not %q", cluster.Generated, cluster.Manual, Kept, acts.Clipped(mode))
+	return acts.Refuse("a slot's mode is %q, %q or %q, not %q", fsm.Generated, fsm.Manual, Kept, acts.Clipped(mode))
 }
 
 // Create gives this node a token in a slot: a new one, or an existing one by its serial number. The SO PIN of a new token is random
 // and discarded, so that nobody can use it to reset the user PIN. In a key domain, the backup key opens it.
-func (s *Slots) Create(ctx context.Context, actor cluster.Actor, n NewSlot) error {
+func (s *Slots) Create(ctx context.Context, actor fsm.Actor, n NewSlot) error {
 	defer clear(n.Code)
 	if n.Label = strings.TrimSpace(n.Label); len(n.Uses) > 0 && s.h.State().Labeled(n.Label).Label == "" {
 		return s.createWithUses(ctx, actor, n)
@@ -94,7 +95,7 @@ func (s *Slots) Create(ctx context.Context, actor cluster.Actor, n NewSlot) erro
 	return s.create(ctx, actor, n)
 }
 
-func (s *Slots) create(ctx context.Context, actor cluster.Actor, n NewSlot) error {
+func (s *Slots) create(ctx context.Context, actor fsm.Actor, n NewSlot) error {
 	if n.Label == identity.AdminLabel {
 		return acts.Refuse("%q is the name of the admin token", identity.AdminLabel)
 	}
@@ -109,7 +110,7 @@ func (s *Slots) create(ctx context.Context, actor cluster.Actor, n NewSlot) erro
 		return acts.Refusing(err)
 	}
 	rec := seatRecord{Slot: n.Label, Module: mod.Name(), Serial: n.Serial, Mode: n.Mode, By: actor, Sync: n.Sync}
-	if err := cluster.CheckLabel(n.Label); err != nil {
+	if err := fsm.CheckLabel(n.Label); err != nil {
 		return acts.Refusing(err)
 	}
 	if err := s.noticeDeleted(ctx, mod, actor, n.Label); err != nil {
@@ -145,13 +146,13 @@ func (s *Slots) create(ctx context.Context, actor cluster.Actor, n NewSlot) erro
 
 // Reclaim is Create for a token of a lost node, with the generated code from that node's backup. The token keeps the code, so that the
 // backup still opens it.
-func (s *Slots) Reclaim(ctx context.Context, actor cluster.Actor, n NewSlot) error {
-	n.Mode, n.reclaimed = cluster.Generated, true
+func (s *Slots) Reclaim(ctx context.Context, actor fsm.Actor, n NewSlot) error {
+	n.Mode, n.reclaimed = fsm.Generated, true
 	return s.Create(ctx, actor, n)
 }
 
 // createAct returns the act that creates a seat. back says that only the node knows the code of its token.
-func createAct(rec seatRecord, back bool) *cluster.BeginAct {
+func createAct(rec seatRecord, back bool) *fsm.BeginAct {
 	detail := "mode " + rec.Mode + ", module " + rec.Module
 	if rec.Serial != "" {
 		detail += ", token " + rec.Serial
@@ -159,7 +160,7 @@ func createAct(rec seatRecord, back bool) *cluster.BeginAct {
 	if back {
 		detail += ", whose authentication code only the node has stored"
 	}
-	create := acts.Act{Actor: rec.By, Permission: cluster.MayManageSlots, Name: "slot.create", Object: "slot/" + rec.Slot, Detail: detail}.Begin("")
+	create := acts.Act{Actor: rec.By, Permission: fsm.MayManageSlots, Name: "slot.create", Object: "slot/" + rec.Slot, Detail: detail}.Begin("")
 	create.Mode, create.Kept = clusterMode(rec.Mode)
 	create.Module, create.Token, create.Reclaims = rec.Module, rec.Serial, back
 	return create
@@ -174,7 +175,7 @@ func (s *Slots) checkGuards(ctx context.Context, mod *hsm.Module, rec seatRecord
 	if err := s.checkCustody(n, back || n.Mode == Kept && wasKept(s.h.State(), rec)); err != nil {
 		return err
 	}
-	if n.Serial == "" || n.Mode != cluster.Generated {
+	if n.Serial == "" || n.Mode != fsm.Generated {
 		return nil
 	}
 	if err := checkCanChangeCode(ctx, mod); err != nil {
@@ -200,7 +201,7 @@ func (s *Slots) checkLabelFree(label string) error {
 	case looking:
 		return acts.Refuse("creating slot %q was interrupted, and node %s is checking whether its token exists: try again in a moment", label, s.h.Name())
 	case taken:
-		return acts.Refusing(&cluster.Error{Code: cluster.Conflict, Message: fmt.Sprintf("node %s already has a slot %q", s.h.Name(), label)})
+		return acts.Refusing(&fsm.Error{Code: fsm.Conflict, Message: fmt.Sprintf("node %s already has a slot %q", s.h.Name(), label)})
 	case slices.ContainsFunc(s.leftIn(label), func(r seatRecord) bool { return !r.Told }):
 		s.Nudge()
 		return acts.Refuse("slot %q was removed from node %s, and the cluster does not know that yet: try again in a moment", label, s.h.Name())
@@ -212,7 +213,7 @@ func (s *Slots) checkLabelFree(label string) error {
 // that, it refuses: approval is requested by a later switch of the mode. same says that the token returns with its earlier mode and
 // code, so there is no switch to approve.
 func (s *Slots) checkCustody(n NewSlot, same bool) error {
-	if n.Mode == cluster.Manual {
+	if n.Mode == fsm.Manual {
 		return nil
 	}
 	state, me := s.h.State(), s.h.Name()
@@ -221,12 +222,12 @@ func (s *Slots) checkCustody(n NewSlot, same bool) error {
 	if n.Serial == "" && len(guards) == 0 && !v.Guarded() {
 		return nil
 	}
-	if !same && (state.Covers(n.Label, "slot.set-mode") || n.Serial != "" && n.Mode == cluster.Generated && state.Covers(n.Label, "slot.change-code")) {
+	if !same && (state.Covers(n.Label, "slot.set-mode") || n.Serial != "" && n.Mode == fsm.Generated && state.Covers(n.Label, "slot.change-code")) {
 		return acts.Refuse("a policy requires approval for who has the authentication code of a slot: "+
 			"create slot %q in manual mode, then request %s mode", n.Label, ModeName(n.Mode))
 	}
 	var u acts.Unconfirmed
-	if n.Serial != "" && n.Mode == cluster.Generated {
+	if n.Serial != "" && n.Mode == fsm.Generated {
 		who := "Keyferry knows of no application that uses it: find out whether there is one"
 		if apps := AppsOf(state, n.Label, me); len(apps) > 0 {
 			who = "Applications that use the slot here: " + strings.Join(apps, ", ")
@@ -248,7 +249,7 @@ func (s *Slots) checkCustody(n NewSlot, same bool) error {
 // guardedOn lists the other nodes on which the slot is not in generated mode, by name.
 func guardedOn(s *cluster.State, label, me string) (nodes []string) {
 	for name, seat := range s.Slots[label].Seats {
-		if name != me && seat.Mode != cluster.Generated {
+		if name != me && seat.Mode != fsm.Generated {
 			nodes = append(nodes, name)
 		}
 	}
@@ -259,16 +260,16 @@ func guardedOn(s *cluster.State, label, me string) (nodes []string) {
 // adopt puts an existing token into a slot. For generated mode, it replaces the code.
 func (s *Slots) adopt(ctx context.Context, mod *hsm.Module, rec seatRecord, n NewSlot) error {
 	mode := rec.Mode
-	rec.Mode = cluster.Manual // a user knows its code until it is changed
-	if n.reclaimed {          // its code is stored as it is
-		mode, rec.Mode = Kept, cluster.Generated
+	rec.Mode = fsm.Manual // a user knows its code until it is changed
+	if n.reclaimed {      // its code is stored as it is
+		mode, rec.Mode = Kept, fsm.Generated
 	}
 	token := mod.Token(rec.Serial)
 	if err := token.Login(ctx, n.Code, true); err != nil {
 		return codeError(rec.Slot, err)
 	}
 	switch mode {
-	case cluster.Generated:
+	case fsm.Generated:
 		if err := s.checkCanAdopt(ctx, token, rec.Slot); err != nil {
 			return errors.Join(err, token.Logout(ctx))
 		}
@@ -281,7 +282,7 @@ func (s *Slots) adopt(ctx context.Context, mod *hsm.Module, rec seatRecord, n Ne
 	if err := s.inspectKeys(ctx, token, &rec, n); err != nil {
 		return err
 	}
-	if mode != cluster.Generated {
+	if mode != fsm.Generated {
 		return s.begin(ctx, rec, n.Code, nil)
 	}
 	return s.begin(ctx, rec, n.Code, func(t *seat) error { return s.toGenerated(ctx, t, n.Code) })
@@ -339,7 +340,7 @@ func (s *Slots) checkImmediateCopy(rec seatRecord, n NewSlot, prints []string, s
 	var u acts.Unconfirmed
 	u.Unless(n.SendKeys || going == 0, "send_keys", fmt.Sprintf("Keys of slot %s are synchronized automatically: "+
 		"%s of this token would be copied to %s at once. To release them one by one, set the synchronization mode to %q first",
-		rec.Slot, which, coverage.ListOf(to), cluster.OnApproval))
+		rec.Slot, which, coverage.ListOf(to), fsm.OnApproval))
 	return u.Refusal()
 }
 
@@ -347,7 +348,7 @@ func (s *Slots) checkImmediateCopy(rec seatRecord, n NewSlot, prints []string, s
 // the same token.
 func GoAtOnce(s *cluster.State, label, from, serial string) (nodes []string) {
 	slot := s.Slots[label]
-	if slot.Sync.Mode != cluster.Automatic || !slot.Takes(from) {
+	if slot.Sync.Mode != fsm.Automatic || !slot.Takes(from) {
 		return nil
 	}
 	same := withToken(slot, serial)
@@ -372,9 +373,9 @@ func UsualSync(s *cluster.State, label string) string {
 		return ""
 	}
 	if s.GuardsTravel() {
-		return cluster.ByHand
+		return fsm.ByHand
 	}
-	return cluster.Automatic
+	return fsm.Automatic
 }
 
 // checkSync refuses a synchronization mode that the new seat cannot set. remembered is the policy of a removed slot that returns.
@@ -382,23 +383,23 @@ func (s *Slots) checkSync(n NewSlot, remembered *cluster.SyncPolicy) error {
 	switch n.Sync {
 	case "":
 		return nil
-	case cluster.Automatic, cluster.OnApproval, cluster.ByHand:
+	case fsm.Automatic, fsm.OnApproval, fsm.ByHand:
 	default:
-		return acts.Refuse("the synchronization mode is %q, %q or %q, not %q", cluster.Automatic, cluster.OnApproval, cluster.ByHand, acts.Clipped(n.Sync))
+		return acts.Refuse("the synchronization mode is %q, %q or %q, not %q", fsm.Automatic, fsm.OnApproval, fsm.ByHand, acts.Clipped(n.Sync))
 	}
 	state := s.h.State()
 	slot, there := state.Slots[n.Label]
-	switch is := cmp.Or(slot.Sync.Mode, cluster.ByHand); {
+	switch is := cmp.Or(slot.Sync.Mode, fsm.ByHand); {
 	case there && is != n.Sync:
 		return acts.Refuse("slot %q already exists on other nodes, with the synchronization mode %q: "+
 			"create it here without choosing one, then change that for all nodes", n.Label, is)
 	case there || !state.GuardsTravel() && len(state.Labeled(n.Label).Policies) == 0:
 	case remembered != nil:
-		if was := cmp.Or(remembered.Mode, cluster.ByHand); was != n.Sync {
+		if was := cmp.Or(remembered.Mode, fsm.ByHand); was != n.Sync {
 			return acts.Refuse("slot %q comes back with the synchronization mode %q, and changing that requires approval: "+
 				"create it without choosing one, then request another one", n.Label, was)
 		}
-	case n.Sync != cluster.ByHand:
+	case n.Sync != fsm.ByHand:
 		return acts.Refuse("a policy requires approval for automatic synchronization: " +
 			"create the slot with synchronization by package file, then request the change")
 	}

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 func TestUsualMode(t *testing.T) {
@@ -19,10 +20,10 @@ func TestUsualMode(t *testing.T) {
 		taken bool
 		want  string
 	}{
-		{nil, false, cluster.Generated}, {nil, true, cluster.Manual},
-		{seats(cluster.Generated), false, cluster.Generated}, {seats(cluster.Generated), true, cluster.Manual},
-		{seats(cluster.Generated, cluster.Manual), false, cluster.Manual}, {seats(cluster.Manual, cluster.Shared, cluster.Generated), false, cluster.Shared},
-		{seats(cluster.Shared), true, cluster.Manual},
+		{nil, false, fsm.Generated}, {nil, true, fsm.Manual},
+		{seats(fsm.Generated), false, fsm.Generated}, {seats(fsm.Generated), true, fsm.Manual},
+		{seats(fsm.Generated, fsm.Manual), false, fsm.Manual}, {seats(fsm.Manual, fsm.Shared, fsm.Generated), false, fsm.Shared},
+		{seats(fsm.Shared), true, fsm.Manual},
 	} {
 		if got := UsualMode(c.seats, c.taken); got != c.want {
 			t.Errorf("%v, taken %v: %s, not %s", c.seats, c.taken, got, c.want)

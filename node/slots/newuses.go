@@ -6,14 +6,14 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
 // UsesObstacle returns why an actor cannot set the allowed purposes while creating a slot, or "".
-func (s *Slots) UsesObstacle(actor cluster.Actor) string {
-	switch state, set := s.h.State(), new(cluster.SetPartition); {
-	case cluster.Authorize(state, actor, s.h.Name(), cluster.MayManageCodes, "") != nil:
+func (s *Slots) UsesObstacle(actor fsm.Actor) string {
+	switch state, set := s.h.State(), new(fsm.SetPartition); {
+	case fsm.Authorize(state, actor, s.h.Name(), fsm.MayManageCodes, "") != nil:
 		return "that needs a security officer"
 	case state.Covers("", set.Kind()):
 		return "a policy requires approval for that"
@@ -24,13 +24,13 @@ func (s *Slots) UsesObstacle(actor cluster.Actor) string {
 }
 
 // createWithUses creates a slot, and sets its allowed purposes. It checks those first, because the token cannot be taken back.
-func (s *Slots) createWithUses(ctx context.Context, actor cluster.Actor, n NewSlot) error {
+func (s *Slots) createWithUses(ctx context.Context, actor fsm.Actor, n NewSlot) error {
 	if why := s.UsesObstacle(actor); why != "" {
 		return acts.Refuse("create the slot without allowed purposes, and have them set afterwards: %s", why)
 	}
 	for _, use := range n.Uses {
-		if !slices.Contains(cluster.Uses(), use) {
-			return acts.Refuse("there is no purpose %q: choose from %s", acts.Clipped(use), strings.Join(cluster.Uses(), ", "))
+		if !slices.Contains(fsm.Uses(), use) {
+			return acts.Refuse("there is no purpose %q: choose from %s", acts.Clipped(use), strings.Join(fsm.Uses(), ", "))
 		}
 	}
 	if err := s.create(ctx, actor, n); err != nil {
@@ -39,8 +39,8 @@ func (s *Slots) createWithUses(ctx context.Context, actor cluster.Actor, n NewSl
 	if s.h.State().Slots[n.Label].Partition.Version != 0 { // the token has brought those of its earlier slot
 		return nil
 	}
-	set := &cluster.SetPartition{Slot: n.Label, Uses: slices.Compact(slices.Sorted(slices.Values(n.Uses))),
-		Accounts: cluster.AllAccounts, Replaces: new(uint64)}
+	set := &fsm.SetPartition{Slot: n.Label, Uses: slices.Compact(slices.Sorted(slices.Values(n.Uses))),
+		Accounts: fsm.AllAccounts, Replaces: new(uint64)}
 	if _, err := s.SetPartition(ctx, actor, set); err != nil {
 		return fmt.Errorf("the slot was created, but its allowed purposes are not set: %w", err)
 	}

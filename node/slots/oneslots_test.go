@@ -13,6 +13,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/nodekey"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
@@ -73,7 +74,7 @@ func (m *machine) opened(label string) View {
 	m.t.Helper()
 	nodetest.Eventually(m.t, label+" is open", func() bool {
 		v, err := m.One(label)
-		return err == nil && v.State == cluster.Active
+		return err == nil && v.State == fsm.Active
 	})
 	v, err := m.One(label)
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -21,7 +22,7 @@ var errOrigins = acts.Refuse("the token has keys of other slots, so the action h
 const maxAttempts = 5
 
 // runAdoption runs the act that puts an existing token into a slot. f gets the record of the seat, with the origins that were authorized.
-func (s *Slots) runAdoption(ctx context.Context, create *cluster.BeginAct, rec seatRecord, n NewSlot, f func(seatRecord) error) (err error) {
+func (s *Slots) runAdoption(ctx context.Context, create *fsm.BeginAct, rec seatRecord, n NewSlot, f func(seatRecord) error) (err error) {
 	var prints []string
 	requested := s.requested(rec)
 	if requested { // the act must be the one that was approved, and must not use up the approval for a missing confirmation
@@ -33,7 +34,7 @@ func (s *Slots) runAdoption(ctx context.Context, create *cluster.BeginAct, rec s
 	}
 	for attempt := range maxAttempts {
 		rec.From = origins(s.h.State(), rec, prints)
-		create.From = cluster.ListOf(rec.From...)
+		create.From = fsm.ListOf(rec.From...)
 		if err = s.h.Acts.DoAs(ctx, rec.By, create, func() error { return f(rec) }); !errors.Is(err, errOrigins) {
 			if attempt > 0 {
 				return s.explainRetry(err, requested)
@@ -47,8 +48,8 @@ func (s *Slots) runAdoption(ctx context.Context, create *cluster.BeginAct, rec s
 
 // explainRetry explains, in a request for approval, that the login made it necessary. second says that there was an earlier request.
 func (s *Slots) explainRetry(err error, second bool) error {
-	e, ok := errors.AsType[*cluster.Error](err)
-	if !ok || e.Code != cluster.NeedsApproval {
+	e, ok := errors.AsType[*fsm.Error](err)
+	if !ok || e.Code != fsm.NeedsApproval {
 		return err
 	}
 	why := "the login showed that the token has keys of other slots"
@@ -67,7 +68,7 @@ func (s *Slots) explainRetry(err error, second bool) error {
 func (s *Slots) requested(rec seatRecord) bool {
 	state, me := s.h.State(), s.h.Name()
 	for _, a := range state.Approvals {
-		if a.Act == "slot.create" && a.Slot == rec.Slot && a.Node == me && a.StateAt(s.h.Now()) == cluster.ApprovalWaiting && state.AskedBy(a, rec.By, me) {
+		if a.Act == "slot.create" && a.Slot == rec.Slot && a.Node == me && a.StateAt(s.h.Now()) == fsm.ApprovalWaiting && state.AskedBy(a, rec.By, me) {
 			return true
 		}
 	}
@@ -94,7 +95,7 @@ func (s *Slots) checkOrigins(rec seatRecord, prints []string) error {
 }
 
 // cacheKeys caches the fingerprints of a token's keys, and returns them.
-func (s *table) cacheKeys(rec seatRecord, keys map[string]cluster.Held) []string {
+func (s *table) cacheKeys(rec seatRecord, keys map[string]fsm.Held) []string {
 	prints := slices.Collect(maps.Keys(keys))
 	s.mu.Lock()
 	defer s.mu.Unlock()

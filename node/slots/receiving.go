@@ -11,6 +11,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/tokens"
 	"github.com/keyferry/keyferry/syncpkg"
@@ -183,7 +184,7 @@ func (s *opener) attest(ctx context.Context, t *seat) {
 	if keys := slot.Domain.ID + slot.WrappingKey().ID; keys != t.tested {
 		t.tested, t.attested = keys, time.Time{}
 	}
-	rec, due := t.rec, s.around.Identity.Open() && t.state == cluster.Active && now.Sub(t.attested).Abs() >= s.attestPause(t)
+	rec, due := t.rec, s.around.Identity.Open() && t.state == fsm.Active && now.Sub(t.attested).Abs() >= s.attestPause(t)
 	if due {
 		t.attested = now
 	}
@@ -202,7 +203,7 @@ func (s *opener) attest(ctx context.Context, t *seat) {
 	reason := s.receiveProblem(rec.Slot, err)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if t.state == cluster.Active {
+	if t.state == fsm.Active {
 		t.reason = reason
 	}
 }

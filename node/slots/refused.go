@@ -5,18 +5,18 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // isFinal reports whether the cluster has certainly not applied a command, and would refuse it again.
 func isFinal(err error) bool {
-	e, ok := errors.AsType[*cluster.Error](err)
+	e, ok := errors.AsType[*fsm.Error](err)
 	if !ok {
 		return false
 	}
 	switch e.Code {
-	case cluster.Invalid, cluster.Denied, cluster.NotFound, cluster.Conflict, cluster.Upgrade, cluster.Full:
+	case fsm.Invalid, fsm.Denied, fsm.NotFound, fsm.Conflict, fsm.Upgrade, fsm.Full:
 		return true
 	}
 	return false

@@ -11,12 +11,13 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/presets"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
-// This file presents the cluster's memory of removed slots and tokens: see cluster.Former.
+// This file presents the cluster's memory of removed slots and tokens: see fsm.Former.
 
 // Removed is a slot that was removed, or a current one that tokens have left.
 type Removed struct {
@@ -60,7 +61,7 @@ func (r Removed) OwnRules() (rules []string) {
 
 // A RemovedToken is a token that has left its slot.
 type RemovedToken struct {
-	cluster.FormerToken
+	fsm.FormerToken
 	KeepsCode bool   `json:"keeps_code,omitempty"`                 // only this node knows its code
 	NowIn     string `json:"now_in,omitempty" isolation:"message"` // the slot that has it now
 }
@@ -80,13 +81,13 @@ func slotsWithHistory(s *cluster.State) []cluster.Slot {
 }
 
 // formerToken finds a token among those that have left a slot.
-func formerToken(slot cluster.Slot, module, serial string) (cluster.FormerToken, bool) {
+func formerToken(slot cluster.Slot, module, serial string) (fsm.FormerToken, bool) {
 	for _, t := range slices.Backward(slot.Former.Tokens) {
 		if serial != "" && t.Serial == serial && t.Module == module {
 			return t, true
 		}
 	}
-	return cluster.FormerToken{}, false
+	return fsm.FormerToken{}, false
 }
 
 // Removed lists the removed tokens and slots with a label, or all if it is empty.
@@ -118,7 +119,7 @@ func (s *Slots) Removed(label string) []Removed {
 }
 
 // Forget drops and returns the memory of removed tokens and slots with a label. It requires confirmed.
-func (s *Slots) Forget(ctx context.Context, actor cluster.Actor, label string, confirmed bool) ([]Removed, error) {
+func (s *Slots) Forget(ctx context.Context, actor fsm.Actor, label string, confirmed bool) ([]Removed, error) {
 	list := s.Removed(label)
 	text := fmt.Sprintf("The protections of the removed tokens of slot %s would be forgotten. "+
 		"If such a token or one of its keys comes back, its earlier security level, allowed purposes and accounts do not come with it. "+
@@ -128,7 +129,7 @@ func (s *Slots) Forget(ctx context.Context, actor cluster.Actor, label string, c
 	if err := u.Refusal(); err != nil {
 		return nil, err
 	}
-	if _, err := s.h.Cluster.Apply(ctx, &cluster.ForgetSlot{Slot: label}, actor); err != nil {
+	if _, err := s.h.Cluster.Apply(ctx, &fsm.ForgetSlot{Slot: label}, actor); err != nil {
 		return nil, err
 	}
 	return list, nil
@@ -157,9 +158,9 @@ func Copies(list []Removed) (sentences []string) {
 }
 
 // TokenGuards names the mode of a token, and its security level if that is set.
-func TokenGuards(t cluster.FormerToken) []string {
-	guards := []string{ModeName(ModeOf(t.Mode, cluster.CodeFacts{Kept: t.Kept})) + " mode"}
-	if t.Level > cluster.LevelSoftware {
+func TokenGuards(t fsm.FormerToken) []string {
+	guards := []string{ModeName(ModeOf(t.Mode, fsm.CodeFacts{Kept: t.Kept})) + " mode"}
+	if t.Level > fsm.LevelSoftware {
 		guards = append(guards, fmt.Sprintf("security level %d", t.Level))
 	}
 	return guards
@@ -170,11 +171,11 @@ func SlotGuards(p cluster.Partition, sync cluster.SyncPolicy) (guards []string) 
 	if p.Version > 0 {
 		guards = append(guards, "purposes ("+cmp.Or(strings.Join(p.Uses, ", "), "none")+")")
 	}
-	if p.Accounts == cluster.SelectedAccounts || p.Accounts == cluster.NoAccounts {
+	if p.Accounts == fsm.SelectedAccounts || p.Accounts == fsm.NoAccounts {
 		guards = append(guards, "accounts ("+cmp.Or(strings.Join(p.Selected, ", "), "none")+")")
 	}
 	mode := sync.Mode
-	if mode == "" || mode == cluster.ByHand {
+	if mode == "" || mode == fsm.ByHand {
 		mode = "by package file"
 	}
 	if sync.Seal {
@@ -233,7 +234,7 @@ func (s *Slots) unopenable(n NewSlot) string {
 
 func unopenable(s *cluster.State, me string, n NewSlot, deletion string) string {
 	slot, token, _ := lastSlotOf(s, me, n)
-	if token.Mode != cluster.Shared || s.NowIn(slot, token) != "" || len(withToken(s.Slots[slot.Label], n.Serial)) > 0 {
+	if token.Mode != fsm.Shared || s.NowIn(slot, token) != "" || len(withToken(s.Slots[slot.Label], n.Serial)) > 0 {
 		return ""
 	}
 	how := "the HSM's own tool"
@@ -250,12 +251,12 @@ func returnOf(s *cluster.State, me string, n NewSlot, back bool) Return {
 	if !known && !back {
 		return returnWithoutToken(s, n.Label)
 	}
-	r := Return{Serial: n.Serial, Module: n.Module, Mode: ModeOf(token.Mode, cluster.CodeFacts{Kept: token.Kept}), KeepsCode: back, from: slot.Label}
+	r := Return{Serial: n.Serial, Module: n.Module, Mode: ModeOf(token.Mode, fsm.CodeFacts{Kept: token.Kept}), KeepsCode: back, from: slot.Label}
 	switch {
 	case back:
-		r.Mode, token.Mode, token.Kept = cluster.Generated, cluster.Generated, false
-	case r.Mode == cluster.Shared: // its custodians are gone
-		r.Mode = cluster.Manual
+		r.Mode, token.Mode, token.Kept = fsm.Generated, fsm.Generated, false
+	case r.Mode == fsm.Shared: // its custodians are gone
+		r.Mode = fsm.Manual
 	}
 	guards := TokenGuards(token)
 	if _, there := s.Slots[n.Label]; known && !there {
@@ -277,7 +278,7 @@ func returnOf(s *cluster.State, me string, n NewSlot, back bool) Return {
 }
 
 // lastSlotOf finds the last slot that a token left. Serial numbers are not unique, so the label or the node must match too.
-func lastSlotOf(s *cluster.State, me string, n NewSlot) (last cluster.Slot, token cluster.FormerToken, known bool) {
+func lastSlotOf(s *cluster.State, me string, n NewSlot) (last cluster.Slot, token fsm.FormerToken, known bool) {
 	for _, slot := range slotsWithHistory(s) {
 		t, left := formerToken(slot, n.Module, n.Serial)
 		if left && (slot.Label == n.Label || t.Node == me) && !t.Time.Before(token.Time) {
@@ -307,12 +308,12 @@ func rememberedOf(s *cluster.State, me string, slot cluster.Slot) []string {
 	if !seated || s.Protocol() < protocolMemory {
 		return nil
 	}
-	guards := TokenGuards(cluster.FormerToken{Mode: seat.Mode, Kept: seat.Kept, Level: seat.Level})
+	guards := TokenGuards(fsm.FormerToken{Mode: seat.Mode, Kept: seat.Kept, Level: seat.Level})
 	switch {
 	case len(slot.Seats) > 1:
 		return guards
 	case len(s.Keys[slot.Label][me].Keys)+len(slot.Former.Keys) == 0 && slot.Partition.Version == 0 && len(ownRulesOf(slot).OwnRules()) == 0 &&
-		seat.Mode == cluster.Generated && seat.Level <= cluster.LevelSoftware:
+		seat.Mode == fsm.Generated && seat.Level <= fsm.LevelSoftware:
 		return nil
 	}
 	return append(guards, allGuards(slot)...)
@@ -333,6 +334,6 @@ func Resumed(s *cluster.State, label, node string) string {
 	if len(seat.From.Items()) == 0 {
 		return ""
 	}
-	guards := append(TokenGuards(cluster.FormerToken{Mode: seat.Mode, Kept: seat.Kept, Level: seat.Level}), allGuards(slot)...)
+	guards := append(TokenGuards(fsm.FormerToken{Mode: seat.Mode, Kept: seat.Kept, Level: seat.Level}), allGuards(slot)...)
 	return "The token or its keys were in a slot before. Its protections are now " + coverage.ListOf(guards) + "."
 }

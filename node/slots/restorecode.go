@@ -10,17 +10,18 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/errs"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
 // RestoreCode takes what opens a token from a verified backup of this node, which has the state then. The stored code is replaced only
 // by one that the token accepts. For a shared code, the slot then waits for its custodians.
-func (s *changer) RestoreCode(ctx context.Context, actor cluster.Actor, backup string, from Secret, then *cluster.State) error {
+func (s *changer) RestoreCode(ctx context.Context, actor fsm.Actor, backup string, from Secret, then *cluster.State) error {
 	if err := s.h.Member(); err != nil { // its slots stay closed
 		return err
 	}
-	act := acts.Act{Actor: actor, Permission: cluster.MayManageCodes, Name: "slot.try-code", Object: "slot/" + from.Slot,
+	act := acts.Act{Actor: actor, Permission: fsm.MayManageCodes, Name: "slot.try-code", Object: "slot/" + from.Slot,
 		Detail: "node " + s.h.Name() + "; from the backup " + backup}
 	return s.h.Acts.DoLocally(ctx, act, func() error {
 		recalled := s.recallFrom(ctx, actor, from.Slot, then)
@@ -37,14 +38,14 @@ func (s *changer) RestoreCode(ctx context.Context, actor cluster.Actor, backup s
 			return acts.Refuse("slot %q is already active on node %s", from.Slot, s.h.Name())
 		case from.Code != nil || from.Pending != nil:
 			err = s.takeCode(ctx, t, actor, from, since)
-		case recalled && from.Mode == cluster.Shared: // its record has the shares
+		case recalled && from.Mode == fsm.Shared: // its record has the shares
 			err = s.save(rec)
-		case from.Mode == cluster.Shared && from.Generation != rec.Generation && since.After(rec.CodeSince):
+		case from.Mode == fsm.Shared && from.Generation != rec.Generation && since.After(rec.CodeSince):
 			err = s.update(t, func() {
 				t.rec.Carried, t.rec.Returns = then.Carried(from.Slot, s.h.Name(), from.Generation), true
 				t.expect(from.Generation)
 			})
-		case from.Mode == cluster.Manual:
+		case from.Mode == fsm.Manual:
 			return acts.Refuse("people had the authentication code of slot %q when this backup was created, so it is not in it: enter it instead", from.Slot)
 		default:
 			return acts.Refuse("this backup has no other authentication code for slot %q: %s", from.Slot, whichBackup)
@@ -78,7 +79,7 @@ func (s *reporter) recall(ctx context.Context) bool {
 }
 
 // recallFrom adds a seat that only a backup lists, because all machines went back. It returns like that of a node that joins again.
-func (s *reporter) recallFrom(ctx context.Context, actor cluster.Actor, label string, then *cluster.State) bool {
+func (s *reporter) recallFrom(ctx context.Context, actor fsm.Actor, label string, then *cluster.State) bool {
 	rec, found, _ := s.forgottenRecord(ctx, then.Slots[label]) // the caller reports that the node has no such slot
 	if !found || then.Cluster.ID != s.h.State().Cluster.ID {
 		return false
@@ -92,7 +93,7 @@ func (s *reporter) recallFrom(ctx context.Context, actor cluster.Actor, label st
 // forgottenRecord returns a record for this node's token in a slot, if the HSM has that token and the node has no record of it.
 func (s *reporter) forgottenRecord(ctx context.Context, slot cluster.Slot) (rec seatRecord, found bool, err error) {
 	known, listed := slot.Seats[s.h.Name()]
-	if has, _ := s.Opened(slot.Label); !listed || has || known.Mode == cluster.Manual ||
+	if has, _ := s.Opened(slot.Label); !listed || has || known.Mode == fsm.Manual ||
 		slices.ContainsFunc(s.recordsOf(known.Module), func(r seatRecord) bool { return r.Serial == known.Serial }) {
 		return rec, false, nil
 	}
@@ -107,25 +108,25 @@ func (s *reporter) forgottenRecord(ctx context.Context, slot cluster.Slot) (rec 
 	}
 	return seatRecord{Slot: slot.Label, Module: known.Module, Serial: known.Serial, Label: info.Tokens[i].Label, Mode: known.Mode, Told: true,
 		By: s.h.Self(), MinCode: known.MinCode, MaxCode: known.MaxCode, Generation: known.Generation, Next: known.Next,
-		CodeSince: known.CodeSince, Wrapping: known.Wrapping, Refused: known.Mode == cluster.Generated}, true, nil
+		CodeSince: known.CodeSince, Wrapping: known.Wrapping, Refused: known.Mode == fsm.Generated}, true, nil
 }
 
 func (s *reporter) addRecalled(rec seatRecord) {
 	s.registerToken(rec)
 	s.mu.Lock()
-	s.seats[rec.Slot] = cmp.Or(s.seats[rec.Slot], &seat{rec: rec, state: cluster.Down, reason: waitingReason(rec), since: time.Now()})
+	s.seats[rec.Slot] = cmp.Or(s.seats[rec.Slot], &seat{rec: rec, state: fsm.Down, reason: waitingReason(rec), since: time.Now()})
 	s.mu.Unlock()
 	s.Nudge()
 }
 
 // takeCode tries each code of a backup that the token has not refused before. The caller holds t.changing.
-func (s *changer) takeCode(ctx context.Context, t *seat, actor cluster.Actor, from Secret, since time.Time) error {
+func (s *changer) takeCode(ctx context.Context, t *seat, actor fsm.Actor, from Secret, since time.Time) error {
 	rec := s.recordOf(t)
 	refusal := acts.Refuse("the token of slot %q has already refused the code in this backup, so it was not tried again: %s", rec.Slot, whichBackup)
 	for _, c := range []struct {
 		code []byte
 		mode string
-	}{{from.Pending, cluster.Generated}, {from.Code, from.Mode}} {
+	}{{from.Pending, fsm.Generated}, {from.Code, from.Mode}} {
 		if c.code == nil || s.wasRefused(rec, c.code) {
 			continue
 		}

@@ -5,15 +5,15 @@ import (
 	"errors"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/errs"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
 // RetryCode is like TryCode, but also tries a refused code: a locked token refuses the right code, and in generated mode nobody
 // could enter it. If the token accepts the code, the slot opens. If not, that may have used up an attempt.
-func (s *changer) RetryCode(ctx context.Context, actor cluster.Actor, label string) error {
+func (s *changer) RetryCode(ctx context.Context, actor fsm.Actor, label string) error {
 	t, unlock, err := s.lock(ctx, label)
 	if err != nil {
 		return err
@@ -30,14 +30,14 @@ func (s *changer) RetryCode(ctx context.Context, actor cluster.Actor, label stri
 	if err := s.h.Member(); err != nil { // its slots stay closed
 		return err
 	}
-	act := acts.Act{Actor: actor, Permission: cluster.MayManageCodes, Name: "slot.try-code", Object: "slot/" + label,
+	act := acts.Act{Actor: actor, Permission: fsm.MayManageCodes, Name: "slot.try-code", Object: "slot/" + label,
 		Detail: "node " + s.h.Name() + "; once more, although the token has refused it"}
 	return s.h.Acts.DoLocally(ctx, act, func() error { return s.retry(ctx, t, actor) })
 }
 
 // retry tries the stored code, or both after an interrupted change. They count as refused until one is accepted, so a crash causes
 // no further attempt. The caller holds t.changing.
-func (s *changer) retry(ctx context.Context, t *seat, actor cluster.Actor) (err error) {
+func (s *changer) retry(ctx context.Context, t *seat, actor fsm.Actor) (err error) {
 	rec := s.recordOf(t)
 	for _, sealed := range [][]byte{rec.Pending, rec.Code} {
 		if sealed == nil {
@@ -60,7 +60,7 @@ func (s *changer) retry(ctx context.Context, t *seat, actor cluster.Actor) (err 
 }
 
 // reopen logs in with a stored code. A slot that is still open stays so if the token refuses it.
-func (s *changer) reopen(ctx context.Context, t *seat, sealed []byte, actor cluster.Actor) error {
+func (s *changer) reopen(ctx context.Context, t *seat, sealed []byte, actor fsm.Actor) error {
 	s.mu.Lock()
 	rec, open := t.rec, t.open
 	s.mu.Unlock()

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/errs"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -24,7 +25,7 @@ const (
 
 // Rotate replaces the generated code of a slot, and notifies the applications that get it from the node. Open sessions of other
 // programs survive with most modules, but not with all.
-func (s *changer) Rotate(ctx context.Context, actor cluster.Actor, label string) error {
+func (s *changer) Rotate(ctx context.Context, actor fsm.Actor, label string) error {
 	t, unlock, err := s.lockCode(ctx, label)
 	if err != nil {
 		return err
@@ -33,7 +34,7 @@ func (s *changer) Rotate(ctx context.Context, actor cluster.Actor, label string)
 	if err := s.checkCanRotate(t); err != nil {
 		return err
 	}
-	act := acts.Act{Actor: actor, Permission: cluster.MayTendCodes, Name: "slot.rotate", Object: "slot/" + label, Detail: "node " + s.h.Name()}
+	act := acts.Act{Actor: actor, Permission: fsm.MayTendCodes, Name: "slot.rotate", Object: "slot/" + label, Detail: "node " + s.h.Name()}
 	return s.h.Acts.Do(ctx, act, func() error { return s.rotate(ctx, t) })
 }
 
@@ -43,11 +44,11 @@ func (s *changer) checkCanRotate(t *seat) error {
 	rec, state := t.rec, t.state
 	s.mu.Unlock()
 	switch {
-	case rec.Mode != cluster.Generated:
+	case rec.Mode != fsm.Generated:
 		return acts.Refuse("people have the authentication code of slot %q: only they can change it", rec.Slot)
 	case rec.Refused:
 		return acts.Refuse("slot %q: %s", rec.Slot, refusedReason)
-	case state != cluster.Active:
+	case state != fsm.Active:
 		return acts.Refuse("slot %q is closed on node %s, so its authentication code cannot be changed now", rec.Slot, s.h.Name())
 	}
 	if err := s.checkCanGenerate(rec.Slot); err != nil {
@@ -75,7 +76,7 @@ func (s *changer) rotate(ctx context.Context, t *seat) error {
 }
 
 // TryCode tries the stored code of a slot once, to detect a change by another program before a restart leaves the slot closed.
-func (s *changer) TryCode(ctx context.Context, actor cluster.Actor, label string) error {
+func (s *changer) TryCode(ctx context.Context, actor fsm.Actor, label string) error {
 	t, unlock, err := s.lock(ctx, label)
 	if err != nil {
 		return err
@@ -88,7 +89,7 @@ func (s *changer) TryCode(ctx context.Context, actor cluster.Actor, label string
 	case rec.Refused:
 		return acts.Refuse("slot %q: %s", label, refusedReason)
 	}
-	act := acts.Act{Actor: actor, Permission: cluster.MayTendCodes, Name: "slot.try-code", Object: "slot/" + label, Detail: "node " + s.h.Name()}
+	act := acts.Act{Actor: actor, Permission: fsm.MayTendCodes, Name: "slot.try-code", Object: "slot/" + label, Detail: "node " + s.h.Name()}
 	return s.h.Acts.DoLocally(ctx, act, func() error { return s.tryStored(ctx, t) })
 }
 
@@ -115,13 +116,13 @@ func (s *changer) tryStored(ctx context.Context, t *seat) error {
 }
 
 // SetRotation sets the days after which nodes replace the generated codes of a slot; 0 means never.
-func (s *changer) SetRotation(ctx context.Context, actor cluster.Actor, label string, days int) error {
+func (s *changer) SetRotation(ctx context.Context, actor fsm.Actor, label string, days int) error {
 	slot := s.h.State().Slots[label]
 	if same := coverage.SameTokens(slot); days > 0 && len(same) > 0 && len(same) == len(slot.Seats) {
 		first := same.Groups()[0]
 		return OwnCode(label, first[0], first[1:])
 	}
-	return s.h.Apply(ctx, &cluster.SetRotation{Slot: label, Days: days}, actor)
+	return s.h.Apply(ctx, &fsm.SetRotation{Slot: label, Days: days}, actor)
 }
 
 // Tend tries stored codes daily, rotates generated codes that are due, and wipes expired codes that were kept for custodians.
@@ -146,7 +147,7 @@ func (s *changer) tendOnce(ctx context.Context, now time.Time) {
 			due = RotationDue(s.h.State().Slots[v.Label], cluster.Seat{Node: v.Node, Mode: v.Mode, CodeFacts: v.CodeFacts})
 		}
 		switch {
-		case v.Mode != cluster.Generated && !v.Kept || v.CodeRefused || v.State != cluster.Active:
+		case v.Mode != fsm.Generated && !v.Kept || v.CodeRefused || v.State != fsm.Active:
 		case !due.IsZero() && !now.Before(due) && !s.h.State().Unfinished(): // a restore can be repeated only while the code in its backup works
 			s.rotateBySchedule(ctx, v.Label, now)
 		case now.Sub(v.Tried) >= tryEvery:
@@ -184,7 +185,7 @@ func (s *changer) rotateBySchedule(ctx context.Context, label string, now time.T
 // jitter also staggers codes that are already too old when the schedule is set.
 func RotationDue(slot cluster.Slot, seat cluster.Seat) time.Time {
 	every := time.Duration(slot.RotateEvery) * 24 * time.Hour
-	if every <= 0 || seat.Mode != cluster.Generated {
+	if every <= 0 || seat.Mode != fsm.Generated {
 		return time.Time{}
 	}
 	h := fnv.New64a()

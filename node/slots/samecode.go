@@ -9,6 +9,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/tokens"
@@ -96,7 +97,7 @@ func (s *opener) followChange(ctx context.Context, t *seat) {
 	}
 	s.updateOrLog(t, func() {
 		since := t.rec.CodeSince
-		t.rec.set(cluster.Manual, nil) // the stored code is obsolete
+		t.rec.set(fsm.Manual, nil) // the stored code is obsolete
 		t.rec.CodeSince, t.rec.Heard, t.rec.ChangedOn = since, at, node
 		rec = t.rec
 	})
@@ -107,7 +108,7 @@ func (s *opener) followChange(ctx context.Context, t *seat) {
 	if err != nil {
 		s.h.Log.Warn("a slot whose code was changed on another node is not closed yet", "slot", rec.Slot, "error", err)
 	}
-	s.set(t, cluster.Down, waitingReason(rec), nil, "")
+	s.set(t, fsm.Down, waitingReason(rec), nil, "")
 }
 
 func changedReason(node string) string {

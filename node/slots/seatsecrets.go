@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/store"
 )
 
@@ -64,7 +64,7 @@ func (s *table) records() []seatRecord {
 // Record returns the stored form of the token, with its codes sealed by key.
 func (s Secret) Record(node string, key Sealer) (json.RawMessage, error) {
 	seat := seatRecord{Slot: s.Slot, Module: s.Module, Serial: s.Serial, Label: s.Label, Mode: s.Mode, MinCode: s.MinCode, MaxCode: s.MaxCode,
-		Generation: s.Generation, CodeSince: s.CodeSince, Told: true, By: cluster.Actor{Kind: cluster.ByNode, Name: node}}
+		Generation: s.Generation, CodeSince: s.CodeSince, Told: true, By: fsm.Actor{Kind: fsm.ByNode, Name: node}}
 	var err error
 	for _, c := range []struct {
 		plain []byte

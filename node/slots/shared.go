@@ -9,6 +9,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/tokens"
 )
@@ -23,7 +24,7 @@ func (c SharedCode) of(rec seatRecord) ([]byte, error) { return c.Derive(rec.Min
 
 // OpenShared opens a slot with a code that custodians have rebuilt. entered is the time of the last passphrase. After a crash during
 // a change, codes has two entries, the newer first; each is tried once.
-func (s *sharer) OpenShared(ctx context.Context, actor cluster.Actor, label string, custodians int, codes []SharedCode, entered time.Time) error {
+func (s *sharer) OpenShared(ctx context.Context, actor fsm.Actor, label string, custodians int, codes []SharedCode, entered time.Time) error {
 	t, unlock, err := s.lock(ctx, label)
 	if err != nil {
 		return err
@@ -36,7 +37,7 @@ func (s *sharer) OpenShared(ctx context.Context, actor cluster.Actor, label stri
 		return acts.Refuse("slot %q is already active on node %s", label, s.h.Name())
 	}
 	detail := fmt.Sprintf("node %s, by %d custodians", s.h.Name(), custodians)
-	act := acts.Act{Actor: actor, Permission: cluster.MayActivate, Name: "slot.activate", Object: "slot/" + label, Detail: detail}
+	act := acts.Act{Actor: actor, Permission: fsm.MayActivate, Name: "slot.activate", Object: "slot/" + label, Detail: detail}
 	return s.h.Acts.DoLocally(ctx, act, func() error {
 		for i, c := range codes {
 			code, err := c.of(rec)
@@ -48,7 +49,7 @@ func (s *sharer) OpenShared(ctx context.Context, actor cluster.Actor, label stri
 			if err == nil {
 				return s.confirmSharedCode(t, c.Generation)
 			}
-			if errors.Is(err, hsm.WrongCode) && rec.Next > 0 && (rec.Mode != cluster.Shared || rec.lacksSplit(s.h.State().Slots[label])) {
+			if errors.Is(err, hsm.WrongCode) && rec.Next > 0 && (rec.Mode != fsm.Shared || rec.lacksSplit(s.h.State().Slots[label])) {
 				s.updateOrLog(t, func() { t.rec.Told = false; t.expect(0) }) // or each visit of the custodians would try it again
 				return fmt.Errorf("%w. The token has its earlier code: activate it as before", err)
 			}
@@ -63,13 +64,13 @@ func (s *sharer) OpenShared(ctx context.Context, actor cluster.Actor, label stri
 // confirmSharedCode records which shared code was right.
 func (s *sharer) confirmSharedCode(t *seat, generation int) error {
 	s.mu.Lock()
-	clean := t.rec.Mode == cluster.Shared && t.rec.Generation == generation && t.rec.Next == 0 && !t.rec.Leaving
+	clean := t.rec.Mode == fsm.Shared && t.rec.Generation == generation && t.rec.Next == 0 && !t.rec.Leaving
 	s.mu.Unlock()
 	if clean {
 		return nil
 	}
 	return s.update(t, func() {
-		since, had := t.rec.CodeSince, t.rec.Mode == cluster.Shared && t.rec.Generation == generation
+		since, had := t.rec.CodeSince, t.rec.Mode == fsm.Shared && t.rec.Generation == generation
 		t.rec.share(generation)
 		if had { // an interrupted change did not take effect
 			t.rec.CodeSince = since
@@ -80,7 +81,7 @@ func (s *sharer) confirmSharedCode(t *seat, generation int) error {
 
 // SwitchShared sets the code of the newest split, p, on the token. The current code is the stored one, one entered with Prepare, or
 // that of an older generation. codes holds the new code, followed by the older one in the last case.
-func (s *sharer) SwitchShared(ctx context.Context, actor cluster.Actor, label string, p cluster.Split, codes []SharedCode) error {
+func (s *sharer) SwitchShared(ctx context.Context, actor fsm.Actor, label string, p cluster.Split, codes []SharedCode) error {
 	t, unlock, err := s.lock(ctx, label)
 	if err != nil {
 		return err
@@ -92,13 +93,13 @@ func (s *sharer) SwitchShared(ctx context.Context, actor cluster.Actor, label st
 	}
 	var old []byte
 	switch rec.Mode {
-	case cluster.Generated:
+	case fsm.Generated:
 		old, err = s.unsealCode(&rec, rec.Code)
-	case cluster.Manual:
+	case fsm.Manual:
 		s.mu.Lock()
 		old = t.takePrepared(time.Now())
 		s.mu.Unlock()
-	case cluster.Shared:
+	case fsm.Shared:
 		old, err = codes[1].of(rec)
 	}
 	if err != nil {
@@ -115,7 +116,7 @@ func (s *sharer) SwitchShared(ctx context.Context, actor cluster.Actor, label st
 	defer clear(code)
 	detail := fmt.Sprintf("to shared, generation %d, node %s, by %d custodians", p.Generation, s.h.Name(), p.Threshold)
 	// The security officer decided on the mode when publishing the split; custodians carry it out.
-	return s.h.Acts.Do(ctx, acts.Act{Actor: actor, Permission: cluster.MayActivate, Name: "slot.share", Object: "slot/" + label, Detail: detail}, func() error {
+	return s.h.Acts.Do(ctx, acts.Act{Actor: actor, Permission: fsm.MayActivate, Name: "slot.share", Object: "slot/" + label, Detail: detail}, func() error {
 		return s.toShared(ctx, t, p, old, code)
 	})
 }
@@ -124,7 +125,7 @@ func (s *sharer) SwitchShared(ctx context.Context, actor cluster.Actor, label st
 // that the node knows after a crash which code the token may have. The caller holds t.changing.
 func (s *sharer) toShared(ctx context.Context, t *seat, p cluster.Split, old, code []byte) error {
 	s.mu.Lock()
-	report := &cluster.ReportSeat{Slot: t.rec.Slot, State: t.state, Reason: t.reason, Next: p.Generation, CodeFacts: t.facts()}
+	report := &fsm.ReportSeat{Slot: t.rec.Slot, State: t.state, Reason: t.reason, Next: p.Generation, CodeFacts: t.facts()}
 	s.mu.Unlock()
 	s.h.State().Spare(&report.CodeFacts)
 	if _, err := s.h.Cluster.Apply(ctx, report, s.h.Self()); err != nil {
@@ -152,14 +153,14 @@ func (s *sharer) toShared(ctx context.Context, t *seat, p cluster.Split, old, co
 }
 
 // LeaveShared switches a shared token to a generated or manual code. now is the current code, which custodians have rebuilt.
-func (s *sharer) LeaveShared(ctx context.Context, actor cluster.Actor, label string, custodians int, now SharedCode, mode string, code []byte) error {
+func (s *sharer) LeaveShared(ctx context.Context, actor fsm.Actor, label string, custodians int, now SharedCode, mode string, code []byte) error {
 	t, unlock, err := s.lock(ctx, label)
 	if err != nil {
 		return err
 	}
 	defer unlock()
 	rec := s.recordOf(t)
-	if rec.Mode != cluster.Shared || rec.Generation != now.Generation {
+	if rec.Mode != fsm.Shared || rec.Generation != now.Generation {
 		return acts.Refuse("slot %q has changed in the meantime: reload the page", label)
 	}
 	old, err := now.of(rec)
@@ -168,7 +169,7 @@ func (s *sharer) LeaveShared(ctx context.Context, actor cluster.Actor, label str
 	}
 	defer clear(old)
 	return s.switchMode(ctx, actor, label, mode, fmt.Sprintf(", by %d custodians", custodians), func() error {
-		if mode == cluster.Generated {
+		if mode == fsm.Generated {
 			return s.toGenerated(ctx, t, old)
 		}
 		return s.toManual(ctx, t, old, code)
@@ -181,16 +182,16 @@ func (s *sharer) MayLeaveShared(label, mode string, code []byte) (generation int
 	if err != nil {
 		return 0, err
 	}
-	if rec.Mode != cluster.Shared {
+	if rec.Mode != fsm.Shared {
 		return 0, acts.Refuse("slot %q is not shared on node %s", label, s.h.Name())
 	}
 	switch mode {
-	case cluster.Generated:
+	case fsm.Generated:
 		_, err = tokens.CodeSize(rec.MinCode, rec.MaxCode)
-	case cluster.Manual:
+	case fsm.Manual:
 		err = tokens.CheckCode(code, rec.MinCode, rec.MaxCode)
 	default:
-		err = acts.Refuse("a slot's mode is %q or %q, not %q", cluster.Generated, cluster.Manual, mode)
+		err = acts.Refuse("a slot's mode is %q or %q, not %q", fsm.Generated, fsm.Manual, mode)
 	}
 	return rec.Generation, err
 }
@@ -221,25 +222,25 @@ func (t *seat) needs(slot cluster.Slot, label, node string) []acts.ShareNeed {
 		list = append(list, n)
 	}
 	r := t.rec
-	if t.state == cluster.Down && !t.open {
+	if t.state == fsm.Down && !t.open {
 		switch {
-		case r.Next > 0 && (r.Mode == cluster.Manual || r.Refused || r.lacksSplit(slot)):
+		case r.Next > 0 && (r.Mode == fsm.Manual || r.Refused || r.lacksSplit(slot)):
 			add(acts.ForOpening, r.Next)
-		case r.Mode == cluster.Shared && r.Next > 0:
+		case r.Mode == fsm.Shared && r.Next > 0:
 			add(acts.ForOpening, r.Next, r.Generation)
-		case r.Mode == cluster.Shared && slot.Seats[node].Waits && slot.Due(node): // replaced custodians only help to set the new code
-		case r.Mode == cluster.Shared:
+		case r.Mode == fsm.Shared && slot.Seats[node].Waits && slot.Due(node): // replaced custodians only help to set the new code
+		case r.Mode == fsm.Shared:
 			add(acts.ForOpening, r.Generation)
 		}
 	}
 	newest, ok := slot.Newest()
-	if !ok || !slices.Contains(newest.Nodes, node) || r.Mode == cluster.Shared && r.Generation == newest.Generation || r.Next > 0 || t.state == cluster.Broken {
+	if !ok || !slices.Contains(newest.Nodes, node) || r.Mode == fsm.Shared && r.Generation == newest.Generation || r.Next > 0 || t.state == fsm.Broken {
 		return list
 	}
 	switch {
-	case r.Mode == cluster.Shared:
+	case r.Mode == fsm.Shared:
 		add(acts.ForSwitching, newest.Generation, r.Generation)
-	case r.Mode == cluster.Generated && t.open, r.Mode == cluster.Manual && t.prepared(time.Now()):
+	case r.Mode == fsm.Generated && t.open, r.Mode == fsm.Manual && t.prepared(time.Now()):
 		add(acts.ForSwitching, newest.Generation)
 	}
 	return list
@@ -260,7 +261,7 @@ func (s *table) wipeExpiredCodes(now time.Time) {
 const preparedLife = time.Hour
 
 // Prepare verifies the current code of a manual slot and keeps it in memory for up to an hour, so that custodians can replace it.
-func (s *sharer) Prepare(ctx context.Context, actor cluster.Actor, label string, code []byte) error {
+func (s *sharer) Prepare(ctx context.Context, actor fsm.Actor, label string, code []byte) error {
 	defer clear(code)
 	t, unlock, err := s.lock(ctx, label)
 	if err != nil {
@@ -268,7 +269,7 @@ func (s *sharer) Prepare(ctx context.Context, actor cluster.Actor, label string,
 	}
 	defer unlock()
 	rec := s.recordOf(t)
-	if rec.Mode != cluster.Manual {
+	if rec.Mode != fsm.Manual {
 		return acts.Refuse("slot %q on node %s is in %s mode: the current authentication code is not needed", label, s.h.Name(), rec.Mode)
 	}
 	if !s.h.State().Slots[label].Due(s.h.Name()) {
@@ -281,7 +282,7 @@ func (s *sharer) Prepare(ctx context.Context, actor cluster.Actor, label string,
 	if err != nil {
 		return err
 	}
-	act := acts.Act{Actor: actor, Permission: cluster.MayActivate, Name: "slot.prepare", Object: "slot/" + label, Detail: "node " + s.h.Name()}
+	act := acts.Act{Actor: actor, Permission: fsm.MayActivate, Name: "slot.prepare", Object: "slot/" + label, Detail: "node " + s.h.Name()}
 	return s.h.Acts.Do(ctx, act, func() error {
 		if held, same := mod.Token(rec.Serial).Holds(code); held && !same {
 			return acts.Refuse("that is not the authentication code with which slot %q was activated; it was not tried on the token", label)

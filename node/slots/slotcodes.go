@@ -3,19 +3,19 @@ package slots
 import (
 	"cmp"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/apps"
 )
 
 // Withheld returns why an application does not get the code of a slot now, or "" if it does.
-func (s *table) Withheld(app cluster.App, label string) string {
+func (s *table) Withheld(app fsm.App, label string) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	t := s.seats[label]
 	switch {
 	case t == nil:
 		return "this node has no token in the slot"
-	case t.rec.Mode != cluster.Generated && !app.Delivery.Manual:
+	case t.rec.Mode != fsm.Generated && !app.Delivery.Manual:
 		return "people have the authentication code of this slot, and the application does not get such codes"
 	case !t.open:
 		return "the slot is closed"

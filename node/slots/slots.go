@@ -16,6 +16,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/access"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/seatcheck"
 	"github.com/keyferry/keyferry/internal/sys/errs"
 	"github.com/keyferry/keyferry/internal/sys/retry"
@@ -90,7 +91,7 @@ type seat struct {
 	tested      string            // the domain and wrapping key of the slot when the token was last tested
 	attested    time.Time         // when that statement was last checked, by Config.Now
 	rotateAfter time.Time         // earliest retry of a failed scheduled change
-	carryAfter  time.Time         // earliest retry of a refused cluster.CarrySeat
+	carryAfter  time.Time         // earliest retry of a refused fsm.CarrySeat
 
 	preparedCode  []byte    // the code of a manual slot, kept for its custodians to replace it
 	preparedUntil time.Time // when that code is wiped
@@ -123,14 +124,14 @@ func New(h *acts.Host, around Around) *Slots {
 			continue
 		}
 		s.registerToken(r)
-		s.seats[r.Slot] = &seat{rec: r, state: cluster.Down, reason: waitingReason(r), since: time.Now()}
+		s.seats[r.Slot] = &seat{rec: r, state: fsm.Down, reason: waitingReason(r), since: time.Now()}
 	}
 	return s
 }
 
 func waitingReason(r seatRecord) string {
 	switch {
-	case r.Mode == cluster.Shared, r.Refused && r.Next > 0:
+	case r.Mode == fsm.Shared, r.Refused && r.Next > 0:
 		return "waits for its custodians"
 	case r.ChangedOn != "":
 		return changedReason(r.ChangedOn)
@@ -138,7 +139,7 @@ func waitingReason(r seatRecord) string {
 		return "waits for its authentication code. The node stopped while it was being changed: try the new code first, then the old one"
 	case r.WentBack && r.Refused:
 		return wentBackReason
-	case r.Mode == cluster.Manual && !r.isKept():
+	case r.Mode == fsm.Manual && !r.isKept():
 		return "waits for its authentication code"
 	case r.Refused && r.Code == nil:
 		return forgottenReason
@@ -161,7 +162,7 @@ func (s *table) Here() []View {
 		t := s.seats[label]
 		inv := state.Keys[label][s.h.Name()]
 		since, by := t.since, t.by
-		if t.state == cluster.Active && !t.rec.Opened.IsZero() {
+		if t.state == fsm.Active && !t.rec.Opened.IsZero() {
 			since, by = t.rec.Opened, t.rec.OpenedBy
 		}
 		list = append(list, View{
@@ -170,7 +171,7 @@ func (s *table) Here() []View {
 			Fixed: s.lacks(t.rec.Module, "C_SetPIN"), FixedKeys: s.lacks(t.rec.Module, "C_SetAttributeValue"), Named: s.Named(t.rec.Module),
 			Unnoticed: s.unnoticed(t), Tried: t.rec.Tried, Waits: state.Slots[label].Seats[s.h.Name()].Waits, CodeFacts: t.facts(),
 			Unsupported: s.unsupported(t), OwnKeys: s.hidesOwnKeys(t), SharedCode: t.rec.Refused && t.rec.Next > 0,
-			Custodians: awaitsCustodians(state.Slots[label], s.h.Name()), Same: cluster.ListOf(s.sameTokenNodesLocked(state.Slots[label])...),
+			Custodians: awaitsCustodians(state.Slots[label], s.h.Name()), Same: fsm.ListOf(s.sameTokenNodesLocked(state.Slots[label])...),
 		})
 	}
 	return list
@@ -280,13 +281,13 @@ func (s *table) Token(label string) (*hsm.Token, error) {
 	if t == nil {
 		return nil, s.noSlotError(label)
 	}
-	if state == cluster.Down && s.Comes(label) {
+	if state == fsm.Down && s.Comes(label) {
 		return nil, acts.Because(acts.SlotClosed, acts.Refuse("slot %q is closed on node %s, which activates it automatically: "+
 			"try again in a moment", label, s.h.Name()))
 	}
-	if state != cluster.Active {
+	if state != fsm.Active {
 		err := acts.Because(acts.SlotClosed, acts.Refuse("slot %q is closed on node %s: activate it first", label, s.h.Name()))
-		if state == cluster.Down && !open && (!rec.opensAutomatically() || rec.Refused) {
+		if state == fsm.Down && !open && (!rec.opensAutomatically() || rec.Refused) {
 			err = acts.Lasting{Err: err}
 		}
 		return nil, err
@@ -350,7 +351,7 @@ func (s *Slots) resolveToken(ctx context.Context, mod *hsm.Module, rec *seatReco
 		}
 	}
 	rec.MinCode, rec.MaxCode = t.MinCode, t.MaxCode
-	if n.Mode == cluster.Manual {
+	if n.Mode == fsm.Manual {
 		return tokens.CheckCode(n.Code, rec.MinCode, rec.MaxCode)
 	}
 	return nil
@@ -360,7 +361,7 @@ func (s *Slots) resolveToken(ctx context.Context, mod *hsm.Module, rec *seatReco
 func (s *Slots) initialize(ctx context.Context, mod *hsm.Module, rec seatRecord, code []byte, domain bool) error {
 	code = bytes.Clone(code)
 	defer func() { clear(code) }()
-	if rec.Mode == cluster.Generated {
+	if rec.Mode == fsm.Generated {
 		var err error
 		if code, err = tokens.NewCode(rec.MinCode, rec.MaxCode); err != nil {
 			return err
@@ -407,7 +408,7 @@ func (s *Slots) begin(ctx context.Context, rec seatRecord, code []byte, switchMo
 	if err := s.storeSeat(rec); err != nil {
 		return err
 	}
-	t := &seat{rec: rec, state: cluster.Down, reason: waitingReason(rec), since: time.Now()}
+	t := &seat{rec: rec, state: fsm.Down, reason: waitingReason(rec), since: time.Now()}
 	s.mu.Lock()
 	s.seats[rec.Slot] = t
 	delete(s.keyCache, rec.token())
@@ -442,8 +443,8 @@ func (s *reporter) putSeat(ctx context.Context, t *seat) error {
 		rec.From = origins(s.h.State(), rec, nil)
 	}
 	s.h.State().Spare(&facts)
-	put := &cluster.PutSeat{Slot: rec.Slot, Sync: rec.Sync, WentBack: rec.WentBack, Seat: cluster.Seat{
-		From:   cluster.ListOf(rec.From...),
+	put := &fsm.PutSeat{Slot: rec.Slot, Sync: rec.Sync, WentBack: rec.WentBack, Seat: cluster.Seat{
+		From:   fsm.ListOf(rec.From...),
 		Module: rec.Module, Serial: rec.Serial, Mode: rec.Mode, State: state, Reason: reason,
 		Receiver: rec.Receiver, MinCode: rec.MinCode, MaxCode: rec.MaxCode, Generation: rec.Generation, Next: rec.Next,
 		CodeFacts: facts, Wrapping: s.wrapping(rec), Software: s.software(rec.Module, rec.Serial), NoDestroy: s.noDestroy(rec.Module, rec.Serial),
@@ -458,7 +459,7 @@ func (s *reporter) putSeat(ctx context.Context, t *seat) error {
 		s.h.State().Spare(&put.Officer)
 	}
 	_, err := s.h.Cluster.Apply(ctx, put, rec.By)
-	if errors.Is(err, cluster.Denied) {
+	if errors.Is(err, fsm.Denied) {
 		_, err = s.h.Cluster.Apply(ctx, put, s.h.Self())
 	}
 	if err != nil {
@@ -490,7 +491,7 @@ func (s *table) IsOpen(label string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	t := s.seats[label]
-	return t != nil && t.state == cluster.Active
+	return t != nil && t.state == fsm.Active
 }
 
 // Active returns the labels of this node's open slots.
@@ -499,7 +500,7 @@ func (s *table) Active() []string {
 	defer s.mu.Unlock()
 	var labels []string
 	for label, t := range s.seats {
-		if t.state == cluster.Active {
+		if t.state == fsm.Active {
 			labels = append(labels, label)
 		}
 	}

@@ -6,15 +6,15 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
 // findExistingToken finds the existing token for a slot. Its label need not be the slot's, since some HSMs give all tokens one label; among
 // tokens with one serial number, the label decides. The module is restarted once before a token counts as missing, because it shows
 // tokens of other programs only then.
-func (s *Slots) findExistingToken(ctx context.Context, mod *hsm.Module, actor cluster.Actor, n NewSlot) (hsm.TokenInfo, error) {
+func (s *Slots) findExistingToken(ctx context.Context, mod *hsm.Module, actor fsm.Actor, n NewSlot) (hsm.TokenInfo, error) {
 	for restarted := false; ; restarted = true {
 		info, err := mod.Info(ctx)
 		if err != nil {
@@ -37,7 +37,7 @@ func (s *Slots) findExistingToken(ctx context.Context, mod *hsm.Module, actor cl
 			}
 			return t, acts.Refuse("module %s has no token with the serial number %s; \"keyferry hsm\" lists its tokens", mod.Name(), n.Serial)
 		}
-		reload := acts.Act{Actor: actor, Permission: cluster.MayManageSlots, Name: "module.reload", Object: "slot/" + n.Label,
+		reload := acts.Act{Actor: actor, Permission: fsm.MayManageSlots, Name: "module.reload", Object: "slot/" + n.Label,
 			Detail: "module " + mod.Name() + ", to find token " + n.Serial}
 		if err := s.h.Acts.DoLocally(ctx, reload, func() error { return mod.Restart(ctx) }); err != nil {
 			return t, err

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // After a restore, a new token takes the place of a lost one: see cluster.Vacancy.
@@ -15,10 +16,10 @@ func ProposedMode(slot cluster.Slot, node string, taken bool) string {
 	case !vacant:
 	case v.Kept && taken:
 		return Kept
-	case v.Mode != cluster.Generated:
-		return cluster.Manual
+	case v.Mode != fsm.Generated:
+		return fsm.Manual
 	case v.Node == node && !taken:
-		return cluster.Generated
+		return fsm.Generated
 	}
 	return UsualMode(slot.Seats, taken)
 }
@@ -39,7 +40,7 @@ func (s *Slots) formerModule(n NewSlot) string {
 
 // keepForCustodians keeps the first code of a new token in memory if the custodians of a lost token are to replace it.
 func (s *Slots) keepForCustodians(t *seat, code []byte) {
-	if rec := s.recordOf(t); rec.Mode == cluster.Manual && s.h.State().Slots[rec.Slot].Due(s.h.Name()) {
+	if rec := s.recordOf(t); rec.Mode == fsm.Manual && s.h.State().Slots[rec.Slot].Due(s.h.Name()) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		t.prepare(code, time.Now())
@@ -49,5 +50,5 @@ func (s *Slots) keepForCustodians(t *seat, code []byte) {
 // awaitsCustodians reports whether a node's token waits for the custodians of a lost token to set their code.
 func awaitsCustodians(slot cluster.Slot, node string) bool {
 	v, _ := slot.Vacancy(node)
-	return v.Mode == cluster.Shared && slot.Due(node)
+	return v.Mode == fsm.Shared && slot.Due(node)
 }

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // A View is the current state of this node's token in a slot.
@@ -12,7 +13,7 @@ type View struct {
 	Node   string            `json:"node"`
 	Module string            `json:"module"` // the name of the PKCS#11 module
 	Serial string            `json:"serial"` // the serial number of the token
-	Mode   string            `json:"mode"`   // who has the code: the node (cluster.Generated), users (cluster.Manual) or custodians (cluster.Shared)
+	Mode   string            `json:"mode"`   // who has the code: the node (fsm.Generated), users (fsm.Manual) or custodians (fsm.Shared)
 	State  cluster.SeatState `json:"state"`
 	Reason string            `json:"reason,omitempty"`    // why it is in this state
 	Since  time.Time         `json:"since"`               // when the slot was activated, if it is active
@@ -28,22 +29,22 @@ type View struct {
 	Custodians bool `json:"waits_for_custodians,omitempty"` // it takes part once the custodians have given it their code
 	SharedCode bool `json:"code_shared,omitempty"`          // it refuses the stored code, and waits for a later one that custodians share
 
-	Fixed     bool                 `json:"code_fixed,omitempty"` // only the tools of the HSM can change its code
-	FixedKeys bool                 `json:"keys_fixed,omitempty"` // its module cannot rename keys
-	Named     string               `json:"code_named,omitempty"` // "user" or "key": its code begins with the name of a user, or the number of a key
-	Same      cluster.List[string] `json:"same_token,omitzero"`  // other nodes that see the same token: a new code has to be entered there, too
-	Unnoticed string               `json:"unnoticed,omitempty"`  // why changes by other programs may not be listed
+	Fixed     bool             `json:"code_fixed,omitempty"` // only the tools of the HSM can change its code
+	FixedKeys bool             `json:"keys_fixed,omitempty"` // its module cannot rename keys
+	Named     string           `json:"code_named,omitempty"` // "user" or "key": its code begins with the name of a user, or the number of a key
+	Same      fsm.List[string] `json:"same_token,omitzero"`  // other nodes that see the same token: a new code has to be entered there, too
+	Unnoticed string           `json:"unnoticed,omitempty"`  // why changes by other programs may not be listed
 
 	Unsupported int `json:"unsupported,omitempty"` // the number of objects that Keyferry cannot read, and leaves alone; only the token's node knows it
 
 	OwnKeys bool `json:"-"` // such objects are usual on this device
-	cluster.CodeFacts
+	fsm.CodeFacts
 }
 
 // AuthMode returns the mode to show. The record keeps the old one until the token has accepted the code of the custodians.
 func (v View) AuthMode() string {
 	if v.SharedCode {
-		return cluster.Shared
+		return fsm.Shared
 	}
 	return ModeOf(v.Mode, v.CodeFacts)
 }

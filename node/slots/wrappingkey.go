@@ -10,6 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/tokens"
@@ -81,9 +82,9 @@ func (s *Slots) findWrappingKeys(ctx context.Context, label string) (*hsm.Token,
 }
 
 // UseWrappingKey makes a wrapping key on this node's token that of the slot, once a test key has left and come back under it.
-func (s *Slots) UseWrappingKey(ctx context.Context, actor cluster.Actor, label, name, holders string) error {
+func (s *Slots) UseWrappingKey(ctx context.Context, actor fsm.Actor, label, name, holders string) error {
 	state := s.h.State()
-	c := &cluster.SetWrappingKey{Slot: label, Name: strings.ToLower(name), Holders: strings.TrimSpace(holders)}
+	c := &fsm.SetWrappingKey{Slot: label, Name: strings.ToLower(name), Holders: strings.TrimSpace(holders)}
 	if err := state.Follows(c); err != nil {
 		return err
 	}
@@ -106,7 +107,7 @@ func (s *Slots) UseWrappingKey(ctx context.Context, actor cluster.Actor, label, 
 	if n := len(known); n > 0 && state.Slots[label].Seats[s.h.Name()].NoWrappingKey == "" {
 		c.Public, c.Blob = known[n-1].Public, known[n-1].Blob
 	}
-	if err := state.Refuses(c, actor, s.h.Name()); errors.Is(err, cluster.Invalid) { // the cluster records other refusals
+	if err := state.Refuses(c, actor, s.h.Name()); errors.Is(err, fsm.Invalid) { // the cluster records other refusals
 		return err
 	}
 	current := state.Slots[label].WrappingKey()
@@ -116,7 +117,7 @@ func (s *Slots) UseWrappingKey(ctx context.Context, actor cluster.Actor, label, 
 	if err := state.Review(ctx, c, actor); err != nil {
 		return err
 	}
-	test := acts.Act{Actor: actor, Permission: cluster.MayManageCodes, Name: "slot.test", Object: "slot/" + label, Detail: "wrapping key " + c.Name}
+	test := acts.Act{Actor: actor, Permission: fsm.MayManageCodes, Name: "slot.test", Object: "slot/" + label, Detail: "wrapping key " + c.Name}
 	if err := s.h.Acts.Do(ctx, test, func() error {
 		k, err := testKeyFor(ctx, token, c.Name, known)
 		if err == nil && current.Name == c.Name && !bytes.Equal(k.Public, current.Public) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
@@ -108,10 +109,10 @@ func (m Snapshot) holds(label, fp string) bool {
 
 // clientRightsFor reduces the grants of signing clients to the rights that apply to a key's class and type.
 func (m Snapshot) clientRightsFor(key copies, fp string, grants []access.Grant) (left []access.Grant) {
-	others := []string{cluster.RightAES, cluster.RightHMAC}
+	others := []string{fsm.RightAES, fsm.RightHMAC}
 	if key.secret {
 		others = append(slices.DeleteFunc(others, func(r string) bool { return r == key.right }),
-			cluster.RightSign, cluster.RightDecrypt, cluster.RightDerive, cluster.RightCertificates)
+			fsm.RightSign, fsm.RightDecrypt, fsm.RightDerive, fsm.RightCertificates)
 	}
 	for _, g := range grants {
 		if g.Way != access.Client {
@@ -127,7 +128,7 @@ func (m Snapshot) clientRightsFor(key copies, fp string, grants []access.Grant) 
 			g.Rights = slices.DeleteFunc(g.Rights, func(r string) bool { return r == key.right })
 		}
 		if !coverage.OnlyWraps(m.State, g.Slot, fp) {
-			g.Rights = slices.DeleteFunc(g.Rights, func(r string) bool { return r == cluster.RightWrap })
+			g.Rights = slices.DeleteFunc(g.Rights, func(r string) bool { return r == fsm.RightWrap })
 		}
 		if had == 0 || len(g.Rights) > 0 {
 			left = append(left, g)
@@ -261,7 +262,7 @@ func (m Snapshot) tokenNote(g access.Grant) string {
 		return ""
 	case slices.Contains(m.Offline, g.Node):
 		return " Offline now, which does not limit root."
-	case m.State.Slots[g.Slot].Seats[g.Node].State != cluster.Active:
+	case m.State.Slots[g.Slot].Seats[g.Node].State != fsm.Active:
 		return " The slot is closed there now."
 	}
 	return ""

@@ -8,6 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/text"
 )
 
@@ -21,7 +22,7 @@ type Outlook struct {
 }
 
 // Request returns the outlook of a pending request.
-func Request(s *cluster.State, a cluster.Approval) Outlook {
+func Request(s *cluster.State, a fsm.Approval) Outlook {
 	changes := s.AccessChanges(a)
 	sh := describeChanges(s, a, a.Asks(), slices.Concat(changes, s.BarredChanges(a)))
 	addForgottenGuards(&sh, s, a)
@@ -31,13 +32,13 @@ func Request(s *cluster.State, a cluster.Approval) Outlook {
 }
 
 // Changes describes the access that a command adds.
-func Changes(s *cluster.State, cmd cluster.Command, changes []access.Change) []Section {
-	sh := describeChanges(s, cluster.Approval{}, cmd, changes)
+func Changes(s *cluster.State, cmd fsm.Command, changes []access.Change) []Section {
+	sh := describeChanges(s, fsm.Approval{}, cmd, changes)
 	return sh.build(nil)
 }
 
 // describeChanges takes the request for cmd, if there is one.
-func describeChanges(s *cluster.State, a cluster.Approval, cmd cluster.Command, changes []access.Change) (sh sectionBuilder) {
+func describeChanges(s *cluster.State, a fsm.Approval, cmd fsm.Command, changes []access.Change) (sh sectionBuilder) {
 	label := keyLabels(s, cmd)
 	// A change of an account is one for each slot, so the slots are collected first.
 	type gain struct {
@@ -72,7 +73,7 @@ func describeChanges(s *cluster.State, a cluster.Approval, cmd cluster.Command, 
 }
 
 // sendsKeys reports whether a request is for putting keys on tokens that a slot already has.
-func sendsKeys(a cluster.Approval) bool {
+func sendsKeys(a fsm.Approval) bool {
 	return slices.Contains([]string{"sync.build", "sync.release", "keys.restore", "backup.restore", "escrow.recover"}, a.Act)
 }
 
@@ -153,14 +154,14 @@ func whichKeys(s *cluster.State, slots []string, key, from string) string {
 }
 
 // keyLabels returns a function that names the key of a change.
-func keyLabels(s *cluster.State, cmd cluster.Command) func(access.Change) string {
-	var named []cluster.ActKey
-	if act, ok := cmd.(*cluster.BeginAct); ok {
+func keyLabels(s *cluster.State, cmd fsm.Command) func(access.Change) string {
+	var named []fsm.ActKey
+	if act, ok := cmd.(*fsm.BeginAct); ok {
 		named = act.Keys.Items()
 	}
 	return func(c access.Change) string {
 		label := s.Escrow.Keys[c.Key].Label
-		if i := slices.IndexFunc(named, func(k cluster.ActKey) bool { return k.Fingerprint == c.Key }); i >= 0 {
+		if i := slices.IndexFunc(named, func(k fsm.ActKey) bool { return k.Fingerprint == c.Key }); i >= 0 {
 			label = cmp.Or(named[i].Label, label)
 		}
 		return cmp.Or(label, fmt.Sprintf("%.16s", c.Key))

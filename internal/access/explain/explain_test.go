@@ -11,6 +11,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 var now = time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
@@ -19,29 +20,29 @@ const root = "aa11aa11aa11aa11"
 
 // world has the key root in slot ca, generated and open on so many nodes, with a security officer and a crypto officer.
 func world(nodes int) *cluster.State {
-	s := &cluster.State{Cluster: cluster.Info{ID: "cluster"}, Nodes: map[string]cluster.Node{}, Slots: map[string]cluster.Slot{}, Keys: map[string]map[string]cluster.Inventory{},
-		Accounts: map[string]cluster.Account{}, Policies: map[string]cluster.Policy{}}
+	s := &cluster.State{Cluster: fsm.Info{ID: "cluster"}, Nodes: map[string]cluster.Node{}, Slots: map[string]cluster.Slot{}, Keys: map[string]map[string]fsm.Inventory{},
+		Accounts: map[string]fsm.Account{}, Policies: map[string]cluster.Policy{}}
 	var names []string
 	for i := range nodes {
 		name := fmt.Sprint("node", i+1)
-		names, s.Nodes[name] = append(names, name), cluster.Node{Name: name, Protocol: cluster.Protocol}
+		names, s.Nodes[name] = append(names, name), cluster.Node{Name: name, Protocol: fsm.Protocol}
 	}
 	addSlot(s, "ca", root, names...)
-	addAccount(s, "sofie", cluster.SecurityOfficer)
-	addAccount(s, "carl", cluster.CryptoOfficer)
+	addAccount(s, "sofie", fsm.SecurityOfficer)
+	addAccount(s, "carl", fsm.CryptoOfficer)
 	return s
 }
 
 func addSlot(s *cluster.State, label, key string, nodes ...string) {
-	s.Slots[label], s.Keys[label] = cluster.Slot{Label: label, Created: now.Add(-time.Hour), Seats: map[string]cluster.Seat{}}, map[string]cluster.Inventory{}
+	s.Slots[label], s.Keys[label] = cluster.Slot{Label: label, Created: now.Add(-time.Hour), Seats: map[string]cluster.Seat{}}, map[string]fsm.Inventory{}
 	for _, node := range nodes {
-		s.Slots[label].Seats[node] = cluster.Seat{Node: node, Serial: label + "-" + node, Mode: cluster.Generated, State: cluster.Active}
-		s.Keys[label][node] = cluster.Inventory{Keys: map[string]cluster.Held{key: {Fingerprint: key, Label: "root", Class: cluster.PrivateKey, Type: "EC P-384", Extractable: true, Sensitive: true}}}
+		s.Slots[label].Seats[node] = cluster.Seat{Node: node, Serial: label + "-" + node, Mode: fsm.Generated, State: fsm.Active}
+		s.Keys[label][node] = fsm.Inventory{Keys: map[string]fsm.Held{key: {Fingerprint: key, Label: "root", Class: fsm.PrivateKey, Type: "EC P-384", Extractable: true, Sensitive: true}}}
 	}
 }
 
 func addAccount(s *cluster.State, name, role string, slots ...string) {
-	s.Accounts[name] = cluster.Account{Name: name, Roles: []cluster.RoleGrant{{Role: role, Slots: slots}}}
+	s.Accounts[name] = fsm.Account{Name: name, Roles: []cluster.RoleGrant{{Role: role, Slots: slots}}}
 }
 
 func edit[V any](m map[string]V, name string, change func(*V)) {
@@ -50,7 +51,7 @@ func edit[V any](m map[string]V, name string, change func(*V)) {
 	m[name] = v
 }
 
-func editKey(s *cluster.State, change func(*cluster.Held)) {
+func editKey(s *cluster.State, change func(*fsm.Held)) {
 	for _, inv := range s.Keys["ca"] {
 		if _, has := inv.Keys[root]; has {
 			edit(inv.Keys, root, change)
@@ -61,7 +62,7 @@ func editKey(s *cluster.State, change func(*cluster.Held)) {
 func addClients(s *cluster.State) {
 	s.SigningClients = map[string]cluster.SigningClient{}
 	for _, name := range []string{"ci", "suspended", "expired", "tls-only"} {
-		s.SigningClients[name] = cluster.SigningClient{Name: name, Slot: "ca", Uses: cluster.KeyKinds(), Until: now.AddDate(1, 0, 0), Suspended: name == "suspended"}
+		s.SigningClients[name] = cluster.SigningClient{Name: name, Slot: "ca", Uses: fsm.KeyKinds(), Until: now.AddDate(1, 0, 0), Suspended: name == "suspended"}
 	}
 	edit(s.SigningClients, "expired", func(c *cluster.SigningClient) { c.Until = now })
 	edit(s.SigningClients, "tls-only", func(c *cluster.SigningClient) { c.Keys = []string{"tls"} })
@@ -69,7 +70,7 @@ func addClients(s *cluster.State) {
 
 func addEscrow(s *cluster.State) {
 	addSlot(s, "vault", "bb22", "node2")
-	s.Escrow = cluster.Escrow{Masters: map[string]cluster.MasterKey{"bb22": {Slot: "vault", Label: "master"}}, Keys: map[string]cluster.Escrowed{root: {Slot: "ca", Label: "root", Master: "bb22", Time: now}}}
+	s.Escrow = fsm.Escrow{Masters: map[string]cluster.MasterKey{"bb22": {Slot: "vault", Label: "master"}}, Keys: map[string]fsm.Escrowed{root: {Slot: "ca", Label: "root", Master: "bb22", Time: now}}}
 }
 
 // render has one line for each Line, which begins with the title of its section.
@@ -108,18 +109,18 @@ func TestKey(t *testing.T) {
 			"Keyferry has never replaced the code of slot ca on node1.", "!whenever the slot is active", "!Until all nodes", "!Backups |",
 			"!Who was told"}},
 		{name: "accounts", change: func(s *cluster.State) {
-			addAccount(s, "barred", cluster.CryptoOfficer)
-			addAccount(s, "elsewhere", cluster.CryptoOfficer, "test")
-			addAccount(s, "disabled", cluster.SecurityOfficer)
-			edit(s.Accounts, "disabled", func(a *cluster.Account) { a.Disabled = true })
+			addAccount(s, "barred", fsm.CryptoOfficer)
+			addAccount(s, "elsewhere", fsm.CryptoOfficer, "test")
+			addAccount(s, "disabled", fsm.SecurityOfficer)
+			edit(s.Accounts, "disabled", func(a *fsm.Account) { a.Disabled = true })
 			edit(s.Slots, "ca", func(slot *cluster.Slot) {
-				slot.Partition = cluster.Partition{Version: 1, Uses: []string{cluster.UseNewCA}, Accounts: cluster.SelectedAccounts, Selected: []string{"carl"}}
+				slot.Partition = cluster.Partition{Version: 1, Uses: []string{fsm.UseNewCA}, Accounts: fsm.SelectedAccounts, Selected: []string{"carl"}}
 			})
 			s.Policies["certificate.issue"] = cluster.Policy{Needs: 2}
 		}, want: []string{"Signing a certificate needs 2 approvals", "Accounts: carl |", "Allowed purposes: new CA keys |", "!barred", "!elsewhere", "!disabled"}},
 		{name: "closed and offline", offline: []string{"node3"}, change: func(s *cluster.State) {
-			edit(s.Slots["ca"].Seats, "node1", func(seat *cluster.Seat) { seat.Mode, seat.State = cluster.Manual, cluster.Down })
-			edit(s.Slots["ca"].Seats, "node2", func(seat *cluster.Seat) { seat.Mode, seat.Kept = cluster.Manual, true })
+			edit(s.Slots["ca"].Seats, "node1", func(seat *cluster.Seat) { seat.Mode, seat.State = fsm.Manual, fsm.Down })
+			edit(s.Slots["ca"].Seats, "node2", func(seat *cluster.Seat) { seat.Mode, seat.Kept = fsm.Manual, true })
 		}, want: []string{"Anyone who knows the authentication code on node1 and node2 |",
 			"Root on node1 | Can use the key whenever the slot is active there, and could keep the authentication code for later. The slot is closed there now.",
 			"Root on node2 | Can use the key at any time, because the node stores the authentication code. |",
@@ -134,13 +135,13 @@ func TestKey(t *testing.T) {
 				slot.Custody = []cluster.Split{{Generation: 1, Threshold: 2, Nodes: []string{"node1"}, Shares: []cluster.Share{{Account: "a"}, {Account: "b"}, {Account: "c"}}},
 					{Generation: 2, Threshold: 2, Shares: []cluster.Share{{Account: "d"}, {Account: "e"}}}}
 			})
-			edit(s.Slots["ca"].Seats, "node1", func(seat *cluster.Seat) { seat.Mode, seat.Generation = cluster.Shared, 1 })
+			edit(s.Slots["ca"].Seats, "node1", func(seat *cluster.Seat) { seat.Mode, seat.Generation = fsm.Shared, 1 })
 		}, want: []string{"Holders of authentication codes | Any 2 of a, b and c |", "It activates the slot on node1.", "All of d and e",
 			"No token has this authentication code now."}},
 		{name: "programs", change: func(s *cluster.State) {
 			addClients(s)
-			edit(s.SigningClients, "ci", func(c *cluster.SigningClient) { c.Rights = []string{cluster.RightDecrypt, cluster.RightRename} })
-			s.Apps = map[string]cluster.App{"ejbca": {Slots: []string{"ca"}, Nodes: []string{"node1"}, Delivery: cluster.Delivery{Kind: cluster.DeliverFile, Manual: true}}, "no-code": {Slots: []string{"ca"}}}
+			edit(s.SigningClients, "ci", func(c *cluster.SigningClient) { c.Rights = []string{fsm.RightDecrypt, fsm.RightRename} })
+			s.Apps = map[string]fsm.App{"ejbca": {Slots: []string{"ca"}, Nodes: []string{"node1"}, Delivery: fsm.Delivery{Kind: fsm.DeliverFile, Manual: true}}, "no-code": {Slots: []string{"ca"}}}
 		}, want: []string{"As client: ci (until 2031-01-01) | Can have anything decrypted and rename keys,", "As application: ejbca | Gets the authentication " +
 			"code on node1, even one that people enter", "!if it is a generated one", "!suspended", "!expired", "!tls-only", "!no-code"}},
 		{name: "deriving", change: func(s *cluster.State) {
@@ -150,35 +151,35 @@ func TestKey(t *testing.T) {
 		{name: "wrapping", change: func(s *cluster.State) {
 			addClients(s)
 			edit(s.SigningClients, "ci", func(c *cluster.SigningClient) { c.Rights = []string{"derive", "aes", "wrap"} })
-			editKey(s, func(h *cluster.Held) { h.Class, h.Type, h.Traits = cluster.SecretKey, "AES 256", "u60" })
+			editKey(s, func(h *fsm.Held) { h.Class, h.Type, h.Traits = fsm.SecretKey, "AES 256", "u60" })
 		}, want: []string{"| Can wrap data keys and use wrapped ones,", "!with AES", "!shared secret"}},
 		{name: "secret", change: func(s *cluster.State) {
 			addClients(s)
-			editKey(s, func(h *cluster.Held) { h.Class, h.Sensitive = cluster.SecretKey, false })
+			editKey(s, func(h *fsm.Held) { h.Class, h.Sensitive = fsm.SecretKey, false })
 		}, want: []string{"in plaintext", "!client", "!Signing a certificate"}},
 		{name: "sealed", change: func(s *cluster.State) {
-			editKey(s, func(h *cluster.Held) { h.Extractable = false })
+			editKey(s, func(h *fsm.Held) { h.Extractable = false })
 			delete(s.Keys["ca"]["node3"].Keys, root)
 			s.Backup.Code = cluster.RecoveryCode{Public: []byte{1}, Lock: []byte{2}}
 		}, want: []string{"is not extractable", "Nodes | Root on node1 and node2 |", "If the key is copied to the other tokens | Root on node3", "only from an earlier copy",
 			"Only if a backup was created while the key was extractable", "!Can restore the key", "New backups do not contain the key", "Earlier recovery codes"}},
 		{name: "cards", change: func(s *cluster.State) {
 			s.Backup.Code.Public = []byte{1}
-			s.Backup.Cards = cluster.BackupCards{Need: 2, Known: []cluster.BackupCard{{Holder: "ann", Share: 1}, {Holder: "ben", Share: 2}, {Holder: "spare"}}}
+			s.Backup.Cards = fsm.BackupCards{Need: 2, Known: []fsm.BackupCard{{Holder: "ann", Share: 1}, {Holder: "ben", Share: 2}, {Holder: "spare"}}}
 		}, want: []string{"Any 2 of the smart cards of ann and ben", "Can read the authentication codes that nodes store", "!backup alone", "!spare"}},
 		{name: "other slot", change: func(s *cluster.State) {
 			addSlot(s, "test", root, "node1")
-			addAccount(s, "tess", cluster.CryptoOfficer, "test")
+			addAccount(s, "tess", fsm.CryptoOfficer, "test")
 		}, want: []string{"Through slot test | As crypto officer: tess |", "Through slot test | Root on node1 |", "People | As crypto officer: carl |", "!test | As security"}},
 		{name: "removed", change: func(s *cluster.State) {
-			s.Removed = map[string]cluster.Slot{"old@1": {Label: "old", Former: cluster.Former{Keys: map[string]cluster.FormerKey{root: {}},
-				Tokens: []cluster.FormerToken{{Node: "node8", Serial: "08", Mode: cluster.Manual}, {Node: "node9", Serial: "09", Mode: cluster.Generated}}}}}
+			s.Removed = map[string]cluster.Slot{"old@1": {Label: "old", Former: fsm.Former{Keys: map[string]fsm.FormerKey{root: {}},
+				Tokens: []fsm.FormerToken{{Node: "node8", Serial: "08", Mode: fsm.Manual}, {Node: "node9", Serial: "09", Mode: fsm.Generated}}}}}
 		}, want: []string{"Removed tokens | Anyone who knows the authentication code on node8 (token 08)", "!Root on node8",
 			"Root on node9 (token 09) | Can use the key if it is still on the token. The node may still store the authentication code."}},
 		{name: "escrow without a policy", change: addEscrow, want: []string{"Nobody can request a recovery yet", "Escrow | Root on node2 | Can open the copy in escrow at any time"}},
 		{name: "escrow", change: func(s *cluster.State) {
 			addEscrow(s)
-			s.Policies["escrow.recover"] = cluster.Policy{Needs: 1, Role: cluster.SecurityOfficer}
+			s.Policies["escrow.recover"] = cluster.Policy{Needs: 1, Role: fsm.SecurityOfficer}
 		}, want: []string{"Escrow | An officer, approved by 1 of sofie |", `master escrow key "master"`}},
 		{name: "earlier codes", change: func(s *cluster.State) {
 			for i, node := range []string{"node3", "node2", "node1"} {
@@ -193,11 +194,11 @@ func TestKey(t *testing.T) {
 			s.Backup.Code = cluster.RecoveryCode{Public: []byte{1}, Lock: []byte{2}}
 		}, want: []string{"People | As security officer: sofie", "As crypto officer: carl | Can bring the key back", "Backups | Anyone with the recovery code", "also the master escrow key"}},
 		{name: "restored", change: func(s *cluster.State) {
-			edit(s.Slots, "ca", func(slot *cluster.Slot) { slot.Vacant = []cluster.Vacancy{{Node: "node7", Mode: cluster.Manual}} })
+			edit(s.Slots, "ca", func(slot *cluster.Slot) { slot.Vacant = []cluster.Vacancy{{Node: "node7", Mode: fsm.Manual}} })
 			s.Backup.After = &cluster.Restored{Time: now, Slots: map[string]cluster.LostSlot{"ca": {Keys: map[string]cluster.LostKey{root: {}}}}}
 		}, want: []string{"Tokens from before the restore | Anyone who knows the authentication code on node7 (lost token)", "before the restore on 2030-01-01"}},
 		{name: "created after a restore", change: func(s *cluster.State) {
-			edit(s.Slots, "ca", func(slot *cluster.Slot) { slot.Vacant = []cluster.Vacancy{{Node: "node7", Mode: cluster.Manual}} })
+			edit(s.Slots, "ca", func(slot *cluster.Slot) { slot.Vacant = []cluster.Vacancy{{Node: "node7", Mode: fsm.Manual}} })
 			s.Backup.After = &cluster.Restored{Time: now, Slots: map[string]cluster.LostSlot{"ca": {Keys: map[string]cluster.LostKey{"other": {}}}}}
 		}, want: []string{"!node7"}},
 		{name: "older node", change: func(s *cluster.State) { edit(s.Nodes, "node2", func(n *cluster.Node) { n.Protocol = 3 }) }, want: []string{"Until all nodes are upgraded"}},
@@ -229,7 +230,7 @@ func TestSlot(t *testing.T) {
 func TestPlannedSize(t *testing.T) {
 	s := world(100)
 	for i := range 199 {
-		addAccount(s, fmt.Sprint("officer", i), cluster.CryptoOfficer)
+		addAccount(s, fmt.Sprint("officer", i), fsm.CryptoOfficer)
 	}
 	a, small := Snapshot{State: s, Now: now}.Key("ca", root), Snapshot{State: world(2), Now: now}.Key("ca", root)
 	says(t, a.text(), "As crypto officer: 200 accounts", "Root on 100 nodes")
@@ -253,37 +254,37 @@ func TestEveryWay(t *testing.T) {
 }
 
 func TestRequest(t *testing.T) {
-	file := cluster.Delivery{Kind: cluster.DeliverFile, Owner: "ejbca"}
+	file := fsm.Delivery{Kind: fsm.DeliverFile, Owner: "ejbca"}
 	for _, c := range []struct {
 		name string
-		cmd  cluster.Command
+		cmd  fsm.Command
 		want []string
 	}{
-		{"nothing", &cluster.RemoveApp{Name: "ejbca"}, []string{"Nobody is added", "!|"}},
-		{"account", &cluster.PutAccount{Name: "nina", New: true, Hash: "x", Roles: []cluster.RoleGrant{{Role: cluster.CryptoOfficer}}},
+		{"nothing", &fsm.RemoveApp{Name: "ejbca"}, []string{"Nobody is added", "!|"}},
+		{"account", &fsm.PutAccount{Name: "nina", New: true, Hash: "x", Roles: []cluster.RoleGrant{{Role: fsm.CryptoOfficer}}},
 			[]string{"Keys in all slots | As crypto officer: nina |", "!Keys in slot", "!more"}},
-		{"account for one slot", &cluster.PutAccount{Name: "nina", New: true, Hash: "x", Roles: []cluster.RoleGrant{{Role: cluster.CryptoOfficer, Slots: []string{"vault"}}}},
+		{"account for one slot", &fsm.PutAccount{Name: "nina", New: true, Hash: "x", Roles: []cluster.RoleGrant{{Role: fsm.CryptoOfficer, Slots: []string{"vault"}}}},
 			[]string{"Keys in slot vault | As crypto officer: nina |", "!all slots"}},
-		{"policy", &cluster.RemovePolicy{Act: "certificate.issue"}, []string{"needs no approval. | Can work with the keys through Keyferry. Signing a certificate needs 1 approval."}},
-		{"another owner of a file", &cluster.PutApp{App: cluster.App{Name: "ejbca", Slots: []string{"ca"}, Delivery: cluster.Delivery{Kind: cluster.DeliverFile, Owner: "carl"}}},
+		{"policy", &fsm.RemovePolicy{Act: "certificate.issue"}, []string{"needs no approval. | Can work with the keys through Keyferry. Signing a certificate needs 1 approval."}},
+		{"another owner of a file", &fsm.PutApp{App: fsm.App{Name: "ejbca", Slots: []string{"ca"}, Delivery: fsm.Delivery{Kind: fsm.DeliverFile, Owner: "carl"}}},
 			[]string{"Keys in slot ca | As application: ejbca | Gets the authentication code on every node", "other settings"}},
-		{"mode", &cluster.BeginAct{Act: "slot.set-mode", Slot: "ca", Mode: cluster.Manual},
+		{"mode", &fsm.BeginAct{Act: "slot.set-mode", Slot: "ca", Mode: fsm.Manual},
 			[]string{"Keys in slot ca | Anyone who knows the authentication code on node1 |"}},
-		{"release", &cluster.ReleaseKeys{Slot: "ca", Keys: []string{root}, Nodes: []string{"node2"}}, []string{"Keys of this request, in slot ca | Root on node2 | Can use the keys at any time", "!node1"}},
-		{"rename", &cluster.BeginAct{Act: "key.rename", Slot: "ca", Keys: cluster.ListOf(cluster.ActKey{Fingerprint: root, Label: "root"}), Renamed: cluster.KeyNames{Label: "tls"}},
+		{"release", &fsm.ReleaseKeys{Slot: "ca", Keys: []string{root}, Nodes: []string{"node2"}}, []string{"Keys of this request, in slot ca | Root on node2 | Can use the keys at any time", "!node1"}},
+		{"rename", &fsm.BeginAct{Act: "key.rename", Slot: "ca", Keys: fsm.ListOf(fsm.ActKey{Fingerprint: root, Label: "root"}), Renamed: fsm.KeyNames{Label: "tls"}},
 			[]string{"Key root in slot ca | As client: tls-only (until 2031-01-01) |"}},
-		{"card", &cluster.PutBackupCard{Point: []byte{2}, Holder: "carl"}, []string{"Keys in all slots | Any 2 of the smart cards of ann and carl |", "| Any 2 of the smart cards of ann and ben."}},
-		{"recovery", &cluster.BeginAct{Act: "escrow.recover", Slot: "vault", Keys: cluster.ListOf(cluster.ActKey{Fingerprint: root, Label: "root"})},
+		{"card", &fsm.PutBackupCard{Point: []byte{2}, Holder: "carl"}, []string{"Keys in all slots | Any 2 of the smart cards of ann and carl |", "| Any 2 of the smart cards of ann and ben."}},
+		{"recovery", &fsm.BeginAct{Act: "escrow.recover", Slot: "vault", Keys: fsm.ListOf(fsm.ActKey{Fingerprint: root, Label: "root"})},
 			[]string{"Keys from slot ca, in slot vault | As crypto officer: vera |", "!carl"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := world(2)
 			addEscrow(s)
 			addClients(s)
-			s.Backup.Cards = cluster.BackupCards{Need: 2, Known: []cluster.BackupCard{{Point: []byte{1}, Holder: "ann", Share: 1}, {Point: []byte{2}, Holder: "ben", Share: 2}}}
-			addAccount(s, "vera", cluster.CryptoOfficer, "vault")
-			s.Apps = map[string]cluster.App{"ejbca": {Name: "ejbca", Slots: []string{"ca"}, Delivery: file}}
-			s.Policies["certificate.issue"] = cluster.Policy{Act: "certificate.issue", Needs: 1, Role: cluster.SecurityOfficer}
+			s.Backup.Cards = fsm.BackupCards{Need: 2, Known: []fsm.BackupCard{{Point: []byte{1}, Holder: "ann", Share: 1}, {Point: []byte{2}, Holder: "ben", Share: 2}}}
+			addAccount(s, "vera", fsm.CryptoOfficer, "vault")
+			s.Apps = map[string]fsm.App{"ejbca": {Name: "ejbca", Slots: []string{"ca"}, Delivery: file}}
+			s.Policies["certificate.issue"] = cluster.Policy{Act: "certificate.issue", Needs: 1, Role: fsm.SecurityOfficer}
 			a := request(t, "ca", c.cmd)
 			o := Request(s, a)
 			says(t, render(o.Sections, o.Summary), c.want...)
@@ -295,27 +296,27 @@ func TestRequest(t *testing.T) {
 	}
 }
 
-func request(t *testing.T, slot string, cmd cluster.Command) cluster.Approval {
+func request(t *testing.T, slot string, cmd fsm.Command) fsm.Approval {
 	t.Helper()
 	data, err := json.Marshal(cmd)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return cluster.Approval{Kind: cmd.Kind(), Act: cmd.Kind(), Slot: slot, Data: data, Node: "node1", Asker: cluster.Actor{Kind: cluster.ByAccount, Name: "sofie"}, Created: now}
+	return fsm.Approval{Kind: cmd.Kind(), Act: cmd.Kind(), Slot: slot, Data: data, Node: "node1", Asker: fsm.Actor{Kind: fsm.ByAccount, Name: "sofie"}, Created: now}
 }
 
 func TestRemovedSlot(t *testing.T) {
 	s := world(1)
-	s.Removed = map[string]cluster.Slot{"old@1": {Label: "old", Partition: cluster.Partition{Version: 1, Uses: []string{cluster.UseNewCA}, Accounts: cluster.SelectedAccounts, Selected: []string{"carl"}},
-		Former: cluster.Former{Keys: map[string]cluster.FormerKey{root: {Label: "root", Use: cluster.UseCA}},
-			Tokens: []cluster.FormerToken{{Node: "node1", Serial: "ca-node1", Mode: cluster.Manual}, {Node: "node9", Serial: "09", Mode: cluster.Manual, Level: 3}}}}}
+	s.Removed = map[string]cluster.Slot{"old@1": {Label: "old", Partition: cluster.Partition{Version: 1, Uses: []string{fsm.UseNewCA}, Accounts: fsm.SelectedAccounts, Selected: []string{"carl"}},
+		Former: fsm.Former{Keys: map[string]fsm.FormerKey{root: {Label: "root", Use: fsm.UseCA}},
+			Tokens: []fsm.FormerToken{{Node: "node1", Serial: "ca-node1", Mode: fsm.Manual}, {Node: "node9", Serial: "09", Mode: fsm.Manual, Level: 3}}}}}
 	m := Snapshot{State: s, Now: now}
 	says(t, m.Slot("old").text(), "This slot was removed", "The token on node1 (ca-node1) | Is now in slot ca",
 		"knows the authentication code on node9 (token 09) |")
 	says(t, m.Key("old", root).text(), "Is now in slot ca")
 	says(t, m.Key("ca", root).text(), "node9 (token 09)", "!ca-node1")
 
-	o := Request(s, request(t, "", &cluster.ForgetSlot{Slot: "old"}))
+	o := Request(s, request(t, "", &fsm.ForgetSlot{Slot: "old"}))
 	says(t, render(o.Sections, o.Summary), "Purposes: new CA keys. Accounts: carl.", "node9 | It was in manual mode, with security level 3.",
 		"the purpose of root | The purpose was CA.", "!Nobody is added")
 }
@@ -324,36 +325,36 @@ func TestRemovedSlot(t *testing.T) {
 func TestRecoveryUnderOtherLimits(t *testing.T) {
 	s := world(2)
 	addEscrow(s)
-	addAccount(s, "vera", cluster.CryptoOfficer, "vault")
+	addAccount(s, "vera", fsm.CryptoOfficer, "vault")
 	limit := func(label string, uses ...string) {
 		edit(s.Slots, label, func(slot *cluster.Slot) {
-			slot.Partition = cluster.Partition{Version: 1, Uses: uses, Accounts: cluster.SelectedAccounts, Selected: []string{"carl"}}
+			slot.Partition = cluster.Partition{Version: 1, Uses: uses, Accounts: fsm.SelectedAccounts, Selected: []string{"carl"}}
 		})
 	}
-	limit("ca", cluster.UseNewCA)
-	a := request(t, "vault", &cluster.BeginAct{Act: "escrow.recover", Slot: "vault", Keys: cluster.ListOf(cluster.ActKey{Fingerprint: root})})
+	limit("ca", fsm.UseNewCA)
+	a := request(t, "vault", &fsm.BeginAct{Act: "escrow.recover", Slot: "vault", Keys: fsm.ListOf(fsm.ActKey{Fingerprint: root})})
 	says(t, TakesOver(s.Slots["vault"], s.Inherited(a)), "!takes over") // it has a key of its own
 	keys := s.Keys["vault"]
 	delete(s.Keys, "vault")
 	says(t, TakesOver(s.Slots["vault"], s.Inherited(a)), "Slot vault takes over", "Accounts: carl. Other crypto officers can no longer")
 
 	s.Keys["vault"] = keys
-	limit("vault", cluster.UseNewCA, cluster.UseNewOther)
+	limit("vault", fsm.UseNewCA, fsm.UseNewOther)
 	says(t, render(Request(s, a).Sections), "once the slot admits them: vera |", "Additional purposes: other new keys |", "!refuses other purposes")
 }
 
 func TestKeepsCodes(t *testing.T) {
-	app := cluster.App{Name: "ejbca", Slots: []string{"ca", "tls"}, Nodes: []string{"node1", "node2"}, Delivery: cluster.Delivery{Kind: cluster.DeliverFile, Manual: true}}
+	app := fsm.App{Name: "ejbca", Slots: []string{"ca", "tls"}, Nodes: []string{"node1", "node2"}, Delivery: fsm.Delivery{Kind: fsm.DeliverFile, Manual: true}}
 	for _, c := range []struct {
-		change func(*cluster.App)
+		change func(*fsm.App)
 		want   string
 	}{
-		{func(a *cluster.App) { *a = cluster.App{} }, "for slots ca and tls,"},
-		{func(a *cluster.App) { a.Slots = []string{"tls"} }, "keyferry slots rotate-code ca"},
-		{func(a *cluster.App) { a.Nodes = []string{"node1"} }, "for slots ca and tls,"},
-		{func(a *cluster.App) { a.Delivery.Kind = cluster.DeliverNone }, "for slots ca and tls,"},
-		{func(a *cluster.App) { a.Delivery.Manual = false }, "for slots ca and tls,"},
-		{func(a *cluster.App) { a.Nodes, a.Slots = nil, []string{"ca", "tls", "more"} }, "!keeps"},
+		{func(a *fsm.App) { *a = fsm.App{} }, "for slots ca and tls,"},
+		{func(a *fsm.App) { a.Slots = []string{"tls"} }, "keyferry slots rotate-code ca"},
+		{func(a *fsm.App) { a.Nodes = []string{"node1"} }, "for slots ca and tls,"},
+		{func(a *fsm.App) { a.Delivery.Kind = fsm.DeliverNone }, "for slots ca and tls,"},
+		{func(a *fsm.App) { a.Delivery.Manual = false }, "for slots ca and tls,"},
+		{func(a *fsm.App) { a.Nodes, a.Slots = nil, []string{"ca", "tls", "more"} }, "!keeps"},
 	} {
 		after := app
 		c.change(&after)
@@ -364,13 +365,13 @@ func TestKeepsCodes(t *testing.T) {
 // Only those API tokens are named that reach the key now.
 func TestAPITokens(t *testing.T) {
 	s := world(1)
-	token := func(name string, days int, roles ...cluster.RoleGrant) cluster.APIToken {
-		return cluster.APIToken{ID: name + ".00000000", Hash: "hash-of-secret", Roles: roles, Expires: now.AddDate(0, 0, days)}
+	token := func(name string, days int, roles ...cluster.RoleGrant) fsm.APIToken {
+		return fsm.APIToken{ID: name + ".00000000", Hash: "hash-of-secret", Roles: roles, Expires: now.AddDate(0, 0, days)}
 	}
-	edit(s.Accounts, "sofie", func(a *cluster.Account) { a.APITokens = []cluster.APIToken{token("admin", 1)} })
-	edit(s.Accounts, "carl", func(a *cluster.Account) {
-		a.APITokens = []cluster.APIToken{token("deploy", 1), token("expired", 0), token("lost-role", 1, cluster.RoleGrant{Role: cluster.SecurityOfficer}),
-			token("elsewhere", 1, cluster.RoleGrant{Role: cluster.CryptoOfficer, Slots: []string{"tls"}})}
+	edit(s.Accounts, "sofie", func(a *fsm.Account) { a.APITokens = []fsm.APIToken{token("admin", 1)} })
+	edit(s.Accounts, "carl", func(a *fsm.Account) {
+		a.APITokens = []fsm.APIToken{token("deploy", 1), token("expired", 0), token("lost-role", 1, cluster.RoleGrant{Role: fsm.SecurityOfficer}),
+			token("elsewhere", 1, cluster.RoleGrant{Role: fsm.CryptoOfficer, Slots: []string{"tls"}})}
 	})
 	answer := func() string {
 		b, err := json.Marshal(Snapshot{State: s, Now: now}.Key("ca", root))
@@ -389,7 +390,7 @@ func TestAPITokens(t *testing.T) {
 			t.Errorf("the answer has %q: %t, want %t\n%s", text, !want, want, got)
 		}
 	}
-	edit(s.Slots, "ca", func(slot *cluster.Slot) { slot.Partition.Accounts = cluster.NoAccounts })
+	edit(s.Slots, "ca", func(slot *cluster.Slot) { slot.Partition.Accounts = fsm.NoAccounts })
 	if got := answer(); strings.Contains(got, "deploy.") {
 		t.Errorf("the slot does not admit carl, but his token is named:\n%s", got)
 	}

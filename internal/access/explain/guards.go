@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/text"
 )
 
@@ -14,8 +15,8 @@ import (
 
 // addForgottenGuards adds the guards that are lost if a slot is forgotten. No one gains access at once, but a token that returns later is
 // compared with nothing.
-func addForgottenGuards(sh *sectionBuilder, s *cluster.State, a cluster.Approval) {
-	c, forgets := a.Asks().(*cluster.ForgetSlot)
+func addForgottenGuards(sh *sectionBuilder, s *cluster.State, a fsm.Approval) {
+	c, forgets := a.Asks().(*fsm.ForgetSlot)
 	if !forgets {
 		return
 	}
@@ -38,7 +39,7 @@ func addForgottenGuards(sh *sectionBuilder, s *cluster.State, a cluster.Approval
 			if t.Kept {
 				how = "It was in stored mode"
 			}
-			if t.Level > cluster.LevelSoftware {
+			if t.Level > fsm.LevelSoftware {
 				how += fmt.Sprintf(", with security level %d", t.Level)
 			}
 			sh.add(h, phrase{who: "Given up: the protections of the token on %s", noun: "node", how: how + "."}, t.Node)
@@ -68,7 +69,7 @@ func describePartition(p cluster.Partition) string {
 		uses = append(uses, cmp.Or(useWords[use], use))
 	}
 	accounts := "all"
-	if p.Accounts == cluster.SelectedAccounts || p.Accounts == cluster.NoAccounts {
+	if p.Accounts == fsm.SelectedAccounts || p.Accounts == fsm.NoAccounts {
 		accounts = cmp.Or(text.And(p.Selected), "none")
 	}
 	return "Purposes: " + cmp.Or(text.And(uses), "none") + ". Accounts: " + accounts + "."
@@ -80,7 +81,7 @@ func TakesOver(before, after cluster.Slot) string {
 		return ""
 	}
 	text := "Slot " + after.Label + " takes over the purposes and accounts of the slot that the keys come from. " + describePartition(after.Partition)
-	if a := after.Partition.Accounts; a == cluster.SelectedAccounts || a == cluster.NoAccounts {
+	if a := after.Partition.Accounts; a == fsm.SelectedAccounts || a == fsm.NoAccounts {
 		text += " Other crypto officers can no longer work in it, unless a security officer changes that."
 	}
 	return text
@@ -88,7 +89,7 @@ func TakesOver(before, after cluster.Slot) string {
 
 // KeepsCodes says which codes an application still knows after a change has taken them from it; empty if it loses none. after is
 // empty for an application that is removed.
-func KeepsCodes(before, after cluster.App) string {
+func KeepsCodes(before, after fsm.App) string {
 	fewerNodes := len(after.Nodes) > 0 && (len(before.Nodes) == 0 || slices.ContainsFunc(before.Nodes, func(node string) bool { return !after.On(node) }))
 	fewerCodes := before.Delivery.Delivers() && (!after.Delivery.Delivers() || before.Delivery.Manual && !after.Delivery.Manual)
 	slots := slices.DeleteFunc(slices.Clone(before.Slots), func(label string) bool { return !fewerNodes && !fewerCodes && slices.Contains(after.Slots, label) })

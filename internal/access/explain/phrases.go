@@ -9,6 +9,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/text"
 )
 
@@ -160,10 +161,10 @@ func clientRights(rights []string) string {
 }
 
 var rightWords = map[string]string{
-	cluster.RightSign: "have anything signed", cluster.RightDecrypt: "have anything decrypted", cluster.RightCreate: "create keys",
-	cluster.RightAES: "encrypt and decrypt with AES", cluster.RightHMAC: "have any HMAC computed",
-	cluster.RightDerive: "have any shared secret derived", cluster.RightWrap: "wrap data keys and use wrapped ones",
-	cluster.RightCertificates: "replace certificates", cluster.RightRename: "rename keys", cluster.RightDelete: "destroy keys (unless a policy covers that)",
+	fsm.RightSign: "have anything signed", fsm.RightDecrypt: "have anything decrypted", fsm.RightCreate: "create keys",
+	fsm.RightAES: "encrypt and decrypt with AES", fsm.RightHMAC: "have any HMAC computed",
+	fsm.RightDerive: "have any shared secret derived", fsm.RightWrap: "wrap data keys and use wrapped ones",
+	fsm.RightCertificates: "replace certificates", fsm.RightRename: "rename keys", fsm.RightDelete: "destroy keys (unless a policy covers that)",
 }
 
 // apiToken describes an API token like an account with its role.
@@ -241,10 +242,10 @@ func (w keyTraits) describeRemovedToken(g access.Grant, use string) (phrase, []s
 
 var (
 	useWords = map[string]string{
-		cluster.UseNewCA: "new CA keys", cluster.UseNewOCSP: "new OCSP responder keys", cluster.UseNewOther: "other new keys",
-		cluster.UseCA: "existing CA keys", cluster.UseOCSP: "existing OCSP responder keys", cluster.UseOther: "other existing keys", cluster.UseEscrow: "key escrow",
+		fsm.UseNewCA: "new CA keys", fsm.UseNewOCSP: "new OCSP responder keys", fsm.UseNewOther: "other new keys",
+		fsm.UseCA: "existing CA keys", fsm.UseOCSP: "existing OCSP responder keys", fsm.UseOther: "other existing keys", fsm.UseEscrow: "key escrow",
 	}
-	purposeWords = map[string]string{cluster.UseCA: "CA", cluster.UseOCSP: "OCSP responder", cluster.UseOther: "other purposes"}
+	purposeWords = map[string]string{fsm.UseCA: "CA", fsm.UseOCSP: "OCSP responder", fsm.UseOther: "other purposes"}
 )
 
 // describeLimit describes a limit on all access. A way without a sentence is shown by its name, never omitted.

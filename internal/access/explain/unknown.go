@@ -8,6 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // unknown returns what Keyferry cannot know about keys with these grants.
@@ -40,7 +41,7 @@ func (m Snapshot) unknown(grants []access.Grant) []string {
 	}
 	stale := map[string]bool{}
 	for _, g := range grants {
-		if g.Way == access.Node && !g.Removed && (slices.Contains(m.Offline, g.Node) || m.State.Slots[g.Slot].Seats[g.Node].State != cluster.Active) {
+		if g.Way == access.Node && !g.Removed && (slices.Contains(m.Offline, g.Node) || m.State.Slots[g.Slot].Seats[g.Node].State != fsm.Active) {
 			stale[g.Node] = true
 		}
 	}
@@ -81,7 +82,7 @@ func copiesOf(s *cluster.State, fp string) (c copies) {
 			if !has {
 				continue
 			}
-			c.secret, c.right, c.holders = h.Class == cluster.SecretKey, cluster.SecretRight(h.Type), append(c.holders, node)
+			c.secret, c.right, c.holders = h.Class == fsm.SecretKey, fsm.SecretRight(h.Type), append(c.holders, node)
 			if h.Extractable {
 				c.extractable = append(c.extractable, node)
 			}

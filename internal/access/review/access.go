@@ -7,14 +7,15 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access"
 	"github.com/keyferry/keyferry/internal/access/explain"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/text"
 )
 
 func (c *comparison) compareAccess() {
 	changes := slices.DeleteFunc(c.Access, c.harmless)
-	act, _ := c.Command.(*cluster.BeginAct)
+	act, _ := c.Command.(*fsm.BeginAct)
 	for i, change := range slices.Clone(changes) {
-		if change.Way == access.Node && act != nil && act.Mode == cluster.Generated { // the comparison omits what all tokens have in common
+		if change.Way == access.Node && act != nil && act.Mode == fsm.Generated { // the comparison omits what all tokens have in common
 			changes[i].Way = access.Unattended
 		}
 		switch change.Way {
@@ -61,7 +62,7 @@ func (c *comparison) harmless(change access.Change) bool {
 		}
 	case access.App:
 		seats := slices.Collect(maps.Values(c.After.Slots[change.Slot].Seats))
-		if !slices.ContainsFunc(seats, func(s cluster.Seat) bool { return s.Mode == cluster.Generated }) {
+		if !slices.ContainsFunc(seats, func(s cluster.Seat) bool { return s.Mode == fsm.Generated }) {
 			return true
 		}
 	}
@@ -71,7 +72,7 @@ func (c *comparison) harmless(change access.Change) bool {
 		}
 	}
 	for _, seat := range c.Before.Slots[change.Slot].Seats {
-		if seat.State != cluster.Active { // it may have keys that it has not listed
+		if seat.State != fsm.Active { // it may have keys that it has not listed
 			return false
 		}
 	}
@@ -100,7 +101,7 @@ func (c *comparison) peopleAfter(label string) int {
 		switch seat, _ := c.seatAfter(label, node); {
 		case unattended(seat):
 			return 0
-		case seat.Mode == cluster.Shared:
+		case seat.Mode == fsm.Shared:
 			grants = append(grants, access.Grant{Way: access.Custodians, Together: split.Threshold})
 		default:
 			grants = append(grants, access.Grant{Way: access.Code})
@@ -109,7 +110,7 @@ func (c *comparison) peopleAfter(label string) int {
 	return fewestPeople(grants)
 }
 
-func unattended(s cluster.Seat) bool { return s.Mode == cluster.Generated || s.Kept }
+func unattended(s cluster.Seat) bool { return s.Mode == fsm.Generated || s.Kept }
 
 // warnOfWeakerEscrow warns if fewer people open the copy in escrow than the key in its slot.
 func (c *comparison) warnOfWeakerEscrow(cause, slot, master string) {

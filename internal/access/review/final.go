@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/text"
 )
 
@@ -55,14 +55,14 @@ func (c *comparison) compareSettings(label string) {
 }
 
 func (c *comparison) compareCluster() {
-	if loss, _ := c.Command.(*cluster.ConfirmLoss); loss == nil || !loss.Certificates {
+	if loss, _ := c.Command.(*fsm.ConfirmLoss); loss == nil || !loss.Certificates {
 		c.review.Consequences = append(c.review.Consequences, declared[c.Act]...)
 	}
 	if c.Act == "certificate.revoke" {
 		c.add(Final, "The certificate is revoked", "This cannot be undone: %s.", c.Detail)
 		c.add(Next, "Sign and publish a new CRL", "Programs accept the certificate until they have it.")
 	}
-	if act, _ := c.Command.(*cluster.BeginAct); act != nil && act.Revokes.Entry.Serial != "" {
+	if act, _ := c.Command.(*fsm.BeginAct); act != nil && act.Revokes.Entry.Serial != "" {
 		r := act.Revokes.Entry
 		c.add(Final, "The certificate is revoked", "This cannot be undone: serial number %s, subject %s.", r.Serial, cmp.Or(r.Subject, "not known"))
 		c.add(Next, "Publish the new CRL", "Programs accept the certificate until they have it.")
@@ -71,7 +71,7 @@ func (c *comparison) compareCluster() {
 		if _, stays := c.After.Nodes[node]; stays {
 			continue
 		}
-		if remove, _ := c.Command.(*cluster.RemoveNode); remove != nil && remove.Stolen {
+		if remove, _ := c.Command.(*fsm.RemoveNode); remove != nil && remove.Stolen {
 			c.add(Final, "Node "+node, "Its HSM can never join again. All API tokens, client secrets and enrollment codes end at once.")
 		} else {
 			c.add(Final, "Node "+node, "Leaves the cluster, and needs a new invitation to come back. Its HSM keeps its keys.")

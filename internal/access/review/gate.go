@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // A Gate stops a request before its first command, until a person has seen the consequences.
@@ -40,8 +41,8 @@ const catchUpTimeout = 5 * time.Second
 func (g Gate) Guard(ctx context.Context) context.Context {
 	var first sync.Once
 	var verdict error
-	return cluster.WithReviewer(ctx, func(s *cluster.State, cmd cluster.Command, actor cluster.Actor) error {
-		if act, _ := cmd.(*cluster.BeginAct); act != nil && act.Act == "module.reload" { // it only prepares the action, by finding a token
+	return fsm.WithReviewer(ctx, func(s *cluster.State, cmd fsm.Command, actor fsm.Actor) error {
+		if act, _ := cmd.(*fsm.BeginAct); act != nil && act.Act == "module.reload" { // it only prepares the action, by finding a token
 			if g.DryRun {
 				return stopped{Review{Action: act.Act, Consequences: []Consequence{},
 					Warning: "The consequences are not known: the module must first be reloaded to see the current tokens."}}
@@ -53,13 +54,13 @@ func (g Gate) Guard(ctx context.Context) context.Context {
 	})
 }
 
-func (g Gate) check(ctx context.Context, s *cluster.State, cmd cluster.Command, actor cluster.Actor) error {
+func (g Gate) check(ctx context.Context, s *cluster.State, cmd fsm.Command, actor fsm.Actor) error {
 	c, err := g.try(s, cmd, actor)
 	if err != nil { // only the current state shows that the cluster will refuse it, too
 		ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 		defer cancel()
 		if !g.Log.CatchUp(ctx) {
-			return &cluster.Error{Code: cluster.NoLeader, Message: "this node cannot reach the leader, and its own state does not allow this: " + err.Error()}
+			return &fsm.Error{Code: fsm.NoLeader, Message: "this node cannot reach the leader, and its own state does not allow this: " + err.Error()}
 		}
 		c, err = g.try(g.Log.State().Whole(), cmd, actor)
 	}
@@ -76,7 +77,7 @@ func (g Gate) check(ctx context.Context, s *cluster.State, cmd cluster.Command, 
 	return nil
 }
 
-func (g Gate) try(s *cluster.State, cmd cluster.Command, actor cluster.Actor) (c comparison, err error) {
+func (g Gate) try(s *cluster.State, cmd fsm.Command, actor fsm.Actor) (c comparison, err error) {
 	others := slices.DeleteFunc(sorted(s.Nodes), func(node string) bool { return node == g.Node || !slices.Contains(g.Others, node) })
 	c = comparison{now: time.Now(), peers: g.Peers}
 	c.offline = slices.DeleteFunc(sorted(s.Nodes), func(node string) bool { return node == g.Node || g.Peers.Answers(node) })

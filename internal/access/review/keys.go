@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/cow"
 	"github.com/keyferry/keyferry/internal/sys/text"
 )
@@ -119,7 +120,7 @@ func backupFiles(s *cluster.State, label string) (files []cluster.StoredBackup) 
 }
 
 func inAny(files []cluster.StoredBackup, fp string) bool {
-	id := cluster.MarkID(fp)
+	id := fsm.MarkID(fp)
 	return slices.ContainsFunc(files, func(f cluster.StoredBackup) bool { _, has := id.Find(f.Keys); return has })
 }
 
@@ -132,7 +133,7 @@ func (c *comparison) listUncopied() {
 	copies, single := c.Before.Copies(c.Slot), map[string]string{}
 	for _, node := range c.Nodes {
 		for fp, name := range keysOn(c.Before, c.Slot, node) {
-			if h := c.Before.Keys[c.Slot][node].Keys[fp]; h.Extractable && slot.Seats[node].State == cluster.Active && len(copies.Others(node, h)) == 0 {
+			if h := c.Before.Keys[c.Slot][node].Keys[fp]; h.Extractable && slot.Seats[node].State == fsm.Active && len(copies.Others(node, h)) == 0 {
 				single[fp] = name
 			}
 		}

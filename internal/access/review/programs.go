@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/cow"
 	"github.com/keyferry/keyferry/internal/sys/text"
 )
@@ -66,18 +67,18 @@ func (c *comparison) compareApplicationKeys(label string) {
 	}
 }
 
-func uses(app cluster.App, label, node string) bool {
+func uses(app fsm.App, label, node string) bool {
 	return slices.Contains(app.Slots, label) && app.On(node)
 }
 
-func getsCode(app cluster.App, seat cluster.Seat) bool {
-	return app.Delivery.Delivers() && (seat.Mode == cluster.Generated || app.Delivery.Manual)
+func getsCode(app fsm.App, seat cluster.Seat) bool {
+	return app.Delivery.Delivers() && (seat.Mode == fsm.Generated || app.Delivery.Manual)
 }
 
-func (c *comparison) effectOn(app cluster.App, label, node string) appEffect {
+func (c *comparison) effectOn(app fsm.App, label, node string) appEffect {
 	was, then := c.Before.Slots[label].Seats[node], c.After.Apps[app.Name]
 	is, newCode := c.seatAfter(label, node)
-	ends := is.Mode == "" || !uses(then, label, node) || !then.Delivery.Delivers() || was.State == cluster.Active && is.State != cluster.Active
+	ends := is.Mode == "" || !uses(then, label, node) || !then.Delivery.Delivers() || was.State == fsm.Active && is.State != fsm.Active
 	switch {
 	case getsCode(app, was) && ends:
 		return codeRemoved
@@ -87,9 +88,9 @@ func (c *comparison) effectOn(app cluster.App, label, node string) appEffect {
 		return appEffect{}
 	case getsCode(then, is):
 		return codeDelivered
-	case was.Mode != cluster.Manual: // it has no code now
+	case was.Mode != fsm.Manual: // it has no code now
 		return appEffect{}
-	case is.Mode == cluster.Manual:
+	case is.Mode == fsm.Manual:
 		return codeOutdated
 	}
 	return codeSecret
@@ -101,7 +102,7 @@ func (c *comparison) seatAfter(label, node string) (seat cluster.Seat, newCode b
 	seat, seated := after.Seats[node]
 	was, _ := before.Newest()
 	if is, _ := after.Newest(); seated && is.Generation > was.Generation && slices.Contains(is.Nodes, node) {
-		seat.Mode, seat.Kept = cluster.Shared, false
+		seat.Mode, seat.Kept = fsm.Shared, false
 		return seat, true
 	}
 	changes := (c.Act == "slot.change-code" || c.Act == "slot.rotate") && c.Slot == label && slices.Contains(c.Nodes, node)
@@ -141,7 +142,7 @@ func (c *comparison) compareClients(label string) {
 func (c *comparison) activeKeys(s *cluster.State, label string) map[string]string {
 	keys := map[string]string{}
 	for node, seat := range s.Slots[label].Seats {
-		if seat.State == cluster.Active && !slices.Contains(c.offline, node) {
+		if seat.State == fsm.Active && !slices.Contains(c.offline, node) {
 			maps.Insert(keys, keysOn(s, label, node))
 		}
 	}
@@ -151,7 +152,7 @@ func (c *comparison) activeKeys(s *cluster.State, label string) map[string]strin
 func (c *comparison) compareAPITokens() {
 	for _, name := range sorted(c.Before.Accounts) {
 		was, is := c.Before.Accounts[name], c.After.Accounts[name]
-		valid := slices.ContainsFunc(was.APITokens, func(t cluster.APIToken) bool { return c.now.Before(t.Expires) })
+		valid := slices.ContainsFunc(was.APITokens, func(t fsm.APIToken) bool { return c.now.Before(t.Expires) })
 		if valid && !was.Disabled && (is.Name == "" || is.Disabled) {
 			c.add(Programs, "API tokens of "+name, "Scripts can no longer use them.")
 		}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 type offlinePeers struct{ Peers }
@@ -16,7 +17,7 @@ func TestDigestCoversEachWarning(t *testing.T) {
 	removal := func(loss string, offline ...string) Review {
 		before := &cluster.State{Nodes: map[string]cluster.Node{"node1": {}, "node2": {}, "node3": {}}}
 		after := &cluster.State{Nodes: map[string]cluster.Node{"node1": {}, "node2": {}}}
-		c := comparison{Preview: cluster.Preview{Before: before, After: after, Loss: &cluster.Error{Message: loss}}, peers: offlinePeers{}, offline: offline}
+		c := comparison{Preview: cluster.Preview{Before: before, After: after, Loss: &fsm.Error{Message: loss}}, peers: offlinePeers{}, offline: offline}
 		return c.run()
 	}
 	seen := removal("1 key is lost")
@@ -32,7 +33,7 @@ func TestDigestCoversEachWarning(t *testing.T) {
 func TestIncompleteListingIsNamed(t *testing.T) {
 	before := &cluster.State{
 		Slots: map[string]cluster.Slot{"ca": {Label: "ca", Seats: map[string]cluster.Seat{"node1": {}, "node2": {}}}},
-		Keys:  map[string]map[string]cluster.Inventory{"ca": {"node1": {Incomplete: true}, "node2": {}}},
+		Keys:  map[string]map[string]fsm.Inventory{"ca": {"node1": {Incomplete: true}, "node2": {}}},
 	}
 	leaving := func(stays string) Review {
 		after := &cluster.State{Slots: map[string]cluster.Slot{"ca": {Label: "ca", Seats: map[string]cluster.Seat{stays: {}}}}}

@@ -1,8 +1,8 @@
 package apiserver
 
 import (
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/internal/web/httpserve"
 	"github.com/keyferry/keyferry/node/acts"
@@ -18,8 +18,8 @@ func applicationRoutes() []route {
 	}
 }
 
-func listApplications(c *call, p api.Page) ([]cluster.App, error) {
-	return paginate(c, p, c.m.Apps.List(), func(a cluster.App) string { return a.Name })
+func listApplications(c *call, p api.Page) ([]fsm.App, error) {
+	return paginate(c, p, c.m.Apps.List(), func(a fsm.App) string { return a.Name })
 }
 
 func getApplication(c *call, q api.ApplicationRef) (api.GetApplicationResponse, error) {
@@ -34,9 +34,9 @@ func getApplication(c *call, q api.ApplicationRef) (api.GetApplicationResponse, 
 	return r, nil
 }
 
-func putApplication(c *call, q api.PutApplicationRequest) (cluster.App, error) {
+func putApplication(c *call, q api.PutApplicationRequest) (fsm.App, error) {
 	if q.Name != nil && *q.Name != q.Application {
-		return cluster.App{}, httperr.Invalid("the body is about application %q, the address about %q", *q.Name, q.Application)
+		return fsm.App{}, httperr.Invalid("the body is about application %q, the address about %q", *q.Name, q.Application)
 	}
 	app := q.App
 	app.Name = q.Application

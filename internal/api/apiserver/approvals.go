@@ -1,8 +1,8 @@
 package apiserver
 
 import (
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/approvals"
 )
 
@@ -37,7 +37,7 @@ func listPolicies(c *call, _ api.None) ([]approvals.PolicyView, error) {
 }
 
 func setPolicy(c *call, q api.SetPolicyRequest) ([]approvals.PolicyView, error) {
-	policy := &cluster.SetPolicy{Act: q.Act, Needs: q.Needs, Role: q.Role, Replaces: q.Version, Signed: c.m.State().Policies[q.Act].Signed}
+	policy := &fsm.SetPolicy{Act: q.Act, Needs: q.Needs, Role: q.Role, Replaces: q.Version, Signed: c.m.State().Policies[q.Act].Signed}
 	setIfGiven(&policy.Signed, q.Signed)
 	if err := c.m.Approvals.PutPolicy(c.ctx, c.actor, policy); err != nil {
 		return nil, err

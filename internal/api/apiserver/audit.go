@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/web/auditlog"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/node/audit"
@@ -24,7 +24,7 @@ func auditRoutes() []route {
 
 const defaultAuditEntries = 100
 
-func listAuditEntries(c *call, q api.ListAuditEntriesRequest) ([]cluster.Entry, error) {
+func listAuditEntries(c *call, q api.ListAuditEntriesRequest) ([]fsm.Entry, error) {
 	if q.Limit == 0 && c.http.QueryParam("limit") != "" { // an explicit 0 is not the default
 		return nil, httperr.Invalid("limit must be a number from 1 to %d", api.MaxPage)
 	}
@@ -34,13 +34,13 @@ func listAuditEntries(c *call, q api.ListAuditEntriesRequest) ([]cluster.Entry, 
 		return nil, err
 	}
 	s := c.m.State()
-	entries, filter := []cluster.Entry{}, filter.In(s)
+	entries, filter := []fsm.Entry{}, filter.In(s)
 	for i, e := range slices.Backward(s.Audit) {
 		if q.Before != 0 && e.Seq >= q.Before {
 			continue
 		}
 		intent := "" // the end of an act does not repeat what it was about
-		if filter.Text != "" && e.ActID != "" && e.Result != cluster.Started {
+		if filter.Text != "" && e.ActID != "" && e.Result != fsm.Started {
 			_, intent = auditlog.Beginning(s.Audit[:i], e.ActID)
 		}
 		if !filter.Matches(e, intent) {

@@ -5,11 +5,11 @@ import (
 	"strconv"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/backups/change"
 	"github.com/keyferry/keyferry/internal/backups/sheet"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/internal/web/httpserve"
 	"github.com/keyferry/keyferry/node/acts"
@@ -97,7 +97,7 @@ func listBackupCoverage(c *call, q api.ListBackupCoverageRequest) ([]catalog.Key
 }
 
 func setBackupPlan(c *call, q api.SetBackupPlanRequest) (backups.View, error) {
-	_, err := c.m.Cluster.Apply(c.ctx, &cluster.SetBackupPlan{Every: q.Every, At: q.At}, c.actor)
+	_, err := c.m.Cluster.Apply(c.ctx, &fsm.SetBackupPlan{Every: q.Every, At: q.At}, c.actor)
 	return c.backupStatus(err)
 }
 

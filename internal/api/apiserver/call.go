@@ -10,6 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/internal/web/httpserve"
@@ -21,7 +22,7 @@ import (
 // A call is one request, as its handler sees it.
 type call struct {
 	ctx   context.Context
-	actor cluster.Actor
+	actor fsm.Actor
 	cfg   *Config
 	http  echo.Context
 
@@ -45,7 +46,7 @@ func (c *call) authorize(p cluster.Permission, slot string) error {
 }
 
 func (c *call) authorizeOperation(op *api.Operation) error {
-	return c.authorize(op.May, cmp.Or(c.http.Param("slot"), cluster.AnySlot))
+	return c.authorize(op.May, cmp.Or(c.http.Param("slot"), fsm.AnySlot))
 }
 
 // situation returns the current state of the node and the cluster, with their problems.

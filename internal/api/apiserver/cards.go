@@ -1,8 +1,8 @@
 package apiserver
 
 import (
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/backups"
 )
 
@@ -32,7 +32,7 @@ func useCards(c *call, q api.UseCardsRequest) (backups.View, error) {
 func setCardHolder(c *call, q api.SetCardHolderRequest) (backups.View, error) {
 	card, err := backups.FindCard(c.m.State(), q.Card)
 	if err == nil {
-		_, err = c.m.Cluster.Apply(c.ctx, &cluster.PutBackupCard{Point: card.Point, Holder: q.Holder}, c.actor)
+		_, err = c.m.Cluster.Apply(c.ctx, &fsm.PutBackupCard{Point: card.Point, Holder: q.Holder}, c.actor)
 	}
 	return c.backupStatus(err)
 }
@@ -40,7 +40,7 @@ func setCardHolder(c *call, q api.SetCardHolderRequest) (backups.View, error) {
 func removeCard(c *call, q api.RemoveCardRequest) (backups.View, error) {
 	card, err := backups.FindCard(c.m.State(), q.Card)
 	if err == nil {
-		_, err = c.m.Cluster.Apply(c.ctx, &cluster.RemoveBackupCard{Point: card.Point}, c.actor)
+		_, err = c.m.Cluster.Apply(c.ctx, &fsm.RemoveBackupCard{Point: card.Point}, c.actor)
 	}
 	return c.backupStatus(err)
 }

@@ -3,9 +3,9 @@ package apiserver
 import (
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -97,7 +97,7 @@ func settleTheft(c *call, q api.SettleTheftRequest) (api.None, error) {
 
 func getRemains(c *call, _ api.None) (recovery.Remains, error) { return c.m.Recovery.Remains(c.actor) }
 
-func forceRecovery(c *call, q api.ForceRecoveryRequest) (cluster.Forced, error) {
+func forceRecovery(c *call, q api.ForceRecoveryRequest) (fsm.Forced, error) {
 	forced, err := c.m.Recovery.Force(c.actor, q.Sentence, q.Behind)
 	return forced, httperr.Expose(err)
 }

@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/internal/web/httpserve"
@@ -48,7 +48,7 @@ func listKeys(c *call, q api.ListKeysRequest) ([]coverage.KeyCoverage, error) {
 		return nil, httperr.NotFound("no node %q is a member of this cluster", q.Node)
 	}
 	for _, s := range c.m.Slots.Here() {
-		if s.State != cluster.Active || q.Slot != "" && s.Label != q.Slot {
+		if s.State != fsm.Active || q.Slot != "" && s.Label != q.Slot {
 			continue
 		}
 		if err := c.m.Keys.Look(c.ctx, s.Label); err != nil {

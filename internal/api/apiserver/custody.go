@@ -4,8 +4,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/node/custody"
@@ -126,5 +126,5 @@ func setCustodianPassphrase(c *call, q api.SetCustodianPassphraseRequest) (api.S
 	if err := c.m.Accounts.Prove(c.ctx, q.Account, string(q.Password), "the node's command line"); err != nil {
 		return r, err
 	}
-	return r, c.m.Custody.SetUp(c.ctx, cluster.Actor{Kind: cluster.ByAccount, Name: q.Account}, q.New, q.Replace)
+	return r, c.m.Custody.SetUp(c.ctx, fsm.Actor{Kind: fsm.ByAccount, Name: q.Account}, q.New, q.Replace)
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/web/authn"
@@ -32,7 +33,7 @@ import (
 
 func TestMain(m *testing.M) { hsmtest.Main(m) }
 
-var console = cluster.Actor{Kind: cluster.ByConsole, Name: "root"}
+var console = fsm.Actor{Kind: fsm.ByConsole, Name: "root"}
 
 // A fixture is a cluster of one node on SoftHSM, with the slots "payments" and "other".
 type fixture struct {
@@ -86,7 +87,7 @@ func newFixture(t testing.TB) *fixture {
 	f.Member, err = n.Member()
 	must(t, err)
 	for _, label := range []string{"payments", "other"} {
-		must(t, f.Slots.Create(t.Context(), console, slots.NewSlot{Label: label, Mode: cluster.Generated}))
+		must(t, f.Slots.Create(t.Context(), console, slots.NewSlot{Label: label, Mode: fsm.Generated}))
 	}
 	f.server = New(Config{
 		Node: n, Log: log, Situation: new(situation.Source), Running: t.Context(), Certificate: webcert.NewStore(n.Name(), n.WebURL(), log),
@@ -101,19 +102,19 @@ func newFixture(t testing.TB) *fixture {
 	return f
 }
 
-var allRoles = []cluster.RoleGrant{{Role: cluster.SecurityOfficer}, {Role: cluster.CryptoOfficer}, {Role: cluster.CryptoUser}, {Role: cluster.Auditor}, {Role: cluster.BackupOperator}}
+var allRoles = []cluster.RoleGrant{{Role: fsm.SecurityOfficer}, {Role: fsm.CryptoOfficer}, {Role: fsm.CryptoUser}, {Role: fsm.Auditor}, {Role: fsm.BackupOperator}}
 
 func (f *fixture) account(t testing.TB, name string, roles ...cluster.RoleGrant) {
 	t.Helper()
 	const hash = "$argon2id$v=19$m=8,t=1,p=1$c2FsdCBvZiBhIHBlcnNvbg$AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA" // of no password
-	_, err := f.Cluster.Apply(t.Context(), &cluster.PutAccount{Name: name, Roles: roles, Hash: hash, New: true}, console)
+	_, err := f.Cluster.Apply(t.Context(), &fsm.PutAccount{Name: name, Roles: roles, Hash: hash, New: true}, console)
 	must(t, err)
 }
 
 // token creates a token that expires after lifetime.
 func (f *fixture) token(t testing.TB, account, name string, lifetime time.Duration, roles ...cluster.RoleGrant) (id, secret string) {
 	t.Helper()
-	owner, request := cluster.Actor{Kind: cluster.ByAccount, Name: account}, authn.TokenRequest{Name: name, Roles: roles, Days: 1}
+	owner, request := fsm.Actor{Kind: fsm.ByAccount, Name: account}, authn.TokenRequest{Name: name, Roles: roles, Days: 1}
 	token, secret, err := authn.CreateToken(t.Context(), f.Cluster, owner, request, time.Now().Add(lifetime-24*time.Hour))
 	must(t, err)
 	return token.ID, secret

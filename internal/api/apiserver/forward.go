@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/peer/forward"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/internal/web/httpserve"
@@ -92,11 +92,11 @@ func admitForwarded(c *call, op *api.Operation) error {
 		return c.notMember
 	case c.http.Param(onParam) != "":
 		return httperr.Invalid("a call is passed on only once: name one node")
-	case caller.Kind == cluster.ByConsole: // root of that node is not root of this one
+	case caller.Kind == fsm.ByConsole: // root of that node is not root of this one
 		const maxName = 64
 		name := caller.Name + "@" + in.From
-		*caller = cluster.Actor{Kind: cluster.ByConsole, Name: name[max(0, len(name)-maxName):]}
-	case caller.Kind != cluster.ByAccount || caller.Token == "":
+		*caller = fsm.Actor{Kind: fsm.ByConsole, Name: name[max(0, len(name)-maxName):]}
+	case caller.Kind != fsm.ByAccount || caller.Token == "":
 		return httperr.New(http.StatusForbidden, api.Denied, "only the command line and API tokens can call through another node")
 	}
 	c.actor = *in.Caller

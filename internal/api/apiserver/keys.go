@@ -6,10 +6,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access/explain"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/internal/web/httpserve"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -44,7 +44,7 @@ func (c *call) findKey(k api.KeyRef) (string, error) { return c.m.Keys.Find(k.Sl
 
 func getKey(c *call, q api.KeyRef) (api.GetKeyResponse, error) {
 	fp, err := c.findKey(q)
-	if errors.Is(err, cluster.NotFound) {
+	if errors.Is(err, fsm.NotFound) {
 		if k, unknown := c.m.Restores.Absent(q.Slot, q.Key); unknown == nil {
 			err = httperr.NotFound(`no node holds the key %q: it %s. "keyferry keys restore" can get it back from a backup`, k.Name(), k.Why)
 		}
@@ -70,7 +70,7 @@ func getKey(c *call, q api.KeyRef) (api.GetKeyResponse, error) {
 func getKeyAccess(c *call, q api.KeyRef) (explain.Answer, error) {
 	s := c.situation()
 	fp, err := c.findKey(q)
-	if errors.Is(err, cluster.NotFound) {
+	if errors.Is(err, fsm.NotFound) {
 		switch absent := explain.FindAbsent(s.State, q.Slot, q.Key); {
 		case len(absent) == 1:
 			fp, err = absent[0], nil
@@ -127,7 +127,7 @@ func (c *call) keyChange(slot, fingerprint string) api.KeyChange {
 	return api.KeyChange{Slot: slot, Fingerprint: fingerprint, Node: c.m.Name(), SameToken: strings.Join(same, " ")}
 }
 
-func destroyKey(c *call, q api.DestroyKeyRequest) (cluster.Destruction, error) {
+func destroyKey(c *call, q api.DestroyKeyRequest) (fsm.Destruction, error) {
 	fp, err := c.findKeyOrAbsent(q.KeyRef)
 	if err == nil {
 		err = c.m.Keys.Destroy(c.ctx, c.actor, q.Slot, fp, q.Label, q.Reason)
@@ -136,10 +136,10 @@ func destroyKey(c *call, q api.DestroyKeyRequest) (cluster.Destruction, error) {
 	return d, err
 }
 
-func listDestroyedKeys(c *call, p api.Page) ([]cluster.Destruction, error) {
+func listDestroyedKeys(c *call, p api.Page) ([]fsm.Destruction, error) {
 	list := c.m.Keys.Destroyed()
 	if p == (api.Page{}) {
 		return list, nil // null if it is empty, as in released versions
 	}
-	return paginate(c, p, list, func(d cluster.Destruction) string { return d.Key.Fingerprint + d.Slot })
+	return paginate(c, p, list, func(d fsm.Destruction) string { return d.Key.Fingerprint + d.Slot })
 }

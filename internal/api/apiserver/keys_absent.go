@@ -5,6 +5,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/restore"
 )
 
@@ -23,26 +24,26 @@ func confirmKeyLoss(c *call, q api.ConfirmKeyLossRequest) ([]cluster.Vanished, e
 	return c.m.Keys.ConfirmLoss(c.ctx, c.actor, q.Slot, q.Keys, q.Reason)
 }
 
-func withdrawDestruction(c *call, q api.KeyRef) (cluster.Destruction, error) {
+func withdrawDestruction(c *call, q api.KeyRef) (fsm.Destruction, error) {
 	fp, err := c.findKeyOrAbsent(q)
 	if err != nil {
-		return cluster.Destruction{}, err
+		return fsm.Destruction{}, err
 	}
 	d, _ := c.m.State().Destruction(q.Slot, fp)
-	_, err = c.m.Cluster.Apply(c.ctx, &cluster.WithdrawDestruction{Slot: q.Slot, Key: fp}, c.actor)
+	_, err = c.m.Cluster.Apply(c.ctx, &fsm.WithdrawDestruction{Slot: q.Slot, Key: fp}, c.actor)
 	return d, err
 }
 
 func forgetDestroyedKeys(c *call, q api.ForgetDestroyedKeysRequest) (api.ForgetDestroyedKeysResponse, error) {
-	_, err := c.m.Cluster.Apply(c.ctx, &cluster.ForgetDestroyed{Before: q.Before.UTC()}, c.actor)
+	_, err := c.m.Cluster.Apply(c.ctx, &fsm.ForgetDestroyed{Before: q.Before.UTC()}, c.actor)
 	return api.ForgetDestroyedKeysResponse{Left: len(c.m.State().Destroyed)}, err
 }
 
 // findKeyOrAbsent is findKey, and also finds a key that no node has any more.
 func (c *call) findKeyOrAbsent(q api.KeyRef) (string, error) {
 	fp, err := c.findKey(q)
-	if errors.Is(err, cluster.NotFound) {
-		if k, err := c.m.Restores.Absent(q.Slot, q.Key); !errors.Is(err, cluster.NotFound) {
+	if errors.Is(err, fsm.NotFound) {
+		if k, err := c.m.Restores.Absent(q.Slot, q.Key); !errors.Is(err, fsm.NotFound) {
 			return k.Key.Fingerprint, err
 		}
 	}

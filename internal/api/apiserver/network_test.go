@@ -12,6 +12,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/web/authn"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/node/acts"
@@ -19,7 +20,7 @@ import (
 )
 
 func (f *fixture) testAuthentication(t *testing.T) {
-	f.account(t, "bob", cluster.RoleGrant{Role: cluster.SecurityOfficer})
+	f.account(t, "bob", cluster.RoleGrant{Role: fsm.SecurityOfficer})
 	id, token := f.token(t, "bob", "ci", time.Hour)
 	network := f.server.NetworkHandler()
 	for header, want := range map[string]string{
@@ -48,7 +49,7 @@ func (f *fixture) testAuthentication(t *testing.T) {
 	if w := right.send(t, http.MethodPut, "/backups/plan", strings.NewReader(`{"every": 12}`), "Content-Type", api.JSON); w.Code != http.StatusOK {
 		t.Errorf("a valid token at a throttled address: %d %s", w.Code, w.Body)
 	}
-	if want := (cluster.Actor{Kind: cluster.ByAccount, Name: "bob", Token: id}); !slices.ContainsFunc(f.State().Audit, func(e cluster.Entry) bool { return e.Actor == want }) {
+	if want := (fsm.Actor{Kind: fsm.ByAccount, Name: "bob", Token: id}); !slices.ContainsFunc(f.State().Audit, func(e fsm.Entry) bool { return e.Actor == want }) {
 		t.Error("the audit log does not name the token")
 	}
 
@@ -132,15 +133,15 @@ func (f *fixture) testRevokedWhileWaiting(t *testing.T) {
 }
 
 func (f *fixture) testPendingToken(t *testing.T) {
-	must(t, f.Approvals.PutPolicy(t.Context(), console, &cluster.SetPolicy{Act: "account.put", Needs: 1, Role: cluster.SecurityOfficer}))
-	owner := cluster.Actor{Kind: cluster.ByAccount, Name: "admin"}
+	must(t, f.Approvals.PutPolicy(t.Context(), console, &fsm.SetPolicy{Act: "account.put", Needs: 1, Role: fsm.SecurityOfficer}))
+	owner := fsm.Actor{Kind: fsm.ByAccount, Name: "admin"}
 	token, _, err := authn.CreateToken(t.Context(), f.Cluster, owner, authn.TokenRequest{Name: "pending"}, time.Now())
 	approval := httperr.Approval(err)
 	if !slices.ContainsFunc(authn.ListTokens(f.State(), owner, f.Name(), time.Now()), func(l authn.Token) bool { return l.ID == token.ID && l.Pending }) {
 		t.Fatalf("the token is not listed as pending: %v", err)
 	}
 	w := caller{handler: f.server.SocketHandler()}.send(t, http.MethodPost, "/tokens/revoke", strings.NewReader(`{"id": "`+token.ID+`"}`), "Content-Type", api.JSON)
-	if state := f.State().Approvals[approval].State; w.Code != http.StatusOK || state != cluster.ApprovalWithdrawn {
+	if state := f.State().Approvals[approval].State; w.Code != http.StatusOK || state != fsm.ApprovalWithdrawn {
 		t.Errorf("%d %s; the request is %s", w.Code, w.Body, state)
 	}
 }

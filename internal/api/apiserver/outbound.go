@@ -6,6 +6,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/peer/outbound"
 )
 
@@ -25,7 +26,7 @@ func listDestinations(c *call, _ api.None) (api.Destinations, error) {
 		Allowed: append([]string{}, c.m.Outbound.Allowed()...)}, nil
 }
 
-func putDestination(c *call, q api.PutDestinationRequest) (cluster.Destination, error) {
+func putDestination(c *call, q api.PutDestinationRequest) (fsm.Destination, error) {
 	return c.m.Outbound.SetDestination(c.ctx, c.actor, q.Destination, q.DestinationSettings)
 }
 

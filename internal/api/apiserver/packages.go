@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/internal/web/httpserve"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -78,7 +78,7 @@ func downloadPackage(c *call, q api.PackageRef) error {
 	if err != nil {
 		return err
 	}
-	if err := c.authorize(cluster.MaySynchronize, staged.Header.Slot); err != nil {
+	if err := c.authorize(fsm.MaySynchronize, staged.Header.Slot); err != nil {
 		return err
 	}
 	f, err := c.m.Sync.File(staged)
@@ -106,7 +106,7 @@ func uploadPackage(c *call, q api.PackageFile) (coverage.Staged, error) {
 var inspections = make(chan struct{}, 4)
 
 func inspectPackage(c *call, q api.PackageFile) (i keysync.Inspection, err error) {
-	if c.actor.Kind != cluster.ByConsole { // the socket must not be blocked by stalled uploads
+	if c.actor.Kind != fsm.ByConsole { // the socket must not be blocked by stalled uploads
 		select {
 		case inspections <- struct{}{}:
 			defer func() { <-inspections }()

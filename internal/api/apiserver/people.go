@@ -7,6 +7,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/node/people"
 )
@@ -34,7 +35,7 @@ func findPerson[Q personRequest](c *call, q Q) (people.Person, error) {
 	return c.m.Accounts.Person(q.AccountName())
 }
 
-func findOtherAccount[Q personRequest](c *call, q Q) (cluster.Account, error) {
+func findOtherAccount[Q personRequest](c *call, q Q) (fsm.Account, error) {
 	return c.m.Accounts.Other(c.actor, q.AccountName())
 }
 
@@ -78,16 +79,16 @@ func removePerson(c *call, p people.Person, _ api.PersonRef) (api.None, error) {
 	return api.None{}, c.m.Accounts.Remove(c.ctx, c.actor, p.Name)
 }
 
-func unlockPerson(c *call, a cluster.Account, _ api.PersonRef) (api.None, error) {
+func unlockPerson(c *call, a fsm.Account, _ api.PersonRef) (api.None, error) {
 	return api.None{}, c.m.Accounts.Unlock(c.ctx, c.actor, a.Name)
 }
 
-func listSessions(c *call, a cluster.Account, _ api.PersonRef) (api.ListSessionsResponse, error) {
+func listSessions(c *call, a fsm.Account, _ api.PersonRef) (api.ListSessionsResponse, error) {
 	list, silent := c.m.Accounts.Sessions(c.ctx, a.Name)
 	return api.ListSessionsResponse{Sessions: orEmpty(list), Silent: orEmpty(silent)}, nil
 }
 
-func endSessions(c *call, a cluster.Account, q api.EndSessionsRequest) (api.None, error) {
+func endSessions(c *call, a fsm.Account, q api.EndSessionsRequest) (api.None, error) {
 	switch {
 	case (q.Node == "") != (q.ID == ""):
 		return api.None{}, httperr.Invalid("to end one session, give its node and its id; to end all, give neither")
@@ -97,25 +98,25 @@ func endSessions(c *call, a cluster.Account, q api.EndSessionsRequest) (api.None
 	return api.None{}, c.m.Accounts.EndSession(c.ctx, c.actor, a.Name, q.Node, q.ID)
 }
 
-func listFactors(_ *call, a cluster.Account, _ api.PersonRef) (api.ListFactorsResponse, error) {
+func listFactors(_ *call, a fsm.Account, _ api.PersonRef) (api.ListFactorsResponse, error) {
 	locks := slices.DeleteFunc(slices.Clone(a.Locks), func(l cluster.Lock) bool { return !time.Now().Before(l.Until) })
 	return api.ListFactorsResponse{Account: a.Name, Factors: orEmpty(factorsOf(a)), Locks: orEmpty(locks)}, nil
 }
 
-func factorsOf(a cluster.Account) (list []api.Factor) {
+func factorsOf(a fsm.Account) (list []api.Factor) {
 	if len(a.TOTP.Sealed) > 0 {
-		list = append(list, api.Factor{Factor: cluster.FactorTOTP, Created: a.TOTP.Created})
+		list = append(list, api.Factor{Factor: fsm.FactorTOTP, Created: a.TOTP.Created})
 	}
 	for _, p := range a.Passkeys {
-		list = append(list, api.Factor{Factor: cluster.FactorPasskey, ID: hex.EncodeToString(p.ID), Name: p.Name, Created: p.Created})
+		list = append(list, api.Factor{Factor: fsm.FactorPasskey, ID: hex.EncodeToString(p.ID), Name: p.Name, Created: p.Created})
 	}
 	for _, k := range a.Certificates {
-		list = append(list, api.Factor{Factor: cluster.FactorCertificate, ID: k.Fingerprint, Name: k.Name, Subject: k.Subject, Created: k.Created, Ends: k.NotAfter})
+		list = append(list, api.Factor{Factor: fsm.FactorCertificate, ID: k.Fingerprint, Name: k.Name, Subject: k.Subject, Created: k.Created, Ends: k.NotAfter})
 	}
 	return list
 }
 
-func addLoginCertificate(c *call, a cluster.Account, q api.AddLoginCertificateRequest) (api.None, error) {
+func addLoginCertificate(c *call, a fsm.Account, q api.AddLoginCertificateRequest) (api.None, error) {
 	cert, err := people.ReadCertificate(q.Certificate)
 	if err != nil {
 		return api.None{}, err
@@ -123,7 +124,7 @@ func addLoginCertificate(c *call, a cluster.Account, q api.AddLoginCertificateRe
 	return api.None{}, c.m.Accounts.AddCertificate(c.ctx, c.actor, a.Name, q.Label, cert)
 }
 
-func removeFactor(c *call, a cluster.Account, q api.RemoveFactorRequest) (api.None, error) {
+func removeFactor(c *call, a fsm.Account, q api.RemoveFactorRequest) (api.None, error) {
 	sameKind := slices.DeleteFunc(factorsOf(a), func(f api.Factor) bool { return f.Factor != q.Factor })
 	if q.ID == "" && len(sameKind) > 1 {
 		return api.None{}, httperr.Invalid("the account has %d of these: give the id of one", len(sameKind))
@@ -134,6 +135,6 @@ func removeFactor(c *call, a cluster.Account, q api.RemoveFactorRequest) (api.No
 	return api.None{}, c.m.Accounts.RemoveFactor(c.ctx, c.actor, a.Name, q.Factor, q.ID)
 }
 
-func findAccount(c *call, q api.PersonRef) (cluster.Account, error) {
+func findAccount(c *call, q api.PersonRef) (fsm.Account, error) {
 	return c.m.Accounts.Account(q.Name)
 }

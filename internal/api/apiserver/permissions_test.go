@@ -14,6 +14,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/web/authn"
 )
 
@@ -44,13 +45,13 @@ type column struct {
 
 func columns() []column {
 	list := []column{{name: "none"}}
-	for _, role := range cluster.Roles() {
+	for _, role := range fsm.Roles() {
 		short := ""
 		for word := range strings.SplitSeq(role, "-") {
 			short += word[:1]
 		}
 		list = append(list, column{short, []cluster.RoleGrant{{Role: role}}})
-		if role == cluster.CryptoOfficer || role == cluster.CryptoUser { // the others cannot be limited to slots
+		if role == fsm.CryptoOfficer || role == fsm.CryptoUser { // the others cannot be limited to slots
 			list = append(list,
 				column{short + "-here", []cluster.RoleGrant{{Role: role, Slots: []string{"payments"}}}},
 				column{short + "-other", []cluster.RoleGrant{{Role: role, Slots: []string{"other"}}}})

@@ -15,8 +15,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/web/authn"
 	"github.com/keyferry/keyferry/internal/web/httperr"
@@ -47,7 +47,7 @@ type Config struct {
 
 // A Reloader reads the configuration file of the daemon again.
 type Reloader interface {
-	Reload(context.Context, cluster.Actor) (node.Reloaded, error)
+	Reload(context.Context, fsm.Actor) (node.Reloaded, error)
 }
 
 // A Server serves the API of one node.
@@ -121,13 +121,13 @@ func (s *Server) newCall(ec echo.Context) (*call, error) {
 	if err != nil && !errors.Is(err, node.ErrNotMember) && !errors.Is(err, nodekey.ErrSealed) {
 		return nil, err
 	}
-	ctx := cluster.AcceptLoss(ec.Request().Context(), ec.QueryParam(api.LossParam))
+	ctx := fsm.AcceptLoss(ec.Request().Context(), ec.QueryParam(api.LossParam))
 	return &call{http: ec, ctx: ctx, cfg: &s.cfg, m: m, notMember: err}, httpserve.UnescapeParams(ec)
 }
 
 // ServeFile lets a page of WebConf send the file of an operation to a logged-in user.
 // The page's path must have the parameters of the operation's.
-func (s *Server) ServeFile(ec echo.Context, m *node.Member, actor cluster.Actor, op *api.Operation) error {
+func (s *Server) ServeFile(ec echo.Context, m *node.Member, actor fsm.Actor, op *api.Operation) error {
 	c := &call{http: ec, ctx: ec.Request().Context(), cfg: &s.cfg, m: m, actor: actor, fromPage: true}
 	if err := c.authorizeOperation(op); err != nil {
 		return err
@@ -144,7 +144,7 @@ func (s *Server) sendError(err error, ec echo.Context) {
 		return
 	}
 	e := api.Error{Code: r.Code, Message: r.Message, Reason: acts.ReasonOf(err), Approval: httperr.Approval(err), Confirm: httperr.Unconfirmed(err),
-		Loss: cluster.LossID(err)}
+		Loss: fsm.LossID(err)}
 	if e.Approval != "" {
 		setLocation(ec, "/approvals/"+e.Approval)
 	}

@@ -4,9 +4,9 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/internal/web/httpserve"
 	"github.com/keyferry/keyferry/node"
@@ -85,7 +85,7 @@ func createFirstCode(c *call, _ api.None) (f api.FirstCode, err error) {
 	newCode := c.cfg.Node.Entrance().NewCode
 	if c.m != nil {
 		f.For, newCode = "administrator", c.m.Accounts.NewFirstCode
-		err = httpserve.Authorize(c.m, c.actor, cluster.MayManageAccounts, cluster.AnySlot)
+		err = httpserve.Authorize(c.m, c.actor, fsm.MayManageAccounts, fsm.AnySlot)
 	} else if !errors.Is(c.notMember, node.ErrNotMember) {
 		err = c.notMember // sealed
 	}

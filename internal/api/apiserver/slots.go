@@ -10,6 +10,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access/explain"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/internal/web/httpserve"
 	"github.com/keyferry/keyferry/node/keysync"
@@ -44,7 +45,7 @@ func listSlots(c *call, _ api.None) (api.ListSlotsResponse, error) {
 	r := api.ListSlotsResponse{Node: c.m.Name(), Here: c.m.Slots.Here(), Slots: []cluster.Slot{}, Removed: c.m.Slots.Removed("")}
 	for _, label := range slices.Sorted(maps.Keys(all)) {
 		slot := all[label]
-		if c.actor.Kind != cluster.ByConsole { // the socket keeps the shares, for compatibility
+		if c.actor.Kind != fsm.ByConsole { // the socket keeps the shares, for compatibility
 			slot.Custody = withoutShares(slot.Custody)
 		}
 		slot.Domain.Sealed, slot.Officers = cluster.SealedDomain{}, nil
@@ -66,7 +67,7 @@ func withoutShares(splits []cluster.Split) []cluster.Split {
 }
 
 func previewSlot(c *call, q api.PreviewSlotRequest) (slots.Return, error) {
-	if err := c.authorize(cluster.MayManageSlots, cmp.Or(strings.TrimSpace(q.Label), cluster.AnySlot)); err != nil {
+	if err := c.authorize(fsm.MayManageSlots, cmp.Or(strings.TrimSpace(q.Label), fsm.AnySlot)); err != nil {
 		return slots.Return{}, err
 	}
 	n := slots.NewSlot{Label: q.Label, Module: q.Module, Serial: q.Serial}
@@ -84,7 +85,7 @@ func createSlot(c *call, n slots.NewSlot) (api.CreateSlotResponse, error) {
 		return api.CreateSlotResponse{}, err
 	}
 	n.Label = strings.TrimSpace(n.Label)
-	if err := c.authorize(cluster.MayManageSlots, n.Label); err != nil {
+	if err := c.authorize(fsm.MayManageSlots, n.Label); err != nil {
 		return api.CreateSlotResponse{}, err
 	}
 	if n.Serial == "" && !c.m.Slots.Return(c.ctx, n).KeepsCode { // for an existing token, the default depends on its keys
@@ -154,9 +155,9 @@ func getSlotUses(c *call, q api.SlotRef) (cluster.Partition, error) {
 	}
 	p := slot.Partition
 	if p.Version == 0 {
-		p.Uses = slices.DeleteFunc(cluster.Uses(), func(use string) bool { return !p.Allows(use) })
+		p.Uses = slices.DeleteFunc(fsm.Uses(), func(use string) bool { return !p.Allows(use) })
 	}
-	p.Uses, p.Selected, p.Accounts = orEmpty(p.Uses), orEmpty(p.Selected), cmp.Or(p.Accounts, cluster.AllAccounts)
+	p.Uses, p.Selected, p.Accounts = orEmpty(p.Uses), orEmpty(p.Selected), cmp.Or(p.Accounts, fsm.AllAccounts)
 	return p, nil
 }
 
@@ -168,12 +169,12 @@ func setSlotUses(c *call, p cluster.Partition, q api.SetSlotUsesRequest) (cluste
 	setIfGiven(&p.Name, q.Name)
 	setIfGiven(&p.Uses, q.Uses)
 	setIfGiven(&p.Accounts, q.Accounts)
-	if p.Accounts != cluster.SelectedAccounts {
+	if p.Accounts != fsm.SelectedAccounts {
 		p.Selected = nil
 	}
 	setIfGiven(&p.Selected, q.Selected)
 	setIfGiven(&p.Version, q.Version)
-	change := &cluster.SetPartition{Slot: q.Slot, Name: p.Name, Uses: p.Uses, Accounts: p.Accounts, Selected: p.Selected, Replaces: &p.Version}
+	change := &fsm.SetPartition{Slot: q.Slot, Name: p.Name, Uses: p.Uses, Accounts: p.Accounts, Selected: p.Selected, Replaces: &p.Version}
 	if _, err := c.m.Slots.SetPartition(c.ctx, c.actor, change); err != nil {
 		return cluster.Partition{}, err
 	}
@@ -222,7 +223,7 @@ func setWrappingKey(c *call, q api.SetWrappingKeyRequest) (slots.WrappingView, e
 }
 
 func endWrappingKey(c *call, q api.SlotRef) (slots.WrappingView, error) {
-	if _, err := c.m.Cluster.Apply(c.ctx, &cluster.SetWrappingKey{Slot: q.Slot}, c.actor); err != nil {
+	if _, err := c.m.Cluster.Apply(c.ctx, &fsm.SetWrappingKey{Slot: q.Slot}, c.actor); err != nil {
 		return slots.WrappingView{}, err
 	}
 	return getWrappingKey(c, q)

@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"golang.org/x/sys/unix"
 )
 
@@ -54,12 +54,12 @@ func ConnContext(ctx context.Context, c net.Conn) context.Context {
 }
 
 // socketActor looks up the user for each request, because a slow directory service must not delay accepting connections.
-func socketActor(ctx context.Context) (cluster.Actor, error) {
+func socketActor(ctx context.Context) (fsm.Actor, error) {
 	uid, ok := ctx.Value(uidKey{}).(uint32)
 	if !ok {
-		return cluster.Actor{}, &cluster.Error{Code: cluster.Denied, Message: "the caller is not known: the API is served only on the node's Unix socket"}
+		return fsm.Actor{}, &fsm.Error{Code: fsm.Denied, Message: "the caller is not known: the API is served only on the node's Unix socket"}
 	}
-	return cluster.Actor{Kind: cluster.ByConsole, Name: userName(uid)}, nil
+	return fsm.Actor{Kind: fsm.ByConsole, Name: userName(uid)}, nil
 }
 
 // userName returns the name of a user, or the number if there is no name that fits into the audit log.

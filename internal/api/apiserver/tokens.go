@@ -5,8 +5,8 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/guess"
 	"github.com/keyferry/keyferry/internal/web/authn"
 	"github.com/keyferry/keyferry/internal/web/httperr"
@@ -57,19 +57,19 @@ type socketLogins struct {
 var errOneTimePassword = httperr.New(http.StatusUnauthorized, api.NeedsOneTimePassword, "this account also needs an authenticator code")
 
 // logIn checks all factors of a password login. It is recorded, and can lock the account, as in WebConf.
-func (l socketLogins) logIn(c *call, q api.Credentials) (cluster.Actor, error) {
+func (l socketLogins) logIn(c *call, q api.Credentials) (fsm.Actor, error) {
 	leave, err := l.failures.Turn(c.ctx, struct{}{})
 	if err != nil {
-		return cluster.Actor{}, err
+		return fsm.Actor{}, err
 	}
 	defer leave()
 	if now := time.Now(); now.Before(l.failures.Record(struct{}{}, now).Until) {
-		return cluster.Actor{}, httperr.TooManyAttempts(authn.TryInterval)
+		return fsm.Actor{}, httperr.TooManyAttempts(authn.TryInterval)
 	}
 	login, err := c.m.Accounts.Login(c.ctx, q.Account, q.Password, "the node's command line, user "+c.actor.Name)
 	if err == nil && login.NeedsCode() {
 		if q.OneTimePassword == "" {
-			return cluster.Actor{}, errOneTimePassword
+			return fsm.Actor{}, errOneTimePassword
 		}
 		err = c.m.Accounts.Code(c.ctx, login, q.OneTimePassword)
 	}
@@ -77,7 +77,7 @@ func (l socketLogins) logIn(c *call, q api.Credentials) (cluster.Actor, error) {
 		l.failures.Allow(struct{}{}, time.Now())
 	}
 	if err != nil {
-		return cluster.Actor{}, err
+		return fsm.Actor{}, err
 	}
 	return login.Actor(), nil
 }

@@ -11,13 +11,14 @@ import (
 
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // A backup is compared with the cluster by three digests: what opens it, the guards in it, and the codes of its node.
 
 // Opens returns the digest of the recovery code and the backup key that new backups need.
 func Opens(s *cluster.State) string {
-	return cluster.BackupOpens(s.Backup.Code.Digest(), s.Backup.KeyLock())
+	return fsm.BackupOpens(s.Backup.Code.Digest(), s.Backup.KeyLock())
 }
 
 // OpensOf is Opens for one backup. It is empty if nothing opens it, because the recovery code had not confirmed its owner.
@@ -25,12 +26,12 @@ func OpensOf(m backup.Manifest) string {
 	if len(m.Vouch) == 0 {
 		return ""
 	}
-	return cluster.BackupOpens(m.Domain, m.Lock)
+	return fsm.BackupOpens(m.Domain, m.Lock)
 }
 
 // Possible reports whether a backup that is created now can be restored.
 func Possible(s *cluster.State) bool {
-	return s.Backup.Code.Digest() != "" && s.Backup.Code.Owner == cluster.CertificateHash(s.Cluster.Owner)
+	return s.Backup.Code.Digest() != "" && s.Backup.Code.Owner == fsm.CertificateHash(s.Cluster.Owner)
 }
 
 // Guards returns the digest of the settings that a restore must not roll back: permissions and the protection of slots.
@@ -107,7 +108,7 @@ func guardDigests(s *cluster.State) (access, all string) {
 	}
 	access = d.String()
 	d.line("lost %q %q", slices.Sorted(maps.Keys(s.Destroyed)), slices.Sorted(maps.Keys(s.Stolen)))
-	if len(s.Accepted) > 0 && s.Protocol() >= cluster.ProtocolExpected { // no backup has these keys, so only its state can name them after a restore
+	if len(s.Accepted) > 0 && s.Protocol() >= fsm.ProtocolExpected { // no backup has these keys, so only its state can name them after a restore
 		d.line("accepted %q", slices.Sorted(maps.Keys(s.Accepted)))
 	}
 	for fp, l := range sortedEntries(s.CRLs) { // not its number, which a daily renewal changes

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/keycache"
 	"github.com/keyferry/keyferry/internal/sys/cow"
 )
@@ -71,7 +72,7 @@ type keySummary struct {
 // A storedForm holds the stored attributes of a key on one or more nodes.
 type storedForm struct {
 	stored, use string
-	certs       cluster.Certs
+	certs       fsm.Certs
 	since       time.Time
 }
 
@@ -96,9 +97,9 @@ func summarize(state *cluster.State, slot, fp string) *keySummary {
 	return s
 }
 
-func (s *keySummary) add(_ string, h cluster.Held) {
+func (s *keySummary) add(_ string, h fsm.Held) {
 	if len(s.forms) == 0 || h.Since.Before(s.listed) {
-		s.listed, s.secret = h.Since, h.Class == cluster.SecretKey
+		s.listed, s.secret = h.Since, h.Class == fsm.SecretKey
 	}
 	f := storedForm{h.Stored, h.Use, h.Certs, h.StoredSince}
 	if len(s.forms) == 0 || f.since.After(s.latest.since) {
@@ -114,9 +115,9 @@ func (s *keySummary) finish() {
 		if f.stored != s.latest.stored && !f.since.Equal(s.latest.since) {
 			continue
 		}
-		if e := editionOf(cluster.Held{Fingerprint: s.fingerprint, Stored: f.stored, Certs: f.certs, Use: f.use}); !slices.Contains(s.current, e) {
+		if e := editionOf(fsm.Held{Fingerprint: s.fingerprint, Stored: f.stored, Certs: f.certs, Use: f.use}); !slices.Contains(s.current, e) {
 			s.current = append(s.current, e)
 		}
 	}
-	s.mark, s.forms = cluster.MarkID(s.fingerprint), nil
+	s.mark, s.forms = fsm.MarkID(s.fingerprint), nil
 }

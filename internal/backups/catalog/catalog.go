@@ -8,6 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
@@ -84,7 +85,7 @@ func (r Record) count() (keys int) {
 }
 
 // FailedAfter returns the value of Failed after drills, which are ordered oldest first. Only a drill of all keys in their slots clears a failure.
-func (r Record) FailedAfter(drills []cluster.Drill) bool {
+func (r Record) FailedAfter(drills []fsm.Drill) bool {
 	failed := r.Failed
 	for _, d := range drills {
 		if d.Backup == r.ID {
@@ -155,8 +156,8 @@ func (c Catalog) Report(s *cluster.State, slot string) (files []cluster.StoredBa
 		id    keyID
 		local bool
 	}
-	opens, room, marks := openable(s), cluster.MaxKeyMarks, map[int][]keyMark{} // by the position of the record
-	verified := map[keyID][]uint64{}                                            // log indexes
+	opens, room, marks := openable(s), fsm.MaxKeyMarks, map[int][]keyMark{} // by the position of the record
+	verified := map[keyID][]uint64{}                                        // log indexes
 	for k, drilled := range unrepaired(s) {
 		if k.slot == slot && drilled.Verified > 0 {
 			verified[k.id] = append(verified[k.id], drilled.Verified)
@@ -166,11 +167,11 @@ func (c Catalog) Report(s *cluster.State, slot string) (files []cluster.StoredBa
 	for _, keys := range []map[string]bool{first, rest} {
 		open := map[need]bool{}
 		for fp := range keys {
-			id := cluster.MarkID(fp)
+			id := fsm.MarkID(fp)
 			open[need{id, true}], open[need{id, false}] = true, true
 		}
 		for i, r := range c {
-			if len(open)+len(verified) == 0 || !r.counts(opens) || marks[i] == nil && len(marks) == cluster.MaxStoredFiles {
+			if len(open)+len(verified) == 0 || !r.counts(opens) || marks[i] == nil && len(marks) == fsm.MaxStoredFiles {
 				continue
 			}
 			for m := range r.Keys[slot].all() {
@@ -204,7 +205,7 @@ func (c Catalog) FilesInUse(s *cluster.State) map[string]bool {
 func reportedKeys(s *cluster.State, slot string) (first, rest map[string]bool) {
 	first, rest = map[string]bool{}, map[string]bool{}
 	for fp, h := range s.AbsentKeys(slot) {
-		if _, vanished := s.VanishedKey(slot, fp); vanished || h.Use == cluster.UseCA {
+		if _, vanished := s.VanishedKey(slot, fp); vanished || h.Use == fsm.UseCA {
 			first[fp] = true
 		} else {
 			rest[fp] = true
@@ -231,7 +232,7 @@ func (c Catalog) Lacks(s *cluster.State, node string) string {
 	}
 	usable := c.Where(func(r Record) bool { return r.usable(opens) })
 	for label, slot := range sortedEntries(s.Slots) {
-		if seat := slot.Seats[node]; seat.State != cluster.Active || !coverage.BacksUp(s, label, node) {
+		if seat := slot.Seats[node]; seat.State != fsm.Active || !coverage.BacksUp(s, label, node) {
 			continue
 		}
 		usable, under := usable.forSlot(slot), coverage.BackupUnder(slot, node).ID
@@ -254,7 +255,7 @@ func (c Catalog) Lacks(s *cluster.State, node string) string {
 
 // edition returns the edition of a key in the newest record that has it.
 func (c Catalog) edition(slot, fingerprint string) edition {
-	id := cluster.MarkID(fingerprint)
+	id := fsm.MarkID(fingerprint)
 	for _, r := range c {
 		if e, found := r.Keys[slot].find(id); found {
 			return e
@@ -285,7 +286,7 @@ func Sealable(s *cluster.State, slot string, fingerprints []string) []string {
 	remote := false
 	for node := range s.Slots[slot].Seats {
 		remote = remote || s.Slots[slot].Takes(node) && coverage.BacksUp(s, slot, node) &&
-			slices.ContainsFunc(s.Backup.Runs[node], func(r cluster.BackupRun) bool { return !r.Local && r.Target != "" })
+			slices.ContainsFunc(s.Backup.Runs[node], func(r fsm.BackupRun) bool { return !r.Local && r.Target != "" })
 	}
 	j := newEvaluator(s, slot)
 	return slices.DeleteFunc(slices.Clone(fingerprints), func(fp string) bool { return !j.key(fp).sufficient(remote) })

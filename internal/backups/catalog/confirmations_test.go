@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 func withBackedUpKey() *world {
@@ -17,7 +18,7 @@ func withBackedUpKey() *world {
 func TestAcceptanceEndsWithItsBackup(t *testing.T) {
 	w := withBackedUpKey()
 	accept := func() {
-		w.s.Accepted = map[string]cluster.Acceptance{"key root": {Backup: OfKey(w.s, "root", "key").BackupState()}}
+		w.s.Accepted = map[string]fsm.Acceptance{"key root": {Backup: OfKey(w.s, "root", "key").BackupState()}}
 	}
 	for _, c := range []struct {
 		worsen func()
@@ -44,7 +45,7 @@ func TestUnprovedBackupsOnlyRestore(t *testing.T) {
 		t.Fatalf("before: %+v", c)
 	}
 	s := new(*w.s)
-	s.Backup.Recheck.Open = []string{cluster.ItemCode}
+	s.Backup.Recheck.Open = []string{fsm.ItemCode}
 	if c := cache.Of(s); c.Complete() || c.Keys[0].Cause != Unproved || len(Sealable(s, "root", []string{"key"})) > 0 {
 		t.Errorf("the backup counts: %+v", c)
 	}

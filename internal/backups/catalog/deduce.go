@@ -7,6 +7,7 @@ import (
 
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // Deduce describes a backup of which its node has no record, such as one of an older program. The keys in it are sealed, but its
@@ -29,9 +30,9 @@ func Deduce(m backup.Manifest, s *cluster.State) Record {
 				continue
 			}
 			listed := maps.Clone(s.Keys[slot][m.Node].Keys)
-			maps.DeleteFunc(listed, func(_ string, h cluster.Held) bool { return h.Since.After(began) })
+			maps.DeleteFunc(listed, func(_ string, h fsm.Held) bool { return h.Since.After(began) })
 			there := slices.Collect(maps.Keys(listed))
-			maps.DeleteFunc(listed, func(_ string, h cluster.Held) bool { return h.StoredSince.After(began) })
+			maps.DeleteFunc(listed, func(_ string, h fsm.Held) bool { return h.StoredSince.After(began) })
 			if len(there) <= n {
 				r.Keys[slot] = KeysOf(there, listed)
 			}
@@ -42,14 +43,14 @@ func Deduce(m backup.Manifest, s *cluster.State) Record {
 }
 
 // PointOf returns the place of a backup in the history of its cluster. key is the hash of its signer's key.
-func PointOf(m backup.Manifest, key string) cluster.BackupPoint {
-	return cluster.BackupPoint{ID: m.ID, Node: m.Node, Key: key, Created: m.Created, Generation: m.Cluster.Generation, Seq: m.Audit.Seq, Hash: m.Audit.Hash}
+func PointOf(m backup.Manifest, key string) fsm.BackupPoint {
+	return fsm.BackupPoint{ID: m.ID, Node: m.Node, Key: key, Created: m.Created, Generation: m.Cluster.Generation, Seq: m.Audit.Seq, Hash: m.Audit.Hash}
 }
 
 // timeOf returns the cluster's time of the newest audit entry in a backup, if that entry is part of the history of s.
 func timeOf(a backup.Audit, s *cluster.State) (time.Time, bool) {
 	s = s.Whole()
-	i := slices.IndexFunc(s.Audit, func(e cluster.Entry) bool { return e.Seq == a.Seq && e.Hash == a.Hash })
+	i := slices.IndexFunc(s.Audit, func(e fsm.Entry) bool { return e.Seq == a.Seq && e.Hash == a.Hash })
 	if i < 0 {
 		return time.Time{}, false
 	}

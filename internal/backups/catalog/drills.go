@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // DrillInterval is how long a drill counts.
@@ -37,12 +38,12 @@ func DrilledKeys(s *cluster.State, keys []Key, since, now time.Time) (d Drilled)
 			continue
 		case k.DrillFailed:
 			d.Failed = append(d.Failed, k)
-		case t.Result == cluster.TestVerified && !old(t.Time):
+		case t.Result == fsm.TestVerified && !old(t.Time):
 			d.Verified++
 			continue
-		case t.Result == cluster.TestMissing:
+		case t.Result == fsm.TestMissing:
 			d.Missed = append(d.Missed, k)
-		case k.Backup.File != "" && !k.Earlier && (t.Result == cluster.TestVerified || old(since) && old(k.listed)):
+		case k.Backup.File != "" && !k.Earlier && (t.Result == fsm.TestVerified || old(since) && old(k.listed)):
 			d.Overdue = append(d.Overdue, k)
 		}
 		d.Untested++
@@ -57,8 +58,8 @@ type markedKey struct {
 }
 
 // unrepaired yields the keys for which a node's new backups do not count, each with that node's drilled backups.
-func unrepaired(s *cluster.State) iter.Seq2[markedKey, cluster.DrilledBackups] {
-	return func(yield func(markedKey, cluster.DrilledBackups) bool) {
+func unrepaired(s *cluster.State) iter.Seq2[markedKey, fsm.DrilledBackups] {
+	return func(yield func(markedKey, fsm.DrilledBackups) bool) {
 		for name, t := range s.Backup.Tested {
 			if t.Failure == nil {
 				continue
@@ -66,7 +67,7 @@ func unrepaired(s *cluster.State) iter.Seq2[markedKey, cluster.DrilledBackups] {
 			fp, slot, _ := strings.Cut(name, " ")
 			for node, b := range t.Failure.Nodes {
 				_, member := s.Nodes[node]
-				if !b.Repaired() && (member || t.Result == cluster.TestFailed) && !yield(markedKey{slot, cluster.MarkID(fp)}, b) {
+				if !b.Repaired() && (member || t.Result == fsm.TestFailed) && !yield(markedKey{slot, fsm.MarkID(fp)}, b) {
 					return
 				}
 			}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
@@ -31,7 +32,7 @@ func Fallbacks(s *cluster.State, slot string, fingerprints []string, leaving str
 	for _, fp := range fingerprints {
 		f := Fallback{Key: rest.key(fp), Escrow: recoverable(s, fp, leaving)}
 		if e, kept := s.Escrow.Keys[fp]; kept {
-			f.Unverified = s.EscrowVerdict(e) == cluster.EscrowUnverified
+			f.Unverified = s.EscrowVerdict(e) == fsm.EscrowUnverified
 		}
 		if f.Backup.File == "" && leaving != "" {
 			f.Key = all.key(fp)
@@ -100,7 +101,7 @@ func (f Fallback) Words() string {
 	if f.Escrow {
 		text = "can be recovered from escrow, or restored"
 	}
-	if f.BackupState() != cluster.BackupCurrent {
+	if f.BackupState() != fsm.BackupCurrent {
 		text += " with earlier names or certificates"
 	}
 	text += fmt.Sprintf(" from the backup %s (destination %s of %s, created %s)", b.File, b.Target, b.Node, b.Created.UTC().Format("2006-01-02 15:04 UTC"))

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -87,13 +88,13 @@ func (h *history) step() {
 		{"new key", 6, open, func() { h.put(slot, n.name, fresh, "") }},
 		{"accepted key that cannot leave", 1, open, func() {
 			h.put(slot, n.name, fresh, coverage.ObstacleExtractable)
-			h.s.Accepted[fresh+" "+slot] = cluster.Acceptance{}
+			h.s.Accepted[fresh+" "+slot] = fsm.Acceptance{}
 		}},
 		{"new certificate", 3, open && fp != "", func() { h.put(slot, n.name, fp, "") }},
 		{"destroyed", 1, fp != "", func() { h.remove(slotKey{slot, fp}, true) }},
 		{"deleted by a program", 1, fp != "", func() { h.remove(slotKey{slot, fp}, false) }},
-		{"closed", 3, true, func() { h.seat(slot, n.name, func(s *cluster.Seat) { s.State = cluster.Down }) }},
-		{"opened", 4, true, func() { h.seat(slot, n.name, func(s *cluster.Seat) { s.State = cluster.Active }) }},
+		{"closed", 3, true, func() { h.seat(slot, n.name, func(s *cluster.Seat) { s.State = fsm.Down }) }},
+		{"opened", 4, true, func() { h.seat(slot, n.name, func(s *cluster.Seat) { s.State = fsm.Active }) }},
 		{"new code", 2, open, func() {
 			h.codes[n.name]++
 			h.seat(slot, n.name, func(s *cluster.Seat) { s.CodeSince = h.now })
@@ -105,7 +106,7 @@ func (h *history) step() {
 		{"new recovery code", 1, true, h.newRecoveryCode},
 		{"new cards", 1, true, func() {
 			h.secrets++
-			h.s.Backup.Cards = cluster.BackupCards{Need: 2, Lock: []byte(strconv.Quote(fresh)), Known: []cluster.BackupCard{{Share: 1}, {Share: 2}}}
+			h.s.Backup.Cards = fsm.BackupCards{Need: 2, Lock: []byte(strconv.Quote(fresh)), Known: []fsm.BackupCard{{Share: 1}, {Share: 2}}}
 		}},
 		{"clock jumps", 2, true, func() { n.skew = time.Duration(h.rand.IntN(3)-1) * 400 * 24 * time.Hour }},
 		{"a month of nightly backups", 1, true, func() {
@@ -139,7 +140,7 @@ func (h *history) step() {
 
 func (h *history) failDrill(k slotKey) {
 	h.spoiled[k] = math.MaxUint64
-	h.drilled(k, cluster.TestFailed, cluster.DrilledBackups{Failed: h.s.Index})
+	h.drilled(k, fsm.TestFailed, fsm.DrilledBackups{Failed: h.s.Index})
 }
 
 func (h *history) passDrills() {
@@ -147,7 +148,7 @@ func (h *history) passDrills() {
 	for k, until := range h.spoiled {
 		if until == math.MaxUint64 {
 			h.spoiled[k] = h.s.Index
-			h.drilled(k, cluster.TestVerified, cluster.DrilledBackups{Failed: h.s.Index - 1, Verified: h.s.Index})
+			h.drilled(k, fsm.TestVerified, fsm.DrilledBackups{Failed: h.s.Index - 1, Verified: h.s.Index})
 		}
 	}
 }
@@ -161,7 +162,7 @@ func (h *history) heal() {
 			p.broken = false
 		}
 		for _, slot := range slotNames {
-			h.seat(slot, name, func(s *cluster.Seat) { s.State = cluster.Active })
+			h.seat(slot, name, func(s *cluster.Seat) { s.State = fsm.Active })
 		}
 	}
 	h.synchronize()

@@ -8,18 +8,18 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // Protocol is the first protocol of the cluster in which nodes report what their backups contain.
 const Protocol = 4
 
-type keyID = cluster.KeyMarkID
+type keyID = fsm.KeyMarkID
 
 // An edition is a checksum of a key's names, certificates and purpose. The zero edition is not known, and matches none.
-type edition [cluster.KeyMarkSize - len(keyID{})]byte
+type edition [fsm.KeyMarkSize - len(keyID{})]byte
 
-func editionOf(h cluster.Held) edition {
+func editionOf(h fsm.Held) edition {
 	if h.Fingerprint == "" {
 		return edition{}
 	}
@@ -40,10 +40,10 @@ type keyMark struct {
 type Keys []byte
 
 // KeysOf lists keys that were written to a backup. listed is the node's inventory in the state that the backup contains.
-func KeysOf(fingerprints []string, listed map[string]cluster.Held) Keys {
+func KeysOf(fingerprints []string, listed map[string]fsm.Held) Keys {
 	marks := make([]keyMark, len(fingerprints))
 	for i, fp := range fingerprints {
-		marks[i] = keyMark{cluster.MarkID(fp), editionOf(listed[fp])}
+		marks[i] = keyMark{fsm.MarkID(fp), editionOf(listed[fp])}
 	}
 	return sortedKeys(marks)
 }
@@ -60,10 +60,10 @@ func sortedKeys(marks []keyMark) Keys {
 func (k Keys) add(m keyMark) Keys { return append(append(k, m.id[:]...), m.edition[:]...) }
 
 // Len counts the keys.
-func (k Keys) Len() int { return len(k) / cluster.KeyMarkSize }
+func (k Keys) Len() int { return len(k) / fsm.KeyMarkSize }
 
 func (k Keys) at(i int) keyMark {
-	b := k[i*cluster.KeyMarkSize:]
+	b := k[i*fsm.KeyMarkSize:]
 	return keyMark{keyID(b), edition(b[len(keyID{}):])}
 }
 

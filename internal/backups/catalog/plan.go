@@ -8,6 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/text"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -91,7 +92,7 @@ func bestState(s *cluster.State, guards string) (best File, status Status) {
 }
 
 // cardObstacle returns why the remaining smart cards do not open the keys in backups, or "".
-func cardObstacle(c cluster.BackupCards) string {
+func cardObstacle(c fsm.BackupCards) string {
 	n := c.Lacking()
 	if n == 0 {
 		return ""
@@ -102,7 +103,7 @@ func cardObstacle(c cluster.BackupCards) string {
 // domainObstacles names the slots whose keys are in a backup that counts, while the cards in use do not open their domain.
 func domainObstacles(s *cluster.State, keys []Key) (list []string) {
 	for label, slot := range sortedEntries(s.Slots) {
-		if d := slot.Domain; d.ID != "" && !d.Opens(s.Backup) && !slices.Contains(openable(s), cluster.BackupOpens(d.Sealed.Code, d.Sealed.Lock)) &&
+		if d := slot.Domain; d.ID != "" && !d.Opens(s.Backup) && !slices.Contains(openable(s), fsm.BackupOpens(d.Sealed.Code, d.Sealed.Lock)) &&
 			slices.ContainsFunc(keys, func(k Key) bool { return k.Slot == label && k.Earlier }) {
 			list = append(list, "the key domain of slot "+label+" needs cards that were replaced, until it is relocked")
 		}
@@ -111,9 +112,9 @@ func domainObstacles(s *cluster.State, keys []Key) (list []string) {
 }
 
 // Latest describes a key that a cluster has or expects, for the time when that cluster is lost. from is the node whose backup has s.
-func Latest(s *cluster.State, k Key, from string) cluster.LatestCopy {
+func Latest(s *cluster.State, k Key, from string) fsm.LatestCopy {
 	summary := summarize(s, k.Slot, k.Fingerprint)
-	l := cluster.LatestCopy{ID: summary.id, Secret: summary.secret}
+	l := fsm.LatestCopy{ID: summary.id, Secret: summary.secret}
 	for _, e := range summary.current {
 		l.Editions += hex.EncodeToString(e[:])
 	}
@@ -134,7 +135,7 @@ func Latest(s *cluster.State, k Key, from string) cluster.LatestCopy {
 
 // IsLatest reports whether a backup has a key with the names and certificates that its lost cluster had last. then is the state in
 // the backup. What is not known counts as the latest.
-func IsLatest(l cluster.LatestCopy, m backup.Manifest, then *cluster.State, slot, fingerprint string) bool {
+func IsLatest(l fsm.LatestCopy, m backup.Manifest, then *cluster.State, slot, fingerprint string) bool {
 	e := editionOf(then.Keys[slot][m.Node].Keys[fingerprint])
 	editions, _ := hex.DecodeString(l.Editions)
 	for current := range slices.Chunk(editions, len(e)) {
@@ -149,7 +150,7 @@ func IsLatest(l cluster.LatestCopy, m backup.Manifest, then *cluster.State, slot
 // with the same name on another machine. If failed drills have left the key none, it returns one to try, with DrillFailed set.
 func SourceOf(s *cluster.State, slot, fingerprint, node string) (k Key, readable bool) {
 	shared := func(target string, local bool) bool {
-		return !local && slices.ContainsFunc(s.Backup.Runs[node], func(r cluster.BackupRun) bool { return r.Target == target && !r.Local })
+		return !local && slices.ContainsFunc(s.Backup.Runs[node], func(r fsm.BackupRun) bool { return r.Target == target && !r.Local })
 	}
 	all := newEvaluator(s, slot)
 	all.unproved = false // a restore asks for the code and the cards
@@ -229,22 +230,22 @@ func NamesInLost(s *cluster.State, lost cluster.LostSlot) Names {
 		if _, vanished := s.VanishedKey(lost.Label, fp); vanished || k.Dismissed {
 			continue
 		}
-		h := cluster.Held{Class: cluster.PrivateKey, Label: k.Label, ID: k.Latest.ID}
+		h := fsm.Held{Class: fsm.PrivateKey, Label: k.Label, ID: k.Latest.ID}
 		if k.Latest.Secret {
-			h.Class = cluster.SecretKey
+			h.Class = fsm.SecretKey
 		}
 		n.add(h)
 	}
 	return n
 }
 
-func (n Names) add(h cluster.Held) {
+func (n Names) add(h fsm.Held) {
 	shareable, used := n.labels[h.Label]
 	n.labels[h.Label], n.ids[h.ID] = h.MayShareLabel() && (shareable || !used), true
 }
 
 // Other reports whether another key has the ID of an absent one, or a label that they may not share, so that a restore would refuse it.
-func (n Names) Other(h cluster.Held) bool {
+func (n Names) Other(h fsm.Held) bool {
 	shareable, used := n.labels[h.Label]
 	return h.Label != "" && used && !(shareable && h.MayShareLabel()) || h.ID != "" && n.ids[h.ID]
 }

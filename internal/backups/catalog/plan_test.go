@@ -7,6 +7,7 @@ import (
 
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
@@ -27,32 +28,32 @@ func (w *world) settle() {
 func (w *world) rotate() {
 	for range keepAutomatic + 2 {
 		w.put("issuing", "node1", "key at "+w.now.String(), "")
-		w.s.Audit = []cluster.Entry{{Time: w.now}}
+		w.s.Audit = []fsm.Entry{{Time: w.now}}
 		w.settle()
 	}
 }
 
 func TestOnlyPeopleFreeTheLastBackup(t *testing.T) {
 	for _, c := range []struct {
-		ender   cluster.Ender
+		ender   fsm.Ender
 		age     time.Duration
 		pending bool
 		kept    bool
 	}{
-		{ender: cluster.EndedByPerson, age: KeepDestroyed - time.Hour, kept: true},
-		{ender: cluster.EndedByPerson, age: KeepDestroyed},
-		{ender: cluster.EndedByPerson, age: KeepDestroyed, pending: true, kept: true},
-		{ender: cluster.EndedByLoss, age: KeepDestroyed},
-		{ender: cluster.EndedByClient, age: KeepDeleted - time.Hour, kept: true},
-		{ender: cluster.EndedByClient, age: KeepDeleted},
-		{ender: cluster.EndedByAPIToken, kept: true},
-		{ender: cluster.EndedByDeletion, kept: true},
-		{ender: cluster.EndedByFailure, kept: true},
+		{ender: fsm.EndedByPerson, age: KeepDestroyed - time.Hour, kept: true},
+		{ender: fsm.EndedByPerson, age: KeepDestroyed},
+		{ender: fsm.EndedByPerson, age: KeepDestroyed, pending: true, kept: true},
+		{ender: fsm.EndedByLoss, age: KeepDestroyed},
+		{ender: fsm.EndedByClient, age: KeepDeleted - time.Hour, kept: true},
+		{ender: fsm.EndedByClient, age: KeepDeleted},
+		{ender: fsm.EndedByAPIToken, kept: true},
+		{ender: fsm.EndedByDeletion, kept: true},
+		{ender: fsm.EndedByFailure, kept: true},
 	} {
 		w := withRoot()
-		d := cluster.Destruction{Slot: "root", Key: w.s.Keys["root"]["node1"].Keys["ca"], Time: w.now.Add(-c.age), EndedBy: c.ender}
+		d := fsm.Destruction{Slot: "root", Key: w.s.Keys["root"]["node1"].Keys["ca"], Time: w.now.Add(-c.age), EndedBy: c.ender}
 		if c.pending {
-			d.Nodes = map[string]cluster.Destroyed{"node1": {}}
+			d.Nodes = map[string]fsm.Destroyed{"node1": {}}
 		}
 		w.s.Destroyed[d.Name()] = d
 		delete(w.s.Keys["root"]["node1"].Keys, "ca")
@@ -65,20 +66,20 @@ func TestOnlyPeopleFreeTheLastBackup(t *testing.T) {
 }
 
 func TestNamesOfAbsentKeys(t *testing.T) {
-	pair := func(label, id string) cluster.Held {
-		return cluster.Held{Class: cluster.PrivateKey, Label: label, ID: id}
+	pair := func(label, id string) fsm.Held {
+		return fsm.Held{Class: fsm.PrivateKey, Label: label, ID: id}
 	}
-	secret := func(label, id string) cluster.Held {
-		return cluster.Held{Class: cluster.SecretKey, Label: label, ID: id}
+	secret := func(label, id string) fsm.Held {
+		return fsm.Held{Class: fsm.SecretKey, Label: label, ID: id}
 	}
-	s := &cluster.State{Keys: map[string]map[string]cluster.Inventory{"s": {"node1": {Keys: map[string]cluster.Held{
+	s := &cluster.State{Keys: map[string]map[string]fsm.Inventory{"s": {"node1": {Keys: map[string]fsm.Held{
 		"a": pair("Krill", "01"), "b": secret("seal", "02"), "c": pair("seal", "03")}}}}}
 	lost := cluster.LostSlot{Label: "s", Keys: map[string]cluster.LostKey{}}
 	for fp, h := range s.Keys["s"]["node1"].Keys {
 		lost.Keys[fp] = cluster.LostKey{Label: h.Label, Latest: Latest(s, Key{Slot: "s", Fingerprint: fp}, "node1")}
 	}
 	for _, names := range []Names{NamesIn(s, "s"), NamesInLost(s, lost)} {
-		for h, taken := range map[cluster.Held]bool{
+		for h, taken := range map[fsm.Held]bool{
 			pair("Krill", "09"): false, pair("Krill", ""): true, pair("other", "01"): true, pair("seal", "09"): true,
 			secret("Krill", "09"): true, secret("other", "09"): false,
 		} {
@@ -98,7 +99,7 @@ func TestVanishedKeyStaysInThePlan(t *testing.T) {
 	if files := c.Needed(); !c.Survives() || len(files) != 2 || files[1].Keys != 1 {
 		t.Fatalf("the plan: %+v", files)
 	}
-	w.s.Keys["root"]["node2"].Keys["new"] = cluster.Held{Fingerprint: "new", Label: "ca"}
+	w.s.Keys["root"]["node2"].Keys["new"] = fsm.Held{Fingerprint: "new", Label: "ca"}
 	if !slices.ContainsFunc(OfKeys(w.s), func(k Key) bool { return k.Cause == NameTaken && k.Wanting() }) {
 		t.Error("it counts as restorable although another key has its label")
 	}
@@ -119,7 +120,7 @@ func TestPlanNamesTheBackupOfARemovedNode(t *testing.T) {
 	reported := w.s.Backup.Keys["node1 root"]
 	reported.Node, reported.Files = "removed/old", slices.DeleteFunc(reported.Files, func(f cluster.StoredBackup) bool { return f.Local })
 	reported.Files[0].File = "old.tar"
-	w.s.Backup.Keys = map[string]cluster.BackedUp{"removed/old root": reported}
+	w.s.Backup.Keys = map[string]fsm.BackedUp{"removed/old root": reported}
 	c := Of(w.s)
 	if !slices.ContainsFunc(c.Needed(), func(n Needed) bool { return n.Unchecked && n.Node == "old" && n.Keys == 1 }) || c.Complete() {
 		t.Errorf("the plan: %+v; complete: %t", c.Needed(), c.Complete())
@@ -136,10 +137,10 @@ func TestPlanNamesTheBackupOfARemovedNode(t *testing.T) {
 func TestAcceptedKeyNeedsABackupThatNamesIt(t *testing.T) {
 	w := withRoot()
 	for name := range w.s.Nodes {
-		w.s.Nodes[name] = cluster.Node{Name: name, Protocol: cluster.ProtocolExpected}
+		w.s.Nodes[name] = cluster.Node{Name: name, Protocol: fsm.ProtocolExpected}
 	}
 	w.put("root", "node1", "fixed", coverage.ObstacleExtractable)
-	w.s.Accepted["fixed root"] = cluster.Acceptance{}
+	w.s.Accepted["fixed root"] = fsm.Acceptance{}
 	if c := Of(w.s); c.Complete() {
 		t.Errorf("backups are complete before one knows the key: %+v", c)
 	}
@@ -150,7 +151,7 @@ func TestAcceptedKeyNeedsABackupThatNamesIt(t *testing.T) {
 
 func TestPlanNamesTheStateFirst(t *testing.T) {
 	w := withRoot()
-	w.seat("root", "node1", func(s *cluster.Seat) { s.State = cluster.Down })
+	w.seat("root", "node1", func(s *cluster.Seat) { s.State = fsm.Down })
 	w.s.Settings.Version++
 	w.settle()
 	files := Of(w.s).Needed()
@@ -162,7 +163,7 @@ func TestPlanNamesTheStateFirst(t *testing.T) {
 func TestPlanNeedsPeopleAndCards(t *testing.T) {
 	cards := func(lost bool) func(*cluster.State) {
 		return func(s *cluster.State) {
-			s.Backup.Cards = cluster.BackupCards{Need: 2, Lock: []byte("{}"), Known: []cluster.BackupCard{{Share: 1}, {Share: 2, Lost: lost}, {Share: 1}}}
+			s.Backup.Cards = fsm.BackupCards{Need: 2, Lock: []byte("{}"), Known: []fsm.BackupCard{{Share: 1}, {Share: 2, Lost: lost}, {Share: 1}}}
 		}
 	}
 	for name, c := range map[string]struct {
@@ -173,10 +174,10 @@ func TestPlanNeedsPeopleAndCards(t *testing.T) {
 		"a lost card":  {cards(true), false},
 		"no officer":   {func(s *cluster.State) { s.Accounts = nil }, false},
 		"another policy": {func(s *cluster.State) {
-			s.Policies["app.remove"] = cluster.Policy{Act: "app.remove", Needs: 2, Role: cluster.Auditor}
+			s.Policies["app.remove"] = cluster.Policy{Act: "app.remove", Needs: 2, Role: fsm.Auditor}
 		}, true},
 		"too few approvers": {func(s *cluster.State) {
-			s.Policies["backup.restore"] = cluster.Policy{Act: "backup.restore", Needs: 2, Role: cluster.Auditor}
+			s.Policies["backup.restore"] = cluster.Policy{Act: "backup.restore", Needs: 2, Role: fsm.Auditor}
 		}, false},
 	} {
 		w := withRoot()
@@ -213,7 +214,7 @@ func TestDrillsCountByKey(t *testing.T) {
 	w := withRoot()
 	w.put("issuing", "node1", "web", "")
 	w.settle()
-	w.s.Backup.Tested = map[string]cluster.Tested{"web issuing": {Time: w.now, Opens: Opens(w.s), Result: cluster.TestVerified}}
+	w.s.Backup.Tested = map[string]cluster.Tested{"web issuing": {Time: w.now, Opens: Opens(w.s), Result: fsm.TestVerified}}
 	at := func(later time.Duration) Drilled { return DrilledKeys(w.s, OfKeys(w.s), w.now, w.now.Add(later)) }
 	if d := at(0); d.Verified != 1 || d.Untested != 1 || d.Overdue != nil {
 		t.Errorf("after a drill of one slot: %+v", d)

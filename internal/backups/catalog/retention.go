@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // How many backups of a node are kept at a destination, besides those that a key needs.
@@ -64,7 +65,7 @@ func (c Catalog) needed(s *cluster.State) []bool {
 	for _, d := range s.Destroyed {
 		// A program may have deleted the key by mistake, and an order that no node has carried out can be withdrawn.
 		age := now.Sub(d.Time)
-		destroyed[markedKey{d.Slot, cluster.MarkID(d.Key.Fingerprint)}] = !d.Untouched() && (d.Ender().Confirmed() && age > KeepDestroyed || age > KeepDeleted)
+		destroyed[markedKey{d.Slot, fsm.MarkID(d.Key.Fingerprint)}] = !d.Untouched() && (d.Ender().Confirmed() && age > KeepDestroyed || age > KeepDeleted)
 	}
 	needed, opens := make([]bool, len(c)), openable(s)
 	for _, counts := range []func(Record) bool{

@@ -11,6 +11,7 @@ import (
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
@@ -60,7 +61,7 @@ func TestRefusedKey(t *testing.T) {
 	w.report()
 	due := w.s.BackupDueSince("root", "node1", "ca")
 	for refused, want := range map[time.Time]Cause{due: Refused, due.Add(-time.Second): Pending} {
-		w.s.Backup.Runs = map[string][]cluster.BackupRun{"node1": {{Refused: refused}}}
+		w.s.Backup.Runs = map[string][]fsm.BackupRun{"node1": {{Refused: refused}}}
 		if k := OfKey(w.s, "root", "ca"); k.Cause != want {
 			t.Errorf("refused until %v: %+v", refused, k)
 		}
@@ -84,7 +85,7 @@ func TestCauses(t *testing.T) {
 			w.put("root", "node1", "ca", "")
 		}, Outdated, Pending},
 		"closed": {func(w *world) {
-			w.seat("root", "node1", func(s *cluster.Seat) { s.State = cluster.Down })
+			w.seat("root", "node1", func(s *cluster.Seat) { s.State = fsm.Down })
 			w.react()
 		}, Missing, Closed},
 		"new recovery code": {func(w *world) {
@@ -148,7 +149,7 @@ func TestDeduce(t *testing.T) {
 		w := newWorld()
 		w.put("root", "node1", "first", "")
 		w.put("root", "node1", "second", "")
-		w.s.Audit = []cluster.Entry{{Seq: 7, Hash: "seven", Time: w.now}}
+		w.s.Audit = []fsm.Entry{{Seq: 7, Hash: "seven", Time: w.now}}
 		m := backup.Manifest{Node: "node1", Created: w.now.AddDate(1, 0, 0), Audit: backup.Audit{Seq: 7, Hash: "seven"}, Domain: w.s.Backup.Code.Digest(),
 			Lock: append([]byte("\n  "), w.s.Backup.Code.Lock...), Vouch: []byte{1}, Parts: []backup.Part{{Slot: "root", Keys: 2}}}
 		c.change(w, &m)
@@ -171,12 +172,12 @@ func TestFailedDrill(t *testing.T) {
 	w.store(n, n.places[0], true)
 	w.store(n, n.places[0], true)
 	r, before := n.catalog[0], n.catalog[1]
-	drills := []cluster.Drill{{Backup: r.ID, Proved: 1, Failed: 1}, {Backup: r.ID, Proved: 1}, {Backup: r.ID, Proved: 2}}
+	drills := []fsm.Drill{{Backup: r.ID, Proved: 1, Failed: 1}, {Backup: r.ID, Proved: 1}, {Backup: r.ID, Proved: 2}}
 	if !r.FailedAfter(drills[:2]) || r.FailedAfter(drills) || before.FailedAfter(drills[:1]) {
 		t.Errorf("after a part: %t; after all keys: %t", r.FailedAfter(drills[:2]), r.FailedAfter(drills))
 	}
 	n.catalog[0].Failed = true
-	w.seat("root", n.name, func(s *cluster.Seat) { s.State = cluster.Down })
+	w.seat("root", n.name, func(s *cluster.Seat) { s.State = fsm.Down })
 	w.newRecoveryCode()
 	for range 2 * keepAutomatic {
 		w.store(n, n.places[0], true)
@@ -196,7 +197,7 @@ func TestKeyThatFailed(t *testing.T) {
 	}
 	w.report()
 	before, failed, first := *w.s, n.catalog[0], n.catalog[keepAutomatic-1]
-	w.drilled(key, cluster.TestFailed, cluster.DrilledBackups{Failed: failed.Index})
+	w.drilled(key, fsm.TestFailed, fsm.DrilledBackups{Failed: failed.Index})
 	if !cache.OfKeys(&before)[0].Restorable() || cache.OfKeys(w.s)[0].Restorable() {
 		t.Error("the cache does not notice the drill")
 	}
@@ -210,7 +211,7 @@ func TestKeyThatFailed(t *testing.T) {
 	if k, readable := SourceOf(w.s, key.slot, key.fp, n.name); !readable || !k.DrillFailed {
 		t.Errorf("a restore cannot be tried, or has no warning: %+v", k)
 	}
-	w.drilled(key, cluster.TestVerified, cluster.DrilledBackups{Failed: failed.Index, Verified: first.Index})
+	w.drilled(key, fsm.TestVerified, fsm.DrilledBackups{Failed: failed.Index, Verified: first.Index})
 	w.store(n, n.places[0], true)
 	w.report()
 	if k := OfKey(w.s, key.slot, key.fp); !k.Restorable() || k.Backup.File != first.File {
@@ -270,7 +271,7 @@ func TestSize(t *testing.T) {
 	for i := range 5000 {
 		fp := fmt.Sprintf("%064x", i)
 		for node := range w.nodes {
-			w.s.Keys["root"][node].Keys[fp] = cluster.Held{Fingerprint: fp, Class: cluster.PrivateKey, Type: "EC P-256", ID: fp[44:], Label: fp[54:], Stored: fp[32:], Since: w.now}
+			w.s.Keys["root"][node].Keys[fp] = fsm.Held{Fingerprint: fp, Class: fsm.PrivateKey, Type: "EC P-256", ID: fp[44:], Label: fp[54:], Stored: fp[32:], Since: w.now}
 		}
 	}
 	size := func() int {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/selftests"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -95,16 +96,16 @@ func (k Key) Restorable() bool { return k.Status == Good || k.Status == Local }
 func (k Key) Wanting() bool { return k.Status == Outdated || k.Status == Missing }
 
 // BackupState returns what a person accepts by accepting the key now.
-func (k Key) BackupState() cluster.BackupState {
+func (k Key) BackupState() fsm.BackupState {
 	switch {
 	case k.Backup.File == "":
-		return cluster.BackupNone
+		return fsm.BackupNone
 	case k.Restorable() || k.Cause == Unproved:
-		return cluster.BackupCurrent
+		return fsm.BackupCurrent
 	case k.Backup.Local:
-		return cluster.BackupOutdatedLocal
+		return fsm.BackupOutdatedLocal
 	}
-	return cluster.BackupOutdated
+	return fsm.BackupOutdated
 }
 
 // Coverage is the backup status of a cluster.
@@ -216,7 +217,7 @@ type evaluator struct {
 	unproved   bool
 	lastResort bool // backups count despite failed drills
 	holders    []string
-	earlier    []string         // see cluster.Backup.StillOpen
+	earlier    []string         // see fsm.Backup.StillOpen
 	files      []reportedBackup // that open with the current secrets, the newest first
 	unchecked  []reportedBackup // likewise, of removed nodes
 }
@@ -233,7 +234,7 @@ func newEvaluator(s *cluster.State, slot string) evaluator {
 	return j
 }
 
-func newestFirst(reports []cluster.BackedUp) (files []reportedBackup) {
+func newestFirst(reports []fsm.BackedUp) (files []reportedBackup) {
 	for _, b := range reports {
 		for _, f := range b.Files {
 			files = append(files, reportedBackup{b.Node, f})
@@ -271,7 +272,7 @@ func (j evaluator) evaluate(s *keySummary) Key {
 	fp := s.fingerprint
 	k := Key{Slot: j.slot, Fingerprint: fp, Label: s.label, ID: s.id, Status: Missing, listed: s.listed}
 	tested := j.s.Tested(j.slot, fp)
-	failed := tested.Result == cluster.TestFailed
+	failed := tested.Result == fsm.TestFailed
 	for i := range j.files {
 		f := &j.files[i]
 		if f.Local && k.Status == Local { // it cannot be better
@@ -341,7 +342,7 @@ func (j evaluator) cause(fp string) (Cause, time.Time) {
 			return NoDomain, time.Time{}
 		case !j.possible:
 			return NoCode, time.Time{}
-		case seat.State == cluster.Active:
+		case seat.State == fsm.Active:
 			return Pending, coverage.Latest(h.Since, h.Touched(), seat.Since, j.s.Backup.Code.Set, j.s.Backup.Cards.Set)
 		default:
 			cause = Closed

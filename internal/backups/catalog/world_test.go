@@ -8,6 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // A world stands in for nodes and their destinations. It knows what each file really contains, apart from what the catalogs say.
@@ -54,20 +55,20 @@ var slotNames = []string{"root", "issuing"}
 // newWorld has two nodes. Both store backups on their own disks, and the first on a server, too.
 func newWorld() *world {
 	w := &world{now: time.Date(2026, 12, 1, 9, 0, 0, 0, time.UTC), nodes: map[string]*machine{}, truth: truth{codes: map[string]int{}}}
-	w.s = &cluster.State{Nodes: map[string]cluster.Node{}, Slots: map[string]cluster.Slot{}, Keys: map[string]map[string]cluster.Inventory{},
-		Policies: map[string]cluster.Policy{}, Destroyed: map[string]cluster.Destruction{}, Accepted: map[string]cluster.Acceptance{}}
+	w.s = &cluster.State{Nodes: map[string]cluster.Node{}, Slots: map[string]cluster.Slot{}, Keys: map[string]map[string]fsm.Inventory{},
+		Policies: map[string]cluster.Policy{}, Destroyed: map[string]fsm.Destruction{}, Accepted: map[string]fsm.Acceptance{}}
 	w.s.Cluster.ID = "c1"
-	w.s.Accounts = map[string]cluster.Account{"anna": {Name: "anna", Roles: []cluster.RoleGrant{{Role: cluster.SecurityOfficer}}}}
-	w.s.Backup = cluster.Backup{Runs: map[string][]cluster.BackupRun{}, Keys: map[string]cluster.BackedUp{}, Tested: map[string]cluster.Tested{}}
+	w.s.Accounts = map[string]fsm.Account{"anna": {Name: "anna", Roles: []cluster.RoleGrant{{Role: fsm.SecurityOfficer}}}}
+	w.s.Backup = fsm.Backup{Runs: map[string][]fsm.BackupRun{}, Keys: map[string]fsm.BackedUp{}, Tested: map[string]cluster.Tested{}}
 	for _, slot := range slotNames {
-		w.s.Slots[slot], w.s.Keys[slot] = cluster.Slot{Label: slot, Seats: map[string]cluster.Seat{}}, map[string]cluster.Inventory{}
+		w.s.Slots[slot], w.s.Keys[slot] = cluster.Slot{Label: slot, Seats: map[string]cluster.Seat{}}, map[string]fsm.Inventory{}
 	}
 	for _, name := range []string{"node1", "node2"} {
 		w.s.Nodes[name] = cluster.Node{Name: name, Protocol: Protocol}
 		w.nodes[name] = &machine{name: name, places: []*place{{name: "local", local: true, files: map[string]content{}}}}
 		for _, slot := range slotNames {
-			w.s.Slots[slot].Seats[name] = cluster.Seat{Node: name, Mode: cluster.Generated, State: cluster.Active}
-			w.s.Keys[slot][name] = cluster.Inventory{Keys: map[string]cluster.Held{}}
+			w.s.Slots[slot].Seats[name] = cluster.Seat{Node: name, Mode: fsm.Generated, State: fsm.Active}
+			w.s.Keys[slot][name] = fsm.Inventory{Keys: map[string]fsm.Held{}}
 		}
 	}
 	w.nodes["node1"].places = append(w.nodes["node1"].places, &place{name: "nas", files: map[string]content{}})
@@ -86,10 +87,10 @@ func (w *world) newRecoveryCode() {
 	w.confirmOwner()
 }
 
-func (w *world) confirmOwner() { w.s.Backup.Code.Owner = cluster.CertificateHash(w.s.Cluster.Owner) }
+func (w *world) confirmOwner() { w.s.Backup.Code.Owner = fsm.CertificateHash(w.s.Cluster.Owner) }
 
 func (w *world) open(slot, node string) bool {
-	return !w.nodes[node].offline && w.s.Slots[slot].Seats[node].State == cluster.Active
+	return !w.nodes[node].offline && w.s.Slots[slot].Seats[node].State == fsm.Active
 }
 
 func (w *world) seat(slot, node string, change func(*cluster.Seat)) {
@@ -105,7 +106,7 @@ func (w *world) put(slot, node, fp, obstacle string) {
 	if old {
 		h.StoredSince = w.now
 	} else {
-		h = cluster.Held{Fingerprint: fp, Label: fp, Obstacle: obstacle, Since: w.now}
+		h = fsm.Held{Fingerprint: fp, Label: fp, Obstacle: obstacle, Since: w.now}
 	}
 	h.Stored = fmt.Sprint(w.s.Index)
 	w.s.Keys[slot][node].Keys[fp] = h
@@ -113,7 +114,7 @@ func (w *world) put(slot, node, fp, obstacle string) {
 
 // remove deletes a key everywhere: by a person's order, or because a program has deleted it.
 func (w *world) remove(k slotKey, ordered bool) {
-	d := cluster.Destruction{Slot: k.slot, Key: cluster.Held{Fingerprint: k.fp}}
+	d := fsm.Destruction{Slot: k.slot, Key: fsm.Held{Fingerprint: k.fp}}
 	if !ordered {
 		d.DeletedOn = "node1"
 	}
@@ -125,15 +126,15 @@ func (w *world) remove(k slotKey, ordered bool) {
 }
 
 // drilled records what drills have shown of a key in the backups of both nodes.
-func (w *world) drilled(k slotKey, result string, b cluster.DrilledBackups) {
+func (w *world) drilled(k slotKey, result string, b fsm.DrilledBackups) {
 	w.s.Backup.Tested = maps.Clone(w.s.Backup.Tested)
 	w.s.Backup.Tested[k.fp+" "+k.slot] = cluster.Tested{Time: w.now, Opens: Opens(w.s), Result: result,
-		Failure: &cluster.DrillFailure{Nodes: map[string]cluster.DrilledBackups{"node1": b, "node2": b}}}
+		Failure: &fsm.DrillFailure{Nodes: map[string]fsm.DrilledBackups{"node1": b, "node2": b}}}
 }
 
 // latest returns each key as it was changed last.
-func (w *world) latest() map[slotKey]cluster.Held {
-	keys := map[slotKey]cluster.Held{}
+func (w *world) latest() map[slotKey]fsm.Held {
+	keys := map[slotKey]fsm.Held{}
 	for slot, nodes := range w.s.Keys {
 		for _, inventory := range nodes {
 			for fp, h := range inventory.Keys {
@@ -168,7 +169,7 @@ func (w *world) store(n *machine, p *place, automatic bool) {
 	if w.s.Backup.Cards.Need > 0 {
 		m.Lock = w.s.Backup.Cards.Lock
 	}
-	c := content{opens: w.s.Backup.Code.Owner == cluster.CertificateHash(w.s.Cluster.Owner), secrets: w.secrets, guards: w.guards, codes: w.codes[n.name], keys: map[slotKey]string{}}
+	c := content{opens: w.s.Backup.Code.Owner == fsm.CertificateHash(w.s.Cluster.Owner), secrets: w.secrets, guards: w.guards, codes: w.codes[n.name], keys: map[slotKey]string{}}
 	if c.index = m.Index; c.opens {
 		m.Vouch = []byte{1}
 	}
@@ -216,10 +217,10 @@ func (w *world) report() {
 		if n.offline {
 			continue
 		}
-		var runs []cluster.BackupRun
+		var runs []fsm.BackupRun
 		var verified Catalog
 		for _, p := range n.places {
-			run := cluster.BackupRun{Target: p.name, Local: p.local}
+			run := fsm.BackupRun{Target: p.name, Local: p.local}
 			if w.survey(n, p); !p.broken {
 				newest := n.catalog.At(p.name).Newest(w.s)
 				run.Opens, run.Guards, run.Codes = newest.Opens, newest.Guards, newest.Codes
@@ -230,7 +231,7 @@ func (w *world) report() {
 		}
 		w.s.Backup.Runs[name] = runs
 		for _, slot := range slotNames {
-			w.s.Backup.Keys[name+" "+slot] = cluster.BackedUp{Node: name, Slot: slot, Files: NewCatalog(verified).Report(w.s, slot)}
+			w.s.Backup.Keys[name+" "+slot] = fsm.BackedUp{Node: name, Slot: slot, Files: NewCatalog(verified).Report(w.s, slot)}
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/domains"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/restore"
@@ -35,7 +36,7 @@ func (c Codes) Clear() {
 
 // Continue relocks each domain in s, and then creates a backup; the other nodes follow automatically. A domain that fails or waits for
 // approval does not stop the others. If one needs smart cards, it returns their request, and must be called again after the last answer.
-func Continue(ctx context.Context, s *cluster.State, d *domains.Domains, b *backups.Backups, actor cluster.Actor, codes Codes) (*restore.Opened, error) {
+func Continue(ctx context.Context, s *cluster.State, d *domains.Domains, b *backups.Backups, actor fsm.Actor, codes Codes) (*restore.Opened, error) {
 	var first error
 	labels := locked(s)
 	// Those with a spare code come first, because the others may wait for cards that are lost.

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/text"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/restore"
@@ -77,7 +78,7 @@ func needsPrevious(s *cluster.State, label string) bool {
 	return s.Labeled(label).Domain.Sealed.Code != s.Backup.Code.Digest()
 }
 
-func retired(b cluster.Backup) (list []string) {
+func retired(b fsm.Backup) (list []string) {
 	seen := map[string]bool{b.Code.Digest(): true}
 	for _, e := range b.Earlier {
 		if !seen[e.Code] {
@@ -93,7 +94,7 @@ func retired(b cluster.Backup) (list []string) {
 }
 
 func codeWords(digest string) string {
-	return "the recovery code with the check value " + cluster.CheckValue(digest)
+	return "the recovery code with the check value " + fsm.CheckValue(digest)
 }
 
 // OneLoss says what the loss of one card costs if all holders are needed, or returns "".

@@ -7,6 +7,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/dev/statetest"
 )
 
@@ -14,7 +15,7 @@ import (
 func TestWhenToDestroy(t *testing.T) {
 	slot, node, now := statetest.Slot(0), statetest.Node(0), time.Now()
 	unsaved := func(s *cluster.State, obstacle string) {
-		s.Keys[slot][node].Keys["root"] = cluster.Held{Fingerprint: "root", Obstacle: obstacle}
+		s.Keys[slot][node].Keys["root"] = fsm.Held{Fingerprint: "root", Obstacle: obstacle}
 	}
 	for want, change := range map[string]func(*cluster.State){
 		"":        func(*cluster.State) {},
@@ -25,18 +26,18 @@ func TestWhenToDestroy(t *testing.T) {
 		Activate: func(s *cluster.State) {
 			unsaved(s, "")
 			seat := s.Slots[slot].Seats[node]
-			seat.State = cluster.Down
+			seat.State = fsm.Down
 			s.Slots[slot].Seats[node] = seat
 		},
 		"relock keep back-up": func(s *cluster.State) {
-			removed := cluster.Slot{Label: "safe", Domain: cluster.Domain{ID: "d"}, Former: cluster.Former{Keys: map[string]cluster.FormerKey{"root": {}}}}
+			removed := cluster.Slot{Label: "safe", Domain: fsm.Domain{ID: "d"}, Former: fsm.Former{Keys: map[string]fsm.FormerKey{"root": {}}}}
 			s.Removed = map[string]cluster.Slot{removed.ID(): removed}
 		},
 	} {
 		s := statetest.New(1, 1, 1, now)
-		s.Accounts = map[string]cluster.Account{"anna": {Name: "anna", Roles: []cluster.RoleGrant{{Role: cluster.SecurityOfficer}}}}
+		s.Accounts = map[string]fsm.Account{"anna": {Name: "anna", Roles: []cluster.RoleGrant{{Role: fsm.SecurityOfficer}}}}
 		s.Backup.Runs[node][0].Guards = catalog.Guards(s)
-		s.Backup.Earlier, s.Backup.Drills = []cluster.EarlierKey{{Opens: "old", Code: "old"}}, []cluster.Drill{{Opens: catalog.Opens(s), Proved: 1}}
+		s.Backup.Earlier, s.Backup.Drills = []fsm.EarlierKey{{Opens: "old", Code: "old"}}, []fsm.Drill{{Opens: catalog.Opens(s), Proved: 1}}
 		change(s)
 		p, kinds := Of(s, nil), []string{}
 		for _, task := range p.Left {

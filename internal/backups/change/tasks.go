@@ -8,6 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/text"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -76,12 +77,12 @@ func (s survey) tasks() (list []Task) {
 }
 
 // opens names what opens a domain.
-func (s survey) opens(d cluster.Domain) string {
+func (s survey) opens(d fsm.Domain) string {
 	what := codeWords(d.Sealed.Code)
 	if lock, err := backups.ReadLock(d.Sealed.Lock); err == nil && d.Sealed.Cards {
 		names := backups.HolderNames(lock, s.Backup.Cards.Known)
 		for i, share := range lock.Shares {
-			names[i] = cluster.CardCheck(share.Holders[0].Point) + " (" + cmp.Or(names[i], "removed") + ")"
+			names[i] = fsm.CardCheck(share.Holders[0].Point) + " (" + cmp.Or(names[i], "removed") + ")"
 		}
 		what += fmt.Sprintf(" and %d of the cards %s", lock.Need, text.And(names))
 	}
@@ -95,7 +96,7 @@ func suffices(status catalog.Status, c catalog.Coverage) bool {
 
 func (s survey) drilled(c catalog.Coverage) bool {
 	hasKeys := slices.ContainsFunc(c.Keys, func(k catalog.Key) bool { return k.Restorable() && !k.Earlier })
-	return slices.ContainsFunc(s.Backup.Drills, func(d cluster.Drill) bool {
+	return slices.ContainsFunc(s.Backup.Drills, func(d fsm.Drill) bool {
 		return d.Opens == catalog.Opens(s.State) && d.Good() && (d.Proved > 0 || !hasKeys)
 	})
 }
@@ -135,7 +136,7 @@ func (s survey) absent(label string) (keys []catalog.Key) {
 	for _, fp := range slices.Sorted(maps.Keys(names)) {
 		d, destroyed := s.Destruction(label, fp)
 		_, vanished := s.VanishedKey(label, fp)
-		if !vanished && !(destroyed && (d.Ender().Confirmed() || d.Ender() == cluster.EndedByFailure)) {
+		if !vanished && !(destroyed && (d.Ender().Confirmed() || d.Ender() == fsm.EndedByFailure)) {
 			k := catalog.OfKey(s.State, label, fp)
 			k.Label = cmp.Or(names[fp], fmt.Sprintf("%.16s", fp))
 			keys = append(keys, k)
@@ -150,7 +151,7 @@ func (s survey) wayOf(k catalog.Key) string {
 	for node, seat := range s.Slots[k.Slot].Seats {
 		switch h, has := s.Keys[k.Slot][node].Keys[k.Fingerprint]; {
 		case !has || h.Obstacle != "" || !coverage.BacksUp(s.State, k.Slot, node):
-		case seat.State == cluster.Active && !slices.Contains(s.offline, node):
+		case seat.State == fsm.Active && !slices.Contains(s.offline, node):
 			return BackUp
 		default:
 			kind = Activate

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // State is the progress of an item.
@@ -39,12 +40,12 @@ type List struct {
 type Item struct {
 	// Name is "protection", "modules", "slots", "keys", "crls", "accounts", "clients", "nodes", "owner", "destinations", "recipients",
 	// "backup", "changes", "code", "cards" or "people".
-	Name       string              `json:"name"`
-	Title      string              `json:"title"`
-	State      State               `json:"state"`
-	Summary    string              `json:"summary"`
-	Left       []Task              `json:"left"` // what remains to be done, while it is open
-	Dismissals []cluster.Dismissal `json:"dismissals,omitempty"`
+	Name       string          `json:"name"`
+	Title      string          `json:"title"`
+	State      State           `json:"state"`
+	Summary    string          `json:"summary"`
+	Left       []Task          `json:"left"` // what remains to be done, while it is open
+	Dismissals []fsm.Dismissal `json:"dismissals,omitempty"`
 }
 
 // A Task is one remaining action of an item.
@@ -98,18 +99,18 @@ type rule struct {
 }
 
 var rules = []rule{
-	{cluster.ItemProtection, "Protection of stored codes", "No node is less protected than before.", inputs.protection},
-	{cluster.ItemModules, "Modules", "No slot waits for a PKCS#11 module.", inputs.modules},
-	{cluster.ItemSlots, "Slots", "Every slot has a token.", inputs.slots},
-	{cluster.ItemKeys, "Keys", "No key of the lost cluster is missing.", inputs.keys},
-	{cluster.ItemCRLs, "CRLs", "No CRL waits for a confirmation.", inputs.crls},
-	{cluster.ItemAccounts, "Accounts", "No account is disabled because of the restore.", inputs.accounts},
-	{cluster.ItemClients, "Clients", "No client is suspended.", inputs.clients},
-	{cluster.ItemNodes, "Other nodes", "The cluster has as many nodes as before.", inputs.nodes},
-	{cluster.ItemOwner, "Owner certificate", "The restore did not change the owner certificate.", inputs.owner},
-	{cluster.ItemDestinations, "Destinations", "Each destination has a new backup, or was removed.", inputs.destinations},
-	{cluster.ItemRecipients, "Recipients", "Each recipient is set up again, or was removed.", inputs.recipients},
-	{cluster.ItemBackup, "Fresh backup", "The restored keys and settings are in a stored backup.", inputs.backup},
+	{fsm.ItemProtection, "Protection of stored codes", "No node is less protected than before.", inputs.protection},
+	{fsm.ItemModules, "Modules", "No slot waits for a PKCS#11 module.", inputs.modules},
+	{fsm.ItemSlots, "Slots", "Every slot has a token.", inputs.slots},
+	{fsm.ItemKeys, "Keys", "No key of the lost cluster is missing.", inputs.keys},
+	{fsm.ItemCRLs, "CRLs", "No CRL waits for a confirmation.", inputs.crls},
+	{fsm.ItemAccounts, "Accounts", "No account is disabled because of the restore.", inputs.accounts},
+	{fsm.ItemClients, "Clients", "No client is suspended.", inputs.clients},
+	{fsm.ItemNodes, "Other nodes", "The cluster has as many nodes as before.", inputs.nodes},
+	{fsm.ItemOwner, "Owner certificate", "The restore did not change the owner certificate.", inputs.owner},
+	{fsm.ItemDestinations, "Destinations", "Each destination has a new backup, or was removed.", inputs.destinations},
+	{fsm.ItemRecipients, "Recipients", "Each recipient is set up again, or was removed.", inputs.recipients},
+	{fsm.ItemBackup, "Fresh backup", "The restored keys and settings are in a stored backup.", inputs.backup},
 }
 
 // Exists reports whether a cluster has a checklist, finished or not.
@@ -134,7 +135,7 @@ func Of(s *cluster.State, running []string) List {
 			item.State, item.Summary, item.Left = Open, summary, tasks
 			l.Open++
 		case len(item.Dismissals) == 0:
-		case r.name == cluster.ItemKeys:
+		case r.name == fsm.ItemKeys:
 			item.State, item.Summary = Dismissed, "Each key of the lost cluster is restored or dismissed."
 		case len(tasks) > 0 || !s.Unfinished():
 			item.State, item.Summary = Dismissed, summary
@@ -167,6 +168,6 @@ type inputs struct {
 	running []string
 }
 
-func dismissalsOf(all []cluster.Dismissal, item string) []cluster.Dismissal {
-	return slices.DeleteFunc(slices.Clone(all), func(d cluster.Dismissal) bool { return d.Item != item })
+func dismissalsOf(all []fsm.Dismissal, item string) []fsm.Dismissal {
+	return slices.DeleteFunc(slices.Clone(all), func(d fsm.Dismissal) bool { return d.Item != item })
 }

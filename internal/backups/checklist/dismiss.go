@@ -5,14 +5,14 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
 // A Dismissal is a request to close an item without completing it.
 type Dismissal struct {
 	Item   string `json:"item"`           // the name of an open item, except "code"; required
-	Keys   []Key  `json:"keys,omitempty"` // the keys to dismiss; required for the item cluster.ItemKeys, and refused for others
+	Keys   []Key  `json:"keys,omitempty"` // the keys to dismiss; required for the item fsm.ItemKeys, and refused for others
 	Reason string `json:"reason"`         // why, for the audit log; required
 }
 
@@ -26,7 +26,7 @@ type Key struct {
 const maxKeysPerCommand = 2000
 
 // Commands returns the commands that dismiss an open item. They name each key by its fingerprint.
-func (l List) Commands(d Dismissal) (commands []*cluster.DismissItem, err error) {
+func (l List) Commands(d Dismissal) (commands []*fsm.DismissItem, err error) {
 	item := l.Item(d.Item)
 	switch {
 	case item.Name == "":
@@ -37,10 +37,10 @@ func (l List) Commands(d Dismissal) (commands []*cluster.DismissItem, err error)
 		return nil, acts.Refuse("the checklist has no item %q: choose one of %s", acts.Clipped(d.Item), strings.Join(names, ", "))
 	case item.State != Open:
 		return nil, acts.Refuse("the item %q is %s already", item.Name, item.State)
-	case item.Name != cluster.ItemKeys && len(d.Keys) > 0:
+	case item.Name != fsm.ItemKeys && len(d.Keys) > 0:
 		return nil, acts.Refuse("the item %q is dismissed as a whole: name no slot and no keys", item.Name)
-	case item.Name != cluster.ItemKeys:
-		return []*cluster.DismissItem{{Item: item.Name, Reason: d.Reason}}, nil
+	case item.Name != fsm.ItemKeys:
+		return []*fsm.DismissItem{{Item: item.Name, Reason: d.Reason}}, nil
 	case len(d.Keys) == 0:
 		return nil, acts.Refuse("name the keys to dismiss, or their slot")
 	}
@@ -57,7 +57,7 @@ func (l List) Commands(d Dismissal) (commands []*cluster.DismissItem, err error)
 	for _, slot := range slices.Sorted(maps.Keys(bySlot)) {
 		slices.Sort(bySlot[slot])
 		for keys := range slices.Chunk(slices.Compact(bySlot[slot]), maxKeysPerCommand) {
-			commands = append(commands, &cluster.DismissItem{Item: item.Name, Slot: slot, Keys: keys, Reason: d.Reason})
+			commands = append(commands, &fsm.DismissItem{Item: item.Name, Slot: slot, Keys: keys, Reason: d.Reason})
 		}
 	}
 	return commands, nil

@@ -9,6 +9,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/text"
 	"github.com/keyferry/keyferry/node/acts"
 )
@@ -34,7 +35,7 @@ func (f inputs) listed(slot string) bool {
 }
 
 func (f inputs) modules() (tasks []Task, summary string) {
-	if f.after.ItemDismissed(cluster.ItemSlots) {
+	if f.after.ItemDismissed(fsm.ItemSlots) {
 		return nil, ""
 	}
 	waiting := map[string][]string{}
@@ -62,7 +63,7 @@ func (f inputs) slots() (tasks []Task, summary string) {
 			continue
 		case !f.listed(lost.Label):
 			t.Need, t.Text = OpenSlot, "Its token has not been read since the restore. Activate the slot if it is closed."
-		case lost.Mode == cluster.Shared && !slices.ContainsFunc(seats, func(s cluster.Seat) bool { return s.Mode == cluster.Shared }):
+		case lost.Mode == fsm.Shared && !slices.ContainsFunc(seats, func(s cluster.Seat) bool { return s.Mode == fsm.Shared }):
 			t.Need, t.Text = ShareCode, "Custodians shared its authentication code. Give them the code of the new token."
 		default:
 			continue
@@ -78,7 +79,7 @@ func unreadyTokens(slot cluster.Slot, mode string) (tasks []Task) {
 		t := Task{Name: slot.Label, Slot: slot.Label, Node: node, Need: AdmitToken}
 		var until string
 		switch waits := slot.Seats[node].Waits; {
-		case waits && mode == cluster.Shared && slot.Due(node):
+		case waits && mode == fsm.Shared && slot.Due(node):
 			until = `its custodians have taken part under "Activation"`
 		case waits:
 			until, t.Command = "a security officer lets it take part", command("slots admit", slot.Label, node)
@@ -157,7 +158,7 @@ func (f inputs) clients() (tasks []Task, summary string) {
 
 // nodes counts members, because new machines may have other names. A slot is to have as many tokens as before.
 func (f inputs) nodes() (tasks []Task, summary string) {
-	members := slices.DeleteFunc(slices.Sorted(maps.Keys(f.s.Nodes)), func(name string) bool { return f.s.Nodes[name].Status != cluster.Connected })
+	members := slices.DeleteFunc(slices.Sorted(maps.Keys(f.s.Nodes)), func(name string) bool { return f.s.Nodes[name].Status != fsm.Connected })
 	if n := len(f.after.Nodes) - len(members); n > 0 {
 		summary = fmt.Sprintf("The cluster has %d of its %s.", len(members), acts.Plural(len(f.after.Nodes), "node"))
 		tasks = append(tasks, Task{Name: acts.Plural(n, "more node"), Need: Join,
@@ -213,7 +214,7 @@ func some(names []string) string { return text.Some(names, 5) }
 // backup waits until the keys are restored: coverage counts only the cluster's keys, so it is complete while all are missing.
 func (f inputs) backup() (tasks []Task, summary string) {
 	slots, _ := f.slots()
-	if keys, _ := f.keys(); len(keys) > 0 || len(slots) > 0 && !f.after.ItemDismissed(cluster.ItemSlots) {
+	if keys, _ := f.keys(); len(keys) > 0 || len(slots) > 0 && !f.after.ItemDismissed(fsm.ItemSlots) {
 		return []Task{{Name: "Slots and keys", Need: Wait, Text: "Finish these items first. A backup has only the keys that are on the tokens."}},
 			"No backup has the restored keys yet."
 	}
@@ -252,7 +253,7 @@ func (f inputs) backup() (tasks []Task, summary string) {
 }
 
 // Locate adds the restore plan of the lost cluster to the keys in the backup that was uploaded. from is the node that created it.
-func Locate(lost *cluster.State, from string, uploaded []cluster.FoundKey) []cluster.FoundKey {
+func Locate(lost *cluster.State, from string, uploaded []fsm.FoundKey) []fsm.FoundKey {
 	lost = new(*lost)
 	lost.Backup.Recheck = cluster.Recheck{} // the recovery code has just opened a backup
 	at := map[[2]string]int{}
@@ -262,7 +263,7 @@ func Locate(lost *cluster.State, from string, uploaded []cluster.FoundKey) []clu
 	for _, k := range catalog.OfKeys(lost) {
 		i, has := at[[2]string{k.Slot, k.Fingerprint}]
 		if !has {
-			i, uploaded = len(uploaded), append(uploaded, cluster.FoundKey{Slot: k.Slot, Fingerprint: k.Fingerprint, Label: k.Label})
+			i, uploaded = len(uploaded), append(uploaded, fsm.FoundKey{Slot: k.Slot, Fingerprint: k.Fingerprint, Label: k.Label})
 		}
 		f := &uploaded[i]
 		f.Latest = catalog.Latest(lost, k, from)

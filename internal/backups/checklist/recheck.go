@@ -7,15 +7,16 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/text"
 )
 
 // recheckRules has the items after a forced recovery or a rollback. The state says which of them are open.
 var recheckRules = []rule{
-	{cluster.ItemChanges, "Lost changes", "A person has dealt with the lost changes.", inputs.changes},
-	{cluster.ItemCode, "Recovery code", "The recovery code was entered.", inputs.code},
-	{cluster.ItemCards, "Smart cards", "The smart cards for backups were checked.", inputs.cards},
-	{cluster.ItemPeople, "Accounts and roles", "The accounts were checked.", inputs.people},
+	{fsm.ItemChanges, "Lost changes", "A person has dealt with the lost changes.", inputs.changes},
+	{fsm.ItemCode, "Recovery code", "The recovery code was entered.", inputs.code},
+	{fsm.ItemCards, "Smart cards", "The smart cards for backups were checked.", inputs.cards},
+	{fsm.ItemPeople, "Accounts and roles", "The accounts were checked.", inputs.people},
 }
 
 // Current returns the checklist of the last restore, after the items of a forced recovery or rollback that is later or not finished.
@@ -54,7 +55,7 @@ func Rechecks(s *cluster.State) (items []Item) {
 
 // Confirmable reports whether dismissing is the normal end of the item, because Keyferry cannot check it.
 func (i Item) Confirmable() bool {
-	return slices.Contains([]string{cluster.ItemOwner, cluster.ItemChanges, cluster.ItemCards, cluster.ItemPeople}, i.Name)
+	return slices.Contains([]string{fsm.ItemOwner, fsm.ItemChanges, fsm.ItemCards, fsm.ItemPeople}, i.Name)
 }
 
 func (f inputs) changes() (tasks []Task, summary string) {
@@ -68,7 +69,7 @@ func (f inputs) changes() (tasks []Task, summary string) {
 
 func (f inputs) code() (tasks []Task, summary string) {
 	c := f.s.Backup.Code
-	task := Task{Name: "Check value " + cluster.CheckValue(c.Digest()), Need: EnterCode,
+	task := Task{Name: "Check value " + fsm.CheckValue(c.Digest()), Need: EnterCode,
 		Text: fmt.Sprintf("Backups need the code of %s. Enter it, or replace it if it was replaced since then.", c.Set.UTC().Format(time.DateOnly))}
 	return []Task{task}, "The recovery code may be an earlier one, so backups do not count until it is entered."
 }

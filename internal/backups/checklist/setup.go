@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/text"
 	"github.com/keyferry/keyferry/node/acts"
 )
@@ -15,14 +16,14 @@ import (
 // applies reports whether the checklist has an item. Those of this file are left out unless the lost cluster had such a thing.
 func (f inputs) applies(item string) bool {
 	switch item {
-	case cluster.ItemProtection:
+	case fsm.ItemProtection:
 		return len(f.after.Setup.Protectors) > 0
-	case cluster.ItemDestinations:
+	case fsm.ItemDestinations:
 		return len(f.after.Setup.Destinations) > 0
-	case cluster.ItemRecipients:
+	case fsm.ItemRecipients:
 		return len(f.after.Setup.Recipients) > 0
-	case cluster.ItemCRLs:
-		return f.s.Protocol() >= cluster.ProtocolSetup && len(f.s.ActiveCRLs()) > 0
+	case fsm.ItemCRLs:
+		return f.s.Protocol() >= fsm.ProtocolSetup && len(f.s.ActiveCRLs()) > 0
 	}
 	return true
 }
@@ -32,9 +33,9 @@ var protectors = map[string]struct {
 	strength        int
 	words, argument string
 }{
-	cluster.ByCredential: {1, "a passphrase from a file", "passphrase"},
-	cluster.ByTPM:        {1, "a TPM", "tpm"},
-	cluster.ByPassphrase: {2, "a passphrase", "passphrase"},
+	fsm.ByCredential: {1, "a passphrase from a file", "passphrase"},
+	fsm.ByTPM:        {1, "a TPM", "tpm"},
+	fsm.ByPassphrase: {2, "a passphrase", "passphrase"},
 }
 
 // protection compares each node with the lost one of its name. Nodes with new names are paired with the rest, the best protected first.

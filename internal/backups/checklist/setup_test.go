@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // TestDifferences repairs a restored cluster step by step. The lost nodes were a, b and c.
@@ -13,12 +14,12 @@ func TestDifferences(t *testing.T) {
 	now := time.Now()
 	after := &cluster.Restored{Time: now, Nodes: []string{"a", "b", "c"}, Slots: map[string]cluster.LostSlot{"ca": {Label: "ca"}}}
 	seats := map[string]cluster.Seat{"a": {Wrapping: cluster.Wrapping{Domain: "d"}}, "x": {}, "y": {Waits: true}}
-	node := func(by string) cluster.Node { return cluster.Node{Protocol: cluster.Protocol, Protector: by} }
-	s := &cluster.State{Backup: cluster.Backup{After: after}, Cluster: cluster.Info{Generation: "new"},
-		Nodes:        map[string]cluster.Node{"a": node(cluster.ByTPM), "x": node(cluster.ByFile), "y": node(cluster.ByFile)},
-		Slots:        map[string]cluster.Slot{"ca": {Label: "ca", Seats: seats, Domain: cluster.Domain{ID: "d"}}},
-		Keys:         map[string]map[string]cluster.Inventory{"ca": {"a": {Reported: now, Keys: map[string]cluster.Held{"root": {}}}}},
-		Destinations: map[string]cluster.Destination{"s3": {Secret: "old"}}, Recipients: map[string]cluster.Recipient{"chat": {Secret: "old"}}}
+	node := func(by string) cluster.Node { return cluster.Node{Protocol: fsm.Protocol, Protector: by} }
+	s := &cluster.State{Backup: fsm.Backup{After: after}, Cluster: fsm.Info{Generation: "new"},
+		Nodes:        map[string]cluster.Node{"a": node(fsm.ByTPM), "x": node(fsm.ByFile), "y": node(fsm.ByFile)},
+		Slots:        map[string]cluster.Slot{"ca": {Label: "ca", Seats: seats, Domain: fsm.Domain{ID: "d"}}},
+		Keys:         map[string]map[string]fsm.Inventory{"ca": {"a": {Reported: now, Keys: map[string]fsm.Held{"root": {}}}}},
+		Destinations: map[string]fsm.Destination{"s3": {Secret: "old"}}, Recipients: map[string]cluster.Recipient{"chat": {Secret: "old"}}}
 	if l := Of(s, nil); len(l.Items) != 8 || len(l.Held) != 1 {
 		t.Errorf("it lists what does not apply: %+v", l)
 	}
@@ -32,7 +33,7 @@ func TestDifferences(t *testing.T) {
 			t.Errorf("left of %s: %q, want %q", item, got, want)
 		}
 	}
-	after.Setup = cluster.LostSetup{Protectors: map[string]string{"a": cluster.ByPassphrase, "b": cluster.ByTPM},
+	after.Setup = cluster.LostSetup{Protectors: map[string]string{"a": fsm.ByPassphrase, "b": fsm.ByTPM},
 		Destinations: map[string]cluster.LostOutbound{"s3": {Secret: "old"}, "nas": {Node: "a", Address: "/nas"}, "removed": {}},
 		Recipients:   map[string]cluster.LostOutbound{"chat": {Secret: "old"}, "ops": {Node: "a"}}}
 
@@ -41,12 +42,12 @@ func TestDifferences(t *testing.T) {
 	left("slots", "")
 
 	left("protection", "a:protect-node x:protect-node")
-	s.Nodes["a"], s.Nodes["y"] = node(cluster.ByPassphrase), node(cluster.ByTPM)
+	s.Nodes["a"], s.Nodes["y"] = node(fsm.ByPassphrase), node(fsm.ByTPM)
 	left("protection", "")
 
 	left("destinations", "nas:add-destination s3:change-destination")
-	s.Destinations["s3"] = cluster.Destination{Secret: "new"}
-	s.Backup.Runs = map[string][]cluster.BackupRun{"x": {{Target: "renamed", Address: "/nas", Good: now}, {Target: "s3", Good: now.Add(-time.Hour)}}}
+	s.Destinations["s3"] = fsm.Destination{Secret: "new"}
+	s.Backup.Runs = map[string][]fsm.BackupRun{"x": {{Target: "renamed", Address: "/nas", Good: now}, {Target: "s3", Good: now.Add(-time.Hour)}}}
 	left("destinations", "s3:test-destination")
 
 	left("recipients", "chat:change-recipient ops:add-recipient")
@@ -54,7 +55,7 @@ func TestDifferences(t *testing.T) {
 	left("recipients", "")
 
 	for era, want := range map[string]string{"old": "root:confirm-crl", s.Era(): ""} {
-		s.CRLs = map[string]cluster.CRL{"root": {Slot: "ca", Key: "root", Settings: cluster.CRLSettings{On: true}, Generation: era}}
+		s.CRLs = map[string]fsm.CRL{"root": {Slot: "ca", Key: "root", Settings: fsm.CRLSettings{On: true}, Generation: era}}
 		left("crls", want)
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/text"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/restore"
@@ -47,7 +48,7 @@ func (f *Flow) chooseBase(ctx context.Context, list []*file, p *Plan) (base, own
 	switch newest := ofCluster(list, base.Cluster.ID)[0]; {
 	case errors.Is(unusable[newest], errNoCode):
 		p.warn("%s is newer, and needs the recovery code with the check value %s. Without it, later slots, keys and settings are lost.",
-			newest.FileName(), cluster.CheckValue(newest.Domain))
+			newest.FileName(), fsm.CheckValue(newest.Domain))
 	case unusable[newest] != nil:
 		p.warn("%s is newer, but cannot be used: %v.", newest.FileName(), unusable[newest])
 	}
@@ -65,6 +66,6 @@ func (f *Flow) chooseBase(ctx context.Context, list []*file, p *Plan) (base, own
 // continues reports whether a state has audit entries after the last one of a backup. Times do not show that: the backup may be from
 // a node that was cut off, or whose clock was wrong.
 func continues(s *cluster.State, last backup.Audit) bool {
-	i := slices.IndexFunc(s.Audit, func(e cluster.Entry) bool { return e.Seq == last.Seq && e.Hash == last.Hash })
+	i := slices.IndexFunc(s.Audit, func(e fsm.Entry) bool { return e.Seq == last.Seq && e.Hash == last.Hash })
 	return i >= 0 && i < len(s.Audit)-1
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/files"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/backups"
@@ -39,10 +40,10 @@ type file struct {
 	path string
 
 	mu     sync.Mutex
-	keys   map[slotKey]cluster.FoundKey // nil until it was opened
-	then   *cluster.State               // only its inventories; nil until they are needed
-	tokens []slots.Secret               // likewise
-	err    error                        // why it cannot be opened
+	keys   map[slotKey]fsm.FoundKey // nil until it was opened
+	then   *cluster.State           // only its inventories; nil until they are needed
+	tokens []slots.Secret           // likewise
+	err    error                    // why it cannot be opened
 }
 
 // A File describes a backup that the node has for the restore.
@@ -54,7 +55,7 @@ type File struct {
 }
 
 func (f *file) view() File {
-	return File{Name: f.FileName(), Node: f.Node, Created: f.Created, Check: cluster.CheckValue(f.Domain)}
+	return File{Name: f.FileName(), Node: f.Node, Created: f.Created, Check: fsm.CheckValue(f.Domain)}
 }
 
 func (s *fileSet) dir() string { return filepath.Join(s.dataDir, "restore-files") }

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/domains"
 	"github.com/keyferry/keyferry/internal/sys/text"
 	"github.com/keyferry/keyferry/node/acts"
@@ -67,7 +67,7 @@ type session struct {
 	end   *time.Timer
 	codes map[string]*backup.Code // recovery codes, by digest
 
-	actor     cluster.Actor // for whom the flow acts; zero until somebody continues it
+	actor     fsm.Actor // for whom the flow acts; zero until somebody continues it
 	slotCodes map[string][]byte
 	module    string
 	outdated  bool
@@ -97,7 +97,7 @@ func (f *Flow) current() (*Member, error) {
 	case m == nil:
 		return nil, f.node.MayEnter()
 	case !m.State().Unfinished():
-		return nil, acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: "node " + f.node.Name +
+		return nil, acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: "node " + f.node.Name +
 			` belongs to a cluster in which no restore is open. To restore keys, use "keyferry backup restore"`})
 	}
 	return m, nil
@@ -135,7 +135,7 @@ func (s *session) clearSlotCodes() {
 }
 
 // Unlock keeps a recovery code if a file or a key domain needs it. It clears typed.
-func (f *Flow) Unlock(actor cluster.Actor, typed []byte) error {
+func (f *Flow) Unlock(actor fsm.Actor, typed []byte) error {
 	defer clear(typed)
 	m, err := f.current()
 	if err != nil {
@@ -161,7 +161,7 @@ func (f *Flow) Unlock(actor cluster.Actor, typed []byte) error {
 		return nil
 	}
 	if m != nil {
-		m.Acts.RecordWrongSecret(acts.WrongSecret{Actor: actor, Act: cluster.NoteWrongToOpen, Object: "node/" + m.Name(), Detail: "wrong recovery code"})
+		m.Acts.RecordWrongSecret(acts.WrongSecret{Actor: actor, Act: fsm.NoteWrongToOpen, Object: "node/" + m.Name(), Detail: "wrong recovery code"})
 	}
 	return restore.RefuseCode(err.Error())
 }
@@ -217,7 +217,7 @@ type SlotCode struct {
 }
 
 // Continue lets the flow take every possible step in the name of actor, also those that have failed or become possible later.
-func (f *Flow) Continue(actor cluster.Actor, a Answers) error {
+func (f *Flow) Continue(actor fsm.Actor, a Answers) error {
 	m, err := f.current()
 	switch {
 	case err != nil:
@@ -227,7 +227,7 @@ func (f *Flow) Continue(actor cluster.Actor, a Answers) error {
 	case a.Module != "" && !slices.Contains(f.node.Modules(), a.Module):
 		return acts.Refuse("no module %q runs on this node: choose from %s", acts.Clipped(a.Module), text.And(slices.Sorted(slices.Values(f.node.Modules()))))
 	}
-	if err := cluster.Authorize(m.State(), actor, m.Name(), cluster.MayManageSlots, cluster.AnySlot); err != nil {
+	if err := fsm.Authorize(m.State(), actor, m.Name(), fsm.MayManageSlots, fsm.AnySlot); err != nil {
 		return err
 	}
 	if r := f.newRound(m); r.open != nil {

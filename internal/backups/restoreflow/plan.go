@@ -12,6 +12,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/backups/checklist"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/text"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -74,11 +75,11 @@ func (f *Flow) currentPlan(ctx context.Context, list []*file) (*Plan, error) {
 				"use that node's backup, with the recovery code of its time.", module)
 		}
 	}
-	if by := lost.Nodes[base.Node].Protector; by != "" && by != cluster.ByFile {
+	if by := lost.Nodes[base.Node].Protector; by != "" && by != fsm.ByFile {
 		p.warn("%s protected its stored codes (%s), which no backup restores. The checklist asks for that again.", base.Node, by)
 	}
 	for _, name := range slices.Sorted(maps.Keys(lost.Accounts)) {
-		if a := lost.Accounts[name]; !a.Disabled && slices.ContainsFunc(a.Roles, func(g cluster.RoleGrant) bool { return g.Role == cluster.CryptoOfficer }) {
+		if a := lost.Accounts[name]; !a.Disabled && slices.ContainsFunc(a.Roles, func(g cluster.RoleGrant) bool { return g.Role == fsm.CryptoOfficer }) {
 			p.Officers = append(p.Officers, name)
 		}
 	}
@@ -104,7 +105,7 @@ func (p *Plan) needCards(lost *cluster.State, encoded []byte) {
 	}
 	names := backups.HolderNames(lock, lost.Backup.Cards.Known)
 	for i := range names {
-		names[i] = cmp.Or(names[i], "card "+cluster.CardCheck(lock.Shares[i].Holders[0].Point))
+		names[i] = cmp.Or(names[i], "card "+fsm.CardCheck(lock.Shares[i].Holders[0].Point))
 	}
 	if cards := fmt.Sprintf("%d of %s", lock.Need, text.And(names)); !slices.Contains(p.Cards, cards) {
 		p.Cards = append(p.Cards, cards)
@@ -192,11 +193,11 @@ func (f *Flow) needsOf(ctx context.Context, lost *cluster.State, slot cluster.Sl
 	was := slot.VacancyAfterLoss(f.node.Name)
 	split, _ := slot.Newest()
 	switch {
-	case was.Mode == cluster.Shared:
+	case was.Mode == fsm.Shared:
 		needs = append(needs, fmt.Sprintf("%d of the custodians %s", split.Threshold, text.And(split.Holders())))
 	case !kept && slot.WrappingKey().ID != "":
 		needs = append(needs, "the authentication code of the new device")
-	case was.Mode == cluster.Manual && !kept:
+	case was.Mode == fsm.Manual && !kept:
 		needs = append(needs, "a new authentication code")
 	case was.Guarded():
 		needs = append(needs, "its authentication code")
@@ -207,11 +208,11 @@ func (f *Flow) needsOf(ctx context.Context, lost *cluster.State, slot cluster.Sl
 	if was.Module != "" && !slices.Contains(f.node.Modules(), was.Module) {
 		needs = append(needs, "the module "+was.Module+", or another one")
 	}
-	if was.Level > cluster.LevelSoftware && !kept {
+	if was.Level > fsm.LevelSoftware && !kept {
 		needs = append(needs, fmt.Sprintf("an HSM of security level %d", was.Level))
 	}
 	if d := slot.Domain; d.ID != "" && !kept && !f.hasCode(d.Sealed.Code) {
-		needs = append(needs, "the recovery code with the check value "+cluster.CheckValue(d.Sealed.Code))
+		needs = append(needs, "the recovery code with the check value "+fsm.CheckValue(d.Sealed.Code))
 	}
 	if lost.Covers(slot.Label, "slot.create") || lost.Covers(slot.Label, "backup.restore") {
 		needs = append(needs, "approvals")

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/internal/sys/text"
 	"github.com/keyferry/keyferry/node/restore"
@@ -35,7 +36,7 @@ type attempt struct {
 
 func attemptOf(err error) attempt {
 	a := attempt{ended: time.Now()}
-	if e, ok := errors.AsType[*cluster.Error](err); ok && e.Code == cluster.NeedsApproval && e.Approval != "" {
+	if e, ok := errors.AsType[*fsm.Error](err); ok && e.Code == fsm.NeedsApproval && e.Approval != "" {
 		a.approval = e.Approval
 	} else if err != nil {
 		a.problem = err.Error()
@@ -90,7 +91,7 @@ func (f *Flow) Run(ctx context.Context) {
 	m := f.member
 	f.mu.Unlock()
 	for ctx.Err() == nil {
-		if s := m.State(); s.Nodes[m.Name()].Status == cluster.Connected && !s.Unfinished() {
+		if s := m.State(); s.Nodes[m.Name()].Status == fsm.Connected && !s.Unfinished() {
 			if err := f.files.removeAll(); err != nil {
 				m.Log.Error("the backups for the restore cannot be deleted", "error", err)
 			}
@@ -164,7 +165,7 @@ func (r *round) withSlotCode(label string, use func(code []byte) error) error {
 	defer clear(code)
 	err := use(bytes.Clone(code))
 	r.update(func(s *session) {
-		if errors.Is(err, cluster.NeedsApproval) && s.slotCodes[label] == nil {
+		if errors.Is(err, fsm.NeedsApproval) && s.slotCodes[label] == nil {
 			s.slotCodes[label] = bytes.Clone(code)
 		}
 	})
@@ -178,10 +179,10 @@ func (r *round) after(step Step, a attempt) Step {
 		case err == nil && request.Ready() && time.Since(a.ended) > pause:
 			return step
 		case err == nil && request.Ready():
-		case err == nil && request.State == cluster.ApprovalWaiting && !request.Outdated:
+		case err == nil && request.State == fsm.ApprovalWaiting && !request.Outdated:
 			step.State, step.Need, step.Approval = Waiting, Approval, a.approval
 			step.Text += fmt.Sprintf(" This has %d of %s.", request.Has, text.Plural(request.Needs, "approval"))
-			if a.problem = request.Stalled; r.actor.Kind == cluster.ByConsole {
+			if a.problem = request.Stalled; r.actor.Kind == fsm.ByConsole {
 				step.Text += " It needs one fewer if a crypto officer continues in WebConf."
 			}
 		case err == nil && request.Result != "":

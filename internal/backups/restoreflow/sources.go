@@ -11,6 +11,7 @@ import (
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/text"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/restore"
@@ -22,7 +23,7 @@ type slotKey struct{ slot, fingerprint string }
 
 // A source says where a key of the lost cluster comes from.
 type source struct {
-	cluster.FoundKey
+	fsm.FoundKey
 	file     *file // nil if no file that could be opened has it
 	outdated bool  // that file has earlier names or certificates
 	closed   *file // the newest file with keys of its slot that could not be opened
@@ -36,13 +37,13 @@ func (f *file) hasSlot(label string) bool {
 }
 
 // keysIn returns the keys in a file, which it reads only once.
-func (f *Flow) keysIn(from *file) (map[slotKey]cluster.FoundKey, error) {
+func (f *Flow) keysIn(from *file) (map[slotKey]fsm.FoundKey, error) {
 	from.mu.Lock()
 	defer from.mu.Unlock()
 	if from.keys == nil && (from.err == nil || errors.Is(from.err, errNoCode)) {
 		from.err = f.read(from, func(b *backup.File, code *backup.Code) error {
 			list, err := restore.KeysIn(b, code)
-			from.keys = map[slotKey]cluster.FoundKey{}
+			from.keys = map[slotKey]fsm.FoundKey{}
 			for _, k := range list {
 				from.keys[slotKey{k.Slot, k.Fingerprint}] = k
 			}
@@ -53,7 +54,7 @@ func (f *Flow) keysIn(from *file) (map[slotKey]cluster.FoundKey, error) {
 }
 
 // isLatest reports whether a file has a key with its last names and certificates.
-func (f *Flow) isLatest(from *file, k cluster.FoundKey) bool {
+func (f *Flow) isLatest(from *file, k fsm.FoundKey) bool {
 	from.mu.Lock()
 	defer from.mu.Unlock()
 	if from.then == nil {
@@ -67,7 +68,7 @@ func (f *Flow) isLatest(from *file, k cluster.FoundKey) bool {
 }
 
 // locate finds the first file that has a key as the lost cluster had it, or else the first that has it at all.
-func (f *Flow) locate(k cluster.FoundKey, list []*file, base *file) source {
+func (f *Flow) locate(k fsm.FoundKey, list []*file, base *file) source {
 	found := source{FoundKey: k}
 	for _, from := range list {
 		if !from.hasSlot(k.Slot) {
@@ -93,8 +94,8 @@ func (f *file) follows(base *file) bool {
 }
 
 // laterKeys returns the keys in files that follow base. The restored state may not know them.
-func (f *Flow) laterKeys(list []*file, base *file) map[slotKey]cluster.FoundKey {
-	later := map[slotKey]cluster.FoundKey{}
+func (f *Flow) laterKeys(list []*file, base *file) map[slotKey]fsm.FoundKey {
+	later := map[slotKey]fsm.FoundKey{}
 	for _, from := range list {
 		if from.follows(base) {
 			keys, _ := f.keysIn(from) // the plan warns of later files
@@ -105,15 +106,15 @@ func (f *Flow) laterKeys(list []*file, base *file) map[slotKey]cluster.FoundKey 
 }
 
 // unrestored returns the keys that an open restore still waits for.
-func unrestored(s *cluster.State) map[slotKey]cluster.FoundKey {
-	keys := map[slotKey]cluster.FoundKey{}
+func unrestored(s *cluster.State) map[slotKey]fsm.FoundKey {
+	keys := map[slotKey]fsm.FoundKey{}
 	if !s.Unfinished() {
 		return keys
 	}
 	for label, lost := range s.Backup.After.Slots {
 		for fp, k := range lost.Keys {
 			if !k.Dismissed && !s.KeyRestored(label, fp) {
-				keys[slotKey{label, fp}] = cluster.FoundKey{Slot: label, Fingerprint: fp, Label: k.Label, Stored: k.Stored, Latest: k.Latest}
+				keys[slotKey{label, fp}] = fsm.FoundKey{Slot: label, Fingerprint: fp, Label: k.Label, Stored: k.Stored, Latest: k.Latest}
 			}
 		}
 	}
@@ -150,7 +151,7 @@ func (k source) gap(s *cluster.State, bound bool) string {
 	case k.file != nil && !k.outdated:
 		return ""
 	case errors.Is(k.why, errNoCode):
-		return "maybe in a file that needs the recovery code with the check value " + cluster.CheckValue(k.closed.Domain)
+		return "maybe in a file that needs the recovery code with the check value " + fsm.CheckValue(k.closed.Domain)
 	case k.closed != nil:
 		return fmt.Sprintf("maybe in %s, which cannot be opened: %v", k.closed.FileName(), k.why)
 	case k.outdated && stored == k.file.FileName():

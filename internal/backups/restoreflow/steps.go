@@ -9,6 +9,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/domains"
 	"github.com/keyferry/keyferry/internal/sys/text"
 	"github.com/keyferry/keyferry/node/acts"
@@ -30,7 +31,7 @@ func waiting(a Action, n Need, text string) Step {
 }
 
 func waitingForCode(a Action, digest string) Step {
-	return waiting(a, RecoveryCode, "Enter the recovery code with the check value "+cluster.CheckValue(digest)+".")
+	return waiting(a, RecoveryCode, "Enter the recovery code with the check value "+fsm.CheckValue(digest)+".")
 }
 
 // steps returns the next step for each slot of the lost cluster that belongs on this node.
@@ -53,7 +54,7 @@ func (r *round) steps(ctx context.Context, list []*file) (steps []Step) {
 		}
 		step := r.next(ctx, slot, missing[label])
 		asks := step.State == Pending || step.Need == Code || step.Need == NewCode
-		if asks && cluster.Authorize(r.s, r.actor, r.m.Name(), cluster.MayManageSlots, label) != nil {
+		if asks && fsm.Authorize(r.s, r.actor, r.m.Name(), fsm.MayManageSlots, label) != nil {
 			step = waiting(step.Action, Account, "A crypto officer of this slot has to log in and continue.")
 		}
 		step.Slot = label
@@ -71,11 +72,11 @@ func (r *round) belongsHere(ctx context.Context, slot cluster.Slot) bool {
 	}
 	v, vacant := slot.Vacancy(me)
 	if len(slot.Seats) == 0 {
-		return vacant && !slices.ContainsFunc(after.Dismissed, func(d cluster.Dismissal) bool { return d.Item == cluster.ItemSlots })
+		return vacant && !slices.ContainsFunc(after.Dismissed, func(d fsm.Dismissal) bool { return d.Item == fsm.ItemSlots })
 	}
 	if !vacant { // the first node has taken its place, but its token may have keys that are in no backup
 		serial, _ := r.f.existingToken(ctx, after.Slots[slot.Label].Module, slot.Label)
-		return serial != "" && !slices.ContainsFunc(slot.Former.Tokens, func(t cluster.FormerToken) bool { return t.Serial == serial })
+		return serial != "" && !slices.ContainsFunc(slot.Former.Tokens, func(t fsm.FormerToken) bool { return t.Serial == serial })
 	}
 	return v.Node == me || !slices.Contains(after.Nodes, me) || len(slot.Seats)+len(slot.Vacant) >= len(after.Nodes)
 }
@@ -87,16 +88,16 @@ func (r *round) next(ctx context.Context, slot cluster.Slot, missing []source) S
 	switch {
 	case err != nil:
 		return r.createStep(ctx, slot, missing)
-	case here.State == cluster.Broken || here.CodeRefused && !here.SharedCode:
+	case here.State == fsm.Broken || here.CodeRefused && !here.SharedCode:
 		return Step{State: Failed, Action: Activate, Text: "The token does not open.", Problems: []string{here.Reason}}
 	case here.ClosedBy != "" && len(missing) == 0 && !seat.Waits && !r.s.Keys[label][me].Reported.IsZero() && r.lastStep(slot).State == Done:
 		return r.lastStep(slot) // a person has closed it again, as that of a root CA
-	case here.Custodians || here.State != cluster.Active && here.AuthMode() == cluster.Shared:
+	case here.Custodians || here.State != fsm.Active && here.AuthMode() == fsm.Shared:
 		return r.shareStep(slot, here)
-	case here.State != cluster.Active && here.AuthMode() == cluster.Manual:
+	case here.State != fsm.Active && here.AuthMode() == fsm.Manual:
 		return r.codeStep(label, waiting(Activate, Code, "Enter its authentication code."), "The node activates the slot.",
 			func(ctx context.Context, code []byte) error { return r.m.Slots.Activate(ctx, r.actor, label, code) })
-	case here.State != cluster.Active || !seated || seat.Mode != here.Mode:
+	case here.State != fsm.Active || !seated || seat.Mode != here.Mode:
 		return pending(Activate, "The node activates the slot.", func(context.Context) error { r.m.Slots.Nudge(); return nil })
 	case seat.Waits:
 		return waiting(Admit, Person, "The token is protected differently than the lost one. A security officer has to admit it.")
@@ -133,12 +134,12 @@ func (r *round) createStep(ctx context.Context, slot cluster.Slot, missing []sou
 			return waiting(Create, Module, "Its keys need "+coverage.DeviceWith(under)+". Connect that, and add or choose its module.")
 		}
 		other := slices.IndexFunc(slot.Vacant, func(v cluster.Vacancy) bool { return v.Module != was.Module })
-		if module != was.Module && was.Mode == cluster.Generated && other >= 0 { // the device may not let its code be replaced
+		if module != was.Module && was.Mode == fsm.Generated && other >= 0 { // the device may not let its code be replaced
 			was = slot.Vacant[other]
 		}
 		was.Module = module
 	}
-	n := slots.NewSlot{Label: slot.Label, Module: was.Module, Mode: cluster.Manual, OpenAlone: !was.Guarded()}
+	n := slots.NewSlot{Label: slot.Label, Module: was.Module, Mode: fsm.Manual, OpenAlone: !was.Guarded()}
 	if !slices.Contains(r.f.node.Modules(), n.Module) {
 		if n.Module = r.module; n.Module == "" {
 			return waiting(Create, Module, "Its module "+was.Module+" is not running on this node. Add it, or choose another one.")
@@ -163,22 +164,22 @@ func (r *round) createStep(ctx context.Context, slot cluster.Slot, missing []sou
 		}
 	}
 	switch {
-	case n.Serial == "" && was.Mode == cluster.Generated:
-		n.Mode = cluster.Generated
+	case n.Serial == "" && was.Mode == fsm.Generated:
+		n.Mode = fsm.Generated
 		return pending(Create, "The node creates the token.", func(ctx context.Context) error { return create(ctx, nil) })
-	case n.Serial == "" && was.Mode == cluster.Shared:
+	case n.Serial == "" && was.Mode == fsm.Shared:
 		ask = waiting(Create, NewCode, "Choose a temporary authentication code, and keep it until the custodians have replaced it.")
 	case n.Serial == "" && was.Kept:
 		ask = waiting(Create, NewCode, "Choose an authentication code. The node does not store it until you set stored mode again.")
 	case n.Serial == "":
 		ask = waiting(Create, NewCode, "Choose an authentication code for the new token.")
-	case was.Mode == cluster.Generated && inUse:
+	case was.Mode == fsm.Generated && inUse:
 		return waiting(Create, Person, "Another node uses the same token, so this one must not replace its code. Create the slot yourself.")
 	case !inUse && r.m.Slots.Shown(ctx, n.Module, n.Serial) > 0:
 		return waiting(Create, Person, "The HSM already has a token with this label ("+n.Serial+"), and keys on it. "+
 			"If it is this node's earlier one, add the backups. Otherwise decide whether to take it over.")
-	case was.Mode == cluster.Generated:
-		n.Mode, n.ReplaceCode, ask.Text = cluster.Generated, true, ask.Text+" A generated code replaces it."
+	case was.Mode == fsm.Generated:
+		n.Mode, n.ReplaceCode, ask.Text = fsm.Generated, true, ask.Text+" A generated code replaces it."
 	case was.Kept:
 		n.Mode = slots.Kept
 	}
@@ -258,7 +259,7 @@ func (r *round) shareStep(slot cluster.Slot, here slots.View) Step {
 	asked := slices.ContainsFunc(r.m.Slots.AwaitShares(), func(n acts.ShareNeed) bool { return n.Slot == label })
 	who := fmt.Sprintf("%d of the custodians %s have to give their shares.", split.Threshold, text.And(split.Holders()))
 	switch {
-	case !asked && here.Mode == cluster.Manual:
+	case !asked && here.Mode == fsm.Manual:
 		return r.codeStep(label, waiting(Share, Code, "Enter its temporary authentication code again."), "The node asks the custodians.",
 			func(ctx context.Context, code []byte) error { return r.m.Slots.Prepare(ctx, r.actor, label, code) })
 	case r.s.Live(label, split) < split.Threshold:
@@ -333,7 +334,7 @@ func (r *round) lastStep(slot cluster.Slot) Step {
 			text.Plural(len(fixed), "non-extractable key") + " of other nodes."}
 	case len(lacking) == 0:
 		return Step{State: Done, Text: "The token has " + text.Plural(len(own.Keys), "key") + "."}
-	case slot.Sync.Mode == cluster.Automatic:
+	case slot.Sync.Mode == fsm.Automatic:
 		return pending(Copy, lacks, func(context.Context) error { return nil })
 	}
 	return waiting(Copy, Person, lacks+" This slot is not synchronized automatically.")

@@ -11,7 +11,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/files"
 	"github.com/keyferry/keyferry/node/restore"
 	"github.com/keyferry/keyferry/node/slots"
@@ -59,14 +59,14 @@ func (r *round) takeBackStep(n slots.NewSlot, from *file, list []slots.Secret, i
 	const text = "The node takes its earlier token back."
 	create := r.m.Slots.Create
 	switch n.SendKeys = true; {
-	case list[i].Mode == cluster.Shared:
+	case list[i].Mode == fsm.Shared:
 		return waiting(Create, Person, "The custodians can no longer open this node's earlier token. Once another node has all keys, delete it with the HSM's tool.")
 	case list[i].Code == nil:
 		return r.codeStep(n.Label, waiting(Create, Code, "Enter the authentication code of its earlier token."), text,
 			func(ctx context.Context, code []byte) error { n.Code = code; return r.create(ctx, n) })
 	case !r.f.hasCode(from.Domain):
 		return waitingForCode(Create, from.Domain)
-	case list[i].Mode == cluster.Generated:
+	case list[i].Mode == fsm.Generated:
 		create = r.m.Slots.Reclaim
 	default:
 		n.Mode = slots.Kept

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/restore"
 )
 
@@ -18,7 +18,7 @@ type View struct {
 	Plan     *Plan     `json:"plan,omitempty"` // until the cluster is restored, if a recovery code opens a file
 
 	Restored bool            `json:"restored"`        // the node is a member of the restored cluster
-	By       cluster.Actor   `json:"by,omitzero"`     // in whose name it continues automatically
+	By       fsm.Actor       `json:"by,omitzero"`     // in whose name it continues automatically
 	Steps    []Step          `json:"steps"`           // the next one for each slot
 	Cards    *restore.Opened `json:"cards,omitempty"` // it waits for smart cards: give their answers to this opened backup
 }
@@ -103,7 +103,7 @@ func (v View) Needs(n Need) bool {
 }
 
 // View returns the progress, without the slots that an actor does not see. It has the files also if there can be no plan for them.
-func (f *Flow) View(ctx context.Context, actor cluster.Actor) (View, error) {
+func (f *Flow) View(ctx context.Context, actor fsm.Actor) (View, error) {
 	v := View{Files: []File{}, Steps: []Step{}}
 	m, err := f.current()
 	if err != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/text"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/backups"
@@ -210,7 +211,7 @@ func codeHolders(s *cluster.State) (rows []Row) {
 			rows = append(rows, Row{Name: "Custodians of " + label,
 				Text: fmt.Sprintf("%d of %s, with their passphrases or cards.", split.Threshold, named(s, custodians))})
 		}
-		if slices.ContainsFunc(sorted(slot.Seats), func(node string) bool { return slot.Seats[node].Mode == cluster.Manual }) {
+		if slices.ContainsFunc(sorted(slot.Seats), func(node string) bool { return slot.Seats[node].Mode == fsm.Manual }) {
 			manual = append(manual, label)
 		}
 	}
@@ -223,7 +224,7 @@ func codeHolders(s *cluster.State) (rows []Row) {
 
 func checkValues(s *cluster.State) (rows []Row) {
 	if c := s.Backup.Code; c.Digest() != "" {
-		rows = append(rows, Row{Name: "Recovery code", Text: cluster.CheckValue(c.Digest()) + ", created on " + c.Set.UTC().Format(time.DateOnly),
+		rows = append(rows, Row{Name: "Recovery code", Text: fsm.CheckValue(c.Digest()) + ", created on " + c.Set.UTC().Format(time.DateOnly),
 			Detail: "Never write the code itself on this sheet."})
 	}
 	owner := identity.Fingerprint(&x509.Certificate{Raw: s.Cluster.Owner})
@@ -235,11 +236,11 @@ func checkValues(s *cluster.State) (rows []Row) {
 		}
 		row := Row{Name: "Key domain of " + label, Text: d.Check()}
 		if !d.Opens(s.Backup) {
-			row.Text += "; it is not relocked, and needs the recovery code " + cluster.CheckValue(d.Sealed.Code) + " with any cards of that time"
+			row.Text += "; it is not relocked, and needs the recovery code " + fsm.CheckValue(d.Sealed.Code) + " with any cards of that time"
 		}
 		rows = append(rows, row)
 		if d.HasSpare() {
-			rows = append(rows, Row{Name: "Spare code of " + label, Text: cluster.CheckValue(d.Sealed.Spare.Code)})
+			rows = append(rows, Row{Name: "Spare code of " + label, Text: fsm.CheckValue(d.Sealed.Spare.Code)})
 		}
 	}
 	return rows
@@ -260,7 +261,7 @@ func machines(s *cluster.State) (rows []Row) {
 	for _, label := range sorted(s.Slots) {
 		for _, seat := range s.Slots[label].Seats {
 			module := "Module " + seat.Module
-			if seat.Level > cluster.LevelSoftware {
+			if seat.Level > fsm.LevelSoftware {
 				module += fmt.Sprintf(", level %d", seat.Level)
 			}
 			slots[module] = slices.Compact(append(slots[module], label))

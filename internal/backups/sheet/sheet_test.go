@@ -8,6 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/backups"
 )
 
@@ -21,20 +22,20 @@ func TestEdition(t *testing.T) {
 		change   func()
 	}{
 		{"Recovery code", true, func() { s.Backup.Code.Public = []byte("public") }},
-		{"/mnt/nas (a)", true, func() { s.Backup.Runs = map[string][]cluster.BackupRun{"a": {{Target: "nas", Address: "/mnt/nas"}}} }},
+		{"/mnt/nas (a)", true, func() { s.Backup.Runs = map[string][]fsm.BackupRun{"a": {{Target: "nas", Address: "/mnt/nas"}}} }},
 		{"new.tar in nas", false, func() { c.Files = []catalog.Needed{{File: catalog.File{Target: "nas", File: "new.tar"}}} }},
 		{"next backup: root", false, func() { c.Keys = []catalog.Key{{Slot: "ca", Label: "root", Cause: catalog.Pending}} }},
 		{"no backup on another machine: root", true, func() { c.Keys[0].Cause = catalog.Stays }},
 		{"same role: bert", true, func() { c.People = &cluster.Restorers{Needed: []string{"anna"}, Instead: []string{"bert"}} }},
 		{"reader: Carl (card", true, func() {
-			s.Backup.Cards = cluster.BackupCards{Need: 1, Known: []cluster.BackupCard{{Holder: "Dora", Share: 1, Lost: true}, {Holder: "Carl", Share: 2}}}
+			s.Backup.Cards = fsm.BackupCards{Need: 1, Known: []fsm.BackupCard{{Holder: "Dora", Share: 1, Lost: true}, {Holder: "Carl", Share: 2}}}
 		}},
 		{"2 of eve and finn", true, func() {
 			s.Slots["ca"] = cluster.Slot{Custody: []cluster.Split{{Threshold: 2, Shares: []cluster.Share{{Account: "eve"}, {Account: "finn"}}}}}
 		}},
-		{"0123 4567 89ab cdef; it is not relocked", true, func() { s.Slots["tls"] = cluster.Slot{Domain: cluster.Domain{ID: "0123456789abcdef"}} }},
+		{"0123 4567 89ab cdef; it is not relocked", true, func() { s.Slots["tls"] = cluster.Slot{Domain: fsm.Domain{ID: "0123456789abcdef"}} }},
 		{"Spare code of tls fedc ba98", true, func() {
-			s.Slots["tls"] = cluster.Slot{Domain: cluster.Domain{ID: "1", Sealed: cluster.SealedDomain{Spare: cluster.SpareSeal{Code: "fedcba9876543210"}}}}
+			s.Slots["tls"] = cluster.Slot{Domain: fsm.Domain{ID: "1", Sealed: cluster.SealedDomain{Spare: cluster.SpareSeal{Code: "fedcba9876543210"}}}}
 		}},
 	} {
 		before := Of(s, c, time.Time{})

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/auditlog"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -20,7 +21,7 @@ type Event struct {
 	What   string
 	Path   string // of the audit entry, package or receipt; may be empty
 	By     string // as in the audit log; empty for what a node has observed
-	Result string // of an act that is not cluster.Done
+	Result string // of an act that is not fsm.Done
 }
 
 // History returns the last events of a key, the newest first, as far as the cluster still has their records.
@@ -32,7 +33,7 @@ func History(s *cluster.State, k *coverage.KeyCoverage, limit int) []Event {
 		if what := signedWords(e, k); what != "" {
 			event.What = what + " on " + e.Node
 		}
-		if e.Result != cluster.Done {
+		if e.Result != fsm.Done {
 			event.Result = e.Result
 		}
 		list = append(list, event)
@@ -42,8 +43,8 @@ func History(s *cluster.State, k *coverage.KeyCoverage, limit int) []Event {
 }
 
 // signedWords names the certificate that a CA key has signed or revoked for another key. It is empty for other entries.
-func signedWords(e cluster.Entry, k *coverage.KeyCoverage) string {
-	subject, signed := strings.CutPrefix(e.Related, cluster.RelatedCertificate)
+func signedWords(e fsm.Entry, k *coverage.KeyCoverage) string {
+	subject, signed := strings.CutPrefix(e.Related, fsm.RelatedCertificate)
 	if keys := e.Keys.Items(); e.Scoped {
 		signed = signed && keys[len(keys)-1] == k.Key.Fingerprint
 	} else {
@@ -63,9 +64,9 @@ func signedWords(e cluster.Entry, k *coverage.KeyCoverage) string {
 }
 
 // entryMatcher selects the audit entries about a key, and gets the newest first. Transfers have events of their own.
-func entryMatcher(k *coverage.KeyCoverage) func(cluster.Entry) bool {
+func entryMatcher(k *coverage.KeyCoverage) func(fsm.Entry) bool {
 	legacy, slot := legacyMatcher(k), "slot/"+k.Slot
-	return func(e cluster.Entry) bool {
+	return func(e fsm.Entry) bool {
 		if !e.Scoped {
 			return legacy(e)
 		}

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/issuing"
@@ -15,7 +15,7 @@ import (
 // Audit entries from before protocol 6 name their keys only in their details.
 
 // legacySubject returns the subject of a certificate that the key has signed or revoked for another one.
-func legacySubject(e cluster.Entry, k *coverage.KeyCoverage) (subject string, signed bool) {
+func legacySubject(e fsm.Entry, k *coverage.KeyCoverage) (subject string, signed bool) {
 	about, parts := issuing.PartsIn(e.Act, e.Detail)
 	if i := slices.IndexFunc(parts, func(p issuing.Part) bool { return p.Name == "Subject" }); i >= 0 {
 		subject = parts[i].Values[0]
@@ -30,18 +30,18 @@ func legacySubject(e cluster.Entry, k *coverage.KeyCoverage) (subject string, si
 
 // legacyMatcher selects the audit entries that name a key, and gets the newest first. The end of a creation has the fingerprint. Where
 // it has none, as from an older program, the creation is the last one with the key's names that began before the key was seen.
-func legacyMatcher(k *coverage.KeyCoverage) func(cluster.Entry) bool {
+func legacyMatcher(k *coverage.KeyCoverage) func(fsm.Entry) bool {
 	slot, short, label := "slot/"+k.Slot, acts.Short(k.Key.Fingerprint), fmt.Sprintf(" key %q, ", k.Key.Label)
 	found, unidentified := false, map[string]bool{} // the latter by act
-	return func(e cluster.Entry) bool {
+	return func(e fsm.Entry) bool {
 		switch {
 		case e.Object == slot && e.Act == "key.create":
 			switch {
 			case found:
 				return false
-			case e.Result != cluster.Started && e.ActID != "":
+			case e.Result != fsm.Started && e.ActID != "":
 				found = e.Detail == acts.KeyCreated(k.Key.Fingerprint)
-				unidentified[e.ActID] = e.Result == cluster.Done && !strings.HasPrefix(e.Detail, acts.KeyCreatedPrefix)
+				unidentified[e.ActID] = e.Result == fsm.Done && !strings.HasPrefix(e.Detail, acts.KeyCreatedPrefix)
 			case e.ActID != "" && !unidentified[e.ActID] || e.Time.After(k.Since):
 			case strings.Contains(e.Detail, label+"ID "):
 				found = strings.Contains(e.Detail, label+"ID "+k.Key.ID+",")

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -16,19 +17,19 @@ func TestHistoryHasOnlyTheKeysOwnCreation(t *testing.T) {
 	s, start := &cluster.State{}, time.Now()
 	create := func(node, result, outcome string) time.Time {
 		at := start.Add(time.Duration(len(s.Audit)) * time.Second)
-		begin := cluster.Entry{Seq: uint64(len(s.Audit)), Time: at, Node: node, Act: "key.create", Object: "slot/s", ActID: node,
-			Result: cluster.Started, Detail: `EC P-256 key "BCPRV1", ID 01, on node/` + node}
+		begin := fsm.Entry{Seq: uint64(len(s.Audit)), Time: at, Node: node, Act: "key.create", Object: "slot/s", ActID: node,
+			Result: fsm.Started, Detail: `EC P-256 key "BCPRV1", ID 01, on node/` + node}
 		end := begin
 		end.Seq, end.Result, end.Detail = begin.Seq+1, result, outcome
 		s.Audit = append(s.Audit, begin, end)
 		return at.Add(time.Second)
 	}
-	create("earlier", cluster.Done, "")
-	old := create("old", cluster.Done, "")
-	create("later", cluster.Done, "")
-	first := create("first", cluster.Done, acts.KeyCreated("aaaa"))
-	second := create("second", cluster.Done, acts.KeyCreated("bbbb"))
-	create("refused", cluster.Refused, "the HSM did not create the key")
+	create("earlier", fsm.Done, "")
+	old := create("old", fsm.Done, "")
+	create("later", fsm.Done, "")
+	first := create("first", fsm.Done, acts.KeyCreated("aaaa"))
+	second := create("second", fsm.Done, acts.KeyCreated("bbbb"))
+	create("refused", fsm.Refused, "the HSM did not create the key")
 	for _, c := range []struct {
 		fingerprint, label, node string
 		since                    time.Time
@@ -53,8 +54,8 @@ func TestHistoryReadsNoDetail(t *testing.T) {
 		{"certificate.revoke", "ca", "certificate/CN=www", []string{"root"}},
 		{"key.rename", "ca", "", []string{"other"}},
 	} {
-		s.Audit = append(s.Audit, cluster.Entry{Time: time.Unix(int64(i), 0), Node: "n", Act: e.act, Object: "slot/" + e.slot, Result: cluster.Done,
-			Detail: "root leaf, subject x", Scope: cluster.Scope{Scoped: true, Keys: cluster.ListOf(e.keys...), Related: e.related}})
+		s.Audit = append(s.Audit, fsm.Entry{Time: time.Unix(int64(i), 0), Node: "n", Act: e.act, Object: "slot/" + e.slot, Result: fsm.Done,
+			Detail: "root leaf, subject x", Scope: cluster.Scope{Scoped: true, Keys: fsm.ListOf(e.keys...), Related: e.related}})
 	}
 	own := words.ActWord("certificate.issue") + " on n"
 	for name, want := range map[string][]string{

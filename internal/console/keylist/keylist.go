@@ -8,8 +8,8 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -42,7 +42,7 @@ func New(s *situation.Situation) List {
 		}
 	}
 	for _, r := range s.State.Certificates {
-		if r.As == cluster.KeptRequest && len(r.DER) > 0 {
+		if r.As == fsm.KeptRequest && len(r.DER) > 0 {
 			l.awaited[name{r.Slot, r.Key}] = true
 		}
 	}

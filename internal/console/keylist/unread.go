@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 )
 
@@ -18,7 +18,7 @@ func (c Certificate) Reader(s *situation.Situation) string {
 	}
 	unknown := func(digest string) bool { return s.Catalogs[c.Slot].Find(digest) == nil }
 	for _, node := range holders {
-		if node == s.Node || !s.Seen[node].Answers || s.State.Slots[c.Slot].Seats[node].State != cluster.Active {
+		if node == s.Node || !s.Seen[node].Answers || s.State.Slots[c.Slot].Seats[node].State != fsm.Active {
 			continue
 		}
 		if c.Keyless != nil || !c.Key.Differ || slices.ContainsFunc(s.State.Keys[c.Slot][node].Keys[c.Key.Key.Fingerprint].Certs.List(), unknown) {

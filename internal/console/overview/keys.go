@@ -3,8 +3,8 @@ package overview
 import (
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -21,7 +21,7 @@ func stateOf(t situation.Token) seatState {
 	switch {
 	case t.Active():
 		return active
-	case t.Online && t.State == cluster.Down && t.ClosedBy != "":
+	case t.Online && t.State == fsm.Down && t.ClosedBy != "":
 		return deactivated
 	}
 	return unavailable

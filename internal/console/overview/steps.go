@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/notify"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
@@ -81,7 +81,7 @@ func (s *survey) nodesStep() Step {
 	const enough = 3
 	var joined, online int
 	for name, n := range s.State.Nodes {
-		if n.Status == cluster.Connected {
+		if n.Status == fsm.Connected {
 			joined++
 			if s.Seen[name].Answers {
 				online++
@@ -237,9 +237,9 @@ func (s *survey) lastDelivery(o notify.Outlet) time.Time {
 }
 
 // officers returns the enabled accounts of security officers.
-func (s *survey) officers() (list []cluster.Account) {
+func (s *survey) officers() (list []fsm.Account) {
 	for _, a := range s.State.Accounts {
-		if a.Has(cluster.SecurityOfficer) && !a.Disabled {
+		if a.Has(fsm.SecurityOfficer) && !a.Disabled {
 			list = append(list, a)
 		}
 	}
@@ -249,10 +249,10 @@ func (s *survey) officers() (list []cluster.Account) {
 // officerStep counts only those who have logged in and chosen a password: until then, the account is that of who created it.
 func (s *survey) officerStep() Step {
 	all := s.officers()
-	own := slices.DeleteFunc(slices.Clone(all), func(a cluster.Account) bool { return a.MustChange })
+	own := slices.DeleteFunc(slices.Clone(all), func(a fsm.Account) bool { return a.MustChange })
 	switch {
 	case len(all) < 2:
-		return open("One alone can be locked out, and has nobody to approve.", "Add person", "/new-person?role="+cluster.SecurityOfficer)
+		return open("One alone can be locked out, and has nobody to approve.", "Add person", "/new-person?role="+fsm.SecurityOfficer)
 	case len(own) < 2:
 		return open("They still have to log in and choose a password.", "Show people", "/people")
 	}
@@ -262,9 +262,9 @@ func (s *survey) officerStep() Step {
 // factorStep counts only authenticator apps, because the password alone still logs in to an account with a passkey or certificate.
 func (s *survey) factorStep(account string) Step {
 	all := s.officers()
-	lacking := slices.DeleteFunc(slices.Clone(all), func(a cluster.Account) bool { return len(a.TOTP.Sealed) > 0 })
+	lacking := slices.DeleteFunc(slices.Clone(all), func(a fsm.Account) bool { return len(a.TOTP.Sealed) > 0 })
 	switch {
-	case slices.ContainsFunc(lacking, func(a cluster.Account) bool { return a.Name == account }):
+	case slices.ContainsFunc(lacking, func(a fsm.Account) bool { return a.Name == account }):
 		return open("Your password alone should not be enough to log in.", "Set up authenticator codes", "/account/totp")
 	case len(lacking) > 0 || len(all) == 0:
 		return open(fmt.Sprintf("%d of %s can log in with a password alone. Each sets it up under “Your account”.",

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/acts"
@@ -25,13 +26,13 @@ type Wait struct {
 }
 
 // Waits lists the tasks in the whole cluster, as shown to an actor.
-func Waits(v *situation.Situation, actor cluster.Actor) (list []Wait) {
+func Waits(v *situation.Situation, actor fsm.Actor) (list []Wait) {
 	may := func(p cluster.Permission, slot string) bool {
-		return cluster.Authorize(v.State, actor, v.Node, p, slot) == nil
+		return fsm.Authorize(v.State, actor, v.Node, p, slot) == nil
 	}
 	if v.State.Unfinished() {
 		list = append(list, Wait{"Finish the restore", "Cluster " + v.State.Cluster.Name, "", "a security officer", paths.Checklist,
-			may(cluster.MayManageBackups, cluster.AnySlot)})
+			may(fsm.MayManageBackups, fsm.AnySlot)})
 	}
 	list = append(list, custodianWaits(v, actor.Name)...)
 	for _, label := range slices.Sorted(maps.Keys(v.State.Slots)) {
@@ -43,14 +44,14 @@ func Waits(v *situation.Situation, actor cluster.Actor) (list []Wait) {
 		}
 		if nodes != nil {
 			list = append(list, Wait{"Admit " + nodes.String(), "Slot " + label, "", "a security officer",
-				paths.Slot(label) + "#guests", may(cluster.MayManageCodes, label)})
+				paths.Slot(label) + "#guests", may(fsm.MayManageCodes, label)})
 		}
 	}
 	for _, w := range v.Waiting {
 		add := func(task, do string, keys []keysync.WaitingKey) {
 			if len(keys) > 0 {
 				list = append(list, Wait{fmt.Sprintf(task, words.Plural(len(keys), "key")), "Slot " + w.Slot, "", "a crypto officer",
-					"#" + KeysAnchor(do, w.Slot), may(cluster.MaySynchronize, w.Slot)})
+					"#" + KeysAnchor(do, w.Slot), may(fsm.MaySynchronize, w.Slot)})
 			}
 		}
 		add("Keep or delete %s", "keep", w.Deletions)

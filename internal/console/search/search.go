@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/guides"
 	"github.com/keyferry/keyferry/internal/console/keylist"
 	"github.com/keyferry/keyferry/internal/status/situation"
@@ -49,7 +50,7 @@ type Page struct {
 	Of    string // the slot or key of a task, which narrows a search but is not enough to find it
 }
 
-// Find returns the groups that have hits. They show what any user with cluster.MayView can see, and the given pages.
+// Find returns the groups that have hits. They show what any user with fsm.MayView can see, and the given pages.
 func Find(s *situation.Situation, q keylist.Query, pages []Page) ([]Group, error) {
 	if n := utf8.RuneCountInString(q.Text); n > MaxText {
 		return nil, fmt.Errorf("the search text has %d characters, and at most %d are allowed", n, MaxText)
@@ -65,10 +66,10 @@ func Find(s *situation.Situation, q keylist.Query, pages []Page) ([]Group, error
 		group("Certificates without a key", "/certificates?show="+keylist.ShowKeyless+"&text="+text, keylessHits(s, q)),
 		group("Slots", "/slots", named(q, state.Slots, func(label string, slot cluster.Slot) Hit { return Hit{Title: slot.Title(), Path: paths.Slot(label)} })),
 		group("Nodes", "/cluster", named(q, state.Nodes, func(name string, n cluster.Node) Hit { return Hit{Title: name, Note: n.WebURL, Path: paths.Node(name)} })),
-		group("People", "/people", named(q, state.Accounts, func(name string, a cluster.Account) Hit {
+		group("People", "/people", named(q, state.Accounts, func(name string, a fsm.Account) Hit {
 			return Hit{Title: name, Note: a.FullName, Path: paths.Person(name)}
 		})),
-		group("Applications", "/applications", named(q, state.Apps, func(name string, _ cluster.App) Hit { return Hit{Title: name, Path: paths.Application(name)} })),
+		group("Applications", "/applications", named(q, state.Apps, func(name string, _ fsm.App) Hit { return Hit{Title: name, Path: paths.Application(name)} })),
 		group("Clients", "/signing-clients", named(q, state.SigningClients, func(name string, _ cluster.SigningClient) Hit {
 			return Hit{Title: name, Path: paths.SigningClient(name)}
 		})),
@@ -159,9 +160,9 @@ func guideHits(q keylist.Query) (hits []Hit) {
 
 func auditHits(s *cluster.State, q keylist.Query) (hits []Hit) {
 	f := auditlog.Filter{Text: q.Text}.In(s)
-	for _, e := range auditlog.Last(s, maxHits+1, func(e cluster.Entry) bool { return f.Matches(e, "") }) {
+	for _, e := range auditlog.Last(s, maxHits+1, func(e fsm.Entry) bool { return f.Matches(e, "") }) {
 		note := fmt.Sprintf("By %s on %s", words.ByWord(e.Actor.String()), e.Node)
-		if e.Result != cluster.Done {
+		if e.Result != fsm.Done {
 			note += ": " + e.Result
 		}
 		hits = append(hits, Hit{words.ActWord(e.Act), note, paths.AuditEntry(e.Seq), e.Time})

@@ -4,14 +4,15 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/keylist"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 func TestVanishedKeysAreFound(t *testing.T) {
 	s := &cluster.State{Vanished: map[string]cluster.Vanished{
-		"1": {Slot: "ca", Key: cluster.Held{Fingerprint: "01", Label: "root-2026"}},
-		"2": {Slot: "ca", Key: cluster.Held{Fingerprint: "02", Label: "web"}},
+		"1": {Slot: "ca", Key: fsm.Held{Fingerprint: "01", Label: "root-2026"}},
+		"2": {Slot: "ca", Key: fsm.Held{Fingerprint: "02", Label: "web"}},
 	}}
 	if hits := vanishedHits(s, keylist.ParseQuery("Root")); len(hits) != 1 || hits[0].Path != paths.Key("ca", "01") {
 		t.Errorf("the hits are %+v", hits)

@@ -14,8 +14,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/peer/outbound"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/apps"
@@ -120,7 +120,7 @@ func (c *File) complete(m machine) error {
 }
 
 func (c *File) check() error {
-	if err := cluster.CheckNodeName(c.Name); err != nil {
+	if err := fsm.CheckNodeName(c.Name); err != nil {
 		return err
 	}
 	for _, p := range []struct{ what, path string }{{"data_dir", c.DataDir}, {"socket", c.Socket}, {"restart_dir", c.RestartDir}, {"codes_dir", c.CodesDir},
@@ -145,7 +145,7 @@ func (c *File) check() error {
 	}
 	seen := map[string]bool{}
 	for _, m := range c.Modules {
-		if err := cluster.CheckNodeName(m.Name); err != nil {
+		if err := fsm.CheckNodeName(m.Name); err != nil {
 			return fmt.Errorf("module name: %w", err)
 		}
 		if seen[m.Name] || !filepath.IsAbs(m.Path) {

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cards/cardworker"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // Module is a PKCS#11 module of the node.
@@ -46,7 +46,7 @@ type Library struct {
 func checkLibraries(list []Library) error {
 	seen := map[string]bool{}
 	for _, l := range list {
-		if err := cluster.CheckNodeName(l.Name); err != nil {
+		if err := fsm.CheckNodeName(l.Name); err != nil {
 			return fmt.Errorf("name of [[library]]: %w", err)
 		}
 		if seen[l.Name] || !filepath.IsAbs(l.Path) {

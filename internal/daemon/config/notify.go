@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/notify"
 	"github.com/keyferry/keyferry/internal/status/notify/send"
 )
@@ -44,7 +44,7 @@ func (c File) Recipients() ([]notify.Recipient, error) {
 	}
 	seen := map[string]bool{}
 	for _, n := range c.Notify {
-		if err := cluster.CheckNodeName(n.Name); err != nil {
+		if err := fsm.CheckNodeName(n.Name); err != nil {
 			return nil, fmt.Errorf("name of [[notify]]: %w", err)
 		}
 		if seen[n.Name] {

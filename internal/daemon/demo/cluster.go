@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/daemon/config"
 	"github.com/keyferry/keyferry/internal/keys/rehearsal"
 	"github.com/keyferry/keyferry/internal/sys/softhsm"
@@ -110,7 +110,7 @@ func (c *Cluster) load() error {
 	if err == nil {
 		return json.Unmarshal(b, &c.saved)
 	}
-	c.saved = saved{Password: randomText(20), PIN: randomText(12), Examples: c.opts.Story && c.opts.Sync == cluster.Automatic}
+	c.saved = saved{Password: randomText(20), PIN: randomText(12), Examples: c.opts.Story && c.opts.Sync == fsm.Automatic}
 	return c.save()
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/domains"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/backups"
@@ -34,11 +35,11 @@ type exampleKey struct {
 }
 
 var exampleKeys = []exampleKey{
-	{ManualSlot, RootLabel, "ec-p384", cluster.UseCA, issuing.ForCA, "", 3650}, // only if pkcs11-tool has not created it
-	{ManualSlot, IssuingLabel, "ec-p384", cluster.UseCA, issuing.ForCA, RootLabel, 1825},
-	{ManualSlot, "Demo OCSP Responder", "ec-p256", cluster.UseOCSP, issuing.ForOCSP, IssuingLabel, 365},
-	{GeneratedSlot, "www.example.com", "rsa-2048", cluster.UseOther, issuing.ForTLS, IssuingLabel, 200},
-	{GeneratedSlot, SigningLabel, "ec-p256", cluster.UseOther, issuing.ForCode, IssuingLabel, 730},
+	{ManualSlot, RootLabel, "ec-p384", fsm.UseCA, issuing.ForCA, "", 3650}, // only if pkcs11-tool has not created it
+	{ManualSlot, IssuingLabel, "ec-p384", fsm.UseCA, issuing.ForCA, RootLabel, 1825},
+	{ManualSlot, "Demo OCSP Responder", "ec-p256", fsm.UseOCSP, issuing.ForOCSP, IssuingLabel, 365},
+	{GeneratedSlot, "www.example.com", "rsa-2048", fsm.UseOther, issuing.ForTLS, IssuingLabel, 200},
+	{GeneratedSlot, SigningLabel, "ec-p256", fsm.UseOther, issuing.ForCode, IssuingLabel, 730},
 }
 
 // createExamples fills a new demo with a small PKI, its clients and its backups. It resumes after an interruption, but once it
@@ -99,8 +100,8 @@ func (c client) createKey(ctx context.Context, k exampleKey) error {
 // addUsersOfKeys registers an application, and a client whose secret it writes to a file.
 func (c *Cluster) addUsersOfKeys(ctx context.Context) error {
 	first := c.Nodes[0].api.api
-	app := cluster.App{Slots: []string{GeneratedSlot}, Restart: cluster.Restart{Kind: cluster.RestartNone},
-		Delivery: cluster.Delivery{Kind: cluster.DeliverFile}}
+	app := fsm.App{Slots: []string{GeneratedSlot}, Restart: cluster.Restart{Kind: fsm.RestartNone},
+		Delivery: fsm.Delivery{Kind: fsm.DeliverFile}}
 	request := api.PutApplicationRequest{ApplicationRef: api.ApplicationRef{Application: "web-server"}, App: app}
 	if _, err := api.PutApplication.Call(ctx, first, request); err != nil {
 		return err
@@ -151,7 +152,7 @@ func (c *Cluster) setUpBackups(ctx context.Context) error {
 // DomainSlot is the slot of the demo that has a key domain.
 const DomainSlot = "demo-domain"
 
-var domainKey = exampleKey{DomainSlot, "vault.example.com", "ec-p256", cluster.UseOther, issuing.ForTLS, IssuingLabel, 365}
+var domainKey = exampleKey{DomainSlot, "vault.example.com", "ec-p256", fsm.UseOther, issuing.ForTLS, IssuingLabel, 365}
 
 // createDomain adds a slot whose code cannot take its key. A token that has missed the new domain joins with the recovery code.
 func (c *Cluster) createDomain(ctx context.Context) error {
@@ -162,7 +163,7 @@ func (c *Cluster) createDomain(ctx context.Context) error {
 			return err
 		}
 		if len(v.Needs) == 0 {
-			_, err = api.CreateSlot.Call(ctx, n.api.api, slots.NewSlot{Label: DomainSlot, Mode: cluster.Generated, Sync: c.opts.Sync, Domain: true})
+			_, err = api.CreateSlot.Call(ctx, n.api.api, slots.NewSlot{Label: DomainSlot, Mode: fsm.Generated, Sync: c.opts.Sync, Domain: true})
 		}
 		if v.Needs[domains.Join].Code { // after an interruption
 			_, err = api.HoldCeremony.Call(ctx, n.api.api, api.CeremonyRequest{SlotRef: ref, Request: domains.Request{Step: domains.Join, Code: []byte(c.saved.RecoveryCode)}})

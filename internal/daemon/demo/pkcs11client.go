@@ -11,8 +11,8 @@ import (
 	"slices"
 	"syscall"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/internal/p11client/agent"
 	"github.com/keyferry/keyferry/internal/p11client/cryptoki"
@@ -85,7 +85,7 @@ func (c *Cluster) enroll(ctx context.Context, dir string) error {
 	first := c.Nodes[0].api.api
 	rights := []string{string(p11client.RightSign), string(p11client.RightDecrypt), string(p11client.RightCreate), string(p11client.RightCertificates),
 		string(p11client.RightRename), string(p11client.RightDelete)}
-	if c.opts.Sync != cluster.Automatic {
+	if c.opts.Sync != fsm.Automatic {
 		rights = append(rights, string(p11client.RightSingleCopies))
 	}
 	clients, err := api.ListSigningClients.Call(ctx, first, api.Page{})
@@ -97,7 +97,7 @@ func (c *Cluster) enroll(ctx context.Context, dir string) error {
 		added, err = api.CreateEnrollmentCode.Call(ctx, first, api.SigningClientRef{Name: ClientName})
 	} else {
 		added, err = api.AddSigningClient.Call(ctx, first,
-			signing.NewClient{Name: ClientName, Slot: ManualSlot, Uses: cluster.KeyKinds(), PKCS11: true, Rights: rights})
+			signing.NewClient{Name: ClientName, Slot: ManualSlot, Uses: fsm.KeyKinds(), PKCS11: true, Rights: rights})
 	}
 	if err != nil { // an earlier demo may have policies
 		return fmt.Errorf("%w: %w", errNoClient, err)

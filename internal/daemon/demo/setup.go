@@ -12,8 +12,8 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/slots"
 )
 
@@ -45,7 +45,7 @@ func (c *Cluster) JoinNodes(ctx context.Context) error {
 			s, err := n.api.status(ctx)
 			ready := err == nil && s.Quorum && len(s.Nodes) == len(c.Nodes)
 			for _, o := range s.Nodes {
-				ready = ready && o.Answers && o.Status == string(cluster.Connected)
+				ready = ready && o.Answers && o.Status == string(fsm.Connected)
 			}
 			return ready, nil
 		})
@@ -69,20 +69,20 @@ func (c *Cluster) OpenSlots(ctx context.Context) error {
 		for _, v := range list.Here {
 			here[v.Label] = v
 		}
-		for _, s := range []slots.NewSlot{{Label: ManualSlot, Mode: cluster.Manual, Code: []byte(c.saved.PIN), Sync: c.opts.Sync},
-			{Label: GeneratedSlot, Mode: cluster.Generated, Sync: c.opts.Sync}} {
+		for _, s := range []slots.NewSlot{{Label: ManualSlot, Mode: fsm.Manual, Code: []byte(c.saved.PIN), Sync: c.opts.Sync},
+			{Label: GeneratedSlot, Mode: fsm.Generated, Sync: c.opts.Sync}} {
 			v, ok := here[s.Label]
-			c.codeChanged = c.codeChanged || ok && s.Label == ManualSlot && v.Mode != cluster.Manual
+			c.codeChanged = c.codeChanged || ok && s.Label == ManualSlot && v.Mode != fsm.Manual
 			var err error
 			switch {
 			case !ok:
 				_, err = api.CreateSlot.Call(ctx, n.api.api, s)
-			case v.State == cluster.Active:
-			case v.Mode == cluster.Manual && s.Label == ManualSlot:
+			case v.State == fsm.Active:
+			case v.Mode == fsm.Manual && s.Label == ManualSlot:
 				_, err = api.ActivateSlot.Call(ctx, n.api.api, api.CodeRequest{SlotRef: api.SlotRef{Slot: s.Label}, Code: []byte(c.saved.PIN)})
-			case v.Mode == cluster.Shared:
+			case v.Mode == fsm.Shared:
 				err = errors.New("its custodians have to activate it")
-			case v.Mode != cluster.Generated:
+			case v.Mode != fsm.Generated:
 				err = errors.New("its code was changed")
 			}
 			if ok && err != nil {
@@ -116,7 +116,7 @@ func (c *Cluster) slotsReady(ctx context.Context, n *Node) bool {
 	ready := map[seat]bool{}
 	for _, s := range list.Slots {
 		for name, st := range s.Seats {
-			ready[seat{s.Label, name}] = st.State == cluster.Active && st.Receiver != ""
+			ready[seat{s.Label, name}] = st.State == fsm.Active && st.Receiver != ""
 		}
 	}
 	for _, v := range list.Here {

@@ -10,9 +10,9 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/rewrap"
 	"github.com/keyferry/keyferry/node/keyforms"
 	"github.com/keyferry/keyferry/node/tokens"
@@ -204,7 +204,7 @@ func (d *device) wrap(k key, wrap func(context.Context, []hsm.Ref) ([]hsm.Wrappe
 	if err != nil {
 		return packaged, nil, err
 	}
-	packaged, err = keyforms.Wrapped(listed, wrapped[0], keyforms.NewShelf(all, cluster.Protocol))
+	packaged, err = keyforms.Wrapped(listed, wrapped[0], keyforms.NewShelf(all, fsm.Protocol))
 	return packaged, wrapped[0].Head, err
 }
 

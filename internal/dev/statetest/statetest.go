@@ -11,6 +11,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/reconcile"
 )
 
@@ -21,15 +22,15 @@ func Node(i int) string { return fmt.Sprintf("node%d", i+1) }
 func Slot(i int) string { return fmt.Sprintf("Slot%02d", i+1) }
 
 // Key returns a key with one certificate. The same arguments give the same key.
-func Key(slot string, i int, since time.Time) cluster.Held {
+func Key(slot string, i int, since time.Time) fsm.Held {
 	fp := fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, slot, i)))
-	h := cluster.Held{Fingerprint: fp, Class: cluster.PrivateKey, Type: "EC P-256", ID: fp[:40], Extractable: true, Sensitive: true,
-		Traits: "u1 p4 b~ e~ k0", Since: since, Certificates: 1, Certs: cluster.NewCerts([]string{fp})}
+	h := fsm.Held{Fingerprint: fp, Class: fsm.PrivateKey, Type: "EC P-256", ID: fp[:40], Extractable: true, Sensitive: true,
+		Traits: "u1 p4 b~ e~ k0", Since: since, Certificates: 1, Certs: fsm.NewCerts([]string{fp})}
 	return Named(h, fmt.Sprintf("key-%04d", i+1), 0)
 }
 
 // Named returns a key with another label, which is newer than those of lower versions.
-func Named(h cluster.Held, label string, version reconcile.Version) cluster.Held {
+func Named(h fsm.Held, label string, version reconcile.Version) fsm.Held {
 	entry := reconcile.Entry{ID: reconcile.Name{Digest: h.ID[:16]}, Label: reconcile.Name{Digest: label, Version: version}}
 	for _, digest := range h.Certs.List() {
 		entry.Objects = append(entry.Objects, reconcile.Object{Digest: digest})
@@ -41,42 +42,42 @@ func Named(h cluster.Held, label string, version reconcile.Version) cluster.Held
 
 // New returns a healthy cluster in which all nodes hold all keys, and each has backed them up on another machine.
 func New(nodes, slots, keys int, since time.Time) *cluster.State {
-	s := &cluster.State{Cluster: cluster.Info{ID: "abcdefghij0123456789", Name: "model", Created: since}, Nodes: map[string]cluster.Node{},
-		Trust: map[string][]cluster.Edge{}, Slots: map[string]cluster.Slot{}, Keys: map[string]map[string]cluster.Inventory{}}
-	s.Backup.Code = cluster.RecoveryCode{Public: []byte{1}, Owner: cluster.CertificateHash(nil), Set: since}
+	s := &cluster.State{Cluster: fsm.Info{ID: "abcdefghij0123456789", Name: "model", Created: since}, Nodes: map[string]cluster.Node{},
+		Trust: map[string][]fsm.Edge{}, Slots: map[string]cluster.Slot{}, Keys: map[string]map[string]fsm.Inventory{}}
+	s.Backup.Code = cluster.RecoveryCode{Public: []byte{1}, Owner: fsm.CertificateHash(nil), Set: since}
 	for i := range nodes {
-		s.Nodes[Node(i)] = cluster.Node{Name: Node(i), Protocol: cluster.Protocol, Status: cluster.Connected, Joined: since}
+		s.Nodes[Node(i)] = cluster.Node{Name: Node(i), Protocol: fsm.Protocol, Status: fsm.Connected, Joined: since}
 	}
 	names := slices.Sorted(maps.Keys(s.Nodes))
 	for _, name := range names {
 		for _, other := range names {
 			if other != name {
-				s.Trust[name] = append(s.Trust[name], cluster.Edge{Node: other, Since: since})
+				s.Trust[name] = append(s.Trust[name], fsm.Edge{Node: other, Since: since})
 			}
 		}
 	}
 	for i := range slots {
-		slot := cluster.Slot{Label: Slot(i), Created: since, Seats: map[string]cluster.Seat{}, Sync: cluster.SyncPolicy{Mode: cluster.Automatic}}
-		held := make(map[string]cluster.Held, keys)
+		slot := cluster.Slot{Label: Slot(i), Created: since, Seats: map[string]cluster.Seat{}, Sync: cluster.SyncPolicy{Mode: fsm.Automatic}}
+		held := make(map[string]fsm.Held, keys)
 		for k := range keys {
 			h := Key(slot.Label, k, since.Add(time.Duration(k)*time.Second))
 			held[h.Fingerprint] = h
 		}
-		s.Slots[slot.Label], s.Keys[slot.Label] = slot, map[string]cluster.Inventory{}
+		s.Slots[slot.Label], s.Keys[slot.Label] = slot, map[string]fsm.Inventory{}
 		for _, name := range names {
-			slot.Seats[name] = cluster.Seat{Node: name, Module: "softhsm", Serial: name, Mode: cluster.Generated,
-				State: cluster.Active, Since: since, Receiver: "statement"}
-			s.Keys[slot.Label][name] = cluster.Inventory{Keys: With(held, nil), Reported: since}
+			slot.Seats[name] = cluster.Seat{Node: name, Module: "softhsm", Serial: name, Mode: fsm.Generated,
+				State: fsm.Active, Since: since, Receiver: "statement"}
+			s.Keys[slot.Label][name] = fsm.Inventory{Keys: With(held, nil), Reported: since}
 		}
 		marks := catalog.KeysOf(slices.Collect(maps.Keys(held)), held)
 		for _, name := range names {
 			s = WithBackup(s, slot.Label, name, cluster.StoredBackup{Target: "nas", File: name + ".tar", Created: since, Opens: catalog.Opens(s), Keys: marks})
 		}
 	}
-	s.Backup.Runs = map[string][]cluster.BackupRun{}
+	s.Backup.Runs = map[string][]fsm.BackupRun{}
 	opens, guards := catalog.Opens(s), catalog.Guards(s)
 	for _, name := range names {
-		s.Backup.Runs[name] = []cluster.BackupRun{{Target: "nas", Time: since, Good: since, File: name + ".tar",
+		s.Backup.Runs[name] = []fsm.BackupRun{{Target: "nas", Time: since, Good: since, File: name + ".tar",
 			Opens: opens, Guards: guards, Codes: catalog.Codes(s, name)}}
 	}
 	return s
@@ -102,7 +103,7 @@ func Without[V any](m map[string]V, key string) map[string]V {
 }
 
 // WithInventory returns the state after a node has reported something. change must replace the maps that it changes.
-func WithInventory(s *cluster.State, slot, node string, change func(*cluster.Inventory)) *cluster.State {
+func WithInventory(s *cluster.State, slot, node string, change func(*fsm.Inventory)) *cluster.State {
 	next, inv := *s, s.Keys[slot][node]
 	change(&inv)
 	next.Keys = Set(s.Keys, slot, Set(s.Keys[slot], node, inv))
@@ -110,13 +111,13 @@ func WithInventory(s *cluster.State, slot, node string, change func(*cluster.Inv
 }
 
 // WithKey returns the state after a node has reported a new or changed key.
-func WithKey(s *cluster.State, slot, node string, h cluster.Held) *cluster.State {
-	return WithInventory(s, slot, node, func(inv *cluster.Inventory) { inv.Keys = Set(inv.Keys, h.Fingerprint, h) })
+func WithKey(s *cluster.State, slot, node string, h fsm.Held) *cluster.State {
+	return WithInventory(s, slot, node, func(inv *fsm.Inventory) { inv.Keys = Set(inv.Keys, h.Fingerprint, h) })
 }
 
 // WithBackup returns the state after a node has reported its only backup of a slot.
 func WithBackup(s *cluster.State, slot, node string, file cluster.StoredBackup) *cluster.State {
 	next := *s
-	next.Backup.Keys = Set(s.Backup.Keys, node+" "+slot, cluster.BackedUp{Node: node, Slot: slot, Files: []cluster.StoredBackup{file}})
+	next.Backup.Keys = Set(s.Backup.Keys, node+" "+slot, fsm.BackedUp{Node: node, Slot: slot, Files: []cluster.StoredBackup{file}})
 	return &next
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/domainkey"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/backups"
@@ -19,12 +20,12 @@ import (
 // A ceremony holds what the steps need.
 type ceremony struct {
 	*Domains
-	actor   cluster.Actor
-	slot    cluster.Slot   // as it was when the ceremony began
-	backup  cluster.Backup // likewise, so that the lock that was verified is the one that is used
-	officer []byte         // the SO PIN
-	mark    bool           // there is none: a person marks the key afterwards
-	opening *hsm.Opening   // the backup key; nil where none was opened
+	actor   fsm.Actor
+	slot    cluster.Slot // as it was when the ceremony began
+	backup  fsm.Backup   // likewise, so that the lock that was verified is the one that is used
+	officer []byte       // the SO PIN
+	mark    bool         // there is none: a person marks the key afterwards
+	opening *hsm.Opening // the backup key; nil where none was opened
 	voucher domainkey.Voucher
 
 	spare        []byte            // the spare code as it was entered, if it was
@@ -43,14 +44,14 @@ func (c ceremony) opened() (cluster.SealedDomain, func(cluster.Officer) cluster.
 }
 
 // currentLock returns the lock of the backup key, for which a new domain is wrapped.
-func currentLock(b cluster.Backup) (hsm.Lock, error) {
+func currentLock(b fsm.Backup) (hsm.Lock, error) {
 	if len(b.KeyLock()) == 0 {
 		return hsm.Lock{}, acts.Refuse("a key domain opens only with the recovery code, and the cluster has none yet: create it first (\"keyferry backup code\")")
 	}
 	return backups.ReadLock(b.KeyLock())
 }
 
-func sealedFor(b cluster.Backup) cluster.SealedDomain {
+func sealedFor(b fsm.Backup) cluster.SealedDomain {
 	return cluster.SealedDomain{Lock: b.KeyLock(), Cards: b.Cards.Need > 0, Code: b.Code.Digest()}
 }
 
@@ -91,7 +92,7 @@ func (c ceremony) create(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("generating the domain key of slot %q: %w", c.slot.Label, err)
 	}
-	set := &cluster.SetDomain{Slot: c.slot.Label, Replaces: c.slot.Domain.ID, By: c.actor, Sealed: sealedFor(c.backup)}
+	set := &fsm.SetDomain{Slot: c.slot.Label, Replaces: c.slot.Domain.ID, By: c.actor, Sealed: sealedFor(c.backup)}
 	if set.ID, err = key.Domain(ctx); err != nil {
 		return fmt.Errorf("computing the check value of the domain key of slot %q: %w", c.slot.Label, err)
 	}
@@ -118,7 +119,7 @@ func (c ceremony) create(ctx context.Context) error {
 	if kept = c.voucher == nil; kept { // before other nodes can learn of the domain
 		c.offer(c.slot.Label, set.ID, session, key)
 	}
-	if _, err := c.h.Cluster.Apply(ctx, set, c.h.Self()); err != nil && !errors.Is(err, cluster.Behind) {
+	if _, err := c.h.Cluster.Apply(ctx, set, c.h.Self()); err != nil && !errors.Is(err, fsm.Behind) {
 		c.withdraw(c.slot.Label)
 		return fmt.Errorf("recording the domain of slot %q: %w", c.slot.Label, err)
 	}
@@ -214,7 +215,7 @@ func (c ceremony) relock(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	set := &cluster.SetDomain{Slot: c.slot.Label, ID: d.ID, Replaces: d.ID, By: c.actor, Officers: map[string]cluster.Officer{},
+	set := &fsm.SetDomain{Slot: c.slot.Label, ID: d.ID, Replaces: d.ID, By: c.actor, Officers: map[string]cluster.Officer{},
 		Sealed: sealedFor(c.backup)}
 	if set.Sealed.Key, err = domainkey.Pass(ctx, c.opening, domainkey.For(d.ID, from.Public), sealed.Key, to.Public); err != nil {
 		return fmt.Errorf("wrapping the domain key of slot %q for the current backup key: %w", c.slot.Label, err)
@@ -226,13 +227,13 @@ func (c ceremony) relock(ctx context.Context) error {
 		}
 	}
 	for node, o := range c.slot.Officers {
-		if formOf(o).Lock != cluster.LockID(sealed.Lock) {
+		if formOf(o).Lock != fsm.LockID(sealed.Lock) {
 			continue
 		}
 		if o.Key, err = c.passOfficer(ctx, node, formOf(o), from, to); err != nil {
 			return err
 		}
-		o.Lock = cluster.LockID(set.Sealed.Lock)
+		o.Lock = fsm.LockID(set.Sealed.Lock)
 		set.Officers[node] = o
 	}
 	return c.h.Apply(ctx, set, c.h.Self())
@@ -273,7 +274,7 @@ func (d *Domains) NewOfficer(ctx context.Context, label string, limit int) (code
 	if err != nil {
 		return nil, o, err
 	}
-	o = cluster.Officer{Lock: cluster.LockID(text), Key: hex.EncodeToString(wrapped)}
+	o = cluster.Officer{Lock: fsm.LockID(text), Key: hex.EncodeToString(wrapped)}
 	if err := d.spareOfficer(ctx, label, s.Labeled(label).Domain, key, &o); err != nil {
 		return nil, o, fmt.Errorf("wrapping the SO PIN for the spare code of slot %q: %w", label, err)
 	}
@@ -297,7 +298,7 @@ func (c ceremony) keptOfficer(ctx context.Context, lock hsm.Lock) ([]byte, error
 
 // Enter is the end of the act that has created a token for a domain, while its SO PIN is known. The token creates the domain, or joins
 // one that was just created. Otherwise it stays outside, which the slot shows.
-func (d *Domains) Enter(ctx context.Context, actor cluster.Actor, label string, officer []byte) error {
+func (d *Domains) Enter(ctx context.Context, actor fsm.Actor, label string, officer []byte) error {
 	d.running.Lock()
 	defer d.running.Unlock()
 	c := ceremony{Domains: d, actor: actor, slot: d.h.State().Slots[label], backup: d.h.State().Backup, officer: officer}

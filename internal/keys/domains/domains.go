@@ -12,6 +12,7 @@ import (
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/inventory"
 	"github.com/keyferry/keyferry/node/restore"
@@ -68,7 +69,7 @@ type View struct {
 	Spare  *Spare `json:"spare,omitempty"` // missing if the domain has no spare code
 	Risk   string `json:"risk,omitempty"`  // what one lost paper or card would cost, in words
 
-	Domain cluster.Domain   `json:"domain,omitzero"`
+	Domain fsm.Domain       `json:"domain,omitzero"`
 	Needs  map[string]Needs `json:"needs,omitempty"` // by the steps that are possible on this node
 	Offer  string           `json:"offer,omitempty"` // until when tokens can join without the recovery code, as a sentence
 	Cards  *restore.Opened  `json:"cards,omitempty"` // the ceremony waits for smart cards: give their answers to this opened backup
@@ -117,12 +118,12 @@ func (n Needs) Marking(step string) Needs {
 // ViewOf describes the domain of a slot, without Needs.
 func ViewOf(s *cluster.State, label string) View {
 	slot := s.Labeled(label)
-	v := View{Slot: label, Check: cluster.CheckValue(slot.Domain.ID), Domain: slot.Domain, Opens: slot.Domain.ID != "" && slot.Domain.Opens(s.Backup), Tokens: []Seat{}}
+	v := View{Slot: label, Check: fsm.CheckValue(slot.Domain.ID), Domain: slot.Domain, Opens: slot.Domain.ID != "" && slot.Domain.Opens(s.Backup), Tokens: []Seat{}}
 	v.Domain.Sealed = cluster.SealedDomain{}
 	v.Spare, v.Risk = spareOf(s, slot)
 	for _, node := range slices.Sorted(maps.Keys(slot.Seats)) {
 		seat := slot.Seats[node]
-		one := Seat{Node: node, Joined: slot.Domain.ID != "" && !slot.OutsideDomain(node), Check: cluster.CheckValue(seat.Domain), Software: seat.Software}
+		one := Seat{Node: node, Joined: slot.Domain.ID != "" && !slot.OutsideDomain(node), Check: fsm.CheckValue(seat.Domain), Software: seat.Software}
 		switch {
 		case !slot.OutsideDomain(node):
 		case seat.Domain != "":
@@ -133,7 +134,7 @@ func ViewOf(s *cluster.State, label string) View {
 			one.Problem = "it has not joined yet"
 		}
 		for _, h := range s.Keys[label][node].Keys {
-			if h.Class == cluster.PrivateKey && !h.Protected && (h.Extractable || !h.Sensitive) {
+			if h.Class == fsm.PrivateKey && !h.Protected && (h.Extractable || !h.Sensitive) {
 				one.Exposed++
 			}
 		}
@@ -146,7 +147,7 @@ func ViewOf(s *cluster.State, label string) View {
 func (d *Domains) View(s *cluster.State, label string) (View, error) {
 	slot := s.Labeled(label)
 	if slot.Label == "" {
-		return View{}, acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("there is no slot %q", acts.Clipped(label))})
+		return View{}, acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: fmt.Sprintf("there is no slot %q", acts.Clipped(label))})
 	}
 	v, me, domain := ViewOf(s, label), d.h.Name(), slot.Domain
 	v.Needs, v.Offer = map[string]Needs{}, s.DomainOfferWords(label, d.h.Now())

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/store"
@@ -36,7 +37,7 @@ func (d *Domains) trustLock(sealed cluster.SealedDomain) error {
 }
 
 // checkNext refuses a domain that a token has left, and a further one that no recovery code confirms.
-func (d *Domains) checkNext(serial string, next cluster.Domain) error {
+func (d *Domains) checkNext(serial string, next fsm.Domain) error {
 	const remedy = "Find out who has recorded it. To continue, replace the domain"
 	switch ids, err := d.history(serial); {
 	case err != nil || len(ids) == 0 || ids[len(ids)-1] == next.ID:

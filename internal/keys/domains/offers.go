@@ -11,6 +11,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/domainkey"
 	"github.com/keyferry/keyferry/node/acts"
 )
@@ -19,7 +20,7 @@ import (
 // it as a session object for that, until each of them has taken it once, or for OfferLife.
 
 // OfferLife bounds the time for which a new domain key can be taken.
-const OfferLife = cluster.DomainOffer
+const OfferLife = fsm.DomainOffer
 
 // Path is the route at which a node takes a new domain key.
 const Path = "/node/v1/domain"
@@ -34,7 +35,7 @@ type offer struct {
 }
 
 // mayTake reports whether a domain may still be on offer for this node.
-func (d *Domains) mayTake(domain cluster.Domain) bool {
+func (d *Domains) mayTake(domain fsm.Domain) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return domain.Node != d.h.Name() && !d.missed[domain.ID] && d.h.Now().Before(domain.OfferedUntil())

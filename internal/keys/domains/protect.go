@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/keyforms"
 )
@@ -121,7 +121,7 @@ func (d *Domains) protectExposed(ctx context.Context, label string) error {
 	if err != nil || len(prints) == 0 {
 		return err
 	}
-	act := acts.Act{Actor: d.h.Self(), Permission: cluster.MaySynchronize, Name: "key.protect", Object: "slot/" + label,
+	act := acts.Act{Actor: d.h.Self(), Permission: fsm.MaySynchronize, Name: "key.protect", Object: "slot/" + label,
 		Detail: "by the key domain of the slot: " + acts.ListKeys(prints)}
 	results, err := d.around.Keys.Change(ctx, label, act, prints, (*hsm.Token).Protect)
 	for _, one := range results {

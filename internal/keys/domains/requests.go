@@ -9,6 +9,7 @@ import (
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/domainkey"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/backups"
@@ -43,7 +44,7 @@ type Request struct {
 
 // Run holds a ceremony for the open token of a slot, and clears the secrets of the request. If it needs smart cards, it returns with
 // Cards set, and continues with the last answer.
-func (d *Domains) Run(ctx context.Context, actor cluster.Actor, label string, q Request) (View, error) {
+func (d *Domains) Run(ctx context.Context, actor fsm.Actor, label string, q Request) (View, error) {
 	defer func() { clear(q.Officer); clear(q.Code); clear(q.Previous); clear(q.Spare) }()
 	s := d.h.State()
 	c := ceremony{Domains: d, actor: actor, slot: s.Labeled(label), backup: s.Backup, officer: bytes.Clone(q.Officer), spare: bytes.Clone(q.Spare), mark: q.Mark}
@@ -66,8 +67,8 @@ func (d *Domains) Run(ctx context.Context, actor cluster.Actor, label string, q 
 }
 
 // authorize returns the step of a request and its act, if the cluster would allow that. It is asked before anyone fetches a card.
-func (c ceremony) authorize(ctx context.Context, s *cluster.State, label string, q Request) (step, *cluster.BeginAct, error) {
-	if err := cluster.Authorize(s, c.actor, c.h.Name(), cluster.MayManageSlots, label); err != nil {
+func (c ceremony) authorize(ctx context.Context, s *cluster.State, label string, q Request) (step, *fsm.BeginAct, error) {
+	if err := fsm.Authorize(s, c.actor, c.h.Name(), fsm.MayManageSlots, label); err != nil {
 		return step{}, nil, err
 	}
 	token, err := c.around.Slots.Token(label)
@@ -82,7 +83,7 @@ func (c ceremony) authorize(ctx context.Context, s *cluster.State, label string,
 		return step{}, nil, err
 	}
 	act := actOf(q.Step)
-	act.Actor, act.Permission, act.Object, act.Detail = c.actor, cluster.MayManageSlots, "slot/"+label, c.detail(q.Step, token)
+	act.Actor, act.Permission, act.Object, act.Detail = c.actor, fsm.MayManageSlots, "slot/"+label, c.detail(q.Step, token)
 	begin := act.Begin("")
 	if begin.Domain = true; s.Follows(begin) != nil { // a record without the field would pass for another act
 		return step{}, nil, s.Follows(begin)
@@ -115,7 +116,7 @@ func (c ceremony) detail(step string, token *hsm.Token) string {
 	if c.mark {
 		risk = ", to be marked with the HSM's tool" + risk
 	}
-	switch spare := cluster.CheckValue(c.slot.Domain.Sealed.Spare.Code); {
+	switch spare := fsm.CheckValue(c.slot.Domain.Sealed.Spare.Code); {
 	case step == AddSpare:
 		risk = "; a new spare code opens it without the recovery code or smart cards" + risk
 	case step == Relock && len(c.spare) > 0:
@@ -171,7 +172,7 @@ func (c ceremony) choose(ctx context.Context, s *cluster.State, token *hsm.Token
 	case q.Step == Replace:
 		spare := ""
 		if d.HasSpare() {
-			spare = ". The spare code " + cluster.CheckValue(d.Sealed.Spare.Code) + " opens it too if the recovery code confirms that, and is removed otherwise"
+			spare = ". The spare code " + fsm.CheckValue(d.Sealed.Spare.Code) + " opens it too if the recovery code confirms that, and is removed otherwise"
 		}
 		ask.Unless(q.Confirm, "confirm", "The other tokens of slot "+label+" would get no keys until each has joined the new domain, with the recovery code"+spare)
 		return step{do: ceremony.create, officer: true, vouches: true}, ask.Refusal()
@@ -200,7 +201,7 @@ func mustRelock(label string) error {
 }
 
 // run gathers the secrets for a step, and runs it as an act.
-func (c ceremony) run(ctx context.Context, s *cluster.State, q Request, begin *cluster.BeginAct, step step) (*restore.Opened, error) {
+func (c ceremony) run(ctx context.Context, s *cluster.State, q Request, begin *fsm.BeginAct, step step) (*restore.Opened, error) {
 	by := sealedFor(s.Backup)
 	if q.Step == Relock {
 		c.slot = c.slot.SealedFor(digestOf(q.Previous))
@@ -286,9 +287,9 @@ func (c *ceremony) codeOf(s *cluster.State, q Request) (*backup.Code, error) {
 		err = c.unknownLock(s)
 	case q.Step == Replace, q.Step == Relock && len(c.spare) > 0:
 	case digest != sealed.Code:
-		why := "the previous recovery code is needed too: the one with the check value " + cluster.CheckValue(sealed.Code)
+		why := "the previous recovery code is needed too: the one with the check value " + fsm.CheckValue(sealed.Code)
 		if len(q.Previous) > 0 {
-			why = "this is not the previous recovery code, which has the check value " + cluster.CheckValue(sealed.Code)
+			why = "this is not the previous recovery code, which has the check value " + fsm.CheckValue(sealed.Code)
 		}
 		if c.slot.Domain.HasSpare() {
 			why += ". If it is lost, relock the domain with its spare code"

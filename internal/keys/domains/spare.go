@@ -12,6 +12,7 @@ import (
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/domainkey"
 	"github.com/keyferry/keyferry/internal/sys/text"
 	"github.com/keyferry/keyferry/node/acts"
@@ -40,7 +41,7 @@ func spareOf(s *cluster.State, slot cluster.Slot) (spare *Spare, risk string) {
 		return nil, "If " + lost + ", the private keys keep working, but cannot reach a new backup or token."
 	}
 	p := slot.Domain.Sealed.Spare
-	spare = &Spare{Check: cluster.CheckValue(p.Code), Created: p.Set}
+	spare = &Spare{Check: fsm.CheckValue(p.Code), Created: p.Set}
 	for _, node := range slices.Sorted(maps.Keys(slot.Seats)) {
 		if o, kept := slot.OfficerOf(node, slot.Domain.Sealed.Lock); kept && !p.Opens(o) {
 			spare.Lacks = append(spare.Lacks, node)
@@ -59,13 +60,13 @@ func (w WrongSpare) Unwrap() error { return w.error }
 
 // shownTo says who was shown a new spare code, and for which slot.
 type shownTo struct {
-	actor cluster.Actor
+	actor fsm.Actor
 	slot  string
 }
 
 // NewSpare creates a spare code for a person to write down, once that is approved. The node keeps only its digest, and nothing
 // changes before the step AddSpare. The caller clears the result.
-func (d *Domains) NewSpare(ctx context.Context, actor cluster.Actor, label string) ([]byte, error) {
+func (d *Domains) NewSpare(ctx context.Context, actor fsm.Actor, label string) ([]byte, error) {
 	if err := actor.InPerson(); err != nil {
 		return nil, err
 	}
@@ -105,7 +106,7 @@ func (c ceremony) chooseSpare(s *cluster.State, token *hsm.Token, q Request) (st
 			" cannot reach a new backup or token")
 		return step{do: ceremony.removeSpare, opened: true, vouches: true}, ask.Refusal()
 	}
-	if err := s.Follows(&cluster.SetDomain{Sealed: cluster.SealedDomain{Spare: cluster.SpareSeal{Set: c.h.Now()}}}); err != nil {
+	if err := s.Follows(&fsm.SetDomain{Sealed: cluster.SealedDomain{Spare: cluster.SpareSeal{Set: c.h.Now()}}}); err != nil {
 		return step{}, err
 	}
 	return step{do: ceremony.addSpare, opened: true, vouches: true}, nil
@@ -114,7 +115,7 @@ func (c ceremony) chooseSpare(s *cluster.State, token *hsm.Token, q Request) (st
 // typedSpare verifies the entered spare code: the one that was shown for AddSpare, and otherwise that of the domain. It sets its voucher.
 func (c *ceremony) typedSpare(step string) (*backup.Code, error) {
 	d, p := c.slot.Domain, c.slot.Domain.Sealed.Spare
-	want, why := p.Code, "this is not the spare code of this domain, which has the check value "+cluster.CheckValue(p.Code)
+	want, why := p.Code, "this is not the spare code of this domain, which has the check value "+fsm.CheckValue(p.Code)
 	if step == AddSpare {
 		c.mu.Lock()
 		want, why = c.shown[shownTo{c.actor, c.slot.Label}], "this is not the spare code that was shown last: compare it with your paper, or create another"
@@ -141,7 +142,7 @@ func (c *ceremony) typedSpare(step string) (*backup.Code, error) {
 }
 
 // confirmedSpare returns the voucher of a domain's spare code, if one of the recovery codes confirms that.
-func confirmedSpare(d cluster.Domain, codes ...domainkey.Voucher) domainkey.Voucher {
+func confirmedSpare(d fsm.Domain, codes ...domainkey.Voucher) domainkey.Voucher {
 	p := d.Sealed.Spare
 	for _, code := range codes {
 		if v, err := code.Linked(p.Link, p.Code); err == nil && v.Check(d.ID, p.Lock, p.Key, p.Vouch) == nil {
@@ -166,11 +167,11 @@ func (c ceremony) sealSpare(ctx context.Context, p cluster.SpareSeal, domain str
 }
 
 // withoutSpare returns the report of the domain without a spare code. The recovery code confirms it, which ends its offer.
-func (c ceremony) withoutSpare() *cluster.SetDomain {
+func (c ceremony) withoutSpare() *fsm.SetDomain {
 	d := c.slot.Domain
 	d.Sealed.Carried, d.Sealed.Spare = nil, cluster.SpareSeal{Set: d.Sealed.Spare.Set}
 	d.Sealed.Vouch = c.voucher.Vouch(d.ID, d.Sealed.Lock, d.Sealed.Key)
-	return &cluster.SetDomain{Slot: c.slot.Label, ID: d.ID, Replaces: d.ID, By: c.actor, Sealed: d.Sealed, Officers: map[string]cluster.Officer{}}
+	return &fsm.SetDomain{Slot: c.slot.Label, ID: d.ID, Replaces: d.ID, By: c.actor, Sealed: d.Sealed, Officers: map[string]cluster.Officer{}}
 }
 
 func (c ceremony) removeSpare(ctx context.Context) error {
@@ -203,10 +204,10 @@ func (c ceremony) addSpare(ctx context.Context) error {
 		return err
 	}
 	for node, o := range c.slot.Officers {
-		if o.Lock != cluster.LockID(set.Sealed.Lock) {
+		if o.Lock != fsm.LockID(set.Sealed.Lock) {
 			continue
 		}
-		o.SpareLock = cluster.LockID(p.Lock)
+		o.SpareLock = fsm.LockID(p.Lock)
 		if o.SpareKey, err = c.passOfficer(ctx, node, o, from, to); err != nil {
 			return err
 		}
@@ -238,7 +239,7 @@ func (c ceremony) addSpare(ctx context.Context) error {
 func unconfirmedRecord(label string) string { return "spare/" + label }
 
 // spareOfficer wraps the key of a new SO PIN for the spare code of a domain, if it has one.
-func (d *Domains) spareOfficer(ctx context.Context, label string, domain cluster.Domain, key *hsm.Export, o *cluster.Officer) error {
+func (d *Domains) spareOfficer(ctx context.Context, label string, domain fsm.Domain, key *hsm.Export, o *cluster.Officer) error {
 	if !domain.HasSpare() {
 		return d.h.Store.Drop(store.Domains, unconfirmedRecord(label))
 	}
@@ -250,13 +251,13 @@ func (d *Domains) spareOfficer(ctx context.Context, label string, domain cluster
 	if err != nil {
 		return err
 	}
-	o.SpareLock, o.SpareKey = cluster.LockID(domain.Sealed.Spare.Lock), hex.EncodeToString(wrapped)
+	o.SpareLock, o.SpareKey = fsm.LockID(domain.Sealed.Spare.Lock), hex.EncodeToString(wrapped)
 	return d.h.Store.Put(store.Domains, unconfirmedRecord(label), domain)
 }
 
 // confirmOfficer refuses a token whose SO PIN was wrapped for a spare code that the ceremony cannot confirm.
 func (c ceremony) confirmOfficer() error {
-	then, err := store.Get[cluster.Domain](c.h.Store, store.Domains, unconfirmedRecord(c.slot.Label))
+	then, err := store.Get[fsm.Domain](c.h.Store, store.Domains, unconfirmedRecord(c.slot.Label))
 	current := c.spareVoucher != nil && slices.Equal(then.Sealed.Spare.Lock, c.slot.Domain.Sealed.Spare.Lock)
 	switch {
 	case errors.Is(err, store.ErrAbsent):
@@ -265,7 +266,7 @@ func (c ceremony) confirmOfficer() error {
 		return err
 	case !current && confirmedSpare(then, c.voucher) == nil:
 		return acts.Refuse("the SO PIN of this token opens with a spare code (check value %s) that the recovery code does not confirm. "+
-			"Find out who has recorded that, and replace or remove it. Then delete this token, and create it again", cluster.CheckValue(then.Sealed.Spare.Code))
+			"Find out who has recorded that, and replace or remove it. Then delete this token, and create it again", fsm.CheckValue(then.Sealed.Spare.Code))
 	}
 	return c.h.Store.Drop(store.Domains, unconfirmedRecord(c.slot.Label))
 }

@@ -3,11 +3,11 @@ package entries
 import (
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/reconcile"
 )
 
-func namesOf(h cluster.Held) [2][2]string { return [2][2]string{{"ID", h.ID}, {"label", h.Label}} }
+func namesOf(h fsm.Held) [2][2]string { return [2][2]string{{"ID", h.ID}, {"label", h.Label}} }
 
 // Conflict returns another key on a node that has a name which a key would get from a sender, and whether that is the "ID" or the
 // "label". It is no conflict if they may share that label, if both have the name on the sender, or if the other key is about to be renamed.
@@ -30,7 +30,7 @@ func (s *Slot) Conflict(from, to, fp string) (other, what string) {
 }
 
 // NamedLater reports whether one copy of a key has a newer "ID" or "label" than another.
-func NamedLater(one, other cluster.Held, what string) bool {
+func NamedLater(one, other fsm.Held, what string) bool {
 	a, b := one.Entry.Decode(), other.Entry.Decode()
 	if what == "ID" {
 		return one.ID != other.ID && a.ID.Version > b.ID.Version

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/reconcile"
 )
 
@@ -14,7 +15,7 @@ import (
 type Slot struct {
 	state    *cluster.State
 	slot     cluster.Slot
-	held     map[string]cluster.Inventory
+	held     map[string]fsm.Inventory
 	now      time.Time
 	decoded  map[reconcile.Encoded]reconcile.Entry
 	shared   map[string]reconcile.Goal // by fingerprint

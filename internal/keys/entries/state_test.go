@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/dev/statetest"
 	"github.com/keyferry/keyferry/internal/keys/entries"
 	"github.com/keyferry/keyferry/internal/keys/reconcile"
@@ -25,8 +25,8 @@ func TestOrderedRemovalIsNoGoal(t *testing.T) {
 	if differences, sent := wanted(); len(differences) == 0 || !sent {
 		t.Fatalf("without an order: %v, sent %t", differences, sent)
 	}
-	s = statetest.WithInventory(s, slot, closed, func(i *cluster.Inventory) {
-		i.Orders = map[string]cluster.CertificateOrder{string(key.Certs) + strings.Repeat("0", 64-cluster.CertDigest): {Key: key.Fingerprint}}
+	s = statetest.WithInventory(s, slot, closed, func(i *fsm.Inventory) {
+		i.Orders = map[string]fsm.CertificateOrder{string(key.Certs) + strings.Repeat("0", 64-fsm.CertDigest): {Key: key.Fingerprint}}
 	})
 	if differences, sent := wanted(); len(differences) > 0 || sent {
 		t.Errorf("with an order: %v, sent %t", differences, sent)

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/certs"
 	"github.com/keyferry/keyferry/internal/keys/reconcile"
 	"github.com/keyferry/keyferry/pubkey"
@@ -54,10 +54,10 @@ func own(k hsm.Key, c hsm.Certificate) bool {
 	return err == nil && bytes.Equal(public.DER(), k.Public)
 }
 
-// Digest returns the digest by which entries and cluster.Certs name a certificate.
+// Digest returns the digest by which entries and fsm.Certs name a certificate.
 func Digest(der []byte) string {
 	sum := sha256.Sum256(der)
-	return hex.EncodeToString(sum[:cluster.CertDigest/2])
+	return hex.EncodeToString(sum[:fsm.CertDigest/2])
 }
 
 // aside is appended to the label of a certificate that a later one has taken; see reconcile.Aside.

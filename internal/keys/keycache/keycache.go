@@ -7,23 +7,23 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/cow"
 )
 
 // A Table has one row for each key of a slot. It is not safe for concurrent use.
 type Table[Row any] struct {
-	Add     func(row *Row, node string, h cluster.Held) // is called for each copy of a key, by node, beginning with a zero row
-	Finish  func(row *Row)                              // is called after the last copy
-	Compare func(a, b *Row) int                         // orders the rows
+	Add     func(row *Row, node string, h fsm.Held) // is called for each copy of a key, by node, beginning with a zero row
+	Finish  func(row *Row)                          // is called after the last copy
+	Compare func(a, b *Row) int                     // orders the rows
 
-	held   map[string]cluster.Inventory // that the rows were derived from
-	rows   map[string]*Row              // by fingerprint
+	held   map[string]fsm.Inventory // that the rows were derived from
+	rows   map[string]*Row          // by fingerprint
 	sorted []*Row
 }
 
 // Rows returns the rows for the inventories of a slot, in order. The slice is valid until the next call.
-func (t *Table[Row]) Rows(held map[string]cluster.Inventory) []*Row {
+func (t *Table[Row]) Rows(held map[string]fsm.Inventory) []*Row {
 	changed := changes(t.held, held)
 	if t.held = held; len(changed) == 0 {
 		return t.sorted
@@ -58,8 +58,8 @@ func (t *Table[Row]) Rows(held map[string]cluster.Inventory) []*Row {
 
 // Among returns those keys of one node that are wanted. In a large cluster, going node by node is several times as fast as going key
 // by key, because the keys of one node fit into the processor's cache.
-func Among(keys map[string]cluster.Held, wanted map[string]struct{}) iter.Seq2[string, cluster.Held] {
-	return func(yield func(string, cluster.Held) bool) {
+func Among(keys map[string]fsm.Held, wanted map[string]struct{}) iter.Seq2[string, fsm.Held] {
+	return func(yield func(string, fsm.Held) bool) {
 		if len(wanted) > len(keys)/2 {
 			for fp, h := range keys {
 				if _, ok := wanted[fp]; ok && !yield(fp, h) {
@@ -77,7 +77,7 @@ func Among(keys map[string]cluster.Held, wanted map[string]struct{}) iter.Seq2[s
 }
 
 // changes returns the fingerprints of the keys that were added, changed or removed on some node.
-func changes(before, after map[string]cluster.Inventory) map[string]struct{} {
+func changes(before, after map[string]fsm.Inventory) map[string]struct{} {
 	changed := map[string]struct{}{}
 	for node, inv := range after {
 		AddChanges(changed, before[node].Keys, inv.Keys)
@@ -92,7 +92,7 @@ func changes(before, after map[string]cluster.Inventory) map[string]struct{} {
 
 // AddChanges adds to changed the fingerprints of the keys that differ between two lists of one node. If only a few reports lie between
 // them, it reads only the keys of those.
-func AddChanges(changed map[string]struct{}, before, after map[string]cluster.Held) {
+func AddChanges(changed map[string]struct{}, before, after map[string]fsm.Held) {
 	if cow.Same(before, after) {
 		return
 	}
@@ -128,7 +128,7 @@ func AddChanges(changed map[string]struct{}, before, after map[string]cluster.He
 	}
 }
 
-func addAll(changed map[string]struct{}, keys map[string]cluster.Held) {
+func addAll(changed map[string]struct{}, keys map[string]fsm.Held) {
 	for fp := range keys {
 		changed[fp] = struct{}{}
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // The names of the presets.
@@ -35,16 +36,16 @@ type Proposal struct {
 func All() []Preset {
 	return []Preset{
 		{OfflineRoot, "Offline root", "A root CA that signs rarely, and stays closed in between.",
-			Proposal{Mode: cluster.Manual, Sync: cluster.OnApproval, Domain: true, Uses: []string{cluster.UseNewCA, cluster.UseCA}}},
+			Proposal{Mode: fsm.Manual, Sync: fsm.OnApproval, Domain: true, Uses: []string{fsm.UseNewCA, fsm.UseCA}}},
 		// CA programs also create keys without a CA certificate, which would not be copied without UseOther.
 		{OnlineCA, "Online CA", "An issuing CA that must sign at any time, on each node.",
-			Proposal{Mode: cluster.Generated, Sync: cluster.Automatic, Domain: true,
-				Uses: []string{cluster.UseNewCA, cluster.UseNewOCSP, cluster.UseCA, cluster.UseOCSP, cluster.UseOther}}},
+			Proposal{Mode: fsm.Generated, Sync: fsm.Automatic, Domain: true,
+				Uses: []string{fsm.UseNewCA, fsm.UseNewOCSP, fsm.UseCA, fsm.UseOCSP, fsm.UseOther}}},
 		{Servers, "Servers", "Keys for TLS, code signing and other programs.",
-			Proposal{Mode: cluster.Generated, Sync: cluster.Automatic, Uses: []string{cluster.UseNewOther, cluster.UseOther}}},
+			Proposal{Mode: fsm.Generated, Sync: fsm.Automatic, Uses: []string{fsm.UseNewOther, fsm.UseOther}}},
 		// With a generated code, root on a node could open the copies of keys from manual slots.
 		{Escrow, "Escrow", "The key that recovers lost keys of other slots.",
-			Proposal{Mode: cluster.Manual, Sync: cluster.Automatic, Uses: []string{cluster.UseEscrow}}},
+			Proposal{Mode: fsm.Manual, Sync: fsm.Automatic, Uses: []string{fsm.UseEscrow}}},
 	}
 }
 
@@ -68,7 +69,7 @@ func Named(name string) (Preset, bool) {
 func Of(slot cluster.Slot) string {
 	for _, p := range All() {
 		differs := func(use string) bool { return slot.Partition.Allows(use) != slices.Contains(p.Uses, use) }
-		if !slices.ContainsFunc([]string{cluster.UseNewCA, cluster.UseNewOCSP, cluster.UseNewOther, cluster.UseEscrow}, differs) {
+		if !slices.ContainsFunc([]string{fsm.UseNewCA, fsm.UseNewOCSP, fsm.UseNewOther, fsm.UseEscrow}, differs) {
 			return p.Name
 		}
 	}
@@ -87,13 +88,13 @@ type Facts struct {
 func (p Preset) Propose(f Facts) Proposal {
 	s := p.Proposal
 	if f.Adopted {
-		s.Mode, s.Sync, f.NoDomain = cluster.Manual, cluster.ByHand, "an existing token gets one afterwards, with its SO PIN"
-		s.Uses = slices.DeleteFunc(cluster.Uses(), func(use string) bool {
-			return !slices.Contains(p.Uses, use) && !slices.Contains(cluster.KeyKinds(), use)
+		s.Mode, s.Sync, f.NoDomain = fsm.Manual, fsm.ByHand, "an existing token gets one afterwards, with its SO PIN"
+		s.Uses = slices.DeleteFunc(fsm.Uses(), func(use string) bool {
+			return !slices.Contains(p.Uses, use) && !slices.Contains(fsm.KeyKinds(), use)
 		})
 		s.Notes = append(s.Notes, "By default, the token keeps its authentication code, and its keys stay usable and on this node.")
 	} else if f.SyncCovered {
-		s.Sync, s.Notes = cluster.ByHand, append(s.Notes, "A policy requires approval to copy keys over the network: request that afterwards.")
+		s.Sync, s.Notes = fsm.ByHand, append(s.Notes, "A policy requires approval to copy keys over the network: request that afterwards.")
 	}
 	if s.Domain && f.NoDomain != "" {
 		s.Domain, s.Notes = false, append(s.Notes, "No key domain is proposed: "+f.NoDomain+".")

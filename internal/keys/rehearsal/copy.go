@@ -6,8 +6,8 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/rewrap"
 	"github.com/keyferry/keyferry/internal/sys/errs"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -171,7 +171,7 @@ func (s *side) wrap(ctx context.Context, wrap wrapper, keys []testKey) (packaged
 	if err != nil {
 		return nil, nil, s.failed(sending, err)
 	}
-	shelf := keyforms.NewShelf(o, cluster.Protocol)
+	shelf := keyforms.NewShelf(o, fsm.Protocol)
 	for i, w := range wrapped {
 		k, err := keyforms.Wrapped(found[i], w, shelf)
 		if err != nil {

@@ -8,8 +8,8 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // ErrNoRelay means that the admin token refuses to rewrap package keys.
@@ -109,7 +109,7 @@ func InSoftware(admin func() (*hsm.Token, error)) bool {
 // Disclosure returns a remark for the audit entry of an operation in which the admin token gets the package keys for keys of a
 // security level. It is empty unless that takes them from an HSM of level 2 or 3 to software.
 func Disclosure(admin func() (*hsm.Token, error), level int) string {
-	if level <= cluster.LevelSoftware || !InSoftware(admin) {
+	if level <= fsm.LevelSoftware || !InSoftware(admin) {
 		return ""
 	}
 	return fmt.Sprintf("; AES keys that protect keys of security level %d pass through the admin token, which is software", level)

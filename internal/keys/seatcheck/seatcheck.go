@@ -6,15 +6,16 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // Check builds the record that a node sends for a token in a slot, and validates it as the cluster does.
 func Check(slot, module string, token hsm.TokenInfo) error {
-	put := cluster.PutSeat{Slot: slot, Seat: cluster.Seat{
+	put := fsm.PutSeat{Slot: slot, Seat: cluster.Seat{
 		Module:  module,
 		Serial:  token.Serial,
-		Mode:    cluster.Manual,
-		State:   cluster.Active,
+		Mode:    fsm.Manual,
+		State:   fsm.Active,
 		MinCode: token.MinCode,
 		MaxCode: token.MaxCode,
 	}}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -61,7 +62,7 @@ func (c *change) planStorePublic(der []byte, n names) (plan, error) {
 	}
 	to := k.names()
 	to.public = cmp.Or(n.label, to.public)
-	p, err := c.planNames(k, to, acts.Act{Name: "certificate.change", Scope: cluster.NewScope(nil, k.fingerprint),
+	p, err := c.planNames(k, to, acts.Act{Name: "certificate.change", Scope: fsm.NewScope(nil, k.fingerprint),
 		Detail: fmt.Sprintf("the public key of %s is stored as %q", k, hsm.Shown(to.public))})
 	run := p.run
 	p.run = func(ctx context.Context, act string) ([]p11client.Object, error) {
@@ -72,8 +73,8 @@ func (c *change) planStorePublic(der []byte, n names) (plan, error) {
 }
 
 func (c *change) planStoreCertificate(der []byte, n names) (plan, error) {
-	if len(der) > cluster.MaxOrdered {
-		return plan{}, p11client.Errorf(p11client.Invalid, "the certificate has %d bytes; at most %d are allowed", len(der), cluster.MaxOrdered)
+	if len(der) > fsm.MaxOrdered {
+		return plan{}, p11client.Errorf(p11client.Invalid, "the certificate has %d bytes; at most %d are allowed", len(der), fsm.MaxOrdered)
 	}
 	if _, err := pubkey.CertificateNames(der); err != nil {
 		return plan{}, p11client.Errorf(p11client.Invalid, "this is not an X.509 certificate in DER")
@@ -105,8 +106,8 @@ func (c *change) planRenameCertificate(ref string, n names) (plan, error) {
 		return plan{}, c.noCertificate(ref)
 	case have.Label == n.label && bytes.Equal(have.ID, n.id):
 		return unchanged(have.object()), nil
-	case len(have.DER) > cluster.MaxOrdered:
-		return plan{}, p11client.Errorf(p11client.Invalid, "a certificate of more than %d bytes cannot be renamed", cluster.MaxOrdered)
+	case len(have.DER) > fsm.MaxOrdered:
+		return plan{}, p11client.Errorf(p11client.Invalid, "a certificate of more than %d bytes cannot be renamed", fsm.MaxOrdered)
 	}
 	to := *have
 	to.Label, to.ID = n.label, n.id
@@ -126,7 +127,7 @@ func (c *certificate) String() string {
 func (v *clientView) neededElsewhere(ref string) bool {
 	for _, inv := range v.inventories() {
 		for fingerprint, h := range inv.Keys {
-			if !strings.Contains(string(h.Certs), ref[:cluster.CertDigest]) || v.destroyed(fingerprint) || v.mayUse(h) {
+			if !strings.Contains(string(h.Certs), ref[:fsm.CertDigest]) || v.destroyed(fingerprint) || v.mayUse(h) {
 				continue
 			}
 			if k := v.keys[fingerprint]; k == nil || !slices.ContainsFunc(k.certs, func(c *certificate) bool { return c.ref == ref }) {
@@ -146,7 +147,7 @@ func (c *change) planCertificate(cert *certificate, store bool, act acts.Act) (p
 	if c.neededElsewhere(cert.ref) {
 		return plan{}, p11client.Errorf(p11client.KeyDenied, "this would change the certificates of a key that the client %s may not use", c.client.Name)
 	}
-	var order cluster.CertificateOrder
+	var order fsm.CertificateOrder
 	var own *key // the key that it certifies, or that has its ID
 	if _, known := c.reportedKey(cert.certifies); known && !c.destroyed(cert.certifies) {
 		var err error
@@ -156,10 +157,10 @@ func (c *change) planCertificate(cert *certificate, store bool, act acts.Act) (p
 	}
 	n := names{cert.Label, cert.ID}
 	if store {
-		order = cluster.CertificateOrder{DER: cert.DER, ID: cert.ID, Label: []byte(cert.Label), Adds: !c.anyNodeHasCertificate(cert.ref)}
+		order = fsm.CertificateOrder{DER: cert.DER, ID: cert.ID, Label: []byte(cert.Label), Adds: !c.anyNodeHasCertificate(cert.ref)}
 		c.state.Spare(&order)
 	}
-	after := c.reindex(withOrders(c.objects, map[string]cluster.CertificateOrder{cert.ref: order}))
+	after := c.reindex(withOrders(c.objects, map[string]fsm.CertificateOrder{cert.ref: order}))
 	effects, err := c.checkEffects(after)
 	if err != nil {
 		return plan{}, err
@@ -171,7 +172,7 @@ func (c *change) planCertificate(cert *certificate, store bool, act acts.Act) (p
 			}
 		}
 	}
-	want, was := n.record(""), cluster.Held{}
+	want, was := n.record(""), fsm.Held{}
 	if own != nil {
 		order.Key, was = own.fingerprint, own.record()
 	} else {
@@ -190,9 +191,9 @@ func (c *change) planCertificate(cert *certificate, store bool, act acts.Act) (p
 	}
 	var keep *cluster.RemovedCertificate
 	if have := c.certs[cert.ref]; own != nil && own.fingerprint == cert.certifies && (!store || c.detaches(have, cert)) {
-		if len(have.DER) > cluster.MaxKeptSize {
+		if len(have.DER) > fsm.MaxKeptSize {
 			return plan{}, p11client.Errorf(p11client.Invalid, "a certificate of more than %d bytes cannot be kept in the key's history, "+
-				"so only the tools of the HSM can remove it", cluster.MaxKeptSize)
+				"so only the tools of the HSM can remove it", fsm.MaxKeptSize)
 		}
 		keep = c.o.deps.History.Removed(c.objects, have.Certificate)
 	}
@@ -231,15 +232,15 @@ func (c *change) actsForCertificate(k *key, cert *certificate, act acts.Act) (ac
 
 // orderCertificate makes the nodes carry out a certificate order. It is replicated, so nothing is lost if some of them can only do so later.
 // keep is the certificate that the order takes from its key, which is recorded first.
-func (c *change) orderCertificate(ctx context.Context, act, ref string, order cluster.CertificateOrder, keep *cluster.RemovedCertificate) error {
-	if keep != nil && c.state.Protocol() < cluster.ProtocolRemoved {
+func (c *change) orderCertificate(ctx context.Context, act, ref string, order fsm.CertificateOrder, keep *cluster.RemovedCertificate) error {
+	if keep != nil && c.state.Protocol() < fsm.ProtocolRemoved {
 		if err := c.o.deps.History.KeepRemoved(c.client.Actor(), c.client.Slot, order.Key, *keep); err != nil {
 			return acts.Refusing(err)
 		}
 		keep = nil
 	}
 	nodes := c.participants(func(node string) bool { return c.acceptsChanges(node, c.node) })
-	command := &cluster.OrderCertificate{Act: act, Slot: c.client.Slot, Nodes: nodes, SHA256: ref, Order: order, Keep: keep}
+	command := &fsm.OrderCertificate{Act: act, Slot: c.client.Slot, Nodes: nodes, SHA256: ref, Order: order, Keep: keep}
 	index, err := c.o.h.Cluster.Apply(ctx, command, c.o.h.Self())
 	if err != nil {
 		return refusalUnlessApplied(err)
@@ -265,7 +266,7 @@ func (c *change) orderCertificate(ctx context.Context, act, ref string, order cl
 
 // refusalUnlessApplied marks the error of a command as a refusal, unless the command may have been applied.
 func refusalUnlessApplied(err error) error {
-	if errors.Is(err, cluster.Uncertain) || errors.Is(err, cluster.Behind) {
+	if errors.Is(err, fsm.Uncertain) || errors.Is(err, fsm.Behind) {
 		return err
 	}
 	return acts.Refusing(err)

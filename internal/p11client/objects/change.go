@@ -12,6 +12,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/internal/sys/cow"
 	"github.com/keyferry/keyferry/node/acts"
@@ -109,12 +110,12 @@ func (o *Objects) runAudited(ctx context.Context, client cluster.SigningClient, 
 		return f("")
 	}
 	act := list[0]
-	act.Permission, act.Object = cluster.MayManageKeys, "slot/"+client.Slot
+	act.Permission, act.Object = fsm.MayManageKeys, "slot/"+client.Slot
 	begin := act.Begin("")
 	if len(list) > 1 {
 		return o.h.Acts.DoAs(ctx, client.Actor(), begin, func() error { return o.runAudited(ctx, client, list[1:], claims, outcome, f) })
 	}
-	begin.Claims = cluster.ListOf(claims...)
+	begin.Claims = fsm.ListOf(claims...)
 	return o.h.Acts.Run(ctx, client.Actor(), begin, outcome, func() error { return f(begin.ID) })
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/reconcile"
 	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/node/acts"
@@ -45,8 +46,8 @@ func (n names) check() error {
 }
 
 // record returns the record that the cluster would have for a private key with these names.
-func (n names) record(fingerprint string) cluster.Held {
-	return cluster.Held{Fingerprint: fingerprint, Class: cluster.PrivateKey, Label: hsm.Shown(n.label), ID: hex.EncodeToString(n.id)}
+func (n names) record(fingerprint string) fsm.Held {
+	return fsm.Held{Fingerprint: fingerprint, Class: fsm.PrivateKey, Label: hsm.Shown(n.label), ID: hex.EncodeToString(n.id)}
 }
 
 // claims returns the claims that an act needs to use the names, and to change the keys or certificates in refs.
@@ -60,12 +61,12 @@ func (n names) claims(refs ...string) (claims []string) {
 }
 
 // hasName reports whether name is the label, ID or fingerprint of a key. Lists of keys do not distinguish these.
-func hasName(h cluster.Held, name string) bool {
+func hasName(h fsm.Held, name string) bool {
 	return name != "" && (name == h.Label || name == h.ID || name == h.Fingerprint)
 }
 
 // listsKey reports whether a client's key list includes a key. An empty list includes all.
-func listsKey(c cluster.SigningClient, h cluster.Held) bool {
+func listsKey(c cluster.SigningClient, h fsm.Held) bool {
 	return len(c.Keys) == 0 || slices.ContainsFunc(c.Keys, signing.Key{Held: h}.HasName)
 }
 
@@ -81,7 +82,7 @@ func (v *clientView) inAnyKeyList(name string) bool {
 
 // nameConflict returns a label or ID in want that conflicts with the key other, and why. was has the object's present names, which are not
 // checked again.
-func (v *clientView) nameConflict(want, was, other cluster.Held) (name, why string) {
+func (v *clientView) nameConflict(want, was, other fsm.Held) (name, why string) {
 	label, id := want.Label, want.ID
 	if label == was.Label {
 		label = ""
@@ -109,15 +110,15 @@ func (v *clientView) nameConflict(want, was, other cluster.Held) (name, why stri
 
 // mayShareWith reports whether the client may give another key the label of a key pair. Otherwise it could confuse the programs that
 // look for a key which it may not use.
-func (v *clientView) mayShareWith(other cluster.Held) bool {
+func (v *clientView) mayShareWith(other fsm.Held) bool {
 	h, reported := v.reportedKey(other.Fingerprint)
 	return len(v.client.Keys) == 0 && (!reported || v.mayUse(h))
 }
 
 // checkNamesFree refuses names that an object may not have beside the keys of the slot, on any node. IDs are unique. Key pairs may
 // share a label, unless a client's list has it.
-func (v *clientView) checkNamesFree(want, was cluster.Held) error {
-	conflict := func(other cluster.Held) (name string, err error) {
+func (v *clientView) checkNamesFree(want, was fsm.Held) error {
+	conflict := func(other fsm.Held) (name string, err error) {
 		name, why := v.nameConflict(want, was, other)
 		if name == "" || other.Fingerprint == was.Fingerprint || v.destroyed(other.Fingerprint) {
 			return "", nil
@@ -149,7 +150,7 @@ func (v *clientView) checkNamesFree(want, was cluster.Held) error {
 }
 
 // checkNotListedByOthers refuses names for a new key that only other clients list. Clients that list the same name may each create its key.
-func (v *clientView) checkNotListedByOthers(h cluster.Held) error {
+func (v *clientView) checkNotListedByOthers(h fsm.Held) error {
 	for _, name := range []string{h.Label, h.ID} {
 		if name != "" && v.inAnyKeyList(name) && !slices.Contains(v.client.Keys, name) {
 			return errGivesKey
@@ -159,7 +160,7 @@ func (v *clientView) checkNotListedByOthers(h cluster.Held) error {
 }
 
 // newKey returns the names of a key that does not exist yet.
-func (n names) newKey(class string) cluster.Held {
+func (n names) newKey(class string) fsm.Held {
 	h := n.record("")
 	h.Class = class
 	if h.ID == "" {
@@ -175,7 +176,7 @@ const randomID = "\x00"
 func (v *clientView) claimsOfNew(n names, class string) []string {
 	label := hsm.Shown(n.label)
 	for other := range v.keysOnToken {
-		if class == cluster.PrivateKey && other.Label == label && other.MayShareLabel() && !v.destroyed(other.Fingerprint) {
+		if class == fsm.PrivateKey && other.Label == label && other.MayShareLabel() && !v.destroyed(other.Fingerprint) {
 			return names{id: n.id}.claims()
 		}
 	}
@@ -190,7 +191,7 @@ func (v *clientView) withoutRepeatedID(n pairNames, publicID []byte) pairNames {
 		return n
 	}
 	want := n.record("")
-	repeats := func(other cluster.Held) bool { return other.ID == want.ID && other.Label == want.Label }
+	repeats := func(other fsm.Held) bool { return other.ID == want.ID && other.Label == want.Label }
 	for other := range v.keysOnToken {
 		if repeats(other) {
 			n.id = nil
@@ -216,7 +217,7 @@ func (v *clientView) renamedElsewhere(node, fingerprint string) bool {
 type effect struct {
 	key           *key   // after the change
 	was, purpose  string // the key's purpose before and after the change
-	before, after cluster.Held
+	before, after fsm.Held
 }
 
 // checkEffects returns the keys whose names or certificates differ after a change, or an error if the client may not cause that.
@@ -252,13 +253,13 @@ func sameCertificates(a, b *key) bool {
 // purposeOf returns the purpose that a key will have once it is reported, if its previous purpose is was.
 func (v *clientView) purposeOf(k *key, was string) string {
 	kind := keyforms.KindOf(k.Key, k.storedCerts)
-	if v.state.Protocol() >= cluster.ProtocolPurposes {
+	if v.state.Protocol() >= fsm.ProtocolPurposes {
 		return keyforms.Stricter(was, kind)
 	}
 	if len(k.storedCerts) == 0 || kind == "" && keyforms.Undecided(hsm.Objects{Certificates: k.storedCerts})[k.fingerprint] {
 		return was
 	}
-	return cmp.Or(kind, cluster.UseOther)
+	return cmp.Or(kind, fsm.UseOther)
 }
 
 var errGivesKey = p11client.Errorf(p11client.KeyDenied,
@@ -286,7 +287,7 @@ func (v *clientView) checkPurpose(e effect) error {
 	switch {
 	case e.purpose == e.was:
 		return nil
-	case keyforms.Stricter(e.purpose, e.was) == e.was && e.was != cluster.UseOther:
+	case keyforms.Stricter(e.purpose, e.was) == e.was && e.was != fsm.UseOther:
 		return p11client.Errorf(p11client.UseDenied, "the purpose of the key %s would change from %q to %q: "+
 			"only a crypto officer can do that, by importing a certificate", e.key.Name(), e.was, e.purpose)
 	case !slices.Contains(v.client.Uses, e.purpose):
@@ -301,8 +302,8 @@ func certificateImportAct(k *key, purpose, detail string) acts.Act {
 	return acts.Act{Name: "certificate.import", Kinds: []string{purpose}, Key: k.actKey(), Detail: detail}
 }
 
-func (k *key) actKey() cluster.ActKey {
-	return cluster.ActKey{Fingerprint: k.fingerprint, Label: k.record().Label}
+func (k *key) actKey() fsm.ActKey {
+	return fsm.ActKey{Fingerprint: k.fingerprint, Label: k.record().Label}
 }
 
 func (k *key) String() string {

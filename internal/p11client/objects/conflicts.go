@@ -8,7 +8,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // findShadowedKeys returns the keys that are not listed, because other nodes have an older key of the client under their name. The agent
@@ -17,14 +17,14 @@ import (
 // have: data under it would depend on fewer HSMs.
 func (v *clientView) findShadowedKeys() map[string]bool {
 	type name struct{ class, id, label string }
-	var copies []cluster.Held
+	var copies []fsm.Held
 	inventories := slices.Collect(maps.Values(v.inventories()))
 	holders, secret, tokens := map[string]int{}, map[string]bool{}, 0
 	for _, inv := range inventories {
 		tokens += min(1, len(inv.Keys))
 		for fp, h := range inv.Keys {
 			holders[fp]++
-			if h.Class == cluster.SecretKey {
+			if h.Class == fsm.SecretKey {
 				secret[fp] = true
 			}
 		}
@@ -41,7 +41,7 @@ func (v *clientView) findShadowedKeys() map[string]bool {
 	}
 
 	// The oldest key gets each name.
-	slices.SortFunc(copies, func(a, b cluster.Held) int {
+	slices.SortFunc(copies, func(a, b fsm.Held) int {
 		return cmp.Or(a.Since.Compare(b.Since), cmp.Compare(a.Fingerprint, b.Fingerprint))
 	})
 	oldest, hidden := map[name]string{}, map[string]bool{}
@@ -52,7 +52,7 @@ func (v *clientView) findShadowedKeys() map[string]bool {
 				continue
 			}
 			oldest[n] = cmp.Or(oldest[n], h.Fingerprint)
-			together := slices.ContainsFunc(inventories, func(i cluster.Inventory) bool { return inventoryHas(i, oldest[n]) && inventoryHas(i, h.Fingerprint) })
+			together := slices.ContainsFunc(inventories, func(i fsm.Inventory) bool { return inventoryHas(i, oldest[n]) && inventoryHas(i, h.Fingerprint) })
 			weaker := secret[h.Fingerprint] && n.label != "" && h.Obstacle != "" && holders[h.Fingerprint] < holders[oldest[n]]
 			if !accepted && (!together || weaker) {
 				hidden[h.Fingerprint] = true
@@ -62,7 +62,7 @@ func (v *clientView) findShadowedKeys() map[string]bool {
 	return hidden
 }
 
-func inventoryHas(inv cluster.Inventory, fingerprint string) bool {
+func inventoryHas(inv fsm.Inventory, fingerprint string) bool {
 	_, has := inv.Keys[fingerprint]
 	return has
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -49,7 +50,7 @@ func (c *change) unavailableReason(node string) string {
 	case node == c.node:
 	case !c.o.deps.Answers(node):
 		return node + " is offline"
-	case c.slot.Seats[node].State != cluster.Active:
+	case c.slot.Seats[node].State != fsm.Active:
 		return "the slot is closed on " + node
 	}
 	return ""
@@ -57,26 +58,26 @@ func (c *change) unavailableReason(node string) string {
 
 // copiesForNewKey returns the number of tokens that a new key must reach, or refuses to create it. It simulates the
 // synchronization of such a key.
-func (c *change) copiesForNewKey(key cluster.Held) (int, error) {
+func (c *change) copiesForNewKey(key fsm.Held) (int, error) {
 	key.Fingerprint = "new"
 	if !key.Extractable { // because of the HSM, whatever the program has asked for
 		return 1, c.checkSingleCopy(key, []string{fmt.Sprintf("the HSM of %s cannot wrap %s keys", c.node, key.Type)})
 	}
 
 	// Build a state in which the new key, on this node, is the only one.
-	trial, held := *c.state, map[string]cluster.Inventory{}
+	trial, held := *c.state, map[string]fsm.Inventory{}
 	for node, inv := range c.inventories() {
-		held[node] = cluster.Inventory{Reported: inv.Reported}
+		held[node] = fsm.Inventory{Reported: inv.Reported}
 	}
-	held[c.node] = cluster.Inventory{Reported: held[c.node].Reported, Keys: map[string]cluster.Held{key.Fingerprint: key}}
-	trial.Keys = map[string]map[string]cluster.Inventory{c.client.Slot: held}
+	held[c.node] = fsm.Inventory{Reported: held[c.node].Reported, Keys: map[string]fsm.Held{key.Fingerprint: key}}
+	trial.Keys = map[string]map[string]fsm.Inventory{c.client.Slot: held}
 
 	now := []string{c.node}  // the nodes that would get the key at once
 	ever := []string{c.node} // those, and the ones that would get it later
 	var waits []string       // why those would get it only later
 	var lasting []string     // why the others would never get it
 	for _, w := range coverage.Ways(&trial, c.client.Slot, c.slot.Sync, c.o.h.Now()) {
-		automatic := c.slot.Sync.Mode == cluster.Automatic && c.slot.Sync.Moves(key) && c.slot.Seats[w.Node].Receiver != ""
+		automatic := c.slot.Sync.Mode == fsm.Automatic && c.slot.Sync.Moves(key) && c.slot.Seats[w.Node].Receiver != ""
 		switch why := cmp.Or(c.unavailableReason(w.Node), w.Reason); {
 		case w.State == coverage.WayDue && why == "":
 			now, ever = append(now, w.Node), append(ever, w.Node)
@@ -100,14 +101,14 @@ func (c *change) copiesForNewKey(key cluster.Held) (int, error) {
 }
 
 // checkSingleCopy refuses a change that would reach fewer tokens than the slot requires, unless the client has the right for that.
-func (c *change) checkSingleCopy(key cluster.Held, reasons []string) error {
+func (c *change) checkSingleCopy(key fsm.Held, reasons []string) error {
 	code, why := p11client.Unsupported, strings.Join(slices.Compact(reasons), "; ") // another node may be able to send it
 	switch sync := c.slot.Sync; {
-	case c.client.May(cluster.RightSingleCopies):
+	case c.client.May(fsm.RightSingleCopies):
 		return nil
 	case c.countTokens(coverage.TakesPart(c.slot)) < 2:
 		code, why = p11client.RightDenied, "the slot has only one HSM"
-	case sync.Mode != cluster.Automatic || !sync.Moves(key):
+	case sync.Mode != fsm.Automatic || !sync.Moves(key):
 		code, why = p11client.RightDenied, "the slot does not copy such keys automatically"
 	}
 	return p11client.Errorf(code, "nothing was done, because it would not reach %d HSMs of slot %q: %s. "+

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/node/acts"
 )
@@ -36,7 +36,7 @@ func (o *Objects) destroy(ctx context.Context, caller p11client.Caller, r p11cli
 	right := p11client.RightCertificates
 	// A client that may destroy keys goes on to destroy their other objects, which must not fail. A client that may remove only
 	// certificates is admitted here even for a key: its refusal then comes within changeOrUndo, which protects the key's certificates.
-	if client.May(cluster.RightDelete) || r.Class.Hidden() && !client.May(cluster.RightCertificates) {
+	if client.May(fsm.RightDelete) || r.Class.Hidden() && !client.May(fsm.RightCertificates) {
 		right = p11client.RightDelete
 	}
 	if client, err = o.deps.Clients.Admit(caller, right); err != nil {
@@ -80,7 +80,7 @@ func (c *change) planRemoveCertificate(ref string) (plan, error) {
 		return plan{}, c.noCertificate(ref)
 	case cert == nil || !c.seesCertificate(cert):
 		return unchanged(), nil
-	case !c.client.May(cluster.RightCertificates):
+	case !c.client.May(fsm.RightCertificates):
 		return plan{}, p11client.Errorf(p11client.RightDenied, "the client %s does not have the right %q: "+
 			"destroy the private key, which takes its certificates with it", c.client.Name, p11client.RightCertificates)
 	}
@@ -89,7 +89,7 @@ func (c *change) planRemoveCertificate(ref string) (plan, error) {
 
 func (v *clientView) removedWithKey(ref string) bool {
 	for _, d := range v.state.Destroyed {
-		if d.Slot == v.client.Slot && len(ref) >= cluster.CertDigest && strings.Contains(string(d.Key.Certs), ref[:cluster.CertDigest]) {
+		if d.Slot == v.client.Slot && len(ref) >= fsm.CertDigest && strings.Contains(string(d.Key.Certs), ref[:fsm.CertDigest]) {
 			return true
 		}
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -40,7 +41,7 @@ func (c *change) planFreeze(fingerprint string) (plan, error) {
 		return unchanged(objectsOf(k.Key, fingerprint)...), nil
 	case k.Class != hsm.PrivateKey || k.Rules&(hsm.NotCopyable|hsm.NotDestroyable) != 0: // a pair that is half frozen can be finished
 		return plan{}, p11client.Errorf(p11client.KeyUnusable, "only a key pair that can be copied and destroyed can get CKA_MODIFIABLE=false")
-	case c.state.Protocol() < cluster.ProtocolFreeze:
+	case c.state.Protocol() < fsm.ProtocolFreeze:
 		return plan{}, p11client.Errorf(p11client.Unsupported, "CKA_MODIFIABLE=false needs the current version of Keyferry on all nodes")
 	}
 	if err := c.state.CheckFreeze(c.client.Slot, fingerprint, c.o.h.Now()); err != nil {
@@ -58,7 +59,7 @@ func (c *change) orderFreeze(ctx context.Context, act string, k *key) ([]p11clie
 		return nil, c.freezeFailure(ctx, k, err)
 	}
 	nodes := c.participants(func(node string) bool { return c.acceptsChanges(node, c.node) })
-	if _, err := c.o.h.Cluster.Apply(ctx, &cluster.FreezeKey{Act: act, Slot: c.client.Slot, Nodes: nodes, Key: k.fingerprint}, c.o.h.Self()); err != nil {
+	if _, err := c.o.h.Cluster.Apply(ctx, &fsm.FreezeKey{Act: act, Slot: c.client.Slot, Nodes: nodes, Key: k.fingerprint}, c.o.h.Self()); err != nil {
 		return nil, fmt.Errorf("the key %s has CKA_MODIFIABLE=false on %s, but the other nodes were not told: %v", k.Name(), c.node, err)
 	}
 	counts := func(v *clientView, node string) bool {
@@ -117,9 +118,9 @@ func (o *Objects) applyFreezes(ctx context.Context, slot string, token *hsm.Toke
 		return nil
 	}
 	orders := o.h.State().Keys[slot][o.h.Name()].Freezing
-	act := acts.Act{Actor: o.h.Self(), Permission: cluster.MaySynchronize, Name: "key.freeze-here", Object: "slot/" + slot,
+	act := acts.Act{Actor: o.h.Self(), Permission: fsm.MaySynchronize, Name: "key.freeze-here", Object: "slot/" + slot,
 		Detail: fmt.Sprintf("%s, as ordered for all nodes: %s", acts.Plural(len(fingerprints), "key"), strings.Join(fingerprints, " ")),
-		Scope:  cluster.NewScope(nil, fingerprints...)}
+		Scope:  fsm.NewScope(nil, fingerprints...)}
 	return o.h.Acts.Do(ctx, act, func() error {
 		failed := o.freezeOnToken(ctx, slot, token, fingerprints)
 		return o.reportDone(ctx, slot, failed, func(listed hsm.Objects) (done []uint64, left string) {

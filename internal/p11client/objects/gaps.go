@@ -7,7 +7,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/reconcile"
 	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -104,7 +104,7 @@ func (v *clientView) outdated(node string) map[string][]string {
 }
 
 // sameEverywhere reports whether all copies of a key have the same names and certificates.
-func (v *clientView) sameEverywhere(h cluster.Held) bool {
+func (v *clientView) sameEverywhere(h fsm.Held) bool {
 	for _, inv := range v.inventories() {
 		if other, has := inv.Keys[h.Fingerprint]; has && (other.Stored != h.Stored || other.Certs != h.Certs || other.Entry != h.Entry) {
 			return false

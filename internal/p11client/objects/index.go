@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/reconcile"
 	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -93,18 +93,18 @@ func (s *objectIndex) owner(c *certificate) *key {
 }
 
 // record returns the names of a key as the cluster lists them. A key without a label has that of its certificate.
-func (k *key) record() cluster.Held {
+func (k *key) record() fsm.Held {
 	label := k.Label
 	for _, c := range k.certs {
 		if k.Label == "" && c.certifies == k.fingerprint && bytes.Equal(c.ID, k.ID) && c.Label != "" && (label == "" || c.Label < label) {
 			label = c.Label
 		}
 	}
-	return cluster.Held{Fingerprint: k.fingerprint, Class: string(k.Class), Type: k.Kind(), ID: hex.EncodeToString(k.ID), Label: hsm.Shown(label)}
+	return fsm.Held{Fingerprint: k.fingerprint, Class: string(k.Class), Type: k.Kind(), ID: hex.EncodeToString(k.ID), Label: hsm.Shown(label)}
 }
 
 // keysOnToken yields the names of the private and secret keys, also of those that the node has not reported yet.
-func (s *objectIndex) keysOnToken(yield func(cluster.Held) bool) {
+func (s *objectIndex) keysOnToken(yield func(fsm.Held) bool) {
 	for _, k := range s.keys {
 		if !yield(k.record()) {
 			return
@@ -148,7 +148,7 @@ func (c *certificate) object() p11client.Object {
 }
 
 // withOrders returns the listing as it will be after the orders are carried out.
-func withOrders(o hsm.Objects, orders map[string]cluster.CertificateOrder) hsm.Objects {
+func withOrders(o hsm.Objects, orders map[string]fsm.CertificateOrder) hsm.Objects {
 	o.Certificates = slices.DeleteFunc(slices.Clone(o.Certificates), func(c hsm.Certificate) bool {
 		_, changes := orders[keyforms.Digest(c.DER)]
 		return changes
@@ -161,7 +161,7 @@ func withOrders(o hsm.Objects, orders map[string]cluster.CertificateOrder) hsm.O
 	return o
 }
 
-func certificateOf(o cluster.CertificateOrder) hsm.Certificate {
+func certificateOf(o fsm.CertificateOrder) hsm.Certificate {
 	return hsm.Certificate{ID: o.ID, Label: string(o.Label), DER: o.DER}
 }
 

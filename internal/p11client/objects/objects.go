@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/inventory"
@@ -124,13 +124,13 @@ func toClientError(err error) *p11client.Error {
 	}
 	code := p11client.Unavailable
 	switch {
-	case errors.Is(err, cluster.NeedsApproval), errors.Is(err, cluster.Denied), errors.Is(err, cluster.Conflict):
+	case errors.Is(err, fsm.NeedsApproval), errors.Is(err, fsm.Denied), errors.Is(err, fsm.Conflict):
 		code = p11client.UseDenied
-	case errors.Is(err, cluster.Invalid), errors.Is(err, hsm.BadInput):
+	case errors.Is(err, fsm.Invalid), errors.Is(err, hsm.BadInput):
 		code = p11client.Invalid
-	case errors.Is(err, cluster.Upgrade), errors.Is(err, hsm.Unsupported):
+	case errors.Is(err, fsm.Upgrade), errors.Is(err, hsm.Unsupported):
 		code = p11client.Unsupported
-	case errors.Is(err, cluster.Changed), errors.Is(err, hsm.Stale), errors.Is(err, hsm.NoKey):
+	case errors.Is(err, fsm.Changed), errors.Is(err, hsm.Stale), errors.Is(err, hsm.NoKey):
 		return busy("%s", err)
 	case errors.Is(err, hsm.NotLoggedIn):
 		code = p11client.SlotClosed

@@ -16,6 +16,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/entries"
 	"github.com/keyferry/keyferry/internal/keys/reconcile"
 	"github.com/keyferry/keyferry/internal/sys/retry"
@@ -62,7 +63,7 @@ func (o *Objects) Follow(ctx context.Context) {
 }
 
 // lastOrder returns the index of the latest order that waits for a node, or 0.
-func lastOrder(inv cluster.Inventory) (index uint64) {
+func lastOrder(inv fsm.Inventory) (index uint64) {
 	for _, o := range inv.Orders {
 		index = max(index, o.Index)
 	}
@@ -114,14 +115,14 @@ func (o *Objects) Failures() map[string]string {
 
 // dueOrders returns the orders to carry out now. It omits those that a node with the same token carries out first, and those for a key
 // that is in transit to this node, because its package has older certificates.
-func (o *Objects) dueOrders(s *cluster.State, slot string) map[string]cluster.CertificateOrder {
+func (o *Objects) dueOrders(s *cluster.State, slot string) map[string]fsm.CertificateOrder {
 	due := maps.Clone(s.Keys[slot][o.h.Name()].Orders)
-	maps.DeleteFunc(due, func(_ string, order cluster.CertificateOrder) bool {
+	maps.DeleteFunc(due, func(_ string, order fsm.CertificateOrder) bool {
 		_, has := s.Keys[slot][o.h.Name()].Keys[order.Key]
 		return order.Key != "" && !has && s.Trips(slot, []string{order.Key}, o.h.Now()).To(o.h.Name(), order.Key, time.Time{}).Package != ""
 	})
 	for _, other := range o.nodesThatGoFirst(s, slot) {
-		maps.DeleteFunc(due, func(ref string, _ cluster.CertificateOrder) bool { return s.Keys[slot][other].Orders[ref].Index != 0 })
+		maps.DeleteFunc(due, func(ref string, _ fsm.CertificateOrder) bool { return s.Keys[slot][other].Orders[ref].Index != 0 })
 	}
 	return due
 }
@@ -129,19 +130,19 @@ func (o *Objects) dueOrders(s *cluster.State, slot string) map[string]cluster.Ce
 // nodesThatGoFirst returns the nodes with the same token that carry out an order before this one.
 func (o *Objects) nodesThatGoFirst(s *cluster.State, slot string) []string {
 	return slices.DeleteFunc(slices.Clone(coverage.Tokens(s.Slots[slot].SameCertificates()).Others(o.h.Name())), func(other string) bool {
-		return other > o.h.Name() || !o.deps.Answers(other) || s.Slots[slot].Seats[other].State != cluster.Active
+		return other > o.h.Name() || !o.deps.Answers(other) || s.Slots[slot].Seats[other].State != fsm.Active
 	})
 }
 
 // applyOrders changes the token, and reports the orders that a new listing shows to be done.
-func (o *Objects) applyOrders(ctx context.Context, slot string, token *hsm.Token, orders map[string]cluster.CertificateOrder) error {
+func (o *Objects) applyOrders(ctx context.Context, slot string, token *hsm.Token, orders map[string]fsm.CertificateOrder) error {
 	if err := o.refuseOrders(ctx, slot, orders); err != nil || len(orders) == 0 {
 		return err
 	}
 	refs := slices.Sorted(maps.Keys(orders))
 	// Removals come last, so that no key is without a certificate.
 	slices.SortStableFunc(refs, func(a, b string) int { return len(orders[b].DER) - len(orders[a].DER) })
-	act := acts.Act{Actor: o.h.Self(), Permission: cluster.MaySynchronize, Name: "certs.obey", Object: "slot/" + slot,
+	act := acts.Act{Actor: o.h.Self(), Permission: fsm.MaySynchronize, Name: "certs.obey", Object: "slot/" + slot,
 		Detail: fmt.Sprintf("%s, as ordered for all nodes: SHA-256 %s", acts.Plural(len(refs), "certificate"), strings.Join(refs, " "))}
 	return o.h.Acts.Do(ctx, act, func() error {
 		failed := o.writeCertificates(ctx, slot, token, refs, orders)
@@ -173,14 +174,14 @@ func (o *Objects) reportDone(ctx context.Context, slot string, failed error, che
 		failed = fmt.Errorf("the token does not show the change of the %s", left)
 	}
 	if len(done) > 0 {
-		_, err = o.h.Cluster.Apply(ctx, &cluster.ReportOrders{Slot: slot, Done: done}, o.h.Self())
+		_, err = o.h.Cluster.Apply(ctx, &fsm.ReportOrders{Slot: slot, Done: done}, o.h.Self())
 	}
 	return errors.Join(failed, err)
 }
 
 // refuseOrders reports the orders that this node must not carry out, and removes them from the map.
-func (o *Objects) refuseOrders(ctx context.Context, slot string, orders map[string]cluster.CertificateOrder) error {
-	if !slices.ContainsFunc(slices.Collect(maps.Values(orders)), func(c cluster.CertificateOrder) bool { return c.Client != "" && c.Node != o.h.Name() }) {
+func (o *Objects) refuseOrders(ctx context.Context, slot string, orders map[string]fsm.CertificateOrder) error {
+	if !slices.ContainsFunc(slices.Collect(maps.Values(orders)), func(c fsm.CertificateOrder) bool { return c.Client != "" && c.Node != o.h.Name() }) {
 		return nil
 	}
 	if err := o.deps.Keys.Look(ctx, slot); err != nil { // the slot may just have been opened
@@ -190,7 +191,7 @@ func (o *Objects) refuseOrders(ctx context.Context, slot string, orders map[stri
 	if err != nil {
 		return err
 	}
-	report := &cluster.ReportOrders{Slot: slot}
+	report := &fsm.ReportOrders{Slot: slot}
 	for ref, order := range orders {
 		if key := o.deniedKey(o.h.State(), slot, listed, ref, order); key != "" {
 			report.Refused = append(report.Refused, cluster.RefusedOrder{Index: order.Index, Key: key})
@@ -205,7 +206,7 @@ func (o *Objects) refuseOrders(ctx context.Context, slot string, orders map[stri
 
 // writeCertificates carries out orders on the token. It pauses the scans of the token, which would otherwise report a certificate as deleted
 // while it is being renamed.
-func (o *Objects) writeCertificates(ctx context.Context, slot string, token *hsm.Token, refs []string, orders map[string]cluster.CertificateOrder) error {
+func (o *Objects) writeCertificates(ctx context.Context, slot string, token *hsm.Token, refs []string, orders map[string]fsm.CertificateOrder) error {
 	defer o.deps.Keys.Pause(slot)()
 	objects, err := token.Objects(ctx, 0, false)
 	if err != nil {
@@ -227,7 +228,7 @@ func (o *Objects) writeCertificates(ctx context.Context, slot string, token *hsm
 }
 
 // remainingSteps returns what is left to do for an order: whether to store its certificate, and which objects to remove.
-func (o *Objects) remainingSteps(slot string, objects hsm.Objects, ref string, order cluster.CertificateOrder) (add bool, remove []hsm.Certificate) {
+func (o *Objects) remainingSteps(slot string, objects hsm.Objects, ref string, order fsm.CertificateOrder) (add bool, remove []hsm.Certificate) {
 	add = len(order.DER) > 0
 	if order.Key != "" {
 		has := keyforms.ByFingerprint(objects, []string{order.Key})[order.Key].Class != ""
@@ -260,12 +261,12 @@ func (o *Objects) replaced(slot, key string, c hsm.Certificate) bool {
 }
 
 // superseded reports whether a key's certificate was replaced or added again after an order, as can happen while a node is offline.
-func (o *Objects) superseded(slot, ref string, order cluster.CertificateOrder) bool {
+func (o *Objects) superseded(slot, ref string, order fsm.CertificateOrder) bool {
 	s := o.h.State()
 	if _, destroyed := s.Destruction(slot, order.Key); destroyed {
 		return len(order.DER) > 0
 	}
-	latest := entries.In(s, s.Slots[slot], o.h.Now()).Goal(o.h.Name(), order.Key).Object(ref[:cluster.CertDigest])
+	latest := entries.In(s, s.Slots[slot], o.h.Now()).Goal(o.h.Name(), order.Key).Object(ref[:fsm.CertDigest])
 	if len(order.DER) > 0 {
 		return latest.Replaced && latest.Removed > reconcile.Version(order.Index)
 	}

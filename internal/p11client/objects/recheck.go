@@ -9,10 +9,11 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // deniedKey returns a key on this token whose certificates an order would change although its client may not use it, or "".
-func (o *Objects) deniedKey(s *cluster.State, slot string, listed *tokenListing, ref string, order cluster.CertificateOrder) string {
+func (o *Objects) deniedKey(s *cluster.State, slot string, listed *tokenListing, ref string, order fsm.CertificateOrder) string {
 	if order.Client == "" || order.Node == o.h.Name() {
 		return ""
 	}
@@ -20,7 +21,7 @@ func (o *Objects) deniedKey(s *cluster.State, slot string, listed *tokenListing,
 	add, remove := o.remainingSteps(slot, listed.objects, ref, order)
 	switch {
 	case order.Adds && before.certs[ref] != nil: // it was copied here in the meantime
-		before = before.reindex(withOrders(listed.objects, map[string]cluster.CertificateOrder{ref: {}}))
+		before = before.reindex(withOrders(listed.objects, map[string]fsm.CertificateOrder{ref: {}}))
 	case !add && len(remove) == 0:
 		return ""
 	}
@@ -33,8 +34,8 @@ func (o *Objects) deniedKey(s *cluster.State, slot string, listed *tokenListing,
 
 // deniedKey is Objects.deniedKey for the token before the order. Keys that the first node has checked count as allowed, so that a
 // later change of the client does not undo its earlier work.
-func (v *clientView) deniedKey(ref string, order cluster.CertificateOrder) string {
-	after := v.reindex(withOrders(v.objects, map[string]cluster.CertificateOrder{ref: order}))
+func (v *clientView) deniedKey(ref string, order fsm.CertificateOrder) string {
+	after := v.reindex(withOrders(v.objects, map[string]fsm.CertificateOrder{ref: order}))
 	for _, fp := range slices.Sorted(maps.Keys(v.keys)) {
 		old, now := v.keys[fp], after.keys[fp]
 		if fp == order.Key || sameCertificates(old, now) || v.destroyed(fp) || v.seesKey(old) {
@@ -44,7 +45,7 @@ func (v *clientView) deniedKey(ref string, order cluster.CertificateOrder) strin
 		// The first node has checked this effect if it has the key, and agrees on whether the key has the certificate.
 		first, checked := v.inventories()[order.Node].Keys[fp]
 		has := slices.ContainsFunc(now.certs, func(c *certificate) bool { return c.ref == ref })
-		if !checked || strings.Contains(string(first.Certs), ref[:cluster.CertDigest]) != has {
+		if !checked || strings.Contains(string(first.Certs), ref[:fsm.CertDigest]) != has {
 			return fp
 		}
 	}
@@ -58,7 +59,7 @@ func (v *clientView) anyNodeHasCertificate(ref string) bool {
 			return true
 		}
 		for _, h := range inv.Keys {
-			if strings.Contains(string(h.Certs), ref[:cluster.CertDigest]) || strings.Contains(string(h.Astray), ref[:cluster.CertDigest]) {
+			if strings.Contains(string(h.Certs), ref[:fsm.CertDigest]) || strings.Contains(string(h.Astray), ref[:fsm.CertDigest]) {
 				return true
 			}
 		}

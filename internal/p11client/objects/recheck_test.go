@@ -10,6 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/keyforms"
 )
 
@@ -21,9 +22,9 @@ func TestNodeJudgesOrder(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	order := cluster.CertificateOrder{DER: der, ID: []byte("partner"), Client: program.Name, Node: "node2", Adds: true}
+	order := fsm.CertificateOrder{DER: der, ID: []byte("partner"), Client: program.Name, Node: "node2", Adds: true}
 	ref, here := keyforms.Digest(der), token(t, 1)
-	planted := withOrders(here, map[string]cluster.CertificateOrder{ref: order})
+	planted := withOrders(here, map[string]fsm.CertificateOrder{ref: order})
 	limited := program
 	limited.Keys = []string{"web"}
 	for name, c := range map[string]struct {
@@ -38,7 +39,7 @@ func TestNodeJudgesOrder(t *testing.T) {
 		"a key that node2 has judged":          {cluster.SigningClient{}, here, planted, false},
 	} {
 		s := agreed(c.here)
-		s.Keys["s"]["node2"] = cluster.Inventory{Keys: keyforms.Held(c.there, cluster.Protocol)}
+		s.Keys["s"]["node2"] = fsm.Inventory{Keys: keyforms.Held(c.there, fsm.Protocol)}
 		s.SigningClients = map[string]cluster.SigningClient{c.client.Name: c.client}
 		listed := &tokenListing{objects: c.here, index: func() *objectIndex { return newObjectIndex(c.here) }}
 		if key := node1.deniedKey(s, "s", listed, ref, order); (key != "") != c.denied {

@@ -9,8 +9,8 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/node/acts"
 )
@@ -52,7 +52,7 @@ func (o *Objects) rename(ctx context.Context, caller p11client.Caller, r p11clie
 		return p11client.Changed{}, err
 	}
 	right := p11client.RightRename
-	if r.Class == p11client.PrivateKey && !client.May(cluster.RightRename) && client.May(cluster.RightCertificates) {
+	if r.Class == p11client.PrivateKey && !client.May(fsm.RightRename) && client.May(fsm.RightCertificates) {
 		right = p11client.RightCertificates
 	}
 	client, err = o.deps.Clients.Admit(caller, right)
@@ -79,7 +79,7 @@ func (o *Objects) rename(ctx context.Context, caller p11client.Caller, r p11clie
 			detail += fmt.Sprintf(", with the public key %q", hsm.Shown(n.public))
 		}
 		renamed := n.record("")
-		return c.planNames(k, n, acts.Act{Name: "key.rename", Key: k.actKey(), Renamed: cluster.KeyNames{Label: renamed.Label, ID: renamed.ID}, Detail: detail})
+		return c.planNames(k, n, acts.Act{Name: "key.rename", Key: k.actKey(), Renamed: fsm.KeyNames{Label: renamed.Label, ID: renamed.ID}, Detail: detail})
 	})
 }
 

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/node/keyforms"
@@ -27,7 +28,7 @@ func (o *Objects) changeOrUndo(ctx context.Context, client cluster.SigningClient
 	planner func(*change) (plan, error)) (p11client.Changed, error) {
 	changed, err := o.change(ctx, client, id, planner)
 	code := p11client.CodeOf(err)
-	if err == nil || code.Local() || code == p11client.Incomplete || !client.May(cluster.RightCertificates) {
+	if err == nil || code.Local() || code == p11client.Incomplete || !client.May(fsm.RightCertificates) {
 		return changed, err
 	}
 	ctx = context.WithoutCancel(ctx)
@@ -47,7 +48,7 @@ func (o *Objects) undoReplacement(ctx context.Context, client cluster.SigningCli
 	if err != nil {
 		return err
 	}
-	i := slices.IndexFunc(removed, func(r cluster.CertificateRecord) bool { return c.continuesRemoval(target, r) })
+	i := slices.IndexFunc(removed, func(r fsm.CertificateRecord) bool { return c.continuesRemoval(target, r) })
 	if i < 0 {
 		return nil
 	}
@@ -64,9 +65,9 @@ func (o *Objects) undoReplacement(ctx context.Context, client cluster.SigningCli
 }
 
 // recentlyRemoved returns the certificates that a client has taken from their keys within stepWindow, the latest first.
-func (o *Objects) recentlyRemoved(client cluster.SigningClient) (removed cluster.CertificateRecords) {
+func (o *Objects) recentlyRemoved(client cluster.SigningClient) (removed fsm.CertificateRecords) {
 	for _, r := range slices.Backward(o.h.State().Certificates) {
-		if r.As == cluster.KeptRemoved && r.Slot == client.Slot && r.By == client.Actor().String() && o.h.Now().Sub(r.Time) < stepWindow {
+		if r.As == fsm.KeptRemoved && r.Slot == client.Slot && r.By == client.Actor().String() && o.h.Now().Sub(r.Time) < stepWindow {
 			removed = append(removed, r)
 		}
 	}
@@ -77,7 +78,7 @@ func (o *Objects) recentlyRemoved(client cluster.SigningClient) (removed cluster
 // a restore. The key and its new certificate then stay under the present ID. Java only needs both to have the same one.
 func (c *change) keepsID(k *key, id []byte) bool {
 	if k == nil || len(id) == 0 || string(id) != k.Label ||
-		!slices.ContainsFunc(c.o.recentlyRemoved(c.client), func(r cluster.CertificateRecord) bool { return r.Key == k.fingerprint }) {
+		!slices.ContainsFunc(c.o.recentlyRemoved(c.client), func(r fsm.CertificateRecord) bool { return r.Key == k.fingerprint }) {
 		return false
 	}
 	return issuing.HadID(c.state, c.client.Slot, hex.EncodeToString(id), k.fingerprint)
@@ -94,7 +95,7 @@ func (o *Objects) retryWhileBusy(ctx context.Context, client cluster.SigningClie
 
 // continuesRemoval reports whether a request for target is a later step of the task that began with the removal r, and whether the key
 // of r is still without a certificate.
-func (v *clientView) continuesRemoval(target p11client.Object, r cluster.CertificateRecord) bool {
+func (v *clientView) continuesRemoval(target p11client.Object, r fsm.CertificateRecord) bool {
 	k := v.keys[r.Key]
 	switch {
 	case k == nil || !v.seesKey(k) || v.hasCertificate(k):
@@ -106,8 +107,8 @@ func (v *clientView) continuesRemoval(target p11client.Object, r cluster.Certifi
 	case len(target.Value) == 0:
 		return slices.ContainsFunc(r.DER[1:], func(der []byte) bool { return keyforms.Digest(der) == target.Ref })
 	}
-	ref, order := keyforms.Digest(target.Value), cluster.CertificateOrder{DER: target.Value}
-	with := withOrders(v.objects, map[string]cluster.CertificateOrder{ref: order})
+	ref, order := keyforms.Digest(target.Value), fsm.CertificateOrder{DER: target.Value}
+	with := withOrders(v.objects, map[string]fsm.CertificateOrder{ref: order})
 	return keyforms.Certified(certificateOf(order)) == r.Key || len(k.ID) > 0 && bytes.Equal(target.ID, k.ID) ||
 		slices.ContainsFunc(v.certificatesOf(r.Key), func(leaf *certificate) bool { // it is an issuer of the new certificate
 			chain := v.reindex(withRename(with, k.Key, names{k.Label, leaf.ID})).keys[r.Key].certs
@@ -116,7 +117,7 @@ func (v *clientView) continuesRemoval(target p11client.Object, r cluster.Certifi
 }
 
 // planPutBack plans to store a certificate of a removed chain again: beside the key that it was taken from, or else as an issuer.
-func (c *change) planPutBack(der []byte, removed cluster.CertificateRecords) (plan, error) {
+func (c *change) planPutBack(der []byte, removed fsm.CertificateRecords) (plan, error) {
 	for _, r := range removed {
 		if k := c.keys[r.Key]; k != nil && bytes.Equal(r.DER[0], der) {
 			if c.hasCertificate(k) { // it has got one in the meantime

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/internal/p11client/cryptoki"
 )
@@ -16,14 +17,14 @@ import (
 // reportUnmet compares a new key, as the HSM shows it, with what its program has asked for.
 func (c *change) reportUnmet(ctx context.Context, act string, k *key, asked []p11client.Asked) error {
 	unmet := cryptoki.Unmet(asked, objectsOf(k.Key, k.fingerprint))
-	if len(unmet) == 0 || c.state.Protocol() < cluster.ProtocolUnmet { // the agent then lists them
+	if len(unmet) == 0 || c.state.Protocol() < fsm.ProtocolUnmet { // the agent then lists them
 		return nil
 	}
-	if len(unmet) > cluster.MaxUnmet {
-		unmet = append(unmet[:cluster.MaxUnmet-1], "others")
+	if len(unmet) > fsm.MaxUnmet {
+		unmet = append(unmet[:fsm.MaxUnmet-1], "others")
 	}
 	profile := c.token.Profile()
-	report := &cluster.ReportUnmet{Act: act, Slot: c.client.Slot, Key: k.fingerprint, Attributes: unmet, NoSeal: profile.NoSeal || profile.Family != ""}
+	report := &fsm.ReportUnmet{Act: act, Slot: c.client.Slot, Key: k.fingerprint, Attributes: unmet, NoSeal: profile.NoSeal || profile.Family != ""}
 	if _, err := c.o.h.Cluster.Apply(ctx, report, c.o.h.Self()); err != nil {
 		return fmt.Errorf("the attributes that it lacks were not recorded: %w", err)
 	}

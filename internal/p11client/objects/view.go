@@ -11,6 +11,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/entries"
 	"github.com/keyferry/keyferry/internal/keys/reconcile"
 	"github.com/keyferry/keyferry/internal/p11client"
@@ -46,10 +47,10 @@ func (v *clientView) unchangedIn(s *cluster.State, c cluster.SigningClient) bool
 }
 
 // inventories returns the reports of all nodes on the slot.
-func (v *clientView) inventories() map[string]cluster.Inventory { return v.state.Keys[v.client.Slot] }
+func (v *clientView) inventories() map[string]fsm.Inventory { return v.state.Keys[v.client.Slot] }
 
 // reportedKey returns a key as this node has reported it, or else as the first other node has.
-func (v *clientView) reportedKey(fingerprint string) (h cluster.Held, found bool) {
+func (v *clientView) reportedKey(fingerprint string) (h fsm.Held, found bool) {
 	if h, found = v.inventories()[v.node].Keys[fingerprint]; found {
 		return h, true
 	}
@@ -69,7 +70,7 @@ func (v *clientView) destroyed(fingerprint string) bool {
 }
 
 // mayUse reports whether the client may use a key that a node has reported.
-func (v *clientView) mayUse(h cluster.Held) bool {
+func (v *clientView) mayUse(h fsm.Held) bool {
 	return !v.destroyed(h.Fingerprint) && signing.MayUse(v.state, v.client, h) == nil
 }
 

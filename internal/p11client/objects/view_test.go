@@ -14,13 +14,14 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/keyforms"
 )
 
 var (
-	program = cluster.SigningClient{Name: "program", Slot: "s", Uses: cluster.KeyKinds()}
+	program = cluster.SigningClient{Name: "program", Slot: "s", Uses: fsm.KeyKinds()}
 	node1   = New(&acts.Host{Node: "node1", Now: time.Now}, Dependencies{})
 )
 
@@ -44,20 +45,20 @@ func token(t testing.TB, keys int) (o hsm.Objects) {
 
 // agreed returns a state in which two nodes have reported the same listing.
 func agreed(o hsm.Objects) *cluster.State {
-	inv := cluster.Inventory{Keys: keyforms.Held(o, cluster.Protocol), Reported: time.Now()}
-	seat := cluster.Seat{State: cluster.Active, Receiver: "statement"}
+	inv := fsm.Inventory{Keys: keyforms.Held(o, fsm.Protocol), Reported: time.Now()}
+	seat := cluster.Seat{State: fsm.Active, Receiver: "statement"}
 	return &cluster.State{
 		Nodes: map[string]cluster.Node{"node1": {}, "node2": {}},
-		Trust: map[string][]cluster.Edge{"node1": {{Node: "node2", Since: inv.Reported}}, "node2": {{Node: "node1", Since: inv.Reported}}},
+		Trust: map[string][]fsm.Edge{"node1": {{Node: "node2", Since: inv.Reported}}, "node2": {{Node: "node1", Since: inv.Reported}}},
 		Slots: map[string]cluster.Slot{"s": {Label: "s", Seats: map[string]cluster.Seat{"node1": seat, "node2": seat}}},
-		Keys:  map[string]map[string]cluster.Inventory{"s": {"node1": inv, "node2": inv}},
+		Keys:  map[string]map[string]fsm.Inventory{"s": {"node1": inv, "node2": inv}},
 	}
 }
 
 func TestComplete(t *testing.T) {
 	both := token(t, 2)
 	first, one := keyforms.Fingerprint(both.Keys[0]), hsm.Objects{Keys: both.Keys[1:], Certificates: both.Certificates[1:]}
-	report := func(s *cluster.State, node string, change func(*cluster.Inventory)) {
+	report := func(s *cluster.State, node string, change func(*fsm.Inventory)) {
 		inv := s.Keys["s"][node]
 		inv.Keys = maps.Clone(inv.Keys)
 		change(&inv)
@@ -65,7 +66,7 @@ func TestComplete(t *testing.T) {
 	}
 	lacks := func(s *cluster.State, o *hsm.Objects) {
 		*o = one
-		report(s, "node1", func(inv *cluster.Inventory) { delete(inv.Keys, first) })
+		report(s, "node1", func(inv *fsm.Inventory) { delete(inv.Keys, first) })
 	}
 	for name, c := range map[string]struct {
 		change func(*cluster.State, *hsm.Objects)
@@ -79,17 +80,17 @@ func TestComplete(t *testing.T) {
 		"its module cannot read objects":  {func(_ *cluster.State, o *hsm.Objects) { o.Unread = 1 }, nil, false},
 		"it does not trust the other":     {func(s *cluster.State, _ *hsm.Objects) { delete(s.Trust, "node1") }, nil, false},
 		"it has not reported": {func(s *cluster.State, _ *hsm.Objects) {
-			report(s, "node1", func(inv *cluster.Inventory) { inv.Reported = time.Time{} })
+			report(s, "node1", func(inv *fsm.Inventory) { inv.Reported = time.Time{} })
 		}, nil, false},
 		"it has an order": {func(s *cluster.State, _ *hsm.Objects) {
-			report(s, "node1", func(inv *cluster.Inventory) { inv.Orders = map[string]cluster.CertificateOrder{"a": {}} })
+			report(s, "node1", func(inv *fsm.Inventory) { inv.Orders = map[string]fsm.CertificateOrder{"a": {}} })
 		}, nil, false},
 		"it lacks a certificate": {func(s *cluster.State, o *hsm.Objects) {
 			o.Certificates = one.Certificates
-			report(s, "node1", func(inv *cluster.Inventory) { inv.Keys = keyforms.Held(*o, cluster.Protocol) })
+			report(s, "node1", func(inv *fsm.Inventory) { inv.Keys = keyforms.Held(*o, fsm.Protocol) })
 		}, nil, false},
 		"it lacks a certificate without a key": {func(s *cluster.State, _ *hsm.Objects) {
-			report(s, "node2", func(inv *cluster.Inventory) { inv.Keyless.Held = map[string]cluster.Datum{"a": {}} })
+			report(s, "node2", func(inv *fsm.Inventory) { inv.Keyless.Held = map[string]fsm.Datum{"a": {}} })
 		}, nil, false},
 	} {
 		s, o, client := agreed(both), both, program
@@ -143,8 +144,8 @@ func BenchmarkLargeSlot(b *testing.B) {
 func TestCertificateOfKeyElsewhere(t *testing.T) {
 	both := token(t, 2)
 	s, here := agreed(both), hsm.Objects{Keys: both.Keys[1:], Certificates: both.Certificates[1:]}
-	s.Keys["s"]["node1"] = cluster.Inventory{Keys: keyforms.Held(here, cluster.Protocol)}
-	ref := cluster.CertificateHash(both.Certificates[0].DER)
+	s.Keys["s"]["node1"] = fsm.Inventory{Keys: keyforms.Held(here, fsm.Protocol)}
+	ref := fsm.CertificateHash(both.Certificates[0].DER)
 	limited := program
 	limited.Keys = []string{"key-1"}
 	if !node1.newClientView(s, limited, newObjectIndex(here)).neededElsewhere(ref) {
@@ -160,10 +161,10 @@ func TestNewKeyWithNameOfAnotherClient(t *testing.T) {
 	s, listed := agreed(o), cluster.SigningClient{Name: "other", Slot: "s", Keys: []string{"next"}}
 	s.SigningClients = map[string]cluster.SigningClient{listed.Name: listed}
 	next := names{"next", []byte("id")}
-	if err := node1.newClientView(s, program, newObjectIndex(o)).checkNewNames(next, cluster.PrivateKey); p11client.CodeOf(err) != p11client.KeyDenied {
+	if err := node1.newClientView(s, program, newObjectIndex(o)).checkNewNames(next, fsm.PrivateKey); p11client.CodeOf(err) != p11client.KeyDenied {
 		t.Errorf("a client of all keys gets %v", err)
 	}
-	if err := node1.newClientView(s, listed, newObjectIndex(o)).checkNewNames(next, cluster.PrivateKey); err != nil {
+	if err := node1.newClientView(s, listed, newObjectIndex(o)).checkNewNames(next, fsm.PrivateKey); err != nil {
 		t.Errorf("the client with that name gets %v", err)
 	}
 }
@@ -197,11 +198,11 @@ func TestOnlyOlderKeyOfANameIsListed(t *testing.T) {
 }
 
 func TestSingleCopyDoesNotTakeASecretLabel(t *testing.T) {
-	older := cluster.Held{Fingerprint: "b", Class: cluster.SecretKey, Type: "AES 256", Label: "mkek"}
+	older := fsm.Held{Fingerprint: "b", Class: fsm.SecretKey, Type: "AES 256", Label: "mkek"}
 	s, client, newer := agreed(hsm.Objects{}), program, older
 	client.Rights, newer.Fingerprint, newer.Since = []string{"aes"}, "a", time.Now()
 	for _, newer.Obstacle = range []string{"", "not extractable"} {
-		s.Keys["s"] = map[string]cluster.Inventory{"node1": {Keys: map[string]cluster.Held{"a": newer, "b": older}}, "node2": {Keys: map[string]cluster.Held{"b": older}}}
+		s.Keys["s"] = map[string]fsm.Inventory{"node1": {Keys: map[string]fsm.Held{"a": newer, "b": older}}, "node2": {Keys: map[string]fsm.Held{"b": older}}}
 		if hidden := node1.newClientView(s, client, nil).shadowedKeys(); hidden["b"] || hidden["a"] != (newer.Obstacle != "") {
 			t.Errorf("with the obstacle %q, hidden are %v", newer.Obstacle, hidden)
 		}

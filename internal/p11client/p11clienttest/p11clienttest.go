@@ -14,12 +14,13 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/p11client"
 )
 
 // A Cluster is Member.Cluster or Host.Cluster of a node.
 type Cluster interface {
-	Apply(ctx context.Context, cmd cluster.Command, actor cluster.Actor) (uint64, error)
+	Apply(ctx context.Context, cmd fsm.Command, actor fsm.Actor) (uint64, error)
 }
 
 // A Client is a machine with a certificate and a PIN.
@@ -48,9 +49,9 @@ func Enroll(t testing.TB, on Cluster, m *p11client.Mux, terms cluster.SigningCli
 	terms.Name, terms.PerMinute = cmp.Or(terms.Name, "program"), cmp.Or(terms.PerMinute, 1_000_000)
 	terms.Until = cmp.Or(terms.Until, time.Now().UTC().AddDate(1, 0, 0))
 	if terms.Uses == nil {
-		terms.Uses = cluster.KeyKinds()
+		terms.Uses = fsm.KeyKinds()
 	}
-	if _, err := on.Apply(t.Context(), &cluster.AddSigningClient{Client: terms}, cluster.Actor{Kind: cluster.ByConsole, Name: "root"}); err != nil {
+	if _, err := on.Apply(t.Context(), &fsm.AddSigningClient{Client: terms}, fsm.Actor{Kind: fsm.ByConsole, Name: "root"}); err != nil {
 		t.Fatal(err)
 	}
 	c := NewClient(t)

@@ -14,8 +14,8 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access/review"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/peer/replay"
 	"github.com/keyferry/keyferry/node/acts"
 )
@@ -58,7 +58,7 @@ type Request struct {
 	Login       Login  `json:"login"`
 
 	// Caller makes it a call of the API, in place of Login: by an API token, or by a user of the sender's socket.
-	Caller *cluster.Actor `json:"caller,omitempty"`
+	Caller *fsm.Actor `json:"caller,omitempty"`
 
 	Review Reviewing `json:"review,omitzero"`
 }

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/peer/replay"
 	"github.com/keyferry/keyferry/node/acts"
 )
@@ -57,7 +58,7 @@ func must[T any](v T, err error) T {
 
 func newPair() *pair {
 	p := &pair{peer: "node1", sealing: must(hpke.MLKEM1024P384().GenerateKey()),
-		state: &cluster.State{Trust: map[string][]cluster.Edge{"node2": {{Node: "node1", Since: time.Now()}}}}}
+		state: &cluster.State{Trust: map[string][]fsm.Edge{"node2": {{Node: "node1", Since: time.Now()}}}}}
 	p.state.Cluster.ID = "c1"
 	p.console = func(_ http.ResponseWriter, r *http.Request) {
 		if body, err := io.ReadAll(r.Body); err == nil {

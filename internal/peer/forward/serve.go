@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -19,7 +19,7 @@ type Incoming struct {
 	From   string // the node of the login
 	Login  Login
 	Review Reviewing
-	Caller *cluster.Actor // of the API
+	Caller *fsm.Actor // of the API
 	Answer Answer
 }
 
@@ -128,15 +128,15 @@ func (p *Peer) unseal(h head, raw []byte, frames io.Reader) (io.Reader, error) {
 
 // Record writes to the audit log through which node a user has sent the form or call r. It comes before the entries of the action.
 func (p *Peer) Record(r *http.Request) error {
-	in, act := Received(r), cluster.NoteForwarded
-	if p.h.State().Follows(&cluster.RecordNote{Act: act}) != nil { // during an upgrade
-		act = cluster.NoteLogin
+	in, act := Received(r), fsm.NoteForwarded
+	if p.h.State().Follows(&fsm.RecordNote{Act: act}) != nil { // during an upgrade
+		act = fsm.NoteLogin
 	}
-	actor, detail := cluster.Actor{Kind: cluster.ByAccount, Name: in.Login.Account}, fmt.Sprintf("form %s, from %s", r.URL.Path, in.Login.Origin)
+	actor, detail := fsm.Actor{Kind: fsm.ByAccount, Name: in.Login.Account}, fmt.Sprintf("form %s, from %s", r.URL.Path, in.Login.Origin)
 	if in.Caller != nil {
 		actor, detail = *in.Caller, "call "+r.URL.Path
 	}
-	return p.h.Acts.Note(r.Context(), actor, act, "node/"+in.From, cluster.Done, "through "+in.From+": "+detail)
+	return p.h.Acts.Note(r.Context(), actor, act, "node/"+in.From, fsm.Done, "through "+in.From+": "+detail)
 }
 
 // A fileWriter passes a download on to the other node, and nothing else that the console writes.

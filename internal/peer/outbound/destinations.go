@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/backups"
 	"golang.org/x/crypto/ssh"
 )
@@ -32,7 +32,7 @@ type DestinationSettings struct {
 }
 
 // SetDestination adds a destination for all nodes, or replaces the one with this name.
-func (m *Manager) SetDestination(ctx context.Context, actor cluster.Actor, name string, q DestinationSettings) (cluster.Destination, error) {
+func (m *Manager) SetDestination(ctx context.Context, actor fsm.Actor, name string, q DestinationSettings) (fsm.Destination, error) {
 	old := m.h.State().Destinations[name]
 	d, s, err := q.destination(name)
 	if err != nil {
@@ -60,7 +60,7 @@ func (m *Manager) SetDestination(ctx context.Context, actor cluster.Actor, name 
 	if err := backupTarget(d, s, &fileWriter{}).Check(); err != nil {
 		return d, invalid("address", "%v", err)
 	}
-	cmd := &cluster.SetDestination{Destination: d, Replaces: q.Version}
+	cmd := &fsm.SetDestination{Destination: d, Replaces: q.Version}
 	if err := m.save(ctx, actor, cmd, s, &cmd.Destination.Secret); err != nil {
 		return d, err
 	}
@@ -68,8 +68,8 @@ func (m *Manager) SetDestination(ctx context.Context, actor cluster.Actor, name 
 }
 
 // destination checks each field, and separates the secrets.
-func (q DestinationSettings) destination(name string) (d cluster.Destination, s secrets, err error) {
-	d = cluster.Destination{Name: name, Address: strings.TrimSpace(q.Address), Region: strings.TrimSpace(q.Region)}
+func (q DestinationSettings) destination(name string) (d fsm.Destination, s secrets, err error) {
+	d = fsm.Destination{Name: name, Address: strings.TrimSpace(q.Address), Region: strings.TrimSpace(q.Region)}
 	s = secrets{AccessKeyID: strings.TrimSpace(q.AccessKeyID), AccessKey: strings.TrimSpace(q.SecretAccessKey)}
 	kind := KindOf(d.Address)
 	switch {
@@ -94,7 +94,7 @@ func (q DestinationSettings) destination(name string) (d cluster.Destination, s 
 }
 
 // checkFixed refuses a destination that this node would ignore.
-func (m *Manager) checkFixed(d cluster.Destination) error {
+func (m *Manager) checkFixed(d fsm.Destination) error {
 	fixed := m.Fixed()
 	if i := slices.IndexFunc(fixed, func(f Fixed) bool { return f.Name == d.Name || f.Address == d.Address }); i >= 0 {
 		return invalid("name", "the destination %s in the configuration file of %s has this name or address", fixed[i].Name, m.node)
@@ -142,6 +142,6 @@ func newSSHKey(name string) (private, public string, err error) {
 }
 
 // RemoveDestination removes a destination from all nodes. The backups in it stay.
-func (m *Manager) RemoveDestination(ctx context.Context, actor cluster.Actor, name string) error {
-	return m.apply(ctx, actor, &cluster.RemoveDestination{Name: name})
+func (m *Manager) RemoveDestination(ctx context.Context, actor fsm.Actor, name string) error {
+	return m.apply(ctx, actor, &fsm.RemoveDestination{Name: name})
 }

@@ -13,6 +13,7 @@ import (
 	"sync"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/notify"
 	"github.com/keyferry/keyferry/internal/status/notify/send"
 	"github.com/keyferry/keyferry/node/backups"
@@ -30,9 +31,9 @@ type Local struct {
 
 // settings are what a node has taken from the replicated state.
 type settings struct {
-	Destinations []cluster.Destination `json:"destinations"`
-	Recipients   []cluster.Recipient   `json:"recipients"`
-	Secrets      []string              `json:"secrets"` // IDs, also of requests that wait for approval
+	Destinations []fsm.Destination   `json:"destinations"`
+	Recipients   []cluster.Recipient `json:"recipients"`
+	Secrets      []string            `json:"secrets"` // IDs, also of requests that wait for approval
 
 	// A node that starts, or catches up, passes through earlier states. Following them would delete secrets.
 	History string `json:"history"`
@@ -131,7 +132,7 @@ func KindOf(address string) string {
 	return ""
 }
 
-func backupTarget(d cluster.Destination, s secrets, w *fileWriter) backups.Target {
+func backupTarget(d fsm.Destination, s secrets, w *fileWriter) backups.Target {
 	t := backups.Target{Name: d.Name}
 	switch KindOf(d.Address) {
 	case S3:

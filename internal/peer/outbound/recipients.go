@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/notify/send"
 )
 
@@ -40,7 +41,7 @@ type RecipientSettings struct {
 }
 
 // SetRecipient adds a recipient for all nodes, or replaces the one with this name.
-func (m *Manager) SetRecipient(ctx context.Context, actor cluster.Actor, name string, q RecipientSettings) (cluster.Recipient, error) {
+func (m *Manager) SetRecipient(ctx context.Context, actor fsm.Actor, name string, q RecipientSettings) (cluster.Recipient, error) {
 	old := m.h.State().Recipients[name]
 	r, s, err := q.recipient(name)
 	if err = cmp.Or(err, checkNew("recipient", name, q.Version, old.Saved)); err != nil {
@@ -81,7 +82,7 @@ func (m *Manager) SetRecipient(ctx context.Context, actor cluster.Actor, name st
 	if err := m.checkAllowed(field, r.Address); err != nil {
 		return r, err
 	}
-	cmd := &cluster.SetRecipient{Recipient: r, Replaces: q.Version}
+	cmd := &fsm.SetRecipient{Recipient: r, Replaces: q.Version}
 	if err := m.save(ctx, actor, cmd, s, &cmd.Recipient.Secret); err != nil {
 		return r, err
 	}
@@ -172,7 +173,7 @@ func (q RecipientSettings) readMail(r *cluster.Recipient) error {
 	if len(to) == 0 {
 		return invalid("to", "enter at least one mail address")
 	}
-	r.To, r.From, r.Address = cluster.ListOf(to...), strings.TrimSpace(q.From), strings.TrimSpace(q.SMTP)
+	r.To, r.From, r.Address = fsm.ListOf(to...), strings.TrimSpace(q.From), strings.TrimSpace(q.SMTP)
 	if _, err := netmail.ParseAddress(r.From); err != nil {
 		return invalid("from", "the sender must be one mail address, such as keyferry@example.com")
 	}
@@ -186,6 +187,6 @@ func (q RecipientSettings) readMail(r *cluster.Recipient) error {
 }
 
 // RemoveRecipient removes a recipient from all nodes.
-func (m *Manager) RemoveRecipient(ctx context.Context, actor cluster.Actor, name string) error {
-	return m.apply(ctx, actor, &cluster.RemoveRecipient{Name: name})
+func (m *Manager) RemoveRecipient(ctx context.Context, actor fsm.Actor, name string) error {
+	return m.apply(ctx, actor, &fsm.RemoveRecipient{Name: name})
 }

@@ -10,11 +10,12 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
 // save stores new secrets, sets their ID in the command unless it has one, and applies it.
-func (m *Manager) save(ctx context.Context, actor cluster.Actor, cmd cluster.Command, s secrets, id *string) error {
+func (m *Manager) save(ctx context.Context, actor fsm.Actor, cmd fsm.Command, s secrets, id *string) error {
 	if content := s.encode(); content != nil && *id == "" {
 		if err := m.vault.put(content); err != nil {
 			return acts.Refuse("nothing was changed, because the secrets cannot be stored on %s: %w", m.node, err)
@@ -25,7 +26,7 @@ func (m *Manager) save(ctx context.Context, actor cluster.Actor, cmd cluster.Com
 }
 
 // apply returns once this node uses the result, so that a test can follow.
-func (m *Manager) apply(ctx context.Context, actor cluster.Actor, cmd cluster.Command) error {
+func (m *Manager) apply(ctx context.Context, actor fsm.Actor, cmd fsm.Command) error {
 	index, err := m.h.Cluster.Apply(ctx, cmd, actor)
 	if err != nil {
 		return err
@@ -37,13 +38,13 @@ func (m *Manager) apply(ctx context.Context, actor cluster.Actor, cmd cluster.Co
 
 // invalid returns a refusal that is about one field.
 func invalid(field, format string, args ...any) error {
-	return cluster.About(field, acts.Refusing(&cluster.Error{Code: cluster.Invalid, Message: fmt.Sprintf(format, args...)}))
+	return fsm.About(field, acts.Refusing(&fsm.Error{Code: fsm.Invalid, Message: fmt.Sprintf(format, args...)}))
 }
 
 func clip(text string) string { return acts.Clip(text, 60) }
 
 func checkName(name string) error {
-	if cluster.CheckNodeName(name) != nil {
+	if fsm.CheckNodeName(name) != nil {
 		return invalid("name", "the name must have 1 to 63 lowercase letters, digits and hyphens, with no hyphen at either end")
 	}
 	return nil

@@ -10,8 +10,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/web/webcert"
 	"github.com/keyferry/keyferry/node"
@@ -178,12 +178,12 @@ func MeasureSituation(v *situation.Situation, put Sink) {
 	for label, slot := range v.State.Slots {
 		for name, seat := range slot.Seats {
 			if name != v.Node { // its local state is newer
-				put(gaugeSlotOpen, boolValue(seat.State == cluster.Active), label, name)
+				put(gaugeSlotOpen, boolValue(seat.State == fsm.Active), label, name)
 			}
 		}
 	}
 	for _, slot := range v.Slots {
-		put(gaugeSlotOpen, boolValue(slot.State == cluster.Active), slot.Label, v.Node)
+		put(gaugeSlotOpen, boolValue(slot.State == fsm.Active), slot.Label, v.Node)
 	}
 	for _, t := range coverage.Tally(v.State, v.Coverage, v.Now) {
 		measureKeys(t, put)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // The functions in this file read no clock and do no I/O.
@@ -22,11 +23,11 @@ func newLedger(n cluster.Notices) *ledger {
 }
 
 // changes returns the commands that turn before into l. Removals come first, to make room.
-func (l *ledger) changes(before cluster.Notices) (list []*cluster.RecordNotices) {
-	var last *cluster.RecordNotices
-	command := func() *cluster.RecordNotices {
-		if last == nil || len(last.Put)+len(last.Drop) == cluster.MaxNoticeChanges {
-			last = &cluster.RecordNotices{Version: before.Version + uint64(len(list)), Recipients: l.Recipients}
+func (l *ledger) changes(before cluster.Notices) (list []*fsm.RecordNotices) {
+	var last *fsm.RecordNotices
+	command := func() *fsm.RecordNotices {
+		if last == nil || len(last.Put)+len(last.Drop) == fsm.MaxNoticeChanges {
+			last = &fsm.RecordNotices{Version: before.Version + uint64(len(list)), Recipients: l.Recipients}
 			list = append(list, last)
 		}
 		return last
@@ -132,7 +133,7 @@ func (l *ledger) updateRecipients(o clusterReport) {
 	}
 	l.Recipients = nil
 	for _, name := range slices.Sorted(maps.Keys(met)) {
-		if r := met[name]; len(r.Nodes) > 0 && len(l.Recipients) < cluster.MaxRecipients {
+		if r := met[name]; len(r.Nodes) > 0 && len(l.Recipients) < fsm.MaxRecipients {
 			slices.Sort(r.Nodes)
 			l.Recipients = append(l.Recipients, r)
 		}
@@ -182,7 +183,7 @@ func (l *ledger) updateNotices(o clusterReport, t Timing, quiet map[string]time.
 }
 
 // openLimit returns the limit of open notices for a new one of this severity. It leaves room for more urgent notices, and for ends.
-func openLimit(severity string) int { return cluster.MaxNotices * (2 + rank(severity)) / 5 }
+func openLimit(severity string) int { return fsm.MaxNotices * (2 + rank(severity)) / 5 }
 
 // reportDelay returns how long a problem must last to be reported.
 func (t Timing) reportDelay(f Problem) time.Duration {
@@ -224,7 +225,7 @@ func (l *ledger) prune(now time.Time, t Timing) (lost int) {
 	}
 	slices.SortFunc(ended, func(a, b cluster.Notice) int { return a.Ended.Compare(b.Ended) })
 	for _, n := range ended {
-		if len(l.List) > cluster.MaxNotices || now.Sub(n.Ended) > t.Expire {
+		if len(l.List) > fsm.MaxNotices || now.Sub(n.Ended) > t.Expire {
 			delete(l.List, n.Key())
 			lost++
 		}

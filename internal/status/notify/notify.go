@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // A Message says that a problem has begun or ended, or that a request waits for approval or no longer does.
@@ -81,7 +82,7 @@ type Host interface {
 
 	// Shared returns the replicated ledger, and Share changes it.
 	Shared() cluster.Notices
-	Share(context.Context, *cluster.RecordNotices) error
+	Share(context.Context, *fsm.RecordNotices) error
 
 	// Kept returns the node's own ledger, which Keep stores.
 	Kept() (cluster.Notices, error)

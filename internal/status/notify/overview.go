@@ -11,6 +11,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // An Overview is the state of notifications, for WebConf and the API.
@@ -170,7 +171,7 @@ type TestResult struct {
 
 // Test sends a test message to each of the recipients: from this node if it has the recipient, otherwise from one that has.
 // There is no second try, which would hide the failure.
-func (r *Reporter) Test(ctx context.Context, recipients []RecipientView, by cluster.Actor, url string) []TestResult {
+func (r *Reporter) Test(ctx context.Context, recipients []RecipientView, by fsm.Actor, url string) []TestResult {
 	m := Message{ID: "test-" + strings.ToLower(rand.Text()[:12]), Kind: "test", Severity: "info", Cluster: r.host.Standing().Cluster,
 		Began: now(), URL: url, Test: true,
 		Text: by.Name + " has asked for this test message.", Remedy: "There is nothing to do."}

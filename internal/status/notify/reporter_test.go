@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
 
@@ -178,7 +179,7 @@ func TestRetryAtOnce(t *testing.T) {
 	for name, reason := range map[string]func(*world, *process){
 		"reload": func(_ *world, p *process) { p.reporter.SetRecipients(p.recipients) },
 		"test": func(w *world, p *process) {
-			p.reporter.Test(w.t.Context(), p.reporter.Overview(w.t.Context()).Recipients, cluster.Actor{}, "")
+			p.reporter.Test(w.t.Context(), p.reporter.Overview(w.t.Context()).Recipients, fsm.Actor{}, "")
 		},
 		"news": func(w *world, _ *process) {
 			w.set(func() { clear(w.broken) })
@@ -297,7 +298,7 @@ func TestFirstDeliveryIsRecorded(t *testing.T) {
 		if r := p.Shared().Recipients[0]; !r.Delivered.IsZero() {
 			t.Errorf("before the test: %+v", r)
 		}
-		p.reporter.Test(w.t.Context(), p.reporter.Overview(w.t.Context()).Recipients, cluster.Actor{}, "")
+		p.reporter.Test(w.t.Context(), p.reporter.Overview(w.t.Context()).Recipients, fsm.Actor{}, "")
 		time.Sleep(minute)
 		if r := p.Shared().Recipients[0]; r.Delivered.IsZero() || r.By != "node3" {
 			t.Errorf("after the test: %+v", r)
@@ -440,13 +441,13 @@ func TestLedgerIsBounded(t *testing.T) {
 			o.resolved[id] = true
 		}
 		l.updateNotices(o, timing, nil)
-		for i := range cluster.MaxNotices {
+		for i := range fsm.MaxNotices {
 			o.found = append(o.found, Problem{ID: fmt.Sprint(round, "-", i), Severity: "warn"})
 		}
 		o.found = append(o.found, Problem{ID: fmt.Sprint("urgent-", round), Severity: "bad"})
 		_, left := l.updateNotices(o, timing, nil)
 		l.prune(at, timing)
-		if _, there := l.open()[fmt.Sprint("urgent-", round)]; !there || left == 0 || len(l.List) > cluster.MaxNotices {
+		if _, there := l.open()[fmt.Sprint("urgent-", round)]; !there || left == 0 || len(l.List) > fsm.MaxNotices {
 			t.Fatalf("round %d: urgent %v, %d left out, %d notices", round, there, left, len(l.List))
 		}
 		at = at.Add(time.Second)

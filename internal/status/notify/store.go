@@ -6,12 +6,13 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // A ledgerStore stores a ledger, and decides which notices belong in it.
 type ledgerStore interface {
 	read() cluster.Notices
-	write(ctx context.Context, changes []*cluster.RecordNotices) error
+	write(ctx context.Context, changes []*fsm.RecordNotices) error
 
 	// duty returns this node's current responsibility for the ledger.
 	duty(s NodeState) duty
@@ -47,7 +48,7 @@ func (k replicatedStore) duty(s NodeState) duty {
 // replicateTimeout bounds one change of the replicated ledger.
 const replicateTimeout = 10 * time.Second
 
-func (k replicatedStore) write(ctx context.Context, changes []*cluster.RecordNotices) (err error) {
+func (k replicatedStore) write(ctx context.Context, changes []*fsm.RecordNotices) (err error) {
 	for i := 0; i < len(changes) && err == nil; i++ {
 		ctx, cancel := context.WithTimeout(ctx, replicateTimeout)
 		err = k.r.host.Share(ctx, changes[i])
@@ -85,7 +86,7 @@ func (k localStore) duty(s NodeState) duty {
 }
 
 // write continues in memory if the disk fails, because that may be the problem to report.
-func (k localStore) write(_ context.Context, changes []*cluster.RecordNotices) (err error) {
+func (k localStore) write(_ context.Context, changes []*fsm.RecordNotices) (err error) {
 	if len(changes) == 0 {
 		return nil
 	}

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
 
@@ -371,9 +372,9 @@ func (p *process) Shared() cluster.Notices {
 	return p.replica
 }
 
-func (p *process) Share(_ context.Context, c *cluster.RecordNotices) (err error) {
+func (p *process) Share(_ context.Context, c *fsm.RecordNotices) (err error) {
 	p.set(func() {
-		if p.older || len(c.Put)+len(c.Drop) > cluster.MaxNoticeChanges {
+		if p.older || len(c.Put)+len(c.Drop) > fsm.MaxNoticeChanges {
 			p.t.Errorf("the cluster does not take this command: %+v", c)
 		}
 		if err = errors.New("not written"); p.alive() && p.majority(p.machine) && !p.full {

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -230,7 +230,7 @@ func (v *Situation) NodeMarks(alerts []Alert) map[string]words.Mark {
 			marks[name] = troubled
 		case slices.Contains(older, name):
 			marks[name] = outdated
-		case !v.Verified() || v.omitsFindings(name) || v.State.Nodes[name].Status != cluster.Connected:
+		case !v.Verified() || v.omitsFindings(name) || v.State.Nodes[name].Status != fsm.Connected:
 			marks[name] = unchecked
 		default:
 			marks[name] = healthy

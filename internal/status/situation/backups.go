@@ -8,6 +8,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/backups/change"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/backups"
 )
@@ -25,7 +26,7 @@ type Backups struct {
 // A BackupRow holds the state of one destination of one node.
 type BackupRow struct {
 	Node string
-	cluster.BackupRun
+	fsm.BackupRun
 	Mark words.Mark
 	Next time.Time
 }
@@ -37,7 +38,7 @@ func NewBackups(v *Situation) Backups {
 			b.Newest = n.Good
 		}
 		if len(n.Runs) == 0 {
-			b.Rows = append(b.Rows, BackupRow{Node: n.Node, Mark: b.mark(cluster.BackupRun{}, v.Now)})
+			b.Rows = append(b.Rows, BackupRow{Node: n.Node, Mark: b.mark(fsm.BackupRun{}, v.Now)})
 		}
 		for _, r := range n.Runs {
 			b.Rows = append(b.Rows, BackupRow{n.Node, r, b.mark(r, v.Now), n.Next})
@@ -57,12 +58,12 @@ func (b Backups) Stores() bool {
 // inFuture reports whether t is further ahead of now than clock differences explain.
 func inFuture(t, now time.Time) bool { return t.Sub(now) > time.Hour }
 
-func (b Backups) tooOld(r cluster.BackupRun, now time.Time) bool {
+func (b Backups) tooOld(r fsm.BackupRun, now time.Time) bool {
 	return !r.Good.IsZero() && now.Sub(r.Good) > 2*time.Duration(b.Every)*time.Hour
 }
 
 // mark shows the state of one destination. Verdict covers all of them.
-func (b Backups) mark(r cluster.BackupRun, now time.Time) words.Mark {
+func (b Backups) mark(r fsm.BackupRun, now time.Time) words.Mark {
 	switch {
 	case r.Error != "":
 		return words.Mark{Tone: words.Bad, Icon: "bad", Word: "Failed"}
@@ -96,7 +97,7 @@ func (b Backups) Verdict() words.Mark {
 }
 
 // LastDrill returns the last drill with the current recovery code and cards, or nil.
-func (b Backups) LastDrill() *cluster.Drill {
+func (b Backups) LastDrill() *fsm.Drill {
 	_, last := words.DrillVerdict(b.View)
 	return last
 }

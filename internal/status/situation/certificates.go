@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/keycache"
 	"github.com/keyferry/keyferry/internal/sys/cow"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -35,16 +36,16 @@ type UnknownExpiry struct {
 // A certifiedKey merges the reports on a key. It is immutable after finish.
 type certifiedKey struct {
 	fingerprint, label string
-	copies             []cluster.Held // one for each set of certificates; only until finish
+	copies             []fsm.Held // one for each set of certificates; only until finish
 	reported           KeyCertificates
 	unreported         []string // digests
 }
 
-func (k *certifiedKey) add(_ string, h cluster.Held) {
+func (k *certifiedKey) add(_ string, h fsm.Held) {
 	if k.fingerprint = h.Fingerprint; h.Certs == "" {
 		return
 	}
-	i := slices.IndexFunc(k.copies, func(o cluster.Held) bool { return o.Certs == h.Certs || o.Stored == h.Stored && h.Stored != "" })
+	i := slices.IndexFunc(k.copies, func(o fsm.Held) bool { return o.Certs == h.Certs || o.Stored == h.Stored && h.Stored != "" })
 	if i < 0 {
 		k.copies = append(k.copies, h)
 		return
@@ -61,7 +62,7 @@ func (k *certifiedKey) finish() {
 	if len(k.copies) == 0 {
 		return
 	}
-	latest := slices.MaxFunc(k.copies, func(a, b cluster.Held) int { return a.StoredSince.Compare(b.StoredSince) })
+	latest := slices.MaxFunc(k.copies, func(a, b fsm.Held) int { return a.StoredSince.Compare(b.StoredSince) })
 	k.label = KeyName(coverage.KeyName{ID: latest.ID, Label: latest.Label, Fingerprint: k.fingerprint})
 	for _, h := range k.copies {
 		if h.StoredSince.Before(latest.StoredSince) {
@@ -117,7 +118,7 @@ func (keys certifiedKeys) find(slot, fingerprint string) *certifiedKey {
 // A certificatesCache holds the certifiedKeys of the last state, and reads only the keys that have changed.
 type certificatesCache struct {
 	mu     sync.Mutex
-	held   map[string]map[string]cluster.Inventory
+	held   map[string]map[string]fsm.Inventory
 	tables map[string]*keycache.Table[certifiedKey]
 	keys   certifiedKeys
 }

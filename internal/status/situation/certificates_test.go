@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/issuing"
 )
@@ -15,20 +16,20 @@ import (
 // TestExpiry: the node has no token in the slot, and no node has it open.
 func TestExpiry(t *testing.T) {
 	now := time.Now()
-	summary := func(days int) cluster.CertificateSummary {
-		return cluster.CertificateSummary{SHA256: fmt.Sprintf("%024x%040x", days, 0), From: now.AddDate(-10, 0, 0), Until: now.AddDate(0, 0, days), CA: true}
+	summary := func(days int) fsm.CertificateSummary {
+		return fsm.CertificateSummary{SHA256: fmt.Sprintf("%024x%040x", days, 0), From: now.AddDate(-10, 0, 0), Until: now.AddDate(0, 0, days), CA: true}
 	}
-	held := func(changed int, list ...cluster.CertificateSummary) cluster.Held {
-		h := cluster.Held{Fingerprint: "ab", Label: "root", StoredSince: now.AddDate(0, 0, changed), Summaries: cluster.ListOf(list...)}
+	held := func(changed int, list ...fsm.CertificateSummary) fsm.Held {
+		h := fsm.Held{Fingerprint: "ab", Label: "root", StoredSince: now.AddDate(0, 0, changed), Summaries: fsm.ListOf(list...)}
 		for _, c := range list {
-			h.Certs = cluster.NewCerts(append(h.Certs.List(), c.SHA256))
+			h.Certs = fsm.NewCerts(append(h.Certs.List(), c.SHA256))
 		}
 		return h
 	}
 	soon, late, foreign := summary(9), summary(900), summary(901)
 	foreign.Foreign = true
 	old := held(-1, soon)
-	old.Summaries = cluster.List[cluster.CertificateSummary]{}
+	old.Summaries = fsm.List[fsm.CertificateSummary]{}
 	read := issuing.Catalog{}
 	read.Add(issuing.BriefOf("ab", soon))
 	const expires, unknown = "The certificate of key root in slot ca expires in 9 days.", "The expiry of the certificate of 1 key in slot ca is not known."
@@ -37,7 +38,7 @@ func TestExpiry(t *testing.T) {
 	for _, c := range []struct {
 		name     string
 		protocol int
-		a, b     cluster.Held
+		a, b     fsm.Held
 		read     issuing.Catalog
 		want     string // the beginning of the text and the remedy
 	}{
@@ -53,12 +54,12 @@ func TestExpiry(t *testing.T) {
 		{"renewed on one since", 5, old, held(0, late), nil, ""},
 		{"during an upgrade", 4, old, old, nil, unknown + " Upgrade all nodes"},
 		{"read here during an upgrade", 4, old, old, read, expires},
-		{"unreadable", 5, held(-1, cluster.CertificateSummary{SHA256: soon.SHA256, Unreadable: true}), held(-2), nil,
+		{"unreadable", 5, held(-1, fsm.CertificateSummary{SHA256: soon.SHA256, Unreadable: true}), held(-2), nil,
 			"Key root in slot ca has a certificate that cannot"},
 	} {
 		s := &cluster.State{Nodes: map[string]cluster.Node{"c": {Protocol: c.protocol}}, Slots: map[string]cluster.Slot{"ca": {}},
-			Keys: map[string]map[string]cluster.Inventory{"ca": {
-				"a": {Keys: map[string]cluster.Held{"ab": c.a}}, "b": {Keys: map[string]cluster.Held{"ab": c.b}}}}}
+			Keys: map[string]map[string]fsm.Inventory{"ca": {
+				"a": {Keys: map[string]fsm.Held{"ab": c.a}}, "b": {Keys: map[string]fsm.Held{"ab": c.b}}}}}
 		v := &Situation{Now: now, Node: "c", State: s, Catalogs: map[string]issuing.Catalog{"ca": c.read}}
 		v.ownTasks = []issuing.Task{{Slot: "ca", Fingerprint: "ab"}} // outdated: it has a certificate by now
 		v.checkCertificates(cache.of(s))
@@ -70,7 +71,7 @@ func TestExpiry(t *testing.T) {
 		if v.Sees(certificateExpires.of("", "ca", "ab")) != known || (len(v.CAs) == 1) != known {
 			t.Errorf("%s: known should be %v; CAs: %+v", c.name, known, v.CAs)
 		}
-		if v.IsLocal(certificateExpires.Code) != (c.protocol < cluster.ProtocolSummaries) {
+		if v.IsLocal(certificateExpires.Code) != (c.protocol < fsm.ProtocolSummaries) {
 			t.Errorf("%s: nodes tell each other of the problem only during an upgrade", c.name)
 		}
 	}
@@ -82,7 +83,7 @@ func TestHistoryFills(t *testing.T) {
 		if list := v.historyProblems(); len(list) > 0 {
 			t.Fatalf("too early: %+v", list)
 		}
-		v.State.Certificates = append(v.State.Certificates, cluster.CertificateRecord{As: cluster.KeptRemoved, DER: [][]byte{make([]byte, 1<<20)}})
+		v.State.Certificates = append(v.State.Certificates, fsm.CertificateRecord{As: fsm.KeptRemoved, DER: [][]byte{make([]byte, 1<<20)}})
 	}
 	if list := v.historyProblems(); len(list) != 1 || !strings.Contains(list[0].Text, "81% full") {
 		t.Errorf("%+v", list)
@@ -91,14 +92,14 @@ func TestHistoryFills(t *testing.T) {
 
 // A restart makes a node forget how many keys it could not list.
 func TestFullSlotThatIsClosed(t *testing.T) {
-	inv := cluster.Inventory{Keys: map[string]cluster.Held{}}
+	inv := fsm.Inventory{Keys: map[string]fsm.Held{}}
 	for !inv.Full() {
-		inv.Keys[fmt.Sprint(len(inv.Keys))] = cluster.Held{}
+		inv.Keys[fmt.Sprint(len(inv.Keys))] = fsm.Held{}
 	}
-	for state, want := range map[cluster.SeatState]int{cluster.Down: 1, cluster.Active: 0} {
+	for state, want := range map[cluster.SeatState]int{fsm.Down: 1, fsm.Active: 0} {
 		v := &Situation{Node: "a", Seen: map[string]acts.Seen{"a": {Answers: true}}, State: &cluster.State{Nodes: map[string]cluster.Node{"a": {}},
 			Slots: map[string]cluster.Slot{"ca": {Seats: map[string]cluster.Seat{"a": {State: state}}}},
-			Keys:  map[string]map[string]cluster.Inventory{"ca": {"a": inv}}}}
+			Keys:  map[string]map[string]fsm.Inventory{"ca": {"a": inv}}}}
 		if list := v.reportProblems(); len(list) != want {
 			t.Errorf("%s: %+v", state, list)
 		}

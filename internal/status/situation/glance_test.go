@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	model "github.com/keyferry/keyferry/internal/dev/statetest"
 	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
@@ -67,11 +68,11 @@ func TestGlanceWaitsForALaterRound(t *testing.T) {
 func TestLargeCluster(t *testing.T) {
 	keys := model.New(1, 1, 5000, time.Now()).Keys[model.Slot(0)]["node1"]
 	for nodes, want := range map[int]bool{5: false, 39: false, 40: true} {
-		held := map[string]cluster.Inventory{}
+		held := map[string]fsm.Inventory{}
 		for i := range nodes {
 			held[model.Node(i)] = keys
 		}
-		if got := isLarge(&cluster.State{Keys: map[string]map[string]cluster.Inventory{"full": held}}); got != want {
+		if got := isLarge(&cluster.State{Keys: map[string]map[string]fsm.Inventory{"full": held}}); got != want {
 			t.Errorf("%d nodes with a full slot: %v", nodes, got)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/issuing"
 )
@@ -15,7 +16,7 @@ func TestFindingsOfHiddenSlot(t *testing.T) {
 	there := &Situation{Now: time.Now(), Node: "b", State: state, AdminOpen: true, localOnly: true, Status: cluster.Status{Quorum: true},
 		Tasks: []issuing.Task{{Slot: "team", Label: "secret", Fingerprint: "01"}}}
 	found := there.findings()
-	for actor, want := range map[cluster.Actor]int{{Kind: cluster.ByAccount, Name: "otto"}: 0, {Kind: cluster.ByConsole, Name: "root"}: 1} {
+	for actor, want := range map[fsm.Actor]int{{Kind: fsm.ByAccount, Name: "otto"}: 0, {Kind: fsm.ByConsole, Name: "root"}: 1} {
 		here := &Situation{Node: "a", State: new(cluster.Views).For(state, actor),
 			Seen: map[string]acts.Seen{"b": {Answers: true, Health: acts.Health{Findings: found}}}}
 		here.conceal()

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -129,7 +130,7 @@ func (v *Situation) offer(offers map[string]Offer, k coverage.Group) {
 		return
 	}
 	for _, from := range k.Holders {
-		if seats[from].State != cluster.Active || !v.Seen[from].Answers || reports[from].Keys[k.Key.Fingerprint].Obstacle != "" {
+		if seats[from].State != fsm.Active || !v.Seen[from].Answers || reports[from].Keys[k.Key.Fingerprint].Obstacle != "" {
 			continue
 		}
 		o := offers[from]
@@ -163,7 +164,7 @@ func (v *Situation) BackupLacks() map[string]Lack {
 		for name := range v.State.Nodes {
 			l := lacks[name]
 			switch seat, seated := v.State.Slots[label].Seats[name]; {
-			case seat.State == cluster.Active:
+			case seat.State == fsm.Active:
 				l.Keys += max(0, all[label]-exportable(v.State.Keys[label][name].Keys, hindered[label]))
 			case seated:
 				l.Closed = append(l.Closed, label)
@@ -178,7 +179,7 @@ func (v *Situation) BackupLacks() map[string]Lack {
 }
 
 // exportable counts the keys without an obstacle. Only the keys in hindered can have one.
-func exportable(keys map[string]cluster.Held, hindered []string) int {
+func exportable(keys map[string]fsm.Held, hindered []string) int {
 	n := len(keys)
 	for _, fp := range hindered {
 		if keys[fp].Obstacle != "" {
@@ -207,7 +208,7 @@ func NewKeyFilter(slot, show, node, text string) (KeyFilter, error) {
 			known = append(known, choice.Word)
 		}
 	}
-	return KeyFilter{}, &cluster.Error{Code: cluster.Invalid, Message: fmt.Sprintf("coverage cannot show %q; there are %s", show, words.And(known))}
+	return KeyFilter{}, &fsm.Error{Code: fsm.Invalid, Message: fmt.Sprintf("coverage cannot show %q; there are %s", show, words.And(known))}
 }
 
 // Values of KeyFilter.Show that are not a single presence.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/apps"
 	"github.com/keyferry/keyferry/node/signing"
@@ -25,7 +26,7 @@ type AppState struct {
 }
 
 // AppStates returns the state of an application on each node where it runs or was restarted.
-func (v *Situation) AppStates(a cluster.App) (list []AppState) {
+func (v *Situation) AppStates(a fsm.App) (list []AppState) {
 	lacking := v.withPeers(Separate(v.codeProblemsOf(a)))
 	for _, name := range v.Names() {
 		run, ran := a.Runs[name]
@@ -33,7 +34,7 @@ func (v *Situation) AppStates(a cluster.App) (list []AppState) {
 			continue
 		}
 		s := AppState{Node: name, Run: run, Hold: v.AppHolds[a.Name][name], Restarting: a.HasTurn(name, v.Now)}
-		if a.On(name) && a.Restart.Kind != cluster.RestartNone {
+		if a.On(name) && a.Restart.Kind != fsm.RestartNone {
 			s.Waits = apps.AppWaits(v.State, a.Name, name)
 		}
 		if name == v.Node { // the local state is newer than the replicated one
@@ -68,7 +69,7 @@ func (v *Situation) appCodeProblems() (list []Problem) {
 	return list
 }
 
-func (v *Situation) codeProblemsOf(a cluster.App) (list []Problem) {
+func (v *Situation) codeProblemsOf(a fsm.App) (list []Problem) {
 	if why := v.Undelivered[a.Name]; why != "" {
 		list = append(list, deliveryFailed.problem(v.Node, a.Name).withLink(paths.Application(a.Name), "Show application").
 			withText("Application %s cannot log in on %s: %s", a.Name, v.Node, words.Stopped(why)))
@@ -78,7 +79,7 @@ func (v *Situation) codeProblemsOf(a cluster.App) (list []Problem) {
 	if a.Delivery.Delivers() {
 		remedy = "Before it restarts, let Keyferry also deliver codes that people enter (--manual-codes), or change the slot to generated mode. " +
 			"If it gets the code in another way, list the slot under an application without code delivery."
-		lacks = func(t Token) bool { return t.Mode != cluster.Generated && !a.Delivery.Manual }
+		lacks = func(t Token) bool { return t.Mode != fsm.Generated && !a.Delivery.Manual }
 	}
 	clients := slices.Collect(maps.Values(v.State.SigningClients))
 	for _, label := range a.Slots {
@@ -113,7 +114,7 @@ func (v *Situation) restartProblems() (list []Problem) {
 	for _, name := range slices.Sorted(maps.Keys(v.State.Apps)) {
 		a := v.State.Apps[name]
 		run, ok := a.Runs[v.Node]
-		if !a.On(v.Node) || !ok || run.OK || v.AppWaits[name] != "" || a.Restart.Kind == cluster.RestartNone {
+		if !a.On(v.Node) || !ok || run.OK || v.AppWaits[name] != "" || a.Restart.Kind == fsm.RestartNone {
 			continue
 		}
 		remedy := "Keyferry does not try again. Fix the problem, then restart the application from its page."
@@ -176,7 +177,7 @@ func (v *Situation) signingProblems() (list []Problem) {
 	for _, name := range slices.Sorted(maps.Keys(v.State.SigningClients)) {
 		c := v.State.SigningClients[name]
 		left := c.Until.Sub(v.Now)
-		if c.Suspended && left > 0 && c.SuspendedAt() != cluster.ClusterRestored { // a restore has its checklist
+		if c.Suspended && left > 0 && c.SuspendedAt() != fsm.ClusterRestored { // a restore has its checklist
 			list = append(list, clientSuspended.problem("", name).addRemedy("That is %s.", signing.Suspension(c)))
 		}
 		if !c.Suspended && left > 0 && left < clientWarning && v.Now.Sub(c.Contact().Used) < clientInUse {

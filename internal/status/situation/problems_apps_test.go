@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/apps"
 )
 
@@ -50,7 +51,7 @@ func TestCredentialOfReplicas(t *testing.T) {
 	} {
 		v := &Situation{Now: now, State: &cluster.State{Nodes: map[string]cluster.Node{"1": {Key: "a"}, "2": {Key: "b"}, "3": {Key: "c"}},
 			SigningClients: map[string]cluster.SigningClient{"pods": {Replicas: true, Until: now.AddDate(1, 0, 0),
-				Copies: []cluster.ClientCopy{{Certificate: c.inUse, Seen: now.Add(-time.Hour), Stopped: true}},
+				Copies: []fsm.ClientCopy{{Certificate: c.inUse, Seen: now.Add(-time.Hour), Stopped: true}},
 				Machine: cluster.Machine{NodeKeys: strings.Fields(c.keys), Certificate: cluster.MachineCertificate{Hash: "new", Until: now.AddDate(0, 0, c.current)},
 					Previous: cluster.MachineCertificate{Hash: "old", Until: now.AddDate(0, 0, c.previous)}}}}}}
 		if got := v.signingProblems(); len(got) != min(len(c.says), 1) || len(got) > 0 && !strings.Contains(got[0].Remedy, c.says) {

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/backups/checklist"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/escrow"
@@ -253,7 +253,7 @@ func (b Backups) destinationProblems(now time.Time) (list []Problem) {
 
 // destinationWorks reports whether the destination has a good backup, or is no longer there.
 func destinationWorks(v *Situation, id Identity) bool {
-	return !slices.ContainsFunc(v.State.Backup.Runs[id.Node], func(r cluster.BackupRun) bool { return r.Target == id.Subject && r.Good.IsZero() })
+	return !slices.ContainsFunc(v.State.Backup.Runs[id.Node], func(r fsm.BackupRun) bool { return r.Target == id.Subject && r.Good.IsZero() })
 }
 
 var (
@@ -341,7 +341,7 @@ func (v *Situation) restoreProblems() []Problem {
 		}
 	}
 	p = p.addRemedy("Until it is finished, nodes start nothing that cannot be undone.")
-	if l.Item(cluster.ItemKeys).State == checklist.Open {
+	if l.Item(fsm.ItemKeys).State == checklist.Open {
 		p.Severity = Bad
 	}
 	return []Problem{p}
@@ -385,9 +385,9 @@ func (v *Situation) escrowProblems() (list []Problem) {
 	waiting := map[string]int{}
 	for fp, e := range s.Escrow.Keys {
 		switch state := s.EscrowVerdict(e); {
-		case state == cluster.EscrowFailed:
+		case state == fsm.EscrowFailed:
 			failed = append(failed, fp)
-		case state.Good(), s.Protocol() < cluster.ProtocolVerified, v.Now.Sub(e.Time) < verifyTimeout:
+		case state.Good(), s.Protocol() < fsm.ProtocolVerified, v.Now.Sub(e.Time) < verifyTimeout:
 		case len(escrow.Holders(s, s.Escrow.Masters[e.Master].Slot, e.Master)) > 0: // otherwise masterLost covers it
 			waiting[coverage.EscrowCopyOf(s, fp).Needs]++
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -15,42 +16,42 @@ func TestBackupProblems(t *testing.T) {
 	now := time.Now()
 	longAgo := now.AddDate(-2, 0, 0)
 	cards := func(s *cluster.State) {
-		s.Backup.Cards, s.Backup.Code.Lock = cluster.BackupCards{Need: 2, Lock: []byte("2"), Set: longAgo}, nil
-		s.Backup.Cards.Known = []cluster.BackupCard{{Share: 1}, {Share: 2}}
+		s.Backup.Cards, s.Backup.Code.Lock = fsm.BackupCards{Need: 2, Lock: []byte("2"), Set: longAgo}, nil
+		s.Backup.Cards.Known = []fsm.BackupCard{{Share: 1}, {Share: 2}}
 	}
-	drill := func(d cluster.Drill) func(*cluster.State, *cluster.BackupRun) {
-		return func(s *cluster.State, _ *cluster.BackupRun) { s.Backup.Drills = []cluster.Drill{d} }
+	drill := func(d fsm.Drill) func(*cluster.State, *fsm.BackupRun) {
+		return func(s *cluster.State, _ *fsm.BackupRun) { s.Backup.Drills = []fsm.Drill{d} }
 	}
 	for name, c := range map[string]struct {
-		change  func(*cluster.State, *cluster.BackupRun) // after the backup
+		change  func(*cluster.State, *fsm.BackupRun) // after the backup
 		verdict string
 		says    string // empty: no problem
 	}{
-		"all is well":       {func(*cluster.State, *cluster.BackupRun) {}, "Good", ""},
-		"own disk":          {func(_ *cluster.State, r *cluster.BackupRun) { r.Local = true }, "On the nodes only", "No backup is stored on another machine"},
-		"clock was ahead":   {func(_ *cluster.State, r *cluster.BackupRun) { r.Good = now.AddDate(0, 9, 0) }, "Good", "dated in the future"},
-		"failed drill":      {drill(cluster.Drill{Time: now, Failed: 3}), "Good", "cannot be restored"},
-		"old drill":         {drill(cluster.Drill{Time: longAgo.Add(time.Hour), Proved: 3}), "Good", "The last drill that passed"},
-		"incomplete drill":  {drill(cluster.Drill{Time: now, Absent: 1}), "Good", "was incomplete"},
-		"drill of old code": {drill(cluster.Drill{Time: now, Proved: 3, Opens: "another"}), "Good", "No drill has shown"},
-		"new recovery code": {func(s *cluster.State, _ *cluster.BackupRun) { s.Backup.Code.Public = []byte{2} }, "Incomplete", "No stored backup opens"},
-		"new policy": {func(s *cluster.State, _ *cluster.BackupRun) {
+		"all is well":       {func(*cluster.State, *fsm.BackupRun) {}, "Good", ""},
+		"own disk":          {func(_ *cluster.State, r *fsm.BackupRun) { r.Local = true }, "On the nodes only", "No backup is stored on another machine"},
+		"clock was ahead":   {func(_ *cluster.State, r *fsm.BackupRun) { r.Good = now.AddDate(0, 9, 0) }, "Good", "dated in the future"},
+		"failed drill":      {drill(fsm.Drill{Time: now, Failed: 3}), "Good", "cannot be restored"},
+		"old drill":         {drill(fsm.Drill{Time: longAgo.Add(time.Hour), Proved: 3}), "Good", "The last drill that passed"},
+		"incomplete drill":  {drill(fsm.Drill{Time: now, Absent: 1}), "Good", "was incomplete"},
+		"drill of old code": {drill(fsm.Drill{Time: now, Proved: 3, Opens: "another"}), "Good", "No drill has shown"},
+		"new recovery code": {func(s *cluster.State, _ *fsm.BackupRun) { s.Backup.Code.Public = []byte{2} }, "Incomplete", "No stored backup opens"},
+		"new policy": {func(s *cluster.State, _ *fsm.BackupRun) {
 			s.Policies = map[string]cluster.Policy{"key.destroy": {}}
 		}, "Incomplete", "The latest changes"},
-		"closed slot": {func(s *cluster.State, _ *cluster.BackupRun) {
-			s.Keys = map[string]map[string]cluster.Inventory{"ca": {"node1": {Keys: map[string]cluster.Held{"ab": {Fingerprint: "ab", Label: "root"}}}}}
+		"closed slot": {func(s *cluster.State, _ *fsm.BackupRun) {
+			s.Keys = map[string]map[string]fsm.Inventory{"ca": {"node1": {Keys: map[string]fsm.Held{"ab": {Fingerprint: "ab", Label: "root"}}}}}
 		}, "Incomplete", "1 key is in no backup that can be restored: root (slot ca)"},
-		"no officer": {func(s *cluster.State, _ *cluster.BackupRun) { s.Accounts = nil }, "Incomplete", "needs the password of a security officer"},
-		"older node": {func(s *cluster.State, _ *cluster.BackupRun) { s.Nodes["node2"] = cluster.Node{Protocol: 3} }, "Not known", "It is not known"},
+		"no officer": {func(s *cluster.State, _ *fsm.BackupRun) { s.Accounts = nil }, "Incomplete", "needs the password of a security officer"},
+		"older node": {func(s *cluster.State, _ *fsm.BackupRun) { s.Nodes["node2"] = cluster.Node{Protocol: 3} }, "Not known", "It is not known"},
 	} {
 		for _, protect := range []func(*cluster.State){func(*cluster.State) {}, cards} {
 			s := &cluster.State{Nodes: map[string]cluster.Node{"node1": {Name: "node1", Protocol: catalog.Protocol}}}
-			s.Accounts = map[string]cluster.Account{"anna": {Name: "anna", Roles: []cluster.RoleGrant{{Role: cluster.SecurityOfficer}}}}
-			s.Backup.Code = cluster.RecoveryCode{Public: []byte{1}, Owner: cluster.CertificateHash(nil), Set: longAgo, Lock: []byte("1")}
+			s.Accounts = map[string]fsm.Account{"anna": {Name: "anna", Roles: []cluster.RoleGrant{{Role: fsm.SecurityOfficer}}}}
+			s.Backup.Code = cluster.RecoveryCode{Public: []byte{1}, Owner: fsm.CertificateHash(nil), Set: longAgo, Lock: []byte("1")}
 			protect(s)
-			s.Backup.Drills = []cluster.Drill{{Time: now, Opens: catalog.Opens(s)}}
-			runs := []cluster.BackupRun{{Target: "nas", Time: now, Good: now, Opens: catalog.Opens(s), Guards: catalog.Guards(s), Codes: catalog.Codes(s, "node1")}}
-			s.Backup.Runs = map[string][]cluster.BackupRun{"node1": runs}
+			s.Backup.Drills = []fsm.Drill{{Time: now, Opens: catalog.Opens(s)}}
+			runs := []fsm.BackupRun{{Target: "nas", Time: now, Good: now, Opens: catalog.Opens(s), Guards: catalog.Guards(s), Codes: catalog.Codes(s, "node1")}}
+			s.Backup.Runs = map[string][]fsm.BackupRun{"node1": runs}
 			c.change(s, &runs[0])
 			v := &Situation{Now: now, Node: "node1", State: s}
 			list := v.backupProblems()
@@ -64,13 +65,13 @@ func TestBackupProblems(t *testing.T) {
 
 // TestLostMasterKey: the status page says it when no HSM can open keys in escrow any more.
 func TestLostMasterKey(t *testing.T) {
-	v := &Situation{State: &cluster.State{Keys: map[string]map[string]cluster.Inventory{}}}
-	v.State.Escrow = cluster.Escrow{Masters: map[string]cluster.MasterKey{"m": {Slot: "Slot01", Label: "escrow-2026"}, "idle": {Slot: "Slot01"}}, Keys: map[string]cluster.Escrowed{"k": {Master: "m"}}}
+	v := &Situation{State: &cluster.State{Keys: map[string]map[string]fsm.Inventory{}}}
+	v.State.Escrow = fsm.Escrow{Masters: map[string]cluster.MasterKey{"m": {Slot: "Slot01", Label: "escrow-2026"}, "idle": {Slot: "Slot01"}}, Keys: map[string]fsm.Escrowed{"k": {Master: "m"}}}
 	list := v.escrowProblems()
 	if len(list) != 1 || list[0].Severity != Bad || list[0].Text != "No HSM has the master escrow key escrow-2026 any more, so 1 key in escrow cannot be recovered." {
 		t.Errorf("%+v", list)
 	}
-	v.State.Keys["Slot01"] = map[string]cluster.Inventory{"node1": {Keys: map[string]cluster.Held{"m": {Fingerprint: "m"}}}}
+	v.State.Keys["Slot01"] = map[string]fsm.Inventory{"node1": {Keys: map[string]fsm.Held{"m": {Fingerprint: "m"}}}}
 	if list := v.escrowProblems(); len(list) > 0 {
 		t.Errorf("with the key there: %+v", list)
 	}
@@ -78,21 +79,21 @@ func TestLostMasterKey(t *testing.T) {
 
 // A copy that has failed is a problem at once, and one that is not verified after a minute.
 func TestCopyProblems(t *testing.T) {
-	now, held := time.Now(), cluster.Inventory{Keys: map[string]cluster.Held{"m": {Fingerprint: "m"}}}
+	now, held := time.Now(), fsm.Inventory{Keys: map[string]fsm.Held{"m": {Fingerprint: "m"}}}
 	for want, c := range map[string]struct {
 		age    time.Duration
-		checks map[string]cluster.EscrowCheck
+		checks map[string]fsm.EscrowCheck
 	}{
 		"": {time.Second, nil},
 		"Escrow is not verified for 1 key. To verify the copies, node2 must be online, with slot vault active.": {time.Hour,
-			map[string]cluster.EscrowCheck{"node1": {}}},
+			map[string]fsm.EscrowCheck{"node1": {}}},
 		"The copy of the key root in escrow failed its check on node2: it is damaged. Do not rely on it. Add the key to escrow again, on a node that has it.": {
-			time.Second, map[string]cluster.EscrowCheck{"node1": {}, "node2": {Problem: "it is damaged"}}},
+			time.Second, map[string]fsm.EscrowCheck{"node1": {}, "node2": {Problem: "it is damaged"}}},
 	} {
-		s := &cluster.State{Nodes: map[string]cluster.Node{"node1": {Protocol: cluster.Protocol}}, Keys: map[string]map[string]cluster.Inventory{"vault": {"node1": held, "node2": held}}}
-		s.Escrow = cluster.Escrow{Masters: map[string]cluster.MasterKey{"m": {Slot: "vault"}}, Keys: map[string]cluster.Escrowed{
+		s := &cluster.State{Nodes: map[string]cluster.Node{"node1": {Protocol: fsm.Protocol}}, Keys: map[string]map[string]fsm.Inventory{"vault": {"node1": held, "node2": held}}}
+		s.Escrow = fsm.Escrow{Masters: map[string]cluster.MasterKey{"m": {Slot: "vault"}}, Keys: map[string]fsm.Escrowed{
 			"k":    {Label: "root", Node: "node1", Master: "m", Time: now.Add(-c.age), Checks: c.checks},
-			"good": {Label: "good", Node: "node1", Master: "m", Checks: map[string]cluster.EscrowCheck{"node2": {}}}}}
+			"good": {Label: "good", Node: "node1", Master: "m", Checks: map[string]fsm.EscrowCheck{"node2": {}}}}}
 		got := ""
 		for _, p := range (&Situation{State: s, Now: now}).escrowProblems() {
 			got += p.Text + " " + p.Remedy
@@ -110,12 +111,12 @@ func TestPendingBackup(t *testing.T) {
 		failure, want string
 	}{{time.Second, "", "info"}, {time.Second, "no space", "warn"}, {time.Hour, "", "warn warn warn"}} {
 		now := time.Now()
-		s := &cluster.State{Nodes: map[string]cluster.Node{"a": {Protocol: catalog.Protocol}}, Audit: []cluster.Entry{{Time: now.Add(-c.age)}},
-			Accounts: map[string]cluster.Account{"anna": {Name: "anna", Roles: []cluster.RoleGrant{{Role: cluster.SecurityOfficer}}}},
-			Slots:    map[string]cluster.Slot{"ca": {Seats: map[string]cluster.Seat{"a": {Mode: cluster.Generated, State: cluster.Active}}}},
-			Keys:     map[string]map[string]cluster.Inventory{"ca": {"a": {Keys: map[string]cluster.Held{"ab": {Fingerprint: "ab", Since: now.Add(-c.age)}}}}}}
-		s.Backup.Code = cluster.RecoveryCode{Public: []byte{1}, Owner: cluster.CertificateHash(nil), Set: now.AddDate(0, 0, -1), Lock: []byte("1")}
-		s.Backup.Runs = map[string][]cluster.BackupRun{"a": {{Target: "nas", Good: now, Error: c.failure, Opens: catalog.Opens(s), Guards: "old", Codes: "old"}}}
+		s := &cluster.State{Nodes: map[string]cluster.Node{"a": {Protocol: catalog.Protocol}}, Audit: []fsm.Entry{{Time: now.Add(-c.age)}},
+			Accounts: map[string]fsm.Account{"anna": {Name: "anna", Roles: []cluster.RoleGrant{{Role: fsm.SecurityOfficer}}}},
+			Slots:    map[string]cluster.Slot{"ca": {Seats: map[string]cluster.Seat{"a": {Mode: fsm.Generated, State: fsm.Active}}}},
+			Keys:     map[string]map[string]fsm.Inventory{"ca": {"a": {Keys: map[string]fsm.Held{"ab": {Fingerprint: "ab", Since: now.Add(-c.age)}}}}}}
+		s.Backup.Code = cluster.RecoveryCode{Public: []byte{1}, Owner: fsm.CertificateHash(nil), Set: now.AddDate(0, 0, -1), Lock: []byte("1")}
+		s.Backup.Runs = map[string][]fsm.BackupRun{"a": {{Target: "nas", Good: now, Error: c.failure, Opens: catalog.Opens(s), Guards: "old", Codes: "old"}}}
 		v := &Situation{Now: now, Node: "a", State: s, Seen: map[string]acts.Seen{"a": {Answers: true}}}
 		var got []string
 		for _, a := range v.group(v.backupProblems()) {

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/issuing"
@@ -14,7 +14,7 @@ import (
 )
 
 var (
-	certificateExpires = define(Kind{Code: "certificate_expires", severity: Warn, LocalBefore: cluster.ProtocolSummaries, visible: expiryKnown,
+	certificateExpires = define(Kind{Code: "certificate_expires", severity: Warn, LocalBefore: fsm.ProtocolSummaries, visible: expiryKnown,
 		Says:         "The certificate of a key in slot {subject} expires soon or has expired.",
 		plural:       "{count} certificates expire soon or have expired.",
 		remedy:       "Programs reject it once it has expired. Renew it on its page, with the same key.",
@@ -79,7 +79,7 @@ func (v *Situation) unknownExpiryProblems() (list []Problem) {
 		return p.withLink(KeyFilter{Slot: p.Subject, Show: "unknown"}.Path("/certificates"), "Show certificates")
 	}
 	remedy := "Activate the slot once, on a node that has its keys. All nodes then know the expiry, also after the slot is closed again."
-	if v.State.Protocol() < cluster.ProtocolSummaries {
+	if v.State.Protocol() < fsm.ProtocolSummaries {
 		remedy = "Upgrade all nodes, and then activate the slot once if it is closed. " +
 			"Until then, a node knows only the certificates that it has read since its start."
 	}

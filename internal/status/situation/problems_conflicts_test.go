@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
@@ -16,9 +17,9 @@ func TestConflictProblems(t *testing.T) {
 		"both stay":                {func(*Situation) {}, 1},
 		"a deletion is postponed":  {func(v *Situation) { v.Coverage[0].Deletion = &coverage.Deletion{Postponed: true} }, 1},
 		"a deletion is followed":   {func(v *Situation) { v.Coverage[0].Deletion = &coverage.Deletion{} }, 0},
-		"the old one is destroyed": {func(v *Situation) { v.State.Destroyed = map[string]cluster.Destruction{"old ca": {}} }, 0},
+		"the old one is destroyed": {func(v *Situation) { v.State.Destroyed = map[string]fsm.Destruction{"old ca": {}} }, 0},
 		"both are accepted": {func(v *Situation) {
-			v.Coverage[0].Accepted, v.Coverage[1].Accepted = &cluster.Acceptance{}, &cluster.Acceptance{}
+			v.Coverage[0].Accepted, v.Coverage[1].Accepted = &fsm.Acceptance{}, &fsm.Acceptance{}
 		}, 0},
 	} {
 		v := &Situation{State: new(cluster.State), Coverage: []coverage.KeyCoverage{

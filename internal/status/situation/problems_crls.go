@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/issuing"
@@ -116,7 +117,7 @@ func (v *Situation) WhoOpens(label, fingerprint string) string {
 		if _, has := v.State.Keys[label][node].Keys[fingerprint]; !has || node != v.Node && !v.Seen[node].Answers {
 			continue
 		}
-		if slot.Seats[node].State == cluster.Active {
+		if slot.Seats[node].State == fsm.Active {
 			return ""
 		}
 		closed = append(closed, slot.Seats[node])
@@ -174,10 +175,10 @@ var revocationWaits = define(Kind{Code: "revocation_not_repeated", severity: War
 func (v *Situation) approvedRevocationProblems() (list []Problem) {
 	for _, id := range slices.Sorted(maps.Keys(v.State.Approvals)) {
 		a := v.State.Approvals[id]
-		if a.Act != cluster.ActSignCRL || a.StateAt(v.Now) != cluster.ApprovalWaiting {
+		if a.Act != fsm.ActSignCRL || a.StateAt(v.Now) != fsm.ApprovalWaiting {
 			continue
 		}
-		act, kept := a.Asks().(*cluster.BeginAct)
+		act, kept := a.Asks().(*fsm.BeginAct)
 		if !kept || act.Revokes.Entry.Serial == "" {
 			continue
 		}

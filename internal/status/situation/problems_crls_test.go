@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 func TestCRLProblems(t *testing.T) {
@@ -21,29 +22,29 @@ func TestCRLProblems(t *testing.T) {
 	part := list(0, 365)
 	part.Scoped = true
 	for name, c := range map[string]struct {
-		list           cluster.CRL
+		list           fsm.CRL
 		severity, says string
 	}{
-		"valid":            {cluster.CRL{Current: list(300, 365)}, "", ""},
-		"short and valid":  {cluster.CRL{Current: list(5, 9)}, "", ""},
-		"none":             {cluster.CRL{}, Warn, "has not signed a CRL yet"},
-		"expires":          {cluster.CRL{Current: list(306, 365)}, Warn, "expires in"},
-		"short, expires":   {cluster.CRL{Current: list(7, 9)}, Warn, "expires in"},
-		"expired":          {cluster.CRL{Current: list(10, 9)}, Bad, "expired"},
-		"too long":         {cluster.CRL{Current: list(30, 3650)}, Warn, "longer than the setting of 365 days"},
-		"a part":           {cluster.CRL{Current: part}, Warn, "only some certificates"},
-		"renamed":          {cluster.CRL{Current: renamed}, Warn, "earlier name"},
-		"incomplete":       {cluster.CRL{Current: list(2, 365), Revocations: revoked(time.Hour)}, Warn, "lacks 1 revocation"},
-		"long incomplete":  {cluster.CRL{Current: list(2, 365), Revocations: revoked(25 * time.Hour)}, Bad, "lacks 1 revocation"},
-		"before a restore": {cluster.CRL{Current: list(2, 365), Generation: "earlier"}, Bad, "does not know"},
+		"valid":            {fsm.CRL{Current: list(300, 365)}, "", ""},
+		"short and valid":  {fsm.CRL{Current: list(5, 9)}, "", ""},
+		"none":             {fsm.CRL{}, Warn, "has not signed a CRL yet"},
+		"expires":          {fsm.CRL{Current: list(306, 365)}, Warn, "expires in"},
+		"short, expires":   {fsm.CRL{Current: list(7, 9)}, Warn, "expires in"},
+		"expired":          {fsm.CRL{Current: list(10, 9)}, Bad, "expired"},
+		"too long":         {fsm.CRL{Current: list(30, 3650)}, Warn, "longer than the setting of 365 days"},
+		"a part":           {fsm.CRL{Current: part}, Warn, "only some certificates"},
+		"renamed":          {fsm.CRL{Current: renamed}, Warn, "earlier name"},
+		"incomplete":       {fsm.CRL{Current: list(2, 365), Revocations: revoked(time.Hour)}, Warn, "lacks 1 revocation"},
+		"long incomplete":  {fsm.CRL{Current: list(2, 365), Revocations: revoked(25 * time.Hour)}, Bad, "lacks 1 revocation"},
+		"before a restore": {fsm.CRL{Current: list(2, 365), Generation: "earlier"}, Bad, "does not know"},
 	} {
-		c.list.Slot, c.list.Key, c.list.Settings = "RootCA", "key", cluster.CRLSettings{On: true, Days: 365}
-		key := cluster.Held{Fingerprint: "key", Label: "root", Summaries: cluster.ListOf(cluster.CertificateSummary{CAName: "name"})}
+		c.list.Slot, c.list.Key, c.list.Settings = "RootCA", "key", fsm.CRLSettings{On: true, Days: 365}
+		key := fsm.Held{Fingerprint: "key", Label: "root", Summaries: fsm.ListOf(fsm.CertificateSummary{CAName: "name"})}
 		v := &Situation{Node: "node1", Now: now, State: &cluster.State{
-			CRLs: map[string]cluster.CRL{"key": c.list},
-			Keys: map[string]map[string]cluster.Inventory{"RootCA": {"node1": {Keys: map[string]cluster.Held{"key": key}}}},
+			CRLs: map[string]fsm.CRL{"key": c.list},
+			Keys: map[string]map[string]fsm.Inventory{"RootCA": {"node1": {Keys: map[string]fsm.Held{"key": key}}}},
 			Slots: map[string]cluster.Slot{"RootCA": {Label: "RootCA",
-				Seats:   map[string]cluster.Seat{"node1": {Node: "node1", Mode: cluster.Shared, Generation: 1}},
+				Seats:   map[string]cluster.Seat{"node1": {Node: "node1", Mode: fsm.Shared, Generation: 1}},
 				Custody: []cluster.Split{{Generation: 1, Threshold: 2, Shares: []cluster.Share{{Account: "frida"}, {Account: "greta"}}}}}},
 		}}
 		switch got := v.crlProblems(); {
@@ -57,24 +58,24 @@ func TestCRLProblems(t *testing.T) {
 }
 
 func TestUncoveredRevocations(t *testing.T) {
-	now, on := time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC), cluster.CRLSettings{On: true}
+	now, on := time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC), fsm.CRLSettings{On: true}
 	revoked := func(issuer, serial string, version uint64) []cluster.Revocation {
 		return []cluster.Revocation{{Issuer: issuer, Serial: serial, Version: version}}
 	}
 	for name, c := range map[string]struct {
-		list cluster.CRL
+		list fsm.CRL
 		says string
 	}{
-		"covered":               {cluster.CRL{Settings: on, Revocations: revoked("name", "1", 0)}, ""},
-		"under an earlier name": {cluster.CRL{Settings: on, Revocations: revoked("earlier", "1", 0)}, "another name"},
-		"expired since":         {cluster.CRL{Settings: on, Revocations: revoked("earlier", "2", 0)}, ""},
-		"switched off":          {cluster.CRL{Revocations: revoked("name", "1", 1)}, "switched off"},
-		"handed over":           {cluster.CRL{Revocations: revoked("name", "1", 0)}, ""},
+		"covered":               {fsm.CRL{Settings: on, Revocations: revoked("name", "1", 0)}, ""},
+		"under an earlier name": {fsm.CRL{Settings: on, Revocations: revoked("earlier", "1", 0)}, "another name"},
+		"expired since":         {fsm.CRL{Settings: on, Revocations: revoked("earlier", "2", 0)}, ""},
+		"switched off":          {fsm.CRL{Revocations: revoked("name", "1", 1)}, "switched off"},
+		"handed over":           {fsm.CRL{Revocations: revoked("name", "1", 0)}, ""},
 	} {
 		c.list.Slot, c.list.Key, c.list.Issuer, c.list.Current = "CA", "key", "name", cluster.SignedCRL{DER: []byte{1}, Issuer: "name"}
-		v := &Situation{Now: now, State: &cluster.State{CRLs: map[string]cluster.CRL{"key": c.list},
-			Issued: []cluster.IssuedCertificate{{Slot: "CA", Key: "key", Issuer: "earlier", Serial: "2", Until: now.Add(-time.Hour)}},
-			Keys:   map[string]map[string]cluster.Inventory{"CA": {"node1": {Keys: map[string]cluster.Held{"key": {Fingerprint: "key"}}}}}}}
+		v := &Situation{Now: now, State: &cluster.State{CRLs: map[string]fsm.CRL{"key": c.list},
+			Issued: []fsm.IssuedCertificate{{Slot: "CA", Key: "key", Issuer: "earlier", Serial: "2", Until: now.Add(-time.Hour)}},
+			Keys:   map[string]map[string]fsm.Inventory{"CA": {"node1": {Keys: map[string]fsm.Held{"key": {Fingerprint: "key"}}}}}}}
 		if got := v.uncoveredProblems(); (len(got) == 0) != (c.says == "") || len(got) > 0 && !strings.Contains(got[0].Remedy, c.says) {
 			t.Errorf("%s: %+v", name, got)
 		}

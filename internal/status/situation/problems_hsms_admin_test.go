@@ -7,6 +7,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node"
 )
 
@@ -34,7 +35,7 @@ func TestAdminTokenCauses(t *testing.T) {
 // No code opens a token that is not there.
 func TestClosedSlotWithoutToken(t *testing.T) {
 	v := &Situation{Node: "node1", State: new(cluster.State)}
-	seat := cluster.Seat{Node: "node2", Mode: cluster.Manual, State: cluster.Down, Reason: "token 12: there is no such token"}
+	seat := cluster.Seat{Node: "node2", Mode: fsm.Manual, State: fsm.Down, Reason: "token 12: there is no such token"}
 	for protocol, want := range map[int]bool{5: true, 6: false} {
 		v.State.Nodes = map[string]cluster.Node{"node2": {Protocol: protocol}}
 		if v.tokenAbsent(slotSeat{"ca", seat}) != want {

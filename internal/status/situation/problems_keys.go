@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/selftests"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -426,7 +426,7 @@ func (v *Situation) inventoryProblems() (list []Problem) {
 			}
 			list = append(list, p)
 		}
-		if slot.Unnoticed != "" && slot.State == cluster.Active {
+		if slot.Unnoticed != "" && slot.State == fsm.Active {
 			list = append(list, keysUnnoticed.problem(v.Node, slot.Label).addRemedy("%s", slot.Unnoticed).
 				withLink(paths.Slot(slot.Label), "Show slot"))
 		}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/pubkey"
@@ -16,8 +17,8 @@ func TestGapThatNoCopyCloses(t *testing.T) {
 	seat.Receiver = "statement"
 	var v Situation
 	v.State = &cluster.State{
-		Nodes: map[string]cluster.Node{"soft": {Protocol: cluster.Protocol}},
-		Slots: map[string]cluster.Slot{"ca": {Seats: map[string]cluster.Seat{"soft": seat}, Sync: cluster.SyncPolicy{Mode: cluster.Automatic}}},
+		Nodes: map[string]cluster.Node{"soft": {Protocol: fsm.Protocol}},
+		Slots: map[string]cluster.Slot{"ca": {Seats: map[string]cluster.Seat{"soft": seat}, Sync: cluster.SyncPolicy{Mode: fsm.Automatic}}},
 	}
 	for _, c := range []struct{ typ, severity string }{{pubkey.MLDSA65, Warn}, {"EC P-256", Bad}} {
 		v.Coverage = append(v.Coverage, coverage.KeyCoverage{Slot: "ca", Key: coverage.KeyName{Type: c.typ}, Nodes: map[string]coverage.Presence{"soft": coverage.Missing}})

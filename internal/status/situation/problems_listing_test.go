@@ -4,11 +4,12 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 func TestIncompleteListing(t *testing.T) {
 	v := &Situation{Node: "node1", State: &cluster.State{Nodes: map[string]cluster.Node{"node1": {Name: "node1"}}}}
-	v.State.Keys = map[string]map[string]cluster.Inventory{"ca": {"node1": {Incomplete: true}}}
+	v.State.Keys = map[string]map[string]fsm.Inventory{"ca": {"node1": {Incomplete: true}}}
 	if got := v.listingProblems(); len(got) != 1 || got[0].Text != "The HSM of node1 does not list all objects of slot ca." {
 		t.Errorf("%+v", got)
 	}

@@ -5,8 +5,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/acts"
 )
@@ -117,7 +117,7 @@ func (v *Situation) nodeProblems() (list []Problem) {
 		if last := v.Seen[name].Last; !last.IsZero() {
 			p = p.withText("Node %s is offline, last seen %s.", name, v.relative(last))
 		}
-		if v.State.Nodes[name].Protector == cluster.ByPassphrase {
+		if v.State.Nodes[name].Protector == fsm.ByPassphrase {
 			p = p.addRemedy("Its node key is protected by a passphrase: after every start, somebody must run keyferry unseal on it.")
 		}
 		if slices.Contains(v.Status.Voters, name) && v.Status.Quorum {
@@ -256,7 +256,7 @@ func (v *Situation) listingProblems() (list []Problem) {
 func (v *Situation) uncountedProblems(name string) (list []Problem) {
 	for _, label := range slices.Sorted(maps.Keys(v.State.Keys)) {
 		inv := v.State.Keys[label][name]
-		if inv.Full() && v.Seen[name].Health.Unlisted[label] == 0 && v.State.Slots[label].Seats[name].State != cluster.Active {
+		if inv.Full() && v.Seen[name].Health.Unlisted[label] == 0 && v.State.Slots[label].Seats[name].State != fsm.Active {
 			list = append(list, keysUnlisted.problem(name, label).withSeverity(Warn).withLink(v.PageOn(name, "/slots"), "Show slots").
 				withText("Slot %s on %s may hold more than the maximum of %d keys that can be listed.", label, name, len(inv.Keys)).
 				addRemedy("Activate the slot to count them."))

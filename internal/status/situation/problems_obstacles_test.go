@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -63,7 +64,7 @@ func TestNodeThatCannotWrite(t *testing.T) {
 }
 
 func TestNoSideOfDivergenceIsHealthy(t *testing.T) {
-	connected := cluster.Node{Status: cluster.Connected}
+	connected := cluster.Node{Status: fsm.Connected}
 	checked := acts.Seen{Answers: true, Health: acts.Health{Findings: &acts.Findings{}}}
 	v := &Situation{Node: "node1", Status: cluster.Status{Quorum: true},
 		State: &cluster.State{Nodes: map[string]cluster.Node{"node1": connected, "node2": connected, "node3": connected}},

@@ -1,8 +1,8 @@
 package situation
 
 import (
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/checklist"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
@@ -24,7 +24,7 @@ func (v *Situation) recheckProblems() (list []Problem) {
 	for _, item := range checklist.Rechecks(v.State) {
 		switch {
 		case item.State != checklist.Open:
-		case item.Name == cluster.ItemChanges:
+		case item.Name == fsm.ItemChanges:
 			list = append(list, rolledBack.problem("", "").
 				withText("The cluster was rolled back: the backup %s has changes that it lacks.", v.State.Backup.Rollback.Later.File))
 		default:

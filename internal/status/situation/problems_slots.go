@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/webconf/paths"
@@ -21,7 +22,7 @@ type slotSeat struct {
 
 // needsActivation reports whether the slot is closed, and a user with the code or its custodians can open it.
 func (s slotSeat) needsActivation() bool {
-	return s.State == cluster.Down && s.Mode != cluster.Generated
+	return s.State == fsm.Down && s.Mode != fsm.Generated
 }
 
 // seatsOn returns the tokens that a node has in slots, or none if it is offline. For this node, it uses the local state, which is newer.
@@ -85,17 +86,17 @@ func (v *Situation) slotProblems() (list []Problem) {
 	for _, s := range v.allSeats() {
 		module, enabled := v.Modules[s.Module]
 		switch {
-		case s.State == cluster.Active && s.CodeRefused:
+		case s.State == fsm.Active && s.CodeRefused:
 			list = append(list, codeRefused.problem(s.Node, s.Label).withLink(v.PageOn(s.Node, paths.SlotToken(s.Label)), "Enter code").
 				withText("Slot %s will stay closed on %s after the next restart: its token rejects the stored code.", s.Label, s.Node))
-		case s.State == cluster.Active:
+		case s.State == fsm.Active:
 		case s.needsActivation() && s.ClosedBy != "":
 			onPurpose = append(onPurpose, s)
-		case s.needsActivation() && s.Mode == cluster.Shared:
+		case s.needsActivation() && s.Mode == fsm.Shared:
 			shared = append(shared, s)
 		case s.needsActivation():
 			manual = append(manual, s)
-		case s.State == cluster.Broken && s.Node == v.Node && enabled && !module.Up: // moduleStopped covers it
+		case s.State == fsm.Broken && s.Node == v.Node && enabled && !module.Up: // moduleStopped covers it
 		default:
 			why := [2]string{s.Node, words.Stopped(s.Reason)}
 			broken[why] = append(broken[why], s.Label)
@@ -158,10 +159,10 @@ func (v *Situation) closedProblem(seats []slotSeat) Problem {
 	case first.ClosedBy != "":
 		p = p.withSeverity(Info).addRemedy("%s", inflect(n, "Somebody has deactivated it. It stays closed until it is activated again.",
 			"Somebody has deactivated them. They stay closed until they are activated again."))
-	case first.Mode == cluster.Shared:
+	case first.Mode == fsm.Shared:
 		awaited = ": waiting for its custodians"
 		p = p.addRemedy("%s until enough custodians have taken part under Activation or with keyferry slots contribute --as ACCOUNT.", effect)
-	case !slices.ContainsFunc(seats, func(s slotSeat) bool { return s.Mode != cluster.Generated && !s.Kept || !v.tokenAbsent(s) }):
+	case !slices.ContainsFunc(seats, func(s slotSeat) bool { return s.Mode != fsm.Generated && !s.Kept || !v.tokenAbsent(s) }):
 		awaited = ": waiting for its HSM"
 		p = p.addRemedy("%s until the HSM is back. No code has to be entered.", effect)
 	default:
@@ -171,7 +172,7 @@ func (v *Situation) closedProblem(seats []slotSeat) Problem {
 	if names := v.waitingApps(seats); len(names) > 0 {
 		p = p.addRemedy("Keyferry then restarts %s.", words.And(names))
 	}
-	if len(seats) == 1 && first.Node == v.Node && first.Mode == cluster.Manual {
+	if len(seats) == 1 && first.Node == v.Node && first.Mode == fsm.Manual {
 		p.Path = paths.Slot(first.Label) + "/activate"
 	}
 	if n == 1 {
@@ -190,7 +191,7 @@ func (v *Situation) closedProblem(seats []slotSeat) Problem {
 func (v *Situation) waitingApps(seats []slotSeat) (names []string) {
 	for _, name := range slices.Sorted(maps.Keys(v.AppWaits)) {
 		uses := func(s slotSeat) bool { return s.Node == v.Node && slices.Contains(v.State.Apps[name].Slots, s.Label) }
-		if v.State.Apps[name].Restart.Kind != cluster.RestartNone && slices.ContainsFunc(seats, uses) {
+		if v.State.Apps[name].Restart.Kind != fsm.RestartNone && slices.ContainsFunc(seats, uses) {
 			names = append(names, name)
 		}
 	}
@@ -201,7 +202,7 @@ func (v *Situation) waitingApps(seats []slotSeat) (names []string) {
 func slotOpen(v *Situation, id Identity) bool {
 	node := cmp.Or(id.Node, v.Node)
 	_, exists := v.State.Slots[id.Subject].Seats[node]
-	return !exists || slices.ContainsFunc(v.seatsOn(node), func(s slotSeat) bool { return s.Label == id.Subject && s.State == cluster.Active })
+	return !exists || slices.ContainsFunc(v.seatsOn(node), func(s slotSeat) bool { return s.Label == id.Subject && s.State == fsm.Active })
 }
 
 func ownSlotsOpen(v *Situation, _ Identity) bool { return v.Active() == len(v.Slots) }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/webconf/paths"
@@ -70,7 +71,7 @@ func (v *Situation) vanishedCertificateProblems() (list []Problem) {
 		fp := k.Key.Fingerprint
 		p := certificateVanished.problem("", k.Slot, fp).withLink(paths.Certificate(k.Slot, fp), "Decide").
 			withText("The certificate of key %s in slot %s has vanished from all nodes.", KeyName(coverage.NameOf(v.State.Keys[k.Slot], fp)), k.Slot)
-		if k.Key.Use == cluster.UseCA {
+		if k.Key.Use == fsm.UseCA {
 			p.Severity = Bad
 		}
 		list = append(list, p)

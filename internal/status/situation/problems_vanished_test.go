@@ -7,13 +7,14 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 func TestVanishedProblems(t *testing.T) {
 	s := &cluster.State{Vanished: map[string]cluster.Vanished{
-		"a ca":  {Slot: "ca", Key: cluster.Held{Fingerprint: "a", Label: "root"}, Node: "node2", Backup: cluster.StoredAt{Node: "node2", Target: "nas", File: "b.tar"}},
-		"b web": {Slot: "web", Key: cluster.Held{Fingerprint: "b", Label: "www"}},
-		"c web": {Slot: "web", Key: cluster.Held{Fingerprint: "c", Label: "mail"}},
+		"a ca":  {Slot: "ca", Key: fsm.Held{Fingerprint: "a", Label: "root"}, Node: "node2", Backup: cluster.StoredAt{Node: "node2", Target: "nas", File: "b.tar"}},
+		"b web": {Slot: "web", Key: fsm.Held{Fingerprint: "b", Label: "www"}},
+		"c web": {Slot: "web", Key: fsm.Held{Fingerprint: "c", Label: "mail"}},
 	}}
 	list := (&Situation{Now: time.Now(), Node: "node1", State: s}).vanishedProblems()
 	if len(list) != 2 || list[0].Severity != Bad || !strings.Contains(list[0].Text, "root") || !strings.Contains(list[0].Remedy, "b.tar") ||
@@ -24,9 +25,9 @@ func TestVanishedProblems(t *testing.T) {
 
 func TestCapacityProblems(t *testing.T) {
 	for accounts, want := range map[int]string{159: "", 160: Warn, 200: Bad} {
-		s := &cluster.State{Accounts: map[string]cluster.Account{}}
+		s := &cluster.State{Accounts: map[string]fsm.Account{}}
 		for i := range accounts {
-			s.Accounts[fmt.Sprint(i)] = cluster.Account{}
+			s.Accounts[fmt.Sprint(i)] = fsm.Account{}
 		}
 		got := ""
 		for _, p := range (&Situation{State: s}).capacityProblems() {
@@ -39,9 +40,9 @@ func TestCapacityProblems(t *testing.T) {
 }
 
 func TestVanishedCertificateProblems(t *testing.T) {
-	root, now := cluster.Held{Fingerprint: "a", Label: "root", Use: cluster.UseCA}, time.Now()
+	root, now := fsm.Held{Fingerprint: "a", Label: "root", Use: fsm.UseCA}, time.Now()
 	s := &cluster.State{Uncertified: map[string]cluster.Vanished{"a ca": {Slot: "ca", Key: root, Time: now}},
-		Keys: map[string]map[string]cluster.Inventory{"ca": {"node1": {Keys: map[string]cluster.Held{"a": root}}}}}
+		Keys: map[string]map[string]fsm.Inventory{"ca": {"node1": {Keys: map[string]fsm.Held{"a": root}}}}}
 	if list := (&Situation{Now: now, State: s}).vanishedCertificateProblems(); len(list) > 0 {
 		t.Errorf("while a program may store the next: %+v", list)
 	}

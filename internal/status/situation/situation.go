@@ -8,6 +8,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access"
 	"github.com/keyferry/keyferry/internal/access/explain"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/notify"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/webcert"
@@ -177,7 +178,7 @@ func (v *Situation) Votes() coverage.Votes {
 func (v *Situation) Active() int {
 	n := 0
 	for _, s := range v.Slots {
-		if s.State == cluster.Active {
+		if s.State == fsm.Active {
 			n++
 		}
 	}
@@ -192,7 +193,7 @@ func (v *Situation) Seats(name string) (active, total int) {
 	for _, slot := range v.State.Slots {
 		if seat, ok := slot.Seats[name]; ok {
 			total++
-			if seat.State == cluster.Active {
+			if seat.State == fsm.Active {
 				active++
 			}
 		}

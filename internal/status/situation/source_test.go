@@ -16,6 +16,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	model "github.com/keyferry/keyferry/internal/dev/statetest"
 	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/internal/keys/reconcile"
@@ -54,7 +55,7 @@ func (h *history) step() string {
 	s, key := &next, model.Key(label, h.IntN(historyKeys+2), h.now)
 	fp, slot, soon := key.Fingerprint, s.Slots[label], h.now.Add(coverage.CacheAge*time.Duration(1+h.IntN(3)))
 	slot.Label = label
-	inventory := func(change func(*cluster.Inventory)) { s = model.WithInventory(s, label, node, change) }
+	inventory := func(change func(*fsm.Inventory)) { s = model.WithInventory(s, label, node, change) }
 	seat := func(change func(*cluster.Seat)) {
 		seat := slot.Seats[node]
 		change(&seat)
@@ -83,27 +84,27 @@ func (h *history) step() string {
 		},
 		"same label": func() {
 			key = model.Named(model.Key(label, 100+h.IntN(3), h.now), pick(h, "a", "z"), 0)
-			key.Class = pick(h, cluster.SecretKey, cluster.SecretKey, cluster.PrivateKey) // only key pairs may share it
+			key.Class = pick(h, fsm.SecretKey, fsm.SecretKey, fsm.PrivateKey) // only key pairs may share it
 			s = model.WithKey(s, label, node, key)
 		},
-		"key lost": func() { inventory(func(i *cluster.Inventory) { i.Keys = model.Without(i.Keys, fp) }) },
+		"key lost": func() { inventory(func(i *fsm.Inventory) { i.Keys = model.Without(i.Keys, fp) }) },
 		"key deleted": func() {
-			inventory(func(i *cluster.Inventory) {
-				i.Keys, i.Gone = model.Without(i.Keys, fp), model.Set(i.Gone, fp, cluster.Gone{Key: key, At: h.now, Due: pick(h, time.Time{}, soon)})
+			inventory(func(i *fsm.Inventory) {
+				i.Keys, i.Gone = model.Without(i.Keys, fp), model.Set(i.Gone, fp, fsm.Gone{Key: key, At: h.now, Due: pick(h, time.Time{}, soon)})
 			})
 		},
 		"certificates deleted": func() {
 			key.Certs, key.Certificates = "", 0
 			s = model.WithKey(s, label, node, model.Named(key, key.Label, 0))
-			inventory(func(i *cluster.Inventory) { i.Bared = model.Set(i.Bared, fp, soon) })
+			inventory(func(i *fsm.Inventory) { i.Bared = model.Set(i.Bared, fp, soon) })
 		},
 		"release": func() {
-			inventory(func(i *cluster.Inventory) { i.Released, i.Gone = model.Set(i.Released, fp, h.now), nil })
+			inventory(func(i *fsm.Inventory) { i.Released, i.Gone = model.Set(i.Released, fp, h.now), nil })
 		},
-		"listed": func() { inventory(func(i *cluster.Inventory) { i.Reported = pick(h, h.now, h.now, time.Time{}) }) },
+		"listed": func() { inventory(func(i *fsm.Inventory) { i.Reported = pick(h, h.now, h.now, time.Time{}) }) },
 		"activation": func() {
 			seat(func(seat *cluster.Seat) {
-				seat.State, seat.Since, seat.Receiver = pick(h, cluster.Active, cluster.Active, cluster.Down), h.now, "statement"
+				seat.State, seat.Since, seat.Receiver = pick(h, fsm.Active, fsm.Active, fsm.Down), h.now, "statement"
 			})
 		},
 		"token": func() {
@@ -117,7 +118,7 @@ func (h *history) step() string {
 			s.Slots, s.Keys = model.Set(s.Slots, label, slot), model.Set(s.Keys, label, model.Without(s.Keys[label], node))
 		},
 		"policy": func() {
-			slot.Sync = cluster.SyncPolicy{Mode: pick(h, cluster.Automatic, cluster.OnApproval, cluster.ByHand, cluster.ByDevice),
+			slot.Sync = cluster.SyncPolicy{Mode: pick(h, fsm.Automatic, fsm.OnApproval, fsm.ByHand, fsm.ByDevice),
 				Nodes: pick(h, nil, nil, []string{model.Node(0), model.Node(1)}), Most: h.IntN(2), Deletions: h.IntN(2)}
 			s.Slots = model.Set(s.Slots, label, slot)
 		},
@@ -128,7 +129,7 @@ func (h *history) step() string {
 		},
 		"trust": func() { s.Trust = model.Set(s.Trust, node, pick(h, nil, s.Trust[other])) },
 		"member": func() {
-			s.Nodes = model.Set(s.Nodes, node, cluster.Node{Name: node, Joined: h.now, Protocol: pick(h, 3, cluster.Protocol, cluster.Protocol)})
+			s.Nodes = model.Set(s.Nodes, node, cluster.Node{Name: node, Joined: h.now, Protocol: pick(h, 3, fsm.Protocol, fsm.Protocol)})
 			if h.IntN(4) == 0 {
 				s.Nodes = model.Without(s.Nodes, node)
 			}
@@ -137,9 +138,9 @@ func (h *history) step() string {
 			p := cluster.Package{ID: node, Slot: label, Source: other, Receivers: slices.Sorted(maps.Keys(s.Nodes)), Keys: []string{fp}, Auto: true, Created: h.now, Expires: soon}
 			s.Packages = model.Set(s.Packages, p.ID, p)
 		},
-		"acceptance": func() { s.Accepted = model.Set(s.Accepted, fp+" "+label, cluster.Acceptance{Slot: label, Key: fp}) },
+		"acceptance": func() { s.Accepted = model.Set(s.Accepted, fp+" "+label, fsm.Acceptance{Slot: label, Key: fp}) },
 		"destruction": func() {
-			d := cluster.Destruction{Slot: label, Key: key, Time: h.now}
+			d := fsm.Destruction{Slot: label, Key: key, Time: h.now}
 			s.Destroyed = model.Set(s.Destroyed, d.Name(), d)
 		},
 		"backup": func() {
@@ -284,7 +285,7 @@ func TestPresenceEndsOnTime(t *testing.T) {
 	entry := key.Entry.Decode()
 	entry.Objects[0].Removed = 5
 	key.Certs, key.Certificates, key.Stored, key.Entry = "", 0, "00", entry.Encode()
-	h.s = model.WithInventory(model.WithKey(h.s, slot, "node1", key), slot, "node1", func(i *cluster.Inventory) {
+	h.s = model.WithInventory(model.WithKey(h.s, slot, "node1", key), slot, "node1", func(i *fsm.Inventory) {
 		i.Bared = map[string]time.Time{key.Fingerprint: h.now.Add(time.Second)}
 	})
 	for _, want := range []coverage.Presence{coverage.Present, coverage.Incomplete} {

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/slots"
 )
@@ -48,27 +48,27 @@ func (v *Situation) Tokens(label string) (list Tokens) {
 }
 
 // Active reports whether the slot is known to be active on the node.
-func (t Token) Active() bool { return t.Online && t.State == cluster.Active }
+func (t Token) Active() bool { return t.Online && t.State == fsm.Active }
 
 // NeedsCode reports whether a user can activate the token with its code.
 func (t Token) NeedsCode() bool {
-	return t.Online && t.State == cluster.Down && t.Mode == cluster.Manual
+	return t.Online && t.State == fsm.Down && t.Mode == fsm.Manual
 }
 
 // NeedsCustodians reports whether its custodians can activate it.
 func (t Token) NeedsCustodians() bool {
-	return t.Online && t.State == cluster.Down && t.Mode == cluster.Shared
+	return t.Online && t.State == fsm.Down && t.Mode == fsm.Shared
 }
 
 // Generated reports whether only the node knows the code.
-func (t Token) Generated() bool { return t.Mode == cluster.Generated }
+func (t Token) Generated() bool { return t.Mode == fsm.Generated }
 
 // Stored reports whether the node stores the code.
 func (t Token) Stored() bool { return t.Generated() || t.Kept }
 
 // StoredCodeWorks reports whether the node can change the code without a user entering the current one.
 func (t Token) StoredCodeWorks() bool {
-	return t.Stored() && t.State == cluster.Active && !t.CodeRefused
+	return t.Stored() && t.State == fsm.Active && !t.CodeRefused
 }
 
 // Mark returns the state of the token.

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -105,7 +105,7 @@ func (v *Situation) storesBackups() bool {
 // that has not failed.
 func (v *Situation) backsUp(node string, status catalog.Status, since time.Time) bool {
 	runs, remote := v.State.Backup.Runs[node], status == catalog.Local
-	works := func(r cluster.BackupRun) bool { return r.Error == "" && r.Unlisted == "" && !(remote && r.Local) }
+	works := func(r fsm.BackupRun) bool { return r.Error == "" && r.Unlisted == "" && !(remote && r.Local) }
 	return v.Seen[node].Answers && v.Now.Sub(since).Abs() <= backupDelay && (len(runs) == 0 && !remote || slices.ContainsFunc(runs, works))
 }
 
@@ -114,7 +114,7 @@ func (v *Situation) keysFollow(keys []catalog.Key) bool {
 	return !slices.ContainsFunc(keys, func(k catalog.Key) bool {
 		for node, seat := range v.State.Slots[k.Slot].Seats {
 			h, has := v.State.Keys[k.Slot][node].Keys[k.Fingerprint]
-			if has && h.Obstacle == "" && seat.State == cluster.Active && v.backsUp(node, k.Status, coverage.Latest(k.Since, h.Since, h.Touched(), seat.Since)) {
+			if has && h.Obstacle == "" && seat.State == fsm.Active && v.backsUp(node, k.Status, coverage.Latest(k.Since, h.Since, h.Touched(), seat.Since)) {
 				return false
 			}
 		}

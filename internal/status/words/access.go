@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // PolicyWord names an action that a policy or a request can cover.
@@ -11,7 +12,7 @@ func PolicyWord(act string) string {
 	if w, ok := policyWords[act]; ok {
 		return w
 	}
-	for _, p := range cluster.PolicyActs() {
+	for _, p := range fsm.PolicyActs() {
 		if p.Act == act {
 			return p.Words
 		}
@@ -130,27 +131,27 @@ func Requirement(r cluster.Requirement) string {
 func Right(p cluster.Permission) string { return rights[p] }
 
 var rights = map[cluster.Permission]string{
-	cluster.MayView:           "View everything",
-	cluster.MayManageAccounts: "Manage accounts, roles and temporary passwords",
-	cluster.MayManageNodes:    "Invite and remove nodes",
-	cluster.MayManageTrust:    "Change trust between nodes",
-	cluster.MayManageCodes:    "Change who holds the authentication code of a slot, or forget its removed tokens",
-	cluster.MayManageSlots:    "Create slots and change their authentication codes",
-	cluster.MayActivate:       "Activate and deactivate slots",
-	cluster.MayManageKeys:     "Rename, remove and destroy keys",
-	cluster.MaySynchronize:    "Release keys and create or import packages",
-	cluster.MayManageApps:     "Add, change and remove applications",
-	cluster.MayRestartApps:    "Restart applications",
-	cluster.MayManagePolicies: "Set approval policies",
-	cluster.MayApprove:        "Approve requests (each policy names a role)",
-	cluster.MayTendCodes:      "Check stored codes and replace generated codes",
-	cluster.MayExportAudit:    "Export the audit log",
-	cluster.MayManageBackups:  "Create the recovery code and schedule backups",
-	cluster.MayMakeBackups:    "Create and download backups",
-	cluster.MayDrill:          "Run drills of backups, with the recovery code",
-	cluster.MayManageEscrow:   "Create master escrow keys, and remove keys from escrow",
-	cluster.MayRecover:        "Recover keys from escrow, with the approval of others",
-	cluster.MayWithdraw:       "Withdraw own requests for approval",
-	cluster.MayKeepAccount:    "Change own password and login methods, and create API tokens",
-	cluster.MayRevokeTokens:   "Revoke own API tokens",
+	fsm.MayView:           "View everything",
+	fsm.MayManageAccounts: "Manage accounts, roles and temporary passwords",
+	fsm.MayManageNodes:    "Invite and remove nodes",
+	fsm.MayManageTrust:    "Change trust between nodes",
+	fsm.MayManageCodes:    "Change who holds the authentication code of a slot, or forget its removed tokens",
+	fsm.MayManageSlots:    "Create slots and change their authentication codes",
+	fsm.MayActivate:       "Activate and deactivate slots",
+	fsm.MayManageKeys:     "Rename, remove and destroy keys",
+	fsm.MaySynchronize:    "Release keys and create or import packages",
+	fsm.MayManageApps:     "Add, change and remove applications",
+	fsm.MayRestartApps:    "Restart applications",
+	fsm.MayManagePolicies: "Set approval policies",
+	fsm.MayApprove:        "Approve requests (each policy names a role)",
+	fsm.MayTendCodes:      "Check stored codes and replace generated codes",
+	fsm.MayExportAudit:    "Export the audit log",
+	fsm.MayManageBackups:  "Create the recovery code and schedule backups",
+	fsm.MayMakeBackups:    "Create and download backups",
+	fsm.MayDrill:          "Run drills of backups, with the recovery code",
+	fsm.MayManageEscrow:   "Create master escrow keys, and remove keys from escrow",
+	fsm.MayRecover:        "Recover keys from escrow, with the approval of others",
+	fsm.MayWithdraw:       "Withdraw own requests for approval",
+	fsm.MayKeepAccount:    "Change own password and login methods, and create API tokens",
+	fsm.MayRevokeTokens:   "Revoke own API tokens",
 }

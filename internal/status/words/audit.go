@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // actWords holds the display names of the actions in the audit log. The object follows in its own column.
@@ -253,13 +253,13 @@ var actWords = map[string]string{
 func ActWord(act string) string { return cmp.Or(actWords[act], act) }
 
 // actorWord names the actor of an audit entry.
-func actorWord(a cluster.Actor) string {
+func actorWord(a fsm.Actor) string {
 	switch a.Kind {
-	case cluster.ByConsole:
+	case fsm.ByConsole:
 		return a.Name + " (command line)"
-	case cluster.ByClient:
+	case fsm.ByClient:
 		return a.Name + " (PKCS#11 client)"
-	case cluster.ByNode:
+	case fsm.ByNode:
 		return a.Name + " (automatic)"
 	}
 	return a.Name + a.Via()
@@ -271,7 +271,7 @@ func ByWord(by string) string {
 	if !found {
 		return by
 	}
-	return actorWord(cluster.Actor{Kind: kind, Name: name})
+	return actorWord(fsm.Actor{Kind: kind, Name: name})
 }
 
 // RestartReason words the reason of an application's restart. The stored text stays, because webhooks get it.

@@ -4,11 +4,12 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 func TestDetail(t *testing.T) {
 	for _, c := range []struct{ act, recorded, want string }{
-		{"slot.sync", cluster.SyncPolicy{Mode: cluster.Automatic, Seal: true}.Words(), "automatic, made non-extractable once all have them"},
+		{"slot.sync", cluster.SyncPolicy{Mode: fsm.Automatic, Seal: true}.Words(), "automatic, made non-extractable once all have them"},
 		{"slot.sync", cluster.SyncPolicy{}.Words(), "by package file"},
 		{"node.set", "changed: console address", "changed: address of WebConf"},
 		{"seat.report", "active to down: waits for somebody to enter its code", "active to closed: waits for its code"},

@@ -4,15 +4,15 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/backups"
 )
 
 var keysOnlyMark = Mark{Tone: Warn, Icon: "warn", Word: "Passed for keys only"}
 
 // DrillMark shows the result of one drill.
-func DrillMark(d cluster.Drill) Mark {
+func DrillMark(d fsm.Drill) Mark {
 	switch catalog.OutcomeOf(d) {
 	case catalog.DrillOpenedOnly:
 		return Mark{Tone: Warn, Icon: "warn", Word: "Restore not proved"}
@@ -30,7 +30,7 @@ func DrillMark(d cluster.Drill) Mark {
 
 // DrillVerdict sums up the drills with the current recovery code and cards, and returns the last of them, or nil.
 // It says "Passed" only if they have verified each key.
-func DrillVerdict(v backups.View) (Mark, *cluster.Drill) {
+func DrillVerdict(v backups.View) (Mark, *fsm.Drill) {
 	i := slices.IndexFunc(v.Drills, v.IsCurrent)
 	if i < 0 {
 		return Mark{Tone: Mute, Icon: "wait", Word: "None with this recovery code"}, nil

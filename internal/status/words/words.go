@@ -8,6 +8,7 @@ import (
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -47,11 +48,11 @@ func toneIcon(tone string) string {
 // SeatMark returns the mark for the state of a node's token in a slot.
 func SeatMark(state cluster.SeatState, mode string) Mark {
 	switch {
-	case state == cluster.Active:
+	case state == fsm.Active:
 		return Mark{OK, "ok", "Active"}
-	case state == cluster.Down && mode != cluster.Generated: // it waits for its code
+	case state == fsm.Down && mode != fsm.Generated: // it waits for its code
 		return Mark{Warn, "wait", "Closed"}
-	case state == cluster.Down:
+	case state == fsm.Down:
 		return Mark{Bad, "bad", "Closed"}
 	}
 	return Mark{Bad, "bad", "Not working"}
@@ -61,10 +62,10 @@ func SeatMark(state cluster.SeatState, mode string) Mark {
 func modeWord(mode string) string { return cmp.Or(modeWords[mode], mode) }
 
 var modeWords = map[string]string{
-	cluster.Generated: "Generated",
-	cluster.Manual:    "Manual",
-	cluster.Shared:    "Shared",
-	"kept":            "Stored",
+	fsm.Generated: "Generated",
+	fsm.Manual:    "Manual",
+	fsm.Shared:    "Shared",
+	"kept":        "Stored",
 }
 
 // TravelWords describes how the keys of a slot are synchronized. Pages have their own wording, because that of package cluster
@@ -72,11 +73,11 @@ var modeWords = map[string]string{
 func TravelWords(p cluster.SyncPolicy) string {
 	words := []string{"Keys are synchronized by package file"}
 	switch p.Mode {
-	case cluster.Automatic:
+	case fsm.Automatic:
 		words[0] = "Keys are synchronized automatically"
-	case cluster.OnApproval:
+	case fsm.OnApproval:
 		words[0] = "Keys are synchronized after release by a person"
-	case cluster.ByDevice:
+	case fsm.ByDevice:
 		words[0] = "The HSMs copy keys themselves"
 	}
 	if len(p.Nodes) > 0 {
@@ -130,11 +131,11 @@ var wayMarks = map[coverage.WayState]Mark{
 func RoleWord(role string) string { return cmp.Or(roleWords[role], role) }
 
 var roleWords = map[string]string{
-	cluster.SecurityOfficer: "Security Officer",
-	cluster.CryptoOfficer:   "Crypto Officer",
-	cluster.CryptoUser:      "Crypto User",
-	cluster.Auditor:         "Auditor",
-	cluster.BackupOperator:  "Backup Operator",
+	fsm.SecurityOfficer: "Security Officer",
+	fsm.CryptoOfficer:   "Crypto Officer",
+	fsm.CryptoUser:      "Crypto User",
+	fsm.Auditor:         "Auditor",
+	fsm.BackupOperator:  "Backup Operator",
 }
 
 // RolesWords returns the roles of an account, each with its slots.
@@ -170,7 +171,7 @@ var presenceMarks = map[coverage.Presence]Mark{
 }
 
 // destroyedMark shows whether a node has destroyed a key as requested.
-func destroyedMark(d cluster.Destroyed) Mark {
+func destroyedMark(d fsm.Destroyed) Mark {
 	switch {
 	case !d.Time.IsZero():
 		return Mark{OK, "ok", "Destroyed"}
@@ -186,10 +187,10 @@ func resultMark(result string) Mark {
 }
 
 var resultMarks = map[string]Mark{
-	cluster.Done:    {OK, "ok", "Done"},
-	cluster.Refused: {Warn, "none", "Refused"},
-	cluster.Failed:  {Bad, "bad", "Failed"},
-	cluster.Started: {Mute, "wait", "In progress"},
+	fsm.Done:    {OK, "ok", "Done"},
+	fsm.Refused: {Warn, "none", "Refused"},
+	fsm.Failed:  {Bad, "bad", "Failed"},
+	fsm.Started: {Mute, "wait", "In progress"},
 }
 
 func packageMark(s coverage.PackageState) Mark {
@@ -311,9 +312,9 @@ func AbilityMark(ok bool) Mark {
 // MemberMark shows whether a node is joining, online or offline.
 func MemberMark(n cluster.Node, seen acts.Seen) Mark {
 	switch {
-	case n.Status == cluster.Initializing:
+	case n.Status == fsm.Initializing:
 		return Mark{Warn, "wait", "Initializing"}
-	case n.Status == cluster.Connecting:
+	case n.Status == fsm.Connecting:
 		return Mark{Warn, "wait", "Connecting"}
 	case !seen.Runs():
 		return Mark{Bad, "bad", "Offline"}
@@ -324,11 +325,11 @@ func MemberMark(n cluster.Node, seen acts.Seen) Mark {
 }
 
 // deliveryWord says how an application gets the codes of its slots.
-func deliveryWord(d cluster.Delivery) string {
+func deliveryWord(d fsm.Delivery) string {
 	switch d.Kind {
-	case cluster.DeliverFile:
+	case fsm.DeliverFile:
 		return "in files"
-	case cluster.DeliverStdin:
+	case fsm.DeliverStdin:
 		return "on its restart command’s input"
 	}
 	return "not from Keyferry"
@@ -337,13 +338,13 @@ func deliveryWord(d cluster.Delivery) string {
 // restartWord says how an application is restarted.
 func restartWord(r cluster.Restart) string {
 	switch r.Kind {
-	case cluster.RestartCommand:
+	case fsm.RestartCommand:
 		return "command " + r.Target
-	case cluster.RestartSystemd:
+	case fsm.RestartSystemd:
 		return "systemd unit " + r.Target
-	case cluster.RestartKubernetes:
+	case fsm.RestartKubernetes:
 		return "rollout of " + r.Target
-	case cluster.RestartWebhook:
+	case fsm.RestartWebhook:
 		return "webhook " + r.Target
 	}
 	return "not restarted by Keyferry"
@@ -384,14 +385,14 @@ func connectedMark(h hsms.HSM, t hsms.Token) Mark {
 	return Mark{Warn, "wait", "Connected, closed"}
 }
 
-func escrowMark(state cluster.EscrowVerdict) Mark {
+func escrowMark(state fsm.EscrowVerdict) Mark {
 	return cmp.Or(escrowMarks[state], Mark{Warn, "wait", "Not verified"})
 }
 
-var escrowMarks = map[cluster.EscrowVerdict]Mark{
-	cluster.EscrowVerified:     {OK, "ok", "Verified"},
-	cluster.EscrowSelfVerified: {OK, "ok", "Verified by its own node"},
-	cluster.EscrowFailed:       {Bad, "bad", "Failed"},
+var escrowMarks = map[fsm.EscrowVerdict]Mark{
+	fsm.EscrowVerified:     {OK, "ok", "Verified"},
+	fsm.EscrowSelfVerified: {OK, "ok", "Verified by its own node"},
+	fsm.EscrowFailed:       {Bad, "bad", "Failed"},
 }
 
 // BackedUpMark shows how well a key is backed up.

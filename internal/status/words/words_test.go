@@ -10,14 +10,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // TestEveryActHasAWord holds actWords against what can stand in the audit trail: what apply writes by itself,
 // what policies are about, and the acts that package node begins.
 func TestEveryActHasAWord(t *testing.T) {
-	acts := cluster.TrailActs()
-	for _, p := range cluster.PolicyActs() {
+	acts := fsm.TrailActs()
+	for _, p := range fsm.PolicyActs() {
 		acts = append(acts, p.Act)
 	}
 	begun := nodeActs(t)
@@ -49,7 +49,7 @@ func nodeActs(t *testing.T) (names []string) {
 	objects, _ := filepath.Glob("../../p11client/objects/*.go") // the pattern is valid
 	domains, _ := filepath.Glob("../../keys/domains/*.go")
 	parts = append(append(append(parts, objects...), domains...), "../../cards/cards.go")
-	texts := map[string]string{"ActSignCRL": cluster.ActSignCRL, "ActImportCRL": cluster.ActImportCRL} // constants
+	texts := map[string]string{"ActSignCRL": fsm.ActSignCRL, "ActImportCRL": fsm.ActImportCRL} // constants
 	var given []ast.Expr
 	look := func(n ast.Node) bool {
 		switch n := n.(type) {

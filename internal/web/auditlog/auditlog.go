@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/internal/web/httpserve"
@@ -83,7 +83,7 @@ func FormatBound(t time.Time) string {
 }
 
 // Matches reports whether the filter selects an entry. Text is also searched in extra, which the caller shows with the entry.
-func (f Filter) Matches(e cluster.Entry, extra string) bool {
+func (f Filter) Matches(e fsm.Entry, extra string) bool {
 	switch {
 	case f.Result != "" && e.Result != f.Result, f.Who != "" && e.Actor.Name != f.Who && e.Actor.Token != f.Who,
 		f.Node != "" && e.Node != f.Node, f.Act != "" && e.Act != f.Act, f.Alerts && e.Alert == "",
@@ -98,7 +98,7 @@ func (f Filter) Matches(e cluster.Entry, extra string) bool {
 }
 
 // Export responds with the signed entries between two times, as a file. A zero time is no bound.
-func Export(c echo.Context, log *slog.Logger, m *node.Member, actor cluster.Actor, since, until time.Time) error {
+func Export(c echo.Context, log *slog.Logger, m *node.Member, actor fsm.Actor, since, until time.Time) error {
 	name := fmt.Sprintf("audit_%s_%s.jsonl", m.Name(), time.Now().UTC().Format("20060102T150405Z"))
 	return httpserve.Stream(c, log, name, api.ExportAudit.Produces, func(w io.Writer) error {
 		return m.Trail.Export(c.Request().Context(), actor, w, since, until)

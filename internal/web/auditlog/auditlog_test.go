@@ -5,13 +5,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 func TestFilter(t *testing.T) {
 	noon := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
-	entry := cluster.Entry{Seq: 7, Time: noon, Node: "node1", Actor: cluster.Actor{Kind: cluster.ByAccount, Name: "anna", Token: "ci.abcdefgh"}, Act: "slot.activate",
-		Object: "slot/payments", Result: cluster.Refused, Detail: "wrong code", Alert: cluster.AlertDenied}
+	entry := fsm.Entry{Seq: 7, Time: noon, Node: "node1", Actor: fsm.Actor{Kind: fsm.ByAccount, Name: "anna", Token: "ci.abcdefgh"}, Act: "slot.activate",
+		Object: "slot/payments", Result: fsm.Refused, Detail: "wrong code", Alert: fsm.AlertDenied}
 	for query, want := range map[string]bool{
 		"": true, "who=anna": true, "who=ann": false, "node=node1": true, "node=node2": false, "act=slot.activate": true, "act=slot": false,
 		"result=refused": true, "result=done": false, "alerts=1": true, "text=PAYMENTS": true, "text=x": false, "since=2026-03-01": true, "since=2026-03-02": false,

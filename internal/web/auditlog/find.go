@@ -7,16 +7,17 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // Last returns the newest entries that match. An act is one entry: its end if it has one, with the detail of the entry that
 // has matched.
-func Last(s *cluster.State, limit int, matches func(cluster.Entry) bool) (list []cluster.Entry) {
+func Last(s *cluster.State, limit int, matches func(fsm.Entry) bool) (list []fsm.Entry) {
 	const listed = -1
 	ends := map[string]int{} // by act: the index of its end, until its beginning is reached
 	for i := len(s.Audit) - 1; i >= 0 && len(list) < limit; i-- {
 		e, shown := &s.Audit[i], i
-		if end, ended := ends[e.ActID]; ended && e.Result == cluster.Started {
+		if end, ended := ends[e.ActID]; ended && e.Result == fsm.Started {
 			delete(ends, e.ActID)
 			shown = end
 		}
@@ -28,7 +29,7 @@ func Last(s *cluster.State, limit int, matches func(cluster.Entry) bool) (list [
 			}
 			list = append(list, hit)
 		}
-		if e.ActID != "" && e.Result != cluster.Started {
+		if e.ActID != "" && e.Result != fsm.Started {
 			if ends[e.ActID] = i; found {
 				ends[e.ActID] = listed
 			}
@@ -38,10 +39,10 @@ func Last(s *cluster.State, limit int, matches func(cluster.Entry) bool) (list [
 }
 
 // Beginning returns the time and detail with which an act began. It is near its end, or was forgotten.
-func Beginning(older []cluster.Entry, id string) (time.Time, string) {
+func Beginning(older []fsm.Entry, id string) (time.Time, string) {
 	const far = 5000
 	for _, e := range slices.Backward(older[max(0, len(older)-far):]) {
-		if e.ActID == id && e.Result == cluster.Started {
+		if e.ActID == id && e.Result == fsm.Started {
 			return e.Time, e.Detail
 		}
 	}
@@ -75,11 +76,11 @@ func (k *keySearch) names(slot, node string, fingerprints []string) bool {
 	})
 }
 
-func (k *keySearch) finds(e cluster.Entry, extra string) bool {
+func (k *keySearch) finds(e fsm.Entry, extra string) bool {
 	if k == nil {
 		return false
 	}
-	if id, ok := strings.CutPrefix(cmp.Or(e.Related, e.Object), cluster.RelatedPackage); ok && k.packages[id] {
+	if id, ok := strings.CutPrefix(cmp.Or(e.Related, e.Object), fsm.RelatedPackage); ok && k.packages[id] {
 		return true
 	}
 	if !e.Scoped { // an import names its package only in the detail of its beginning

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/people"
 )
@@ -32,7 +32,7 @@ func NewLogin(l *people.Login, address, userAgent string) Login {
 }
 
 // ValidFor reports whether the account is enabled and has not ended its sessions since the login.
-func (l Login) ValidFor(a cluster.Account) bool {
+func (l Login) ValidFor(a fsm.Account) bool {
 	return a.Name != "" && !a.Disabled && a.Hash == l.Hash && a.SessionEpoch == l.Epoch
 }
 
@@ -40,7 +40,7 @@ func (l Login) ValidFor(a cluster.Account) bool {
 func (l Login) Fresh() bool { return time.Since(l.Time) <= FreshLogin }
 
 // Renewed returns l made valid for a again, after a change that ended all sessions of the account. It is no fresher than l.
-func (l Login) Renewed(a cluster.Account) Login {
+func (l Login) Renewed(a fsm.Account) Login {
 	l.Hash, l.Epoch = a.Hash, a.SessionEpoch
 	return l
 }

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node/people"
 )
@@ -20,7 +20,7 @@ func TestRenewedLoginIsNotFresh(t *testing.T) {
 			t.Errorf("the login is not fresh after %v", FreshLogin)
 		}
 		time.Sleep(time.Second)
-		changed := cluster.Account{Name: "alice", Hash: "new", SessionEpoch: 1}
+		changed := fsm.Account{Name: "alice", Hash: "new", SessionEpoch: 1}
 		if l.ValidFor(changed) {
 			t.Error("the login outlives its password")
 		}

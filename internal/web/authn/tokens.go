@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -39,31 +40,31 @@ var (
 
 // Authenticate returns the actor whose API token has the given secret. Its error matches one of the errors above.
 // It compares the secret with every token in constant time, and does not check any permission.
-func Authenticate(s *cluster.State, secret string, now time.Time) (cluster.Actor, error) {
+func Authenticate(s *cluster.State, secret string, now time.Time) (fsm.Actor, error) {
 	switch secret = strings.TrimSpace(secret); {
 	case strings.HasPrefix(secret, signingPrefix):
-		return cluster.Actor{}, ErrSigningToken
+		return fsm.Actor{}, ErrSigningToken
 	case !strings.HasPrefix(secret, TokenPrefix):
-		return cluster.Actor{}, ErrTokenMalformed
+		return fsm.Actor{}, ErrTokenMalformed
 	}
 	var (
-		actor cluster.Actor
-		token cluster.APIToken
+		actor fsm.Actor
+		token fsm.APIToken
 	)
 	hash := []byte(hashSecret(secret))
 	for name, account := range s.Accounts {
 		for _, t := range account.APITokens {
 			if subtle.ConstantTimeCompare(hash, []byte(t.Hash)) == 1 && !account.Disabled {
-				actor, token = cluster.Actor{Kind: cluster.ByAccount, Name: name, Token: t.ID}, t
+				actor, token = fsm.Actor{Kind: fsm.ByAccount, Name: name, Token: t.ID}, t
 			}
 		}
 	}
 	switch {
 	case actor.Token == "":
-		return cluster.Actor{}, ErrTokenUnknown
+		return fsm.Actor{}, ErrTokenUnknown
 	case token.Expired(now):
 		const minute = "2006-01-02 15:04 UTC"
-		return cluster.Actor{}, fmt.Errorf("%w: %s was valid until %s, and it is %s on this node. Create a new one",
+		return fsm.Actor{}, fmt.Errorf("%w: %s was valid until %s, and it is %s on this node. Create a new one",
 			ErrTokenExpired, token.ID, token.Expires.UTC().Format(minute), now.UTC().Format(minute))
 	}
 	return actor, nil
@@ -75,7 +76,7 @@ func hashSecret(secret string) string { return acts.DigestHex([]byte(secret)) }
 // A Replica is a node's access to the replicated state, such as a *cluster.Cluster.
 type Replica interface {
 	State() *cluster.State
-	Apply(ctx context.Context, cmd cluster.Command, actor cluster.Actor) (uint64, error)
+	Apply(ctx context.Context, cmd fsm.Command, actor fsm.Actor) (uint64, error)
 }
 
 // A Token describes an API token, without its secret or the hash of the secret.
@@ -91,7 +92,7 @@ type Token struct {
 	Pending bool                `json:"pending,omitempty"` // it waits for approval, and does not work yet
 }
 
-func describeToken(a cluster.Account, t cluster.APIToken, now time.Time) Token {
+func describeToken(a fsm.Account, t fsm.APIToken, now time.Time) Token {
 	return Token{
 		ID: t.ID, Name: t.Name(), Account: a.Name,
 		Roles: append([]cluster.RoleGrant{}, t.Roles...), Current: append([]cluster.RoleGrant{}, a.RolesWith(t)...),
@@ -109,30 +110,30 @@ type TokenRequest struct {
 // CreateToken creates a token for the actor's account and returns its secret, which is stored nowhere. The caller must have verified
 // that the user has just logged in.
 //
-// If the error is cluster.NeedsApproval, the token and its secret are returned too, and work once the request is approved.
-// With any other error there is no secret. [cluster.FieldOf] names the field of req that an error is about.
-func CreateToken(ctx context.Context, r Replica, actor cluster.Actor, req TokenRequest, now time.Time) (token Token, secret string, err error) {
-	if actor.Kind != cluster.ByAccount {
-		return Token{}, "", &cluster.Error{Code: cluster.Denied, Message: "an API token belongs to an account: log in to create one"}
+// If the error is fsm.NeedsApproval, the token and its secret are returned too, and work once the request is approved.
+// With any other error there is no secret. [fsm.FieldOf] names the field of req that an error is about.
+func CreateToken(ctx context.Context, r Replica, actor fsm.Actor, req TokenRequest, now time.Time) (token Token, secret string, err error) {
+	if actor.Kind != fsm.ByAccount {
+		return Token{}, "", &fsm.Error{Code: fsm.Denied, Message: "an API token belongs to an account: log in to create one"}
 	}
 	days := cmp.Or(req.Days, DefaultTokenDays)
 	if days < 1 || days > MaxTokenDays {
-		return Token{}, "", cluster.About("days", &cluster.Error{Code: cluster.Invalid, Message: fmt.Sprintf("an API token is valid for 1 to %d days", MaxTokenDays)})
+		return Token{}, "", fsm.About("days", &fsm.Error{Code: fsm.Invalid, Message: fmt.Sprintf("an API token is valid for 1 to %d days", MaxTokenDays)})
 	}
 	if err := refuseSecret(req.Name); err != nil {
-		return Token{}, "", cluster.About("name", err)
+		return Token{}, "", fsm.About("name", err)
 	}
-	id, err := cluster.NewAPITokenID(strings.TrimSpace(req.Name))
+	id, err := fsm.NewAPITokenID(strings.TrimSpace(req.Name))
 	if err != nil {
 		return Token{}, "", err
 	}
 	secret, now = TokenPrefix+rand.Text(), now.UTC().Truncate(time.Second)
-	t := cluster.APIToken{ID: id, Hash: hashSecret(secret), Roles: req.Roles, Created: now, Expires: now.AddDate(0, 0, days)}
-	_, err = r.Apply(ctx, &cluster.CreateAPIToken{Account: actor.Name, ID: t.ID, Hash: t.Hash, Roles: t.Roles, Expires: t.Expires}, actor)
-	if errors.Is(err, cluster.Behind) { // the token exists, and this is the only chance to show its secret
+	t := fsm.APIToken{ID: id, Hash: hashSecret(secret), Roles: req.Roles, Created: now, Expires: now.AddDate(0, 0, days)}
+	_, err = r.Apply(ctx, &fsm.CreateAPIToken{Account: actor.Name, ID: t.ID, Hash: t.Hash, Roles: t.Roles, Expires: t.Expires}, actor)
+	if errors.Is(err, fsm.Behind) { // the token exists, and this is the only chance to show its secret
 		err = nil
 	}
-	if err != nil && !errors.Is(err, cluster.NeedsApproval) {
+	if err != nil && !errors.Is(err, fsm.NeedsApproval) {
 		return Token{}, "", withTokenField(err)
 	}
 	account := r.State().Accounts[actor.Name]
@@ -144,14 +145,14 @@ func CreateToken(ctx context.Context, r Replica, actor cluster.Actor, req TokenR
 
 // withTokenField adds to a refusal which field of a TokenRequest it is about.
 func withTokenField(err error) error {
-	if e, ok := errors.AsType[*cluster.Error](err); ok {
+	if e, ok := errors.AsType[*fsm.Error](err); ok {
 		switch e.Reason {
 		case "api-token-name":
-			return cluster.About("name", err)
+			return fsm.About("name", err)
 		case "api-token-role", "no-slot":
-			return cluster.About("roles", err)
+			return fsm.About("roles", err)
 		case "api-token-past", "api-token-long":
-			return cluster.About("days", err)
+			return fsm.About("days", err)
 		}
 	}
 	return err
@@ -160,19 +161,19 @@ func withTokenField(err error) error {
 // refuseSecret refuses a secret where a name belongs, before a message can repeat it.
 func refuseSecret(name string) error {
 	if strings.Contains(name, TokenPrefix) || strings.Contains(name, signingPrefix) {
-		return &cluster.Error{Code: cluster.Invalid, Message: "this looks like the API token itself: give its ID instead"}
+		return &fsm.Error{Code: fsm.Invalid, Message: "this looks like the API token itself: give its ID instead"}
 	}
 	return nil
 }
 
 // ListTokens returns the tokens that the actor, working at node, may see and revoke, by account and then oldest first. Anyone who
 // manages accounts gets all of them, any other user their own, and any other token only itself.
-func ListTokens(s *cluster.State, actor cluster.Actor, node string, now time.Time) []Token {
-	all := cluster.Authorize(s, actor, node, cluster.MayManageAccounts, "") == nil
+func ListTokens(s *cluster.State, actor fsm.Actor, node string, now time.Time) []Token {
+	all := fsm.Authorize(s, actor, node, fsm.MayManageAccounts, "") == nil
 	tokens := []Token{}
 	for _, name := range slices.Sorted(maps.Keys(s.Accounts)) {
 		account := s.Accounts[name]
-		own := actor.Kind == cluster.ByAccount && actor.Name == name
+		own := actor.Kind == fsm.ByAccount && actor.Name == name
 		for _, t := range account.APITokens {
 			if !t.Stale(now) && (all || own && (actor.Token == "" || actor.Token == t.ID)) {
 				tokens = append(tokens, describeToken(account, t, now))
@@ -190,19 +191,19 @@ func ListTokens(s *cluster.State, actor cluster.Actor, node string, now time.Tim
 }
 
 // RevokeToken revokes the token with the given ID on all nodes, and returns it. It never waits for approval.
-// A token that ListTokens does not return for the actor is cluster.NotFound.
-func RevokeToken(ctx context.Context, r Replica, actor cluster.Actor, node, id string, now time.Time) (Token, error) {
+// A token that ListTokens does not return for the actor is fsm.NotFound.
+func RevokeToken(ctx context.Context, r Replica, actor fsm.Actor, node, id string, now time.Time) (Token, error) {
 	if err := refuseSecret(id); err != nil {
 		return Token{}, err
 	}
 	tokens := ListTokens(r.State(), actor, node, now)
 	i := slices.IndexFunc(tokens, func(t Token) bool { return t.ID == strings.TrimSpace(id) })
 	if i < 0 {
-		return Token{}, &cluster.Error{Code: cluster.NotFound,
+		return Token{}, &fsm.Error{Code: fsm.NotFound,
 			Message: "there is no API token with this ID that you may revoke: an ID is the name, a dot and eight characters. " +
 				"It may have been revoked already"}
 	}
-	if _, err := r.Apply(ctx, &cluster.RevokeAPIToken{Account: tokens[i].Account, ID: tokens[i].ID}, actor); err != nil {
+	if _, err := r.Apply(ctx, &fsm.RevokeAPIToken{Account: tokens[i].Account, ID: tokens[i].ID}, actor); err != nil {
 		return Token{}, err
 	}
 	return tokens[i], nil

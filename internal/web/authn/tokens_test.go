@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/web/authn"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/approvals"
@@ -19,19 +20,19 @@ import (
 // The subtests share one real node, and each uses its own token names.
 func TestTokens(t *testing.T) {
 	h, ctx, now := nodetest.Host(t), t.Context(), time.Now()
-	apply := func(t *testing.T, cmd cluster.Command, actor cluster.Actor) {
+	apply := func(t *testing.T, cmd fsm.Command, actor fsm.Actor) {
 		t.Helper()
 		if _, err := h.Cluster.Apply(ctx, cmd, actor); err != nil {
 			t.Fatal(err)
 		}
 	}
-	account := func(name, role string) cluster.Actor {
-		apply(t, &cluster.PutAccount{Name: name, Roles: []cluster.RoleGrant{{Role: role}}, New: true,
+	account := func(name, role string) fsm.Actor {
+		apply(t, &fsm.PutAccount{Name: name, Roles: []cluster.RoleGrant{{Role: role}}, New: true,
 			Hash: "$argon2id$v=19$m=65536,t=3,p=1$c2FsdHNhbHQ$aGFzaGhhc2hoYXNoaGFzaA"}, nodetest.Console)
-		return cluster.Actor{Kind: cluster.ByAccount, Name: name}
+		return fsm.Actor{Kind: fsm.ByAccount, Name: name}
 	}
-	sofie, carl, vera := account("sofie", cluster.SecurityOfficer), account("carl", cluster.CryptoOfficer), account("vera", cluster.Auditor)
-	create := func(t *testing.T, owner cluster.Actor, name string) (cluster.Actor, string) {
+	sofie, carl, vera := account("sofie", fsm.SecurityOfficer), account("carl", fsm.CryptoOfficer), account("vera", fsm.Auditor)
+	create := func(t *testing.T, owner fsm.Actor, name string) (fsm.Actor, string) {
 		t.Helper()
 		token, secret, err := authn.CreateToken(ctx, h.Cluster, owner, authn.TokenRequest{Name: name}, now)
 		if err != nil {
@@ -60,7 +61,7 @@ func TestTokens(t *testing.T) {
 			{h.State().Accounts["carl"].APITokens[0].Hash, now, authn.ErrTokenMalformed},
 			{"", now, authn.ErrTokenMalformed},
 		} {
-			var want cluster.Actor
+			var want fsm.Actor
 			if c.want == nil {
 				want = ci
 			}
@@ -83,16 +84,16 @@ func TestTokens(t *testing.T) {
 			{"days", authn.TokenRequest{Name: "new", Days: -1}},
 			{"days", authn.TokenRequest{Name: "new", Days: authn.MaxTokenDays + 1}},
 			{"roles", authn.TokenRequest{Name: "new", Roles: []cluster.RoleGrant{{Role: "root"}}}},
-			{"roles", authn.TokenRequest{Name: "new", Roles: []cluster.RoleGrant{{Role: cluster.Auditor}}}},
-			{"roles", authn.TokenRequest{Name: "new", Roles: []cluster.RoleGrant{{Role: cluster.CryptoOfficer, Slots: []string{"none"}}}}},
+			{"roles", authn.TokenRequest{Name: "new", Roles: []cluster.RoleGrant{{Role: fsm.Auditor}}}},
+			{"roles", authn.TokenRequest{Name: "new", Roles: []cluster.RoleGrant{{Role: fsm.CryptoOfficer, Slots: []string{"none"}}}}},
 		} {
 			_, got, err := authn.CreateToken(ctx, h.Cluster, carl, c.req, now)
-			if got != "" || cluster.FieldOf(err) != c.field || strings.Contains(fmt.Sprint(err), secret) {
-				t.Errorf("%+v: secret %q, field %q, error %v", c.req, got, cluster.FieldOf(err), err)
+			if got != "" || fsm.FieldOf(err) != c.field || strings.Contains(fmt.Sprint(err), secret) {
+				t.Errorf("%+v: secret %q, field %q, error %v", c.req, got, fsm.FieldOf(err), err)
 			}
 		}
-		for _, actor := range []cluster.Actor{ci, nodetest.Console} {
-			if _, got, err := authn.CreateToken(ctx, h.Cluster, actor, authn.TokenRequest{Name: "new"}, now); got != "" || !errors.Is(err, cluster.Denied) {
+		for _, actor := range []fsm.Actor{ci, nodetest.Console} {
+			if _, got, err := authn.CreateToken(ctx, h.Cluster, actor, authn.TokenRequest{Name: "new"}, now); got != "" || !errors.Is(err, fsm.Denied) {
 				t.Errorf("%+v: secret %q, error %v", actor, got, err)
 			}
 		}
@@ -101,7 +102,7 @@ func TestTokens(t *testing.T) {
 	t.Run("list and revoke", func(t *testing.T) {
 		second, secondSecret := create(t, carl, "second")
 		create(t, vera, "report")
-		for actor, want := range map[cluster.Actor]string{sofie: "ci second report", nodetest.Console: "ci second report", carl: "ci second", vera: "report", ci: "ci"} {
+		for actor, want := range map[fsm.Actor]string{sofie: "ci second report", nodetest.Console: "ci second report", carl: "ci second", vera: "report", ci: "ci"} {
 			var names []string
 			for _, token := range authn.ListTokens(h.State(), actor, h.Name(), now) {
 				names = append(names, token.Name)
@@ -110,13 +111,13 @@ func TestTokens(t *testing.T) {
 				t.Errorf("%+v sees %v, want %s", actor, names, want)
 			}
 		}
-		for _, actor := range []cluster.Actor{vera, ci} {
-			if _, err := authn.RevokeToken(ctx, h.Cluster, actor, h.Name(), second.Token, now); !errors.Is(err, cluster.NotFound) {
+		for _, actor := range []fsm.Actor{vera, ci} {
+			if _, err := authn.RevokeToken(ctx, h.Cluster, actor, h.Name(), second.Token, now); !errors.Is(err, fsm.NotFound) {
 				t.Errorf("%+v revokes another's token: %v", actor, err)
 			}
 		}
 		// It revokes itself in the middle of an act, which still ends.
-		act := acts.Act{Actor: second, Permission: cluster.MayActivate, Name: "slot.activate", Object: "slot/demo"}
+		act := acts.Act{Actor: second, Permission: fsm.MayActivate, Name: "slot.activate", Object: "slot/demo"}
 		if err := h.Acts.Do(ctx, act, func() error {
 			_, err := authn.RevokeToken(ctx, h.Cluster, second, h.Name(), second.Token, now)
 			return err
@@ -135,19 +136,19 @@ func TestTokens(t *testing.T) {
 		requests := approvals.New(h, nil)
 		approve := func(refusal error) approvals.View {
 			t.Helper()
-			e, ok := errors.AsType[*cluster.Error](refusal)
-			if !ok || e.Code != cluster.NeedsApproval {
+			e, ok := errors.AsType[*fsm.Error](refusal)
+			if !ok || e.Code != fsm.NeedsApproval {
 				t.Fatalf("error %v, want a request for approval", refusal)
 			}
-			apply(t, &cluster.Approve{ID: e.Approval, Hash: h.State().Approvals[e.Approval].Hash}, vera)
+			apply(t, &fsm.Approve{ID: e.Approval, Hash: h.State().Approvals[e.Approval].Hash}, vera)
 			view, err := requests.Get(carl, e.Approval)
 			if err != nil {
 				t.Fatal(err)
 			}
 			return view
 		}
-		apply(t, &cluster.SetPolicy{Act: "slot.rotate", Needs: 1, Role: cluster.Auditor}, sofie)
-		apply(t, &cluster.SetPolicy{Act: "account.put", Needs: 1, Role: cluster.Auditor}, sofie)
+		apply(t, &fsm.SetPolicy{Act: "slot.rotate", Needs: 1, Role: fsm.Auditor}, sofie)
+		apply(t, &fsm.SetPolicy{Act: "account.put", Needs: 1, Role: fsm.Auditor}, sofie)
 		_, secret, waits := authn.CreateToken(ctx, h.Cluster, carl, authn.TokenRequest{Name: "approved", Days: authn.MaxTokenDays}, now)
 		if _, err := authn.Authenticate(h.State(), secret, now); !errors.Is(err, authn.ErrTokenUnknown) {
 			t.Errorf("before the approval: %v", err)
@@ -165,7 +166,7 @@ func TestTokens(t *testing.T) {
 		}
 
 		rotate := func() error {
-			return h.Acts.Do(ctx, acts.Act{Actor: actor, Permission: cluster.MayTendCodes, Name: "slot.rotate", Object: "slot/demo"}, func() error { return nil })
+			return h.Acts.Do(ctx, acts.Act{Actor: actor, Permission: fsm.MayTendCodes, Name: "slot.rotate", Object: "slot/demo"}, func() error { return nil })
 		}
 		if view := approve(rotate()); !view.Ready() || view.Mine || !view.Owned {
 			t.Errorf("the owner sees the token's request as %+v", view)
@@ -178,10 +179,10 @@ func TestTokens(t *testing.T) {
 
 // BenchmarkAuthenticate has as many tokens as a cluster can have.
 func BenchmarkAuthenticate(b *testing.B) {
-	s := &cluster.State{Accounts: map[string]cluster.Account{}}
+	s := &cluster.State{Accounts: map[string]fsm.Account{}}
 	for i := range 500 {
 		a := s.Accounts[fmt.Sprint(i%200)]
-		a.APITokens = append(a.APITokens, cluster.APIToken{Hash: fmt.Sprintf("%064x", i)})
+		a.APITokens = append(a.APITokens, fsm.APIToken{Hash: fmt.Sprintf("%064x", i)})
 		s.Accounts[fmt.Sprint(i%200)] = a
 	}
 	for b.Loop() {

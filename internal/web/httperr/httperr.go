@@ -18,6 +18,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/errs"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/acts"
@@ -101,7 +102,7 @@ func classify(err error) Response {
 	if e, ok := errors.AsType[*people.WaitError](err); ok {
 		return Response{http.StatusTooManyRequests, api.Throttled, text, time.Until(e.Until)}
 	}
-	if e, ok := errors.AsType[*cluster.Error](err); ok {
+	if e, ok := errors.AsType[*fsm.Error](err); ok {
 		if r, known := clusterResponses[e.Code]; known {
 			r.Message = text
 			return r
@@ -119,19 +120,19 @@ func classify(err error) Response {
 	return classifySentinel(err)
 }
 
-var clusterResponses = map[cluster.Code]Response{
-	cluster.Invalid:       {Status: http.StatusBadRequest, Code: api.Invalid},
-	cluster.Denied:        {Status: http.StatusForbidden, Code: api.Denied},
-	cluster.NotFound:      {Status: http.StatusNotFound, Code: api.NotFound},
-	cluster.Conflict:      {Status: http.StatusConflict, Code: api.Conflict},
-	cluster.Expired:       {Status: http.StatusConflict, Code: api.Expired},
-	cluster.Upgrade:       {Status: http.StatusConflict, Code: api.Upgrade},
-	cluster.Full:          {Status: http.StatusConflict, Code: api.Full},
-	cluster.NeedsApproval: {Status: http.StatusConflict, Code: api.NeedsApproval},
-	cluster.Changed:       {Status: http.StatusConflict, Code: api.Changed},
-	cluster.NoLeader:      {Status: http.StatusServiceUnavailable, Code: api.NoLeader},
-	cluster.Uncertain:     {Status: http.StatusServiceUnavailable, Code: api.Uncertain},
-	cluster.Behind:        {Status: http.StatusServiceUnavailable, Code: api.Behind},
+var clusterResponses = map[fsm.Code]Response{
+	fsm.Invalid:       {Status: http.StatusBadRequest, Code: api.Invalid},
+	fsm.Denied:        {Status: http.StatusForbidden, Code: api.Denied},
+	fsm.NotFound:      {Status: http.StatusNotFound, Code: api.NotFound},
+	fsm.Conflict:      {Status: http.StatusConflict, Code: api.Conflict},
+	fsm.Expired:       {Status: http.StatusConflict, Code: api.Expired},
+	fsm.Upgrade:       {Status: http.StatusConflict, Code: api.Upgrade},
+	fsm.Full:          {Status: http.StatusConflict, Code: api.Full},
+	fsm.NeedsApproval: {Status: http.StatusConflict, Code: api.NeedsApproval},
+	fsm.Changed:       {Status: http.StatusConflict, Code: api.Changed},
+	fsm.NoLeader:      {Status: http.StatusServiceUnavailable, Code: api.NoLeader},
+	fsm.Uncertain:     {Status: http.StatusServiceUnavailable, Code: api.Uncertain},
+	fsm.Behind:        {Status: http.StatusServiceUnavailable, Code: api.Behind},
 }
 
 func classifyEcho(e *echo.HTTPError) Response {
@@ -217,7 +218,7 @@ func fileStep(err error) string {
 
 // Approval returns the ID of the request for approval that err reports, or "".
 func Approval(err error) string {
-	if e, ok := errors.AsType[*cluster.Error](err); ok && e.Code == cluster.NeedsApproval {
+	if e, ok := errors.AsType[*fsm.Error](err); ok && e.Code == fsm.NeedsApproval {
 		return e.Approval
 	}
 	return ""
@@ -225,7 +226,7 @@ func Approval(err error) string {
 
 // Unconfirmed returns the fields that a request must set to true to avoid err.
 func Unconfirmed(err error) (fields []string) {
-	if e, ok := errors.AsType[*cluster.Error](err); ok && e.Reason == "code-with-custodians" {
+	if e, ok := errors.AsType[*fsm.Error](err); ok && e.Reason == "code-with-custodians" {
 		return []string{"give_up"}
 	}
 	if u, ok := errors.AsType[*acts.Unconfirmed](err); ok {

@@ -15,6 +15,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/errs"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/people"
@@ -24,27 +25,27 @@ import (
 
 // Each kind of error has its status and code, and only text written for people is shown.
 func TestClassify(t *testing.T) {
-	clusterError := func(c cluster.Code) error {
-		return fmt.Errorf("nothing was done: %w", &cluster.Error{Code: c, Message: "the reason"})
+	clusterError := func(c fsm.Code) error {
+		return fmt.Errorf("nothing was done: %w", &fsm.Error{Code: c, Message: "the reason"})
 	}
 	for _, c := range []struct {
 		err    error
 		status int
 		code   api.Code
 	}{
-		{clusterError(cluster.Invalid), 400, "invalid"},
-		{clusterError(cluster.Denied), 403, "denied"},
-		{clusterError(cluster.NotFound), 404, "not_found"},
-		{clusterError(cluster.Conflict), 409, "conflict"},
-		{clusterError(cluster.Expired), 409, "expired"},
-		{clusterError(cluster.NoLeader), 503, "no_leader"},
-		{clusterError(cluster.Uncertain), 503, "uncertain"},
-		{clusterError(cluster.Behind), 503, "behind"},
-		{clusterError(cluster.Upgrade), 409, "upgrade"},
-		{clusterError(cluster.Full), 409, "full"},
-		{clusterError(cluster.NeedsApproval), 409, "needs_approval"},
-		{clusterError(cluster.Changed), 409, "changed"},
-		{clusterError(cluster.Internal), 500, "internal"},
+		{clusterError(fsm.Invalid), 400, "invalid"},
+		{clusterError(fsm.Denied), 403, "denied"},
+		{clusterError(fsm.NotFound), 404, "not_found"},
+		{clusterError(fsm.Conflict), 409, "conflict"},
+		{clusterError(fsm.Expired), 409, "expired"},
+		{clusterError(fsm.NoLeader), 503, "no_leader"},
+		{clusterError(fsm.Uncertain), 503, "uncertain"},
+		{clusterError(fsm.Behind), 503, "behind"},
+		{clusterError(fsm.Upgrade), 409, "upgrade"},
+		{clusterError(fsm.Full), 409, "full"},
+		{clusterError(fsm.NeedsApproval), 409, "needs_approval"},
+		{clusterError(fsm.Changed), 409, "changed"},
+		{clusterError(fsm.Internal), 500, "internal"},
 		{&syncpkg.Error{Kind: syncpkg.ErrExpired, Err: errors.New("the reason")}, 422, "package"},
 		{fmt.Errorf("a reason: %w", &hsm.Error{Code: hsm.Down}), 503, "unavailable"},
 		{&hsm.Error{Code: hsm.Timeout}, 503, "unavailable"},
@@ -78,7 +79,7 @@ func TestClassify(t *testing.T) {
 	if v := Classify(Expose(errors.New("the disk is on fire"))); v.Code != "refused" || v.Message != "the disk is on fire" {
 		t.Errorf("Expose: %+v", v)
 	}
-	if err := clusterError(cluster.Invalid); Expose(err) != err || Expose(nil) != nil {
+	if err := clusterError(fsm.Invalid); Expose(err) != err || Expose(nil) != nil {
 		t.Error("Expose changes what is told anyway")
 	}
 }

@@ -9,8 +9,8 @@ import (
 	"os"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/acts"
@@ -21,7 +21,7 @@ import (
 )
 
 // OpenBackup reads an api.BackupForm from the request, and opens the backup to restore keys.
-func OpenBackup(c echo.Context, m *node.Member, actor cluster.Actor) (restore.Opened, error) {
+func OpenBackup(c echo.Context, m *node.Member, actor fsm.Actor) (restore.Opened, error) {
 	var f backupForm
 	defer f.close()
 	if err := f.read(c, m); err != nil {
@@ -32,7 +32,7 @@ func OpenBackup(c echo.Context, m *node.Member, actor cluster.Actor) (restore.Op
 
 // StartDrill reads an api.BackupForm from the request, and starts a drill. It returns the job or,
 // if smart cards protect the keys, the drill that waits for them.
-func StartDrill(c echo.Context, m *node.Member, actor cluster.Actor) (*acts.Job, *restore.Opened, error) {
+func StartDrill(c echo.Context, m *node.Member, actor fsm.Actor) (*acts.Job, *restore.Opened, error) {
 	var f backupForm
 	defer f.close()
 	if err := f.read(c, m); err != nil {
@@ -42,7 +42,7 @@ func StartDrill(c echo.Context, m *node.Member, actor cluster.Actor) (*acts.Job,
 }
 
 // RestoreCode reads an api.BackupForm from the request, and restores the authentication code of its slot.
-func RestoreCode(c echo.Context, m *node.Member, actor cluster.Actor) (slots.View, error) {
+func RestoreCode(c echo.Context, m *node.Member, actor fsm.Actor) (slots.View, error) {
 	var f backupForm
 	defer f.close()
 	if err := f.read(c, m); err != nil {

@@ -7,6 +7,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/node"
 	"github.com/labstack/echo/v4"
@@ -18,7 +19,7 @@ import (
 const viewKey = "keyferry view"
 
 // View returns the member as the actor of a request sees it. Report then keeps hidden slots out of the request's errors.
-func View(c echo.Context, m *node.Member, actor cluster.Actor) *node.Member {
+func View(c echo.Context, m *node.Member, actor fsm.Actor) *node.Member {
 	if m == nil {
 		return nil
 	}
@@ -114,7 +115,7 @@ func CheckSlots(c echo.Context, labels ...string) error {
 // CheckNewLabel refuses the label of a hidden slot for a new one.
 func CheckNewLabel(c echo.Context, label string) error {
 	if Hidden(c).Slot(strings.TrimSpace(label)) {
-		return &cluster.Error{Code: cluster.Conflict, Message: "this label is not available: choose another one"}
+		return &fsm.Error{Code: fsm.Conflict, Message: "this label is not available: choose another one"}
 	}
 	return nil
 }

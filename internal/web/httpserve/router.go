@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/web/authn"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/labstack/echo/v4"
@@ -42,7 +42,7 @@ const (
 )
 
 // LogActor names the caller in the log line of a request.
-func LogActor(c echo.Context, a cluster.Actor) {
+func LogActor(c echo.Context, a fsm.Actor) {
 	if a.Kind != "" {
 		c.Set(actorKey, a.String()+a.Via())
 	}

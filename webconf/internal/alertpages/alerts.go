@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/paths"
@@ -38,7 +38,7 @@ func mayOpen(c *base.Call, address string) bool {
 		_, rest, _ = strings.Cut(rest, "/")
 		path = "/" + rest
 	}
-	return c.May(c.Console.RouteOf(http.MethodGet, path).Permission, cluster.AnySlot)
+	return c.May(c.Console.RouteOf(http.MethodGet, path).Permission, fsm.AnySlot)
 }
 
 type alertsView struct {

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/peer/outbound"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/internal/outboundform"
@@ -114,7 +115,7 @@ func saveRecipient(c *base.Call) error {
 		f.Values = recipientForm(current).Values
 		return showRecipientForm(c, f)
 	} else if err != nil {
-		return c.ShowAgain(f, cluster.FieldOf(err), err, showRecipientForm)
+		return c.ShowAgain(f, fsm.FieldOf(err), err, showRecipientForm)
 	}
 	return c.Done(paths.Notifications, "The recipient "+name+" is saved. Send a test to see that it works.")
 }

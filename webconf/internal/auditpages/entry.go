@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strconv"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/httperr"
@@ -13,18 +13,18 @@ import (
 )
 
 // Covering finds and verifies the first signature under an entry or a later one.
-type Covering func(seq uint64) (c cluster.Checkpoint, ok bool, err error)
+type Covering func(seq uint64) (c fsm.Checkpoint, ok bool, err error)
 
 func coveringOf(c *base.Call) Covering {
 	s := c.Glance().State.Whole() // a signature may be under a hidden entry
-	return func(seq uint64) (cluster.Checkpoint, bool, error) { return c.Member.Trail.Covering(s, seq) }
+	return func(seq uint64) (fsm.Checkpoint, bool, error) { return c.Member.Trail.Covering(s, seq) }
 }
 
 // A seal is what vouches for an entry of the audit trail.
 type seal struct {
 	Mark words.Mark
-	By   cluster.Checkpoint // the signature; zero: none yet
-	Why  string             // why it is not good
+	By   fsm.Checkpoint // the signature; zero: none yet
+	Why  string         // why it is not good
 }
 
 // NewSeal judges an entry: its chain was computed again here, and a signature covers it.
@@ -34,9 +34,9 @@ func NewSeal(a audit.AuditStatus, seq uint64, cover Covering) seal {
 	case a.Damage != "":
 		return seal{words.Mark{Tone: words.Bad, Icon: "bad", Word: "Not verified"}, c, a.Damage}
 	case seq < a.CheckedFrom || seq > a.CheckedTo:
-		return seal{words.Mark{Tone: words.Mute, Icon: "wait", Word: "Not checked yet"}, cluster.Checkpoint{}, ""}
+		return seal{words.Mark{Tone: words.Mute, Icon: "wait", Word: "Not checked yet"}, fsm.Checkpoint{}, ""}
 	case !ok:
-		return seal{words.Mark{Tone: words.Mute, Icon: "wait", Word: "Not signed yet"}, cluster.Checkpoint{}, ""}
+		return seal{words.Mark{Tone: words.Mute, Icon: "wait", Word: "Not signed yet"}, fsm.Checkpoint{}, ""}
 	case err != nil:
 		return seal{words.Mark{Tone: words.Bad, Icon: "bad", Word: "Signature invalid"}, c, err.Error()}
 	}
@@ -68,7 +68,7 @@ func auditEntryPage(c *base.Call) error {
 func NewAuditEntryView(s *situation.Situation, seq uint64, cover Covering) (auditEntryView, error) {
 	e, ok := s.State.EntryAt(seq)
 	if !ok {
-		return auditEntryView{}, &cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("the audit log has no entry %d, or has it only in its export", seq)}
+		return auditEntryView{}, &fsm.Error{Code: fsm.NotFound, Message: fmt.Sprintf("the audit log has no entry %d, or has it only in its export", seq)}
 	}
 	v := auditEntryView{AuditRow: AuditRow{Entry: e, Seal: NewSeal(s.Audit, seq, cover)}, Before: s.State.AuditBase}
 	if before, ok := s.State.Whole().EntryAt(seq - 1); ok {
@@ -78,7 +78,7 @@ func NewAuditEntryView(s *situation.Situation, seq uint64, cover Covering) (audi
 		for _, other := range s.State.Audit {
 			switch {
 			case other.ActID != e.ActID || other.Seq == e.Seq:
-			case other.Result == cluster.Started:
+			case other.Result == fsm.Started:
 				v.BegunBy = other.Seq
 			default:
 				v.EndedBy = other.Seq
@@ -90,16 +90,16 @@ func NewAuditEntryView(s *situation.Situation, seq uint64, cover Covering) (audi
 
 // alertWords say why somebody should look at an entry.
 var alertWords = map[string]string{
-	cluster.AlertDenied:       "Not permitted",
-	cluster.AlertLockout:      "Account locked",
-	cluster.AlertCodeDiffers:  "Code changed by another program",
-	cluster.AlertTrail:        "Audit log differs",
-	cluster.AlertGap:          "Entries not sent",
-	cluster.AlertSelfApproval: "Own request approved",
-	cluster.AlertMisuse:       "Approval misused",
-	cluster.AlertForged:       "Not sent by that node",
-	cluster.AlertLoss:         "Most keys of a token missing",
-	cluster.AlertEscrow:       "Copy in escrow failed",
+	fsm.AlertDenied:       "Not permitted",
+	fsm.AlertLockout:      "Account locked",
+	fsm.AlertCodeDiffers:  "Code changed by another program",
+	fsm.AlertTrail:        "Audit log differs",
+	fsm.AlertGap:          "Entries not sent",
+	fsm.AlertSelfApproval: "Own request approved",
+	fsm.AlertMisuse:       "Approval misused",
+	fsm.AlertForged:       "Not sent by that node",
+	fsm.AlertLoss:         "Most keys of a token missing",
+	fsm.AlertEscrow:       "Copy in escrow failed",
 }
 
 // alertMark is the alert of an entry.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/auditlog"
@@ -24,7 +25,7 @@ const auditRows = 50
 
 // An AuditRow is one line of the audit page: an entry, or the two entries of an act as one.
 type AuditRow struct {
-	cluster.Entry
+	fsm.Entry
 	Began  time.Time // of an act that has ended
 	Intent string    // what was known when it began
 	Seal   seal      // on pages that show it
@@ -62,11 +63,11 @@ func AuditRowsOf(s *cluster.State, f auditlog.Filter, before uint64, limit int) 
 		if before > 0 && e.Seq >= before {
 			continue
 		}
-		if _, underWay := s.Acts[e.ActID]; e.Result == cluster.Started && !underWay {
+		if _, underWay := s.Acts[e.ActID]; e.Result == fsm.Started && !underWay {
 			continue
 		}
 		row := AuditRow{Entry: e}
-		if e.Result != cluster.Started && e.ActID != "" {
+		if e.Result != fsm.Started && e.ActID != "" {
 			row.Began, row.Intent = auditlog.Beginning(s.Audit[:i], e.ActID)
 		}
 		if !f.Matches(e, row.Intent) {
@@ -162,7 +163,7 @@ func auditChoices(s *cluster.State) (people, nodes, acts []string) {
 
 // Results are what can be filtered by.
 func (auditView) Results() []string {
-	return []string{cluster.Done, cluster.Refused, cluster.Failed, cluster.Started}
+	return []string{fsm.Done, fsm.Refused, fsm.Failed, fsm.Started}
 }
 
 // Older says where the entries are that the page does not cover.

@@ -3,18 +3,18 @@ package auditpages
 import (
 	"html/template"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
 
 // Routes returns the routes of the audit log.
 func Routes() []base.Route {
 	return []base.Route{
-		base.Get("/audit", cluster.MayView, auditPage),
-		base.Get("/audit/export", cluster.MayExportAudit, exportAuditPage),
-		base.Post("/audit/export", cluster.MayExportAudit, exportAudit),
+		base.Get("/audit", fsm.MayView, auditPage),
+		base.Get("/audit/export", fsm.MayExportAudit, exportAuditPage),
+		base.Post("/audit/export", fsm.MayExportAudit, exportAudit),
 
-		base.Get("/audit/:seq", cluster.MayView, auditEntryPage),
+		base.Get("/audit/:seq", fsm.MayView, auditEntryPage),
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/change"
 	"github.com/keyferry/keyferry/internal/backups/sheet"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
@@ -119,7 +120,7 @@ func planBackups(c *base.Call) error {
 	if !f.OK() {
 		return showBackups(c, f)
 	}
-	if _, err := c.Member.Cluster.Apply(c.Request().Context(), &cluster.SetBackupPlan{Every: every, At: at}, c.Actor); err != nil {
+	if _, err := c.Member.Cluster.Apply(c.Request().Context(), &fsm.SetBackupPlan{Every: every, At: at}, c.Actor); err != nil {
 		return c.ShowAgain(f, "every", err, showBackups)
 	}
 	return c.Done("/backups", "The schedule has been changed.")
@@ -170,10 +171,10 @@ func confirmRecoveryCode(c *base.Call) error {
 	next, now := paths.Backups, c.Member.State().Backup.Code.Digest()
 	if before != "" && before != now {
 		next = base.ChangeCodePath
-	} else if before == "" && len(c.Member.State().Slots) == 0 && c.May(cluster.MayManageSlots, "") { // the next of the first steps
+	} else if before == "" && len(c.Member.State().Slots) == 0 && c.May(fsm.MayManageSlots, "") { // the next of the first steps
 		next = "/new-slot"
 	}
-	return c.Done(next, "The recovery code is correct. Nodes now create backups. Check value: "+cluster.CheckValue(now))
+	return c.Done(next, "The recovery code is correct. Nodes now create backups. Check value: "+fsm.CheckValue(now))
 }
 
 type disabledAccountsView struct {
@@ -220,8 +221,8 @@ func enableAccounts(c *base.Call) error {
 	var waits error
 	for _, name := range chosen {
 		a := s.Accounts[name]
-		cmd := &cluster.PutAccount{Name: name, FullName: a.FullName, Roles: a.Roles, Replaces: &a.Version}
-		if _, err := c.Member.Cluster.Apply(c.Request().Context(), cmd, c.Actor); errors.Is(err, cluster.NeedsApproval) {
+		cmd := &fsm.PutAccount{Name: name, FullName: a.FullName, Roles: a.Roles, Replaces: &a.Version}
+		if _, err := c.Member.Cluster.Apply(c.Request().Context(), cmd, c.Actor); errors.Is(err, fsm.NeedsApproval) {
 			waits = err // continue, so that approval is requested for all
 		} else if err != nil {
 			return err

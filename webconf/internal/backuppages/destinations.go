@@ -7,6 +7,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/peer/outbound"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/web/httperr"
@@ -25,10 +26,10 @@ const (
 
 // A destinationView is a destination on all nodes that have it.
 type destinationView struct {
-	cluster.Destination // of a fixed one only the name, and the address if this node has it
-	Added, BuiltIn      bool
-	Runs                []situation.BackupRow
-	Choice              base.NodeChoice // of the test
+	fsm.Destination // of a fixed one only the name, and the address if this node has it
+	Added, BuiltIn  bool
+	Runs            []situation.BackupRow
+	Choice          base.NodeChoice // of the test
 }
 
 // Differs reports whether a node stores its backups at another address than the one shown, as its configuration file can make it do.
@@ -55,7 +56,7 @@ func DestinationViews(s *cluster.State, fixed []outbound.Fixed, rows []situation
 	}
 	for _, f := range fixed {
 		if !views[f.Name].Added {
-			views[f.Name] = destinationView{Destination: cluster.Destination{Name: f.Name, Address: f.Address}}
+			views[f.Name] = destinationView{Destination: fsm.Destination{Name: f.Name, Address: f.Address}}
 		}
 	}
 	for _, r := range rows {
@@ -116,7 +117,7 @@ func newDestinationPage(c *base.Call) error {
 	return showDestinationForm(c, base.NewForm("destination", map[string]string{"kind": kind, "version": "0"}))
 }
 
-func findDestination(c *base.Call) (cluster.Destination, error) {
+func findDestination(c *base.Call) (fsm.Destination, error) {
 	d, exists := c.Member.State().Destinations[c.Param("name")]
 	if !exists {
 		return d, outboundform.NotAdded("destination", c.Param("name"))
@@ -124,12 +125,12 @@ func findDestination(c *base.Call) (cluster.Destination, error) {
 	return d, nil
 }
 
-func destinationForm(d cluster.Destination) *base.Form {
+func destinationForm(d fsm.Destination) *base.Form {
 	return base.NewForm("destination", map[string]string{"kind": outbound.KindOf(d.Address), "version": base.VersionText(d.Saved.Version),
 		"address": d.Address, "region": d.Region, "issuers": d.Issuers, "host_key": d.HostKey})
 }
 
-func changeDestinationPage(c *base.Call, d cluster.Destination) error {
+func changeDestinationPage(c *base.Call, d fsm.Destination) error {
 	return showDestinationForm(c, destinationForm(d))
 }
 
@@ -170,7 +171,7 @@ func saveDestination(c *base.Call) error {
 		f.Values = destinationForm(current).Values
 		return showDestinationForm(c, f)
 	} else if err != nil {
-		return c.ShowAgain(f, cluster.FieldOf(err), err, showDestinationForm)
+		return c.ShowAgain(f, fsm.FieldOf(err), err, showDestinationForm)
 	}
 	next := "Test it."
 	if d.PublicKey != "" {
@@ -186,11 +187,11 @@ func removeDestinationDialog(name string) base.Dialog {
 		Fields:  []base.Input{base.ConfirmNameInput(name)}, Action: paths.Destinations + "/" + name + "/remove", Button: "Remove destination", Danger: true}
 }
 
-func removeDestinationPage(c *base.Call, d cluster.Destination) error {
+func removeDestinationPage(c *base.Call, d fsm.Destination) error {
 	return c.Show(removeDestinationDialog(d.Name).Page(base.NewForm("remove", nil)))
 }
 
-func removeDestination(c *base.Call, d cluster.Destination) error {
+func removeDestination(c *base.Call, d fsm.Destination) error {
 	show := func(c *base.Call, f *base.Form) error { return c.Show(removeDestinationDialog(d.Name).Page(f)) }
 	return c.ConfirmByName("remove", d.Name, "To remove the destination, type its name: %s.", show, func(*base.Form) error {
 		if err := c.Member.Outbound.RemoveDestination(c.Request().Context(), c.Actor, d.Name); err != nil {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/keyferry/keyferry/card"
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
@@ -27,7 +28,7 @@ const maxDrilledKeys = 500
 
 // A DrillView is the data of the page that lists drills and starts one.
 type DrillView struct {
-	List   listing.List[cluster.Drill]
+	List   listing.List[fsm.Drill]
 	Choice BackupChoice
 	Open   *restore.Opened // waits for smart cards
 	Prompt *cardprompt.Prompt
@@ -47,21 +48,21 @@ func listDrills(c *base.Call) (DrillView, error) {
 		return DrillView{}, err
 	}
 	v := DrillView{List: DrillList(r, c.Member.State())}
-	if c.May(cluster.MayDrill, cluster.AnySlot) {
+	if c.May(fsm.MayDrill, fsm.AnySlot) {
 		v.Choice = offerBackups(c, paths.Drills, situation.NewBackups(c.Look()).ForDrill)
 	}
 	return v, nil
 }
 
 // DrillList returns a page of the recorded drills.
-func DrillList(r listing.Request, s *cluster.State) listing.List[cluster.Drill] {
+func DrillList(r listing.Request, s *cluster.State) listing.List[fsm.Drill] {
 	rows := slices.Clone(s.Backup.Drills)
 	slices.Reverse(rows)
-	type column = listing.Column[cluster.Drill]
+	type column = listing.Column[fsm.Drill]
 	return listing.New(r, rows, backupRows,
-		column{Title: "Drill", Key: "time", Compare: func(a, b cluster.Drill) int { return a.Time.Compare(b.Time) }},
-		column{Title: "Result", Key: "result", Compare: func(a, b cluster.Drill) int { return cmp.Or(b.Failed-a.Failed, b.Absent-a.Absent) }},
-		column{Title: "Backup", Class: "extra", Key: "backup", Compare: func(a, b cluster.Drill) int { return a.Made.Compare(b.Made) }})
+		column{Title: "Drill", Key: "time", Compare: func(a, b fsm.Drill) int { return a.Time.Compare(b.Time) }},
+		column{Title: "Result", Key: "result", Compare: func(a, b fsm.Drill) int { return cmp.Or(b.Failed-a.Failed, b.Absent-a.Absent) }},
+		column{Title: "Backup", Class: "extra", Key: "backup", Compare: func(a, b fsm.Drill) int { return a.Made.Compare(b.Made) }})
 }
 
 // DrillPageOf returns the page that lists drills and starts one.
@@ -129,7 +130,7 @@ func submitDrillCard(c *base.Call) error {
 
 type drillResultView struct {
 	Drill    syncpkg.Drill
-	Sum      cluster.Drill
+	Sum      fsm.Drill
 	Keys     []syncpkg.DrilledKey // failures first
 	FileName string
 	Path     string
@@ -168,7 +169,7 @@ func (v drillResultView) Verified() int { return v.Sum.Proved - v.Sum.OpenedOnly
 func (drillResultView) TokenWords(t syncpkg.DrillToken) string { return drills.TokenWords(t) }
 
 // Counts is drills.Counts for the template.
-func (DrillView) Counts(d cluster.Drill) string { return drills.Counts(d) }
+func (DrillView) Counts(d fsm.Drill) string { return drills.Counts(d) }
 
 func drilledKeyMark(d syncpkg.Drill, k syncpkg.DrilledKey) words.Mark {
 	if d.OpenedOnly(k) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access/explain"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
@@ -59,7 +60,7 @@ func EscrowList(r listing.Request, keys []escrow.Key) listing.List[escrow.Key] {
 func newEscrowView(s *situation.Situation, r listing.Request) EscrowView {
 	v := EscrowView{View: escrow.Look(s.State), Approval: recoveryApproval(s.State)}
 	v.List = EscrowList(r, v.Keys)
-	v.Node, v.Slots = nodeWith(s, func(slot cluster.Slot) bool { return slot.Partition.Allows(cluster.UseEscrow) })
+	v.Node, v.Slots = nodeWith(s, func(slot cluster.Slot) bool { return slot.Partition.Allows(fsm.UseEscrow) })
 	for _, m := range v.Masters {
 		if m.Active {
 			v.Defaults = append(v.Defaults, m.Slot)
@@ -174,7 +175,7 @@ func showEscrowed(c *base.Call, f *base.Form) error {
 	all := escrow.Look(s).Keys
 	i := slices.IndexFunc(all, func(k escrow.Key) bool { return k.Fingerprint == c.Param("fingerprint") })
 	if i < 0 {
-		return &cluster.Error{Code: cluster.NotFound, Message: "this key is not in escrow"}
+		return &fsm.Error{Code: fsm.NotFound, Message: "this key is not in escrow"}
 	}
 	v := EscrowedView{Key: all[i], Approval: recoveryApproval(s)}
 	node, own := nodeWith(c.Glance(), func(slot cluster.Slot) bool { return slot.Label == v.Slot })

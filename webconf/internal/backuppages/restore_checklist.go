@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/backups/checklist"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -53,8 +53,8 @@ func NewChecklistView(v *situation.Situation, l checklist.List, owner string) ch
 		view.Cards = append(view.Cards, card)
 	}
 	for _, node := range v.Names() {
-		first := node == v.Node && (l.Item(cluster.ItemSlots).State == checklist.Open || l.Item(cluster.ItemKeys).State == checklist.Open)
-		if first || slices.ContainsFunc(l.Item(cluster.ItemNodes).Left, func(t checklist.Task) bool { return t.Node == node }) {
+		first := node == v.Node && (l.Item(fsm.ItemSlots).State == checklist.Open || l.Item(fsm.ItemKeys).State == checklist.Open)
+		if first || slices.ContainsFunc(l.Item(fsm.ItemNodes).Left, func(t checklist.Task) bool { return t.Node == node }) {
 			view.Flows = append(view.Flows, base.Crumb{Text: node, Path: v.PageOn(node, base.RestoreFlowPath)})
 		}
 	}
@@ -134,7 +134,7 @@ func dismissItem(c *base.Call) error {
 		fp, slot, _ := strings.Cut(value, " ")
 		d.Keys = append(d.Keys, checklist.Key{Slot: slot, Name: fp})
 	}
-	if d.Item == cluster.ItemKeys && len(d.Keys) == 0 {
+	if d.Item == fsm.ItemKeys && len(d.Keys) == 0 {
 		f.Fail("key", "Select the keys to dismiss.")
 	}
 	if d.Reason == "" {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/backups"
 )
 
@@ -18,7 +19,7 @@ func TestBestBackupsForKeys(t *testing.T) {
 	empty := at("empty", 2)
 	empty.NoKeys = true
 	list := []backups.Stored{at("root", -48), at("last", -1), at("after", 1), empty}
-	s := &cluster.State{Backup: cluster.Backup{After: &cluster.Restored{Time: restored, Nodes: []string{"node1"},
+	s := &cluster.State{Backup: fsm.Backup{After: &cluster.Restored{Time: restored, Nodes: []string{"node1"},
 		Slots: map[string]cluster.LostSlot{"ca": {Keys: map[string]cluster.LostKey{"fp": {Stored: "nas/root"}}}}}}}
 	for _, c := range []struct {
 		state *cluster.State

@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/internal/web/httpserve"
 	"github.com/keyferry/keyferry/node/backups"
@@ -48,7 +48,7 @@ func restoreCode(c *base.Call) error {
 		httpserve.DrainBody(c)
 		return showRestoreCode(c, err)
 	}
-	if v.State != cluster.Active {
+	if v.State != fsm.Active {
 		return c.Done(paths.SlotToken(v.Label), "The backup has been read. Activate the slot now.")
 	}
 	return c.Done(paths.SlotToken(v.Label), "The authentication code of slot "+v.Label+" has been restored on "+v.Node+".")

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/peer/forward"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/web/authn"
@@ -22,7 +23,7 @@ type Call struct {
 	Console   *Console
 	Member    *node.Member                // nil before the node is a member; then only public routes of the API are reached
 	NoMember  error                       // why it is none: it is new, or sealed
-	Actor     cluster.Actor               // empty when nobody is logged in
+	Actor     fsm.Actor                   // empty when nobody is logged in
 	Session   *authn.Session[authn.Login] // of the console
 	Start     *authn.Session[startState]  // of the first start
 	Started   bool                        // the one-time code of a new node was entered in this browser
@@ -42,7 +43,7 @@ type Call struct {
 const callKey = "keyferry call"
 
 // Authorize tells whether the actor may use a route. What counts is decided again where a command is
-// applied; this answers sooner and in better words. slot is as for cluster.Authorize.
+// applied; this answers sooner and in better words. slot is as for fsm.Authorize.
 func (c *Call) Authorize(p cluster.Permission, slot string) error {
 	switch {
 	case p == Public, p == Started && c.Started:
@@ -56,7 +57,7 @@ func (c *Call) Authorize(p cluster.Permission, slot string) error {
 	case p == LoggedIn:
 		return nil
 	}
-	if c.Actor.Kind == cluster.ByAccount && c.Member.State().Accounts[c.Actor.Name].MustChange {
+	if c.Actor.Kind == fsm.ByAccount && c.Member.State().Accounts[c.Actor.Name].MustChange {
 		return errMustChange
 	}
 	return httpserve.Authorize(c.Member, c.Actor, p, slot)
@@ -71,7 +72,7 @@ func (c *Call) afterRemoval(r Route) bool {
 func (c *Call) May(p cluster.Permission, slot string) bool { return c.Authorize(p, slot) == nil }
 
 // slotOf is the slot that a route is about: the one in its path, or one that its handler finds out.
-func (c *Call) slotOf() string { return cmp.Or(c.Param("label"), cluster.AnySlot) }
+func (c *Call) slotOf() string { return cmp.Or(c.Param("label"), fsm.AnySlot) }
 
 // SeeOther sends the browser to a page of this console by GET.
 func (c *Call) SeeOther(path string) error {

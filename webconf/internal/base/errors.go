@@ -4,8 +4,8 @@ import (
 	"errors"
 	"net/http"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/authn"
 	"github.com/keyferry/keyferry/internal/web/httperr"
@@ -60,7 +60,7 @@ func ErrorPage(c *Call, err error) {
 // toApproval leads whoever did something that needs approval to the request for it. That is no error:
 // people whose work waits for others should not be told that something went wrong.
 func (c *Call) toApproval(err error) error {
-	e, _ := errors.AsType[*cluster.Error](err)
+	e, _ := errors.AsType[*fsm.Error](err)
 	c.Console.Saved.Save(c.Member.State(), e.Approval, c.Request().URL.EscapedPath(), c.Form)
 	if c.Answer != nil {
 		c.Answer.Approval = e.Approval

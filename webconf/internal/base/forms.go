@@ -10,9 +10,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/node/acts"
@@ -156,7 +156,7 @@ func VersionText(v uint64) string { return strconv.FormatUint(v, 10) }
 // Outdated tells whether the form was refused because somebody changed meanwhile what it shows. It says so, and
 // the page then shows what there is now instead of what was entered.
 func (f *Form) Outdated(err error) bool {
-	if !errors.Is(err, cluster.Changed) {
+	if !errors.Is(err, fsm.Changed) {
 		return false
 	}
 	f.Fail("", "%s", words.Sentence(httperr.Classify(err).Message))

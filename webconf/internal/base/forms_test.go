@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/internal/web/httpserve"
 	"github.com/labstack/echo/v4"
@@ -31,14 +31,14 @@ func TestForm(t *testing.T) {
 	if err := f.Blame("label", errors.New("private")); err == nil || !f.OK() {
 		t.Error("an internal error is blamed on a field")
 	}
-	if err := f.Blame("label", &cluster.Error{Code: cluster.NoLeader, Message: "no leader answers"}); err != nil || f.Error("") != "No leader answers." || f.Status != 503 {
+	if err := f.Blame("label", &fsm.Error{Code: fsm.NoLeader, Message: "no leader answers"}); err != nil || f.Error("") != "No leader answers." || f.Status != 503 {
 		t.Errorf("%v, %q, %d", err, f.Error(""), f.Status)
 	}
 }
 
 func TestNoMajorityBlamesNoField(t *testing.T) {
 	f := NewForm("rename", nil)
-	err := f.Blame("label", fmt.Errorf("nothing was done: %w", &cluster.Error{Code: cluster.NoLeader, Message: "no leader answers"}))
+	err := f.Blame("label", fmt.Errorf("nothing was done: %w", &fsm.Error{Code: fsm.NoLeader, Message: "no leader answers"}))
 	if want := (FieldError{"", "Nothing was done: no leader answers."}); err != nil || len(f.Errors) != 1 || f.Errors[0] != want {
 		t.Errorf("%+v, %v", f.Errors, err)
 	}

@@ -6,9 +6,9 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/peer/forward"
 	"github.com/keyferry/keyferry/internal/web/authn"
 	"github.com/keyferry/keyferry/internal/web/httperr"
@@ -56,7 +56,7 @@ func (c *Call) checkForwardedLogin() error {
 		return httperr.New(http.StatusForbidden, api.Denied, "node %s does not accept your login: the account has changed, or its sessions were ended",
 			c.Member.Name())
 	}
-	c.Actor = cluster.Actor{Kind: cluster.ByAccount, Name: l.Account}
+	c.Actor = fsm.Actor{Kind: fsm.ByAccount, Name: l.Account}
 	return nil
 }
 

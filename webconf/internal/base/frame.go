@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 )
 
@@ -33,8 +34,8 @@ type Frame struct {
 
 // May reports whether the user has a permission, optionally for a slot. Templates hide what the user may not do.
 func (f Frame) May(permission string, slot ...string) (bool, error) {
-	p, label := cluster.Permission(permission), cluster.AnySlot
-	if err := cluster.CheckPermission(p); err != nil { // a mistake in a template
+	p, label := cluster.Permission(permission), fsm.AnySlot
+	if err := fsm.CheckPermission(p); err != nil { // a mistake in a template
 		return false, err
 	}
 	if len(slot) > 0 {
@@ -63,7 +64,7 @@ func (c *Call) Frame(p Page) Frame {
 		return f
 	}
 	f.Account, f.Notes, f.Undone, f.Permits = c.Actor.Name, c.flashes(notes), c.flashes(warnings), c.May
-	if c.Member.StillMember() == nil && f.Permits(cluster.MayView, cluster.AnySlot) { // not with a temporary password, or without a role
+	if c.Member.StillMember() == nil && f.Permits(fsm.MayView, fsm.AnySlot) { // not with a temporary password, or without a role
 		f.AddClusterData(c.Glance(), p, c.counterpart(p))
 	}
 	return f
@@ -73,7 +74,7 @@ func (c *Call) Frame(p Page) Frame {
 func (f *Frame) AddClusterData(v *situation.Situation, p Page, counterpart string) {
 	alerts := v.Alerts()
 	f.state, f.Menu = v.State, Menu
-	f.HeaderCounts = HeaderCountsOf(v, alerts, cluster.Actor{Kind: cluster.ByAccount, Name: f.Account})
+	f.HeaderCounts = HeaderCountsOf(v, alerts, fsm.Actor{Kind: fsm.ByAccount, Name: f.Account})
 	if (p.Name == "overview" || p.Name == "alerts") && !p.Uncompared { // they list it
 		f.Stale = nil
 	}

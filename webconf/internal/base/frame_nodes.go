@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/webconf/paths"
@@ -57,9 +58,9 @@ func canShow(s *cluster.State, node, path string) bool {
 	seat, seated := s.Slots[label].Seats[node]
 	if parts[1] == "coverage" {
 		_, held := s.Keys[label][node].Keys[parts[3]]
-		return held && seat.State == cluster.Active
+		return held && seat.State == fsm.Active
 	}
-	return seat.State == cluster.Active || seated && parts[3] == "token"
+	return seat.State == fsm.Active || seated && parts[3] == "token"
 }
 
 // counterpart returns the path at which each node has its own version of this page, or of its tab. It is empty if all show the same.

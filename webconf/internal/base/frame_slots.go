@@ -5,13 +5,14 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 // SlotActive reports whether a slot is active on a node, as that node last reported.
 func (f Frame) SlotActive(slot, node string) bool {
-	return f.state != nil && f.state.Slots[slot].Seats[node].State == cluster.Active
+	return f.state != nil && f.state.Slots[slot].Seats[node].State == fsm.Active
 }
 
 // Vanished counts the keys that have vanished, which lists of keys do not have.
@@ -27,7 +28,7 @@ func (f Frame) Vanished() int {
 func (f Frame) PackageFile(p coverage.PackageView) string {
 	path := paths.Package(p.SHA256) + "/file"
 	switch {
-	case f.Permits == nil || !f.Permits(cluster.MaySynchronize, p.Slot):
+	case f.Permits == nil || !f.Permits(fsm.MaySynchronize, p.Slot):
 		return ""
 	case p.Here:
 		return path
@@ -55,7 +56,7 @@ func (f Frame) KeyUse(slot, fingerprint string) string {
 
 // NewKeyUse returns the purpose of the keys that a signing client creates, if it can create any.
 func (f Frame) NewKeyUse(c cluster.SigningClient) string {
-	if f.state == nil || !c.May(cluster.RightCreate) {
+	if f.state == nil || !c.May(fsm.RightCreate) {
 		return ""
 	}
 	kind, _ := f.state.NewKeyPurpose(c)
@@ -68,7 +69,7 @@ func (f Frame) SlotUses(label string) string {
 		return ""
 	}
 	p := f.state.Slots[label].Partition
-	if p.Version == 0 || len(p.Uses) >= len(cluster.Uses())-1 {
+	if p.Version == 0 || len(p.Uses) >= len(fsm.Uses())-1 {
 		return ""
 	}
 	return cmp.Or(UseList(p), "For no keys")

@@ -2,8 +2,8 @@ package base
 
 import (
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/notify"
 	"github.com/keyferry/keyferry/internal/web/httpserve"
 	"github.com/keyferry/keyferry/node/acts"
@@ -17,7 +17,7 @@ import (
 
 // classified lists what pages take from the parts of a node. TestResponseFields in internal/access reads it, and checks each text field.
 type classified interface {
-	[]acts.Job | []backup.LeftOut | cluster.App | []cluster.Destruction | []coverage.PackageView | []coverage.Staged | hsms.Report |
+	[]acts.Job | []backup.LeftOut | fsm.App | []fsm.Destruction | []coverage.PackageView | []coverage.Staged | hsms.Report |
 		[]modules.View | notify.Overview | people.Person | []people.Person | []slots.Removed | slots.Return | syncpkg.Drill
 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
@@ -25,54 +26,54 @@ type tab struct {
 // Menu is the table of the sections and their tabs.
 var Menu = []Section{
 	{"Overview", "status", []tab{
-		{"Overview", "/", "overview", "console", cluster.MayView},
+		{"Overview", "/", "overview", "console", fsm.MayView},
 	}},
 	{"Keys", "key", []tab{
-		{"All keys", "/keys", "keys", "keys-and-certificates", cluster.MayView},
-		{"Coverage", "/coverage", "coverage", "key-coverage", cluster.MayView},
-		{"Certificates", "/certificates", "certificates", "renew-a-certificate", cluster.MayView},
-		{"Synchronization", "/sync", "sync", "synchronize-keys", cluster.MayView},
-		{"Destroyed", "/coverage/destroyed", "destroyed", "keys-and-certificates#destroy-a-key", cluster.MayView},
+		{"All keys", "/keys", "keys", "keys-and-certificates", fsm.MayView},
+		{"Coverage", "/coverage", "coverage", "key-coverage", fsm.MayView},
+		{"Certificates", "/certificates", "certificates", "renew-a-certificate", fsm.MayView},
+		{"Synchronization", "/sync", "sync", "synchronize-keys", fsm.MayView},
+		{"Destroyed", "/coverage/destroyed", "destroyed", "keys-and-certificates#destroy-a-key", fsm.MayView},
 	}},
 	{"Slots", "slots", []tab{
-		{"Slots", "/slots", "slots", "slots-and-codes", cluster.MayView},
-		{"Activation", "/activate", "activate", "after-a-power-cut", cluster.MayView},
-		{"Code holders", "/custody", "custody", "m-of-n", cluster.MayView},
+		{"Slots", "/slots", "slots", "slots-and-codes", fsm.MayView},
+		{"Activation", "/activate", "activate", "after-a-power-cut", fsm.MayView},
+		{"Code holders", "/custody", "custody", "m-of-n", fsm.MayView},
 	}},
 	{"Programs", "apps", []tab{
-		{"Programs", ProgramsPath, "programs", "applications", cluster.MayView},
+		{"Programs", ProgramsPath, "programs", "applications", fsm.MayView},
 	}},
 	{"Backups", "package", []tab{
-		{"Backups", paths.Backups, "backups", "backups", cluster.MayView},
-		{"Destinations", paths.Destinations, "destinations", DestinationGuide, cluster.MayView},
-		{"Restore", RestoreKeysPath, "restorekeys", "restore-keys", cluster.MaySynchronize},
-		{"Drills", paths.Drills, "drill", "backups#5-run-a-drill", cluster.MayView},
-		{"Escrow", paths.Escrow, "escrow", "escrow", cluster.MayView},
+		{"Backups", paths.Backups, "backups", "backups", fsm.MayView},
+		{"Destinations", paths.Destinations, "destinations", DestinationGuide, fsm.MayView},
+		{"Restore", RestoreKeysPath, "restorekeys", "restore-keys", fsm.MaySynchronize},
+		{"Drills", paths.Drills, "drill", "backups#5-run-a-drill", fsm.MayView},
+		{"Escrow", paths.Escrow, "escrow", "escrow", fsm.MayView},
 	}},
 	{"Cluster", "cluster", []tab{
-		{"Nodes", "/cluster", "cluster", "set-up-a-cluster", cluster.MayView},
-		{"HSMs", "/hsm", "hsm", "which-hsms", cluster.MayView},
-		{"Trust", "/identity", "identity", "key-coverage#choose-which-node-accepts-keys-from-which", cluster.MayView},
-		{"Restart forecast", "/restart", "restart", "after-a-power-cut", cluster.MayView},
-		{"Notifications", paths.Notifications, "notifications", "notifications", cluster.MayView},
-		{"Settings", "/cluster/settings", "settings", "configure#change-the-settings-of-the-cluster", cluster.MayView},
+		{"Nodes", "/cluster", "cluster", "set-up-a-cluster", fsm.MayView},
+		{"HSMs", "/hsm", "hsm", "which-hsms", fsm.MayView},
+		{"Trust", "/identity", "identity", "key-coverage#choose-which-node-accepts-keys-from-which", fsm.MayView},
+		{"Restart forecast", "/restart", "restart", "after-a-power-cut", fsm.MayView},
+		{"Notifications", paths.Notifications, "notifications", "notifications", fsm.MayView},
+		{"Settings", "/cluster/settings", "settings", "configure#change-the-settings-of-the-cluster", fsm.MayView},
 	}},
 	{"Access", "people", []tab{
-		{"People", "/people", "people", "people-and-approvals", cluster.MayView},
-		{"Roles", "/roles", "roles", "people-and-approvals", cluster.MayView},
-		{"Policies", "/policies", "policies", "people-and-approvals", cluster.MayView},
-		{"Smart cards", CardsPath, "cards", "smart-cards", cluster.MayView},
+		{"People", "/people", "people", "people-and-approvals", fsm.MayView},
+		{"Roles", "/roles", "roles", "people-and-approvals", fsm.MayView},
+		{"Policies", "/policies", "policies", "people-and-approvals", fsm.MayView},
+		{"Smart cards", CardsPath, "cards", "smart-cards", fsm.MayView},
 	}},
 	{"Audit log", "audit", []tab{
-		{"Audit log", "/audit", "audit", "audit", cluster.MayView},
+		{"Audit log", "/audit", "audit", "audit", fsm.MayView},
 	}},
 }
 
 // HeaderTabs are reached from the header, and are in no section.
 var HeaderTabs = []tab{
-	{"Alerts", paths.Alerts, "alerts", "troubleshooting", cluster.MayView},
-	{"Approvals", "/approvals", "approvals", "people-and-approvals", cluster.MayView},
-	{"Jobs", "/jobs", "jobs", "console", cluster.MayView},
+	{"Alerts", paths.Alerts, "alerts", "troubleshooting", fsm.MayView},
+	{"Approvals", "/approvals", "approvals", "people-and-approvals", fsm.MayView},
+	{"Jobs", "/jobs", "jobs", "console", fsm.MayView},
 	{"Your account", "/account", "account", "people-and-approvals#protect-your-login", LoggedIn},
 }
 
@@ -98,7 +99,7 @@ func (p Page) Tabs() []tab {
 	if t.template != p.Name || len(p.Crumbs) > 0 || s.Text == "" || len(s.Tabs) < 2 || p.Permits == nil {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(s.Tabs), func(t tab) bool { return !p.Permits(t.Needs, cluster.AnySlot) })
+	return slices.DeleteFunc(slices.Clone(s.Tabs), func(t tab) bool { return !p.Permits(t.Needs, fsm.AnySlot) })
 }
 
 // A Crumb is a link in the breadcrumb trail.

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access/review"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/peer/forward"
 	"github.com/keyferry/keyferry/internal/status/words"
 )
@@ -60,7 +60,7 @@ func (c *Call) resumeReviewed() error {
 		r.PostForm, c.Files, c.Review.Seen = p.Values, p.Files, p.digest
 		maps.Copy(r.Form, p.Values)
 	}
-	c.SetRequest(r.WithContext(cluster.AcceptLoss(r.Context(), r.PostForm.Get(api.LossParam))))
+	c.SetRequest(r.WithContext(fsm.AcceptLoss(r.Context(), r.PostForm.Get(api.LossParam))))
 	return nil
 }
 
@@ -76,7 +76,7 @@ func (r Route) handleReviewed(c *Call) error {
 // needsReview reports whether a form was stopped for its consequences, or refused for a loss.
 func needsReview(err error) bool {
 	_, stopped := review.Of(err)
-	return stopped || cluster.LossID(err) != ""
+	return stopped || fsm.LossID(err) != ""
 }
 
 // A ReviewView is the data of the page that asks to confirm consequences.
@@ -104,7 +104,7 @@ func (v ReviewView) Page() Page {
 func (c *Call) askReview(err error) error {
 	r, stopped := review.Of(err)
 	if !stopped {
-		r = review.Review{Loss: cluster.LossID(err), Warning: words.Sentence(c.Explain(err).Message)}
+		r = review.Review{Loss: fsm.LossID(err), Warning: words.Sentence(c.Explain(err).Message)}
 	}
 	if len(c.Review.Nodes) > 0 { // the node with the whole form asks
 		c.Answer.Status, c.Answer.Review = http.StatusConflict, &r

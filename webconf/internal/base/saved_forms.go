@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // An approved act on an HSM is run by its requester, once, exactly as requested. The form is therefore kept in memory, so that this
@@ -38,7 +39,7 @@ func (k *savedForms) Save(s *cluster.State, id string, path string, f *Form) {
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	maps.DeleteFunc(k.Forms, func(id string, _ SavedForm) bool { return s.Approvals[id].State != cluster.ApprovalWaiting })
+	maps.DeleteFunc(k.Forms, func(id string, _ SavedForm) bool { return s.Approvals[id].State != fsm.ApprovalWaiting })
 	if size > MaxForm || len(k.Forms) >= maxKept {
 		return
 	}

@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"net/url"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/web/authn"
 )
 
@@ -25,7 +25,7 @@ func (c *Call) FromBrowser() error {
 	if !session.Data.ValidFor(c.Member.State().Accounts[name]) {
 		return c.EndSession()
 	}
-	c.Actor = cluster.Actor{Kind: cluster.ByAccount, Name: name}
+	c.Actor = fsm.Actor{Kind: fsm.ByAccount, Name: name}
 	return nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/approvals"
 )
@@ -18,18 +19,18 @@ func ApprovalMark(a approvals.View) words.Mark {
 		return words.Mark{Tone: words.OK, Icon: "ok", Word: "Approved, not run yet"}
 	case a.Outdated:
 		return words.Mark{Tone: words.Warn, Icon: "alert", Word: "Outdated"}
-	case a.State == cluster.ApprovalWaiting && a.Needs == 0:
+	case a.State == fsm.ApprovalWaiting && a.Needs == 0:
 		return words.Mark{Tone: words.Mute, Icon: "info", Word: "Not needed, or no longer possible"}
-	case a.State == cluster.ApprovalWaiting:
+	case a.State == fsm.ApprovalWaiting:
 		p := a.Progress()
 		return words.Mark{Tone: words.Warn, Icon: "wait", Word: fmt.Sprintf("Waiting: %d of %d", p.Has, p.Needs)}
-	case a.State == cluster.ApprovalUsed:
+	case a.State == fsm.ApprovalUsed:
 		return words.Mark{Tone: words.OK, Icon: "ok", Word: "Done"}
-	case a.State == cluster.ApprovalFailed:
+	case a.State == fsm.ApprovalFailed:
 		return words.Mark{Tone: words.Bad, Icon: "bad", Word: "Failed"}
-	case a.State == cluster.ApprovalRejected:
+	case a.State == fsm.ApprovalRejected:
 		return words.Mark{Tone: words.Bad, Icon: "none", Word: "Rejected"}
-	case a.State == cluster.ApprovalWithdrawn:
+	case a.State == fsm.ApprovalWithdrawn:
 		return words.Mark{Tone: words.Mute, Icon: "none", Word: "Withdrawn"}
 	}
 	return words.Mark{Tone: words.Mute, Icon: "wait", Word: "Expired"}
@@ -61,13 +62,13 @@ func NodesSee(nodes []string) string {
 // ProtectorWord is what protects a node key.
 func ProtectorWord(protector string) string {
 	switch protector {
-	case cluster.ByFile:
+	case fsm.ByFile:
 		return "a file on the node"
-	case cluster.ByPassphrase:
+	case fsm.ByPassphrase:
 		return "a passphrase"
-	case cluster.ByCredential:
+	case fsm.ByCredential:
 		return "a passphrase from a file"
-	case cluster.ByTPM:
+	case fsm.ByTPM:
 		return "the TPM of the machine"
 	}
 	return "unknown protection"
@@ -75,22 +76,22 @@ func ProtectorWord(protector string) string {
 
 // UseWords holds the display names of the uses of slots.
 var UseWords = map[string]string{
-	cluster.UseNewCA: "New CA keys", cluster.UseNewOCSP: "New OCSP responder keys", cluster.UseNewOther: "Other new keys",
-	cluster.UseCA: "Existing CA keys", cluster.UseOCSP: "Existing OCSP responder keys", cluster.UseOther: "Other existing keys",
-	cluster.UseEscrow: "Key escrow",
+	fsm.UseNewCA: "New CA keys", fsm.UseNewOCSP: "New OCSP responder keys", fsm.UseNewOther: "Other new keys",
+	fsm.UseCA: "Existing CA keys", fsm.UseOCSP: "Existing OCSP responder keys", fsm.UseOther: "Other existing keys",
+	fsm.UseEscrow: "Key escrow",
 }
 
 // KindWords holds the names of key purposes in forms.
-var KindWords = map[string]string{cluster.UseCA: "CA", cluster.UseOCSP: "OCSP responder", cluster.UseOther: "Something else, such as TLS or code signing"}
+var KindWords = map[string]string{fsm.UseCA: "CA", fsm.UseOCSP: "OCSP responder", fsm.UseOther: "Something else, such as TLS or code signing"}
 
 // PurposeWords holds the names of key purposes in text.
-var PurposeWords = map[string]string{cluster.UseCA: "CA", cluster.UseOCSP: "OCSP responder",
-	cluster.UseOther: "other purposes", cluster.UseEscrow: "key escrow"}
+var PurposeWords = map[string]string{fsm.UseCA: "CA", fsm.UseOCSP: "OCSP responder",
+	fsm.UseOther: "other purposes", fsm.UseEscrow: "key escrow"}
 
 // UseList names the uses that a slot allows.
 func UseList(p cluster.Partition) string {
 	var allowed []string
-	for _, use := range cluster.Uses() {
+	for _, use := range fsm.Uses() {
 		switch text := UseWords[use]; {
 		case !p.Allows(use):
 		case len(allowed) == 0:

@@ -3,7 +3,7 @@ package certpages
 import (
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/presets"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -25,7 +25,7 @@ func guideCA(c *base.Call, st issuing.Status, cas []issuing.CA) (g CAGuide) {
 	roots := slices.DeleteFunc(slices.Clone(cas), func(ca issuing.CA) bool { return ca.Revoked || !slices.Contains(rootSlots, ca.Slot) })
 	issuer := slices.IndexFunc(roots, func(ca issuing.CA) bool { return ca.Fingerprint == st.IssuerKey })
 	switch {
-	case slices.Contains(rootSlots, st.Slot) && st.SelfSigned && len(online) == 0 && c.May(cluster.MayManageSlots, ""):
+	case slices.Contains(rootSlots, st.Slot) && st.SelfSigned && len(online) == 0 && c.May(fsm.MayManageSlots, ""):
 		g.Text, g.Links = "An issuing CA signs every day, so that this root can stay closed.",
 			[]base.Crumb{{Text: "Create issuing CA", Path: "/new-slot?for=" + presets.OnlineCA}}
 	case !slices.Contains(online, st.Slot):
@@ -35,7 +35,7 @@ func guideCA(c *base.Call, st issuing.Status, cas []issuing.CA) (g CAGuide) {
 		} else if len(roots) == 0 && len(rootSlots) > 0 {
 			g.Text, g.Links = "A root can sign here only while its slot is active on this node.", []base.Crumb{{Text: "Show slots", Path: "/slots"}}
 		}
-	case issuer >= 0 && s.Slots[roots[issuer].Slot].Seats[st.Node].Mode != cluster.Generated:
+	case issuer >= 0 && s.Slots[roots[issuer].Slot].Seats[st.Node].Mode != fsm.Generated:
 		label := roots[issuer].Slot
 		g.Text = "Slot " + label + " is still active. Deactivate it once the root is on all its nodes and in a backup."
 		if c.Glance().WaitingNow(label) > 0 {

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
@@ -33,7 +33,7 @@ type CRLView struct {
 	WhoOpens string
 	URL      string           // of the public list on this node
 	Revoked  *issuing.Revoked // of the CA's own certificate
-	TooLong  bool             // see cluster.CRL
+	TooLong  bool             // see fsm.CRL
 	Values   *base.Form       // of the settings
 	Issued   listing.List[issuing.Issued]
 }
@@ -103,7 +103,7 @@ func changeCRL(c *base.Call) error {
 		said = "The settings were saved."
 	}
 	if err := c.Member.CRLs.Change(c.Request().Context(), c.Actor, slot, fp, change); err != nil {
-		return c.ShowAgain(f, cluster.FieldOf(err), err, showCRL)
+		return c.ShowAgain(f, fsm.FieldOf(err), err, showCRL)
 	}
 	return crlDone(c, said)
 }
@@ -162,7 +162,7 @@ func publicCRL(c *base.Call) error {
 		return c.String(http.StatusServiceUnavailable, "this node is not ready\n")
 	}
 	list, err := c.Member.CRLs.Public(fp)
-	if errors.Is(err, cluster.NotFound) || ending != "crl" && ending != "pem" {
+	if errors.Is(err, fsm.NotFound) || ending != "crl" && ending != "pem" {
 		return c.String(http.StatusNotFound, "there is no revocation list at this address\n")
 	}
 	if _, behind := c.Member.Rejoining(); err != nil || behind {

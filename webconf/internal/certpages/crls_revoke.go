@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/paths"
@@ -28,7 +28,7 @@ func revokePage(c *base.Call) error {
 	if err != nil {
 		return err
 	}
-	if slot := c.QueryParam("slot"); v.Target == nil && slot != "" && c.May(cluster.MayView, slot) { // another program has signed it for a key here
+	if slot := c.QueryParam("slot"); v.Target == nil && slot != "" && c.May(fsm.MayView, slot) { // another program has signed it for a key here
 		if st, err := c.Member.Issuing.Status(c.Request().Context(), slot, c.QueryParam("key")); err == nil && len(st.Chain) > 0 {
 			f.Values.Set("text", st.Chain[0].PEM)
 		}
@@ -45,7 +45,7 @@ func newRevokeView(c *base.Call, f *base.Form) (RevokeView, error) {
 	s := c.Glance()
 	l, err := s.State.CRLOf(slot, fp)
 	v := RevokeView{CRLStatus: st, Path: paths.CRL(slot, fp), WhoOpens: s.WhoOpens(slot, fp),
-		Signs: signerOf(s, slot, fp) == s.Node && !s.State.Unconfirmed(l) && s.State.Protocol() >= cluster.ProtocolLongCRLs}
+		Signs: signerOf(s, slot, fp) == s.Node && !s.State.Unconfirmed(l) && s.State.Protocol() >= fsm.ProtocolLongCRLs}
 	for _, r := range issuing.Reasons {
 		v.Reasons = append(v.Reasons, base.Choice{Value: r.Name, Words: fmt.Sprintf("%s (%s)", r.Words, r.Name)})
 	}

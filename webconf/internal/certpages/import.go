@@ -21,7 +21,7 @@ type ConfirmView struct {
 	Replaces string
 }
 
-// Purpose returns the display name of one of cluster.HeldKinds.
+// Purpose returns the display name of one of fsm.HeldKinds.
 func (ConfirmView) Purpose(kind string) string { return base.PurposeWords[kind] }
 
 func consentOf(f *base.Form) issuing.Consent {

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/certs"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/httpserve"
@@ -59,7 +59,7 @@ func showCertificate(c *base.Call, f *base.Form, requested bool) error {
 // usableCAs returns the CA keys with which the user may sign on this node.
 func usableCAs(c *base.Call) []issuing.CA {
 	return c.Member.Issuing.CAs(slices.DeleteFunc(keypages.OpenSlots(c.Glance()), func(label string) bool {
-		return !c.May(cluster.MayManageKeys, label) || c.Member.State().Slots[label].Refuses(c.Actor, cluster.UsesOfKey(cluster.UseCA)...) != nil
+		return !c.May(fsm.MayManageKeys, label) || c.Member.State().Slots[label].Refuses(c.Actor, fsm.UsesOfKey(fsm.UseCA)...) != nil
 	})...)
 }
 
@@ -158,7 +158,7 @@ func withCertifyRequest(c *base.Call, act func(f *base.Form, slot, fingerprint s
 	} else if err = act(f, slot, fp, o); err == nil {
 		return nil
 	}
-	if errors.Is(err, cluster.Changed) { // the page now shows the current state
+	if errors.Is(err, fsm.Changed) { // the page now shows the current state
 		f = base.NewForm("changed", nil)
 		f.Outdated(err)
 		return showCertify(c, f)
@@ -215,7 +215,7 @@ func certificateFile(c *base.Call) error {
 	}
 	name := c.Param("file")
 	if len(st.Chain) == 0 || name != "certificate.pem" && name != "certificate.der" && name != "chain.pem" {
-		return &cluster.Error{Code: cluster.NotFound, Message: "this key has no such certificate file"}
+		return &fsm.Error{Code: fsm.NotFound, Message: "this key has no such certificate file"}
 	}
 	httpserve.Attach(c, fileName(st.Label)+"-"+name)
 	switch name {

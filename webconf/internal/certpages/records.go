@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/web/httpserve"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -15,7 +15,7 @@ import (
 
 // certificateRecordFile sends a key's pending request as request.csr, or an earlier or issued certificate as SHA256.pem or SHA256-chain.pem.
 func certificateRecordFile(c *base.Call) error {
-	notFound := &cluster.Error{Code: cluster.NotFound, Message: "this key has no such certificate or pending request"}
+	notFound := &fsm.Error{Code: fsm.NotFound, Message: "this key has no such certificate or pending request"}
 	if c.Param("file") == "request.csr" {
 		request, err := keypages.PendingRequest(c)
 		if err != nil {

@@ -4,8 +4,8 @@ import (
 	"html/template"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
 
@@ -16,40 +16,40 @@ func Routes() []base.Route {
 
 func certificateRoutes() []base.Route {
 	return []base.Route{
-		base.Get("/certificates", cluster.MayView, certificatesPage).Forwardable(),
+		base.Get("/certificates", fsm.MayView, certificatesPage).Forwardable(),
 
-		base.Get("/coverage/:label/:fingerprint/certificate", cluster.MayView, certifyPage).Forwardable(),
-		base.Post("/coverage/:label/:fingerprint/certificate", cluster.MayManageKeys, certifyKey).Forwardable(),
-		base.Post("/coverage/:label/:fingerprint/certificate/preview", cluster.MayManageKeys, previewCertificate).Forwardable(),
-		base.Post("/coverage/:label/:fingerprint/certificate/request.csr", cluster.MayManageKeys, downloadRequest).Forwardable(),
-		base.Get("/coverage/:label/:fingerprint/certificate/:file", cluster.MayView, certificateFile).Forwardable(),
+		base.Get("/coverage/:label/:fingerprint/certificate", fsm.MayView, certifyPage).Forwardable(),
+		base.Post("/coverage/:label/:fingerprint/certificate", fsm.MayManageKeys, certifyKey).Forwardable(),
+		base.Post("/coverage/:label/:fingerprint/certificate/preview", fsm.MayManageKeys, previewCertificate).Forwardable(),
+		base.Post("/coverage/:label/:fingerprint/certificate/request.csr", fsm.MayManageKeys, downloadRequest).Forwardable(),
+		base.Get("/coverage/:label/:fingerprint/certificate/:file", fsm.MayView, certificateFile).Forwardable(),
 
-		base.Post("/coverage/:label/:fingerprint/certificate/import", cluster.MayManageKeys, importCertificate).Forwardable(),
-		base.Post("/coverage/:label/:fingerprint/certificate/put-back", cluster.MayManageKeys, revertCertificate).Forwardable(),
-		base.Post("/coverage/:label/:fingerprint/certificate/loss", cluster.MayManageKeys, confirmCertificateLoss).Forwardable(),
-		base.Post("/coverage/:label/:fingerprint/certificate/write", cluster.MayManageKeys, writeCertificate),
+		base.Post("/coverage/:label/:fingerprint/certificate/import", fsm.MayManageKeys, importCertificate).Forwardable(),
+		base.Post("/coverage/:label/:fingerprint/certificate/put-back", fsm.MayManageKeys, revertCertificate).Forwardable(),
+		base.Post("/coverage/:label/:fingerprint/certificate/loss", fsm.MayManageKeys, confirmCertificateLoss).Forwardable(),
+		base.Post("/coverage/:label/:fingerprint/certificate/write", fsm.MayManageKeys, writeCertificate),
 
-		base.Post("/coverage/:label/:fingerprint/certificate/sign", cluster.MayManageKeys, signRequest).Forwardable(),
-		base.Post("/coverage/:label/:fingerprint/certificate/sign/preview", cluster.MayManageKeys, previewSigning).Forwardable(),
-		base.Get("/coverage/:label/:fingerprint/certificate/kept/:file", cluster.MayView, certificateRecordFile).Forwardable(),
+		base.Post("/coverage/:label/:fingerprint/certificate/sign", fsm.MayManageKeys, signRequest).Forwardable(),
+		base.Post("/coverage/:label/:fingerprint/certificate/sign/preview", fsm.MayManageKeys, previewSigning).Forwardable(),
+		base.Get("/coverage/:label/:fingerprint/certificate/kept/:file", fsm.MayView, certificateRecordFile).Forwardable(),
 	}
 }
 
 func crlRoutes() []base.Route {
 	return []base.Route{
-		base.Get(crlRoute, cluster.MayView, crlPage).Forwardable(),
-		base.Post(crlRoute, cluster.MayManageKeys, changeCRL).Forwardable(),
-		base.Get(crlRoute+"/sign", cluster.MayManageKeys, signCRLPage).Forwardable(),
-		base.Post(crlRoute+"/sign", cluster.MayManageKeys, signCRL).Forwardable(),
-		base.Get(crlRoute+"/list.crl", cluster.MayView, downloadCRL).Forwardable(),
-		base.Get(crlRoute+"/list.pem", cluster.MayView, downloadCRL).Forwardable(),
+		base.Get(crlRoute, fsm.MayView, crlPage).Forwardable(),
+		base.Post(crlRoute, fsm.MayManageKeys, changeCRL).Forwardable(),
+		base.Get(crlRoute+"/sign", fsm.MayManageKeys, signCRLPage).Forwardable(),
+		base.Post(crlRoute+"/sign", fsm.MayManageKeys, signCRL).Forwardable(),
+		base.Get(crlRoute+"/list.crl", fsm.MayView, downloadCRL).Forwardable(),
+		base.Get(crlRoute+"/list.pem", fsm.MayView, downloadCRL).Forwardable(),
 		base.Get("/crl/:file", base.Public, publicCRL),
 		base.Head("/crl/:file", base.Public, publicCRL),
 
-		base.Get(crlRoute+"/revoke", cluster.MayManageKeys, revokePage).Forwardable(),
-		base.Post(crlRoute+"/revoke", cluster.MayManageKeys, revokeCertificate).Forwardable().Confirms(base.LossKinds...),
-		base.Post(crlRoute+"/import", cluster.MayManageKeys, importCRL).Limit(4 * api.MaxCRLFile).Forwardable(), // so that the form can name the limit
-		base.Post(crlRoute+"/confirm", cluster.MayManageKeys, confirmCRL).Forwardable(),
+		base.Get(crlRoute+"/revoke", fsm.MayManageKeys, revokePage).Forwardable(),
+		base.Post(crlRoute+"/revoke", fsm.MayManageKeys, revokeCertificate).Forwardable().Confirms(base.LossKinds...),
+		base.Post(crlRoute+"/import", fsm.MayManageKeys, importCRL).Limit(4 * api.MaxCRLFile).Forwardable(), // so that the form can name the limit
+		base.Post(crlRoute+"/confirm", fsm.MayManageKeys, confirmCRL).Forwardable(),
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access/explain"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/httpserve"
@@ -20,12 +21,12 @@ import (
 
 // An applicationRow is one application with its last restarts.
 type applicationRow struct {
-	cluster.App
+	fsm.App
 	Runs []situation.AppState
 }
 
 // Restartable reports whether Keyferry restarts the application.
-func (a applicationRow) Restartable() bool { return a.Restart.Kind != cluster.RestartNone }
+func (a applicationRow) Restartable() bool { return a.Restart.Kind != fsm.RestartNone }
 
 // NoCode returns the distinct reasons why the application lacks a code on some node.
 func (a applicationRow) NoCode() (list []string) {
@@ -57,7 +58,7 @@ func (a applicationRow) States() (list []appStateGroup) {
 }
 
 // NewApplicationRow returns an application with its state on each node.
-func NewApplicationRow(v *situation.Situation, a cluster.App) applicationRow {
+func NewApplicationRow(v *situation.Situation, a fsm.App) applicationRow {
 	return applicationRow{App: a, Runs: v.AppStates(a)}
 }
 
@@ -70,7 +71,7 @@ type applicationView struct {
 }
 
 // ApplicationPageOf returns the page of an application.
-func ApplicationPageOf(s *situation.Situation, a cluster.App, files []apps.CodeFile, obstacle error) base.Page {
+func ApplicationPageOf(s *situation.Situation, a fsm.App, files []apps.CodeFile, obstacle error) base.Page {
 	v := applicationView{NewApplicationRow(s, a), files, obstacle, map[string]bool{}}
 	for _, r := range v.Runs {
 		v.Online[r.Node] = s.Seen[r.Node].Answers
@@ -80,7 +81,7 @@ func ApplicationPageOf(s *situation.Situation, a cluster.App, files []apps.CodeF
 
 // An applicationFormView is the form that adds or changes an application.
 type applicationFormView struct {
-	App     *cluster.App // nil: a new one
+	App     *fsm.App // nil: a new one
 	Slots   []string
 	Nodes   []string
 	Others  []string // applications that it can start after
@@ -89,20 +90,20 @@ type applicationFormView struct {
 
 // FileModes are who may read the files with codes.
 func (applicationFormView) FileModes() []base.Choice {
-	return []base.Choice{{Value: cluster.ModeOwner, Words: "The owner (0400)"}, {Value: "0440", Words: "The owner and the group (0440)"}}
+	return []base.Choice{{Value: fsm.ModeOwner, Words: "The owner (0400)"}, {Value: "0440", Words: "The owner and the group (0440)"}}
 }
 
 func newApplicationPage(c *base.Call) error {
-	f := base.NewForm("app", map[string]string{"kind": cluster.RestartCommand, "delivery": cluster.DeliverNone, "filemode": cluster.ModeOwner,
+	f := base.NewForm("app", map[string]string{"kind": fsm.RestartCommand, "delivery": fsm.DeliverNone, "filemode": fsm.ModeOwner,
 		"slots": c.QueryParam("slot")})
 	return showApplicationForm(c, nil, f)
 }
 
 // ApplicationValues fills the form with what is known of an application.
-func ApplicationValues(a cluster.App) *base.Form {
+func ApplicationValues(a fsm.App) *base.Form {
 	d := a.Delivery
 	f := base.NewForm("app", map[string]string{"name": a.Name, "version": base.VersionText(a.Version), "kind": a.Restart.Kind, "target": a.Restart.Target,
-		"delivery": cmp.Or(d.Kind, cluster.DeliverNone), "owner": d.Owner, "group": d.Group, "filemode": cmp.Or(d.Mode, cluster.ModeOwner)})
+		"delivery": cmp.Or(d.Kind, fsm.DeliverNone), "owner": d.Owner, "group": d.Group, "filemode": cmp.Or(d.Mode, fsm.ModeOwner)})
 	f.Values["slots"], f.Values["nodes"], f.Values["after"] = a.Slots, a.Nodes, a.After
 	if d.Manual {
 		f.Values.Set("manual", "yes")
@@ -110,11 +111,11 @@ func ApplicationValues(a cluster.App) *base.Form {
 	return f
 }
 
-func applicationPage(c *base.Call, a cluster.App) error {
+func applicationPage(c *base.Call, a fsm.App) error {
 	return showApplication(c, a, nil)
 }
 
-func showApplication(c *base.Call, a cluster.App, f *base.Form) error {
+func showApplication(c *base.Call, a fsm.App, f *base.Form) error {
 	var obstacle error
 	if a.On(c.Member.Name()) {
 		obstacle = c.Member.Apps.CheckRestart(a)
@@ -124,16 +125,16 @@ func showApplication(c *base.Call, a cluster.App, f *base.Form) error {
 	return c.Show(p)
 }
 
-func editApplicationPage(c *base.Call, a cluster.App) error {
+func editApplicationPage(c *base.Call, a fsm.App) error {
 	return showApplicationForm(c, &a, ApplicationValues(a))
 }
 
-func showApplicationForm(c *base.Call, a *cluster.App, f *base.Form) error {
+func showApplicationForm(c *base.Call, a *fsm.App, f *base.Form) error {
 	return c.Show(ApplicationFormOf(c.Glance(), a, c.Member.Node().RestartTargets(), f))
 }
 
 // ApplicationFormOf returns the form that changes an application, or adds one if a is nil.
-func ApplicationFormOf(s *situation.Situation, a *cluster.App, targets node.RestartTargets, f *base.Form) base.Page {
+func ApplicationFormOf(s *situation.Situation, a *fsm.App, targets node.RestartTargets, f *base.Form) base.Page {
 	v := applicationFormView{App: a, Slots: slices.Sorted(maps.Keys(s.State.Slots)), Nodes: s.Names(), Others: slices.Sorted(maps.Keys(s.State.Apps)), Targets: targets}
 	p := base.Page{Name: "applicationform", Title: "Connect an application", Nav: base.ProgramsPath, Form: f}
 	if a != nil {
@@ -153,16 +154,16 @@ func union(a, b []string) []string {
 }
 
 // appOf is the application that a form describes.
-func appOf(f *base.Form, name string) cluster.App {
-	a := cluster.App{Name: name, Slots: f.Values["slots"], Nodes: f.Values["nodes"], After: f.Values["after"], Restart: cluster.Restart{Kind: f.Text("kind")},
-		Delivery: cluster.Delivery{Kind: f.Text("delivery")}}
+func appOf(f *base.Form, name string) fsm.App {
+	a := fsm.App{Name: name, Slots: f.Values["slots"], Nodes: f.Values["nodes"], After: f.Values["after"], Restart: cluster.Restart{Kind: f.Text("kind")},
+		Delivery: fsm.Delivery{Kind: f.Text("delivery")}}
 	if a.Delivery.Delivers() {
 		a.Delivery.Manual = f.Text("manual") == "yes"
 	}
-	if a.Delivery.Kind == cluster.DeliverFile { // the fields stay in the form when something else is chosen
+	if a.Delivery.Kind == fsm.DeliverFile { // the fields stay in the form when something else is chosen
 		a.Delivery.Owner, a.Delivery.Group, a.Delivery.Mode = f.Text("owner"), f.Text("group"), f.Text("filemode")
 	}
-	if a.Restart.Kind != cluster.RestartNone {
+	if a.Restart.Kind != fsm.RestartNone {
 		a.Restart.Target = f.Text("target")
 	}
 	if a.Slots == nil {
@@ -183,7 +184,7 @@ func newApplication(c *base.Call) error {
 	return putApplication(c, a, nil, f, new(uint64))
 }
 
-func changeApplication(c *base.Call, old cluster.App) error {
+func changeApplication(c *base.Call, old fsm.App) error {
 	f := c.ReadForm("app")
 	version, err := f.Version("version")
 	if err != nil {
@@ -192,14 +193,14 @@ func changeApplication(c *base.Call, old cluster.App) error {
 	return putApplication(c, appOf(f, old.Name), &old, f, version)
 }
 
-func putApplication(c *base.Call, a cluster.App, old *cluster.App, f *base.Form, replaces *uint64) error {
+func putApplication(c *base.Call, a fsm.App, old *fsm.App, f *base.Form, replaces *uint64) error {
 	if f.OK() {
 		err := c.Member.Apps.Put(c.Request().Context(), c.Actor, a, replaces)
 		if err == nil {
 			if old != nil {
 				warnOfCodes(c, *old, a)
 			}
-			if !a.On(c.Member.Name()) && a.Restart.Kind != cluster.RestartNone { // otherwise the next page checks it
+			if !a.On(c.Member.Name()) && a.Restart.Kind != fsm.RestartNone { // otherwise the next page checks it
 				c.Warn("The restart method has not been checked, because the application does not run on " + c.Member.Name() + ". To check it, open a node in the table.")
 			}
 			return c.Done(paths.Application(a.Name), fmt.Sprintf("Application %s has been saved.", a.Name))
@@ -211,7 +212,7 @@ func putApplication(c *base.Call, a cluster.App, old *cluster.App, f *base.Form,
 			}
 			old, f.Values = &now, ApplicationValues(now).Values
 		} else if f.OK() {
-			if err := f.Blame(cluster.FieldOf(err), err); err != nil {
+			if err := f.Blame(fsm.FieldOf(err), err); err != nil {
 				return err
 			}
 		}
@@ -220,14 +221,14 @@ func putApplication(c *base.Call, a cluster.App, old *cluster.App, f *base.Form,
 }
 
 // warnOfCodes says which authentication codes an application keeps although it no longer gets them.
-func warnOfCodes(c *base.Call, before, after cluster.App) {
+func warnOfCodes(c *base.Call, before, after fsm.App) {
 	if text := explain.KeepsCodes(before, after); text != "" {
 		c.Warn(text)
 	}
 }
 
 // RemoveApplicationDialog asks whether to remove an application.
-func RemoveApplicationDialog(a cluster.App) base.Dialog {
+func RemoveApplicationDialog(a fsm.App) base.Dialog {
 	path := paths.Application(a.Name)
 	d := base.Dialog{Title: "Remove " + a.Name, Nav: base.ProgramsPath, Crumbs: []base.Crumb{{Text: a.Name, Path: path}}, Back: path,
 		Text:   []string{"Keyferry no longer restarts the application. The program itself, its keys and its slots are not changed."},
@@ -238,25 +239,25 @@ func RemoveApplicationDialog(a cluster.App) base.Dialog {
 	return d
 }
 
-func removeApplicationPage(c *base.Call, a cluster.App) error {
+func removeApplicationPage(c *base.Call, a fsm.App) error {
 	return c.Show(RemoveApplicationDialog(a).Page(base.NewForm("remove", nil)))
 }
 
 // removeApplication wants the name typed, so that nobody removes the wrong one.
-func removeApplication(c *base.Call, a cluster.App) error {
+func removeApplication(c *base.Call, a fsm.App) error {
 	show := func(c *base.Call, f *base.Form) error { return c.Show(RemoveApplicationDialog(a).Page(f)) }
 	return c.ConfirmByName("remove", a.Name, "To remove the application, type its name: %s.", show, func(*base.Form) error {
 		if err := c.Member.Apps.Remove(c.Request().Context(), c.Actor, a.Name); err != nil {
 			return err
 		}
-		warnOfCodes(c, a, cluster.App{})
+		warnOfCodes(c, a, fsm.App{})
 		return c.Done(base.ProgramsPath, fmt.Sprintf("Application %s has been removed. The program itself was not changed.", a.Name))
 	})
 }
 
-func restartApplication(c *base.Call, a cluster.App) error {
+func restartApplication(c *base.Call, a fsm.App) error {
 	f := c.ReadForm("restart")
-	if a.Restart.Kind == cluster.RestartKubernetes { // takes minutes, and a page tells how far it is
+	if a.Restart.Kind == fsm.RestartKubernetes { // takes minutes, and a page tells how far it is
 		job, err := c.Member.Apps.RestartJob(c.Actor, a.Name)
 		if err == nil {
 			return c.SeeOther(paths.Job(job.ID))
@@ -302,7 +303,7 @@ func RunMark(r situation.AppState) words.Mark {
 }
 
 // findApplication returns the application that the path names, as the user sees it.
-func findApplication(c *base.Call) (cluster.App, error) {
+func findApplication(c *base.Call) (fsm.App, error) {
 	a, err := c.Member.Apps.Get(c.Param("name"))
 	return base.Shown(c, a), err
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/signing"
@@ -132,14 +133,14 @@ func ConnectPageOf(slot string) base.Page {
 		return (&url.URL{Path: path, RawQuery: q.Encode()}).String()
 	}
 	client := func(kind string) string { return form("/new-signing-client", url.Values{"kind": {kind}}) }
-	keys := string(cluster.MayManageKeys)
+	keys := string(fsm.MayManageKeys)
 	return base.Page{Name: "connect", Title: "Connect a program", Nav: base.ProgramsPath, Data: connectView{Slot: slot, Places: []place{
 		{"cluster", "On another machine", "A PKCS#11 client, such as EJBCA or nginx. It loads Keyferry’s module, gets only the keys and rights that you " +
 			"choose, and keeps working when a node fails.", client(ByModule), keys},
 		{"coverage", "In Kubernetes or CI", "A PKCS#11 client with any number of replicas, which share one secret.", client(ByReplicas), keys},
 		{"sync", "Anywhere, as a script", "An HTTPS client. It sends digests to the API, and needs no module.", client(ByHTTPS), keys},
 		{"hsm", "On a node of this cluster", "An application. It loads the HSM’s own module, and can use all keys of its slots. " +
-			"Keyferry can give it the authentication codes, and restart it when keys change.", form("/new-application", url.Values{}), string(cluster.MayManageApps)},
+			"Keyferry can give it the authentication codes, and restart it when keys change.", form("/new-application", url.Values{}), string(fsm.MayManageApps)},
 	}}}
 }
 

@@ -4,8 +4,8 @@ import (
 	"html/template"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access/review"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
@@ -17,38 +17,38 @@ func Routes() []base.Route {
 
 func applicationRoutes() []base.Route {
 	return []base.Route{
-		base.Get("/applications", cluster.MayView, programsPage),
-		base.Get(base.ConnectPath, cluster.MayView, connectPage),
-		base.Get(SigningPath, cluster.MayView, programsPage),
+		base.Get("/applications", fsm.MayView, programsPage),
+		base.Get(base.ConnectPath, fsm.MayView, connectPage),
+		base.Get(SigningPath, fsm.MayView, programsPage),
 
-		base.Get("/new-application", cluster.MayManageApps, newApplicationPage),
-		base.Post("/new-application", cluster.MayManageApps, newApplication),
-		base.Get("/applications/:name", cluster.MayView, base.WithObject(findApplication, applicationPage)).Forwardable(),
-		base.Get("/applications/:name/edit", cluster.MayManageApps, base.WithObject(findApplication, editApplicationPage)),
-		base.Post("/applications/:name", cluster.MayManageApps, base.WithObject(findApplication, changeApplication)).Forwardable(),
-		base.Get("/applications/:name/remove", cluster.MayManageApps, base.WithObject(findApplication, removeApplicationPage)),
-		base.Post("/applications/:name/remove", cluster.MayManageApps, base.WithObject(findApplication, removeApplication)).
+		base.Get("/new-application", fsm.MayManageApps, newApplicationPage),
+		base.Post("/new-application", fsm.MayManageApps, newApplication),
+		base.Get("/applications/:name", fsm.MayView, base.WithObject(findApplication, applicationPage)).Forwardable(),
+		base.Get("/applications/:name/edit", fsm.MayManageApps, base.WithObject(findApplication, editApplicationPage)),
+		base.Post("/applications/:name", fsm.MayManageApps, base.WithObject(findApplication, changeApplication)).Forwardable(),
+		base.Get("/applications/:name/remove", fsm.MayManageApps, base.WithObject(findApplication, removeApplicationPage)),
+		base.Post("/applications/:name/remove", fsm.MayManageApps, base.WithObject(findApplication, removeApplication)).
 			Forwardable().
 			Confirms(base.AllKinds...),
-		base.Post("/applications/:name/restart", cluster.MayRestartApps, base.WithObject(findApplication, restartApplication)).
+		base.Post("/applications/:name/restart", fsm.MayRestartApps, base.WithObject(findApplication, restartApplication)).
 			Forwardable(),
 	}
 }
 
 func signingRoutes() []base.Route {
 	return []base.Route{
-		base.Get("/new-signing-client", cluster.MayManageKeys, newClientPage),
-		base.Post(SigningPath, cluster.MayManageKeys, addSigningClient),
-		base.Get(SigningPath+"/:name/edit", cluster.MayManageKeys, base.WithObject(managedClient, editClientPage)),
-		base.Post(SigningPath+"/:name/edit", cluster.MayManageKeys, changeSigningClient),
+		base.Get("/new-signing-client", fsm.MayManageKeys, newClientPage),
+		base.Post(SigningPath, fsm.MayManageKeys, addSigningClient),
+		base.Get(SigningPath+"/:name/edit", fsm.MayManageKeys, base.WithObject(managedClient, editClientPage)),
+		base.Post(SigningPath+"/:name/edit", fsm.MayManageKeys, changeSigningClient),
 
-		base.Get(SigningPath+"/:name", cluster.MayView, signingClientPage),
-		base.Get(SigningPath+"/:name/revoke", cluster.MayManageKeys, base.WithObject(managedClient, revokeClientPage)),
-		base.Post(SigningPath+"/resume", cluster.MayManageKeys, resumeSigningClient),
-		base.Post(SigningPath+"/revoke", cluster.MayManageKeys, revokeSigningClient).Confirms(base.AllKinds...),
+		base.Get(SigningPath+"/:name", fsm.MayView, signingClientPage),
+		base.Get(SigningPath+"/:name/revoke", fsm.MayManageKeys, base.WithObject(managedClient, revokeClientPage)),
+		base.Post(SigningPath+"/resume", fsm.MayManageKeys, resumeSigningClient),
+		base.Post(SigningPath+"/revoke", fsm.MayManageKeys, revokeSigningClient).Confirms(base.AllKinds...),
 
-		base.Get(SigningPath+"/:name/code", cluster.MayManageKeys, newCodePage),
-		base.Post(SigningPath+"/:name/code", cluster.MayManageKeys, createClientCode).Confirms(review.Access),
+		base.Get(SigningPath+"/:name/code", fsm.MayManageKeys, newCodePage),
+		base.Post(SigningPath+"/:name/code", fsm.MayManageKeys, createClientCode).Confirms(review.Access),
 	}
 }
 

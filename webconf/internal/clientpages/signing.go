@@ -6,6 +6,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/signing"
@@ -74,7 +75,7 @@ func keysNamed(keys []signing.Key, name string) (named []signing.Key) {
 		}
 	}
 	if named == nil {
-		return []signing.Key{{Held: cluster.Held{Label: name}}}
+		return []signing.Key{{Held: fsm.Held{Label: name}}}
 	}
 	return named
 }
@@ -90,10 +91,10 @@ func (v clientView) Followed() (names []string) {
 }
 
 var clientRightWords = map[string]string{
-	cluster.RightSign: "sign", cluster.RightDecrypt: "decrypt", cluster.RightCreate: "create keys", cluster.RightSingleCopies: "create single copies",
-	cluster.RightAES: "use AES keys", cluster.RightHMAC: "use HMAC keys", cluster.RightDerive: "derive secrets", cluster.RightWrap: "wrap data keys",
-	cluster.RightCertificates: "manage certificates", cluster.RightRename: "rename keys", cluster.RightDelete: "destroy keys",
-	cluster.RightSeal: "have its keys made non-extractable",
+	fsm.RightSign: "sign", fsm.RightDecrypt: "decrypt", fsm.RightCreate: "create keys", fsm.RightSingleCopies: "create single copies",
+	fsm.RightAES: "use AES keys", fsm.RightHMAC: "use HMAC keys", fsm.RightDerive: "derive secrets", fsm.RightWrap: "wrap data keys",
+	fsm.RightCertificates: "manage certificates", fsm.RightRename: "rename keys", fsm.RightDelete: "destroy keys",
+	fsm.RightSeal: "have its keys made non-extractable",
 }
 
 // clientStateWords are for the states that need attention.
@@ -239,7 +240,7 @@ func managedClient(c *base.Call) (cluster.SigningClient, error) {
 	if err != nil {
 		return client, err
 	}
-	return client, c.Authorize(cluster.MayManageKeys, client.Slot)
+	return client, c.Authorize(fsm.MayManageKeys, client.Slot)
 }
 
 func revokeClientPage(c *base.Call, client cluster.SigningClient) error {

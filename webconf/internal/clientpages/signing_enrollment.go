@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/node/signing"
@@ -24,7 +24,7 @@ func ClientCodePage(made signing.Added, warnings []string, err error) base.Page 
 	if err != nil {
 		from, next = " from its approval", base.Crumb{Text: "Back to programs", Path: base.ProgramsPath}
 	}
-	v := base.SecretView{Text: fmt.Sprintf("This enrollment code is valid for %.0f hours%s, and works once. It is not stored.", cluster.CodeLife.Hours(), from),
+	v := base.SecretView{Text: fmt.Sprintf("This enrollment code is valid for %.0f hours%s, and works once. It is not stored.", fsm.CodeLife.Hours(), from),
 		Facts: []base.SecretFact{{Name: "Enrollment code", Value: made.EnrollmentCode, Class: "block"}}, Links: []base.Crumb{next},
 		Commands: []base.Given{
 			{Name: "1. On the machine of the program, install the client. On Debian or Ubuntu:", Value: "sudo apt install ./keyferry-client_*.deb"},

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/node/signing"
@@ -84,7 +85,7 @@ func ClientFormOf(s *cluster.State, client *cluster.SigningClient, slots []strin
 			slot.Keys = append(slot.Keys, base.Choice{Value: name, Words: words, Chosen: true})
 		}
 		all = slices.DeleteFunc(all, func(k signing.Key) bool {
-			return k.Purpose == cluster.UseEscrow || slices.ContainsFunc(named, k.HasName)
+			return k.Purpose == fsm.UseEscrow || slices.ContainsFunc(named, k.HasName)
 		})
 		for _, k := range all[:min(len(all), offeredKeys)] {
 			slot.Keys = append(slot.Keys, base.Choice{Value: k.Fingerprint, Words: clientKeyWords(k)})
@@ -96,25 +97,25 @@ func ClientFormOf(s *cluster.State, client *cluster.SigningClient, slots []strin
 			v.Keeps = append(v.Keeps, base.PurposeWords[kind])
 		}
 	}
-	for _, kind := range cluster.KeyKinds() {
+	for _, kind := range fsm.KeyKinds() {
 		v.Kinds = append(v.Kinds, base.Choice{Value: kind, Words: base.KindWords[kind], Chosen: f.Has("uses", kind)})
 	}
-	for _, right := range cluster.ClientRights() {
+	for _, right := range fsm.ClientRights() {
 		words := clientRightWords[right]
 		r := rightChoice{Choice: base.Choice{Value: right, Words: strings.ToUpper(words[:1]) + words[1:], Chosen: f.Has("rights", right)},
-			Module: cluster.NeedsModule(right)}
+			Module: fsm.NeedsModule(right)}
 		switch {
-		case right == cluster.RightDerive:
+		case right == fsm.RightDerive:
 			r.Note = "ECDH, which is how EC keys decrypt and unlock disks."
-		case right == cluster.RightWrap:
+		case right == fsm.RightWrap:
 			r.Note = "Only its own session keys. Includes the use of AES keys."
-		case right == cluster.RightSeal:
+		case right == fsm.RightSeal:
 			r.Note = "If the program asks for that, once they are copied and backed up. This is final."
-		case right == cluster.RightSingleCopies:
+		case right == fsm.RightSingleCopies:
 			r.Note = "Keys that stay in one HSM, because the slot does not copy them automatically."
-		case right == cluster.RightDelete && s.GuardsDestruction():
+		case right == fsm.RightDelete && s.GuardsDestruction():
 			r.Note = "Refused for as long as a policy requires approval for this."
-		case right == cluster.RightDelete:
+		case right == fsm.RightDelete:
 			r.Note = "Permanently, on all nodes."
 		}
 		if !r.Module || client == nil || client.PKCS11 {
@@ -150,7 +151,7 @@ func clientKeyWords(k signing.Key) string {
 }
 
 func showClientForm(c *base.Call, client *cluster.SigningClient, f *base.Form) error {
-	slots := slices.DeleteFunc(slices.Sorted(maps.Keys(c.Member.State().Slots)), func(label string) bool { return !c.May(cluster.MayManageKeys, label) })
+	slots := slices.DeleteFunc(slices.Sorted(maps.Keys(c.Member.State().Slots)), func(label string) bool { return !c.May(fsm.MayManageKeys, label) })
 	if len(slots) == 1 && f.Value("slot") == "" {
 		f.Values.Set("slot", slots[0])
 	}
@@ -159,7 +160,7 @@ func showClientForm(c *base.Call, client *cluster.SigningClient, f *base.Form) e
 
 func newClientPage(c *base.Call) error {
 	return showClientForm(c, nil, base.NewForm("client", map[string]string{"slot": c.QueryParam("slot"), "kind": cmp.Or(c.QueryParam("kind"), ByModule),
-		"which": TheseKeys, "rights": cluster.RightSign, "days": "365"}))
+		"which": TheseKeys, "rights": fsm.RightSign, "days": "365"}))
 }
 
 // ClientValues returns the form of a signing client, filled in.
@@ -206,9 +207,9 @@ func readClient(f *base.Form) signing.NewClient {
 	n.Replicas = f.Text("kind") == ByReplicas
 	n.PKCS11, n.Rights = n.Replicas || f.Text("kind") == ByModule, slices.Clone(f.Values["rights"])
 	if f.Text("kind") == ByHTTPS { // the form hides the others, which may still be selected
-		n.Rights = slices.DeleteFunc(n.Rights, cluster.NeedsModule)
+		n.Rights = slices.DeleteFunc(n.Rights, fsm.NeedsModule)
 	}
-	if slices.Contains(n.Rights, cluster.RightCreate) || slices.Contains(n.Rights, cluster.RightSingleCopies) {
+	if slices.Contains(n.Rights, fsm.RightCreate) || slices.Contains(n.Rights, fsm.RightSingleCopies) {
 		n.NewKeys = f.Text("new_keys")
 	}
 	if f.Text("kind") != "" && len(n.Rights) == 0 {
@@ -249,7 +250,7 @@ func addSigningClient(c *base.Call) error {
 	case made.EnrollmentCode != "" && shows:
 		return c.Show(ClientCodePage(made, c.Member.Signing.AllWarnings(made.SigningClient), err))
 	case err != nil:
-		return c.ShowAgain(f, cluster.FieldOf(err), err, show)
+		return c.ShowAgain(f, fsm.FieldOf(err), err, show)
 	}
 	return c.Done(paths.SigningClient(made.Name), fmt.Sprintf("The client %s has been added.", made.Name))
 }
@@ -297,7 +298,7 @@ func changeSigningClient(c *base.Call) error {
 		f.Values = ClientValues(client).Values
 		return show(c, f)
 	case err != nil:
-		return c.ShowAgain(f, cluster.FieldOf(err), err, show)
+		return c.ShowAgain(f, fsm.FieldOf(err), err, show)
 	}
 	return c.Done(paths.SigningClient(client.Name), fmt.Sprintf("The client %s has been saved. The program needs no change.", client.Name))
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/keylist"
 	"github.com/keyferry/keyferry/internal/console/search"
 	"github.com/keyferry/keyferry/internal/status/situation"
@@ -19,22 +20,22 @@ var tasks = []struct {
 	text, path, words string
 	needs             cluster.Permission
 }{
-	{"Change the authentication mode of a slot", "/slots", "auto-activation generated manual stored kept shared", cluster.MayManageCodes},
-	{"Download a key synchronization package", "/sync", "create export copy keys file", cluster.MaySynchronize},
-	{"Upload a key synchronization package", "/sync", "import copy keys file", cluster.MaySynchronize},
-	{"Download a protected backup", paths.Backups, "create export file", cluster.MayView},
-	{"Create a key", "/new-key", "new generate root CA certificate CSR", cluster.MayManageKeys},
-	{"Import a key", "/import-key", "upload private file p12 pfx pem", cluster.MayManageKeys},
-	{"Renew a certificate", "/certificates", "expired expiry expiring", cluster.MayManageKeys},
-	{"Create a slot", "/new-slot", "new add token partition", cluster.MayManageSlots},
-	{"Activate slots", "/activate", "open unlock closed enter PIN code login restart reboot", cluster.MayActivate},
-	{"Add a node", "/cluster", "new invite invitation join", cluster.MayManageNodes},
-	{"Add a person", "/new-person", "new create user account", cluster.MayManageAccounts},
-	{"Change the PIN of a smart card", base.PINPath, "smartcard YubiKey PIV", cluster.MayView},
-	{"Replace the recovery code", base.ChangeCodePath, "change new lost backup", cluster.MayView},
-	{"Destroy or rename a key", "/keys", "delete remove label", cluster.MayManageKeys},
-	{"Remove a node", "/cluster", "delete replace stolen", cluster.MayManageNodes},
-	{"Connect a program", base.ConnectPath, "add new create application client PKCS#11 pkcs11 EJBCA nginx", cluster.MayView},
+	{"Change the authentication mode of a slot", "/slots", "auto-activation generated manual stored kept shared", fsm.MayManageCodes},
+	{"Download a key synchronization package", "/sync", "create export copy keys file", fsm.MaySynchronize},
+	{"Upload a key synchronization package", "/sync", "import copy keys file", fsm.MaySynchronize},
+	{"Download a protected backup", paths.Backups, "create export file", fsm.MayView},
+	{"Create a key", "/new-key", "new generate root CA certificate CSR", fsm.MayManageKeys},
+	{"Import a key", "/import-key", "upload private file p12 pfx pem", fsm.MayManageKeys},
+	{"Renew a certificate", "/certificates", "expired expiry expiring", fsm.MayManageKeys},
+	{"Create a slot", "/new-slot", "new add token partition", fsm.MayManageSlots},
+	{"Activate slots", "/activate", "open unlock closed enter PIN code login restart reboot", fsm.MayActivate},
+	{"Add a node", "/cluster", "new invite invitation join", fsm.MayManageNodes},
+	{"Add a person", "/new-person", "new create user account", fsm.MayManageAccounts},
+	{"Change the PIN of a smart card", base.PINPath, "smartcard YubiKey PIV", fsm.MayView},
+	{"Replace the recovery code", base.ChangeCodePath, "change new lost backup", fsm.MayView},
+	{"Destroy or rename a key", "/keys", "delete remove label", fsm.MayManageKeys},
+	{"Remove a node", "/cluster", "delete replace stolen", fsm.MayManageNodes},
+	{"Connect a program", base.ConnectPath, "add new create application client PKCS#11 pkcs11 EJBCA nginx", fsm.MayView},
 	{"Change your password", "/account", "passkey one-time authenticator API token", base.LoggedIn},
 }
 
@@ -63,18 +64,18 @@ func objectTasks(s *situation.Situation, may func(cluster.Permission, string) bo
 		const title, terms = "Change the authentication code of slot", "PIN password token partition new rotate replace"
 		for _, mode := range s.Tokens(label).Modes() {
 			switch mode.Value {
-			case cluster.Manual:
-				add(cluster.MayManageSlots, label, title, label, paths.Slot(label)+"/code", terms)
-			case cluster.Generated:
-				add(cluster.MayTendCodes, label, title, label, paths.Slot(label)+"/rotate", terms)
-			case cluster.Shared:
-				add(cluster.MayManageCodes, label, title, label, paths.Custody(label), terms+" custodians")
+			case fsm.Manual:
+				add(fsm.MayManageSlots, label, title, label, paths.Slot(label)+"/code", terms)
+			case fsm.Generated:
+				add(fsm.MayTendCodes, label, title, label, paths.Slot(label)+"/rotate", terms)
+			case fsm.Shared:
+				add(fsm.MayManageCodes, label, title, label, paths.Custody(label), terms+" custodians")
 			}
 		}
 	}
 	for _, ca := range s.CAs {
 		of := ca.Label + " (slot " + ca.Slot + ")"
-		add(cluster.MayView, ca.Slot, "Revocation list (CRL) of", of, paths.CRL(ca.Slot, ca.Fingerprint), "revoke certificate sign create publish download")
+		add(fsm.MayView, ca.Slot, "Revocation list (CRL) of", of, paths.CRL(ca.Slot, ca.Fingerprint), "revoke certificate sign create publish download")
 	}
 	return pages
 }
@@ -97,13 +98,13 @@ func searchPage(c *base.Call) error {
 func NewSearchPage(s *situation.Situation, q keylist.Query, may func(cluster.Permission, string) bool) base.Page {
 	var pages []search.Page
 	for _, t := range tasks {
-		if may(t.needs, cluster.AnySlot) {
+		if may(t.needs, fsm.AnySlot) {
 			pages = append(pages, search.Page{Hit: search.Hit{Title: t.text, Path: t.path}, Words: t.words})
 		}
 	}
 	for _, entry := range append([]base.Section{{Tabs: base.HeaderTabs}}, base.Menu...) {
 		for _, t := range entry.Tabs {
-			if may(t.Needs, cluster.AnySlot) {
+			if may(t.Needs, fsm.AnySlot) {
 				pages = append(pages, search.Page{Hit: search.Hit{Title: t.Text, Path: t.Path}, Words: synonyms[t.Path]})
 			}
 		}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/authn"
 	"github.com/keyferry/keyferry/internal/web/httperr"
@@ -173,10 +173,10 @@ func showFound(c *base.Call, f *base.Form) error {
 func found(c *base.Call) error {
 	f, under := readCertified(c, "found", "password", "again", "admin_code")
 	name, account := f.Text("cluster"), f.Text("name")
-	if err := cluster.CheckClusterName(name); err != nil {
+	if err := fsm.CheckClusterName(name); err != nil {
 		f.Fail("cluster", "%s", words.Sentence(err.Error()))
 	}
-	if err := cluster.CheckAccountName(account); err != nil {
+	if err := fsm.CheckAccountName(account); err != nil {
 		f.Fail("name", "%s", words.Sentence(err.Error()))
 	}
 	if err := people.CheckPassword(f.Secret("password")); err != nil {

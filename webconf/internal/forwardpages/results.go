@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/peer/forward"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
@@ -72,7 +72,7 @@ func resultsPage(c *base.Call) error {
 			if a.Ready() {
 				approved = append(approved, r.Node)
 			}
-			if v.Asked = v.Asked || open; open || a.State == cluster.ApprovalUsed {
+			if v.Asked = v.Asked || open; open || a.State == fsm.ApprovalUsed {
 				remaining = slices.DeleteFunc(remaining, func(node string) bool { return node == r.Node })
 			}
 		}
@@ -95,9 +95,9 @@ func (row *resultRow) follow(a approvals.View) (open bool) {
 	case a.Ready():
 		row.Mark, row.Lines = base.ApprovalMark(a), []string{"Send the form again to run it."}
 		return true
-	case a.State == cluster.ApprovalWaiting && a.Stalled == "":
+	case a.State == fsm.ApprovalWaiting && a.Stalled == "":
 		return true
-	case a.State == cluster.ApprovalUsed: // when the action begins, so it may still have failed
+	case a.State == fsm.ApprovalUsed: // when the action begins, so it may still have failed
 		row.Mark, row.Lines = words.Mark{Tone: words.Mute, Icon: "info", Word: "Approved and run"}, []string{"The audit log shows the outcome."}
 	default:
 		row.Mark, row.Lines = base.ApprovalMark(a), []string{words.Sentence(cmp.Or(a.Stalled, "nothing was done there"))}

@@ -1,15 +1,15 @@
 package forwardpages
 
 import (
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
 
 // Routes returns the routes of the pages of other nodes, and of the results of forms for several nodes.
 func Routes() []base.Route {
 	return []base.Route{
-		base.Get("/on/:node/*", cluster.MayView, relay),
-		base.Post("/on/:node/*", cluster.MayView, relay).Limit(base.MaxBackup),
-		base.Get("/results/:id", cluster.MayView, resultsPage),
+		base.Get("/on/:node/*", fsm.MayView, relay),
+		base.Post("/on/:node/*", fsm.MayView, relay).Limit(base.MaxBackup),
+		base.Get("/results/:id", fsm.MayView, resultsPage),
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"net/url"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/web/httpserve"
 	"github.com/keyferry/keyferry/node/libraries"
 	"github.com/keyferry/keyferry/node/modules"
@@ -46,7 +46,7 @@ func showNewModule(c *base.Call, f *base.Form) error {
 	list := c.Member.Node().Libraries()
 	i := slices.IndexFunc(list, func(l libraries.Library) bool { return l.ID == f.Text("library") })
 	if i < 0 {
-		return &cluster.Error{Code: cluster.NotFound, Message: "this library is not installed on " + c.Member.Name()}
+		return &fsm.Error{Code: fsm.NotFound, Message: "this library is not installed on " + c.Member.Name()}
 	}
 	return c.Show(base.Page{Name: "newmodule", Title: "Register PKCS#11 module", Nav: "/hsm", Crumbs: ModuleCrumbs, Form: f,
 		Data: NewModuleView{c.Member.Name(), list[i]}})
@@ -84,7 +84,7 @@ func showModule(c *base.Call, f *base.Form) error {
 	list := c.Member.Modules.Entries()
 	i := slices.IndexFunc(list, func(m modules.Entry) bool { return m.Name == name && !m.Configured })
 	if i < 0 {
-		return &cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("nobody has registered a module %q on %s", name, c.Member.Name())}
+		return &fsm.Error{Code: fsm.NotFound, Message: fmt.Sprintf("nobody has registered a module %q on %s", name, c.Member.Name())}
 	}
 	if f == nil {
 		f = base.NewForm("nickname", map[string]string{"nickname": list[i].Nickname})

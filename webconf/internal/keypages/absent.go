@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/httperr"
@@ -105,7 +106,7 @@ func confirmKeyLoss(c *base.Call) error {
 func withdrawDestruction(c *base.Call) error {
 	c.ReadForm("withdraw")
 	slot, fp := c.KeyInPath()
-	if _, err := c.Member.Cluster.Apply(c.Request().Context(), &cluster.WithdrawDestruction{Slot: slot, Key: fp}, c.Actor); err != nil {
+	if _, err := c.Member.Cluster.Apply(c.Request().Context(), &fsm.WithdrawDestruction{Slot: slot, Key: fp}, c.Actor); err != nil {
 		return err
 	}
 	return c.Done(paths.Key(slot, fp), "The order to destroy the key is withdrawn.")

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/inventory"
@@ -65,7 +65,7 @@ func conflictPage(c *base.Call) error {
 // ConflictPageOf returns the page of two keys that conflict.
 func ConflictPageOf(s *situation.Situation, k coverage.KeyConflict, f *base.Form) base.Page {
 	v := ConflictView{KeyConflict: k, Node: s.Node, Slot: k.Keys[0].Slot, Same: coverage.SameToken(s.State.Slots[k.Keys[0].Slot], s.Node)}
-	v.Closed = !slices.ContainsFunc(s.Slots, func(slot slots.View) bool { return slot.Label == v.Slot && slot.State == cluster.Active })
+	v.Closed = !slices.ContainsFunc(s.Slots, func(slot slots.View) bool { return slot.Label == v.Slot && slot.State == fsm.Active })
 	v.Fixed = slices.ContainsFunc(s.Slots, func(slot slots.View) bool { return slot.Label == v.Slot && slot.FixedKeys })
 	for i := range k.Keys {
 		v.Sides = append(v.Sides, newConflictSide(s, k, i))

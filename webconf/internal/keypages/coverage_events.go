@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
@@ -89,5 +89,5 @@ func sendEvent(c *base.Call, text string) error {
 // stillLoggedIn tells whether the session of a request that lasts goes on, with the rights that it needs.
 func stillLoggedIn(c *base.Call) bool {
 	a := c.Member.State().Accounts[c.Actor.Name]
-	return c.Session.Active() && c.Session.Data.ValidFor(a) && c.Member.StillMember() == nil && c.May(cluster.MayView, cluster.AnySlot)
+	return c.Session.Active() && c.Session.Data.ValidFor(a) && c.Member.StillMember() == nil && c.May(fsm.MayView, fsm.AnySlot)
 }

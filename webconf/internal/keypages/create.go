@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/issuing"
@@ -61,9 +62,9 @@ func copyableType(types []issuing.KeyType) string {
 // NewKeyForm returns the form that creates a key.
 func NewKeyForm(s *cluster.State, k KeyForm, offer issuing.Offer, f *base.Form) base.Page {
 	v := createKeyView{KeyForm: k, Offer: offer}
-	v.Kinds = k.kinds(s, func(slot cluster.Slot) []base.Choice { return keyKinds(slot, cluster.NewKeyUse, f.Value("use")) })
+	v.Kinds = k.kinds(s, func(slot cluster.Slot) []base.Choice { return keyKinds(slot, fsm.NewKeyUse, f.Value("use")) })
 	proposed := issuing.DefaultType
-	if slices.ContainsFunc(v.Kinds, func(c base.Choice) bool { return c.Chosen && c.Value == cluster.UseCA }) &&
+	if slices.ContainsFunc(v.Kinds, func(c base.Choice) bool { return c.Chosen && c.Value == fsm.UseCA }) &&
 		slices.ContainsFunc(offer.Types, func(t issuing.KeyType) bool { return t.Name == caKeyType }) {
 		proposed = caKeyType
 	}
@@ -101,12 +102,12 @@ func newKeySyncNote(s *cluster.State, made issuing.Created) string {
 	if len(unable) > 0 {
 		except = fmt.Sprintf("It is not copied to %s, where the HSM cannot take %s keys. ", coverage.ListOf(unable), made.Type)
 	}
-	switch moves := slot.Sync.Moves(cluster.Held{Type: made.Type}); {
+	switch moves := slot.Sync.Moves(fsm.Held{Type: made.Type}); {
 	case len(slot.Seats)-len(unable) < 2:
 		return except
-	case moves && slot.Sync.Mode == cluster.Automatic:
+	case moves && slot.Sync.Mode == fsm.Automatic:
 		return except + "The other nodes of the slot get it in about a second."
-	case moves && slot.Sync.Mode == cluster.OnApproval:
+	case moves && slot.Sync.Mode == fsm.OnApproval:
 		return except + "The other nodes of the slot get it when a crypto officer releases it."
 	}
 	return except + "To copy it to the other nodes, create a package."
@@ -181,8 +182,8 @@ func newKeyField(err error, d issuing.OnDevice) string {
 func awaitCopies(c *base.Call, slot, fingerprint string) {
 	acts.AwaitState(c.Request().Context(), c.Member.Cluster, 2*time.Second, func(s *cluster.State) bool {
 		for node, seat := range s.Slots[slot].Seats {
-			if _, has := s.Keys[slot][node].Keys[fingerprint]; !has && seat.State == cluster.Active && s.Slots[slot].Takes(node) {
-				return s.Slots[slot].Sync.Mode != cluster.Automatic
+			if _, has := s.Keys[slot][node].Keys[fingerprint]; !has && seat.State == fsm.Active && s.Slots[slot].Takes(node) {
+				return s.Slots[slot].Sync.Mode != fsm.Automatic
 			}
 		}
 		return true

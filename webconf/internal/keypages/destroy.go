@@ -6,8 +6,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -24,7 +24,7 @@ type DestroyView struct {
 	Apps     []string
 	Clients  []string // clients that may use the key
 	BackedUp catalog.Fallback
-	Ordered  *cluster.Destruction // it was ordered already
+	Ordered  *fsm.Destruction // it was ordered already
 }
 
 // destroyPage says what it means to destroy a key everywhere, before somebody does.
@@ -80,12 +80,12 @@ func destroyedPage(c *base.Call, r listing.Request) error {
 }
 
 // NewDestroyedPage returns the list of destroyed keys.
-func NewDestroyedPage(r listing.Request, all []cluster.Destruction) base.Page {
-	type column = listing.Column[cluster.Destruction]
+func NewDestroyedPage(r listing.Request, all []fsm.Destruction) base.Page {
+	type column = listing.Column[fsm.Destruction]
 	list := listing.New(r, all, base.CoverageRows,
-		column{Title: "Key", Key: "key", Compare: func(a, b cluster.Destruction) int { return cmp.Compare(a.Key.Label, b.Key.Label) }},
-		column{Title: "Slot", Key: "slot", Compare: func(a, b cluster.Destruction) int { return cmp.Compare(a.Slot, b.Slot) }},
-		column{Title: "Ordered", Key: "time", Compare: func(a, b cluster.Destruction) int { return a.Time.Compare(b.Time) }},
-		column{Title: "State", Key: "state", Compare: func(a, b cluster.Destruction) int { return b.Open() - a.Open() }})
+		column{Title: "Key", Key: "key", Compare: func(a, b fsm.Destruction) int { return cmp.Compare(a.Key.Label, b.Key.Label) }},
+		column{Title: "Slot", Key: "slot", Compare: func(a, b fsm.Destruction) int { return cmp.Compare(a.Slot, b.Slot) }},
+		column{Title: "Ordered", Key: "time", Compare: func(a, b fsm.Destruction) int { return a.Time.Compare(b.Time) }},
+		column{Title: "State", Key: "state", Compare: func(a, b fsm.Destruction) int { return b.Open() - a.Open() }})
 	return base.Page{Name: "destroyed", Title: "Destroyed keys", Nav: "/coverage/destroyed", Live: true, Data: list}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access/explain"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/keylist"
 	"github.com/keyferry/keyferry/internal/keys/p11uri"
 	"github.com/keyferry/keyferry/internal/status/situation"
@@ -125,8 +126,8 @@ func NewKeyView(s *situation.Situation, d coverage.KeyDetails) KeyView {
 	v.Closed = slices.Contains(d.Holders, s.Node) && !slices.Contains(OpenSlots(s), d.Slot)
 	v.Access, v.Purposes = s.WhoCan().Key(d.Slot, d.Key.Fingerprint), otherPurposes(s.State, d.Slot, d.Key.Class, d.Key.Fingerprint)
 	for _, copy := range d.Copies {
-		v.Escrow = v.Escrow || copy.Node == s.Node && copy.Class == cluster.PrivateKey && s.State.Slots[d.Slot].Domain.ID == "" &&
-			s.State.Escrow.ActiveMaster() != "" && s.State.KeyKind(d.Slot, d.Key.Fingerprint) != cluster.UseEscrow
+		v.Escrow = v.Escrow || copy.Node == s.Node && copy.Class == fsm.PrivateKey && s.State.Slots[d.Slot].Domain.ID == "" &&
+			s.State.Escrow.ActiveMaster() != "" && s.State.KeyKind(d.Slot, d.Key.Fingerprint) != fsm.UseEscrow
 		v.Named = v.Named || copy.Label != d.Key.Label || copy.ID != d.Key.ID
 	}
 	return v
@@ -185,7 +186,7 @@ func (v KeyView) Remembered(digest string) *issuing.Brief {
 
 // CertificatePath is the address of the key's certificate page, on a node that can read the certificate. It is empty if there is none.
 func (v KeyView) CertificatePath() string {
-	if v.Holder == "" || v.Key.Key.Class != cluster.PrivateKey {
+	if v.Holder == "" || v.Key.Key.Class != fsm.PrivateKey {
 		return ""
 	}
 	return base.PathOn(v.Node, v.Holder, paths.Certificate(v.Key.Slot, v.Key.Key.Fingerprint))
@@ -199,7 +200,7 @@ func keyURI(d coverage.KeyDetails, token, node string) string {
 		return ""
 	}
 	u := p11uri.URI{Token: token, Object: d.OwnLabel, Type: "private"}
-	if d.Key.Class == cluster.SecretKey {
+	if d.Key.Class == fsm.SecretKey {
 		u.Type = "secret-key"
 	}
 	if id, err := hex.DecodeString(d.Copies[i].ID); err == nil { // a very long one is shortened

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/httperr"
@@ -40,7 +41,7 @@ func ActiveOn(s *situation.Situation, slot string, nodes []string) string {
 		return s.Node
 	}
 	for _, node := range nodes {
-		if node != s.Node && s.Seen[node].Answers && s.State.Slots[slot].Seats[node].State == cluster.Active {
+		if node != s.Node && s.Seen[node].Answers && s.State.Slots[slot].Seats[node].State == fsm.Active {
 			return node
 		}
 	}
@@ -73,7 +74,7 @@ func showKeyForm(c *base.Call, name string, f *base.Form, prepare func(slot stri
 	var own []string
 	for _, slot := range slices.Sorted(maps.Keys(s.State.Slots)) {
 		switch node := elsewhere(slot); {
-		case !c.May(cluster.MayManageKeys, slot):
+		case !c.May(fsm.MayManageKeys, slot):
 		case node != "":
 			k.Others = append(k.Others, OtherSlot{slot, "Active on " + node + ".", paths.On(node, paths.Slot(slot)+"/"+name)})
 		case !slices.Contains(OpenSlots(s), slot):
@@ -137,7 +138,7 @@ func (k KeyForm) page(name, title string, f *base.Form, data any) base.Page {
 func OpenSlots(v *situation.Situation) []string {
 	var labels []string
 	for _, s := range v.Slots {
-		if s.State == cluster.Active {
+		if s.State == fsm.Active {
 			labels = append(labels, s.Label)
 		}
 	}

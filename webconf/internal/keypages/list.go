@@ -9,6 +9,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/keylist"
 	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/internal/status/situation"
@@ -88,7 +89,7 @@ func newKeyTable[Row any](s *situation.Situation, r KeyRequest, keys keylist.Lis
 	for _, c := range situation.KeyChoices {
 		t.Choices = append(t.Choices, base.Choice{Value: c.Word, Words: c.Text})
 	}
-	acceptable := func(k keylist.Key) bool { return k.Stuck() && r.May(cluster.MayManageKeys, k.Slot) }
+	acceptable := func(k keylist.Key) bool { return k.Stuck() && r.May(fsm.MayManageKeys, k.Slot) }
 	if t.Picks = slices.ContainsFunc(shown.Rows, acceptable); t.Picks {
 		shown.Headings = slices.Insert(shown.Headings, 0, listing.Heading{Title: "Select", Class: "pick"})
 	}

@@ -4,7 +4,7 @@ import (
 	"context"
 	"encoding/json"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -124,7 +124,7 @@ func (v *PackageView) preview(c *base.Call, staged coverage.Staged) {
 	v.Preview = &p
 	if p.Problem != "" {
 		slot, err := c.Member.Slots.One(staged.Header.Slot)
-		v.SlotClosed = err == nil && slot.State != cluster.Active
+		v.SlotClosed = err == nil && slot.State != fsm.Active
 	}
 }
 

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/httperr"
@@ -51,7 +51,7 @@ func showNewPackage(c *base.Call, slot, text string, f *base.Form) error {
 	s := c.Look()
 	v := NewPackageForm{Slot: slot, Auto: s.State.Slots[slot].Sync.ByItself()}
 	for _, name := range s.Names() {
-		if name != s.Node && base.Reaches(s, name) && s.State.Slots[slot].Seats[name].State == cluster.Active {
+		if name != s.Node && base.Reaches(s, name) && s.State.Slots[slot].Seats[name].State == fsm.Active {
 			v.Elsewhere = append(v.Elsewhere, name)
 		}
 	}

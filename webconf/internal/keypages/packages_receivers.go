@@ -11,7 +11,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/peer/forward"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/sys/errs"
@@ -31,7 +31,7 @@ const previewParam = "preview"
 
 // passOn uploads a package to its other receivers, and leads to their previews.
 func passOn(c *base.Call, s coverage.Staged) error {
-	if err := c.Authorize(cluster.MaySynchronize, s.Header.Slot); err != nil {
+	if err := c.Authorize(fsm.MaySynchronize, s.Header.Slot); err != nil {
 		return err
 	}
 	for _, node := range s.Header.Receivers {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -16,10 +17,10 @@ import (
 // otherPurposes returns the purposes that a key can be given instead of its current one.
 func otherPurposes(s *cluster.State, slot, class, fingerprint string) (list []base.Choice) {
 	now := s.KeyKind(slot, fingerprint)
-	if class != cluster.PrivateKey || now == cluster.UseEscrow {
+	if class != fsm.PrivateKey || now == fsm.UseEscrow {
 		return nil
 	}
-	for _, c := range keyKinds(s.Slots[slot], cluster.NewKeyUse, now) {
+	for _, c := range keyKinds(s.Slots[slot], fsm.NewKeyUse, now) {
 		if losing := signing.ClientsLosing(s, slot, fingerprint, c.Value, time.Now()); len(losing) > 0 {
 			c.Words += " (no longer usable by " + words.And(losing) + ")"
 		}
@@ -45,7 +46,7 @@ func setKeyPurpose(c *base.Call, d coverage.KeyDetails) error {
 // keyKinds returns the purposes that the slot allows for a new or imported key. It selects chosen, or else the first one.
 func keyKinds(slot cluster.Slot, use func(kind string) string, chosen string) []base.Choice {
 	var list []base.Choice
-	for _, kind := range cluster.KeyKinds() {
+	for _, kind := range fsm.KeyKinds() {
 		if slot.Partition.Allows(use(kind)) {
 			list = append(list, base.Choice{Value: kind, Words: base.KindWords[kind], Chosen: kind == chosen || chosen == "" && len(list) == 0})
 		}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/node/inventory"
@@ -17,7 +18,7 @@ import (
 )
 
 // ownKey returns this node's copy of the key in the path.
-func ownKey(c *base.Call) (slot string, key cluster.Held, err error) {
+func ownKey(c *base.Call) (slot string, key fsm.Held, err error) {
 	slot, fingerprint := c.KeyInPath()
 	key, has := c.Member.State().Keys[slot][c.Member.Name()].Keys[fingerprint]
 	if !has {
@@ -31,13 +32,13 @@ func renameEffect(slot cluster.Slot) string {
 	switch {
 	case slot.Sync.ByItself():
 		return "The other nodes follow."
-	case slot.Sync.Mode == cluster.ByDevice:
+	case slot.Sync.Mode == fsm.ByDevice:
 		return "The other nodes follow if the HSMs copy the change."
 	}
 	return "Nodes with another token keep the old names, because this slot is synchronized by package file."
 }
 
-func renameKeyDialog(s *cluster.State, node, slot string, key cluster.Held) base.Dialog {
+func renameKeyDialog(s *cluster.State, node, slot string, key fsm.Held) base.Dialog {
 	name, path := cmp.Or(key.Label, "ID "+key.ID), paths.Key(slot, key.Fingerprint)
 	d := base.Dialog{Title: "Rename " + name, Nav: "/keys", Crumbs: []base.Crumb{{Text: "Key " + name, Path: path}}, Back: path,
 		Action: path + "/rename", Button: "Rename key",

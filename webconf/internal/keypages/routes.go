@@ -4,8 +4,8 @@ import (
 	"html/template"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -18,73 +18,73 @@ func Routes() []base.Route {
 
 func keyRoutes() []base.Route {
 	return []base.Route{
-		base.Get("/keys", cluster.MayView, allKeysPage),
-		base.Get("/coverage", cluster.MayView, coveragePage),
-		base.Get("/coverage.csv", cluster.MayView, coverageCSV),
-		base.Get("/coverage.json", cluster.MayView, coverageJSON),
-		base.Get("/coverage/events", cluster.MayView, coverageEvents),
+		base.Get("/keys", fsm.MayView, allKeysPage),
+		base.Get("/coverage", fsm.MayView, coveragePage),
+		base.Get("/coverage.csv", fsm.MayView, coverageCSV),
+		base.Get("/coverage.json", fsm.MayView, coverageJSON),
+		base.Get("/coverage/events", fsm.MayView, coverageEvents),
 
-		base.Get("/coverage/destroyed", cluster.MayView, base.WithList("/coverage/destroyed", destroyedPage)),
-		base.Get("/coverage/:label/:fingerprint/destroy", cluster.MayView, destroyPage),
-		base.Post("/coverage/:label/:fingerprint/destroy", cluster.MayManageKeys, base.WithObject(keyDetails, destroyKey)).
+		base.Get("/coverage/destroyed", fsm.MayView, base.WithList("/coverage/destroyed", destroyedPage)),
+		base.Get("/coverage/:label/:fingerprint/destroy", fsm.MayView, destroyPage),
+		base.Post("/coverage/:label/:fingerprint/destroy", fsm.MayManageKeys, base.WithObject(keyDetails, destroyKey)).
 			Confirms(base.LossKinds...),
 
-		base.Get("/coverage/vanished", cluster.MayView, vanishedPage),
-		base.Post("/coverage/vanished", cluster.MayManageKeys, confirmLosses).Limit(base.MaxKeyList).Confirms(base.LossKinds...),
-		base.Post("/coverage/:label/:fingerprint/restore", cluster.MaySynchronize, restoreAbsentKey),
-		base.Post("/coverage/:label/:fingerprint/confirm-loss", cluster.MayManageKeys, confirmKeyLoss).Confirms(base.LossKinds...),
-		base.Post("/coverage/:label/:fingerprint/withdraw-destruction", cluster.MayManageKeys, withdrawDestruction),
+		base.Get("/coverage/vanished", fsm.MayView, vanishedPage),
+		base.Post("/coverage/vanished", fsm.MayManageKeys, confirmLosses).Limit(base.MaxKeyList).Confirms(base.LossKinds...),
+		base.Post("/coverage/:label/:fingerprint/restore", fsm.MaySynchronize, restoreAbsentKey),
+		base.Post("/coverage/:label/:fingerprint/confirm-loss", fsm.MayManageKeys, confirmKeyLoss).Confirms(base.LossKinds...),
+		base.Post("/coverage/:label/:fingerprint/withdraw-destruction", fsm.MayManageKeys, withdrawDestruction),
 
-		base.Post("/coverage/accept", cluster.MayManageKeys, acceptKeys).Limit(base.MaxKeyList),
-		base.Post("/coverage/:label/:fingerprint/accept", cluster.MayManageKeys, base.WithObject(keyDetails, acceptKey)),
-		base.Post("/coverage/:label/:fingerprint/report-again", cluster.MayManageKeys, reportKeyAgain),
+		base.Post("/coverage/accept", fsm.MayManageKeys, acceptKeys).Limit(base.MaxKeyList),
+		base.Post("/coverage/:label/:fingerprint/accept", fsm.MayManageKeys, base.WithObject(keyDetails, acceptKey)),
+		base.Post("/coverage/:label/:fingerprint/report-again", fsm.MayManageKeys, reportKeyAgain),
 
-		base.Post("/coverage/:label/:fingerprint/purpose", cluster.MayManageKeys, base.WithObject(keyDetails, setKeyPurpose)),
-		base.Get("/coverage/:label/:fingerprint/rename", cluster.MayManageKeys, renameKeyPage).Forwardable(),
-		base.Post("/coverage/:label/:fingerprint/rename", cluster.MayManageKeys, renameKey).Forwardable(),
-		base.Get("/coverage/:label/:fingerprint", cluster.MayView, keyPage).Forwardable(),
+		base.Post("/coverage/:label/:fingerprint/purpose", fsm.MayManageKeys, base.WithObject(keyDetails, setKeyPurpose)),
+		base.Get("/coverage/:label/:fingerprint/rename", fsm.MayManageKeys, renameKeyPage).Forwardable(),
+		base.Post("/coverage/:label/:fingerprint/rename", fsm.MayManageKeys, renameKey).Forwardable(),
+		base.Get("/coverage/:label/:fingerprint", fsm.MayView, keyPage).Forwardable(),
 
-		base.Get("/coverage/:label/:fingerprint/conflict/:other", cluster.MayView, conflictPage).Forwardable(),
-		base.Post("/coverage/:label/:fingerprint/conflict/:other/rename", cluster.MayManageKeys, renameConflicting).Forwardable(),
-		base.Post("/coverage/:label/:fingerprint/conflict/:other/remove", cluster.MayManageKeys, removeConflicting).
+		base.Get("/coverage/:label/:fingerprint/conflict/:other", fsm.MayView, conflictPage).Forwardable(),
+		base.Post("/coverage/:label/:fingerprint/conflict/:other/rename", fsm.MayManageKeys, renameConflicting).Forwardable(),
+		base.Post("/coverage/:label/:fingerprint/conflict/:other/remove", fsm.MayManageKeys, removeConflicting).
 			Forwardable().
 			Confirms(base.LossKinds...),
 
-		base.Get("/new-key", cluster.MayManageKeys, newKeyPage),
-		base.Post("/new-key", cluster.MayManageKeys, createKey),
-		base.Get("/slots/:label/new-key", cluster.MayManageKeys, newKeyPage).Forwardable(),
-		base.Post("/slots/:label/new-key", cluster.MayManageKeys, createKey).Forwardable(),
+		base.Get("/new-key", fsm.MayManageKeys, newKeyPage),
+		base.Post("/new-key", fsm.MayManageKeys, createKey),
+		base.Get("/slots/:label/new-key", fsm.MayManageKeys, newKeyPage).Forwardable(),
+		base.Post("/slots/:label/new-key", fsm.MayManageKeys, createKey).Forwardable(),
 
-		base.Get("/import-key", cluster.MayManageKeys, importKeyPage),
-		base.Post("/import-key", cluster.MayManageKeys, importKey).Limit(base.MaxKeyList),
-		base.Get("/slots/:label/import-key", cluster.MayManageKeys, importKeyPage).Forwardable(),
-		base.Post("/slots/:label/import-key", cluster.MayManageKeys, importKey).Limit(base.MaxKeyList).Forwardable(),
+		base.Get("/import-key", fsm.MayManageKeys, importKeyPage),
+		base.Post("/import-key", fsm.MayManageKeys, importKey).Limit(base.MaxKeyList),
+		base.Get("/slots/:label/import-key", fsm.MayManageKeys, importKeyPage).Forwardable(),
+		base.Post("/slots/:label/import-key", fsm.MayManageKeys, importKey).Limit(base.MaxKeyList).Forwardable(),
 
-		base.Get("/cluster/stolen", cluster.MayView, compromisedKeysPage),
-		base.Get("/cluster/stolen.csv", cluster.MayView, compromisedKeysCSV),
-		base.Post("/cluster/stolen", cluster.MayManageNodes, resolveCompromised),
+		base.Get("/cluster/stolen", fsm.MayView, compromisedKeysPage),
+		base.Get("/cluster/stolen.csv", fsm.MayView, compromisedKeysCSV),
+		base.Post("/cluster/stolen", fsm.MayManageNodes, resolveCompromised),
 	}
 }
 
 func syncRoutes() []base.Route {
 	return []base.Route{
-		base.Get("/slots/:label/sync", cluster.MayView, slotSyncPage),
-		base.Post("/slots/:label/sync", cluster.MayManageSlots, setSlotSync).Confirms(base.AllKinds...),
-		base.Get("/sync", cluster.MayView, syncPage).Forwardable(),
-		base.Get("/sync/packages", cluster.MayView, base.WithList("/sync/packages", packagesPage)).Forwardable(),
-		base.Get("/sync/packages.csv", cluster.MayView, packagesCSV).Forwardable(),
-		base.Post("/sync/packages", cluster.MaySynchronize, createPackage).Forwardable(),
-		base.Post("/sync/certificates", cluster.MaySynchronize, createCertificatePackage).Forwardable(),
-		base.Post("/sync/uploads", cluster.MaySynchronize, uploadFile).Limit(base.MaxUpload).Forwardable(),
+		base.Get("/slots/:label/sync", fsm.MayView, slotSyncPage),
+		base.Post("/slots/:label/sync", fsm.MayManageSlots, setSlotSync).Confirms(base.AllKinds...),
+		base.Get("/sync", fsm.MayView, syncPage).Forwardable(),
+		base.Get("/sync/packages", fsm.MayView, base.WithList("/sync/packages", packagesPage)).Forwardable(),
+		base.Get("/sync/packages.csv", fsm.MayView, packagesCSV).Forwardable(),
+		base.Post("/sync/packages", fsm.MaySynchronize, createPackage).Forwardable(),
+		base.Post("/sync/certificates", fsm.MaySynchronize, createCertificatePackage).Forwardable(),
+		base.Post("/sync/uploads", fsm.MaySynchronize, uploadFile).Limit(base.MaxUpload).Forwardable(),
 
-		base.Get("/sync/packages/:digest", cluster.MayView, packagePage).Forwardable(),
-		base.Get("/sync/packages/:digest/file", cluster.MaySynchronize, base.FileOf(api.DownloadPackage)).Forwardable(),
-		base.Head("/sync/packages/:digest/file", cluster.MaySynchronize, base.FileOf(api.HeadPackage)),
-		base.Post("/sync/packages/:digest/import", cluster.MaySynchronize, importPackage).Selectable("Import package"),
-		base.Get("/sync/receipts/:package/:node/jws", cluster.MayView, base.FileOf(api.DownloadReceipt)),
+		base.Get("/sync/packages/:digest", fsm.MayView, packagePage).Forwardable(),
+		base.Get("/sync/packages/:digest/file", fsm.MaySynchronize, base.FileOf(api.DownloadPackage)).Forwardable(),
+		base.Head("/sync/packages/:digest/file", fsm.MaySynchronize, base.FileOf(api.HeadPackage)),
+		base.Post("/sync/packages/:digest/import", fsm.MaySynchronize, importPackage).Selectable("Import package"),
+		base.Get("/sync/receipts/:package/:node/jws", fsm.MayView, base.FileOf(api.DownloadReceipt)),
 
-		base.Get("/sync/packages/:digest/receivers", cluster.MayView, receiversPage),
-		base.Get("/sync/receipts/:package/:node", cluster.MayView, receiptPage),
+		base.Get("/sync/packages/:digest/receivers", fsm.MayView, receiversPage),
+		base.Get("/sync/receipts/:package/:node", fsm.MayView, receiptPage),
 	}
 }
 

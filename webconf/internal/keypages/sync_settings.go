@@ -9,6 +9,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -125,14 +126,14 @@ func showSlotSync(c *base.Call, label string, f *base.Form, seen *keysync.Foresi
 	}
 	s := c.Look()
 	v := NewSlotSyncView(s, p, f, seen)
-	v.Approval = seen != nil && s.State.NeedsApproval(&cluster.SetSync{Slot: label, Sync: seen.Policy}, c.Actor, s.Node, s.Now)
+	v.Approval = seen != nil && s.State.NeedsApproval(&fsm.SetSync{Slot: label, Sync: seen.Policy}, c.Actor, s.Node, s.Now)
 	return c.Show(base.Page{Name: "slotsync", Title: "Key synchronization of " + label, Nav: "/slots",
 		Crumbs: []base.Crumb{{Text: "Slot " + label, Path: paths.Slot(label)}}, Form: f, Data: v})
 }
 
 // NewSlotSyncView returns the data of the page of a slot's synchronization. seen is the preview of a change, or nil.
 func NewSlotSyncView(s *situation.Situation, p keysync.SlotSync, f *base.Form, seen *keysync.Foresight) SlotSyncView {
-	v := SlotSyncView{Label: p.Slot, Node: s.Node, Policy: p, Counts: countedWays(p.Ways, nil), Fields: f, Types: cluster.KeyFamilies(), Foreseen: seen}
+	v := SlotSyncView{Label: p.Slot, Node: s.Node, Policy: p, Counts: countedWays(p.Ways, nil), Fields: f, Types: fsm.KeyFamilies(), Foreseen: seen}
 	if f == nil || !f.Values.Has("sync") {
 		v.Fields = PolicyForm(p)
 		if p.BackupFirst || !p.Seal && s.State.Protocol() >= catalog.Protocol {
@@ -165,7 +166,7 @@ func sealsMore(p, was cluster.SyncPolicy) bool {
 
 // samePolicy tells whether two policies say the same.
 func samePolicy(a, b cluster.SyncPolicy) bool {
-	return cmp.Or(a.Mode, cluster.ByHand) == cmp.Or(b.Mode, cluster.ByHand) && slices.Equal(a.Nodes, b.Nodes) && slices.Equal(a.Types, b.Types) &&
+	return cmp.Or(a.Mode, fsm.ByHand) == cmp.Or(b.Mode, fsm.ByHand) && slices.Equal(a.Nodes, b.Nodes) && slices.Equal(a.Types, b.Types) &&
 		a.Most == b.Most && a.Seal == b.Seal && a.BackupFirst == b.BackupFirst && a.Ready == b.Ready && a.Data == b.Data && a.Certificates == b.Certificates && a.Deletions == b.Deletions
 }
 
@@ -181,7 +182,7 @@ func PolicyForm(p keysync.SlotSync) *base.Form {
 		f.Values.Set("which", "some")
 	}
 	if len(p.Types) == 0 {
-		f.Values["type"] = cluster.KeyFamilies()
+		f.Values["type"] = fsm.KeyFamilies()
 	}
 	if p.Seal {
 		f.Values.Set("seal", "yes")
@@ -238,7 +239,7 @@ func policyOfForm(f *base.Form) cluster.SyncPolicy {
 	switch types := f.Values["type"]; {
 	case len(types) == 0:
 		f.Fail("type", "Choose at least one type of key.")
-	case len(types) < len(cluster.KeyFamilies()):
+	case len(types) < len(fsm.KeyFamilies()):
 		p.Types = types
 	}
 	return p
@@ -266,7 +267,7 @@ func setSlotSync(c *base.Call) error {
 	}
 	was := c.Member.State().Slots[label].Sync
 	if version != nil && *version != was.Version {
-		return refusedPolicy(c, label, f, &cluster.Error{Code: cluster.Changed, Message: fmt.Sprintf("somebody has changed the key synchronization of slot %q since you opened the page, so nothing was done: check the current settings", label)})
+		return refusedPolicy(c, label, f, &fsm.Error{Code: fsm.Changed, Message: fmt.Sprintf("somebody has changed the key synchronization of slot %q since you opened the page, so nothing was done: check the current settings", label)})
 	}
 	if f.Text("step") != "set" {
 		return showSlotSync(c, label, f, &seen)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
@@ -58,7 +59,7 @@ func (r nodeRow) Votes() bool { return r.Role == "Leader" || r.Role == "Voter" }
 // An inviteRow is an invitation that has not been used.
 type inviteRow struct {
 	Hash string
-	cluster.Invite
+	fsm.Invite
 }
 
 var nodeColumns = []listing.Column[nodeRow]{
@@ -111,9 +112,9 @@ func NewClusterView(s *situation.Situation, r listing.Request) clusterView {
 func entryWords(n cluster.Node, now time.Time) string {
 	long := now.Sub(n.Joined) >= entryTime
 	switch {
-	case n.Status == cluster.Connected:
+	case n.Status == fsm.Connected:
 		return ""
-	case n.Status == cluster.Connecting && !long:
+	case n.Status == fsm.Connecting && !long:
 		return "It is loading the data of the cluster."
 	case !long:
 		return "It has been admitted and should report within a few seconds."
@@ -134,7 +135,7 @@ func newNodeRow(s *situation.Situation, n cluster.Node) nodeRow {
 		r.Role = "Voter"
 	case slices.Contains(s.Status.Standbys, n.Name):
 		r.Role = "No vote"
-		if !n.NoVote && n.Status == cluster.Connected {
+		if !n.NoVote && n.Status == fsm.Connected {
 			r.Role = "Standby"
 		}
 	}

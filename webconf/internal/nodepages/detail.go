@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/overview"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
@@ -37,13 +38,13 @@ type nodeModule struct {
 }
 
 type nodeApp struct {
-	App  cluster.App
+	App  fsm.App
 	Run  situation.AppState
 	Mark words.Mark
 }
 
 // Restartable reports whether Keyferry can restart the application.
-func (a nodeApp) Restartable() bool { return a.App.Restart.Kind != cluster.RestartNone }
+func (a nodeApp) Restartable() bool { return a.App.Restart.Kind != fsm.RestartNone }
 
 // Uptime returns how long the daemon has been running.
 func (v nodeView) Uptime() string { return words.Span(v.Seen.Last.Sub(v.Started)) }
@@ -53,7 +54,7 @@ var unknownMark = words.Mark{Tone: words.Mute, Icon: "unknown", Word: "Not known
 func findMember(c *base.Call) (cluster.Node, error) {
 	n, ok := c.Member.State().Nodes[c.Param("node")]
 	if !ok {
-		return n, &cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("there is no node %q in this cluster", c.Param("node"))}
+		return n, &fsm.Error{Code: fsm.NotFound, Message: fmt.Sprintf("there is no node %q in this cluster", c.Param("node"))}
 	}
 	return n, nil
 }

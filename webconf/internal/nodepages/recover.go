@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/recovery"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -64,7 +64,7 @@ func forceRule(c *base.Call) error {
 }
 
 // sentencePart says how many nodes were left.
-func sentencePart(f cluster.Forced) string {
+func sentencePart(f fsm.Forced) string {
 	switch len(f.Left) {
 	case 0:
 		return "No node is"

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -95,7 +95,7 @@ func (d *nodeRemoval) show(c *base.Call, f *base.Form) error {
 		return err
 	}
 	if !t.Member && d != ReplacingRemoval {
-		return &cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("there is no node %q in this cluster", t.Node)}
+		return &fsm.Error{Code: fsm.NotFound, Message: fmt.Sprintf("there is no node %q in this cluster", t.Node)}
 	}
 	return c.Show(d.PageOf(c.Await(), t, f))
 }
@@ -151,8 +151,8 @@ const replacementTime = 7 * 24 * time.Hour
 
 // isReplacement reports whether a member has joined recently, after a node with its name was removed.
 func isReplacement(s *situation.Situation, name string) bool {
-	return s.Now.Sub(s.State.Nodes[name].Joined) < replacementTime && slices.ContainsFunc(s.State.Audit, func(e cluster.Entry) bool {
-		return e.Act == "node.remove" && e.Object == "node/"+name && e.Result == cluster.Done
+	return s.Now.Sub(s.State.Nodes[name].Joined) < replacementTime && slices.ContainsFunc(s.State.Audit, func(e fsm.Entry) bool {
+		return e.Act == "node.remove" && e.Object == "node/"+name && e.Result == fsm.Done
 	})
 }
 
@@ -217,8 +217,8 @@ func replacingSteps(s *situation.Situation, v *nodeRemovalView) []step {
 
 // storedCodes says who can open the slots of a machine, by what protects the codes that it has stored.
 var storedCodes = map[string]string{
-	cluster.ByTPM:        "Its stored authentication codes are protected by its TPM. Anyone who has the whole machine may be able to activate slots in generated mode.",
-	cluster.ByPassphrase: "Its stored authentication codes are protected by a passphrase. Anyone who has only the machine cannot open them, unless it was running.",
+	fsm.ByTPM:        "Its stored authentication codes are protected by its TPM. Anyone who has the whole machine may be able to activate slots in generated mode.",
+	fsm.ByPassphrase: "Its stored authentication codes are protected by a passphrase. Anyone who has only the machine cannot open them, unless it was running.",
 }
 
 func guideStolen(s *situation.Situation, v *nodeRemovalView) {

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/node/acts"
@@ -30,7 +30,7 @@ type SettingsView struct {
 func (v SettingsView) Mine() bool { return v.Lease != nil && v.Lease.Yours }
 
 // Minutes is how long a lease lasts.
-func (v SettingsView) Minutes() int { return int(cluster.LeaseTime.Minutes()) }
+func (v SettingsView) Minutes() int { return int(fsm.LeaseTime.Minutes()) }
 
 // A settingRow is one setting as it is.
 type settingRow struct {
@@ -65,7 +65,7 @@ func newSettingRow(s settings.Value, here string) settingRow {
 }
 
 // NewSettingsView returns the cluster's settings as an actor sees them.
-func NewSettingsView(here string, s settings.View, actor cluster.Actor) SettingsView {
+func NewSettingsView(here string, s settings.View, actor fsm.Actor) SettingsView {
 	v := SettingsView{Node: here, Version: s.Version, Changed: s.Changed, By: s.By, Lease: s.Lease}
 	for _, one := range s.Settings {
 		v.Rows = append(v.Rows, newSettingRow(one, here))
@@ -130,7 +130,7 @@ func refusedSettings(c *base.Call, f *base.Form, err error) error {
 	if err := f.Blame("", err); err != nil {
 		return err
 	}
-	if errors.Is(err, cluster.Conflict) || errors.Is(err, cluster.Expired) || errors.Is(err, cluster.Changed) || acts.IsRefusal(err) {
+	if errors.Is(err, fsm.Conflict) || errors.Is(err, fsm.Expired) || errors.Is(err, fsm.Changed) || acts.IsRefusal(err) {
 		f.Status = status
 	}
 	if entered(f) == nil { // nothing to keep: the page with what is wrong

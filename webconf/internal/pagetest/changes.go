@@ -8,6 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/acts"
@@ -66,11 +67,11 @@ func MayAll(cluster.Permission, string) bool { return true }
 // long, one has a certificate that the node has not read, and one waits for its first.
 func Certified(v *situation.Situation, text string) *situation.Situation {
 	state, with := *v.State, *v
-	state.Keys, with.State, with.Coverage, with.Catalogs, with.Tasks = map[string]map[string]cluster.Inventory{}, &state, slices.Clone(v.Coverage), map[string]issuing.Catalog{}, nil
+	state.Keys, with.State, with.Coverage, with.Catalogs, with.Tasks = map[string]map[string]fsm.Inventory{}, &state, slices.Clone(v.Coverage), map[string]issuing.Catalog{}, nil
 	for label := range state.Slots {
-		held, keys := map[string]cluster.Inventory{}, map[string]cluster.Held{}
+		held, keys := map[string]fsm.Inventory{}, map[string]fsm.Held{}
 		for node := range state.Nodes {
-			held[node] = cluster.Inventory{Keys: keys}
+			held[node] = fsm.Inventory{Keys: keys}
 		}
 		state.Keys[label], with.Catalogs[label] = held, issuing.Catalog{}
 	}
@@ -83,7 +84,7 @@ func Certified(v *situation.Situation, text string) *situation.Situation {
 			k.Certs, with.Tasks = 0, append(with.Tasks, issuing.Task{Slot: k.Slot, Fingerprint: k.Key.Fingerprint})
 			continue
 		}
-		state.Keys[k.Slot][v.Node].Keys[k.Key.Fingerprint] = cluster.Held{Fingerprint: k.Key.Fingerprint, Label: k.Key.Label, Certs: cluster.NewCerts([]string{digest})}
+		state.Keys[k.Slot][v.Node].Keys[k.Key.Fingerprint] = fsm.Held{Fingerprint: k.Key.Fingerprint, Label: k.Key.Label, Certs: fsm.NewCerts([]string{digest})}
 		if ends := v.Now.AddDate(0, 0, []int{900, 9, -1}[i%5%3]); i%5 < 3 {
 			name := fmt.Sprint(text, " ", i+1)
 			with.Catalogs[k.Slot].Add(&issuing.Brief{SHA256: digest, Key: k.Key.Fingerprint, Subject: "CN=" + name + ",O=Example", Name: name, Serial: fmt.Sprintf("a1b%x", i+1), Due: ends.AddDate(0, 0, -30), Ends: ends})
@@ -96,10 +97,10 @@ func Certified(v *situation.Situation, text string) *situation.Situation {
 func SafeSituation() *situation.Situation {
 	v := PlainSituation(3, 1, 1)
 	for _, name := range []string{"officer", "second"} {
-		v.State.Accounts[name] = cluster.Account{Name: name, Roles: []cluster.RoleGrant{{Role: cluster.SecurityOfficer}},
-			Factors: cluster.Factors{TOTP: cluster.TOTP{Sealed: []byte{1}}}}
+		v.State.Accounts[name] = fsm.Account{Name: name, Roles: []cluster.RoleGrant{{Role: fsm.SecurityOfficer}},
+			Factors: fsm.Factors{TOTP: cluster.TOTP{Sealed: []byte{1}}}}
 	}
-	v.State.Backup.Drills = []cluster.Drill{{ID: "d", Time: v.Now.Add(-time.Hour), Proved: 1, Opens: catalog.Opens(v.State)}}
+	v.State.Backup.Drills = []fsm.Drill{{ID: "d", Time: v.Now.Add(-time.Hour), Proved: 1, Opens: catalog.Opens(v.State)}}
 	v.State.Notices.Recipients = []cluster.NoticeRecipient{{Name: "ops", Delivered: v.Now.Add(-time.Hour)}}
 	return v
 }
@@ -126,7 +127,7 @@ func TakeOffline(v *situation.Situation, nodes ...string) {
 // CloseEverywhere closes a slot on all nodes.
 func CloseEverywhere(v *situation.Situation, slot, by string) {
 	for _, name := range v.Names() {
-		CloseSeat(v, slot, name, cluster.Manual, by)
+		CloseSeat(v, slot, name, fsm.Manual, by)
 	}
 	SetPresence(v, slot, coverage.SlotDown, v.Names()...)
 }
@@ -146,11 +147,11 @@ func SomeUse(now time.Time, node string) []signing.HourOfUse {
 // CloseSeat has a slot be closed on a node, as that node and the cluster know it.
 func CloseSeat(v *situation.Situation, label, name, mode, by string) {
 	seat := v.State.Slots[label].Seats[name]
-	seat.Mode, seat.State, seat.ClosedBy = mode, cluster.Down, by
+	seat.Mode, seat.State, seat.ClosedBy = mode, fsm.Down, by
 	v.State.Slots[label].Seats[name] = seat
 	for i := range v.Slots {
 		if name == v.Node && v.Slots[i].Label == label {
-			v.Slots[i].Mode, v.Slots[i].State, v.Slots[i].ClosedBy = mode, cluster.Down, by
+			v.Slots[i].Mode, v.Slots[i].State, v.Slots[i].ClosedBy = mode, fsm.Down, by
 		}
 	}
 }

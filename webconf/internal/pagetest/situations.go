@@ -8,6 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/acts"
@@ -27,20 +28,20 @@ func PlainSituation(nodes, slots, keys int) *situation.Situation {
 	now := time.Now()
 	v := &situation.Situation{
 		Now: now, Node: "node1", AdminOpen: true, ClockLimit: node.ClockLimit, CertificateEnds: now.Add(25 * 24 * time.Hour),
-		State: &cluster.State{Cluster: cluster.Info{ID: "abcdefghij0123456789", Name: "ca-prod", Created: now.Add(-400 * 24 * time.Hour)},
-			Nodes: map[string]cluster.Node{}, Slots: map[string]cluster.Slot{}, Keys: map[string]map[string]cluster.Inventory{}, Packages: map[string]cluster.Package{},
-			Accounts: map[string]cluster.Account{}, Apps: map[string]cluster.App{}, Approvals: map[string]cluster.Approval{}, Acts: map[string]cluster.Act{}, Invites: map[string]cluster.Invite{}},
+		State: &cluster.State{Cluster: fsm.Info{ID: "abcdefghij0123456789", Name: "ca-prod", Created: now.Add(-400 * 24 * time.Hour)},
+			Nodes: map[string]cluster.Node{}, Slots: map[string]cluster.Slot{}, Keys: map[string]map[string]fsm.Inventory{}, Packages: map[string]cluster.Package{},
+			Accounts: map[string]fsm.Account{}, Apps: map[string]fsm.App{}, Approvals: map[string]fsm.Approval{}, Acts: map[string]fsm.Act{}, Invites: map[string]fsm.Invite{}},
 		Status:  cluster.Status{Node: "node1", Role: "leader", Leader: "node1", Quorum: true},
 		Modules: map[string]modules.Health{"softhsm": {Up: true, Since: now.Add(-time.Hour)}}, Seen: map[string]acts.Seen{}, AppWaits: map[string]string{}, AppAgain: map[string]time.Time{},
 	}
-	v.State.Accounts["officer"] = cluster.Account{Name: "officer", Roles: []cluster.RoleGrant{{Role: cluster.SecurityOfficer}}}
-	v.State.Backup = cluster.Backup{Code: cluster.RecoveryCode{Public: []byte{1}, Owner: cluster.CertificateHash(nil), Set: now, By: "account/alice"}, Runs: map[string][]cluster.BackupRun{}}
+	v.State.Accounts["officer"] = fsm.Account{Name: "officer", Roles: []cluster.RoleGrant{{Role: fsm.SecurityOfficer}}}
+	v.State.Backup = fsm.Backup{Code: cluster.RecoveryCode{Public: []byte{1}, Owner: fsm.CertificateHash(nil), Set: now, By: "account/alice"}, Runs: map[string][]fsm.BackupRun{}}
 	for i := range nodes {
 		name := fmt.Sprintf("node%d", i+1)
-		v.State.Backup.Runs[name] = []cluster.BackupRun{{Target: "nas", Time: now.Add(-time.Hour), Good: now.Add(-time.Hour), File: "keyferry-ca-prod-" + name + ".tar", Size: 1 << 20}}
+		v.State.Backup.Runs[name] = []fsm.BackupRun{{Target: "nas", Time: now.Add(-time.Hour), Good: now.Add(-time.Hour), File: "keyferry-ca-prod-" + name + ".tar", Size: 1 << 20}}
 		v.State.Nodes[name] = cluster.Node{Name: name, Serial: "0123456789abcdef", PeerAddress: name + ".example:8443", WebURL: "https://" + name + ".example:8444",
-			Version: "1.0", Protocol: cluster.Protocol, Status: cluster.Connected, Joined: now.Add(-time.Hour),
-			Protector: []string{cluster.ByFile, cluster.ByPassphrase, cluster.ByTPM, cluster.ByCredential, ""}[i%5]}
+			Version: "1.0", Protocol: fsm.Protocol, Status: fsm.Connected, Joined: now.Add(-time.Hour),
+			Protector: []string{fsm.ByFile, fsm.ByPassphrase, fsm.ByTPM, fsm.ByCredential, ""}[i%5]}
 		v.Seen[name] = acts.Seen{Answers: true, Last: now, Health: acts.Health{Node: name, Version: "1.0", Time: now, Admin: true, HoldsOwner: i == 0, Findings: &acts.Findings{}}, Clock: acts.Clock{Known: true, Ahead: 20 * time.Millisecond}}
 		if i < 5 {
 			v.Status.Voters = append(v.Status.Voters, name)
@@ -69,11 +70,11 @@ func BackUp(s *cluster.State) {
 func addSlot(v *situation.Situation, label string, now time.Time) {
 	slot := cluster.Slot{Label: label, Created: now, RotateEvery: 45 * (len(v.Slots) % 3), Seats: map[string]cluster.Seat{}}
 	for name := range v.State.Nodes {
-		slot.Seats[name] = cluster.Seat{Node: name, Module: "softhsm", Serial: "fedcba9876543210", Mode: cluster.Generated, State: cluster.Active, Since: now.Add(-time.Hour), By: "account/alice", MinCode: 4, MaxCode: 255}
+		slot.Seats[name] = cluster.Seat{Node: name, Module: "softhsm", Serial: "fedcba9876543210", Mode: fsm.Generated, State: fsm.Active, Since: now.Add(-time.Hour), By: "account/alice", MinCode: 4, MaxCode: 255}
 	}
 	v.State.Slots[label] = slot
-	v.Slots = append(v.Slots, slots.View{Label: label, Node: v.Node, Module: "softhsm", Serial: "fedcba9876543210", Mode: cluster.Generated, State: cluster.Active, Since: now.Add(-time.Hour), By: "node/node1", Keys: 3, Min: 4, Max: 255,
-		Tried: now.Add(-time.Hour), CodeFacts: cluster.CodeFacts{CodeSince: now.Add(-40 * 24 * time.Hour), Opened: now.Add(-time.Hour), OpenedBy: "node/node1"}})
+	v.Slots = append(v.Slots, slots.View{Label: label, Node: v.Node, Module: "softhsm", Serial: "fedcba9876543210", Mode: fsm.Generated, State: fsm.Active, Since: now.Add(-time.Hour), By: "node/node1", Keys: 3, Min: 4, Max: 255,
+		Tried: now.Add(-time.Hour), CodeFacts: fsm.CodeFacts{CodeSince: now.Add(-40 * 24 * time.Hour), Opened: now.Add(-time.Hour), OpenedBy: "node/node1"}})
 }
 
 func addKey(v *situation.Situation, slot, label string, now time.Time) {
@@ -104,16 +105,16 @@ func Degraded(v *situation.Situation) *situation.Situation {
 		s := &v.Slots[i]
 		switch i % 3 {
 		case 0:
-			s.Mode, s.State, s.Reason, s.By = cluster.Manual, cluster.Down, "waits for its authentication code", ""
+			s.Mode, s.State, s.Reason, s.By = fsm.Manual, fsm.Down, "waits for its authentication code", ""
 		case 1:
-			s.State, s.Reason = cluster.Broken, "module softhsm is not running: its process ended"
+			s.State, s.Reason = fsm.Broken, "module softhsm is not running: its process ended"
 		case 2:
-			s.State, s.Reason, s.Loose, s.CodeRefused = cluster.Down, "the token refuses the stored code", 2, true
+			s.State, s.Reason, s.Loose, s.CodeRefused = fsm.Down, "the token refuses the stored code", 2, true
 			s.Unsupported = 3
 			s.CodeRefused = true
 		}
 		seat := v.State.Slots[s.Label].Seats["node3"]
-		seat.State, seat.Reason = cluster.Down, "the token refuses the stored code"
+		seat.State, seat.Reason = fsm.Down, "the token refuses the stored code"
 		v.State.Slots[s.Label].Seats["node3"] = seat
 	}
 	all := []coverage.Presence{coverage.Missing, coverage.Differs, coverage.NotExtractable, coverage.SlotDown, coverage.Unknown, coverage.Removed, coverage.LeftOut}
@@ -129,7 +130,7 @@ func Degraded(v *situation.Situation) *situation.Situation {
 		k.Lacking["node2"] = v.Now.Add(-time.Duration(i) * time.Hour)
 		k.Holders, k.Alone = []string{"node1"}, true
 		if k.Stays = k.Nodes["node2"] == coverage.NotExtractable; k.Stays && i > len(all) {
-			k.Accepted = &cluster.Acceptance{Slot: k.Slot, Key: k.Key.Fingerprint, Nodes: k.Holders, Time: v.Now, By: "account/alice", Reason: Evil}
+			k.Accepted = &fsm.Acceptance{Slot: k.Slot, Key: k.Key.Fingerprint, Nodes: k.Holders, Time: v.Now, By: "account/alice", Reason: Evil}
 		}
 	}
 	v.Summary = coverage.Summarize(v.Coverage)
@@ -141,21 +142,21 @@ func WithCustody(v *situation.Situation, text string) *situation.Situation {
 	if len(v.Slots) == 0 {
 		return v
 	}
-	v.State.Custodians = map[string]cluster.Custodian{}
+	v.State.Custodians = map[string]fsm.Custodian{}
 	p := cluster.Split{ID: "s1", Generation: 2, Threshold: 2, Created: v.Now, By: "account/alice"}
 	for i, name := range []string{"alice", "bob", "carl"} {
-		v.State.Accounts[name] = cluster.Account{Name: name, FullName: text, Roles: []cluster.RoleGrant{{Role: cluster.CryptoUser}}}
+		v.State.Accounts[name] = fsm.Account{Name: name, FullName: text, Roles: []cluster.RoleGrant{{Role: fsm.CryptoUser}}}
 		if name != "carl" {
-			v.State.Custodians[name] = cluster.Custodian{Key: "k", Created: v.Now, Changed: v.Now}
+			v.State.Custodians[name] = fsm.Custodian{Key: "k", Created: v.Now, Changed: v.Now}
 		}
 		p.Shares = append(p.Shares, cluster.Share{Account: name, Index: i + 1, Key: "k"})
 	}
-	v.State.Accounts["dora"] = cluster.Account{Name: "dora", Roles: []cluster.RoleGrant{{Role: cluster.CryptoUser}}}
+	v.State.Accounts["dora"] = fsm.Account{Name: "dora", Roles: []cluster.RoleGrant{{Role: fsm.CryptoUser}}}
 	last := &v.Slots[len(v.Slots)-1]
 	slot := v.State.Slots[last.Label]
 	for name, seat := range slot.Seats {
 		p.Nodes = append(p.Nodes, name)
-		seat.Mode, seat.State, seat.Generation = cluster.Shared, cluster.Down, 2
+		seat.Mode, seat.State, seat.Generation = fsm.Shared, fsm.Down, 2
 		slot.Seats[name] = seat
 		s := v.Seen[name]
 		s.Health.Needs = []acts.ShareNeed{{Slot: last.Label, Purpose: acts.ForOpening, Have: 1, Threshold: 2, Until: v.Now.Add(10 * time.Minute)}}
@@ -163,7 +164,7 @@ func WithCustody(v *situation.Situation, text string) *situation.Situation {
 	}
 	slices.Sort(p.Nodes)
 	slot.Custody = []cluster.Split{p}
-	last.Mode, last.State, last.Reason = cluster.Shared, cluster.Down, "waits for its custodians"
+	last.Mode, last.State, last.Reason = fsm.Shared, fsm.Down, "waits for its custodians"
 	v.State.Slots[last.Label] = slot
 	v.Needs = []acts.ShareNeed{
 		{Slot: last.Label, Purpose: acts.ForOpening, Have: 0, Threshold: 2},
@@ -187,37 +188,37 @@ func WithHistory(v *situation.Situation, count int, text string) *situation.Situ
 		}
 		v.State.Packages[id] = p
 		name := fmt.Sprintf("app%d", i+1)
-		v.State.Apps[name] = cluster.App{Name: name, Slots: []string{"Slot01"}, Nodes: []string{}, Restart: cluster.Restart{Kind: []string{"none", "command", "systemd", "kubernetes", "webhook"}[i%5], Target: text},
-			After: []string{text}, Delivery: []cluster.Delivery{{}, {Kind: cluster.DeliverFile, Owner: text, Group: text, Mode: cluster.ModeGroup, Manual: true}, {Kind: cluster.DeliverStdin}}[i%3],
+		v.State.Apps[name] = fsm.App{Name: name, Slots: []string{"Slot01"}, Nodes: []string{}, Restart: cluster.Restart{Kind: []string{"none", "command", "systemd", "kubernetes", "webhook"}[i%5], Target: text},
+			After: []string{text}, Delivery: []fsm.Delivery{{}, {Kind: fsm.DeliverFile, Owner: text, Group: text, Mode: fsm.ModeGroup, Manual: true}, {Kind: fsm.DeliverStdin}}[i%3],
 			Runs: map[string]cluster.Run{"node1": {Time: v.Now, OK: i%2 == 0, Detail: text, Reason: text, Did: text, Took: 700 * i, Try: 1 + i%4, Tries: 4}}}
 		if i%3 == 1 {
 			v.AppWaits[name], v.AppAgain[name] = text, v.Now.Add(time.Minute)
 		} else {
 			v.AppHolds = map[string]map[string]apps.Hold{name: {"node1": {Cause: text}, "node2": {Cause: text, Remedy: text}}}
 		}
-		v.State.Approvals[id] = cluster.Approval{ID: id, Hash: fmt.Sprintf("%064x", i), Kind: "node.remove", Act: "node.remove", Object: "node/" + text, Node: "node2",
-			Data: []byte(`{"node":"node9"}`), Asker: cluster.Actor{Kind: cluster.ByConsole, Name: "root"}, Created: v.Now, Expires: v.Now.Add(time.Hour), State: cluster.ApprovalWaiting}
-		v.State.Invites[fmt.Sprintf("%064x", i+1)] = cluster.Invite{Hash: fmt.Sprintf("%064x", i+1), Expires: v.Now.Add(time.Hour), By: "account/alice"}
+		v.State.Approvals[id] = fsm.Approval{ID: id, Hash: fmt.Sprintf("%064x", i), Kind: "node.remove", Act: "node.remove", Object: "node/" + text, Node: "node2",
+			Data: []byte(`{"node":"node9"}`), Asker: fsm.Actor{Kind: fsm.ByConsole, Name: "root"}, Created: v.Now, Expires: v.Now.Add(time.Hour), State: fsm.ApprovalWaiting}
+		v.State.Invites[fmt.Sprintf("%064x", i+1)] = fsm.Invite{Hash: fmt.Sprintf("%064x", i+1), Expires: v.Now.Add(time.Hour), By: "account/alice"}
 	}
 	v.Audit = audit.AuditStatus{First: 1, Last: uint64(12*count - 1), Entries: 12*count - 1, CheckedFrom: 1, CheckedTo: uint64(12*count - 3), Damage: text, SignError: text, Alerts: count,
 		Signed: []audit.AuditSigned{{Node: "node1", Seq: 7, Time: v.Now}, {Node: "node2"}, {Node: "node3", Seq: 5, Error: text}},
 		Syslog: audit.SyslogStatus{Address: text, Waiting: count, Since: v.Now, Sent: 7, Error: text, ErrorTime: v.Now}}
-	actor := cluster.Actor{Kind: cluster.ByAccount, Name: "alice"}
+	actor := fsm.Actor{Kind: fsm.ByAccount, Name: "alice"}
 	for i := range 4 * count {
 		act := fmt.Sprintf("act%d", i)
 		object := "slot/" + text
-		addEntry(v, cluster.Entry{Actor: actor, Act: "slot.activate", Object: object, Result: cluster.Started, ActID: act})
-		addEntry(v, cluster.Entry{Actor: cluster.Actor{Kind: cluster.ByNode, Name: "node2"}, Act: "something.new", Object: object, Result: cluster.Done, Detail: text})
+		addEntry(v, fsm.Entry{Actor: actor, Act: "slot.activate", Object: object, Result: fsm.Started, ActID: act})
+		addEntry(v, fsm.Entry{Actor: fsm.Actor{Kind: fsm.ByNode, Name: "node2"}, Act: "something.new", Object: object, Result: fsm.Done, Detail: text})
 		if i == 0 {
-			v.State.Acts[act] = cluster.Act{ID: act}
+			v.State.Acts[act] = fsm.Act{ID: act}
 			continue
 		}
-		addEntry(v, cluster.Entry{Actor: actor, Act: "slot.activate", Object: object, Result: []string{cluster.Done, cluster.Refused, cluster.Failed}[i%3], Detail: text, ActID: act, Alert: []string{"", "", cluster.AlertDenied, text}[i%4]})
+		addEntry(v, fsm.Entry{Actor: actor, Act: "slot.activate", Object: object, Result: []string{fsm.Done, fsm.Refused, fsm.Failed}[i%3], Detail: text, ActID: act, Alert: []string{"", "", fsm.AlertDenied, text}[i%4]})
 	}
 	return v
 }
 
-func addEntry(v *situation.Situation, e cluster.Entry) {
+func addEntry(v *situation.Situation, e fsm.Entry) {
 	e.Seq, e.Node, e.Time = uint64(len(v.State.Audit)+1), "node1", v.Now.Add(time.Duration(len(v.State.Audit))*time.Minute-10*time.Hour)
 	v.State.Audit = append(v.State.Audit, e)
 }

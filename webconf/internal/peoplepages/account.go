@@ -3,7 +3,7 @@ package peoplepages
 import (
 	"fmt"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/authn"
 	"github.com/keyferry/keyferry/node/people"
@@ -12,7 +12,7 @@ import (
 
 // An AccountView is the data of the page of one's own account.
 type AccountView struct {
-	Account cluster.Account
+	Account fsm.Account
 	Roles   []string
 	Idle    string
 	Life    string

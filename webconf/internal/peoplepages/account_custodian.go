@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/custody"
 	"github.com/keyferry/keyferry/node/nodekey"
@@ -48,7 +49,7 @@ func registerOwnCard(c *base.Call) error {
 	return cardprompt.Redirect(c, a)
 }
 
-func ownCardDialog(k cluster.Custodian) base.Dialog {
+func ownCardDialog(k fsm.Custodian) base.Dialog {
 	d := base.Dialog{Title: "Register a smart card", Nav: "/account", Guide: "smart-cards", Action: "/account/cards",
 		Button: "Continue", Fields: []base.Input{ownPassword},
 		Text: []string{"This card replaces your passphrase for new shares."}}
@@ -109,7 +110,7 @@ func setPassphrase(c *base.Call) error {
 // CustodianView is what an account page tells of a person's shares.
 type CustodianView struct {
 	Custodian  bool
-	Passphrase cluster.Custodian
+	Passphrase fsm.Custodian
 	Cards      []custody.Card
 	Shares     []heldShare
 }

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/internal/console/overview"
 	"github.com/keyferry/keyferry/node/approvals"
@@ -60,7 +60,7 @@ func NewApprovalsView(r listing.Request, requests []approvals.View, waits []over
 	}
 	var past []approvals.View
 	for _, a := range requests {
-		if a.State == cluster.ApprovalWaiting {
+		if a.State == fsm.ApprovalWaiting {
 			add(waitRow{Request: &a}, a.Mine && a.Ready() || a.MayDecide && !a.Voted && !a.Ready())
 		} else {
 			past = append(past, a)

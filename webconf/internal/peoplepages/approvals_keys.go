@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/overview"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/keysync"
@@ -47,14 +48,14 @@ func AllWaitingKeys(waiting []keysync.Waiting, f *base.Form, may func(cluster.Pe
 			if f.Value("slot") == slot.Slot {
 				w.Sent = f.Of(do)
 			}
-			w.May, w.MayDelete = may(cluster.MaySynchronize, slot.Slot), may(cluster.MayManageKeys, slot.Slot)
+			w.May, w.MayDelete = may(fsm.MaySynchronize, slot.Slot), may(fsm.MayManageKeys, slot.Slot)
 			if w.Head = base.Columns(w.ID+"-h", "Select|pick", "Key", "Fingerprint|extra", where, next+"|loose"); !w.May {
 				w.Head.Headings = w.Head.Headings[1:]
 			}
 			list = append(list, w)
 		}
 		restored := "A restored key is copied back automatically."
-		if slot.Mode == cluster.ByHand {
+		if slot.Mode == fsm.ByHand {
 			restored = "The next package file can copy a restored key back."
 		}
 		add(slot.Deletions, "keep", "Deleted on one node", "Deleted on", "What happens next", "Keys that you keep can be copied back to the node where they were deleted.")
@@ -125,7 +126,7 @@ func stay(n int) string {
 // decideWaiting does what somebody has decided about waiting keys. "All" means those that the page showed: what has
 // come since nobody has seen.
 func decideWaiting(c *base.Call, name string, of func(keysync.Waiting) []keysync.WaitingKey,
-	do func(context.Context, cluster.Actor, keysync.Choice) (keysync.Decided, error), done func(keysync.Decided) string) error {
+	do func(context.Context, fsm.Actor, keysync.Choice) (keysync.Decided, error), done func(keysync.Decided) string) error {
 	f := c.ReadForm(name)
 	choice := keysync.Choice{Slot: f.Value("slot"), Keys: f.Values["key"], Nodes: f.Values["to"], All: f.Text("all") != ""}
 	switch {

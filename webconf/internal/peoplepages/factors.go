@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/authn"
 	"github.com/keyferry/keyferry/node/people"
@@ -60,17 +61,17 @@ type SessionRow struct {
 }
 
 // NewMeansView returns the ways in which an account logs in.
-func NewMeansView(account cluster.Account, now time.Time) MeansView {
+func NewMeansView(account fsm.Account, now time.Time) MeansView {
 	v := MeansView{Name: account.Name, TOTP: account.TOTP}
 	for _, p := range account.Passkeys {
-		row := factorRow{Name: p.Name, Detail: "on one device", Created: p.Created, Remove: factorPath(cluster.FactorPasskey, hex.EncodeToString(p.ID))}
+		row := factorRow{Name: p.Name, Detail: "on one device", Created: p.Created, Remove: factorPath(fsm.FactorPasskey, hex.EncodeToString(p.ID))}
 		if p.Synced {
 			row.Detail = "may be synced between the owner’s devices"
 		}
 		v.Passkeys = append(v.Passkeys, row)
 	}
 	for _, k := range account.Certificates {
-		v.Certificates = append(v.Certificates, factorRow{k.Name, k.Subject, factorPath(cluster.FactorCertificate, k.Fingerprint), k.Created, k.NotAfter, !now.Before(k.NotAfter)})
+		v.Certificates = append(v.Certificates, factorRow{k.Name, k.Subject, factorPath(fsm.FactorCertificate, k.Fingerprint), k.Created, k.NotAfter, !now.Before(k.NotAfter)})
 	}
 	for _, l := range account.Locks {
 		if now.Before(l.Until) {
@@ -86,7 +87,7 @@ func factorPath(factor, id string) string {
 }
 
 // meansOf gathers the view of an account, with the sessions that all nodes say it has.
-func meansOf(c *base.Call, account cluster.Account, path string) MeansView {
+func meansOf(c *base.Call, account fsm.Account, path string) MeansView {
 	v := NewMeansView(account, time.Now())
 	v.Own, v.Base, v.Node = account.Name == c.Actor.Name, path, c.Member.Name()
 	if err := c.Member.Passkeys.Offered(); err != nil {
@@ -102,27 +103,27 @@ func meansOf(c *base.Call, account cluster.Account, path string) MeansView {
 
 // A doomed factor is one that a request is about.
 type doomed struct {
-	account          cluster.Account
+	account          fsm.Account
 	factor, id, what string
 	path             string // path of the page where the account's factors are
 }
 
 // doomedFactor finds the factor in the path.
-func doomedFactor(c *base.Call, account cluster.Account, path string) (doomed, error) {
+func doomedFactor(c *base.Call, account fsm.Account, path string) (doomed, error) {
 	d := doomed{account: account, factor: c.Param("factor"), id: c.Param("id"), path: path}
 	switch d.factor {
-	case cluster.FactorTOTP:
+	case fsm.FactorTOTP:
 		d.id = ""
 		if len(account.TOTP.Sealed) > 0 {
 			d.what = "authenticator codes"
 		}
-	case cluster.FactorPasskey:
+	case fsm.FactorPasskey:
 		for _, p := range account.Passkeys {
 			if hex.EncodeToString(p.ID) == d.id {
 				d.what = "passkey " + p.Name
 			}
 		}
-	case cluster.FactorCertificate:
+	case fsm.FactorCertificate:
 		for _, k := range account.Certificates {
 			if k.Fingerprint == d.id {
 				d.what = "certificate " + k.Name
@@ -130,7 +131,7 @@ func doomedFactor(c *base.Call, account cluster.Account, path string) (doomed, e
 		}
 	}
 	if d.what == "" {
-		return d, &cluster.Error{Code: cluster.NotFound, Message: "the account no longer has this login method"}
+		return d, &fsm.Error{Code: fsm.NotFound, Message: "the account no longer has this login method"}
 	}
 	return d, nil
 }
@@ -140,7 +141,7 @@ func showRemove(c *base.Call, d doomed, f *base.Form) error {
 	ask := base.Dialog{Title: "Remove " + d.what, Nav: "/account", Back: d.path, Action: d.path + factorPath(d.factor, d.id),
 		Button: "Remove login method", Danger: true,
 		Text: []string{"It can no longer be used to log in on any node. The password still works."}, Fields: []base.Input{ownPassword}}
-	if d.factor == cluster.FactorTOTP {
+	if d.factor == fsm.FactorTOTP {
 		ask.Text = []string{"After this, the password alone is enough to log in."}
 	}
 	if name := d.account.Name; name != c.Actor.Name {

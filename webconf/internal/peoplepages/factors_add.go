@@ -5,7 +5,7 @@ import (
 	"html/template"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/people"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -76,7 +76,7 @@ func DrawQR(matrix [][]bool) template.HTML {
 // beginPasskey asks the browser's authenticator for a new passkey, on a page of its own.
 func beginPasskey(c *base.Call) error {
 	f := c.ReadForm("passkeys", "password")
-	if err := cluster.CheckFactorName(f.Text("name")); err != nil {
+	if err := fsm.CheckFactorName(f.Text("name")); err != nil {
 		f.Fail("name", "%s", words.Sentence(err.Error()))
 		return showAccount(c, f)
 	}
@@ -107,7 +107,7 @@ func addCertificate(c *base.Call, account, next, note string, again func(*base.C
 	}
 	name := f.Text("name")
 	if name != "" {
-		if err := cluster.CheckFactorName(name); err != nil {
+		if err := fsm.CheckFactorName(name); err != nil {
 			f.Fail("name", "%s", words.Sentence(err.Error()))
 		}
 	}

@@ -3,7 +3,7 @@ package peoplepages
 import (
 	"net/url"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/authn"
 	"github.com/keyferry/keyferry/internal/web/httperr"
@@ -123,7 +123,7 @@ func setup(c *base.Call) error {
 		return base.ErrTooFast
 	}
 	name := f.Text("name")
-	if err := cluster.CheckAccountName(name); err != nil {
+	if err := fsm.CheckAccountName(name); err != nil {
 		f.Fail("name", "%s", words.Sentence(err.Error()))
 	}
 	if err := people.CheckPassword(f.Secret("password")); err != nil {
@@ -158,7 +158,7 @@ func landingPath(c *base.Call, next string) string {
 
 // restoresSlots reports whether this node still lacks slots or keys of a lost cluster.
 func restoresSlots(c *base.Call) bool {
-	v, err := c.Console.Node.RestoreFlow().View(c.Request().Context(), cluster.Actor{Kind: cluster.ByNode, Name: c.Member.Name()})
+	v, err := c.Console.Node.RestoreFlow().View(c.Request().Context(), fsm.Actor{Kind: fsm.ByNode, Name: c.Member.Name()})
 	return err == nil && !v.Complete()
 }
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
@@ -33,11 +34,11 @@ func (r personRow) Ways() string {
 	ways := []string{"password"}
 	for _, f := range r.Factors {
 		switch f {
-		case cluster.FactorTOTP:
+		case fsm.FactorTOTP:
 			ways[0] = "password with authenticator code"
-		case cluster.FactorPasskey:
+		case fsm.FactorPasskey:
 			ways = append(ways, "passkey")
-		case cluster.FactorCertificate:
+		case fsm.FactorCertificate:
 			ways = append(ways, "certificate")
 		}
 	}
@@ -96,16 +97,16 @@ type roleBox struct {
 
 // roleWhats say what a role is for, where roles are given.
 var roleWhats = map[string]string{
-	cluster.SecurityOfficer: "Manages people, roles, policies, nodes and trust, and decides who holds the authentication code of a slot.",
-	cluster.CryptoOfficer:   "Manages slots, keys, packages and applications. Activates and deactivates slots.",
-	cluster.CryptoUser:      "Activates and deactivates slots, and restarts applications.",
-	cluster.Auditor:         "Views everything and exports the audit log, but cannot change anything.",
-	cluster.BackupOperator:  "Views everything, and creates, verifies and downloads backups. Cannot restore them or change how they are protected.",
+	fsm.SecurityOfficer: "Manages people, roles, policies, nodes and trust, and decides who holds the authentication code of a slot.",
+	fsm.CryptoOfficer:   "Manages slots, keys, packages and applications. Activates and deactivates slots.",
+	fsm.CryptoUser:      "Activates and deactivates slots, and restarts applications.",
+	fsm.Auditor:         "Views everything and exports the audit log, but cannot change anything.",
+	fsm.BackupOperator:  "Views everything, and creates, verifies and downloads backups. Cannot restore them or change how they are protected.",
 }
 
 func newRoleBox(role string, slots []string) roleBox {
 	box := roleBox{Role: role, What: roleWhats[role]}
-	if box.PerSlot = role == cluster.CryptoOfficer || role == cluster.CryptoUser; box.PerSlot {
+	if box.PerSlot = role == fsm.CryptoOfficer || role == fsm.CryptoUser; box.PerSlot {
 		box.Slots = slots
 	}
 	return box
@@ -114,7 +115,7 @@ func newRoleBox(role string, slots []string) roleBox {
 // PersonFormOf returns a form about an account, or the one that creates an account if p is nil.
 func PersonFormOf(s *situation.Situation, p *people.Person, me string, f *base.Form) base.Page {
 	var v personFormView
-	for _, role := range cluster.Roles() {
+	for _, role := range fsm.Roles() {
 		v.Roles = append(v.Roles, newRoleBox(role, s.State.Labels()))
 	}
 	if p == nil {
@@ -306,15 +307,15 @@ type rightRow struct {
 
 // NewRolesView returns the table of the roles and their rights.
 func NewRolesView() rolesView {
-	v := rolesView{Roles: cluster.Roles()}
-	for _, r := range cluster.Rights() {
+	v := rolesView{Roles: fsm.Roles()}
+	for _, r := range fsm.Rights() {
 		row := rightRow{Word: words.Right(r.Permission), Console: r.Console}
 		if row.Word == "" {
 			row.Word = string(r.Permission)
 		}
 		for _, role := range v.Roles {
 			has := words.AbilityMark(r.Everyone || slices.Contains(r.Roles, role))
-			if has.Tone == words.OK && r.PerSlot && (role == cluster.CryptoOfficer || role == cluster.CryptoUser) {
+			if has.Tone == words.OK && r.PerSlot && (role == fsm.CryptoOfficer || role == fsm.CryptoUser) {
 				has.Word = "Yes, in their slots"
 			}
 			row.Has = append(row.Has, has)

@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/node/approvals"
@@ -23,7 +24,7 @@ func showPolicies(c *base.Call, f *base.Form) error {
 func policyValues(s *cluster.State, slot, act string) *base.Form {
 	p, _ := s.Policy(slot, act)
 	f := base.NewForm("policy", map[string]string{"slot": slot, "act": act,
-		"needs": strconv.Itoa(max(p.Needs, 1)), "role": cmp.Or(p.Role, cluster.SecurityOfficer)})
+		"needs": strconv.Itoa(max(p.Needs, 1)), "role": cmp.Or(p.Role, fsm.SecurityOfficer)})
 	if p.Signed {
 		f.Values.Set("signed", "yes")
 	}
@@ -37,12 +38,12 @@ func policyPage(c *base.Call) error {
 // showPolicy shows the form that changes the policy on the act in f, or else the one that adds a policy.
 func showPolicy(c *base.Call, f *base.Form) error {
 	act := base.Input{Name: "act", Label: "Action", Type: "select"}
-	s, slot, acts := c.Member.State(), f.Value("slot"), cluster.PolicyActs()
+	s, slot, acts := c.Member.State(), f.Value("slot"), fsm.PolicyActs()
 	if slot != "" {
 		if _, there := s.Slots[slot]; !there {
 			return httperr.NotFound("there is no slot %q in this cluster", slot)
 		}
-		acts = cluster.SlotPolicyActs()
+		acts = fsm.SlotPolicyActs()
 	}
 	for _, a := range acts {
 		if _, set := s.Policy(slot, a.Act); !set {
@@ -51,7 +52,7 @@ func showPolicy(c *base.Call, f *base.Form) error {
 	}
 	slices.SortFunc(act.Choices, func(a, b base.Choice) int { return cmp.Compare(a.Words, b.Words) })
 	role := base.Input{Name: "role", Label: "Approver role", Type: "select"}
-	for _, r := range cluster.Approvers() {
+	for _, r := range fsm.Approvers() {
 		role.Choices = append(role.Choices, base.Choice{Value: r, Words: words.RoleWord(r)})
 	}
 	d := base.Dialog{Title: "Add policy", Nav: "/policies", Guide: "people-and-approvals#before-you-set-a-policy", Action: "/policies", Button: "Set policy",
@@ -113,9 +114,9 @@ func setPolicy(c *base.Call) error {
 	if saw == nil {
 		saw = new(uint64) // the page showed no policy on it
 	}
-	policy := &cluster.SetPolicy{Act: act, Needs: needs, Role: f.Text("role"), Replaces: saw, Signed: f.Value("signed") == "yes"}
+	policy := &fsm.SetPolicy{Act: act, Needs: needs, Role: f.Text("role"), Replaces: saw, Signed: f.Value("signed") == "yes"}
 	if policy.Slot = f.Value("slot"); policy.Slot != "" {
-		policy.Role = cluster.CryptoOfficer
+		policy.Role = fsm.CryptoOfficer
 	}
 	if err := c.Member.Approvals.PutPolicy(c.Request().Context(), c.Actor, policy); f.Outdated(err) {
 		f.Values = policyValues(c.Member.State(), policy.Slot, act).Values
@@ -134,7 +135,7 @@ func removePolicy(c *base.Call) error {
 		return err
 	}
 	slot := f.Value("slot")
-	if _, err := c.Member.Cluster.Apply(c.Request().Context(), &cluster.RemovePolicy{Slot: slot, Act: act, Replaces: saw}, c.Actor); err != nil {
+	if _, err := c.Member.Cluster.Apply(c.Request().Context(), &fsm.RemovePolicy{Slot: slot, Act: act, Replaces: saw}, c.Actor); err != nil {
 		return c.ShowAgain(f, "", err, showPolicies)
 	}
 	if slot != "" {

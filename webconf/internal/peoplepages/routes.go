@@ -4,7 +4,7 @@ import (
 	"html/template"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
@@ -20,29 +20,29 @@ func accountRoutes() []base.Route {
 		base.Get("/account/password", base.LoggedIn, accountFormPage("password")),
 		base.Post("/account/password", base.LoggedIn, base.Throttled(changePassword)),
 		// What stays when the session is over is not for a temporary password, which two people know.
-		base.Get("/account/custodian", cluster.MayKeepAccount, accountFormPage("custodian")),
-		base.Get("/account/totp", cluster.MayKeepAccount, accountFormPage("totp")),
-		base.Get("/account/passkeys", cluster.MayKeepAccount, accountFormPage("passkeys")),
-		base.Get("/account/certificates", cluster.MayKeepAccount, accountFormPage("certificates")),
-		base.Get("/account/cards", cluster.MayView, accountFormPage("cards")),
+		base.Get("/account/custodian", fsm.MayKeepAccount, accountFormPage("custodian")),
+		base.Get("/account/totp", fsm.MayKeepAccount, accountFormPage("totp")),
+		base.Get("/account/passkeys", fsm.MayKeepAccount, accountFormPage("passkeys")),
+		base.Get("/account/certificates", fsm.MayKeepAccount, accountFormPage("certificates")),
+		base.Get("/account/cards", fsm.MayView, accountFormPage("cards")),
 
-		base.Post("/account/custodian", cluster.MayKeepAccount, setPassphrase),
-		base.Post("/account/cards", cluster.MayView, base.Throttled(registerOwnCard)),
+		base.Post("/account/custodian", fsm.MayKeepAccount, setPassphrase),
+		base.Post("/account/cards", fsm.MayView, base.Throttled(registerOwnCard)),
 
-		base.Post("/account/totp", cluster.MayKeepAccount, base.Throttled(beginTOTP)),
-		base.Post("/account/totp/finish", cluster.MayKeepAccount, base.Throttled(finishTOTP)),
-		base.Post("/account/passkeys", cluster.MayKeepAccount, base.Throttled(beginPasskey)),
-		base.Post("/account/passkeys/finish", cluster.MayKeepAccount, finishPasskey),
-		base.Post("/account/certificates", cluster.MayKeepAccount, addOwnCertificate),
+		base.Post("/account/totp", fsm.MayKeepAccount, base.Throttled(beginTOTP)),
+		base.Post("/account/totp/finish", fsm.MayKeepAccount, base.Throttled(finishTOTP)),
+		base.Post("/account/passkeys", fsm.MayKeepAccount, base.Throttled(beginPasskey)),
+		base.Post("/account/passkeys/finish", fsm.MayKeepAccount, finishPasskey),
+		base.Post("/account/certificates", fsm.MayKeepAccount, addOwnCertificate),
 
-		base.Get("/account/remove/:factor/:id", cluster.MayKeepAccount, removeOwnPage),
-		base.Post("/account/remove/:factor/:id", cluster.MayKeepAccount, base.Throttled(removeOwnFactor)),
+		base.Get("/account/remove/:factor/:id", fsm.MayKeepAccount, removeOwnPage),
+		base.Post("/account/remove/:factor/:id", fsm.MayKeepAccount, base.Throttled(removeOwnFactor)),
 		base.Post("/account/sessions/end", base.LoggedIn, endOwnSession),
 		base.Post("/account/sessions/end-all", base.LoggedIn, endOtherSessions),
 
-		base.Get(NewTokenPath, cluster.MayKeepAccount, newTokenPage),
-		base.Post("/account/tokens", cluster.MayKeepAccount, createToken),
-		base.Post("/account/tokens/revoke", cluster.MayRevokeTokens, revokeOwnToken),
+		base.Get(NewTokenPath, fsm.MayKeepAccount, newTokenPage),
+		base.Post("/account/tokens", fsm.MayKeepAccount, createToken),
+		base.Post("/account/tokens/revoke", fsm.MayRevokeTokens, revokeOwnToken),
 	}
 }
 
@@ -64,55 +64,55 @@ func loginRoutes() []base.Route {
 
 func peopleRoutes() []base.Route {
 	return []base.Route{
-		base.Get("/people", cluster.MayView, base.WithList("/people", peoplePage)),
-		base.Get("/roles", cluster.MayView, rolesPage),
-		base.Get("/new-person", cluster.MayManageAccounts, newPersonPage),
-		base.Post("/new-person", cluster.MayManageAccounts, newPerson),
-		base.Get("/people/:name", cluster.MayView, base.WithObject(findPerson, personPage)),
-		base.Get("/people/:name/edit", cluster.MayManageAccounts, personFormPage("person")),
-		base.Post("/people/:name", cluster.MayManageAccounts, changePerson),
-		base.Get("/people/:name/disable", cluster.MayManageAccounts, personFormPage("disable")),
-		base.Post("/people/:name/disable", cluster.MayManageAccounts, disablePerson),
-		base.Get("/people/:name/enable", cluster.MayManageAccounts, personFormPage("enable")),
-		base.Post("/people/:name/enable", cluster.MayManageAccounts, enablePerson),
-		base.Get("/people/:name/password", cluster.MayManageAccounts, personFormPage("password")),
-		base.Post("/people/:name/password", cluster.MayManageAccounts, base.WithObject(findPerson, resetPerson)),
-		base.Get("/people/:name/remove", cluster.MayManageAccounts, personFormPage("remove")),
-		base.Post("/people/:name/remove", cluster.MayManageAccounts, removePerson).Confirms(base.LossKinds...),
-		base.Post("/people/:name/login/tokens/revoke", cluster.MayManageAccounts, revokeOtherToken),
+		base.Get("/people", fsm.MayView, base.WithList("/people", peoplePage)),
+		base.Get("/roles", fsm.MayView, rolesPage),
+		base.Get("/new-person", fsm.MayManageAccounts, newPersonPage),
+		base.Post("/new-person", fsm.MayManageAccounts, newPerson),
+		base.Get("/people/:name", fsm.MayView, base.WithObject(findPerson, personPage)),
+		base.Get("/people/:name/edit", fsm.MayManageAccounts, personFormPage("person")),
+		base.Post("/people/:name", fsm.MayManageAccounts, changePerson),
+		base.Get("/people/:name/disable", fsm.MayManageAccounts, personFormPage("disable")),
+		base.Post("/people/:name/disable", fsm.MayManageAccounts, disablePerson),
+		base.Get("/people/:name/enable", fsm.MayManageAccounts, personFormPage("enable")),
+		base.Post("/people/:name/enable", fsm.MayManageAccounts, enablePerson),
+		base.Get("/people/:name/password", fsm.MayManageAccounts, personFormPage("password")),
+		base.Post("/people/:name/password", fsm.MayManageAccounts, base.WithObject(findPerson, resetPerson)),
+		base.Get("/people/:name/remove", fsm.MayManageAccounts, personFormPage("remove")),
+		base.Post("/people/:name/remove", fsm.MayManageAccounts, removePerson).Confirms(base.LossKinds...),
+		base.Post("/people/:name/login/tokens/revoke", fsm.MayManageAccounts, revokeOtherToken),
 
-		base.Get("/people/:name/login", cluster.MayManageAccounts, meansPage),
-		base.Post("/people/:name/login/unlock", cluster.MayManageAccounts, base.WithObject(otherAccount, unlockPerson)),
-		base.Get("/people/:name/login/certificates", cluster.MayManageAccounts, base.WithObject(otherAccount, theirCertificatePage)),
-		base.Post("/people/:name/login/certificates", cluster.MayManageAccounts, base.WithObject(otherAccount, addTheirCertificate)),
-		base.Get("/people/:name/login/remove/:factor/:id", cluster.MayManageAccounts, base.WithObject(theirDoomed, removeTheirPage)),
-		base.Post("/people/:name/login/remove/:factor/:id", cluster.MayManageAccounts, base.WithObject(theirDoomed, removeTheirFactor)),
-		base.Post("/people/:name/login/sessions/end", cluster.MayManageAccounts, base.WithObject(otherAccount, endTheirSession)),
-		base.Post("/people/:name/login/sessions/end-all", cluster.MayManageAccounts, base.WithObject(otherAccount, endTheirSessions)),
+		base.Get("/people/:name/login", fsm.MayManageAccounts, meansPage),
+		base.Post("/people/:name/login/unlock", fsm.MayManageAccounts, base.WithObject(otherAccount, unlockPerson)),
+		base.Get("/people/:name/login/certificates", fsm.MayManageAccounts, base.WithObject(otherAccount, theirCertificatePage)),
+		base.Post("/people/:name/login/certificates", fsm.MayManageAccounts, base.WithObject(otherAccount, addTheirCertificate)),
+		base.Get("/people/:name/login/remove/:factor/:id", fsm.MayManageAccounts, base.WithObject(theirDoomed, removeTheirPage)),
+		base.Post("/people/:name/login/remove/:factor/:id", fsm.MayManageAccounts, base.WithObject(theirDoomed, removeTheirFactor)),
+		base.Post("/people/:name/login/sessions/end", fsm.MayManageAccounts, base.WithObject(otherAccount, endTheirSession)),
+		base.Post("/people/:name/login/sessions/end-all", fsm.MayManageAccounts, base.WithObject(otherAccount, endTheirSessions)),
 	}
 }
 
 func approvalRoutes() []base.Route {
 	return []base.Route{
-		base.Get(paths.Waiting, cluster.MayView, approvalsPage),
-		base.Get("/approvals", cluster.MayView, approvalsPage),
-		base.Get("/approvals/:id", cluster.MayView, approvalPage),
-		base.Post("/approvals/:id/approve", cluster.MayApprove, approve).Confirms(base.AllKinds...),
-		base.Post("/approvals/:id/reject", cluster.MayApprove, rejectApproval),
-		base.Post("/approvals/:id/withdraw", cluster.MayWithdraw, withdrawApproval),
+		base.Get(paths.Waiting, fsm.MayView, approvalsPage),
+		base.Get("/approvals", fsm.MayView, approvalsPage),
+		base.Get("/approvals/:id", fsm.MayView, approvalPage),
+		base.Post("/approvals/:id/approve", fsm.MayApprove, approve).Confirms(base.AllKinds...),
+		base.Post("/approvals/:id/reject", fsm.MayApprove, rejectApproval),
+		base.Post("/approvals/:id/withdraw", fsm.MayWithdraw, withdrawApproval),
 
-		base.Post("/sync/release", cluster.MaySynchronize, releaseKeys).Limit(base.MaxKeyList).Forwardable(),
-		base.Post("/sync/restore", cluster.MaySynchronize, restoreKeys).Limit(base.MaxKeyList).Forwardable(),
-		base.Post("/sync/keep", cluster.MaySynchronize, keepKeys).Limit(base.MaxKeyList).Forwardable(),
-		base.Post("/sync/follow", cluster.MayManageKeys, followDeletions).Limit(base.MaxKeyList).Forwardable(),
+		base.Post("/sync/release", fsm.MaySynchronize, releaseKeys).Limit(base.MaxKeyList).Forwardable(),
+		base.Post("/sync/restore", fsm.MaySynchronize, restoreKeys).Limit(base.MaxKeyList).Forwardable(),
+		base.Post("/sync/keep", fsm.MaySynchronize, keepKeys).Limit(base.MaxKeyList).Forwardable(),
+		base.Post("/sync/follow", fsm.MayManageKeys, followDeletions).Limit(base.MaxKeyList).Forwardable(),
 
-		base.Get("/policies", cluster.MayView, policiesPage),
-		base.Get("/new-policy", cluster.MayManagePolicies, policyPage),
-		base.Post("/policies", cluster.MayManagePolicies, setPolicy),
-		base.Get("/policies/remove", cluster.MayManagePolicies, removePolicyPage),
-		base.Post("/policies/remove", cluster.MayManagePolicies, removePolicy).Confirms(base.AllKinds...),
+		base.Get("/policies", fsm.MayView, policiesPage),
+		base.Get("/new-policy", fsm.MayManagePolicies, policyPage),
+		base.Post("/policies", fsm.MayManagePolicies, setPolicy),
+		base.Get("/policies/remove", fsm.MayManagePolicies, removePolicyPage),
+		base.Post("/policies/remove", fsm.MayManagePolicies, removePolicy).Confirms(base.AllKinds...),
 
-		base.Get("/repeat/:id", cluster.MayView, repeatPage).Forwardable(),
+		base.Get("/repeat/:id", fsm.MayView, repeatPage).Forwardable(),
 	}
 }
 

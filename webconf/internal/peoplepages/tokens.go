@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/authn"
 	"github.com/keyferry/keyferry/internal/web/httperr"
@@ -46,7 +47,7 @@ type tokenFormView struct {
 }
 
 // NewTokenFormView returns the data of the form that creates an API token.
-func NewTokenFormView(s *cluster.State, account cluster.Account) tokenFormView {
+func NewTokenFormView(s *cluster.State, account fsm.Account) tokenFormView {
 	v := tokenFormView{MaxDays: authn.MaxTokenDays}
 	for _, r := range account.Roles {
 		box := newRoleBox(r.Role, slices.Sorted(maps.Keys(s.Slots)))
@@ -108,7 +109,7 @@ func createToken(c *base.Call) error {
 	}
 	token, secret, err := authn.CreateToken(c.Request().Context(), c.Member.Cluster, c.Actor, req, time.Now())
 	if secret == "" {
-		return c.ShowAgain(f, cluster.FieldOf(err), err, showTokenForm)
+		return c.ShowAgain(f, fsm.FieldOf(err), err, showTokenForm)
 	}
 	return c.Show(CreatedTokenPage(NewTokenRow(token), secret, c.Console.Node.WebURL(), ownerIssuesURL(c), err))
 }
@@ -119,7 +120,7 @@ func tokenQuery(f *base.Form) url.Values {
 	if name := f.Text("name"); !strings.Contains(name, authn.TokenPrefix) {
 		query.Set("name", name)
 	}
-	for _, role := range cluster.Roles() {
+	for _, role := range fsm.Roles() {
 		query["slots-"+role] = f.Values["slots-"+role]
 	}
 	return query

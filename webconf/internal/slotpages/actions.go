@@ -8,8 +8,8 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node"
@@ -170,8 +170,8 @@ func (v slotData) ChangeTo(mode string, tokens situation.Tokens) codeChange {
 	for _, name := range v.Apps {
 		app := v.s.State.Apps[name]
 		on := tokens.Where(func(t situation.Token) bool { return app.On(t.Node) })
-		entered := on.Where(func(t situation.Token) bool { return cmp.Or(mode, t.Mode) != cluster.Generated })
-		if len(entered) > 0 && cmp.Or(app.Delivery.Kind, cluster.DeliverNone) != cluster.DeliverNone && !app.Delivery.Manual {
+		entered := on.Where(func(t situation.Token) bool { return cmp.Or(mode, t.Mode) != fsm.Generated })
+		if len(entered) > 0 && cmp.Or(app.Delivery.Kind, fsm.DeliverNone) != fsm.DeliverNone && !app.Delivery.Manual {
 			c.Lose = append(c.Lose, name)
 		} else if len(on) > 0 {
 			c.Apps = append(c.Apps, name+" on "+on.Nodes().String())
@@ -234,7 +234,7 @@ func (s slotForm) run(c *base.Call, act func(ctx context.Context, label string, 
 
 // codeErrorField returns the field for an error: that of the current code if the token has refused it.
 func codeErrorField(f *base.Form, err error) string {
-	if errors.Is(err, hsm.WrongCode) || errors.Is(err, hsm.CodeLocked) || f.Text("mode") != cluster.Manual {
+	if errors.Is(err, hsm.WrongCode) || errors.Is(err, hsm.CodeLocked) || f.Text("mode") != fsm.Manual {
 		return "old"
 	}
 	return "new"

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/acts"
@@ -111,18 +112,18 @@ func NewActivateView(v *situation.Situation, account string) activateView {
 		manual, shared := closedSlot{Label: label}, closedSlot{Label: label}
 		for _, name := range slices.Sorted(maps.Keys(v.State.Slots[label].Seats)) {
 			seat := seatIn(v, label, name)
-			if seat.State == cluster.Active {
+			if seat.State == fsm.Active {
 				continue
 			}
 			c := closedSeat{Label: label, Node: name, Mark: words.SeatMark(seat.State, seat.Mode), Reason: seat.Reason, Path: v.PageOn(name, paths.SlotToken(label)), Answers: v.Seen[name].Answers || name == v.Node}
 			c.Need, c.Cards = needOf(v, name, label, acts.ForOpening), v.State.Slots[label].RequiresCards(seat)
 			switch {
-			case seat.State == cluster.Broken || seat.Mode == cluster.Generated:
+			case seat.State == fsm.Broken || seat.Mode == fsm.Generated:
 				a.Others = append(a.Others, c)
-			case seat.Mode == cluster.Shared || c.Need.Slot != "":
+			case seat.Mode == fsm.Shared || c.Need.Slot != "":
 				shared.Seats = append(shared.Seats, c)
 			}
-			if seat.State != cluster.Broken && seat.Mode == cluster.Manual {
+			if seat.State != fsm.Broken && seat.Mode == fsm.Manual {
 				manual.Seats = append(manual.Seats, c)
 			}
 		}
@@ -217,7 +218,7 @@ func showActivate(c *base.Call, f *base.Form) error {
 func activateAll(c *base.Call) error {
 	f := c.ReadForm("open", "passphrase", CodePrefix+"*")
 	a := custody.Activation{Requests: f.Values["request"]}
-	if c.Actor.Kind == cluster.ByAccount {
+	if c.Actor.Kind == fsm.ByAccount {
 		a.Passphrase = f.Code("passphrase")
 	}
 	for _, field := range f.SecretFields() {

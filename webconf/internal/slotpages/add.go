@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/overview"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
@@ -41,7 +42,7 @@ type SlotOffer struct {
 func (o SlotOffer) Field() string { return hex.EncodeToString([]byte(o.Slot)) }
 
 // Manual reports whether the user chooses the authentication code.
-func (o SlotOffer) Manual() bool { return o.Mode == cluster.Manual }
+func (o SlotOffer) Manual() bool { return o.Mode == fsm.Manual }
 
 // newSlotOffer proposes the mode and module that the other nodes use. modules are those of this node.
 func newSlotOffer(s *situation.Situation, label string, modules []string, back slots.Return) SlotOffer {
@@ -53,7 +54,7 @@ func newSlotOffer(s *situation.Situation, label string, modules []string, back s
 	}
 	_, vacant := slot.Vacancy(s.Node)
 	switch {
-	case slot.Sync.Mode == cluster.ByDevice || sharesToken(slot):
+	case slot.Sync.Mode == fsm.ByDevice || sharesToken(slot):
 		o.Notes, o.Link = []string{"Its HSMs share keys themselves, so take over the token that has them."}, base.Crumb{Text: "Show tokens", Path: "/hsm"}
 		return o
 	case vacant && s.State.Unfinished():
@@ -66,15 +67,15 @@ func newSlotOffer(s *situation.Situation, label string, modules []string, back s
 	case o.Module == "":
 		return separate("This node has several modules: choose one.")
 	}
-	if o.Mode == cluster.Shared {
-		o.Mode = cluster.Manual
+	if o.Mode == fsm.Shared {
+		o.Mode = fsm.Manual
 		o.Notes = append(o.Notes, "Custodians share the authentication code on other nodes. Choose a temporary one, and then set the custodians again. "+
 			"Until they have replaced it, it alone activates this token.")
 	}
 	if slot.Domain.ID != "" {
 		o.Notes = append(o.Notes, "It gets keys once it has joined the key domain, which may need the recovery code.")
 	}
-	if slot.Sync.Mode != cluster.Automatic {
+	if slot.Sync.Mode != fsm.Automatic {
 		o.Notes = append(o.Notes, "Its keys are not copied until somebody releases them or brings a package.")
 	}
 	return o
@@ -116,7 +117,7 @@ func slotOffers(c *base.Call) AddSlotsView {
 	s := c.Glance()
 	v := AddSlotsView{Node: s.Node}
 	for _, label := range overview.LackedSlots(s, s.Node) {
-		if c.May(cluster.MayManageSlots, label) {
+		if c.May(fsm.MayManageSlots, label) {
 			v.Add(newSlotOffer(s, label, c.Member.Node().Modules(), c.Member.Slots.Return(c.Request().Context(), slots.NewSlot{Label: label})))
 		}
 	}
@@ -197,7 +198,7 @@ func awaitKeys(c *base.Call, created []string) {
 	const limit, step = 5 * time.Second, 100 * time.Millisecond
 	me := c.Member.Name()
 	underway := func(k coverage.KeyCoverage) bool {
-		return slices.Contains(created, k.Slot) && c.Member.State().Slots[k.Slot].Sync.Mode == cluster.Automatic &&
+		return slices.Contains(created, k.Slot) && c.Member.State().Slots[k.Slot].Sync.Mode == fsm.Automatic &&
 			slices.Contains([]coverage.Presence{coverage.Missing, coverage.Unknown, coverage.SlotDown}, k.Nodes[me])
 	}
 	for end := time.Now().Add(limit); time.Now().Before(end) && c.Request().Context().Err() == nil; time.Sleep(step) {
@@ -213,7 +214,7 @@ func warnOfUnfinished(c *base.Call, created []string) {
 	var custodians, domain, admission []string
 	for _, label := range created {
 		slot := s.Slots[label]
-		if slots.UsualMode(slot.Seats, false) == cluster.Shared {
+		if slots.UsualMode(slot.Seats, false) == fsm.Shared {
 			custodians = append(custodians, label)
 		} else if v, err := c.Member.Slots.One(label); err == nil && v.Waits {
 			admission = append(admission, label)

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -22,7 +23,7 @@ func admitSlot(c *base.Call) error {
 // waitReason explains why a token waits for admission.
 func waitReason(g slots.Guest) string {
 	code := "people enter its authentication code there"
-	if g.Mode == cluster.Generated {
+	if g.Mode == fsm.Generated {
 		code = g.Node + " activates it without people"
 	}
 	if g.Custodians {
@@ -40,8 +41,8 @@ func waitReason(g slots.Guest) string {
 
 // describeLostToken describes the guards of the lost token that a new one replaces after a restore.
 func describeLostToken(v cluster.Vacancy) string {
-	was := fmt.Sprintf("Before the restore, the token of %s was in %s mode", v.Node, slots.ModeName(slots.ModeOf(v.Mode, cluster.CodeFacts{Kept: v.Kept})))
-	if v.Level > cluster.LevelSoftware {
+	was := fmt.Sprintf("Before the restore, the token of %s was in %s mode", v.Node, slots.ModeName(slots.ModeOf(v.Mode, fsm.CodeFacts{Kept: v.Kept})))
+	if v.Level > fsm.LevelSoftware {
 		was += fmt.Sprintf(", with security level %d in module %s", v.Level, v.Module)
 	}
 	return was + "."

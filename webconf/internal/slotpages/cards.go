@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/card"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/change"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/custody"
@@ -152,7 +152,7 @@ func removeCard(c *base.Call) error {
 	if err != nil {
 		return err
 	}
-	if _, err := c.Member.Cluster.Apply(c.Request().Context(), &cluster.RemoveBackupCard{Point: k.Point}, c.Actor); err != nil {
+	if _, err := c.Member.Cluster.Apply(c.Request().Context(), &fsm.RemoveBackupCard{Point: k.Point}, c.Actor); err != nil {
 		return err
 	}
 	return c.Done(base.CardsPath, "The card has been removed.")

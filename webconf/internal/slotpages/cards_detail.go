@@ -8,6 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/card/reader"
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/node/acts"
@@ -73,7 +74,7 @@ func handOverDialog(s *cluster.State, k custody.Card) (base.Dialog, error) {
 		d.Warning = k.Custodian + " has another card with these shares. " +
 			"It no longer counts in Keyferry afterwards, but the slots need a new authentication code to make it useless."
 	}
-	isOther := func(b cluster.BackupCard) bool { return b.Holder == k.Holder && b.Share > 0 && b.Check() != k.Check }
+	isOther := func(b fsm.BackupCard) bool { return b.Holder == k.Holder && b.Share > 0 && b.Check() != k.Check }
 	if k.Backups && slices.ContainsFunc(s.Backup.Cards.Known, isOther) {
 		d.Warning = strings.TrimSpace(d.Warning + " Another card of " + k.Holder +
 			" still opens backups afterwards: hand it over too, or choose the cards again without it.")

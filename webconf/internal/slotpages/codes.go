@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/backups"
@@ -19,7 +19,7 @@ func offerActivate(t situation.Token, _ situation.Tokens) base.NodeOffer {
 	switch {
 	case t.Active():
 		return base.NodeOffer{Cannot: "active"}
-	case t.Mode != cluster.Manual:
+	case t.Mode != fsm.Manual:
 		return base.NodeOffer{Cannot: inMode(t)}
 	}
 	return base.NodeOffer{Selected: t.NeedsCode()}
@@ -80,7 +80,7 @@ func deactivateSlot(c *base.Call) error {
 
 func offerCode(t situation.Token, all situation.Tokens) base.NodeOffer {
 	switch first := sameAs(t, all); {
-	case t.AuthMode() != cluster.Manual:
+	case t.AuthMode() != fsm.Manual:
 		return base.NodeOffer{Cannot: inMode(t)}
 	case t.Fixed:
 		return base.NodeOffer{Cannot: "needs the HSM’s own tools"}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/presets"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
@@ -125,7 +126,7 @@ func NewSlotFormView(s *situation.Situation, f *base.Form, nodes base.NodeChoice
 	v := SlotFormView{Nodes: nodes, Serial: f.Text("serial"), Module: cmp.Or(f.Text("module"), back.Module),
 		Apps: slots.AppsOf(s.State, label, s.Node), Return: back,
 		Guards: tokens.Where(func(t situation.Token) bool { return !t.Generated() }).Nodes(),
-		Shared: len(tokens.In(cluster.Shared)) > 0, Covered: s.State.GuardsTravel()}
+		Shared: len(tokens.In(fsm.Shared)) > 0, Covered: s.State.GuardsTravel()}
 	proposer := s.Node
 	for _, name := range s.Names() {
 		lost, vacant := slot.Vacancy(name)
@@ -142,21 +143,21 @@ func NewSlotFormView(s *situation.Situation, f *base.Form, nodes base.NodeChoice
 	v.Modules = moduleChoices(s, modules, len(nodes.Nodes) > 0, v.Module)
 	usual := slots.UsualSync(s.State, label)
 	if taken || back.KeepsCode {
-		usual = cluster.ByHand
+		usual = fsm.ByHand
 		v.GoTo = slots.GoAtOnce(s.State, label, s.Node, v.Serial)
 	}
 	if there {
-		v.Travels, usual = words.TravelWords(slot.Sync), cmp.Or(slot.Sync.Mode, cluster.ByHand)
+		v.Travels, usual = words.TravelWords(slot.Sync), cmp.Or(slot.Sync.Mode, fsm.ByHand)
 	} else if back.Sync != nil {
-		v.Travels, usual = words.TravelWords(*back.Sync), cmp.Or(back.Sync.Mode, cluster.ByHand)
+		v.Travels, usual = words.TravelWords(*back.Sync), cmp.Or(back.Sync.Mode, fsm.ByHand)
 	}
-	if f.Value("sync") == "" && usual != cluster.ByDevice {
+	if f.Value("sync") == "" && usual != fsm.ByDevice {
 		f.Values.Set("sync", usual)
 	}
 	if f.Value("mode") == "" {
 		f.Values.Set("mode", cmp.Or(back.Mode, slots.ProposedMode(slot, proposer, taken)))
-		if f.Value("mode") == cluster.Shared {
-			f.Values.Set("mode", cluster.Manual)
+		if f.Value("mode") == fsm.Shared {
+			f.Values.Set("mode", fsm.Manual)
 		}
 	}
 	return v
@@ -198,14 +199,14 @@ func (v SlotFormView) Proposes() bool { return v.For.Name != "" && v.Travels == 
 
 // ModeChoices returns the modes of a new token, or of one that is taken over.
 func (v SlotFormView) ModeChoices(f *base.Form) []modeChoice {
-	list := []modeChoice{{Mode: cluster.Generated}, {Mode: cluster.Manual}}
+	list := []modeChoice{{Mode: fsm.Generated}, {Mode: fsm.Manual}}
 	if v.Serial != "" {
 		const stays = "the authentication code stays"
-		generated := modeChoice{Mode: cluster.Generated, Note: "the authentication code is replaced", Off: v.Fixed}
+		generated := modeChoice{Mode: fsm.Generated, Note: "the authentication code is replaced", Off: v.Fixed}
 		if v.Fixed {
 			generated.Note = "only the HSM’s own tools can change the authentication code"
 		}
-		list = []modeChoice{{Mode: cluster.Manual, Note: stays}, {Mode: slots.Kept, Note: stays}, generated}
+		list = []modeChoice{{Mode: fsm.Manual, Note: stays}, {Mode: slots.Kept, Note: stays}, generated}
 	}
 	for i := range list {
 		list[i].Checked = f.Value("mode") == list[i].Mode && !list[i].Off
@@ -218,11 +219,11 @@ func (v SlotFormView) LostNotes() (notes []string) {
 	advice := "Another mode needs a security officer."
 	for _, lost := range v.Lost {
 		notes = append(notes, describeLostToken(lost))
-		if lost.Level > cluster.LevelSoftware {
+		if lost.Level > fsm.LevelSoftware {
 			advice = "Another mode or module needs a security officer."
 		}
 	}
-	if slices.ContainsFunc(v.Lost, func(lost cluster.Vacancy) bool { return lost.Mode == cluster.Shared }) {
+	if slices.ContainsFunc(v.Lost, func(lost cluster.Vacancy) bool { return lost.Mode == fsm.Shared }) {
 		notes = append(notes, "Choose manual mode and a temporary authentication code, which its custodians then replace.")
 	}
 	if len(notes) == 0 {
@@ -245,7 +246,7 @@ func newSlot(c *base.Call) error {
 	case n.Serial == "" && !back.KeepsCode:
 		n.Sync = cmp.Or(n.Sync, slots.UsualSync(c.Member.State(), n.Label))
 	}
-	if n.Serial == "" && n.Mode == cluster.Manual {
+	if n.Serial == "" && n.Mode == fsm.Manual {
 		n.Code = f.Code("code")
 		if err := node.CheckCode(n.Code); err != nil {
 			f.Fail("code", "%s", words.Sentence(err.Error()))
@@ -284,7 +285,7 @@ func newSlotNote(c *base.Call, n slots.NewSlot) string {
 	}
 	if n.Serial != "" && c.Member.Keys.Look(c.Request().Context(), n.Label) == nil {
 		s := c.Member.State()
-		if keys := len(s.Keys[n.Label][c.Member.Name()].Keys); keys > 0 && s.Slots[n.Label].Sync.Mode != cluster.Automatic {
+		if keys := len(s.Keys[n.Label][c.Member.Name()].Keys); keys > 0 && s.Slots[n.Label].Sync.Mode != fsm.Automatic {
 			note += fmt.Sprintf(" It holds %s. Other nodes get these keys only if somebody releases or copies them.", words.Plural(keys, "key"))
 		}
 	}
@@ -303,7 +304,7 @@ func newSlotField(n slots.NewSlot, err error) string {
 		return "present"
 	case base.IsWrongCode(err):
 		return "code"
-	case errors.Is(err, cluster.Invalid), errors.Is(err, cluster.Conflict), n.Label == "":
+	case errors.Is(err, fsm.Invalid), errors.Is(err, fsm.Conflict), n.Label == "":
 		return "label"
 	}
 	return ""

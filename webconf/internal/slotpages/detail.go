@@ -7,6 +7,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access/explain"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
@@ -45,7 +46,7 @@ func NewSlotData(s *situation.Situation, label string) (slotData, error) {
 	same := coverage.SameTokens(slot)
 	for i, t := range v.Tokens {
 		if t.Node != s.Node {
-			v.Tokens[i].Same = cluster.ListOf(same.Others(t.Node)...)
+			v.Tokens[i].Same = fsm.ListOf(same.Others(t.Node)...)
 		}
 	}
 	return v, nil
@@ -212,8 +213,8 @@ func (v slotTokenView) Repair() string {
 	switch t := v.Token; {
 	case t.CodeRefused:
 		return t.AuthMode()
-	case t.Mode == cluster.Shared && !t.Active():
-		return cluster.Generated
+	case t.Mode == fsm.Shared && !t.Active():
+		return fsm.Generated
 	}
 	return ""
 }

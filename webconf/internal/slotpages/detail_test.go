@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/webconf/internal/pagetest"
 )
@@ -25,20 +26,20 @@ func TestSlotOffers(t *testing.T) {
 		want    string // mode and module, or the link
 		note    string
 	}{
-		"generated":         {mode(cluster.Generated), "luna softhsm", "generated softhsm", ""},
-		"another module":    {mode(cluster.Generated), "luna", "generated luna", ""},
-		"unknown modules":   {mode(cluster.Generated), "luna nss", "/new-slot?label=Slot01", "several modules"},
-		"manual":            {mode(cluster.Manual), "softhsm", "manual softhsm", ""},
-		"shared":            {mode(cluster.Shared), "softhsm", "manual softhsm", "set the custodians"},
+		"generated":         {mode(fsm.Generated), "luna softhsm", "generated softhsm", ""},
+		"another module":    {mode(fsm.Generated), "luna", "generated luna", ""},
+		"unknown modules":   {mode(fsm.Generated), "luna nss", "/new-slot?label=Slot01", "several modules"},
+		"manual":            {mode(fsm.Manual), "softhsm", "manual softhsm", ""},
+		"shared":            {mode(fsm.Shared), "softhsm", "manual softhsm", "set the custodians"},
 		"a key domain":      {func(s *cluster.Slot) { s.Domain.ID = "d" }, "softhsm", "generated softhsm", "key domain"},
-		"by package file":   {func(s *cluster.Slot) { s.Sync.Mode = cluster.ByHand }, "softhsm", "generated softhsm", "not copied until"},
+		"by package file":   {func(s *cluster.Slot) { s.Sync.Mode = fsm.ByHand }, "softhsm", "generated softhsm", "not copied until"},
 		"one token for all": {seats(func(s *cluster.Seat) { s.Serial = "1" }), "softhsm", "/hsm", "take over"},
 		"after a restore":   {func(s *cluster.Slot) { s.Vacant = append(s.Vacant, cluster.Vacancy{Node: "node1"}) }, "softhsm", "/new-slot?label=Slot01", "lost"},
 	} {
 		v := pagetest.PlainSituation(3, 1, 0)
 		slot := v.State.Slots["Slot01"]
 		delete(slot.Seats, "node1")
-		slot.Sync.Mode = cluster.Automatic
+		slot.Sync.Mode = fsm.Automatic
 		seats(func(s *cluster.Seat) { s.Serial = s.Node })(&slot)
 		c.change(&slot)
 		v.State.Slots["Slot01"] = slot

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -23,7 +24,7 @@ func showIsolation(c *base.Call, f *base.Form) error {
 }
 
 // isolationDialog asks whether to isolate a slot or, if it is isolated, to end that.
-func isolationDialog(slot cluster.Slot, a cluster.Audience) base.Dialog {
+func isolationDialog(slot cluster.Slot, a fsm.Audience) base.Dialog {
 	path := paths.Slot(slot.Label)
 	d := base.Dialog{Nav: "/slots", Crumbs: []base.Crumb{{Text: slot.Label, Path: path}}, Guide: "restrict-a-slot#isolate-a-slot",
 		Action: path + "/isolation", Back: path}
@@ -59,7 +60,7 @@ func setIsolation(c *base.Call) error {
 	if !f.Has("isolated", "yes") && !f.Has("isolated", "no") {
 		return httperr.Invalid("the form does not say whether to isolate the slot")
 	}
-	cmd, done := &cluster.SetIsolation{Slot: label, Isolated: f.Has("isolated", "yes")}, "Slot %s is now isolated."
+	cmd, done := &fsm.SetIsolation{Slot: label, Isolated: f.Has("isolated", "yes")}, "Slot %s is now isolated."
 	if _, err := c.Member.Cluster.Apply(c.Request().Context(), cmd, c.Actor); err != nil {
 		return c.ShowAgain(f, "", err, showIsolation)
 	}

@@ -8,15 +8,16 @@ import (
 	"strconv"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
 
 var levelWords = map[int]string{
-	0:                      "Not set",
-	cluster.LevelSoftware:  "1: software",
-	cluster.LevelCertified: "2: HSM with a lower certification",
-	cluster.LevelHighest:   "3: HSM with FIPS 140-2 level 2, EAL4+, or higher",
+	0:                  "Not set",
+	fsm.LevelSoftware:  "1: software",
+	fsm.LevelCertified: "2: HSM with a lower certification",
+	fsm.LevelHighest:   "3: HSM with FIPS 140-2 level 2, EAL4+, or higher",
 }
 
 func levelWord(level int) string { return levelWords[level] }
@@ -36,7 +37,7 @@ func SlotsThroughSoftware(s *cluster.State) []string {
 
 // Levels returns the selectable security levels.
 func (SlotActionView) Levels() (list []base.Choice) {
-	for level := cluster.LevelHighest; level >= 0; level-- {
+	for level := fsm.LevelHighest; level >= 0; level-- {
 		list = append(list, base.Choice{Value: strconv.Itoa(level), Words: levelWord(level)})
 	}
 	return list

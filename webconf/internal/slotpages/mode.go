@@ -6,14 +6,14 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
 
 func offerMode(t situation.Token, all situation.Tokens) base.NodeOffer {
-	if t.Mode == cluster.Shared {
+	if t.Mode == fsm.Shared {
 		return base.NodeOffer{Cannot: "needs the custodians"}
 	}
 	if first := sameAs(t, all); first != "" && t.Stored() {
@@ -33,7 +33,7 @@ type modeChoice struct {
 func (v SlotActionView) ModeChoices(f *base.Form) []modeChoice {
 	var list []modeChoice
 	var possible []int
-	for i, mode := range []string{cluster.Generated, cluster.Manual, slots.Kept} {
+	for i, mode := range []string{fsm.Generated, fsm.Manual, slots.Kept} {
 		c := modeChoice{Mode: mode, Checked: f.Value("mode") == mode, Off: true}
 		for _, t := range v.Targets {
 			why := obstacleTo(mode, t)
@@ -63,9 +63,9 @@ func obstacleTo(mode string, t situation.Token) string {
 		return currentMode
 	case mode == slots.Kept && t.Generated():
 		return "switch to manual mode first"
-	case mode == cluster.Generated && t.Fixed:
+	case mode == fsm.Generated && t.Fixed:
 		return "only the HSM’s own tools can change the authentication code"
-	case mode == cluster.Generated && len(t.Same.Items()) > 0:
+	case mode == fsm.Generated && len(t.Same.Items()) > 0:
 		return fmt.Sprintf("%s the same token, and would be locked out by an authentication code that only %s has", base.NodesSee(t.Same.Items()), t.Node)
 	}
 	return ""
@@ -92,10 +92,10 @@ func setMode(c *base.Call) error {
 		switch mode {
 		case "":
 			f.Fail("mode", "Choose an authentication mode.")
-		case cluster.Generated:
+		case fsm.Generated:
 			done = fmt.Sprintf("Slot %s is now in generated mode on %s. The old authentication code has been replaced and no longer works. "+
 				"Only the node has the new code, and it activates the slot automatically after every restart.", label, c.Member.Name())
-		case cluster.Manual:
+		case fsm.Manual:
 			done = fmt.Sprintf("Slot %s is now in manual mode on %s. The node has deleted the old authentication code.", label, c.Member.Name())
 			if here.Kept && f.Secret("new") == "" {
 				done = fmt.Sprintf("Slot %s is now in manual mode on %s. The node has deleted its copy of the authentication code.", label, c.Member.Name())
@@ -109,7 +109,7 @@ func setMode(c *base.Call) error {
 			return "", nil
 		}
 		unchanged := fmt.Sprintf("Slot %s was already in %s mode on %s. The node keeps its own authentication code.", label, slots.ModeName(mode), c.Member.Name())
-		if mode == cluster.Manual && f.Secret("new") != "" {
+		if mode == fsm.Manual && f.Secret("new") != "" {
 			unchanged += " The new authentication code that you entered was not set there."
 		}
 		err = c.Member.Slots.SetMode(ctx, c.Actor, label, mode, old, f.Code("new"))

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/slots"
@@ -56,7 +57,7 @@ func RemovedSlots(s *situation.Situation, list []slots.Removed) (rows []removedS
 		for _, t := range r.Tokens {
 			_, member := s.State.Nodes[t.Node]
 			_, seated := s.State.Slots[r.Slot].Seats[t.Node]
-			hasCode := t.KeepsCode || t.Mode == cluster.Manual || t.Mode == cluster.Generated && t.Node != s.Node // which only that node knows for sure
+			hasCode := t.KeepsCode || t.Mode == fsm.Manual || t.Mode == fsm.Generated && t.Node != s.Node // which only that node knows for sure
 			if member && !seated && hasCode && t.Serial != "" && t.NowIn == "" {
 				row.Again = append(row.Again, base.Crumb{Text: t.Node, Path: s.PageOn(t.Node, base.TakeTokenPath(t.Module, t.Serial, r.Slot))})
 			}
@@ -79,9 +80,9 @@ func partitionWords(p cluster.Partition) []string {
 		}
 		uses = strings.Join(list, ", ")
 	}
-	if p.Accounts == cluster.SelectedAccounts {
+	if p.Accounts == fsm.SelectedAccounts {
 		if accounts = words.And(p.Selected); accounts == "" {
-			accounts = cluster.NoAccounts
+			accounts = fsm.NoAccounts
 		}
 	}
 	return []string{"Purposes: " + uses, "Accounts: " + accounts}
@@ -107,7 +108,7 @@ func showForget(c *base.Call, f *base.Form) error {
 	list := c.Member.Slots.Removed(label)
 	v := ForgetView{label, RemovedSlots(c.Glance(), list), slots.KeysAlone(list), slots.Copies(list)}
 	if len(v.Removed) == 0 {
-		return &cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("no removed slot or token with the label %q is remembered", label)}
+		return &fsm.Error{Code: fsm.NotFound, Message: fmt.Sprintf("no removed slot or token with the label %q is remembered", label)}
 	}
 	return c.Show(base.Page{Name: "forget", Title: "Forget the removed tokens of " + label, Nav: "/slots", Form: f, Data: v})
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
@@ -26,7 +27,7 @@ func newUsesView(s *cluster.State, label string, f *base.Form) *usesView {
 	values := f.Of("uses")
 	if values == nil || values.Status == http.StatusConflict {
 		shown := base.NewForm("uses", map[string]string{"name": p.Name, "accounts": accountsOf(p), "version": base.VersionText(p.Version)})
-		for _, use := range cluster.Uses() {
+		for _, use := range fsm.Uses() {
 			if p.Allows(use) {
 				shown.Values.Add("use", use)
 			}
@@ -40,7 +41,7 @@ func newUsesView(s *cluster.State, label string, f *base.Form) *usesView {
 	u := &usesView{Values: values, Uses: useChoices(values)}
 	for _, name := range slices.Sorted(maps.Keys(s.Accounts)) {
 		works := slices.ContainsFunc(s.Accounts[name].Roles, func(r cluster.RoleGrant) bool {
-			return r.Role == cluster.CryptoOfficer && r.Reaches(s.Slots[label])
+			return r.Role == fsm.CryptoOfficer && r.Reaches(s.Slots[label])
 		})
 		if works || values.Has("account", name) {
 			u.Accounts = append(u.Accounts, base.Choice{Value: name, Words: name, Chosen: values.Has("account", name)})
@@ -50,7 +51,7 @@ func newUsesView(s *cluster.State, label string, f *base.Form) *usesView {
 }
 
 func useChoices(f *base.Form) (list []base.Choice) {
-	for _, use := range cluster.Uses() {
+	for _, use := range fsm.Uses() {
 		list = append(list, base.Choice{Value: use, Words: base.UseWords[use], Chosen: f.Has("use", use)})
 	}
 	return list
@@ -58,7 +59,7 @@ func useChoices(f *base.Form) (list []base.Choice) {
 
 func accountsOf(p cluster.Partition) string {
 	if p.Accounts == "" {
-		return cluster.AllAccounts
+		return fsm.AllAccounts
 	}
 	return p.Accounts
 }
@@ -76,7 +77,7 @@ func (v slotData) AllowedUses() string {
 func (v slotData) AllowedAccounts() string {
 	p := v.Slot.Partition
 	switch {
-	case accountsOf(p) == cluster.AllAccounts:
+	case accountsOf(p) == fsm.AllAccounts:
 		return "All, with the role for it"
 	case len(p.Selected) > 0:
 		return strings.Join(p.Selected, ", ")
@@ -92,8 +93,8 @@ func setUses(c *base.Call) error {
 	if err != nil {
 		return err
 	}
-	q := &cluster.SetPartition{Slot: label, Name: f.Text("name"), Uses: f.Values["use"], Accounts: f.Text("accounts"), Replaces: saw}
-	if q.Accounts == cluster.SelectedAccounts {
+	q := &fsm.SetPartition{Slot: label, Name: f.Text("name"), Uses: f.Values["use"], Accounts: f.Text("accounts"), Replaces: saw}
+	if q.Accounts == fsm.SelectedAccounts {
 		if q.Selected = f.Values["account"]; len(q.Selected) == 0 {
 			f.Fail("account", "Select at least one account, or choose that no account uses the slot.")
 			return show(c, f)

@@ -3,7 +3,7 @@ package slotpages
 import (
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/paths"
@@ -46,7 +46,7 @@ func setWrappingKey(c *base.Call) (err error) {
 	done := "The wrapping key is chosen. Each token now tests whether it has it."
 	if f.Has("none", "yes") {
 		done = "The slot no longer uses a wrapping key."
-		_, err = c.Member.Cluster.Apply(ctx, &cluster.SetWrappingKey{Slot: label}, c.Actor)
+		_, err = c.Member.Cluster.Apply(ctx, &fsm.SetWrappingKey{Slot: label}, c.Actor)
 	} else {
 		err = c.Member.Slots.UseWrappingKey(ctx, c.Actor, label, f.Text("name"), f.Text("holders"))
 	}

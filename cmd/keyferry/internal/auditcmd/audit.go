@@ -4,9 +4,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/spf13/cobra"
 )
 
@@ -27,7 +27,7 @@ func AuditCommand(a *base.App) *cobra.Command {
 				filter.Alerts = "1"
 			}
 			return api.ListAuditEntriesRequest{Limit: uint64(limit), AuditFilter: filter}, nil
-		}, func(entries []cluster.Entry, row func(...any)) {
+		}, func(entries []fsm.Entry, row func(...any)) {
 			row("SEQ", "TIME", "NODE", "WHO", "ACTION", "OBJECT", "RESULT", "ALERT", "DETAIL")
 			for _, e := range slices.Backward(entries) {
 				row(e.Seq, e.Time.UTC().Format(time.RFC3339), e.Node, e.Actor.String()+e.Actor.Via(), e.Act, e.Object, e.Result, base.OrDash(e.Alert), e.Detail)
@@ -43,7 +43,7 @@ func AuditCommand(a *base.App) *cobra.Command {
 	c.Flags().StringVar(&filter.Since, "since", "", "only since this `day` or RFC 3339 time (UTC)")
 	c.Flags().StringVar(&filter.Until, "until", "", "only until this `day` or RFC 3339 time (UTC)")
 	base.SetChoices(c, "result", "started", "done", "refused", "failed")
-	base.SetChoices(c, "action", cluster.TrailActs()...)
+	base.SetChoices(c, "action", fsm.TrailActs()...)
 	c.Flags().BoolVar(&alerts, "alerts", false, "only security alerts")
 	c.Flags().IntVar(&limit, "limit", 100, "maximum number of `entries`")
 	c.AddCommand(auditStatus(a), auditExport(a), auditVerify(a), auditImport(a), auditDecrypt(a), auditAcceptGap(a))

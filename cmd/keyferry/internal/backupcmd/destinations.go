@@ -3,9 +3,9 @@ package backupcmd
 import (
 	"fmt"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/peer/outbound"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/spf13/cobra"
@@ -89,7 +89,7 @@ public key to authorize on the server. --replace creates a new one, unless you a
 			}
 			err = a.SecretLine(s3, "Secret access key", &q.SecretAccessKey)
 			return q, err
-		}, func(d cluster.Destination, row func(...any)) {
+		}, func(d fsm.Destination, row func(...any)) {
 			if d.PublicKey != "" {
 				switch {
 				case q.KeepSecrets: // a node that lacks the key has created another

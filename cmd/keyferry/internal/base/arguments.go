@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/spf13/cobra"
 )
@@ -48,15 +48,15 @@ func SplitList(s string) []string {
 	return list
 }
 
-// SyncByFiles is the name of the synchronization mode that the API calls cluster.ByHand.
+// SyncByFiles is the name of the synchronization mode that the API calls fsm.ByHand.
 const SyncByFiles = "files"
 
 // ReadSync converts the value of --sync for the API. It is empty if no mode was chosen.
 func ReadSync(mode string) (string, error) {
 	switch mode {
 	case SyncByFiles:
-		return cluster.ByHand, nil
-	case "", cluster.Automatic, cluster.OnApproval, cluster.ByHand, cluster.ByDevice:
+		return fsm.ByHand, nil
+	case "", fsm.Automatic, fsm.OnApproval, fsm.ByHand, fsm.ByDevice:
 		return mode, nil
 	}
 	return "", UsageError("--sync must be one of automatic, approval, files, device, not %q", mode)

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/acts"
 )
@@ -30,7 +30,7 @@ func NodeState(n api.NodeStatus) string {
 	case n.Runs:
 		state = "running but cut off"
 	}
-	if n.Status != string(cluster.Connected) {
+	if n.Status != string(fsm.Connected) {
 		return state + ", still joining"
 	}
 	return state
@@ -39,7 +39,7 @@ func NodeState(n api.NodeStatus) string {
 // NodeSummary is the state of a node, with what is unusual about it.
 func NodeSummary(s api.Status, n api.NodeStatus) string {
 	text := NodeState(n)
-	if !n.Voter && n.Status == string(cluster.Connected) {
+	if !n.Voter && n.Status == string(fsm.Connected) {
 		text += ", no vote"
 	}
 	if n.Clock != nil && n.Answers && n.Name != s.Node {

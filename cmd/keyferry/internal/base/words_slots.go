@@ -3,6 +3,7 @@ package base
 import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/slots"
 )
 
@@ -30,7 +31,7 @@ func ModeWord(mode string) string {
 
 // SlotStateWord returns the state of a token for people.
 func SlotStateWord(state cluster.SeatState) string {
-	if state == cluster.Down {
+	if state == fsm.Down {
 		return "closed"
 	}
 	return string(state)

@@ -3,9 +3,9 @@ package certcmd
 import (
 	"fmt"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/spf13/cobra"
 )
 
@@ -22,7 +22,7 @@ Use - to read standard input.`,
 		Args:    cobra.ExactArgs(3),
 		RunE: func(c *cobra.Command, args []string) (err error) {
 			q.KeyRef = base.KeyRef(args)
-			if q.File, err = readPublicFile(args[2], fmt.Sprintf("CRLs with up to %d entries", cluster.MaxImported), api.MaxCRLFile); err != nil {
+			if q.File, err = readPublicFile(args[2], fmt.Sprintf("CRLs with up to %d entries", fsm.MaxImported), api.MaxCRLFile); err != nil {
 				return err
 			}
 			if dryRun {

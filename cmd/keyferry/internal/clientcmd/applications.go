@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/access/explain"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/spf13/cobra"
 )
 
@@ -27,7 +27,7 @@ names or certificates in one of them, and when an authentication code that it ge
 Nodes restart an application one after the other. A failed restart is repeated three times, and the
 other nodes wait until it has succeeded.`,
 		Args: cobra.NoArgs,
-		RunE: base.Call(a, api.ListApplications, nil, func(list []cluster.App, row func(...any)) {
+		RunE: base.Call(a, api.ListApplications, nil, func(list []fsm.App, row func(...any)) {
 			row("APPLICATION", "SLOTS", "NODES", "CODES", "RESTART", "LAST RESTARTS")
 			for _, app := range list {
 				nodes := "all"
@@ -45,7 +45,7 @@ other nodes wait until it has succeeded.`,
 
 func appRef(args []string) api.ApplicationRef { return api.ApplicationRef{Application: args[0]} }
 
-func lastRuns(app cluster.App) string {
+func lastRuns(app fsm.App) string {
 	var runs []string
 	for _, n := range slices.Sorted(maps.Keys(app.Turns)) {
 		runs = append(runs, n+" pending")
@@ -61,7 +61,7 @@ func lastRuns(app cluster.App) string {
 }
 
 // changeApp sends the change of an application, and says which codes it keeps although it no longer gets them.
-func changeApp[Q, A any](ctx context.Context, a *base.App, op api.Op[Q, A], q Q, name string, after cluster.App) error {
+func changeApp[Q, A any](ctx context.Context, a *base.App, op api.Op[Q, A], q Q, name string, after fsm.App) error {
 	list, err := api.ListApplications.Call(ctx, a.Client(), api.Page{})
 	if err != nil {
 		return err
@@ -71,7 +71,7 @@ func changeApp[Q, A any](ctx context.Context, a *base.App, op api.Op[Q, A], q Q,
 		return err
 	}
 	a.Result = done
-	if i := slices.IndexFunc(list, func(app cluster.App) bool { return app.Name == name }); i >= 0 {
+	if i := slices.IndexFunc(list, func(app fsm.App) bool { return app.Name == name }); i >= 0 {
 		a.Note(explain.KeepsCodes(list[i], after))
 	}
 	return nil

@@ -4,12 +4,13 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/spf13/cobra"
 )
 
 func appAdd(a *base.App) *cobra.Command {
-	var app cluster.App
-	targets := map[string]*string{cluster.RestartCommand: new(string), cluster.RestartSystemd: new(string), cluster.RestartKubernetes: new(string), cluster.RestartWebhook: new(string)}
+	var app fsm.App
+	targets := map[string]*string{fsm.RestartCommand: new(string), fsm.RestartSystemd: new(string), fsm.RestartKubernetes: new(string), fsm.RestartWebhook: new(string)}
 	c := &cobra.Command{
 		Use:     "create NAME --slot SLOT [--command FILE | --unit UNIT | --kubernetes WORKLOAD | --webhook NAME]",
 		Aliases: []string{"add"},
@@ -35,7 +36,7 @@ the code.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			app.Name = args[0]
-			app.Restart = cluster.Restart{Kind: cluster.RestartNone}
+			app.Restart = cluster.Restart{Kind: fsm.RestartNone}
 			for kind, target := range targets {
 				if *target != "" {
 					app.Restart = cluster.Restart{Kind: kind, Target: *target}
@@ -48,16 +49,16 @@ the code.`,
 	f.StringSliceVar(&app.Slots, "slot", nil, "`labels` of its slots")
 	f.StringSliceVar(&app.Nodes, "node", nil, "`nodes` where it runs (default: all)")
 	f.StringSliceVar(&app.After, "after", nil, "`applications` that must be restarted before it")
-	f.StringVar(targets[cluster.RestartCommand], "command", "", "`name` of a file in the restart directory")
-	f.StringVar(targets[cluster.RestartSystemd], "unit", "", "systemd `unit`")
-	f.StringVar(targets[cluster.RestartKubernetes], "kubernetes", "", "`workload` in Kubernetes")
-	f.StringVar(targets[cluster.RestartWebhook], "webhook", "", "`name` of a webhook")
-	f.StringVar(&app.Delivery.Kind, "codes", cluster.DeliverNone, "`how` it gets the authentication codes of its slots: none, file or stdin")
+	f.StringVar(targets[fsm.RestartCommand], "command", "", "`name` of a file in the restart directory")
+	f.StringVar(targets[fsm.RestartSystemd], "unit", "", "systemd `unit`")
+	f.StringVar(targets[fsm.RestartKubernetes], "kubernetes", "", "`workload` in Kubernetes")
+	f.StringVar(targets[fsm.RestartWebhook], "webhook", "", "`name` of a webhook")
+	f.StringVar(&app.Delivery.Kind, "codes", fsm.DeliverNone, "`how` it gets the authentication codes of its slots: none, file or stdin")
 	f.StringVar(&app.Delivery.Owner, "owner", "", "`user` who owns the files (default: the daemon's)")
 	f.StringVar(&app.Delivery.Group, "group", "", "`group` of the files (default: the owner's)")
 	f.StringVar(&app.Delivery.Mode, "mode", "", "`mode` of the files: 0400 (default) or 0440")
 	f.BoolVar(&app.Delivery.Manual, "manual-codes", false, "also deliver codes of manual and shared slots, while they are active")
-	base.SetChoices(c, "codes", cluster.DeliverNone, cluster.DeliverFile, cluster.DeliverStdin)
+	base.SetChoices(c, "codes", fsm.DeliverNone, fsm.DeliverFile, fsm.DeliverStdin)
 	c.MarkFlagRequired("slot")
 	c.MarkFlagsMutuallyExclusive("command", "unit", "kubernetes", "webhook")
 	return c

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/spf13/cobra"
 )
 
@@ -34,9 +34,9 @@ func appShow(a *base.App) *cobra.Command {
 	}
 }
 
-func deliveryText(d cluster.Delivery) string {
+func deliveryText(d fsm.Delivery) string {
 	text := d.Kind
-	if d.Kind == cluster.DeliverFile {
+	if d.Kind == fsm.DeliverFile {
 		text = fmt.Sprintf("file, owner %s, group %s, mode %s", base.OrDash(d.Owner), base.OrDash(d.Group), d.Mode)
 	}
 	if d.Manual {

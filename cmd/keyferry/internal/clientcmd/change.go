@@ -5,9 +5,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/spf13/cobra"
 )
 
@@ -37,7 +37,7 @@ you leave out. A change that allows more needs the same approvals as creating a 
 				row("Keys", cmp.Or(strings.Join(now.Keys, ","), "all"))
 				row("Purposes", strings.Join(now.Uses, ","))
 				row("Rights", strings.Join(now.Granted(), ","))
-				if now.May(cluster.RightCreate) {
+				if now.May(fsm.RightCreate) {
 					row("New keys", cmp.Or(now.NewKeys, strictest))
 				}
 				row("Valid until", now.Until.Local().Format(time.DateTime))

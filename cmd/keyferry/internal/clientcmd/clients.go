@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/signing"
 	"github.com/spf13/cobra"
 )
@@ -70,7 +70,7 @@ func clientNote(c signing.Standing) string {
 	return clientNotes[c.State]
 }
 
-func contactWords(c cluster.Contact) string {
+func contactWords(c fsm.Contact) string {
 	if c.Seen.IsZero() {
 		return "no contact reported"
 	}

@@ -3,9 +3,9 @@ package clientcmd
 import (
 	"fmt"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/signing"
 	"github.com/spf13/cobra"
 )
@@ -45,7 +45,7 @@ as in Kubernetes or CI. Everyone who can read that file and the PIN can use the 
 	f := c.Flags()
 	f.StringVar(&n.Slot, "slot", "", "`label` of the slot")
 	f.StringArrayVar(&n.Keys, "key", nil, "label, ID or fingerprint of a `key`; repeat it for several (default: all keys)")
-	f.StringSliceVar(&n.Uses, "purpose", []string{cluster.UseOther}, "`purposes` of keys that it may use: ca, ocsp or other")
+	f.StringSliceVar(&n.Uses, "purpose", []string{fsm.UseOther}, "`purposes` of keys that it may use: ca, ocsp or other")
 	f.StringVar(&file, "certificate", "", "`file` with the client certificate of the program, instead of a client secret")
 	f.IntVar(&n.Days, "days", 0, "how many `days` it is valid (default: a year, but not longer than the certificate)")
 	f.IntVar(&n.PerMinute, "per-minute", signing.DefaultPerMinute,

@@ -9,6 +9,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/signing"
 	"github.com/spf13/cobra"
 )
@@ -24,7 +25,7 @@ func showCredential(a *base.App, made api.AddSigningClientResponse, err error) e
 		if made.EnrollmentCode != "" {
 			row("Rights", strings.Join(made.Granted(), ","))
 			row("Enrollment code", made.EnrollmentCode)
-			row("Next step", fmt.Sprintf("run %s within %.0f hours, and paste the enrollment code", codeCommand(made.SigningClient), cluster.CodeLife.Hours()))
+			row("Next step", fmt.Sprintf("run %s within %.0f hours, and paste the enrollment code", codeCommand(made.SigningClient), fsm.CodeLife.Hours()))
 		}
 		for _, w := range made.Warnings {
 			row("Warning", w)

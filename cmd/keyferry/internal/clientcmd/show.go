@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/signing"
 	"github.com/spf13/cobra"
 )
@@ -29,7 +29,7 @@ func signingShow(a *base.App) *cobra.Command {
 			row("Keys", cmp.Or(strings.Join(c.Keys, ","), "all"))
 			row("Purposes", strings.Join(c.Uses, ","))
 			row("Rights", strings.Join(c.Granted(), ","))
-			if c.May(cluster.RightCreate) {
+			if c.May(fsm.RightCreate) {
 				row("New keys", cmp.Or(c.NewKeys, strictest))
 			}
 			row("Valid until", c.Until.Local().Format(time.DateTime))

@@ -8,6 +8,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/text"
 	"github.com/spf13/cobra"
 )
@@ -46,7 +47,7 @@ With --certificate, confirm that keys whose certificates have vanished need none
 				return err
 			}
 			var confirmed []cluster.Vanished
-			for some := range slices.Chunk(keys, cluster.MaxConfirmedKeys) {
+			for some := range slices.Chunk(keys, fsm.MaxConfirmedKeys) {
 				q := api.ConfirmKeyLossRequest{SlotRef: base.SlotRef(args), Keys: some, Reason: reason, Certificate: certificate}
 				lost, err := api.ConfirmKeyLoss.Call(c.Context(), a.Client(), q)
 				if err != nil {

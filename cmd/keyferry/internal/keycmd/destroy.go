@@ -13,6 +13,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/spf13/cobra"
@@ -71,7 +72,7 @@ const destroyTimeout = 30 * time.Second
 
 // A destroyProgress sorts the nodes that have to destroy a key.
 type destroyProgress struct {
-	order  cluster.Destruction
+	order  fsm.Destruction
 	done   []string
 	busy   []string // can do it now
 	failed []string // could do it now, but the last attempt has failed
@@ -79,7 +80,7 @@ type destroyProgress struct {
 }
 
 // awaitDestruction waits until no node is busy with an order, or the time is over.
-func awaitDestruction(ctx context.Context, a *base.App, d cluster.Destruction) (destroyProgress, error) {
+func awaitDestruction(ctx context.Context, a *base.App, d fsm.Destruction) (destroyProgress, error) {
 	until := time.Now().Add(destroyTimeout)
 	for pause := 50 * time.Millisecond; ; pause = min(2*pause, time.Second) {
 		if err := retry.Sleep(ctx, pause); err != nil {
@@ -92,13 +93,13 @@ func awaitDestruction(ctx context.Context, a *base.App, d cluster.Destruction) (
 	}
 }
 
-func checkDestruction(ctx context.Context, a *base.App, d cluster.Destruction) (p destroyProgress, err error) {
+func checkDestruction(ctx context.Context, a *base.App, d fsm.Destruction) (p destroyProgress, err error) {
 	cl := a.Client()
 	orders, err := api.ListDestroyedKeys.Call(ctx, cl, api.Page{})
 	if err != nil {
 		return p, err
 	}
-	i := slices.IndexFunc(orders, func(o cluster.Destruction) bool { return o.Name() == d.Name() })
+	i := slices.IndexFunc(orders, func(o fsm.Destruction) bool { return o.Name() == d.Name() })
 	if i < 0 {
 		return p, errors.New("the order is no longer listed, and may have been withdrawn")
 	}
@@ -123,11 +124,11 @@ func checkDestruction(ctx context.Context, a *base.App, d cluster.Destruction) (
 
 // sortDestruction counts an active node as done only when it no longer lists the key. It reports that a moment after the
 // destruction, and other commands go by that list.
-func sortDestruction(d cluster.Destruction, copies []coverage.KeyCopy, nodes []api.NodeStatus, seats map[string]cluster.Seat) destroyProgress {
+func sortDestruction(d fsm.Destruction, copies []coverage.KeyCopy, nodes []api.NodeStatus, seats map[string]cluster.Seat) destroyProgress {
 	p := destroyProgress{order: d}
 	for _, name := range slices.Sorted(maps.Keys(d.Nodes)) {
 		listed := slices.ContainsFunc(copies, func(c coverage.KeyCopy) bool { return c.Node == name })
-		able := seats[name].State == cluster.Active && slices.ContainsFunc(nodes, func(n api.NodeStatus) bool { return n.Name == name && n.Answers })
+		able := seats[name].State == fsm.Active && slices.ContainsFunc(nodes, func(n api.NodeStatus) bool { return n.Name == name && n.Answers })
 		switch n := d.Nodes[name]; {
 		case !n.Time.IsZero() && !(listed && able):
 			p.done = append(p.done, name)

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/spf13/cobra"
 )
 
@@ -17,7 +17,7 @@ func keysDestroyed(a *base.App) *cobra.Command {
 		Use:   "destroyed",
 		Short: "List destroyed keys, and the progress on each node",
 		Args:  cobra.NoArgs,
-		RunE: base.Call(a, api.ListDestroyedKeys, nil, func(list []cluster.Destruction, row func(...any)) {
+		RunE: base.Call(a, api.ListDestroyedKeys, nil, func(list []fsm.Destruction, row func(...any)) {
 			row("LABEL", "SLOT", "FINGERPRINT", "REQUESTED", "BY", "NODE", "DESTROYED", "")
 			for _, d := range list {
 				if len(d.Nodes) == 0 {

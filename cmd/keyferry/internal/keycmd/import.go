@@ -9,10 +9,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/certs"
 	"github.com/keyferry/keyferry/internal/keys/keyfile"
 	"github.com/keyferry/keyferry/node/acts"
@@ -62,7 +62,7 @@ its backups afterwards. If the file needs a password, it is read from the termin
 			defer clear(key.Private)
 			if len(key.Own) > 0 {
 				kind := issuing.KindFor(key.Own[0], b.Kind)
-				if b.Kind = cmp.Or(b.Kind, kind); b.Kind != kind && slices.Contains(cluster.KeyKinds(), b.Kind) && !consent.Confirm {
+				if b.Kind = cmp.Or(b.Kind, kind); b.Kind != kind && slices.Contains(fsm.KeyKinds(), b.Kind) && !consent.Confirm {
 					return fmt.Errorf("nothing was imported: the certificate in the file is for the purpose %q, and the certificate decides. "+
 						"Leave out --purpose %s", kind, b.Kind)
 				}

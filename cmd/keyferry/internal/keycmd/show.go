@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/spf13/cobra"
 )
@@ -99,7 +99,7 @@ func keyTable(d api.GetKeyResponse, row func(...any)) {
 		row("")
 		row("Certificate", cmp.Or(c.Subject, c.Problem, "not known on this node"))
 		row("On nodes", strings.Join(c.Nodes, ", "))
-		row("SHA-256", c.SHA256+map[bool]string{true: "..."}[len(c.SHA256) == cluster.CertDigest])
+		row("SHA-256", c.SHA256+map[bool]string{true: "..."}[len(c.SHA256) == fsm.CertDigest])
 		if c.Until.IsZero() {
 			continue
 		}

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/drills"
 	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/spf13/cobra"
@@ -116,7 +116,7 @@ func verdictTable(v *keysync.FileVerdict, row func(...any)) {
 		row("")
 		row("Drill", "on "+d.Node+", "+d.Time.UTC().Format(time.RFC3339))
 		row("Backup", d.Backup.ID+" of "+d.Backup.Node+", "+d.Backup.Created.UTC().Format(time.RFC3339))
-		row("Keys", drills.Counts(drills.Summary("", cluster.Actor{}, *d)))
+		row("Keys", drills.Counts(drills.Summary("", fsm.Actor{}, *d)))
 		for _, t := range d.Tokens {
 			row("Slot "+t.Slot, drills.TokenWords(t))
 		}

@@ -1,9 +1,9 @@
 package nodecmd
 
 import (
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/nodekey"
 	"github.com/spf13/cobra"
 )
@@ -30,7 +30,7 @@ directory can still be opened as before. To change the passphrase, run "keyferry
 passphrase" again.`,
 		Args: cobra.ExactArgs(1),
 		RunE: base.Call(a, api.SetProtection, func(_ *cobra.Command, args []string) (q api.SetProtectionRequest, err error) {
-			if q.By = args[0]; q.By == cluster.ByPassphrase {
+			if q.By = args[0]; q.By == fsm.ByPassphrase {
 				q.Passphrase, err = a.NewSecret("New passphrase of the node key")
 			}
 			return q, err

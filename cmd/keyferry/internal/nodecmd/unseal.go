@@ -3,9 +3,9 @@ package nodecmd
 import (
 	"errors"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/nodekey"
 	"github.com/spf13/cobra"
 )
@@ -26,7 +26,7 @@ the TPM again.`,
 				return q, err
 			case s.Sealing.Sealed == "":
 				return q, errors.New("this node is not sealed")
-			case s.Sealing.Protector == cluster.ByTPM:
+			case s.Sealing.Protector == fsm.ByTPM:
 				return q, nil
 			}
 			secret, err := a.Secrets("Passphrase of the node key")

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/approvals"
 	"github.com/keyferry/keyferry/node/issuing"
@@ -47,7 +47,7 @@ func approvalsTable(list []approvals.View, row func(...any)) {
 
 // progressOf counts the approvals of a request. What one that has ended needed is not kept.
 func progressOf(v approvals.View) string {
-	if v.State != cluster.ApprovalWaiting || v.Stalled != "" {
+	if v.State != fsm.ApprovalWaiting || v.Stalled != "" {
 		return fmt.Sprintf("%d given", len(v.Votes))
 	}
 	p := v.Progress()

@@ -7,12 +7,13 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/access/explain"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/approvals"
 )
 
 func TestRequestIsExplained(t *testing.T) {
-	v := approvals.View{State: cluster.ApprovalWaiting, From: []string{"ca"},
-		Requires: []cluster.Requirement{{Act: "escrow.recover", Role: cluster.Auditor, Has: 1, Needs: 1}, {Act: "account.put", Officer: true, Role: cluster.SecurityOfficer, Needs: 1}},
+	v := approvals.View{State: fsm.ApprovalWaiting, From: []string{"ca"},
+		Requires: []cluster.Requirement{{Act: "escrow.recover", Role: fsm.Auditor, Has: 1, Needs: 1}, {Act: "account.put", Officer: true, Role: fsm.SecurityOfficer, Needs: 1}},
 		Access:   &explain.Outlook{Summary: "As crypto officer: tess", Sections: []explain.Section{{Title: "Keys from slot ca", Lines: []explain.Line{{Who: "tess", How: strings.Repeat("long ", 50), Before: "less"}}}}}}
 	var out strings.Builder
 	a := &base.App{Out: &out, Format: "table"}
@@ -28,8 +29,8 @@ func TestRequestIsExplained(t *testing.T) {
 
 func TestRequestThatWaitsInVain(t *testing.T) {
 	for want, v := range map[string]approvals.View{
-		"outdated":           {State: cluster.ApprovalWaiting, Repeats: true, Has: 1, Needs: 1, Outdated: true, Stalled: "why"},
-		"no longer possible": {State: cluster.ApprovalWaiting, Stalled: "why"},
+		"outdated":           {State: fsm.ApprovalWaiting, Repeats: true, Has: 1, Needs: 1, Outdated: true, Stalled: "why"},
+		"no longer possible": {State: fsm.ApprovalWaiting, Stalled: "why"},
 	} {
 		if got := stateOf(v) + ", " + progressOf(v); !strings.Contains(got, want) || !strings.HasSuffix(got, "0 given") {
 			t.Errorf("got %q, want %q", got, want)

@@ -8,6 +8,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/approvals"
 	"github.com/keyferry/keyferry/node/people"
@@ -17,9 +18,9 @@ import (
 // PoliciesCommand returns "keyferry policies".
 func PoliciesCommand(a *base.App) *cobra.Command {
 	acts := "A policy says how many other people must approve a kind of action. These actions can have one:\n\n"
-	for _, p := range cluster.PolicyActs() {
+	for _, p := range fsm.PolicyActs() {
 		mark := " "
-		if slices.Contains(cluster.SlotPolicyActs(), p) {
+		if slices.Contains(fsm.SlotPolicyActs(), p) {
 			mark = "*"
 		}
 		acts += fmt.Sprintf("%s %-18s %s\n", mark, p.Act, words.PolicyWord(p.Act))
@@ -99,7 +100,7 @@ func policySet(a *base.App) *cobra.Command {
 		}, nil),
 	}
 	c.Flags().IntVar(&needs, "needs", 1, "`number` of people, 1 to 10")
-	c.Flags().StringVar(&role, "role", cluster.SecurityOfficer, "`role` that they must have")
+	c.Flags().StringVar(&role, "role", fsm.SecurityOfficer, "`role` that they must have")
 	c.Flags().BoolVar(&signed, "signed", false, "approvals must be signed with passkeys, which every node checks")
 	c.MarkFlagRequired("needs")
 	var slot api.SlotRef
@@ -128,7 +129,7 @@ func policySet(a *base.App) *cobra.Command {
 func futureApprovers(list []people.Person, role, slot string) (names []string) {
 	counts := func(r cluster.RoleGrant) bool {
 		if slot != "" {
-			return r.Role == cluster.CryptoOfficer && slices.Contains(r.Slots, slot)
+			return r.Role == fsm.CryptoOfficer && slices.Contains(r.Slots, slot)
 		}
 		return r.Role == role && len(r.Slots) == 0
 	}

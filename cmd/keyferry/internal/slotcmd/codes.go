@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/custody"
 	"github.com/spf13/cobra"
 )
@@ -29,7 +29,7 @@ func CodesCommand(a *base.App) *cobra.Command {
 
 func heldBy(s custody.HeldCode) string {
 	switch {
-	case s.Mode == cluster.Generated:
+	case s.Mode == fsm.Generated:
 		return "the node, protected by " + base.OrDash(s.Protector)
 	case s.Threshold > 0:
 		who := fmt.Sprintf("%d of %s", s.Threshold, strings.Join(s.Holders, ","))
@@ -47,7 +47,7 @@ func heldBy(s custody.HeldCode) string {
 func rotates(s custody.HeldCode) string {
 	switch {
 	case !s.Due.IsZero():
-	case s.Mode == cluster.Generated:
+	case s.Mode == fsm.Generated:
 		return "on demand"
 	default:
 		return "by people"

@@ -11,6 +11,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/presets"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/spf13/cobra"
@@ -99,8 +100,8 @@ code people have elsewhere, or send the keys of an existing token to other nodes
 		"with --mode generated: let this node alone activate the slot, although people have its code on other nodes")
 	c.Flags().BoolVar(&n.SendKeys, "send-keys", false, "with --serial: copy the keys of the token to the other nodes at once")
 	base.SetChoices(c, "for", presets.Names()...)
-	base.SetChoices(c, "mode", cluster.Generated, cluster.Manual, base.StoredMode)
-	base.SetChoices(c, "sync", cluster.Automatic, cluster.OnApproval, base.SyncByFiles)
+	base.SetChoices(c, "mode", fsm.Generated, fsm.Manual, base.StoredMode)
+	base.SetChoices(c, "sync", fsm.Automatic, fsm.OnApproval, base.SyncByFiles)
 	for _, flag := range []string{"serial", "sync", "domain", "for", "allow"} {
 		c.MarkFlagsMutuallyExclusive("all", flag)
 	}
@@ -116,7 +117,7 @@ func presetHelp() (text string) {
 
 // flagsOfSlot returns the flags that create a slot with some settings.
 func flagsOfSlot(p presets.Proposal) string {
-	if p.Sync == cluster.ByHand {
+	if p.Sync == fsm.ByHand {
 		p.Sync = base.SyncByFiles
 	}
 	flags := "--mode " + slots.ModeName(p.Mode) + " --sync " + p.Sync
@@ -190,7 +191,7 @@ func ensureSlot(ctx context.Context, a *base.App, n slots.NewSlot) error {
 			continue
 		}
 		slot := list.Slots[slices.IndexFunc(list.Slots, func(s cluster.Slot) bool { return s.Label == n.Label })]
-		sync := cmp.Or(slot.Sync.Mode, cluster.ByHand)
+		sync := cmp.Or(slot.Sync.Mode, fsm.ByHand)
 		if cmp.Or(n.Mode, mode) != mode || cmp.Or(n.Module, v.Module) != v.Module || cmp.Or(n.Serial, v.Serial) != v.Serial ||
 			cmp.Or(n.Sync, sync) != sync || n.Domain && slot.Domain.ID == "" {
 			return fmt.Errorf("the node already has the slot %q, with other settings. \"keyferry slots show %[1]s\" shows them", n.Label)
@@ -248,26 +249,26 @@ func codeOfNewSlot(ctx context.Context, a *base.App, n *slots.NewSlot) error {
 			}
 		}
 		lost, _ = slot.Vacancy(list.Node)
-		if n.Mode = slots.ProposedMode(slot, list.Node, n.Serial != ""); n.Mode == cluster.Shared {
+		if n.Mode = slots.ProposedMode(slot, list.Node, n.Serial != ""); n.Mode == fsm.Shared {
 			return fmt.Errorf("custodians share the authentication code of slot %q on other nodes: "+
 				"create it here with \"--mode manual\" and a code that you choose, "+
 				"then set the custodians again with \"keyferry slots custodians %s …\", so that they take over this token, too", n.Label, n.Label)
 		}
 	}
 	switch {
-	case back.KeepsCode && n.Mode == cluster.Generated && !n.ReplaceCode: // the node has its code
+	case back.KeepsCode && n.Mode == fsm.Generated && !n.ReplaceCode: // the node has its code
 	case n.Serial != "":
 		code, err := promptTokenCode(ctx, a, "Current authentication code of the token", n.Module)
 		if err != nil {
 			return err
 		}
 		n.Code = code
-	case n.Mode == cluster.Manual:
+	case n.Mode == fsm.Manual:
 		switch {
-		case lost.Mode == cluster.Shared:
+		case lost.Mode == fsm.Shared:
 			fmt.Fprintf(a.Err, "Custodians shared the authentication code of slot %s before the restore. Choose a temporary code, which they replace.\n",
 				n.Label)
-		case lost.Mode == cluster.Manual:
+		case lost.Mode == fsm.Manual:
 			fmt.Fprintf(a.Err, "Slot %s was in manual mode before the restore. Choose an authentication code.\n", n.Label)
 		case chosen == "":
 			fmt.Fprintf(a.Err, "People have the authentication code of slot %s on other nodes, so it is created in manual mode.\n", n.Label)
@@ -284,7 +285,7 @@ func codeOfNewSlot(ctx context.Context, a *base.App, n *slots.NewSlot) error {
 // printSyncMode prints how the keys of an adopted token are synchronized, and how to change that.
 func printSyncMode(ctx context.Context, a *base.App, label string) error {
 	p, err := api.GetSyncPolicy.Call(ctx, a.Client(), api.SlotRef{Slot: label})
-	if err != nil || p.Mode == cluster.Automatic {
+	if err != nil || p.Mode == fsm.Automatic {
 		return err
 	}
 	_, err = fmt.Fprintf(a.Err, "Its keys are not copied automatically (%s). To change that: \"keyferry slots sync %s --sync automatic\"\n",

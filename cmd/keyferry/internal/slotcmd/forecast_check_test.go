@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/nodekey"
@@ -33,10 +33,10 @@ func TestRestartObjections(t *testing.T) {
 		{"a downgrade", func(f *restartInputs) { f.status.Version = "v1.10.0" }, "is older"},
 		{"a daemon that was built by hand", func(f *restartInputs) { f.status.Version = "b7f3075" }, "not known whether"},
 		{"sealed", func(f *restartInputs) { f.status.Member, f.status.Sealing.Sealed = false, "no passphrase" }, "is sealed"},
-		{"a passphrase", func(f *restartInputs) { f.status.Sealing.Protector = cluster.ByPassphrase }, "stays sealed"},
-		{"a passphrase, not a member", func(f *restartInputs) { f.status.Member, f.status.Sealing.Protector = false, cluster.ByPassphrase }, "stays sealed"},
-		{"a passphrase file", func(f *restartInputs) { f.status.Sealing.Protector = cluster.ByCredential }, "still opens"},
-		{"a TPM", func(f *restartInputs) { f.status.Sealing.Protector = cluster.ByTPM }, "still opens"},
+		{"a passphrase", func(f *restartInputs) { f.status.Sealing.Protector = fsm.ByPassphrase }, "stays sealed"},
+		{"a passphrase, not a member", func(f *restartInputs) { f.status.Member, f.status.Sealing.Protector = false, fsm.ByPassphrase }, "stays sealed"},
+		{"a passphrase file", func(f *restartInputs) { f.status.Sealing.Protector = fsm.ByCredential }, "still opens"},
+		{"a TPM", func(f *restartInputs) { f.status.Sealing.Protector = fsm.ByTPM }, "still opens"},
 		{"a closed slot", func(f *restartInputs) { f.forecast.Slots[0].Opens = false }, "Slot ca stays closed"},
 		{"an application", func(f *restartInputs) { f.forecast.Apps = []coverage.AppForecast{{App: "ejbca"}} }, "ejbca"},
 		{"no majority", func(f *restartInputs) { f.status.Quorum = false }, "no majority"},
@@ -46,7 +46,7 @@ func TestRestartObjections(t *testing.T) {
 	} {
 		f := restartInputs{
 			program:  "v1.2.1-0.20261226091011-68a46f8b1234",
-			status:   api.Status{Version: "v1.2.0", Member: true, Quorum: true, Sealing: nodekey.Sealing{Protector: cluster.ByFile}},
+			status:   api.Status{Version: "v1.2.0", Member: true, Quorum: true, Sealing: nodekey.Sealing{Protector: fsm.ByFile}},
 			forecast: coverage.Forecast{Slots: []coverage.SlotForecast{{Slot: "ca", Opens: true}}},
 			jobs:     []acts.Job{{State: acts.JobDone}},
 		}

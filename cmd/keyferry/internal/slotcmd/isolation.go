@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/spf13/cobra"
 )
 
@@ -21,7 +21,7 @@ what belongs to it. A role for all slots does not include it.
 Without a flag, this shows whom isolation admits and excludes, and changes nothing.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) (err error) {
-			var v cluster.Audience
+			var v fsm.Audience
 			if on || off {
 				v, err = api.SetIsolation.Call(c.Context(), a.Client(), api.SetIsolationRequest{SlotRef: base.SlotRef(args), Isolated: &on})
 			} else {

@@ -4,9 +4,9 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/spf13/cobra"
 )
@@ -47,8 +47,8 @@ custodian is needed.`,
 		RunE: func(c *cobra.Command, args []string) error {
 			mode := modeValue(args[1])
 			switch mode { // before anybody types a code
-			case cluster.Generated, cluster.Manual, slots.Kept:
-			case cluster.Shared:
+			case fsm.Generated, fsm.Manual, slots.Kept:
+			case fsm.Shared:
 				return fmt.Errorf("to use shared mode, choose custodians: \"keyferry slots custodians %s --holders …\"", args[0])
 			default:
 				return base.UsageError("the mode must be generated, manual or stored, not %q", args[1])
@@ -83,9 +83,9 @@ func askForMode(ctx context.Context, a *base.App, q *api.SetModeRequest, present
 	switch {
 	case err != nil:
 		return err
-	case kept && mode == cluster.Manual: // people have the code already
+	case kept && mode == fsm.Manual: // people have the code already
 		return nil
-	case mode != cluster.Manual:
+	case mode != fsm.Manual:
 		q.Old, err = promptCurrentCode(ctx, a, "Current authentication code", label)
 		return err
 	}

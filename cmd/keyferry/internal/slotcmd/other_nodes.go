@@ -9,6 +9,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/text"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/spf13/cobra"
@@ -21,12 +22,12 @@ var wouldChange = map[string]func(t cluster.Seat, args []string) bool{
 	"create": func(t cluster.Seat, _ []string) bool { return t.Mode == "" },
 	"remove": func(t cluster.Seat, _ []string) bool { return t.Mode != "" },
 	"activate": func(t cluster.Seat, _ []string) bool {
-		return t.Mode == cluster.Manual && t.State == cluster.Down && !t.Waits
+		return t.Mode == fsm.Manual && t.State == fsm.Down && !t.Waits
 	},
-	"deactivate":  func(t cluster.Seat, _ []string) bool { return t.Mode != cluster.Generated && t.State == cluster.Active },
-	"change-code": func(t cluster.Seat, _ []string) bool { return t.Mode == cluster.Manual },
-	"prepare":     func(t cluster.Seat, _ []string) bool { return t.Mode == cluster.Manual },
-	"rotate-code": func(t cluster.Seat, _ []string) bool { return slots.ModeOf(t.Mode, t.CodeFacts) == cluster.Generated },
+	"deactivate":  func(t cluster.Seat, _ []string) bool { return t.Mode != fsm.Generated && t.State == fsm.Active },
+	"change-code": func(t cluster.Seat, _ []string) bool { return t.Mode == fsm.Manual },
+	"prepare":     func(t cluster.Seat, _ []string) bool { return t.Mode == fsm.Manual },
+	"rotate-code": func(t cluster.Seat, _ []string) bool { return slots.ModeOf(t.Mode, t.CodeFacts) == fsm.Generated },
 	"mode": func(t cluster.Seat, args []string) bool {
 		return t.Mode != "" && slots.ModeOf(t.Mode, t.CodeFacts) != modeValue(args[1])
 	},

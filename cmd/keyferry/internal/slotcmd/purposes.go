@@ -7,6 +7,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/spf13/cobra"
 )
 
@@ -36,8 +37,8 @@ use the token through PKCS#11 are not restricted.
 				Accounts: base.IfChanged(c, "accounts", accounts),
 				Version:  base.IfChanged(c, "replaces", replaces),
 			}
-			if q.Accounts != nil && accounts != cluster.AllAccounts && accounts != cluster.NoAccounts {
-				q.Accounts, q.Selected = new(cluster.SelectedAccounts), new(base.SplitList(accounts))
+			if q.Accounts != nil && accounts != fsm.AllAccounts && accounts != fsm.NoAccounts {
+				q.Accounts, q.Selected = new(fsm.SelectedAccounts), new(base.SplitList(accounts))
 			}
 			var p cluster.Partition
 			if q == (api.SetSlotUsesRequest{SlotRef: q.SlotRef}) {

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/spf13/cobra"
 )
@@ -61,7 +61,7 @@ func forGenerated(a *base.App, act func(context.Context, api.SlotRef) (slots.Vie
 			done := []slots.View{}
 			var failed []error
 			for _, v := range list.Here {
-				if v.Mode != cluster.Generated {
+				if v.Mode != fsm.Generated {
 					continue
 				}
 				if v, err = one(v.Label); err != nil {

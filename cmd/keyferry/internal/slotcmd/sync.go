@@ -13,6 +13,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keysync"
@@ -100,9 +101,9 @@ func slotSync(a *base.App) *cobra.Command {
 		},
 	}
 	c.Flags().StringVar(&mode, "sync", "", "how keys are copied: `automatic, approval, files or device`")
-	base.SetChoices(c, "sync", cluster.Automatic, cluster.OnApproval, base.SyncByFiles, cluster.ByDevice)
+	base.SetChoices(c, "sync", fsm.Automatic, fsm.OnApproval, base.SyncByFiles, fsm.ByDevice)
 	c.Flags().StringVar(&nodes, "nodes", "", "participating `nodes`, separated by commas; all: every node with a token in the slot")
-	c.Flags().StringVar(&types, "types", "", "`types` of keys that are copied automatically, separated by commas: "+strings.Join(cluster.KeyFamilies(), ", ")+"; all")
+	c.Flags().StringVar(&types, "types", "", "`types` of keys that are copied automatically, separated by commas: "+strings.Join(fsm.KeyFamilies(), ", ")+"; all")
 	c.Flags().IntVar(&most, "most", 0, "how many `keys` may be copied automatically to a node at once. If it lacks more, they wait for release. 0 means no limit")
 	c.Flags().BoolVar(&seal, "non-extractable", false, "make keys non-extractable as soon as all participating nodes have them; cannot be undone")
 	c.Flags().BoolVar(&backupFirst, "backup-first", false, "make a key non-extractable only once a stored backup restores it")
@@ -159,7 +160,7 @@ func onOrOff(c *cobra.Command, flag string) (*bool, error) {
 }
 
 func syncWord(mode string) string {
-	if mode == "" || mode == cluster.ByHand {
+	if mode == "" || mode == fsm.ByHand {
 		return base.SyncByFiles
 	}
 	return mode
@@ -223,8 +224,8 @@ func policyTable(p keysync.SlotSync, row func(...any)) {
 
 // policyRows say what a policy says.
 func policyRows(p cluster.SyncPolicy, row func(...any)) {
-	row("Keys are copied", map[string]string{cluster.Automatic: "automatically", cluster.OnApproval: "after release by a person (approval)",
-		cluster.ByHand: "in package files (files)", cluster.ByDevice: "by the HSMs themselves (device)"}[cmp.Or(p.Mode, cluster.ByHand)])
+	row("Keys are copied", map[string]string{fsm.Automatic: "automatically", fsm.OnApproval: "after release by a person (approval)",
+		fsm.ByHand: "in package files (files)", fsm.ByDevice: "by the HSMs themselves (device)"}[cmp.Or(p.Mode, fsm.ByHand)])
 	row("Nodes", cmp.Or(strings.Join(p.Nodes, ", "), "all with a token in the slot"))
 	row("Key types", cmp.Or(strings.Join(p.Types, ", "), "all"))
 	row("At once", cmp.Or(map[bool]string{true: strconv.Itoa(p.Most) + " keys to a node; if it lacks more, they wait for release"}[p.Most > 0], "no limit"))

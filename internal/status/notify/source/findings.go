@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/notify"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
@@ -100,7 +101,7 @@ func requests(v *situation.Situation, console string) (list []notify.Problem) {
 }
 
 // action says what is requested, and for which node, account or slot. It never names a key.
-func action(a cluster.Approval) string {
+func action(a fsm.Approval) string {
 	var places []string
 	if kind, name, _ := strings.Cut(a.Object, "/"); name != "" && (kind == "node" || kind == "account") {
 		places = append(places, kind+" "+name)
@@ -115,18 +116,18 @@ func action(a cluster.Approval) string {
 }
 
 // outcome says how a request ended. It is empty while the request waits for approval.
-func outcome(s *cluster.State, a cluster.Approval, now time.Time) string {
+func outcome(s *cluster.State, a fsm.Approval, now time.Time) string {
 	switch state := a.StateAt(now); state {
-	case cluster.ApprovalWaiting:
+	case fsm.ApprovalWaiting:
 		if has, needs := s.Votes(a); has >= needs && needs > 0 {
 			return "was approved, and the action must now be repeated"
 		}
 		return ""
-	case cluster.ApprovalUsed:
+	case fsm.ApprovalUsed:
 		return "was approved"
-	case cluster.ApprovalFailed:
+	case fsm.ApprovalFailed:
 		return "was approved, but could not be carried out"
-	case cluster.ApprovalExpired:
+	case fsm.ApprovalExpired:
 		return "has expired"
 	default:
 		return "was " + string(state)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/notify"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node"
@@ -28,13 +29,13 @@ const canary = "CANARY"
 // twoNodes is a cluster whose nodes both have a key in the open slot ca, as node1 sees it.
 func twoNodes() *situation.Situation {
 	now := time.Now()
-	s := &cluster.State{Nodes: map[string]cluster.Node{}, Slots: map[string]cluster.Slot{"ca": {Label: "ca", Seats: map[string]cluster.Seat{}}}, Keys: map[string]map[string]cluster.Inventory{"ca": {}}}
+	s := &cluster.State{Nodes: map[string]cluster.Node{}, Slots: map[string]cluster.Slot{"ca": {Label: "ca", Seats: map[string]cluster.Seat{}}}, Keys: map[string]map[string]fsm.Inventory{"ca": {}}}
 	v := &situation.Situation{Now: now, Node: "node1", State: s, Status: cluster.Status{Quorum: true}, AdminOpen: true, Seen: map[string]acts.Seen{},
-		Modules: map[string]modules.Health{"hsm": {Up: true}}, Slots: []slots.View{{Label: "ca", Module: "hsm", Mode: cluster.Manual, State: cluster.Active}}}
+		Modules: map[string]modules.Health{"hsm": {Up: true}}, Slots: []slots.View{{Label: "ca", Module: "hsm", Mode: fsm.Manual, State: fsm.Active}}}
 	for _, name := range []string{"node1", "node2"} {
-		s.Nodes[name] = cluster.Node{Name: name, Protocol: protocol, Status: cluster.Connected, WebURL: "https://" + name}
-		s.Slots["ca"].Seats[name] = cluster.Seat{Node: name, Serial: name, Mode: cluster.Manual, State: cluster.Active}
-		s.Keys["ca"][name] = cluster.Inventory{Reported: now, Keys: map[string]cluster.Held{"ab": {Fingerprint: "ab", Label: canary, Extractable: true}}}
+		s.Nodes[name] = cluster.Node{Name: name, Protocol: protocol, Status: fsm.Connected, WebURL: "https://" + name}
+		s.Slots["ca"].Seats[name] = cluster.Seat{Node: name, Serial: name, Mode: fsm.Manual, State: fsm.Active}
+		s.Keys["ca"][name] = fsm.Inventory{Reported: now, Keys: map[string]fsm.Held{"ab": {Fingerprint: "ab", Label: canary, Extractable: true}}}
 		v.Seen[name] = acts.Seen{Answers: true}
 	}
 	return v
@@ -50,13 +51,13 @@ type change func(*situation.Situation)
 
 func seat(state cluster.SeatState) change {
 	return func(v *situation.Situation) {
-		v.State.Slots["ca"].Seats["node2"] = cluster.Seat{Node: "node2", Serial: "node2", Mode: cluster.Manual, State: state, Reason: canary}
+		v.State.Slots["ca"].Seats["node2"] = cluster.Seat{Node: "node2", Serial: "node2", Mode: fsm.Manual, State: state, Reason: canary}
 	}
 }
 
 func offline(v *situation.Situation)    { v.Seen["node2"] = acts.Seen{Error: canary} }
 func noMajority(v *situation.Situation) { v.Status.Quorum = false }
-func closedHere(v *situation.Situation) { v.Slots[0].State = cluster.Down }
+func closedHere(v *situation.Situation) { v.Slots[0].State = fsm.Down }
 func lacksKey(v *situation.Situation)   { clear(v.State.Keys["ca"]["node2"].Keys) }
 func adminShut(v *situation.Situation)  { v.AdminOpen = false }
 func diskFull(v *situation.Situation) {
@@ -71,13 +72,13 @@ func expiryUnknown(v *situation.Situation) {
 }
 func upgraded(v *situation.Situation) {
 	for name, n := range v.State.Nodes {
-		n.Protocol = cluster.ProtocolSummaries
+		n.Protocol = fsm.ProtocolSummaries
 		v.State.Nodes[name] = n
 	}
 }
 func request(v *situation.Situation) {
-	v.State.Approvals = map[string]cluster.Approval{"r1": {ID: "r1", Act: "key.destroy", Object: "key/" + canary, Detail: canary, Asker: cluster.Actor{Name: "alice"},
-		State: cluster.ApprovalWaiting, Expires: v.Now.Add(time.Hour)}}
+	v.State.Approvals = map[string]fsm.Approval{"r1": {ID: "r1", Act: "key.destroy", Object: "key/" + canary, Detail: canary, Asker: fsm.Actor{Name: "alice"},
+		State: fsm.ApprovalWaiting, Expires: v.Now.Add(time.Hour)}}
 }
 
 func after(changes ...change) *situation.Situation {
@@ -105,13 +106,13 @@ func TestHiddenIsNotOver(t *testing.T) {
 		begins change
 		hidden []change
 	}{
-		{"slot_closed", seat(cluster.Down), []change{seat(cluster.Down), offline}},
-		{"slot_closed", seat(cluster.Down), []change{seat(cluster.Broken)}},
-		{"slot_closed", seat(cluster.Down), []change{noMajority}},
-		{"slot_broken", seat(cluster.Broken), []change{seat(cluster.Down)}},
+		{"slot_closed", seat(fsm.Down), []change{seat(fsm.Down), offline}},
+		{"slot_closed", seat(fsm.Down), []change{seat(fsm.Broken)}},
+		{"slot_closed", seat(fsm.Down), []change{noMajority}},
+		{"slot_broken", seat(fsm.Broken), []change{seat(fsm.Down)}},
 		{"disk_full", diskFull, []change{offline}},
 		{"keys_missing", lacksKey, []change{lacksKey, offline}},
-		{"keys_missing", lacksKey, []change{lacksKey, seat(cluster.Down)}},
+		{"keys_missing", lacksKey, []change{lacksKey, seat(fsm.Down)}},
 		{"admin_token_closed", adminShut, []change{adminShut, moduleDown}},
 		{"certificate_expires", expires, []change{expiryUnknown}},
 		{"module_down", moduleDown, []change{func(v *situation.Situation) { v.Removed = v.Now }}},
@@ -154,10 +155,10 @@ func TestExpiryAcrossUpgrade(t *testing.T) {
 }
 
 func TestIDIsTheSameEverywhere(t *testing.T) {
-	alone := find(t, after(seat(cluster.Down)), "slot_closed")
+	alone := find(t, after(seat(fsm.Down)), "slot_closed")
 	onItsNode := find(t, after(closedHere, func(v *situation.Situation) { v.Node, v.Now = "node2", v.Now.Add(time.Hour) }), "slot_closed")
 	var both []string
-	for _, f := range observe(after(seat(cluster.Down), closedHere), true, nil).Found {
+	for _, f := range observe(after(seat(fsm.Down), closedHere), true, nil).Found {
 		if f.Kind == "slot_closed" {
 			both = append(both, f.ID)
 		}
@@ -180,15 +181,15 @@ func TestLabelsAreOnlyInLabeled(t *testing.T) {
 		v.AppHolds = map[string]map[string]apps.Hold{"ejbca": {"node1": {Cause: canary, Remedy: canary}}}
 		v.Seen["node1"] = acts.Seen{Answers: true, Health: acts.Health{Overdue: []acts.Overdue{{What: acts.DueKeys, Name: "ca", Why: canary}}, Unlisted: map[string]int{"ca": 1}}}
 		v.Failing = []cluster.NoticeRecipient{{Name: "ops", Failures: 4}}
-		s.Apps = map[string]cluster.App{"ejbca": {Runs: map[string]cluster.Run{"node1": {Detail: canary}}, Restart: cluster.Restart{Kind: "unit"}}}
-		s.Escrow = cluster.Escrow{Masters: map[string]cluster.MasterKey{"m": {Slot: "ca", Label: canary}},
-			Keys: map[string]cluster.Escrowed{"ab": {Label: canary, Master: "m", Checks: map[string]cluster.EscrowCheck{"node2": {Problem: canary}}}}}
-		s.Backup.Code = cluster.RecoveryCode{Public: []byte{1}, Owner: cluster.CertificateHash(nil), Set: v.Now}
-		s.Backup.Runs = map[string][]cluster.BackupRun{"node1": {{Target: "nas", Error: canary}}}
+		s.Apps = map[string]fsm.App{"ejbca": {Runs: map[string]cluster.Run{"node1": {Detail: canary}}, Restart: cluster.Restart{Kind: "unit"}}}
+		s.Escrow = fsm.Escrow{Masters: map[string]cluster.MasterKey{"m": {Slot: "ca", Label: canary}},
+			Keys: map[string]fsm.Escrowed{"ab": {Label: canary, Master: "m", Checks: map[string]fsm.EscrowCheck{"node2": {Problem: canary}}}}}
+		s.Backup.Code = cluster.RecoveryCode{Public: []byte{1}, Owner: fsm.CertificateHash(nil), Set: v.Now}
+		s.Backup.Runs = map[string][]fsm.BackupRun{"node1": {{Target: "nas", Error: canary}}}
 	}
 	kinds, labeled := map[string]bool{}, map[string]bool{}
 	for _, v := range []*situation.Situation{after(lacksKey, expires, expiryUnknown, request, moduleDown, others),
-		after(seat(cluster.Broken), closedHere, noMajority), after(offline)} {
+		after(seat(fsm.Broken), closedHere, noMajority), after(offline)} {
 		for _, f := range observe(v, true, nil).Found {
 			if kinds[f.Kind] = true; strings.Contains(f.Labeled.Text+f.Labeled.Remedy, canary) {
 				labeled[f.Kind] = true
@@ -219,7 +220,7 @@ func TestNoMessageSaysThisNode(t *testing.T) {
 		{"two_clusters", "To keep the one with node1, remove node2 on node1.", func(v *situation.Situation) { v.Apart = &node.LeftBehind{Node: "node2"} }},
 		{"audit_damaged", "node1 reports: An entry is missing", func(v *situation.Situation) { v.Audit.Damage = "an entry is missing" }},
 		{"slot_broken", "on node2: the token is missing", func(v *situation.Situation) {
-			v.State.Slots["ca"].Seats["node2"] = cluster.Seat{Node: "node2", State: cluster.Broken, Reason: "the token is missing"}
+			v.State.Slots["ca"].Seats["node2"] = cluster.Seat{Node: "node2", State: fsm.Broken, Reason: "the token is missing"}
 		}},
 	} {
 		f := find(t, after(c.change), c.kind)
@@ -246,9 +247,9 @@ func TestWordsOfARequest(t *testing.T) {
 	}
 	a.Act, a.Object, a.Slot = "node.remove", "node/node2", ""
 	end := cluster.Notice{Kind: notify.KindApproval, Subject: "r1", Ended: v.Now}
-	for state, want := range map[cluster.ApprovalState]string{
-		cluster.ApprovalUsed: "was approved", cluster.ApprovalFailed: "was approved, but could not be carried out",
-		cluster.ApprovalRejected: "was rejected", cluster.ApprovalWithdrawn: "was withdrawn", cluster.ApprovalWaiting: "has expired",
+	for state, want := range map[fsm.ApprovalState]string{
+		fsm.ApprovalUsed: "was approved", fsm.ApprovalFailed: "was approved, but could not be carried out",
+		fsm.ApprovalRejected: "was rejected", fsm.ApprovalWithdrawn: "was withdrawn", fsm.ApprovalWaiting: "has expired",
 	} {
 		a.State = state
 		v.State.Approvals["r1"] = a
@@ -276,7 +277,7 @@ func TestRoles(t *testing.T) {
 	state := func(protocols ...int) *cluster.State {
 		s := &cluster.State{Nodes: map[string]cluster.Node{}}
 		for i, name := range []string{"a", "b", "c"} {
-			s.Nodes[name] = cluster.Node{Protocol: protocols[i], Status: cluster.Connected}
+			s.Nodes[name] = cluster.Node{Protocol: protocols[i], Status: fsm.Connected}
 		}
 		return s
 	}

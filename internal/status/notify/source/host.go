@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/notify"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node"
@@ -77,7 +78,7 @@ func (h *host) Standing() notify.NodeState {
 func role(state *cluster.State, status cluster.Status, answering []string) notify.Role {
 	before := func(name string) bool { return name < status.Node && state.Nodes[name].Protocol >= protocol }
 	switch {
-	case state.Nodes[status.Node].Status != cluster.Connected:
+	case state.Nodes[status.Node].Status != fsm.Connected:
 		return notify.Follower
 	case !status.Quorum:
 		return notify.Alone
@@ -139,10 +140,10 @@ func (h *host) Shared() cluster.Notices {
 	return m.State().Notices
 }
 
-func (h *host) Share(ctx context.Context, change *cluster.RecordNotices) error {
+func (h *host) Share(ctx context.Context, change *fsm.RecordNotices) error {
 	m, err := h.member()
 	if err == nil {
-		_, err = m.Cluster.Apply(ctx, change, cluster.Actor{Kind: cluster.ByNode, Name: m.Name()})
+		_, err = m.Cluster.Apply(ctx, change, fsm.Actor{Kind: fsm.ByNode, Name: m.Name()})
 	}
 	return err
 }
