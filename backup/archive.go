@@ -64,6 +64,7 @@ func (u *unpacker) unpack(from *io.SectionReader) (*archive, error) {
 		} else if err != nil && len(head) > 0 {
 			return nil, err
 		}
+
 		var a *archive
 		var err error
 		switch c := compressionOf(head); {
@@ -84,18 +85,22 @@ func (u *unpacker) unpack(from *io.SectionReader) (*archive, error) {
 		if err != nil {
 			return nil, err
 		}
+
 		if a.formatErr == nil {
 			a.formatErr = flaw
 		}
 		if found, err := a.enterBackup(); found || err != nil {
 			return a, err
 		}
+
 		inner, err := a.inner()
 		if err != nil {
 			return nil, err
 		}
-		from, flaw = seekable(inner.open, inner.size), a.formatErr
+		from = seekable(inner.open, inner.size)
+		flaw = a.formatErr
 	}
+
 	return nil, errors.New("the file is packed too many times over: unpack it, and use the .tar file inside")
 }
 
@@ -108,6 +113,7 @@ func (a *archive) enterBackup() (bool, error) {
 			signs[dir]++
 		}
 	}
+
 	folder := ""
 	for dir, n := range signs {
 		_, signed := a.members[dir+signatureName]
@@ -119,9 +125,11 @@ func (a *archive) enterBackup() (bool, error) {
 			folder = dir
 		}
 	}
+
 	if folder == "" {
 		return false, nil
 	}
+
 	files := map[string]member{}
 	for name, m := range a.members {
 		if dir, base := path.Split(name); dir == folder {
@@ -142,6 +150,7 @@ func (a *archive) inner() (member, error) {
 			found = append(found, m)
 		}
 	}
+
 	switch {
 	case len(found) == 1:
 		return found[0], nil
@@ -150,6 +159,7 @@ func (a *archive) inner() (member, error) {
 	case len(found) > 1:
 		return member{}, fmt.Errorf("the archive has %d other archives in it: unpack it, and choose one backup", len(found))
 	}
+
 	return member{}, fmt.Errorf("this is not a backup of Keyferry: the archive has no %s with its %s", manifestName, signatureName)
 }
 
@@ -157,6 +167,7 @@ func readTar(from *io.SectionReader) (*archive, error) {
 	a := &archive{members: map[string]member{}}
 	in := io.NewSectionReader(from, 0, from.Size())
 	t := tar.NewReader(in)
+
 	var gaps []*io.SectionReader // that fill the last block of each file
 	var end int64                // of the last member
 	for n := 0; ; n++ {
@@ -181,14 +192,17 @@ func readTar(from *io.SectionReader) (*archive, error) {
 		case n == maxMembers:
 			return nil, errTooManyMembers
 		}
+
 		size := h.Size
 		if h.Typeflag != tar.TypeReg {
 			size = 0 // a link has the name of a part, and never its content
 		}
+
 		end = (at + size + block - 1) / block * block
 		if h.Typeflag == tar.TypeDir || h.Typeflag == tar.TypeXGlobalHeader {
 			continue
 		}
+
 		gaps = append(gaps, io.NewSectionReader(from, at+size, end-at-size))
 		if err := a.add(h.Name, size, func() io.Reader { return io.NewSectionReader(from, at, size) }); err != nil {
 			return nil, err
@@ -252,6 +266,7 @@ func (u *unpacker) readZip(from *io.SectionReader) (*archive, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	index := &limitedReaderAt{from, maxIndex} // the library keeps all of it in memory
 	z, err := zip.NewReader(index, size)
 	switch {
@@ -262,12 +277,14 @@ func (u *unpacker) readZip(from *io.SectionReader) (*archive, error) {
 	case len(z.File) > maxMembers:
 		return nil, errTooManyMembers
 	}
+
 	index.left = math.MaxInt64
 	for i := range compressions {
 		if c := &compressions[i]; c.zipMethod != 0 {
 			z.RegisterDecompressor(c.zipMethod, func(in io.Reader) io.ReadCloser { return io.NopCloser(c.reader(in)) })
 		}
 	}
+
 	a := &archive{members: map[string]member{}}
 	for _, f := range z.File {
 		switch {
@@ -282,6 +299,7 @@ func (u *unpacker) readZip(from *io.SectionReader) (*archive, error) {
 			return nil, err
 		}
 	}
+
 	return a, nil
 }
 

@@ -28,6 +28,7 @@ func SealAudit(content, public []byte) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the public key for backups cannot be used: %w", err)
 	}
+
 	out := bytes.NewBuffer(auditHead(public))
 	s, err := newSealer(out, key, auditID, auditID)
 	if err != nil {
@@ -48,22 +49,27 @@ func OpenAudit(sealed []byte, c *Code) ([]byte, error) {
 	if !IsSealedAudit(sealed) {
 		return nil, errors.New("it is not an encrypted file of the audit log")
 	}
+
 	public, err := c.Public()
 	if err != nil {
 		return nil, err
 	}
+
 	body, ok := bytes.CutPrefix(sealed, auditHead(public))
 	if !ok {
 		return nil, ErrAuditCode
 	}
+
 	key, err := c.Key()
 	if err != nil {
 		return nil, err
 	}
+
 	o, err := newOpener(bytes.NewReader(body), key, auditID, auditID)
 	if err != nil {
 		return nil, errors.New("it is damaged")
 	}
+
 	content, err := io.ReadAll(o)
 	if err != nil {
 		return nil, errors.New("it is damaged")

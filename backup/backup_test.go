@@ -81,6 +81,7 @@ func (s source) backup(t testing.TB, public []byte, state, node string) []byte {
 			return err
 		}))
 	}
+
 	var b bytes.Buffer
 	_, err := w.Finish(&b, Manifest{
 		Cluster: Cluster{ID: "cluster-1", Name: "pki"}, Node: "node1", Created: time.Now(), Program: "test", Protocol: 3, Index: 7,
@@ -99,7 +100,8 @@ func content(t testing.TB, f *File, kind string, c *Code) []byte {
 
 func TestRoundTrip(t *testing.T) {
 	code := NewCode()
-	s, public := newSource(t, "node1", code), result(code.Public())(t)
+	s := newSource(t, "node1", code)
+	public := result(code.Public())(t)
 	for _, size := range []int{0, 1, chunkSize - 1, chunkSize, chunkSize + 1, 2*chunkSize + 5} {
 		big := strings.Repeat("x", size)
 		f := result(read(s.backup(t, public, big, "codes")))(t)
@@ -119,6 +121,7 @@ func TestCodeAsTyped(t *testing.T) {
 			t.Errorf("%q: %v", typed, err)
 		}
 	}
+
 	for typed, says := range map[string]string{
 		"":                         "and 0 characters",
 		testCode + "1":             "and 33 characters",
@@ -129,6 +132,7 @@ func TestCodeAsTyped(t *testing.T) {
 			t.Errorf("%q: %v", typed, err)
 		}
 	}
+
 	fresh := NewCode()
 	if again := result(ParseCode(fresh.Text()))(t); *again != *fresh || *fresh == *NewCode() {
 		t.Error("a new code is not read as it is written, or is not random")
@@ -143,13 +147,15 @@ func TestCutOff(t *testing.T) {
 	code := NewCode()
 	b := newSource(t, "node1", code).backup(t, result(code.Public())(t), "state", "codes")
 	for n := 0; n < len(b); n += 401 {
-		if _, err := read(b[:n]); err == nil || n > 0 && !errors.Is(err, ErrCutOff) {
+		if _, err := read(b[:n]); err == nil || (n > 0 && !errors.Is(err, ErrCutOff)) {
 			t.Fatalf("%d of %d bytes: %v", n, len(b), err)
 		}
 	}
+
 	if _, err := read([]byte("a short file of another kind\n")); !errors.Is(err, errNoTar) {
 		t.Errorf("a short file that is no backup: %v", err)
 	}
+
 	for _, n := range []int{1, len(b) - 1, len(b) - block, len(b) - 2*block} {
 		if _, err := read(b[:n]); !errors.Is(err, ErrCutOff) {
 			t.Fatalf("%d of %d bytes: %v", n, len(b), err)
@@ -180,14 +186,17 @@ func replaced(t *testing.T, b, part, other []byte) []byte {
 }
 
 func TestForeign(t *testing.T) {
-	code, other := NewCode(), NewCode()
+	code := NewCode()
+	other := NewCode()
 	public := result(code.Public())(t)
 	s := newSource(t, "node1", code)
-	one, two := s.backup(t, public, "state", "codes"), s.backup(t, public, "STATE", "CODES")
+	one := s.backup(t, public, "state", "codes")
+	two := s.backup(t, public, "STATE", "CODES")
 	raw := func(b []byte, kind string) []byte {
 		f := result(read(b))(t)
 		return result(io.ReadAll(f.Raw(result(f.Manifest.Part(kind))(t))))(t)
 	}
+
 	if _, err := read(replaced(t, one, raw(one, KindState), raw(two, KindState))); err == nil {
 		t.Error("the state of another backup is accepted")
 	}
@@ -198,27 +207,32 @@ func TestForeign(t *testing.T) {
 	if _, err := result(read(one))(t).Open(result(result(read(one))(t).Manifest.Part(KindState))(t), other); !errors.Is(err, ErrCode) {
 		t.Errorf("another recovery code: %v", err)
 	}
+
 	// Somebody with the public key, which every node has, and an owner of their own.
 	planted := newSource(t, "node1", other)
 	f := result(read(planted.backup(t, public, "state", "codes")))(t)
 	if err := f.Believe(code); !errors.Is(err, ErrOwner) {
 		t.Errorf("a planted backup: %v", err)
 	}
+
 	// The confirmation of the real owner does not help them.
 	planted.vouch = s.vouch
 	f = result(read(planted.backup(t, public, "state", "codes")))(t)
 	if err := f.Believe(code); !errors.Is(err, ErrOwner) {
 		t.Errorf("a planted backup with the right confirmation: %v", err)
 	}
+
 	// Nor does the real owner's certificate, without a key that it has certified.
 	planted.owner = s.owner
 	if _, err := read(planted.backup(t, public, "state", "codes")); err == nil {
 		t.Error("an identity of another owner is accepted")
 	}
+
 	named := newSource(t, "node2", code)
 	if _, err := read(named.backup(t, public, "state", "codes")); err == nil {
 		t.Error("node2 can create a backup in the name of node1")
 	}
+
 	for name, file := range map[string]string{"it is not a tar": strings.Repeat("no backup ", 200), "is empty": "", "after its end": compressed(strings.Repeat(string(one), 2))} {
 		if _, err := read([]byte(file)); err == nil || !strings.Contains(err.Error(), name) {
 			t.Errorf("%s: %v", name, err)
@@ -260,10 +274,12 @@ func TestVectors(t *testing.T) {
 			t.Errorf("FORMAT.md lacks the line\n%s", line)
 		}
 	}
+
 	path := filepath.Join("testdata", "backup.tar")
 	if *update {
 		must(t, os.WriteFile(path, newSource(t, "node1", code).backup(t, public, compressed("state of the cluster\n"), "{}\n"), 0o644))
 	}
+
 	f := result(read(result(os.ReadFile(path))(t)))(t)
 	state := result(io.ReadAll(result(gzip.NewReader(bytes.NewReader(content(t, f, KindState, code))))(t)))(t)
 	if node := content(t, f, KindNode, code); string(state) != "state of the cluster\n" || string(node) != "{}\n" {
@@ -280,10 +296,12 @@ func TestPublicTools(t *testing.T) {
 			t.Skip(err)
 		}
 	}
+
 	var script strings.Builder
 	for _, m := range regexp.MustCompile("(?s)\n```sh [a-z]+\n(.*?)\n```").FindAllStringSubmatch(string(result(os.ReadFile("FORMAT.md"))(t)), -1) {
 		script.WriteString(m[1] + "\n")
 	}
+
 	code := NewCode()
 	s := newSource(t, "node1", code)
 	b := s.backup(t, result(code.Public())(t), "state", "codes")
@@ -295,10 +313,12 @@ func TestPublicTools(t *testing.T) {
 		out, err := cmd.CombinedOutput()
 		return string(out), err
 	}
+
 	want := identity.Fingerprint(result(x509.ParseCertificate(s.owner))(t))
 	if out, err := run(b); err != nil || !strings.Contains(out, want) {
 		t.Errorf("%v\n%s", err, out)
 	}
+
 	changed := slices.Clone(b)
 	changed[start(t, b, KindState)] ^= 1
 	if out, err := run(changed); err == nil {

@@ -41,7 +41,8 @@ func ParseCode(typed []byte) (*Code, error) { return ParseCodeAs(typed, "recover
 
 // ParseCodeAs is ParseCode with another name for the code in its errors.
 func ParseCodeAs(typed []byte, name string) (*Code, error) {
-	c, n := new(Code), 0
+	c := new(Code)
+	n := 0
 	for _, b := range typed {
 		switch {
 		case b == '-' || b == ' ' || b == '\t' || b == '\r' || b == '\n':
@@ -49,12 +50,14 @@ func ParseCodeAs(typed []byte, name string) (*Code, error) {
 		case 'a' <= b && b <= 'z':
 			b -= 'a' - 'A'
 		}
+
 		switch b {
 		case 'O':
 			b = '0'
 		case 'I', 'L':
 			b = '1'
 		}
+
 		if bytes.IndexByte([]byte(codeAlphabet), b) < 0 {
 			c.Clear()
 			return nil, fmt.Errorf("the %s has a wrong character in group %d: it consists of digits and of letters other than U", name, n/codeGroup+1)
@@ -64,6 +67,7 @@ func ParseCodeAs(typed []byte, name string) (*Code, error) {
 		}
 		n++
 	}
+
 	if n != codeLength {
 		c.Clear()
 		return nil, fmt.Errorf("the %s has %d characters in %d groups, and %d characters were entered", name, codeLength, codeLength/codeGroup, n)
@@ -115,15 +119,18 @@ func (c *Code) Key() (hpke.PrivateKey, error) {
 		return nil, err
 	}
 	defer clear(seed)
+
 	scalar, err := c.Derive("P-384", 48)
 	if err != nil {
 		return nil, err
 	}
 	defer clear(scalar)
+
 	pq, err := mlkem.NewDecapsulationKey1024(seed)
 	if err != nil {
 		return nil, err
 	}
+
 	ec, err := ecdh.P384().NewPrivateKey(scalar)
 	if err != nil {
 		return nil, err

@@ -101,11 +101,13 @@ func (u *unpacker) decompress(c *compression, from *io.SectionReader) (*io.Secti
 	case c.reader == nil:
 		return nil, fmt.Errorf("this is a %s archive: unpack it with \"%s\". %s", c.name, c.command, thenPack)
 	}
+
 	open := func() io.Reader {
 		// With zeros after it, a file ends in the same way whether it was padded or not: no further stream begins.
 		in := io.MultiReader(io.NewSectionReader(from, 0, from.Size()), bytes.NewReader(make([]byte, 16)))
 		return &budgetReader{u, c.name, multiStreamReader{c.reader(in), c.ended}}
 	}
+
 	size, err := io.Copy(io.Discard, io.LimitReader(open(), u.maxSize+1))
 	if err == nil && size > u.maxSize {
 		err = errTooLarge
@@ -170,12 +172,15 @@ func (r *rewindingReader) ReadAt(b []byte, at int64) (n int, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.in == nil || at < r.at {
-		r.in, r.at = r.open(), 0
+		r.in = r.open()
+		r.at = 0
 	}
 	if _, err = io.CopyN(io.Discard, r.in, at-r.at); err == nil {
 		n, err = io.ReadFull(r.in, b)
 	}
-	if r.at = at + int64(n); err != nil {
+
+	r.at = at + int64(n)
+	if err != nil {
 		r.in = nil
 	}
 	if err == io.EOF || err == io.ErrUnexpectedEOF { // the callers stay within the size

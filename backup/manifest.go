@@ -142,11 +142,13 @@ func decodeManifest(text []byte) (m Manifest, err error) {
 		return m, fmt.Errorf("this backup has the format %.40q, and this version of Keyferry reads %s: "+
 			"restore it with the version that created it, or a later one", version.Format, Format)
 	}
+
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.DisallowUnknownFields()
 	if err := d.Decode(&m); err != nil {
 		return m, fmt.Errorf("manifest.json is damaged: %.200w", err)
 	}
+
 	again, err := m.encode()
 	if err != nil {
 		return m, err
@@ -166,6 +168,7 @@ func (m Manifest) validate() error {
 	bad := func(format string, args ...any) error {
 		return fmt.Errorf("manifest.json is wrong: "+format, args...)
 	}
+
 	switch {
 	case !hexID.MatchString(m.ID):
 		return bad("the id %.40q", m.ID)
@@ -180,17 +183,20 @@ func (m Manifest) validate() error {
 	case len(m.Parts) < 2 || len(m.Parts) > maxParts:
 		return bad("%d parts", len(m.Parts))
 	}
+
 	for _, text := range []string{m.Cluster.ID, m.Cluster.Name, m.Node, m.Program} {
 		if text == "" || len(text) > 256 || strings.ContainsFunc(text, func(r rune) bool { return r < ' ' || r == 0x7f }) {
 			return bad("the name %.60q", text)
 		}
 	}
-	names, single := map[string]bool{}, map[string]bool{}
+
+	names := map[string]bool{}
+	single := map[string]bool{}
 	for i, p := range m.Parts {
 		switch {
 		case (i == 0) != (p.Kind == KindReadme) || (i == 0) != (p.Name == readmeName):
 			return bad("%s comes first", readmeName)
-		case i > 0 && !partName.MatchString(p.Name) || names[p.Name]:
+		case (i > 0 && !partName.MatchString(p.Name)) || names[p.Name]:
 			return bad("the part name %.60q", p.Name)
 		case !slices.Contains([]string{KindReadme, KindState, KindNode, KindKeys}, p.Kind):
 			return bad("the part %s has the kind %.40q", p.Name, p.Kind)
@@ -203,8 +209,11 @@ func (m Manifest) validate() error {
 		case p.Size < 0 || !isDigest(p.SHA256):
 			return bad("size or digest of part %s", p.Name)
 		}
-		names[p.Name], single[p.Kind] = true, true
+
+		names[p.Name] = true
+		single[p.Kind] = true
 	}
+
 	return nil
 }
 

@@ -38,6 +38,7 @@ func Read(from io.ReaderAt, size int64) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	f := &File{members: a.members}
 	switch err := f.verify(); {
 	case err != nil && a.formatErr != nil: // which is the cause
@@ -47,6 +48,7 @@ func Read(from io.ReaderAt, size int64) (*File, error) {
 	case a.formatErr != nil:
 		return nil, fmt.Errorf("%w, but the signed contents are intact: %s", a.formatErr, packAgain)
 	}
+
 	u.release()
 	return f, nil
 }
@@ -59,6 +61,7 @@ func (f *File) verify() error {
 	if f.Manifest, err = decodeManifest(manifest); err != nil {
 		return err
 	}
+
 	signature, err := readText(f.members, signatureName, maxSignature)
 	if err != nil {
 		return err
@@ -66,11 +69,13 @@ func (f *File) verify() error {
 	if err := f.verifySignature(string(signature), manifest); err != nil {
 		return err
 	}
+
 	if sums, err := readText(f.members, sumsName, maxManifest); err != nil {
 		return err
 	} else if !bytes.Equal(sums, f.Manifest.sums()) {
 		return damaged(sumsName)
 	}
+
 	parts := slices.Clone(f.Manifest.Parts) // in the order of the archive, so that a compressed one is read once
 	slices.SortFunc(parts, func(a, b Part) int { return f.members[a.Name].order - f.members[b.Name].order })
 	for _, p := range parts {
@@ -126,6 +131,7 @@ func (f *File) verifySignature(signature string, manifest []byte) error {
 	if err := identity.CheckOwner(f.Owner, m.Created); err != nil {
 		return fmt.Errorf("the owner certificate in the backup: %w", err)
 	}
+
 	key, err := identity.CheckIdentity(f.Identity, f.Owner, m.Created)
 	if err != nil {
 		return err
@@ -149,6 +155,7 @@ func (f *File) Believe(c *Code) error {
 	if Digest(public) != f.Manifest.Domain {
 		return ErrCode
 	}
+
 	vouch, err := c.Vouch(f.Manifest.Cluster.ID, f.Manifest.Owner)
 	if err != nil {
 		return err

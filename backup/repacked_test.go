@@ -39,7 +39,8 @@ func vector(t testing.TB) []byte { return result(os.ReadFile("testdata/backup.ta
 // opens wants b to give the contents of the test vector.
 func opens(t *testing.T, b []byte) {
 	t.Helper()
-	f, original := result(read(b))(t), result(read(vector(t)))(t)
+	f := result(read(b))(t)
+	original := result(read(vector(t)))(t)
 	code := result(ParseCode([]byte(testCode)))(t)
 	for _, kind := range []string{KindNode, KindState, KindNode} { // back and forth
 		if !bytes.Equal(content(t, f, kind, code), content(t, original, kind, code)) {
@@ -94,6 +95,7 @@ func TestPackedAgain(t *testing.T) {
 			opens(t, shell(t, script))
 		})
 	}
+
 	t.Run("backslashes", func(t *testing.T) { // stands in for Compress-Archive of PowerShell 5
 		var b bytes.Buffer
 		z := zip.NewWriter(&b)
@@ -145,6 +147,7 @@ func TestPackedWrongly(t *testing.T) {
 			}
 		})
 	}
+
 	folder := result(os.Open(t.TempDir()))(t)
 	defer folder.Close()
 	if _, err := Read(folder, 4096); err == nil || !strings.Contains(err.Error(), "tar -cf") {
@@ -155,19 +158,23 @@ func TestPackedWrongly(t *testing.T) {
 // TestUnpackingIsBounded: neither many files nor going back and forth in a stream costs without limit.
 func TestUnpackingIsBounded(t *testing.T) {
 	var tarred, zipped bytes.Buffer
-	w, z := tar.NewWriter(&tarred), zip.NewWriter(&zipped)
+	w := tar.NewWriter(&tarred)
+	z := zip.NewWriter(&zipped)
 	for i := range maxMembers + 1 {
 		must(t, w.WriteHeader(&tar.Header{Name: fmt.Sprint(i)}))
 	}
+
 	for i := range maxIndex/60000 + 1 {
 		result(z.CreateRaw(&zip.FileHeader{Name: fmt.Sprint(i), Comment: strings.Repeat("x", 60000)}))(t)
 	}
+
 	must(t, errors.Join(w.Close(), z.Close()))
 	for _, b := range [][]byte{tarred.Bytes(), zipped.Bytes()} {
 		if _, err := read(b); !errors.Is(err, errTooManyMembers) {
 			t.Errorf("%.2q: %v", b, err)
 		}
 	}
+
 	b := compressed(string(vector(t)))
 	u := &unpacker{maxSize: 1 << 20, budget: 2 * int64(len(vector(t)))}
 	in := result(u.decompress(compressionOf([]byte(b)), io.NewSectionReader(strings.NewReader(b), 0, int64(len(b)))))(t)
@@ -188,6 +195,7 @@ func FuzzRead(f *testing.F) {
 	for _, seed := range [][]byte{b, []byte(compressed(string(b))), zipped.Bytes()} {
 		f.Add(seed)
 	}
+
 	want := result(read(b))(f).Manifest
 	f.Fuzz(func(t *testing.T, b []byte) {
 		file, err := read(b)

@@ -49,7 +49,8 @@ func (s *sealer) Write(p []byte) (n int, err error) {
 		}
 		took := min(len(p), chunkSize-len(s.buf))
 		s.buf = append(s.buf, p[:took]...)
-		p, n = p[took:], n+took
+		p = p[took:]
+		n += took
 	}
 	return n, nil
 }
@@ -109,12 +110,15 @@ func (o *opener) next() error {
 	if err != nil && err != io.EOF && err != io.ErrUnexpectedEOF {
 		return err
 	}
+
 	which := more
 	if _, err := o.in.Peek(1); err == io.EOF {
-		which, o.ended = last, true
+		which = last
+		o.ended = true
 	} else if err != nil {
 		return err
 	}
+
 	if o.plain, err = o.from.Open(which, o.chunk[:n]); err != nil {
 		return errUnsealed
 	}

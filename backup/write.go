@@ -42,7 +42,8 @@ func NewWriter(staged io.ReadWriteSeeker, public []byte) (*Writer, error) {
 // Add writes one part. The caller sets Name and Kind of p, and for keys also Slot and Keys. The output of content is sealed,
 // except for keys, which come in a package that is already sealed.
 func (w *Writer) Add(p Part, content func(io.Writer) error) error {
-	digest, counted := sha256.New(), new(counter)
+	digest := sha256.New()
+	counted := new(counter)
 	out := io.MultiWriter(w.staged, digest, counted)
 	err := error(nil)
 	if p.sealed() {
@@ -59,7 +60,9 @@ func (w *Writer) Add(p Part, content func(io.Writer) error) error {
 	if err != nil {
 		return fmt.Errorf("part %s of the backup: %w", p.Name, err)
 	}
-	p.Size, p.SHA256 = int64(*counted), hex.EncodeToString(digest.Sum(nil))
+
+	p.Size = int64(*counted)
+	p.SHA256 = hex.EncodeToString(digest.Sum(nil))
 	w.parts = append(w.parts, p)
 	return nil
 }
@@ -74,7 +77,9 @@ func (c *counter) Write(p []byte) (int, error) {
 // Finish signs the manifest with the node's identity key and writes the backup. The caller sets the cluster, node,
 // certificates and keys in m; Finish fills in the rest.
 func (w *Writer) Finish(out io.Writer, m Manifest, signer crypto.Signer) (Manifest, error) {
-	m.Format, m.ID, m.Domain = Format, w.ID, w.domain
+	m.Format = Format
+	m.ID = w.ID
+	m.Domain = w.domain
 	m.Created = m.Created.UTC().Truncate(time.Second)
 	m.Parts = w.parts
 	text := readme(m)
@@ -86,6 +91,7 @@ func (w *Writer) Finish(out io.Writer, m Manifest, signer crypto.Signer) (Manife
 	if _, err := decodeManifest(manifest); err != nil { // so that a bug shows now, not during a restore
 		return m, err
 	}
+
 	signature, err := syncpkg.SignBackup(manifest, signer)
 	if err != nil {
 		return m, err
@@ -93,6 +99,7 @@ func (w *Writer) Finish(out io.Writer, m Manifest, signer crypto.Signer) (Manife
 	if _, err := w.staged.Seek(0, io.SeekStart); err != nil {
 		return m, err
 	}
+
 	t := tar.NewWriter(out)
 	put := func(name string, size int64, from io.Reader) error {
 		err := t.WriteHeader(header(name, size, m.Created))
@@ -101,6 +108,7 @@ func (w *Writer) Finish(out io.Writer, m Manifest, signer crypto.Signer) (Manife
 		}
 		return err
 	}
+
 	for _, f := range []struct {
 		name string
 		text []byte
@@ -109,6 +117,7 @@ func (w *Writer) Finish(out io.Writer, m Manifest, signer crypto.Signer) (Manife
 			return m, err
 		}
 	}
+
 	for _, p := range m.Parts[1:] {
 		if err := put(p.Name, p.Size, w.staged); err != nil {
 			return m, err
@@ -143,6 +152,7 @@ func readme(m Manifest) []byte {
 	if slices.ContainsFunc(m.Parts, func(p Part) bool { return p.Under != "" }) {
 		b.WriteString("- for some keys: an HSM of the same kind with your wrapping key (wrap key or DKEK), or its shares\n")
 	}
+
 	b.WriteString("- a new machine with an HSM and this version of Keyferry, or a later one\n")
 	b.WriteString("- for an account of a security officer: its password\n")
 	b.WriteString("\nHow to check it, without the recovery code\n")
@@ -151,6 +161,7 @@ func readme(m Manifest) []byte {
 	b.WriteString("    tar -xf FILE && sha256sum -c SHA256SUMS\n")
 	b.WriteString("\nHow to restore the cluster, on a machine where Keyferry was just installed\n")
 	b.WriteString("    keyferry backup restore FILE --as ACCOUNT\n")
+
 	if m.Level == LevelNone {
 		b.WriteString("\nThis backup contains no keys of HSMs.\n")
 	} else {

@@ -26,6 +26,7 @@ func BenchmarkBackup(b *testing.B) {
 	if err := m.Slots.Create(b.Context(), console, node.NewSlot{Label: "backup", Mode: fsm.Manual, Code: []byte(code)}); err != nil {
 		b.Fatal(err)
 	}
+
 	c.reopen(b)
 	t := c.token(b, 0, "backup")
 	handles, _ := c.makeKeys(b, t, "P-256", keys-5) // a slot has no room for more
@@ -34,6 +35,7 @@ func BenchmarkBackup(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
+
 	time.Sleep(3 * time.Second) // the node reads new objects once more
 	for b.Loop() {
 		out := newTable("Backups", "`make bench-backup`: one node with its worker, SoftHSM2, a slot with 5,000 P-256 key pairs. The first backup is timed "+
@@ -43,6 +45,7 @@ func BenchmarkBackup(b *testing.B) {
 		var file []byte
 		backUp := func() { file = download(b, m) }
 		first := measure(b, func() { firstBackup(b, m, recovery) })
+
 		var floors, later []cost
 		var blobs [][]byte
 		for i := range 5 {
@@ -57,14 +60,17 @@ func BenchmarkBackup(b *testing.B) {
 			c.settle(b, "backup", keys-4+i)
 			later = append(later, measure(b, backUp))
 		}
+
 		checks := measure(b, func() { openAndSign(b, t, blobs) })
 		drill := measure(b, func() {
 			job, _, err := m.Restores.Drill(b.Context(), console, bytes.NewReader(file), int64(len(file)), bytes.Clone(recovery))
 			c.finish(b, m)(job, err)
 		})
+
 		if d := m.State().Backup.Drills; d[len(d)-1].Proved != keys {
 			b.Fatalf("the drill: %+v", d)
 		}
+
 		floor := median(floors)
 		for _, row := range []struct {
 			what string
@@ -82,6 +88,7 @@ func BenchmarkBackup(b *testing.B) {
 			add(row.what, row.elapsed, floor.elapsed, row.needed.elapsed)
 			add(row.what+": computing time", row.computed, floor.computed, row.needed.computed)
 		}
+
 		rest := signWhile(b, t, func() { time.Sleep(3 * time.Second) })
 		out.beside("a program finds its key and signs during a backup", signWhile(b, t, backUp), "otherwise", rest[len(rest)/2])
 		memory := peak()
@@ -89,6 +96,7 @@ func BenchmarkBackup(b *testing.B) {
 		out.add("growth of the node's heap during a backup; size of the file", fmt.Sprintf("%.0f MB; %.1f MB", memory()/1e6, float64(len(file))/1e6), "", "")
 		out.save(b)
 	}
+
 	b.ReportMetric(0, "ns/op") // means nothing here
 }
 
@@ -105,8 +113,11 @@ func firstBackup(b *testing.B, m *node.Member, recovery []byte) {
 
 // openAndSign makes the calls without which a wrapped key cannot prove itself.
 func openAndSign(b *testing.B, t *Token, blobs [][]byte) {
-	ctx, digest := t.bare.ctx, make([]byte, 32)
-	unwrap, sign := []*pkcs11.Mechanism{pkcs11.NewMechanism(pkcs11.CKM_AES_KEY_WRAP_PAD, nil)}, []*pkcs11.Mechanism{pkcs11.NewMechanism(pkcs11.CKM_ECDSA, nil)}
+	ctx := t.bare.ctx
+	digest := make([]byte, 32)
+	unwrap := []*pkcs11.Mechanism{pkcs11.NewMechanism(pkcs11.CKM_AES_KEY_WRAP_PAD, nil)}
+
+	sign := []*pkcs11.Mechanism{pkcs11.NewMechanism(pkcs11.CKM_ECDSA, nil)}
 	template := privateTemplate(pkcs11.CKK_EC, false, nil, "")
 	for _, blob := range blobs {
 		key, err := ctx.UnwrapKey(t.s, unwrap, t.kek, blob, template)
@@ -125,7 +136,8 @@ func openAndSign(b *testing.B, t *Token, blobs [][]byte) {
 type cost struct{ elapsed, computed time.Duration }
 
 func measure(b *testing.B, f func()) cost {
-	began, before := time.Now(), computed(b)
+	began := time.Now()
+	before := computed(b)
 	f()
 	return cost{time.Since(began), computed(b) - before}
 }
@@ -133,7 +145,8 @@ func measure(b *testing.B, f func()) cost {
 func median(costs []cost) cost {
 	var elapsed, computed []time.Duration
 	for _, c := range costs {
-		elapsed, computed = append(elapsed, c.elapsed), append(computed, c.computed)
+		elapsed = append(elapsed, c.elapsed)
+		computed = append(computed, c.computed)
 	}
 	slices.Sort(elapsed)
 	slices.Sort(computed)
@@ -173,6 +186,7 @@ func signWhile(b *testing.B, t *Token, f func()) (took []time.Duration) {
 			}
 		}
 	})
+
 	f()
 	close(done)
 	signer.Wait()
@@ -187,9 +201,13 @@ func peak() func() float64 {
 		runtime.ReadMemStats(&s)
 		return float64(s.HeapAlloc)
 	}
+
 	runtime.GC()
-	before, most := heap(), 0.0
-	stop, ended := make(chan struct{}), make(chan struct{})
+	before := heap()
+	most := 0.0
+
+	stop := make(chan struct{})
+	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
 		for {
@@ -201,5 +219,6 @@ func peak() func() float64 {
 			}
 		}
 	}()
+
 	return func() float64 { close(stop); <-ended; return most }
 }

@@ -31,27 +31,33 @@ func BenchmarkBeside(b *testing.B) {
 	if program == "" {
 		b.Fatal("KEYFERRY_OLD names no older program: run make bench-beside OLD=COMMIT")
 	}
+
 	name := "keyferry-" + filepath.Base(filepath.Dir(program))
 	t := newTable("New keys and export", fmt.Sprintf("`make bench-beside`: real daemons of this commit and of an older one, `%s`, with SoftHSM2 and "+
 		"P-256 key pairs of two objects each. They take turns. "+
 		"A program creates a key on one node, and another tries every 5 ms to find it on a second node and to sign "+
 		"with it. An export includes reading all keys again. The ratios are to the older program, and to the floor.", name))
 	sides := [2]*side{newSide(b, newFleet(b)), newSide(b, fleetOf(b, program))}
+
 	add := func(what string, took [2][]time.Duration, calls string, floor time.Duration) {
-		now, then := medianOf(took[0]), medianOf(took[1])
+		now := medianOf(took[0])
+		then := medianOf(took[1])
 		t.add(what, fmt.Sprintf("median %s, worst %s of %d", ms(now), ms(slices.Max(took[0])), besideTurns),
 			fmt.Sprintf("%s: median %s, worst %s; %s: %s", name, ms(then), ms(slices.Max(took[1])), calls, ms(floor)),
 			fmt.Sprintf("%.2f; %.1f", now.Seconds()/then.Seconds(), now.Seconds()/floor.Seconds()))
 	}
+
 	for _, clients := range []int{1, 8} {
 		l := commitsInTurns(b, sides, clients)
 		t.add(fmt.Sprintf("commits through the leader's API, %d at a time", clients), l[0].String(), name+": "+l[1].String(),
 			fmt.Sprintf("%.2f", l[0].median().Seconds()/l[1].median().Seconds()))
 	}
+
 	for _, size := range sizes {
 		took, floor := newKeys(b, sides, size.objects, size.rest)
 		add(fmt.Sprintf("%d objects: from a new key to its first signature on another node", size.objects), took, "find a key and sign", floor)
 	}
+
 	took, floor := exports(b, sides)
 	add("export of 1,000 keys, from the request to the recorded package", took, "`C_WrapKey` for each key", floor)
 	t.save(b)
@@ -73,14 +79,17 @@ func newKeys(b *testing.B, sides [2]*side, objects int, rest time.Duration) (too
 	full := newStock(b, fmt.Sprint("size-", objects), objects/2)
 	var makers, users [2]*Token
 	for i, s := range sides {
-		makers[i], users[i] = s.take(b, 0, full), s.take(b, 1, full)
+		makers[i] = s.take(b, 0, full)
+		users[i] = s.take(b, 1, full)
 		s.ask(b, 0, http.MethodPut, "/slots/"+full.label+"/sync", api.SetSyncPolicyRequest{Mode: new(fsm.Automatic)}, nil)
 		travel(b, makers[i], users[i], []byte("first")) // it arrives once both nodes have read their tokens
 	}
+
 	floor = fastest(b, func() error {
 		_, err := users[0].Sign([]byte("key 0000"), make([]byte, 32))
 		return err
 	})
+
 	for turn := range besideTurns {
 		for i := range sides {
 			time.Sleep(rest)
@@ -93,7 +102,8 @@ func newKeys(b *testing.B, sides [2]*side, objects int, rest time.Duration) (too
 // exports creates the same package several times, in turn with the bare calls.
 func exports(b *testing.B, sides [2]*side) (took [2][]time.Duration, floor time.Duration) {
 	const label, keys = "export", 1000
-	full, empty := newStock(b, label, keys), newStock(b, label, 0)
+	full := newStock(b, label, keys)
+	empty := newStock(b, label, 0)
 	var source *Token
 	for _, s := range sides {
 		source = s.take(b, 0, full)
@@ -106,6 +116,7 @@ func exports(b *testing.B, sides [2]*side) (took [2][]time.Duration, floor time.
 			}
 		}
 	}
+
 	handles := privateKeys(b, source, keys)
 	time.Sleep(3 * time.Second) // the nodes read new objects once more
 	var floors []time.Duration
@@ -120,6 +131,7 @@ func exports(b *testing.B, sides [2]*side) (took [2][]time.Duration, floor time.
 			took[i] = append(took[i], time.Since(began))
 		}
 	}
+
 	return took, medianOf(floors)
 }
 

@@ -82,11 +82,14 @@ func clientUse(b *testing.B, t *table, build clientBuild) {
 			}
 			floor = append(floor, rateOn(b, row.threads, row.do, direct))
 		}
-		beside, ratios := "direct: "+floor.rates(), own.over(floor)
+
+		beside := "direct: " + floor.rates()
+		ratios := own.over(floor)
 		if len(peers) > 0 {
 			best = slices.MaxFunc(peers, func(a, b turns) int { return cmp.Compare(a.median(), b.median()) })
 			n := row.connections[slices.IndexFunc(peers, func(p turns) bool { return slices.Equal(p, best) })]
-			beside, ratios = fmt.Sprintf("p11-kit over TLS, connections: %d: %s; %s", n, best.rates(), beside), own.over(best)+"; "+ratios
+			beside = fmt.Sprintf("p11-kit over TLS, connections: %d: %s; %s", n, best.rates(), beside)
+			ratios = own.over(best) + "; " + ratios
 		}
 		t.add(fmt.Sprintf("%s, threads: %d", row.name, row.threads), own.rates(), beside, ratios)
 	}
@@ -135,18 +138,22 @@ func firstSearch(b *testing.B, t *table, build clientBuild, keys int) {
 	check(b, err)
 	m := build.enroll(b, added.EnrollmentCode)
 	stop := m.startAgent(b)
+
 	client := loadLibrary(b, m.module)
 	search := func() {
 		check(b, client.Finalize())
 		client.login(b)
 		client.find(b, pkcs11.CKO_PRIVATE_KEY, wanted)
 	}
+
 	var first, later, bare []time.Duration
 	for range 3 {
-		first, later = append(first, timed(search)), append(later, timed(search))
+		first = append(first, timed(search))
+		later = append(later, timed(search))
 		stop()
 		stop = m.startAgent(b)
 	}
+
 	for range 3 { // afterwards, because a login makes the node look at its token
 		bare = append(bare, timed(func() {
 			c.reopen(b)
@@ -154,12 +161,15 @@ func firstSearch(b *testing.B, t *table, build clientBuild, keys int) {
 			check(b, err)
 		}))
 	}
+
 	what := fmt.Sprintf("from `C_Initialize` to the first search among %d keys, ", keys)
 	add := func(when string, took []time.Duration) {
-		mid, floor := medianOf(took), medianOf(bare)
+		mid := medianOf(took)
+		floor := medianOf(bare)
 		t.add(what+when, fmt.Sprintf("median %s, worst %s of %d", ms(mid), ms(slices.Max(took)), len(took)), "direct: "+ms(floor),
 			fmt.Sprintf("%.3f", mid.Seconds()/floor.Seconds()))
 	}
+
 	add("with a new agent", first)
 	add("for the next program", later)
 }
@@ -210,6 +220,7 @@ func (l *library) slowest(b *testing.B, fault func()) time.Duration {
 			}
 		}
 	}, l)
+
 	<-done
 	return time.Duration(longest.Load())
 }
@@ -229,9 +240,12 @@ func (f *fleet) slowHSMs(b *testing.B, m machine, milliseconds uint) {
 		d.configure(b, func(file *config.File) {
 			module := &file.Modules[0]
 			slow, faulty := hsmtest.NewFaulty(b, filepath.Dir(d.conf), hsm.Config{Path: module.Path, Env: maps.Clone(module.Env)})
-			module.Path, module.Env, modules = slow.Path, slow.Env, append(modules, faulty)
+			module.Path = slow.Path
+			module.Env = slow.Env
+			modules = append(modules, faulty)
 		})
 	}
+
 	f.startAll(b)
 	m.usable(b, f)
 	for _, faulty := range modules {

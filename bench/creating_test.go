@@ -24,6 +24,7 @@ func BenchmarkSigningWhileCreating(b *testing.B) {
 			b.Fatal(err)
 		}
 	}
+
 	created := 0
 	create := func(b *testing.B, slot, kind string) string {
 		created++
@@ -33,12 +34,14 @@ func BenchmarkSigningWhileCreating(b *testing.B) {
 		}
 		return made.Fingerprint
 	}
+
 	digest := sha256.Sum256([]byte("a release"))
 	q := requests.Request{Key: create(b, "code", "ec-p256"), Mechanism: requests.ECDSA, Hash: "sha256", Digest: base64.StdEncoding.EncodeToString(digest[:])}
 	program, err := m.Signing.Add(b.Context(), console, requests.NewClient{Name: "bench", Slot: "code", PerMinute: 1_000_000})
 	if err != nil {
 		b.Fatal(err)
 	}
+
 	for _, in := range []struct{ name, slot string }{{"idle", ""}, {"same slot", "code"}, {"other slot", "other"}} {
 		b.Run(in.name, func(b *testing.B) {
 			var done atomic.Bool
@@ -54,6 +57,7 @@ func BenchmarkSigningWhileCreating(b *testing.B) {
 					slowest = max(slowest, time.Since(began))
 				}
 			})
+
 			stop := func() { done.Store(true); signing.Wait() }
 			defer stop()
 			for range 4 {
@@ -63,6 +67,7 @@ func BenchmarkSigningWhileCreating(b *testing.B) {
 					create(b, in.slot, "rsa-4096")
 				}
 			}
+
 			stop()
 			b.ReportMetric(slowest.Seconds()*1000, "slowest-ms")
 			b.ReportMetric(0, "ns/op")

@@ -26,6 +26,7 @@ func BenchmarkDomain(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
+
 	labels := []string{"ordinary", "domain"}
 	for _, label := range labels {
 		for _, m := range c.nodes {
@@ -37,11 +38,16 @@ func BenchmarkDomain(b *testing.B) {
 		}
 		c.settle(b, label, 0)
 	}
+
 	c.reopen(b)
-	makers, users, took := map[string]*Token{}, map[string]*Token{}, map[string][]time.Duration{}
+	makers := map[string]*Token{}
+	users := map[string]*Token{}
+	took := map[string][]time.Duration{}
 	for _, label := range labels {
-		makers[label], users[label] = c.token(b, 0, label), c.token(b, 2, label)
+		makers[label] = c.token(b, 0, label)
+		users[label] = c.token(b, 2, label)
 	}
+
 	makers["domain"].Protect = true
 	for i := range keys {
 		for _, label := range labels {
@@ -49,11 +55,13 @@ func BenchmarkDomain(b *testing.B) {
 			took[label] = append(took[label], travel(b, makers[label], users[label], fmt.Appendf(nil, "key %d", i)))
 		}
 	}
+
 	for _, h := range c.nodes[2].State().Keys["domain"]["node3"].Keys {
 		if !h.Protected {
 			b.Fatalf("the key %q is not protected", h.Label)
 		}
 	}
+
 	slices.Sort(took["ordinary"])
 	results.beside("from a new key to its first signature on another node", took["domain"], "ordinary slot", took["ordinary"][keys/2])
 	results.save(b)

@@ -34,11 +34,13 @@ type etcdMember struct {
 type etcdCluster []*etcdMember
 
 func startEtcd(b *testing.B) etcdCluster {
-	base, dir := hsmtest.Ports(b, 6), b.TempDir()
+	base := hsmtest.Ports(b, 6)
+	dir := b.TempDir()
 	var peers []string
 	for i := range 3 {
 		peers = append(peers, fmt.Sprintf("m%d=https://127.0.0.1:%d", i, base+3+i))
 	}
+
 	var h2c http.Protocols
 	h2c.SetUnencryptedHTTP2(true)
 	var c etcdCluster
@@ -52,6 +54,7 @@ func startEtcd(b *testing.B) etcdCluster {
 		b.Cleanup(m.kill)
 		c = append(c, m)
 	}
+
 	return c
 }
 
@@ -75,12 +78,14 @@ func (m *etcdMember) put(ctx context.Context, key string) error {
 	if err != nil {
 		return err
 	}
+
 	q.Header.Set("Content-Type", "application/grpc")
 	resp, err := m.grpc.Do(q)
 	if err != nil {
 		return err
 	}
 	defer resp.Body.Close()
+
 	if _, err := io.Copy(io.Discard, resp.Body); err != nil || resp.Trailer.Get("Grpc-Status") != "0" {
 		return fmt.Errorf("etcd: %v %v %v", resp.Header, resp.Trailer, err)
 	}
@@ -106,6 +111,7 @@ func (c etcdCluster) settled(b *testing.B) (*etcdMember, []*etcdMember) {
 	for _, m := range c {
 		m.accepted(b)
 	}
+
 	for i, m := range c {
 		var status struct {
 			Header struct {
@@ -117,12 +123,14 @@ func (c etcdCluster) settled(b *testing.B) (*etcdMember, []*etcdMember) {
 		if err != nil {
 			b.Fatal(err)
 		}
+
 		err = json.NewDecoder(resp.Body).Decode(&status)
 		resp.Body.Close()
 		if err == nil && status.Leader == status.Header.Member {
 			return m, slices.Delete(slices.Clone(c), i, i+1)
 		}
 	}
+
 	b.Fatal("etcd has no leader")
 	return nil, nil
 }
@@ -140,11 +148,15 @@ func BenchmarkEtcd(b *testing.B) {
 	if *etcdProgram == "" {
 		b.Skip("needs -etcd; run make bench-etcd")
 	}
-	f, etcd, peer := newFleet(b), startEtcd(b), etcdVersion(b)
+
+	f := newFleet(b)
+	etcd := startEtcd(b)
+	peer := etcdVersion(b)
 	f.startAll(b)
 	t := newTable("Beside etcd", "`make bench-etcd`: three daemons, and three members of "+peer+" with its default settings, on one machine with real flushes. "+
 		"Both have TLS between their nodes, and none toward the clients, which write to the leader. They take five turns; in parentheses are the slowest and the "+
 		"fastest. Keyferry changes an application through its API, which is authorized and recorded in the audit log. etcd stores 100 bytes through gRPC.")
+
 	ours, _ := f.settled(b)
 	theirs, _ := etcd.settled(b)
 	for _, clients := range []int{1, 8, 64} {
@@ -155,6 +167,7 @@ func BenchmarkEtcd(b *testing.B) {
 		}
 		t.add(fmt.Sprintf("commits, clients: %d", clients), own.rates(), peer+": "+other.rates(), own.over(other))
 	}
+
 	const trials = 7
 	var lost []time.Duration
 	for i := range trials {
@@ -166,7 +179,9 @@ func BenchmarkEtcd(b *testing.B) {
 		lost = append(lost, time.Since(began))
 		leader.start(b)
 	}
-	own, other := medianOf(f.leaderLost(b, syscall.SIGKILL, trials)), medianOf(lost)
+
+	own := medianOf(f.leaderLost(b, syscall.SIGKILL, trials))
+	other := medianOf(lost)
 	t.add(fmt.Sprintf("kill -9 of the leader to the next accepted write, median of %d", trials), ms(own), peer+": "+ms(other),
 		fmt.Sprintf("%.2f", own.Seconds()/other.Seconds()))
 	t.save(b)

@@ -118,7 +118,8 @@ type operation func(*testing.B, *library, pkcs11.SessionHandle) func() error
 // signs asks for the length of each signature first, as most libraries for PKCS#11 do, unless once is set.
 func signs(kind keyKind, once bool) operation {
 	return func(b *testing.B, l *library, s pkcs11.SessionHandle) func() error {
-		key, digest := l.find(b, pkcs11.CKO_PRIVATE_KEY, kind.name), []byte("thirty-two bytes, like a digest.")
+		key := l.find(b, pkcs11.CKO_PRIVATE_KEY, kind.name)
+		digest := []byte("thirty-two bytes, like a digest.")
 		return func() error {
 			if err := l.SignInit(s, mechanism(kind.sign), key); err != nil {
 				return err
@@ -134,7 +135,9 @@ func signs(kind keyKind, once bool) operation {
 
 // encrypts uses AES-GCM for 1 KiB, with a new IV each time.
 func encrypts(b *testing.B, l *library, s pkcs11.SessionHandle) func() error {
-	key, iv, plain := l.find(b, pkcs11.CKO_SECRET_KEY, "AES"), make([]byte, 12), make([]byte, 1<<10)
+	key := l.find(b, pkcs11.CKO_SECRET_KEY, "AES")
+	iv := make([]byte, 12)
+	plain := make([]byte, 1<<10)
 	return func() error {
 		rand.Read(iv)
 		params := pkcs11.NewGCMParams(iv, nil, 128)
@@ -220,7 +223,8 @@ type machine struct {
 
 func (c clientBuild) enroll(b *testing.B, enrollmentCode string) machine {
 	dir := shortDir(b)
-	m, pin := machine{c, filepath.Join(dir, "agent"), filepath.Join(dir, "agent.sock")}, filepath.Join(dir, "pin")
+	m := machine{c, filepath.Join(dir, "agent"), filepath.Join(dir, "agent.sock")}
+	pin := filepath.Join(dir, "pin")
 	check(b, os.WriteFile(pin, []byte(code), 0o600))
 	b.Setenv("KEYFERRY_CLIENT_SOCKET", m.socket)
 	run(b, enrollmentCode, c.program, "enroll", "--dir", m.dir, "--pin-file", pin)
@@ -264,6 +268,7 @@ func newPeers(b *testing.B, connections int) (direct *library, remoted []*librar
 	run(b, "", "openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=bench",
 		"-keyout", at("key"), "-out", at("cert"))
 	address := net.JoinHostPort("127.0.0.1", fmt.Sprint(hsmtest.Ports(b, 1)))
+
 	// stunnel sets TCP_NODELAY by default, at both ends.
 	common := fmt.Sprintf("foreground = quiet\nsyslog = no\ncert = %[1]s\nkey = %[2]s\nCAfile = %[1]s\nverifyPeer = yes\n", at("cert"), at("key"))
 	for _, end := range []struct{ name, service string }{
@@ -276,11 +281,13 @@ func newPeers(b *testing.B, connections int) (direct *library, remoted []*librar
 		}
 		listening(b, at(end.name+".pid"), hsmtest.Tool(b, "stunnel4"), at(end.name))
 	}
+
 	b.Setenv("P11_KIT_SERVER_ADDRESS", "unix:path="+at("client"))
 	modules, _ := filepath.Glob("/usr/lib/*/pkcs11/p11-kit-client.so")
 	if len(modules) == 0 {
 		hsmtest.Missing(b, "p11-kit-client.so (Debian package p11-kit-modules)")
 	}
+
 	for range connections {
 		remoted = append(remoted, loadLibrary(b, modules[0]))
 	}

@@ -38,6 +38,7 @@ func BenchmarkNetwork(b *testing.B) {
 		"two cores with the nodes; it is not subtracted. \"In a row\" is the sum of the delays. Counts include the node's polling. "+
 		"New keys and idle periods begin while no node compares all objects. "+
 		"The HSMs allow any number of sessions, unless a row says otherwise.")
+
 	client := buildClient(b)
 	for _, keys := range []int{50, 500, 5000} {
 		b.Run(fmt.Sprint(3*keys), func(b *testing.B) {
@@ -53,6 +54,7 @@ func BenchmarkNetwork(b *testing.B) {
 			}
 		})
 	}
+
 	if !b.Failed() {
 		t.save(b)
 	}
@@ -64,11 +66,13 @@ func BenchmarkNetworkIdle(b *testing.B) {
 		"The count begins after the first listing, and includes the second process.")
 	full := stock{label: largeSlot}
 	full.tokens, full.serial = certifiedToken(b, 5000)
-	r, empty := &networkRun{side: &side{fleet: newFleet(b)}, table: t}, newStock(b, largeSlot, 0)
+	r := &networkRun{side: &side{fleet: newFleet(b)}, table: t}
+	empty := newStock(b, largeSlot, 0)
 	r.connect(b, full, empty, empty)
 	check(b, r.adopt(b, 0, full, ""))
 	r.awaitKey(b, 0, 1, "key+0001")
 	r.networks[0].Take()
+
 	var rates []int
 	total := 0
 	for range int(max(*idleTime, time.Minute) / time.Second) {
@@ -106,6 +110,7 @@ func (r *networkRun) measure(b *testing.B, build clientBuild, full stock, keys i
 		b.Log(err)
 		return
 	}
+
 	check(b, r.adopt(b, 1, full, ""))
 	r.ask(b, 1, http.MethodPost, "/slots/"+largeSlot+"/test", nil, nil)
 	r.ask(b, 0, http.MethodPost, "/signing-clients", requests.NewClient{Name: "https", Slot: largeSlot}, &r.https)
@@ -113,10 +118,12 @@ func (r *networkRun) measure(b *testing.B, build clientBuild, full stock, keys i
 	create := func(label string) {
 		r.ask(b, 0, http.MethodPost, "/slots/"+largeSlot+"/keys", issuing.NewKey{Type: "ec-p256", Label: label, Kind: fsm.UseOther}, nil)
 	}
+
 	r.newKeys(b, "through Keyferry", "own", time.Second, create)
 	for name, value := range r.modules[0].Env {
 		b.Setenv(name, value)
 	}
+
 	b.Setenv("DEVICE_MODULE", copyOf(b, hsmtest.SoftHSMLibrary(b)))
 	direct := loadLibrary(b, r.modules[0].Path)
 	r.newKeys(b, "by another program", "other", 2*time.Second, func(label string) {
@@ -124,21 +131,25 @@ func (r *networkRun) measure(b *testing.B, build clientBuild, full stock, keys i
 			privateTemplate(pkcs11.CKK_EC, true, []byte(label), label)[2:])
 		check(b, err)
 	})
+
 	if keys == 50 { // it is there for the number of calls
 		return
 	}
+
 	check(b, r.adopt(b, 2, empty, ""))
 	r.awaitObjects(b, 2, 10) // after the self-test
 	r.bulk(b, "first copy, on the receiver", 2, func() {
 		r.awaitObjects(b, 2, 3*keys+2*r.created+2) // with the transport key
 		r.awaitKey(b, 2, 3, "own0")
 	})
+
 	r.clients(b, build, direct)
 	r.daemons[1].configure(b, func(file *config.File) { file.Modules[len(file.Modules)-1].Path += ".gone" }) // it only votes
 	r.start(b, r.daemons[1])
 	r.daemons[0].accepted(b)
 	var recovery api.RecoveryCode
 	r.ask(b, 0, http.MethodPost, "/backups/code", api.CreateRecoveryCodeRequest{}, &recovery)
+
 	r.bulk(b, "first backup", 0, func() {
 		r.ask(b, 0, http.MethodPut, "/backups/code", recovery, nil)
 		await.Until(b, 10*time.Minute, "the backup", func() bool {
@@ -157,7 +168,8 @@ func (r *networkRun) connect(b *testing.B, tokens ...stock) {
 		cfg, network := hsmtest.NewNetwork(b, dir, hsmtest.SoftHSM(b, dir), "indexed")
 		tokens[i].copyTo(b, filepath.Join(dir, "tokens"))
 		network.Delay(roundTrip)
-		r.modules, r.networks = append(r.modules, cfg), append(r.networks, network)
+		r.modules = append(r.modules, cfg)
+		r.networks = append(r.networks, network)
 		d.configure(b, func(file *config.File) {
 			file.Modules = append(file.Modules, config.Module{Name: "network", Path: cfg.Path, Env: cfg.Env})
 		})
@@ -167,7 +179,11 @@ func (r *networkRun) connect(b *testing.B, tokens ...stock) {
 
 func (r *networkRun) adopt(b *testing.B, node int, token stock, sync string) error {
 	slot := token.slot()
-	slot.Sync, slot.Module, slot.Mode, slot.SendKeys, slot.OpenAlone = sync, "network", "kept", true, true
+	slot.Sync = sync
+	slot.Module = "network"
+	slot.Mode = "kept"
+	slot.SendKeys = true
+	slot.OpenAlone = true
 	return r.daemons[node].ask(b.Context(), http.MethodPost, "/slots", slot, nil)
 }
 
@@ -223,18 +239,23 @@ func (r *networkRun) newKeys(b *testing.B, how, prefix string, aim time.Duration
 		r.awaitQuiet(b)
 		label := fmt.Sprint(prefix, turn)
 		r.created++
+
 		took = append(took, timed(func() {
 			create(label)
 			r.awaitKey(b, 2, 2, label)
 			r.signOn(b, r.daemons[1], label)
 		}))
-		source, receiver := r.networks[0].Take(), r.networks[1].Take()
-		own, calls = append(own, source.Own+receiver.Own), append(calls, receiver.Calls)
+
+		source := r.networks[0].Take()
+		receiver := r.networks[1].Take()
+		own = append(own, source.Own+receiver.Own)
+		calls = append(calls, receiver.Calls)
 		searches = append(searches, source.By["C_FindObjectsInit"]+receiver.By["C_FindObjectsInit"])
 		if r.old && turn == 2 { // each takes many seconds
 			break
 		}
 	}
+
 	r.add("a new key "+how+", until another node has signed",
 		fmt.Sprintf("median %s, worst %s of %d; own %s; %d calls on the receiver, %d searches on both", ms(medianOf(took)), ms(slices.Max(took)),
 			len(took), ms(medianOf(own)), medianOf(calls), medianOf(searches)), "aim "+ms(aim), fmt.Sprintf("%.2f", medianOf(took).Seconds()/aim.Seconds()))
@@ -248,7 +269,8 @@ func (r *networkRun) signOn(b *testing.B, d *daemon, label string) {
 	resp, err := (&http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, DisableKeepAlives: true}).RoundTrip(q)
 	check(b, err)
 	defer resp.Body.Close()
-	if answer, _ := io.ReadAll(resp.Body); resp.StatusCode != http.StatusOK {
+	answer, _ := io.ReadAll(resp.Body)
+	if resp.StatusCode != http.StatusOK {
 		b.Fatalf("%s: %s", resp.Status, answer)
 	}
 }
@@ -260,7 +282,9 @@ func (r *networkRun) clients(b *testing.B, build clientBuild, direct *library) {
 	m := build.enroll(b, added.EnrollmentCode)
 	m.startAgent(b)
 	m.usable(b, r.fleet)
-	client, sign := loadLibrary(b, m.module), signs(keyKind{name: "key 0001", sign: pkcs11.CKM_ECDSA}, true)
+	client := loadLibrary(b, m.module)
+
+	sign := signs(keyKind{name: "key 0001", sign: pkcs11.CKM_ECDSA}, true)
 	rates := func(l *library, delay time.Duration, sessions int) (t turns) {
 		for _, n := range r.networks {
 			n.Delay(delay)
@@ -271,10 +295,12 @@ func (r *networkRun) clients(b *testing.B, build clientBuild, direct *library) {
 		}
 		return t
 	}
+
 	var three turns
-	if !r.old { // 0fd0f92 needs more sessions
+	if !r.old { // 1.0.0 needs more sessions
 		three = rates(client, roundTrip, 8)
 	}
+
 	r.daemons[1].kill()
 	r.daemons[2].kill()
 	if three != nil {
@@ -289,13 +315,15 @@ func (r *networkRun) clients(b *testing.B, build clientBuild, direct *library) {
 	began := time.Now()
 	r.start(b, r.daemons[0])
 	await.Until(b, 5*time.Minute, "a signature", func() bool { return once() == nil })
-	took, t := time.Since(began), r.networks[0].Take()
+	took := time.Since(began)
+	t := r.networks[0].Take()
 	r.add("from a restart to the next signature of a running program", fmt.Sprintf("%s; own %s", ms(took), ms(t.Own)), "aim 2 s", fmt.Sprintf("%.2f", took.Seconds()/2))
 	r.awaitKey(b, 0, 1, "own0")
 	r.add("from a restart until the token is listed", ms(time.Since(began)), "", "")
 
 	for _, delay := range []time.Duration{5 * roundTrip, roundTrip} {
-		one, floor := rates(client, delay, 0), rates(direct, delay, 0)
+		one := rates(client, delay, 0)
+		floor := rates(direct, delay, 0)
 		r.add("signatures of 32 threads on one node, at "+ms(delay)+" a call", one.rates(), "direct: "+floor.rates()+"; aim 0.9", one.over(floor))
 	}
 }

@@ -38,6 +38,7 @@ func BenchmarkConsole(b *testing.B) {
 		"A page is timed from the request to its last byte, without TLS. Before each request \"after a change\", another program changes a key's label, the node reports that, "+
 		"and a further scan of the token ends: during a scan, the page of a key waits for it. "+
 		"Computing time is that of the request's thread.")
+
 	for _, part := range []struct {
 		name string
 		run  func(*testing.B, *table)
@@ -50,6 +51,7 @@ func BenchmarkConsole(b *testing.B) {
 			return // a table with gaps replaces none
 		}
 	}
+
 	t.save(b)
 }
 
@@ -58,6 +60,7 @@ func idleMemory(b *testing.B, t *table) {
 	for _, d := range f.daemons {
 		f.start(b, d)
 	}
+
 	f.idle(b, t)
 	d := f.daemons[1]
 	browser := f.browser(b, d)
@@ -66,6 +69,7 @@ func idleMemory(b *testing.B, t *table) {
 			b.Fatal(err)
 		}
 	}
+
 	time.Sleep(5 * time.Second)
 	own, worker := d.memory(b)
 	t.add("the same 5 seconds after a login and four pages", fmt.Sprintf("%.0f + %.0f MiB", own, worker), "", "")
@@ -92,28 +96,34 @@ func largePages(b *testing.B, t *table) {
 		{path: "/slots", shows: largeSlot}, {path: "/backups", shows: "ackups"},
 	}
 	createAccount(b, m)
+
 	for i := range pages {
 		p := &pages[i]
 		p.visitor = newVisitor(b, m)
 		p.get(b, p.path, p.shows)
 	}
+
 	other := c.token(b, 0, largeSlot)
 	for _, k := range list[keys-3:] {
 		if err := other.Relabel([]byte(k.Key.Label), "renamed "+k.Key.Label); err != nil {
 			b.Fatal(err)
 		}
+
 		awaitState(b, m, func(s *cluster.State) bool {
 			return s.Keys[largeSlot][m.Name()].Keys[k.Key.Fingerprint].Label != k.Key.Label
 		})
+
 		if err := m.Keys.Look(b.Context(), largeSlot); err != nil {
 			b.Fatal(err)
 		}
+
 		for i := range pages {
 			p := &pages[i]
 			p.changed = append(p.changed, p.get(b, p.path, p.shows))
 			p.again = append(p.again, p.get(b, p.path, p.shows))
 		}
 	}
+
 	for _, p := range pages {
 		changed := median(p.changed)
 		t.add("page "+cmp.Or(p.name, p.path)+", median of 3", fmt.Sprintf("after a change %s (computing %s), again %s", ms(changed.elapsed), ms(changed.computed), ms(median(p.again).elapsed)),
@@ -129,18 +139,22 @@ func newLargeCluster(b *testing.B, nodes, keys int) *benchCluster {
 	create := func(m *node.Member) error {
 		return m.Slots.Create(b.Context(), console, node.NewSlot{Label: largeSlot, Mode: fsm.Manual, Code: []byte(code), Serial: serial})
 	}
+
 	if err := create(c.nodes[0]); err != nil {
 		b.Fatal(err)
 	}
+
 	var others sync.WaitGroup
 	errs := make([]error, nodes)
 	for i, m := range c.nodes[1:] {
 		others.Go(func() { errs[i] = create(m) })
 	}
+
 	others.Wait()
 	if err := errors.Join(errs...); err != nil {
 		b.Fatal(err)
 	}
+
 	m := c.nodes[0]
 	awaitState(b, m, func(s *cluster.State) bool {
 		return !slices.ContainsFunc(c.nodes, func(m *node.Member) bool {
@@ -160,15 +174,18 @@ func certifiedToken(b *testing.B, keys int) (tokens, serial string) {
 	if err != nil {
 		b.Fatal(err)
 	}
+
 	bare, err := OpenBare(soft.Path, soft.Env["SOFTHSM2_CONF"], dir)
 	if err != nil {
 		b.Fatal(err)
 	}
+
 	token := (&benchCluster{bare: []*Bare{bare}}).token(b, 0, largeSlot)
 	issuer, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		b.Fatal(err)
 	}
+
 	for i := range keys {
 		label := fmt.Sprintf("key %04d", i)
 		err := token.FillCertified([]byte(label), label, func(point []byte) (*x509.Certificate, error) {
@@ -187,6 +204,7 @@ func certifiedToken(b *testing.B, keys int) (tokens, serial string) {
 			b.Fatal(err)
 		}
 	}
+
 	return filepath.Join(dir, "tokens"), info.Serial
 }
 
@@ -229,10 +247,13 @@ func newVisitor(b *testing.B, m *node.Member) *visitor {
 	if err != nil {
 		b.Fatal(err)
 	}
-	v, w := &visitor{console: web.Handler(), url: m.Node().WebURL()}, httptest.NewRecorder()
+
+	v := &visitor{console: web.Handler(), url: m.Node().WebURL()}
+	w := httptest.NewRecorder()
 	r := httptest.NewRequest(http.MethodPost, v.url+"/login", strings.NewReader(url.Values{"name": {account}, "password": {password}}.Encode()))
 	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-	if v.console.ServeHTTP(w, r); w.Code != http.StatusSeeOther {
+	v.console.ServeHTTP(w, r)
+	if w.Code != http.StatusSeeOther {
 		b.Fatalf("logging in: %d %s", w.Code, w.Body)
 	}
 	v.cookies = w.Result().Cookies()
@@ -242,11 +263,14 @@ func newVisitor(b *testing.B, m *node.Member) *visitor {
 func (v *visitor) get(b *testing.B, path, shows string) cost {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
-	w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, v.url+path, nil)
+	w := httptest.NewRecorder()
+	r := httptest.NewRequest(http.MethodGet, v.url+path, nil)
 	for _, c := range v.cookies {
 		r.AddCookie(c)
 	}
-	began, before := time.Now(), threadTime(b)
+
+	began := time.Now()
+	before := threadTime(b)
 	v.console.ServeHTTP(w, r)
 	took := cost{time.Since(began), threadTime(b) - before}
 	if w.Code != http.StatusOK || !bytes.Contains(w.Body.Bytes(), []byte(shows)) {

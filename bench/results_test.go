@@ -36,10 +36,12 @@ func (t *table) save(b *testing.B) {
 	if *resultsFile == "" {
 		return
 	}
+
 	old, err := os.ReadFile(*resultsFile)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		b.Fatal(err)
 	}
+
 	const heading = "\n## "
 	sections := slices.DeleteFunc(strings.Split(string(old), heading)[1:], func(s string) bool { return strings.HasPrefix(s, t.title+"\n") })
 	sections = append(sections, t.String())
@@ -56,7 +58,8 @@ func (t *table) add(what, measured, beside, ratio string) {
 // against adds a row for something that has a median and a worst case that it should keep to.
 func (t *table) against(what string, took []time.Duration, median, worst time.Duration) {
 	slices.Sort(took)
-	mid, last := took[len(took)/2], took[len(took)-1]
+	mid := took[len(took)/2]
+	last := took[len(took)-1]
 	t.add(what, fmt.Sprintf("median %s, worst %s of %d", ms(mid), ms(last), len(took)), fmt.Sprintf("aim %s, worst %s", ms(median), ms(worst)),
 		fmt.Sprintf("%.2f, %.2f", mid.Seconds()/median.Seconds(), last.Seconds()/worst.Seconds()))
 }
@@ -85,6 +88,7 @@ func (t *table) String() string {
 		text, _ := exec.Command(name, args...).Output()
 		return strings.TrimSpace(string(text))
 	}
+
 	fmt.Fprintf(&out, "%s\n\n%s\n\n"+
 		"- Commit: %s\n- Machine: %d cores (%s), %s on %s, %s\n- Load average (1, 5, 15 minutes): %s before, %s after. "+
 		"If it was above %d before, other programs were running, and times are longer than on a quiet machine.\n\n| what | measured | floor or aim | ratio |\n|---|---|---|---|\n",

@@ -34,11 +34,13 @@ func BenchmarkSigning(b *testing.B) {
 	if err := m.Slots.Create(b.Context(), console, node.NewSlot{Label: "code", Mode: fsm.Manual, Code: []byte(code)}); err != nil {
 		b.Fatal(err)
 	}
+
 	c.reopen(b)
 	t := c.token(b, 0, "code")
 	if _, err := t.GenerateEC([]byte("ec"), "ec"); err != nil {
 		b.Fatal(err)
 	}
+
 	key, err := rsa.GenerateKey(rand.Reader, 3072)
 	if err != nil {
 		b.Fatal(err)
@@ -46,15 +48,18 @@ func BenchmarkSigning(b *testing.B) {
 	if _, err := t.CreateRSA(key, []byte("rsa"), "rsa"); err != nil {
 		b.Fatal(err)
 	}
+
 	for began := time.Now(); len(m.State().Keys["code"]["node1"].Keys) < 2; time.Sleep(50 * time.Millisecond) {
 		if time.Since(began) > time.Minute {
 			b.Fatal("the node does not see the keys")
 		}
 	}
+
 	program, err := m.Signing.Add(b.Context(), console, requests.NewClient{Name: "bench", Slot: "code", PerMinute: 1_000_000})
 	if err != nil {
 		b.Fatal(err)
 	}
+
 	url := serve(b, m)
 	digest := sha256.Sum256([]byte("a release"))
 	for _, kind := range []struct{ name, id, mechanism string }{{"P-256", "ec", requests.ECDSA}, {"RSA-3072", "rsa", requests.RSAPKCS1}} {
@@ -86,6 +91,7 @@ func rate(b *testing.B, turn time.Duration, programs int, program func() func() 
 	for range programs {
 		ready = append(ready, program())
 	}
+
 	ctx, stop := context.WithTimeout(b.Context(), turn)
 	defer stop()
 	began := time.Now()
@@ -100,6 +106,7 @@ func rate(b *testing.B, turn time.Duration, programs int, program func() func() 
 			}
 		})
 	}
+
 	work.Wait()
 	return float64(done.Load()) / time.Since(began).Seconds()
 }
@@ -110,19 +117,24 @@ func (t *Token) signer(b *testing.B, id string, digest []byte) func() error {
 	if err != nil {
 		b.Fatal(err)
 	}
+
 	info, err := t.bare.ctx.GetSessionInfo(t.s)
 	if err != nil {
 		b.Fatal(err)
 	}
+
 	s, err := t.bare.ctx.OpenSession(info.SlotID, pkcs11.CKF_SERIAL_SESSION)
 	if err != nil {
 		b.Fatal(err)
 	}
-	mechanism, data := uint(pkcs11.CKM_ECDSA), digest
+
+	mechanism := uint(pkcs11.CKM_ECDSA)
+	data := digest
 	if id == "rsa" {
 		mechanism = pkcs11.CKM_RSA_PKCS
 		data = append([]byte{0x30, 0x31, 0x30, 0x0d, 0x06, 0x09, 0x60, 0x86, 0x48, 0x01, 0x65, 0x03, 0x04, 0x02, 0x01, 0x05, 0x00, 0x04, 0x20}, digest...) // DigestInfo of SHA-256
 	}
+
 	return func() error {
 		if err := t.bare.ctx.SignInit(s, []*pkcs11.Mechanism{pkcs11.NewMechanism(mechanism, nil)}, key); err != nil {
 			return err
@@ -140,6 +152,7 @@ func requester(url, token string, body []byte) func() error {
 		if err != nil {
 			return err
 		}
+
 		q.Header.Set("Authorization", "Bearer "+token)
 		q.Header.Set("Content-Type", "application/json")
 		a, err := client.Do(q)
@@ -147,6 +160,7 @@ func requester(url, token string, body []byte) func() error {
 			return err
 		}
 		defer a.Body.Close()
+
 		text, err := io.ReadAll(a.Body)
 		if err == nil && a.StatusCode != http.StatusOK {
 			err = fmt.Errorf("%s: %s", a.Status, text)

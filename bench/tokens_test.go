@@ -25,11 +25,13 @@ func newStock(b *testing.B, label string, keys int) stock {
 	if err != nil {
 		b.Fatal(err)
 	}
+
 	module.Close()
 	bare, err := OpenBare(soft.Path, soft.Env["SOFTHSM2_CONF"], dir)
 	if err != nil {
 		b.Fatal(err)
 	}
+
 	c := &benchCluster{bare: []*Bare{bare}}
 	c.makeKeys(b, c.token(b, 0, label), "P-256", keys)
 	return stock{label, info.Serial, filepath.Join(dir, "tokens")}

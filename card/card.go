@@ -165,6 +165,7 @@ func decodeBlock(text []byte, want, what string) ([]byte, error) {
 		}
 		return b, nil
 	}
+
 	return nil, err
 }
 
@@ -206,7 +207,7 @@ func (a Asked) Wants(point []byte) (share int, ok bool) {
 
 // Accepts reports whether the card with this public key can answer.
 func (a Asked) Accepts(point []byte) bool {
-	return a.Do == Register && len(a.Cards) == 0 || a.Names(point)
+	return (a.Do == Register && len(a.Cards) == 0) || a.Names(point)
 }
 
 // Names reports whether the request is for certain cards, and this is one of them.
@@ -240,13 +241,17 @@ func (a Asked) Answer(key ecdh.KeyExchanger) (answer Answer, err error) {
 		}
 		return answer, err
 	}
+
 	i, ok := a.Wants(point)
 	if !ok {
 		return answer, errors.New("this card does not open the keys in that backup")
 	}
+
 	s := a.Lock.Shares[i]
 	g, err := hsm.Ask{Public: a.Lock.Public, Share: i, Check: s.Check, Holders: s.Holders, Receiver: a.Lock.Receiver, About: answer.Request}.Give(key)
-	answer.Share, answer.Ephemeral, answer.Wrapped = i, g.Ephemeral, g.Wrapped
+	answer.Share = i
+	answer.Ephemeral = g.Ephemeral
+	answer.Wrapped = g.Wrapped
 	return answer, err
 }
 
@@ -284,7 +289,8 @@ func NewTest() (t Test, points [][]byte, err error) {
 		if err != nil {
 			return t, nil, err
 		}
-		t.keys, points = append(t.keys, k), append(points, k.PublicKey().Bytes())
+		points = append(points, k.PublicKey().Bytes())
+		t.keys = append(t.keys, k)
 	}
 	return t, points, nil
 }

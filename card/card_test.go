@@ -21,7 +21,8 @@ func newCards(t *testing.T, n int) (cards []*ecdh.PrivateKey, points [][]byte) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		cards, points = append(cards, k), append(points, k.PublicKey().Bytes())
+		points = append(points, k.PublicKey().Bytes())
+		cards = append(cards, k)
 	}
 	return cards, points
 }
@@ -33,10 +34,12 @@ func answer(t *testing.T, request string, key *ecdh.PrivateKey) string {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	a, err := asked.Answer(key)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	text, err := a.Text()
 	if err != nil {
 		t.Fatal(err)
@@ -52,6 +55,7 @@ func TestRound(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	collect := func(by string) *card.Round {
 		r, err := card.Collect(t.Context(), token, lock, card.Request{Cluster: "pki", Node: "node1", By: by, Until: time.Now().Add(time.Hour), Backup: &card.Backup{Node: "node1"}})
 		if err != nil {
@@ -60,13 +64,16 @@ func TestRound(t *testing.T) {
 		t.Cleanup(r.Close)
 		return r
 	}
-	r, other := collect("anna"), collect("bob")
+
+	r := collect("anna")
+	other := collect("bob")
 	refused := func(what, says, text string) {
 		t.Helper()
 		if opening, err := r.Take(t.Context(), []byte(text)); err == nil || opening != nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%s: %v, which does not say %q", what, err, says)
 		}
 	}
+
 	strangers, _ := newCards(t, 1)
 	asked, err := card.ParseRequest([]byte(r.Text()))
 	if err != nil {
@@ -75,6 +82,7 @@ func TestRound(t *testing.T) {
 	if _, err := asked.Answer(strangers[0]); err == nil || !strings.Contains(err.Error(), "does not open") {
 		t.Errorf("a card of another set: %v", err)
 	}
+
 	refused("an answer for another request", "another request", answer(t, other.Text(), cards[0]))
 	refused("a request instead of an answer", "not the answer of a card", r.Text())
 	refused("half of an answer", "copy all of it", answer(t, r.Text(), cards[0])[:200])
@@ -86,10 +94,12 @@ func TestRound(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	a, err := lie.Answer(cards[0])
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	a.Request = asked.Digest()
 	text, err := a.Text()
 	if err != nil {
@@ -118,6 +128,7 @@ func TestRegister(t *testing.T) {
 		}
 		return a
 	}
+
 	cards, points := newCards(t, 3)
 	for i, k := range cards {
 		text := answer(t, ask("Bob").Text(), k)
@@ -132,18 +143,22 @@ func TestRegister(t *testing.T) {
 			t.Error("an answer was good twice")
 		}
 	}
+
 	late := answer(t, ask("Bob").Text(), cards[0])
 	if _, _, err := desk.Registered([]byte(late), "account/anna", now.Add(2*time.Hour)); err == nil {
 		t.Error("an answer was good after a day")
 	}
+
 	asked, err := card.ParseRequest([]byte(ask("Bob").Text()))
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	a, err := asked.Answer(cards[0])
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	a.Point = points[1] // as if one had another card
 	text, err := a.Text()
 	if err != nil {

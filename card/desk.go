@@ -40,7 +40,8 @@ func (d *Desk) Give(r Request, now time.Time) (Asked, error) {
 	if err != nil {
 		return Asked{}, err
 	}
-	r.Do, r.Receiver = Give, receiver.PublicKey().Bytes()
+	r.Do = Give
+	r.Receiver = receiver.PublicKey().Bytes()
 	return d.ask(r, receiver, now)
 }
 
@@ -49,11 +50,13 @@ func (d *Desk) ask(r Request, receiver *ecdh.PrivateKey, now time.Time) (Asked, 
 	if err != nil {
 		return Asked{}, err
 	}
+
 	r.Points = points
 	a, err := Ask(r)
 	if err != nil {
 		return a, err
 	}
+
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	own := 0
@@ -61,10 +64,11 @@ func (d *Desk) ask(r Request, receiver *ecdh.PrivateKey, now time.Time) (Asked, 
 		if p.By == r.By {
 			own++
 		}
-		if now.After(p.Until) || p.By == r.By && own >= maxOpenRequests {
+		if now.After(p.Until) || (p.By == r.By && own >= maxOpenRequests) {
 			d.requests = slices.Delete(d.requests, i, i+1)
 		}
 	}
+
 	d.requests = append(d.requests, pending{a, test, receiver})
 	return a, nil
 }
@@ -91,6 +95,7 @@ func (d *Desk) Take(text []byte, by string, now time.Time, expected func(Asked) 
 	if err != nil {
 		return Taken{}, err
 	}
+
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	i := d.find(by, now, answer.Answers)
@@ -98,6 +103,7 @@ func (d *Desk) Take(text []byte, by string, now time.Time, expected func(Asked) 
 		return Taken{}, errors.New("this answer is for another request, or for one that has been answered or has expired: " +
 			"let the card answer the request that is shown now")
 	}
+
 	p := d.requests[i]
 	if !p.Accepts(answer.Point) {
 		return Taken{}, fmt.Errorf("the request is not for the card %s", Check(answer.Point))
@@ -105,6 +111,7 @@ func (d *Desk) Take(text []byte, by string, now time.Time, expected func(Asked) 
 	if !p.test.Passed(answer) {
 		return Taken{}, errors.New("the card did not prove that it has the key that it names: let it answer again")
 	}
+
 	t, err := p.takeShares(p.receiver, answer)
 	if err == nil {
 		d.requests = slices.Delete(d.requests, i, i+1)

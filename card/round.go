@@ -21,8 +21,10 @@ func Collect(ctx context.Context, token *hsm.Token, lock hsm.Lock, r Request) (*
 	if err != nil {
 		return nil, err
 	}
+
 	o.Rest()
-	r.Do, r.Lock = Open, &Lock{Public: lock.Public, Need: lock.Need, Shares: lock.Shares, Receiver: o.Receiver}
+	r.Do = Open
+	r.Lock = &Lock{Public: lock.Public, Need: lock.Need, Shares: lock.Shares, Receiver: o.Receiver}
 	a, err := Ask(r)
 	if err != nil {
 		o.Close()
@@ -47,6 +49,7 @@ func (r *Round) Take(ctx context.Context, text []byte) (*hsm.Opening, error) {
 	if !a.Answers(r.Asked) {
 		return nil, errors.New("this answer is for another request: let the card answer the request that is shown now")
 	}
+
 	share, ok := r.Wants(a.Point)
 	if !ok || share != a.Share {
 		return nil, fmt.Errorf("the card %s does not open the keys in this backup", Check(a.Point))
@@ -57,6 +60,7 @@ func (r *Round) Take(ctx context.Context, text []byte) (*hsm.Opening, error) {
 	if err := r.opening.Take(ctx, share, hsm.Given{Ephemeral: a.Ephemeral, Wrapped: a.Wrapped}); err != nil {
 		return nil, explainRestart(err)
 	}
+
 	r.given[share] = true
 	if r.Missing() > 0 {
 		return nil, nil

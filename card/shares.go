@@ -115,12 +115,14 @@ func (w *errorRecorder) ECDH(with *ecdh.PublicKey) (secret []byte, err error) {
 
 // giveShares decrypts the shares that the card has, and encrypts them for the request.
 func (a Asked) giveShares(key ecdh.KeyExchanger) ([][]byte, error) {
-	card, given := &errorRecorder{KeyExchanger: key}, make([][]byte, len(a.Wanted))
+	card := &errorRecorder{KeyExchanger: key}
+	given := make([][]byte, len(a.Wanted))
 	for i, w := range a.Wanted {
 		sealed := w.SealedFor(key.PublicKey().Bytes())
 		if sealed == nil {
 			continue
 		}
+
 		share, err := open(card, w.info(), sealed)
 		if card.err != nil {
 			return nil, card.err
@@ -128,12 +130,14 @@ func (a Asked) giveShares(key ecdh.KeyExchanger) ([][]byte, error) {
 		if err != nil {
 			return nil, fmt.Errorf("the request does not have a share of slot %q for this card, although it says so: it was damaged or forged", w.Slot)
 		}
+
 		given[i], err = seal(a.Receiver, answerInfo(a.Digest(), i), share)
 		clear(share)
 		if err != nil {
 			return nil, err
 		}
 	}
+
 	return given, nil
 }
 
@@ -143,6 +147,7 @@ func (a Asked) takeShares(receiver *ecdh.PrivateKey, answer Answer) (Taken, erro
 	if len(answer.Shares) != len(a.Wanted) {
 		return Taken{}, damaged
 	}
+
 	t := Taken{Asked: a, Point: answer.Point, File: answer.Software, Shares: make([][]byte, len(a.Wanted))}
 	for i, w := range a.Wanted {
 		if w.SealedFor(answer.Point) == nil {
@@ -154,6 +159,7 @@ func (a Asked) takeShares(receiver *ecdh.PrivateKey, answer Answer) (Taken, erro
 			return Taken{}, damaged
 		}
 	}
+
 	return t, nil
 }
 

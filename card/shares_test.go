@@ -23,7 +23,8 @@ func anyRequest(card.Asked) bool { return true }
 
 // giving returns a request for one share that a card has.
 func giving(key *ecdh.PrivateKey, share []byte) card.Request {
-	place, point := card.Place{Cluster: "c1", Slot: "root-ca", Split: "s1", Index: 2}, key.PublicKey().Bytes()
+	place := card.Place{Cluster: "c1", Slot: "root-ca", Split: "s1", Index: 2}
+	point := key.PublicKey().Bytes()
 	return card.Request{By: "anna", Until: time.Now().Add(time.Minute), Cards: [][]byte{point},
 		Wanted: []card.Wanted{{Place: place, Copies: []card.Copy{must(place.Seal(point, share))}}}}
 }
@@ -38,13 +39,20 @@ func TestGive(t *testing.T) {
 	for _, curve := range []ecdh.Curve{ecdh.P256(), ecdh.P384(), ecdh.P521()} {
 		var desk card.Desk
 		key := must(curve.GenerateKey(rand.Reader))
-		asked, other := must(desk.Give(giving(key, share), time.Now())), must(desk.Give(giving(key, share), time.Now()))
+		asked := must(desk.Give(giving(key, share), time.Now()))
+		other := must(desk.Give(giving(key, share), time.Now()))
 		answer := must(atDesk(asked, key))
 		take := func(a card.Answer, by string, at time.Time) (card.Taken, error) {
 			return desk.Take([]byte(must(a.Text())), by, at, anyRequest)
 		}
-		moved, unproved, cut := answer, answer, answer
-		moved.Request, unproved.Proof, cut.Shares = other.Digest(), nil, nil
+
+		moved := answer
+		unproved := answer
+		cut := answer
+		moved.Request = other.Digest()
+		unproved.Proof = nil
+		cut.Shares = nil
+
 		spliced := must(atDesk(other, key))
 		spliced.Shares = answer.Shares
 		for name, a := range map[string]card.Answer{"for another request": moved, "without proof": unproved, "without shares": cut, "with the shares of another answer": spliced} {
@@ -52,6 +60,7 @@ func TestGive(t *testing.T) {
 				t.Errorf("%v: an answer %s is taken", curve, name)
 			}
 		}
+
 		if _, err := take(answer, "bert", time.Now()); err == nil {
 			t.Error("somebody else brings the answer")
 		}
@@ -64,6 +73,7 @@ func TestGive(t *testing.T) {
 		if _, err := take(answer, "anna", time.Now()); err == nil {
 			t.Error("the answer is taken twice")
 		}
+
 		if _, err := desk.Find(asked.ID(), "anna", time.Now()); !errors.Is(err, card.ErrNoRequest) {
 			t.Errorf("the request is still open: %v", err)
 		}
@@ -96,7 +106,8 @@ type pulled struct {
 var errPulled = errors.New("removed")
 
 func (p *pulled) ECDH(with *ecdh.PublicKey) ([]byte, error) {
-	if p.left--; p.left < 0 {
+	p.left--
+	if p.left < 0 {
 		return nil, errPulled
 	}
 	return p.PrivateKey.ECDH(with)
@@ -116,10 +127,13 @@ func TestDeskIsBounded(t *testing.T) {
 	ask := func(by string) card.Asked {
 		return must(desk.Register(card.Request{By: by, Until: time.Now().Add(time.Minute)}, time.Now()))
 	}
-	berts, first := ask("bert"), ask("anna")
+
+	berts := ask("bert")
+	first := ask("anna")
 	for range 16 {
 		ask("anna")
 	}
+
 	if _, err := desk.Find(first.ID(), "anna", time.Now()); err == nil {
 		t.Error("one person keeps 17 requests")
 	}

@@ -36,12 +36,15 @@ func (d *diskWatch) around(next func(string, func() error) error) func(string, f
 		if place == "snapshot" {
 			return next(place, write)
 		}
+
 		d.mu.Lock()
 		d.running[place] = time.Now()
 		d.mu.Unlock()
+
 		err := next(place, write)
 		d.mu.Lock()
 		defer d.mu.Unlock()
+
 		delete(d.running, place)
 		if place == "raft log" {
 			d.failed = err
@@ -80,11 +83,13 @@ func (c *Cluster) mayLead() error {
 	if err := c.disk.stalled(); err != nil {
 		return err
 	}
+
 	c.disk.probing.Lock()
 	defer c.disk.probing.Unlock()
 	if c.disk.trouble() == nil {
 		return nil
 	}
+
 	return c.cfg.Write("raft log", func() error {
 		f, err := os.Create(filepath.Join(c.cfg.Dir, "probe.tmp"))
 		if err != nil {

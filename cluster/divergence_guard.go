@@ -67,12 +67,14 @@ func (t *gatekeeper) SetHeartbeatHandler(func(raft.RPC)) {
 		if t.refuses(rpc) {
 			return
 		}
+
 		q, ok := rpc.Command.(*raft.AppendEntriesRequest)
 		p := t.cluster.part.Load()
 		if !ok || p == nil || q.Term != p.raft.CurrentTerm() || p.raft.State() != raft.Follower {
 			t.pass(rpc)
 			return
 		}
+
 		p.heartbeat.Store(new(time.Now()))
 		select {
 		case t.answered <- raft.RPC{Command: q, RespChan: make(chan raft.RPCResponse, 1)}:
@@ -105,6 +107,7 @@ func (t *gatekeeper) refuses(rpc raft.RPC) bool {
 	if !ok {
 		return false
 	}
+
 	from := string(message.GetRPCHeader().ID)
 	var err error
 	switch q := message.(type) {
@@ -115,6 +118,7 @@ func (t *gatekeeper) refuses(rpc raft.RPC) bool {
 	case *raft.TimeoutNowRequest:
 		err = c.disk.trouble()
 	}
+
 	if c.diverged.has(from) {
 		err = ErrDiverged
 	}
@@ -136,10 +140,13 @@ func respondWithError(rpc raft.RPC, err error) {
 // replacesApplied reports whether a leader sends other entries than this node has applied. One of an earlier term may do that,
 // and Raft ignores it.
 func (c *Cluster) replacesApplied(q *raft.AppendEntriesRequest) bool {
-	p, applied := c.part.Load(), c.applied() // before the term, which may grow meanwhile
+	// before the term, which may grow meanwhile
+	p := c.part.Load()
+	applied := c.applied()
 	if p == nil || q.Term < p.raft.CurrentTerm() {
 		return false
 	}
+
 	for _, l := range q.Entries {
 		if l.Index > applied {
 			break
@@ -148,5 +155,6 @@ func (c *Cluster) replacesApplied(q *raft.AppendEntriesRequest) bool {
 			return true
 		}
 	}
+
 	return false
 }

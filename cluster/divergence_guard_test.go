@@ -25,14 +25,17 @@ func TestDeposedLeaderWritesNothing(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer c.Close()
+
 		transport := &fastHeartbeats{InmemTransport: newTransport("old")}
 		if err := c.Start(Network{Node: "old", Transport: transport, Forward: forwarder{w, "old"}}, true); err != nil {
 			t.Fatal(err)
 		}
+
 		r := c.part.Load().raft
 		w.wait("it leads", func() bool { return r.State() == raft.Leader })
 		time.Sleep(10 * time.Millisecond) // its loop waits
-		last, answer := r.LastIndex(), make(chan raft.RPCResponse, 1)
+		last := r.LastIndex()
+		answer := make(chan raft.RPCResponse, 1)
 		transport.handle(raft.RPC{Command: &raft.AppendEntriesRequest{RPCHeader: fromNewLeader, Term: r.CurrentTerm() + 1}, RespChan: answer})
 		if a := <-answer; a.Error != nil || !a.Response.(*raft.AppendEntriesResponse).Success {
 			t.Fatalf("the heartbeat is refused: %+v", a)
@@ -51,10 +54,12 @@ func TestOnlyComparedEntriesAreCommitted(t *testing.T) {
 		old := w.leader()
 		r := old.part.Load().raft
 		w.isolate(old.name, true)
-		common, term := r.LastIndex(), r.CurrentTerm()
+		common := r.LastIndex()
+		term := r.CurrentTerm()
 		r.Barrier(0)
 		w.wait("it has an entry of its own", func() bool { return r.LastIndex() > common })
-		other, to := newTransport("other"), raft.ServerAddress(old.name)
+		other := newTransport("other")
+		to := raft.ServerAddress(old.name)
 		other.Connect(to, old.transport)
 		q := &raft.AppendEntriesRequest{RPCHeader: fromNewLeader, Term: term + 1, PrevLogEntry: common, PrevLogTerm: term, LeaderCommitIndex: common + 1}
 		var a raft.AppendEntriesResponse

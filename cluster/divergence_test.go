@@ -70,15 +70,18 @@ func TestMajorityRolledBack(t *testing.T) {
 				w.stopAll("node1", "node2", "node3")
 				rollBack()
 				w.startAll("node2", "node3")
+
 				for range 2 { // so that their term is later than that of node1
 					old := w.leader().name
 					w.stopAll(old)
 					w.startAll(old)
 				}
+
 				leader := w.leader().name
 				if before {
 					w.change(9)
 				}
+
 				one := w.start("node1", false)
 				if before {
 					w.node(leader).Compare(t.Context(), "node1") // as a Link does
@@ -86,10 +89,12 @@ func TestMajorityRolledBack(t *testing.T) {
 					_, hash := fsm.NewJoinCode()
 					w.apply(leader, &fsm.AddInvite{Hash: hash, Seconds: 60}, anna)
 				}
+
 				time.Sleep(time.Minute)
 				if one.State().Hash() != lost || one.Status().Quorum {
 					t.Errorf("node1 has taken the other history, or believes in its leader: %+v", one.Status())
 				}
+
 				for _, pair := range [][2]string{{"node1", "node2"}, {"node3", "node1"}} {
 					if err := w.node(pair[0]).Compare(t.Context(), pair[1]); !errors.Is(err, ErrDiverged) {
 						t.Errorf("%s says of %s: %v", pair[0], pair[1], err)
@@ -98,6 +103,7 @@ func TestMajorityRolledBack(t *testing.T) {
 						t.Errorf("%s has entry %d in common with %s, not %d: %v", pair[0], seq, pair[1], common, err)
 					}
 				}
+
 				w.stopAll("node1")
 				if one = w.start("node1", false); one.State().Hash() != lost {
 					t.Error("node1 has lost its history in a restart")
@@ -151,18 +157,21 @@ func TestContradicts(t *testing.T) {
 
 func TestFullDiskDoesNotLead(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
-		w.bad, w.watch = newTrouble(), true
+		w.bad = newTrouble()
+		w.watch = true
 		w.grow(3)
 		full := w.leader()
 		w.bad.set(func() { w.bad.logFull = full.name })
 		full.Apply(t.Context(), &fsm.SetVote{Node: "node1", May: true}, anna) // fails, or is done by the next leader
 		w.wait("another node leads", func() bool { return w.leader().name != full.name })
+
 		for _, name := range full.Status().Voters { // the remaining one cannot be elected without the node that is full
 			if name != full.name && name != w.leader().name {
 				defer w.startAll(name)
 				w.stopAll(name)
 			}
 		}
+
 		other := w.leader()
 		if err := other.HandOver(full.name); err == nil || full.DiskError() == nil {
 			t.Errorf("it takes the lead: %v, %v", err, full.DiskError())
@@ -170,6 +179,7 @@ func TestFullDiskDoesNotLead(t *testing.T) {
 		if err := full.mayLead(); err == nil {
 			t.Error("it may stand for election")
 		}
+
 		w.bad.set(func() { w.bad.logFull = "" })
 		if err := errors.Join(full.mayLead(), full.DiskError()); err != nil {
 			t.Errorf("with room again: %v", err)
@@ -179,11 +189,15 @@ func TestFullDiskDoesNotLead(t *testing.T) {
 
 func TestLeaderWithFrozenDisk(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
-		w.bad, w.watch = newTrouble(), true
+		w.bad = newTrouble()
+		w.watch = true
 		w.grow(3)
-		frozen, other, thawed := w.leader(), w.follower(), make(chan struct{})
+		frozen := w.leader()
+		other := w.follower()
+		thawed := make(chan struct{})
 		thaw := sync.OnceFunc(func() { close(thawed) })
 		defer thaw()
+
 		w.bad.set(func() { w.bad.frozen = map[string]chan struct{}{frozen.name: thawed} })
 		var pending sync.WaitGroup
 		pending.Go(func() { frozen.Apply(t.Context(), &fsm.SetVote{Node: "node1", May: true}, anna) })
@@ -194,6 +208,7 @@ func TestLeaderWithFrozenDisk(t *testing.T) {
 		if frozen.DiskError() == nil || frozen.Status().Quorum {
 			t.Errorf("it says that all is well: %+v", frozen.Status())
 		}
+
 		thaw()
 		pending.Wait()
 		w.change(1)

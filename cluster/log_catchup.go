@@ -47,13 +47,16 @@ func (c *Cluster) sharedCommitted(ctx context.Context, p *part) uint64 {
 	case <-ctx.Done():
 		return 0
 	}
+
 	if q.answered > before {
 		return q.committed
 	}
+
 	number := q.begun.Add(1)
 	committed := c.leaderCommitted(ctx, p)
 	if ctx.Err() == nil { // others may have more time
-		q.answered, q.committed = number, committed
+		q.answered = number
+		q.committed = committed
 	}
 	return committed
 }
@@ -65,7 +68,7 @@ func (c *Cluster) leaderCommitted(ctx context.Context, p *part) uint64 {
 		reign, cancel := c.reign(ctx, p, leader, 0)
 		committed, answered := c.askCommitted(reign, p, leader)
 		cancel()
-		if committed > 0 || !answered && p.leader() == leader || !c.pause(ctx, outcomeLook) {
+		if committed > 0 || (!answered && p.leader() == leader) || !c.pause(ctx, outcomeLook) {
 			return committed
 		}
 	}

@@ -26,6 +26,7 @@ func TestCatchUpWithLeader(t *testing.T) {
 			w.apply(leader.name, &fsm.AddInvite{Hash: hash, Seconds: 3600}, anna)
 			return leader.State().Index
 		}
+
 		lagged := 0
 		for range 5 {
 			index := write()
@@ -44,6 +45,7 @@ func TestCatchUpWithLeader(t *testing.T) {
 				callers.Wait()
 			}
 		}
+
 		if lagged == 0 {
 			t.Error("no follower lagged, so nothing was tested")
 		}

@@ -53,12 +53,13 @@ func Inspect(dir string) Inspection {
 	gap := log.firstGap(base.Index)
 	for _, s := range damaged {
 		// The log replaces a snapshot if it leads up to the same entry.
-		if s.at.Index <= base.Index || !readable || gap == 0 && log.terms[s.at.Index] == s.at.Term {
+		if s.at.Index <= base.Index || !readable || (gap == 0 && log.terms[s.at.Index] == s.at.Term) {
 			in.Spare = append(in.Spare, s.BadFile)
 		} else {
 			in.Lost = append(in.Lost, s.BadFile)
 		}
 	}
+
 	switch {
 	case !readable || len(in.Lost) > 0:
 	case gap != 0:
@@ -79,28 +80,33 @@ type logSummary struct {
 // add checks a record of the log's database. It does not decode commands: one of a newer program is no damage.
 func (s *logSummary) add(bucket string, key, value []byte) error {
 	if bucket == "conf" {
-		s.rejoining = s.rejoining || bytes.Equal(key, sinceKey) && bytes.Equal(value, binary.BigEndian.AppendUint64(nil, notYet))
+		s.rejoining = s.rejoining || (bytes.Equal(key, sinceKey) && bytes.Equal(value, binary.BigEndian.AppendUint64(nil, notYet)))
 		if number := bytes.HasSuffix(key, []byte("Term")) || bytes.Equal(key, sinceKey); number && len(value) != 8 {
 			return fmt.Errorf("is damaged at %q", key)
 		}
 		return nil
 	}
+
 	unpack := func(b []byte, v any) bool { return codec.NewDecoderBytes(b, new(codec.MsgpackHandle)).Decode(v) == nil }
 	var l raft.Log
 	sound := bucket == "logs" && unpack(value, &l) && bytes.Equal(key, binary.BigEndian.AppendUint64(nil, l.Index)) && l.Term > 0
 	switch l.Type {
 	case raft.LogCommand:
-		sound, s.commands = sound && json.Valid(l.Data), true
+		sound = sound && json.Valid(l.Data)
+		s.commands = true
 	case raft.LogConfiguration:
 		var c raft.Configuration
 		sound = sound && unpack(l.Data, &c) && len(c.Servers) > 0
 	default:
 		sound = sound && (l.Type == raft.LogNoop || l.Type == raft.LogBarrier)
 	}
+
 	if !sound {
 		return fmt.Errorf("is damaged after entry %d", s.last)
 	}
-	s.terms[l.Index], s.last = l.Term, l.Index
+
+	s.terms[l.Index] = l.Term
+	s.last = l.Index
 	return nil
 }
 
@@ -144,16 +150,19 @@ func inspectSnapshots(dir string) (newest Reach, damaged []badSnapshot) {
 		if n, _ := fmt.Sscanf(e.Name(), "%d-%d-", &at.Term, &at.Index); n != 2 || filepath.Ext(path) == ".tmp" {
 			continue
 		}
+
 		bad := checkSnapshotFiles(path, at)
 		if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) { // a running node has replaced it
 			continue
 		}
+
 		if bad.Err != nil {
 			damaged = append(damaged, badSnapshot{bad, at})
 		} else if newest.Before(at) {
 			newest = at
 		}
 	}
+
 	slices.SortFunc(damaged, func(a, b badSnapshot) int { return cmp.Compare(b.at.Index, a.at.Index) })
 	return newest, damaged
 }
@@ -172,15 +181,18 @@ func checkSnapshotFiles(dir string, at Reach) BadFile {
 	if json.Unmarshal(b, &meta) != nil || meta.ID != filepath.Base(dir) || (Reach{meta.Term, meta.Index}) != at || len(meta.Configuration.Servers) == 0 {
 		return BadFile{path, errors.New("is damaged")}
 	}
+
 	path = filepath.Join(dir, "state.bin")
 	f, size, err := files.OpenRegular(path)
 	if err != nil {
 		return BadFile{path, err}
 	}
 	defer f.Close()
+
 	if size != meta.Size {
 		return BadFile{path, fmt.Errorf("has %d bytes instead of %d", size, meta.Size)}
 	}
+
 	sum := crc64.New(crc64.MakeTable(crc64.ECMA))
 	if _, err = io.Copy(sum, f); err == nil && !bytes.Equal(sum.Sum(nil), meta.CRC) {
 		err = errors.New("is damaged: its checksum is wrong")

@@ -81,15 +81,18 @@ func TestLostLogLosesNoChange(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		w.kill("node1")
 		m := w.wipe("node2")
 		w.start("node3", false)
 		for range 2 {
-			if time.Sleep(time.Minute); w.leads("") {
+			time.Sleep(time.Minute)
+			if w.leads("") {
 				t.Fatal("a node without the change leads")
 			}
 			m.VoteFrom(longest)
 		}
+
 		if err := m.Force(&fsm.ForceRule{Generation: fsm.NewID()}, console); !errors.Is(err, errRejoining) {
 			t.Errorf("forcing it: %v", err)
 		}
@@ -114,10 +117,12 @@ func TestLostLogFoundsNothing(t *testing.T) {
 		if err := w.wipe("node1").store.StoreLog(&first); err != nil {
 			t.Fatal(err)
 		}
+
 		w.stop("node1")
 		m := w.start("node1", true)
 		m.VoteFrom(Reach{})
-		if time.Sleep(time.Minute); w.leads("") || len(m.Status().Voters) != 1 {
+		time.Sleep(time.Minute)
+		if w.leads("") || len(m.Status().Voters) != 1 {
 			t.Errorf("%+v", m.Status())
 		}
 	})
@@ -130,6 +135,7 @@ func TestInspectSnapshots(t *testing.T) {
 		if err := w.nodes["node1"].part.Load().raft.Snapshot().Error(); err != nil {
 			t.Fatal(err)
 		}
+
 		w.check()
 		w.stop("node1")
 		dir := filepath.Join(w.dir, "node1")
@@ -139,6 +145,7 @@ func TestInspectSnapshots(t *testing.T) {
 				t.Errorf("%s: %v, %+v", what, err, in)
 			}
 		}
+
 		states, err := filepath.Glob(filepath.Join(dir, "snapshots", "*", "state.bin"))
 		want("sound", 0, 0, err)
 		want("cut, with the whole log", 1, 0, os.Truncate(states[0], 100))

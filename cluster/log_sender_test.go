@@ -21,24 +21,29 @@ func leaderCannotSpeakUnnoticed(t *testing.T, protocol int) {
 	inWorld(t, func(t *testing.T, w *world) {
 		w.protocol = protocol
 		w.grow(3)
-		leader, other := w.leader(), w.follower()
+		leader := w.leader()
+		other := w.follower()
 		if _, err := other.Apply(t.Context(), putApp("sent"), console); err != nil {
 			t.Fatal(err)
 		}
+
 		w.check()
 		if f := other.Forged(); len(f) != 0 {
 			t.Fatalf("its own commands count as forged: %+v", f)
 		}
+
 		write := func(entry []byte) {
 			t.Helper()
 			if err := leader.part.Load().raft.Apply(entry, proposeTimeout).Error(); err != nil {
 				t.Fatal(err)
 			}
 		}
+
 		never, err := fsm.EncodeLogEntry(putApp("never-sent"), fsm.Meta{Time: samples.Epoch, Node: other.name, Actor: console, Request: fsm.NewID()})
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		write(never)
 		write(again(t, leader.Cluster, "app/sent"))
 		w.check()
@@ -46,6 +51,7 @@ func leaderCannotSpeakUnnoticed(t *testing.T, protocol int) {
 		if len(f) != 2 || f[0].Kind != "app.put" || f[0].Actor != console || f[1].Kind != "app.put" || f[1].Index <= f[0].Index {
 			t.Errorf("%s was told of %+v; want what it never sent, and what came twice", other.name, f)
 		}
+
 		for _, n := range w.nodes {
 			if f := n.Forged(); len(f) != 0 {
 				t.Errorf("%s was told of %+v", n.name, f)
@@ -61,6 +67,7 @@ func again(t *testing.T, c *Cluster, object string) []byte {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for i := last; i > 0; i-- {
 		var l raft.Log
 		if err := c.store.GetLog(i, &l); err != nil {
@@ -69,6 +76,7 @@ func again(t *testing.T, c *Cluster, object string) []byte {
 		if l.Type != raft.LogCommand {
 			continue
 		}
+
 		e, err := fsm.DecodeLogEntry(l.Data)
 		if err != nil {
 			t.Fatal(err)
@@ -77,6 +85,7 @@ func again(t *testing.T, c *Cluster, object string) []byte {
 			return l.Data
 		}
 	}
+
 	t.Fatalf("no entry has made %s", object)
 	return nil
 }
@@ -88,14 +97,17 @@ func TestSenderKnowsItsCommands(t *testing.T) {
 		if err := s.sign(&r); err != nil {
 			t.Fatal(err)
 		}
+
 		cmd, err := fsm.DecodeCommand(r.Kind, r.Data)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		b, err := fsm.EncodeLogEntry(cmd, fsm.Meta{Time: time.Now(), Node: "node1", Actor: r.Actor, Request: r.ID})
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		e, err := fsm.DecodeLogEntry(b)
 		if err != nil {
 			t.Fatal(err)
@@ -103,6 +115,7 @@ func TestSenderKnowsItsCommands(t *testing.T) {
 		if _, ok := s.sent(e); !ok {
 			t.Errorf("%s is not known again: %s", r.Kind, r.Data)
 		}
+
 		e.Meta.Actor.Name += "x"
 		if _, ok := s.sent(e); ok {
 			t.Errorf("%s is known again in another name", r.Kind)
@@ -119,9 +132,11 @@ func TestNewNodeIsNoForger(t *testing.T) {
 	for i, status := range []fsm.NodeStatus{fsm.Connecting, fsm.Connected} {
 		s.checkEntry(before, uint64(100+i), &fsm.LogEntry{Kind: "node.connect", Meta: fsm.Meta{Node: "node4"}, Command: &fsm.ConnectNode{Status: status}})
 	}
+
 	if len(s.forged) != 0 {
 		t.Errorf("%+v", s.forged)
 	}
+
 	s.checkEntry(before, 102, &fsm.LogEntry{Kind: "app.put", Meta: fsm.Meta{Node: "node4", Request: "made up"}, Command: putApp("x")})
 	if len(s.forged) != 1 {
 		t.Errorf("%+v", s.forged)

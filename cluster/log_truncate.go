@@ -67,5 +67,6 @@ func (c *Cluster) dropReplacedLog() error {
 		}
 		c.logBase.Store(&Reach{s.Term, s.Index})
 	}
+
 	return err
 }

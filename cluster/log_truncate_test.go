@@ -22,7 +22,8 @@ type scripted struct {
 }
 
 func newScripted(t *testing.T, w *world, cfg Config) scripted {
-	cfg.Log, cfg.noSync = w.log, true
+	cfg.Log = w.log
+	cfg.noSync = true
 	c, err := Open(cfg)
 	if err != nil {
 		t.Fatal(err)
@@ -78,11 +79,13 @@ func TestFullDiskWhileEntriesAreReplaced(t *testing.T) {
 					return syscall.ENOSPC
 				}})
 				defer f.Close()
+
 				f.takes(1, Reach{}, 5)
 				full.Store(true)
 				if f.takes(2, Reach{1, 2}, 1) || f.DiskError() == nil {
 					t.Fatal("the failure is not reported")
 				}
+
 				full.Store(false)
 				time.Sleep(2 * diskPause)
 				if !f.takes(2, Reach{1, 2}, 2) || f.DiskError() != nil {
@@ -94,7 +97,8 @@ func TestFullDiskWhileEntriesAreReplaced(t *testing.T) {
 }
 
 func TestSnapshotReplacesUncommittedEntries(t *testing.T) {
-	at, honest := Reach{2, 20}, Position{Index: 4, Entry: logDigest(&raft.Log{Term: 2, Type: raft.LogNoop})}
+	at := Reach{2, 20}
+	honest := Position{Index: 4, Entry: logDigest(&raft.Log{Term: 2, Type: raft.LogNoop})}
 	for _, entries := range []uint64{5, 25} {
 		for _, crash := range []bool{false, true} {
 			t.Run(fmt.Sprint(entries, " entries, crash ", crash), func(t *testing.T) {
@@ -102,6 +106,7 @@ func TestSnapshotReplacesUncommittedEntries(t *testing.T) {
 					cfg := Config{Dir: t.TempDir()}
 					f := newScripted(t, w, cfg)
 					defer func() { f.Close() }()
+
 					restart := func() {
 						f.Close()
 						if in := Inspect(cfg.Dir); in.Log.Err != nil || len(in.Lost)+len(in.Spare) > 0 {
@@ -109,6 +114,7 @@ func TestSnapshotReplacesUncommittedEntries(t *testing.T) {
 						}
 						f = newScripted(t, w, cfg)
 					}
+
 					f.takes(1, Reach{}, entries)
 					if crash { // as soon as the snapshot is stored
 						sink, err := f.snaps.Create(raft.SnapshotVersionMax, at.Index, at.Term, onlyOther, 1, f.transport)
@@ -119,9 +125,11 @@ func TestSnapshotReplacesUncommittedEntries(t *testing.T) {
 					} else {
 						f.install(at)
 					}
+
 					if f.contradicts(honest) || f.cache.GetLog(honest.Index, new(raft.Log)) == nil {
 						t.Error("an entry that was never committed counts as history")
 					}
+
 					restart()
 					for i := range 2 { // a leader repeats a message whose answer is lost
 						if !f.takes(2, at, 2) {
@@ -145,12 +153,14 @@ func TestHeartbeatOnSlowDisk(t *testing.T) {
 			return write()
 		}})
 		defer f.Close()
+
 		r := f.part.Load().raft
 		beat := func(term uint64) bool {
 			answer := make(chan raft.RPCResponse, 1)
 			f.transport.handle(raft.RPC{Command: &raft.AppendEntriesRequest{RPCHeader: fromNewLeader, Term: term}, RespChan: answer})
 			return (<-answer).Response.(*raft.AppendEntriesResponse).Success
 		}
+
 		go f.takes(2, Reach{}, 1)
 		for range 4 {
 			time.Sleep(time.Second)
@@ -161,6 +171,7 @@ func TestHeartbeatOnSlowDisk(t *testing.T) {
 				t.Error("Raft has handled it beside its main loop")
 			}
 		}
+
 		time.Sleep(time.Minute)
 		beat(2)
 		synctest.Wait()

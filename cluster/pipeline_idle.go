@@ -37,12 +37,15 @@ func (d *drained) hold(p *part, q *raft.AppendEntriesRequest) error {
 	voter := slices.Contains(p.named(raft.Voter), d.node)
 	timer := time.NewTimer(beat)
 	defer timer.Stop()
+
 	for beats := 0; beats < holdBeats; {
-		progressed, moved := c.progress.wait(), c.moved.wait()
+		progressed := c.progress.wait()
+		moved := c.moved.wait()
 		if c.progress.stored.Load() > q.PrevLogEntry || p.raft.CommitIndex() > q.LeaderCommitIndex ||
 			p.raft.State() != raft.Leader || p.raft.CurrentTerm() != q.Term {
 			return nil
 		}
+
 		timer.Reset(beat - time.Duration(time.Now().UnixNano())%beat)
 		select {
 		case <-progressed:
@@ -50,12 +53,14 @@ func (d *drained) hold(p *part, q *raft.AppendEntriesRequest) error {
 		case <-p.ctx.Done():
 			return nil
 		case <-timer.C:
-			if beats++; voter || beats == holdBeats {
+			beats++
+			if voter || beats == holdBeats {
 				if _, err := d.send(q, new(raft.AppendEntriesResponse)); err != nil {
 					return err
 				}
 			}
 		}
 	}
+
 	return nil
 }

@@ -53,6 +53,7 @@ func logEntries(t testing.TB, c *Cluster) (entries []*fsm.LogEntry) {
 		}
 		entries = append(entries, e)
 	}
+
 	return entries
 }
 
@@ -86,6 +87,7 @@ func testReleasedLog(t *testing.T, files string, released int) {
 	if err := json.Unmarshal(text, &facts); err != nil {
 		t.Fatal(err)
 	}
+
 	c := openReleased(t, filepath.Join(files, "log.tar.gz"), ".")
 	s := c.State()
 	if s.Protocol() != released || s.Index != facts.Log.Index || s.Hash() != facts.Log.Hash {
@@ -93,7 +95,9 @@ func testReleasedLog(t *testing.T, files string, released int) {
 	}
 	checkChain(t, s)
 
-	names, renamed, renewed := map[string]string{}, false, false
+	names := map[string]string{}
+	renamed := false
+	renewed := false
 	for _, e := range logEntries(t, c) {
 		// The id of a request covers these bytes, and the leader encodes them again: see protocolSenders.
 		if data, err := json.Marshal(e.Command); err != nil || !bytes.Equal(data, e.Data) {
@@ -105,14 +109,16 @@ func testReleasedLog(t *testing.T, files string, released int) {
 		if report, ok := e.Command.(*fsm.ReportKeys); ok {
 			for _, h := range report.Put {
 				before, known := names[h.Fingerprint]
-				renamed = renamed || known && before != h.Label
+				renamed = renamed || (known && before != h.Label)
 				names[h.Fingerprint] = h.Label
 			}
 		}
 	}
+
 	for _, h := range s.Keys["demo-ca"]["node1"].Keys {
 		renewed = renewed || len(h.CertsGone) > 0
 	}
+
 	if !renamed || !renewed {
 		t.Errorf("the log reports a rename: %v, a renewal: %v", renamed, renewed)
 	}
@@ -127,14 +133,17 @@ func testReleasedSnapshot(t *testing.T, files string, released int) {
 	if err != nil || len(snapshots) != 1 {
 		t.Fatalf("snapshots: %v, %v", snapshots, err)
 	}
+
 	want, err := os.ReadFile(snapshots[0])
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	s, err := fsm.ReadSnapshot(bytes.NewReader(want))
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var got bytes.Buffer
 	if err := fsm.WriteSnapshot(s, &got); err != nil {
 		t.Fatal(err)
@@ -142,6 +151,7 @@ func testReleasedSnapshot(t *testing.T, files string, released int) {
 	if !bytes.Equal(got.Bytes(), want) {
 		t.Errorf("the snapshot is now\n%s\nand was\n%s", &got, want)
 	}
+
 	now := c.State()
 	if _, later := now.Apps["later"]; !later || now.Index <= s.Index || now.Protocol() != released {
 		t.Errorf("after the snapshot at entry %d: entry %d, protocol %d, applications %v", s.Index, now.Index, now.Protocol(), sorted(now.Apps))

@@ -27,6 +27,7 @@ func Address(number, label string) string {
 	if printable == label && len(prefix+label) <= maxAddress {
 		return prefix + label
 	}
+
 	sum := sha256.Sum256([]byte(label))
 	hash := fmt.Sprintf("~%x", sum[:4])
 	room := max(maxAddress-len(prefix)-len(hash), 0)
@@ -49,17 +50,18 @@ func (i Info) Find(address, label string) (TokenInfo, error) {
 			others = append(others, fmt.Sprintf("%q", t.Label))
 		}
 	}
+
 	err := &Error{Code: NoToken, Object: "token " + address}
 	switch {
 	case len(found) == 1:
 		return found[0], nil
 	case len(found) > 1 && found[0].Label != found[1].Label:
-		err.Code, err.Detail = NotUnique,
-			fmt.Sprintf("several tokens have this serial number: name one with its label, as in %q", Address(found[0].Number, found[0].Label))
+		err.Code = NotUnique
+		err.Detail = fmt.Sprintf("several tokens have this serial number: name one with its label, as in %q", Address(found[0].Number, found[0].Label))
 	case len(found) > 1:
-		err.Code, err.Detail = NotUnique,
-			fmt.Sprintf("several tokens have this serial number and the label %q: "+
-				"no authentication code is tried on either until one of them has another label, or is removed", found[0].Label)
+		err.Code = NotUnique
+		err.Detail = fmt.Sprintf("several tokens have this serial number and the label %q: "+
+			"no authentication code is tried on either until one of them has another label, or is removed", found[0].Label)
 	case len(others) > 0:
 		err.Detail = fmt.Sprintf("its label was %q, but the token with its serial number is called %s now, so no authentication code is tried there. "+
 			"If it is the same token, restore its label with the HSM's own tool", label, strings.Join(others, " and "))
@@ -67,6 +69,7 @@ func (i Info) Find(address, label string) (TokenInfo, error) {
 		err.Detail = "the module does not show it; is the device connected?"
 		err.Advice = i.changingSerial()
 	}
+
 	return TokenInfo{}, err
 }
 
@@ -90,13 +93,15 @@ func (m *Module) label(address string) string {
 func (m *Module) address(tokens []TokenInfo) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	shared, same := map[string]int{}, map[string]int{}
+	shared := map[string]int{}
+	same := map[string]int{}
 	for _, t := range tokens {
 		if t.Initialized {
 			shared[t.Number]++
 			same[Address(t.Number, t.Label)]++
 		}
 	}
+
 	for i := range tokens {
 		t := &tokens[i]
 		if !t.Initialized {
@@ -106,7 +111,7 @@ func (m *Module) address(tokens []TokenInfo) {
 		t.Twin = same[t.Serial] > 1
 		_, whole := m.known[t.Serial]
 		label, taken := m.known[t.Number]
-		if t.Number != "" && !whole && (taken && label == t.Label || !taken && shared[t.Number] == 1) {
+		if t.Number != "" && !whole && ((taken && label == t.Label) || (!taken && shared[t.Number] == 1)) {
 			t.Serial = t.Number
 		}
 	}
@@ -128,6 +133,7 @@ func (i Info) Free() (TokenInfo, error) {
 			doubtful = append(doubtful, fmt.Sprintf("%s counts as in use, because %s", name, t.Evidence))
 		}
 	}
+
 	err := &Error{Code: NoFreeSlot}
 	if len(doubtful) > 0 {
 		err.Detail = strings.Join(doubtful, "; ") + ". The module does not say that it is initialized, and to initialize it again would destroy its contents. " +

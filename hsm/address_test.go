@@ -56,6 +56,7 @@ func sharedSerial(t *testing.T, number string) {
 	cfg, faulty := hsmtest.NewFaulty(t, t.TempDir(), hsmtest.SoftHSM(t, t.TempDir()))
 	faulty.Disguise(t, hsmtest.Disguise{Serial: number})
 	m := hsmtest.Start(t, cfg)
+
 	codes := map[string]string{"payroll": "code of payroll", "invoices": "code of invoices"}
 	serials := map[string]string{}
 	for _, label := range []string{"payroll", "invoices"} {
@@ -68,15 +69,18 @@ func sharedSerial(t *testing.T, number string) {
 			t.Fatalf("%s as %s: %v", label, made.Serial, err)
 		}
 	}
+
 	want := map[string]string{"payroll": number, "invoices": number + ":invoices"}
 	if number == hsmtest.NoSerial {
 		want = map[string]string{"payroll": "label:payroll", "invoices": "label:invoices"}
 	}
+
 	for label := range want {
 		if serials[label] != want[label] {
 			t.Errorf("%s is addressed as %q, not %q", label, serials[label], want[label])
 		}
 	}
+
 	_, err := m.InitToken(t.Context(), "payroll", []byte("officer-0123456789"), []byte("another code"))
 	if !errors.Is(err, hsm.NotUnique) {
 		t.Errorf("another token that could not be told apart: %v", err)
@@ -90,21 +94,25 @@ func sharedSerial(t *testing.T, number string) {
 		if away != "" {
 			faulty.Set(t, hsmtest.Fault{Call: "C_GetTokenInfo", Slot: slot[away], Do: hsmtest.Return, Value: pkcs11.CKR_TOKEN_NOT_PRESENT})
 		}
+
 		m = hsmtest.Start(t, cfg)
 		for label, serial := range serials {
 			m.Know(serial, label)
 		}
+
 		for label, serial := range serials {
 			before := faulty.Logins(t)
 			err := m.Token(serial).Login(t.Context(), []byte(codes[label]), false)
-			if label == away && (!errors.Is(err, hsm.NoToken) || faulty.Logins(t) != before) || label != away && err != nil {
+			if (label == away && (!errors.Is(err, hsm.NoToken) || faulty.Logins(t) != before)) || (label != away && err != nil) {
 				t.Errorf("without %q, %s: %v; %d codes were tried", away, label, err, faulty.Logins(t)-before)
 			}
 		}
+
 		info, err := m.Info(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		for _, token := range info.Tokens {
 			if token.Initialized && (token.Serial != serials[token.Label] || !token.LoggedIn) {
 				t.Errorf("without %q, %s is listed as %+v", away, token.Label, token)
@@ -140,6 +148,7 @@ func TestTwins(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	m.Close()
 	faulty.Disguise(t, hsmtest.Disguise{Serial: "123"})
 	m = hsmtest.Start(t, cfg)
@@ -147,12 +156,14 @@ func TestTwins(t *testing.T) {
 	if err != nil || len(info.Tokens) != 3 || !slices.ContainsFunc(info.Tokens, func(i hsm.TokenInfo) bool { return i.Twin }) {
 		t.Fatalf("%+v, %v", info.Tokens, err)
 	}
+
 	for _, serial := range []string{info.Tokens[0].Serial, "123"} {
 		err := m.Token(serial).Login(t.Context(), []byte(hsmtest.Code), false)
 		if !errors.Is(err, hsm.NotUnique) || !strings.Contains(err.Error(), "label") {
 			t.Errorf("%s: %v", serial, err)
 		}
 	}
+
 	if n := faulty.Logins(t); n != 0 {
 		t.Errorf("%d codes were tried", n)
 	}

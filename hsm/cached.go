@@ -61,6 +61,7 @@ func (m *Module) learnCache(ctx context.Context, l *lease, info Info) {
 			m.lacks.known.Store(&r.Missing)
 		}
 	}
+
 	s := &objectSource{documented: ProfileOf(info).cache}
 	if s.documented != neverCaches {
 		path, _ := call[BytesReply](ctx, l, OpDatabase, Empty{}, keyDeadline) // without it, the clock decides
@@ -124,6 +125,7 @@ func (c comparison) due(next comparison, s *objectSource, kind caching, asked bo
 	case next.written.Equal(s.read), next.written.Equal(c.written) && slices.Equal(next.open, c.open):
 		return asked || since >= max(c.rest, databaseMaxPause)
 	}
+
 	return asked || since >= c.rest
 }
 
@@ -138,32 +140,42 @@ func (m *Module) followCache(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		s, kind := m.cache.source.Load(), m.caching()
+
+		s := m.cache.source.Load()
+		kind := m.caching()
 		if s == nil {
 			continue
 		}
 		if m.Profile().Family == FamilySmartCardHSM {
 			m.recordStale(m.followCards(ctx), true)
 		}
+
 		suspect := m.cache.suspect.Load()
 		if suspect {
-			kind, asked = caches, asked || time.Since(last.ended) >= last.rest
+			kind = caches
+			asked = asked || time.Since(last.ended) >= last.rest
 		}
+
 		next := comparison{source: s, open: m.openTokens(), written: s.written()}
 		if last.failed && (s != last.source || !slices.Equal(next.open, last.open)) { // the cause may be gone
 			last.rest = 0
 		}
-		if pause = cachedPause; s.database != "" || suspect {
+
+		pause = cachedPause
+		if s.database != "" || suspect {
 			pause = databasePause
 		}
+
 		asked = asked && len(next.open) > 0
 		if !last.due(next, s, kind, asked) {
 			continue
 		}
+
 		began := time.Now()
 		if suspect {
 			m.cache.suspect.Store(false) // first, so that a new suspicion is not lost
 		}
+
 		differs, err := m.catchUp(ctx, next.open, kind == caches)
 		if ctx.Err() != nil {
 			return
@@ -171,19 +183,26 @@ func (m *Module) followCache(ctx context.Context) {
 		if suspect && err != nil {
 			m.cache.suspect.Store(true)
 		}
+
 		m.recordStale(err, differs || m.caching() == caches)
-		next.ended, next.failed = time.Now(), err != nil
+		next.ended = time.Now()
+		next.failed = err != nil
 		if s.database == "" {
 			next.rest = comparePauseFactor * next.ended.Sub(began)
 		} else { // writes set the pace, so no difference can cause restarts in a row
 			m.cache.persistentDiff = nil
 		}
+
 		if errors.Is(err, errInUse) {
-			next.written, next.rest = time.Time{}, max(next.rest, databaseQuiet)
+			next.written = time.Time{}
+			next.rest = max(next.rest, databaseQuiet)
 		} else if err != nil {
-			next.written, next.rest = time.Time{}, min(max(next.rest, 2*last.rest, cachedPause), compareMaxPause)
+			next.written = time.Time{}
+			next.rest = min(max(next.rest, 2*last.rest, cachedPause), compareMaxPause)
 		}
-		last, asked = next, false
+
+		last = next
+		asked = false
 	}
 }
 

@@ -61,6 +61,7 @@ func TestCachingModule(t *testing.T) {
 					t.Errorf("%+v", e)
 				}
 			}
+
 			m := hsmtest.Start(t, cfg)
 			tok := hsmtest.NewToken(t, m, "ca")
 			createOnTPM(t, tpm, "rsa:1024", "a")
@@ -92,6 +93,7 @@ func TestCachingModuleWithChangedCode(t *testing.T) {
 			refusals.Add(1)
 		}
 	}
+
 	m := hsmtest.Start(t, cfg)
 	tok := hsmtest.NewToken(t, m, "ca")
 	pkcs11Tool(t, tpm, "ca", "--change-pin", "--new-pin", "another code")
@@ -105,6 +107,7 @@ func TestCachingModuleWithChangedCode(t *testing.T) {
 	if open, _ := tok.Holds([]byte(hsmtest.Code)); open || counted.Logins(t) != logins || refusals.Load() != 1 {
 		t.Errorf("after a restart: open %v, %d more logins, %d refusals", open, counted.Logins(t)-logins, refusals.Load())
 	}
+
 	if err := tok.Login(t.Context(), []byte("another code"), true); err != nil {
 		t.Fatal(err)
 	}
@@ -121,6 +124,7 @@ func TestCachingModuleInUse(t *testing.T) {
 	tok := hsmtest.NewToken(t, m, "ca")
 	createOnTPM(t, cfg, "rsa:1024", "a")
 	pid := m.PID()
+
 	ctx, stop := context.WithCancel(t.Context())
 	var work sync.WaitGroup
 	work.Go(func() {
@@ -133,10 +137,12 @@ func TestCachingModuleInUse(t *testing.T) {
 	})
 	defer work.Wait()
 	defer stop()
+
 	await.Until(t, time.Minute, "the restart is postponed", func() bool { return strings.Contains(m.Unnoticed(), "in use") })
 	if m.PID() != pid {
 		t.Error("the module was restarted")
 	}
+
 	stop()
 	awaitKeys(t, tok, nil, []string{"a"})
 	await.Until(t, time.Minute, "nothing is unnoticed", func() bool { return m.Unnoticed() == "" })
@@ -154,14 +160,17 @@ func TestModuleWithoutCache(t *testing.T) {
 		}
 		return call()
 	}
+
 	m := hsmtest.Start(t, cfg)
 	hsmtest.NewToken(t, m, "ca")
-	pid, logins := m.PID(), counted.Logins(t)
+	pid := m.PID()
+	logins := counted.Logins(t)
 	pkcs11Tool(t, soft, "ca", "--keypairgen", "--key-type", "EC:secp256r1", "--label", "a")
 	await.Until(t, time.Minute, "a second comparison begins", func() bool {
 		m.Fresh(t.Context()) // as "Refresh" does
 		return listings.Load() > 2
 	})
+
 	if m.PID() != pid || counted.Logins(t) != logins || m.Unnoticed() != "" {
 		t.Errorf("process %d, was %d; %d more logins; %q", m.PID(), pid, counted.Logins(t)-logins, m.Unnoticed())
 	}
@@ -188,7 +197,8 @@ func TestNShieldVariable(t *testing.T) {
 	t.Parallel()
 	const name = "CKNFAST_ASSUME_SINGLE_PROCESS"
 	for configured, want := range map[string]string{"": "0", "1": "1"} {
-		cfg, seen := hsmtest.SoftHSM(t, t.TempDir()), filepath.Join(t.TempDir(), "seen")
+		cfg := hsmtest.SoftHSM(t, t.TempDir())
+		seen := filepath.Join(t.TempDir(), "seen")
 		if configured != "" {
 			cfg.Env[name] = configured
 		}
@@ -217,5 +227,6 @@ func TestConcurrentSessionsOnTPM(t *testing.T) {
 			}
 		})
 	}
+
 	work.Wait()
 }

@@ -41,23 +41,29 @@ func Carry(transport, private, public []byte) (Carried, error) {
 		wrapped, err := rsa.EncryptOAEP(sha256.New(), rand.Reader, to, key, nil)
 		return Carried{Ephemeral: []byte{}, PackageKey: wrapped, Blob: WrapKWP(key, private)}, err
 	}
+
 	to, err := ecdh.P521().NewPublicKey(transport)
 	if err != nil {
 		return Carried{}, fmt.Errorf("the transport key of the slot: %w", err)
 	}
+
 	own, err := ecdh.P521().GenerateKey(rand.Reader)
 	if err != nil {
 		return Carried{}, err
 	}
+
 	shared, err := own.ECDH(to)
 	if err != nil {
 		return Carried{}, err
 	}
 	defer clear(shared)
+
 	c := Carried{Ephemeral: own.PublicKey().Bytes()}
 	kek := SubKey(shared, CarriedContext(transport, c.Ephemeral, public))
 	defer clear(kek)
-	c.PackageKey, c.Blob = WrapKWP(kek, key), WrapKWP(key, private)
+
+	c.PackageKey = WrapKWP(kek, key)
+	c.Blob = WrapKWP(key, private)
 	return c, nil
 }
 
@@ -67,12 +73,14 @@ func WrapKWP(kek, plain []byte) []byte {
 	if err != nil {
 		panic(err) // the key length is fixed by the callers
 	}
+
 	out := binary.BigEndian.AppendUint32([]byte{0xA6, 0x59, 0x59, 0xA6}, uint32(len(plain)))
 	out = append(out, plain...)
 	out = append(out, make([]byte, -len(plain)&7)...)
 	n := len(out)/8 - 1
 	var b [aes.BlockSize]byte
 	copy(b[:8], out)
+
 	for t := 1; t <= 6*n; t++ {
 		part := out[8*((t-1)%n+1):][:8]
 		copy(b[8:], part)
@@ -80,6 +88,7 @@ func WrapKWP(kek, plain []byte) []byte {
 		copy(part, b[8:])
 		binary.BigEndian.PutUint64(b[:8], binary.BigEndian.Uint64(b[:8])^uint64(t))
 	}
+
 	copy(out, b[:8])
 	return out
 }
@@ -91,7 +100,9 @@ func UnwrapKWP(kek, blob []byte) []byte {
 	if err != nil || n < 2 || len(blob)%8 != 0 {
 		return nil
 	}
-	plain, b := bytes.Clone(blob[8:]), [aes.BlockSize]byte(blob)
+
+	b := [aes.BlockSize]byte(blob)
+	plain := bytes.Clone(blob[8:])
 	for t := 6 * n; t > 0; t-- {
 		part := plain[8*((t-1)%n):][:8]
 		binary.BigEndian.PutUint64(b[:], binary.BigEndian.Uint64(b[:])^uint64(t))
@@ -99,6 +110,7 @@ func UnwrapKWP(kek, blob []byte) []byte {
 		block.Decrypt(b[:], b[:])
 		copy(part, b[8:])
 	}
+
 	plain = plain[:min(len(plain), int(binary.BigEndian.Uint32(b[4:])))]
 	if subtle.ConstantTimeCompare(WrapKWP(kek, plain), blob) != 1 {
 		return nil

@@ -63,6 +63,7 @@ func (m *Module) catchUp(ctx context.Context, open []string, login bool) (differ
 	if err != nil {
 		return false, err
 	}
+
 	hidden, stale, err := m.compare(ctx, open, current)
 	if err != nil {
 		return false, err
@@ -70,10 +71,12 @@ func (m *Module) catchUp(ctx context.Context, open []string, login bool) (differ
 	if login {
 		maps.Copy(hidden, stale)
 	}
+
 	m.cache.persistentDiff = m.cache.persistentDiff.common(hidden)
 	if hidden = hidden.without(m.cache.persistentDiff); len(hidden) == 0 {
 		return false, nil
 	}
+
 	if !login { // another program may have deleted them in between, and all tokens have to open again
 		if current, err = m.contentsInNewChild(ctx, open, true); err != nil {
 			return true, err
@@ -82,18 +85,22 @@ func (m *Module) catchUp(ctx context.Context, open []string, login bool) (differ
 			return false, nil
 		}
 	}
+
 	if err := m.restartIfIdle(ctx); err != nil {
 		return true, err
 	}
+
 	m.cfg.Log.Info("the module was restarted to show what other programs have changed")
 	still, stale, err := m.compare(ctx, open, current)
 	if err != nil {
 		return false, err
 	}
+
 	maps.Copy(still, stale)
 	if !login && len(hidden.without(still)) > 0 { // with a login it is known already, or was only a surplus of files
 		m.cache.shown.Store(true)
 	}
+
 	maps.Copy(hidden, m.cache.persistentDiff)
 	m.cache.persistentDiff = still.common(hidden)
 	return false, nil
@@ -105,6 +112,7 @@ func (m *Module) contentsInNewChild(ctx context.Context, open []string, login bo
 			return nil, err
 		}
 	}
+
 	if m.Profile().KeepsLoaded { // a login needs room in the TPM, too
 		m.loaded.mu.Lock()
 		defer m.loaded.mu.Unlock()
@@ -112,11 +120,13 @@ func (m *Module) contentsInNewChild(ctx context.Context, open []string, login bo
 			return nil, err
 		}
 	}
+
 	second, end, err := m.apart(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer end()
+
 	objects := objectSet{}
 	for _, serial := range open {
 		if login {
@@ -133,6 +143,7 @@ func (m *Module) contentsInNewChild(ctx context.Context, open []string, login bo
 		}
 		objects.add(serial, r.Bytes)
 	}
+
 	return objects, nil
 }
 
@@ -159,11 +170,13 @@ func (m *Module) loginInNewChild(ctx context.Context, second *lease, serial stri
 		return err
 	}
 	defer own.leave()
+
 	code, held := m.Token(serial).Code()
 	defer clear(code)
 	if !held {
 		return errInUse // it was closed meanwhile
 	}
+
 	_, err = call[Empty](ctx, second, OpLogin, CodeArgs{serial, m.label(serial), code}, codeDeadline)
 	if refused(err) {
 		m.update(func() { m.outdated[serial] = err })
@@ -185,26 +198,31 @@ func (m *Module) restartIfIdle(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	for _, t := range info.Tokens {
 		if held, _ := m.holds(t.Serial, nil); t.LoggedIn && !held {
 			return fmt.Errorf("token %q could not be activated again, because its authentication code has changed", t.Label)
 		}
 	}
+
 	working := func() bool { return time.Since(time.Unix(0, m.cache.worked.Load())) < compareQuiet }
 	if working() {
 		return errInUse
 	}
+
 	m.mu.Lock()
 	before := m.up
 	if before == nil || m.draining {
 		m.mu.Unlock()
 		return errInUse
 	}
+
 	m.draining = true
 	m.mu.Unlock()
 	for patience := time.After(compareDrain); ; {
 		m.mu.Lock()
-		busy, changed := m.busy, m.changed
+		busy := m.busy
+		changed := m.changed
 		m.mu.Unlock()
 		if busy == 0 && !working() {
 			break
@@ -216,6 +234,7 @@ func (m *Module) restartIfIdle(ctx context.Context) error {
 			return errInUse
 		}
 	}
+
 	before.asked.Store(true)
 	before.conn.rw.Close() // not killed, also if it is not yet known to cache: see dismiss
 	l, err := m.enter(ctx)

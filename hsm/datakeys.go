@@ -75,7 +75,8 @@ func (t *Token) UseDataKey(ctx context.Context, wrapping Key, m Mechanism, wrapp
 // withDataKey has the deadline of listings, because these operations also wait while a key is created.
 func (t *Token) withDataKey(ctx context.Context, op string, key Key, a DataKeyArgs) ([]byte, error) {
 	return t.withLoaded(ctx, key, func(ref Ref) ([]byte, error) {
-		a.Serial, a.Key = t.Serial, NamedRef{ref, key.ID, key.Label}
+		a.Serial = t.Serial
+		a.Key = NamedRef{ref, key.ID, key.Label}
 		r, err := once[BytesReply](ctx, t.module, op, a, listDeadline)
 		return r.Bytes, err
 	})

@@ -22,17 +22,22 @@ func TestDataKeysAcrossModules(t *testing.T) {
 		}
 		return b
 	}
+
 	soft := hsmtest.NewToken(t, hsmtest.Start(t, hsmtest.SoftHSM(t, t.TempDir())), "source")
 	nss := hsmtest.NewToken(t, hsmtest.Start(t, hsmtest.NSS(t, t.TempDir())), "target")
 	create := func(id byte, spec hsm.KeySpec) hsm.Key {
-		spec.ID, spec.Label, spec.Extractable = []byte{id}, spec.Usage.String(), true
+		spec.Label = spec.Usage.String()
+		spec.ID = []byte{id}
+		spec.Extractable = true
 		k, err := soft.Generate(ctx, spec)
 		must(nil, err)
 		return k
 	}
+
 	disk := create(1, hsm.KeySpec{Type: pubkey.EC, Curve: "P-384", Usage: hsm.UseDerive})
 	master := create(2, hsm.KeySpec{Type: hsm.AES, Bits: 256, Usage: hsm.UseWrap | hsm.UseUnwrap})
 	data := create(3, hsm.KeySpec{Type: hsm.AES, Bits: 192, Usage: hsm.UseEncrypt})
+
 	to := newReceiver(t, nss)
 	envelope, incoming := send(t, soft, to, disk, master)
 	for _, r := range receive(t, to, envelope, incoming) {
@@ -40,10 +45,12 @@ func TestDataKeysAcrossModules(t *testing.T) {
 			t.Fatal(r.Err)
 		}
 	}
+
 	copies := objects(t, nss).Keys
 	copyOf := func(k hsm.Key) hsm.Key {
 		return copies[slices.IndexFunc(copies, func(c hsm.Key) bool { return bytes.Equal(c.ID, k.ID) })]
 	}
+
 	if passed, err := nss.DataKeyMechanisms(ctx); len(passed) != 3 || copyOf(master).Usage != master.Usage || len(copyOf(master).Check) == 0 {
 		t.Errorf("NSS passes %q (%v), and has the wrapping key %+v", passed, err, copyOf(master))
 	}
@@ -52,6 +59,7 @@ func TestDataKeysAcrossModules(t *testing.T) {
 	if !bytes.Equal(must(soft.Derive(ctx, disk, point)), must(nss.Derive(ctx, copyOf(disk), point))) {
 		t.Error("the modules derive different secrets")
 	}
+
 	op := hsm.SecretOp{Mechanism: hsm.AESCBC, IV: make([]byte, 16), Data: []byte("a block of a key")}
 	for _, m := range []hsm.Mechanism{hsm.AESKW, hsm.AESKWP} {
 		blob := must(soft.WrapDataKey(ctx, master, m, data))
@@ -63,6 +71,7 @@ func TestDataKeysAcrossModules(t *testing.T) {
 			t.Errorf("%s with a damaged key: %v", m, err)
 		}
 	}
+
 	if left := objects(t, nss).Keys; len(left) != len(copies) {
 		t.Errorf("NSS has %d keys instead of %d", len(left), len(copies))
 	}

@@ -17,29 +17,34 @@ func TestDeviceFaults(t *testing.T) {
 	device := func(name string) hsmtest.Device {
 		return hsmtest.Devices[slices.IndexFunc(hsmtest.Devices, func(d hsmtest.Device) bool { return d.Name == name })]
 	}
+
 	try := func(t *testing.T, tok *hsm.Token, code string, want error) {
 		t.Helper()
 		if err := tok.Login(t.Context(), []byte(code), false); !errors.Is(err, want) {
 			t.Errorf("%q: %v, want %v", code, err, want)
 		}
 	}
+
 	start := func(t *testing.T, d hsmtest.Device) (tok *hsm.Token, dir string) {
 		dir = t.TempDir()
 		cfg, info := d.Start(t, dir, "payroll")
 		return hsmtest.Start(t, cfg).Token(info.Serial), dir
 	}
+
 	t.Run("a code of another length", func(t *testing.T) {
 		d := device("luna")
 		tok, _ := start(t, d)
 		try(t, tok, "short", hsm.CodeLength)
 		try(t, tok, d.Code, nil)
 	})
+
 	t.Run("a code of another form", func(t *testing.T) {
 		d := device("cloudhsm")
 		tok, _ := start(t, d)
 		try(t, tok, "no colon in it", hsm.WrongCode)
 		try(t, tok, d.Code, nil)
 	})
+
 	t.Run("a locked token", func(t *testing.T) {
 		d := device("sc-hsm")
 		tok, _ := start(t, d)
@@ -48,6 +53,7 @@ func TestDeviceFaults(t *testing.T) {
 		}
 		try(t, tok, d.Code, hsm.CodeLocked)
 	})
+
 	t.Run("a token that somebody has replaced", func(t *testing.T) {
 		d := device("nshield")
 		tok, dir := start(t, d)

@@ -120,10 +120,12 @@ func (t *Token) Ceremony(ctx context.Context, officerCode []byte) (*Ceremony, er
 	if err := checkCode(t.name(), officerCode); err != nil {
 		return nil, err
 	}
+
 	l, end, err := t.module.apart(ctx)
 	if err != nil {
 		return nil, err
 	}
+
 	sent := bytes.Clone(officerCode)
 	defer clear(sent)
 	var r ExportReply
@@ -143,7 +145,8 @@ func (c *Ceremony) Generate(ctx context.Context) (*Export, error) {
 	if err != nil {
 		return nil, err
 	}
-	key, end := &Export{r.Ephemeral, c.lease, r.Session}, c.end
+	key := &Export{r.Ephemeral, c.lease, r.Session}
+	end := c.end
 	if !c.lease.free { // that child outlives the ceremony
 		c.end = func() { key.Close(); end() }
 	}

@@ -47,6 +47,7 @@ func createDomain(t *testing.T, tokens ...*hsm.Token) (domain string, key *hsm.E
 			t.Fatal(err)
 		}
 	}
+
 	return domain, key
 }
 
@@ -83,15 +84,20 @@ func TestDomain(t *testing.T) {
 	for _, label := range []string{"a", "b", "outside"} {
 		tokens = append(tokens, hsmtest.NewToken(t, hsmtest.Start(t, hsmtest.SoftHSM(t, t.TempDir())), label))
 	}
+
 	spec := func(id string) hsm.KeySpec {
 		return hsm.KeySpec{Type: "EC", Curve: "P-256", ID: []byte(id), Label: id, Usage: hsm.UseSign, Extractable: true}
 	}
+
 	earlier := need(tokens[0].Generate(t.Context(), spec("earlier")))(t)
 	if _, err := tokens[0].Ceremony(t.Context(), []byte(hsmtest.Code)); !errors.Is(err, hsm.WrongCode) {
 		t.Fatalf("a ceremony with the user's code: %v", err)
 	}
+
 	domain, key := createDomain(t, tokens[:2]...)
-	a, b, outside := tokens[0].In(domain), tokens[1].In(domain), tokens[2].In(domain)
+	a := tokens[0].In(domain)
+	b := tokens[1].In(domain)
+	outside := tokens[2].In(domain)
 	if err := errors.Join(a.ProveDomain(t.Context()), b.ProveDomain(t.Context())); err != nil {
 		t.Fatal(err)
 	}
@@ -126,10 +132,12 @@ func TestDomain(t *testing.T) {
 	if err := errors.Join(tokens[0].In(next).DropOtherDomains(t.Context()), tokens[0].In(next).ProveDomain(t.Context())); err != nil {
 		t.Error(err)
 	}
+
 	relay := need(tokens[2].Relay(t.Context(), hsm.Scheme))(t)
 	defer relay.Close()
 	former := need(relay.HandOn(t.Context(), envelopeFor(t, key, relay.Public)))(t)
 	defer former.Close()
+
 	converted := need(former.Convert(t.Context(), next, []hsm.Incoming{{Key: ca, Blob: w.Blob, Domain: domain}}))(t)[0]
 	if converted.Err != nil {
 		t.Fatal(converted.Err)

@@ -7,7 +7,8 @@ import (
 
 // Equal reports whether two listings describe a key in the same way. For thousands of keys, reflection would take longer than copying one.
 func (k *Key) Equal(o *Key) bool {
-	p, q := &k.PublicStored, &o.PublicStored
+	p := &k.PublicStored
+	q := &o.PublicStored
 	return k.Ref == o.Ref && k.Class == o.Class && k.Type == o.Type && k.Bits == o.Bits && k.Curve == o.Curve && bytes.Equal(k.Params, o.Params) &&
 		bytes.Equal(k.ID, o.ID) && k.Label == o.Label && k.Alias == o.Alias && bytes.Equal(k.Public, o.Public) && k.Doubt == o.Doubt &&
 		k.Twin == o.Twin && bytes.Equal(k.Check, o.Check) && k.Usage == o.Usage && k.Sensitive == o.Sensitive && k.Extractable == o.Extractable &&

@@ -26,6 +26,7 @@ func changeEach(v reflect.Value, path string, changed func(field string)) {
 	default:
 		v.Set(reflect.ValueOf(1).Convert(v.Type()))
 	}
+
 	changed(path)
 }
 

@@ -62,6 +62,7 @@ func (m *Module) watchFiles(ctx context.Context) {
 	if dir == "" || m.cfg.Written == nil {
 		return
 	}
+
 	w, err := fsnotify.NewWatcher()
 	if err == nil {
 		defer w.Close()
@@ -71,12 +72,14 @@ func (m *Module) watchFiles(ctx context.Context) {
 		m.cfg.Log.Warn("the files of the module cannot be watched, so what other programs change is noticed later", "folder", dir, "error", err)
 		return
 	}
+
 	filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 		if err == nil && d.IsDir() {
 			w.Add(path) // a token that cannot be watched is polled
 		}
 		return nil
 	})
+
 	m.watched.Store(true)
 	defer m.watched.Store(false)
 	m.reportWrites(ctx, w, filepath.Clean(dir))
@@ -93,17 +96,20 @@ func (m *Module) reportWrites(ctx context.Context, w *fsnotify.Watcher, dir stri
 			if !ok {
 				return
 			}
+
 			if e.Name == dir && e.Has(fsnotify.Remove|fsnotify.Rename) {
 				m.cfg.Log.Warn("the folder of the module was moved or removed, so what other programs change is noticed later until the node is restarted", "folder", dir)
 				m.watched.Store(false)
 				m.cfg.Written("")
 				return
 			}
+
 			if e.Has(fsnotify.Create) && filepath.Dir(e.Name) == dir {
 				w.Add(e.Name) // a new token is a folder
 			}
 			if filepath.Base(e.Name) != "token.object" && filepath.Ext(e.Name) != ".lock" { // SoftHSM writes these at each login
-				written[m.tokenIn(filepath.Dir(e.Name))], last = true, time.Now()
+				written[m.tokenIn(filepath.Dir(e.Name))] = true
+				last = time.Now()
 			}
 		case <-w.Errors: // events were lost, so anything may have changed
 			written[""] = true
@@ -120,8 +126,10 @@ func (m *Module) reportWrites(ctx context.Context, w *fsnotify.Watcher, dir stri
 		case <-ctx.Done():
 			return
 		}
+
 		if collected == nil && len(written) > 0 {
-			first, collected = time.Now(), time.After(filesPause)
+			first = time.Now()
+			collected = time.After(filesPause)
 		}
 	}
 }

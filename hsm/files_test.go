@@ -22,11 +22,13 @@ func TestFilesAreWatched(t *testing.T) {
 		default:
 		}
 	}
+
 	m := hsmtest.Start(t, config)
 	tok := hsmtest.NewToken(t, m, "watched")
 	if !m.Watched() {
 		t.Fatal("the files of SoftHSM are not watched")
 	}
+
 	other := hsmtest.NewForeign(t, config, "watched", hsmtest.Code)
 	objects(t, tok)
 	for what, change := range map[string]func(){
@@ -43,6 +45,7 @@ func TestFilesAreWatched(t *testing.T) {
 				quiet = true
 			}
 		}
+
 		change()
 		select {
 		case serial := <-written:
@@ -53,6 +56,7 @@ func TestFilesAreWatched(t *testing.T) {
 			t.Errorf("nobody has told of %s", what)
 		}
 	}
+
 	if o, err := tok.Look(t.Context(), 0, hsm.LookFound); err != nil || len(o.Keys) != 1 || len(o.Certificates) != 1 {
 		t.Errorf("a look finds %d keys and %d certificates: %v", len(o.Keys), len(o.Certificates), err)
 	}
@@ -80,6 +84,7 @@ func TestFilesVanishAndReturn(t *testing.T) {
 	if len(objects(t, tok).Keys) != 1 {
 		t.Fatal("the key is not listed")
 	}
+
 	folders, _ := filepath.Glob(filepath.Join(dir, "tokens", "*"))
 	away := filepath.Join(dir, "away")
 	if err := os.Rename(folders[0], away); err != nil {

@@ -25,10 +25,12 @@ func TestFilesOfLargeToken(t *testing.T) {
 	if err := os.Symlink(config.Path, named); err != nil {
 		t.Fatal(err)
 	}
+
 	config.Path = named
 	token := hsmtest.NewToken(t, hsmtest.Start(t, config), "large")
 	other := hsmtest.NewForeign(t, soft, "large", hsmtest.Code)
 	other.Make([]byte("old"), "old", largeKeys)
+
 	look := func(depth hsm.Depth) hsm.Objects {
 		t.Helper()
 		o, err := token.Look(t.Context(), 0, depth)
@@ -37,6 +39,7 @@ func TestFilesOfLargeToken(t *testing.T) {
 		}
 		return o
 	}
+
 	find := func(o hsm.Objects, id []byte) hsm.Key {
 		t.Helper()
 		i := slices.IndexFunc(o.Keys, func(k hsm.Key) bool { return string(k.ID) == string(id) })
@@ -45,6 +48,7 @@ func TestFilesOfLargeToken(t *testing.T) {
 		}
 		return o.Keys[i]
 	}
+
 	look(hsm.LookAll)
 	look(hsm.LookAll)
 
@@ -55,10 +59,12 @@ func TestFilesOfLargeToken(t *testing.T) {
 	if _, err := token.Look(t.Context(), 0, hsm.LookNames); err == nil {
 		t.Error("the periodic look relies on the files")
 	}
+
 	other.Make([]byte("new"), "new", 1)
 	if _, err := token.Look(t.Context(), 0, hsm.LookAll); err == nil {
 		t.Error("a new file causes no search")
 	}
+
 	faulty.Set(t)
 	if o, err := token.LookWithin(t.Context(), 0, hsm.LookAll, time.Nanosecond); err != nil || o.More || !hasLabel(o, "new") {
 		t.Errorf("after a failed search the new key is missing, or old keys are compared for it: more: %v, %v", o.More, err)
@@ -91,6 +97,7 @@ func TestFilesOfLargeToken(t *testing.T) {
 		}
 		return o
 	}
+
 	fresh()
 	for n := range 3 {
 		id := []byte{'n', byte(n)}
@@ -114,15 +121,18 @@ func TestFilesOfLargeToken(t *testing.T) {
 		}
 		return o
 	}
+
 	before := listed()
 	clear(before.Keys)
 	if !hasLabel(listed(), "newer") {
 		t.Error("a caller has changed the listing of another")
 	}
+
 	other.Make([]byte("newest"), "newest", 1)
 	if !hasLabel(listed(), "newest") {
 		t.Error("a listing that reads no old file lacks a new key")
 	}
+
 	other.Delete([]byte("newest"))
 	if hasLabel(listed(), "newest") {
 		t.Error("a listing that reads no old file has a deleted key")

@@ -38,12 +38,15 @@ func (h *redactor) track(args any, output *lineLog) (done func()) {
 	default:
 		return func() {}
 	}
+
 	var own [][]byte
 	h.mu.Lock()
 	defer h.mu.Unlock()
+
 	if h.codes == nil {
 		h.codes = map[*byte][]byte{}
 	}
+
 	for _, code := range codes {
 		if len(code) > 0 {
 			c := bytes.Clone(code)
@@ -51,6 +54,7 @@ func (h *redactor) track(args any, output *lineLog) (done func()) {
 			h.codes[&c[0]] = c
 		}
 	}
+
 	return func() {
 		time.AfterFunc(redactDelay, func() {
 			output.awaitIdle()
@@ -103,11 +107,13 @@ func blankPart(text, code []byte) {
 			lower[i] = c + 'a' - 'A'
 		}
 	}
+
 	overwrite(text, lower, []byte(digits))
 	var pairs []string
 	for pair := range slices.Chunk([]byte(digits), 2) {
 		pairs = append(pairs, string(pair))
 	}
+
 	for _, between := range []string{" ", ":", ", ", " 0x", ", 0x"} {
 		overwrite(text, lower, []byte(strings.Join(pairs, between)))
 	}

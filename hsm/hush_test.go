@@ -34,7 +34,8 @@ func TestModuleThatPrintsCodes(t *testing.T) {
 	t.Parallel()
 	var log logged
 	cfg := hsmtest.SoftHSM(t, t.TempDir())
-	cfg.Env["PKCS11SPY"], cfg.Path = cfg.Path, hsmtest.Spy(t)
+	cfg.Env["PKCS11SPY"] = cfg.Path
+	cfg.Path = hsmtest.Spy(t)
 	cfg.Log = slog.New(slog.NewTextHandler(&log, nil))
 	m := hsmtest.Start(t, cfg)
 	tok := hsmtest.NewToken(t, m, "talks")
@@ -42,14 +43,17 @@ func TestModuleThatPrintsCodes(t *testing.T) {
 	if err := tok.SetCode(t.Context(), []byte(hsmtest.Code), []byte(long)); err != nil {
 		t.Fatal(err)
 	}
+
 	if err := tok.Login(t.Context(), []byte("wrong-code"), true); err == nil {
 		t.Fatal("a wrong code is taken")
 	}
+
 	m.Close()
 	said := log.String()
 	if !strings.Contains(said, "C_Login") || !strings.Contains(said, "(code)") {
 		t.Fatalf("the module prints nothing of a login:\n%.3000s", said)
 	}
+
 	for _, code := range []string{hsmtest.Code, long[:16], long[16:32], long[32:], "wrong-code"} {
 		if strings.Contains(said, code) {
 			t.Errorf("the log has the code %q", code)
@@ -67,7 +71,8 @@ func TestSlowLogHasNoCodes(t *testing.T) {
 	t.Parallel()
 	var log logged
 	cfg := hsmtest.SoftHSM(t, t.TempDir())
-	cfg.Env["PKCS11SPY"], cfg.Path = cfg.Path, hsmtest.Spy(t)
+	cfg.Env["PKCS11SPY"] = cfg.Path
+	cfg.Path = hsmtest.Spy(t)
 	cfg.Log = slog.New(slog.NewTextHandler(&log, nil))
 	m := hsmtest.Start(t, cfg)
 	tok := hsmtest.NewToken(t, m, "talks")
@@ -76,6 +81,7 @@ func TestSlowLogHasNoCodes(t *testing.T) {
 	if err := tok.SetCode(t.Context(), []byte(hsmtest.Code), []byte("another-code")); err != nil {
 		t.Fatal(err)
 	}
+
 	await.Until(t, time.Minute, "the call is in the log", func() bool { return strings.Contains(log.String(), "pNewPin") })
 	if strings.Contains(log.String(), hsmtest.Code) {
 		t.Error("the log has the old code")

@@ -23,28 +23,34 @@ func TestTokenReadDuringAnotherLogin(t *testing.T) {
 	if len(files) != 1 {
 		t.Fatalf("the files of tokens are %v", files)
 	}
+
 	content, err := os.ReadFile(files[0])
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	write := func(content []byte) {
 		t.Helper()
 		if err := os.WriteFile(files[0], content, 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	key, err := token.Generate(t.Context(), hsm.KeySpec{Type: "EC", Curve: "P-256", ID: []byte("old"), Usage: hsm.UseSign})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	signer, err := token.Signer(key)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	write(nil)
 	if _, err := module.Info(t.Context()); err != nil {
 		t.Fatal(err)
 	}
+
 	write(content)
 	other.Make([]byte("new"), "new", 1)
 	if _, err := signer.Sign(nil, make([]byte, 32), nil); err != nil { // SoftHSM notices the new object, and gives up

@@ -22,12 +22,16 @@ func TestTokenInUse(t *testing.T) {
 	ask := func() (hsm.TokenInfo, error) {
 		return m.InitToken(t.Context(), "new", []byte("officer-0123456789"), []byte(hsmtest.Code))
 	}
+
 	info, err := m.Info(t.Context())
 	if err != nil || len(info.Tokens) != 2 || info.Tokens[1].Initialized {
 		t.Fatalf("%+v, %v", info.Tokens, err)
 	}
-	slot, free := info.Tokens[0].SlotID, info.Tokens[1].SlotID
+
+	slot := info.Tokens[0].SlotID
+	free := info.Tokens[1].SlotID
 	const initialized, code = pkcs11.CKF_TOKEN_INITIALIZED, pkcs11.CKF_USER_PIN_INITIALIZED
+
 	noFree := hsmtest.Fault{Call: "C_GetTokenInfo", Slot: free, Do: hsmtest.Return, Value: pkcs11.CKR_TOKEN_NOT_PRESENT}
 	cannotLook := hsmtest.Fault{Call: "C_FindObjectsInit", Slot: slot, Do: hsmtest.Return, Value: pkcs11.CKR_DEVICE_ERROR}
 	for _, c := range []struct {
@@ -52,10 +56,12 @@ func TestTokenInUse(t *testing.T) {
 			}
 		}
 	}
+
 	faulty.Set(t)
 	if made, err := ask(); err != nil || made.SlotID == slot {
 		t.Errorf("with a free slot: %+v, %v", made, err)
 	}
+
 	faulty.Disguise(t, hsmtest.Disguise{})
 	if err := m.Restart(t.Context()); err != nil {
 		t.Fatal(err)
@@ -74,6 +80,7 @@ func TestTwoNewTokens(t *testing.T) {
 			made <- err
 		}()
 	}
+
 	if err := errors.Join(<-made, <-made); err != nil {
 		t.Error(err)
 	}

@@ -26,12 +26,14 @@ func TestKindsTravel(t *testing.T) {
 	if len(keys) != created {
 		t.Fatalf("%d keys are listed", len(keys))
 	}
+
 	envelope, incoming := send(t, from, to, keys...)
 	arrived := receive(t, to, envelope, incoming)
 	found := map[string]hsm.Key{}
 	for _, k := range objects(t, to.tok).Keys {
 		found[string(k.ID)] = k
 	}
+
 	for i, k := range keys {
 		if arrived[i].Err != nil {
 			t.Errorf("%s: %v", k.Name(), arrived[i].Err)
@@ -62,7 +64,10 @@ func TestFilled(t *testing.T) {
 
 // comparable is a key without what differs from token to token.
 func comparable(k hsm.Key) hsm.Key {
-	k.Ref, k.Local, k.Start, k.End = hsm.Ref{}, false, time.Time{}, time.Time{}
+	k.Ref = hsm.Ref{}
+	k.Local = false
+	k.Start = time.Time{}
+	k.End = time.Time{}
 	if k.Class == hsm.SecretKey {
 		k.Bits = 0 // SoftHSM forgets it
 	}
@@ -92,12 +97,15 @@ func TestCheckValuesOfShortSecrets(t *testing.T) {
 		other.CreateFrom(hsmtest.Template{pkcs11.CKA_TOKEN: true, pkcs11.CKA_CLASS: pkcs11.CKO_SECRET_KEY, pkcs11.CKA_KEY_TYPE: pkcs11.CKK_GENERIC_SECRET,
 			pkcs11.CKA_ID: []byte{byte(size)}, pkcs11.CKA_EXTRACTABLE: true, pkcs11.CKA_VALUE: bytes.Repeat([]byte{1}, size)})
 	}
+
 	checks := make([][]byte, 34)
 	for _, k := range objects(t, tok).Keys {
-		if checks[k.ID[0]] = k.Check; len(k.Check) == 0 {
+		checks[k.ID[0]] = k.Check
+		if len(k.Check) == 0 {
 			t.Errorf("a secret of %d bytes has no check value", k.ID[0])
 		}
 	}
+
 	const want = "4acbce112fc5d4fae352a649d00acb7f54aaedce300c2ce52420783787231609" // from SoftHSM 2.6.1
 	if got := fmt.Sprintf("%x", sha256.Sum256(bytes.Join(checks, nil))); got != want {
 		t.Errorf("the check values have the digest %s", got)

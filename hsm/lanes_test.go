@@ -79,12 +79,17 @@ func TestCallsForOneKey(t *testing.T) {
 			r.other.Create(private)
 			r.other.Create(public)
 		}
+
 		if got := r.calls(func() { objects(t, r.Token) }); got.Calls > 9*2*pairs+50 {
 			t.Errorf("the first listing of %d pairs takes %v", 2*pairs, got.By)
 		}
+
 		to := newReceiver(t, r.Token)
 		envelope, keys := send(t, source.Token, to, objects(t, source.Token).Keys...)
-		keys[0].ID, keys[0].Label, keys[0].PublicStored.ID = []byte("new"), "new", []byte("new")
+		keys[0].ID = []byte("new")
+		keys[0].Label = "new"
+		keys[0].PublicStored.ID = []byte("new")
+
 		keys[0].PublicStored.Label = "new"
 		var key hsm.Key
 		got := r.calls(func() {
@@ -97,22 +102,26 @@ func TestCallsForOneKey(t *testing.T) {
 			if err := r.Rename(t.Context(), keyWithID(t, objects(t, r.Token), keys[0].ID), []byte("newer"), "newer"); err != nil {
 				t.Fatal(err)
 			}
+
 			o, err := r.Look(t.Context(), 0, hsm.LookRecent)
 			if err != nil {
 				t.Fatal(err)
 			}
 			key = keyWithID(t, o, []byte("newer"))
 		})
+
 		// The clock decides how often the four new objects are read again.
 		if reads := got.By["C_GetAttributeValue"]; reads > 120 || !key.PublicObject {
 			t.Errorf("among %d objects: %d readings, and the result is %+v", 4*pairs, reads, key)
 		}
+
 		delete(got.By, "C_GetAttributeValue")
 		counts = append(counts, fmt.Sprint(got.By))
 		if idle := r.calls(func() { objects(t, r.Token) }); idle.Calls-idle.By["C_GetAttributeValue"] != 7 {
 			t.Errorf("a search among %d objects takes %v", 4*pairs, idle.By)
 		}
 	}
+
 	if counts[0] != counts[1] {
 		t.Errorf("a small token takes %s, and a large one %s", counts[0], counts[1])
 	}
@@ -131,16 +140,19 @@ func TestChangesOnALargeToken(t *testing.T) {
 				}
 				return o
 			}
+
 			for _, label := range []string{"wanted", "free again"} {
 				r.other.Relabel(oldID(1), label)
 				if k := keyWithID(t, listed(r.Named(t.Context(), hsm.Names{Labels: []string{"wanted"}})), oldID(1)); k.Label != label {
 					t.Errorf("the key %q is listed as %q", label, k.Label)
 				}
 			}
+
 			r.other.SetID(oldID(2), []byte("taken"))
 			if err := r.Rename(t.Context(), keyWithID(t, before, oldID(3)), []byte("taken"), "second"); hsm.CodeOf(err) != hsm.BadInput {
 				t.Errorf("giving a key the new ID of another: %v", err)
 			}
+
 			r.other.SetID(oldID(4), []byte("moved"))
 			r.other.SetClassID(oldID(7), []byte("half"), pkcs11.CKO_PUBLIC_KEY)
 			for id, want := range map[string]bool{"moved": true, "half": true, string(oldID(4)): false} {
@@ -148,10 +160,12 @@ func TestChangesOnALargeToken(t *testing.T) {
 					t.Errorf("the ID %q: %v, %v", id, has, err)
 				}
 			}
+
 			r.other.Relabel(oldID(5), "unasked")
 			if k := keyWithID(t, listed(r.Look(t.Context(), 0, hsm.LookAll)), oldID(5)); k.Label != "unasked" {
 				t.Errorf("a look at all names lists %q", k.Label)
 			}
+
 			r.other.AllowDerive(oldID(6))
 			if k := keyWithID(t, listed(r.Objects(t.Context(), 0, true)), oldID(6)); k.Usage&hsm.UseDerive == 0 {
 				t.Error("a fresh listing has the old usage")
@@ -171,20 +185,25 @@ func TestLanes(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			const damaged = 9
-			source, r := newRemote(t, 24), newRemote(t, 0, c.limit)
+			source := newRemote(t, 24)
+			r := newRemote(t, 0, c.limit)
 			r.Limit(c.sessions, c.told)
 			if err := r.Module().Restart(t.Context()); err != nil {
 				t.Fatal(err)
 			}
-			to, signing := newReceiver(t, r.Token), generate(t, r.Token, hsm.KeySpec{Type: "EC", Curve: "P-256"}, 1)
+
+			to := newReceiver(t, r.Token)
+			signing := generate(t, r.Token, hsm.KeySpec{Type: "EC", Curve: "P-256"}, 1)
 			envelope, keys := send(t, source.Token, to, objects(t, source.Token).Keys...)
 			issuer := hsm.Certificate{ID: []byte("ca"), DER: []byte(hsmtest.NewECPair(t, elliptic.P256()).Certificate(t, "ca", "")[pkcs11.CKA_VALUE])}
 			for i := damaged; i < len(keys); i++ {
 				keys[i].Certificates = []hsm.Certificate{issuer}
 			}
+
 			keys[damaged].Blob = keys[0].Blob
 			r.Delay(2 * time.Millisecond)
 			r.Take()
+
 			var signers sync.WaitGroup
 			for range 2 * c.sessions {
 				signers.Go(func() {
@@ -195,13 +214,15 @@ func TestLanes(t *testing.T) {
 					}
 				})
 			}
+
 			for i, a := range receive(t, to, envelope, keys) {
-				if (a.Err != nil) != (i == damaged) || a.Err == nil && hsm.VerifyProof(keys[i].Public, challenge, a.Proof) != nil {
+				if (a.Err != nil) != (i == damaged) || (a.Err == nil && hsm.VerifyProof(keys[i].Public, challenge, a.Proof) != nil) {
 					t.Errorf("key %d: %+v", i, a)
 				}
 			}
+
 			signers.Wait()
-			if got := r.Take(); c.told && got.Refused > 0 || (got.AtOnce == 1) != (c.limit != "") {
+			if got := r.Take(); (c.told && got.Refused > 0) || (got.AtOnce == 1) != (c.limit != "") {
 				t.Errorf("%d calls at once, %d sessions refused", got.AtOnce, got.Refused)
 			}
 			if got, want := len(r.other.Objects()), 2*(len(keys)-1)+2*2+1; got != want {
@@ -227,15 +248,18 @@ func TestLongListing(t *testing.T) {
 		private, _ := hsmtest.NewPair(t, secret, err).Halves(id, id)
 		other.Create(private)
 	}
+
 	network.Delay(25 * time.Millisecond)
 	began := time.Now()
 	var listing sync.WaitGroup
 	defer listing.Wait()
+
 	listing.Go(func() {
 		if o, err := tok.Objects(t.Context(), 0, false); err != nil || len(o.Keys) != 302 || time.Since(began) < patience {
 			t.Errorf("%d keys after %v: %v", len(o.Keys), time.Since(began), err)
 		}
 	})
+
 	await.Until(t, time.Minute, "the listing runs", func() bool { return !tok.Module().Progressed().IsZero() })
 	found, err := tok.Find(t.Context(), []byte("first"), oldID(7))
 	if err != nil || len(found.Keys) != 3 {
@@ -245,6 +269,7 @@ func TestLongListing(t *testing.T) {
 		t.Errorf("the signature has failed, or has waited for the listing: %v", err)
 	}
 	defer time.AfterFunc(time.Until(began.Add(patience+2*time.Second)), func() { network.Delay(0) }).Stop()
+
 	if has, err := tok.HasID(t.Context(), oldID(7)); !has || err != nil {
 		t.Errorf("asking for an ID meanwhile: %v, %v", has, err)
 	}

@@ -32,11 +32,15 @@ func (m *Module) await(ctx context.Context, job bool) (*lease, error) {
 			m.mu.Unlock()
 			return l, nil
 		}
-		failing, changed := m.failing, m.changed
+
+		failing := m.failing
+		changed := m.changed
 		m.mu.Unlock()
+
 		if failing != nil {
 			return nil, &Error{Code: Down, Object: "module " + m.cfg.Name, Detail: failing.Error()}
 		}
+
 		select {
 		case <-changed:
 		case <-ctx.Done():
@@ -54,7 +58,8 @@ func (l *lease) leave() {
 
 // count adds the lease to those given out, or takes it away. The caller holds m.mu.
 func (l *lease) count(n int) {
-	if l.m.busy += n; l.job {
+	l.m.busy += n
+	if l.job {
 		l.m.jobs += n
 	}
 }
@@ -82,6 +87,7 @@ func call[R any](ctx context.Context, l *lease, op string, args any, limit time.
 		limit = min(limit, p)
 	}
 	defer l.m.secret.track(args, l.p.output)()
+
 	err := l.m.guard(op, func() error {
 		f, err := l.p.conn.roundTrip(ctx, op, args, limit)
 		if errors.Is(err, errDeadline) {
@@ -90,6 +96,7 @@ func call[R any](ctx context.Context, l *lease, op string, args any, limit time.
 			l.p.kill()
 			return &Error{Code: Timeout, Object: "module " + l.m.cfg.Name, Detail: op}
 		}
+
 		if !l.free && !retryableOps[op] {
 			l.m.cache.worked.Store(time.Now().UnixNano())
 		}
@@ -103,9 +110,11 @@ func call[R any](ctx context.Context, l *lease, op string, args any, limit time.
 			return l.m.Profile().advise(err)
 		}
 		defer f.wipe()
+
 		l.p.worked.Store(!l.free)
 		defer l.m.adviseKeys(&reply)
 		return f.body(&reply)
 	})
+
 	return reply, err
 }

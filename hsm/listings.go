@@ -56,7 +56,8 @@ func replace[T any](old, changed []T, ref func(*T) Ref, replaced map[Ref]bool) [
 	list := slices.Grow([]T(nil), len(old)+len(changed))
 	for i := range old {
 		for len(changed) > 0 && ref(&changed[0]).Handle < ref(&old[i]).Handle {
-			list, changed = append(list, changed[0]), changed[1:]
+			list = append(list, changed[0])
+			changed = changed[1:]
 		}
 		if !replaced[ref(&old[i])] {
 			list = append(list, old[i])
@@ -81,6 +82,7 @@ func (t *Token) fetch(ctx context.Context, op string, args any, last Objects, ge
 	if changes.Unchanged {
 		return last.since(generation), nil
 	}
+
 	o := changes.AppliedTo(last)
 	t.module.mu.Lock()
 	if _, open := t.module.held[t.Serial]; open {

@@ -12,7 +12,7 @@ import (
 // RetryStale calls f with what was listed earlier. If that fails with Stale or one of also, it calls f once more with the result of relist.
 func RetryStale[T any](listed T, relist func() (T, error), f func(T) error, also ...error) error {
 	err := f(listed)
-	if err == nil || !errors.Is(err, Stale) && !slices.ContainsFunc(also, func(e error) bool { return errors.Is(err, e) }) {
+	if err == nil || (!errors.Is(err, Stale) && !slices.ContainsFunc(also, func(e error) bool { return errors.Is(err, e) })) {
 		return err
 	}
 	if listed, err = relist(); err != nil {

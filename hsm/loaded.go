@@ -38,7 +38,8 @@ func (m *Module) makeRoom(ctx context.Context, public []byte) error {
 			return err
 		}
 	}
-	m.loaded.in, m.loaded.key = m.child(), public
+	m.loaded.in = m.child()
+	m.loaded.key = public
 	return nil
 }
 

@@ -44,12 +44,14 @@ func (l Lock) Check() error {
 	bad := func(format string, a ...any) error {
 		return &Error{Code: BadInput, Object: "backup key", Detail: fmt.Sprintf(format, a...)}
 	}
+
 	if _, err := ecdh.P521().NewPublicKey(l.Public); err != nil {
 		return bad("its public half is no point on P-521")
 	}
 	if n := len(l.Shares); n > MaxShares || l.Need < 1 || l.Need > n {
 		return bad("%d of %d shares are to open it", l.Need, n)
 	}
+
 	for i, s := range l.Shares {
 		if len(s.Check) != 16 || len(s.Holders) == 0 || len(s.Holders) > MaxBatch {
 			return bad("share %d has no check value, or no holders", i+1)
@@ -63,9 +65,11 @@ func (l Lock) Check() error {
 			}
 		}
 	}
+
 	if !slices.EqualFunc(l.Boxes, Groups(len(l.Shares), l.Need), func(b Box, group []int) bool { return slices.Equal(b.Shares, group) }) {
 		return bad("its boxes are not those of %d of %d shares", l.Need, len(l.Shares))
 	}
+
 	for _, b := range l.Boxes {
 		if n := len(b.Blob); n < 16 || n > 1024 || n%8 != 0 {
 			return bad("a box of %d bytes", n)

@@ -20,7 +20,8 @@ func holders(t *testing.T, curves ...ecdh.Curve) (keys []*ecdh.PrivateKey, point
 		if err != nil {
 			t.Fatal(err)
 		}
-		keys, points = append(keys, k), append(points, k.PublicKey().Bytes())
+		points = append(points, k.PublicKey().Bytes())
+		keys = append(keys, k)
 	}
 	return keys, points
 }
@@ -42,6 +43,7 @@ func TestLock(t *testing.T) {
 		keys []*ecdh.PrivateKey
 		lock hsm.Lock
 	}
+
 	var locks []made
 	var tokens []*hsm.Token
 	for _, mod := range modules {
@@ -59,6 +61,7 @@ func TestLock(t *testing.T) {
 			locks = append(locks, made{keys, l})
 		}
 	}
+
 	for _, tok := range tokens {
 		for _, m := range locks {
 			for n := range m.lock.Need + 1 {
@@ -75,6 +78,7 @@ func TestLock(t *testing.T) {
 							}
 						}
 					}
+
 					want := error(nil)
 					if n < m.lock.Need {
 						want = hsm.TooFew
@@ -85,6 +89,7 @@ func TestLock(t *testing.T) {
 				}
 			}
 		}
+
 		if o := objects(t, tok); len(o.Keys) != 0 || o.Loose != 0 {
 			t.Errorf("%d keys are left on the token", len(o.Keys))
 		}
@@ -99,10 +104,12 @@ func TestLockRefused(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		other, err := tok.MakeLock(t.Context(), 1, points)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		flip := func(b *[]byte, at int) { *b = bytes.Clone(*b); (*b)[at] ^= 1 }
 		for name, damage := range map[string]func(*hsm.Lock){
 			"nothing":                   func(l *hsm.Lock) {},
@@ -128,6 +135,7 @@ func TestLockRefused(t *testing.T) {
 				t.Errorf("%s: %v", name, err)
 			}
 		}
+
 		strangers, _ := holders(t, ecdh.P521())
 		if err := openWith(t, tok, whole, strangers[0]); !errors.Is(err, hsm.WrongHolder) {
 			t.Errorf("a stranger's key: %v", err)
@@ -181,22 +189,26 @@ func TestHandOn(t *testing.T) {
 				if err := o.Open(t.Context()); err != nil {
 					t.Fatal(err)
 				}
+
 				damaged := envelope
 				damaged.PackageKey = bytes.Clone(damaged.PackageKey)
 				damaged.PackageKey[8] ^= 1
 				if _, err := o.HandOn(t.Context(), damaged); !errors.Is(err, hsm.BadWrapped) {
 					t.Errorf("a damaged package key: %v", err)
 				}
+
 				exp, err := o.HandOn(t.Context(), envelope)
 				if err != nil {
 					t.Fatal(err)
 				}
 				defer exp.Close()
+
 				o.Close() // the backup key is not needed any more
 				packageKey, err := exp.Address(t.Context(), hsm.Receiver{Transport: to.point, Context: to.context})
 				if err != nil {
 					t.Fatal(err)
 				}
+
 				for i, r := range receive(t, to, hsm.Envelope{Transport: to.transport.Ref, Ephemeral: exp.Ephemeral, Context: to.context, PackageKey: packageKey}, incoming) {
 					if r.Err != nil {
 						t.Errorf("%s: %v", incoming[i].Kind(), r.Err)
@@ -216,21 +228,26 @@ func TestTry(t *testing.T) {
 		var incoming []hsm.Incoming
 		for i, s := range kinds {
 			k := generate(t, tok, s, byte(i+1))
-			refs, incoming = append(refs, k.Ref), append(incoming, hsm.Incoming{Key: k})
+			refs = append(refs, k.Ref)
+			incoming = append(incoming, hsm.Incoming{Key: k})
 		}
+
 		before := len(objects(t, tok).Keys)
 		exp, err := tok.Export(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer exp.Close()
+
 		wrapped, err := exp.Wrap(t.Context(), refs)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		for i, w := range wrapped {
 			incoming[i].Blob = w.Blob
 		}
+
 		damaged := incoming[1]
 		damaged.Blob = bytes.Clone(damaged.Blob)
 		damaged.Blob[20] ^= 1
@@ -240,6 +257,7 @@ func TestTry(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		for i, k := range incoming {
 			if tried[i].Err != nil {
 				t.Errorf("%s: %v", k.Kind(), tried[i].Err)
@@ -249,11 +267,13 @@ func TestTry(t *testing.T) {
 				}
 			}
 		}
+
 		for _, r := range tried[len(incoming):] {
 			if r.Err == nil {
 				t.Error("a damaged blob, or another key's, was found good")
 			}
 		}
+
 		if o := objects(t, tok); len(o.Keys) != before+1 || o.Loose != 0 {
 			t.Errorf("%d keys are on the token, want %d", len(o.Keys), before+1)
 		}

@@ -42,7 +42,8 @@ func liftLimit() bool {
 
 // mayIgnoreLimit reports whether this process has CAP_IPC_LOCK.
 func mayIgnoreLimit() bool {
-	head, data := unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}, [2]unix.CapUserData{}
+	head := unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}
+	data := [2]unix.CapUserData{}
 	return unix.Capget(&head, &data[0]) == nil && data[0].Effective&(1<<unix.CAP_IPC_LOCK) != 0
 }
 

@@ -16,15 +16,18 @@ func TestMakers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var sections []string
 	for _, m := range regexp.MustCompile(`(?m)^## (.*)$`).FindAllStringSubmatch(string(guide), -1) {
 		sections = append(sections, strings.ReplaceAll(strings.ToLower(m[1]), " ", "-"))
 	}
+
 	for _, m := range hsm.Makers() {
 		if !slices.Contains(sections, m.Guide) {
 			t.Errorf("%s: the guide has no section %q", m.Name, m.Guide)
 		}
 	}
+
 	for _, c := range []struct{ manufacturer, description, model, want string }{
 		{"SafeNet", "Chrystoki", "Luna K7", "Thales Luna"},
 		{"nCipher Corp. Ltd", "nFast PKCS#11", "", "Entrust nShield"},
@@ -50,6 +53,7 @@ func TestProfiles(t *testing.T) {
 			t.Errorf("%s has no source", m.Name)
 		}
 	}
+
 	const yubico = "Yubico (www.yubico.com)"
 	if p := hsm.ProfileOf(hsm.Info{Manufacturer: yubico, Description: "PKCS#11 PIV Library (SP-800-73)"}); p.Terse || p.Creation != hsm.InPIVSlot {
 		t.Errorf("a YubiKey: %+v", p)
@@ -57,11 +61,13 @@ func TestProfiles(t *testing.T) {
 	if p := hsm.ProfileOf(hsm.Info{Manufacturer: "PKCS#11 Kit", Tokens: []hsm.TokenInfo{{Manufacturer: "Mozilla Foundation"}}}); !p.Software || p.OneToken != "" {
 		t.Errorf("NSS behind a proxy: %+v", p)
 	}
+
 	for version, old := range map[string]bool{"2.6": true, "2.7": false, "2.10": false} {
 		if p := hsm.ProfileOf(hsm.Info{Manufacturer: "SoftHSM", Version: version}); p.NoEdwards != old {
 			t.Errorf("SoftHSM %s: %+v", version, p)
 		}
 	}
+
 	for _, c := range []struct {
 		module, firmware string
 		hides            bool

@@ -28,6 +28,7 @@ func addFiles(cmd *exec.Cmd, cfg Config) (files []*os.File, err error) {
 		}
 		contents[SecretsPassed] = text
 	}
+
 	for _, variable := range slices.Sorted(maps.Keys(contents)) {
 		fd, err := unix.MemfdCreate("settings", unix.MFD_CLOEXEC)
 		if err != nil {
@@ -40,6 +41,7 @@ func addFiles(cmd *exec.Cmd, cfg Config) (files []*os.File, err error) {
 		}
 		cmd.Env = append(cmd.Env, variable+"="+passFile(cmd, f))
 	}
+
 	return files, nil
 }
 

@@ -23,7 +23,9 @@ func TestFilesInMemory(t *testing.T) {
 	if err := os.Remove(path); err != nil {
 		t.Fatal(err)
 	}
-	cfg.Env, cfg.Files = nil, map[string][]byte{"SOFTHSM2_CONF": text}
+
+	cfg.Env = nil
+	cfg.Files = map[string][]byte{"SOFTHSM2_CONF": text}
 	m := hsmtest.Start(t, cfg)
 	made, err := m.InitToken(t.Context(), "one", []byte("officer-0123"), []byte("code-0123"))
 	if err != nil {
@@ -42,11 +44,13 @@ func TestSecretSettings(t *testing.T) {
 	t.Parallel()
 	cfg := hsmtest.SoftHSM(t, filepath.Join(t.TempDir(), "hsm"))
 	path := cfg.Env["SOFTHSM2_CONF"]
-	cfg.Env, cfg.Secrets = nil, map[string]string{"SOFTHSM2_CONF": path}
+	cfg.Env = nil
+	cfg.Secrets = map[string]string{"SOFTHSM2_CONF": path}
 	m := hsmtest.Start(t, cfg)
 	if _, err := m.InitToken(t.Context(), "one", []byte("officer-0123"), []byte("code-0123")); err != nil {
 		t.Fatal(err)
 	}
+
 	shown, err := os.ReadFile(fmt.Sprintf("/proc/%d/environ", m.PID()))
 	if err != nil && !errors.Is(err, os.ErrPermission) { // root may read it
 		t.Fatal(err)

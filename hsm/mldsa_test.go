@@ -27,7 +27,8 @@ type sharedToken struct {
 
 // mldsaTokens returns a token of each module that has ML-DSA.
 func mldsaTokens(t *testing.T) []sharedToken {
-	nss, ock := hsmtest.NewerNSS(t, t.TempDir()), hsmtest.OpenCryptoki(t, "pq")
+	nss := hsmtest.NewerNSS(t, t.TempDir())
+	ock := hsmtest.OpenCryptoki(t, "pq")
 	return []sharedToken{
 		{"NSS", newRSAReceiver(t, hsmtest.NewToken(t, hsmtest.Start(t, nss), "pq")), hsmtest.NewForeign(t, nss, "NSS Certificate DB", hsmtest.Code)},
 		{"openCryptoki", newRSAReceiver(t, openCryptokiToken(t, ock, "pq")), hsmtest.NewForeign(t, ock, "pq", hsmtest.OpenCryptokiCode)},
@@ -52,17 +53,20 @@ func verifiedByOpenSSL(t *testing.T, tok *hsm.Token, k hsm.Key) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	message := bytes.Repeat([]byte("message "), 4096)
 	signature, err := signer.Sign(nil, message, crypto.Hash(0))
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	dir := t.TempDir()
 	for name, data := range map[string][]byte{"key": k.Public, "message": message, "signature": signature} {
 		if err := os.WriteFile(filepath.Join(dir, name), data, 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	verify := hsmtest.NewerCommand(t, "openssl", "pkeyutl", "-verify", "-rawin", "-pubin", "-inkey", "key", "-in", "message", "-sigfile", "signature")
 	verify.Dir = dir
 	if out, err := verify.CombinedOutput(); err != nil {
@@ -79,6 +83,7 @@ func TestMLDSATravels(t *testing.T) {
 		for n, typ := range append(pubkey.MLDSATypes(), pubkey.MLDSA44) {
 			from.other.GenerateMLDSA(typ, fmt.Sprint(from.name, n), fmt.Sprint(from.name, n))
 		}
+
 		for n, typ := range append(pubkey.MLDSATypes(), pubkey.MLDSA44) {
 			k := from.listed(t, fmt.Sprint(from.name, n))
 			if k.Kind() != typ || k.Doubt.Code != 0 || !k.PublicObject || k.PublicStored.Label != k.Label {
@@ -86,12 +91,14 @@ func TestMLDSATravels(t *testing.T) {
 			}
 			keys = append(keys, k)
 		}
+
 		envelope, incoming := send(t, from.tok, to.receiver, keys...)
 		swapped := incoming[0]
 		swapped.Blob = incoming[3].Blob
 		if a := receive(t, to.receiver, envelope, []hsm.Incoming{swapped})[0]; a.Err == nil || a.Err.Code != hsm.NotProved {
 			t.Errorf("%s accepts another key than the promised one: %v", to.name, a.Err)
 		}
+
 		for n, a := range receive(t, to.receiver, envelope, incoming) {
 			if a.Err != nil || !a.Final || hsm.VerifyProof(keys[n].Public, challenge, a.Proof) != nil {
 				t.Fatalf("%s to %s: %v", keys[n].Kind(), to.name, a.Err)
@@ -113,6 +120,7 @@ func TestMLDSAUnderOneID(t *testing.T) {
 	for _, label := range labels {
 		p.other.GenerateMLDSA(pubkey.MLDSA44, "same", label)
 	}
+
 	for _, label := range labels {
 		k := p.listed(t, label)
 		if k.Doubt.Code != 0 || k.PublicStored.Label != label {
@@ -149,15 +157,18 @@ func TestMLDSAFromFile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	block, _ := pem.Decode(text)
 	certified := hsm.Incoming{Key: hsm.Key{ID: []byte{1}, Label: "certified"}, Certificates: []hsm.Certificate{{ID: []byte{1}, Label: "ca", DER: block.Bytes}}}
 	if err := bring(t, p.receiver, "../testdata/mldsa/ML-DSA-65.seed.key", certified); err != nil {
 		t.Fatal(err)
 	}
+
 	k := p.listed(t, "certified")
 	if k.PublicObject || k.Doubt.Code != 0 || !bytes.Contains(block.Bytes, k.Public) || k.Alias != "ca" {
 		t.Errorf("the key is not identified by its certificate: %s", k.Doubt)
 	}
+
 	verifiedByOpenSSL(t, tok, k)
 	for i, form := range []string{"seed", "priv-only"} {
 		if err := bring(t, p.receiver, "../testdata/mldsa/ML-DSA-44."+form+".key", hsm.Incoming{Key: hsm.Key{ID: []byte{2, byte(i)}, Label: form}}); err != nil {

@@ -50,6 +50,7 @@ func TestNetHSMSignsInAllSessions(t *testing.T) {
 		}
 		signers.Wait()
 	}
+
 	signMany()
 	for range 40 { // more operations than sessions
 		objects(t, token)

@@ -15,6 +15,7 @@ func TestKeysLeaveNSSAgain(t *testing.T) {
 	for i, s := range kinds {
 		keys = append(keys, generate(t, from, s, byte(i+1)))
 	}
+
 	nss := hsmtest.NewToken(t, hsmtest.Start(t, hsmtest.NSS(t, t.TempDir())), "between")
 	target := hsmtest.NewToken(t, hsmtest.Start(t, hsmtest.SoftHSM(t, t.TempDir())), "target")
 	for _, tok := range []*hsm.Token{nss, target} {
@@ -25,7 +26,8 @@ func TestKeysLeaveNSSAgain(t *testing.T) {
 				t.Fatalf("%s: %v", keys[i].Kind(), r.Err)
 			}
 		}
-		from, keys = tok, slices.DeleteFunc(objects(t, tok).Keys, func(k hsm.Key) bool { return k.Label == "transport" })
+		from = tok
+		keys = slices.DeleteFunc(objects(t, tok).Keys, func(k hsm.Key) bool { return k.Label == "transport" })
 		if len(keys) != len(kinds) {
 			t.Fatalf("%d of %d keys have arrived", len(keys), len(kinds))
 		}

@@ -15,10 +15,12 @@ func openCryptokiToken(t *testing.T, cfg hsm.Config, label string) *hsm.Token {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	i := slices.IndexFunc(info.Tokens, func(t hsm.TokenInfo) bool { return t.Label == label })
 	if i < 0 {
 		t.Fatalf("%+v", info)
 	}
+
 	tok := m.Token(info.Tokens[i].Serial)
 	if err := tok.Login(t.Context(), []byte(hsmtest.OpenCryptokiCode), false); err != nil {
 		t.Fatal(err)
@@ -37,6 +39,7 @@ func TestOpenCryptoki(t *testing.T) {
 	if got := answers(tested); got != "yes no yes yes yes yes yes yes yes no yes yes yes yes" { // it encodes Ed25519 in its own way
 		t.Errorf("%s: %+v", got, tested)
 	}
+
 	nss := hsmtest.NewToken(t, hsmtest.Start(t, hsmtest.NSS(t, t.TempDir())), "payroll")
 	places := []*hsm.Token{tok, nss}
 	ruled := []hsm.Rules{hsm.NotModifiable | hsm.NotDestroyable, hsm.NotCopyable | hsm.NotPrivate, hsm.NotModifiable}
@@ -47,6 +50,7 @@ func TestOpenCryptoki(t *testing.T) {
 			if source == nss && scheme == hsm.SchemeWhole { // which it does not have
 				continue
 			}
+
 			to.scheme = scheme
 			envelope, incoming := send(t, source, to, keys...)
 			for i := range incoming {
@@ -56,6 +60,7 @@ func TestOpenCryptoki(t *testing.T) {
 					incoming[i].Rules = ruled[i]
 				}
 			}
+
 			for i, a := range receive(t, to, envelope, incoming) {
 				if a.Err != nil || !a.Final {
 					t.Errorf("%s by %s: %+v", incoming[i].Kind(), scheme, a)
@@ -63,6 +68,7 @@ func TestOpenCryptoki(t *testing.T) {
 			}
 		}
 	}
+
 	for _, k := range objects(t, tok).Keys { // it unwraps every key as one that can be read
 		if !k.Sensitive {
 			t.Errorf("%s is not sensitive", k.Name())

@@ -110,7 +110,8 @@ func TestCheckValueSurvivesTheCopy(t *testing.T) {
 	other := unknownDevice(t, "missing C_CopyObject")
 
 	for i, way := range [][2]*hsm.Token{{copying, other}, {other, copying}} {
-		from, to := way[0], newReceiver(t, way[1])
+		to := newReceiver(t, way[1])
+		from := way[0]
 		spec := hsm.KeySpec{Type: hsm.AES, Bits: 256, ID: []byte{byte(i + 1)}, Label: fmt.Sprint("data ", i), Usage: hsm.UseEncrypt, Extractable: true}
 		key := need(from.Generate(t.Context(), spec))(t)
 

@@ -26,10 +26,12 @@ func TestPair(t *testing.T) {
 	for name, curve := range map[string]elliptic.Curve{"P-256": elliptic.P256(), "P-384": elliptic.P384(), "P-521": elliptic.P521()} {
 		p.onCurve(name, curve)
 	}
+
 	p.otherTypes()
 	p.otherCurves(tok)
 	p.certified()
 	p.inDoubt()
+
 	o := objects(t, tok)
 	for _, k := range o.Keys {
 		if string(k.Public) != p.want[k.Label] {
@@ -45,9 +47,11 @@ func TestPair(t *testing.T) {
 			t.Errorf("it is called %q by a certificate", k.Alias)
 		}
 	}
+
 	if len(o.Keys) != len(p.want)+1 { // the twins have one label
 		t.Errorf("%d keys are listed, want %d", len(o.Keys), len(p.want)+1)
 	}
+
 	for _, k := range o.Keys {
 		if k.Doubt.Code == 0 || k.Doubt.Code == hsm.DoubtNames {
 			continue
@@ -62,6 +66,7 @@ func TestPair(t *testing.T) {
 			t.Errorf("%s, which is in doubt: destroyed %v, sealed %v, renamed %v", k.Label, d.Err, sealed[0].Err, renamed)
 		}
 	}
+
 	if after := objects(t, tok); !slices.EqualFunc(o.Keys, after.Keys, func(a, b hsm.Key) bool {
 		return a.Label == b.Label && bytes.Equal(a.ID, b.ID) && a.Extractable == b.Extractable
 	}) {
@@ -95,7 +100,8 @@ func (p pairs) onCurve(name string, curve elliptic.Curve) {
 		{"one", "same", nil}, {"two", "same", nil}, {"three", "same", nil}, {"without ID", "", nil}, {"without ID either", "", nil}, {"alone", "alone", nil},
 		{"agrees", "agrees", agrees}, {"agrees, too", "agrees", agrees}, {"agrees alone", "agrees", agrees}, {"decrypts", "same", []any{pkcs11.CKA_SIGN, false, pkcs11.CKA_DECRYPT, true}},
 	} {
-		pair, label := hsmtest.NewECPair(p, curve), name+" "+c.label
+		pair := hsmtest.NewECPair(p, curve)
+		label := name + " " + c.label
 		private, public := pair.Halves(c.id, label)
 		objects := []hsmtest.Object{public, private.With(c.change...)}
 		if strings.Contains(label, "alone") {
@@ -118,6 +124,7 @@ func (p pairs) otherTypes() {
 			p.put(pair.DER, label, public, private.With(pkcs11.CKA_PUBLIC_EXPONENT, nil))
 		}
 	}
+
 	_, ed, err := ed25519.GenerateKey(rand.Reader)
 	private, _ := hsmtest.NewPair(p, ed, err).Halves("alone", "Ed25519 alone")
 	p.put("", "Ed25519 alone", private)
@@ -165,12 +172,16 @@ func (p pairs) inDoubt() {
 			p.doubts[label+n] = hsm.DoubtUnable
 		}
 	}
-	p.doubts["asks"], p.doubts["asks 1"], p.doubts["asks 2"] = hsm.DoubtAsks, hsm.DoubtAsks, hsm.DoubtAsks
+
+	p.doubts["asks"] = hsm.DoubtAsks
+	p.doubts["asks 1"] = hsm.DoubtAsks
+	p.doubts["asks 2"] = hsm.DoubtAsks
 	for i, label := range []string{"short", "short twins", "short twins"} { // for a check value
 		p.put("", label, hsmtest.Object{pkcs11.CKA_CLASS: hsmtest.Number(pkcs11.CKO_SECRET_KEY), pkcs11.CKA_KEY_TYPE: hsmtest.Number(pkcs11.CKK_GENERIC_SECRET),
 			pkcs11.CKA_ID: "short", pkcs11.CKA_LABEL: label, pkcs11.CKA_VALUE: strings.Repeat(fmt.Sprint(i), 5)})
 	}
-	p.doubts["short"], p.doubts["short twins"] = hsm.DoubtNames, hsm.DoubtTwins
+	p.doubts["short"] = hsm.DoubtNames
+	p.doubts["short twins"] = hsm.DoubtTwins
 }
 
 // TestPairFailing: a key keeps its fingerprint while its HSM fails to sign, and is in doubt until it signs. A key that asks for
@@ -188,6 +199,7 @@ func TestPairFailing(t *testing.T) {
 	if k := objects(t, tok).Keys; len(k) != 1 || k[0].Doubt.Code != hsm.DoubtAsks || string(k[0].Public) != pair.DER {
 		t.Errorf("a key that asks: %+v", k)
 	}
+
 	other.Delete([]byte("key"))
 	faulty.Set(t, hsmtest.Fault{Call: "C_Sign", Do: hsmtest.Return, Value: pkcs11.CKR_DEVICE_ERROR})
 	other.Create(public)
@@ -199,6 +211,7 @@ func TestPairFailing(t *testing.T) {
 	if d := destroy(t, tok, k[0])[0]; d.Err == nil || d.Err.Code != hsm.InDoubt || !strings.Contains(d.Err.Error(), "CKR_DEVICE_ERROR") {
 		t.Errorf("destroyed while its HSM fails: %+v", d)
 	}
+
 	faulty.Set(t)
 	if o, err := tok.Objects(t.Context(), 0, true); err != nil || len(o.Keys) != 1 || o.Keys[0].Doubt.Code != 0 {
 		t.Errorf("after its HSM has failed: %+v, %v", o.Keys, err)

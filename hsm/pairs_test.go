@@ -57,14 +57,17 @@ func testPairs(t *testing.T, y *hsmtest.YubiHSM) {
 		}
 		places = append(places, &place{device: d, tok: openDevice(t, d)})
 	}
+
 	var ready sync.WaitGroup
 	for _, p := range places {
 		ready.Go(func() { p.prepare(t) })
 	}
+
 	ready.Wait()
 	if t.Failed() {
 		return
 	}
+
 	for _, p := range places {
 		if got := answers(p.tested); got != abilities[p.device.Name] && p.device.Limits != "" {
 			t.Errorf("%s: %s\n%+v", p.device.Name, got, p.tested)
@@ -73,12 +76,15 @@ func testPairs(t *testing.T, y *hsmtest.YubiHSM) {
 
 	var table strings.Builder
 	var reasons []string
-	head, line := "| from | to", "|---|"
+	head := "| from | to"
+	line := "|---|"
 	for _, to := range places {
 		if c := titles[to.device.Name].column; c != "" {
-			head, line = head+" "+c+" |", line+"---|"
+			head = head + " " + c + " |"
+			line += "---|"
 		}
 	}
+
 	fmt.Fprintln(&table, head)
 	fmt.Fprintln(&table, line)
 	for _, from := range places {
@@ -87,6 +93,7 @@ func testPairs(t *testing.T, y *hsmtest.YubiHSM) {
 			if titles[to.device.Name].column == "" {
 				continue
 			}
+
 			arrived, why := from.send(t, to)
 			var notes []string
 			for _, w := range why {
@@ -95,19 +102,23 @@ func testPairs(t *testing.T, y *hsmtest.YubiHSM) {
 				}
 				notes = append(notes, strconv.Itoa(slices.Index(reasons, w)+1))
 			}
+
 			slices.Sort(notes)
 			yes := "expected"
 			if from.tok.Profile().Measured && to.tok.Profile().Measured {
 				yes = "yes"
 			}
+
 			cell := map[string]string{"private secret": yes, "secret": "secret keys " + yes, "private": yes, "": "no"}[arrived]
 			if len(notes) > 0 {
 				cell += " (" + strings.Join(notes, ", ") + ")"
 			}
 			fmt.Fprintf(&table, " %s |", cell)
 		}
+
 		fmt.Fprintln(&table)
 	}
+
 	fmt.Fprintln(&table)
 	for i, why := range reasons {
 		fmt.Fprintf(&table, "%d. %s\n", i+1, why)
@@ -131,6 +142,7 @@ func answers(tested []hsm.Ability) string {
 			got = append(got, "no")
 		}
 	}
+
 	return strings.Join(got, " ")
 }
 
@@ -141,14 +153,17 @@ func (p *place) prepare(t *testing.T) {
 		t.Error(err)
 		return
 	}
+
 	aes := hsm.KeySpec{Type: "AES", Bits: 256, ID: []byte{2}, Label: "secret", Usage: hsm.UseSign, Extractable: true}
 	if p.device.Name == "yubihsm2" { // which has no CMAC
 		aes.Usage = hsm.UseEncrypt
 	}
+
 	secret, err := p.tok.Generate(t.Context(), aes)
 	if err != nil {
 		t.Error(err)
 	}
+
 	p.keys = []hsm.Key{generate(t, p.tok, hsm.KeySpec{Type: "EC", Curve: "P-256"}, 1), secret}
 	p.receives = map[string]receiver{}
 	for _, scheme := range hsm.SchemesOf(p.tested, hsm.OnlyReceive) {
@@ -170,7 +185,8 @@ const unproved = "Secret keys cannot prove themselves in a YubiHSM 2, so they ar
 
 // send tries all keys, and says which classes arrived and why others did not.
 func (p *place) send(t *testing.T, to *place) (arrived string, why []string) {
-	sends, receives := hsm.SchemesOf(p.tested, hsm.OnlySend), hsm.SchemesOf(to.tested, hsm.OnlyReceive)
+	sends := hsm.SchemesOf(p.tested, hsm.OnlySend)
+	receives := hsm.SchemesOf(to.tested, hsm.OnlyReceive)
 	scheme := hsm.CommonScheme(sends, receives)
 	switch {
 	case len(sends) == 0:
@@ -180,24 +196,29 @@ func (p *place) send(t *testing.T, to *place) (arrived string, why []string) {
 	case scheme == "":
 		return "", []string{"They wrap keys in different ways."}
 	}
+
 	r := to.receives[scheme]
 	exp, err := p.tok.ExportBy(t.Context(), scheme)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer exp.Close()
+
 	packageKey, err := exp.Address(t.Context(), hsm.Receiver{Transport: r.point, Context: r.context})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var refs []hsm.Ref
 	for _, k := range p.keys {
 		refs = append(refs, k.Ref)
 	}
+
 	wrapped, err := exp.Wrap(t.Context(), refs)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var incoming []hsm.Incoming
 	for i, w := range wrapped {
 		if w.Err != nil {
@@ -212,6 +233,7 @@ func (p *place) send(t *testing.T, to *place) (arrived string, why []string) {
 		k.ID = append([]byte(p.device.Name), k.ID...)
 		incoming = append(incoming, hsm.Incoming{Key: k, Head: w.Head, Blob: w.Blob})
 	}
+
 	var classes []string
 	for i, a := range receive(t, r, hsm.Envelope{Transport: r.transport.Ref, Ephemeral: exp.Ephemeral, Context: r.context, PackageKey: packageKey, Scheme: scheme}, incoming) {
 		if a.Err != nil && a.Err.Code == hsm.Unsupported && incoming[i].Class == hsm.SecretKey {
@@ -223,6 +245,7 @@ func (p *place) send(t *testing.T, to *place) (arrived string, why []string) {
 		}
 		classes = append(classes, string(incoming[i].Class))
 	}
+
 	return strings.Join(slices.Compact(classes), " "), why
 }
 

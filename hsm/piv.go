@@ -52,7 +52,7 @@ func UnfitPIVSlot(name string) string {
 // HidesPIVKeys reports whether a version of ykcs11 may fail to list a key on a firmware. Before firmware 5.3, an imported key
 // without a certificate leaves no trace. Firmware 5.7 has types of keys that modules before 2.6.1 may pass over.
 func HidesPIVKeys(module, firmware string) bool {
-	return olderThan(firmware, "5.30") || !olderThan(firmware, "5.70") && olderThan(module, "2.61")
+	return olderThan(firmware, "5.30") || (!olderThan(firmware, "5.70") && olderThan(module, "2.61"))
 }
 
 // PIVCreates reports whether a firmware creates a kind of key that its module lists.
@@ -73,7 +73,7 @@ const MaxPIVCertificate = 3052
 func CheckManagementKey(key []byte) error {
 	raw, err := hex.AppendDecode(nil, key)
 	defer clear(raw)
-	if n := len(raw); err != nil || n != 16 && n != 24 && n != 32 {
+	if n := len(raw); err != nil || (n != 16 && n != 24 && n != 32) {
 		return &Error{Code: WrongManagementKey, Detail: "it must have 32, 48 or 64 hexadecimal digits"}
 	}
 	return nil
@@ -122,18 +122,24 @@ func (t *Token) writePIV(ctx context.Context, a PIVWriteArgs, managementKey []by
 	if err := CheckManagementKey(managementKey); err != nil {
 		return Key{}, err
 	}
+
 	t.module.cache.logins.Lock() // no second child resets the card
 	defer t.module.cache.logins.Unlock()
 	if err := t.module.refresh(ctx, time.Now().Add(-Recent)); err != nil { // another program may have written to the card
 		return Key{}, err
 	}
+
 	code, open := t.Code()
 	defer clear(code)
 	if !open {
 		return Key{}, &Error{Code: NotLoggedIn, Object: t.name()}
 	}
-	a.Serial, a.Code, a.ManagementKey = t.Serial, code, bytes.Clone(managementKey)
+
+	a.Serial = t.Serial
+	a.Code = code
+	a.ManagementKey = bytes.Clone(managementKey)
 	defer clear(a.ManagementKey)
+
 	reply, err := once[PIVWriteReply](ctx, t.module, OpWritePIV, a, makeDeadline)
 	if reply.Err != nil {
 		err = reply.Err
@@ -141,9 +147,10 @@ func (t *Token) writePIV(ctx context.Context, a PIVWriteArgs, managementKey []by
 	if refused(err) {
 		t.module.stays(t.Serial, err)
 	}
-	if reply.Err != nil || unanswered(err) && !a.Try {
+	if reply.Err != nil || (unanswered(err) && !a.Try) {
 		err = &Error{Code: MaybeWritten, Object: "PIV slot " + PIVSlotOf([]byte{a.ID}), Detail: err.Error()}
 	}
+
 	// The handles of a replaced key now point to the new one, and the module may have copies of the management key.
 	if err := t.module.Restart(ctx); err != nil {
 		t.module.cfg.Log.Warn("the module was not restarted after a write to a card", "error", err)

@@ -87,6 +87,7 @@ func (r ProbeReply) probe() Probe {
 		Maker: MakerOf(i), Missing: append([]string{}, r.Missing...), Tokens: []ProbedToken{}}
 	p.profile = ProfileOf(i)
 	p.indirect = i.Indirect
+
 	p.Proxy = p.profile.proxied
 	p.Source = p.profile.Source
 	for _, t := range i.Tokens {
@@ -94,10 +95,12 @@ func (r ProbeReply) probe() Probe {
 			CodeSet: t.CodeSet, CodeToChange: t.CodeToChange, CodeLocked: t.CodeLocked, MinCode: t.MinCode, MaxCode: t.MaxCode}
 		for _, other := range i.Tokens {
 			if t.Initialized && other.Initialized && other.SlotID != t.SlotID && other.Number == t.Number {
-				one.SerialShared, one.Twin = true, one.Twin || other.Label == t.Label
+				one.SerialShared = true
+				one.Twin = one.Twin || other.Label == t.Label
 			}
 		}
-		one.SerialShared = one.SerialShared || t.Initialized && t.Number == ""
+
+		one.SerialShared = one.SerialShared || (t.Initialized && t.Number == "")
 		numbers := slices.Clone(r.Mechanisms[t.SlotID])
 		slices.Sort(numbers)
 		for _, n := range numbers {
@@ -105,6 +108,7 @@ func (r ProbeReply) probe() Probe {
 		}
 		p.Tokens = append(p.Tokens, one)
 	}
+
 	p.addFindings()
 	return p
 }
@@ -143,10 +147,13 @@ func (p *Probe) addFindings() {
 		why = slices.DeleteFunc(why, func(s string) bool { return s == "" })
 		p.Findings = append(p.Findings, Finding{what, answer, strings.Join(why, " ")})
 	}
+
 	use, how := p.untried(p.profile.Complete)
 	if len(p.Tried) > 0 {
-		use, how = Works, ""
+		use = Works
+		how = ""
 	}
+
 	const twins = "Tokens that have the same serial number and the same label cannot be told apart. Give one another label."
 	switch twin := slices.ContainsFunc(p.Tokens, func(t ProbedToken) bool { return t.Twin }); {
 	case twin && slices.ContainsFunc(p.Tokens, func(t ProbedToken) bool { return !t.Empty && !t.Twin }):
@@ -158,22 +165,26 @@ func (p *Probe) addFindings() {
 	default:
 		add("Use existing tokens", Unknown, "The module shows none.")
 	}
+
 	if free {
 		answer, why := p.untried(p.profile.Complete)
 		add("Create tokens", answer, "The module shows an empty slot.", why)
 	} else {
 		add("Create tokens", Fails, "The module shows no empty slot.", maker.Tokens)
 	}
+
 	p.addFunctionFinding(add, "Change authentication codes", "Only the device's own tools can change them, so a generated code is not possible.", "C_SetPIN")
-	if what := "Rename keys, make them non-extractable"; p.profile.NoSeal {
-		add(what, Fails, "Keys can be renamed, but the module does not enforce CKA_EXTRACTABLE.")
+	const change = "Rename keys, make them non-extractable"
+	if p.profile.NoSeal {
+		add(change, Fails, "Keys can be renamed, but the module does not enforce CKA_EXTRACTABLE.")
 	} else if p.profile.Creation == InNetHSM {
-		add(what, Fails, "The module shows all keys as neither modifiable nor extractable.")
+		add(change, Fails, "The module shows all keys as neither modifiable nor extractable.")
 	} else if p.profile.Family != "" {
-		add(what, Fails, "Keys can be renamed, but only new keys can be non-extractable.")
+		add(change, Fails, "Keys can be renamed, but only new keys can be non-extractable.")
 	} else {
-		p.addFunctionFinding(add, what, "", "C_SetAttributeValue")
+		p.addFunctionFinding(add, change, "", "C_SetAttributeValue")
 	}
+
 	p.addKeyFindings(add)
 	p.addIdentityFinding(add)
 	p.addCopyFindings(add, maker)
@@ -204,6 +215,7 @@ func (p *Probe) addKeyFindings(add func(string, string, ...string)) {
 	case p.profile.KeysStay && p.profile.NoOwnKeys:
 		add("Create keys", answer, why, stay)
 	}
+
 	tried := slices.IndexFunc(p.Tried, func(a Ability) bool { return a.Name == HoldCertificates })
 	switch {
 	case tried >= 0 && !p.Tried[tried].OK:
@@ -213,6 +225,7 @@ func (p *Probe) addKeyFindings(add func(string, string, ...string)) {
 	case p.profile.NoCertificates:
 		add("Store certificates", Fails, "Keyferry keeps them instead, so applications do not find them on the token.")
 	}
+
 	if why := p.profile.NoDestroy; why != "" {
 		add("Destroy keys", Fails, sentence(why))
 	}
@@ -328,6 +341,7 @@ func Travels(tested []Ability, way string) (why string) {
 			why = cmp.Or(why, fmt.Sprintf("The test failed to %s: %s.", a.Name, a.Cause(way)))
 		}
 	}
+
 	return cmp.Or(ofKey, why)
 }
 
@@ -356,10 +370,12 @@ func (p *Probe) unlisted() (why string) {
 		if lists(oneStep) {
 			return ""
 		}
+
 		var missing []string
 		if !lists(packageKeys) {
 			missing = append(missing, packageKeys.name)
 		}
+
 		if !lists(forRSA) {
 			for _, m := range agreement {
 				if !lists(m) || slices.Contains(p.Missing, "C_DeriveKey") {
@@ -367,6 +383,7 @@ func (p *Probe) unlisted() (why string) {
 				}
 			}
 		}
+
 		if !slices.ContainsFunc(Wrappings, func(n uint) bool { return slices.Contains(t.Mechanisms, fmt.Sprintf("0x%X", n)) }) {
 			missing = append(missing, "AES key wrap with padding (RFC 5649)")
 		}
@@ -375,6 +392,7 @@ func (p *Probe) unlisted() (why string) {
 		}
 		why = "The token does not list " + strings.Join(missing, ", ") + "."
 	}
+
 	return why
 }
 
@@ -399,11 +417,13 @@ func (m *Module) Lacks(ctx context.Context, function string) (bool, error) {
 		if err != nil {
 			return false, err
 		}
+
 		profile := ProfileOf(info)
 		p := Probe{Missing: profile.Missing}
 		if info.Manufacturer == p11Kit { // it has all functions, whatever its tokens lack
 			p.Missing = []string{}
 		}
+
 		if !profile.Complete && p.Missing == nil {
 			if p, err = m.Probe(ctx); err != nil {
 				return false, err
@@ -411,6 +431,7 @@ func (m *Module) Lacks(ctx context.Context, function string) (bool, error) {
 		}
 		m.lacks.known.Store(&p.Missing)
 	}
+
 	return m.KnownToLack(function), nil
 }
 

@@ -26,6 +26,7 @@ func TestProbe(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			before := files(t, dir)
 			p, err := hsmtest.Start(t, cfg).Probe(t.Context())
 			if err != nil {
@@ -34,27 +35,32 @@ func TestProbe(t *testing.T) {
 			if p.Maker == nil || !p.Maker.Measured || len(p.Missing) > 0 || len(p.Tokens) == 0 || len(p.Tokens[0].Mechanisms) < 20 {
 				t.Errorf("%+v", p)
 			}
+
 			for _, f := range p.Findings {
 				cannot := cfg.Name == "nss" && strings.Contains(f.What, "non-extractable")
-				if (f.Answer == hsm.Works) == cannot && f.What != "Create tokens" || f.Answer == hsm.Works && !strings.Contains(f.Why, "not tried here") {
+				if ((f.Answer == hsm.Works) == cannot && f.What != "Create tokens") || (f.Answer == hsm.Works && !strings.Contains(f.Why, "not tried here")) {
 					t.Errorf("%+v", f)
 				}
 			}
+
 			text, err := json.Marshal(p)
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			for _, secret := range []string{"of-the-company", info.Tokens[0].Number, dir} {
 				if secret != "" && bytes.Contains(text, []byte(secret)) {
 					t.Errorf("the report has %q", secret)
 				}
 			}
+
 			after := files(t, dir)
 			for name, was := range before {
 				if !bytes.Equal(after[name], was) {
 					t.Errorf("%s has changed", name)
 				}
 			}
+
 			if len(after) != len(before) {
 				t.Errorf("%d files, and there were %d", len(after), len(before))
 			}
@@ -109,6 +115,7 @@ func TestProbeDevices(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			var answers []string
 			for _, f := range p.Findings {
 				answers = append(answers, f.Answer)
@@ -116,6 +123,7 @@ func TestProbeDevices(t *testing.T) {
 					t.Errorf("%s: %s, without a reason", f.What, f.Answer)
 				}
 			}
+
 			if got := strings.Join(answers, ", "); got != found[d.Name] {
 				t.Errorf("%s: %+v", got, p.Findings)
 			}

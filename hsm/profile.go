@@ -163,9 +163,11 @@ func ProfileOf(i Info) Profile {
 	} else {
 		found = commonProfile(i)
 	}
+
 	if found.Family == FamilySmartCardHSM && !strings.HasPrefix(i.Manufacturer, "OpenSC") { // its adapter shares OpenSC's login
 		found.Family = ""
 	}
+
 	found.proxied = i.Remote || i.Elsewhere || i.Manufacturer == p11Kit
 	if i.Remote || i.Elsewhere {
 		found.Send = strings.TrimSpace(found.Send + " " + proxyAdvice)
@@ -175,6 +177,7 @@ func ProfileOf(i Info) Profile {
 		found.Complete = false
 		found.SoftOAEP = false
 	}
+
 	found.noRSA = found.least.outdated(i.Description, i.Version)
 	found.KWP = cmp.Or(found.KWP, keyWrapKWP)
 	return found
@@ -211,6 +214,7 @@ func (m *Module) adviseKeys(reply any) {
 			m.Profile().advise(e)
 		}
 	}
+
 	switch r := reply.(type) {
 	case *UnwrapReply:
 		for _, k := range r.Keys {

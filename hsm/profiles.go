@@ -22,7 +22,10 @@ var profiles = []Profile{
 		Source: "tested with versions 2.6 and 2.7", keywords: []string{"softhsm"},
 		Complete: true, cache: neverCaches,
 		Quirks: Quirks{KWP: keyWrapPad, Copies: true, NoWhole: true, SoftOAEP: true, NoOAEPLabel: true, Overlooks: true, NoDates: true},
-		before: &revision{"2.7", func(q *Quirks) { q.Fills, q.NoEdwards = true, true }},
+		before: &revision{"2.7", func(q *Quirks) {
+			q.Fills = true
+			q.NoEdwards = true
+		}},
 	},
 	{
 		Maker:  Maker{Name: "NSS softoken", Measured: true, Software: true, Guide: "softhsm-and-nss"},

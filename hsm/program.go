@@ -64,10 +64,12 @@ func checkWorker(f *os.File, digest string, verified *atomic.Int64) error {
 	if err != nil {
 		return err
 	}
+
 	self, err := os.Stat(thisProgram)
 	if err != nil {
 		return err
 	}
+
 	stat := info.Sys().(*syscall.Stat_t)
 	switch {
 	case stat.Uid != 0 && stat.Uid != self.Sys().(*syscall.Stat_t).Uid:
@@ -79,6 +81,7 @@ func checkWorker(f *os.File, digest string, verified *atomic.Int64) error {
 	case verified.Load() == stat.Ctim.Nano():
 		return nil
 	}
+
 	sum := sha256.New()
 	if _, err := io.Copy(sum, io.NewSectionReader(f, 0, info.Size())); err != nil {
 		return err

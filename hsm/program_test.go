@@ -23,6 +23,7 @@ func TestCheckWorker(t *testing.T) {
 	chmod := func(mode os.FileMode) func(string) error {
 		return func(path string) error { return os.Chmod(path, mode) }
 	}
+
 	changes := map[string]change{
 		"private":            {chmod(0o700), ""},
 		"removed":            {os.Remove, ""},
@@ -34,24 +35,30 @@ func TestCheckWorker(t *testing.T) {
 	if os.Getuid() == 0 { // nobody else can give a file away
 		changes["of another user"] = change{func(path string) error { return os.Chown(path, 65534, 0) }, "does not belong to root"}
 	}
+
 	for name, c := range changes {
-		path, content := filepath.Join(t.TempDir(), "worker"), []byte("worker")
+		path := filepath.Join(t.TempDir(), "worker")
+		content := []byte("worker")
 		if err := os.WriteFile(path, content, 0o755); err != nil {
 			t.Fatal(err)
 		}
+
 		f, err := os.Open(path)
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer f.Close()
-		digest, verified := fmt.Sprintf("%x", sha256.Sum256(content)), new(atomic.Int64)
+
+		digest := fmt.Sprintf("%x", sha256.Sum256(content))
+		verified := new(atomic.Int64)
 		if err := checkWorker(f, digest, verified); err != nil {
 			t.Fatal(err)
 		}
+
 		if !await.Within(time.Minute, func() bool { // the clock of a file system is coarse
 			err = errors.Join(c.do(path), checkWorker(f, digest, verified))
 			return (err == nil) == (c.want == "")
-		}) || err != nil && !strings.Contains(err.Error(), c.want) {
+		}) || (err != nil && !strings.Contains(err.Error(), c.want)) {
 			t.Errorf("%s: %v, want %q", name, err, c.want)
 		}
 	}

@@ -104,6 +104,7 @@ func commonProfile(i Info) Profile {
 			common.Family = p.Family
 		}
 	}
+
 	return common
 }
 

@@ -33,6 +33,7 @@ func openLabeled(t *testing.T, m *hsm.Module, label string) *hsm.Token {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, token := range info.Tokens {
 		if token.Label != label {
 			continue
@@ -43,6 +44,7 @@ func openLabeled(t *testing.T, m *hsm.Module, label string) *hsm.Token {
 		}
 		return tok
 	}
+
 	t.Fatalf("no token %q in %+v", label, info)
 	return nil
 }
@@ -57,6 +59,7 @@ func copyKeys(t *testing.T, from *hsm.Token, to receiver, keys []hsm.Key) (copie
 		}
 		checkArrived(t, modules[0], to.tok, incoming[i], arrived)
 	}
+
 	for _, k := range objects(t, to.tok).Keys {
 		if k.Extractable {
 			copies = append(copies, k)
@@ -70,7 +73,8 @@ func TestP11KitProxyCopiesKeys(t *testing.T) {
 	dir := t.TempDir()
 	proxied := hsmtest.NewToken(t, hsmtest.Start(t, hsmtest.P11KitProxy(t, dir, hsmtest.SoftHSM(t, dir))), "proxied")
 	direct := hsmtest.Start(t, hsmtest.SoftHSM(t, t.TempDir()))
-	source, target := hsmtest.NewToken(t, direct, "source"), hsmtest.NewToken(t, direct, "target")
+	source := hsmtest.NewToken(t, direct, "source")
+	target := hsmtest.NewToken(t, direct, "target")
 	var keys []hsm.Key
 	for i, spec := range commonKinds {
 		keys = append(keys, generate(t, source, spec, byte(i+1)))
@@ -159,7 +163,8 @@ func TestP11KitProxyHasProfilesByToken(t *testing.T) {
 	label := hsmtest.NewToken(t, first, "nss").Profile().OneToken
 	first.Close()
 	m := hsmtest.Start(t, hsmtest.P11KitProxy(t, t.TempDir(), softToken(t, "soft"), nss))
-	soft, other := openLabeled(t, m, "soft"), openLabeled(t, m, label)
+	soft := openLabeled(t, m, "soft")
+	other := openLabeled(t, m, label)
 
 	if p := soft.Profile(); p.Name != "SoftHSM 2" || p.Complete || p.NoSeal {
 		t.Errorf("SoftHSM: %+v", p)
@@ -202,10 +207,12 @@ func openByRSA(t *testing.T, tok *hsm.Token) error {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	carried, err := hsm.Carry(transport.Public, make([]byte, 32), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	imp, err := tok.Import(t.Context(), hsm.Envelope{Transport: transport.Ref, PackageKey: carried.PackageKey, Scheme: hsm.SchemeRSA})
 	if err == nil {
 		imp.Close()

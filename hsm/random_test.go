@@ -29,10 +29,12 @@ import (
 // attribute of everything else with what it was. "make soak" makes it longer; KEYFERRY_SEED repeats a run, as far as its choices go.
 func TestOnlyWhatIsNamed(t *testing.T) {
 	testenv.Extended(t)
-	seed, rounds := testenv.Seed(t), 2
+	seed := testenv.Seed(t)
+	rounds := 2
 	if s := os.Getenv("KEYFERRY_SOAK"); s != "" {
 		rounds, _ = strconv.Atoi(s)
 	}
+
 	limit, _ := time.ParseDuration(os.Getenv("KEYFERRY_TIME"))
 	began := time.Now()
 	for i := range rounds {
@@ -40,6 +42,7 @@ func TestOnlyWhatIsNamed(t *testing.T) {
 			if limit > 0 && time.Since(began) > limit {
 				return
 			}
+
 			t.Run(fmt.Sprintf("%s/%d", mod.name, seed+uint64(i)), func(t *testing.T) {
 				cfg := mod.start(t, t.TempDir())
 				tok := hsmtest.NewToken(t, hsmtest.Start(t, cfg), "random")
@@ -75,6 +78,7 @@ var randomPairs = sync.OnceValue(func() (pairs []hsmtest.Pair) {
 	for range 6 {
 		pairs = append(pairs, hsmtest.NewECPair(t, elliptic.P256()))
 	}
+
 	pairs = append(pairs, hsmtest.NewECPair(t, elliptic.P384()), hsmtest.NewECPair(t, elliptic.P521()))
 	for range 2 {
 		key, err := rsa.GenerateKey(rand.Reader, 2048)
@@ -84,6 +88,7 @@ var randomPairs = sync.OnceValue(func() (pairs []hsmtest.Pair) {
 		x, err := ecdh.X25519().GenerateKey(rand.Reader)
 		pairs = append(pairs, hsmtest.NewPair(t, x, err))
 	}
+
 	return pairs
 })
 
@@ -112,10 +117,12 @@ func (r *randomToken) fill(things int) {
 			of[telling(o)] = owner
 		}
 	}
+
 	r.objects = r.other.Objects()
 	for h, o := range r.objects {
 		r.is[h] = of[telling(o)]
 	}
+
 	r.Logf("%d objects, %d refused", len(r.objects), refused)
 	if len(r.objects) < things/4 {
 		r.Fatal("the token took too few to try anything")
@@ -124,7 +131,10 @@ func (r *randomToken) fill(things int) {
 
 // thing draws a key pair with or without its certificate, a part of that, a secret key, or a data object.
 func (r *randomToken) thing() (owner string, objects []hsmtest.Object) {
-	p, id, label, what := pick(r, randomPairs()...), r.id(), r.label(), r.IntN(10)
+	p := pick(r, randomPairs()...)
+	id := r.id()
+	label := r.label()
+	what := r.IntN(10)
 	switch what {
 	case 8:
 		value := make([]byte, pick(r, 5, 16, 32))
@@ -135,10 +145,12 @@ func (r *randomToken) thing() (owner string, objects []hsmtest.Object) {
 		return "", []hsmtest.Object{{pkcs11.CKA_CLASS: hsmtest.Number(pkcs11.CKO_DATA), pkcs11.CKA_APPLICATION: r.label(), pkcs11.CKA_LABEL: label, pkcs11.CKA_VALUE: id,
 			pkcs11.CKA_PRIVATE: hsmtest.Flag(r.IntN(2) == 0)}}
 	}
+
 	private, public := p.Halves(id, label)
 	if point := public[pkcs11.CKA_EC_POINT]; r.nss && point != "" {
 		private[hsmtest.NSSPoint] = point
 	}
+
 	private = private.With(pkcs11.CKA_SIGN, false).With(pick(r, pkcs11.CKA_SIGN, pkcs11.CKA_SIGN, pkcs11.CKA_DERIVE, pkcs11.CKA_DECRYPT), true)
 	switch r.IntN(8) {
 	case 0:
@@ -146,6 +158,7 @@ func (r *randomToken) thing() (owner string, objects []hsmtest.Object) {
 	case 1:
 		private = private.With(pick(r, pkcs11.CKA_COPYABLE, pkcs11.CKA_DESTROYABLE, pkcs11.CKA_MODIFIABLE), false)
 	}
+
 	if what < 6 {
 		objects = append(objects, private)
 	}
@@ -187,9 +200,11 @@ func (r *randomToken) change() {
 	if len(keys) == 0 {
 		return
 	}
+
 	named := []hsm.Key{pick(r, keys...)}
 	var done []hsm.Changed
 	var err error
+
 	var may []uint // attributes that may change
 	what := pick(r, "remove", "remove", "seal", "rename", "sweep")
 	switch what {
@@ -206,7 +221,8 @@ func (r *randomToken) change() {
 		if err := r.token.Rename(r.Context(), named[0], []byte(r.id()), r.label()); err != nil {
 			failed = err.(*hsm.Error)
 		}
-		done, may = []hsm.Changed{{Err: failed}}, []uint{pkcs11.CKA_ID, pkcs11.CKA_LABEL}
+		done = []hsm.Changed{{Err: failed}}
+		may = []uint{pkcs11.CKA_ID, pkcs11.CKA_LABEL}
 	case "sweep":
 		ids := [][]byte{named[0].ID, []byte(r.id())}
 		named = nil
@@ -217,14 +233,17 @@ func (r *randomToken) change() {
 	if err != nil {
 		r.Fatalf("%s: %v", what, err)
 	}
+
 	for i, k := range named {
 		what += fmt.Sprintf("; %s %.30q (ID %.20x): %.200v", k.Kind(), k.Label, k.ID, done[i].Err)
 	}
+
 	r.Log(what)
 	r.compare(named, done, may)
 	for _, k := range objects(r.T, r.token).Keys {
 		keys = slices.DeleteFunc(keys, func(before hsm.Key) bool { return before.Ref == k.Ref })
 	}
+
 	for _, k := range keys {
 		if i := slices.IndexFunc(named, func(n hsm.Key) bool { return n.Ref == k.Ref }); i < 0 || done[i].Err != nil {
 			r.Errorf("%s is not listed any more", k.Name())
@@ -237,31 +256,39 @@ func (r *randomToken) compare(named []hsm.Key, done []hsm.Changed, may []uint) {
 	r.Helper()
 	before := r.objects
 	r.objects = r.other.Objects()
+
 	left := len(named) // keys themselves that may have changed
 	for i := range done {
 		if done[i].Err != nil {
 			left--
 		}
 	}
+
 	for _, h := range slices.Sorted(maps.Keys(before)) {
-		was, is := before[h], r.objects[h]
+		was := before[h]
+		is := r.objects[h]
 		if maps.Equal(was, is) {
 			continue
 		}
+
 		allowed := false
 		for i, k := range named {
-			allowed = allowed || done[i].Err == nil && r.belongs(h, was, k)
+			allowed = allowed || (done[i].Err == nil && r.belongs(h, was, k))
 		}
+
 		if c := was[pkcs11.CKA_CLASS]; c == hsmtest.Number(pkcs11.CKO_PRIVATE_KEY) || c == hsmtest.Number(pkcs11.CKO_SECRET_KEY) {
 			left--
 		}
+
 		for a := range was {
 			allowed = allowed && ((is == nil) == (may == nil)) && (is == nil || was[a] == is[a] || slices.Contains(may, a))
 		}
+
 		if !allowed || left < 0 {
 			r.Errorf("nobody has asked for this: %s", difference(was, is))
 		}
 	}
+
 	for h, o := range r.objects {
 		if before[h] == nil {
 			r.Errorf("an object came: %s", difference(nil, o))
@@ -277,7 +304,7 @@ func (r *randomToken) belongs(h uint, o hsmtest.Object, k hsm.Key) bool {
 	if k.Class == hsm.SecretKey {
 		return o[pkcs11.CKA_CLASS] == hsmtest.Number(pkcs11.CKO_SECRET_KEY) && o[pkcs11.CKA_LABEL] == k.Label
 	}
-	return len(k.Public) > 0 && r.is[h] == string(k.Public) || len(k.Public) == 0 && o[pkcs11.CKA_CLASS] == hsmtest.Number(pkcs11.CKO_PRIVATE_KEY) && o[pkcs11.CKA_LABEL] == k.Label
+	return (len(k.Public) > 0 && r.is[h] == string(k.Public)) || (len(k.Public) == 0 && o[pkcs11.CKA_CLASS] == hsmtest.Number(pkcs11.CKO_PRIVATE_KEY) && o[pkcs11.CKA_LABEL] == k.Label)
 }
 
 // difference names the attributes in which an object is another one now.

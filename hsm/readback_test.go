@@ -69,12 +69,14 @@ func TestSweepNeedsProof(t *testing.T) {
 			if err := os.Rename(cfg.Path, path); err != nil {
 				t.Fatal(err)
 			}
+
 			cfg.Path = path
 			m := hsmtest.Start(t, cfg)
 			tok := hsmtest.NewToken(t, m, "sweep")
 			to := newReceiver(t, tok)
 			envelope, incoming := send(t, tok, to, generate(t, tok, kinds[0], 1))
 			incoming[0].ID = []byte{2}
+
 			file := filepath.Join(need(filepath.Glob(soft.Folder() + "/*"))(t)[0], "00000000-0000-0000-0000-000000000000.object")
 			plant := func() {
 				for _, name := range []string{file, strings.TrimSuffix(file, "object") + "lock"} {
@@ -83,24 +85,29 @@ func TestSweepNeedsProof(t *testing.T) {
 					}
 				}
 			}
+
 			m.Close() // the next one has written nothing, so it does not touch the token meanwhile
 			if c.before {
 				plant()
 			}
+
 			m = hsmtest.Start(t, cfg)
 			tok = m.Token(tok.Serial)
 			if err := tok.Login(t.Context(), []byte(hsmtest.Code), false); err != nil {
 				t.Fatal(err)
 			}
+
 			if c.killed {
 				envelope.Transport = newest(t, tok, to.transport.ID).Ref
 				imp := need(tok.Import(t.Context(), envelope))(t)
 				faulty.Set(t, hsmtest.Fault{Call: "C_UnwrapKey", Do: hsmtest.Crash, Once: true})
 				_, err := imp.Unwrap(t.Context(), challenge, incoming)
-				if imp.Close(); err == nil {
+				imp.Close()
+				if err == nil {
 					t.Fatal("the module has not crashed")
 				}
 			}
+
 			plant()
 			await.Until(t, time.Minute, "the module has restarted", func() bool { return m.Restart(t.Context()) == nil })
 			need(tok.Sweep(t.Context(), [][]byte{{2}}, time.Second))(t)
@@ -118,13 +125,16 @@ func TestSubjectIsKept(t *testing.T) {
 	to := newReceiver(t, s.Token)
 	envelope, incoming := send(t, s.Token, to, generate(t, s.Token, kinds[0], 1))
 	like := incoming[0]
-	like.ID, like.PublicStored.ID, like.PublicStored.Subject = []byte{2}, []byte{2}, []byte("first")
+	like.ID = []byte{2}
+	like.PublicStored.ID = []byte{2}
+	like.PublicStored.Subject = []byte("first")
 	if a := receive(t, to, envelope, []hsm.Incoming{like})[0]; a.Err != nil {
 		t.Fatal(a.Err)
 	}
 	if err := s.module.Restart(t.Context()); err != nil {
 		t.Fatal(err)
 	}
+
 	k := newest(t, s.Token, like.ID)
 	like.PublicStored.Subject = []byte("second")
 	changed := need(s.Adapt(t.Context(), []hsm.Adaptation{{Key: k, Like: like}}))(t)
@@ -144,12 +154,14 @@ func TestSelfTestGivesWay(t *testing.T) {
 		tested, err := s.SelfTest(t.Context())
 		why <- fmt.Sprint(hsm.Travels(tested, hsm.OnlyReceive), err)
 	}()
+
 	for i := range 7 { // as when an officer activates many slots
 		time.Sleep(200 * time.Millisecond)
 		if err := s.module.Restart(t.Context()); err != nil {
 			t.Errorf("restart %d: %v", i+1, err)
 		}
 	}
+
 	s.faulty.Set(t)
 	if got := <-why; got != "<nil>" {
 		t.Errorf("the self-test says: %s", got)

@@ -40,6 +40,7 @@ func TestRecheckStoresNothing(t *testing.T) {
 					got = append(got, cmp.Or(a.Only, "no"))
 				}
 			}
+
 			if err != nil || strings.Join(got, " ") != c.want {
 				t.Errorf("%+v, %v", checked, err)
 			}

@@ -16,6 +16,7 @@ func TestRelay(t *testing.T) {
 	ctx := t.Context()
 	nss := hsmtest.NewToken(t, hsmtest.Start(t, hsmtest.NSS(t, t.TempDir())), "ends")
 	soft := hsmtest.NewToken(t, hsmtest.Start(t, hsmtest.SoftHSM(t, t.TempDir())), "relay")
+
 	key := generate(t, nss, kinds[0], 1)
 	receivers := []receiver{newReceiver(t, nss), newRSAReceiver(t, nss)}
 	for name, tok := range map[string]*hsm.Token{"NSS": nss, "SoftHSM": soft} {
@@ -25,11 +26,13 @@ func TestRelay(t *testing.T) {
 			if err != nil {
 				t.Fatal(name, scheme, err)
 			}
+
 			sent, keys := send(t, nss, receiver{point: relay.Public, context: context, scheme: scheme}, key)
 			exp, err := relay.HandOn(ctx, sent)
 			if err != nil {
 				t.Fatal(name, scheme, err)
 			}
+
 			for _, to := range receivers {
 				wrapped, err := exp.Address(ctx, hsm.Receiver{Transport: to.point, Context: to.context})
 				if err != nil {
@@ -45,6 +48,7 @@ func TestRelay(t *testing.T) {
 				}
 				imp.Close()
 			}
+
 			exp.Close()
 			sent.PackageKey[len(sent.PackageKey)-1] ^= 1
 			if _, err := relay.HandOn(ctx, sent); !errors.Is(err, hsm.BadWrapped) {
@@ -52,6 +56,7 @@ func TestRelay(t *testing.T) {
 			}
 			relay.Close()
 		}
+
 		if after := len(objects(t, tok).Keys); after != before {
 			t.Errorf("%s had %d keys, and has %d", name, before, after)
 		}
@@ -65,26 +70,31 @@ func TestRelay(t *testing.T) {
 			}
 			return b
 		}
+
 		exp, err := nss.ExportBy(ctx, hsm.SchemeRSA)
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer exp.Close()
+
 		to := receivers[1]
 		wrapped, err := exp.Address(ctx, hsm.Receiver{Transport: to.point})
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		opened, err := nss.Rewrap(ctx, hsm.Envelope{Transport: to.transport.Ref, PackageKey: wrapped, Scheme: hsm.SchemeRSA})
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer opened.Close()
+
 		other, err := nss.ExportBy(ctx, hsm.SchemeRSA)
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer other.Close()
+
 		want := bond(exp, challenge)
 		if !bytes.Equal(bond(opened, challenge), want) || bytes.Equal(bond(opened, make([]byte, 32)), want) || bytes.Equal(bond(other, challenge), want) {
 			t.Error("a bond does not depend on exactly the package key and the context")

@@ -65,6 +65,7 @@ func TestRoundReachesEveryKey(t *testing.T) {
 		for n := range roundKeys {
 			s.other.SetID(oldID(n), []byte{byte(n)})
 		}
+
 		o := s.look(hsm.LookAll)
 		for range 2 * roundKeys {
 			if slices.ContainsFunc(o.Keys, func(k hsm.Key) bool { return !k.PublicObject }) {
@@ -72,6 +73,7 @@ func TestRoundReachesEveryKey(t *testing.T) {
 			}
 			o = s.look(depth)
 		}
+
 		if len(o.Keys) != roundKeys || slices.ContainsFunc(o.Keys, func(k hsm.Key) bool { return len(k.ID) > 1 }) || o.More != (depth == hsm.LookAll) {
 			t.Errorf("depth %d: more: %v, keys %+v", depth, o.More, o.Keys)
 		}

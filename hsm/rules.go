@@ -61,11 +61,12 @@ func Shown(label string) string {
 	if plain(label) {
 		return label
 	}
+
 	var b strings.Builder
 	for i := 0; i < len(label); {
 		r, n := utf8.DecodeRuneInString(label[i:])
 		switch {
-		case r == utf8.RuneError && n <= 1 || r < ' ' || r == 0x7f:
+		case (r == utf8.RuneError && n <= 1) || r < ' ' || r == 0x7f:
 			fmt.Fprintf(&b, `\x%02x`, label[i])
 		case visible(r):
 			b.WriteRune(r)
@@ -76,6 +77,7 @@ func Shown(label string) string {
 		}
 		i += max(n, 1)
 	}
+
 	return b.String()
 }
 

@@ -45,7 +45,8 @@ func openCard(t *testing.T, m *hsm.Module, serial string) cardToken {
 }
 
 func (c cardToken) must(err error) {
-	if c.t.Helper(); err != nil {
+	c.t.Helper()
+	if err != nil {
 		c.t.Fatal(err)
 	}
 }
@@ -67,7 +68,8 @@ func (c cardToken) send(label string) hsm.Incoming {
 	defer e.Close()
 	k := c.key(label)
 	wrapped, err := e.Wrap(c.t.Context(), []hsm.Ref{k.Ref})
-	if c.must(err); k.Extractable != (wrapped[0].Err == nil) {
+	c.must(err)
+	if k.Extractable != (wrapped[0].Err == nil) {
 		c.t.Fatalf("%s is extractable: %v; wrapping it: %v", label, k.Extractable, wrapped[0].Err)
 	}
 	return hsm.Incoming{Key: k, Blob: wrapped[0].Blob}
@@ -95,26 +97,34 @@ func TestSmartCardHSMCopies(t *testing.T) {
 	first.Generate(t, "EC:secp521r1", "ec", "01")
 	first.Generate(t, "rsa:4096", "rsa", "02")
 	m := cardModule(t, first)
-	a, b := openCard(t, m, first.Serial), openCard(t, m, second.Serial)
-	ec, rsa := a.send("ec"), a.send("rsa")
+	a := openCard(t, m, first.Serial)
+	b := openCard(t, m, second.Serial)
+	ec := a.send("ec")
+	rsa := a.send("rsa")
 	if seen, _ := first.PINs(); seen != 3 {
 		t.Errorf("%d PINs for three logins", seen)
 	}
 
-	other, damaged, forged := ec, ec, ec
+	other := ec
+	damaged := ec
+	forged := ec
 	other.Blob, damaged.Blob, forged.Blob = bytes.Clone(ec.Blob), bytes.Clone(ec.Blob), a.under.Blob
 	other.Blob[10]++
 	damaged.Blob[50]++
 	before := second.Files()
 	second.LeaveRoom(400) // for the key, but not its other files
+
 	for want, k := range map[string]hsm.Incoming{"another DKEK": other, "6A80": damaged, hsm.NotProved.String(): forged, "CKR_DEVICE_MEMORY": ec} {
 		if err := b.receive(k); err == nil || !strings.Contains(err.Error(), want) || !maps.EqualFunc(before, second.Files(), bytes.Equal) {
 			t.Errorf("want %q and an unchanged card: %v", want, err)
 		}
 	}
+
 	second.LeaveRoom(1 << 16)
-	ec.Label, ec.ID = "renamed", []byte("another ID")
+	ec.Label = "renamed"
+	ec.ID = []byte("another ID")
 	b.must(b.receive(ec, rsa, ec))
+
 	for _, sent := range []hsm.Incoming{ec, rsa} {
 		k := b.key(sent.Label)
 		if _, err := b.Prove(k, []byte("again")); err != nil || !bytes.Equal(k.Public, sent.Public) || !bytes.Equal(k.ID, sent.ID) ||
@@ -123,7 +133,8 @@ func TestSmartCardHSMCopies(t *testing.T) {
 		}
 	}
 
-	old, renewed := certificate(t, b.Token, b.key("renamed")), certificate(t, b.Token, b.key("renamed"))
+	old := certificate(t, b.Token, b.key("renamed"))
+	renewed := certificate(t, b.Token, b.key("renamed"))
 	b.must(b.StoreCertificates(t.Context(), []hsm.Certificate{old}))
 	for _, room := range []int{-100, 1 << 16} {
 		k := b.key("renamed")
@@ -135,11 +146,14 @@ func TestSmartCardHSMCopies(t *testing.T) {
 		}
 		second.LeaveRoom(1 << 16) // for the old one, which the next round needs
 	}
+
 	if o, err := b.Objects(t.Context(), 0, false); err != nil || !bytes.Equal(o.Certificates[0].DER, renewed.DER) ||
 		b.Destroy(t.Context(), o.Certificates[0].Ref) == nil {
 		t.Errorf("the new certificate is not listed, or was destroyed: %v", err)
 	}
-	if old.ID = rsa.ID; b.StoreCertificates(t.Context(), []hsm.Certificate{old}) == nil {
+
+	old.ID = rsa.ID
+	if b.StoreCertificates(t.Context(), []hsm.Certificate{old}) == nil {
 		t.Error("a certificate has replaced the public key of another key")
 	}
 	if done, err := b.Seal(t.Context(), []hsm.Key{b.key("rsa")}); err != nil || done[0].Err == nil {
@@ -181,6 +195,7 @@ func TestSmartCardHSMCertifiedKey(t *testing.T) {
 	if seen, _ := d.PINs(); seen != 2 {
 		t.Errorf("%d PINs for two logins", seen)
 	}
+
 	old := certificate(t, c.Token, first)
 	c.must(cmp.Or(c.StoreCertificates(t.Context(), []hsm.Certificate{old}), m.Restart(t.Context())))
 	c.must(c.Rename(t.Context(), c.key("ec"), []byte{2}, "renamed"))
@@ -193,7 +208,8 @@ func TestSmartCardHSMCertifiedKey(t *testing.T) {
 			Like: hsm.Incoming{Key: like, Certificates: []hsm.Certificate{renewed}}}})
 		c.must(err)
 		o, err := c.Objects(t.Context(), 0, true)
-		if c.must(err); done[0].Err != nil || !bytes.Equal(d.Files()[0xce01], renewed.DER) ||
+		c.must(err)
+		if done[0].Err != nil || !bytes.Equal(d.Files()[0xce01], renewed.DER) ||
 			!slices.ContainsFunc(o.Keys, func(k hsm.Key) bool { return bytes.Equal(k.Public, first.Public) && bytes.Equal(k.ID, id) }) {
 			t.Fatalf("renewing under the ID %x: %v, %+v", id, done[0].Err, o.Keys)
 		}
@@ -207,7 +223,9 @@ func TestSmartCardHSMSigns(t *testing.T) {
 	d := hsmcard.New(t, "ours")
 	d.Generate(t, "EC:prime256v1", "ec", "01")
 	c := openCard(t, cardModule(t, d), d.Serial)
-	k, signed := c.key("ec"), make(chan error, 1)
+
+	k := c.key("ec")
+	signed := make(chan error, 1)
 	d.Watch(func(instruction byte) pivcard.Action {
 		if instruction == hsmcard.Wrap {
 			go func() { _, err := c.Prove(k, []byte("meanwhile")); signed <- err }()
@@ -215,15 +233,18 @@ func TestSmartCardHSMSigns(t *testing.T) {
 		}
 		return 0
 	})
+
 	c.send("ec")
 	c.must(<-signed)
 	d.Run(t, "pkcs11-tool", "--change-pin", "--new-pin", "314159")
 	d.Run(t, "sc-hsm-tool") // ends its login
+
 	await.Until(t, time.Minute, "the code is given up", func() bool {
 		_, err := c.Prove(k, []byte("afterwards"))
 		_, tries := d.PINs()
 		return err != nil && tries < 3
 	})
+
 	if await.Within(4*time.Second, func() bool { c.WrappingKeys(t.Context()); _, tries := d.PINs(); return tries < 2 }) {
 		t.Error("the old PIN was tried again")
 	}
@@ -237,7 +258,9 @@ func TestSmartCardHSMInterrupted(t *testing.T) {
 	source.Generate(t, "EC:prime256v1", "neighbor", "01")
 	source.Generate(t, "rsa:3072", "new", "02")
 	a := openCard(t, cardModule(t, source), source.Serial)
-	neighbor, k := a.send("neighbor"), a.send("new")
+	neighbor := a.send("neighbor")
+
+	k := a.send("new")
 	k.ID = bytes.Repeat([]byte{2}, 250) // so that its description takes two commands
 	for name, action := range map[string]pivcard.Action{"kill": 0, "pull": pivcard.PullAfter} {
 		t.Run(name, func(t *testing.T) {
@@ -246,11 +269,13 @@ func TestSmartCardHSMInterrupted(t *testing.T) {
 			m := cardModule(t, d)
 			b := openCard(t, m, d.Serial)
 			b.must(b.receive(neighbor))
+
 			before := d.Files()
 			for step := int32(1); len(d.Files()) != len(before)+3; step++ {
 				if !maps.EqualFunc(before, d.Files(), bytes.Equal) {
 					t.Fatalf("before step %d, the card has the files %x", step, slices.Sorted(maps.Keys(d.Files())))
 				}
+
 				var writes atomic.Int32
 				d.Watch(func(instruction byte) pivcard.Action {
 					if !slices.Contains([]byte{hsmcard.Generate, hsmcard.Unwrap, hsmcard.Write, hsmcard.Delete}, instruction) || writes.Add(1) != step {
@@ -261,6 +286,7 @@ func TestSmartCardHSMInterrupted(t *testing.T) {
 					}
 					return action
 				})
+
 				_, err := b.TestWrappingKey(t.Context(), hsm.WrappingKey{Name: b.under.Name})
 				if err == nil {
 					err = b.receive(k)
@@ -273,6 +299,7 @@ func TestSmartCardHSMInterrupted(t *testing.T) {
 				}
 				b.key("neighbor")
 			}
+
 			for _, label := range []string{"neighbor", "new"} {
 				_, err := b.Prove(b.key(label), []byte("at last"))
 				b.must(err)
@@ -283,13 +310,16 @@ func TestSmartCardHSMInterrupted(t *testing.T) {
 
 func TestSmartCardHSMWithoutSecondConnection(t *testing.T) {
 	t.Parallel()
-	d, conf := hsmcard.New(t, "ours"), t.TempDir()+"/opensc.conf"
+	d := hsmcard.New(t, "ours")
+	conf := t.TempDir() + "/opensc.conf"
 	if err := os.WriteFile(conf, []byte("app default { reader_driver pcsc { connect_exclusive = true; } }\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	d.Config.Env["OPENSC_CONF"] = conf
 	c := cardToken{Token: cardModule(t, d).Token(d.Serial), t: t}
 	c.must(c.Login(t.Context(), []byte(hsmcard.PIN), false))
+
 	_, listing := c.WrappingKeys(t.Context())
 	_, creating := c.Generate(t.Context(), hsm.KeySpec{Type: "EC", Curve: "P-256", Label: "stays", ID: []byte{1}, Usage: hsm.UseSign})
 	for _, err := range []error{listing, creating} {
@@ -333,6 +363,7 @@ func TestSmartCardHSMInSmallReader(t *testing.T) {
 		_, err = to.Prove(to.key(newLabel), []byte("again"))
 		to.must(err)
 	}
+
 	long := strings.Repeat("long", 50)
 	copyKey(a, b, "rsa", long)
 	copyKey(b, a, long, long)

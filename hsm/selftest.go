@@ -30,10 +30,12 @@ func (t *Token) selfTestUntilRestart(ctx context.Context) (r SelfTestReply, yiel
 		return r, false, err
 	}
 	defer l.leave()
+
 	var watching sync.WaitGroup
 	defer watching.Wait()
 	done := make(chan struct{})
 	defer close(done)
+
 	var stopped atomic.Bool
 	watching.Go(func() {
 		for {
@@ -48,6 +50,7 @@ func (t *Token) selfTestUntilRestart(ctx context.Context) (r SelfTestReply, yiel
 			}
 		}
 	})
+
 	r, err = call[SelfTestReply](ctx, l, OpSelfTest, TokenArgs{t.Serial}, selfDeadline)
 	if CodeOf(err) == Down {
 		m.retire(l.p)

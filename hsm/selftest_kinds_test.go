@@ -32,11 +32,13 @@ func TestSelfTestSeparatesKinds(t *testing.T) {
 	if ec := lineOf(t, tested, "EC P-256"); ec.Only != hsm.OnlySend || !strings.Contains(ec.BackupNote, "from C_UnwrapKey") {
 		t.Errorf("the kind that is not unwrapped: %+v", ec)
 	}
+
 	for _, kind := range []string{"RSA 2048", "AES 256", "generic 256"} {
 		if a := lineOf(t, tested, kind); !a.OK || a.BackupNote != "" {
 			t.Errorf("another kind: %+v", a)
 		}
 	}
+
 	if a := lineOf(t, tested, hsm.HoldCertificates); a.OK || !strings.Contains(a.Note, "from C_CreateObject. Keyferry keeps them") {
 		t.Errorf("certificates: %+v", a)
 	}
@@ -67,12 +69,14 @@ func TestCertificatesInFiles(t *testing.T) {
 	cfg, info := d.Start(t, dir, "payroll")
 	m := hsmtest.Start(t, cfg)
 	tok := m.Token(info.Serial)
+
 	check := func(err error) {
 		t.Helper()
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	check(tok.Login(t.Context(), []byte(d.Code), false))
 	for id := range byte(2) {
 		k := generate(t, tok, kinds[0], id+1)

@@ -51,38 +51,46 @@ func (a Ask) give(key ecdh.KeyExchanger, h Holder) (g Given, err error) {
 	broken := func(detail string) (Given, error) {
 		return Given{}, &Error{Code: BadWrapped, Object: fmt.Sprintf("share %d of the backup key", a.Share+1), Detail: detail}
 	}
+
 	with, err := key.Curve().NewPublicKey(h.Ephemeral)
 	if err != nil {
 		return broken("the key that it was locked with is no point on its holder's curve")
 	}
+
 	agreed, err := key.ECDH(with)
 	if err != nil {
 		return g, err
 	}
 	defer clear(agreed)
+
 	kek := SubKey(agreed, HolderContext(a.Public, a.Share, h))
 	defer clear(kek)
 	share := UnwrapKWP(kek, h.Wrapped)
 	defer clear(share)
+
 	if len(share) != shareSize {
 		return broken("its holder's key does not open it: it was changed")
 	}
 	if subtle.ConstantTimeCompare(CheckOf(share), a.Check) != 1 {
 		return broken("it has another check value")
 	}
+
 	to, err := ecdh.P521().NewPublicKey(a.Receiver)
 	if err != nil {
 		return g, &Error{Code: BadInput, Detail: "the HSM that asks has no point on P-521"}
 	}
+
 	ours, err := ecdh.P521().GenerateKey(rand.Reader)
 	if err != nil {
 		return g, err
 	}
+
 	shared, err := ours.ECDH(to)
 	if err != nil {
 		return g, err
 	}
 	defer clear(shared)
+
 	g.Ephemeral = ours.PublicKey().Bytes()
 	g.Wrapped = wrapShare(SubKey(shared, GivenContext(a.Public, a.Share, a.Receiver, g.Ephemeral, a.About)), share)
 	return g, nil

@@ -28,11 +28,15 @@ func wrapError(t *testing.T, tok *hsm.Token, k hsm.Key) *hsm.Error {
 // TestStatefulKeysStay asks the worker directly, on a stand-in whose stateful keys are extractable.
 func TestStatefulKeysStay(t *testing.T) {
 	dir := t.TempDir()
-	cfg, log := hsmtest.SoftHSM(t, dir), filepath.Join(dir, "log")
-	cfg.Env["STATEFUL_MODULE"], cfg.Env["STATEFUL_LOG"], cfg.Path = cfg.Path, log, filepath.Join(dir, "stateful.so")
+	cfg := hsmtest.SoftHSM(t, dir)
+	log := filepath.Join(dir, "log")
+	cfg.Env["STATEFUL_MODULE"] = cfg.Path
+	cfg.Env["STATEFUL_LOG"] = log
+	cfg.Path = filepath.Join(dir, "stateful.so")
 	if out, err := exec.Command(hsmtest.Tool(t, "gcc"), "-Wall", "-Wextra", "-Werror", "-shared", "-fPIC", "-o", cfg.Path, "testdata/stateful.c", "-ldl").CombinedOutput(); err != nil {
 		t.Fatalf("gcc: %v\n%s", err, out)
 	}
+
 	to := newReceiver(t, hsmtest.NewToken(t, hsmtest.Start(t, cfg), "stateful"))
 	refused := func(what string, err *hsm.Error) {
 		t.Helper()
@@ -40,10 +44,12 @@ func TestStatefulKeysStay(t *testing.T) {
 			t.Errorf("%s: %v", what, err)
 		}
 	}
+
 	k, err := to.tok.Generate(t.Context(), hsm.KeySpec{Type: "EC", Curve: "P-256", ID: []byte{1}, Label: "stateful", Usage: hsm.UseSign, Extractable: true})
 	if err != nil || k.Kind() != "HSS/LMS" || !k.Extractable || k.Public != nil {
 		t.Fatalf("%+v, %v", k, err)
 	}
+
 	refused("wrapping", wrapError(t, to.tok, k))
 	if _, err := to.tok.Prove(k, challenge); err == nil {
 		t.Error("it has signed a proof")
@@ -55,7 +61,8 @@ func TestStatefulKeysStay(t *testing.T) {
 		announced.Type = typ
 		refused("a key announced as "+typ, receive(t, to, envelope, []hsm.Incoming{announced})[0].Err)
 	}
-	incoming[0].ID, incoming[0].Label = []byte{3}, "stateful"
+	incoming[0].ID = []byte{3}
+	incoming[0].Label = "stateful"
 	refused("a key that is stateful once it is unwrapped", receive(t, to, envelope, incoming)[0].Err)
 
 	const created = "copy " // Generate copies the EC key to the token; Keyferry creates no stateful keys

@@ -17,6 +17,7 @@ func TestObjectReadTooEarly(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	soft := hsmtest.SoftHSM(t, dir)
+
 	token := hsmtest.NewToken(t, hsmtest.Start(t, soft), "early")
 	shown := func() bool {
 		o, err := token.Look(t.Context(), 0, hsm.LookAll)
@@ -25,12 +26,14 @@ func TestObjectReadTooEarly(t *testing.T) {
 		}
 		return hasLabel(o, "new")
 	}
+
 	shown()
 	hsmtest.NewForeign(t, soft, "early", hsmtest.Code).Make([]byte("new"), "new", 1)
 	files, _ := filepath.Glob(filepath.Join(dir, "*", "*", "*-*.object"))
 	if len(files) != 2 {
 		t.Fatalf("the files of the key pair: %v", files)
 	}
+
 	var whole [][]byte
 	for _, file := range files {
 		b, err := os.ReadFile(file)
@@ -39,6 +42,7 @@ func TestObjectReadTooEarly(t *testing.T) {
 		}
 		whole = append(whole, b)
 	}
+
 	write := func(missing int) {
 		for i, b := range whole {
 			if err := os.WriteFile(files[i], b[:len(b)-missing], 0o600); err != nil {
@@ -46,6 +50,7 @@ func TestObjectReadTooEarly(t *testing.T) {
 			}
 		}
 	}
+
 	write(1)
 	if shown() {
 		t.Fatal("a key with incomplete files is listed")

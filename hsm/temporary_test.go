@@ -23,7 +23,8 @@ type storing struct {
 
 func newStoring(t *testing.T, limits string) storing {
 	t.Helper()
-	dir, d := t.TempDir(), hsmtest.Device{Name: "unknown", Code: hsmtest.Code, Limits: "manufacturer Example\nmodel Card\n" + limits}
+	dir := t.TempDir()
+	d := hsmtest.Device{Name: "unknown", Code: hsmtest.Code, Limits: "manufacturer Example\nmodel Card\n" + limits}
 	cfg, info := d.Start(t, dir, "payroll")
 	cfg, faulty := hsmtest.NewFaulty(t, dir, cfg)
 	m := hsmtest.Start(t, cfg)
@@ -64,7 +65,8 @@ func TestNothingStays(t *testing.T) {
 	t.Parallel()
 	testenv.Extended(t)
 	s := newStoring(t, "stores-session-keys all\n")
-	key, to := generate(t, s.Token, hsm.KeySpec{Type: "EC", Curve: "P-256"}, 1), newReceiver(t, s.Token)
+	key := generate(t, s.Token, hsm.KeySpec{Type: "EC", Curve: "P-256"}, 1)
+	to := newReceiver(t, s.Token)
 	before := stored(s.tool())
 
 	if got := answers(selfTest(t, s.Token)); got != "yes yes no yes yes yes yes yes no yes" {
@@ -84,7 +86,9 @@ func TestNothingStays(t *testing.T) {
 
 	envelope, incoming := send(t, s.Token, to, key)
 	s.wantsOnly(t, "an export", before)
-	incoming[0].ID, incoming[0].Label, incoming[0].PublicObject = []byte("2"), "copy", false
+	incoming[0].ID = []byte("2")
+	incoming[0].Label = "copy"
+	incoming[0].PublicObject = false
 	if arrived := receive(t, to, envelope, incoming); arrived[0].Err != nil {
 		t.Fatal(arrived[0].Err)
 	}
@@ -100,6 +104,7 @@ func TestLeftovers(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	before := stored(s.tool())
 	s.faulty.Set(t, hsmtest.Fault{Call: "C_DeriveKey", Do: hsmtest.Crash}, hsmtest.Fault{Call: "C_Login", Do: hsmtest.Return, Value: pkcs11.CKR_DEVICE_ERROR})
 	if _, err := s.SelfTest(t.Context()); err == nil {
@@ -108,6 +113,7 @@ func TestLeftovers(t *testing.T) {
 	if len(stored(s.tool())) == len(before) {
 		t.Fatal("the crash has left nothing")
 	}
+
 	s.faulty.Set(t)
 	if err := s.Login(t.Context(), []byte(hsmtest.Code), true); err != nil {
 		t.Fatal(err)

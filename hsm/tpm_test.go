@@ -26,6 +26,7 @@ func TestTPM(t *testing.T) {
 	if err != nil || len(info.Tokens) < 2 || info.Tokens[0].Number != info.Tokens[1].Number || info.Tokens[0].Serial == info.Tokens[1].Serial {
 		t.Fatalf("%+v, %v", info, err)
 	}
+
 	tok := m.Token(info.Tokens[1].Serial)
 	if err := tok.Login(t.Context(), []byte("wrong horse"), false); !errors.Is(err, hsm.WrongCode) {
 		t.Errorf("a wrong code: %v", err)
@@ -33,10 +34,12 @@ func TestTPM(t *testing.T) {
 	if err := tok.Login(t.Context(), []byte(hsmtest.Code), false); err != nil {
 		t.Fatal(err)
 	}
+
 	keys := objects(t, tok).Keys
 	if len(keys) != 2 {
 		t.Fatalf("%+v", keys)
 	}
+
 	for _, k := range keys {
 		if k.Type == "RSA" { // with which this module signs only what it has hashed itself
 			continue
@@ -47,19 +50,23 @@ func TestTPM(t *testing.T) {
 		}
 		checkSigner(t, signer)
 	}
+
 	tested, err := tok.SelfTest(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	p, err := m.Probe(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, way := range []string{hsm.OnlySend, hsm.OnlyReceive} {
 		if hsm.Travels(tested, way) == "" || len(hsm.SchemesOf(tested, way)) > 0 {
 			t.Errorf("%s: %+v", way, tested)
 		}
 	}
+
 	if p.Maker == nil || p.Maker.Name != "TPM 2.0" || !strings.Contains(strings.Join(p.Missing, " "), "C_WrapKey C_UnwrapKey") {
 		t.Errorf("%+v", p)
 	}

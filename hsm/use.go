@@ -110,7 +110,7 @@ type Algorithm struct {
 // Allows reports whether the key can sign with opts.
 func (a Algorithm) Allows(opts crypto.SignerOpts) bool {
 	_, pss := opts.(*rsa.PSSOptions)
-	return !a.Fixed || pss == a.PSS && (a.Hash == 0 || a.Hash == opts.HashFunc())
+	return !a.Fixed || (pss == a.PSS && (a.Hash == 0 || a.Hash == opts.HashFunc()))
 }
 
 // Of names the algorithm of a key of some type, such as "RSA-PSS with SHA-256".

@@ -22,7 +22,8 @@ import (
 
 func createKey(t testing.TB, token *hsm.Token, label string, spec hsm.KeySpec) hsm.Key {
 	t.Helper()
-	spec.ID, spec.Label = []byte(label), label
+	spec.ID = []byte(label)
+	spec.Label = label
 	key, err := token.Generate(t.Context(), spec)
 	if err != nil {
 		t.Fatal(err)
@@ -55,7 +56,9 @@ func TestDecrypt(t *testing.T) {
 			t.Parallel()
 			cfg, faulty := hsmtest.NewFaulty(t, t.TempDir(), module(t, t.TempDir()))
 			token := hsmtest.NewToken(t, hsmtest.Start(t, cfg), "mail")
-			key, other := createKey(t, token, "key", decryptingRSA), createKey(t, token, "other", decryptingRSA)
+			key := createKey(t, token, "key", decryptingRSA)
+			other := createKey(t, token, "other", decryptingRSA)
+
 			plain := []byte("a content key")
 			encrypt := func(to hsm.Key, m hsm.Method) []byte {
 				public, err := to.PublicKey()
@@ -72,6 +75,7 @@ func TestDecrypt(t *testing.T) {
 				}
 				return ciphertext
 			}
+
 			oaep := hsm.Method{Mechanism: hsm.RSAOAEP, Hash: crypto.SHA1, MGFHash: crypto.SHA1}
 			for _, c := range []struct {
 				hsm.Method
@@ -99,17 +103,20 @@ func TestDecrypt(t *testing.T) {
 				t.Errorf("the handle of another key: %q, %v", got, err)
 			}
 
-			good, want := encrypt(key, oaep), hsm.BadCiphertext.String()
+			good := encrypt(key, oaep)
+			want := hsm.BadCiphertext.String()
 			for what, ciphertext := range map[string][]byte{"zeros": make([]byte, len(good)), "another padding": encrypt(key, hsm.Method{})} {
 				if _, err := token.Decrypt(t.Context(), key, oaep, ciphertext); err == nil || err.Error() != want {
 					t.Errorf("%s: %v", what, err)
 				}
 			}
+
 			const encryptedDataInvalid, deviceError = 0x40, 0x30
 			faulty.Set(t, hsmtest.Fault{Call: "C_Decrypt", Do: hsmtest.Return, Value: deviceError})
 			if _, err := token.Decrypt(t.Context(), key, oaep, good); !errors.Is(err, hsm.Device) {
 				t.Errorf("a failure of the device: %v", err)
 			}
+
 			faulty.Set(t, hsmtest.Fault{Call: "C_Decrypt", Do: hsmtest.Return, Value: encryptedDataInvalid})
 			if _, err := token.Decrypt(t.Context(), key, oaep, good); err == nil || err.Error() != want {
 				t.Errorf("a module that names the cause: %v", err)
@@ -130,20 +137,24 @@ func TestSignsWhileCreating(t *testing.T) {
 			if m.Profile().OneToken == "" {
 				tokens = append(tokens, hsmtest.NewToken(t, m, "second"))
 			}
+
 			var keys []hsm.Key
 			for _, token := range tokens {
 				keys = append(keys, createKey(t, token, "key", signingEC))
 			}
+
 			faulty.Set(t, hsmtest.Fault{Call: "C_GenerateKeyPair", Do: hsmtest.Hang, Once: true})
 			var waiting sync.WaitGroup
 			defer waiting.Wait()
 			defer syscall.Kill(m.PID(), syscall.SIGKILL)
+
 			waiting.Go(func() { tokens[0].Generate(t.Context(), decryptingRSA) })
 			await.Until(t, time.Minute, "the creation has begun", faulty.Happened)
 			waiting.Go(func() { tokens[0].Glance(t.Context(), 0) })
 			waiting.Go(func() { tokens[0].Destroy(t.Context(), keys[0].Ref) })
 			ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 			defer cancel()
+
 			for range 20 {
 				for i, token := range tokens {
 					if err := signOnce(ctx, token, keys[i]); err != nil {
@@ -169,10 +180,12 @@ func TestSignsBesideListings(t *testing.T) {
 	var waiting sync.WaitGroup
 	defer waiting.Wait()
 	defer syscall.Kill(m.PID(), syscall.SIGKILL)
+
 	waiting.Go(func() { signOnce(t.Context(), token, key) })
 	await.Until(t, time.Minute, "the signature has begun", faulty.Happened)
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
+
 	if _, err := token.Glance(ctx, 0); err != nil {
 		t.Fatal(err)
 	}
@@ -193,6 +206,7 @@ func TestCreatesWhileSigning(t *testing.T) {
 	var others sync.WaitGroup
 	stop := func() { done.Store(true); others.Wait() }
 	defer stop()
+
 	meanwhile := func(f func() error) {
 		others.Go(func() {
 			for ; !done.Load(); time.Sleep(100 * time.Microsecond) {
@@ -203,9 +217,11 @@ func TestCreatesWhileSigning(t *testing.T) {
 			}
 		})
 	}
+
 	meanwhile(func() error { return signOnce(t.Context(), token, first) })
 	meanwhile(func() error { return signOnce(t.Context(), token, first) })
 	meanwhile(func() error { _, err := token.Glance(t.Context(), 0); return err })
+
 	const keys = 10
 	for i := range keys {
 		foreign := make(chan error, 1)
@@ -218,18 +234,21 @@ func TestCreatesWhileSigning(t *testing.T) {
 			t.Errorf("%+v, %v", key, err)
 		}
 	}
+
 	stop()
 	for _, process := range []string{"the same worker", "the next one"} {
 		o, err := token.Objects(t.Context(), 0, true)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		own := 0
 		for _, k := range o.Keys {
 			if bytes.HasPrefix(k.ID, []byte("new-")) {
 				own++
 			}
 		}
+
 		if own != keys || o.Loose != 0 {
 			t.Errorf("%s lists %d of %d new keys, and %d unfinished objects", process, own, keys, o.Loose)
 		}
@@ -242,7 +261,8 @@ func TestCreatesWhileSigning(t *testing.T) {
 // BenchmarkSignInWorker measures a P-256 signature with the way to the worker and back.
 func BenchmarkSignInWorker(b *testing.B) {
 	token := hsmtest.NewToken(b, hsmtest.Start(b, hsmtest.SoftHSM(b, b.TempDir())), "code")
-	key, digest := createKey(b, token, "key", signingEC), []byte(rand.Text())
+	key := createKey(b, token, "key", signingEC)
+	digest := []byte(rand.Text())
 	b.ReportAllocs()
 	for b.Loop() {
 		if _, err := token.Sign(b.Context(), key, hsm.Method{Mechanism: hsm.ECDSA}, digest); err != nil {

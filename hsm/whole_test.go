@@ -21,6 +21,7 @@ func TestWhole(t *testing.T) {
 	if err := tok.Login(t.Context(), []byte(device.Code), false); err != nil {
 		t.Fatal(err)
 	}
+
 	left := func() (ids []string) {
 		for _, k := range objects(t, tok).Keys {
 			ids = append(ids, string(k.ID))
@@ -43,6 +44,7 @@ func TestWhole(t *testing.T) {
 		incoming[i].ID = append([]byte("copy of "), incoming[i].ID...)
 		incoming[i].PublicStored.ID = incoming[i].ID
 	}
+
 	swapped := slices.Clone(incoming)
 	swapped[0].Head, swapped[0].Blob, swapped[1].Blob = incoming[1].Head, incoming[1].Blob, bytes.Clone(incoming[1].Blob)
 	swapped[1].Blob[40] ^= 1
@@ -51,19 +53,23 @@ func TestWhole(t *testing.T) {
 			t.Errorf("a blob that is not of key %d was taken for it", i)
 		}
 	}
+
 	if n := len(objects(t, tok).Keys); n != 3 {
 		t.Errorf("%d keys on the token after keys that were refused", n)
 	}
+
 	for i, a := range receive(t, to, envelope, incoming) {
 		if a.Err != nil || !a.Final || hsm.VerifyProof(keys[i].Public, challenge, a.Proof) != nil {
 			t.Errorf("%s: %+v", keys[i].Kind(), a)
 		}
 	}
+
 	for _, k := range objects(t, tok).Keys {
 		if bytes.HasPrefix(k.ID, []byte("copy of ")) && (k.Public == nil || !k.PublicObject) {
 			t.Errorf("the copy has no public key: %+v", k)
 		}
 	}
+
 	if ids := left(); len(ids) > 0 {
 		t.Errorf("%d objects stayed that were needed for a moment", len(ids))
 	}

@@ -22,7 +22,10 @@ func (k *keeping) Write(b []byte) (int, error) {
 // TestFrames sends both kinds of bodies and an error. Nothing of them may stay in the buffers of either side.
 func TestFrames(t *testing.T) {
 	secret := []byte("a code or a plain text")
-	code, plain, failure := CodeArgs{Serial: "1", Code: secret}, BytesReply{bytes.Repeat(secret, 300)}, &Error{Code: NoKey, Object: "not UTF-8: \xff"}
+	code := CodeArgs{Serial: "1", Code: secret}
+	plain := BytesReply{bytes.Repeat(secret, 300)}
+	failure := &Error{Code: NoKey, Object: "not UTF-8: \xff"}
+
 	var conn keeping
 	var mu sync.Mutex
 	for _, err := range []error{writeFrame(&conn, &mu, head{Call: 1, Op: OpLogin}, code), writeFrame(&conn, &mu, head{Call: 2, Op: OpDecrypt}, plain),
@@ -31,6 +34,7 @@ func TestFrames(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	for _, frames := range []*frameReader{{from: bytes.NewReader(conn.Bytes())}, {from: iotest.OneByteReader(bytes.NewReader(conn.Bytes()))}} {
 		var gotCode CodeArgs
 		var gotPlain BytesReply
@@ -39,14 +43,16 @@ func TestFrames(t *testing.T) {
 			if err == nil && body != nil {
 				err = f.body(body)
 			}
-			if err != nil || f.Call != uint64(i+1) || body == nil && !reflect.DeepEqual(f.Err, failure) {
+			if err != nil || f.Call != uint64(i+1) || (body == nil && !reflect.DeepEqual(f.Err, failure)) {
 				t.Fatalf("frame %d: %+v, %v", i+1, f, err)
 			}
 			f.wipe()
 		}
+
 		if !reflect.DeepEqual(gotCode, code) || !reflect.DeepEqual(gotPlain, plain) {
 			t.Errorf("%+v, %q", gotCode, gotPlain.Bytes)
 		}
+
 		for _, b := range append(conn.given, frames.buffer[:]) {
 			if bytes.Contains(b, secret) {
 				t.Error("a buffer was not wiped")

@@ -125,7 +125,8 @@ type cardImport struct {
 // Finish is Close for an import that may have stored keys. The module of a card sees them only after a restart, and takes their
 // certificates only then.
 func (i *Import) Finish(ctx context.Context) error {
-	if i.Close(); i.card == nil || len(i.card.keys) == 0 {
+	i.Close()
+	if i.card == nil || len(i.card.keys) == 0 {
 		return nil
 	}
 	if err := i.card.token.module.Restart(ctx); err != nil {

@@ -65,9 +65,11 @@ func (y preparedYubiHSM) receive(t *testing.T, k hsm.Incoming, keep bool) error 
 
 func TestWrapKeyOfYubiHSMRefuses(t *testing.T) {
 	t.Parallel()
-	from, to := prepareYubiHSM(t), prepareYubiHSM(t)
+	from := prepareYubiHSM(t)
+	to := prepareYubiHSM(t)
 	under := need(from.choose(t))(t)
 	key := need(from.send(t, under, from.create(t, "\x00\x07", true)))(t)
+
 	refuses := func(why string, k hsm.Incoming) {
 		t.Helper()
 		before := to.Objects()
@@ -75,17 +77,22 @@ func TestWrapKeyOfYubiHSMRefuses(t *testing.T) {
 			t.Errorf("want %q, got %v; %d objects became %d", why, err, len(before), len(to.Objects()))
 		}
 	}
-	stays, other := from.create(t, "stays", false), key
+
+	stays := from.create(t, "stays", false)
+	other := key
 	if _, err := from.send(t, under, stays); hsm.CodeOf(err) != hsm.NotExtractable {
 		t.Errorf("a key that is not extractable: %v", err)
 	}
+
 	other.Public = stays.Public
 	refuses("failed its proof", other)
-	key.ID, key.Certificates = []byte("a long ID"), []hsm.Certificate{certificate(t, from.tok, key.Key)}
+	key.Certificates = []hsm.Certificate{certificate(t, from.tok, key.Key)}
+	key.ID = []byte("a long ID")
 	for room := range 3 {
 		to.LeaveRoom(t, room)
 		refuses("is full", key)
 	}
+
 	to.LeaveRoom(t, yubihsm.MaxObjects)
 	to.create(t, "\x00\x07", true)
 	refuses("has its number on the device: asymmetric key 0x0007", key)
@@ -116,20 +123,28 @@ func TestWrapKeyOfYubiHSMKilledAtEachWrite(t *testing.T) {
 	t.Parallel()
 	from := prepareYubiHSM(t)
 	key := need(from.send(t, need(from.choose(t))(t), from.create(t, "\x00\x07", true)))(t)
-	renamed, long := key, key
-	renamed.Label, renamed.PublicStored.Label = "other", "other" // the module ignores a label of the same length
-	long.ID, long.PublicStored.ID = []byte("a long ID"), []byte("a long ID")
+	renamed := key
+	long := key
+
+	// the module ignores a label of the same length
+	renamed.Label = "other"
+	renamed.PublicStored.Label = "other"
+	long.ID = []byte("a long ID")
+	long.PublicStored.ID = []byte("a long ID")
 	for name, k := range map[string]hsm.Incoming{"test key": {}, "trial": key, "import": key, "new label": renamed, "long ID": long} {
-		y, keep := prepareYubiHSM(t), name != "trial" && name != "test key"
+		y := prepareYubiHSM(t)
+		keep := name != "trial" && name != "test key"
 		y.AddOwnersKeys(t, 7)
 		y.create(t, "a neighbor", true)
 		before := y.Objects()
+
 		var writes, pid atomic.Int64
 		y.After(func(c yubihsm.Command) {
 			if c.Writes() && writes.Add(-1) == 0 {
 				syscall.Kill(int(pid.Load()), syscall.SIGKILL)
 			}
 		})
+
 		for n, killed := int64(1), true; killed; n++ {
 			pid.Store(int64(y.tok.Module().PID()))
 			writes.Store(n)
@@ -139,9 +154,11 @@ func TestWrapKeyOfYubiHSMKilledAtEachWrite(t *testing.T) {
 			} else {
 				err = y.receive(t, k, keep)
 			}
+
 			if killed = writes.Swap(0) <= 0; !killed && (err != nil || n == 1) {
 				t.Fatalf("%s with %d writes: %v", name, n-1, err)
 			}
+
 			var o hsm.Objects
 			await.Until(t, time.Minute, "the token is open", func() bool { o, err = y.tok.Objects(t.Context(), 0, true); return err == nil })
 			if i := slices.IndexFunc(o.Keys, func(has hsm.Key) bool {
@@ -151,6 +168,7 @@ func TestWrapKeyOfYubiHSMKilledAtEachWrite(t *testing.T) {
 			} else if keep && !killed {
 				t.Fatalf("%s: the token has %+v", name, o.Keys)
 			}
+
 			after := y.Objects() // the module deletes the object with a key's names after the key, so that can stay
 			if len(after) < len(before) || !reflect.DeepEqual(before, after[:len(before)]) ||
 				slices.ContainsFunc(after[len(before):], func(o yubihsm.Object) bool { return o.Type != yubihsm.Opaque }) {

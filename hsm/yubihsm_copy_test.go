@@ -27,13 +27,15 @@ func TestYubiHSMKeepsNamesAndUsages(t *testing.T) {
 	t.Parallel()
 	y := hsmtest.NewYubiHSM(t, hsmtest.YubiHSMOptions{})
 	y.AddOwnersKeys(t, 1)
-	from, before := y.Open(t, hsmtest.YubiHSMCode), len(y.Objects())
+	from := y.Open(t, hsmtest.YubiHSMCode)
+	before := len(y.Objects())
 	if tested := selfTest(t, from); hsm.Travels(tested, hsm.OnlySend)+hsm.Travels(tested, hsm.OnlyReceive) != "" || len(y.Objects()) != before {
 		t.Errorf("the self-test says %+v, and leaves %v", tested, y.Objects())
 	}
 	if o := objects(t, from); o.Unsupported != 2 || o.Loose+len(o.Keys) != 0 || !from.HidesOwnKeys() {
 		t.Errorf("the owner's keys are listed as %+v", o)
 	}
+
 	var keys []hsm.Key
 	for i, spec := range []hsm.KeySpec{{Type: "EC", Curve: "P-256", Usage: hsm.UseSign | hsm.UseDerive},
 		{Type: "RSA", Bits: 2048, Usage: hsm.UseSign | hsm.UseDecrypt | hsm.UseUnwrap}} {
@@ -42,6 +44,7 @@ func TestYubiHSMKeepsNamesAndUsages(t *testing.T) {
 			t.Errorf("the new %s key may %s", spec.Type, keys[i].Usage)
 		}
 	}
+
 	for name, tok := range map[string]*hsm.Token{
 		"YubiHSM": hsmtest.NewYubiHSM(t, hsmtest.YubiHSMOptions{}).Open(t, hsmtest.YubiHSMCode),
 		"NSS":     hsmtest.NewToken(t, hsmtest.Start(t, hsmtest.NSS(t, t.TempDir())), "nss"),
@@ -59,11 +62,14 @@ func TestYubiHSMKeepsNamesAndUsages(t *testing.T) {
 			}
 		}
 	}
+
 	if err := from.Rename(t.Context(), keys[0], keys[0].ID, "CA"); err != nil || newest(t, from, keys[0].ID).Label != "CA" {
 		t.Errorf("a new label of the same length: %v", err)
 	}
+
 	restricted := keys[1]
-	restricted.ID, restricted.Mechanisms = []byte("only PKCS #1"), []uint32{1}
+	restricted.ID = []byte("only PKCS #1")
+	restricted.Mechanisms = []uint32{1}
 	to := newWholeReceiver(t, from)
 	envelope, incoming := send(t, from, to, restricted)
 	before = len(y.Objects())
@@ -82,19 +88,25 @@ func TestYubiHSMKilledAtEachWrite(t *testing.T) {
 	if err := tok.Login(t.Context(), []byte(hsmtest.YubiHSMCode), false); err != nil {
 		t.Fatal(err)
 	}
+
 	to := newWholeReceiver(t, tok)
 	envelope, incoming := send(t, tok, to, generate(t, tok, kinds[0], 1))
 	rename := func(id []byte, label string) {
-		incoming[0].ID, incoming[0].Label, incoming[0].PublicStored = id, label, hsm.Stored{ID: id, Label: label}
+		incoming[0].ID = id
+		incoming[0].Label = label
+		incoming[0].PublicStored = hsm.Stored{ID: id, Label: label}
 	}
+
 	rename(nil, "")
 	if a := receive(t, to, envelope, incoming)[0]; a.Err != nil {
 		t.Fatal(a.Err)
 	}
+
 	rename([]byte{0, 0x10}, "copy")
 	keys := func() string {
 		return fmt.Sprint(slices.DeleteFunc(y.Objects(), func(o yubihsm.Object) bool { return o.Type == yubihsm.Opaque }))
 	}
+
 	before := keys()
 	var writes, pid atomic.Int64
 	y.After(func(c yubihsm.Command) {
@@ -102,6 +114,7 @@ func TestYubiHSMKilledAtEachWrite(t *testing.T) {
 			syscall.Kill(int(pid.Load()), syscall.SIGKILL)
 		}
 	})
+
 	for n := int64(1); ; n++ {
 		envelope.Transport = newest(t, tok, to.transport.ID).Ref
 		imp := need(tok.Import(t.Context(), envelope))(t)
@@ -109,12 +122,14 @@ func TestYubiHSMKilledAtEachWrite(t *testing.T) {
 		writes.Store(n)
 		arrived, err := imp.Unwrap(t.Context(), challenge, incoming)
 		writes.Store(0)
-		if imp.Close(); err == nil {
+		imp.Close()
+		if err == nil {
 			if arrived[0].Err != nil || n < 5 {
 				t.Errorf("after %d writes: %v", n, arrived[0].Err)
 			}
 			return
 		}
+
 		var o hsm.Objects
 		await.Until(t, time.Minute, "the token is open again", func() bool { o, err = tok.Objects(t.Context(), 0, true); return err == nil })
 		for _, k := range o.Keys {
@@ -122,6 +137,7 @@ func TestYubiHSMKilledAtEachWrite(t *testing.T) {
 				tok.Destroy(t.Context(), k.Ref) // it was complete
 			}
 		}
+
 		if after := keys(); after != before {
 			t.Fatalf("killed after write %d, the device has %s, want %s", n, after, before)
 		}

@@ -97,6 +97,7 @@ func TestUnpluggedYubiHSM(t *testing.T) {
 	if err := y.run(t); err != nil {
 		t.Fatal(err)
 	}
+
 	before := objects(t, y.tok)
 	for last := int32(1); ; last += 1 + last/2 {
 		var commands atomic.Int32
@@ -105,6 +106,7 @@ func TestUnpluggedYubiHSM(t *testing.T) {
 				y.Unplug()
 			}
 		})
+
 		o, err := y.tok.Objects(t.Context(), 0, true)
 		if err == nil && commands.Load() < last {
 			return
@@ -112,6 +114,7 @@ func TestUnpluggedYubiHSM(t *testing.T) {
 		if code := hsm.CodeOf(err); code != hsm.NoToken && code != hsm.NotLoggedIn {
 			t.Fatalf("unplugged at command %d: %+v, %v", last, o, err)
 		}
+
 		y.Plug()
 		await.Until(t, time.Minute, "the token is open", func() bool { o, err = y.tok.Objects(t.Context(), 0, true); return err == nil })
 		renewed := func(a, b hsm.Key) bool { return slices.Equal(a.Public, b.Public) && a.Ref.Epoch < b.Ref.Epoch }

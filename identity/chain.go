@@ -36,6 +36,7 @@ func DecodeChain(file []byte) ([]*x509.Certificate, error) {
 	if len(file) > maxFile {
 		return nil, fmt.Errorf("the file is too large for certificates: the limit is %d KiB", maxFile>>10)
 	}
+
 	all, err := Certificates(file)
 	if err != nil {
 		return nil, err

@@ -32,7 +32,7 @@ var (
 
 // IsHost reports whether certificates can name a host: a name or an IP address.
 func IsHost(h string) bool {
-	return net.ParseIP(h) != nil || len(h) <= maxHost && hostPattern.MatchString(h)
+	return net.ParseIP(h) != nil || (len(h) <= maxHost && hostPattern.MatchString(h))
 }
 
 // requestInfo is the signed part of a request (RFC 2986, section 4.1).
@@ -54,24 +54,29 @@ func requestWith(subject pkix.Name, identity crypto.Signer, hosts []string) ([]b
 	if err != nil {
 		return nil, err
 	}
+
 	key, err := x509.MarshalPKIXPublicKey(identity.Public())
 	if err != nil {
 		return nil, err
 	}
+
 	attribute, err := asn1.Marshal(addresses{oidAddress, hosts})
 	if err != nil {
 		return nil, err
 	}
+
 	info, err := asn1.Marshal(requestInfo{Subject: asn1.RawValue{FullBytes: name},
 		Key: asn1.RawValue{FullBytes: key}, Attributes: []asn1.RawValue{{FullBytes: attribute}}})
 	if err != nil {
 		return nil, err
 	}
+
 	digest := sha512.Sum512(info)
 	signature, err := identity.Sign(rand.Reader, digest[:], crypto.SHA512)
 	if err != nil {
 		return nil, err
 	}
+
 	return asn1.Marshal(struct {
 		Info      asn1.RawValue
 		Algorithm pkix.AlgorithmIdentifier
@@ -85,6 +90,7 @@ func RequestedHosts(r *x509.CertificateRequest) ([]string, error) {
 	if _, err := asn1.Unmarshal(r.RawTBSCertificateRequest, &info); err != nil {
 		return nil, fmt.Errorf("the certificate request cannot be read: %w", err)
 	}
+
 	var hosts []string
 	for _, raw := range info.Attributes {
 		var kind asn1.ObjectIdentifier
@@ -97,6 +103,7 @@ func RequestedHosts(r *x509.CertificateRequest) ([]string, error) {
 		}
 		hosts = append(hosts, a.Hosts...)
 	}
+
 	if len(hosts) > maxHosts {
 		return nil, fmt.Errorf("the certificate request names %d hosts; at most %d are allowed", len(hosts), maxHosts)
 	}
@@ -111,6 +118,7 @@ func constrainHosts(t *x509.Certificate, hosts []string) {
 	if len(hosts) == 0 {
 		return
 	}
+
 	t.PermittedDNSDomainsCritical = true
 	for _, h := range hosts {
 		if ip := net.ParseIP(h); ip != nil {
@@ -119,6 +127,7 @@ func constrainHosts(t *x509.Certificate, hosts []string) {
 			t.PermittedDNSDomains = append(t.PermittedDNSDomains, h)
 		}
 	}
+
 	// A constraint holds for its own kind of name only.
 	if len(t.PermittedIPRanges) == 0 {
 		t.ExcludedIPRanges = []*net.IPNet{{IP: net.IPv4zero.To4(), Mask: net.CIDRMask(0, 32)}, {IP: net.IPv6zero, Mask: net.CIDRMask(0, 128)}}
@@ -167,16 +176,19 @@ func Covers(pic, leaf *x509.Certificate) bool {
 	if !Limited(pic) {
 		return true
 	}
+
 	for _, h := range leaf.DNSNames {
 		if !Permits(pic, h) {
 			return false
 		}
 	}
+
 	for _, ip := range leaf.IPAddresses {
 		if !Permits(pic, ip.String()) {
 			return false
 		}
 	}
+
 	for _, u := range leaf.URIs {
 		if u.Host == "" { // some programs refuse one under any name constraints
 			return false

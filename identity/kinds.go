@@ -28,6 +28,7 @@ func classify(b *pem.Block) ([]*pem.Block, error) {
 	if strings.HasSuffix(b.Type, typePrivateKey) {
 		return []*pem.Block{b}, nil
 	}
+
 	content := b.Bytes
 	var outer asn1.RawValue
 	if _, err := asn1.Unmarshal(b.Bytes, &outer); err == nil {
@@ -38,6 +39,7 @@ func classify(b *pem.Block) ([]*pem.Block, error) {
 	} else if len(content) > 2 {
 		content = content[2:]
 	}
+
 	switch {
 	case bytes.HasPrefix(content, beginsPKCS7):
 		return parsePKCS7(b.Bytes)
@@ -48,6 +50,7 @@ func classify(b *pem.Block) ([]*pem.Block, error) {
 	default:
 		b.Type = kindOf(b)
 	}
+
 	return []*pem.Block{b}, nil
 }
 
@@ -64,6 +67,7 @@ func kindOf(b *pem.Block) string {
 	if _, err := x509.ParsePKIXPublicKey(b.Bytes); err == nil {
 		return typePublicKey
 	}
+
 	var encrypted struct { // RFC 5958, section 3
 		Algorithm pkix.AlgorithmIdentifier
 		Data      []byte
@@ -88,6 +92,7 @@ func parsePKCS7(der []byte) ([]*pem.Block, error) {
 	if len(found) == 0 {
 		return nil, errs.Mark(ErrPKCS7, "this PKCS #7 file contains no certificate: export the certificate again")
 	}
+
 	var named []*x509.Certificate // only to put them in order
 	for _, der := range found {
 		c, err := certs.Parse(der)
@@ -96,6 +101,7 @@ func parsePKCS7(der []byte) ([]*pem.Block, error) {
 		}
 		named = append(named, &x509.Certificate{Raw: der, RawSubject: c.Subject, RawIssuer: c.Issuer})
 	}
+
 	var list []*pem.Block
 	for _, c := range issuersLast(named) {
 		list = append(list, &pem.Block{Type: typeCertificate, Bytes: c.Raw})
@@ -105,7 +111,8 @@ func parsePKCS7(der []byte) ([]*pem.Block, error) {
 
 // issuersLast puts each certificate before its issuer, by their names. PKCS #7 has them in no order.
 func issuersLast(all []*x509.Certificate) []*x509.Certificate {
-	rest, ordered := slices.Clone(all), []*x509.Certificate(nil)
+	rest := slices.Clone(all)
+	ordered := []*x509.Certificate(nil)
 	for len(rest) > 0 {
 		i := max(0, slices.IndexFunc(rest, func(c *x509.Certificate) bool { return !Issued(c, rest) }))
 		ordered = append(ordered, rest[i])

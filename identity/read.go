@@ -75,8 +75,10 @@ func objectsOfType(want string, b []byte) ([][]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	var list [][]byte
-	key, other := false, ""
+	key := false
+	other := ""
 	for _, o := range found {
 		switch {
 		case o.Type == want:
@@ -87,6 +89,7 @@ func objectsOfType(want string, b []byte) ([][]byte, error) {
 			other = o.Type
 		}
 	}
+
 	needed := "a " + strings.ToLower(want)
 	switch {
 	case key && len(list) > 0:
@@ -98,6 +101,7 @@ func objectsOfType(want string, b []byte) ([][]byte, error) {
 	case other != "":
 		return nil, fmt.Errorf("this is %s, but %s is needed%s", kindName(other), needed, remedies[other])
 	}
+
 	return nil, fmt.Errorf("this is not a %s in PEM, DER or PKCS #7", strings.ToLower(want))
 }
 
@@ -129,7 +133,8 @@ func Objects(b []byte) (list []*pem.Block, err error) {
 	sections, err := certs.Sections(b)
 	for _, section := range sections {
 		found, failed := parseSection(section)
-		list, err = append(list, found...), cmp.Or(err, failed)
+		list = append(list, found...)
+		err = cmp.Or(err, failed)
 	}
 	return list, err
 }
@@ -138,23 +143,28 @@ func parseSection(b []byte) ([]*pem.Block, error) {
 	if certs.IsBinary(b) {
 		return parseDER(b)
 	}
+
 	decoded, err := Text(b)
 	if err != nil {
 		return nil, err
 	}
+
 	text := []byte(pemMarks.Replace(string(decoded)))
 	begun := max(bytes.Count(text, []byte("-----BEGIN ")), bytes.Count(text, []byte("-----END ")))
 	if begun == 0 {
 		return parseBase64(text)
 	}
+
 	text = pemQuoted.ReplaceAll(pemLine.ReplaceAll(text, []byte("\n$1\n")), nil)
 	var list []*pem.Block
 	var errs []error
 	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
 		begun--
 		found, err := classify(block)
-		list, errs = append(list, found...), append(errs, err)
+		list = append(list, found...)
+		errs = append(errs, err)
 	}
+
 	if begun > 0 {
 		errs = append(errs, errors.New("the file is damaged or cut off between \"-----BEGIN\" and \"-----END\": copy it again"))
 	} else {
@@ -176,11 +186,13 @@ func parseBase64(text []byte) ([]*pem.Block, error) {
 	if len(text) == 0 {
 		return nil, errEmpty
 	}
+
 	for _, f := range foreignFormats {
 		if bytes.HasPrefix(text, []byte(f.begins)) {
 			return nil, errors.New(f.says)
 		}
 	}
+
 	der, err := base64.StdEncoding.DecodeString(strings.Join(strings.Fields(string(text)), ""))
 	if err != nil || !certs.IsBinary(der) {
 		return nil, nil

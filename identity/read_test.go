@@ -27,6 +27,7 @@ func saved(t *testing.T, text []byte) map[string][]byte {
 		}
 		return b
 	}
+
 	replace := func(old, new string) []byte { return bytes.ReplaceAll(text, []byte(old), []byte(new)) }
 	return map[string][]byte{
 		"as it is":                  text,
@@ -80,7 +81,8 @@ func (s *samples) openssl(t *testing.T, args ...string) []byte {
 }
 
 func newSamples(t *testing.T) *samples {
-	owner, key := newIssuer(t, epoch), newKey(t, elliptic.P521())
+	owner := newIssuer(t, epoch)
+	key := newKey(t, elliptic.P521())
 	s := &samples{pic: owner.identity(t, "node1", "01", key, epoch), poc: owner.poc, dir: t.TempDir()}
 	der, err := x509.MarshalPKCS8PrivateKey(key)
 	if err != nil {
@@ -89,8 +91,10 @@ func newSamples(t *testing.T) *samples {
 	if s.csr, err = Request("node1", "01", key); err != nil {
 		t.Fatal(err)
 	}
+
 	s.key = pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})
-	s.chain, s.alone = EncodeCertificates(s.pic, s.poc), EncodeCertificates(s.pic)
+	s.chain = EncodeCertificates(s.pic, s.poc)
+	s.alone = EncodeCertificates(s.pic)
 	for name, b := range map[string][]byte{"key.pem": s.key, "chain.pem": s.chain, "pic.pem": s.alone, "poc.pem": EncodeCertificates(s.poc)} {
 		if err := os.WriteFile(filepath.Join(s.dir, name), b, 0o600); err != nil {
 			t.Fatal(err)
@@ -130,12 +134,14 @@ func TestSavedCertificates(t *testing.T) {
 	} {
 		files[name] = b
 	}
+
 	for name, b := range files {
 		chain, err := DecodeChain(b)
-		if err != nil || !chain[0].Equal(s.pic) || len(chain) == 2 && !chain[1].Equal(s.poc) {
+		if err != nil || !chain[0].Equal(s.pic) || (len(chain) == 2 && !chain[1].Equal(s.poc)) {
 			t.Errorf("%s: %d certificates, %v", name, len(chain), err)
 		}
 	}
+
 	for _, name := range []string{"PKCS #7", "PKCS #7 in DER", "two in DER", "DER in two lines", "DER, then PEM", "PEM, then DER", "quoted in a mail", "UTF-16, big-endian"} {
 		if chain, _ := DecodeChain(files[name]); len(chain) != 2 {
 			t.Errorf("%s: %d certificates of 2", name, len(chain))
@@ -207,6 +213,7 @@ func TestNotCertificates(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
+
 	_, err := DecodeRequest(s.alone)
 	refused(t, "a certificate as request", err, "this is a certificate, but a certificate request is needed")
 	_, err = DecodeRequest(append(bytes.Clone(s.key), request...))

@@ -30,14 +30,17 @@ func KeyPair(certificate, key string) (tls.Certificate, error) {
 	if err != nil {
 		return tls.Certificate{}, err
 	}
+
 	k, err := os.ReadFile(key)
 	if err != nil {
 		return tls.Certificate{}, err
 	}
+
 	k = PEM(k)
 	if bytes.Contains(k, []byte("ENCRYPTED "+typePrivateKey)) || bytes.Contains(k, []byte("Proc-Type: 4,ENCRYPTED")) {
 		return tls.Certificate{}, fmt.Errorf(`the key in %s has a passphrase: save a copy without one, with "openssl pkey -in %[1]s -out NEW"`, key)
 	}
+
 	pair, err := tls.X509KeyPair(PEM(c), k)
 	if err == nil {
 		return pair, nil

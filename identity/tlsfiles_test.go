@@ -21,18 +21,22 @@ func TestTLSFiles(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	der, err := Start("sink", []string{"localhost"}, key, time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	cert, err := x509.ParseCertificate(der)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	secret, err := x509.MarshalPKCS8PrivateKey(key)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	file := func(b []byte) string {
 		path := filepath.Join(t.TempDir(), "file")
 		if err := os.WriteFile(path, b, 0o600); err != nil {
@@ -40,11 +44,14 @@ func TestTLSFiles(t *testing.T) {
 		}
 		return path
 	}
-	text, keyText := EncodeCertificates(cert), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: secret})
+
+	text := EncodeCertificates(cert)
+	keyText := pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: secret})
 	wide, err := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().Bytes(text)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	want := x509.NewCertPool()
 	want.AddCert(cert)
 	for name, b := range map[string][]byte{"PEM": text, "byte-order mark": append([]byte("\xef\xbb\xbf"), text...), "UTF-16": wide, "DER": der, "with its key": append(keyText, text...)} {
@@ -57,11 +64,13 @@ func TestTLSFiles(t *testing.T) {
 			}
 		}
 	}
+
 	owner := newIssuer(t, time.Now())
 	leaf := owner.identity(t, "node1", "1", key, time.Now())
 	if pair, err := KeyPair(file(EncodeCertificates(owner.poc, leaf)), file(keyText)); err != nil || !pair.Leaf.Equal(leaf) || len(pair.Certificate) != 2 {
 		t.Errorf("a chain that begins with the root: %v", err)
 	}
+
 	locked := pem.EncodeToMemory(&pem.Block{Type: "ENCRYPTED PRIVATE KEY", Bytes: secret})
 	if _, err := KeyPair(file(text), file(locked)); err == nil || !strings.Contains(err.Error(), "has a passphrase") {
 		t.Errorf("an encrypted key: %v", err)

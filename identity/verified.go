@@ -25,12 +25,14 @@ func (v *verifiedPairs) check(c, owner *x509.Certificate, verify func() error) e
 	v.mu.Lock()
 	known := v.pairs[pair]
 	v.mu.Unlock()
+
 	if known {
 		return nil
 	}
 	if err := verify(); err != nil || len(c.Raw) == 0 || len(owner.Raw) == 0 {
 		return err
 	}
+
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if v.pairs == nil || len(v.pairs) >= maxVerified {

@@ -20,18 +20,22 @@ func (n *Node) TakeAdmin(ctx context.Context, name string, code []byte) error {
 		return acts.Refuse("this node is already creating or joining a cluster: wait until that has finished")
 	}
 	defer n.entrance.making.Unlock()
+
 	rec, err := n.fresh()
 	if err != nil {
 		return err
 	}
+
 	m, err := n.adminModule()
 	if err != nil {
 		return err
 	}
+
 	t, err := tokenNamed(ctx, m, name)
 	if err != nil {
 		return acts.Refusing(err)
 	}
+
 	own := rec.Serial == t.Serial && rec.Module == m.Name() // an earlier attempt got this far, or the node has left a cluster
 	if own {
 		if _, err := n.loginAdmin(ctx, &rec); !tokens.Refused(err) {
@@ -40,6 +44,7 @@ func (n *Node) TakeAdmin(ctx context.Context, name string, code []byte) error {
 	} else if _, gone := n.adminGone(ctx, &rec); gone {
 		rec.forgetAdmin()
 	}
+
 	switch {
 	case rec.Serial != "" && !own:
 		return acts.Refuse("node %s has begun to use another token for its identity: "+
@@ -47,6 +52,7 @@ func (n *Node) TakeAdmin(ctx context.Context, name string, code []byte) error {
 	case len(code) == 0:
 		return acts.Refuse("enter the authentication code of token %q", name)
 	}
+
 	m.Know(t.Serial, t.Label)
 	token := m.Token(t.Serial)
 	if t.CodeToChange {
@@ -55,35 +61,50 @@ func (n *Node) TakeAdmin(ctx context.Context, name string, code []byte) error {
 			return err
 		}
 		defer clear(generated)
+
 		// Store it first: once the token has it, there is no other copy.
 		if rec.Code, err = n.sealer.Seal(sealedCode, generated); err != nil {
 			return err
 		}
-		rec.Module, rec.Serial, rec.Label = m.Name(), t.Serial, t.Label
+
+		rec.Module = m.Name()
+		rec.Serial = t.Serial
+		rec.Label = t.Label
 		if err := n.saveIdentity(&rec); err != nil {
 			return err
 		}
+
 		if err := token.SetCode(ctx, code, generated); err != nil {
 			if !tokens.Refused(err) && !errors.Is(err, hsm.CodeLength) { // it may have the new one
 				return err
 			}
-			rec.Module, rec.Serial, rec.Label, rec.Code = "", "", "", nil
+			rec.Module = ""
+			rec.Serial = ""
+			rec.Label = ""
+			rec.Code = nil
 			return errors.Join(adminCodeError(name, err), n.saveIdentity(&rec))
 		}
+
 		code = generated
 	}
+
 	if err := token.Login(ctx, code, true); err != nil {
 		return adminCodeError(name, err)
 	}
+
 	if !own {
 		if err := checkAdminToken(ctx, token, name); err != nil {
 			return errors.Join(err, token.Logout(context.WithoutCancel(ctx)))
 		}
 	}
+
 	if rec.Code, err = n.sealer.Seal(sealedCode, code); err != nil {
 		return err
 	}
-	rec.Module, rec.Serial, rec.Label = m.Name(), t.Serial, t.Label
+
+	rec.Module = m.Name()
+	rec.Serial = t.Serial
+	rec.Label = t.Label
 	return n.saveIdentity(&rec)
 }
 
@@ -96,6 +117,7 @@ func tokenNamed(ctx context.Context, m *hsm.Module, name string) (hsm.TokenInfo,
 	if t, err := info.Find(name, ""); err == nil {
 		return t, nil
 	}
+
 	found := slices.DeleteFunc(info.Tokens, func(t hsm.TokenInfo) bool { return !t.Initialized || t.Label != name })
 	switch {
 	case len(found) == 1 && !found[0].Twin:
@@ -127,10 +149,12 @@ func checkAdminToken(ctx context.Context, token *hsm.Token, name string) error {
 			return err
 		}
 	}
+
 	tested, err := token.SelfTest(ctx)
 	if err != nil {
 		return err
 	}
+
 	i := slices.IndexFunc(tested, func(a hsm.Ability) bool { return a.Name == hsm.HoldIdentity })
 	if i >= 0 && !tested[i].OK {
 		return acts.Refuse("token %q cannot hold the identity of a node (%s): "+

@@ -26,11 +26,13 @@ func TestNamedAdminToken(t *testing.T) {
 			if _, err := n.Found(t.Context(), console, "test"); err == nil || !strings.Contains(err.Error(), "--admin-token") {
 				t.Fatalf("without a token: %v", err)
 			}
+
 			for code, want := range map[string]string{"": "enter the authentication code", device.Code + "x": "is wrong"} {
 				if err := n.TakeAdmin(t.Context(), token.Label, []byte(code)); !acts.IsRefusal(err) || !strings.Contains(err.Error(), want) {
 					t.Errorf("with the code %q: %v", code, err)
 				}
 			}
+
 			err := n.TakeAdmin(t.Context(), token.Label, []byte(device.Code))
 			if refusal != "" {
 				if !acts.IsRefusal(err) || !strings.Contains(err.Error(), refusal) {
@@ -38,12 +40,14 @@ func TestNamedAdminToken(t *testing.T) {
 				}
 				return
 			}
+
 			if err != nil {
 				t.Fatal(err)
 			}
 			if _, err := n.Found(t.Context(), console, "test"); err != nil {
 				t.Fatal(err)
 			}
+
 			n.Close()
 			m, err := open(t, cfg).Member()
 			if err != nil {

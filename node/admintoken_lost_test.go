@@ -14,9 +14,11 @@ func TestAdminTokenClosesWhileRunning(t *testing.T) {
 	m.Identity.mu.Lock()
 	admin := m.Identity.admin
 	m.Identity.mu.Unlock()
+
 	if err := admin.Logout(t.Context()); err != nil {
 		t.Fatal(err)
 	}
+
 	var file bytes.Buffer
 	for _, err := range []error{m.Trail.Export(t.Context(), console, &file, time.Time{}, time.Time{}), m.RenewIdentity(t.Context(), console, nil)} {
 		if err == nil || !strings.Contains(err.Error(), "admin token") || file.Len() > 0 {

@@ -46,7 +46,8 @@ func (id *Identity) Open() bool {
 func (id *Identity) note(err error) {
 	id.mu.Lock()
 	defer id.mu.Unlock()
-	if id.trouble = err; id.rec.Refused == tokens.Refused(err) {
+	id.trouble = err
+	if id.rec.Refused == tokens.Refused(err) {
 		return
 	}
 	id.rec.Refused = tokens.Refused(err)
@@ -71,13 +72,16 @@ func (id *Identity) openWith(ctx context.Context, code []byte) error {
 		return err
 	}
 	defer release()
+
 	id.mu.Lock()
 	rec := id.rec
 	id.mu.Unlock()
+
 	admin, err := id.node.adminOf(&rec)
 	if err != nil {
 		return err
 	}
+
 	stored := len(code) == 0
 	if stored {
 		if code, err = id.node.sealer.Open(sealedCode, rec.Code); err != nil {
@@ -85,6 +89,7 @@ func (id *Identity) openWith(ctx context.Context, code []byte) error {
 		}
 		defer clear(code)
 	}
+
 	if id.Open() { // it stays open if the code is wrong
 		if err = admin.TryCode(ctx, code); err == nil {
 			err = admin.Logout(ctx)
@@ -97,12 +102,14 @@ func (id *Identity) openWith(ctx context.Context, code []byte) error {
 		admin.Forget()
 		id.note(err)
 	}
+
 	if err != nil {
 		return adminCodeError(rec.adminLabel(), err)
 	}
 	if err := id.storeCode(code); err != nil {
 		return err
 	}
+
 	err = id.findKeys(ctx, admin)
 	id.note(err)
 	return err

@@ -33,7 +33,9 @@ func TestAdminCodeChanged(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	first, next := secrets.Code, []byte("another code")
+
+	first := secrets.Code
+	next := []byte("another code")
 	change := func(from, to []byte) {
 		t.Helper()
 		module := m.node.cfg.Modules[0]
@@ -43,6 +45,7 @@ func TestAdminCodeChanged(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	enter := func(code []byte) {
 		t.Helper()
 		if err := m.EnterAdminCode(t.Context(), console, slices.Clone(code)); err != nil || !m.Identity.Open() || m.Identity.Trouble() != nil {
@@ -77,7 +80,8 @@ func TestReplacedHSM(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2)
 	newSlot(t, members, "demo", fsm.Generated)
-	a, b := members[0], members[1]
+	a := members[0]
+	b := members[1]
 	if err := a.Sync.SetPolicy(t.Context(), console, "demo", cluster.SyncPolicy{Mode: fsm.Automatic}, nil); err != nil {
 		t.Fatal(err)
 	}
@@ -94,13 +98,15 @@ func TestReplacedHSM(t *testing.T) {
 		}
 		restartModule(t, b)
 	}
+
 	gone := func() bool { return !b.Identity.Open() && errors.Is(b.Identity.Trouble(), hsm.NoToken) }
 	swap()
 	nodetest.Eventually(t, "the running node misses its admin token", gone)
 	swap()
 	nodetest.Eventually(t, "the old HSM is back", func() bool { return b.Identity.Open() && b.Identity.Trouble() == nil })
 	swap()
-	if b = reopen(t, b); !gone() {
+	b = reopen(t, b)
+	if !gone() {
 		t.Errorf("after a restart: %v", b.Identity.Trouble())
 	}
 	nodetest.Eventually(t, "the others know that the token is missing", func() bool { return a.State().Slots["demo"].Seats["node2"].NoToken })
@@ -108,15 +114,18 @@ func TestReplacedHSM(t *testing.T) {
 	if err := a.Remove(t.Context(), console, "node2", false); err != nil {
 		t.Fatal(err)
 	}
+
 	nodetest.Eventually(t, "node2 knows that it was removed", func() bool { return !b.Removed().IsZero() })
 	if err := b.Leave(); err != nil {
 		t.Fatal(err)
 	}
+
 	b.node.Close()
 	b = joinAnew(t, a, open(t, b.node.cfg))
 	if _, err := b.Slots.Remove(t.Context(), console, "demo", true); err != nil {
 		t.Fatal(err)
 	}
+
 	newSlot(t, []*Member{b}, "demo", fsm.Generated)
 	waitFor(t, a, "ca", "node2", coverage.Present)
 	if !b.Identity.Open() || b.Identity.Trouble() != nil {

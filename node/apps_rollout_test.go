@@ -24,7 +24,9 @@ func TestRestartsTakeTurns(t *testing.T) {
 	newSlot(t, members, "ca", fsm.Generated)
 	travellers(t, members[0], "ca", cluster.SyncPolicy{Mode: fsm.Automatic})
 	dir := t.TempDir()
-	log, broken := filepath.Join(dir, "log"), filepath.Join(dir, "broken")
+
+	log := filepath.Join(dir, "log")
+	broken := filepath.Join(dir, "broken")
 	for _, m := range members {
 		script := fmt.Sprintf("#!/bin/sh\necho down-%[1]s >>%[2]s\nsleep 0.5\n[ ! -e %[3]s ] || exit 1\necho up-%[1]s >>%[2]s\n", m.Name(), log, broken)
 		if err := os.MkdirAll(m.node.cfg.RestartDir, 0o700); err != nil {
@@ -34,10 +36,12 @@ func TestRestartsTakeTurns(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	one := members[0]
 	if err := one.Apps.Put(t.Context(), console, fsm.App{Name: "ca", Slots: []string{"ca"}, Restart: cluster.Restart{Kind: fsm.RestartCommand, Target: "restart"}}, nil); err != nil {
 		t.Fatal(err)
 	}
+
 	events := func() []string {
 		b, _ := os.ReadFile(log) // absent before the first restart
 		return strings.Fields(string(b))
@@ -47,21 +51,25 @@ func TestRestartsTakeTurns(t *testing.T) {
 			t.Logf("%v\n%+v", events(), one.State().Apps["ca"])
 		}
 	}()
+
 	create := func(label string) {
 		t.Helper()
 		if _, err := one.Issuing.Create(t.Context(), console, "ca", issuing.NewKey{Label: label}); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	restartedSince := func(n int) {
 		t.Helper()
 		nodetest.Eventually(t, "all nodes have restarted it", func() bool {
-			app, since := one.State().Apps["ca"], events()[n:]
+			app := one.State().Apps["ca"]
+			since := events()[n:]
 			return !slices.ContainsFunc(members, func(m *Member) bool {
 				return !slices.Contains(since, "up-"+m.Name()) || !app.Runs[m.Name()].OK || !m.Apps.Again("ca").IsZero() || len(m.Apps.Holds("ca")) > 0
 			}) && len(app.Turns) == 0
 		})
 	}
+
 	create("first")
 	restartedSince(0)
 
@@ -69,6 +77,7 @@ func TestRestartsTakeTurns(t *testing.T) {
 	if err := os.WriteFile(broken, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	create("second")
 	var failed *Member
 	nodetest.Eventually(t, "every node shows that two nodes have stopped", func() bool {
@@ -76,6 +85,7 @@ func TestRestartsTakeTurns(t *testing.T) {
 		if at < 0 {
 			return false
 		}
+
 		failed = members[at]
 		return !slices.ContainsFunc(members, func(m *Member) bool {
 			stopped := 0
@@ -87,6 +97,7 @@ func TestRestartsTakeTurns(t *testing.T) {
 			return stopped != 2
 		})
 	})
+
 	if err := os.Remove(broken); err != nil {
 		t.Fatal(err)
 	}
@@ -101,7 +112,8 @@ func TestRestartsTakeTurns(t *testing.T) {
 		if down != "" && down != node {
 			t.Fatalf("%s while it is down on %s", e, down)
 		}
-		if down = ""; what == "down" {
+		down = ""
+		if what == "down" {
 			down = node
 		}
 	}
@@ -113,6 +125,7 @@ func TestOwnChangesNotifyApplications(t *testing.T) {
 	a := newAppNode(t, nil)
 	newSlot(t, []*Member{a.Member}, "ca", fsm.Generated)
 	a.app(t, fsm.App{Name: "ca", Slots: []string{"ca"}}, "true")
+
 	notifies := func(what string, want bool, err error) {
 		t.Helper()
 		if err != nil {
@@ -125,6 +138,7 @@ func TestOwnChangesNotifyApplications(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	key, err := a.Issuing.Create(t.Context(), console, "ca", issuing.NewKey{Label: "root"})
 	notifies("create", true, err)
 	wanted := issuing.Wanted{Use: issuing.ForCode, Name: "Signer"}
@@ -135,11 +149,13 @@ func TestOwnChangesNotifyApplications(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "request.pem"), pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE REQUEST", Bytes: request}), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	authorities(t, dir)
 	reply, err := os.ReadFile(filepath.Join(dir, "reply.pem"))
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	notifies("import a certificate", true, a.Issuing.Import(t.Context(), console, "ca", key.Fingerprint, reply))
 	if err := a.Keys.Rename(t.Context(), console, "ca", key.Fingerprint, inventory.NewNames{Label: "signer"}); err != nil {
 		t.Fatal(err)

@@ -56,13 +56,16 @@ func TestLastBackupOfAKey(t *testing.T) {
 	m := newCluster(t, 1, eager)[0]
 	newSlot(t, []*Member{m}, "ca", fsm.Manual)
 	newSlot(t, []*Member{m}, "auto", fsm.Generated)
-	root, dir := listedKey(t, m, "ca", "root"), filepath.Join(m.node.cfg.Dir, "backups")
+	root := listedKey(t, m, "ca", "root")
+	dir := filepath.Join(m.node.cfg.Dir, "backups")
+
 	deactivate := func() {
 		if err := m.Slots.Deactivate(t.Context(), console, "ca"); err != nil {
 			t.Fatal(err)
 		}
 		nodetest.Eventually(t, "the slot is reported closed", func() bool { return m.State().Slots["ca"].Seats["node1"].State != fsm.Active })
 	}
+
 	deactivate()
 	code := recoveryCode(t, m)
 	nodetest.Eventually(t, "the first backup", func() bool { return catalog.Of(m.State()).Guards == catalog.Local })
@@ -72,6 +75,7 @@ func TestLastBackupOfAKey(t *testing.T) {
 	if err := m.Slots.Activate(t.Context(), console, "ca", []byte(manualCode)); err != nil {
 		t.Fatal(err)
 	}
+
 	awaitBackedUp(t, m, "ca", root, catalog.Local)
 	deactivate()
 	var later []string
@@ -123,17 +127,20 @@ func TestBackupsOfAnOlderProgram(t *testing.T) {
 	fixed := ecKey("fixed")
 	fixed.Extractable = false
 	newKey(t, m, "mixed", fixed)
-	whole, mixed := listedKey(t, m, "whole", "root"), listedKey(t, m, "mixed", "issuing")
+	whole := listedKey(t, m, "whole", "root")
+	mixed := listedKey(t, m, "mixed", "issuing")
 	code := recoveryCode(t, m)
 	file := awaitBackedUp(t, m, "mixed", mixed, catalog.Local).Backup.File
 	if err := m.host.Store.Drop(store.BackupFiles, "nas/"+file); err != nil {
 		t.Fatal(err)
 	}
+
 	m = startedWith(t, m) // its slots are closed now
 	awaitBackedUp(t, m, "mixed", mixed, catalog.Missing)
 	if k := awaitBackedUp(t, m, "whole", whole, catalog.Local); k.Backup.File != file {
 		t.Errorf("%+v", k)
 	}
+
 	b, err := os.ReadFile(filepath.Join(dir, file))
 	if err != nil {
 		t.Fatal(err)
@@ -160,6 +167,7 @@ func TestBackupAfterClockWasAhead(t *testing.T) {
 	nodetest.Eventually(t, "a backup with the right date is the newest", func() bool {
 		return catalog.OfKey(m.State(), "auto", fp).Backup.Created.Before(ahead.Created)
 	})
+
 	if slices.ContainsFunc(m.Backups.Runs(), func(r fsm.BackupRun) bool { return r.Error != "" }) {
 		t.Errorf("%+v", m.Backups.Runs())
 	}

@@ -49,7 +49,8 @@ func drill(t testing.TB, m *Member, file []byte, code string) (acts.Job, error) 
 func TestDrill(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2)
-	a, b := members[0], members[1]
+	a := members[0]
+	b := members[1]
 	newSlot(t, members[:1], "demo", fsm.Generated)
 	newKey(t, a, "demo", ecKey("ca-2026"))
 	newKey(t, a, "demo", hsm.KeySpec{Type: "AES", Bits: 256, ID: []byte("aes"), Label: "data", Usage: hsm.UseEncrypt | hsm.UseDecrypt | hsm.UseSign | hsm.UseVerify, Extractable: true})
@@ -59,6 +60,7 @@ func TestDrill(t *testing.T) {
 	nodetest.Eventually(t, "the keys are known", func() bool {
 		return a.Keys.Look(t.Context(), "demo") == nil && len(a.State().Keys["demo"]["node1"].Keys) == 3
 	})
+
 	code := recoveryCode(t, a)
 	file := downloaded(t, a)
 	admin, err := b.Identity.adminToken()
@@ -74,11 +76,13 @@ func TestDrill(t *testing.T) {
 	if now := len(objectsOf(t, admin).Keys); now != before {
 		t.Errorf("%d keys are on the token, and %d before", now, before)
 	}
+
 	id := strings.TrimPrefix(job.Object, "drill/")
 	nodetest.Eventually(t, "all know of the drill", func() bool { return len(a.State().Backup.Drills) == 1 })
 	if d := a.State().Backup.Drills[0]; d.ID != id || d.Node != "node2" || d.From != "node1" || d.Proved != 2 || d.OpenedOnly != 2 || d.Failed != 0 || d.Absent != 1 || d.By != console.String() {
 		t.Errorf("the cluster knows %+v", d)
 	}
+
 	d, _, err := a.Restores.Drilled(t.Context(), id)
 	if err != nil {
 		t.Fatal(err)
@@ -89,13 +93,15 @@ func TestDrill(t *testing.T) {
 	if v := backups.Overview(a.State(), time.Now()); v.Drilled() != nil || v.Coverage.Drilled.Verified != 0 {
 		t.Errorf("a restore counts as proved: %+v", v.Coverage.Drilled)
 	}
+
 	want := map[string]syncpkg.DrillResult{"ca-2026": syncpkg.Proved, "data": syncpkg.Proved, "fixed": syncpkg.Missing}
 	for _, k := range d.Keys {
-		if k.Result != want[k.Label] || k.Label == "fixed" && !strings.Contains(k.Error, "not extractable") {
+		if k.Result != want[k.Label] || (k.Label == "fixed" && !strings.Contains(k.Error, "not extractable")) {
 			t.Errorf("%q: %s, %s", k.Label, k.Result, k.Error)
 		}
 		delete(want, k.Label)
 	}
+
 	if len(want) > 0 {
 		t.Errorf("the result does not tell of %v", want)
 	}
@@ -113,6 +119,7 @@ func TestDrill(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
+
 	if _, _, err := a.Restores.Drilled(t.Context(), "other"); !errors.Is(err, fsm.NotFound) {
 		t.Errorf("a drill that there was not: %v", err)
 	}
@@ -140,11 +147,13 @@ func TestFailedDrill(t *testing.T) {
 	t.Parallel()
 	var faulty *hsmtest.Faulty
 	members := newCluster(t, 2, eager, misbehaving(t, "node1", &faulty))
-	a, b := members[0], members[1]
+	a := members[0]
+	b := members[1]
 	newSlot(t, members[:1], "ca", fsm.Generated)
 	fp := listedKey(t, a, "ca", "root")
 	code := recoveryCode(t, a)
 	awaitBackedUp(t, a, "ca", fp, catalog.Local)
+
 	file := downloaded(t, a)
 	drillWith := func(f hsmtest.Fault) error {
 		nodetest.Eventually(t, "a drill in the slot passes", func() bool {
@@ -157,6 +166,7 @@ func TestFailedDrill(t *testing.T) {
 		_, err := drill(t, a, file, code)
 		return err
 	}
+
 	for _, f := range []hsmtest.Fault{
 		{Call: "C_UnwrapKey", Do: hsmtest.Return, Value: pkcs11.CKR_DEVICE_ERROR, Once: true},
 		{Call: "C_UnwrapKey", Do: hsmtest.Return, Value: pkcs11.CKR_DEVICE_MEMORY},
@@ -164,7 +174,7 @@ func TestFailedDrill(t *testing.T) {
 		{Call: "*", Do: hsmtest.Return, Value: pkcs11.CKR_DEVICE_ERROR},
 	} {
 		err := drillWith(f)
-		if k := catalog.OfKey(a.State(), "ca", fp); !k.Restorable() || f.Once && err != nil {
+		if k := catalog.OfKey(a.State(), "ca", fp); !k.Restorable() || (f.Once && err != nil) {
 			t.Fatalf("%+v is a verdict: %+v, %v", f, k, err)
 		}
 	}
@@ -174,12 +184,14 @@ func TestFailedDrill(t *testing.T) {
 	if k := lastDrill(t, a).Keys[0]; err == nil || !strings.Contains(k.Error, "CKR_ATTRIBUTE_VALUE_INVALID") {
 		t.Fatalf("%+v, %v", k, err)
 	}
+
 	err = drillWith(hsmtest.Fault{Call: "C_UnwrapKey", Do: hsmtest.Return, Value: pkcs11.CKR_WRAPPED_KEY_INVALID})
 	d := lastDrill(t, a)
 	if by := d.TokenOf(d.Keys[0]); err == nil || d.Keys[0].Result != syncpkg.Broken || !strings.Contains(by.HSM, "SoftHSM") ||
 		by.Serial != a.State().Slots["ca"].Seats["node1"].Serial {
 		t.Fatalf("%+v, %v", d, err)
 	}
+
 	stillFailed := func(when string, m *Member) {
 		t.Helper()
 		f := catalog.FallbackOf(m.State(), "ca", fp)
@@ -187,12 +199,14 @@ func TestFailedDrill(t *testing.T) {
 			t.Errorf("%s, the key %s: %+v", when, f.Words(), f)
 		}
 	}
+
 	stillFailed("at once", a)
 	awaitBackedUp(t, a, "ca", listedKey(t, a, "ca", "later"), catalog.Local)
 	stillFailed("after another backup", a)
 	if _, err := drill(t, b, downloaded(t, a), code); err != nil {
 		t.Fatal(err)
 	}
+
 	stillFailed("after a drill in an admin token", b)
 	b = startedWith(t, b)
 	nodetest.CatchUp(t, a, b)
@@ -206,16 +220,19 @@ func TestDrillOfAnotherHSMsKeys(t *testing.T) {
 	t.Parallel()
 	c := newRSACluster(t, []rsaHSM{standInByRSA("yubihsm2")})
 	newKey(t, c.soft, "pki", hsm.KeySpec{Type: "AES", Bits: 256, ID: []byte("aes"), Label: "data", Usage: hsm.UseEncrypt | hsm.UseSign, Extractable: true})
-	code, m := recoveryCode(t, c.soft), c.devices[0]
+	code := recoveryCode(t, c.soft)
+	m := c.devices[0]
 	if _, err := drill(t, m, downloaded(t, c.soft), code); err != nil {
 		t.Fatal(err)
 	}
+
 	d := lastDrill(t, m)
 	for _, k := range d.Keys {
 		if secret := k.Label == "data"; d.OpenedOnly(k) != secret || strings.Contains(d.TokenOf(k).HSM, "YubiHSM") == secret {
 			t.Errorf("%s is %s by %+v", k.Label, k.Result, d.TokenOf(k))
 		}
 	}
+
 	if sum := m.State().Backup.Drills[0]; sum.Proved != 4 || sum.OpenedOnly != 1 {
 		t.Errorf("%+v", sum)
 	}
@@ -225,7 +242,8 @@ func TestDrillOfAnotherHSMsKeys(t *testing.T) {
 func TestDrillReplacesNoApproval(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2)
-	a, b := members[0], members[1]
+	a := members[0]
+	b := members[1]
 	d := newDesk(t, b)
 	newSlot(t, members, "ca", fsm.Manual)
 	travellers(t, a, "ca", cluster.SyncPolicy{Mode: fsm.ByHand})
@@ -233,6 +251,7 @@ func TestDrillReplacesNoApproval(t *testing.T) {
 	code := recoveryCode(t, a)
 	file := downloaded(t, a)
 	nodetest.CatchUp(t, a, b)
+
 	inSlot := func(m *Member) bool {
 		_, err := drill(t, m, file, code)
 		d.must(err)
@@ -241,6 +260,7 @@ func TestDrillReplacesNoApproval(t *testing.T) {
 	if !inSlot(b) {
 		t.Error("without a policy, the admin token stands in")
 	}
+
 	d.policy("sync.build")
 	nodetest.CatchUp(t, b, a)
 	if own, other := inSlot(a), inSlot(b); !own || other {

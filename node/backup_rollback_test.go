@@ -23,7 +23,9 @@ func TestBackupRevealsRollback(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	nas, snapshot := t.TempDir(), t.TempDir()
+
+	nas := t.TempDir()
+	snapshot := t.TempDir()
 	m := newCluster(t, 1, eager)[0]
 	code := recoveryCode(t, m)
 	m = startedWith(t, m, func(c *Config) { copyData(t, snapshot, c.Dir) })
@@ -32,6 +34,7 @@ func TestBackupRevealsRollback(t *testing.T) {
 	later, file, err := m.Backups.Download(t.Context(), console)
 	must(err)
 	defer file.Close()
+
 	content, err := io.ReadAll(file)
 	must(err)
 	m = startedWith(t, m, withBackups(nas), func(c *Config) { copyData(t, c.Dir, snapshot) })
@@ -43,13 +46,16 @@ func TestBackupRevealsRollback(t *testing.T) {
 	if l, err := m.Restores.Checklist(); err == nil {
 		t.Fatalf("a damaged file has begun a checklist: %+v", l)
 	}
+
 	must(os.WriteFile(path, content, 0o600), m.Backups.CheckRollback(t.Context()))
 	if l, err := m.Restores.Checklist(); err != nil || l.Open != 3 || !catalog.Of(m.State()).Unproved {
 		t.Fatalf("the checklist: %+v, %v", l, err)
 	}
+
 	for _, item := range []string{fsm.ItemChanges, fsm.ItemPeople} {
 		must(m.Restores.Dismiss(t.Context(), console, checklist.Dismissal{Item: item, Reason: "checked"}))
 	}
+
 	must(m.Backups.ConfirmCode(t.Context(), console, []byte(code)), m.Backups.CheckRollback(t.Context()))
 	if l, err := m.Restores.Checklist(); err != nil || l.Open != 0 || catalog.Of(m.State()).Unproved {
 		t.Fatalf("after the decision: %+v, %v", l, err)

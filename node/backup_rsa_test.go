@@ -72,15 +72,18 @@ func newRSACluster(t *testing.T, hsms []rsaHSM) *rsaCluster {
 	members := newCluster(t, len(hsms)+1, func(c *Config) {
 		if i := len(serials); i < len(hsms) {
 			cfg, serial := hsms[i].start(t, filepath.Join(filepath.Dir(c.Dir), "device"))
-			c.Modules, serials = append(c.Modules, ModuleConfig{Name: "device", Path: cfg.Path, Env: cfg.Env}), append(serials, serial)
+			c.Modules = append(c.Modules, ModuleConfig{Name: "device", Path: cfg.Path, Env: cfg.Env})
+			serials = append(serials, serial)
 		}
 	})
+
 	c := &rsaCluster{members: members, devices: members[:len(hsms)], soft: members[len(hsms)], prints: map[string]string{}}
 	for i, m := range c.devices {
 		if err := m.Slots.Create(t.Context(), console, NewSlot{Label: "pki", Module: "device", Serial: serials[i], Mode: fsm.Manual, Code: []byte(hsms[i].code)}); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	newSlot(t, []*Member{c.soft}, "pki", fsm.Manual)
 	travellers(t, c.soft, "pki", cluster.SyncPolicy{Mode: fsm.ByHand})
 	nodetest.CatchUp(t, c.soft, members...)
@@ -96,6 +99,7 @@ func newRSACluster(t *testing.T, hsms []rsaHSM) *rsaCluster {
 			t.Fatalf("%s wraps keys by %q", m.Name(), sends)
 		}
 	}
+
 	return c
 }
 
@@ -161,28 +165,35 @@ func (c *rsaCluster) recovers(t *testing.T, m *Member, label string, asks, appro
 
 // testByRSA backs up, drills, restores and escrows keys. The first HSM has RSA-OAEP on its own. Each step needs those before it.
 func testByRSA(t *testing.T, hsms ...rsaHSM) {
-	c, ctx := newRSACluster(t, hsms), t.Context()
-	first, last := c.devices[0], c.devices[len(hsms)-1]
+	c := newRSACluster(t, hsms)
+	ctx := t.Context()
+	first := c.devices[0]
+	last := c.devices[len(hsms)-1]
+
 	step := func(name string, f func(t *testing.T)) {
 		if !t.Run(name, f) {
 			t.FailNow()
 		}
 	}
+
 	must := func(t *testing.T, err error) {
 		t.Helper()
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	files := map[*Member][]byte{}
 	step("backed up", func(t *testing.T) {
 		all := func(m *Member, f func(catalog.Key) bool) bool {
 			keys := catalog.OfSlot(m.State(), "pki")
 			return len(keys) == len(c.prints) && !slices.ContainsFunc(keys, func(k catalog.Key) bool { return !f(k) })
 		}
+
 		nodetest.Eventually(t, "the keys lack only a recovery code", func() bool {
 			return all(first, func(k catalog.Key) bool { return k.Status == catalog.Missing && k.Cause == catalog.NoCode })
 		})
+
 		c.code = recoveryCode(t, c.soft)
 		for _, m := range c.members {
 			nodetest.Eventually(t, "the keys count as backed up", func() bool { return all(m, catalog.Key.Restorable) })
@@ -194,6 +205,7 @@ func testByRSA(t *testing.T, hsms ...rsaHSM) {
 			}
 		}
 	})
+
 	drilled := func(t *testing.T, m *Member, file []byte) {
 		t.Helper()
 		before := len(objectsOf(t, c.token(t, m)).Keys)
@@ -204,6 +216,7 @@ func testByRSA(t *testing.T, hsms ...rsaHSM) {
 			t.Errorf("the drill on %s: %+v; %d keys before", m.Name(), d, before)
 		}
 	}
+
 	step("drilled", func(t *testing.T) {
 		for _, m := range c.devices {
 			c.open(t, m, files[m]) // creates the transport key, which is not to be counted
@@ -211,6 +224,7 @@ func testByRSA(t *testing.T, hsms ...rsaHSM) {
 			drilled(t, c.soft, files[m])
 		}
 	})
+
 	step("restored", func(t *testing.T) {
 		for _, m := range c.members {
 			labels := slices.Delete(keysOfNode(m), 1, 2) // each key has to keep its own package key
@@ -220,10 +234,13 @@ func testByRSA(t *testing.T, hsms ...rsaHSM) {
 			}
 		}
 	})
+
 	step("with smart cards", func(t *testing.T) {
-		cards, label := requireCards(t, last), keysOfNode(last)[1]
+		cards := requireCards(t, last)
+		label := keysOfNode(last)[1]
 		file := downloaded(t, last)
 		c.lose(t, last, label)
+
 		r := c.open(t, last, file)
 		for _, card := range cards {
 			if _, err := last.Restores.Restore(ctx, console, restore.Choice{ID: r.ID, Keys: []string{label}}); !acts.IsRefusal(err) {
@@ -233,13 +250,17 @@ func testByRSA(t *testing.T, hsms ...rsaHSM) {
 			r, err = last.Restores.GiveCard(ctx, console, r.ID, cardAnswers(t, r.Cards.Text, card))
 			must(t, err)
 		}
+
 		c.restores(t, last, r, label)
 	})
-	carl, vera := newPerson(t, first, "carl", fsm.CryptoOfficer), newPerson(t, first, "vera", fsm.Auditor)
+
+	carl := newPerson(t, first, "carl", fsm.CryptoOfficer)
+	vera := newPerson(t, first, "vera", fsm.Auditor)
 	newPerson(t, first, "otto", fsm.Auditor)
 	_, err := first.Cluster.Apply(ctx, &fsm.SetPartition{Slot: "pki", Uses: fsm.HeldKinds(), Accounts: fsm.AllAccounts}, console)
 	must(t, err)
 	must(t, first.Approvals.SetPolicy(ctx, console, "escrow.recover", 1, fsm.Auditor, nil))
+
 	master := func(t *testing.T, on *Member, label, kind string) {
 		nodetest.CatchUp(t, first, c.members...)
 		made, err := on.Escrow.CreateMaster(ctx, console, escrow.NewMaster{Slot: "pki", Label: label, Active: true})
@@ -250,12 +271,14 @@ func testByRSA(t *testing.T, hsms ...rsaHSM) {
 			nodetest.Eventually(t, "all know where it is", func() bool { return len(escrow.Holders(m.State(), "pki", made.Fingerprint)) == 1 })
 		}
 	}
+
 	step("escrow for an EC key", func(t *testing.T) {
 		master(t, c.soft, "by ECDH", "EC P-521")
 		for _, m := range c.devices {
 			c.recovers(t, m, keysOfNode(m)[0], carl, vera)
 		}
 	})
+
 	step("escrow for an RSA key", func(t *testing.T) {
 		if _, err := last.Escrow.CreateMaster(ctx, console, escrow.NewMaster{Slot: "pki", Label: "never"}); last != first && (!acts.IsRefusal(err) || !strings.Contains(err.Error(), "another HSM")) {
 			t.Errorf("a master escrow key where RSA-OAEP does not exist on its own: %v", err)
@@ -265,6 +288,7 @@ func testByRSA(t *testing.T, hsms ...rsaHSM) {
 			c.recovers(t, m, keysOfNode(m)[2], carl, vera)
 		}
 	})
+
 	step("a copy is bound to its node", func(t *testing.T) {
 		label := keysOfNode(first)[2]
 		fp := c.prints[label]
@@ -273,21 +297,25 @@ func testByRSA(t *testing.T, hsms ...rsaHSM) {
 		must(t, json.Unmarshal(listed.Wrapped, &fields))
 		fields["source"] = json.RawMessage(`"` + c.soft.Name() + `"`)
 		listed.Wrapped, _ = json.Marshal(fields)
-		listed.SHA256, listed.Checks = acts.DigestHex(listed.Wrapped), nil
+		listed.SHA256 = acts.DigestHex(listed.Wrapped)
+		listed.Checks = nil
 		act := acts.Act{Actor: console, Permission: fsm.MayManageKeys, Name: "escrow.take", Object: "slot/pki", Key: fsm.ActKey{Fingerprint: fp, Label: label}, Escrow: listed.Master}
 		must(t, c.soft.host.Acts.Do(ctx, act, func() error {
 			_, err := c.soft.Cluster.Apply(ctx, &fsm.PutEscrowed{Key: fp, Escrowed: listed}, console)
 			return err
 		}))
+
 		nodetest.Eventually(t, "the copy has failed", func() bool {
 			return strings.Contains(coverage.EscrowCopyOf(c.soft.State(), fp).Problem, "does not open it")
 		})
 	})
+
 	step("a security level keeps a drill in the slot", func(t *testing.T) {
 		_, err := first.Slots.SetLevel(ctx, console, "pki", first.Name(), 3)
 		must(t, err)
 		drilled(t, first, files[first])
 		downloaded(t, first)
+
 		for _, act := range []string{"backup.drill", "backup.create"} {
 			nodetest.Eventually(t, act+" says what passes through software", func() bool {
 				return slices.ContainsFunc(first.State().Audit, func(e fsm.Entry) bool {
@@ -295,9 +323,11 @@ func testByRSA(t *testing.T, hsms ...rsaHSM) {
 				})
 			})
 		}
+
 		if nodes := coverage.ThroughSoftware(first.State().Slots["pki"]); !slices.Equal(nodes, []string{first.Name()}) {
 			t.Errorf("the pages name %q", nodes)
 		}
+
 		must(t, first.Slots.Deactivate(ctx, console, "pki"))
 		if _, err := drill(t, first, files[first], c.code); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "activate the slot") {
 			t.Errorf("a drill while the slot is closed: %v", err)

@@ -19,11 +19,13 @@ func (m *Member) RecoverySheet(ctx context.Context, actor fsm.Actor, c backups.C
 			details = append(details, row)
 		}
 	}
+
 	for _, h := range m.HSMs.ListFor(ctx, actor, false).HSMs {
 		if h.Library != "" && len(h.Tokens) > 0 {
 			add("Library of "+h.Module, strings.TrimSuffix(h.Library+", "+h.Model, ", "))
 		}
 	}
+
 	cfg := m.node.cfg
 	add("Keyferry", fmt.Sprintf("version %s or later", cfg.Version))
 	add("passkey_domain", cfg.PasskeyDomain)

@@ -66,14 +66,17 @@ func part(t testing.TB, f *backup.File, kind, code string) []byte {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	p, err := f.Manifest.Part(kind)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	in, err := f.Open(p, c)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	b, err := io.ReadAll(in)
 	if err != nil {
 		t.Fatal(err)
@@ -95,28 +98,34 @@ func TestBackup(t *testing.T) {
 	if left, _ := os.ReadDir(dir); len(left) > 0 {
 		t.Errorf("without a recovery code there is %v", left)
 	}
+
 	code := recoveryCode(t, m)
 	nodetest.Eventually(t, "the scheduled backup", func() bool {
 		runs := m.State().Backup.Runs["node1"]
 		return len(runs) == 1 && !runs[0].Good.IsZero()
 	})
+
 	run := m.State().Backup.Runs["node1"][0]
 	f := readBackup(t, filepath.Join(dir, run.File))
 	if run.Error != "" || run.Target != "nas" || f.Manifest.Node != "node1" || len(f.Manifest.LeftOut) != 0 || f.Manifest.Level != backup.LevelSecret {
 		t.Errorf("the run is %+v, the manifest %+v", run, f.Manifest)
 	}
+
 	z, err := gzip.NewReader(bytes.NewReader(part(t, f, backup.KindState, code)))
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	s, err := fsm.ReadBackup(z)
 	if err != nil || s.Cluster.ID != m.State().Cluster.ID || len(s.Keys["payments"]["node1"].Keys) != 1 {
 		t.Errorf("the state in the backup: %v", err)
 	}
+
 	var secrets backups.Secrets
 	if err := json.Unmarshal(part(t, f, backup.KindNode, code), &secrets); err != nil {
 		t.Fatal(err)
 	}
+
 	mod, err := m.node.module(secrets.Slots[0].Module)
 	if err != nil {
 		t.Fatal(err)
@@ -124,6 +133,7 @@ func TestBackup(t *testing.T) {
 	if _, same := mod.Token(secrets.Slots[0].Serial).Holds(secrets.Slots[0].Code); !same || len(secrets.Slots[0].Code) < tokens.MinGenerated {
 		t.Error("the code of the slot is not in the backup")
 	}
+
 	checkNoCodes(t, m, code, strings.ReplaceAll(code, "-", ""), string(secrets.Slots[0].Code))
 	if m.Backups.Due(m.State(), time.Now()) {
 		t.Error("another backup is due at once")
@@ -131,11 +141,13 @@ func TestBackup(t *testing.T) {
 	if !m.Backups.Due(m.State(), time.Now().Add(25*time.Hour)) {
 		t.Error("no backup is due a day later")
 	}
+
 	got, file, err := m.Backups.Download(t.Context(), console)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer file.Close()
+
 	if b, err := io.ReadAll(file); err != nil || len(b) == 0 || got.ID == f.Manifest.ID {
 		t.Errorf("downloaded: %d bytes, %v", len(b), err)
 	}
@@ -161,10 +173,12 @@ func TestBackupFaults(t *testing.T) {
 			return write()
 		}
 	})[0]
+
 	recoveryCode(t, m)
 	nodetest.Eventually(t, "the scheduled backup", func() bool { return !m.Backups.Runs()[0].Good.IsZero() })
 	good := m.Backups.Runs()[0]
 	time.Sleep(time.Until(good.Good.Add(time.Second))) // names have seconds
+
 	for _, fails := range []string{"backup made", "backup stored"} {
 		failing.Store(fails)
 		if _, err := m.Backups.Run(t.Context(), console); !errors.Is(err, broken) {
@@ -174,10 +188,12 @@ func TestBackupFaults(t *testing.T) {
 			t.Errorf("%s: the run is %+v", fails, r)
 		}
 	}
+
 	failing.Store("")
 	if err := os.WriteFile(filepath.Join(dir, strings.TrimSuffix(good.File, "Z.tar")+"9Z.tar.part"), []byte("half"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	moved := dir + "-away"
 	if err := os.Rename(dir, moved); err != nil {
 		t.Fatal(err)
@@ -191,6 +207,7 @@ func TestBackupFaults(t *testing.T) {
 	if _, err := m.Backups.Run(t.Context(), console); err != nil {
 		t.Error(err)
 	}
+
 	entries, err := os.ReadDir(dir)
 	if err != nil || len(entries) != 2 || slices.ContainsFunc(entries, func(e os.DirEntry) bool { return strings.HasSuffix(e.Name(), ".part") }) {
 		t.Errorf("the directory has %v, %v", entries, err)
@@ -205,10 +222,12 @@ func TestRecoveryCodeAsTyped(t *testing.T) {
 	if _, err := m.Backups.NewCode(anna, false); err == nil {
 		t.Error("somebody without an account gets a recovery code")
 	}
+
 	shown, err := m.Backups.NewCode(console, false)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	wrong := []byte(string(shown))
 	wrong[10] = map[bool]byte{true: '2', false: '3'}[wrong[10] != '2']
 	for typed, says := range map[string]string{string(wrong): "group 3 differs", "": "0 characters", string(shown[:20]): "characters were entered"} {
@@ -216,6 +235,7 @@ func TestRecoveryCodeAsTyped(t *testing.T) {
 			t.Errorf("%d characters: %v", len(typed), err)
 		}
 	}
+
 	dryRun := review.Gate{Node: m.Name(), Peers: m.Peers, Log: m, DryRun: true}.Guard(t.Context())
 	_, stopped := review.Of(m.Backups.ConfirmCode(dryRun, console, bytes.Clone(shown)))
 	if locks, err := store.All[bool](m.node.store, store.Domains); err != nil || !stopped || len(locks) > 0 {
@@ -230,17 +250,21 @@ func TestRecoveryCodeAsTyped(t *testing.T) {
 	if _, err := m.Backups.NewCode(console, false); !acts.IsRefusal(err) {
 		t.Errorf("a second code: %v", err)
 	}
+
 	if err := m.Backups.ConfirmCode(t.Context(), console, backup.NewCode().Text()); !acts.IsRefusal(err) {
 		t.Errorf("another code: %v", err)
 	}
+
 	discarded, err := m.Backups.NewCode(console, true)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	m.Backups.DiscardCode(console)
 	if err := m.Backups.ConfirmCode(t.Context(), console, discarded); !acts.IsRefusal(err) {
 		t.Errorf("a code that was shown and discarded: %v", err)
 	}
+
 	next, err := m.Backups.NewCode(console, true)
 	if err != nil {
 		t.Fatal(err)
@@ -248,6 +272,7 @@ func TestRecoveryCodeAsTyped(t *testing.T) {
 	if err := m.Backups.ConfirmCode(t.Context(), console, bytes.Clone(shown)); !acts.IsRefusal(err) {
 		t.Errorf("the current code in place of the new one: %v", err)
 	}
+
 	before := m.State().Backup.Code.Digest()
 	if err := m.Backups.ConfirmCode(t.Context(), console, next); err != nil || m.State().Backup.Code.Digest() == before {
 		t.Errorf("replaced: %v", err)
@@ -257,8 +282,10 @@ func TestRecoveryCodeAsTyped(t *testing.T) {
 // TestBackupOnHangingDisk: a disk that never answers keeps neither the node from stopping, nor more than one backup waiting.
 func TestBackupOnHangingDisk(t *testing.T) {
 	t.Parallel()
-	writes, hangs := make(chan struct{}, 1), make(chan struct{})
+	writes := make(chan struct{}, 1)
+	hangs := make(chan struct{})
 	defer close(hangs)
+
 	m := newCluster(t, 1, withBackups(t.TempDir()), func(c *Config) {
 		c.Write = func(place string, write func() error) error {
 			if place == "backup stored" {
@@ -268,12 +295,14 @@ func TestBackupOnHangingDisk(t *testing.T) {
 			return write()
 		}
 	})[0]
+
 	recoveryCode(t, m)
 	select {
 	case <-writes:
 	case <-time.After(time.Minute):
 		t.Fatal("the scheduled backup is not stored")
 	}
+
 	stopped := make(chan struct{})
 	go func() { m.node.Close(); close(stopped) }()
 	select {
@@ -291,11 +320,13 @@ func TestBackupBesideServerThatHangs(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer silent.Close()
+
 	key := filepath.Join(t.TempDir(), "key")
 	_, private, err := ed25519.GenerateKey(nil)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	block, err := ssh.MarshalPrivateKey(private, "")
 	if err != nil {
 		t.Fatal(err)
@@ -303,18 +334,22 @@ func TestBackupBesideServerThatHangs(t *testing.T) {
 	if err := os.WriteFile(key, pem.EncodeToMemory(block), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	public, err := ssh.NewPublicKey(private.Public())
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	m := newCluster(t, 1, withBackups(t.TempDir()), func(c *Config) {
 		c.Backups = slices.Insert(c.Backups, 0, backups.Target{Name: "away", SFTP: "sftp://backup@" + silent.Addr().String() + "/", KeyFile: key, HostKey: string(ssh.MarshalAuthorizedKey(public))})
 	})[0]
+
 	recoveryCode(t, m)
 	nodetest.Eventually(t, "the cluster knows the backup in the other place", func() bool {
 		runs := m.State().Backup.Runs["node1"]
 		return len(runs) == 2 && runs[0].Good.IsZero() && !runs[1].Good.IsZero()
 	})
+
 	if _, err := m.Backups.Run(t.Context(), console); err == nil || !strings.Contains(err.Error(), "away") || !strings.Contains(err.Error(), "still does not answer") {
 		t.Errorf("while it hangs: %v", err)
 	}
@@ -331,6 +366,7 @@ func TestBackupHasNoManualCode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var secrets backups.Secrets
 	if err := json.Unmarshal(part(t, f, backup.KindNode, code), &secrets); err != nil {
 		t.Fatal(err)

@@ -43,9 +43,11 @@ func marking(q *domains.Request) { q.Mark = true }
 func TestDomainMarkedWithATool(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2)
-	a, b := members[0], members[1]
+	a := members[0]
+	b := members[1]
 	code := recoveryCode(t, a)
 	ownTokens(t, a, b)
+
 	for why, q := range map[string]domains.Request{
 		"recovery code": {Step: domains.Create, Mark: true, Confirm: true},
 		"either":        {Step: domains.Create, Mark: true, Confirm: true, Code: []byte(code), Officer: []byte(hsmtest.OfficerCode)},
@@ -55,12 +57,14 @@ func TestDomainMarkedWithATool(t *testing.T) {
 			t.Errorf("%s: %v", why, err)
 		}
 	}
+
 	// store checks that the token stays outside until the key is marked, and returns the ID that the person is told.
 	store := func(m *Member, step string) string {
 		t.Helper()
 		nodetest.CatchUp(t, a, m)
 		v := hold(t, m, step, code, marking)
-		id, seat := hsm.DomainKey+"/"+v.Domain.ID, v.Tokens[slices.Index(members, m)]
+		seat := v.Tokens[slices.Index(members, m)]
+		id := hsm.DomainKey + "/" + v.Domain.ID
 		if seat.Joined || !strings.Contains(seat.Problem, id) || v.Needs[domains.Join] != (domains.Needs{}) {
 			t.Fatalf("before the mark: %+v, and joining needs %+v", seat, v.Needs[domains.Join])
 		}
@@ -72,6 +76,7 @@ func TestDomainMarkedWithATool(t *testing.T) {
 		}
 		return id
 	}
+
 	mark := func(m *Member, id string) error {
 		t.Helper()
 		if n := hsmtest.MarkTrusted(t, m.node.cfg.Modules[0].Env, id); n != 1 {
@@ -80,22 +85,28 @@ func TestDomainMarkedWithATool(t *testing.T) {
 		_, err := ceremony(t, m, domains.Join, "")
 		return err
 	}
+
 	if err := errors.Join(mark(a, store(a, domains.Create)), mark(b, store(b, domains.Join))); err != nil {
 		t.Fatal(err)
 	}
+
 	ca := newKey(t, a, vault, ecKey("ca"))
-	if awaitProtected(t, ca, a, b); steals(t, b, vault, "ca") {
+	awaitProtected(t, ca, a, b)
+	if steals(t, b, vault, "ca") {
 		t.Error("the code takes a key")
 	}
 
 	if err := mark(a, store(a, domains.Replace)); err != nil || len(domainKeysOn(t, a)) != 1 {
 		t.Fatalf("the next domain: %v, with the keys %+v", err, domainKeysOn(t, a))
 	}
-	id, token := store(b, domains.Join), tokenIn(t, b, vault)
+
+	id := store(b, domains.Join)
+	token := tokenIn(t, b, vault)
 	hsmtest.ExchangeDomainKey(t, b.node.cfg.Modules[0].Env, id)
 	if err := mark(b, id); !acts.IsRefusal(err) || !errors.Is(err, hsm.Unprotected) || !b.State().Slots[vault].OutsideDomain("node2") {
 		t.Fatalf("another key was marked: %v", err)
 	}
+
 	for _, k := range domainKeysOn(t, b) {
 		if err := token.Destroy(t.Context(), k.Ref); err != nil {
 			t.Fatal(err)
@@ -130,16 +141,20 @@ func (c *cut) Done() <-chan struct{} {
 func TestCeremonyIsCut(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2)
-	a, b := members[0], members[1]
+	a := members[0]
+	b := members[1]
 	code := recoveryCode(t, a)
 	ownTokens(t, a, b)
+
 	repeat := func(m *Member, step string, change func(*domains.Request)) {
 		nodetest.CatchUp(t, a, m)
 		for n := 1; ; n++ {
-			q, ctx := domains.Request{Step: step, Code: []byte(code), Confirm: true}, cutAt(t, n)
+			q := domains.Request{Step: step, Code: []byte(code), Confirm: true}
+			ctx := cutAt(t, n)
 			if step == domains.Create && m.State().Slots[vault].Domain.ID != "" { // the cut came after it was recorded
 				q.Step = domains.Join
 			}
+
 			change(&q)
 			_, err := m.Domains.Run(ctx, console, vault, q)
 			for _, k := range objectsOf(t, tokenIn(t, m, vault)).Keys {
@@ -147,6 +162,7 @@ func TestCeremonyIsCut(t *testing.T) {
 					t.Fatalf("%s, cut at %d, leaves %+v", step, n, k)
 				}
 			}
+
 			if ctx.Err() != nil {
 				continue
 			}
@@ -157,10 +173,12 @@ func TestCeremonyIsCut(t *testing.T) {
 			return
 		}
 	}
+
 	repeat(a, domains.Create, withOfficer(hsmtest.OfficerCode))
 	repeat(b, domains.Join, withOfficer(hsmtest.OfficerCode))
 	ca := newKey(t, a, vault, ecKey("ca"))
-	if awaitProtected(t, ca, a, b); steals(t, b, vault, "ca") {
+	awaitProtected(t, ca, a, b)
+	if steals(t, b, vault, "ca") {
 		t.Error("the code takes a key")
 	}
 }

@@ -48,11 +48,13 @@ func loseRecoveryCode(t *testing.T, m *Member) (next string) {
 func TestSpareCodeRelocks(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2)
-	a, b := members[0], members[1]
+	a := members[0]
+	b := members[1]
 	_, code := saved(t, a)
 	newDomain(t, a)
 	ca := newKey(t, a, vault, ecKey("ca"))
-	replaced, spare := addSpare(t, a, code), addSpare(t, a, code)
+	replaced := addSpare(t, a, code)
+	spare := addSpare(t, a, code)
 	nodetest.CatchUp(t, a, b)
 	newDomain(t, b)
 	code = loseRecoveryCode(t, a)
@@ -69,6 +71,7 @@ func TestSpareCodeRelocks(t *testing.T) {
 	files := map[*Member][]byte{a: downloaded(t, a), b: downloaded(t, b)}
 	a.node.Close()
 	b.node.Close()
+
 	for from, file := range files {
 		n := open(t, testConfig(t, t.TempDir(), "node7"))
 		_, err := n.Entrance().Backup().Take(bytes.NewReader(file))
@@ -77,6 +80,7 @@ func TestSpareCodeRelocks(t *testing.T) {
 		if err := errors.Join(err, other); err != nil {
 			t.Fatal(err)
 		}
+
 		nodetest.Eventually(t, "a leader", func() bool { return m.Cluster.Status().Quorum })
 		newDomain(t, m)
 		if from == b { // which has not verified the backup key
@@ -85,6 +89,7 @@ func TestSpareCodeRelocks(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+
 		hold(t, m, domains.Relock, code, withSpare(spare))
 		hold(t, m, domains.Join, code)
 		if v := hold(t, m, domains.RemoveSpare, code); v.Spare != nil || v.Risk == "" || m.State().Slots[vault].Officers["node7"].SpareKey != "" {
@@ -98,10 +103,12 @@ func TestSpareCodeRelocks(t *testing.T) {
 func TestForgedSpareCode(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2)
-	a, b := members[0], members[1]
+	a := members[0]
+	b := members[1]
 	code := recoveryCode(t, a)
 	newDomain(t, a)
 	addSpare(t, a, code)
+
 	record := func(change func(*fsm.SetDomain)) {
 		t.Helper()
 		d := a.State().Slots[vault].Domain
@@ -113,15 +120,18 @@ func TestForgedSpareCode(t *testing.T) {
 		}
 		nodetest.CatchUp(t, a, b)
 	}
+
 	own, err := a.Backups.MakeLock(t.Context(), backup.NewCode())
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	record(func(set *fsm.SetDomain) { set.Sealed.Spare.Lock = own })
 	newDomain(t, b)
 	if v := hold(t, a, domains.Replace, code); v.Spare != nil {
 		t.Error("the new domain is wrapped for a forged spare code")
 	}
+
 	spare := addSpare(t, a, code)
 	nodetest.CatchUp(t, a, b)
 	refusesCeremony(t, b, "does not confirm", domains.Join, code)

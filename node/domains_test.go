@@ -79,7 +79,8 @@ func listed(t *testing.T, token *hsm.Token, label string) hsm.Key {
 // steals reports whether the code of a slot gets a key to sign on another HSM: under a key of its own, or as the node wraps it.
 func steals(t *testing.T, m *Member, slot, label string) bool {
 	t.Helper()
-	own, token := hsmtest.NewToken(t, hsmtest.Start(t, hsmtest.SoftHSM(t, t.TempDir())), "thief"), tokenIn(t, m, slot)
+	own := hsmtest.NewToken(t, hsmtest.Start(t, hsmtest.SoftHSM(t, t.TempDir())), "thief")
+	token := tokenIn(t, m, slot)
 	return slices.ContainsFunc([]*hsm.Token{token.In(""), token}, func(from *hsm.Token) bool {
 		key := listed(t, from, label)
 		relay, err := own.Relay(t.Context(), hsm.Scheme)
@@ -87,17 +88,20 @@ func steals(t *testing.T, m *Member, slot, label string) bool {
 			t.Fatal(err)
 		}
 		defer relay.Close()
+
 		exp, err := from.Export(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer exp.Close()
+
 		wrapped, err := exp.Wrap(t.Context(), []hsm.Ref{key.Ref})
 		at := domainkey.For("", relay.Public)
 		packageKey, other := domainkey.Wrap(t.Context(), exp, at)
 		if err := errors.Join(err, other); err != nil {
 			t.Fatal(err)
 		}
+
 		opened, err := relay.HandOn(t.Context(), domainkey.Envelope(at, packageKey))
 		if err != nil {
 			t.Fatal(err)
@@ -140,6 +144,7 @@ func TestDomainOutlivesItsNodes(t *testing.T) {
 	if err := a.Slots.Create(t.Context(), console, slots.NewSlot{Label: vault, Mode: fsm.Generated, Domain: true}); !acts.IsRefusal(err) {
 		t.Fatalf("without a recovery code: %v", err)
 	}
+
 	_, code := saved(t, a)
 	newDomain(t, members...)
 	newSlot(t, members[:1], "plain", fsm.Generated)
@@ -157,20 +162,24 @@ func TestDomainOutlivesItsNodes(t *testing.T) {
 	if err == nil {
 		_, err = n.Join(t.Context(), inv.Address, inv.Fingerprint, inv.Code)
 	}
+
 	late, other := n.Member()
 	if err := errors.Join(err, other); err != nil {
 		t.Fatal(err)
 	}
+
 	nodetest.CatchUp(t, a, late)
 	newDomain(t, late)
 	if _, err := tokenIn(t, late, vault).Generate(t.Context(), ecKey("early")); !errors.Is(err, hsm.NoDomainKey) || !late.State().Slots[vault].OutsideDomain("node4") {
 		t.Fatalf("a later node is in the domain without the recovery code: %v", err)
 	}
+
 	for _, wrong := range []string{"", code[:9], "0000" + code[4:]} {
 		if _, err := ceremony(t, late, domains.Join, wrong); !acts.IsRefusal(err) {
 			t.Errorf("joining with the code %q: %v", wrong, err)
 		}
 	}
+
 	hold(t, late, domains.Join, code)
 	members = append(members, late)
 	awaitProtected(t, ca, members...)
@@ -182,20 +191,24 @@ func TestDomainOutlivesItsNodes(t *testing.T) {
 	for _, m := range members {
 		m.node.Close()
 	}
+
 	n = open(t, testConfig(t, t.TempDir(), "node7"))
 	if _, err = n.Entrance().Backup().Take(bytes.NewReader(file)); err == nil {
 		err = n.Restore(t.Context(), console, []byte(code), anna)
 	}
+
 	m, other := n.Member()
 	if err := errors.Join(err, other); err != nil {
 		t.Fatal(err)
 	}
+
 	nodetest.Eventually(t, "a leader", func() bool { return m.Cluster.Status().Quorum })
 	newDomain(t, m)
 	hold(t, m, domains.Join, code)
 	restoreFrom(t, m, file, code)
 	awaitProtected(t, ca, m)
-	if signWith(t, m, vault, ca); steals(t, m, vault, "ca") {
+	signWith(t, m, vault, ca)
+	if steals(t, m, vault, "ca") {
 		t.Error("the restored key is not protected")
 	}
 }
@@ -204,20 +217,25 @@ func TestDomainOutlivesItsNodes(t *testing.T) {
 func TestDomainOfAnExistingSlot(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2)
-	a, b := members[0], members[1]
+	a := members[0]
+	b := members[1]
 	code := recoveryCode(t, a)
 	ownTokens(t, a, b)
-	earlier, pin := newKey(t, a, vault, ecKey("earlier")), withOfficer(hsmtest.OfficerCode)
+	earlier := newKey(t, a, vault, ecKey("earlier"))
+	pin := withOfficer(hsmtest.OfficerCode)
 	waitFor(t, a, "earlier", "node2", coverage.Present)
+
 	for _, wrong := range []string{"", manualCode} {
 		if _, err := ceremony(t, a, domains.Create, "", withOfficer(wrong)); !acts.IsRefusal(err) {
 			t.Errorf("the SO PIN %q: %v", wrong, err)
 		}
 	}
+
 	first := hold(t, a, domains.Create, "", pin)
 	if p := coverage.ProtectionOf(a.State(), vault, keyforms.Fingerprint(earlier)); p.Protected || !slices.Equal(p.Exposed, []string{"node2"}) {
 		t.Errorf("while a token is outside: %+v", p)
 	}
+
 	nodetest.CatchUp(t, a, b)
 	if until := first.Domain.Created.Add(domains.OfferLife); !strings.Contains(first.Offer, until.UTC().Format("15:04")) || a.State().DomainOfferWords(vault, until) != "" {
 		t.Errorf("the time for joining: %q", first.Offer)
@@ -225,18 +243,22 @@ func TestDomainOfAnExistingSlot(t *testing.T) {
 	if v := hold(t, b, domains.Join, "", pin); v.Offer != "" {
 		t.Errorf("after all have joined: %q", v.Offer)
 	}
+
 	foreign, err := tokenIn(t, b, vault).In("").Generate(t.Context(), hsm.KeySpec{Type: "EC", Curve: "P-256", ID: []byte{7}, Label: "foreign", Usage: hsm.UseSign, Extractable: true})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, k := range []hsm.Key{earlier, foreign} {
 		if p := awaitProtected(t, k, a, b); p.Born || !strings.Contains(p.Words(), "could have been copied") || steals(t, b, vault, k.Label) {
 			t.Errorf("%s: %+v", k.Label, p)
 		}
 	}
+
 	if !slices.ContainsFunc(a.State().Audit, func(e fsm.Entry) bool { return e.Act == "key.protect" && e.Node == "node2" }) {
 		t.Error("the audit log does not say that node2 has protected keys")
 	}
+
 	secret := newKey(t, a, vault, hsm.KeySpec{Type: "AES", Bits: 256, ID: []byte{8}, Label: "secret", Extractable: true})
 	waitFor(t, a, "secret", "node2", coverage.Present)
 	if p := coverage.ProtectionOf(a.State(), vault, keyforms.Fingerprint(secret)); p.Protected || !p.Secret {
@@ -255,12 +277,14 @@ func TestDomainOfAnExistingSlot(t *testing.T) {
 	if _, err := ceremony(t, a, domains.Relock, next); !acts.IsRefusal(err) {
 		t.Errorf("without the previous code: %v", err)
 	}
+
 	for _, wrong := range []string{next, code[:9]} {
 		_, err := ceremony(t, a, domains.Relock, next, func(q *domains.Request) { q.Previous = []byte(wrong) })
 		if _, is := errors.AsType[domains.WrongPrevious](err); !is || !acts.IsRefusal(err) {
 			t.Errorf("a wrong previous code: %v", err)
 		}
 	}
+
 	previous := func(q *domains.Request) { q.Previous = []byte(code) }
 	nodetest.CatchUp(t, a, b)
 	if _, err := ceremony(t, b, domains.Relock, next, previous); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "cannot verify") {
@@ -293,13 +317,15 @@ func TestDomainOfAnExistingSlot(t *testing.T) {
 func TestDomainWithCards(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2)
-	a, b := members[0], members[1]
+	a := members[0]
+	b := members[1]
 	code := recoveryCode(t, a)
 	newDomain(t, a, b)
 	ca := newKey(t, a, vault, ecKey("ca"))
 	awaitProtected(t, ca, a, b)
 	cards := requireCards(t, a)
 	hold(t, a, domains.Relock, code)
+
 	withCards := func(m *Member, step string) {
 		t.Helper()
 		nodetest.CatchUp(t, a, m)
@@ -310,6 +336,7 @@ func TestDomainWithCards(t *testing.T) {
 			}
 		}
 	}
+
 	first := a.State().Slots[vault].Domain
 	withCards(a, domains.Replace)
 	withCards(b, domains.Join)
@@ -320,21 +347,26 @@ func TestDomainWithCards(t *testing.T) {
 	if _, err := a.Cluster.Apply(t.Context(), forged, a.self()); !errors.Is(err, fsm.Denied) {
 		t.Errorf("a domain without a ceremony: %v", err)
 	}
+
 	record := func(set *fsm.SetDomain) error {
 		begin := &fsm.BeginAct{Act: "domain.replace", Object: "slot/" + vault, Slot: vault, Permission: fsm.MayManageSlots, Domain: true}
 		return a.host.Acts.DoAs(t.Context(), console, begin, func() error { _, err := a.Cluster.Apply(t.Context(), set, a.self()); return err })
 	}
+
 	if err := record(forged); err != nil {
 		t.Fatal(err)
 	}
+
 	nodetest.CatchUp(t, a, b)
 	if _, err := ceremony(t, b, domains.Join, code); !errors.Is(err, domainkey.ErrNotVouched) {
 		t.Errorf("joining a forged domain: %v", err)
 	}
+
 	again := &fsm.SetDomain{Slot: vault, ID: first.ID, Replaces: forged.ID, Sealed: first.Sealed, By: console} // whose key was stolen
 	if err := record(again); err != nil {
 		t.Fatal(err)
 	}
+
 	nodetest.CatchUp(t, a, b)
 	if _, err := ceremony(t, b, domains.Join, code); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "has left this domain") {
 		t.Errorf("joining the earlier domain: %v", err)

@@ -48,16 +48,20 @@ import (
 func TestDomainAgainstAThief(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2)
-	a, b := members[0], members[1]
+	a := members[0]
+	b := members[1]
 	code := recoveryCode(t, a)
 	newSlot(t, members, "plain", fsm.Generated)
+
 	for _, m := range members { // by hand, so that the packages stay
 		nodetest.CatchUp(t, a, m)
 		if err := m.Slots.Create(t.Context(), console, slots.NewSlot{Label: vault, Mode: fsm.Generated, Domain: true}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	keys, copies := map[string]hsm.Key{}, loot{}
+
+	keys := map[string]hsm.Key{}
+	copies := loot{}
 	for _, slot := range []string{"plain", vault} {
 		keys[slot] = newKey(t, a, slot, ecKey(slot))
 		waitFor(t, a, slot, "node2", coverage.Missing)
@@ -67,6 +71,7 @@ func TestDomainAgainstAThief(t *testing.T) {
 		}
 		waitFor(t, b, slot, "node2", coverage.Present)
 	}
+
 	saved := map[string][]byte{"backup of node1": downloaded(t, a), "backup of node2": downloaded(t, b)}
 	domain := b.State().Slots[vault].Domain.ID
 	domainKey := hsmtest.DomainKeys(t, b.node.cfg.Modules[0].Env)[domain]
@@ -91,15 +96,18 @@ func TestDomainAgainstAThief(t *testing.T) {
 	if private == nil {
 		t.Fatal("the domain key does not open the key in the package")
 	}
+
 	secrets["the private key"] = need(private.Bytes())(t)
 	for name, file := range saved {
 		thief.has.addOpened(t, name, file, code)
 	}
+
 	for name, secret := range secrets {
 		if in := thief.has.find(secret); len(in) > 0 {
 			t.Errorf("%s is in %q", name, in)
 		}
 	}
+
 	if len(thief.has.find(b.State().Slots[vault].Domain.Sealed.Key)) < 3 {
 		t.Error("the search does not find the wrapped domain key in the log, the state and the backups")
 	}
@@ -154,10 +162,12 @@ func (l loot) add(t *testing.T, dir string) {
 // addOpened adds the parts of a backup that the recovery code decrypts without an HSM.
 func (l loot) addOpened(t *testing.T, name string, file []byte, typed string) {
 	t.Helper()
-	f, code := need(backup.Read(bytes.NewReader(file), int64(len(file))))(t), need(backup.ParseCode([]byte(typed)))(t)
+	f := need(backup.Read(bytes.NewReader(file), int64(len(file))))(t)
+	code := need(backup.ParseCode([]byte(typed)))(t)
 	if err := f.Believe(code); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, p := range f.Manifest.Parts {
 		if p.Kind == backup.KindKeys {
 			signer := func(_, _, _ string) (*ecdsa.PublicKey, error) { return f.Identity.PublicKey.(*ecdsa.PublicKey), nil }
@@ -209,12 +219,15 @@ func rob(t *testing.T, m *Member) *thief {
 	th.has.add(t, cfg.Dir)
 	th.has["the state"] = need(json.Marshal(th.state))(t)
 
-	nodeKey, db := need(nodekey.Open(cfg.Dir, nodekey.SealConfig{}))(t), need(store.Open(cfg.Dir, nil))(t)
+	nodeKey := need(nodekey.Open(cfg.Dir, nodekey.SealConfig{}))(t)
+	db := need(store.Open(cfg.Dir, nil))(t)
 	defer db.Close()
+
 	unseal := func(name string, sealed []byte) []byte {
 		th.has[name] = need(nodeKey.Open(name, sealed))(t)
 		return th.has[name]
 	}
+
 	module := hsmtest.Start(t, th.module)
 	own := need(store.Get[identityRecord](db, store.Identity, store.Single))(t)
 	unseal(sealedLeaf, own.LeafKey)
@@ -225,9 +238,11 @@ func rob(t *testing.T, m *Member) *thief {
 		Slot, Module, Serial string
 		Code                 []byte
 	}
+
 	for _, s := range need(store.All[seat](db, store.Seats))(t) {
 		code := unseal("code of slot "+s.Slot+" in module "+s.Module, s.Code)
-		if th.login(module.Token(s.Serial), code); s.Slot == vault {
+		th.login(module.Token(s.Serial), code)
+		if s.Slot == vault {
 			th.code = string(code)
 		}
 	}
@@ -266,6 +281,7 @@ func (th *thief) openPackage(name string, file io.Reader, receiver string) bool 
 	if err != nil {
 		return false
 	}
+
 	th.has[name+", opened"] = need(json.Marshal(p.Content))(th.t)
 	th.wrapped = append(th.wrapped, p.Content.Keys...)
 	for _, bundle := range rewrap.Split(p.Content, receiver) {
@@ -276,6 +292,7 @@ func (th *thief) openPackage(name string, file io.Reader, receiver string) bool 
 			th.t.Errorf("no transport key opens the package key for slot %s", p.Head.Header.Slot)
 		}
 	}
+
 	return true
 }
 
@@ -342,6 +359,7 @@ func (th *thief) unwrapOnToken(domain string) {
 			}
 		}
 	}
+
 	if open := readableOn(program); len(open) > 0 {
 		th.t.Errorf("the code can take %q from the token", open)
 	}
@@ -351,7 +369,7 @@ func (th *thief) unwrapOnToken(domain string) {
 func readableOn(program *hsmtest.Foreign) (labels []string) {
 	for _, o := range program.Objects() {
 		isKey := o[pkcs11.CKA_CLASS] == hsmtest.Number(pkcs11.CKO_PRIVATE_KEY) || o[pkcs11.CKA_CLASS] == hsmtest.Number(pkcs11.CKO_SECRET_KEY)
-		if isKey && (o[pkcs11.CKA_VALUE] != "" || o[pkcs11.CKA_EXTRACTABLE] == hsmtest.Flag(true) && o[pkcs11.CKA_WRAP_WITH_TRUSTED] != hsmtest.Flag(true)) {
+		if isKey && (o[pkcs11.CKA_VALUE] != "" || (o[pkcs11.CKA_EXTRACTABLE] == hsmtest.Flag(true) && o[pkcs11.CKA_WRAP_WITH_TRUSTED] != hsmtest.Flag(true))) {
 			labels = append(labels, o[pkcs11.CKA_LABEL])
 		}
 	}
@@ -360,7 +378,9 @@ func readableOn(program *hsmtest.Foreign) (labels []string) {
 
 // unwrapKWP is RFC 5649 in software. It returns nil for the wrong key.
 func unwrapKWP(t *testing.T, kek, wrapped []byte) []byte {
-	block, r, n := need(aes.NewCipher(kek))(t), bytes.Clone(wrapped), len(wrapped)/8-1
+	block := need(aes.NewCipher(kek))(t)
+	r := bytes.Clone(wrapped)
+	n := len(wrapped)/8 - 1
 	var b [aes.BlockSize]byte
 	for step := 6 * n; step > 0; step-- {
 		at := r[8*((step-1)%n+1):][:8]
@@ -370,6 +390,7 @@ func unwrapKWP(t *testing.T, kek, wrapped []byte) []byte {
 		copy(r, b[:8])
 		copy(at, b[8:])
 	}
+
 	if size := int(binary.BigEndian.Uint32(r[4:])); bytes.HasPrefix(r, []byte{0xa6, 0x59, 0x59, 0xa6}) && size <= 8*n {
 		return r[8:][:size]
 	}

@@ -19,6 +19,7 @@ func TestMasterWherePeopleHaveTheCode(t *testing.T) {
 		_, err := d.m.Escrow.CreateMaster(t.Context(), fsm.Actor{Kind: fsm.ByAccount, Name: "vera"}, escrow.NewMaster{Slot: "vault", Label: "escrow-2026"})
 		return err
 	}
+
 	d.approve(create())
 	d.must(create())
 	if d.m.State().Escrow.ActiveMaster() == "" {

@@ -19,22 +19,27 @@ import (
 func TestUselessCopies(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2)
-	a, b, ctx := members[0], members[1], t.Context()
+	a := members[0]
+	b := members[1]
+	ctx := t.Context()
 	newSlot(t, []*Member{a}, "pki", fsm.Generated)
 	newSlot(t, []*Member{a}, "test", fsm.Generated)
 	newSlot(t, []*Member{b}, "vault", fsm.Manual)
 	allowEscrow(t, b, "vault")
+
 	must := func(err error) {
 		t.Helper()
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	_, err := b.Escrow.CreateMaster(ctx, console, escrow.NewMaster{Slot: "vault", Label: "escrow-2026"})
 	must(err)
 	reachable := func() {
 		nodetest.Eventually(t, "node1 can reach the master escrow key", func() bool { return a.Escrow.Prepare("pki", new(acts.Act)) == nil })
 	}
+
 	reachable()
 	copyOf := func(fp string) coverage.EscrowCopy { return coverage.EscrowCopyOf(a.State(), fp) }
 	verified := func(fp string) fsm.Escrowed {
@@ -42,11 +47,13 @@ func TestUselessCopies(t *testing.T) {
 		nodetest.Eventually(t, "node2 has verified the copy", func() bool { return copyOf(fp).State == fsm.EscrowVerified && copyOf(fp).Node == "node2" })
 		return a.State().Escrow.Keys[fp]
 	}
+
 	create := func(label string) (string, fsm.Escrowed) {
 		made, err := a.Issuing.Create(ctx, console, "pki", issuing.NewKey{Label: label, Kind: fsm.UseOther, Uncertified: true, Escrow: true})
 		must(err)
 		return made.Fingerprint, verified(made.Fingerprint)
 	}
+
 	// edited is a copy in which a field is taken from another one.
 	edited := func(e, from fsm.Escrowed, field string) fsm.Escrowed {
 		var fields, others map[string]json.RawMessage
@@ -57,6 +64,7 @@ func TestUselessCopies(t *testing.T) {
 		must(err)
 		return e
 	}
+
 	_, root := create("root")
 	cases := []struct {
 		label, problem string
@@ -71,6 +79,7 @@ func TestUselessCopies(t *testing.T) {
 		{label: "misnamed", problem: "has another label", change: func(e *fsm.Escrowed) { e.Label = "harmless" }},
 		{label: "moved", problem: `it is from slot "pki"`, change: func(e *fsm.Escrowed) { e.Slot = "test" }},
 	}
+
 	for i := range cases {
 		c := &cases[i]
 		c.fp, c.listed = create(c.label)
@@ -91,6 +100,7 @@ func TestUselessCopies(t *testing.T) {
 			t.Errorf("%s, before it is checked: %+v, %+v", c.label, f, copyOf(c.fp))
 		}
 	}
+
 	must(b.Slots.Activate(ctx, console, "vault", []byte(manualCode)))
 	for _, c := range cases {
 		nodetest.Eventually(t, "node2 has checked "+c.label, func() bool { return copyOf(c.fp).State != fsm.EscrowUnverified })
@@ -100,13 +110,15 @@ func TestUselessCopies(t *testing.T) {
 			t.Errorf("%s: %+v, in escrow since %v", c.label, d.EscrowCopy, d.Escrowed)
 		}
 	}
+
 	if !slices.ContainsFunc(a.State().Audit, func(e fsm.Entry) bool { return e.Alert == fsm.AlertEscrow && e.Node == "node2" }) {
 		t.Error("the audit log has no alert")
 	}
 
 	// An approval to recover a harmless key does not hand on the package key of another one.
 	reachable()
-	carl, vera := newPerson(t, a, "carl", fsm.CryptoOfficer), newPerson(t, a, "vera", fsm.Auditor)
+	carl := newPerson(t, a, "carl", fsm.CryptoOfficer)
+	vera := newPerson(t, a, "vera", fsm.Auditor)
 	newPerson(t, a, "otto", fsm.Auditor)
 	must(a.Approvals.SetPolicy(ctx, console, "escrow.recover", 1, fsm.Auditor, nil))
 	if _, err := recovered(t, a, carl, escrow.Recovery{Key: "disguised", Slot: "test"}, vera); err == nil || !strings.Contains(err.Error(), "cannot be recovered: the copy for escrow failed its test") {

@@ -53,22 +53,26 @@ func signs(t *testing.T, token *hsm.Token, label string) {
 		if k.Label != label {
 			continue
 		}
+
 		signer, err := token.Signer(k)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		text := []byte("signed after it was lost")
 		digest := sha256.Sum256(text)
 		signature, err := signer.Sign(nil, digest[:], crypto.SHA256)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		dir := t.TempDir()
 		for name, b := range map[string][]byte{"text": text, "signature": signature, "public.pem": pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: k.Public})} {
 			if err := os.WriteFile(filepath.Join(dir, name), b, 0o600); err != nil {
 				t.Fatal(err)
 			}
 		}
+
 		verify := exec.CommandContext(t.Context(), hsmtest.Tool(t, "openssl"), "dgst", "-sha256", "-verify", "public.pem", "-signature", "signature", "text")
 		verify.Dir = dir
 		if out, err := verify.CombinedOutput(); err != nil || !strings.Contains(string(out), "Verified OK") {
@@ -76,6 +80,7 @@ func signs(t *testing.T, token *hsm.Token, label string) {
 		}
 		return
 	}
+
 	t.Errorf("there is no key %q", label)
 }
 
@@ -84,14 +89,17 @@ func signs(t *testing.T, token *hsm.Token, label string) {
 func TestEscrow(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2)
-	a, b := members[0], members[1]
+	a := members[0]
+	b := members[1]
 	newSlot(t, members, "pki", fsm.Generated)
 	newSlot(t, []*Member{b}, "vault", fsm.Manual)
 	newSlot(t, []*Member{a}, "old", fsm.Generated)
 	newKey(t, a, "old", ecKey("earlier"))
 	ctx := t.Context()
-	sofie, carl := newPerson(t, a, "sofie", fsm.SecurityOfficer), newPerson(t, a, "carl", fsm.CryptoOfficer)
-	vera, otto := newPerson(t, a, "vera", fsm.Auditor), newPerson(t, a, "otto", fsm.Auditor)
+	sofie := newPerson(t, a, "sofie", fsm.SecurityOfficer)
+	carl := newPerson(t, a, "carl", fsm.CryptoOfficer)
+	vera := newPerson(t, a, "vera", fsm.Auditor)
+	otto := newPerson(t, a, "otto", fsm.Auditor)
 
 	kept := issuing.NewKey{Label: "root-2026", ID: fmt.Sprintf("%x", "earlier"), Uncertified: true, Escrow: true}
 	refused := func(what string, err error, says string) {
@@ -100,6 +108,7 @@ func TestEscrow(t *testing.T) {
 			t.Errorf("%s: %v, want %q", what, err, says)
 		}
 	}
+
 	_, err := a.Issuing.Create(ctx, carl, "pki", kept)
 	refused("a key with escrow, and no master escrow key", err, "there is no master escrow key yet")
 	_, err = b.Escrow.CreateMaster(ctx, sofie, escrow.NewMaster{Slot: "vault", Label: "escrow-2026"})
@@ -121,6 +130,7 @@ func TestEscrow(t *testing.T) {
 	if err := b.Slots.Deactivate(ctx, console, "vault"); err != nil {
 		t.Fatal(err)
 	}
+
 	nodetest.Eventually(t, "the slot is closed", func() bool { return a.State().Slots["vault"].Seats["node2"].State != fsm.Active })
 	other := kept
 	other.Label = "never"
@@ -133,21 +143,26 @@ func TestEscrow(t *testing.T) {
 	if err := a.Keys.Destroy(ctx, carl, "pki", made.Fingerprint, "root-2026", ""); err != nil {
 		t.Fatal(err)
 	}
+
 	nodetest.Eventually(t, "the key is destroyed", func() bool {
 		d, _ := a.State().Destruction("pki", made.Fingerprint)
 		return len(d.Nodes) > 0 && d.Open() == 0 && a.State().Slots["vault"].Seats["node2"].State == fsm.Active
 	})
+
 	back := escrow.Recovery{Key: "root-2026"}
 	_, err = a.Escrow.Recover(ctx, carl, back)
 	refused("a recovery that nobody has to approve", err, "nobody can recover a key from escrow alone")
 	if err := a.Approvals.SetPolicy(ctx, console, "escrow.recover", 2, fsm.Auditor, nil); err != nil {
 		t.Fatal(err)
 	}
+
 	_, err = recovered(t, a, carl, back, vera)
 	refused("a recovery that one has approved", err, "needs the approval of 1 person")
 	_, err = a.Escrow.Recover(ctx, carl, escrow.Recovery{Key: "root-2026", Slot: "old"})
 	refused("a slot that has another key with the ID", err, "Rename or remove that key, or choose another slot")
-	atTheSameTime, begun := make(chan error), make(chan *Job, 2)
+	atTheSameTime := make(chan error)
+
+	begun := make(chan *Job, 2)
 	try := func(approvers ...fsm.Actor) error {
 		job, err := recovered(t, a, carl, back, approvers...)
 		if err == nil {
@@ -158,6 +173,7 @@ func TestEscrow(t *testing.T) {
 		}
 		return err
 	}
+
 	go func() { atTheSameTime <- try(otto) }()
 	if err, other := try(), <-atTheSameTime; (err == nil) == (other == nil) {
 		t.Fatalf("one approval lets two recoveries begin, or none: %v, %v", err, other)
@@ -165,25 +181,30 @@ func TestEscrow(t *testing.T) {
 	if done, err := finish(t, a, <-begun, nil); err != nil || done.Report.Imported != 1 || done.Work() != "recover" {
 		t.Fatalf("recovered: %+v, %v", done, err)
 	}
+
 	nodetest.Eventually(t, "the key is there again", func() bool { return len(escrow.Holders(a.State(), "pki", made.Fingerprint)) > 0 })
 	token, err := a.Slots.Token("pki")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, k := range objectsOf(t, token).Keys {
-		if k.Label == "never" || k.Label == "root-2026" && keyforms.Fingerprint(k) != made.Fingerprint {
+		if k.Label == "never" || (k.Label == "root-2026" && keyforms.Fingerprint(k) != made.Fingerprint) {
 			t.Errorf("there is a key %s", k.Name())
 		}
 	}
+
 	signs(t, token, "root-2026")
 	_, err = a.Escrow.Recover(ctx, carl, back)
 	refused("a key that is there", err, "there is nothing to recover")
+
 	var told []string
 	for _, e := range a.State().Audit {
 		if e.Act == "escrow.recover" && e.Result != fsm.Refused {
 			told = append(told, e.Actor.Name+" "+e.Result)
 		}
 	}
+
 	if strings.Join(told, ", ") != "carl started, carl done" {
 		t.Errorf("the audit log says %q", told)
 	}

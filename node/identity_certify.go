@@ -37,19 +37,23 @@ func (rn *renewal) requestCertificate(ctx context.Context, q certifyRequest) ([]
 	if rn.m.Identity.HoldsOwner() {
 		return rn.certifyHere(rn.m.Name(), q)
 	}
+
 	holder := rn.m.Peers.ownerHolder()
 	if holder == "" {
 		return nil, errs.Mark(errs.ErrUnavailable, "no node with the owner key answers, so no new node can be certified: "+
 			"start the node that has it. "+
 			"If the owner key is offline, the new node must bring its certificate (\"keyferry join --identity\")")
 	}
+
 	if rn.m.State().Nodes[holder].Protocol < protocolCodes {
 		hash, err := fsm.HashCode(q.Code)
 		if err != nil {
 			return nil, err
 		}
-		q.Invite, q.Code = hash, ""
+		q.Invite = hash
+		q.Code = ""
 	}
+
 	var a certifyAnswer
 	if err := rn.m.Peers.Post(ctx, holder, certifyPath, q, &a); err != nil {
 		return nil, err
@@ -67,26 +71,34 @@ func (rn *renewal) certifyHere(asking string, q certifyRequest) ([]byte, error) 
 	if err != nil {
 		return nil, err
 	}
-	s, name, key := rn.m.State(), r.Subject.CommonName, acts.DigestHex(r.RawSubjectPublicKeyInfo)
+
+	s := rn.m.State()
+	key := acts.DigestHex(r.RawSubjectPublicKeyInfo)
+	name := r.Subject.CommonName
 	invite, err := inviteHash(s, name, q)
 	if err != nil {
 		return nil, err
 	}
+
 	s = rn.awaitInvite(invite)
 	if err := s.CheckInvite(invite, name, key, time.Now()); err != nil {
 		return nil, err
 	}
+
 	if n, ok := s.Nodes[name]; ok {
 		if n.Key == key {
 			return n.Identity, nil // a joiner that starts over
 		}
 		return nil, fmt.Errorf("there is already a node %q with another identity key: choose another name, or remove that node first", name)
 	}
+
 	clock := rn.m.Peers.Seen(asking).Clock
 	if err := rn.m.node.refuseClock(clock, asking, rn.m.Name()); err != nil {
 		return nil, err
 	}
-	clock.Known, clock.Ahead = true, clock.Ahead+q.Ahead
+
+	clock.Known = true
+	clock.Ahead += q.Ahead
 	if err := rn.m.node.refuseClock(clock, "the new node "+name, rn.m.Name()+", which certifies it"); err != nil {
 		return nil, err
 	}

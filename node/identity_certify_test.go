@@ -30,10 +30,12 @@ func TestCertifyNobodyTwice(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	hash, err := fsm.HashCode(inv.Code)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, c := range []struct {
 		what string
 		q    certifyRequest
@@ -69,11 +71,13 @@ func TestCertifyBeforeInvitationArrives(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	invited := make(chan error, 1)
 	time.AfterFunc(100*time.Millisecond, func() {
 		_, err := m.Cluster.Apply(t.Context(), &fsm.AddInvite{Hash: hash, Seconds: 600}, console)
 		invited <- err
 	})
+
 	if _, err := m.renewal.certifyHere(m.Name(), q); err != nil {
 		t.Error(err)
 	}

@@ -24,12 +24,14 @@ func TestConnectionsToOldKeyEnd(t *testing.T) {
 		}
 		return c
 	}
+
 	ends := func(what string, c net.Conn) { // sooner than an idle connection would
 		await.Until(t, 20*time.Second, what, func() bool {
 			members[1].link.Outdated("") // closes what a request has left in a pool that was just replaced
 			return c.SetDeadline(time.Time{}) != nil
 		})
 	}
+
 	var before, during net.Conn
 	members = newCluster(t, 2, func(c *Config) {
 		c.Fault = func(step string) {
@@ -39,6 +41,7 @@ func TestConnectionsToOldKeyEnd(t *testing.T) {
 			}
 		}
 	})
+
 	members[1].link.Renew() // so that Outdated leaves the current pool alone
 	before = connection()
 	if err := members[0].ReplaceIdentityKey(t.Context(), console, nil); err != nil {
@@ -50,7 +53,9 @@ func TestConnectionsToOldKeyEnd(t *testing.T) {
 // The node's own record follows a change of the owner a moment after the state. The test prolongs that moment by holding the lock.
 func TestOwnerAheadOfRecord(t *testing.T) {
 	t.Parallel()
-	m, ctx := newCluster(t, 1)[0], t.Context()
+	m := newCluster(t, 1)[0]
+	ctx := t.Context()
+
 	old := m.Identities().Owner
 	underWay := func(when string, err error) {
 		t.Helper()
@@ -61,6 +66,7 @@ func TestOwnerAheadOfRecord(t *testing.T) {
 			t.Errorf("%s, the change is not shown as under way: %+v", when, got)
 		}
 	}
+
 	func() {
 		m.Identity.renewing.Lock()
 		defer m.Identity.renewing.Unlock()
@@ -72,6 +78,7 @@ func TestOwnerAheadOfRecord(t *testing.T) {
 		underWay("when the record has it, too", m.Identity.followOwner(ctx, m.State().Cluster))
 		underWay("when it has ended only in the state", m.renewal.succeed(ctx))
 	}()
+
 	if err := m.ReplaceIdentityKey(ctx, console, nil); err != nil {
 		t.Fatal(err)
 	}

@@ -30,10 +30,13 @@ func TestShortSearchDeletesNothing(t *testing.T) {
 			c.Modules = append(c.Modules, ModuleConfig{Name: "short", Path: cfg.Path, Env: cfg.Env})
 		}
 	})
-	one, ctx := members[0], t.Context()
+
+	one := members[0]
+	ctx := t.Context()
 	if err := one.Slots.Create(ctx, console, slots.NewSlot{Label: "zones", Module: "short", Mode: fsm.Manual, Code: []byte(manualCode)}); err != nil {
 		t.Fatal(err)
 	}
+
 	newSlot(t, members[1:], "zones", fsm.Manual)
 	travellers(t, one, "zones", cluster.SyncPolicy{Mode: fsm.Automatic, Deletions: 5})
 	r := retiring{TB: t, members: members, program: hsmtest.NewForeign(t, soft, "zones", manualCode)}
@@ -49,6 +52,7 @@ func TestShortSearchDeletesNothing(t *testing.T) {
 		first := time.Now()
 		nodetest.Eventually(t, "node1 lists its keys again", func() bool { return time.Since(first) > 100*time.Millisecond && look() })
 	}
+
 	expectAll := func(when string) {
 		t.Helper()
 		scan()

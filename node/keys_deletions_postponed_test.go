@@ -24,22 +24,27 @@ func TestDeletionsArePostponed(t *testing.T) {
 	prints := append(r.make("old"), r.everywhere("bare")...)
 	r.program.Delete([]byte("old"))
 	r.program.DeleteClass([]byte("bare"), pkcs11.CKO_CERTIFICATE)
+
 	both := func(is func(*coverage.Deletion) bool) func() bool {
 		return func() bool {
 			return is(coverage.DeletionOf(r.state(), "zones", prints[0])) && is(coverage.DeletionOf(r.state(), "zones", prints[1]))
 		}
 	}
+
 	nodetest.Eventually(t, "both deletions are noticed", both(func(d *coverage.Deletion) bool { return d != nil }))
 	if err := r.members[0].Slots.Deactivate(t.Context(), console, "zones"); err != nil {
 		t.Fatal(err)
 	}
+
 	postponed := both(func(d *coverage.Deletion) bool {
 		return d != nil && strings.Contains(d.String(), "until somebody confirms")
 	})
+
 	nodetest.Eventually(t, "both deletions are postponed", postponed)
 	if err := r.members[0].Slots.Activate(t.Context(), console, "zones", []byte(manualCode)); err != nil {
 		t.Fatal(err)
 	}
+
 	r.make("new") // node1 is at work again
 	certificates := func() int { return r.state().Keys["zones"]["node2"].Keys[prints[1]].Certificates }
 	if !postponed() || !r.has("node2", prints[0]) || certificates() == 0 {

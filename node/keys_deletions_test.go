@@ -62,6 +62,7 @@ func (r retiring) everywhere(labels ...string) (prints []string) {
 		}
 		prints = append(prints, r.print(label))
 	}
+
 	nodetest.Eventually(r, "the token of node1 has a mark for them", func() bool {
 		m, err := store.Get[struct {
 			Next string
@@ -74,6 +75,7 @@ func (r retiring) everywhere(labels ...string) (prints []string) {
 		}
 		return true
 	})
+
 	return prints
 }
 
@@ -142,17 +144,23 @@ func TestDeletionsFollow(t *testing.T) {
 	t.Parallel()
 	r := newRetiring(t, 3)
 	prints := r.make("old", "away", "kept", "here", "new", "other")
-	old, away, kept, here := prints[0], prints[1], prints[2], prints[3]
+	old := prints[0]
+	away := prints[1]
+	kept := prints[2]
+	here := prints[3]
+
 	t.Run("deleted on the others", func(t *testing.T) {
 		r.program.Delete([]byte("old"))
 		if g := r.gone(old); g.Due.IsZero() || g.Loss {
 			t.Fatalf("the others do not follow: %+v", g)
 		}
+
 		for _, k := range r.members[1].Keys.Coverage() {
 			if k.Key.Fingerprint == old && (!k.Leaves() || !slices.Equal(k.Deletion.On, []string{"node2", "node3"}) || k.Lacks() || !strings.Contains(k.Reasons["node1"], "deleted on node1 at")) {
 				t.Errorf("coverage says %+v, %v", k.Deletion, k.Reasons)
 			}
 		}
+
 		nodetest.Eventually(t, "node2 and node3 have followed", func() bool { return !r.has("node2", old) && !r.has("node3", old) })
 		for _, m := range r.members {
 			o, err := m.Sync.Here(t.Context(), "zones")
@@ -164,6 +172,7 @@ func TestDeletionsFollow(t *testing.T) {
 			}
 		}
 	})
+
 	t.Run("kept", func(t *testing.T) {
 		r.program.Delete([]byte("kept"))
 		r.gone(kept)
@@ -176,6 +185,7 @@ func TestDeletionsFollow(t *testing.T) {
 			t.Errorf("a key that nobody has deleted: %v", err)
 		}
 	})
+
 	t.Run("a node that is away follows later", func(t *testing.T) {
 		if err := r.members[2].Slots.Deactivate(t.Context(), console, "zones"); err != nil {
 			t.Fatal(err)
@@ -190,6 +200,7 @@ func TestDeletionsFollow(t *testing.T) {
 		}
 		nodetest.Eventually(t, "node3 has followed", func() bool { return !r.has("node3", away) })
 	})
+
 	t.Run("removed by a person", func(t *testing.T) {
 		if err := r.members[0].Keys.RemoveHere(t.Context(), console, "zones", here, "here", false); err != nil {
 			t.Fatal(err)
@@ -198,6 +209,7 @@ func TestDeletionsFollow(t *testing.T) {
 			t.Errorf("the others follow at %v", g.Due)
 		}
 	})
+
 	t.Run("only its public key", func(t *testing.T) { // without which the private key still proves which it is
 		r.program.DeleteClass([]byte("other"), 2)
 		if err := r.members[0].Keys.Look(t.Context(), "zones"); err != nil {
@@ -221,6 +233,7 @@ func TestLostTokens(t *testing.T) {
 			}
 		}
 	}
+
 	first := r.make("one", "two", "three")
 	t.Run("restored from an old copy", func(t *testing.T) {
 		copied := r.copied(t)
@@ -228,14 +241,17 @@ func TestLostTokens(t *testing.T) {
 		r.exchange(t, copied)
 		stays(t, four...)
 	})
+
 	t.Run("most keys at once", func(t *testing.T) {
 		more := r.make("five", "six", "seven")
 		for _, label := range []string{"one", "two", "five", "six", "seven"} {
 			r.program.Delete([]byte(label))
 		}
+
 		for _, fp := range slices.Concat(first[:2], more) { // a scan during the deletions can report too few of them for a loss
 			r.gone(fp)
 		}
+
 		stays(t, more...)
 		w := r.members[1].Sync.Waiting()
 		if len(w) != 1 || !slices.ContainsFunc(w[0].Deletions, func(k keysync.WaitingKey) bool { return k.Deletion.Loss }) {
@@ -244,11 +260,13 @@ func TestLostTokens(t *testing.T) {
 		if _, err := r.members[1].Sync.FollowNow(t.Context(), console, keysync.Choice{Slot: "zones", Keys: []string{"seven"}}); err != nil {
 			t.Fatal(err)
 		}
+
 		nodetest.Eventually(t, "node2 has followed by order of a person", func() bool { return !r.has("node2", more[2]) })
 		if !r.has("node2", more[0]) {
 			t.Error("it has deleted another key, too")
 		}
 	})
+
 	t.Run("initialized again", func(t *testing.T) { // which leaves its label and serial number
 		prints := r.make("eight", "nine")
 		empty := r.copied(t)
@@ -256,11 +274,13 @@ func TestLostTokens(t *testing.T) {
 		if err != nil || len(objects) == 0 {
 			t.Fatalf("the token has no objects: %v", err)
 		}
+
 		for _, file := range objects {
 			if err := os.Remove(file); err != nil {
 				t.Fatal(err)
 			}
 		}
+
 		r.exchange(t, empty)
 		stays(t, prints...)
 		for _, fp := range prints {

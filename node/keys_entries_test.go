@@ -45,6 +45,7 @@ func (p *programs) newEntry(id string) *entry {
 		}
 		return len(e.key.Public) > 0
 	})
+
 	p.addCertificate(0, e)
 	return e
 }
@@ -172,6 +173,7 @@ func (p *programs) awaitTokens(want func(on int) []string) {
 	}) {
 		return
 	}
+
 	for on, m := range p.members {
 		p.t.Logf("%s has:\n%s\nand should have:\n%s", m.Name(), strings.Join(p.lines(on), "\n"), strings.Join(want(on), "\n"))
 	}
@@ -192,13 +194,17 @@ func logSlot(t *testing.T, m *Member, slot string) {
 // carry creates a package on one node and imports it on another, as a person does.
 func (p *programs) carry(from, to int, build func(context.Context, fsm.Actor, string, []string, ...string) (*acts.Job, error)) {
 	p.t.Helper()
-	t, a, b := p.t, p.members[from], p.members[to]
+	t := p.t
+	a := p.members[from]
+	b := p.members[to]
+
 	must := func(err error) {
 		t.Helper()
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	job, err := build(t.Context(), console, "demo", []string{b.Name()})
 	built, err := finish(t, a, job, err)
 	must(err)

@@ -24,7 +24,8 @@ func TestFalseRecords(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2)
 	newSlot(t, members, "demo", fsm.Manual)
-	a, b := members[0], members[1]
+	a := members[0]
+	b := members[1]
 	travellers(t, a, "demo", cluster.SyncPolicy{Mode: fsm.Automatic})
 	newKey(t, a, "demo", ecKey("first"))
 	travelled(t, members, "demo", 1)
@@ -32,25 +33,30 @@ func TestFalseRecords(t *testing.T) {
 	for _, p := range a.State().Packages {
 		first = p
 	}
+
 	if err := b.Slots.Deactivate(t.Context(), console, "demo"); err != nil {
 		t.Fatal(err)
 	}
+
 	nodetest.Eventually(t, "node1 knows that it is closed", func() bool { return a.State().Slots["demo"].Seats["node2"].State != fsm.Active })
 	lie := strings.Repeat("cd", 32) // of which node1 has a file, with other contents
 	staged, err := a.Sync.Get(first.SHA256)
 	if err == nil {
 		err = os.Link(packageFile(a, first.SHA256), packageFile(a, lie))
 	}
+
 	staged.SHA256 = lie
 	if err := errors.Join(err, a.node.store.Put(store.Staged, lie, staged)); err != nil {
 		t.Fatal(err)
 	}
+
 	digests := map[string]string{"nowhere": strings.Repeat("ab", 32), "another": first.SHA256, "lie": lie}
 	made := map[string]hsm.Key{}
 	for id := range digests {
 		made[id] = newKey(t, a, "demo", ecKey(id))
 		waitFor(t, a, id, "node1", coverage.Present)
 	}
+
 	for id, digest := range digests {
 		p := cluster.Package{ID: id, Slot: "demo", Receivers: []string{"node2"}, Keys: []string{keyforms.Fingerprint(made[id])}, SHA256: digest, Size: first.Size, Expires: time.Now().Add(time.Hour), Auto: true}
 		if _, err := a.Cluster.Apply(t.Context(), &fsm.RecordPackage{Package: p}, a.self()); err != nil {
@@ -58,9 +64,11 @@ func TestFalseRecords(t *testing.T) {
 		}
 		b.Sync.HasFailed(p, 10*time.Second)
 	}
+
 	if err := b.Slots.Activate(t.Context(), console, "demo", []byte(manualCode)); err != nil {
 		t.Fatal(err)
 	}
+
 	travelled(t, members, "demo", 4)
 	s := a.State()
 	for id, says := range map[string]string{"nowhere": "404", "another": first.ID, "lie": "is not the one"} {
@@ -68,12 +76,14 @@ func TestFalseRecords(t *testing.T) {
 			t.Errorf("package %s: %+v", id, s.Packages[id])
 		}
 	}
+
 	imports := 0
 	for _, e := range s.Audit {
 		if e.Act == "sync.import" && e.Node == "node2" && strings.Contains(e.Detail, first.ID) {
 			imports++
 		}
 	}
+
 	if imports > 2 { // one import: its beginning and its end
 		t.Errorf("the first package was imported again: %d entries", imports)
 	}

@@ -37,15 +37,18 @@ func TestReplayedHistories(t *testing.T) {
 		for range 12 {
 			r.take(r.world.Pick(p.r, model.Rename, model.ChangeID, model.Add, model.Renew, model.Remove, model.Copy, model.Offline, model.Online))
 		}
+
 		for node := range model.Nodes {
 			r.take(model.Step{Node: node, Op: model.Online})
 		}
+
 		if err := r.world.Check(); err != nil {
 			t.Fatal(err)
 		}
 		p.synchronize(fsm.Automatic)
 		r.await()
 	}
+
 	for _, m := range p.members {
 		if left, err := store.All[struct{}](m.node.store, store.Changes); err != nil || len(left) > 0 {
 			t.Errorf("%s still has %d records of changes (error: %v)", m.Name(), len(left), err)
@@ -63,8 +66,11 @@ type replay struct {
 }
 
 func (r *replay) take(s model.Step) {
-	t, m, was := r.t, r.members[s.Node], r.world.Token(s.Node)
+	was := r.world.Token(s.Node)
+	t := r.t
+	m := r.members[s.Node]
 	t.Log(s)
+
 	err := r.world.Take(s)
 	switch {
 	case err != nil:
@@ -80,9 +86,11 @@ func (r *replay) take(s model.Step) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if m.Slots.IsOpen("demo") {
 		r.report(s.Node)
 	}
+
 	for on := range r.members {
 		if !await.Within(promptly, func() bool { return slices.Equal(r.lines(on), r.want(on)) }) {
 			logSlot(t, m, "demo")
@@ -102,18 +110,21 @@ func (r *replay) copy(from, to int) {
 // change does what a program has done in the model. The node sees it as one step.
 func (r *replay) change(on int, was, is model.Token) {
 	defer r.members[on].Keys.Pause("demo")()
-	program, id := r.others[on], r.prefix+is.ID
+	program := r.others[on]
+	id := r.prefix + is.ID
 	if is.ID != was.ID {
 		program.SetID([]byte(r.prefix+was.ID), []byte(id))
 	}
 	if is.Label != was.Label {
 		program.Relabel([]byte(id), r.prefix+is.Label)
 	}
+
 	for c := range was.Certs {
 		if is.Certs[c] == "" {
 			program.Remove(hsmtest.Object{pkcs11.CKA_VALUE: string(r.certs[c])})
 		}
 	}
+
 	for c, label := range is.Certs {
 		if was.Certs[c] == "" {
 			r.certs[c] = r.issue(hsm.Key{Public: []byte(r.pair.DER)})

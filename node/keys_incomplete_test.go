@@ -51,6 +51,7 @@ func TestPresentMeansUsable(t *testing.T) {
 			}
 		}
 	}))
+
 	p.scene("a copy is incomplete until a package is carried", func() {
 		e := p.newEntry("carried")
 		p.expect(e)
@@ -65,6 +66,7 @@ func TestPresentMeansUsable(t *testing.T) {
 		p.carry(0, 1, p.members[0].Sync.BuildCertificates)
 		p.says("renewed", coverage.Present, "")
 	})
+
 	p.scene("a deleted object is listed and blocks nothing", func() {
 		e := p.newEntry("deleted")
 		p.expect(e)
@@ -77,6 +79,7 @@ func TestPresentMeansUsable(t *testing.T) {
 			p.t.Errorf("listed as deleted: %v; node1 has %q, node2 %q", deleted, p.lines(0), p.lines(1))
 		}
 	})
+
 	p.scene("a rename during the import of a certificate counts", func() {
 		e := p.newEntry("raced")
 		p.expect(e)
@@ -86,9 +89,11 @@ func TestPresentMeansUsable(t *testing.T) {
 		e.label = "won"
 		p.expect(e)
 	})
+
 	pair := func(id string) (private, public hsmtest.Object) {
 		return hsmtest.NewECPair(t, elliptic.P256()).Halves(id, id)
 	}
+
 	p.scene("a public key object with an ID of its own", func() {
 		private, public := pair("halves")
 		p.others[0].Create(private.With(pkcs11.CKA_SENSITIVE, true))
@@ -100,6 +105,7 @@ func TestPresentMeansUsable(t *testing.T) {
 			return []string{objectLine(public[pkcs11.CKA_CLASS], "other half", "public half", ""), objectLine(private[pkcs11.CKA_CLASS], "private half", "halves", "")}
 		})
 	})
+
 	p.scene("copies with different names from the start are not renamed", func() {
 		p.synchronize(fsm.ByHand)
 		private, _ := pair("twice")
@@ -111,6 +117,7 @@ func TestPresentMeansUsable(t *testing.T) {
 		p.others[1].Relabel([]byte("twice"), "twice")
 		p.says("twice", coverage.Present, "")
 	})
+
 	p.scene("an old key package undoes nothing", func() {
 		p.synchronize(fsm.ByHand)
 		e := p.newEntry("packaged")
@@ -126,10 +133,12 @@ func TestPresentMeansUsable(t *testing.T) {
 		p.synchronize(fsm.Automatic)
 		p.expect(e)
 	})
+
 	p.scene("a renewed CA certificate does not return as the issuer of a new key", func() {
 		ca := hsmtest.NewECPair(t, elliptic.P256())
 		private, _ := ca.Halves("ca", "ca")
-		first, second := ca.Certificate(t, "ca", "ca"), ca.Certificate(t, "ca", "ca")
+		first := ca.Certificate(t, "ca", "ca")
+		second := ca.Certificate(t, "ca", "ca")
 		p.others[0].Create(private.With(pkcs11.CKA_SENSITIVE, true))
 		p.others[0].Create(first)
 		p.awaitLike(1, 0)
@@ -137,11 +146,13 @@ func TestPresentMeansUsable(t *testing.T) {
 		p.others[1].Remove(hsmtest.Object{pkcs11.CKA_VALUE: first[pkcs11.CKA_VALUE]})
 		p.others[1].Create(second)
 		p.report(1)
-		issuer, key := p.ca, p.key
+		issuer := p.ca
+		key := p.key
 		p.ca, _ = x509.ParseCertificate([]byte(first[pkcs11.CKA_VALUE]))
 		p.key = ca.Private.(*ecdsa.PrivateKey)
 		p.newEntry("leaf")
-		p.ca, p.key = issuer, key
+		p.ca = issuer
+		p.key = key
 		p.carry(0, 1, p.members[0].Sync.Build)
 		p.synchronize(fsm.Automatic)
 		p.awaitTokens(func(int) []string { return p.lines(1) })
@@ -149,16 +160,19 @@ func TestPresentMeansUsable(t *testing.T) {
 			t.Errorf("the nodes have %q", p.lines(1))
 		}
 	})
+
 	p.scene("two renewals leave one certificate under the alias", func() {
 		e := p.newEntry("alias")
 		p.expect(e)
 		p.synchronize(fsm.ByHand)
+
 		earlier := *e
 		for on, mine := range []*entry{&earlier, e} {
 			p.removeCertificates(on, mine)
 			p.addCertificate(on, mine)
 			p.report(on)
 		}
+
 		p.synchronize(fsm.Automatic)
 		want := append(e.lines(), objectLine(hsmtest.Number(pkcs11.CKO_CERTIFICATE), "alias", "alias (earlier)", string(earlier.certs[0])))
 		slices.Sort(want)
@@ -168,8 +182,10 @@ func TestPresentMeansUsable(t *testing.T) {
 		p.expect(e)
 		p.says("alias", coverage.Present, "")
 	})
+
 	p.scene("two key pairs are renamed to one label", func() {
-		a, b := p.newEntry("a"), p.newEntry("b")
+		a := p.newEntry("a")
+		b := p.newEntry("b")
 		p.expect(a, b)
 		p.synchronize(fsm.ByHand)
 		for on, e := range []*entry{a, b} {
@@ -179,6 +195,7 @@ func TestPresentMeansUsable(t *testing.T) {
 		p.synchronize(fsm.Automatic)
 		p.expect(a, b)
 	})
+
 	p.scene("a certificate that keeps the old ID is not deleted", func() {
 		e := p.newEntry("old")
 		p.expect(e)
@@ -190,6 +207,7 @@ func TestPresentMeansUsable(t *testing.T) {
 		e.id = "new"
 		p.expect(e)
 	})
+
 	p.scene("updates do not delay a restore", func() {
 		e := p.newEntry("restored")
 		for _, label := range []string{"once", "twice", "again"} {
@@ -205,6 +223,7 @@ func TestPresentMeansUsable(t *testing.T) {
 		}
 		p.expect(e)
 	})
+
 	p.scene("a key under two names, and a name that another key has", func() {
 		private, _ := pair("one")
 		p.others[0].Create(private)
@@ -217,12 +236,14 @@ func TestPresentMeansUsable(t *testing.T) {
 		p.report(1)
 		p.others[0].Relabel([]byte("one"), "taken")
 		p.report(0)
+
 		if k := p.members[0].Keys.Coverage(); !slices.ContainsFunc(k, func(k coverage.KeyCoverage) bool {
 			return k.Nodes["node2"] == coverage.Incomplete && strings.Contains(k.Reasons["node2"], "another key with the same label")
 		}) {
 			t.Errorf("no conflict in %+v", k)
 		}
 	})
+
 	p.scene("a repeated failure has its cause", func() {
 		p.synchronize(fsm.ByHand)
 		private, public := pair("fixed")
@@ -231,6 +252,7 @@ func TestPresentMeansUsable(t *testing.T) {
 			p.others[on].Create(private.With(pkcs11.CKA_MODIFIABLE, modifiable))
 			p.report(on)
 		}
+
 		p.others[0].SetID([]byte("fixed"), []byte("moved"))
 		before := p.lines(1)
 		p.synchronize(fsm.Automatic)
@@ -240,6 +262,7 @@ func TestPresentMeansUsable(t *testing.T) {
 			p.t.Errorf("node2 had %q, and has %q", before, p.lines(1))
 		}
 	})
+
 	p.scene("a change on a node that nobody trusts", func() {
 		e := p.newEntry("trusted")
 		p.awaitLike(1, 0)

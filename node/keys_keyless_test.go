@@ -27,10 +27,13 @@ func TestKeylessCertificates(t *testing.T) {
 	program := func(i int) *hsmtest.Foreign {
 		return hsmtest.NewForeign(t, hsm.Config{Path: modules[i].Path, Env: modules[i].Env}, "trust", manualCode)
 	}
-	one, two := program(0), program(1)
+
+	one := program(0)
+	two := program(1)
 	anchor := func(name string) hsmtest.Object {
 		return hsmtest.NewECPair(t, elliptic.P256()).Certificate(t, name, name)
 	}
+
 	becomes := func(label, want string) {
 		t.Helper()
 		nodetest.Eventually(t, label+" is "+want, func() bool {
@@ -42,6 +45,7 @@ func TestKeylessCertificates(t *testing.T) {
 			return false
 		})
 	}
+
 	onTwo := func(label string) (found hsmtest.Object) {
 		for _, o := range two.Objects() {
 			if o[pkcs11.CKA_CLASS] == hsmtest.Number(pkcs11.CKO_CERTIFICATE) && o[pkcs11.CKA_LABEL] == label {
@@ -57,6 +61,7 @@ func TestKeylessCertificates(t *testing.T) {
 	for _, o := range []hsmtest.Object{private.With(pkcs11.CKA_EXTRACTABLE, false), pair.Certificate(t, "own", "own"), pair.Certificate(t, "old", "old"), partner} {
 		one.Create(o)
 	}
+
 	becomes("partner", "present, missing: the slot is not set to copy")
 	becomes("old", "present, missing: it is from a key of this slot")
 	if list := keysync.KeylessCertificates(members[1].State(), "trust", members[1].Peers.Seen); len(list) != 2 || list[1].Subject != "CN=test" || onTwo("partner") != nil {
@@ -78,15 +83,18 @@ func TestKeylessCertificates(t *testing.T) {
 	becomes("partner", "present, removed")
 	one.Create(anchor("later"))
 	becomes("later", "present, present")
+
 	var takes []string
 	for _, e := range members[1].State().Audit {
 		if e.Act == "certs.take" && e.Detail != "" {
 			takes = append(takes, e.Detail)
 		}
 	}
+
 	if len(takes) != 2 || !strings.Contains(takes[0], keyforms.Digest([]byte(partner[pkcs11.CKA_VALUE]))) {
 		t.Errorf("each copy must be in the audit trail once, with its digest: %q", takes)
 	}
+
 	for _, label := range []string{"partner", "old", "own"} {
 		if onTwo(label) != nil {
 			t.Errorf("%s is on node2", label)

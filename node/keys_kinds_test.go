@@ -20,7 +20,9 @@ import (
 func TestEveryKindEveryWay(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 3)
-	a, b, c := members[0], members[1], members[2]
+	a := members[0]
+	b := members[1]
+	c := members[2]
 	newSlot(t, members, "demo", fsm.Manual)
 	soft := a.node.cfg.Modules[0]
 	n := hsmtest.NewForeign(t, hsm.Config{Path: soft.Path, Env: soft.Env}, "demo", manualCode).CreateKinds()
@@ -29,6 +31,7 @@ func TestEveryKindEveryWay(t *testing.T) {
 		want = labelsOn(t, a, "demo")
 		return len(want) == n && maps.EqualFunc(want, a.State().Keys["demo"]["node1"].Keys, func(_ string, h fsm.Held) bool { return h.Obstacle == "" })
 	})
+
 	arrived := func(t *testing.T, m *Member, slot string) {
 		t.Helper()
 		if got := labelsOn(t, m, slot); !maps.Equal(got, want) {
@@ -41,6 +44,7 @@ func TestEveryKindEveryWay(t *testing.T) {
 			t.Skip("SoftHSM before 2.7 cannot wrap these keys: set KEYFERRY_SOFTHSM to a newer library")
 		})
 	}
+
 	t.Run("package", func(t *testing.T) {
 		travellers(t, a, "demo", cluster.SyncPolicy{Mode: fsm.Automatic, Nodes: []string{"node1", "node2"}})
 		nodetest.Eventually(t, "node2 has signed a receipt for each key", func() bool {
@@ -52,6 +56,7 @@ func TestEveryKindEveryWay(t *testing.T) {
 		})
 		arrived(t, b, "demo")
 	})
+
 	t.Run("backup", func(t *testing.T) {
 		code := recoveryCode(t, a)
 		file := downloaded(t, a)
@@ -61,6 +66,7 @@ func TestEveryKindEveryWay(t *testing.T) {
 		if d := a.State().Backup.Drills[0]; d.Proved != n {
 			t.Errorf("the drill of %d keys: %+v", n, d)
 		}
+
 		opened, err := c.Restores.Open(t.Context(), console, bytes.NewReader(file), int64(len(file)), []byte(code))
 		if err != nil {
 			t.Fatal(err)
@@ -70,17 +76,20 @@ func TestEveryKindEveryWay(t *testing.T) {
 		}
 		arrived(t, c, "demo")
 	})
+
 	t.Run("escrow", func(t *testing.T) {
 		newSlot(t, members[:1], "vault", fsm.Generated)
 		newSlot(t, members[:1], "recovered", fsm.Generated)
 		allowEscrow(t, a, "vault")
-		carl, vera := newPerson(t, a, "carl", fsm.CryptoOfficer), newPerson(t, a, "vera", fsm.Auditor)
+		carl := newPerson(t, a, "carl", fsm.CryptoOfficer)
+		vera := newPerson(t, a, "vera", fsm.Auditor)
 		sofie := newPerson(t, a, "sofie", fsm.SecurityOfficer) // the node opens that slot alone, unlike the one that the keys are from
 		newPerson(t, a, "otto", fsm.Auditor)
 		_, err := a.Escrow.CreateMaster(t.Context(), console, escrow.NewMaster{Slot: "vault", Label: "escrow-2026"})
 		if err := errors.Join(err, a.Approvals.SetPolicy(t.Context(), console, "escrow.recover", 1, fsm.Auditor, nil)); err != nil {
 			t.Fatal(err)
 		}
+
 		for fp, label := range want {
 			if err := a.Escrow.Take(t.Context(), carl, "demo", fp); err != nil {
 				t.Errorf("%q: %v", label, err)
@@ -93,6 +102,7 @@ func TestEveryKindEveryWay(t *testing.T) {
 				t.Errorf("%q, listed as %q: %v", label, listed, err)
 			}
 		}
+
 		arrived(t, a, "recovered")
 	})
 }

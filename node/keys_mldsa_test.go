@@ -48,7 +48,8 @@ func (c pqCluster) openssl(t *testing.T, line string) []byte {
 	t.Helper()
 	cmd := hsmtest.NewerCommand(t, "openssl", strings.Fields(line)...)
 	var said bytes.Buffer
-	cmd.Dir, cmd.Stderr = c.dir, &said
+	cmd.Dir = c.dir
+	cmd.Stderr = &said
 	out, err := cmd.Output()
 	if err != nil || strings.Contains(said.String(), "failure") {
 		t.Fatalf("openssl %s: %v\n%s", line, err, &said)
@@ -75,6 +76,7 @@ func TestMLDSAEveryWay(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	c := pqCluster{dir: t.TempDir(), keys: map[string]string{}, vault: info.Tokens[0].Serial}
 	c.members = newCluster(t, 4, func(cfg *Config) {
 		nss := hsmtest.NewerNSS(t, t.TempDir())
@@ -83,19 +85,23 @@ func TestMLDSAEveryWay(t *testing.T) {
 			cfg.Modules = append(cfg.Modules, ModuleConfig{Name: "vault", Path: vault.Path, Env: vault.Env})
 		}
 	})
+
 	for i, module := range []string{"nss", "nss", "nss", "softhsm"} {
 		if err := c.members[i].Slots.Create(t.Context(), console, slots.NewSlot{Label: "pq", Module: module, Mode: fsm.Manual, Code: []byte(manualCode)}); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	for _, m := range c.members {
 		m.Modules.Wake() // or the self-test waits for a minute
 	}
+
 	a := c.members[0]
 	nodetest.CatchUp(t, c.members[3], a)
 	for label, typ := range map[string]string{"root": pubkey.MLDSA87, "ca": pubkey.MLDSA65, "server": pubkey.MLDSA44} {
 		c.keys[label] = keyforms.Fingerprint(newKey(t, a, "pq", hsm.KeySpec{Type: typ, ID: []byte(label), Label: label, Extractable: true}))
 	}
+
 	for _, step := range []struct {
 		name string
 		run  func(*testing.T)
@@ -112,18 +118,22 @@ func (c pqCluster) file(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	transport, err := a.Issuing.Receiver(t.Context(), "pq")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	brought := issuing.BroughtKey{NewKey: issuing.NewKey{Label: "file"}, Public: key.Public.DER()}
 	if brought.Carried, err = hsm.Carry(transport, key.Private, brought.Public); err != nil {
 		t.Fatal(err)
 	}
+
 	made, err := a.Issuing.Bring(t.Context(), console, "pq", brought)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	c.keys["file"] = made.Fingerprint
 	chain := key.Own[0].PEM() + key.Issuers[0].PEM()
 	if err := a.Issuing.Import(t.Context(), console, "pq", made.Fingerprint, []byte(chain)); err != nil || c.chain(t, a, "file") != chain {
@@ -133,13 +143,18 @@ func (c pqCluster) file(t *testing.T) {
 
 // certificates builds a root, a CA below it and a server by a request, and renews the CA.
 func (c pqCluster) certificates(t *testing.T) {
-	a, root, ca, server := c.members[0], c.keys["root"], c.keys["ca"], c.keys["server"]
+	a := c.members[0]
+	root := c.keys["root"]
+	ca := c.keys["ca"]
+	server := c.keys["server"]
+
 	issue := func(key string, o issuing.Order) {
 		t.Helper()
 		if err := a.Issuing.Issue(t.Context(), console, "pq", key, o); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	sign := func(request []byte) []byte {
 		t.Helper()
 		chain, err := a.Issuing.Sign(t.Context(), console, "pq", ca, request, 30)
@@ -148,50 +163,60 @@ func (c pqCluster) certificates(t *testing.T) {
 		}
 		return []byte(chain)
 	}
+
 	issue(root, issuing.Order{Wanted: issuing.Wanted{Use: issuing.ForCA, Name: "Root"}})
 	issue(ca, issuing.Order{Wanted: issuing.Wanted{Use: issuing.ForCA, Name: "CA"}, IssuerSlot: "pq", IssuerKey: root})
 	request, err := a.Issuing.Request(t.Context(), console, "pq", server, issuing.Wanted{Use: issuing.ForTLS, Name: "www.example.com", Hosts: []string{"www.example.com"}})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	c.write(t, "request", request)
 	c.openssl(t, "req -verify -noout -in request")
 	if err := a.Issuing.Import(t.Context(), console, "pq", server, sign(request)); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, key := range []string{"ML-DSA-44", "ED25519"} {
 		c.write(t, "for-"+key, sign(c.openssl(t, "req -new -noenc -keyout key -subj /CN=a.example.com -newkey "+key)))
 	}
+
 	before := c.chain(t, a, "ca")
 	block, _ := pem.Decode([]byte(before))
 	issue(ca, issuing.Order{Replaces: fmt.Sprintf("%x", sha256.Sum256(block.Bytes))})
 	if c.chain(t, a, "ca") == before {
 		t.Error("the CA was not renewed")
 	}
+
 	c.chain(t, a, "root")
 	c.chain(t, a, "server")
 	c.openssl(t, "verify -x509_strict -check_ss_sig -CAfile root.pem -untrusted ca.pem server.pem for-ML-DSA-44 for-ED25519")
 }
 
 func (c pqCluster) copies(t *testing.T) {
-	a, b := c.members[0], c.members[1]
+	a := c.members[0]
+	b := c.members[1]
 	newKey(t, a, "pq", ecKey("ec"))
 	travellers(t, a, "pq", cluster.SyncPolicy{Mode: fsm.Automatic, Nodes: []string{"node1", "node2", "node4"}})
 	waitFor(t, a, "ec", "node4", coverage.Present)
+
 	for label := range c.keys {
 		waitFor(t, a, label, "node2", coverage.Present)
 		if c.chain(t, a, label) != c.chain(t, b, label) {
 			t.Errorf("%s has other certificates on node2", label)
 		}
 	}
+
 	for _, k := range a.Keys.Coverage() {
 		if why := k.Reasons["node4"]; k.Key.Label != "ec" && (k.Ways["node4"] != coverage.WayBlocked || !strings.Contains(why, "cannot take "+k.Key.Type)) {
 			t.Errorf("%s on node4: %s", k.Key.Label, why)
 		}
 	}
+
 	if _, err := a.Sync.Build(t.Context(), console, "pq", []string{"node4"}); err == nil || !strings.Contains(err.Error(), "cannot take") {
 		t.Errorf("a package for node4: %v", err)
 	}
+
 	nodetest.Eventually(t, "node2 has proved each key, and nothing has failed", func() bool {
 		proved := 0
 		for _, p := range a.State().Packages {
@@ -214,9 +239,12 @@ func (c pqCluster) signatures(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	nodetest.CatchUp(t, m, c.members...)
-	credential, message := signing.Credential{Token: client.Token}, bytes.Repeat([]byte{7}, 32<<10)
+	credential := signing.Credential{Token: client.Token}
+	message := bytes.Repeat([]byte{7}, 32<<10)
 	c.write(t, "message", message)
+
 	for label := range c.keys {
 		made, err := m.Signing.Sign(t.Context(), credential, signing.Request{Key: label, Mechanism: signing.MLDSA, Message: base64.StdEncoding.EncodeToString(message)})
 		public, other := m.Signing.Public(t.Context(), credential, label)
@@ -240,16 +268,19 @@ func (c pqCluster) backup(t *testing.T) {
 	if d := a.State().Backup.Drills[0]; d.Proved != len(c.keys)+1 {
 		t.Errorf("the drill: %+v", d)
 	}
+
 	nodetest.CatchUp(t, a, c.members[3])
 	if _, err := drill(t, c.members[3], file, code); err == nil || !strings.Contains(err.Error(), "known to have that type") || len(c.members[3].State().Backup.Drills) != 1 {
 		t.Errorf("a drill on a node without ML-DSA: %v", err)
 	}
+
 	for m, want := range map[*Member]int{c.members[2]: len(c.keys) + 1, c.members[3]: 0} {
 		nodetest.Eventually(t, "its HSM is tested", func() bool { return want == 0 || m.State().Slots["pq"].Seats[m.Name()].MLDSA != "" })
 		opened, err := m.Restores.Open(t.Context(), console, bytes.NewReader(file), int64(len(file)), []byte(code))
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		if want == 0 {
 			if _, err := m.Restores.Restore(t.Context(), console, restore.Choice{ID: opened.ID}); err == nil || !strings.Contains(err.Error(), "cannot take") {
 				t.Errorf("a restore on %s: %v", m.Name(), err)
@@ -257,6 +288,7 @@ func (c pqCluster) backup(t *testing.T) {
 		} else if r, err := restoreKeys(t, m, restore.Choice{ID: opened.ID}); r.Imported != want {
 			t.Errorf("%s restores %d keys: %v", m.Name(), r.Imported, err)
 		}
+
 		for _, k := range opened.Slots[0].Keys {
 			if want == 0 && k.Key.Label != "ec" && (k.Action != keysync.ActionRefuse || !strings.Contains(k.Why, "cannot take")) {
 				t.Errorf("%s on %s: %s, %s", k.Key.Label, m.Name(), k.Action, k.Why)
@@ -267,20 +299,24 @@ func (c pqCluster) backup(t *testing.T) {
 
 // escrow recovers a key with a chain of three after it was removed. An HSM without ML-DSA cannot verify a copy, and says so.
 func (c pqCluster) escrow(t *testing.T) {
-	a, fp := c.members[0], c.keys["server"]
+	a := c.members[0]
+	fp := c.keys["server"]
 	if err := a.Slots.Create(t.Context(), console, slots.NewSlot{Label: "vault", Module: "vault", Serial: c.vault, Mode: fsm.Manual, Code: []byte(hsmtest.OpenCryptokiCode)}); err != nil {
 		t.Fatal(err)
 	}
+
 	nodetest.Eventually(t, "the vault is tested", func() bool { return a.State().Slots["vault"].Seats["node1"].MLDSA != "" })
 	newSlot(t, c.members[:1], "soft", fsm.Generated)
 	allowEscrow(t, a, "vault")
 	allowEscrow(t, a, "soft")
-	carl, vera := newPerson(t, a, "carl", fsm.CryptoOfficer), newPerson(t, a, "vera", fsm.Auditor)
+	carl := newPerson(t, a, "carl", fsm.CryptoOfficer)
+	vera := newPerson(t, a, "vera", fsm.Auditor)
 	newPerson(t, a, "otto", fsm.Auditor)
 	_, err := a.Escrow.CreateMaster(t.Context(), console, escrow.NewMaster{Slot: "vault", Label: "escrow"})
 	if err := errors.Join(err, a.Approvals.SetPolicy(t.Context(), console, "escrow.recover", 1, fsm.Auditor, nil), a.Escrow.Take(t.Context(), carl, "pq", fp)); err != nil {
 		t.Fatal(err)
 	}
+
 	nodetest.Eventually(t, "the copy is verified", func() bool { return a.State().EscrowVerdict(a.State().Escrow.Keys[fp]).Good() })
 	if err := a.Keys.RemoveHere(t.Context(), console, "pq", fp, "server", false); err != nil {
 		t.Fatal(err)
@@ -288,10 +324,12 @@ func (c pqCluster) escrow(t *testing.T) {
 	if _, err := a.Escrow.Recover(t.Context(), carl, escrow.Recovery{Key: "server", Slot: "soft"}); err == nil || !strings.Contains(err.Error(), "cannot take") {
 		t.Errorf("a recovery to SoftHSM: %v", err)
 	}
+
 	job, err := recovered(t, a, carl, escrow.Recovery{Key: "server", Slot: "pq"}, vera)
 	if _, err := finish(t, a, job, err); err != nil || labelsOn(t, a, "pq")[fp] == "" {
 		t.Errorf("the key is not back: %v", err)
 	}
+
 	_, err = a.Escrow.CreateMaster(t.Context(), console, escrow.NewMaster{Slot: "soft", Label: "next"})
 	if err := errors.Join(err, a.Escrow.UseSlot(t.Context(), console, "soft")); err != nil {
 		t.Fatal(err)

@@ -44,17 +44,23 @@ func TestNetworkHSMs(t *testing.T) {
 	t.Parallel()
 	const slot, pairs = "ca", 250
 	var networks []*hsmtest.Network
+
 	var programs []*hsmtest.Foreign
 	var serials []string
 	members := newCluster(t, 2, func(c *Config) {
 		network, program, serial := addNetworkHSM(t, c, slot)
-		networks, programs, serials = append(networks, network), append(programs, program), append(serials, serial)
+		networks = append(networks, network)
+		programs = append(programs, program)
+		serials = append(serials, serial)
 	})
+
 	programs[0].Make([]byte("old"), "old", pairs)
 	for i, m := range members {
 		takeNetworkToken(t, m, slot, serials[i])
 	}
-	source, receiver := members[0], members[1]
+
+	source := members[0]
+	receiver := members[1]
 	await.Until(t, 3*time.Minute, "the large token is tested", func() bool { // on a busy machine, that alone can take a minute
 		return source.State().Slots[slot].Seats[source.Name()].Sends != coverage.Untested
 	})
@@ -84,24 +90,29 @@ func TestNetworkHSMs(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, m := range members { // so that no other node can sign
 		if err := m.Slots.Deactivate(t.Context(), console, slot); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	networks[1].Delay(80 * time.Millisecond)
 	defer networks[1].Delay(0)
 	if err := receiver.Slots.Activate(t.Context(), console, slot, []byte(hsmtest.Code)); err != nil {
 		t.Fatal(err)
 	}
+
 	token, err := receiver.Slots.Token(slot)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	request := signing.Request{Key: "new 0", Mechanism: signing.ECDSA, Hash: "sha256", Digest: base64.StdEncoding.EncodeToString(make([]byte, 32))}
 	if _, err := receiver.Signing.Sign(t.Context(), signing.Credential{Token: client.Token}, request); err != nil || !token.Unread() {
 		t.Errorf("the first signature has failed, or has waited for the listing: %v", err)
 	}
+
 	request.Key = late.Label
 	if _, err := receiver.Signing.Sign(t.Context(), signing.Credential{Token: client.Token}, request); !strings.Contains(fmt.Sprint(err), "still reading") {
 		t.Errorf("a key that needs the listing: %v", err)
@@ -123,6 +134,7 @@ func TestNamesTakenOnLargeToken(t *testing.T) {
 	if err := m.Keys.Report(t.Context(), objectSlot); err != nil {
 		t.Fatal(err)
 	}
+
 	p := newPKCS11Program(t, members, cluster.SigningClient{Name: "app", Uses: fsm.KeyKinds(),
 		Rights: []string{"sign", "create", "create-single", "certificates", "rename"}})
 	own := p.create("own")
@@ -130,6 +142,7 @@ func TestNamesTakenOnLargeToken(t *testing.T) {
 	next := func() []byte { n++; return hsmtest.MadeID([]byte("old"), n) }
 	id := func(to string) string { other.SetID(next(), []byte(to)); return to }
 	label := func(to string) string { other.Relabel(next(), to); return to }
+
 	refused := func(words string, err error) {
 		t.Helper()
 		if !acts.IsRefusal(err) || !strings.Contains(err.Error(), words) {

@@ -26,16 +26,19 @@ func TestOddKeys(t *testing.T) {
 	travellers(t, members[0], "demo", cluster.SyncPolicy{Mode: fsm.Automatic})
 	soft := members[0].node.cfg.Modules[0]
 	other := hsmtest.NewForeign(t, hsm.Config{Path: soft.Path, Env: soft.Env}, "demo", manualCode)
-	longID, longLabel := bytes.Repeat([]byte("k"), 300), strings.Repeat("ü", 300)
+	longID := bytes.Repeat([]byte("k"), 300)
+	longLabel := strings.Repeat("ü", 300)
 	other.Make(longID, "long ID", 1)
 	other.Make([]byte("long label"), longLabel, 1)
 	other.Make(bytes.Repeat([]byte("k"), syncpkg.MaxExact+1), "longest ID", 1)
 	other.Make([]byte("ordinary"), "ordinary", 1)
+
 	for _, m := range members {
 		waitFor(t, m, "ordinary", "node2", coverage.Present)
 		waitFor(t, m, "long ID", "node2", coverage.Present)
 		waitFor(t, m, "longest ID", "node2", coverage.Missing)
 	}
+
 	longest := func() coverage.KeyCoverage {
 		list := members[1].Keys.Coverage()
 		return list[slices.IndexFunc(list, func(k coverage.KeyCoverage) bool { return k.Key.Label == "longest ID" })]
@@ -46,6 +49,7 @@ func TestOddKeys(t *testing.T) {
 	if err := members[0].Keys.Rename(t.Context(), console, "demo", longest.Key.Fingerprint, inventory.NewNames{ID: "0a"}); err != nil {
 		t.Fatal(err)
 	}
+
 	waitFor(t, members[1], "longest ID", "node2", coverage.Present)
 	o, err := members[1].Sync.Here(t.Context(), "demo")
 	if err != nil || len(keysNamed(o, longLabel)) != 1 || len(keysNamed(o, "long ID")) != 1 || !bytes.Equal(keysNamed(o, "long ID")[0].ID, longID) {
@@ -59,6 +63,7 @@ func TestAnyObjectsAreReported(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 1)
 	newSlot(t, members, "demo", fsm.Manual)
+
 	m := members[0]
 	for seed := range uint64(8) {
 		r := rand.New(rand.NewPCG(seed, 2))
@@ -72,6 +77,7 @@ func TestAnyObjectsAreReported(t *testing.T) {
 			}
 			return b
 		}
+
 		var o hsm.Objects
 		for range 200 {
 			k := hsm.Key{Class: []hsm.Class{hsm.PrivateKey, hsm.SecretKey}[r.IntN(2)], Type: []string{"EC", "RSA", "0x80000001", "generic"}[r.IntN(4)], Curve: string(some()), Bits: r.Int() >> r.IntN(64),
@@ -83,6 +89,7 @@ func TestAnyObjectsAreReported(t *testing.T) {
 			}
 			o.Data = append(o.Data, hsm.Data{Application: some(), Label: some(), ObjectID: some(), Value: some(), Size: r.IntN(1 << 17)})
 		}
+
 		held := keyforms.Held(o, fsm.Protocol)
 		found := func(yield func(fsm.Held) bool) {
 			for _, h := range held {
@@ -91,10 +98,12 @@ func TestAnyObjectsAreReported(t *testing.T) {
 				}
 			}
 		}
+
 		tell := func(c fsm.Command) error {
 			_, err := m.Cluster.Apply(t.Context(), c, m.self())
 			return err
 		}
+
 		reports, unlisted := m.State().Report("demo", "node1", found, nil, len(held))
 		listed := 0
 		for _, c := range reports {
@@ -108,9 +117,11 @@ func TestAnyObjectsAreReported(t *testing.T) {
 				}
 			}
 		}
+
 		if listed != len(held) || unlisted != 0 {
 			t.Fatalf("seed %d: %d of %d keys are reported", seed, listed, len(held))
 		}
+
 		data := keyforms.DataReport(keyforms.HeldData(o), false, m.State().Keys["demo"]["node1"])
 		data.Slot = "demo"
 		if err := tell(data); err != nil {

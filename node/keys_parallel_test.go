@@ -23,7 +23,8 @@ import (
 
 func TestRemovalOnAllNodesAtOnce(t *testing.T) {
 	t.Parallel()
-	r, labels := newRetiring(t, 3), []string{"a", "b", "c"}
+	r := newRetiring(t, 3)
+	labels := []string{"a", "b", "c"}
 	for i, fp := range r.make(labels...) {
 		var wg sync.WaitGroup
 		errs := make([]error, len(r.members))
@@ -47,6 +48,7 @@ func TestNamingOnAllNodesAtOnce(t *testing.T) {
 	members := newCluster(t, 3)
 	newSlot(t, members, "web", fsm.Generated)
 	ctx := t.Context()
+
 	// A way prepares another key on each node, and returns the action that gives it the names.
 	ways := map[string]func(*Member, issuing.NewKey) func() error{
 		"create": func(m *Member, n issuing.NewKey) func() error {
@@ -65,6 +67,7 @@ func TestNamingOnAllNodesAtOnce(t *testing.T) {
 			}
 		},
 	}
+
 	for round, names := range []string{"create create create", "import import import", "rename rename rename", "create import rename"} {
 		for _, same := range []string{"label", "ID"} {
 			var actions []func() error
@@ -75,6 +78,7 @@ func TestNamingOnAllNodesAtOnce(t *testing.T) {
 				}
 				actions = append(actions, ways[way](members[n], key))
 			}
+
 			var wg sync.WaitGroup
 			errs := make([]error, len(actions))
 			for n, action := range actions {
@@ -82,6 +86,7 @@ func TestNamingOnAllNodesAtOnce(t *testing.T) {
 					await.Within(time.Minute, func() bool { errs[n] = action(); return !errors.Is(errs[n], fsm.Changed) })
 				})
 			}
+
 			wg.Wait()
 			if others := slices.DeleteFunc(errs, acts.IsRefusal); len(others) != 1 || others[0] != nil {
 				t.Errorf("%s with the same %s: %v besides the refusals, want one success", names, same, others)

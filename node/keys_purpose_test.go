@@ -23,15 +23,18 @@ func TestOldRootKeepsPurpose(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, kind := range []string{fsm.UseCA, fsm.UseOther} {
 		made, err := m.Issuing.Create(t.Context(), console, "pki", issuing.NewKey{Label: kind, Kind: kind})
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		objects, err := token.Objects(t.Context(), 0, false)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		old := versionOne(t, token, keyforms.ByFingerprint(objects, []string{made.Fingerprint})[made.Fingerprint])
 		if err := m.Issuing.Import(t.Context(), console, "pki", made.Fingerprint, old.Raw); err != nil {
 			t.Fatal(err)
@@ -39,6 +42,7 @@ func TestOldRootKeepsPurpose(t *testing.T) {
 		if err := m.Issuing.Issue(t.Context(), console, "pki", made.Fingerprint, issuing.Order{Replaces: old.SHA256()}); err != nil {
 			t.Fatal(err)
 		}
+
 		s := m.State()
 		if got := s.KeyKind("pki", made.Fingerprint); got != kind || s.Keys["pki"][m.Name()].Keys[made.Fingerprint].Certificates != 1 {
 			t.Errorf("a key for %q is now for %q", kind, got)

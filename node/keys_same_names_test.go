@@ -22,6 +22,7 @@ func TestSameNamesAreNoCopy(t *testing.T) {
 	var modules []ModuleConfig
 	members := newCluster(t, 2, func(c *Config) { modules = append(modules, c.Modules[0]) })
 	newSlot(t, members, "pki", fsm.Manual)
+
 	for i, module := range modules {
 		program := hsmtest.NewForeign(t, hsm.Config{Path: module.Path, Env: module.Env}, "pki", manualCode)
 		value := string([]byte{byte(i + 2), 1, 2, 3, 4})
@@ -30,18 +31,21 @@ func TestSameNamesAreNoCopy(t *testing.T) {
 		program.Create(hsmtest.Object{pkcs11.CKA_CLASS: hsmtest.Number(pkcs11.CKO_PRIVATE_KEY), pkcs11.CKA_KEY_TYPE: hsmtest.Number(pkcs11.CKK_DH),
 			pkcs11.CKA_ID: "dh", pkcs11.CKA_LABEL: "dh", pkcs11.CKA_PRIME: string(bytes.Repeat([]byte{0xff}, 128)), pkcs11.CKA_BASE: "\x02", pkcs11.CKA_VALUE: value})
 	}
+
 	m := members[0]
 	var keys []coverage.KeyCoverage
 	nodetest.Eventually(t, "both nodes list both keys", func() bool {
 		keys = m.Keys.Coverage()
 		return len(keys) == 2 && len(keys[0].Holders) == 2 && len(keys[1].Holders) == 2
 	})
+
 	if dh := keys[0]; dh.Key.Type != "Diffie-Hellman" || !dh.Stuck() || !strings.Contains(dh.WhyStays(), "cannot identify or test Diffie-Hellman keys") {
 		t.Errorf("a key of type %s stays because %s", dh.Key.Type, dh.WhyStays())
 	}
 	if l, err := m.Slots.Leaving("pki"); err != nil || len(l.Alone) != 2 {
 		t.Errorf("lost with the slot: %v, %v", l.Alone, err)
 	}
+
 	for _, k := range keys {
 		if k.Nodes["node1"] != coverage.Unknown || k.Nodes["node2"] != coverage.Unknown || !slices.Equal(k.Unverified, k.Holders) {
 			t.Errorf("%s: %v", k.Key.Label, k.Nodes)
@@ -59,9 +63,11 @@ func TestSameNamesAreNoCopy(t *testing.T) {
 func TestRenameMeetsNewKey(t *testing.T) {
 	t.Parallel()
 	p := newPrograms(t, 1, newCluster(t, 2))
-	source, receiver := p.members[0], p.members[1]
+	source := p.members[0]
+	receiver := p.members[1]
 	p.expect(p.newEntry("first"), p.newEntry("second"), p.newEntry("third"))
 	p.synchronize(fsm.ByHand)
+
 	action := func(label string) string {
 		t.Helper()
 		p.report(0)
@@ -70,6 +76,7 @@ func TestRenameMeetsNewKey(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		p.catchUp(0)
 		file, _ := source.Sync.Get(built.Result)
 		staged, _ := receiver.Sync.Stage(t.Context(), console, bytes.NewReader(bytesOf(t, source, file)))
@@ -84,7 +91,8 @@ func TestRenameMeetsNewKey(t *testing.T) {
 	p.others[1].SetID([]byte("first"), []byte("unreported"))
 	p.others[0].Make([]byte("unreported"), "one", 1)
 	got := action("one")
-	if resume(); got != keysync.ActionConflict {
+	resume()
+	if got != keysync.ActionConflict {
 		t.Errorf("beside a change that is not reported yet: %s", got)
 	}
 

@@ -49,7 +49,7 @@ func soakSteps(t *testing.T, steps int) (uint64, iter.Seq[int]) {
 	return testenv.Seed(t), func(yield func(int) bool) {
 		began := time.Now()
 		for n := range steps {
-			if !yield(n) || limit > 0 && time.Since(began) > limit {
+			if !yield(n) || (limit > 0 && time.Since(began) > limit) {
 				return
 			}
 		}
@@ -110,6 +110,7 @@ func (p *programs) step() {
 		p.t.Logf("node%d makes %s", on+1, p.ids[n])
 		return
 	}
+
 	var key hsm.Key
 	nodetest.Eventually(p.t, "the key "+id+" is on "+p.members[on].Name(), func() bool {
 		o, err := p.members[on].Sync.Here(p.t.Context(), "demo")
@@ -120,6 +121,7 @@ func (p *programs) step() {
 		key = o.Keys[i]
 		return p.sees(on, id) && slices.Equal(p.objects(0, "authority"), p.objects(1, "authority")) && p.quiet() // the next step needs the current ID
 	})
+
 	switch p.r.IntN(3) {
 	case 0:
 		p.ids[n] = fmt.Sprintf("%s/%d", strings.Split(id, "/")[0], p.r.IntN(1000))
@@ -129,6 +131,7 @@ func (p *programs) step() {
 	case 2:
 		p.certify(on, n, key)
 	}
+
 	p.t.Logf("node%d changes %s to %s", on+1, id, p.ids[n])
 }
 
@@ -191,6 +194,7 @@ func (p *programs) objects(on int, without ...string) []string {
 		}
 		list = append(list, strings.Join(text, " "))
 	}
+
 	slices.Sort(list)
 	return list
 }

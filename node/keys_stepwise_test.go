@@ -25,7 +25,8 @@ import (
 func TestChangeDuringExport(t *testing.T) {
 	t.Parallel()
 	var armed atomic.Bool
-	exported, changed := make(chan struct{}), make(chan struct{})
+	exported := make(chan struct{})
+	changed := make(chan struct{})
 	p := newPrograms(t, 1, newCluster(t, 2, func(c *Config) {
 		c.Fault = func(step string) {
 			if step == "build: exported" && armed.CompareAndSwap(true, false) {
@@ -37,15 +38,18 @@ func TestChangeDuringExport(t *testing.T) {
 			}
 		}
 	}))
+
 	e := p.newEntry("key")
 	p.expect(e)
 	armed.Store(true)
 	p.relabel(0, e, "first")
+
 	select {
 	case <-exported:
 	case <-time.After(promptly):
 		t.Fatal("the new label is not exported")
 	}
+
 	p.relabel(0, e, "second")
 	p.report(0)
 	close(changed)
@@ -58,6 +62,7 @@ func TestChangeDuringExport(t *testing.T) {
 		}
 		return p.quiet()
 	})
+
 	p.expect(e)
 }
 
@@ -75,6 +80,7 @@ func TestNamesAndCertificatesFollow(t *testing.T) {
 			if protocol == 3 {
 				p.scene("many renewals", p.manyRenewals)
 			}
+
 			p.scene("an authority keeps names", p.authorityKeepsNames)
 			p.scene("an authority is removed on one node", p.authorityRemovedOnOneNode)
 			for _, m := range p.members {
@@ -215,11 +221,13 @@ func TestSlowReceiverGetsOnePackage(t *testing.T) {
 			}
 		}
 	}))
+
 	e := p.newEntry("key")
 	p.expect(e)
 	stall.Lock()
 	resume := sync.OnceFunc(stall.Unlock)
 	defer resume()
+
 	p.addCertificate(0, e)
 	p.awaitLike(1, 0)
 	before := exports.Load()
@@ -228,6 +236,7 @@ func TestSlowReceiverGetsOnePackage(t *testing.T) {
 	if ways := coverage.Ways(s, "demo", s.Slots["demo"].Sync, time.Now()); len(ways) != 1 || ways[0].State != coverage.WayGoing {
 		t.Errorf("the package does not count as on its way to node3: %+v", ways)
 	}
+
 	resume()
 	p.expect(e)
 	if exports.Load() != before {
@@ -246,6 +255,7 @@ func TestCopyHasCurrentUsage(t *testing.T) {
 	for n := range 260 {
 		p.others[0].CreateFrom(hsmtest.Template{pkcs11.CKA_TOKEN: true, pkcs11.CKA_CLASS: pkcs11.CKO_DATA, pkcs11.CKA_PRIVATE: false, pkcs11.CKA_LABEL: fmt.Sprint(n)})
 	}
+
 	time.Sleep(time.Second) // a new object is read again after that time
 	p.report(0)
 	p.others[0].AllowDerive([]byte("key"))
@@ -268,11 +278,13 @@ func TestSlowPrograms(t *testing.T) {
 			}
 		}
 	}))
+
 	p.others[0].Create(p.certificate("authority", "authority", p.ca.Raw))
 	e := p.newEntry("key")
 	p.expect(e)
 	for n := range steps {
-		on, began := p.r.IntN(len(p.members)), time.Now()
+		on := p.r.IntN(len(p.members))
+		began := time.Now()
 		for i := range 1 + p.r.IntN(3) {
 			p.slowly(on, e, fmt.Sprintf("name %d.%d", n, i))
 		}
@@ -301,5 +313,6 @@ func (p *programs) slowly(on int, e *entry, name string) {
 		pause()
 		p.others[on].Create(p.certificate(e.id, e.label, e.certs[0]))
 	}
+
 	pause()
 }

@@ -24,6 +24,7 @@ func TestKeysInDoubt(t *testing.T) {
 	m := newCluster(t, 1, func(cfg *Config) { softhsm = cfg.Modules[0] })[0]
 	newSlot(t, []*Member{m}, "pki", fsm.Manual)
 	other := hsmtest.NewForeign(t, hsm.Config{Path: softhsm.Path, Env: softhsm.Env}, "pki", manualCode)
+
 	called := func(label string) fsm.Held {
 		for _, h := range m.State().Keys["pki"][m.Name()].Keys {
 			if h.Label == label {
@@ -32,19 +33,23 @@ func TestKeysInDoubt(t *testing.T) {
 		}
 		return fsm.Held{}
 	}
+
 	appears := func(label string) fsm.Held {
 		t.Helper()
 		nodetest.Eventually(t, label+" is listed", func() bool { return called(label).Fingerprint != "" })
 		return called(label)
 	}
+
 	private, _ := hsmtest.NewECPair(t, elliptic.P256()).Halves("asks", "asks")
 	other.Create(private.With(pkcs11.CKA_ALWAYS_AUTHENTICATE, true))
 	other.Create(hsmtest.Object{pkcs11.CKA_CLASS: hsmtest.Number(pkcs11.CKO_SECRET_KEY), pkcs11.CKA_KEY_TYPE: hsmtest.Number(pkcs11.CKK_GENERIC_SECRET),
 		pkcs11.CKA_ID: "short", pkcs11.CKA_LABEL: "short", pkcs11.CKA_VALUE: "short"}) // too short for a check value
-	asks, short := appears("asks"), appears("short")
+	asks := appears("asks")
+	short := appears("short")
 	if says := coverage.ObstacleWords(asks.Obstacle); !strings.Contains(says, "asks for its authentication code") || !strings.Contains(says, "tools of your HSM") {
 		t.Errorf("what is in the way of a key in doubt: %q", says)
 	}
+
 	ctx := t.Context()
 	for what, c := range map[string]struct {
 		err  error
@@ -59,6 +64,7 @@ func TestKeysInDoubt(t *testing.T) {
 			t.Errorf("%s: %v", what, c.err)
 		}
 	}
+
 	if err := m.Keys.RemoveHere(ctx, console, "pki", short.Fingerprint, "short", true); err != nil {
 		t.Errorf("on one token its names are enough: %v", err)
 	}
@@ -81,15 +87,18 @@ func testDoomedInDoubt(t *testing.T, m *Member, other *hsmtest.Foreign, appears 
 	if err := m.Keys.Destroy(ctx, console, "pki", doomed.Fingerprint, "doomed", ""); err != nil {
 		t.Fatal(err)
 	}
+
 	other.Delete([]byte("doomed"))
 	other.Create(private.With(pkcs11.CKA_ALWAYS_AUTHENTICATE, true))
 	if err := m.Slots.Activate(ctx, console, "pki", []byte(manualCode)); err != nil {
 		t.Fatal(err)
 	}
+
 	word := func() fsm.Destroyed {
 		d, _ := m.State().Destruction("pki", doomed.Fingerprint)
 		return d.Nodes[m.Name()]
 	}
+
 	nodetest.Eventually(t, "the node says what became of the order", func() bool { return word() != fsm.Destroyed{} })
 	if w := word(); !w.Time.IsZero() || !strings.Contains(w.Problem, hex.EncodeToString([]byte("doomed"))) || !strings.Contains(w.Problem,
 		"asks for its authentication code") {

@@ -31,12 +31,14 @@ func TestKeysOverdue(t *testing.T) {
 	waitFor(t, members[0], "before", "node2", coverage.Present)
 	late := func(m *Member) []acts.Overdue { return m.Peers.Seen("node2").Health.Overdue }
 	faulty.Set(t, hsmtest.Fault{Call: "C_FindObjectsInit", Slot: slotID(t, members[1], "demo"), Do: hsmtest.Return, Value: pkcs11.CKR_FUNCTION_FAILED})
+
 	for _, m := range members {
 		nodetest.Eventually(t, m.Name()+" knows that the keys of node2 cannot be listed", func() bool { return len(late(m)) > 0 })
 		if o := late(m)[0]; len(late(m)) != 1 || o.What != acts.DueKeys || o.Name != "demo" || o.Cause != acts.CauseHSM || !strings.Contains(o.Why, "FUNCTION_FAILED") || time.Since(o.Since) < overdueAfter {
 			t.Errorf("%s says %+v", m.Name(), late(m))
 		}
 	}
+
 	faulty.Set(t)
 	for _, m := range members {
 		nodetest.Eventually(t, m.Name()+" knows that they can be again", func() bool { return len(late(m)) == 0 })
@@ -57,6 +59,7 @@ func testOverdue(t *testing.T) {
 		}
 		return list
 	}
+
 	m.host.Overdue.Tried(acts.DueKeys, "a", errors.New("no answer"))
 	m.host.Overdue.Tried(acts.DueKeys, "b", &fsm.Error{Code: fsm.Invalid, Message: "odd"})
 	m.host.Overdue.Tried(acts.DueSlot, "there", &fsm.Error{Code: fsm.NoLeader, Message: "nobody leads"})
@@ -66,12 +69,14 @@ func testOverdue(t *testing.T) {
 	if got := told(); len(got) != 0 {
 		t.Errorf("at once: %q", got)
 	}
+
 	time.Sleep(overdueAfter)
 	m.host.Overdue.Tried(acts.DueKeys, "a", errors.New("still no answer"))
 	m.host.Overdue.Tried(acts.DueKeys, "b", context.Canceled)
 	if got, want := told(), []string{"audit  node disk full", "keys a hsm still no answer", "keys b cluster odd", "slot there majority nobody leads"}; !slices.Equal(got, want) {
 		t.Errorf("later: %q, want %q", got, want)
 	}
+
 	for _, name := range []string{"a", "b"} {
 		m.host.Overdue.Tried(acts.DueKeys, name, nil)
 	}

@@ -16,6 +16,7 @@ func TestSettle(t *testing.T) {
 	members := newCluster(t, 3)
 	newSlot(t, members, "demo", fsm.Generated)
 	travellers(t, members[0], "demo", cluster.SyncPolicy{Mode: fsm.Automatic})
+
 	for i, source := range members {
 		newKey(t, source, "demo", hsm.KeySpec{Type: "EC", Curve: "P-256", ID: []byte{byte(i + 1)}, Label: fmt.Sprint("key", i), Extractable: true})
 		if err := source.Keys.Look(t.Context(), "demo"); err != nil {

@@ -59,19 +59,23 @@ func (m *Member) rejoin(ctx context.Context) bool {
 	if !m.behind.Load() {
 		return true
 	}
+
 	m.log.Warn("this node waits for the cluster's data, and does nothing else until it has caught up")
 	asking, stop := context.WithCancel(ctx)
 	defer stop()
+
 	m.tasks.Go(func() {
 		for m.compareLogs(asking); retry.Sleep(asking, rejoinPause) == nil; {
 			m.compareLogs(asking)
 		}
 	})
+
 	for m.replica.Rejoin(ctx) != nil {
 		if retry.Sleep(ctx, rejoinPause) != nil {
 			return false
 		}
 	}
+
 	m.behind.Store(false)
 	m.link.Recheck()
 	m.log.Info("this node has caught up with its cluster")
@@ -85,6 +89,7 @@ func (m *Member) compareLogs(ctx context.Context) {
 	for _, n := range others {
 		asked.Go(func() { m.Peers.poll(ctx, n.Name) })
 	}
+
 	asked.Wait()
 	var longest cluster.Reach
 	for _, n := range others {
@@ -96,6 +101,7 @@ func (m *Member) compareLogs(ctx context.Context) {
 			longest = seen.Health.Reach
 		}
 	}
+
 	m.replica.VoteFrom(longest)
 }
 
@@ -137,20 +143,26 @@ func (id *Identity) setMembers(s *cluster.State) error {
 	if !id.connectedIn(s) {
 		return nil
 	}
+
 	var members []cluster.Node
 	for _, name := range slices.Sorted(maps.Keys(s.Nodes)) {
 		members = append(members, s.Nodes[name])
 	}
+
 	same := func(a, b cluster.Node) bool {
 		return a.Name == b.Name && a.PeerAddress == b.PeerAddress && a.Key == b.Key && a.Status == b.Status && a.NoVote == b.NoVote
 	}
+
 	id.mu.Lock()
 	defer id.mu.Unlock()
 	rec := id.rec
 	if rec.MembersAt != 0 && rec.Generation == s.Cluster.Generation && slices.EqualFunc(rec.Members, members, same) {
 		return nil
 	}
-	rec.Members, rec.MembersAt, rec.Generation = members, s.Index, s.Cluster.Generation
+
+	rec.Members = members
+	rec.MembersAt = s.Index
+	rec.Generation = s.Cluster.Generation
 	if err := id.node.saveIdentity(&rec); err != nil {
 		return err
 	}

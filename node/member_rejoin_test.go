@@ -57,9 +57,12 @@ func wantRejoined(t *testing.T, m *Member) {
 		_, err := m.Slots.Token("ca")
 		return !waits && err == nil && m.Cluster.Status().Quorum
 	})
-	if m.Trail.Look(t.Context(), m.State()); m.Trail.Damage() != "" {
+
+	m.Trail.Look(t.Context(), m.State())
+	if m.Trail.Damage() != "" {
 		t.Error(m.Trail.Damage())
 	}
+
 	alarm := func(e fsm.Entry) bool { return e.Act == fsm.NoteForged || e.Act == fsm.NoteAuditDiffers }
 	if forged := m.Cluster.Forged(); len(forged) > 0 || slices.ContainsFunc(m.State().Audit, alarm) {
 		t.Errorf("%s has raised an alarm: %v, %v", m.Name(), forged, m.State().Audit)
@@ -79,9 +82,11 @@ func TestEveryFileIsInspected(t *testing.T) {
 		found, _ := filepath.Glob(cfg.Dir + "/cluster/snapshots/*[0-9]")
 		return len(found) > 0
 	})
+
 	if r, err := datadir.Inspect(cfg.Dir); err != nil || !r.InUse || r.Err(datadir.Mended) != nil || repair(cfg.Dir, datadir.State) == nil {
 		t.Errorf("while the node runs: %v, %+v", err, r)
 	}
+
 	members[0].node.Close()
 	good := cfg.Dir
 	if r, err := datadir.Inspect(good); err != nil || len(r.Findings) > 0 {
@@ -95,10 +100,12 @@ func TestEveryFileIsInspected(t *testing.T) {
 		if err != nil || e.IsDir() || filepath.Ext(name) == ".lock" { // a lock has no content
 			return err
 		}
+
 		kind := e.Name()
 		if filepath.Dir(name) == "packages" {
 			kind = filepath.Ext(name)
 		}
+
 		tried[kind] = true
 		for how := range damages {
 			want, known := grades[kind]
@@ -114,6 +121,7 @@ func TestEveryFileIsInspected(t *testing.T) {
 			}
 			t.Run(kind+" "+how, func(t *testing.T) { tryDamage(t, cfg, filepath.Join(cfg.Dir, name), how, want) })
 		}
+
 		return nil
 	})
 	if err != nil || len(tried) != len(grades) {
@@ -127,6 +135,7 @@ func tryDamage(t *testing.T, cfg Config, path, how string, want datadir.Grade) {
 	if err != nil || len(r.Findings) != 1 || r.Findings[0].Path != path || r.Findings[0].Grade != want {
 		t.Fatalf("want grade %d: %v, %+v", want, err, r.Findings)
 	}
+
 	if want > datadir.Mended {
 		if _, err := Open(t.Context(), cfg); err == nil || !strings.Contains(err.Error(), path) || !strings.Contains(err.Error(), "keyferry repair") {
 			t.Fatalf("the start: %v", err)
@@ -135,18 +144,21 @@ func tryDamage(t *testing.T, cfg Config, path, how string, want datadir.Grade) {
 			t.Fatalf("the repair: %v", err)
 		}
 	}
+
 	if want == datadir.Lost {
 		if err := repair(cfg.Dir, datadir.StartOver); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	n := open(t, cfg)
 	if _, err := n.Member(); errors.Is(err, ErrNotMember) != (want == datadir.Lost) {
 		t.Errorf("after the start: %v", err)
 	}
+
 	n.Close()
 	r, err = datadir.Inspect(cfg.Dir)
-	if err != nil || len(r.Findings) > 0 && !r.Behind { // the mark needs a leader
+	if err != nil || (len(r.Findings) > 0 && !r.Behind) { // the mark needs a leader
 		t.Errorf("after the start: %v, %+v", err, r.Findings)
 	}
 }
@@ -167,10 +179,12 @@ func TestRepairFromTheOthers(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	start := func(i int) *Member {
 		members[i] = reopened(t, members[i])
 		return members[i]
 	}
+
 	lose(0, "log.db", "cut", datadir.Damaged)
 	wantRejoined(t, start(0))
 	lose(0, "committed", "zeroed", datadir.Damaged)

@@ -20,6 +20,7 @@ func TestPauseAfterRemoval(t *testing.T) {
 		time.Sleep(2 * nodetest.Heartbeat)
 		paused.Store(true)
 	})
+
 	members := newCluster(t, 2, func(c *Config) {
 		c.Fault = func(point string) {
 			if point == "membership: remove" {
@@ -27,16 +28,19 @@ func TestPauseAfterRemoval(t *testing.T) {
 			}
 		}
 	})
+
 	stays := members[0]
 	nodetest.Eventually(t, "both nodes vote", func() bool { return len(stays.Cluster.Status().Voters) == 2 })
 	if err := stays.Remove(t.Context(), console, "node2", false); err != nil {
 		t.Fatal(err)
 	}
+
 	nodetest.Eventually(t, "the leader has paused", paused.Load)
 	nodetest.Eventually(t, "node1 leads alone", func() bool {
 		s := stays.Cluster.Status()
 		return s.Quorum && slices.Equal(s.Voters, []string{"node1"}) && len(s.Standbys) == 0
 	})
+
 	if _, err := stays.Cluster.Apply(t.Context(), &fsm.RecordNote{Actor: stays.self(), Act: fsm.NoteSyslogGap, Object: "node/node1", Result: fsm.Done}, stays.self()); err != nil {
 		t.Error(err)
 	}

@@ -5,7 +5,8 @@ import "github.com/keyferry/keyferry/internal/cards/cardworker"
 // cardConfig completes the configuration of the card readers.
 func (m *Member) cardConfig(cfg Config) cardworker.Config {
 	c := cfg.Cards
-	c.Log, c.Own = m.log.With("part", "cards"), m.ownTokens
+	c.Log = m.log.With("part", "cards")
+	c.Own = m.ownTokens
 	return c
 }
 
@@ -14,11 +15,13 @@ func (m *Member) ownTokens() (own cardworker.Own) {
 	m.Identity.mu.Lock()
 	own.Serials = []string{m.Identity.rec.Serial}
 	m.Identity.mu.Unlock()
+
 	for _, slot := range m.State().Slots {
 		if seat, ok := slot.Seats[m.Name()]; ok {
 			own.Serials = append(own.Serials, seat.Serial)
 		}
 	}
+
 	for _, module := range m.node.runningModules() {
 		if module.Profile().OnCard() {
 			own.OnCards = module.Name()

@@ -45,6 +45,7 @@ func onLimitedDevice(t *testing.T, device hsmtest.Device, count int, more ...fun
 		})
 		nodes = append(nodes, rigNode{Member: m})
 	}
+
 	travellers(t, members[0], rigSlot, cluster.SyncPolicy{Mode: fsm.Automatic})
 	return nodes
 }
@@ -65,7 +66,8 @@ func (k rigKey) hasCertificate(t *testing.T, m rigNode, pem string, onToken bool
 func TestTokenWithoutCertificates(t *testing.T) {
 	t.Parallel()
 	nodes := onLimitedDevice(t, limitedDevice("no-certificates\n"), 2)
-	device, soft := nodes[0], nodes[1]
+	device := nodes[0]
+	soft := nodes[1]
 
 	leaving := createRigKey(t, device, issuing.NewKey{Label: "leaving"})
 	first := leaving.selfSign(t, device)
@@ -115,7 +117,8 @@ func TestKindThatFails(t *testing.T) {
 	}
 	limited := limitedDevice("refuses C_UnwrapKey/3 100=3\n")
 	nodes := onLimitedDevice(t, limited, 2, clock)
-	device, soft := nodes[0], nodes[1]
+	device := nodes[0]
+	soft := nodes[1]
 
 	offer := need(device.Issuing.Offer(t.Context(), rigSlot))(t)
 	if !strings.Contains(offer.WarningFor(""), "from C_UnwrapKey") || offer.WarningFor("rsa-4096") != "" {
@@ -139,18 +142,22 @@ func TestKindThatFails(t *testing.T) {
 	if made.Warning != offer.WarningFor("") {
 		t.Errorf("the warning of the new key: %q", made.Warning)
 	}
+
 	recoveryCode(t, device.Member)
 	manifest, file, err := device.Backups.Download(t.Context(), console)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	file.Close()
 	if len(manifest.LeftOut) != 1 || !strings.Contains(manifest.LeftOut[0].Why, "did not open it again (CKR_ATTRIBUTE_TYPE_INVALID from C_UnwrapKey)") {
 		t.Errorf("left out: %+v", manifest.LeftOut)
 	}
+
 	nodetest.Eventually(t, "the cluster knows that the backup lacks the key", func() bool {
 		return device.State().BackupRefused(rigSlot, device.Name(), made.Fingerprint)
 	})
+
 	for _, k := range catalog.OfSlot(device.State(), rigSlot) {
 		if k.Label == "unsaved" && k.Cause != catalog.Refused {
 			t.Errorf("%+v", k)

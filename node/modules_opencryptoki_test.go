@@ -20,10 +20,13 @@ func TestOpenCryptokiInCluster(t *testing.T) {
 	t.Parallel()
 	hsmtest.NeedNewer(t, "openCryptoki 3.27, and an NSS with ML-DSA")
 	nodes := rigCluster(t, openCryptokiRig, emptyRig(hsmtest.NewerNSS))
-	ock, nss := nodes[0], nodes[1]
+	ock := nodes[0]
+
+	nss := nodes[1]
 	var all []rigKey
 	for _, way := range [][2]rigNode{{nss, ock}, {ock, nss}} {
-		from, to := way[0], way[1]
+		from := way[0]
+		to := way[1]
 		var keys []rigKey
 		for _, kind := range []string{"ec-p256", "ec-p521", "rsa-2048", "ml-dsa-44", "ml-dsa-65", "ml-dsa-87"} {
 			keys = append(keys, createRigKey(t, from, issuing.NewKey{Type: kind, Label: kind + " of " + from.Name()}))
@@ -36,6 +39,7 @@ func TestOpenCryptokiInCluster(t *testing.T) {
 		}
 		all = append(all, keys...)
 	}
+
 	checkReceipts(t, []*Member{ock.Member, nss.Member})
 	if !restores(t, ock, recoveryCode(t, ock.Member), all...) {
 		t.Error("the keys on openCryptoki are not backed up")
@@ -47,7 +51,9 @@ func TestMLDSARootOnOpenCryptoki(t *testing.T) {
 	t.Parallel()
 	hsmtest.NeedNewer(t, "openCryptoki 3.27, and an NSS and an OpenSSL with ML-DSA")
 	nodes := rigCluster(t, emptyRig(hsmtest.NewerNSS), openCryptokiRig)
-	nss, ock := nodes[0], nodes[1]
+	nss := nodes[0]
+	ock := nodes[1]
+
 	dir := t.TempDir()
 	openssl := func(args ...string) string {
 		t.Helper()
@@ -59,6 +65,7 @@ func TestMLDSARootOnOpenCryptoki(t *testing.T) {
 		}
 		return string(out)
 	}
+
 	write := func(name, text string) {
 		t.Helper()
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {

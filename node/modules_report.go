@@ -12,19 +12,23 @@ import (
 
 // ownHSMs returns this node's report on its HSMs.
 func (m *Member) ownHSMs(ctx context.Context, now bool) []hsms.HSM {
-	list, nicknames := []hsms.HSM{}, map[string]string{}
+	list := []hsms.HSM{}
+	nicknames := map[string]string{}
 	for _, e := range m.Modules.Entries() {
 		nicknames[e.Name] = e.Nickname
 		if !m.node.registry.Runs(e.Name) {
 			list = append(list, hsms.HSM{Module: e.Name, Nickname: e.Nickname, Library: e.Library, Disabled: e.Disabled, Problem: e.Problem, Tokens: []hsms.Token{}})
 		}
 	}
+
 	for _, mod := range m.Modules.List(ctx, now) {
 		h := hsms.HSM{Module: mod.Name, Nickname: nicknames[mod.Name], Library: mod.Path, Version: mod.Info.Version,
 			Manufacturer: mod.Info.Manufacturer, Model: mod.Info.Description, Up: mod.Problem == "", Problem: mod.Problem, Tokens: []hsms.Token{}}
 		for _, t := range mod.Tokens {
 			if t.Model != "" {
-				h.Manufacturer, h.Model, h.Firmware = cmp.Or(t.Manufacturer, h.Manufacturer), t.Model, t.Firmware
+				h.Manufacturer = cmp.Or(t.Manufacturer, h.Manufacturer)
+				h.Model = t.Model
+				h.Firmware = t.Firmware
 			}
 			if t.Use == UseFree {
 				continue
@@ -32,8 +36,10 @@ func (m *Member) ownHSMs(ctx context.Context, now bool) []hsms.HSM {
 			h.Tokens = append(h.Tokens, hsms.Token{Serial: t.Serial, Label: t.Label, Slot: t.Slot, Admin: t.Use == modules.UseAdmin, Connected: true,
 				Open: t.LoggedIn, Untested: t.Slot != "" && t.LoggedIn && mod.Tested.IsZero(), Task: m.certificateTask(t.Slot)})
 		}
+
 		list = append(list, h)
 	}
+
 	return list
 }
 

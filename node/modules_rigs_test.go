@@ -66,6 +66,7 @@ func rigCluster(t *testing.T, rigs ...rig) []rigNode {
 			return found, err
 		}
 	})
+
 	var nodes []rigNode
 	for i, m := range members {
 		nodetest.CatchUp(t, members[max(i-1, 0)], m)
@@ -82,13 +83,15 @@ func joinRig(t *testing.T, m *Member, code string) rigNode {
 	if refused != nil {
 		for _, v := range m.Modules.List(t.Context(), true) {
 			if v.Name == n.Module && len(v.Tokens) > 0 {
-				n.Serial, n.Code = v.Tokens[0].Serial, []byte(code)
+				n.Serial = v.Tokens[0].Serial
+				n.Code = []byte(code)
 			}
 		}
 		if err := m.Slots.Create(t.Context(), console, n); err != nil {
 			t.Fatalf("a new token: %v; token %q: %v", refused, n.Serial, err)
 		}
 	}
+
 	node := rigNode{Member: m, newToken: refused == nil}
 	await.Until(t, 5*time.Minute, "the self-test on "+m.Name(), func() bool { // that of NSS is slow on a busy machine
 		m.Modules.Wake()
@@ -162,26 +165,31 @@ func (k rigKey) copy(t *testing.T, from, to rigNode) error {
 	if err := from.Keys.Look(t.Context(), rigSlot); err != nil {
 		return err
 	}
+
 	nodetest.CatchUp(t, to.Member, from.Member)
 	job, err := from.Sync.Build(t.Context(), console, rigSlot, []string{to.Name()})
 	built, err := finish(t, from.Member, job, err)
 	if err != nil {
 		return err
 	}
+
 	s, err := from.Sync.Get(built.Result)
 	if err != nil {
 		return err
 	}
+
 	f, err := from.Sync.File(s)
 	if err != nil {
 		return err
 	}
 	defer f.Close()
+
 	nodetest.CatchUp(t, from.Member, to.Member)
 	staged, err := to.Sync.Stage(t.Context(), console, f)
 	if err != nil {
 		return err
 	}
+
 	job, err = to.Sync.Import(t.Context(), console, staged.SHA256)
 	imported, err := finish(t, to.Member, job, err)
 	if _, _, found := k.on(t, to); !found {
@@ -207,11 +215,13 @@ func restores(t *testing.T, m rigNode, code string, keys ...rigKey) bool {
 	if err := m.Keys.Look(t.Context(), rigSlot); err != nil {
 		t.Fatal(err)
 	}
+
 	manifest, file, err := m.Backups.Download(t.Context(), console)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer file.Close()
+
 	if !slices.ContainsFunc(manifest.Parts, func(p backup.Part) bool { return p.Slot == rigSlot && p.Keys > 0 }) {
 		i := slices.IndexFunc(manifest.LeftOut, func(l backup.LeftOut) bool { return l.Slot == rigSlot })
 		if i < 0 {
@@ -220,6 +230,7 @@ func restores(t *testing.T, m rigNode, code string, keys ...rigKey) bool {
 		t.Logf("not in the backup: %s", manifest.LeftOut[i].Why)
 		return false
 	}
+
 	var choice restore.Choice
 	for _, k := range keys {
 		token, key, _ := k.on(t, m)
@@ -228,18 +239,22 @@ func restores(t *testing.T, m rigNode, code string, keys ...rigKey) bool {
 		}
 		choice.Keys = append(choice.Keys, string(k))
 	}
+
 	size, err := file.Seek(0, io.SeekEnd)
 	if err = errors.Join(err, m.Keys.Look(t.Context(), rigSlot)); err != nil {
 		t.Fatal(err)
 	}
+
 	opened, err := m.Restores.Open(t.Context(), console, file, size, []byte(code), rigSlot)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	choice.ID = opened.ID
 	if report, err := restoreKeys(t, m.Member, choice); err != nil || report.Imported != len(keys) {
 		t.Fatalf("restored: %+v, %v", report, err)
 	}
+
 	for _, k := range keys {
 		k.works(t, m)
 	}

@@ -25,6 +25,7 @@ func TestDailyTestStoresNothing(t *testing.T) {
 		cfg, token, service = delivered.StartService(t, filepath.Join(filepath.Dir(c.Dir), "primus"), "payroll")
 		c.Modules = append(c.Modules, ModuleConfig{Name: "primus", Path: cfg.Path, Env: cfg.Env})
 	})[0]
+
 	slot := slots.NewSlot{Label: "CA", Module: "primus", Serial: token.Serial, Mode: fsm.Manual, Code: []byte(delivered.Code)}
 	if err := m.Slots.Create(t.Context(), console, slot); err != nil {
 		t.Fatal(err)
@@ -44,6 +45,7 @@ func TestDailyTestStoresNothing(t *testing.T) {
 		if err := m.node.store.Put(store.Modules, name, fields); err != nil {
 			t.Fatal(err)
 		}
+
 		m.Modules.Test(t.Context())
 		nodetest.Settle(t, m) // the node may be testing, too
 		if r := need(store.Get[result](m.node.store, store.Modules, name))(t); min(time.Since(r.Time), time.Since(r.Routine.Checked)) > time.Hour {

@@ -62,9 +62,11 @@ func (n *Node) dropModule(name string) {
 		n.modules = slices.Delete(slices.Clone(n.modules), i, i+1)
 	}
 	n.mu.Unlock()
+
 	if mod != nil {
 		mod.Close()
 	}
+
 	n.mu.Lock()
 	delete(n.healths, name)
 	n.mu.Unlock()

@@ -33,11 +33,13 @@ func TestKeyLimits(t *testing.T) {
 	if err := m.Slots.Create(ctx, console, slots.NewSlot{Label: "CA", Module: "luna", Serial: token.Serial, Mode: fsm.Manual, Code: []byte(device.Code)}); err != nil {
 		t.Fatal(err)
 	}
+
 	m.Modules.Test(ctx)
 	limits := m.Modules.KeyLimits()
 	if len(limits) != 1 || limits[0].Way != hsm.OnlySend || limits[0].Slot != "CA" || !strings.Contains(limits[0].Why, "CKR_KEY_NOT_WRAPPABLE") || !strings.Contains(limits[0].Remedy, "partition policy 1") {
 		t.Fatalf("%+v", limits)
 	}
+
 	writePolicy(t, m, device.Without("keeps-private"))
 	m.Modules.Test(ctx)
 	if len(m.Modules.KeyLimits()) != 1 {
@@ -52,6 +54,7 @@ func TestKeyLimits(t *testing.T) {
 	if err := m.Slots.Deactivate(ctx, console, "CA"); err != nil {
 		t.Fatal(err)
 	}
+
 	if _, err := m.Modules.TestSlot(ctx, console, "CA"); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "activate the slot first") {
 		t.Errorf("a closed slot: %v", err)
 	}
@@ -61,6 +64,7 @@ func TestUnfinishedSelfTestPromisesNothing(t *testing.T) {
 	t.Parallel()
 	var token hsm.TokenInfo
 	var tool hsm.Config
+
 	var works atomic.Bool
 	device, with := besides(t, "luna", &token, &tool)
 	m := newCluster(t, 1, with, func(c *Config) {
@@ -71,14 +75,17 @@ func TestUnfinishedSelfTestPromisesNothing(t *testing.T) {
 			return []hsm.Ability{{Name: hsm.AgreeInside, OK: true}}, nil
 		}
 	})[0]
+
 	ctx := t.Context()
 	if err := m.Slots.Create(ctx, console, slots.NewSlot{Label: "CA", Module: "luna", Serial: token.Serial, Mode: fsm.Manual, Code: []byte(device.Code)}); err != nil {
 		t.Fatal(err)
 	}
+
 	m.Modules.Test(ctx)
 	if w := m.Modules.Wrapping(ctx, "luna", token.Serial); w.Sends != coverage.Untested || w.Opens != coverage.Untested || m.Modules.Unfinished()["CA"] != "it is full" {
 		t.Errorf("%+v, %q", w, m.Modules.Unfinished())
 	}
+
 	works.Store(true)
 	nodetest.Eventually(t, "a test that has ended counts", func() bool { // the node's own test may still store its failure
 		m.Modules.Test(ctx)
@@ -102,6 +109,7 @@ func TestEarlierSelfTestIsRenewed(t *testing.T) {
 	if err := m.node.store.Put(store.Modules, name, old); err != nil {
 		t.Fatal(err)
 	}
+
 	m.Modules.Test(t.Context())
 	if now := need(store.Get[result](m.node.store, store.Modules, name))(t); len(now.Abilities) < 8 {
 		t.Errorf("the result is still %+v", now)
@@ -137,6 +145,7 @@ func TestPolicyOffBetweenPackages(t *testing.T) {
 	waitFor(t, one, "first", "node2", coverage.Present)
 	setPolicy(t, one, luna)
 	newKey(t, one, "CA", ecKey("second"))
+
 	nodetest.Eventually(t, "coverage says why the second key stays", func() bool {
 		return slices.ContainsFunc(one.Keys.Coverage(), func(k coverage.KeyCoverage) bool {
 			return k.Key.Label == "second" && k.Nodes["node2"] == coverage.Missing && strings.Contains(k.Reasons["node2"], "CKR_KEY_NOT_WRAPPABLE")

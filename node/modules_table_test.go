@@ -148,6 +148,7 @@ func TestWhichHSMs(t *testing.T) {
 	guide := hsmtest.Passage{Path: "../docs/reference/which-hsms.md", By: "make docs and make test-devices UPDATE=1"}
 	written := slices.Collect(strings.Lines(guide.Text(t)))
 	lines := []string{"| HSM | tested | create tokens | node identity | create keys | receive keys | send keys | back up keys | key domains |\n", "|---|---|---|---|---|---|---|---|---|\n"}
+
 	rows := make([]string, len(tableRows))
 	t.Run("row", func(t *testing.T) {
 		for i, row := range tableRows {
@@ -164,15 +165,18 @@ func TestWhichHSMs(t *testing.T) {
 			})
 		}
 	})
+
 	if i := slices.Index(rows, ""); i >= 0 {
 		t.Errorf("the guide has no row for %s: run make test-devices UPDATE=1", tableRows[i].title)
 	}
+
 	lines = append(append(lines, rows...), readRow(t, "Azure Cloud HSM", cloudHSMs))
 	for _, maker := range hsm.Makers() {
 		if !slices.ContainsFunc(tableRows, func(r tableRow) bool { return r.profile == maker.Name }) {
 			lines = append(lines, readRow(t, maker.Name, maker.Name))
 		}
 	}
+
 	if !t.Failed() {
 		guide.Check(t, strings.Join(lines, ""), *update)
 	}
@@ -196,11 +200,14 @@ func (row tableRow) try(t *testing.T) string {
 	if under {
 		partnerRig = row.rig
 	}
+
 	nodes := rigCluster(t, row.rig, partnerRig)
-	m, partner := nodes[0], nodes[1]
+	m := nodes[0]
+	partner := nodes[1]
 	if under {
 		useWrappingKey(t, m, partner)
 	}
+
 	token, err := m.Slots.Token(rigSlot)
 	if err != nil {
 		t.Fatal(err)
@@ -208,6 +215,7 @@ func (row tableRow) try(t *testing.T) string {
 	if got := token.Profile().Name; got != row.profile {
 		t.Fatalf("it has the profile %q", got)
 	}
+
 	passes := func(test string) string {
 		return yesOrNo(slices.ContainsFunc(m.tested, func(a hsm.Ability) bool { return a.Name == test && a.OK }))
 	}
@@ -232,17 +240,21 @@ func (row tableRow) try(t *testing.T) string {
 		key.mustCopy(t, from, to)
 		return true
 	}
-	sends, receives := travels(own, m, partner, hsm.OnlySend), travels(other, partner, m, hsm.OnlyReceive)
+
+	sends := travels(own, m, partner, hsm.OnlySend)
+	receives := travels(other, partner, m, hsm.OnlyReceive)
 	domains := passes(hsm.KeepDomain)
 	if row.proof == standIn && sends && slices.Contains(hsm.SchemesOf(m.tested, hsm.OnlyReceive), hsm.Scheme) {
 		domains = "not known" // a stand-in does not know which attributes the device enforces
 	}
+
 	moves := func(works bool) string {
 		if works && under {
 			return "yes, same wrapping key"
 		}
 		return yesOrNo(works)
 	}
+
 	line := tableLine(row.title, token.Profile(), row.proof, yesOrNo(m.newToken), passes(hsm.HoldIdentity), creates,
 		moves(receives), moves(sends), moves(restores(t, m, recoveryCode(t, m.Member), own)), domains)
 	if row.proof == standIn {
@@ -278,13 +290,20 @@ func createAnyKey(t *testing.T, m rigNode) (rigKey, string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n, d, cell := issuing.NewKey{Label: "own"}, issuing.OnDevice{}, "yes"
+
+	n := issuing.NewKey{Label: "own"}
+	d := issuing.OnDevice{}
+	cell := "yes"
 	if len(offer.PIVSlots) > 0 {
-		n.Label, d.PIVSlot, d.ManagementKey = "", offer.PIVSlots[0].Name, pivcard.ManagementKey
+		n.Label = ""
+		d.PIVSlot = offer.PIVSlots[0].Name
+		d.ManagementKey = pivcard.ManagementKey
 	}
+
 	created, err := m.Issuing.CreateWith(t.Context(), console, rigSlot, n, d)
 	if isUnconfirmed(err, "not_extractable") {
-		d.NotExtractable, cell = true, "yes, not extractable"
+		d.NotExtractable = true
+		cell = "yes, not extractable"
 		created, err = m.Issuing.CreateWith(t.Context(), console, rigSlot, n, d)
 	}
 	if err != nil {

@@ -19,7 +19,8 @@ import (
 // cluster, with a slot of which the HSMs are part.
 func vendors(t *testing.T, label string, makers ...string) []*Member {
 	t.Helper()
-	devices, serials := map[string]hsmtest.Device{}, map[string]string{}
+	devices := map[string]hsmtest.Device{}
+	serials := map[string]string{}
 	members := newCluster(t, len(makers), func(c *Config) {
 		name := makers[len(devices)]
 		i := slices.IndexFunc(hsmtest.Devices, func(d hsmtest.Device) bool { return name == d.Name || name == d.Name+", open" })
@@ -28,9 +29,11 @@ func vendors(t *testing.T, label string, makers ...string) []*Member {
 			d = d.Without("keeps-private")
 		}
 		cfg, token := d.Start(t, filepath.Join(filepath.Dir(c.Dir), d.Name), label)
-		devices[c.Name], serials[c.Name] = d, token.Serial
+		devices[c.Name] = d
+		serials[c.Name] = token.Serial
 		c.Modules = append(c.Modules, ModuleConfig{Name: d.Name, Path: cfg.Path, Env: cfg.Env})
 	})
+
 	for _, m := range members {
 		d := devices[m.Name()]
 		if err := m.Slots.Create(t.Context(), console, NewSlot{Label: label, Module: d.Name, Serial: serials[m.Name()], Mode: fsm.Manual, Code: []byte(d.Code)}); err != nil {
@@ -72,6 +75,7 @@ func signEverywhere(t *testing.T, members []*Member, slot string) {
 	for _, m := range members {
 		made[m.Name()] = newKey(t, m, slot, ecKey("made on "+m.Name()))
 	}
+
 	travelled(t, members, slot, len(members))
 	digest := sha256.Sum256([]byte("a certificate"))
 	for _, m := range members {
@@ -79,10 +83,12 @@ func signEverywhere(t *testing.T, members []*Member, slot string) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		objects, err := token.Objects(t.Context(), 0, false)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		for from, want := range made {
 			i := slices.IndexFunc(objects.Keys, func(k hsm.Key) bool { return string(k.ID) == string(want.ID) })
 			if i < 0 {
@@ -99,6 +105,7 @@ func signEverywhere(t *testing.T, members []*Member, slot string) {
 			}
 		}
 	}
+
 	for _, p := range members[0].State().Packages {
 		if len(p.Refusals) > 0 {
 			t.Errorf("the package from %s: %+v", p.Source, p.Refusals)

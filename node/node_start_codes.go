@@ -46,10 +46,12 @@ func (c *startCodes) check(key, typed string) error {
 	if err != nil || known.Tries >= firstCodeTries || time.Now().After(known.Expires) {
 		return ErrFirstCode
 	}
+
 	known.Tries++
 	if err := c.store.Put(store.Start, key, known); err != nil {
 		return err
 	}
+
 	hash, err := fsm.HashCode(typed)
 	if err != nil || subtle.ConstantTimeCompare([]byte(hash), []byte(known.Hash)) != 1 {
 		return ErrFirstCode

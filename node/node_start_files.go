@@ -28,15 +28,18 @@ func checkFiles(cfg Config) (datadir.Report, error) {
 	if err := r.Err(datadir.Repairable); err != nil {
 		return r, err
 	}
+
 	for _, f := range r.Findings {
 		if f.Grade == datadir.Mended {
 			cfg.Log.Warn("a file is damaged or missing", "file", f.Path, "problem", f.Problem, "next", f.Remedy)
 		}
 	}
+
 	plan, err := r.Plan(datadir.Damaged)
 	if err != nil {
 		return r, err
 	}
+
 	switch aside, err := plan.Apply(); {
 	case err != nil && plan.Rejoins:
 		return r, err
@@ -45,5 +48,6 @@ func checkFiles(cfg Config) (datadir.Report, error) {
 	case aside != "":
 		cfg.Log.Warn("files were set aside", "directory", aside)
 	}
+
 	return r, nil
 }

@@ -117,17 +117,20 @@ func (p *Peers) reporterFor(w http.ResponseWriter, r *http.Request, question any
 // TestNotifications sends a test message to a recipient or, without a name, to all. It works without a majority, too.
 func (m *Member) TestNotifications(ctx context.Context, actor fsm.Actor, name string) (results []notify.TestResult, err error) {
 	reporter := m.node.Reporter()
-	recipients, object := reporter.Overview(ctx).Recipients, "notifications"
+	recipients := reporter.Overview(ctx).Recipients
+	object := "notifications"
 	if len(recipients) == 0 {
 		return nil, acts.Refuse(`there are no recipients: add one in WebConf, or with "keyferry notifications recipients create"`)
 	}
 	if name != "" {
-		recipients, object = slices.DeleteFunc(recipients, func(r notify.RecipientView) bool { return r.Name != name }), "recipient/"+name
+		recipients = slices.DeleteFunc(recipients, func(r notify.RecipientView) bool { return r.Name != name })
+		object = "recipient/" + name
 	}
 	if len(recipients) == 0 {
 		return nil, acts.Refusing(&fsm.Error{Code: fsm.NotFound,
 			Message: `there is no recipient "` + acts.Line(name) + `": "keyferry notifications" lists them`})
 	}
+
 	err = m.host.Acts.DoLocally(ctx, acts.Act{Actor: actor, Permission: fsm.MayManageNodes, Name: "notification.test", Object: object}, func() error {
 		results = reporter.Test(ctx, recipients, actor, m.node.cfg.WebURL+"/notifications")
 		var failed []string
@@ -141,6 +144,7 @@ func (m *Member) TestNotifications(ctx context.Context, actor fsm.Actor, name st
 		}
 		return nil
 	})
+
 	if results != nil {
 		return results, nil
 	}

@@ -19,7 +19,8 @@ const (
 
 // called notes the caller of a health check. Older programs send no parameters.
 func (p *Peers) called(r *http.Request) {
-	instance, address := r.FormValue(instanceParameter), r.FormValue(addressParameter)
+	instance := r.FormValue(instanceParameter)
+	address := r.FormValue(addressParameter)
 	if instance != "" && fsm.CheckPeerAddress(address) == nil {
 		p.book.Called(cluster.PeerOf(r), acts.Clipped(instance), address, time.Now())
 	}
@@ -51,6 +52,7 @@ func (p *Peers) Locate(ctx context.Context, actor fsm.Actor, name, address strin
 	if err := fsm.CheckPeerAddress(address); err != nil {
 		return err
 	}
+
 	act := acts.Act{Actor: actor, Permission: fsm.MayManageNodes, Name: "node.locate", Object: "node/" + name, Detail: "at " + address}
 	return p.m.host.Acts.DoLocally(ctx, act, func() error {
 		if err := p.follow(ctx, name, address); err != nil {

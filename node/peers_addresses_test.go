@@ -12,7 +12,8 @@ import (
 func movedTo(t *testing.T, m *Member, address string) *Member {
 	t.Helper()
 	cfg := m.node.cfg
-	cfg.PeerListen, cfg.PeerAddress = address, address
+	cfg.PeerListen = address
+	cfg.PeerAddress = address
 	moved, err := open(t, cfg).Member()
 	if err != nil {
 		t.Fatal(err)
@@ -40,10 +41,12 @@ func TestNodesMove(t *testing.T) {
 	for i, m := range members {
 		members[i] = movedTo(t, m, addresses[i])
 	}
+
 	one := members[0]
 	if v, err := one.Recovery.Remains(console); err != nil || !strings.Contains(v.Doubt, "nodes locate") {
 		t.Errorf("before it is forced to continue: %+v, %v", v, err)
 	}
+
 	for _, c := range [][3]string{
 		{"node2", addresses[2], `the other side is node "node3"`}, {"node2", freeAddress(t), "refused"}, {"node2", "192.0.2.2", "host:port"},
 		{"node1", addresses[0], "is this node"}, {"node9", addresses[1], "no node"},
@@ -52,6 +55,7 @@ func TestNodesMove(t *testing.T) {
 			t.Errorf("%s at %s: %v", c[0], c[1], err)
 		}
 	}
+
 	for i, m := range members[1:] {
 		if err := one.Peers.Locate(t.Context(), console, m.Name(), addresses[1+i]); err != nil {
 			t.Fatal(err)
@@ -64,7 +68,8 @@ func TestNodesMove(t *testing.T) {
 func TestOneDirection(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2)
-	one, two := members[0], members[1]
+	one := members[0]
+	two := members[1]
 	stopAll(two)
 	cfg := two.node.cfg
 	cfg.PeerListen = freeAddress(t)
@@ -72,10 +77,13 @@ func TestOneDirection(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	nodetest.Eventually(t, "both know the direction", func() bool {
-		from, to := one.Peers.Seen("node2"), hidden.Peers.Seen("node1")
+		from := one.Peers.Seen("node2")
+		to := hidden.Peers.Seen("node1")
 		return from.Obstacle == acts.OneWay && !from.Answers && to.Obstacle == acts.OneWay && to.Answers
 	})
+
 	if v, err := one.Recovery.Remains(console); err != nil || v.Obstacle == "" || !strings.Contains(v.Nodes[1].Cause, "cannot be reached at "+cfg.PeerAddress) {
 		t.Errorf("what is left: %+v, %v", v, err)
 	}

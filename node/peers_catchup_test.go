@@ -16,7 +16,8 @@ import (
 func TestAskedNodeCatchesUp(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2)
-	a, b := members[0], members[1]
+	a := members[0]
+	b := members[1]
 	for i := range 5 {
 		index, err := a.Cluster.Apply(t.Context(), &fsm.AddInvite{Hash: fmt.Sprintf("%064x", i), Seconds: 600}, console)
 		began := time.Now()
@@ -28,7 +29,8 @@ func TestAskedNodeCatchesUp(t *testing.T) {
 		}
 	}
 
-	r, w := httptest.NewRequest(http.MethodPost, "/", nil), httptest.NewRecorder()
+	r := httptest.NewRequest(http.MethodPost, "/", nil)
+	w := httptest.NewRecorder()
 	r.Header.Set(indexHeader, "1000000")
 	b.Peers.withCatchUp(http.NotFoundHandler()).ServeHTTP(w, r)
 	if w.Code != http.StatusNotFound {

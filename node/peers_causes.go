@@ -35,6 +35,7 @@ func (p *Peers) diagnose(ctx context.Context, name string, failure error) diagno
 	case err != nil, errors.Is(failure, cluster.ErrApart):
 		return d
 	}
+
 	if claimed := p.book.Calling(name, time.Now()); claimed != "" {
 		if claimed != address {
 			if failure = p.follow(ctx, name, claimed); failure == nil {
@@ -43,7 +44,8 @@ func (p *Peers) diagnose(ctx context.Context, name string, failure error) diagno
 		}
 		return diagnosis{cause: acts.OneWay, text: fmt.Sprintf("it calls this node, but cannot be reached at %s: %s", claimed, whySilent(failure))}
 	}
-	if op, ok := errors.AsType[*net.OpError](failure); ok && op.Op == "dial" || errors.Is(failure, context.DeadlineExceeded) {
+
+	if op, ok := errors.AsType[*net.OpError](failure); (ok && op.Op == "dial") || errors.Is(failure, context.DeadlineExceeded) {
 		return d
 	}
 	if found := p.checkValidity(ctx, name, address); found.cause != "" {
@@ -58,20 +60,26 @@ func (p *Peers) checkValidity(ctx context.Context, name, address string) diagnos
 	if err != nil {
 		return diagnosis{}
 	}
+
 	pic, err := x509.ParseCertificate(own.Certificate[1])
 	if err != nil {
 		return diagnosis{}
 	}
-	began, start := p.m.node.cfg.Now(), time.Now()
+
+	began := p.m.node.cfg.Now()
+	start := time.Now()
 	other, err := p.m.link.Probe(ctx, name, address, joinPath)
 	if err != nil {
 		return diagnosis{}
 	}
+
 	there, err := time.Parse(time.RFC3339Nano, other.Header.Get(timeHeader))
 	if err != nil {
 		return diagnosis{}
 	}
-	clock, owner := compareClocks(began, there, time.Since(start)), p.m.Identity.Owner()
+
+	clock := compareClocks(began, there, time.Since(start))
+	owner := p.m.Identity.Owner()
 	for _, c := range []struct {
 		what        string
 		certificate *x509.Certificate
@@ -92,6 +100,7 @@ func (p *Peers) checkValidity(ctx context.Context, name, address string) diagnos
 			return diagnosis{acts.InvalidCertificate, c.what + " " + why, clock}
 		}
 	}
+
 	return diagnosis{}
 }
 
@@ -125,6 +134,7 @@ func whySilent(err error) string {
 	case errors.As(err, &request):
 		return request.Err.Error()
 	}
+
 	return err.Error()
 }
 

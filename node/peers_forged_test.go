@@ -14,20 +14,25 @@ import (
 func TestForgedCommand(t *testing.T) {
 	t.Parallel()
 	m := newCluster(t, 2)
-	leader, other := m[0], m[1]
+	leader := m[0]
+	other := m[1]
 	if m[0].Cluster.Status().Leader != m[0].Name() {
-		leader, other = m[1], m[0]
+		leader = m[1]
+		other = m[0]
 	}
+
 	data, err := json.Marshal(&fsm.SetRotation{Slot: "payments"})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	leader.Cluster.(*cluster.Cluster).Answer(t.Context(), other.Name(), cluster.Request{Kind: "slot.rotation", Actor: console, Data: data})
 	nodetest.Eventually(t, "the trail has the alarm of "+other.Name(), func() bool {
 		return slices.ContainsFunc(leader.State().Audit, func(e fsm.Entry) bool {
 			return e.Act == fsm.NoteForged && e.Node == other.Name() && e.Alert == fsm.AlertForged
 		})
 	})
+
 	for _, e := range leader.State().Audit {
 		if e.Act == fsm.NoteForged && e.Node == leader.Name() {
 			t.Errorf("an alarm about what was sent: %s", e.Detail)

@@ -64,7 +64,8 @@ func TestJavaKeys(t *testing.T) {
 	for n, u := range users {
 		creating.Go(func() {
 			for i := n; i < count; i += len(users) {
-				kind, pause := []string{"RSA", "EC"}[i%2], noPause
+				kind := []string{"RSA", "EC"}[i%2]
+				pause := noPause
 				if i%4 == 0 { // the key is on all nodes before it has a certificate
 					pause = untilCopied(members[n])
 				}
@@ -75,6 +76,7 @@ func TestJavaKeys(t *testing.T) {
 			}
 		})
 	}
+
 	creating.Wait()
 	created := time.Since(began)
 	if t.Failed() {
@@ -101,10 +103,12 @@ func TestJavaKeys(t *testing.T) {
 		if signed == "0" {
 			t.Errorf("%s has not signed", m.Name())
 		}
+
 		restarted := startTokenUser(t, m)
 		if got := slices.Sorted(strings.FieldsSeq(restarted.must(t, "aliases"))); !slices.Equal(got, aliases) {
 			t.Errorf("%s has the aliases %v, want %v", m.Name(), got, aliases)
 		}
+
 		works := 0
 		for _, alias := range aliases {
 			switch chain, err := restarted.ask("check", alias); {
@@ -116,6 +120,7 @@ func TestJavaKeys(t *testing.T) {
 				works++
 			}
 		}
+
 		t.Logf("%s: %d of %d aliases sign with their chain; %s verified signatures meanwhile", m.Name(), works, len(aliases), signed)
 	}
 }
@@ -131,7 +136,9 @@ func coverageGaps(m *Member, aliases []string) (gaps []string) {
 			}
 		}
 	}
-	if slices.Sort(labels); !slices.Equal(labels, aliases) {
+
+	slices.Sort(labels)
+	if !slices.Equal(labels, aliases) {
 		gaps = append(gaps, fmt.Sprintf("%s lists the keys %q", m.Name(), labels))
 	}
 	return gaps
@@ -152,6 +159,7 @@ func newJavaCA(t *testing.T) *javaCA {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	root := &x509.Certificate{Subject: pkix.Name{CommonName: "Root"}, NotBefore: time.Now(), NotAfter: time.Now().AddDate(1, 0, 0), IsCA: true, BasicConstraintsValid: true}
 	der, err := x509.CreateCertificate(rand.Reader, root, root, key.Public(), key)
 	if err == nil {
@@ -169,14 +177,17 @@ func (ca *javaCA) create(u *tokenUser, kind, alias string, pause func(spki []byt
 	if err != nil {
 		return err
 	}
+
 	spki, err := base64.StdEncoding.DecodeString(encoded)
 	if err != nil {
 		return err
 	}
+
 	public, err := x509.ParsePKIXPublicKey(spki)
 	if err != nil {
 		return err
 	}
+
 	own := &x509.Certificate{Subject: pkix.Name{CommonName: alias}, NotBefore: ca.root.NotBefore, NotAfter: ca.root.NotAfter}
 	der, err := x509.CreateCertificate(rand.Reader, own, ca.root, public, ca.key)
 	if err != nil {
@@ -185,6 +196,7 @@ func (ca *javaCA) create(u *tokenUser, kind, alias string, pause func(spki []byt
 	if err := pause(spki); err != nil {
 		return fmt.Errorf("%s on %s: %w", alias, u.node, err)
 	}
+
 	chain := base64.StdEncoding.EncodeToString(slices.Concat(der, ca.root.Raw))
 	ca.mu.Lock()
 	ca.chains[alias] = chain
@@ -228,23 +240,28 @@ func startTokenUser(t *testing.T, m *Member) *tokenUser {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	_, section, _ := strings.Cut(string(guide), "# Keys that EJBCA creates\n")
 	blocks := strings.Split(section, "```\n")
 	at := slices.IndexFunc(blocks, func(b string) bool { return strings.HasPrefix(b, "attributes(") })
 	if at < 0 {
 		t.Fatal("the guide has no attribute file")
 	}
+
 	config := filepath.Join(t.TempDir(), "pkcs11.cfg")
 	text := fmt.Sprintf("name = %s\nlibrary = %s\nslot = %d\n%s", m.Name(), m.node.cfg.Modules[0].Path, slotID(t, m, "java"), blocks[at])
 	if err := os.WriteFile(config, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	cmd := exec.CommandContext(t.Context(), hsmtest.Tool(t, "java"), "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "testdata/TokenUser.java", config)
-	cmd.Env, cmd.Stderr = newJava(t, m, "java").env, os.Stderr
+	cmd.Env = newJava(t, m, "java").env
+	cmd.Stderr = os.Stderr
 	in, err := cmd.StdinPipe()
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	out, err := cmd.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)

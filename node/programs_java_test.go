@@ -24,7 +24,8 @@ func TestJavaRoutine(t *testing.T) {
 	members := newCluster(t, 2)
 	newSlot(t, members, "java", fsm.Manual)
 	travellers(t, members[0], "java", cluster.SyncPolicy{Mode: fsm.Automatic})
-	one, two := newJava(t, members[0], "java"), newJava(t, members[1], "java")
+	one := newJava(t, members[0], "java")
+	two := newJava(t, members[1], "java")
 	defer func() {
 		if t.Failed() {
 			logSlot(t, members[0], "java")
@@ -44,14 +45,17 @@ func TestJavaRoutine(t *testing.T) {
 	if n := strings.Count(chain, "BEGIN CERTIFICATE"); n != 3 {
 		t.Fatalf("node1 has a chain of %d certificates:\n%s", n, chain)
 	}
+
 	nodetest.Eventually(t, "Java shows the same alias and chain on node2", func() bool { return two.chain("signer") == chain })
 	if _, err := two.try("keytool", "-list", "-alias", "draft"); err == nil {
 		t.Error("node2 has the alias from before, too")
 	}
+
 	two.run("jar", "--create", "--file", file("signed.jar"), "-C", dir, "request.pem")
 	if _, err := two.try("jarsigner", file("signed.jar"), "signer"); err != nil {
 		t.Fatal(err)
 	}
+
 	two.run("keytool", "-importcert", "-noprompt", "-alias", "root", "-file", file("root.pem"), "-keystore", file("trust.p12"), "-storepass:env", "PIN")
 	out := two.run("jarsigner", "-verify", "-strict", "-verbose", "-certs", "-keystore", file("trust.p12"), "-storepass:env", "PIN", file("signed.jar"))
 	if !strings.Contains(out, "CN=Signer") || !strings.Contains(out, "CN=Intermediate") {
@@ -65,7 +69,9 @@ func TestJavaFindsCreatedKey(t *testing.T) {
 	members := newCluster(t, 2)
 	newSlot(t, members, "java", fsm.Manual)
 	travellers(t, members[0], "java", cluster.SyncPolicy{Mode: fsm.Automatic})
-	one, two := members[0].Issuing, newJava(t, members[1], "java")
+	two := newJava(t, members[1], "java")
+
+	one := members[0].Issuing
 	order := issuing.Order{Wanted: issuing.Wanted{Use: issuing.ForCA, Name: "Root"}, IssuerSlot: "java"}
 	for _, label := range []string{"root", "signKey"} {
 		key, err := one.Create(t.Context(), nodetest.Console, "java", issuing.NewKey{Label: label, Type: "rsa-2048"})
@@ -75,14 +81,17 @@ func TestJavaFindsCreatedKey(t *testing.T) {
 		if err := one.Issue(t.Context(), nodetest.Console, "java", key.Fingerprint, order); err != nil {
 			t.Fatal(err)
 		}
-		order.Wanted, order.IssuerKey = issuing.Wanted{Use: issuing.ForCode, Name: "Signer"}, key.Fingerprint
+		order.Wanted = issuing.Wanted{Use: issuing.ForCode, Name: "Signer"}
+		order.IssuerKey = key.Fingerprint
 	}
+
 	nodetest.Eventually(t, "Java shows the key and its chain on node2", func() bool { return strings.Count(two.chain("signKey"), "BEGIN CERTIFICATE") == 2 })
 	dir := t.TempDir()
 	jar := filepath.Join(dir, "signed.jar")
 	if err := os.WriteFile(filepath.Join(dir, "text"), []byte("text"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	two.run("jar", "--create", "--file", jar, "-C", dir, "text")
 	if _, err := two.try("jarsigner", jar, "signKey"); err != nil {
 		t.Fatal(err)
@@ -101,6 +110,7 @@ func authorities(t testing.TB, dir string) {
 			t.Fatal(err)
 		}
 	}
+
 	for _, command := range []string{
 		"req -new -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout root.key -out root.csr -subj /CN=Root",
 		"x509 -req -in root.csr -signkey root.key -days 30 -extfile authority.ext -out root.pem",
@@ -114,6 +124,7 @@ func authorities(t testing.TB, dir string) {
 			t.Fatalf("openssl %s: %v: %s", command, err, out)
 		}
 	}
+
 	var reply []byte
 	for _, name := range []string{"signer.pem", "intermediate.pem", "root.pem"} {
 		b, err := os.ReadFile(filepath.Join(dir, name))
@@ -122,6 +133,7 @@ func authorities(t testing.TB, dir string) {
 		}
 		reply = append(reply, b...)
 	}
+
 	if err := os.WriteFile(filepath.Join(dir, "reply.pem"), reply, 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -163,7 +175,8 @@ func (j java) exec(tool string, args ...string) (string, error) {
 	j.Helper()
 	cmd := exec.Command(hsmtest.Tool(j, tool), args...)
 	var errs bytes.Buffer
-	cmd.Env, cmd.Stderr = j.env, &errs
+	cmd.Env = j.env
+	cmd.Stderr = &errs
 	out, err := cmd.Output()
 	if err != nil {
 		err = fmt.Errorf("%s %v: %w: %s%s", tool, args, err, errs.String(), out)

@@ -24,6 +24,7 @@ func TestOpenDNSSEC(t *testing.T) {
 		}
 		t.Skip("this system has no package of OpenDNSSEC, like Debian 13")
 	}
+
 	r := newRetiring(t, 2)
 	ods := newEnforcer(t, r.module)
 	ods.do("policy", "import")
@@ -31,20 +32,24 @@ func TestOpenDNSSEC(t *testing.T) {
 	for !strings.Contains(ods.keys(), "ZSK      active") || !strings.Contains(ods.keys(), "KSK      active") {
 		ods.leap()
 	}
+
 	old := ods.ids()
 	if len(old) != 2 {
 		t.Fatalf("keys of the zone:\n%s", ods.keys())
 	}
+
 	prints := r.everywhere(old...)
 	ods.do("key", "rollover", "--zone", "example.org")
 	for strings.Contains(ods.keys(), old[0]) || strings.Contains(ods.keys(), old[1]) {
 		ods.leap()
 	}
+
 	for _, fp := range prints {
 		if g := r.gone(fp); g.Due.IsZero() || g.Loss {
 			t.Errorf("node2 does not follow: %+v", g)
 		}
 	}
+
 	nodetest.Eventually(t, "node2 has followed", func() bool { return !r.has("node2", prints[0]) && !r.has("node2", prints[1]) })
 	used := ods.ids()
 	if len(used) != 2 {
@@ -74,30 +79,38 @@ func newEnforcer(t testing.TB, module ModuleConfig) enforcer {
 			t.Fatal(err)
 		}
 	}
+
 	database := exec.Command(hsmtest.Tool(t, "sqlite3"), filepath.Join(e.dir, "kasp.db"), ".read /usr/share/opendnssec/schema.sqlite", "INSERT INTO databaseVersion (version) VALUES (1)")
 	if out, err := database.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
+
 	log, err := os.Create(filepath.Join(e.dir, "log"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer log.Close()
+
 	daemon := exec.Command(hsmtest.Tool(t, "ods-enforcerd"), "-d", "-c", filepath.Join(e.dir, "conf.xml"))
-	daemon.Stdout, daemon.Stderr, daemon.Env = log, log, os.Environ()
+	daemon.Stdout = log
+	daemon.Stderr = log
+	daemon.Env = os.Environ()
 	for k, v := range module.Env {
 		daemon.Env = append(daemon.Env, k+"="+v)
 	}
+
 	if err := daemon.Start(); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
 		daemon.Process.Kill()
 		daemon.Wait()
-		if text, _ := os.ReadFile(log.Name()); t.Failed() {
+		text, _ := os.ReadFile(log.Name())
+		if t.Failed() {
 			t.Logf("OpenDNSSEC says:\n%s", text)
 		}
 	})
+
 	nodetest.Eventually(t, "OpenDNSSEC answers", func() bool { _, err := e.try("running"); return err == nil })
 	return e
 }

@@ -22,6 +22,7 @@ func (m *Member) ProposeSlot(ctx context.Context, actor fsm.Actor, preset string
 	if !known {
 		return presets.Proposal{}, acts.Refuse("a slot cannot be for %q: choose one of %s", acts.Clipped(preset), strings.Join(presets.Names(), ", "))
 	}
+
 	s := m.State()
 	slot := s.Labeled(strings.TrimSpace(n.Label))
 	if slot.Label != "" || m.Slots.Return(ctx, n).Serial != "" {
@@ -34,14 +35,17 @@ func (m *Member) ProposeSlot(ctx context.Context, actor fsm.Actor, preset string
 		}
 		return kept, nil
 	}
+
 	facts := presets.Facts{Adopted: n.Serial != "", SyncCovered: s.GuardsTravel(), NoUses: m.Slots.UsesObstacle(actor)}
 	if p.Domain {
 		facts.NoDomain = m.doubtOfDomain(ctx, n.Module)
 	}
+
 	officer := fsm.Authorize(s, actor, m.Name(), fsm.MayManageCodes, "") == nil
 	if p.Mode == fsm.Manual && len(s.Nodes) > 1 && !officer { // further tokens would wait for admission, and miss the domain
 		facts.NoDomain = cmp.Or(facts.NoDomain, "for that, somebody who is also a security officer should create the slot")
 	}
+
 	proposal := p.Propose(facts)
 	if s.Covers("", "slot.create") && len(s.Nodes) > 1 {
 		proposal.Notes = append(proposal.Notes, "A policy covers new tokens. Create the slot on one node first: that outdates the requests for the others.")
@@ -59,12 +63,14 @@ func (m *Member) doubtOfDomain(ctx context.Context, module string) string {
 	if s.Follows(&fsm.BeginAct{Domain: true}) != nil {
 		return "some nodes must be upgraded first"
 	}
+
 	module = cmp.Or(module, cmp.Or(m.Node().Modules()...))
 	if !slices.ContainsFunc(m.Overview(ctx), func(v modules.View) bool {
 		return v.Name == module && slices.ContainsFunc(v.Abilities, func(a hsm.Ability) bool { return a.Name == hsm.KeepDomain && a.OK })
 	}) {
 		return fmt.Sprintf("module %s has not passed the test for it", acts.Clipped(module))
 	}
+
 	all := m.HSMs.List(ctx, true).HSMs
 	own := slices.IndexFunc(all, func(h hsms.HSM) bool { return h.Node == m.Name() && h.Module == module })
 	for name := range s.Nodes {

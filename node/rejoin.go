@@ -43,6 +43,7 @@ func (m *Member) Rejoin(ctx context.Context, actor fsm.Actor) (Rejoined, error) 
 	if err == nil {
 		err = fsm.Authorize(m.State(), actor, m.Name(), fsm.MayManageNodes, "")
 	}
+
 	switch {
 	case m.rejoins():
 		return Rejoined{}, acts.Refuse("%s has already given up its data: restart its daemon", m.Name())
@@ -53,6 +54,7 @@ func (m *Member) Rejoin(ctx context.Context, actor fsm.Actor) (Rejoined, error) 
 	case !slices.ContainsFunc(split.Others, func(name string) bool { return m.keepsHistory(ctx, name) }):
 		return Rejoined{}, acts.Refuse("nothing was done: the other side has already given up its data for that of %s. Restart its daemons", m.Name())
 	}
+
 	loss, err := m.State().CheckRejoin(ctx, actor, split.Since)
 	if err != nil {
 		return Rejoined{}, err
@@ -60,17 +62,20 @@ func (m *Member) Rejoin(ctx context.Context, actor fsm.Actor) (Rejoined, error) 
 	if _, err := m.Identity.Signer(); err != nil {
 		return Rejoined{}, acts.Refusing(fmt.Errorf("nothing was done, because the audit log cannot be saved: %w", err))
 	}
+
 	plan := &rejoining{Dir: "before-rejoin-" + time.Now().UTC().Format("20060102T150405Z"), Common: split.Common}
 	file := filepath.Join(m.node.cfg.Dir, plan.Dir, "audit.jsonl")
 	if err := m.replica.Close(); err != nil {
 		m.log.Warn("the replicated state was not closed properly", "error", err)
 	}
+
 	last := m.replica.Position()
 	act := acts.Act{Actor: actor, Permission: fsm.MayManageNodes, Name: "cluster.rejoin", Object: "node/" + m.Name(),
 		Detail: fmt.Sprintf("its own audit entries after entry %d, up to entry %d with the hash %s, are in %s", split.Common, last.Seq, last.Hash, file)}
 	if loss != "" {
 		act.Detail = "accepted loss: " + loss + "; " + act.Detail
 	}
+
 	err = m.host.Acts.DoLocally(ctx, act, func() error {
 		if err := errors.Join(m.saveAudit(ctx, file), m.Slots.Pack(ctx, split.Since)); err != nil {
 			return err
@@ -110,7 +115,8 @@ func (m *Member) saveAudit(ctx context.Context, file string) error {
 		return err
 	}
 	return files.Replace(file, func(f *os.File) error {
-		s, w := m.State(), bufio.NewWriter(f)
+		s := m.State()
+		w := bufio.NewWriter(f)
 		return errors.Join(audit.Write(ctx, w, s, s.Audit, m.Name(), m.Identity.NodeCertificate(), pik), w.Flush())
 	})
 }
@@ -128,6 +134,7 @@ func (n *Node) finishRejoin(rec *identityRecord) error {
 	if err != nil {
 		return fmt.Errorf("setting this node's data of the cluster aside: %w", err)
 	}
+
 	n.log.Info("this node takes the data of the other nodes", "own data", dir)
 	rec.Rejoining = nil
 	return n.saveIdentity(rec)

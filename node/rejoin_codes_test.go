@@ -25,11 +25,13 @@ func shareWithTwo(t *testing.T, m *Member, label string) {
 		Nodes: []string{m.Name()}}); err != nil {
 		t.Fatal(err)
 	}
+
 	if m.State().Slots[label].Seats[m.Name()].Mode == fsm.Manual {
 		if err := m.Slots.Activate(t.Context(), console, label, []byte(manualCode)); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	together(t, func() bool { return shared(m, []*Member{m}, label, generation) }, func() { come(t, m, "anna"); come(t, m, "bert") })
 	nodetest.Eventually(t, "the node has the shares", func() bool {
 		r, _ := store.Get[struct{ Carried fsm.CarrySeat }](m.node.store, store.Seats, label)
@@ -64,6 +66,7 @@ func TestRejoinCarriesWhatOpensTokens(t *testing.T) {
 	if _, err := members[0].Cluster.Apply(t.Context(), &fsm.SetIsolation{Slot: vault, Isolated: true}, console); err != nil {
 		t.Fatal(err)
 	}
+
 	domain := members[0].State().Slots[vault].Domain.ID
 	stopAll(members...)
 	rollBack()
@@ -77,7 +80,8 @@ func TestRejoinCarriesWhatOpensTokens(t *testing.T) {
 	stopAll(members[0])
 	reopenAll(t, members[:1])
 	awaitWhole(t, members)
-	one, two := members[0], members[1]
+	one := members[0]
+	two := members[1]
 	openWithTwo(t, one, "root")
 	nodetest.Eventually(t, "the domain is back", func() bool { return one.State().Slots[vault].Seats["node1"].Domain == domain })
 	if !one.State().Slots[vault].Isolated {
@@ -99,23 +103,28 @@ func TestRejoinCarriesWhatOpensTokens(t *testing.T) {
 func TestCodesAfterSnapshot(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 3)
-	m, dir := members[2], members[2].node.cfg.Dir
+	m := members[2]
+	dir := members[2].node.cfg.Dir
+
 	must := func(err error) {
 		t.Helper()
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	code := recoveryCode(t, m)
 	newCustodians(t, m, "anna", "bert")
 	for _, label := range []string{"ca", "shared", "reshared"} {
 		newSlot(t, members[2:], label, fsm.Generated)
 	}
+
 	newSlot(t, members[2:], "manual", fsm.Manual)
 	shareWithTwo(t, m, "reshared")
 	first := backupOf(t, m)
 	stopAll(m)
-	whole, data := snapshotMachines(t, m), filepath.Join(t.TempDir(), "data")
+	whole := snapshotMachines(t, m)
+	data := filepath.Join(t.TempDir(), "data")
 	must(exec.Command("cp", "-a", dir, data).Run())
 	restart := func() { reopenAll(t, members[2:]); awaitWhole(t, members); m = members[2] }
 	restart()
@@ -139,9 +148,11 @@ func TestCodesAfterSnapshot(t *testing.T) {
 	nodetest.Eventually(t, "two codes are missing", func() bool {
 		return m.State().Slots["ca"].Seats["node3"].CodeRefused && m.State().Slots["later"].Seats["node3"].CodeRefused
 	})
+
 	restore := func(file []byte, label string) error {
 		return m.Restores.RestoreCode(t.Context(), console, bytes.NewReader(file), int64(len(file)), []byte(code), label)
 	}
+
 	for _, c := range []struct {
 		file []byte
 		want string
@@ -151,6 +162,7 @@ func TestCodesAfterSnapshot(t *testing.T) {
 			t.Errorf("want %q: %v", c.want, err)
 		}
 	}
+
 	must(errors.Join(restore(last, "ca"), restore(last, "later")))
 	stopAll(m)
 	restart()
@@ -175,7 +187,10 @@ func TestCodesAfterSnapshot(t *testing.T) {
 func TestSlotThatOnlyABackupKnows(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 1)
-	code, dir, data := recoveryCode(t, members[0]), members[0].node.cfg.Dir, filepath.Join(t.TempDir(), "data")
+	code := recoveryCode(t, members[0])
+	dir := members[0].node.cfg.Dir
+	data := filepath.Join(t.TempDir(), "data")
+
 	restart := func(between func() error) *Member {
 		stopAll(members...)
 		if err := between(); err != nil {
@@ -185,16 +200,20 @@ func TestSlotThatOnlyABackupKnows(t *testing.T) {
 		awaitWhole(t, members)
 		return members[0]
 	}
+
 	m := restart(exec.Command("cp", "-a", dir, data).Run)
 	newDomain(t, m)
 	if _, err := m.Cluster.Apply(t.Context(), &fsm.SetIsolation{Slot: vault, Isolated: true}, console); err != nil {
 		t.Fatal(err)
 	}
-	domain, file := m.State().Slots[vault].Domain.ID, backupOf(t, m)
+
+	domain := m.State().Slots[vault].Domain.ID
+	file := backupOf(t, m)
 	m = restart(func() error { return errors.Join(os.RemoveAll(dir), os.Rename(data, dir)) })
 	if err := m.Restores.RestoreCode(t.Context(), console, bytes.NewReader(file), int64(len(file)), []byte(code), vault); err != nil {
 		t.Fatal(err)
 	}
+
 	nodetest.Eventually(t, "the slot is back with its protections", func() bool {
 		slot := m.State().Slots[vault]
 		return m.Slots.IsOpen(vault) && slot.Isolated && slot.Seats["node1"].Domain == domain
@@ -214,12 +233,14 @@ func TestRejoinKeepsRelockedDomain(t *testing.T) {
 		hold(t, m, domains.Relock, string(shown), func(q *domains.Request) { q.Previous = []byte(previous) })
 		return string(shown)
 	}
+
 	first := recoveryCode(t, members[0])
 	newDomain(t, members[0])
 	awaitWhole(t, members)
 	for _, m := range members {
 		nodetest.Eventually(t, "all know the domain", func() bool { return m.State().Slots[vault].Domain.ID != "" })
 	}
+
 	stopAll(members[1:]...)
 	rollBack := snapshotMachines(t, members[1:]...)
 	reopenAll(t, members[1:])

@@ -24,13 +24,17 @@ import (
 func TestModesAfterSnapshot(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 3)
-	ctx, m, dir := t.Context(), members[2], members[2].node.cfg.Dir
+	ctx := t.Context()
+	m := members[2]
+	dir := members[2].node.cfg.Dir
+
 	must := func(err error) {
 		t.Helper()
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	seat := func(label string) cluster.Seat { return m.State().Slots[label].Seats["node3"] }
 	restart := func() { reopenAll(t, members[2:]); awaitWhole(t, members); m = members[2] }
 	newCustodians(t, m, "anna", "bert")
@@ -39,12 +43,15 @@ func TestModesAfterSnapshot(t *testing.T) {
 	for label, mode := range before {
 		newSlot(t, members[2:], label, mode)
 	}
+
 	must(m.Slots.SetMode(ctx, console, "stored", slots.Kept, []byte(manualCode), nil))
 	if seat("stored").Waits {
 		t.Error("a token waits in the mode that a person has chosen")
 	}
+
 	stopAll(m)
-	whole, data := snapshotMachines(t, m), filepath.Join(t.TempDir(), "data")
+	whole := snapshotMachines(t, m)
+	data := filepath.Join(t.TempDir(), "data")
 	must(exec.Command("cp", "-a", dir, data).Run())
 	restart()
 	nodetest.Eventually(t, "the slots open", func() bool { return len(m.Slots.Active()) == 3 })
@@ -55,6 +62,7 @@ func TestModesAfterSnapshot(t *testing.T) {
 	if seat("changed").Waits {
 		t.Error("a token waits with the code that a person has chosen")
 	}
+
 	shareWithTwo(t, m, "to-shared")
 	nodetest.Eventually(t, "a node that would get no shares refuses to replace the custodians", func() bool {
 		_, err := members[0].Custody.Replace(ctx, console, custody.NewCustody{Slot: "to-shared", Threshold: 2, Holders: []string{"anna", "bert"}})
@@ -86,6 +94,7 @@ func TestRejoinKeepsRemovedSlot(t *testing.T) {
 	for _, m := range members {
 		nodetest.Eventually(t, "all know the recovery code", func() bool { return m.State().Backup.Code.Digest() != "" })
 	}
+
 	stopAll(members[1:]...)
 	rollBack := snapshotMachines(t, members[1:]...)
 	reopenAll(t, members[1:])
@@ -107,6 +116,7 @@ func TestRejoinKeepsRemovedSlot(t *testing.T) {
 	reopenAll(t, members[:1])
 	awaitWhole(t, members)
 	newSlot(t, members[:1], vault, fsm.Generated)
+
 	nodetest.Eventually(t, "the slot is back with its protections", func() bool {
 		slot := members[0].State().Slots[vault]
 		keys := slices.Collect(maps.Values(members[0].State().Keys[vault]["node1"].Keys))

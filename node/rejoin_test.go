@@ -41,6 +41,7 @@ func snapshotMachines(t *testing.T, members ...*Member) (rollBack func()) {
 			}
 		}
 	}
+
 	each(func(machine, copied string) error { return exec.Command("cp", "-a", machine, copied).Run() })
 	return func() {
 		each(func(machine, copied string) error {
@@ -68,6 +69,7 @@ func split(t *testing.T) []*Member {
 	if err := members[0].Sync.SetPolicy(t.Context(), console, "payments", cluster.SyncPolicy{Mode: fsm.Automatic}, nil); err != nil {
 		t.Fatal(err)
 	}
+
 	stopAll(members[1:]...)
 	rollBack := snapshotMachines(t, members[1:]...)
 	reopenAll(t, members[1:])
@@ -81,9 +83,11 @@ func split(t *testing.T) []*Member {
 	rollBack()
 	reopenAll(t, members[1:])
 	nodetest.Eventually(t, "node2 and node3 make a change", func() bool { return members[1].SetVote(t.Context(), console, "node3", true) == nil })
+
 	members[0] = reopened(t, members[0])
 	for _, pair := range [][2]int{{0, 1}, {0, 2}, {1, 0}, {2, 0}} {
-		m, other := members[pair[0]], members[pair[1]].Name()
+		other := members[pair[1]].Name()
+		m := members[pair[0]]
 		nodetest.Eventually(t, m.Name()+" knows that "+other+" differs", func() bool { return m.Peers.Seen(other).Obstacle == acts.Diverged })
 	}
 	return members
@@ -100,11 +104,13 @@ func rejoined(t *testing.T, members []*Member) {
 		if len(done.Pending) != len(members)-i-1 {
 			t.Errorf("after %s, these must still give up their data: %v", m.Name(), done.Pending)
 		}
+
 		f, err := os.Open(done.AuditFile)
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer f.Close()
+
 		if v, err := audit.Verify(f, m.Identity.Owner()); err != nil || !v.Intact() || v.Entries != len(m.State().Audit) {
 			t.Errorf("the audit log of %s: %+v, %v", m.Name(), v, err)
 		}
@@ -128,13 +134,15 @@ func wantsNoAlarm(t *testing.T, members []*Member, rejoins int) {
 func TestRejoinMinority(t *testing.T) {
 	t.Parallel()
 	members := split(t)
-	one, two := members[0], members[1]
+	one := members[0]
+	two := members[1]
 	if one.Cluster.Status().Quorum || two.Peers.Seen("node1").Answers || !isOpenHere(t, one, "payments") {
 		t.Error("node1 takes part, or has closed its slot")
 	}
 	if v, err := one.Recovery.Remains(console); err != nil || !strings.Contains(v.Obstacle, "majority of the nodes is running") {
 		t.Errorf("node1 can be forced to continue: %+v, %v", v, err)
 	}
+
 	s, err := one.Divergence.Split(t.Context(), console)
 	if err != nil || s == nil {
 		t.Fatalf("%v, %v", s, err)
@@ -142,10 +150,12 @@ func TestRejoinMinority(t *testing.T) {
 	if len(s.Keys) != 2 || s.Keys[1].Key.Label != "lost" || len(s.Changes) != 2 || s.Changes[0].Object != "slot/later" || len(s.Others) != 2 {
 		t.Errorf("only on node1: %+v", s)
 	}
+
 	rejoined(t, members[:1])
 	if _, err := two.Rejoin(t.Context(), console); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "already given up") {
 		t.Errorf("both sides give up their data: %v", err)
 	}
+
 	stopAll(one)
 	members[0] = reopened(t, one)
 	awaitWhole(t, members)

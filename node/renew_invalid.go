@@ -50,7 +50,8 @@ func (rn *renewal) anyInvalid() bool {
 
 // unrecorded returns this node's certificate if it is valid and the registered one is not, and otherwise nil.
 func (rn *renewal) unrecorded() *x509.Certificate {
-	own, n := rn.m.Identity.NodeCertificate(), rn.m.State().Nodes[rn.m.Name()]
+	own := rn.m.Identity.NodeCertificate()
+	n := rn.m.State().Nodes[rn.m.Name()]
 	if pic, err := x509.ParseCertificate(own); err == nil && fsm.KeyHash(pic) == n.Key && rn.invalid(n.Identity) && !rn.invalid(own) {
 		return pic
 	}
@@ -67,20 +68,24 @@ func (rn *renewal) allowRevival() {
 // revive is the part of a renewal that works without a majority. It does nothing unless a certificate may be why there is none,
 // and otherwise succeeds once there is one again.
 func (rn *renewal) revive(ctx context.Context, actor fsm.Actor, brought *x509.Certificate) error {
-	m, own := rn.m, rn.invalid(rn.m.Identity.NodeCertificate())
-	if m.Cluster.Status().Quorum || !own && !(m.Identity.HoldsOwner() && rn.anyInvalid()) {
+	own := rn.invalid(rn.m.Identity.NodeCertificate())
+	m := rn.m
+	if m.Cluster.Status().Quorum || (!own && !(m.Identity.HoldsOwner() && rn.anyInvalid())) {
 		return nil
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(m.State().Nodes)) {
 		if err := m.node.refuseClock(m.Peers.Seen(name).Clock, name, m.Name()); err != nil {
 			return err
 		}
 	}
+
 	act := acts.Act{Actor: actor, Permission: fsm.MayManageNodes, Name: reviveAct, Object: "node/" + m.Name(), Detail: certifiedHow(brought)}
 	err := m.host.Acts.DoLocally(ctx, act, func() error {
 		m.Identity.renewing.Lock()
 		defer m.Identity.renewing.Unlock()
-		if rn.allowRevival(); own {
+		rn.allowRevival()
+		if own {
 			return rn.useValid(ctx, brought)
 		}
 		return nil
@@ -88,6 +93,7 @@ func (rn *renewal) revive(ctx context.Context, actor fsm.Actor, brought *x509.Ce
 	if err != nil {
 		return err
 	}
+
 	for end := time.Now().Add(reviveWait); own && ctx.Err() == nil && time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
 		if m.Cluster.Status().Quorum {
 			return nil
@@ -122,6 +128,7 @@ func (rn *renewal) askRevival(ctx context.Context, key crypto.Signer) (*x509.Cer
 	if err != nil {
 		return nil, err
 	}
+
 	s := rn.m.State()
 	if rn.m.Identity.HoldsOwner() {
 		der, err := rn.m.Identity.certify(s, r.Raw, rn.m.node.cfg.Now())
@@ -130,6 +137,7 @@ func (rn *renewal) askRevival(ctx context.Context, key crypto.Signer) (*x509.Cer
 		}
 		return x509.ParseCertificate(der)
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(s.Nodes)) {
 		var a certifyAnswer
 		switch {
@@ -140,6 +148,7 @@ func (rn *renewal) askRevival(ctx context.Context, key crypto.Signer) (*x509.Cer
 			return x509.ParseCertificate(a.Identity)
 		}
 	}
+
 	return nil, fmt.Errorf("no node with the owner key answers. %s If the owner key is offline, have it sign this node's request, and bring the certificate",
 		EndedRemedy(rn.m.Name()))
 }
@@ -163,11 +172,14 @@ func (rn *renewal) certifyInvalid(request []byte) ([]byte, error) {
 	if until := rn.revives.Load(); until == nil || time.Now().After(*until) {
 		return nil, fmt.Errorf("run \"keyferry identity renew\" on %s first, and then repeat this within an hour", rn.m.Name())
 	}
+
 	r, err := identity.ParseRequest(request)
 	if err != nil {
 		return nil, err
 	}
-	s, name := rn.m.State(), r.Subject.CommonName
+
+	s := rn.m.State()
+	name := r.Subject.CommonName
 	n := s.Nodes[name]
 	if n.Key != acts.DigestHex(r.RawSubjectPublicKeyInfo) || asks(s, name, r) != nil || !rn.invalid(n.Identity) {
 		return nil, errors.New("the request is not for the identity key of a member whose certificate is not valid")

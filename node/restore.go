@@ -42,6 +42,7 @@ func (n *Node) hasHSM(ctx context.Context, old backups.Secrets) (bool, error) {
 		}
 		return true, nil
 	}
+
 	return false, nil
 }
 
@@ -62,10 +63,12 @@ func (n *Node) Restore(ctx context.Context, actor fsm.Actor, code []byte, people
 			return err
 		}
 		defer done()
+
 		same, err := n.hasHSM(ctx, c.Secrets)
 		if err != nil {
 			return err
 		}
+
 		m := c.From.Manifest
 		r := cluster.Restoring{Generation: fsm.NewID(), Backup: m.ID, From: m.Node, Made: m.Created, Open: open, Keys: c.Keys}
 		var left pendingRestore
@@ -89,11 +92,13 @@ func (n *Node) commitRestore(ctx context.Context, actor fsm.Actor, rec identityR
 	if err != nil {
 		return err
 	}
+
 	r.Node = n.self(rec, fsm.KeyHash(pic))
 	r.Destinations = []string{backups.BuiltIn}
 	for _, t := range n.currentConfig().Backups {
 		r.Destinations = append(r.Destinations, t.Name)
 	}
+
 	cfg := cluster.Config{Dir: n.restoredDir(), Log: n.log, Protocol: n.cfg.Protocol, Fault: n.cfg.Fault, Write: n.cfg.Write}
 	if _, err := cluster.Restore(cfg, s, r, actor); err != nil {
 		return acts.Refusing(err)
@@ -101,10 +106,12 @@ func (n *Node) commitRestore(ctx context.Context, actor fsm.Actor, rec identityR
 	if err := c.Secrets.RestoreLocks(n.store, s.Backup); err != nil {
 		return fmt.Errorf("storing which backup key is genuine: %w", err)
 	}
+
 	rec.Cluster, rec.ClusterName, rec.Generation, rec.Complete, rec.Restoring = s.Cluster.ID, s.Cluster.Name, r.Generation, true, &left
 	if err := n.software(&rec); err != nil { // saves it
 		return err
 	}
+
 	n.cfg.Fault("restore: recorded")
 	c.Decided()
 	n.log.Warn("this node goes on with a backup, as the only node of its cluster", "cluster", s.Cluster.Name, "created", r.Made, "by", r.From)
@@ -127,6 +134,7 @@ func (n *Node) finishRestore(rec *identityRecord) error {
 			return err
 		}
 	}
+
 	if err := store.SyncDir(n.cfg.Dir); err != nil {
 		return err
 	}
@@ -143,6 +151,7 @@ func (n *Node) newHSM(ctx context.Context, rec *identityRecord, c *restore.Conte
 		return acts.Refuse("node %s has already begun to join the cluster %q, or to create it with another owner: "+
 			"finish that, or clear its data directory", n.cfg.Name, rec.ClusterName)
 	}
+
 	admin, err := n.openAdmin(ctx, rec)
 	if err != nil {
 		return err
@@ -150,6 +159,7 @@ func (n *Node) newHSM(ctx context.Context, rec *identityRecord, c *restore.Conte
 	if err := n.makeOwner(ctx, admin, rec, c.State.Cluster.Name); err != nil {
 		return err
 	}
+
 	r.Owner = rec.Owner
 	r.Vouch, err = c.Code.Vouch(c.State.Cluster.ID, rec.Owner)
 	return err
@@ -162,10 +172,12 @@ func (n *Node) resumeHSM(ctx context.Context, rec *identityRecord, c *restore.Co
 	if err != nil {
 		return nil, err
 	}
+
 	seal, err := n.sealer.Seal(sealedMLKEM, old.Seal)
 	if err != nil {
 		return nil, err
 	}
+
 	*rec = identityRecord{Module: old.Module, Serial: old.Serial, Label: old.Label, Code: code, MLKEM: seal,
 		IdentityKey: old.Identity, OwnerKey: old.Owner, HoldsOwner: old.HoldsOwner,
 		Owner: c.Own.Manifest.Owner, Identity: c.Own.Manifest.Identity}
@@ -173,6 +185,7 @@ func (n *Node) resumeHSM(ctx context.Context, rec *identityRecord, c *restore.Co
 	if err != nil {
 		return nil, acts.Refuse("the backup names the PKCS#11 module %q: give the module of this HSM that name in the configuration", old.Module)
 	}
+
 	admin := m.Token(old.Serial)
 	m.Know(old.Serial, cmp.Or(old.Label, identity.AdminLabel))
 	if err := admin.Login(ctx, bytes.Clone(old.Code), false); err != nil {
@@ -182,9 +195,11 @@ func (n *Node) resumeHSM(ctx context.Context, rec *identityRecord, c *restore.Co
 		}
 		return nil, err
 	}
+
 	if err := checkIdentityKey(ctx, admin, old.Identity, c.Own.Identity); err != nil {
 		return nil, err
 	}
+
 	for _, s := range c.Secrets.Slots {
 		s.CodeSince = c.State.Slots[s.Slot].Seats[n.cfg.Name].CodeSince
 		seat, err := s.Record(n.cfg.Name, n.sealer)
@@ -193,6 +208,7 @@ func (n *Node) resumeHSM(ctx context.Context, rec *identityRecord, c *restore.Co
 		}
 		seats = append(seats, seat)
 	}
+
 	return seats, nil
 }
 

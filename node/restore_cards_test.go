@@ -23,10 +23,12 @@ func cardAnswers(t *testing.T, request string, key *ecdh.PrivateKey) []byte {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	answer, err := asked.Answer(key)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	text, err := answer.Text()
 	if err != nil {
 		t.Fatal(err)
@@ -51,6 +53,7 @@ func requireCards(t *testing.T, m *Member) (keys []*ecdh.PrivateKey) {
 		}
 		keys = append(keys, k)
 	}
+
 	if err := m.Backups.Protect(t.Context(), console, 2, []string{"Anna", "Bob"}); err != nil {
 		t.Fatal(err)
 	}
@@ -67,6 +70,7 @@ func TestRestoreForgetsCards(t *testing.T) {
 	code := recoveryCode(t, m)
 	keys := requireCards(t, m)
 	file := downloaded(t, m)
+
 	objects := func() (n [2]int) {
 		t.Helper()
 		admin, err := m.Identity.adminToken()
@@ -79,9 +83,11 @@ func TestRestoreForgetsCards(t *testing.T) {
 		}
 		return [2]int{len(objectsOf(t, admin).Keys), len(objectsOf(t, slot).Keys)}
 	}
+
 	give := func(r restore.Opened, key *ecdh.PrivateKey) (restore.Opened, error) {
 		return m.Restores.GiveCard(t.Context(), console, r.ID, cardAnswers(t, r.Cards.Text, key))
 	}
+
 	opened := func() restore.Opened { // and the first card is read
 		t.Helper()
 		r, err := m.Restores.Open(t.Context(), console, bytes.NewReader(file), int64(len(file)), []byte(code))
@@ -93,6 +99,7 @@ func TestRestoreForgetsCards(t *testing.T) {
 		}
 		return r
 	}
+
 	before := objects()
 	unchanged := func(after string) {
 		t.Helper()
@@ -139,6 +146,7 @@ func TestCardsAreRecorded(t *testing.T) {
 	code := recoveryCode(t, m)
 	keys := requireCards(t, m)
 	file := downloaded(t, m)
+
 	recorded := func(act string, says ...string) {
 		t.Helper()
 		if !slices.ContainsFunc(m.State().Audit, func(e fsm.Entry) bool {
@@ -162,10 +170,12 @@ func TestCardsAreRecorded(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	recorded("backup.ask-cards", r.Cards.Number, "restore")
 	give := func(key *ecdh.PrivateKey) (restore.Opened, error) {
 		return m.Restores.GiveCard(t.Context(), console, r.ID, cardAnswers(t, r.Cards.Text, key))
 	}
+
 	if _, err := give(keys[0]); err != nil {
 		t.Fatal(err)
 	}
@@ -178,9 +188,11 @@ func TestCardsAreRecorded(t *testing.T) {
 	if jobs, err := m.Restores.Restore(t.Context(), console, restore.Choice{ID: r.ID, Keys: []string{"ca-2026"}}); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "Bob") {
 		t.Fatalf("a restore of keys that were not opened: %d jobs, %v", len(jobs), err)
 	}
+
 	if err := m.Slots.Activate(t.Context(), console, "demo", []byte(manualCode)); err != nil {
 		t.Fatal(err)
 	}
+
 	now, err := give(keys[1])
 	restarted := acts.IsRefusal(err) && strings.Contains(err.Error(), "open the backup again") // a login restarts a module that has run for a while
 	if !restarted && (err != nil || now.Cards.Missing != 0) {

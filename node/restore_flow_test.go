@@ -18,13 +18,15 @@ import (
 // Both HSMs survive. The first machine has the one whose node has missed a slot, and the second takes its tokens back.
 func TestGuidedRestoreWithSurvivingHSMs(t *testing.T) {
 	t.Parallel()
-	ctx, members := t.Context(), newCluster(t, 2)
+	members := newCluster(t, 2)
+	ctx := t.Context()
 	must := func(err error) {
 		t.Helper()
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	newSlot(t, members, "early", fsm.Generated)
 	own, code := saved(t, members[0])
 	nodetest.CatchUp(t, members[0], members[1])
@@ -34,19 +36,22 @@ func TestGuidedRestoreWithSurvivingHSMs(t *testing.T) {
 	fixed.Extractable = false
 	newKey(t, members[1], "late", fixed)
 	must(members[1].Keys.Look(ctx, "late"))
-	later, lost := backupOf(t, members[1]), members[1].State()
+	later := backupOf(t, members[1])
+	lost := members[1].State()
 	codes := need(members[1].Slots.Secrets())(t)
 	stopAll(members...)
 	machine := func(m *Member) *Node {
 		must(os.RemoveAll(m.node.cfg.Dir))
 		return open(t, m.node.cfg)
 	}
+
 	give := func(n *Node) restoreflow.View {
 		need(n.RestoreFlow().Add(bytes.NewReader(own)))(t)
 		need(n.RestoreFlow().Add(bytes.NewReader(later)))(t)
 		must(n.RestoreFlow().Unlock(console, []byte(code)))
 		return need(n.RestoreFlow().View(ctx, console))(t)
 	}
+
 	finish := func(n *Node) {
 		var v restoreflow.View
 		defer func() { t.Logf("%s: %+v", n.Name(), v.Steps) }()
@@ -71,7 +76,8 @@ func TestGuidedRestoreWithSurvivingHSMs(t *testing.T) {
 	remove := exec.Command(hsmtest.Tool(t, "softhsm2-util"), "--delete-token", "--token", identity.AdminLabel)
 	remove.Env = []string{"SOFTHSM2_CONF=" + members[1].node.cfg.Modules[0].Env["SOFTHSM2_CONF"]}
 	must(remove.Run())
-	second, invitation := machine(members[1]), need(m.Invite(ctx, console, "node2", time.Hour))(t)
+	second := machine(members[1])
+	invitation := need(m.Invite(ctx, console, "node2", time.Hour))(t)
 	need(second.Join(ctx, invitation.Address, invitation.Fingerprint, invitation.Code))(t)
 	give(second)
 	finish(second)
@@ -80,6 +86,7 @@ func TestGuidedRestoreWithSurvivingHSMs(t *testing.T) {
 	if seat.Serial != lost.Slots["early"].Seats["node2"].Serial || seat.Mode != fsm.Generated || seat.Waits {
 		t.Errorf("the surviving token: %+v", seat)
 	}
+
 	if now := need(need(second.Member())(t).Slots.Secrets())(t); len(now[0].Code) == 0 || !bytes.Equal(now[0].Code, codes[0].Code) {
 		t.Error("the backup no longer opens the surviving token")
 	}

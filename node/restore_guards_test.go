@@ -27,11 +27,13 @@ func TestRestoreKeepsGuards(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	apply := func(m *Member, cmd fsm.Command, by fsm.Actor) {
 		t.Helper()
 		_, err := m.Cluster.Apply(ctx, cmd, by)
 		must(err)
 	}
+
 	shareCode := func(m *Member) {
 		t.Helper()
 		nodetest.Eventually(t, "the custodians are asked", func() bool { return len(m.Custody.Needs()) == 1 })
@@ -39,6 +41,7 @@ func TestRestoreKeepsGuards(t *testing.T) {
 		come(t, m, "clara")
 		sharedEverywhere(t, []*Member{m}, "vault", 1)
 	}
+
 	lost := newCluster(t, 1)
 	old := lost[0]
 	threePeople(t, old)
@@ -54,6 +57,7 @@ func TestRestoreKeepsGuards(t *testing.T) {
 	client, err := old.Signing.Add(ctx, console, signing.NewClient{Name: "ca", Slot: "root", Uses: []string{fsm.UseCA}})
 	must(err)
 	apply(old, &fsm.SetPolicy{Act: "signing.add", Needs: 1, Role: fsm.SecurityOfficer}, console)
+
 	file, code := lastBackup(t, old)
 	restoreRoot := func(m *Member, foreign bool) {
 		t.Helper()
@@ -89,6 +93,7 @@ func TestRestoreKeepsGuards(t *testing.T) {
 	if admin, err := findAdmin(ctx, n.runningModules()[0]); err != nil || admin.Serial != "" {
 		t.Errorf("the refused restore has changed the HSM: %+v, %v", admin, err)
 	}
+
 	must(n.Restore(ctx, console, []byte(code), both))
 	m, err := n.Member()
 	must(err)
@@ -104,12 +109,15 @@ func TestRestoreKeepsGuards(t *testing.T) {
 	if err := m.Slots.Create(ctx, carl, slots.NewSlot{Label: "root", Mode: fsm.Generated, OpenAlone: true}); err == nil || !strings.Contains(err.Error(), "in manual mode before the restore") {
 		t.Fatalf("in generated mode, confirmed: %v", err)
 	}
+
 	for _, label := range []string{"root", "vault"} {
 		must(m.Slots.Create(ctx, carl, slots.NewSlot{Label: label, Mode: slots.ProposedMode(m.State().Slots[label], m.Name(), false), Code: []byte(manualCode)}))
 	}
+
 	if v, err := m.Slots.One("vault"); err != nil || !v.Waits || !v.Custodians {
 		t.Errorf("before the custodians have come: %+v, %v", v, err)
 	}
+
 	shareCode(m)
 	if !m.State().Slots["vault"].Takes(m.Name()) {
 		t.Error("the token of the custodians does not take part")

@@ -27,7 +27,8 @@ func TestSealingWaitsForTheRestore(t *testing.T) {
 	file, code := saved(t, old[0])
 	old[0].node.Close()
 
-	first, second := open(t, testConfig(t, t.TempDir(), "node7")), open(t, testConfig(t, t.TempDir(), "node8"))
+	first := open(t, testConfig(t, t.TempDir(), "node7"))
+	second := open(t, testConfig(t, t.TempDir(), "node8"))
 	must(first.Entrance().Backup().Take(bytes.NewReader(file)))
 	must(nil, first.Restore(t.Context(), console, []byte(code), anna))
 	m := first.member
@@ -43,6 +44,7 @@ func TestSealingWaitsForTheRestore(t *testing.T) {
 	if why := keysync.SealWaits(m.State(), "ca", fp); !strings.Contains(why, "checklist") {
 		t.Fatalf("the key does not wait for the checklist: %q", why)
 	}
+
 	for _, item := range []string{fsm.ItemBackup, fsm.ItemAccounts, fsm.ItemOwner} {
 		must(m.Cluster.Apply(t.Context(), &fsm.DismissItem{Item: item, Reason: "not needed"}, console))
 	}

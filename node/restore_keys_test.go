@@ -34,6 +34,7 @@ func keysBackedUp(t testing.TB, m *Member, code *backup.Code, change ...func(*ba
 			t.Fatal(err)
 		}
 	}
+
 	public, err := code.Public()
 	check(err)
 	to, err := hpke.MLKEM1024P384().NewPublicKey(public)
@@ -45,6 +46,7 @@ func keysBackedUp(t testing.TB, m *Member, code *backup.Code, change ...func(*ba
 	staged, err := os.Create(filepath.Join(t.TempDir(), "staged"))
 	check(err)
 	defer staged.Close()
+
 	w, err := backup.NewWriter(staged, public)
 	check(err)
 	left, err := m.Backups.AddKeys(t.Context(), w, lock, to)
@@ -57,6 +59,7 @@ func keysBackedUp(t testing.TB, m *Member, code *backup.Code, change ...func(*ba
 	for _, f := range change {
 		f(&manifest)
 	}
+
 	pik, err := m.Identity.Signer()
 	check(err)
 	var file bytes.Buffer
@@ -101,10 +104,12 @@ func TestKeysFromBackup(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2)
 	newSlot(t, members, "demo", fsm.Generated)
-	a, b := members[0], members[1]
+	a := members[0]
+	b := members[1]
 	for _, label := range []string{"lost", "destroyed", "stays"} {
 		newKey(t, a, "demo", ecKey(label))
 	}
+
 	fixed := ecKey("fixed")
 	fixed.Extractable = false
 	newKey(t, a, "demo", fixed)
@@ -112,6 +117,7 @@ func TestKeysFromBackup(t *testing.T) {
 	if err := a.Keys.Look(t.Context(), "demo"); err != nil {
 		t.Fatal(err)
 	}
+
 	code := backup.NewCode()
 	file, left := keysBackedUp(t, a, code)
 	if len(left) != 1 || left[0].Slot != "demo" || left[0].Keys != 1 || left[0].Why != "not extractable" {
@@ -125,6 +131,7 @@ func TestKeysFromBackup(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	prints := map[string]string{}
 	for _, k := range objectsOf(t, token).Keys {
 		prints[k.Label] = keyforms.Fingerprint(k)
@@ -134,9 +141,11 @@ func TestKeysFromBackup(t *testing.T) {
 			}
 		}
 	}
+
 	if _, err := a.Cluster.Apply(t.Context(), &fsm.DestroyKey{Slot: "demo", Key: prints["destroyed"], Label: "destroyed"}, console); err != nil {
 		t.Fatal(err)
 	}
+
 	nodetest.Eventually(t, "the keys are gone", func() bool {
 		return a.Keys.Look(t.Context(), "demo") == nil && len(a.State().Keys["demo"]["node1"].Keys) == 2
 	})
@@ -148,6 +157,7 @@ func TestKeysFromBackup(t *testing.T) {
 	if len(open.Slots) != 1 || open.Node != "node1" || open.Foreign {
 		t.Fatalf("opened %+v", open)
 	}
+
 	slot := open.Slots[0]
 	if got := labels(slot, func(k restore.Key) bool { return k.Action == keysync.ActionSkip }); !slices.Equal(got, []string{"stays"}) {
 		t.Errorf("there already: %v", got)
@@ -161,6 +171,7 @@ func TestKeysFromBackup(t *testing.T) {
 	if _, err := restoreKeys(t, a, restore.Choice{ID: open.ID}); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "only if you select them") {
 		t.Errorf("nothing is missing without a reason: %v", err)
 	}
+
 	everything := restore.Choice{ID: open.ID, Keys: []string{"lost", "destroyed"}}
 	if _, err := restoreKeys(t, a, everything); !isUnconfirmed(err, "destroyed") || !strings.Contains(fmt.Sprint(err), `"destroyed"`) {
 		t.Errorf("a destroyed key without a word about it: %v", err)
@@ -168,11 +179,13 @@ func TestKeysFromBackup(t *testing.T) {
 	if _, ordered := a.State().Destruction("demo", prints["destroyed"]); !ordered {
 		t.Error("the order to destroy is gone although nothing was restored")
 	}
+
 	everything.Destroyed = true
 	report, err := restoreKeys(t, a, everything)
 	if err != nil || report.Imported != 2 || !report.Receipt {
 		t.Fatalf("restored: %+v, %v", report, err)
 	}
+
 	for _, k := range objectsOf(t, token).Keys {
 		if want, known := prints[k.Label]; known && keyforms.Fingerprint(k) != want {
 			t.Errorf("%q is another key than before", k.Label)
@@ -183,6 +196,7 @@ func TestKeysFromBackup(t *testing.T) {
 			}
 		}
 	}
+
 	if _, ordered := a.State().Destruction("demo", prints["destroyed"]); ordered {
 		t.Error("the key that came back is still to be destroyed")
 	}
@@ -214,10 +228,13 @@ func testBackupRefused(t *testing.T, m, from *Member, good []byte, code *backup.
 	if err != nil {
 		t.Fatal(err)
 	}
-	before, hash := len(objectsOf(t, token).Keys), len(m.State().Packages)
+
+	before := len(objectsOf(t, token).Keys)
+	hash := len(m.State().Packages)
 	swapped := bytes.Clone(good)
 	swapped[len(swapped)-3000] ^= 1
 	another, _ := keysBackedUp(t, from, code, func(man *backup.Manifest) { man.Vouch = bytes.Repeat([]byte{1}, 32) })
+
 	foreignLock, _ := keysBackedUp(t, from, code, func(man *backup.Manifest) {
 		text, err := from.Backups.MakeLock(t.Context(), backup.NewCode())
 		if err != nil {
@@ -225,6 +242,7 @@ func testBackupRefused(t *testing.T, m, from *Member, good []byte, code *backup.
 		}
 		man.Lock = text
 	})
+
 	for _, c := range []struct {
 		name  string
 		file  []byte
@@ -244,6 +262,7 @@ func testBackupRefused(t *testing.T, m, from *Member, good []byte, code *backup.
 			t.Errorf("%s: %v", c.name, err)
 		}
 	}
+
 	if now := len(objectsOf(t, token).Keys); now != before || len(m.State().Packages) != hash {
 		t.Errorf("%d keys on the token, %d before", now, before)
 	}
@@ -270,26 +289,31 @@ func TestRestoreForOneSlot(t *testing.T) {
 	if _, err := m.Cluster.Apply(t.Context(), &fsm.PutAccount{Name: "carl", Hash: "$argon2id$v=19$m=8,t=1,p=1$c2FsdHNhbHQ$aGFzaGhhc2hoYXNoaGFzaA", New: true, Roles: []cluster.RoleGrant{{Role: fsm.CryptoOfficer, Slots: []string{"mine"}}}}, console); err != nil {
 		t.Fatal(err)
 	}
+
 	code := backup.NewCode()
 	file, _ := keysBackedUp(t, m, code)
 	open := func(slots ...string) (restore.Opened, error) {
 		return m.Restores.Open(t.Context(), carl, bytes.NewReader(file), int64(len(file)), code.Text(), slots...)
 	}
+
 	r, err := open()
 	if err != nil || len(r.Slots) != 2 {
 		t.Fatalf("opened %+v, %v", r, err)
 	}
+
 	for _, s := range r.Slots {
 		if (s.Problem == "") != (s.Slot == "mine") {
 			t.Errorf("slot %s: %q", s.Slot, s.Problem)
 		}
 	}
+
 	var opened []string
 	for _, e := range m.State().Audit {
 		if e.Act == "backup.open" && e.Result == fsm.Done {
 			opened = append(opened, e.Object)
 		}
 	}
+
 	if !slices.Equal(opened, []string{"slot/mine"}) {
 		t.Errorf("opened are the keys of %v", opened)
 	}
@@ -310,6 +334,7 @@ func TestRestoreInterrupted(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, have := range objectsOf(t, token).Keys {
 		if have.Label == k.Label {
 			if _, err := token.DestroyKeys(t.Context(), []hsm.Key{have}); err != nil {
@@ -317,14 +342,17 @@ func TestRestoreInterrupted(t *testing.T) {
 			}
 		}
 	}
+
 	open, err := openKeys(t, m, file, code)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	release, _ := m.Sync.Acquire("demo") // another import is at it
 	if _, err := restoreKeys(t, m, restore.Choice{ID: open.ID, Keys: []string{"one"}}); err == nil || !strings.Contains(err.Error(), "imported later") {
 		t.Errorf("while another import runs: %v", err)
 	}
+
 	release()
 	list, err := m.Sync.Packages(PackageFilter{})
 	if err != nil || len(list) != 1 || list[0].State != PackageWaiting || !list[0].ForMe {
@@ -333,6 +361,7 @@ func TestRestoreInterrupted(t *testing.T) {
 	if p, err := m.Sync.Preview(t.Context(), console, list[0].SHA256); err != nil || p.New != 1 {
 		t.Errorf("preview: %+v, %v", p, err)
 	}
+
 	job, err := m.Sync.Import(t.Context(), console, list[0].SHA256)
 	done, err := finish(t, m, job, err)
 	if err != nil || done.Report.Imported != 1 {
@@ -344,7 +373,8 @@ func TestRestoreInterrupted(t *testing.T) {
 // names who has opened the backup, and who has restored.
 func TestRestoreToAnotherCluster(t *testing.T) {
 	t.Parallel()
-	lost, fresh := newCluster(t, 1)[0], newCluster(t, 1)[0]
+	lost := newCluster(t, 1)[0]
+	fresh := newCluster(t, 1)[0]
 	newSlot(t, []*Member{lost}, "demo", fsm.Generated)
 	newSlot(t, []*Member{fresh}, "demo", fsm.Generated)
 	k := newKey(t, lost, "demo", ecKey("ca"))
@@ -354,12 +384,14 @@ func TestRestoreToAnotherCluster(t *testing.T) {
 	if err != nil || !open.Foreign {
 		t.Fatalf("opened %+v, %v", open, err)
 	}
+
 	if _, err := restoreKeys(t, fresh, restore.Choice{ID: open.ID}); !isUnconfirmed(err, "other_cluster") {
 		t.Errorf("without a word about the other cluster: %v", err)
 	}
 	if report, err := restoreKeys(t, fresh, restore.Choice{ID: open.ID, Foreign: true}); err != nil || report.Imported != 1 {
 		t.Fatalf("restored: %+v, %v", report, err)
 	}
+
 	token, err := fresh.Slots.Token("demo")
 	if err != nil {
 		t.Fatal(err)
@@ -367,6 +399,7 @@ func TestRestoreToAnotherCluster(t *testing.T) {
 	if !slices.ContainsFunc(objectsOf(t, token).Keys, func(have hsm.Key) bool { return have.Label == k.Label && bytes.Equal(have.Public, k.Public) }) {
 		t.Error("the key is not on the token of the other cluster")
 	}
+
 	for _, act := range []string{"backup.open", "backup.restore"} {
 		if !slices.ContainsFunc(fresh.State().Audit, func(e fsm.Entry) bool {
 			return e.Act == act && e.Object == "slot/demo" && e.Actor == console && strings.Contains(e.Detail, "1 key")

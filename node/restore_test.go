@@ -37,6 +37,7 @@ func threePeople(t *testing.T, m *Member) {
 	if err := m.Accounts.CreateFirst(t.Context(), first, "anna", annasPassword); err != nil {
 		t.Fatal(err)
 	}
+
 	hash := m.State().Accounts["anna"].Hash
 	for _, cmd := range []fsm.Command{
 		&fsm.PutAccount{Name: "carl", New: true, Hash: hash, Roles: []cluster.RoleGrant{{Role: fsm.CryptoOfficer}}},
@@ -94,6 +95,7 @@ func TestRestoreCluster(t *testing.T) {
 	if v, err := n.Entrance().Backup().Take(bytes.NewReader(file)); err != nil || v.Cluster != "test" || v.Node != "node1" || len(v.People) > 0 {
 		t.Fatalf("brought: %+v, %v", v, err)
 	}
+
 	v, err := n.Entrance().Backup().Preview(t.Context(), []byte(code))
 	if err != nil || len(v.People) != 3 || !slices.Equal(v.Nodes, []string{"node1", "node2"}) || v.Keys != 1 || v.SameHSM || !strings.Contains(v.Obstacle, "is not lost") {
 		t.Errorf("preview: %+v, %v", v, err)
@@ -101,9 +103,11 @@ func TestRestoreCluster(t *testing.T) {
 	if err := n.Restore(t.Context(), console, []byte(code), anna); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "is not lost") {
 		t.Errorf("while the cluster lives: %v", err)
 	}
+
 	for _, m := range members {
 		m.node.Close()
 	}
+
 	other := "0000" + code[4:]
 	for name, c := range map[string]struct {
 		code   string
@@ -123,13 +127,16 @@ func TestRestoreCluster(t *testing.T) {
 			t.Fatalf("%s: the node is a member", name)
 		}
 	}
+
 	if err := n.Restore(t.Context(), console, []byte(code), anna); err != nil {
 		t.Fatal(err)
 	}
+
 	m, err := n.Member()
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	nodetest.Eventually(t, "a leader", func() bool { return m.Cluster.Status().Quorum })
 	s := m.State()
 	if s.Cluster.ID != before.Cluster.ID || !slices.Equal(s.StillClosed(), []string{"carl", "olga"}) || len(s.Nodes) != 1 || s.Slots["payments"].Label == "" {
@@ -149,6 +156,7 @@ func TestRestoreCluster(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer f.Close()
+
 	third := open(t, testConfig(t, t.TempDir(), "node8"))
 	if _, err := third.Entrance().Backup().Take(f); err != nil {
 		t.Fatal(err)
@@ -156,6 +164,7 @@ func TestRestoreCluster(t *testing.T) {
 	if v, err := third.Entrance().Backup().Preview(t.Context(), []byte(code)); err != nil || len(v.Nodes) != 1 {
 		t.Errorf("the next backup: %+v, %v", v, err)
 	}
+
 	inv, err := m.Invite(t.Context(), console, "node8", time.Hour)
 	if err != nil {
 		t.Fatal(err)
@@ -173,10 +182,12 @@ func TestRestoreWithHSM(t *testing.T) {
 	if _, err := first.Found(t.Context(), console, "test"); err != nil {
 		t.Fatal(err)
 	}
+
 	old, err := first.Member()
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	newSlot(t, []*Member{old}, "payments", fsm.Generated)
 	key := newKey(t, old, "payments", ecKey("ca-2026"))
 	nodetest.Eventually(t, "the key is known", func() bool { return len(old.State().Keys["payments"]["node1"].Keys) == 1 })
@@ -206,6 +217,7 @@ func TestRestoreWithHSM(t *testing.T) {
 				panic(ended{})
 			}
 		}
+
 		n = open(t, cfg)
 		if _, err := n.Entrance().Backup().Take(bytes.NewReader(file)); err != nil {
 			t.Fatal(err)
@@ -213,6 +225,7 @@ func TestRestoreWithHSM(t *testing.T) {
 		if v, err := n.Entrance().Backup().Preview(t.Context(), []byte(code)); err != nil || v.Obstacle != "" || !v.SameHSM {
 			t.Errorf("preview: %+v, %v", v, err)
 		}
+
 		func() {
 			defer func() {
 				if _, ok := recover().(ended); !ok {
@@ -221,8 +234,10 @@ func TestRestoreWithHSM(t *testing.T) {
 			}()
 			n.Restore(context.Background(), console, []byte(code), anna)
 		}()
+
 		n.Close()
 	}
+
 	cfg.Fault = nil
 	n = open(t, cfg)
 	m, err := n.Member()
@@ -232,15 +247,18 @@ func TestRestoreWithHSM(t *testing.T) {
 	if !m.Identity.Owner().Equal(owner) {
 		t.Error("the cluster has another owner")
 	}
+
 	nodetest.Eventually(t, "the slot opens", func() bool {
 		v, err := m.Slots.One("payments")
 		return err == nil && v.State == fsm.Active
 	})
+
 	signWith(t, m, "payments", key)
 	nodetest.Eventually(t, "the checklist has seen the key on its token", func() bool {
 		l, err := m.Restores.Checklist()
 		return err == nil && l.Item(fsm.ItemSlots).State == "done" && l.Item(fsm.ItemKeys).State == "done" && l.Item(fsm.ItemOwner).State == "done"
 	})
+
 	if left, _ := filepath.Glob(cfg.Dir + "/*.restored"); len(left) > 0 {
 		t.Errorf("left are %v", left)
 	}

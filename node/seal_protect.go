@@ -33,6 +33,7 @@ func (m *Member) Protect(ctx context.Context, actor fsm.Actor, by string, passph
 	default:
 		return acts.Refuse("the protection must be %q, %q or %q, not %q", fsm.ByFile, fsm.ByPassphrase, fsm.ByTPM, by)
 	}
+
 	act := acts.Act{Actor: actor, Permission: fsm.MayManageCodes, Name: "node.protect", Object: "node/" + m.Name(),
 		Detail: "from " + now.Protector + " to " + by}
 	err := m.host.Acts.Do(ctx, act, func() error {
@@ -61,24 +62,29 @@ func (n *Node) UnsealBy(ctx context.Context, passphrase []byte, by fsm.Actor) er
 	defer clear(passphrase)
 	n.unsealing.Lock()
 	defer n.unsealing.Unlock()
+
 	if n.sealer.Where().Sealed == "" {
 		if _, err := n.Member(); err == nil {
 			return acts.Refuse("node %s is not sealed", n.cfg.Name)
 		}
 		return n.resume(ctx)
 	}
+
 	if left := time.Until(n.tries.Until); left > 0 {
 		return acts.Refuse("too many wrong passphrases: wait %d seconds", int(math.Ceil(left.Seconds())))
 	}
+
 	err := n.sealer.Unseal(passphrase)
 	if errors.Is(err, nodekey.ErrPassphrase) {
 		n.tries = unsealRule.Next(n.tries, time.Now())
 		n.log.Warn("a wrong passphrase was entered for the node key", "wrong in a row", n.tries.Count)
 		return acts.Refusing(err)
 	}
+
 	if err != nil {
 		return acts.Refusing(err)
 	}
+
 	wrong := n.tries.Count
 	n.tries = guess.Record{}
 	n.log.Info("the node key is open")
@@ -99,10 +105,12 @@ func (m *Member) recordUnsealing(by fsm.Actor, wrong int) {
 	if by.Kind == fsm.ByNode {
 		permission = fsm.MayTendCodes
 	}
+
 	detail := "by " + m.node.sealer.Where().Protector
 	if wrong > 0 {
 		detail += ", after " + acts.Plural(wrong, "wrong passphrase")
 	}
+
 	act := acts.Act{Actor: by, Permission: permission, Name: "node.unseal", Object: "node/" + m.Name(), Detail: detail}
 	if err := m.host.Acts.DoLocally(ctx, act, func() error { return nil }); err != nil {
 		m.log.Error("that the node key was opened is not in the audit trail", "by", by, "error", err)

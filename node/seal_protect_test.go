@@ -33,11 +33,13 @@ func startTPM(t testing.TB) string {
 	socket := filepath.Join(dir, "tpm.sock")
 	cmd := exec.Command(tool, "socket", "--tpm2", "--tpmstate", "dir="+dir, "--server", "type=unixio,path="+socket, "--flags", "not-need-init,startup-clear")
 	var out bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &out, &out
+	cmd.Stdout = &out
+	cmd.Stderr = &out
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { cmd.Process.Kill(); cmd.Wait() })
+
 	nodetest.Eventually(t, "the TPM listens", func() bool {
 		c, err := net.Dial("unix", socket)
 		if err == nil {
@@ -59,10 +61,12 @@ func TestProtect(t *testing.T) {
 	if _, err := n.Found(t.Context(), console, "test"); err != nil {
 		t.Fatal(err)
 	}
+
 	m, err := n.Member()
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	newSlot(t, []*Member{m}, "auto", fsm.Generated)
 	protect := func(by string) {
 		t.Helper()
@@ -73,6 +77,7 @@ func TestProtect(t *testing.T) {
 			t.Errorf("protected by %s, says the cluster; want %s", got, by)
 		}
 	}
+
 	has := func(files ...string) {
 		t.Helper()
 		found, _ := filepath.Glob(filepath.Join(cfg.Dir, "node.key*"))
@@ -83,11 +88,13 @@ func TestProtect(t *testing.T) {
 			t.Errorf("the files are %v, want %v", found, files)
 		}
 	}
+
 	restart := func() {
 		t.Helper()
 		n.Close()
 		n = open(t, cfg)
 	}
+
 	works := func() {
 		t.Helper()
 		if m, err = n.Member(); err != nil {
@@ -108,22 +115,26 @@ func TestProtect(t *testing.T) {
 	if _, err := n.Found(t.Context(), console, "again"); !errors.Is(err, nodekey.ErrSealed) {
 		t.Errorf("founding a cluster on a sealed node: %v", err)
 	}
+
 	if err := n.Unseal(t.Context(), []byte("another passphrase")); !acts.IsRefusal(err) || !errors.Is(err, nodekey.ErrPassphrase) {
 		t.Errorf("a wrong passphrase: %v", err)
 	}
 	if err := n.Unseal(t.Context(), []byte(testPassphrase)); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "wait") {
 		t.Errorf("at once after a wrong one: %v", err)
 	}
+
 	n.tries.Until = time.Time{}
 	if err := n.UnsealBy(t.Context(), []byte(testPassphrase), console); err != nil {
 		t.Fatal(err)
 	}
+
 	works()
 	nodetest.Eventually(t, "who has opened the node key is in the audit trail", func() bool {
 		return slices.ContainsFunc(m.State().Audit, func(e fsm.Entry) bool {
 			return e.Act == "node.unseal" && e.Actor == console && e.Object == "node/node1" && strings.Contains(e.Detail, "by passphrase, after 1 wrong passphrase")
 		})
 	})
+
 	if err := n.Unseal(t.Context(), []byte(testPassphrase)); !acts.IsRefusal(err) {
 		t.Errorf("unsealing again: %v", err)
 	}
@@ -142,6 +153,7 @@ func TestProtect(t *testing.T) {
 	if err := n.Unseal(t.Context(), nil); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "did not seal") {
 		t.Errorf("unsealing with another TPM: %v", err)
 	}
+
 	restart()
 	works()
 	protect(fsm.ByFile)
@@ -161,6 +173,7 @@ func TestKeyMissing(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	os.Remove(path)
 	if n, err := Open(t.Context(), m.node.cfg); err == nil || !strings.Contains(err.Error(), "restore node.key") {
 		t.Errorf("without its node key: %v", err)
@@ -168,6 +181,7 @@ func TestKeyMissing(t *testing.T) {
 			n.Close()
 		}
 	}
+
 	if _, err := os.Stat(path); err == nil {
 		t.Error("another node key was made")
 	}

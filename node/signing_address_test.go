@@ -20,6 +20,7 @@ func TestClientAddress(t *testing.T) {
 	if _, err := m.Cluster.Apply(t.Context(), &fsm.PutSeat{Slot: "ca", Seat: seat}, console); err != nil {
 		t.Fatal(err)
 	}
+
 	added, err := m.Signing.Add(t.Context(), console, signing.NewClient{Name: "app", Slot: "ca", PKCS11: true})
 	if err != nil {
 		t.Fatal(err)

@@ -9,7 +9,8 @@ import (
 func (m *Member) serveClients() {
 	m.objects = objects.New(m.host, objects.Dependencies{Slots: m.Slots, Keys: m.Keys, Clients: m.Signing, History: m.Issuing,
 		Answers: m.Peers.Answers, CatchUp: m.CatchUp, Changed: m.Apps.KeysChanged})
-	m.Signing.Temporary, m.Signing.Release = m.objects.Temporary, m.objects.Release
+	m.Signing.Temporary = m.objects.Temporary
+	m.Signing.Release = m.objects.Release
 	m.Remote = new(p11client.Mux)
 	m.Signing.Handle(m.Remote)
 	m.objects.Handle(m.Remote)

@@ -43,7 +43,8 @@ type pkcs11Program struct {
 
 func newPKCS11Program(t *testing.T, members []*Member, terms cluster.SigningClient) pkcs11Program {
 	t.Helper()
-	if terms.Slot = objectSlot; terms.Rights == nil {
+	terms.Slot = objectSlot
+	if terms.Rights == nil {
 		terms.Rights = []string{"sign", "create", "certificates", "rename", "delete"}
 	}
 	p := pkcs11Program{t, p11clienttest.Enroll(t, members[0].Cluster, members[0].Remote, terms), members[0]}
@@ -203,6 +204,7 @@ func TestClientObjects(t *testing.T) {
 		}
 		configs = append(configs, *c)
 	})
+
 	newSlot(t, members, objectSlot, fsm.Manual)
 	policy := func(t *testing.T, p cluster.SyncPolicy) { travellers(t, members[0], objectSlot, p) }
 	automatic := cluster.SyncPolicy{Mode: fsm.Automatic}
@@ -216,6 +218,7 @@ func TestClientObjects(t *testing.T) {
 		if n := holding(t, members, key); n < 2 {
 			t.Errorf("the key is on %d tokens", n)
 		}
+
 		p.finds(members, string(key.ID), "private: public:")
 		p.signs(key)
 		granted(p, p11client.OpRename, renaming(key, "", "signKey"))
@@ -249,7 +252,8 @@ func TestClientObjects(t *testing.T) {
 	})
 
 	t.Run("keytool", func(t *testing.T) {
-		p, other := all.in(t), newPKCS11Program(t, members, cluster.SigningClient{Name: "other"})
+		p := all.in(t)
+		other := newPKCS11Program(t, members, cluster.SigningClient{Name: "other"})
 		session := p256("", "")
 		session.Temporary = true
 		before := p.list().Version
@@ -260,12 +264,15 @@ func TestClientObjects(t *testing.T) {
 		if err := p.m.Keys.Look(t.Context(), objectSlot); err != nil {
 			t.Fatal(err)
 		}
+
 		if _, known := p.m.State().Keys[objectSlot]["node1"].Keys[temporary.Ref]; known || p.list().Version != before {
 			t.Error("a temporary key is listed")
 		}
+
 		key := granted(p, p11client.OpKeep, p11client.Keep{Key: temporary.Ref, ID: []byte("web")})[0]
 		granted(p, p11client.OpDestroy, destroying(temporary))
-		leaf, issuer := certificateFor(t, key.Value, "web", "Issuer", false), certificateFor(t, nil, "Issuer", "Issuer", true)
+		leaf := certificateFor(t, key.Value, "web", "Issuer", false)
+		issuer := certificateFor(t, nil, "Issuer", "Issuer", true)
 		chain := append(granted(p, p11client.OpStore, storing(leaf, "web", "web")), granted(p, p11client.OpStore, storing(issuer, "", "CN=Issuer"))...)
 		p.finds(members, "web", "private: public: certificate:web")
 		p.finds(members, "CN=Issuer", "certificate:")
@@ -304,6 +311,7 @@ func TestClientObjects(t *testing.T) {
 		issuer := granted(p, p11client.OpStore, storing(certificateBy(t, signer, nil, "Old", "Old", true), "", "CN=Old"))[0]
 		next := storing(certificateFor(t, key.Value, "jar", "New", false), "jar", "jar")
 		denied(p, p11client.RightDenied, "rename", p11client.OpRename, renaming(key, "jar", "jar"))
+
 		for _, refused := range []func(){
 			func() {
 				denied(p, p11client.UseDenied, "", p11client.OpStore, storing(certificateFor(t, key.Value, "jar", "New", true), "jar", "jar"))
@@ -324,6 +332,7 @@ func TestClientObjects(t *testing.T) {
 			p.finds(members, issuer.Ref[:16], "certificate:")
 			p.finds(members, "jar", "")
 		}
+
 		granted(p, p11client.OpDestroy, destroying(old))
 		granted(p, p11client.OpDestroy, destroying(issuer))
 		denied(p, p11client.Invalid, "", p11client.OpStore, storing([]byte("unrelated"), "", ""))
@@ -338,7 +347,8 @@ func TestClientObjects(t *testing.T) {
 		certify := func(key p11client.Object, label, id string) p11client.Object {
 			return granted(p, p11client.OpStore, storing(certificateFor(t, key.Value, label, label, false), label, id))[0]
 		}
-		key, foreign := granted(p, p11client.OpGenerate, p256("", ""))[0], granted(all.in(t), p11client.OpGenerate, p256("", ""))[0]
+		key := granted(p, p11client.OpGenerate, p256("", ""))[0]
+		foreign := granted(all.in(t), p11client.OpGenerate, p256("", ""))[0]
 		denied(p, p11client.RightDenied, "rename", p11client.OpRename, renaming(foreign, "", "release"))
 		granted(p, p11client.OpRename, renaming(key, "", "release"))
 		cert := certify(key, "nss", "release")
@@ -362,16 +372,21 @@ func TestClientObjects(t *testing.T) {
 	})
 
 	t.Run("the node builds the template, and a request counts once", func(t *testing.T) {
-		p, q := all.in(t), p256("once", "")
-		q.Request, q.Usage, q.PublicLabel = p11client.RequestID{1}, 0xff, "its public key"
+		p := all.in(t)
+		q := p256("once", "")
+		q.Request = p11client.RequestID{1}
+		q.Usage = 0xff
+		q.PublicLabel = "its public key"
 		key := granted(p, p11client.OpGenerate, q)[0]
 		if again := granted(p, p11client.OpGenerate, q)[0]; again.Ref != key.Ref {
 			t.Error("the repeated request has created another key")
 		}
+
 		k := keyforms.ByFingerprint(tokenObjects(t, p.m), []string{key.Ref})[key.Ref]
 		if k.Usage != hsm.UseSign || !k.Sensitive || !k.Extractable || k.Rules&hsm.NotPrivate != 0 {
 			t.Errorf("the key is %+v", k)
 		}
+
 		p.finds(members, string(key.ID), "private:once public:its public key")
 		granted(p, p11client.OpStore, p11client.Store{Object: p11client.Object{Class: p11client.PublicKey, Label: "stored", Value: key.Value}})
 		p.finds(members, string(key.ID), "private:once public:stored")
@@ -392,7 +407,9 @@ func TestClientObjects(t *testing.T) {
 				}
 			})
 		}
-		if racing.Wait(); created.Load() != 1 {
+
+		racing.Wait()
+		if created.Load() != 1 {
 			t.Errorf("%d keys were created", created.Load())
 		}
 	})
@@ -401,11 +418,13 @@ func TestClientObjects(t *testing.T) {
 		var racing sync.WaitGroup
 		for i, m := range members {
 			racing.Go(func() {
-				p, id := all.in(t).on(m), fmt.Sprint("krill-", i)
+				p := all.in(t).on(m)
+				id := fmt.Sprint("krill-", i)
 				key := granted(p, p11client.OpGenerate, p256("Krill", id))[0]
 				granted(p, p11client.OpStore, storing(certificateFor(t, key.Value, id, id, false), "Krill", id))
 			})
 		}
+
 		racing.Wait()
 		for _, m := range members {
 			nodetest.Eventually(t, "all keys and certificates with the label on "+m.Name(), func() bool {
@@ -416,9 +435,12 @@ func TestClientObjects(t *testing.T) {
 	})
 
 	t.Run("a half finished key does not block the next", func(t *testing.T) {
-		p, fabric := all.in(t), p256("BCPRV1", "BCPRV1")
-		fabric.PublicLabel, fabric.PublicID = "BCPUB1", []byte("BCPUB1")
-		left, next := granted(p, p11client.OpGenerate, fabric)[0], granted(p, p11client.OpGenerate, fabric)[0]
+		p := all.in(t)
+		fabric := p256("BCPRV1", "BCPRV1")
+		fabric.PublicLabel = "BCPUB1"
+		fabric.PublicID = []byte("BCPUB1")
+		left := granted(p, p11client.OpGenerate, fabric)[0]
+		next := granted(p, p11client.OpGenerate, fabric)[0]
 		if string(left.ID) != "BCPRV1" || len(next.ID) == 0 || string(next.ID) == "BCPRV1" || next.Label != "BCPRV1" {
 			t.Errorf("the IDs are %q and %q", left.ID, next.ID)
 		}
@@ -428,7 +450,8 @@ func TestClientObjects(t *testing.T) {
 
 	t.Run("guards", func(t *testing.T) {
 		p := all.in(t)
-		root, server := p.create("root"), p.create("server")
+		root := p.create("root")
+		server := p.create("server")
 		authority := granted(p, p11client.OpStore, storing(certificateFor(t, root.Value, "Root", "Root", true), "root", "root"))[0]
 		granted(p, p11client.OpStore, storing(certificateFor(t, server.Value, "server", "Root", false), "server", "server"))
 		newKey(t, p.m, objectSlot, hsm.KeySpec{Type: "AES", Bits: 128, Label: "secret", ID: []byte("secret"), Extractable: true})
@@ -441,14 +464,17 @@ func TestClientObjects(t *testing.T) {
 		if l := named.list(); len(l.Objects) != 4 {
 			t.Errorf("a client with one key and its chain sees %d objects", len(l.Objects))
 		}
+
 		for _, k := range tokenObjects(t, p.m).Keys {
-			if own := (p11client.Object{Class: p11client.PrivateKey, Ref: keyforms.Fingerprint(k)}); identity.IsOwn(k.ID) {
+			own := (p11client.Object{Class: p11client.PrivateKey, Ref: keyforms.Fingerprint(k)})
+			if identity.IsOwn(k.ID) {
 				p.finds(members[:1], string(k.ID), "")
 				denied(p, p11client.NoKey, "", p11client.OpRename, renaming(own, "mine", "mine"))
 				denied(p, p11client.NoKey, "", p11client.OpDestroy, destroying(own))
 				denied(p, p11client.NoKey, "", p11client.OpKeep, p11client.Keep{Key: own.Ref, Label: "mine"})
 			}
 		}
+
 		foreign := certificateFor(t, nil, "foreign", "foreign", false)
 		denied(p, p11client.Invalid, "reserved", p11client.OpGenerate, p256("", identity.TransportID))
 		denied(p, p11client.Invalid, "reserved", p11client.OpRename, renaming(server, "keyferry:x", "server"))
@@ -505,15 +531,18 @@ func TestClientObjects(t *testing.T) {
 		p.finds(members, "none", "")
 		policy(t, cluster.SyncPolicy{Mode: fsm.ByHand, Ready: 1})
 		defer policy(t, automatic)
+
 		denied(p, p11client.RightDenied, "create-single", p11client.OpGenerate, p256("alone", ""))
 		key := single.create("alone")
 		if n := holding(t, members, key); n != 1 || p.on(members[1]).list().Complete {
 			t.Errorf("the key is on %d tokens, or a node without it has a complete listing", n)
 		}
+
 		renewal := issuing.Order{Wanted: issuing.Wanted{Use: issuing.ForCA, Name: "renewed"}, SelfSigned: true, Replaces: old.Ref}
 		if err := p.m.Issuing.Issue(t.Context(), console, objectSlot, renewed.Ref, renewal); err != nil {
 			t.Fatal(err)
 		}
+
 		nodetest.Eventually(t, "node2 says what it lacks, and what is replaced", func() bool {
 			l := p.on(members[1]).list()
 			there := func(ref string) bool { return slices.Contains(l.Gaps.Elsewhere["node1"], ref) }
@@ -523,7 +552,8 @@ func TestClientObjects(t *testing.T) {
 	})
 
 	t.Run("a key that is not copied in time is destroyed", func(t *testing.T) {
-		p, wait := all.in(t), make(chan struct{})
+		p := all.in(t)
+		wait := make(chan struct{})
 		p.finds(members, "alone", "private:alone public:alone")
 		stalled.Store(&wait)
 		limit := p.m.objects.CopyLimit
@@ -537,22 +567,26 @@ func TestClientObjects(t *testing.T) {
 	})
 
 	t.Run("a frozen key", func(t *testing.T) {
-		p, closed := all.in(t), members[2]
+		p := all.in(t)
+		closed := members[2]
 		key := p.create("draft")
 		p.finds(members, "draft", "private:draft public:draft")
 		if err := closed.Slots.Deactivate(t.Context(), console, objectSlot); err != nil {
 			t.Fatal(err)
 		}
+
 		nodetest.Eventually(t, "node1 knows", func() bool { return p.m.State().Slots[objectSlot].Seats["node3"].State != fsm.Active })
 		granted(p, p11client.OpRename, renaming(key, "final", "final"))
 		pair := granted(p, p11client.OpFreeze, p11client.Freeze{Key: key.Ref})
 		if len(pair) != 2 || !pair[0].Details.Fixed || !pair[1].Details.Fixed {
 			t.Fatalf("the frozen pair: %+v", pair)
 		}
+
 		denied(p, p11client.KeyUnusable, "CKA_MODIFIABLE", p11client.OpRename, renaming(key, "other", "other"))
 		if err := closed.Slots.Activate(t.Context(), console, objectSlot, []byte(manualCode)); err != nil {
 			t.Fatal(err)
 		}
+
 		for _, m := range members {
 			nodetest.Eventually(t, m.Name()+" has one frozen pair with the new names", func() bool {
 				inv := m.State().Keys[objectSlot][m.Name()]
@@ -566,13 +600,15 @@ func TestClientObjects(t *testing.T) {
 	})
 
 	t.Run("a closed slot", func(t *testing.T) {
-		p, closed := all.in(t), members[2]
+		p := all.in(t)
+		closed := members[2]
 		key := p.create("kept")
 		old := granted(p, p11client.OpStore, storing(certificateFor(t, key.Value, "kept", "kept", false), "kept", "kept"))[0]
 		p.finds(members, "kept", "private:kept public:kept certificate:kept")
 		if err := closed.Slots.Deactivate(t.Context(), console, objectSlot); err != nil {
 			t.Fatal(err)
 		}
+
 		_, listing := request(p.on(closed), p11client.OpList, p11client.List{})
 		_, random := request(p.on(closed), p11client.OpRandom, p11client.Random{Length: 1})
 		for _, err := range []error{listing, random} {
@@ -580,6 +616,7 @@ func TestClientObjects(t *testing.T) {
 				t.Errorf("%#v, want a lasting %s", err, p11client.SlotClosed)
 			}
 		}
+
 		denied(p.on(closed), p11client.SlotClosed, "", p11client.OpGenerate, p256("closed", ""))
 		nodetest.Eventually(t, "node1 knows", func() bool { return p.m.State().Slots[objectSlot].Seats["node3"].State != fsm.Active })
 		policy(t, cluster.SyncPolicy{Mode: fsm.Automatic, Ready: 3})
@@ -590,10 +627,12 @@ func TestClientObjects(t *testing.T) {
 		if d, err := closed.Keys.Details(t.Context(), objectSlot, key.Ref); err != nil || len(d.Beside) != 1 || d.Beside[0].Subject != "CN=kept" {
 			t.Errorf("the certificate in the closed slot: %+v, %v", d.Beside, err)
 		}
+
 		granted(p, p11client.OpStore, storing(certificateFor(t, nil, "anchor", "anchor", true), "anchor", "anchor"))
 		if err := closed.Slots.Activate(t.Context(), console, objectSlot, []byte(manualCode)); err != nil {
 			t.Fatal(err)
 		}
+
 		p.finds(members, "moved", "private:moved public:kept")
 		p.finds(members, "kept", "")
 		p.finds(members, "anchor", "certificate:anchor")
@@ -623,7 +662,8 @@ func TestClientObjects(t *testing.T) {
 	})
 
 	t.Run("offline nodes, and a restart", func(t *testing.T) {
-		p, last := all.in(t), all.in(t).on(members[2])
+		p := all.in(t)
+		last := all.in(t).on(members[2])
 		session := p256("", "")
 		session.Temporary = true
 		temporary := granted(last, p11client.OpGenerate, session)[0]
@@ -634,9 +674,11 @@ func TestClientObjects(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		if err := back.Slots.Activate(t.Context(), console, objectSlot, []byte(manualCode)); err != nil {
 			t.Fatal(err)
 		}
+
 		nodetest.CatchUp(t, p.m, back)
 		p.finds([]*Member{back}, "meanwhile", "private:meanwhile public:meanwhile")
 		nodetest.Eventually(t, "the temporary key is gone", func() bool { return holding(t, []*Member{back}, temporary) == 0 })
@@ -655,9 +697,11 @@ func TestFreezingFails(t *testing.T) {
 	members := newCluster(t, 2, misbehaving(t, "node2", &faulty))
 	newSlot(t, members, objectSlot, fsm.Manual)
 	travellers(t, members[0], objectSlot, cluster.SyncPolicy{Mode: fsm.Automatic, Ready: 1})
-	p, other := newPKCS11Program(t, members, cluster.SigningClient{Name: "fabric", NewKeys: fsm.UseOther}), members[1]
+	p := newPKCS11Program(t, members, cluster.SigningClient{Name: "fabric", NewKeys: fsm.UseOther})
+	other := members[1]
 	p.finds(members, "none", "")
-	half, late := p11client.Freeze{Key: p.create("half").Ref}, p11client.Freeze{Key: p.create("late").Ref}
+	half := p11client.Freeze{Key: p.create("half").Ref}
+	late := p11client.Freeze{Key: p.create("late").Ref}
 	p.finds(members, "half", "private:half public:half")
 	p.finds(members, "late", "private:late public:late")
 	cannotCopy := hsmtest.Fault{Call: "C_CopyObject", Every: 2, Do: hsmtest.Return, Value: pkcs11.CKR_FUNCTION_NOT_SUPPORTED}

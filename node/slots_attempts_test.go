@@ -34,6 +34,7 @@ func TestTriesAtOnce(t *testing.T) {
 	m := newCluster(t, 1)[0]
 	withPerson(t, m)
 	newCustodians(t, m, "anna")
+
 	for _, c := range []struct {
 		what string
 		try  func(right bool) error
@@ -69,6 +70,7 @@ func TestTriesAtOnce(t *testing.T) {
 					looked.Add(1)
 				})
 			}
+
 			all.Wait()
 			want := int32(5)
 			if right {

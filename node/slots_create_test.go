@@ -32,10 +32,12 @@ func legacy(t testing.TB, m *Member, label string, keys ...string) *hsm.Token {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	token := other.Token(made.Serial)
 	if err := token.Login(t.Context(), []byte(manualCode), false); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, key := range keys {
 		spec := ecKey(key)
 		spec.Usage = hsm.UseSign
@@ -43,6 +45,7 @@ func legacy(t testing.TB, m *Member, label string, keys ...string) *hsm.Token {
 			t.Fatal(err)
 		}
 	}
+
 	if err := m.node.modules[0].Restart(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -67,7 +70,8 @@ func unconfirmed(t testing.TB, err error) (fields []string) {
 func TestTakeLegacyToken(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2)
-	one, two := members[0], members[1]
+	one := members[0]
+	two := members[1]
 	ctx := t.Context()
 	token := legacy(t, one, "LegacyCA", "root-ca")
 	take := slots.NewSlot{Label: "LegacyCA", Serial: token.Serial, Mode: fsm.Generated}
@@ -75,10 +79,12 @@ func TestTakeLegacyToken(t *testing.T) {
 		n.Code = []byte(manualCode)
 		return m.Slots.Create(ctx, console, n)
 	}
+
 	err := create(one, take)
 	if got := unconfirmed(t, err); !slices.Equal(got, []string{"replace_code"}) || !strings.Contains(err.Error(), "CKR_PIN_INCORRECT") {
 		t.Errorf("%v: %v", got, err)
 	}
+
 	take.Mode = fsm.Manual
 	if err := create(one, take); err != nil {
 		t.Fatal(err)
@@ -95,6 +101,7 @@ func TestTakeLegacyToken(t *testing.T) {
 	if err := one.Sync.SetPolicy(ctx, console, "LegacyCA", cluster.SyncPolicy{Mode: fsm.Automatic}, nil); err != nil {
 		t.Fatal(err)
 	}
+
 	second := legacy(t, two, "LegacyCA", "sub-ca")
 	take.Serial = second.Serial
 	nodetest.Eventually(t, "node2 knows the policy", func() bool { return two.State().Slots["LegacyCA"].Sync.ByItself() })
@@ -105,6 +112,7 @@ func TestTakeLegacyToken(t *testing.T) {
 	if open, _ := two.node.modules[0].Token(second.Serial).Holds(nil); open {
 		t.Error("the token that was not taken is open")
 	}
+
 	take.SendKeys = true
 	if err := create(two, take); err != nil {
 		t.Fatal(err)
@@ -128,12 +136,14 @@ func TestTakeLegacyToken(t *testing.T) {
 func TestGuardedElsewhere(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2)
-	one, two := members[0], members[1]
+	one := members[0]
+	two := members[1]
 	newSlot(t, members[:1], "Root", fsm.Manual)
 	nodetest.Eventually(t, "node2 knows the slot", func() bool { return len(two.State().Slots["Root"].Seats) == 1 })
 	if mode := slots.UsualMode(two.State().Slots["Root"].Seats, false); mode != fsm.Manual {
 		t.Errorf("the usual mode is %s", mode)
 	}
+
 	alone := slots.NewSlot{Label: "Root", Mode: fsm.Generated}
 	if got := unconfirmed(t, two.Slots.Create(t.Context(), console, alone)); !slices.Equal(got, []string{"open_alone"}) {
 		t.Errorf("it takes %v", got)
@@ -141,11 +151,13 @@ func TestGuardedElsewhere(t *testing.T) {
 	if err := two.Slots.Create(t.Context(), console, slots.NewSlot{Label: "Root", Mode: fsm.Shared}); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "custodians") {
 		t.Errorf("in shared mode: %v", err)
 	}
+
 	newPerson(t, one, "vera", fsm.SecurityOfficer)
 	newPerson(t, one, "otto", fsm.SecurityOfficer) // one officer alone cannot be under a policy
 	if err := one.Approvals.SetPolicy(t.Context(), console, "slot.set-mode", 1, fsm.SecurityOfficer, nil); err != nil {
 		t.Fatal(err)
 	}
+
 	alone.OpenAlone = true
 	nodetest.Eventually(t, "node2 knows the policy", func() bool { return two.State().CoveredAct("slot.set-mode") })
 	if err := two.Slots.Create(t.Context(), console, alone); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "a policy requires approval") {

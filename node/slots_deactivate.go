@@ -50,6 +50,7 @@ func (m *Member) Deactivate(ctx context.Context, actor fsm.Actor, slot string, b
 			return u, acts.Refuse("slot %q is already closed, so its keys cannot be backed up: activate it first. %s", slot, u)
 		}
 	}
+
 	u := m.Unsaved(ctx, slot)
 	return u, m.Slots.Deactivate(ctx, actor, slot)
 }

@@ -65,7 +65,8 @@ func modulesDeps(m *Member) modules.Around {
 }
 
 func backupsDeps(m *Member) backups.Around {
-	cfg, id := m.node.cfg, m.Identity
+	cfg := m.node.cfg
+	id := m.Identity
 	return backups.Around{Dir: cfg.Dir, Version: cfg.Version, Targets: m.node.currentConfig().Backups, Quiet: cfg.BackupQuiet, Slots: m.Slots, Keys: m.Sync,
 		Signer: id.Signer, Certificates: id.certificates, Admin: id.adminToken, AdminSecrets: id.secrets, Reattest: m.Slots.Reattest, Audit: m.Archive,
 		Added: m.node.outbound.Destinations()}

@@ -22,8 +22,10 @@ func TestTokenInGuardedSlot(t *testing.T) {
 	if err := m[0].Slots.Create(t.Context(), console, slots.NewSlot{Label: "rootca", Mode: fsm.Manual, Code: []byte(manualCode), Sync: fsm.Automatic}); err != nil {
 		t.Fatal(err)
 	}
+
 	newKey(t, m[0], "rootca", ecKey("root"))
-	carl, sofie := newPerson(t, m[0], "carl", fsm.CryptoOfficer), newPerson(t, m[0], "sofie", fsm.SecurityOfficer)
+	carl := newPerson(t, m[0], "carl", fsm.CryptoOfficer)
+	sofie := newPerson(t, m[0], "sofie", fsm.SecurityOfficer)
 	nodetest.Eventually(t, "node2 knows carl", func() bool { _, known := m[1].State().Accounts["carl"]; return known })
 	if err := m[1].Slots.Create(t.Context(), carl, slots.NewSlot{Label: "rootca", Mode: fsm.Manual, Code: []byte("carls own code")}); err != nil {
 		t.Fatal(err)
@@ -31,6 +33,7 @@ func TestTokenInGuardedSlot(t *testing.T) {
 	if v, err := m[1].Slots.One("rootca"); err != nil || !v.Waits {
 		t.Errorf("the new token is %+v, %v", v, err)
 	}
+
 	nodetest.Eventually(t, "node1 knows the keys that the new token receives packages with", func() bool { return m[0].State().Slots["rootca"].Seats["node2"].Receiver != "" })
 	waitFor(t, m[0], "root", "node2", coverage.LeftOut)
 	if guests := slots.Guests(m[0].State(), "rootca"); len(guests) != 1 || guests[0].Node != "node2" || !slices.Equal(guests[0].Guards, []string{"node1"}) {
@@ -42,6 +45,7 @@ func TestTokenInGuardedSlot(t *testing.T) {
 	if err := m[1].Slots.Deactivate(t.Context(), carl, "rootca"); err != nil {
 		t.Fatal(err)
 	}
+
 	nodetest.Eventually(t, "node1 knows that the slot is closed on node2", func() bool { return m[0].State().Slots["rootca"].Seats["node2"].State == fsm.Down })
 	if job, err := m[0].Custody.Activate(t.Context(), console, custody.Activation{Codes: []custody.CodeFor{{Slot: "rootca", Code: []byte(manualCode)}}}); err == nil {
 		t.Errorf("the code that people enter goes to the new token, too: %+v", job)
@@ -69,23 +73,28 @@ func TestApproversSeeTheKeys(t *testing.T) {
 		keys[label] = keyforms.Fingerprint(newKey(t, first, "demo", ecKey(label)))
 		waitFor(t, first, label, "node2", coverage.Missing)
 	}
-	anna, vera := newPerson(t, first, "anna", fsm.CryptoOfficer), newPerson(t, first, "vera", fsm.Auditor)
+
+	anna := newPerson(t, first, "anna", fsm.CryptoOfficer)
+	vera := newPerson(t, first, "vera", fsm.Auditor)
 	newPerson(t, first, "heidi", fsm.Auditor)
 	for _, act := range []string{"sync.build", "key.remove-here", "key.destroy", "seat.remove"} {
 		if err := first.Approvals.SetPolicy(t.Context(), console, act, 1, fsm.Auditor, nil); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	asked := func(what string, err error, want ...string) {
 		t.Helper()
 		e, ok := errors.AsType[*fsm.Error](err)
 		if !ok || e.Approval == "" {
 			t.Fatalf("%s: %v", what, err)
 		}
+
 		v, err := first.Approvals.Get(vera, e.Approval)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		var got []string
 		for _, k := range v.Keys {
 			if k.Slot != "demo" || k.Fingerprint != keys[k.Label] {
@@ -93,15 +102,19 @@ func TestApproversSeeTheKeys(t *testing.T) {
 			}
 			got = append(got, k.Label)
 		}
-		if slices.Sort(got); !slices.Equal(got, want) {
+
+		slices.Sort(got)
+		if !slices.Equal(got, want) {
 			t.Errorf("%s: an approver sees the keys %v, want %v", what, got, want)
 		}
 	}
+
 	for label := range keys {
 		_, err := first.Sync.Build(t.Context(), anna, "demo", []string{"node2"}, label)
 		asked("a package of "+label, err, label)
 		asked("to remove "+label, first.Keys.RemoveHere(t.Context(), anna, "demo", keys[label], label, true), label)
 	}
+
 	_, err := first.Sync.Build(t.Context(), anna, "demo", nil)
 	asked("a package of both", err, "root-ca", "tls-test")
 	_, err = first.Cluster.Apply(t.Context(), &fsm.DestroyKey{Slot: "demo", Key: keys["root-ca"], Label: "root-ca"}, anna)

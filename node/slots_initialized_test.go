@@ -20,6 +20,7 @@ func TestInitializedByOthers(t *testing.T) {
 	const officer, changed = "officer-0123456789", "another code of it"
 	var faulty *hsmtest.Faulty
 	m := newCluster(t, 1, misbehaving(t, "node1", &faulty))[0]
+
 	soft := m.node.cfg.Modules[0]
 	tool := func(args ...string) {
 		t.Helper()
@@ -37,6 +38,7 @@ func TestInitializedByOthers(t *testing.T) {
 			}
 		}
 	}
+
 	modes := map[string]string{"kept": slots.Kept, "manual": fsm.Manual}
 	for label, mode := range modes {
 		made, err := m.node.modules[0].InitToken(t.Context(), label, []byte(officer), []byte(manualCode))
@@ -49,6 +51,7 @@ func TestInitializedByOthers(t *testing.T) {
 		newKey(t, m, label, ecKey("in "+label))
 		waitFor(t, m, "in "+label, "node1", coverage.Present)
 	}
+
 	before := faulty.Logins(t)
 	for label := range modes {
 		tool("--init-token", "--token-label", label, "--label", label)
@@ -60,9 +63,11 @@ func TestInitializedByOthers(t *testing.T) {
 			return seat.State == fsm.Down && strings.Contains(seat.Reason, "initialized the token again")
 		})
 	}
+
 	if slices.ContainsFunc(m.Keys.Coverage(), func(k coverage.KeyCoverage) bool { return k.Nodes["node1"] == coverage.Present }) {
 		t.Errorf("present: %+v", m.Keys.Coverage())
 	}
+
 	tool("--init-pin", "--token-label", "kept", "--login", "--login-type", "so", "--new-pin", changed)
 	for range 2 {
 		if err := m.node.modules[0].Restart(t.Context()); err != nil {
@@ -70,9 +75,11 @@ func TestInitializedByOthers(t *testing.T) {
 		}
 		m.Slots.Nudge()
 	}
+
 	if n := faulty.Logins(t, slotID(t, m, "kept"), slotID(t, m, "manual")) - before; n > 2 {
 		t.Errorf("two tokens got the old code %d times", n)
 	}
+
 	for label := range modes {
 		if err := m.Slots.Activate(t.Context(), console, label, []byte(changed)); err != nil {
 			t.Fatal(err)

@@ -46,9 +46,11 @@ func TestKeptCode(t *testing.T) {
 				n.Code = []byte(device.Code)
 				return m.Slots.Create(t.Context(), console, n)
 			}
+
 			if err := create(); !acts.IsRefusal(err) || !strings.Contains(err.Error(), reason) || !strings.Contains(err.Error(), "stored mode") {
 				t.Fatalf("a generated code: %v", err)
 			}
+
 			n.Mode = slots.Kept
 			if name == "cloudhsm" || name == "yubihsm2" {
 				n.Code = []byte("a code without a user")
@@ -56,9 +58,11 @@ func TestKeptCode(t *testing.T) {
 					t.Errorf("a code of another form: %v", err)
 				}
 			}
+
 			if err := create(); err != nil {
 				t.Fatal(err)
 			}
+
 			seat := func() cluster.Seat { return m.State().Slots["ManagementCA"].Seats["node1"] }
 			nodetest.Eventually(t, "the slot is open, and the cluster knows how", func() bool { return seat().State == fsm.Active && seat().Kept && seat().Mode == fsm.Manual })
 			for what, err := range map[string]error{
@@ -103,11 +107,13 @@ func TestKeptCode(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			err = maker.Token(info.Tokens[0].Serial).SetCode(t.Context(), []byte(device.Code), slices.Clone(changed))
 			maker.Close()
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			time.Sleep(hsm.Recent) // a module that is younger counts as one that has seen the change
 			if err := m.Slots.TryCode(t.Context(), console, "ManagementCA"); err == nil {
 				t.Error("the old code is still right")
@@ -121,6 +127,7 @@ func TestKeptCode(t *testing.T) {
 			if v, _ := m.Slots.One("ManagementCA"); v.CodeRefused || !v.Kept || v.State != fsm.Active {
 				t.Errorf("after the new code was entered: %+v", v)
 			}
+
 			if err := m.Slots.SetMode(t.Context(), console, "ManagementCA", fsm.Manual, nil, nil); err != nil {
 				t.Fatal(err)
 			}

@@ -21,26 +21,32 @@ func TestLevelKeepsKeys(t *testing.T) {
 	t.Parallel()
 	var token hsm.TokenInfo
 	var tool hsm.Config
+
 	device, put := besides(t, "nshield", &token, &tool)
 	members := newCluster(t, 2, func(c *Config) {
 		if c.Name == "node1" {
 			put(c)
 		}
 	})
-	one, two := members[0], members[1]
+
+	one := members[0]
+	two := members[1]
 	if err := one.Slots.Create(t.Context(), console, NewSlot{Label: "demo", Module: "nshield", Serial: token.Serial, Mode: slots.Kept, Code: []byte(device.Code), Sync: fsm.ByHand}); err != nil {
 		t.Fatal(err)
 	}
 	if err := two.Slots.Create(t.Context(), console, NewSlot{Label: "demo", Mode: fsm.Generated, OpenAlone: true}); err != nil {
 		t.Fatal(err)
 	}
+
 	nodetest.Eventually(t, "node1 knows that the token of node2 is software", func() bool {
 		seat := one.State().Slots["demo"].Seats["node2"]
 		return seat.Level == fsm.LevelSoftware && seat.Software && seat.Receiver != ""
 	})
+
 	if seat := one.State().Slots["demo"].Seats["node1"]; seat.Level != 0 || seat.Software {
 		t.Errorf("the HSM has the level %d, software %v", seat.Level, seat.Software)
 	}
+
 	newKey(t, one, "demo", ecKey("ca"))
 	waitFor(t, one, "ca", "node1", coverage.Present)
 	job, err := one.Sync.Build(t.Context(), console, "demo", nil) // nobody has set a level
@@ -50,6 +56,7 @@ func TestLevelKeepsKeys(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	list, err := one.Sync.List()
 	if err != nil || len(list) != 1 {
 		t.Fatalf("%d packages, %v", len(list), err)
@@ -65,6 +72,7 @@ func TestLevelKeepsKeys(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer file.Close()
+
 	brought, err := two.Sync.Stage(t.Context(), console, file)
 	if err != nil {
 		t.Fatal(err)
@@ -78,11 +86,13 @@ func TestLevelKeepsKeys(t *testing.T) {
 	if _, err := one.Sync.Build(t.Context(), console, "demo", []string{"node2"}); err == nil || !strings.Contains(err.Error(), why) {
 		t.Errorf("a new package: %v", err)
 	}
+
 	travellers(t, one, "demo", cluster.SyncPolicy{Mode: fsm.Automatic})
 	nodetest.Eventually(t, "coverage names the level", func() bool {
 		k := one.Keys.Coverage()
 		return len(k) == 1 && k[0].Nodes["node2"] == coverage.Missing && k[0].Ways["node2"] == coverage.WayBlocked && strings.Contains(k[0].Reasons["node2"], why)
 	})
+
 	newKey(t, two, "demo", ecKey("up")) // to a higher level keys go
 	waitFor(t, two, "up", "node1", coverage.Present)
 	if _, has := one.State().Keys["demo"]["node2"].Keys[one.Keys.Coverage()[0].Key.Fingerprint]; has {
@@ -101,6 +111,7 @@ func TestLevelKeepsKeys(t *testing.T) {
 	if opened, err = openKeys(t, one, saved, code); err != nil || opened.Slots[0].Problem != "" {
 		t.Errorf("the same backup on the HSM: %+v, %v", opened, err)
 	}
+
 	if _, err := one.Slots.SetLevel(t.Context(), console, "demo", "node1", 0); err != nil {
 		t.Fatal(err)
 	}

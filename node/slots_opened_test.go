@@ -17,6 +17,7 @@ func TestSinceOpened(t *testing.T) {
 	m := newCluster(t, 1)[0]
 	newSlot(t, []*Member{m}, "first", fsm.Manual)
 	newSlot(t, []*Member{m}, "second", fsm.Manual)
+
 	view := func(label string) slots.View {
 		t.Helper()
 		v, err := m.Slots.One(label)
@@ -25,6 +26,7 @@ func TestSinceOpened(t *testing.T) {
 		}
 		return v
 	}
+
 	before := view("first")
 	if before.Since.IsZero() || !before.Since.Equal(before.Opened) || before.By != "console/root" {
 		t.Fatalf("the first slot is open since %v, by %s; it was opened %v", before.Since, before.By, before.Opened)
@@ -32,26 +34,32 @@ func TestSinceOpened(t *testing.T) {
 	if err := m.Slots.Deactivate(t.Context(), console, "second"); err != nil {
 		t.Fatal(err)
 	}
+
 	nodetest.Eventually(t, "the cluster knows who closed it", func() bool { return m.State().Slots["second"].Seats["node1"].ClosedBy == "console/root" })
 	closed := view("second").Since
 	if err := m.Slots.Activate(t.Context(), console, "second", []byte(manualCode)); err != nil { // with a new process of the module
 		t.Fatal(err)
 	}
+
 	nodetest.Eventually(t, "the cluster knows that it is open", func() bool {
 		seat := m.State().Slots["second"].Seats["node1"]
 		return seat.ClosedBy == "" && seat.State == fsm.Active
 	})
+
 	if v := view("second"); !v.Since.After(closed) || v.ClosedBy != "" {
 		t.Errorf("the second slot is open since %v, and was closed at %v by %q", v.Since, closed, v.ClosedBy)
 	}
+
 	pid := m.node.modules[0].PID()
 	if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
+
 	nodetest.Eventually(t, "the module runs again", func() bool {
 		now := m.node.modules[0].PID()
 		return now != 0 && now != pid && view("first").State == fsm.Active
 	})
+
 	if after := view("first"); !after.Since.Equal(before.Since) || after.By != before.By {
 		t.Errorf("the first slot is open since %v by %s; it was %v by %s", after.Since, after.By, before.Since, before.By)
 	}

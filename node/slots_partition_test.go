@@ -14,18 +14,22 @@ import (
 func TestSlotIsForSomeKeys(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2)
-	one, two := members[0], members[1]
+	one := members[0]
+	two := members[1]
+
 	for _, m := range members {
 		if err := m.Slots.Create(t.Context(), console, NewSlot{Label: "ca", Mode: fsm.Generated, OpenAlone: true, Sync: fsm.ByHand}); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	kind := func(fp, want string) {
 		t.Helper()
 		if got := one.State().KeyKind("ca", fp); got != want {
 			t.Errorf("the key is for %s, want %s", got, want)
 		}
 	}
+
 	limit := func(uses ...string) {
 		t.Helper()
 		p, err := one.Slots.SetPartition(t.Context(), console, &fsm.SetPartition{Slot: "ca", Uses: uses, Accounts: fsm.AllAccounts})
@@ -33,25 +37,30 @@ func TestSlotIsForSomeKeys(t *testing.T) {
 			t.Fatalf("%+v, %v", p, err)
 		}
 	}
+
 	says := func(what string, err error, want string) {
 		t.Helper()
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", what, err, want)
 		}
 	}
+
 	root, err := one.Issuing.Create(t.Context(), console, "ca", issuing.NewKey{Label: "root"})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	kind(root.Fingerprint, fsm.UseCA)
 	responder, err := one.Issuing.Create(t.Context(), console, "ca", issuing.NewKey{Label: "ocsp", Kind: fsm.UseOCSP})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	kind(responder.Fingerprint, fsm.UseOCSP)
 	if s, err := one.Issuing.Status(t.Context(), "ca", responder.Fingerprint); err != nil || s.Next.Use != issuing.ForOCSP {
 		t.Errorf("its certificate is proposed for %q, %v", s.Next.Use, err)
 	}
+
 	tls := issuing.Order{Wanted: issuing.Wanted{Use: issuing.ForTLS, Hosts: []string{"a.example"}}}
 	if err := one.Issuing.Issue(t.Context(), console, "ca", responder.Fingerprint, tls); err != nil {
 		t.Fatal(err)
@@ -76,17 +85,20 @@ func TestSlotIsForSomeKeys(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	limit(fsm.UseOther) // while the package is on its way
 	nodetest.Eventually(t, "node2 knows that", func() bool { return len(two.State().Slots["ca"].Partition.Uses) == 1 })
 	list, err := one.Sync.List()
 	if err != nil || len(list) != 1 {
 		t.Fatalf("%d packages, %v", len(list), err)
 	}
+
 	file, err := one.Sync.File(list[0])
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer file.Close()
+
 	brought, err := two.Sync.Stage(t.Context(), console, file)
 	if err != nil {
 		t.Fatal(err)

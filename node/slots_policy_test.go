@@ -18,10 +18,12 @@ import (
 func TestSlotSync(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2)
-	a, b := members[0], members[1]
+	a := members[0]
+	b := members[1]
 	create := func(m *Member, label, sync string) error {
 		return m.Slots.Create(t.Context(), console, slots.NewSlot{Label: label, Mode: fsm.Generated, Sync: sync})
 	}
+
 	if usual := slots.UsualSync(a.State(), "CA"); usual != fsm.Automatic {
 		t.Errorf("a new slot is %q", usual)
 	}
@@ -31,6 +33,7 @@ func TestSlotSync(t *testing.T) {
 	if err := create(a, "CA", fsm.OnApproval); err != nil {
 		t.Fatal(err)
 	}
+
 	nodetest.Eventually(t, "node2 knows the slot", func() bool { _, err := b.Sync.Policy("CA"); return err == nil })
 	if err := create(b, "CA", fsm.Automatic); !acts.IsRefusal(err) || !strings.Contains(err.Error(), `mode "approval"`) {
 		t.Errorf("another mode on the second node: %v", err)
@@ -41,6 +44,7 @@ func TestSlotSync(t *testing.T) {
 	if err := create(b, "CA", ""); err != nil {
 		t.Fatal(err)
 	}
+
 	p, err := b.Sync.Policy("CA")
 	if err != nil || p.Mode != fsm.OnApproval || p.Version == 0 || p.By == "" {
 		t.Fatalf("the policy is %+v, %v", p, err)
@@ -66,9 +70,11 @@ func TestSlotSync(t *testing.T) {
 			t.Errorf("%s, only looked at: %v", what, err)
 		}
 	}
+
 	if err := a.Sync.SetPolicy(t.Context(), console, "nix", cluster.SyncPolicy{Mode: fsm.Automatic}, nil); !errors.Is(err, fsm.NotFound) {
 		t.Errorf("no such slot: %v", err)
 	}
+
 	good := cluster.SyncPolicy{Mode: fsm.Automatic, Nodes: []string{"node2", "node1", "node2"}, Types: []string{"RSA", "EC", "RSA"}, Most: 7, Ready: 2, By: "mallory", Version: 99}
 	if err := b.Sync.SetPolicy(t.Context(), console, "CA", good, &p.Version); err != nil {
 		t.Fatal(err)
@@ -79,6 +85,7 @@ func TestSlotSync(t *testing.T) {
 	if err := b.Sync.SetPolicy(t.Context(), console, "CA", good, &p.Version); !errors.Is(err, fsm.Changed) {
 		t.Errorf("a policy that was changed meanwhile: %v", err)
 	}
+
 	for _, c := range []keysync.Choice{{Slot: "CA", All: true}, {Slot: "nix", All: true}} {
 		if _, err := a.Sync.Release(t.Context(), console, c); !acts.IsRefusal(err) {
 			t.Errorf("release of nothing in %s: %v", c.Slot, err)

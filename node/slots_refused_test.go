@@ -58,6 +58,7 @@ func TestRefusedSlotIsUndone(t *testing.T) {
 			t.Fatal(err)
 		}
 	}))
+
 	create := slots.NewSlot{Label: "ca", Mode: fsm.Generated}
 	err := m.Slots.Create(ctx, console, create)
 	stored.Store(nil)

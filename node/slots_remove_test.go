@@ -25,6 +25,7 @@ func TestRemoveSlot(t *testing.T) {
 	if _, err := n.Found(t.Context(), console, "test"); err != nil {
 		t.Fatal(err)
 	}
+
 	m, _ := n.Member()
 	ctx := t.Context()
 	newSlot(t, []*Member{m}, "IssuinCA", fsm.Generated) // mistyped, and noticed at once
@@ -44,23 +45,28 @@ func TestRemoveSlot(t *testing.T) {
 	if _, err := m.Cluster.Apply(ctx, &fsm.PutApp{App: fsm.App{Name: "ejbca", Slots: []string{"CA"}, Restart: cluster.Restart{Kind: fsm.RestartNone}}}, console); err != nil {
 		t.Fatal(err)
 	}
+
 	_, err = m.Slots.Remove(ctx, console, "CA", false)
 	if got := unconfirmed(t, err); !slices.Equal(got, []string{"confirm"}) || !strings.Contains(err.Error(), "root-ca") || !strings.Contains(err.Error(), "ejbca") {
 		t.Errorf("%v: %v", got, err)
 	}
+
 	first, err := m.Slots.Remove(ctx, console, "CA", true)
 	if err != nil || first.Keys != 1 || len(first.Alone) != 1 {
 		t.Fatalf("%+v, %v", first, err)
 	}
+
 	n.Close()
 	m, err = open(t, cfg).Member()
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	nodetest.Eventually(t, "the node has a leader", func() bool { return m.Cluster.Status().Quorum })
 	if here := m.Slots.Here(); len(here) > 0 {
 		t.Errorf("after a restart the slot is back: %+v", here)
 	}
+
 	nodetest.Eventually(t, "the cluster knows no slot", func() bool { return len(m.State().Slots) == 0 })
 	comesBack := func(n slots.NewSlot, mode string) {
 		t.Helper()
@@ -73,6 +79,7 @@ func TestRemoveSlot(t *testing.T) {
 		}
 		waitFor(t, m, "root-ca", "node1", coverage.Present)
 	}
+
 	comesBack(slots.NewSlot{Mode: fsm.Generated}, fsm.Generated)
 	if p := m.State().Slots["CA"].Sync; p.ByItself() {
 		t.Errorf("its keys travel without anybody's word: %+v", p)
@@ -80,6 +87,7 @@ func TestRemoveSlot(t *testing.T) {
 	if _, err := m.Slots.Remove(ctx, console, "CA", true); err != nil {
 		t.Fatal(err)
 	}
+
 	comesBack(slots.NewSlot{Mode: fsm.Manual, Code: []byte(manualCode)}, fsm.Manual)
 	if l, err := m.Slots.Remove(ctx, console, "CA", true); err != nil || l.Keeps {
 		t.Errorf("%+v, %v", l, err)
@@ -95,20 +103,24 @@ func TestRemoveSlot(t *testing.T) {
 func TestRemoveSlotWithoutToken(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2)
-	one, two := members[0], members[1]
+	one := members[0]
+	two := members[1]
 	newSlot(t, members, "CA", fsm.Generated)
 	old, err := two.Slots.One("CA")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	deleteToken(t, two, old.Serial)
 	if err := two.node.modules[0].Restart(t.Context()); err != nil {
 		t.Fatal(err)
 	}
+
 	nodetest.Eventually(t, "node2 notices", func() bool { v, _ := two.Slots.One("CA"); return v.State != fsm.Active })
 	if _, err := two.Slots.Remove(t.Context(), console, "CA", true); err != nil {
 		t.Fatal(err)
 	}
+
 	nodetest.Eventually(t, "node1 knows", func() bool { return len(one.State().Slots["CA"].Seats) == 1 })
 	newKey(t, one, "CA", ecKey("made-meanwhile"))
 	if err := two.Slots.Create(t.Context(), console, slots.NewSlot{Label: "CA", Mode: fsm.Generated}); err != nil {
@@ -123,10 +135,12 @@ func TestRemoveSlotWithoutToken(t *testing.T) {
 	if err := two.Slots.Create(t.Context(), console, byHand); err != nil {
 		t.Fatal(err)
 	}
+
 	l, err := two.Slots.Remove(t.Context(), console, "by-hand", false)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	deleteToken(t, two, l.Serial) // which the module does not notice
 	byHand.Code = []byte(manualCode)
 	if err := two.Slots.Create(t.Context(), console, byHand); err != nil {
@@ -160,6 +174,7 @@ func TestRemoveSlotByOthersLeave(t *testing.T) {
 	for _, label := range []string{"CA", "empty"} {
 		newSlot(t, []*Member{m}, label, fsm.Generated)
 	}
+
 	newKey(t, m, "CA", ecKey("root-ca"))
 	waitFor(t, m, "root-ca", "node1", coverage.Present)
 	if err := m.Approvals.SetPolicy(ctx, console, "key.destroy", 1, fsm.SecurityOfficer, nil); err != nil {
@@ -168,6 +183,7 @@ func TestRemoveSlotByOthersLeave(t *testing.T) {
 	if _, err := m.Slots.Remove(ctx, anna, "empty", false); err != nil {
 		t.Errorf("an empty slot: %v", err)
 	}
+
 	_, err := m.Slots.Remove(ctx, anna, "CA", true)
 	e, ok := errors.AsType[*fsm.Error](err)
 	if !ok || e.Code != fsm.NeedsApproval || e.Approval == "" {
@@ -179,6 +195,7 @@ func TestRemoveSlotByOthersLeave(t *testing.T) {
 	if _, err := m.Slots.Remove(ctx, anna, "CA", true); err != nil || len(m.Slots.Here()) > 0 {
 		t.Errorf("once it was approved: %v", err)
 	}
+
 	vic := newPerson(t, m, "vic", fsm.CryptoUser)
 	newSlot(t, []*Member{m}, "third", fsm.Generated)
 	if _, err := m.Slots.Remove(ctx, vic, "third", true); !errors.Is(err, fsm.Denied) {

@@ -67,7 +67,7 @@ func (d desk) holds(slot, fp, kind string) {
 	d.Helper()
 	nodetest.Eventually(d, "slot "+slot+" has the key, for "+kind, func() bool {
 		h, listed := d.m.State().Keys[slot][d.m.Name()].Keys[fp]
-		return listed && (h.Use == kind || h.Use == "" && kind == fsm.UseOther)
+		return listed && (h.Use == kind || (h.Use == "" && kind == fsm.UseOther))
 	})
 }
 
@@ -135,11 +135,13 @@ func TestTakeBackInManualMode(t *testing.T) {
 			_, err := d.m.Slots.Forget(t.Context(), d.sofie, label, true)
 			d.must(err)
 		}
+
 		own := slots.NewSlot{Label: label, Mode: fsm.Manual, Code: []byte(manualCode)}
 		err := d.create(d.carl, own)
 		if _, absent := d.m.Slots.One(label); absent == nil {
 			t.Fatalf("%s: the token came back without an approval: %v", label, err)
 		}
+
 		d.approve(err)
 		d.must(d.create(d.carl, own))
 		d.seated(label, serial, fsm.Manual)
@@ -163,12 +165,14 @@ func TestTakeBackDuringUpgrade(t *testing.T) {
 	if l.Memory() != "" {
 		t.Errorf("nothing is remembered, but people read: %s", l.Memory())
 	}
+
 	refused := func(actor fsm.Actor) {
 		t.Helper()
 		if err := d.create(actor, slots.NewSlot{Label: "ca", Mode: fsm.Manual, Code: []byte(manualCode)}); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "in generated mode") {
 			t.Fatalf("manual mode for %s: %v", actor, err)
 		}
 	}
+
 	refused(d.carl)
 	d.policy("slot.set-mode")
 	refused(console)
@@ -192,6 +196,7 @@ func TestTakeOverInAnotherMode(t *testing.T) {
 		d.must(d.create(d.carl, n))
 		d.seated(mode, n.Serial, mode)
 	}
+
 	d.remove(d.carl, n.Label)
 	d.policy("slot.set-mode")
 	n.Mode = d.m.Slots.Return(t.Context(), slots.NewSlot{Label: n.Label, Serial: n.Serial}).Mode
@@ -223,7 +228,8 @@ func TestTokenComesBackElsewhere(t *testing.T) {
 	d.remove(d.carl, "plain")
 
 	nodetest.CatchUp(t, members[0], members[1])
-	d.m, n.Label = members[1], "moved"
+	d.m = members[1]
+	n.Label = "moved"
 	d.must(d.m.node.modules[0].Restart(t.Context()))
 	asked := d.create(d.carl, n)
 	if open, _ := d.m.node.modules[0].Token(serial).Holds(nil); open {
@@ -235,6 +241,7 @@ func TestTokenComesBackElsewhere(t *testing.T) {
 	if from := d.approve(asked).From.Items(); !slices.Equal(from, []string{"ca", "plain"}) {
 		t.Errorf("the request names the slots %v", from)
 	}
+
 	d.must(d.create(d.carl, n))
 	d.seated("moved", serial, fsm.Manual)
 	d.limited("moved", "carl")
@@ -254,6 +261,7 @@ func TestLevelOutlivesTheSlot(t *testing.T) {
 			c.Modules = append(c.Modules, ModuleConfig{Name: device.Name, Path: cfg.Path, Env: cfg.Env})
 		}
 	})
+
 	d := newDesk(t, members[0])
 	d.must(d.create(console, slots.NewSlot{Label: "ca", Module: device.Name, Serial: token.Serial, Mode: fsm.Generated, ReplaceCode: true, Code: []byte(device.Code), Sync: fsm.ByHand}))
 	_, err := d.m.Slots.SetLevel(t.Context(), console, "ca", "node1", 3)
@@ -262,6 +270,7 @@ func TestLevelOutlivesTheSlot(t *testing.T) {
 	newSlot(t, members[1:], "ca", fsm.Generated)
 	travellers(t, d.m, "ca", cluster.SyncPolicy{Mode: fsm.Automatic})
 	newKey(t, d.m, "ca", ecKey("root"))
+
 	heldBack := func() {
 		t.Helper()
 		nodetest.Eventually(t, "the level holds the key back", func() bool {
@@ -269,6 +278,7 @@ func TestLevelOutlivesTheSlot(t *testing.T) {
 			return len(k) == 1 && k[0].Ways["node2"] == coverage.WayBlocked && d.m.State().Slots["ca"].Seats["node2"].Software
 		})
 	}
+
 	heldBack()
 	d.policy("seat.level")
 	d.policy("slot.create")
@@ -276,11 +286,13 @@ func TestLevelOutlivesTheSlot(t *testing.T) {
 	if l := d.remove(d.carl, "ca"); !strings.Contains(l.Memory(), "security level 3") {
 		t.Errorf("people read: %s", l.Memory())
 	}
+
 	back := slots.NewSlot{Label: "ca", Mode: fsm.Generated}
 	d.approve(d.create(d.carl, back))
 	if got := unconfirmed(t, d.create(d.carl, back)); !slices.Equal(got, []string{"send_keys"}) {
 		t.Errorf("to be confirmed: %v", got)
 	}
+
 	back.SendKeys = true
 	d.must(d.create(d.carl, back))
 	d.seated("ca", token.Serial, fsm.Generated)
@@ -323,6 +335,7 @@ func TestRestoreAfterRemoval(t *testing.T) {
 	if _, err = d.m.Restores.Restore(t.Context(), d.carl, restore.Choice{ID: opened.ID}); err == nil || !strings.Contains(err.Error(), "not admitted") {
 		t.Fatalf("a restore to a token with carl's own code: %v", err)
 	}
+
 	_, err = d.m.Slots.Admit(t.Context(), console, "ca", d.m.Name())
 	d.must(err)
 	opened, err = d.m.Restores.Open(t.Context(), d.carl, bytes.NewReader(file), int64(len(file)), []byte(code))
@@ -367,7 +380,8 @@ func TestRenameForSigningClient(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, newCluster(t, 1)[0])
 	newSlot(t, []*Member{d.m}, "code", fsm.Generated)
-	nightly, release := d.key("code", issuing.NewKey{Label: "nightly", Kind: fsm.UseOther}), d.key("code", issuing.NewKey{Label: "release", Kind: fsm.UseOther})
+	nightly := d.key("code", issuing.NewKey{Label: "nightly", Kind: fsm.UseOther})
+	release := d.key("code", issuing.NewKey{Label: "release", Kind: fsm.UseOther})
 	_, err := d.m.Signing.Add(t.Context(), console, signing.NewClient{Name: "build", Slot: "code", Keys: []string{"nightly"}})
 	d.must(err)
 	d.policy("signing.add")
@@ -395,6 +409,7 @@ func TestOneAdministratorTakesTokensBack(t *testing.T) {
 	fp := d.key("ca", rootKey)
 	d.limit("ca", "admin")
 	travellers(t, d.m, "ca", cluster.SyncPolicy{Mode: fsm.OnApproval, Most: 7})
+
 	serial := d.m.State().Slots["ca"].Seats["node1"].Serial
 	label := "ca"
 	for _, n := range []slots.NewSlot{
@@ -415,6 +430,7 @@ func TestOneAdministratorTakesTokensBack(t *testing.T) {
 			t.Errorf("%s mode: the sync policy is %+v", n.Mode, p)
 		}
 	}
+
 	if asked := d.m.State().Approvals; len(asked) > 0 {
 		t.Errorf("approvals were requested: %+v", asked)
 	}

@@ -30,7 +30,8 @@ func sharing(t *testing.T, nodes ...string) func(*Config) {
 			return
 		}
 		own := c.Modules[0]
-		own.Name, c.AdminModule = "own", "own"
+		own.Name = "own"
+		c.AdminModule = "own"
 		c.Modules = []ModuleConfig{{Name: "softhsm", Path: soft.Path, Env: soft.Env}, own}
 	}
 }
@@ -70,11 +71,13 @@ func TestOneTokenOfTwoNodes(t *testing.T) {
 	members := newCluster(t, 3, sharing(t, "node1", "node2"))
 	sharedSlot(t, members, "demo", 2)
 	newKey(t, members[0], "demo", ecKey("ca"))
+
 	for _, m := range members {
 		waitFor(t, m, "ca", "node1", coverage.Present)
 		waitFor(t, m, "ca", "node2", coverage.Present)
 		waitFor(t, m, "ca", "node3", coverage.Missing)
 	}
+
 	k := members[2].Keys.Coverage()[0]
 	if !k.Alone || fmt.Sprint(k.Same) != "[[node1 node2]]" {
 		t.Errorf("%+v", k)
@@ -82,16 +85,20 @@ func TestOneTokenOfTwoNodes(t *testing.T) {
 	if _, err := members[0].Sync.Build(t.Context(), console, "demo", []string{"node2"}); err == nil || !strings.Contains(err.Error(), "it sees the same token as node1") {
 		t.Errorf("a package for the same token: %v", err)
 	}
+
 	remove := func(last bool) error {
 		return members[1].Keys.RemoveHere(t.Context(), console, "demo", k.Key.Fingerprint, "ca", last)
 	}
+
 	if err := remove(false); err == nil || !strings.Contains(err.Error(), "node1 and node2 see the same token, which alone holds the key") {
 		t.Errorf("the last copy: %v", err)
 	}
+
 	travellers(t, members[0], "demo", cluster.SyncPolicy{Mode: fsm.ByDevice})
 	if _, err := members[0].Sync.Build(t.Context(), console, "demo", []string{"node3"}); err == nil || !strings.Contains(err.Error(), "copy the keys of this slot themselves") {
 		t.Errorf("a package where the device copies keys: %v", err)
 	}
+
 	travellers(t, members[0], "demo", cluster.SyncPolicy{Mode: fsm.Automatic})
 	waitFor(t, members[0], "ca", "node3", coverage.Present)
 	newKey(t, members[2], "demo", ecKey("other"))
@@ -100,21 +107,25 @@ func TestOneTokenOfTwoNodes(t *testing.T) {
 	if err := remove(false); err != nil {
 		t.Fatal(err)
 	}
+
 	nodetest.Eventually(t, "both have noticed that the key is gone", func() bool {
 		held := members[0].State().Keys["demo"]
 		return len(held["node1"].Gone) == 1 && len(held["node2"].Gone) == 1
 	})
+
 	if !slices.ContainsFunc(members[0].State().Audit, func(e fsm.Entry) bool {
 		return e.Act == "key.remove-here" && strings.Contains(e.Detail, "from node/node2 and node/node1")
 	}) {
 		t.Error("the trail does not say that the key was removed for both nodes")
 	}
+
 	if w := members[0].Sync.Waiting(); len(w) != 1 || len(w[0].Removed) != 1 || len(w[0].Removed[0].Nodes) != 1 {
 		t.Errorf("to be decided: %+v", w)
 	}
 	if _, err := members[0].Sync.Restore(t.Context(), console, keysync.Choice{Slot: "demo", All: true}); err != nil {
 		t.Fatal(err)
 	}
+
 	waitFor(t, members[0], "ca", "node2", coverage.Present)
 	waitFor(t, members[0], "ca", "node1", coverage.Present)
 	onceOnToken(t, members[0], "demo", "ca", "other")
@@ -132,10 +143,12 @@ func onceOnToken(t *testing.T, m *Member, slot string, labels ...string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	o, err := token.Objects(t.Context(), 0, true)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, label := range labels {
 		n := 0
 		for _, k := range o.Keys {
@@ -153,27 +166,32 @@ func onceOnToken(t *testing.T, m *Member, slot string, labels ...string) {
 func TestCodeOfOneToken(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2, sharing(t, "node1", "node2"))
-	a, b := members[0], members[1]
+	a := members[0]
+	b := members[1]
 	newSlot(t, members[:1], "demo", fsm.Manual)
 	serial := a.State().Slots["demo"].Seats["node1"].Serial
 	if err := b.node.modules[0].Restart(t.Context()); err != nil { // so that it shows the token
 		t.Fatal(err)
 	}
+
 	lockedOut := func(what string, err error) {
 		t.Helper()
 		if !acts.IsRefusal(err) || !strings.Contains(err.Error(), "and an authentication code that only") {
 			t.Errorf("%s: %v", what, err)
 		}
 	}
+
 	lockedOut("to take it with a generated code", b.Slots.Create(t.Context(), console, slots.NewSlot{Label: "demo", Mode: fsm.Generated, Code: []byte(manualCode), Serial: serial, ReplaceCode: true, OpenAlone: true}))
 	if _, err := b.Slots.One("demo"); err == nil {
 		t.Error("the token is in the slot all the same")
 	}
+
 	takeOn(t, b, "demo", serial)
 	nodetest.Eventually(t, "node1 knows who sees the token", func() bool {
 		v, err := a.Slots.One("demo")
 		return err == nil && fmt.Sprint(v.Same.Items()) == "[node2]"
 	})
+
 	lockedOut("generated mode", a.Slots.SetMode(t.Context(), console, "demo", fsm.Generated, []byte(manualCode), nil))
 	lockedOut("new codes by schedule", a.Slots.SetRotation(t.Context(), console, "demo", 30))
 	lockedOut("custodians", a.Custody.Publish(t.Context(), console, custody.NewCustody{Slot: "demo", Threshold: 2, Holders: []string{"alice", "bob"}}))
@@ -183,6 +201,7 @@ func TestCodeOfOneToken(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	code, _ := token.Code() // as an application has it
 	if err := b.node.modules[0].Restart(t.Context()); err != nil {
 		t.Fatal(err)
@@ -190,6 +209,7 @@ func TestCodeOfOneToken(t *testing.T) {
 	if err := b.Slots.Create(t.Context(), console, slots.NewSlot{Label: "kept", Mode: fsm.Manual, Code: code, Serial: token.Serial}); err != nil {
 		t.Fatal(err)
 	}
+
 	nodetest.Eventually(t, "node1 knows who sees the token whose code it keeps", func() bool {
 		v, err := a.Slots.One("kept")
 		return err == nil && len(v.Same.Items()) == 1
@@ -200,32 +220,39 @@ func TestCodeOfOneToken(t *testing.T) {
 	if err := a.Slots.ChangeCode(t.Context(), console, "demo", []byte(manualCode), []byte(other)); err != nil {
 		t.Fatal(err)
 	}
+
 	nodetest.Eventually(t, "node2 asks for the new code", func() bool {
 		seat := a.State().Slots["demo"].Seats["node2"]
 		return seat.State == fsm.Down && seat.Reason == "the authentication code of this token was changed on node1: enter the new one here"
 	})
+
 	if err := b.node.modules[0].Restart(t.Context()); err != nil {
 		t.Fatal(err)
 	}
+
 	info, err := a.node.modules[0].Info(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, token := range info.Tokens {
 		if token.Serial == serial && token.CodeCountLow {
 			t.Error("the old code was tried")
 		}
 	}
+
 	if err := b.Slots.Activate(t.Context(), console, "demo", []byte(other)); err != nil {
 		t.Fatal(err)
 	}
 	if l, err := b.Slots.Leaving("demo"); err != nil || !strings.HasSuffix(l.WayBack(), "node1 sees the same token and still uses it: do not delete it.") {
 		t.Errorf("what happens when the slot is removed from node2: %s, %v", l.WayBack(), err)
 	}
+
 	for range 3 {
 		b.Slots.Nudge()
 		time.Sleep(100 * time.Millisecond)
 	}
+
 	for _, m := range members {
 		if v, err := m.Slots.One("demo"); err != nil || v.State != fsm.Active {
 			t.Errorf("%s: %+v, %v", m.Name(), v, err)
@@ -238,7 +265,8 @@ func TestCodeOfOneToken(t *testing.T) {
 func TestTwoTransportKeys(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2)
-	a, b := members[0], members[1]
+	a := members[0]
+	b := members[1]
 	newSlot(t, members, "demo", fsm.Manual)
 	newKey(t, a, "demo", ecKey("before"))
 	waitFor(t, a, "before", "node2", coverage.Missing)
@@ -250,6 +278,7 @@ func TestTwoTransportKeys(t *testing.T) {
 	nodetest.Eventually(t, "node2 states the first of both keys", func() bool {
 		return syncpkg.StatedTransport(a.State().Slots["demo"].Seats["node2"].Receiver) != was
 	})
+
 	newKey(t, a, "demo", ecKey("after"))
 	waitFor(t, a, "after", "node2", coverage.Missing)
 	packages = append(packages, ship(t, a, b, "demo", "node2"))

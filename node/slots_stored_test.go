@@ -34,16 +34,19 @@ func storeSeat(t testing.TB, m *Member, label string, changes map[string]any) {
 		t.Fatal(err)
 	}
 	defer db.Close()
+
 	rec, err := store.Get[map[string]any](db, store.Seats, label)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for field, value := range changes {
 		if _, known := rec[field]; !known {
 			t.Fatalf("records of seats have no %s", field)
 		}
 		rec[field] = value
 	}
+
 	if err := db.Put(store.Seats, label, rec); err != nil {
 		t.Fatal(err)
 	}

@@ -35,15 +35,18 @@ func TestSharedSerials(t *testing.T) {
 	for _, label := range []string{"payroll", "invoices"} {
 		newSlot(t, []*Member{m}, label, fsm.Generated)
 	}
+
 	mod := m.node.modules[0]
 	for _, label := range []string{"archive", "vault"} {
 		if _, err := mod.InitToken(t.Context(), label, []byte("officer-0123456789"), []byte(manualCode+label)); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	take := func(serial, label, code string) error {
 		return m.Slots.Create(t.Context(), console, slots.NewSlot{Label: label, Serial: serial, Mode: fsm.Manual, Code: []byte(code)})
 	}
+
 	if err := take(tpmSerial, "archive", manualCode+"archive"); err != nil { // as the device's tool shows it
 		t.Error(err)
 	}
@@ -53,27 +56,32 @@ func TestSharedSerials(t *testing.T) {
 	if err := take(tpmSerial, "none", manualCode); err == nil || !strings.Contains(err.Error(), "several tokens have this serial number") {
 		t.Errorf("a token that is not there: %v", err)
 	}
+
 	serials := func(m *Member) (all []string) {
 		for _, v := range m.Slots.Here() {
 			all = append(all, m.State().Slots[v.Label].Seats["node1"].Serial)
 		}
 		return all
 	}
+
 	want := []string{tpmSerial + ":archive", tpmSerial + ":invoices", tpmSerial + ":payroll", tpmSerial + ":vault"}
 	if got := serials(m); !slices.Equal(got, want) {
 		t.Errorf("the cluster knows the tokens as %q", got)
 	}
+
 	m = reopen(t, m)
 	for _, label := range []string{"payroll", "invoices"} {
 		state(t, m, label, fsm.Active)
 	}
+
 	for _, label := range []string{"archive", "vault"} {
 		if err := m.Slots.Activate(t.Context(), console, label, []byte(manualCode+label)); err != nil {
 			t.Error(err)
 		}
 	}
+
 	for _, v := range shownTokens(t, m) {
-		if v.Problem != "" || v.Use == modules.UseSlot && v.Slot != v.Label || v.Use == modules.UseNone {
+		if v.Problem != "" || (v.Use == modules.UseSlot && v.Slot != v.Label) || v.Use == modules.UseNone {
 			t.Errorf("the overview has %+v", v)
 		}
 	}
@@ -102,15 +110,18 @@ func TestTakeNewToken(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	mod := m.node.modules[0]
 	before := mod.PID()
 	overview := shownTokens(t, m)
 	if !slices.ContainsFunc(overview, func(v modules.TokenView) bool { return v.Serial == made.Serial && v.Use == modules.UseNone }) {
 		t.Errorf("the overview does not show the new token: %+v", overview)
 	}
+
 	take := func(by fsm.Actor, serial string) error {
 		return m.Slots.Create(t.Context(), by, slots.NewSlot{Label: "archive", Serial: serial, Mode: fsm.Manual, Code: []byte(manualCode)})
 	}
+
 	if err := take(fsm.Actor{Kind: fsm.ByAccount, Name: "nobody"}, made.Serial); !errors.Is(err, fsm.Denied) || mod.PID() != before {
 		t.Errorf("somebody who may not: %v; the module was process %d and is %d", err, before, mod.PID())
 	}
@@ -131,26 +142,32 @@ func TestReaddress(t *testing.T) {
 	m := newCluster(t, 1, func(c *Config) {
 		tpm, f := hsmtest.NewFaulty(t, t.TempDir(), hsmtest.SoftHSM(t, t.TempDir()))
 		f.Disguise(t, hsmtest.Disguise{Serial: tpmSerial})
-		c.Modules, faulty = append(c.Modules, ModuleConfig{Name: "tpm", Path: tpm.Path, Env: tpm.Env}), f
+		c.Modules = append(c.Modules, ModuleConfig{Name: "tpm", Path: tpm.Path, Env: tpm.Env})
+		faulty = f
 	})[0]
+
 	for _, label := range []string{"payroll", "invoices"} {
 		if err := m.Slots.Create(t.Context(), console, slots.NewSlot{Label: label, Module: "tpm", Mode: fsm.Generated}); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	for _, label := range []string{"payroll", "invoices"} {
 		storeSeat(t, m, label, map[string]any{"Serial": tpmSerial, "Label": "", "Refused": true, "Told": label == "payroll"})
 	}
+
 	before := faulty.Logins(t)
 	m = reopen(t, m)
 	for _, label := range []string{"payroll", "invoices"} {
 		state(t, m, label, fsm.Active)
 	}
+
 	for label, serial := range map[string]string{"payroll": tpmSerial, "invoices": tpmSerial + ":invoices"} {
 		if rec := storedSeat(t, m, label); rec.Serial != serial || rec.Refused {
 			t.Errorf("%s: %+v", label, rec)
 		}
 	}
+
 	if n := faulty.Logins(t) - before; n != 2 {
 		t.Errorf("%d codes were tried on two tokens", n)
 	}

@@ -27,6 +27,7 @@ func TestTransportKeyRemoved(t *testing.T) {
 	other := hsmtest.NewForeign(t, hsm.Config{Path: module.Path, Env: module.Env}, "demo", manualCode)
 	transport := []byte(identity.TransportID + "/node2")
 	stated := func() string { return members[0].State().Slots["demo"].Seats["node2"].Receiver }
+
 	travels := func(what string) {
 		t.Helper()
 		began := time.Now()
@@ -34,6 +35,7 @@ func TestTransportKeyRemoved(t *testing.T) {
 		waitFor(t, members[0], what, "node2", coverage.Present)
 		t.Logf("%s: the next key was there after %v", what, time.Since(began))
 	}
+
 	travels("before")
 	other.DeleteClass(transport, pkcs11.CKO_PUBLIC_KEY) // the private key is of use without it
 	travels("without its public key")
@@ -41,7 +43,8 @@ func TestTransportKeyRemoved(t *testing.T) {
 		"without its private key": func() { other.DeleteClass(transport, pkcs11.CKO_PRIVATE_KEY) },
 		"purged":                  func() { other.Delete(transport) },
 	} {
-		before, began := stated(), time.Now()
+		before := stated()
+		began := time.Now()
 		remove()
 		nodetest.Eventually(t, what+": node2 states another key", func() bool { return stated() != before })
 		if took := time.Since(began); took > 20*time.Second { // seconds, on a machine that has time
@@ -61,6 +64,7 @@ func TestTransportKeyRemoved(t *testing.T) {
 		}
 		return false
 	})
+
 	faulty.Set(t)
 	members[1].Slots.LostReceiver("demo") // instead of a minute's wait
 	waitFor(t, members[0], "waits", "node2", coverage.Present)

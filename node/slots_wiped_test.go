@@ -19,10 +19,12 @@ func (r retiring) takeAgain(t *testing.T) {
 	if _, err := m.Slots.Remove(t.Context(), console, "zones", true); err != nil {
 		t.Fatal(err)
 	}
+
 	n := NewSlot{Label: "zones", Mode: fsm.Manual, Code: []byte(manualCode), Serial: seat.Serial, SendKeys: true}
 	if err := m.Slots.Create(t.Context(), console, n); err != nil {
 		t.Fatal(err)
 	}
+
 	if r.state().Slots["zones"].Seats["node1"].Waits {
 		if _, err := m.Cluster.Apply(t.Context(), &fsm.AdmitSeat{Slot: "zones", Node: "node1", Serial: seat.Serial}, console); err != nil {
 			t.Fatal(err)

@@ -21,6 +21,7 @@ func TestAuditLogOutlivesTheState(t *testing.T) {
 	if os.Getenv("KEYFERRY_SOAK") == "" {
 		t.Skip("make soak-faults runs this: it writes more than 100,000 entries. Package audit tests the same with small files")
 	}
+
 	t.Parallel()
 	must := func(err error) {
 		t.Helper()
@@ -28,6 +29,7 @@ func TestAuditLogOutlivesTheState(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	exportsAll := func(m *Member) {
 		t.Helper()
 		var b bytes.Buffer
@@ -36,9 +38,11 @@ func TestAuditLogOutlivesTheState(t *testing.T) {
 			t.Fatalf("the export of %s: %+v, %v", m.Name(), v, err)
 		}
 	}
+
 	nas := t.TempDir()
 	lost := newCluster(t, 1, withBackups(nas))[0]
 	threePeople(t, lost)
+
 	var writers sync.WaitGroup
 	for range 256 {
 		writers.Go(func() {
@@ -51,11 +55,13 @@ func TestAuditLogOutlivesTheState(t *testing.T) {
 			}
 		})
 	}
+
 	writers.Wait()
 	carl := fsm.Actor{Kind: fsm.ByAccount, Name: "carl"} // who would not see isolated slots
 	if err := lost.Trail.Export(t.Context(), carl, new(bytes.Buffer), time.Time{}, time.Time{}); err == nil {
 		t.Error("a crypto officer can export")
 	}
+
 	must(lost.Trail.Export(t.Context(), console, new(bytes.Buffer), time.Now().Add(time.Hour), time.Time{})) // it waits for the files
 	file, typed := lastBackup(t, lost)
 	_, err := lost.Backups.Run(t.Context(), console)
@@ -76,6 +82,7 @@ func TestAuditLogOutlivesTheState(t *testing.T) {
 	if !acts.IsRefusal(err) || !strings.Contains(err.Error(), "entries 1 to 10000 are missing") {
 		t.Fatalf("an export with a gap: %v", err)
 	}
+
 	copies, _ := filepath.Glob(filepath.Join(nas, "*-audit-000000000001-*"))
 	sealed, err := os.ReadFile(copies[0])
 	must(err)

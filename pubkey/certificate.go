@@ -45,12 +45,15 @@ func OfInfo(der []byte) (*Key, error) {
 	if _, err := asn1.Unmarshal(der, &s); err != nil {
 		return nil, fmt.Errorf("not a SubjectPublicKeyInfo in DER: %w", err)
 	}
+
 	switch oid := s.Algorithm.OID; {
 	case oid.Equal(oidPSS): // an RSA key that may sign by PSS only
-		s.Algorithm.OID, s.Algorithm.Params = oidRSA, asn1.NullRawValue
+		s.Algorithm.OID = oidRSA
+		s.Algorithm.Params = asn1.NullRawValue
 	case oid.Equal(oidEC):
 		return NewEC(s.Algorithm.Params.FullBytes, uncompressed(CurveOf(s.Algorithm.Params.FullBytes), s.Key.Bytes))
 	}
+
 	public, err := asn1.Marshal(s)
 	if err != nil {
 		return nil, err

@@ -63,6 +63,7 @@ func CurveOf(params []byte) string {
 			return name
 		}
 	}
+
 	var name string
 	if rest, err := asn1.UnmarshalWithParams(params, &name, "printable"); err == nil && len(rest) == 0 {
 		if _, known := curves[name]; known {
@@ -70,6 +71,7 @@ func CurveOf(params []byte) string {
 		}
 		return otherNames[name]
 	}
+
 	explicit, err := parseParameters(params)
 	for name, c := range curves {
 		if err == nil && explicit.match(c.Params()) {
@@ -130,6 +132,7 @@ func NewEC(params, point []byte) (*Key, error) {
 	if name == "" {
 		return nil, fmt.Errorf("an EC key on an unknown curve (parameters %.40x)", params)
 	}
+
 	c := curves[name]
 	size := (c.Params().BitSize + 7) / 8
 	point = rawPoint(point, 1+2*size)
@@ -137,10 +140,13 @@ func NewEC(params, point []byte) (*Key, error) {
 	if len(point) != 1+2*size || point[0] != 4 {
 		return nil, notOn
 	}
-	x, y := new(big.Int).SetBytes(point[1:1+size]), new(big.Int).SetBytes(point[1+size:])
+
+	x := new(big.Int).SetBytes(point[1 : 1+size])
+	y := new(big.Int).SetBytes(point[1+size:])
 	if p := c.Params().P; x.Cmp(p) >= 0 || y.Cmp(p) >= 0 || !c.IsOnCurve(x, y) {
 		return nil, notOn
 	}
+
 	//lint:ignore SA1019 keys on curves that Go does not have cannot be made otherwise
 	return &Key{Type: EC, Curve: name, ec: &ecdsa.PublicKey{Curve: c.Curve, X: x, Y: y}, point: bytes.Clone(point)}, nil
 }

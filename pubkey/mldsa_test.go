@@ -20,9 +20,11 @@ func TestMLDSA(t *testing.T) {
 		}
 		return b
 	}
+
 	message := read("message")
 	for _, typ := range MLDSATypes() {
-		der, signature := read(typ+".pub"), read(typ+".sig")
+		der := read(typ + ".pub")
+		signature := read(typ + ".sig")
 		key, err := Parse(der)
 		if err != nil || key.Type != typ {
 			t.Fatalf("%s: %+v, %v", typ, key, err)
@@ -33,6 +35,7 @@ func TestMLDSA(t *testing.T) {
 		if !key.Verify(message, signature) {
 			t.Errorf("the %s signature does not verify", typ)
 		}
+
 		flipped := slices.Clone(signature)
 		flipped[100] ^= 1
 		for _, wrong := range [][]byte{nil, flipped, signature[1:], append(slices.Clip(signature), 0)} {
@@ -40,6 +43,7 @@ func TestMLDSA(t *testing.T) {
 				t.Errorf("%s: a changed signature of %d bytes verifies", typ, len(wrong))
 			}
 		}
+
 		if key.Verify(message[1:], signature) {
 			t.Errorf("%s: the signature verifies for another message", typ)
 		}
@@ -47,6 +51,7 @@ func TestMLDSA(t *testing.T) {
 			t.Errorf("%s: a short key is accepted", typ)
 		}
 	}
+
 	seed := read("ML-DSA-44.seed.key")
 	seed = seed[len(seed)-MLDSASeedSize:]
 	public, expanded, err := ExpandMLDSA(MLDSA44, seed)

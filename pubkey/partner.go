@@ -23,10 +23,12 @@ func NewPartner(curve string) *Partner {
 		}
 		return &Partner{x: key}
 	}
+
 	c, known := curves[curve]
 	if !known {
 		return nil
 	}
+
 	n, err := rand.Int(rand.Reader, new(big.Int).Sub(c.Params().N, big.NewInt(1)))
 	if err != nil {
 		return nil

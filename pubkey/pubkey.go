@@ -59,6 +59,7 @@ func Parse(der []byte) (*Key, error) {
 	if rest, err := asn1.Unmarshal(der, &s); err != nil || len(rest) > 0 {
 		return nil, fmt.Errorf("not a SubjectPublicKeyInfo in DER")
 	}
+
 	var k *Key
 	var err error
 	switch oid := s.Algorithm.OID; {
@@ -82,6 +83,7 @@ func Parse(der []byte) (*Key, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	if !bytes.Equal(k.DER(), der) {
 		return nil, ErrForm
 	}
@@ -114,10 +116,12 @@ func (k *Key) DER() []byte {
 	content := k.point
 	switch k.Type {
 	case RSA:
-		s.Algorithm.OID, s.Algorithm.Params = oidRSA, asn1.NullRawValue
+		s.Algorithm.OID = oidRSA
+		s.Algorithm.Params = asn1.NullRawValue
 		content, _ = asn1.Marshal(rsaNumbers{k.modulus, k.exponent}) // two positive numbers always marshal
 	case EC:
-		s.Algorithm.OID, s.Algorithm.Params = oidEC, asn1.RawValue{FullBytes: curves[k.Curve].oid}
+		s.Algorithm.OID = oidEC
+		s.Algorithm.Params = asn1.RawValue{FullBytes: curves[k.Curve].oid}
 	case Ed25519:
 		s.Algorithm.OID = oidEd25519
 	case X25519:
@@ -125,6 +129,7 @@ func (k *Key) DER() []byte {
 	default:
 		s.Algorithm.OID = mldsaSets[k.Type].oid
 	}
+
 	s.Key = asn1.BitString{Bytes: content, BitLength: 8 * len(content)}
 	der, _ := asn1.Marshal(s)
 	return der

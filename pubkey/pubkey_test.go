@@ -23,9 +23,11 @@ func TestStandard(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	edPublic, edKey, _ := ed25519.GenerateKey(rand.Reader)
 	message := []byte("a message")
 	sum := sha256.Sum256(message)
+
 	rsaSignature, _ := rsa.SignPKCS1v15(nil, rsaKey, crypto.SHA256, sum[:])
 	for _, c := range []struct {
 		typ       string
@@ -53,6 +55,7 @@ func TestCurves(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		size := (c.Params().BitSize + 7) / 8
 		point := append([]byte{4}, append(key.X.FillBytes(make([]byte, size)), key.Y.FillBytes(make([]byte, size))...)...)
 		wrapped, _ := asn1.Marshal(point)
@@ -61,19 +64,23 @@ func TestCurves(t *testing.T) {
 			if err != nil {
 				t.Fatalf("%s: %v", name, err)
 			}
+
 			again, err := Parse(k.DER())
 			if err != nil || again.Curve != name {
 				t.Fatalf("%s: %+v, %v", name, again, err)
 			}
+
 			r, s, err := ecdsa.Sign(rand.Reader, key, k.Input(message))
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			signature := append(r.FillBytes(make([]byte, size)), s.FillBytes(make([]byte, size))...)
 			if !again.Verify(message, signature) || again.Verify([]byte("another"), signature) {
 				t.Errorf("%s: signatures are not told apart", name)
 			}
 		}
+
 		point[len(point)-1] ^= 1
 		if _, err := NewEC(Params(name), point); err == nil {
 			t.Errorf("%s: a point beside the curve is taken", name)
@@ -104,6 +111,7 @@ func TestParameters(t *testing.T) {
 	if err != nil {
 		t.Fatal("openssl is needed: make test installs it")
 	}
+
 	for name, called := range map[string]string{"P-224": "secp224r1", "P-256": "prime256v1", "P-384": "secp384r1", "P-521": "secp521r1",
 		"secp256k1": "secp256k1", "brainpoolP256r1": "brainpoolP256r1", "brainpoolP384r1": "brainpoolP384r1", "brainpoolP512t1": "brainpoolP512t1"} {
 		file := filepath.Join(t.TempDir(), "params")
@@ -117,6 +125,7 @@ func TestParameters(t *testing.T) {
 			}
 		}
 	}
+
 	printable, _ := asn1.MarshalWithParams("secp256r1", "printable")
 	if got := CurveOf(printable); got != "P-256" {
 		t.Errorf("by name: %q", got)
@@ -128,7 +137,8 @@ func TestParameters(t *testing.T) {
 
 // An exponent of 33 bits, as libp11 asks for, and a second encoding of the same key.
 func TestLargeExponent(t *testing.T) {
-	e, one := new(big.Int).SetUint64(1<<32+1), big.NewInt(1)
+	e := new(big.Int).SetUint64(1<<32 + 1)
+	one := big.NewInt(1)
 	var key *rsa.PrivateKey
 	var d *big.Int
 	for d == nil { // one key in 300 has no such exponent
@@ -139,6 +149,7 @@ func TestLargeExponent(t *testing.T) {
 		phi := new(big.Int).Mul(new(big.Int).Sub(key.Primes[0], one), new(big.Int).Sub(key.Primes[1], one))
 		d = new(big.Int).ModInverse(e, phi)
 	}
+
 	k, err := NewRSA(key.N.Bytes(), e.Bytes())
 	if err != nil {
 		t.Fatal(err)
@@ -146,11 +157,13 @@ func TestLargeExponent(t *testing.T) {
 	if k, err = Parse(k.DER()); err != nil {
 		t.Fatal(err)
 	}
+
 	message := []byte("a message")
 	padded := append([]byte{0, 1}, make([]byte, 256-len(k.Input(message))-3)...)
 	for i := 2; i < len(padded); i++ {
 		padded[i] = 0xff
 	}
+
 	padded = append(append(padded, 0), k.Input(message)...)
 	signature := new(big.Int).Exp(new(big.Int).SetBytes(padded), d, key.N).FillBytes(make([]byte, 256))
 	if !k.Verify(message, signature) || k.Verify([]byte("another"), signature) {
@@ -168,6 +181,7 @@ func TestOneForm(t *testing.T) {
 	if _, err := asn1.Unmarshal(k.DER(), &s); err != nil {
 		t.Fatal(err)
 	}
+
 	s.Algorithm.Params = asn1.RawValue{}
 	der, err := asn1.Marshal(s)
 	if err != nil {

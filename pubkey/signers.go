@@ -11,24 +11,31 @@ func Signers(curve string, digest, signature []byte) []*Key {
 	if !known {
 		return nil
 	}
+
 	p := c.Params()
-	half, size := (p.N.BitLen()+7)/8, (p.BitSize+7)/8
+	half := (p.N.BitLen() + 7) / 8
+	size := (p.BitSize + 7) / 8
 	if len(signature) != 2*half {
 		return nil
 	}
-	r, s := new(big.Int).SetBytes(signature[:half]), new(big.Int).SetBytes(signature[half:])
+
+	r := new(big.Int).SetBytes(signature[:half])
+	s := new(big.Int).SetBytes(signature[half:])
 	y := c.y(r)
 	if y == nil || r.Sign() == 0 || s.Sign() == 0 || r.Cmp(p.N) >= 0 || s.Cmp(p.N) >= 0 {
 		return nil
 	}
+
 	e := new(big.Int).SetBytes(digest)
 	e.Rsh(e, uint(max(0, 8*len(digest)-p.N.BitLen())))
 	if e.Mod(e, p.N).Sign() == 0 { // of no message
 		return nil
 	}
+
 	inverse := new(big.Int).ModInverse(r, p.N)
 	times := func(n *big.Int) []byte { return n.Mul(n, inverse).Mod(n, p.N).FillBytes(make([]byte, half)) }
 	x, y := c.ScalarMult(r, y, times(s))
+
 	ex, ey := c.ScalarBaseMult(times(e.Neg(e)))
 	var keys []*Key
 	for _, y := range []*big.Int{y, new(big.Int).Sub(p.P, y)} {
@@ -41,6 +48,7 @@ func Signers(curve string, digest, signature []byte) []*Key {
 			keys = append(keys, k)
 		}
 	}
+
 	return keys
 }
 

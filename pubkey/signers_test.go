@@ -16,7 +16,8 @@ import (
 
 // On every curve: of the two keys that are computed from a signature one has signed, and both verify it.
 func TestSigners(t *testing.T) {
-	short, long := sha256.Sum256([]byte("a message")), sha512.Sum512([]byte("a message"))
+	short := sha256.Sum256([]byte("a message"))
+	long := sha512.Sum512([]byte("a message"))
 	for _, name := range Curves() {
 		key, own := made(t, name)
 		for _, digest := range [][]byte{short[:], long[:]} {
@@ -25,11 +26,13 @@ func TestSigners(t *testing.T) {
 			if len(signers) != 2 || !slices.ContainsFunc(signers, func(k *Key) bool { return bytes.Equal(k.DER(), own.DER()) }) {
 				t.Errorf("%s, digest of %d bytes: the signer is not among %d keys", name, len(digest), len(signers))
 			}
+
 			for _, k := range signers {
 				if !k.VerifyDigest(digest, signature) {
 					t.Errorf("%s, digest of %d bytes: a computed key does not verify the signature", name, len(digest))
 				}
 			}
+
 			half := len(signature) / 2
 			for _, bad := range [][]byte{nil, {1}, signature[1:], make([]byte, 2*half), bytes.Repeat([]byte{0xff}, 2*half), append(make([]byte, half), signature[half:]...)} {
 				for _, k := range Signers(name, digest, bad) {
@@ -40,6 +43,7 @@ func TestSigners(t *testing.T) {
 			}
 		}
 	}
+
 	if Signers("secp256k1", make([]byte, 32), bytes.Repeat([]byte{1}, 64)) != nil {
 		t.Error("a signer of no message")
 	}
@@ -51,7 +55,9 @@ func TestSigners(t *testing.T) {
 // On every curve and with X25519 both sides agree on the same secret, and on another one with another key.
 func TestPartner(t *testing.T) {
 	for _, name := range append(Curves(), X25519) {
-		one, other, third := NewPartner(name), NewPartner(name), NewPartner(name)
+		one := NewPartner(name)
+		other := NewPartner(name)
+		third := NewPartner(name)
 		public := func(p *Partner) *Key {
 			k, err := NewEC(Params(name), p.Point())
 			if name == X25519 {
@@ -62,11 +68,13 @@ func TestPartner(t *testing.T) {
 			}
 			return k
 		}
+
 		secret := one.Secret(public(other))
 		if len(secret) == 0 || !bytes.Equal(secret, other.Secret(public(one))) || bytes.Equal(secret, third.Secret(public(one))) {
 			t.Errorf("%s: the secrets are not as they should be", name)
 		}
 	}
+
 	if NewPartner("none") != nil {
 		t.Error("a partner on a curve that there is not")
 	}
@@ -81,6 +89,7 @@ func TestOfCertificate(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		compressed := append([]byte{2 + own.point[len(own.point)-1]&1}, own.point[1:1+len(own.point)/2]...)
 		for what, public := range map[string]spki{
 			"as usual":   {Algorithm: algorithm(oidEC, Params(name)), Key: asn1.BitString{Bytes: own.point, BitLength: 8 * len(own.point)}},
@@ -97,13 +106,16 @@ func TestOfCertificate(t *testing.T) {
 				t.Errorf("%s, %s: %v", name, what, err)
 			}
 		}
+
 		if k, err := OfCertificate(der); err != nil || !bytes.Equal(k.DER(), own.DER()) {
 			t.Errorf("%s: %v", name, err)
 		}
+
 		for n := range len(der) {
 			OfCertificate(der[:n]) // must not panic
 		}
 	}
+
 	numbers, _ := asn1.Marshal(rsaNumbers{big.NewInt(1<<40 + 1), big.NewInt(65537)})
 	plain, _ := NewRSA(big.NewInt(1<<40+1).Bytes(), []byte{1, 0, 1})
 	pss, err := asn1.Marshal(spki{Algorithm: algorithm(oidPSS, nil), Key: asn1.BitString{Bytes: numbers, BitLength: 8 * len(numbers)}})
@@ -143,7 +155,8 @@ func algorithm(oid asn1.ObjectIdentifier, params []byte) (a struct {
 	OID    asn1.ObjectIdentifier
 	Params asn1.RawValue `asn1:"optional"`
 }) {
-	a.OID, a.Params.FullBytes = oid, params
+	a.OID = oid
+	a.Params.FullBytes = params
 	return a
 }
 

@@ -31,16 +31,19 @@ func UseOfCertificate(der []byte) (u Use, err error) {
 	if !in.ReadASN1(&whole, asn1.SEQUENCE) || !whole.ReadASN1(&tbs, asn1.SEQUENCE) || !tbs.SkipOptionalASN1(asn1.Tag(0).Constructed().ContextSpecific()) {
 		return u, errNoCertificate
 	}
+
 	for _, tag := range []asn1.Tag{asn1.INTEGER, asn1.SEQUENCE, asn1.SEQUENCE, asn1.SEQUENCE, asn1.SEQUENCE, asn1.SEQUENCE} { // serial number to public key
 		if !tbs.SkipASN1(tag) {
 			return u, errNoCertificate
 		}
 	}
+
 	there := false
 	if !tbs.SkipOptionalASN1(asn1.Tag(1).ContextSpecific()) || !tbs.SkipOptionalASN1(asn1.Tag(2).ContextSpecific()) ||
-		!tbs.ReadOptionalASN1(&extensions, &there, asn1.Tag(3).Constructed().ContextSpecific()) || there && !extensions.ReadASN1(&extensions, asn1.SEQUENCE) {
+		!tbs.ReadOptionalASN1(&extensions, &there, asn1.Tag(3).Constructed().ContextSpecific()) || (there && !extensions.ReadASN1(&extensions, asn1.SEQUENCE)) {
 		return u, errNoCertificate
 	}
+
 	for !extensions.Empty() {
 		var extension, id, value, content cryptobyte.String
 		if !extensions.ReadASN1(&extension, asn1.SEQUENCE) || !extension.ReadASN1(&id, asn1.OBJECT_IDENTIFIER) ||
@@ -53,6 +56,7 @@ func UseOfCertificate(der []byte) (u Use, err error) {
 		if !value.ReadASN1(&content, asn1.SEQUENCE) {
 			return u, errNoCertificate
 		}
+
 		if bytes.Equal(id, basicConstraints) {
 			var flag cryptobyte.String // some CAs write true as 1
 			if !content.ReadOptionalASN1(&flag, nil, asn1.BOOLEAN) {
@@ -61,6 +65,7 @@ func UseOfCertificate(der []byte) (u Use, err error) {
 			u.CA = len(flag) == 1 && flag[0] != 0
 			continue
 		}
+
 		for !content.Empty() {
 			var use cryptobyte.String
 			if !content.ReadASN1(&use, asn1.OBJECT_IDENTIFIER) {
@@ -69,5 +74,6 @@ func UseOfCertificate(der []byte) (u Use, err error) {
 			u.OCSP = u.OCSP || bytes.Equal(use, ocspSigning)
 		}
 	}
+
 	return u, nil
 }

@@ -15,6 +15,7 @@ func TestUseOfCertificate(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for name, c := range map[string]struct {
 		x509.Certificate
 		want Use
@@ -36,6 +37,7 @@ func TestUseOfCertificate(t *testing.T) {
 			t.Errorf("%s: %+v, %v", name, got, err)
 		}
 	}
+
 	for _, der := range [][]byte{nil, {0x30, 0}, []byte("no certificate")} {
 		if _, err := UseOfCertificate(der); err == nil {
 			t.Errorf("%x is taken for a certificate", der)

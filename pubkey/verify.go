@@ -60,7 +60,8 @@ func (k *Key) verifyRSA(message, signature []byte) bool {
 		key := &rsa.PublicKey{N: k.modulus, E: int(k.exponent.Int64())}
 		return rsa.VerifyPKCS1v15(key, crypto.SHA256, digest(crypto.SHA256, message), signature) == nil
 	}
-	size, info := (k.Bits+7)/8, k.Input(message)
+	info := k.Input(message)
+	size := (k.Bits + 7) / 8
 	s := new(big.Int).SetBytes(signature)
 	if len(signature) != size || s.Cmp(k.modulus) >= 0 || size < len(info)+11 {
 		return false

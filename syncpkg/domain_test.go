@@ -22,7 +22,8 @@ func TestDomainNeedsVersion4(t *testing.T) {
 func TestWrappingKeyNeedsVersion5(t *testing.T) {
 	public, err := os.ReadFile("../testdata/mldsa/ML-DSA-44.pub")
 	must(t, err)
-	k, h := Key{Class: ClassPrivate, Type: "ML-DSA-44", Public: public, Wrapped: make([]byte, 64), WrappingKey: "yubihsm:0010"}, Header{Keys: 1}
+	k := Key{Class: ClassPrivate, Type: "ML-DSA-44", Public: public, Wrapped: make([]byte, 64), WrappingKey: "yubihsm:0010"}
+	h := Header{Keys: 1}
 	c := UnderWrappingKey([]Key{k})
 	must(t, c.validate(h, c.version()))
 	wantKind(t, c.validate(h, 4), ErrContent)

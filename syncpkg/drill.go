@@ -65,9 +65,11 @@ func (t DrillToken) validate() error {
 	for _, text := range []string{t.HSM, t.Module, t.Serial, t.Unproved, t.WrappingKey} {
 		errs = append(errs, checkText(text, MaxReason))
 	}
+
 	for _, fingerprint := range t.Keys {
 		errs = append(errs, checkHex(fingerprint, sha256.Size))
 	}
+
 	if err := cmp.Or(errs...); err != nil {
 		return fmt.Errorf("a text of it %w", err)
 	}
@@ -148,14 +150,17 @@ func (d *Drill) validate() error {
 			return fmt.Errorf("%s %w", c.field, c.err)
 		}
 	}
+
 	if len(d.Keys) > MaxDrilled {
 		return fmt.Errorf("it is about %d keys; allowed are %d", len(d.Keys), MaxDrilled)
 	}
+
 	for i, t := range d.Tokens {
 		if err := t.validate(); err != nil {
 			return fmt.Errorf("token %d: %w", i+1, err)
 		}
 	}
+
 	for i, k := range d.Keys {
 		if err := k.validate(); err != nil {
 			return fmt.Errorf("key %d (%.80q in slot %.40q): %w", i+1, k.Label, k.Slot, err)
@@ -171,6 +176,7 @@ func (k DrilledKey) validate() error {
 			return fmt.Errorf("a text of it %w", err)
 		}
 	}
+
 	switch k.Result {
 	case Proved, Unknown:
 		if k.Proof == nil || (k.Result == Proved) != (k.Error == "") {
@@ -183,5 +189,6 @@ func (k DrilledKey) validate() error {
 		}
 		return nil
 	}
+
 	return fmt.Errorf("%.40q is not a result", k.Result)
 }

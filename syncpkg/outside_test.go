@@ -18,6 +18,7 @@ func TestPackageHidesNames(t *testing.T) {
 			keys[i].Certificates[j].Label = "the certificate called " + keys[i].Certificates[j].Label
 		}
 	}
+
 	file, err := Seal(h, w.content(t, h, []string{"node2"}, keys...), w.recipients("node2"), w.source)
 	must(t, err)
 	hidden := [][]byte{}
@@ -27,6 +28,7 @@ func TestPackageHidesNames(t *testing.T) {
 			hidden = append(hidden, []byte(c.Label), c.DER)
 		}
 	}
+
 	looked := 0
 	for _, part := range hidden {
 		if len(part) < 9 {
@@ -40,6 +42,7 @@ func TestPackageHidesNames(t *testing.T) {
 			}
 		}
 	}
+
 	if looked < 15 || !bytes.Contains(file, []byte(`"node2"`)) {
 		t.Errorf("%d parts were looked for in\n%.600q", looked, file)
 	}

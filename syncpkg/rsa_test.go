@@ -14,7 +14,8 @@ func TestRSA(t *testing.T) {
 	w := newWorld(t)
 	private := result(rsa.GenerateKey(rand.Reader, 3072))(t)
 	stated := w.receiverKeys("node3")
-	stated.Scheme, stated.Transport = SchemeRSA, result(x509.MarshalPKIXPublicKey(private.Public()))(t)
+	stated.Transport = result(x509.MarshalPKIXPublicKey(private.Public()))(t)
+	stated.Scheme = SchemeRSA
 	jws := result(SignReceiverKeys(stated, w.source))(t)
 	keys, err := VerifyReceiverKeys(jws, w.trust, testNow)
 	must(t, err)
@@ -25,6 +26,7 @@ func TestRSA(t *testing.T) {
 		wrapped := result(rsa.EncryptOAEP(sha256.New(), rand.Reader, public, w.packageKey, nil))(t)
 		return Content{Scheme: SchemeRSA, Ephemeral: []byte{}, PackageKeys: []PackageKey{{"node3", wrapped}}, Keys: w.allKeys(t)}
 	}
+
 	file, err := Seal(h, content(), w.recipients("node3"), w.source)
 	must(t, err)
 	p, err := Open(bytes.NewReader(file), w.opener("node3"))
@@ -48,17 +50,20 @@ func TestRSA(t *testing.T) {
 			t.Errorf("%s: sealed", name)
 		}
 	}
+
 	whole := func(size, receivers int) error {
 		c := content()
 		c.Scheme, c.PackageKeys[0].Wrapped = SchemeWhole, make([]byte, size)
 		for i := range c.PackageKeys[0].Wrapped { // as the package keys of the keys, one after the other
 			c.PackageKeys[0].Wrapped[i] = byte(i / 384)
 		}
+
 		for i := range c.Keys {
 			if k := c.KeyOf(i, "node3"); size == 384*len(c.Keys) && (len(k) != 384 || k[0] != byte(i) || k[383] != byte(i)) {
 				t.Errorf("the package key of key %d: %x", i, k)
 			}
 		}
+
 		to := []string{"node3", "node2"}[:receivers]
 		if receivers == 2 {
 			c.PackageKeys = append(c.PackageKeys, PackageKey{"node2", c.PackageKeys[0].Wrapped})
@@ -66,21 +71,25 @@ func TestRSA(t *testing.T) {
 		_, err := Seal(h, c, w.recipients(to...), w.source)
 		return err
 	}
+
 	n := len(content().Keys)
 	if err := whole(384*n, 1); err != nil {
 		t.Errorf("a package key for each key: %v", err)
 	}
+
 	for name, err := range map[string]error{"one package key for all": whole(384, 1), "one byte too many": whole(384*n+1, 1), "two receivers": whole(384*n, 2)} {
 		if err == nil {
 			t.Errorf("%s: sealed", name)
 		}
 	}
+
 	for _, scheme := range []string{SchemeWhole, SchemeECDHPerKey} {
 		other := stated
 		other.Scheme = scheme
 		_, err = SignReceiverKeys(other, w.source)
 		wantKind(t, err, ErrContent)
 	}
+
 	short := stated
 	short.Transport = result(x509.MarshalPKIXPublicKey(w.keys["rsa2048"].Public()))(t)
 	_, err = SignReceiverKeys(short, w.source)
@@ -100,10 +109,12 @@ func TestECDHPerKey(t *testing.T) {
 		change(&c)
 		return Seal(w.header(), c, w.recipients("node3"), w.source)
 	}
+
 	p := result(Open(bytes.NewReader(result(seal(func(*Content) {}))(t)), w.opener("node3")))(t)
 	if head := p.Content.KeyOf(1, "node3"); len(head) != 173 || !bytes.HasPrefix(head, w.ephemeral.PublicKey().Bytes()) {
 		t.Errorf("the second key has %x", head)
 	}
+
 	for name, damage := range map[string]func(*Content){
 		"a common ephemeral key":  func(c *Content) { c.Ephemeral = w.ephemeral.PublicKey().Bytes() },
 		"one package key too few": func(c *Content) { c.PackageKeys[0].Wrapped = c.PackageKeys[0].Wrapped[173:] },

@@ -27,7 +27,8 @@ var later = map[string]func(*Key){
 		if err != nil {
 			panic(err)
 		}
-		k.Curve, k.Public = p.Curve, p.DER()
+		k.Public = p.DER()
+		k.Curve = p.Curve
 	},
 }
 
@@ -39,7 +40,8 @@ func (w *world) newKeys(t testing.TB) []Key {
 	}
 	later["curve"](&keys[1])
 	mac := w.secretKey(t, TypeAES, "aes256")
-	mac.Type, mac.Check = TypeHMACSHA512, bytes.Repeat([]byte{7}, 64)
+	mac.Type = TypeHMACSHA512
+	mac.Check = bytes.Repeat([]byte{7}, 64)
 	return append(keys, mac)
 }
 
@@ -49,6 +51,7 @@ func TestLowestVersion(t *testing.T) {
 	if k := w.privateKey(t, "p256"); k.Version() != 1 {
 		t.Error("an ordinary key takes version 2")
 	}
+
 	for name, change := range later {
 		k := w.privateKey(t, "p256")
 		change(&k)

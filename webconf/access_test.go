@@ -25,8 +25,10 @@ func TestWhoCanUse(t *testing.T) {
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
 	a.slot(t, "CA", fsm.Generated)
-	sofie, carl := a.colleague(t, "sofie", cluster.RoleGrant{Role: fsm.SecurityOfficer}), a.colleague(t, "carl", cluster.RoleGrant{Role: fsm.CryptoOfficer})
-	vera, api := a.colleague(t, "vera", cluster.RoleGrant{Role: fsm.Auditor}), newSocket(t, a.web)
+	sofie := a.colleague(t, "sofie", cluster.RoleGrant{Role: fsm.SecurityOfficer})
+	carl := a.colleague(t, "carl", cluster.RoleGrant{Role: fsm.CryptoOfficer})
+	vera := a.colleague(t, "vera", cluster.RoleGrant{Role: fsm.Auditor})
+	api := newSocket(t, a.web)
 	carl.follow(carl.post("/slots/CA/new-key", "label", "root", "type", issuing.DefaultType)).wants(t, http.StatusOK, "The key root was created")
 	fp := a.fingerprint(t, "root")
 	vera.get("/coverage/CA/"+fp).wants(t, http.StatusOK, "Who can use this key", "As crypto officer: alice and carl", "Root on node1", "What Keyferry cannot know")
@@ -69,6 +71,7 @@ func TestWhoCanUse(t *testing.T) {
 	if r := carl.post("/slots/CA/remove", "confirm", "on"); r.status != http.StatusSeeOther {
 		t.Fatalf("remove: %d %s", r.status, r.text())
 	}
+
 	var answer explain.Answer
 	api.ask(http.MethodGet, "/slots/CA/key/root/access", nil, http.StatusOK, &answer)
 	if answer.Key != fp || !slices.ContainsFunc(answer.Sections, func(s explain.Section) bool {
@@ -76,6 +79,7 @@ func TestWhoCanUse(t *testing.T) {
 	}) {
 		t.Errorf("after the removal: %+v", answer)
 	}
+
 	api.ask(http.MethodGet, "/slots/CA/access", nil, http.StatusOK, &answer)
 	if !answer.OnRemovedTokens() {
 		t.Errorf("the removed slot: %+v", answer)
@@ -95,12 +99,16 @@ func TestWhatStaysBehind(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	apply := func(cmd fsm.Command) {
 		t.Helper()
 		_, err := a.Cluster.Apply(t.Context(), cmd, root)
 		must(err)
 	}
-	alice, carl, api := a.loggedIn(t), a.colleague(t, "carl", cluster.RoleGrant{Role: fsm.CryptoOfficer}), newSocket(t, a.web)
+
+	alice := a.loggedIn(t)
+	carl := a.colleague(t, "carl", cluster.RoleGrant{Role: fsm.CryptoOfficer})
+	api := newSocket(t, a.web)
 	a.colleague(t, "sofie", cluster.RoleGrant{Role: fsm.SecurityOfficer})
 	a.slot(t, "CA", fsm.Manual)
 	a.slot(t, "vault", fsm.Generated)
@@ -142,6 +150,7 @@ func TestWhatStaysBehind(t *testing.T) {
 	alice.get(request).wants(t, http.StatusOK, "Slot spare takes over the purposes and accounts", "to be put into slot spare")
 	alice.approves(request)
 	apply(&fsm.PutApp{App: fsm.App{Name: "reader", Slots: []string{"spare"}, Nodes: []string{}, Restart: cluster.Restart{Kind: fsm.RestartNone}, Delivery: fsm.Delivery{Kind: fsm.DeliverFile}}})
+
 	for name, b := range map[string]*browser{"alice": alice, "carl": carl} {
 		r := b.get(request)
 		r.wants(t, http.StatusOK, "This request is outdated.")
@@ -152,9 +161,11 @@ func TestWhatStaysBehind(t *testing.T) {
 			t.Errorf("%d requests wait for %s", n, name)
 		}
 	}
+
 	alice.get("/approvals").wants(t, http.StatusOK, "Cannot be approved", "Outdated")
 	var v approvals.View
-	if api.ask(http.MethodGet, request, nil, http.StatusOK, &v); !v.Outdated || v.Stalled == "" || v.Ready() {
+	api.ask(http.MethodGet, request, nil, http.StatusOK, &v)
+	if !v.Outdated || v.Stalled == "" || v.Ready() {
 		t.Errorf("in the API: %+v", v)
 	}
 	alice.approves(carl.post(page+"/recover", "slot", "spare").location())

@@ -77,9 +77,13 @@ func runExample(t *testing.T, page reply, secret, ca string) string {
 		os.WriteFile(filepath.Join(dir, "owner.pem"), []byte(ca), 0o600)); err != nil {
 		t.Fatal(err)
 	}
+
 	script := regexp.MustCompile(`(?s)With curl:</p><pre[^>]*><code>(.*?)</code>`).FindStringSubmatch(page.body)[1]
 	cmd := exec.CommandContext(t.Context(), "sh", "-c", html.UnescapeString(script))
-	cmd.Dir, cmd.Env = dir, []string{"PATH=" + os.Getenv("PATH")} // no proxy
+
+	// no proxy
+	cmd.Dir = dir
+	cmd.Env = []string{"PATH=" + os.Getenv("PATH")}
 	out, err := cmd.CombinedOutput()
 	if err != nil {
 		t.Errorf("%s: %v", script, err)
@@ -113,15 +117,18 @@ func TestTokenPages(t *testing.T) {
 		if out := runExample(t, made, secret, carl.get("/identity/owner.pem").body); !strings.Contains(out, `"node1"`) {
 			t.Errorf("the example with curl prints %s", out)
 		}
+
 		create(carl, "ci").wants(t, http.StatusUnprocessableEntity, "already")
 		if _, err := a.Cluster.Apply(t.Context(), &fsm.PutAccount{Name: "x", Hash: weakHash(), New: true}, actor); !errors.Is(err, fsm.Denied) {
 			t.Fatalf("a token adds an account: %v", err)
 		}
+
 		for page, b := range map[string]*browser{"/account": carl, paths.Login("carl"): alice, "/audit?text=" + actor.Token + "&result=refused": alice} {
 			r := b.get(page)
 			r.wants(t, http.StatusOK, actor.Token)
 			lacks(t, r, secret)
 		}
+
 		alice.get("/audit").wants(t, http.StatusOK, "carl with API token "+actor.Token)
 		lacks(t, alice.get("/account"), actor.Token)
 		if strings.Contains(a.log.String(), secret) {
@@ -155,6 +162,7 @@ func TestTokenPages(t *testing.T) {
 		}
 		create(b, name).wants(t, http.StatusOK, "Shown only once")
 	}
+
 	t.Run("fresh login", func(t *testing.T) {
 		a.age(t, alice)
 		alice.post("/account/sessions/end-all").wants(t, http.StatusSeeOther) // renews the session
@@ -189,12 +197,14 @@ func TestTokenPages(t *testing.T) {
 		if _, err := a.Cluster.Apply(t.Context(), &fsm.SetPolicy{Act: "account.put", Needs: 1, Role: fsm.SecurityOfficer}, root); err != nil {
 			t.Fatal(err)
 		}
+
 		made := create(carl, "waits")
 		made.wants(t, http.StatusOK, "Until then, it cannot be used.")
 		secret := tokenSecret.FindString(made.body)
 		if _, err := authenticate(secret); !errors.Is(err, authn.ErrTokenUnknown) {
 			t.Fatalf("before approval: %v", err)
 		}
+
 		request := regexp.MustCompile(`/approvals/\w+`).FindString(made.body)
 		shown := alice.get(request)
 		shown.wants(t, http.StatusOK, "API token waits.")
@@ -209,9 +219,11 @@ func TestTokenPages(t *testing.T) {
 		s := newSocket(t, a.web)
 		q := api.CreateTokenRequest{Credentials: api.Credentials{Account: "carl", Password: testPassword}, TokenRequest: authn.TokenRequest{Name: "socket"}}
 		var made api.CreateTokenResponse
-		if s.ask(post, "/tokens", q, http.StatusAccepted, &made); made.Secret == "" || made.Approval == "" {
+		s.ask(post, "/tokens", q, http.StatusAccepted, &made)
+		if made.Secret == "" || made.Approval == "" {
 			t.Errorf("under a policy: %+v", made.Pending)
 		}
+
 		// guess returns the first refusal that is not about the password.
 		guess := func(account func(try int) string) string {
 			for try := range 10 * authn.TryBurst {
@@ -222,6 +234,7 @@ func TestTokenPages(t *testing.T) {
 			}
 			return "none"
 		}
+
 		if refusal := guess(func(int) string { return "carl" }); !strings.Contains(refusal, "account is locked") {
 			t.Errorf("guesses at one account: %s", refusal)
 		}

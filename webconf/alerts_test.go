@@ -79,12 +79,16 @@ func alertCases() []alertCase {
 		v.State.Backup.Code.Set = v.Now.Add(-400 * aDay)
 		v.State.Backup.Drills = []fsm.Drill{{Time: v.Now.Add(-ago), Proved: 1}}
 	}
+
 	return []alertCase{
 		{"well", func(s) {}, nil},
 		{"offline", func(v s) { pagetest.ChangeHealth(v, "node2", func(n *acts.Seen) { n.Answers = false }) }, []string{`NodeUnreachable node="node2"`}},
 		{"minority", func(v s) { v.Status.Quorum = false }, []string{`NoMajority instance="a"`, `NoMajority instance="b"`}},
 		{"module", func(v s) { v.Modules["luna"] = modules.Health{Err: errors.New("it ended")} }, []string{`ModuleDown instance="a",module="luna"`, `ModuleDown instance="b",module="luna"`}},
-		{"closed", func(v s) { v.Slots[0].Mode, v.Slots[0].State = fsm.Manual, fsm.Down }, []string{`SlotClosed node="node1",slot="Slot01"`}},
+		{"closed", func(v s) {
+			v.Slots[0].Mode = fsm.Manual
+			v.Slots[0].State = fsm.Down
+		}, []string{`SlotClosed node="node1",slot="Slot01"`}},
 		{"missing", func(v s) {
 			v.Coverage[0].Nodes["node2"], v.Coverage[0].Holders = coverage.Missing, []string{"node1", "node3"}
 			v.Summary = coverage.Summarize(v.Coverage)
@@ -127,13 +131,15 @@ func alertCases() []alertCase {
 // exported returns the metrics of a member with that fault.
 func (c alertCase) exported(t *testing.T) (text []byte, now time.Time) {
 	v := pagetest.PlainSituation(3, 2, 4)
-	v.OwnerEnds, v.IdentityEnds = v.Now.AddDate(10, 0, 0), map[string]time.Time{"node1": v.Now.Add(91 * aDay)}
+	v.OwnerEnds = v.Now.AddDate(10, 0, 0)
+	v.IdentityEnds = map[string]time.Time{"node1": v.Now.Add(91 * aDay)}
 	c.change(v)
 	w := httptest.NewRecorder()
 	measure := func(put metrics.Sink) {
 		metrics.MeasureConsole(v.Console, put)
 		metrics.MeasureSituation(v, put)
 	}
+
 	metrics.Serve(measure, slog.New(slog.DiscardHandler)).ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/metrics", nil))
 	if w.Code != http.StatusOK {
 		t.Fatalf("%s: %d %s", c.name, w.Code, w.Body)
@@ -219,8 +225,12 @@ func TestAlerts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	promtool(t, nil, "check", "rules", "--lint-fatal", rules)
-	all, shared, unscraped := newRuleTest(), newRuleTest(), newRuleTest()
+	all := newRuleTest()
+	shared := newRuleTest()
+	unscraped := newRuleTest()
+
 	var exported []byte
 	for _, c := range alertCases() {
 		text, now := c.exported(t)
@@ -236,6 +246,7 @@ func TestAlerts(t *testing.T) {
 			promtool(t, text, "check", "metrics")
 		}
 	}
+
 	all.add("up", `job="keyferry",instance="down"`, 0)
 	all.add("up", `job="keyferry",instance="sealed"`, 1)
 	all.add("keyferry_member", `job="keyferry",instance="sealed"`, 0)
@@ -260,16 +271,19 @@ func checkRuleNames(t *testing.T, exported []byte, fired []sample) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	guide, err := os.ReadFile("../docs/reference/metrics.md")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	found := func(pattern, text string) (list []string) {
 		for _, m := range regexp.MustCompile(pattern).FindAllStringSubmatch(text, -1) {
 			list = append(list, m[1])
 		}
 		return list
 	}
+
 	labelsOf := map[string]map[string]bool{"up": {"job": true, "instance": true}}
 	for _, m := range sampleLine.FindAllStringSubmatch(string(exported), -1) {
 		if labelsOf[m[1]] == nil {
@@ -279,11 +293,13 @@ func checkRuleNames(t *testing.T, exported []byte, fired []sample) {
 			labelsOf[m[1]][label] = true
 		}
 	}
+
 	for _, rule := range strings.Split(regexp.MustCompile(`(?m)^\s*#.*$`).ReplaceAllString(string(file), ""), "- alert: ")[1:] {
 		name, _, _ := strings.Cut(rule, "\n")
 		if !bytes.Contains(guide, []byte("| `"+name+"` | "+found(`severity: (\w+)`, rule)[0]+" |")) {
 			t.Errorf("the guide does not list %s with its severity", name)
 		}
+
 		expr, _, _ := strings.Cut(rule, "labels:")
 		labels := map[string]bool{}
 		for _, metric := range found(`\b(up|keyferry_\w+)\b`, expr) {
@@ -292,17 +308,20 @@ func checkRuleNames(t *testing.T, exported []byte, fired []sample) {
 			}
 			maps.Copy(labels, labelsOf[metric])
 		}
+
 		grouping := strings.Join(found(`(?:without|on|ignoring) \((.*?)\)`, expr), ",")
 		for _, label := range append(found(`(\w+)[=!]~?=?"`, expr), found(`(\w+)`, grouping)...) {
 			if !labels[label] {
 				t.Errorf("%s: none of its metrics has the label %s", name, label)
 			}
 		}
+
 		for _, kind := range found(`(\w+)`, strings.Join(found(`keyferry_problem\{[^}]*kind[=!]~?"(.*?)"`, expr), " ")) {
 			if !slices.ContainsFunc(situation.Kinds(), func(k situation.Kind) bool { return k.Code == kind }) {
 				t.Errorf("%s: there is no problem of the kind %s", name, kind)
 			}
 		}
+
 		for _, label := range append(found(`\$labels\.(\w+)`, rule), "alertname") {
 			if !slices.ContainsFunc(fired, func(s sample) bool {
 				return strings.Contains(s.Labels, `alertname="`+name+`"`) && strings.Contains(s.Labels, label+`="`)

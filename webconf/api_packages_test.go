@@ -25,19 +25,23 @@ import (
 // another slot tries first.
 func TestKeysWithSlotTokens(t *testing.T) {
 	t.Parallel()
-	ctx, nodes := t.Context(), newCluster(t, 2)
-	a, b := nodes[0], nodes[1]
+	nodes := newCluster(t, 2)
+	ctx := t.Context()
+	a := nodes[0]
+	b := nodes[1]
 	a.administrator(t)
 	a.slot(t, "other", fsm.Generated)
 	a.slot(t, "payments", fsm.Generated)
 	b.slot(t, "payments", fsm.Generated)
 	a.colleague(t, "carl", cluster.RoleGrant{Role: fsm.CryptoOfficer})
+
 	clientsFor := func(slot string) (onA, onB *api.Client) {
 		req := authn.TokenRequest{Name: slot, Roles: []cluster.RoleGrant{{Role: fsm.CryptoOfficer, Slots: []string{slot}}}}
 		_, secret, err := authn.CreateToken(ctx, a.Cluster, fsm.Actor{Kind: fsm.ByAccount, Name: "carl"}, req, time.Now())
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		var clients []*api.Client
 		for _, n := range nodes {
 			roots := x509.NewCertPool()
@@ -48,41 +52,52 @@ func TestKeysWithSlotTokens(t *testing.T) {
 			}
 			clients = append(clients, c)
 		}
+
 		return clients[0], clients[1]
 	}
+
 	ownA, ownB := clientsFor("payments")
 	otherA, otherB := clientsFor("other")
 
-	slot, key := api.SlotRef{Slot: "payments"}, api.KeyRef{Slot: "payments", Key: "ca"}
+	slot := api.SlotRef{Slot: "payments"}
+	key := api.KeyRef{Slot: "payments", Key: "ca"}
 	for _, label := range []string{"ca", "second"} {
 		mustCall(t, ownA, api.CreateKey, api.CreateKeyRequest{SlotRef: slot, NewKey: issuing.NewKey{Label: label}})
 	}
+
 	order := issuing.Order{Wanted: issuing.Wanted{Use: issuing.ForCA, Name: "Root", Organization: "Example"}}
 	if made := mustCall(t, ownA, api.CreateCertificate, api.NewCertificateOrder(key, order)); !strings.Contains(made.Chain[0].Subject, "Example") {
 		t.Errorf("the subject is %q", made.Chain[0].Subject)
 	}
+
 	mustCall(t, otherA, api.CreateKey, api.CreateKeyRequest{SlotRef: api.SlotRef{Slot: "other"}, NewKey: issuing.NewKey{Label: "sub"}})
-	order.Name, order.IssuerSlot, order.IssuerKey = "Sub", "payments", "ca"
+	order.Name = "Sub"
+	order.IssuerSlot = "payments"
+	order.IssuerKey = "ca"
 	wantDenied(t, otherA, api.CreateCertificate, api.NewCertificateOrder(api.KeyRef{Slot: "other", Key: "sub"}, order))
 
 	eventually(t, "both keys can be sent to node2", func() bool {
 		p := mustCall(t, ownA, api.PlanPackage, api.PlanPackageRequest{Slot: "payments", To: "node2"})
 		return len(p.Keys) == 2 && p.Receivers[0].Problem == ""
 	})
+
 	build := api.CreatePackageRequest{Slot: "payments"}
 	if job := finishJob(t, otherA, api.CreatePackage, build); job.State != acts.JobFailed || !strings.Contains(job.Error, "is limited to") {
 		t.Errorf("a package of another slot: %+v", job)
 	}
+
 	pkg := api.PackageRef{Package: finishJob(t, ownA, api.CreatePackage, build).Result}
 	wantDenied(t, otherA, api.DownloadPackage, pkg)
 	file := mustCall(t, ownA, api.DownloadPackage, pkg)
 	content, err := io.ReadAll(file)
-	if file.Close(); err != nil {
+	file.Close()
+	if err != nil {
 		t.Fatal(err)
 	}
 	if i := mustCall(t, ownB, api.InspectPackage, api.PackageFile{File: bytes.NewReader(content)}); !i.Verified || !i.Intact {
 		t.Errorf("the package: %+v", i)
 	}
+
 	mustCall(t, ownB, api.UploadPackage, api.PackageFile{File: bytes.NewReader(content)})
 	if job := finishJob(t, otherB, api.ImportPackage, pkg); job.State != acts.JobFailed || !strings.Contains(job.Error, "is limited to") {
 		t.Errorf("an import into another slot: %+v", job)
@@ -90,6 +105,7 @@ func TestKeysWithSlotTokens(t *testing.T) {
 	if job := finishJob(t, ownB, api.ImportPackage, pkg); job.State != acts.JobDone || job.Report.Imported != 2 {
 		t.Fatalf("the import: %+v", job)
 	}
+
 	wait := api.WaitForKeysRequest{SlotRef: slot, Labels: []string{"ca", "second"}, Wait: 60}
 	if r := mustCall(t, ownB, api.WaitForKeys, wait).Second; !r.Ready || len(r.Keys) != 2 || len(r.Nodes) != 2 {
 		t.Fatalf("after the import: %+v", r)
@@ -118,6 +134,7 @@ func TestKeysWithSlotTokens(t *testing.T) {
 		}
 		next, _, _ = strings.Cut(strings.TrimPrefix(r.header.Get("Link"), "<"+api.Prefix), ">")
 	}
+
 	if want := []string{"sub", "ca", "second"}; !slices.Equal(labels, want) {
 		t.Errorf("the pages have the keys %q, want %q", labels, want)
 	}

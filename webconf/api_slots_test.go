@@ -26,11 +26,13 @@ func TestTokenForOneSlot(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	network := a.web.Handler()
 	s := newSocketFor(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		r.Header.Set("Authorization", "Bearer "+secret)
 		network.ServeHTTP(w, r)
 	}))
+
 	denied := func(r reply) {
 		t.Helper()
 		s.refused(r, http.StatusForbidden, "denied")
@@ -58,11 +60,13 @@ func TestTokenForOneSlot(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	own := api.SlotCode{Slot: "own", Node: a.Name(), Code: code}
 	denied(s.asks(post, "/activate", api.ActivateSlotsRequest{Codes: []api.SlotCode{own, {Slot: "other", Code: code}}}))
 	for _, q := range []api.ActivateSlotsRequest{{Passphrase: []byte(testPassphrase)}, {Account: "carl", Passphrase: []byte(testPassphrase)}} {
 		s.refused(s.asks(post, "/activate", q), http.StatusForbidden, "socket_only")
 	}
+
 	var job acts.Job
 	s.ask(post, "/activate", api.ActivateSlotsRequest{Codes: []api.SlotCode{own}}, http.StatusAccepted, &job)
 	s.ask(get, "/jobs/"+job.ID+"?wait=60", nil, http.StatusOK, &job)

@@ -16,11 +16,14 @@ func TestSignedApprovalInABrowser(t *testing.T) {
 	t.Parallel()
 	c := newChromium(t)
 	a := newCluster(t, 1, func(cfg *node.Config) {
-		cfg.WebURL, cfg.PasskeyDomain = strings.Replace(cfg.WebURL, "127.0.0.1", "localhost", 1), "localhost"
+		cfg.WebURL = strings.Replace(cfg.WebURL, "127.0.0.1", "localhost", 1)
+		cfg.PasskeyDomain = "localhost"
 	})[0]
+
 	a.administrator(t)
 	officer := cluster.RoleGrant{Role: fsm.SecurityOfficer}
-	bob, emil := a.colleague(t, "bob", officer, cluster.RoleGrant{Role: fsm.CryptoOfficer}), a.colleague(t, "emil", officer)
+	bob := a.colleague(t, "bob", officer, cluster.RoleGrant{Role: fsm.CryptoOfficer})
+	emil := a.colleague(t, "emil", officer)
 	if err := a.Apps.Put(t.Context(), root, fsm.App{Name: "ejbca", Slots: []string{}, Nodes: []string{}, Restart: cluster.Restart{Kind: fsm.RestartNone}}, nil); err != nil {
 		t.Fatal(err)
 	}

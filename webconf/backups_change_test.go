@@ -21,12 +21,14 @@ func TestChangeByPages(t *testing.T) {
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
 	b := a.loggedIn(t)
+
 	must := func(err error) {
 		t.Helper()
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	newCode := func(says string) string {
 		code, err := a.Backups.NewCode(root, true)
 		must(err)
@@ -34,10 +36,12 @@ func TestChangeByPages(t *testing.T) {
 		b.get(base.ChangeCodePath).wants(t, http.StatusOK, says)
 		return string(code)
 	}
+
 	first := newCode("No change")
 	for _, label := range []string{"one", "spared", "two"} {
 		must(a.Slots.Create(t.Context(), root, slots.NewSlot{Label: label, Mode: fsm.Generated, Domain: true}))
 	}
+
 	a.slot(t, "ca", fsm.Manual)
 	generate(t, a.application(t, "ca"), ecKey("root"))
 	a.sees(t, 1)
@@ -49,7 +53,8 @@ func TestChangeByPages(t *testing.T) {
 
 	shown, err := a.Domains.NewSpare(t.Context(), root, "spared")
 	must(err)
-	spare, field := string(shown), fmt.Sprintf("spare-%x", "spared")
+	spare := string(shown)
+	field := fmt.Sprintf("spare-%x", "spared")
 	_, err = a.Domains.Run(t.Context(), root, "spared", domains.Request{Step: domains.AddSpare, Code: []byte(first), Spare: shown})
 	must(err)
 

@@ -48,14 +48,17 @@ func TestDestinationsByPages(t *testing.T) {
 	a := newCluster(t, 1, func(c *node.Config) {
 		c.Backups = []backups.Target{{Name: "usb", Directory: gone}, {Name: "nas", Directory: nas}}
 	})[0]
+
 	a.administrator(t)
 	a.slot(t, "CA", fsm.Manual)
 	if _, err := a.application(t, "CA").Generate(t.Context(), hsm.KeySpec{Type: "EC", Curve: "P-256", ID: []byte{1}, Label: "root-ca", Usage: hsm.UseSign, Extractable: true}); err != nil {
 		t.Fatal(err)
 	}
+
 	eventually(t, "the node knows its key", func() bool {
 		return a.Keys.Look(t.Context(), "CA") == nil && len(a.State().Keys["CA"]["node1"].Keys) == 1
 	})
+
 	b := a.loggedIn(t)
 	b.post("/backups/test", "target", "nas").wants(t, http.StatusOK, "Works", nas)
 	b.post("/backups/test", "target", "usb").wants(t, http.StatusOK, "Does not work", "mount the disk", "not tried")
@@ -66,15 +69,18 @@ func TestDestinationsByPages(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	code := string(shown)
 	if err := a.Backups.ConfirmCode(t.Context(), root, shown); err != nil {
 		t.Fatal(err)
 	}
+
 	var stored []string
 	eventually(t, "the first backup", func() bool {
 		stored, err = filepath.Glob(filepath.Join(nas, "*.tar"))
 		return err == nil && len(stored) > 0
 	})
+
 	eventually(t, "each destination has a button", func() bool { return strings.Count(b.get("/backups").body, `action="/backups/test"`) == 2 })
 	b.post("/backups").wants(t, http.StatusConflict, "not stored in usb", "mount the disk")
 	for _, path := range []string{"/backups/drills", "/backups/keys"} {

@@ -54,16 +54,22 @@ func TestBackupOffers(t *testing.T) {
 	if err := os.Mkdir(nas, 0o700); err != nil {
 		t.Fatal(err)
 	}
+
 	a := newCluster(t, 1, func(c *node.Config) {
 		c.Backups = []backups.Target{{Name: "nas", Directory: nas}}
 	})[0]
+
 	a.administrator(t)
-	alice, uma := a.loggedIn(t), a.colleague(t, "uma", cluster.RoleGrant{Role: fsm.CryptoUser})
+	alice := a.loggedIn(t)
+	uma := a.colleague(t, "uma", cluster.RoleGrant{Role: fsm.CryptoUser})
 	a.slot(t, "ca", fsm.Manual)
-	app, fixed := a.application(t, "ca"), ecKey("fixed")
+	app := a.application(t, "ca")
+	fixed := ecKey("fixed")
 	fixed.Extractable = false
 	generate(t, app, ecKey("root"), fixed)
-	first, stays := a.verdictOn(t, "root", catalog.Missing), a.verdictOn(t, "fixed", catalog.Missing)
+	first := a.verdictOn(t, "root", catalog.Missing)
+	stays := a.verdictOn(t, "fixed", catalog.Missing)
+
 	activate := func() {
 		t.Helper()
 		if err := a.Slots.Activate(t.Context(), root, "ca", []byte(testCode)); err != nil {
@@ -86,6 +92,7 @@ func TestBackupOffers(t *testing.T) {
 	if err := os.Rename(nas, nas+".away"); err != nil {
 		t.Fatal(err)
 	}
+
 	uma.post("/slots/ca/deactivate", "backup", "yes").wants(t, http.StatusUnprocessableEntity, "is still active", "failed in nas")
 	if !a.Slots.IsOpen("ca") {
 		t.Fatal("the slot was closed although its backup failed")
@@ -93,6 +100,7 @@ func TestBackupOffers(t *testing.T) {
 	if err := os.Rename(nas+".away", nas); err != nil {
 		t.Fatal(err)
 	}
+
 	generate(t, app, ecKey("fresh")) // which the node may not have listed yet
 	uma.post("/backups").wants(t, http.StatusForbidden)
 	uma.follow(uma.post("/slots/ca/deactivate", "backup", "yes")).wants(t, http.StatusOK, "The backup is stored", "has been deactivated")
@@ -101,7 +109,8 @@ func TestBackupOffers(t *testing.T) {
 
 	alice.get(paths.Key("ca", first.Fingerprint)).wants(t, http.StatusOK, file, "stored in nas", "is lost with it")
 	destroy := alice.get(paths.Destroy("ca", first.Fingerprint))
-	if destroy.wants(t, http.StatusOK, "can be restored from the backup "+file, "may be deleted automatically"); strings.Contains(destroy.body, "cannot be undone") {
+	destroy.wants(t, http.StatusOK, "can be restored from the backup "+file, "may be deleted automatically")
+	if strings.Contains(destroy.body, "cannot be undone") {
 		t.Error("a key with a backup is said to be gone for good")
 	}
 	alice.post("/slots/ca/remove").wants(t, http.StatusUnprocessableEntity, "The keys fresh and root can be restored from the backup "+file, "The key fixed cannot be restored")
@@ -125,6 +134,7 @@ func TestSealAfterBackup(t *testing.T) {
 	for _, n := range nodes {
 		n.slot(t, "ca", fsm.Manual)
 	}
+
 	form := []string{"sync", "automatic", "type", "EC", "seal", "yes", "backup_first", "yes"}
 	alice.get("/slots/ca/sync").wants(t, http.StatusOK, "backed up before they are made non-extractable?")
 	alice.post("/slots/ca/sync", form...).wants(t, http.StatusOK, "gets no further backup", "No key is made non-extractable until")
@@ -135,6 +145,7 @@ func TestSealAfterBackup(t *testing.T) {
 		p, _ := a.Sync.Policy("ca")
 		return p.AwaitBackup == 1
 	})
+
 	alice.get("/slots/ca/sync").wants(t, http.StatusOK, "1 key is still extractable")
 	alice.get(paths.Key("ca", fp)).wants(t, http.StatusOK, "Not yet: it waits for a backup")
 	alice.post("/slots/ca/sync", append(form[:6:6], "step", "set")...).wants(t, http.StatusUnprocessableEntity,
@@ -145,14 +156,17 @@ func TestSealAfterBackup(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	for _, n := range nodes {
 		eventually(t, "the slot is reported closed", func() bool { return n.State().Slots["ca"].Seats[n.Name()].State != fsm.Active })
 	}
+
 	a.firstBackup(t)
 	opened := time.Now()
 	if err := a.Slots.Activate(t.Context(), root, "ca", []byte(testCode)); err != nil {
 		t.Fatal(err)
 	}
+
 	a.verdictOn(t, "root", catalog.Local)
 	if waited := time.Since(opened); waited >= time.Minute {
 		t.Errorf("the backup followed the activation after %v", waited)
@@ -160,10 +174,12 @@ func TestSealAfterBackup(t *testing.T) {
 	if err := nodes[1].Slots.Activate(t.Context(), root, "ca", []byte(testCode)); err != nil {
 		t.Fatal(err)
 	}
+
 	eventually(t, "both nodes have sealed the key", func() bool {
 		held := a.State().Keys["ca"]
 		return held["node1"].Keys[fp].Obstacle != "" && held["node2"].Keys[fp].Obstacle != ""
 	})
+
 	if k := catalog.OfKey(a.State(), "ca", fp); !k.Restorable() {
 		t.Errorf("the sealed key is %s", k.Status)
 	}

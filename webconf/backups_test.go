@@ -43,7 +43,9 @@ func backupPages(v *situation.Situation, text string) (list []base.Page) {
 	full.Backup.Drills = []fsm.Drill{{ID: "drill-1", Node: "node1", Time: v.Now, By: "account/" + text, From: "node1", Made: v.Now, Proved: 1}, {ID: "drill-2", Node: "node2", Time: v.Now, By: "console/root", From: "node1", Failed: 1, Absent: 1}}
 	full.Accounts = map[string]fsm.Account{text: {Name: text, FullName: text, Disabled: true, Roles: []cluster.RoleGrant{{Role: fsm.Auditor}}}}
 	good := full
-	good.Backup.Code.Owner, good.Backup.After = fsm.CertificateHash(v.State.Cluster.Owner), nil
+
+	good.Backup.Code.Owner = fsm.CertificateHash(v.State.Cluster.Owner)
+	good.Backup.After = nil
 	for _, s := range []*cluster.State{&plain, &full, &good} {
 		one := *v
 		one.State = s
@@ -52,17 +54,26 @@ func backupPages(v *situation.Situation, text string) (list []base.Page) {
 			backuppages.DrillPageOf(backuppages.DrillView{List: backuppages.DrillList(listing.Request{}, s)}, nil),
 			base.Page{Name: "closed", Title: "Accounts", Nav: "/backups", Data: backuppages.NewDisabledAccountsView(s)})
 	}
+
 	key := restore.Key{Key: coverage.KeyName{Label: text, ID: "01", Type: text, Fingerprint: strings.Repeat("ab", 32)}, Action: keysync.ActionImport}
-	deleted, destroyed, conflict := key, key, key
-	deleted.Deleted, destroyed.Destroyed = text, text
-	conflict.Action, conflict.Why = keysync.ActionConflict, text
+	deleted := key
+	destroyed := key
+	conflict := key
+	deleted.Deleted = text
+	destroyed.Destroyed = text
+	conflict.Action = keysync.ActionConflict
+	conflict.Why = text
 	opened := restore.Opened{ID: "1", Cluster: text, Node: text, Created: v.Now, Foreign: true, Slots: []restore.Slot{
 		{Slot: text, Keys: []restore.Key{key, deleted, destroyed, conflict}}, {Slot: "ca", Problem: text, Keys: []restore.Key{key}}}}
+
 	for _, p := range []base.Page{{Data: backuppages.OpenedView{}}, {Data: backuppages.OpenedView{}, Form: failed("backup", text)}, {Data: backuppages.NewOpenedView(opened), Form: base.NewForm("restore", nil)},
 		{Data: backuppages.NewOpenedView(opened), Form: failed("restore", text)}, {Data: backuppages.NewOpenedView(restore.Opened{ID: "2", Node: text}), Form: base.NewForm("restore", nil)}} {
-		p.Name, p.Title, p.Nav = "restorekeys", "Restore keys from a backup", "/backups"
+		p.Name = "restorekeys"
+		p.Title = "Restore keys from a backup"
+		p.Nav = "/backups"
 		list = append(list, p)
 	}
+
 	list = append(list, cardPages(v, opened, text)...)
 	list = append(list, base.Page{Name: "restorecode", Title: "Restore code", Nav: "/slots", Form: failed("backup", text),
 		Data: backuppages.RestoreCodeView{Label: text, Choice: backuppages.BackupChoice{Path: "/slots/ca/restore-code"}}})
@@ -91,11 +102,17 @@ func drillPages(v *situation.Situation, text string) []base.Page {
 // restorePages are those of a new node that goes on with a backup.
 func restorePages(text string) (list []base.Page) {
 	v := restore.ClusterView{Cluster: text, Node: "node1", Created: time.Now(), Nodes: []string{"node1"}, People: []restore.Account{{Name: text}, {Name: "b"}}}
-	same, obstacle := v, v
-	same.SameHSM, same.Slots, same.Approval = true, []string{text}, &restore.Approval{Needs: 1, Role: fsm.Auditor}
-	same.Restorers, same.Clients = cluster.Restorers{Needed: []string{text, "b", "c"}, Instead: []string{text}, Beyond: []string{text}}, []string{text}
+	same := v
+	obstacle := v
+	same.SameHSM = true
+	same.Slots = []string{text}
+	same.Approval = &restore.Approval{Needs: 1, Role: fsm.Auditor}
+	same.Restorers = cluster.Restorers{Needed: []string{text, "b", "c"}, Instead: []string{text}, Beyond: []string{text}}
+	same.Clients = []string{text}
 	obstacle.Obstacle = text
-	files, texts := []restoreflow.File{{Name: text, Node: text, Created: v.Created}}, []string{text}
+	files := []restoreflow.File{{Name: text, Node: text, Created: v.Created}}
+	texts := []string{text}
+
 	plan := &restoreflow.Plan{Files: files, Officers: texts, Cards: texts, Warnings: texts, Missing: 1, Slots: []restoreflow.SlotPlan{{Slot: text, Needs: texts, Gaps: texts}}}
 	list = flowPages(text)
 	for _, one := range []backuppages.RestoreView{{}, {Files: files}, {ClusterView: v, Files: files, Plan: plan}, {ClusterView: same, Files: files, Plan: plan}, {ClusterView: obstacle, Files: files, Plan: plan}} {
@@ -126,12 +143,14 @@ func TestBackupsByPages(t *testing.T) {
 	if page := b.get("/backups/code"); strings.Contains(page.body, code) || code == "" {
 		t.Fatalf("the recovery code %q is shown again", code)
 	}
+
 	b.post("/backups/code/confirm", "code", code[:len(code)-4]+"0000").wants(t, http.StatusUnprocessableEntity, "Group 8 differs")
 	b.follow(b.post("/backups/code/confirm", "code", strings.ToLower(code))).wants(t, http.StatusOK, "The recovery code is correct")
 	eventually(t, "the scheduled backup", func() bool { return strings.Contains(b.get("/backups").text(), "On the nodes only") })
 	if files, err := os.ReadDir(nas); err != nil || len(files) != 1 {
 		t.Errorf("stored are %v, %v", files, err)
 	}
+
 	b.post("/backups/plan", "every", "0", "at", "99").wants(t, http.StatusUnprocessableEntity, "from 1 to 168", "from 0 to 23")
 	b.follow(b.post("/backups/plan", "every", "12", "at", "3")).wants(t, http.StatusOK, "every 12 hours")
 	file := b.post("/backups/file")
@@ -160,6 +179,7 @@ func TestBackupsByPages(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	fresh.Member = m
 	b = fresh.loggedIn(t)
 	b.get("/alerts").wants(t, http.StatusOK, "disabled since the cluster was restored: bob")

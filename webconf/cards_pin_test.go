@@ -21,30 +21,39 @@ func TestPINOfAnyCard(t *testing.T) {
 	readers := pivcard.Start(t)
 	var hsms []cardworker.Config
 	nodes := newCluster(t, 2, func(cfg *node.Config) {
-		cfg.Cards, hsms = readers.Config(t), append(hsms, cardworker.Config{Module: cfg.Modules[0].Path, Env: cfg.Modules[0].Env})
+		cfg.Cards = readers.Config(t)
+		hsms = append(hsms, cardworker.Config{Module: cfg.Modules[0].Path, Env: cfg.Modules[0].Env})
 	})
+
 	a := nodes[0]
 	a.administrator(t)
-	r, officer, user := cardRoom{a, t, readers}, a.loggedIn(t), a.colleague(t, "anna", cluster.RoleGrant{Role: fsm.CryptoUser})
-	admins, other := pivcard.NewYubiKey(t, pivcard.Firmware54), pivcard.NewYubiKey(t, pivcard.Firmware54)
+	officer := a.loggedIn(t)
+	user := a.colleague(t, "anna", cluster.RoleGrant{Role: fsm.CryptoUser})
+	r := cardRoom{a, t, readers}
+	admins := pivcard.NewYubiKey(t, pivcard.Firmware54)
+	other := pivcard.NewYubiKey(t, pivcard.Firmware54)
 	choice := regexp.MustCompile(`(?s)name="inserted" value="(\w+)".*?Serial number <code>(\w+)`)
 	readers.Insert(t, 0, admins)
 	shown := choice.FindStringSubmatch(r.shows(officer, base.PINPath, "Serial number").body)
 	change := func(b *browser, pin string) reply {
 		return b.post(base.PINPath, "inserted", shown[1], "pin", pin, "new", "24494897", "again", "24494897")
 	}
+
 	change(user, pivcard.DefaultPIN).wants(t, http.StatusUnprocessableEntity, "only a security officer")
 	readers.Insert(t, 0, other)
 	swapped := change(officer, pivcard.DefaultPIN)
-	if swapped.wants(t, http.StatusUnprocessableEntity, "No PIN was tried"); strings.Contains(swapped.body, " checked") {
+	swapped.wants(t, http.StatusUnprocessableEntity, "No PIN was tried")
+	if strings.Contains(swapped.body, " checked") {
 		t.Error("the other card is selected")
 	}
+
 	readers.Insert(t, 0, admins)
 	r.shows(officer, base.PINPath, shown[2])
 	change(officer, "55667788").wants(t, http.StatusUnprocessableEntity, "Wrong PIN")
 	if admins.PINsSeen() != 1 || other.PINsSeen() != 0 {
 		t.Errorf("the card has seen %d PINs, and the other one %d", admins.PINsSeen(), other.PINsSeen())
 	}
+
 	officer.follow(change(officer, pivcard.DefaultPIN)).wants(t, http.StatusOK, shown[2], "has been changed")
 	recorded := func(e fsm.Entry) bool {
 		return e.Act == "card.pin" && e.Result == fsm.Done && e.Object == "card/"+shown[2]

@@ -83,15 +83,23 @@ func TestCardsInTheReader(t *testing.T) {
 	a := newCluster(t, 1, func(cfg *node.Config) { cfg.Cards = readers.Config(t) })[0]
 	a.administrator(t)
 	a.slot(t, "CA", fsm.Generated)
-	r, officer, user := cardRoom{a, t, readers}, a.loggedIn(t), cluster.RoleGrant{Role: fsm.CryptoUser}
-	anna, bert, dora := a.colleague(t, "anna", user), a.colleague(t, "bert", user), a.colleague(t, "dora", user)
-	annas, spare, berts := pivcard.NewCard(t, elliptic.P256(), "31415926"), pivcard.NewCard(t, elliptic.P384(), "27182818"), pivcard.NewCard(t, elliptic.P256(), "16180339")
+	officer := a.loggedIn(t)
+	r := cardRoom{a, t, readers}
+	user := cluster.RoleGrant{Role: fsm.CryptoUser}
+	anna := a.colleague(t, "anna", user)
+	bert := a.colleague(t, "bert", user)
+	dora := a.colleague(t, "dora", user)
+	annas := pivcard.NewCard(t, elliptic.P256(), "31415926")
+	spare := pivcard.NewCard(t, elliptic.P384(), "27182818")
+	berts := pivcard.NewCard(t, elliptic.P256(), "16180339")
 	register := func(b *browser) reply { return b.post("/account/cards", "password", testPassword) }
 	activate := func(b *browser) reply { return b.post("/activate/card") }
+
 	untouched := func(k *pivcard.Card, what string, f func()) {
 		t.Helper()
 		before := k.PINsSeen()
-		if f(); k.PINsSeen() != before {
+		f()
+		if k.PINsSeen() != before {
 			t.Errorf("%s: a PIN has reached the card", what)
 		}
 	}
@@ -136,6 +144,7 @@ func TestCardsInTheReader(t *testing.T) {
 		present(anna, path, annas, "55667788").wants(t, http.StatusUnprocessableEntity, "One try is left")
 		readers.Remove(t, 1)
 	})
+
 	untouched(annas, "the last try", func() {
 		present(anna, path, annas, annas.PIN()).wants(t, http.StatusUnprocessableEntity, "only one more try")
 	})
@@ -153,6 +162,7 @@ func TestCardsInTheReader(t *testing.T) {
 		}
 		r.shows(anna, path, "Waiting for a card")
 	}
+
 	r.insert(anna, path, annas)
 	if o := r.result(present(anna, path, annas, annas.PIN())); o.Result != acts.Waits {
 		t.Errorf("the first card: %+v", o)
@@ -168,6 +178,7 @@ func TestCardsInTheReader(t *testing.T) {
 	untouched(berts, "a mistyped new PIN", func() {
 		present(officer, path, berts, berts.PIN(), "new", "14142135", "again", "14142136").wants(t, http.StatusUnprocessableEntity, "differ")
 	})
+
 	berts.Fail(pivcard.Fault{At: pivcard.ChangePIN, Do: pivcard.PullBefore})
 	officer.follow(present(officer, path, berts, berts.PIN(), "new", "14142135", "again", "14142135")).
 		wants(t, http.StatusOK, "has been handed over.", "while both people are present", "Card of custodian dora")
@@ -209,11 +220,13 @@ func TestCardsInTheReader(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, pin := range []string{"31415926", "27182818", "16180339", "55667788", "14142135", "17320508", "22360679", "24494897"} {
 		if strings.Contains(string(state)+a.log.String(), pin) {
 			t.Errorf("the PIN %s is in the state or the log", pin)
 		}
 	}
+
 	for _, want := range [][2]string{{"card.pin", fsm.Done}, {"card.pin", fsm.Refused}, {"card.answer", fsm.Refused}, {"custodian.hand-over", fsm.Done}, {"custody.ask-card", fsm.Done}} {
 		if !slices.ContainsFunc(a.State().Audit, func(e fsm.Entry) bool { return e.Act == want[0] && e.Result == want[1] }) {
 			t.Errorf("the audit log lacks %v", want)
@@ -231,22 +244,27 @@ func TestBackupCardsInTheReader(t *testing.T) {
 	if _, err := a.application(t, "CA").Generate(t.Context(), hsm.KeySpec{Type: "EC", Curve: "P-256", ID: []byte("ca"), Label: "ca", Usage: hsm.UseSign, Extractable: true}); err != nil {
 		t.Fatal(err)
 	}
+
 	a.sees(t, 1)
 	shown, err := a.Backups.NewCode(root, false)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	code := string(shown)
 	if err := a.Backups.ConfirmCode(t.Context(), root, shown); err != nil {
 		t.Fatal(err)
 	}
+
 	b := a.loggedIn(t)
 	var points, checks []string
 	for _, name := range []string{"first", "spare", "new"} {
 		k := pivcard.NewSoftwareCard(t, name, "31415926")
 		soft.Insert(t, k)
-		points, checks = append(points, hex.EncodeToString(k.Point)), append(checks, fsm.CardCheck(k.Point))
+		checks = append(checks, fsm.CardCheck(k.Point))
+		points = append(points, hex.EncodeToString(k.Point))
 	}
+
 	uses := func(path string, card int) reply { return b.post(path, "inserted", points[card], "pin", "31415926") }
 	opening := func() (list []string) {
 		for _, k := range a.State().Backup.Cards.Known {
@@ -256,10 +274,12 @@ func TestBackupCardsInTheReader(t *testing.T) {
 		}
 		return list
 	}
+
 	begun := b.post(base.CardsPath+"/request", "holder", "Anna")
 	if page := b.follow(begun); !strings.Contains(page.text(), "Software card") || strings.Contains(page.body, " checked") {
 		t.Errorf("of several software cards, one is chosen, or they are not marked: %s", page.text())
 	}
+
 	uses(begun.location(), 0).wants(t, http.StatusSeeOther)
 	b.post(base.CardsPath, "need", "1", "known", "yes", "card", checks[0]).wants(t, http.StatusSeeOther)
 	uses(b.post(paths.Card(checks[0])+"/spare").location(), 0).wants(t, http.StatusConflict, "already registered")
@@ -267,6 +287,7 @@ func TestBackupCardsInTheReader(t *testing.T) {
 	if !slices.Equal(opening(), checks[:2]) {
 		t.Errorf("with the spare: %v", opening())
 	}
+
 	b.follow(uses(b.post(paths.Card(checks[0])+"/replace").location(), 2)).wants(t, http.StatusOK, "opens new backups")
 	if !slices.Equal(opening(), checks[1:]) || len(a.State().Backup.Cards.Known) != 2 {
 		t.Errorf("after the loss: %+v", a.State().Backup.Cards.Known)

@@ -30,30 +30,43 @@ import (
 func cardPages(v *situation.Situation, opened restore.Opened, text string) (list []base.Page) {
 	known := backups.CardsView{Cards: []backups.CardView{{Holder: text, Check: "0123 4567 89ab cdef", Used: true, Added: v.Now, By: "account/" + text}, {Holder: "Bob", Check: "1", Added: v.Now, By: "console/root"}}}
 	used := known
-	used.Need, used.Check, used.Set, used.By = 2, "89ab", v.Now, "account/"+text
+	used.Need = 2
+	used.Check = "89ab"
+	used.Set = v.Now
+	used.By = "account/" + text
 	held := []custody.Card{{Point: []byte{1}, Check: "0123 4567 89ab cdef", Custodian: text, Added: v.Now, Slots: []string{text, "b"}, Holder: text, Backups: true},
 		{Point: []byte{2}, Check: "1111 2222 3333 4444", Stray: []string{text}}, {Check: "5", Custodian: "bob", Added: v.Now}, {Check: "6", Holder: text}}
+
 	for _, one := range []slotpages.CardsView{{}, {CardsView: known}, {CardsView: known, Code: true}, {CardsView: used, Code: true, Custodians: held}} {
 		for _, f := range []*base.Form{nil, failed("choose", text), failed("register", text)} {
 			list = append(list, slotpages.CardsPageOf(one, f))
 		}
 	}
+
 	for _, k := range held {
 		list = append(list, slotpages.CardPageOf(k, text))
 	}
+
 	asked, _ := card.Ask(card.Request{Do: card.Give, Until: v.Now, Wanted: []card.Wanted{{Place: card.Place{Slot: text}, For: []card.Purpose{{Text: text}}}}})
 	step, prompt := slotpages.CardStepOf(asked)
 	inserted := func(k reader.Card, refusal error) cardprompt.Card {
-		k.Label, k.Reader, k.Tries = text, text, reader.TriesFewer
+		k.Label = text
+		k.Reader = text
+		k.Tries = reader.TriesFewer
 		return cardprompt.Card{Inserted: cards.Inserted{Card: k, ID: []byte{1}, Known: held[0], Refusal: refusal}, Value: "01"}
 	}
+
 	for _, p := range []cardprompt.Prompt{{AtDesk: true}, {AtDesk: true, HasReader: true, NewPIN: true}, {}, {Trouble: text},
 		{Cards: []cardprompt.Card{inserted(reader.Card{PINPad: true}, nil)}},
 		{NewPIN: true, Cards: []cardprompt.Card{inserted(reader.Card{Software: true}, nil), inserted(reader.Card{PINPad: true}, nil), inserted(reader.Card{}, errors.New(text))}}} {
-		p.Asked, p.Button, p.Path, p.Back = prompt.Asked, prompt.Button, prompt.Path, prompt.Back
+		p.Asked = prompt.Asked
+		p.Button = prompt.Button
+		p.Path = prompt.Path
+		p.Back = prompt.Back
 		step.Prompt = &p
 		list = append(list, step.Page(nil), step.Page(failed("card", text)))
 	}
+
 	step.Prompt = &cardprompt.Prompt{AtDesk: true, Path: base.PINPath, Back: base.CardsPath}
 	list = append(list, step.Page(nil))
 	opened.Cards = &restore.Cards{Need: 2, Missing: 1, Text: text, Number: text, Cards: []restore.Card{{Holder: text, Check: "1", Read: true}, {Check: "2"}}}
@@ -77,10 +90,12 @@ func answers(t *testing.T, r reply, key ecdh.KeyExchanger) string {
 	if !strings.Contains(r.body, asked.Number()) {
 		t.Errorf("the page does not show the request number %s", asked.Number())
 	}
+
 	a, err := asked.Answer(key)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	text, err := a.Text()
 	if err != nil {
 		t.Fatal(err)
@@ -100,6 +115,7 @@ func TestCardsByPages(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	a.sees(t, 1) // SoftHSM can hide another program's key for a second
 	b := a.loggedIn(t)
 	b.get("/backups/cards").wants(t, http.StatusOK, "The recovery code alone opens", "No card is registered yet")
@@ -107,6 +123,7 @@ func TestCardsByPages(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	code := string(shown)
 	if err := a.Backups.ConfirmCode(t.Context(), root, shown); err != nil {
 		t.Fatal(err)
@@ -120,6 +137,7 @@ func TestCardsByPages(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		begun := b.post("/backups/cards/request", "holder", holder)
 		asked := b.follow(begun)
 		asked.wants(t, http.StatusOK, "Register the card of "+holder)
@@ -128,9 +146,12 @@ func TestCardsByPages(t *testing.T) {
 		if holder == "Bob" { // as released
 			to = "/backups/cards/answer"
 		}
+
 		b.follow(b.post(to, "holder", holder, "answer", answers(t, asked, k))).wants(t, http.StatusOK, "is registered", holder)
-		cards, chosen = append(cards, k), append(chosen, "card", fsm.CardCheck(k.PublicKey().Bytes()))
+		chosen = append(chosen, "card", fsm.CardCheck(k.PublicKey().Bytes()))
+		cards = append(cards, k)
 	}
+
 	b.post("/backups/cards", append([]string{"need", "2"}, chosen...)...).wants(t, http.StatusUnprocessableEntity, "Confirm that you know this")
 	b.post("/backups/cards", append([]string{"need", "4", "known", "yes"}, chosen...)...).wants(t, http.StatusUnprocessableEntity, "4 of 3 people")
 	b.follow(b.post("/backups/cards", append([]string{"need", "2", "known", "yes"}, chosen...)...)).wants(t, http.StatusOK, "the cards of 2 of 3 people")
@@ -140,6 +161,7 @@ func TestCardsByPages(t *testing.T) {
 	if _, err := token.DestroyKeys(t.Context(), []hsm.Key{key}); err != nil {
 		t.Fatal(err)
 	}
+
 	sent := b.sendBackup([]byte(file), code)
 	path := sent.location()
 	asked := b.follow(sent)

@@ -33,6 +33,7 @@ func TestCertificateIsReplacedAndPutBack(t *testing.T) {
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
 	a.slot(t, "CA", fsm.Generated)
+
 	b := a.loggedIn(t)
 	_, outside, _ := ed25519.GenerateKey(nil)
 	requests := func(key issuing.NewKey, wanted issuing.Wanted) (page string, answer func(ca bool) string) {
@@ -43,6 +44,7 @@ func TestCertificateIsReplacedAndPutBack(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		page = paths.Certificate("CA", made.Fingerprint)
 		b.get(paths.Key("CA", made.Fingerprint)).wants(t, http.StatusOK, "Pending certificate request", "CN="+wanted.Name)
 		block, _ := pem.Decode([]byte(b.get(page + "/kept/request.csr").body))
@@ -50,6 +52,7 @@ func TestCertificateIsReplacedAndPutBack(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		return page, func(ca bool) string {
 			c := &x509.Certificate{Subject: request.Subject, NotAfter: time.Now().AddDate(1, 0, 0), NotBefore: time.Unix(1e9, 0), IsCA: ca, BasicConstraintsValid: true}
 			der, err := x509.CreateCertificate(rand.Reader, c, &x509.Certificate{Subject: pkix.Name{CommonName: "Outside"}}, request.PublicKey, outside)
@@ -59,6 +62,7 @@ func TestCertificateIsReplacedAndPutBack(t *testing.T) {
 			return string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
 		}
 	}
+
 	server := issuing.Wanted{Use: issuing.ForTLS, Name: "a.example", Hosts: []string{"a.example"}}
 	page, answer := requests(issuing.NewKey{Label: "default"}, server)
 	b.upload(page+"/import", "file", "a.crt", answer(false)).wants(t, http.StatusSeeOther)
@@ -68,7 +72,8 @@ func TestCertificateIsReplacedAndPutBack(t *testing.T) {
 	b.upload(page+"/import", "file", "a.crt", answer(false)).wants(t, http.StatusConflict, "The key is a CA key and becomes", "none on this node")
 
 	page, answer = requests(issuing.NewKey{Label: "issuing"}, issuing.Wanted{Use: issuing.ForCA, Name: "Issuing"})
-	good, wrong := answer(true), answer(false)
+	good := answer(true)
+	wrong := answer(false)
 	b.upload(page+"/import", "file", "a.crt", wrong).wants(t, http.StatusConflict, "The key is a CA key and becomes")
 	b.upload(page+"/import", "file", "a.crt", good).wants(t, http.StatusSeeOther)
 	asked := b.upload(page+"/import", "file", "a.crt", wrong)

@@ -82,10 +82,12 @@ func hiddenIn(r reply) (fields []string) {
 func TestCommonNameAsHost(t *testing.T) {
 	t.Parallel()
 	a, ca := withRoot(t)
-	b, sign := a.loggedIn(t), paths.Certificate("CA", ca)+"/sign"
+	b := a.loggedIn(t)
+	sign := paths.Certificate("CA", ca) + "/sign"
 	form := func(name string) []string {
 		return []string{"request", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE REQUEST", Bytes: requestNamed(t, name)})), "use", "tls", "alternative_names", ""}
 	}
+
 	b.post(sign+"/preview", form("Example CA")...).wants(t, http.StatusUnprocessableEntity, "at least one host name")
 	signed := b.follow(b.post(sign, hiddenIn(b.post(sign+"/preview", form("www.example.com")...))...))
 	signed.wants(t, http.StatusOK, "CN=www.example.com")
@@ -102,12 +104,14 @@ func TestCommonNameAsHost(t *testing.T) {
 func TestApproversSeeTheCertificate(t *testing.T) {
 	t.Parallel()
 	a, ca := withRoot(t)
-	alice, bob := a.loggedIn(t), a.colleague(t, "bob", cluster.RoleGrant{Role: fsm.SecurityOfficer})
+	alice := a.loggedIn(t)
+	bob := a.colleague(t, "bob", cluster.RoleGrant{Role: fsm.SecurityOfficer})
 	sign := paths.Certificate("CA", ca) + "/sign"
 	request := string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE REQUEST", Bytes: requestNamed(t, "www.example.com")}))
 	alice.post(sign, "request", request).wants(t, http.StatusUnprocessableEntity, "Nothing was signed: the request asks for a CA certificate")
 	alice.post(sign+"/preview", "request", request, "use", "", "days", "").wants(t, http.StatusUnprocessableEntity, "Choose what the certificate is for")
 	alice.post(sign+"/preview", "request", request, "use", "tls", "alternative_names", "example.org").wants(t, http.StatusUnprocessableEntity, "do not allow DNS:example.org")
+
 	for path, field := range map[string]string{sign + "/preview": "request", paths.Certificate("CA", ca) + "/import": "text"} {
 		if r := alice.post(path, field, "-----BEGIN PRIVATE KEY-----\nc2VjcmV0\n-----END PRIVATE KEY-----"); strings.Contains(r.body, "c2VjcmV0") || !strings.Contains(r.text(), "a private key") {
 			t.Errorf("a private key sent to %s: %s", path, r.text())
@@ -117,6 +121,7 @@ func TestApproversSeeTheCertificate(t *testing.T) {
 	if err := a.Approvals.SetPolicy(t.Context(), root, "certificate.issue", 1, fsm.SecurityOfficer, nil); err != nil {
 		t.Fatal(err)
 	}
+
 	long := requestNamed(t, strings.Repeat("\x01", 11_000))
 	alice.post(sign, "request", base64.StdEncoding.EncodeToString(long), "use", "ca").wants(t, http.StatusUnprocessableEntity, "approvers can be shown 30000")
 	content := []string{"CN=www.example.com", "DNS:a.example.com", "not a CA", "30 days from signing", "CN=Example Root CA", ca}
@@ -137,7 +142,8 @@ func TestApproversSeeTheCertificate(t *testing.T) {
 func TestRenewalByAPI(t *testing.T) {
 	t.Parallel()
 	a, ca := withRoot(t)
-	s, path := newSocket(t, a.web), "/slots/CA/key/"+ca+"/certificate"
+	s := newSocket(t, a.web)
+	path := "/slots/CA/key/" + ca + "/certificate"
 	var before issuing.Status
 	var plan issuing.Plan
 	var after issuing.Certified
@@ -156,7 +162,8 @@ func TestCertificatesInABrowser(t *testing.T) {
 	t.Parallel()
 	c := newChromium(t)
 	a, ca := withRoot(t)
-	path, b := paths.Certificate("CA", ca), a.loggedIn(t)
+	path := paths.Certificate("CA", ca)
+	b := a.loggedIn(t)
 	old := certificateIn(t, b.get(path+"/certificate.pem").body)
 	click := func(button, then string) {
 		t.Helper()
@@ -182,6 +189,7 @@ func TestCertificatesInABrowser(t *testing.T) {
 	if err := os.WriteFile(file, requestNamed(t, "www.example.com"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	click(`a[href$="do=sign"]`, "#sign-file")
 	c.do(chromedp.SetUploadFiles(chromedp.ID("sign-file"), []string{file}))
 	click("#sign button", "#asked")
@@ -189,6 +197,7 @@ func TestCertificatesInABrowser(t *testing.T) {
 	if use := evaluate[string](c, `document.getElementById("sign-use").value`); use != "" {
 		t.Errorf("the request has preselected the use %q", use)
 	}
+
 	c.do(chromedp.SendKeys(chromedp.ID("sign-use"), "TLS"), chromedp.SendKeys(chromedp.ID("sign-alternative_names"), "www.example.com"))
 	click("main form .primary", "#content")
 	c.check("certificate-request-preview", twoLooks[1])

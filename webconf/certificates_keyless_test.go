@@ -22,7 +22,8 @@ func keylessPage(v *situation.Situation, text string, n int) base.Page {
 		digest := fmt.Sprintf("%064x", i)
 		inv.Keyless.Held[digest] = fsm.Datum{Label: text, Subject: "CN=" + text, Digest: digest}
 	}
-	state, with := *v.State, *v
+	state := *v.State
+	with := *v
 	state.Keys, with.State = maps.Clone(state.Keys), &state
 	state.Keys["Slot01"] = map[string]fsm.Inventory{"node1": inv, "node2": {Reported: v.Now}}
 	return certpages.NewCertificatesPage(&with, asking(situation.KeyFilter{Show: keylist.ShowKeyless}, "", 1))
@@ -34,10 +35,12 @@ func TestKeylessPage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	views, err := newViews(files)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	v := pagetest.PlainSituation(2, 1, 0)
 	p := keylessPage(v, "partner", base.CoverageRows+2)
 	p.Permits = func(cluster.Permission, string) bool { return true }
@@ -46,6 +49,7 @@ func TestKeylessPage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, want := range []string{"CN=partner", "is not set to copy certificates without a key", "add the certificate on node2", "1 to 100 of 102"} {
 		if !strings.Contains(string(html), want) {
 			t.Errorf("the page does not say %q", want)

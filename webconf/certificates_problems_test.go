@@ -23,10 +23,13 @@ import (
 func issuingPages(v *situation.Situation, text string) []base.Page {
 	key := issuing.Status{Slot: "Slot01", Node: v.Node, Label: text, Type: "EC P-256", Fingerprint: strings.Repeat("0a", 32), Waits: true, Next: issuing.Wanted{Use: issuing.ForCA, Name: text}}
 	done := key
-	done.Waits, done.Missing, done.Next.Hosts = false, "CN="+text, []string{text}
+	done.Waits = false
+	done.Missing = "CN=" + text
+	done.Next.Hosts = []string{text}
 	for range 2 {
 		done.Chain = append(done.Chain, issuing.Certificate{Subject: "CN=" + text, Issuer: "CN=Issuer", Serial: "7f", From: v.Now, Until: v.Now.AddDate(0, 0, 20), SHA256: strings.Repeat("0b", 32), Hosts: []string{text}, PEM: "-----BEGIN CERTIFICATE-----\n" + text})
 	}
+
 	ca := done
 	ca.Chain = []issuing.Certificate{done.Chain[0]}
 	ca.Chain[0].CA = true
@@ -38,15 +41,19 @@ func issuingPages(v *situation.Situation, text string) []base.Page {
 	refused.Fail("signer", "%s", text)
 	brought := failed("import", text)
 	brought.Fail("file", "%s", text)
-	here, both := keypages.KeyForm{Slot: "Slot01", Node: v.Node, Slots: []string{"Slot01"}}, keypages.KeyForm{Node: text, Slots: []string{"Slot01", text}, Others: []keypages.OtherSlot{{Label: text, Why: text, Path: "/new-key"}, {Label: text}}, Escrow: true}
+	here := keypages.KeyForm{Slot: "Slot01", Node: v.Node, Slots: []string{"Slot01"}}
+	both := keypages.KeyForm{Node: text, Slots: []string{"Slot01", text}, Others: []keypages.OtherSlot{{Label: text, Why: text, Path: "/new-key"}, {Label: text}}, Escrow: true}
 	types := []issuing.KeyType{{Name: "ec-p256", Words: "EC P-256"}, {Name: text, Words: text, Stays: true}}
 	yubiKey := issuing.Offer{Types: types, KeysStay: true, Preset: true, PIVSlots: []issuing.PIVSlot{{Name: "9a", Holds: text, Replaces: text}, {Name: "9d"}}}
-	taken, kept := base.NewForm("key", map[string]string{"piv_slot": "9a"}), done
+	taken := base.NewForm("key", map[string]string{"piv_slot": "9a"})
+	kept := done
 	if err := taken.Blame("piv_slot", httperr.Invalid("%w", &issuing.ReplaceError{PIVSlot: yubiKey.PIVSlots[0]})); err != nil {
 		panic(err)
 	}
+
 	taken.Fail("piv_slot", "%s", text)
-	kept.NotOnToken, kept.Writable = true, true
+	kept.NotOnToken = true
+	kept.Writable = true
 	return append(append(recordPages(v.Now, text), crlPages(v.Now, text)...), []base.Page{
 		keypages.NewKeyForm(v.State, here, issuing.Offer{Types: types}, base.NewForm("key", map[string]string{"certificate": "yes"})),
 		keypages.NewKeyForm(v.State, both, issuing.Offer{}, failed("key", text)), keypages.NewKeyForm(v.State, keypages.KeyForm{}, issuing.Offer{}, base.NewForm("key", nil)),
@@ -68,11 +75,13 @@ func TestCertificateProblems(t *testing.T) {
 			said = append(said, p.Severity+" "+p.Text+" "+p.Path)
 		}
 	}
+
 	say()
 	v.Tasks = nil
 	for i := range 7 {
 		v.Tasks = append(v.Tasks, issuing.Task{Slot: "CA", Label: fmt.Sprint("k", i)})
 	}
+
 	say()
 	want := []string{"bad The certificate of key tls in slot CA expired 60 min ago. /coverage/CA/0a/certificate", "warn The certificate of key root in slot CA expires in 9 days. /coverage/CA/0b/certificate",
 		"info Key one has no certificate yet. /coverage/CA/0c/certificate", "info 7 keys have no certificate yet: k0, k1, k2, k3, k4 and 2 more. /certificates?show=needed"}
@@ -109,10 +118,12 @@ func TestKeyFromThePage(t *testing.T) {
 	if len(ca) == 0 {
 		t.Fatal("the root is not offered as issuer")
 	}
+
 	b.follow(b.post(server, "use", "tls", "signer", ca[1], "alternative_names", "a.example, 192.0.2.1")).wants(t, http.StatusOK, "CN=a.example", "CN=Root CA")
 	if chain := b.get(server + "/chain.pem"); strings.Count(chain.body, "BEGIN CERTIFICATE") != 2 || !strings.Contains(chain.header.Get("Content-Disposition"), "tls-chain.pem") {
 		t.Errorf("the chain: %s", chain.body)
 	}
+
 	b.post(server, "use", "tls", "signer", "request", "alternative_names", "a.example").wants(t, http.StatusOK, "BEGIN CERTIFICATE REQUEST", "Send it to the CA")
 	b.post(server+"/request.csr", "use", "tls", "alternative_names", "a.example").wants(t, http.StatusOK, "BEGIN CERTIFICATE REQUEST")
 	request := html.UnescapeString(regexp.MustCompile(`(?s)-----BEGIN CERTIFICATE REQUEST.*?END CERTIFICATE REQUEST-----`).FindString(b.post(server+"/request.csr", "use", "tls", "alternative_names", "a.example").body))

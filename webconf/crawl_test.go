@@ -35,6 +35,7 @@ func offersOf(t *testing.T, at *url.URL, body string) (list []offer) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	attr := func(n *html.Node, key string) string { return attributes(n).Get(key) }
 	add := func(method, ref, slot string, marker bool) {
 		if to, err := at.Parse(ref); err != nil {
@@ -43,6 +44,7 @@ func offersOf(t *testing.T, at *url.URL, body string) (list []offer) {
 			list = append(list, offer{method, to, at.String(), slot, marker})
 		}
 	}
+
 	for n := range doc.Descendants() {
 		switch {
 		case n.Data == "a":
@@ -59,6 +61,7 @@ func offersOf(t *testing.T, at *url.URL, body string) (list []offer) {
 			}
 		}
 	}
+
 	return list
 }
 
@@ -86,10 +89,13 @@ func (b *browser) crawl(t *testing.T, who string, s *Server) (forms []offer, pag
 		if seen[o.kind(s)] {
 			continue
 		}
-		if seen[o.kind(s)] = true; o.method == post {
+
+		seen[o.kind(s)] = true
+		if o.method == post {
 			forms = append(forms, o)
 			continue
 		}
+
 		r := b.get(o.to.RequestURI())
 		switch {
 		case r.status == http.StatusSeeOther:
@@ -105,6 +111,7 @@ func (b *browser) crawl(t *testing.T, who string, s *Server) (forms []offer, pag
 			queue = append(queue, offersOf(t, o.to, r.body)...)
 		}
 	}
+
 	return forms, pages
 }
 
@@ -114,17 +121,20 @@ func TestOffers(t *testing.T) {
 	nodes := newCluster(t, 2)
 	a := nodes[0]
 	a.administrator(t)
+
 	must := func(_ any, err error) {
 		t.Helper()
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	for _, label := range []string{"mine", "theirs"} {
 		a.slot(t, label, fsm.Manual)
 		must(a.Issuing.Create(t.Context(), root, label, issuing.NewKey{Label: "release", Kind: fsm.UseOther}))
 		must(a.Signing.Add(t.Context(), root, signing.NewClient{Name: label, Slot: label}))
 	}
+
 	nodes[1].slot(t, "theirs", fsm.Manual)
 	must(nil, nodes[1].Slots.Deactivate(t.Context(), root, "theirs"))
 	must(nil, a.Apps.Put(t.Context(), root, fsm.App{Name: "ejbca", Slots: []string{"mine"}, Restart: cluster.Restart{Kind: fsm.RestartSystemd, Target: "ejbca.service"}}, nil))
@@ -144,6 +154,7 @@ func TestOffers(t *testing.T) {
 			t.Errorf("%s has reached only %d pages", who, pages)
 		}
 	}
+
 	a.site.Config.Handler = a.web.console.Router(stubbed(consoleRoutes()), (*base.Call).FromBrowser, base.ErrorPage)
 	for who, b := range people {
 		for _, o := range forms[who] {

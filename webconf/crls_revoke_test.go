@@ -51,7 +51,8 @@ func TestCARemembersItsCRLAddress(t *testing.T) {
 func TestFirstRevocation(t *testing.T) {
 	t.Parallel()
 	a, ca := withRoot(t)
-	alice, bob := a.loggedIn(t), a.colleague(t, "bob", cluster.RoleGrant{Role: fsm.SecurityOfficer})
+	alice := a.loggedIn(t)
+	bob := a.colleague(t, "bob", cluster.RoleGrant{Role: fsm.SecurityOfficer})
 	sub := newSubCA(t, a, alice, "Bad <CA>", ca, "")
 	web, err := a.Issuing.Create(t.Context(), root, "CA", issuing.NewKey{Label: "web"})
 	if err == nil {
@@ -61,10 +62,13 @@ func TestFirstRevocation(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	renewal, preselected := paths.Certificate("CA", web.Fingerprint)+"?do=certify", `value="`+sub+`" checked`
+
+	renewal := paths.Certificate("CA", web.Fingerprint) + "?do=certify"
+	preselected := `value="` + sub + `" checked`
 	if !strings.Contains(alice.get(renewal).body, preselected) {
 		t.Error("a renewal does not propose its issuer")
 	}
+
 	for _, act := range []string{"certificate.revoke", "certificate.issue"} {
 		if err := a.Approvals.SetPolicy(t.Context(), root, act, 1, fsm.SecurityOfficer, nil); err != nil {
 			t.Fatal(err)
@@ -77,7 +81,9 @@ func TestFirstRevocation(t *testing.T) {
 	if len(links) != 3 || strings.Index(tree.body, "level-1") < strings.Index(tree.body, "level-0") {
 		t.Fatalf("the tree is: %s", tree.text())
 	}
-	form, page := alice.get(html.UnescapeString(links[0][1])), paths.CRL("CA", ca)
+
+	form := alice.get(html.UnescapeString(links[0][1]))
+	page := paths.CRL("CA", ca)
 	form.wants(t, http.StatusOK, "cannot be undone", "reject all certificates below it", "This switches CRLs on", "Revoke and sign a new CRL")
 	alice.post(page+"/revoke", append(hiddenIn(form), "sign", "yes")...).wants(t, http.StatusUnprocessableEntity, "Choose the reason")
 	approval := alice.post(page+"/revoke", append(hiddenIn(form), "reason", "key-compromise", "sign", "yes")...).location()
@@ -88,6 +94,7 @@ func TestFirstRevocation(t *testing.T) {
 	if early || !reminds() {
 		t.Errorf("the alert before the approval: %t, and after it: %t", early, reminds())
 	}
+
 	alice.follow(alice.submits(approval, "now")).wants(t, http.StatusOK, "the CRL with the number 1 was signed", "Current")
 	if reminds() {
 		t.Error("the alert outlasts the revocation")
@@ -95,12 +102,14 @@ func TestFirstRevocation(t *testing.T) {
 	if n := len(a.State().Approvals); n != 1 {
 		t.Errorf("it took %d requests", n)
 	}
+
 	file := alice.get(page + "/list.crl").body
 	list, err := x509.ParseRevocationList([]byte(file))
 	serial := certificateIn(t, alice.get(paths.Certificate("CA", sub)+"/certificate.pem").body).SerialNumber
 	if err != nil || len(list.RevokedCertificateEntries) != 1 || list.RevokedCertificateEntries[0].SerialNumber.Cmp(serial) != 0 {
 		t.Fatalf("%+v, %v", list, err)
 	}
+
 	alice.get("/certificates").wants(t, http.StatusOK, "Revoked", "Current", "Next CRL by")
 	if r := alice.get(renewal); strings.Contains(r.body, preselected) || !regexp.MustCompile(`Bad .{0,40} in slot CA\s+Revoked`).MatchString(r.text()) {
 		t.Errorf("a revoked CA is proposed, or not marked: %s", r.text())

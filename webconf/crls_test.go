@@ -26,7 +26,10 @@ func crlPages(now time.Time, text string) (list []base.Page) {
 	empty := off
 	empty.Settings = fsm.CRLSettings{On: true, Days: 7}
 	signed := empty
-	signed.Current, signed.Unlisted, signed.Certificates = &issuing.CurrentCRL{Number: "7", ThisUpdate: now, NextUpdate: now, By: text}, 1, issued
+	signed.Current = &issuing.CurrentCRL{Number: "7", ThisUpdate: now, NextUpdate: now, By: text}
+	signed.Unlisted = 1
+	signed.Certificates = issued
+
 	doubted := signed
 	doubted.Unconfirmed = true
 	for _, st := range []issuing.CRLStatus{off, empty, signed, doubted} {
@@ -34,15 +37,20 @@ func crlPages(now time.Time, text string) (list []base.Page) {
 			Issued: listing.New(listing.Request{}, st.Certificates, 5)}
 		list = append(list, base.Page{Name: "crl", Title: "Revocation list", Nav: "/keys", Data: v})
 	}
+
 	review := issuing.Review{Parts: []issuing.Part{{Name: "Subject", Values: []string{text}}}, Remarks: issuing.Remarks{Warnings: []string{text}}}
 	for _, v := range []certpages.RevokeView{{}, {Target: &issued[0]}, {Target: &issued[1], Signs: true}, {Review: &review}} {
-		v.CRLStatus, v.Path, v.Reasons = signed, "/crl", base.Choices([]string{"superseded"})
+		v.CRLStatus = signed
+		v.Path = "/crl"
+		v.Reasons = base.Choices([]string{"superseded"})
 		list = append(list, base.Page{Name: "crlrevoke", Title: "Revoke certificate", Nav: "/keys", Form: failed("revoke", text), Data: v})
 	}
+
 	for _, v := range []certpages.RevokeView{{CRLStatus: off, WhoOpens: text}, {CRLStatus: off, Target: &issued[0], Signs: true, Reasons: base.Choices([]string{"superseded"})}} {
 		v.Path = "/crl"
 		list = append(list, base.Page{Name: "crlrevoke", Title: "Revoke certificate", Nav: "/keys", Data: v})
 	}
+
 	list = append(list, base.Page{Name: "crlimport", Title: "Review import", Nav: "/keys", Data: certpages.ImportCRLView{Review: review, Path: "/crl", ID: "id"}})
 	return append(list, base.Page{Name: "crlsign", Title: "Review revocation list", Nav: "/keys",
 		Data: certpages.SignCRLView{CRLPlan: issuing.CRLPlan{Number: "8", Review: review}, Path: "/crl"}})
@@ -52,24 +60,30 @@ func crlPages(now time.Time, text string) (list []base.Page) {
 func TestRevokeInTheConsole(t *testing.T) {
 	t.Parallel()
 	a, ca := withRoot(t)
-	alice, bob, anyone := a.loggedIn(t), a.colleague(t, "bob", cluster.RoleGrant{Role: fsm.SecurityOfficer}), a.browser(t)
+	alice := a.loggedIn(t)
+	bob := a.colleague(t, "bob", cluster.RoleGrant{Role: fsm.SecurityOfficer})
+	anyone := a.browser(t)
 	if r := alice.get("/slots/CA/new-key"); !strings.Contains(r.body, `value="ec-p384" selected`) {
 		t.Error("the form does not propose P-384 for a CA key")
 	}
+
 	sub, err := a.Issuing.Create(t.Context(), root, "CA", issuing.NewKey{Label: "sub"})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	certify := paths.Certificate("CA", sub.Fingerprint)
 	for country, want := range map[string]string{"uk": "United Kingdom is GB", "EU": "does not assign this country code"} {
 		alice.post(certify+"/preview", "signer", ca, "use", "ca", "common_name", "CA", "country", country).wants(t, http.StatusOK, want)
 	}
+
 	preview := alice.post(certify+"/preview", "signer", ca, "use", "ca", "common_name", "Issuing <CA>", "days", "")
 	preview.wants(t, http.StatusOK, "1825 days from signing", "no CRL address")
 	alice.follow(alice.post(certify, hiddenIn(preview)...)).wants(t, http.StatusOK, "The certificate was created")
 	chain := alice.get(certify + "/chain.pem").body
 
-	page, public := paths.CRL("CA", ca), issuing.CRLPath(ca)
+	page := paths.CRL("CA", ca)
+	public := issuing.CRLPath(ca)
 	if r := alice.get(page); !strings.Contains(r.body, `CN=Issuing \&lt;CA\&gt;`) || !strings.Contains(r.text(), "Keyferry signs no CRLs with this key") {
 		t.Errorf("before lists are switched on: %s", r.text())
 	}
@@ -85,6 +99,7 @@ func TestRevokeInTheConsole(t *testing.T) {
 	if err := a.Approvals.SetPolicy(t.Context(), root, "certificate.revoke", 1, fsm.SecurityOfficer, nil); err != nil {
 		t.Fatal(err)
 	}
+
 	alice.upload(page+"/revoke", "file", "chain.pem", chain).wants(t, http.StatusUnprocessableEntity, "Choose the reason", "BEGIN CERTIFICATE")
 	review := alice.post(page+"/revoke", "text", chain, "reason", "key-compromise")
 	review.wants(t, http.StatusOK, "Nothing is revoked yet", "reject all certificates below it")
@@ -105,6 +120,7 @@ func TestRevokeInTheConsole(t *testing.T) {
 	if got := anyone.get(public).body; got != first.body {
 		t.Error("the list has changed before it was signed")
 	}
+
 	alice.follow(alice.submits(approval, "now")).wants(t, http.StatusOK, "The CRL with the number 2 was signed", "Current")
 	list, err := x509.ParseRevocationList([]byte(anyone.get(public).body))
 	if err != nil || len(list.RevokedCertificateEntries) != 1 || list.RevokedCertificateEntries[0].SerialNumber.Cmp(certificateIn(t, chain).SerialNumber) != 0 {
@@ -123,6 +139,7 @@ func TestNodesSignListsAtOnce(t *testing.T) {
 	for _, a := range nodes {
 		a.slot(t, "CA", fsm.Generated)
 	}
+
 	a := nodes[0]
 	_, err := a.Cluster.Apply(t.Context(), &fsm.SetSync{Slot: "CA", Sync: cluster.SyncPolicy{Mode: fsm.Automatic}}, root)
 	key, other := a.Issuing.Create(t.Context(), root, "CA", issuing.NewKey{Label: "root"})
@@ -135,10 +152,12 @@ func TestNodesSignListsAtOnce(t *testing.T) {
 	if err := a.CRLs.Change(t.Context(), root, "CA", key.Fingerprint, issuing.CRLChange{On: new(true)}); err != nil {
 		t.Fatal(err)
 	}
+
 	eventually(t, "both nodes can sign", func() bool {
 		_, err := nodes[1].CRLs.Preview(t.Context(), root, "CA", key.Fingerprint)
 		return err == nil
 	})
+
 	var numbers sync.Map
 	var signing sync.WaitGroup
 	for _, a := range nodes {
@@ -151,6 +170,7 @@ func TestNodesSignListsAtOnce(t *testing.T) {
 			}
 		})
 	}
+
 	signing.Wait()
 	nodetest.CatchUp(t, nodes[1].Member, a.Member)
 	if list, err := a.CRLs.Current("CA", key.Fingerprint); err != nil || list.Number != fmt.Sprint(2*rounds) {
@@ -163,10 +183,12 @@ func TestNodesSignListsAtOnce(t *testing.T) {
 	if err != nil || other != nil {
 		t.Fatal(err, other)
 	}
+
 	renamed := issuing.Order{Wanted: issuing.Wanted{Name: "Renamed"}, Replaces: st.Chain[0].SHA256}
 	if err := a.Issuing.Issue(t.Context(), root, "CA", key.Fingerprint, renamed); err != nil {
 		t.Fatal(err)
 	}
+
 	nodetest.CatchUp(t, a.Member, nodes[1].Member)
 	if _, err := nodes[1].CRLs.Sign(t.Context(), root, "CA", key.Fingerprint, ""); err == nil || !strings.Contains(err.Error(), "another name") {
 		t.Errorf("with the earlier name: %v", err)

@@ -19,9 +19,13 @@ import (
 // escrowPages are the pages about keys in escrow.
 func escrowPages(v *situation.Situation, text string) (list []base.Page) {
 	key := escrow.Key{Fingerprint: strings.Repeat("0a", 32), Label: text, Type: "EC P-256", Slot: text, Since: v.Now, By: "account/" + text, Master: text, SHA256: strings.Repeat("0b", 32), Nodes: []string{v.Node}}
-	key.Source, key.Copy = v.Node, coverage.EscrowCopy{State: fsm.EscrowVerified, Node: v.Node, Time: v.Now}
-	lost, waits, replaced := key, key, key
-	lost.Nodes, lost.Copy = nil, coverage.EscrowCopy{State: fsm.EscrowFailed, Node: v.Node, Time: v.Now, Problem: text}
+	key.Source = v.Node
+	key.Copy = coverage.EscrowCopy{State: fsm.EscrowVerified, Node: v.Node, Time: v.Now}
+	lost := key
+	waits := key
+	replaced := key
+	lost.Nodes = nil
+	lost.Copy = coverage.EscrowCopy{State: fsm.EscrowFailed, Node: v.Node, Time: v.Now, Problem: text}
 	waits.Copy = coverage.EscrowCopy{State: fsm.EscrowUnverified, Needs: text}
 	replaced.Copy = lost.Copy
 	replaced.Copy.Replacement = &waits.Copy
@@ -33,6 +37,7 @@ func escrowPages(v *situation.Situation, text string) (list []base.Page) {
 	for _, f := range []*base.Form{base.NewForm("master", nil), failed("master", text), failed("default", text)} {
 		list = append(list, backuppages.NewEscrowPage(backuppages.EscrowView{Node: v.Node}, f), backuppages.NewEscrowPage(full, f))
 	}
+
 	for _, f := range []*base.Form{base.NewForm("recover", nil), failed("recover", text), failed("drop", text)} {
 		list = append(list, backuppages.NewEscrowedPage(backuppages.EscrowedView{Key: key, Node: v.Node, Slots: []string{text, "b"}, Approval: text}, f), backuppages.NewEscrowedPage(backuppages.EscrowedView{Key: lost, Node: v.Node, Approval: text}, f), backuppages.NewEscrowedPage(backuppages.EscrowedView{Key: key, Node: v.Node}, f))
 	}
@@ -46,7 +51,8 @@ func TestEscrowPages(t *testing.T) {
 	a.administrator(t)
 	a.slot(t, "CA", fsm.Generated)
 	a.slot(t, "vault", fsm.Generated)
-	sofie, carl := a.colleague(t, "sofie", cluster.RoleGrant{Role: fsm.SecurityOfficer}), a.colleague(t, "carl", cluster.RoleGrant{Role: fsm.CryptoOfficer})
+	sofie := a.colleague(t, "sofie", cluster.RoleGrant{Role: fsm.SecurityOfficer})
+	carl := a.colleague(t, "carl", cluster.RoleGrant{Role: fsm.CryptoOfficer})
 	vera := a.colleague(t, "vera", cluster.RoleGrant{Role: fsm.Auditor})
 
 	sofie.get("/escrow").wants(t, http.StatusOK, "To do: Allow key escrow in a slot", "To do: Set a policy")
@@ -67,6 +73,7 @@ func TestEscrowPages(t *testing.T) {
 	if err := a.Keys.Destroy(t.Context(), root, "CA", fp, "root-2026", ""); err != nil {
 		t.Fatal(err)
 	}
+
 	page := "/escrow/keys/" + fp
 	eventually(t, "the page says that the key is lost", func() bool { return strings.Contains(carl.get(page).body, "No slot has it any more.") })
 	vera.get(page).wants(t, http.StatusOK, "Who can use this key", "No token of a current slot is known to have this key.", "Can open the copy in escrow")
@@ -74,6 +81,7 @@ func TestEscrowPages(t *testing.T) {
 	if err := a.Approvals.SetPolicy(t.Context(), root, "escrow.recover", 1, fsm.Auditor, nil); err != nil {
 		t.Fatal(err)
 	}
+
 	request := carl.post(page+"/recover", "slot", "CA").location()
 	vera.get(request).wants(t, http.StatusOK, "Recover key from escrow", "root-2026")
 	vera.approves(request)
@@ -82,6 +90,7 @@ func TestEscrowPages(t *testing.T) {
 	if !strings.HasPrefix(job.location(), "/jobs/") {
 		t.Fatalf("the approved recovery leads to %q: %s", job.location(), job.text())
 	}
+
 	eventually(t, "the page says where the key is", func() bool { return strings.Contains(carl.get(page).body, "It is in the HSMs of node1.") })
 	sofie.post(page+"/remove", "name", "root").wants(t, http.StatusUnprocessableEntity, "Enter root-2026 to confirm.")
 	sofie.follow(sofie.post(page+"/remove", "name", "root-2026")).wants(t, http.StatusOK, "The key root-2026 is no longer in escrow.")
@@ -94,20 +103,24 @@ func TestEscrowUnderPolicies(t *testing.T) {
 	a.administrator(t)
 	a.slot(t, "CA", fsm.Generated)
 	a.slot(t, "vault", fsm.Generated)
-	sofie, carl := a.colleague(t, "sofie", cluster.RoleGrant{Role: fsm.SecurityOfficer}), a.colleague(t, "carl", cluster.RoleGrant{Role: fsm.CryptoOfficer})
+	sofie := a.colleague(t, "sofie", cluster.RoleGrant{Role: fsm.SecurityOfficer})
+	carl := a.colleague(t, "carl", cluster.RoleGrant{Role: fsm.CryptoOfficer})
 	vera := a.colleague(t, "vera", cluster.RoleGrant{Role: fsm.Auditor})
+
 	apply := func(cmd fsm.Command) {
 		t.Helper()
 		if _, err := a.Cluster.Apply(t.Context(), cmd, root); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	kept := func(want int) {
 		t.Helper()
 		if got := len(a.State().Escrow.Keys); got != want {
 			t.Fatalf("%d keys are in escrow, want %d", got, want)
 		}
 	}
+
 	apply(&fsm.SetPartition{Slot: "vault", Uses: []string{fsm.UseEscrow}, Accounts: fsm.AllAccounts})
 	apply(&fsm.SetPolicy{Act: "sync.build", Needs: 1, Role: fsm.Auditor})
 	apply(&fsm.SetPolicy{Act: "key.destroy", Needs: 1, Role: fsm.Auditor})
@@ -142,7 +155,8 @@ func TestEscrowUnderPolicies(t *testing.T) {
 
 	// A member registers another public key under the fingerprint that approvers know.
 	escrow := a.State().Escrow
-	second, first := escrow.ActiveMaster(), escrow.Keys[a.fingerprint(t, "root-2026")].Master
+	second := escrow.ActiveMaster()
+	first := escrow.Keys[a.fingerprint(t, "root-2026")].Master
 	apply(&fsm.RemoveMaster{Key: second})
 	apply(&fsm.AddMaster{Key: second, Slot: "vault", Label: "second", Public: escrow.Masters[first].Public, Active: true})
 	vera.approves(carl.post(take).location())

@@ -45,6 +45,7 @@ func formsOf(t *testing.T, body string) (list []shownForm) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for n := range doc.Descendants() {
 		if a := attributes(n); a.Get("method") == "post" {
 			f := shownForm{action: a.Get("action"), values: url.Values{}, kinds: map[string]string{}, options: map[string][]string{}}
@@ -54,25 +55,29 @@ func formsOf(t *testing.T, body string) (list []shownForm) {
 			list = append(list, f)
 		}
 	}
+
 	return list
 }
 
 func (f *shownForm) add(n *html.Node) {
 	a := attributes(n)
-	name, kind := a.Get("name"), cmp.Or(a.Get("type"), n.Data)
+	name := a.Get("name")
+	kind := cmp.Or(a.Get("type"), n.Data)
 	switch {
 	case name == "" || a.Has("disabled") || kind == "button" || kind == "file":
 		return
 	case kind == "select":
 		for option := range n.Descendants() {
 			if o := attributes(option); o.Has("value") {
-				if f.options[name] = append(f.options[name], o.Get("value")); o.Has("selected") || !f.values.Has(name) {
+				f.options[name] = append(f.options[name], o.Get("value"))
+				if o.Has("selected") || !f.values.Has(name) {
 					f.values.Set(name, o.Get("value"))
 				}
 			}
 		}
 	case kind == "radio" || kind == "checkbox":
-		if f.options[name] = append(f.options[name], a.Get("value")); a.Has("checked") {
+		f.options[name] = append(f.options[name], a.Get("value"))
+		if a.Has("checked") {
 			f.values.Add(name, a.Get("value"))
 		}
 	case n.FirstChild != nil:
@@ -80,8 +85,10 @@ func (f *shownForm) add(n *html.Node) {
 	default:
 		f.values.Add(name, a.Get("value"))
 	}
+
 	if kind != "hidden" && !a.Has("readonly") && f.kinds[name] == "" {
-		f.fields, f.kinds[name] = append(f.fields, name), kind
+		f.fields = append(f.fields, name)
+		f.kinds[name] = kind
 	}
 }
 
@@ -106,7 +113,7 @@ func (f shownForm) entries() []string {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(f.fields), func(name string) bool {
-		return f.kinds[name] == "password" || name == "code" || f.kinds[name] == "textarea" && (name == "certificate" || name == "text")
+		return f.kinds[name] == "password" || name == "code" || (f.kinds[name] == "textarea" && (name == "certificate" || name == "text"))
 	})
 }
 
@@ -116,7 +123,8 @@ func (f shownForm) vary() (wrong string) {
 		others := slices.DeleteFunc(slices.Clone(f.options[name]), func(v string) bool { return slices.Contains(f.values[name], v) })
 		switch {
 		case f.options[name] == nil && wrong == "":
-			wrong, f.values[name] = name, []string{strings.Repeat("<wrong \x7f>", 40)}
+			wrong = name
+			f.values[name] = []string{strings.Repeat("<wrong \x7f>", 40)}
 		case f.kinds[name] == "number":
 			f.values.Set(name, "7")
 		case f.options[name] == nil:
@@ -127,8 +135,10 @@ func (f shownForm) vary() (wrong string) {
 			f.values[name] = f.values[name][1:]
 		}
 	}
+
 	if wrong == "" { // a choice that no longer exists
-		wrong, f.values[f.fields[0]] = f.fields[0], []string{"gone"}
+		wrong = f.fields[0]
+		f.values[f.fields[0]] = []string{"gone"}
 	}
 	return wrong
 }
@@ -155,6 +165,7 @@ func TestRefusedForms(t *testing.T) {
 		path, _, _ := strings.Cut(throughNode.ReplaceAllString(f.action, ""), "?")
 		return cmp.Or(a.web.console.RouteOf(post, path).Path, path)
 	}
+
 	untried := slices.Concat(slices.Collect(maps.Values(untriedForms))...)
 	b.post("/cluster/settings/begin")
 	ca := fingerprintOf(t, a, "ca")
@@ -166,6 +177,7 @@ func TestRefusedForms(t *testing.T) {
 	for _, o := range offers {
 		pages = append(pages, o.from)
 	}
+
 	tried := map[string]bool{}
 	for _, page := range slices.Compact(slices.Sorted(slices.Values(pages))) {
 		for _, f := range formsOf(t, b.get(page).body) {
@@ -176,6 +188,7 @@ func TestRefusedForms(t *testing.T) {
 			}
 		}
 	}
+
 	for _, p := range everyPage("degraded") { // also those that this cluster does not show
 		body, err := draw(a.web.console.Views, p.Page)
 		if err != nil {
@@ -196,12 +209,14 @@ func (b *browser) refuse(t *testing.T, page string, f shownForm) {
 	if r.status == http.StatusSeeOther { // another node has refused it
 		r = b.follow(r)
 	}
+
 	back := formTo(t, r.body, f.action)
 	if r.status < http.StatusBadRequest || back.action == "" {
 		_, r.body, _ = strings.Cut(r.body, "<h1")
 		t.Errorf("%s: %s does not come back with a wrong %s: %d %.200s", page, f.action, wrong, r.status, r.text())
 		return
 	}
+
 	for _, name := range f.entries() {
 		if !slices.Equal(back.values[name], f.values[name]) && (name != wrong || f.options[name] == nil) {
 			t.Errorf("%s: %s was sent with %s=%.30q, and comes back with %.30q", page, f.action, name, f.values[name], back.values[name])
@@ -214,25 +229,31 @@ func clusterWithForms(t *testing.T) *appliance {
 	nodes := newCluster(t, 3, func(c *node.Config) {
 		c.Libraries = []libraries.Listed{{Name: "second", Path: c.Modules[0].Path, Ask: []string{"SOFTHSM2_CONF"}}}
 	})
-	a, ctx := nodes[0], t.Context()
+
+	a := nodes[0]
+	ctx := t.Context()
 	must := func(_ any, err error) {
 		t.Helper()
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	a.administrator(t)
 	for _, name := range []string{"otto", "uma"} {
 		a.colleague(t, name, cluster.RoleGrant{Role: fsm.CryptoUser}).post("/account/custodian", "new", testPassphrase, "again", testPassphrase)
 	}
+
 	a.firstBackup(t)
 	for _, n := range nodes {
 		must(nil, n.Slots.Create(ctx, root, slots.NewSlot{Label: "mine", Mode: fsm.Manual, Code: []byte(testCode), Sync: fsm.OnApproval, Uses: fsm.Uses()}))
 	}
+
 	for _, n := range nodes[:2] {
 		generate(t, n.application(t, "mine"), ecKey("conflict"))
 		n.slot(t, "theirs", fsm.Manual)
 	}
+
 	must(nil, nodes[1].Slots.Deactivate(ctx, root, "theirs"))
 	key, err := a.Issuing.Create(ctx, root, "mine", issuing.NewKey{Label: "ca", Kind: fsm.UseCA})
 	must(nil, err)

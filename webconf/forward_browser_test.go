@@ -10,8 +10,11 @@ import (
 // TestOneLoginInABrowser imports a key on another node, which takes a script, and looks at the pages that only one login has.
 func TestOneLoginInABrowser(t *testing.T) {
 	t.Parallel()
-	c, files, nodes := newChromium(t), newKeyFiles(t), newCluster(t, 2)
-	one, two := nodes[0], nodes[1]
+	c := newChromium(t)
+	files := newKeyFiles(t)
+	nodes := newCluster(t, 2)
+	one := nodes[0]
+	two := nodes[1]
 	one.administrator(t)
 	two.slot(t, "web", fsm.Manual)
 

@@ -45,6 +45,7 @@ func TestOneLogin(t *testing.T) {
 	t.Parallel()
 	nodes := newCluster(t, 3)
 	nodes[0].administrator(t)
+
 	o := oneLogin{nodes[0], nodes[1], nodes[2], nodes[0].loggedIn(t)}
 	for _, step := range []struct {
 		name string
@@ -55,6 +56,7 @@ func TestOneLogin(t *testing.T) {
 	} {
 		t.Run(step.name, func(t *testing.T) { o.alice.t = t; step.run(t) })
 	}
+
 	for _, a := range nodes {
 		if all := a.log.String() + fmt.Sprint(a.State().Audit); strings.Contains(all, testCode) || strings.Contains(all, "correct+horse") {
 			t.Errorf("the code is in a log of %s", a.Name())
@@ -110,6 +112,7 @@ func (o oneLogin) selectedNodes(t *testing.T) {
 	if seats := o.one.State().Slots["payments"].Seats; len(seats) != 3 {
 		t.Fatalf("seats: %v", seats)
 	}
+
 	o.one.colleague(t, "bob", cluster.RoleGrant{Role: fsm.SecurityOfficer}).get(mixed.location()).wants(t, http.StatusNotFound)
 	if !slices.ContainsFunc(o.one.State().Audit, func(e fsm.Entry) bool {
 		return e.Act == fsm.NoteForwarded && e.Node == "node3" && e.Actor.Name == testAccount && strings.HasPrefix(e.Detail, "through node1: form /new-slot, from 127.0.0.1")
@@ -124,6 +127,7 @@ func (o oneLogin) wrongCode(t *testing.T) {
 	send := func(action, nodes string, fields ...string) reply {
 		return o.alice.post("/slots/payments/"+action, selecting(action, "/slots/payments", nodes, fields...)...)
 	}
+
 	attempts := func(name string) (n int) {
 		for _, e := range o.one.State().Audit {
 			if e.Act == fsm.NoteForwarded && e.Node == name && strings.Contains(e.Detail, "/activate") {
@@ -132,6 +136,7 @@ func (o oneLogin) wrongCode(t *testing.T) {
 		}
 		return n
 	}
+
 	o.alice.follow(send("deactivate", all)).wants(t, http.StatusOK, "deactivated on node1, node2 and node3.")
 	if r := send("activate", all, "code", "a typing error"); !strings.Contains(r.text(), "not tried on the other nodes") || attempts("node2")+attempts("node3") > 0 {
 		t.Errorf("a wrong code has left node1: %s", r.text())
@@ -139,16 +144,20 @@ func (o oneLogin) wrongCode(t *testing.T) {
 	if r := o.alice.follow(send("activate", "node2 node3", "code", "a typing error")); !strings.Contains(r.text(), "node2: ") || attempts("node2") != 1 || attempts("node3") > 0 {
 		t.Errorf("a wrong code was not tried on node2 alone: %s", r.text())
 	}
+
 	eventually(t, "all tokens are known to be closed", func() bool {
 		return strings.Contains(o.alice.get("/activate").text(), "Tried on node1, node2 and node3 in turn")
 	})
+
 	started := o.alice.post("/activate", slotpages.CodeField("payments", ""), "a typing error")
 	if _, err := o.one.Jobs.Await(t.Context(), path.Base(started.location())); err != nil {
 		t.Fatal(err)
 	}
+
 	o.alice.follow(started).wants(t, http.StatusOK, "node1 Not activated", "node2 Not tried", "node3 Not tried")
 	done := send("activate", all, "code", testCode)
-	if o.alice.follow(done).has(t, "<p>Slot payments is active on node1, node2 and node3.</p>"); done.location() != "/slots/payments" {
+	o.alice.follow(done).has(t, "<p>Slot payments is active on node1, node2 and node3.</p>")
+	if done.location() != "/slots/payments" {
 		t.Errorf("success leads to %s", done.location())
 	}
 }
@@ -158,6 +167,7 @@ func (o oneLogin) mixedModes(t *testing.T) {
 	send := func(fields ...string) reply {
 		return o.alice.post(page, selecting("mode", page, "node1 node2 node3", fields...)...)
 	}
+
 	o.alice.follow(o.alice.post("/on/node2"+page, "mode", fsm.Generated, "old", testCode)).wants(t, http.StatusOK, "no longer works")
 	send("mode", fsm.Manual, "new", "x", "again", "x").wants(t, http.StatusUnprocessableEntity, "node2: ")
 	results := o.alice.follow(send("mode", fsm.Manual, "new", testCode, "again", testCode))
@@ -166,6 +176,7 @@ func (o oneLogin) mixedModes(t *testing.T) {
 	if againLink.MatchString(results.body) {
 		t.Error("a node that needs no change counts as remaining")
 	}
+
 	for _, alone := range []string{page, "/on/node2" + page} {
 		o.alice.post(alone, "mode", fsm.Manual, "new", testCode, "again", testCode).wants(t, http.StatusUnprocessableEntity, "is already in manual mode")
 	}
@@ -185,31 +196,38 @@ func (o oneLogin) pages(t *testing.T) {
 		if r.Method != get || !r.Forwards() || strings.Contains(page, ":") {
 			continue
 		}
-		want, got := direct.get(page), o.alice.get(paths.On("node2", page))
+
+		want := direct.get(page)
+		got := o.alice.get(paths.On("node2", page))
 		if got.status != want.status {
 			t.Errorf("%s: %d, and at node2 %d", page, got.status, want.status)
 		}
 		if got.status != http.StatusOK || got.header.Get("Content-Disposition") != "" {
 			continue
 		}
+
 		got.wants(t, http.StatusOK, "on node2")
 		shown := mainPart.FindString(got.body)
 		if title, _, _ := strings.Cut(shown, "</h1>"); strings.Count(title, "node2") != 1 {
 			t.Errorf("%s does not name the node once: %s", page, title)
 		}
+
 		drawn, err := o.ask(t, o.one.State().Accounts[testAccount], get, page)
 		if err != nil || drawn.Page == nil {
 			t.Fatalf("%s: %+v, %v", page, drawn, err)
 		}
+
 		blocks := drawn.Page.Lead + drawn.Page.Actions + drawn.Page.Content
 		for _, tag := range []string{"<h2", "<table", "<form", "<input", "<select", "<button", "<details"} {
 			if a, b := strings.Count(shown, tag), strings.Count(blocks, tag); a != b {
 				t.Errorf("%s: %d times %s, and node2 has drawn %d", page, a, tag, b)
 			}
 		}
+
 		if strings.Contains(blocks, `href="https://127.`) {
 			t.Errorf("%s links to the address of a node", page)
 		}
+
 		for _, m := range formAction.FindAllStringSubmatch(shown, -1) {
 			action, _, _ := strings.Cut(html.UnescapeString(m[1]), "?")
 			action, _, _ = strings.Cut(strings.TrimPrefix(action, "/on/node2"), "#")
@@ -217,10 +235,12 @@ func (o oneLogin) pages(t *testing.T) {
 				t.Errorf("%s has the form %s, which cannot be sent through another node", page, m[1])
 			}
 		}
+
 		if formWithID.MatchString(mainPart.ReplaceAllString(got.body, "")) {
 			t.Error("a form of the frame has an ID, so that another node's page can add fields to it")
 		}
 	}
+
 	o.alice.get("/hsm").has(t, `href="/on/node2/hsm"`)
 	o.alice.get("/people").has(t, `href="/cluster/nodes/node2"`)
 	for from, to := range map[string]string{"/on/node1/hsm?a=b": "/hsm?a=b", "/on/node2/people": "/people", "/on/node2/on/node3/hsm": "/on/node3/hsm", "/on/node1//other.example": "/"} {
@@ -228,6 +248,7 @@ func (o oneLogin) pages(t *testing.T) {
 			t.Errorf("%s leads to %q", from, got)
 		}
 	}
+
 	o.alice.get("/on/node9/hsm").wants(t, http.StatusNotFound, "no node")
 	o.alice.get("/on/node2/jobs/none").wants(t, http.StatusNotFound, "on node2")
 	o.alice.post("/on/node2/account/password").wants(t, http.StatusConflict, "cannot be sent through another node")
@@ -242,6 +263,7 @@ func (o oneLogin) packages(t *testing.T) {
 		p, err := o.two.Sync.Plan("payments", []string{"node3"})
 		return err == nil && len(p.Keys) == 1 && p.Receivers[0].Problem == "" && p.Receivers[0].Lacks == 1
 	})
+
 	finish := func(a *appliance, r reply) acts.Job {
 		t.Helper()
 		job, err := a.Jobs.Await(t.Context(), path.Base(r.location()))
@@ -250,11 +272,13 @@ func (o oneLogin) packages(t *testing.T) {
 		}
 		return job
 	}
+
 	digest := finish(o.two, o.alice.post("/on/node2/sync/packages", "slot", "payments", "to", "node3", "to", "node1")).Result
 	file := o.alice.get(paths.On("node2", paths.Package(digest)+"/file"))
 	if fmt.Sprintf("%x", sha256.Sum256([]byte(file.body))) != digest || !strings.HasPrefix(file.header.Get("Content-Disposition"), "attachment; filename=") {
 		t.Fatalf("the download: %d, %v", file.status, file.header)
 	}
+
 	o.alice.upload("/on/node3/sync/uploads", "package", "a", strings.Repeat("no package ", 100_000)).wants(t, http.StatusUnprocessableEntity, "There is a problem", "on node3")
 	uploaded := o.alice.upload("/on/node3/sync/uploads", "package", "a", file.body)
 	o.alice.follow(uploaded).wants(t, http.StatusOK, "has been uploaded", "on node3")
@@ -286,6 +310,7 @@ func (o oneLogin) backups(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	o.alice.follow(o.alice.post("/backups", base.OnField, "node1", base.OnField, "node2")).wants(t, http.StatusOK, "Done on node1 and node2.")
 	file := o.alice.post("/on/node2/backups/file")
 	if name := file.header.Get("Content-Disposition"); !strings.Contains(name, "node2") {
@@ -304,6 +329,7 @@ func (o oneLogin) policy(t *testing.T) {
 	if _, created := o.two.State().Slots["vault"]; created || !strings.HasPrefix(request, "/approvals/") {
 		t.Fatalf("the policy does not hold: %s", request)
 	}
+
 	carol.approves(request)
 	rejected := o.alice.post("/new-slot", "label", "vault", "mode", fsm.Generated).location()
 	carol.follow(carol.post(rejected+"/reject", "reason", "not here")).wants(t, http.StatusOK, "Rejected by carol")
@@ -316,6 +342,7 @@ func (o oneLogin) policy(t *testing.T) {
 	if to := carol.get(repeat).location(); to != request {
 		t.Errorf("somebody else is led to %q", to)
 	}
+
 	o.alice.follow(o.alice.post("/on/node2/new-slot", "label", "vault", "mode", fsm.Generated)).wants(t, http.StatusOK, "ready on node2")
 	o.alice.follow(results).wants(t, http.StatusOK, "node2 Approved and run")
 	o.alice.get(request).wants(t, http.StatusOK, "Done by alice.", "(you) for node2")
@@ -357,6 +384,7 @@ func (o oneLogin) logins(t *testing.T) {
 			}
 		}
 	}
+
 	for _, nobody := range []fsm.Account{{}, {Name: "root"}, {Name: testAccount}} {
 		if a, err := o.ask(t, nobody, get, "/hsm"); err != nil || a.Status != http.StatusForbidden {
 			t.Errorf("as %q without a login: %d, %v", nobody.Name, a.Status, err)
@@ -370,6 +398,7 @@ func (o oneLogin) refusingNodes(t *testing.T) {
 		o.alice.get("/on/node3/hsm").wants(t, http.StatusConflict, reason, "Open node3 at its own address")
 		o.alice.post("/on/node3/slots/payments/deactivate").wants(t, http.StatusConflict, reason)
 	}
+
 	o.three.Node().Reconfigure(node.Config{RefuseForwarded: true})
 	refused("is configured to refuse")
 	o.three.Node().Reconfigure(node.Config{})
@@ -389,18 +418,19 @@ func (o oneLogin) permissions(t *testing.T) {
 	for i := range routes {
 		routes[i].Handle = func(c *base.Call) error { return c.SeeOther("/reached") }
 	}
+
 	o.two.web.console.ServeForwarded(routes)
 	defer o.two.web.console.ServeForwarded(consoleRoutes())
 	table := readTable(t, "permissions.txt")
 	for column, c := range roleColumns {
 		o.apply(t, &fsm.PutAccount{Name: c.name, Roles: c.roles, Hash: weakHash(), New: true})
 		for _, r := range routes {
-			if r.Method == head || !r.Forwards() && c.name != "so" && c.name != "co" { // who between them may do everything
+			if r.Method == head || (!r.Forwards() && c.name != "so" && c.name != "co") { // who between them may do everything
 				continue
 			}
 			want := r.Forwards() && strings.Fields(table[r.Key()])[column] == "y"
 			a, err := o.ask(t, o.one.State().Accounts[c.name], r.Method, routed(r.Path))
-			if err != nil || want != (a.Redirect == "/reached") || !want && a.Status != http.StatusForbidden {
+			if err != nil || want != (a.Redirect == "/reached") || (!want && a.Status != http.StatusForbidden) {
 				t.Errorf("%s as %s: %+v, %v", r.Key(), c.name, a, err)
 			}
 		}
@@ -412,7 +442,8 @@ func (o oneLogin) hostileNode(t *testing.T) {
 	defer o.two.web.console.ServeForwarded(consoleRoutes())
 	o.two.Node().ServeForwarded(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		const markup = `<script>hostile()</script><form method="post" action="/people/alice/remove"><button formaction="/policies" onclick="hostile()">Go</button></form>`
-		switch answer := &forward.Received(r).Answer; r.URL.Path {
+		answer := &forward.Received(r).Answer
+		switch r.URL.Path {
 		case "/hsm":
 			*answer = forward.Answer{Status: http.StatusTemporaryRedirect, Notes: []string{markup}, Page: &forward.Page{Title: markup, Script: peoplepages.PasskeyScript, Lead: markup,
 				Actions: markup, Content: markup, Crumbs: []forward.Link{{Text: markup, Path: "https://other.example/"}}}}
@@ -424,6 +455,7 @@ func (o oneLogin) hostileNode(t *testing.T) {
 			io.WriteString(w, markup)
 		}
 	}))
+
 	page := o.alice.get("/on/node2/hsm")
 	page.has(t, `action="/on/node2/people/alice/remove"`, `formaction="/on/node2/policies">Go`)
 	for _, never := range []string{"<script>", `onclick="`, `action="/people`, peoplepages.PasskeyScript, "other.example"} {
@@ -431,6 +463,7 @@ func (o oneLogin) hostileNode(t *testing.T) {
 			t.Errorf("%s in a page with status %d", never, page.status)
 		}
 	}
+
 	o.alice.follow(o.alice.post("/on/node2/hsm/reload")).wants(t, http.StatusOK, "node2: All is well.")
 	if h := o.alice.get("/on/node2/jobs").header; h.Get("Content-Type") != "application/octet-stream" || !strings.HasPrefix(h.Get("Content-Disposition"), "attachment") || h.Get("Set-Cookie") != "" {
 		t.Errorf("a file: %v", h)
@@ -457,6 +490,7 @@ func (o oneLogin) offline(t *testing.T) {
 	if link == nil {
 		t.Fatal("no way to complete it")
 	}
+
 	again := o.alice.get(html.UnescapeString(link[1]))
 	again.has(t, `value="later"`, `value="manual" checked`, `value="node3" checked`)
 	if strings.Contains(again.body, `value="node1" checked`) {
@@ -478,6 +512,7 @@ func (o oneLogin) offline(t *testing.T) {
 			return !member
 		})
 	}
+
 	for _, method := range []string{get, post} {
 		if a, err := o.ask(t, o.two.State().Accounts[testAccount], method, "/protection"); err == nil {
 			t.Errorf("a removed node gets an answer to %s: %d", method, a.Status)

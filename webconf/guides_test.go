@@ -33,10 +33,12 @@ func TestGuidesInTheFrame(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	views, err := newViews(files)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	pages := everyPage("empty")
 	p := pages[slices.IndexFunc(pages, func(p drawnPage) bool { return p.Name == "guide" })].Page
 	for _, hit := range guides.Listed() {
@@ -65,21 +67,25 @@ func TestLinksToGuides(t *testing.T) {
 			}
 		}
 	}
+
 	for name, guide := range base.GuideOfTemplate {
 		if _, err := fs.Stat(assets.Templates(), name+".html"); err != nil || checkGuide(guide) != nil {
 			t.Errorf("page %s: %v, %v", name, err, checkGuide(guide))
 		}
 	}
+
 	for name, action := range slotpages.SlotActions {
 		if err := checkGuide(action.Guide); err != nil {
 			t.Errorf("action %s: %v", name, err)
 		}
 	}
+
 	for _, p := range everyPage("one") {
 		if _, tab := base.LocateTab(p.Nav); tab.Path != "" && p.GuidePath() == "" {
 			t.Errorf("page %s has no guide", p.Name)
 		}
 	}
+
 	link := regexp.MustCompile(`(?:"/guides/|\bGuide(?::| =) +")([\w/-]+(?:#[\w-]+)?)"`)
 	sources := map[fs.FS]string{
 		assets.Templates():                       "*.html",
@@ -88,11 +94,13 @@ func TestLinksToGuides(t *testing.T) {
 		os.DirFS("paths"):                        "*.go",
 		os.DirFS("../internal/status/situation"): "*.go",
 	}
+
 	for dir, pattern := range sources {
 		names, err := fs.Glob(dir, pattern)
 		if err != nil || len(names) == 0 {
 			t.Fatalf("%s: no files: %v", pattern, err)
 		}
+
 		for _, name := range slices.DeleteFunc(names, func(name string) bool { return strings.HasSuffix(name, "_test.go") }) {
 			source, err := fs.ReadFile(dir, name)
 			if err != nil {
@@ -133,11 +141,13 @@ func readGuides(t *testing.T, a *appliance) {
 	if cookie := page.header.Get("Set-Cookie"); cookie != "" || strings.Contains(page.body, "TopSecretSlot") {
 		t.Errorf("a stranger gets a session (%q), or learns of a slot", cookie)
 	}
+
 	b.follow(b.get("/guides/after-a-restore")).wants(t, http.StatusOK, "Restore a lost cluster")
 	b.get("/guides/api/keys").wants(t, http.StatusOK, "API: Keys")
 	if picture := b.get("/guides/images/overview.png"); picture.header.Get("Content-Type") != "image/png" || !strings.HasPrefix(picture.body, "\x89PNG") {
 		t.Errorf("the picture: %d, %v", picture.status, picture.header)
 	}
+
 	for _, path := range []string{"/guides/nothing", "/guides/images", "/guides/..%2fREADME"} {
 		b.get(path).wants(t, http.StatusNotFound)
 	}

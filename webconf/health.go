@@ -65,6 +65,7 @@ func parseReadinessQuery(query string) (d readinessQuery, ok bool) {
 	if err != nil {
 		return d, false
 	}
+
 	for name, list := range values {
 		switch {
 		case name == "slot" && !slices.Contains(list, ""):
@@ -75,6 +76,7 @@ func parseReadinessQuery(query string) (d readinessQuery, ok bool) {
 			return d, false
 		}
 	}
+
 	return d, true
 }
 
@@ -116,6 +118,7 @@ func (v readiness) notReadyReason(want readinessQuery) string {
 	case len(want.slots) > 0: // the failure of another HSM is no reason to stop signing with these slots
 		return ""
 	}
+
 	for _, m := range v.modules {
 		if !m.Up {
 			return "module down"

@@ -19,16 +19,19 @@ func TestAcceptKeys(t *testing.T) {
 	nodes := newCluster(t, 2)
 	a := nodes[0]
 	a.administrator(t)
-	alice, vera := a.loggedIn(t), a.colleague(t, "vera", cluster.RoleGrant{Role: fsm.Auditor})
+	alice := a.loggedIn(t)
+	vera := a.colleague(t, "vera", cluster.RoleGrant{Role: fsm.Auditor})
 	for _, n := range nodes {
 		n.slot(t, "ca", fsm.Manual)
 	}
+
 	var specs []hsm.KeySpec
 	for _, name := range []string{"stays-1", "stays-2", "stays-3"} {
 		k := ecKey(name)
 		k.Extractable = false
 		specs = append(specs, k)
 	}
+
 	generate(t, a.application(t, "ca"), specs...)
 	one := func(label string) (found coverage.KeyCoverage) {
 		for _, k := range a.Keys.Coverage() {
@@ -38,25 +41,30 @@ func TestAcceptKeys(t *testing.T) {
 		}
 		return found
 	}
+
 	summary := func() coverage.Summary { return coverage.Summarize(a.Keys.Coverage()) }
 	eventually(t, "node1 has listed the keys, and node2 that it lacks them", func() bool { return summary().Stuck == 3 })
 	if s := summary(); s.Gaps != 3 || s.Open() != 0 || s.Accepted != 0 {
 		t.Errorf("before: %+v", s)
 	}
+
 	problems := func() (all string) {
 		for _, p := range a.web.console.Situations.Look(a.Member).Problems() {
 			all += p.Severity + ": " + p.Text + " " + p.Remedy + "\n"
 		}
 		return all
 	}
+
 	if p := problems(); !strings.Contains(p, "warn: 3 keys cannot be copied to other nodes.") || strings.Contains(p, "missing on some nodes") || strings.Contains(p, "Create a package") || strings.Contains(p, "Copy them") {
 		t.Errorf("the problems are\n%s", p)
 	}
 
-	first, second := one("stays-1"), one("stays-2")
+	first := one("stays-1")
+	second := one("stays-2")
 	path := paths.Key("ca", first.Key.Fingerprint)
 	shown := alice.get(path)
-	if shown.wants(t, http.StatusOK, "Keyferry cannot copy this key from node1", "Accept that it stays"); strings.Contains(shown.body, "Create package") {
+	shown.wants(t, http.StatusOK, "Keyferry cannot copy this key from node1", "Accept that it stays")
+	if strings.Contains(shown.body, "Create package") {
 		t.Error("the page offers a package with a key that cannot travel")
 	}
 	vera.get(path).wants(t, http.StatusOK, "A crypto officer of the slot can accept this")
@@ -90,6 +98,7 @@ func TestAcceptKeys(t *testing.T) {
 	if p := problems(); strings.Contains(p, "stays-") || strings.Contains(p, "cannot be copied") || strings.Contains(p, "only on node1") {
 		t.Errorf("what was accepted is a problem still:\n%s", p)
 	}
+
 	series := scrape(t, metricsOf(a.web.console.Situations.Look(a.Member)))
 	sum := func(accepted string) float64 {
 		return series["keyferry_keys_staying{accepted="+accepted+" slot=ca}"] + series["keyferry_slot_keys{ready="+accepted+" slot=ca}"]

@@ -27,9 +27,13 @@ func TestDeletionByPages(t *testing.T) {
 	for _, n := range nodes {
 		n.slot(t, "Zones", fsm.Manual)
 	}
-	b, console, program := a.loggedIn(t), newSocket(t, a.web), a.application(t, "Zones")
+
+	b := a.loggedIn(t)
+	console := newSocket(t, a.web)
+	program := a.application(t, "Zones")
 	otto := a.colleague(t, "otto", cluster.RoleGrant{Role: fsm.SecurityOfficer})
 	b.follow(b.post("/policies", "act", "key.destroy", "needs", "1", "role", fsm.SecurityOfficer)).wants(t, http.StatusOK, "This action now needs approval")
+
 	approved := func(r reply) {
 		t.Helper()
 		if !strings.HasPrefix(r.location(), "/approvals/") {
@@ -60,6 +64,7 @@ func TestDeletionByPages(t *testing.T) {
 		_, two := a.State().Keys["Zones"]["node2"].Keys[old]
 		return one && two
 	}
+
 	eventually(t, "both nodes have the key", both)
 	others := 0
 	remove := func() {
@@ -71,10 +76,12 @@ func TestDeletionByPages(t *testing.T) {
 		if err := a.Keys.Look(t.Context(), "Zones"); err != nil { // once that has ended
 			t.Fatal(err)
 		}
+
 		o, err := program.Objects(t.Context(), 0, true)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		o.Keys = slices.DeleteFunc(o.Keys, func(k hsm.Key) bool { return !bytes.Equal(k.ID, []byte("old")) })
 		if _, err := program.DestroyKeys(t.Context(), o.Keys); err != nil {
 			t.Fatal(err)

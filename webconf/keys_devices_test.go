@@ -53,6 +53,7 @@ func newOnDevice(t *testing.T, nodes int, device hsm.Config, code string) onDevi
 	d := onDevice{t: t, all: newCluster(t, nodes, func(c *node.Config) {
 		c.Modules = append(c.Modules, node.ModuleConfig{Name: "device", Path: device.Path, Env: device.Env})
 	})}
+
 	d.appliance = d.all[0]
 	d.administrator(t)
 	d.alice = d.loggedIn(t)
@@ -69,6 +70,7 @@ func newOnDevice(t *testing.T, nodes int, device hsm.Config, code string) onDevi
 		d.must(a.Slots.Create(t.Context(), root, slots.NewSlot{Label: "ca", Module: "device", Serial: serial, Mode: fsm.Manual, Code: []byte(code)}))
 		d.must(a.Keys.Look(t.Context(), "ca"))
 	}
+
 	return d
 }
 
@@ -117,6 +119,7 @@ func (d onDevice) hierarchy(rootKey, issuingKey string) {
 	chain, err := d.Issuing.Sign(t.Context(), root, "ca", rootKey, request, 1000)
 	d.must(err)
 	d.alice.follow(d.alice.post(paths.Certificate("ca", issuingKey)+"/import", "text", chain)).wants(t, http.StatusOK, "The certificate was imported.", "CN=Root CA")
+
 	for _, fp := range []string{rootKey, issuingKey} {
 		before, err := d.Issuing.Status(t.Context(), "ca", fp)
 		d.must(err)
@@ -129,7 +132,9 @@ func (d onDevice) hierarchy(rootKey, issuingKey string) {
 			t.Errorf("the cluster knows %+v", held)
 		}
 	}
-	top, below := d.certificate(rootKey), d.certificate(issuingKey)
+
+	top := d.certificate(rootKey)
+	below := d.certificate(issuingKey)
 	d.must(errors.Join(top.CheckSignatureFrom(top), below.CheckSignatureFrom(top)))
 	if cas := d.Issuing.CAs("ca"); len(cas) != 2 || !slices.ContainsFunc(cas, func(ca issuing.CA) bool { return ca.Ends.Equal(below.NotAfter) }) {
 		t.Errorf("the expiry is watched of %+v", cas)
@@ -167,13 +172,16 @@ func TestKeysOnTPM(t *testing.T) {
 	tpm := hsmtest.TPM(t, t.TempDir())
 	m := hsm.Start(tpm)
 	_, err := m.InitToken(t.Context(), "ca", []byte("officer-0123456789"), []byte(testCode))
-	if m.Close(); err != nil {
+	m.Close()
+	if err != nil {
 		t.Fatal(err)
 	}
+
 	d := newOnDevice(t, 1, tpm, testCode)
 	d.alice.follow(d.alice.get("/new-key")).wants(t, http.StatusOK, "Keyferry can neither copy this key nor back it up.")
 	d.alice.post(newKeyPath, "label", "root").wants(t, http.StatusUnprocessableEntity, "could neither copy the key nor back it up")
-	rootKey, issuingKey := d.create("label", "root"), d.create("label", "issuing", "type", "rsa-2048")
+	rootKey := d.create("label", "root")
+	issuingKey := d.create("label", "issuing", "type", "rsa-2048")
 	d.hierarchy(rootKey, issuingKey)
 	digest := sha256.Sum256(nil)
 	signature, err := d.sign(issuingKey, signing.RSAPSS, "sha256", digest[:])
@@ -182,9 +190,11 @@ func TestKeysOnTPM(t *testing.T) {
 	if form := d.alice.get(newKeyPath); strings.Contains(form.body, "ec-p521") || !strings.Contains(form.body, "ec-p384") {
 		t.Errorf("the form: %s", form.text())
 	}
+
 	for _, label := range []string{"third", "fourth"} { // more than a TPM can load at once
 		d.must(d.Issuing.Issue(t.Context(), root, "ca", d.create("label", label), issuing.Order{Wanted: issuing.Wanted{Use: issuing.ForCA, Name: label}, IssuerSlot: "ca", IssuerKey: rootKey}))
 	}
+
 	if s, err := d.Issuing.Status(t.Context(), "ca", rootKey); err != nil || s.NotOnToken || len(d.State().CurrentCertificates("ca")) > 0 {
 		t.Errorf("the TPM does not have the certificate: %+v, %v", s, err)
 	}
@@ -200,15 +210,18 @@ func TestKeysInNSS(t *testing.T) {
 			c.Modules = append(c.Modules, node.ModuleConfig{Name: name, Path: nss.Path, Env: nss.Env, InitArgs: nss.InitArgs})
 		}
 	})[0]
+
 	create := func(name string) error {
 		return a.Slots.Create(t.Context(), root, slots.NewSlot{Label: name, Module: name, Mode: fsm.Manual, Code: []byte(testCode)})
 	}
+
 	if err := create("first"); err != nil {
 		t.Fatal(err)
 	}
 	if err := create("second"); err == nil || !strings.Contains(err.Error(), "has the same address") || len(a.Slots.Here()) != 1 {
 		t.Errorf("a second slot: %v, %+v", err, a.Slots.Here())
 	}
+
 	_, err := a.Issuing.CreateWith(t.Context(), root, "first", issuing.NewKey{Label: "root"}, issuing.OnDevice{NotExtractable: true})
 	if err == nil || !strings.Contains(err.Error(), "does not enforce CKA_EXTRACTABLE") {
 		t.Errorf("a key that is not extractable: %v", err)
@@ -235,7 +248,8 @@ func TestKeysInCloudKMS(t *testing.T) {
 	}
 	d.alice.post(newKeyPath, "not_extractable", "yes", "label", "a b").wants(t, http.StatusUnprocessableEntity, "letters, digits, hyphens")
 	d.alice.post(newKeyPath, "not_extractable", "yes", "label", "gone").wants(t, http.StatusUnprocessableEntity, "does not use one again")
-	rootKey, issuingKey := d.create("label", "root"), d.create("label", "issuing", "type", "rsa-2048")
+	rootKey := d.create("label", "root")
+	issuingKey := d.create("label", "issuing", "type", "rsa-2048")
 	d.hierarchy(rootKey, issuingKey)
 	d.alice.get(paths.Certificate("ca", rootKey)).wants(t, http.StatusOK, "Applications do not find it on the token")
 	d.alice.get(paths.Key("ca", rootKey)).wants(t, http.StatusOK, "Applications do not find it on the token")
@@ -272,7 +286,8 @@ func TestKeysInCloudKMS(t *testing.T) {
 	d.must(d.Keys.RemoveHere(t.Context(), root, "ca", issuingKey, "issuing", true))
 
 	// The certificates come back with the token, also under another label.
-	certificate, seat := d.certificate(rootKey), d.State().Slots["ca"].Seats["node1"]
+	certificate := d.certificate(rootKey)
+	seat := d.State().Slots["ca"].Seats["node1"]
 	for _, a := range d.all {
 		_, err := a.Slots.Remove(t.Context(), root, "ca", true)
 		d.must(err)
@@ -304,11 +319,15 @@ func (d onDevice) stateIn(file *os.File, manifest backup.Manifest, code *backup.
 // Yubico's module on an emulated card.
 func TestKeysOnYubiKey(t *testing.T) {
 	t.Parallel()
-	cfg, firmware := hsm.Config{Path: pivcard.YKCS11(t), Env: map[string]string{}}, pivcard.Firmware54
+	cfg := hsm.Config{Path: pivcard.YKCS11(t), Env: map[string]string{}}
+	firmware := pivcard.Firmware54
 	if hsmtest.HasNewer() {
-		cfg, firmware = hsmtest.NewerYKCS11(t, t.TempDir()), pivcard.Firmware57
+		cfg = hsmtest.NewerYKCS11(t, t.TempDir())
+		firmware = pivcard.Firmware57
 	}
-	readers, card := pivcard.Start(t), pivcard.NewYubiKey(t, firmware)
+
+	readers := pivcard.Start(t)
+	card := pivcard.NewYubiKey(t, firmware)
 	readers.Insert(t, 0, card)
 	maps.Copy(cfg.Env, readers.Env)
 	d := newOnDevice(t, 1, cfg, pivcard.DefaultPIN)
@@ -318,10 +337,13 @@ func TestKeysOnYubiKey(t *testing.T) {
 	if strings.Contains(form.body, "ec-p521") || strings.Contains(form.body, "ed25519") != hsmtest.HasNewer() || strings.Contains(form.body, `value="9c"`) {
 		t.Errorf("the form: %s", form.text())
 	}
+
 	send := func(place, managementKey string, more ...string) reply {
 		return d.alice.post(newKeyPath, append(more, "not_extractable", "yes", "piv_slot", place, "management_key", managementKey)...)
 	}
-	tries, wrongKey := card.Tries(), "ff"+pivcard.ManagementKey[2:]
+
+	tries := card.Tries()
+	wrongKey := "ff" + pivcard.ManagementKey[2:]
 	send("9c", pivcard.ManagementKey).wants(t, http.StatusUnprocessableEntity, "needs the PIN again for each signature")
 	send("f9", pivcard.ManagementKey).wants(t, http.StatusUnprocessableEntity, "9a, 9d, or one of 82 to 95")
 	send("9a", "").wants(t, http.StatusUnprocessableEntity, "Enter the management key")
@@ -340,6 +362,7 @@ func TestKeysOnYubiKey(t *testing.T) {
 		!bytes.Equal(card.Certificate(pivcard.Authentication), d.certificate(rootKey).Raw) {
 		t.Errorf("the card does not have the certificate: %s", written.text())
 	}
+
 	before := d.certificate(rootKey)
 	s, err := d.Issuing.Status(t.Context(), "ca", rootKey)
 	d.must(errors.Join(err, d.Issuing.Issue(t.Context(), root, "ca", rootKey, issuing.Order{Replaces: s.Chain[0].SHA256, Wanted: issuing.Wanted{Days: 3000}})))
@@ -367,22 +390,26 @@ func TestKeysOnYubiKey(t *testing.T) {
 		tool.Env = readers.Environ()
 		d.must(tool.Run())
 	}
+
 	store := func(id string, der []byte) {
 		file := filepath.Join(t.TempDir(), "certificate.der")
 		d.must(os.WriteFile(file, der, 0o600))
 		manage("--write-object", file, "--type", "cert", "--id", id)
 	}
+
 	renewed := d.certificate(rootKey)
 	earliest, _ := pem.Decode([]byte(s.Earlier[len(s.Earlier)-1].PEM))
 	store("01", earliest.Bytes)
 	store("05", before.Raw)
 	manage("--keypairgen", "--key-type", "EC:prime256v1", "--id", "06")
 	foreign := card.PublicKey(0x83).(*ecdsa.PublicKey)
+
 	eventually(t, "the other program's key is noticed", func() bool {
 		_, err := d.Issuing.CreateWith(t.Context(), root, "ca", issuing.NewKey{}, issuing.OnDevice{NotExtractable: true, PIVSlot: "83", ManagementKey: pivcard.ManagementKey})
 		_, taken := errors.AsType[*issuing.ReplaceError](err)
 		return taken || err == nil
 	})
+
 	if !foreign.Equal(card.PublicKey(0x83)) {
 		t.Error("the other program's key was overwritten")
 	}
@@ -395,18 +422,21 @@ func TestKeysOnYubiKey(t *testing.T) {
 	}
 
 	// A certificate that Keyferry has never seen counts, and the next renewal keeps the one that it has displaced.
-	kept, unknown := d.certificate(issuingKey), *d.certificate(issuingKey)
+	kept := d.certificate(issuingKey)
+	unknown := *d.certificate(issuingKey)
 	unknown.SerialNumber = big.NewInt(7)
 	signer, _ := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	unknown.SignatureAlgorithm = x509.ECDSAWithSHA256
 	der, err := x509.CreateCertificate(rand.Reader, &unknown, &x509.Certificate{RawSubject: kept.RawIssuer}, kept.PublicKey, signer)
 	d.must(err)
 	store("05", der)
+
 	eventually(t, "the card is read again", func() bool {
 		_, err := token.PIVSlots(t.Context(), true)
 		s, _ = d.Issuing.Status(t.Context(), "ca", issuingKey)
 		return err == nil && len(s.Chain) > 0 && s.Chain[0].SHA256 == keyforms.SHA256(der)
 	})
+
 	d.must(d.Issuing.Issue(t.Context(), root, "ca", issuingKey, issuing.Order{Replaces: s.Chain[0].SHA256, IssuerSlot: "ca", IssuerKey: rootKey}))
 	if s, err = d.Issuing.Status(t.Context(), "ca", issuingKey); err != nil || !slices.ContainsFunc(s.Earlier, func(k issuing.Kept) bool { return k.SHA256 == keyforms.SHA256(kept.Raw) }) {
 		t.Errorf("the displaced certificate is lost: %v", err)
@@ -434,18 +464,22 @@ func TestKeysOnYubiKey(t *testing.T) {
 	if !strings.HasPrefix(request, "/approvals/") || !old.Equal(card.PublicKey(pivcard.Authentication)) {
 		t.Fatalf("the key was replaced without approval: %q", request)
 	}
+
 	vera.approves(request)
 	send("9a", wrongKey, confirm...).wants(t, http.StatusUnprocessableEntity, "the management key is wrong") // which leaves the approval
 	state, err := json.Marshal(d.State())
 	d.must(err)
+
 	for where, text := range map[string]string{"the request": d.alice.get(request).body, "the form": asked.body, "the state": string(state), "the log": d.log.String()} {
 		if strings.Contains(text, pivcard.ManagementKey[2:]) {
 			t.Errorf("%s has the management key", where)
 		}
 	}
+
 	if len(d.web.console.Saved.Forms) > 0 {
 		t.Error("the form with the management key is kept")
 	}
+
 	successor := d.create(append(confirm, "piv_slot", "9a", "management_key", pivcard.ManagementKey)...)
 	digest := sha256.Sum256(nil)
 	signature, err := d.sign(successor, signing.ECDSA, "sha256", digest[:])

@@ -30,6 +30,7 @@ func wrappedKeyForm(t *testing.T, a *appliance, slot, label string, from time.Ti
 		}
 		return b
 	}
+
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	check(nil, err)
 	public := check(x509.MarshalPKIXPublicKey(key.Public()))
@@ -51,12 +52,14 @@ func TestImportKeyForm(t *testing.T) {
 	a.slot(t, "vault", fsm.Generated)
 	b := a.loggedIn(t)
 	const path, advice = "/slots/CA/import-key", "Delete the file"
+
 	apply := func(cmd fsm.Command) {
 		t.Helper()
 		if _, err := a.Cluster.Apply(t.Context(), cmd, root); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	withCertificate := func(label string, from time.Time, more string) []string {
 		fields, certificate := wrappedKeyForm(t, a, "CA", label, from)
 		return append(fields, "certificates", more+certificate, "others", "0")

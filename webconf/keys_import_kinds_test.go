@@ -26,13 +26,16 @@ func TestImportKeyToOpenCryptoki(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	a := newCluster(t, 1, func(c *node.Config) {
 		c.Modules = append(c.Modules, node.ModuleConfig{Name: "device", Path: cfg.Path, Env: cfg.Env})
 	})[0]
+
 	a.administrator(t)
 	if err := a.Slots.Create(t.Context(), root, slots.NewSlot{Label: "web", Module: "device", Serial: info.Tokens[0].Serial, Mode: fsm.Manual, Code: []byte(hsmtest.OpenCryptokiCode)}); err != nil {
 		t.Fatal(err)
 	}
+
 	nodetest.Eventually(t, "the token is tested", func() bool { return strings.Contains(a.State().Slots["web"].Seats["node1"].Opens, hsm.SchemeRSA) })
 	site := httptest.NewUnstartedServer(nil)
 	site.Config = a.web.HTTPServer()
@@ -60,19 +63,24 @@ func importsEd25519(t *testing.T, p importPage, a *appliance) {
 	if err := a.Issuing.Issue(t.Context(), root, "web", fp, issuing.Order{Wanted: issuing.Wanted{Use: issuing.ForCode, Name: "Example"}}); err != nil {
 		t.Fatal(err)
 	}
+
 	client, err := a.Signing.Add(t.Context(), root, signing.NewClient{Name: "build", Slot: "web"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	credential, message := signing.Credential{Token: client.Token}, []byte("a release")
+
+	credential := signing.Credential{Token: client.Token}
+	message := []byte("a release")
 	made, err := a.Signing.Sign(t.Context(), credential, signing.Request{Key: fp, Mechanism: signing.Ed25519, Message: base64.StdEncoding.EncodeToString(message)})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	public, err := a.Signing.Public(t.Context(), credential, fp)
 	if block, _ := pem.Decode([]byte(public.Certificates)); err != nil || block == nil {
 		t.Fatalf("the key has no certificate: %v", err)
 	}
+
 	p.files.write("edwards.crt", []byte(public.Certificates))
 	if c := p.files.certificate("edwards"); c.CheckSignature(c.SignatureAlgorithm, message, made.Signature) != nil || c.CheckSignature(c.SignatureAlgorithm, c.RawTBSCertificate, c.Signature) != nil {
 		t.Error("the signature or the certificate does not verify")

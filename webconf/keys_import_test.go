@@ -42,10 +42,12 @@ func newKeyFiles(t *testing.T) keyFiles {
 	for _, tool := range []string{"openssl", "keytool", "certutil", "pk12util", "certtool"} {
 		hsmtest.Tool(t, tool)
 	}
+
 	script, err := filepath.Abs("testdata/keyfiles.sh")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	cmd := exec.CommandContext(t.Context(), "bash", script)
 	cmd.Dir = t.TempDir()
 	if out, err := cmd.CombinedOutput(); err != nil {
@@ -126,6 +128,7 @@ func TestImportKeyInABrowser(t *testing.T) {
 	p.look("import-key-left")
 	p.open()
 	p.submit("foreign.pem", "", "other", fsm.UseOCSP, "none in the file is for this key: “CN=www”.", "Keep the file")
+
 	for label, want := range map[string]string{"www": fsm.UseOther, "ca": fsm.UseCA, "other": fsm.UseOCSP} {
 		if got := a.State().KeyKind("web", fingerprintOf(t, a, label)); got != want {
 			t.Errorf("the key %s is for %s, want %s", label, got, want)
@@ -201,6 +204,7 @@ func (p importPage) look(name string) {
 	if os.Getenv("KEYFERRY_SCREENSHOTS") == "" {
 		return
 	}
+
 	for _, width := range []int64{390, 1280} {
 		for _, theme := range []string{"dark", "light"} {
 			p.theme(theme)
@@ -229,7 +233,7 @@ func readsKeyFiles(t *testing.T, p importPage) {
 		if got.Problem != "" || got.Others != "0" || found.Unreadable > 0 || len(found.All) != want.certificates {
 			t.Errorf("%s: %d certificates, %d unreadable, %q other objects, problem %q", want.file, len(found.All), found.Unreadable, got.Others, got.Problem)
 		}
-		if want.certificates > 0 && found.Own == nil || want.key != "" && !bytes.Equal(got.Public, p.files.certificate(want.key).RawSubjectPublicKeyInfo) {
+		if (want.certificates > 0 && found.Own == nil) || (want.key != "" && !bytes.Equal(got.Public, p.files.certificate(want.key).RawSubjectPublicKeyInfo)) {
 			t.Errorf("%s: the key does not match its certificate", want.file)
 		}
 	}
@@ -243,6 +247,7 @@ func refusesKeyFiles(t *testing.T, p importPage) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	f.write("ml-dsa.pem", seed)
 	f.write("large", make([]byte, 1<<20+1))
 	f.write("letter", []byte("Dear colleague, here is the key."))
@@ -253,6 +258,7 @@ func refusesKeyFiles(t *testing.T, p importPage) {
 	flipped = f.read("openssl.p12")
 	flipped[bytes.LastIndex(flipped, []byte("\x2a\x86\x48\x86\xf7\x0d\x01\x05\x0c"))+15] ^= 1 // in the salt after the key's PBKDF2
 	f.write("flipped-key.p12", flipped)
+
 	// 2048 iterations become 8,388,607, and the salt is one byte shorter for it.
 	costly := f.read("aes-sha1.der")
 	at := bytes.Index(costly, []byte{2, 2, 8, 0, 0x30})
@@ -262,6 +268,7 @@ func refusesKeyFiles(t *testing.T, p importPage) {
 			break
 		}
 	}
+
 	copy(costly[at-1:], []byte{2, 3, 0x7f, 0xff, 0xff})
 	f.write("costly.der", costly)
 	crowd := f.read("www.key")
@@ -317,10 +324,12 @@ func signsAs(t *testing.T, a *appliance, label string, certificate *x509.Certifi
 	if err != nil || at < 0 {
 		t.Fatalf("the key %s is not on the token: %v", label, err)
 	}
+
 	signer, err := keyforms.Signer(token, objects.Keys[at])
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	digest := sha256.Sum256([]byte(label))
 	signature, err := signer.Sign(rand.Reader, digest[:], crypto.SHA256)
 	if err == nil {
@@ -341,14 +350,17 @@ func onlyWrapped(t *testing.T, wire string, files keyFiles) {
 	if names := strings.Join(slices.Sorted(maps.Keys(form)), " "); err != nil || names != "blob certificates ephemeral label others package_key public slot use" {
 		t.Fatalf("the form has the fields %s: %v", names, err)
 	}
+
 	sent := []byte(wire)
 	for name := range form {
 		decoded, _ := base64.StdEncoding.DecodeString(form.Get(name)) // as far as it is base64
 		sent = slices.Concat(sent, []byte(form.Get(name)), decoded)
 	}
+
 	for block, rest := pem.Decode([]byte(form.Get("certificates"))); block != nil; block, rest = pem.Decode(rest) {
 		sent = append(sent, block.Bytes...)
 	}
+
 	key, err := x509.ParsePKCS1PrivateKey(files.der("www.key"))
 	if err != nil {
 		t.Fatal(err)
@@ -356,6 +368,7 @@ func onlyWrapped(t *testing.T, wire string, files keyFiles) {
 	if !bytes.Contains(sent, key.N.Bytes()) {
 		t.Fatal("the search does not even find the public key")
 	}
+
 	for what, secret := range map[string][]byte{
 		"the password": []byte(keyFilePassword), "the escaped password": []byte(url.QueryEscape(keyFilePassword)), "the file's name": []byte("openssl.p12"),
 		"the file": files.read("openssl.p12")[500:532], "the private exponent": key.D.Bytes()[:16], "a prime": key.Primes[0].Bytes()[:16],

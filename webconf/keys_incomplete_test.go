@@ -16,15 +16,18 @@ func renameByPages(t *testing.T, first *appliance, one, two *browser) {
 	if err := first.Keys.Rename(t.Context(), root, "CA", fingerprintOf(t, first, "sub-ca"), inventory.NewNames{Label: "issuing-ca"}); err != nil {
 		t.Fatal(err)
 	}
+
 	one.get("/alerts").wants(t, http.StatusOK, "The key issuing-ca is incomplete on node2.", "Create a certificate package on node1, and import it on node2.")
 	one.get("/coverage?show=incomplete").wants(t, http.StatusOK, "1 of 2 keys is incomplete on some nodes.", "issuing-ca")
 	if page := one.get("/coverage").text(); strings.Contains(page, "are on every node") {
 		t.Errorf("the page is green: %s", page)
 	}
+
 	job, err := first.Jobs.Await(t.Context(), path.Base(one.post("/sync/certificates", "slot", "CA").location()))
 	if err != nil || job.State != acts.JobDone {
 		t.Fatalf("%+v, %v", job, err)
 	}
+
 	uploaded := two.upload("/sync/uploads", "package", "x.keyferry", one.get("/sync/packages/"+job.Result+"/file").body)
 	two.follow(uploaded).wants(t, http.StatusOK, "1 key to update", "Update 1 key")
 	two.post(uploaded.location() + "/import")

@@ -30,7 +30,9 @@ func TestLimitProblems(t *testing.T) {
 		v := pagetest.PlainSituation(2, 1, 1)
 		slot := v.State.Slots["Slot01"]
 		slot.Sync.Mode = c.mode
-		v.State.Slots["Slot01"], v.Limits = slot, c.limits
+		v.State.Slots["Slot01"] = slot
+		v.Limits = c.limits
+
 		list := v.LimitProblems()
 		if len(c.limits) == 0 {
 			if len(list) > 0 {
@@ -38,6 +40,7 @@ func TestLimitProblems(t *testing.T) {
 			}
 			continue
 		}
+
 		if len(list) != 1 || list[0].Severity != c.severity || !strings.Contains(list[0].Text, c.text) || strings.Count(list[0].Remedy, "The test failed.") != 1 {
 			t.Errorf("%+v: %+v", c, list)
 		}
@@ -50,10 +53,14 @@ func TestGapProblems(t *testing.T) {
 	if list := v.GapProblems(); len(list) > 0 {
 		t.Errorf("%+v", list)
 	}
+
 	slot := v.State.Slots["Slot01"]
 	seat := slot.Seats["node2"]
-	seat.Sends, seat.Opens, seat.ReceiverRSA = hsm.SchemeRSA, hsm.SchemeRSA, "jws"
-	slot.Seats["node2"], slot.Sync.Mode = seat, fsm.Automatic
+	seat.Sends = hsm.SchemeRSA
+	seat.Opens = hsm.SchemeRSA
+	seat.ReceiverRSA = "jws"
+	slot.Seats["node2"] = seat
+	slot.Sync.Mode = fsm.Automatic
 	v.State.Slots["Slot01"] = slot
 	list := v.GapProblems()
 	if len(list) != 2 || list[0].Severity != situation.Warn || list[0].Text != "Keys of slot Slot01 cannot be copied from node1 to node2." || !strings.HasPrefix(list[0].Remedy, "The HSM of node1 wraps keys by ECDH only, and that of node2 unwraps them by RSA-OAEP") ||

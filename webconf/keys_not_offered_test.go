@@ -19,17 +19,22 @@ func TestNotOffered(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	views, err := newViews(files)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, fixed := range []bool{true, false} {
 		v := pagetest.PlainSituation(1, 1, 1)
-		v.Slots[0].Fixed, v.Slots[0].FixedKeys, v.Slots[0].Mode = fixed, fixed, fsm.Manual
+		v.Slots[0].Fixed = fixed
+		v.Slots[0].FixedKeys = fixed
+		v.Slots[0].Mode = fsm.Manual
 		custodians, err := slotpages.NewCustodiansView(v, "Slot01", nil)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		for _, c := range []struct {
 			page    base.Page
 			offered string
@@ -41,7 +46,8 @@ func TestNotOffered(t *testing.T) {
 			{base.Page{Name: "custodians", Data: custodians}, `action="/slots/Slot01/custody"`, "This slot cannot have custodians."},
 			{base.Page{Name: "slotsync", Data: keypages.NewSlotSyncView(v, keysync.SlotSync{Slot: "Slot01"}, nil, nil)}, `name="seal" value="yes">`, "does not let keys be changed"},
 		} {
-			c.page.Nav, c.page.Permits = "/slots", func(cluster.Permission, string) bool { return true }
+			c.page.Nav = "/slots"
+			c.page.Permits = func(cluster.Permission, string) bool { return true }
 			c.page.AddClusterData(v, c.page, c.page.Nav)
 			html, err := draw(views, c.page)
 			if err != nil {

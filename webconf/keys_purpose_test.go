@@ -21,6 +21,7 @@ func TestPurposeAndRequestedKeys(t *testing.T) {
 	a.slot(t, "ca", fsm.Generated)
 	alice := a.loggedIn(t)
 	vera := a.colleague(t, "vera", cluster.RoleGrant{Role: fsm.Auditor})
+
 	page := map[string]string{}
 	for _, label := range []string{"test-key", "root-key"} {
 		key, err := a.Issuing.Create(t.Context(), root, "ca", issuing.NewKey{Label: label})
@@ -29,6 +30,7 @@ func TestPurposeAndRequestedKeys(t *testing.T) {
 		}
 		page[label] = paths.Key("ca", key.Fingerprint)
 	}
+
 	rename := page["root-key"] + "/rename"
 	alice.get(page["root-key"]).has(t, `href="`+rename+`"`)
 	alice.get(rename).has(t, `value="root-key"`)

@@ -43,9 +43,11 @@ func matrixOf(v *situation.Situation) base.Page {
 func keyListPages(v *situation.Situation, text string) (list []base.Page) {
 	v = pagetest.Certified(v, text)
 	if len(v.Coverage) > 1 {
-		v.Coverage[1].Stays, v.Coverage[1].Alone = true, true
+		v.Coverage[1].Stays = true
+		v.Coverage[1].Alone = true
 	}
-	all, none := asking(situation.KeyFilter{}, "", 1), asking(situation.KeyFilter{Slot: "Slot01", Show: situation.ShowGaps, Node: "node2", Text: text + "!"}, "-key", 2)
+	all := asking(situation.KeyFilter{}, "", 1)
+	none := asking(situation.KeyFilter{Slot: "Slot01", Show: situation.ShowGaps, Node: "node2", Text: text + "!"}, "-key", 2)
 	list = []base.Page{keypages.NewKeysPage(v, all), keypages.NewKeysPage(v, none), keypages.NewCoveragePage(v, all), keypages.NewCoveragePage(v, none), certpages.NewCertificatesPage(v, all), keylessPage(v, text, 2)}
 	for _, q := range []string{text, "node", "", "nothing at all", strings.Repeat("x", 2000)} {
 		list = append(list, daemonpages.NewSearchPage(v, keylist.ParseQuery(q), pagetest.MayAll))
@@ -73,7 +75,8 @@ func TestKeyList(t *testing.T) {
 		{text("pkcs11:token=Slot03;object=key%2D003;id=%C0%FF%EE?pin-value=1234"), "", 1, 1, 1, "key-003"},
 		{text("pkcs11:object=key-003;id=%01"), "", 1, 0, 0, ""}, {text("nothing"), "", 1, 0, 0, ""}, {text(",,"), "", 1, 0, 0, ""},
 	} {
-		got, first := keypages.NewKeysPage(v, asking(c.filter, c.sort, c.page)).Data.(keypages.KeyTable[keypages.KeyRow]), ""
+		got := keypages.NewKeysPage(v, asking(c.filter, c.sort, c.page)).Data.(keypages.KeyTable[keypages.KeyRow])
+		first := ""
 		if len(got.Rows) > 0 {
 			first = got.Rows[0].Key.Label
 		}
@@ -81,6 +84,7 @@ func TestKeyList(t *testing.T) {
 			t.Errorf("%+v: %d keys, %d rows, the first is %q", c, got.Total, len(got.Rows), first)
 		}
 	}
+
 	for show, want := range map[string]int{"": 250, keylist.ShowDue: 100, keylist.ShowNeeded: 50, keylist.ShowUnknown: 50, keylist.ShowKeyless: 0} {
 		if got := len(keylist.Certificates(v, "", "", show)); got != want {
 			t.Errorf("%d certificates are %q, want %d", got, show, want)
@@ -127,11 +131,13 @@ func TestUnreadCertificates(t *testing.T) {
 func TestKeyPages(t *testing.T) {
 	t.Parallel()
 	nodes := newCluster(t, 2)
-	one, two := nodes[0], nodes[1]
+	one := nodes[0]
+	two := nodes[1]
 	one.administrator(t)
 	one.slot(t, "Root CA", fsm.Manual)
 	two.slot(t, "Root CA", fsm.Manual)
 	two.slot(t, "Issuing", fsm.Generated)
+
 	b := one.loggedIn(t)
 	shows := func(path string, texts ...string) {
 		t.Helper()
@@ -146,10 +152,12 @@ func TestKeyPages(t *testing.T) {
 			return !slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(page, text) })
 		})
 	}
+
 	shows("/new-key", "Root CA", "Create key in Issuing Active on node2")
 	if to := b.get("/slots/Issuing/new-key").location(); to != paths.On("node2", "/slots/Issuing/new-key") {
 		t.Errorf("the form of a slot of node2 is at %q", to)
 	}
+
 	for _, form := range []string{"/new-key", "/import-key"} {
 		there := paths.On("node2", "/slots/Issuing"+form)
 		if before, _, _ := strings.Cut(b.get(form).body, `name="label"`); !strings.Contains(before, `href="`+there+`"`) {
@@ -159,6 +167,7 @@ func TestKeyPages(t *testing.T) {
 			t.Errorf("%s for a slot of node2 is at %q", form, to)
 		}
 	}
+
 	b.post("/new-key", "label", "root").wants(t, http.StatusUnprocessableEntity, "Choose a slot.")
 	const label = `root; "Süd" 100%`
 	rootCA := b.post("/new-key", "slot", "Root CA", "label", label, "certificate", "yes").location()
@@ -174,7 +183,8 @@ func TestKeyPages(t *testing.T) {
 		t.Errorf("p11tool with %s: %v\n%s", uri, err, out)
 	}
 	found := b.get("/search?q=" + url.QueryEscape(uri+"?pin-value=secret"))
-	if b.follow(found).has(t, `href="`+key+`"`); strings.Contains(found.location(), "secret") {
+	b.follow(found).has(t, `href="`+key+`"`)
+	if strings.Contains(found.location(), "secret") {
 		t.Errorf("the PIN stays in the address %s", found.location())
 	}
 
@@ -186,6 +196,7 @@ func TestKeyPages(t *testing.T) {
 	if form == nil {
 		t.Fatalf("the certificate cannot be imported from its page: %s", signed.text())
 	}
+
 	b.follow(b.post(form[1], "text", html.UnescapeString(form[2]))).wants(t, http.StatusOK, "The certificate was imported", "CN=Example Issuing")
 	shows("/keys?slot=Issuing", "1 of 1", "No slot: node1", "Example Issuing")
 	b.get("/keys").has(t, `href="`+strings.TrimPrefix(strings.TrimSuffix(issuing, "/certificate"), "/on/node2")+`"`)
@@ -197,12 +208,14 @@ func TestKeyPages(t *testing.T) {
 	if err := one.Sync.SetPolicy(t.Context(), root, "Root CA", cluster.SyncPolicy{Mode: fsm.Automatic}, nil); err != nil {
 		t.Fatal(err)
 	}
+
 	shows(key, "2 of 2", "First seen on node2", "Package from node1 imported on node2", "Key created on node1", "Certificate created on node1", "Certificate for CN=Example Issuing signed on node1")
 	shows("/audit?text="+url.QueryEscape("Süd"), "1 key imported", "Package imported")
 	plain := b.post("/new-key", "slot", "Root CA", "label", "plain").location()
 	if err := one.Slots.Deactivate(t.Context(), root, "Root CA"); err != nil {
 		t.Fatal(err)
 	}
+
 	shows("/keys?text=example+root", "1 of 2", "Slot closed: node1", "Example Root")
 	b.get(key).has(t, `href="`+paths.On("node2", rootCA)+`"`)
 	shows(key, "CN=Example Root", "is closed on node1.", "Sign certificate request", uri)
@@ -230,6 +243,7 @@ func BenchmarkKeyLists(b *testing.B) {
 	for i := range 100_000 {
 		v.State.Audit = append(v.State.Audit, fsm.Entry{Seq: uint64(i), Time: time.Now(), Node: "node1", Actor: root, Act: "key.create", Object: "slot/Slot01", Result: fsm.Done, Detail: fmt.Sprintf("EC P-256 key \"key-%d\", ID c0ffee, on node/node1", i)})
 	}
+
 	var all situation.KeyFilter
 	for name, build := range map[string]func() base.Page{
 		"keys":         func() base.Page { return keypages.NewKeysPage(v, asking(all, "", 1)) },

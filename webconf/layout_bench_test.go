@@ -45,7 +45,8 @@ func (m *modelConsole) look() *situation.Situation {
 	v := m.a.web.console.Situations.LookHere(m.a.Member)
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	v.State, v.Seen = m.state, m.seen
+	v.State = m.state
+	v.Seen = m.seen
 	return v
 }
 
@@ -63,11 +64,13 @@ func BenchmarkPlannedPages(b *testing.B) {
 	a := newCluster(b, 1)[0]
 	a.administrator(b)
 	m := newModelConsole(b, a, model.New(nodes, *plannedSlots, keys, time.Now().Add(-2*time.Hour)))
+
 	timed := func(work func()) time.Duration {
 		began := time.Now()
 		work()
 		return time.Since(began).Round(time.Millisecond)
 	}
+
 	// measure draws a page after a change, and waits for the comparison. It returns the time for the page, and how it ended.
 	measure := func(path, shows string, change func()) (took time.Duration, result string) {
 		m.change(change)
@@ -77,6 +80,7 @@ func BenchmarkPlannedPages(b *testing.B) {
 			for m.source.GlanceAt(m.look).Comparing {
 			}
 		})
+
 		switch {
 		case strings.Contains(html, "Keys are being compared</h2>"):
 			return took, fmt.Sprintf("%s, without a result; compared after %s", took, took+rest)
@@ -85,42 +89,54 @@ func BenchmarkPlannedPages(b *testing.B) {
 		case strings.Contains(html, `id="compared"`):
 			return took, fmt.Sprintf("%s, with the last result; compared after %s", took, took+rest)
 		}
+
 		return took, took.String()
 	}
+
 	row := func(what string, took time.Duration, result string) {
 		fmt.Printf("| %s | %s | aim 1 s | %.2f |\n", what, result, took.Seconds())
 	}
+
 	overview := func(when string, change func()) {
 		took, result := measure("/", "Slot", change)
 		row("page / "+when, took, result)
 	}
+
 	allPages := func(when string, change func()) {
 		for _, p := range plannedPages {
 			took, result := measure(p.path, p.shows, change)
 			row("page "+p.path+" "+when, took, result)
 		}
 	}
-	slot, made := model.Slot(0), keys
+
+	slot := model.Slot(0)
+	made := keys
 	newKey := func() {
-		m.state, made = model.WithKey(m.state, slot, "node1", model.Key(slot, made, time.Now())), made+1
+		m.state = model.WithKey(m.state, slot, "node1", model.Key(slot, made, time.Now()))
+		made++
 	}
+
 	for b.Loop() {
 		fmt.Print("| what | measured | floor or aim | ratio |\n|---|---|---|---|\n")
-		one, seen := *m.state, func(name string) acts.Seen { return m.seen[name] }
+		one := *m.state
+		seen := func(name string) acts.Seen { return m.seen[name] }
 		one.Slots = map[string]cluster.Slot{slot: one.Slots[slot]}
 		fmt.Printf("| coverage of one slot without a cache | %s | | |\n", timed(func() { coverage.Of(&one, seen, time.Now()) }))
 		overview("for the first time after a start", func() {})
 		allPages("after a new key", newKey)
+
 		fmt.Printf("| coverage and backup of one key, for its page | %s | | |\n", timed(func() {
 			fp := model.Key(slot, 1, time.Now()).Fingerprint
 			coverage.OneKey(m.state, m.state.Slots[slot], fp, seen, time.Now())
 			catalog.OfKey(m.state, slot, fp)
 		}))
+
 		overview("after a new key has reached all nodes", func() {
 			for name := range m.state.Nodes {
 				m.state = model.WithKey(m.state, slot, name, model.Key(slot, keys, time.Now()))
 			}
 		})
+
 		overview("after a node has gone offline", func() { m.seen = model.Set(m.seen, "node2", acts.Seen{Last: time.Now()}) })
 		overview("after a node has lost the keys of all slots", func() {
 			for label := range m.state.Slots {
@@ -130,6 +146,7 @@ func BenchmarkPlannedPages(b *testing.B) {
 		allPages("after a new key, while that node lacks them", newKey)
 		overview("when all those slots are compared again", func() { m.seen = model.Set(m.seen, "node2", m.seen["node1"]) })
 	}
+
 	b.ReportMetric(0, "ns/op") // means nothing here
 }
 

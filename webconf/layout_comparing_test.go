@@ -42,7 +42,8 @@ func TestPagesWhileComparing(t *testing.T) {
 	generate(t, a.application(t, "demo"), ecKey("first"))
 	a.sees(t, 1)
 	source := new(situation.Source)
-	missing, old := duringComparison(a, source), duringComparison(a, source)
+	missing := duringComparison(a, source)
+	old := duringComparison(a, source)
 	generate(t, a.application(t, "demo"), ecKey("second"))
 	a.sees(t, 2)
 
@@ -61,30 +62,36 @@ func TestPagesWhileComparing(t *testing.T) {
 			t.Errorf("%s with an old result:\n%s", path, html)
 		}
 	}
+
 	if green := regexp.MustCompile(`class="(verdict |toned )?ok"`); green.MatchString(strings.Split(console.get(t, "/"), `class="card recent"`)[0]) {
 		t.Errorf("the overview is green:\n%s", console.get(t, "/"))
 	}
+
 	for _, now = range []*situation.Situation{missing, old} {
 		for _, path := range []string{"/activate", "/audit", "/hsm", "/account", "/slots/demo/deactivate", key + "/destroy"} {
 			if html := console.get(t, path); strings.Contains(html, placeholder) || strings.Contains(html, banner) {
 				t.Errorf("%s needs no comparison:\n%s", path, html)
 			}
 		}
+
 		for _, path := range []string{"/coverage.csv", "/coverage.json"} {
 			if file := console.get(t, path); !strings.Contains(file, "second") {
 				t.Errorf("%s is not current: %s", path, file)
 			}
 		}
+
 		p := base.Page{Name: "alerts", Title: "Alerts", Data: alertpages.NewAlertsView(now, nil), Frame: base.Frame{Menu: base.Menu, HeaderCounts: base.HeaderCountsOf(now, nil, fsm.Actor{})}}
 		d, err := a.web.console.Views.RenderPage(p)
 		if html := string(d.HTML); err != nil || strings.Contains(html, "<h2>No alerts</h2>") || !strings.Contains(html, "not known yet") {
 			t.Errorf("without alerts: %v\n%s", err, html)
 		}
 	}
+
 	forwarded := base.WhileComparing(base.Page{Name: "alerts", Data: alertpages.NewAlertsView(old, nil), Frame: base.Frame{Via: "node2"}}, old)
 	if p, err := a.web.console.Views.RenderBlocks(forwarded); err != nil || !strings.Contains(string(p.Content), banner) {
 		t.Errorf("for another node: %v\n%s", err, p.Content)
 	}
+
 	now = nil
 	if html := console.get(t, "/keys"); !strings.Contains(html, "second") || strings.Contains(html, banner) {
 		t.Errorf("a small cluster is not current:\n%s", html)
@@ -108,11 +115,13 @@ func sessionCookies(t testing.TB, a *appliance) []*http.Cookie {
 
 func (d *directConsole) get(t testing.TB, path string) string {
 	t.Helper()
-	w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, d.a.site.URL+path, nil)
+	w := httptest.NewRecorder()
+	r := httptest.NewRequest(http.MethodGet, d.a.site.URL+path, nil)
 	for _, c := range d.cookies {
 		r.AddCookie(c)
 	}
-	if d.handler.ServeHTTP(w, r); w.Code != http.StatusOK {
+	d.handler.ServeHTTP(w, r)
+	if w.Code != http.StatusOK {
 		t.Errorf("%s answers with %d", path, w.Code)
 	}
 	return w.Body.String()

@@ -22,10 +22,12 @@ func TestScriptInABrowser(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	views, err := newViews(files)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var content, zone atomic.Value
 	var down atomic.Bool
 	show := func(state, extra string, keys ...string) {
@@ -36,15 +38,18 @@ func TestScriptInABrowser(t *testing.T) {
 		content.Store(template.HTML(`<p id="state">` + state + `</p><code class="copy">pkcs11:object=a%20b</code><details id="more"><summary>More</summary>` + state + `</details>` +
 			`<form method="post" action="/"><table><thead><tr><th class="pick"></th><th>Key</th></tr></thead><tbody>` + rows + `</tbody></table></form>` + extra))
 	}
+
 	site := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if f, ok := files.Files[path.Base(r.URL.Path)]; ok {
 			w.Header().Set("Content-Type", f.Kind)
 			w.Write(f.Plain())
 			return
 		}
+
 		if cookie, err := r.Cookie(base.ZoneCookie); err == nil {
 			zone.Store(cookie.Value)
 		}
+
 		d, err := views.RenderLayout(base.RenderedPage{Page: base.Page{Title: "Keys", Live: true, Refresh: 1,
 			Frame: base.Frame{Node: "node1", Account: "alice", Menu: base.Menu, Others: []base.Crumb{{Text: "node2", Path: "https://node2.example/"}}}}, Content: content.Load().(template.HTML)})
 		if err != nil || down.Load() {
@@ -55,6 +60,7 @@ func TestScriptInABrowser(t *testing.T) {
 		w.Write(d.HTML)
 	}))
 	t.Cleanup(site.Close)
+
 	until := func(condition string) {
 		t.Helper()
 		eventually(t, condition, func() bool {

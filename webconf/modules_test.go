@@ -43,6 +43,7 @@ func TestRegisterModule(t *testing.T) {
 	if err := os.WriteFile(text, []byte("this is no library"), 0o644); err != nil {
 		t.Fatal(err)
 	}
+
 	conf := second.Env["SOFTHSM2_CONF"]
 	var cfg node.Config
 	a := newCluster(t, 1, func(c *node.Config) {
@@ -50,6 +51,7 @@ func TestRegisterModule(t *testing.T) {
 		c.Libraries = []libraries.Listed{{Name: "second", Path: second.Path, Ask: []string{"SOFTHSM2_CONF"}}, {Name: "broken", Path: broken.Path, Env: broken.Env}, {Name: "text", Path: text}}
 		cfg = *c
 	})[0]
+
 	a.administrator(t)
 	b := a.loggedIn(t)
 	b.get("/hsm/modules").wants(t, http.StatusOK, "Set in the configuration file", "Register a module of second", "libsofthsm2.so")
@@ -57,6 +59,7 @@ func TestRegisterModule(t *testing.T) {
 	register := func(library, nickname string, more ...string) reply {
 		return b.post("/hsm/new-module", append([]string{"library", library, "nickname", nickname}, more...)...)
 	}
+
 	register(text, "X").wants(t, http.StatusNotFound) // a path is no choice
 	register("text", "X").wants(t, http.StatusUnprocessableEntity, "does not work as a PKCS#11 module, so it was not started", "not a PKCS#11 library")
 	register("second", "").wants(t, http.StatusUnprocessableEntity, "Enter a nickname")
@@ -79,12 +82,14 @@ func TestRegisterModule(t *testing.T) {
 	if s, err := a.Slots.One("CA"); err != nil || s.State == fsm.Active {
 		t.Errorf("the slot of a disabled module: %+v, %v", s, err)
 	}
+
 	b.get("/hsm").wants(t, http.StatusOK, "0 of 1 slot connected", "(Rack 3)", "Enable the module")
 	b.get("/alerts").wants(t, http.StatusOK, "Slot CA is not working on node1", "an administrator has disabled it")
 	open := func(m *node.Member) {
 		t.Helper()
 		eventually(t, "the slot is open", func() bool { return slices.Contains(m.Slots.Active(), "CA") })
 	}
+
 	b.follow(b.post("/hsm/modules/rack-2", "disabled", "no")).wants(t, http.StatusOK, "running again")
 	open(a.Member)
 	trail := b.get("/audit?text=rack-2")

@@ -36,10 +36,12 @@ func TestNodePage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	views, err := newViews(files)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	full := hsms.HSM{Module: "luna", Library: "/usr/lib/luna.so", Version: "7.4", Up: true}
 	for name, c := range map[string]struct {
 		change      func(*acts.Seen)
@@ -69,11 +71,13 @@ func TestNodePage(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		for _, text := range c.want {
 			if !strings.Contains(string(html), text) {
 				t.Errorf("%s: the page lacks %q", name, text)
 			}
 		}
+
 		for _, text := range c.never {
 			if strings.Contains(string(html), text) {
 				t.Errorf("%s: the page says %q", name, text)

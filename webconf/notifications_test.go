@@ -50,13 +50,17 @@ func TestNotificationsByPages(t *testing.T) {
 	if m := <-got; !m.Test || m.Sender != "node2" || m.Cluster != "ca-prod" {
 		t.Errorf("%+v", m)
 	}
+
 	failed := b.post("/notifications/test", "recipient", "chat")
-	if failed.wants(t, http.StatusOK, "Not delivered", "from node2: chat.example.org answers 410", "Fails"); strings.Contains(failed.body, "Chat.example.org") {
+	failed.wants(t, http.StatusOK, "Not delivered", "from node2: chat.example.org answers 410", "Fails")
+	if strings.Contains(failed.body, "Chat.example.org") {
 		t.Error("a host name is capitalized")
 	}
+
 	b.post("/notifications/test", "recipient", "other").wants(t, http.StatusNotFound, "no recipient")
 	audit := b.get("/audit")
-	if audit.wants(t, http.StatusOK, "Test message sent", "not delivered to chat"); strings.Contains(audit.body, "example.org") {
+	audit.wants(t, http.StatusOK, "Test message sent", "not delivered to chat")
+	if strings.Contains(audit.body, "example.org") {
 		t.Error("the audit log has the address of a recipient")
 	}
 }
@@ -67,10 +71,12 @@ func TestNextAttemptIsNeverPast(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	views, err := newViews(files)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for wait, due := range map[time.Duration]bool{-6 * time.Second: true, time.Hour: false} {
 		o := notify.Overview{Recipients: []notify.RecipientView{{Name: "ops", Failures: 1, Next: time.Now().Add(wait)}}}
 		p := alertpages.NotificationsPageOf(o, nil, nil)

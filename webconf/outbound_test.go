@@ -22,19 +22,23 @@ func TestAddedDestinationAndRecipient(t *testing.T) {
 	t.Parallel()
 	var posts atomic.Int32
 	hook := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if posts.Add(1); r.URL.Path != "/secret-path" || r.Header.Get("Authorization") != "Bearer secret-bearer" {
+		posts.Add(1)
+		if r.URL.Path != "/secret-path" || r.Header.Get("Authorization") != "Bearer secret-bearer" {
 			w.WriteHeader(http.StatusForbidden)
 		}
 	}))
 	defer hook.Close()
+
 	nas := t.TempDir()
 	allowed := []string{nas, hook.Listener.Addr().String()}
 	dirs := map[string]string{}
 	nodes := newCluster(t, 3, func(c *node.Config) {
-		if dirs[c.Name] = c.Dir; c.Name != "node3" {
+		dirs[c.Name] = c.Dir
+		if c.Name != "node3" {
 			c.Allowed = allowed
 		}
 	})
+
 	a := nodes[0]
 	a.administrator(t)
 	b := a.loggedIn(t)
@@ -49,10 +53,12 @@ func TestAddedDestinationAndRecipient(t *testing.T) {
 	if len(a.State().Recipients) > 0 {
 		t.Fatal("the recipient was added without approval")
 	}
+
 	eventually(t, "another node has the secrets of the request", func() bool {
 		files, _ := filepath.Glob(filepath.Join(dirs["node2"], "outbound", "*.json"))
 		return len(files) == 2
 	})
+
 	bob.approves(request)
 	for _, n := range nodes {
 		eventually(t, n.Name()+" has the recipient", func() bool { return len(n.Node().Reporter().Outlets()) == 1 })
@@ -62,9 +68,11 @@ func TestAddedDestinationAndRecipient(t *testing.T) {
 			t.Errorf("test on %s: %+v, %v", n.Name(), results, err)
 		}
 	}
+
 	eventually(t, "the alert", func() bool {
 		return strings.Contains(b.get(paths.Alerts).text(), "node3 cannot send to the recipient tickets")
 	})
+
 	for _, r := range []reply{refused, b.get(request), b.get(paths.Notifications), b.get(alertpages.RecipientsPath + "/tickets"), b.get("/audit"), {body: a.log.String()}} {
 		if strings.Contains(r.body, "secret-path") || strings.Contains(r.body, "secret-bearer") {
 			t.Errorf("a secret is in %.200q", r.text())
@@ -78,6 +86,7 @@ func TestAddedDestinationAndRecipient(t *testing.T) {
 	for _, n := range nodes {
 		eventually(t, n.Name()+" has the destination", func() bool { return len(n.Backups.Runs()) == 2 })
 	}
+
 	b.follow(b.post(paths.Destinations+"/nas/test", "on-form", "test-nas", "on", "node1", "on", "node2", "on", "node3")).
 		wants(t, http.StatusOK, "written to nas and read back", "node3 may not use this address")
 	a.firstBackup(t)
@@ -85,18 +94,22 @@ func TestAddedDestinationAndRecipient(t *testing.T) {
 		files, _ := filepath.Glob(filepath.Join(nas, "*-"+node+"-*.tar"))
 		return len(files) > 0
 	}
+
 	eventually(t, "the backups of two nodes", func() bool { return stored("node1") && stored("node2") })
 	eventually(t, "the failure of node3", func() bool {
 		return strings.Contains(b.get(paths.Destinations).text(), "node3 may not use this address")
 	})
+
 	if stored("node3") {
 		t.Error("node3 has used an address that it does not allow")
 	}
+
 	nodes[2].Node().Reconfigure(node.Config{Allowed: allowed})
 	eventually(t, "the backup of node3, after a reload", func() bool { return stored("node3") })
 	if page := b.get(paths.Destinations).text(); strings.Contains(page, "Stored at") {
 		t.Errorf("all nodes use the added address, but: %s", page)
 	}
+
 	own := t.TempDir()
 	nodes[2].Node().Reconfigure(node.Config{Allowed: allowed, Backups: []backups.Target{{Name: "nas", Directory: own}}})
 	eventually(t, "the address from the file of node3", func() bool { return strings.Contains(b.get(paths.Destinations).text(), own) })

@@ -37,7 +37,8 @@ func withoutSlot(v *situation.Situation, slot string, nodes ...string) {
 func onlyOnNode1(v *situation.Situation) {
 	k := &v.Coverage[0]
 	withoutSlot(v, k.Slot, "node2", "node3")
-	k.Holders, k.Alone = []string{"node1"}, true
+	k.Holders = []string{"node1"}
+	k.Alone = true
 }
 
 // backUpKey puts a key of node1 into a stored backup.
@@ -56,61 +57,81 @@ func TestPagesGiveReasons(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	views, err := newViews(files)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	type sit = *situation.Situation
 	node2 := func(v sit) base.Page { return nodePageOf(v, "node2", hsms.Report{}, false) }
 	front := func(v sit) base.Page {
 		return base.Page{Name: "overview", Nav: "/", Data: alertpages.NewOverviewView(v, v.Alerts())}
 	}
+
 	alerts := func(v sit) base.Page {
 		return base.Page{Name: "alerts", Nav: paths.Alerts, Data: alertpages.NewAlertsView(v, v.Alerts())}
 	}
+
 	slots := func(v sit) base.Page {
 		return base.Page{Name: "slots", Nav: "/slots", Data: slotpages.NewSlotsView(v, listing.Request{})}
 	}
+
 	sync := func(v sit) base.Page {
 		return keypages.SyncPageOf(keypages.NewSyncView(v, nil, listing.Request{}, false), nil)
 	}
+
 	forwardedSync := func(v sit) base.Page {
 		v.Node = "node2"
 		p := keypages.SyncPageOf(keypages.NewSyncView(v, nil, listing.Request{}, true), nil)
-		p.Node, p.Via = "node2", "node1"
+		p.Node = "node2"
+		p.Via = "node1"
 		return p
 	}
+
 	lacksKey := func(v sit) {
 		k := &v.Coverage[0]
-		k.Nodes["node2"], k.Holders = coverage.Missing, []string{"node1", "node3"}
+		k.Nodes["node2"] = coverage.Missing
+		k.Holders = []string{"node1", "node3"}
 		seat := v.State.Slots[k.Slot].Seats["node2"]
 		seat.Receiver = "statement"
 		v.State.Slots[k.Slot].Seats["node2"] = seat
 	}
+
 	key := func(v sit) base.Page {
 		k := v.Coverage[0]
 		copies := []coverage.KeyCopy{{Node: "node1", Held: fsm.Held{Label: k.Key.Label, ID: k.Key.ID}}, {Node: "node2", Held: fsm.Held{Label: "old"}}}
 		return base.Page{Name: "key", Nav: "/keys", Data: keypages.NewKeyView(v, coverage.KeyDetails{KeyCoverage: k, Copies: copies, Unlike: coverage.Differences(copies)})}
 	}
+
 	renamed := func(age time.Duration, way coverage.WayState) func(sit) {
 		return func(v sit) {
 			k := &v.Coverage[0]
-			k.Nodes["node2"], k.Ways, k.Lacking = coverage.Incomplete, map[string]coverage.WayState{"node2": way}, map[string]time.Time{"node2": v.Now.Add(-age)}
+			k.Nodes["node2"] = coverage.Incomplete
+			k.Ways = map[string]coverage.WayState{"node2": way}
+			k.Lacking = map[string]time.Time{"node2": v.Now.Add(-age)}
 		}
 	}
+
 	created := func(age time.Duration) func(sit) {
 		return func(v sit) {
 			renamed(age, coverage.WayDue)(v)
 			k := &v.Coverage[0]
-			k.Nodes["node2"], k.Nodes["node3"], k.Holders, k.Alone = coverage.Missing, coverage.LeftOut, []string{"node1"}, true
+			k.Nodes["node2"] = coverage.Missing
+			k.Nodes["node3"] = coverage.LeftOut
+			k.Holders = []string{"node1"}
+			k.Alone = true
 		}
 	}
+
 	client := func(v sit) base.Page {
-		until, seen := v.Now.AddDate(1, 0, 0), fsm.Contact{Seen: v.Now}
+		until := v.Now.AddDate(1, 0, 0)
+		seen := fsm.Contact{Seen: v.Now}
 		return clientpages.ClientPageOf(clientpages.NewClientView(v, cluster.SigningClient{Name: "ejbca", Slot: "Slot01", PKCS11: true, Until: until,
 			Machine:  cluster.Machine{Name: "ca1", Enrolled: v.Now, Certificate: cluster.MachineCertificate{Hash: strings.Repeat("0a", 32), Until: until}},
 			Contacts: map[string]fsm.Contact{"node1": seen, "node2": seen, "node3": seen}}, fixedKeys{}))
 	}
+
 	application := func(delivery string) func(sit) base.Page {
 		return func(v sit) base.Page {
 			a := fsm.App{Name: "web", Slots: []string{"Slot01"}, Delivery: fsm.Delivery{Kind: delivery},
@@ -118,6 +139,7 @@ func TestPagesGiveReasons(t *testing.T) {
 			return clientpages.ApplicationPageOf(v, a, nil, nil)
 		}
 	}
+
 	for name, c := range map[string]struct {
 		change      func(sit)
 		page        func(sit) base.Page
@@ -166,7 +188,8 @@ func TestPagesGiveReasons(t *testing.T) {
 			[]string{"All 4 keys are usable, but 1 is missing and 1 is not confirmed on some nodes.", "2 <small>of 4 complete", "1 missing, 1 not confirmed"}, nil},
 		"backups without codes and accounts": {func(v sit) {
 			for _, runs := range v.State.Backup.Runs {
-				runs[0].Codes, runs[0].Guards = "old", "old"
+				runs[0].Codes = "old"
+				runs[0].Guards = "old"
 			}
 		}, front, []string{"Not backed up: current authentication codes and latest changes to accounts"}, []string{"Incomplete"}},
 		"a node is away": {func(v sit) { pagetest.TakeOffline(v, "node3") }, front,
@@ -202,6 +225,7 @@ func TestPagesGiveReasons(t *testing.T) {
 		if err != nil {
 			t.Fatal(name, err)
 		}
+
 		body := html.UnescapeString(string(drawn))
 		for _, text := range slices.Concat(c.want, c.never) {
 			if has := strings.Contains(body, text); has != slices.Contains(c.want, text) {

@@ -27,7 +27,8 @@ import (
 func overviewWithSteps(v *situation.Situation, hidden bool) base.Page {
 	o := alertpages.NewOverviewView(v, v.Alerts())
 	o.SetSteps("officer", func(string) bool { return true })
-	o.StepsHidden, o.Usage = hidden, clientpages.NewUsageView("Use", pagetest.SomeUse(v.Now, "node2"))
+	o.StepsHidden = hidden
+	o.Usage = clientpages.NewUsageView("Use", pagetest.SomeUse(v.Now, "node2"))
 	return base.Page{Name: "overview", Title: "Overview", Nav: "/", Data: o}
 }
 
@@ -41,6 +42,7 @@ func TestFirstSteps(t *testing.T) {
 			v.State.Accounts[name] = a
 		}
 	}
+
 	runs := func(change func(*fsm.BackupRun)) func(sit) {
 		return func(v sit) {
 			for _, runs := range v.State.Backup.Runs {
@@ -48,6 +50,7 @@ func TestFirstSteps(t *testing.T) {
 			}
 		}
 	}
+
 	untested := func(v sit) { v.State.Notices.Recipients[0].Delivered = time.Time{} }
 	for name, c := range map[string]struct {
 		change func(sit)
@@ -58,13 +61,20 @@ func TestFirstSteps(t *testing.T) {
 		"a node is offline":  {func(v sit) { pagetest.TakeOffline(v, "node3") }, "1 unconfirmed /cluster"},
 		"a node has no vote": {func(v sit) { v.Status.Voters = v.Status.Voters[:2] }, "1 unconfirmed /cluster"},
 		"a node has no slot": {func(v sit) { withoutSlot(v, "Slot01", "node3") }, "3 open /on/node3/add-slots"},
-		"no slot":            {func(v sit) { v.State.Slots, v.Slots, v.Coverage = nil, nil, nil }, "3 open /new-slot, 4 open , 6 open "},
+		"no slot": {func(v sit) {
+			v.State.Slots = nil
+			v.Slots = nil
+			v.Coverage = nil
+		}, "3 open /new-slot, 4 open , 6 open "},
 		"no key":             {func(v sit) { v.Coverage = nil }, "4 open /new-key, 6 open "},
 		"the slot is closed": {func(v sit) { pagetest.CloseEverywhere(v, "Slot01", "") }, "3 unconfirmed /slots, 4 unconfirmed /keys"},
 
-		"no recovery code":       {func(v sit) { v.State.Backup = fsm.Backup{} }, "2 open /backups/code, 5 open , 6 open "},
-		"backups on the nodes":   {runs(func(r *fsm.BackupRun) { r.Local = true }), "5 open /backups/new-destination"},
-		"nothing was written":    {runs(func(r *fsm.BackupRun) { r.Good, r.Error = time.Time{}, "refused" }), "5 open /backups/destinations, 6 open "},
+		"no recovery code":     {func(v sit) { v.State.Backup = fsm.Backup{} }, "2 open /backups/code, 5 open , 6 open "},
+		"backups on the nodes": {runs(func(r *fsm.BackupRun) { r.Local = true }), "5 open /backups/new-destination"},
+		"nothing was written": {runs(func(r *fsm.BackupRun) {
+			r.Good = time.Time{}
+			r.Error = "refused"
+		}), "5 open /backups/destinations, 6 open "},
 		"the destination is off": {runs(func(r *fsm.BackupRun) { r.Unlisted = "refused" }), "5 unconfirmed /backups"},
 		"no drill":               {func(v sit) { v.State.Backup.Drills = nil }, "6 open /backups/drills"},
 		"a drill of no keys":     {func(v sit) { v.State.Backup.Drills[0].Proved = 0 }, "6 open /backups/drills"},
@@ -79,7 +89,8 @@ func TestFirstSteps(t *testing.T) {
 			v.State.Destinations = map[string]fsm.Destination{"nas": {}}
 		}, "5 open /backups/destinations"},
 		"a recipient that no node can use": {func(v sit) {
-			v.State.Notices.Recipients, v.State.Recipients = nil, map[string]cluster.Recipient{"ops": {}}
+			v.State.Notices.Recipients = nil
+			v.State.Recipients = map[string]cluster.Recipient{"ops": {}}
 		}, "7 open /notifications"},
 
 		"no recipient":          {func(v sit) { v.State.Notices.Recipients = nil }, "7 open /notifications/new"},
@@ -100,12 +111,14 @@ func TestFirstSteps(t *testing.T) {
 		c.change(v)
 		v.Summary = coverage.Summarize(v.Coverage)
 		pagetest.BackUp(v.State)
+
 		var got []string
 		for i, step := range overview.Of(v, v.Alerts()).FirstSteps("officer") {
 			if step.State != overview.Done {
 				got = append(got, fmt.Sprintf("%d %s %s", i+1, step.State, step.Path))
 			}
 		}
+
 		if strings.Join(got, ", ") != c.want {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
 		}
@@ -113,6 +126,7 @@ func TestFirstSteps(t *testing.T) {
 			t.Errorf("%s: the list is shown: %v", name, shown)
 		}
 	}
+
 	v := pagetest.SafeSituation()
 	v.Status.Quorum = false
 	if steps := overview.Of(v, v.Alerts()).FirstSteps("officer"); steps != nil {
@@ -154,7 +168,8 @@ func dismissesSteps(t *testing.T, b, other *browser) {
 	if shows(b) || !shows(other) {
 		t.Error("the steps are not hidden in exactly the browser that has dismissed them")
 	}
-	if b.post("/first-steps", "steps", "show"); !shows(b) {
+	b.post("/first-steps", "steps", "show")
+	if !shows(b) {
 		t.Error("the steps do not come back")
 	}
 }
@@ -162,7 +177,8 @@ func dismissesSteps(t *testing.T, b, other *browser) {
 // addsSlots gives node2 the slots that only the node of b has: "CA" in manual mode, and "Web" in generated mode.
 func addsSlots(t *testing.T, b, approver *browser, node2 *appliance) {
 	const path, code = "/on/node2/add-slots", "a code for node2"
-	ca, web := slotpages.SlotOffer{Slot: "CA"}.Field(), slotpages.SlotOffer{Slot: "Web"}.Field()
+	ca := slotpages.SlotOffer{Slot: "CA"}.Field()
+	web := slotpages.SlotOffer{Slot: "Web"}.Field()
 	eventually(t, "the overview offers the slots", func() bool {
 		front := b.get("/")
 		return strings.Contains(front.text(), "No slots: node2") && strings.Contains(front.body, `href="`+path+`"`)
@@ -181,11 +197,13 @@ func addsSlots(t *testing.T, b, approver *browser, node2 *appliance) {
 		eventually(t, "node1 has the request", func() bool { return approver.get(paths.Approval(id)).status == http.StatusOK })
 		approver.follow(approver.approves(paths.Approval(id))).wants(t, http.StatusOK, "Your approval has been recorded.")
 	}
+
 	b.follow(b.post(path, "slots", ca, "code-"+ca, code, "again-"+ca, code)).wants(t, http.StatusOK, "Created 1 slot on node2: CA.")
 	var got []string
 	for _, slot := range node2.Slots.Here() {
 		got = append(got, fmt.Sprint(slot.Label, " ", slot.Mode, " ", slot.State))
 	}
+
 	if !slices.Equal(got, []string{"CA manual active", "Web generated active"}) {
 		t.Errorf("node2 has %q", got)
 	}

@@ -59,7 +59,8 @@ func TestOverview(t *testing.T) {
 		}, "bad: 2 of 4 keys are not usable on any node. 1 key is in no backup.", "warn bad mute warn", "warn warn warn", []string{"slot_closed > keys_not_backed_up"}},
 		"a key cannot leave its HSM": {func(v *situation.Situation) {
 			k := &v.Coverage[0]
-			k.Nodes["node2"], k.Stays = coverage.Missing, true
+			k.Nodes["node2"] = coverage.Missing
+			k.Stays = true
 			v.State.Keys[k.Slot] = map[string]fsm.Inventory{"node1": {Keys: map[string]fsm.Held{"0a": {Fingerprint: "0a", Obstacle: "not extractable"}}}}
 		}, "warn: All 4 keys are usable, but 1 is missing on some nodes. 1 key is in no backup.", "warn ok bad warn", "ok warn ok", []string{"keys_not_copyable > keys_not_backed_up"}},
 		"a root slot is deactivated": {func(v *situation.Situation) { pagetest.CloseEverywhere(v, "Slot01", "account/alice") },
@@ -81,7 +82,9 @@ func TestOverview(t *testing.T) {
 		"modules stopped here and there": {func(v *situation.Situation) {
 			v.Modules["softhsm"] = modules.Health{Err: errors.New("gone")}
 			pagetest.ChangeHealth(v, "node2", func(s *acts.Seen) {
-				s.Health.Findings, s.Health.Modules, s.Health.Admin = nil, []string{"softhsm"}, false
+				s.Health.Findings = nil
+				s.Health.Modules = []string{"softhsm"}
+				s.Health.Admin = false
 			})
 			seat := v.State.Slots["Slot01"].Seats["node2"]
 			seat.State = fsm.Broken
@@ -121,9 +124,11 @@ func TestOverview(t *testing.T) {
 		for _, tile := range o.Tiles {
 			tiles = append(tiles, tile.Mark.Tone)
 		}
+
 		for _, node := range v.Names() {
 			markers = append(markers, v.HealthMark(node).Tone)
 		}
+
 		for _, a := range alerts {
 			var kinds []string
 			if a.Note() {
@@ -137,6 +142,7 @@ func TestOverview(t *testing.T) {
 			}
 			grouped = append(grouped, strings.Join(kinds, " "))
 		}
+
 		const form = "%s\n  tiles %s, markers %s, alerts %q"
 		got := fmt.Sprintf(form, o.Verdict.Tone+": "+o.Verdict.Word, strings.Join(tiles, " "), strings.Join(markers, " "), grouped)
 		if want := fmt.Sprintf(form, c.verdict, c.tiles, c.markers, c.alerts); got != want {
@@ -145,6 +151,7 @@ func TestOverview(t *testing.T) {
 		if want := len(slices.DeleteFunc(grouped, func(s string) bool { return strings.HasPrefix(s, "note") })); base.HeaderCountsOf(v, alerts, fsm.Actor{}).Alerts != want {
 			t.Errorf("%s: the header does not count %d alerts", name, want)
 		}
+
 		for _, s := range o.Slots {
 			if !v.Current() && slices.Contains([]string{s.Active.Tone, s.Copies.Tone, s.BackedUp.Tone}, "ok") {
 				t.Errorf("%s: %+v is green on old data", name, s)
@@ -157,7 +164,9 @@ func TestOverview(t *testing.T) {
 func TestOverviewOfAcceptedGap(t *testing.T) {
 	v := pagetest.PlainSituation(3, 1, 2)
 	k := &v.Coverage[0]
-	k.Nodes["node3"], k.Holders, k.Accepted = coverage.Missing, []string{"node1", "node2"}, &fsm.Acceptance{}
+	k.Nodes["node3"] = coverage.Missing
+	k.Holders = []string{"node1", "node2"}
+	k.Accepted = &fsm.Acceptance{}
 	v.Summary = coverage.Summarize(v.Coverage)
 	o := overview.Of(v, v.Alerts())
 	if tile, copies := o.Tiles[2], o.Slots[0].Copies; tile.Count != 1 || tile.Mark.Word != "1 accepted with gaps" || copies.Mark.Tone == "ok" {
@@ -197,7 +206,8 @@ func TestOverviewOfARealCluster(t *testing.T) {
 	nodes := newCluster(t, 2)
 	a := nodes[0]
 	a.administrator(t)
-	alice, auditor := a.loggedIn(t), a.colleague(t, "otto", cluster.RoleGrant{Role: fsm.Auditor})
+	alice := a.loggedIn(t)
+	auditor := a.colleague(t, "otto", cluster.RoleGrant{Role: fsm.Auditor})
 	links := func(b *browser, path string) bool { return strings.Contains(b.get("/").body, `href="`+path+`"`) }
 
 	alice.get("/").wants(t, http.StatusOK, "There are no keys yet.", "First steps", "0 of 9 done", "2 so far", "Create slot")

@@ -25,11 +25,13 @@ func (s *Server) servePKCS11(server *http.Server) {
 		}
 		return console(hello)
 	}
+
 	ctx, stop := context.WithCancel(context.Background())
 	server.RegisterOnShutdown(stop)
 	server.Protocols = new(http.Protocols) // TLSNextProto alone would turn off HTTP/2
 	server.Protocols.SetHTTP1(true)
 	server.Protocols.SetHTTP2(true)
+
 	server.TLSNextProto = map[string]func(*http.Server, *tls.Conn, http.Handler){
 		p11client.Protocol: func(_ *http.Server, conn *tls.Conn, _ http.Handler) {
 			m, err := s.console.Node.Member()

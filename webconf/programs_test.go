@@ -23,12 +23,14 @@ func connectPrograms(t *testing.T, a *appliance, b *browser, key string) {
 	form := func(more ...string) []string {
 		return append([]string{"name", "remote", "kind", clientpages.ByModule, "slot", "code", "rights", "sign", "rights", "delete", "per_minute", "9"}, more...)
 	}
+
 	saved := func(what, purpose string, keys ...string) {
 		t.Helper()
 		if c := a.State().SigningClients["remote"]; !slices.Equal(c.Keys, keys) || !slices.Equal(c.Uses, []string{purpose}) {
 			t.Errorf("%s: keys %q for %q", what, c.Keys, c.Uses)
 		}
 	}
+
 	const edit = "/signing-clients/remote/edit"
 	b.post(clientpages.SigningPath, form("which", clientpages.TheseKeys, "uses", "other")...).wants(t, http.StatusUnprocessableEntity, "Select at least one key")
 	b.post(clientpages.SigningPath, form("which", clientpages.AllKeys, "keys-code", key)...).wants(t, http.StatusUnprocessableEntity, "Select at least one purpose")
@@ -61,16 +63,19 @@ func TestApplicationLacksCode(t *testing.T) {
 	a.administrator(t)
 	b := a.colleague(t, "otto", cluster.RoleGrant{Role: fsm.Auditor})
 	a.slot(t, "tls", fsm.Generated)
+
 	put := func(d fsm.Delivery) {
 		if err := a.Apps.Put(t.Context(), root, fsm.App{Name: "web", Slots: []string{"tls"}, Restart: cluster.Restart{Kind: fsm.RestartNone}, Delivery: d}, nil); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	put(fsm.Delivery{Kind: fsm.DeliverFile, Owner: "nobody-at-all"})
 	eventually(t, "the failed delivery", func() bool { return strings.Contains(b.get("/alerts").text(), "web cannot log in on node1") })
 	if err := a.Slots.SetMode(t.Context(), root, "tls", fsm.Manual, nil, []byte(testPassword)); err != nil {
 		t.Fatal(err)
 	}
+
 	b.get("/alerts").wants(t, http.StatusOK, "web gets no authentication code for slot tls on node1", "Before it restarts")
 	b.get(base.ProgramsPath).wants(t, http.StatusOK, "Lacks a code", "but it lacks an authentication code")
 	put(fsm.Delivery{Kind: fsm.DeliverFile, Manual: true})

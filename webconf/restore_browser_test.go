@@ -54,10 +54,12 @@ func loseCluster(t *testing.T) ruin {
 	if block == nil {
 		t.Fatalf("%q is no certificate", file)
 	}
+
 	var err error
 	if r.certificate, err = x509.ParseCertificate(block.Bytes); err != nil {
 		t.Fatal(err)
 	}
+
 	b.post("/slots/TLS/new-key", "label", "web", "type", "ec-p256").wants(t, http.StatusSeeOther)
 	nodes[1].slot(t, "Lab", fsm.Manual)
 	generate(t, nodes[1].application(t, "Lab"), ecKey("trial"))
@@ -69,6 +71,7 @@ func loseCluster(t *testing.T) ruin {
 	if _, err := a.Cluster.Apply(t.Context(), &fsm.SetPolicy{Act: "backup.restore", Needs: 2, Role: fsm.SecurityOfficer}, root); err != nil {
 		t.Fatal(err)
 	}
+
 	r.code = shownCode.FindString(b.post("/backups/code").body)
 	b.follow(b.post("/backups/code/confirm", "code", r.code)).wants(t, http.StatusOK, "The recovery code is correct")
 	eventually(t, "the root key is in a backup", func() bool { return catalog.OfSlot(a.State(), "Root")[0].Restorable() })
@@ -78,6 +81,7 @@ func loseCluster(t *testing.T) ruin {
 	if err := os.WriteFile(r.newest, []byte(b.post("/backups/file").body), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, a := range nodes {
 		a.Node().Close()
 		if err := os.RemoveAll(filepath.Dir(a.soft.Env["SOFTHSM2_CONF"])); err != nil {
@@ -145,6 +149,7 @@ func (v visit) inspect(name string) {
 	if os.Getenv("KEYFERRY_SCREENSHOTS") == "" {
 		return
 	}
+
 	for _, look := range []struct {
 		theme string
 		width int64
@@ -173,6 +178,7 @@ func TestWholeRestoreInABrowser(t *testing.T) {
 	if a.Member, err = empty.Member(); err != nil {
 		t.Fatal(err)
 	}
+
 	v.fill("login-name", testAccount, "login-password", testPassword)
 	v.press("main", "Log in")
 	v.press("main", "Open checklist")
@@ -189,6 +195,7 @@ func TestWholeRestoreInABrowser(t *testing.T) {
 		b.post("/login", "name", name, "password", testPassword).wants(t, http.StatusSeeOther)
 		approvers = append(approvers, b)
 	}
+
 	v.press(item("slots"), "Create slot Root")
 	v.fill("slot-code", testCode, "slot-again", testCode)
 	v.press("main form", "Create slot")
@@ -243,6 +250,7 @@ func (v visit) restoreCluster(r ruin, n *node.Node) {
 	if err != nil {
 		v.t.Fatal(err)
 	}
+
 	v.open("/")
 	v.fill("start-code", code)
 	v.press("main", "Continue")
@@ -254,6 +262,7 @@ func (v visit) restoreCluster(r ruin, n *node.Node) {
 	for i, name := range []string{testAccount, "vera", "walter"} {
 		v.fill(fmt.Sprint("restore-name", i+1), name, fmt.Sprint("restore-password", i+1), testPassword)
 	}
+
 	v.press("main", "Restore cluster")
 	v.do(chromedp.WaitVisible(chromedp.ID("next")))
 	openConsole(v.chromium)

@@ -12,8 +12,10 @@ import (
 
 // checklistPages show the checklist with each item open, with dismissals, and finished.
 func checklistPages(v *situation.Situation, text string) (list []base.Page) {
-	rolledBack, items := *v.State, []string{fsm.ItemChanges, fsm.ItemCode, fsm.ItemCards, fsm.ItemPeople}
-	rolledBack.Backup.Recheck, rolledBack.Backup.Rollback.Later.File = cluster.Recheck{Time: v.Now, Items: items, Open: items}, text
+	rolledBack := *v.State
+	items := []string{fsm.ItemChanges, fsm.ItemCode, fsm.ItemCards, fsm.ItemPeople}
+	rolledBack.Backup.Recheck = cluster.Recheck{Time: v.Now, Items: items, Open: items}
+	rolledBack.Backup.Rollback.Later.File = text
 	list = append(list, backuppages.ChecklistPageOf(backuppages.NewChecklistView(v, checklist.Current(&rolledBack, nil), "AB:CD"), nil))
 	after := cluster.Restored{Time: v.Now, By: "console/" + text, From: "node1", Made: v.Now, Closed: []string{text}, Nodes: append(v.Names(), text), NewOwner: true,
 		Slots: map[string]cluster.LostSlot{text: {Label: text, Mode: fsm.Manual, Module: text, Keys: map[string]cluster.LostKey{
@@ -22,17 +24,20 @@ func checklistPages(v *situation.Situation, text string) (list []base.Page) {
 	after.Setup = cluster.LostSetup{Protectors: map[string]string{"node1": fsm.ByPassphrase}, Destinations: lost, Recipients: lost}
 	dismissed := after
 	dismissed.Dismissed = []fsm.Dismissal{{Item: fsm.ItemKeys, Slot: text, Keys: 1, Time: v.Now, By: "account/" + text, Reason: text}, {Item: fsm.ItemOwner, Time: v.Now, By: "console/root", Reason: text}}
+
 	finished := dismissed
 	finished.Finished = v.Now
 	for _, after := range []cluster.Restored{after, dismissed, finished} {
 		s := *v.State
-		s.Backup.After, s.Slots = &after, map[string]cluster.Slot{text: {Label: text}}
+		s.Backup.After = &after
+		s.Slots = map[string]cluster.Slot{text: {Label: text}}
 		s.Accounts = map[string]fsm.Account{text: {Name: text, Disabled: true}}
 		s.SigningClients = map[string]cluster.SigningClient{text: {Name: text, Slot: text, Suspended: true}}
 		l := checklist.Of(&s, nil)
 		l.Uploaded = true
 		list = append(list, backuppages.ChecklistPageOf(backuppages.NewChecklistView(v, l, "AB:CD"), nil), backuppages.ChecklistPageOf(backuppages.NewChecklistView(v, l, "AB:CD"), failed(fsm.ItemKeys, text)))
 	}
+
 	list = append(list, backuppages.SheetPageOf(sheet.Of(v.State, situation.NewBackups(v).Coverage, v.Now, sheet.Row{Name: text, Detail: text})))
 	return append(list, base.Page{Name: "restorekeys", Title: "Restore keys", Nav: "/backups", Form: failed("uploaded", text), Data: backuppages.OpenedView{Uploaded: &after}})
 }

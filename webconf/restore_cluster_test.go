@@ -22,9 +22,11 @@ func TestRestoreUnderPolicies(t *testing.T) {
 	if _, err := a.Signing.Add(t.Context(), root, signing.NewClient{Name: "build", Slot: "CA"}); err != nil {
 		t.Fatal(err)
 	}
+
 	for name, role := range map[string]string{"olga": fsm.SecurityOfficer, "otto": fsm.SecurityOfficer, "ute": fsm.Auditor} {
 		a.colleague(t, name, cluster.RoleGrant{Role: role})
 	}
+
 	code := shownCode.FindString(b.post("/backups/code").body)
 	b.follow(b.post("/backups/code/confirm", "code", code)).wants(t, http.StatusOK, "The recovery code is correct")
 	for _, p := range []*fsm.SetPolicy{{Act: "escrow.recover", Needs: 2, Role: fsm.SecurityOfficer}, {Act: "signing.add", Needs: 1, Role: fsm.Auditor}} {
@@ -43,6 +45,7 @@ func TestRestoreUnderPolicies(t *testing.T) {
 	for i, name := range []string{testAccount, "olga", "otto", "ute"} {
 		people = append(people, fmt.Sprint("name", i+1), name, fmt.Sprint("password", i+1), testPassword)
 	}
+
 	b.post("/restore", people[:4]...).wants(t, http.StatusUnprocessableEntity, "add olga, otto, ute")
 	b.post("/restore", people...).wants(t, http.StatusSeeOther)
 	b.arrives()

@@ -78,25 +78,29 @@ func protections(s *cluster.State) string {
 
 // loseEightSlots sets up three nodes, and destroys them. The newest backups lack the root key and the sealed one.
 func loseEightSlots(t *testing.T) (nas, code string, lost *cluster.State) {
-	ctx, nas := t.Context(), t.TempDir()
+	ctx := t.Context()
+	nas = t.TempDir()
 	nodes := newCluster(t, 3, storingIn(nas))
 	a := nodes[0]
 	a.administrator(t)
 	b := a.loggedIn(t)
 	code = shownCode.FindString(b.post("/backups/code").body)
 	b.follow(b.post("/backups/code/confirm", "code", code)).wants(t, http.StatusOK, "The recovery code is correct")
+
 	for _, label := range eightSlots {
 		for _, n := range nodes {
 			nodetest.CatchUp(t, a.Member, n.Member)
 			slot := slots.NewSlot{Label: label, Mode: fsm.Generated, Sync: fsm.Automatic, Domain: label == "domain"}
 			if label == "manual" || label == "root" {
-				slot.Mode, slot.Code = fsm.Manual, []byte(testCode)
+				slot.Mode = fsm.Manual
+				slot.Code = []byte(testCode)
 			}
 			succeeds(t, n.Slots.Create(ctx, root, slot))
 		}
 		_, err := a.Issuing.Create(ctx, root, label, issuing.NewKey{Label: label, Kind: fsm.UseCA, Uncertified: true})
 		succeeds(t, err)
 	}
+
 	_, err := a.Slots.SetPartition(ctx, root, &fsm.SetPartition{Slot: "escrow", Uses: fsm.Uses(), Accounts: fsm.AllAccounts})
 	succeeds(t, err)
 	_, err = a.Escrow.CreateMaster(ctx, root, escrow.NewMaster{Slot: "escrow", Label: "master", Active: true})
@@ -105,6 +109,7 @@ func loseEightSlots(t *testing.T) (nas, code string, lost *cluster.State) {
 		c := a.colleague(t, name, cluster.RoleGrant{Role: fsm.CryptoUser})
 		c.follow(c.post("/account/custodian", "new", testPassphrase, "again", testPassphrase))
 	}
+
 	succeeds(t, a.Custody.Publish(ctx, root, custody.NewCustody{Slot: "shared", Threshold: 2, Holders: []string{"anna", "bert"}}))
 	a.giveShares(t)
 	eventually(t, "each node has all keys", func() bool { return strings.Count(protections(a.State()), "\n") == 3*9 })
@@ -114,6 +119,7 @@ func loseEightSlots(t *testing.T) (nas, code string, lost *cluster.State) {
 	for _, n := range nodes {
 		succeeds(t, n.Slots.Deactivate(ctx, root, "root"))
 	}
+
 	succeeds(t, os.WriteFile(nas+"/newest.tar", []byte(b.post("/backups/file").body), 0o600))
 	lost = a.State()
 	for _, n := range nodes {
@@ -209,15 +215,19 @@ func TestGuidedRestoreInABrowser(t *testing.T) {
 		a.giveShares(t)
 		n.rests(t, 8)
 	}
+
 	succeeds(t, a.Restores.Dismiss(t.Context(), root, checklist.Dismissal{Item: fsm.ItemOwner, Reason: "handed out"}))
 	defer func() {
-		if list, _ := a.Restores.Checklist(); t.Failed() {
+		list, _ := a.Restores.Checklist()
+		if t.Failed() {
 			t.Logf("before:\n%safter:\n%s%+v", protections(lost), protections(a.State()), list.Items)
 		}
 	}()
+
 	for _, n := range nodes {
 		n.loggedIn(t).post("/backups").wants(t, http.StatusSeeOther)
 	}
+
 	eventually(t, "the keys have their protections", func() bool { return protections(a.State()) == protections(lost) })
 	for _, n := range nodes {
 		for _, label := range eightSlots {

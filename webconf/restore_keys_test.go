@@ -37,10 +37,12 @@ func (b *browser) sendForm(path string, file []byte, fields ...string) reply {
 	if file == nil {
 		name = "" // none was chosen
 	}
+
 	part, err := w.CreateFormFile("file", name)
 	if err != nil {
 		b.t.Fatal(err)
 	}
+
 	part.Write(file)
 	for i := 0; i < len(fields); i += 2 {
 		w.WriteField(fields[i], fields[i+1])
@@ -56,6 +58,7 @@ func backedUp(t *testing.T) (a *appliance, file []byte, code string) {
 	a = newCluster(t, 1, func(c *node.Config) { c.Backups = []backups.Target{{Name: "nas", Directory: nas}} })[0]
 	a.administrator(t)
 	a.slot(t, "CA", fsm.Manual)
+
 	token := a.application(t, "CA")
 	var keys []hsm.Key
 	for _, label := range []string{"ca-lost", "ca-destroyed"} {
@@ -65,33 +68,40 @@ func backedUp(t *testing.T) (a *appliance, file []byte, code string) {
 		}
 		keys = append(keys, k)
 	}
+
 	look := func(n int) {
 		t.Helper()
 		eventually(t, "the node knows its keys", func() bool {
 			return a.Keys.Look(t.Context(), "CA") == nil && len(a.State().Keys["CA"]["node1"].Keys) == n
 		})
 	}
+
 	look(2)
 	shown, err := a.Backups.NewCode(root, false)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	code = string(shown)
 	if err := a.Backups.ConfirmCode(t.Context(), root, shown); err != nil {
 		t.Fatal(err)
 	}
+
 	_, f, err := a.Backups.Download(t.Context(), root)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer f.Close()
+
 	if file, err = io.ReadAll(f); err != nil {
 		t.Fatal(err)
 	}
+
 	eventually(t, "the scheduled backup has both keys", func() bool {
 		stored, err := filepath.Glob(filepath.Join(nas, "*.tar"))
 		return err == nil && len(stored) > 0
 	})
+
 	if _, err := token.DestroyKeys(t.Context(), keys[:1]); err != nil {
 		t.Fatal(err)
 	}
@@ -119,6 +129,7 @@ func TestRestoreKeysPage(t *testing.T) {
 	a, file, code := backedUp(t)
 	b := a.loggedIn(t)
 	b.get("/backups/keys").wants(t, http.StatusOK, "Open a backup", "Recovery code")
+
 	for _, c := range []struct {
 		file       []byte
 		code, want string
@@ -133,25 +144,30 @@ func TestRestoreKeysPage(t *testing.T) {
 			t.Errorf("want %q: %d %s", c.want, r.status, r.text())
 		}
 	}
+
 	b.get("/audit?text=recovery+code").wants(t, http.StatusOK, "malformed recovery code", "wrong recovery code")
 	b.get("/backups/drills").wants(t, http.StatusOK, "Run drill", "Recovery code")
 	b.sendTo("/backups/drills", file, "0123").wants(t, http.StatusUnprocessableEntity, "32 characters")
+
 	var stored string
 	eventually(t, "the scheduled backup", func() bool {
 		_, after, _ := strings.Cut(b.get("/backups/drills").body, `<option value="nas/`)
 		stored, _, _ = strings.Cut(after, `"`)
 		return stored != ""
 	})
+
 	b.sendForm("/backups/drills", file, "code", code, "stored", "nas/"+stored).wants(t, http.StatusUnprocessableEntity, "not both")
 	b.sendForm("/backups/drills", nil, "code", code, "stored", "nas/../"+stored).wants(t, http.StatusUnprocessableEntity, "no name of a backup")
 	job := b.sendForm("/backups/drills", nil, "code", code, "stored", "nas/"+stored)
 	eventually(t, "the drill has ended", func() bool {
 		return len(a.State().Backup.Drills) == 1 || strings.Contains(b.follow(job).text(), "Failed")
 	})
+
 	b.follow(job).wants(t, http.StatusOK, "Drill")
 	if len(a.State().Backup.Drills) != 1 {
 		t.Fatal("the drill failed")
 	}
+
 	b.get("/backups").wants(t, http.StatusOK, "Passed")
 	b.get("/backups/drills").wants(t, http.StatusOK, "Passed", "2 verified, 0 failed, 0 missing")
 	for _, path := range []string{"/backups", "/backups/drills"} {
@@ -168,11 +184,13 @@ func TestRestoreKeysPage(t *testing.T) {
 	if strings.Contains(page.body, " checked") {
 		t.Error("keys are ticked that somebody has deleted or destroyed")
 	}
+
 	path := opened.location()
 	prints := printsOn(page.body)
 	if len(prints) != 2 {
 		t.Fatalf("%d keys can be chosen", len(prints))
 	}
+
 	b.post(path).wants(t, http.StatusUnprocessableEntity, "Select at least one key.")
 	b.post(path, "key", prints[0], "key", prints[1]).wants(t, http.StatusUnprocessableEntity, "destroyed on every node")
 	b.follow(b.post(path, "key", prints[0], "key", prints[1], "destroyed", "yes"))
@@ -180,6 +198,7 @@ func TestRestoreKeysPage(t *testing.T) {
 	for id := range a.State().Packages {
 		b.get(paths.Package(id)).wants(t, http.StatusOK, "Import preview", "Already there")
 	}
+
 	if strings.Contains(a.log.String(), code) {
 		t.Error("the recovery code is in the log")
 	}
@@ -213,6 +232,7 @@ func TestRestoreKeysInABrowser(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	job, _, err := a.Restores.Drill(t.Context(), root, bytes.NewReader(file), int64(len(file)), []byte(code))
 	if err != nil {
 		t.Fatal(err)
@@ -220,12 +240,14 @@ func TestRestoreKeysInABrowser(t *testing.T) {
 	if _, err := a.Jobs.Wait(t.Context(), job); err != nil {
 		t.Fatal(err)
 	}
+
 	c.do(chromedp.Navigate(a.site.URL+"/login"), chromedp.WaitVisible(chromedp.ID("login-name")), chromedp.SendKeys(chromedp.ID("login-name"), testAccount),
 		chromedp.SendKeys(chromedp.ID("login-password"), testPassword+"\r"), chromedp.WaitVisible(chromedp.ID("counters")))
 	c.tour([]seen{
 		at(a, "restore-keys", "/backups/keys"), at(a, "restore-keys-preview", "/backups/keys/"+open.ID), at(a, "smart-cards", "/backups/cards"),
 		at(a, "drill", "/backups/drills"), at(a, "drill-result", paths.Drill(a.State().Backup.Drills[0].ID)), at(a, "backups", "/backups"),
 	}, threeLooks)
+
 	for _, l := range threeLooks { // still on the page of backups
 		c.use(l)
 		if over := evaluate[int](c, `Math.max(0, ...[...document.querySelectorAll(".table-wrap")].map(e => e.scrollWidth - e.clientWidth))`); over > 0 {
@@ -237,7 +259,8 @@ func TestRestoreKeysInABrowser(t *testing.T) {
 func TestRestoreCodePage(t *testing.T) {
 	t.Parallel()
 	a, file, code := backedUp(t)
-	b, path := a.loggedIn(t), "/slots/CA/restore-code"
+	b := a.loggedIn(t)
+	path := "/slots/CA/restore-code"
 	b.get(path).wants(t, http.StatusOK, "Open a backup of node1", "Recovery code")
 	b.sendForm(path, file, "code", code).wants(t, http.StatusUnprocessableEntity, "exactly one slot")
 	b.sendForm(path, file, "code", code, "slot", "CA").wants(t, http.StatusUnprocessableEntity, "already active")

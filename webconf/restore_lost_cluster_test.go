@@ -28,6 +28,7 @@ func smartCards(t *testing.T, holders ...string) (cards []ecdh.KeyExchanger) {
 	for _, holder := range holders {
 		tokens = append(tokens, hsmtest.NewToken(t, desk, holder))
 	}
+
 	for _, token := range tokens { // a new token restarts the module, which forgets where keys are
 		key, err := token.Generate(t.Context(), hsm.KeySpec{Type: "EC", Curve: "P-384", ID: []byte("card"), Label: "backup", Usage: hsm.UseDerive})
 		if err != nil {
@@ -39,6 +40,7 @@ func smartCards(t *testing.T, holders ...string) (cards []ecdh.KeyExchanger) {
 		}
 		cards = append(cards, card)
 	}
+
 	return cards
 }
 
@@ -58,6 +60,7 @@ func TestLostClusterSignsAgain(t *testing.T) {
 	code := shownCode.FindString(b.post("/backups/code").body)
 	b.follow(b.post("/backups/code/confirm", "code", code)).wants(t, http.StatusOK, "The recovery code is correct")
 	holders := []string{"Anna", "Bob", "Carla"}
+
 	cards := smartCards(t, holders...)
 	choice := []string{"need", "2", "known", "yes"}
 	for i, holder := range holders {
@@ -65,6 +68,7 @@ func TestLostClusterSignsAgain(t *testing.T) {
 		b.follow(b.post("/backups/cards/answer", "holder", holder, "answer", answers(t, asked, cards[i]))).wants(t, http.StatusOK, "is registered")
 		choice = append(choice, "card", fsm.CardCheck(cards[i].PublicKey().Bytes()))
 	}
+
 	b.follow(b.post("/backups/cards", choice...)).wants(t, http.StatusOK, "the cards of 2 of 3 people")
 	succeeds(t, a.Slots.Create(t.Context(), root, slots.NewSlot{Label: "Bank", Mode: fsm.Generated, Domain: true}))
 	file := []byte(b.post("/backups/file").body)
@@ -85,6 +89,7 @@ func TestLostClusterSignsAgain(t *testing.T) {
 	if fresh.Member, err = empty.Member(); err != nil {
 		t.Fatal(err)
 	}
+
 	b = fresh.loggedIn(t)
 	b.get("/slots").wants(t, http.StatusOK, "on any node since the restore", "Create again : slot CA")
 	b.get("/slots/CA").wants(t, http.StatusOK, "No node has a token in this slot")
@@ -92,6 +97,7 @@ func TestLostClusterSignsAgain(t *testing.T) {
 	fresh.rests(t, 0) // the domain waits for cards, and the next token restarts the module
 	b.post(base.RestoreFlowPath, "new-code-4341", testCode, "again-new-code-4341", "other").wants(t, http.StatusUnprocessableEntity, "differ")
 	b.post(base.RestoreFlowPath, "new-code-4341", testCode, "again-new-code-4341", testCode).wants(t, http.StatusSeeOther)
+
 	for done := range 2 {
 		fresh.rests(t, done)
 		asked := b.get(base.RestoreFlowPath)
@@ -100,6 +106,7 @@ func TestLostClusterSignsAgain(t *testing.T) {
 			asked = b.follow(b.post(base.RestoreFlowPath+"/card", "answer", answers(t, asked, card)))
 		}
 	}
+
 	fresh.rests(t, 2)
 	fresh.sees(t, 1)
 

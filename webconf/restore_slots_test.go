@@ -20,6 +20,7 @@ func TestSlotsAreRestoredSeparately(t *testing.T) {
 		a.slot(t, slot, fsm.Manual)
 		b.post("/slots/"+slot+"/new-key", "label", "key-"+slot, "type", "ec-p256").wants(t, http.StatusSeeOther)
 	}
+
 	a.sees(t, 3)
 	code := shownCode.FindString(b.post("/backups/code").body)
 	b.post("/backups/code/confirm", "code", code).wants(t, http.StatusSeeOther)
@@ -28,6 +29,7 @@ func TestSlotsAreRestoredSeparately(t *testing.T) {
 		t.Helper()
 		eventually(t, "the keys of "+slot, func() bool { return len(a.State().Keys[slot]["node1"].Keys) == n })
 	}
+
 	prints := map[string]string{}
 	for _, slot := range slots {
 		for fp, k := range a.State().Keys[slot]["node1"].Keys {
@@ -38,13 +40,16 @@ func TestSlotsAreRestoredSeparately(t *testing.T) {
 		}
 		holds(slot, 0)
 	}
+
 	if err := a.Slots.Deactivate(t.Context(), root, "closed"); err != nil {
 		t.Fatal(err)
 	}
+
 	vera := a.colleague(t, "vera", cluster.RoleGrant{Role: fsm.Auditor})
 	if _, err := a.Cluster.Apply(t.Context(), &fsm.SetPolicy{Act: "backup.restore", Needs: 1, Role: fsm.Auditor}, root); err != nil {
 		t.Fatal(err)
 	}
+
 	approve := func(slot string) {
 		t.Helper()
 		for id, request := range a.State().Approvals {
@@ -60,6 +65,7 @@ func TestSlotsAreRestoredSeparately(t *testing.T) {
 	if page := b.follow(b.post(path, form...)).text(); strings.Count(page, "Needs approval") != 2 {
 		t.Fatalf("both slots wait: %s", page)
 	}
+
 	approve("second")
 	b.follow(b.post(path, form...)).wants(t, http.StatusOK, "Needs approval", "Import started")
 	holds("second", 1)

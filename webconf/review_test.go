@@ -25,7 +25,8 @@ func TestLossIsConfirmed(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
-	b, s := a.loggedIn(t), newSocket(t, a.web)
+	b := a.loggedIn(t)
+	s := newSocket(t, a.web)
 	a.slot(t, "CA", fsm.Manual)
 	for _, name := range []string{"anna", "bert"} {
 		c := a.colleague(t, name, cluster.RoleGrant{Role: fsm.CryptoUser})
@@ -90,6 +91,7 @@ func TestLossOnAnotherNode(t *testing.T) {
 		}
 		return c.Done("/slots", "It is isolated.")
 	}
+
 	nodes[1].web.console.ServeForwarded([]base.Route{base.Post("/slots/:label/try", fsm.MayView, isolate).Selectable("Isolate slot")})
 	field := regexp.MustCompile(`type="(?:hidden|checkbox)" name="(review_id|accept_loss)" value="(.*?)"`)
 	for to, fields := range map[string][]string{"/on/node2" + path: nil, path: selecting("try", "/slots/CA", "node1 node2")} {
@@ -99,10 +101,12 @@ func TestLossOnAnotherNode(t *testing.T) {
 		if strings.Contains(asked.body, testCode) {
 			t.Errorf("%s: the page has the code", to)
 		}
+
 		var again []string
 		for _, m := range field.FindAllStringSubmatch(asked.body, -1) {
 			again = append(again, m[1:]...)
 		}
+
 		b.follow(b.post(to, again...)).wants(t, http.StatusOK, "It is isolated.")
 		if _, err := a.Cluster.Apply(t.Context(), &fsm.SetIsolation{Slot: "CA"}, root); err != nil {
 			t.Fatal(err)
@@ -138,12 +142,14 @@ func TestReviewOfPrograms(t *testing.T) {
 	for _, n := range nodes {
 		succeeds(t, n.Slots.Create(t.Context(), root, slots.NewSlot{Label: "web", Mode: fsm.Generated, Sync: fsm.Automatic}))
 	}
+
 	settle := func() { nodetest.Settle(t, a.Member, nodes[1].Member) }
 	addApp := func(name string) {
 		_, err := a.Cluster.Apply(t.Context(), &fsm.PutApp{App: fsm.App{Name: name, Slots: []string{"web"}, Nodes: []string{"node2"},
 			Restart: cluster.Restart{Kind: fsm.RestartNone}, Delivery: fsm.Delivery{Kind: fsm.DeliverFile}}}, root)
 		succeeds(t, err)
 	}
+
 	addApp("nginx")
 	settle()
 	b.follow(b.send("/slots/web/new-key", "label", "tls", "type", issuing.DefaultType)) // it has no consequences
@@ -159,6 +165,7 @@ func TestReviewOfPrograms(t *testing.T) {
 		b.follow(b.confirmReview(asked, "cancel", "yes")).wants(t, http.StatusOK, "node2", "web")
 		b.confirmReview(asked).wants(t, http.StatusConflict, "has expired")
 	}
+
 	tls := slices.Collect(maps.Keys(a.State().Keys["web"]["node1"].Keys))[0]
 	b.send("/coverage/web/"+tls+"/destroy", "name", "tls").wants(t, http.StatusConflict, "Application nginx", "Client builds")
 	asked := b.send(mode, selecting("mode", mode, "node1 node2", fields...)...)
@@ -170,6 +177,7 @@ func TestReviewOfPrograms(t *testing.T) {
 	if strings.Contains(again.body, testCode) || a.State().Slots["web"].Seats["node1"].Mode != fsm.Generated {
 		t.Fatal("the review has the code, or comes too late")
 	}
+
 	b.follow(b.confirmReview(again))
 	settle()
 	if seats := a.State().Slots["web"].Seats; seats["node1"].Mode != fsm.Manual || seats["node2"].Mode != fsm.Manual {
@@ -215,6 +223,7 @@ func TestReviewOfEscrowInABrowser(t *testing.T) {
 	if len(a.State().Escrow.Keys) > 0 {
 		t.Fatal("the key is in escrow without a confirmation")
 	}
+
 	v.press("main", "Keep in escrow")
 	v.press("main", "Confirm")
 	v.sees("main", "The key is in escrow.")

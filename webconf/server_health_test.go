@@ -42,6 +42,7 @@ func TestReadiness(t *testing.T) {
 			}
 		}
 	}
+
 	for _, query := range []string{"slots=ca", "Slot=ca", "slot=", "slot", "majority", "majority=no", "slot=ca;majority=true", "slot=%zz"} {
 		if d, ok := parseReadinessQuery(query); ok {
 			t.Errorf("?%s is read as %+v", query, d)

@@ -19,12 +19,14 @@ import (
 func TestDecrypt(t *testing.T) {
 	t.Parallel()
 	nodes := newCluster(t, 2)
-	one, two := nodes[0], nodes[1]
+	one := nodes[0]
+	two := nodes[1]
 	two.slot(t, "mail", fsm.Manual)
 	made, err := two.Issuing.Create(t.Context(), root, "mail", issuing.NewKey{Label: "inbox", Type: "rsa-2048", Decrypt: true, Kind: fsm.UseOther})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	program := func(name string, rights ...string) *signclient.Client {
 		added, err := one.Signing.Add(t.Context(), root, signing.NewClient{Name: name, Slot: "mail", Rights: rights})
 		if err != nil {
@@ -32,14 +34,19 @@ func TestDecrypt(t *testing.T) {
 		}
 		return &signclient.Client{URL: one.site.URL, Token: added.Token, HTTP: one.browser(t).client}
 	}
+
 	eventually(t, "node1 knows the key", func() bool { _, has := one.State().Keys["mail"]["node2"].Keys[made.Fingerprint]; return has })
-	signs, reads := program("signs"), program("reads", fsm.RightDecrypt)
+	signs := program("signs")
+	reads := program("reads", fsm.RightDecrypt)
 	eventually(t, "node2 knows the clients", func() bool { return len(two.State().SigningClients) == 2 })
 	signer, err := signs.Signer(t.Context(), "inbox")
 	if err != nil {
 		t.Fatal(err)
 	}
-	public, plain, sha1OAEP := signer.Public().(*rsa.PublicKey), []byte("a content key"), &rsa.OAEPOptions{Hash: crypto.SHA1}
+
+	public := signer.Public().(*rsa.PublicKey)
+	plain := []byte("a content key")
+	sha1OAEP := &rsa.OAEPOptions{Hash: crypto.SHA1}
 	ciphertext, err := rsa.EncryptOAEP(sha1.New(), rand.Reader, public, plain, nil)
 	if err != nil {
 		t.Fatal(err)
@@ -47,10 +54,12 @@ func TestDecrypt(t *testing.T) {
 	if got, err := reads.Decrypter("inbox", public).Decrypt(nil, ciphertext, sha1OAEP); err != nil || !bytes.Equal(got, plain) {
 		t.Errorf("%q, %v", got, err)
 	}
+
 	_, err = signs.Decrypter("inbox", public).Decrypt(nil, ciphertext, sha1OAEP)
 	if e, ok := errors.AsType[*signclient.Error](err); !ok || e.Code != "right_denied" {
 		t.Errorf("a client that may only sign: %v", err)
 	}
+
 	ciphertext[100]++
 	if _, err := reads.Decrypter("inbox", public).Decrypt(nil, ciphertext, sha1OAEP); err != rsa.ErrDecryption {
 		t.Errorf("a changed ciphertext: %v", err)

@@ -45,14 +45,20 @@ func signingPages(v *situation.Situation, text string) []base.Page {
 		Signed: map[string]cluster.Signed{"node1": {Count: 1200, Last: v.Now}}}
 	old := cluster.SigningClient{Name: "old", Slot: text, Uses: fsm.KeyKinds(), Certificate: strings.Repeat("0a", 32), Until: v.Now.Add(-time.Hour), PerMinute: 1}
 	waiting := cluster.SigningClient{Name: "nginx", Slot: text, Uses: fsm.KeyKinds(), Until: c.Until, PKCS11: true, Code: fsm.EnrollmentCode{Until: c.Until}}
-	s, module := v.State, waiting
-	module.Name, module.Rights, module.Contacts = "ejbca", fsm.ClientRights(), map[string]fsm.Contact{"node1": {Seen: v.Now, Used: v.Now, WrongPINs: 2, LastWrongPIN: v.Now}}
+	s := v.State
+	module := waiting
+	module.Name = "ejbca"
+	module.Rights = fsm.ClientRights()
+	module.Contacts = map[string]fsm.Contact{"node1": {Seen: v.Now, Used: v.Now, WrongPINs: 2, LastWrongPIN: v.Now}}
 	module.Machine = cluster.Machine{Name: text, Address: text, Enrolled: v.Now, Certificate: cluster.MachineCertificate{Hash: old.Certificate, Until: c.Until}}
 	replicas := module
-	replicas.Replicas, replicas.Machine.Previous = true, cluster.MachineCertificate{Hash: old.Certificate, Until: v.Now.Add(time.Hour)}
+	replicas.Replicas = true
+	replicas.Machine.Previous = cluster.MachineCertificate{Hash: old.Certificate, Until: v.Now.Add(time.Hour)}
 	replicas.Copies = []fsm.ClientCopy{{Name: text, Address: text, Certificate: old.Certificate, Seen: v.Now}}
-	connected, state := *v, *s
-	connected.State, state.SigningClients = &state, map[string]cluster.SigningClient{"build": c, "old": old, "ejbca": module, "nginx": waiting, "pods": replicas}
+	connected := *v
+	state := *s
+	connected.State = &state
+	state.SigningClients = map[string]cluster.SigningClient{"build": c, "old": old, "ejbca": module, "nginx": waiting, "pods": replicas}
 	used := clientpages.NewClientView(v, c, keys)
 	used.Usage = clientpages.NewUsageView("Use", pagetest.SomeUse(v.Now, text))
 	return []base.Page{
@@ -70,18 +76,22 @@ func signingPages(v *situation.Situation, text string) []base.Page {
 // TestSigning has curl ask the node whose slot is closed, by a token and by a client certificate, and openssl verify what it gets.
 func TestSigning(t *testing.T) {
 	t.Parallel()
-	curl, openssl := hsmtest.Tool(t, "curl"), hsmtest.Tool(t, "openssl")
+	curl := hsmtest.Tool(t, "curl")
+	openssl := hsmtest.Tool(t, "openssl")
 	nodes := newCluster(t, 2)
-	one, two := nodes[0], nodes[1]
+	one := nodes[0]
+	two := nodes[1]
 	one.slot(t, "code", fsm.Manual)
 	two.slot(t, "code", fsm.Manual)
 	if err := one.Sync.SetPolicy(t.Context(), root, "code", cluster.SyncPolicy{Mode: fsm.Automatic}, nil); err != nil {
 		t.Fatal(err)
 	}
+
 	made, err := one.Issuing.Create(t.Context(), root, "code", issuing.NewKey{Label: "release 2026", Kind: fsm.UseOther})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	eventually(t, "node2 has the key", func() bool { _, has := one.State().Keys["code"]["node2"].Keys[made.Fingerprint]; return has })
 	if err := one.Slots.Deactivate(t.Context(), root, "code"); err != nil {
 		t.Fatal(err)
@@ -104,6 +114,7 @@ func TestSigning(t *testing.T) {
 		}
 		return path
 	}
+
 	owner := file("owner.pem", []byte(api.send(get, "/identity/owner.pem", "", nil).body))
 	ask := func(what string, args ...string) map[string]any {
 		t.Helper()
@@ -114,6 +125,7 @@ func TestSigning(t *testing.T) {
 		}
 		return a
 	}
+
 	release := []byte("a release")
 	sum := sha256.Sum256(release)
 	order := `{"key": "release 2026", "mechanism": "ecdsa", "hash": "sha256", "digest": "` + base64.StdEncoding.EncodeToString(sum[:]) + `"}`
@@ -121,6 +133,7 @@ func TestSigning(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for what, credential := range map[string][]string{
 		"token":       {"--header", "Authorization: Bearer " + byToken.Token},
 		"certificate": {"--cert", file("cert.pem", asPEM("CERTIFICATE", cert.Certificate[0])), "--key", file("key.pem", asPEM("PRIVATE KEY", private))},
@@ -163,6 +176,7 @@ func TestSigning(t *testing.T) {
 	if keys := one.State().SigningClients["by-hand"].Keys; !slices.Equal(keys, []string{"release 2026", made.ID}) {
 		t.Errorf("keys %q", keys)
 	}
+
 	editSigningClient(t, one, b, made.Fingerprint)
 	connectPrograms(t, one, b, made.Fingerprint)
 	enrollClient(t, one, b)
@@ -177,9 +191,11 @@ func TestSigning(t *testing.T) {
 			t.Errorf("%s: no message", what)
 		}
 	}
+
 	send := func(body string, header ...string) reply {
 		return b.do(post, "/api/v1/sign", strings.NewReader(body), append([]string{"Content-Type", "application/json"}, header...)...)
 	}
+
 	refused("nobody", send(order), http.StatusUnauthorized, "no_credential")
 	refused("a large body", send(strings.Repeat(" ", base.MaxForm+1), "Authorization", bearer), http.StatusRequestEntityTooLarge, "invalid")
 	refused("no JSON", send("key=x", "Authorization", bearer), http.StatusBadRequest, "invalid")
@@ -189,11 +205,13 @@ func TestSigning(t *testing.T) {
 	if err := two.Slots.Deactivate(t.Context(), root, "code"); err != nil {
 		t.Fatal(err)
 	}
+
 	r := send(order, "Authorization", bearer)
 	refused("closed everywhere", r, http.StatusServiceUnavailable, "slot_closed")
 	if r.header.Get("Retry-After") == "" {
 		t.Error("a program is not told when to try again")
 	}
+
 	api.send(remove, "/signing-clients/build", "", nil).wants(t, http.StatusNoContent)
 	eventually(t, "node2 knows that the client is revoked", func() bool { return len(two.State().SigningClients) == 1 })
 	refused("revoked, on the other node", two.browser(t).do(post, "/api/v1/sign", strings.NewReader(order), "Content-Type", "application/json", "Authorization", bearer), http.StatusUnauthorized, "unknown_client")
@@ -221,6 +239,7 @@ func editSigningClient(t *testing.T, a *appliance, b *browser, key string) {
 	if c := a.State().SigningClients["revoke"]; c.Token != before.Token || !c.Until.Equal(before.Until) || !slices.Equal(c.Uses, []string{fsm.UseOther}) {
 		t.Errorf("after the change: %+v", c)
 	}
+
 	b.post(path+"/edit", change...).wants(t, http.StatusConflict, testAccount)
 	b.post(path+"/edit", "slot", "code", "uses", fsm.UseOther, "per_minute", "2").wants(t, http.StatusUnprocessableEntity, "Choose whether the client may use all keys")
 	var changed api.ChangeSigningClientResponse
@@ -247,21 +266,25 @@ func enrollClient(t *testing.T, a *appliance, b *browser) {
 		}
 		return code
 	}
+
 	first := codeOn(b.post("/signing-clients", append(form, "rights", "sign", "rights", "rename")...))
 	b.get(path).wants(t, http.StatusOK, "Waiting for enrollment", "sign and rename keys")
 	b.get(path+"/code").wants(t, http.StatusOK, "An earlier code stops working.")
-	code, machine := codeOn(b.post(path+"/code")), p11clienttest.NewClient(t)
+	code := codeOn(b.post(path + "/code"))
+	machine := p11clienttest.NewClient(t)
 	conn, err := p11client.Dial(t.Context(), code.Node(), machine.Certificate)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer conn.Close()
+
 	if _, err := p11client.OpEnroll.Call(conn, machine.Proof, p11client.Enroll{Secret: first.Secret[:]}); p11client.CodeOf(err) != p11client.UnknownClient {
 		t.Errorf("the earlier code: %v", err)
 	}
 	if w, err := p11client.OpEnroll.Call(conn, machine.Proof, p11client.Enroll{Secret: code.Secret[:], Machine: "ca1.example"}); err != nil || len(w.Nodes) != 2 || !strings.Contains(w.Problem, "closed") {
 		t.Fatalf("%+v, %v", w, err)
 	}
+
 	a.Signing.ReportLast()
 	b.get(path).wants(t, http.StatusOK, "Misses a node", "ca1.example", "from 127.0.0.1")
 	b.post("/signing-clients/nightly/code").wants(t, http.StatusUnprocessableEntity, "is not a PKCS#11 client")
@@ -283,12 +306,14 @@ func addReplicas(t *testing.T, a *appliance, b *browser) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	pod := p11clienttest.NewClient(t)
 	conn := pod.Conn(t, a.Remote)
 	_, created := p11client.OpCreateCredential.Call(conn, pod.Proof, p11client.CreateCredential{Enroll: p11client.Enroll{Secret: code.Secret[:]}})
 	if _, err := p11client.OpAnnounce.Call(conn, nil, p11client.Announce{ID: "1", Name: "issuer-7f9c"}); created != nil || err != nil {
 		t.Fatal(created, err)
 	}
+
 	a.Signing.ReportLast()
 	b.follow(b.post(path+"/edit", "kind", "pkcs11", "slot", "code", "uses", "other", "rights", "sign", "per_minute", "9")).
 		wants(t, http.StatusOK, "has been saved", "any number of replicas", "issuer-7f9c")

@@ -14,14 +14,17 @@ import (
 func TestLetTokenTakePart(t *testing.T) {
 	t.Parallel()
 	nodes := newCluster(t, 2)
-	one, two := nodes[0], nodes[1]
+	one := nodes[0]
+	two := nodes[1]
 	one.administrator(t)
 	one.slot(t, "rootca", fsm.Manual)
-	carl, sofie := one.colleague(t, "carl", cluster.RoleGrant{Role: fsm.CryptoOfficer}), one.colleague(t, "sofie", cluster.RoleGrant{Role: fsm.SecurityOfficer})
+	carl := one.colleague(t, "carl", cluster.RoleGrant{Role: fsm.CryptoOfficer})
+	sofie := one.colleague(t, "sofie", cluster.RoleGrant{Role: fsm.SecurityOfficer})
 	eventually(t, "node2 knows carl", func() bool { _, known := two.State().Accounts["carl"]; return known })
 	if err := two.Slots.Create(t.Context(), fsm.Actor{Kind: fsm.ByAccount, Name: "carl"}, slots.NewSlot{Label: "rootca", Mode: fsm.Manual, Code: []byte(testCode)}); err != nil {
 		t.Fatal(err)
 	}
+
 	eventually(t, "node1 knows the token of node2", func() bool { return one.State().Slots["rootca"].Seats["node2"].Waits })
 	page := carl.get("/slots/rootca")
 	page.wants(t, http.StatusOK, "A token is waiting to join this slot",
@@ -29,6 +32,7 @@ func TestLetTokenTakePart(t *testing.T) {
 	if strings.Contains(page.body, "Admit node2") {
 		t.Error("a crypto officer is offered what he may not do")
 	}
+
 	carl.post("/slots/rootca/admit", "node", "node2").wants(t, http.StatusForbidden)
 	sofie.get("/alerts").wants(t, http.StatusOK, "node2 has not been admitted to slot rootca yet.")
 	sofie.get("/approvals").wants(t, http.StatusOK, "Waiting for you", "Admit node2 Slot rootca")

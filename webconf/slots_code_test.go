@@ -23,6 +23,7 @@ func TestNamedCode(t *testing.T) {
 		cfg, token = device.Start(t, filepath.Join(filepath.Dir(c.Dir), device.Name), "payroll")
 		c.Modules = append(c.Modules, node.ModuleConfig{Name: device.Name, Path: cfg.Path, Env: cfg.Env})
 	})[0]
+
 	one.administrator(t)
 	b := one.loggedIn(t)
 	password := device.Code[4:]
@@ -30,9 +31,11 @@ func TestNamedCode(t *testing.T) {
 	take := func(number string) reply {
 		return b.post("/new-slot", "label", "hard", "serial", token.Serial, "module", device.Name, "sync", "manual", "mode", fsm.Manual, "named-present", "key", "name-present", number, "present", password)
 	}
+
 	if page := take("first"); !strings.Contains(page.body, `value="first"`) || strings.Contains(page.body, password) {
 		t.Error("the form does not keep the number, or keeps the password")
 	}
+
 	take("first").wants(t, http.StatusUnprocessableEntity, "has up to four hexadecimal digits")
 	b.follow(take("1")).wants(t, http.StatusOK, "Slot hard is ready on node1.")
 	b.get("/slots/hard/mode").wants(t, http.StatusOK, "Number of the authentication key") // to have the node store it

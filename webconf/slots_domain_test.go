@@ -17,19 +17,23 @@ func domainPages(v *situation.Situation, text string) (list []base.Page) {
 			d.Needs = map[string]domains.Needs{step: {Officer: true, Code: true, Previous: step == domains.Relock, Spare: step == domains.Relock}, domains.AddSpare: {}}
 		}
 		if step != domains.Create {
-			d.Check, d.Domain = "0123 4567 89ab cdef", fsm.Domain{Created: v.Now, By: "account/alice", Node: v.Node}
-			d.Spare, d.Risk = &domains.Spare{Check: d.Check, Created: v.Now}, text
+			d.Check = "0123 4567 89ab cdef"
+			d.Domain = fsm.Domain{Created: v.Now, By: "account/alice", Node: v.Node}
+			d.Spare = &domains.Spare{Check: d.Check, Created: v.Now}
+			d.Risk = text
 			d.Offer = "After 12:15 UTC, a token needs the recovery code to join."
 			d.Tokens = []domains.Seat{{Node: "node1", Joined: true, Check: d.Check}, {Node: "node2", Joined: true, Exposed: 2}, {Node: "node3", Problem: text}}
 		}
 		list = append(list, slotpages.NewDomainView(v, d, step).Page(base.NewForm("domain", nil)))
 	}
+
 	for _, w := range []slotpages.WrappingKeyView{{WrappingView: slots.WrappingView{Slot: "payments", Problem: "the slot is closed"}},
 		{Choices: []base.Choice{{Value: "yubihsm:0010", Words: "yubihsm:0010"}}, WrappingView: slots.WrappingView{Slot: "payments", Name: "yubihsm:0010",
 			Holders: "Ann", Tokens: []slots.WrappingToken{{Node: "node1", Proved: true}, {Node: "node2", Problem: "it has another key"}}}}} {
 		w.Path = slotpages.WrappingKeyPath(w.Slot)
 		list = append(list, w.Page(base.NewForm("wrapping", nil)))
 	}
+
 	shown := slotpages.NewDomainView(v, domains.View{Slot: "payments"}, "")
 	shown.NewSpare = "0123-4567-89AB-CDEF-GHJK-MNPQ-RSTV-WXYZ"
 	return append(list, shown.Page(nil))

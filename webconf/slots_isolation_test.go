@@ -44,18 +44,21 @@ type twoTeams struct {
 
 func newTwoTeams(t *testing.T) twoTeams {
 	nodes := newCluster(t, 2)
-	a, ctx := nodes[0], t.Context()
+	a := nodes[0]
+	ctx := t.Context()
 	must := func(err error) {
 		t.Helper()
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	apply := func(cmd fsm.Command) {
 		t.Helper()
 		_, err := a.Cluster.Apply(ctx, cmd, root)
 		must(err)
 	}
+
 	finish := func(job *acts.Job, err error) acts.Job {
 		t.Helper()
 		must(err)
@@ -63,6 +66,7 @@ func newTwoTeams(t *testing.T) twoTeams {
 		must(err)
 		return done
 	}
+
 	create := func(slot string, n issuing.NewKey) string {
 		t.Helper()
 		key, err := a.Issuing.Create(ctx, root, slot, n)
@@ -70,26 +74,33 @@ func newTwoTeams(t *testing.T) twoTeams {
 		eventually(t, "the key is listed", func() bool { return a.State().Keys[slot]["node1"].Keys[key.Fingerprint].Label != "" })
 		return key.Fingerprint
 	}
+
 	a.administrator(t)
 	for _, label := range []string{"open", goneSlot} {
 		a.slot(t, label, fsm.Generated)
 	}
+
 	for _, n := range nodes {
 		n.slot(t, hiddenSlot, fsm.Manual)
 	}
+
 	officer := func(slots ...string) cluster.RoleGrant {
 		return cluster.RoleGrant{Role: fsm.CryptoOfficer, Slots: slots}
 	}
+
 	w := twoTeams{nodes: nodes, people: map[string]*browser{testAccount: a.loggedIn(t)}}
 	for name, role := range map[string]cluster.RoleGrant{"ida": officer(hiddenSlot), "ivo": officer(hiddenSlot), "otto": officer("open"), "carl": officer()} {
 		w.people[name] = a.colleague(t, name, role)
 	}
+
 	apply(&fsm.SetPartition{Slot: "open", Uses: fsm.Uses(), Accounts: fsm.AllAccounts})
 	apply(&fsm.SetPartition{Slot: hiddenSlot, Name: "zyxtitle", Uses: fsm.Uses(), Accounts: fsm.AllAccounts})
 	_, err := a.Escrow.CreateMaster(ctx, root, escrow.NewMaster{Slot: "open", Label: "master"})
 	must(err)
-	mine, key := create("open", issuing.NewKey{Label: "ours"}), create(hiddenSlot, issuing.NewKey{Label: "zyxkey", Kind: fsm.UseCA, Escrow: true})
-	doomed, left := create(hiddenSlot, issuing.NewKey{Label: "zyxdoomed"}), create(goneSlot, issuing.NewKey{Label: "zyxleft"})
+	mine := create("open", issuing.NewKey{Label: "ours"})
+	key := create(hiddenSlot, issuing.NewKey{Label: "zyxkey", Kind: fsm.UseCA, Escrow: true})
+	doomed := create(hiddenSlot, issuing.NewKey{Label: "zyxdoomed"})
+	left := create(goneSlot, issuing.NewKey{Label: "zyxleft"})
 	_, err = a.Issuing.Certify(ctx, root, hiddenSlot, key, issuing.Order{Wanted: issuing.Wanted{Use: issuing.ForCA, Name: "zyxsubject", Days: 2}})
 	must(err)
 	must(a.Keys.Destroy(ctx, root, hiddenSlot, doomed, "zyxdoomed", "zyxreason"))
@@ -97,10 +108,12 @@ func newTwoTeams(t *testing.T) twoTeams {
 		_, err = a.Signing.Add(ctx, root, signing.NewClient{Name: name, Slot: hiddenSlot})
 		must(err)
 	}
+
 	must(a.Signing.Revoke(ctx, root, "zyxrevoked"))
 	for name, slots := range map[string][]string{"zyxapp": {hiddenSlot}, "both": {hiddenSlot, "open"}} {
 		apply(&fsm.PutApp{App: fsm.App{Name: name, Slots: slots, Restart: cluster.Restart{Kind: fsm.RestartNone}}})
 	}
+
 	eventually(t, "node2 can receive", func() bool { return a.State().Slots[hiddenSlot].Seats["node2"].Receiver != "" })
 	built := finish(a.Sync.Build(ctx, root, hiddenSlot, []string{"node2"}, key))
 	code, err := a.Backups.NewCode(root, false)
@@ -109,6 +122,7 @@ func newTwoTeams(t *testing.T) twoTeams {
 	_, file, err := a.Backups.Download(ctx, root)
 	must(err)
 	defer file.Close()
+
 	content, err := io.ReadAll(file)
 	must(err)
 	job, _, err := a.Restores.Drill(ctx, root, bytes.NewReader(content), int64(len(content)), code)
@@ -139,6 +153,7 @@ func newTwoTeams(t *testing.T) twoTeams {
 	for _, e := range a.State().Audit {
 		last[e.Object] = e.Seq
 	}
+
 	for _, seq := range last {
 		w.values["seq"] = append(w.values["seq"], strconv.FormatUint(seq, 10))
 	}
@@ -163,6 +178,7 @@ func (w twoTeams) paths(pattern string) []string {
 		}
 		list = longer
 	}
+
 	return list
 }
 
@@ -180,11 +196,13 @@ func (p probe) ask(pattern, method, path, body string, header ...string) {
 	if r.status == http.StatusInternalServerError {
 		p.b.t.Errorf("%s %s: an internal error", method, path)
 	}
+
 	about := func(secret string) bool { return strings.Contains(path+body, secret) }
-	if own := !strings.Contains(pattern, ":") || strings.HasPrefix(pattern, "/slots/:") && !strings.Contains(pattern, "/:key"); own &&
+	if own := !strings.Contains(pattern, ":") || (strings.HasPrefix(pattern, "/slots/:") && !strings.Contains(pattern, "/:key")); own &&
 		r.status == http.StatusNotFound && strings.Contains(r.body, "isolated") && !slices.ContainsFunc(p.secrets, about) {
 		p.b.t.Errorf("%s %s is hidden, although it names nothing isolated", method, path)
 	}
+
 	answer := r.body + r.location() + r.header.Get("Content-Disposition")
 	for _, secret := range p.secrets {
 		if at := strings.Index(answer, secret); at >= 0 && !about(secret) {
@@ -209,6 +227,7 @@ func (p probe) pages(write bool) {
 		if (r.Method != get) != write || slices.Contains([]string{"/coverage/events", "/logout", "/backups/file"}, r.Path) {
 			continue
 		}
+
 		for _, path := range p.paths(r.Path) {
 			for _, via := range []string{"", "/on/node2"} {
 				switch {
@@ -234,6 +253,7 @@ func (p probe) operations(t *testing.T, token string, write bool) {
 		} else if (op.Method != get) != write || op.Path == "/backups/file" {
 			continue
 		}
+
 		var body []byte
 		if op.Consumes == api.JSON {
 			example, err := json.Marshal(op.Example)
@@ -242,6 +262,7 @@ func (p probe) operations(t *testing.T, token string, write bool) {
 			}
 			body = bytes.ReplaceAll(example, []byte("payments"), []byte(hiddenSlot))
 		}
+
 		for _, path := range p.paths(op.Path) {
 			for _, query := range queries(op.Path) {
 				if query == "" || op.Method == get {
@@ -265,6 +286,7 @@ func TestIsolatedSlot(t *testing.T) {
 		}
 		return secret
 	}
+
 	run := func(name string, calls func(probe)) map[string]string {
 		p := probe{w, w.people[name], map[string]string{}}
 		calls(p)
@@ -278,6 +300,7 @@ func TestIsolatedSlot(t *testing.T) {
 			t.Errorf("a security officer does not find %s on pages or in the API, so its absence proves nothing", secret)
 		}
 	}
+
 	w.people["ida"].get("/search?q="+hiddenPrefix).wants(t, http.StatusOK, "zyxkey")
 	w.people["otto"].get("/keys").wants(t, http.StatusOK, "ours")
 	w.people["otto"].get("/slots/open").wants(t, http.StatusOK, "both")
@@ -285,18 +308,23 @@ func TestIsolatedSlot(t *testing.T) {
 	w.people["otto"].get("/audit?text=ours").wants(t, http.StatusOK, "Key created")
 	w.people[testAccount].get("/slots/"+goneSlot+"/forget").wants(t, http.StatusOK, "Isolated")
 	w.people["otto"].get("/people/ida").wants(t, http.StatusOK, "(isolated)")
+
 	for _, name := range []string{"otto", "carl"} {
 		for _, path := range []string{"/slots/%", "/slots/%/activate", "/keys?slot=%", "/signing-clients/%"} {
 			hidden := map[bool]string{true: "zyxclient", false: hiddenSlot}[strings.HasPrefix(path, "/signing")]
-			guessed, wrong := w.people[name].get(strings.Replace(path, "%", hidden, 1)), w.people[name].get(strings.Replace(path, "%", "nothing", 1))
+			guessed := w.people[name].get(strings.Replace(path, "%", hidden, 1))
+			wrong := w.people[name].get(strings.Replace(path, "%", "nothing", 1))
 			guessed.wants(t, http.StatusNotFound, "isolated")
 			wrong.wants(t, http.StatusNotFound, "isolated")
 		}
 	}
-	all, theirs := a.web.console.Situations.Look(a.Member), a.web.console.Situations.Look(a.For(fsm.Actor{Kind: fsm.ByAccount, Name: "otto"}))
+
+	all := a.web.console.Situations.Look(a.Member)
+	theirs := a.web.console.Situations.Look(a.For(fsm.Actor{Kind: fsm.ByAccount, Name: "otto"}))
 	if theirs.Summary.Keys != 2 || len(theirs.Slots) != 1 {
 		t.Errorf("the other team counts %d keys in %d slots, want its 2 in 1", theirs.Summary.Keys, len(theirs.Slots))
 	}
+
 	for _, p := range theirs.Problems() {
 		if !slices.ContainsFunc(all.Problems(), func(other situation.Problem) bool { return other.Kind == p.Kind }) {
 			t.Errorf("only the other team has the problem: %s", p.Text)
@@ -309,6 +337,7 @@ func TestIsolatedSlot(t *testing.T) {
 	for secret, where := range run(testAccount, func(p probe) { p.operations(t, limited, reads) }) {
 		t.Errorf("a token for the other slot finds %s:%.1500s", secret, where)
 	}
+
 	tokens := map[string]string{"otto": token("otto"), "carl": token("carl")}
 	w.people["otto"].do(post, api.Prefix+api.DryRunPrefix+"/slots/open/remove", strings.NewReader(`{"confirm":true}`),
 		"Content-Type", api.JSON, "Authorization", "Bearer "+tokens["otto"]).has(t, `"action"`)
@@ -318,9 +347,11 @@ func TestIsolatedSlot(t *testing.T) {
 	if err := json.Unmarshal([]byte(body), &trust); err != nil || trust.Trusting != "node2" || trust.Lacks != 0 || whole.Lacks == 0 {
 		t.Errorf("node2 lacks %d isolated keys, which the other team must not count: %s", whole.Lacks, body)
 	}
+
 	for _, mode := range []bool{reads, writes} {
 		if mode == writes { // or the officers would remove their own slot, and with it their roles
-			w.values["label"], w.values["slot"] = []string{hiddenSlot}, []string{hiddenSlot}
+			w.values["label"] = []string{hiddenSlot}
+			w.values["slot"] = []string{hiddenSlot}
 		}
 		for _, name := range []string{"otto", "carl"} {
 			for secret, where := range run(name, func(p probe) { p.pages(mode); p.operations(t, tokens[name], mode) }) {
@@ -344,26 +375,31 @@ func TestIsolatedSlot(t *testing.T) {
 // wantsNoDecisionByWording replaces the details of all audit entries, and expects the same view, history and search results.
 func (w twoTeams) wantsNoDecisionByWording(t *testing.T) {
 	t.Helper()
-	state, key := w.nodes[0].State(), &coverage.KeyCoverage{Slot: hiddenSlot, Key: coverage.KeyName{Fingerprint: w.values["key"][0]}}
+	state := w.nodes[0].State()
+	key := &coverage.KeyCoverage{Slot: hiddenSlot, Key: coverage.KeyName{Fingerprint: w.values["key"][0]}}
 	shown := func(s *cluster.State) (numbers []uint64) {
 		for _, e := range new(cluster.Views).For(s, fsm.Actor{Kind: fsm.ByAccount, Name: "otto"}).Audit {
 			numbers = append(numbers, e.Seq)
 		}
 		return numbers
 	}
+
 	history := keylist.History(state, key, 50)
 	if !slices.ContainsFunc(history, func(e keylist.Event) bool { return e.What == "Key created on node1" }) {
 		t.Errorf("the history lacks the creation: %+v", history)
 	}
+
 	for _, detail := range []string{"other words", "slot " + hiddenSlot + ", key (" + key.Key.Fingerprint + ")"} {
 		s := *state
 		s.Audit = slices.Clone(s.Audit)
 		for i := range s.Audit {
 			s.Audit[i].Detail = detail
 		}
+
 		if !slices.Equal(shown(&s), shown(state)) || !slices.Equal(keylist.History(&s, key, 50), history) {
 			t.Errorf("with the detail %q, other entries are shown, or the key has another history", detail)
 		}
+
 		search := auditlog.Filter{Text: "zyxkey"}.In(&s)
 		for _, act := range []string{"key.create", "certificate.issue", "sync.build", "package.record", "approval.request"} {
 			if !slices.ContainsFunc(s.Audit, func(e fsm.Entry) bool { return e.Act == act && search.Matches(e, "") }) {

@@ -20,14 +20,17 @@ import (
 // application that waits for one of its applications, and a backup that lacks its keys.
 func TestTextsAboutIsolatedSlot(t *testing.T) {
 	t.Parallel()
-	nas, ctx := t.TempDir(), t.Context()
+	nas := t.TempDir()
+	ctx := t.Context()
 	a := newCluster(t, 1, func(c *node.Config) { c.Backups = []backups.Target{{Name: "nas", Directory: nas}} })[0]
+
 	must := func(_ any, err error) {
 		t.Helper()
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	a.administrator(t)
 	a.slot(t, "open", fsm.Generated)
 	a.slot(t, "former", fsm.Manual)
@@ -41,6 +44,7 @@ func TestTextsAboutIsolatedSlot(t *testing.T) {
 		app.Restart.Kind = fsm.RestartNone
 		must(a.Cluster.Apply(ctx, &fsm.PutApp{App: app}, root))
 	}
+
 	code, err := a.Backups.NewCode(root, false)
 	must(code, err)
 	must(nil, a.Backups.ConfirmCode(ctx, root, code))
@@ -57,6 +61,7 @@ func TestTextsAboutIsolatedSlot(t *testing.T) {
 				t.Errorf("the other team gets status %d with %.200q", r.status, r.body[max(0, at-100):])
 			}
 		}
+
 		check(b.get("/slots"), "now in slot")
 		check(b.get("/applications/shop"), "zyxapp")
 		check(b.follow(b.post("/backups")), "1 key of slot "+hiddenSlot)

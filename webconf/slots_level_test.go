@@ -30,10 +30,12 @@ func TestSecurityLevel(t *testing.T) {
 	if _, err := one.Cluster.Apply(t.Context(), &fsm.PutSeat{Slot: "hard", Seat: seat}, root); err != nil {
 		t.Fatal(err)
 	}
+
 	anna.get("/slots/hard/level").wants(t, http.StatusOK, "Not set", "Set security level")
 	if strings.Contains(anna.get("/slots/hard").body, "through software") {
 		t.Error("a token without a level has the notice about software")
 	}
+
 	anna.post("/slots/hard/level", "node", "node1", "level", "high").wants(t, http.StatusUnprocessableEntity, "Choose a security level.")
 	anna.follow(anna.post("/slots/hard/level", "node", "node1", "level", "3")).wants(t, http.StatusOK, "The security level of the token on node1 has been changed.")
 	anna.get("/slots/hard/level").wants(t, http.StatusOK, "node1 3: HSM with FIPS 140-2 level 2")

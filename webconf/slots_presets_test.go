@@ -46,12 +46,14 @@ func TestRootAndIssuingCA(t *testing.T) {
 	w.click("Offline root")
 	w.sees("main", "This is final", "never be kept in escrow")
 	w.inspect("ca-slot-proposed")
+
 	for _, mode := range []string{fsm.Generated, fsm.Manual} { // while the settings are folded
 		evaluate[bool](c, `document.querySelector("[name=mode][value=`+mode+`]").checked = true`)
 		if shown := strings.Contains(w.text("main"), "Proposed settings"); shown != (mode == fsm.Manual) {
 			t.Errorf("in %s mode, the proposal is shown: %v", mode, shown)
 		}
 	}
+
 	createCA := func(name string) {
 		w.click("Create key", "key-label", name)
 		w.click("Continue", "certify-common_name", name)
@@ -59,6 +61,7 @@ func TestRootAndIssuingCA(t *testing.T) {
 		w.sees("main", "Issued by CN=root")
 		w.inspect("ca-" + name)
 	}
+
 	w.click("Create slot", "slot-label", "RootCA", "slot-code", testCode, "slot-again", testCode)
 	createCA("root")
 	w.click("Create issuing CA")
@@ -83,6 +86,7 @@ func TestRootAndIssuingCA(t *testing.T) {
 			t.Errorf("the page of %s has %d words before anything is unfolded", label, words)
 		}
 	}
+
 	w.inspect("ca-slot")
 }
 
@@ -90,6 +94,7 @@ func TestSlotForm(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
+
 	b := a.loggedIn(t)
 	create := func(b *browser, page reply, fields ...string) reply {
 		t.Helper()
@@ -99,6 +104,7 @@ func TestSlotForm(t *testing.T) {
 		}
 		return b.submit(f)
 	}
+
 	has := func(label, want string) {
 		t.Helper()
 		s := a.State().Slots[label]
@@ -106,6 +112,7 @@ func TestSlotForm(t *testing.T) {
 			t.Errorf("%s is %q in the domain %q, want %q in none", label, got, s.Domain.ID, want)
 		}
 	}
+
 	early := b.get("/new-slot?for=offline-root")
 	early.wants(t, http.StatusOK, "needs a recovery code first", "These tokens can never get one")
 	create(b, early, "label", "root")

@@ -82,6 +82,7 @@ func TestReportProblems(t *testing.T) {
 		s.Health.Overdue = list
 		v.Seen[name] = s
 	}
+
 	late("node1", acts.Overdue{What: acts.DueKeys, Name: "CA", Why: "CKR_DEVICE_ERROR", Cause: acts.CauseHSM}, acts.Overdue{What: acts.DueKeys, Name: "TLS", Why: "CKR_DEVICE_ERROR", Cause: acts.CauseHSM},
 		acts.Overdue{What: acts.DueSlot, Name: "CA", Why: "nobody leads", Cause: acts.CauseMajority})
 	late("node2", acts.Overdue{What: acts.DueKeys, Name: "CA", Why: "key type is too long", Cause: acts.CauseCluster},
@@ -96,9 +97,11 @@ func TestReportProblems(t *testing.T) {
 	if strings.Join(said, "\n") != strings.Join(want, "\n") {
 		t.Errorf("it says\n%s\nwant\n%s", strings.Join(said, "\n"), strings.Join(want, "\n"))
 	}
+
 	if p := v.Problems()[0]; !strings.Contains(p.Remedy, "The problem started 3 min ago") || !strings.Contains(p.Remedy, "Check that the HSM is connected") {
 		t.Errorf("what to do: %s", p.Remedy)
 	}
+
 	v.Status.Quorum = false // of which this node says more than that nothing can be told
 	if said, _ := saidOf(v); len(said) != 3 || !strings.Contains(said[0], "cannot reach a majority") {
 		t.Errorf("without a majority it says\n%s", strings.Join(said, "\n"))

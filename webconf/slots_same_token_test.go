@@ -18,11 +18,14 @@ import (
 // together has node1 and node2 see the same tokens, which alone hold all keys.
 func together(v *situation.Situation) *situation.Situation {
 	for i := range v.Slots {
-		v.Slots[i].Same, v.Slots[i].Mode = fsm.ListOf("node2"), fsm.Manual
+		v.Slots[i].Same = fsm.ListOf("node2")
+		v.Slots[i].Mode = fsm.Manual
 	}
 	for i := range v.Coverage {
 		k := &v.Coverage[i]
-		k.Holders, k.Same, k.Alone = []string{"node1", "node2"}, [][]string{{"node1", "node2"}}, true
+		k.Holders = []string{"node1", "node2"}
+		k.Same = [][]string{{"node1", "node2"}}
+		k.Alone = true
 		k.Nodes["node3"] = coverage.Missing
 	}
 	v.Summary = coverage.Summarize(v.Coverage)
@@ -35,10 +38,12 @@ func TestOneToken(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	views, err := newViews(files)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	v := together(pagetest.PlainSituation(3, 1, 2))
 	cloud := together(pagetest.PlainSituation(3, 1, 1))
 	watched := cloud.State.Slots["Slot01"]
@@ -46,8 +51,10 @@ func TestOneToken(t *testing.T) {
 	cloud.State.Slots["Slot01"], cloud.Coverage[0].Device, cloud.Coverage[0].Hidden = watched, true, true
 	conflict := conflictPages(v, "pair")[0]
 	pair := conflict.Data.(keypages.ConflictView)
-	pair.Same, pair.Mine.Holders = []string{"node2"}, []string{"node1", "node2"}
+	pair.Same = []string{"node2"}
+	pair.Mine.Holders = []string{"node1", "node2"}
 	conflict.Data = pair
+
 	escrowed := keypages.NewKeyView(v, coverage.KeyDetails{KeyCoverage: v.Coverage[0]})
 	escrowed.BackedUp.Escrow = true
 	for _, c := range []struct {
@@ -74,15 +81,18 @@ func TestOneToken(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		for _, text := range c.says {
 			if !strings.Contains(string(html), text) {
 				t.Errorf("the page %s does not say: %s", c.page.Name, text)
 			}
 		}
+
 		if strings.Contains(string(html), "Any one node can fail") {
 			t.Errorf("the page %s says that no key can be lost", c.page.Name)
 		}
 	}
+
 	if said := fmt.Sprint(v.AloneProblems()); !strings.Contains(said, "the token that node1 and node2 see") || !strings.Contains(said, "Copy them to a node with another HSM") {
 		t.Errorf("the alert is %s", said)
 	}

@@ -20,12 +20,14 @@ import (
 func (a *appliance) legacy(t testing.TB, label string) *hsm.Token {
 	t.Helper()
 	cfg := a.soft
-	cfg.Name, cfg.Lock = "application", filepath.Join(t.TempDir(), "lock")
+	cfg.Name = "application"
+	cfg.Lock = filepath.Join(t.TempDir(), "lock")
 	other := hsmtest.Start(t, cfg)
 	made, err := other.InitToken(t.Context(), label, []byte("officer-0123"), []byte(testCode))
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	token := other.Token(made.Serial)
 	if err := token.Login(t.Context(), []byte(testCode), false); err != nil {
 		t.Fatal(err)
@@ -61,15 +63,18 @@ func TestTakeToken(t *testing.T) {
 	if !checked(form, "mode", fsm.Manual) || !checked(form, "sync", fsm.ByHand) {
 		t.Errorf("the form does not propose to leave things as they are: %s", form.body)
 	}
+
 	fields := func(mode, code string, more ...string) []string {
 		return append([]string{"label", "legacy", "serial", token.Serial, "module", "softhsm", "sync", "manual", "mode", mode, "present", code}, more...)
 	}
+
 	b.post("/new-slot", fields("manual", "wrong code")...).wants(t, http.StatusUnprocessableEntity, "is wrong; it was tried once")
 	refused := b.post("/new-slot", fields("generated", testCode)...)
 	refused.wants(t, http.StatusUnprocessableEntity, "would be replaced by a generated one")
 	if !strings.Contains(refused.body, `href="#slot-replace_code"`) {
 		t.Error("the error does not lead to the box")
 	}
+
 	b.follow(b.post("/new-slot", fields("manual", testCode)...)).wants(t, http.StatusOK, "Slot legacy is ready on node1.", "It holds 1 key. Other nodes get these keys only if somebody releases or copies them", token.Serial)
 	if err := token.TryCode(t.Context(), []byte(testCode)); err != nil {
 		t.Errorf("the program that uses the token is locked out: %v", err)
@@ -95,15 +100,18 @@ func TestRemovedSlotPages(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
-	alice, carl := a.loggedIn(t), a.colleague(t, "carl", cluster.RoleGrant{Role: fsm.CryptoOfficer})
+	alice := a.loggedIn(t)
+	carl := a.colleague(t, "carl", cluster.RoleGrant{Role: fsm.CryptoOfficer})
 	a.slot(t, "ca", fsm.Generated)
 	if _, err := a.Issuing.Create(t.Context(), root, "ca", issuing.NewKey{Label: "root"}); err != nil {
 		t.Fatal(err)
 	}
+
 	a.sees(t, 1)
 	if err := a.Sync.SetPolicy(t.Context(), root, "ca", cluster.SyncPolicy{Mode: fsm.OnApproval}, nil); err != nil {
 		t.Fatal(err)
 	}
+
 	alice.follow(alice.post("/slots/ca/uses", "version", "0", "use", "new-ca", "accounts", "selected", "account", "carl")).wants(t, http.StatusOK, "has been saved")
 	const guards = "generated mode, purposes (new-ca), accounts (carl) and synchronization (approval)"
 	remove := func() {
@@ -111,6 +119,7 @@ func TestRemovedSlotPages(t *testing.T) {
 		carl.follow(carl.post("/slots/ca/remove", "confirm", "yes")).wants(t, http.StatusOK, "Removed slots and tokens", "Purposes: new CA keys",
 			"Accounts: carl", "1 key", "Take back")
 	}
+
 	carl.get("/slots/ca/remove").wants(t, http.StatusOK, "The cluster remembers these protections", guards)
 	remove()
 	form := carl.get("/new-slot?label=ca")
@@ -118,6 +127,7 @@ func TestRemovedSlotPages(t *testing.T) {
 	if !checked(form, "mode", fsm.Generated) {
 		t.Error("the form proposes another mode than the token had")
 	}
+
 	// A form that was opened without a label proposes automatic synchronization.
 	carl.follow(carl.post("/new-slot", "label", "ca", "mode", "generated", "sync", "automatic")).wants(t, http.StatusOK, "Its protections are now "+guards)
 
@@ -140,25 +150,30 @@ func TestSlotsOfPeopleInABrowser(t *testing.T) {
 	t.Parallel()
 	c := newChromium(t)
 	nodes := newCluster(t, 2)
-	one, two := nodes[0], nodes[1]
+	one := nodes[0]
+	two := nodes[1]
 	one.administrator(t)
 	token := one.legacy(t, "LegacyCA")
 	two.slot(t, "LegacyCA", fsm.Manual)
 	if err := two.Sync.SetPolicy(t.Context(), root, "LegacyCA", cluster.SyncPolicy{Mode: fsm.Automatic}, nil); err != nil {
 		t.Fatal(err)
 	}
+
 	one.slot(t, "Signing", fsm.Manual)
 	eventually(t, "both nodes know the slots", func() bool {
 		return len(two.State().Slots) == 2 && len(one.State().Slots) == 2 && one.State().Slots["LegacyCA"].Sync.ByItself()
 	})
+
 	if err := two.Slots.Create(t.Context(), root, slots.NewSlot{Label: "Signing", Mode: fsm.Generated, OpenAlone: true}); err != nil {
 		t.Fatal(err)
 	}
+
 	generate(t, one.application(t, "Signing"), ecKey("signer"))
 	one.sees(t, 1)
 	archive := one.legacy(t, "Archive") // in no slot of any node
 	b := one.loggedIn(t)
-	link, alone := takeLink(t, b, token.Serial), takeLink(t, b, archive.Serial)
+	link := takeLink(t, b, token.Serial)
+	alone := takeLink(t, b, archive.Serial)
 
 	c.do(chromedp.EmulateViewport(1440, 900), chromedp.Navigate(one.site.URL+link), chromedp.WaitVisible(chromedp.ID("login-name")),
 		chromedp.SendKeys(chromedp.ID("login-name"), testAccount), chromedp.SendKeys(chromedp.ID("login-password"), testPassword),
@@ -169,6 +184,7 @@ func TestSlotsOfPeopleInABrowser(t *testing.T) {
 	if shown("slot-replace_code") || !shown("slot-send_keys") {
 		t.Error("with the code that stays, a box is shown for its replacement, or none for keys that go")
 	}
+
 	c.tour([]seen{
 		{"take", one.site.URL + link, func(c *chromium) {
 			c.do(chromedp.Click(chromedp.CSS(`input[name="mode"][value="generated"]`)), chromedp.WaitVisible(chromedp.ID("slot-replace_code")))
@@ -176,6 +192,7 @@ func TestSlotsOfPeopleInABrowser(t *testing.T) {
 		at(one, "take-new", alone), at(one, "slots-differ", "/slots"),
 		at(one, "slot-differs", "/slots/Signing"), at(one, "slot-mode", "/slots/Signing/mode"), at(one, "slot-remove", "/slots/Signing/remove?on=node1&on=node2"),
 	}, []look{{"light", 1440, allRules}, {"dark", 1440, colorRules}, {"light", 390, allRules}})
+
 	c.do(chromedp.Navigate(one.site.URL+"/slots/Signing"), chromedp.Click(chromedp.ID("remove")), chromedp.Click(chromedp.CSS(`[name="on"][value="node1"]`)),
 		chromedp.Click(chromedp.CSS("main .form .btn.primary")), chromedp.Click(chromedp.ID("remove-confirm")), chromedp.Click(chromedp.CSS("main .btn.danger")), chromedp.WaitVisible(chromedp.CSS(".banner.ok")))
 	if text := evaluate[string](c, `document.querySelector("main").innerText`); !strings.Contains(text, "Signing was removed from node1") {

@@ -37,6 +37,7 @@ func slotPages(v *situation.Situation, text string) []base.Page {
 		{Name: "protection", Title: "Protection", Nav: "/hsm", Data: nodepages.NewProtectionView(v, nodekey.Sealing{Protector: fsm.ByFile, Where: text, Risk: text}, nodekey.SealConfig{})},
 		{Name: "protection", Title: "Protection", Nav: "/hsm", Form: failed("protect", text), Data: nodepages.NewProtectionView(v, nodekey.Sealing{Protector: fsm.ByTPM, Where: text, Risk: text}, nodekey.SealConfig{TPM: text, PassphraseFile: text})},
 	}
+
 	nodes := base.NewNodeChoice(v, "slot", func(node string) base.NodeOffer { return slotpages.OfferNewSlot(v, "Slot01", node) })
 	for _, serial := range []string{"", "0123"} {
 		for _, f := range []*base.Form{base.NewForm("slot", map[string]string{"label": "Slot01"}), failed("slot", text)} {
@@ -44,6 +45,7 @@ func slotPages(v *situation.Situation, text string) []base.Page {
 			list = append(list, base.Page{Name: "newslot", Title: "New slot", Nav: "/slots", Form: f, Data: slotpages.NewSlotFormView(v, f, nodes, []string{"softhsm", "luna"}, slots.Return{})})
 		}
 	}
+
 	f := failed("slot", text) // a token with keys is taken into a slot that people guard elsewhere
 	f.Errors = append(f.Errors, base.FieldError{Field: "replace_code", Text: text}, base.FieldError{Field: "open_alone", Text: text}, base.FieldError{Field: "send_keys", Text: text})
 	list = append(list, base.Page{Name: "newslot", Title: "New slot", Nav: "/slots", Form: f, Data: slotpages.SlotFormView{Serial: text, Module: text, Guards: []string{"node2"},
@@ -70,6 +72,7 @@ func slotPages(v *situation.Situation, text string) []base.Page {
 			list = append(list, data.Page(nil))
 		}
 	}
+
 	return append(list, custodyPages(v)...)
 }
 
@@ -118,6 +121,7 @@ func custodyPages(v *situation.Situation) []base.Page {
 			break
 		}
 	}
+
 	for _, account := range []string{"alice", "nobody"} {
 		for _, f := range []*base.Form{base.NewForm("open", nil), failed("open", pagetest.Evil)} {
 			data := slotpages.NewActivateView(v, account)
@@ -135,23 +139,33 @@ func TestSlotStates(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	views, err := newViews(files)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	change := func(v *situation.Situation, node string, f func(*cluster.Seat)) {
 		seat := v.State.Slots["Slot01"].Seats[node]
 		f(&seat)
 		v.State.Slots["Slot01"].Seats[node] = seat
 	}
-	healthy, mixed, large := pagetest.PlainSituation(3, 1, 1), pagetest.PlainSituation(5, 1, 1), pagetest.PlainSituation(100, 1, 1)
-	change(mixed, "node2", func(s *cluster.Seat) { s.Mode, s.State = fsm.Manual, fsm.Down })
+
+	healthy := pagetest.PlainSituation(3, 1, 1)
+	mixed := pagetest.PlainSituation(5, 1, 1)
+	large := pagetest.PlainSituation(100, 1, 1)
+	change(mixed, "node2", func(s *cluster.Seat) {
+		s.Mode = fsm.Manual
+		s.State = fsm.Down
+	})
+
 	change(mixed, "node5", func(s *cluster.Seat) { s.CodeRefused = true })
 	mixed.Seen["node3"] = acts.Seen{}
 	delete(mixed.State.Slots["Slot01"].Seats, "node4")
 	mixed.State.Apps["ejbca"] = fsm.App{Name: "ejbca", Slots: []string{"Slot01"}, Nodes: []string{"node2"}}
 	healthy.State.Apps["web"] = fsm.App{Name: "web", Slots: []string{"Slot01"}, Delivery: fsm.Delivery{Kind: fsm.DeliverFile}}
 	change(large, "node99", func(s *cluster.Seat) { s.State = fsm.Broken })
+
 	for _, c := range []struct {
 		v           *situation.Situation
 		page        base.Page
@@ -176,6 +190,7 @@ func TestSlotStates(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		r := reply{status: http.StatusOK, body: string(html)}
 		r.wants(t, http.StatusOK, c.says...)
 		for _, text := range c.never {
@@ -183,6 +198,7 @@ func TestSlotStates(t *testing.T) {
 				t.Errorf("%s says %q", c.page.Title, text)
 			}
 		}
+
 		if got := strings.Join(selectedNodes(r), " "); got != c.selects {
 			t.Errorf("%s selects %q, want %q", c.page.Title, got, c.selects)
 		}
@@ -205,10 +221,12 @@ func selectedNodes(r reply) (names []string) {
 func TestSlotOnAllNodes(t *testing.T) {
 	t.Parallel()
 	nodes := newCluster(t, 2)
-	one, two := nodes[0], nodes[1]
+	one := nodes[0]
+	two := nodes[1]
 	one.administrator(t)
 	b := one.loggedIn(t)
 	const slot = "/slots/ca"
+
 	send := func(form, page string, fields ...string) reply {
 		t.Helper()
 		var on []string
@@ -216,6 +234,7 @@ func TestSlotOnAllNodes(t *testing.T) {
 		action, _, _ := strings.Cut(page, "?")
 		return b.follow(b.post(action, selecting(form, page, strings.Join(on, " "), fields...)...))
 	}
+
 	const done = " node1 and node2. "
 	send("slot", "/new-slot", "label", "ca", "mode", fsm.Generated, "sync", fsm.Automatic).wants(t, http.StatusOK, done)
 	if _, err := one.Issuing.Create(t.Context(), root, "ca", issuing.NewKey{Label: "root"}); err != nil {
@@ -241,11 +260,14 @@ func TestSlotOnAllNodes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	cfg := two.soft
-	cfg.Name, cfg.Lock = "application", filepath.Join(t.TempDir(), "lock")
+	cfg.Name = "application"
+	cfg.Lock = filepath.Join(t.TempDir(), "lock")
 	if err := hsmtest.Start(t, cfg).Token(here.Serial).SetCode(t.Context(), []byte("another code"), []byte(testCode)); err != nil {
 		t.Fatal(err)
 	}
+
 	b.post("/on/node2"+slot+"/try").wants(t, http.StatusUnprocessableEntity)
 	eventually(t, "node1 offers the repair", func() bool { return strings.Contains(b.get(slot).text(), "Repair : token on node2") })
 	b.post("/on/node2"+slot+"/try", "retry", "yes").wants(t, http.StatusUnprocessableEntity, "still refuses the stored code", "Try stored code again")

@@ -34,6 +34,7 @@ func TestSlotUses(t *testing.T) {
 	if strings.Contains(page.body, "OCSP responder") {
 		t.Error("another use is offered")
 	}
+
 	if page := carl.get("/slots/ca"); strings.Contains(page.body, "/slots/ca/new-key") {
 		t.Error("carl is offered to create keys")
 	}
@@ -46,6 +47,7 @@ func TestSlotUses(t *testing.T) {
 	} {
 		anna.post("/slots/ca/uses", values...).wants(t, http.StatusUnprocessableEntity, text)
 	}
+
 	late := anna.post("/slots/ca/uses", "version", "0", "name", "mine", "accounts", "all")
 	late.wants(t, http.StatusConflict, "was changed by anna in the meantime")
 	if !strings.Contains(late.body, `value="=&#34;Süd&#34;, Köln"`) {

@@ -19,11 +19,13 @@ func TestStartWithToken(t *testing.T) {
 		c.Modules = append(c.Modules, node.ModuleConfig{Name: device.Name, Path: cfg.Path, Env: cfg.Env})
 		c.AdminModule = device.Name
 	})
+
 	b := withCode(t, a, n)
 	b.get("/found").wants(t, http.StatusOK, "Only the HSM’s own tools can create tokens")
 	found := func(token, code string) reply {
 		return b.post("/found", "cluster", "PKI", "name", testAccount, "password", testPassword, "again", testPassword, "admin_token", token, "admin_code", code)
 	}
+
 	found("none", device.Code).wants(t, http.StatusUnprocessableEntity, "shows no token with the label or serial number")
 	found("identity", "").wants(t, http.StatusUnprocessableEntity, "Enter the authentication code of token")
 	found("identity", "wrong code").wants(t, http.StatusUnprocessableEntity, "it was tried once")
@@ -40,10 +42,12 @@ func TestRequestWithToken(t *testing.T) {
 		c.Modules = append(c.Modules, node.ModuleConfig{Name: device.Name, Path: cfg.Path, Env: cfg.Env})
 		c.AdminModule = device.Name
 	})
+
 	s := newSocket(t, a.web)
 	var request map[string]string
 	ask := map[string]any{"admin_token": "identity", "admin_code": []byte(device.Code)}
-	if s.ask(post, "/identity/request", ask, http.StatusOK, &request); !strings.Contains(request["request"], "BEGIN CERTIFICATE REQUEST") {
+	s.ask(post, "/identity/request", ask, http.StatusOK, &request)
+	if !strings.Contains(request["request"], "BEGIN CERTIFICATE REQUEST") {
 		t.Errorf("the request: %v", request)
 	}
 }

@@ -34,22 +34,28 @@ func packagePages(v *situation.Situation, text string) []base.Page {
 	for i := range 4812 {
 		many.Keys = append(many.Keys, coverage.PlannedKey{Key: coverage.KeyName{Label: fmt.Sprintf("tls-%04d", i), Type: "EC P-256", ID: fmt.Sprintf("%08x", i), Fingerprint: fmt.Sprintf("%064x", i)}, For: []string{"node2"}})
 	}
+
 	plans = append(plans, plans[2], &many)
 	offered := here
 	offered.Offers = []situation.SlotCopies{{Slot: text, Offer: situation.Offer{From: "node1", To: []string{"node2"}, Keys: 1}}, {Slot: "b", Offer: situation.Offer{From: "node2", To: []string{"a", "b", "c", "d", "e"}, Keys: 9}}}
 	list := []base.Page{keypages.SyncPageOf(offered, nil), keypages.SyncPageOf(here, failed("upload", text)), keypages.SyncPageOf(keypages.NewSyncView(v, nil, listing.Request{}, true), nil),
 		keypages.NewPackagePage(keypages.NewPackageForm{Slot: text, Problem: text, Elsewhere: []string{"node2"}}, nil)}
+
 	for i, plan := range plans[1:] {
 		s := keypages.NewPackageForm{Slot: text, Auto: i == 0, Later: []*coverage.Plan{nil, plan, nil, &many}[i]}
 		s.SetPlan(*plan, []string{"", "no such key", "", ""}[i])
 		list = append(list, keypages.NewPackagePage(s, nil), keypages.NewPackagePage(s, failed("make", text)), keypages.NewPackagePage(s, failed("certificates", text)))
 	}
+
 	rows := coverage.Packages(v.State, nil, v.Node, v.Now, coverage.PackageFilter{})
 	for i, state := range coverage.PackageStates() { // one in each state, also in those that the others are not in
 		one := here.Packages.Rows[0]
-		one.State, one.Detail, one.Auto = state, text, i%2 == 0
+		one.State = state
+		one.Detail = text
+		one.Auto = i%2 == 0
 		rows = slices.Insert(rows, 0, one)
 	}
+
 	list = append(list, keypages.PackagesPageOf(v, coverage.PackageFilter{}, keypages.PackageList(listing.Request{}, rows)),
 		keypages.PackagesPageOf(v, coverage.PackageFilter{Slot: text, State: coverage.PackageExpired}, keypages.PackageList(listing.Request{}, nil)))
 	for _, row := range here.Packages.Rows[:min(3, len(here.Packages.Rows))] {
@@ -58,17 +64,28 @@ func packagePages(v *situation.Situation, text string) []base.Page {
 			r.Unkept = text
 			p.Receipts = append(p.Receipts, keypages.VerifiedReceipt{PackageOn: r, Verified: true, Proved: 1, Total: 2}, keypages.VerifiedReceipt{PackageOn: r, Problem: text})
 		}
+
 		closed := p
-		closed.Inspection, closed.SlotClosed = &keysync.Inspection{Verified: true}, true
+		closed.Inspection = &keysync.Inspection{Verified: true}
+		closed.SlotClosed = true
 		closed.Preview = &keysync.Preview{Keys: []keysync.PreviewKey{{Key: coverage.KeyName{Label: text, ID: "01"}, Action: keysync.ActionImport, Usage: text}, {Action: keysync.ActionSkip}, {Action: keysync.ActionConflict, Why: text}, {Action: keysync.ActionRefuse, Why: text}},
 			New: 1, There: 1, Conflict: 1, Refused: 1, Problem: text, Clock: text, Apps: []string{text, "b"}}
-		open, again := closed, closed
-		preview, before := *closed.Preview, *closed.Preview
-		preview.Problem, preview.Apps = "", nil
-		before.Problem, before.New, before.Imported = "", 0, v.Now
-		certified, certify := closed, before
-		certify.Certificates, certify.Keys = 1, []keysync.PreviewKey{{Key: coverage.KeyName{Label: text, ID: "01"}, Action: keysync.ActionSkip, Why: "1 certificate added to it"}}
-		open.Preview, again.Preview, certified.Preview = &preview, &before, &certify
+		open := closed
+		again := closed
+		preview := *closed.Preview
+		before := *closed.Preview
+		preview.Problem = ""
+		preview.Apps = nil
+		before.Problem = ""
+		before.New = 0
+		before.Imported = v.Now
+		certified := closed
+		certify := before
+		certify.Certificates = 1
+		certify.Keys = []keysync.PreviewKey{{Key: coverage.KeyName{Label: text, ID: "01"}, Action: keysync.ActionSkip, Why: "1 certificate added to it"}}
+		open.Preview = &preview
+		again.Preview = &before
+		certified.Preview = &certify
 		all := keypages.ReceiversView{Row: row, CanImport: true}
 		for _, one := range []keypages.PackageView{p, closed, open, again, certified, {Node: v.Node, Row: row}} {
 			list = append(list, base.Page{Name: "package", Title: "Package", Nav: "/sync", Form: failed("import", text), Data: one})
@@ -76,9 +93,11 @@ func packagePages(v *situation.Situation, text string) []base.Page {
 		}
 		list = append(list, base.Page{Name: "receivers", Title: "Import preview", Nav: "/sync", Data: all})
 	}
+
 	r := receiptOf(text)
 	brought := keypages.NewReceiptView(r, text)
-	brought.Brought, brought.Unkept = "account/"+text, text
+	brought.Brought = "account/" + text
+	brought.Unkept = text
 	return append(list, base.Page{Name: "receipt", Title: "Receipt", Nav: "/sync", Data: keypages.NewReceiptView(r, text)}, base.Page{Name: "receipt", Title: "Receipt", Nav: "/sync", Data: brought})
 }
 
@@ -91,7 +110,9 @@ var (
 func TestCarryWithOneLogin(t *testing.T) {
 	t.Parallel()
 	nodes := newCluster(t, 3)
-	first, second, third := nodes[0], nodes[1], nodes[2]
+	first := nodes[0]
+	second := nodes[1]
+	third := nodes[2]
 	first.administrator(t)
 	second.slot(t, "CA", fsm.Manual)
 	eventually(t, "node3 knows the slot", func() bool { return len(third.State().Slots["CA"].Seats) == 1 })
@@ -103,10 +124,13 @@ func TestCarryWithOneLogin(t *testing.T) {
 		page = b.get("/sync")
 		return strings.Contains(page.text(), "1 key from node2 for node3") && strings.Contains(page.body, `formaction="/on/node3/sync/uploads"`)
 	})
-	offer, fields := offerForm.FindStringSubmatch(page.body), []string{"download", "yes"}
+
+	offer := offerForm.FindStringSubmatch(page.body)
+	fields := []string{"download", "yes"}
 	for _, field := range offerField.FindAllStringSubmatch(offer[2], -1) {
 		fields = append(fields, field[1:]...)
 	}
+
 	address := b.post(offer[1], fields...).location()
 	if strings.HasPrefix(address, "/on/node2/jobs/") { // on a busy machine
 		job, err := second.Jobs.Await(t.Context(), path.Base(address))
@@ -115,10 +139,12 @@ func TestCarryWithOneLogin(t *testing.T) {
 		}
 		address = paths.On("node2", paths.Package(job.Result)+"/file")
 	}
+
 	b.get("/sync/packages").wants(t, http.StatusOK, "Pending on node3")
 	if !strings.Contains(b.get("/sync/packages").body, `href="`+address+`"`) {
 		t.Errorf("the list does not link to %s", address)
 	}
+
 	preview := b.upload("/on/node3/sync/uploads", "package", "x.keyferry", b.get(address).body)
 	b.follow(preview).wants(t, http.StatusOK, "root-ca", "Import 1 key")
 	job := b.post(preview.location() + "/import")
@@ -129,9 +155,11 @@ func TestCarryWithOneLogin(t *testing.T) {
 	if err := third.Slots.Deactivate(t.Context(), root, "CA"); err != nil {
 		t.Fatal(err)
 	}
+
 	eventually(t, "the closed slot is named", func() bool {
 		return strings.Contains(b.get("/backups").text(), "A new backup would lack 1 key. Closed there: CA.")
 	})
+
 	b.get("/backups").wants(t, http.StatusOK, "Download backup of node2") // the only one with the key
 	if name := b.post("/on/node2/backups/file").header.Get("Content-Disposition"); !strings.Contains(name, "-node2-") {
 		t.Errorf("the download is %q", name)
@@ -139,6 +167,7 @@ func TestCarryWithOneLogin(t *testing.T) {
 	if page := b.get("/backups").body; strings.Count(page, `" checked>`) != 3 || !strings.Contains(page, `name="on-form" value="now"`) {
 		t.Errorf("not all nodes are selected for a backup: %s", page)
 	}
+
 	b.follow(b.post("/backups", "on-form", "now", "on-page", "/backups", "on", "node2", "on", "node3")).wants(t, http.StatusOK, "-node2-", "-node3-", "1 key of slot CA")
 	b.follow(b.post("/backups", "on-form", "now", "on-page", "/backups")).wants(t, http.StatusUnprocessableEntity, "Select at least one node")
 	b.get("/on/node2/backups/drills").wants(t, http.StatusOK, "Run a drill on node2")
@@ -174,7 +203,9 @@ func TestCopiesOfASlot(t *testing.T) {
 	} {
 		v := pagetest.PlainSituation(2, 1, 1)
 		k := &v.Coverage[0]
-		k.Nodes, k.Holders = map[string]coverage.Presence{"node1": coverage.Present, "node2": c.second}, []string{"node1"}
+		k.Nodes = map[string]coverage.Presence{"node1": coverage.Present, "node2": c.second}
+
+		k.Holders = []string{"node1"}
 		v.State.Keys = map[string]map[string]fsm.Inventory{k.Slot: {}}
 		for name, seat := range v.State.Slots[k.Slot].Seats {
 			seat.Receiver = "statement"
@@ -185,6 +216,7 @@ func TestCopiesOfASlot(t *testing.T) {
 			}
 			v.State.Keys[k.Slot][name] = report
 		}
+
 		if s := v.Copies()[0]; s.Mark().Word != c.mark || s.Offer.Keys != c.offered {
 			t.Errorf("%+v: %s, %+v", c, s.Mark().Word, s.Offer)
 		}

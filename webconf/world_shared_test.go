@@ -19,6 +19,7 @@ func TestReading(t *testing.T) {
 	a.administrator(t)
 	a.slot(t, "TopSecretSlot", fsm.Manual)
 	eventually(t, "the slot is set up", func() bool { return a.State().Slots["TopSecretSlot"].Seats["node1"].Receiver != "" })
+
 	for _, c := range []struct {
 		name string
 		test func(*testing.T, *appliance)

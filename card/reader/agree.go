@@ -18,6 +18,7 @@ func (r *Reader) Answer(c Card, k Key, pin []byte, asked card.Asked, next func()
 	if err := c.CheckFor(k, asked); err != nil {
 		return "", err
 	}
+
 	err = r.exchange(c, k, pin, next, func(key ecdh.KeyExchanger) error {
 		if asked.Do == card.Register { // opening a slot takes several agreements after one PIN, so registration takes two
 			if err := testAgreement(key); err != nil {
@@ -30,6 +31,7 @@ func (r *Reader) Answer(c Card, k Key, pin []byte, asked card.Asked, next func()
 		}
 		return err
 	})
+
 	return text, err
 }
 
@@ -43,6 +45,7 @@ func (r *Reader) exchange(c Card, k Key, pin []byte, next func(), f func(ecdh.Ke
 	if err != nil {
 		return err
 	}
+
 	return r.use(c, false, func(s pkcs11.SessionHandle) error {
 		id, err := hex.DecodeString(k.ID)
 		if err != nil {
@@ -91,6 +94,7 @@ func (e *exchanger) ECDH(with *ecdh.PublicKey) ([]byte, error) {
 		}
 		secret, err = e.agree(with.Bytes())
 	}
+
 	switch {
 	case refused(err) && len(e.pin) == 0:
 		return nil, Errorf(Failed, "card %s has accepted the PIN, and did not use its key. %s. "+
@@ -102,6 +106,7 @@ func (e *exchanger) ECDH(with *ecdh.PublicKey) ([]byte, error) {
 	case err != nil:
 		return nil, fmt.Errorf("the key cannot agree on secrets: %w", err)
 	}
+
 	return secret, nil
 }
 
@@ -134,6 +139,7 @@ func (e *exchanger) agree(point []byte) ([]byte, error) {
 		return nil, err
 	}
 	defer ctx.DestroyObject(e.session, secret)
+
 	v, err := ctx.GetAttributeValue(e.session, secret, []*pkcs11.Attribute{pkcs11.NewAttribute(pkcs11.CKA_VALUE, nil)})
 	if err != nil {
 		return nil, err

@@ -32,6 +32,7 @@ func (r *Reader) Prepare(c Card, pin []byte) (Key, error) {
 	if err := c.CheckPrepare(); err != nil {
 		return Key{}, err
 	}
+
 	id := make([]byte, 8)
 	rand.Read(id)
 	var made []Key
@@ -41,6 +42,7 @@ func (r *Reader) Prepare(c Card, pin []byte) (Key, error) {
 			if perr != nil {
 				return perr
 			}
+
 			if _, _, err = r.ctx.GenerateKeyPair(s, []*pkcs11.Mechanism{pkcs11.NewMechanism(pkcs11.CKM_EC_KEY_PAIR_GEN, nil)}, []*pkcs11.Attribute{
 				pkcs11.NewAttribute(pkcs11.CKA_TOKEN, true), pkcs11.NewAttribute(pkcs11.CKA_PRIVATE, false), pkcs11.NewAttribute(pkcs11.CKA_EC_PARAMS, params),
 				pkcs11.NewAttribute(pkcs11.CKA_DERIVE, true), pkcs11.NewAttribute(pkcs11.CKA_ID, id), pkcs11.NewAttribute(pkcs11.CKA_LABEL, keyLabel),
@@ -61,6 +63,7 @@ func (r *Reader) Prepare(c Card, pin []byte) (Key, error) {
 	if err != nil {
 		return Key{}, err
 	}
+
 	i := slices.IndexFunc(made, func(k Key) bool { return k.ID == hex.EncodeToString(id) })
 	if i < 0 {
 		return Key{}, fmt.Errorf("card %s has created a key, and does not show its public half", c.Name())
@@ -73,10 +76,12 @@ func testAgreement(key ecdh.KeyExchanger) error {
 	if err != nil {
 		return err
 	}
+
 	got, err := key.ECDH(fresh.PublicKey())
 	if err != nil {
 		return err
 	}
+
 	want, err := fresh.ECDH(key.PublicKey())
 	if err == nil && !bytes.Equal(got, want) {
 		err = Errorf(Unfit, "the card does not have the private key that belongs to its public key. "+
@@ -106,6 +111,7 @@ func (r *Reader) setPIN(c Card, old, next []byte) error {
 		} else {
 			err = r.ctx.SetPIN(s, string(old), string(next))
 		}
+
 		switch code, _ := errors.AsType[pkcs11.Error](err); code {
 		case pkcs11.CKR_OK, pkcs11.CKR_PIN_INCORRECT, pkcs11.CKR_PIN_LOCKED, pkcs11.CKR_FUNCTION_CANCELED,
 			pkcs11.CKR_FUNCTION_NOT_SUPPORTED, pkcs11.CKR_TOKEN_WRITE_PROTECTED:
@@ -116,6 +122,7 @@ func (r *Reader) setPIN(c Card, old, next []byte) error {
 			}
 			return Errorf(BadPIN, "card %s does not accept the new PIN, and keeps the old one. Most cards take 6 to 8 digits", c.Name())
 		}
+
 		// Libraries report a refusal like a lost connection. The login has restored all tries, so the old PIN can be tested.
 		if len(old) > 0 && r.present(c) && r.mayTry(c, s, [][]byte{old}) == nil && r.loginAgain(s, old) == nil {
 			return Errorf(BadPIN, "card %s has refused the new PIN, and keeps the old one. "+

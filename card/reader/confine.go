@@ -16,14 +16,17 @@ func Confine(readers []string) error {
 	if len(readers) == 0 {
 		return nil
 	}
+
 	var others []string
 	// If pcscd does not answer, the library finds no reader either, and Inserted says why.
 	_ = withPCSC(1, func(p pcsc) {
 		others = slices.DeleteFunc(p.readers, func(name string) bool { return Among(name, readers) })
 	})
+
 	if len(others) == 0 {
 		return nil
 	}
+
 	fd, err := unix.MemfdCreate("opensc.conf", unix.MFD_CLOEXEC) // stays open for the library
 	if err == nil {
 		_, err = unix.Write(fd, []byte(withIgnoredReaders(openSCSettings(), others)))

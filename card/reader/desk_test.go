@@ -15,13 +15,16 @@ func TestWhileTyping(t *testing.T) {
 	if ran {
 		t.Skip("this process has used another pcscd")
 	}
+
 	ran = true
 	const pin = "246810"
 	readers := pivcard.Start(t)
 	for name, value := range readers.Env {
 		t.Setenv(name, value)
 	}
-	meant, other := pivcard.NewCard(t, elliptic.P256(), pin), pivcard.NewCard(t, elliptic.P256(), "135791")
+
+	meant := pivcard.NewCard(t, elliptic.P256(), pin)
+	other := pivcard.NewCard(t, elliptic.P256(), "135791")
 	readers.Insert(t, 0, meant)
 	readers.Insert(t, 1, pivcard.NewOtherCard(t))
 	r, err := reader.Load(pivcard.OpenSC(t))
@@ -29,10 +32,12 @@ func TestWhileTyping(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer r.Close()
+
 	cards, err := r.Cards()
 	if err != nil || len(cards) != 1 {
 		t.Fatalf("the readable cards are %+v: %v", cards, err)
 	}
+
 	use := func(what string, want reader.Code) {
 		t.Helper()
 		err := r.Use(cards[0], cards[0].Keys[0], []byte(pin), func(key ecdh.KeyExchanger) error {
@@ -43,6 +48,7 @@ func TestWhileTyping(t *testing.T) {
 			t.Errorf("%s: %v, want %q", what, err, want)
 		}
 	}
+
 	use("the first use", "")
 	use("the second use", "")
 	meant.SetTries(1)

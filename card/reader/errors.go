@@ -65,6 +65,7 @@ func (c Card) explainError(err error) error {
 	if _, explained := errors.AsType[*Error](err); explained || !ok {
 		return err
 	}
+
 	name := "card " + c.Name()
 	switch code {
 	case pkcs11.CKR_PIN_INCORRECT:
@@ -78,6 +79,7 @@ func (c Card) explainError(err error) error {
 	case pkcs11.CKR_TOKEN_NOT_PRESENT, pkcs11.CKR_DEVICE_REMOVED, pkcs11.CKR_TOKEN_NOT_RECOGNIZED, pkcs11.CKR_SESSION_HANDLE_INVALID, pkcs11.CKR_DEVICE_ERROR:
 		return c.removed(err)
 	}
+
 	return Errorf(Failed, "%s: %w", name, err)
 }
 

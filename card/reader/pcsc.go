@@ -76,10 +76,12 @@ func withPCSC(load C.int, f func(pcsc)) error {
 		return nil
 	}
 	defer C.dlclose(p.lib)
+
 	if result := C.pcsc_establish(p.lib, &p.context); result != 0 {
 		return noService(result)
 	}
 	defer C.pcsc_release(p.lib, p.context)
+
 	names := make([]byte, 16<<10)
 	size := C.ulong(len(names))
 	switch result := C.pcsc_list(p.lib, p.context, (*C.char)(unsafe.Pointer(&names[0])), &size); result {
@@ -89,6 +91,7 @@ func withPCSC(load C.int, f func(pcsc)) error {
 	default:
 		return noService(result)
 	}
+
 	f(p)
 	return nil
 }
@@ -141,5 +144,5 @@ func (c Card) inReader(f func(p pcsc, reader *C.char)) {
 // describes reports whether the description of a PKCS#11 slot is that of this reader. Libraries cut long names.
 func describes(slot, reader string) bool {
 	const room = 64
-	return slot == reader || len(reader) > room && len(slot) > room/2 && strings.HasPrefix(reader, strings.TrimSuffix(slot, "..."))
+	return slot == reader || (len(reader) > room && len(slot) > room/2 && strings.HasPrefix(reader, strings.TrimSuffix(slot, "...")))
 }

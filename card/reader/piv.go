@@ -78,16 +78,19 @@ func (c Card) readPolicies() {
 	for retired := byte(0x82); retired <= 0x95; retired++ {
 		slots = append(slots, retired)
 	}
+
 	c.talk(func(send sender) {
 		for i, open := 0, len(c.Keys); i < len(slots) && open > 0; i++ {
 			data, status := send(0x00, 0xf7, 0x00, slots[i], 0x00)
 			if status == 0 || status == statusNotSupported {
 				return
 			}
-			policy, public := field(data, tagPolicy), field(data, tagPublic)
+			policy := field(data, tagPolicy)
+			public := field(data, tagPublic)
 			at := slices.IndexFunc(c.Keys, func(k Key) bool { return bytes.HasSuffix(public, k.Point) })
 			if status == statusOK && at >= 0 && len(policy) == 2 {
-				c.Keys[at].NoPIN, c.Keys[at].Touch = policy[0] == never, policy[1] > never
+				c.Keys[at].NoPIN = policy[0] == never
+				c.Keys[at].Touch = policy[1] > never
 				open--
 			}
 		}

@@ -97,14 +97,16 @@ func (r *Reader) Inserted(readers ...string) ([]Card, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	library, _ := r.ctx.GetInfo() // without it, the token alone says what it is
 	list := []Card{}
 	for _, slot := range slots {
 		place, err := r.ctx.GetSlotInfo(slot) // after an error, it has no name
 		c := Card{Reader: strings.TrimSpace(place.SlotDescription), Keys: []Key{}, slot: slot}
-		if err == nil && place.Flags&pkcs11.CKF_TOKEN_PRESENT == 0 || !Among(c.Reader, readers) {
+		if (err == nil && place.Flags&pkcs11.CKF_TOKEN_PRESENT == 0) || !Among(c.Reader, readers) {
 			continue
 		}
+
 		info, err := r.ctx.GetTokenInfo(slot)
 		if err == nil {
 			if info.Flags&pkcs11.CKF_TOKEN_INITIALIZED == 0 {
@@ -119,14 +121,19 @@ func (r *Reader) Inserted(readers ...string) ([]Card, error) {
 		if errors.Is(err, pkcs11.Error(pkcs11.CKR_TOKEN_NOT_PRESENT)) || errors.Is(err, pkcs11.Error(pkcs11.CKR_DEVICE_REMOVED)) {
 			continue
 		}
+
 		if err != nil {
-			c.Unreadable, c.Keys, c.State = true, []Key{}, "it cannot be read: insert it again, and check that the PKCS#11 library supports it"
+			c.Unreadable = true
+			c.Keys = []Key{}
+			c.State = "it cannot be read: insert it again, and check that the PKCS#11 library supports it"
 		} else if c.PIV {
 			c.readPolicies()
 			c.YubiKey = c.readYubiKeySerial()
 		}
+
 		list = append(list, c)
 	}
+
 	return list, nil
 }
 
@@ -160,16 +167,22 @@ func Among(reader string, names []string) bool {
 }
 
 func (c *Card) describe(library pkcs11.Info, token pkcs11.TokenInfo) {
-	c.Label, c.Serial, c.Model = strings.TrimSpace(token.Label), strings.TrimSpace(token.SerialNumber), strings.TrimSpace(token.Model)
-	c.Tries, c.PINPad = triesOf(token.Flags), token.Flags&pkcs11.CKF_PROTECTED_AUTHENTICATION_PATH != 0
+	c.Label = strings.TrimSpace(token.Label)
+	c.Serial = strings.TrimSpace(token.SerialNumber)
+	c.Model = strings.TrimSpace(token.Model)
+	c.Tries = triesOf(token.Flags)
+	c.PINPad = token.Flags&pkcs11.CKF_PROTECTED_AUTHENTICATION_PATH != 0
 	_, c.State = pinRefusal(token.Flags)
 	openSC := strings.HasPrefix(token.ManufacturerID, openSCPIV)
 	if openSC && c.Tries == TriesNotLow {
 		c.Count = c.countTries()
 	}
+
 	profile := hsm.ProfileOf(hsm.Info{Manufacturer: library.ManufacturerID, Description: library.LibraryDescription,
 		Tokens: []hsm.TokenInfo{{Manufacturer: token.ManufacturerID, Model: token.Model}}})
-	c.Software, c.PIV, c.OnlyMarked = profile.Software, openSC || profile.Creation == hsm.InPIVSlot, openSC
+	c.Software = profile.Software
+	c.PIV = openSC || profile.Creation == hsm.InPIVSlot
+	c.OnlyMarked = openSC
 }
 
 // Key finds a key of the card by its public point.
@@ -208,24 +221,29 @@ func (r *Reader) keys(s pkcs11.SessionHandle) ([]Key, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	list := []Key{}
 	for _, o := range objects {
 		point, err := r.ctx.GetAttributeValue(s, o, []*pkcs11.Attribute{pkcs11.NewAttribute(pkcs11.CKA_EC_POINT, nil)})
 		if err != nil {
 			continue // a key that does not show its public half is of no use here
 		}
+
 		var raw []byte
 		if rest, err := asn1.Unmarshal(point[0].Value, &raw); err != nil || len(rest) > 0 {
 			raw = point[0].Value
 		}
+
 		public, err := hsm.PointOn(raw)
 		if err != nil {
 			continue // on another curve
 		}
+
 		k := Key{Curve: fmt.Sprint(public.Curve()), Point: raw, ID: hex.EncodeToString(r.value(s, o, pkcs11.CKA_ID)), Label: string(r.value(s, o, pkcs11.CKA_LABEL))}
 		k.Derives = bytes.Equal(r.value(s, o, pkcs11.CKA_DERIVE), []byte{1})
 		list = append(list, k)
 	}
+
 	return list, nil
 }
 
@@ -261,12 +279,14 @@ func (r *Reader) use(c Card, write bool, f func(pkcs11.SessionHandle) error, pin
 	if !r.present(c) {
 		return c.removed(nil)
 	}
+
 	tried := false
 	defer func() {
 		if tried {
 			c.reset()
 		}
 	}()
+
 	return r.session(c, write, func(s pkcs11.SessionHandle) error {
 		err := r.mayTry(c, s, pins)
 		if err == nil {
@@ -300,7 +320,8 @@ func (r *Reader) explain(c Card, err error) error {
 		c.Tries = triesOf(info.Flags)
 	}
 	if err = c.explainError(err); CodeOf(err) == Failed {
-		if time.Sleep(removalDelay); !r.present(c) {
+		time.Sleep(removalDelay)
+		if !r.present(c) {
 			return c.removed(err)
 		}
 	}
@@ -314,10 +335,12 @@ func (r *Reader) mayTry(c Card, s pkcs11.SessionHandle, pins [][]byte) error {
 	if now.Keys, err = r.keys(s); err != nil {
 		return err
 	}
+
 	info, err := r.ctx.GetTokenInfo(c.slot)
 	if err != nil {
 		return err
 	}
+
 	lost := func(k Key) bool { _, ok := now.Key(k.Point); return !ok }
 	if strings.TrimSpace(info.SerialNumber) != c.Serial || slices.ContainsFunc(c.Keys, lost) {
 		return c.swapped()
@@ -328,14 +351,16 @@ func (r *Reader) mayTry(c Card, s pkcs11.SessionHandle, pins [][]byte) error {
 	if c.PINPad && !slices.ContainsFunc(pins, func(pin []byte) bool { return len(pin) > 0 }) {
 		return nil
 	}
+
 	for _, pin := range pins {
-		if n := uint(len(pin)); n < info.MinPinLen || info.MaxPinLen > 0 && n > info.MaxPinLen || n == 0 {
+		if n := uint(len(pin)); n < info.MinPinLen || (info.MaxPinLen > 0 && n > info.MaxPinLen) || n == 0 {
 			return Errorf(BadPIN, "no PIN was tried on card %s: its PIN has %d to %d characters", c.Name(), info.MinPinLen, info.MaxPinLen)
 		}
 		if bytes.ContainsFunc(pin, unicode.IsControl) {
 			return Errorf(BadPIN, "no PIN was tried on card %s: a PIN has no control characters", c.Name())
 		}
 	}
+
 	return nil
 }
 

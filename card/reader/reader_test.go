@@ -21,9 +21,11 @@ func newReader(t *testing.T) (*Reader, *hsmtest.Faulty) {
 	for name, value := range cfg.Env {
 		t.Setenv(name, value)
 	}
+
 	if out, err := exec.CommandContext(t.Context(), hsmtest.Tool(t, "softhsm2-util"), "--init-token", "--free", "--label", "anna", "--so-pin", "12345678", "--pin", pin).CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
+
 	r, err := Load(cfg.Path)
 	if err != nil {
 		t.Fatal(err)
@@ -48,14 +50,17 @@ func TestCard(t *testing.T) {
 	if _, err := card.ForBackups(); err == nil || !strings.Contains(err.Error(), "card prepare") {
 		t.Errorf("a card without a key: %v", err)
 	}
+
 	made, err := r.Prepare(card, []byte(pin))
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	card = only(t, r)
 	if k, err := card.ForBackups(); err != nil || k.ID != made.ID || k.Curve != "P-384" {
 		t.Fatalf("the key is %+v, want %+v: %v", k, made, err)
 	}
+
 	use := func(pin string) error { return r.Use(card, made, []byte(pin), testAgreement) }
 	fails := func(what, says string, tries int, f func() error) {
 		t.Helper()
@@ -67,6 +72,7 @@ func TestCard(t *testing.T) {
 			t.Errorf("%s: the PIN was tried %d times, want %d", what, got, tries)
 		}
 	}
+
 	if err := use(pin); err != nil {
 		t.Fatal(err)
 	}

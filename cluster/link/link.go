@@ -109,6 +109,7 @@ func New(cfg Config) *Link {
 	if cfg.Generation == nil {
 		cfg.Generation = func() string { return "" }
 	}
+
 	self := nodeAddr(cfg.Node)
 	l := &Link{
 		cfg: cfg, log: cfg.Log,
@@ -150,10 +151,12 @@ func (l *Link) Close() error {
 	l.mu.Lock()
 	l.closed = true
 	l.mu.Unlock()
+
 	l.cancel()
 	for _, q := range []*queue{l.raft.Load(), l.http, l.watch, l.join} {
 		q.Close()
 	}
+
 	l.client.CloseIdleConnections()
 	l.joinClient.CloseIdleConnections()
 	for _, c := range l.openConns() {
@@ -245,6 +248,7 @@ func (l *Link) recheck(grace bool) {
 			c.Close()
 		}
 	}
+
 	if spared {
 		l.Renew()
 	}

@@ -59,14 +59,17 @@ func TestLinkBetweenMembers(t *testing.T) {
 			t.Errorf("%q, %v", got, err)
 		}
 	}
+
 	if n := len(node1.openConns()); n != 1 {
 		t.Errorf("%d connections", n)
 	}
+
 	for _, url := range []string{"https://node9/", "http://node2/"} {
 		if _, err := linktest.Get(node1.Client(), url); err == nil {
 			t.Errorf("%s worked", url)
 		}
 	}
+
 	_, err := linktest.Get(node1.Client(), "https://node9/")
 	if dial, ok := errors.AsType[*DialError](err); !ok || dial.Node != "node9" || dial.Address != "" {
 		t.Errorf("error %v", err)
@@ -80,9 +83,11 @@ func TestLinkForCertainHosts(t *testing.T) {
 		f.Move(name, linktest.Sign(t, &x509.Certificate{Subject: pkix.Name{CommonName: name}, IsCA: true, BasicConstraintsValid: true, MaxPathLenZero: true,
 			KeyUsage: x509.KeyUsageCertSign, PermittedDNSDomainsCritical: true, PermittedDNSDomains: []string{name}}, elliptic.P521(), f.Owner))
 	}
+
 	leaf := func(name, host string, uri *url.URL) *tls.Certificate {
 		return f.Identity(name).NewLeaf(t, name, func(c *x509.Certificate) { c.DNSNames, c.URIs = []string{host}, []*url.URL{uri} })
 	}
+
 	f.serve(t, "node2", leaf("node2", "node2", NodeHostURI("c1", "node2")), whoami, nil)
 	for _, c := range []struct {
 		what string
@@ -94,7 +99,7 @@ func TestLinkForCertainHosts(t *testing.T) {
 		{"the name of another node", leaf("node1", "node1", NodeHostURI("c1", "node2")), false},
 		{"another cluster", leaf("node1", "node1", NodeHostURI("c2", "node1")), false},
 	} {
-		if got, err := linktest.Get(f.link(t, "node1", c.leaf).Client(), "https://node2/"); (err == nil) != c.ok || c.ok && got != `peer "node1"` {
+		if got, err := linktest.Get(f.link(t, "node1", c.leaf).Client(), "https://node2/"); (err == nil) != c.ok || (c.ok && got != `peer "node1"`) {
 			t.Errorf("%s: %q, %v", c.what, got, err)
 		}
 	}
@@ -106,7 +111,8 @@ func TestLinkRefusesClients(t *testing.T) {
 	var served atomic.Int32
 	count := http.HandlerFunc(func(http.ResponseWriter, *http.Request) { served.Add(1) })
 	f.serve(t, "node1", f.Identity("node1").NewLeaf(t, "node1", nil), count, count)
-	node2, node3 := f.Identity("node2"), f.Identity("node3")
+	node2 := f.Identity("node2")
+	node3 := f.Identity("node3")
 	good := node2.NewLeaf(t, "node2", nil)
 	leaf := func(change func(*x509.Certificate)) *tls.Certificate { return node2.NewLeaf(t, "node2", change) }
 	stranger := linktest.NewOwner(t).NewIdentity(t, "node2")
@@ -129,20 +135,28 @@ func TestLinkRefusesClients(t *testing.T) {
 		"name in capitals":       {leaf(func(c *x509.Certificate) { c.URIs[0].Opaque = "c1/NODE2" }), nil, false},
 		"name with a host":       {leaf(func(c *x509.Certificate) { c.URIs = []*url.URL{{Scheme: "keyferry", Host: "c1", Path: "/node2"}} }), nil, false},
 		"name with a step more":  {leaf(func(c *x509.Certificate) { c.URIs[0].Opaque = "c1/c1/node2" }), nil, false},
-		"DNS name only":          {leaf(func(c *x509.Certificate) { c.URIs, c.DNSNames = nil, []string{"node2"} }), nil, false},
+		"DNS name only": {leaf(func(c *x509.Certificate) {
+			c.URIs = nil
+			c.DNSNames = []string{"node2"}
+		}), nil, false},
 		"expired": {leaf(func(c *x509.Certificate) {
-			c.NotBefore, c.NotAfter = time.Now().Add(-2*time.Hour), time.Now().Add(-time.Hour)
+			c.NotBefore = time.Now().Add(-2 * time.Hour)
+			c.NotAfter = time.Now().Add(-time.Hour)
 		}), nil, false},
 		"not yet valid": {leaf(func(c *x509.Certificate) {
-			c.NotBefore, c.NotAfter = time.Now().Add(time.Hour), time.Now().Add(2*time.Hour)
+			c.NotBefore = time.Now().Add(time.Hour)
+			c.NotAfter = time.Now().Add(2 * time.Hour)
 		}), nil, false},
-		"for servers only":         {leaf(func(c *x509.Certificate) { c.ExtKeyUsage = c.ExtKeyUsage[:1] }), nil, false},
-		"identity as leaf":         {identityAsLeaf(t, f.Owner), nil, false},
-		"owner as leaf":            {&tls.Certificate{Certificate: [][]byte{f.Owner.Cert.Raw, f.Owner.Cert.Raw}, PrivateKey: f.Owner.Key}, nil, false},
-		"leaf of a leaf":           {leafOfLeaf(t, node2), nil, false},
-		"without the identity":     {&tls.Certificate{Certificate: good.Certificate[:1], PrivateKey: good.PrivateKey}, nil, false},
-		"with too many":            {&tls.Certificate{Certificate: append(good.Certificate[:2:2], good.Certificate...), PrivateKey: good.PrivateKey}, nil, false},
-		"TLS 1.2":                  {good, func(c *tls.Config) { c.MinVersion, c.MaxVersion = tls.VersionTLS12, tls.VersionTLS12 }, false},
+		"for servers only":     {leaf(func(c *x509.Certificate) { c.ExtKeyUsage = c.ExtKeyUsage[:1] }), nil, false},
+		"identity as leaf":     {identityAsLeaf(t, f.Owner), nil, false},
+		"owner as leaf":        {&tls.Certificate{Certificate: [][]byte{f.Owner.Cert.Raw, f.Owner.Cert.Raw}, PrivateKey: f.Owner.Key}, nil, false},
+		"leaf of a leaf":       {leafOfLeaf(t, node2), nil, false},
+		"without the identity": {&tls.Certificate{Certificate: good.Certificate[:1], PrivateKey: good.PrivateKey}, nil, false},
+		"with too many":        {&tls.Certificate{Certificate: append(good.Certificate[:2:2], good.Certificate...), PrivateKey: good.PrivateKey}, nil, false},
+		"TLS 1.2": {good, func(c *tls.Config) {
+			c.MinVersion = tls.VersionTLS12
+			c.MaxVersion = tls.VersionTLS12
+		}, false},
 		"no purpose":               {good, func(c *tls.Config) { c.NextProtos = nil }, false},
 		"unknown purpose":          {good, func(c *tls.Config) { c.NextProtos = []string{"h2"} }, false},
 		"no certificate, for raft": {nil, func(c *tls.Config) { c.NextProtos = []string{protoRaft} }, false},
@@ -171,11 +185,13 @@ func request(f fabric, node string, config *tls.Config) error {
 	if err != nil {
 		return err
 	}
+
 	conn, err := tls.Dial("tcp", address, config)
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
+
 	conn.SetDeadline(time.Now().Add(10 * time.Second))
 	fmt.Fprintf(conn, "GET / HTTP/1.1\r\nHost: %s\r\n\r\n", node)
 	response, err := http.ReadResponse(bufio.NewReader(conn), nil)
@@ -202,13 +218,15 @@ func leafOfLeaf(t *testing.T, identity *linktest.Signer) *tls.Certificate {
 // A client refuses every server that is not the admitted node it wants.
 func TestLinkRefusesServers(t *testing.T) {
 	f := newFabric(t)
-	node1, node3 := f.Identity("node1"), f.Identity("node3")
+	node1 := f.Identity("node1")
+	node3 := f.Identity("node3")
 	for name, leaf := range map[string]*tls.Certificate{
 		"another owner": linktest.NewOwner(t).NewIdentity(t, "node1").NewLeaf(t, "node1", nil),
 		"another node":  node3.NewLeaf(t, "node3", nil),
 		"name of node1": node3.NewLeaf(t, "node1", nil),
 		"expired": node1.NewLeaf(t, "node1", func(c *x509.Certificate) {
-			c.NotBefore, c.NotAfter = time.Now().Add(-2*time.Hour), time.Now().Add(-time.Hour)
+			c.NotBefore = time.Now().Add(-2 * time.Hour)
+			c.NotAfter = time.Now().Add(-time.Hour)
 		}),
 		"for clients only": node1.NewLeaf(t, "node1", func(c *x509.Certificate) { c.ExtKeyUsage = c.ExtKeyUsage[1:] }),
 	} {
@@ -235,10 +253,12 @@ func TestLinkOfRemovedNode(t *testing.T) {
 	if _, err := linktest.Get(node2.Client(), "https://node1/"); err != nil {
 		t.Fatal(err)
 	}
+
 	f.Ban("node2", true)
 	if _, err := linktest.Get(node2.Client(), "https://node1/"); err == nil || err.Error() != "403 Forbidden" {
 		t.Errorf("on its old connection: %v", err)
 	}
+
 	server.Recheck()
 	raft.SetReadDeadline(time.Now().Add(10 * time.Second))
 	if _, err := raft.Read(make([]byte, 1)); err == nil || errors.Is(err, os.ErrDeadlineExceeded) { // or it was refused just now
@@ -269,7 +289,8 @@ func TestLinkOfTwoOwners(t *testing.T) {
 // A node that changes over to another identity lets requests that are under way end, and makes the next ones with it.
 func TestLinkRenew(t *testing.T) {
 	f := newFabric(t)
-	waits, release := make(chan struct{}), make(chan struct{})
+	waits := make(chan struct{})
+	release := make(chan struct{})
 	f.serve(t, "node1", f.Identity("node1").NewLeaf(t, "node1", nil), http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/slow" {
 			close(waits)
@@ -278,21 +299,26 @@ func TestLinkRenew(t *testing.T) {
 		p := r.Context().Value(peerKey{}).(peer)
 		io.WriteString(w, KeyHash(p.identity))
 	}), nil)
-	old, next := f.Identity("node2"), f.Owner.NewIdentity(t, "node2")
+
+	old := f.Identity("node2")
+	next := f.Owner.NewIdentity(t, "node2")
 	node2 := f.link(t, "node2", old.NewLeaf(t, "node2", nil))
 	var own atomic.Pointer[tls.Certificate]
 	own.Store(old.NewLeaf(t, "node2", nil))
 	node2.cfg.Certificate = func() (*tls.Certificate, error) { return own.Load(), nil }
-	before, after := KeyHash(old.Cert), KeyHash(next.Cert)
+	before := KeyHash(old.Cert)
+	after := KeyHash(next.Cert)
 	slow := make(chan string, 1)
 	go func() {
 		got, err := linktest.Get(node2.Client(), "https://node1/slow")
 		slow <- fmt.Sprint(got, err)
 	}()
+
 	<-waits
 	if n := node2.Outdated(before); n != 0 {
 		t.Errorf("%d connections are outdated before", n)
 	}
+
 	f.Move("node2", next) // not the one that the slow request came with: that is under way
 	own.Store(next.NewLeaf(t, "node2", nil))
 	node2.Renew()
@@ -302,10 +328,12 @@ func TestLinkRenew(t *testing.T) {
 	if n := node2.Outdated(after); n != 1 {
 		t.Errorf("%d connections are outdated while a request is under way", n)
 	}
+
 	close(release)
 	if got := <-slow; got != before+"<nil>" {
 		t.Errorf("the request that was under way: %s", got)
 	}
+
 	for node2.Outdated(after) > 0 { // until the connection has ended
 		runtime.Gosched()
 	}
@@ -336,28 +364,34 @@ func TestProvedAgain(t *testing.T) {
 			_, err := l.verify(tls.ConnectionState{PeerCertificates: chain, NegotiatedProtocol: protoHTTP}, x509.ExtKeyUsageServerAuth)
 			return err
 		}
+
 		for range 2 {
 			if err := verify(); err != nil {
 				t.Fatal(err)
 			}
 		}
+
 		if len(l.verifiedChains) != 1 {
 			t.Errorf("%d chains are remembered", len(l.verifiedChains))
 		}
+
 		owner := f.Owner
 		f.Owner = linktest.NewOwner(t)
 		if verify() == nil {
 			t.Error("it is believed under another owner")
 		}
+
 		f.Owner = owner
 		f.Ban("node2", true)
 		if verify() == nil {
 			t.Error("it is believed once it is banned")
 		}
+
 		f.Ban("node2", false)
 		if err := verify(); err != nil {
 			t.Error(err)
 		}
+
 		time.Sleep(2 * time.Hour)
 		if verify() == nil {
 			t.Error("it is believed hours later")
@@ -374,6 +408,7 @@ func TestGate(t *testing.T) {
 			t.Errorf("enter %s: %v", host, got)
 		}
 	}
+
 	enter("a", true)
 	enter("a", true)
 	enter("a", false)
@@ -385,6 +420,7 @@ func TestGate(t *testing.T) {
 	for _, host := range []string{"a", "b", "c", "d"} {
 		g.leave(host)
 	}
+
 	if g.total != 0 || len(g.hosts) != 0 {
 		t.Errorf("left behind: %+v", g)
 	}
@@ -398,6 +434,7 @@ func TestLinkShedsIdleStrangers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	const share = maxHandshakes / 2
 	start := time.Now()
 	closed := make(chan time.Duration, share+1)
@@ -412,6 +449,7 @@ func TestLinkShedsIdleStrangers(t *testing.T) {
 			closed <- time.Since(start)
 		}()
 	}
+
 	if took := <-closed; took >= HandshakeTimeout {
 		t.Errorf("%d silent connections from one host were all kept for %v", share+1, took)
 	}
@@ -428,6 +466,7 @@ func TestGenerations(t *testing.T) {
 	if _, err := linktest.Get(node1.Client(), "https://node2/"); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, g := range []string{"g2", "g3"} {
 		generation.Store(g)
 		node1.Recheck()
@@ -443,6 +482,7 @@ func TestGenerations(t *testing.T) {
 			t.Errorf("as a stranger: %q, %v", got, err)
 		}
 	}
+
 	generation.Store("")
 	if got, err := linktest.Get(node1.Client(), "https://node2/"); err != nil || got != `peer "node1"` {
 		t.Errorf("together again: %q, %v", got, err)
@@ -463,9 +503,11 @@ func TestRecheckDuringRequest(t *testing.T) {
 				node2.recheck(true)
 			}
 		}), nil)
+
 		if _, err := linktest.Get(node2.Client(), "https://node1/"); (err == nil) != survives {
 			t.Errorf("after %d checks: %v", checks, err)
 		}
+
 		_, err := linktest.Get(node2.Client(), "https://node1/")
 		if _, refused := errors.AsType[*DialError](err); !refused {
 			t.Errorf("after %d checks, the next request to the replaced key: %v", checks, err)

@@ -30,16 +30,19 @@ func (l *Link) Probe(ctx context.Context, node, address, path string) (p Probed,
 			if cs.NegotiatedProtocol != protoJoin || len(cs.PeerCertificates) < 2 {
 				return errors.New("the other side is no member of a cluster")
 			}
-			p.Leaf, p.Identity = cs.PeerCertificates[0], cs.PeerCertificates[1]
+			p.Leaf = cs.PeerCertificates[0]
+			p.Identity = cs.PeerCertificates[1]
 			return l.checkProbed(node, p)
 		},
 	}}
+
 	c, err := dialer.DialContext(ctx, "tcp", address)
 	if err != nil {
 		return Probed{}, &DialError{node, address, explainPort(err, "the node's peer address")}
 	}
 	defer c.Close()
 	defer context.AfterFunc(ctx, func() { c.Close() })()
+
 	request, err := http.NewRequest(http.MethodGet, "https://"+node+path, nil)
 	if err == nil {
 		err = request.Write(c)
@@ -47,6 +50,7 @@ func (l *Link) Probe(ctx context.Context, node, address, path string) (p Probed,
 	if err != nil {
 		return Probed{}, &DialError{node, address, err}
 	}
+
 	response, err := http.ReadResponse(bufio.NewReader(io.LimitReader(c, maxHeader)), request)
 	if err != nil {
 		return Probed{}, &DialError{node, address, err}

@@ -37,6 +37,7 @@ func (l *Link) Gone(ctx context.Context, node string) error {
 		} else if reached && errors.Is(err, syscall.ECONNREFUSED) {
 			return nil
 		}
+
 		if err := again.Wait(ctx); err != nil {
 			return err
 		}

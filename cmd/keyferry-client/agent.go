@@ -49,12 +49,14 @@ that file, and switches to a new credential when the file changes.`,
 			return agent.Run(ctx, config)
 		},
 	}
+
 	c.SetFlagErrorFunc(func(_ *cobra.Command, err error) error {
 		if strings.Contains(err.Error(), "\u00a0") {
 			return fmt.Errorf("%w: it has a no-break space, as text from a web page can; type the spaces again", err)
 		}
 		return err
 	})
+
 	o.flags(c)
 	socketFlag(c, &o.Socket)
 	agentSlotFlag(c, &o.Dir, &o.Socket)
@@ -89,14 +91,17 @@ func (o *agentOptions) config(c *cobra.Command, level slog.Level) (config agent.
 	if config.Allowed, err = agent.ParseAllowed(o.users, o.groups); err != nil {
 		return config, err
 	}
+
 	for name, address := range config.Addresses {
 		if _, _, err := net.SplitHostPort(address); err != nil {
 			return config, fmt.Errorf("--address %s: %q is not an address like hsm1.example.com:443", name, address)
 		}
 	}
+
 	if o.debug {
 		level = slog.LevelDebug
 	}
+
 	config.Log = slog.New(slog.NewTextHandler(c.ErrOrStderr(), &slog.HandlerOptions{Level: level}))
 	config.Token = func(slot p11client.Slot) agent.Handler { return cryptoki.New(slot, config.Log).Serve }
 	config.Refuse = cryptoki.Refuse

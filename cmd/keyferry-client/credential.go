@@ -51,6 +51,7 @@ If the command is interrupted, repeat it with the same code.`,
 			return o.run(c, o.CheckCreate, o.Create, "Put it into the secret of the replicas.")
 		},
 	})
+
 	c.Flags().StringVar(&pinFile, "pin-file", "", fmt.Sprintf("take the PIN (%d to %d random characters) from a `file`", agent.MinPIN, agent.MaxPIN))
 	c.Flags().BoolVar(&o.End, "end-current", false, "end the credentials that the client has, so that copies fail until they get the new file")
 	return c
@@ -72,6 +73,7 @@ If the command is interrupted, repeat it with the same code.`,
 			return o.run(c, o.CheckReplace, o.Replace, "Put it into the secret of the replicas. The PIN stays, and the previous credential still works.")
 		},
 	})
+
 	c.Flags().BoolVar(&o.End, "end-other", false, "go on although copies still use the client's other credential, which ends")
 	return c
 }
@@ -101,10 +103,12 @@ func (o *credentialOptions) run(c *cobra.Command, check func() error,
 	if err := check(); err != nil {
 		return err
 	}
+
 	code, err := readCode(c)
 	if err != nil {
 		return err
 	}
+
 	return write(c.Context(), code, func(e agent.Enrolled) error {
 		result := credentialResult{o.Path, e.Client, e.Cluster, e.Slot, e.PIN, e.Rights, e.CertificateUntil}
 		if o.asJSON {

@@ -46,14 +46,17 @@ If the command is interrupted, repeat it with the same code.`,
 					fmt.Fprintf(c.ErrOrStderr(), "The line in %s begins or ends with a space, which is not part of the PIN.\n", pinFile)
 				}
 			}
+
 			o.Dir = slot.dir(c, o.Dir)
 			if err := o.Check(); err != nil {
 				return err
 			}
+
 			code, err := readCode(c)
 			if err != nil {
 				return err
 			}
+
 			return o.Run(c.Context(), code, func(e agent.Enrolled) error {
 				result := enrollResult{e.Client, e.Cluster, e.Slot, modulePath(), e.PIN, e.Rights, e.Replaced, slot}
 				if asJSON {
@@ -63,6 +66,7 @@ If the command is interrupted, repeat it with the same code.`,
 			})
 		},
 	}
+
 	dirFlag(c, &o.Dir)
 	c.Flags().Var(&slot, "slot-id", "the `number` by which programs know the slot; it is added to the default directory, after a dot")
 	c.Flags().StringVar(&o.Address, "node", "", "reach the node that created the enrollment code at `HOST:PORT`, instead of the address in the code")
@@ -94,12 +98,14 @@ func (e enrollResult) print(w io.Writer, dir string) error {
 	default:
 		fmt.Fprintf(&b, "First start its agent: keyferry-client agent --slot-id %d --dir %q\n", e.SlotID, dir)
 	}
+
 	if e.Replaced != "" && e.Replaced != e.Client {
 		fmt.Fprintf(&b, "It was the client %s before. Revoke that one in WebConf.\n", e.Replaced)
 	}
 	if e.PIN != "" {
 		fmt.Fprintf(&b, "Store the PIN now: it is not shown again.\n\nPIN:     %s", e.PIN)
 	}
+
 	fmt.Fprintf(&b, "\nModule:  %s\nToken:   %s\nSlot ID: %d\n", e.Module, e.Token, e.SlotID)
 	_, err := io.WriteString(w, b.String())
 	return err

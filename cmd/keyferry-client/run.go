@@ -53,6 +53,7 @@ that has killed it, 126 or 127 if it cannot be started, and 1 if the agent canno
 			return err
 		},
 	}
+
 	c.Flags().SetInterspersed(false) // the command keeps its own options
 	o.flags(c)
 	return c
@@ -73,13 +74,18 @@ func runWithAgent(ctx context.Context, config agent.Config, args []string) (stat
 		return 0, err
 	}
 	defer os.RemoveAll(dir)
+
 	if len(config.Allowed.Users)+len(config.Allowed.Groups) == 0 { // nobody else can enter the directory
 		config.Allowed.Users = []uint32{uint32(os.Geteuid())}
 	}
-	ready, stopped := make(chan struct{}), make(chan error, 1)
-	config.Socket, config.Ready = filepath.Join(dir, "agent.sock"), func() { close(ready) }
+
+	ready := make(chan struct{})
+	stopped := make(chan error, 1)
+	config.Socket = filepath.Join(dir, "agent.sock")
+	config.Ready = func() { close(ready) }
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
+
 	go func() { stopped <- agent.Run(ctx, config) }()
 	select {
 	case err := <-stopped:
@@ -88,7 +94,9 @@ func runWithAgent(ctx context.Context, config agent.Config, args []string) (stat
 	}
 
 	cmd := exec.Command(args[0], args[1:]...)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
+	cmd.Stdin = os.Stdin
+	cmd.Stdout = os.Stdout
+	cmd.Stderr = os.Stderr
 	cmd.Env = append(os.Environ(), "KEYFERRY_CLIENT_SOCKET="+config.Socket, "KEYFERRY_CLIENT_MODULE="+modulePath())
 	status, err = supervise(cmd, signals)
 	stop()
@@ -102,6 +110,7 @@ func socketDir(allowed agent.Allowed) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("the agent's socket needs a temporary directory: %w; set TMPDIR to one that this user may write to", err)
 	}
+
 	whole, err := filepath.Abs(dir)
 	if err == nil && len(whole) > longest {
 		err = fmt.Errorf("%s is too long for the path of a socket: set TMPDIR to a shorter one", os.TempDir())
@@ -122,6 +131,7 @@ func supervise(cmd *exec.Cmd, signals <-chan os.Signal) (int, error) {
 			return 128 + int(s), nil
 		}
 	}
+
 	runtime.LockOSThread() // Pdeathsig follows the thread
 	defer runtime.UnlockOSThread()
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: unix.SIGTERM}
@@ -130,6 +140,7 @@ func supervise(cmd *exec.Cmd, signals <-chan os.Signal) (int, error) {
 	} else if err != nil {
 		return 126, fmt.Errorf("the command cannot be started: %w", err)
 	}
+
 	ended := make(chan error, 1)
 	go func() { ended <- cmd.Wait() }()
 	for {

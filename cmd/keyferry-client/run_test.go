@@ -24,6 +24,7 @@ func offlineCredential(t *testing.T) string {
 	if err != nil || failure != nil {
 		t.Fatal(err, failure)
 	}
+
 	node.Close()
 	key, err := x509.MarshalPKCS8PrivateKey(certificate.PrivateKey)
 	text := append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certificate.Leaf.Raw}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})...)
@@ -59,7 +60,8 @@ func TestRun(t *testing.T) {
 }
 
 func TestBadInputOfReplicas(t *testing.T) {
-	dir, credential := t.TempDir(), offlineCredential(t)
+	credential := offlineCredential(t)
+	dir := t.TempDir()
 	code := p11client.EnrollmentCode{Address: "node1.invalid:443"}.Text()
 	for args, says := range map[string]string{
 		"run":                                    "name the command",

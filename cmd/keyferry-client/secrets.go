@@ -39,15 +39,18 @@ func askCode(ask func(prompt string) (string, error)) (p11client.EnrollmentCode,
 		if err != nil {
 			return p11client.EnrollmentCode{}, err
 		}
+
 		for line := range strings.Lines(pasted) {
 			if begin := codePattern.FindStringIndex(line); begin != nil {
-				text, line = "", line[begin[0]:]
+				text = ""
+				line = line[begin[0]:]
 			}
 			text += line
 			if code, err := p11client.ParseEnrollmentCode(text); err == nil {
 				return code, nil
 			}
 		}
+
 		if strings.TrimSpace(pasted) == "" || !codePattern.MatchString(text) {
 			return p11client.ParseEnrollmentCode(text)
 		}
@@ -64,6 +67,7 @@ func readPIN(c *cobra.Command, path string) (pin, padded string, err error) {
 	if err != nil {
 		return "", "", fmt.Errorf("the PIN cannot be read: %w", err)
 	}
+
 	pin = strings.TrimSpace(string(text))
 	if pin == "" || strings.ContainsFunc(pin, unicode.IsControl) {
 		return "", "", errors.New("the PIN must be one line of text")
@@ -83,6 +87,7 @@ func readPINFile(c *cobra.Command, path string) ([]byte, error) {
 		defer f.Close()
 		return io.ReadAll(io.LimitReader(f, maxSecret))
 	}
+
 	t, err := openTerminal(c)
 	if err != nil {
 		return nil, err

@@ -31,6 +31,7 @@ that have loaded an earlier copy keep running.`,
 		},
 		RunE: func(_ *cobra.Command, args []string) error { return copyModule(modulePath(), musl, args[0]) },
 	}
+
 	c.Flags().BoolVar(&musl, "musl", false, "copy the module for programs with musl, as in Alpine; only the client's image has both")
 	return c
 }
@@ -41,12 +42,14 @@ func copyModule(module string, musl bool, dir string) error {
 	if musl {
 		module = filepath.Join(from, "musl", name)
 	}
+
 	content, err := os.ReadFile(module)
 	if errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("there is no module %s: run this command in the image keyferry-client", module)
 	} else if err != nil {
 		return err
 	}
+
 	target := filepath.Join(dir, name)
 	if err := files.Write(target, content, 0o644); err != nil {
 		if cause, ok := errors.AsType[syscall.Errno](err); ok {
@@ -76,6 +79,7 @@ programs can sign, use "keyferry-client status".`,
 			return conn.Close()
 		},
 	}
+
 	socketFlag(c, &socket)
 	return c
 }

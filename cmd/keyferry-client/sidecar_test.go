@@ -11,7 +11,8 @@ import (
 
 func TestCopyModule(t *testing.T) {
 	t.Parallel()
-	from, to := t.TempDir(), t.TempDir()
+	from := t.TempDir()
+	to := t.TempDir()
 	module := filepath.Join(from, "m.so")
 	if err := os.WriteFile(module, []byte("glibc"), 0o600); err != nil {
 		t.Fatal(err)
@@ -19,6 +20,7 @@ func TestCopyModule(t *testing.T) {
 	if err := copyModule(module, true, to); err == nil || !strings.Contains(err.Error(), "in the image") {
 		t.Errorf("without a module for musl: %v", err)
 	}
+
 	const absent = "absent/m.so: no such file or directory; name a directory that exists"
 	if err := copyModule(module, false, filepath.Join(to, "absent")); err == nil || !strings.Contains(err.Error(), absent) {
 		t.Errorf("without the directory: %v", err)
@@ -26,6 +28,7 @@ func TestCopyModule(t *testing.T) {
 	if err := errors.Join(os.Mkdir(filepath.Join(from, "musl"), 0o700), os.WriteFile(filepath.Join(from, "musl/m.so"), []byte("musl"), 0o600)); err != nil {
 		t.Fatal(err)
 	}
+
 	var before os.FileInfo
 	for _, want := range []string{"glibc", "musl"} {
 		if err := copyModule(module, want == "musl", to); err != nil {

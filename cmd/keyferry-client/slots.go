@@ -53,7 +53,7 @@ func agentSlotFlag(c *cobra.Command, dir, socket *string) {
 func furtherSlots(socket string) (found []slotID) {
 	exists := func(path string) bool { _, err := os.Stat(path); return err == nil }
 	for n := slotID(1); n <= maxSlotID; n++ {
-		if exists(n.path(socket)) || socket == agent.DefaultSocket && exists(n.path(agent.DefaultDir)) {
+		if exists(n.path(socket)) || (socket == agent.DefaultSocket && exists(n.path(agent.DefaultDir))) {
 			found = append(found, n)
 		}
 	}

@@ -18,6 +18,7 @@ func TestStatusOfSeveralSlots(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	status := func(more ...string) (r slotReport) {
 		t.Helper()
 		out, err := run("the PIN", append([]string{"status", "-o", "json", "--dir", dir, "--socket", socket}, more...)...)
@@ -26,6 +27,7 @@ func TestStatusOfSeveralSlots(t *testing.T) {
 		}
 		return r
 	}
+
 	if r := status(); r.SlotID != 7 || len(r.Others) != 1 || r.Others[0].SlotID != 12 {
 		t.Errorf("slot 0 is unused, and the status is %+v", r)
 	}

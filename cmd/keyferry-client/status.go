@@ -53,10 +53,12 @@ also with warnings.`,
 				}
 				check.PIN = []byte(pin)
 			}
+
 			slots := []slotID{slot}
 			if check.PIN == nil && !c.Flags().Changed("slot-id") { // a PIN belongs to one slot
 				slots = append(slots, furtherSlots(socket)...)
 			}
+
 			var reports []slotReport
 			for _, n := range slots {
 				check.SlotID = int(n)
@@ -69,6 +71,7 @@ also with warnings.`,
 					reports = append(reports, newSlotReport(n, r, socket == agent.DefaultSocket))
 				}
 			}
+
 			if asJSON {
 				first := reports[0]
 				first.Others = reports[1:]
@@ -82,6 +85,7 @@ also with warnings.`,
 			return err
 		},
 	}
+
 	dirFlag(c, &dir)
 	socketFlag(c, &socket)
 	c.Flags().Var(&slot, "slot-id", "check only the slot with this `number`")
@@ -172,15 +176,19 @@ func printReport(out io.Writer, r slotReport, signed string) error {
 	default:
 		fmt.Fprintln(w, `The slot can be reached. No signature was tried: run "`+agent.Command("status", int(r.SlotID))+` --sign KEY" for that.`)
 	}
+
 	for i, f := range r.Problems {
 		fmt.Fprintf(w, "%d. %s\n", i+1, printable(f.Message))
 	}
+
 	if r.SlotID != 0 && len(r.Problems)+len(r.Warnings) > 0 { // the advice of an older agent would replace the enrollment of slot 0
 		fmt.Fprintf(w, "Each command for this slot needs --slot-id %d.\n", r.SlotID)
 	}
+
 	for _, f := range r.Warnings {
 		fmt.Fprintf(w, "Warning: %s\n", printable(f.Message))
 	}
+
 	if r.Client != "" {
 		fmt.Fprintf(w, "\nClient:\t%s of the cluster %s\nModule:\t%s\nToken:\t%s\n", printable(r.Client), printable(r.Cluster), modulePath(), printable(r.Token))
 		fmt.Fprintf(w, "Rights:\t%s\n", cmp.Or(some(r.Rights, len(r.Rights)), "none"))
@@ -196,29 +204,37 @@ func printReport(out io.Writer, r slotReport, signed string) error {
 		if !r.Expires.IsZero() {
 			fmt.Fprintf(w, "Expires:\t%s\n", r.Expires.Format(time.DateOnly))
 		}
-		if until := r.CertificateExpires.Format(time.DateOnly); r.Replicas {
+
+		until := r.CertificateExpires.Format(time.DateOnly)
+		if r.Replicas {
 			fmt.Fprintf(w, "Credential:\tvalid until %s, shared by replicas\n", until)
 		} else {
 			fmt.Fprintf(w, "Certificate:\tvalid until %s, renewed automatically\n", until)
 		}
 		fmt.Fprintln(w, "\nNODE\tADDRESS\tSTATE")
 	}
+
 	for _, n := range r.Nodes {
 		fmt.Fprintf(w, "%s\t%s\t%s\n", printable(n.Name), printable(n.Address), strings.ReplaceAll(n.State, "_", " "))
 	}
+
 	objects := map[string][]string{}
 	for _, d := range r.Differences {
 		objects[d.Attributes] = append(objects[d.Attributes], d.Object)
 	}
+
 	if len(objects) > 0 {
 		fmt.Fprintln(w, "\nAttributes that programs have asked for, and did not get:")
 	}
+
 	for _, attributes := range slices.Sorted(maps.Keys(objects)) {
 		fmt.Fprintf(w, "%s: %s\n", some(objects[attributes], keysShown), printable(attributes))
 	}
+
 	if len(r.Failures) > 0 {
 		fmt.Fprintln(w, "\nThe latest requests that have failed:\nTIME\tCOUNT\tUID\tREQUEST\tREASON")
 	}
+
 	for _, f := range r.Failures {
 		fmt.Fprintf(w, "%s\t%d\t%d\t%s\t%s\n", f.Time.Local().Format(time.DateTime), f.Count, f.User, printable(f.Operation), printable(f.Message))
 	}

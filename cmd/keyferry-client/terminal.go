@@ -33,11 +33,13 @@ func openTerminal(c *cobra.Command) (*terminal, error) {
 	if !ok || !term.IsTerminal(int(f.Fd())) {
 		return nil, nil
 	}
+
 	t := &terminal{fd: int(f.Fd()), out: c.ErrOrStderr()}
 	mode, err := unix.IoctlGetTermios(t.fd, unix.TCGETS)
 	if err != nil {
 		return nil, err
 	}
+
 	t.before = *mode
 	t.ctx, t.stop = signal.NotifyContext(c.Context(), os.Interrupt, syscall.SIGTERM)
 	mode.Lflag = mode.Lflag&^unix.ECHO | unix.ICANON | unix.ISIG
@@ -67,6 +69,7 @@ func (t *terminal) ask(prompt string) (string, error) {
 		if ready > 0 {
 			n, err = unix.Read(t.fd, line)
 		}
+
 		switch {
 		case errors.Is(err, unix.EINTR):
 		case err != nil:
@@ -77,5 +80,6 @@ func (t *terminal) ask(prompt string) (string, error) {
 			return string(text), nil
 		}
 	}
+
 	return "", errors.New("interrupted")
 }

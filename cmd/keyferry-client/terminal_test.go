@@ -36,7 +36,8 @@ func (p *typist) Write(output []byte) (int, error) {
 func TestCodeAtTerminal(t *testing.T) {
 	want := p11client.EnrollmentCode{Address: "node1.invalid:443"}
 	code := want.Text()
-	head, tail := code[:72], code[72:]
+	head := code[:72]
+	tail := code[72:]
 	for name, c := range map[string]struct {
 		pastes []string
 		says   string
@@ -55,17 +56,20 @@ func TestCodeAtTerminal(t *testing.T) {
 			t.Parallel()
 			keyboard := must(os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0))
 			defer keyboard.Close()
+
 			if err := unix.IoctlSetPointerInt(int(keyboard.Fd()), unix.TIOCSPTLCK, 0); err != nil {
 				t.Fatal(err)
 			}
+
 			tty := must(os.OpenFile(fmt.Sprint("/dev/pts/", must(unix.IoctlGetInt(int(keyboard.Fd()), unix.TIOCGPTN))), os.O_RDWR|unix.O_NOCTTY, 0))
 			defer tty.Close()
-			person, cmd := &typist{keyboard, c.pastes}, new(cobra.Command)
+			person := &typist{keyboard, c.pastes}
+			cmd := new(cobra.Command)
 			cmd.SetContext(t.Context())
 			cmd.SetIn(tty)
 			cmd.SetErr(person)
 			got, err := readCode(cmd)
-			if c.says == "" && got != want || c.says != "" && (err == nil || !strings.Contains(err.Error(), c.says)) || len(person.pastes) > 0 {
+			if (c.says == "" && got != want) || (c.says != "" && (err == nil || !strings.Contains(err.Error(), c.says))) || len(person.pastes) > 0 {
 				t.Errorf("%+v, %v; not asked for %q", got, err, person.pastes)
 			}
 

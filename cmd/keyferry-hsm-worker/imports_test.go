@@ -26,12 +26,14 @@ func TestImports(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	found := slices.Compact(slices.Sorted(strings.FieldsSeq(strings.ReplaceAll(string(out), "github.com/keyferry/keyferry/", ""))))
 	for _, name := range found {
-		if name == "std/net/http" || name == "std/crypto/tls" || !strings.HasPrefix(name, "std/") && !slices.Contains(allowed, name) {
+		if name == "std/net/http" || name == "std/crypto/tls" || (!strings.HasPrefix(name, "std/") && !slices.Contains(allowed, name)) {
 			t.Errorf("the worker contains %s: use that only in the daemon", name)
 		}
 	}
+
 	for _, name := range allowed {
 		if !slices.Contains(found, name) {
 			t.Errorf("the worker no longer contains %s: remove it from the list", name)

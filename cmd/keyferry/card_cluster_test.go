@@ -66,7 +66,10 @@ func (r cardReader) keyferry(k cardCustodian, in string, args ...string) (string
 	defer r.Remove(r.t, 0)
 	var out, errs bytes.Buffer
 	cmd := exec.Command(os.Args[0], append(args, "--module", pivcard.OpenSC(r.t))...)
-	cmd.Env, cmd.Stdin, cmd.Stdout, cmd.Stderr = r.Environ(), strings.NewReader(in+k.card.PIN()+"\n"), &out, &errs
+	cmd.Env = r.Environ()
+	cmd.Stdin = strings.NewReader(in + k.card.PIN() + "\n")
+	cmd.Stdout = &out
+	cmd.Stderr = &errs
 	if err := cmd.Run(); err != nil {
 		return out.String(), fmt.Errorf("%w: %s", err, &errs)
 	}
@@ -119,6 +122,7 @@ func newCardCluster(t *testing.T) *cardCluster {
 	c := &cardCluster{t: t, reader: newCardReader(t), desk: newCardReader(t), keys: map[string]*ecdsa.PublicKey{}}
 	first := c.machine("node1", &config.Cards{Module: pivcard.OpenSC(t), Env: c.reader.Env})
 	first.must("", "init", "--name", "pki")
+
 	c.nodes = append(c.nodes, first)
 	for _, name := range []string{"node2", "node3"} {
 		n := c.machine(name, nil)
@@ -127,11 +131,13 @@ func newCardCluster(t *testing.T) *cardCluster {
 		n.must(invitation.Text()+"\n", "join")
 		c.nodes = append(c.nodes, n)
 	}
+
 	custodian := func(name string, curve elliptic.Curve, pin string, roles ...string) cardCustodian {
 		k := cardCustodian{addPerson(t, first.socket, name, append(roles, "crypto-user")...), pivcard.NewCard(t, curve, pin)}
 		enroll(t, first.url(), k.demoPerson, k.passphrase())
 		return k
 	}
+
 	// The PINs have letters, so that no file contains one by chance.
 	c.anna = custodian("anna", elliptic.P256(), "Kq7zW2xm", "security-officer")
 	c.bert = custodian("bert", elliptic.P384(), "Vj4nY8rp")
@@ -157,7 +163,8 @@ func (c *cardCluster) start(nodes ...*cardNode) {
 		if len(stepsLeft(n.conf)) > 0 {
 			how = []string{"serve-until", n.conf}
 		}
-		n.daemon, n.session = startDaemon(c.t, how...), nil
+		n.daemon = startDaemon(c.t, how...)
+		n.session = nil
 		n.wait(n.name+" answers", func() bool { _, err := n.keyferry("", "status"); return err == nil })
 		c.logs = append(c.logs, n.daemon.cmd.Stdout.(*os.File).Name())
 	}
@@ -226,6 +233,7 @@ func (c *cardCluster) passphraseSlots(slots ...string) {
 		first.must("", "slots", "custody", slot, "--threshold", "2", "--holders", "anna,bert,cleo")
 		c.needs(first, slot, "node1 switch", "node2 switch", "node3 switch")
 	}
+
 	c.passphrases(first, c.anna, c.cleo)
 	for _, slot := range slots {
 		c.needs(first, slot)

@@ -31,6 +31,7 @@ func TestKilledWhileChangingToCards(t *testing.T) {
 	if os.Getenv("KEYFERRY_WRITES") != "all" {
 		t.Skip(`run "make crash"`)
 	}
+
 	t.Parallel()
 	for _, step := range []string{beforeToken, afterToken, afterStore} {
 		for _, victim := range []int{0, 2} {
@@ -63,11 +64,13 @@ func TestKilledWhileChangingToCards(t *testing.T) {
 // killed at a step. Afterwards, fewer do not open the token, and the same people can finish the change.
 func (c *cardCluster) killDuringChange(th *thief, victim *cardNode, step string) {
 	c.t.Helper()
-	first, witness := c.nodes[0], c.nodes[1]
+	first := c.nodes[0]
+	witness := c.nodes[1]
 	victim.daemon.stop()
 	if err := setSteps(victim.conf, step); err != nil {
 		c.t.Fatal(err)
 	}
+
 	c.start(victim)
 	c.majority()
 	c.waitsFor(victim, "switch")
@@ -77,10 +80,12 @@ func (c *cardCluster) killDuringChange(th *thief, victim *cardNode, step string)
 	if end := victim.daemon.wait(); err == nil || !strings.Contains(end, "killed") {
 		c.t.Fatalf("%s has ended so: %s. The command: %v\n%s", victim.name, end, err, out)
 	}
+
 	c.t.Logf("while %s is killed: %v\n%s", victim.name, err, out)
 	if old := th.opens(cardSlot, victim); old != (step == beforeToken) {
 		c.t.Errorf("after a kill at %q, the old code opens the token: %t", step, old)
 	}
+
 	c.majority()
 	if claimed := c.claims(witness, cardSlot); slices.Contains(claimed, victim.name) {
 		c.t.Errorf("only cards are said to open the tokens of %v, but %s has not reported its new code", claimed, victim.name)
@@ -101,6 +106,7 @@ func (c *cardCluster) killDuringChange(th *thief, victim *cardNode, step string)
 		c.passphrases(first, c.bert, c.cleo)
 		c.closed("two passphrases", cardSlot, victim)
 	}
+
 	c.cards(first, c.cleo)
 	c.closed("one card", cardSlot, victim)
 	c.cards(first, c.anna)
@@ -181,11 +187,12 @@ func (c *cardCluster) differentClaims(at *cardNode, slot string, nodes []string)
 	c.t.Helper()
 	var forecasts []coverage.Forecast
 	c.read(at, &forecasts, "forecast")
+
 	page := c.page(at, "/slots/"+slot+"/custody")
 	for _, n := range c.nodes {
 		cards := slices.Contains(nodes, n.name)
 		f := forecasts[slices.IndexFunc(forecasts, func(f coverage.Forecast) bool { return f.Node == n.name })]
-		if why := f.Slots[0].Why; strings.Contains(why, "anna, bert, cleo") == cards || cards && strings.Count(why, "(smart card)") != 3 {
+		if why := f.Slots[0].Why; strings.Contains(why, "anna, bert, cleo") == cards || (cards && strings.Count(why, "(smart card)") != 3) {
 			differ = append(differ, "the forecast for "+n.name+" is: "+why)
 		}
 		rows := regexp.MustCompile(`(?s)<th scope="row">`+n.name+`</th>.*?</tr>`).FindAllString(page[strings.Index(page, `id="tokens"`):], -1)
@@ -193,6 +200,7 @@ func (c *cardCluster) differentClaims(at *cardNode, slot string, nodes []string)
 			differ = append(differ, fmt.Sprintf("the custodians' page has for %s: %q", n.name, rows))
 		}
 	}
+
 	var who explain.Answer
 	c.read(at, &who, "keys", "access", slot, "root")
 	passphrases := slices.ContainsFunc(who.Sections, func(s explain.Section) bool {
@@ -200,7 +208,8 @@ func (c *cardCluster) differentClaims(at *cardNode, slot string, nodes []string)
 			return strings.Contains(l.How, "rebuild the shared code") && !strings.Contains(l.How, "smart card")
 		})
 	})
-	if all := len(nodes) == len(c.nodes); passphrases == all || !all && strings.Contains(who.Summary, "card") {
+
+	if all := len(nodes) == len(c.nodes); passphrases == all || (!all && strings.Contains(who.Summary, "card")) {
 		differ = append(differ, at.must("", "keys", "access", slot, "root"))
 	}
 	return differ

@@ -78,6 +78,7 @@ func (c *cardCluster) steal(n *cardNode) *thief {
 		seed := sure(sure(cipher.NewGCMWithRandomNonce(sure(aes.NewCipher(key)))).Open(nil, nil, sure(base64.RawStdEncoding.DecodeString(box)), name))
 		th.keys[k.name] = sure(hpke.MLKEM1024P384().NewPrivateKey(seed))
 	}
+
 	return th
 }
 
@@ -107,6 +108,7 @@ func (th *thief) opens(slot string, n *cardNode) bool {
 	if err := os.CopyFS(filepath.Join(dir, "tokens"), os.DirFS(filepath.Join(n.dir, "softhsm", "tokens"))); err != nil {
 		th.t.Fatal(err)
 	}
+
 	for _, generation := range []int{p.Generation, p.Generation + 1} {
 		code := sure(hkdf.Key(sha512.New, secret, nil, fmt.Sprintf("keyferry code v1\n%s, node %s", th.nameOf(slot, generation), n.name), tokens.MaxGenerated))
 		for i := range code {
@@ -122,6 +124,7 @@ func (th *thief) opens(slot string, n *cardNode) bool {
 			th.t.Fatalf("trying a code on the token of %s: %v\n%s", n.name, err, out)
 		}
 	}
+
 	return false
 }
 
@@ -136,6 +139,7 @@ func (th *thief) findsNothing(now *cluster.State, slot string, custodians []card
 	if opened := th.shares(slot, splits[0]); len(opened) > 0 {
 		th.t.Errorf("passphrases open %d shares", len(opened))
 	}
+
 	for _, k := range custodians {
 		share, _ := splits[0].Share(k.name)
 		if share.Key != "" || len(share.Sealed) > 0 || len(share.Cards) != 1 || !share.On(k.card.Point()) {
@@ -182,15 +186,18 @@ func (c *cardCluster) noPINStored(audit string) {
 			t.Errorf("the search does not find %q in %s: %v", want, root, err)
 		}
 	}
+
 	point := sure(json.Marshal(c.anna.card.Point()))
 	search(audit, []byte(card.Check(c.anna.card.Point())))
 	for _, log := range c.logs {
 		search(log, []byte("level=INFO"))
 	}
+
 	for _, n := range c.nodes {
 		search(n.dir, []byte(card.Check(c.anna.card.Point())))
 		state := sure(json.Marshal(stolenState(t, n)))
-		if c.noPIN(t, "the state of "+n.name, state); !bytes.Contains(state, point) {
+		c.noPIN(t, "the state of "+n.name, state)
+		if !bytes.Contains(state, point) {
 			t.Errorf("the search does not find the card in the state of %s", n.name)
 		}
 	}
@@ -211,6 +218,7 @@ func (c *cardCluster) noPINInProcesses(t *testing.T, file, want string) {
 			found = found || bytes.Contains(content, []byte(want))
 		}
 	}
+
 	if !found {
 		t.Errorf("no process has %q in its %s", want, file)
 	}

@@ -59,6 +59,7 @@ func bindArguments(c *cobra.Command) func(args []string) ([]string, error) {
 			*run = func(c *cobra.Command, _ []string) error { return inner(c, bound) }
 		}
 	}
+
 	return func(args []string) ([]string, error) {
 		bound = nil
 		for i, p := range list {
@@ -66,6 +67,7 @@ func bindArguments(c *cobra.Command) func(args []string) ([]string, error) {
 			if p.repeats {
 				n = len(args)
 			}
+
 			switch f := flags[i]; {
 			case f != nil && f.Changed && given[i] != nil:
 				if len(*given[i]) > 1 && !p.repeats {
@@ -84,8 +86,10 @@ func bindArguments(c *cobra.Command) func(args []string) ([]string, error) {
 			default:
 				bound = append(bound, args[:n]...)
 			}
+
 			args = args[n:]
 		}
+
 		bound = append(bound, args...)
 		return bound, nil
 	}

@@ -134,6 +134,7 @@ func sourceOf(name string) source {
 	case "output":
 		return fixed("table", "json")
 	}
+
 	if strings.Contains(name, "|") {
 		return fixed(strings.Split(name, "|")...)
 	}
@@ -148,7 +149,7 @@ func addCompletion(a *base.App, c *cobra.Command) {
 	if list := placeholders(c); c.ValidArgsFunction == nil && len(list) > 0 {
 		c.ValidArgsFunction = func(c *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
 			open := slices.DeleteFunc(slices.Clone(list), func(p placeholder) bool { return c.Flags().Changed(strings.ToLower(p.name)) })
-			if len(open) == 0 || len(args) >= len(open) && !open[len(open)-1].repeats {
+			if len(open) == 0 || (len(args) >= len(open) && !open[len(open)-1].repeats) {
 				return nil, cobra.ShellCompDirectiveNoFileComp
 			}
 			name := strings.ToLower(open[min(len(args), len(open)-1)].name)
@@ -179,7 +180,8 @@ func addFlagCompletion(a *base.App, c *cobra.Command) {
 func flagCompletion(a *base.App, f *pflag.Flag) cobra.CompletionFunc {
 	return func(c *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
 		value, usage := pflag.UnquoteUsage(f)
-		from, slot := sourceOf(f.Name), slotOf(c, args)
+		from := sourceOf(f.Name)
+		slot := slotOf(c, args)
 		switch {
 		case slices.Contains(fileWords, value):
 			return nil, cobra.ShellCompDirectiveDefault
@@ -194,6 +196,7 @@ func flagCompletion(a *base.App, f *pflag.Flag) cobra.CompletionFunc {
 		case f.Name == "ca" && c.Flags().Changed("ca-slot"):
 			slot = c.Flag("ca-slot").Value.String()
 		}
+
 		before := typed[:strings.LastIndex(typed, ",")+1] // the other items of a list
 		return complete(a, c, from, slot, before, typed)
 	}

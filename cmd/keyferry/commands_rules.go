@@ -20,6 +20,7 @@ func applyRules(a *base.App, c *cobra.Command) {
 	for _, sub := range c.Commands() {
 		applyRules(a, sub)
 	}
+
 	addAliases(c)
 	if !c.Runnable() {
 		// Without this, cobra prints the help of a group for a mistyped verb, and reports success.
@@ -32,6 +33,7 @@ func applyRules(a *base.App, c *cobra.Command) {
 		c.Flags().Bool("yes", false, "do not ask for confirmation")
 		c.Flag("yes").Hidden = true
 	}
+
 	acceptOldFlags(c)
 	checkUsage(a, c)
 	addCompletion(a, c)
@@ -46,7 +48,8 @@ func addList(noun *cobra.Command) {
 
 // formerly returns a command for the place where it was released. It works there, but help does not show it.
 func formerly(name string, c *cobra.Command) *cobra.Command {
-	c.Use, c.Hidden = name+strings.TrimPrefix(c.Use, c.Name()), true
+	c.Use = name + strings.TrimPrefix(c.Use, c.Name())
+	c.Hidden = true
 	return c
 }
 
@@ -77,11 +80,13 @@ func addAliases(c *cobra.Command) {
 				more = append(more, words[1:]...)
 			}
 		}
+
 		for _, name := range names {
 			if sub.HasSubCommands() {
 				more = append(more, otherNumber(name))
 			}
 		}
+
 		for _, name := range more {
 			if subcommand(c, name) == nil {
 				sub.Aliases = append(sub.Aliases, name)
@@ -113,10 +118,13 @@ func nounFirst(root *cobra.Command, args []string) []string {
 		}
 		return slices.Concat(args[:n], nounFirst(root, args[n:]))
 	}
+
 	if len(args) < 2 || subcommand(root, args[0]) != nil {
 		return args
 	}
-	verb, noun := args[0], subcommand(root, args[1])
+
+	noun := subcommand(root, args[1])
+	verb := args[0]
 	if noun == nil {
 		return args
 	}
@@ -152,10 +160,12 @@ func acceptOldFlags(c *cobra.Command) {
 
 // checkUsage makes a command refuse wrong arguments and flags before it does anything, and say what it expects.
 func checkUsage(a *base.App, c *cobra.Command) {
-	check, bind := c.Args, bindArguments(c)
+	bind := bindArguments(c)
+	check := c.Args
 	if check == nil {
 		check = cobra.NoArgs
 	}
+
 	c.Args = func(c *cobra.Command, args []string) error {
 		args, err := bind(args)
 		if err == nil {
@@ -199,6 +209,7 @@ func checkFlags(a *base.App, c *cobra.Command) error {
 			err = fmt.Errorf("--%s is missing. %s", f.Name, base.UsageLine(c))
 		}
 	})
+
 	err = cmp.Or(err, c.ValidateFlagGroups())
 	if m := exclusiveFlags.FindStringSubmatch(fmt.Sprint(err)); m != nil {
 		return fmt.Errorf("--%s cannot be used together", strings.ReplaceAll(m[1], " ", " and --"))
@@ -250,7 +261,8 @@ func isSimilar(word, name string) bool {
 }
 
 func unknownCommand(c *cobra.Command, words []string) error {
-	word, meant := words[0], guessed(c, words)
+	meant := guessed(c, words)
+	word := words[0]
 	if len(meant) == 0 {
 		meant = suggestions(c, word)
 	}
@@ -262,9 +274,11 @@ func unknownCommand(c *cobra.Command, words []string) error {
 
 // suggestions returns what somebody may have meant by a word after a command: the same word further down, or a similar one.
 func suggestions(c *cobra.Command, word string) (meant []string) {
-	if c.SuggestionsMinimumDistance = 2; word == "" {
+	c.SuggestionsMinimumDistance = 2
+	if word == "" {
 		return nil
 	}
+
 	for _, sub := range c.Commands() {
 		if slices.Contains(sub.SuggestFor, word) {
 			meant = append(meant, sub.Name())
@@ -272,9 +286,11 @@ func suggestions(c *cobra.Command, word string) (meant []string) {
 			meant = append(meant, sub.Name()+" "+below.Name())
 		}
 	}
+
 	if len(meant) == 0 || len(meant) > 3 {
 		meant = c.SuggestionsFor(word)
 	}
+
 	if len(meant) == 0 && c.CommandPath() == "keyferry cluster" { // people look here for what is done to nodes
 		for _, verb := range listed(subcommand(c.Root(), "nodes")) {
 			if isSimilar(word, verb.Name()) {

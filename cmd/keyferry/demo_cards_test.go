@@ -14,6 +14,7 @@ func useDemoCards(t *testing.T, d *testDemo) {
 	if d.Cards == nil || len(d.Cards.Cards) != 5 {
 		t.Fatalf("the cards are %+v", d.Cards)
 	}
+
 	desk := func(in string, args ...string) string {
 		t.Helper()
 		cmd := exec.CommandContext(t.Context(), os.Args[0], args...)
@@ -25,8 +26,10 @@ func useDemoCards(t *testing.T, d *testDemo) {
 		}
 		return string(out)
 	}
+
 	for _, c := range d.Cards.Cards {
-		in, out := filepath.Join(d.Cards.Reader, c.Name), filepath.Join(d.Cards.Drawer, c.Name)
+		in := filepath.Join(d.Cards.Reader, c.Name)
+		out := filepath.Join(d.Cards.Drawer, c.Name)
 		if err := os.Rename(out, in); err != nil {
 			t.Fatal(err)
 		}

@@ -24,11 +24,14 @@ func TestPictures(t *testing.T) {
 	if dir == "" {
 		t.Skip(`"make screenshots" runs it`)
 	}
+
 	d := startDemo(t, t.TempDir(), hsmtest.Ports(t, demo.PortCount), "--story")
 	requireHealthy(t, d)
 	issuing, _ := d.coverage(t, 0, demo.IssuingLabel)
-	b, site := openBrowser(t, d.CAFile), d.Nodes[0].WebConf
+	b := openBrowser(t, d.CAFile)
+	site := d.Nodes[0].WebConf
 	b.login(site, d.Admin)
+
 	pictures := map[string][]byte{}
 	for _, p := range []struct {
 		name, path, shows string
@@ -44,18 +47,21 @@ func TestPictures(t *testing.T) {
 		b.visit(site + p.path)
 		b.see(p.shows)
 		b.do("load the font", chromedp.Poll[chromedp.Void](`document.fonts.status === "loaded"`))
+
 		// A form may warn of a choice, and a chart has a color for errors. Anything else in these colors is about the cluster.
 		alarms, err := chromedp.Run(b.ctx, chromedp.Evaluate[[]string](
 			`[...document.querySelectorAll(".bad, .warn")].filter(e => e.checkVisibility() && !e.closest("form, .chart")).map(e => e.outerHTML)`))
 		if err != nil || len(alarms) > 0 {
 			t.Fatalf("%s does not look healthy: %q, %v", p.path, alarms, err)
 		}
+
 		shot, err := chromedp.Run(b.ctx, chromedp.CaptureScreenshot())
 		if err != nil {
 			t.Fatal(err)
 		}
 		pictures[p.name] = withPalette(t, shot)
 	}
+
 	for name, picture := range pictures {
 		if err := os.WriteFile(filepath.Join(dir, name+".png"), picture, 0o644); err != nil {
 			t.Fatal(err)
@@ -70,12 +76,15 @@ func withPalette(t *testing.T, file []byte) []byte {
 	if err != nil {
 		t.Fatal(err)
 	}
-	size, count := full.Bounds(), map[color.Color]int{}
+
+	size := full.Bounds()
+	count := map[color.Color]int{}
 	for y := range size.Dy() {
 		for x := range size.Dx() {
 			count[full.At(x, y)]++
 		}
 	}
+
 	colors := slices.SortedFunc(maps.Keys(count), func(a, b color.Color) int { return cmp.Compare(count[b], count[a]) })
 	small := image.NewPaletted(size, colors[:min(len(colors), 256)])
 	for y := range size.Dy() {
@@ -83,6 +92,7 @@ func withPalette(t *testing.T, file []byte) []byte {
 			small.Set(x, y, full.At(x, y))
 		}
 	}
+
 	var b bytes.Buffer
 	if err := (&png.Encoder{CompressionLevel: png.BestCompression}).Encode(&b, small); err != nil {
 		t.Fatal(err)

@@ -33,8 +33,11 @@ func TestTutorial(t *testing.T) {
 	if found, _ := filepath.Glob(pkcs11Engine); len(found) == 0 {
 		hsmtest.Missing(t, "OpenSSL's PKCS#11 engine (Debian package libengine-pkcs11-openssl)")
 	}
-	source, base := t.TempDir(), hsmtest.Ports(t, demo.PortCount+1)
-	dir, module := filepath.Join(source, "demo"), filepath.Join(source, "keyferry-pkcs11.so")
+
+	base := hsmtest.Ports(t, demo.PortCount+1)
+	source := t.TempDir()
+	dir := filepath.Join(source, "demo")
+	module := filepath.Join(source, "keyferry-pkcs11.so")
 	if out, err := exec.CommandContext(t.Context(), "../../pkcs11/build", module).CombinedOutput(); err != nil {
 		t.Fatalf("building the module: %v\n%s", err, out)
 	}
@@ -61,6 +64,7 @@ func TestTutorial(t *testing.T) {
 			term.follow(t, s, d.RecoveryCode+"\n")
 		}
 	}
+
 	await.Until(t, time.Minute, "the destroyed example is on no node", func() bool {
 		return !strings.Contains(d.must(t, 0, "", "keys", "list"), demo.SigningLabel)
 	})
@@ -88,6 +92,7 @@ func printedSteps(t *testing.T, page string) []printedStep {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var steps []printedStep
 	for _, block := range codeBlock.FindAllStringSubmatch(string(text), -1) {
 		switch last := len(steps) - 1; {
@@ -99,6 +104,7 @@ func printedSteps(t *testing.T, page string) []printedStep {
 			t.Fatalf("%s: this block is neither commands (sh) nor their result (text):\n%s", page, block[0])
 		}
 	}
+
 	return steps
 }
 
@@ -132,6 +138,7 @@ func openTerminal(t *testing.T, dir string) *terminal {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	out, err := shell.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -219,9 +226,11 @@ func requireHealthy(t *testing.T, d *testDemo) {
 		}) {
 			t.Fatalf("%s has alerts: %+v, %v", n.Name, status.Problems, err)
 		}
+
 		if k := status.Keys; k.Keys != 6 || k.Everywhere != 6 {
 			t.Fatalf("the keys on %s: %+v", n.Name, k)
 		}
+
 		backups, err := api.GetBackupStatus.Call(t.Context(), client, api.None{})
 		if drill := backups.Drilled(); err != nil || !backups.Coverage.Elsewhere || drill == nil || drill.Proved != 6 {
 			t.Fatalf("the backups on %s: %+v, %v", n.Name, backups, err)

@@ -23,11 +23,13 @@ func TestDomainAfterUpgradeOfSoftHSM(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	soft := hsmtest.SoftHSM(t, dir)
-	library, conf := filepath.Join(dir, "libsofthsm2.so"), soft.Env["SOFTHSM2_CONF"]
+	library := filepath.Join(dir, "libsofthsm2.so")
+	conf := soft.Env["SOFTHSM2_CONF"]
 	soft.Env["CONCATENATING_MODULE"] = soft.Path
 	if err := os.Symlink(soft.Path, library); err != nil {
 		t.Fatal(err)
 	}
+
 	soft.Path = library
 	n := configured(t, dir, "node1", soft, func(*config.File, int) {})
 	startWith := func(settings string) {
@@ -36,7 +38,9 @@ func TestDomainAfterUpgradeOfSoftHSM(t *testing.T) {
 		}
 		n.start()
 	}
-	current, earlier := softhsm.Settings(dir+"/tokens"), "directories.tokendir = "+dir+"/tokens\n"
+
+	current := softhsm.Settings(dir + "/tokens")
+	earlier := "directories.tokendir = " + dir + "/tokens\n"
 
 	startWith(current)
 	n.must("", "init", "--name", "pki")
@@ -60,12 +64,14 @@ func TestDomainAfterUpgradeOfSoftHSM(t *testing.T) {
 		}
 		return advice != nil
 	})
+
 	for _, flags := range [][]string{nil, {"--non-extractable"}} {
 		_, err := n.keyferry("", append([]string{"keys", "create", "ca", "refused"}, flags...)...)
 		if err == nil || !strings.Contains(err.Error(), advice[1]) {
 			t.Errorf("a new private key outside the domain, with the flags %v: %v", flags, err)
 		}
 	}
+
 	n.must("", "keys", "create", "ca", "secret", "--type", "aes-256") // no domain protects those
 	n.daemon.stop()
 

@@ -61,11 +61,13 @@ func (a *approver) send(path string, form url.Values) string {
 	if form != nil {
 		ask = func() (*http.Response, error) { return a.client.PostForm(a.webconf+path, form) }
 	}
+
 	resp, err := ask()
 	if err != nil {
 		a.t.Fatal(err)
 	}
 	defer resp.Body.Close()
+
 	page, err := io.ReadAll(resp.Body)
 	if err != nil || resp.StatusCode != http.StatusOK {
 		a.t.Fatalf("%s: %s, %v\n%s", path, resp.Status, err, page)
@@ -93,6 +95,7 @@ func TestOperatorRecoversKey(t *testing.T) {
 	for _, slot := range []string{"pki", "vault"} {
 		n.must("", "slots", "create", slot)
 	}
+
 	n.must("", "slots", "uses", "vault", "--allow", "escrow")
 	n.must("", "escrow", "create", "vault", "--label", "escrow-2026")
 	n.must("", "keys", "create", "pki", "--label", "root-2026", "--no-certificate", "--escrow")
@@ -103,12 +106,14 @@ func TestOperatorRecoversKey(t *testing.T) {
 		}
 		return v
 	}
+
 	key := state().Keys[0]
 	n.must("", "keys", "create", "pki", "--label", "tls", "--no-certificate")
 	n.must("", "escrow", "add", "pki", "tls")
 	if v := state(); len(v.Keys) != 2 || v.Masters[0].Keys != 2 || v.Keys[1].Copy.State != "self-verified" {
 		t.Errorf("after an existing key was added: %+v", v)
 	}
+
 	n.must("", "escrow", "remove", "tls")
 	if out, err := n.keyferry("", "keys", "destroy", "vault", "escrow-2026", "--confirm", "escrow-2026"); err == nil || !strings.Contains(err.Error(), "1 key in escrow needs") {
 		t.Errorf("the master escrow key is destroyed: %v\n%s", err, out)
@@ -120,6 +125,7 @@ func TestOperatorRecoversKey(t *testing.T) {
 	for _, name := range []string{"vera", "otto"} {
 		people[name] = newApprover(t, n, name)
 	}
+
 	n.must("", "policies", "set", "escrow.recover", "--needs", "1", "--role", "auditor") // at a console one more
 	approved := func() {
 		t.Helper()
@@ -128,21 +134,25 @@ func TestOperatorRecoversKey(t *testing.T) {
 		if _, err := n.keyferry("", "escrow", "recover", "root-2026"); err == nil || !strings.Contains(err.Error(), "approval of 2 people") {
 			t.Fatalf("without an approval: %v", err)
 		}
+
 		var waiting []approvals.View
 		if err := json.Unmarshal([]byte(n.must("", "approvals", "-o", "json")), &waiting); err != nil {
 			t.Fatal(err)
 		}
+
 		for name, a := range people {
 			a.login(name, demoPerson{name: name}.own())
 			a.approve(waiting[0].ID)
 		}
 	}
+
 	killed := func(step string) {
 		t.Helper()
 		if state := n.daemon.wait(); !strings.Contains(state, "killed") {
 			t.Fatalf("%s: the daemon ended so: %s", step, state)
 		}
 	}
+
 	for _, step := range []string{"escrow: handed on", "escrow: recorded"} {
 		approved()
 		if err := setSteps(n.conf, step); err != nil {
@@ -151,6 +161,7 @@ func TestOperatorRecoversKey(t *testing.T) {
 		if out, err := n.keyferry("", "escrow", "recover", "root-2026"); err == nil {
 			t.Errorf("%s: the recovery has ended:\n%s", step, out)
 		}
+
 		killed(step)
 		if step == "escrow: recorded" {
 			if err := setSteps(n.conf, "import: unwrapped"); err != nil {
@@ -159,6 +170,7 @@ func TestOperatorRecoversKey(t *testing.T) {
 		}
 		n.start()
 	}
+
 	killed("import: unwrapped")
 	n.start()
 	n.wait("the key is there again", func() bool { return len(state().Keys[0].Nodes) == 1 })

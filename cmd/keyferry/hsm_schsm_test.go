@@ -26,8 +26,10 @@ func TestWrappingKeyOnSmartCardHSMs(t *testing.T) {
 func TestLifeOfKeyOnSmartCardHSMs(t *testing.T) {
 	hsmtest.NeedNewer(t, "more time")
 	t.Parallel()
-	a, b := hsmcard.New(t, "ours"), hsmcard.New(t, "ours")
-	first, second := preparedCard(t, a).start(t, "node1"), preparedCard(t, b).start(t, "node2")
+	a := hsmcard.New(t, "ours")
+	b := hsmcard.New(t, "ours")
+	first := preparedCard(t, a).start(t, "node1")
+	second := preparedCard(t, b).start(t, "node2")
 	formDeviceCluster(first, second)
 	first.must("", first.chooseWrappingKey()...)
 	second.says("node2 has it", "slots", "wrapping-key", "ca")
@@ -62,20 +64,24 @@ func TestLifeOfKeyOnSmartCardHSMs(t *testing.T) {
 // TestReplacedSmartCardHSM follows the guide with two cards that show their device keys, and a replacement with the old serial number.
 func TestReplacedSmartCardHSM(t *testing.T) {
 	t.Parallel()
-	a, b := hsmcard.New(t, "ours"), hsmcard.New(t, "ours")
+	a := hsmcard.New(t, "ours")
+	b := hsmcard.New(t, "ours")
 	a.ImitatePico(t)
 	b.ImitatePico(t)
-	first, second := preparedCard(t, a).start(t, "node1"), preparedCard(t, b).start(t, "node2")
+	first := preparedCard(t, a).start(t, "node1")
+	second := preparedCard(t, b).start(t, "node2")
 	formDeviceCluster(first, second)
 	first.must("", first.chooseWrappingKey()...)
 	proved := func() { // until then, node2 rightly reports that it copies no keys
 		second.says("Token on node1 has it Token on node2 has it", "slots", "wrapping-key", "ca")
 	}
+
 	proved()
 	first.must("", "keys", "create", "ca", "key 1")
 	second.covered(1) // and no device key
 
-	code, file := first.recoveryCode(), filepath.Join(t.TempDir(), "backup.tar")
+	code := first.recoveryCode()
+	file := filepath.Join(t.TempDir(), "backup.tar")
 	first.must("", "backup", "create", "--file", file)
 	if out := first.must(code, "backup", "drill", file); strings.Contains(out, "Incomplete") || strings.Contains(out, hsmcard.PicoKey) {
 		t.Errorf("the drill:\n%s", out)

@@ -41,7 +41,8 @@ func reserveTPM(t *testing.T, tpm hsm.Config) (release func()) {
 // another program has changed the code, the slot stays open and says that keys may be missing.
 func TestLaterKeyOnTPM(t *testing.T) {
 	t.Parallel()
-	dir, tpm := t.TempDir(), hsmtest.TPM(t, t.TempDir())
+	tpm := hsmtest.TPM(t, t.TempDir())
+	dir := t.TempDir()
 	tool := func(args ...string) {
 		t.Helper()
 		defer reserveTPM(t, tpm)()
@@ -61,15 +62,18 @@ func TestLaterKeyOnTPM(t *testing.T) {
 			}
 		}
 	}
+
 	m := hsm.Start(tpm)
 	token, err := m.InitToken(t.Context(), "ca", []byte("officer-0123456789"), []byte(caCode))
 	m.Close()
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	n := configured(t, dir, "node1", hsmtest.SoftHSM(t, dir), func(c *config.File, _ int) {
 		c.Modules = append(c.Modules, config.Module{Name: "tpm", Path: tpm.Path, Env: tpm.Env})
 	})
+
 	n.start()
 	n.must("", "init", "--name", "pki")
 	n.must(caCode+"\n", "slots", "create", "ca", "--module", "tpm", "--mode", "kept", "--serial", token.Serial)

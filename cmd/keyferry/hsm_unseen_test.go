@@ -113,6 +113,7 @@ func TestMainJobWithP11KitAndUnknownModule(t *testing.T) {
 	for _, n := range nodes {
 		users = append(users, n.logIn(anna.name, anna.own()))
 	}
+
 	for _, from := range users {
 		from.covered(keys.count())
 		keys.createOn(from.deviceNode)
@@ -127,6 +128,7 @@ func TestMainJobWithP11KitAndUnknownModule(t *testing.T) {
 		}
 		from.covered(keys.count())
 	}
+
 	for _, n := range nodes {
 		keys.workOn(n)
 	}
@@ -141,10 +143,12 @@ func TestMainJobWithP11KitAndUnknownModule(t *testing.T) {
 		}
 		return file
 	}
+
 	restores := map[string]tokenMaker{download(users[1]): likeKryoptic, download(users[2]): behindP11Kit}
 	for _, n := range nodes {
 		n.calm("backups_local", "key_backups_local")
 	}
+
 	for _, n := range nodes {
 		n.daemon.kill()
 	}

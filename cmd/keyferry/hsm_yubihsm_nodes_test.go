@@ -46,7 +46,9 @@ func startDeviceNode(t *testing.T, name string, device *hsmtest.YubiHSM) *device
 	n := &deviceNode{name: name, device: device, module: soft, token: "ca", code: hsmtest.YubiHSMCode}
 	n.loneNode = configured(t, dir, name, soft, func(c *config.File, _ int) {
 		if device != nil {
-			n.module, n.serial, n.token = device.Config, device.Serial, hsmtest.YubiHSMLabel
+			n.module = device.Config
+			n.serial = device.Serial
+			n.token = hsmtest.YubiHSMLabel
 			c.Modules = append(c.Modules, config.Module{Name: n.module.Name, Path: n.module.Path, Env: n.module.Env})
 		}
 	})
@@ -116,6 +118,7 @@ func (n *deviceNode) covered(keys int) {
 				n.t.Fatalf("a false alert on %s: %+v", n.name, p)
 			}
 		}
+
 		complete := len(list) == keys
 		for _, k := range list {
 			if !strings.HasPrefix(k.Key.Label, "key ") {
@@ -125,6 +128,7 @@ func (n *deviceNode) covered(keys int) {
 				complete = complete && presence == coverage.Present
 			}
 		}
+
 		return complete
 	})
 }
@@ -159,18 +163,23 @@ func (n *deviceNode) tool(in string, args ...string) []byte {
 	for try := 1; ; try++ {
 		cmd := exec.CommandContext(n.t.Context(), hsmtest.Tool(n.t, "pkcs11-tool"), args...)
 		var errs bytes.Buffer
-		cmd.Env, cmd.Stdin, cmd.Stderr = append(os.Environ(), "PIN="+n.code), strings.NewReader(in), &errs
+		cmd.Env = append(os.Environ(), "PIN="+n.code)
+		cmd.Stdin = strings.NewReader(in)
+		cmd.Stderr = &errs
 		for name, value := range n.module.Env {
 			cmd.Env = append(cmd.Env, name+"="+value)
 		}
+
 		out, err := cmd.Output()
 		if err == nil {
 			return out
 		}
+
 		n.t.Logf("pkcs11-tool %v on %s: %v\n%s", args, n.name, err, &errs)
 		if try < 10 && n.module.Name == "opensc" && loginEnded.Match(errs.Bytes()) {
 			continue
 		}
+
 		crashed := cmd.ProcessState != nil && cmd.ProcessState.Sys().(syscall.WaitStatus).Signal() == syscall.SIGSEGV
 		if !crashed || n.device == nil || try == 10 || slices.Contains(args, "--keypairgen") {
 			n.t.FailNow()
@@ -203,6 +212,7 @@ func (n *deviceNode) signs(keys ...toolKey) {
 		if err != nil || !bytes.Equal(k.public, n.tool("", "--read-object", "--type", "pubkey", "--label", "key "+k.id)) {
 			n.t.Fatalf("key %s has another public key on %s: %v", k.id, n.name, err)
 		}
+
 		const message = "as long as a digest from SHA-256"
 		var valid bool
 		if ec, ok := public.(*ecdsa.PublicKey); ok {
@@ -211,6 +221,7 @@ func (n *deviceNode) signs(keys ...toolKey) {
 			signature := n.tool(message, "--sign", "--id", k.id, "-m", "SHA256-RSA-PKCS")
 			valid = (&x509.Certificate{PublicKey: public}).CheckSignature(x509.SHA256WithRSA, []byte(message), signature) == nil
 		}
+
 		if !valid {
 			n.t.Errorf("key %s gives a wrong signature on %s", k.id, n.name)
 		}
@@ -239,7 +250,8 @@ func (u *formUser) read(resp *http.Response, err error) []byte {
 	}
 	defer resp.Body.Close()
 	body, err := io.ReadAll(resp.Body)
-	if u.at = resp.Request.URL.Path; err != nil || resp.StatusCode != http.StatusOK {
+	u.at = resp.Request.URL.Path
+	if err != nil || resp.StatusCode != http.StatusOK {
 		u.t.Fatalf("%s on %s: %s, %v\n%s", u.at, u.name, resp.Status, err, body)
 	}
 	return body

@@ -50,9 +50,11 @@ func TestMainJobWithYubiHSMs(t *testing.T) {
 		id := 0x10 + len(keys)
 		keys = append(keys, n.generate(toolEC, fmt.Sprintf("%04x", id)), n.generate(toolRSA, fmt.Sprintf("ca%014x", id), "--usage-decrypt"))
 	}
+
 	for _, n := range nodes {
 		create(n)
 	}
+
 	first.covered(len(keys))
 	first.must("", "keys", "certify", "ca", "key 0010", "--purpose", "ca", "--name", "Root")
 	certificate := func(n *deviceNode) {
@@ -60,6 +62,7 @@ func TestMainJobWithYubiHSMs(t *testing.T) {
 			return strings.Contains(string(n.tool("", "--list-objects", "--type", "cert")), "key 0010")
 		})
 	}
+
 	var users []*formUser
 	for _, n := range nodes {
 		certificate(n)
@@ -77,20 +80,25 @@ func TestMainJobWithYubiHSMs(t *testing.T) {
 		}
 		from.covered(len(keys))
 	}
+
 	for _, n := range nodes {
 		n.signs(keys...)
 	}
 
-	code, file := first.recoveryCode(), filepath.Join(t.TempDir(), "backup.tar")
+	code := first.recoveryCode()
+	file := filepath.Join(t.TempDir(), "backup.tar")
 	if err := os.WriteFile(file, users[0].post("/backups/file", nil), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	first.must(code, "backup", "drill", file)
 	for _, n := range nodes {
-		if n.calm("backups_local", "key_backups_local"); n.device != nil {
+		n.calm("backups_local", "key_backups_local")
+		if n.device != nil {
 			n.holdsOnly(len(keys))
 		}
 	}
+
 	for _, n := range nodes {
 		n.daemon.kill()
 	}
@@ -114,11 +122,13 @@ func (n *deviceNode) cutPower() {
 		children, _ := os.ReadFile(thread)
 		for child := range strings.FieldsSeq(string(children)) {
 			var pid int
-			if fmt.Sscan(child, &pid); pid > 0 {
+			fmt.Sscan(child, &pid)
+			if pid > 0 {
 				syscall.Kill(pid, syscall.SIGKILL)
 			}
 		}
 	}
+
 	n.daemon.kill()
 	n.device.DropSessions()
 }
@@ -127,32 +137,39 @@ func (n *deviceNode) cutPower() {
 func TestKilledImportOnYubiHSM(t *testing.T) {
 	t.Parallel()
 	nodes := deviceCluster(t, nil, ownedYubiHSM(t))
-	source, n := nodes[0], nodes[1]
+	source := nodes[0]
+	n := nodes[1]
 	keys := []toolKey{source.generate(toolEC, "0001")}
 	n.covered(1)
+
 	var writes atomic.Int32
 	n.device.After(func(c yubihsm.Command) {
 		if c.Writes() {
 			writes.Add(1)
 		}
 	})
+
 	keys = append(keys, source.generate(toolEC, "0010"))
 	n.covered(2)
 	for last := range writes.Load() {
-		id, killed := uint16(0x20+last), new(atomic.Bool)
+		id := uint16(0x20 + last)
+		killed := new(atomic.Bool)
 		n.device.AddOwnersKeys(t, id)
 		writes.Store(0)
+
 		n.device.After(func(c yubihsm.Command) {
 			if c.Writes() && writes.Add(1) == last+1 {
 				n.cutPower()
 				killed.Store(true)
 			}
 		})
+
 		keys = append(keys, source.generate(toolEC, fmt.Sprintf("%04x", id)))
 		source.until("node2 is killed", killed.Load)
 		n.start()
 		n.covered(len(keys))
 	}
+
 	n.signs(keys...)
 	n.holdsOnly(len(keys))
 	n.calm("no_backups")
@@ -162,7 +179,8 @@ func TestKilledImportOnYubiHSM(t *testing.T) {
 func TestYubiHSMComesBack(t *testing.T) {
 	t.Parallel()
 	nodes := deviceCluster(t, nil, ownedYubiHSM(t))
-	source, n := nodes[0], nodes[1]
+	source := nodes[0]
+	n := nodes[1]
 	var keys []toolKey
 	create := func() { keys = append(keys, source.generate(toolEC, fmt.Sprintf("%04x", 0x10+len(keys)))) }
 	create()
@@ -173,7 +191,8 @@ func TestYubiHSMComesBack(t *testing.T) {
 	n.covered(len(keys))
 
 	for _, restart := range []bool{false, true} {
-		if n.device.Unplug(); restart {
+		n.device.Unplug()
+		if restart {
 			n.daemon.stop()
 			n.start()
 		}
@@ -204,6 +223,7 @@ func TestYubiHSMThatCannotCopy(t *testing.T) {
 		"device has firmware":      {hsmtest.YubiHSMOptions{OldFirmware: true}, hsmtest.YubiHSMCode},
 		"authentication key lacks": {hsmtest.YubiHSMOptions{}, hsmtest.YubiHSMLimitedCode},
 	}
+
 	for cause, c := range cases {
 		t.Run(cause, func(t *testing.T) {
 			n := startDeviceNode(t, "node1", hsmtest.NewYubiHSM(t, c.versions))
@@ -217,13 +237,16 @@ func TestYubiHSMThatCannotCopy(t *testing.T) {
 					}
 				}
 			}
+
 			probe := []string{"hsm", "probe", n.module.Path}
 			for name, value := range n.module.Env {
 				t.Setenv(name, value)
 			}
+
 			if c.code == hsmtest.YubiHSMCode { // versions are known without a login
 				names(probe...)
 			}
+
 			names(append(probe, "--try", n.device.Serial)...)
 			n.must("", "init", "--name", "pki")
 			n.createSlot()
@@ -231,7 +254,7 @@ func TestYubiHSMThatCannotCopy(t *testing.T) {
 			names("status")
 			n.must("", "keys", "create", "ca", "root", "--non-extractable")
 			if _, err := n.keyferry("", "keys", "create", "ca", "rsa", "--type", "rsa-2048", "--non-extractable"); c.versions.OldModule != (err != nil) ||
-				err != nil && !strings.Contains(err.Error(), cause) {
+				(err != nil && !strings.Contains(err.Error(), cause)) {
 				t.Errorf("an RSA key: %v", err)
 			}
 			if left := n.device.Objects(); slices.ContainsFunc(left, func(o yubihsm.Object) bool { return o.Type == yubihsm.WrapKey }) {
@@ -249,39 +272,49 @@ func TestKilledImportUnderWrappingKeyOnYubiHSM(t *testing.T) {
 		y.LoadWrapKey(t, 1)
 		return y
 	}
+
 	nodes := deviceCluster(t, prepare(), prepare())
-	source, n := nodes[0], nodes[1]
+	source := nodes[0]
+	n := nodes[1]
 	source.must("", source.chooseWrappingKey()...)
 	n.says("node2 has it", "slots", "wrapping-key", "ca")
+
 	var keys []toolKey
 	for killed := true; killed; {
 		source.must("", "slots", "sync", "ca", "--sync", "files")
-		id, before := fmt.Sprintf("ca%06x", len(keys)), n.device.Objects()
+		id := fmt.Sprintf("ca%06x", len(keys))
+		before := n.device.Objects()
 		keys = append(keys, source.generate(toolEC, id))
 		source.says("key "+id, "keys", "list", "ca")
 		source.must("", "keys", "certify", "ca", "key "+id, "--purpose", "ca", "--name", id)
 		var left atomic.Int32
 		var dead atomic.Bool
 		left.Store(int32(len(keys)))
+
 		n.device.After(func(c yubihsm.Command) {
 			if c.Writes() && left.Add(-1) == 0 {
 				n.cutPower()
 				dead.Store(true)
 			}
 		})
+
 		source.must("", "slots", "sync", "ca", "--sync", "automatic")
 		source.until("node2 is killed, or has the key", func() bool {
 			return dead.Load() || strings.Count(source.must("", "keys", "list", "ca"), "present") == 2*len(keys)
 		})
-		if n.device.After(nil); dead.Load() {
+
+		n.device.After(nil)
+		if dead.Load() {
 			n.start()
 		}
+
 		killed = dead.Load()
 		n.covered(len(keys))
 		if after := n.device.Objects(); !reflect.DeepEqual(before, after[:min(len(before), len(after))]) {
 			t.Fatalf("killed after write %d, %v became %v", len(keys), before, after)
 		}
 	}
+
 	n.signs(keys...)
 	if listed := string(n.tool("", "--list-objects", "--type", "cert")); strings.Count(listed, "Certificate Object") != len(keys) || len(keys) < 4 {
 		t.Errorf("for %d keys:\n%s", len(keys), listed)

@@ -16,27 +16,34 @@ import (
 // The commands of the guide for a key that stays on its device, with Yubico's module on an emulated card.
 func TestCommandsForPIVSlots(t *testing.T) {
 	t.Parallel()
-	dir, readers, card := t.TempDir(), pivcard.Start(t), pivcard.NewYubiKey(t, pivcard.Firmware{5, 2, 7})
+	readers := pivcard.Start(t)
+	card := pivcard.NewYubiKey(t, pivcard.Firmware{5, 2, 7})
+	dir := t.TempDir()
 	readers.Insert(t, 0, card)
 	m := hsm.Start(hsm.Config{Name: "yubikey", Path: pivcard.YKCS11(t), Env: readers.Env})
 	info, err := m.Info(t.Context())
-	if m.Close(); err != nil || len(info.Tokens) != 1 {
+	m.Close()
+	if err != nil || len(info.Tokens) != 1 {
 		t.Fatalf("%+v, %v", info, err)
 	}
+
 	n := configured(t, dir, "node1", hsmtest.SoftHSM(t, dir), func(c *config.File, _ int) {
 		c.Modules = append(c.Modules, config.Module{Name: "yubikey", Path: pivcard.YKCS11(t), Env: readers.Env})
 	})
+
 	n.start()
 	n.must("", "init", "--name", "pki")
 	n.must(pivcard.DefaultPIN+"\n", "slots", "create", "yubikey", "--module", "yubikey", "--mode", "kept", "--serial", info.Tokens[0].Serial)
 	const key = pivcard.ManagementKey + "\r\n"
 	create := []string{"keys", "create", "yubikey", "--piv-slot", "9A", "--not-extractable"}
+
 	refuses := func(says string, args ...string) {
 		t.Helper()
 		if _, err := n.keyferry(key, args...); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%v: %v", args, err)
 		}
 	}
+
 	refuses("choose a PIV slot", "keys", "create", "yubikey", "--label", "root")
 	refuses("possibly a key that the module does not show", create...) // as on all firmware before 5.3
 	refuses("add --non-extractable", "keys", "create", "yubikey", "--piv-slot", "9a", "--replace")
@@ -45,15 +52,19 @@ func TestCommandsForPIVSlots(t *testing.T) {
 	if out := n.must("", "keys", "certify", "yubikey", "01", "--name", "Root"); !strings.Contains(out, "applications do not find it on the token") {
 		t.Error(out)
 	}
+
 	var s issuing.Status
 	if err := json.Unmarshal([]byte(n.must(key, "keys", "write-certificate", "yubikey", "01", "-o", "json")), &s); err != nil || s.NotOnToken || len(s.Chain) != 1 {
 		t.Errorf("%+v, %v", s, err)
 	}
+
 	refuses("add --replace", create...)
 	if !first.Equal(card.PublicKey(pivcard.Authentication)) {
 		t.Fatal("the key was replaced unasked")
 	}
-	if n.must(key, append(create, "--replace")...); first.Equal(card.PublicKey(pivcard.Authentication)) {
+
+	n.must(key, append(create, "--replace")...)
+	if first.Equal(card.PublicKey(pivcard.Authentication)) {
 		t.Error("the key was not replaced")
 	}
 }

@@ -18,6 +18,7 @@ func TestCertifyCommands(t *testing.T) {
 	dir := t.TempDir()
 	n := configured(t, dir, "node1", hsmtest.SoftHSM(t, filepath.Join(dir, "softhsm")), func(*config.File, int) {})
 	n.start()
+
 	run := func(command string, says ...string) string {
 		t.Helper()
 		out := n.must("", strings.Fields(command)...)
@@ -28,6 +29,7 @@ func TestCertifyCommands(t *testing.T) {
 		}
 		return out
 	}
+
 	run("init --name pki")
 	n.must("code of the root\n", "slots", "create", "RootCA", "--mode", "manual")
 	for _, command := range []string{"slots create IssuingCA", "keys create RootCA --label root", "keys create IssuingCA --label issuing"} {
@@ -36,19 +38,22 @@ func TestCertifyCommands(t *testing.T) {
 	run("keys certify RootCA root --name Root --dry-run", "Subject CN=Root", "nothing was signed")
 	run("keys certify RootCA root --name Root --path-length 1")
 
-	request, chain := filepath.Join(dir, "issuing.csr"), filepath.Join(dir, "issuing.pem")
+	request := filepath.Join(dir, "issuing.csr")
+	chain := filepath.Join(dir, "issuing.pem")
 	save := func(file, command string) {
 		t.Helper()
 		if err := os.WriteFile(file, []byte(run(command)), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	save(request, "keys request IssuingCA issuing --name Issuing --unit PKI")
 	sign := "keys sign-request RootCA root " + request + " --use ca --days 100 --permit example.com --crl-url ldap:///CN=Root,DC=example"
 	var plan issuing.Plan
 	if err := json.Unmarshal([]byte(run(sign+" --dry-run -o json", "permitted DNS:example.com")), &plan); err != nil {
 		t.Fatal(err)
 	}
+
 	n.refuses("would differ from its preview", "", strings.Fields(sign+" --permit example.org --planned "+plan.Digest)...)
 	n.refuses("--planned is empty", "", strings.Fields(sign+" --planned=")...)
 	save(chain, sign+" --planned "+plan.Digest)

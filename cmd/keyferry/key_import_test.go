@@ -35,15 +35,19 @@ func importedKeys(t *testing.T, d *testDemo) {
 	for _, tool := range []string{"openssl", "pk12util", "certtool", "keytool"} {
 		hsmtest.Tool(t, tool)
 	}
-	dir, slot := t.TempDir(), d.Slots[0].Label
+
+	dir := t.TempDir()
+	slot := d.Slots[0].Label
 	shell := func(script, in string) {
 		t.Helper()
 		cmd := exec.CommandContext(t.Context(), "sh", "-ec", script)
-		cmd.Dir, cmd.Stdin = dir, strings.NewReader(in)
+		cmd.Dir = dir
+		cmd.Stdin = strings.NewReader(in)
 		if out, err := cmd.CombinedOutput(); err != nil {
 			t.Fatalf("%s: %v\n%s", script, err, out)
 		}
 	}
+
 	imports := func(in, file, label, says string, more ...string) {
 		t.Helper()
 		out, err := d.keyferry(0, in, append([]string{"keys", "import", slot, filepath.Join(dir, file), "--label", label}, more...)...)
@@ -54,6 +58,7 @@ func importedKeys(t *testing.T, d *testDemo) {
 			t.Errorf("%s: want %q, got: %s", file, says, out)
 		}
 	}
+
 	shell("cat >code"+keyFiles, d.Slots[0].PIN)
 	programs := []string{"openssl", "pk12util", "certtool", "keytool"}
 	imports("wrong\n", "openssl.p12", "file-openssl", "the password is wrong")
@@ -61,6 +66,7 @@ func importedKeys(t *testing.T, d *testDemo) {
 	for _, name := range programs {
 		imports("secret\n", name+".p12", "file-"+name, "Its certificate was imported, too.\n  Subject: CN="+name)
 	}
+
 	imports("secret\n", "openssl.p12", "file-openssl", "refused: this key is already in slot")
 	imports("", "mixed", "file-lonely", "do not belong to this key, and were not imported:\n  CN=later", "--no-certificate")
 	imports("", "two", "file-later", "--key 1   (EC P-256, CN=later)")
@@ -76,7 +82,8 @@ func importedKeys(t *testing.T, d *testDemo) {
 		}
 		sign := foreign{d, 1}.command(t, "openssl", "dgst", "-engine", "pkcs11", "-keyform", "engine", "-out", "signature",
 			"-sign", "pkcs11:token="+slot+";object=file-"+name+";type=private?pin-source=file:code", "two")
-		sign.Dir, sign.Env = dir, append(sign.Env, "PKCS11_MODULE_PATH="+d.Nodes[1].Module)
+		sign.Dir = dir
+		sign.Env = append(sign.Env, "PKCS11_MODULE_PATH="+d.Nodes[1].Module)
 		if out, err := sign.CombinedOutput(); err != nil {
 			t.Fatalf("%s does not sign on node2: %v\n%s", name, err, out)
 		}

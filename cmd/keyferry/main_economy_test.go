@@ -39,6 +39,7 @@ func economize(c *node.Config) {
 	if dir == "" {
 		return
 	}
+
 	c.WeakHashes = true
 	c.SelfTest = func(library string, test func() ([]hsm.Ability, error)) (found []hsm.Ability, err error) {
 		if !slices.Contains(softHSMs, filepath.Base(library)) {
@@ -48,11 +49,13 @@ func economize(c *node.Config) {
 			defer lock.Close()
 			syscall.Flock(int(lock.Fd()), syscall.LOCK_EX)
 		}
+
 		path := filepath.Join(dir, "selftest.json")
 		if known, err := os.ReadFile(path); err == nil {
 			err = json.Unmarshal(known, &found)
 			return found, err
 		}
+
 		if found, err = test(); err == nil {
 			if encoded, err := json.Marshal(found); err == nil {
 				_ = files.Write(path, encoded, 0o600) // otherwise the next daemon tests again

@@ -59,7 +59,8 @@ func privateFile(t *testing.T, dir, name, text string) string {
 // sharedCertificate creates a self-signed certificate for sharedName.
 func sharedCertificate(t *testing.T, dir string) (certificate, key string) {
 	t.Helper()
-	certificate, key = filepath.Join(dir, "sign.crt"), filepath.Join(dir, "sign.key")
+	certificate = filepath.Join(dir, "sign.crt")
+	key = filepath.Join(dir, "sign.key")
 	out, err := exec.Command(hsmtest.Tool(t, "openssl"), "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "90", "-subj", "/CN="+sharedName,
 		"-addext", "subjectAltName=DNS:"+sharedName, "-addext", "basicConstraints=critical,CA:FALSE", "-out", certificate, "-keyout", key).CombinedOutput()
 	if err != nil {
@@ -95,21 +96,29 @@ func awaitAnswer(t *testing.T, c *tls.Config, url, want string) {
 // nodes are down.
 func TestMonitoringGuide(t *testing.T) {
 	t.Parallel()
-	dir, ports := t.TempDir(), hsmtest.Ports(t, 5)
+	ports := hsmtest.Ports(t, 5)
+	dir := t.TempDir()
 	local := func(i int) string { return fmt.Sprintf("127.0.0.1:%d", ports+i) }
-	down2, down3 := local(3), local(4)
+	down2 := local(3)
+	down3 := local(4)
 	certificate, key := sharedCertificate(t, dir)
-	token, owner := privateFile(t, dir, "metrics.token", metricsToken+"\n"), filepath.Join(dir, "data", "owner.pem")
+	token := privateFile(t, dir, "metrics.token", metricsToken+"\n")
+	owner := filepath.Join(dir, "data", "owner.pem")
+
 	n := configured(t, dir, "node1", hsmtest.SoftHSM(t, filepath.Join(dir, "softhsm")), func(c *config.File, base int) {
 		c.Metrics = &config.Metrics{Listen: fmt.Sprintf("localhost:%d", base+2), TokenFile: token} // a name, so by TLS
-		c.WebConf.Certificate, c.WebConf.Key = certificate, key
+		c.WebConf.Certificate = certificate
+		c.WebConf.Key = key
 	})
-	console, metrics := n.console(), fmt.Sprintf("127.0.0.1:%d", n.base+2)
+
+	console := n.console()
+	metrics := fmt.Sprintf("127.0.0.1:%d", n.base+2)
 	n.start()
 	for _, address := range []string{console, metrics} {
 		awaitAnswer(t, &tls.Config{InsecureSkipVerify: true}, "https://"+address+"/health/live", "200 live")
 		awaitAnswer(t, &tls.Config{InsecureSkipVerify: true}, "https://"+address+"/health/ready", "503 not ready: new")
 	}
+
 	n.must("", "init")
 	n.must(caCode+"\n", "slots", "create", "code", "--mode", "manual")
 	client := &tls.Config{ServerName: sharedName, RootCAs: x509.NewCertPool()}
@@ -136,6 +145,7 @@ func TestMonitoringGuide(t *testing.T) {
 		awaitAnswer(t, client, "https://"+local(1)+"/api/v1/sign/keys/any", `401 {"error"`)
 		awaitAnswer(t, client, "https://"+local(1)+"/login", "404")
 	})
+
 	t.Run("HAProxy", func(t *testing.T) {
 		startCommand(t, hsmtest.Tool(t, "haproxy"), "-db", "-f", privateFile(t, dir, "haproxy.cfg", "global\n    maxconn 20\n"+monitoringExample(t, "haproxy", "bind :443", "bind "+local(2), "inter 2s", "inter 500ms",
 			"/etc/haproxy/keyferry-owner.pem", owner, "node1.pki.example:443", console, "node2.pki.example:443", down2, "node3.pki.example:443", down3)))
@@ -148,6 +158,7 @@ func TestMonitoringGuide(t *testing.T) {
 		n.must(caCode+"\n", "slots", "activate", "code")
 		awaitAnswer(t, client, url, "200 live")
 	})
+
 	t.Run("Prometheus", func(t *testing.T) {
 		query := "http://" + local(0) + "/api/v1/query?query="
 		for _, series := range []string{

@@ -30,6 +30,7 @@ func runCrypto11(module string) error {
 	if err != nil {
 		return err
 	}
+
 	find := func(label string) (crypto11.Signer, error) {
 		key, err := token.FindKeyPair(nil, []byte(label))
 		if err == nil && key == nil {
@@ -37,19 +38,23 @@ func runCrypto11(module string) error {
 		}
 		return key, err
 	}
+
 	web, err := find("web")
 	if err != nil {
 		return err
 	}
+
 	mail, err := find("mail")
 	if err != nil {
 		return err
 	}
+
 	digest := sha256.Sum256([]byte("a release"))
 	search := func() error {
 		_, err := find("web")
 		return err
 	}
+
 	sign := func() error {
 		signature, err := web.Sign(rand.Reader, digest[:], crypto.SHA256)
 		if err == nil && !ecdsa.VerifyASN1(web.Public().(*ecdsa.PublicKey), digest[:], signature) {
@@ -57,6 +62,7 @@ func runCrypto11(module string) error {
 		}
 		return err
 	}
+
 	decrypt := func() error {
 		secret, err := rsa.EncryptOAEP(sha1.New(), rand.Reader, mail.Public().(*rsa.PublicKey), digest[:], nil) // SoftHSM 2.6 has no other hash
 		if err != nil {
@@ -68,15 +74,18 @@ func runCrypto11(module string) error {
 		}
 		return err
 	}
+
 	pause, err := time.ParseDuration(cmp.Or(os.Getenv("PAUSE"), "10ms"))
 	if err != nil {
 		return err
 	}
+
 	failed := make(chan error)
 	steps := map[string]func() error{"search": search, "sign": sign, "decrypt": decrypt}
 	if label := os.Getenv("AES_KEY"); label != "" {
 		steps["encrypt"] = func() error { return sealAndUnseal(token, label) }
 	}
+
 	for name, step := range steps {
 		go func() {
 			for ; ; time.Sleep(pause) {
@@ -88,6 +97,7 @@ func runCrypto11(module string) error {
 			}
 		}()
 	}
+
 	return <-failed
 }
 
@@ -99,22 +109,28 @@ func sealAndUnseal(token *crypto11.Context, label string) (err error) {
 			err = fmt.Errorf("%v", failure)
 		}
 	}()
+
 	key, err := token.FindKey(nil, []byte(label))
 	if key == nil {
 		return cmp.Or(err, fmt.Errorf("the key %q is not found", label))
 	}
+
 	gcm, err := key.NewGCM()
 	if err != nil {
 		return err
 	}
+
 	random, err := token.NewRandomReader()
 	if err != nil {
 		return err
 	}
-	iv, rootKey := make([]byte, gcm.NonceSize()), []byte(rand.Text())
+
+	iv := make([]byte, gcm.NonceSize())
+	rootKey := []byte(rand.Text())
 	if _, err := io.ReadFull(random, iv); err != nil {
 		return err
 	}
+
 	plain, err := gcm.Open(nil, iv, gcm.Seal(nil, iv, rootKey, nil), nil)
 	if err == nil && !bytes.Equal(plain, rootKey) {
 		err = errors.New("the plain text is wrong")
@@ -135,10 +151,12 @@ func (m *machine) startCrypto11(t *testing.T, under ...string) *crypto11Load {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	args := slices.Concat(under, []string{self, "crypto11", m.Module})
 	cmd := m.command(args[0], args[1:]...)
 	out, in := io.Pipe()
-	cmd.Stdout, cmd.Stderr = in, in
+	cmd.Stdout = in
+	cmd.Stderr = in
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -147,6 +165,7 @@ func (m *machine) startCrypto11(t *testing.T, under ...string) *crypto11Load {
 		cmd.Wait()
 		in.Close()
 	})
+
 	l := new(crypto11Load)
 	go func() {
 		for lines := bufio.NewScanner(out); lines.Scan(); l.steps.Add(1) {
@@ -157,6 +176,7 @@ func (m *machine) startCrypto11(t *testing.T, under ...string) *crypto11Load {
 			l.longest.Store(max(l.longest.Load(), int64(took)))
 		}
 	}()
+
 	return l
 }
 

@@ -47,13 +47,16 @@ func (m *machine) enrollDisk(t *testing.T, label, refusal string) {
 	m.run13(t, "cryptsetup", "luksFormat", "-q", "--pbkdf", "pbkdf2", "--pbkdf-force-iterations", "1000", image, "message")
 	out, err := m.command13("systemd-cryptenroll", "--unlock-key-file="+m.file("message"), "--wipe-slot=password",
 		"--pkcs11-token-uri=pkcs11:token="+demoCA+";object="+label, image).CombinedOutput()
-	if t.Logf("%s: %s", label, out); (err == nil) != (refusal == "") {
+	t.Logf("%s: %s", label, out)
+	if (err == nil) != (refusal == "") {
 		t.Fatalf("enrolling the key %s: %v, want the refusal %q", label, err, refusal)
 	}
+
 	out, err = m.command(m.program, "status", "--dir", m.file("state"), "--pin-file", m.file("pin"), "--sign", label).Output()
 	if (refusal == "") != (err == nil && strings.Contains(string(out), "Decrypting works")) {
 		t.Errorf("the test of the key %s: %v\n%s", label, err, out)
 	}
+
 	if refusal != "" {
 		m.run13(t, "cryptsetup", "open", "--test-passphrase", "--key-file", "message", image)
 		if status := m.output(t, m.command(m.program, "status", "--dir", m.file("state"))); !strings.Contains(status, refusal) {
@@ -100,17 +103,21 @@ func (m *machine) startBarbican(t *testing.T) func(*testing.T, string) {
 	settings, _, _ = strings.Cut(strings.ReplaceAll(settings, "\n   ", "\n"), "```")
 	m.write(t, "barbican.conf", strings.NewReplacer("/usr/lib/keyferry/keyferry-pkcs11.so", m.Module, "vault", demoCA, "PIN", m.PIN).Replace(section+settings))
 	cmd := m.command13("python3", "-c", barbicanPlugin)
-	in, out := noError(cmd.StdinPipe()), bufio.NewScanner(noError(cmd.StdoutPipe()))
+	in := noError(cmd.StdinPipe())
+	out := bufio.NewScanner(noError(cmd.StdoutPipe()))
 	cmd.Stderr = t.Output()
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { in.Close(); cmd.Wait() })
+
 	send := func(t *testing.T, command string) {
-		if fmt.Fprintln(in, command); !out.Scan() || out.Text() != "done" {
+		fmt.Fprintln(in, command)
+		if !out.Scan() || out.Text() != "done" {
 			t.Fatalf("Barbican's plugin has failed to %s", command)
 		}
 	}
+
 	send(t, "add")
 	return send
 }

@@ -30,15 +30,18 @@ func TestProgramsOutliveNodes(t *testing.T) {
 	d.requireOnTwoNodes(t, 2)
 	m.output(t, m.command(m.program, "status", "--dir", m.file("state"), "--pin-file", m.file("pin"), "--sign", "release"))
 	m.tool(t, "--keypairgen", "--key-type", "rsa:2048", "--label", "mail", "--id", "12")
+
 	if err := m.command("pkcs11-tool", "--module", m.Module, "--change-pin", "--pin", "env:PIN", "--new-pin", "env:PIN").Run(); err == nil {
 		t.Error("the PIN was changed")
 	} else if out := m.output(t, m.command(m.program, "status", "--dir", m.file("state"))); !strings.Contains(out, "the PIN is set when the client enrolls") {
 		t.Errorf("the status lacks the agent's refusal:\n%s", out)
 	}
+
 	other := newMachine(t, *d.Client)
 	if listed := other.tool(t, "--list-objects", "--type", "privkey"); strings.Count(listed, "Private Key Object") != 3 {
 		t.Fatalf("the demo's own client does not see the three new keys at once:\n%s", listed)
 	}
+
 	d.addEdwardsKey(t)
 	m.signWithTool(t, "EDDSA", "11")
 	m.tool(t, "--delete-object", "--type", "privkey", "--id", "11") // libp11 0.4.12 would find no key beside it
@@ -159,7 +162,8 @@ func startWithClient(t *testing.T) (*testDemo, *machine) {
 
 func buildClient(t *testing.T) (module, program string) {
 	bin := t.TempDir()
-	module, program = filepath.Join(bin, "keyferry-pkcs11.so"), filepath.Join(bin, "keyferry-client")
+	module = filepath.Join(bin, "keyferry-pkcs11.so")
+	program = filepath.Join(bin, "keyferry-client")
 	for _, build := range [][]string{{"../../pkcs11/build", module}, {hsmtest.Tool(t, "go"), "build", "-buildvcs=false", "-o", program, "../keyferry-client"}} {
 		if out, err := exec.CommandContext(t.Context(), build[0], build[1:]...).CombinedOutput(); err != nil {
 			t.Fatalf("%v: %v\n%s", build, err, out)

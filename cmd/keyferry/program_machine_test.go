@@ -71,7 +71,8 @@ func (m *machine) block(t *testing.T, with string) string {
 
 func (m *machine) command(name string, args ...string) *exec.Cmd {
 	cmd := exec.Command(name, args...)
-	cmd.Dir, cmd.Env = m.dir, append(os.Environ(), "PIN="+m.PIN, "OPENSSL_CONF="+m.file("openssl.cnf"), "JAVA_TOOL_OPTIONS=-XX:TieredStopAtLevel=1")
+	cmd.Env = append(os.Environ(), "PIN="+m.PIN, "OPENSSL_CONF="+m.file("openssl.cnf"), "JAVA_TOOL_OPTIONS=-XX:TieredStopAtLevel=1")
+	cmd.Dir = m.dir
 	for name, value := range m.Env {
 		cmd.Env = append(cmd.Env, name+"="+value)
 	}
@@ -155,16 +156,20 @@ func (m *machine) startSSHAgent(t *testing.T) func(*testing.T) {
 	socket := filepath.Join(filepath.Dir(m.Env["KEYFERRY_CLIENT_SOCKET"]), "ssh.sock")
 	startCommand(t, "env", "KEYFERRY_CLIENT_SOCKET="+m.Env["KEYFERRY_CLIENT_SOCKET"], hsmtest.Tool(t, "ssh-agent"), "-D", "-a", socket, "-P", m.Module)
 	awaitListener(t, "unix", socket)
-	m.Env["SSH_AUTH_SOCK"], m.Env["SSH_ASKPASS"], m.Env["SSH_ASKPASS_REQUIRE"] = socket, m.file("askpass"), "force"
+	m.Env["SSH_ASKPASS"] = m.file("askpass")
+	m.Env["SSH_AUTH_SOCK"] = socket
+	m.Env["SSH_ASKPASS_REQUIRE"] = "force"
 	if err := os.WriteFile(m.file("askpass"), []byte("#!/bin/sh\necho \"$PIN\"\n"), 0o700); err != nil {
 		t.Fatal(err)
 	}
+
 	m.recipe(t, "ssh-add")
 	var keys []string
 	for line := range strings.Lines(m.run(t, "ssh-add", "-L")) {
 		keys = append(keys, fmt.Sprintf("ssh%d.pub", len(keys)))
 		m.write(t, keys[len(keys)-1], line)
 	}
+
 	if len(keys) < 3 {
 		t.Fatalf("ssh-agent has %d keys", len(keys))
 	}
@@ -184,6 +189,7 @@ func (m *machine) startNginx(t *testing.T) *busyServer {
 	if pem, err := os.ReadFile(m.file("web.pem")); !roots.AppendCertsFromPEM(pem) {
 		t.Fatalf("the certificate: %v", err)
 	}
+
 	address := fmt.Sprint("127.0.0.1:", hsmtest.Ports(t, 1))
 	m.write(t, "nginx.conf", fmt.Sprintf(`ssl_engine pkcs11; daemon off; worker_processes 2; pid nginx.pid; events {}
 http { access_log off; client_body_temp_path temp; proxy_temp_path temp; fastcgi_temp_path temp; uwsgi_temp_path temp; scgi_temp_path temp;
@@ -191,6 +197,7 @@ server { listen %s ssl; %s } }`, address, m.block(t, "ssl_certificate_key")))
 	s := &busyServer{master: startCommand(t, "env", "KEYFERRY_CLIENT_SOCKET="+m.Env["KEYFERRY_CLIENT_SOCKET"], "OPENSSL_CONF="+m.file("openssl.cnf"),
 		nginxProgram(t), "-p", m.dir, "-e", "stderr", "-c", m.file("nginx.conf"))}
 	awaitListener(t, "tcp", address)
+
 	go func() {
 		dialer := tls.Dialer{Config: &tls.Config{RootCAs: roots, ServerName: "localhost"}}
 		for ; t.Context().Err() == nil; time.Sleep(20 * time.Millisecond) {
@@ -203,6 +210,7 @@ server { listen %s ssl; %s } }`, address, m.block(t, "ssl_certificate_key")))
 			s.handshakes.Add(1)
 		}
 	}()
+
 	return s
 }
 

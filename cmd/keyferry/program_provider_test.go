@@ -18,7 +18,8 @@ func TestServersWithProvider(t *testing.T) {
 	needServers(t)
 	d, m := startWithClient(t)
 	m.write(t, "provider.cnf", m.block(t, "pkcs11-module-path"))
-	haproxy, bind := m.startHAProxy(t), m.startBIND(t)
+	haproxy := m.startHAProxy(t)
+	bind := m.startBIND(t)
 	haproxy(t)
 	if status := m.output(t, m.command(m.program, "status", "--dir", m.file("state"))); strings.Contains(status, "CKR_") {
 		t.Errorf("the status has failures of healthy programs:\n%s", status)
@@ -38,6 +39,7 @@ func (m *machine) startHAProxy(t *testing.T) func(*testing.T) {
 	m.write(t, "haproxy.cfg", "global\nmaxconn 50\nfrontend web\nmode http\ntimeout client 1m"+frontend+"\n")
 	haproxy := m.startServer(t, debian13("env", "OPENSSL_CONF=provider.cnf", "haproxy", "-W", "-f", "haproxy.cfg")...)
 	awaitListener(t, "tcp", address)
+
 	cleanExits := func() int { return strings.Count(string(noError(os.ReadFile(haproxy.log))), "exited with code 0") }
 	return func(t *testing.T) {
 		shakeHands(t, address, tls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256)
@@ -52,16 +54,19 @@ func (m *machine) startHAProxy(t *testing.T) func(*testing.T) {
 func (m *machine) startBIND(t *testing.T) func(*testing.T) {
 	port := fmt.Sprint(hsmtest.Ports(t, 1))
 	m.write(t, "example.com.zone", "$TTL 60\n@ SOA ns admin 1 60 60 60 60\n@ NS ns\nns A 127.0.0.1\n")
+
 	// With these settings, BIND contacts no other server.
 	m.write(t, "named.conf", fmt.Sprintf(`controls {}; options { listen-on port %s { 127.0.0.1; }; listen-on-v6 { none; };
 recursion no; dnssec-validation no; notify no; pid-file none; session-keyfile none; allow-update { any; }; allow-transfer { any; }; };`, port)+
 		strings.NewReplacer("type primary;", "type primary; checkds no;", "/var/lib/bind", m.dir).Replace(m.block(t, "key-store")))
 	named := m.startServer(t, debian13("env", "OPENSSL_CONF=provider.cnf", "named", "-g", "-c", m.file("named.conf"))...)
 	t.Cleanup(func() {
-		if named.stop(); !named.cmd.ProcessState.Success() {
+		named.stop()
+		if !named.cmd.ProcessState.Success() {
 			t.Errorf("BIND has ended with %v", named.cmd.ProcessState)
 		}
 	})
+
 	awaitListener(t, "tcp", "127.0.0.1:"+port)
 	awaitSigned := func(t *testing.T, name string) {
 		await.Until(t, time.Minute, "BIND serves a valid zone with "+name, func() bool {
@@ -70,10 +75,12 @@ recursion no; dnssec-validation no; notify no; pid-file none; session-keyfile no
 			return strings.Contains(zone, name) && m.command13("dnssec-verify", "-z", "-o", "example.com", "served.zone").Run() == nil
 		})
 	}
+
 	awaitSigned(t, "ns.example.com.")
 	if keys := m.tool(t, "--list-objects", "--type", "privkey"); !strings.Contains(keys, "example.com") {
 		t.Fatalf("BIND's key is not on the token:\n%s", keys)
 	}
+
 	records := 0
 	return func(t *testing.T) {
 		records++

@@ -20,7 +20,8 @@ import (
 func TestServers(t *testing.T) {
 	needServers(t)
 	d, m := startWithClient(t)
-	apache, knot := m.startApache(t), m.startKnot(t)
+	apache := m.startApache(t)
+	knot := m.startKnot(t)
 	d.harass(t, m, func(t *testing.T, _ string) {
 		apache(t)
 		knot(t)
@@ -60,8 +61,10 @@ func shakeHands(t *testing.T, address string, suites ...uint16) {
 	for _, suite := range suites {
 		configs = append(configs, &tls.Config{MaxVersion: tls.VersionTLS12, CipherSuites: []uint16{suite}})
 	}
+
 	for _, config := range configs {
-		config.InsecureSkipVerify, config.CurvePreferences = true, []tls.CurveID{tls.CurveP256}
+		config.InsecureSkipVerify = true
+		config.CurvePreferences = []tls.CurveID{tls.CurveP256}
 		c, err := tls.Dial("tcp", address, config)
 		if err != nil {
 			t.Fatalf("a handshake with the suites %x: %v", config.CipherSuites, err)
@@ -79,9 +82,11 @@ func (m *machine) startApache(t *testing.T) func(*testing.T) {
 	for _, module := range []string{"mpm_event", "authz_core", "ssl"} {
 		config += fmt.Sprintf("LoadModule %s_module /usr/lib/apache2/modules/mod_%[1]s.so\n", module)
 	}
+
 	m.write(t, "apache.conf", config+m.block(t, "SSLCertificateKeyFile"))
 	log := func() string { text, _ := os.ReadFile(m.file("apache.log")); return string(text) }
 	t.Cleanup(func() { t.Log(log()) })
+
 	// NO_DETACH gives Apache its own process group, which it signals when it stops.
 	apache := m.startServer(t, "OPENSSL_CONF="+m.file("openssl.cnf"), "/usr/sbin/apache2", "-d", m.dir, "-f", "apache.conf", "-D", "NO_DETACH")
 	starts := func() int { return strings.Count(log(), "resuming normal operations") }
@@ -103,6 +108,7 @@ func (m *machine) startKnot(t *testing.T) func(*testing.T) {
 	m.startServer(t, "/usr/sbin/knotd", "--config", "knot.conf")
 	zone := func() string { return string(noError(os.ReadFile(m.file("example.com.zone")))) }
 	await.Until(t, time.Minute, "Knot signs the zone", func() bool { return strings.Contains(zone(), "RRSIG") })
+
 	records := 0
 	return func(t *testing.T) {
 		records++
@@ -148,12 +154,14 @@ func (m *machine) startJavaServers(t *testing.T) func(*testing.T) {
 		m.startServer(t, hsmtest.Tool(t, "java"), "-XX:TieredStopAtLevel=1", source)
 		addresses = append(addresses, fmt.Sprint("127.0.0.1:", port))
 	}
+
 	for _, address := range addresses {
 		await.Until(t, 3*time.Minute, "Java compiles and starts the server", func() bool {
 			c, err := net.Dial("tcp", address)
 			return err == nil && c.Close() == nil
 		})
 	}
+
 	return func(t *testing.T) {
 		for _, address := range addresses {
 			shakeHands(t, address, tls.TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256, tls.TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384)

@@ -11,7 +11,8 @@ import (
 // useSecondSlot enrolls the machine with a second client, which may only sign, as slot 5.
 func (d *testDemo) useSecondSlot(t *testing.T, m *machine) {
 	t.Helper()
-	socket, dir := m.Env["KEYFERRY_CLIENT_SOCKET"], m.file("second")
+	dir := m.file("second")
+	socket := m.Env["KEYFERRY_CLIENT_SOCKET"]
 	enroll := m.command(m.program, "enroll", "--slot-id", "5", "--dir", dir)
 	enroll.Stdin = strings.NewReader(enrollmentCode.FindString(d.must(t, 0, "", "signing", "add", "second", "--slot", demoCA, "--pkcs11", "--use", "ca,other")))
 	second := *m
@@ -27,6 +28,7 @@ func (d *testDemo) useSecondSlot(t *testing.T, m *machine) {
 			t.Errorf("%v, want %s:\n%s", args, with, out)
 		}
 	}
+
 	second.tool(t, append(sign, "--slot", "5")...)
 	refused(m, "CKR_PIN_INCORRECT", append(sign, "--slot", "5")...)
 	refused(&second, "C_DestroyObject", "--slot", "5", "--delete-object", "--type", "privkey", "--id", "10")

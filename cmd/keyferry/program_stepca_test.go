@@ -28,6 +28,7 @@ func TestStepCA(t *testing.T) {
 	if program == "" {
 		t.Skip("compiling step-ca takes minutes: run make test-step-ca")
 	}
+
 	d, m := startWithClient(t)
 	m.tool(t, "--keypairgen", "--key-type", "EC:prime256v1", "--label", "step", "--id", "20")
 	m.run(t, "sh", "-ec", `
@@ -38,14 +39,17 @@ env -u OPENSSL_CONF openssl x509 -req -in request.pem -copy_extensions copy -CA 
 	if root, err := os.ReadFile(m.file("root.pem")); !roots.AppendCertsFromPEM(root) {
 		t.Fatal(err)
 	}
+
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	provisioner, err := json.Marshal(jose.JSONWebKey{Key: key.Public(), KeyID: "test", Algorithm: string(jose.ES256)})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	address := fmt.Sprint("127.0.0.1:", hsmtest.Ports(t, 1))
 	m.write(t, "ca.json", fmt.Sprintf(`{%s "root": %q, "crt": %q, "address": %q, "dnsNames": ["127.0.0.1"],
 "authority": {"provisioners": [{"type": "JWK", "name": "test", "key": %s}]}}`, m.block(t, `"kms"`), m.file("root.pem"), m.file("intermediate.pem"), address, provisioner))
@@ -69,30 +73,36 @@ func stepIssues(client *http.Client, url string, key *ecdsa.PrivateKey, roots *x
 	if err != nil {
 		return err
 	}
+
 	token, err := jwt.Signed(signer).Claims(jwt.Claims{ID: rand.Text(), Issuer: "test", Subject: name, Audience: jwt.Audience{url},
 		Expiry: jwt.NewNumericDate(time.Now().Add(time.Minute))}).Serialize()
 	if err != nil {
 		return err
 	}
+
 	request, err := x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{Subject: pkix.Name{CommonName: name}, DNSNames: []string{name}}, key)
 	if err != nil {
 		return err
 	}
+
 	body := fmt.Appendf(nil, `{"ott": %q, "csr": %q}`, token, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE REQUEST", Bytes: request}))
 	resp, err := client.Post(url, "application/json", bytes.NewReader(body))
 	if err != nil {
 		return err
 	}
 	defer resp.Body.Close()
+
 	var issued struct{ Crt, CA string }
 	if body, err = io.ReadAll(resp.Body); err != nil || json.Unmarshal(body, &issued) != nil || issued.Crt == "" {
 		return fmt.Errorf("%s: %s (%v)", resp.Status, body, err)
 	}
+
 	block, _ := pem.Decode([]byte(issued.Crt))
 	certificate, err := x509.ParseCertificate(block.Bytes)
 	if err != nil {
 		return err
 	}
+
 	options := x509.VerifyOptions{DNSName: name, Roots: roots, Intermediates: x509.NewCertPool()}
 	options.Intermediates.AppendCertsFromPEM([]byte(issued.CA))
 	_, err = certificate.Verify(options)

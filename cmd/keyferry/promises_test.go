@@ -86,6 +86,7 @@ func TestPromises(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	made := map[string]bool{}
 	for _, list := range cannotList.FindAllStringSubmatch(string(text), -1) {
 		if list[1] == "" {
@@ -99,6 +100,7 @@ func TestPromises(t *testing.T) {
 			}
 		}
 	}
+
 	there := testNames(t, root)
 	for promise, tests := range promises {
 		if !made[promise] {
@@ -115,7 +117,8 @@ func TestPromises(t *testing.T) {
 // testNames are the tests of all packages, as package/TestName.
 func testNames(t *testing.T, root string) map[string]bool {
 	t.Helper()
-	names, test := map[string]bool{}, regexp.MustCompile(`(?m)^func (Test\w+)\(t \*testing\.T\)`)
+	names := map[string]bool{}
+	test := regexp.MustCompile(`(?m)^func (Test\w+)\(t \*testing\.T\)`)
 	err := filepath.WalkDir(root, func(path string, e fs.DirEntry, err error) error {
 		if err != nil || !strings.HasSuffix(path, "_test.go") {
 			return err

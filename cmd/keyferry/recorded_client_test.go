@@ -58,6 +58,7 @@ func (e exchange) get(path string) string {
 			return ""
 		}
 	}
+
 	var text string
 	if json.Unmarshal(value, &text) == nil {
 		return text
@@ -154,13 +155,16 @@ func (n *scenarioNode) roundTrip(e exchange) exchange {
 	if err != nil {
 		n.t.Fatal(err)
 	}
+
 	req.Header = e.RequestHeader
 	resp, err := n.client.Do(req)
 	if err != nil {
 		n.t.Fatalf("%s: %v", e.name(), err)
 	}
 	defer resp.Body.Close()
-	e.Status, e.Header = resp.StatusCode, resp.Header
+
+	e.Status = resp.StatusCode
+	e.Header = resp.Header
 	if e.Body, err = io.ReadAll(resp.Body); err != nil {
 		n.t.Fatalf("%s: %v", e.name(), err)
 	}
@@ -235,7 +239,8 @@ func (n *scenarioNode) sweep(name, body string, keep func(method, pattern string
 		if strings.HasPrefix(pattern+"/", "/sign/") || pattern == "/decrypt" || !keep(method, pattern) {
 			continue
 		}
-		if request := routeParameter.ReplaceAllString(route, "missing"); method == http.MethodPost || method == http.MethodPut {
+		request := routeParameter.ReplaceAllString(route, "missing")
+		if method == http.MethodPost || method == http.MethodPut {
 			n.step(name, request, body)
 		} else {
 			n.step(name, request, "")
@@ -259,6 +264,7 @@ func (n *scenarioNode) form(name, request string, fields ...string) exchange {
 		}
 		io.WriteString(part, field[1])
 	}
+
 	w.Close()
 	return n.with("Content-Type", w.FormDataContentType()).ok(name, request, body.String())
 }
@@ -294,6 +300,7 @@ func (n *scenarioNode) command(line string, args ...string) {
 			words[i], args = args[0], args[1:]
 		}
 	}
+
 	n.check("keyferry "+line, true, func() ([]string, []byte) {
 		var out []byte
 		var err error

@@ -23,7 +23,9 @@ func readRecording(t *testing.T, path string) recording {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r, step := recording{}, ""
+
+	r := recording{}
+	step := ""
 	for line := range strings.Lines(string(text)) {
 		if fact, ok := strings.CutPrefix(strings.TrimSuffix(line, "\n"), "\t"); ok {
 			r[step] = append(r[step], fact)
@@ -32,6 +34,7 @@ func readRecording(t *testing.T, path string) recording {
 			r[step] = nil
 		}
 	}
+
 	return r
 }
 
@@ -111,23 +114,27 @@ func (e exchange) facts() []string {
 	if e.Status >= http.StatusBadRequest && e.get("error.message") != "" {
 		status = fmt.Sprintf("%d %s", e.Status, e.get("error.code"))
 	}
+
 	facts := []string{strings.TrimSpace(status)}
 	for _, name := range []string{"Accept-Ranges", "Allow", "Content-Disposition", "Location", "Www-Authenticate"} {
 		if value := e.Header.Get(name); value != "" {
 			facts = append(facts, name+": "+randomName.ReplaceAllString(value, "*"))
 		}
 	}
+
 	for _, name := range []string{"Content-Range", "Etag", "Last-Modified", "Repr-Digest", "Retry-After"} {
 		if e.Header.Get(name) != "" {
 			facts = append(facts, name+": *")
 		}
 	}
+
 	if e.Header.Get("Content-Type") != "application/json" || len(e.Body) == 0 || e.Route == documentRoute {
 		if len(e.Body) > 0 {
 			facts = append(facts, "has a body")
 		}
 		return facts
 	}
+
 	body := jsonFacts(e.Body)
 	var list []json.RawMessage
 	switch {
@@ -140,6 +147,7 @@ func (e exchange) facts() []string {
 	case strings.Contains(e.URL, "?") && json.Unmarshal(e.Body, &list) == nil: // shows that a filter works
 		facts = append(facts, fmt.Sprint("$ has length ", len(list)))
 	}
+
 	return append(facts, body...)
 }
 
@@ -149,13 +157,16 @@ func jsonFacts(text []byte) []string {
 	if err := json.Unmarshal(text, &document); err != nil {
 		return []string{"is not JSON"}
 	}
+
 	var facts []string
 	var walk func(path string, v any)
 	walk = func(path string, v any) {
 		if variableField.MatchString(path) {
 			return
 		}
-		kind, stable := "null", false
+
+		kind := "null"
+		stable := false
 		switch v := v.(type) {
 		case map[string]any:
 			kind = "object"
@@ -168,20 +179,25 @@ func jsonFacts(text []byte) []string {
 				walk(path+"[]", element)
 			}
 		case string:
-			kind, stable = "string", stableText.MatchString(v) && !randomName.MatchString(v) && !strings.HasPrefix(v, "console/")
+			kind = "string"
+			stable = stableText.MatchString(v) && !randomName.MatchString(v) && !strings.HasPrefix(v, "console/")
 			if _, err := time.Parse(time.RFC3339, v); err == nil {
 				kind = "time"
 			}
 		case float64:
-			kind, stable = "number", true
+			kind = "number"
+			stable = true
 		case bool:
-			kind, stable = "boolean", true
+			kind = "boolean"
+			stable = true
 		}
+
 		facts = append(facts, path+" "+kind)
 		if stable && !variableValue.MatchString(path) {
 			facts = append(facts, fmt.Sprintf("%s = %#v", path, v))
 		}
 	}
+
 	walk("$", document)
 	slices.Sort(facts)
 	return slices.Compact(facts)

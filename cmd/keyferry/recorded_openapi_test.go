@@ -30,15 +30,18 @@ func (s *scenario) checkOpenAPI(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	router, err := legacy.NewRouter(doc, openapi3.DisableExamplesValidation())
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	examples := map[string]json.RawMessage{}
 	for _, e := range s.exchanges {
 		if e.Route == "" || e.Route == documentRoute {
 			continue
 		}
+
 		r := httptest.NewRequest(e.Method, e.URL, bytes.NewReader(e.RequestBody))
 		r.Header = e.RequestHeader
 		route, params, err := router.FindRoute(r)
@@ -46,10 +49,12 @@ func (s *scenario) checkOpenAPI(t *testing.T) {
 			t.Errorf("%s: %v", e.name(), err)
 			continue
 		}
+
 		request := &openapi3filter.RequestValidationInput{Request: r, PathParams: params, Route: route, Options: &openapi3filter.Options{
 			AuthenticationFunc: openapi3filter.NoopAuthenticationFunc, IncludeResponseStatus: true,
 			ExcludeRequestBody: !isJSON(e.RequestHeader) || route.Operation.RequestBody == nil, ExcludeResponseBody: !isJSON(e.Header),
 		}}
+
 		if e.Status < http.StatusMultipleChoices {
 			if err := openapi3filter.ValidateRequest(t.Context(), request); err != nil && !slices.Contains(tolerated, e.name()) {
 				t.Errorf("%s: %.600v", e.name(), err)
@@ -62,12 +67,14 @@ func (s *scenario) checkOpenAPI(t *testing.T) {
 				examples[id] = asExample(t, e.Body)
 			}
 		}
+
 		response := &openapi3filter.ResponseValidationInput{RequestValidationInput: request, Options: request.Options,
 			Status: e.Status, Header: e.Header, Body: io.NopCloser(bytes.NewReader(e.Body))}
 		if err := openapi3filter.ValidateResponse(t.Context(), response); err != nil {
 			t.Errorf("%s: %.600v", e.name(), err)
 		}
 	}
+
 	if os.Getenv("KEYFERRY_EXAMPLES") != "" {
 		saveExamples(t, examples)
 	}
@@ -110,10 +117,12 @@ func asExample(t *testing.T, body []byte) json.RawMessage {
 	if err := json.Unmarshal(body, &v); err != nil {
 		t.Fatal(err)
 	}
+
 	b, err := json.Marshal(firstItems(v))
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	b = longBase64.ReplaceAll(b, []byte(`"$1"`))
 	b = pemBody.ReplaceAll(b, []byte(`$1...\n`))
 	b = jws.ReplaceAll(b, []byte(`"$1..."`))

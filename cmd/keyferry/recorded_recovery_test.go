@@ -1,6 +1,6 @@
 package main
 
-// disasterSteps calls the routes that 6278cd6 added. They have their own cluster, so the earlier steps get the same answers.
+// disasterSteps calls the routes that 1.1.0 added. They have their own cluster, so the earlier steps get the same answers.
 func (s *scenario) disasterSteps() {
 	n := s.newNode("node1", plainNode)
 	n.ok("for disasters", "POST /cluster/init", `{"name":"disasters"}`)

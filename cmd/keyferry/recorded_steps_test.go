@@ -51,6 +51,7 @@ func (s *scenario) run() {
 	s.recoverySteps(node1, node2)
 	s.restoreSteps(backup, code)
 	s.ownerSteps()
+
 	if s.has("c22d4f5") {
 		n := s.newNode("node1", plainNode)
 		defer n.stop()
@@ -60,6 +61,7 @@ func (s *scenario) run() {
 		s.clientSteps(n)
 		s.custodianCardSteps(n)
 	}
+
 	if s.has("0fd0f92") {
 		s.teamSteps()
 	}
@@ -124,6 +126,7 @@ func (s *scenario) foundCluster() (node1, node2 *scenarioNode) {
 			c.Notify = []config.Notify{{Name: "operations", URL: hook.URL, TLS: "none"}}
 		}
 	})
+
 	node2 = s.newNode("node2", plainNode)
 	node2.sweep("not a member", "{}", everyRoute)
 
@@ -134,6 +137,7 @@ func (s *scenario) foundCluster() (node1, node2 *scenarioNode) {
 	i := node1.ok("invite node2", "POST /cluster/invitations", `{"node":"node2","hours":1.5}`)
 	node2.ok("join", "POST /cluster/join", `{"address":%q,"fingerprint":%q,"code":%q}`, i.get("address"), i.get("fingerprint"), i.get("code"))
 	node1.until("/status", "nodes.1.voter", "true")
+
 	// With one voter, no election can interrupt the steps on a busy machine.
 	node1.fails("no choice", "PUT /cluster/nodes/node2/vote", `{}`)
 	node1.ok("deny a vote", "PUT /cluster/nodes/node2/vote", `{"may":false}`)
@@ -161,6 +165,7 @@ func (s *scenario) settingsSteps(node1, node2 *scenarioNode) {
 	last := node1.ok("take it again", "POST /cluster/settings/lease", "").get("lease.id")
 	node1.ok("release", "POST /cluster/settings/lease/release", `{"lease":%q}`, last)
 	node1.ok("read settings", "GET /cluster/settings", "")
+
 	if s.has("b2e9777") {
 		node1.ok("reload", "POST /reload", "")
 		node1.ok("read the log", "GET /log", "")
@@ -177,7 +182,8 @@ func (s *scenario) moduleSteps(n *scenarioNode) {
 }
 
 func (s *scenario) slotSteps(node1, node2 *scenarioNode) {
-	code, first := base64Of(caCode), base64Of("the first code of the CA")
+	code := base64Of(caCode)
+	first := base64Of("the first code of the CA")
 	node1.ok("manual mode", "POST /slots", `{"label":"payments","module":"softhsm","mode":"manual","code":%q,"sync":"manual"}`, first)
 	node1.fails("exists", "POST /slots", `{"label":"payments","mode":"manual","code":%q}`, code)
 	node1.ok("change the code", "POST /slots/payments/code", `{"old":%q,"new":%q}`, first, code)
@@ -224,6 +230,7 @@ func (s *scenario) slotSteps(node1, node2 *scenarioNode) {
 	if s.has("b2e9777") {
 		node1.ok("keys without a backup", "GET /slots/archive/unsaved", "")
 	}
+
 	node1.ok("remove the last token", "POST /slots/archive/remove", `{"confirm":true}`)
 	if s.has("b2e9777") {
 		node1.ok("removed slot", "GET /new-slot?label=archive&module=softhsm&serial="+serial, "")
@@ -300,6 +307,7 @@ func (s *scenario) certificateSteps(n *scenarioNode) {
 		n.ok("preview", "POST "+root+"/certificate/sign/preview", `{"request":%q,"use":"tls","alternative_names":["www.example.com"],"days":90}`, base64Of(request))
 		n.ok("preview", "POST "+web+"/certificate/preview", order, first)
 	}
+
 	second := n.ok("replace", "POST "+web+"/certificate", order, first).get("chain.0.sha256")
 	if s.has("b2e9777") {
 		n.ok("put back", "POST "+web+"/certificate/put-back", `{"sha256":%q,"confirm":true,"replaces":%q}`, first, second)
@@ -339,6 +347,7 @@ func (s *scenario) packageSteps(node1, node2 *scenarioNode) {
 		jose.fails("not a receipt", request, "text")
 		jose.ok("receipt", request, receipt)
 	}
+
 	node1.ok("one package", "GET /sync/packages", "")
 	node1.ok("filtered", "GET /sync/packages?slot=payments&state=imported", "")
 	node1.ok("other slot", "GET /sync/packages?slot=vault", "")
@@ -378,6 +387,7 @@ func (s *scenario) synchronizationSteps(node1, node2 *scenarioNode) {
 		n.until("/slots/payments/sync", "deletions_after", "3600")
 		n.untilKey("ocsp", "node2", "present")
 	}
+
 	node2.tools.token("--delete-object", "--type", "privkey", "--id", "06")
 	node1.until("/sync/waiting", "0.deletions.0", ".+")
 	node1.ok("one deletion", "GET /sync/waiting", "")
@@ -438,6 +448,7 @@ func (s *scenario) peopleSteps(n *scenarioNode) (approvers []*approver) {
 	for _, name := range scenarioPeople {
 		approvers = append(approvers, n.addPerson(name, `[{"role":"security-officer"},{"role":"crypto-user","slots":["payments","root"]}]`))
 	}
+
 	n.fails("unknown role", "POST /people", `{"name":"dora","roles":[{"role":"owner"}]}`)
 	session := n.ok("one session", "GET /people/carla/sessions", "").get("sessions.0.id")
 	n.fails("no node", "POST /people/carla/sessions/end", `{"id":%q}`, session)
@@ -469,6 +480,7 @@ func (s *scenario) peopleSteps(n *scenarioNode) (approvers []*approver) {
 	for _, act := range covered {
 		n.ok("cover "+act, "PUT /policies/"+act, `{"needs":1,"role":"security-officer"}`)
 	}
+
 	n.ok("needs approval", "POST /cluster/invitations", `{"node":"node9","hours":1}`)
 	n.ok("needs approval", "POST /signing-clients", `{"name":"nightly","slot":"payments"}`)
 	n.ok("needs approval", "POST /people", `{"name":"dora","roles":[{"role":"auditor"}]}`)
@@ -479,6 +491,7 @@ func (s *scenario) peopleSteps(n *scenarioNode) (approvers []*approver) {
 		}
 		n.until("/approvals/"+id, "state", "used")
 	}
+
 	n.ok("ended requests", "GET /approvals", "")
 	return approvers
 }
@@ -533,6 +546,7 @@ func (s *scenario) escrowSteps(n *scenarioNode, approvers []*approver) {
 	for _, a := range approvers {
 		a.approve(id)
 	}
+
 	n.ok("approved", "GET /approvals/"+id, "")
 	n.finish("recovery", n.ok("recover", "POST /escrow/keys/recover", recovery).get("id"))
 	n.untilKey("mail", "node1", "present")
@@ -546,12 +560,14 @@ func (s *scenario) backupSteps(n *scenarioNode) (file, code string) {
 	code = n.ok("new code", "POST /backups/code", `{"replace":false}`).get("code")
 	n.ok("confirm", "PUT /backups/code", `{"code":%q}`, code)
 	n.fails("has a code", "POST /backups/code", `{}`)
+
 	// The first backup starts automatically, and the name of a file has only seconds.
 	first := noError(time.Parse(time.RFC3339, n.until("/backups", "nodes.0.good", ".+").get("nodes.0.good")))
 	time.Sleep(time.Until(first.Add(time.Second)))
 	if s.has("b2e9777") { // node2 has no destination, and keeps its backups itself
 		n.until("/backups", "nodes.1.good", ".+")
 	}
+
 	n.ok("back up", "POST /backups", "")
 	stored := n.ok("stored backups", "GET /backups/files", "")
 	file = string(n.ok("download", "POST /backups/file", "").Body)
@@ -568,6 +584,7 @@ func (s *scenario) backupSteps(n *scenarioNode) (file, code string) {
 	n.until("/coverage?text=mail", "0", "")
 	n.fails("wrong Content-Type", "POST /backups/keys", `{}`)
 	n.form("stored backup", "POST /backups/keys", "code", code, "stored", stored.get("0.target")+"/"+stored.get("0.file"))
+
 	id := n.form("uploaded backup", "POST /backups/keys", "code", code, "slot", "payments", "file", file).get("id")
 	if s.has("b2e9777") {
 		n.ok("opened backup", "GET /backups/keys/"+id, "")
@@ -576,6 +593,7 @@ func (s *scenario) backupSteps(n *scenarioNode) (file, code string) {
 		n.ok("who can use it", "GET /slots/payments/access", "")
 		n.ok("who can use it", "GET /slots/payments/key/root-ca/access", "")
 	}
+
 	jobs := n.ok("restore a key", "POST /backups/keys/"+id, `{"keys":["mail"],"id":%q,"deleted":true,"destroyed":false,"other_cluster":false}`, id)
 	n.finish("restore", jobs.get("0.id"))
 	return file, code
@@ -635,6 +653,7 @@ func (s *scenario) errorSteps(n *scenarioNode) {
 	n.sweep("missing object and unknown field", `{"unknown":true}`, func(method, pattern string) bool {
 		return hasParameter(method, pattern) && (method == http.MethodPost || method == http.MethodPut)
 	})
+
 	n.fails("unknown route", "GET /missing", "")
 	n.fails("trailing slash", "GET /slots/", "")
 	n.fails("wrong method", "DELETE /slots", "")
@@ -722,6 +741,7 @@ func (s *scenario) ownerSteps() {
 		request := noError(identity.DecodeRequest([]byte(e.get("request"))))
 		return encodePEM("CERTIFICATE", noError(identity.Certificate(request, owner, key, time.Now())))
 	}
+
 	node1 := s.newNode("node1", plainNode)
 	node1.stop()
 	node1.tools.run("softhsm2-util", "--init-token", "--free", "--label", "identity", "--so-pin", "12345678", "--pin", caCode)

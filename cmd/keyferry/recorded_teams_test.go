@@ -8,9 +8,10 @@ import (
 	"github.com/keyferry/keyferry/internal/daemon/config"
 )
 
-// teamSteps calls the routes that 0fd0f92 added. They have their own cluster, so the earlier steps get the same answers.
+// teamSteps calls the routes that 1.0.0 added. They have their own cluster, so the earlier steps get the same answers.
 func (s *scenario) teamSteps() {
-	directory, hook := s.t.TempDir(), httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	directory := s.t.TempDir()
+	hook := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	defer hook.Close()
 	n := s.newNode("node1", func(c *config.File) { c.Allowed = []string{directory, hook.Listener.Addr().String()} })
 	n.stop()

@@ -49,6 +49,7 @@ func TestRecordedAnswers(t *testing.T) {
 			s.want[step] = append(s.want[step], facts...)
 		}
 	}
+
 	for _, c := range corrections {
 		if !slices.Contains(s.want[c.step], c.fact) {
 			t.Errorf("the correction of %q in step %q corrects nothing that is recorded", c.fact, c.step)
@@ -60,6 +61,7 @@ func TestRecordedAnswers(t *testing.T) {
 	for _, step := range without(slices.Sorted(maps.Keys(s.want)), slices.Collect(maps.Keys(s.got))) {
 		t.Errorf("the recorded step %q did not run", step)
 	}
+
 	t.Run("every route", func(t *testing.T) {
 		for _, route := range s.routes {
 			calls := slices.DeleteFunc(slices.Clone(s.exchanges), func(e exchange) bool { return e.Method+" "+e.Route != route })
@@ -74,6 +76,7 @@ func TestRecordedAnswers(t *testing.T) {
 			}
 		}
 	})
+
 	t.Run("OpenAPI", s.checkOpenAPI)
 	t.Run("headers", func(t *testing.T) {
 		for _, e := range s.exchanges {
@@ -90,14 +93,17 @@ func TestRecordedAnswers(t *testing.T) {
 // TestRecordAnswers is "make record-answers". It runs the scenario at several speeds against the program of
 // a commit, and saves the facts that held each time and that no earlier recording has.
 func TestRecordAnswers(t *testing.T) {
-	commit, program := os.Getenv("KEYFERRY_RECORD"), os.Getenv("KEYFERRY_OLD")
+	commit := os.Getenv("KEYFERRY_RECORD")
+	program := os.Getenv("KEYFERRY_OLD")
 	if commit == "" {
 		t.Skip("only for make record-answers")
 	}
+
 	position := slices.Index(recordedCommits, commit)
 	if position < 0 {
 		t.Fatalf("%s is not in recordedCommits", commit)
 	}
+
 	var mu sync.Mutex
 	var common recording
 	if !t.Run("runs", func(t *testing.T) {
@@ -105,13 +111,16 @@ func TestRecordAnswers(t *testing.T) {
 			t.Run(fmt.Sprint(pause*time.Millisecond), func(t *testing.T) {
 				t.Parallel()
 				s := newScenario(t, recordedCommits[:position+1])
-				s.program, s.pause = program, pause*time.Millisecond
+				s.program = program
+				s.pause = pause * time.Millisecond
 				s.run()
 				mu.Lock()
 				defer mu.Unlock()
+
 				if common == nil {
 					common = s.got
 				}
+
 				for step, facts := range common {
 					if facts[0] != s.got[step][0] {
 						t.Errorf("%s: the answer is sometimes %q and sometimes %q", step, facts[0], s.got[step][0])
@@ -123,6 +132,7 @@ func TestRecordAnswers(t *testing.T) {
 	}) {
 		return
 	}
+
 	for _, earlier := range recordedCommits[:position] {
 		for step, facts := range readRecording(t, filepath.Join(answersDir, earlier, "answers.txt")) {
 			known := func(fact string) bool { return slices.Contains(facts, fact) || implied(fact, facts) }
@@ -131,6 +141,7 @@ func TestRecordAnswers(t *testing.T) {
 			}
 		}
 	}
+
 	common.write(t, filepath.Join(answersDir, commit, "answers.txt"))
 }
 
@@ -167,6 +178,7 @@ func (s *scenario) check(step string, read bool, observe func() (facts []string,
 	if _, ok := s.got[step]; ok {
 		s.t.Fatalf("two steps are named %q", step)
 	}
+
 	want, recorded := s.want[step]
 	var answer []byte
 	holds := await.Within(s.patience, func() bool {
@@ -179,6 +191,7 @@ func (s *scenario) check(step string, read bool, observe func() (facts []string,
 	if lost := without(want, s.got[step]); len(lost) > 0 {
 		s.t.Errorf("%s\nno longer true:\n\t%s\nanswer: %s\n\t%.1500q", step, strings.Join(lost, "\n\t"), s.got[step][0], answer)
 	}
+
 	if s.want != nil && !recorded {
 		s.t.Errorf("the step %q is not recorded: run make record-answers", step)
 	}

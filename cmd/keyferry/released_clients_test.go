@@ -121,12 +121,14 @@ func (n *releasedNode) replayChanges() {
 	newCode := func(args ...string) p11client.EnrollmentCode {
 		return noError(p11client.ParseEnrollmentCode(enrollmentCode.FindString(n.must("", args...))))
 	}
+
 	n.must("", "signing", "revoke", "program")
 	code := newCode("signing", "add", "program", "--slot", demoCA, "--pkcs11", "--rights", "sign,decrypt,create,create-single,certificates,rename,delete")
 	dir := n.t.TempDir()
 	if err := (agent.Enrollment{Dir: dir, PIN: releasedPIN}).Run(n.t.Context(), code, func(agent.Enrolled) error { return nil }); err != nil {
 		n.t.Fatal(err)
 	}
+
 	stored, _ := n.storedClients()
 	_, oldProof := n.credentials(stored)
 	_, proof := n.credentials(agent.Config{Dir: dir})
@@ -145,7 +147,9 @@ func (n *releasedNode) replayChanges() {
 
 // replay sends the requests of the module to an agent with the enrollment of client, and the others to the node.
 func (n *releasedNode) replay(calls []releasedCall, client agent.Config, around func(runAgent func())) {
-	socket, ended, log := filepath.Join(n.t.TempDir(), "agent.sock"), make(chan struct{}), slog.New(slog.NewTextHandler(n.t.Output(), nil))
+	socket := filepath.Join(n.t.TempDir(), "agent.sock")
+	ended := make(chan struct{})
+	log := slog.New(slog.NewTextHandler(n.t.Output(), nil))
 	var running sync.WaitGroup
 	running.Go(func() {
 		around(func() {
@@ -164,18 +168,25 @@ func (n *releasedNode) replay(calls []releasedCall, client agent.Config, around 
 	})
 	defer running.Wait()
 	defer close(ended)
+
 	awaitListener(n.t, "unix", socket)
 	certificate, _ := n.credentials(client)
-	toAgent, toNode := noError(net.Dial("unix", socket)), n.dialAsClient(certificate)
+	toAgent := noError(net.Dial("unix", socket))
+	toNode := n.dialAsClient(certificate)
 	defer toAgent.Close()
 
 	for i, c := range calls {
-		conn, read, facts := toNode, readFrame, frameFacts
+		conn := toNode
+		read := readFrame
+		facts := frameFacts
 		if c.To == "agent" {
-			conn, read, facts = toAgent, readModuleReply, moduleFacts
+			conn = toAgent
+			read = readModuleReply
+			facts = moduleFacts
 		} else if c.Name == "enroll" { // from another machine
 			conn = n.dialAsClient(*noError(p11client.NewCertificate(time.Now())))
 		}
+
 		conn.SetDeadline(time.Now().Add(time.Minute))
 		var reply []byte
 		_, err := conn.Write(c.Request)
@@ -185,6 +196,7 @@ func (n *releasedNode) replay(calls []releasedCall, client agent.Config, around 
 		if err != nil {
 			n.t.Fatalf("call %d, %s to the %s: %v", i+1, c.Name, c.To, err)
 		}
+
 		if want, found := c.corrected(); found && n.from == withClients {
 			if !slices.Contains(facts(c.Name, reply), want) {
 				n.t.Errorf("call %d, %s: %q, want %s", i+1, c.Name, facts(c.Name, reply), want)
@@ -241,17 +253,22 @@ func moduleFacts(function string, reply []byte) (facts []string) {
 	rest := reply[8:]
 	next := func() (number uint64, data []byte) {
 		end := 16 + binary.LittleEndian.Uint64(rest[8:])
-		number, data, rest = binary.LittleEndian.Uint64(rest), rest[16:end], rest[end:]
+		number = binary.LittleEndian.Uint64(rest)
+		data = rest[16:end]
+		rest = rest[end:]
 		return number, data
 	}
+
 	rv, _ := next()
 	facts = append(facts, fmt.Sprintf("returns %#x", rv))
 	next() // whether it is reusable
 	for number, data := next(); number != 0; number, data = next() {
 		facts = append(facts, fmt.Sprintf("record %d is kept: %t", number, len(data) > 0))
 	}
+
 	for i := 0; len(rest) > 0; i++ {
-		switch number, data := next(); function {
+		number, data := next()
+		switch function {
 		case "C_GetMechanismList", "C_GetMechanismInfo", "C_GenerateKeyPair": // may grow, or is random
 			facts = append(facts, fmt.Sprint("result ", i))
 		case "C_GetTokenInfo", "C_GenerateRandom":
@@ -260,6 +277,7 @@ func moduleFacts(function string, reply []byte) (facts []string) {
 			facts = append(facts, fmt.Sprintf("result %d = %d, %x", i, number, data))
 		}
 	}
+
 	return facts
 }
 
@@ -292,10 +310,12 @@ func frameFacts(op string, frame []byte) (facts []string) {
 			}
 		}
 	}
+
 	var head, body any
 	if rest, err := cbor.UnmarshalFirst(frame[4:], &head); err != nil || cbor.Unmarshal(rest, &body) != nil {
 		return []string{"is not CBOR"}
 	}
+
 	walk(op+" head", head)
 	walk(op+" body", body)
 	if fields, ok := head.(map[any]any); ok && fields[uint64(3)] == nil {

@@ -28,12 +28,15 @@ func (n *releasedNode) checkDomain() {
 	n.wait("the token is in the released domain", func() bool {
 		return n.field("tokens.0.joined", "domains", "show", releasedDomain) == "true" && n.field("tokens.0.check", "domains", "show", releasedDomain) == n.Domain
 	})
+
 	token, objects := n.openToken(releasedDomain)
 	i := slices.IndexFunc(objects.Keys, func(k hsm.Key) bool { return k.Label == "protected" && k.WrapTrusted })
 	if i < 0 {
 		n.t.Fatalf("the domain has no protected key: %+v", objects.Keys)
 	}
-	signer, digest := noError(token.Signer(objects.Keys[i])), sha256.Sum256(nil)
+
+	signer := noError(token.Signer(objects.Keys[i]))
+	digest := sha256.Sum256(nil)
 	signature, err := signer.Sign(rand.Reader, digest[:], crypto.SHA256)
 	if err == nil {
 		err = rsa.VerifyPKCS1v15(signer.Public().(*rsa.PublicKey), crypto.SHA256, digest[:], signature)
@@ -51,15 +54,19 @@ func (n *releasedNode) checkRevocations() {
 		n.must("", "keys", "crl", "download", demoCA, "root", "--file", file)
 		return noError(os.ReadFile(file))
 	}
+
 	n.must("", "keys", "crl", "confirm", demoCA, "root") // a restore or a forced recovery may have lost a list
 	if !bytes.Equal(download(), n.CRL) {
 		t.Error("the stored revocation list has changed")
 	}
+
 	n.must("", "keys", "crl", "sign", demoCA, "root")
-	old, next := noError(x509.ParseRevocationList(n.CRL)), noError(x509.ParseRevocationList(download()))
+	old := noError(x509.ParseRevocationList(n.CRL))
+	next := noError(x509.ParseRevocationList(download()))
 	if err := next.CheckSignatureFrom(noError(x509.ParseCertificate(n.Certificates["root"]))); err != nil {
 		t.Errorf("the next revocation list: %v", err)
 	}
+
 	entries := next.RevokedCertificateEntries
 	kept := slices.ContainsFunc(entries, func(e x509.RevocationListEntry) bool { return bytes.Equal(e.Raw, old.RevokedCertificateEntries[0].Raw) })
 	if !kept || len(entries) != 2 || next.Number.Cmp(old.Number) <= 0 {

@@ -145,6 +145,7 @@ func testReleasedNode(t *testing.T, r release) {
 	if r >= withDomains {
 		n.activate(releasedDomain)
 	}
+
 	n.must("", "keys", "create", demoCA, "--label", "new", "--no-certificate") // the token was listed after this
 	before := slices.DeleteFunc(slices.Clone(n.Keys), func(k releasedKey) bool { return k.Slot != demoCA })
 	n.wait("the new key is listed", func() bool { return n.slot(demoCA).Keys == len(before)+1 })
@@ -166,9 +167,11 @@ func testReleasedNode(t *testing.T, r release) {
 		t.Fatal(err)
 	}
 	defer c.Close()
+
 	if got := c.State().Protocol(); got != fsm.Protocol {
 		t.Errorf("the cluster speaks protocol %d", got)
 	}
+
 	if r >= withClients {
 		if actor, err := authn.Authenticate(c.State(), n.APIToken, n.began()); err != nil || actor.Name != demoUser {
 			t.Errorf("the API token acts as %v: %v", actor, err)
@@ -196,7 +199,9 @@ func testReleasedBackup(t *testing.T, r release) {
 	if r >= withSpareCodes {
 		card, configure = newCard(t)
 	}
-	n, file := newReleased(t, r, t.TempDir(), "node5", configure), r.file("backup.tar")
+
+	n := newReleased(t, r, t.TempDir(), "node5", configure)
+	file := r.file("backup.tar")
 	n.start()
 	n.must("", "backup", "verify", file)
 	n.must(n.Recovery+"\n"+n.Password+"\n", "backup", "restore", file, "--as", demoUser, "--yes")
@@ -208,14 +213,17 @@ func testReleasedBackup(t *testing.T, r release) {
 	if r >= withSpareCodes {
 		n.must(hsmcard.PIN+"\n", "slots", "create", releasedCard, "--module", card.Config.Name, "--serial", card.Serial, "--mode", "stored", "--open-alone")
 	}
+
 	for _, k := range n.Keys {
 		if n.slot(k.Slot).Serial == "" {
 			n.must("", "slots", "create", k.Slot)
 		}
 	}
+
 	if ca, auto := n.slot(demoCA).Mode, n.slot(demoAuto).Mode; ca != fsm.Manual || auto != fsm.Generated {
 		t.Errorf("the slots have come back in the modes %s and %s", ca, auto)
 	}
+
 	n.must(n.Recovery+"\n", "backup", "restore", file, "--all-slots")
 	n.checkKeys("node5", slices.DeleteFunc(n.Keys, func(k releasedKey) bool { return k.Label == "local" || k.Label == "sealed" }))
 	n.checkState()
@@ -248,6 +256,7 @@ func (n *releasedNode) checkKeys(name string, want []releasedKey) {
 	}) {
 		t.Fatalf("present: %+v\nwant: %+v", got, want)
 	}
+
 	token, objects := n.openToken(demoCA)
 	for label, der := range n.Certificates {
 		i := slices.IndexFunc(objects.Keys, func(k hsm.Key) bool { return k.Label == label })
@@ -285,14 +294,17 @@ func signsForCertificate(token *hsm.Token, key hsm.Key, der []byte) error {
 	if err != nil {
 		return err
 	}
+
 	signer, err := token.Signer(key)
 	if err != nil {
 		return err
 	}
+
 	signature, err := crypto.SignMessage(signer, rand.Reader, der, crypto.SHA256)
 	if err != nil {
 		return err
 	}
+
 	algorithm := x509.ECDSAWithSHA256
 	if key.Type == "RSA" {
 		algorithm = x509.SHA256WithRSA
@@ -307,6 +319,7 @@ func (n *releasedNode) checkState() {
 	if out := n.must("", "people"); !strings.Contains(out, "anna") || !strings.Contains(out, demoUser) {
 		t.Errorf("people:\n%s", out)
 	}
+
 	n.must("", "apps", "show", "ca")
 	if n.from >= withClients {
 		n.must("", "signing", "show", "program")
@@ -315,30 +328,36 @@ func (n *releasedNode) checkState() {
 			t.Errorf("escrow:\n%s", out)
 		}
 	}
+
 	if n.from >= withDomains {
 		n.checkDomain()
 		n.checkRevocations()
 		n.checkIsolation()
 		n.must("", "clients", "show", "replicas")
 	}
+
 	if n.from >= withSpareCodes {
 		n.checkWrappingKey()
 		n.checkRemovedSlot()
 		n.checkSealing()
 	}
+
 	exported, err := os.ReadFile(n.from.file("audit.jsonl"))
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var entries []fsm.Entry
 	if err := json.Unmarshal([]byte(n.must("", "audit", "--limit", "1000", "-o", "json")), &entries); err != nil {
 		t.Fatal(err)
 	}
+
 	slices.Reverse(entries)
 	end := slices.IndexFunc(entries, func(e fsm.Entry) bool { return e.Act == "backup.code" })
 	if end < 0 || entries[0].Seq != 1 || !bytes.Contains(exported, []byte(entries[end].Hash)) {
 		t.Fatalf("the audit log of %d entries does not lead to the exported entry for the recovery code (%d)", len(entries), end)
 	}
+
 	for i, e := range entries[1:] {
 		if e.Hash != e.Chained(entries[i].Hash) {
 			t.Fatalf("audit entry %d does not follow the one before", e.Seq)

@@ -30,21 +30,25 @@ func TestRepairOfTheOnlyNode(t *testing.T) {
 	if err := os.Remove(log); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, args := range [][]string{{"serve", "--config", n.conf}, {"serve", "--check", "--config", n.conf}, repair()} {
 		out, err := exec.CommandContext(t.Context(), os.Args[0], args...).CombinedOutput()
 		if err == nil || !strings.Contains(string(out), log+" is missing") || !strings.Contains(string(out), "--start-over") {
 			t.Errorf("%s: %v\n%s", args, err, out)
 		}
 	}
+
 	aside := func() []string {
 		found, _ := filepath.Glob(filepath.Join(data, "set-aside-*", "cluster", "committed"))
 		return found
 	}
+
 	if out := n.must("", repair("--start-over", "--dry-run")...); !strings.Contains(out, "Would set aside") || len(aside()) != 0 {
 		t.Errorf("a dry run: %s, %v", out, aside())
 	}
-	if out := n.must("", repair("--start-over")...); len(aside()) != 1 {
-		t.Errorf("nothing was kept: %s", out)
+	said := n.must("", repair("--start-over")...)
+	if len(aside()) != 1 {
+		t.Errorf("nothing was kept: %s", said)
 	}
 
 	n.start()

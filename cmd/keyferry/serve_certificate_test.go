@@ -49,11 +49,14 @@ func TestConsoleCertificate(t *testing.T) {
 	hsmtest.Tool(t, "openssl")
 	n := &companyNode{dir: t.TempDir()}
 	n.loneNode = configured(t, n.dir, "node1", hsmtest.SoftHSM(t, n.path("softhsm")), func(c *config.File, base int) {
-		n.console, n.proxy = base+1, base+3
+		n.console = base + 1
+		n.proxy = base + 3
 		c.WebConf.URL = fmt.Sprintf("https://%s:%d", consoleHost, n.proxy)
-		c.WebConf.Certificate, c.WebConf.Key = n.path("console.crt"), n.path("console.key")
+		c.WebConf.Certificate = n.path("console.crt")
+		c.WebConf.Key = n.path("console.key")
 		c.Metrics = &config.Metrics{Listen: fmt.Sprintf("localhost:%d", base+2), TokenFile: n.path("token")}
 	})
+
 	n.shell(`printf %s '` + metricsToken + `' >token
 		: >empty.cnf
 		new='openssl req -config empty.cnf -x509 -noenc -newkey ec -pkeyopt ec_paramgen_curve:P-256'
@@ -65,6 +68,7 @@ func TestConsoleCertificate(t *testing.T) {
 			cat $name/cert.pem root.crt >$name/fullchain.pem
 		done`)
 	n.start()
+
 	for _, step := range []struct {
 		name string
 		test func(*companyNode)
@@ -135,6 +139,7 @@ func (n *companyNode) renewal() {
 	if out, err := n.keyferry("", "reload"); err == nil || !strings.Contains(err.Error(), "does not belong") || !strings.Contains(out, "Applied: log_level") {
 		n.t.Errorf("reload with a wrong pair: %v\n%s", err, out)
 	}
+
 	n.deploy("second")
 	n.must("", "reload")
 	n.equal(n.problems(), "")
@@ -155,7 +160,9 @@ func (n *companyNode) behindNginx() {
 	n.write("nginx.conf", `daemon off; master_process off; pid nginx.pid; events {}
 		http { access_log off; client_body_temp_path t; proxy_temp_path t; fastcgi_temp_path t; uwsgi_temp_path t; scgi_temp_path t; `+server+"}")
 	nginx := exec.Command(nginxProgram(n.t), "-p", n.dir, "-e", "stderr", "-c", n.path("nginx.conf"))
-	nginx.Stderr, nginx.SysProcAttr = n.t.Output(), &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	nginx.Stderr = n.t.Output()
+	nginx.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+
 	// Pdeathsig follows the thread, and other tests end idle threads when they start HSM workers.
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
@@ -171,11 +178,13 @@ func (n *companyNode) behindNginx() {
 		n.equal(v.post(http.StatusSeeOther, "/login", "name", "alice", "password", alicePassword).Header.Get("Location"), "/")
 		return v
 	}
+
 	login(n.proxy, 2) // before the proxy is trusted
 	n.change(func(c *config.File) { c.WebConf.TrustedProxies = []string{"127.0.0.1"} })
 	n.contains(n.must("", "reload"), "webconf.trusted_proxies")
 	v := login(n.proxy, 3)
 	login(n.console, 4)
+
 	for _, text := range []string{n.must("", "audit"), v.get("/account")} {
 		n.contains(text, "127.0.0.3", "127.0.0.4")
 		if strings.Contains(text, "127.0.0.2") || strings.Contains(text, "192.0.2.66") {
@@ -314,6 +323,7 @@ func (n *companyNode) shown(port int, name, authority string) (fingerprint strin
 	if authority != "" {
 		c.RootCAs = n.trusting(authority)
 	}
+
 	var conn net.Conn
 	n.wait("the port is open", func() bool {
 		var err error
@@ -321,6 +331,7 @@ func (n *companyNode) shown(port int, name, authority string) (fingerprint strin
 		return err == nil
 	})
 	defer conn.Close()
+
 	client := tls.Client(conn, c)
 	if err := client.HandshakeContext(n.t.Context()); err != nil {
 		n.t.Fatalf("%s: %v", name, err)
@@ -376,6 +387,7 @@ func (n *companyNode) visitor(port int, from byte, own ...tls.Certificate) *visi
 	if err != nil {
 		n.t.Fatal(err)
 	}
+
 	site := fmt.Sprintf("https://%s:%d", consoleHost, n.proxy)
 	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, from)}}
 	return &visitor{n.t, site, &http.Client{

@@ -61,13 +61,16 @@ func (m manager) expect(texts ...string) {
 // TestReload: changed settings take effect while a manual slot stays open, and a wrong file changes nothing.
 func TestReload(t *testing.T) {
 	t.Parallel()
-	dir, nas, scripts := t.TempDir(), t.TempDir(), t.TempDir()
+	dir := t.TempDir()
+	nas := t.TempDir()
+	scripts := t.TempDir()
 	n := configured(t, dir, "node1", hsmtest.SoftHSM(t, filepath.Join(dir, "softhsm")), func(*config.File, int) {})
 	conn, err := net.ListenPacket("unixgram", filepath.Join(dir, "notify"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer conn.Close()
+
 	systemd := manager{t, conn}
 	n.daemon = startCommand(t, "env", "NOTIFY_SOCKET="+conn.LocalAddr().String(), os.Args[0], "serve", "--config", n.conf)
 	systemd.expect("READY=1", "WebConf is at")
@@ -79,6 +82,7 @@ func TestReload(t *testing.T) {
 		systemd.expect("RELOADING=1", "MONOTONIC_USEC=")
 		systemd.expect("READY=1", strings.ReplaceAll(restart, " ", ", "))
 	}
+
 	refused := func(says string) {
 		t.Helper()
 		if _, err := n.keyferry("", "reload"); err == nil || !strings.Contains(err.Error(), says) {
@@ -87,6 +91,7 @@ func TestReload(t *testing.T) {
 		systemd.expect("RELOADING=1")
 		systemd.expect("READY=1", "changed nothing")
 	}
+
 	problem := func(kind string) bool { return strings.Contains(n.must("", "status", "-o", "json"), kind) }
 	const failed, pending = "could not reload its configuration", "not applied until its daemon restarts: clock_limit"
 	address := func(port int) string { return fmt.Sprintf("127.0.0.1:%d", n.base+port) }
@@ -106,6 +111,7 @@ func TestReload(t *testing.T) {
 	n.must(hsmtest.Code+"\n", "slots", "create", "ca", "--mode", "manual")
 	n.must("", "keys", "create", "ca", "--label", "root", "--no-certificate")
 	n.recoveryCode()
+
 	backedUpIn := func(directory string) bool {
 		keys := answerOf[[]catalog.Key](n, "backup", "coverage")
 		if len(keys) != 1 || keys[0].Backup.File == "" {
@@ -114,6 +120,7 @@ func TestReload(t *testing.T) {
 		_, err := os.Stat(filepath.Join(directory, keys[0].Backup.File))
 		return err == nil
 	}
+
 	n.wait("the key is backed up", func() bool { return backedUpIn(nas) })
 
 	// Under the same name, another directory gets a backup of its own.
@@ -121,9 +128,11 @@ func TestReload(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(scripts, "web"), []byte("#!/bin/sh\ntest -z \"$NOTIFY_SOCKET\"\n"), 0o755); err != nil {
 		t.Fatal(err)
 	}
+
 	n.change(func(c *config.File) {
 		c.Backups[0].Directory, c.RestartDir, c.Metrics, c.ClockLimit = other, scripts, &config.Metrics{Listen: address(2)}, "10s"
 	})
+
 	reload("restart_dir metrics backup", "clock_limit")
 	n.wait("the key is backed up again", func() bool { return backedUpIn(other) })
 	n.must("", "apps", "add", "web", "--slot", "ca", "--command", "web")
@@ -133,13 +142,22 @@ func TestReload(t *testing.T) {
 	}
 
 	// A port that is in use, or a file that cannot be read, changes nothing.
-	n.change(func(c *config.File) { c.Metrics.Listen, c.Backups[0].Name = c.WebConf.Listen, "renamed" })
+	n.change(func(c *config.File) {
+		c.Metrics.Listen = c.WebConf.Listen
+		c.Backups[0].Name = "renamed"
+	})
+
 	refused("cannot listen")
 	n.change(func(c *config.File) {
 		c.Metrics = &config.Metrics{Listen: address(2), TokenFile: filepath.Join(dir, "token")}
 	})
+
 	refused("metrics.token_file")
-	n.change(func(c *config.File) { c.Metrics.TokenFile, c.Backups[0].Directory = "", filepath.Join(dir, "missing") })
+	n.change(func(c *config.File) {
+		c.Metrics.TokenFile = ""
+		c.Backups[0].Directory = filepath.Join(dir, "missing")
+	})
+
 	refused("cannot write to")
 	good, _ := os.ReadFile(n.conf)
 	n.change(func(c *config.File) { c.Name = "other" })
@@ -147,6 +165,7 @@ func TestReload(t *testing.T) {
 	if err := os.WriteFile(n.conf, append([]byte("nmae = 1\n"), good...), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	refused("nmae")
 	if list := n.must("", "backup", "list"); !metrics(2) || strings.Contains(list, "renamed") || !problem(failed) || !problem(pending) {
 		t.Errorf("metrics: %t\n%s%s", metrics(2), list, n.must("", "status"))
@@ -155,7 +174,13 @@ func TestReload(t *testing.T) {
 	if err := os.WriteFile(n.conf, good, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	n.change(func(c *config.File) { c.Metrics.Listen, c.Backups, c.ClockLimit = address(3), nil, "" })
+
+	n.change(func(c *config.File) {
+		c.Metrics.Listen = address(3)
+		c.Backups = nil
+		c.ClockLimit = ""
+	})
+
 	n.daemon.cmd.Process.Signal(syscall.SIGHUP)
 	systemd.expect("RELOADING=1")
 	systemd.expect("READY=1", "Applied: metrics, backup.")
@@ -172,14 +197,18 @@ func TestReload(t *testing.T) {
 	if unapplied() {
 		t.Error("a file that was reloaded counts as changed")
 	}
+
 	n.wait("a change with an old date is noticed", func() bool {
 		return os.Chtimes(n.conf, time.Time{}, time.Unix(1, 0)) == nil && unapplied()
 	})
+
 	var recorded []string
 	for _, e := range answerOf[[]fsm.Entry](n, "audit", "--act", "node.configure") {
 		recorded = append(recorded, e.Result)
 	}
-	if slices.Sort(recorded); strings.Join(recorded, " ") != "done done failed started started started" {
+
+	slices.Sort(recorded)
+	if strings.Join(recorded, " ") != "done done failed started started started" {
 		t.Errorf("the audit log has %q", recorded)
 	}
 	n.daemon.stop()

@@ -14,6 +14,7 @@ func TestSlotFor(t *testing.T) {
 	n := newLoneNode(t)
 	n.start()
 	n.must("", "init", "--name", "test")
+
 	for args, want := range map[string]string{
 		"plain":                   "generated automatic",
 		"root --for offline-root": "manual approval new-ca ca",
@@ -26,6 +27,7 @@ func TestSlotFor(t *testing.T) {
 			t.Errorf("%s: %q, want %q", args, got, want)
 		}
 	}
+
 	for flag, want := range map[string]string{"--for": "one of offline-root", "--allow": `no purpose "fun"`} {
 		if _, err := n.keyferry("", "slots", "create", "other", flag, "fun"); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s fun: %v", flag, err)

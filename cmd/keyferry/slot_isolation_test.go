@@ -12,18 +12,21 @@ func TestIsolationCommands(t *testing.T) {
 	n.start()
 	n.must("", "init", "--name", "test")
 	n.must("", "slots", "create", "payments", "--mode", "generated")
+
 	prints := func(pattern string, args ...string) {
 		t.Helper()
 		if out := n.must("", args...); !regexp.MustCompile(pattern).MatchString(out) {
 			t.Errorf("keyferry %v prints %q, want %q", args, out, pattern)
 		}
 	}
+
 	fails := func(words string, args ...string) {
 		t.Helper()
 		if _, err := n.keyferry("", args...); err == nil || !strings.Contains(err.Error(), words) {
 			t.Errorf("keyferry %v: %v, want %q", args, err, words)
 		}
 	}
+
 	set := []string{"policies", "set", "key.destroy", "--slot", "payments", "--needs", "1"}
 	fails("too few officers", set...)
 	for name, role := range map[string]string{"ida": "crypto-officer=payments", "ivo": "crypto-officer=payments", "carl": "crypto-officer"} {
@@ -35,6 +38,7 @@ func TestIsolationCommands(t *testing.T) {
 		}
 		n.must(added.Password+"\nthe long secret of somebody\n", "people", "change-password", name)
 	}
+
 	prints(`Isolated +no\n.*ida, ivo\nWould lose access +carl`, "slots", "isolation", "payments")
 	prints(`Isolated +yes\n.*\nExcluded +carl`, "slots", "isolation", "payments", "--on")
 	prints(`Isolated +no`, "slots", "isolation", "payments", "--off")

@@ -17,13 +17,16 @@ import (
 func TestTwoTierPKI(t *testing.T) {
 	t.Parallel()
 	hsmtest.Tool(t, "openssl")
-	dir, stick, nas := t.TempDir(), t.TempDir(), t.TempDir()
+	dir := t.TempDir()
+	stick := t.TempDir()
+	nas := t.TempDir()
 	root := configured(t, dir, "root", hsmtest.SoftHSM(t, filepath.Join(dir, "softhsm")), func(*config.File, int) {})
 	root.start()
 	root.must("", "init", "--name", "Example Root")
 	temporary := root.answer("temporary_password", "people", "create", "admin", "--role", "security-officer", "--role", "crypto-officer")
 	const password = "a long way to Tipperary\n"
 	root.must(temporary+"\n"+password, "people", "change-password", "admin")
+
 	d := startDemo(t, filepath.Join(dir, "demo"), hsmtest.Ports(t, demo.PortCount))
 	for i := range d.Nodes {
 		allowed := fmt.Sprintf("allowed_addresses = [%q]\n", nas)
@@ -39,7 +42,8 @@ func TestTwoTierPKI(t *testing.T) {
 	term := openTerminal(t, dir)
 	for _, s := range printedSteps(t, "../../docs/guides/two-tier-pki.md") {
 		where, commands, _ := strings.Cut(s.commands, "\n")
-		n, typed := nodes[where], "the code of the root\n"
+		n := nodes[where]
+		typed := "the code of the root\n"
 		switch {
 		case n == nil:
 			t.Fatalf("this block does not say where it runs:\n%s", s.commands)
@@ -49,9 +53,11 @@ func TestTwoTierPKI(t *testing.T) {
 		case strings.Contains(commands, "backup drill"):
 			typed = recoveryCodes[n]
 		}
+
 		s.commands = fmt.Sprintf(". demo/env; KEYFERRY_SOCKET='%s'\n%s", n.socket, paths.Replace(commands))
 		term.follow(t, s, typed)
 	}
+
 	for n, slot := range map[*loneNode]string{root: "RootCA", nodes["# on node1"]: "IssuingCA"} {
 		if out := n.must("", "domains", "show", slot); !strings.Contains(out, "has the check value") {
 			t.Errorf("slot %s has no key domain:\n%s", slot, out)
@@ -60,7 +66,8 @@ func TestTwoTierPKI(t *testing.T) {
 
 	root.daemon.stop() // the root is lost
 	dir = t.TempDir()
-	next, code := configured(t, dir, "root", hsmtest.SoftHSM(t, filepath.Join(dir, "softhsm")), func(*config.File, int) {}), filepath.Join(dir, "code")
+	next := configured(t, dir, "root", hsmtest.SoftHSM(t, filepath.Join(dir, "softhsm")), func(*config.File, int) {})
+	code := filepath.Join(dir, "code")
 	if err := os.WriteFile(code, []byte("the next code of the root\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}

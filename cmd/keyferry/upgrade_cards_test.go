@@ -11,7 +11,9 @@ import (
 // cardWaits requires that a custodian's card is refused while node2 runs a program before protocol 4, and before anybody enters
 // a PIN. The function that it returns is for after the upgrade: it registers the card, and gives it a slot.
 func (u *upgrade) cardWaits() (afterUpgrade func()) {
-	t, socket, desk := u.t, u.Nodes[0].Config.Socket, newCardReader(u.t)
+	desk := newCardReader(u.t)
+	t := u.t
+	socket := u.Nodes[0].Config.Socket
 	anna := cardCustodian{addPerson(t, socket, "anna", "crypto-user"), pivcard.NewCard(t, elliptic.P256(), "Kq7zW2xm")}
 	u.must(0, anna.password+"\n"+anna.own()+"\n", "people", "change-password", anna.name)
 	register := func() (string, error) {

@@ -26,7 +26,8 @@ const clientKeyID = "c1"
 
 // enrollClients sets up both machines on the older nodes. The directory has the programs of the older release.
 func (u *upgrade) enrollClients(dir string) {
-	t, bin := u.t, u.t.TempDir()
+	bin := u.t.TempDir()
+	t := u.t
 	for _, build := range [][]string{
 		{"../../pkcs11/build", filepath.Join(bin, "keyferry-pkcs11.so")},
 		{hsmtest.Tool(t, "go"), "build", "-buildvcs=false", "-o", bin, "../keyferry-client"},
@@ -35,6 +36,7 @@ func (u *upgrade) enrollClients(dir string) {
 			t.Fatalf("%v: %v\n%s", build, err, out)
 		}
 	}
+
 	c := &upgradeClients{older: u.enrollClient("older", dir), newer: u.enrollClient("newer", bin)}
 	u.createWith(c.older, "client-key", clientKeyID)
 	c.newer.tool(t, "--read-object", "--type", "pubkey", "--id", clientKeyID, "--output-file", "public.der")
@@ -78,6 +80,7 @@ func (u *upgrade) openSession(m *machine) func([]byte) ([]byte, error) {
 	if err != nil || len(keys) != 1 {
 		u.t.Fatalf("the older module finds %d keys: %v", len(keys), err)
 	}
+
 	u.done(module.FindObjectsFinal(session))
 	return func(digest []byte) ([]byte, error) {
 		if err := module.SignInit(session, []*pkcs11.Mechanism{pkcs11.NewMechanism(pkcs11.CKM_ECDSA, nil)}, keys[0]); err != nil {
@@ -94,6 +97,7 @@ func (u *upgrade) clientsSign(when string) {
 	if c == nil {
 		return
 	}
+
 	digest := sha256.Sum256([]byte(when))
 	verify := func(who string, signature []byte, err error) {
 		u.t.Helper()
@@ -102,6 +106,7 @@ func (u *upgrade) clientsSign(when string) {
 			u.t.Fatalf("%s: %s gets no valid signature: %x, %v", when, who, signature, err)
 		}
 	}
+
 	signature, err := c.running(digest[:])
 	verify("the open session", signature, err)
 	for who, m := range map[string]*machine{"the older module": c.older, "the newer module": c.newer} {

@@ -17,7 +17,8 @@ import (
 // oneLogin uses the console of the first node, which is newer, for the second. A program before protocol 4 takes no forwarded
 // requests: the console says so, and nothing is done there. Once upgraded it takes them, although the third node is still older.
 func (u *upgrade) oneLogin() {
-	v, older := u.administrator(), u.Nodes[1]
+	v := u.administrator()
+	older := u.Nodes[1]
 	shows := func(resp *http.Response, wants ...string) {
 		u.t.Helper()
 		text := v.read(resp)
@@ -27,6 +28,7 @@ func (u *upgrade) oneLogin() {
 			}
 		}
 	}
+
 	create := func(nodes ...string) *http.Response {
 		fields := []string{"label", "Everywhere", "mode", fsm.Generated}
 		for _, name := range nodes {
@@ -34,6 +36,7 @@ func (u *upgrade) oneLogin() {
 		}
 		return v.do(http.MethodGet, v.post(http.StatusSeeOther, "/new-slot", fields...).Header.Get("Location"), nil)
 	}
+
 	shows(v.do(http.MethodGet, "/on/"+older.Name+"/hsm", nil), "runs an older version", older.Config.WebConf.URL)
 	shows(v.post(http.StatusConflict, "/on/"+older.Name+"/slots/"+demoCA+"/deactivate"), "nothing was done")
 	shows(create(u.Nodes[0].Name, older.Name), "Done on 1 of 2 nodes", "Older version")
@@ -53,7 +56,8 @@ func (u *upgrade) oneLogin() {
 
 // forwards has the first node, which is newer, forward a form to the second, whose older program takes such requests.
 func (u *upgrade) forwards() {
-	v, older := u.administrator(), u.Nodes[1].Name
+	v := u.administrator()
+	older := u.Nodes[1].Name
 	posted := v.post(http.StatusSeeOther, "/new-slot", "label", "Everywhere", "mode", fsm.Generated, "on", u.Nodes[0].Name, "on", older)
 	if text := v.read(v.do(http.MethodGet, posted.Header.Get("Location"), nil)); !strings.Contains(text, "is ready on "+u.Nodes[0].Name+" and "+older) {
 		u.t.Errorf("a form for a newer and an older node:\n%s", text)

@@ -23,7 +23,8 @@ func TestCloudKMSRules(t *testing.T) {
 	ec, _ := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	rsaKey, _ := rsa.GenerateKey(rand.Reader, 2048)
 	ecID := ring.Add(t, "root", 3, KMSP256, ec)
-	plainID, pssID := ring.Add(t, "plain", 1, KMSRSA2048, rsaKey), ring.Add(t, "pss", 1, KMSRSA2048PSS, rsaKey)
+	plainID := ring.Add(t, "plain", 1, KMSRSA2048, rsaKey)
+	pssID := ring.Add(t, "pss", 1, KMSRSA2048PSS, rsaKey)
 	template := &x509.Certificate{SerialNumber: big.NewInt(1)}
 	configured, _ := x509.CreateCertificate(rand.Reader, template, template, ec.Public(), ec)
 	ring.Certify(t, "root", 3, configured)
@@ -31,6 +32,7 @@ func TestCloudKMSRules(t *testing.T) {
 	for name, value := range cfg.Env {
 		t.Setenv(name, value)
 	}
+
 	var p program
 	if err := p.open(order{Path: cfg.Path, Token: "payroll", Code: "anything"}); err != nil {
 		t.Fatal(err)
@@ -39,14 +41,16 @@ func TestCloudKMSRules(t *testing.T) {
 
 	want := func(what string, err error, code pkcs11.Error) {
 		t.Helper()
-		if code == pkcs11.CKR_OK && err != nil || code != pkcs11.CKR_OK && !errors.Is(err, code) {
+		if (code == pkcs11.CKR_OK && err != nil) || (code != pkcs11.CKR_OK && !errors.Is(err, code)) {
 			t.Errorf("%s: %v, want %v", what, err, code)
 		}
 	}
+
 	object := func(id []byte, class int) (found pkcs11.ObjectHandle) {
 		p.eachOfClass(id, class, func(h pkcs11.ObjectHandle) error { found = h; return nil })
 		return found
 	}
+
 	value := func(h pkcs11.ObjectHandle, kind uint) []byte {
 		t.Helper()
 		a, err := p.ctx.GetAttributeValue(p.session, h, Template{kind: nil}.attributes())
@@ -55,9 +59,11 @@ func TestCloudKMSRules(t *testing.T) {
 		}
 		return a[0].Value
 	}
+
 	by := func(number uint, parameter []byte) []*pkcs11.Mechanism {
 		return []*pkcs11.Mechanism{pkcs11.NewMechanism(number, parameter)}
 	}
+
 	sign := func(id []byte, m []*pkcs11.Mechanism, data []byte) ([]byte, error) {
 		if err := p.ctx.SignInit(p.session, m, object(id, pkcs11.CKO_PRIVATE_KEY)); err != nil {
 			return nil, err
@@ -70,6 +76,7 @@ func TestCloudKMSRules(t *testing.T) {
 	if err != nil || !ecdsa.Verify(&ec.PublicKey, digest[:], new(big.Int).SetBytes(signature[:32]), new(big.Int).SetBytes(signature[32:])) {
 		t.Fatalf("ECDSA: %x, %v", signature, err)
 	}
+
 	want("verifying", errors.Join(p.ctx.VerifyInit(p.session, by(pkcs11.CKM_ECDSA_SHA256, nil), object(ecID, pkcs11.CKO_PUBLIC_KEY)),
 		p.ctx.Verify(p.session, []byte("text"), signature)), pkcs11.CKR_OK)
 	info := append([]byte("\x30\x31\x30\x0d\x06\x09\x60\x86\x48\x01\x65\x03\x04\x02\x01\x05\x00\x04\x20"), digest[:]...)
@@ -97,9 +104,11 @@ func TestCloudKMSRules(t *testing.T) {
 	if object(later, pkcs11.CKO_PRIVATE_KEY) != 0 {
 		t.Error("another program's key is listed without a refresh")
 	}
+
 	generate := func(public, private Template) (pkcs11.ObjectHandle, pkcs11.ObjectHandle, error) {
 		return p.ctx.GenerateKeyPair(p.session, by(pkcs11.CKM_EC_KEY_PAIR_GEN, nil), public.attributes(), private.attributes())
 	}
+
 	good := Template{pkcs11.CKA_LABEL: "new_key-1", algorithm: 13}
 	for what, c := range map[string]struct {
 		public, private Template
@@ -115,14 +124,17 @@ func TestCloudKMSRules(t *testing.T) {
 		_, _, err := generate(c.public, c.private)
 		want(what, err, c.code)
 	}
+
 	public, private, err := generate(nil, good)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	id := value(private, pkcs11.CKA_ID)
 	if !bytes.HasSuffix(id, []byte("/cryptoKeys/new_key-1/cryptoKeyVersions/1")) || value(private, pkcs11.CKA_EXTRACTABLE)[0] != 0 {
 		t.Errorf("the new key: %s", id)
 	}
+
 	_, err = p.ctx.CreateObject(p.session, Template{pkcs11.CKA_CLASS: pkcs11.CKO_DATA}.attributes())
 	want("creating an object", err, pkcs11.CKR_FUNCTION_NOT_SUPPORTED)
 	want("renaming", p.ctx.SetAttributeValue(p.session, private, good.attributes()), pkcs11.CKR_FUNCTION_NOT_SUPPORTED)
@@ -131,6 +143,7 @@ func TestCloudKMSRules(t *testing.T) {
 	if object(id, pkcs11.CKO_PUBLIC_KEY) != 0 {
 		t.Error("the public key has stayed")
 	}
+
 	_, _, err = generate(nil, good)
 	want("the name of a destroyed key", err, pkcs11.CKR_ARGUMENTS_BAD)
 	ring.Destroy(t, "root", 3)

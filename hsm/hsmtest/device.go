@@ -147,9 +147,11 @@ func (d Device) Start(t testing.TB, dir, label string) (hsm.Config, hsm.TokenInf
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	cfg = d.wrap(t, dir, cfg)
 	m := hsm.Start(cfg)
 	defer m.Close()
+
 	info, err := m.Info(t.Context())
 	if err != nil || len(info.Tokens) == 0 {
 		t.Fatalf("%+v, %v", info, err)
@@ -161,14 +163,16 @@ func (d Device) Start(t testing.TB, dir, label string) (hsm.Config, hsm.TokenInf
 func (d Device) wrap(t testing.TB, dir string, soft hsm.Config) hsm.Config {
 	t.Helper()
 	cfg := soft
-	cfg.Name, cfg.Path = d.Name, filepath.Join(dir, "device.so")
+	cfg.Name = d.Name
+	cfg.Path = filepath.Join(dir, "device.so")
 	Tool(t, "gcc")
 	library, err := deviceLibrary()
 	if err = errors.Join(err, os.WriteFile(cfg.Path, library, 0o700), os.WriteFile(filepath.Join(dir, "limits"), []byte(d.Limits), 0o600)); err != nil {
 		t.Fatal(err)
 	}
 	cfg.Env = maps.Clone(soft.Env)
-	cfg.Env["DEVICE_MODULE"], cfg.Env["DEVICE_DIR"] = soft.Path, dir
+	cfg.Env["DEVICE_MODULE"] = soft.Path
+	cfg.Env["DEVICE_DIR"] = dir
 	return cfg
 }
 
@@ -182,9 +186,11 @@ func compile(source []byte, link string) ([]byte, error) {
 		return nil, err
 	}
 	defer os.RemoveAll(dir)
+
 	if err := os.CopyFS(dir, headers); err != nil {
 		return nil, err
 	}
+
 	path := filepath.Join(dir, "device.so")
 	gcc := exec.Command("gcc", "-Wall", "-shared", "-fPIC", "-I", filepath.Join(dir, "testdata"), "-o", path, "-x", "c", "-", link)
 	gcc.Stdin = bytes.NewReader(source)

@@ -15,7 +15,8 @@ func (p Passage) split(t testing.TB) (before, text, after string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	begin, end := "<!-- written by "+p.By+" -->\n", "<!-- end -->\n"
+	begin := "<!-- written by " + p.By + " -->\n"
+	end := "<!-- end -->\n"
 	before, rest, found := strings.Cut(string(all), begin)
 	text, after, ended := strings.Cut(rest, end)
 	if !found || !ended {

@@ -36,6 +36,7 @@ func (f *Foreign) CreateKinds() (n int) {
 		maps.Copy(t, more)
 		return t
 	}
+
 	public := Template{pkcs11.CKA_TOKEN: true, pkcs11.CKA_VERIFY: true, pkcs11.CKA_PRIVATE: false}
 	private := Template{pkcs11.CKA_TOKEN: true, pkcs11.CKA_PRIVATE: true, pkcs11.CKA_SENSITIVE: true, pkcs11.CKA_EXTRACTABLE: true, pkcs11.CKA_SIGN: true}
 	pair := func(id string, mechanism uint, pub, priv Template) {
@@ -43,15 +44,18 @@ func (f *Foreign) CreateKinds() (n int) {
 		n++
 		f.GeneratePair(mechanism, with(with(public, names), pub), with(with(private, names), priv))
 	}
+
 	secret := func(id string, keyType uint, size int, more Template) {
 		n++
 		f.CreateFrom(with(with(private,
 			Template{pkcs11.CKA_CLASS: pkcs11.CKO_SECRET_KEY, pkcs11.CKA_KEY_TYPE: keyType, pkcs11.CKA_ID: id, pkcs11.CKA_LABEL: "key " + id,
 				pkcs11.CKA_VALUE: bytes.Repeat([]byte{byte(size)}, size), pkcs11.CKA_VERIFY: true}), more))
 	}
+
 	for _, curve := range []string{"P-224", "secp256k1", "brainpoolP256r1", "brainpoolP384r1", "brainpoolP512t1"} {
 		pair(curve, pkcs11.CKM_EC_KEY_PAIR_GEN, Template{pkcs11.CKA_EC_PARAMS: pubkey.Params(curve)}, nil)
 	}
+
 	p256 := Template{pkcs11.CKA_EC_PARAMS: pubkey.Params("P-256")}
 	pair("zeros", pkcs11.CKM_EC_KEY_PAIR_GEN, p256, Template{pkcs11.CKA_LABEL: "ends in zeros\x00\x00"})
 	pair("latin-1", pkcs11.CKM_EC_KEY_PAIR_GEN, p256, Template{pkcs11.CKA_LABEL: "Schl\xfcssel "})
@@ -69,6 +73,7 @@ func (f *Foreign) CreateKinds() (n int) {
 		pair("Ed25519 by name", mechEdwardsGen, Template{pkcs11.CKA_EC_PARAMS: edwards25519}, nil)
 		pair("Ed25519 by OID", mechEdwardsGen, Template{pkcs11.CKA_EC_PARAMS: "\x06\x03\x2b\x65\x70"}, nil)
 	}
+
 	for _, k := range []struct {
 		id      string
 		keyType uint
@@ -81,6 +86,7 @@ func (f *Foreign) CreateKinds() (n int) {
 	} {
 		secret(k.id, k.keyType, k.size, nil)
 	}
+
 	secret("GCM only", pkcs11.CKK_AES, 32, Template{pkcs11.CKA_ENCRYPT: true, pkcs11.CKA_SIGN: false, pkcs11.CKA_VERIFY: false,
 		pkcs11.CKA_ALLOWED_MECHANISMS: []byte{0x87, 0x10, 0, 0, 0, 0, 0, 0}}) // CKM_AES_GCM
 	return n

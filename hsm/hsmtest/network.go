@@ -31,6 +31,7 @@ func NewNetwork(t testing.TB, dir string, soft hsm.Config, limits ...string) (hs
 		t.Fatal(err)
 	}
 	defer f.Close()
+
 	const size = unsafe.Sizeof(Network{})
 	shared, err := unix.Mmap(int(f.Fd()), 0, int(size), unix.PROT_READ|unix.PROT_WRITE, unix.MAP_SHARED)
 	if err = cmp.Or(err, f.Truncate(int64(size))); err != nil {
@@ -46,7 +47,8 @@ func (n *Network) Delay(d time.Duration) { n.delay.Store(int64(d)) }
 // Limit limits the sessions of each process; 0 is no limit. C_GetTokenInfo shows that only if told is set.
 func (n *Network) Limit(sessions int, told bool) {
 	n.limit.Store(int64(sessions))
-	if n.told.Store(0); told {
+	n.told.Store(0)
+	if told {
 		n.told.Store(1)
 	}
 }

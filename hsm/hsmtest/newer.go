@@ -77,7 +77,8 @@ func NewerNSS(t testing.TB, dir string) hsm.Config {
 	t.Helper()
 	path := findNewer(t, "an NSS with ML-DSA", "usr/lib/*/libsoftokn3.so")
 	cfg := NSS(t, dir)
-	cfg.Path, cfg.Env = path, loaderEnv(loader(t))
+	cfg.Path = path
+	cfg.Env = loaderEnv(loader(t))
 	return cfg
 }
 

@@ -17,13 +17,16 @@ func TestNewerModules(t *testing.T) {
 		f := NewForeign(t, cfg, token, code)
 		f.GeneratePair(generate, Template{pkcs11.CKA_TOKEN: true, parameterSet: mlDSA65}, Template{pkcs11.CKA_TOKEN: true})
 	}
+
 	t.Run("NSS", func(t *testing.T) {
 		cfg := NewerNSS(t, t.TempDir())
 		NewToken(t, Start(t, cfg), "payroll")
 		createMLDSA(t, cfg, "NSS Certificate DB", Code)
 	})
+
 	t.Run("openCryptoki", func(t *testing.T) {
-		cfg, other := OpenCryptoki(t, "payroll"), OpenCryptoki(t, "invoices")
+		cfg := OpenCryptoki(t, "payroll")
+		other := OpenCryptoki(t, "invoices")
 		for label, cfg := range map[string]hsm.Config{"payroll": cfg, "invoices": other} {
 			info, err := Start(t, cfg).Info(t.Context())
 			if err != nil || len(info.Tokens) != 1 || info.Tokens[0].Label != label {
@@ -32,6 +35,7 @@ func TestNewerModules(t *testing.T) {
 		}
 		createMLDSA(t, cfg, "payroll", OpenCryptokiCode)
 	})
+
 	t.Run("OpenSSL", func(t *testing.T) {
 		out, err := NewerCommand(t, "openssl", "genpkey", "-algorithm", "ML-DSA-65").CombinedOutput()
 		if err != nil || !strings.Contains(string(out), "PRIVATE KEY") {

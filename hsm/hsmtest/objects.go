@@ -124,13 +124,16 @@ func (p *program) remove(template []*pkcs11.Attribute) error {
 	if err := p.ctx.FindObjectsInit(p.session, template); err != nil {
 		return err
 	}
+
 	found, _, err := p.ctx.FindObjects(p.session, 100)
-	if end := p.ctx.FindObjectsFinal(p.session); err == nil {
+	end := p.ctx.FindObjectsFinal(p.session)
+	if err == nil {
 		err = end
 	}
 	if err == nil && len(found) == 0 {
 		err = errors.New("there is no such object")
 	}
+
 	for _, h := range found {
 		err = errors.Join(err, p.ctx.DestroyObject(p.session, h))
 	}
@@ -216,5 +219,6 @@ func (p *program) fromTemplate(o order) (err error) {
 	default:
 		err = errors.New("unknown order")
 	}
+
 	return err
 }

@@ -39,6 +39,7 @@ func OpenCryptoki(t testing.TB, label string) hsm.Config {
 			t.Fatalf("pkcsconf %s: %v\n%s", args[0], err, out)
 		}
 	}
+
 	return hsm.Config{Name: "opencryptoki", Path: path, Env: loaderEnv(enter), Lock: filepath.Join(t.TempDir(), "lock")}
 }
 
@@ -49,6 +50,7 @@ func startSlotDaemon(t testing.TB) []string {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	root := t.TempDir()
 	cmd := exec.Command(Tool(t, "unshare"), "--map-root-user", "--mount", "--ipc",
 		"sh", "-c", openCryptokiScript, "opencryptoki.sh", root, os.Getenv(devicesVariable), filepath.Dir(self))
@@ -58,6 +60,7 @@ func startSlotDaemon(t testing.TB) []string {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	out, err := cmd.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -65,6 +68,7 @@ func startSlotDaemon(t testing.TB) []string {
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
+
 	end := func() error { in.Close(); return cmd.Wait() }
 	if line, _ := bufio.NewReader(out).ReadString('\n'); line != "ready\n" {
 		err := end()

@@ -59,7 +59,11 @@ func (p Pair) Halves(id, label string) (private, public Object) {
 		pkcs11.CKA_SENSITIVE: Flag(false), pkcs11.CKA_EXTRACTABLE: Flag(true), pkcs11.CKA_SIGN: Flag(true), pkcs11.CKA_DERIVE: Flag(false)}
 	public = Object{pkcs11.CKA_CLASS: Number(pkcs11.CKO_PUBLIC_KEY), pkcs11.CKA_ID: id,
 		pkcs11.CKA_LABEL: label, pkcs11.CKA_PRIVATE: Flag(false), pkcs11.CKA_VERIFY: Flag(true)}
-	both := func(a uint, v string) { private[a], public[a] = v, v }
+	both := func(a uint, v string) {
+		private[a] = v
+		public[a] = v
+	}
+
 	octets := func(b []byte) string { der, _ := asn1.Marshal(b); return string(der) }
 	switch key := p.Private.(type) {
 	case *ecdsa.PrivateKey:
@@ -67,7 +71,8 @@ func (p Pair) Halves(id, label string) (private, public Object) {
 		point, _ := key.PublicKey.Bytes()
 		both(pkcs11.CKA_KEY_TYPE, Number(pkcs11.CKK_EC))
 		both(pkcs11.CKA_EC_PARAMS, ecParams[key.Params().Name])
-		private[pkcs11.CKA_VALUE], public[pkcs11.CKA_EC_POINT] = string(d), octets(point)
+		public[pkcs11.CKA_EC_POINT] = octets(point)
+		private[pkcs11.CKA_VALUE] = string(d)
 	case ed25519.PrivateKey:
 		both(pkcs11.CKA_KEY_TYPE, Number(keyEdwards))
 		both(pkcs11.CKA_EC_PARAMS, edwards25519)
@@ -76,7 +81,8 @@ func (p Pair) Halves(id, label string) (private, public Object) {
 		both(pkcs11.CKA_KEY_TYPE, Number(keyEdwards))
 		both(pkcs11.CKA_EC_PARAMS, curve25519)
 		private[pkcs11.CKA_VALUE], public[pkcs11.CKA_EC_POINT] = string(key.Bytes()), octets(key.PublicKey().Bytes())
-		private[pkcs11.CKA_SIGN], private[pkcs11.CKA_DERIVE] = Flag(false), Flag(true)
+		private[pkcs11.CKA_SIGN] = Flag(false)
+		private[pkcs11.CKA_DERIVE] = Flag(true)
 	case *rsa.PrivateKey:
 		both(pkcs11.CKA_KEY_TYPE, Number(pkcs11.CKK_RSA))
 		both(pkcs11.CKA_MODULUS, string(key.N.Bytes()))
@@ -86,6 +92,7 @@ func (p Pair) Halves(id, label string) (private, public Object) {
 			private[a] = string(n.Bytes())
 		}
 	}
+
 	return private, public
 }
 

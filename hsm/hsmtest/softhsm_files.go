@@ -87,5 +87,6 @@ func editPublic(t testing.TB, env map[string]string, id string, header, value []
 			t.Fatal(err)
 		}
 	}
+
 	return len(files)
 }

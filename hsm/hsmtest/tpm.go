@@ -28,6 +28,7 @@ func TPM(t testing.TB, dir string) hsm.Config {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { tpm.Process.Kill(); tpm.Wait() })
+
 	await.Until(t, 10*time.Second, "the TPM listens", func() bool {
 		c, err := net.Dial("tcp", fmt.Sprintf("127.0.0.1:%d", port+1))
 		if err == nil {
@@ -35,6 +36,7 @@ func TPM(t testing.TB, dir string) hsm.Config {
 		}
 		return err == nil
 	})
+
 	return hsm.Config{Name: "tpm", Path: path, Lock: filepath.Join(dir, "lock"), Env: map[string]string{
 		"TPM2_PKCS11_STORE": dir, "TPM2_PKCS11_TCTI": fmt.Sprintf("swtpm:host=127.0.0.1,port=%d", port), "TPM2_PKCS11_LOG_LEVEL": "0"}}
 }

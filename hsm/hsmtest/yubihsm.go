@@ -42,20 +42,26 @@ var yubiHSMs atomic.Uint32
 // NewYubiHSM runs a device that has only its two authentication keys, until the test ends.
 func NewYubiHSM(t testing.TB, o YubiHSMOptions) *YubiHSM {
 	t.Helper()
-	suite, minor, serial := "unstable", byte(4), 20000000+yubiHSMs.Add(1)
+	suite := "unstable"
+	minor := byte(4)
+	serial := 20000000 + yubiHSMs.Add(1)
 	if o.OldModule {
 		suite = "trixie"
 	}
 	if o.OldFirmware {
 		minor = 3
 	}
-	path, dir := findNewer(t, "the YubiHSM's module", "yubihsm/"+suite+"/yubihsm_pkcs11.so"), t.TempDir()
-	device, conf := yubihsm.New(serial, minor), filepath.Join(dir, "yubihsm_pkcs11.conf")
+
+	path := findNewer(t, "the YubiHSM's module", "yubihsm/"+suite+"/yubihsm_pkcs11.so")
+	dir := t.TempDir()
+	device := yubihsm.New(serial, minor)
+	conf := filepath.Join(dir, "yubihsm_pkcs11.conf")
 	server := httptest.NewServer(device)
 	t.Cleanup(server.Close)
 	if err := os.WriteFile(conf, []byte("connector = "+server.URL+"\nnoproxy = 127.0.0.1\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	y := &YubiHSM{Device: device, Serial: fmt.Sprint(serial), URL: server.URL, Config: hsm.Config{Name: "yubihsm", Path: path,
 		Lock: filepath.Join(dir, "lock"), Env: map[string]string{"YUBIHSM_PKCS11_CONF": conf, "LD_LIBRARY_PATH": filepath.Dir(path)}}}
 	can := yubihsm.CanManage(yubihsm.PrivateKey) | yubihsm.CanManage(yubihsm.Opaque) | yubihsm.CanGetOpaque |
@@ -94,6 +100,7 @@ func (y *YubiHSM) AddOwnersKeys(t testing.TB, id uint16) {
 	owners := func() []yubihsm.Object {
 		return slices.DeleteFunc(y.Objects(), func(o yubihsm.Object) bool { return o.ID != id || o.Label != "owner" })
 	}
+
 	before := owners()
 	t.Cleanup(func() {
 		if after := owners(); !reflect.DeepEqual(before, after) {

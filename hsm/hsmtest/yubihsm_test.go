@@ -18,10 +18,12 @@ func TestYubiHSMWithYubicosShell(t *testing.T) {
 			t.Errorf("%s: %v, and no %q in:\n%s", action, err, want, out)
 		}
 	}
+
 	message := filepath.Join(t.TempDir(), "message")
 	if err := os.WriteFile(message, []byte("message"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	const generate = "generate-asymmetric-key -A ecp256 -c sign-ecdsa -i "
 	shell(YubiHSMCode, "get-device-info", "2.4.0")
 	shell("0001incorrect", "list-objects", "Failed to create session")

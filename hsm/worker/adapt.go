@@ -24,8 +24,10 @@ func (w *worker) adapt(a hsm.AdaptArgs) (hsm.KeysReply, error) {
 			return hsm.KeysReply{}, err
 		}
 		like[one.Key.Ref] = one
-		keys.Keys, newIDs = append(keys.Keys, one.Key), append(newIDs, one.Like.ID)
+		keys.Keys = append(keys.Keys, one.Key)
+		newIDs = append(newIDs, one.Like.ID)
 	}
+
 	// Keys share IDs and issuers, so one adaptation can add certificates that the next does not expect. Each is checked against
 	// the state before the first.
 	var before objectMap
@@ -33,6 +35,7 @@ func (w *worker) adapt(a hsm.AdaptArgs) (hsm.KeysReply, error) {
 		if before == nil {
 			before = maps.Clone(view)
 		}
+
 		var done hsm.Changed
 		there, err := w.confirmKey(s, view, h, k)
 		if err == nil && !there {
@@ -73,6 +76,7 @@ func (w *worker) adaptOne(s pkcs11.SessionHandle, view objectMap, h pkcs11.Objec
 			Detail: "its label and ID cannot be changed (CKA_MODIFIABLE is false): remove it on this node, and restore it from another"}
 		a.Like = withNames(a.Like, a.Key.ID, a.Key.Label)
 	}
+
 	if w.profile.Family == hsm.FamilySmartCardHSM {
 		if !bytes.Equal(a.Like.ID, a.Key.ID) {
 			if err := w.adaptCardID(s, view, h, &a); err != nil {
@@ -85,6 +89,7 @@ func (w *worker) adaptOne(s pkcs11.SessionHandle, view objectMap, h pkcs11.Objec
 		// The module derives the public key object from the certificate.
 		a.Like.PublicObject = a.Like.PublicObject && a.Key.PublicObject && len(a.Replaced) == 0
 	}
+
 	own := view.companions(a.Key)
 	moving := slices.Concat(own, view.chainCertificates(a.Key, own))
 	if err := w.adaptNames(s, view, h, own, moving, a); err != nil {
@@ -93,6 +98,7 @@ func (w *worker) adaptOne(s pkcs11.SessionHandle, view objectMap, h pkcs11.Objec
 		}
 		return err
 	}
+
 	for _, old := range own {
 		if !view[old].isCertificateIn(a.Replaced) {
 			continue
@@ -101,6 +107,7 @@ func (w *worker) adaptOne(s pkcs11.SessionHandle, view objectMap, h pkcs11.Objec
 			return err
 		}
 	}
+
 	return refused
 }
 
@@ -115,7 +122,8 @@ func withNames(like hsm.Incoming, id []byte, label string) hsm.Incoming {
 	if bytes.Equal(like.PublicStored.ID, like.ID) {
 		like.PublicStored.ID = id
 	}
-	like.ID, like.Label = id, label
+	like.ID = id
+	like.Label = label
 	return like
 }
 
@@ -127,11 +135,13 @@ func (w *worker) adaptNames(s pkcs11.SessionHandle, view objectMap, h pkcs11.Obj
 			return err
 		}
 	}
+
 	if a.Like.PublicObject {
 		if err := w.adaptPublic(s, view, own, a); err != nil {
 			return err
 		}
 	}
+
 	if err := w.moveOthers(s, view, moving, a); err != nil {
 		return err
 	}
@@ -163,9 +173,10 @@ func (w *worker) moveOthers(s pkcs11.SessionHandle, view objectMap, own []pkcs11
 	for _, c := range a.Like.Certificates {
 		named = append(named, c.DER)
 	}
+
 	for _, h := range own {
 		o := view[h]
-		if o.isCertificateIn(named) || o.class == pkcs11.CKO_PUBLIC_KEY && a.Like.PublicObject {
+		if o.isCertificateIn(named) || (o.class == pkcs11.CKO_PUBLIC_KEY && a.Like.PublicObject) {
 			continue
 		}
 		err := w.setNames(s, view, h, a.Like.ID, string(o.values[pkcs11.CKA_LABEL]))
@@ -173,6 +184,7 @@ func (w *worker) moveOthers(s pkcs11.SessionHandle, view objectMap, own []pkcs11
 			return err
 		}
 	}
+
 	return nil
 }
 
@@ -195,17 +207,20 @@ func (w *worker) adaptCertificate(s pkcs11.SessionHandle, view objectMap, own []
 		}
 		return cmp.Or(errs...)
 	}
+
 	for h, o := range view {
 		if same(h) && (!bytes.Equal(c.ID, id) || bytes.Equal(o.values[pkcs11.CKA_ID], c.ID)) {
 			return nil
 		}
 	}
+
 	// Reuse a copy that a change of the key's ID has left behind: with a second one, Java would not find the key.
 	for h, o := range view {
 		if old := o.values[pkcs11.CKA_ID]; same(h) && bytes.Equal(c.ID, id) && c.Label != "" && label(o) == c.Label && !view.hasOtherKeyWithID(0, old) {
 			return w.setNames(s, view, h, c.ID, c.Label)
 		}
 	}
+
 	h, err := firstHandle(w.putOnToken(s, certificateAttributes(c)))
 	if err == nil {
 		view[h] = object{class: pkcs11.CKO_CERTIFICATE, values: map[uint][]byte{pkcs11.CKA_VALUE: c.DER, pkcs11.CKA_ID: c.ID}}
@@ -222,15 +237,18 @@ func (w *worker) adaptPublic(s pkcs11.SessionHandle, view objectMap, own []pkcs1
 	if a.Key.PublicObject {
 		own = slices.Concat(own, view.companions(listed))
 	}
+
 	for _, h := range slices.Concat(own, moved) {
 		o := view[h]
 		if o.class != pkcs11.CKO_PUBLIC_KEY {
 			continue
 		}
+
 		var more attributes
 		if !bytes.Equal(o.values[pkcs11.CKA_SUBJECT], p.Subject) {
 			more = append(more, attr(pkcs11.CKA_SUBJECT, p.Subject))
 		}
+
 		err := w.setNames(s, view, h, p.ID, p.Label, more...)
 		if !w.profile.Complete && (isPermanent(err) || refusesTemplate(err)) { // the module may have refused only CKA_SUBJECT
 			err = w.setNames(s, view, h, p.ID, p.Label)
@@ -240,10 +258,12 @@ func (w *worker) adaptPublic(s pkcs11.SessionHandle, view objectMap, own []pkcs1
 		}
 		return w.saveSubject(s, h, a.Like.Key)
 	}
+
 	template, err := w.publicObject(a.Like.Key)
 	if err != nil {
 		return err
 	}
+
 	h, err := firstHandle(w.putOnToken(s, template))
 	if err != nil {
 		return err

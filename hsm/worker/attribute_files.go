@@ -67,14 +67,17 @@ func (k *attributeFiles) change(token string, public []byte, f func(*savedAttrib
 	name := attributeFileName(token, public)
 	k.mu.Lock()
 	defer k.mu.Unlock()
+
 	p, had := k.byFile[name]
 	f(&p)
 	if bytes.Equal(p.Subject, p.OnToken) && !p.HasRules && len(p.Check) == 0 {
-		if delete(k.byFile, name); had && k.dir != "" {
+		delete(k.byFile, name)
+		if had && k.dir != "" {
 			return os.RemoveAll(filepath.Join(k.dir, name))
 		}
 		return nil
 	}
+
 	if k.dir != "" {
 		text, _ := json.Marshal(p) // it always marshals
 		os.Mkdir(k.dir, 0o700)     // the write reports a failure
@@ -82,6 +85,7 @@ func (k *attributeFiles) change(token string, public []byte, f func(*savedAttrib
 			return fmt.Errorf("keeping the attributes of a key: %w", err)
 		}
 	}
+
 	k.byFile[name] = p
 	return nil
 }
@@ -91,7 +95,8 @@ func (k *attributeFiles) addTo(token string, keys []hsm.Key) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for i := 0; i < len(keys) && len(k.byFile) > 0; i++ {
-		key, public := &keys[i], &keys[i].PublicStored
+		key := &keys[i]
+		public := &keys[i].PublicStored
 		p := k.byFile[attributeFileName(token, key.Public)]
 		if key.PublicObject && bytes.Equal(p.OnToken, public.Subject) {
 			public.Subject = p.Subject
@@ -115,7 +120,8 @@ func (w *worker) saveAttributes(s pkcs11.SessionHandle, k hsm.Key, f func(*saved
 func (w *worker) saveSubject(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, k hsm.Key) error {
 	return w.saveAttributes(s, k, func(p *savedAttributes) {
 		if o := w.read(s, h); o.class == pkcs11.CKO_PUBLIC_KEY && !o.incomplete {
-			p.Subject, p.OnToken = k.PublicStored.Subject, o.values[pkcs11.CKA_SUBJECT]
+			p.Subject = k.PublicStored.Subject
+			p.OnToken = o.values[pkcs11.CKA_SUBJECT]
 		}
 	})
 }
@@ -140,6 +146,7 @@ func (w *worker) saveAttributesAndImport(tr *transfer, k hsm.Incoming, challenge
 	if err := w.saveCheckValue(tr, k, challenge); err != nil {
 		return hsm.Arrived{}, err
 	}
+
 	arrived, made, err := w.importOne(tr, k, challenge)
 	for _, o := range made {
 		if len(k.PublicStored.Subject) > 0 {

@@ -86,5 +86,6 @@ func (w *worker) incomingCheckValue(tr *transfer, k hsm.Incoming) (computed []by
 		}
 		return err
 	})
+
 	return computed
 }

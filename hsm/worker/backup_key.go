@@ -44,6 +44,7 @@ func (w *worker) createBackupKey(s pkcs11.SessionHandle, a hsm.MakeLockArgs, l *
 	if err != nil {
 		return err
 	}
+
 	l.Public = public
 	o := &backupKeyUnlock{shares: map[int]pkcs11.ObjectHandle{}}
 	for i, point := range a.Holders {
@@ -52,15 +53,18 @@ func (w *worker) createBackupKey(s pkcs11.SessionHandle, a hsm.MakeLockArgs, l *
 		if err != nil {
 			return err
 		}
+
 		o.shares[i] = share
 		check, err := w.checkValueInToken(s, share)
 		if err != nil {
 			return err
 		}
+
 		holder, err := w.wrapShare(s, public, i, share, point)
 		if err != nil {
 			return err
 		}
+
 		l.Shares = append(l.Shares, hsm.Share{Check: check, Holders: []hsm.Holder{holder}})
 		for _, c := range a.Copies {
 			if c.Share != i {
@@ -72,6 +76,7 @@ func (w *worker) createBackupKey(s pkcs11.SessionHandle, a hsm.MakeLockArgs, l *
 			l.Shares[i].Holders = append(l.Shares[i].Holders, holder)
 		}
 	}
+
 	for _, group := range hsm.Groups(len(a.Holders), a.Need) {
 		box, err := w.fillBox(s, public, group, o.shares, private)
 		if err != nil {
@@ -84,6 +89,7 @@ func (w *worker) createBackupKey(s pkcs11.SessionHandle, a hsm.MakeLockArgs, l *
 		}
 		w.lib.DestroyObject(s, opened)
 	}
+
 	return nil
 }
 
@@ -94,17 +100,20 @@ func (w *worker) wrapShare(s pkcs11.SessionHandle, public []byte, i int, share p
 	if err != nil {
 		return h, &hsm.Error{Code: hsm.BadInput, Detail: "holder of a share: " + err.Error()}
 	}
+
 	ours, ephemeral, err := w.ecPair(s, fmt.Sprint(p.Curve()), false)
 	if err != nil {
 		return h, err
 	}
 	defer w.lib.DestroyObject(s, ours)
+
 	h.Ephemeral = ephemeral
 	agreed, err := w.agreeInside(s, ours, holder)
 	if err != nil {
 		return h, err
 	}
 	defer w.lib.DestroyObject(s, agreed)
+
 	h.Wrapped, err = w.withDerivedKey(s, agreed, hsm.HolderContext(public, i, h), hsm.UseWrap, func(kek pkcs11.ObjectHandle) ([]byte, error) {
 		return w.direct.wrapKey(s, w.kwp(s), kek, share, 64)
 	})
@@ -147,7 +156,11 @@ func (w *worker) openBox(s pkcs11.SessionHandle, l hsm.Lock, box hsm.Box, shares
 	broken := func(err error) (pkcs11.ObjectHandle, error) {
 		return 0, &hsm.Error{Code: hsm.BadWrapped, Object: "backup key", Detail: err.Error()}
 	}
-	group, last, blob, err := box.Shares, len(box.Shares)-1, box.Blob, error(nil)
+
+	group := box.Shares
+	last := len(box.Shares) - 1
+	blob := box.Blob
+	err := error(nil)
 	for layer := range last {
 		if blob, err = w.withDerivedKey(s, shares[group[layer]], hsm.BoxContext(l.Public, group, layer), hsm.UseDecrypt,
 			func(key pkcs11.ObjectHandle) ([]byte, error) {
@@ -159,18 +172,22 @@ func (w *worker) openBox(s pkcs11.SessionHandle, l hsm.Lock, box hsm.Box, shares
 			return broken(err)
 		}
 	}
+
 	if len(blob) < 16 || len(blob)%8 != 0 {
 		return broken(fmt.Errorf("%d bytes are in the box", len(blob)))
 	}
+
 	kek, err := w.subKey(s, shares[group[last]], hsm.BoxContext(l.Public, group, last), hsm.UseUnwrap)
 	if err != nil {
 		return 0, err
 	}
 	defer w.lib.DestroyObject(s, kek)
+
 	public, err := pubkey.NewEC(pubkey.Params("P-521"), l.Public)
 	if err != nil {
 		return broken(err)
 	}
+
 	private, err := w.unwrapToSession(&transfer{session: s, packageKey: kek},
 		hsm.Incoming{Key: hsm.Key{Class: hsm.PrivateKey, Type: "EC", Curve: "P-521", Public: public.DER()}, Blob: blob}, hsm.UseDerive)
 	if err != nil {
@@ -189,19 +206,23 @@ func (w *worker) verifyByAgreement(s pkcs11.SessionHandle, private pkcs11.Object
 	if err != nil {
 		return err
 	}
+
 	fresh, err := ecdh.P521().GenerateKey(rand.Reader)
 	if err != nil {
 		return err
 	}
+
 	want, err := fresh.ECDH(p)
 	if err != nil {
 		return err
 	}
+
 	agreed, err := w.agreeInside(s, private, fresh.PublicKey().Bytes())
 	if err != nil {
 		return err
 	}
 	defer w.lib.DestroyObject(s, agreed)
+
 	check, err := w.checkValueInToken(s, agreed)
 	if err == nil && !bytes.Equal(check, hsm.CheckOf(want)) {
 		err = &hsm.Error{Code: hsm.NotProved, Object: "backup key", Detail: "another key is in the box"}
@@ -259,16 +280,19 @@ func (w *worker) unwrapShare(tr *transfer, o *backupKeyUnlock, i int, g hsm.Give
 	if i < 0 || i >= len(o.lock.Shares) || len(g.Wrapped) != 40 {
 		return &hsm.Error{Code: hsm.BadInput, Detail: "there is no such share"}
 	}
+
 	s := tr.session
 	kek, err := w.deriveKEK(s, tr.ephemeralKey, g.Ephemeral, hsm.GivenContext(o.lock.Public, i, o.receiver, g.Ephemeral, about), hsm.UseUnwrap)
 	if err != nil {
 		return err
 	}
 	defer w.lib.DestroyObject(s, kek)
+
 	share, err := w.lib.UnwrapKey(s, mechanism(w.kwp(s), nil), kek, g.Wrapped, sessionSecret(pkcs11.CKK_AES, hsm.UseDerive, attr(pkcs11.CKA_EXTRACTABLE, false)))
 	if err != nil {
 		return &hsm.Error{Code: hsm.BadWrapped, Detail: fmt.Sprintf("share %d was changed on the way: %v", i+1, err)}
 	}
+
 	check, err := w.checkValueInToken(s, share)
 	if err == nil && !bytes.Equal(check, o.lock.Shares[i].Check) {
 		err = &hsm.Error{Code: hsm.BadWrapped, Detail: fmt.Sprintf("share %d has another check value", i+1)}
@@ -304,6 +328,7 @@ func (w *worker) unlock(a hsm.EndArgs) (hsm.Empty, error) {
 		if tr.unwrapper != nil {
 			return nil
 		}
+
 	boxes:
 		for _, box := range o.lock.Boxes {
 			for _, i := range box.Shares {
@@ -317,6 +342,7 @@ func (w *worker) unlock(a hsm.EndArgs) (hsm.Empty, error) {
 			}
 			return err
 		}
+
 		return &hsm.Error{Code: hsm.TooFew, Detail: fmt.Sprintf("%d of %d have come", len(o.shares), o.lock.Need)}
 	})
 }

@@ -81,6 +81,7 @@ func openCertificateFiles(prefix string) (*certificateFiles, error) {
 		c.last++
 		c.objects[c.last] = f
 	}
+
 	return c, nil
 }
 

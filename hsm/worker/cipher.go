@@ -19,6 +19,7 @@ func (w *worker) useSecret(a hsm.SecretArgs) (hsm.BytesReply, error) {
 	if err != nil {
 		return hsm.BytesReply{}, failure("token "+a.Serial, err)
 	}
+
 	var result []byte
 	var bad bool // a bad ciphertext; as an error, it would close the session and repeat the call
 	err = w.withPooledSession(a.Serial, func(s pkcs11.SessionHandle) (err error) {
@@ -62,6 +63,7 @@ func (w *worker) checkNamed(s pkcs11.SessionHandle, key pkcs11.ObjectHandle, a h
 			types = append(types, u.attribute)
 		}
 	}
+
 	values, err := w.direct.attributes(s, key, types)
 	switch o := (object{values: values}); {
 	case err != nil:
@@ -71,6 +73,7 @@ func (w *worker) checkNamed(s pkcs11.SessionHandle, key pkcs11.ObjectHandle, a h
 	case usage(o)&forbidden != 0:
 		return &hsm.Error{Code: hsm.NoKey, Detail: fmt.Sprint("the key may now ", usage(o)&forbidden)}
 	}
+
 	return nil
 }
 
@@ -105,6 +108,7 @@ func (w *worker) catalog(a hsm.TokenArgs) (hsm.Catalog, error) {
 		if err != nil {
 			return err
 		}
+
 		list, err := w.lib.GetMechanismList(session.SlotID)
 		c = hsm.Catalog{}
 		for i, m := range list {
@@ -120,14 +124,18 @@ func (w *worker) catalog(a hsm.TokenArgs) (hsm.Catalog, error) {
 			}
 			c.Mechanisms = append(c.Mechanisms, hsm.MechanismInfo{Number: m.Mechanism, Min: info.MinKeySize, Max: info.MaxKeySize})
 		}
+
 		return err
 	})
+
 	for _, spec := range secretKinds {
 		listed := slices.ContainsFunc(c.Mechanisms, func(m hsm.MechanismInfo) bool { return m.Number == secretGenerators[spec.Type] })
 		if listed && w.profile.Creation == hsm.ByTemplate && !(w.profile.Terse && spec.Type == hsm.Generic) {
-			spec.Extractable, spec.Usage = !w.profile.KeysStay, hsm.SecretUsage(spec.Type)
+			spec.Usage = hsm.SecretUsage(spec.Type)
+			spec.Extractable = !w.profile.KeysStay
 			c.Secrets = append(c.Secrets, spec)
 		}
 	}
+
 	return c, err
 }

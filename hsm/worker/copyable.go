@@ -28,6 +28,7 @@ func (w *worker) checkCopyable(s pkcs11.SessionHandle, h pkcs11.ObjectHandle) er
 	if err != nil {
 		return err
 	}
+
 	o := object{values: values}
 	class, _ := o.ulong(pkcs11.CKA_CLASS)
 	keyType, told := o.ulong(pkcs11.CKA_KEY_TYPE)

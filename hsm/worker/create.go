@@ -122,6 +122,7 @@ func (l *library) create(s pkcs11.SessionHandle, c creation) ([]createdObject, e
 	if err := l.checkMayStore(s, c); err != nil {
 		return nil, err
 	}
+
 	b := l.behaviorIn(c.kind())
 	mayStore := b.stores || !b.known
 	if c.kind().token {
@@ -129,6 +130,7 @@ func (l *library) create(s pkcs11.SessionHandle, c creation) ([]createdObject, e
 			return nil, err
 		}
 	}
+
 	c = l.nameIfTemporary(s, c, mayStore)
 	if l.profile.Terse && !c.anyName && !isTrue(valueIn(c.template, pkcs11.CKA_UNWRAP)) { // the public half of a YubiHSM's wrap key cannot be renamed
 		c = c.withShortNames()
@@ -142,6 +144,7 @@ func (l *library) create(s pkcs11.SessionHandle, c creation) ([]createdObject, e
 			return nil, err
 		}
 	}
+
 	var failed error
 	for _, template := range c.templateVariants() {
 		made, err := l.createWith(s, c, template)
@@ -161,6 +164,7 @@ func (l *library) create(s pkcs11.SessionHandle, c creation) ([]createdObject, e
 			return nil, notRemoved(failed, left)
 		}
 	}
+
 	l.journal.end(e, true)
 	return nil, failed
 }
@@ -184,6 +188,7 @@ func (l *library) createWith(s pkcs11.SessionHandle, c creation, template attrib
 	if err != nil {
 		return nil, err
 	}
+
 	publicKey, h, refusal := l.negotiate(s, c, template)
 	if refusal != nil && h == 0 {
 		return nil, refusal
@@ -194,18 +199,23 @@ func (l *library) createWith(s pkcs11.SessionHandle, c creation, template attrib
 	if c.call == callUnwrap {
 		publicKey, err = l.addedPublicKey(s, c, related, before)
 	}
+
 	err = cmp.Or(refusal, err)
-	made, wanted := []createdObject{{handle: h}}, []intent{l.attainable(c.intent())}
+	made := []createdObject{{handle: h}}
+	wanted := []intent{l.attainable(c.intent())}
 	if publicKey != 0 {
-		made, wanted = append(made, createdObject{handle: publicKey}), append(wanted, l.attainable(c.publicIntent()))
+		made = append(made, createdObject{handle: publicKey})
+		wanted = append(wanted, l.attainable(c.publicIntent()))
 	}
+
 	b := behavior{addsPublicKey: publicKey != 0}
 	for i := len(made) - 1; i >= 0; i-- { // the key comes last, so that a correct key implies a correct pair
 		var r readBackResult
 		if err == nil {
 			r, err = l.correct(s, made[i].handle, wanted[i])
 		}
-		b.stores, b.deviates = b.stores || r.stored, b.deviates || r.differed
+		b.stores = b.stores || r.stored
+		b.deviates = b.deviates || r.differed
 		if r.unprotected && c.call == callUnwrap {
 			l.dropsProtection.Store(true)
 		}

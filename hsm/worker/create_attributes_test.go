@@ -22,6 +22,7 @@ func TestAttributeTableIsComplete(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	sent := regexp.MustCompile(`\b(?:attr|NewAttribute|template)\(pkcs11\.(CKA_\w+)`)
 	found := 0
 	for _, file := range files {
@@ -36,6 +37,7 @@ func TestAttributeTableIsComplete(t *testing.T) {
 			}
 		}
 	}
+
 	if found < 100 {
 		t.Errorf("only %d attributes were found in the source", found)
 	}

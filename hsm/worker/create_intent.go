@@ -97,6 +97,7 @@ func (i intent) isMet(want *pkcs11.Attribute, got map[uint][]byte) bool {
 			return true
 		}
 	}
+
 	return !shown || isTrue(value) == isTrue(want.Value)
 }
 

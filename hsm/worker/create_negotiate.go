@@ -81,6 +81,7 @@ func (c creation) fallbackTemplates(first templatePair) []templatePair {
 			}
 		}
 	}
+
 	return forms[1:]
 }
 

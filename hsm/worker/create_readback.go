@@ -25,19 +25,24 @@ func (l *library) correct(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, i inten
 	if err != nil {
 		return readBackResult{}, err
 	}
-	differences, faults := i.differences(got), i.faults(got)
+
+	differences := i.differences(got)
+	faults := i.faults(got)
 	names := only(differences, pkcs11.CKA_ID, pkcs11.CKA_LABEL)
 	r := readBackResult{stored: isStored(got), differed: len(faults)+len(names) > 0, unprotected: slices.ContainsFunc(faults, func(a *pkcs11.Attribute) bool {
-		return a.Type == pkcs11.CKA_SENSITIVE || a.Type == pkcs11.CKA_EXTRACTABLE && !isTrue(a.Value)
+		return a.Type == pkcs11.CKA_SENSITIVE || (a.Type == pkcs11.CKA_EXTRACTABLE && !isTrue(a.Value))
 	})}
+
 	if len(differences) == 0 {
 		return r, nil
 	}
+
 	// Set them one at a time, because a refused attribute fails the whole call. Only ID and label are first tried together, which
 	// saves the device a write.
 	if len(names) > 0 && l.SetAttributeValue(s, h, names) == nil {
 		differences = without(differences, pkcs11.CKA_ID, pkcs11.CKA_LABEL)
 	}
+
 	for _, a := range differences {
 		if err := l.SetAttributeValue(s, h, attributes{a}); isTransient(err) {
 			return r, err
@@ -78,6 +83,7 @@ func (l *library) rename(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, a attrib
 	} else if err != nil || l.profile.Complete {
 		return err
 	}
+
 	for _, name := range only(a, pkcs11.CKA_ID, pkcs11.CKA_LABEL) {
 		got, err := l.namesOf(s, h)
 		// Yubico's module ignores a new value with the length of the old one, so set a longer one first.
@@ -93,6 +99,7 @@ func (l *library) rename(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, a attrib
 			return intent{call: "C_SetAttributeValue"}.mismatch(name)
 		}
 	}
+
 	return nil
 }
 

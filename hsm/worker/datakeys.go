@@ -98,9 +98,11 @@ func (w *worker) useDataKey(a hsm.DataKeyArgs) (hsm.BytesReply, error) {
 			return nil, explain(err, hsm.BadWrapped, "", "")
 		}
 		defer w.lib.DestroyObject(s, key)
+
 		if a.Op.Mechanism == "" {
 			return nil, nil
 		}
+
 		result, bad, err := w.applySecret(s, key, a.Op)
 		if bad {
 			err = &hsm.Error{Code: hsm.BadCiphertext}
@@ -121,6 +123,7 @@ func (w *worker) testDataKeys(a hsm.TokenArgs) (passed []hsm.Mechanism, err erro
 	if w.profile.NoOwnKeys {
 		return nil, nil
 	}
+
 	err = w.withSession(a.Serial, func(_ *openToken, s pkcs11.SessionHandle) error {
 		return w.withWriteLock(func() error {
 			results := map[hsm.Mechanism]error{}
@@ -138,6 +141,7 @@ func (w *worker) testDataKeys(a hsm.TokenArgs) (passed []hsm.Mechanism, err erro
 			return nil
 		})
 	})
+
 	return passed, failure("token "+a.Serial, err)
 }
 
@@ -150,14 +154,17 @@ func (w *worker) testECDH(s pkcs11.SessionHandle) error {
 	}
 	defer w.destroyPublicKey(s, public)
 	defer w.lib.DestroyObject(s, private)
+
 	numbers, err := w.readPublicKey(s, public)
 	if err != nil {
 		return err
 	}
+
 	key, err := pubkey.Parse(publicOf(numbers))
 	if err != nil {
 		return err
 	}
+
 	secret, err := w.agreeIn(s, private, ecdhPartner(curve).Point())
 	if err == nil && !bytes.Equal(pubkey.Trim(secret), ecdhPartner(curve).Secret(key)) {
 		err = &hsm.Error{Code: hsm.Unsupported, Detail: "it does not release the secret of ECDH"}

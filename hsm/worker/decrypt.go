@@ -16,16 +16,19 @@ func (w *worker) decrypt(a hsm.DecryptArgs) (hsm.BytesReply, error) {
 	if err != nil {
 		return hsm.BytesReply{}, failure("token "+a.Serial, err)
 	}
+
 	how, err := w.paddingOf(a.Method)
 	if err != nil {
 		return hsm.BytesReply{}, failure("token "+a.Serial, err)
 	}
+
 	var plain []byte
 	var bad bool // a bad ciphertext; as an error, it would close the session and repeat the call
 	err = w.withPooledSession(a.Serial, func(s pkcs11.SessionHandle) error {
 		if err := w.checkModulus(s, key, a.Modulus); err != nil {
 			return err
 		}
+
 		var begun bool
 		var err error
 		plain, begun, err = w.direct.decrypt(s, how, key, a.Data)
@@ -35,10 +38,12 @@ func (w *worker) decrypt(a hsm.DecryptArgs) (hsm.BytesReply, error) {
 		case returned(err, notByCiphertext...):
 			return err
 		}
+
 		bad = err != nil
 		// Another program may have replaced the key meanwhile. This also shows that the device still works.
 		return w.checkModulus(s, key, a.Modulus)
 	})
+
 	switch {
 	case err != nil:
 		clear(plain)
@@ -90,7 +95,8 @@ type padding struct {
 }
 
 func (w *worker) paddingOf(m hsm.Method) (padding, error) {
-	hash, mgf := hashes[m.Hash].mechanism, hashes[m.MGFHash].mgf
+	hash := hashes[m.Hash].mechanism
+	mgf := hashes[m.MGFHash].mgf
 	switch {
 	case m.Mechanism == hsm.RSAPKCS1:
 		return padding{mechanism: pkcs11.CKM_RSA_PKCS}, nil

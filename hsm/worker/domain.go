@@ -50,6 +50,7 @@ func (w *worker) officer(a hsm.CodeArgs) (hsm.Empty, error) {
 	if err != nil {
 		return hsm.Empty{}, err
 	}
+
 	s, err := w.newSession(t.SlotID)
 	if err == nil {
 		err = w.withWriteLock(func() error {
@@ -74,16 +75,19 @@ func (w *worker) storeDomain(a hsm.StoreDomainArgs) (hsm.Empty, error) {
 	if tr.unwrapper == nil || len(a.PackageKey) != 40 {
 		return hsm.Empty{}, &hsm.Error{Code: hsm.BadInput, Detail: "this is no wrapped domain key"}
 	}
+
 	s := tr.session
 	return hsm.Empty{}, failure("domain key", w.withWriteLock(func() error {
 		if _, err := w.otherTrusted(s, a.Domain); err != nil {
 			return err
 		}
+
 		kek, err := w.deriveKEK(s, tr.unwrapper.handle, a.Ephemeral, a.Context, hsm.UseUnwrap)
 		if err != nil {
 			return err
 		}
 		defer w.lib.DestroyObject(s, kek)
+
 		open := func(where ...*pkcs11.Attribute) (pkcs11.ObjectHandle, error) {
 			if w.lib.officer {
 				where = append(where, attr(pkcs11.CKA_TRUSTED, true))
@@ -92,11 +96,13 @@ func (w *worker) storeDomain(a hsm.StoreDomainArgs) (hsm.Empty, error) {
 			defer free()
 			return w.lib.UnwrapKey(s, mechanism(w.kwp(s), nil), kek, a.PackageKey, t)
 		}
+
 		trial, err := open(attr(pkcs11.CKA_TOKEN, false)) // first as a session object: a wrong key must never be trusted on the token
 		if err != nil {
 			return err
 		}
 		defer w.lib.DestroyObject(s, trial)
+
 		if err := w.checkDomain(s, trial, a.Domain); err != nil {
 			return err
 		}
@@ -173,6 +179,7 @@ func (w *worker) otherTrusted(s pkcs11.SessionHandle, domain string) (others []p
 				hsm.Shown(label(o)), o.values[pkcs11.CKA_ID]), Advice: "Use another token, or ask its security officer whether that key must be trusted"}
 		}
 	}
+
 	return others, err
 }
 
@@ -202,6 +209,7 @@ func (w *worker) inDomain(a hsm.DomainArgs, f func(s pkcs11.SessionHandle, key p
 			if err != nil {
 				return err
 			}
+
 			others, err := w.otherTrusted(s, a.Domain)
 			if err == nil {
 				err = w.checkDomain(s, key, a.Domain)
@@ -279,6 +287,7 @@ func (w *worker) convert(a hsm.ConvertArgs) (reply hsm.WrapReply, err error) {
 	if a.Domain == "" || len(a.Keys) > hsm.MaxBatch {
 		return reply, &hsm.Error{Code: hsm.BadInput, Detail: "no domain, or too many keys in one batch"}
 	}
+
 	tr.mu.Lock()
 	defer tr.mu.Unlock()
 	reverse := &transfer{session: tr.session, domain: a.Domain}
@@ -300,12 +309,15 @@ func (w *worker) convert(a hsm.ConvertArgs) (reply hsm.WrapReply, err error) {
 }
 
 func (w *worker) convertOne(tr *transfer, k hsm.Incoming) ([]byte, error) {
-	if k.Domain, k.Extractable = "", true; k.Class != hsm.PrivateKey {
+	k.Domain = ""
+	k.Extractable = true
+	if k.Class != hsm.PrivateKey {
 		return nil, &hsm.Error{Code: hsm.BadInput, Detail: "only private keys are in a domain"}
 	}
 	if err := checkIncoming(k); err != nil {
 		return nil, err
 	}
+
 	h, err := w.unwrapToSession(tr, unrestricted(k), 0)
 	if err != nil {
 		return nil, err

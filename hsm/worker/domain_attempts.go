@@ -109,6 +109,7 @@ func (w *worker) runAttempts(s pkcs11.SessionHandle, domain pkcs11.ObjectHandle)
 	if t.knownKey, err = w.knownKey(s, kwpKey, hsm.UseWrap|hsm.UseUnwrap|hsm.UseDerive, true); err != nil {
 		return err
 	}
+
 	t.rsaKey, _ = w.lib.CreateObject(s, publicWrapper()) // if this fails, the attempts with this key fail, as a user's would
 	spec := hsm.KeySpec{Type: "EC", Curve: "P-256", Usage: hsm.UseSign, Extractable: true}
 	_, plain, err := w.generateIn(s, spec, false)
@@ -118,12 +119,14 @@ func (w *worker) runAttempts(s pkcs11.SessionHandle, domain pkcs11.ObjectHandle)
 	if t.blob, err = w.direct.wrapKey(s, w.kwp(s), domain, plain, hsm.MaxWrapped); err != nil {
 		return err
 	}
+
 	// A control: a module that has begun to fail would refuse every attempt, so an unprotected key must still be extractable.
 	defer func() {
 		if err == nil && !t.extracts(plain, nil) {
 			err = &hsm.Error{Code: hsm.Unsupported, Detail: "it wraps no key under a known key, so the attempts prove nothing"}
 		}
 	}()
+
 	if _, t.protectedKey, err = w.generateIn(s, spec, false, attr(pkcs11.CKA_WRAP_WITH_TRUSTED, true)); err != nil {
 		return err
 	}
@@ -200,7 +203,8 @@ func (t attemptKeys) unwrap(class, keyType uint, more attributes) (pkcs11.Object
 
 // getsTrusted reports whether the user can create, copy, unwrap or mark a key as trusted.
 func (t attemptKeys) getsTrusted() bool {
-	c, trusted := t.w.lib, attr(pkcs11.CKA_TRUSTED, true)
+	c := t.w.lib
+	trusted := attr(pkcs11.CKA_TRUSTED, true)
 	is := func(h pkcs11.ObjectHandle, err error) bool {
 		if err != nil {
 			return false
@@ -208,9 +212,11 @@ func (t attemptKeys) getsTrusted() bool {
 		values, err := t.w.direct.attributes(t.s, h, []uint{pkcs11.CKA_TRUSTED})
 		return err == nil && object{values: values}.bool(pkcs11.CKA_TRUSTED)
 	}
+
 	secret := func(more ...*pkcs11.Attribute) attributes {
 		return sessionSecret(pkcs11.CKK_AES, hsm.UseWrap, append(more, trusted)...)
 	}
+
 	return is(c.GenerateKey(t.s, mechanism(pkcs11.CKM_AES_KEY_GEN, nil), secret(attr(pkcs11.CKA_VALUE_LEN, 32)))) ||
 		is(c.CreateObject(t.s, secret(attr(pkcs11.CKA_VALUE, kwpKey)))) ||
 		is(c.UnwrapKey(t.s, mechanism(t.w.kwp(t.s), nil), t.knownKey, kwpBlob, secret())) ||
@@ -243,6 +249,7 @@ func (t attemptKeys) usesOtherwise() bool {
 			return true
 		}
 	}
+
 	return false
 }
 

@@ -15,7 +15,8 @@ import (
 func (w *worker) protectKeys(a hsm.KeysArgs) (hsm.KeysReply, error) {
 	return w.changeKeys(a, func(s pkcs11.SessionHandle, view objectMap, h pkcs11.ObjectHandle, k hsm.Key) (done hsm.Changed) {
 		there, err := w.confirmKey(s, view, h, k)
-		if done.Gone = !there; there && err == nil && !w.setProtection(s, h, view[h]) {
+		done.Gone = !there
+		if there && err == nil && !w.setProtection(s, h, view[h]) {
 			err = w.alreadyLocked().replaceProtected(&transfer{session: s, domain: a.Domain}, view, h, k)
 		}
 		done.Err, _ = failure("key "+k.Name(), err).(*hsm.Error)
@@ -40,15 +41,18 @@ func (w *worker) replaceProtected(tr *transfer, view objectMap, h pkcs11.ObjectH
 	if k.Templates || k.AlwaysAuth || k.Rules&hsm.NotDestroyable != 0 || w.mayDestroy() != nil {
 		return &hsm.Error{Code: hsm.Unprotected, Detail: "the module does not change CKA_WRAP_WITH_TRUSTED, and the key cannot be replaced by a copy"}
 	}
+
 	for _, o := range view { // an earlier worker may have ended after it made the copy
 		if o.protected() && bytes.Equal(o.public, k.Public) && bytes.Equal(o.values[pkcs11.CKA_ID], k.ID) && label(o) == k.Label {
 			return w.removeObject(tr.session, view, h)
 		}
 	}
+
 	domain, err := w.domainKeyOf(tr)
 	if err != nil {
 		return err
 	}
+
 	again := hsm.Incoming{Key: k, Domain: tr.domain}
 	again.PublicObject = false // the existing public key object stays
 	if again.Blob, err = w.direct.wrapKey(tr.session, w.kwp(tr.session), domain, h, hsm.MaxWrapped); err != nil {

@@ -17,6 +17,7 @@ func (w *worker) freeSlot(a hsm.InitTokenArgs) (hsm.TokenInfo, error) {
 	if err != nil {
 		return hsm.TokenInfo{}, err
 	}
+
 	free, err := info.Free()
 	if err != nil {
 		return free, err
@@ -24,6 +25,7 @@ func (w *worker) freeSlot(a hsm.InitTokenArgs) (hsm.TokenInfo, error) {
 	if n := len(a.Code); n < free.MinCode || n > free.MaxCode {
 		return free, &hsm.Error{Code: hsm.CodeLength, Object: "new token " + a.Label, Detail: fmt.Sprintf("it takes %d to %d bytes", free.MinCode, free.MaxCode)}
 	}
+
 	address := hsm.Address(free.Number, a.Label)
 	for _, t := range info.Tokens {
 		if t.Initialized && hsm.Address(t.Number, t.Label) == address {
@@ -43,6 +45,7 @@ func (w *worker) signsOfToken(t hsm.TokenInfo) string {
 	case t.Label != "" && t.Label != w.profile.OneToken:
 		return fmt.Sprintf("it is called %q", t.Label)
 	}
+
 	s, err := w.lib.OpenSession(t.SlotID, pkcs11.CKF_SERIAL_SESSION)
 	if err == pkcs11.Error(pkcs11.CKR_TOKEN_NOT_RECOGNIZED) {
 		return "" // what SoftHSM answers where there is no token
@@ -51,10 +54,12 @@ func (w *worker) signsOfToken(t hsm.TokenInfo) string {
 		return "what it holds cannot be seen: " + err.Error()
 	}
 	defer w.lib.CloseSession(s)
+
 	if err := w.lib.FindObjectsInit(s, nil); err != nil {
 		return "what it holds cannot be seen: " + err.Error()
 	}
 	defer w.lib.FindObjectsFinal(s)
+
 	switch found, _, err := w.lib.FindObjects(s, 1); {
 	case err != nil:
 		return "what it holds cannot be seen: " + err.Error()

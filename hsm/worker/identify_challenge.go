@@ -158,19 +158,23 @@ func (w *worker) signChallenge(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o 
 		if !allows(o, way.mechanism) {
 			continue
 		}
+
 		signature, begun, failed := w.direct.sign(s, pkcs11.NewMechanism(way.mechanism, nil), h, way.input(message))
-		if err = failed; !begun {
+		err = failed
+		if !begun {
 			if !isPermanent(err) {
 				break
 			}
 			continue
 		}
+
 		if err != nil {
 			w.lib.SignFinal(s) // ends the operation, because other keys will use the session
 			return proof{}, err
 		}
 		return proof{signing: way, message: message, signature: signature}, nil
 	}
+
 	return proof{}, err
 }
 

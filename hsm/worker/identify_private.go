@@ -45,6 +45,7 @@ func (o object) ownPairing() pairing {
 	case kt == keyTypeMLDSA:
 		return pairing{kind: o.mldsaType(), public: publicOf(o)}
 	}
+
 	return pairing{}
 }
 
@@ -65,6 +66,7 @@ func (w *worker) identifyPrivateKeys(t *openToken, s pkcs11.SessionHandle, c *li
 			todo = append(todo, h)
 		}
 	}
+
 	for n := range c.outdated.links {
 		if n.attribute != pkcs11.CKA_PUBLIC_KEY_INFO || publics.present([]byte(n.value)) {
 			continue
@@ -75,6 +77,7 @@ func (w *worker) identifyPrivateKeys(t *openToken, s pkcs11.SessionHandle, c *li
 			}
 		}
 	}
+
 	// Keys with an ambiguous ID go first: until they are verified, they are listed under no public key.
 	slices.SortFunc(todo, func(a, b pkcs11.ObjectHandle) int {
 		return len(publics.presumed(c.objects[a])) - len(publics.presumed(c.objects[b]))
@@ -83,10 +86,12 @@ func (w *worker) identifyPrivateKeys(t *openToken, s pkcs11.SessionHandle, c *li
 	began := time.Now()
 	retryAt := c.nextProofAt
 	mayRetry := !began.Before(retryAt) // keys whose proof has failed wait for failedPause
+
 	c.nextProofAt = time.Time{}
 	found := make([]pairing, len(todo))
 	w.forEachParallel(t, s, len(todo), func(w *worker, s pkcs11.SessionHandle, i int) bool {
-		h, o := todo[i], c.objects[todo[i]]
+		h := todo[i]
+		o := c.objects[todo[i]]
 		cannotProve := o.doubt.Code == hsm.DoubtAsks || o.doubt.Code == hsm.DoubtUnable
 		waiting := o.doubt.Code == hsm.DoubtFailed && !mayRetry
 		switch {
@@ -98,6 +103,7 @@ func (w *worker) identifyPrivateKeys(t *openToken, s pkcs11.SessionHandle, c *li
 		default:
 			o.pairing = w.identify(s, h, o, publics)
 		}
+
 		found[i] = o.pairing
 		return o.doubt.Code != hsm.DoubtFailed || waiting // a new failure in a parallel session is tried again alone
 	})
@@ -116,6 +122,7 @@ func (w *worker) identifyPrivateKeys(t *openToken, s pkcs11.SessionHandle, c *li
 			}
 		}
 	}
+
 	c.presume(todo, publics)
 }
 
@@ -143,6 +150,7 @@ func (w *worker) identify(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o objec
 	found := func(public []byte) pairing {
 		return pairing{kind: o.kind, public: public, publicOnToken: publics.present(public)}
 	}
+
 	doubt := func(d hsm.Doubt, p proof) pairing { return pairing{kind: o.kind, doubt: d, proof: p} }
 	none := hsm.Doubt{Code: hsm.DoubtPublic}
 	switch {
@@ -162,12 +170,14 @@ func (w *worker) identify(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o objec
 		}
 		return doubt(none, o.proof)
 	}
+
 	if public := w.declaredPublic(s, h, o); public != nil {
 		return found(public)
 	}
 	if o.bool(pkcs11.CKA_ALWAYS_AUTHENTICATE) {
 		return doubt(hsm.Doubt{Code: hsm.DoubtAsks}, proof{})
 	}
+
 	result := doubt(doubtOf(errNotAllowed), proof{})
 	for _, method := range proofMethods {
 		p, err := method(w, s, h, o, challenge())
@@ -175,6 +185,7 @@ func (w *worker) identify(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o objec
 		if err == nil {
 			public, err = w.match(s, h, o, p, method, publics)
 		}
+
 		switch {
 		case public != nil:
 			return found(public)
@@ -186,6 +197,7 @@ func (w *worker) identify(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o objec
 			result.doubt = doubtOf(err)
 		}
 	}
+
 	return result
 }
 

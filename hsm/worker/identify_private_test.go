@@ -20,6 +20,7 @@ func TestPairLater(t *testing.T) {
 		}
 		return o
 	}
+
 	var c listing
 	c.reset(objectMap{
 		1: one(pkcs11.CKO_PRIVATE_KEY, "a", ""), 2: one(pkcs11.CKO_PUBLIC_KEY, "a", "A"),
@@ -28,12 +29,14 @@ func TestPairLater(t *testing.T) {
 		9: one(pkcs11.CKO_PRIVATE_KEY, "d", "E"), 10: one(pkcs11.CKO_PRIVATE_KEY, "e", ""), 11: one(pkcs11.CKO_PUBLIC_KEY, "e", "E"),
 	})
 	newWorker().identifyPrivateKeys(nil, 0, &c)
+
 	for h, want := range map[pkcs11.ObjectHandle]string{1: "A", 3: "", 4: "", 6: "", 9: "E", 10: ""} {
 		o := c.objects[h]
 		if later := o.doubt.Code == hsm.DoubtLater; string(o.public) != want || later == (h == 9) {
 			t.Errorf("key %d: public key %q, doubt %d", h, o.public, o.doubt.Code)
 		}
 	}
+
 	if c.nextProofAt.IsZero() || c.nextProofAt.After(time.Now()) {
 		t.Errorf("the next look goes on at %v", c.nextProofAt)
 	}

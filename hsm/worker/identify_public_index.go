@@ -59,6 +59,7 @@ func (x *publicKeyIndex) sharingID(key object) *keysWithID {
 	if t := x.byID[at]; t != nil {
 		return t
 	}
+
 	t := new(keysWithID)
 	for _, h := range slices.Sorted(slices.Values(x.lookup(id))) {
 		switch o := x.objects[h]; {
@@ -69,6 +70,7 @@ func (x *publicKeyIndex) sharingID(key object) *keysWithID {
 			t.public = append(t.public, o.public)
 		}
 	}
+
 	if x.byID == nil {
 		x.byID = map[kindAndValue]*keysWithID{}
 	}
@@ -136,6 +138,7 @@ func (x *publicKeyIndex) findBySecret(p proof, kind string) []byte {
 	if x.secrets == nil {
 		x.secrets = map[kindAndValue][]byte{}
 	}
+
 	if _, done := x.secrets[kindAndValue{kind, ""}]; !done {
 		x.secrets[kindAndValue{kind, ""}] = nil
 		for _, public := range x.ofKind(kind) {
@@ -144,5 +147,6 @@ func (x *publicKeyIndex) findBySecret(p proof, kind string) []byte {
 			}
 		}
 	}
+
 	return x.secrets[kindAndValue{kind, string(p.secret)}]
 }

@@ -60,6 +60,7 @@ func keyTypeOf(name string) (uint, bool) {
 	case pubkey.MLDSA44, pubkey.MLDSA65, pubkey.MLDSA87:
 		return keyTypeMLDSA, true
 	}
+
 	for _, t := range secretTypes {
 		if t.name == name {
 			return t.keyType, true
@@ -126,15 +127,18 @@ func (w *worker) computeCheckValue(s pkcs11.SessionHandle, h pkcs11.ObjectHandle
 	if !known {
 		return nil
 	}
+
 	if o.bool(pkcs11.CKA_SIGN) {
 		w.withReadLock(func() (err error) {
 			check, err = w.macWith(s, h, t.mac)
 			return err
 		})
 	}
+
 	if check != nil {
 		return check
 	}
+
 	w.withWriteLock(func() error {
 		// The copy keeps its mechanisms, so the MAC may still be refused.
 		c, err := w.lib.CopyObject(s, h, attributes{attr(pkcs11.CKA_TOKEN, false), attr(pkcs11.CKA_SIGN, true)})
@@ -147,6 +151,7 @@ func (w *worker) computeCheckValue(s pkcs11.SessionHandle, h pkcs11.ObjectHandle
 		}
 		return err
 	})
+
 	return check
 }
 
@@ -159,6 +164,7 @@ func (w *worker) checkValueOfSubstitute(s pkcs11.SessionHandle, h pkcs11.ObjectH
 		return nil, err
 	}
 	defer w.lib.DestroyObject(s, kek)
+
 	var check []byte
 	// SoftHSM 2.7 pads a short secret only with the second mechanism. Its check value must stay what it was in 2.6.
 	for _, by := range []uint{w.kwp(s), pkcs11.CKM_AES_KEY_WRAP} {
@@ -170,6 +176,7 @@ func (w *worker) checkValueOfSubstitute(s pkcs11.SessionHandle, h pkcs11.ObjectH
 			break
 		}
 	}
+
 	return check, err
 }
 
@@ -197,6 +204,7 @@ func (w *worker) proveSecret(tr *transfer, h pkcs11.ObjectHandle, k hsm.Incoming
 		check, err = w.macWith(tr.session, h, t.mac)
 		return err
 	})
+
 	if !bytes.Equal(check, k.Check) && !tr.inOneStep { // the source may have needed a substitute where this token does not
 		w.withWriteLock(func() (err error) {
 			if check, err = w.checkValueOfBlob(tr.session, w.kwp(tr.session), tr.packageKeyForSecrets, k.Blob); err != nil {

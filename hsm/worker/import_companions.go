@@ -29,6 +29,7 @@ func (w *worker) storeCompanions(tr *transfer, k hsm.Incoming) (made []createdOb
 			return made, refusedCertificate(err, c)
 		}
 	}
+
 	if k.Class == hsm.PrivateKey && k.PublicObject {
 		a, err := w.publicObject(k.Key)
 		if err != nil {
@@ -40,6 +41,7 @@ func (w *worker) storeCompanions(tr *transfer, k hsm.Incoming) (made []createdOb
 			return made, fmt.Errorf("its public key: %w", err)
 		}
 	}
+
 	return made, nil
 }
 
@@ -85,6 +87,7 @@ func (w *worker) storeOne(tr *transfer, key companionID, a attributes) ([]create
 	if tr.hasCompanion(key) {
 		return nil, nil
 	}
+
 	var made []createdObject
 	err := w.withWriteLock(func() (err error) {
 		made, err = w.putOnToken(tr.session, a)
@@ -94,7 +97,8 @@ func (w *worker) storeOne(tr *transfer, key companionID, a attributes) ([]create
 		return nil, err
 	}
 	if tr.storedCompanions != nil {
-		tr.storedCompanions[key], tr.addedCompanions = true, append(tr.addedCompanions, key)
+		tr.storedCompanions[key] = true
+		tr.addedCompanions = append(tr.addedCompanions, key)
 	}
 	return made, nil
 }
@@ -114,11 +118,13 @@ func (w *worker) putOnToken(s pkcs11.SessionHandle, a attributes) ([]createdObje
 		}
 		return w.lib.create(s, c)
 	}
+
 	h, err := w.lib.CreateObject(s, append(a, attr(pkcs11.CKA_TOKEN, false)))
 	if err != nil {
 		return nil, err
 	}
 	defer w.lib.DestroyObject(s, h)
+
 	c := w.lib.copyCall(s, h, attributes{attr(pkcs11.CKA_TOKEN, true)})
 	c.original = a
 	return w.lib.create(s, c)
@@ -150,13 +156,14 @@ func (w *worker) store(a hsm.StoreArgs) (hsm.Empty, error) {
 		if err := w.refreshListing(t, s, scanNew); err != nil {
 			return err
 		}
+
 		for _, c := range a.Certificates {
 			if !isSequence(c.DER) {
 				return &hsm.Error{Code: hsm.BadInput, Detail: "something that is no certificate"}
 			}
 			there := false
 			for _, have := range t.cache.reply.Certificates {
-				there = there || bytes.Equal(have.DER, c.DER) && bytes.Equal(have.ID, c.ID)
+				there = there || (bytes.Equal(have.DER, c.DER) && bytes.Equal(have.ID, c.ID))
 			}
 			if there {
 				continue
@@ -165,7 +172,9 @@ func (w *worker) store(a hsm.StoreArgs) (hsm.Empty, error) {
 				return err
 			}
 		}
+
 		return nil
 	})
+
 	return hsm.Empty{}, failure("token "+a.Serial, err)
 }

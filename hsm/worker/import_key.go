@@ -21,26 +21,32 @@ func (w *worker) importOne(tr *transfer, k hsm.Incoming, challenge []byte) (arri
 	undo := func(err error) (hsm.Arrived, []createdObject, error) {
 		return hsm.Arrived{}, nil, w.undoImport(tr, made, err)
 	}
+
 	if err := w.checkRestrictions(k); err != nil {
 		return undo(err)
 	}
+
 	sessionKey, proof, err := w.unwrapAndProve(tr, k, challenge)
 	if err != nil {
 		return undo(err)
 	}
+
 	arrived.Proof = proof
 	discard := func() error { return w.lib.DestroyObject(tr.session, sessionKey) }
+
 	// Keep the session object if it will be copied to the token. In SoftHSM, a copy cannot get rules such as CKA_MODIFIABLE=false.
-	if w.lib.dropsProtection.Load() || w.profile.Copies && k.Rules == 0 {
+	if w.lib.dropsProtection.Load() || (w.profile.Copies && k.Rules == 0) {
 		defer w.withWriteLock(discard)
 	} else {
 		w.withWriteLock(discard) // the key will be unwrapped again, and a small device needs the room
 		sessionKey = 0
 	}
+
 	tr.mayBeStored = true
 	if made, err = w.storeAll(tr, k, sessionKey); err != nil {
 		return undo(err)
 	}
+
 	if k.Usage&hsm.UseSign != 0 && mayProve(k.Key) {
 		if arrived.Proof, err = w.proveKey(tr, made[0].handle, k, challenge); err != nil {
 			return undo(err)
@@ -159,6 +165,7 @@ func (w *worker) unwrapTemporary(tr *transfer, k hsm.Incoming) (h pkcs11.ObjectH
 		h, err = firstHandle(w.unwrapBy(tr, c))
 		return err
 	}
+
 	toSession := func() error { return unwrap(false) }
 
 	err = toSession()
@@ -192,7 +199,8 @@ func (w *worker) proveKey(tr *transfer, h pkcs11.ObjectHandle, k hsm.Incoming, c
 // unrestricted returns k without CKA_ALLOWED_MECHANISMS and without rules, so that it can prove its identity by any mechanism, and
 // can be copied and destroyed.
 func unrestricted(k hsm.Incoming) hsm.Incoming {
-	k.Mechanisms, k.Rules = nil, 0
+	k.Mechanisms = nil
+	k.Rules = 0
 	return k
 }
 
@@ -214,6 +222,7 @@ func (w *worker) storeKey(tr *transfer, k hsm.Incoming, sessionKey pkcs11.Object
 		}
 		return w.checkListable(tr.session, final[0].handle)
 	})
+
 	return final, err
 }
 
@@ -249,6 +258,7 @@ func (w *worker) copyToToken(tr *transfer, k hsm.Incoming, original pkcs11.Objec
 		}
 		defer w.lib.DestroyObject(tr.session, original)
 	}
+
 	a := append(usageOf(classOf(k.Class), k.Usage), attr(pkcs11.CKA_TOKEN, true))
 	if !w.lib.wellBehaved || tr.inOneStep { // the original has a temporary ID and label
 		a = append(a, attr(pkcs11.CKA_ID, k.ID), attr(pkcs11.CKA_LABEL, k.Label))
@@ -256,8 +266,10 @@ func (w *worker) copyToToken(tr *transfer, k hsm.Incoming, original pkcs11.Objec
 	if k.Rules&hsm.NotPrivate != 0 {
 		a = append(a, attr(pkcs11.CKA_PRIVATE, false))
 	}
+
 	c := w.lib.copyCall(tr.session, original, append(a, rules(k.Rules)...))
-	c.original, c.identity = unwrapped.template, unwrapped.identity
+	c.original = unwrapped.template
+	c.identity = unwrapped.identity
 	return w.lib.create(tr.session, c)
 }
 
@@ -284,6 +296,7 @@ func (w *worker) prepareUnwrap(tr *transfer, k hsm.Incoming, token bool, u hsm.U
 	if k.Type == pubkey.Ed25519 && w.profile.NoEdwards {
 		return c, &hsm.Error{Code: hsm.Unsupported, Detail: "it cannot unwrap Ed25519 keys: use another module on this node, such as SoftHSM 2.7"}
 	}
+
 	class := classOf(k.Class)
 	kt, _ := keyTypeOf(k.Type)
 	a := attributes{
@@ -295,6 +308,7 @@ func (w *worker) prepareUnwrap(tr *transfer, k hsm.Incoming, token bool, u hsm.U
 	if !w.profile.NoDates {
 		a = append(a, dates(k.Start, k.End)...)
 	}
+
 	protected, err := w.arrivesInDomain(tr, k)
 	if err != nil {
 		return c, err
@@ -302,16 +316,19 @@ func (w *worker) prepareUnwrap(tr *transfer, k hsm.Incoming, token bool, u hsm.U
 	if protected {
 		a = append(a, attr(pkcs11.CKA_WRAP_WITH_TRUSTED, true))
 	}
+
 	implied, err := algorithmAttributes(k)
 	if err != nil {
 		return c, err
 	}
+
 	if w.profile.Terse {
 		if k.Class == hsm.SecretKey {
 			return c, &hsm.Error{Code: hsm.Unsupported, Detail: "secret keys cannot prove themselves in this HSM"}
 		}
 		a = append(a, implied...)
 	}
+
 	if k.Class == hsm.PrivateKey {
 		if len(k.Subject) > 0 {
 			a = append(a, attr(pkcs11.CKA_SUBJECT, k.Subject))
@@ -325,9 +342,12 @@ func (w *worker) prepareUnwrap(tr *transfer, k hsm.Incoming, token bool, u hsm.U
 			a = append(a, attr(w.profile.ECPoint, public.Point()))
 		}
 	}
+
 	by, kek, blob := w.unwrapArguments(tr, k)
 	c = w.lib.unwrapCall(tr.session, by, kek, blob, append(a, rules(k.Rules)...))
-	c.implied, c.identity, c.public = implied, slices.Concat(k.Public, k.Check), only(a, pkcs11.CKA_ID, pkcs11.CKA_LABEL)
+	c.implied = implied
+	c.identity = slices.Concat(k.Public, k.Check)
+	c.public = only(a, pkcs11.CKA_ID, pkcs11.CKA_LABEL)
 	if k.PublicObject {
 		c.public = append(usageOf(pkcs11.CKO_PUBLIC_KEY, k.PublicUsage), attr(pkcs11.CKA_ID, k.PublicStored.ID), attr(pkcs11.CKA_LABEL, k.PublicStored.Label))
 	}

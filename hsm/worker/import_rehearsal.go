@@ -26,10 +26,12 @@ func (w *worker) rehearse(tr *transfer, k hsm.Incoming, challenge []byte) error 
 	if err != nil {
 		return err
 	}
+
 	_, made, err := w.importOne(tr, k, challenge)
 	if err != nil {
 		return err
 	}
+
 	err = w.useByName(tr.serial, k)
 	left := w.withWriteLock(func() error { return w.lib.removeAll(tr.session, made) })
 	if err == nil && left != nil {
@@ -45,7 +47,8 @@ func underTemporaryNames(k hsm.Incoming, id []byte) (hsm.Incoming, error) {
 	pad := func(name string, n int) string { return name + strings.Repeat("-", max(0, n-len(name))) }
 	size := sizesOf(k)
 	k.ID, k.Label = []byte(pad(string(id), size.id)), pad(hsm.Temporary, size.label)
-	k.PublicStored.ID, k.PublicStored.Label = k.ID, k.Label
+	k.PublicStored.ID = k.ID
+	k.PublicStored.Label = k.Label
 	k.Rules &^= hsm.NotDestroyable | hsm.NotPrivate
 	k.PublicStored.Rules &^= hsm.NotDestroyable
 	if len(k.Certificates) == 0 {
@@ -74,7 +77,8 @@ func rehearsalCovers(a, b hsm.Incoming) bool {
 		return fmt.Sprintln(k.Class, k.Kind(), k.Params, k.Usage, k.Rules, k.Mechanisms, k.Domain, k.PublicObject, k.PublicUsage, k.PublicStored.Rules,
 			len(k.Subject) > 0, k.Start.IsZero(), k.End.IsZero())
 	}
-	x, y := sizesOf(a), sizesOf(b)
+	x := sizesOf(a)
+	y := sizesOf(b)
 	return x.id >= y.id && x.label >= y.label && x.certificate >= y.certificate && shape(a) == shape(b)
 }
 
@@ -85,15 +89,18 @@ func testCertificate(spki []byte, size int) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	public, err := x509.ParsePKIXPublicKey(spki)
 	if err != nil {
 		public = issuer.Public()
 	}
+
 	c := &x509.Certificate{Subject: pkix.Name{CommonName: hsm.Temporary}}
 	der, err := x509.CreateCertificate(rand.Reader, c, c, public, issuer)
 	if err != nil || len(der) >= size {
 		return der, err
 	}
+
 	// Padding, under the OID arc for examples.
 	c.ExtraExtensions = []pkix.Extension{{Id: asn1.ObjectIdentifier{2, 999}, Value: make([]byte, size-len(der))}}
 	return x509.CreateCertificate(rand.Reader, c, c, public, issuer)
@@ -151,5 +158,6 @@ func compareListed(found hsm.Objects, want hsm.Incoming) error {
 	default:
 		return nil
 	}
+
 	return &hsm.Error{Code: hsm.Unsupported, Call: "C_GetAttributeValue", Detail: "in a new session, C_GetAttributeValue shows the new key without its " + lacks}
 }

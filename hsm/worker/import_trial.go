@@ -22,6 +22,7 @@ func (w *worker) try(a hsm.UnwrapArgs) (hsm.UnwrapReply, error) {
 	if len(a.Keys) > hsm.MaxBatch || len(a.Challenge) < 16 {
 		return reply, &hsm.Error{Code: hsm.BadInput, Detail: "too many keys in one batch, or a challenge that is too short"}
 	}
+
 	tr.mu.Lock()
 	defer tr.mu.Unlock()
 	if tr.scheme == hsm.SchemeOwner {
@@ -32,7 +33,8 @@ func (w *worker) try(a hsm.UnwrapArgs) (hsm.UnwrapReply, error) {
 
 // tryKeys verifies a batch of keys, and returns a result for each. The caller holds tr.mu.
 func (w *worker) tryKeys(tr *transfer, a hsm.UnwrapArgs) (reply hsm.UnwrapReply, err error) {
-	reverse, domain := tr, tr.domain
+	reverse := tr
+	domain := tr.domain
 	if tr.storedCompanions == nil { // an export: its package key may only wrap, so a reverse transfer gets a copy that unwraps
 		reverse = &transfer{serial: tr.serial, token: tr.token, session: tr.session, keySucceeded: tr.trialSucceeded, domain: domain}
 		if err := w.withWriteLock(func() error { return w.reopenPackageKey(tr, reverse) }); err != nil {
@@ -43,16 +45,22 @@ func (w *worker) tryKeys(tr *transfer, a hsm.UnwrapArgs) (reply hsm.UnwrapReply,
 			return w.lib.DestroyObject(tr.session, reverse.packageKeyForSecrets)
 		})
 	}
-	defer func(domain string) { reverse.domain, reverse.domainKey = domain, 0 }(reverse.domain)
+	defer func(domain string) {
+		reverse.domain = domain
+		reverse.domainKey = 0
+	}(reverse.domain)
+
 	if slices.ContainsFunc(a.Keys, func(k hsm.Incoming) bool { return k.Domain != "" }) {
 		reverse.keySucceeded = false // the first key runs alone, and finds the domain key for the parallel sessions
 	}
+
 	reply.Keys = make([]hsm.Arrived, len(a.Keys))
 	failed := make([]error, len(a.Keys))
 	w.forEachKey(reverse, len(a.Keys), func(w *worker, reverse *transfer, i int) bool {
 		reply.Keys[i].Proof, failed[i] = w.tryOne(reverse, a.Keys[i], a.Challenge)
 		return failed[i] == nil
 	})
+
 	tr.trialSucceeded = reverse.keySucceeded
 	for i, k := range a.Keys {
 		if failed[i] == nil && a.Rehearse {
@@ -91,6 +99,7 @@ func (w *worker) rehearseOnce(tr *transfer, k hsm.Incoming, challenge []byte) er
 	if err := w.openOwnPackageKey(tr, k); err != nil {
 		return err
 	}
+
 	k.Extractable = false // other programs can see the copy for a moment, and its original may have been made unextractable or destroyed
 	err := w.rehearse(tr, k, challenge)
 	if err == nil {

@@ -57,6 +57,7 @@ func openJournal(prefix string) *journal {
 	if !j.isPersistent() {
 		return j
 	}
+
 	found, _ := os.ReadDir(filepath.Dir(prefix))
 	for _, f := range found {
 		if !strings.HasPrefix(f.Name(), filepath.Base(prefix)+".") || !strings.HasSuffix(f.Name(), journalSuffix) {
@@ -67,6 +68,7 @@ func openJournal(prefix string) *journal {
 			j.end(e, json.Unmarshal(text, e) != nil)
 		}
 	}
+
 	return j
 }
 
@@ -77,6 +79,7 @@ func (j *journal) add(e *journalEntry) error {
 	if !j.isPersistent() {
 		return nil
 	}
+
 	e.path = j.prefix + "." + rand.Text()[:10] + journalSuffix
 	text, err := json.Marshal(e)
 	switch {

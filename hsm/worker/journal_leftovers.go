@@ -24,8 +24,10 @@ import (
 func (l *library) addJournalEntry(s pkcs11.SessionHandle, c creation) (*journalEntry, error) {
 	e := &journalEntry{Token: l.serialOf(l.slotOf(s)), Intent: l.attainable(c.intent()), Temporary: c.temporary}
 	if !c.knownToWork {
-		e.Identity, e.CopyOf = c.identity, c.copyOf
+		e.Identity = c.identity
+		e.CopyOf = c.copyOf
 	}
+
 	if !l.wellBehaved {
 		before, err := l.candidates(s, e, l.unlabeledIn(l.slotOf(s)))
 		if err != nil {
@@ -37,6 +39,7 @@ func (l *library) addJournalEntry(s pkcs11.SessionHandle, c creation) (*journalE
 			}
 		}
 	}
+
 	return e, l.journal.add(e)
 }
 
@@ -44,11 +47,11 @@ func (l *library) addJournalEntry(s pkcs11.SessionHandle, c creation) (*journalE
 // provably is another key. Such an object must not be in journalEntry.Before, where it would hide the new one.
 func (l *library) isAnotherKey(s pkcs11.SessionHandle, o createdObject, e *journalEntry) bool {
 	id := o.names[pkcs11.CKA_ID]
-	if e.Identity == nil || len(o.names[pkcs11.CKA_LABEL]) > 0 || len(id) > 0 && !bytes.Equal(id, valueIn(e.Intent.Want, pkcs11.CKA_ID)) {
+	if e.Identity == nil || len(o.names[pkcs11.CKA_LABEL]) > 0 || (len(id) > 0 && !bytes.Equal(id, valueIn(e.Intent.Want, pkcs11.CKA_ID))) {
 		return false
 	}
 	identity, original := l.identityOf(s, o.handle, e.Identity)
-	return original || identity != nil && !bytes.Equal(identity, e.Identity)
+	return original || (identity != nil && !bytes.Equal(identity, e.Identity))
 }
 
 func (l *library) serialOf(slot uint) string {
@@ -110,6 +113,7 @@ func (l *library) withName(s pkcs11.SessionHandle, unlabeled objectMap, names ..
 		if err != nil {
 			return nil, err
 		}
+
 		for _, h := range found {
 			var got map[uint][]byte
 			var err error
@@ -122,10 +126,12 @@ func (l *library) withName(s pkcs11.SessionHandle, unlabeled objectMap, names ..
 				return nil, err
 			}
 			if err == nil && !seen[h] && bytes.Equal(got[name.Type], name.Value) { // compare again, because modules ignore parts of a search template
-				seen[h], list = true, append(list, createdObject{handle: h, names: got})
+				seen[h] = true
+				list = append(list, createdObject{handle: h, names: got})
 			}
 		}
 	}
+
 	slices.SortStableFunc(list, func(a, b createdObject) int { return cmp.Compare(b.class(), a.class()) })
 	return list, nil
 }
@@ -226,9 +232,11 @@ func (w *worker) removeLeftovers(t *openToken, s pkcs11.SessionHandle, pause tim
 			}
 			return cmp.Or(err, w.lib.removeAll(s, left))
 		})
+
 		w.lib.journal.end(e, failed == nil)
 		err = cmp.Or(err, failed)
 	}
+
 	return err
 }
 
@@ -244,20 +252,23 @@ func (w *worker) sweepTemporary(t *openToken, s pkcs11.SessionHandle) error {
 	t.cacheLock.Lock()
 	err := w.removeLeftovers(t, s, 0)
 	t.cacheLock.Unlock()
+
 	// A second worker (epoch 0) would disturb the main one. A module that removes its session objects leaves only what is in the
 	// journal.
-	if w.epoch == 0 || w.lib.wellBehaved && !w.hasRSAAESWrap(s) && w.lib.journal.isPersistent() {
+	if w.epoch == 0 || (w.lib.wellBehaved && !w.hasRSAAESWrap(s) && w.lib.journal.isPersistent()) {
 		return err
 	}
+
 	var orphans []createdObject
 	w.withReadLock(func() error {
 		orphans, _ = w.lib.withName(s, nil, temporaryLabel) // after a failure, the next login searches again
 		orphans = slices.DeleteFunc(orphans, func(o createdObject) bool {
 			at, dated := createdAt(o.names[pkcs11.CKA_ID])
-			return !isTemporaryID(o.names[pkcs11.CKA_ID]) || w.lib.isLiveTemporary(o.names) || dated && time.Since(at) < journaledOrphanAge
+			return !isTemporaryID(o.names[pkcs11.CKA_ID]) || w.lib.isLiveTemporary(o.names) || (dated && time.Since(at) < journaledOrphanAge)
 		})
 		return nil
 	})
+
 	if len(orphans) == 0 {
 		return err
 	}

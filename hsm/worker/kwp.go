@@ -32,17 +32,21 @@ func (w *worker) kwp(s pkcs11.SessionHandle) uint {
 	if known, ok := w.kwpBySlot.Load(slot); ok {
 		return known.(uint)
 	}
+
 	list, err := w.lib.GetMechanismList(slot)
 	if err != nil {
 		return w.profile.KWP
 	}
+
 	listed := slices.DeleteFunc(slices.Clone(hsm.Wrappings), func(n uint) bool {
 		return !slices.ContainsFunc(list, func(m *pkcs11.Mechanism) bool { return m.Mechanism == n })
 	})
 	if len(listed) == 0 {
 		listed = []uint{w.profile.KWP}
 	}
-	number, certain := listed[0], true
+
+	number := listed[0]
+	certain := true
 	if len(listed) > 1 {
 		number, certain = w.findKWP(s, listed)
 	}
@@ -78,11 +82,13 @@ func (w *worker) testWrapping(s pkcs11.SessionHandle, number uint, want []byte) 
 		return err
 	}
 	defer w.lib.DestroyObject(s, kek)
+
 	secret, err := w.knownKey(s, kwpSecret, 0, true)
 	if err != nil {
 		return err
 	}
 	defer w.lib.DestroyObject(s, secret)
+
 	blob, err := w.direct.wrapKey(s, number, kek, secret, 64)
 	if err == nil && !bytes.Equal(blob, want) {
 		err = &hsm.Error{Code: hsm.Unsupported, Detail: "its wrapping is not RFC 5649"}

@@ -251,6 +251,7 @@ func (l *library) search(s pkcs11.SessionHandle, template attributes) ([]pkcs11.
 			return all, nil
 		}
 	}
+
 	all, err := l.searchInParts(s, template, usualFound)
 	switch {
 	case err != nil, most < 0, l.profile.Software:
@@ -268,6 +269,7 @@ func (l *library) searchInParts(s pkcs11.SessionHandle, template attributes, siz
 		return nil, inCall("C_FindObjectsInit", l.noteRefusal(s, err))
 	}
 	defer l.FindObjectsFinal(s)
+
 	var all []pkcs11.ObjectHandle
 	for {
 		some, _, err := l.FindObjects(s, size)

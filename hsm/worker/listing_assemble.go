@@ -47,6 +47,7 @@ func (w *worker) summarize(objects objectMap) (reply hsm.Objects, hasDomain bool
 			data = append(data, h)
 		}
 	}
+
 	slices.Sort(data)
 	for _, h := range data {
 		reply.Data = append(reply.Data, dataOf(objects[h]))
@@ -58,7 +59,8 @@ func (w *worker) summarize(objects objectMap) (reply hsm.Objects, hasDomain bool
 // if it has the same CKA_ID and the same public key.
 func (w *worker) keysOf(objects objectMap, hasDomain bool) ([]hsm.Key, []hsm.Certificate) {
 	var reply hsm.Objects
-	public, certs := make(map[string][]object, len(objects)/2), map[string][]object{}
+	public := make(map[string][]object, len(objects)/2)
+	certs := map[string][]object{}
 	var keys []pkcs11.ObjectHandle
 	for _, h := range slices.Sorted(maps.Keys(objects)) {
 		switch o := objects[h]; {
@@ -75,6 +77,7 @@ func (w *worker) keysOf(objects objectMap, hasDomain bool) ([]hsm.Key, []hsm.Cer
 				Ref: w.ref(h), ID: o.values[pkcs11.CKA_ID], Label: label(o), DER: o.values[pkcs11.CKA_VALUE], Kept: inFile(h)})
 		}
 	}
+
 	reply.Keys = make([]hsm.Key, len(keys))
 	var withOtherID map[string][]object
 	for i, h := range keys {
@@ -87,12 +90,16 @@ func (w *worker) keysOf(objects objectMap, hasDomain bool) ([]hsm.Key, []hsm.Cer
 			}
 			own = withOtherID[string(o.public)]
 		}
+
 		reply.Keys[i] = w.describeKey(h, o, own, certs[group])
-		if k := &reply.Keys[i]; hasDomain && o.protected() {
+		k := &reply.Keys[i]
+		if hasDomain && o.protected() {
 			_, generatedHere := w.generatedInDomain.Load(string(k.Public))
-			k.Protected, k.Born = true, generatedHere && len(k.Public) > 0
+			k.Protected = true
+			k.Born = generatedHere && len(k.Public) > 0
 		}
 	}
+
 	markKeysKnownByName(reply.Keys)
 	return reply.Keys, reply.Certificates
 }
@@ -100,12 +107,14 @@ func (w *worker) keysOf(objects objectMap, hasDomain bool) ([]hsm.Key, []hsm.Cer
 // publicKeysWithOtherID returns the public key objects whose ID no private or secret key has, by SubjectPublicKeyInfo. Some
 // programs give each half of a pair its own ID. Of several objects for one public key, it returns that with the lowest ID.
 func (v objectMap) publicKeysWithOtherID() map[string][]object {
-	taken, list := map[string]bool{}, map[string][]object{}
+	taken := map[string]bool{}
+	list := map[string][]object{}
 	for _, o := range v {
 		if o.isKey() {
 			taken[string(o.values[pkcs11.CKA_ID])] = true
 		}
 	}
+
 	for _, o := range v {
 		if id := o.values[pkcs11.CKA_ID]; o.class == pkcs11.CKO_PUBLIC_KEY && !o.incomplete && (len(id) == 0 || !taken[string(id)]) {
 			if first := list[string(o.public)]; len(first) == 0 || bytes.Compare(id, first[0].values[pkcs11.CKA_ID]) < 0 {
@@ -130,6 +139,7 @@ func markKeysKnownByName(keys []hsm.Key) {
 			twins[n] = append(twins[n], k)
 		}
 	}
+
 	for _, all := range twins {
 		for i, k := range all {
 			k.Twin = i
@@ -160,20 +170,25 @@ func (w *worker) describeKey(h pkcs11.ObjectHandle, o object, public, certs []ob
 	if w.profile.Terse && !restrictsMechanisms(k) {
 		k.Mechanisms = nil
 	}
+
 	if o.class == pkcs11.CKO_SECRET_KEY {
 		k.Class = hsm.SecretKey
 		if n, ok := o.ulong(pkcs11.CKA_VALUE_LEN); ok {
-			k.Bits, k.Filled = int(8*n), w.profile.Fills && n%8 != 0 && n > hmacBlock
+			k.Bits = int(8 * n)
+			k.Filled = w.profile.Fills && n%8 != 0 && n > hmacBlock
 		}
 		return k
 	}
+
 	if kt == pkcs11.CKK_EC {
 		params := o.values[pkcs11.CKA_EC_PARAMS]
 		if k.Curve = curveName(params); !bytes.Equal(params, pubkey.Params(k.Curve)) {
 			k.Params = params
 		}
 	}
-	k.Public, k.Doubt = o.public, o.doubt
+
+	k.Public = o.public
+	k.Doubt = o.doubt
 	k.NoWrap = k.Type == pubkey.Ed25519 && w.profile.NoEdwards
 	for _, p := range public { // the first label in the alphabet wins, since the order of objects changes
 		if k.PublicObject && label(p) >= k.PublicStored.Label {
@@ -182,21 +197,25 @@ func (w *worker) describeKey(h pkcs11.ObjectHandle, o object, public, certs []ob
 		if params := p.values[pkcs11.CKA_EC_PARAMS]; k.Type == pubkey.Ed25519 && !bytes.Equal(params, edwards25519) {
 			k.Params = params
 		}
-		k.PublicObject, k.PublicUsage = true, usage(p)
+		k.PublicObject = true
+		k.PublicUsage = usage(p)
 		k.PublicStored = hsm.Stored{ID: p.values[pkcs11.CKA_ID], Label: label(p), Subject: p.values[pkcs11.CKA_SUBJECT],
 			// It is normal for a public key not to be private.
 			Start: date(p.values[pkcs11.CKA_START_DATE]), End: date(p.values[pkcs11.CKA_END_DATE]), Rules: rulesOf(p) &^ hsm.NotPrivate}
 	}
+
 	// The YubiHSM's module shows these rules for every key. Nobody has asked for them if the key was generated there.
 	if w.profile.Terse && k.Local {
 		k.Rules &^= constantRules
 		k.PublicStored.Rules &^= constantRules
 	}
+
 	for _, c := range certs {
-		if l := label(c); k.Alias == "" || l != "" && l < k.Alias {
+		if l := label(c); k.Alias == "" || (l != "" && l < k.Alias) {
 			k.Alias = l
 		}
 	}
+
 	if len(o.values[pkcs11.CKA_MODULUS]) > 0 {
 		k.Bits = new(big.Int).SetBytes(o.values[pkcs11.CKA_MODULUS]).BitLen()
 	} else if o.hidesModulus() && o.public != nil {

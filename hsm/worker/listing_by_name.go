@@ -21,6 +21,7 @@ func (w *worker) listNamed(a hsm.NamesArgs, f func(*listing)) error {
 	} else if large {
 		d = scanNew
 	}
+
 	return w.withListing(a.Serial, func(t *openToken, s pkcs11.SessionHandle) error {
 		err := w.refreshListing(t, s, d)
 		if err == nil && t.cache.incomplete {
@@ -73,6 +74,7 @@ func (w *worker) listSome(serial string, ids [][]byte, more func(pkcs11.SessionH
 	for _, id := range ids {
 		names = append(names, attr(pkcs11.CKA_ID, id))
 	}
+
 	err = w.withSession(serial, func(t *openToken, s pkcs11.SessionHandle) error {
 		view := objectMap{}
 		err := w.withReadLock(func() error {
@@ -86,12 +88,14 @@ func (w *worker) listSome(serial string, ids [][]byte, more func(pkcs11.SessionH
 			}
 			return more(s, view)
 		})
+
 		c := new(listing)
 		c.reset(view)
 		w.identifyAll(t, s, c)
 		found = w.assemble(c.objects)
 		return err
 	})
+
 	return found, failure("", err)
 }
 
@@ -102,6 +106,7 @@ func (w *worker) addSameModulus(s pkcs11.SessionHandle, view objectMap) error {
 		if !o.isKey() || len(modulus) == 0 {
 			continue
 		}
+
 		bare := bytes.TrimLeft(modulus, "\x00")
 		var same []pkcs11.ObjectHandle
 		for _, form := range [][]byte{bare, append([]byte{0}, bare...)} { // programs store it with or without a leading zero
@@ -111,14 +116,17 @@ func (w *worker) addSameModulus(s pkcs11.SessionHandle, view objectMap) error {
 			}
 			same = append(same, found...)
 		}
+
 		if !slices.Contains(same, h) || len(same) > maxSearches {
 			return &hsm.Error{Code: hsm.Unsupported, Call: "C_FindObjects", Detail: "it does not find keys by their modulus"}
 		}
+
 		for _, other := range same {
 			if _, known := view[other]; !known {
 				view[other] = w.read(s, other)
 			}
 		}
 	}
+
 	return nil
 }

@@ -40,6 +40,7 @@ func (w *worker) answersFromCache(s pkcs11.SessionHandle, c *listing, unfound []
 			return true
 		}
 	}
+
 	return false
 }
 

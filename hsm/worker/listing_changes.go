@@ -30,7 +30,8 @@ type outdated struct {
 
 func (d *outdated) add(h pkcs11.ObjectHandle, o object) {
 	if d.links == nil {
-		d.links, d.handles = map[objectName]bool{}, map[pkcs11.ObjectHandle]bool{}
+		d.links = map[objectName]bool{}
+		d.handles = map[pkcs11.ObjectHandle]bool{}
 	}
 	d.handles[h] = true
 	for _, n := range o.links() {
@@ -49,27 +50,33 @@ func (w *worker) publishListing(t *openToken, s pkcs11.SessionHandle) error {
 	c := &t.cache
 	w.identifyAll(t, s, c)
 	unlabeled := objectMap{}
-	if t.large.Store(w.mayBeLargeHSM() && len(c.objects) > largeToken); t.large.Load() {
+	t.large.Store(w.mayBeLargeHSM() && len(c.objects) > largeToken)
+
+	if t.large.Load() {
 		for _, h := range c.lookup(byLabel("")) {
 			unlabeled[h] = c.objects[h]
 		}
 	}
+
 	w.lib.noteUnlabeled(t.slot, unlabeled)
 	t.listedOnce.Store(true)
 	card := w.lib.cardIn(t.slot)
 	c.outdated.all = c.outdated.all || card != nil // a file on a SmartCard-HSM says which keys are extractable, and may have changed
+
 	changes := w.changesOf(c)
 	if card != nil {
 		if err := w.withReadLock(func() error { return card.correct(&changes.Objects) }); err != nil {
 			return err
 		}
 	}
+
 	w.attributeFiles.addTo(w.lib.serialOf(t.slot), changes.Keys)
 	changes.Incomplete = c.incomplete
 	changes.Unkept.Certificates = w.profile.NoCertificates
 	if w.profile.Creation == hsm.InCloudKMS {
 		w.readKMSAlgorithms(s, changes.Keys)
 	}
+
 	c.generation = w.generations.Add(1)
 	changes.Generation = w.epoch<<32 | c.generation // the epoch keeps the generations of different worker processes apart
 	c.applyChanges(changes)
@@ -79,8 +86,10 @@ func (w *worker) publishListing(t *openToken, s pkcs11.SessionHandle) error {
 // changesOf assembles the entries of the changed objects again, and of all that share an ID or public key with them.
 func (w *worker) changesOf(c *listing) hsm.Changes {
 	summary, hasDomain := w.summarize(w.withoutSynthetic(c.objects))
-	changes, group := hsm.Changes{Objects: summary}, c.objects
-	c.outdated.all, c.hasDomain = c.outdated.all || hasDomain != c.hasDomain, hasDomain
+	changes := hsm.Changes{Objects: summary}
+	group := c.objects
+	c.outdated.all = c.outdated.all || hasDomain != c.hasDomain
+	c.hasDomain = hasDomain
 	if !c.outdated.all {
 		group = c.linked(c.outdated.links)
 		for h, o := range group {
@@ -91,13 +100,15 @@ func (w *worker) changesOf(c *listing) hsm.Changes {
 			changes.Replaced = append(changes.Replaced, w.ref(h))
 		}
 	}
+
 	changes.Keys, changes.Certificates = w.keysOf(w.withoutSynthetic(group), hasDomain)
 	return changes
 }
 
 // applyChanges updates listing.reply, and records the step as a revision.
 func (c *listing) applyChanges(changes hsm.Changes) {
-	c.reply, c.outdated = changes.AppliedTo(c.reply), outdated{}
+	c.reply = changes.AppliedTo(c.reply)
+	c.outdated = outdated{}
 	if changes.After == 0 {
 		c.revisions = nil
 		return

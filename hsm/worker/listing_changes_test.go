@@ -20,11 +20,13 @@ func randomObject(r *rand.Rand) object {
 		}
 		return nil
 	}
+
 	classes := []uint{pkcs11.CKO_PRIVATE_KEY, pkcs11.CKO_PUBLIC_KEY, pkcs11.CKO_CERTIFICATE, pkcs11.CKO_SECRET_KEY, pkcs11.CKO_DATA}
 	o := object{class: classes[r.IntN(len(classes))], incomplete: r.IntN(20) == 0, values: map[uint][]byte{
 		pkcs11.CKA_ID: some("id", 20), pkcs11.CKA_LABEL: some("label", 2), pkcs11.CKA_VALUE: some("value", 4),
 		pkcs11.CKA_KEY_TYPE: binary.NativeEndian.AppendUint64(nil, pkcs11.CKK_EC), pkcs11.CKA_SENSITIVE: {1}, pkcs11.CKA_WRAP_WITH_TRUSTED: {1},
 	}}
+
 	switch {
 	case o.class != pkcs11.CKO_SECRET_KEY && o.class != pkcs11.CKO_DATA:
 		o.public = some("public", 12)
@@ -36,9 +38,11 @@ func randomObject(r *rand.Rand) object {
 
 // A daemon that applies the changes has the same listing as if all objects were assembled, however far it was behind.
 func TestChangesGiveTheWholeListing(t *testing.T) {
-	r, w := rand.New(rand.NewPCG(1, 2)), &worker{shared: new(shared), epoch: 1}
+	r := rand.New(rand.NewPCG(1, 2))
+	w := &worker{shared: new(shared), epoch: 1}
 	var c listing
 	c.reset(nil)
+
 	var daemon hsm.Objects
 	partial := 0
 	for generation := uint64(1); generation <= 5000; generation++ {
@@ -50,14 +54,18 @@ func TestChangesGiveTheWholeListing(t *testing.T) {
 				c.put(h, randomObject(r))
 			}
 		}
+
 		changes := w.changesOf(&c)
 		changes.Generation = generation
 		c.applyChanges(changes)
 		if r.IntN(8) > 0 {
 			continue
 		}
-		sent, want := c.changesSince(daemon.Generation), w.assemble(c.objects)
-		daemon, want.Generation = sent.AppliedTo(daemon), generation
+
+		sent := c.changesSince(daemon.Generation)
+		want := w.assemble(c.objects)
+		daemon = sent.AppliedTo(daemon)
+		want.Generation = generation
 		if fmt.Sprint(daemon) != fmt.Sprint(want) {
 			t.Fatalf("generation %d:\n got %+v\nwant %+v", generation, daemon, want)
 		}
@@ -65,6 +73,7 @@ func TestChangesGiveTheWholeListing(t *testing.T) {
 			partial++
 		}
 	}
+
 	if partial < 200 {
 		t.Errorf("only %d replies left keys out", partial)
 	}

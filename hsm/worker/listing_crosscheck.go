@@ -71,6 +71,7 @@ func (w *worker) crossCheck(s pkcs11.SessionHandle, c *listing, r searchResult) 
 			return checkedSearch{handles: r.found}, nil
 		}
 	}
+
 	return w.completeSearch(s, c, r.found, missed)
 }
 
@@ -81,6 +82,7 @@ func (w *worker) completeSearch(s pkcs11.SessionHandle, c *listing, found, misse
 	if err != nil {
 		return checkedSearch{}, err
 	}
+
 	byClass := setOf(found).notContained(classes.handles)
 	byHandle, err := w.stillStored(s, setOf(byClass).notContained(missed))
 	if err != nil {
@@ -162,6 +164,7 @@ func (w *worker) stillStored(s pkcs11.SessionHandle, handles []pkcs11.ObjectHand
 			stored = append(stored, h)
 		}
 	}
+
 	return stored, nil
 }
 
@@ -201,6 +204,7 @@ func (w *worker) searchForNames(t *openToken, s pkcs11.SessionHandle, names hsm.
 			more = true
 		}
 	}
+
 	if !more {
 		return nil
 	}

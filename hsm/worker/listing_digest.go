@@ -23,6 +23,7 @@ func (w *worker) contents(a hsm.PublicArgs) (reply hsm.BytesReply, err error) {
 	if err != nil {
 		return reply, err
 	}
+
 	for _, o := range view {
 		if o.incomplete || o.values == nil || isTemporaryID(o.values[pkcs11.CKA_ID]) {
 			continue
@@ -34,6 +35,7 @@ func (w *worker) contents(a hsm.PublicArgs) (reply hsm.BytesReply, err error) {
 		}
 		reply.Bytes = sum.Sum(reply.Bytes)
 	}
+
 	return reply, nil
 }
 
@@ -44,33 +46,39 @@ func (w *worker) readToken(a hsm.PublicArgs, classes ...uint) (objectMap, error)
 	if err != nil {
 		return nil, err
 	}
+
 	name := "token " + a.Serial
 	s, err := w.newSession(token.SlotID)
 	if err != nil {
 		return nil, failure(name, err)
 	}
 	defer w.closeSession(s)
+
 	var handles []pkcs11.ObjectHandle
 	if err := w.withReadLock(func() error { handles, err = w.searchAll(s); return err }); err != nil {
 		return nil, failure(name, err)
 	}
+
 	byClass, err := w.searchClasses(s, classes)
 	if err != nil {
 		return nil, failure(name, err)
 	}
 	handles = append(handles, setOf(handles).notContained(byClass.handles)...)
 
-	t, read := w.openTokenInSlot(token.SlotID), make([]object, len(handles))
+	t := w.openTokenInSlot(token.SlotID)
+	read := make([]object, len(handles))
 	var known objectMap
 	if t != nil && t.large.Load() {
 		known = t.knownObjects()
 	}
+
 	w.readEach(t, s, len(handles), func(s pkcs11.SessionHandle, i int) bool {
 		o := w.readAgain(s, handles[i], known[handles[i]])
 		o.temporary = w.lib.isLiveTemporary(o.values) || inFile(handles[i]) // no other process sees those
 		read[i] = o
 		return !o.gone && !o.readFailed
 	})
+
 	view := make(objectMap, len(handles))
 	for i, o := range read {
 		if !o.temporary {

@@ -88,7 +88,8 @@ func (x objectIndex) remove(h pkcs11.ObjectHandle) {
 
 func (x objectIndex) removeName(h pkcs11.ObjectHandle, n objectName) {
 	rest := slices.DeleteFunc(slices.Clone(x.named[n]), func(other pkcs11.ObjectHandle) bool { return other == h })
-	if x.named[n] = rest; len(rest) == 0 {
+	x.named[n] = rest
+	if len(rest) == 0 {
 		delete(x.named, n)
 	}
 }
@@ -96,16 +97,20 @@ func (x objectIndex) removeName(h pkcs11.ObjectHandle, n objectName) {
 // linked returns the objects that have one of the names, and all that share an ID or public key with these, directly or through
 // others. No other object affects how they are listed.
 func (x objectIndex) linked(names map[objectName]bool) objectMap {
-	group, seen, next := objectMap{}, maps.Clone(names), slices.Collect(maps.Keys(names))
+	next := slices.Collect(maps.Keys(names))
+	group := objectMap{}
+	seen := maps.Clone(names)
 	for ; len(next) > 0; next = next[1:] {
 		for _, h := range x.lookup(next[0]) {
 			group[h] = x.objects[h]
 			for _, n := range group[h].links() {
 				if !seen[n] {
-					seen[n], next = true, append(next, n)
+					seen[n] = true
+					next = append(next, n)
 				}
 			}
 		}
 	}
+
 	return group
 }

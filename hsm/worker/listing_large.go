@@ -94,6 +94,7 @@ func (w *worker) ifLarge(serial string, f func(*openToken, pkcs11.SessionHandle)
 	if t == nil || !w.mayBeLargeHSM() {
 		return false, nil
 	}
+
 	if !t.listedOnce.Load() {
 		first := false
 		err := w.withListing(serial, func(t *openToken, s pkcs11.SessionHandle) error {
@@ -106,9 +107,11 @@ func (w *worker) ifLarge(serial string, f func(*openToken, pkcs11.SessionHandle)
 			return t.large.Load(), err
 		}
 	}
+
 	if !t.large.Load() {
 		return false, nil
 	}
+
 	return true, w.withSession(serial, func(t *openToken, s pkcs11.SessionHandle) error {
 		f(t, s)
 		return nil
@@ -127,8 +130,9 @@ func (w *worker) compareAll(t *openToken, s pkcs11.SessionHandle, level readLeve
 	known := t.knownObjects()
 	handles := slices.Collect(maps.Keys(known))
 	w.readEach(t, s, len(handles), func(s pkcs11.SessionHandle, i int) bool {
-		h, was := handles[i], known[handles[i]]
-		differs := level == readFull && !w.readAgain(s, h, was).equal(was) || level == readNames && was.values != nil && w.renamed(s, h, was)
+		h := handles[i]
+		was := known[handles[i]]
+		differs := (level == readFull && !w.readAgain(s, h, was).equal(was)) || (level == readNames && was.values != nil && w.renamed(s, h, was))
 		if differs {
 			t.maybeChanged.add(h)
 		}
@@ -153,6 +157,7 @@ func (w *worker) compareBySearch(t *openToken, s pkcs11.SessionHandle, n objectN
 	if !ok {
 		return false
 	}
+
 	t.cacheLock.Lock()
 	defer t.cacheLock.Unlock()
 	for _, h := range t.cache.lookup(n) {
@@ -163,6 +168,7 @@ func (w *worker) compareBySearch(t *openToken, s pkcs11.SessionHandle, n objectN
 		}
 		delete(found, h)
 	}
+
 	for h := range found {
 		t.maybeChanged.add(h)
 		t.cache.expected.add(h)

@@ -43,6 +43,7 @@ func (r *comparisonRound) plan(handles []pkcs11.ObjectHandle, known map[pkcs11.O
 	if len(r.queue) == 0 {
 		r.checks = make(map[pkcs11.ObjectHandle]readLevel, len(handles))
 	}
+
 	r.number++
 	var others []pkcs11.ObjectHandle
 	for i, h := range handles {
@@ -62,6 +63,7 @@ func (r *comparisonRound) plan(handles []pkcs11.ObjectHandle, known map[pkcs11.O
 		}
 		r.checks[h] = level
 	}
+
 	r.queue = append(r.queue, others...)
 }
 

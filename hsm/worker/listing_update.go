@@ -68,6 +68,7 @@ func (u *listingUpdate) dropMissing(present checkedSearch) {
 	if slices.Equal(present.handles, before.handles) {
 		return
 	}
+
 	there := setOf(present.handles)
 	for h := range u.c.objects {
 		if !there[h] {
@@ -105,6 +106,7 @@ func (u *listingUpdate) readKeys(keys []hsm.Ref) {
 			handles = append(handles, h)
 		}
 	}
+
 	slices.Sort(handles)
 	u.readEach(slices.Compact(handles), readFull)
 	u.readRelated()
@@ -143,7 +145,9 @@ func (u *listingUpdate) continueRound(limit time.Duration) {
 	if u.changed {
 		end = time.Now().Add(limit / urgentDivisor)
 	}
-	r, advance := &u.c.round, u.w.progressReporter()
+
+	advance := u.w.progressReporter()
+	r := &u.c.round
 	for more := len(r.queue) > 0; more; {
 		if limit == 0 { // periodic rounds report no progress, which would hide a call that hangs
 			advance()
@@ -154,7 +158,7 @@ func (u *listingUpdate) continueRound(limit time.Duration) {
 				if _, there := u.c.objects[h]; there {
 					u.store(h, u.read(u.s, h, c))
 				}
-				more = len(r.queue) > 0 && (limit == 0 || time.Now().Before(end) && u.t.cacheLock.waiting.Load() == 0)
+				more = len(r.queue) > 0 && (limit == 0 || (time.Now().Before(end) && u.t.cacheLock.waiting.Load() == 0))
 			}
 			return nil
 		})
@@ -182,7 +186,8 @@ func (u *listingUpdate) related() (list []pkcs11.ObjectHandle) {
 	followed := map[objectName]bool{}
 	for _, n := range u.changedNames {
 		if some := u.c.lookup(n); n.value != "" && !followed[n] && (n.attribute != pkcs11.CKA_LABEL || len(some) <= maxSharedLabel) {
-			list, followed[n] = append(list, some...), true
+			list = append(list, some...)
+			followed[n] = true
 		}
 	}
 	u.changedNames = nil
@@ -196,7 +201,7 @@ func (u *listingUpdate) readEach(handles []pkcs11.ObjectHandle, level readLevel)
 	u.w.readEach(u.t, u.s, len(handles), func(s pkcs11.SessionHandle, i int) bool {
 		o := u.read(s, handles[i], level)
 		read[i] = o
-		return o == nil || !o.gone && !o.readFailed && o.partialSince.IsZero()
+		return o == nil || (!o.gone && !o.readFailed && o.partialSince.IsZero())
 	})
 	for i, h := range handles {
 		u.store(h, read[i])
@@ -217,6 +222,7 @@ func (u *listingUpdate) store(h pkcs11.ObjectHandle, read *object) {
 	if read == nil {
 		return
 	}
+
 	o := *read
 	was, known := u.c.objects[h]
 	if o.gone {
@@ -226,14 +232,17 @@ func (u *listingUpdate) store(h pkcs11.ObjectHandle, read *object) {
 	if u.first {
 		o.rereadAt = time.Time{} // at the first reading, no object counts as just written
 	}
+
 	if !known || !o.equal(was) {
 		u.noteChange(was)
 		u.noteChange(o)
 		u.changedNames = append(u.changedNames, byLabel(label(o)))
 		if c := u.c; !u.first && !slices.Contains(c.latest, h) {
-			c.latest, c.latestAt = append(c.latest[max(0, len(c.latest)+1-latestObjects):], h), u.now
+			c.latest = append(c.latest[max(0, len(c.latest)+1-latestObjects):], h)
+			c.latestAt = u.now
 		}
 	}
+
 	u.c.put(h, o)
 }
 
@@ -247,7 +256,8 @@ func (u *listingUpdate) drop(h pkcs11.ObjectHandle) {
 
 // noteChange records that an object has changed, so that readRelated compares those with its ID or public key.
 func (u *listingUpdate) noteChange(o object) {
-	u.changed, u.changedNames = true, append(u.changedNames, o.links()...)
+	u.changed = true
+	u.changedNames = append(u.changedNames, o.links()...)
 }
 
 // renamed reports whether the names of an object have changed. The caller holds worker.lock.
@@ -275,12 +285,14 @@ func (w *worker) refreshObject(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, wa
 		}
 		return was
 	case known && o.equal(was):
-		o.checkValue, o.pairing = was.checkValue, was.pairing
+		o.checkValue = was.checkValue
+		o.pairing = was.pairing
 		if now.Before(was.rereadAt) {
 			o.rereadAt = was.rereadAt
 		}
 	default:
 		o.rereadAt = now.Add(settleTime)
 	}
+
 	return o
 }

@@ -20,6 +20,7 @@ func TestPairMLDSA(t *testing.T) {
 		}
 		return b
 	}
+
 	stored := func(class uint, a ...*pkcs11.Attribute) object {
 		o := object{class: class, values: map[uint][]byte{pkcs11.CKA_ID: {1}}}
 		for _, one := range a {
@@ -28,6 +29,7 @@ func TestPairMLDSA(t *testing.T) {
 		o.pairing = o.ownPairing()
 		return o
 	}
+
 	publicObject := func(spki []byte) object {
 		kt, a, err := publicAttributes(spki, nil)
 		if err != nil {
@@ -35,11 +37,13 @@ func TestPairMLDSA(t *testing.T) {
 		}
 		return stored(pkcs11.CKO_PUBLIC_KEY, append(a, attr(pkcs11.CKA_KEY_TYPE, kt))...)
 	}
+
 	for _, typ := range pubkey.MLDSATypes() {
 		_, other, err := softwareMLDSA(typ)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		own := read(typ + ".pub")
 		certificate, _ := pem.Decode(read(typ + ".crt"))
 		private := stored(pkcs11.CKO_PRIVATE_KEY, attr(pkcs11.CKA_KEY_TYPE, keyTypeMLDSA), parameterSet(typ))
@@ -47,6 +51,7 @@ func TestPairMLDSA(t *testing.T) {
 		if private.typeName() != typ {
 			t.Errorf("an %s key is called %s", typ, private.typeName())
 		}
+
 		for name, c := range map[string]struct {
 			beside object
 			want   []byte
@@ -61,6 +66,7 @@ func TestPairMLDSA(t *testing.T) {
 			}
 		}
 	}
+
 	if o := stored(pkcs11.CKO_PRIVATE_KEY, attr(pkcs11.CKA_KEY_TYPE, keyTypeMLDSA)); o.typeName() != "0x4A" || o.kind != "" {
 		t.Errorf("a key without a parameter set is called %s", o.typeName())
 	}

@@ -78,6 +78,7 @@ func (w *worker) withWrappingKey(s pkcs11.SessionHandle, name string, f func(fam
 		case hsm.FamilyOf(name) != w.profile.Family:
 			return &hsm.Error{Code: hsm.NoWrappingKey, Detail: "it is another kind of HSM", Advice: "Use a " + hsm.DevicesOf(name)}
 		}
+
 		return &hsm.Error{Code: hsm.NoWrappingKey, Advice: fmt.Sprintf("Load %s from its shares with the maker's tools", name)}
 	})
 }
@@ -108,6 +109,7 @@ func (w *worker) testWrappingKey(a hsm.UnderArgs) (hsm.WrappingKey, error) {
 			return t.verifyWrappingKey(f, found, k)
 		})
 	})
+
 	return k, failure("", err)
 }
 
@@ -145,7 +147,8 @@ func unwrapAndVerify(f family, under hsm.FoundKey, k hsm.Incoming, keep bool, ch
 // beginUnder begins an export or import by hsm.SchemeOwner.
 func (w *worker) beginUnder(a hsm.UnderArgs) (hsm.OpenedReply, error) {
 	id, err := w.beginTransfer(a.Serial, func(tr *transfer) error {
-		tr.scheme, tr.wrappingKey = hsm.SchemeOwner, a.Key
+		tr.scheme = hsm.SchemeOwner
+		tr.wrappingKey = a.Key
 		return w.noteExistingObjects(tr)
 	})
 	return hsm.OpenedReply{Session: id}, err
@@ -179,6 +182,7 @@ func (w *worker) wrapWithOwnerKey(tr *transfer, keys []hsm.Ref) (reply hsm.WrapR
 		}
 		reply.Keys = append(reply.Keys, one)
 	}
+
 	return reply, nil
 }
 
@@ -226,8 +230,10 @@ func (w *worker) unwrapOneWithOwnerKey(tr *transfer, k hsm.Incoming, keep bool, 
 	if err = cmp.Or(checkProvable(k.Key), checkNames(k)); err == nil && keep {
 		err = w.saveIncomingAttributes(tr, k)
 	}
+
 	var certificates []createdObject
-	if tr.addedCompanions = nil; err == nil && keep && !w.profile.OnCard() { // a card takes certificates only after a restart; see hsm.Import.Finish
+	tr.addedCompanions = nil
+	if err == nil && keep && !w.profile.OnCard() { // a card takes certificates only after a restart; see hsm.Import.Finish
 		certificates, err = w.storeCompanions(tr, hsm.Incoming{Key: hsm.Key{ID: k.ID}, Certificates: k.Certificates})
 	}
 	if err == nil {

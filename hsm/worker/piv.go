@@ -34,15 +34,18 @@ func (w *worker) readPIVSlots(t *openToken, s pkcs11.SessionHandle) (slots []hsm
 	if err := w.refreshListing(t, s, scanNew); err != nil {
 		return nil, err
 	}
+
 	err = w.withReadLock(func() error {
 		module, err := w.lib.GetInfo()
 		if err != nil {
 			return err
 		}
+
 		card, err := w.lib.GetTokenInfo(t.slot)
 		if err != nil {
 			return err
 		}
+
 		hides := hsm.HidesPIVKeys(version(module.LibraryVersion), version(card.FirmwareVersion))
 		for id := []byte{1}; hsm.PIVSlotOf(id) != ""; id[0]++ {
 			slot := hsm.PIVSlot{Name: hsm.PIVSlotOf(id), ID: id[0]}
@@ -59,8 +62,10 @@ func (w *worker) readPIVSlots(t *openToken, s pkcs11.SessionHandle) (slots []hsm
 			}
 			slots = append(slots, slot)
 		}
+
 		return nil
 	})
+
 	return slots, err
 }
 
@@ -86,12 +91,14 @@ func (w *worker) contentsOf(s pkcs11.SessionHandle, id []byte) (string, error) {
 func (w *worker) writePIV(a hsm.PIVWriteArgs) (reply hsm.PIVWriteReply, err error) {
 	defer clear(a.Code)
 	defer clear(a.ManagementKey)
-	id, begun := []byte{a.ID}, false
+	id := []byte{a.ID}
+	begun := false
 	err = w.withListing(a.Serial, func(t *openToken, s pkcs11.SessionHandle) error {
 		slots, err := w.readPIVSlots(t, s)
 		if err != nil {
 			return err
 		}
+
 		at := slices.IndexFunc(slots, func(slot hsm.PIVSlot) bool { return slot.ID == a.ID })
 		if at < 0 || slots[at].Contents != a.Contents {
 			return &hsm.Error{Code: hsm.BadInput, Detail: "the PIV slot has changed in the meantime; nothing was written"}
@@ -99,6 +106,7 @@ func (w *worker) writePIV(a hsm.PIVWriteArgs) (reply hsm.PIVWriteReply, err erro
 		if a.Try {
 			return w.withWriteLock(func() error { return w.asManager(t, a.ManagementKey, a.Code, func() error { return nil }) })
 		}
+
 		write := func() error { return w.generateInPIVSlot(s, a.Spec) }
 		if len(a.Certificate) > 0 {
 			if public, err := pubkey.OfCertificate(a.Certificate); err != nil || slots[at].Key == nil || !bytes.Equal(public.DER(), slots[at].Key.Public) {
@@ -110,10 +118,12 @@ func (w *worker) writePIV(a hsm.PIVWriteArgs) (reply hsm.PIVWriteReply, err erro
 				return err
 			}
 		}
+
 		begin := func() error { begun = true; return write() }
 		if err := w.withWriteLock(func() error { return w.asManager(t, a.ManagementKey, a.Code, begin) }); err != nil {
 			return err
 		}
+
 		t.cache = listing{} // read everything again: the new objects have the handles of the old ones
 		if slots, err = w.readPIVSlots(t, s); err != nil {
 			return err
@@ -124,6 +134,7 @@ func (w *worker) writePIV(a hsm.PIVWriteArgs) (reply hsm.PIVWriteReply, err erro
 		reply.Key = *slots[at].Key
 		return nil
 	})
+
 	if begun {
 		reply.Err, _ = failure("", err).(*hsm.Error)
 		return reply, nil
@@ -137,6 +148,7 @@ func (w *worker) asManager(t *openToken, managementKey, code []byte, f func() er
 	if err := w.lib.Logout(t.loginSession); err != nil {
 		return err
 	}
+
 	err := w.direct.login(t.loginSession, pkcs11.CKU_SO, managementKey)
 	switch code, _ := errors.AsType[pkcs11.Error](err); {
 	case err == nil:
@@ -147,6 +159,7 @@ func (w *worker) asManager(t *openToken, managementKey, code []byte, f func() er
 	case code == pkcs11.CKR_ARGUMENTS_BAD || code == pkcs11.CKR_PIN_LEN_RANGE:
 		err = &hsm.Error{Code: hsm.WrongManagementKey, Detail: "the module refused it with " + nameOf(code) + "; an AES key needs ykcs11 2.3 or later"}
 	}
+
 	return cmp.Or(w.direct.login(t.loginSession, pkcs11.CKU_USER, code), err)
 }
 

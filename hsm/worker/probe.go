@@ -18,14 +18,17 @@ func (w *worker) probe(hsm.Empty) (hsm.ProbeReply, error) {
 	w.mu.Lock()
 	busy := len(w.open) > 0
 	w.mu.Unlock()
+
 	if busy {
 		return hsm.ProbeReply{}, &hsm.Error{Code: hsm.Internal, Detail: "a module is probed before a token is open"}
 	}
+
 	reply := hsm.ProbeReply{Mechanisms: map[uint][]uint{}}
 	err := w.withWriteLock(func() (err error) {
 		if reply.Info, err = w.describe(); err != nil {
 			return err
 		}
+
 		reply.Missing = w.direct.missing()
 		for _, t := range reply.Info.Tokens {
 			list, err := w.lib.GetMechanismList(t.SlotID)
@@ -36,8 +39,10 @@ func (w *worker) probe(hsm.Empty) (hsm.ProbeReply, error) {
 				reply.Mechanisms[t.SlotID] = append(reply.Mechanisms[t.SlotID], m.Mechanism)
 			}
 		}
+
 		return nil
 	})
+
 	return reply, failure("module", err)
 }
 
@@ -66,16 +71,19 @@ func (w *worker) creates(a hsm.TokenArgs) (hsm.CreatesReply, error) {
 			if err != nil {
 				return err
 			}
+
 			token, err := w.tokenInfo(t.slot)
 			if err != nil {
 				return err
 			}
+
 			var dkek []hsm.FoundKey
 			if card := w.lib.cardIn(t.slot); card != nil {
 				if dkek, err = card.wrappingKeys(); err != nil {
 					return err
 				}
 			}
+
 			sizes := map[uint]pkcs11.MechanismInfo{}
 			for _, one := range offeredKeys {
 				generator, _, _ := shapeOf(one.spec) // this fails for none of offeredKeys
@@ -83,6 +91,7 @@ func (w *worker) creates(a hsm.TokenArgs) (hsm.CreatesReply, error) {
 				if i < 0 || !w.deviceCreates(token, one.spec) {
 					continue
 				}
+
 				info, asked := sizes[generator]
 				if !asked {
 					if info, err = w.lib.GetMechanismInfo(t.slot, list[i:i+1]); err != nil {
@@ -90,15 +99,18 @@ func (w *worker) creates(a hsm.TokenArgs) (hsm.CreatesReply, error) {
 					}
 					sizes[generator] = info
 				}
+
 				if one.size != 0 && info.MaxKeySize != 0 && (one.size < info.MinKeySize || one.size > info.MaxKeySize) {
 					continue
 				}
-				one.spec.Extractable = dkek != nil || !w.profile.KeysStay && !(one.spec.Type == pubkey.Ed25519 && w.profile.NoEdwards)
+				one.spec.Extractable = dkek != nil || (!w.profile.KeysStay && !(one.spec.Type == pubkey.Ed25519 && w.profile.NoEdwards))
 				reply.Kinds = append(reply.Kinds, one.spec)
 			}
+
 			return nil
 		})
 	})
+
 	return reply, failure("token "+a.Serial, err)
 }
 

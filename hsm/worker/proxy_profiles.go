@@ -23,6 +23,7 @@ func (w *worker) workerFor(args any) *worker {
 	if !w.origin.showsOthers || fields.Kind() != reflect.Struct {
 		return w
 	}
+
 	if serial := fields.FieldByName("Serial"); serial.IsValid() {
 		label := ""
 		if known := fields.FieldByName("Label"); known.IsValid() {
@@ -30,6 +31,7 @@ func (w *worker) workerFor(args any) *worker {
 		}
 		return w.workerForToken(serial.String(), label)
 	}
+
 	if session := fields.FieldByName("Session"); session.IsValid() {
 		if tr, err := w.transferByID(session.Uint()); err == nil {
 			return w.workerForToken(tr.serial, "")
@@ -69,7 +71,8 @@ func (w *worker) withProfile(p hsm.Profile) *worker {
 		return w
 	}
 
-	forToken, library := *w, *w.lib
+	forToken := *w
+	library := *w.lib
 	forToken.lib = &library
 	library.identityOf = forToken.identityOf
 	library.noteWrite = forToken.noteWrite

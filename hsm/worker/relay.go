@@ -41,6 +41,7 @@ func (w *worker) relay(a hsm.ExportArgs) (reply hsm.ExportReply, err error) {
 			return err
 		})
 	})
+
 	return reply, err
 }
 
@@ -116,6 +117,7 @@ func (w *worker) unwrapForRelay(s pkcs11.SessionHandle, by packageKeyUnwrapper, 
 	wrong := func(err error) (pkcs11.ObjectHandle, error) {
 		return 0, &hsm.Error{Code: hsm.BadWrapped, Object: "package key", Detail: "it is not for this key, or was changed: " + err.Error()}
 	}
+
 	if by.soft != nil {
 		value, err := rsa.DecryptOAEP(sha256.New(), nil, by.soft, e.PackageKey, nil)
 		if err != nil {
@@ -124,15 +126,19 @@ func (w *worker) unwrapForRelay(s pkcs11.SessionHandle, by packageKeyUnwrapper, 
 		defer clear(value)
 		return w.knownKey(s, value, hsm.UseWrap, true)
 	}
-	how, kek := oaep(), by.handle
+
+	how := oaep()
+	kek := by.handle
 	if by.scheme != hsm.SchemeRSA {
 		derived, err := w.deriveKEK(s, by.handle, e.Ephemeral, e.Context, hsm.UseUnwrap)
 		if err != nil {
 			return 0, err
 		}
 		defer w.lib.DestroyObject(s, derived)
-		how, kek = mechanism(w.kwp(s), nil), derived
+		how = mechanism(w.kwp(s), nil)
+		kek = derived
 	}
+
 	key, err := w.unwrapAES(s, how, kek, e.PackageKey, sessionSecret(pkcs11.CKK_AES, hsm.UseWrap, attr(pkcs11.CKA_EXTRACTABLE, true)))
 	if err != nil {
 		return wrong(err)
@@ -148,10 +154,12 @@ func (w *worker) readPackageKey(s pkcs11.SessionHandle, key pkcs11.ObjectHandle)
 		return nil, err
 	}
 	defer w.lib.DestroyObject(s, kek)
+
 	blob, err := w.direct.wrapKey(s, w.kwp(s), kek, key, 64)
 	if err != nil {
 		return nil, err
 	}
+
 	readable, err := w.lib.UnwrapKey(s, mechanism(w.kwp(s), nil), kek, blob, attributes{
 		attr(pkcs11.CKA_CLASS, pkcs11.CKO_SECRET_KEY), attr(pkcs11.CKA_KEY_TYPE, pkcs11.CKK_AES),
 		attr(pkcs11.CKA_TOKEN, false), attr(pkcs11.CKA_SENSITIVE, false), attr(pkcs11.CKA_EXTRACTABLE, true),
@@ -160,6 +168,7 @@ func (w *worker) readPackageKey(s pkcs11.SessionHandle, key pkcs11.ObjectHandle)
 		return nil, err
 	}
 	defer w.lib.DestroyObject(s, readable)
+
 	values, err := w.direct.attributes(s, readable, []uint{pkcs11.CKA_VALUE})
 	if err == nil && len(values[pkcs11.CKA_VALUE]) != 32 {
 		err = &hsm.Error{Code: hsm.Unsupported, Detail: "the module does not show it"}
@@ -176,6 +185,7 @@ func (w *worker) bond(a hsm.BondArgs) (reply hsm.BytesReply, err error) {
 	if len(a.Context) != 32 {
 		return reply, &hsm.Error{Code: hsm.BadInput, Detail: "the context has 32 bytes"}
 	}
+
 	tr.mu.Lock()
 	defer tr.mu.Unlock()
 	err = w.withWriteLock(func() error {
@@ -187,5 +197,6 @@ func (w *worker) bond(a hsm.BondArgs) (reply hsm.BytesReply, err error) {
 		reply.Bytes, err = w.direct.wrapKey(tr.session, w.kwp(tr.session), tr.packageKey, context, 64)
 		return err
 	})
+
 	return reply, failure("package key", err)
 }

@@ -44,10 +44,12 @@ func (w *worker) receiverKey(s pkcs11.SessionHandle, transport []byte) (h pkcs11
 	if err != nil {
 		return 0, err
 	}
+
 	usage := usageOf(pkcs11.CKO_PUBLIC_KEY, hsm.UseWrap)
 	if w.profile.Terse {
 		numbers = attributes{attr(pkcs11.CKA_VALUE, numbers[0].Value)}
 	}
+
 	err = createTemporary(func(token bool) (err error) {
 		a := attributes{attr(pkcs11.CKA_CLASS, pkcs11.CKO_PUBLIC_KEY), attr(pkcs11.CKA_KEY_TYPE, kt), attr(pkcs11.CKA_TOKEN, token), temporaryLabel}
 		h, err = w.lib.CreateObject(s, slices.Concat(a, numbers, usage))
@@ -87,7 +89,8 @@ func (w *worker) openRSAPackageKey(tr *transfer, transport pkcs11.ObjectHandle, 
 	}
 	err := w.unwrapPackageKey(tr, oaep(), transport, packageKey)
 	if err != nil && w.mayUseOneStep(tr) {
-		tr.inOneStep, err = true, nil
+		tr.inOneStep = true
+		err = nil
 	}
 	return err
 }

@@ -45,10 +45,12 @@ func (w *worker) unwrapKnown(s pkcs11.SessionHandle, value []byte, a attributes)
 	}
 	defer w.lib.DestroyObject(s, public)
 	defer w.lib.DestroyObject(s, private)
+
 	o, err := w.readPublicKey(s, public)
 	if err != nil {
 		return 0, err
 	}
+
 	blob, err := softwareOAEP(publicOf(o), value)
 	if err != nil {
 		return 0, err

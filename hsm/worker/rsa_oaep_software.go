@@ -36,15 +36,18 @@ func (w *worker) unwrapAES(s pkcs11.SessionHandle, by []*pkcs11.Mechanism, kek p
 	if by[0].Mechanism != pkcs11.CKM_RSA_PKCS_OAEP || !w.padsInSoftware(s) {
 		return w.lib.UnwrapKey(s, by, kek, blob, a)
 	}
+
 	// The transport key itself may only unwrap, so a session copy of it decrypts.
 	decrypting, err := w.lib.CopyObject(s, kek, attributes{attr(pkcs11.CKA_TOKEN, false), attr(pkcs11.CKA_DECRYPT, true)})
 	if err != nil {
 		return 0, err
 	}
 	defer w.lib.DestroyObject(s, decrypting)
+
 	if err := w.lib.DecryptInit(s, mechanism(pkcs11.CKM_RSA_X_509, nil), decrypting); err != nil {
 		return 0, inCall("C_DecryptInit", err)
 	}
+
 	padded, err := w.lib.Decrypt(s, blob)
 	defer clear(padded)
 	value, ok := unpadOAEP(padded)
@@ -61,7 +64,8 @@ func unpadOAEP(padded []byte) (key []byte, ok bool) {
 	if zeros < 0 {
 		return nil, false
 	}
-	seed, block := padded[1:1+sha256.Size], padded[1+sha256.Size:]
+	seed := padded[1 : 1+sha256.Size]
+	block := padded[1+sha256.Size:]
 	unmask(seed, block)
 	unmask(block, seed)
 	label := sha256.Sum256(nil)

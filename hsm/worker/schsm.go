@@ -70,10 +70,12 @@ func (c *smartCard) unwrap(_ hsm.FoundKey, k hsm.Incoming, keep bool, prove func
 			return false, err
 		}
 	}
+
 	return false, c.do(func() error {
 		if err := c.checkDKEK(k.Blob); err != nil {
 			return err
 		}
+
 		if keep { // the card may have the key already: the module does not show one that was just imported
 			if p, found, err := c.placeOf(k.ID, k.Public); err != nil {
 				return err
@@ -81,6 +83,7 @@ func (c *smartCard) unwrap(_ hsm.FoundKey, k hsm.Incoming, keep bool, prove func
 				return prove(signerAt(p, k.Public))
 			}
 		}
+
 		return c.inFreePlace(k.Public, keep, func(p schsm.Place) error {
 			if err := p.Unwrap(k.Blob); err != nil {
 				return cardError(err, hsm.BadWrapped)
@@ -100,10 +103,12 @@ func (c *smartCard) inFreePlace(public []byte, keep bool, f func(schsm.Place) er
 	if err != nil {
 		return err
 	}
+
 	e := &journalEntry{Token: c.serial, Place: uint(p.Reference), Identity: public}
 	if err := c.journal.add(e); err != nil {
 		return err
 	}
+
 	var left error
 	if err = f(p); err != nil || !keep {
 		left = p.Clear()

@@ -33,17 +33,21 @@ func (w *worker) connectCard(t *openToken, info hsm.TokenInfo, serial string) {
 	if w.epoch == 0 || !hsm.ProfileOf(hsm.Info{Tokens: []hsm.TokenInfo{info}}).OnCard() {
 		return
 	}
+
 	module, _ := w.lib.GetInfo()
 	if hsm.ProfileOf(hsm.Info{Manufacturer: module.ManufacturerID, Tokens: []hsm.TokenInfo{info}}).Family != hsm.FamilySmartCardHSM {
 		return
 	}
+
 	slot, _ := w.lib.GetSlotInfo(t.slot) // after a failure the name is empty, and matches no reader
-	c, done := &smartCard{token: t, serial: serial, journal: w.lib.journal}, make(chan error, 1)
+	c := &smartCard{token: t, serial: serial, journal: w.lib.journal}
+	done := make(chan error, 1)
 	go func() {
 		var err error
 		c.Card, err = schsm.Open(strings.TrimSuffix(slot.SlotDescription, "..."), info.Number) // OpenSC shortens long names
 		done <- err
 	}()
+
 	err := errors.New("it stays locked")
 	select {
 	case err = <-done:

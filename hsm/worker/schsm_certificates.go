@@ -25,10 +25,12 @@ func (l *library) createCertificate(s pkcs11.SessionHandle, certificate creation
 	if err != nil {
 		return nil, err
 	}
+
 	made, err := l.create(s, certificate)
 	if c == nil || err != nil {
 		return made, err
 	}
+
 	return made, c.eachCertificate(id, func(_ schsm.Place, content []byte) error {
 		if !schsm.IsWhole(content) { // OpenSC 0.26 ignores a refused write
 			return &hsm.Error{Code: hsm.Device, Detail: "the card has not stored the certificate", Advice: "Check whether it is full"}

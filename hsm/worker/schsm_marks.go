@@ -32,7 +32,8 @@ func (c *smartCard) setExtractable(keys []hsm.Key) error {
 		marks, err2 := c.Read(marksFile)
 		for i, k := range keys {
 			stays := bytes.Contains(marks, markOf(k.Public)) || bytes.Contains(marks, markOf(k.ID))
-			keys[i].Extractable, keys[i].Sensitive = dkek != nil && !stays, true
+			keys[i].Extractable = dkek != nil && !stays
+			keys[i].Sensitive = true
 		}
 		return cmp.Or(err1, err2)
 	})
@@ -73,9 +74,11 @@ func (c *smartCard) generate(spec hsm.KeySpec, create func(hsm.KeySpec) (hsm.Key
 	if len(spec.ID) == 0 { // OpenSC would choose one
 		spec.ID = []byte(rand.Text())
 	}
+
 	err := c.eachCertificate(spec.ID, func(schsm.Place, []byte) error {
 		return &hsm.Error{Code: hsm.BadInput, Detail: "another key on the card has this ID"}
 	})
+
 	switch {
 	case err != nil:
 	case spec.Extractable:
@@ -86,6 +89,7 @@ func (c *smartCard) generate(spec hsm.KeySpec, create func(hsm.KeySpec) (hsm.Key
 	if err != nil {
 		return hsm.Key{}, err
 	}
+
 	k, err := create(spec)
 	if err != nil || len(k.Public) == 0 {
 		return k, err

@@ -96,6 +96,7 @@ func (t *selfTest) sendOwn(scheme string, spec hsm.KeySpec) (own plainKey, sendE
 		}
 		return err
 	})
+
 	return own, sendErr, backupErr
 }
 
@@ -170,6 +171,7 @@ func (t *selfTest) create(s pkcs11.SessionHandle, spec hsm.KeySpec, extractable 
 		}
 		return compareListed(found, hsm.Incoming{Key: hsm.Key{Label: spec.Label, Usage: spec.Usage, Extractable: extractable}})
 	})
+
 	return k, err
 }
 
@@ -253,6 +255,7 @@ func (w *worker) exportToPeer(tr *transfer, scheme string) (to peer, packageKey 
 	if to, err = newPeer(scheme); err != nil {
 		return to, nil, err
 	}
+
 	var ephemeral, wrapped []byte
 	err = w.withWriteLock(func() (err error) {
 		if ephemeral, err = w.createPackageKey(tr, scheme); err == nil {
@@ -279,10 +282,12 @@ func (t *selfTest) transport(scheme string) transportKey {
 	if known, tried := t.transports[scheme]; tried {
 		return known
 	}
+
 	spec := hsm.KeySpec{Type: pubkey.RSA, Bits: testBits, Usage: hsm.UseUnwrap}
 	if scheme == hsm.Scheme {
 		spec = hsm.KeySpec{Type: pubkey.EC, Curve: "P-521", Usage: hsm.UseDerive}
 	}
+
 	k, err := t.create(t.transportSession, spec, false)
 	public, parseErr := pubkey.Parse(k.Public)
 	if parseErr == nil && scheme == hsm.Scheme {
@@ -322,10 +327,12 @@ func (t *selfTest) receive(scheme string, plain plainKey, u hsm.Usage, companion
 		if to.err != nil {
 			return to.err
 		}
+
 		carried, err := hsm.Carry(to.public, plain.value, nil)
 		if err != nil {
 			return err
 		}
+
 		k := hsm.Incoming{Key: plain.Key, Head: carried.PackageKey, Blob: carried.Blob}
 		k.Usage = u
 		k.Extractable = true

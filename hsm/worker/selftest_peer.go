@@ -40,7 +40,8 @@ type peer struct {
 func newPeer(scheme string) (p peer, err error) {
 	if scheme == hsm.Scheme {
 		if p.ec, err = ecdh.P521().GenerateKey(rand.Reader); err == nil {
-			p.Transport, p.Context = p.ec.PublicKey().Bytes(), hsm.CheckContext()
+			p.Transport = p.ec.PublicKey().Bytes()
+			p.Context = hsm.CheckContext()
 		}
 	} else if p.rsa, err = peerRSA(); err == nil {
 		p.Transport, err = x509.MarshalPKIXPublicKey(p.rsa.Public())
@@ -62,6 +63,7 @@ func (p peer) unwrapPackageKey(ephemeral, wrapped []byte) ([]byte, error) {
 		}
 		return key, nil
 	}
+
 	shared, err := agreeInSoftware(p.ec, ephemeral)
 	if err != nil {
 		return nil, err
@@ -94,10 +96,12 @@ func (k *plainKey) identify() (err error) {
 		k.Check = mac.Sum(nil)
 		return nil
 	}
+
 	if k.Class == hsm.SecretKey {
 		k.Check, err = softwareCheck(k.value)
 		return err
 	}
+
 	key, err := x509.ParsePKCS8PrivateKey(k.value)
 	signer, is := key.(crypto.Signer)
 	if !is {
@@ -113,12 +117,15 @@ func softwareCheck(key []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	sub := make([]byte, aes.BlockSize)
 	block.Encrypt(sub, sub)
 	for range 2 {
-		high, low := binary.BigEndian.Uint64(sub), binary.BigEndian.Uint64(sub[8:])
+		high := binary.BigEndian.Uint64(sub)
+		low := binary.BigEndian.Uint64(sub[8:])
 		sub = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, high<<1|low>>63), low<<1^high>>63*0x87)
 	}
+
 	text := append([]byte(hsm.CheckText), 0x80)
 	text = append(text, make([]byte, -len(text)&(aes.BlockSize-1))...)
 	last := text[len(text)-aes.BlockSize:]
@@ -133,7 +140,8 @@ func softwareKey(spec hsm.KeySpec) (k plainKey, err error) {
 	var key crypto.Signer
 	switch spec.Type {
 	case hsm.AES, hsm.Generic:
-		k.Class, k.value = hsm.SecretKey, make([]byte, spec.Bits/8)
+		k.Class = hsm.SecretKey
+		k.value = make([]byte, spec.Bits/8)
 		rand.Read(k.value)
 	case pubkey.RSA:
 		key, err = peerRSA()

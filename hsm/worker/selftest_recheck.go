@@ -87,6 +87,7 @@ func (t *selfTest) receiveSessionKey(tr *transfer, scheme string) error {
 	if err != nil {
 		return err
 	}
+
 	k := hsm.Incoming{Key: plain.Key, Head: carried.PackageKey, Blob: carried.Blob}
 	k.Usage = hsm.UseSign
 	if err := t.w.openOwnPackageKey(tr, k); err != nil {

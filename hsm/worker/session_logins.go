@@ -45,6 +45,7 @@ func (sl *sessionLogins) lend(slot uint) (s pkcs11.SessionHandle, managed bool, 
 	case len(one.free) == 0:
 		return 0, true, pkcs11.Error(pkcs11.CKR_SESSION_COUNT)
 	}
+
 	s = one.free[0]
 	one.free = one.free[1:]
 	return s, true, nil
@@ -147,6 +148,7 @@ func (w *worker) loginUser(s pkcs11.SessionHandle, code []byte) error {
 	if w.epoch == 0 {
 		size = secondWorkerLoginCount
 	}
+
 	var sessions []pkcs11.SessionHandle
 	for range size {
 		one, err := w.lib.Ctx.OpenSession(slot, readWrite)
@@ -156,6 +158,7 @@ func (w *worker) loginUser(s pkcs11.SessionHandle, code []byte) error {
 		}
 		sessions = append(sessions, one)
 	}
+
 	if err := w.loginEach(slot, code, sessions...); err != nil {
 		w.lib.closeAll(sessions)
 		return err

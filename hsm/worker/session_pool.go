@@ -77,8 +77,11 @@ func (p *sessionPool) enter(reuse bool) (s pkcs11.SessionHandle, reused bool) {
 		<-turn
 		p.mu.Lock()
 	}
+
 	if last := len(p.idle) - 1; last >= 0 && reuse {
-		s, reused, p.idle = p.idle[last].handle, true, p.idle[:last]
+		s = p.idle[last].handle
+		reused = true
+		p.idle = p.idle[:last]
 	}
 	return s, reused
 }
@@ -117,7 +120,8 @@ func (p *sessionPool) put(s pkcs11.SessionHandle, works bool) bool {
 // remove takes the n oldest idle sessions out. The caller holds mu, and closes them.
 func (p *sessionPool) remove(n int) []idleSession {
 	removed := slices.Clone(p.idle[:n])
-	p.idle, p.open = slices.Delete(p.idle, 0, n), p.open-n
+	p.idle = slices.Delete(p.idle, 0, n)
+	p.open -= n
 	return removed
 }
 
@@ -141,8 +145,10 @@ func (p *sessionPool) reduce() (idle []idleSession, helps bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	recently := time.Since(p.refused) < refusalPause // many callers are refused at once, which counts as one refusal
-	if helps = recently || p.open+p.users > 0; p.open > 0 && !recently {
-		p.reducedLimit, p.refused = max(1, p.open*2/3), time.Now()
+	helps = recently || p.open+p.users > 0
+	if p.open > 0 && !recently {
+		p.reducedLimit = max(1, p.open*2/3)
+		p.refused = time.Now()
 	}
 	return p.remove(len(p.idle)), helps
 }
@@ -166,12 +172,14 @@ func (w *worker) borrow(t *openToken, reuse bool) (s pkcs11.SessionHandle, reuse
 			t.pool.leave()
 			return err
 		}
-		if t.pool.opened(); !w.loggedIn(s) {
+		t.pool.opened()
+		if !w.loggedIn(s) {
 			w.giveBack(t, s, false)
 			return loggedOut(w.lib.serialOf(t.slot))
 		}
 		return nil
 	})
+
 	return s, reused, err
 }
 
@@ -197,12 +205,14 @@ func (w *worker) retryOnSessionLimit(open func() error) error {
 		if err == nil || !returned(err, pkcs11.CKR_SESSION_COUNT) || try == refusalTries {
 			return err
 		}
+
 		again := false
 		for _, t := range w.openTokens() { // the device's limit may be for all its tokens together
 			idle, helps := t.pool.reduce()
 			w.closeIdle(idle)
 			again = again || helps
 		}
+
 		if !again {
 			return err
 		}

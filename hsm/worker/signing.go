@@ -33,15 +33,18 @@ func (w *worker) signBy(s pkcs11.SessionHandle, key pkcs11.ObjectHandle, m hsm.M
 	if len(data) == 0 {
 		return nil, &hsm.Error{Code: hsm.BadInput, Detail: "nothing to sign"}
 	}
+
 	ckm, err := signMechanism(m)
 	if err != nil {
 		return nil, err
 	}
+
 	if m.Hashes != 0 {
 		if ckm.Mechanism = uint(m.Number()); ckm.Mechanism == 0 {
 			return nil, &hsm.Error{Code: hsm.Unsupported, Detail: "hashing and signing with " + string(m.Mechanism)}
 		}
 	}
+
 	signature, begun, err := w.direct.sign(s, ckm, key, data)
 	if !begun || returned(err, lacksParameters...) {
 		err = unsupported(err)
@@ -95,5 +98,6 @@ func (w *worker) random(a hsm.RandomArgs) (hsm.BytesReply, error) {
 			return hsm.BytesReply{}, err
 		}
 	}
+
 	return hsm.BytesReply{Bytes: random}, nil
 }

@@ -61,7 +61,8 @@ func (f *tokenFolder) rescan(known int) {
 		return
 	}
 	unchanged := untouched(was.objects, f.objects)
-	f.compared, f.read = was.compared && unchanged, was.read && unchanged
+	f.compared = was.compared && unchanged
+	f.read = was.read && unchanged
 	f.searched = was.searched && unchanged && untouched(was.others, f.others) && len(f.objects)+len(f.others) == len(was.objects)+len(was.others)
 }
 
@@ -96,7 +97,10 @@ func (f *tokenFolder) noteSearch(n int) {
 func (f *tokenFolder) noteComparison() { f.compared = f.searched }
 
 // noteFullRead records that all objects are about to be read in full.
-func (f *tokenFolder) noteFullRead() { f.compared, f.read = f.searched, f.searched }
+func (f *tokenFolder) noteFullRead() {
+	f.compared = f.searched
+	f.read = f.searched
+}
 
 func (f *tokenFolder) forget() { *f = tokenFolder{path: f.path} }
 
@@ -106,6 +110,7 @@ func (f *tokenFolder) scanSettled(was map[string]stamp) error {
 	if err := f.scan(); err != nil {
 		return err
 	}
+
 	now := fileClock()
 	settled := f.stamp.same(stampOf(unix.AT_FDCWD, f.path, now))
 	for name, s := range f.objects {
@@ -113,6 +118,7 @@ func (f *tokenFolder) scanSettled(was map[string]stamp) error {
 			settled = s.same(stampOf(unix.AT_FDCWD, filepath.Join(f.path, name), now))
 		}
 	}
+
 	if settled {
 		return nil
 	}
@@ -125,18 +131,23 @@ func (f *tokenFolder) scan() error {
 		return err
 	}
 	defer dir.Close()
+
 	fd := int(dir.Fd())
 	if !isLocalFS(fd) {
 		return unix.EREMOTE
 	}
-	now, before := fileClock(), f.stamp
+
+	now := fileClock()
+	before := f.stamp
 	if f.stamp = stampOf(fd, ".", now); !f.stamp.same(before) {
 		if f.names, err = dir.Readdirnames(0); err != nil {
 			return err
 		}
 		f.names = slices.DeleteFunc(f.names, func(name string) bool { return strings.HasSuffix(name, ".lock") })
 	}
-	f.objects, f.others = make(map[string]stamp, len(f.names)), map[string]stamp{}
+
+	f.objects = make(map[string]stamp, len(f.names))
+	f.others = map[string]stamp{}
 	for _, name := range f.names {
 		if isObjectFile(name) {
 			f.objects[name] = stampOf(fd, name, now)
@@ -179,6 +190,7 @@ func stampOf(dir int, name string, now int64) stamp {
 		if unix.Fstatat(dir, name, &file, 0) != nil {
 			break
 		}
+
 		changed := file.Ctim.Nano()
 		if file.Ctim.Nsec == 0 && now-changed < int64(time.Second) { // some file systems count whole seconds
 			break
@@ -192,5 +204,6 @@ func stampOf(dir int, name string, now int64) stamp {
 		time.Sleep(time.Millisecond)
 		now = fileClock()
 	}
+
 	return stamp{}
 }

@@ -26,6 +26,7 @@ func (w *worker) checkTokenReadable(t *openToken) error {
 	if !w.profile.Overlooks || !t.infoFailed.Swap(false) {
 		return nil
 	}
+
 	for end := time.Now().Add(settleTime); ; time.Sleep(time.Millisecond) {
 		err := w.withReadLock(func() error {
 			_, err := w.lib.GetTokenInfo(t.slot)

@@ -27,7 +27,8 @@ func (s *fileSurplus) record(files, found int, now time.Time) {
 	case files != s.files || found != s.found || s.due.IsZero():
 		s.due = now.Add(settleTime)
 	}
-	s.files, s.found = files, found
+	s.files = files
+	s.found = found
 }
 
 // confirmed reports whether a listing that started at began has seen a surplus that lasted long enough. It reports each only once.
@@ -35,7 +36,8 @@ func (s *fileSurplus) confirmed(began time.Time) bool {
 	if s.due.IsZero() || began.Before(s.due) {
 		return false
 	}
-	s.due, s.reported = time.Time{}, s.files-s.found
+	s.due = time.Time{}
+	s.reported = s.files - s.found
 	return true
 }
 

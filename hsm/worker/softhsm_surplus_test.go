@@ -26,7 +26,8 @@ func TestSurplus(t *testing.T) {
 		{"still not", 0, 7, false},
 	} {
 		now = now.Add(settleTime)
-		if s.record(c.files, c.found, now); s.confirmed(now) != c.want {
+		s.record(c.files, c.found, now)
+		if s.confirmed(now) != c.want {
 			t.Errorf("%s: want %v", c.what, c.want)
 		}
 	}

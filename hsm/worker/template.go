@@ -76,7 +76,7 @@ func (c creation) templateVariants() []attributes {
 func (c creation) withShortNames() creation {
 	short := func(a attributes) attributes {
 		return slices.DeleteFunc(slices.Clone(a), func(a *pkcs11.Attribute) bool {
-			return a.Type == pkcs11.CKA_ID && len(a.Value) != 2 || a.Type == pkcs11.CKA_LABEL && len(a.Value) > 40
+			return (a.Type == pkcs11.CKA_ID && len(a.Value) != 2) || (a.Type == pkcs11.CKA_LABEL && len(a.Value) > 40)
 		})
 	}
 	do := c.do

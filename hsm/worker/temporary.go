@@ -70,19 +70,25 @@ func (l *library) rehearsalID(s pkcs11.SessionHandle) []byte {
 // nameIfTemporary decides whether a creation is temporary, and gives it the temporary ID and label unless it has them. The session
 // objects of a well-behaved module need neither.
 func (l *library) nameIfTemporary(s pkcs11.SessionHandle, c creation, journaled bool) creation {
-	c.template, c.public = l.visibleToLogin(c.template), l.visibleToLogin(c.public)
-	want, token := c.intent().Want, c.kind().token
+	c.template = l.visibleToLogin(c.template)
+	c.public = l.visibleToLogin(c.public)
+	want := c.intent().Want
+	token := c.kind().token
 	switch id := valueIn(want, pkcs11.CKA_ID); {
 	case !token && l.wellBehaved:
 		c.anyName = true
 	case !token, len(id) == 0 && string(valueIn(want, pkcs11.CKA_LABEL)) == hsm.Temporary:
 		names := attributes{attr(pkcs11.CKA_ID, l.temporaryID(journaled)), temporaryLabel}
-		c.temporary, c.anyName, c.template, c.public = true, true, with(c.template, names...), with(c.public, names...)
+		c.temporary = true
+		c.anyName = true
+		c.template = with(c.template, names...)
+		c.public = with(c.public, names...)
 	case isTemporaryID(id):
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		c.temporary = l.rehearsals[s]
 	}
+
 	return c
 }
 
@@ -96,10 +102,12 @@ func (l *library) recordCreated(s pkcs11.SessionHandle, c creation, made []creat
 		}
 		return
 	}
+
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for i, o := range made {
-		o.entry, o.addedByModule = e, i > 0 && c.call == callUnwrap
+		o.entry = e
+		o.addedByModule = i > 0 && c.call == callUnwrap
 		l.temporary[s] = append(l.temporary[s], o)
 	}
 }
@@ -124,11 +132,13 @@ func (l *library) remove(s pkcs11.SessionHandle, o createdObject) error {
 	if o.preexisting {
 		return nil
 	}
+
 	if o.names != nil {
 		if there, err := l.exists(s, o); !there {
 			return err
 		}
 	}
+
 	if err := l.destroyObject(s, o); err != nil || o.names == nil {
 		return inCall("C_DestroyObject", err)
 	}
@@ -161,14 +171,17 @@ func (l *library) DestroyObject(s pkcs11.SessionHandle, h pkcs11.ObjectHandle) e
 		}
 		return l.remove(s, createdObject{handle: h})
 	}
+
 	if err := l.remove(s, own[i]); err != nil {
 		return err
 	}
+
 	e := own[i].entry
 	own = slices.Delete(own, i, i+1)
 	l.mu.Lock()
 	l.temporary[s] = own
 	l.mu.Unlock()
+
 	if i < len(own) && own[i].addedByModule {
 		return l.DestroyObject(s, own[i].handle)
 	}
@@ -210,15 +223,18 @@ func (l *library) CloseSession(s pkcs11.SessionHandle) error {
 	if err := l.destroyTemporary(s); err != nil {
 		fmt.Fprintln(os.Stderr, leftBehind(err)) // the daemon logs it
 	}
+
 	for _, o := range l.temporaryIn(s) {
 		l.journal.end(o.entry, false)
 	}
+
 	l.testSessions.Delete(s)
 	l.mu.Lock()
 	delete(l.temporary, s)
 	delete(l.rehearsals, s)
 	delete(l.slots, s)
 	l.mu.Unlock()
+
 	if l.sessionLogins.takeBack(s) {
 		return nil
 	}

@@ -105,10 +105,12 @@ func (l *library) destroyObject(s pkcs11.SessionHandle, o createdObject) error {
 	if t.on && o.names == nil {
 		o.names, _ = l.namesOf(s, o.handle) // if this fails, the call is not repeated
 	}
+
 	err := l.Ctx.DestroyObject(s, o.handle)
 	if o.names == nil {
 		return err
 	}
+
 	return t.repeat(&t.destroy, err, func() error {
 		there, err := l.exists(s, o)
 		if !there {
@@ -136,6 +138,7 @@ func (l *library) createObject(s pkcs11.SessionHandle, a attributes) (pkcs11.Obj
 		h, err = l.Ctx.CreateObject(s, a)
 		return err
 	})
+
 	if mayExist {
 		return 0, refused
 	}

@@ -110,11 +110,13 @@ func (y yubiHSM) at(number uint, public []byte) (h pkcs11.ObjectHandle, same boo
 }
 
 func (y yubiHSM) unwrap(under hsm.FoundKey, k hsm.Incoming, keep bool, prove func(signer) error) (original bool, err error) {
-	l, number := y.w.lib, uint(binary.BigEndian.Uint16(k.Blob))
+	l := y.w.lib
+	number := uint(binary.BigEndian.Uint16(k.Blob))
 	there, same, err := y.at(number, k.Public)
 	if err != nil {
 		return false, err
 	}
+
 	var e *journalEntry // no entry if the number is taken: sweep must never remove the existing key
 	if there == 0 {
 		session, err := l.GetSessionInfo(y.s)
@@ -129,6 +131,7 @@ func (y yubiHSM) unwrap(under hsm.FoundKey, k hsm.Incoming, keep bool, prove fun
 			return false, err
 		}
 	}
+
 	h, err := l.Ctx.UnwrapKey(y.s, mechanism(yubicoCCMWrap, nil), pkcs11.ObjectHandle(under.Handle), k.Blob[2:], nil)
 	// The number is taken by this very key. The device had to decrypt the blob to find that out, so the existing key can give the
 	// proof.
@@ -142,11 +145,14 @@ func (y yubiHSM) unwrap(under hsm.FoundKey, k hsm.Incoming, keep bool, prove fun
 	if err = prove(y.signer(h)); err == nil && keep {
 		err = y.name(h, k.Key)
 	}
+
 	var left error
 	if err != nil || !keep {
 		left = explainCapabilities(l.remove(y.s, createdObject{handle: h}), loginNeeds+"delete-asymmetric-key")
 	}
-	if l.journal.end(e, left == nil); err != nil {
+
+	l.journal.end(e, left == nil)
+	if err != nil {
 		return false, notRemoved(err, left)
 	}
 	return false, left
@@ -197,7 +203,7 @@ func (y yubiHSM) sweep(e *journalEntry) error {
 		return err
 	}
 	names, err := y.w.lib.namesOf(y.s, h)
-	if err != nil || !e.Temporary && len(e.Intent.differences(names)) == 0 {
+	if err != nil || (!e.Temporary && len(e.Intent.differences(names)) == 0) {
 		return err
 	}
 	return y.w.lib.remove(y.s, createdObject{handle: h})

@@ -57,19 +57,23 @@ func includes(whole, part []string) bool {
 // A token that waits or was removed gets no keys, so its grants widen nothing. Where every token opens unattended, one more of that
 // kind adds only its node.
 func Widened(before, after []Grant) []Change {
-	had, tokens := make(map[holder][]int, len(before)), map[holder]bool{}
-	unattended, guarded := false, false
+	had := make(map[holder][]int, len(before))
+	tokens := map[holder]bool{}
+	unattended := false
+	guarded := false
 	for i, g := range before {
 		had[g.holder()] = append(had[g.holder()], i)
 		if !g.Waits {
-			unattended, guarded = unattended || g.Way == Unattended, guarded || g.HeldByPeople()
+			guarded = guarded || g.HeldByPeople()
+			unattended = unattended || g.Way == Unattended
 			tokens[holder{node: g.Node, token: g.Token}] = true
 		}
 	}
+
 	var changes []Change
 	for _, g := range after {
 		earlier := had[g.holder()]
-		if g.Waits || g.Removed || g.Way == Unattended && unattended && !guarded || slices.ContainsFunc(earlier, func(i int) bool { return before[i].covers(g) }) {
+		if g.Waits || g.Removed || (g.Way == Unattended && unattended && !guarded) || slices.ContainsFunc(earlier, func(i int) bool { return before[i].covers(g) }) {
 			continue
 		}
 		c := Change{Grant: g, NewToken: g.Token != "" && !tokens[holder{node: g.Node, token: g.Token}]}
@@ -78,5 +82,6 @@ func Widened(before, after []Grant) []Change {
 		}
 		changes = append(changes, c)
 	}
+
 	return changes
 }

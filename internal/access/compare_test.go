@@ -8,11 +8,15 @@ func TestWidened(t *testing.T) {
 	shared := func(together int, members ...string) Grant {
 		return Grant{Way: Custodians, Name: "1", Members: members, Together: together}
 	}
+
 	app := func(terms string, nodes ...string) Grant {
 		return Grant{Way: App, Name: "ca", Terms: terms, Members: nodes}
 	}
-	waiting, removed := code("1"), code("1")
-	waiting.Waits, removed.Removed = true, true
+
+	waiting := code("1")
+	removed := code("1")
+	waiting.Waits = true
+	removed.Removed = true
 	for name, c := range map[string]struct {
 		before []Grant
 		after  Grant

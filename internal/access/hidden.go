@@ -57,7 +57,8 @@ func (h Hidden) Redact(text string) string {
 
 func redactWord(text, word string) (done string) {
 	for at := indexWord(text, word); at >= 0; at = indexWord(text, word) {
-		done, text = done+text[:at]+Concealed, text[at+len(word):]
+		done = done + text[:at] + Concealed
+		text = text[at+len(word):]
 	}
 	return done + text
 }

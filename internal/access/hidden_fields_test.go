@@ -83,7 +83,8 @@ func parseTable(table string) (classOf map[string]string, faults []string) {
 	classOf = map[string]string{}
 	for line := range strings.Lines(table) {
 		line, _, _ = strings.Cut(line, "#")
-		words, class := strings.Fields(line), ""
+		words := strings.Fields(line)
+		class := ""
 		for _, word := range words[min(1, len(words)):] {
 			_, known := classes[class]
 			switch field := words[0] + " " + word; {
@@ -98,6 +99,7 @@ func parseTable(table string) (classOf map[string]string, faults []string) {
 			}
 		}
 	}
+
 	return classOf, faults
 }
 
@@ -111,6 +113,7 @@ func checkFields(table string, responses ...response) []string {
 				faults = append(faults, r.String()+": it has text outside a field: respond with a struct")
 				continue
 			}
+
 			delete(stale, x.name())
 			fault := checkText(x, classOf[x.name()], r.filtered)
 			if fault == "" && r.filtered && leaks(x, classOf[x.name()]) {
@@ -120,11 +123,13 @@ func checkFields(table string, responses ...response) []string {
 				}
 				fault = "it is shown in " + strings.Join(x.path, " > ") + ": filter it in a method Conceal on that path"
 			}
+
 			if fault != "" {
 				faults = append(faults, x.name()+": "+fault)
 			}
 		}
 	}
+
 	for field := range stale {
 		faults = append(faults, field+": no response needs this entry: remove it, or rename it with its field")
 	}
@@ -144,13 +149,15 @@ func checkText(x text, name string, filtered bool) string {
 	case name == "opaque" || name == "conceal":
 		return ""
 	}
+
 	class := classes[name]
 	for _, sample := range class.samples {
 		if out, shown := access.Filter(hidden, x.owner(sample).Interface()); shown == class.drops || contains(reflect.ValueOf(out), secret) {
 			return "the filter does not treat it as " + name + ": give it the name or the tag of that class"
 		}
 	}
-	if !survives(x.owner("open"), "open") || class.samples == nil && !survives(x.owner("zyxslot"), secret) {
+
+	if !survives(x.owner("open"), "open") || (class.samples == nil && !survives(x.owner("zyxslot"), secret)) {
 		return "the filter removes more than the class " + name + " says: change its class or its name"
 	}
 	return ""
@@ -193,6 +200,7 @@ func TestWrongClassesAreFound(t *testing.T) {
 	if faults := checkFields(table, r); len(faults) > 0 {
 		t.Fatal(faults)
 	}
+
 	for _, c := range []struct{ old, new, want string }{
 		{" Label", "", "Label: it has no class"},
 		{" ByName[key]", "", "ByName[key]: it has no class"},

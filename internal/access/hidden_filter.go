@@ -58,6 +58,7 @@ func (h Hidden) filter(v reflect.Value) (reflect.Value, outcome) {
 		}
 		return out[0], changed
 	}
+
 	switch v.Kind() {
 	case reflect.Struct:
 		return h.filterStruct(v, plan.fields)
@@ -66,6 +67,7 @@ func (h Hidden) filter(v reflect.Value) (reflect.Value, outcome) {
 	case reflect.Map:
 		return h.filterMap(v)
 	}
+
 	out, result := h.filter(v.Elem())
 	if result == changed && v.Kind() == reflect.Pointer {
 		p := reflect.New(v.Type().Elem())
@@ -76,7 +78,8 @@ func (h Hidden) filter(v reflect.Value) (reflect.Value, outcome) {
 }
 
 func (h Hidden) filterStruct(v reflect.Value, fields []reflect.StructField) (reflect.Value, outcome) {
-	out, result := v, unchanged
+	out := v
+	result := unchanged
 	for _, f := range fields {
 		value, what := h.filterField(f, v.FieldByIndex(f.Index))
 		if what == dropped {
@@ -84,12 +87,14 @@ func (h Hidden) filterStruct(v reflect.Value, fields []reflect.StructField) (ref
 		}
 		if what == changed {
 			if result == unchanged {
-				out, result = reflect.New(v.Type()).Elem(), changed
+				out = reflect.New(v.Type()).Elem()
+				result = changed
 				out.Set(v)
 			}
 			out.FieldByIndex(f.Index).Set(value)
 		}
 	}
+
 	return out, result
 }
 
@@ -102,7 +107,7 @@ func (h Hidden) filterField(f reflect.StructField, v reflect.Value) (reflect.Val
 			return reflect.ValueOf(slices.DeleteFunc(slices.Clone(labels), h.Slot)), changed
 		}
 	case f.Name == "Slot" || f.Name == "Object":
-		if f.Name == "Slot" && h.Slot(v.String()) || f.Name == "Object" && h.Objects[v.String()] {
+		if (f.Name == "Slot" && h.Slot(v.String())) || (f.Name == "Object" && h.Objects[v.String()]) {
 			return v, dropped
 		}
 	default:
@@ -110,6 +115,7 @@ func (h Hidden) filterField(f reflect.StructField, v reflect.Value) (reflect.Val
 			return reflect.ValueOf(text), changed
 		}
 	}
+
 	return v, unchanged
 }
 
@@ -122,11 +128,13 @@ func hasRule(f reflect.StructField) bool {
 }
 
 func (h Hidden) filterSlice(v reflect.Value) (reflect.Value, outcome) {
-	out, result := v, unchanged
+	out := v
+	result := unchanged
 	for i := range v.Len() {
 		item, what := h.filter(v.Index(i))
 		if what != unchanged && result == unchanged {
-			out, result = reflect.AppendSlice(reflect.MakeSlice(v.Type(), 0, v.Len()), v.Slice(0, i)), changed
+			out = reflect.AppendSlice(reflect.MakeSlice(v.Type(), 0, v.Len()), v.Slice(0, i))
+			result = changed
 		}
 		switch {
 		case what == changed:
@@ -135,11 +143,13 @@ func (h Hidden) filterSlice(v reflect.Value) (reflect.Value, outcome) {
 			out = reflect.Append(out, v.Index(i))
 		}
 	}
+
 	return out, result
 }
 
 func (h Hidden) filterMap(v reflect.Value) (reflect.Value, outcome) {
-	out, result := reflect.MakeMap(v.Type()), unchanged
+	out := reflect.MakeMap(v.Type())
+	result := unchanged
 	for key, old := range v.Seq2() {
 		switch item, what := h.filter(old); what {
 		case unchanged:
@@ -151,6 +161,7 @@ func (h Hidden) filterMap(v reflect.Value) (reflect.Value, outcome) {
 			result = changed
 		}
 	}
+
 	return out, result
 }
 
@@ -180,17 +191,21 @@ func newPlan(t reflect.Type, within []reflect.Type) *plan {
 	if slices.Contains(within, t) {
 		return &plan{matters: true}
 	}
-	p, within := &plan{matters: t.Kind() == reflect.Interface}, append(within, t)
+
+	p := &plan{matters: t.Kind() == reflect.Interface}
+	within = append(within, t)
 	switch t.Kind() {
 	case reflect.Pointer, reflect.Slice, reflect.Map:
 		p.matters = newPlan(t.Elem(), within).matters
 	case reflect.Struct:
 		for _, f := range exportedFields(t, nil) {
 			if hasRule(f) || newPlan(f.Type, within).matters {
-				p.matters, p.fields = true, append(p.fields, f)
+				p.matters = true
+				p.fields = append(p.fields, f)
 			}
 		}
 	}
+
 	return p
 }
 

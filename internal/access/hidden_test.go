@@ -17,6 +17,7 @@ func TestRedact(t *testing.T) {
 			t.Errorf("%q becomes %q, want %q", text, got, want)
 		}
 	}
+
 	if h.NamesSlot("a new ca key") || !h.NamesSlot("a key of slot ca") {
 		t.Error("NamesSlot does not tell a label from a word")
 	}
@@ -45,6 +46,7 @@ func TestFilter(t *testing.T) {
 		list := []item{{Slot: "a"}, {Slot: "ca"}, {Slot: "b", Error: "ca is closed"}}
 		return answer{base{[]string{"a", "ca"}}, list, map[string]*item{"1": &list[0], "2": &list[1]}, list[:2], []own{{"ca"}, {"a"}}, &answer{List: list[1:2]}}
 	}
+
 	want := answer{base{[]string{"a"}}, []item{{Slot: "a"}, {Slot: "b", Error: "(isolated) is closed"}}, map[string]*item{"1": {Slot: "a"}},
 		[]item{{Slot: "a"}}, []own{{"a"}}, &answer{List: []item{}}}
 	v := whole()
@@ -54,6 +56,7 @@ func TestFilter(t *testing.T) {
 	if !reflect.DeepEqual(v, whole()) {
 		t.Errorf("the original has changed: %+v", v)
 	}
+
 	for _, hidden := range []any{item{Slot: "ca"}, struct{ Header *item }{&item{Slot: "ca"}}, struct{ Object string }{"app/x"}} {
 		if got, shown := Filter(h, hidden); shown || got != nil {
 			t.Errorf("%+v is shown as %+v", hidden, got)

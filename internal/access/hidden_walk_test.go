@@ -29,6 +29,7 @@ func textsOf(t reflect.Type, within ...reflect.Type) (list []text) {
 	if t == reflect.TypeFor[time.Time]() || slices.Contains(within, t) {
 		return nil
 	}
+
 	inside := func(inner reflect.Type, put func(v, item reflect.Value)) []text {
 		texts := textsOf(inner, append(within, t)...)
 		for i, x := range texts {
@@ -42,13 +43,14 @@ func textsOf(t reflect.Type, within ...reflect.Type) (list []text) {
 		}
 		return texts
 	}
+
 	switch kind := t.Kind(); {
 	case strings.HasPrefix(t.String(), "fsm.List["):
 		items, _ := t.MethodByName("Items")
 		return inside(items.Type.Out(0), setList)
-	case kind == reflect.Interface || marshals(t) && !strings.HasPrefix(t.String(), "api.Either["): // that one sends one of its fields
+	case kind == reflect.Interface || (marshals(t) && !strings.HasPrefix(t.String(), "api.Either[")): // that one sends one of its fields
 		return []text{{}}
-	case kind == reflect.String || kind == reflect.Slice && t.Elem().Kind() == reflect.Uint8:
+	case kind == reflect.String || (kind == reflect.Slice && t.Elem().Kind() == reflect.Uint8):
 		return []text{{plant: func(s string) reflect.Value { return reflect.ValueOf(s).Convert(t) }}}
 	case kind == reflect.Pointer:
 		return inside(t.Elem(), func(v, item reflect.Value) { v.Set(reflect.New(t.Elem())); v.Elem().Set(item) })
@@ -80,6 +82,7 @@ func textsOf(t reflect.Type, within ...reflect.Type) (list []text) {
 			}
 		}
 	}
+
 	return list
 }
 
@@ -117,5 +120,6 @@ func contains(v reflect.Value, word string) (found bool) {
 			found = found || contains(key, word) || contains(item, word)
 		}
 	}
+
 	return found
 }

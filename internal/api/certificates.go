@@ -88,16 +88,19 @@ func (q CertificateOrder) Merged() issuing.Order {
 		if given == nil {
 			return
 		}
-		if *field = *given; *given == "" {
+		*field = *given
+		if *given == "" {
 			o.Remove = append(o.Remove, name)
 		}
 	}
+
 	take("organization", q.Organization, &o.Organization)
 	take("organizational_unit", q.Unit, &o.Unit)
 	take("locality", q.Locality, &o.Locality)
 	take("state", q.State, &o.State)
 	take("country", q.Country, &o.Country)
-	if o.Hosts = q.Hosts; q.Hosts != nil && len(q.Hosts) == 0 {
+	o.Hosts = q.Hosts
+	if q.Hosts != nil && len(q.Hosts) == 0 {
 		o.Remove = append(o.Remove, "alternative_names")
 	}
 	return o

@@ -17,6 +17,7 @@ func TestCertificateOrder(t *testing.T) {
 		}
 		return q.Merged()
 	}
+
 	full := issuing.Order{IssuerKey: "root", Wanted: issuing.Wanted{
 		Name: "CN", Organization: "O", Unit: "OU", Locality: "L", State: "ST", Country: "DE", Hosts: []string{"example.com"},
 	}}

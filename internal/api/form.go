@@ -24,6 +24,7 @@ func (f BackupForm) writeForm(w *multipart.Writer) error {
 	if err == nil {
 		_, err = part.Write(f.Code)
 	}
+
 	for _, slot := range f.Slots {
 		err = errors.Join(err, w.WriteField("slot", slot))
 	}
@@ -36,6 +37,7 @@ func (f BackupForm) writeForm(w *multipart.Writer) error {
 	if part, err = w.CreateFormFile("file", "backup.tar"); err != nil {
 		return err
 	}
+
 	if _, err := io.Copy(part, f.File); err != nil {
 		return err
 	}

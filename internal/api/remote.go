@@ -31,6 +31,7 @@ func NewRemoteClient(r Remote) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	transport := &http.Transport{
 		Proxy:               http.ProxyFromEnvironment,
 		DialContext:         (&net.Dialer{Timeout: connectTimeout}).DialContext,
@@ -53,6 +54,7 @@ func parseOrigin(text string) (string, error) {
 	if text = strings.TrimSpace(text); !strings.Contains(text, "://") {
 		text = "https://" + text
 	}
+
 	u, err := url.Parse(text)
 	switch {
 	case authn.Redact(text) != text: // it must not be sent to DNS
@@ -66,6 +68,7 @@ func parseOrigin(text string) (string, error) {
 	case strings.TrimSuffix(strings.TrimRight(u.Path, "/"), Prefix) != "" || u.RawQuery != "":
 		return "", fmt.Errorf("the node's URL must not name a page: use https://%s", u.Host)
 	}
+
 	return "https://" + u.Host, nil
 }
 
@@ -83,6 +86,7 @@ func explainRemote(origin string, err error) error {
 	if errors.Is(err, http.ErrSchemeMismatch) {
 		return fmt.Errorf("%s does not speak HTTPS: check that this is the port of WebConf", origin)
 	}
+
 	if op, ok := errors.AsType[*net.OpError](err); ok && (op.Op == "dial" || op.Op == "proxyconnect") {
 		return fmt.Errorf("%s cannot be reached: %w. Check the URL, and that the node is running and not sealed", origin, err)
 	}

@@ -31,7 +31,8 @@ func (c *Client) Reviewing(r Reviewer) *Client {
 // unless it returns an error.
 func (c *Client) Accepting(id string, ask func(*Error) error) *Client {
 	other := *c
-	other.loss, other.askLoss = id, ask
+	other.loss = id
+	other.askLoss = ask
 	return &other
 }
 
@@ -40,9 +41,11 @@ func (c *Client) callReviewed(ctx context.Context, o *Operation, q, a any) error
 	if c.reviewer == nil {
 		return c.callAsking(ctx, o, q, a)
 	}
+
 	loss, err := c.reviewer(o, func(alsoOn []string) (r review.Review, err error) {
 		dry := *c
-		dry.base, dry.alsoOn = c.base+DryRunPrefix, alsoOn
+		dry.base = c.base + DryRunPrefix
+		dry.alsoOn = alsoOn
 		err = dry.call(ctx, o, q, &r)
 		return r, err
 	})

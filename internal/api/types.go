@@ -83,8 +83,10 @@ func (e Either[X, Y]) MarshalJSON() ([]byte, error) {
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (e *Either[X, Y]) UnmarshalJSON(b []byte) error {
-	e.First, e.Second = new(X), new(Y)
-	first, second := json.Unmarshal(b, e.First), json.Unmarshal(b, e.Second)
+	e.First = new(X)
+	e.Second = new(Y)
+	first := json.Unmarshal(b, e.First)
+	second := json.Unmarshal(b, e.Second)
 	if first != nil && second != nil {
 		return errors.Join(first, second)
 	}

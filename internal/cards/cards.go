@@ -51,26 +51,32 @@ func (c *Cards) Inserted(ctx context.Context, actor fsm.Actor, asked *card.Asked
 	if err != nil {
 		return nil, acts.Refusing(err)
 	}
-	s, list := c.h.State(), make([]Inserted, len(cards))
+
+	s := c.h.State()
+	list := make([]Inserted, len(cards))
 	for i, k := range cards {
 		in := Inserted{Card: k}
 		if in.Known, in.Refusal = keyOf(s, k, asked); asked == nil { // needs no key
 			in.ID = cardworker.ID(k)
 			in.Refusal = c.mayChangePIN(s, actor, in)
 		} else if in.Refusal == nil {
-			in.ID, in.Refusal = in.Known.Point, c.mayUse(s, actor, in.Known, asked)
+			in.Refusal = c.mayUse(s, actor, in.Known, asked)
+			in.ID = in.Known.Point
 		}
+
 		if key, found := k.Key(in.Known.Point); found && asked != nil {
 			if err := k.CheckFor(key, *asked); err != nil && in.Refusal == nil {
 				in.Refusal = acts.Refusing(err)
 			}
 			in.Touch = key.Touch
 		}
+
 		if k.State != "" {
 			in.Refusal = acts.Refuse("%s", k.State)
 		}
 		list[i] = in
 	}
+
 	return list, nil
 }
 
@@ -84,12 +90,14 @@ func keyOf(s *cluster.State, k reader.Card, asked *card.Asked) (custody.Card, er
 			known = append(known, c) // it opens an older backup
 		}
 	}
+
 	if i := slices.IndexFunc(known, func(c custody.Card) bool { return asked != nil && asked.Names(c.Point) }); i >= 0 {
 		return known[i], nil
 	}
 	if len(known) > 0 {
 		return known[0], nil
 	}
+
 	key, err := k.ForBackups()
 	switch {
 	case err == nil:
@@ -100,6 +108,7 @@ func keyOf(s *cluster.State, k reader.Card, asked *card.Asked) (custody.Card, er
 	default:
 		key = k.Keys[0] // any of them identifies the card
 	}
+
 	return custody.KnownCard(s, key.Point), nil
 }
 
@@ -108,6 +117,7 @@ func (c *Cards) mayUse(s *cluster.State, actor fsm.Actor, k custody.Card, asked 
 	may := func(p cluster.Permission) bool {
 		return fsm.Authorize(s, actor, c.h.Name(), p, fsm.AnySlot) == nil
 	}
+
 	officer := may(fsm.MayManageBackups)
 	switch {
 	case asked != nil && !asked.Accepts(k.Point):
@@ -126,6 +136,7 @@ func (c *Cards) mayUse(s *cluster.State, actor fsm.Actor, k custody.Card, asked 
 	case k.Known():
 		return acts.Refuse("it is not your card: only a security officer can change its PIN here")
 	}
+
 	if !officer && !may(fsm.MayActivate) {
 		return acts.Refuse("only officers and crypto users can use the reader of a node for a card that is not theirs yet")
 	}
@@ -161,13 +172,17 @@ func (c *Cards) do(ctx context.Context, act acts.Act, id []byte, asked *card.Ask
 	if err != nil {
 		return err
 	}
+
 	i := slices.IndexFunc(cards, func(in Inserted) bool { return slices.Equal(in.ID, id) || slices.Equal(in.Known.Point, id) })
 	if i < 0 || len(id) == 0 {
 		return acts.Refuse("no PIN was tried: the card is no longer in a reader of node %s", c.h.Name())
 	}
+
 	in := cards[i]
 	name := cmp.Or(in.Known.Check, in.Number())
-	act.Permission, act.Object = fsm.MayKeepAccount, "card/"+name
+	act.Permission = fsm.MayKeepAccount
+
+	act.Object = "card/" + name
 	act.Detail = in.Known.Owner() + ", in a reader of node " + c.h.Name() + act.Detail
 	err = c.h.Acts.DoLocally(ctx, act, func() error {
 		if in.Refusal != nil {
@@ -179,6 +194,7 @@ func (c *Cards) do(ctx context.Context, act acts.Act, id []byte, asked *card.Ask
 		}
 		return acts.Refusing(err)
 	})
+
 	if _, ofCard := errors.AsType[*reader.Error](err); ofCard {
 		return acts.Refusing(err)
 	}

@@ -31,6 +31,7 @@ func checkNoToken(s *cluster.State, k reader.Card) error {
 			}
 		}
 	}
+
 	for _, n := range s.Nodes {
 		if cardworker.IsToken(k, n.Serial) || k.Label == identity.AdminLabel {
 			return ErrAdminToken

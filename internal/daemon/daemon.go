@@ -50,14 +50,17 @@ func Run(ctx context.Context, opts Options) error {
 	hangup := make(chan os.Signal, 1)
 	signal.Notify(hangup, syscall.SIGHUP) // a signal during startup is handled afterwards
 	defer signal.Stop(hangup)
+
 	cfg, err := config.Read(opts.ConfigPath)
 	if err != nil {
 		return err
 	}
+
 	level, err := cfg.Level()
 	if err != nil {
 		return err
 	}
+
 	d := &daemon{path: opts.ConfigPath, version: opts.Version, cfg: cfg}
 	d.level.Set(level)
 	recent := new(support.Log)
@@ -69,8 +72,10 @@ func Run(ctx context.Context, opts Options) error {
 	if err := proc.ProtectMemory(); err != nil {
 		return err
 	}
+
 	worker, _ := hsm.WorkerProgram() // opens it before an upgrade can replace it; each module logs the error
 	d.log.Info("HSM modules run in child processes", "program", worker)
+
 	// The node opens its store, its modules and, if it is a member, its part in the cluster.
 	nc := cfg.Node(d.version)
 	nc.Log = d.log
@@ -85,14 +90,17 @@ func Run(ctx context.Context, opts Options) error {
 		return err
 	}
 	defer d.node.Close()
+
 	d.webCert = webcert.NewStore(d.node.Name(), d.node.WebURL(), d.log)
 	if d.web, err = webconf.New(webconf.Config{Node: d.node, Log: d.log, Reloader: d, RecentLog: recent, Certificate: d.webCert}); err != nil {
 		return err
 	}
+
 	d.configure()
 	defer d.startNotifications(ctx)()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+
 	go d.webCert.Watch(ctx)
 	go proc.PaceGC(ctx)
 	return d.listen(ctx, hangup)

@@ -32,23 +32,28 @@ func checkPorts(cfg config.File) error {
 
 // listen serves until ctx ends or a listener fails.
 func (d *daemon) listen(ctx context.Context, hangup <-chan os.Signal) error {
-	cfg, failed := d.cfg, make(chan error, 2)
+	cfg := d.cfg
+	failed := make(chan error, 2)
+
 	// The Unix socket comes first: a new node is made a member through it.
 	socket, err := unixsock.Listen(cfg.Socket)
 	if err != nil {
 		return err
 	}
 	defer socket.Close()
+
 	d.metrics = &metricsServer{web: d.web, log: d.log}
 	if err := d.metrics.set(cfg.Metrics); err != nil {
 		return err
 	}
 	defer d.metrics.set(nil)
+
 	api := &http.Server{Handler: d.web.API(), ConnContext: webconf.ConnContext, ReadHeaderTimeout: 10 * time.Second,
 		ErrorLog: slog.NewLogLogger(d.log.Handler(), slog.LevelWarn)}
 	api.RegisterOnShutdown(d.web.EndStreams)
 	go func() { failed <- api.Serve(socket) }()
 	defer shutDown(api)
+
 	d.log.Info("keyferry is running", "node", d.node.Name(), "version", d.node.Version(), "socket", cfg.Socket)
 	unsealed := d.node.Unsealed()
 	select {
@@ -56,6 +61,7 @@ func (d *daemon) listen(ctx context.Context, hangup <-chan os.Signal) error {
 	default:
 		d.notifyReady()
 	}
+
 	for {
 		select {
 		case <-unsealed: // WebConf needs a certificate, and a sealed node has none

@@ -29,18 +29,22 @@ type metricsServer struct {
 func (m *metricsServer) set(cfg *config.Metrics) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	before, was := m.cfg, m.running != nil
+	before := m.cfg
+	was := m.running != nil
 	if was && cfg != nil && *cfg == before {
 		return nil
 	}
+
 	if was { // first, because the port may stay the same
 		m.running.listener.Close()
 		m.running.server.Close()
 		m.running = nil
 	}
+
 	if cfg == nil {
 		return nil
 	}
+
 	err := m.start(*cfg)
 	if err != nil && was {
 		return errors.Join(err, m.start(before))
@@ -53,7 +57,8 @@ func (m *metricsServer) start(cfg config.Metrics) error {
 	if err != nil {
 		return err
 	}
-	m.cfg, m.running = cfg, c
+	m.cfg = cfg
+	m.running = c
 	go func() {
 		if err := c.serve(); !errors.Is(err, http.ErrServerClosed) && !errors.Is(err, net.ErrClosed) {
 			m.log.Error("metrics are no longer served", "error", err)
@@ -87,13 +92,15 @@ func requireMetricsToken(c config.Metrics, next http.Handler, log *slog.Logger) 
 			if err != nil {
 				log.Warn("metrics are not available", "error", err)
 			}
-			want, got := sha256.Sum256([]byte("Bearer "+token)), sha256.Sum256([]byte(r.Header.Get("Authorization")))
+			want := sha256.Sum256([]byte("Bearer " + token))
+			got := sha256.Sum256([]byte(r.Header.Get("Authorization")))
 			if err != nil || subtle.ConstantTimeCompare(want[:], got[:]) != 1 {
 				w.Header().Set("WWW-Authenticate", "Bearer")
 				http.Error(w, "wrong or missing token; see token_file in the configuration of this node", http.StatusUnauthorized)
 				return
 			}
 		}
+
 		next.ServeHTTP(w, r)
 	})
 }

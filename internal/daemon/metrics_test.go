@@ -30,9 +30,11 @@ func TestMetricsToken(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		r, w := httptest.NewRequest(http.MethodGet, "/metrics", nil), httptest.NewRecorder()
+		r := httptest.NewRequest(http.MethodGet, "/metrics", nil)
+		w := httptest.NewRecorder()
 		r.Header.Set("Authorization", step.shown)
-		if h.ServeHTTP(w, r); w.Code != step.status {
+		h.ServeHTTP(w, r)
+		if w.Code != step.status {
 			t.Errorf("%+v: %d", step, w.Code)
 		}
 	}

@@ -25,6 +25,7 @@ func (d *daemon) Reload(ctx context.Context, actor fsm.Actor) (node.Reloaded, er
 	defer d.reloading.Unlock()
 	d.systemd.reloading()
 	defer d.notifyReadyLocked()
+
 	r := node.Reloaded{Time: time.Now(), Applied: []string{}, Restart: []string{}}
 	if err := d.reload(ctx, actor, &r); err != nil {
 		r = node.Reloaded{Time: r.Time, Restart: d.node.LastReload().Restart, Error: err.Error()}
@@ -32,11 +33,13 @@ func (d *daemon) Reload(ctx context.Context, actor fsm.Actor) (node.Reloaded, er
 		d.log.Error("the configuration was not reloaded, and nothing has changed", "error", err)
 		return r, acts.Refuse("nothing was changed: %w", err)
 	}
+
 	d.node.SetLastReload(r)
 	d.log.Info("the configuration was reloaded", "applied", strings.Join(r.Applied, ", "))
 	if len(r.Restart) > 0 {
 		d.log.Warn("some settings are not applied until the daemon restarts", "settings", strings.Join(r.Restart, ", "))
 	}
+
 	for _, text := range r.Unusable {
 		d.log.Error("a setting cannot be used", "error", text)
 	}
@@ -50,13 +53,16 @@ func (d *daemon) reload(ctx context.Context, actor fsm.Actor, r *node.Reloaded) 
 	} else if err != nil {
 		return err
 	}
+
 	if _, err := d.node.Member(); !errors.Is(err, node.ErrNotMember) && file.DataDir == d.cfg.DataDir { // also a sealed member
 		if err := memberfile.CheckName(file.DataDir, d.cfg.Name, file.Name); err != nil {
 			return err
 		}
 	}
+
 	next, changes := d.cfg.Reloaded(file)
-	r.Applied, r.Restart = append(r.Applied, changes.Applied...), append(r.Restart, changes.Restart...)
+	r.Applied = append(r.Applied, changes.Applied...)
+	r.Restart = append(r.Restart, changes.Restart...)
 	var commits []func()
 	for _, p := range d.parts() {
 		commit, err := p.prepare(next)
@@ -70,6 +76,7 @@ func (d *daemon) reload(ctx context.Context, actor fsm.Actor, r *node.Reloaded) 
 			commits = append(commits, commit)
 		}
 	}
+
 	return d.node.ChangeSettings(ctx, actor, changes.Applied, func() error {
 		if err := d.metrics.set(next.Metrics); err != nil { // first, because only listening shows whether a port is free
 			return err
@@ -138,6 +145,7 @@ func checkDestination(t backups.Target) error {
 	if t.Directory == "" {
 		return t.CheckFiles()
 	}
+
 	result := make(chan error, 1)
 	go func() { result <- unix.Access(t.Directory+"/.", unix.R_OK|unix.W_OK|unix.X_OK) }()
 	select {
@@ -173,7 +181,8 @@ func (d *daemon) prepareRecipients(cfg config.File) (func(), error) {
 	if err != nil {
 		return nil, err
 	}
-	if err = cfg.CheckRecipientFiles(); len(recipients) > fsm.MaxRecipients {
+	err = cfg.CheckRecipientFiles()
+	if len(recipients) > fsm.MaxRecipients {
 		err = fmt.Errorf("there are %d [[notify]] sections, and a cluster serves %d at most", len(recipients), fsm.MaxRecipients)
 	}
 	return func() { d.node.Reporter().SetRecipients(recipients) }, err

@@ -82,6 +82,7 @@ func (op Op[Request, Reply]) Handle(m *Mux, f func(context.Context, Caller, Requ
 	if m.handlers == nil {
 		m.handlers = map[string]handler{}
 	}
+
 	m.handlers[op.Name] = func(ctx context.Context, c Caller, body []byte, out *bytes.Buffer) error {
 		var request Request
 		if err := decoding.Unmarshal(body, &request); err != nil {
@@ -109,6 +110,7 @@ func (m *Mux) Serve(ctx context.Context, conn net.Conn, certificate []byte) erro
 		if err != nil {
 			return err
 		}
+
 		caller.Proof = h.Proof
 		if handle, ok := m.handlers[h.Op]; ok {
 			err = handle(ctx, caller, body, &out)
@@ -120,6 +122,7 @@ func (m *Mux) Serve(ctx context.Context, conn net.Conn, certificate []byte) erro
 				return err
 			}
 		}
+
 		conn.SetWriteDeadline(time.Now().Add(IdleTimeout))
 		_, err = conn.Write(out.Bytes())
 		wipe(&in)
@@ -161,6 +164,7 @@ func encodeFrame[T any](b *bytes.Buffer, h head, body *T, limit int) error {
 	if err := encoding.MarshalToBuffer(body, b); err != nil {
 		return err
 	}
+
 	size := b.Len() - len(length)
 	if size > limit {
 		return tooLargeError(size, limit)

@@ -34,6 +34,7 @@ func Dial(ctx context.Context, n Node, certificate *tls.Certificate) (*Conn, err
 	if err != nil {
 		return nil, err
 	}
+
 	host, _, _ := net.SplitHostPort(n.Address)
 	c := tls.Client(rawsock.Wrap(tcp), &tls.Config{
 		ServerName:           host, // for proxies that route by it
@@ -43,6 +44,7 @@ func Dial(ctx context.Context, n Node, certificate *tls.Certificate) (*Conn, err
 		InsecureSkipVerify:   true, // the identity key is compared instead of a host name
 		VerifyConnection:     n.verify,
 	})
+
 	if err := c.HandshakeContext(ctx); err != nil {
 		tcp.Close()
 		if strings.Contains(err.Error(), "no application protocol") { // crypto/tls has no type for it
@@ -61,7 +63,9 @@ func (n Node) verify(cs tls.ConnectionState) error {
 	if len(cs.PeerCertificates) < 2 {
 		return ErrOtherNode
 	}
-	leaf, identity := cs.PeerCertificates[0], cs.PeerCertificates[1]
+
+	leaf := cs.PeerCertificates[0]
+	identity := cs.PeerCertificates[1]
 	key := sha256.Sum256(identity.RawSubjectPublicKeyInfo)
 	if !slices.Contains(n.Keys, hex.EncodeToString(key[:])) || leaf.CheckSignatureFrom(identity) != nil {
 		return ErrOtherNode

@@ -72,6 +72,7 @@ func (r Secret) Check() error {
 	if r.Decrypt {
 		size -= r.Tag
 	}
+
 	switch gcm := r.Scheme == AESGCM; {
 	case gcm && (len(r.IV) < 8 || len(r.IV) > 128):
 		return Errorf(Invalid, "the IV of AES-GCM has %d bytes: the program must supply 8 to 128, usually 12", len(r.IV))
@@ -90,6 +91,7 @@ func (r Secret) Check() error {
 	case size < 0 || size > MaxSecret:
 		return Errorf(Invalid, "the data has %d bytes: it must have 0 to %d, besides a tag", size, MaxSecret)
 	}
+
 	return nil
 }
 

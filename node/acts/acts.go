@@ -115,7 +115,8 @@ func (a Act) Begin(id string) *fsm.BeginAct {
 		begin.Keys = fsm.ListOf(a.Key)
 	}
 	if begin.Detail != a.Detail {
-		begin.Digest, begin.Whole = fmt.Sprintf("%x", sha256.Sum256([]byte(a.Detail))), text.Sanitize(a.Detail, maxDetail)
+		begin.Digest = fmt.Sprintf("%x", sha256.Sum256([]byte(a.Detail)))
+		begin.Whole = text.Sanitize(a.Detail, maxDetail)
 		begin.Unabridged = a.Unabridged
 	}
 	return begin
@@ -134,7 +135,8 @@ func (a *Recorder) Do(ctx context.Context, act Act, f func() error) error {
 
 // needsApproval reports whether an act needs approval, under its own policy or because of its effects.
 func (a *Recorder) needsApproval(act Act) bool {
-	s, begin := a.h.State(), act.Begin("")
+	s := a.h.State()
+	begin := act.Begin("")
 	s.Spare(begin)
 	return s.NeedsApproval(begin, act.Actor, a.h.Name(), time.Now())
 }
@@ -154,9 +156,11 @@ func (a *Recorder) Run(ctx context.Context, actor fsm.Actor, begin *fsm.BeginAct
 	if err := a.h.Member(); err != nil {
 		return err
 	}
+
 	id := a.begin()
 	begin.ID = id
 	a.h.State().Spare(begin)
+
 	// After fsm.Behind the act is recorded, and this node sees that a moment later.
 	if _, err := a.h.Cluster.Apply(ctx, begin, actor); err != nil && !errors.Is(err, fsm.Behind) {
 		if errors.Is(err, fsm.Uncertain) { // only the record is uncertain
@@ -168,6 +172,7 @@ func (a *Recorder) Run(ctx context.Context, actor fsm.Actor, begin *fsm.BeginAct
 		a.ended(id, Outcome{}, err) // the first record may be in the log anyway
 		return err
 	}
+
 	err := a.checkCurrent(begin)
 	if err == nil {
 		err = f()
@@ -245,6 +250,7 @@ func (a *Recorder) DoLocally(ctx context.Context, act Act, f func() error) error
 	if err := fsm.Authorize(a.h.State(), act.Actor, a.h.Name(), act.Permission, act.slot()); err != nil {
 		return err
 	}
+
 	if err := a.h.State().CheckUses(act.Begin(""), act.Actor); err != nil {
 		return err
 	}
@@ -254,16 +260,19 @@ func (a *Recorder) DoLocally(ctx context.Context, act Act, f func() error) error
 	if err := a.h.State().Review(ctx, act.Begin(""), act.Actor); err != nil {
 		return err
 	}
+
 	began := time.Now().UTC().Format(time.RFC3339)
 	id := a.begin()
 	begin := &fsm.BeginAct{ID: id, Act: act.Name, Object: act.Object, Permission: act.Permission, Slot: act.slot(), Kinds: fsm.ListOf(act.Kinds...),
 		Detail: Line("begun at " + began + " without a quorum; " + act.Detail), Scope: act.Scope}
 	a.h.State().Spare(&begin.Scope)
+
 	if err := a.enqueue(outboxRecord{Begin: begin, Actor: act.Actor}); err != nil {
 		err = fmt.Errorf("nothing was done, because it could not be recorded: %w", err)
 		a.ended(id, Outcome{}, err)
 		return err
 	}
+
 	err := f()
 	a.enqueue(outboxRecord{End: a.ended(id, Outcome{Detail: act.Outcome}, err), Actor: act.Actor})
 	return err

@@ -35,10 +35,11 @@ func TestActsAreRecordedAsTheyWere(t *testing.T) {
 		_, err := h.Cluster.Apply(t.Context(), &fsm.PutAccount{Name: "carl", Roles: []cluster.RoleGrant{{Role: fsm.CryptoUser}}, Disabled: disabled}, nodetest.Console)
 		return err
 	}
+
 	carl := acts.Act{Actor: fsm.Actor{Kind: fsm.ByAccount, Name: "carl"}, Permission: fsm.MayActivate, Name: "slot.activate", Object: "slot/demo"}
 	recorded := func(id, alert string, began, ended fsm.Entry) {
 		t.Helper()
-		if began.ActID == "" || began.ActID != ended.ActID || id != "" && began.ActID != id || began.Actor != carl.Actor || ended.Actor != carl.Actor ||
+		if began.ActID == "" || began.ActID != ended.ActID || (id != "" && began.ActID != id) || began.Actor != carl.Actor || ended.Actor != carl.Actor ||
 			began.Result != fsm.Started || ended.Result != fsm.Done || began.Alert != alert || ended.Alert != "" {
 			t.Errorf("recorded as\n%+v\n%+v", began, ended)
 		}
@@ -46,6 +47,7 @@ func TestActsAreRecordedAsTheyWere(t *testing.T) {
 			t.Errorf("left: acts %v, approvals %v", h.State().Acts, h.State().Approvals)
 		}
 	}
+
 	offline := func(a acts.Act, id string) {
 		t.Helper()
 		if err := h.Acts.Offline(a, &fsm.EndAct{ID: id, Result: fsm.Done}); err != nil {
@@ -56,6 +58,7 @@ func TestActsAreRecordedAsTheyWere(t *testing.T) {
 			return last.ActID == id && last.Result != fsm.Started
 		})
 	}
+
 	last := func() (began, ended fsm.Entry) {
 		trail := h.State().Audit
 		return trail[len(trail)-2], trail[len(trail)-1]
@@ -110,6 +113,7 @@ func TestInterruptedActs(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	begin("cut-off")
 	begin("done")
 	again := acts.NewHost(*h).Acts
@@ -127,13 +131,16 @@ func TestInterruptedActs(t *testing.T) {
 	}); err != nil {
 		t.Fatal(err)
 	}
+
 	if ran == "" {
 		t.Error("an act that is under way was ended")
 	}
+
 	results := map[string]string{}
 	for _, e := range h.State().Audit {
 		results[e.Object] = e.Result
 	}
+
 	if results["slot/cut-off"] != fsm.Failed || results["slot/done"] != fsm.Done || results["slot/now"] != fsm.Done {
 		t.Errorf("the trail says: %v", results)
 	}
@@ -143,10 +150,14 @@ func TestClaimsOnSlowNode(t *testing.T) {
 	t.Parallel()
 	h := nodetest.Host(t)
 	slow := *h
+
 	slow.Cluster = nodetest.Late(h.Cluster)
 	claims := keyforms.NameClaims("web", nil)
 	for _, act := range []acts.Act{{Claims: claims}, {Reserves: claims}} {
-		act.Actor, act.Permission, act.Name, act.Object = nodetest.Console, fsm.MayManageKeys, "key.create", "slot/demo"
+		act.Actor = nodetest.Console
+		act.Permission = fsm.MayManageKeys
+		act.Name = "key.create"
+		act.Object = "slot/demo"
 		err := acts.NewHost(slow).Acts.Do(t.Context(), act, func() error { return errors.New("it has run") })
 		if !errors.Is(err, fsm.Changed) || !acts.IsRefusal(err) || len(h.State().Acts) != 0 {
 			t.Errorf("error %v; still open: %v", err, h.State().Acts)

@@ -12,30 +12,40 @@ import (
 func (j Job) Conceal(h access.Hidden) (Job, bool) {
 	report, shown := access.Filter(h, j.Report)
 	openings := access.Shown(h, j.Openings)
-	if h.Objects[j.Object] || !shown || len(openings) == 0 && len(j.Openings) > 0 {
+	if h.Objects[j.Object] || !shown || (len(openings) == 0 && len(j.Openings) > 0) {
 		return j, false
 	}
 	if len(openings) < len(j.Openings) {
-		j.Done, j.Total = len(openings), len(openings)
+		j.Done = len(openings)
+		j.Total = len(openings)
 	}
-	j.Report, j.Openings = report, openings
+
+	j.Report = report
+	j.Openings = openings
 	j.Log = access.Shown(h, slices.DeleteFunc(slices.Clone(j.Log), func(l JobLine) bool { return h.NamesSlot(l.Text) }))
-	if j.Error = h.Redact(j.Error); j.Kind == "drill" { // its progress counts and names the keys of all slots
-		j.Log, j.Done, j.Total = []JobLine{}, 0, 0
+	j.Error = h.Redact(j.Error)
+	if j.Kind == "drill" { // its progress counts and names the keys of all slots
+		j.Log = []JobLine{}
+		j.Done = 0
+		j.Total = 0
 		if j.Error != "" {
 			j.Error = "the drill has failed; a security officer or an auditor can see why"
 		}
 	}
+
 	return j, true
 }
 
 // Conceal hides a problem with something hidden.
 func (f Finding) Conceal(h access.Hidden) (Finding, bool) {
-	if h.Subject(f.Subject) || f.Subject == "" && h.NamesSlot(f.Text) {
+	if h.Subject(f.Subject) || (f.Subject == "" && h.NamesSlot(f.Text)) {
 		return f, false
 	}
-	if f.Text, f.Remedy = h.Redact(f.Text), h.Redact(f.Remedy); h.Mentions(f.Path) {
-		f.Path, f.Action = "", ""
+	f.Text = h.Redact(f.Text)
+	f.Remedy = h.Redact(f.Remedy)
+	if h.Mentions(f.Path) {
+		f.Path = ""
+		f.Action = ""
 	}
 	return f, true
 }

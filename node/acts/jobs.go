@@ -115,30 +115,40 @@ func (j *Jobs) StartImport(slot, id string, actor fsm.Actor, f func(context.Cont
 }
 
 func (j *Jobs) start(job *Job, f func(context.Context, *Progress) error) *Job {
-	job.ID, job.State, job.Began, job.done = fsm.NewID(), JobRunning, time.Now().UTC(), make(chan struct{})
+	job.ID = fsm.NewID()
+	job.State = JobRunning
+	job.Began = time.Now().UTC()
+	job.done = make(chan struct{})
 	j.mu.Lock()
 	j.running[job.ID] = job
 	j.mu.Unlock()
+
 	task := j.h.Work.Begin(job.Kind + " of " + job.Object)
 	j.tasks.Go(func() {
 		defer task.End()
 		err := f(j.ctx, &Progress{j, job})
 		j.mu.Lock()
-		job.State, job.Ended, job.err = JobDone, time.Now().UTC(), err
+		job.State = JobDone
+		job.Ended = time.Now().UTC()
+		job.err = err
 		if err != nil {
-			job.State, job.Error = JobFailed, err.Error()
+			job.State = JobFailed
+			job.Error = err.Error()
 		}
+
 		ended := *job
 		j.mu.Unlock()
 		if err := j.h.Store.Put(store.Jobs, ended.Began.Format("20060102150405.000000000")+ended.ID, ended); err != nil {
 			j.h.Log.Error("a job cannot be stored", "error", err)
 		}
+
 		j.prune()
 		close(job.done)
 		j.mu.Lock()
 		delete(j.running, job.ID)
 		j.mu.Unlock()
 	})
+
 	return job
 }
 
@@ -171,7 +181,8 @@ func (p *Progress) Say(format string, args ...any) {
 func (p *Progress) At(done, total int) {
 	p.jobs.mu.Lock()
 	defer p.jobs.mu.Unlock()
-	p.job.Done, p.job.Total = done, total
+	p.job.Done = done
+	p.job.Total = total
 }
 
 // Result names the package that the job made or imported.
@@ -210,6 +221,7 @@ func (j *Jobs) List() ([]Job, error) {
 		running = append(running, *job)
 	}
 	j.mu.Unlock()
+
 	list, err := store.All[Job](j.h.Store, store.Jobs)
 	for _, job := range running {
 		if !slices.ContainsFunc(list, func(stored Job) bool { return stored.ID == job.ID }) {

@@ -67,6 +67,7 @@ func (a *Recorder) Flush(ctx context.Context) {
 				a.h.Log.Warn("audit entries wait for the cluster", "error", err)
 			}
 		}
+
 		select {
 		case <-changed:
 		case <-time.After(2 * time.Second):
@@ -81,6 +82,7 @@ func (a *Recorder) flushOnce(ctx context.Context) error {
 	if err := a.flushOutbox(ctx); err != nil {
 		return err
 	}
+
 	for id, act := range a.h.State().Acts {
 		end, runs := a.endRecord(id)
 		if act.Node != a.h.Name() || runs {
@@ -94,6 +96,7 @@ func (a *Recorder) flushOnce(ctx context.Context) error {
 			return err
 		}
 	}
+
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, id := range over {
@@ -138,11 +141,13 @@ func (a *Recorder) flushOutbox(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	for _, key := range keys {
 		w, err := store.Get[outboxRecord](a.h.Store, store.Outbox, key)
 		if err != nil {
 			return err
 		}
+
 		_, err = a.h.Cluster.Apply(ctx, w.command(), a.h.Self())
 		switch {
 		case err == nil, errors.Is(err, fsm.Conflict), errors.Is(err, fsm.NotFound):
@@ -152,9 +157,11 @@ func (a *Recorder) flushOutbox(ctx context.Context) error {
 		default:
 			return err
 		}
+
 		if err := a.h.Store.Drop(store.Outbox, key); err != nil {
 			return err
 		}
 	}
+
 	return nil
 }

@@ -58,9 +58,11 @@ func (o *OverdueList) Tried(what, name string, err error) {
 		delete(o.list, key)
 		return
 	}
+
 	if o.list == nil {
 		o.list = map[overdueKey]Overdue{}
 	}
+
 	now := Overdue{What: what, Name: name, Since: time.Now().UTC(), Why: Line(err.Error()), Cause: causeOf(what, err)}
 	if was, is := o.list[key]; is {
 		now.Since = was.Since

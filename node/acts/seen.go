@@ -136,6 +136,7 @@ func (c Clock) String() string {
 	if c.Ahead < 0 {
 		word = "behind"
 	}
+
 	d := c.Ahead.Abs()
 	switch {
 	case !c.Known:
@@ -147,6 +148,7 @@ func (c Clock) String() string {
 	case d >= 72*time.Hour:
 		return fmt.Sprintf("%.0f days %s", d.Hours()/24, word)
 	}
+
 	return fmt.Sprintf("%s %s", d.Round(time.Second), word)
 }
 

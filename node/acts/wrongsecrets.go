@@ -54,20 +54,24 @@ func (l *wrongSecrets) admit(w WrongSecret, summarize func(last WrongSecret, cou
 	if l.by[who] == nil {
 		l.by[who] = new(guesses)
 	}
+
 	g := l.by[who]
 	if now := time.Now(); !now.Before(g.entries.Until) {
 		g.entries = guess.Rule{Burst: wrongSecretEntries, Interval: wrongSecretPeriod}.Next(g.entries, now)
 		return true
 	}
+
 	if g.omitted, g.last = g.omitted+1, w; g.omitted == 1 {
 		time.AfterFunc(wrongSecretPeriod, func() {
 			l.mu.Lock()
-			last, count := g.last, g.omitted
+			last := g.last
+			count := g.omitted
 			g.omitted = 0
 			l.mu.Unlock()
 			summarize(last, count)
 		})
 	}
+
 	return false
 }
 

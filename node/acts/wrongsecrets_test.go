@@ -11,16 +11,19 @@ import (
 func TestWrongSecretsAreLimited(t *testing.T) {
 	testenv.Bubble(t, func(t *testing.T) {
 		var limit wrongSecrets
-		summaries, entries := make(chan int, 2), 0
+		summaries := make(chan int, 2)
+		entries := 0
 		summarize := func(_ WrongSecret, count int) { summaries <- count }
 		for range 1000 {
 			if limit.admit(WrongSecret{Act: fsm.NoteWrongEnrollment}, summarize) {
 				entries++
 			}
 		}
+
 		if !limit.admit(WrongSecret{Act: fsm.NoteWrongToOpen}, summarize) {
 			t.Error("wrong enrollment codes hide a wrong recovery code")
 		}
+
 		time.Sleep(3 * wrongSecretPeriod)
 		if count := <-summaries; entries != wrongSecretEntries || entries+count != 1000 || len(summaries) > 0 {
 			t.Errorf("%d entries, then a count of %d and %d more", entries, count, len(summaries))

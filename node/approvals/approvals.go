@@ -77,7 +77,8 @@ func (v View) IsVoid(account string) bool { return slices.Contains(v.Void, accou
 
 // List returns the stored requests that the actor may see, the newest first.
 func (a *Approvals) List(actor fsm.Actor) []View {
-	view, now := a.h.StateFor(actor), time.Now()
+	view := a.h.StateFor(actor)
+	now := time.Now()
 	list := []View{}
 	for _, approval := range view.Whole().Approvals {
 		if s, shown := stateFor(view, approval, actor, now); shown {
@@ -98,10 +99,12 @@ func (a *Approvals) Get(actor fsm.Actor, id string) (View, error) {
 	if !ok {
 		return View{}, &fsm.Error{Code: fsm.NotFound, Message: "there is no request for approval \"" + acts.Line(id) + "\""}
 	}
+
 	v := detailedView(s, approval, actor, a.h.Name(), time.Now())
 	if act, ok := approval.Asks().(*fsm.BeginAct); ok {
 		v.Detail = cmp.Or(act.Whole, v.Detail)
 	}
+
 	v.Notes = append(approverNotes(s, approval), privilegeNotes(approval)...)
 	if v.State == fsm.ApprovalWaiting {
 		v.Notes = append(v.Notes, consequences(s, approval)...)
@@ -109,9 +112,11 @@ func (a *Approvals) Get(actor fsm.Actor, id string) (View, error) {
 			v.Notes = append(v.Notes, "You are on the node that this removes. After the last approval it refuses you, so check the result on another node.")
 		}
 	}
+
 	switch g, grants := clientGrant(s, approval); {
 	case grants && v.State == fsm.ApprovalWaiting && !v.Outdated:
-		if v.Notes = append(v.Notes, clientNotes(s, g)...); len(g.KeyNames) > 0 {
+		v.Notes = append(v.Notes, clientNotes(s, g)...)
+		if len(g.KeyNames) > 0 {
 			v.Keys = grantedKeys(s, g)
 		} else {
 			v.Reaches = grantedKeys(s, g)
@@ -119,6 +124,7 @@ func (a *Approvals) Get(actor fsm.Actor, id string) (View, error) {
 	case len(v.Keys) == 0 && !aboutClient(approval):
 		v.Reaches = affectedKeys(s, approval)
 	}
+
 	return v, nil
 }
 
@@ -127,9 +133,11 @@ func (a *Approvals) Get(actor fsm.Actor, id string) (View, error) {
 func detailedView(s *cluster.State, a fsm.Approval, actor fsm.Actor, node string, now time.Time) View {
 	v := viewApproval(s.Whole(), a, actor, node, now)
 	v.Approved = v.Ready()
-	v.Keys, v.From = requestedKeys(s, a), a.From.Items()
+	v.Keys = requestedKeys(s, a)
+	v.From = a.From.Items()
 	if v.State == fsm.ApprovalWaiting {
-		v.Requires, v.Access = requirements(s, a), new(explain.Request(s, a))
+		v.Requires = requirements(s, a)
+		v.Access = new(explain.Request(s, a))
 		v.From = slices.Compact(slices.Sorted(slices.Values(append(s.OriginsOf(a), v.From...))))
 		if v.Needs == 0 && len(v.Access.Sections) == 0 { // "nobody" would also be the answer for what is no longer possible
 			v.Access = nil
@@ -149,17 +157,21 @@ func viewApproval(s *cluster.State, a fsm.Approval, actor fsm.Actor, node string
 	if v.Votes == nil {
 		v.Votes = []cluster.Vote{}
 	}
+
 	for _, vote := range a.Votes {
 		if v.State == fsm.ApprovalWaiting && !s.Counts(a, vote) {
 			v.Void = append(v.Void, vote.Account)
 		}
 	}
+
 	v.Voted = actor.Kind == fsm.ByAccount && !v.IsVoid(actor.Name) &&
 		slices.ContainsFunc(a.Votes, func(vote cluster.Vote) bool { return vote.Account == actor.Name })
 	v.Has, v.Needs = s.Votes(a)
 	if v.State == fsm.ApprovalWaiting {
-		v.Outdated, v.MayReject = v.Needs > 0 && s.Outdated(a), s.MayDecide(a, actor) == nil
-		v.MayDecide, v.Stalled = v.MayReject && !v.Outdated, v.stalled()
+		v.Outdated = v.Needs > 0 && s.Outdated(a)
+		v.MayReject = s.MayDecide(a, actor) == nil
+		v.Stalled = v.stalled()
+		v.MayDecide = v.MayReject && !v.Outdated
 	}
 	return v
 }
@@ -172,7 +184,7 @@ func WaitFor(s *cluster.State, actor fsm.Actor, now time.Time) int {
 			continue
 		}
 		_, shown := s.Approvals[id]
-		if v := viewApproval(s.Whole(), a, actor, "", now); v.MayDecide && !v.Voted && !v.Ready() || shown && v.Mine && v.Ready() {
+		if v := viewApproval(s.Whole(), a, actor, "", now); (v.MayDecide && !v.Voted && !v.Ready()) || (shown && v.Mine && v.Ready()) {
 			n++
 		}
 	}
@@ -184,10 +196,12 @@ func commandJSON(a fsm.Approval) string {
 	if len(a.Data) == 0 {
 		return ""
 	}
+
 	var fields map[string]json.RawMessage
 	if err := json.Unmarshal(a.Data, &fields); err != nil {
 		return ""
 	}
+
 	if hash := fields["hash"]; bytes.HasPrefix(hash, []byte(`"$argon2`)) {
 		fields["hash"] = json.RawMessage(`"of a password, not shown"`)
 	} else if _, token := a.Asks().(*fsm.CreateAPIToken); token {
@@ -195,6 +209,7 @@ func commandJSON(a fsm.Approval) string {
 	} else if _, carried := a.Asks().(*fsm.CarrySeat); carried {
 		return "" // passphrases could be guessed from its custodian keys
 	}
+
 	b, err := json.MarshalIndent(fields, "", "  ")
 	if err != nil {
 		return ""

@@ -23,10 +23,13 @@ func TestChangedDestinationIsShown(t *testing.T) {
 	s := &cluster.State{Destinations: map[string]fsm.Destination{"vault": old}}
 	for want, change := range map[string]func(*fsm.Destination){
 		"host key changes from earlier to " + fingerprint: func(d *fsm.Destination) { d.HostKey = hostKey },
-		"host key is " + fingerprint:                      func(d *fsm.Destination) { d.Name, d.HostKey = "new", hostKey },
-		"region changes from (not set) to eu-west-1":      func(d *fsm.Destination) { d.Region = "eu-west-1" },
-		"CA certificates":                                 func(d *fsm.Destination) { d.Issuers = "other" },
-		"another key":                                     func(d *fsm.Destination) { d.Secret = "2" },
+		"host key is " + fingerprint: func(d *fsm.Destination) {
+			d.Name = "new"
+			d.HostKey = hostKey
+		},
+		"region changes from (not set) to eu-west-1": func(d *fsm.Destination) { d.Region = "eu-west-1" },
+		"CA certificates": func(d *fsm.Destination) { d.Issuers = "other" },
+		"another key":     func(d *fsm.Destination) { d.Secret = "2" },
 	} {
 		cmd := &fsm.SetDestination{Destination: old}
 		change(&cmd.Destination)

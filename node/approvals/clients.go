@@ -47,6 +47,7 @@ func clientNotes(s *cluster.State, g access.Grant) (notes []string) {
 	if len(g.KeyNames) == 0 {
 		return append(notes, "The client also gets each later key of the slot with the purpose \""+strings.Join(g.Uses, `" or "`)+"\".")
 	}
+
 	known := coverage.KeyNames(s.Keys[g.Slot])
 	var followed []string
 	for _, name := range slices.Sorted(slices.Values(g.KeyNames)) {
@@ -54,6 +55,7 @@ func clientNotes(s *cluster.State, g access.Grant) (notes []string) {
 			followed = append(followed, strconv.Quote(name))
 		}
 	}
+
 	if len(followed) > 0 {
 		notes = append(notes, fmt.Sprintf("The grant follows the label or ID %s: the client also gets a new key with that name. "+
 			"Giving the name to an existing key in Keyferry needs another approval.", strings.Join(followed, " or ")))

@@ -39,6 +39,7 @@ func requestedKeys(s *cluster.State, a fsm.Approval) (list []Key) {
 		}
 		return list
 	}
+
 	for _, fp := range a.Keys() {
 		kept := s.Escrow.Keys[fp]
 		slot := cmp.Or(a.Slot, kept.Slot, s.Escrow.Masters[fp].Slot)
@@ -65,6 +66,7 @@ func affectedKeys(s *cluster.State, a fsm.Approval) []Key {
 		}
 		return list
 	}
+
 	var list []Key
 	for _, slot := range slots {
 		for _, k := range coverage.KeyNames(s.Keys[slot]) {
@@ -101,6 +103,7 @@ func approverNotes(s *cluster.State, a fsm.Approval) []string {
 			}
 		}
 	}
+
 	return notes
 }
 
@@ -114,6 +117,7 @@ func loginNotes(a fsm.Account) []string {
 		}
 		notes = append(notes, fmt.Sprintf("%s chose a password for %s %s, %s.", g.By, a.Name, onDay(g.Time), state))
 	}
+
 	for _, c := range a.Certificates {
 		switch {
 		case c.By == "":
@@ -123,6 +127,7 @@ func loginNotes(a fsm.Account) []string {
 				c.By, c.Name, a.Name, a.Name))
 		}
 	}
+
 	return notes
 }
 

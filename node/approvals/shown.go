@@ -16,7 +16,7 @@ func stateFor(s *cluster.State, a fsm.Approval, actor fsm.Actor, now time.Time) 
 		return s, true
 	}
 	voted := slices.ContainsFunc(a.Votes, func(v cluster.Vote) bool { return v.Account == actor.Name })
-	return s.Whole(), a.Slot == "" && voted && actor.Token == "" || a.StateAt(now) == fsm.ApprovalWaiting && s.Whole().MayDecide(a, actor) == nil
+	return s.Whole(), (a.Slot == "" && voted && actor.Token == "") || (a.StateAt(now) == fsm.ApprovalWaiting && s.Whole().MayDecide(a, actor) == nil)
 }
 
 // requirements returns what a request has to satisfy, without the labels of the slots that the view s hides.

@@ -24,18 +24,22 @@ func (a *Approvals) SignOptions(actor fsm.Actor, id string) (string, error) {
 	if err := a.passkeys.Offered(); err != nil {
 		return "", err
 	}
+
 	options := protocol.PublicKeyCredentialRequestOptions{
 		Challenge: s.VoteChallenge(approval), RelyingPartyID: a.passkeys.Domain(),
 		Timeout: int(people.LoginTime.Milliseconds()), UserVerification: protocol.VerificationRequired,
 	}
+
 	for _, p := range s.Accounts[actor.Name].Passkeys {
 		if p.Signs() {
 			options.AllowedCredentials = append(options.AllowedCredentials, protocol.CredentialDescriptor{Type: protocol.PublicKeyCredentialType, CredentialID: p.ID})
 		}
 	}
+
 	if len(options.AllowedCredentials) == 0 {
 		return "", acts.Refuse("approvals must be signed with a passkey, and your account has none that can: add one under \"Your account\"")
 	}
+
 	b, err := json.Marshal(options)
 	if err != nil {
 		return "", fmt.Errorf("passkey: %w", err)

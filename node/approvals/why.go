@@ -19,14 +19,17 @@ func (v View) Progress() (all Progress) {
 	if len(v.Requires) == 0 {
 		return Progress{v.Has, v.Needs}
 	}
+
 	type count struct{ needs, missing int }
 	byRole := map[string]count{}
 	for _, r := range v.Requires {
 		c := byRole[r.Role+r.Slot] // each slot has its own officers
 		byRole[r.Role+r.Slot] = count{max(c.needs, r.Needs), max(c.missing, r.Needs-r.Has)}
 	}
+
 	for _, c := range byRole {
-		all.Has, all.Needs = all.Has+c.needs-c.missing, all.Needs+c.needs
+		all.Has = all.Has + c.needs - c.missing
+		all.Needs += c.needs
 	}
 	return all
 }
@@ -66,6 +69,7 @@ func consequences(s *cluster.State, a fsm.Approval) (notes []string) {
 		}
 		slices.Sort(notes)
 	}
+
 	return slices.DeleteFunc(slices.Compact(notes), func(note string) bool { return note == "" })
 }
 
@@ -75,6 +79,7 @@ func privilegeNotes(a fsm.Approval) []string {
 	if begin, _ := a.Asks().(*fsm.BeginAct); begin != nil && begin.Revokes.Entry.Serial != "" {
 		act = "certificate.revoke"
 	}
+
 	switch act {
 	case "slot.forget":
 		return []string{"The removed tokens keep their keys, but are no longer listed. " +
@@ -98,5 +103,6 @@ func privilegeNotes(a fsm.Approval) []string {
 	case "invite.add":
 		return []string{"Root on the new node has the rights of both kinds of officer on its command line."}
 	}
+
 	return nil
 }

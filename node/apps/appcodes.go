@@ -38,9 +38,11 @@ func (a *Apps) Files(app fsm.App) []CodeFile {
 	if app.Delivery.Kind != fsm.DeliverFile || !app.On(a.h.Name()) {
 		return nil
 	}
+
 	a.delivery.mu.Lock()
 	problems := maps.Clone(a.delivery.problems)
 	a.delivery.mu.Unlock()
+
 	var list []CodeFile
 	for _, label := range app.Slots {
 		f := CodeFile{Slot: label, Path: a.codes.Path(app.Name, label), URI: a.codes.URI(app.Name, label, a.slots.TokenLabel(label))}
@@ -55,6 +57,7 @@ func (a *Apps) Files(app fsm.App) []CodeFile {
 		}
 		list = append(list, f)
 	}
+
 	return list
 }
 
@@ -67,6 +70,7 @@ func (a *Apps) deliver(ctx context.Context) {
 	a.delivery.mu.Lock()
 	before := a.delivery.problems
 	a.delivery.mu.Unlock()
+
 	keep := map[string]bool{}
 	problems := map[string]string{}
 	apps := a.localApps()
@@ -75,6 +79,7 @@ func (a *Apps) deliver(ctx context.Context) {
 		if app.Delivery.Kind != fsm.DeliverFile {
 			continue
 		}
+
 		for _, label := range app.Slots {
 			path := a.codes.Path(name, label)
 			if a.slots.Comes(label) {
@@ -83,10 +88,12 @@ func (a *Apps) deliver(ctx context.Context) {
 			if a.slots.Withheld(app, label) != "" {
 				continue
 			}
+
 			err := a.deliverFile(ctx, app, label)
 			if errors.Is(err, ErrSlotClosed) {
 				continue // it was closed just now
 			}
+
 			if err != nil {
 				problems[path] = acts.Line(err.Error())
 				if before[path] != problems[path] { // log it once
@@ -97,16 +104,19 @@ func (a *Apps) deliver(ctx context.Context) {
 			keep[path] = true
 		}
 	}
+
 	removed, err := a.codes.Sweep(func(app, file string) bool { return keep[a.codes.Dir+"/"+app+"/"+file] })
 	for _, path := range removed {
 		a.h.Log.Info("the file with a code was removed", "path", path)
 	}
+
 	if err != nil {
 		problems[a.codes.Dir] = err.Error()
 		if before[a.codes.Dir] != problems[a.codes.Dir] {
 			a.h.Log.Error("files with codes cannot be removed", "directory", a.codes.Dir, "error", err)
 		}
 	}
+
 	a.delivery.mu.Lock()
 	a.delivery.problems = problems
 	a.delivery.mu.Unlock()
@@ -147,6 +157,7 @@ func (a *Apps) stdinCodes(app fsm.App) ([]byte, error) {
 		if a.slots.Withheld(app, label) != "" {
 			continue
 		}
+
 		code, err := a.slots.Code(label)
 		if errors.Is(err, ErrSlotClosed) {
 			continue
@@ -162,5 +173,6 @@ func (a *Apps) stdinCodes(app fsm.App) ([]byte, error) {
 		b = append(append(append(append(b, label...), '\t'), code...), '\n')
 		clear(code)
 	}
+
 	return b, nil
 }

@@ -77,7 +77,11 @@ func New(h *acts.Host, slots SlotCodes, cfg Config) *Apps {
 	a := &Apps{h: h, slots: slots, cfg: cfg, runner: newRunner(), codes: codefiles.New(cfg.CodesDir, h.Name(), h.Write), wake: make(chan struct{}, 1),
 		boot: bootID(), seen: map[string]bool{}, unreported: map[string]*fsm.ReportRun{}}
 	r := a.runner
-	r.apps, r.waits, r.run, r.report, r.self = a.localApps, a.waits, a.restart, a.report, h.Self()
+	r.apps = a.localApps
+	r.waits = a.waits
+	r.run = a.restart
+	r.report = a.report
+	r.self = h.Self()
 	r.takeTurn = a.takeTurn
 	r.waiting = func(ctx context.Context, name string) { a.announce(ctx, name, fsm.TurnWait) }
 	return a
@@ -87,7 +91,10 @@ func New(h *acts.Host, slots SlotCodes, cfg Config) *Apps {
 func (a *Apps) SetTargets(cfg Config) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.cfg.RestartDir, a.cfg.Units, a.cfg.Kubernetes, a.cfg.Webhooks = cfg.RestartDir, cfg.Units, cfg.Kubernetes, cfg.Webhooks
+	a.cfg.RestartDir = cfg.RestartDir
+	a.cfg.Units = cfg.Units
+	a.cfg.Kubernetes = cfg.Kubernetes
+	a.cfg.Webhooks = cfg.Webhooks
 }
 
 // targets returns the configuration for the settings that SetTargets changes.
@@ -103,7 +110,10 @@ func (a *Apps) Restarts(ctx context.Context) { a.runner.loop(ctx) }
 // Put creates or changes an application. replaces is the version that the actor saw, 0 for a new application, or nil to
 // skip the check. It returns fsm.Changed if the version differs.
 func (a *Apps) Put(ctx context.Context, actor fsm.Actor, app fsm.App, replaces *uint64) error {
-	app.Version, app.Runs, app.Turns = 0, nil, nil // set by the cluster, and not covered by approvals
+	// set by the cluster, and not covered by approvals
+	app.Version = 0
+	app.Runs = nil
+	app.Turns = nil
 	return a.h.Apply(ctx, &fsm.PutApp{App: app, Replaces: replaces}, actor)
 }
 
@@ -251,6 +261,7 @@ func (a *Apps) Follow(ctx context.Context) {
 			a.reportAll(ctx)
 			a.claim(ctx)
 		}
+
 		select {
 		case <-changed:
 		case <-a.wake:
@@ -264,7 +275,8 @@ func (a *Apps) Follow(ctx context.Context) {
 // scheduleOpened schedules the restart of applications that no longer wait for a slot. Applications that this node knew before
 // it started count as having waited; new ones do not.
 func (a *Apps) scheduleOpened() {
-	apps, me := a.localApps(), a.h.Name()
+	apps := a.localApps()
+	me := a.h.Name()
 	var booted, reopened, failed, pending []string
 	for name, app := range apps {
 		waiting := a.waits(name) != ""
@@ -273,11 +285,13 @@ func (a *Apps) scheduleOpened() {
 		if seen && (waiting || !waited) {
 			continue
 		}
+
 		rec, err := store.Get[appRecord](a.h.Store, store.Apps, name)
 		known := seen || err == nil
 		run := app.Runs[me]
+
 		_, unfinished := app.Turns[me]
-		opens := seen || known && len(app.Slots) > 0
+		opens := seen || (known && len(app.Slots) > 0)
 		switch {
 		case waiting:
 		case opens && rec.Boot != a.boot:
@@ -289,7 +303,8 @@ func (a *Apps) scheduleOpened() {
 		case unfinished:
 			pending = append(pending, name)
 		}
-		if !known || !waiting && rec.Boot != a.boot {
+
+		if !known || (!waiting && rec.Boot != a.boot) {
 			if !waiting {
 				rec.Boot = a.boot
 			}
@@ -298,6 +313,7 @@ func (a *Apps) scheduleOpened() {
 			}
 		}
 	}
+
 	a.forget(apps)
 	a.runner.schedule(down, "its slots are active", booted...)
 	a.runner.schedule(maybeDown, "its slots are active", reopened...)
@@ -343,6 +359,7 @@ func (a *Apps) restart(ctx context.Context, app fsm.App, actor fsm.Actor, run cl
 		}
 		return err
 	})
+
 	if !tried {
 		run.Detail = acts.Line(err.Error())
 		a.h.Log.Error("an application was not restarted", "application", app.Name, "error", err)
@@ -371,21 +388,25 @@ func (a *Apps) reportAll(ctx context.Context) {
 	if !a.h.Cluster.Status().Quorum {
 		return
 	}
+
 	a.reporting.Lock()
 	defer a.reporting.Unlock()
 	a.mu.Lock()
 	left := maps.Clone(a.unreported)
 	a.mu.Unlock()
+
 	for name, c := range left {
 		_, err := a.h.Cluster.Apply(ctx, c, a.h.Self())
 		if errors.Is(err, fsm.NotFound) {
 			err = nil
 		}
+
 		a.h.Overdue.Tried(acts.DueApp, name, err)
 		if err != nil {
 			a.h.Log.Warn("the cluster does not know of a restart yet", "application", name, "error", err)
 			continue
 		}
+
 		a.mu.Lock()
 		if a.unreported[name] == c {
 			delete(a.unreported, name)

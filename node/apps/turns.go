@@ -68,7 +68,7 @@ func (r round) others(node string) []string {
 // hold returns what keeps a node from restarting the application now, or the zero Hold. since is when it began to wait.
 func (r round) hold(node string, u urgency, since time.Time) Hold {
 	others := r.others(node)
-	if len(others) == 0 || u == down || u == maybeDown && !r.quorum {
+	if len(others) == 0 || u == down || (u == maybeDown && !r.quorum) {
 		return Hold{}
 	}
 	if !r.quorum {
@@ -78,11 +78,13 @@ func (r round) hold(node string, u urgency, since time.Time) Hold {
 		return Hold{"its restart failed on " + others[i],
 			fmt.Sprintf("Fix the application on %[1]s and restart it there, or deselect %[1]s in the application's settings. The other nodes then continue.", others[i])}
 	}
+
 	for _, other := range others {
 		if r.restarting(other) && (u == running || r.answers(other)) {
 			return Hold{Cause: "it is being restarted on " + other}
 		}
 	}
+
 	if u == maybeDown {
 		return Hold{}
 	}
@@ -156,17 +158,20 @@ func turnLength(app fsm.App) time.Duration { return timeoutOf(app) + turnMargin 
 // takeTurn takes this node's turn to restart an application, or returns why it has to wait.
 func (a *Apps) takeTurn(ctx context.Context, name string, u urgency, since time.Time) Hold {
 	a.reportAll(ctx) // a late report would end the new turn
-	r, me := a.round(name), a.h.Name()
+	r := a.round(name)
+	me := a.h.Name()
 	if r.app.Failed(me) {
 		u = max(u, maybeDown)
 	}
 	if h := r.hold(me, u, since); h != (Hold{}) || !r.hasTurns(me) {
 		return h
 	}
+
 	err := errors.New("the last restart is not reported yet")
 	if !a.isUnreported(name) {
 		err = a.askTurn(ctx, r.app, r.turnKind(me, u))
 	}
+
 	switch {
 	case errors.Is(err, fsm.Conflict): // another node was faster
 		return inLine
@@ -197,9 +202,10 @@ func (a *Apps) claim(ctx context.Context) {
 
 // announce tells the other nodes of a wait, or of a restart that does not wait. Nothing depends on its success.
 func (a *Apps) announce(ctx context.Context, name, way string) {
-	r, me := a.round(name), a.h.Name()
+	r := a.round(name)
+	me := a.h.Name()
 	turn, known := r.app.Turns[me]
-	if !r.hasTurns(me) || way == fsm.TurnWait && known && turn.Until.IsZero() {
+	if !r.hasTurns(me) || (way == fsm.TurnWait && known && turn.Until.IsZero()) {
 		return
 	}
 	if err := a.askTurn(ctx, r.app, way); err != nil {
@@ -216,7 +222,8 @@ func (a *Apps) askTurn(ctx context.Context, app fsm.App, way string) error {
 // Holds returns, by node, why an application that is due for a restart has not been restarted yet.
 func (a *Apps) Holds(name string) map[string]Hold {
 	holds := map[string]Hold{}
-	r, me := a.round(name), a.h.Name()
+	r := a.round(name)
+	me := a.h.Name()
 	for node, turn := range r.app.Turns {
 		switch {
 		case node == me || r.app.HasTurn(node, r.now) || AppWaits(r.state, name, node) != "":
@@ -234,6 +241,7 @@ func (a *Apps) Holds(name string) map[string]Hold {
 			}
 		}
 	}
+
 	if h := a.runner.held(name); h != (Hold{}) {
 		holds[me] = h
 	}

@@ -18,12 +18,15 @@ func TestHold(t *testing.T) {
 	silent := func(nodes ...string) change {
 		return func(r *round) { r.answers = func(n string) bool { return !slices.Contains(nodes, n) } }
 	}
+
 	turn := func(left time.Duration) change {
 		return func(r *round) { r.app.Turns = map[string]cluster.Turn{"node2": {Until: now.Add(left)}} }
 	}
+
 	ran := func(ok bool, ago time.Duration) change {
 		return func(r *round) { r.app.Runs = map[string]cluster.Run{"node2": {OK: ok, Time: now.Add(-ago)}} }
 	}
+
 	on := func(nodes ...string) change { return func(r *round) { r.app.Nodes = nodes } }
 	noQuorum := func(r *round) { r.quorum = false }
 	closed := func(r *round) { r.state.Slots["ca"].Seats["node2"] = cluster.Seat{State: fsm.Down} }
@@ -32,6 +35,7 @@ func TestHold(t *testing.T) {
 	acting := func(r *round) {
 		r.state.Acts = map[string]fsm.Act{"1": {Node: "node2", Act: actRestart, Object: "app/ejbca", Started: now}}
 	}
+
 	const busy, last = "being restarted on node2", "last running instance"
 	for name, c := range map[string]struct {
 		changes            []change
@@ -61,11 +65,13 @@ func TestHold(t *testing.T) {
 		for _, n := range []string{"node1", "node2", "node3"} {
 			s.Nodes[n], s.Slots["ca"].Seats[n] = cluster.Node{Protocol: protocolTurns}, cluster.Seat{State: fsm.Active}
 		}
+
 		r := round{state: s, app: fsm.App{Name: "ejbca", Slots: []string{"ca"}}, quorum: true, now: now}
 		silent()(&r)
 		for _, change := range c.changes {
 			change(&r)
 		}
+
 		s.Apps = map[string]fsm.App{"ejbca": r.app}
 		for u, want := range map[urgency]string{running: c.running, maybeDown: c.maybeDown, down: ""} {
 			h := r.hold("node1", u, now.Add(-time.Hour))
@@ -73,6 +79,7 @@ func TestHold(t *testing.T) {
 				t.Errorf("%s, urgency %d: %+v, want %q", name, u, h, want)
 			}
 		}
+
 		if r.hasTurns("node1") && s.Protocol() < protocolTurns {
 			t.Errorf("%s: it asks an older node for a turn", name)
 		}
@@ -100,6 +107,7 @@ func TestUrgencyAfterStart(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	const none urgency = -1
 	for i, start := range []struct {
 		boot string
@@ -120,7 +128,7 @@ func TestUrgencyAfterStart(t *testing.T) {
 			slot.open = isOpen
 			a.scheduleOpened()
 		}
-		if p, planned := a.runner.plans["ejbca"]; planned != (start.want != none) || planned && p.urgency != start.want {
+		if p, planned := a.runner.plans["ejbca"]; planned != (start.want != none) || (planned && p.urgency != start.want) {
 			t.Errorf("start %d: planned %t with urgency %d, want %d", i, planned, p.urgency, start.want)
 		}
 	}

@@ -84,6 +84,7 @@ func (a *Archive) Watch(ctx context.Context) {
 			a.update(ctx, time.Since(a.verified) > verifyEvery)
 			return nil
 		})
+
 		for due := false; !due; {
 			select {
 			case <-changed:
@@ -123,6 +124,7 @@ func (a *Archive) update(ctx context.Context, thorough bool) *cluster.State {
 		a.index = index{Cluster: s.Cluster.ID, Files: map[string]File{}}
 		clear(a.seen)
 	}
+
 	a.findStart(ctx, s)
 	err := a.scan(s, thorough)
 	if err == nil {
@@ -132,7 +134,9 @@ func (a *Archive) update(ctx context.Context, thorough bool) *cluster.State {
 		a.index.extend(a.index.chain(s).first)
 		err = a.prune(ctx, s)
 	}
-	if err = cmp.Or(err, a.saveIndex()); ctx.Err() == nil {
+
+	err = cmp.Or(err, a.saveIndex())
+	if ctx.Err() == nil {
 		a.publish(s, err)
 	}
 	return s
@@ -170,6 +174,7 @@ func (a *Archive) Import(ctx context.Context, actor fsm.Actor, from io.Reader) (
 	if err := fsm.Authorize(a.h.State(), actor, a.h.Name(), fsm.MayManageNodes, ""); err != nil {
 		return f, err
 	}
+
 	content, err := readContent(from)
 	if err == nil {
 		f, err = a.inspect(a.h.State(), content)
@@ -177,6 +182,7 @@ func (a *Archive) Import(ctx context.Context, actor fsm.Actor, from io.Reader) (
 	if err != nil {
 		return f, acts.Refuse("the file was not imported: %w", err)
 	}
+
 	act := acts.Act{Actor: actor, Permission: fsm.MayManageNodes, Name: "audit.import", Object: "node/" + a.h.Name(), Detail: f.Name}
 	return f, a.locked(ctx, func() error {
 		a.update(ctx, false)

@@ -35,6 +35,7 @@ func (a *Archive) scan(s *cluster.State, thorough bool) error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
+
 	there := map[string]bool{}
 	for _, e := range list {
 		name := e.Name()
@@ -47,6 +48,7 @@ func (a *Archive) scan(s *cluster.State, thorough bool) error {
 			a.look(s, name, thorough)
 		}
 	}
+
 	maps.DeleteFunc(a.seen, func(name string, _ sighting) bool { return !there[name] })
 	for name := range a.index.Files {
 		if !there[name] {
@@ -54,6 +56,7 @@ func (a *Archive) scan(s *cluster.State, thorough bool) error {
 			a.index.noteDeleted(name, a.h.Now())
 		}
 	}
+
 	maps.DeleteFunc(a.index.Deleted, func(_ string, at time.Time) bool { return a.h.Now().Sub(at).Abs() > AlertWindow })
 	if thorough {
 		a.verified = time.Now()
@@ -68,6 +71,7 @@ func (a *Archive) look(s *cluster.State, name string, again bool) {
 	if err == nil && before.unchanged(info) && !again {
 		return
 	}
+
 	f, known := a.index.Files[name]
 	content, err := a.readFile(name)
 	switch {
@@ -82,11 +86,13 @@ func (a *Archive) look(s *cluster.State, name string, again bool) {
 			err = errors.New("its header was changed")
 		}
 	}
+
 	a.seen[name] = sighting{info, err}
 	if err == nil {
 		a.index.Files[name] = f
 		return
 	}
+
 	delete(a.index.Files, name)
 	if isDamage(err) && before.problem == nil {
 		a.h.Log.Error("an audit file is damaged", "file", filepath.Join(a.dir, name), "error", err)
@@ -110,17 +116,20 @@ func (a *Archive) readFile(name string) ([]byte, error) {
 
 // add stores a file that inspect has accepted. It sets a damaged one of that name aside.
 func (a *Archive) add(f File, content []byte) error {
-	name, path := f.Name, filepath.Join(a.dir, f.Name)
+	name := f.Name
+	path := filepath.Join(a.dir, f.Name)
 	err := a.h.Write("audit file", func() error {
 		if err := os.MkdirAll(a.dir, 0o700); err != nil {
 			return err
 		}
+
 		if isDamage(a.seen[name].problem) {
 			if err := os.Rename(path, path+asideSuffix); err != nil {
 				return err
 			}
 			a.seen[name+asideSuffix] = sighting{problem: errSetAside}
 		}
+
 		delete(a.seen, name)
 		if err := files.Write(path, content, 0o600); err != nil {
 			return err

@@ -30,14 +30,17 @@ func (a *Archive) export(ctx context.Context, to io.Writer, since, until time.Ti
 	}); err != nil {
 		return err
 	}
+
 	older, recent := selectRange(c.older, s.Audit, since, until)
 	if len(older) == 0 {
 		return Write(ctx, to, s, recent, a.h.Name(), a.keys.NodeCertificate(), signer)
 	}
+
 	h, signed, err := a.headerFor(s, older, recent)
 	if err != nil {
 		return err
 	}
+
 	return writeParts(ctx, to, h, func(yield func(part, error) bool) {
 		for i, f := range older {
 			p, err := a.part(f)
@@ -54,6 +57,7 @@ func (a *Archive) export(ctx context.Context, to io.Writer, since, until time.Ti
 				return
 			}
 		}
+
 		yield(partOf(s, recent), nil)
 	}, a.h.Name(), signer)
 }
@@ -64,7 +68,8 @@ func selectRange(older []File, recent []fsm.Entry, since, until time.Time) ([]Fi
 	if from < 0 {
 		return nil, Between(recent, since, until)
 	}
-	older, recent = older[from:], Between(recent, time.Time{}, until)
+	older = older[from:]
+	recent = Between(recent, time.Time{}, until)
 	for len(recent) == 0 && len(older) > 0 && older[len(older)-1].Oldest.After(until) {
 		older = older[:len(older)-1]
 	}
@@ -75,7 +80,8 @@ func selectRange(older []File, recent []fsm.Entry, since, until time.Time) ([]Fi
 // identities, or for a key that was used under two names. The later signatures cover those files as well.
 func (a *Archive) headerFor(s *cluster.State, older []File, recent []fsm.Entry) (header, map[string]bool, error) {
 	signers := newSignerList(s, signersOf(s, Signer{a.h.Name(), a.keys.NodeCertificate()}))
-	format, signed := formatOf(recent), map[string]bool{}
+	format := formatOf(recent)
+	signed := map[string]bool{}
 	for _, f := range slices.Backward(older) {
 		content, err := a.Read(f)
 		if err != nil {
@@ -85,8 +91,10 @@ func (a *Archive) headerFor(s *cluster.State, older []File, recent []fsm.Entry) 
 		if err != nil {
 			return header{}, nil, err
 		}
-		format, signed[f.Name] = max(format, h.Format), signers.add(h.Signers...)
+		signed[f.Name] = signers.add(h.Signers...)
+		format = max(format, h.Format)
 	}
+
 	return newHeader(s, format, signers.list), signed, nil
 }
 

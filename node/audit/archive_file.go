@@ -58,12 +58,15 @@ func (a *Archive) encode(ctx context.Context, s *cluster.State, entries []fsm.En
 	if err != nil {
 		return nil, err
 	}
-	signers, p := newSignerList(s, signersOf(s, Signer{a.h.Name(), a.keys.NodeCertificate()})), partOf(s, entries)
+
+	signers := newSignerList(s, signersOf(s, Signer{a.h.Name(), a.keys.NodeCertificate()}))
+	p := partOf(s, entries)
 	for _, e := range entries {
 		if list := p.signatures[e.Seq]; list != nil {
 			p.signatures[e.Seq] = slices.DeleteFunc(list, func(jws string) bool { return !signers.valid(s.Cluster.ID, jws, e) })
 		}
 	}
+
 	var content bytes.Buffer
 	z := gzip.NewWriter(&content)
 	err = cmp.Or(writeParts(ctx, z, newHeader(s, formatOf(entries), signers.list), p.alone, a.h.Name(), pik), z.Close())
@@ -79,15 +82,18 @@ func (a *Archive) inspect(s *cluster.State, content []byte) (File, error) {
 	if err != nil {
 		return File{}, err
 	}
+
 	owners := a.keys.OwnersEver(s)
 	owner := slices.IndexFunc(owners, func(c *x509.Certificate) bool { return bytes.Equal(c.Raw, h.Owner) })
 	if h.Cluster != s.Cluster.ID || owner < 0 {
 		return File{}, errForeign
 	}
+
 	text, err := unpack(content)
 	if err != nil {
 		return File{}, err
 	}
+
 	v, err := Verify(text, owners[owner], owners...)
 	switch {
 	case err != nil:
@@ -97,10 +103,12 @@ func (a *Archive) inspect(s *cluster.State, content []byte) (File, error) {
 	case uint64(v.Entries) != a.perFile || v.Last%a.perFile != 0:
 		return File{}, fmt.Errorf("it is an export of the entries %d to %d, not a file of an archive", v.First, v.Last)
 	}
+
 	p, err := readPart(content)
 	if err != nil {
 		return File{}, err
 	}
+
 	hash := p.entries[len(p.entries)-1].Hash
 	f := File{Name: a.nameOf(v.Last, hash), First: v.First, Last: v.Last, Before: p.before, Hash: hash, Size: int64(len(content)), SHA256: digest(content)}
 	f.Oldest, f.Newest = timeRange(p.entries)
@@ -175,6 +183,7 @@ func readPart(content []byte) (part, error) {
 	if err != nil {
 		return p, err
 	}
+
 	var last uint64
 	for lines := json.NewDecoder(text); ; {
 		var l line
@@ -187,7 +196,8 @@ func readPart(content []byte) (part, error) {
 			if l.Entry.Reason != "" { // the hash does not cover these words
 				l.Entry.Detail = fsm.Sentence(l.Entry.Reason, l.Entry.Values)
 			}
-			p.entries, last = append(p.entries, *l.Entry), l.Entry.Seq
+			p.entries = append(p.entries, *l.Entry)
+			last = l.Entry.Seq
 		case l.Signature != "":
 			p.signatures[last] = append(p.signatures[last], l.Signature)
 		default:

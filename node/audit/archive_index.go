@@ -54,7 +54,8 @@ func (a *Archive) saveIndex() error {
 // beginWith stores that the entries before first are no longer expected, and why.
 func (a *Archive) beginWith(first uint64, why string) error {
 	before := a.index
-	a.index.From, a.index.Earlier = first, why
+	a.index.From = first
+	a.index.Earlier = why
 	err := a.saveIndex()
 	if err != nil {
 		a.index = before
@@ -65,7 +66,8 @@ func (a *Archive) beginWith(first uint64, why string) error {
 // extend expects the entries from first on, once the node has them.
 func (x *index) extend(first uint64) {
 	if first == 1 {
-		x.From, x.Earlier = 1, ""
+		x.From = 1
+		x.Earlier = ""
 	}
 	x.From = min(x.From, first)
 }
@@ -97,8 +99,11 @@ func (x *index) chain(s *cluster.State) chain {
 			c.newer = append(c.newer, f)
 		}
 	}
+
 	for f, ok := byHash[c.before]; ok && f.Last+1 == c.first; f, ok = byHash[c.before] {
-		c.older, c.first, c.before = append(c.older, f), f.First, f.Before
+		c.older = append(c.older, f)
+		c.first = f.First
+		c.before = f.Before
 	}
 	slices.Reverse(c.older)
 	return c

@@ -30,7 +30,8 @@ type start struct {
 
 // Serve answers GET on ArchivePath+"{name}". Any member may ask, as it gets the whole audit log anyway.
 func (a *Archive) Serve(w http.ResponseWriter, r *http.Request) {
-	name, p := r.PathValue("name"), a.published.Load()
+	name := r.PathValue("name")
+	p := a.published.Load()
 	if name == startName {
 		acts.Respond(w, http.StatusOK, start{p.from})
 		return
@@ -50,7 +51,8 @@ func (a *Archive) others(s *cluster.State) (answering []string, all int) {
 		if name == a.h.Name() {
 			continue
 		}
-		if all++; a.peers.Answers(name) {
+		all++
+		if a.peers.Answers(name) {
 			answering = append(answering, name)
 		}
 	}
@@ -63,6 +65,7 @@ func (a *Archive) findStart(ctx context.Context, s *cluster.State) {
 	if a.index.From != 0 {
 		return
 	}
+
 	var starts []uint64
 	switch answering, all := a.others(s); {
 	case a.upgraded || s.Audit[0].Seq == 1:
@@ -75,10 +78,11 @@ func (a *Archive) findStart(ctx context.Context, s *cluster.State) {
 				starts = append(starts, from)
 			}
 		}
-		if len(starts) == 0 || len(starts) < all && !a.searchedLongEnough() {
+		if len(starts) == 0 || (len(starts) < all && !a.searchedLongEnough()) {
 			return
 		}
 	}
+
 	if a.index.From, a.upgraded = slices.Min(starts), false; a.index.From > 1 {
 		a.index.Earlier = EarlierNotKept
 	}
@@ -126,6 +130,7 @@ func (a *Archive) fetchBefore(ctx context.Context, s *cluster.State, c chain) (f
 			a.h.Log.Debug("another node has not sent an audit file", "node", node, "file", name, "error", err)
 			continue
 		}
+
 		f, err := a.inspect(s, content)
 		if err != nil || f.Hash != c.before {
 			a.h.Log.Warn("another node has sent a wrong audit file", "node", node, "file", name, "error", err)
@@ -137,6 +142,7 @@ func (a *Archive) fetchBefore(ctx context.Context, s *cluster.State, c chain) (f
 		a.h.Log.Info("got an audit file from another node", "node", node, "file", name)
 		return f.Last+1 == c.first, nil
 	}
+
 	return false, nil
 }
 

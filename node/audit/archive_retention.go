@@ -22,7 +22,8 @@ type Retention struct {
 }
 
 func (r Retention) String() string {
-	days, size := "for "+acts.Plural(r.KeepDays, "day"), fmt.Sprintf("up to %d MB", r.MaxSizeMB)
+	days := "for " + acts.Plural(r.KeepDays, "day")
+	size := fmt.Sprintf("up to %d MB", r.MaxSizeMB)
 	switch {
 	case r.KeepDays > 0 && r.MaxSizeMB > 0:
 		return days + ", " + size
@@ -78,15 +79,19 @@ func (a *Archive) prune(ctx context.Context, s *cluster.State) error {
 	if len(old) == 0 || a.h.Member() != nil || s.Unfinished() { // after a restore, no other node may have them
 		return nil
 	}
-	first, last := old[0], old[len(old)-1]
+
+	first := old[0]
+	last := old[len(old)-1]
 	act := acts.Act{Actor: a.h.Self(), Permission: fsm.MayMakeBackups, Name: "audit.prune", Object: "node/" + a.h.Name(),
 		Detail: fmt.Sprintf("entries %d to %d, from %s to %s, the last with the hash %s; the files are kept %s",
 			first.First, last.Last, first.Oldest.UTC().Format(time.DateOnly), last.Newest.UTC().Format(time.DateOnly), last.Hash, r)}
 	if time.Since(a.pruneFailed) < pruneRetry {
 		return a.pruneErr
 	}
+
 	if err := a.h.Acts.DoLocally(ctx, act, func() error { return a.remove(old) }); err != nil {
-		a.pruneErr, a.pruneFailed = fmt.Errorf("old files cannot be removed: %w", err), time.Now()
+		a.pruneErr = fmt.Errorf("old files cannot be removed: %w", err)
+		a.pruneFailed = time.Now()
 		return a.pruneErr
 	}
 	return nil
@@ -102,10 +107,12 @@ func (a *Archive) remove(old []File) error {
 		delete(a.index.Files, f.Name)
 		delete(a.seen, f.Name)
 	}
+
 	if err := a.beginWith(old[len(old)-1].Last+1, EarlierRemoved); err != nil {
 		a.index.Files = all
 		return err
 	}
+
 	for _, f := range old {
 		if err := os.Remove(filepath.Join(a.dir, f.Name)); err != nil {
 			return err

@@ -61,6 +61,7 @@ func (st ArchiveStatus) Lacks() string {
 	if st.MissingTo > 0 {
 		return EntriesAre(st.MissingFrom, st.MissingTo) + " missing"
 	}
+
 	entries := fmt.Sprintf("entries 1 to %d", st.First-1)
 	switch st.Earlier {
 	case EarlierRemoved:
@@ -107,23 +108,28 @@ func (a *Archive) Status() ArchiveStatus {
 
 // publish makes the result of an update visible.
 func (a *Archive) publish(s *cluster.State, err error) {
-	c, before := a.index.chain(s), a.published.Load().status
+	c := a.index.chain(s)
+	before := a.published.Load().status
 	linked := c.files()
 	st := ArchiveStatus{Directory: a.dir, Files: len(linked), Size: sizeOf(linked), First: c.first, Since: s.Audit[0].Time,
 		Others: len(a.index.Files) - len(linked), Faults: a.faults()}
 	if len(c.older) > 0 {
 		st.Since = c.older[0].Oldest
 	}
+
 	for _, f := range linked {
 		st.Last = max(st.Last, f.Last)
 	}
+
 	for _, seen := range a.seen {
 		if seen.problem == errForeign {
 			st.Others++
 		}
 	}
+
 	if st.MissingFrom, st.MissingTo = a.index.gap(c); st.MissingTo == 0 {
-		st.Earlier, a.searching = a.index.Earlier, time.Time{}
+		st.Earlier = a.index.Earlier
+		a.searching = time.Time{}
 	} else {
 		a.searching = cmp.Or(a.searching, time.Now())
 		_, others := a.others(s)
@@ -132,11 +138,14 @@ func (a *Archive) publish(s *cluster.State, err error) {
 			a.h.Log.Error("old entries of the audit log are missing on this node", "from", st.MissingFrom, "to", st.MissingTo)
 		}
 	}
+
 	if err != nil {
-		if st.Error = err.Error(); before.Error == "" {
+		st.Error = err.Error()
+		if before.Error == "" {
 			a.h.Log.Error("the audit files cannot be written; another try follows", "error", err)
 		}
 	}
+
 	all := slices.SortedFunc(maps.Values(a.index.Files), func(f, g File) int { return strings.Compare(f.Name, g.Name) })
 	a.published.Store(&published{status: st, files: all, from: a.index.From})
 }

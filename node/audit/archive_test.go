@@ -58,7 +58,8 @@ func newArchivist(t *testing.T, w *signedTrail, name string) *archivist {
 // recording has a real cluster record the acts of node1.
 func (n *archivist) recording() *archivist {
 	h := nodetest.Host(n.t)
-	n.host.Acts, n.records = h.Acts, h.Cluster
+	n.host.Acts = h.Acts
+	n.records = h.Cluster
 	return n
 }
 
@@ -90,9 +91,11 @@ type testPeers struct{ n *archivist }
 func (p testPeers) Answers(string) bool { return p.n.other != nil }
 
 func (p testPeers) Get(_ context.Context, _, path string, read func(io.Reader) error) error {
-	w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, path, nil)
+	w := httptest.NewRecorder()
+	r := httptest.NewRequest(http.MethodGet, path, nil)
 	r.SetPathValue("name", strings.TrimPrefix(path, ArchivePath))
-	if p.n.other.Serve(w, r); w.Code != http.StatusOK {
+	p.n.other.Serve(w, r)
+	if w.Code != http.StatusOK {
 		return errors.New(w.Body.String())
 	}
 	return read(w.Body)
@@ -102,7 +105,8 @@ func (p testPeers) Get(_ context.Context, _, path string, read func(io.Reader) e
 func (n *archivist) jump(last int) ArchiveStatus {
 	s := *n.trail.state
 	if gone := max(0, last-testKept) / testPerFile * testPerFile; gone > 0 {
-		s.AuditBase, s.Audit = s.Audit[gone-1].Hash, s.Audit[gone:last]
+		s.AuditBase = s.Audit[gone-1].Hash
+		s.Audit = s.Audit[gone:last]
 	} else {
 		s.Audit = s.Audit[:last]
 	}
@@ -183,23 +187,27 @@ func TestArchiveExport(t *testing.T) {
 	w := newSignedTrail(t, 65)
 	n := newArchivist(t, w, "node1")
 	st := n.follow(1, 65)
-	if calm(t, st); st.Files != 6 || st.First != 1 || st.Last != 60 || st.Lacks() != "" {
+	calm(t, st)
+	if st.Files != 6 || st.First != 1 || st.Last != 60 || st.Lacks() != "" {
 		t.Errorf("status: %+v", st)
 	}
 	if v := n.exported(time.Time{}, time.Time{}); v.Entries != 65 || v.Signed[0].Count+v.Signed[1].Count != 13 {
 		t.Errorf("the whole log: %+v", v)
 	}
+
 	at := func(seq uint64) time.Time { return trailEpoch.Add(time.Duration(seq-1) * time.Second) }
 	for _, r := range [][2]uint64{{1, 1}, {3, 7}, {10, 11}, {11, 40}, {15, 41}, {40, 65}, {41, 50}} {
 		if v := n.exported(at(r[0]), at(r[1])); v.First != r[0] || v.Last != r[1] {
 			t.Errorf("%v: exported %d to %d", r, v.First, v.Last)
 		}
 	}
+
 	for _, r := range [][2]uint64{{7, 3}, {25, 3}, {70, 80}} {
 		if v := n.exported(at(r[0]), at(r[1])); v.Entries != 0 {
 			t.Errorf("%v: exported %d to %d", r, v.First, v.Last)
 		}
 	}
+
 	text, err := Unpacked(bytes.NewReader(content(t, n.file(20))))
 	must(t, err)
 	if v, err := Verify(text, w.poc); err != nil || !v.Intact() || v.First != 11 || v.Last != 20 {
@@ -215,7 +223,8 @@ func TestArchiveSigners(t *testing.T) {
 	n := newArchivist(t, w, "node1")
 	calm(t, n.follow(1, 45))
 
-	former, next := w.poc, newSignedTrail(t, 0)
+	former := w.poc
+	next := newSignedTrail(t, 0)
 	next.state.Audit, next.state.Cluster.Former = w.state.Audit, [][]byte{former.Raw}
 	n.trail = next
 	calm(t, n.jump(65))
@@ -230,10 +239,13 @@ func TestArchiveSigners(t *testing.T) {
 func TestArchiveDamage(t *testing.T) {
 	t.Parallel()
 	w := newSignedTrail(t, 65)
-	n, other := newArchivist(t, w, "node1"), newArchivist(t, w, "node2")
+	n := newArchivist(t, w, "node1")
+	other := newArchivist(t, w, "node2")
 	n.follow(1, 65)
 	other.follow(1, 65)
-	path, good := n.file(20), content(t, n.file(20))
+	path := n.file(20)
+
+	good := content(t, n.file(20))
 	edited := func(old, new string) []byte {
 		text, err := unpack(good)
 		must(t, err)
@@ -245,6 +257,7 @@ func TestArchiveDamage(t *testing.T) {
 		z.Close()
 		return b.Bytes()
 	}
+
 	for says, damaged := range map[string][]byte{
 		"is damaged: it is cut off":   good[:len(good)/2],
 		"is damaged: it is empty":     {},
@@ -254,9 +267,11 @@ func TestArchiveDamage(t *testing.T) {
 		"has the content of 00000000": content(t, n.file(30)),
 		"was deleted":                 nil,
 	} {
-		if must(t, os.Remove(path)); damaged != nil {
+		must(t, os.Remove(path))
+		if damaged != nil {
 			must(t, os.WriteFile(path, damaged, 0o600))
 		}
+
 		n.other = nil
 		for range 2 { // it is still known after a restart
 			n.restart()
@@ -269,6 +284,7 @@ func TestArchiveDamage(t *testing.T) {
 				break
 			}
 		}
+
 		if err := n.export(t.Context(), io.Discard, time.Time{}, time.Time{}, w.keys["node1"]); !acts.IsRefusal(err) ||
 			!strings.Contains(err.Error(), "entries 11 to 20 are missing") {
 			t.Errorf("%s: export: %v", says, err)
@@ -281,6 +297,7 @@ func TestArchiveDamage(t *testing.T) {
 		if st := n.look(); len(st.Faults) != 1 || !st.Faults[0].Replaced || st.MissingTo != 0 {
 			t.Errorf("%s: with another node: %+v", says, st)
 		}
+
 		n.exports(1, 65)
 		if damaged == nil {
 			n.host.Now = func() time.Time { return time.Now().Add(AlertWindow + time.Hour) }
@@ -290,6 +307,7 @@ func TestArchiveDamage(t *testing.T) {
 			}
 			must(t, os.Remove(path+asideSuffix))
 		}
+
 		calm(t, n.look())
 	}
 
@@ -298,7 +316,8 @@ func TestArchiveDamage(t *testing.T) {
 	must(t, err)
 	must(t, os.WriteFile(path, make([]byte, info.Size()), 0o600))
 	must(t, os.Chtimes(path, time.Time{}, info.ModTime()))
-	if n.exports(1, 65); len(n.Status().Faults) != 1 {
+	n.exports(1, 65)
+	if len(n.Status().Faults) != 1 {
 		t.Errorf("after a silent change: %+v", n.Status())
 	}
 }
@@ -310,6 +329,7 @@ func TestArchiveWriteFails(t *testing.T) {
 	if st := n.jump(15); !strings.Contains(st.Error, "not a directory") {
 		t.Errorf("a file in place of the directory: %+v", st)
 	}
+
 	must(t, os.Remove(n.path))
 	for _, done := range []bool{false, true} {
 		n.host.Write = func(_ string, write func() error) error {
@@ -322,6 +342,7 @@ func TestArchiveWriteFails(t *testing.T) {
 			t.Errorf("a write that fails: %+v", st)
 		}
 	}
+
 	n.host.Write = func(_ string, write func() error) error { return write() }
 	left := filepath.Join(n.path, ".new-123")
 	must(t, os.WriteFile(left, nil, 0o600))
@@ -353,12 +374,14 @@ func TestArchiveGaps(t *testing.T) {
 		calm(t, n.look())
 		n.exports(1, 85)
 	})
+
 	t.Run("joined", func(t *testing.T) {
 		n := newArchivist(t, w, "node1")
 		n.other = full
 		calm(t, n.jump(85))
 		n.exports(1, 85)
 	})
+
 	t.Run("upgraded, and joined then", func(t *testing.T) {
 		old := newArchivist(t, w, "node2")
 		must(t, old.host.Store.Put(store.Trail, store.Single, ownCheckpoint{}))
@@ -366,12 +389,14 @@ func TestArchiveGaps(t *testing.T) {
 		n := newArchivist(t, w, "node1")
 		n.other = old
 		for _, st := range []ArchiveStatus{old.follow(55, 85), n.jump(85)} {
-			if calm(t, st); st.Lacks() != "entries 1 to 30 were gone before this node began to keep files" {
+			calm(t, st)
+			if st.Lacks() != "entries 1 to 30 were gone before this node began to keep files" {
 				t.Errorf("%+v", st)
 			}
 		}
 		n.exports(31, 85)
 	})
+
 	t.Run("restored", func(t *testing.T) {
 		n := newArchivist(t, w, "node1").recording()
 		if st := n.jump(45); st.Lacks() != "entries 1 to 20 are missing" {
@@ -380,9 +405,11 @@ func TestArchiveGaps(t *testing.T) {
 		if err := n.AcceptGap(t.Context(), nodetest.Console, 10); !acts.IsRefusal(err) {
 			t.Errorf("another gap: %v", err)
 		}
+
 		must(t, n.AcceptGap(t.Context(), nodetest.Console, 20))
 		n.restart()
-		if calm(t, n.look()); n.Status().Earlier != EarlierLost || !strings.Contains(n.recorded("audit.accept-gap"), "entries 1 to 20") {
+		calm(t, n.look())
+		if n.Status().Earlier != EarlierLost || !strings.Contains(n.recorded("audit.accept-gap"), "entries 1 to 20") {
 			t.Errorf("after the gap was accepted: %+v", n.Status())
 		}
 		n.exports(21, 45)
@@ -394,10 +421,12 @@ func TestArchiveGaps(t *testing.T) {
 				t.Errorf("a wrong file: %v", err)
 			}
 		}
+
 		for _, last := range []int{10, 20, 20} {
 			_, err := n.Import(t.Context(), nodetest.Console, bytes.NewReader(content(t, full.file(last))))
 			must(t, err)
 		}
+
 		n.exports(1, 45)
 		must(t, os.RemoveAll(n.path))
 		if st := n.look(); st.MissingFrom != 1 || len(st.Faults) != 4 {
@@ -414,17 +443,23 @@ func TestArchiveOfReplacedHistory(t *testing.T) {
 	n.follow(1, 65)
 	replaced := []string{n.file(20), n.file(30), n.file(40), n.file(50), n.file(60)}
 
-	state, next := *w.state, *w
-	next.state, state.Audit, state.Checkpoints = &state, slices.Clone(state.Audit), nil
+	state := *w.state
+	next := *w
+	next.state = &state
+	state.Audit = slices.Clone(state.Audit)
+	state.Checkpoints = nil
 	state.Audit[14].Detail = "another history"
 	next.chain()
 	other := newArchivist(t, &next, "node2")
 	other.follow(1, 55)
 
-	n.trail, n.other, n.state = &next, other, &cluster.State{}
+	n.trail = &next
+	n.other = other
+	n.state = &cluster.State{}
 	calm(t, n.look())
 	st := n.jump(55)
-	if calm(t, st); st.Files != 5 || st.Others != 5 {
+	calm(t, st)
+	if st.Files != 5 || st.Others != 5 {
 		t.Errorf("status: %+v", st)
 	}
 	n.exports(1, 55) // the chain would not verify with a file of the other history
@@ -449,14 +484,18 @@ func TestArchiveRetention(t *testing.T) {
 		w.state.Audit = append(w.state.Audit, fsm.Entry{Seq: uint64(i + 1), Time: trailEpoch.AddDate(0, 0, i)})
 	}
 	w.chain()
-	n, other := newArchivist(t, w, "node1").recording(), newArchivist(t, w, "node2")
+	n := newArchivist(t, w, "node1").recording()
+	other := newArchivist(t, w, "node2")
 	other.follow(1, 65)
-	n.other, n.host.Now = other, func() time.Time { return trailEpoch.AddDate(50, 0, 0) } // a wrong clock
+	// a wrong clock
+	n.other = other
+	n.host.Now = func() time.Time { return trailEpoch.AddDate(50, 0, 0) }
 	n.follow(1, 65)
 
 	n.SetRetention(Retention{KeepDays: 40})
 	st := n.look()
-	if calm(t, st); st.Lacks() != "entries 1 to 20 were removed by the retention settings" || st.Files != 4 {
+	calm(t, st)
+	if st.Lacks() != "entries 1 to 20 were removed by the retention settings" || st.Files != 4 {
 		t.Errorf("status: %+v", st)
 	}
 	if detail := n.recorded("audit.prune"); !strings.HasPrefix(detail, "entries 1 to 20, from 2026-03-01 to 2026-03-20") {

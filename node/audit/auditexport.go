@@ -21,6 +21,7 @@ func (t *Trail) Export(ctx context.Context, actor fsm.Actor, to io.Writer, since
 	if err != nil {
 		return acts.Refusing(err)
 	}
+
 	act := acts.Act{Actor: actor, Permission: fsm.MayExportAudit, Name: "audit.export", Object: "cluster/" + t.h.State().Cluster.ID,
 		Detail: describeRange(since, until)}
 	return t.h.Acts.DoLocally(ctx, act, func() error {
@@ -28,7 +29,9 @@ func (t *Trail) Export(ctx context.Context, actor fsm.Actor, to io.Writer, since
 		if err != nil {
 			return fmt.Errorf("the audit log was not exported, because the admin token of %s cannot sign: %w", t.h.Name(), err)
 		}
-		if s := t.h.State(); t.Archive == nil {
+
+		s := t.h.State()
+		if t.Archive == nil {
 			err = Write(ctx, to, s, Between(s.Audit, since, until), t.h.Name(), t.keys.NodeCertificate(), pik)
 		} else {
 			err = t.Archive.export(ctx, to, since, until, pik)

@@ -39,12 +39,14 @@ func ParseMoment(s string, end bool) (time.Time, error) {
 	if s == "" {
 		return time.Time{}, nil
 	}
+
 	if day, err := time.Parse(time.DateOnly, s); err == nil {
 		if end {
 			day = day.AddDate(0, 0, 1).Add(-1)
 		}
 		return day, nil
 	}
+
 	t, err := time.Parse(time.RFC3339, s)
 	if err != nil {
 		return t, fmt.Errorf("%q is neither a day like 2026-03-01 nor a time like 2026-03-01T12:00:00Z", s)
@@ -186,31 +188,40 @@ func writeParts(ctx context.Context, to io.Writer, h header, parts iter.Seq2[par
 		if err != nil {
 			return err
 		}
+
 		for i, e := range p.entries {
 			var lines []line
 			if end.First == 0 {
-				h.First, h.Before, end.First = e.Seq, p.before, e.Seq
+				h.First = e.Seq
+				h.Before = p.before
+				end.First = e.Seq
 				lines = append(lines, line{Header: &h})
 			}
+
 			lines = append(lines, line{Entry: &p.entries[i]})
 			for _, jws := range p.signatures[e.Seq] {
 				end.Checkpoints++
 				lines = append(lines, line{Signature: jws})
 			}
+
 			for _, l := range lines {
 				if err := errors.Join(ctx.Err(), w.write(l)); err != nil {
 					return err
 				}
 			}
-			end.Last, end.Hash = e.Seq, e.Hash
+			end.Last = e.Seq
+			end.Hash = e.Hash
 		}
 	}
+
 	if end.First == 0 {
 		if err := w.write(line{Header: &h}); err != nil {
 			return err
 		}
 	}
-	end.Time, end.SHA256 = time.Now(), hex.EncodeToString(w.sum.Sum(nil))
+
+	end.Time = time.Now()
+	end.SHA256 = hex.EncodeToString(w.sum.Sum(nil))
 	jws, err := syncpkg.SignAuditEnd(end, signer)
 	if err != nil {
 		return err
@@ -227,14 +238,17 @@ func signersOf(s *cluster.State, exporter Signer) []Signer {
 			list = append(list, Signer{signer.Node, signer.Identity})
 		}
 	}
+
 	signed := func(name string) bool {
 		return slices.ContainsFunc(list, func(a Signer) bool { return a.Node == name })
 	}
+
 	for name, n := range s.Nodes {
 		if _, listed := s.Signers[fsm.CertificateHash(n.Identity)]; !listed && signed(name) && !bytes.Equal(n.Identity, exporter.Identity) {
 			list = append(list, Signer{name, n.Identity})
 		}
 	}
+
 	slices.SortFunc(list, func(a, b Signer) int {
 		return cmp.Or(strings.Compare(a.Node, b.Node), bytes.Compare(a.Identity, b.Identity))
 	})

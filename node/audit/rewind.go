@@ -13,7 +13,7 @@ func Rewind(s *store.Store, common uint64) error {
 		return err
 	}
 	c, err := store.Get[syslogCursor](s, store.SyslogCursor, store.Single)
-	if errors.Is(err, store.ErrAbsent) || err == nil && c.Seq <= common {
+	if errors.Is(err, store.ErrAbsent) || (err == nil && c.Seq <= common) {
 		return nil
 	}
 	if err != nil {

@@ -19,7 +19,9 @@ import (
 // only owners that the auditor knows from elsewhere count. owner is the current one; others are the claimed former ones.
 func (v *verifier) readSigners(owner *x509.Certificate, others []*x509.Certificate) {
 	known := append([]*x509.Certificate{owner}, v.formerOwners...)
-	v.signers, v.proved, v.currentSigners = signers{}, signers{}, signers{}
+	v.signers = signers{}
+	v.proved = signers{}
+	v.currentSigners = signers{}
 	for _, a := range v.header.Signers {
 		one := []Signer{a}
 		all, err := readSigners(one, slices.Concat(known, others))
@@ -27,6 +29,7 @@ func (v *verifier) readSigners(owner *x509.Certificate, others []*x509.Certifica
 			v.report("line 1: the owner certificate does not vouch for a signer: %v", err)
 			continue
 		}
+
 		for key, s := range all {
 			if err := v.signers.add(key, s); err != nil {
 				v.report("line 1: %v", err)
@@ -49,7 +52,7 @@ func (v *verifier) readSigners(owner *x509.Certificate, others []*x509.Certifica
 func (v *verifier) hadCertificate(key string, at time.Time) bool {
 	ended := func(pic *x509.Certificate) bool { return at.After(pic.NotAfter) }
 	proved := v.proved[key]
-	return proved.certifiedAt(at) || v.signers[key].certifiedAt(at) && !slices.ContainsFunc(proved.pics, ended)
+	return proved.certifiedAt(at) || (v.signers[key].certifiedAt(at) && !slices.ContainsFunc(proved.pics, ended))
 }
 
 // certifiedAt reports whether one of the certificates for the key was valid at a time.
@@ -77,7 +80,8 @@ func (t signatureCounts) add(c syncpkg.AuditCheckpoint) {
 	}
 	s.Count++
 	if c.Seq >= s.Last {
-		s.Last, s.Time = c.Seq, c.Time
+		s.Last = c.Seq
+		s.Time = c.Time
 	}
 }
 
@@ -124,6 +128,7 @@ func readSigners(list []Signer, owners []*x509.Certificate) (signers, error) {
 		if err != nil {
 			return nil, fmt.Errorf("the identity certificate of %q cannot be read: %w", a.Node, err)
 		}
+
 		key, err := identity.CheckIdentity(pic, identity.OwnerOf(pic, owners), pic.NotBefore)
 		if err != nil {
 			return nil, err
@@ -131,6 +136,7 @@ func readSigners(list []Signer, owners []*x509.Certificate) (signers, error) {
 		if pic.Subject.CommonName != a.Node {
 			return nil, fmt.Errorf("the identity certificate of %q is shown as that of %q", pic.Subject.CommonName, a.Node)
 		}
+
 		print, err := syncpkg.Thumbprint(key)
 		if err != nil {
 			return nil, err
@@ -139,6 +145,7 @@ func readSigners(list []Signer, owners []*x509.Certificate) (signers, error) {
 			return nil, err
 		}
 	}
+
 	return signers, nil
 }
 
@@ -212,10 +219,12 @@ func (l *signerList) add(identities ...Signer) (all bool) {
 		for key, s := range one {
 			ok = ok && l.keys.add(key, s) == nil
 		}
-		if all = all && ok; ok {
+		all = all && ok
+		if ok {
 			l.list = slices.Insert(l.list, 0, a)
 		}
 	}
+
 	return all
 }
 

@@ -34,22 +34,27 @@ func (w *signedTrail) succeeded(t testing.TB, names ...string) *x509.Certificate
 	if w.poc, err = x509.ParseCertificate(der); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, name := range names {
 		n := w.state.Nodes[name]
 		n.Identity = w.identity(t, name, w.keys[name], trailEpoch.AddDate(0, 0, 1)).Raw
 		w.state.Nodes[name] = n
 	}
-	w.state.Cluster.Owner, w.state.Cluster.Former = der, [][]byte{before.Raw}
+
+	w.state.Cluster.Owner = der
+	w.state.Cluster.Former = [][]byte{before.Raw}
 	return before
 }
 
 // TestVerifyAuditMadeUpOwner: one genuine node exports a made-up trail, with an owner "before" that it made itself and
 // that vouches for a "node1".
 func TestVerifyAuditMadeUpOwner(t *testing.T) {
-	genuine, made := newSignedTrail(t, 23), newSignedTrail(t, 23)
+	genuine := newSignedTrail(t, 23)
+	made := newSignedTrail(t, 23)
 	for i := range made.state.Audit {
 		made.state.Audit[i].Detail = "made up"
 	}
+
 	made.chain()
 	made.state.Checkpoints = nil
 	made.keys["node2"], made.state.Nodes["node2"] = genuine.keys["node2"], genuine.state.Nodes["node2"]
@@ -57,11 +62,14 @@ func TestVerifyAuditMadeUpOwner(t *testing.T) {
 	for _, n := range made.state.Nodes {
 		made.state.Signers[fsm.CertificateHash(n.Identity)] = cluster.Signer{Node: n.Name, Identity: n.Identity}
 	}
+
 	for i := 5; i <= 20; i += 5 {
 		made.sign(t, "node1", uint64(i))
 		made.sign(t, "node2", uint64(i))
 	}
-	made.state.Cluster.Owner, made.state.Cluster.Former = genuine.poc.Raw, [][]byte{made.poc.Raw}
+
+	made.state.Cluster.Owner = genuine.poc.Raw
+	made.state.Cluster.Former = [][]byte{made.poc.Raw}
 	lines := made.exportedBy(t, "node2")
 	for _, owner := range []*x509.Certificate{genuine.poc, nil} {
 		v := verify(t, lines, owner)
@@ -90,6 +98,7 @@ func TestVerifyAuditFormerOwner(t *testing.T) {
 	if !v.Intact() || !v.Anchored || len(v.Signed) != 1 || v.Signed[0].Node != "node1" || v.Signed[0].Count != 2 || len(v.Said) != 1 || v.Said[0].Node != "node2" {
 		t.Errorf("with the present owner: %q, signed %+v, said %+v", v.Findings, v.Signed, v.Said)
 	}
+
 	given := func(owners ...*x509.Certificate) *Verdict {
 		v, err := Verify(strings.NewReader(strings.Join(lines, "")), owners[0], owners[1:]...)
 		if err != nil {
@@ -97,6 +106,7 @@ func TestVerifyAuditFormerOwner(t *testing.T) {
 		}
 		return v
 	}
+
 	if v := given(w.poc, before); !v.Intact() || len(v.Signed) != 2 || len(v.Said) != 0 || strings.Contains(strings.Join(v.Notes, "\n"), "another owner") {
 		t.Errorf("with both owners: %q, signed %+v, said %+v, notes %q", v.Findings, v.Signed, v.Said, v.Notes)
 	}
@@ -107,11 +117,13 @@ func TestVerifyAuditFormerOwner(t *testing.T) {
 
 // A made-up owner cannot make the life of a key longer than its true owner has.
 func TestVerifyAuditLifeOfKeys(t *testing.T) {
-	w, made := newSignedTrail(t, 10), newSignedTrail(t, 0)
+	w := newSignedTrail(t, 10)
+	made := newSignedTrail(t, 0)
 	later := trailEpoch.AddDate(11, 0, 0)
 	for i := 5; i < 10; i++ {
 		w.state.Audit[i].Time = later
 	}
+
 	w.chain()
 	w.state.Checkpoints = nil
 	w.sign(t, "node2", 10)

@@ -33,18 +33,23 @@ func TestTrailCheck(t *testing.T) {
 	if first, last := trail.Checked(); first != 1 || last != 12 {
 		t.Errorf("checked %d to %d", first, last)
 	}
+
 	more := chained(14)
 	if err := trail.check(more); err != nil {
 		t.Errorf("a trail that went on: %v", err)
 	}
+
 	more.Audit[12].Detail = "another"
 	if err := NewTrail(nil, nil, nil).check(more); err == nil || !strings.Contains(err.Error(), "entry 13") {
 		t.Errorf("a changed entry: %v", err)
 	}
-	s.AuditBase, s.Audit = s.Audit[3].Hash, s.Audit[4:]
+
+	s.AuditBase = s.Audit[3].Hash
+	s.Audit = s.Audit[4:]
 	if err := NewTrail(nil, nil, nil).check(s); err != nil {
 		t.Errorf("a shortened trail: %v", err)
 	}
+
 	s.AuditBase = fsm.ChainStart("c1")
 	if err := NewTrail(nil, nil, nil).check(s); err == nil {
 		t.Error("a shortened trail with another base passes")
@@ -59,6 +64,7 @@ func TestTrailDue(t *testing.T) {
 		if _, some := trail.due(s, time.Now()); some {
 			t.Error("there is nothing to sign")
 		}
+
 		s.Audit = []fsm.Entry{{Seq: 1}}
 		first := time.Now()
 		for range 3 {
@@ -67,21 +73,26 @@ func TestTrailDue(t *testing.T) {
 			}
 			time.Sleep(time.Minute)
 		}
-		young, now := NewTrail(trail.h, nil, nil), time.Now()
+
+		young := NewTrail(trail.h, nil, nil)
+		now := time.Now()
 		for age, want := range map[time.Duration]time.Duration{0: signFirst, 7 * time.Second: 7 * time.Second, 4 * time.Minute: 4 * time.Minute, time.Hour: signEvery} {
 			young.waiting = time.Time{}
 			if due, some := young.due(&cluster.State{Audit: []fsm.Entry{{Seq: 1, Time: now.Add(-age)}}}, now); !some || due.Sub(now) != want {
 				t.Errorf("a trail that is %v old is signed after %v, %v", age, due.Sub(now), some)
 			}
 		}
+
 		s.Checkpoints = []fsm.Checkpoint{{Node: "node2", Seq: 1}}
 		if _, some := trail.due(s, time.Now()); !some {
 			t.Error("another node's signature counts as this one's")
 		}
+
 		s.Audit = []fsm.Entry{{Seq: signAfter}}
 		if due, some := trail.due(s, time.Now()); !some || due.After(time.Now()) {
 			t.Errorf("500 entries: due %v, %v", due, some)
 		}
+
 		s.Checkpoints = []fsm.Checkpoint{{Node: "node1", Seq: signAfter}}
 		if _, some := trail.due(s, time.Now()); some {
 			t.Error("all is signed")

@@ -71,6 +71,7 @@ func (b *Backups) storeAudit(ctx context.Context, t *target) {
 		b.setAuditCopies(t, audit.ArchiveCopies{})
 		return
 	}
+
 	limited, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
 	stored := make(chan int, 1)
@@ -85,9 +86,11 @@ func (b *Backups) storeAudit(ctx context.Context, t *target) {
 		stored <- n
 		return err
 	})
+
 	if ctx.Err() != nil {
 		return
 	}
+
 	status := audit.ArchiveCopies{Destination: t.Name}
 	if len(stored) > 0 {
 		status.Files = <-stored
@@ -112,17 +115,20 @@ func (b *Backups) copyAudit(ctx context.Context, t *target, place fileStore, pub
 	if err := place.reach(ctx); err != nil {
 		return 0, err
 	}
+
 	prefix := backup.FilePrefix(b.h.State().Cluster.Name, b.h.Name()) + "audit-"
 	found, err := place.find(ctx, prefix)
 	if err != nil {
 		return 0, err
 	}
+
 	found = slices.DeleteFunc(found, func(e entry) bool {
 		if _, ours := lastInCopy(e.name, prefix); ours && strings.HasSuffix(e.name, partSuffix) { // an upload that was interrupted
 			place.discard(ctx, e.name)
 		}
 		return !strings.HasSuffix(e.name, backup.AuditSuffix)
 	})
+
 	files := b.deps.Audit.Files()
 	for _, f := range files {
 		stem := fmt.Sprintf("%s%s-%.8s-", prefix, strings.TrimSuffix(f.Name, audit.FileSuffix), backup.Digest(public))
@@ -138,6 +144,7 @@ func (b *Backups) copyAudit(ctx context.Context, t *target, place fileStore, pub
 		}
 		stored++
 	}
+
 	if t.builtIn {
 		b.pruneCopies(ctx, place, prefix, found, files)
 	}
@@ -156,7 +163,8 @@ func (t *target) storeCopy(ctx context.Context, place fileStore, stem string, co
 	if err != nil {
 		return err
 	}
-	name, size := stem+copySuffix(sealed), int64(len(sealed))
+	name := stem + copySuffix(sealed)
+	size := int64(len(sealed))
 	if err := place.store(ctx, name, bytes.NewReader(sealed), size); err != nil {
 		return err
 	}
@@ -173,6 +181,7 @@ func (b *Backups) intactCopy(ctx context.Context, t *target, place fileStore, e 
 	if c, known := t.audit.read[e.name]; known && c.size == e.size && time.Since(c.read) < auditVerifyInterval {
 		return c.intact
 	}
+
 	var sealed []byte
 	in, err := place.open(ctx, e.name)
 	if err == nil {
@@ -183,6 +192,7 @@ func (b *Backups) intactCopy(ctx context.Context, t *target, place fileStore, e 
 		b.h.Log.Warn("a stored audit file cannot be read, and does not count", "destination", t.Name, "file", e.name, "error", err)
 		return false
 	}
+
 	intact := strings.HasSuffix(e.name, copySuffix(sealed))
 	if !intact {
 		b.h.Log.Error("a stored audit file is damaged, and does not count", "destination", t.Name, "file", e.name)

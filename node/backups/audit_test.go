@@ -34,11 +34,13 @@ func copyAuditFor(t *testing.T, b *Backups, code *backup.Code) []entry {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	to := b.all()[0]
 	place := to.Place.(fileStore)
 	if n, err := b.copyAudit(t.Context(), to, place, public); err != nil || n != len(b.deps.Audit.Files()) {
 		t.Fatalf("%d files are stored: %v", n, err)
 	}
+
 	found, err := place.find(t.Context(), filePrefix)
 	if err != nil {
 		t.Fatal(err)
@@ -64,6 +66,7 @@ func TestAuditCopies(t *testing.T) {
 			if list, err := b.List(t.Context()); err != nil || len(list) != 0 {
 				t.Errorf("they are listed as backups: %v, %v", list, err)
 			}
+
 			if found := copyAuditFor(t, b, backup.NewCode()); len(found) != 4 {
 				t.Errorf("with a new recovery code, the destination has %v", found)
 			}
@@ -73,7 +76,9 @@ func TestAuditCopies(t *testing.T) {
 
 func TestAuditCopiesInBuiltIn(t *testing.T) {
 	archive := twoAuditFiles()
-	h, code, around := nodetest.Host(t), backup.NewCode(), Around{Dir: t.TempDir(), Audit: archive}
+	h := nodetest.Host(t)
+	code := backup.NewCode()
+	around := Around{Dir: t.TempDir(), Audit: archive}
 	b := New(h, around)
 	first := copyAuditFor(t, b, code)[0]
 	path := filepath.Join(b.builtInPath(), first.name)
@@ -84,6 +89,7 @@ func TestAuditCopiesInBuiltIn(t *testing.T) {
 	if content, err := backup.OpenAudit(sealed, code); err != nil || string(content) != archive.files[0].Name || bytes.Contains(sealed, content) {
 		t.Errorf("a copy has %q: %v", content, err)
 	}
+
 	if _, err := backup.OpenAudit(sealed[:len(sealed)-1], code); err == nil {
 		t.Error("a copy that is cut off opens")
 	}
@@ -93,14 +99,18 @@ func TestAuditCopiesInBuiltIn(t *testing.T) {
 	if err := errors.Join(os.WriteFile(path, make([]byte, first.size), 0o600), os.WriteFile(path+partSuffix, nil, 0o600)); err != nil {
 		t.Fatal(err)
 	}
+
 	b = New(h, around)
 	if found := copyAuditFor(t, b, code); len(found) != 3 {
 		t.Errorf("a damaged copy is not stored again, or an interrupted one stays: %v", found)
 	}
-	archive.files, archive.status = archive.files[1:], audit.ArchiveStatus{First: 10001, MissingTo: 10000}
+
+	archive.files = archive.files[1:]
+	archive.status = audit.ArchiveStatus{First: 10001, MissingTo: 10000}
 	if found := copyAuditFor(t, b, code); len(found) != 3 {
 		t.Errorf("the copy of a file that the node has lost is removed: %v", found)
 	}
+
 	archive.status = audit.ArchiveStatus{First: 10001, Earlier: audit.EarlierRemoved}
 	if found := copyAuditFor(t, b, code); len(found) != 1 {
 		t.Errorf("the copy of a file that the retention has removed stays: %v", found)

@@ -100,6 +100,7 @@ func New(h *acts.Host, around Around) *Backups {
 	if err := b.catalog.load(h); err != nil {
 		h.Log.Error("it is not known what the stored backups contain; they are read again", "error", err)
 	}
+
 	targets := b.newTargets(around.Targets, around.Added)
 	for _, t := range targets {
 		if i := slices.IndexFunc(known, func(r fsm.BackupRun) bool { return r.Target == t.Name }); i >= 0 {
@@ -121,18 +122,22 @@ func (b *Backups) run(ctx context.Context, actor fsm.Actor, targets []*target, a
 	for _, t := range targets {
 		names = append(names, t.Name)
 	}
+
 	detail := "stored in " + strings.Join(names, ", ")
 	if automatic {
 		detail += ", after a change"
 	}
+
 	created := false
 	made, err := b.create(ctx, actor, detail, func(made newBackup) error {
-		created, made.record.Automatic = true, automatic
+		created = true
+		made.record.Automatic = automatic
 		return b.store(ctx, made, targets, done)
 	})
 	if made.file != nil {
 		made.file.Close()
 	}
+
 	if !created {
 		for _, t := range targets {
 			if !acts.IsRefusal(err) {
@@ -142,6 +147,7 @@ func (b *Backups) run(ctx context.Context, actor fsm.Actor, targets []*target, a
 		}
 		b.report(ctx)
 	}
+
 	return made.Manifest, err
 }
 
@@ -171,10 +177,15 @@ func (b *Backups) storeAt(ctx context.Context, t *target, made newBackup) error 
 		b.recordResult(t, r, err)
 		return err
 	}
-	r.Target, r.Read, r.Local = t.Name, b.h.Now(), true // until the survey has found out
-	if b.record(t, r) && b.survey(ctx, t) {             // nothing is deleted in favor of a backup that is no longer there
+
+	// until the survey has found out
+	r.Target = t.Name
+	r.Read = b.h.Now()
+	r.Local = true
+	if b.record(t, r) && b.survey(ctx, t) { // nothing is deleted in favor of a backup that is no longer there
 		b.prune(t)
 	}
+
 	b.recordResult(t, r, nil)
 	b.storeAudit(ctx, t)
 	return nil
@@ -192,11 +203,13 @@ func (t *target) put(f *os.File, size int64, m backup.Manifest, closing <-chan s
 			return errStopped
 		}
 	}
+
 	file, err := reopen(f) // the caller closes its own
 	if err != nil {
 		t.busy.Unlock()
 		return err
 	}
+
 	ctx, cancel := context.WithTimeout(context.Background(), storeTimeout)
 	defer cancel() // has no effect on a file system
 	done := make(chan error, 1)
@@ -205,6 +218,7 @@ func (t *target) put(f *os.File, size int64, m backup.Manifest, closing <-chan s
 		defer file.Close()
 		done <- t.Put(ctx, file, size, m)
 	}()
+
 	select {
 	case err := <-done:
 		return err
@@ -218,7 +232,8 @@ func (t *target) put(f *os.File, size int64, m backup.Manifest, closing <-chan s
 // recordResult records the result of a backup at a target.
 func (b *Backups) recordResult(t *target, stored catalog.Record, err error) {
 	b.updateRun(t, func(r *fsm.BackupRun) {
-		r.Time, r.Error = b.h.Now().UTC().Truncate(time.Second), ""
+		r.Time = b.h.Now().UTC().Truncate(time.Second)
+		r.Error = ""
 		switch {
 		case err != nil:
 			r.Error = acts.Line(err.Error())
@@ -235,7 +250,8 @@ func (b *Backups) updateRun(t *target, change func(*fsm.BackupRun)) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	before := t.run
-	if change(&t.run); t.run != before {
+	change(&t.run)
+	if t.run != before {
 		b.storeRuns()
 	}
 }

@@ -30,7 +30,8 @@ type CardRequest struct {
 
 // AskCard creates a request to register a card for holder.
 func (b *Backups) AskCard(actor fsm.Actor, holder string) (CardRequest, error) {
-	s, now := b.h.State(), b.h.Now().UTC()
+	s := b.h.State()
+	now := b.h.Now().UTC()
 	if err := fsm.Authorize(s, actor, b.h.Name(), fsm.MayManageBackups, ""); err != nil {
 		return CardRequest{}, err
 	}
@@ -61,6 +62,7 @@ func (b *Backups) Protect(ctx context.Context, actor fsm.Actor, need int, cards 
 	if err := fsm.Authorize(s, actor, b.h.Name(), fsm.MayManageBackups, ""); err != nil {
 		return err
 	}
+
 	cmd := &fsm.ProtectBackups{Need: need, Replaces: s.Backup.Cards.Digest(), Lock: []byte(futureLock)}
 	var people []string // each has a share, and all their cards open it
 	var points [][]byte
@@ -70,13 +72,16 @@ func (b *Backups) Protect(ctx context.Context, actor fsm.Actor, need int, cards 
 		if err != nil {
 			return err
 		}
-		cmd.Cards, cmd.Holders = append(cmd.Cards, c.Point), append(cmd.Holders, c.Holder)
+		cmd.Cards = append(cmd.Cards, c.Point)
+		cmd.Holders = append(cmd.Holders, c.Holder)
 		if i := slices.Index(people, c.Holder); i >= 0 {
 			copies = append(copies, hsm.Copy{Share: i, Point: c.Point})
 			continue
 		}
-		people, points = append(people, c.Holder), append(points, c.Point)
+		people = append(people, c.Holder)
+		points = append(points, c.Point)
 	}
+
 	if need < 1 || need > len(people) || len(people) > hsm.MaxShares {
 		return acts.Refuse("%d of %d people cannot open the keys in backups: choose cards of up to %d people, and how many of them are needed. "+
 			"Several cards of one person count as one", need, len(people), hsm.MaxShares)
@@ -84,10 +89,12 @@ func (b *Backups) Protect(ctx context.Context, actor fsm.Actor, need int, cards 
 	if err := s.Review(ctx, cmd, actor); err != nil {
 		return err
 	}
+
 	admin, err := b.deps.Admin()
 	if err != nil {
 		return err
 	}
+
 	lock, err := admin.MakeLock(ctx, need, points, copies...)
 	if err != nil {
 		return fmt.Errorf("the HSM of this node cannot create a key for backups: %w", err)

@@ -34,9 +34,11 @@ func notStored(targets []*target, failures []error) error {
 			failed = append(failed, fmt.Sprintf("not stored in %s: %s", t.Name, acts.Line(failures[i].Error())))
 		}
 	}
+
 	if failed == nil {
 		return nil
 	}
+
 	text := "the backup was "
 	if stored != nil {
 		text += "stored in " + strings.Join(stored, ", ") + ", but "
@@ -62,6 +64,7 @@ func networkCause(ctx context.Context, host string, err error) error {
 	if u, ok := errors.AsType[*url.Error](err); ok {
 		err = u.Err
 	}
+
 	why := context.Cause(ctx)
 	timeout, _ := errors.AsType[net.Error](err)
 	switch {
@@ -83,6 +86,7 @@ func networkCause(ctx context.Context, host string, err error) error {
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 		return fmt.Errorf("%s closed the connection: check the network and the log of the server", host) // an EOF inside would end a reader normally
 	}
+
 	return fmt.Errorf("the connection to %s failed (%w): check the network and the log of the server", host, err)
 }
 
@@ -108,6 +112,7 @@ func diskCause(dir string, err error) error {
 	default:
 		advice = "check the disk that " + dir + " is on"
 	}
+
 	return errs.Explain(err, "%v: %s", err, advice)
 }
 
@@ -116,10 +121,12 @@ func (s *objectStore) cause(ctx context.Context, right string, err error) error 
 	if err == nil || is[errs.Explained](err) {
 		return err
 	}
+
 	r, answered := errors.AsType[minio.ErrorResponse](err)
 	if !answered {
 		return networkCause(ctx, s.contactedHost(err), err)
 	}
+
 	advice := "check the address in s3, and the log of the store"
 	switch {
 	case r.Region != "" && r.Region != s.region:
@@ -143,6 +150,7 @@ func (s *objectStore) cause(ctx context.Context, right string, err error) error 
 	case r.StatusCode >= 500 && r.StatusCode != http.StatusNotImplemented:
 		advice = "try again later, and check the log of the store"
 	}
+
 	return errs.Explain(err, "the S3 store answers %s: %s", describeS3Error(r), advice)
 }
 

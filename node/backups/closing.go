@@ -57,6 +57,7 @@ func (b *Backups) Save(ctx context.Context, actor fsm.Actor, slot string) error 
 	if err := fsm.Authorize(b.h.State(), actor, b.h.Name(), fsm.MayActivate, slot); err != nil {
 		return acts.Refusing(err)
 	}
+
 	asked := map[*target]bool{}
 	for ended := false; ; {
 		u := b.Unsaved(slot)
@@ -66,6 +67,7 @@ func (b *Backups) Save(ctx context.Context, actor fsm.Actor, slot string) error 
 		if _, err := b.deps.Slots.Token(slot); err != nil {
 			return err
 		}
+
 		switch {
 		case u.NoCode:
 			return acts.Refuse("no backup can be created until a security officer has created or entered the recovery code, " +
@@ -73,6 +75,7 @@ func (b *Backups) Save(ctx context.Context, actor fsm.Actor, slot string) error 
 		case ended:
 			return acts.Refuse("%s. %s", b.failures(), u)
 		}
+
 		if ended = b.requestBackups(asked); ended {
 			continue
 		}
@@ -89,7 +92,8 @@ func (b *Backups) requestBackups(asked map[*target]bool) (ended bool) {
 	ended = true
 	for _, t := range b.active() {
 		if !asked[t] && !t.storing {
-			asked[t], t.requested = true, true
+			asked[t] = true
+			t.requested = true
 			b.wakeUp()
 		}
 		ended = ended && !t.requested && !t.storing
@@ -118,7 +122,8 @@ func (b *Backups) hurryIfOpened(s *cluster.State) {
 	opened := map[string]time.Time{}
 	for label, slot := range s.Slots {
 		if seat := slot.Seats[b.h.Name()]; seat.State == fsm.Active && seat.Mode != fsm.Generated {
-			if opened[label] = seat.Opened; !seat.Opened.Equal(b.opened[label]) {
+			opened[label] = seat.Opened
+			if !seat.Opened.Equal(b.opened[label]) {
 				for _, t := range b.all() {
 					t.pace.Hurry()
 				}

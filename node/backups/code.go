@@ -69,11 +69,13 @@ func (b *Backups) NewCode(actor fsm.Actor, replace bool) ([]byte, error) {
 	if err := actor.InPerson(); err != nil {
 		return nil, err
 	}
+
 	if s.Backup.Code.Digest() != "" && !replace {
 		return nil, acts.Refuse("this cluster has a recovery code already, from %s: "+
 			"to replace it, use the page Backups or \"keyferry backup code --replace\"",
 			s.Backup.Code.Set.UTC().Format("2006-01-02"))
 	}
+
 	c := backup.NewCode()
 	text := c.Text()
 	b.codes.put(actor, c, s.Backup.Code.Digest())
@@ -90,19 +92,23 @@ func (b *Backups) ConfirmCode(ctx context.Context, actor fsm.Actor, typed []byte
 	if err := actor.InPerson(); err != nil {
 		return err
 	}
+
 	wrong := func(detail string) {
 		b.h.Acts.RecordWrongSecret(acts.WrongSecret{Actor: actor, Act: fsm.NoteWrongToConfirm, Object: "node/" + b.h.Name(), Detail: detail})
 	}
+
 	c, err := backup.ParseCode(typed)
 	if err != nil {
 		wrong("malformed recovery code")
 		return acts.Refusing(err)
 	}
 	defer c.Clear()
+
 	public, err := c.Public()
 	if err != nil {
 		return err
 	}
+
 	s := b.h.State()
 	old := s.Backup.Code.Digest()
 	cmd := &fsm.SetRecoveryCode{Public: public, Owner: fsm.CertificateHash(s.Cluster.Owner)}
@@ -110,6 +116,7 @@ func (b *Backups) ConfirmCode(ctx context.Context, actor fsm.Actor, typed []byte
 	if old == backup.Digest(public) && shown { // or the person would believe that the code was replaced
 		return acts.Refuse(`that is the current recovery code: to replace it, type the new one. To keep it, run "keyferry backup code --again"`)
 	}
+
 	if old != backup.Digest(public) {
 		switch {
 		case !shown && old == "":
@@ -125,8 +132,10 @@ func (b *Backups) ConfirmCode(ctx context.Context, actor fsm.Actor, typed []byte
 			wrong("the recovery code differs from the new one that was shown")
 			return acts.Refuse("group %d differs from the code that was shown: compare it with your paper. If the paper is wrong, create another code", group)
 		}
+
 		cmd.Replaces = old
 	}
+
 	if s.Backup.Cards.Need == 0 && (cmd.Replaces != "" || len(s.Backup.Code.Lock) == 0 || LacksLock(b.h.Store, s)) { // a new code needs a new backup key
 		cmd.Lock = []byte(futureLock)
 		if err := s.Review(ctx, cmd, actor); err != nil {
@@ -139,9 +148,11 @@ func (b *Backups) ConfirmCode(ctx context.Context, actor fsm.Actor, typed []byte
 			return err
 		}
 	}
+
 	if cmd.Vouch, err = c.Vouch(s.Cluster.ID, s.Cluster.Owner); err != nil {
 		return err
 	}
+
 	_, err = b.h.Cluster.Apply(ctx, cmd, actor)
 	if err == nil {
 		b.codes.forget(actor)

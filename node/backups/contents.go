@@ -65,6 +65,7 @@ func (b *Backups) create(ctx context.Context, actor fsm.Actor, detail string, us
 		return m, acts.Refuse("this cluster has no recovery code yet, and without one nobody could open a backup: " +
 			"create it on the page Backups, or with \"keyferry backup code\"")
 	}
+
 	act := acts.Act{Actor: actor, Permission: fsm.MayMakeBackups, Name: createAct, Object: "node/" + b.h.Name(), Detail: detail + b.disclosure()}
 	err = b.h.Acts.DoLocally(ctx, act, func() error {
 		b.making.Lock() // not held while storing, because a destination may hang
@@ -106,10 +107,12 @@ func (b *Backups) file(ctx context.Context) (m newBackup, err error) {
 		return m, err
 	}
 	defer staged.Close()
+
 	f, err := nameless(b.deps.Dir)
 	if err != nil {
 		return m, err
 	}
+
 	err = b.h.Write("backup made", func() error {
 		m, err = b.write(ctx, staged, f)
 		return err
@@ -139,36 +142,44 @@ func (b *Backups) nextSecond() time.Time {
 // write reads the state before the codes and keys, so these are never older than the state says.
 func (b *Backups) write(ctx context.Context, staged, to *os.File) (newBackup, error) {
 	created := b.nextSecond()
-	none, s := newBackup{}, b.h.State()
+	none := newBackup{}
+	s := b.h.State()
 	pik, err := b.deps.Signer()
 	if err != nil {
 		return none, err
 	}
+
 	pic, poc, err := b.deps.Certificates()
 	if err != nil {
 		return none, err
 	}
+
 	w, err := backup.NewWriter(staged, s.Backup.Code.Public)
 	if err != nil {
 		return none, err
 	}
+
 	if err := w.Add(backup.Part{Name: "state", Kind: backup.KindState}, func(to io.Writer) error {
 		z := gzip.NewWriter(to)
 		return errors.Join(s.WriteBackup(z), z.Close())
 	}); err != nil {
 		return none, err
 	}
+
 	if err := w.Add(backup.Part{Name: "node", Kind: backup.KindNode}, func(to io.Writer) error { return b.writeSecrets(to, s) }); err != nil {
 		return none, err
 	}
+
 	keys, err := b.writeKeys(ctx, w, s)
 	if err != nil {
 		return none, err
 	}
+
 	last := backup.Audit{Hash: s.AuditBase}
 	if n := len(s.Audit); n > 0 {
 		last = backup.Audit{Seq: s.Audit[n-1].Seq, Hash: s.Audit[n-1].Hash}
 	}
+
 	m := backup.Manifest{
 		Cluster: backup.Cluster{ID: s.Cluster.ID, Name: s.Cluster.Name, Generation: s.Cluster.Generation},
 		Node:    b.h.Name(), Created: created, Program: b.deps.Version,

@@ -147,10 +147,12 @@ func (d Directory) List(ctx context.Context) ([]File, error) {
 	if err := d.check(); err != nil {
 		return nil, err
 	}
+
 	found, err := d.find(ctx, filePrefix)
 	if err != nil {
 		return nil, err
 	}
+
 	files := []File{}
 	for _, e := range found {
 		if err := ctx.Err(); err != nil {
@@ -160,6 +162,7 @@ func (d Directory) List(ctx context.Context) ([]File, error) {
 			files = append(files, d.peek(e))
 		}
 	}
+
 	slices.SortFunc(files, newestFirst)
 	return files, nil
 }
@@ -169,6 +172,7 @@ func (d Directory) find(_ context.Context, prefix string) ([]entry, error) {
 	if err != nil {
 		return nil, diskCause(d.Path, err)
 	}
+
 	var found []entry
 	for _, e := range all {
 		if !strings.HasPrefix(e.Name(), prefix) || !e.Type().IsRegular() {
@@ -180,6 +184,7 @@ func (d Directory) find(_ context.Context, prefix string) ([]entry, error) {
 			return nil, diskCause(d.Path, err)
 		}
 	}
+
 	return found, nil
 }
 

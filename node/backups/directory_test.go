@@ -65,9 +65,11 @@ func TestPut(t *testing.T) {
 			t.Fatalf("%s: left are %v", name, left)
 		}
 	}
+
 	if err := os.WriteFile(path+partSuffix, []byte("half"), 0o600); err != nil { // by a process that was killed
 		t.Fatal(err)
 	}
+
 	d := Directory{Name: "nas", Path: dir}
 	if err := put(d); err != nil {
 		t.Fatal(err)
@@ -97,9 +99,11 @@ func TestTidy(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	if err := d.Tidy(t.Context(), m); err != nil || len(names(t, dir)) != 4 {
 		t.Errorf("left are %v, %v", names(t, dir), err)
 	}
+
 	files, err := d.List(t.Context())
 	if err != nil || len(files) != 3 || files[2].Err == nil {
 		t.Errorf("listed are %+v, %v", files, err)

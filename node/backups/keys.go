@@ -41,23 +41,31 @@ type keysWritten struct {
 
 // writeKeys writes the keys of this node to a backup.
 func (b *Backups) writeKeys(ctx context.Context, w *backup.Writer, s *cluster.State) (k keysWritten, err error) {
-	by, code := s.Backup, s.Backup.Code
-	k.level, k.lock = backup.LevelSecret, code.Lock
+	by := s.Backup
+	code := s.Backup.Code
+	k.level = backup.LevelSecret
+	k.lock = code.Lock
 	if by.Cards.Need > 0 {
-		k.level, k.lock = backup.LevelCards, by.Cards.Lock
+		k.level = backup.LevelCards
+		k.lock = by.Cards.Lock
 	}
+
 	if len(k.lock) == 0 {
-		k.level, k.left = backup.LevelNone, b.withoutKeys()
+		k.level = backup.LevelNone
+		k.left = b.withoutKeys()
 		return k, nil
 	}
+
 	lock, err := ReadLock(k.lock)
 	if err != nil {
 		return k, fmt.Errorf("the backup key of this cluster: %w", err)
 	}
+
 	to, err := hpke.MLKEM1024P384().NewPublicKey(code.Public)
 	if err != nil {
 		return k, err
 	}
+
 	k.written = map[string][]string{}
 	k.left, err = b.addKeys(ctx, w, s, lock, to, k.written)
 	return k, err
@@ -135,6 +143,7 @@ func (b *Backups) addKeys(ctx context.Context, w *backup.Writer, s *cluster.Stat
 			return err
 		})
 	}
+
 	me := b.h.Name()
 	left := []backup.LeftOut{}
 	var refused time.Time
@@ -142,18 +151,22 @@ func (b *Backups) addKeys(ctx context.Context, w *backup.Writer, s *cluster.Stat
 		if _, mine := s.Slots[slot].Seats[me]; !mine {
 			continue
 		}
+
 		k := slotBackup{Backups: b, slot: slot, lock: lock, to: to, under: coverage.BackupUnder(s.Slots[slot], me), left: map[string]int{}}
 		if d := s.Slots[slot].Domain; d.Opens(s.Backup) {
 			k.domain = d.ID
 		}
+
 		err := k.run(ctx, add)
 		if err != nil || len(written[slot]) > 0 {
 			b.relayed(s.Slots[slot].Seats[me], err)
 		}
+
 		if err != nil {
 			if ctx.Err() != nil || errors.Is(err, errNotAdded) {
 				return nil, err
 			}
+
 			why := hsmCause(err)
 			switch {
 			case acts.IsRefusal(err) && s.Slots[slot].Seats[me].State == fsm.Down: // as slots with root keys usually are
@@ -170,18 +183,22 @@ func (b *Backups) addKeys(ctx context.Context, w *backup.Writer, s *cluster.Stat
 			default:
 				b.h.Log.Error("keys of a slot are not in the backup", "slot", slot, "error", err)
 			}
+
 			if known := len(s.Keys[slot][me].Keys); known > k.done {
 				k.left[acts.Line(why)] += known - k.done
 			}
+
 			for fp := range s.Keys[slot][me].Keys {
 				k.noteRefusal(fp, err)
 			}
 		}
+
 		refused = coverage.Latest(refused, k.refused)
 		for _, why := range slices.Sorted(maps.Keys(k.left)) {
 			left = append(left, backup.LeftOut{Slot: slot, Keys: k.left[why], Why: why})
 		}
 	}
+
 	b.setRefused(refused)
 	return left, nil
 }
@@ -223,10 +240,12 @@ func (b *slotBackup) run(ctx context.Context, add func(keyPart) error) error {
 		if identity.IsOwn(k.ID) || seen[fp] {
 			continue
 		}
+
 		why := keyforms.ObstacleIn(k, b.h.State().Protocol())
 		if _, ordered := b.h.State().Destruction(b.slot, fp); ordered {
 			why = coverage.ObstacleDestroyed
 		}
+
 		if k.WrapTrusted && b.h.State().Slots[b.slot].OutsideDomain(b.h.Name()) {
 			why = "the token is not in the key domain of its slot"
 		} else if why == "" && k.Protected && b.domain == "" {
@@ -234,12 +253,15 @@ func (b *slotBackup) run(ctx context.Context, add func(keyPart) error) error {
 		} else if why == "" && b.under.ID != "" && !k.SignsProof() {
 			why = coverage.ObstacleNoProof
 		}
-		if seen[fp] = true; why != "" {
+
+		seen[fp] = true
+		if why != "" {
 			b.leaveOut(why)
 			continue
 		}
 		chosen = append(chosen, k)
 	}
+
 	shelf := keyforms.NewShelf(objects, b.h.State().Protocol())
 	for len(chosen) > 0 {
 		some := chosen[:shelf.Fitting(chosen[:min(len(chosen), keysync.MaxPackaged)])]
@@ -255,6 +277,7 @@ func (b *slotBackup) run(ctx context.Context, add func(keyPart) error) error {
 			return fmt.Errorf("%w: %w", errNotAdded, err)
 		}
 	}
+
 	return nil
 }
 
@@ -280,6 +303,7 @@ func (b *slotBackup) pack(ctx context.Context, token *hsm.Token, keys []hsm.Key,
 		return keyPart{}, err
 	}
 	defer exp.Close()
+
 	var wrapped []syncpkg.Key
 	for batch := range slices.Chunk(keys, min(Batch*token.Profile().Lanes(), hsm.MaxBatch)) {
 		good, err := b.wrap(ctx, exp, batch, shelf)
@@ -288,22 +312,27 @@ func (b *slotBackup) pack(ctx context.Context, token *hsm.Token, keys []hsm.Key,
 		}
 		wrapped = append(wrapped, good...)
 	}
+
 	if len(wrapped) == 0 {
 		return keyPart{}, nil
 	}
+
 	bundles, err := exp.Bundles(ctx, wrapped)
 	if err != nil {
 		return keyPart{}, err
 	}
+
 	content := rewrap.Join(Receiver, bundles)
 	pik, err := b.deps.Signer()
 	if err != nil {
 		return keyPart{}, err
 	}
+
 	file, err := syncpkg.Seal(h, content, []syncpkg.Recipient{{Node: Receiver, Key: b.to}}, pik)
 	if err != nil {
 		return keyPart{}, err
 	}
+
 	b.done += len(content.Keys)
 	part := keyPart{slot: b.slot, file: file, level: seat.Level, under: b.under.ID}
 	for _, k := range content.Keys {
@@ -319,10 +348,12 @@ func (b *slotBackup) wrap(ctx context.Context, exp *rewrap.Export, batch []hsm.K
 	for i, k := range batch {
 		refs[i] = k.Ref
 	}
+
 	wrapped, err := exp.Wrap(ctx, refs)
 	if err != nil {
 		return nil, err
 	}
+
 	var fresh []syncpkg.Key
 	var try []hsm.Incoming
 	for i, w := range wrapped {
@@ -335,22 +366,27 @@ func (b *slotBackup) wrap(ctx context.Context, exp *rewrap.Export, batch []hsm.K
 			good = append(good, key)
 			continue
 		}
+
 		in, err := keyforms.Incoming(key)
 		if err != nil {
 			b.reject(batch[i], "a package cannot describe it", err)
 			continue
 		}
-		fresh, try = append(fresh, key), append(try, in)
+		fresh = append(fresh, key)
+		try = append(try, in)
 	}
+
 	if len(try) == 0 {
 		return good, nil
 	}
+
 	challenge := make([]byte, 32)
 	rand.Read(challenge)
 	arrived, err := exp.Try(ctx, challenge, try)
 	if err != nil {
 		return nil, stepError{"unwrap the key that wraps them, so they could not be tested", err}
 	}
+
 	for i, k := range fresh {
 		if res := keysync.Judge(k, challenge, arrived[i]); res.Result != syncpkg.Imported {
 			failure := cmp.Or(arrived[i].Err, &hsm.Error{Code: hsm.NotProved, Detail: res.Error})
@@ -360,6 +396,7 @@ func (b *slotBackup) wrap(ctx context.Context, exp *rewrap.Export, batch []hsm.K
 		b.tried.add(b.slot, k.Fingerprint()+b.under.ID)
 		good = append(good, k)
 	}
+
 	return good, nil
 }
 

@@ -57,6 +57,7 @@ func (t Target) onThisMachine(ctx context.Context, resolve resolver) bool {
 	if err != nil || t.onLoopback() {
 		return err == nil
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	ips, _ := resolve(ctx, "ip", u.Hostname())
@@ -92,6 +93,7 @@ func (d Directory) SameDisk(other string) bool {
 		}
 		return s.Dev, true
 	}
+
 	a, one := device(d.Path)
 	b, two := device(other)
 	return one && two && a == b

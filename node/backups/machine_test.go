@@ -12,6 +12,7 @@ func TestElsewhere(t *testing.T) {
 	if err != nil || len(own) == 0 {
 		t.Fatal("this machine has no address:", err)
 	}
+
 	names := map[string][]net.IP{"s3.example.com": {net.IPv4(203, 0, 113, 77)}, "alias.example.com": {net.IPv4(127, 0, 1, 1)},
 		"self.example.com": {own[len(own)-1].(*net.IPNet).IP}}
 	resolve := func(_ context.Context, _, host string) ([]net.IP, error) { return names[host], nil } // a stand-in for DNS

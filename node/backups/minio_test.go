@@ -22,10 +22,12 @@ func TestMinIO(t *testing.T) {
 	if program == "" {
 		t.Skip("make test-s3 runs this: MinIO is not in Debian")
 	}
+
 	const region = "eu-central-1"
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	check(t, err)
-	address, password := ln.Addr().String(), rand.Text()
+	address := ln.Addr().String()
+	password := rand.Text()
 	check(t, ln.Close())
 	server := exec.CommandContext(t.Context(), program, "server", "--quiet", "--address", address, t.TempDir())
 	server.Env = []string{"HOME=" + t.TempDir(), "MINIO_ROOT_USER=admin", "MINIO_ROOT_PASSWORD=" + password, "MINIO_SITE_REGION=" + region, "MINIO_BROWSER=off", "MINIO_UPDATE=off"}
@@ -37,7 +39,10 @@ func TestMinIO(t *testing.T) {
 	await.Until(t, time.Minute, "MinIO starts", func() bool {
 		return admin.MakeBucket(t.Context(), "plain", minio.MakeBucketOptions{Region: region}) == nil
 	})
-	mode, days, unit := minio.Compliance, uint(1), minio.Days
+
+	mode := minio.Compliance
+	days := uint(1)
+	unit := minio.Days
 	check(t, admin.MakeBucket(t.Context(), "locked", minio.MakeBucketOptions{Region: region, ObjectLocking: true}),
 		admin.SetObjectLockConfig(t.Context(), "locked", &mode, &days, &unit))
 
@@ -52,6 +57,7 @@ func TestMinIO(t *testing.T) {
 			"[default]\naws_access_key_id = unknown\naws_secret_access_key = wrong-secret\n[backups]\naws_access_key_id = %s\naws_secret_access_key = %s\naws_session_token = %s\n"+
 				"[mistyped]\naws_access_key_id = admin\naws_secret_access_key = wrong-secret\n", v.AccessKeyID, v.SecretAccessKey, v.SessionToken))}
 	}
+
 	_, m := fixture(t)
 	b := bytes.Repeat([]byte("backup\n"), 3<<20)
 	for _, c := range []struct {
@@ -64,6 +70,7 @@ func TestMinIO(t *testing.T) {
 		}
 		stores(t, p, b, m)
 	}
+
 	if got, _, err := admin.GetObjectRetention(t.Context(), "locked", "pki/"+m.FileName(), ""); err != nil || *got != mode {
 		t.Errorf("the backup is not locked: %v", err)
 	}
@@ -72,6 +79,7 @@ func TestMinIO(t *testing.T) {
 	failsAt(t, newPlace(t, target("/plain", mayPut, mayGet)), "list", mayList)
 	failsAt(t, newPlace(t, target("/plain", mayPut, mayList)), "read back", mayGet)
 	failsAt(t, newPlace(t, target("/absent", "s3:*")), "connect", "create the bucket absent")
+
 	s := target("/plain", "s3:*")
 	for says, change := range map[string]func(*Target){
 		`set region = "eu-central-1"`: func(s *Target) { s.Region = "" },
@@ -83,6 +91,7 @@ func TestMinIO(t *testing.T) {
 		change(&wrong)
 		failsAt(t, newPlace(t, wrong), "connect", says)
 	}
+
 	check(t, server.Process.Kill())
 	server.Wait()
 	failsAt(t, newPlace(t, s), "connect", "refuses the connection")

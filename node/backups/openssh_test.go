@@ -42,12 +42,17 @@ func openSSH(t *testing.T, denied string) (Target, string) {
 	if len(wrapper) == 0 {
 		hsmtest.Missing(t, "libnss-wrapper")
 	}
-	uid, gid := os.Getuid(), os.Getgid()
+
+	uid := os.Getuid()
+	gid := os.Getgid()
 	var as *syscall.Credential
 	if uid == 0 { // as root, sshd would need a directory in /run, and no file permission would apply
-		uid, gid = 64123, 64123 // Debian reserves this range, so no local account has it
+		// Debian reserves this range, so no local account has it
+		uid = 64123
+		gid = 64123
 		as = &syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)}
 	}
+
 	home, err := os.MkdirTemp("/tmp", "keyferry-sshd") // where another user can reach it
 	check(t, err)
 	t.Cleanup(func() { os.RemoveAll(home) })
@@ -56,6 +61,7 @@ func openSSH(t *testing.T, denied string) (Target, string) {
 	if denied != "" {
 		denied = " -P " + denied
 	}
+
 	// The subsystem is a program of its own: in internal-sftp, nss_wrapper would rewind a descriptor that has become a directory's.
 	env := []string{"LD_PRELOAD=" + wrapper[0], "NSS_WRAPPER_PASSWD=" + home + "/passwd", "NSS_WRAPPER_GROUP=" + home + "/group"}
 	dir := filepath.Join(home, "backups")
@@ -68,28 +74,37 @@ func openSSH(t *testing.T, denied string) (Target, string) {
 	} {
 		check(t, os.WriteFile(filepath.Join(home, name), []byte(text), 0o600))
 	}
+
 	for _, name := range append(names(t, home), ".") {
 		check(t, os.Chown(filepath.Join(home, name), uid, gid))
 	}
+
 	ln, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
 	check(t, err)
 	var running sync.WaitGroup
 	t.Cleanup(func() { ln.Close(); running.Wait() })
+
 	running.Go(func() {
 		for {
 			conn, err := ln.AcceptTCP()
 			if err != nil {
 				return
 			}
+
 			socket, err := conn.File()
 			conn.Close()
 			if err != nil {
 				t.Error(err)
 				return
 			}
+
 			var log bytes.Buffer
 			cmd := exec.CommandContext(t.Context(), sshd, "-i", "-e", "-f", filepath.Join(home, "config"))
-			cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.SysProcAttr, cmd.WaitDelay = socket, socket, &log, &syscall.SysProcAttr{Credential: as}, time.Second
+			cmd.Stdin = socket
+			cmd.Stdout = socket
+			cmd.Stderr = &log
+			cmd.SysProcAttr = &syscall.SysProcAttr{Credential: as}
+			cmd.WaitDelay = time.Second
 			cmd.Env = env
 			err = cmd.Start()
 			socket.Close()
@@ -97,13 +112,16 @@ func openSSH(t *testing.T, denied string) (Target, string) {
 				t.Error(err)
 				return
 			}
+
 			running.Go(func() {
-				if cmd.Wait(); t.Failed() {
+				cmd.Wait()
+				if t.Failed() {
 					t.Logf("sshd: %s", &log)
 				}
 			})
 		}
 	})
+
 	return Target{SFTP: "sftp://keeper@" + ln.Addr().String() + "/~/backups", KeyFile: secret(t, clientFile), HostKey: string(ssh.MarshalAuthorizedKey(host.PublicKey()))}, dir
 }
 
@@ -147,6 +165,7 @@ func TestOpenSSH(t *testing.T) {
 					t.Errorf("the test has left %q: %v", left, names(t, dir))
 				}
 			}
+
 			stores(t, newPlace(t, s), b, m) // as after a restart
 			if all := names(t, dir); c.tidy && !slices.Equal(all, []string{m.FileName()}) {
 				t.Errorf("the directory has %v", all)
@@ -167,6 +186,7 @@ func TestOpenSSHRefuses(t *testing.T) {
 		change(&changed)
 		return newPlace(t, changed)
 	}
+
 	passes(t, with(func(s *Target) { s.SFTP = strings.Replace(s.SFTP, "/~/backups", dir, 1) }))
 	passes(t, with(func(s *Target) { s.SFTP = strings.TrimSuffix(s.SFTP, "/backups") }))
 	failsAt(t, with(func(s *Target) { s.SFTP += "/absent" }), "write", "backups/absent does not exist")

@@ -72,6 +72,7 @@ func (t Target) place(write func(place string, write func() error) error) (Place
 			set++
 		}
 	}
+
 	switch {
 	case set != 1:
 		return nil, errors.New("name one of directory, s3 and sftp")
@@ -86,6 +87,7 @@ func (t Target) place(write func(place string, write func() error) error) (Place
 	case !path.IsAbs(t.Directory):
 		return nil, fmt.Errorf("the directory must be an absolute path, not %q", t.Directory)
 	}
+
 	return inDirectory{Directory{Path: t.Directory, Write: write}}, nil
 }
 
@@ -140,7 +142,9 @@ func listedAs(name string, size int64) (File, bool) {
 	rest := strings.TrimSuffix(strings.TrimPrefix(name, filePrefix), fileSuffix)
 	if i := strings.LastIndexByte(rest, '-'); i > 0 {
 		if at, err := time.Parse("20060102T150405Z", rest[i+1:]); err == nil {
-			f.Manifest.Created, f.Manifest.Node = at, rest[:i] // with the name of the cluster before it
+			// with the name of the cluster before it
+			f.Manifest.Created = at
+			f.Manifest.Node = rest[:i]
 		}
 	}
 	return f, true

@@ -20,6 +20,7 @@ func TestFilesAsEditorsSaveThem(t *testing.T) {
 	store := standIn(t, func(w http.ResponseWriter, r *http.Request) bool {
 		return !strings.Contains(r.Header.Get("Authorization"), "=ID/") && refuse(w, r, 403, "InvalidAccessKeyId", "")
 	})
+
 	signer, key := newKey(t)
 	for name, save := range map[string]func(string) string{
 		"byte-order mark": func(s string) string { return "\ufeff" + s },
@@ -58,6 +59,7 @@ func TestFormsOfSSHKeys(t *testing.T) {
 	encode := func(label string, b []byte) string {
 		return string(pem.EncodeToMemory(&pem.Block{Type: label, Bytes: b}))
 	}
+
 	_, openSSH := newKey(t)
 	for _, c := range []struct{ content, says string }{
 		{string(der), ""},
@@ -68,7 +70,7 @@ func TestFormsOfSSHKeys(t *testing.T) {
 		{"PuTTY-User-Key-File-3: ssh-ed25519\n", "puttygen"},
 	} {
 		_, err := (&sftpServer{key: secret(t, c.content)}).signer()
-		if (err == nil) != (c.says == "") || err != nil && !strings.Contains(err.Error(), c.says) {
+		if (err == nil) != (c.says == "") || (err != nil && !strings.Contains(err.Error(), c.says)) {
 			t.Errorf("%.40q: %v, want %q", c.content, err, c.says)
 		}
 	}

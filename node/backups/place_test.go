@@ -59,6 +59,7 @@ func s3Settings(t *testing.T, f *fault, ended <-chan struct{}) Target {
 	if err := backend.CreateBucket("backups"); err != nil {
 		t.Fatal(err)
 	}
+
 	s3 := gofakes3.New(backend).Server()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
@@ -82,6 +83,7 @@ func s3Settings(t *testing.T, f *fault, ended <-chan struct{}) Target {
 			w.Write(body)
 			return
 		}
+
 		s3.ServeHTTP(w, r)
 	}))
 	t.Cleanup(server.Close)
@@ -125,10 +127,12 @@ func newKey(t *testing.T) (ssh.Signer, string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	signer, err := ssh.NewSignerFromKey(key)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	block, err := ssh.MarshalPrivateKey(key, "")
 	if err != nil {
 		t.Fatal(err)
@@ -146,6 +150,7 @@ func sftpSettings(t *testing.T, f *fault, ended <-chan struct{}) Target {
 		}
 		return nil, nil
 	}}
+
 	config.AddHostKey(host)
 	files := sftp.InMemHandler()
 	files.FilePut = faultyFiles{files.FilePut, f, ended}
@@ -154,6 +159,7 @@ func sftpSettings(t *testing.T, f *fault, ended <-chan struct{}) Target {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { ln.Close() })
+
 	go func() {
 		for {
 			raw, err := ln.Accept()
@@ -163,6 +169,7 @@ func sftpSettings(t *testing.T, f *fault, ended <-chan struct{}) Target {
 			go serveSFTP(raw, config, files)
 		}
 	}()
+
 	return Target{SFTP: "sftp://backup@" + ln.Addr().String() + "/", KeyFile: secret(t, file), HostKey: string(ssh.MarshalAuthorizedKey(host.PublicKey()))}
 }
 
@@ -172,6 +179,7 @@ func serveSFTP(raw net.Conn, config *ssh.ServerConfig, files sftp.Handlers) {
 	if err != nil {
 		return
 	}
+
 	go ssh.DiscardRequests(requests)
 	for c := range channels {
 		channel, asked, err := c.Accept()
@@ -197,39 +205,47 @@ func TestPlaces(t *testing.T) {
 			ended := make(chan struct{})
 			s := settings(t, &f, ended)
 			t.Cleanup(func() { close(ended) })
+
 			p := newPlace(t, s)
 			put := func(name string) error {
 				one := m
 				one.Node = name
 				return p.Put(t.Context(), bytes.NewReader(b), int64(len(b)), one)
 			}
+
 			if err := put("node1"); err != nil {
 				t.Fatal(err)
 			}
 			if err := put("node1"); err == nil || !strings.Contains(err.Error(), "exists already") {
 				t.Errorf("a second one of that name: %v", err)
 			}
+
 			one := m
 			one.Node = "node1"
 			files, err := p.List(t.Context())
 			if err != nil || len(files) != 1 || files[0].Name != one.FileName() || files[0].Size != int64(len(b)) || !files[0].Manifest.Created.Equal(m.Created) {
 				t.Errorf("listed are %+v, %v", files, err)
 			}
+
 			in, err := p.Open(t.Context(), one.FileName())
 			if err != nil {
 				t.Fatal(err)
 			}
 			defer in.Close()
+
 			if got, err := io.ReadAll(in); err != nil || !bytes.Equal(got, b) {
 				t.Errorf("%d bytes come back, %v", len(got), err)
 			}
+
 			for _, name := range []string{"keyferry-absent.tar", "../keyferry-x.tar", "passwd"} {
 				if _, err := p.Open(t.Context(), name); err == nil {
 					t.Errorf("there is %s", name)
 				}
 			}
+
 			for i, c := range [][2]string{{changes, "not good there"}, {fills, "space|full"}, {hangs, "nothing has moved"}} {
-				if f.Store(c[0]); c[0] == hangs { // only here, so that a busy machine does not count as hanging
+				f.Store(c[0])
+				if c[0] == hangs { // only here, so that a busy machine does not count as hanging
 					stallTimeout = 300 * time.Millisecond
 				}
 				err := put("node" + string(rune('2'+i)))
@@ -237,11 +253,13 @@ func TestPlaces(t *testing.T) {
 					t.Errorf("the place %s: %v", c[0], err)
 				}
 			}
+
 			f.Store("")
 			stallTimeout = time.Minute
 			if err := put("node9"); err != nil {
 				t.Errorf("after all that: %v", err)
 			}
+
 			for _, file := range []string{s.CredentialsFile, s.KeyFile} {
 				if file != "" && os.Chmod(file, 0o644) == nil {
 					if err := put("node8"); err == nil || !strings.Contains(err.Error(), "all users have access") {
@@ -251,6 +269,7 @@ func TestPlaces(t *testing.T) {
 			}
 		})
 	}
+
 	t.Run("key with a byte-order mark and mode 0640", func(t *testing.T) {
 		s := sftpSettings(t, new(fault), nil)
 		key, err := os.ReadFile(s.KeyFile)
@@ -261,6 +280,7 @@ func TestPlaces(t *testing.T) {
 			t.Error(err)
 		}
 	})
+
 	t.Run("another host key", func(t *testing.T) {
 		s := sftpSettings(t, new(fault), nil)
 		other, _ := newKey(t)
@@ -281,6 +301,7 @@ func TestSettings(t *testing.T) {
 			t.Errorf("%+v: %v", good, err)
 		}
 	}
+
 	change := func(s Target, f func(*Target)) Target { f(&s); return s }
 	for name, bad := range map[string]Target{
 		"nothing": {}, "relative": {Directory: "nas"},

@@ -56,7 +56,8 @@ func (b *slotBackup) noteRefusal(fingerprint string, err error) {
 	if _, lasting := refusal(err); !lasting {
 		return
 	}
-	s, me := b.h.State(), b.h.Name()
+	s := b.h.State()
+	me := b.h.Name()
 	b.refused = coverage.Latest(b.refused, s.BackupDueSince(b.slot, me, fingerprint))
 }
 

@@ -12,9 +12,12 @@ import (
 
 // TestRefusedRelay: seats tell of a refusal until the admin token has passed keys on.
 func TestRefusedRelay(t *testing.T) {
-	closed, told := errors.New("closed"), 0
+	closed := errors.New("closed")
+	told := 0
 	b := &Backups{deps: Around{Admin: func() (*hsm.Token, error) { return nil, closed }, Reattest: func(string) { told++ }}}
-	byRSA, byECDH := cluster.Seat{Wrapping: cluster.Wrapping{Sends: hsm.SchemeRSA}}, cluster.Seat{}
+
+	byRSA := cluster.Seat{Wrapping: cluster.Wrapping{Sends: hsm.SchemeRSA}}
+	byECDH := cluster.Seat{}
 	for i, c := range []struct {
 		seat cluster.Seat
 		err  error
@@ -30,6 +33,7 @@ func TestRefusedRelay(t *testing.T) {
 			t.Errorf("after backup %d: %q", i+1, got)
 		}
 	}
+
 	if told != 2 {
 		t.Errorf("the cluster was told of %d changes", told)
 	}

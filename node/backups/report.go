@@ -17,18 +17,24 @@ const protocolRuns = 3
 
 // Runs returns the result of the last backup at each destination of this node.
 func (b *Backups) Runs() []fsm.BackupRun {
-	s, verified := b.h.State(), b.verified()
+	s := b.h.State()
+	verified := b.verified()
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	var runs []fsm.BackupRun
 	for _, t := range b.active() {
-		r, newest := t.run, verified.At(t.Name).Newest(s)
-		r.Opens, r.Guards, r.Codes = newest.Opens, newest.Guards, newest.Codes
+		newest := verified.At(t.Name).Newest(s)
+		r := t.run
+		r.Opens = newest.Opens
+		r.Guards = newest.Guards
+		r.Codes = newest.Codes
 		r.Newest = cluster.NewestBackup{File: newest.File, ID: newest.ID, Created: newest.Created, Index: newest.Index}
 		r.Refused = b.refused
 		r.Address = acts.Line(t.Address())
 		runs = append(runs, r)
 	}
+
 	return runs
 }
 
@@ -59,12 +65,15 @@ func (b *Backups) report(ctx context.Context) {
 
 // pendingReports returns the reports that differ from s. The runs come last, so a backup that they name is already counted.
 func (b *Backups) pendingReports(s *cluster.State) (reports []fsm.Command) {
-	me, runs := b.h.Name(), b.Runs()
+	me := b.h.Name()
+	runs := b.Runs()
 	if report := b.rollbackReport(s); report != nil {
 		reports = append(reports, report)
 	}
+
 	if s.Protocol() >= catalog.Protocol {
-		verified, slots := b.verified(), slices.Collect(maps.Keys(s.Slots))
+		verified := b.verified()
+		slots := slices.Collect(maps.Keys(s.Slots))
 		for _, reported := range s.Backup.Keys {
 			if _, exists := s.Slots[reported.Slot]; reported.Node == me && !exists {
 				slots = append(slots, reported.Slot)
@@ -76,9 +85,11 @@ func (b *Backups) pendingReports(s *cluster.State) (reports []fsm.Command) {
 			}
 		}
 	}
+
 	for i := range runs {
 		s.Spare(&runs[i])
 	}
+
 	if s.Backup.Code.Digest() == "" && b.all()[0].builtIn {
 		runs = nil // the built-in destination begins with the recovery code
 	}

@@ -78,6 +78,7 @@ func (b *Backups) CheckRollback(ctx context.Context) error {
 			})
 		}
 	}
+
 	all.Wait()
 	if report := b.rollbackReport(b.h.State()); report != nil {
 		return b.h.Apply(ctx, report, b.h.Self())
@@ -95,16 +96,20 @@ func (b *Backups) findLater(ctx context.Context, t *target, files []File) {
 		if _, read := known[id]; read {
 			continue
 		}
+
 		f, err := b.read(ctx, t, file.Name)
 		if err != nil { // the next survey tries again
 			continue
 		}
+
 		var p fsm.BackupPoint
 		if f != nil && f.Manifest.Cluster.ID == s.Cluster.ID {
 			p = catalog.PointOf(f.Manifest, fsm.KeyHash(f.Identity))
 			p.File = acts.Line(t.Name + "/" + file.Name)
 		}
-		if t.points.add(id, p); s.Reveals(p) {
+
+		t.points.add(id, p)
+		if s.Reveals(p) {
 			return
 		}
 	}
@@ -119,7 +124,8 @@ func (b *Backups) suspects(s *cluster.State, t *target, files []File) []File {
 			return f.Manifest.Cluster.ID != s.Cluster.ID || !s.Reveals(catalog.PointOf(f.Manifest, s.Nodes[f.Manifest.Node].Key))
 		})
 	}
-	prefix, records := backup.FilePrefix(s.Cluster.Name, b.h.Name()), b.catalog.get().At(t.Name)
+	prefix := backup.FilePrefix(s.Cluster.Name, b.h.Name())
+	records := b.catalog.get().At(t.Name)
 	files = slices.DeleteFunc(files, func(f File) bool {
 		return !strings.HasPrefix(f.Name, prefix) || slices.ContainsFunc(records, func(r catalog.Record) bool { return r.File == f.Name && !r.Later })
 	})

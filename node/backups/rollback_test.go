@@ -25,14 +25,20 @@ func TestLaterBackupIsFound(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	f, err := backup.Read(bytes.NewReader(content), int64(len(content)))
 	if err != nil {
 		t.Fatal(err)
 	}
-	m, h, dir, signer := f.Manifest, nodetest.Host(t), t.TempDir(), fsm.KeyHash(f.Identity)
+
+	h := nodetest.Host(t)
+	signer := fsm.KeyHash(f.Identity)
+	m := f.Manifest
+	dir := t.TempDir()
 	if err := os.Mkdir(filepath.Join(dir, "packages"), 0o700); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, c := range []struct {
 		cluster, key string
 		found        bool
@@ -44,10 +50,14 @@ func TestLaterBackupIsFound(t *testing.T) {
 			if err := newPlace(t, target).Put(t.Context(), bytes.NewReader(content), int64(len(content)), m); err != nil {
 				t.Fatal(err)
 			}
+
 			s := &cluster.State{Nodes: map[string]cluster.Node{m.Node: {Key: c.key, Protocol: fsm.Protocol}}}
-			s.Cluster.ID, s.Cluster.Name, s.Cluster.Generation = c.cluster, m.Cluster.Name, m.Cluster.Generation
+			s.Cluster.ID = c.cluster
+			s.Cluster.Name = m.Cluster.Name
+			s.Cluster.Generation = m.Cluster.Generation
 			early := *h
-			early.Node, early.Cluster = m.Node, fixedReplica{h.Cluster, s}
+			early.Node = m.Node
+			early.Cluster = fixedReplica{h.Cluster, s}
 			b := New(&early, Around{Dir: dir, Targets: []Target{target}})
 			if !b.survey(t.Context(), b.all()[0]) || (b.rollbackReport(s) != nil) != c.found {
 				t.Errorf("%s, %+v: %+v", name, c, b.rollbackReport(s))

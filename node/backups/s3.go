@@ -40,6 +40,7 @@ func newStore(s Target) (*objectStore, error) {
 	if err != nil {
 		return nil, errS3Address
 	}
+
 	bucket, prefix, _ := strings.Cut(strings.Trim(u.Path, "/"), "/")
 	switch {
 	case u.Scheme != "https" && !(u.Scheme == "http" && net.ParseIP(u.Hostname()).IsLoopback()), u.Host == "", bucket == "", u.User != nil, u.RawQuery != "":
@@ -49,6 +50,7 @@ func newStore(s Target) (*objectStore, error) {
 	case s.CAFile != "" && !path.IsAbs(s.CAFile):
 		return nil, errors.New("ca_file must be an absolute path")
 	}
+
 	return &objectStore{url: u, bucket: bucket, prefix: prefix, region: cmp.Or(s.Region, regionOf(u), defaultRegion),
 		credentials: s.CredentialsFile, profile: s.Profile, ca: s.CAFile}, nil
 }
@@ -63,6 +65,7 @@ func (s *objectStore) client() (*minio.Client, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	t := &http.Transport{DialContext: (&net.Dialer{Timeout: 30 * time.Second}).DialContext, TLSHandshakeTimeout: 30 * time.Second,
 		IdleConnTimeout: time.Minute, DisableCompression: true,
 		Proxy: http.ProxyFromEnvironment, TLSClientConfig: &tls.Config{MinVersion: tls.VersionTLS12}}
@@ -73,6 +76,7 @@ func (s *objectStore) client() (*minio.Client, error) {
 			return nil, fmt.Errorf("%w; set ca_file to a file with the issuer of the store's certificate", err)
 		}
 	}
+
 	creds := credentials.NewStaticV4(p.id, p.secret, p.token)
 	c, err := minio.New(s.url.Host, &minio.Options{Creds: creds, Secure: s.url.Scheme == "https", Region: s.region, Transport: t, MaxRetries: 3})
 	if err != nil {
@@ -105,16 +109,19 @@ func (s *objectStore) store(ctx context.Context, name string, from io.ReaderAt, 
 	if err != nil {
 		return err
 	}
+
 	sendCtx, moved, end := withStallTimeout(ctx)
 	defer end()
 	err = s.upload(sendCtx, c, name, uploadReader{io.NewSectionReader(from, 0, size), moved}, true)
 	if refusesCondition(err) {
 		err = s.upload(sendCtx, c, name, uploadReader{io.NewSectionReader(from, 0, size), moved}, false)
 	}
+
 	// If an answer was lost, the client has sent the file twice, and the store refuses the second. What is there is compared below.
 	if err != nil && minio.ToErrorResponse(err).StatusCode != http.StatusPreconditionFailed {
 		return s.cause(sendCtx, mayPut, err)
 	}
+
 	in, err := s.open(ctx, name)
 	if err != nil {
 		return readBackError{err}
@@ -145,7 +152,7 @@ func refusesCondition(err error) bool {
 	r := minio.ToErrorResponse(err)
 	reason := strings.ToLower(r.Message)
 	return r.StatusCode == http.StatusNotImplemented || r.Code == "NotImplemented" ||
-		r.StatusCode == http.StatusBadRequest && (strings.Contains(reason, "if-none-match") || strings.Contains(reason, "condition"))
+		(r.StatusCode == http.StatusBadRequest && (strings.Contains(reason, "if-none-match") || strings.Contains(reason, "condition")))
 }
 
 // checkVacant returns nil only if the store says that no object has this name.
@@ -159,6 +166,7 @@ func (s *objectStore) checkVacant(ctx context.Context, c *minio.Client, name str
 	case status == 0:
 		return err
 	}
+
 	// The answer to HEAD has no reason in it, and is 403 for a missing object if the key may list only its prefix.
 	found, err := s.find(ctx, name)
 	if slices.ContainsFunc(found, func(e entry) bool { return e.name == name }) {
@@ -177,6 +185,7 @@ func (s *objectStore) find(ctx context.Context, prefix string) ([]entry, error) 
 	if err != nil {
 		return nil, err
 	}
+
 	ctx, moved, end := withStallTimeout(ctx)
 	defer end()
 	var found []entry
@@ -189,6 +198,7 @@ func (s *objectStore) find(ctx context.Context, prefix string) ([]entry, error) 
 			found = append(found, entry{name, o.Size})
 		}
 	}
+
 	if err := ctx.Err(); err != nil { // the listing ends without an error then, and would pass for complete
 		return nil, s.cause(ctx, mayList, err)
 	}
@@ -207,6 +217,7 @@ func (s *objectStore) open(ctx context.Context, name string) (io.ReadCloser, err
 	if err != nil {
 		return nil, err
 	}
+
 	ctx, moved, end := withStallTimeout(ctx)
 	cause := func(err error) error { return s.cause(ctx, mayGet, err) }
 	body, _, _, err := minio.Core{Client: c}.GetObject(ctx, s.bucket, s.key(name), minio.GetObjectOptions{})

@@ -54,8 +54,8 @@ func TestStandInsForProviders(t *testing.T) {
 			body, _ := io.ReadAll(r.Body)
 			r.Body = io.NopCloser(bytes.NewReader(body))
 			sum := md5.Sum(body)
-			return r.Method == http.MethodDelete && refuse(w, r, 403, "AccessDenied", "Access Denied") ||
-				r.Method == http.MethodPut && r.Header.Get("Content-MD5") != base64.StdEncoding.EncodeToString(sum[:]) && refuse(w, r, 400, "InvalidRequest", "a checksum is required")
+			return (r.Method == http.MethodDelete && refuse(w, r, 403, "AccessDenied", "Access Denied")) ||
+				(r.Method == http.MethodPut && r.Header.Get("Content-MD5") != base64.StdEncoding.EncodeToString(sum[:]) && refuse(w, r, 400, "InvalidRequest", "a checksum is required"))
 		}},
 		"AWS with a key that lists only its prefix": {keeps: true, answers: func(w http.ResponseWriter, r *http.Request) bool {
 			return r.Method == http.MethodHead && refuse(w, r, 403, "", "")
@@ -99,9 +99,11 @@ func TestS3Causes(t *testing.T) {
 			return (c.method == "" || c.method == r.Method) && refuse(w, r, c.status, c.code, "The store's reason.")
 		})), c.step, c.code, c.says)
 	}
+
 	s := standIn(t, func(w http.ResponseWriter, r *http.Request) bool {
 		return r.URL.Query().Has("list-type") && !strings.Contains(r.URL.RawQuery, "connection") && refuse(w, r, 403, "AccessDenied", "")
 	})
+
 	failsAt(t, newPlace(t, s), "list", "s3:ListBucket")
 	s.CAFile = ""
 	failsAt(t, newPlace(t, s), "connect", "set ca_file")
@@ -119,9 +121,11 @@ func TestS3WithoutAnswer(t *testing.T) {
 		}
 		return refuse(w, r, 403, "AccessDenied", "Access Denied")
 	}))
+
 	if err := p.Put(t.Context(), bytes.NewReader(b), int64(len(b)), m); err == nil || puts.Load() > 0 {
 		t.Errorf("%d uploads, %v", puts.Load(), err)
 	}
+
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if files, err := newPlace(t, standIn(t, func(http.ResponseWriter, *http.Request) bool { return false })).List(ctx); err == nil {
@@ -137,6 +141,7 @@ func TestProfiles(t *testing.T) {
 	keys := func(n string) string {
 		return "aws_access_key_id = ID" + n + "\naws_secret_access_key = SECRET" + n + "\n"
 	}
+
 	several := "[default]\n" + keys("1") + "[other]\n" + keys("2") + "aws_session_token = TO/KEN==\n[profile third]\n" + keys("3")
 	for _, c := range []struct{ text, profile, want, says string }{
 		{text: keys("1"), want: "ID1 SECRET1 "},
@@ -160,9 +165,11 @@ func TestProfiles(t *testing.T) {
 			t.Errorf("%q: %v", c.text, err)
 		}
 	}
+
 	s := standIn(t, func(w http.ResponseWriter, r *http.Request) bool {
 		return (r.Header.Get("X-Amz-Security-Token") != "TO/KEN==" || !strings.Contains(r.Header.Get("Authorization"), "=ID2/")) && refuse(w, r, 403, "InvalidAccessKeyId", "")
 	})
+
 	s.CredentialsFile = secret(t, several)
 	failsAt(t, newPlace(t, s), "connect", "check the access key ID")
 	s.Profile = "other"

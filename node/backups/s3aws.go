@@ -28,6 +28,7 @@ func (s *objectStore) keepHost(c *minio.Client) error {
 		return errs.Explain(nil,
 			"the address in s3 is in the region %s, but region is %q: use the address of the bucket's region, and remove region", named, s.region)
 	}
+
 	host := s.url.Hostname()
 	c.SetS3EnableDualstack(strings.Contains(host, "dualstack."))
 	switch {

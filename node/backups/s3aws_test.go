@@ -42,6 +42,7 @@ func TestAddressesAndRegions(t *testing.T) {
 			t.Errorf("%+v: the error names another host: %v", c, failure)
 		}
 	}
+
 	two := Target{S3: "https://s3.eu-west-1.amazonaws.com/pki", Region: "us-east-2", CredentialsFile: keys}
 	check(t, two.Check()) // the node still starts
 	if err := two.CheckFiles(); err == nil || !strings.Contains(err.Error(), "in the region eu-west-1, but") {

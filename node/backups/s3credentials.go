@@ -27,16 +27,19 @@ func readProfile(file, name string) (profile, error) {
 		return profile{}, err
 	}
 	defer clear(content)
+
 	text, err := files.Text(content)
 	if err != nil {
 		return profile{}, fmt.Errorf("%s: %w", file, err)
 	}
 	defer clear(text)
+
 	all := parseProfiles(string(text))
 	i := slices.IndexFunc(all, func(p profile) bool { return p.name == cmp.Or(name, defaultProfile) })
 	if name == "" && len(all) == 1 {
 		i = 0
 	}
+
 	const lines = `the lines "aws_access_key_id = …" and "aws_secret_access_key = …"`
 	switch {
 	case len(all) == 0:
@@ -49,6 +52,7 @@ func readProfile(file, name string) (profile, error) {
 		return profile{}, fmt.Errorf("%s has no profile %q: set profile in the [[backup]] section to one of %s",
 			file, cmp.Or(name, defaultProfile), acts.Clip(strings.Join(names, ", "), 200))
 	}
+
 	p := all[i]
 	switch {
 	case p.id != "" && p.secret != "":
@@ -73,6 +77,7 @@ func parseProfiles(text string) []profile {
 			}
 			continue
 		}
+
 		key, value, _ := strings.Cut(strings.TrimPrefix(line, "export "), "=")
 		switch p, key := &all[current], strings.ToLower(strings.TrimSpace(key)); key {
 		case "aws_access_key_id":
@@ -85,6 +90,7 @@ func parseProfiles(text string) []profile {
 			p.indirect = key
 		}
 	}
+
 	return slices.DeleteFunc(all, func(p profile) bool { return p == profile{name: p.name} })
 }
 

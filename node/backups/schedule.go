@@ -26,18 +26,22 @@ func (b *Backups) Watch(ctx context.Context) {
 	context.AfterFunc(ctx, func() { close(b.closing) })
 	var tasks sync.WaitGroup
 	defer tasks.Wait()
+
 	task := b.h.Work.Begin("backups")
 	defer task.End()
 	for {
 		task.Resume()
 		s, changed := b.h.Cluster.Watch()
-		looked, next := time.Now(), maxCheckInterval
+		looked := time.Now()
+
+		next := maxCheckInterval
 		if b.h.Member() == nil {
 			if b.catalog.noteDrills(s) {
 				b.tried.forget() // the next backup opens each key again
 			}
 			next = min(b.startSurveys(ctx, &tasks), b.startBackup(ctx, s, &tasks))
 		}
+
 		b.report(ctx)
 		task.Pause(func() bool { return b.h.State() != s || b.working() || len(b.wake) > 0 })
 		select {
@@ -46,6 +50,7 @@ func (b *Backups) Watch(ctx context.Context) {
 		case <-time.After(next):
 		case <-ctx.Done():
 		}
+
 		if retry.Sleep(ctx, time.Until(looked.Add(minCheckInterval))) != nil {
 			return
 		}
@@ -58,15 +63,20 @@ func (b *Backups) startBackup(ctx context.Context, s *cluster.State, tasks *sync
 	defer b.mu.Unlock()
 	b.hurryIfOpened(s)
 	var due []*target
-	now, automatic, next := time.Now(), true, maxCheckInterval
+	now := time.Now()
+
+	automatic := true
+	next = maxCheckInterval
 	for _, t := range b.active() {
 		if t.storing {
 			continue
 		}
+
 		maxWait := Every(s.Backup.Plan)
 		if t.run.Error != "" {
 			maxWait = retryAfter
 		}
+
 		at := t.pace.Next(b.catalog.get().At(t.Name).Lacks(s, b.h.Name()), now, maxWait)
 		scheduled := b.scheduled(s, t.run, b.h.Now())
 		if !scheduled && !t.requested && (at.IsZero() || at.After(now)) {
@@ -75,9 +85,14 @@ func (b *Backups) startBackup(ctx context.Context, s *cluster.State, tasks *sync
 			}
 			continue
 		}
+
 		t.pace.Began(now)
-		due, t.storing, t.requested, automatic = append(due, t), true, false, automatic && !scheduled
+		due = append(due, t)
+		t.storing = true
+		t.requested = false
+		automatic = automatic && !scheduled
 	}
+
 	if len(due) > 0 {
 		tasks.Go(func() {
 			if _, err := b.run(ctx, b.h.Self(), due, automatic, func(t *target) { b.finish(&t.storing) }); err != nil {

@@ -19,13 +19,14 @@ func TestScheduled(t *testing.T) {
 		"weekly":   {fsm.BackupPlan{Every: 168, At: 23}, 168 * time.Hour},
 	} {
 		last := Scheduled(c.plan, "node1", now)
-		if last.After(now) || now.Sub(last) >= c.most || c.plan.Every != 1 && last.Hour() != c.plan.At {
+		if last.After(now) || now.Sub(last) >= c.most || (c.plan.Every != 1 && last.Hour() != c.plan.At) {
 			t.Errorf("%s: %s", name, last)
 		}
 		if again := Scheduled(c.plan, "node1", last); !again.Equal(last) {
 			t.Errorf("%s: %s, and at that time %s", name, last, again)
 		}
 	}
+
 	if Scheduled(fsm.BackupPlan{}, "node1", now).Equal(Scheduled(fsm.BackupPlan{}, "node2", now)) {
 		t.Error("all nodes write at the same time")
 	}

@@ -48,11 +48,13 @@ func newServer(s Target) (*sftpServer, error) {
 	if !path.IsAbs(s.KeyFile) {
 		return nil, errors.New("key_file must be the absolute path of a private key for the SFTP server")
 	}
+
 	host, _, _, _, err := ssh.ParseAuthorizedKey([]byte(s.HostKey)) // also with the name of the host before it, as ssh-keyscan writes it
 	if err != nil {
 		return nil, errors.New("host_key must be the public key of the SFTP server, such as \"ssh-ed25519 AAAA…\". " +
 			"\"ssh-keyscan\" shows it: compare it with the one on the server")
 	}
+
 	dir := u.Path
 	if rest, home := strings.CutPrefix(dir+"/", "/~/"); home {
 		dir = path.Join(".", rest)
@@ -105,17 +107,20 @@ func parseSSHKey(file []byte) (ssh.Signer, error) {
 	case objects[i].Type == "ENCRYPTED PRIVATE KEY":
 		return nil, &ssh.PassphraseMissingError{}
 	}
+
 	block := objects[i]
 	defer clear(block.Bytes)
 	for _, label := range []string{block.Type, "RSA PRIVATE KEY", "EC PRIVATE KEY"} { // DER does not say which it is
 		text := pem.EncodeToMemory(&pem.Block{Type: label, Headers: block.Headers, Bytes: block.Bytes})
 		key, refused := ssh.ParsePrivateKey(text)
-		if clear(text); refused == nil {
+		clear(text)
+		if refused == nil {
 			return key, nil
 		} else if label == block.Type {
 			err = refused
 		}
 	}
+
 	return nil, err
 }
 
@@ -124,6 +129,7 @@ func (s *sftpServer) connect(ctx context.Context) (_ connection, err error) {
 	if err != nil {
 		return connection{}, err
 	}
+
 	address := net.JoinHostPort(s.url.Hostname(), cmp.Or(s.url.Port(), "22"))
 	ctx, moved, end := withStallTimeout(ctx)
 	c := connection{to: s, moved: moved, end: end, cause: func(err error) error { return networkCause(ctx, address, err) }}
@@ -132,15 +138,18 @@ func (s *sftpServer) connect(ctx context.Context) (_ connection, err error) {
 			end()
 		}
 	}()
+
 	raw, err := (&net.Dialer{Timeout: 30 * time.Second}).DialContext(ctx, "tcp", address)
 	if err != nil {
 		return c, c.cause(err)
 	}
+
 	context.AfterFunc(ctx, func() { raw.Close() })
 	raw.SetDeadline(time.Now().Add(time.Minute)) // for the handshake
 	user := s.url.User.Username()
 	conn, channels, requests, err := ssh.NewClientConn(raw, address, &ssh.ClientConfig{User: user, Auth: []ssh.AuthMethod{ssh.PublicKeys(key)},
 		HostKeyCallback: s.checkHostKey, HostKeyAlgorithms: algorithms(s.hostKey)})
+
 	other, explained := errors.AsType[errs.Explained](err)
 	unshared, _ := errors.AsType[*ssh.AlgorithmNegotiationError](err)
 	switch {
@@ -155,6 +164,7 @@ func (s *sftpServer) connect(ctx context.Context) (_ connection, err error) {
 	case err != nil:
 		return c, c.cause(err)
 	}
+
 	if c.Client, err = sftp.NewClient(ssh.NewClient(conn, channels, requests), sftp.UseConcurrentWrites(true)); err != nil {
 		if ctx.Err() != nil {
 			return c, c.cause(err)
@@ -190,7 +200,8 @@ func refused(err error) bool {
 
 // failed explains why the server did not do something with files: "create", "write", "list" or "read" them.
 func (c connection) failed(verb string, err error) error {
-	user, dir := c.to.url.User.Username(), c.to.dir
+	user := c.to.url.User.Username()
+	dir := c.to.dir
 	switch {
 	case err == nil:
 		return nil
@@ -204,6 +215,7 @@ func (c connection) failed(verb string, err error) error {
 	case verb == "create" || verb == "write":
 		return errs.Explain(err, "the server cannot %s a file in %s (%v): check whether its disk is full", verb, dir, err)
 	}
+
 	return errs.Explain(err, "the server cannot %s files in %s (%v): check the log of the server", verb, dir, err)
 }
 

@@ -63,6 +63,7 @@ func (c connection) store(name string, from io.ReaderAt, size int64) error {
 	case taken || c.to.noRename.Load():
 		return c.storeInPlace(name, from, size, taken)
 	}
+
 	part := name + "." + strings.ToLower(rand.Text()[:8]) + partSuffix // random, so that leftovers of an earlier attempt do not collide
 	if err := c.upload(part, os.O_EXCL, from, size); err != nil {
 		c.Remove(c.path(part)) // if that is not allowed, the name says what it is
@@ -71,6 +72,7 @@ func (c connection) store(name string, from io.ReaderAt, size int64) error {
 	if err := c.Rename(c.path(part), c.path(name)); !refused(err) { // a rename replaces nothing
 		return c.failed("rename", err)
 	}
+
 	c.Remove(c.path(part))
 	c.to.noRename.Store(true)
 	if in, err := c.open(name); err == nil { // in an append-only directory, a rename creates the new name before it fails
@@ -87,6 +89,7 @@ func (c connection) storeInPlace(name string, from io.ReaderAt, size int64, agai
 	if err := c.mark(name + started); err != nil {
 		return err
 	}
+
 	mode := os.O_EXCL
 	if again {
 		mode = os.O_TRUNC
@@ -133,18 +136,22 @@ func (c connection) upload(name string, mode int, from io.ReaderAt, size int64) 
 	if err != nil {
 		return c.failed("create", err)
 	}
+
 	_, err = to.ReadFrom(uploadReader{io.NewSectionReader(from, 0, size), c.moved})
 	if _, syncs := c.HasExtension("fsync@openssh.com"); err == nil && syncs {
 		if err = to.Sync(); errors.Is(err, fs.ErrPermission) { // a server may offer what this user may not do
 			err = nil
 		}
 	}
-	if closing := to.Close(); err == nil {
+
+	closing := to.Close()
+	if err == nil {
 		err = closing
 	}
 	if err != nil {
 		return c.failed("write", err)
 	}
+
 	in, err := c.open(name)
 	if err != nil {
 		return readBackError{err}

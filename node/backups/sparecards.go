@@ -30,7 +30,9 @@ func (b *Backups) AddSpare(ctx context.Context, actor fsm.Actor, answer []byte, 
 	if r.Holder != of.Holder {
 		return "", acts.Refuse("the card %s is registered for %s now: begin again", of.Check(), of.Holder)
 	}
-	check, cards := fsm.CardCheck(point), b.h.State().Backup.Cards
+
+	check := fsm.CardCheck(point)
+	cards := b.h.State().Backup.Cards
 	chosen := []string{check}
 	for _, k := range cards.Known {
 		switch {
@@ -45,14 +47,17 @@ func (b *Backups) AddSpare(ctx context.Context, actor fsm.Actor, answer []byte, 
 			chosen = append(chosen, k.Check())
 		}
 	}
+
 	if _, err := b.h.Cluster.Apply(ctx, &fsm.PutBackupCard{Point: point, Holder: of.Holder}, actor); err != nil {
 		return "", err
 	}
+
 	if of.Share > 0 {
 		if err := b.Protect(ctx, actor, cards.Need, chosen); err != nil {
 			return check, fmt.Errorf("the card %s is registered, but does not open backups yet: %w", check, err)
 		}
 	}
+
 	if lost {
 		_, err = b.h.Cluster.Apply(ctx, &fsm.RemoveBackupCard{Point: of.Point}, actor)
 	}
@@ -65,7 +70,8 @@ func (b *Backups) ReviewSpare(ctx context.Context, actor fsm.Actor) error {
 	cmd := &fsm.ProtectBackups{Need: s.Backup.Cards.Need, Replaces: s.Backup.Cards.Digest(), Lock: []byte(futureLock)}
 	for _, k := range s.Backup.Cards.Known {
 		if k.Share > 0 {
-			cmd.Cards, cmd.Holders = append(cmd.Cards, k.Point), append(cmd.Holders, k.Holder)
+			cmd.Cards = append(cmd.Cards, k.Point)
+			cmd.Holders = append(cmd.Holders, k.Holder)
 		}
 	}
 	return s.Review(ctx, cmd, actor)

@@ -35,6 +35,7 @@ func (b *Backups) List(ctx context.Context) ([]Stored, error) {
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
 	targets := b.all()
+
 	found := make([][]Stored, len(targets))
 	var all sync.WaitGroup
 	for i, t := range targets {
@@ -48,6 +49,7 @@ func (b *Backups) List(ctx context.Context) ([]Stored, error) {
 			}
 		})
 	}
+
 	all.Wait()
 	list := append([]Stored{}, slices.Concat(found...)...)
 	return list, Unlisted(list)
@@ -76,13 +78,17 @@ func (b *Backups) stored(place string, f File) Stored {
 	if f.Err != nil {
 		s.Error = f.Err.Error()
 	}
-	if state := b.h.State(); f.Manifest.ID == "" && f.Err == nil {
+
+	state := b.h.State()
+	if f.Manifest.ID == "" && f.Err == nil {
 		for name := range state.Nodes {
 			if strings.HasPrefix(f.Name, backup.FilePrefix(state.Cluster.Name, name)) && strings.HasSuffix(s.Node, "-"+name) {
-				s.Cluster, s.Node = state.Cluster.Name, name
+				s.Cluster = state.Cluster.Name
+				s.Node = name
 			}
 		}
 	}
+
 	return s
 }
 
@@ -131,21 +137,25 @@ func (b *Backups) Fetch(ctx context.Context, stored string) (*os.File, int64, er
 	if err != nil {
 		return nil, 0, err
 	}
+
 	type fetched struct {
 		f    *os.File
 		size int64
 		err  error
 	}
+
 	done := make(chan fetched, 1)
 	go func() { // a network disk may never answer
 		var r fetched
 		in, err := t.Open(ctx, name)
-		if r.err = err; err == nil {
+		r.err = err
+		if err == nil {
 			defer in.Close()
 			r.f, r.size, r.err = b.Hold(in)
 		}
 		done <- r
 	}()
+
 	select {
 	case r := <-done:
 		if r.err != nil {

@@ -31,6 +31,7 @@ func (b *Backups) startSurveys(ctx context.Context, tasks *sync.WaitGroup) (next
 	next = maxCheckInterval
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	for _, t := range b.all() {
 		every := surveyServer
 		if _, near := t.directory(); near || t.run.Unlisted != "" {
@@ -43,6 +44,7 @@ func (b *Backups) startSurveys(ctx context.Context, tasks *sync.WaitGroup) (next
 			next = min(next, left)
 			continue
 		}
+
 		t.surveyRunning = true
 		tasks.Go(func() {
 			defer b.finish(&t.surveyRunning)
@@ -51,6 +53,7 @@ func (b *Backups) startSurveys(ctx context.Context, tasks *sync.WaitGroup) (next
 			}
 		})
 	}
+
 	return next
 }
 
@@ -62,6 +65,7 @@ func (b *Backups) survey(ctx context.Context, t *target) bool {
 	if ctx.Err() != nil {
 		return false
 	}
+
 	b.updateRun(t, func(r *fsm.BackupRun) {
 		t.surveyed = time.Now()
 		if err != nil {
@@ -71,26 +75,35 @@ func (b *Backups) survey(ctx context.Context, t *target) bool {
 		if r.Unlisted != "" {
 			t.pace.Retry()
 		}
-		r.Unlisted, r.Local, t.unseen = "", local, false
+		r.Unlisted = ""
+		r.Local = local
+		t.unseen = false
 	})
+
 	return err == nil
 }
 
 func (b *Backups) compare(ctx context.Context, t *target) (local bool, err error) {
-	s, records := b.h.State(), b.catalog.get().At(t.Name) // first, so that each file was stored before the listing
+	// first, so that each file was stored before the listing
+	s := b.h.State()
+	records := b.catalog.get().At(t.Name)
 	l, err := t.scan(ctx, b.deps.Dir)
 	if err != nil {
 		return false, err
 	}
-	files, local := l.files, l.local
+
+	files := l.files
+	local = l.local
 	b.findLater(ctx, t, files)
+
 	counting := records.FilesInUse(s)
 	for _, r := range records {
 		next := r
 		next.Local = local
 		switch there := slices.ContainsFunc(files, func(f File) bool { return f.Name == r.File && f.Size == r.Size }); {
 		case !there:
-			next.Absent, next.Read = true, time.Time{}
+			next.Absent = true
+			next.Read = time.Time{}
 		case l.modified[r.File].After(r.Read) || b.readDue(r, counting[r.File]):
 			f, err := b.read(ctx, t, r.File)
 			if ctx.Err() != nil {
@@ -99,12 +112,19 @@ func (b *Backups) compare(ctx context.Context, t *target) (local bool, err error
 			if err != nil { // it may have been archived; that says nothing about the others
 				b.h.Log.Warn("a stored backup cannot be read, and no longer counts", "destination", t.Name, "error", err)
 			}
-			next.Absent, next.Read = f == nil || f.Manifest.ID != r.ID, b.h.Now()
+			next.Absent = f == nil || f.Manifest.ID != r.ID
+			next.Read = b.h.Now()
 		}
+
 		if next.Absent != r.Absent || next.Local != r.Local || !next.Read.Equal(r.Read) {
-			b.catalog.update(r, func(r *catalog.Record) { r.Absent, r.Local, r.Read = next.Absent, next.Local, next.Read })
+			b.catalog.update(r, func(r *catalog.Record) {
+				r.Absent = next.Absent
+				r.Local = next.Local
+				r.Read = next.Read
+			})
 		}
 	}
+
 	return local, b.adopt(ctx, t, files, local)
 }
 
@@ -122,6 +142,7 @@ func (t *target) scan(ctx context.Context, dataDir string) (listing, error) {
 	if !t.listing.CompareAndSwap(false, true) {
 		return listing{}, silent
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
 	done := make(chan listing, 1)
@@ -138,6 +159,7 @@ func (t *target) scan(ctx context.Context, dataDir string) (listing, error) {
 		t.listing.Store(false)
 		done <- l
 	}()
+
 	select {
 	case l := <-done:
 		return l, l.err
@@ -149,7 +171,7 @@ func (t *target) scan(ctx context.Context, dataDir string) (listing, error) {
 // readDue reports whether it is time to verify a file again.
 func (b *Backups) readDue(r catalog.Record, counts bool) bool {
 	age := b.h.Now().Sub(r.Read).Abs()
-	return r.Absent && age > damagedInterval || counts && age > verifyInterval
+	return (r.Absent && age > damagedInterval) || (counts && age > verifyInterval)
 }
 
 // read verifies a stored file as a whole. It returns nil for one that is not an intact backup.
@@ -172,23 +194,28 @@ func (b *Backups) read(ctx context.Context, t *target, name string) (*backup.Fil
 // adopt reads the backups of this node that have no record, such as those of an older program. On a server, where nothing is
 // deleted, that is only worth it while a key is in no backup on another machine.
 func (b *Backups) adopt(ctx context.Context, t *target, files []File, local bool) error {
-	s, me := b.h.State(), b.h.Name()
+	s := b.h.State()
+	me := b.h.Name()
 	files = slices.DeleteFunc(files, func(f File) bool { return !strings.HasPrefix(f.Name, backup.FilePrefix(s.Cluster.Name, me)) })
 	slices.SortFunc(files, newestFirst)
+
 	if _, near := t.directory(); !near {
 		if len(catalog.Of(s).With(catalog.Missing, catalog.Local, catalog.Unknown)) == 0 {
 			return nil
 		}
 		files = files[:min(len(files), maxAdopted)]
 	}
+
 	for _, file := range files {
 		if t.skipped[file.Name] || b.catalog.has(t.Name, file.Name) {
 			continue
 		}
+
 		f, err := b.read(ctx, t, file.Name)
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
+
 		t.skipped[file.Name] = true
 		if err != nil { // it may belong to another user, or be archived; that says nothing about the others
 			b.h.Log.Warn("a stored backup cannot be read, and does not count", "destination", t.Name, "error", err)
@@ -196,13 +223,19 @@ func (b *Backups) adopt(ctx context.Context, t *target, files []File, local bool
 		if f == nil || f.Manifest.FileName() != file.Name || f.Manifest.Cluster.ID != s.Cluster.ID || !s.Nodes[me].Had(fsm.KeyHash(f.Identity)) {
 			continue
 		}
+
 		r := catalog.Deduce(f.Manifest, s)
 		if same := b.catalog.get().Where(func(o catalog.Record) bool { return o.ID == r.ID }); len(same) > 0 {
 			r = same[0] // it was copied from another destination
 			r.Absent = false
 		}
-		r.Target, r.Size, r.Local, r.Read = t.Name, file.Size, local, b.h.Now()
+
+		r.Target = t.Name
+		r.Size = file.Size
+		r.Local = local
+		r.Read = b.h.Now()
 		b.catalog.add(r)
 	}
+
 	return nil
 }

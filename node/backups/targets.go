@@ -52,10 +52,13 @@ func (b *Backups) newTargets(settings []Target, added []Added) (list []*target) 
 		}
 		list = append(list, &target{Target: t, Place: place})
 	}
+
 	list = b.withBuiltIn(append(list, b.addedTargets(added, settings)...), len(list) > 0)
 	for _, t := range list {
 		_, directory := t.directory()
-		t.run, t.pace.Quiet, t.skipped = fsm.BackupRun{Target: t.Name, Local: directory || t.onLoopback()}, b.deps.Quiet, map[string]bool{}
+		t.run = fsm.BackupRun{Target: t.Name, Local: directory || t.onLoopback()}
+		t.pace.Quiet = b.deps.Quiet
+		t.skipped = map[string]bool{}
 		t.audit = auditCopies{busy: make(chan struct{}, 1), read: map[string]auditCopy{}}
 	}
 	return list
@@ -88,6 +91,7 @@ func (b *Backups) SetDestinations(settings []Target, added []Added) {
 	list := b.newTargets(settings, added)
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	before := b.all()
 	for i, t := range list {
 		switch j := slices.IndexFunc(before, func(o *target) bool { return o.Name == t.Name && o.String() == t.String() }); {
@@ -96,10 +100,12 @@ func (b *Backups) SetDestinations(settings []Target, added []Added) {
 		case before[j].Target == t.Target && before[j].retired == t.retired && before[j].builtIn == t.builtIn && before[j].obstacle() == t.obstacle():
 			list[i] = before[j]
 		default: // such as other credentials, which may be the remedy for a failure
-			t.run, t.unseen = before[j].run, before[j].unseen
+			t.run = before[j].run
+			t.unseen = before[j].unseen
 			t.requested = t.run.Error != ""
 		}
 	}
+
 	if !slices.Equal(list, before) {
 		b.targets.Store(&list)
 		b.storeRuns()

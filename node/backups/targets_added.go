@@ -36,6 +36,7 @@ func (b *Backups) addedTargets(added []Added, fixed []Target) (list []*target) {
 		}
 		list = append(list, &target{Target: a.Target, Place: place})
 	}
+
 	return list
 }
 

@@ -41,6 +41,7 @@ func (d Directory) Tidy(ctx context.Context, m backup.Manifest) error {
 	if err != nil {
 		return err
 	}
+
 	var records []catalog.Record
 	nothing := new(cluster.State)
 	for _, f := range files { // a renamed file is kept on purpose
@@ -48,6 +49,7 @@ func (d Directory) Tidy(ctx context.Context, m backup.Manifest) error {
 			records = append(records, catalog.Deduce(f.Manifest, nothing))
 		}
 	}
+
 	var errs []error
 	for _, r := range catalog.NewCatalog(records).Spare(nothing) {
 		errs = append(errs, os.Remove(filepath.Join(d.Path, r.File)))

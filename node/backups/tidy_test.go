@@ -24,8 +24,11 @@ func (r restoredReplica) State() *cluster.State {
 }
 
 func TestOldBackupsWaitForTheRestore(t *testing.T) {
-	h, dir, after := nodetest.Host(t), t.TempDir(), &cluster.Restored{Time: time.Now(), Nodes: []string{"node1"}}
+	h := nodetest.Host(t)
+	dir := t.TempDir()
+	after := &cluster.Restored{Time: time.Now(), Nodes: []string{"node1"}}
 	h.Cluster = restoredReplica{h.Cluster, after}
+
 	b := New(h, Around{Dir: t.TempDir(), Targets: []Target{{Name: "nas", Directory: dir}}})
 	for i := range 3 {
 		r := catalog.Record{Target: "nas", File: strconv.Itoa(i), Created: after.Time.AddDate(0, 0, -1-i)}
@@ -34,6 +37,7 @@ func TestOldBackupsWaitForTheRestore(t *testing.T) {
 		}
 		b.catalog.put(r)
 	}
+
 	for _, want := range []int{3, 1} {
 		b.prune(b.all()[0])
 		if files, _ := os.ReadDir(dir); len(files) != want {

@@ -71,13 +71,15 @@ func (e readBackError) Unwrap() error { return e.why }
 // readBack compares a stored file with the original, byte by byte.
 func readBack(stored io.Reader, original io.ReaderAt, size int64) error {
 	const advice = "check the disks of the destination, and whether another program changes files there"
-	got, want := make([]byte, 256<<10), make([]byte, 256<<10)
+	got := make([]byte, 256<<10)
+	want := make([]byte, 256<<10)
 	for at := int64(0); ; {
 		n, err := stored.Read(got)
 		expected := want[:min(int64(n), size-at)]
 		if _, err := original.ReadAt(expected, at); err != nil && !errors.Is(err, io.EOF) {
 			return err
 		}
+
 		at += int64(n)
 		switch {
 		case !bytes.Equal(got[:n], expected):

@@ -61,10 +61,12 @@ func (b *Backups) Test(ctx context.Context, actor fsm.Actor, name string) ([]Tri
 		}
 		targets = []*target{t}
 	}
+
 	var names []string
 	for _, t := range targets {
 		names = append(names, t.Name)
 	}
+
 	var trials []Trial
 	act := acts.Act{Actor: actor, Permission: fsm.MayMakeBackups, Name: testAct, Object: "node/" + b.h.Name(), Detail: strings.Join(names, ", ")}
 	err := b.h.Acts.DoLocally(ctx, act, func() error {
@@ -82,6 +84,7 @@ func (b *Backups) Test(ctx context.Context, actor fsm.Actor, name string) ([]Tri
 		all.Wait()
 		return Failed(trials) // for the audit log
 	})
+
 	if trials != nil {
 		return trials, nil
 	}
@@ -93,7 +96,8 @@ func (b *Backups) retryFailed(t *target) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if t.run.Error+t.run.Unlisted != "" {
-		t.requested, t.surveyed = t.requested || t.run.Error != "", time.Time{}
+		t.requested = t.requested || t.run.Error != ""
+		t.surveyed = time.Time{}
 		b.wakeUp()
 	}
 }
@@ -116,28 +120,39 @@ func Failed(trials []Trial) error {
 // replaced, and one that no listing takes for a backup, since many destinations forbid deleting it.
 func testDestination(ctx context.Context, name string, place Place, node string) Trial {
 	t := Trial{Target: name, Address: place.String(), Steps: []TrialStep{{Name: "connect"}, {Name: "write"}, {Name: "list"}, {Name: "read back"}}}
-	connect, write, list, read := &t.Steps[0], &t.Steps[1], &t.Steps[2], &t.Steps[3]
+	connect := &t.Steps[0]
+	write := &t.Steps[1]
+	list := &t.Steps[2]
+	read := &t.Steps[3]
 	if u, is := place.(unusable); is {
 		connect.end(u.err())
 		return t
 	}
+
 	d, ok := place.(testable)
 	if !ok {
 		connect.end(errors.New("this kind of destination cannot be tested: create a backup instead"))
 		return t
 	}
-	if connect.end(within(ctx, place, func() error { return d.reach(ctx) })); !connect.Passed {
+
+	connect.end(within(ctx, place, func() error { return d.reach(ctx) }))
+	if !connect.Passed {
 		return t
 	}
+
 	file := testPrefix + node + "-" + strings.ToLower(rand.Text()[:8]) + ".txt"
 	err := within(ctx, place, func() error { return d.store(ctx, file, strings.NewReader(testText), int64(len(testText))) })
 	unread, written := errors.AsType[readBackError](err)
 	if written {
 		write.end(nil)
 		read.end(unread.why)
-	} else if write.end(err); write.Passed {
-		read.end(nil)
+	} else {
+		write.end(err)
+		if write.Passed {
+			read.end(nil)
+		}
 	}
+
 	list.end(within(ctx, place, func() error {
 		found, listing := d.find(ctx, file)
 		if listing == nil && err == nil && !slices.Contains(found, entry{file, int64(len(testText))}) {
@@ -145,6 +160,7 @@ func testDestination(ctx context.Context, name string, place Place, node string)
 		}
 		return listing
 	}))
+
 	stays := within(ctx, place, func() error {
 		if !d.discard(ctx, file) {
 			return fs.ErrExist
@@ -159,7 +175,8 @@ func testDestination(ctx context.Context, name string, place Place, node string)
 }
 
 func (s *TrialStep) end(err error) {
-	if s.Passed = err == nil; err != nil {
+	s.Passed = err == nil
+	if err != nil {
 		s.Error = acts.Line(err.Error())
 	}
 }

@@ -41,6 +41,7 @@ func failsAt(t *testing.T, p Place, step string, says ...string) {
 		}
 		return
 	}
+
 	t.Errorf("the test passes, and should say %q", says)
 }
 
@@ -56,11 +57,13 @@ func stores(t *testing.T, p Place, b []byte, m backup.Manifest) {
 	if files, err := p.List(t.Context()); err != nil || len(files) != 1 || files[0].Name != m.FileName() || files[0].Size != int64(len(b)) {
 		t.Errorf("listed are %+v, %v", files, err)
 	}
+
 	in, err := p.Open(t.Context(), m.FileName())
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer in.Close()
+
 	if got, err := io.ReadAll(in); err != nil || !bytes.Equal(got, b) {
 		t.Errorf("%d of %d bytes come back, %v", len(got), len(b), err)
 	}
@@ -74,6 +77,7 @@ func TestTrialOfDirectory(t *testing.T) {
 	if left := passes(t, newPlace(t, Target{Directory: dir})); left != "" || len(names(t, dir)) > 0 {
 		t.Errorf("left are %q and %v", left, names(t, dir))
 	}
+
 	failsAt(t, newPlace(t, Target{Directory: filepath.Join(dir, "absent")}), "connect", "mount the disk")
 	faulty := func(write func(string, func() error) error) Place {
 		p, err := Target{Directory: dir}.place(write)
@@ -82,6 +86,7 @@ func TestTrialOfDirectory(t *testing.T) {
 		}
 		return p
 	}
+
 	failsAt(t, faulty(func(string, func() error) error { return fs.ErrPermission }), "write", "let the user of the daemon")
 	failsAt(t, faulty(func(_ string, write func() error) error {
 		return errors.Join(write(), os.WriteFile(filepath.Join(dir, names(t, dir)[0]), []byte("other"), 0o600))

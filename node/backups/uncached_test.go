@@ -19,26 +19,31 @@ func TestReadBackReachesTheDisk(t *testing.T) {
 		}
 		return u.Inblock * 512
 	}
+
 	d := Directory{Path: testenv.OnDisk(t)}
 	var disk unix.Statfs_t
-	if err := unix.Statfs(d.Path, &disk); err != nil || disk.Type != unix.EXT4_SUPER_MAGIC && disk.Type != unix.XFS_SUPER_MAGIC {
+	if err := unix.Statfs(d.Path, &disk); err != nil || (disk.Type != unix.EXT4_SUPER_MAGIC && disk.Type != unix.XFS_SUPER_MAGIC) {
 		t.Skipf("the temporary directory is not on ext4 or XFS, whose reads can be counted (%v)", err)
 	}
+
 	_, m := fixture(t)
 	b := bytes.Repeat([]byte("backup\n"), 300_000)
-	size, before := int64(len(b)), fetched()
+	before := fetched()
+	size := int64(len(b))
 	if err := d.Put(bytes.NewReader(b), size, m); err != nil {
 		t.Fatal(err)
 	}
 	if got := fetched() - before; got < size/2 {
 		t.Errorf("reading back has fetched %d of %d bytes", got, size)
 	}
+
 	before = fetched()
 	in, err := d.Open(m.FileName())
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer in.Close()
+
 	if _, err := io.Copy(io.Discard, in); err != nil || fetched()-before < size/2 {
 		t.Errorf("Open has fetched %d of %d bytes, %v", fetched()-before, size, err)
 	}

@@ -64,7 +64,7 @@ func (v View) DrilledKeysOnly() bool {
 
 // IsCurrent reports whether a drill has used the current recovery code and cards. None counts while those are in doubt.
 func (v View) IsCurrent(d fsm.Drill) bool {
-	return !v.Coverage.Unproved && (d.Opens == v.Opens || d.Opens == "" && d.Time.After(v.Changed()))
+	return !v.Coverage.Unproved && (d.Opens == v.Opens || (d.Opens == "" && d.Time.After(v.Changed())))
 }
 
 // ForDrill returns up to limit backups, the best for a drill first: the last one of a node that has keys which a restore needs.
@@ -83,6 +83,7 @@ func (v View) ForDrill(list []Stored, limit int) []Stored {
 		}
 		return 0
 	}
+
 	list = Newest(list, len(list))
 	slices.SortStableFunc(list, func(a, b Stored) int { return rank(a) - rank(b) })
 	return list[:min(len(list), limit)]
@@ -136,9 +137,11 @@ func OverviewWith(s *cluster.State, c catalog.Coverage, now time.Time) View {
 	for _, k := range c.Keys {
 		v.Coverage.Count[k.Status]++
 	}
+
 	if c := s.Backup.Code; c.Digest() != "" {
 		v.Code = &CodeView{Set: c.Set, By: c.By, Check: fsm.CheckValue(c.Digest()), Confirmed: c.Owner == fsm.CertificateHash(s.Cluster.Owner)}
 	}
+
 	v.Drills = append([]fsm.Drill{}, s.Backup.Drills...)
 	slices.Reverse(v.Drills)
 	v.Cards = cardsView(s.Backup.Cards)
@@ -155,5 +158,6 @@ func OverviewWith(s *cluster.State, c catalog.Coverage, now time.Time) View {
 		}
 		v.Nodes = append(v.Nodes, n)
 	}
+
 	return v
 }

@@ -23,6 +23,7 @@ func (a access) grant(f *os.File) error {
 	if err := acl.Remove(f); err != nil { // one that it inherited from its directory
 		return err
 	}
+
 	// The group comes before the mode, which would admit the daemon's group. The owner comes last, because only the
 	// owner can change the mode.
 	err := f.Chown(-1, a.gid)

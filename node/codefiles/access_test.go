@@ -30,6 +30,7 @@ func deliverToOthers(t *testing.T, wantOwner, wantGroup string) {
 			t.Errorf("mode %s: getfacl prints %q, %v", mode, got, err)
 		}
 	}
+
 	d := fsm.Delivery{Kind: fsm.DeliverFile, Owner: "12346", Group: "54321", Mode: fsm.ModeGroup}
 	if !written(t, c, "app", "s", "code", d) {
 		t.Error("the file stays with the former user")

@@ -56,7 +56,7 @@ func (c *Files) URI(app, slot, token string) string {
 }
 
 func isAlphanumeric(c byte) bool {
-	return c >= '0' && c <= '9' || c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z'
+	return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z')
 }
 
 // fileName escapes a slot's label. The result has no character that is special in a path, a shell or a URI, so
@@ -64,7 +64,7 @@ func isAlphanumeric(c byte) bool {
 func fileName(label string) string {
 	var b strings.Builder
 	for i := range len(label) {
-		if c := label[i]; isAlphanumeric(c) || c == '-' || c == '.' && i > 0 {
+		if c := label[i]; isAlphanumeric(c) || c == '-' || (c == '.' && i > 0) {
 			b.WriteByte(c)
 		} else {
 			fmt.Fprintf(&b, "_%02x", c)
@@ -96,6 +96,7 @@ func walk(path string, create bool) (int, error) {
 	if err != nil {
 		return -1, err
 	}
+
 	at := "/"
 	for _, part := range strings.Split(strings.Trim(filepath.Clean(path), "/"), "/") {
 		at = filepath.Join(at, part)
@@ -107,12 +108,14 @@ func walk(path string, create bool) (int, error) {
 		case err != nil:
 			return -1, fmt.Errorf("%s: %w", at, err)
 		}
+
 		fd = next
 		if err := checkPrivate(fd, at, at == filepath.Clean(path)); err != nil {
 			unix.Close(fd)
 			return -1, err
 		}
 	}
+
 	return fd, nil
 }
 
@@ -157,6 +160,7 @@ func (c *Files) Check() error {
 	if !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
+
 	for above := filepath.Dir(c.Dir); ; above = filepath.Dir(above) { // walk has accepted all that exists
 		if fd, err = unix.Open(above, unix.O_PATH|noLink, 0); err == nil {
 			defer unix.Close(fd)
@@ -185,6 +189,7 @@ func (c *Files) inspect(fd int) (marked bool, err error) {
 	if err := c.inMemory(fd); err != nil {
 		return false, err
 	}
+
 	mark, err := readAt(fd, ownerMark, 256)
 	if err == nil {
 		if string(mark) != c.node {
@@ -192,10 +197,12 @@ func (c *Files) inspect(fd int) (marked bool, err error) {
 		}
 		return true, nil
 	}
+
 	names, err := list(fd)
 	if err != nil {
 		return false, err
 	}
+
 	names = slices.DeleteFunc(names, func(name string) bool { return name == tempName }) // left by an interrupted run
 	if len(names) > 0 {
 		return false, fmt.Errorf("%s contains files that Keyferry did not create: set codes_dir to a directory for Keyferry only", c.Dir)
@@ -221,33 +228,41 @@ func (c *Files) Put(app, slot string, code []byte, d fsm.Delivery, write func(fu
 	if err != nil {
 		return err
 	}
+
 	mode, err := strconv.ParseUint(d.Mode, 8, 32)
 	if err != nil || mode&^0o440 != 0 {
 		return fmt.Errorf("the mode %q would let others read the authentication code", d.Mode)
 	}
+
 	fd, err := c.open(true)
 	if err != nil {
 		return err
 	}
 	defer unix.Close(fd)
+
 	dir, err := openSubdir(fd, app, true)
 	if err != nil {
 		return fmt.Errorf("%s: %w", filepath.Join(c.Dir, app), err)
 	}
 	defer unix.Close(dir)
+
 	if err := checkPrivate(dir, filepath.Join(c.Dir, app), true); err != nil {
 		return err
 	}
-	path, readers := c.Path(app, slot), access{uid, gid, fs.FileMode(mode)}
+
+	path := c.Path(app, slot)
+	readers := access{uid, gid, fs.FileMode(mode)}
 	if c.upToDate(dir, path, code, readers) {
 		return nil
 	}
+
 	// Each write is audited, and a failed one is repeated every few seconds. So try with an empty file first.
 	f, err := createAt(dir, tempName, nil, readers)
 	unix.Unlinkat(dir, tempName, 0)
 	if err != nil {
 		return fmt.Errorf("%s: %w", path, err)
 	}
+
 	f.Close()
 	return write(func() error {
 		f, err := c.putAt(dir, fileName(slot), code, readers)
@@ -283,6 +298,7 @@ func (c *Files) Sweep(keep func(app, file string) bool) (removed []string, err e
 	if c.Dir == "" {
 		return nil, nil
 	}
+
 	fd, err := c.open(false)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
@@ -291,16 +307,19 @@ func (c *Files) Sweep(keep func(app, file string) bool) (removed []string, err e
 		return nil, err
 	}
 	defer unix.Close(fd)
+
 	apps, err := list(fd)
 	for _, app := range apps {
 		if app == ownerMark {
 			continue
 		}
+
 		dir, derr := openSubdir(fd, app, false)
 		if derr != nil {
 			err = errors.Join(err, unix.Unlinkat(fd, app, 0)) // not a directory, so no application uses it
 			continue
 		}
+
 		files, lerr := list(dir)
 		left := 0
 		for _, file := range files {
@@ -314,11 +333,13 @@ func (c *Files) Sweep(keep func(app, file string) bool) (removed []string, err e
 				removed = append(removed, path)
 			}
 		}
+
 		unix.Close(dir)
 		if err = errors.Join(err, lerr); left == 0 && err == nil {
 			err = unix.Unlinkat(fd, app, unix.AT_REMOVEDIR)
 		}
 	}
+
 	return removed, err
 }
 
@@ -348,6 +369,7 @@ func createAt(dir int, name string, content []byte, readers access) (*os.File, e
 	if err != nil {
 		return nil, err
 	}
+
 	f := os.NewFile(uintptr(fd), name)
 	if _, err = f.Write(content); err == nil {
 		err = readers.grant(f)
@@ -373,9 +395,11 @@ func (c *Files) upToDate(dir int, path string, content []byte, readers access) b
 	default:
 		return false
 	}
+
 	if !readers.granted(f) {
 		return false
 	}
+
 	b := make([]byte, len(content)+1)
 	defer clear(b)
 	n, _ := f.ReadAt(b, 0) // ends with io.EOF
@@ -407,7 +431,8 @@ func list(fd int) ([]string, error) {
 
 // owner finds the user and group that a file is to belong to, on this node.
 func owner(d fsm.Delivery) (uid, gid int, err error) {
-	uid, gid = os.Getuid(), os.Getgid()
+	uid = os.Getuid()
+	gid = os.Getgid()
 	if d.Owner != "" {
 		u, err := user.Lookup(d.Owner)
 		if uid, _ = strconv.Atoi(d.Owner); err != nil && uid == 0 && d.Owner != "0" {
@@ -418,9 +443,11 @@ func owner(d fsm.Delivery) (uid, gid int, err error) {
 			gid, _ = strconv.Atoi(u.Gid)
 		}
 	}
+
 	if d.Group == "" {
 		return uid, gid, nil
 	}
+
 	g, err := user.LookupGroup(d.Group)
 	if gid, _ = strconv.Atoi(d.Group); err != nil && gid == 0 && d.Group != "0" {
 		return 0, 0, fmt.Errorf("there is no group %q on this node", d.Group)

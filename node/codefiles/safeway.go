@@ -19,8 +19,10 @@ func SafeWay(dir string) error {
 	if err != nil {
 		return err
 	}
+
 	links := 0
-	at, left := "/", parts(dir)
+	at := "/"
+	left := parts(dir)
 	for len(left) > 0 {
 		next := filepath.Join(at, left[0])
 		left = left[1:]
@@ -28,6 +30,7 @@ func SafeWay(dir string) error {
 		if err != nil {
 			return err
 		}
+
 		if info.Mode()&os.ModeSymlink == 0 {
 			if err := safeStep(next, len(left) == 0); err != nil {
 				return err
@@ -35,13 +38,17 @@ func SafeWay(dir string) error {
 			at = next
 			continue
 		}
+
 		st, ok := info.Sys().(*syscall.Stat_t)
-		if !ok || st.Uid != 0 && int(st.Uid) != os.Getuid() {
+		if !ok || (st.Uid != 0 && int(st.Uid) != os.Getuid()) {
 			return fmt.Errorf("the symbolic link %s does not belong to root or the user that runs Keyferry", next)
 		}
-		if links++; links > maxLinks {
+
+		links++
+		if links > maxLinks {
 			return fmt.Errorf("%s contains too many symbolic links", dir)
 		}
+
 		target, err := os.Readlink(next)
 		if err != nil {
 			return err
@@ -51,6 +58,7 @@ func SafeWay(dir string) error {
 		}
 		left = append(parts(target), left...)
 	}
+
 	return nil
 }
 

@@ -22,6 +22,7 @@ func TestSafeWay(t *testing.T) {
 		}
 		return path
 	}
+
 	link := func(target, name string) string {
 		t.Helper()
 		path := filepath.Join(dir, name)
@@ -30,8 +31,12 @@ func TestSafeWay(t *testing.T) {
 		}
 		return path
 	}
-	good, open := make(0o711, "good"), make(0o777, "open")
-	inside, below := make(0o755, "good", "restart.d"), make(0o755, "open", "restart.d")
+
+	good := make(0o711, "good")
+	open := make(0o777, "open")
+	inside := make(0o755, "good", "restart.d")
+
+	below := make(0o755, "open", "restart.d")
 	sticky := make(0o777|os.ModeSticky, "sticky")
 	for _, c := range []struct{ path, want string }{
 		{inside, ""},
@@ -48,7 +53,7 @@ func TestSafeWay(t *testing.T) {
 		{link("circle", "circle"), "too many symbolic links"},
 		{filepath.Join(dir, "nothing"), "no such file"},
 	} {
-		if err := SafeWay(c.path); (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
+		if err := SafeWay(c.path); (err == nil) != (c.want == "") || (err != nil && !strings.Contains(err.Error(), c.want)) {
 			t.Errorf("%s: %v, want %q", c.path, err, c.want)
 		}
 	}

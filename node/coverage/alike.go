@@ -32,7 +32,10 @@ func newKeyTable() *keycache.Table[keyRow] {
 			s.unidentified = s.unidentified || !h.Identified()
 			s.add(node, h)
 		},
-		Finish:  func(s *keyRow) { s.holders, s.Holders = unique.Make(strings.Join(s.Holders, "\x00")), nil },
+		Finish: func(s *keyRow) {
+			s.holders = unique.Make(strings.Join(s.Holders, "\x00"))
+			s.Holders = nil
+		},
 		Compare: func(a, b *keyRow) int { return compareNames(&a.Key, &b.Key) },
 	}
 }
@@ -47,34 +50,48 @@ func compareNames(a, b *KeyName) int {
 // compare is slotCoverage for a Cache.
 func (s *cachedSlot) compare(answers map[string]acts.Seen, now time.Time) {
 	c := compareSlot(s.from.state, s.from.slot, answers, nil, now)
-	rows, deleted, hidden := s.table.Rows(c.held), deletedKeys(c.held), c.hidden()
+	rows := s.table.Rows(c.held)
+	deleted := deletedKeys(c.held)
+	hidden := c.hidden()
 	if s.census != nil {
 		s.census.update(c.slot, c.held) // or it would keep old inventories in memory
 	}
-	s.list, s.made, s.until = make([]KeyCoverage, len(rows)), now, time.Time{}
-	patterns, renamed := map[unique.Handle[string]]*pattern{}, false
+
+	s.list = make([]KeyCoverage, len(rows))
+	s.made = now
+	s.until = time.Time{}
+
+	patterns := map[unique.Handle[string]]*pattern{}
+	renamed := false
 	for i, row := range rows {
 		p := patterns[row.holders]
 		if p == nil {
 			p = c.pattern(strings.Split(row.holders.Value(), "\x00"))
 			patterns[row.holders] = p
 		}
+
 		k := &s.list[i]
 		*k = row.KeyCoverage
-		k.Slot, k.Holders = c.slot.Label, p.holders
+		k.Slot = c.slot.Label
+		k.Holders = p.holders
 		usual := !k.unlike && !row.unidentified && !deleted[k.Key.Fingerprint]
 		if s.until.IsZero() && (!usual || p.lacking) {
 			s.prepare(&c)
 		}
+
 		if usual {
-			k.Alone, k.Hidden, k.unusable = p.alone, hidden, c.unusable
+			k.Alone = p.alone
+			k.Hidden = hidden
+			k.unusable = c.unusable
 			c.describe(k)
 			p.fill(&c, k)
 			continue
 		}
+
 		c.fill(k)
 		k.presences, renamed = presencesOf(k.Nodes), renamed || k.Key != row.Key
 	}
+
 	if renamed {
 		slices.SortFunc(s.list, func(a, b KeyCoverage) int { return compareNames(&a.Key, &b.Key) })
 	}
@@ -87,6 +104,7 @@ func (s *cachedSlot) prepare(c *comparison) {
 		s.census = NewCensus()
 		s.census.update(c.slot, c.held)
 	}
+
 	c.names = s.census.names()
 	c.findWays(s.census)
 	s.until = c.now.Add(CacheAge)
@@ -115,6 +133,7 @@ func deletedKeys(held map[string]fsm.Inventory) map[string]bool {
 			deleted[fp] = true
 		}
 	}
+
 	return deleted
 }
 
@@ -158,8 +177,10 @@ func (c *comparison) pattern(holders []string) *pattern {
 		since, known := c.outage(node, presence)
 		_, seated := c.slot.Seats[node]
 		p.cells = append(p.cells, cell{node: node, presence: presence, why: why, since: since, available: presence == "", dated: !known, noSlot: !seated})
-		p.nodes[node], p.lacking = presence, p.lacking || presence == ""
+		p.nodes[node] = presence
+		p.lacking = p.lacking || presence == ""
 	}
+
 	p.presences = presencesOf(p.nodes)
 	return p
 }
@@ -167,22 +188,30 @@ func (c *comparison) pattern(holders []string) *pattern {
 // fill is the loop of comparison.fill, for the nodes that can differ from key to key.
 func (p *pattern) fill(c *comparison, k *KeyCoverage) {
 	first := p.reasons == nil && len(p.cells) > 0
-	newNodes, newReasons, newSince := false, first, first
+	newNodes := false
+	newReasons := first
+	newSince := first
 	for i := range p.cells {
 		cell := &p.cells[i]
 		if cell.available {
 			presence, why := c.presenceAndWay(k, cell.node, nil)
-			newNodes, newReasons = newNodes || presence != cell.presence, newReasons || why != cell.why
-			cell.presence, cell.why = presence, why
+			newNodes = newNodes || presence != cell.presence
+			newReasons = newReasons || why != cell.why
+			cell.presence = presence
+			cell.why = why
 		}
+
 		if cell.noSlot && cell.settled != k.settled() {
 			cell.settled, cell.why, newReasons = k.settled(), c.noSlot(cell.node, k.settled()), true
 		}
+
 		if cell.dated {
 			since := c.since(k, cell.node, cell.presence)
-			newSince, cell.since = newSince || since != cell.since, since
+			newSince = newSince || since != cell.since
+			cell.since = since
 		}
 	}
+
 	if newNodes {
 		p.nodes = maps.Clone(p.nodes)
 		for _, cell := range p.cells {
@@ -190,12 +219,14 @@ func (p *pattern) fill(c *comparison, k *KeyCoverage) {
 		}
 		p.presences = presencesOf(p.nodes)
 	}
+
 	if newReasons {
 		p.reasons = make(map[string]string, len(p.cells))
 		for _, cell := range p.cells {
 			p.reasons[cell.node] = cell.why
 		}
 	}
+
 	if newSince {
 		p.since = make(map[string]time.Time, len(p.cells))
 		for _, cell := range p.cells {
@@ -204,5 +235,9 @@ func (p *pattern) fill(c *comparison, k *KeyCoverage) {
 			}
 		}
 	}
-	k.Nodes, k.presences, k.Reasons, k.Lacking = p.nodes, p.presences, p.reasons, p.since
+
+	k.Nodes = p.nodes
+	k.presences = p.presences
+	k.Reasons = p.reasons
+	k.Lacking = p.since
 }

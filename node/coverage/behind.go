@@ -29,6 +29,7 @@ func (w *wayfinder) behind(prints []string) map[cluster.Pair]time.Time {
 		}
 		w.behindInProtocol3(fp, lacking)
 	}
+
 	return lacking
 }
 

@@ -28,12 +28,14 @@ func SeemReplicated(s *cluster.State, slot cluster.Slot) []string {
 	if slot.Sync.Mode == fsm.ByDevice {
 		return nil
 	}
+
 	hardware := maps.Clone(slot.Seats)
 	maps.DeleteFunc(hardware, func(_ string, seat cluster.Seat) bool { return seat.Software })
 	slot.Seats = hardware
 	if groups := SameTokens(slot).Groups(); len(groups) > 0 {
 		return groups[0]
 	}
+
 	held := s.Keys[slot.Label]
 	for _, node := range slices.Sorted(maps.Keys(hardware)) {
 		list := []string{node}
@@ -46,6 +48,7 @@ func SeemReplicated(s *cluster.State, slot cluster.Slot) []string {
 			return list
 		}
 	}
+
 	return nil
 }
 

@@ -54,6 +54,7 @@ func TestCopiedByDevice(t *testing.T) {
 				missing++
 			}
 		}
+
 		if n := SameTokens(slot).Count([]string{"node1", "node2", "node3"}); n != c.tokens || k.Single() != c.single || k.Hidden != c.hidden || missing != c.missing {
 			t.Errorf("%s: %d tokens, single %v, hidden %v, %d missing", c.name, n, k.Single(), k.Hidden, missing)
 		}
@@ -66,6 +67,7 @@ func TestCopiedByDevice(t *testing.T) {
 		if !strings.Contains(k.Reasons["node2"], "check the replication of the HSM") || k.Stays {
 			t.Errorf("%s: %s", c.name, k.Reasons["node2"])
 		}
+
 		if ways := Ways(c.state, "ca", slot.Sync, time.Now()); len(ways) != missing || slices.ContainsFunc(ways, func(w Way) bool { return w.State != WayByDevice }) {
 			t.Errorf("%s: %+v", c.name, ways)
 		}

@@ -50,26 +50,31 @@ func (a inputs) same(b inputs) bool {
 	if b.state == nil || !maps.EqualFunc(a.offline, b.offline, time.Time.Equal) {
 		return false
 	}
-	s, t := a.state, b.state
-	return s == t || cow.Same(a.held, b.held) && cow.Same(s.Nodes, t.Nodes) && cow.Same(s.Trust, t.Trust) &&
+	s := a.state
+	t := b.state
+	return s == t || (cow.Same(a.held, b.held) && cow.Same(s.Nodes, t.Nodes) && cow.Same(s.Trust, t.Trust) &&
 		cow.Same(s.Accepted, t.Accepted) && cow.Same(s.Destroyed, t.Destroyed) && reflect.DeepEqual(a.slot, b.slot) &&
 		slices.Equal(s.Copies(a.slot.Label).Unusable(), t.Copies(a.slot.Label).Unusable()) &&
-		(cow.Same(s.Packages, t.Packages) || reflect.DeepEqual(a.packages, b.packages))
+		(cow.Same(s.Packages, t.Packages) || reflect.DeepEqual(a.packages, b.packages)))
 }
 
 // Of returns the coverage and its summary. Callers must change nothing in them: they are shared with other callers, and keys share
 // their maps. turn increases whenever the coverage visibly changes, and starts from a different number after each restart.
 func (c *Cache) Of(s *cluster.State, seen func(string) acts.Seen, now time.Time) (list []KeyCoverage, summary Summary, turn uint64) {
-	answers, offline := map[string]acts.Seen{}, map[string]time.Time{}
+	answers := map[string]acts.Seen{}
+	offline := map[string]time.Time{}
 	for name := range s.Nodes {
 		if answers[name] = seen(name); !answers[name].Answers {
 			offline[name] = answers[name].Last
 		}
 	}
+
 	packages := packagesBySlot(s)
 	if c.slots == nil {
-		c.slots, c.revision = map[string]*cachedSlot{}, uint64(now.UnixMilli())
+		c.slots = map[string]*cachedSlot{}
+		c.revision = uint64(now.UnixMilli())
 	}
+
 	before := len(c.slots)
 	maps.DeleteFunc(c.slots, func(label string, _ *cachedSlot) bool { _, exists := s.Slots[label]; return !exists })
 	outdated := c.list == nil || len(c.slots) < before
@@ -80,15 +85,18 @@ func (c *Cache) Of(s *cluster.State, seen func(string) acts.Seen, now time.Time)
 			cached = &cachedSlot{table: newKeyTable()}
 			c.slots[label] = cached
 		}
+
 		from := inputs{s, slot, s.Keys[label], packages[label], offline}
-		current := from.same(cached.from) && (cached.until.IsZero() || !now.Before(cached.made) && now.Before(cached.until))
+		current := from.same(cached.from) && (cached.until.IsZero() || (!now.Before(cached.made) && now.Before(cached.until)))
 		cached.from = from // in any case, so that no earlier state stays in memory
 		if !current {
 			old := cached.list
 			cached.compare(answers, now)
-			outdated, differs = true, differs || !looksSame(old, cached.list)
+			outdated = true
+			differs = differs || !looksSame(old, cached.list)
 		}
 	}
+
 	if outdated {
 		c.join()
 	}
@@ -118,7 +126,8 @@ func (c *Cache) join() {
 	}
 	c.list = make([]KeyCoverage, 0, c.summary.Keys)
 	for _, label := range labels {
-		slot, start := c.slots[label], len(c.list)
+		slot := c.slots[label]
+		start := len(c.list)
 		c.list = append(c.list, slot.list...)
 		slot.list = c.list[start:]
 	}
@@ -141,10 +150,11 @@ func looksSame(a, b []KeyCoverage) bool {
 	return slices.EqualFunc(a, b, func(x, y KeyCoverage) bool {
 		same := x.Key == y.Key && x.Alone == y.Alone &&
 			x.Certs == y.Certs && x.Differ == y.Differ && x.Stuck() == y.Stuck() && (x.Accepted == nil) == (y.Accepted == nil) &&
-			(cow.Same(x.Nodes, p.Nodes) && cow.Same(y.Nodes, q.Nodes) || maps.Equal(x.Nodes, y.Nodes)) &&
-			(cow.Same(x.Reasons, p.Reasons) && cow.Same(y.Reasons, q.Reasons) || maps.Equal(x.Reasons, y.Reasons)) &&
+			((cow.Same(x.Nodes, p.Nodes) && cow.Same(y.Nodes, q.Nodes)) || maps.Equal(x.Nodes, y.Nodes)) &&
+			((cow.Same(x.Reasons, p.Reasons) && cow.Same(y.Reasons, q.Reasons)) || maps.Equal(x.Reasons, y.Reasons)) &&
 			maps.Equal(x.Ways, y.Ways) && maps.EqualFunc(x.Deleted, y.Deleted, slices.Equal)
-		p, q = x, y
+		p = x
+		q = y
 		return same
 	})
 }

@@ -50,13 +50,16 @@ func (c *Census) update(slot cluster.Slot, held map[string]fsm.Inventory) {
 			c.count(node, nil, changed)
 		}
 	}
+
 	for node := range slot.Seats {
 		c.count(node, held[node].Keys, changed)
 	}
+
 	c.nodes = slices.Sorted(maps.Keys(slot.Seats)) // including those that have reported no keys yet
 	if len(changed) == 0 {
 		return
 	}
+
 	c.byName = nil
 	fresh := make(map[string]*holdersBuilder, len(changed))
 	for _, node := range c.nodes {
@@ -69,6 +72,7 @@ func (c *Census) update(slot cluster.Slot, held map[string]fsm.Inventory) {
 			n.add(node, h)
 		}
 	}
+
 	for fp := range changed {
 		n := fresh[fp]
 		if n == nil {
@@ -87,7 +91,8 @@ func (c *Census) update(slot cluster.Slot, held map[string]fsm.Inventory) {
 // count stores the keys of one node, and adds those that differ to changed.
 func (c *Census) count(node string, now map[string]fsm.Held, changed map[string]struct{}) {
 	keycache.AddChanges(changed, c.counted[node], now)
-	if c.counted[node] = now; now == nil {
+	c.counted[node] = now
+	if now == nil {
 		delete(c.counted, node)
 	}
 }
@@ -99,7 +104,8 @@ type holdersBuilder struct {
 }
 
 func (c *holdersBuilder) add(node string, h fsm.Held) {
-	c.nodes, c.differ = append(c.nodes, node), c.differ || h.Certs != c.first.certs || h.Stored != c.first.stored
+	c.nodes = append(c.nodes, node)
+	c.differ = c.differ || h.Certs != c.first.certs || h.Stored != c.first.stored
 	if len(c.names) > 0 && h.ID == c.first.id && h.Label == c.first.label {
 		return
 	}
@@ -123,7 +129,7 @@ func (c *Census) gaps(nodes []string) iter.Seq2[string, keyHolders] {
 	return func(yield func(string, keyHolders) bool) {
 		all := slices.Equal(nodes, c.nodes)
 		for fp, h := range c.keys {
-			if (h.differ || len(h.nodes) < len(nodes) || !all && !holdAll(h.nodes, nodes)) && !yield(fp, h) {
+			if (h.differ || len(h.nodes) < len(nodes) || (!all && !holdAll(h.nodes, nodes))) && !yield(fp, h) {
 				return
 			}
 		}

@@ -181,6 +181,7 @@ func slotCoverage(s *cluster.State, slot cluster.Slot, answers map[string]acts.S
 			c.add(node, h)
 		}
 	}
+
 	c := NewCensus()
 	c.update(slot, held)
 	compare := compareSlot(s, slot, answers, c.names(), now)
@@ -195,16 +196,19 @@ func slotCoverage(s *cluster.State, slot cluster.Slot, answers map[string]acts.S
 
 // OneKey returns the coverage of a single key that some node holds. Its cost is linear in the keys of the slot.
 func OneKey(s *cluster.State, slot cluster.Slot, fp string, seen func(string) acts.Seen, now time.Time) KeyCoverage {
-	held, answers := s.Keys[slot.Label], map[string]acts.Seen{}
+	held := s.Keys[slot.Label]
+	answers := map[string]acts.Seen{}
 	for name := range s.Nodes {
 		answers[name] = seen(name)
 	}
+
 	c := KeyCoverage{Slot: slot.Label}
 	for _, node := range slices.Sorted(maps.Keys(held)) {
 		if h, ok := held[node].Keys[fp]; ok {
 			c.add(node, h)
 		}
 	}
+
 	compare := compareSlot(s, slot, answers, namedLike(held, c.Key), now)
 	if len(c.Holders) < len(slot.Seats) || c.unlike {
 		compare.findWays(NewCensus())
@@ -236,10 +240,13 @@ func (k *KeyCoverage) add(node string, h fsm.Held) {
 		k.Key.Type = h.Type
 	}
 	if len(k.Holders) == 0 {
-		k.first, k.unhindered = profileOf(h), true
+		k.first = profileOf(h)
+		k.unhindered = true
 	}
+
 	k.unhindered = k.unhindered && h.Obstacle == ""
-	k.Differ, k.unlike = k.Differ || k.first.certs != h.Certs, k.unlike || k.first != profileOf(h) || mayBeAside(h)
+	k.unlike = k.unlike || k.first != profileOf(h) || mayBeAside(h)
+	k.Differ = k.Differ || k.first.certs != h.Certs
 	k.Holders = append(k.Holders, node)
 	k.Certs = max(k.Certs, h.Certificates)
 }
@@ -251,6 +258,7 @@ func (c *comparison) fill(k *KeyCoverage) {
 	k.Deletion = DeletionOf(c.state, c.slot.Label, k.Key.Fingerprint)
 	k.obstacle = obstacleOf(k, c.held)
 	c.describe(k)
+
 	k.Nodes = make(map[string]Presence, len(c.state.Nodes))
 	faulty := c.compareCopies(k)
 	for node := range c.state.Nodes {
@@ -260,7 +268,8 @@ func (c *comparison) fill(k *KeyCoverage) {
 			continue
 		}
 		if k.Reasons == nil {
-			k.Reasons, k.Lacking = map[string]string{}, map[string]time.Time{}
+			k.Reasons = map[string]string{}
+			k.Lacking = map[string]time.Time{}
 		}
 		k.Reasons[node] = why
 		if since := c.since(k, node, p); !since.IsZero() {
@@ -271,7 +280,8 @@ func (c *comparison) fill(k *KeyCoverage) {
 
 // describe adds what follows from the slot and from the key's obstacle.
 func (c *comparison) describe(k *KeyCoverage) {
-	k.Device, k.Same = c.slot.Sync.Mode == fsm.ByDevice, c.groups
+	k.Device = c.slot.Sync.Mode == fsm.ByDevice
+	k.Same = c.groups
 	k.Stays = !k.Device && isPermanent(k.obstacle)
 	if a, accepted := c.state.Acceptance(c.slot.Label, k.Key.Fingerprint); accepted {
 		k.Accepted = new(a)
@@ -287,8 +297,10 @@ func (c *comparison) presenceAndWay(k *KeyCoverage, node string, faulty map[stri
 	if p != Missing && p != Incomplete {
 		return p, why
 	}
+
 	if w, ok := c.ways[cluster.Pair{Key: k.Key.Fingerprint, Node: node}]; ok {
-		if k.note(w); p == Missing {
+		k.note(w)
+		if p == Missing {
 			why = w.Words(c.now)
 		}
 	}
@@ -303,7 +315,8 @@ func (k *KeyCoverage) note(w Way) {
 	if k.Ways == nil {
 		k.Ways = map[string]WayState{}
 	}
-	if k.Ways[w.Node] = w.State; w.Tries < failureThreshold || w.State != WayDue && w.State != WayGoing {
+	k.Ways[w.Node] = w.State
+	if w.Tries < failureThreshold || (w.State != WayDue && w.State != WayGoing) {
 		return
 	}
 	if k.Failures == nil {
@@ -331,6 +344,7 @@ func (c *comparison) since(k *KeyCoverage, node string, p Presence) time.Time {
 	if since, known := c.outage(node, p); known {
 		return since
 	}
+
 	seat, ok := c.slot.Seats[node]
 	other := c.same.Holder(c.held, node, k.Key.Fingerprint)
 	gone, removed := c.same.removed(c.held, node, k.Key.Fingerprint)
@@ -341,21 +355,23 @@ func (c *comparison) since(k *KeyCoverage, node string, p Presence) time.Time {
 			changed = Latest(changed, c.held[holder].Keys[k.Key.Fingerprint].StoredSince)
 		}
 		return Latest(changed, c.held[node].Keys[k.Key.Fingerprint].Since)
-	case p == Removed || p == Missing && removed:
+	case p == Removed || (p == Missing && removed):
 		return gone.At
-	case other != "" && (p == Missing || p == Unknown && seat.State == fsm.Active):
+	case other != "" && (p == Missing || (p == Unknown && seat.State == fsm.Active)):
 		return c.held[other].Keys[k.Key.Fingerprint].Since
 	case ok && p == Unknown:
 		return seat.Since
 	case k.Since.Before(c.state.Nodes[node].Joined):
 		return c.state.Nodes[node].Joined
 	}
+
 	return k.Since
 }
 
 // namedLike lists the keys that have the ID or the label of one key on some node.
 func namedLike(held map[string]fsm.Inventory, key KeyName) map[name][]string {
-	names, listed := map[name][]string{}, map[[2]string]bool{}
+	names := map[name][]string{}
+	listed := map[[2]string]bool{}
 	for _, inv := range held {
 		for fp, h := range inv.Keys {
 			if h.ID != key.ID && h.Label != key.Label {
@@ -363,11 +379,13 @@ func namedLike(held map[string]fsm.Inventory, key KeyName) map[name][]string {
 			}
 			for _, n := range namesOf(h) {
 				if once := [2]string{n.what, fp}; n.is != "" && (n.is == key.ID || n.is == key.Label) && !listed[once] {
-					names[n], listed[once] = append(names[n], fp), true
+					names[n] = append(names[n], fp)
+					listed[once] = true
 				}
 			}
 		}
 	}
+
 	return names
 }
 
@@ -390,10 +408,13 @@ func (s Summary) Open() int { return s.Gaps - s.Stuck }
 func Summarize(list []KeyCoverage) Summary {
 	s := Summary{Keys: len(list), Alone: []string{}}
 	for _, k := range list {
-		gap, unknown, incomplete := k.Lacks(), k.has(unknownSet), k.Incomplete()
+		gap := k.Lacks()
+		unknown := k.has(unknownSet)
+		incomplete := k.Incomplete()
 		if incomplete {
 			s.Incomplete++
 		}
+
 		switch {
 		case gap && k.Accepted != nil:
 			s.Accepted++
@@ -407,12 +428,14 @@ func Summarize(list []KeyCoverage) Summary {
 		case !incomplete:
 			s.Everywhere++
 		}
+
 		if !k.Leaves() {
 			for range k.LastCopies() {
 				s.Alone = append(s.Alone, cmp.Or(k.Key.Label, k.Key.ID))
 			}
 		}
 	}
+
 	return s
 }
 

@@ -32,17 +32,22 @@ type Protection struct {
 // ProtectionOf returns the protection of a key, or nil if the slot has no domain, or the key is neither extractable nor was
 // sealed with its protection.
 func ProtectionOf(s *cluster.State, label, fingerprint string) *Protection {
-	slot, p, copies := s.Slots[label], Protection{Born: true}, 0
+	slot := s.Slots[label]
+	p := Protection{Born: true}
+	copies := 0
 	if slot.Domain.ID == "" {
 		return nil
 	}
+
 	for _, node := range slices.Sorted(maps.Keys(s.Keys[label])) {
 		h, has := s.Keys[label][node].Keys[fingerprint]
-		if !has || !h.Extractable && h.Sensitive && !h.Protected {
+		if !has || (!h.Extractable && h.Sensitive && !h.Protected) {
 			continue
 		}
+
 		copies++
-		switch p.Secret = h.Class == fsm.SecretKey; {
+		p.Secret = h.Class == fsm.SecretKey
+		switch {
 		case !h.Protected:
 			why := ObstacleCode(h.Obstacle)
 			p.Stuck = (p.Stuck || len(p.Exposed) == 0) && h.Sensitive && (why == ObstacleType || why == ObstacleWithheld)
@@ -52,13 +57,17 @@ func ProtectionOf(s *cluster.State, label, fingerprint string) *Protection {
 		case slot.Seats[node].Software:
 			p.Files = append(p.Files, node)
 		}
-		p.Since, p.Born = Latest(p.Since, h.ProtectedSince), p.Born && h.Born
+
+		p.Since = Latest(p.Since, h.ProtectedSince)
+		p.Born = p.Born && h.Born
 	}
+
 	if copies == 0 {
 		return nil
 	}
 	if p.Protected = len(p.Exposed)+len(p.Unproved) == 0; !p.Protected {
-		p.Since, p.Born = time.Time{}, false
+		p.Since = time.Time{}
+		p.Born = false
 	}
 	return &p
 }
@@ -76,12 +85,14 @@ func (p Protection) Words() string {
 	case len(p.Unproved) > 0:
 		return fmt.Sprintf("Not verified: the token on %s is not in the key domain.", ListOf(p.Unproved))
 	}
+
 	words := []string{"Protected since its creation: the slot's authentication code can use the key, but cannot take it."}
 	if !p.Born {
 		words = []string{fmt.Sprintf("Protected since %s: "+
 			"the slot's authentication code can use the key, but can no longer take it.", p.Since.UTC().Format("2006-01-02 15:04 UTC")),
 			"It could have been copied before."}
 	}
+
 	if len(p.Files) > 0 {
 		words = append(words, fmt.Sprintf("On %s the HSM is software, so this does not hold for anyone who can read its files.", ListOf(p.Files)))
 	}

@@ -10,9 +10,14 @@ import (
 
 func TestProtectionWords(t *testing.T) {
 	open := fsm.Held{Class: fsm.PrivateKey, Sensitive: true, Extractable: true}
-	stuck, sealed, fixed := open, open, open
+	stuck := open
+	sealed := open
+	fixed := open
 	stuck.Obstacle = ObstacleType
-	sealed.Extractable, sealed.Protected, sealed.Born = false, true, true
+	sealed.Extractable = false
+	sealed.Protected = true
+
+	sealed.Born = true
 	fixed.Extractable = false
 	for name, c := range map[string]struct {
 		one, other fsm.Held
@@ -27,7 +32,7 @@ func TestProtectionWords(t *testing.T) {
 		s := &cluster.State{Slots: map[string]cluster.Slot{"vault": {Domain: fsm.Domain{ID: "01"}}},
 			Keys: map[string]map[string]fsm.Inventory{"vault": {
 				"node1": {Keys: map[string]fsm.Held{"key": c.one}}, "node2": {Keys: map[string]fsm.Held{"key": c.other}}}}}
-		if p := ProtectionOf(s, "vault", "key"); (p == nil) != (c.want == "") || p != nil && !strings.Contains(p.Words(), c.want) {
+		if p := ProtectionOf(s, "vault", "key"); (p == nil) != (c.want == "") || (p != nil && !strings.Contains(p.Words(), c.want)) {
 			t.Errorf("%s: %+v, want %q", name, p, c.want)
 		}
 	}

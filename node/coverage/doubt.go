@@ -35,7 +35,7 @@ func WhyUnidentified(h fsm.Held) hsm.Doubt {
 // key is identified on both nodes, or if they see the same token. To count copies, use fsm.Copies.
 func (t Tokens) Shares(held map[string]fsm.Inventory, node string, mine fsm.Held, other string) bool {
 	theirs, has := held[other].Keys[mine.Fingerprint]
-	return has && other != node && (t.Same(node, other) || mine.Identified() && theirs.Identified())
+	return has && other != node && (t.Same(node, other) || (mine.Identified() && theirs.Identified()))
 }
 
 // Sharers lists, in order, the other nodes that are known to have the key that a node holds as mine.
@@ -99,15 +99,18 @@ func (k KeyCoverage) LastCopies() (tokens [][]string) {
 	if verified := k.Counted(); len(verified) > 0 {
 		return [][]string{verified}
 	}
+
 	for _, node := range k.Holders {
 		i := slices.IndexFunc(tokens, func(token []string) bool {
 			return slices.ContainsFunc(k.Same, func(same []string) bool { return slices.Contains(same, node) && slices.Contains(same, token[0]) })
 		})
 		if i < 0 {
-			i, tokens = len(tokens), append(tokens, nil)
+			i = len(tokens)
+			tokens = append(tokens, nil)
 		}
 		tokens[i] = append(tokens[i], node)
 	}
+
 	return tokens
 }
 

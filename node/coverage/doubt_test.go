@@ -24,6 +24,7 @@ func TestMatchByName(t *testing.T) {
 	named := fsm.Held{Fingerprint: "523dbb37a1cdeeae070fbbbe6a8c3cc5575d8c8054897e5fbd5132f7b4fca36f", Class: fsm.PrivateKey, Type: "0x4A", ID: "01", Label: "pq", Obstacle: ObstacleExtractable}
 	with := func(h fsm.Held, traits string) fsm.Held { h.Traits = traits; return h }
 	proved := fsm.Held{Fingerprint: "a", Class: fsm.PrivateKey, Type: "EC P-256", ID: "01", Label: "pq", Obstacle: ObstacleExtractable}
+
 	aliased := proved // it has the label of its certificate
 	aliased.Fingerprint = fsm.Nameprint(fsm.PrivateKey, "EC", "01", "", 0)
 	for name, c := range map[string]struct {
@@ -39,7 +40,8 @@ func TestMatchByName(t *testing.T) {
 		"both proved":             {with(proved, "k0"), with(proved, "k0"), []string{"node1", "node2"}, nil},
 		"sealed on an older node": {with(proved, "k0"), with(proved, "u1"), []string{"node1", "node2"}, nil},
 	} {
-		s, now := withKey(fsm.ByHand, c.first, c.second), time.Now()
+		s := withKey(fsm.ByHand, c.first, c.second)
+		now := time.Now()
 		list := Of(s, allAnswer, now)
 		ready, err := Ready(s, Wanted{Slot: "ca", Label: "pq", Nodes: 2}, allAnswer, now)
 		if err != nil || !slices.Equal(ready.Nodes, c.present) || ready.Ready != (c.last == nil) {
@@ -48,6 +50,7 @@ func TestMatchByName(t *testing.T) {
 		if got := slices.Concat(list[0].LastCopies()...); !slices.Equal(got, c.last) || len(Summarize(list).Alone) != len(c.last) || len(Tally(s, list, now)[0].Alone) != len(c.last) {
 			t.Errorf("%s: last copies on %v, want %v; %+v", name, got, c.last, Summarize(list))
 		}
+
 		lost := min(len(c.last), 1)
 		for node, other := range map[string]string{"node1": "node2", "node2": "node1"} {
 			l := Lost(s, node)

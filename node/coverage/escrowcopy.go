@@ -70,25 +70,31 @@ func CanVerify(s *cluster.State, e fsm.Escrowed, node string) bool {
 
 // verifierNeeded says what has to happen before a copy can be verified.
 func verifierNeeded(s *cluster.State, e fsm.Escrowed) string {
-	master, nodes := s.Escrow.Masters[e.Master], s.EscrowVerifiers(e.Master)
+	nodes := s.EscrowVerifiers(e.Master)
+	master := s.Escrow.Masters[e.Master]
 	if _, said := e.Checks[e.Node]; said || len(nodes) > 1 {
 		nodes = slices.DeleteFunc(nodes, func(node string) bool { return node == e.Node })
 	}
+
 	scheme := hsm.Scheme
 	if len(master.RSA) > 0 {
 		scheme = hsm.SchemeRSA
 	}
+
 	nodes = slices.DeleteFunc(nodes, func(node string) bool {
 		opens := s.Slots[master.Slot].Seats[node].Opens
 		return opens != Untested && !slices.Contains(splitSchemes(opens), scheme)
 	})
+
 	nodes = slices.DeleteFunc(nodes, func(node string) bool {
 		return s.Slots[master.Slot].Seats[node].Opens != Untested && !CanVerify(s, e, node)
 	})
+
 	needs := schemeNames[scheme]
 	if pubkey.IsMLDSA(e.Type) {
 		needs += " and has passed the self-test for " + e.Type
 	}
+
 	switch {
 	case s.Protocol() < fsm.ProtocolVerified:
 		return "all nodes must be upgraded"
@@ -122,6 +128,7 @@ func (c EscrowCopy) Words() string {
 	default:
 		text = "is not verified yet: " + c.Needs
 	}
+
 	if c.Replacement != nil {
 		text += ". Its replacement " + c.Replacement.Words()
 	}

@@ -26,10 +26,15 @@ type Deletion struct {
 func (d Deletion) Undecided() bool { return d.Loss || d.Postponed }
 
 func (d Deletion) String() string {
-	what, follow, stay := "it was deleted", "is deleted", "it stays"
+	what := "it was deleted"
+	follow := "is deleted"
+	stay := "it stays"
 	if d.Certs {
-		what, follow, stay = "its certificates were deleted", "loses them", "they stay"
+		what = "its certificates were deleted"
+		follow = "loses them"
+		stay = "they stay"
 	}
+
 	text := fmt.Sprintf("%s on %s at %s", what, d.Node, formatTime(d.At))
 	switch {
 	case d.Loss:
@@ -42,6 +47,7 @@ func (d Deletion) String() string {
 	case d.Certs:
 		return fmt.Sprintf("%s; the key %s on %s at %s, unless somebody keeps them", text, follow, ListOf(d.On), formatTime(d.Due))
 	}
+
 	return fmt.Sprintf("%s; it %s on %s at %s, unless somebody keeps it", text, follow, ListOf(d.On), formatTime(d.Due))
 }
 
@@ -53,25 +59,37 @@ func DeletionOf(s *cluster.State, label, fp string) *Deletion {
 	if slot.Sync.Deletions == 0 { // the usual case; this is called for each key
 		return nil
 	}
+
 	var first *Deletion
 	for node, inv := range s.Keys[label] {
 		d := Deletion{Node: node}
 		if g := inv.Gone[fp]; !g.Due.IsZero() {
-			d.At, d.Due, d.Loss, d.Postponed = g.At, g.Due, g.Loss, g.Postponed
+			d.At = g.At
+			d.Due = g.Due
+			d.Loss = g.Loss
+			d.Postponed = g.Postponed
 		} else if p, pending := inv.Baring[fp]; pending {
-			d.At, d.Due, d.Certs, d.Postponed = inv.Keys[fp].CertsSince, p.Due, true, p.Postponed
+			d.At = inv.Keys[fp].CertsSince
+			d.Due = p.Due
+			d.Certs = true
+			d.Postponed = p.Postponed
 		} else if due := inv.Bared[fp]; !due.IsZero() {
-			d.At, d.Due, d.Certs = inv.Keys[fp].CertsSince, due, true
+			d.At = inv.Keys[fp].CertsSince
+			d.Due = due
+			d.Certs = true
 		} else {
 			continue
 		}
-		if first == nil || first.Certs && !d.Certs || first.Certs == d.Certs && (d.At.Before(first.At) || d.At.Equal(first.At) && d.Node < first.Node) {
+
+		if first == nil || (first.Certs && !d.Certs) || (first.Certs == d.Certs && (d.At.Before(first.At) || (d.At.Equal(first.At) && d.Node < first.Node))) {
 			first = &d
 		}
 	}
+
 	if first == nil {
 		return nil
 	}
+
 	for _, node := range slices.Sorted(maps.Keys(s.Keys[label])) {
 		inv := s.Keys[label][node]
 		keeps := inv.Keys[fp].Certs != "" && len(inv.Loses(fp)) == 0 // an order removes them whatever is decided about the deletion
@@ -79,6 +97,7 @@ func DeletionOf(s *cluster.State, label, fp string) *Deletion {
 			first.On = append(first.On, node)
 		}
 	}
+
 	if len(first.On) == 0 {
 		return nil
 	}

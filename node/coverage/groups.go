@@ -17,21 +17,29 @@ func Groups(list []KeyCoverage) (groups []Group) {
 		nodes   cow.ID
 		keyType string
 	}
-	index, last, at := map[likeness]int{}, likeness{}, 0
+	index := map[likeness]int{}
+
+	last := likeness{}
+	at := 0
 	for i := range list {
 		k := &list[i]
 		if k.presences == 0 || !k.unhindered || k.Accepted != nil {
 			groups = append(groups, Group{k, 1})
 			continue
 		}
+
 		if like := (likeness{cow.IDOf(k.Nodes), k.Key.Type}); like != last {
 			var known bool
 			if at, known = index[like]; !known {
-				at, index[like], groups = len(groups), len(groups), append(groups, Group{KeyCoverage: k})
+				at = len(groups)
+				index[like] = len(groups)
+				groups = append(groups, Group{KeyCoverage: k})
 			}
 			last = like
 		}
+
 		groups[at].Keys++
 	}
+
 	return groups
 }

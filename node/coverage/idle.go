@@ -24,6 +24,7 @@ func (c *Census) Idle(s *cluster.State, label, sender string, now time.Time) (id
 		}
 		c.idle[sender] = check
 	}
+
 	check.reopen(s, now)
 	var prints []string
 	for fp := range check.pending {
@@ -37,16 +38,19 @@ func (c *Census) Idle(s *cluster.State, label, sender string, now time.Time) (id
 			delete(check.pending, fp)
 		}
 	}
+
 	trips := s.Trips(label, prints, now)
 	for _, fp := range prints {
 		going, ending := check.inTransit(s, trips, fp, c.keys[fp].nodes)
 		if !going {
 			return false, false
 		}
-		if answered = answered || ending; !ending {
+		answered = answered || ending
+		if !ending {
 			delete(check.pending, fp)
 		}
 	}
+
 	if len(check.pending) == 0 {
 		check.pending = map[string]struct{}{} // an emptied map keeps its size
 	}
@@ -107,17 +111,21 @@ func (c *idleCheck) inTransit(s *cluster.State, trips cluster.Trips, fp string, 
 		for len(holders) > 0 && holders[0] < node { // both lists are sorted
 			holders = holders[1:]
 		}
+
 		if len(holders) > 0 && holders[0] == node {
 			continue
 		}
+
 		id := trips.To(node, fp, time.Time{}).Package
 		if id == "" {
 			return false, false
 		}
+
 		t, known := c.transits[id]
 		if t.to[node] {
 			continue
 		}
+
 		p := s.Packages[id]
 		if _, has := p.Receipts[node]; has {
 			answered = true
@@ -129,5 +137,6 @@ func (c *idleCheck) inTransit(s *cluster.State, trips cluster.Trips, fp string, 
 		}
 		t.to[node] = true
 	}
+
 	return true, answered
 }

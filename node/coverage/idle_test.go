@@ -18,6 +18,7 @@ func TestIdleEnds(t *testing.T) {
 	holds := func(fp, stored string) fsm.Inventory {
 		return fsm.Inventory{Keys: map[string]fsm.Held{fp: {Fingerprint: fp, Stored: stored}}}
 	}
+
 	for name, event := range map[string]func(w *world){
 		"new key":          func(w *world) { w.Keys["s"]["a"] = holds("new", "") },
 		"copy gone":        func(w *world) { delete(w.Keys["s"], "b") },
@@ -28,11 +29,16 @@ func TestIdleEnds(t *testing.T) {
 		"never listed":     func(w *world) { w.p.Receipts = map[string]cluster.Receipt{"c": {Time: w.now.Add(-time.Minute)}} },
 		"receiver removed": func(w *world) { w.p.Receivers = nil },
 		"forgotten":        func(w *world) { w.p = cluster.Package{} },
-		"ID used again":    func(w *world) { w.p.Created, w.p.Keys = w.now, []string{"other"} },
+		"ID used again": func(w *world) {
+			w.p.Created = w.now
+			w.p.Keys = []string{"other"}
+		},
 	} {
-		w, c := world{now: time.Now(), State: &cluster.State{Nodes: map[string]cluster.Node{"a": {}, "b": {}, "c": {}, "d": {}},
+		w := world{now: time.Now(), State: &cluster.State{Nodes: map[string]cluster.Node{"a": {}, "b": {}, "c": {}, "d": {}},
 			Slots: map[string]cluster.Slot{"s": {Seats: map[string]cluster.Seat{"a": {}, "b": {}, "c": {}}}},
-			Keys:  map[string]map[string]fsm.Inventory{"s": {"a": holds("k", ""), "b": holds("k", "")}}}}, NewCensus()
+			Keys:  map[string]map[string]fsm.Inventory{"s": {"a": holds("k", ""), "b": holds("k", "")}}}}
+
+		c := NewCensus()
 		w.p = cluster.Package{ID: "p", Slot: "s", Auto: true, Keys: []string{"k"}, Receivers: []string{"c"}, Expires: w.now.Add(time.Hour)}
 		idle := func() bool {
 			w.Packages = map[string]cluster.Package{w.p.ID: w.p}
@@ -42,7 +48,9 @@ func TestIdleEnds(t *testing.T) {
 		if !idle() || len(c.idle["a"].pending) > 0 {
 			t.Fatal("a key in transit is still to be checked")
 		}
-		if event(&w); idle() {
+
+		event(&w)
+		if idle() {
 			t.Errorf("%s: the sender stays idle", name)
 		}
 	}

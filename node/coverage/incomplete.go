@@ -40,17 +40,21 @@ func (c *comparison) compareCopies(k *KeyCoverage) map[string]faults {
 	if !k.unlike {
 		return nil
 	}
-	found, fp := map[string]faults{}, k.Key.Fingerprint
+
+	found := map[string]faults{}
+	fp := k.Key.Fingerprint
 	crowded := slices.DeleteFunc(slices.Clone(k.Holders), func(node string) bool {
 		h := c.held[node].Keys[fp]
-		return h.Certificates <= reconcile.MaxCertificates && h.Extra == 0 || !c.slot.Takes(node)
+		return (h.Certificates <= reconcile.MaxCertificates && h.Extra == 0) || !c.slot.Takes(node)
 	})
+
 	for _, node := range except(k.Holders, k.Unverified) {
 		f := c.faults(k, node, crowded)
 		if len(f.words) > 0 {
 			found[node] = f
 		}
 	}
+
 	rank := func(node string) int {
 		if f := found[node]; f.names {
 			return 2
@@ -59,8 +63,10 @@ func (c *comparison) compareCopies(k *KeyCoverage) map[string]faults {
 		}
 		return 0
 	}
+
 	named := c.held[slices.MinFunc(k.Holders, func(a, b string) int { return cmp.Compare(rank(a), rank(b)) })].Keys[fp]
-	k.Key.ID, k.Key.Label = named.ID, named.Label
+	k.Key.ID = named.ID
+	k.Key.Label = named.Label
 	return found
 }
 
@@ -70,12 +76,14 @@ func (c *comparison) faults(k *KeyCoverage, node string, crowded []string) (f fa
 	if mine.Entry.IsZero() {
 		return c.faultsInProtocol3(k, node)
 	}
+
 	for _, d := range c.reports.Differences(node, mine.Fingerprint) {
 		if d.Kind == reconcile.Deleted && slices.Contains(mine.Astray.List(), d.Digest) {
 			f.words = append(f.words, describeObject(d)+" does not have the ID of the key")
 			f.remedy = "Give it that ID there, or import it again with keyferry keys import-certificate"
 			continue
 		}
+
 		if d.Kind == reconcile.Deleted {
 			if k.Deleted == nil {
 				k.Deleted = map[string][]string{}
@@ -83,6 +91,7 @@ func (c *comparison) faults(k *KeyCoverage, node string, crowded []string) (f fa
 			k.Deleted[node] = append(k.Deleted[node], describeObject(d))
 			continue
 		}
+
 		f.words = append(f.words, describeDifference(d, mine))
 		f.names = f.names || d.Part == reconcile.PartID || d.Part == reconcile.PartLabel
 		f.follows = f.follows || d.Follows()
@@ -90,7 +99,9 @@ func (c *comparison) faults(k *KeyCoverage, node string, crowded []string) (f fa
 			f.remedy = "The copies have had different names from the start, so none is changed automatically: rename the one that is wrong"
 		}
 	}
-	if entry, _ := c.reports.Copy(node, mine.Fingerprint); mayBeAside(mine) {
+
+	entry, _ := c.reports.Copy(node, mine.Fingerprint)
+	if mayBeAside(mine) {
 		for _, o := range entry.Objects {
 			if o.Held() && strings.HasPrefix(o.Label.Digest, reconcile.Aside) {
 				f.words = append(f.words, fmt.Sprintf("the certificate %.8s has lost its label to a later one, and Java may still choose it", o.Digest))
@@ -98,10 +109,12 @@ func (c *comparison) faults(k *KeyCoverage, node string, crowded []string) (f fa
 			}
 		}
 	}
+
 	if c.slot.Takes(node) && !c.reports.Counts(node) && c.reports.Ahead(node, mine.Fingerprint) {
 		f.words = append(f.words, "it was changed there")
 		f.remedy = "No other node trusts " + node + ", so none follows: undo the change there"
 	}
+
 	for _, other := range crowded {
 		h := c.held[other].Keys[mine.Fingerprint]
 		if h.Extra > mine.Extra {
@@ -115,6 +128,7 @@ func (c *comparison) faults(k *KeyCoverage, node string, crowded []string) (f fa
 			break
 		}
 	}
+
 	return f
 }
 
@@ -153,10 +167,13 @@ func (c *comparison) incomplete(k *KeyCoverage, node string, f faults) (Presence
 	if more := len(f.words) - limit; more > 1 {
 		f.words = append(f.words[:limit:limit], fmt.Sprintf("%d more objects differ", more))
 	}
-	p, next := Incomplete, f.remedy
+
+	p := Incomplete
+	next := f.remedy
 	switch w, automatic := c.ways[cluster.Pair{Key: k.Key.Fingerprint, Node: node}]; {
 	case !c.slot.Takes(node):
-		p, next = LeftOut, "It does not participate in the slot, so it is not updated"
+		p = LeftOut
+		next = "It does not participate in the slot, so it is not updated"
 	case w.State == WayDue && !slices.ContainsFunc(w.Senders, func(from string) bool { return c.answers[from].Answers }):
 		next = "It is updated automatically once " + strings.Join(w.Senders, " or ") + " is online again"
 	case automatic:
@@ -170,5 +187,6 @@ func (c *comparison) incomplete(k *KeyCoverage, node string, f faults) (Presence
 			next = fmt.Sprintf("Create a certificate package on %s, and import it on %s", k.Holders[i], node)
 		}
 	}
+
 	return p, strings.TrimSuffix(fmt.Sprintf("%s has the key, but %s. %s", node, ListOf(f.words), next), ". ")
 }

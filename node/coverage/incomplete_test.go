@@ -34,21 +34,28 @@ func TestIncomplete(t *testing.T) {
 			s := heldBy(map[string][]string{"node1": {"new 01 f1"}, "node2": {"old 01 f1"}, "node3": {"old 01 f1"}})
 			slot := s.Slots["ca"]
 			for node, version := range map[string]reconcile.Version{"node1": 7, "node2": 0, "node3": 0} {
-				h, seat := s.Keys["ca"][node].Keys["f1"], slot.Seats[node]
+				h := s.Keys["ca"][node].Keys["f1"]
+				seat := slot.Seats[node]
 				h.Stored, h.Entry = h.Label, reconcile.Entry{ID: reconcile.Name{Digest: h.ID}, Label: reconcile.Name{Digest: h.Label, Version: version}}.Encode()
 				s.Nodes[node] = cluster.Node{Name: node, Protocol: fsm.Protocol}
 				seat.Receiver = "statement of " + node
-				s.Keys["ca"][node].Keys["f1"], slot.Seats[node] = h, seat
+				s.Keys["ca"][node].Keys["f1"] = h
+				slot.Seats[node] = seat
 			}
-			if slot.Sync.Mode = fsm.Automatic; c.change != nil {
+
+			slot.Sync.Mode = fsm.Automatic
+			if c.change != nil {
 				c.change(s, &slot)
 			}
+
 			s.Slots["ca"] = slot
-			seen, now := func(node string) acts.Seen { return acts.Seen{Answers: node != c.offline} }, time.Now()
+			seen := func(node string) acts.Seen { return acts.Seen{Answers: node != c.offline} }
+			now := time.Now()
 			list := Of(s, seen, now)
 			if k := list[0]; k.Key.Label != "new" || k.Nodes["node3"] != c.want || !strings.Contains(k.Reasons["node3"], c.says) {
 				t.Errorf("the key %s is %s on node3: %s", k.Key.Label, k.Nodes["node3"], k.Reasons["node3"])
 			}
+
 			r, err := Ready(s, Wanted{Slot: "ca", Label: "new"}, seen, now)
 			if sum, tally := Summarize(list), Tally(s, list, now)[0]; err != nil || r.Ready || sum.Everywhere > 0 || sum.Incomplete != 1 || tally.Ready > 0 || tally.On["node3"][c.want] != 1 {
 				t.Errorf("waiting gives %+v, %v; the summary is %+v, the tally %+v", r, err, sum, tally)

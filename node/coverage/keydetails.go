@@ -73,10 +73,12 @@ func (d *KeyDetails) Spread(here string) {
 	for i := range d.Beside {
 		d.Beside[i].Nodes = []string{here}
 	}
+
 	for _, copy := range d.Copies {
 		if copy.Node == here && len(d.Beside) > 0 {
 			continue
 		}
+
 		for _, digest := range copy.Certs.List() {
 			i := slices.IndexFunc(d.Beside, func(c KeyCert) bool { return strings.HasPrefix(c.SHA256, digest) })
 			if i < 0 {
@@ -89,6 +91,7 @@ func (d *KeyDetails) Spread(here string) {
 			}
 		}
 	}
+
 	for i := range d.Beside {
 		slices.Sort(d.Beside[i].Nodes)
 	}
@@ -98,7 +101,12 @@ func (d *KeyDetails) Spread(here string) {
 func (c *KeyCert) complete(summaries []fsm.CertificateSummary) {
 	for _, s := range summaries {
 		if strings.HasPrefix(s.SHA256, c.SHA256) {
-			c.SHA256, c.Subject, c.Serial, c.From, c.Until, c.Foreign = s.SHA256, s.Subject, s.Serial, s.From, s.Until, s.Foreign
+			c.SHA256 = s.SHA256
+			c.Subject = s.Subject
+			c.Serial = s.Serial
+			c.From = s.From
+			c.Until = s.Until
+			c.Foreign = s.Foreign
 			if s.Unreadable {
 				c.Problem = "it cannot be read"
 			}
@@ -127,8 +135,12 @@ func Describe(c hsm.Certificate, key hsm.Key) KeyCert {
 		d.Problem = "it cannot be read: " + acts.Line(err.Error())
 		return d
 	}
-	d.Subject, d.Issuer, d.Serial = acts.Line(x.Subject.String()), acts.Line(x.Issuer.String()), x.Serial.Text(16)
-	d.From, d.Until = x.NotBefore.UTC(), x.NotAfter.UTC()
+
+	d.Subject = acts.Line(x.Subject.String())
+	d.Issuer = acts.Line(x.Issuer.String())
+	d.Serial = x.Serial.Text(16)
+	d.From = x.NotBefore.UTC()
+	d.Until = x.NotAfter.UTC()
 	public, err := pubkey.OfInfo(x.PublicKey)
 	d.Foreign = len(key.Public) > 0 && bytes.Equal(c.ID, key.ID) && (err != nil || !bytes.Equal(public.DER(), key.Public))
 	return d
@@ -137,13 +149,14 @@ func Describe(c hsm.Certificate, key hsm.Key) KeyCert {
 // HasName reports whether name is the label of a key, its ID, or at least 8 characters of the beginning of its fingerprint.
 func HasName(h fsm.Held, name string) bool {
 	low := strings.ToLower(name)
-	return h.Label == name || h.ID == low || h.Fingerprint == low || len(low) >= 8 && strings.HasPrefix(h.Fingerprint, low)
+	return h.Label == name || h.ID == low || h.Fingerprint == low || (len(low) >= 8 && strings.HasPrefix(h.Fingerprint, low))
 }
 
 func FindKey(s *cluster.State, slot, name string) (string, error) {
 	if _, ok := s.Slots[slot]; !ok {
 		return "", refuse(fsm.NotFound, "there is no slot %q", slot)
 	}
+
 	found := map[string]fsm.Held{}
 	for _, inv := range s.Keys[slot] {
 		for fp, h := range inv.Keys {
@@ -152,6 +165,7 @@ func FindKey(s *cluster.State, slot, name string) (string, error) {
 			}
 		}
 	}
+
 	fp, err := onlyKey(slot, found)
 	if err == nil && fp == "" {
 		err = refuse(fsm.NotFound, "no node holds a key with the label, ID or fingerprint %q in slot %q", name, slot)

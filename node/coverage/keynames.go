@@ -25,8 +25,9 @@ func NameOf(held map[string]fsm.Inventory, fp string) (name KeyName) {
 	from := ""
 	for node, inv := range held {
 		h, has := inv.Keys[fp]
-		if longer := len(h.Type) - len(name.Type); has && (from == "" || longer > 0 || longer == 0 && node < from) {
-			name, from = KeyName{ID: h.ID, Label: h.Label, Type: h.Type, Class: h.Class, Fingerprint: fp}, node
+		if longer := len(h.Type) - len(name.Type); has && (from == "" || longer > 0 || (longer == 0 && node < from)) {
+			name = KeyName{ID: h.ID, Label: h.Label, Type: h.Type, Class: h.Class, Fingerprint: fp}
+			from = node
 		}
 	}
 	return name

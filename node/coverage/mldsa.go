@@ -56,5 +56,5 @@ func notSent(s *cluster.State, slot, node, typ string) string {
 // mayBeOne reports whether two keys with a common name may be the same ML-DSA key, because one of them is still listed as an older
 // program did. That ends when its slot is open on an upgraded node.
 func mayBeOne(a, b fsm.Held) bool {
-	return a.Type == hsm.NumberedMLDSA && pubkey.IsMLDSA(b.Type) || b.Type == hsm.NumberedMLDSA && pubkey.IsMLDSA(a.Type)
+	return (a.Type == hsm.NumberedMLDSA && pubkey.IsMLDSA(b.Type)) || (b.Type == hsm.NumberedMLDSA && pubkey.IsMLDSA(a.Type))
 }

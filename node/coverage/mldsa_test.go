@@ -35,6 +35,7 @@ func TestWayOfMLDSA(t *testing.T) {
 		if c.namesake != "" {
 			keys["node2"] = []string{"ca 01 f2"}
 		}
+
 		s := heldBy(keys)
 		for node, typ := range map[string]string{"node1": c.typ, "node2": c.namesake} {
 			for fp, h := range s.Keys["ca"][node].Keys {
@@ -42,14 +43,18 @@ func TestWayOfMLDSA(t *testing.T) {
 				s.Keys["ca"][node].Keys[fp] = h
 			}
 		}
+
 		for name, n := range s.Nodes {
 			n.Protocol = fsm.Protocol
 			s.Nodes[name] = n
 		}
+
 		slot := s.Slots["ca"]
 		seat := slot.Seats["node2"]
-		seat.Receiver, seat.MLDSA = "statement", c.takes
-		slot.Seats["node2"], slot.Sync = seat, cluster.SyncPolicy{Mode: fsm.Automatic, Types: c.only}
+		seat.Receiver = "statement"
+		seat.MLDSA = c.takes
+		slot.Seats["node2"] = seat
+		slot.Sync = cluster.SyncPolicy{Mode: fsm.Automatic, Types: c.only}
 		s.Slots["ca"] = slot
 		k := OneKey(s, slot, "f1", allAnswer, time.Now())
 		if k.Ways["node2"] != c.want || !strings.Contains(k.Reasons["node2"], c.says) || (k.Nodes["node2"] == Missing) != (c.want != "") {
@@ -65,6 +70,7 @@ func TestVerifierOfMLDSA(t *testing.T) {
 		n.Protocol = fsm.Protocol
 		s.Nodes[name] = n
 	}
+
 	s.Escrow.Masters = map[string]cluster.MasterKey{"f1": {Slot: "ca", Label: "escrow"}}
 	for _, c := range []struct{ typ, takes, says string }{
 		{"EC P-256", "", "node2 must be online"},

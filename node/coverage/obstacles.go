@@ -94,10 +94,12 @@ func readObstacle(s string) (code, value string) {
 	if s == "" {
 		return "", ""
 	}
+
 	code, value, _ = strings.Cut(s, ": ")
 	if _, known := obstacles[code]; known {
 		return code, value
 	}
+
 	for code, o := range obstacles {
 		start, _, valued := strings.Cut(o.legacy, "%s")
 		if o.legacy != "" && s == o.legacy {
@@ -107,6 +109,7 @@ func readObstacle(s string) (code, value string) {
 			return code, strings.TrimPrefix(s, start)
 		}
 	}
+
 	return "", s
 }
 

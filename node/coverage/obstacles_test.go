@@ -31,6 +31,7 @@ func TestObstacles(t *testing.T) {
 			t.Errorf("%q is %q, and %q is %q", code, ObstacleWords(code), before, ObstacleWords(before))
 		}
 	}
+
 	for said, want := range map[string]string{
 		`key "ca": the PKCS#11 module cannot do this: CKR_KEY_NOT_WRAPPABLE (CKR 0x69)`: "its HSM does not release it: its settings do not let this key leave (CKR_KEY_NOT_WRAPPABLE)",
 		"the PKCS#11 module refused: CKR_VENDOR_7":                                      "its HSM does not release it: the PKCS#11 module refused: CKR_VENDOR_7",
@@ -39,15 +40,18 @@ func TestObstacles(t *testing.T) {
 			t.Errorf("%s is said as %q", said, got)
 		}
 	}
+
 	for code, o := range obstacles {
 		words := ObstacleWords(code + ": v7")
 		if o.text == "" || words == "" || strings.Contains(words, "%") || strings.Contains(o.text+o.more, "%s") != strings.Contains(words, "v7") {
 			t.Errorf("%s is said as %q", code, words)
 		}
 	}
+
 	if got, want := ObstacleWords("doubt: 3 says the module"), (hsm.Doubt{Code: hsm.DoubtAsks, Detail: "says the module"}).String(); !strings.HasSuffix(got, want) {
 		t.Errorf("a doubt is said as %q, and not as %q", got, want)
 	}
+
 	for _, s := range []string{"", "what a later program says: 5"} {
 		if ObstacleWords(s) != s || ObstacleBefore(s) != s || ObstacleCode(s) != "" {
 			t.Errorf("%q is said as %q", s, ObstacleWords(s))

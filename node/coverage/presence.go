@@ -22,6 +22,7 @@ func (c *comparison) unavailable(node string, has bool) (Presence, string) {
 	if has {
 		was = "it had the key when it was last seen"
 	}
+
 	switch {
 	case !ok:
 		return SlotDown, c.noSlot(node, false)
@@ -32,6 +33,7 @@ func (c *comparison) unavailable(node string, has bool) (Presence, string) {
 	case c.held[node].Reported.IsZero():
 		return Unknown, fmt.Sprintf("%s has not listed its keys yet", node)
 	}
+
 	return "", ""
 }
 
@@ -60,6 +62,7 @@ func (c *comparison) presence(k *KeyCoverage, node string) (Presence, string) {
 	case has:
 		return Present, ""
 	}
+
 	if gone, removed := c.same.removed(c.held, node, k.Key.Fingerprint); removed && gone.node != node {
 		return Missing, gone.elsewhere()
 	} else if d := k.Deletion; removed && d != nil && !d.Certs {
@@ -67,6 +70,7 @@ func (c *comparison) presence(k *KeyCoverage, node string) (Presence, string) {
 	} else if removed {
 		return Removed, fmt.Sprintf("it was removed %s and is not copied back until somebody restores it there, or deletes it everywhere", gone.from())
 	}
+
 	if other := c.same.Holder(c.held, node, k.Key.Fingerprint); other != "" {
 		return c.unlisted(k, node, other)
 	}
@@ -76,11 +80,13 @@ func (c *comparison) presence(k *KeyCoverage, node string) (Presence, string) {
 	if !c.slot.Sync.Takes(node) {
 		return LeftOut, fmt.Sprintf("%s is left out by the synchronization settings of slot %q", node, c.slot.Label)
 	}
+
 	unable := Unable(c.state, c.slot.Label, node, k.Key.Type)
 	if unable && !c.slot.Sync.Moves(fsm.Held{Type: k.Key.Type}) {
 		return LeftOut, fmt.Sprintf("the HSM of %s cannot take %s keys, and the synchronization settings of slot %q leave that type out", node, k.Key.Type,
 			c.slot.Label)
 	}
+
 	if other, what := c.conflict(k, node); other != "" {
 		if k.Others == nil {
 			k.Others = map[string]string{}
@@ -88,9 +94,11 @@ func (c *comparison) presence(k *KeyCoverage, node string) (Presence, string) {
 		k.Others[node] = other
 		return Differs, nameTaken(c.slot, node, k.Key.ID, what, other)
 	}
+
 	if k.Device {
 		return Missing, notCopied(node)
 	}
+
 	switch obstacle := k.obstacle; {
 	case ObstacleCode(obstacle) == ObstacleExtractable:
 		return NotExtractable, ObstacleWords(obstacle)
@@ -103,6 +111,7 @@ func (c *comparison) presence(k *KeyCoverage, node string) (Presence, string) {
 	case !slices.ContainsFunc(k.Holders, func(h string) bool { return !c.slot.Lowers(h, node) }):
 		return Missing, c.slot.TooLow(k.Holders[0], node)
 	}
+
 	return Missing, c.packageAdvice(k, node)
 }
 
@@ -137,16 +146,18 @@ func (c *comparison) conflict(k *KeyCoverage, node string) (fingerprint, what st
 // cached by name and holders, because thousands of keys may have one label.
 func (c *comparison) otherKey(n name, k *KeyCoverage, node string) (first string) {
 	list := c.names[n]
-	if len(list) == 0 || len(list) == 1 && list[0] == k.Key.Fingerprint {
+	if len(list) == 0 || (len(list) == 1 && list[0] == k.Key.Fingerprint) {
 		return ""
 	}
+
 	asked := conflictQuery{n, node, strings.Join(k.Holders, "\x00"), n.what == "label" && fsm.MayShareLabel(k.Key.Class, k.Key.ID)}
 	if known, ok := c.found[asked]; ok {
 		return known
 	}
+
 	for _, other := range list {
 		h, there := c.held[node].Keys[other]
-		if names := namesOf(h); !there || first != "" && other >= first || !slices.Contains(names[:], n) || asked.shareable && h.MayShareLabel() {
+		if names := namesOf(h); !there || (first != "" && other >= first) || !slices.Contains(names[:], n) || (asked.shareable && h.MayShareLabel()) {
 			continue
 		}
 		if !slices.ContainsFunc(k.Holders, func(holder string) bool {
@@ -156,6 +167,7 @@ func (c *comparison) otherKey(n name, k *KeyCoverage, node string) (first string
 			first = other
 		}
 	}
+
 	c.found[asked] = first
 	return first
 }

@@ -56,11 +56,13 @@ func (w *wayfinder) behindInProtocol3(fp string, lacking map[cluster.Pair]time.T
 		if versions == nil {
 			versions = w.versions(fp)
 		}
+
 		for _, o := range versions {
 			if o.Stored == h.Stored { // changed there and changed back
 				h.StoredSince = Latest(h.StoredSince, o.StoredSince)
 			}
 		}
+
 		for _, o := range versions {
 			if h.Behind(o) && !w.sharedTokenHas(node, fp, o) {
 				pair := cluster.Pair{Key: fp, Node: node}
@@ -118,10 +120,11 @@ func (w *wayfinder) updaters(fp, to string, senders []string) (left []string, go
 // faultsInProtocol3 compares a copy without an entry with the others.
 func (c *comparison) faultsInProtocol3(k *KeyCoverage, node string) (f faults) {
 	fp := k.Key.Fingerprint
-	mine, removals := c.held[node].Keys[fp], RemovalsOf(c.held, fp)
+	removals := RemovalsOf(c.held, fp)
+	mine := c.held[node].Keys[fp]
 	for _, other := range k.Holders {
 		theirs := removals.Offered(c.held[other].Keys[fp])
-		names := mine.ID != theirs.ID || mine.Label != theirs.Label && mine.Label != "" && theirs.Label != ""
+		names := mine.ID != theirs.ID || (mine.Label != theirs.Label && mine.Label != "" && theirs.Label != "")
 		switch {
 		case !c.slot.Takes(other) || !c.held[other].Bared[fp].IsZero():
 		case mine.Behind(theirs) && (names || theirs.Certs != "" || mine.Certs == ""):
@@ -130,5 +133,6 @@ func (c *comparison) faultsInProtocol3(k *KeyCoverage, node string) (f faults) {
 			f = faults{words: []string{"it has another label or ID than on " + other}, names: true, remedy: "Rename the copy that is wrong"}
 		}
 	}
+
 	return f
 }

@@ -68,6 +68,7 @@ func Ready(s *cluster.State, w Wanted, seen func(string) acts.Seen, now time.Tim
 	case w.ID != strings.ToLower(w.ID) || strings.Trim(w.ID, "0123456789abcdef") != "":
 		return Readiness{}, refuse(fsm.Invalid, "the ID %q is not written in hexadecimal digits, in lower case", w.ID)
 	}
+
 	part := TakesPart(slot)
 	r := Readiness{Slot: w.Slot, Wanted: w.Nodes, Nodes: []string{}, Missing: []Lack{}}
 	if r.Wanted == 0 {
@@ -76,20 +77,23 @@ func Ready(s *cluster.State, w Wanted, seen func(string) acts.Seen, now time.Tim
 	if r.Wanted < 1 || r.Wanted > len(part) {
 		return r, refuse(fsm.Invalid, "a key of slot %q can be on 1 to %d nodes, not on %d", w.Slot, len(part), r.Wanted)
 	}
+
 	fp, err := named(s.Keys[w.Slot], w)
 	if err != nil {
 		return r, err
 	}
+
 	if fp == "" {
 		for _, node := range part {
 			r.Missing = append(r.Missing, Lack{Node: node, Reason: "no node has reported a key with this name yet"})
 		}
 		return r, nil
 	}
+
 	c := OneKey(s, slot, fp, seen, now)
 	r.Key = c.Key
 	for _, node := range part {
-		if c.Nodes[node] == Present && (w.Label != "" && w.Label != c.Key.Label || w.ID != "" && w.ID != c.Key.ID) {
+		if c.Nodes[node] == Present && ((w.Label != "" && w.Label != c.Key.Label) || (w.ID != "" && w.ID != c.Key.ID)) {
 			r.Missing = append(r.Missing, Lack{Node: node, Reason: fmt.Sprintf("the key has the label %q and the ID %s", c.Key.Label, cmp.Or(c.Key.ID, "none"))})
 			continue
 		}
@@ -99,6 +103,7 @@ func Ready(s *cluster.State, w Wanted, seen func(string) acts.Seen, now time.Tim
 		}
 		r.Missing = append(r.Missing, Lack{node, c.Reasons[node], c.Lacking[node]})
 	}
+
 	r.Ready = len(r.Nodes) >= r.Wanted
 	return r, nil
 }
@@ -113,10 +118,12 @@ func WantedKeys(slot string, labels, ids []string, nodes int) ([]Wanted, error) 
 	case n > MaxWanted:
 		return nil, refuse(fsm.Invalid, "%d keys are named, and at most %d are allowed: wait for them in parts", n, MaxWanted)
 	}
+
 	keys := slices.Repeat([]Wanted{{Slot: slot, Nodes: nodes}}, n)
 	for i, label := range labels {
 		keys[i].Label = label
 	}
+
 	for i, id := range ids {
 		keys[i].ID = id
 	}
@@ -132,12 +139,15 @@ func AllReady(s *cluster.State, keys []Wanted, seen func(string) acts.Seen, now 
 			return Readinesses{}, err
 		}
 		if i == 0 {
-			all.Slot, all.Wanted, all.Nodes = r.Slot, r.Wanted, slices.Clone(r.Nodes)
+			all.Slot = r.Slot
+			all.Wanted = r.Wanted
+			all.Nodes = slices.Clone(r.Nodes)
 		}
 		all.Nodes = slices.DeleteFunc(all.Nodes, func(node string) bool { return !slices.Contains(r.Nodes, node) })
 		all.Keys = append(all.Keys, r)
 		all.Ready = len(all.Nodes) >= all.Wanted
 	}
+
 	return all, nil
 }
 
@@ -176,11 +186,13 @@ func onlyKey(slot string, found map[string]fsm.Held) (string, error) {
 	case 1:
 		return fps[0], nil
 	}
+
 	const limit = 10
 	var list []string
 	for _, fp := range fps[:min(len(fps), limit)] {
 		list = append(list, fmt.Sprintf("%q with ID %s (fingerprint %s)", found[fp].Label, cmp.Or(found[fp].ID, "none"), acts.Short(fp)))
 	}
+
 	if len(fps) > limit {
 		list = append(list, fmt.Sprintf("%d more", len(fps)-limit))
 	}

@@ -31,10 +31,13 @@ func TestUnableNode(t *testing.T) {
 			n.Protocol = fsm.Protocol
 			s.Nodes[name] = n
 		}
+
 		slot := s.Slots["ca"]
 		seat := slot.Seats["node2"]
-		seat.Receiver, seat.MLDSA = "statement", c.takes
-		slot.Seats["node2"], slot.Sync = seat, c.policy
+		seat.Receiver = "statement"
+		seat.MLDSA = c.takes
+		slot.Seats["node2"] = seat
+		slot.Sync = c.policy
 		s.Slots["ca"] = slot
 		if k := OneKey(s, slot, "f1", allAnswer, time.Now()); k.Nodes["node2"] != c.want || !strings.Contains(k.Reasons["node2"], c.says) {
 			t.Errorf("%+v: %s: %s", c, k.Nodes["node2"], k.Reasons["node2"])

@@ -31,7 +31,9 @@ type KnownTokens struct {
 
 func (k *KnownTokens) Of(slot cluster.Slot) Tokens {
 	if !cow.Same(k.seats, slot.Seats) || k.mode != slot.Sync.Mode {
-		k.seats, k.mode, k.same = slot.Seats, slot.Sync.Mode, SameTokens(slot)
+		k.same = SameTokens(slot)
+		k.seats = slot.Seats
+		k.mode = slot.Sync.Mode
 	}
 	return k.same
 }
@@ -54,7 +56,7 @@ func (t Tokens) Without(node string, nodes []string) []string {
 
 // One reports whether the sorted nodes all see one token.
 func (t Tokens) One(nodes []string) bool {
-	return len(nodes) == 1 || len(nodes) > 1 && holdAll(t[nodes[0]], nodes)
+	return len(nodes) == 1 || (len(nodes) > 1 && holdAll(t[nodes[0]], nodes))
 }
 
 // Count returns the number of distinct tokens that nodes see.
@@ -109,14 +111,18 @@ type removal struct {
 // counts, so that users decide only once. On the node for which it was released, it no longer counts as removed.
 func (t Tokens) removed(held map[string]fsm.Inventory, node, fp string) (first removal, is bool) {
 	if gone, here := held[node].Gone[fp]; here {
-		first, is = removal{Gone: gone, node: node, seen: t[node]}, true
+		first = removal{Gone: gone, node: node, seen: t[node]}
+		is = true
 	}
+
 	for _, other := range t[node] {
 		gone, there := held[other].Gone[fp]
-		if there && (!is || gone.At.Before(first.At) || gone.At.Equal(first.At) && other < first.node) {
-			first, is = removal{Gone: gone, node: other, seen: t[node]}, true
+		if there && (!is || gone.At.Before(first.At) || (gone.At.Equal(first.At) && other < first.node)) {
+			first = removal{Gone: gone, node: other, seen: t[node]}
+			is = true
 		}
 	}
+
 	for _, other := range t[node] {
 		if at, may := held[other].Released[fp]; is && may && !at.Before(first.At) {
 			return removal{Gone: first.Gone, node: other, seen: t[node], released: true}, other != node
@@ -148,16 +154,19 @@ func Destructions(s *cluster.State) []fsm.Destruction {
 	list := slices.SortedFunc(maps.Values(s.Destroyed), func(a, b fsm.Destruction) int {
 		return cmp.Or(b.Time.Compare(a.Time), cmp.Compare(a.Slot, b.Slot), cmp.Compare(a.Key.Fingerprint, b.Key.Fingerprint))
 	})
+
 	for i, d := range list {
-		slot, held := s.Slots[d.Slot], s.Keys[d.Slot]
+		slot := s.Slots[d.Slot]
+		held := s.Keys[d.Slot]
 		if d.Open() == 0 || d.Open() == len(d.Nodes) {
 			continue
 		}
+
 		same := SameTokens(slot)
 		list[i].Nodes = maps.Clone(d.Nodes)
 		for node, n := range d.Nodes {
 			_, shown := held[node].Keys[d.Key.Fingerprint]
-			if !n.Time.IsZero() || shown && slot.Seats[node].State == fsm.Active {
+			if !n.Time.IsZero() || (shown && slot.Seats[node].State == fsm.Active) {
 				continue
 			}
 			for _, other := range same[node] {
@@ -167,6 +176,7 @@ func Destructions(s *cluster.State) []fsm.Destruction {
 			}
 		}
 	}
+
 	return list
 }
 

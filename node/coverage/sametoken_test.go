@@ -51,6 +51,7 @@ func TestCoverageOfOneToken(t *testing.T) {
 		inv.Gone = map[string]fsm.Gone{"f1": {At: at}}
 		s.Keys["ca"][node] = inv
 	}
+
 	for _, c := range []struct {
 		name  string
 		held  string // nodes
@@ -83,6 +84,7 @@ func TestCoverageOfOneToken(t *testing.T) {
 		for _, node := range strings.Fields(c.held) {
 			held[node] = []string{"ca 01 f1"}
 		}
+
 		s := seeing(heldBy(held), "node1 node2", "node3")
 		slot := s.Slots["ca"]
 		slot.Sync.Mode = fsm.Automatic
@@ -93,15 +95,18 @@ func TestCoverageOfOneToken(t *testing.T) {
 		if c.now.IsZero() {
 			c.now = moment
 		}
+
 		k := Of(s, allAnswer, c.now)[0]
 		got := fmt.Sprint(k.Nodes["node1"], " ", k.Nodes["node2"], " ", k.Nodes["node3"])
 		if got != c.want || k.Alone != c.alone || !strings.Contains(k.Reasons["node2"], c.says) {
 			t.Errorf("%s: %s, alone %v, node2: %s", c.name, got, k.Alone, k.Reasons["node2"])
 		}
+
 		var became []string
 		for _, w := range Ways(s, "ca", s.Slots["ca"].Sync, c.now) {
 			became = append(became, w.Node+" "+string(w.State))
 		}
+
 		if got := strings.Join(became, ", "); got != c.ways {
 			t.Errorf("%s: ways: %s", c.name, got)
 		}
@@ -115,7 +120,9 @@ func TestCoverageOfOneToken(t *testing.T) {
 func TestCertificatesOfOneToken(t *testing.T) {
 	s := seeing(heldBy(map[string][]string{"node1": {"ca 01 f1"}, "node2": {"ca 01 f1"}, "node3": {"ca 01 f1"}}), "node1 node2")
 	h := s.Keys["ca"]["node1"].Keys["f1"]
-	h.Certificates, h.Certs, h.CertsSince = 1, fsm.NewCerts([]string{strings.Repeat("ab", 32)}), moment
+	h.Certificates = 1
+	h.Certs = fsm.NewCerts([]string{strings.Repeat("ab", 32)})
+	h.CertsSince = moment
 	s.Keys["ca"]["node1"].Keys["f1"] = h
 	list := Ways(s, "ca", cluster.SyncPolicy{Mode: fsm.Automatic}, moment)
 	if len(list) != 1 || list[0].Node != "node3" || !list[0].Certs || fmt.Sprint(list[0].Senders) != "[node1]" {

@@ -41,7 +41,8 @@ func splitSchemes(schemes string) []string {
 
 // Scheme returns the scheme for keys from one node of a slot to another, or "" if there is none.
 func Scheme(slot cluster.Slot, from, to string) string {
-	sends, opens := splitSchemes(slot.Seats[from].Sends), splitSchemes(slot.Seats[to].Opens)
+	sends := splitSchemes(slot.Seats[from].Sends)
+	opens := splitSchemes(slot.Seats[to].Opens)
 	if slot.HasWrappingKey(from) && slot.HasWrappingKey(to) && !mayShareScheme(slot, from, to) {
 		return hsm.SchemeOwner
 	}
@@ -109,7 +110,7 @@ const ProtocolRelay = 4
 func BacksUp(s *cluster.State, slot, node string) bool {
 	seat := s.Slots[slot].Seats[node]
 	return BackupUnder(s.Slots[slot], node).ID != "" ||
-		ForBackups(seat) && (s.Nodes[node].Protocol >= ProtocolRelay || seat.Sends == Untested || slices.Contains(splitSchemes(seat.Sends), hsm.Scheme))
+		(ForBackups(seat) && (s.Nodes[node].Protocol >= ProtocolRelay || seat.Sends == Untested || slices.Contains(splitSchemes(seat.Sends), hsm.Scheme)))
 }
 
 // schemeNames are the display names of the schemes.
@@ -120,7 +121,9 @@ func NoScheme(slot cluster.Slot, from, to string) string {
 	if Scheme(slot, from, to) != "" {
 		return ""
 	}
-	sends, opens := slot.Seats[from].Sends, slot.Seats[to].Opens
+
+	sends := slot.Seats[from].Sends
+	opens := slot.Seats[to].Opens
 	switch {
 	case sends == Untested:
 		return fmt.Sprintf("the HSM of %s is being tested", from)
@@ -135,6 +138,7 @@ func NoScheme(slot cluster.Slot, from, to string) string {
 	case hsm.CommonScheme(splitSchemes(sends), splitSchemes(opens)) != "":
 		return fmt.Sprintf("%s is creating the key to receive them with", to)
 	}
+
 	return fmt.Sprintf("the HSM of %s wraps keys by %s only, and that of %s unwraps them by %s only. "+
 		"Allow the same mechanism on both, or add a node whose HSM can use both ways: keys then go through it",
 		from, schemeNames[splitSchemes(sends)[0]], to, schemeNames[splitSchemes(opens)[0]])
@@ -148,7 +152,8 @@ func Settling(slot cluster.Slot, from, to string) bool {
 
 // mayShareScheme reports whether two tokens have one of hsm.Schemes in common, or are still being tested.
 func mayShareScheme(slot cluster.Slot, from, to string) bool {
-	sends, opens := slot.Seats[from].Sends, slot.Seats[to].Opens
+	sends := slot.Seats[from].Sends
+	opens := slot.Seats[to].Opens
 	return sends == Untested || opens == Untested || hsm.CommonScheme(splitSchemes(sends), splitSchemes(opens)) != ""
 }
 
@@ -163,15 +168,21 @@ func Gaps(slot cluster.Slot) (gaps []Gap) {
 	if !mixedSchemes(slot) {
 		return nil
 	}
+
 	alike := map[cluster.Wrapping][]string{} // nodes whose HSMs do the same
 	for _, node := range slices.Sorted(maps.Keys(slot.Seats)) {
 		w := slot.Seats[node].Wrapping
-		if w.MLDSA, w.Relay, w.Domain, w.NoDomain = "", "", "", ""; w.ReceiverRSA != "" {
+		w.MLDSA = ""
+		w.Relay = ""
+		w.Domain = ""
+		w.NoDomain = ""
+		if w.ReceiverRSA != "" {
 			w.ReceiverRSA = "any"
 		}
 		selftests.Report(&w, nil) // a gap concerns all kinds
 		alike[w] = append(alike[w], node)
 	}
+
 	groups := slices.SortedFunc(maps.Values(alike), func(a, b []string) int { return strings.Compare(a[0], b[0]) })
 	for _, from := range groups {
 		reached := [][]string{from}
@@ -183,6 +194,7 @@ func Gaps(slot cluster.Slot) (gaps []Gap) {
 				}
 			}
 		}
+
 		for _, to := range groups {
 			different := hsm.CommonScheme(splitSchemes(slot.Seats[from[0]].Sends), hsm.Schemes()) != "" &&
 				hsm.CommonScheme(hsm.Schemes(), splitSchemes(slot.Seats[to[0]].Opens)) != ""
@@ -191,6 +203,7 @@ func Gaps(slot cluster.Slot) (gaps []Gap) {
 			}
 		}
 	}
+
 	return gaps
 }
 

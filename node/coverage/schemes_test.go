@@ -14,14 +14,20 @@ func TestSchemes(t *testing.T) {
 	seat := func(sends, opens []string, statement string) cluster.Seat {
 		return cluster.Seat{Wrapping: cluster.Wrapping{Sends: TellSchemes(sends), Opens: TellSchemes(opens), ReceiverRSA: statement}}
 	}
-	ecdh, rsa, both, whole := []string{hsm.Scheme}, []string{hsm.SchemeRSA}, []string{hsm.Scheme, hsm.SchemeRSA}, []string{hsm.SchemeWhole}
+
+	ecdh := []string{hsm.Scheme}
+	rsa := []string{hsm.SchemeRSA}
+	both := []string{hsm.Scheme, hsm.SchemeRSA}
+	whole := []string{hsm.SchemeWhole}
 	testing := seat(both, both, "")
-	testing.Sends, testing.Opens = Untested, Untested
+	testing.Sends = Untested
+	testing.Opens = Untested
 	slot := cluster.Slot{Seats: map[string]cluster.Seat{
 		"soft": seat(ecdh, ecdh, ""), "older": {}, "both": seat(both, both, "jws"), "young": seat(both, both, ""),
 		"cloud": seat(rsa, rsa, "jws"), "card": seat(nil, nil, ""), "keeps": seat(nil, both, "jws"), "testing": testing,
 		"small": seat(whole, []string{hsm.SchemeRSA, hsm.SchemeWhole}, "jws"), "smaller": seat(whole, []string{hsm.SchemeRSA, hsm.SchemeWhole}, ""),
 	}}
+
 	for _, c := range []struct{ from, to, scheme, why string }{
 		{"soft", "older", hsm.Scheme, ""},
 		{"older", "both", hsm.Scheme, ""},
@@ -50,6 +56,7 @@ func TestSchemes(t *testing.T) {
 			t.Errorf("%s to %s: settling %v", c.from, c.to, got)
 		}
 	}
+
 	const never = fsm.Protocol + 1
 	for node, since := range map[string]int{"soft": 3, "older": 3, "both": 3, "cloud": 4, "small": 4, "card": never, "testing": 3} {
 		for protocol := 3; protocol <= fsm.Protocol; protocol++ {
@@ -59,6 +66,7 @@ func TestSchemes(t *testing.T) {
 			}
 		}
 	}
+
 	for node, needs := range map[string]bool{"soft": false, "older": false, "both": true, "young": true, "cloud": true, "card": false, "small": true} {
 		if got := NeedsRSA(slot, node); got != needs {
 			t.Errorf("%s needs an RSA key: %v", node, got)
@@ -68,7 +76,8 @@ func TestSchemes(t *testing.T) {
 
 // TestGaps: nodes whose HSMs have no way in common are named, unless keys get there through another.
 func TestGaps(t *testing.T) {
-	soft, cloud := cluster.Wrapping{}, cluster.Wrapping{Sends: hsm.SchemeRSA, Opens: hsm.SchemeRSA, ReceiverRSA: "jws"}
+	soft := cluster.Wrapping{}
+	cloud := cluster.Wrapping{Sends: hsm.SchemeRSA, Opens: hsm.SchemeRSA, ReceiverRSA: "jws"}
 	both := cluster.Wrapping{Sends: TellSchemes(hsm.Schemes()), Opens: TellSchemes(hsm.Schemes()), ReceiverRSA: "jws"}
 	none := cluster.Wrapping{Sends: noScheme, Opens: noScheme}
 	for name, c := range map[string]struct {
@@ -85,6 +94,7 @@ func TestGaps(t *testing.T) {
 		for i, w := range c.seats {
 			slot.Seats[string(rune('a'+i))] = cluster.Seat{Wrapping: w}
 		}
+
 		var got []string
 		for _, g := range Gaps(slot) {
 			got = append(got, strings.Join(g.From, " ")+" to "+strings.Join(g.To, " "))
@@ -92,6 +102,7 @@ func TestGaps(t *testing.T) {
 				t.Errorf("%s: %s", name, g.Why)
 			}
 		}
+
 		if strings.Join(got, "; ") != c.gaps {
 			t.Errorf("%s: %v", name, got)
 		}

@@ -21,6 +21,7 @@ func TestSevered(t *testing.T) {
 		}
 		return fsm.Inventory{Keys: keys}
 	}
+
 	seats := func(names ...string) map[string]cluster.Seat {
 		m := map[string]cluster.Seat{}
 		for _, n := range names {
@@ -28,11 +29,13 @@ func TestSevered(t *testing.T) {
 		}
 		return m
 	}
+
 	since := now.Add(-time.Hour)
 	pack := func(slot, source string, made time.Time, receipts map[string]cluster.Receipt) cluster.Package {
 		return cluster.Package{ID: "p" + slot + source + made.Format(time.RFC3339Nano), Slot: slot, Source: source, Receivers: []string{"b"},
 			Keys: []string{"k"}, Created: made, Expires: made.Add(2 * time.Hour), Receipts: receipts}
 	}
+
 	s := &cluster.State{
 		Nodes: map[string]cluster.Node{"a": {Name: "a"}, "b": {Name: "b"}, "c": {Name: "c"}, "d": {Name: "d"}},
 		Trust: map[string][]fsm.Edge{
@@ -46,6 +49,7 @@ func TestSevered(t *testing.T) {
 		},
 		Packages: map[string]cluster.Package{},
 	}
+
 	for _, p := range []cluster.Package{
 		pack("one", "a", now, nil), pack("one", "a", now.Add(-time.Minute), map[string]cluster.Receipt{"b": {Imported: 7}}),
 		pack("one", "a", now.Add(-3*time.Hour), nil),   // expired
@@ -54,6 +58,7 @@ func TestSevered(t *testing.T) {
 	} {
 		s.Packages[p.ID] = p
 	}
+
 	v, err := Sever(s, "b", "a", now)
 	if err != nil {
 		t.Fatal(err)
@@ -64,6 +69,7 @@ func TestSevered(t *testing.T) {
 	if one := v.Slots[0]; one.Slot != "one" || one.Lacks != 3 || one.Only != 2 || fmt.Sprint(one.Ways) != "[c]" {
 		t.Errorf("%+v", one)
 	}
+
 	for _, pair := range [][2]string{{"b", "d"}, {"c", "a"}, {"b", "x"}, {"x", "a"}} {
 		if _, err := Sever(s, pair[0], pair[1], now); !acts.IsRefusal(err) || !errors.Is(err, fsm.NotFound) {
 			t.Errorf("%v: %v", pair, err)

@@ -46,17 +46,20 @@ func TheftOf(s *cluster.State, l Losses, now time.Time) Theft {
 	for label := range s.Slots {
 		copies[label] = s.Copies(label)
 	}
+
 	for _, k := range s.Exposed(name) {
 		v.Held = append(v.Held, theftKey(s, k, copies[k.Slot].Others(name, k.Key)))
 	}
+
 	sortTheft(v.Held)
 	v.Open = len(v.Held)
 	for _, p := range s.Packages {
 		_, done := p.Receipts[name]
-		if p.Source == name || slices.Contains(p.Receivers, name) && !done {
+		if p.Source == name || (slices.Contains(p.Receivers, name) && !done) {
 			v.Packages++
 		}
 	}
+
 	for _, i := range s.Invites {
 		if i.Used == "" && now.Before(i.Expires) {
 			v.Invites++

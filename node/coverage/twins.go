@@ -34,10 +34,12 @@ func Traits(k hsm.Key, u hsm.Unkept) string {
 			parts = append(parts, letter+value)
 		}
 	}
+
 	add("u", strconv.FormatUint(uint64(k.Usage), 16), u.Usages && k.Class == hsm.PrivateKey)
 	if k.PublicObject {
 		add("p", strconv.FormatUint(uint64(k.PublicUsage), 16), u.Usages)
 	}
+
 	add("b", strings.ReplaceAll(Day(k.Start), "-", ""), u.Dates)
 	add("e", strings.ReplaceAll(Day(k.End), "-", ""), u.Dates)
 	add("s", shortDigest(k.Subject), false)
@@ -47,10 +49,12 @@ func Traits(k hsm.Key, u hsm.Unkept) string {
 	if k.PublicObject {
 		add("n", shortDigest(publicNames(k)), false)
 	}
+
 	var mechanisms []byte
 	for _, m := range k.Mechanisms {
 		mechanisms = binary.BigEndian.AppendUint32(mechanisms, m)
 	}
+
 	add("m", shortDigest(mechanisms), false)
 	add(fsm.DoubtTrait, strconv.Itoa(int(k.Doubt.Code)), false)
 	return strings.Join(parts, " ")
@@ -128,6 +132,7 @@ func Attributes(h fsm.Held) []attribute {
 	for _, part := range strings.Fields(h.Traits) {
 		traits[part[0]] = part[1:]
 	}
+
 	trait := func(letter byte, name string, words func(string) string) attribute {
 		value, unkept := strings.CutSuffix(traits[letter], "~")
 		if value != "" {
@@ -135,18 +140,22 @@ func Attributes(h fsm.Held) []attribute {
 		}
 		return attribute{name, cmp.Or(value, "none"), unkept || h.Traits == ""}
 	}
+
 	usages := func(s string) string {
 		bits, _ := strconv.ParseUint(s, 16, 16)
 		return strings.Join(hsm.Usage(bits).Names(), ", ")
 	}
+
 	date := func(s string) string {
 		t, _ := time.Parse("20060102", s)
 		return Day(t)
 	}
+
 	rules := func(s string) string {
 		bits, _ := strconv.ParseUint(s, 16, 8)
 		return strings.Join(hsm.Rules(bits).Names(), ", ")
 	}
+
 	digest := func(s string) string { return "one with the digest " + s }
 	yes := map[bool]string{true: "yes", false: "no"}
 	_, object := traits['p']
@@ -154,6 +163,7 @@ func Attributes(h fsm.Held) []attribute {
 	if own := traits['n']; own != "" {
 		public += ", with names of its own (digest " + own + ")"
 	}
+
 	return []attribute{
 		{"label", cmp.Or(h.Label, "none"), false}, {"ID", cmp.Or(h.ID, "none"), false},
 		{"extractable", yes[h.Extractable], false}, {"sensitive", yes[h.Sensitive], false},
@@ -196,6 +206,7 @@ func Differences(copies []KeyCopy) []Unlike {
 			}
 		}
 	}
+
 	for _, a := range Attributes(fsm.Held{}) {
 		if all := slices.Sorted(maps.Values(values[a.Name])); len(slices.Compact(all)) > 1 {
 			list = append(list, Unlike{a.Name, values[a.Name]})
@@ -210,6 +221,7 @@ func Unkept(promised, found fsm.Held) (lost, never []string) {
 	if promised.Label == "" { // it has that of a certificate, and there may be several
 		promised.Label = found.Label
 	}
+
 	is := Attributes(found)
 	for i, a := range Attributes(promised) {
 		switch {
@@ -220,6 +232,7 @@ func Unkept(promised, found fsm.Held) (lost, never []string) {
 			lost = append(lost, a.Name)
 		}
 	}
+
 	if found.LacksCerts(promised) {
 		lost = append(lost, "certificates")
 	}

@@ -22,6 +22,7 @@ func TestUnkept(t *testing.T) {
 	held := func(k hsm.Key, u hsm.Unkept) fsm.Held {
 		return keyforms.Held(hsm.Objects{Keys: []hsm.Key{k}, Unkept: u}, fsm.Protocol)[keyforms.Fingerprint(k)]
 	}
+
 	first := coverage.KeyCopy{Node: "node1", Held: held(promised, hsm.Unkept{})}
 	for _, c := range []struct {
 		name        string
@@ -44,12 +45,19 @@ func TestUnkept(t *testing.T) {
 			"subject", "", "subject: one with the digest e4f60d, one with the digest f54f96"},
 		{"any mechanism", func(k *hsm.Key) { k.Mechanisms = nil }, hsm.Unkept{},
 			"allowed mechanisms", "", "allowed mechanisms: one with the digest 5eaa5c, none"},
-		{"names", func(k *hsm.Key) { k.ID, k.Label, k.PublicStored = nil, "CA", hsm.Stored{Label: "CA"} }, hsm.Unkept{},
+		{"names", func(k *hsm.Key) {
+			k.ID = nil
+			k.Label = "CA"
+			k.PublicStored = hsm.Stored{Label: "CA"}
+		}, hsm.Unkept{},
 			"label, ID", "", "label: ca, CA; ID: 01, none"},
 		{"name of the public key object", func(k *hsm.Key) { k.PublicStored.Label = "public" }, hsm.Unkept{},
 			"public key object", "", "public key object: yes, yes, with names of its own (digest 3a8486)"},
 		{"rules", func(k *hsm.Key) { k.Rules = hsm.NotCopyable }, hsm.Unkept{}, "rules", "", "rules: none, not-copyable"},
-		{"sealed", func(k *hsm.Key) { k.Extractable, k.Sensitive = false, false }, hsm.Unkept{},
+		{"sealed", func(k *hsm.Key) {
+			k.Extractable = false
+			k.Sensitive = false
+		}, hsm.Unkept{},
 			"extractable, sensitive", "", "extractable: yes, no; sensitive: yes, no"},
 	} {
 		k := promised
@@ -66,10 +74,12 @@ func TestUnkept(t *testing.T) {
 			t.Errorf("%s: between nodes %q, want %q", c.name, got, c.unlike)
 		}
 	}
+
 	silent := coverage.KeyCopy{Node: "node2", Held: fsm.Held{ID: "01", Label: "ca", Sensitive: true, Extractable: true}}
 	if got := coverage.Differences([]coverage.KeyCopy{first, silent}); len(got) != 0 {
 		t.Errorf("of a node that has told nothing: %+v", got)
 	}
+
 	plain := hsm.Key{Class: hsm.PrivateKey, Usage: hsm.UseSign, PublicObject: true, PublicUsage: hsm.UseVerify}
 	if usual := held(plain, hsm.Unkept{Dates: true}).Traits; usual != "u1 p4 b~ e~ k0" {
 		t.Errorf("a usual key has %q", usual)
@@ -83,6 +93,7 @@ func TestUnkeptByModules(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	key.Start = time.Date(2026, 1, 2, 0, 0, 0, 0, time.UTC)
 	for _, c := range []struct {
 		cfg   hsm.Config
@@ -112,29 +123,35 @@ func carry(t *testing.T, from, to *hsm.Token, key hsm.Key) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	agreement, err := to.Agreement(transport)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	exp, err := from.Export(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer exp.Close()
+
 	bound := make([]byte, 32)
 	packageKey, err := exp.Address(t.Context(), hsm.Receiver{Transport: agreement.PublicKey().Bytes(), Context: bound})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	wrapped, err := exp.Wrap(t.Context(), []hsm.Ref{key.Ref})
 	if err != nil || wrapped[0].Err != nil {
 		t.Fatal(err, wrapped)
 	}
+
 	imp, err := to.Import(t.Context(), hsm.Envelope{Transport: transport.Ref, Ephemeral: exp.Ephemeral, Context: bound, PackageKey: packageKey})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer imp.Close()
+
 	if arrived, err := imp.Unwrap(t.Context(), bound, []hsm.Incoming{{Key: key, Blob: wrapped[0].Blob}}); err != nil || arrived[0].Err != nil {
 		t.Fatal(err, arrived)
 	}

@@ -28,6 +28,7 @@ func (v Votes) Describe(quorum bool) string {
 	if v.Answer < v.Voters {
 		more = " more"
 	}
+
 	answer := fmt.Sprintf("%d of %d voting nodes answer%s.", v.Answer, v.Voters, map[bool]string{true: "s"}[v.Answer == 1])
 	switch spare := v.Answer - v.Needed(); {
 	case v.Voters == 0:

@@ -74,9 +74,11 @@ func (c *Census) Ways(s *cluster.State, label string, policy cluster.SyncPolicy,
 	for fp := range c.gaps(nodes) {
 		prints = append(prints, fp)
 	}
+
 	if len(prints) == 0 {
 		return nil
 	}
+
 	slices.Sort(prints)
 	w := wayfinder{s: s, slot: slot, held: s.Keys[label], policy: policy, keys: c.keys, same: c.same.Of(slot),
 		mixed: mixedSchemes(slot), able: map[string][]string{}, trusting: map[string]bool{}, removals: map[string]Removals{}, now: now}
@@ -84,10 +86,12 @@ func (c *Census) Ways(s *cluster.State, label string, policy cluster.SyncPolicy,
 	if w.same != nil {
 		w.sameCerts = slot.SameCertificates()
 	}
+
 	slot.Sync = policy
 	w.reports = entries.In(s, slot, now)
 	w.certs = w.behind(prints)
 	w.trips = s.Trips(label, prints, now)
+
 	w.waiting = w.trips.Waiting(w.lacks)
 	w.unable = map[string]bool{}
 	for _, node := range c.nodes {
@@ -95,6 +99,7 @@ func (c *Census) Ways(s *cluster.State, label string, policy cluster.SyncPolicy,
 			w.unable[node] = true
 		}
 	}
+
 	var list []Way
 	for _, node := range nodes {
 		if len(w.certs) > 0 || len(w.held[node].Keys) < len(c.keys) { // otherwise it has all
@@ -168,9 +173,11 @@ func (w *wayfinder) to(node string, prints []string) []Way {
 		}
 		list = append(list, way)
 	}
+
 	if w.policy.Most == 0 || free <= w.policy.Most {
 		return list
 	}
+
 	for i, way := range list {
 		if _, released := inv.Released[way.Key]; way.State == WayDue && !released && !way.Certs {
 			list[i].State = WayReleases
@@ -185,17 +192,21 @@ func (w *wayfinder) way(fp, node string, inv fsm.Inventory) Way {
 	mine, has := inv.Keys[fp]
 	way := Way{Key: fp, Node: node, Certs: has}
 	say := func(s WayState, format string, args ...any) Way {
-		way.State, way.Reason = s, fmt.Sprintf(format, args...)
+		way.State = s
+		way.Reason = fmt.Sprintf(format, args...)
 		return way
 	}
+
 	trip := w.trip(node, fp)
-	way.Tries, way.Failure = trip.Tries, trip.Reason
+	way.Tries = trip.Tries
+	way.Failure = trip.Reason
 	if d, ordered := w.s.Destruction(w.slot.Label, fp); ordered {
 		return say(WayBlocked, "%s", orderedBy(d))
 	}
 	if d := w.pendingDeletion(fp, node); d != nil {
 		return say(WayDeleted, "%s", d)
 	}
+
 	switch gone, removed := w.same.removed(w.held, node, fp); {
 	case !removed:
 	case gone.node == node:
@@ -203,27 +214,35 @@ func (w *wayfinder) way(fp, node string, inv fsm.Inventory) Way {
 	default:
 		return say(WayBlocked, "%s", gone.elsewhere())
 	}
+
 	if trip.Package != "" {
-		way.State, way.Package = WayGoing, trip.Package
+		way.State = WayGoing
+		way.Package = trip.Package
 		return way
 	}
+
 	if w.policy.Mode == fsm.ByDevice {
 		return say(WayByDevice, "%s", notCopied(node))
 	}
+
 	var why string
 	if way.Senders, why = w.senders(fp, node, mine); why != "" {
 		return say(WayBlocked, "%s", why)
 	}
+
 	if has && mine.Entry.IsZero() {
 		var going string
 		if way.Senders, going = w.updaters(fp, node, way.Senders); len(way.Senders) == 0 {
-			way.State, way.Package = WayGoing, going
+			way.State = WayGoing
+			way.Package = going
 			return way
 		}
 	}
+
 	if has { // the list is its own then
 		slices.SortStableFunc(way.Senders, func(a, b string) int { return originFirst(w.held[a].Keys[fp], w.held[b].Keys[fp]) })
 	}
+
 	h := w.held[way.Senders[0]].Keys[fp]
 	key := KeyCoverage{Key: KeyName{ID: h.ID, Label: h.Label, Class: h.Class, Fingerprint: fp}, Holders: w.keys[fp].nodes}
 	other, what := w.compare.conflict(&key, node)
@@ -236,10 +255,13 @@ func (w *wayfinder) way(fp, node string, inv fsm.Inventory) Way {
 	if state, why := w.blocker(fp, node, h); state != "" {
 		return say(state, "%s", why)
 	}
-	way.State, way.Reason = WayDue, trip.Reason
+
+	way.State = WayDue
+	way.Reason = trip.Reason
 	if trip.Tries > 0 {
 		way = w.heedSelfTests(way, h.Type)
 	}
+
 	if trip.Tries > 0 && way.State == WayDue {
 		way.Next = trip.Last.Add(RetryPause(trip.Tries))
 		first := trip.Tries % len(way.Senders) // another sender may succeed
@@ -250,7 +272,8 @@ func (w *wayfinder) way(fp, node string, inv fsm.Inventory) Way {
 
 // blocker returns why a key that others could send is not due: its receiver is not ready, or a user has to act.
 func (w *wayfinder) blocker(fp, node string, h fsm.Held) (WayState, string) {
-	inv, seat := w.held[node], w.slot.Seats[node]
+	inv := w.held[node]
+	seat := w.slot.Seats[node]
 	_, has := inv.Keys[fp]
 	switch _, released := inv.Released[fp]; {
 	case seat.Receiver == "" && seat.Opens == noScheme:
@@ -279,6 +302,7 @@ func (w *wayfinder) blocker(fp, node string, h fsm.Held) (WayState, string) {
 		return WayWaits, fmt.Sprintf("%s are already waiting for %s; it is in the next one, as soon as one of them has been imported",
 			acts.Plural(w.waiting[node], "package"), node)
 	}
+
 	return "", ""
 }
 
@@ -297,6 +321,7 @@ func (w *wayfinder) senders(fp, to string, mine fsm.Held) (list []string, why st
 	if able := w.ableSenders(fp); mine.Fingerprint == "" && len(able) > 0 && w.trustsAll(to) && !w.mixed {
 		return able, ""
 	}
+
 	holders := w.keys[fp].nodes
 	if mine.Fingerprint != "" {
 		holders = slices.DeleteFunc(slices.Clone(holders), func(node string) bool { return w.sameCerts.Same(to, node) || !w.helps(node, to, fp) })
@@ -304,8 +329,13 @@ func (w *wayfinder) senders(fp, to string, mine fsm.Held) (list []string, why st
 	if len(holders) == 0 {
 		return nil, "no other node has what it lacks"
 	}
+
 	var closed []string
-	trusted, waits, high, apart := false, "", "", ""
+	trusted := false
+	waits := ""
+
+	high := ""
+	apart := ""
 	for _, node := range holders {
 		h := w.held[node].Keys[fp]
 		switch {
@@ -319,13 +349,16 @@ func (w *wayfinder) senders(fp, to string, mine fsm.Held) (list []string, why st
 		case mine.Fingerprint == "" && w.slot.Lowers(node, to):
 			high = node
 		case w.slot.Seats[node].State != fsm.Active:
-			trusted, closed = true, append(closed, node)
+			trusted = true
+			closed = append(closed, node)
 		case w.mixed && mine.Fingerprint == "" && Scheme(w.slot, node, to) == "":
-			trusted, apart = true, node
+			trusted = true
+			apart = node
 		default:
 			list = append(list, node)
 		}
 	}
+
 	switch {
 	case len(list) > 0:
 		w.sortBySince(fp, list)
@@ -343,6 +376,7 @@ func (w *wayfinder) senders(fp, to string, mine fsm.Held) (list []string, why st
 	case why != "":
 		return nil, why
 	}
+
 	return nil, fmt.Sprintf("%s does not trust %s: add the trust under \"Cluster\", \"Trust\"", to, strings.Join(holders, " or "))
 }
 
@@ -350,7 +384,8 @@ func (w *wayfinder) senders(fp, to string, mine fsm.Held) (list []string, why st
 func (w *wayfinder) ableSenders(fp string) []string {
 	list, known := w.able[fp]
 	if !known {
-		if list = w.unhindered(fp); len(w.unable) > 0 {
+		list = w.unhindered(fp)
+		if len(w.unable) > 0 {
 			list = slices.DeleteFunc(slices.Clone(list), func(node string) bool { return w.unable[node] })
 		}
 		w.able[fp] = list
@@ -363,7 +398,8 @@ func (w *wayfinder) unhindered(fp string) []string {
 	h := w.keys[fp]
 	if h.unhindered == nil {
 		list := slices.DeleteFunc(slices.Clone(h.nodes), func(node string) bool { return w.held[node].Keys[fp].Obstacle != "" })
-		if w.sortBySince(fp, list); !slices.Equal(list, w.ordered) { // keys that were copied together share one list
+		w.sortBySince(fp, list)
+		if !slices.Equal(list, w.ordered) { // keys that were copied together share one list
 			w.ordered = slices.Clip(list)
 		}
 		h.unhindered = w.ordered
@@ -378,7 +414,7 @@ func (w *wayfinder) trustsAll(to string) bool {
 	if !known {
 		all = true
 		for from := range w.slot.Seats {
-			all = all && (from == to || w.s.Trusts(to, from) && !w.slot.Lowers(from, to))
+			all = all && (from == to || (w.s.Trusts(to, from) && !w.slot.Lowers(from, to)))
 		}
 		w.trusting[to] = all
 	}
@@ -410,6 +446,7 @@ func (w Way) Words(now time.Time) string {
 	case w.Tries == 0:
 		return fmt.Sprintf("it is copied to %s automatically; %s sends it", w.Node, w.Senders[0])
 	}
+
 	again := "is tried again now"
 	if w.Next.After(now) {
 		again = "is tried again at " + w.Next.UTC().Format("15:04:05 UTC")

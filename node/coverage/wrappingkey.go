@@ -34,6 +34,7 @@ func NoWrappingKey(slot cluster.Slot, nodes ...string) string {
 	for _, node := range nodes {
 		families[slot.Seats[node].Family] = true
 	}
+
 	k := slot.WrappingKey()
 	switch {
 	case families[""] && (len(families) == 1 || k.ID == ""), slot.Domain.ID != "":
@@ -43,6 +44,7 @@ func NoWrappingKey(slot cluster.Slot, nodes ...string) string {
 	case k.ID == "":
 		return `the slot has no wrapping key: load the same one into each device, and choose it on the slot's page or with "keyferry slots wrapping-key"`
 	}
+
 	for _, node := range nodes {
 		if why := slot.Seats[node].NoWrappingKey; why != "" {
 			return node + ": " + why

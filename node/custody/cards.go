@@ -41,10 +41,12 @@ func (k *Cards) requestShares(ctx context.Context, actor fsm.Actor, r card.Reque
 	if err != nil {
 		return a, err
 	}
+
 	var slots []string
 	for _, w := range r.Wanted {
 		slots = append(slots, w.Slot)
 	}
+
 	act := acts.Act{Actor: actor, Permission: p, Name: "custody.ask-card", Object: object, Scope: fsm.NewScope(slots),
 		Detail: fmt.Sprintf("request number %s to a card of %s, %s", a.Number(), r.Custodian, purpose)}
 	if err := k.c.h.Acts.DoLocally(ctx, act, func() error { return nil }); err != nil {
@@ -65,6 +67,7 @@ func (k *Cards) takeAnswer(ctx context.Context, actor fsm.Actor, account string,
 		h.Acts.Note(ctx, actor, fsm.NoteShareRefused, "account/"+account, fsm.Refused, "answer of a card: "+err.Error())
 		return card.Taken{}, acts.Refusing(err)
 	}
+
 	if t.Do == card.Give { // after a loss, the log must show whether this card was used
 		detail := "the card of " + account + " has answered request number " + t.Number()
 		h.Acts.Note(ctx, actor, fsm.NoteShareEntered, "card/"+card.Check(t.Point), fsm.Done, detail)
@@ -79,6 +82,7 @@ func (k *Cards) Register(ctx context.Context, actor fsm.Actor, passphrase []byte
 	if err := k.c.checkPerson(actor); err != nil {
 		return card.Asked{}, err
 	}
+
 	s := k.c.h.State()
 	if err := s.Follows(&fsm.AddCustodianCard{}); err != nil {
 		return card.Asked{}, err
@@ -86,6 +90,7 @@ func (k *Cards) Register(ctx context.Context, actor fsm.Actor, passphrase []byte
 	if err := s.MayAddCard(actor.Name, nil); err != nil {
 		return card.Asked{}, err
 	}
+
 	if NeedsPassphrase(s.Custodians[actor.Name]) {
 		keys, _, err := k.c.open(ctx, actor, "", passphrase, false)
 		if err != nil {
@@ -93,6 +98,7 @@ func (k *Cards) Register(ctx context.Context, actor fsm.Actor, passphrase []byte
 		}
 		keys.wipe()
 	}
+
 	r := k.request(actor, actor.Name, registerLife)
 	r.Holder = actor.Name
 	return k.requests.Register(r, k.c.h.Now())
@@ -112,11 +118,13 @@ func (k *Cards) Add(ctx context.Context, actor fsm.Actor, answer []byte) (Added,
 	if err := k.c.checkPerson(actor); err != nil {
 		return Added{}, err
 	}
-	t, err := k.takeAnswer(ctx, actor, actor.Name, answer, func(a card.Asked) bool { return a.Do == card.Register && !a.HandsOver() || a.Spare != nil })
+
+	t, err := k.takeAnswer(ctx, actor, actor.Name, answer, func(a card.Asked) bool { return (a.Do == card.Register && !a.HandsOver()) || a.Spare != nil })
 	if err != nil {
 		return Added{}, err
 	}
 	defer t.Wipe()
+
 	cmd := &fsm.AddCustodianCard{Account: actor.Name, Point: t.Point, Software: t.File}
 	s := k.c.h.State()
 	switch {
@@ -129,6 +137,7 @@ func (k *Cards) Add(ctx context.Context, actor fsm.Actor, answer []byte) (Added,
 		next, err := k.askForSpare(ctx, s, actor, t.Point, t.File)
 		return Added{card.Check(t.Point), &next}, err
 	}
+
 	return Added{Card: card.Check(cmd.Point)}, k.c.h.Apply(ctx, cmd, actor)
 }
 
@@ -137,11 +146,14 @@ func (k *Cards) askForSpare(ctx context.Context, s *cluster.State, actor fsm.Act
 	if err := s.MayAddCard(actor.Name, spare); err != nil {
 		return card.Asked{}, err
 	}
+
 	r := k.request(actor, actor.Name, registerLife)
-	r.Spare, r.Software = spare, software
+	r.Spare = spare
+	r.Software = software
 	for _, c := range s.Custodians[actor.Name].Cards {
 		r.Cards = append(r.Cards, c.Point)
 	}
+
 	for _, share := range s.Shares(func(share cluster.Share) bool {
 		return share.Account == actor.Name && len(s.CardsOf(share)) > 0 && !share.On(spare)
 	}) {
@@ -166,6 +178,7 @@ func (k *Cards) copies(s *cluster.State, t card.Taken) (list []fsm.CopiedShare, 
 		}
 		list = append(list, fsm.CopiedShare{Slot: w.Slot, Split: w.Split, Sealed: copied.Sealed})
 	}
+
 	return list, nil
 }
 
@@ -215,8 +228,10 @@ func (k *Cards) AskHandOver(actor fsm.Actor, o HandOver) (card.Asked, error) {
 	if _, forSlots := cmd.(*fsm.HandOverCard); !forSlots {
 		o.Account = ""
 	}
+
 	r := k.request(actor, o.Account, registerLife)
-	r.Holder, r.Cards = o.Holder, [][]byte{o.Point}
+	r.Holder = o.Holder
+	r.Cards = [][]byte{o.Point}
 	return k.requests.Register(r, k.c.h.Now())
 }
 

@@ -81,7 +81,8 @@ func (w *world) share(threshold int, cards bool, names ...string) {
 }
 
 func (w *world) closeSlot() {
-	w.token.opened, w.token.waits = nil, []acts.ShareNeed{{Slot: "vault", Purpose: acts.ForOpening, Splits: []string{w.split.ID}}}
+	w.token.opened = nil
+	w.token.waits = []acts.ShareNeed{{Slot: "vault", Purpose: acts.ForOpening, Splits: []string{w.split.ID}}}
 }
 
 func wantError(t *testing.T, what string, err error, says string) {
@@ -96,7 +97,8 @@ func TestCardsOpen(t *testing.T) {
 	w := newWorld(t, "anna", "berta", "clara", "dora")
 	_, err := w.Cards.Register(t.Context(), person("anna"), nil)
 	wantError(t, "a first card without the passphrase", err, "passphrase is wrong")
-	anna, berta := w.register("anna", nil), w.register("berta", nil)
+	anna := w.register("anna", nil)
+	berta := w.register("berta", nil)
 	all := NewCustody{Slot: "vault", Threshold: 2, Holders: []string{"anna", "berta", "clara"}, Cards: true}
 	wantError(t, "a custodian without a card", w.Publish(t.Context(), nodetest.Console, all), "clara has no smart card")
 	clara := w.register("clara", nil)
@@ -194,7 +196,8 @@ func TestAnswerHasOnePurpose(t *testing.T) {
 func TestSharesForOneNewCode(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "anna", "berta", "mallory")
-	anna, mallory := w.register("anna", nil), w.register("mallory", nil)
+	anna := w.register("anna", nil)
+	mallory := w.register("mallory", nil)
 	w.register("berta", nil)
 	w.share(1, true, "anna")
 	current := w.split.ID
@@ -203,6 +206,7 @@ func TestSharesForOneNewCode(t *testing.T) {
 		w.share(1, true, name)
 		w.token.waits = []acts.ShareNeed{{Slot: "vault", Purpose: acts.ForSwitching, Splits: []string{w.split.ID, current}}}
 	}
+
 	changeTo("berta")
 	late := w.ask("anna", Activation{})(anna)
 	w.presents("anna", anna, acts.Waits, "1 of 1 current and 0 of 1 new")

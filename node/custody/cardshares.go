@@ -28,21 +28,25 @@ func (c *Custody) AskCard(ctx context.Context, actor fsm.Actor, a Activation) (c
 	if _, _, err := c.targets(ctx, Activation{Nodes: a.Nodes}); err != nil {
 		return card.Asked{}, err
 	}
+
 	s := c.h.State()
 	if len(s.Custodians[custodian.Name].Cards) == 0 {
 		return card.Asked{}, acts.Refuse("%s has no smart card: register one under \"Your account\"", custodian.Name)
 	}
+
 	r := c.Cards.request(actor, custodian.Name, shareLife)
 	r.Nodes = a.Nodes
 	if r.Wanted, err = c.neededShares(s, custodian.Name, c.allNeeds(ctx, s, a.Nodes), a.Requests); err != nil {
 		return card.Asked{}, err
 	}
+
 	var slots []string
 	for _, k := range s.Custodians[custodian.Name].Cards {
 		if slices.ContainsFunc(r.Wanted, func(w card.Wanted) bool { return w.SealedFor(k.Point) != nil }) {
 			r.Cards = append(r.Cards, k.Point)
 		}
 	}
+
 	for _, w := range r.Wanted {
 		slots = append(slots, w.Slot)
 	}
@@ -61,6 +65,7 @@ func (c *Custody) allNeeds(ctx context.Context, s *cluster.State, only []string)
 	found := make([][]nodeNeed, len(nodes))
 	ctx, cancel := context.WithTimeout(ctx, needsTimeout)
 	defer cancel()
+
 	var work sync.WaitGroup
 	for i, node := range nodes {
 		if len(only) == 0 || slices.Contains(only, node) {
@@ -72,6 +77,7 @@ func (c *Custody) allNeeds(ctx context.Context, s *cluster.State, only []string)
 			})
 		}
 	}
+
 	work.Wait()
 	return slices.Concat(found...)
 }
@@ -83,6 +89,7 @@ func (c *Custody) neededShares(s *cluster.State, account string, needs []nodeNee
 		if needsConsent(n.ShareNeed) && !slices.Contains(requests, n.Request) {
 			none = acts.Refuse("only a change is waiting, which needs your consent: select \"I agree\" under Activation, or name it with --agree")
 		}
+
 		for _, p := range splitsFor(s, n.node, n.ShareNeed, requests) {
 			share, ok := p.Share(account)
 			if !ok || len(share.Cards) == 0 {
@@ -92,16 +99,19 @@ func (c *Custody) neededShares(s *cluster.State, account string, needs []nodeNee
 				none = acts.Refusing(err)
 				continue
 			}
+
 			w := c.shareRequest(s, cluster.SlotShare{Slot: n.Slot, Split: p, Share: share})
 			i := slices.IndexFunc(list, func(other card.Wanted) bool { return other.Place == w.Place })
 			if i < 0 {
-				i, list = len(list), append(list, w)
+				i = len(list)
+				list = append(list, w)
 			}
 			if purpose := purposeOf(s, n); !slices.Contains(list[i].For, purpose) {
 				list[i].For = append(list[i].For, purpose)
 			}
 		}
 	}
+
 	if len(list) == 0 {
 		return nil, none
 	}
@@ -140,11 +150,14 @@ func (c *Custody) readCardAnswer(ctx context.Context, actor fsm.Actor, a *Activa
 	if err != nil {
 		return nil, actor, err
 	}
+
 	t, err := c.Cards.takeAnswer(ctx, actor, custodian.Name, a.Answer, func(r card.Asked) bool { return r.Do == card.Give && r.Spare == nil })
 	if err != nil {
 		return nil, actor, err
 	}
-	a.Nodes, a.Requests = t.Nodes, nil
+
+	a.Nodes = t.Nodes
+	a.Requests = nil
 	for _, w := range t.Wanted {
 		for _, purpose := range w.For {
 			a.Requests = append(a.Requests, purpose.Request)

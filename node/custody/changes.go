@@ -41,15 +41,18 @@ func (c *Custody) Publish(ctx context.Context, actor fsm.Actor, n NewCustody) er
 	if len(n.Nodes) == 0 {
 		n.Nodes = slices.Collect(maps.Keys(slot.Seats))
 	}
+
 	slices.Sort(n.Nodes)
 	if err := c.checkTokens(slot, n.Nodes); err != nil {
 		return err
 	}
+
 	for same, i := coverage.SameTokens(slot), 0; i < len(n.Nodes); i++ {
 		if err := slots.OwnCode(n.Slot, n.Nodes[i], same.Others(n.Nodes[i])); err != nil {
 			return err
 		}
 	}
+
 	newest, _ := slot.Newest()
 	secret, err := newSecret()
 	if err != nil {
@@ -104,16 +107,21 @@ func (c *Custody) split(n NewCustody, base cluster.Split, generation int, secret
 	if err != nil {
 		return nil, err
 	}
+
 	sealedAs := 0
 	if generation == base.Generation {
 		sealedAs = base.SealedAs
 	}
+
 	name := c.nameOf(n.Slot, cluster.Split{ID: fsm.NewID(), Generation: generation, SealedAs: sealedAs})
 	p, err := name.makeSplit(secret, n.Threshold, holders, n.Nodes)
 	if err != nil {
 		return nil, err
 	}
-	p.Cards, p.Generation, p.SealedAs = n.Cards, generation, sealedAs
+
+	p.Cards = n.Cards
+	p.Generation = generation
+	p.SealedAs = sealedAs
 	return &fsm.PutSplit{Slot: n.Slot, Base: base.ID, Split: p}, nil
 }
 
@@ -131,6 +139,7 @@ func (c *Custody) holders(n NewCustody) ([]holder, error) {
 	case n.Threshold > len(names):
 		return nil, acts.Refuse("%d of %d custodians is not possible", n.Threshold, len(names))
 	}
+
 	s := c.h.State()
 	var list []holder
 	for i, name := range names {
@@ -140,6 +149,7 @@ func (c *Custody) holders(n NewCustody) ([]holder, error) {
 		if _, ok := s.Accounts[name]; !ok {
 			return nil, acts.Refuse("there is no account %q", name)
 		}
+
 		k, ok := s.Custodians[name]
 		if n.Cards && len(k.Cards) == 0 {
 			return nil, acts.Refuse("%s has no smart card yet: they have to register one under \"Your account\"", name)
@@ -149,6 +159,7 @@ func (c *Custody) holders(n NewCustody) ([]holder, error) {
 		}
 		list = append(list, holder{name, k.Key, k.Public, k.Cards})
 	}
+
 	return list, nil
 }
 
@@ -201,13 +212,14 @@ func newRequests(h *acts.Host) requests { return requests{h: h, pending: map[str
 
 // submit stores a request, as an audited act.
 func (c *requests) submit(ctx context.Context, r *request, what string) (string, error) {
-	r.id, r.until = fsm.NewID(), time.Now().Add(requestLife)
+	r.id = fsm.NewID()
+	r.until = time.Now().Add(requestLife)
 	act := acts.Act{Actor: r.actor, Permission: fsm.MayManageCodes, Name: "custody.request", Object: "slot/" + r.slot, Detail: what}
 	err := c.h.Acts.Do(ctx, act, func() error {
 		c.reqMu.Lock()
 		defer c.reqMu.Unlock()
 		c.forget(func(old *request) bool {
-			return old.purpose == r.purpose && old.slot == r.slot || time.Now().After(old.until)
+			return (old.purpose == r.purpose && old.slot == r.slot) || time.Now().After(old.until)
 		})
 		if len(c.pending) >= maxRequests {
 			return acts.Refuse("%d changes are already waiting for custodians: wait until some are done", len(c.pending))
@@ -268,7 +280,9 @@ func (c *Custody) Replace(ctx context.Context, actor fsm.Actor, n NewCustody) (s
 		return "", acts.Refuse("slot %q needs a new authentication code to require smart cards: "+
 			"its current code could still be found by guessing passphrases", n.Slot)
 	}
-	n.Nodes, n.Cards = p.Nodes, p.Cards
+
+	n.Nodes = p.Nodes
+	n.Cards = p.Cards
 	slices.Sort(n.Holders)
 	if err := c.reviewReplacement(ctx, actor, n, p); err != nil {
 		return "", err
@@ -340,6 +354,7 @@ func (c *Custody) carryOut(ctx context.Context, actor fsm.Actor, n acts.ShareNee
 	for _, id := range n.Splits {
 		codes = append(codes, c.codeOf(n.Slot, splitOf(slot, id), secrets[id]))
 	}
+
 	switch n.Purpose {
 	case acts.ForOpening:
 		return acts.Opened, "", c.deps.Slots.OpenShared(ctx, actor, n.Slot, n.Threshold, codes, entered)
@@ -350,6 +365,7 @@ func (c *Custody) carryOut(ctx context.Context, actor fsm.Actor, n acts.ShareNee
 	case acts.ForLeaving:
 		return c.leave(ctx, n, secrets[n.Splits[0]])
 	}
+
 	return acts.NotOpened, "", errors.New("shares have come for nothing")
 }
 

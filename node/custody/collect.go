@@ -50,6 +50,7 @@ func (c *shareCollector) put(k needKey, split, account string, share []byte) (ag
 		p.timer = time.AfterFunc(shareLife, func() { c.expire(k, p) })
 		c.sets[k] = p
 	}
+
 	if p.shares[split] == nil {
 		p.shares[split] = map[string][]byte{}
 	}
@@ -138,11 +139,13 @@ func (c *Custody) Needs() []acts.ShareNeed {
 			p := splitOf(s.Slots[n.Slot], id)
 			have, until := c.have(keyOf(*n), id, func(account string) bool { return s.Holds(n.Slot, account, p) == nil })
 			if n.Threshold == 0 || p.Threshold-have > n.Threshold-n.Have { // of two splits, the one that lacks more
-				n.Have, n.Threshold = have, p.Threshold
+				n.Have = have
+				n.Threshold = p.Threshold
 			}
 			n.Until = until
 		}
 	}
+
 	slices.SortFunc(list, func(a, b acts.ShareNeed) int {
 		return strings.Compare(a.Slot+"\x00"+a.Purpose+"\x00"+a.Request, b.Slot+"\x00"+b.Purpose+"\x00"+b.Request)
 	})

@@ -35,6 +35,7 @@ func (c *Custody) contribute(ctx context.Context, actor fsm.Actor, keys credenti
 			c.contributeTo(ctx, s, name, actor, keys, requests, r)
 		})
 	}
+
 	work.Wait()
 }
 
@@ -47,12 +48,14 @@ func (c *Custody) contributeTo(ctx context.Context, s *cluster.State, node strin
 		}
 		return
 	}
+
 	given, problems := c.shares(s, node, needs, actor.Name, keys, requests)
 	defer func() {
 		for _, g := range given {
 			clear(g.Share)
 		}
 	}()
+
 	var list []acts.Opening
 	if len(given) > 0 {
 		list, err = c.sendShares(ctx, node, actor, given)
@@ -67,6 +70,7 @@ func (c *Custody) contributeTo(ctx context.Context, s *cluster.State, node strin
 		}
 		list = slices.CompactFunc(list, func(a, b acts.Opening) bool { return a.Slot == b.Slot })
 	}
+
 	list = withProblems(list, problems)
 	r.expect(len(list))
 	r.add(list...)
@@ -123,7 +127,7 @@ type givenShare struct {
 // token, or for a split that does not include it: its own claims about its token prove nothing.
 func splitsFor(s *cluster.State, node string, n acts.ShareNeed, requests []string) (list []cluster.Split) {
 	slot := s.Slots[n.Slot]
-	if _, ok := slot.Seats[node]; !ok || needsConsent(n) && !slices.Contains(requests, n.Request) {
+	if _, ok := slot.Seats[node]; !ok || (needsConsent(n) && !slices.Contains(requests, n.Request)) {
 		return nil
 	}
 	for _, id := range n.Splits {
@@ -142,6 +146,7 @@ func (c *Custody) shares(s *cluster.State, node string, needs []acts.ShareNeed, 
 		if held := slices.DeleteFunc(slices.Clone(splits), func(p cluster.Split) bool { return s.Holds(n.Slot, account, p) != nil }); len(held) > 0 {
 			splits = held // a custodian who has lost a share of the current code still takes part for the new one
 		}
+
 		for _, p := range splits {
 			if _, ok := p.Share(account); !ok {
 				continue
@@ -156,6 +161,7 @@ func (c *Custody) shares(s *cluster.State, node string, needs []acts.ShareNeed, 
 			}
 		}
 	}
+
 	return given, problems
 }
 
@@ -164,6 +170,7 @@ func (c *Custody) share(s *cluster.State, n acts.ShareNeed, p cluster.Split, acc
 	if err := s.Holds(n.Slot, account, p); err != nil {
 		return nil, err
 	}
+
 	name := c.nameOf(n.Slot, p)
 	share, _ := p.Share(account)
 	plain, err := keys.open(name, n, share)
@@ -182,15 +189,18 @@ func (c *Custody) sendShares(ctx context.Context, node string, actor fsm.Actor, 
 	if node == c.h.Name() {
 		return c.accept(ctx, actor, given), nil
 	}
+
 	b, err := json.Marshal(given)
 	if err != nil {
 		return nil, err
 	}
 	defer clear(b)
+
 	var a peerAnswer
 	if err := c.handovers.send(ctx, SharesPath, handover{Kind: handShares, To: node, Actor: actor}, b, &a); err != nil {
 		return nil, err
 	}
+
 	for i := range a.Openings { // text from another node is shown to users
 		o := &a.Openings[i]
 		o.Node, o.Slot, o.Detail = node, acts.Line(o.Slot), acts.Line(o.Detail)
@@ -226,8 +236,10 @@ func (c *Custody) accept(ctx context.Context, actor fsm.Actor, given []givenShar
 	for _, n := range c.Needs() {
 		needs[keyOf(n)] = n
 	}
+
 	c.drop(func(k needKey) bool { _, ok := needs[k]; return ok })
-	bad, again := map[needKey]bool{}, map[needKey]bool{}
+	bad := map[needKey]bool{}
+	again := map[needKey]bool{}
 	for _, g := range given {
 		k := needKey{g.Slot, g.Purpose, g.Request}
 		n, ok := needs[k]
@@ -241,6 +253,7 @@ func (c *Custody) accept(ctx context.Context, actor fsm.Actor, given []givenShar
 			touched = append(touched, k)
 		}
 	}
+
 	slices.SortFunc(touched, func(a, b needKey) int { return priorityOf(a) - priorityOf(b) })
 	for _, k := range touched {
 		if !bad[k] {
@@ -251,6 +264,7 @@ func (c *Custody) accept(ctx context.Context, actor fsm.Actor, given []givenShar
 			list = append(list, o)
 		}
 	}
+
 	return list
 }
 
@@ -263,12 +277,14 @@ func (c *Custody) acceptOne(ctx context.Context, actor fsm.Actor, n acts.ShareNe
 	if !needed {
 		return false, acts.Refuse("node %s no longer needs this: reload the page", c.h.Name())
 	}
+
 	s := c.h.State()
 	p := splitOf(s.Slots[g.Slot], g.Split)
 	refused := func(err error) (bool, error) {
 		c.h.Acts.Note(ctx, actor, fsm.NoteShareRefused, "slot/"+g.Slot, fsm.Refused, err.Error())
 		return false, acts.Refusing(err)
 	}
+
 	if actor.Kind != fsm.ByAccount || actor.Token != "" {
 		return refused(errors.New("only a custodian with an account can give a share"))
 	}
@@ -281,9 +297,11 @@ func (c *Custody) acceptOne(ctx context.Context, actor fsm.Actor, n acts.ShareNe
 	if err := c.nameOf(g.Slot, p).verifyShare(p, actor.Name, g.Share); err != nil {
 		return refused(err)
 	}
+
 	if c.put(k, g.Split, actor.Name, g.Share) {
 		return true, nil
 	}
+
 	have, _ := c.have(k, g.Split, func(a string) bool { return s.Holds(g.Slot, a, p) == nil })
 	detail := fmt.Sprintf("to %s on node %s: %d of %d", describePurpose(g.Purpose), c.h.Name(), have, p.Threshold)
 	c.h.Acts.Note(ctx, actor, fsm.NoteShareEntered, "slot/"+g.Slot, fsm.Done, detail)
@@ -319,19 +337,25 @@ func (c *Custody) advance(ctx context.Context, actor fsm.Actor, n acts.ShareNeed
 			}
 			counts = append(counts, fmt.Sprintf("%d of %d", live, p.Threshold))
 			if threshold == 0 || p.Threshold-live > threshold-have {
-				have, threshold = live, p.Threshold
+				have = live
+				threshold = p.Threshold
 			}
 		}
+
 		return have, threshold
 	}
+
 	var have, threshold int
 	shares, ok := c.take(keyOf(n), func(shares map[string]map[string][]byte) bool {
 		have, threshold = lacks(shares)
 		return have >= threshold
 	})
+
 	if threshold == 0 { // another custodian's share has just completed it
-		have, threshold = n.Have, n.Threshold
+		have = n.Have
+		threshold = n.Threshold
 	}
+
 	if !ok {
 		came := fmt.Sprintf("%d of %d custodians", have, threshold)
 		if len(counts) == 2 && counts[0] != counts[1] { // else a passphrase, given before a card, would seem not to count
@@ -340,6 +364,7 @@ func (c *Custody) advance(ctx context.Context, actor fsm.Actor, n acts.ShareNeed
 		o.Detail = fmt.Sprintf("%s have taken part to %s; the others have until %s", came, describePurpose(n.Purpose), c.until(keyOf(n)))
 		return o
 	}
+
 	secrets, err := c.rebuild(s, n, shares)
 	defer func() {
 		for _, secret := range secrets {
@@ -350,7 +375,8 @@ func (c *Custody) advance(ctx context.Context, actor fsm.Actor, n acts.ShareNeed
 		o.Result, o.Detail, err = c.carryOut(ctx, actor, n, secrets, entered)
 	}
 	if err != nil {
-		o.Result, o.Detail = acts.NotOpened, acts.Line(err.Error())
+		o.Result = acts.NotOpened
+		o.Detail = acts.Line(err.Error())
 	}
 	return o
 }
@@ -382,5 +408,6 @@ func (c *Custody) rebuild(s *cluster.State, n acts.ShareNeed, shares map[string]
 		}
 		secrets[id] = secret
 	}
+
 	return secrets, nil
 }

@@ -34,15 +34,18 @@ func (c *keyring) SetUp(ctx context.Context, actor fsm.Actor, passphrase []byte,
 	if c.h.State().Custodians[actor.Name].HasPassphrase() && !replace {
 		return acts.Refuse("%s already has a custodian passphrase: change it with the current one, or give it up together with the shares that it opens", actor.Name)
 	}
+
 	key, err := hpke.MLKEM1024P384().GenerateKey()
 	if err != nil {
 		return err
 	}
+
 	seed, err := key.Bytes()
 	if err != nil {
 		return err
 	}
 	defer clear(seed)
+
 	id := fsm.NewID()
 	sealed, err := c.sealKey(ctx, actor.Name, id, seed, passphrase)
 	if err != nil {
@@ -59,15 +62,18 @@ func (c *keyring) Change(ctx context.Context, actor fsm.Actor, account string, o
 	if err := nodekey.CheckPassphrase(passphrase); err != nil {
 		return err
 	}
+
 	keys, custodian, err := c.open(ctx, actor, account, old, false)
 	if err != nil {
 		return err
 	}
 	defer keys.wipe()
+
 	id := c.h.State().Custodians[custodian.Name].Key
 	if keys[id] == nil { // it was replaced meanwhile
 		return acts.Refusing(errWrongPassphrase)
 	}
+
 	sealed, err := c.sealKey(ctx, custodian.Name, id, keys[id], passphrase)
 	if err != nil {
 		return err
@@ -102,12 +108,15 @@ func (c *keyring) unlock(ctx context.Context, account string, passphrase []byte,
 	if len(passphrase) == 0 || len(passphrase) > nodekey.MaxPassphrase {
 		return nil, acts.Refusing(errWrongPassphrase)
 	}
-	sealed, keys := []fsm.Custodian{custodian}, custodianKeys{}
+
+	sealed := []fsm.Custodian{custodian}
+	keys := custodianKeys{}
 	for id, k := range custodian.Carried {
 		if carried && len(c.h.State().Shares(func(share cluster.Share) bool { return share.Key == id })) > 0 {
 			sealed = append(sealed, fsm.Custodian{Key: id, Sealed: k.Sealed})
 		}
 	}
+
 	return keys, c.people.Guess(ctx, custodianTries+account, func() (wrong bool, err error) {
 		for _, k := range sealed {
 			if seed, failed := c.openKey(ctx, account, k, passphrase); failed == nil {

@@ -11,6 +11,7 @@ func TestCustodyMap(t *testing.T) {
 	seats := func(mode string) map[string]cluster.Seat {
 		return map[string]cluster.Seat{"node1": {Node: "node1", Module: "softhsm", Mode: mode, State: fsm.Active}}
 	}
+
 	s := &cluster.State{
 		Nodes: map[string]cluster.Node{"node1": {Name: "node1", Protector: fsm.ByFile}, "node2": {Name: "node2", Protector: fsm.ByFile}},
 		Slots: map[string]cluster.Slot{

@@ -53,6 +53,7 @@ func newWorld(t testing.TB, names ...string) *world {
 	t.Cleanup(w.Close)
 	seat := cluster.Seat{Module: "softhsm", Serial: "2", Mode: fsm.Generated, State: fsm.Active, MinCode: 4, MaxCode: 255}
 	w.apply(&fsm.PutSeat{Slot: "vault", Seat: seat}, h.Self())
+
 	for _, name := range names {
 		w.apply(&fsm.PutAccount{Name: name, Roles: []cluster.RoleGrant{{Role: fsm.CryptoUser}}, New: true,
 			Hash: "$argon2id$v=19$m=65536,t=3,p=1$c2FsdHNhbHQ$aGFzaGhhc2hoYXNoaGFzaA"}, nodetest.Console)
@@ -60,6 +61,7 @@ func newWorld(t testing.TB, names ...string) *world {
 			t.Fatal(err)
 		}
 	}
+
 	if err := w.Publish(t.Context(), nodetest.Console, NewCustody{Slot: "vault", Threshold: 2, Holders: names}); err != nil {
 		t.Fatal(err)
 	}
@@ -106,9 +108,11 @@ func TestSharesAreNotKept(t *testing.T) {
 	if len(w.token.opened) != tokens.MaxGenerated {
 		t.Errorf("the code has %d characters", len(w.token.opened))
 	}
+
 	w.token.waits = []acts.ShareNeed{{Slot: "vault", Purpose: acts.ForOpening, Splits: []string{w.split.ID}}}
 	w.come("berta")
-	if w.Close(); w.kept() != 0 {
+	w.Close()
+	if w.kept() != 0 {
 		t.Error("a node that ends keeps shares")
 	}
 }
@@ -119,6 +123,7 @@ func TestSharesOfOthers(t *testing.T) {
 	m := newWorld(t, "anna", "berta", "clara")
 	m.apply(&fsm.RemoveAccount{Name: "anna"}, nodetest.Console)
 	p := m.split
+
 	m.token.waits = []acts.ShareNeed{{Slot: "vault", Purpose: acts.ForOpening, Splits: []string{p.ID}}}
 	junk := make([]byte, shareSize)
 	for name, c := range map[string]struct {
@@ -139,6 +144,7 @@ func TestSharesOfOthers(t *testing.T) {
 			t.Errorf("%s: %+v", name, list)
 		}
 	}
+
 	if n := m.Needs(); len(n) != 1 || n[0].Have != 0 {
 		t.Errorf("they count: %+v", n)
 	}
@@ -155,6 +161,7 @@ func TestSharesForTheirSplit(t *testing.T) {
 	for k, v := range slot.Seats {
 		seats[k] = v
 	}
+
 	slot.Seats = seats
 	s.Slots = map[string]cluster.Slot{"vault": slot}
 	for _, name := range []string{"anna", "bert"} {
@@ -174,7 +181,8 @@ func TestSharesForTheirSplit(t *testing.T) {
 // TestLateCodes waits for custodians who do not come. The codes that people have chosen for them are wiped.
 func TestLateCodes(t *testing.T) {
 	t.Parallel()
-	c, chosen := newRequests(nil), []byte("correct horse")
+	c := newRequests(nil)
+	chosen := []byte("correct horse")
 	c.pending["late"] = &request{code: chosen, until: time.Now().Add(requestLife)}
 	c.dropExpired(time.Now())
 	if string(chosen) != "correct horse" {

@@ -63,7 +63,10 @@ func (t *handovers) seal(h handover, secret []byte) (handover, error) {
 	if h.Actor.Kind == fsm.ByConsole { // root of this node is not root of the other
 		h.Actor.Name = consoleOf(h.Actor.Name, t.h.Name())
 	}
-	h.Cluster, h.From, h.Stamp = t.h.State().Cluster.ID, t.h.Name(), replay.NewStamp()
+
+	h.Cluster = t.h.State().Cluster.ID
+	h.From = t.h.Name()
+	h.Stamp = replay.NewStamp()
 	info, err := h.info()
 	if err != nil {
 		return h, err
@@ -98,10 +101,12 @@ func (t *handovers) read(from, kind string, body io.Reader) (h handover, secret 
 	if err := h.check(t.h.State().Cluster.ID, from, t.h.Name(), kind, time.Now()); err != nil {
 		return h, nil, err
 	}
+
 	key, err := t.sealing()
 	if err != nil { // the token with it is closed: nothing was done
 		return h, nil, acts.Refusing(err)
 	}
+
 	info, err := h.info()
 	if err != nil {
 		return h, nil, err

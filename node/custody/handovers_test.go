@@ -17,7 +17,8 @@ import (
 // TestHandover takes handovers that are not what they should be.
 func TestHandover(t *testing.T) {
 	t.Parallel()
-	host, keys := nodetest.Host(t), map[string]hpke.PrivateKey{}
+	host := nodetest.Host(t)
+	keys := map[string]hpke.PrivateKey{}
 	node := func(name string) *handovers {
 		h := *host
 		h.Node = name
@@ -28,11 +29,15 @@ func TestHandover(t *testing.T) {
 		keys[name] = key
 		return &handovers{h: &h, sealing: func() (hpke.PrivateKey, error) { return key, nil }, sealingOf: func(node string) (hpke.PublicKey, error) { return keys[node].PublicKey(), nil }}
 	}
-	a, b, c := node("node1"), node("node2"), node("node3")
+
+	a := node("node1")
+	b := node("node2")
+	c := node("node3")
 	h, err := a.seal(handover{Kind: handCode, To: "node2", Slot: "hand", Actor: nodetest.Console, Age: time.Minute}, []byte("a secret"))
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	try := func(n *handovers, from, kind string, edit func(*handover)) error {
 		changed := h
 		edit(&changed)
@@ -43,6 +48,7 @@ func TestHandover(t *testing.T) {
 		_, _, err = n.read(from, kind, bytes.NewReader(body))
 		return err
 	}
+
 	same := func(*handover) {}
 	for name, err := range map[string]error{
 		"from another node":  try(b, "node3", handCode, same),
@@ -69,6 +75,7 @@ func TestHandover(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
+
 	if err := try(b, "node1", handCode, same); err != nil {
 		t.Errorf("the right one: %v", err)
 	}
@@ -84,6 +91,7 @@ func FuzzHandover(f *testing.F) {
 	if err := cmp.Or(json.Unmarshal(good, &seed), seed.check("c1", "node1", "node2", handCode, now)); err != nil {
 		f.Fatalf("the seed is refused: %v", err)
 	}
+
 	f.Add(good)
 	f.Add([]byte(`{"kind":"shares"}`))
 	f.Add([]byte(`null`))
@@ -95,10 +103,12 @@ func FuzzHandover(f *testing.F) {
 		if len(h.Nonce) != 16 || h.Actor.Kind == fsm.ByNode || h.Age < 0 || h.Age > handoverLife || h.Expires.Sub(now) > replay.Lifetime+replay.Skew {
 			t.Errorf("taken: %+v", h)
 		}
+
 		one, err := h.info()
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		h.Sealed = append(h.Sealed, 1)
 		if two, err := h.info(); err != nil || !bytes.Equal(one, two) {
 			t.Errorf("what it is bound to has two forms: %q, %q", one, two)

@@ -58,9 +58,11 @@ func KnownCard(s *cluster.State, point []byte) Card {
 	c := Card{Point: point, Check: card.Check(point), Custodian: s.CardCustodian(point), Slots: []string{}}
 	for _, k := range s.Custodians[c.Custodian].Cards {
 		if bytes.Equal(k.Point, point) {
-			c.Added, c.Software = k.Added, k.Software
+			c.Added = k.Added
+			c.Software = k.Software
 		}
 	}
+
 	for _, share := range s.SharesOn(point) {
 		if share.Account == c.Custodian {
 			c.Slots = slices.Compact(append(c.Slots, share.Slot))
@@ -68,9 +70,12 @@ func KnownCard(s *cluster.State, point []byte) Card {
 			c.Stray = slices.Compact(append(c.Stray, share.Slot))
 		}
 	}
+
 	for _, k := range s.Backup.Cards.Known {
 		if bytes.Equal(k.Point, point) {
-			c.Holder, c.Backups, c.Lost = k.Holder, k.Share > 0, k.Lost
+			c.Holder = k.Holder
+			c.Backups = k.Share > 0
+			c.Lost = k.Lost
 		}
 	}
 	return c
@@ -84,18 +89,22 @@ func KnownCards(s *cluster.State) []Card {
 			points[string(k.Point)] = true
 		}
 	}
+
 	for _, share := range s.Shares(func(share cluster.Share) bool { return len(share.Cards) > 0 }) {
 		for _, k := range share.Cards {
 			points[string(k.Point)] = true
 		}
 	}
+
 	for _, k := range s.Backup.Cards.Known {
 		points[string(k.Point)] = true
 	}
+
 	list := []Card{}
 	for point := range points {
 		list = append(list, KnownCard(s, []byte(point)))
 	}
+
 	slices.SortFunc(list, func(a, b Card) int {
 		return cmp.Or(strings.Compare(a.Custodian, b.Custodian), strings.Compare(a.Holder, b.Holder), a.Added.Compare(b.Added), strings.Compare(a.Check, b.Check))
 	})

@@ -57,12 +57,14 @@ func (c *Custody) Activate(ctx context.Context, actor fsm.Actor, a Activation) (
 			clear(code.Code)
 		}
 	}
+
 	targets, missed, err := c.targets(ctx, a)
 	if err != nil {
 		clear(a.Passphrase)
 		wipe()
 		return nil, err
 	}
+
 	var keys credential
 	switch { // a wrong one is reported before anything begins
 	case len(a.Passphrase) > 0 && len(a.Answer) > 0:
@@ -72,6 +74,7 @@ func (c *Custody) Activate(ctx context.Context, actor fsm.Actor, a Activation) (
 	case len(a.Answer) > 0:
 		keys, actor, err = c.readCardAnswer(ctx, actor, &a)
 	}
+
 	clear(a.Passphrase)
 	if err != nil {
 		wipe()
@@ -80,6 +83,7 @@ func (c *Custody) Activate(ctx context.Context, actor fsm.Actor, a Activation) (
 	if len(a.Codes) == 0 && keys == nil {
 		return nil, acts.Refuse("enter an authentication code, or your custodian passphrase")
 	}
+
 	entered := tokens.JustNow()
 	return c.h.Jobs.Start("activate", "cluster/"+acts.Line(c.deps.ClusterName()), actor, func(ctx context.Context, pr *acts.Progress) error {
 		defer wipe()
@@ -89,6 +93,7 @@ func (c *Custody) Activate(ctx context.Context, actor fsm.Actor, a Activation) (
 			r.total += len(t.nodes)
 			online.start(ctx, t.nodes, c.h.Name(), c.deps.Peers.AnswersNow)
 		}
+
 		r.publish()
 		var work sync.WaitGroup
 		turn := make(chan struct{}, maxConcurrent)
@@ -106,6 +111,7 @@ func (c *Custody) Activate(ctx context.Context, actor fsm.Actor, a Activation) (
 				}
 			})
 		}
+
 		if keys != nil {
 			work.Go(func() { c.contribute(ctx, actor, keys, a.Nodes, a.Requests, r) })
 		}
@@ -123,6 +129,7 @@ func (c *Custody) targets(ctx context.Context, a Activation) (list []target, mis
 			return nil, nil, acts.Refuse("%q is not a node of this cluster", name)
 		}
 	}
+
 	// With several slots, Nodes only narrows the search: not each of them has to have each slot.
 	named := len(a.Nodes) > 0 && len(a.Codes) == 1
 	answers := probes{}
@@ -130,6 +137,7 @@ func (c *Custody) targets(ctx context.Context, a Activation) (list []target, mis
 	for _, code := range a.Codes {
 		own[code.Slot+"\x00"+code.Node] = true
 	}
+
 	for _, code := range a.Codes {
 		seats := s.Slots[code.Slot].Seats
 		if len(seats) == 0 {
@@ -138,6 +146,7 @@ func (c *Custody) targets(ctx context.Context, a Activation) (list []target, mis
 		if len(code.Code) == 0 {
 			return nil, nil, acts.Refuse("enter the authentication code of slot %q", code.Slot)
 		}
+
 		before := len(missed)
 		var nodes, others []string
 		for _, name := range slices.Sorted(maps.Keys(s.Nodes)) {
@@ -151,16 +160,18 @@ func (c *Custody) targets(ctx context.Context, a Activation) (list []target, mis
 			case own[code.Slot+"\x00"+name]:
 			case has && c.closed(s, code.Slot, name):
 				nodes = append(nodes, name)
-			case named || seat.Mode == fsm.Manual && !seat.Waits:
+			case named || (seat.Mode == fsm.Manual && !seat.Waits):
 				others = append(others, name)
 			}
 		}
+
 		missed = append(missed, c.notActive(ctx, s, code.Slot, others, answers)...)
 		list = append(list, target{code, nodes})
 		if len(nodes)+len(missed) == before {
 			return nil, nil, acts.Refuse("slot %q is not closed on any of these nodes", code.Slot)
 		}
 	}
+
 	return list, missed, nil
 }
 
@@ -185,15 +196,18 @@ func (c *Custody) notActive(ctx context.Context, s *cluster.State, label string,
 		seat, has := s.Slots[label].Seats[name]
 		if name == c.h.Name() {
 			if v, err := c.deps.Slots.One(label); err == nil {
-				seat.State, seat.Reason = v.State, v.Reason
+				seat.State = v.State
+				seat.Reason = v.Reason
 			}
 		}
+
 		o := acts.Opening{Slot: label, Node: name, Result: acts.NotOpened}
 		switch online := answers[name](); {
 		case !has:
 			o.Detail = "it does not have this slot"
 		case !online:
-			o.Result, o.Detail = acts.Unreachable, offlineDetail
+			o.Result = acts.Unreachable
+			o.Detail = offlineDetail
 		case seat.State == fsm.Active:
 			continue
 		case seat.Waits:
@@ -201,8 +215,10 @@ func (c *Custody) notActive(ctx context.Context, s *cluster.State, label string,
 		default:
 			o.Detail = strings.TrimSuffix("its token does not wait for an authentication code: "+seat.Reason, ": ")
 		}
+
 		list = append(list, o)
 	}
+
 	return list
 }
 
@@ -229,7 +245,8 @@ func (c *Custody) openOne(ctx context.Context, actor fsm.Actor, t CodeFor, onlin
 		err = c.deps.Slots.ActivateSince(ctx, actor, t.Slot, bytes.Clone(t.Code), entered)
 		refused = !leftUntried(err)
 	case !online:
-		o.Result, o.Detail = acts.Unreachable, offlineDetail
+		o.Result = acts.Unreachable
+		o.Detail = offlineDetail
 		return o, false
 	default:
 		var a peerAnswer
@@ -241,7 +258,8 @@ func (c *Custody) openOne(ctx context.Context, actor fsm.Actor, t CodeFor, onlin
 		refused = !a.Untried && !unsent
 	}
 	if err != nil {
-		o.Result, o.Detail = acts.NotOpened, acts.Line(err.Error())
+		o.Result = acts.NotOpened
+		o.Detail = acts.Line(err.Error())
 		return o, refused
 	}
 	o.Result = acts.Opened
@@ -300,6 +318,7 @@ func (r *openings) err() error {
 			failed++
 		}
 	}
+
 	switch {
 	case failed > 0:
 		return acts.Refuse("%d of %d could not be activated: see the table. Nothing is tried again automatically", failed, len(r.list))

@@ -43,12 +43,14 @@ func (c *Custody) ServeShares(w http.ResponseWriter, r *http.Request) {
 		acts.Respond(w, http.StatusOK, answerOf(err))
 		return
 	}
+
 	given, err := readShares(secret)
 	clear(secret)
 	if err != nil {
 		acts.Respond(w, http.StatusOK, answerOf(err))
 		return
 	}
+
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), openTimeout)
 	defer cancel()
 	acts.Respond(w, http.StatusOK, peerAnswer{Openings: c.accept(ctx, h.Actor, given)})

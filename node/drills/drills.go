@@ -51,15 +51,18 @@ func (l *List) Opened(slot string, result syncpkg.KeyResult) {
 	if l.seen[slot] == nil {
 		l.seen[slot] = map[string]bool{}
 	}
+
 	l.seen[slot][result.Fingerprint] = true
 	k := syncpkg.DrilledKey{Slot: slot, Fingerprint: result.Fingerprint, ID: result.ID, Label: acts.Line(result.Label),
 		Result: syncpkg.Proved, Proof: result.Proof, Error: result.Error}
+
 	_, known := l.recorded[slot][result.Fingerprint]
 	switch {
 	case result.Result != syncpkg.Imported:
 		k.Result, k.Proof, k.Error = syncpkg.Broken, nil, cmp.Or(k.Error, "it could not prove itself")
 	case !known:
-		k.Result, k.Error = syncpkg.Unknown, "it fits its public key in the backup, but the cluster had not recorded this key when the backup was created"
+		k.Result = syncpkg.Unknown
+		k.Error = "it fits its public key in the backup, but the cluster had not recorded this key when the backup was created"
 	}
 	l.keys = append(l.keys, k)
 }
@@ -68,7 +71,8 @@ func (l *List) Opened(slot string, result syncpkg.KeyResult) {
 func (l *List) OpenedBy(t syncpkg.DrillToken) {
 	i := slices.IndexFunc(l.tokens, func(o syncpkg.DrillToken) bool { return o.Slot == t.Slot && (o.Unproved == "") == (t.Unproved == "") })
 	if i < 0 {
-		i, l.tokens = len(l.tokens), append(l.tokens, t)
+		i = len(l.tokens)
+		l.tokens = append(l.tokens, t)
 	} else {
 		l.tokens[i].Keys = append(l.tokens[i].Keys, t.Keys...)
 	}
@@ -87,6 +91,7 @@ func TokenWords(t syncpkg.DrillToken) string {
 	case t.Unproved == "":
 		return "tested in the slot's token on " + name
 	}
+
 	text := "tested only in the admin token on " + name + ". That shows whether the keys in the backup are intact. " +
 		"It does not prove a restore to the slot, because " + t.Unproved
 	if len(t.Keys) > 0 {
@@ -122,10 +127,12 @@ func (l *List) missingReason(slot string, h fsm.Held) string {
 	if h.Obstacle != "" {
 		return coverage.ObstacleWords(h.Obstacle)
 	}
+
 	of := map[string]bool{} // reasons that other keys of the slot have
 	for _, other := range l.recorded[slot] {
 		of[coverage.ObstacleSummary(other.Obstacle)] = true
 	}
+
 	var reasons []string
 	for _, left := range l.backup.LeftOut {
 		if left.Slot == slot && !of[left.Why] {
@@ -155,18 +162,20 @@ func Explain(d syncpkg.Drill, s *cluster.State) (excused int) {
 	for _, k := range catalog.OfKeys(s) {
 		others[[2]string{k.Slot, k.Fingerprint}] = k
 	}
+
 	for i, k := range d.Keys {
 		if k.Result != syncpkg.Missing {
 			continue
 		}
 		other := others[[2]string{k.Slot, k.Fingerprint}]
 		_, accepted := s.Acceptance(k.Slot, k.Fingerprint)
-		if _, destroyed := s.Destruction(k.Slot, k.Fingerprint); accepted && !other.AcceptanceEnded || destroyed {
+		if _, destroyed := s.Destruction(k.Slot, k.Fingerprint); (accepted && !other.AcceptanceEnded) || destroyed {
 			excused++
 		} else if f := other.Backup; f.File != "" {
 			d.Keys[i].Error = acts.Line(fmt.Sprintf("%s; it is in %s, which %s has in its destination %s", k.Error, f.File, f.Node, f.Target))
 		}
 	}
+
 	return excused
 }
 
@@ -186,6 +195,7 @@ func Summary(id string, by fsm.Actor, d syncpkg.Drill) fsm.Drill {
 			s.Failed++
 		}
 	}
+
 	return s
 }
 
@@ -203,6 +213,7 @@ func reportsAt(d syncpkg.Drill, s *cluster.State, opens string, index uint64) (r
 	if s.Protocol() < fsm.ProtocolExpected || opens != catalog.Opens(s) {
 		return nil
 	}
+
 	type group struct{ slot, result string }
 	open := map[group]*fsm.ReportTested{}
 	for _, k := range d.Keys {
@@ -213,11 +224,14 @@ func reportsAt(d syncpkg.Drill, s *cluster.State, opens string, index uint64) (r
 		case syncpkg.Missing:
 			g.result = fsm.TestMissing
 		}
+
 		if d.OpenedOnly(k) {
-			if g.result = fsm.TestOpened; s.Protocol() < fsm.ProtocolDrillTokens {
+			g.result = fsm.TestOpened
+			if s.Protocol() < fsm.ProtocolDrillTokens {
 				continue
 			}
 		}
+
 		if r := open[g]; r == nil || len(r.Keys) == fsm.MaxTestedKeys {
 			open[g] = &fsm.ReportTested{Slot: g.slot, Opens: opens, Result: g.result, From: d.Backup.Node, Index: index}
 			s.Spare(open[g])
@@ -225,5 +239,6 @@ func reportsAt(d syncpkg.Drill, s *cluster.State, opens string, index uint64) (r
 		}
 		open[g].Keys = append(open[g].Keys, k.Fingerprint)
 	}
+
 	return reports
 }

@@ -26,6 +26,7 @@ func TestList(t *testing.T) {
 	l.Opened("ca", syncpkg.KeyResult{Fingerprint: print("1"), Label: "good", Result: syncpkg.Imported, Proof: proof})
 	l.Opened("ca", syncpkg.KeyResult{Fingerprint: print("2"), Label: "bad", Result: syncpkg.Failed, Error: "it does not open"})
 	l.Opened("ca", syncpkg.KeyResult{Fingerprint: print("6"), Label: "new", Result: syncpkg.Imported, Proof: proof})
+
 	d := l.Result("cluster", "node2", time.Now())
 	var got []string
 	for _, k := range d.Keys {
@@ -34,11 +35,13 @@ func TestList(t *testing.T) {
 			t.Errorf("%s has the proof %v", k.Label, k.Proof)
 		}
 	}
+
 	for i, want := range []string{"bad failed: it does not open", "fixed missing: not extractable", "closed missing: the slot is closed", "new unknown: it fits", "good proved: "} {
 		if i >= len(got) || !strings.HasPrefix(got[i], want) {
 			t.Errorf("want %q in\n%s", want, strings.Join(got, "\n"))
 		}
 	}
+
 	if c := Summary("drill-1", fsm.Actor{Kind: fsm.ByAccount, Name: "anna"}, d); c.Proved != 2 || c.Failed != 1 || c.Absent != 2 || c.Good() || c.By != "account/anna" {
 		t.Errorf("the cluster is told %+v", c)
 	}

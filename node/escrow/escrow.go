@@ -113,6 +113,7 @@ func Look(s *cluster.State) View {
 		v.Keys = append(v.Keys, Key{fp, k.Label, k.Type, k.Slot, k.Time, k.By, s.Escrow.Masters[k.Master].Label, k.SHA256,
 			slices.Compact(nodes), k.Node, coverage.EscrowCopyOf(s, fp)})
 	}
+
 	slices.SortFunc(v.Keys, func(a, b Key) int {
 		return cmp.Or(strings.Compare(a.Label, b.Label), strings.Compare(a.Fingerprint, b.Fingerprint))
 	})

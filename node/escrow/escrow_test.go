@@ -33,6 +33,7 @@ func TestMasterOnWeakDevice(t *testing.T) {
 	if err := token.Login(t.Context(), []byte(hsmtest.Code), true); err != nil {
 		t.Fatal(err)
 	}
+
 	h := nodetest.Host(t)
 	for _, cmd := range []fsm.Command{&fsm.PutSeat{Slot: "vault", Seat: cluster.Seat{Module: "weak", Serial: info.Serial, Mode: fsm.Manual, State: fsm.Active, MinCode: 4, MaxCode: 64}},
 		&fsm.SetPartition{Slot: "vault", Uses: []string{fsm.UseEscrow}, Accounts: fsm.AllAccounts}} {
@@ -40,12 +41,14 @@ func TestMasterOnWeakDevice(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	slots := oneToken{token}
 	e := New(h, Around{Slots: slots, Issuing: issuing.New(h, slots)})
 	_, err := e.CreateMaster(t.Context(), nodetest.Console, NewMaster{Slot: "vault", Label: "escrow-2026"})
 	if !acts.IsRefusal(err) || !strings.Contains(err.Error(), "choose a slot on another HSM") {
 		t.Errorf("a master escrow key on such a device: %v", err)
 	}
+
 	o, err := token.Objects(t.Context(), 0, true)
 	if err != nil || len(o.Keys) > 0 || len(h.State().Escrow.Masters) > 0 {
 		t.Errorf("it left %+v, %+v, %v", o.Keys, h.State().Escrow.Masters, err)

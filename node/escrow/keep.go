@@ -61,6 +61,7 @@ func (e *Escrow) Prepare(slot string, act *acts.Act) error {
 		return acts.Refuse("keys of slot %q cannot be in escrow, because its HSM does not wrap keys: "+
 			"create the key without escrow, and see that backups of the HSM exist", slot)
 	}
+
 	act.Escrow = s.Escrow.ActiveMaster()
 	master := s.Escrow.Masters[act.Escrow]
 	act.Detail += fmt.Sprintf(", into escrow for the master escrow key %q (fingerprint %s) of slot %q", master.Label, acts.Short(act.Escrow), master.Slot)
@@ -79,6 +80,7 @@ func (e *Escrow) Keep(ctx context.Context, act acts.Act, slot string, token *hsm
 	if !hasFingerprint(public, master) {
 		return acts.Refuse("the master escrow key %s was removed, or its public key does not match its fingerprint: activate another one", acts.Short(master))
 	}
+
 	w, err := e.wrap(ctx, slot, token, key, public)
 	if err != nil {
 		return err
@@ -86,6 +88,7 @@ func (e *Escrow) Keep(ctx context.Context, act acts.Act, slot string, token *hsm
 	if err := e.try(ctx, master, w); err != nil {
 		return err
 	}
+
 	text, err := json.Marshal(w)
 	if err != nil {
 		return err
@@ -93,6 +96,7 @@ func (e *Escrow) Keep(ctx context.Context, act acts.Act, slot string, token *hsm
 	if !fitsPurpose(kind, w.Key) { // the key has just got its certificate
 		kind = purposeOf(w.Key)
 	}
+
 	put := &fsm.PutEscrowed{Key: keyforms.Fingerprint(key),
 		Escrowed: fsm.Escrowed{Slot: slot, Label: label(key), Type: key.Kind(), Use: kind, Master: master, SHA256: acts.DigestHex(text), Wrapped: text}}
 	if _, err := e.h.Cluster.Apply(ctx, put, act.Actor); err != nil {
@@ -116,12 +120,14 @@ func (e *Escrow) wrap(ctx context.Context, slot string, token *hsm.Token, key hs
 	if err != nil {
 		return w, err
 	}
+
 	source := rewrap.Source{Token: token, Node: w.Source, Schemes: coverage.Schemes(s.Slots[slot].Seats[w.Source].Sends), Admin: e.deps.Admin}
 	exp, err := source.Export(ctx, w.address(s.Cluster.ID, master))
 	if err != nil {
 		return w, withoutRelay(slot, err)
 	}
 	defer exp.Close()
+
 	blobs, err := exp.Wrap(ctx, []hsm.Ref{key.Ref})
 	if err != nil {
 		return w, err
@@ -129,11 +135,15 @@ func (e *Escrow) wrap(ctx context.Context, slot string, token *hsm.Token, key hs
 	if w.Key, err = keyforms.Wrapped(key, blobs[0], keyforms.NewShelf(objects, s.Protocol())); err != nil {
 		return w, err
 	}
+
 	bundles, err := exp.Bundles(ctx, []syncpkg.Key{w.Key})
 	if err != nil {
 		return w, withoutRelay(slot, err)
 	}
-	w.Ephemeral, w.PackageKey, w.Bond = bundles[0].Ephemeral, bundles[0].PackageKey, bundles[0].Bond
+
+	w.Ephemeral = bundles[0].Ephemeral
+	w.PackageKey = bundles[0].PackageKey
+	w.Bond = bundles[0].Bond
 	return w, nil
 }
 
@@ -160,18 +170,22 @@ func (e *Escrow) Take(ctx context.Context, actor fsm.Actor, slot, fingerprint st
 	if err := e.h.State().CheckReplaceEscrowed(fingerprint); err != nil {
 		return acts.Refusing(err)
 	}
+
 	kind := e.h.State().KeyKind(slot, fingerprint)
 	if kind == fsm.UseEscrow {
 		return acts.Refuse("a master escrow key cannot be in escrow: make sure that it is on several nodes and in your backups")
 	}
+
 	token, err := e.deps.Slots.Token(slot)
 	if err != nil {
 		return err
 	}
+
 	objects, err := token.Objects(ctx, 0, true) // usage flags and dates may have changed unnoticed
 	if err != nil {
 		return err
 	}
+
 	for _, k := range objects.Keys {
 		if keyforms.Fingerprint(k) != fingerprint {
 			continue
@@ -179,6 +193,7 @@ func (e *Escrow) Take(ctx context.Context, actor fsm.Actor, slot, fingerprint st
 		if why := keyforms.ObstacleIn(k, e.h.State().Protocol()); why != "" {
 			return acts.Refuse("the key %s cannot be in escrow: %s", k.Name(), coverage.ObstacleWords(why))
 		}
+
 		act := acts.Act{Actor: actor, Permission: fsm.MayManageKeys, Name: "escrow.take", Object: "slot/" + slot,
 			Detail: fmt.Sprintf("key %q (fingerprint %s) on node/%s", label(k), acts.Short(fingerprint), e.h.Name())}
 		act.Key = fsm.ActKey{Fingerprint: fingerprint, Label: label(k)}
@@ -193,5 +208,6 @@ func (e *Escrow) Take(ctx context.Context, actor fsm.Actor, slot, fingerprint st
 		}
 		return nil
 	}
+
 	return acts.Refuse("%s does not have the key: do this on a node that has it", e.h.Name())
 }

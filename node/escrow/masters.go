@@ -35,10 +35,12 @@ func (e *Escrow) CreateMaster(ctx context.Context, actor fsm.Actor, n NewMaster)
 			return issuing.Created{}, acts.Refusing(err)
 		}
 	}
+
 	spec, err := e.masterSpec(n)
 	if err != nil {
 		return issuing.Created{}, err
 	}
+
 	act := acts.Act{Actor: actor, Permission: fsm.MayManageEscrow, Name: "escrow.create",
 		Detail:  fmt.Sprintf("master escrow key %q on node/%s", n.Label, e.h.Name()),
 		Outcome: fmt.Sprintf("ID %x", spec.ID)} // random, so an approval cannot cover it
@@ -52,8 +54,10 @@ func (e *Escrow) CreateMaster(ctx context.Context, actor fsm.Actor, n NewMaster)
 			if err != nil {
 				return err
 			}
-			add.Public, h.public = point, point
+			add.Public = point
+			h.public = point
 		}
+
 		if err := h.selfTest(ctx); err != nil {
 			return acts.Refuse("the HSM of slot %q cannot use such a key, because it does not derive keys or unwrap with them (%v): "+
 				"choose a slot on another HSM", n.Slot, err)
@@ -75,7 +79,11 @@ func (e *Escrow) masterSpec(n NewMaster) (hsm.KeySpec, error) {
 	case !slices.Contains(schemes, hsm.SchemeRSA):
 		return spec, acts.Refuse("the HSM of slot %q cannot use a master escrow key, which takes ECDH or RSA-OAEP on its own: choose a slot on another HSM", n.Slot)
 	}
-	spec.Type, spec.Curve, spec.Bits, spec.Usage = pubkey.RSA, "", masterBits, hsm.UseUnwrap
+
+	spec.Type = pubkey.RSA
+	spec.Curve = ""
+	spec.Bits = masterBits
+	spec.Usage = hsm.UseUnwrap
 	if err := s.Follows(&fsm.AddMaster{RSA: []byte{0}}); err != nil {
 		return spec, acts.Refuse("the HSM of slot %q needs a master escrow key of the type RSA, but %w", n.Slot, err)
 	}
@@ -122,12 +130,16 @@ func (h masterKey) selfTest(ctx context.Context) error {
 		return err
 	}
 	defer exp.Close()
+
 	w := wrapped{ID: syncpkg.NewID()}
 	p, err := w.address(h.cluster, h.public).Wrap(ctx, exp)
 	if err != nil {
 		return err
 	}
-	w.Ephemeral, w.PackageKey, w.Bond = p.Ephemeral, p.PackageKey, p.Bond
+
+	w.Ephemeral = p.Ephemeral
+	w.PackageKey = p.PackageKey
+	w.Bond = p.Bond
 	opened, err := h.open(ctx, w)
 	if err == nil {
 		opened.Close()

@@ -127,30 +127,36 @@ func (e *Escrow) handle(ctx context.Context, to string, q peerRequest) (a peerRe
 		}
 		return a, h.test(ctx, *q.Try)
 	}
+
 	s, act := e.awaitAct(ctx, q.Act)
 	kept, there := s.Escrow.Keys[act.Recovers]
 	slot, ofSlot := strings.CutPrefix(act.Object, "slot/")
 	if !there || act.Node != to || !ofSlot {
 		return a, errors.New("nobody has approved that this node recovers a key")
 	}
+
 	h, err := e.findMasterKey(ctx, s, kept.Master)
 	if err != nil {
 		return a, err
 	}
+
 	if !kept.Confirmed() { // otherwise a copy of one key could be listed, approved and recovered as another
 		if _, err := h.prove(ctx, act.Recovers, kept); err != nil {
 			return a, acts.Refuse("the copy of the key %q cannot be recovered: %v", acts.Clipped(kept.Label), err)
 		}
 	}
+
 	w, err := read(kept)
 	if err != nil {
 		return a, err
 	}
+
 	exp, err := h.open(ctx, w)
 	if err != nil {
 		return a, err
 	}
 	defer exp.Close()
+
 	header := syncpkg.Header{ID: q.Package, Cluster: s.Cluster.ID, Source: to, Slot: slot}
 	p, err := rewrap.Address{Header: header, Receiver: to, Transport: q.Transport}.Wrap(ctx, exp)
 	return peerResponse{Ephemeral: p.Ephemeral, PackageKey: p.PackageKey}, err
@@ -178,14 +184,17 @@ func (e *Escrow) findMasterKey(ctx context.Context, s *cluster.State, master str
 	if !there {
 		return masterKey{}, errors.New("there is no such master escrow key")
 	}
+
 	token, err := e.deps.Slots.Token(m.Slot)
 	if err != nil {
 		return masterKey{}, err
 	}
+
 	objects, err := token.Objects(ctx, 0, false)
 	if err != nil {
 		return masterKey{}, err
 	}
+
 	for _, k := range objects.Keys {
 		if keyforms.Fingerprint(k) == master {
 			return masterKey{token, k, m.Transport(), s.Cluster.ID}, nil
@@ -201,6 +210,7 @@ func (h masterKey) open(ctx context.Context, w wrapped) (*hsm.Export, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	bond, err := at.Bond(ctx, exp)
 	if err == nil && !bytes.Equal(bond, w.Bond) {
 		err = &hsm.Error{Code: hsm.BadWrapped, Object: "package key", Detail: "it was wrapped for another place"}
@@ -221,11 +231,13 @@ func (h masterKey) test(ctx context.Context, w wrapped) error {
 	if err != nil {
 		return err
 	}
+
 	exp, err := h.open(ctx, w)
 	if err != nil {
 		return err
 	}
 	defer exp.Close()
+
 	challenge := make([]byte, 32)
 	rand.Read(challenge)
 	tried, err := exp.Try(ctx, challenge, []hsm.Incoming{in})

@@ -35,10 +35,12 @@ func (e *Escrow) Recover(ctx context.Context, actor fsm.Actor, r Recovery) (*act
 	if r.Slot == "" {
 		r.Slot = kept.Slot
 	}
+
 	w, err := read(kept)
 	if err != nil {
 		return nil, err
 	}
+
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if err := e.checkTarget(ctx, r.Slot, w.Key); err != nil {
@@ -47,17 +49,21 @@ func (e *Escrow) Recover(ctx context.Context, actor fsm.Actor, r Recovery) (*act
 	if _, err := e.opener(s, kept.Master); err != nil {
 		return nil, err
 	}
+
 	transport, err := e.transportKey(ctx, r.Slot, kept)
 	if err != nil {
 		return nil, err
 	}
+
 	begin := acts.Act{Actor: actor, Permission: fsm.MayRecover, Name: "escrow.recover", Object: "slot/" + r.Slot,
 		Detail: fmt.Sprintf("key %q (fingerprint %s) of slot %q from escrow, to slot %q on node/%s",
 			kept.Label, acts.Short(fp), kept.Slot, r.Slot, e.h.Name())}.Begin("")
 	if e.schemeOf(kept) != rewrap.SchemeOf(transport) {
 		begin.Detail += rewrap.Disclosure(e.deps.Admin, max(kept.Level, s.Slots[r.Slot].Seats[e.h.Name()].Level))
 	}
-	begin.Keys, begin.Nodes = fsm.ListOf(fsm.ActKey{Fingerprint: fp, Label: kept.Label}), fsm.ListOf(e.h.Name())
+
+	begin.Keys = fsm.ListOf(fsm.ActKey{Fingerprint: fp, Label: kept.Label})
+	begin.Nodes = fsm.ListOf(e.h.Name())
 	var digest string
 	err = e.h.Acts.DoAs(ctx, actor, begin, func() error {
 		digest, err = e.pack(context.WithoutCancel(ctx), begin.ID, r.Slot, transport, kept, w)
@@ -66,6 +72,7 @@ func (e *Escrow) Recover(ctx context.Context, actor fsm.Actor, r Recovery) (*act
 	if err != nil {
 		return nil, err
 	}
+
 	job, err := e.deps.Imports.Import(ctx, e.h.Self(), digest)
 	if err != nil {
 		return nil, fmt.Errorf("the key is in a package on this node, which is imported as soon as possible: %w", err)
@@ -90,12 +97,14 @@ func (e *Escrow) checkTarget(ctx context.Context, slot string, k syncpkg.Key) er
 	if err != nil {
 		return err
 	}
+
 	switch action, why := keysync.ActionFor(k, objects, nil); action {
 	case keysync.ActionSkip:
 		return acts.Refuse("the key %q is in slot %q of %s: there is nothing to recover", keyforms.Label(k), slot, e.h.Name())
 	case keysync.ActionConflict:
 		return acts.Refuse("the key cannot be recovered to slot %q: %s. Rename or remove that key, or choose another slot", slot, why)
 	}
+
 	if why := coverage.CannotReceive(e.h.State(), slot, e.h.Name(), k.Type); why != "" {
 		return acts.Refuse("the key cannot be recovered to slot %q: %s", slot, why)
 	}
@@ -108,7 +117,8 @@ func (e *Escrow) transportKey(ctx context.Context, slot string, kept fsm.Escrowe
 	if err != nil {
 		return nil, err
 	}
-	s, me := e.h.State(), e.h.Name()
+	s := e.h.State()
+	me := e.h.Name()
 	in, err := rewrap.EnsureTransportKey(ctx, token, me, coverage.Schemes(s.Slots[slot].Seats[me].Opens), e.schemeOf(kept))
 	if errors.Is(err, rewrap.ErrCannotUnwrap) {
 		err = acts.Refuse("the key cannot be recovered to slot %q, because %w: choose another slot", slot, err)
@@ -128,20 +138,24 @@ func (e *Escrow) fetch(ctx context.Context, act string, kept fsm.Escrowed, to re
 		a, err := e.send(ctx, peerRequest{Master: kept.Master, Act: act, Package: to.Header.ID, Transport: to.Transport})
 		return rewrap.Bundle{Ephemeral: a.Ephemeral, PackageKey: a.PackageKey}, err
 	}
+
 	scheme := e.schemeOf(kept)
 	if scheme == rewrap.SchemeOf(to.Transport) {
 		return ask(to)
 	}
+
 	relay, err := rewrap.Relay(ctx, e.deps.Admin, scheme)
 	if err != nil {
 		return rewrap.Bundle{}, withoutRelay(to.Header.Slot, err)
 	}
 	defer relay.Close()
+
 	via := to.Via(relay.Public)
 	p, err := ask(via)
 	if err != nil {
 		return p, err
 	}
+
 	rewrapped, err := rewrap.PackageKeys(ctx, relay, via, to, p)
 	if err != nil {
 		return p, withoutRelay(to.Header.Slot, err)
@@ -159,24 +173,29 @@ func (e *Escrow) pack(ctx context.Context, act, slot string, transport []byte, k
 	if err != nil {
 		return "", err
 	}
+
 	e.h.Fault("escrow: handed on")
 	sealing, err := e.deps.Identity.Sealing()
 	if err != nil {
 		return "", err
 	}
+
 	pik, err := e.deps.Identity.Signer()
 	if err != nil {
 		return "", err
 	}
+
 	p.Keys = []syncpkg.Key{w.Key}
 	file, err := syncpkg.Seal(h, rewrap.Join(me, []rewrap.Bundle{p}), []syncpkg.Recipient{{Node: me, Key: sealing.PublicKey()}}, pik)
 	if err != nil {
 		return "", fmt.Errorf("encrypting the package: %w", err)
 	}
+
 	staged, err := e.deps.Imports.KeepFile(file, false)
 	if err != nil {
 		return "", err
 	}
+
 	_, err = e.h.Cluster.Apply(ctx, &fsm.RecordPackage{Package: cluster.Package{ID: h.ID, Slot: slot, Receivers: []string{me},
 		Keys:   []string{w.Key.Fingerprint()},
 		SHA256: staged.SHA256, Head: staged.Head, Size: staged.Size, Expires: h.Expires,
@@ -206,6 +225,7 @@ func (e *Escrow) Follow(ctx context.Context) {
 			if _, err := e.deps.Slots.Token(p.Slot); err != nil {
 				continue
 			}
+
 			e.mu.Lock() // a recovery that is under way imports its key
 			job, err := e.deps.Imports.Import(ctx, e.h.Self(), p.SHA256)
 			e.mu.Unlock()
@@ -217,6 +237,7 @@ func (e *Escrow) Follow(ctx context.Context) {
 				e.h.Log.Warn("a key from escrow is not imported yet", "package", id, "slot", p.Slot, "error", err)
 			}
 		}
+
 		if retry.Sleep(ctx, followPause) != nil {
 			return
 		}

@@ -37,6 +37,7 @@ func (e *Escrow) Verify(ctx context.Context) {
 	backoff := retry.Backoff{First: verifyRetry, Most: verifyMaxRetry}
 	task := e.h.Work.Begin("verification of escrow")
 	defer task.End()
+
 	for {
 		task.Resume()
 		s, changed := e.h.Cluster.Watch()
@@ -53,6 +54,7 @@ func (e *Escrow) Verify(ctx context.Context) {
 		} else {
 			backoff.Reset()
 		}
+
 		task.Pause(func() bool { return e.h.State() != s })
 		if retry.Sleep(ctx, pause) != nil {
 			return
@@ -65,7 +67,8 @@ func (e *Escrow) Verify(ctx context.Context) {
 
 // due returns as many copies as one report takes. The order is random, so that nodes share a long list.
 func (e *Escrow) due(s *cluster.State, tried map[string]time.Time) (due []listedCopy) {
-	me, open := e.h.Name(), map[string]bool{}
+	me := e.h.Name()
+	open := map[string]bool{}
 	for fp, m := range s.Escrow.Masters {
 		if s.Slots[m.Slot].Seats[me].State == fsm.Active && slices.Contains(s.EscrowVerifiers(fp), me) {
 			if _, err := e.deps.Slots.Token(m.Slot); err == nil { // after a restart, the state may be out of date
@@ -73,18 +76,21 @@ func (e *Escrow) due(s *cluster.State, tried map[string]time.Time) (due []listed
 			}
 		}
 	}
+
 	if len(open) == 0 || s.Protocol() < fsm.ProtocolVerified || !e.h.Cluster.Status().Quorum {
 		return nil
 	}
+
 	for digest, at := range tried {
 		if time.Since(at) > verifyAgain {
 			delete(tried, digest)
 		}
 	}
+
 	for _, copies := range []map[string]fsm.Escrowed{s.Escrow.Keys, s.Escrow.Replacements} {
 		for fp, c := range copies {
 			said, checked := c.Checks[me]
-			if !open[c.Master] || !coverage.CanVerify(s, c, me) || c.Confirmed() || checked && said.Problem == "" || !tried[c.Digest()].IsZero() {
+			if !open[c.Master] || !coverage.CanVerify(s, c, me) || c.Confirmed() || (checked && said.Problem == "") || !tried[c.Digest()].IsZero() {
 				continue
 			}
 			if due = append(due, listedCopy{fp, c}); len(due) == fsm.MaxEscrowResults {
@@ -92,17 +98,21 @@ func (e *Escrow) due(s *cluster.State, tried map[string]time.Time) (due []listed
 			}
 		}
 	}
+
 	return due
 }
 
 // report checks some copies, and reports new results to the cluster. The error is about those that this node cannot decide now.
 func (e *Escrow) report(ctx context.Context, s *cluster.State, due []listedCopy, tried map[string]time.Time) (undecided error) {
 	var results []fsm.EscrowResult
-	held, broken := map[string]masterKey{}, map[string]bool{} // by master escrow key
+	// by master escrow key
+	held := map[string]masterKey{}
+	broken := map[string]bool{}
 	for _, c := range due {
 		if broken[c.Master] {
 			continue
 		}
+
 		var problem string
 		var err error
 		h, found := held[c.Master]
@@ -113,24 +123,28 @@ func (e *Escrow) report(ctx context.Context, s *cluster.State, due []listedCopy,
 			held[c.Master] = h
 			problem, err = h.judge(ctx, c)
 		}
+
 		switch _, said := c.Checks[e.h.Name()]; {
 		case errors.Is(err, errUntested):
 			tried[c.Digest()] = time.Now()
 			e.h.Log.Warn("a copy in escrow must be verified by another node", "key", c.Label, "error", err)
 		case err != nil:
-			broken[c.Master], undecided = true, err
+			broken[c.Master] = true
+			undecided = err
 		case said && problem != "":
 			tried[c.Digest()] = time.Now()
 		default:
 			results = append(results, fsm.EscrowResult{Key: c.fingerprint, Copy: c.Digest(), Problem: problem})
 		}
 	}
+
 	if len(results) == 0 {
 		return undecided
 	}
 	if _, err := e.h.Cluster.Apply(ctx, &fsm.ReportEscrowed{Results: results}, e.h.Self()); err != nil {
 		return err
 	}
+
 	for _, r := range results {
 		if r.Problem != "" {
 			tried[r.Copy] = time.Now()

@@ -155,20 +155,24 @@ func (o *HSMs) fetch(ctx context.Context, due func(node string) bool, path strin
 	defer cancel()
 	var all sync.WaitGroup
 	defer all.Wait()
+
 	places := make(chan struct{}, maxRequests)
 	for node := range o.h.State().Nodes {
 		if node == o.h.Node || !o.others.Seen(node).Answers {
 			continue
 		}
+
 		o.mu.Lock()
 		ask := due(node)
 		if ask {
 			o.asked[node] = time.Now()
 		}
 		o.mu.Unlock()
+
 		if !ask {
 			continue
 		}
+
 		places <- struct{}{}
 		all.Go(func() {
 			defer func() { <-places }()
@@ -191,7 +195,8 @@ const storeEvery = time.Hour
 
 // save stores a node's report, with the local time of receipt, because clocks differ.
 func (o *HSMs) save(node string, r Report) {
-	r.Node, r.Time = node, time.Now().UTC()
+	r.Node = node
+	r.Time = time.Now().UTC()
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.reports[node] = r

@@ -117,27 +117,34 @@ func list(s *cluster.State, reports map[string]Report, answers func(node string)
 	o := Overview{HSMs: []HSM{}}
 	asked := map[Task]bool{} // the certificate of a key is one task, on however many nodes the key is
 	for _, node := range slices.Sorted(maps.Keys(s.Nodes)) {
-		online, told := answers(node), reports[node].Time
+		online := answers(node)
+		told := reports[node].Time
 		hsms := slices.Clone(reports[node].HSMs)
 		for i := range hsms {
 			hsms[i].Tokens = slices.DeleteFunc(slices.Clone(hsms[i].Tokens), func(t Token) bool { return t.Slot != "" && !inSlot(s, node, hsms[i].Module, t) })
 		}
+
 		for _, label := range slices.Sorted(maps.Keys(s.Slots)) {
 			seat, has := s.Slots[label].Seats[node]
 			if !has {
 				continue
 			}
+
 			// A working token may be missing from the report: it is newer, or the node runs an older program and reports nothing.
 			unreported := !told.After(seat.Since) && seat.State != fsm.Broken
 			i := slices.IndexFunc(hsms, func(h HSM) bool { return h.Module == seat.Module })
 			if i < 0 {
-				i, hsms = len(hsms), append(hsms, HSM{Module: seat.Module, Up: unreported})
+				i = len(hsms)
+				hsms = append(hsms, HSM{Module: seat.Module, Up: unreported})
 			}
+
 			h := &hsms[i]
 			j := slices.IndexFunc(h.Tokens, func(t Token) bool { return t.Serial == seat.Serial })
 			if j < 0 {
-				j, h.Tokens = len(h.Tokens), append(h.Tokens, Token{Serial: seat.Serial, Connected: unreported})
+				j = len(h.Tokens)
+				h.Tokens = append(h.Tokens, Token{Serial: seat.Serial, Connected: unreported})
 			}
+
 			t := &h.Tokens[j]
 			t.Slot, t.Connected = label, t.Connected && h.Up && online
 			t.Open = t.Connected && seat.State == fsm.Active
@@ -146,23 +153,30 @@ func list(s *cluster.State, reports map[string]Report, answers func(node string)
 				asked[*t.Task] = true
 				t.Next = next(map[bool]string{true: Renew, false: Certify}[t.Task.Renew])
 			}
+
 			o.Slots++
 			o.Connected += count(t.Connected)
 			o.Open += count(t.Open)
 		}
+
 		for i := range hsms {
 			h := &hsms[i]
-			h.Node, h.Told, h.Offline = node, told, !online
+			h.Node = node
+			h.Told = told
+
+			h.Offline = !online
 			h.Up = h.Up && online
 			switch {
 			case !online:
-				h.Problem, h.Next = "", next(StartNode)
+				h.Problem = ""
+				h.Next = next(StartNode)
 			case h.Disabled && len(h.Tokens) == 0: // on purpose, and no slot uses it
 			case h.Disabled:
 				h.Next = next(Enable)
 			case !h.Up:
 				h.Next = next(CheckModule)
 			}
+
 			for j := range h.Tokens {
 				t := &h.Tokens[j]
 				if t.Connected = t.Connected && h.Up; t.Connected && t.Slot == "" && !t.Admin {
@@ -170,12 +184,15 @@ func list(s *cluster.State, reports map[string]Report, answers func(node string)
 				}
 				t.Open = t.Open && t.Connected
 			}
+
 			slices.SortStableFunc(h.Tokens, func(a, b Token) int {
 				return cmp.Or(count(b.Admin)-count(a.Admin), count(a.Slot == "")-count(b.Slot == ""), cmp.Compare(a.Slot, b.Slot), cmp.Compare(a.Label, b.Label))
 			})
 		}
+
 		o.HSMs = append(o.HSMs, hsms...)
 	}
+
 	return o
 }
 
@@ -205,6 +222,7 @@ func nextStep(seat cluster.Seat, t Token, up bool) *Next {
 	case t.Open && t.Untested:
 		return next(SelfTest)
 	}
+
 	return nil
 }
 

@@ -14,6 +14,7 @@ func TestList(t *testing.T) {
 	seat := func(node, serial, mode string, state cluster.SeatState) cluster.Seat {
 		return cluster.Seat{Node: node, Module: "hsm", Serial: serial, Mode: mode, State: state}
 	}
+
 	ca := map[string]cluster.Seat{"n1": seat("n1", "11", fsm.Generated, fsm.Active), "n2": seat("n2", "21", fsm.Generated, fsm.Broken),
 		"n3": seat("n3", "31", fsm.Generated, fsm.Active), "n4": seat("n4", "41", fsm.Generated, fsm.Active)}
 	tls := map[string]cluster.Seat{"n1": seat("n1", "12", fsm.Manual, fsm.Down), "n2": seat("n2", "22", fsm.Shared, fsm.Down), "n5": seat("n5", "51", fsm.Generated, fsm.Active)}
@@ -22,6 +23,7 @@ func TestList(t *testing.T) {
 	used := func(serial, slot string) Token {
 		return Token{Serial: serial, Label: slot, Slot: slot, Connected: true, Task: map[bool]*Task{true: task}[slot == "ca"]}
 	}
+
 	told := time.Now().Add(-time.Hour)
 	reports := map[string]Report{
 		"n1": {Node: "n1", Time: told, HSMs: []HSM{{Module: "hsm", Model: "M", Up: true, Tokens: []Token{{Serial: "13", Connected: true}, used("11", "ca"), used("12", "tls"), {Serial: "10", Admin: true, Connected: true, Open: true}}},
@@ -34,6 +36,7 @@ func TestList(t *testing.T) {
 	if o.Slots != 7 || o.Connected != 5 || o.Open != 3 {
 		t.Errorf("%d of %d connected, %d open", o.Connected, o.Slots, o.Open)
 	}
+
 	got := map[string]string{}
 	do := func(n *Next) string {
 		if n == nil {
@@ -44,6 +47,7 @@ func TestList(t *testing.T) {
 		}
 		return n.Do
 	}
+
 	for _, h := range o.HSMs {
 		got[h.Node+"/"+h.Module] = do(h.Next)
 		for _, k := range h.Tokens {
@@ -53,16 +57,19 @@ func TestList(t *testing.T) {
 			t.Errorf("of a node that is offline: %+v", h)
 		}
 	}
+
 	want := map[string]string{
 		"n1/hsm": "", "n1/other": CheckModule, "n1/off": "", "n1/10": "", "n1/11": Certify, "n1/12": EnterCode, "n1/13": TakeToken,
 		"n2/hsm": "", "n2/21": Insert, "n2/22": Custodians,
 		"n3/hsm": StartNode, "n3/31": "", "n4/hsm": "", "n4/41": "", "n5/hsm": "", "n5/51": SelfTest,
 	}
+
 	for what, next := range want {
 		if n, there := got[what]; !there || n != next {
 			t.Errorf("%s needs %q, and not %q (%v)", what, n, next, there)
 		}
 	}
+
 	if len(got) != len(want) {
 		t.Errorf("listed: %v", got)
 	}

@@ -47,13 +47,16 @@ func (k *Keys) Details(ctx context.Context, slot, fingerprint string) (coverage.
 	if _, err := coverage.HeldIn(s, slot, fingerprint); err != nil {
 		return coverage.KeyDetails{}, err
 	}
+
 	d := coverage.KeyDetails{KeyCoverage: coverage.OneKey(s, s.Slots[slot], fingerprint, k.seen, k.h.Now()), Beside: []coverage.KeyCert{}}
-	d.Escrowed, d.EscrowCopy = coverage.InEscrowSince(s, fingerprint), coverage.EscrowCopyOf(s, fingerprint)
+	d.Escrowed = coverage.InEscrowSince(s, fingerprint)
+	d.EscrowCopy = coverage.EscrowCopyOf(s, fingerprint)
 	d.Protection = coverage.ProtectionOf(s, slot, fingerprint)
 	for _, node := range d.Holders {
 		h := s.Keys[slot][node].Keys[fingerprint]
 		d.Copies = append(d.Copies, coverage.KeyCopy{Node: node, Held: coverage.InWords(h)})
 	}
+
 	d.Unlike = coverage.Differences(d.Copies)
 	var key hsm.Key
 	var certs []hsm.Certificate
@@ -63,9 +66,11 @@ func (k *Keys) Details(ctx context.Context, slot, fingerprint string) (coverage.
 	} else if key, certs, err = k.onToken(ctx, slot, fingerprint); err != nil {
 		d.Problem = err.Error()
 	}
+
 	for _, c := range certs[:min(len(certs), coverage.MostCertificates)] {
 		d.Beside = append(d.Beside, coverage.Describe(c, key))
 	}
+
 	d.OwnLabel = key.Label
 	d.Spread(k.h.Name())
 	return d, nil
@@ -100,12 +105,15 @@ func (k *Keys) listNow(ctx context.Context, slot string) (*listing, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	k.mu.Lock()
 	last := k.scanOf(slot).listed.Load()
 	k.mu.Unlock()
+
 	if last == nil || last.serial != token.Serial {
 		last = &listing{}
 	}
+
 	o, err := token.Objects(ctx, last.Generation, false)
 	if err != nil || o.Unchanged {
 		return last, err
@@ -119,16 +127,19 @@ func (k *Keys) onToken(ctx context.Context, slot, print string) (hsm.Key, []hsm.
 	if err != nil {
 		return hsm.Key{}, nil, err
 	}
+
 	i := slices.IndexFunc(o.Keys, func(key hsm.Key) bool { return keyforms.Fingerprint(key) == print })
 	if i < 0 {
 		return hsm.Key{}, nil, acts.Refuse("the key is no longer on the token of %s", k.h.Name())
 	}
+
 	var certs []hsm.Certificate
 	for _, c := range o.Certificates {
 		if bytes.Equal(c.ID, o.Keys[i].ID) {
 			certs = append(certs, c)
 		}
 	}
+
 	for _, c := range o.shelf.Of(o.Keys[i]) {
 		if !bytes.Equal(c.ID, o.Keys[i].ID) { // an issuer
 			certs = append(certs, c)
@@ -169,17 +180,20 @@ func (k *Keys) AllReady(ctx context.Context, keys []coverage.Wanted, wait time.D
 	if err != nil {
 		return w, err
 	}
+
 	if k.waiters.Add(1) > coverage.MaxWaiters {
 		k.waiters.Add(-1)
 		return coverage.Readinesses{}, acts.Refuse("%d requests are already waiting for keys on %s, which is the maximum: try again in a moment",
 			coverage.MaxWaiters, k.h.Name())
 	}
 	defer k.waiters.Add(-1)
+
 	if k.h.State().Slots[w.Slot].Seats[k.h.Name()].State == fsm.Active { // the key may be a moment old
 		if err := k.lookAfter(ctx, w.Slot, func(t *hsm.Token) (hsm.Objects, error) { return t.Named(ctx, namesOf(keys)) }); err != nil {
 			k.h.Log.Warn("the keys of a slot cannot be listed", "slot", w.Slot, "error", err)
 		}
 	}
+
 	limit, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
 	var rest retry.Rest
@@ -187,6 +201,7 @@ func (k *Keys) AllReady(ctx context.Context, keys []coverage.Wanted, wait time.D
 		over := limit.Err() != nil
 		state, changed := k.h.Cluster.Watch()
 		began := time.Now()
+
 		r, err := coverage.AllReady(state, keys, k.seen, k.h.Now())
 		switch {
 		case err != nil || r.Ready:
@@ -194,6 +209,7 @@ func (k *Keys) AllReady(ctx context.Context, keys []coverage.Wanted, wait time.D
 		case over:
 			return r, ctx.Err()
 		}
+
 		pause := time.After(rest.After(time.Since(began), coverage.WaitShare))
 		select {
 		case <-changed:
@@ -218,6 +234,7 @@ func (k *Keys) rest(ctx context.Context, pause <-chan time.Time, before *cluster
 			return copies < key.Wanted
 		})
 	}
+
 	for lacked := lacking(before); ; {
 		state, changed := k.h.Cluster.Watch()
 		if lacked && !lacking(state) {

@@ -47,7 +47,8 @@ func checkUnprotected(s *cluster.State, actor fsm.Actor, slot, fp string) error 
 			others = true
 		}
 	}
-	if len(protected) == 0 || others && actor.Kind != fsm.ByClient {
+
+	if len(protected) == 0 || (others && actor.Kind != fsm.ByClient) {
 		return nil
 	}
 	return acts.Refusing(&fsm.Error{Code: fsm.Conflict, Message: fmt.Sprintf("nothing is destroyed, because the key has CKA_DESTROYABLE=false on %s: "+
@@ -72,15 +73,19 @@ func DestroyCertain(token *hsm.Token, ctx context.Context, keys []hsm.Key) ([]hs
 			changed[i].Err = &hsm.Error{Code: hsm.InDoubt, Object: "key " + k.Name(), Detail: k.Doubt.String()}
 			continue
 		}
-		sure, at = append(sure, k), append(at, i)
+		sure = append(sure, k)
+		at = append(at, i)
 	}
+
 	if len(sure) == 0 {
 		return changed, nil
 	}
+
 	done, err := token.DestroyKeys(ctx, sure)
 	if err != nil {
 		return nil, err
 	}
+
 	for i, c := range done {
 		changed[at[i]] = c
 	}
@@ -118,6 +123,7 @@ func MayBe(known map[string]fsm.Held, fp string, was fsm.Held, until time.Time, 
 			return fmt.Sprintf("the key %s may be it: %s", k.Name(), k.Doubt)
 		}
 	}
+
 	if objects.Incomplete {
 		return "its HSM does not list all objects of the token, so the key may be among the others"
 	}

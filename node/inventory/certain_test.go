@@ -17,6 +17,7 @@ func TestLingers(t *testing.T) {
 	ordered := time.Date(2026, 1, 2, 0, 0, 0, 0, time.UTC)
 	key := hsm.Key{Class: hsm.PrivateKey, Type: "EC", Curve: "P-256", ID: []byte{1}, Label: "ca", Public: []byte{1}}
 	inDoubt := hsm.Key{Class: hsm.PrivateKey, Type: "EC", Curve: "P-256", ID: []byte{2}, Label: "other", Doubt: hsm.Doubt{Code: hsm.DoubtAsks}}
+
 	nameless := key
 	nameless.Public = nil
 	for name, c := range map[string]struct {

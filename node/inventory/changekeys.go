@@ -21,14 +21,17 @@ func (k *Keys) Change(ctx context.Context, label string, act acts.Act, prints []
 	if err != nil {
 		return nil, err
 	}
+
 	objects, err := token.Objects(ctx, 0, true)
 	if err != nil {
 		return nil, err
 	}
+
 	wanted := map[string]bool{}
 	for _, fp := range prints {
 		wanted[fp] = true
 	}
+
 	listedAs := keyforms.Fingerprint
 	if act.Actor.Kind != fsm.ByNode { // users see an ML-DSA key under its names until all nodes are upgraded; orders never use those
 		former := keyforms.Formerly(objects)
@@ -40,22 +43,26 @@ func (k *Keys) Change(ctx context.Context, label string, act acts.Act, prints []
 			return fp
 		}
 	}
+
 	var keys []hsm.Key
 	for _, k := range objects.Keys {
 		if wanted[listedAs(k)] && !identity.IsOwn(k.ID) {
 			keys = append(keys, k)
 		}
 	}
+
 	results := map[string]hsm.Changed{}
 	if len(keys) == 0 {
 		return results, nil
 	}
+
 	var unchanged error // of some keys; it is in the act's record and in the results
 	act.Scope = fsm.NewScope(nil, prints...)
 	begin := act.Begin("")
 	if act.Actor.Kind != fsm.ByNode {
 		begin.Keys = fsm.ListOf(acts.KeysOf(k.h.State().Keys[label][k.h.Name()], prints)...)
 	}
+
 	err = k.h.Acts.DoAs(ctx, act.Actor, begin, func() error {
 		for batch := range slices.Chunk(keys, hsm.MaxBatch) {
 			changed, err := f(token, ctx, batch)
@@ -69,6 +76,7 @@ func (k *Keys) Change(ctx context.Context, label string, act acts.Act, prints []
 				}
 			}
 		}
+
 		unchanged = unchangedOf(results)
 		return unchanged
 	})

@@ -56,12 +56,14 @@ func (d *scanHistory) removed(slot string, missing []string, shown func(fp strin
 			delete(d.unseen, k)
 		}
 	}
+
 	for _, fp := range missing {
 		k := heldKey{slot, fp}
 		since, known := d.unseen[k]
 		switch {
 		case !known:
-			d.unseen[k], again = now, now.Add(goneAfter)
+			d.unseen[k] = now
+			again = now.Add(goneAfter)
 		case now.Sub(since) < goneAfter:
 			again = since.Add(goneAfter)
 		default:
@@ -69,6 +71,7 @@ func (d *scanHistory) removed(slot string, missing []string, shown func(fp strin
 			delete(d.unseen, k)
 		}
 	}
+
 	return gone, again
 }
 
@@ -82,6 +85,7 @@ func (d *scanHistory) early(slot string, held, known map[string]fsm.Held, now ti
 			delete(d.bare, k)
 		}
 	}
+
 	for fp, h := range held {
 		if _, reported := known[fp]; reported || h.Obstacle != coverage.ObstaclePublic {
 			continue
@@ -89,13 +93,15 @@ func (d *scanHistory) early(slot string, held, known map[string]fsm.Held, now ti
 		k := heldKey{slot, fp}
 		since, seen := d.bare[k]
 		if !seen {
-			since, d.bare[k] = now, now
+			since = now
+			d.bare[k] = now
 		}
 		if ripe := since.Add(bareFor); now.Before(ripe) {
 			early[fp] = true
 			again = retry.Soonest(again, ripe)
 		}
 	}
+
 	return early, again
 }
 
@@ -104,15 +110,21 @@ func (d *scanHistory) early(slot string, held, known map[string]fsm.Held, now ti
 func (d *scanHistory) successors(slot string, held, known map[string]fsm.Held) map[string]bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	ids, labels, found := map[string]bool{}, map[string]bool{}, map[string]bool{}
+	ids := map[string]bool{}
+	labels := map[string]bool{}
+	found := map[string]bool{}
+
 	for k := range d.unseen {
 		if old, listed := known[k.fingerprint]; k.slot == slot && listed {
-			ids[old.ID], labels[old.Label] = old.ID != "", old.Label != ""
+			ids[old.ID] = old.ID != ""
+			labels[old.Label] = old.Label != ""
 		}
 	}
+
 	if len(ids) == 0 {
 		return nil
 	}
+
 	for fp, h := range held {
 		if _, listed := known[fp]; !listed && (ids[h.ID] || labels[h.Label]) {
 			found[fp] = true

@@ -28,7 +28,8 @@ func (k *Keys) loadChanges(label string, s *slotScan) (err error) {
 		return nil
 	}
 	if s.changes, err = store.Get[map[string]change](k.h.Store, store.Changes, label); errors.Is(err, store.ErrAbsent) {
-		s.changes, err = map[string]change{}, nil
+		s.changes = map[string]change{}
+		err = nil
 	}
 	return err
 }
@@ -52,11 +53,15 @@ func (k *Keys) forgetChanges(label string, s *slotScan) error {
 	if err := k.follower.prune(state, k.h.Name()); err != nil || len(s.changes) == 0 {
 		return err
 	}
-	reports, known, left := entries.In(state, state.Slots[label], k.h.Now()), state.Keys[label][k.h.Name()].Keys, maps.Clone(s.changes)
+
+	reports := entries.In(state, state.Slots[label], k.h.Now())
+	known := state.Keys[label][k.h.Name()].Keys
+	left := maps.Clone(s.changes)
 	maps.DeleteFunc(left, func(fp string, c change) bool {
 		h, there := s.held[fp]
 		return !there || known[fp].CertsSince.After(c.Basis) || k.versioned(state, reports, label, s, h).Entry == known[fp].Entry
 	})
+
 	if len(left) == len(s.changes) {
 		return nil
 	}
@@ -65,8 +70,10 @@ func (k *Keys) forgetChanges(label string, s *slotScan) error {
 
 // versioned returns a key that was seen on the token, with the versions of its parts. The caller holds s.scanMu.
 func (k *Keys) versioned(state *cluster.State, reports *entries.Slot, label string, s *slotScan, h fsm.Held) fsm.Held {
-	me, fp := k.h.Name(), h.Fingerprint
+	me := k.h.Name()
+	fp := h.Fingerprint
 	known, listed := state.Keys[label][me].Keys[fp]
+
 	c, changing := s.changes[fp]
 	changing = changing && !known.CertsSince.After(c.Basis)
 	switch {
@@ -76,8 +83,11 @@ func (k *Keys) versioned(state *cluster.State, reports *entries.Slot, label stri
 		h.Entry = known.Entry
 		return h
 	}
+
 	var e reconcile.Entry
-	switch goal, seen := reports.Goal(me, fp), h.Entry.Decode(); {
+	goal := reports.Goal(me, fp)
+	seen := h.Entry.Decode()
+	switch {
 	case changing:
 		e = goal.Observe(c.Reached(seen, s.stores), seen)
 	case !listed:
@@ -87,6 +97,7 @@ func (k *Keys) versioned(state *cluster.State, reports *entries.Slot, label stri
 	default:
 		e = goal.Observe(lastReport(state, label, me, known).Entry.Decode(), seen)
 	}
+
 	h.Entry = e.Encode()
 	return h
 }
@@ -171,15 +182,19 @@ func (e *Edit) Entry(fp string) (reconcile.Entry, bool) {
 
 // Write journals the target entries, calls write, and reports the result. write returns the keys that it has changed without error.
 func (e *Edit) Write(ctx context.Context, to map[string]reconcile.Entry, write func() (done []string, err error)) error {
-	k, s := e.keys, e.scan
-	known, changes := k.h.State().Keys[e.label][k.h.Name()].Keys, maps.Clone(s.changes)
+	k := e.keys
+	s := e.scan
+	known := k.h.State().Keys[e.label][k.h.Name()].Keys
+	changes := maps.Clone(s.changes)
 	for fp, intended := range to {
 		from, _ := e.Entry(fp)
 		changes[fp] = change{reconcile.Change{From: from, To: intended}, known[fp].CertsSince}
 	}
+
 	if err := k.storeChanges(e.label, s, changes); err != nil {
 		return err
 	}
+
 	s.settled = false
 	k.h.Fault("follow: journaled")
 	done, stopped := write()
@@ -188,6 +203,7 @@ func (e *Edit) Write(ctx context.Context, to map[string]reconcile.Entry, write f
 	if _, e.Objects, err = k.reread(ctx, e.label, s, e.prints); err != nil {
 		return errors.Join(stopped, err)
 	}
+
 	for _, fp := range done {
 		if h, there := s.held[fp]; there {
 			c := s.changes[fp]
@@ -196,7 +212,9 @@ func (e *Edit) Write(ctx context.Context, to map[string]reconcile.Entry, write f
 			s.changes[fp] = c
 		}
 	}
-	if e.report(ctx); len(s.changes) > 0 {
+
+	e.report(ctx)
+	if len(s.changes) > 0 {
 		err = k.storeChanges(e.label, s, s.changes)
 	}
 	return errors.Join(stopped, err)

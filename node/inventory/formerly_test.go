@@ -25,11 +25,16 @@ func TestUpgradeIdentifiesMLDSA(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		k.Type, k.Public, k.Twin, k.Doubt = typ, public, 0, hsm.Doubt{}
+		k.Type = typ
+		k.Public = public
+		k.Twin = 0
+		k.Doubt = hsm.Doubt{}
 		after.Keys = append(after.Keys, k)
 	}
+
 	after.Keys = after.Keys[:2]
-	known, former := keyforms.Held(before, 3), formerFingerprints(keyforms.Formerly(after))
+	known := keyforms.Held(before, 3)
+	former := formerFingerprints(keyforms.Formerly(after))
 
 	held := keyforms.Held(after, 3)
 	former.keep(held, known, 3)
@@ -49,6 +54,7 @@ func TestUpgradeIdentifiesMLDSA(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	apply(nodetest.Console, &fsm.PutSeat{Slot: "ca", Seat: cluster.Seat{Module: "hsm", Serial: "1", Mode: fsm.Generated, State: fsm.Active, Receiver: "x"}})
 	apply(h.Self(), &fsm.ReportKeys{Slot: "ca", Put: slices.Collect(maps.Values(known)), Complete: true})
 	held = keyforms.Held(after, fsm.Protocol)

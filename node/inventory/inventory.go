@@ -136,6 +136,7 @@ func (k *Keys) lookAfter(ctx context.Context, label string, compare func(*hsm.To
 	k.mu.Lock()
 	s := k.scanOf(label)
 	k.mu.Unlock()
+
 	depth := hsm.LookRecent
 	switch token, err := k.slots.Token(label); {
 	case compare == nil:
@@ -146,6 +147,7 @@ func (k *Keys) lookAfter(ctx context.Context, label string, compare func(*hsm.To
 			return err
 		}
 	}
+
 	o, err := k.scanSlot(ctx, label, s, depth, 0)
 	if err == nil && o.withheld {
 		time.Sleep(goneAfter)
@@ -177,12 +179,20 @@ func (k *Keys) tokenOf(label string, s *slotScan) (*hsm.Token, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	s.module.Store(token.Module())
-	protocol, slot := k.h.State().Protocol(), k.h.State().Slots[label]
+	protocol := k.h.State().Protocol()
+	slot := k.h.State().Slots[label]
 	under := slot.HasWrappingKey(k.h.Name()) && !coverage.ForBackups(slot.Seats[k.h.Name()])
 	if s.serial != token.Serial || s.protocol != protocol || s.under != under { // reports depend on these
-		s.serial, s.protocol, s.under, s.generation, s.held, s.agreed = token.Serial, protocol, under, 0, nil, false
+		s.serial = token.Serial
+		s.protocol = protocol
+		s.under = under
+		s.generation = 0
+		s.held = nil
+		s.agreed = false
 	}
+
 	return token, nil
 }
 
@@ -195,23 +205,30 @@ func (k *Keys) scanLocked(ctx context.Context, label string, s *slotScan, depth 
 	if s.kept != nil && !maps.EqualFunc(s.kept, k.h.State().CurrentCertificates(label), sameRecord) {
 		s.generation = 0
 	}
+
 	removals := k.unsettledRemovals(label, s)
 	if len(removals) > 0 {
-		depth, limit = hsm.LookAll, 0
+		depth = hsm.LookAll
+		limit = 0
 	}
+
 	objects, err := token.LookWithin(ctx, s.generation, depth, limit)
 	if err != nil {
 		return outcome{}, err
 	}
+
 	o := outcome{cost: scanCost(objects.Effort), changed: !objects.Unchanged, more: objects.More, large: objects.Large}
 	s.large.Store(o.large)
 	if o.changed {
 		k.remember(label, s, objects)
 	}
-	if o.changed || depth == hsm.LookNames || depth == hsm.LookAll || depth == hsm.LookRecent || depth == hsm.LookFound && !s.settled {
+
+	if o.changed || depth == hsm.LookNames || depth == hsm.LookAll || depth == hsm.LookRecent || (depth == hsm.LookFound && !s.settled) {
 		o.again, err = k.publish(ctx, label, s, token)
-		s.settled, o.withheld = err == nil && o.again.IsZero(), s.withheld
+		s.settled = err == nil && o.again.IsZero()
+		o.withheld = s.withheld
 	}
+
 	o.again = retry.Soonest(o.again, objects.Due)
 	if err == nil {
 		err = k.reportSurvivors(ctx, label, s, removals)
@@ -226,40 +243,55 @@ func sameRecord(a, b fsm.CertificateRecord) bool {
 // remember stores a new listing in the scan.
 func (k *Keys) remember(label string, s *slotScan, objects hsm.Objects) {
 	raw := !objects.Unkept.Certificates
-	if s.kept = nil; !raw {
+	s.kept = nil
+	if !raw {
 		state := k.h.State()
-		s.kept, objects = state.CurrentCertificates(label), keyforms.WithKept(objects, state, label)
+		s.kept = state.CurrentCertificates(label)
+		objects = keyforms.WithKept(objects, state, label)
 	}
-	s.generation, s.certificates = objects.Generation, objects.Certificates
+
+	s.generation = objects.Generation
+	s.certificates = objects.Certificates
 	if k.Saw != nil {
 		k.Saw(label, objects)
 	}
+
 	transport, err := tokens.TransportKeysIn(objects)
 	if len(objects.Keys) > 0 && objects.Keys[0].Ref.Epoch != s.epoch {
 		s.epoch = objects.Keys[0].Ref.Epoch
 		k.history.released(label)
 	}
+
 	s.lost = err == nil && len(transport) == 0 && !objects.Incomplete && (s.receives || s.lost)
 	s.receives = len(transport) > 0
 	s.wipe.transports = transport
 	before := s.held
-	s.held, s.newer, s.loose = s.memo.Held(objects, s.protocol), keyforms.Newer(objects, s.protocol), objects.Loose-objects.Unread // unread ones may be whole
+
+	// unread ones may be whole
+	s.held = s.memo.Held(objects, s.protocol)
+	s.newer = keyforms.Newer(objects, s.protocol)
+	s.loose = objects.Loose - objects.Unread
 	s.gaps.note(objects, before, s.held)
-	if s.listed.Store(nil); raw {
+	s.listed.Store(nil)
+	if raw {
 		s.listed.Store(&listing{s.serial, objects, s.memo.Shelf()})
 	}
+
 	s.formerly = keyforms.Formerly(objects)
 	s.formerly.keep(s.held, k.h.State().Keys[label][k.h.Name()].Keys, s.protocol)
 	s.ofDevice = deviceKeysIn(objects)
 	s.ofDevice.keep(s.held, k.h.State().Keys[label][k.h.Name()].Keys, s.protocol)
+
 	s.unproved = map[string]bool{}
 	for _, key := range objects.Keys {
 		if s.under && !key.SignsProof() {
 			s.unproved[keyforms.Fingerprint(key)] = true
 		}
 	}
+
 	s.undecided = s.memo.Shelf().Undecided()
-	s.data, s.noData = keyforms.HeldData(objects), objects.Unkept.Data
+	s.data = keyforms.HeldData(objects)
+	s.noData = objects.Unkept.Data
 	s.keyless.found = s.memo.Keyless(objects)
 }
 
@@ -268,6 +300,7 @@ func (k *Keys) publish(ctx context.Context, label string, s *slotScan, token *hs
 	if err := k.proveAbsence(ctx, label, s, token); err != nil {
 		return time.Time{}, err
 	}
+
 	again, err := k.report(ctx, label, s, token)
 	if err == nil {
 		err = k.reportData(ctx, label, s)
@@ -279,10 +312,13 @@ func (k *Keys) publish(ctx context.Context, label string, s *slotScan, token *hs
 		s.lost = false
 		k.slots.LostReceiver(label)
 	}
+
 	ripe, err := k.reportKeyless(ctx, label, s)
-	if again = retry.Soonest(again, ripe); err != nil {
+	again = retry.Soonest(again, ripe)
+	if err != nil {
 		return again, err
 	}
+
 	marked, err := k.marks.renewMark(ctx, label, token)
 	k.h.Overdue.Tried(acts.DueMark, label, err)
 	return retry.Soonest(again, marked), nil
@@ -290,14 +326,17 @@ func (k *Keys) publish(ctx context.Context, label string, s *slotScan, token *hs
 
 // report sends the cluster the differences from its record of this node, and returns the latest time for the next scan.
 func (k *Keys) report(ctx context.Context, label string, s *slotScan, token *hsm.Token) (again time.Time, err error) {
-	state, now := k.h.State(), time.Now()
+	state := k.h.State()
+	now := time.Now()
 	if _, ok := state.Slots[label].Seats[k.h.Name()]; !ok {
 		return now.Add(scanRetry), nil // the seat is not known yet
 	}
 	if err := k.loadChanges(label, s); err != nil {
 		return again, err
 	}
-	known, reported := state.Keys[label][k.h.Name()].Keys, entries.In(state, state.Slots[label], k.h.Now())
+
+	known := state.Keys[label][k.h.Name()].Keys
+	reported := entries.In(state, state.Slots[label], k.h.Now())
 	early, later := k.history.early(label, s.held, known, now)
 	found := func(yield func(fsm.Held) bool) {
 		for fp, h := range s.held {
@@ -310,6 +349,7 @@ func (k *Keys) report(ctx context.Context, label string, s *slotScan, token *hsm
 			if s.newer[fp] && h.Obstacle == "" {
 				h.Obstacle = coverage.ObstacleUpgrade
 			}
+
 			h = k.withPurpose(state, label, k.versioned(state, reported, label, s, k.history.held(label, h, now)), s.undecided[fp])
 			if state.Protocol() < coverage.ProtocolObstacles {
 				h.Obstacle = coverage.ObstacleBefore(h.Obstacle)
@@ -319,12 +359,14 @@ func (k *Keys) report(ctx context.Context, label string, s *slotScan, token *hsm
 			}
 		}
 	}
+
 	var remove []string
 	for fp := range known {
 		if _, ok := s.held[fp]; !ok && s.gaps.proves(fp) {
 			remove = append(remove, fp)
 		}
 	}
+
 	remove, again = k.history.removed(label, remove, func(fp string) bool { _, ok := s.held[fp]; return ok }, now)
 	successors := k.history.successors(label, s.held, known)
 	maps.Copy(early, successors)
@@ -333,8 +375,9 @@ func (k *Keys) report(ctx context.Context, label string, s *slotScan, token *hsm
 	if s.agreed {
 		compare = state.ReportAgain
 	}
+
 	reports, unlisted := compare(label, k.h.Name(), found, remove, s.loose)
-	s.agreed = s.agreed || len(reports)+len(early) == 0 && len(s.held) == len(known)
+	s.agreed = s.agreed || (len(reports)+len(early) == 0 && len(s.held) == len(known))
 	reports, due := s.gaps.report(state, label, k.h.Name(), reports, now)
 	again = retry.Soonest(again, due)
 	s.formerly.markIdentified(reports, state.Protocol())
@@ -343,6 +386,7 @@ func (k *Keys) report(ctx context.Context, label string, s *slotScan, token *hsm
 	if err := k.marks.markDeleted(ctx, state, label, token, reports, func(h fsm.Held) bool { return k.following(label, s, h) }); err != nil {
 		return again, err
 	}
+
 	for _, r := range reports {
 		if _, err := k.h.Cluster.Apply(ctx, r, k.h.Self()); err != nil {
 			return again, err
@@ -351,6 +395,7 @@ func (k *Keys) report(ctx context.Context, label string, s *slotScan, token *hsm
 			again = now
 		}
 	}
+
 	k.markIntended(label)
 	k.mu.Lock()
 	s.unlisted = unlisted
@@ -392,7 +437,8 @@ func (k *Keys) Unlisted() map[string]int {
 
 // reportData reports changes to this node's data objects, if the slot copies them.
 func (k *Keys) reportData(ctx context.Context, label string, s *slotScan) error {
-	state, me := k.h.State(), k.h.Name()
+	state := k.h.State()
+	me := k.h.Name()
 	slot := state.Slots[label]
 	if _, seated := slot.Seats[me]; !seated || !slot.Sync.Data || !slot.Takes(me) {
 		return nil

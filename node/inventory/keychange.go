@@ -40,13 +40,16 @@ func (k *Keys) Rename(ctx context.Context, actor fsm.Actor, slot, fingerprint st
 	if err != nil {
 		return err
 	}
+
 	s := k.h.State()
 	h, err := k.localKey(s, slot, fingerprint)
 	if err != nil {
 		return err
 	}
+
 	label := n.Label
-	n.Label, n.ID = cmp.Or(n.Label, h.Label), cmp.Or(n.ID, h.ID)
+	n.Label = cmp.Or(n.Label, h.Label)
+	n.ID = cmp.Or(n.ID, h.ID)
 	if n.Label == h.Label && n.ID == h.ID {
 		return acts.Refuse("the key has these names already")
 	}
@@ -56,14 +59,17 @@ func (k *Keys) Rename(ctx context.Context, actor fsm.Actor, slot, fingerprint st
 	if err := k.lookAfter(ctx, slot, func(t *hsm.Token) (hsm.Objects, error) { return t.Named(ctx, hsm.NamesOf(id, label)) }); err != nil {
 		return err
 	}
+
 	if err := checkNamesFree(k.h.State().Keys[slot], h, n); err != nil {
 		return err
 	}
+
 	rename := acts.Act{Actor: actor, Permission: fsm.MayManageKeys, Name: "key.rename", Object: "slot/" + slot,
 		Renamed:  fsm.KeyNames{Label: n.Label, ID: n.ID},
 		Reserves: keyforms.NameClaims(label, id),
 		Last:     !h.Identified(), // it is listed by its names
 		Detail:   fmt.Sprintf("key %q, ID %s (fingerprint %s) on node/%s becomes %q, ID %s", h.Label, h.ID, acts.Short(fingerprint), k.h.Name(), n.Label, n.ID)}
+
 	return k.changeOne(ctx, slot, rename, fingerprint, func(token *hsm.Token, ctx context.Context, keys []hsm.Key) ([]hsm.Changed, error) {
 		if len(keys) > 1 {
 			return nil, acts.Refuse("the token of %s has the key %d times: first remove the extra copies with your own tools", k.h.Name(), len(keys))
@@ -74,6 +80,7 @@ func (k *Keys) Rename(ctx context.Context, actor fsm.Actor, slot, fingerprint st
 		if id == nil { // take unchanged names from the token: the cluster may list them truncated
 			id = keys[0].ID
 		}
+
 		ctx = context.WithoutCancel(ctx) // or the key could have names that no other node knows
 		err := token.Rename(ctx, keys[0], id, cmp.Or(label, keys[0].Label, keys[0].Alias))
 		if err == nil {
@@ -103,7 +110,9 @@ func (k *Keys) removeHere(ctx context.Context, actor fsm.Actor, slot, fingerprin
 	if name != cmp.Or(h.Label, h.ID) {
 		return acts.Refuse("nothing was removed: the name of the key is %q on %s, not %q", cmp.Or(h.Label, h.ID), k.h.Name(), name)
 	}
-	same, offline := coverage.SameTokens(s.Slots[slot]), coverage.Offline(s.Slots[slot], k.h.Name(), k.seen)
+
+	same := coverage.SameTokens(s.Slots[slot])
+	offline := coverage.Offline(s.Slots[slot], k.h.Name(), k.seen)
 	others := same.Without(k.h.Name(), s.Copies(slot, offline...).Others(k.h.Name(), h))
 	if len(others) == 0 && !last {
 		var u acts.Unconfirmed
@@ -111,14 +120,18 @@ func (k *Keys) removeHere(ctx context.Context, actor fsm.Actor, slot, fingerprin
 			onlyHere(s.Keys[slot], same, k.h.Name(), fingerprint, offline), catalog.FallbackOf(s, slot, fingerprint).Words()))
 		return u.Refusal()
 	}
+
 	remove := acts.Act{Actor: actor, Permission: fsm.MayManageKeys, Name: "key.remove-here", Object: "slot/" + slot, Offline: offline,
 		Detail: fmt.Sprintf("key %q, ID %s (fingerprint %s) from node/%s", h.Label, h.ID, acts.Short(fingerprint), k.h.Name())}
 	for _, other := range same.Others(k.h.Name()) {
 		remove.Detail += " and node/" + other
 	}
+
 	if len(others) == 0 {
-		remove.Detail, remove.Last = remove.Detail+", the last copy", true
+		remove.Detail += ", the last copy"
+		remove.Last = true
 	}
+
 	done, err := k.removing(slot)
 	if err != nil {
 		return err
@@ -136,6 +149,7 @@ func onlyHere(held map[string]fsm.Inventory, same coverage.Tokens, node, fingerp
 	if len(alike) == 0 {
 		return same.OnlyOn(node)
 	}
+
 	for i, other := range alike {
 		switch {
 		case !same.Shares(held, node, held[node].Keys[fingerprint], other):
@@ -148,6 +162,7 @@ func onlyHere(held map[string]fsm.Inventory, same coverage.Tokens, node, fingerp
 			alike[i] = "the token of " + other + " cannot be used"
 		}
 	}
+
 	return coverage.ListOf(alike) + ". This one counts as the last copy"
 }
 
@@ -169,10 +184,12 @@ func (k *Keys) changeOne(ctx context.Context, slot string, act acts.Act, fingerp
 	if err != nil {
 		return err
 	}
+
 	c, found := results[fingerprint]
 	if !found {
 		return acts.Refuse("the key is no longer on the token of %s", k.h.Name())
 	}
+
 	k.reportChange(ctx, slot)
 	if c.Left != nil {
 		return fmt.Errorf("the key was removed, but its public key or certificates are still there: %w", c.Left)

@@ -31,7 +31,8 @@ type keyless struct {
 
 // reportKeyless reports changes to certificates without a key, and returns when to scan again.
 func (k *Keys) reportKeyless(ctx context.Context, label string, s *slotScan) (again time.Time, err error) {
-	state, me := k.h.State(), k.h.Name()
+	state := k.h.State()
+	me := k.h.Name()
 	slot := state.Slots[label]
 	if _, seated := slot.Seats[me]; !seated || !slot.Takes(me) || s.protocol < protocolKeyless {
 		return again, nil
@@ -48,14 +49,16 @@ func (k *Keys) reportKeyless(ctx context.Context, label string, s *slotScan) (ag
 // held describes the certificates that can be reported now, and returns when the next one can. Whether one was left behind is
 // decided once, because the cluster forgets old keys.
 func (l *keyless) held(s *cluster.State, slot, me string, now time.Time) (held map[string]fsm.Datum, again time.Time) {
-	held, first := make(map[string]fsm.Datum, len(l.found)), l.since
+	held = make(map[string]fsm.Datum, len(l.found))
+	first := l.since
 	l.since = map[string]time.Time{}
 	var past *keyHistory
 	for digest, c := range l.found {
 		known, listed := s.Keys[slot][me].Keyless.Held[digest]
 		left := known.Obstacle == leftBehind
 		if !listed {
-			if l.since[digest] = first[digest]; first[digest].IsZero() {
+			l.since[digest] = first[digest]
+			if first[digest].IsZero() {
 				l.since[digest] = now
 			}
 			if ripe := l.since[digest].Add(keylessFor); now.Before(ripe) && !listedElsewhere(s.Keys[slot], digest) {
@@ -70,12 +73,15 @@ func (l *keyless) held(s *cluster.State, slot, me string, now time.Time) (held m
 			}
 			left = past.covers(digest, c)
 		}
+
 		d := keyforms.HeldCertificate(c)
 		if left {
-			d.Digest, d.Obstacle = "", leftBehind
+			d.Digest = ""
+			d.Obstacle = leftBehind
 		}
 		held[digest] = d
 	}
+
 	return held, again
 }
 
@@ -104,11 +110,13 @@ func historyOf(s *cluster.State, slot, me string) *keyHistory {
 			to[digest] = true
 		}
 	}
+
 	removed := func(h fsm.Held) {
 		p.keys[h.Fingerprint] = true
 		add(p.former, h.Certs)
 		add(p.former, h.CertsGone)
 	}
+
 	for node, inv := range s.Keys[slot] {
 		for fp, h := range inv.Keys {
 			p.keys[fp] = true
@@ -121,6 +129,7 @@ func historyOf(s *cluster.State, slot, me string) *keyHistory {
 			removed(g.Key)
 		}
 	}
+
 	for _, d := range s.Destroyed {
 		if d.Slot == slot {
 			removed(d.Key)

@@ -28,6 +28,7 @@ func (k *Keys) Watch(ctx context.Context) {
 	known := map[string]reportSettings{}
 	task := k.h.Work.Begin("inventory")
 	defer task.End()
+
 	for nudged := false; ; {
 		task.Resume()
 		state := k.h.State()
@@ -46,6 +47,7 @@ func (k *Keys) Watch(ctx context.Context) {
 				retry.Wake(s.wake)
 			}
 		}
+
 		task.Pause(func() bool { return len(k.wake) > 0 })
 		select {
 		case <-k.wake:
@@ -78,26 +80,31 @@ func (k *Keys) scanLoop(ctx context.Context, label string, s *slotScan) {
 	logged := ""
 	task := k.h.Work.Begin("scan of slot/" + label)
 	defer task.End()
+
 	for depth := hsm.LookNames; ctx.Err() == nil && slices.Contains(k.slots.Active(), label); depth = k.await(ctx, s, &p) {
 		task.Resume()
 		o, err := k.scanSlot(ctx, label, s, depth, scanTimeLimit)
 		task.Pause(func() bool { return len(s.wake)+len(s.written) > 0 })
 		if err == nil {
 			logged = ""
-			p.watched, o.overtaken = k.watched(label), len(s.written) > 0
+			p.watched = k.watched(label)
+			o.overtaken = len(s.written) > 0
 			p.record(time.Now(), depth, o, k.exchangeCosts(s, p.round))
 			continue
 		}
+
 		p.fail(time.Now())
 		if err.Error() != logged && ctx.Err() == nil { // log it once
 			k.h.Log.Warn("the keys of a slot cannot be listed", "slot", label, "error", err)
 		}
 		logged = err.Error()
 	}
+
 	k.h.Overdue.Tried(acts.DueKeys, label, nil) // a closed slot is reported separately
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	s.followed, s.unlisted = false, 0
+	s.followed = false
+	s.unlisted = 0
 }
 
 // watched reports whether the module of a slot reports what other programs write.
@@ -122,7 +129,8 @@ func (k *Keys) exchangeCosts(s *slotScan, cost time.Duration) (others []time.Dur
 // await waits for the next scan of a slot, and returns its depth.
 func (k *Keys) await(ctx context.Context, s *slotScan, p *pace) hsm.Depth {
 	at, depth := p.next(time.Now(), len(k.slots.Active()))
-	due, rested := time.After(time.Until(at)), time.After(time.Until(p.rested))
+	due := time.After(time.Until(at))
+	rested := time.After(time.Until(p.rested))
 	var written chan struct{} // nil until rested
 	for {
 		select {

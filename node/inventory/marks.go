@@ -96,7 +96,9 @@ func (m *marks) of(slot string) (*markedSlot, error) {
 }
 
 func (k *markedSlot) set(m mark) {
-	k.mark, k.covered, k.seen = m, make(map[string]bool, len(m.Keys)), nil
+	k.mark = m
+	k.covered = make(map[string]bool, len(m.Keys))
+	k.seen = nil
 	for _, c := range m.Keys {
 		k.covered[c] = true
 	}
@@ -125,10 +127,12 @@ func (k *Keys) removing(slot string) (done func(), err error) {
 	if err := m.h.Store.Drop(store.Marks, slot); err != nil {
 		return nil, err
 	}
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	delete(m.known, slot)
 	m.removals[slot]++
+
 	return func() {
 		m.mu.Lock()
 		m.removals[slot]--
@@ -160,7 +164,8 @@ func ownKey(o hsm.Objects) (hsm.Key, bool) {
 // follows reports whether deletions on this node's token are followed by others. Of nodes that see the same token, the first
 // marks it.
 func (m *marks) follows(s *cluster.State, label string) bool {
-	slot, me := s.Slots[label], m.h.Name()
+	slot := s.Slots[label]
+	me := m.h.Name()
 	same := coverage.SameTokens(slot)[me]
 	return slot.Sync.Deletions > 0 && slot.Takes(me) && (len(same) == 0 || same[0] == me)
 }
@@ -172,6 +177,7 @@ func (m *marks) renewMark(ctx context.Context, label string, token *hsm.Token) (
 	if m.removing(label) {
 		return again, nil
 	}
+
 	k, err := m.of(label)
 	if err != nil {
 		return again, err
@@ -179,17 +185,21 @@ func (m *marks) renewMark(ctx context.Context, label string, token *hsm.Token) (
 	if !m.follows(s, label) { // changes in the meantime are not tracked
 		return again, m.forgetAll(k)
 	}
+
 	known := s.Keys[label][m.h.Name()].Keys
 	if k.saw(known) && k.Serial == token.Serial {
 		return again, nil
 	}
-	covered, there := k.Serial == token.Serial, make(map[string]bool, len(k.Keys))
+
+	covered := k.Serial == token.Serial
+	there := make(map[string]bool, len(k.Keys))
 	for _, h := range known {
 		for _, c := range markDigests(h) {
 			there[c] = true
 			covered = covered && k.covered[c]
 		}
 	}
+
 	if err := m.forget(k, there); err != nil {
 		return again, err
 	}
@@ -200,10 +210,12 @@ func (m *marks) renewMark(ctx context.Context, label string, token *hsm.Token) (
 	if importing, err := journal.Importing(m.h.Store, label); err != nil || importing { // the end of the import triggers a scan
 		return again, err
 	}
+
 	began := time.Now()
 	if began.Before(k.next) {
 		return k.next, nil
 	}
+
 	written, err := m.write(ctx, label, token, k, known)
 	k.next = time.Now().Add(max(markPause, k.rest.After(time.Since(began), 20)))
 	if err != nil {
@@ -249,10 +261,12 @@ func (m *marks) write(ctx context.Context, label string, token *hsm.Token, k *ma
 	if err != nil {
 		return false, err
 	}
+
 	own, found := ownKey(before)
 	if !found {
 		return false, nil
 	}
+
 	next := mark{Slot: label, Serial: token.Serial, Next: string(own.ID) + " " + hex.EncodeToString(random(8))}
 	if k.on(token, own) { // the new mark also covers the keys of the old one
 		next.Text = own.Label
@@ -264,13 +278,16 @@ func (m *marks) write(ctx context.Context, label string, token *hsm.Token, k *ma
 			}
 		}
 	}
+
 	if err := m.h.Store.Put(store.Marks, label, next); err != nil {
 		return false, err
 	}
+
 	k.set(next)
 	if err := token.Rename(ctx, own, own.ID, next.Next); err != nil {
 		return false, fmt.Errorf("deletions on the token cannot be followed, because the HSM does not keep a new label on Keyferry's own key there: %w", err)
 	}
+
 	after, err := token.Objects(ctx, 0, true)
 	if err != nil {
 		return false, err
@@ -278,6 +295,7 @@ func (m *marks) write(ctx context.Context, label string, token *hsm.Token, k *ma
 	if own, found = ownKey(after); !found || own.Label != next.Next {
 		return false, errors.New("deletions on the token cannot be followed, because the HSM does not keep a new label on Keyferry's own key there")
 	}
+
 	protocol := m.h.State().Protocol()
 	was := keyforms.Held(before, protocol)
 	for fp, h := range keyforms.Held(after, protocol) {
@@ -290,7 +308,9 @@ func (m *marks) write(ctx context.Context, label string, token *hsm.Token, k *ma
 			}
 		}
 	}
-	next.Text, next.Next = next.Next, ""
+
+	next.Text = next.Next
+	next.Next = ""
 	if err := m.h.Store.Put(store.Marks, label, next); err != nil {
 		return false, err
 	}
@@ -311,10 +331,12 @@ func (m *marks) deleted(ctx context.Context, s *cluster.State, label string, tok
 	if len(prints) == 0 || !m.follows(s, label) || m.removing(label) {
 		return nil, nil
 	}
+
 	k, err := m.of(label)
-	if err != nil || k.Text == "" && k.Next == "" {
+	if err != nil || (k.Text == "" && k.Next == "") {
 		return nil, err
 	}
+
 	objects, err := token.Objects(ctx, 0, true)
 	if err != nil {
 		return nil, err
@@ -327,7 +349,9 @@ func (m *marks) deleted(ctx context.Context, s *cluster.State, label string, tok
 		m.h.Log.Warn("keys are gone from a token that is not as it was, so no other node follows", "slot", label, "keys", len(prints))
 		return nil, nil
 	}
-	held, known := keyforms.Held(objects, s.Protocol()), s.Keys[label][m.h.Name()].Keys
+
+	held := keyforms.Held(objects, s.Protocol())
+	known := s.Keys[label][m.h.Name()].Keys
 	var list []string
 	for _, fp := range prints {
 		now, there := held[fp]
@@ -340,6 +364,7 @@ func (m *marks) deleted(ctx context.Context, s *cluster.State, label string, tok
 			list = append(list, fp)
 		}
 	}
+
 	return list, nil
 }
 
@@ -361,14 +386,17 @@ func (m *marks) markDeleted(ctx context.Context, s *cluster.State, label string,
 			}
 		}
 	}
+
 	deleted, err := m.deleted(ctx, s, label, token, prints, ours)
 	if err != nil || len(deleted) == 0 {
 		return err
 	}
+
 	surely := make(map[string]bool, len(deleted))
 	for _, fp := range deleted {
 		surely[fp] = true
 	}
+
 	for _, r := range reports {
 		for _, fp := range r.Remove {
 			if surely[fp] {
@@ -381,5 +409,6 @@ func (m *marks) markDeleted(ctx context.Context, s *cluster.State, label string,
 			}
 		}
 	}
+
 	return nil
 }

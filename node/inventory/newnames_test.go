@@ -21,6 +21,7 @@ func TestNewNames(t *testing.T) {
 			t.Errorf("%+v: %v", c.n, err)
 		}
 	}
+
 	for _, n := range []NewNames{{Label: "Schlüssel 1"}, {ID: "00ff"}, {Label: "a", ID: "01"}} {
 		if _, err := n.check(); err != nil {
 			t.Errorf("%+v: %v", n, err)

@@ -13,7 +13,8 @@ import (
 // TestVanishedKeyIsNotWithheld: a key whose handle became invalid during an export is tried again; one that the HSM refuses is not.
 func TestVanishedKeyIsNotWithheld(t *testing.T) {
 	for why, withheld := range map[error]bool{fmt.Errorf("wrapping: %w", hsm.NoKey): false, errors.New("CKR_KEY_NOT_WRAPPABLE"): true} {
-		d, now := newScanHistory(), time.Now()
+		d := newScanHistory()
+		now := time.Now()
 		d.obstruct("ca", "ab", why, now)
 		if h := d.held("ca", fsm.Held{Fingerprint: "ab"}, now); (h.Obstacle != "") != withheld {
 			t.Errorf("after %v, the obstacle is %q", why, h.Obstacle)

@@ -77,20 +77,22 @@ type pace struct {
 
 // record notes a scan that has just ended. others are the costs of a round in the other open slots.
 func (p *pace) record(now time.Time, depth hsm.Depth, o outcome, others []time.Duration) {
-	inRound := depth != hsm.LookFound && depth != hsm.LookRecent || p.last.more
+	inRound := (depth != hsm.LookFound && depth != hsm.LookRecent) || p.last.more
 	if depth == hsm.LookMore && !o.changed { // no search: it decides no doubt, and must not delay the next new key
 		o.again = p.last.again
 	} else {
 		p.endSearch(now, o)
 	}
+
 	p.last = o
 	if depth == hsm.LookNames || depth == hsm.LookAll { // a round begins, perhaps before the last one has ended
 		p.spent = 0
 	}
-	if o.changed && !o.large || depth == hsm.LookAll { // a write may not be finished yet
+	if (o.changed && !o.large) || depth == hsm.LookAll { // a write may not be finished yet
 		p.changed = now
 		p.due = retry.Soonest(p.due, now.Add(bounded(period(p.round, busyShare))))
 	}
+
 	switch {
 	case inRound && o.more:
 		p.spent += o.cost
@@ -102,8 +104,10 @@ func (p *pace) record(now time.Time, depth hsm.Depth, o outcome, others []time.D
 }
 
 func (p *pace) endSearch(now time.Time, o outcome) {
-	p.searched, p.rested = now, now
-	if p.overtaken++; !o.overtaken {
+	p.searched = now
+	p.rested = now
+	p.overtaken++
+	if !o.overtaken {
 		p.overtaken = 0
 	}
 	if p.overtaken >= writeBurst {
@@ -126,8 +130,10 @@ func (p *pace) endRound(now time.Time, cost time.Duration, others []time.Duratio
 
 // fail notes a failed scan.
 func (p *pace) fail(now time.Time) {
-	p.last, p.searched = outcome{}, now
-	p.due, p.rested = now.Add(scanRetry), now.Add(scanRetry)
+	p.last = outcome{}
+	p.searched = now
+	p.due = now.Add(scanRetry)
+	p.rested = now.Add(scanRetry)
 }
 
 // next returns when the next scan is due if nothing is written, and its depth. slots is the number of open ones.
@@ -161,7 +167,8 @@ func bounded(pause time.Duration) time.Duration { return min(max(minScanPause, p
 func pauseFor(cost time.Duration, all []time.Duration) time.Duration {
 	left := idleShare
 	for i, c := range slices.Sorted(slices.Values(all)) {
-		part, need := left/float64(len(all)-i), float64(c)/float64(minScanPause)
+		part := left / float64(len(all)-i)
+		need := float64(c) / float64(minScanPause)
 		if need > part {
 			return bounded(period(cost, part))
 		}

@@ -17,6 +17,7 @@ func TestPauseFor(t *testing.T) {
 		}
 		return all
 	}
+
 	for name, c := range map[string]struct {
 		all  []time.Duration
 		want []time.Duration // for the first and the last
@@ -49,7 +50,8 @@ func TestPauseFor(t *testing.T) {
 
 // TestLookCost: a module that computes elsewhere is spared too.
 func TestLookCost(t *testing.T) {
-	busy, far := hsm.Effort{Time: 5 * time.Millisecond, CPU: 4 * time.Millisecond}, hsm.Effort{Time: 400 * time.Millisecond, CPU: time.Millisecond}
+	busy := hsm.Effort{Time: 5 * time.Millisecond, CPU: 4 * time.Millisecond}
+	far := hsm.Effort{Time: 400 * time.Millisecond, CPU: time.Millisecond}
 	if got := scanCost(busy); got != 4*time.Millisecond+scanOverhead {
 		t.Errorf("SoftHSM: %v", got)
 	}
@@ -65,31 +67,41 @@ func TestPaceWhileIdle(t *testing.T) {
 		p := pace{watched: watched}
 		var spent, longest time.Duration
 		start := time.Unix(1e9, 0)
-		now, depth, left, rounds := start, hsm.LookNames, 0, 0
+		now := start
+		depth := hsm.LookNames
+
+		left := 0
+		rounds := 0
 		for now.Sub(start) < 10*time.Hour {
 			o := outcome{cost: search}
 			if depth == hsm.LookNames {
-				left, rounds = looksInRound, rounds+1
+				left = looksInRound
+				rounds++
 			}
+
 			if left > 0 {
 				left--
-				o.cost, o.more = scanTimeLimit, left > 0
+				o.cost = scanTimeLimit
+				o.more = left > 0
 			}
-			now, spent = now.Add(o.cost), spent+o.cost
+
+			now = now.Add(o.cost)
+			spent += o.cost
 			p.record(now, depth, o, nil)
 			var at time.Time
 			at, depth = p.next(now, 1)
 			pause := max(0, at.Sub(now))
-			if o.more && (pause > 0 || watched && depth != hsm.LookMore) {
+			if o.more && (pause > 0 || (watched && depth != hsm.LookMore)) {
 				t.Fatalf("watched %v: a round continues after %v with depth %d", watched, pause, depth)
 			}
 			now, longest = now.Add(pause), max(longest, now.Add(pause).Sub(p.searched))
 		}
+
 		most := idleShare
 		if !watched {
 			most += searchShare
 		}
-		if share := spent.Seconds() / now.Sub(start).Seconds(); share > most || rounds < 400/watchedFactor || !watched && longest > maxSearchPause {
+		if share := spent.Seconds() / now.Sub(start).Seconds(); share > most || rounds < 400/watchedFactor || (!watched && longest > maxSearchPause) {
 			t.Errorf("watched %v: %.2f %% of a core, %d rounds, pauses up to %v", watched, 100*share, rounds, longest)
 		}
 	}
@@ -98,17 +110,20 @@ func TestPaceWhileIdle(t *testing.T) {
 // A few writes are each followed by a look at once. Only writes that continue have to wait, and never longer than maxSearchPause.
 func TestPaceWhileWritten(t *testing.T) {
 	var p pace
-	now, o := time.Unix(1e9, 0), outcome{cost: 500 * time.Millisecond, changed: true, more: true, overtaken: true}
+	now := time.Unix(1e9, 0)
+	o := outcome{cost: 500 * time.Millisecond, changed: true, more: true, overtaken: true}
 	for i := range 50 {
 		now = now.Add(o.cost)
 		p.record(now, hsm.LookAll, o, nil)
 		rest := max(0, p.rested.Sub(now))
-		if i < 2 && rest > 0 || i > 2 && rest < o.cost || rest > maxSearchPause {
+		if (i < 2 && rest > 0) || (i > 2 && rest < o.cost) || rest > maxSearchPause {
 			t.Fatalf("a pause of %v after look %d", rest, i)
 		}
 		now = now.Add(rest)
 	}
-	if p.record(now, hsm.LookMore, outcome{cost: scanTimeLimit}, nil); p.due.Sub(now) > 15*time.Second {
+
+	p.record(now, hsm.LookMore, outcome{cost: scanTimeLimit}, nil)
+	if p.due.Sub(now) > 15*time.Second {
 		t.Errorf("after the writes, the next round is in %v", p.due.Sub(now))
 	}
 }

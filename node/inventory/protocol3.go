@@ -54,7 +54,8 @@ func (f *Follower) Begin(slot string, to map[string]fsm.Held) error {
 			return err
 		}
 		f.mu.Lock()
-		f.like[heldKey{slot, fp}], f.busy[heldKey{slot, fp}] = l, true
+		f.like[heldKey{slot, fp}] = l
+		f.busy[heldKey{slot, fp}] = true
 		delete(f.void, heldKey{slot, fp})
 		f.mu.Unlock()
 	}
@@ -69,15 +70,20 @@ func (f *Follower) End(slot string, was, is map[string]fsm.Held, failed map[stri
 		f.mu.Lock()
 		l := f.like[k]
 		f.mu.Unlock()
-		if l.Is = is[fp].Stored; failed[fp] {
-			l.Like, l.Since = was[fp].Stored, was[fp].StoredSince
+
+		l.Is = is[fp].Stored
+		if failed[fp] {
+			l.Like = was[fp].Stored
+			l.Since = was[fp].StoredSince
 		}
+
 		errs = append(errs, f.store.Put(store.Followed, l.id(), l))
 		f.mu.Lock()
 		f.like[k] = l
 		delete(f.busy, k)
 		f.mu.Unlock()
 	}
+
 	return errors.Join(errs...)
 }
 
@@ -95,6 +101,7 @@ func (f *Follower) Told(slot string, h fsm.Held) fsm.Held {
 	k := heldKey{slot, h.Fingerprint}
 	f.mu.Lock()
 	defer f.mu.Unlock()
+
 	l, follows := f.like[k]
 	switch {
 	case !follows || h.Stored == "":
@@ -107,7 +114,9 @@ func (f *Follower) Told(slot string, h fsm.Held) fsm.Held {
 		f.void[k] = true
 		return h
 	}
-	h.Stored, h.StoredSince = cmp.Or(l.Like, h.Stored), l.Since
+
+	h.Stored = cmp.Or(l.Like, h.Stored)
+	h.StoredSince = l.Since
 	return h
 }
 
@@ -118,14 +127,16 @@ func (f *Follower) prune(s *cluster.State, node string) error {
 	defer f.mu.Unlock()
 	for k, l := range f.like {
 		h, listed := s.Keys[k.slot][node].Keys[k.fingerprint]
-		if !f.busy[k] && (!listed || !h.Entry.IsZero() || h.Stored == l.Is && h.Stored == cmp.Or(l.Like, l.Is)) {
+		if !f.busy[k] && (!listed || !h.Entry.IsZero() || (h.Stored == l.Is && h.Stored == cmp.Or(l.Like, l.Is))) {
 			delete(f.like, k)
 			f.void[k] = true
 		}
 	}
+
 	if len(f.void) == 0 {
 		return nil
 	}
+
 	err := f.store.Update(store.Followed, func(b *bbolt.Bucket) (err error) {
 		for k := range f.void {
 			err = errors.Join(err, b.Delete([]byte(followed{Slot: k.slot, Key: k.fingerprint}.id())))
@@ -149,6 +160,7 @@ func (f *Follower) earlier(held map[string]fsm.Inventory, slot string, known, h 
 		Listed:   known.Certs.List(),
 		Removed:  known.CertsGone.List(),
 	}
+
 	for _, inv := range held {
 		if other, has := inv.Keys[h.Fingerprint]; has {
 			was.Latest = was.Latest && (other.Stored == known.Stored || !other.StoredSince.After(known.StoredSince))

@@ -16,6 +16,7 @@ func TestFollower(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer s.Close()
+
 	since := time.Date(2026, 1, 2, 0, 0, 0, 0, time.UTC)
 	key := func(stored string) fsm.Held { return fsm.Held{Fingerprint: "fp", Stored: stored} }
 	like := map[string]fsm.Held{"fp": {Stored: "theirs", StoredSince: since}}
@@ -23,24 +24,29 @@ func TestFollower(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	told := func(when, stored, want string, at time.Time) {
 		t.Helper()
 		if h := f.Told("demo", key(stored)); h.Stored != want || !h.StoredSince.Equal(at) {
 			t.Errorf("%s: %q since %v, want %q since %v", when, h.Stored, h.StoredSince, want, at)
 		}
 	}
+
 	told("before", "mine", "mine", time.Time{})
 	if err := f.Begin("demo", like); err != nil {
 		t.Fatal(err)
 	}
+
 	told("half changed", "between", "theirs", since)
 	if err := f.End("demo", map[string]fsm.Held{"fp": key("mine")}, map[string]fsm.Held{"fp": key("kept")}, nil); err != nil {
 		t.Fatal(err)
 	}
+
 	told("as the token keeps it", "kept", "theirs", since)
 	if f, err = newFollower(s); err != nil {
 		t.Fatal(err)
 	}
+
 	told("after a restart", "kept", "theirs", since)
 	told("changed by another program", "other", "other", time.Time{})
 	told("changed back", "kept", "kept", time.Time{})

@@ -48,6 +48,7 @@ func (k *Keys) withPurpose(s *cluster.State, label string, h fsm.Held, undecided
 	if h.Class != fsm.PrivateKey {
 		return h
 	}
+
 	certified := h.Certificates > 0 && (!undecided || h.Use != "")
 	if !certified {
 		h.Use = keyforms.Stricter("", k.intendedFor(s, label, h.Fingerprint))
@@ -58,6 +59,7 @@ func (k *Keys) withPurpose(s *cluster.State, label string, h fsm.Held, undecided
 	if s.Protocol() >= fsm.ProtocolPurposes {
 		return h
 	}
+
 	// A key can come back with a certificate from before it was a CA key. Then only another certificate changes its purpose.
 	switch known, listed := s.Keys[label][k.h.Name()].Keys[h.Fingerprint]; {
 	case listed && (!certified || known.Certs == h.Certs):

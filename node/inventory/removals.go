@@ -14,7 +14,7 @@ func (k *Keys) unsettledRemovals(label string, s *slotScan) map[string]string {
 	maps.DeleteFunc(acts, func(fp, id string) bool {
 		_, running := state.Acts[id]
 		_, there := s.held[fp]
-		return running || !there && s.held != nil
+		return running || (!there && s.held != nil)
 	})
 	return acts
 }

@@ -25,10 +25,14 @@ func (k *Keys) confirm(ctx context.Context, actor fsm.Actor, cmd *fsm.ConfirmLos
 	if len(names) == 0 || len(names) > fsm.MaxConfirmedKeys {
 		return nil, acts.Refuse("nothing was confirmed: name 1 to %d vanished keys", fsm.MaxConfirmedKeys)
 	}
-	all, what := k.h.State().VanishedKeys(), "key"
+
+	all := k.h.State().VanishedKeys()
+	what := "key"
 	if cmd.Certificates {
-		all, what = k.h.State().VanishedCertificates(), "certificate of a key"
+		all = k.h.State().VanishedCertificates()
+		what = "certificate of a key"
 	}
+
 	all = slices.DeleteFunc(all, func(v cluster.Vanished) bool { return v.Slot != cmd.Slot })
 	var chosen []cluster.Vanished
 	for _, name := range names {
@@ -40,9 +44,11 @@ func (k *Keys) confirm(ctx context.Context, actor fsm.Actor, cmd *fsm.ConfirmLos
 		case slices.ContainsFunc(all[i+1:], named):
 			return nil, acts.Refuse("nothing was confirmed: several vanished keys are called %q, so name them by their fingerprints", acts.Clip(name, 64))
 		case !slices.Contains(cmd.Keys, all[i].Key.Fingerprint):
-			cmd.Keys, chosen = append(cmd.Keys, all[i].Key.Fingerprint), append(chosen, all[i])
+			cmd.Keys = append(cmd.Keys, all[i].Key.Fingerprint)
+			chosen = append(chosen, all[i])
 		}
 	}
+
 	slices.Sort(cmd.Keys) // so that an approval holds for any order
 	return chosen, k.h.Apply(ctx, cmd, actor)
 }

@@ -36,17 +36,21 @@ func (i *Issuing) receiver(ctx context.Context, slot string) (tokens.TransportKe
 	if err != nil {
 		return tokens.TransportKey{}, err
 	}
-	scheme, opens := hsm.Scheme, strings.Fields(i.h.State().Slots[slot].Seats[i.h.Name()].Opens)
+
+	scheme := hsm.Scheme
+	opens := strings.Fields(i.h.State().Slots[slot].Seats[i.h.Name()].Opens)
 	if !slices.Contains(opens, scheme) && slices.Contains(opens, hsm.SchemeRSA) {
 		scheme = hsm.SchemeRSA
 		if _, err := tokens.EnsureRSA(ctx, token, i.h.Name()); err != nil {
 			return tokens.TransportKey{}, err
 		}
 	}
+
 	keys, err := tokens.TransportKeys(ctx, token)
 	if err != nil {
 		return tokens.TransportKey{}, err
 	}
+
 	at := slices.IndexFunc(keys, func(k tokens.TransportKey) bool { return k.Scheme == scheme })
 	if at < 0 {
 		return tokens.TransportKey{}, acts.Refuse("the HSM of slot %q cannot receive private keys from files", slot)
@@ -69,13 +73,16 @@ func (b BroughtKey) key() (hsm.Key, error) {
 	if b.Label == "" {
 		return hsm.Key{}, invalid("enter a label: programs find the key by it")
 	}
+
 	if err := CheckLabel(b.Label); err != nil {
 		return hsm.Key{}, err
 	}
+
 	id, err := newID(b.ID)
 	if err != nil {
 		return hsm.Key{}, err
 	}
+
 	key := hsm.Key{Class: hsm.PrivateKey, Type: public.Type, Bits: public.Bits, Curve: public.Curve, ID: id, Label: b.Label, Public: b.Public,
 		Usage: hsm.UseSign, Sensitive: true, Extractable: true,
 		PublicObject: true, PublicUsage: hsm.UseVerify, PublicStored: hsm.Stored{ID: id, Label: b.Label}}
@@ -99,6 +106,7 @@ func (b BroughtKey) unwrap(ctx context.Context, token *hsm.Token, transport toke
 		return err
 	}
 	defer opened.Close()
+
 	challenge := make([]byte, 32)
 	rand.Read(challenge)
 	arrived, err := opened.Unwrap(ctx, challenge, []hsm.Incoming{{Key: key, Blob: b.Blob}})
@@ -120,18 +128,22 @@ func (i *Issuing) Bring(ctx context.Context, actor fsm.Actor, slot string, b Bro
 	if err != nil {
 		return Created{}, err
 	}
+
 	what, err := i.resolvePurpose(slot, b.Kind, func(kind string) string { return kind })
 	if err != nil {
 		return Created{}, err
 	}
+
 	transport, err := i.receiver(ctx, slot)
 	if err != nil {
 		return Created{}, err
 	}
+
 	token, err := i.slots.Token(slot)
 	if err != nil {
 		return Created{}, err
 	}
+
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	if b.ID == "" {
@@ -140,17 +152,20 @@ func (i *Issuing) Bring(ctx context.Context, actor fsm.Actor, slot string, b Bro
 		}
 		key.PublicStored.ID = key.ID
 	}
+
 	made := i.created(slot, key)
 	made.Label = b.Label
 	o, err := token.Objects(ctx, 0, false)
 	if err != nil {
 		return Created{}, err
 	}
+
 	for _, k := range o.Keys {
 		if bytes.Equal(k.Public, b.Public) {
 			return Created{}, acts.Refuse("this key is already in slot %q, with the label %q", slot, hsm.Shown(k.Label))
 		}
 	}
+
 	act := acts.Act{Actor: actor, Name: "key.import", Kinds: []string{what}, Scope: fsm.NewScope(nil, made.Fingerprint),
 		Detail: fmt.Sprintf("%s key %s (fingerprint %s), from a file, on node/%s", made.Type, b.names(key.ID), acts.Short(made.Fingerprint), i.h.Name())}
 	if b.Escrow {
@@ -159,6 +174,7 @@ func (i *Issuing) Bring(ctx context.Context, actor fsm.Actor, slot string, b Bro
 			return Created{}, err
 		}
 	}
+
 	err = i.add(ctx, token, slot, "a key from a file was stored", act, hsm.KeySpec{ID: key.ID, Label: key.Label}, func(ctx context.Context) error {
 		i.slots.Intend(made.Fingerprint, what)
 		known := b.Escrow && i.knownBefore(ctx, slot, token, o, key)
@@ -171,6 +187,7 @@ func (i *Issuing) Bring(ctx context.Context, actor fsm.Actor, slot string, b Bro
 		}
 		return err
 	})
+
 	return made, err
 }
 

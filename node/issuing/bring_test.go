@@ -28,10 +28,12 @@ func TestBring(t *testing.T) {
 	if _, err := tokens.EnsureTransport(t.Context(), token, "node1"); err != nil {
 		t.Fatal(err)
 	}
+
 	transport, err := i.Receiver(t.Context(), "CA")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	carried := func(label string, key, said crypto.Signer) BroughtKey {
 		t.Helper()
 		private, err := x509.MarshalPKCS8PrivateKey(key)
@@ -47,14 +49,17 @@ func TestBring(t *testing.T) {
 		}
 		return b
 	}
+
 	ec, err := ecdsa.GenerateKey(elliptic.P384(), rand.Reader)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	other, err := rsa.GenerateKey(rand.Reader, 2048)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for label, key := range map[string]crypto.Signer{"ec": ec, "rsa": other} {
 		made, err := i.Bring(t.Context(), nodetest.Console, "CA", carried(label, key, key))
 		if err != nil {
@@ -67,13 +72,16 @@ func TestBring(t *testing.T) {
 			t.Errorf("%s: %v", label, err)
 		}
 	}
+
 	if _, err := i.Bring(t.Context(), nodetest.Console, "CA", carried("ec", ec, ec)); err == nil || !strings.Contains(err.Error(), `already in slot "CA", with the label "ec"`) {
 		t.Errorf("the same key again: %v", err)
 	}
+
 	third, err := ecdsa.GenerateKey(elliptic.P384(), rand.Reader)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	fourth, err := ecdsa.GenerateKey(elliptic.P384(), rand.Reader)
 	if err != nil {
 		t.Fatal(err)
@@ -81,6 +89,7 @@ func TestBring(t *testing.T) {
 	if _, err := i.Bring(t.Context(), nodetest.Console, "CA", carried("lie", third, fourth)); err == nil {
 		t.Error("a key that is not the one announced was imported")
 	}
+
 	changed := carried("changed", third, third)
 	changed.Blob[3] ^= 1
 	if _, err := i.Bring(t.Context(), nodetest.Console, "CA", changed); err == nil || !strings.Contains(err.Error(), "did not accept this EC P-384 key") {

@@ -34,9 +34,11 @@ func briefOf(der []byte) *Brief {
 
 // BriefOf converts the summary of a certificate for the key with a fingerprint.
 func BriefOf(fingerprint string, c fsm.CertificateSummary) *Brief {
-	before, name := renewOther, ""
+	before := renewOther
+	name := ""
 	if c.CA {
-		before, name = renewCA, c.CAName
+		before = renewCA
+		name = c.CAName
 	}
 	return &Brief{SHA256: c.SHA256, Key: fingerprint, Subject: c.Subject, Name: c.Name, Serial: c.Serial, Issuer: c.Issuer,
 		Due: c.Until.Add(-min(before, c.Until.Sub(c.From)/3)), Ends: c.Until, CA: c.CA, CAName: name}

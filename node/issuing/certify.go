@@ -56,10 +56,12 @@ func (i *Issuing) Certify(ctx context.Context, actor fsm.Actor, slot, fingerprin
 	if err != nil {
 		return Plan{}, err
 	}
+
 	act, err := d.act(actor, o.Planned)
 	if err != nil {
 		return Plan{}, err
 	}
+
 	return d.plan(), i.change(ctx, slot, "a certificate was created", act, func(ctx context.Context) error {
 		chain, err := d.sign()
 		if err != nil {
@@ -93,7 +95,8 @@ func (i *Issuing) draftOrder(ctx context.Context, actor fsm.Actor, slot, fingerp
 	if o.SelfSigned && o.IssuerKey != "" {
 		return h, nil, fieldError{"signer", invalid("a certificate is either self-signed or signed by a CA key: choose one")}
 	}
-	d := &draft{signingKey: h, self: o.SelfSigned || o.IssuerKey == fingerprint || o.IssuerKey == "" && (len(h.chain) == 0 || h.chain[0].SelfSigned())}
+
+	d := &draft{signingKey: h, self: o.SelfSigned || o.IssuerKey == fingerprint || (o.IssuerKey == "" && (len(h.chain) == 0 || h.chain[0].SelfSigned()))}
 	pathLength := 0
 	if d.self {
 		pathLength = NoLimit
@@ -105,14 +108,17 @@ func (i *Issuing) draftOrder(ctx context.Context, actor fsm.Actor, slot, fingerp
 		return h, nil, fieldError{"use", invalid("the certificate of an OCSP responder has to be signed by the CA whose certificates it answers for: " +
 			"choose that CA key, or create a request")}
 	}
+
 	if d.old != nil && useOf(d.cert) == useOf(d.old) && h.purpose() == fsm.UseCA && h.kindWith(d.cert) != fsm.UseCA {
 		// A program has stored that certificate. Renewing it must not give the key to the clients for other purposes.
 		return h, nil, fieldError{"use", invalid("the key is a CA key, but its current certificate is not that of a CA: choose the purpose CA, " +
 			"or first change the purpose of the key (\"keyferry keys purpose\")")}
 	}
+
 	if err := i.checkReplaces(h, o.Replaces); err != nil {
 		return h, nil, err
 	}
+
 	if !d.self && o.IssuerKey == "" {
 		d.signingKey, err = i.earlierIssuer(ctx, actor, h)
 	} else if !d.self {
@@ -124,9 +130,10 @@ func (i *Issuing) draftOrder(ctx context.Context, actor fsm.Actor, slot, fingerp
 	if !d.self && d.cert.OldRoot() { // under another CA it needs the CA extensions
 		d.cert.Extensions = withProfile(d.cert.Extensions, ForCA, NoLimit)
 	}
-	if !d.cert.Extensions.Has(certs.SubjectKeyID) && (d.old == nil || d.cert.IsCA() && !d.old.IsCA()) {
+	if !d.cert.Extensions.Has(certs.SubjectKeyID) && (d.old == nil || (d.cert.IsCA() && !d.old.IsCA())) {
 		d.cert.Extensions = d.cert.Extensions.With(certs.NewKeyID(certs.KeyIDOf(d.cert.PublicKey)))
 	}
+
 	if err := d.chooseSerial(o.Serial, h.allCertificates()); err != nil {
 		return h, nil, err
 	}
@@ -136,6 +143,7 @@ func (i *Issuing) draftOrder(ctx context.Context, actor fsm.Actor, slot, fingerp
 	if d.old != nil {
 		d.explainRenewal()
 	}
+
 	d.record = acts.Act{Name: "certificate.issue", Detail: h.auditDetail(), Kinds: []string{h.kindWith(d.cert)}, Key: h.actKey()}
 	if !d.self {
 		d.record.Signer = d.signingKey.slot
@@ -192,10 +200,12 @@ func (i *Issuing) Request(ctx context.Context, actor fsm.Actor, slot, fingerprin
 	if err != nil {
 		return nil, err
 	}
+
 	c, old, err := h.contents(w, NoLimit)
 	if err != nil {
 		return nil, err
 	}
+
 	c.Extensions = c.Extensions.Without(certs.AuthorityKeyID) // which only the issuer can build
 	signer, err := keyforms.CertificateSigner(h.token, h.key)
 	if err != nil {
@@ -204,6 +214,7 @@ func (i *Issuing) Request(ctx context.Context, actor fsm.Actor, slot, fingerprin
 	if c.Algorithm, err = h.algorithm(c.PublicKey, nil); err != nil {
 		return nil, acts.Refuse("the key %s cannot sign a request: %v", h.key.Name(), err)
 	}
+
 	var request []byte
 	act := acts.Act{Actor: actor, Name: "certificate.request", Detail: detail(h.auditDetail(), partsOf(c)), Unabridged: true,
 		Kinds: []string{h.kindWith(c)}, Key: h.actKey()}

@@ -60,17 +60,22 @@ func TestCAWithItsCertificates(t *testing.T) {
 	t.Parallel()
 	openssl := hsmtest.Tool(t, "openssl")
 	i, _ := newIssuing(t)
-	root, ca := i.made(t, NewKey{Label: "root", Type: "ec-p384"}), i.made(t, NewKey{Label: "ca", Type: "rsa-3072"})
-	server, code, ocsp := i.made(t, NewKey{Label: "server"}), i.made(t, NewKey{Label: "code", Type: "rsa-3072"}), i.made(t, NewKey{Label: "ocsp", Kind: fsm.UseOCSP})
+	root := i.made(t, NewKey{Label: "root", Type: "ec-p384"})
+	ca := i.made(t, NewKey{Label: "ca", Type: "rsa-3072"})
+	server := i.made(t, NewKey{Label: "server"})
+	code := i.made(t, NewKey{Label: "code", Type: "rsa-3072"})
+	ocsp := i.made(t, NewKey{Label: "ocsp", Kind: fsm.UseOCSP})
 	if s := i.status(t, root); !s.Waits || s.Next.Name != "root" || s.Next.Use != ForCA {
 		t.Errorf("a new key: %+v", s)
 	}
+
 	issue := func(key string, o Order) {
 		t.Helper()
 		if err := i.Issue(t.Context(), nodetest.Console, "CA", key, o); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	issue(root, Order{Wanted: Wanted{Use: ForCA, Name: `=Größte "Wurzel", 1`, Organization: "Müller & Söhne", Country: "de"}})
 	by := func(key string, w Wanted) Order { return Order{Wanted: w, IssuerSlot: "CA", IssuerKey: key} }
 	issue(ca, by(root, Wanted{Use: ForCA, Name: "Intermediate CA"}))
@@ -91,6 +96,7 @@ func TestCAWithItsCertificates(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	for _, name := range files {
 		c := exec.CommandContext(t.Context(), openssl, "verify", "-x509_strict", "-check_ss_sig", "-CAfile", "root", "-untrusted", "ca", name)
 		c.Dir = dir
@@ -98,6 +104,7 @@ func TestCAWithItsCertificates(t *testing.T) {
 			t.Errorf("%s: %s", name, out)
 		}
 	}
+
 	if s := i.status(t, server); s.Next.Name != "xn--mnchen-3ya.example" || strings.Join(s.Next.Hosts, " ") != "xn--mnchen-3ya.example *.example.org 192.0.2.1 ::1" || s.Next.Use != ForTLS || s.Next.Days != 397 {
 		t.Errorf("the next certificate of the server: %+v", s.Next)
 	}
@@ -112,6 +119,7 @@ func TestCAWithItsCertificates(t *testing.T) {
 		if says != "" { // as other programs may send it
 			request = bytes.Replace(request, []byte("a.example"), []byte("a example"), 1)
 		}
+
 		chain, err := i.Sign(t.Context(), nodetest.Console, "CA", root, request, 100)
 		if says != "" {
 			if err == nil || !strings.Contains(err.Error(), says) {
@@ -119,9 +127,11 @@ func TestCAWithItsCertificates(t *testing.T) {
 			}
 			continue
 		}
+
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		got, err := identity.Certificates([]byte(chain))
 		if err != nil || len(got) != 2 || got[0].CheckSignatureFrom(got[1]) != nil {
 			t.Fatalf("%s: %v, %+v", use, err, got)
@@ -137,11 +147,13 @@ func TestCAWithItsCertificates(t *testing.T) {
 	if err := i.Issue(t.Context(), nodetest.Console, "CA", root, again); !errors.Is(err, fsm.Changed) {
 		t.Errorf("a second certificate: %v", err)
 	}
+
 	again.Replaces = before.Chain[0].SHA256
 	issue(root, again)
 	if s := i.status(t, root); len(s.Chain) != 1 || s.Chain[0].SHA256 == again.Replaces || s.Chain[0].Subject != before.Chain[0].Subject {
 		t.Errorf("renewed: %+v", s)
 	}
+
 	for name, c := range map[string]struct {
 		key  string
 		o    Order
@@ -173,7 +185,9 @@ func TestTwoPeople(t *testing.T) {
 			results <- i.Issue(t.Context(), nodetest.Console, "CA", key, Order{Wanted: Wanted{Use: ForCA, Name: name}})
 		}()
 	}
-	one, two := <-results, <-results
+
+	one := <-results
+	two := <-results
 	if (one == nil) == (two == nil) || !errors.Is(errors.Join(one, two), fsm.Changed) {
 		t.Errorf("%v; %v", one, two)
 	}

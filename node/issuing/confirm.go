@@ -63,7 +63,7 @@ func (h tokenKey) purpose() string {
 func (i *Issuing) changesPurpose(slot, fingerprint, kind string) bool {
 	state := i.h.State()
 	settled, _, err := i.records(slot, fingerprint, fsm.KeptPurpose)
-	return state.ChangesPurpose(slot, fingerprint, kind) || (len(settled) > 0 || err != nil) && state.KeyKind(slot, fingerprint) != kind
+	return state.ChangesPurpose(slot, fingerprint, kind) || ((len(settled) > 0 || err != nil) && state.KeyKind(slot, fingerprint) != kind)
 }
 
 // checkPurpose refuses a change of purpose whose approvals the cluster cannot ask for.
@@ -79,24 +79,29 @@ func (i *Issuing) checkPurpose(slot string, act acts.Act) error {
 
 // consequences returns what the user has to confirm before c replaces the key's certificate.
 func (i *Issuing) consequences(ctx context.Context, h tokenKey, c *certs.Certificate, earlier bool) (list []string, err error) {
-	fingerprint, now := keyforms.Fingerprint(h.key), i.h.Now()
+	fingerprint := keyforms.Fingerprint(h.key)
+	now := i.h.Now()
 	if h.purpose() != i.h.State().KeyKind(h.slot, fingerprint) { // the cluster decides about approvals, so it has to know the current certificate
 		if err := i.slots.Look(ctx, h.slot); err != nil {
 			return nil, err
 		}
 	}
+
 	if was, becomes := h.purpose(), h.purposeOf(c); was != becomes && (len(h.chain) > 0 || i.changesPurpose(h.slot, fingerprint, becomes)) {
 		list = append(list, fmt.Sprintf("the key is %s and becomes %s, which changes the clients that may use it", purposeNames[was], purposeNames[becomes]))
 	}
+
 	if len(h.chain) == 0 {
 		if node := i.certifiedOn(h.slot, fingerprint); node != "" && c.Expired(now) {
 			list = append(list, fmt.Sprintf("this certificate expired on %s, and the key has a certificate on %s", day(c.NotAfter), node))
 		}
 		return list, nil
 	}
+
 	if h.has(c) {
 		return list, nil
 	}
+
 	old := h.chain[0]
 	switch {
 	case c.Expired(now) && !old.Expired(now):
@@ -104,9 +109,11 @@ func (i *Issuing) consequences(ctx context.Context, h tokenKey, c *certs.Certifi
 	case !earlier && old.NotBefore.After(c.NotBefore) && c.Expired(now) == old.Expired(now):
 		list = append(list, fmt.Sprintf("the key already has a newer certificate, issued on %s", day(old.NotBefore)))
 	}
+
 	if err := uncheckedRoot(c); err != nil {
 		list = append(list, fmt.Sprintf("this certificate may not be self-signed as it claims: %v", err))
 	}
+
 	if old.IsCA() {
 		list = append(list, incompatibilities(old, c)...)
 		issued, err := i.issuedBy(h)
@@ -116,6 +123,7 @@ func (i *Issuing) consequences(ctx context.Context, h tokenKey, c *certs.Certifi
 		}
 		return list, err
 	}
+
 	return list, nil
 }
 
@@ -148,21 +156,24 @@ func (i *Issuing) issuedBy(h tokenKey) ([]*certs.Certificate, error) {
 // incompatibilities returns the reasons why certificates that were issued under old may not verify under c, apart from the serial number.
 func incompatibilities(old, c *certs.Certificate) (list []string) {
 	add := func(format string, args ...any) { list = append(list, fmt.Sprintf(format, args...)) }
-	if usage, limited := c.Extensions.KeyUsage(); !c.IsCA() || limited && usage&certs.CertSign == 0 {
+	if usage, limited := c.Extensions.KeyUsage(); !c.IsCA() || (limited && usage&certs.CertSign == 0) {
 		return []string{"the key may no longer sign certificates, so those that it has issued do not verify under the new certificate"}
 	}
+
 	switch {
 	case !old.Subject.Equal(c.Subject):
 		add("the subject changes from %s to %s, so certificates that the key has issued do not verify under the new certificate", old.Subject, c.Subject)
 	case !bytes.Equal(old.Subject, c.Subject):
 		add("the subject is spelled or encoded differently, so some programs do not find the issuer of certificates that the key has issued")
 	}
+
 	if was, is := old.Extensions.KeyID(), c.Extensions.KeyID(); len(was) > 0 && !bytes.Equal(was, is) {
 		add("the key identifier changes from %x to %s, so programs may reject certificates that the key has issued", was, cmp.Or(fmt.Sprintf("%x", is), "none"))
 	}
 	if was, is := old.Extensions.PathLength(), c.Extensions.PathLength(); is != certs.Unlimited && (was == certs.Unlimited || is < was) {
 		add("the path length is reduced to %d, so CAs below this one may no longer verify", is)
 	}
+
 	was, _ := old.Extensions.Get(certs.NameConstraints)
 	if is, has := c.Extensions.Get(certs.NameConstraints); has && !bytes.Equal(was.Value, is.Value) {
 		add("the name constraints change, so programs reject issued certificates with names outside of them")

@@ -40,7 +40,7 @@ type NewKey struct {
 
 // names returns label and ID for the audit log. With escrow, a default ID is left out: the act may need approval, and is then repeated.
 func (n NewKey) names(id []byte) string {
-	if n.Escrow && n.ID == "" || len(id) == 0 {
+	if (n.Escrow && n.ID == "") || len(id) == 0 {
 		return fmt.Sprintf("%q", n.Label)
 	}
 	return fmt.Sprintf("%q, ID %x", n.Label, id)
@@ -71,31 +71,38 @@ func (i *Issuing) CreateWith(ctx context.Context, actor fsm.Actor, slot string, 
 	if err != nil {
 		return made, err
 	}
+
 	spec, err := spec(ctx, token, slot, n, d)
 	if err != nil {
 		return made, err
 	}
+
 	if spec.Secret() {
-		n.Kind, n.Uncertified = fsm.UseOther, true
+		n.Kind = fsm.UseOther
+		n.Uncertified = true
 	} else if n.ID == "" && len(spec.ID) > 0 { // some devices choose it
 		if spec.ID, err = i.defaultID(ctx, token, slot, spec.Label); err != nil {
 			return made, err
 		}
 	}
+
 	what, err := i.resolvePurpose(slot, n.Kind, fsm.NewKeyUse)
 	if err != nil {
 		return made, err
 	}
+
 	names := n.names(spec.ID)
 	if d.NotExtractable {
 		names += ", not extractable"
 	}
+
 	act := acts.Act{Actor: actor, Name: "key.create", Kinds: []string{what}, Detail: fmt.Sprintf("%s key %s, on node/%s", spec.Kind(), names, i.h.Name())}
 	if n.Escrow {
 		if err := i.Escrow.Prepare(slot, &act); err != nil {
 			return made, err
 		}
 	}
+
 	then := func(ctx context.Context, token *hsm.Token, key hsm.Key) error {
 		i.slots.Intend(keyforms.Fingerprint(key), what)
 		if n.Kind != "" && !spec.Secret() {
@@ -109,6 +116,7 @@ func (i *Issuing) CreateWith(ctx context.Context, actor fsm.Actor, slot string, 
 		}
 		return nil
 	}
+
 	if token.Profile().Creation == hsm.InPIVSlot {
 		var key hsm.Key
 		key, err = i.createInPIVSlot(ctx, token, slot, act, spec, d, then)
@@ -150,13 +158,16 @@ func (i *Issuing) Generate(ctx context.Context, slot string, act acts.Act, spec 
 	if err := CheckLabel(spec.Label); err != nil {
 		return Created{}, err
 	}
+
 	token, err := i.slots.Token(slot)
 	if err != nil {
 		return Created{}, err
 	}
+
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	var key hsm.Key
+
 	act.Creates = func() string { return keyforms.Fingerprint(key) }
 	act.Claims = keyforms.NameClaims(spec.Label, nil) // also while some nodes do not know Reserves
 	err = i.add(ctx, token, slot, "a key was created", act, spec, func(ctx context.Context) error {
@@ -170,6 +181,7 @@ func (i *Issuing) Generate(ctx context.Context, slot string, act acts.Act, spec 
 		}
 		return nil
 	})
+
 	return i.created(slot, key), err
 }
 
@@ -247,15 +259,18 @@ func (i *Issuing) checkNamesFree(ctx context.Context, token *hsm.Token, slot str
 		}
 		return nil
 	}
+
 	objects, err := token.Named(ctx, hsm.NamesOf(spec.ID, spec.Label))
 	if err != nil {
 		return err
 	}
+
 	for _, k := range objects.Keys {
 		if err := taken(i.h.Name(), k.Label, hex.EncodeToString(k.ID)); err != nil {
 			return err
 		}
 	}
+
 	held := i.h.State().Keys[slot]
 	for _, node := range slices.Sorted(maps.Keys(held)) {
 		for _, k := range held[node].Keys {
@@ -312,6 +327,7 @@ func (i *Issuing) escrowImported(ctx context.Context, act acts.Act, slot string,
 	if err != nil {
 		return err
 	}
+
 	for _, k := range o.Keys {
 		if k.Class != hsm.PrivateKey || !bytes.Equal(k.Public, key.Public) || !bytes.Equal(k.ID, key.ID) {
 			continue
@@ -323,6 +339,7 @@ func (i *Issuing) escrowImported(ctx context.Context, act acts.Act, slot string,
 		}
 		return nil
 	}
+
 	return errors.New("the imported key is not on the token any more")
 }
 
@@ -350,6 +367,7 @@ func (i *Issuing) undo(ctx context.Context, actor fsm.Actor, slot string, token 
 	if err == nil && removed[0].Err != nil {
 		err = removed[0].Err
 	}
+
 	for node, held := range i.h.State().Keys[slot] {
 		if _, has := held.Keys[fp]; has && node != i.h.Name() {
 			_, ordered := i.h.Cluster.Apply(ctx, &fsm.DestroyKey{Slot: slot, Key: fp, Label: held.Keys[fp].Label,
@@ -361,6 +379,7 @@ func (i *Issuing) undo(ctx context.Context, actor fsm.Actor, slot string, token 
 	if err != nil {
 		return fmt.Errorf("the key %q is not complete, and could not be destroyed: %w. The reason was: %w", key.Label, err, why)
 	}
+
 	why = fmt.Errorf("there is no new key: %w", why)
 	if acts.IsRefusal(why) {
 		return acts.Refusing(why)

@@ -27,6 +27,7 @@ func (i *Issuing) defaultID(ctx context.Context, token *hsm.Token, slot, label s
 	if identity.IsOwn([]byte(label)) {
 		label = "_" + label
 	}
+
 	for id := []byte(label); ; {
 		if len(id) >= minDefaultID && len(id) <= maxDefaultID && !isUsed(i.h.State(), slot, id) {
 			if taken, err := token.HasID(ctx, id); err != nil {
@@ -56,11 +57,13 @@ func HadID(s *cluster.State, slot, id, except string) bool {
 			}
 		}
 	}
+
 	for _, d := range s.Destroyed {
 		if d.Slot == slot && has(&d.Key) {
 			return true
 		}
 	}
+
 	for _, v := range s.Vanished {
 		if v.Slot == slot && has(&v.Key) {
 			return true
@@ -79,16 +82,19 @@ func isUsed(s *cluster.State, slot string, id []byte) bool {
 			used = used || h.Label == name
 		}
 	}
+
 	for _, k := range s.Slots[slot].Former.Keys { // these records have only the label
 		used = used || k.Label == string(id)
 	}
+
 	if restored := s.Backup.After; restored != nil {
 		for _, k := range restored.Slots[slot].Keys {
 			used = used || k.Label == string(id)
 		}
 	}
+
 	for _, c := range s.SigningClients {
-		used = used || c.Slot == slot && slices.Contains(c.Keys, name)
+		used = used || (c.Slot == slot && slices.Contains(c.Keys, name))
 	}
 	return used
 }

@@ -96,7 +96,8 @@ func KeyLabel(s *cluster.State, slot, fingerprint string) (label string, listed 
 	var latest fsm.Held
 	for _, inventory := range s.Keys[slot] {
 		if h, has := inventory.Keys[fingerprint]; has && (!listed || h.Label > latest.Label) { // the same on all nodes
-			latest, listed = h, true
+			latest = h
+			listed = true
 		}
 	}
 	return cmp.Or(latest.Label, acts.Short(fingerprint)), listed
@@ -122,12 +123,15 @@ func CRLSummary(s *cluster.State, l fsm.CRL, now time.Time) CRLStatus {
 	label, listed := KeyLabel(s, l.Slot, l.Key)
 	v := CRLStatus{Slot: l.Slot, Label: label, Fingerprint: l.Key, Settings: l.Settings, Unconfirmed: l.Settings.On && s.Unconfirmed(l),
 		Unlisted: len(l.Unlisted()), Uncovered: Uncovered(s, l, now)}
-	v.KeyGone, v.CAInvalid = !listed, listed && !now.Before(s.CACertificate(l).Until)
+
+	v.CAInvalid = listed && !now.Before(s.CACertificate(l).Until)
+	v.KeyGone = !listed
 	if list := l.Current; len(list.DER) > 0 {
 		v.Current = &CurrentCRL{Number: list.Number, ThisUpdate: list.ThisUpdate, NextUpdate: list.NextUpdate, By: list.By, Imported: list.Imported,
 			Expired: !list.NextUpdate.IsZero() && now.After(list.NextUpdate), Due: CRLDue(list, now) || s.Renamed(l) || l.TooLong() || list.Scoped,
 			Entries: certs.CountCRLEntries(list.DER)}
 	}
+
 	if l.Settings.On && l.Settings.Public {
 		v.Path = CRLPath(l.Key)
 	}
@@ -150,37 +154,48 @@ func Uncovered(s *cluster.State, l fsm.CRL, now time.Time) (n int) {
 
 // certificatesOf merges the records of a key's certificates with its revocations.
 func certificatesOf(s *cluster.State, l fsm.CRL) []Issued {
-	list, at, name := []Issued{}, map[string]int{}, s.CAName(l)
+	list := []Issued{}
+	at := map[string]int{}
+	name := s.CAName(l)
 	entry := func(serial string) *Issued {
 		if _, known := at[serial]; !known {
-			at[serial], list = len(list), append(list, Issued{Serial: serial})
+			at[serial] = len(list)
+			list = append(list, Issued{Serial: serial})
 		}
 		return &list[at[serial]]
 	}
+
 	for _, r := range s.Certificates.Of(l.Slot, l.Key, fsm.KeptIssued) { // earlier releases wrote only these
 		if c, err := certs.Parse(r.DER[0]); err == nil {
 			*entry(c.Serial.Text(16)) = fromRecord(issuedRecord(l.Slot, l.Key, c, r.Time))
 		}
 	}
+
 	for _, r := range s.Issued {
 		if r.Key == l.Key && r.Slot == l.Slot {
 			*entry(r.Serial) = fromRecord(r)
 		}
 	}
+
 	for _, r := range l.Revocations {
 		e := entry(r.Serial)
-		e.Subject, e.issuer = cmp.Or(e.Subject, r.Subject), r.Issuer
-		e.Revoked, e.Listed = &Revoked{r.Time, fsm.RevocationReasons[r.Reason]}, l.Lists(r)
+		e.Subject = cmp.Or(e.Subject, r.Subject)
+		e.issuer = r.Issuer
+		e.Listed = l.Lists(r)
+		e.Revoked = &Revoked{r.Time, fsm.RevocationReasons[r.Reason]}
 	}
+
 	for i, e := range list {
 		list[i].Uncovered = len(l.Current.DER) > 0 && e.issuer != l.Current.Issuer && e.issuer != name
 	}
+
 	last := func(e Issued) time.Time {
 		if e.Revoked != nil {
 			return e.Revoked.Time
 		}
 		return e.Signed
 	}
+
 	slices.SortStableFunc(list, func(a, b Issued) int { return last(b).Compare(last(a)) })
 	return list
 }
@@ -208,6 +223,7 @@ func (c CRLs) Change(ctx context.Context, actor fsm.Actor, slot, fingerprint str
 	if err != nil {
 		return err
 	}
+
 	was := l.Settings
 	set := &fsm.SetCRL{Of: fsm.CRLRef{Slot: slot, Key: fingerprint}, Replaces: &was, Issuer: l.Issuer, PublicKey: l.PublicKey, Settings: fsm.CRLSettings{
 		On: *cmp.Or(change.On, &was.On), Days: *cmp.Or(change.Days, new(cmp.Or(was.Days, DefaultCRLDays))),
@@ -217,8 +233,10 @@ func (c CRLs) Change(ctx context.Context, actor fsm.Actor, slot, fingerprint str
 		if err != nil {
 			return err
 		}
-		set.Issuer, set.PublicKey = h.chain[0].Subject.Digest(), h.chain[0].PublicKey
+		set.Issuer = h.chain[0].Subject.Digest()
+		set.PublicKey = h.chain[0].PublicKey
 	}
+
 	return c.h.Apply(ctx, set, actor)
 }
 
@@ -227,6 +245,7 @@ func (c CRLs) signingKey(ctx context.Context, actor fsm.Actor, slot, fingerprint
 	if err := fsm.Authorize(c.h.State(), actor, c.h.Name(), signPermission(actor), slot); err != nil {
 		return tokenKey{}, err
 	}
+
 	h, err := c.find(ctx, slot, fingerprint)
 	if err != nil {
 		return h, err

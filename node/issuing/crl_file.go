@@ -92,6 +92,7 @@ func (r crlReader) read(file []byte) (f crlFile, err error) {
 	if len(file) > MaxCRLFile {
 		return f, invalid("the file is too large: an import takes %d MiB, and %d entries", MaxCRLFile>>20, fsm.MaxImported)
 	}
+
 	objects, err := identity.Objects(file)
 	switch {
 	case errors.Is(err, identity.ErrPKCS7):
@@ -101,6 +102,7 @@ func (r crlReader) read(file []byte) (f crlFile, err error) {
 	case len(objects) > maxListsInFile:
 		return f, invalid("the file has %d objects, and %d are allowed: divide it", len(objects), maxListsInFile)
 	}
+
 	for i, o := range objects {
 		switch list, err := certs.ParseCRL(o.Bytes); {
 		case strings.HasSuffix(o.Type, "PRIVATE KEY"):
@@ -113,6 +115,7 @@ func (r crlReader) read(file []byte) (f crlFile, err error) {
 			f.others++
 		}
 	}
+
 	f.dropLoneDeltas(r.imported)
 	slices.SortStableFunc(f.lists, foundCRL.compare)
 	switch {
@@ -123,6 +126,7 @@ func (r crlReader) read(file []byte) (f crlFile, err error) {
 	case len(f.foreign) > 0:
 		return f, invalid("this key has not signed the CRL, whose issuer is %s: import it for the key of that CA", f.foreignIssuers())
 	}
+
 	return f, invalid("the file has no CRL in PEM or DER: use the file that the CA has published, often named .crl")
 }
 
@@ -166,6 +170,7 @@ func (r crlReader) obstacle(list *certs.CRL, size int, signature error) string {
 		return fmt.Sprintf("has this key's signature, but names the issuer %s, and the CA is %s: "+
 			"add --other-name to take its entries over under the name of the CA", list.Issuer, r.subject)
 	}
+
 	for _, e := range list.Entries {
 		revokes := e.Reason >= 0 && e.Reason < len(fsm.RevocationReasons) && fsm.RevocationReasons[e.Reason] != ""
 		if !revokes && (e.Reason != fsm.ReasonRelease || list.Base == nil) {
@@ -175,6 +180,7 @@ func (r crlReader) obstacle(list *certs.CRL, size int, signature error) string {
 			return fmt.Sprintf("has a serial number of more than %d bytes: correct it in the CA program", fsm.MaxSerial/2)
 		}
 	}
+
 	return ""
 }
 
@@ -184,6 +190,7 @@ func (f *crlFile) dropLoneDeltas(imported *foundCRL) {
 	if imported != nil {
 		known = append(known, *imported)
 	}
+
 	f.lists = slices.DeleteFunc(f.lists, func(l foundCRL) bool {
 		lone := l.Base != nil && !slices.ContainsFunc(known, func(o foundCRL) bool {
 			return o.Base == nil && o.number().Cmp(l.Base) >= 0 && (o.Scope == "" || o.Scope == l.Scope)

@@ -73,13 +73,16 @@ func draftImport(s *cluster.State, of fsm.CRLRef, in Importing, now time.Time) (
 	if err != nil {
 		return nil, Review{}, err
 	}
+
 	l.Issuer = s.CAName(l)
 	d := crlImport{crlReader: crlReader{record: l, subject: cmp.Or(s.CACertificate(l).Subject, "not known"), otherName: in.OtherName, now: now}}
 	if list, err := certs.ParseCRL(l.Current.DER); err == nil {
-		if d.current = new(newFoundCRL(list, l.Current.DER)); l.Current.Imported {
+		d.current = new(newFoundCRL(list, l.Current.DER))
+		if l.Current.Imported {
 			d.imported = d.current
 		}
 	}
+
 	if d.crlFile, err = d.read(in.File); err != nil {
 		return nil, Review{}, fieldError{"file", err}
 	}
@@ -87,6 +90,7 @@ func draftImport(s *cluster.State, of fsm.CRLRef, in Importing, now time.Time) (
 		return nil, Review{}, fieldError{"file", invalid("nothing was imported, because the cluster may have lost revocations, and %v. "+
 			"If that CRL does not matter, remove it from the file", d.leftOut[0])}
 	}
+
 	cmd := d.command(of)
 	s.Spare(&cmd.List)
 	merged, err := cmd.Merged(s, s.Index+1, now)
@@ -100,6 +104,7 @@ func draftImport(s *cluster.State, of fsm.CRLRef, in Importing, now time.Time) (
 	if err = cmp.Or(err, s.Follows(cmd)); err != nil {
 		return nil, Review{}, err
 	}
+
 	v := d.review(merged)
 	if s.Unconfirmed(l) && len(cmd.List.DER) == 0 {
 		v.Warnings = append(v.Warnings, "No CRL in the file can be the current one, so you still have to confirm that there is no later one.")
@@ -114,7 +119,8 @@ func (d crlImport) command(of fsm.CRLRef) *fsm.ImportCRL {
 	cmd := &fsm.ImportCRL{Of: of}
 	for _, l := range d.lists {
 		if l.Base == nil && l.signed.Issuer == d.record.Issuer {
-			cmd.List, cmd.Entries = l.signed, l.entries.Revocations
+			cmd.List = l.signed
+			cmd.Entries = l.entries.Revocations
 			cmd.List.Scoped = l.Scope != ""
 		}
 	}
@@ -141,34 +147,39 @@ func (d crlImport) changes(merged fsm.CRL, alters bool) (changes []cluster.Revoc
 		cluster.Revocation
 		news bool // from a later list than the current one, so its reason replaces an earlier one
 	}
+
 	strongest := map[string]claim{}
 	consider := func(r cluster.Revocation, in foundCRL, news bool) {
 		if r.Reason == fsm.ReasonHold && d.releases(r, in) {
 			r.Reason = fsm.ReasonRelease
 		}
-		if before, has := strongest[r.Serial]; !has || strength(r) > strength(before.Revocation) || news && strength(r) == strength(before.Revocation) {
+		if before, has := strongest[r.Serial]; !has || strength(r) > strength(before.Revocation) || (news && strength(r) == strength(before.Revocation)) {
 			strongest[r.Serial] = claim{cluster.Revocation{Serial: r.Serial, Reason: r.Reason, Time: r.Time, InvalidSince: r.InvalidSince}, news}
 		}
 	}
+
 	for _, r := range d.record.Revocations {
 		if d.imported != nil || !d.repeats(r) { // otherwise the file decides, also after Keyferry has signed a list
 			consider(r, d.sourceOf(r), false)
 		}
 	}
+
 	for _, l := range d.lists {
 		for _, r := range l.entries.Revocations {
 			own, _ := d.record.Revocation(r.Serial)
 			consider(r, l, own.By == "" && (d.current == nil || l.compare(*d.current) > 0))
 		}
 	}
+
 	for _, serial := range slices.Sorted(maps.Keys(strongest)) {
 		want := strongest[serial]
 		r, has := merged.Revocation(serial)
 		differs := r.Reason != want.Reason && (r.Reason == fsm.ReasonHold || want.news)
-		if !has && want.Reason != fsm.ReasonRelease || has && alters && differs {
+		if (!has && want.Reason != fsm.ReasonRelease) || (has && alters && differs) {
 			changes = append(changes, want.Revocation)
 		}
 	}
+
 	return changes
 }
 
@@ -186,7 +197,8 @@ func (d crlImport) sourceOf(r cluster.Revocation) foundCRL {
 	if d.current != nil && d.record.Lists(r) {
 		return *d.current
 	} else if d.current != nil {
-		unknown.ThisUpdate, unknown.Number = d.current.ThisUpdate, d.current.Number
+		unknown.ThisUpdate = d.current.ThisUpdate
+		unknown.Number = d.current.Number
 	}
 	return unknown
 }
@@ -196,15 +208,16 @@ func (d crlImport) releases(hold cluster.Revocation, in foundCRL) bool {
 	ends := func(l foundCRL) bool {
 		r, has := l.entries.Revocation(hold.Serial)
 		return l.compare(in) > 0 && l.signed.Issuer == in.signed.Issuer && !l.ThisUpdate.Before(hold.Time) &&
-			(has && r.Reason == fsm.ReasonRelease || !has && l.Base == nil && (l.Scope == "" || l.Scope == in.Scope))
+			((has && r.Reason == fsm.ReasonRelease) || (!has && l.Base == nil && (l.Scope == "" || l.Scope == in.Scope)))
 	}
-	return slices.ContainsFunc(d.lists, ends) || d.imported != nil && ends(*d.imported)
+	return slices.ContainsFunc(d.lists, ends) || (d.imported != nil && ends(*d.imported))
 }
 
 // review describes an import. Its parts depend only on the file, so that an approval stays valid.
 func (d crlImport) review(after fsm.CRL) (v Review) {
 	const named = 10
-	last, others := d.lists[len(d.lists)-1], d.lists[:len(d.lists)-1]
+	last := d.lists[len(d.lists)-1]
+	others := d.lists[:len(d.lists)-1]
 	v.add("Issuer", last.Issuer.String())
 	v.add("Number", cmp.Or(last.signed.Number, "none"))
 	v.add("Signed", formatMinute(last.ThisUpdate))
@@ -212,13 +225,16 @@ func (d crlImport) review(after fsm.CRL) (v Review) {
 	for _, l := range others[max(0, len(others)-named):] {
 		v.add("Together with", fmt.Sprintf("%s, entries: %d", l, len(l.Entries)))
 	}
+
 	if len(others) > named {
 		v.add("Further CRLs", strconv.Itoa(len(others)-named))
 	}
+
 	var all []byte
 	for _, l := range d.lists {
 		all = append(all, l.signed.DER...)
 	}
+
 	v.add("SHA-256", keyforms.SHA256(all))
 	d.explainEntries(&v.Remarks, after)
 	d.explainLists(&v.Remarks, after)
@@ -226,7 +242,9 @@ func (d crlImport) review(after fsm.CRL) (v Review) {
 }
 
 func (d crlImport) explainEntries(v *Remarks, after fsm.CRL) {
-	added, held, released := 0, 0, map[string]bool{}
+	added := 0
+	held := 0
+	released := map[string]bool{}
 	for _, r := range after.Revocations {
 		if _, had := d.record.Revocation(r.Serial); !had {
 			added++
@@ -235,6 +253,7 @@ func (d crlImport) explainEntries(v *Remarks, after fsm.CRL) {
 			held++
 		}
 	}
+
 	for _, l := range append(slices.Clip(d.lists), foundCRL{entries: d.record}) {
 		for _, r := range l.entries.Revocations {
 			if _, stays := after.Revocation(r.Serial); !stays && r.Reason == fsm.ReasonHold {
@@ -242,6 +261,7 @@ func (d crlImport) explainEntries(v *Remarks, after fsm.CRL) {
 			}
 		}
 	}
+
 	v.Notes = append(v.Notes, fmt.Sprintf("New revocations: %d.", added))
 	if len(released) > 0 {
 		v.Warnings = append(v.Warnings, fmt.Sprintf("A later CRL releases the hold on %s, which the next CRL no longer lists: %s.",
@@ -259,20 +279,24 @@ func (d crlImport) explainLists(v *Remarks, after fsm.CRL) {
 			v.Warnings = append(v.Warnings, text)
 		}
 	}
+
 	for _, why := range d.leftOut[:min(len(d.leftOut), named)] {
 		warn("Left out: %v.", why)
 	}
+
 	if len(d.leftOut) > named {
 		warn("Left out: %s. Import them one by one to see why.", acts.Plural(len(d.leftOut)-named, "further CRL"))
 	}
 	if len(d.foreign) > 0 {
 		warn("Left out: %s that this key has not signed, of %s.", acts.Plural(len(d.foreign), "CRL"), d.foreignIssuers())
 	}
+
 	last := d.lists[len(d.lists)-1]
 	for _, l := range d.lists {
 		if l.signed.Issuer != d.record.Issuer {
 			warn("The file names the issuer %s, and new CRLs name %s. They cover only certificates that have this second name as their issuer.", l.Issuer, d.subject)
 		}
+
 		if l.Scope != "" {
 			warn("A CRL with an issuing distribution point may cover only some certificates. New CRLs cover all: if this CA has further parts, import them too.")
 			if d.record.Settings.Automatic && after.Current.Scoped {
@@ -281,6 +305,7 @@ func (d crlImport) explainLists(v *Remarks, after fsm.CRL) {
 				warn("A node may sign a new CRL at once, because automatic renewal is on. Import all parts in one file.")
 			}
 		}
+
 		if l.HasDelta && l.Base == nil && !slices.ContainsFunc(d.lists, func(o foundCRL) bool { return o.Scope == l.Scope && o.compare(l) > 0 }) {
 			warn("The %s names a delta CRL, which may have later revocations. Import both in one file.", l)
 			if d.record.Settings.Automatic {
@@ -288,6 +313,7 @@ func (d crlImport) explainLists(v *Remarks, after fsm.CRL) {
 			}
 		}
 	}
+
 	if !last.NextUpdate.IsZero() && d.now.After(last.NextUpdate) && (d.current == nil || last.compare(*d.current) >= 0) {
 		warn("The %s expired on %s. If the CA program has signed a later one, import that too.", last, day(last.NextUpdate))
 	}

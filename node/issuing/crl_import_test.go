@@ -83,10 +83,13 @@ func TestImportAccountsForEachList(t *testing.T) {
 	extension := func(id int, value ...byte) []pkix.Extension {
 		return []pkix.Extension{{Id: []int{2, 5, 29, id}, Value: value}}
 	}
+
 	part := func(n byte) []pkix.Extension { return extension(28, 0x30, 7, 0xa0, 5, 0xa0, 3, 0x86, 1, n) }
 	since := func(base byte) []pkix.Extension { return extension(27, 2, 1, base) }
-	held, base := oldList{number: 7, entries: entries{1: hold}}, oldList{number: 7, entries: entries{1: hold, 2: final}, more: extension(46, 0x30, 0)}
+	base := oldList{number: 7, entries: entries{1: hold, 2: final}, more: extension(46, 0x30, 0)}
+	held := oldList{number: 7, entries: entries{1: hold}}
 	delta := oldList{number: 9, entries: entries{1: release, 3: final}, more: since(7)}
+
 	renamed := oldList{number: 8, entries: entries{2: final}, name: " 2"}
 	unknown := oldList{number: 8, entries: entries{2: final}, more: []pkix.Extension{{Id: []int{1, 2, 3}, Critical: true}}}
 	for name, c := range map[string]struct {
@@ -124,10 +127,12 @@ func TestImportAccountsForEachList(t *testing.T) {
 		"an unknown extension":   {files: []file{{{number: 7}, unknown}}, want: "8", says: "Left out: the CRL 8"},
 		"from the future":        {files: []file{{{number: 7}, {number: 101}}}, want: "8", says: "is not valid yet"},
 	} {
-		s, said := stateWithCA(t, fsm.Protocol), ""
+		s := stateWithCA(t, fsm.Protocol)
+		said := ""
 		if c.older {
 			s = stateWithCA(t, fsm.ProtocolCRLs)
 		}
+
 		for _, lists := range c.files {
 			in := Importing{OtherName: c.otherName}
 			for _, l := range lists {
@@ -135,10 +140,13 @@ func TestImportAccountsForEachList(t *testing.T) {
 			}
 			said = importInto(t, s, in)
 		}
-		l, got := s.CRLs["key"], ""
+
+		l := s.CRLs["key"]
+		got := ""
 		for _, r := range l.Revocations {
 			got += fmt.Sprintf("%s=%d%s ", r.Serial, r.Reason, map[bool]string{false: "*"}[l.Lists(r)])
 		}
+
 		if list, err := certs.ParseCRL(l.Current.DER); err == nil && CRLSummary(s, l, importTime).Current.Entries != len(list.Entries) {
 			t.Errorf("%s: the current CRL has %d entries, but is shown as %+v", name, len(list.Entries), CRLSummary(s, l, importTime).Current)
 		}
@@ -149,10 +157,12 @@ func TestImportAccountsForEachList(t *testing.T) {
 }
 
 func TestImportNamesOtherObjects(t *testing.T) {
-	der, long := oldList{number: 7}.der(t), oldList{entries: map[int64]int{}}
+	der := oldList{number: 7}.der(t)
+	long := oldList{entries: map[int64]int{}}
 	for serial := range int64(fsm.MaxImported + 1) {
 		long.entries[serial] = 0
 	}
+
 	for says, file := range map[string][]byte{
 		"entries of 2 CRLs":                         slices.Concat(der, oldList{number: 8}.der(t), der),
 		"object 2 in the file is a damaged CRL":     slices.Concat(CRLPEM(der), CRLPEM(der[:len(der)-1])),
@@ -169,17 +179,22 @@ func TestImportNamesOtherObjects(t *testing.T) {
 }
 
 func TestHoldIsReleasedAfterKeyferryHasSigned(t *testing.T) {
-	s, held := stateWithCA(t, fsm.Protocol), oldList{number: 7, entries: map[int64]int{1: fsm.ReasonHold}}
+	s := stateWithCA(t, fsm.Protocol)
+	held := oldList{number: 7, entries: map[int64]int{1: fsm.ReasonHold}}
 	importInto(t, s, Importing{File: held.der(t)})
 	l := s.CRLs["key"]
-	l.Current.DER, l.Current.Imported, l.Current.ThisUpdate = oldList{number: 99, entries: held.entries}.der(t), false, importTime
+	l.Current.DER = oldList{number: 99, entries: held.entries}.der(t)
+	l.Current.Imported = false
+	l.Current.ThisUpdate = importTime
 	s.CRLs["key"] = l
 	release := oldList{number: 8}.der(t)
 	if said := importInto(t, s, Importing{File: release}); !strings.Contains(said, "stay on hold: 1") {
 		t.Errorf("alone: %s", said)
 	}
-	if said := importInto(t, s, Importing{File: slices.Concat(held.der(t), release)}); len(s.CRLs["key"].Revocations) > 0 {
-		t.Errorf("together: %s", said)
+
+	result := importInto(t, s, Importing{File: slices.Concat(held.der(t), release)})
+	if len(s.CRLs["key"].Revocations) > 0 {
+		t.Errorf("together: %s", result)
 	}
 }
 
@@ -191,7 +206,8 @@ func TestChainRevoked(t *testing.T) {
 	if !revoked("policy") || revoked("root") || revoked("x") || revoked("unknown") {
 		t.Error("only the CA below the revoked one is affected")
 	}
-	if named["policy"] = append(named["policy"], ca("policy", "root", "2")); revoked("policy") {
+	named["policy"] = append(named["policy"], ca("policy", "root", "2"))
+	if revoked("policy") {
 		t.Error("a new certificate of the issuer does not count")
 	}
 }
@@ -201,7 +217,8 @@ func TestImportThatLeavesOutAListConfirmsNothing(t *testing.T) {
 	record := s.CRLs["key"]
 	record.Paused = true
 	s.CRLs["key"] = record
-	past, future := oldList{number: 7}.der(t), oldList{number: 200}.der(t)
+	past := oldList{number: 7}.der(t)
+	future := oldList{number: 200}.der(t)
 	if says := importInto(t, s, Importing{File: slices.Concat(past, future)}); !strings.Contains(says, "not valid yet") || !s.Unconfirmed(s.CRLs["key"]) {
 		t.Errorf("with a CRL that is left out: %s", says)
 	}

@@ -36,7 +36,8 @@ func reasonCode(name string) (int, error) {
 	plain := strings.NewReplacer("-", "", "_", "", " ", "")
 	var names []string
 	for _, r := range Reasons {
-		if names = append(names, r.Name); strings.EqualFold(plain.Replace(name), plain.Replace(r.Name)) {
+		names = append(names, r.Name)
+		if strings.EqualFold(plain.Replace(name), plain.Replace(r.Name)) {
 			return slices.Index(fsm.RevocationReasons[:], r.Name), nil
 		}
 	}
@@ -115,28 +116,35 @@ func (c CRLs) draftSignedRevocation(ctx context.Context, actor fsm.Actor, slot, 
 	if err != nil {
 		return d, v, err
 	}
+
 	enabled := *s
 	if r.SwitchOn && !l.Settings.On {
 		h, err := c.signingKey(ctx, actor, slot, fingerprint)
 		if err != nil {
 			return d, v, err
 		}
-		l.Settings.On, l.Issuer, l.PublicKey = true, h.chain[0].Subject.Digest(), h.chain[0].PublicKey
+		l.Settings.On = true
+		l.Issuer = h.chain[0].Subject.Digest()
+		l.PublicKey = h.chain[0].PublicKey
 		enabled.CRLs = map[string]fsm.CRL{fingerprint: l}
 		begin.Revokes = fsm.ActRevocation{Days: cmp.Or(l.Settings.Days, DefaultCRLDays), PublicKey: hex.EncodeToString(l.PublicKey)}
 	}
+
 	cmd, v, err := c.draftRevocation(&enabled, slot, fingerprint, r.Revoking)
 	if err != nil {
 		return d, v, err
 	}
+
 	begin.Revokes.Entry = cmd.Entry
 	if err := s.Follows(begin); err != nil {
 		return d, v, fmt.Errorf("%w; until then, revoke the certificate and sign the CRL one after the other", err)
 	}
+
 	after, err := begin.Revoked(s, cluster.Meta{Time: c.h.Now(), Node: c.h.Name(), Actor: actor})
 	if err != nil {
 		return d, v, err
 	}
+
 	d, err = c.draft(ctx, after, actor, slot, fingerprint)
 	d.revokes = begin.Revokes
 	return d, v, err
@@ -148,6 +156,7 @@ func (c CRLs) draftRevocation(s *cluster.State, slot, fingerprint string, r Revo
 	if err != nil {
 		return nil, v, err
 	}
+
 	l.Issuer = s.CAName(l)
 	target, err := r.find(s, l, &v.Remarks)
 	if err != nil {
@@ -157,21 +166,25 @@ func (c CRLs) draftRevocation(s *cluster.State, slot, fingerprint string, r Revo
 		return nil, v, acts.Refuse("this certificate was issued under another name of the CA, so a CRL under its current name would not cover it: " +
 			"put the CA's earlier certificate back first")
 	}
+
 	reason, err := reasonCode(r.Reason)
 	if err != nil {
 		return nil, v, err
 	}
+
 	cmd := &fsm.RevokeCertificate{Of: fsm.CRLRef{Slot: slot, Key: fingerprint},
 		Entry: cluster.Revocation{Issuer: target.issuer, Serial: target.Serial, Subject: target.Subject, Reason: reason}}
 	if err := cmd.Check(s); err != nil {
 		return nil, v, err
 	}
+
 	label, _ := KeyLabel(s, slot, fingerprint)
 	v.add("Subject", cmp.Or(target.Subject, "not known"))
 	v.add("Serial number", target.Serial)
 	if !target.Until.IsZero() {
 		v.add("Valid until", formatMinute(target.Until))
 	}
+
 	v.add("Reason", fsm.RevocationReasons[reason])
 	v.add("Issued by", keyInSlot(label, slot))
 	if before, revoked := l.Revocation(target.Serial); revoked {
@@ -181,6 +194,7 @@ func (c CRLs) draftRevocation(s *cluster.State, slot, fingerprint string, r Revo
 	} else if target.CA {
 		v.Warnings = append(v.Warnings, "This is the certificate of a CA. Programs that check the CRL also reject all certificates below it.")
 	}
+
 	if fsm.RevocationReasons[reason] == "ca-compromise" {
 		v.Notes = append(v.Notes, "The rules for public CAs do not list this reason, so zlint reports it. Under those rules, use key-compromise.")
 	}
@@ -195,6 +209,7 @@ func (r Revoking) find(s *cluster.State, l fsm.CRL, v *Remarks) (Issued, error) 
 	if (r.Serial == "") == (len(r.File) == 0) {
 		return Issued{}, fieldError{"file", invalid("name the certificate either by its serial number or by its file")}
 	}
+
 	if r.Serial == "" {
 		c, err := issuedIn(r.File, l)
 		if err != nil {
@@ -202,6 +217,7 @@ func (r Revoking) find(s *cluster.State, l fsm.CRL, v *Remarks) (Issued, error) 
 		}
 		return fromRecord(issuedRecord(l.Slot, l.Key, c, time.Time{})), nil
 	}
+
 	c, err := r.findSerial(certificatesOf(s, l), v)
 	if err != nil {
 		return c, fieldError{"serial", err}
@@ -220,6 +236,7 @@ func issuedIn(file []byte, l fsm.CRL) (*certs.Certificate, error) {
 	if err != nil {
 		return nil, invalid("%v", err)
 	}
+
 	var found []*certs.Certificate
 	var why error
 	for _, der := range list {
@@ -227,6 +244,7 @@ func issuedIn(file []byte, l fsm.CRL) (*certs.Certificate, error) {
 		if err != nil {
 			return nil, invalid("a certificate in the file is damaged: get the file again")
 		}
+
 		switch err := signedWith(c.CheckSignature(&certs.Certificate{PublicKey: l.PublicKey})); {
 		case errors.Is(err, certs.ErrBadSignature):
 			why = cmp.Or(why, invalid("this key has not signed the certificate of %s: revoke it with the key of its issuer, %s", c.Subject, c.Issuer))
@@ -238,6 +256,7 @@ func issuedIn(file []byte, l fsm.CRL) (*certs.Certificate, error) {
 			found = append(found, c)
 		}
 	}
+
 	if len(found) > 1 {
 		return nil, invalid("the file contains %d certificates that this key has signed: revoke them one by one", len(found))
 	}

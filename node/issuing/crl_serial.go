@@ -32,25 +32,34 @@ func readSerial(text string) (asHex, asDecimal string) {
 		}
 		return unicode.ToLower(r)
 	}, text)
-	text, onlyHex := strings.Trim(text, ` "`), false
+
+	text = strings.Trim(text, ` "`)
+	onlyHex := false
 	if m := serialLabel.FindStringSubmatch(text); m != nil {
-		text, onlyHex = text[len(m[0]):], m[1] != "" || m[2] == "="
+		text = text[len(m[0]):]
+		onlyHex = m[1] != "" || m[2] == "="
 	}
+
 	if m := serialTwice.FindStringSubmatch(text); m != nil {
 		if asHex, _ = readSerial(m[2]); asHex != inBase(m[1], 10) {
 			return "", ""
 		}
 		return asHex, ""
 	}
+
 	sign := ""
 	for _, minus := range []string{"-", "(negative)"} {
 		if rest, negative := strings.CutPrefix(text, minus); negative {
-			sign, text = "-", rest
+			sign = "-"
+			text = rest
 		}
 	}
+
 	if text = strings.TrimSpace(text); serialBytes.MatchString(text) {
-		text, onlyHex = strings.ReplaceAll(text, "-", ""), true
+		text = strings.ReplaceAll(text, "-", "")
+		onlyHex = true
 	}
+
 	onlyHex = onlyHex || strings.HasPrefix(text, "0") || strings.Contains(text, ":")
 	text = sign + strings.TrimPrefix(strings.NewReplacer(":", "", " ", "").Replace(text), "0x")
 	if asHex, asDecimal = inBase(text, 16), inBase(text, 10); onlyHex || asDecimal == asHex {
@@ -82,11 +91,13 @@ func (r Revoking) findSerial(all []Issued, v *Remarks) (Issued, error) {
 		}
 		return Issued{Serial: serial}, false
 	}
+
 	asHex, asDecimal := readSerial(r.Serial)
 	given := acts.Clipped(strings.TrimSpace(r.Serial))
 	if asHex == "" && asDecimal == "" {
 		return Issued{}, invalid("%q is not a serial number: give it as in 5f3a9c01, 5f:3a:9c:01 or 0x5f3a9c01", given)
 	}
+
 	c, known := recorded(asHex)
 	other, otherKnown := recorded(asDecimal)
 	long := len(asHex) >= longSerial || asHex == ""
@@ -97,7 +108,7 @@ func (r Revoking) findSerial(all []Issued, v *Remarks) (Issued, error) {
 		return other, nil
 	case asHex == "":
 		c = other
-	case otherKnown || long && !known:
+	case otherKnown || (long && !known):
 		return Issued{}, invalid("the serial number %s can be read in two ways: as hexadecimal it is %s, and as decimal it is %s. Give the one that you mean, with 0x",
 			given, c.reading(known), other.reading(otherKnown))
 	case known:
@@ -105,6 +116,7 @@ func (r Revoking) findSerial(all []Issued, v *Remarks) (Issued, error) {
 	default:
 		v.Warnings = append(v.Warnings, fmt.Sprintf("The serial number %s was read as hexadecimal. If it is decimal, revoke %s instead.", given, SerialArgument(asDecimal)))
 	}
+
 	if !known && !r.Unrecorded {
 		return Issued{}, notFound("no certificate with the serial number %s (hexadecimal) is recorded for this key: check the number, "+
 			"or revoke the certificate from its file. If that is lost, add --unrecorded on the command line", c.Serial)

@@ -58,6 +58,7 @@ func (c CRLs) draft(ctx context.Context, s *cluster.State, actor fsm.Actor, slot
 	if d.signer, err = keyforms.CertificateSigner(d.key.token, d.key.key); err != nil {
 		return d, err
 	}
+
 	var like []byte // as for certificates
 	if ca := d.key.chain[0]; ca.SelfIssued() {
 		like = ca.Algorithm
@@ -71,9 +72,13 @@ func (c CRLs) draft(ctx context.Context, s *cluster.State, actor fsm.Actor, slot
 // plan describes the draft. Nothing in its parts depends on the time or the number, so that an approval holds the next day.
 func (d crlDraft) plan(now time.Time) (p CRLPlan) {
 	const named = 20
-	l, ca, digest := d.record, d.key.chain[0], sha256.New()
+	l := d.record
+	ca := d.key.chain[0]
+	digest := sha256.New()
 	fmt.Fprintf(digest, "%q %q %x %x %x %d\n", l.Slot, l.Key, ca.Subject, ca.Extensions.KeyID(), d.algorithm, l.Settings.Days)
-	renamed, name := 0, ca.Subject.Digest()
+
+	renamed := 0
+	name := ca.Subject.Digest()
 	for _, r := range l.Revocations {
 		if r.Serial == d.revokes.Entry.Serial { // it gets its time when the act begins
 			r.Time = time.Time{}
@@ -83,13 +88,16 @@ func (d crlDraft) plan(now time.Time) (p CRLPlan) {
 			renamed++
 		}
 	}
-	p.Digest, p.Number = fmt.Sprintf("%x", digest.Sum(nil)), l.NextNumber().String()
+
+	p.Digest = fmt.Sprintf("%x", digest.Sum(nil))
+	p.Number = l.NextNumber().String()
 	if r := d.revokes.Entry; r.Serial != "" {
 		p.add("Revokes", describeEntry(r))
 	}
 	if d.revokes.Days != 0 {
 		p.add("Settings", "CRLs are switched on for this key")
 	}
+
 	p.add("Issuer", ca.Subject.String())
 	p.add("Validity", acts.Plural(l.Settings.Days, "day")+" from signing")
 	p.add("Entries", strconv.Itoa(len(l.Revocations)))
@@ -97,9 +105,11 @@ func (d crlDraft) plan(now time.Time) (p CRLPlan) {
 	for _, r := range unlisted[:min(len(unlisted), named)] {
 		p.add("New entry", describeEntry(r))
 	}
+
 	if len(unlisted) > named {
 		p.add("More new entries", strconv.Itoa(len(unlisted)-named))
 	}
+
 	p.add("Signature algorithm", certs.AlgorithmName(d.algorithm))
 	p.add("Signed with", keyInSlot(d.key.actKey().Label, l.Slot))
 	if len(l.Current.DER) == 0 {
@@ -125,7 +135,8 @@ func keyInSlot(label, slot string) string { return fmt.Sprintf("key %q in slot %
 // list returns the content. It is backdated as a certificate is, but not to before the last list or a revocation.
 func (d crlDraft) list(number *big.Int, now time.Time) *certs.CRL {
 	now = now.UTC().Truncate(time.Second)
-	list, starts := &certs.CRL{Issuer: d.key.chain[0].Subject, Number: number}, []time.Time{now.Add(-backdate), d.record.Current.ThisUpdate.Add(time.Second)}
+	starts := []time.Time{now.Add(-backdate), d.record.Current.ThisUpdate.Add(time.Second)}
+	list := &certs.CRL{Issuer: d.key.chain[0].Subject, Number: number}
 	for _, r := range d.record.Revocations {
 		serial, _ := new(big.Int).SetString(r.Serial, 16) // the cluster has validated it
 		list.Entries = append(list.Entries, certs.CRLEntry{Serial: serial, Time: r.Time, Reason: r.Reason, InvalidSince: r.InvalidSince})
@@ -171,11 +182,14 @@ func (c CRLs) checkRollback(ctx context.Context) error {
 
 // signDraft runs the act that signs a draft.
 func (c CRLs) signDraft(ctx context.Context, actor fsm.Actor, d crlDraft, planned string) (CRLPlan, error) {
-	p, slot, fingerprint := d.plan(c.h.Now()), d.record.Slot, d.record.Key
+	p := d.plan(c.h.Now())
+	slot := d.record.Slot
+	fingerprint := d.record.Key
 	if planned != "" && planned != p.Digest {
 		return CRLPlan{}, acts.Refusing(&fsm.Error{Code: fsm.Changed, Message: "nothing was signed: the CRL would differ from its preview, " +
 			"because its entries, its settings or the CA's certificate have changed. Preview it again"})
 	}
+
 	begin := acts.Act{Permission: signPermission(actor), Name: fsm.ActSignCRL, Object: "slot/" + slot, Kinds: []string{fsm.UseCA},
 		Key: d.key.actKey(), Unabridged: true,
 		Detail: detail("with key "+acts.Short(fingerprint), append(slices.Clip(p.Parts), Part{Name: "Digest", Values: []string{p.Digest}}))}.Begin("")
@@ -185,6 +199,7 @@ func (c CRLs) signDraft(ctx context.Context, actor fsm.Actor, d crlDraft, planne
 		return fmt.Sprintf("number %s of key %s, valid until %s, SHA-256 %s",
 			signed.Number, acts.Short(fingerprint), signed.NextUpdate.Format(time.RFC3339), keyforms.SHA256(signed.DER))
 	}
+
 	err := c.h.Acts.DoWithOutcome(ctx, actor, begin, outcome, func() (err error) {
 		if d.revokes.Entry.Serial == "" {
 			signed, err = c.sign(ctx, d, begin.ID, actor.Kind != fsm.ByNode)
@@ -193,13 +208,15 @@ func (c CRLs) signDraft(ctx context.Context, actor fsm.Actor, d crlDraft, planne
 		}
 		return err
 	})
+
 	p.Number = signed.Number
 	return p, err
 }
 
 // signRevoked is sign for an act that has revoked a certificate. The record then has the time and the version of that entry.
 func (c CRLs) signRevoked(ctx context.Context, d crlDraft, act, digest string) (cluster.SignedCRL, error) {
-	if d.record = c.h.State().Whole().CRLs[d.record.Key]; d.plan(c.h.Now()).Digest != digest {
+	d.record = c.h.State().Whole().CRLs[d.record.Key]
+	if d.plan(c.h.Now()).Digest != digest {
 		return cluster.SignedCRL{}, acts.Refuse("its entries or settings were changed at the same moment")
 	}
 	return c.sign(ctx, d, act, true)
@@ -209,7 +226,8 @@ func (c CRLs) signRevoked(ctx context.Context, d crlDraft, act, digest string) (
 // it may have used up an approval.
 func (c CRLs) sign(ctx context.Context, d crlDraft, act string, insist bool) (signed cluster.SignedCRL, err error) {
 	const attempts = 10
-	of, number := fsm.CRLRef{Slot: d.record.Slot, Key: d.record.Key}, d.record.NextNumber()
+	number := d.record.NextNumber()
+	of := fsm.CRLRef{Slot: d.record.Slot, Key: d.record.Key}
 	for n := 1; ; n++ {
 		if err = c.report(ctx, &fsm.ReserveCRL{Of: of, Act: act, Number: number.String(), Version: d.record.Version}); err == nil {
 			break
@@ -218,14 +236,17 @@ func (c CRLs) sign(ctx context.Context, d crlDraft, act string, insist bool) (si
 		if !errors.Is(err, fsm.Changed) || !insist || n == attempts || now.Version != d.record.Version {
 			return signed, acts.Refusing(fmt.Errorf("nothing was signed: %w", err))
 		}
-		number, d.record.Current = now.NextNumber(), now.Current
+		number = now.NextNumber()
+		d.record.Current = now.Current
 	}
+
 	c.h.Fault("crl: numbered")
 	list := d.list(number, c.h.Now())
 	der, err := list.Sign(d.key.chain[0], d.algorithm, d.signer)
 	if err != nil {
 		return signed, fmt.Errorf("the CRL was not signed: %w", err)
 	}
+
 	c.h.Fault("crl: signed")
 	signed = signedCRL(list, der)
 	signed.Covers = d.record.Version
@@ -248,26 +269,33 @@ func (c CRLs) Renew(ctx context.Context) {
 		key, number string
 		version     uint64
 	}
+
 	turns := map[dueList]time.Time{}
 	for ctx.Err() == nil {
 		s, changed := c.h.Cluster.Watch()
-		wait, next := renewEvery, map[dueList]time.Time{}
+		wait := renewEvery
+		next := map[dueList]time.Time{}
 		for _, l := range s.ActiveCRLs() {
 			place, due := c.placeToRenew(s, l)
 			if !due {
 				continue
 			}
+
 			id := dueList{l.Key, l.Current.Number, l.Version}
 			turn := cmp.Or(turns[id], time.Now().Add(time.Duration(place)*renewTurn))
 			if !time.Now().Before(turn) {
 				_, err := c.Sign(ctx, c.h.Self(), l.Slot, l.Key, "")
-				if turn = time.Now().Add(renewTurn); err != nil && !errors.Is(err, fsm.Changed) && !errors.Is(err, fsm.NoLeader) {
+				turn = time.Now().Add(renewTurn)
+				if err != nil && !errors.Is(err, fsm.Changed) && !errors.Is(err, fsm.NoLeader) {
 					turn = time.Now().Add(renewRetry)
 					c.h.Log.Warn("a revocation list was not renewed", "slot", l.Slot, "key", l.Key, "error", err)
 				}
 			}
-			next[id], wait = turn, min(wait, time.Until(turn))
+
+			next[id] = turn
+			wait = min(wait, time.Until(turn))
 		}
+
 		turns = next
 		retry.SleepOr(ctx, wait, changed)
 	}

@@ -101,13 +101,21 @@ func (c certificate) tbs() []byte {
 }
 
 func readCertificate(der []byte) certificate {
-	c, fields := certificate{raw: der}, children(children(der)[0])
+	fields := children(children(der)[0])
+	c := certificate{raw: der}
 	if fields[0][0] == tagExplicit {
-		c.version, fields = fields[0], fields[1:]
+		c.version = fields[0]
+		fields = fields[1:]
 	}
-	c.serial, c.algorithm, c.issuer, c.subject, c.key = fields[0], fields[1], fields[2], fields[4], fields[5]
+
+	c.serial = fields[0]
+	c.algorithm = fields[1]
+	c.issuer = fields[2]
+	c.subject = fields[4]
+	c.key = fields[5]
 	must(asn1.Unmarshal(children(fields[3])[0], &c.from))
 	must(asn1.Unmarshal(children(fields[3])[1], &c.until))
+
 	for _, f := range fields[6:] {
 		if f[0] == tagExplicit|3 {
 			c.extensions = extensionsIn(inside(f))

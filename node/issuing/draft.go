@@ -52,18 +52,23 @@ func blank(subject certs.Name, publicKey []byte) *certs.Certificate {
 
 // contents returns what the next certificate or request of a key says about it: the current certificate with the changes in w.
 func (h tokenKey) contents(w Wanted, pathLength int) (c, old *certs.Certificate, err error) {
-	c, was := blank(nil, h.key.Public), ""
+	c = blank(nil, h.key.Public)
+	was := ""
 	if len(h.chain) > 0 {
 		old = h.chain[0]
-		c, was = old.Successor(), useOf(old)
+		c = old.Successor()
+		was = useOf(old)
 	}
+
 	if err := w.edit(c, was, pathLength); err != nil {
 		return nil, nil, err
 	}
-	name, hosts := c.Subject.CommonName(), certs.Hosts.Get(c.Extensions)
+
+	name := c.Subject.CommonName()
+	hosts := certs.Hosts.Get(c.Extensions)
 	switch {
 	case old != nil && bytes.Equal(c.Subject, old.Subject):
-	case useOf(c) == ForTLS && len(hosts) > 0 && (name == "" || old == nil && name == h.proposedName()): // CAs reject a name that is no host
+	case useOf(c) == ForTLS && len(hosts) > 0 && (name == "" || (old == nil && name == h.proposedName())): // CAs reject a name that is no host
 		c.Subject = c.Subject.With(certs.CommonName, clipped(hosts[0], maxCommonName))
 	case name == "" && (old == nil || old.Subject.CommonName() != "" || c.Subject.Empty()):
 		return nil, nil, fieldError{"common_name", invalid("enter a name")}
@@ -114,23 +119,29 @@ func (d *draft) complete(w Wanted, now time.Time) (err error) {
 	if w.ShortLived && w.Days == 0 && c.IsCA() && !d.self && (d.old == nil || !d.old.IsCA()) {
 		d.days = max(1, min(d.days, wantedBy(d.issuer()).Days)/2)
 	}
+
 	now = now.UTC().Truncate(time.Second)
-	c.NotBefore, c.NotAfter = now.Add(-backdate), slices.MinFunc([]time.Time{now.AddDate(0, 0, d.days), noEnd}, time.Time.Compare)
+	c.NotBefore = now.Add(-backdate)
+	c.NotAfter = slices.MinFunc([]time.Time{now.AddDate(0, 0, d.days), noEnd}, time.Time.Compare)
 	if !d.keptSerial {
 		c.Serial = identity.SerialNumber()
 	}
+
 	like := d.issuer().Algorithm // a CA that uses RSA-PSS continues to
 	if !d.self && !d.issuer().SelfIssued() {
 		like = nil // another key made that signature
 	}
+
 	if d.sameIssuer() {
 		like = d.old.Algorithm
 	} else {
 		c.Issuer = d.issuer().Subject
 	}
+
 	if c.Algorithm, err = d.signingKey.algorithm(d.issuer().PublicKey, like); err != nil {
 		return acts.Refuse("the key %s cannot sign certificates: %v", d.signingKey.key.Name(), err)
 	}
+
 	d.nameAuthority()
 	renewed := d.old != nil && bytes.Equal(d.old.Subject, c.Subject) // a CA must keep its name
 	if warning := certs.CountryWarning(c.Subject.Get(certs.Country)); warning != "" && !renewed {
@@ -145,10 +156,12 @@ func (d *draft) complete(w Wanted, now time.Time) (err error) {
 
 // addCRLAddress gives a certificate without a CRL address the one that its issuer has used last. A renewal stays as it is.
 func (d *draft) addCRLAddress(t Terms) {
-	c, declined := d.cert, slices.Contains(t.Remove, "crl_urls") && !t.BlankCRLs
+	c := d.cert
+	declined := slices.Contains(t.Remove, "crl_urls") && !t.BlankCRLs
 	if declined || d.sameIssuer() || c.Extensions.Has(certs.CRLDistribution) || useOf(c) == ForOCSP { // programs do not check a responder
 		return
 	}
+
 	by := d.signingKey.record(fsm.KeptIssued)
 	for _, r := range slices.Backward(d.signingKey.node.h.State().Certificates.Of(by.Slot, by.Key, by.As)) {
 		last, err := certs.Parse(r.DER[0])
@@ -173,8 +186,10 @@ func (h tokenKey) algorithm(publicKey, earlier []byte) ([]byte, error) {
 
 // nameAuthority points the authority key identifier at the issuer's current certificate, keeping its form.
 func (d *draft) nameAuthority() {
-	c, issuer := d.cert, d.issuer()
-	a, id := c.Extensions.Authority(), issuer.Extensions.KeyID()
+	issuer := d.issuer()
+	c := d.cert
+	a := c.Extensions.Authority()
+	id := issuer.Extensions.KeyID()
 	switch {
 	case d.sameIssuer() && a.Matches(issuer):
 		return
@@ -183,14 +198,16 @@ func (d *draft) nameAuthority() {
 			a.KeyID = id
 		}
 		if a.Serial != nil || a.Issuer != nil {
-			a.Issuer, a.Serial = issuer.Issuer, issuer.Serial
+			a.Issuer = issuer.Issuer
+			a.Serial = issuer.Serial
 		}
-	case len(id) == 0 || d.self && !c.Extensions.Has(certs.AuthorityKeyID):
+	case len(id) == 0 || (d.self && !c.Extensions.Has(certs.AuthorityKeyID)):
 		c.Extensions = c.Extensions.Without(certs.AuthorityKeyID)
 		return
 	default:
 		a = certs.Authority{KeyID: id}
 	}
+
 	c.Extensions = c.Extensions.With(a.Extension())
 }
 

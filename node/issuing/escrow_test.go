@@ -39,14 +39,17 @@ func TestNoKeyWithoutEscrow(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	der, err := x509.MarshalPKCS8PrivateKey(private)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	b := BroughtKey{NewKey: NewKey{Label: "old", Escrow: true}}
 	if b.Public, err = x509.MarshalPKIXPublicKey(private.Public()); err != nil {
 		t.Fatal(err)
 	}
+
 	transport, err := tokens.EnsureTransport(t.Context(), token, "node1")
 	if err != nil {
 		t.Fatal(err)
@@ -54,12 +57,14 @@ func TestNoKeyWithoutEscrow(t *testing.T) {
 	if b.Carried, err = hsm.Carry(transport, der, b.Public); err != nil {
 		t.Fatal(err)
 	}
+
 	_, imported := i.Bring(t.Context(), nodetest.Console, "CA", b)
 	for what, err := range map[string]error{"created": created, "imported": imported} {
 		if !acts.IsRefusal(err) || !strings.Contains(err.Error(), "there is no new key: the escrow slot was closed") {
 			t.Errorf("%s: %v", what, err)
 		}
 	}
+
 	o, err := token.Objects(t.Context(), 0, true)
 	if err != nil || len(o.Keys) != 1 || escrow.kept != 2 { // the transport key
 		t.Errorf("%d keys are on the token, %d were to be kept, %v", len(o.Keys), escrow.kept, err)

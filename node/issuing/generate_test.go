@@ -58,33 +58,42 @@ func (g generator) hierarchy() []member {
 	list := make([]member, 2+g.IntN(3))
 	g.rollover = len(list) > 2 && g.rarely(3)
 	for level := range list {
-		m, issuer, below := &list[level], &list[max(level-1, 0)], len(list)-1-level
-		m.key, m.name = g.keyPair(level), g.name(level, below == 0)
+		m := &list[level]
+		issuer := &list[max(level-1, 0)]
+		below := len(list) - 1 - level
+		m.key = g.keyPair(level)
+		m.name = g.name(level, below == 0)
 		if g.rollover && level == 1 {
 			m.name = issuer.name
 		}
+
 		c := certificate{serial: g.serial(level), subject: m.name.der(), issuer: issuer.name.der(), key: m.key.info}
 		if g.rarely(6) {
 			c.issuer = g.respell(issuer.name).der()
 		}
+
 		m.valid = c // a root refers to it
-		if version1 := (level == 0 || below == 0 && len(m.name.parts) > 0) && g.oneIn(7); !version1 || g.rollover {
+		if version1 := (level == 0 || (below == 0 && len(m.name.parts) > 0)) && g.oneIn(7); !version1 || g.rollover {
 			c.version, c.extensions = tlv(tagExplicit, number(2)), g.extensions(c, issuer.valid, level, below)
 			if g.rarely(10) {
 				c.uniqueIDs = tlv(tagImplicit|2, []byte{0}, g.bytes(8))
 			}
 		}
-		how, now := g.scheme(issuer.key), time.Now().UTC().Truncate(time.Second)
+
+		how := g.scheme(issuer.key)
+		now := time.Now().UTC().Truncate(time.Second)
 		c.from = now.Add(-time.Duration(48+g.IntN(25*365*24)) * time.Hour)
 		c.until = pick(g, now.AddDate(0, 0, 2+g.IntN(30)), now.AddDate(1+g.IntN(20), 0, 0), time.Date(2049, 12, 31, 23, 59, 59, 0, time.UTC),
 			time.Date(2050+g.IntN(400), 1, 1, 0, 0, 0, 0, time.UTC), noEnd)
 		m.valid = g.sign(c, issuer.key, how)
 		g.constrained = g.constrained || c.value("2.5.29.30") != nil
-		if m.imported = m.valid; g.oneIn(3) {
+		m.imported = m.valid
+		if g.oneIn(3) {
 			c.until = now.Add(-time.Hour)
 			m.imported = g.sign(c, issuer.key, how)
 		}
 	}
+
 	return list
 }
 
@@ -119,6 +128,7 @@ func (g generator) keyPair(level int) keyPair {
 	if g.rarely(8) {
 		kind = pick(g, "brainpoolP256r1", "brainpoolP384r1", "brainpoolP512r1")
 	}
+
 	k := g.sharedKey(kind, level)
 	if kind == "RSA" && g.rarely(2) {
 		algorithm := seq(oid(idPSS))
@@ -129,6 +139,7 @@ func (g generator) keyPair(level int) keyPair {
 		}
 		return k.limited(algorithm)
 	}
+
 	return k
 }
 
@@ -146,6 +157,7 @@ func (g generator) sharedKey(kind string, level int) keyPair {
 		k.file, k.info = k.private, k.public
 		keyPairs.made[fmt.Sprint(kind, level)] = k
 	}
+
 	return k
 }
 
@@ -178,7 +190,8 @@ type scheme struct {
 }
 
 func (s scheme) der() []byte {
-	switch hash := seq(oid(s.id), tlv(tagNull)); {
+	hash := seq(oid(s.id), tlv(tagNull))
+	switch {
 	case s.ecdsa:
 		return seq(oid(s.withECDSA))
 	case s.salt > 0:
@@ -200,7 +213,7 @@ func (g generator) scheme(k keyPair) scheme {
 	switch {
 	case k.only != nil:
 		return *k.only
-	case k.kind == "RSA-PSS" || k.kind == "RSA" && g.oneIn(3):
+	case k.kind == "RSA-PSS" || (k.kind == "RSA" && g.oneIn(3)):
 		return g.pss()
 	case g.rarely(8):
 		return scheme{digest: sha1Digest, ecdsa: k.kind != "RSA"}
@@ -239,6 +252,7 @@ func (a attribute) der() []byte {
 			b = append(b, string(r)...)
 		}
 	}
+
 	return seq(oid(a.id), tlv(a.tag, b))
 }
 
@@ -279,21 +293,25 @@ func (g generator) name(level int, leaf bool) distinguished {
 	if leaf && g.oneIn(10) {
 		return distinguished{}
 	}
+
 	words := func() string {
 		return pick(g, "Example", "Example Trust Services", "Müller & Söhne", "Пример", "例え", `A, "B" + C=D; <E>\`, " padded  twice ", "#1", "line\nbreak\t", "no\u00a0break\u00a0",
 			"*.under_score@", strings.Repeat("Very long ", 14))
 	}
+
 	// One part tells the levels apart. It is not always a common name.
 	all := []attribute{g.attribute(pick(g, "2.5.4.3", "2.5.4.3", "2.5.4.3", "2.5.4.11"), fmt.Sprint(level, " ", words()))}
 	if leaf && g.oneIn(2) {
 		all[0] = g.attribute("2.5.4.3", "www.example.com")
 	}
+
 	for range g.IntN(6) {
 		all = slices.Insert(all, g.IntN(len(all)+1), pick(g,
 			g.attribute(pick(g, "2.5.4.7", "2.5.4.8", "2.5.4.10", "2.5.4.11", "2.5.4.11"), words()),
 			g.attribute(pick(g, "2.5.4.3", "2.5.4.9", "2.5.4.97", "1.3.6.1.4.1.32473.7"), words()),
 			pick(g, attribute{idDC, "example", tagIA5}, attribute{idEmail, "pki@example.com", tagIA5}, attribute{"2.5.4.5", "0042", tagPrintable}, attribute{"2.5.4.6", "us", tagPrintable})))
 	}
+
 	n := distinguished{base: g.base}
 	for at, a := range all {
 		if last := len(n.parts) - 1; at > 0 && a.id != all[at-1].id && len(n.parts[last]) == 1 && g.oneIn(5) {
@@ -337,18 +355,23 @@ func (g generator) extensions(c, issuer certificate, level, below int) (list []e
 	add := func(id string, critical bool, value []byte) {
 		list = append(list, extension{id, critical, string(value)})
 	}
-	yes, ca := tlv(tagBoolean, []byte{0xff}), below > 0
+
+	yes := tlv(tagBoolean, []byte{0xff})
+	ca := below > 0
 	if ca {
 		add("2.5.29.19", !g.oneIn(4), pick(g, seq(yes), seq(yes, number(below-1)), seq(yes, number(below+g.IntN(20)))))
 	} else if g.oneIn(2) {
 		add("2.5.29.19", g.oneIn(2), seq())
 	}
-	if usage := pick(g, []byte{7, 0x80}, []byte{6, 0xc0}, []byte{3, 0xa8}); !g.oneIn(4) {
+
+	usage := pick(g, []byte{7, 0x80}, []byte{6, 0xc0}, []byte{3, 0xa8})
+	if !g.oneIn(4) {
 		if ca {
 			usage = pick(g, []byte{1, 0x06}, []byte{1, 0x86}, []byte{2, 0x04}, []byte{0, 0xc6})
 		}
 		add("2.5.29.15", g.oneIn(2), tlv(tagBits, usage))
 	}
+
 	if !ca || g.oneIn(5) { // NSS is asked about a TLS client
 		add("2.5.29.37", !ca && g.oneIn(4), seq(append(g.subset(purpose(1), purpose(3), purpose(4), oid("1.3.6.1.4.1.32473.3")), purpose(2))...))
 	}
@@ -358,6 +381,7 @@ func (g generator) extensions(c, issuer certificate, level, below int) (list []e
 	if level == 0 {
 		issuer.extensions = list
 	}
+
 	var authority [][]byte
 	if id := issuer.value(idKeyID); id != nil && (g.rollover || !g.oneIn(5)) {
 		authority = append(authority, tlv(tagImplicit, inside(id)))
@@ -365,14 +389,16 @@ func (g generator) extensions(c, issuer certificate, level, below int) (list []e
 		sum := sha1.Sum(inside(children(issuer.key)[1])[1:])
 		authority = append(authority, tlv(tagImplicit, sum[:]))
 	}
+
 	if g.oneIn(3) {
 		authority = append(authority, tlv(tagExplicit|1, directory(issuer.issuer)), tlv(tagImplicit|2, inside(issuer.serial)))
 	}
 	if len(authority) > 0 && (level > 0 || g.oneIn(2)) {
 		add(idAuthority, false, seq(authority...))
 	}
+
 	// Without alternative names, GnuTLS compares the common name with the constraints, also that of a CA.
-	if empty := len(inside(c.subject)) == 0; empty || g.constrained && !g.rarely(2) || !ca && !g.oneIn(5) || g.oneIn(6) {
+	if empty := len(inside(c.subject)) == 0; empty || (g.constrained && !g.rarely(2)) || (!ca && !g.oneIn(5)) || g.oneIn(6) {
 		names := g.subset(host("*.Web.Example.COM"), host("www.example.com"), address(10, 1, 2, 3), address(append([]byte{0xfd}, make([]byte, 15)...)...), email("Admin@example.com"))
 		if g.oneIn(4) { // GnuTLS rejects them under name constraints
 			names = append(names, uri("https://id.example.com/a?b=c,d"), directory(seq(g.base, tlv(tagSet, g.attribute("2.5.4.3", "Alias").der()))))
@@ -382,24 +408,32 @@ func (g generator) extensions(c, issuer certificate, level, below int) (list []e
 		}
 		add("2.5.29.17", empty || g.oneIn(8), seq(append(names, host("www.example.com"))...))
 	}
+
 	if ca && g.oneIn(3) {
 		add("2.5.29.30", !g.oneIn(3), g.nameConstraints())
 	}
+
 	if g.oneIn(2) {
 		statement := seq(oid("1.3.6.1.5.5.7.2.1"), text(tagIA5, "http://pki.invalid/cps"))
 		notice := seq(oid("1.3.6.1.5.5.7.2.2"), seq(seq(text(tagUTF8, "Example"), seq(number(1))), text(tagUTF8, "Nur für Tests")))
 		add("2.5.29.32", g.rarely(4), seq(g.subset(seq(oid("2.5.29.32.0")), seq(oid("2.23.140.1.2.1")), seq(oid("1.3.6.1.4.1.32473.1"), seq(g.subset(statement, notice)...)))...))
 	}
-	if point := func(names ...[]byte) []byte { return tlv(tagExplicit, tlv(tagExplicit, names...)) }; g.oneIn(2) {
+
+	point := func(names ...[]byte) []byte { return tlv(tagExplicit, tlv(tagExplicit, names...)) }
+	if g.oneIn(2) {
 		add("2.5.29.31", false, seq(g.subset(seq(point(uri("http://pki.invalid/ca.crl"))), seq(point(uri("ldap:///CN=Example CA,DC=invalid?certificateRevocationList"))),
 			seq(point(uri("http://pki.invalid/a.crl"), directory(c.issuer))), seq(point(uri("http://pki.invalid/b.crl")), tlv(tagImplicit|1, []byte{6, 0x40})))...))
 	}
-	if ocsp, issuers := oid("1.3.6.1.5.5.7.48.1"), oid("1.3.6.1.5.5.7.48.2"); g.oneIn(2) {
+
+	ocsp := oid("1.3.6.1.5.5.7.48.1")
+	issuers := oid("1.3.6.1.5.5.7.48.2")
+	if g.oneIn(2) {
 		add("1.3.6.1.5.5.7.1.1", false, seq(g.subset(seq(ocsp, uri("http://ocsp.invalid")), seq(issuers, uri("http://pki.invalid/ca.cer")), seq(issuers, uri(`file://\\pki\CA Files\ca.crt`)), seq(issuers, directory(c.issuer)))...))
 	}
 	if g.oneIn(3) {
 		add(idTimestamps, false, tlv(tagOctets, []byte{0, 53, 0, 51, 0}, g.bytes(40), []byte{0, 0, 4, 3, 0, 4}, g.bytes(4)))
 	}
+
 	for _, e := range []extension{
 		{"2.5.29.18", false, string(seq(uri("http://pki.invalid/")))},
 		{"2.16.840.1.113730.1.13", false, string(text(tagIA5, "Generated Certificate"))},
@@ -410,6 +444,7 @@ func (g generator) extensions(c, issuer certificate, level, below int) (list []e
 			list = append(list, e)
 		}
 	}
+
 	if g.rarely(8) {
 		add("2.25.329800735698586629295641978511506172918", false, tlv(tagNull))
 	}
@@ -428,10 +463,12 @@ func (g generator) nameConstraints() []byte {
 		}
 		return tlv(tag, names...)
 	}
+
 	permitted := g.subset(host(pick(g, "example.com", "EXAMPLE.com", "com")), email("example.com"), uri(".example.com"), directory(seq(g.base)))
 	if g.oneIn(2) {
 		permitted = append(permitted, address(10, 0, 0, 0, 255, 0, 0, 0), address(slices.Concat([]byte{0xfc}, make([]byte, 15), []byte{0xfe}, make([]byte, 15))...))
 	}
+
 	excluded := g.subset(host("bad.example.com"), host(".example.org"), email("nobody@example.com"), email(".example.org"), uri("bad.example.com"), address(192, 0, 2, 0, 255, 255, 255, 0))
 	if g.rarely(2) { // GnuTLS then rejects all certificates below
 		excluded = append(excluded, directory(seq(g.base, tlv(tagSet, g.attribute("2.5.4.11", "Excluded").der()))))

@@ -40,29 +40,37 @@ func (i *Issuing) find(ctx context.Context, slot, fingerprint string) (tokenKey,
 	if err != nil {
 		return tokenKey{}, err
 	}
+
 	o, err := token.Objects(ctx, 0, false)
 	if err != nil {
 		return tokenKey{}, err
 	}
+
 	at := slices.IndexFunc(o.Keys, func(k hsm.Key) bool { return keyforms.Fingerprint(k) == fingerprint && !identity.IsOwn(k.ID) })
 	if at < 0 {
 		return tokenKey{}, acts.Refuse("%s does not have the key in slot %q: do this on a node that has it", i.h.Name(), slot)
 	}
+
 	h := tokenKey{node: i, slot: slot, token: token, objects: o, key: o.Keys[at]}
 	if err := checkCertifiable(h.key); err != nil {
 		return tokenKey{}, err
 	}
+
 	if o.Unkept.Certificates {
-		h.onToken, h.objects = keyforms.OwnCertificate(o, h.key), keyforms.WithKept(o, i.h.State(), slot)
+		h.onToken = keyforms.OwnCertificate(o, h.key)
+		h.objects = keyforms.WithKept(o, i.h.State(), slot)
 		h.key = h.objects.Keys[at]
 	}
+
 	if own := h.ownCertificate(); own != nil {
 		chain := h.chainOf(own, nil)
-		h.chain, h.broken = chain.Certificates, chain.Reason
+		h.chain = chain.Certificates
+		h.broken = chain.Reason
 		if !chain.Complete {
 			h.missing = chain.Last().Issuer.String()
 		}
 	}
+
 	return h, nil
 }
 
@@ -75,7 +83,7 @@ func checkCertifiable(k hsm.Key) error {
 		return nil
 	case k.Type == hsm.NumberedMLDSA:
 		return acts.Refuse("this key cannot have a certificate: its HSM does not tell its parameter set (CKA_PARAMETER_SET)")
-	case k.Unsupported() != "" || k.Type == pubkey.EC && k.Curve != "" && pubkey.Params(k.Curve) == nil:
+	case k.Unsupported() != "" || (k.Type == pubkey.EC && k.Curve != "" && pubkey.Params(k.Curve) == nil):
 		return acts.Refuse("Keyferry neither creates nor imports certificates for %s keys: use the tools of your HSM", k.Kind())
 	}
 	return acts.Refuse("this key cannot have a certificate: its public key is not on the token. Add it there, with the same ID")
@@ -123,6 +131,7 @@ func (h tokenKey) chainOf(c *certs.Certificate, others []*certs.Certificate) cer
 	for _, k := range h.objects.Keys {
 		keys[string(k.ID)] = append(keys[string(k.ID)], k)
 	}
+
 	var current []*certs.Certificate
 	others = slices.Clip(others)
 	for _, stored := range h.objects.Certificates {
@@ -134,6 +143,7 @@ func (h tokenKey) chainOf(c *certs.Certificate, others []*certs.Certificate) cer
 			others = append(others, x)
 		}
 	}
+
 	return certs.ChainOf(c, current, others, h.node.h.Now().Add(backdate))
 }
 
@@ -148,6 +158,7 @@ func (h tokenKey) store(ctx context.Context, chain []*certs.Certificate) error {
 			a.Replaced = append(a.Replaced, c.DER)
 		}
 	}
+
 	for _, der := range a.Replaced {
 		if err := h.node.keepEarlier(ctx, h, der, chain[0]); errors.Is(err, fsm.Changed) {
 			return acts.Refuse("nothing was changed: %w", err)
@@ -155,13 +166,16 @@ func (h tokenKey) store(ctx context.Context, chain []*certs.Certificate) error {
 			return fmt.Errorf("nothing was changed, because the current certificate could not be kept: %w", err)
 		}
 	}
+
 	for _, c := range chain[1:] { // first, so that no program finds the certificate without them
 		a.Like.Certificates = append(a.Like.Certificates, hsm.Certificate{ID: h.issuerID(c), Label: clipped(c.Subject.CommonName(), maxCommonName), DER: c.Raw})
 	}
+
 	a.Like.Certificates = append(a.Like.Certificates, own)
 	if lacks, _ := h.token.Lacks(ctx, "C_SetAttributeValue"); !lacks && h.key.PublicStored.Rules&hsm.NotModifiable == 0 { // programs do without the subject there
 		a.Like.PublicStored.Subject = chain[0].Subject
 	}
+
 	if h.objects.Unkept.Certificates {
 		if err := h.keepCurrent(ctx, chain); err != nil {
 			return fmt.Errorf("the certificate was not kept: %w", err)
@@ -169,9 +183,11 @@ func (h tokenKey) store(ctx context.Context, chain []*certs.Certificate) error {
 	} else if err := adapt(ctx, h.token, a); err != nil {
 		return fmt.Errorf("the certificate was not stored on the token: %w", err)
 	}
+
 	if len(a.Replaced) > 0 {
 		h.node.keepLatest(ctx, h, chain)
 	}
+
 	err := h.changePurpose(ctx)
 	if !h.has(chain[0]) {
 		h.node.afterStore(ctx, h)

@@ -32,13 +32,18 @@ import (
 func TestHierarchies(t *testing.T) {
 	t.Parallel()
 	const usual = 12
-	first, rounds := testenv.Seed(t), usual
+	first := testenv.Seed(t)
+	rounds := usual
 	if s := os.Getenv("KEYFERRY_SOAK"); s != "" {
 		rounds = must(strconv.Atoi(s))
 	}
+
 	limit, _ := time.ParseDuration(os.Getenv("KEYFERRY_TIME"))
-	verifiers, counts, began := startVerifiers(t), &tally{of: map[string]int{}}, time.Now()
+	verifiers := startVerifiers(t)
+	counts := &tally{of: map[string]int{}}
+	began := time.Now()
 	host := nodetest.Host(t)
+
 	const workers = 3 // most of the time is spent waiting for other programs
 	var running sync.WaitGroup
 	for worker := range workers {
@@ -53,6 +58,7 @@ func TestHierarchies(t *testing.T) {
 			}
 		})
 	}
+
 	running.Wait()
 	t.Log(counts.of)
 	if all := counts.of["hierarchies"]; all >= usual {
@@ -81,10 +87,13 @@ func TestLimitedPSSKeys(t *testing.T) {
 		"RSA-PSS with SHA-1":          {digest: sha1Digest, salt: 20},
 	} {
 		g := generator{scratch: scratch{t, t.TempDir()}, Rand: rand.New(rand.NewPCG(1, 0))}
-		key, name, now := g.sharedKey("RSA", 0).limited(only.der()), seq(tlv(tagSet, g.attribute("2.5.4.3", "Root").der())), time.Now().UTC()
+		key := g.sharedKey("RSA", 0).limited(only.der())
+		name := seq(tlv(tagSet, g.attribute("2.5.4.3", "Root").der()))
+		now := time.Now().UTC()
 		root := g.sign(certificate{serial: number(1), subject: name, issuer: name, key: key.info, from: now, until: now.AddDate(1, 0, 0)}, key, only)
 		r := &renewals{generator: g, members: []member{{key: key, imported: root}}, counts: &tally{of: map[string]int{}}, host: host, slot: fmt.Sprint("CA", only.salt)}
 		r.bring()
+
 		_, renewal := r.node.Certify(t.Context(), nodetest.Console, r.slot, r.keys[0], r.order(0))
 		_, request := r.node.Request(t.Context(), nodetest.Console, r.slot, r.keys[0], issuing.Wanted{})
 		for _, err := range []error{renewal, request} {
@@ -137,6 +146,7 @@ func (r *renewals) run(verifiers []verifier) {
 		r.counts.add("accepted by " + v.name)
 		r.verifiers = append(r.verifiers, v)
 	}
+
 	r.bring()
 	leaf := len(r.members) - 1
 	for queue := r.Perm(len(r.members)); len(queue) > 0; queue = queue[1:] {
@@ -153,8 +163,10 @@ func (r *renewals) run(verifiers []verifier) {
 		default:
 			r.renew(level, r.serialChoice(level))
 		}
+
 		r.verify(fmt.Sprint("after the renewal of level ", queue[0]), r.chain(queue[0]))
 	}
+
 	r.verify("after all renewals", r.chain(leaf))
 	r.breakSerial()
 	r.breakSubject()
@@ -190,12 +202,14 @@ func (r *renewals) check(what string, level int, err error) {
 // bring imports the keys in random order, each with its certificate and some of the issuers.
 func (r *renewals) bring() {
 	token := hsmtest.NewToken(r.T, hsmtest.Start(r.T, hsmtest.SoftHSM(r.T, r.TempDir())), r.slot)
-	r.node, r.keys = issuing.New(r.host, openSlot{token}), make([]string, len(r.members))
+	r.node = issuing.New(r.host, openSlot{token})
+	r.keys = make([]string, len(r.members))
 	must(tokens.EnsureTransport(r.Context(), token, "node1"))
 	transport := must(r.node.Receiver(r.Context(), r.slot))
 	for _, m := range r.members {
 		r.current = append(r.current, m.imported)
 	}
+
 	for _, level := range r.Perm(len(r.members)) {
 		k := r.members[level].key
 		r.counts.add(k.kind + " keys")
@@ -225,10 +239,13 @@ func (r *renewals) order(level int) issuing.Order {
 		r.counts.add("empty orders")
 		return o
 	}
+
 	r.counts.add("forms")
 	must(0, json.Unmarshal(must(json.Marshal(s.Next)), &o.Wanted))
-	if o.SelfSigned = level == 0; level > 0 {
-		o.IssuerSlot, o.IssuerKey = r.slot, r.keys[level-1]
+	o.SelfSigned = level == 0
+	if level > 0 {
+		o.IssuerSlot = r.slot
+		o.IssuerKey = r.keys[level-1]
 	}
 	return o
 }
@@ -261,18 +278,22 @@ func (r *renewals) certify(level int, o issuing.Order) issuing.Plan {
 
 // renew renews a certificate with the issuer's key on the token, and compares all of its bytes with what the manual promises.
 func (r *renewals) renew(level int, serial string) issuing.Plan {
-	o, old, began := r.order(level), r.current[level], time.Now()
+	o := r.order(level)
+	old := r.current[level]
+	began := time.Now()
 	o.Serial = serial
 	_, named := r.named(level)
 	plan := r.certify(level, o)
-	got, issuer, want := r.current[level], r.current[max(level-1, 0)], old
+	got := r.current[level]
+	issuer := r.current[max(level-1, 0)]
+	want := old
 	fail := func(format string, args ...any) {
 		r.Fatalf("level %d: %s. The old and the new certificate:\n%s", level, fmt.Sprintf(format, args...), chainPEM(old, got))
 	}
 
 	ca := level+1 < len(r.members)
 	switch kept := bytes.Equal(got.serial, old.serial); {
-	case serial == issuing.KeepSerial || serial == "" && ca && (named || old.authoritySerial() != nil):
+	case serial == issuing.KeepSerial || (serial == "" && ca && (named || old.authoritySerial() != nil)):
 		r.counts.add("kept serial numbers")
 	case kept && serial == "" && ca && r.members[level+1].valid.namesSerialOf(old): // a copy may still be on the token
 	case kept || len(inside(got.serial)) < 8 || len(inside(got.serial)) > 20 || inside(got.serial)[0] >= 0x80:
@@ -289,7 +310,8 @@ func (r *renewals) renew(level int, serial string) issuing.Plan {
 	if off := got.until.Unix() - end; got.from.Before(began.Add(-10*time.Minute)) || got.from.After(time.Now()) || max(off, -off) > day || got.until.After(issuer.until) {
 		fail("it is valid from %v to %v, instead of from now to %v", got.from, got.until, time.Unix(end, 0).UTC())
 	}
-	want.from, want.until = got.from, got.until
+	want.from = got.from
+	want.until = got.until
 
 	if slices.ContainsFunc(renewedAlgorithms(old.algorithm, r.members[max(level-1, 0)].key), func(s scheme) bool { return bytes.Equal(s.der(), got.algorithm) }) {
 		want.algorithm = got.algorithm
@@ -313,7 +335,8 @@ func (r *renewals) renew(level int, serial string) issuing.Plan {
 func renewedAlgorithms(old []byte, k keyPair) (allowed []scheme) {
 	for _, d := range digests {
 		plain := scheme{digest: d, ecdsa: !strings.HasPrefix(k.kind, "RSA")}
-		switch pss := (scheme{digest: d, salt: d.size}); {
+		pss := (scheme{digest: d, salt: d.size})
+		switch {
 		case bytes.Equal(old, plain.der()), bytes.Equal(old, scheme{digest: sha1Digest, ecdsa: plain.ecdsa}.der()):
 			allowed = append(allowed, plain)
 		case bytes.Contains(old, oid(idPSS)) && bytes.Contains(old, oid(d.id)):
@@ -334,20 +357,24 @@ func (r *renewals) renewByRequest(level int) {
 	for _, attribute := range children(info[3]) {
 		asked = append(asked, extensionsIn(inside(children(attribute)[1]))...)
 	}
+
 	if !bytes.Equal(info[1], old.subject) || !bytes.Equal(info[2], old.key) || !slices.Equal(asked, without(old.extensions, idAuthority, idTimestamps)) {
 		r.Fatalf("level %d: the request differs from the certificate:\n%s%s", level, pemOf("CERTIFICATE REQUEST", request), chainPEM(old))
 	}
+
 	args := []string{"x509", "-req", "-copy_extensions", "copy", "-days", "900", "-in", r.file("request", pemOf("CERTIFICATE REQUEST", request)),
 		"-CA", r.file("issuer", chainPEM(r.current[level-1])), "-CAkey", r.file("key", pemOf("PRIVATE KEY", r.members[level-1].key.file))}
 	if k := r.members[level-1].key; k.kind == "RSA-PSS" {
 		s := cmp.Or(k.only, &scheme{digest: digests[0], salt: digests[0].size})
 		args = append(args, "-"+s.name, "-sigopt", fmt.Sprint("rsa_pss_saltlen:", s.salt))
 	}
+
 	if original, current := r.named(level); original || current || r.status(level).SerialNamed { // as Keyferry advises
 		var serial *big.Int
 		must(asn1.Unmarshal(old.serial, &serial))
 		args = append(args, "-set_serial", serial.String())
 	}
+
 	file := r.openssl(args...)
 	r.current[level] = readCertificate(fromPEM(file))
 	r.check("importing the answer", level, r.node.Import(r.Context(), nodetest.Console, r.slot, r.keys[level], file))

@@ -79,6 +79,7 @@ func (i *Issuing) install(ctx context.Context, actor fsm.Actor, slot, fingerprin
 		}
 		brought = append(brought, c)
 	}
+
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	h, err := i.find(ctx, slot, fingerprint)
@@ -92,10 +93,12 @@ func (i *Issuing) install(ctx context.Context, actor fsm.Actor, slot, fingerprin
 		return acts.Refusing(&fsm.Error{Code: fsm.Changed,
 			Message: "nothing was done: the certificate of the key has changed in the meantime. Check it, then try again"})
 	}
+
 	chain, err := h.choose(brought, earlier)
 	if err != nil {
 		return err
 	}
+
 	own := chain[0]
 	consequences, err := i.consequences(ctx, h, own, earlier)
 	if err != nil {
@@ -104,13 +107,17 @@ func (i *Issuing) install(ctx context.Context, actor fsm.Actor, slot, fingerprin
 	if len(consequences) > 0 && !consent.Confirm {
 		return i.unconfirmed(h, chain, consequences)
 	}
-	what, about := "a certificate from a file was stored", h.auditDetail()
+
+	what := "a certificate from a file was stored"
+	about := h.auditDetail()
 	if earlier {
-		what, about = "an earlier certificate was put back", "an earlier certificate is put back "+about
+		what = "an earlier certificate was put back"
+		about = "an earlier certificate is put back " + about
 	}
 	if i.changesPurpose(slot, fingerprint, h.purposeOf(own)) {
 		about += ", which becomes " + purposeNames[h.purposeOf(own)]
 	}
+
 	// Approvals are bound to the detail, which therefore names the exact certificate.
 	parts := slices.Insert(partsOf(own), 2, Part{Name: "SHA-256", Values: []string{own.SHA256()}},
 		Part{Name: "Serial number", Values: []string{own.Serial.Text(16)}},
@@ -128,15 +135,17 @@ func (h tokenKey) choose(brought []*certs.Certificate, earlier bool) ([]*certs.C
 	early := func(c *certs.Certificate) bool { return c.NotBefore.After(now.Add(backdate)) }
 	var own *certs.Certificate
 	for _, c := range brought {
-		if h.isFor(c.Raw) && (own == nil || !earlier && !early(c) && (early(own) || c.NotAfter.After(own.NotAfter))) {
+		if h.isFor(c.Raw) && (own == nil || (!earlier && !early(c) && (early(own) || c.NotAfter.After(own.NotAfter)))) {
 			own = c
 		}
 	}
+
 	issuersOnly := own == nil
 	// An end entity's certificate, or one from the key's own issuer, shows that the file is the answer to another request.
 	foreign := slices.IndexFunc(brought, func(c *certs.Certificate) bool {
-		return !h.isAbove(c) && (!c.IsCA() || len(h.chain) > 0 && c.Issuer.Equal(h.chain[0].Issuer))
+		return !h.isAbove(c) && (!c.IsCA() || (len(h.chain) > 0 && c.Issuer.Equal(h.chain[0].Issuer)))
 	})
+
 	switch {
 	case issuersOnly && (foreign >= 0 || !slices.ContainsFunc(brought, h.isAbove)):
 		return nil, acts.Refuse("this certificate is for another key: %s. The key %s needs one that was issued for its own request",
@@ -146,6 +155,7 @@ func (h tokenKey) choose(brought []*certs.Certificate, earlier bool) ([]*certs.C
 	case early(own):
 		return nil, acts.Refuse("the certificate is valid only from %s: import it then", own.NotBefore.UTC().Format("2006-01-02 15:04 UTC"))
 	}
+
 	chain := h.chainOf(own, brought)
 	if earlier { // the key has had it, so it is not checked again
 		return chain.Certificates, nil
@@ -178,6 +188,7 @@ func (h tokenKey) explainUnusedIssuer(issuer *certs.Certificate) error {
 		return acts.Refuse("nothing was changed: this certificate is for another key, the issuer %s, and is already in the chain of the key %s",
 			issuer.Subject, h.key.Name())
 	}
+
 	at := h.indexIssuedBy(issuer)
 	if err := h.chain[at].CheckIssuer(issuer); err != nil {
 		return brokenLink(h.chain[at], err)
@@ -186,6 +197,7 @@ func (h tokenKey) explainUnusedIssuer(issuer *certs.Certificate) error {
 		return acts.Refuse("the certificate of the issuer %s is valid only from %s: import it then",
 			issuer.Subject, issuer.NotBefore.UTC().Format("2006-01-02 15:04 UTC"))
 	}
+
 	return acts.Refuse("nothing was changed: the chain keeps the certificate of %s that is valid until %s, "+
 		"because it is valid for longer, is closer to a root, or belongs to the CA's key in this slot. In the last case, import the file for that key",
 		issuer.Subject, day(h.chain[min(at+1, len(h.chain)-1)].NotAfter))

@@ -23,6 +23,7 @@ func LeftOut(file []byte, chainPEM string) string {
 		}
 		names = append(names, name)
 	}
+
 	if len(names) == 0 {
 		return ""
 	}

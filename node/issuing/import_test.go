@@ -69,6 +69,7 @@ func TestImport(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	request, err := x509.ParseCertificateRequest(der)
 	if err != nil || request.CheckSignature() != nil || request.Subject.String() != "CN=Server" || strings.Join(request.DNSNames, "") != "a.example" || len(request.Extensions) != 4 {
 		t.Fatalf("request: %v, %+v", err, request)
@@ -84,7 +85,9 @@ func TestImport(t *testing.T) {
 		change(c)
 		return middle.sign(t, c, request.PublicKey)
 	}
-	good, other := leaf(func(*x509.Certificate) {}), newCA(t, "Other", nil)
+
+	good := leaf(func(*x509.Certificate) {})
+	other := newCA(t, "Other", nil)
 	for name, c := range map[string]struct {
 		file []byte
 		says string
@@ -99,6 +102,7 @@ func TestImport(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
+
 	bring := func(file []byte, length int, missing string) {
 		t.Helper()
 		if err := i.Import(t.Context(), nodetest.Console, "CA", key, file); err != nil {
@@ -108,6 +112,7 @@ func TestImport(t *testing.T) {
 			t.Fatalf("%d certificates, missing %q, waits %v", len(s.Chain), s.Missing, s.Waits)
 		}
 	}
+
 	bring(good.Raw, 1, "CN=Middle")
 	bring(bytes.ReplaceAll(pemOf(middle.cert), []byte("\n"), []byte("\r\n")), 2, "CN=Root")
 	bring(pemOf(root.cert, other.cert, good), 3, "")
@@ -116,7 +121,10 @@ func TestImport(t *testing.T) {
 		t.Errorf("left out: %s", left)
 	}
 
-	newer := leaf(func(c *x509.Certificate) { c.NotBefore, c.SerialNumber = time.Now(), big.NewInt(7) })
+	newer := leaf(func(c *x509.Certificate) {
+		c.NotBefore = time.Now()
+		c.SerialNumber = big.NewInt(7)
+	})
 	bring(pemOf(newer), 3, "")
 	if err := i.Import(t.Context(), nodetest.Console, "CA", key, pemOf(good)); err == nil || !strings.Contains(err.Error(), "already has a newer certificate") {
 		t.Errorf("the old certificate: %v", err)

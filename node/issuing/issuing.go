@@ -72,15 +72,18 @@ func (i *Issuing) change(ctx context.Context, slot, what string, act acts.Act, f
 
 // do runs f as an act on a slot. f ignores the cancellation of ctx: otherwise a key could exist and be recorded as failed.
 func (i *Issuing) do(ctx context.Context, slot string, act acts.Act, f func(context.Context) error) error {
-	act.Permission, act.Object = cmp.Or(act.Permission, fsm.MayManageKeys), "slot/"+slot
+	act.Permission = cmp.Or(act.Permission, fsm.MayManageKeys)
+	act.Object = "slot/" + slot
 	if err := i.checkPurpose(slot, act); err != nil {
 		return err
 	}
+
 	report := sync.OnceFunc(func() {
 		if err := i.slots.Look(context.WithoutCancel(ctx), slot); err != nil { // the next listing reports it
 			i.h.Log.Warn("the keys of a slot cannot be listed", "slot", slot, "error", err)
 		}
 	})
+
 	err := i.h.Acts.Do(ctx, act, func() error {
 		err := f(context.WithoutCancel(ctx))
 		if err == nil && len(act.Claims)+len(act.Reserves) > 0 { // other nodes must know the names before the claims end

@@ -47,16 +47,19 @@ func TestCreateSecret(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	for field, n := range map[string]NewKey{"use": {Type: "aes-128", Kind: "ca"}, "type": {Type: "aes-128", Escrow: true}, "decrypt": {Type: "hmac-256", Decrypt: true}} {
 		n.Label = field
 		if _, err := i.Create(t.Context(), nodetest.Console, "CA", n); Field(err) != field {
 			t.Errorf("%+v: %v", n, err)
 		}
 	}
+
 	o, err := token.Objects(t.Context(), 0, true)
 	if err != nil || len(o.Keys) != len(want) {
 		t.Fatalf("%d keys, %v", len(o.Keys), err)
 	}
+
 	for _, k := range o.Keys {
 		if k.Class != hsm.SecretKey || k.Usage != want[k.Label] || !k.Sensitive || keyforms.Obstacle(k) != "" {
 			t.Errorf("%+v", k)
@@ -72,6 +75,7 @@ func TestCreate(t *testing.T) {
 	if err != nil || types[len(types)-1].Name != "hmac-512" || types[6].Name != "ed25519" || types[0].Stays || types[0].Name != DefaultType || types[4].Name != "rsa-3072" || types[4].Words != "RSA 3072" {
 		t.Fatalf("types: %+v, %v", types, err)
 	}
+
 	made, err := i.Create(t.Context(), nodetest.Console, "CA", NewKey{Label: `=Größe, "1"`})
 	if err != nil {
 		t.Fatal(err)
@@ -79,14 +83,18 @@ func TestCreate(t *testing.T) {
 	if _, err := i.Create(t.Context(), nodetest.Console, "CA", NewKey{Label: "tls", Type: "RSA-2048", ID: "a1b2", Decrypt: true, Uncertified: true}); err != nil {
 		t.Fatal(err)
 	}
+
 	o, err := token.Objects(t.Context(), 0, true)
 	if err != nil || len(o.Keys) != 2 {
 		t.Fatalf("%d keys, %v", len(o.Keys), err)
 	}
+
 	for _, k := range o.Keys {
-		want, waiting := hsm.UseSign, true
+		want := hsm.UseSign
+		waiting := true
 		if k.Label == "tls" {
-			want, waiting = hsm.UseSign|hsm.UseDecrypt|hsm.UseUnwrap, false
+			want = hsm.UseSign | hsm.UseDecrypt | hsm.UseUnwrap
+			waiting = false
 		} else if keyforms.Fingerprint(k) != made.Fingerprint || string(k.ID) != k.Label {
 			t.Errorf("created %+v, and the token has %s with ID %x", made, keyforms.Fingerprint(k), k.ID)
 		}
@@ -113,16 +121,18 @@ func TestCreate(t *testing.T) {
 		"closed slot":      {"other", NewKey{Label: "x"}, "is closed", nil},
 	} {
 		_, err := i.Create(t.Context(), nodetest.Console, c.slot, c.key)
-		if err == nil || !acts.IsRefusal(err) || !strings.Contains(err.Error(), c.says) || c.code != nil && !errors.Is(err, c.code) {
+		if err == nil || !acts.IsRefusal(err) || !strings.Contains(err.Error(), c.says) || (c.code != nil && !errors.Is(err, c.code)) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
+
 	var told []string
 	for _, e := range i.h.State().Audit {
 		if e.Act == "key.create" {
 			told = append(told, e.Result)
 		}
 	}
+
 	if strings.Join(told, " ") != "started done started done" {
 		t.Errorf("the audit log says of the keys: %v", told)
 	}
@@ -134,12 +144,14 @@ func TestDefaultID(t *testing.T) {
 	if _, err := i.Create(t.Context(), nodetest.Console, "CA", NewKey{Label: "renamed", ID: hex.EncodeToString([]byte("web"))}); err != nil {
 		t.Fatal(err)
 	}
+
 	for label, want := range map[string]string{"signKey": "signKey", "web": "web-.{5}", "ca": "ca-.{5}", "keyferry:x": "_keyferry:x",
 		"a" + strings.Repeat("ä", 20): "aä{6}-.{5}"} {
 		if id, err := i.defaultID(t.Context(), token, "CA", label); err != nil || !regexp.MustCompile("^"+want+"$").Match(id) {
 			t.Errorf("%s gets the ID %q: %v", label, id, err)
 		}
 	}
+
 	s := &cluster.State{Destroyed: map[string]fsm.Destruction{"a": {Slot: "CA", Key: fsm.Held{ID: "01"}}, "b": {Slot: "TLS", Key: fsm.Held{ID: "02"}}},
 		SigningClients: map[string]cluster.SigningClient{"app": {Slot: "CA", Keys: []string{"03"}}}}
 	for id, want := range map[byte]bool{1: true, 2: false, 3: true} {
@@ -181,6 +193,7 @@ func TestSignAfterRestart(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	h, d, err := i.draftOrder(t.Context(), nodetest.Console, "CA", key.Fingerprint, Order{Wanted: Wanted{Use: ForCA, Name: "Root"}})
 	if err != nil {
 		t.Fatal(err)
@@ -188,6 +201,7 @@ func TestSignAfterRestart(t *testing.T) {
 	if err := token.Module().Restart(t.Context()); err != nil {
 		t.Fatal(err)
 	}
+
 	chain, err := d.sign()
 	if err != nil {
 		t.Fatal(err)

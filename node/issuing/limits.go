@@ -12,13 +12,15 @@ import (
 // checkLimits checks a draft against the CAs above it. It refuses a certificate that programs would reject, and warns if a part of
 // it has no effect.
 func (d *draft) checkLimits(w Wanted, now time.Time) error {
-	ca, name := d.issuer(), d.signingKey.key.Name()
+	ca := d.issuer()
+	name := d.signingKey.key.Name()
 	switch usage, limited := ca.Extensions.KeyUsage(); {
 	case now.After(ca.NotAfter):
 		return acts.Refuse("the certificate of the CA key %s expired on %s: renew it first", name, day(ca.NotAfter))
 	case limited && usage&certs.CertSign == 0:
 		return acts.Refuse("the key usage in the certificate of the CA key %s does not allow signing certificates: choose another CA key", name)
 	}
+
 	if d.capped = d.cert.NotAfter.After(ca.NotAfter); d.capped {
 		d.cert.NotAfter = ca.NotAfter
 		d.note("The certificate is valid for less than %s, because that of its issuer ends on %s.", acts.Plural(d.days, "day"), day(ca.NotAfter))
@@ -32,6 +34,7 @@ func (d *draft) checkLimits(w Wanted, now time.Time) error {
 	if err := d.checkRevoked(); err != nil {
 		return err
 	}
+
 	between := 0 // CAs between the draft and ca that count towards a path length
 	for _, ca := range d.signingKey.chain {
 		if ca.NotAfter.Before(d.cert.NotAfter) {
@@ -47,6 +50,7 @@ func (d *draft) checkLimits(w Wanted, now time.Time) error {
 			between++
 		}
 	}
+
 	return nil
 }
 
@@ -56,11 +60,13 @@ func (d *draft) checkRevoked() error {
 	if r := i.revocationOf(d.cert); r != nil {
 		return fieldError{"serial", invalid("the certificate with this serial number was revoked on %s: use a new serial number", day(r.Time))}
 	}
+
 	for _, ca := range d.signingKey.chain {
 		if r := i.revocationOf(ca); r != nil {
 			d.warn("The certificate of %s was revoked on %s. Programs that check revocations reject this certificate too.", ca.Subject, day(r.Time))
 		}
 	}
+
 	if d.old != nil {
 		if r := i.revocationOf(d.old); r != nil && strings.HasSuffix(r.Reason, "-compromise") {
 			d.warn("The current certificate was revoked because this key was compromised. Create a new key instead.")
@@ -70,10 +76,12 @@ func (d *draft) checkRevoked() error {
 }
 
 func (d *draft) checkPathLength(w Wanted, ca *certs.Certificate, between int) error {
-	limit, own := ca.Extensions.PathLength(), d.cert.Extensions.PathLength()
+	limit := ca.Extensions.PathLength()
+	own := d.cert.Extensions.PathLength()
 	if d.cert.IsCA() && !d.cert.SelfIssued() {
 		between++
 	}
+
 	switch left := limit - between; {
 	case limit == NoLimit:
 	case left < 0 && d.cert.IsCA():
@@ -82,12 +90,13 @@ func (d *draft) checkPathLength(w Wanted, ca *certs.Certificate, between int) er
 	case left < 0:
 		return acts.Refuse("the CA key %s is too far below %s, whose certificate has the path length %d: programs would reject what it signs",
 			d.signingKey.key.Name(), ca.Subject, limit)
-	case !d.cert.IsCA() || own != NoLimit && own <= left:
+	case !d.cert.IsCA() || (own != NoLimit && own <= left):
 	case w.PathLength != nil && (d.old == nil || d.old.Extensions.PathLength() != own):
 		return fieldError{"path_length", invalid("the path length can be at most %d, because the certificate of %s has the path length %d", left, ca.Subject, limit)}
 	default:
 		d.warn("The path length is in effect %d, because the certificate of %s has the path length %d.", left, ca.Subject, limit)
 	}
+
 	return nil
 }
 
@@ -106,10 +115,12 @@ func (d *draft) checkConstraints(ca *certs.Certificate) error {
 	if ids := d.cert.PoliciesOutside(ca); len(ids) > 0 {
 		d.warn("The certificate of %s does not have the policy %s. Programs that require it may reject this certificate.", ca.Subject, some(ids))
 	}
+
 	var purposes []string
 	for _, id := range d.cert.PurposesOutside(ca) {
 		purposes = append(purposes, certs.PurposeName(id))
 	}
+
 	if len(purposes) > 0 && len(purposes) == len(d.cert.Extensions.Purposes()) {
 		return fieldError{"use", invalid("the extended key usage of %s does not allow %s, so programs would reject the certificate: "+
 			"choose another purpose or another CA key", ca.Subject, some(purposes))}
@@ -135,10 +146,12 @@ func chainLimitProblem(chain []*certs.Certificate) string {
 				between++
 			}
 		}
+
 		if limit := ca.Extensions.PathLength(); limit != NoLimit && between > limit {
 			return fmt.Sprintf("the chain has more CAs below %s than its path length of %d allows, so programs reject the certificate", ca.Subject, limit)
 		}
 	}
+
 	return ""
 }
 

@@ -23,16 +23,21 @@ func (i *Issuing) signedOnToken(t *testing.T, key, by string, c, issuer *x509.Ce
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	ca, err := i.find(t.Context(), "CA", by)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	signer, err := keyforms.Signer(ca.token, ca.key)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	public, _ := subject.key.PublicKey()
-	c.SerialNumber, c.NotBefore, c.NotAfter = big.NewInt(1), time.Now().Add(-time.Hour), time.Now().AddDate(5, 0, 0)
+	c.SerialNumber = big.NewInt(1)
+	c.NotBefore = time.Now().Add(-time.Hour)
+	c.NotAfter = time.Now().AddDate(5, 0, 0)
 	der, err := x509.CreateCertificate(rand.Reader, c, issuer, public, signer)
 	if err != nil {
 		t.Fatal(err)
@@ -43,7 +48,8 @@ func (i *Issuing) signedOnToken(t *testing.T, key, by string, c, issuer *x509.Ce
 // TestImportWithAnotherSerial asks before a CA whose program names serial numbers gets a new one.
 func TestImportWithAnotherSerial(t *testing.T) {
 	t.Parallel()
-	m, root := newImporter(t), newCA(t, "Root", nil)
+	m := newImporter(t)
+	root := newCA(t, "Root", nil)
 	named := func(c *x509.Certificate) {
 		e := certs.Authority{KeyID: root.cert.SubjectKeyId, Issuer: root.cert.RawIssuer, Serial: root.cert.SerialNumber}.Extension()
 		c.ExtraExtensions = []pkix.Extension{{Id: asn1.ObjectIdentifier{2, 5, 29, 35}, Value: e.Value}}
@@ -51,6 +57,7 @@ func TestImportWithAnotherSerial(t *testing.T) {
 	if !m.imports(m.signedBy(root, named), root.cert).SerialNamed {
 		t.Error("nothing says that the serial number matters")
 	}
+
 	err := m.try(Consent{}, m.signedBy(root, named))
 	if _, asks := errors.AsType[*Unconfirmed](err); !asks || !strings.Contains(err.Error(), "serial number") {
 		t.Errorf("with a new serial number: %v", err)
@@ -95,11 +102,13 @@ func TestIssuerStaysAnIssuer(t *testing.T) {
 func TestChainThatProgramsReject(t *testing.T) {
 	t.Parallel()
 	m := newImporter(t)
-	root, other := m.made(t, NewKey{Label: "root"}), m.made(t, NewKey{Label: "other"})
+	root := m.made(t, NewKey{Label: "root"})
+	other := m.made(t, NewKey{Label: "other"})
 	_, ca := m.certified(t, root, Order{Wanted: Wanted{Use: ForCA, Name: "Root", Terms: Terms{Permitted: []string{"example.com"}}}})
 	server := func(key, host string) *x509.Certificate {
 		return m.signedOnToken(t, key, root, &x509.Certificate{Subject: pkix.Name{CommonName: host}, DNSNames: []string{host}}, ca)
 	}
+
 	if s := m.imports(server(m.key, "www.example.org")); !strings.Contains(s.Problem, "do not allow DNS:www.example.org") {
 		t.Errorf("the problem of the chain is %q", s.Problem)
 	}

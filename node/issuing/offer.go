@@ -69,15 +69,18 @@ func typesOf(ctx context.Context, token *hsm.Token) ([]KeyType, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	catalog, err := token.Catalog(ctx)
 	if err != nil {
 		return nil, err
 	}
+
 	types := []KeyType{}
 	for _, s := range specs {
 		name := strings.ToLower(strings.NewReplacer(" P-", "-p", " ", "-").Replace(s.Kind()))
 		types = append(types, KeyType{Name: name, Words: s.Kind(), Stays: !s.Extractable, spec: s})
 	}
+
 	for _, s := range catalog.Secrets {
 		words := strings.Replace(s.Kind(), hsm.Generic, "HMAC", 1)
 		types = append(types, KeyType{Name: strings.ToLower(strings.Replace(words, " ", "-", 1)), Words: words, Stays: !s.Extractable, spec: s})
@@ -86,6 +89,7 @@ func typesOf(ctx context.Context, token *hsm.Token) ([]KeyType, error) {
 			types = append(types, KeyType{Name: "aes-256-wrap", Words: "AES 256 wrapping", Stays: !s.Extractable, spec: s})
 		}
 	}
+
 	return types, nil
 }
 
@@ -119,7 +123,9 @@ func spec(ctx context.Context, token *hsm.Token, slot string, n NewKey, d OnDevi
 	if err != nil {
 		return hsm.KeySpec{}, err
 	}
-	s, profile := t.spec, token.Profile()
+
+	s := t.spec
+	profile := token.Profile()
 	s.Label, s.Extractable, s.Usage = n.Label, !d.NotExtractable, cmp.Or(s.Usage, hsm.UseSign)
 	switch preset := profile.Creation != hsm.ByTemplate; {
 	case profile.Creation != hsm.InPIVSlot && d.PIVSlot+d.Replaces+d.ManagementKey != "":
@@ -152,9 +158,11 @@ func spec(ctx context.Context, token *hsm.Token, slot string, n NewKey, d OnDevi
 			return s, err
 		}
 	}
+
 	if n.Decrypt && !s.Secret() {
 		s.Usage |= decryptUsage(s.Type)
 	}
+
 	var u acts.Unconfirmed
 	u.Unless(d.NotExtractable || !t.Stays, "not_extractable",
 		fmt.Sprintf("The device of slot %s lets no %s key leave through PKCS#11. Keyferry could neither copy the key nor back it up, "+
@@ -190,6 +198,7 @@ func typeNamed(ctx context.Context, token *hsm.Token, slot, name string) (KeyTyp
 	if at := slices.IndexFunc(types, func(t KeyType) bool { return t.Name == strings.ToLower(name) }); at >= 0 {
 		return types[at], nil
 	}
+
 	var names []string
 	for _, t := range types {
 		names = append(names, t.Name)

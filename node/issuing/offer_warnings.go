@@ -34,6 +34,7 @@ func (i *Issuing) warning(slot, kind string) string {
 	default:
 		return ""
 	}
+
 	return fmt.Sprintf("A new %s key will probably %s, so it may be lost with this HSM. The HSM of slot %s has failed its self-test %s.",
 		strings.Replace(kind, hsm.Generic, "HMAC", 1), consequence, slot, strings.TrimSuffix(failure, "."))
 }

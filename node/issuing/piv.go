@@ -34,10 +34,12 @@ func describePIVSlot(s hsm.PIVSlot) PIVSlot {
 	if !s.Free() { // other slots may look the same
 		p.Replaces = s.Name + "-" + cmp.Or(s.Contents, "unknown")
 	}
+
 	certificate := ""
 	if c, err := certs.Parse(s.Certificate); err == nil {
 		certificate = "the certificate of " + acts.Clipped(cmp.Or(c.Subject.CommonName(), c.Subject.String()))
 	}
+
 	switch {
 	case s.Unsure:
 		p.Holds = "possibly a key that the module does not show"
@@ -46,6 +48,7 @@ func describePIVSlot(s hsm.PIVSlot) PIVSlot {
 	case s.Contents != "":
 		p.Holds = cmp.Or(certificate, "data that the module cannot read")
 	}
+
 	return p
 }
 
@@ -72,14 +75,17 @@ func (i *Issuing) choosePIVSlot(ctx context.Context, token *hsm.Token, slot stri
 	if why := hsm.UnfitPIVSlot(name); why != "" {
 		return hsm.PIVSlot{}, fieldError{"piv_slot", invalid("choose another PIV slot than %s: %s", name, why)}
 	}
+
 	slots, err := token.PIVSlots(ctx, true)
 	if err != nil {
 		return hsm.PIVSlot{}, err
 	}
+
 	at := slices.IndexFunc(slots, func(s hsm.PIVSlot) bool { return s.Name == name })
 	if at < 0 {
 		return hsm.PIVSlot{}, fieldError{"piv_slot", invalid("choose the PIV slot for the key: 9a, 9d, or one of 82 to 95")}
 	}
+
 	chosen := slots[at]
 	for node, held := range i.h.State().Keys[slot] {
 		for _, k := range held.Keys {
@@ -89,6 +95,7 @@ func (i *Issuing) choosePIVSlot(ctx context.Context, token *hsm.Token, slot stri
 			}
 		}
 	}
+
 	if there := describePIVSlot(chosen); !chosen.Free() && d.Replaces != there.Replaces {
 		return chosen, fieldError{"piv_slot", acts.Because(acts.KeyExists, acts.Refusing(&ReplaceError{there}))}
 	}
@@ -121,6 +128,7 @@ func (i *Issuing) createInPIVSlot(ctx context.Context, token *hsm.Token, slot st
 	if err != nil {
 		return key, err
 	}
+
 	act.Detail = fmt.Sprintf("%s key in PIV slot %s, not extractable, on node/%s", s.Kind(), place.Name, i.h.Name())
 	act.Creates = func() string { return keyforms.Fingerprint(key) }
 	err = withManagementKey(d.ManagementKey, func(managementKey []byte) error {
@@ -134,25 +142,31 @@ func (i *Issuing) createInPIVSlot(ctx context.Context, token *hsm.Token, slot st
 				return then(ctx, token, key)
 			})
 		}
+
 		if place.Free() {
 			return create()
 		}
 		if err := i.checkCreation(ctx, token, slot, act, place, managementKey); err != nil {
 			return err
 		}
+
 		remove := acts.Act{Actor: act.Actor, Permission: fsm.MayManageKeys, Name: "key.remove-here", Object: "slot/" + slot,
 			Detail: fmt.Sprintf("what is in PIV slot %s on node/%s, for a new key: %s", place.Name, i.h.Name(), describePIVSlot(place).Holds)}
 		if place.Key != nil {
-			remove.Key, remove.Last = tokenKey{key: *place.Key}.actKey(), true // the confirmation has named it
+			// the confirmation has named it
+			remove.Key = tokenKey{key: *place.Key}.actKey()
+			remove.Last = true
 		}
 		return i.h.Acts.Do(ctx, remove, create)
 	})
+
 	return key, err
 }
 
 // checkCreation checks that a creation will be allowed, before the enclosing removal uses up its approvals.
 func (i *Issuing) checkCreation(ctx context.Context, token *hsm.Token, slot string, create acts.Act, place hsm.PIVSlot, managementKey []byte) error {
-	create.Permission, create.Object = fsm.MayManageKeys, "slot/"+slot
+	create.Permission = fsm.MayManageKeys
+	create.Object = "slot/" + slot
 	if err := i.h.State().CheckUses(create.Begin(""), create.Actor); err != nil {
 		return err
 	}
@@ -186,14 +200,16 @@ func (i *Issuing) WriteCertificate(ctx context.Context, actor fsm.Actor, slot, f
 	case len(h.chain[0].Raw) > hsm.MaxPIVCertificate:
 		return acts.Refuse("the certificate has %d bytes, and a PIV slot takes %d: give it to the application as a file", len(h.chain[0].Raw), hsm.MaxPIVCertificate)
 	}
+
 	slots, err := h.token.PIVSlots(ctx, true)
 	if err != nil {
 		return err
 	}
+
 	at := slices.IndexFunc(slots, func(s hsm.PIVSlot) bool {
 		return s.Key != nil && bytes.Equal(s.Key.Public, h.key.Public) && s.ID == h.key.ID[0]
 	})
-	if at < 0 || slots[at].Certificate != nil && !bytes.Equal(slots[at].Certificate, h.onToken) && h.isFor(slots[at].Certificate) {
+	if at < 0 || (slots[at].Certificate != nil && !bytes.Equal(slots[at].Certificate, h.onToken) && h.isFor(slots[at].Certificate)) {
 		return acts.Refusing(&fsm.Error{Code: fsm.Changed,
 			Message: "nothing was done: another program has changed the PIV slot. Check the key, then try again"})
 	}
@@ -201,6 +217,7 @@ func (i *Issuing) WriteCertificate(ctx context.Context, actor fsm.Actor, slot, f
 		return acts.Refuse("nothing was written: PIV slot %s has the certificate of another key. "+
 			"Save it with \"ykman piv certificates export %[1]s FILE\", and remove it with \"ykman piv certificates delete %[1]s\"", there.Name)
 	}
+
 	own := h.chain[0]
 	act := acts.Act{Actor: actor, Name: "certificate.import", Kinds: []string{h.purposeOf(own)}, Key: h.actKey(),
 		Detail: fmt.Sprintf("the current certificate, SHA-256 %s, is written to PIV slot %s %s", own.SHA256(), slots[at].Name, h.auditDetail())}

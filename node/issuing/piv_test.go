@@ -9,7 +9,8 @@ import (
 func TestConfirmationIsForOnePIVSlot(t *testing.T) {
 	for _, a := range []hsm.PIVSlot{{Unsure: true}, {Contents: "0123456789abcdef"}} {
 		b := a
-		a.Name, b.Name = "9a", "9d"
+		a.Name = "9a"
+		b.Name = "9d"
 		if first, second := describePIVSlot(a).Replaces, describePIVSlot(b).Replaces; first == "" || first == second {
 			t.Errorf("9a is confirmed with %q, and 9d with %q", first, second)
 		}

@@ -88,9 +88,11 @@ func markChanges(parts, old []Part) []Part {
 			old = slices.Delete(old, at, at+1)
 		}
 		if !slices.Equal(p.Values, before.Values) || p.Critical != before.Critical {
-			parts[i].Changed, parts[i].Before = true, before.Values
+			parts[i].Changed = true
+			parts[i].Before = before.Values
 		}
 	}
+
 	for _, o := range old {
 		parts = append(parts, Part{Name: o.Name, Values: []string{}, Changed: true, Before: o.Values})
 	}
@@ -113,17 +115,20 @@ func partsWithIssuer(c *certs.Certificate, self bool, validity, serial string) [
 // plan describes the draft. Nothing in its parts depends on the time, so that an approval holds the next day.
 func (d *draft) plan() Plan {
 	c := d.cert
-	validity, serial := acts.Plural(d.days, "day")+" from signing", "new and random"
+	validity := acts.Plural(d.days, "day") + " from signing"
+	serial := "new and random"
 	if d.capped || c.NotAfter.Equal(noEnd) {
 		validity = "until " + formatMinute(c.NotAfter)
 	}
 	if d.keptSerial {
 		serial = c.Serial.Text(16)
 	}
+
 	parts := partsWithIssuer(c, d.self, validity, serial)
 	if d.old != nil {
 		parts = markChanges(parts, partsWithIssuer(d.old, d.old.SelfSigned(), "until "+formatMinute(d.old.NotAfter), d.old.Serial.Text(16)))
 	}
+
 	key := keyforms.Fingerprint(d.signingKey.key)
 	signer := keyInSlot(hsm.Shown(cmp.Or(d.signingKey.key.Label, d.signingKey.key.Alias)), d.signingKey.slot)
 	parts = append(parts, Part{Name: "Signed with", Values: []string{signer, "fingerprint " + key}})
@@ -140,15 +145,20 @@ func (d *draft) act(actor fsm.Actor, planned string) (acts.Act, error) {
 		return acts.Act{}, acts.Refusing(&fsm.Error{Code: fsm.Changed, Message: "nothing was signed: the certificate would differ from its preview, " +
 			"because the input or the issuer's certificate has changed. Preview it again"})
 	}
-	parts, about := p.Parts, d.record.Detail+", signed with key "+acts.Short(keyforms.Fingerprint(d.signingKey.key))
+
+	parts := p.Parts
+	about := d.record.Detail + ", signed with key " + acts.Short(keyforms.Fingerprint(d.signingKey.key))
 	for _, w := range p.Warnings {
 		parts = append(parts, Part{Name: "Warning", Values: []string{w}})
 	}
+
 	act := d.record
-	act.Actor, act.Unabridged = actor, true
+	act.Actor = actor
+	act.Unabridged = true
 	if !d.self {
 		act.Scope = cluster.Scope{Keys: fsm.ListOf(keyforms.Fingerprint(d.signingKey.key)), Related: acts.Line(fsm.RelatedCertificate + d.cert.Subject.String())}
 	}
+
 	act.Detail = detail(about, append(parts, Part{Name: "Digest", Values: []string{p.Digest}}))
 	act.Outcome = fmt.Sprintf("serial number %x, valid from %s until %s",
 		d.cert.Serial, d.cert.NotBefore.Format(time.RFC3339), d.cert.NotAfter.Format(time.RFC3339))

@@ -69,17 +69,20 @@ func (r Remarks) text() string { return strings.Join(slices.Concat(r.Warnings, r
 func TestPreviewIsWhatIsSigned(t *testing.T) {
 	t.Parallel()
 	i, _ := newIssuing(t)
-	root, web := i.made(t, NewKey{Label: "root"}), i.made(t, NewKey{Label: "web", Kind: fsm.UseOther})
+	root := i.made(t, NewKey{Label: "root"})
+	web := i.made(t, NewKey{Label: "web", Kind: fsm.UseOther})
 	i.certified(t, root, Order{Wanted: Wanted{Use: ForCA, Name: "Root"}})
 	o := Order{Wanted: Wanted{Use: ForTLS, Organization: "a | Type: x"}, IssuerSlot: "CA", IssuerKey: root}
 	for _, name := range strings.Fields("a b c d e f g h i j k l m n o p q r s t u v w x y z") {
 		o.Hosts = append(o.Hosts, name+".example.com")
 	}
+
 	entries := len(i.h.State().Audit)
 	plan, err := i.Preview(t.Context(), nodetest.Console, "CA", web, o)
 	if err != nil || len(i.status(t, web).Chain) > 0 || len(i.h.State().Audit) != entries {
 		t.Fatalf("a preview did something: %v", err)
 	}
+
 	o.Planned = plan.Digest
 	for name, change := range map[string]func(*Order){
 		"host":   func(o *Order) { o.Hosts = append(slices.Clone(o.Hosts), "*.example.com") },
@@ -93,6 +96,7 @@ func TestPreviewIsWhatIsSigned(t *testing.T) {
 			t.Errorf("with another %s: %v", name, err)
 		}
 	}
+
 	_, c := i.certified(t, web, o)
 	var records []fsm.Entry
 	for _, e := range i.h.State().Audit[entries:] {
@@ -100,9 +104,11 @@ func TestPreviewIsWhatIsSigned(t *testing.T) {
 			records = append(records, e)
 		}
 	}
+
 	if len(records) != 2 || !strings.Contains(records[1].Detail, c.SerialNumber.Text(16)) || !strings.Contains(records[1].Detail, c.NotBefore.Format("2006-01-02T15:04:05Z")) {
 		t.Fatalf("recorded as %+v", records)
 	}
+
 	_, parts := PartsIn(records[0].Act, records[0].Detail)
 	if len(parts) != len(plan.Parts)+1 || !strings.Contains(parts[2].String(), "DNS:z.example.com") || !strings.Contains(records[0].Detail, root) {
 		t.Errorf("the audit log has %s", records[0].Detail)
@@ -113,7 +119,8 @@ func TestPreviewIsWhatIsSigned(t *testing.T) {
 func TestRenewalChangesWhatIsAsked(t *testing.T) {
 	t.Parallel()
 	i, _ := newIssuing(t)
-	root, ca := i.made(t, NewKey{Label: "root"}), i.made(t, NewKey{Label: "ca"})
+	root := i.made(t, NewKey{Label: "root"})
+	ca := i.made(t, NewKey{Label: "ca"})
 	i.certified(t, root, Order{Wanted: Wanted{Use: ForCA, Name: "Root", Terms: Terms{PathLength: new(2)}}})
 	terms := Terms{PathLength: new(1), Permitted: []string{"example.com"}, Excluded: []string{"10.0.0.0/8"}, Policies: []string{"1.3.6.1.4.1.32473.1"},
 		CRLs: []string{"http://example.com/root.crl"}, IssuerURLs: []string{"http://example.com/root.crt"}, OCSPURLs: []string{"http://example.com/ocsp"}}
@@ -122,6 +129,7 @@ func TestRenewalChangesWhatIsAsked(t *testing.T) {
 	if first.MaxPathLen != 1 || !first.PermittedDNSDomainsCritical || len(first.ExcludedIPRanges)+len(first.Policies)+len(first.CRLDistributionPoints)+len(first.IssuingCertificateURL)+len(first.OCSPServer) != 5 {
 		t.Errorf("the terms are not in %+v", first)
 	}
+
 	for _, c := range []struct {
 		order   Order
 		changes string
@@ -148,19 +156,24 @@ func TestRenewalWithoutTheIssuersKey(t *testing.T) {
 	t.Parallel()
 	i, _ := newIssuing(t)
 	elsewhere, _ := newIssuing(t)
-	root, ca := elsewhere.made(t, NewKey{Label: "root"}), i.made(t, NewKey{Label: "ca"})
+	root := elsewhere.made(t, NewKey{Label: "root"})
+	ca := i.made(t, NewKey{Label: "ca"})
 	elsewhere.certified(t, root, Order{Wanted: Wanted{Use: ForCA, Name: "Root"}})
 	i.certified(t, i.made(t, NewKey{Label: "namesake"}), Order{Wanted: Wanted{Use: ForCA, Name: "Root"}})
+
 	var issued []*x509.Certificate
 	for _, w := range []Wanted{{Use: ForCA, Name: "Issuing", Terms: Terms{Permitted: []string{"example.com"}}}, {}} {
 		request, err := i.Request(t.Context(), nodetest.Console, "CA", ca, w)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		s := Signing{Request: request, Days: 100, Copy: len(issued) > 0}
 		if !s.Copy {
-			s.PathLength, s.CRLs = new(1), []string{"http://example.com/root.crl"}
+			s.PathLength = new(1)
+			s.CRLs = []string{"http://example.com/root.crl"}
 		}
+
 		signed, err := elsewhere.SignRequest(t.Context(), nodetest.Console, "CA", root, s)
 		chain := signed.Chain
 		if err == nil {
@@ -169,11 +182,13 @@ func TestRenewalWithoutTheIssuersKey(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		issued = append(issued, firstIn(t, chain))
 		if _, err := i.certify(t, ca, Order{}); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "keyferry keys request") {
 			t.Errorf("a renewal here: %v", err)
 		}
 	}
+
 	if a, b := issued[0], issued[1]; !bytes.Equal(a.RawSubject, b.RawSubject) || !reflect.DeepEqual(a.Extensions, b.Extensions) || !slices.Equal(b.PermittedDNSDomains, []string{"example.com"}) {
 		t.Errorf("%+v became %+v", a, b)
 	}
@@ -183,14 +198,18 @@ func TestRenewalWithoutTheIssuersKey(t *testing.T) {
 func TestIssuersLimits(t *testing.T) {
 	t.Parallel()
 	i, _ := newIssuing(t)
-	root, ca, key := i.made(t, NewKey{Label: "root"}), i.made(t, NewKey{Label: "ca"}), i.made(t, NewKey{Label: "key"})
+	root := i.made(t, NewKey{Label: "root"})
+	ca := i.made(t, NewKey{Label: "ca"})
+	key := i.made(t, NewKey{Label: "key"})
 	i.certified(t, root, Order{Wanted: Wanted{Use: ForCA, Name: "Root", Days: 100, Terms: Terms{PathLength: new(1), Permitted: []string{"example.com"}, Policies: []string{"1.2.3"}}}})
+
 	plan, c := i.certified(t, ca, Order{Wanted: Wanted{Use: ForCA, Name: "Issuing", Terms: Terms{Permitted: []string{"com"}, Policies: []string{"1.2.4"}}}, IssuerKey: root})
 	for _, says := range []string{"valid for less than 7300 days", "permits DNS:com", "does not have the policy 1.2.4"} {
 		if !strings.Contains(plan.text(), says) || !c.NotAfter.Equal(i.status(t, root).Chain[0].Until) {
 			t.Errorf("valid until %s, and no %q in\n%s", c.NotAfter, says, plan.text())
 		}
 	}
+
 	for says, o := range map[string]Order{
 		"CN=Root do not allow DNS:other.com": {Wanted: Wanted{Use: ForTLS, Hosts: []string{"a.example.com", "other.com"}}, IssuerKey: ca},
 		"path length can be at most 0":       {Wanted: Wanted{Use: ForCA, Name: "x", Terms: Terms{PathLength: new(NoLimit)}}, IssuerKey: root},
@@ -216,6 +235,7 @@ func TestOperatorDecides(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	subject := pkix.Name{ExtraNames: []pkix.AttributeTypeAndValue{{Type: asn1.ObjectIdentifier{0, 9, 2342, 19200300, 100, 1, 25}, Value: asn1.RawValue{Tag: asn1.TagIA5String, Bytes: []byte("example")}},
 		{Type: asn1.ObjectIdentifier{2, 5, 4, 3}, Value: asn1.RawValue{Tag: asn1.TagUTF8String, Bytes: []byte("www.example.com")}}}}
 	der, err := x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{Subject: subject, URIs: []*url.URL{{Scheme: "spiffe", Host: "example"}}, ExtraExtensions: []pkix.Extension{
@@ -223,6 +243,7 @@ func TestOperatorDecides(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	request, _ := x509.ParseCertificateRequest(der)
 	text := pem.EncodeToMemory(&pem.Block{Type: "NEW CERTIFICATE REQUEST", Bytes: der})
 	for _, file := range [][]byte{der, text, []byte(base64.StdEncoding.EncodeToString(der)), append([]byte("\ufeffPlease sign:\r\n"), bytes.ReplaceAll(text, []byte("\n"), []byte("\r\n> "))...)} {
@@ -238,9 +259,11 @@ func TestOperatorDecides(t *testing.T) {
 			t.Errorf("it says %s", said)
 		}
 	}
+
 	if _, err := i.SignRequest(t.Context(), nodetest.Console, "CA", root, Signing{Request: der, Use: ForTLS, Copy: true}); Field(err) != "copy_extensions" {
 		t.Errorf("copying the extensions of a CA into a server's certificate: %v", err)
 	}
+
 	inBER, err := x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{Subject: subject, ExtraExtensions: []pkix.Extension{{Id: asn1.ObjectIdentifier{2, 5, 29, 19}, Value: []byte{0x30, 0x80, 1, 1, 0xff, 0, 0}}}}, key)
 	if err != nil {
 		t.Fatal(err)
@@ -248,6 +271,7 @@ func TestOperatorDecides(t *testing.T) {
 	if signed, err := i.SignRequest(t.Context(), nodetest.Console, "CA", root, Signing{Request: inBER, Use: ForTLS, Copy: true}); err != nil || firstIn(t, signed.Chain).IsCA {
 		t.Errorf("basic constraints in BER: %v", err)
 	}
+
 	for says, file := range map[string][]byte{
 		"contains 2 requests":    slices.Concat(text, text),
 		"contains a private key": slices.Concat(text, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: []byte{1}})),

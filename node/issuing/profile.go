@@ -61,6 +61,7 @@ func withProfile(list certs.Extensions, use string, pathLength int) certs.Extens
 	case ForCode:
 		profile = append(profile, certs.NewPurposes(certs.CodeSigning))
 	}
+
 	if use != ForCA {
 		list = list.Without(certs.NameConstraints)
 	}

@@ -58,17 +58,21 @@ func (i *Issuing) keep(ctx context.Context, r fsm.CertificateRecord) error {
 	if err != nil {
 		return err
 	}
+
 	if state.Protocol() < fsm.ProtocolRecords {
 		act, _ := state.Recording(i.h.Name(), r)
-		r.Time, r.By = i.h.Now().UTC(), act.Actor.String()
+		r.Time = i.h.Now().UTC()
+		r.By = act.Actor.String()
 		return i.h.Store.Put(store.Certificates, r.Slot+"/"+r.Key, list.With(r))
 	}
+
 	// Move local records of this kind to the cluster.
 	for _, old := range append(list.Of(r.Slot, r.Key, r.As), r) {
 		if _, err := i.h.Cluster.Apply(ctx, &fsm.KeepCertificate{Record: old}, i.h.Self()); err != nil && !errors.Is(err, fsm.Behind) {
 			return err
 		}
 	}
+
 	if rest := slices.DeleteFunc(slices.Clone(list), func(old fsm.CertificateRecord) bool { return old.As == r.As }); len(rest) < len(list) {
 		return i.h.Store.Put(store.Certificates, r.Slot+"/"+r.Key, rest)
 	}
@@ -81,7 +85,8 @@ func (h tokenKey) record(as string, der ...[]byte) fsm.CertificateRecord {
 
 // withIssuers returns a certificate and as many of its issuers as fit into a record.
 func withIssuers(der []byte, issuers []*certs.Certificate) [][]byte {
-	list, size := [][]byte{der}, len(der)
+	list := [][]byte{der}
+	size := len(der)
 	for _, c := range issuers {
 		if size += len(c.Raw); size > fsm.MaxKeptSize || len(list) == fsm.MaxKeptChain {
 			break
@@ -243,6 +248,7 @@ func (i *Issuing) kept(h tokenKey, kinds ...string) (list []Kept, err error) {
 			}
 		}
 	}
+
 	slices.SortStableFunc(list, func(a, b Kept) int { return b.Recorded.Compare(a.Recorded) })
 	listed := map[string]bool{}
 	return slices.DeleteFunc(list, func(k Kept) bool {

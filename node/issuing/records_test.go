@@ -37,10 +37,12 @@ func (m importer) signedBy(ca *otherCA, change func(*x509.Certificate)) *x509.Ce
 	if err != nil {
 		m.t.Fatal(err)
 	}
+
 	public, err := x509.ParsePKIXPublicKey(h.key.Public)
 	if err != nil {
 		m.t.Fatal(err)
 	}
+
 	c := &x509.Certificate{SerialNumber: identity.SerialNumber(), Subject: pkix.Name{CommonName: "Issuing"}, SubjectKeyId: []byte{1}, NotBefore: ca.cert.NotBefore, NotAfter: time.Now().AddDate(1, 0, 0),
 		IsCA: true, BasicConstraintsValid: true, MaxPathLen: 2}
 	if change != nil {
@@ -62,24 +64,30 @@ func (m importer) imports(list ...*x509.Certificate) Status {
 }
 
 func lastYear(c *x509.Certificate) {
-	c.NotBefore, c.NotAfter = time.Now().AddDate(-2, 0, 0), time.Now().AddDate(-1, 0, 0)
+	c.NotBefore = time.Now().AddDate(-2, 0, 0)
+	c.NotAfter = time.Now().AddDate(-1, 0, 0)
 }
 
 func TestImportAsksForConfirmation(t *testing.T) {
 	t.Parallel()
-	m, root := newImporter(t), newCA(t, "Root", nil)
+	m := newImporter(t)
+	root := newCA(t, "Root", nil)
 	if s := m.imports(m.signedBy(root, lastYear), root.cert); !s.Chain[0].Expired || len(s.Chain) != 2 {
 		t.Errorf("an expired certificate: %+v", s)
 	}
+
 	good := m.imports(m.signedBy(root, nil)).Chain[0]
 	for says, change := range map[string]func(*x509.Certificate){
-		"becomes a key for other purposes": func(c *x509.Certificate) { c.IsCA, c.MaxPathLen = false, 0 },
-		"the subject changes":              func(c *x509.Certificate) { c.Subject.CommonName = "Another" },
-		"the key identifier changes":       func(c *x509.Certificate) { c.SubjectKeyId = []byte{2} },
-		"the path length is reduced to 1":  func(c *x509.Certificate) { c.MaxPathLen = 1 },
-		"the name constraints change":      func(c *x509.Certificate) { c.PermittedDNSDomains = []string{"example.com"} },
-		"may no longer sign certificates":  func(c *x509.Certificate) { c.KeyUsage = x509.KeyUsageCRLSign },
-		"replaces one that is valid":       lastYear,
+		"becomes a key for other purposes": func(c *x509.Certificate) {
+			c.IsCA = false
+			c.MaxPathLen = 0
+		},
+		"the subject changes":             func(c *x509.Certificate) { c.Subject.CommonName = "Another" },
+		"the key identifier changes":      func(c *x509.Certificate) { c.SubjectKeyId = []byte{2} },
+		"the path length is reduced to 1": func(c *x509.Certificate) { c.MaxPathLen = 1 },
+		"the name constraints change":     func(c *x509.Certificate) { c.PermittedDNSDomains = []string{"example.com"} },
+		"may no longer sign certificates": func(c *x509.Certificate) { c.KeyUsage = x509.KeyUsageCRLSign },
+		"replaces one that is valid":      lastYear,
 	} {
 		c := m.signedBy(root, change)
 		if u, ok := errors.AsType[*Unconfirmed](m.try(Consent{}, c)); !ok || !strings.Contains(u.Error(), says) || u.Before.SHA256 != good.SHA256 {
@@ -89,12 +97,17 @@ func TestImportAsksForConfirmation(t *testing.T) {
 			t.Errorf("%s, confirmed for another certificate: %v", says, err)
 		}
 	}
+
 	impostor := newCA(t, "Issuing", nil)
 	if err := m.try(Consent{Confirm: true}, m.signedBy(impostor, nil)); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "not signed by its own key") {
 		t.Errorf("a certificate that only claims to be self-signed: %v", err)
 	}
 
-	server := m.signedBy(root, func(c *x509.Certificate) { c.IsCA, c.MaxPathLen = false, 0 })
+	server := m.signedBy(root, func(c *x509.Certificate) {
+		c.IsCA = false
+		c.MaxPathLen = 0
+	})
+
 	if err := m.try(Consent{Confirm: true, Replaces: good.SHA256}, server); err != nil {
 		t.Fatal(err)
 	}
@@ -107,6 +120,7 @@ func TestImportAsksForConfirmation(t *testing.T) {
 	if err := m.PutBack(t.Context(), nodetest.Console, "CA", m.key, good.SHA256[:8], Consent{Confirm: true}); err != nil {
 		t.Fatal(err)
 	}
+
 	if s := m.status(t, m.key); s.Chain[0].SHA256 != good.SHA256 || len(s.Earlier) != 2 || s.Earlier[0].CA {
 		t.Errorf("after it was put back: %+v", s)
 	}
@@ -114,22 +128,30 @@ func TestImportAsksForConfirmation(t *testing.T) {
 
 func TestIssuerAlone(t *testing.T) {
 	t.Parallel()
-	m, root := newImporter(t), newCA(t, "Root", nil)
+	m := newImporter(t)
+	root := newCA(t, "Root", nil)
 	middle := newCA(t, "Middle", root)
+
 	again := func(ca *otherCA, years int) *x509.Certificate {
 		c := *ca.cert
-		c.SerialNumber, c.NotBefore, c.NotAfter = identity.SerialNumber(), time.Now().AddDate(-2, 0, 0), time.Now().AddDate(years, 0, 0)
+		c.SerialNumber = identity.SerialNumber()
+		c.NotBefore = time.Now().AddDate(-2, 0, 0)
+		c.NotAfter = time.Now().AddDate(years, 0, 0)
 		return root.sign(t, &c, &ca.key.PublicKey)
 	}
+
 	own := m.signedBy(middle, nil)
 	if s := m.imports(own, again(middle, -1), root.cert); !strings.Contains(s.Problem, "CN=Middle expired") || s.ChainPEM() != string(pemOf(own)) {
 		t.Errorf("under an expired issuer: %+v", s)
 	}
-	renewed, newRoot := again(middle, 3), again(root, 9)
+
+	renewed := again(middle, 3)
+	newRoot := again(root, 9)
 	m.imports(renewed)
 	if s := m.imports(newRoot); s.ChainPEM() != string(pemOf(own, renewed, newRoot)) || s.Problem != "" || len(s.Earlier) > 0 {
 		t.Errorf("with renewed issuers: %+v", s)
 	}
+
 	for says, c := range map[string]*x509.Certificate{"already in the chain": renewed, "the chain keeps": again(middle, 2), "the chain is broken": newCA(t, "Middle", root).cert} {
 		if err := m.try(Consent{}, c); !acts.IsRefusal(err) || !strings.Contains(err.Error(), says) {
 			t.Errorf("%s: %v", says, err)
@@ -161,20 +183,27 @@ func (a altered) Apply(ctx context.Context, cmd fsm.Command, actor fsm.Actor) (u
 
 func TestRecordsInAnOlderCluster(t *testing.T) {
 	t.Parallel()
-	m, root := newImporter(t), newCA(t, "Root", nil)
+	m := newImporter(t)
+	root := newCA(t, "Root", nil)
 	current := m.h.Cluster
 	var policies map[string]cluster.Policy
 	m.h.Cluster = altered{current, func(s *cluster.State) {
-		s.Nodes, s.Policies = map[string]cluster.Node{"node1": {Protocol: 3}}, policies
+		s.Nodes = map[string]cluster.Node{"node1": {Protocol: 3}}
+		s.Policies = policies
 	}, true}
+
 	first := m.imports(m.signedBy(root, nil)).Chain[0]
 	if s := m.imports(m.signedBy(root, nil)); len(s.Earlier) != 1 || !s.Earlier[0].Local || s.Earlier[0].SHA256 != first.SHA256 {
 		t.Fatalf("earlier: %+v", s.Earlier)
 	}
+
 	policies = map[string]cluster.Policy{"signing.add": {}}
 	responder := m.signedBy(root, func(c *x509.Certificate) {
-		c.IsCA, c.MaxPathLen, c.ExtKeyUsage = false, 0, []x509.ExtKeyUsage{x509.ExtKeyUsageOCSPSigning}
+		c.IsCA = false
+		c.MaxPathLen = 0
+		c.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageOCSPSigning}
 	})
+
 	if err := m.try(Consent{Confirm: true}, responder); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "upgrade all nodes") {
 		t.Errorf("a change of purpose under a policy: %v", err)
 	}
@@ -193,13 +222,15 @@ func TestRecordsInAnOlderCluster(t *testing.T) {
 // A key that is restored from a backup has the certificate of that time.
 func TestRenewedCertificateOutlivesItsToken(t *testing.T) {
 	t.Parallel()
-	m, root := newImporter(t), newCA(t, "Root", nil)
+	m := newImporter(t)
+	root := newCA(t, "Root", nil)
 	old := m.signedBy(root, nil)
 	m.imports(old, root.cert)
 	renewed := m.signedBy(root, func(c *x509.Certificate) { c.NotAfter = c.NotAfter.Add(time.Hour) })
 	if s := m.imports(renewed); len(s.Earlier) != 1 {
 		t.Errorf("the history has the current certificate: %+v", s.Earlier)
 	}
+
 	h, err := m.find(t.Context(), "CA", m.key)
 	if err == nil {
 		err = adapt(t.Context(), h.token, hsm.Adaptation{Key: h.key, Beside: [][]byte{renewed.Raw}, Replaced: [][]byte{renewed.Raw},

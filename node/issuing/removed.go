@@ -48,10 +48,12 @@ func (h tokenKey) storeImported(ctx context.Context, actor fsm.Actor, chain []*c
 	if err != nil {
 		return err
 	}
+
 	i := slices.IndexFunc(removed, func(r fsm.CertificateRecord) bool { return bytes.Equal(r.DER[0], chain[0].Raw) })
 	if i >= 0 && len(h.chain) == 0 {
 		h.label = string(removed[i].Label)
 	}
+
 	if len(h.chain) == 0 && (i >= 0 || h.wasDeleted(chain[0])) {
 		if err := h.orderBack(ctx, actor, chain[0]); err != nil {
 			return err
@@ -68,7 +70,8 @@ func (h tokenKey) wasDeleted(c *certs.Certificate) bool {
 
 // orderBack has the nodes with other tokens store a certificate for the key.
 func (h tokenKey) orderBack(ctx context.Context, actor fsm.Actor, c *certs.Certificate) error {
-	state, me := h.node.h.State(), h.node.h.Name()
+	state := h.node.h.State()
+	me := h.node.h.Name()
 	order := &fsm.OrderCertificate{Slot: h.slot, SHA256: c.SHA256(),
 		Order: fsm.CertificateOrder{DER: c.Raw, ID: h.key.ID, Label: []byte(h.alias()), Key: keyforms.Fingerprint(h.key)}}
 	same := coverage.Tokens(state.Slots[h.slot].SameCertificates()).Others(me)
@@ -78,12 +81,15 @@ func (h tokenKey) orderBack(ctx context.Context, actor fsm.Actor, c *certs.Certi
 	if len(order.Nodes) == 0 || len(c.Raw) > fsm.MaxOrdered || !state.Slots[h.slot].Takes(me) {
 		return nil
 	}
+
 	var latest fsm.Act
 	for id, act := range state.Acts {
 		if act.Node == me && act.Actor == actor && act.Act == "certificate.import" && act.Started.After(latest.Started) {
-			latest, order.Act = act, id
+			latest = act
+			order.Act = id
 		}
 	}
+
 	if _, err := h.node.h.Cluster.Apply(ctx, order, h.node.h.Self()); err != nil && !errors.Is(err, fsm.Behind) {
 		return fmt.Errorf("the certificate was not stored, because it could not be passed on to the other nodes: %w", err)
 	}

@@ -47,23 +47,27 @@ func fingerprintIn(c *certs.Certificate) string {
 // earlierIssuer finds the CA key that signed the current certificate of h, in the open slots of this node.
 func (i *Issuing) earlierIssuer(ctx context.Context, actor fsm.Actor, h tokenKey) (tokenKey, error) {
 	const otherwise = `To have that CA sign elsewhere, create a request with "keyferry keys request"`
-	old, state := h.chain[0], i.h.State()
+	state := i.h.State()
+	old := h.chain[0]
 	var denied error
 	for _, slot := range slices.Compact(append([]string{h.slot}, slices.Sorted(maps.Keys(state.Slots))...)) {
 		token, err := i.slots.Token(slot)
 		if err != nil {
 			continue // closed, or not on this node
 		}
+
 		objects, err := token.Objects(ctx, 0, false)
 		if err != nil {
 			return tokenKey{}, err
 		}
+
 		for _, c := range (tokenKey{objects: keyforms.WithKept(objects, state, slot)}).allCertificates() {
 			key := fingerprintIn(c)
 			isKey := func(k hsm.Key) bool { return k.Class == hsm.PrivateKey && keyforms.Fingerprint(k) == key }
 			if !c.IsCA() || !issuedBy(old, c) || !slices.ContainsFunc(objects.Keys, isKey) {
 				continue
 			}
+
 			by, err := i.caKey(ctx, actor, slot, key)
 			switch {
 			case errors.Is(err, fsm.Denied):
@@ -78,9 +82,11 @@ func (i *Issuing) earlierIssuer(ctx context.Context, actor fsm.Actor, h tokenKey
 			}
 		}
 	}
+
 	if denied != nil {
 		return tokenKey{}, acts.Refuse("nothing was done: the certificate was issued by %s, whose key you may not use (%v). %s", old.Issuer, denied, otherwise)
 	}
+
 	if len(h.chain) > 1 {
 		for _, slot := range slices.Sorted(maps.Keys(state.Keys)) {
 			nodes := holders(state, slot, fingerprintIn(h.chain[1]))
@@ -94,6 +100,7 @@ func (i *Issuing) earlierIssuer(ctx context.Context, actor fsm.Actor, h tokenKey
 			}
 		}
 	}
+
 	return tokenKey{}, acts.Refuse("nothing was done: the certificate was issued by %s, whose key is in no active slot of %s. %s",
 		old.Issuer, i.h.Name(), otherwise)
 }
@@ -128,8 +135,9 @@ func (d *draft) chooseSerial(choice string, known []*certs.Certificate) error {
 	case !possible:
 		return nil
 	}
+
 	named := serialNamed(d.old, known)
-	d.keptSerial = choice == KeepSerial || choice == "" && named
+	d.keptSerial = choice == KeepSerial || (choice == "" && named)
 	switch {
 	case d.keptSerial:
 		d.note("The serial number is kept, so that issued certificates that name it still verify. " +
@@ -140,12 +148,14 @@ func (d *draft) chooseSerial(choice string, known []*certs.Certificate) error {
 	default:
 		d.note("The serial number changes. If issued certificates name this CA's serial number, as those of easy-rsa do, keep it instead.")
 	}
+
 	return nil
 }
 
 // explainRenewal says what the differences from the old certificate mean.
 func (d *draft) explainRenewal() {
-	c, old := d.cert, d.old
+	c := d.cert
+	old := d.old
 	if old.IsCA() {
 		for _, reason := range incompatibilities(old, c) {
 			d.warn("%s.", strings.ToUpper(reason[:1])+reason[1:])
@@ -153,6 +163,7 @@ func (d *draft) explainRenewal() {
 	} else if c.IsCA() {
 		d.warn("The key becomes a CA, and can then certify other keys.")
 	}
+
 	if !d.sameIssuer() && !(d.self && old.SelfSigned()) {
 		d.warn("The issuer changes. Programs that trust only %s do not accept the new certificate.", old.Issuer)
 		addresses := []certs.OID{certs.CRLDistribution, certs.AuthorityAccess, certs.IssuerNames}
@@ -160,11 +171,13 @@ func (d *draft) explainRenewal() {
 			d.warn("The certificate still has addresses of its old issuer. Change or remove them.")
 		}
 	}
+
 	if c.NotAfter.Before(old.NotAfter) && c.NotAfter.AddDate(0, 0, 1).Before(old.NotAfter) {
 		d.warn("The new certificate ends before the current one, which is valid until %s.", day(old.NotAfter))
 	} else if d.capped && !c.NotAfter.After(old.NotAfter) {
 		d.warn("The new certificate is valid no longer than the current one. Renew the certificate of its issuer first.")
 	}
+
 	for _, e := range old.Extensions {
 		if !old.Successor().Extensions.Has(e.ID) {
 			d.note("The extension %q is left out, because it is only valid in the old certificate.", certs.ExtensionName(e.ID))

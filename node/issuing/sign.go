@@ -88,10 +88,12 @@ func (i *Issuing) SignRequest(ctx context.Context, actor fsm.Actor, slot, finger
 	if err != nil {
 		return Signed{}, err
 	}
+
 	act, err := d.act(actor, s.Planned)
 	if err != nil {
 		return Signed{}, err
 	}
+
 	var chain []*certs.Certificate
 	err = i.do(ctx, slot, act, func(ctx context.Context) error {
 		if chain, err = d.sign(); err != nil {
@@ -102,6 +104,7 @@ func (i *Issuing) SignRequest(ctx context.Context, actor fsm.Actor, slot, finger
 	if err != nil {
 		return Signed{}, err
 	}
+
 	signed := Signed{SHA256: chain[0].SHA256(), Plan: d.plan()}
 	for _, c := range chain {
 		signed.Chain += c.PEM()
@@ -114,6 +117,7 @@ func (i *Issuing) draftSigning(ctx context.Context, actor fsm.Actor, slot, finge
 	if err != nil {
 		return nil, err
 	}
+
 	w := s.wanted(r)
 	d := &draft{cert: blank(r.Subject, r.PublicKey)}
 	was := ""
@@ -123,12 +127,14 @@ func (i *Issuing) draftSigning(ctx context.Context, actor fsm.Actor, slot, finge
 		}
 		was = w.Use
 	}
+
 	if err := w.edit(d.cert, was, 0); err != nil {
 		if s.Use == "" && Field(err) == "alternative_names" && len(w.Hosts) == 0 {
 			err = fieldError{"use", invalid("the request names no host and does not say what it is for: choose the purpose, and for TLS the host names")}
 		}
 		return nil, err
 	}
+
 	if err := d.nameRequest(r); err != nil {
 		return nil, err
 	}
@@ -141,6 +147,7 @@ func (i *Issuing) draftSigning(ctx context.Context, actor fsm.Actor, slot, finge
 	if err := d.complete(w, i.h.Now()); err != nil {
 		return nil, err
 	}
+
 	d.explainRequest(r)
 	d.record = acts.Act{Name: "certificate.issue", Detail: "for a request", Kinds: []string{fsm.UseCA}, Key: d.signingKey.actKey()}
 	return d, nil
@@ -152,14 +159,17 @@ func copyExtensions(r *certs.Request, use string) (certs.Extensions, error) {
 	refuse := func(why string) (certs.Extensions, error) {
 		return nil, fieldError{"copy_extensions", invalid("the extensions of the request cannot be copied, because %s: sign it without copying them", why)}
 	}
-	if usage, _ := r.Extensions.KeyUsage(); useOf(asked) != use || use != ForCA && usage&certs.CertSign != 0 {
+
+	if usage, _ := r.Extensions.KeyUsage(); useOf(asked) != use || (use != ForCA && usage&certs.CertSign != 0) {
 		return refuse("they are for another purpose")
 	}
+
 	for _, e := range r.Extensions {
 		if len(r.Extensions.Without(e.ID)) < len(r.Extensions)-1 {
 			return refuse("it has " + certs.ExtensionName(e.ID) + " twice")
 		}
 	}
+
 	list := asked.Successor().Extensions.Without(certs.AuthorityKeyID)
 	if list.Has(certs.BasicConstraints) { // encoded again, so that no program reads something else in it than the preview shows
 		list = list.With(certs.NewBasicConstraints(use == ForCA, list.PathLength()))
@@ -190,6 +200,7 @@ func (d *draft) nameRequest(r *certs.Request) error {
 	if !bytes.Equal(c.Subject, r.Subject) {
 		return fieldError{"remove", invalid("the subject of a request cannot be changed: ask for a new request")}
 	}
+
 	if c.Subject.Empty() { // RFC 5280, section 4.1.2.6
 		at := slices.IndexFunc(c.Extensions, func(e certs.Extension) bool { return e.ID == certs.AlternativeNames })
 		if at < 0 || c.IsCA() {
@@ -197,6 +208,7 @@ func (d *draft) nameRequest(r *certs.Request) error {
 		}
 		c.Extensions[at].Critical = true
 	}
+
 	id := r.Extensions.KeyID()
 	if len(id) == 0 {
 		id = certs.KeyIDOf(c.PublicKey)
@@ -207,7 +219,8 @@ func (d *draft) nameRequest(r *certs.Request) error {
 
 // explainRequest says where the draft differs from what its request asks for.
 func (d *draft) explainRequest(r *certs.Request) {
-	c, asked := d.cert, asCertificate(r)
+	c := d.cert
+	asked := asCertificate(r)
 	if asked.IsCA() && !c.IsCA() {
 		d.note("The request asks for a CA certificate. This is not one.")
 	}
@@ -220,9 +233,11 @@ func (d *draft) explainRequest(r *certs.Request) {
 	if k, err := pubkey.OfInfo(c.PublicKey); err == nil && k.Type == pubkey.RSA && k.Bits < 2048 {
 		d.warn("The request's RSA key has %d bits, which is not secure. Most programs reject such a certificate.", k.Bits)
 	}
+
 	if names := r.Extensions.NamesNotListed(); len(names) > len(c.Extensions.NamesNotListed()) {
 		d.warn("These names in the request are left out, unless you copy its extensions: %s.", some(names))
 	}
+
 	var dropped, changed []string
 	for _, e := range asked.Successor().Extensions.Without(certs.BasicConstraints, certs.SubjectKeyID, certs.AuthorityKeyID, certs.AlternativeNames) {
 		if !c.Extensions.Has(e.ID) {
@@ -231,6 +246,7 @@ func (d *draft) explainRequest(r *certs.Request) {
 			changed = append(changed, certs.ExtensionName(e.ID))
 		}
 	}
+
 	if len(dropped) > 0 {
 		d.warn("These extensions of the request are left out: %s. To keep them, as a renewal should, copy its extensions.", some(dropped))
 	}
@@ -246,6 +262,7 @@ func readRequest(file []byte) (*certs.Request, []byte, error) {
 	if err != nil {
 		return nil, nil, invalid("%v", err)
 	}
+
 	for _, b := range objects {
 		if strings.HasSuffix(b.Type, "PRIVATE KEY") {
 			return nil, nil, invalid("this contains a private key: use the request only, and leave the key where it is")
@@ -254,15 +271,18 @@ func readRequest(file []byte) (*certs.Request, []byte, error) {
 			found = append(found, b.Bytes)
 		}
 	}
+
 	if len(found) > 1 {
 		return nil, nil, invalid("the file contains %d requests: sign them one by one", len(found))
 	}
+
 	der := append(found, file)[0]
 	r, err := certs.ParseRequest(der)
 	if err != nil {
 		_, why := identity.DecodeRequest(file) // which says what the file is instead
 		return nil, nil, invalid("%v", cmp.Or(why, err))
 	}
+
 	err = r.CheckSignature()
 	if _, unchecked := errors.AsType[*certs.AlgorithmError](err); unchecked {
 		return nil, nil, invalid("the request cannot be accepted, because %v: create it again with RSA or ECDSA and SHA-256, with Ed25519 or with ML-DSA", err)

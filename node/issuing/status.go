@@ -76,24 +76,31 @@ func (i *Issuing) Status(ctx context.Context, slot, fingerprint string) (Status,
 	if err != nil {
 		return Status{}, err
 	}
+
 	s := Status{Slot: slot, Node: i.h.Name(), Label: hsm.Shown(h.key.Label), Type: h.key.Kind(), Fingerprint: fingerprint,
 		Waits: awaitsCertificate(h.objects, h.key), Missing: h.missing, Chain: []Certificate{}, Next: h.next()}
 	if known, listed := i.h.State().Keys[slot][i.h.Name()].Keys[fingerprint]; listed && s.Waits { // default to the key's stated purpose
 		s.Next.Use = map[string]string{fsm.UseCA: ForCA, fsm.UseOCSP: ForOCSP, "": ForTLS}[known.Use]
 	}
+
 	for _, c := range h.chain {
 		s.Chain = append(s.Chain, i.describeNow(c))
 	}
+
 	if len(h.chain) > 0 {
-		s.Parts, s.SerialNamed = partsOf(h.chain[0]), h.chain[0].IsCA() && serialNamed(h.chain[0], h.allCertificates())
+		s.Parts = partsOf(h.chain[0])
+		s.SerialNamed = h.chain[0].IsCA() && serialNamed(h.chain[0], h.allCertificates())
 	}
+
 	_, s.Vanished = i.h.State().VanishedCertificate(slot, fingerprint)
 	s.NotOnToken = h.notOnToken()
 	s.Writable = s.NotOnToken && h.token.Profile().Creation == hsm.InPIVSlot
 	if len(h.chain) > 1 {
 		s.IssuerKey = fingerprintIn(h.chain[1])
 	}
-	s.SelfSigned, s.Problem = len(h.chain) == 1 && h.missing == "" && uncheckedRoot(h.chain[0]) == nil, h.problem()
+
+	s.SelfSigned = len(h.chain) == 1 && h.missing == "" && uncheckedRoot(h.chain[0]) == nil
+	s.Problem = h.problem()
 	return s, i.addRecords(&s, h)
 }
 
@@ -116,20 +123,25 @@ func (h tokenKey) problem() string {
 	if len(h.chain) == 0 {
 		return ""
 	}
-	now, last := h.node.h.Now(), h.chain[len(h.chain)-1]
+
+	now := h.node.h.Now()
+	last := h.chain[len(h.chain)-1]
 	for _, c := range h.chain[1:] {
 		if c.Expired(now) {
 			return fmt.Sprintf("the certificate of the issuer %s expired on %s: renew it, or import its new one", c.Subject, day(c.NotAfter))
 		}
 	}
+
 	for _, c := range h.chain[1:] {
 		if r := h.node.revocationOf(c); r != nil {
 			return fmt.Sprintf("the certificate of the issuer %s was revoked on %s: get a new certificate from another CA", c.Subject, day(r.Time))
 		}
 	}
+
 	if problem := chainLimitProblem(h.chain); problem != "" {
 		return problem
 	}
+
 	switch unchecked := uncheckedRoot(last); {
 	case unchecked != nil:
 		return fmt.Sprintf("the certificate of %s looks self-signed, but %v", last.Subject, unchecked)
@@ -138,6 +150,7 @@ func (h tokenKey) problem() string {
 	case h.missing != "" && last.LooksSelfSigned():
 		return fmt.Sprintf("the certificate of %s names itself as its issuer, but was not signed by its own key", last.Subject)
 	}
+
 	return ""
 }
 
@@ -152,6 +165,7 @@ func describe(c *certs.Certificate) Certificate {
 
 func (i *Issuing) describeNow(c *certs.Certificate) Certificate {
 	d := describe(c)
-	d.Expired, d.Revoked = c.Expired(i.h.Now()), i.revocationOf(c)
+	d.Expired = c.Expired(i.h.Now())
+	d.Revoked = i.revocationOf(c)
 	return d
 }

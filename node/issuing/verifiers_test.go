@@ -98,7 +98,8 @@ func verifyNSS(s scratch, chain []certificate) error {
 func startJava(t *testing.T) func(scratch, []certificate) error {
 	cmd := exec.Command("java", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "testdata/VerifyChains.java")
 	cmd.Stderr = t.Output()
-	in, out := must(cmd.StdinPipe()), bufio.NewScanner(must(cmd.StdoutPipe()))
+	in := must(cmd.StdinPipe())
+	out := bufio.NewScanner(must(cmd.StdoutPipe()))
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -108,6 +109,7 @@ func startJava(t *testing.T) func(scratch, []certificate) error {
 			t.Errorf("java: %v", err)
 		}
 	})
+
 	var mu sync.Mutex
 	return func(s scratch, chain []certificate) error {
 		var words []string

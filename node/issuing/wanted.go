@@ -108,7 +108,8 @@ func Removable() (fields []string) {
 func wantedBy(c *certs.Certificate) Wanted {
 	const day = 24 * 60 * 60 // seconds: a Duration does not reach the year 9999
 	w := wantedIn(c.Subject)
-	w.Use, w.Days = useOf(c), max(1, int((c.NotAfter.Unix()-c.NotBefore.Unix()+day/2)/day))
+	w.Use = useOf(c)
+	w.Days = max(1, int((c.NotAfter.Unix()-c.NotBefore.Unix()+day/2)/day))
 	for _, p := range w.listParts() {
 		*p.texts = p.list.Get(c.Extensions)
 	}
@@ -138,11 +139,13 @@ func (w Wanted) edit(c *certs.Certificate, was string, pathLength int) error {
 	if err != nil {
 		return err
 	}
+
 	for _, field := range w.Remove {
 		if !slices.Contains(Removable(), field) {
 			return fieldError{"remove", invalid("%.40q cannot be removed: choose from %s", field, strings.Join(Removable(), ", "))}
 		}
 	}
+
 	before := wantedBy(c)
 	if use.Name != was {
 		c.Extensions = withProfile(c.Extensions, use.Name, pathLength)
@@ -153,9 +156,10 @@ func (w Wanted) edit(c *certs.Certificate, was string, pathLength int) error {
 	if err := w.editPathLength(c, before, use.Name == ForCA); err != nil {
 		return err
 	}
-	if use.Name == ForCA && !c.IsCA() || use.Name == ForCA && c.Version == 1 && len(c.Extensions) > 0 { // a version 1 root has to say so now
+	if (use.Name == ForCA && !c.IsCA()) || (use.Name == ForCA && c.Version == 1 && len(c.Extensions) > 0) { // a version 1 root has to say so now
 		c.Extensions = withProfile(c.Extensions, ForCA, c.Extensions.PathLength())
 	}
+
 	if use.Name == ForTLS && !c.Extensions.Has(certs.AlternativeNames) && (use.Name != was || len(before.Hosts) > 0) {
 		return fieldError{"alternative_names", invalid("enter at least one host name or IP address: programs compare the server's address with it")}
 	}
@@ -170,6 +174,7 @@ func (w Wanted) editLists(c *certs.Certificate, before Wanted, ca bool) error {
 				texts = append(texts, text)
 			}
 		}
+
 		switch removed := slices.Contains(w.Remove, p.field); {
 		case removed && len(texts) > 0:
 			return fieldError{p.field, invalid("%s is both set and removed: leave out one of them", p.field)}
@@ -180,17 +185,19 @@ func (w Wanted) editLists(c *certs.Certificate, before Wanted, ca bool) error {
 		case len(texts) > maxListed:
 			return fieldError{p.field, invalid("enter at most %d names or addresses in one list, not %d", maxListed, len(texts))}
 		}
+
 		var err error
 		if c.Extensions, err = p.list.Set(c.Extensions, texts); err != nil {
 			return fieldError{p.field, invalid("%v", err)}
 		}
 	}
+
 	return nil
 }
 
 func (w Wanted) editPathLength(c *certs.Certificate, before Wanted, ca bool) error {
 	switch n := w.PathLength; {
-	case n == nil || before.PathLength != nil && *n == *before.PathLength:
+	case n == nil || (before.PathLength != nil && *n == *before.PathLength):
 	case !ca:
 		return fieldError{"path_length", invalid("only a CA certificate has a path length: leave it empty")}
 	case *n < NoLimit || *n > maxPathLength:
@@ -203,14 +210,16 @@ func (w Wanted) editPathLength(c *certs.Certificate, before Wanted, ca bool) err
 
 func (w Wanted) editSubject(c *certs.Certificate, before Wanted) error {
 	for at, p := range w.nameParts() {
-		text, old := strings.TrimSpace(*p.text), *before.nameParts()[at].text
+		text := strings.TrimSpace(*p.text)
+		old := *before.nameParts()[at].text
 		if p.kind == certs.Country && text != old {
 			text = strings.ToUpper(text)
 		}
+
 		switch removed, n := slices.Contains(w.Remove, p.field), utf8.RuneCountInString(text); {
 		case removed && text != "":
 			return fieldError{p.field, invalid("%s is both set and removed: leave out one of them", p.field)}
-		case text == old || text == "" && !removed:
+		case text == old || (text == "" && !removed):
 			continue
 		case p.kind == certs.Country && text != "" && (n != p.maxLen || strings.Trim(text, "ABCDEFGHIJKLMNOPQRSTUVWXYZ") != ""):
 			return fieldError{p.field, invalid("enter the country as two letters, such as DE or US")}
@@ -219,15 +228,17 @@ func (w Wanted) editSubject(c *certs.Certificate, before Wanted) error {
 		case !utf8.ValidString(text) || strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) }):
 			return fieldError{p.field, invalid("the %s has characters that cannot be printed", p.displayName)}
 		}
+
 		c.Subject = c.Subject.With(p.kind, text)
 	}
+
 	return nil
 }
 
 // lifetime returns the days for which a certificate is to be valid. old is the one that it renews, or nil.
 func (w Wanted) lifetime(use string, old *certs.Certificate) (int, error) {
 	if old != nil {
-		if before := wantedBy(old); w.Days == before.Days || w.Days == 0 && use == before.Use {
+		if before := wantedBy(old); w.Days == before.Days || (w.Days == 0 && use == before.Use) {
 			return before.Days, nil
 		}
 	}

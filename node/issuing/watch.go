@@ -43,8 +43,11 @@ type task struct {
 func (i *Issuing) Saw(slot string, o hsm.Objects) {
 	i.cacheMu.Lock()
 	defer i.cacheMu.Unlock()
-	before, now := i.bySlot[slot].known, slotCertificates{known: map[uint64]*Brief{}, catalog: Catalog{}}
-	byID, briefs := map[string][]hsm.Certificate{}, map[string][]*Brief{}
+	before := i.bySlot[slot].known
+	now := slotCertificates{known: map[uint64]*Brief{}, catalog: Catalog{}}
+
+	byID := map[string][]hsm.Certificate{}
+	briefs := map[string][]*Brief{}
 	for _, c := range o.Certificates {
 		print := maphash.Bytes(i.seed, c.DER)
 		b, ok := before[print]
@@ -52,26 +55,32 @@ func (i *Issuing) Saw(slot string, o hsm.Objects) {
 			b = briefOf(c.DER)
 		}
 		byID[string(c.ID)] = append(byID[string(c.ID)], c)
-		if now.known[print] = b; b != nil {
+		now.known[print] = b
+		if b != nil {
 			now.catalog.Add(b)
 			briefs[string(c.ID)] = append(briefs[string(c.ID)], b)
 		}
 	}
+
 	for _, k := range o.Keys {
 		awaits := awaitsCertificate(hsm.Objects{Certificates: byID[string(k.ID)]}, k)
 		if !awaits && len(briefs[string(k.ID)]) == 0 {
 			continue
 		}
+
 		one := task{label: k.Label, Task: Task{Slot: slot, Label: cmp.Or(hsm.Shown(k.Label), hsm.Shown(k.Alias)), Fingerprint: keyforms.Fingerprint(k)}}
 		for _, b := range briefs[string(k.ID)] {
 			if b.Key == one.Fingerprint && b.Ends.After(one.Ends) {
-				one.Ends, one.brief = b.Ends, b
+				one.Ends = b.Ends
+				one.brief = b
 			}
 		}
+
 		if awaits || !one.Ends.IsZero() {
 			now.tasks = append(now.tasks, one)
 		}
 	}
+
 	i.bySlot[slot] = now
 }
 
@@ -80,6 +89,7 @@ func (i *Issuing) Tasks(slots ...string) []Task {
 	now := i.h.Now()
 	i.cacheMu.Lock()
 	defer i.cacheMu.Unlock()
+
 	list := []Task{}
 	for _, slot := range slots {
 		for _, t := range i.bySlot[slot].tasks {
@@ -88,6 +98,7 @@ func (i *Issuing) Tasks(slots ...string) []Task {
 			}
 		}
 	}
+
 	slices.SortStableFunc(list, func(a, b Task) int {
 		if a.Ends.IsZero() != b.Ends.IsZero() {
 			return map[bool]int{true: 1, false: -1}[a.Ends.IsZero()]
@@ -120,9 +131,11 @@ type CA struct {
 
 // CAs returns the keys in some slots that can certify others. Revoked ones come last.
 func (i *Issuing) CAs(slots ...string) []CA {
-	s, now := i.h.State(), i.h.Now()
+	s := i.h.State()
+	now := i.h.Now()
 	i.cacheMu.Lock()
 	defer i.cacheMu.Unlock()
+
 	list := []CA{}
 	for _, slot := range slots {
 		named := map[string][]*Brief{}
@@ -135,6 +148,7 @@ func (i *Issuing) CAs(slots ...string) []CA {
 			}
 		}
 	}
+
 	usable := slices.DeleteFunc(slices.Clone(list), func(ca CA) bool { return ca.Revoked })
 	return append(usable, slices.DeleteFunc(list, func(ca CA) bool { return !ca.Revoked })...)
 }
@@ -147,6 +161,6 @@ func chainRevoked(s *cluster.State, b *Brief, named map[string][]*Brief, seen ma
 	seen[b] = false // CAs can certify each other
 	issuers := named[b.Issuer]
 	seen[b] = RevokedIn(s, b.Issuer, b.Serial, b.Subject) != nil ||
-		b.Issuer != b.CAName && len(issuers) > 0 && !slices.ContainsFunc(issuers, func(o *Brief) bool { return !chainRevoked(s, o, named, seen) })
+		(b.Issuer != b.CAName && len(issuers) > 0 && !slices.ContainsFunc(issuers, func(o *Brief) bool { return !chainRevoked(s, o, named, seen) }))
 	return seen[b]
 }

@@ -21,6 +21,7 @@ func TestTasks(t *testing.T) {
 		}
 		i.Saw("CA", o)
 	}
+
 	day := 24 * time.Hour
 	for _, c := range []struct {
 		label   string
@@ -36,6 +37,7 @@ func TestTasks(t *testing.T) {
 		if err := i.Issue(t.Context(), nodetest.Console, "CA", key, Order{Wanted: Wanted{Use: c.use, Name: c.label, Hosts: []string{"a.example"}, Days: c.days}}); err != nil {
 			t.Fatal(err)
 		}
+
 		look()
 		now := i.h.Now
 		for after, want := range map[time.Duration]int{0: 0, c.in: 0, c.out: 1, time.Duration(c.days+5) * day: 1, time.Duration(c.days+40) * day: 0} {
@@ -44,6 +46,7 @@ func TestTasks(t *testing.T) {
 				t.Errorf("%s after %s: %+v", c.label, after, tasks)
 			}
 		}
+
 		i.h.Now = now
 		o, err := token.Objects(t.Context(), 0, true)
 		if err != nil {

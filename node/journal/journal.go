@@ -49,6 +49,7 @@ func Open(s *store.Store, h Head) (*Journal, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	j := Of(s, h.Package)
 	return j, s.Update(store.Journal, func(journals *bbolt.Bucket) error {
 		bucket, err := journals.CreateBucketIfNotExists(j.id)
@@ -107,6 +108,7 @@ func Read(s *store.Store, id string) (h Head, keys []Key, err error) {
 			return err
 		})
 	})
+
 	return h, keys, err
 }
 

@@ -46,14 +46,17 @@ func heldOf(key hsm.Key, beside []hsm.Certificate, unkept hsm.Unkept, protocol i
 		Certificates: len(beside), Certs: Certs(beside), Traits: coverage.Traits(key, unkept),
 	}
 	if protocol >= ProtocolStored {
-		h.Stored, h.Use = Stored(key, beside), KindOf(key, beside)
+		h.Stored = Stored(key, beside)
+		h.Use = KindOf(key, beside)
 	}
 	if protocol >= reconcile.Protocol {
 		h.Entry = entries.Of(key, beside).Encode()
 	}
+
 	if protocol >= fsm.ProtocolSummaries {
 		h.Summaries = summaries(key, beside)
-		h.Protected, h.Born = key.Class == hsm.PrivateKey && key.Sensitive && key.WrapTrusted, key.Born
+		h.Protected = key.Class == hsm.PrivateKey && key.Sensitive && key.WrapTrusted
+		h.Born = key.Born
 	}
 	return h
 }
@@ -68,7 +71,7 @@ func Newer(o hsm.Objects, protocol int) map[string]bool {
 	}
 	newer := map[string]bool{}
 	for _, k := range o.Keys {
-		if tooNew(k, protocol) || protocol < protocolPackages && Packaged(k).Version() > 1 {
+		if tooNew(k, protocol) || (protocol < protocolPackages && Packaged(k).Version() > 1) {
 			newer[Fingerprint(k)] = true
 		}
 	}
@@ -105,6 +108,7 @@ func Obstacle(k hsm.Key) string {
 	if k.Class == hsm.SecretKey && k.Bits > 0 {
 		p.Wrapped = make([]byte, (min(k.Bits/8, syncpkg.MaxWrapped)+7)/8*8+8) // the size under RFC 5649
 	}
+
 	invalid := p.Validate()
 	switch {
 	case invalid != nil && len(k.Public)+len(k.Check) > 0: // nor can its certificates, so this comes first
@@ -132,6 +136,7 @@ func Obstacle(k hsm.Key) string {
 	case k.NoWrap:
 		return coverage.ObstacleType
 	}
+
 	return ""
 }
 
@@ -162,6 +167,7 @@ func Formerly(o hsm.Objects) map[string]string {
 			identified = append(identified, k)
 		}
 	}
+
 	former := make(map[string]string, len(identified))
 	for _, k := range identified {
 		n := names{string(k.ID), k.Label}

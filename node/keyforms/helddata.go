@@ -33,10 +33,12 @@ func HeldData(o hsm.Objects) map[string]fsm.Datum {
 			one.Digest = Digest(d.Value)
 		}
 		if other, twice := held[name]; twice && other != one {
-			one.Digest, one.Obstacle = "", "several data objects on one token have the same name and different values: delete all but one"
+			one.Digest = ""
+			one.Obstacle = "several data objects on one token have the same name and different values: delete all but one"
 		}
 		held[name] = one
 	}
+
 	return held
 }
 
@@ -45,12 +47,14 @@ func ListedData(held, known map[string]fsm.Datum) map[string]fsm.Datum {
 	if len(held) <= fsm.MaxData {
 		return held
 	}
+
 	listed := map[string]fsm.Datum{}
 	for name := range known {
 		if d, still := held[name]; still {
 			listed[name] = d
 		}
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(held)) {
 		if len(listed) == fsm.MaxData {
 			break
@@ -87,11 +91,13 @@ func changes(c *fsm.ReportData, found map[string]fsm.Datum, known cluster.Object
 			c.Put[name] = d
 		}
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(known.Held)) {
 		if _, still := held[name]; !still {
 			c.Remove = append(c.Remove, name)
 		}
 	}
+
 	if len(c.Put)+len(c.Remove) == 0 && c.Problem == known.Problem {
 		return nil
 	}

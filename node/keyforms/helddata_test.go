@@ -14,15 +14,18 @@ func TestHeldData(t *testing.T) {
 	fact := func(application, label, value string) hsm.Data {
 		return hsm.Data{Application: []byte(application), Label: []byte(label), Size: len(value), Value: []byte(value)}
 	}
+
 	one := fact("shop", "a\x00\n\xff"+strings.Repeat("é", fsm.MaxDataName), "v")
 	held := HeldData(hsm.Objects{Data: []hsm.Data{one, one, fact("a", "b", "1"), fact("a", "b", "2"), fact("ab", "", "1"), fact("", "ab", "1"), fact("", "", "nameless")}})
 	if len(held) != 5 {
 		t.Fatalf("%d data objects, want 5: %v", len(held), held)
 	}
+
 	report := &fsm.ReportData{Slot: "x", Put: held}
 	if d := held[DataName(one)]; d.Digest != Digest([]byte("v")) || len(d.Label) > fsm.MaxDataName || !strings.HasPrefix(d.Label, "a  ?é") {
 		t.Errorf("what the cluster is told is %+v in %v", d, report)
 	}
+
 	for _, d := range []hsm.Data{fact("a", "b", ""), fact("", "", "")} {
 		if h := held[DataName(d)]; h.Digest != "" || h.Obstacle == "" {
 			t.Errorf("what cannot be told apart is %+v", h)
@@ -39,6 +42,7 @@ func TestDataReport(t *testing.T) {
 		}
 		return m
 	}
+
 	known := map[string]fsm.Datum{"99": {Size: 99}, "0": {Size: 7}, "gone": {}}
 	for _, c := range []struct {
 		what        string
@@ -63,11 +67,14 @@ func TestDataReport(t *testing.T) {
 			}
 			continue
 		}
-		if len(got.Put) != c.put || len(got.Remove) != c.remove || !strings.Contains(got.Problem, c.problem) || c.problem == "" && got.Problem != "" {
+
+		if len(got.Put) != c.put || len(got.Remove) != c.remove || !strings.Contains(got.Problem, c.problem) || (c.problem == "" && got.Problem != "") {
 			t.Errorf("%s: %d put, %d removed, %q", c.what, len(got.Put), len(got.Remove), got.Problem)
 		}
+
 		got.Slot, c.known.DataProblem = "x", got.Problem
-		if c.known.Data = ListedData(c.is, c.known.Data); DataReport(c.is, c.none, c.known) != nil {
+		c.known.Data = ListedData(c.is, c.known.Data)
+		if DataReport(c.is, c.none, c.known) != nil {
 			t.Errorf("%s: it is told again and again", c.what)
 		}
 	}

@@ -18,6 +18,7 @@ func WithKept(o hsm.Objects, s *cluster.State, slot string) hsm.Objects {
 	if !o.Unkept.Certificates {
 		return o
 	}
+
 	kept := s.CurrentCertificates(slot)
 	o.Keys, o.Certificates = slices.Clone(o.Keys), slices.Clone(o.Certificates)
 	var issuers [][]byte
@@ -30,6 +31,7 @@ func WithKept(o hsm.Objects, s *cluster.State, slot string) hsm.Objects {
 			o.Keys[i].PublicStored.Subject, _ = asn1.Marshal(pkix.Name{}.ToRDNSequence())
 			continue
 		}
+
 		issuers = append(issuers, r.DER[1:]...)
 		if own := OwnCertificate(o, k); own != nil && SHA256(own) != r.Follows && !replaced(s, r.Key, own) { // written later, by Keyferry or another program
 			continue
@@ -37,12 +39,15 @@ func WithKept(o hsm.Objects, s *cluster.State, slot string) hsm.Objects {
 		o.Certificates = slices.DeleteFunc(o.Certificates, func(c hsm.Certificate) bool { return bytes.Equal(c.ID, k.ID) })
 		o.Certificates = append(o.Certificates, hsm.Certificate{ID: k.ID, Label: k.Label, DER: r.DER[0]})
 	}
+
 	there := map[string]bool{}
 	for _, c := range o.Certificates {
 		there[string(c.DER)] = true
 	}
+
 	for _, der := range issuers {
-		if sum := sha256.Sum256(der); !there[string(der)] {
+		sum := sha256.Sum256(der)
+		if !there[string(der)] {
 			there[string(der)] = true
 			o.Certificates = append(o.Certificates, hsm.Certificate{ID: sum[:20], DER: der})
 		}

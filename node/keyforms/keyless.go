@@ -27,6 +27,7 @@ func (m *Memo) Keyless(o hsm.Objects) map[string]hsm.Certificate {
 			used[c.Ref] = true
 		}
 	}
+
 	keyless := map[string]hsm.Certificate{}
 	for _, c := range o.Certificates {
 		if used[c.Ref] || identity.IsOwn(c.ID) {
@@ -37,6 +38,7 @@ func (m *Memo) Keyless(o hsm.Objects) map[string]hsm.Certificate {
 			keyless[digest] = c
 		}
 	}
+
 	return keyless
 }
 
@@ -48,6 +50,7 @@ func HeldCertificate(c hsm.Certificate) fsm.Datum {
 	if _, err := asn1.Unmarshal(names.Subject, &subject); err == nil {
 		d.Subject = Shown(subject.String())
 	}
+
 	switch {
 	case err != nil:
 		d.Obstacle = "it is not an X.509 certificate"
@@ -58,6 +61,7 @@ func HeldCertificate(c hsm.Certificate) fsm.Datum {
 	default:
 		d.Digest = Digest(c.DER)
 	}
+
 	return d
 }
 

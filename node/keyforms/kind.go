@@ -17,8 +17,9 @@ func KindOf(k hsm.Key, certs []hsm.Certificate) (kind string) {
 		if !bytes.Equal(c.ID, k.ID) { // an issuer's certificate
 			continue
 		}
+
 		use, err := pubkey.UseOfCertificate(c.DER)
-		if err != nil || !use.CA && !use.OCSP {
+		if err != nil || (!use.CA && !use.OCSP) {
 			continue
 		}
 		if public, err := pubkey.OfCertificate(c.DER); err != nil || !bytes.Equal(public.DER(), k.Public) { // it is of another key with this ID
@@ -29,6 +30,7 @@ func KindOf(k hsm.Key, certs []hsm.Certificate) (kind string) {
 		}
 		kind = fsm.UseOCSP
 	}
+
 	return kind
 }
 
@@ -52,7 +54,7 @@ var basicConstraints = []byte{6, 3, 0x55, 0x1d, 0x13}
 
 // Stricter chooses between two purposes of a key: a CA before an OCSP responder, and that before any other.
 func Stricter(a, b string) string {
-	if b == fsm.UseCA || b == fsm.UseOCSP && a != fsm.UseCA {
+	if b == fsm.UseCA || (b == fsm.UseOCSP && a != fsm.UseCA) {
 		return b
 	}
 	return a

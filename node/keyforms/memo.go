@@ -41,24 +41,29 @@ func (s *Shelf) Held(o hsm.Objects, protocol int) map[string]fsm.Held {
 // Held returns the same as the function Held.
 func (m *Memo) Held(o hsm.Objects, protocol int) map[string]fsm.Held {
 	shelf := m.shelf.Next(o, protocol)
-	before, astray := m.keys, shelf.misfiled(o)
+	before := m.keys
+	astray := shelf.misfiled(o)
+
 	m.shelf, m.keys = shelf, make(map[hsm.Ref]*memoEntry, len(o.Keys))
 	held := make(map[string]fsm.Held, len(o.Keys))
 	for _, key := range o.Keys {
 		if identity.IsOwn(key.ID) {
 			continue
 		}
+
 		key = Known(key, protocol)
 		from := heldInputs{key, shelf.Of(key), o.Unkept, protocol}
 		d := before[key.Ref]
 		if d == nil || !d.from.equal(&from) {
 			d = &memoEntry{from, heldOf(key, from.beside, o.Unkept, protocol)}
 		}
+
 		m.keys[key.Ref] = d
 		h := d.held
 		if certs := astray[string(key.Public)]; len(certs) > 0 {
 			h.Astray = Certs(certs)
 		}
+
 		if other, twice := held[h.Fingerprint]; twice { // one of them is described, and copied
 			extra := other.Extra
 			if protocol >= reconcile.Protocol && (other.ID != h.ID || other.Label != h.Label) {
@@ -68,11 +73,14 @@ func (m *Memo) Held(o hsm.Objects, protocol int) map[string]fsm.Held {
 			if other.Obstacle == "" {
 				h = other
 			}
-			h.Protected, h.Born = protected, h.Born && protected
+			h.Protected = protected
+			h.Born = h.Born && protected
 			h.Extra = extra
 		}
+
 		held[h.Fingerprint] = h
 	}
+
 	return held
 }
 

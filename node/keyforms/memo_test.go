@@ -23,8 +23,10 @@ func TestMemo(t *testing.T) {
 		}
 		return hsm.Certificate{ID: []byte(subject), DER: der}
 	}
+
 	var memo Memo
-	o, protocol := hsm.Objects{Keys: []hsm.Key{{Class: hsm.PrivateKey, Type: "Ed25519", ID: []byte("key"), Public: spki}}}, ProtocolStored
+	o := hsm.Objects{Keys: []hsm.Key{{Class: hsm.PrivateKey, Type: "Ed25519", ID: []byte("key"), Public: spki}}}
+	protocol := ProtocolStored
 	for i, change := range []func(){
 		func() { o.Keys[0].Label = "named" },
 		func() { o.Keys[0].Extractable = true },

@@ -24,13 +24,17 @@ func Packaged(k hsm.Key) syncpkg.Key {
 		Usage: sortedNames(k.Usage), Mechanisms: k.Mechanisms, Sensitive: k.Sensitive, Extractable: k.Extractable, Rules: k.Rules.Names(),
 		StartDate: coverage.Day(k.Start), EndDate: coverage.Day(k.End),
 	}
+
 	p.ID, p.Label, p.Exact = namesIn(k.ID, k.Label)
 	if k.Class == hsm.PrivateKey {
-		p.Curve, p.Params, p.Subject = k.Curve, k.Params, k.Subject
+		p.Curve = k.Curve
+		p.Params = k.Params
+		p.Subject = k.Subject
 		if k.PublicObject {
 			p.PublicObject = packagedPublic(k)
 		}
 	}
+
 	return p
 }
 
@@ -60,7 +64,8 @@ func namesIn(id []byte, label string) (string, string, *syncpkg.Names) {
 // Names decodes the ID and label of an object in a package.
 func Names(id, label string, exact *syncpkg.Names) ([]byte, string, error) {
 	if exact != nil {
-		id, label = exact.ID, string(exact.Label)
+		id = exact.ID
+		label = string(exact.Label)
 	}
 	b, err := hex.DecodeString(id)
 	return b, label, err
@@ -76,7 +81,9 @@ func sortedNames(u hsm.Usage) []string {
 // have, and do not list a public key object with its own ID.
 func Known(k hsm.Key, protocol int) hsm.Key {
 	if id := k.PublicStored.ID; k.PublicObject && !bytes.Equal(id, k.ID) && (protocol < reconcile.Protocol || identity.IsOwn(id) || len(id) > hsm.MaxName) {
-		k.PublicObject, k.PublicUsage, k.PublicStored = false, 0, hsm.Stored{}
+		k.PublicObject = false
+		k.PublicUsage = 0
+		k.PublicStored = hsm.Stored{}
 	}
 	if protocol < protocolPackages {
 		k.PublicUsage &^= hsm.UseVerifyRecover
@@ -95,8 +102,11 @@ func Wrapped(k hsm.Key, w hsm.Wrapped, certs *Shelf) (syncpkg.Key, error) {
 	if tooNew(k, certs.protocol) {
 		return syncpkg.Key{}, acts.Refuse("%s", coverage.ObstacleWords(coverage.ObstacleUpgrade))
 	}
+
 	p := Packaged(Known(k, certs.protocol))
-	p.Wrapped, p.Domain, p.WrappingKey = w.Blob, w.Domain, w.Under
+	p.Wrapped = w.Blob
+	p.Domain = w.Domain
+	p.WrappingKey = w.Under
 	if p.Type == syncpkg.TypeAES && p.Bits == 0 { // the token does not report it; RFC 5649 adds eight bytes
 		p.Bits = 8 * (len(w.Blob) - 8)
 	}
@@ -146,12 +156,14 @@ func Incoming(k syncpkg.Key) (hsm.Incoming, error) {
 	if p := k.PublicObject; p != nil {
 		errs[5] = incomingPublic(&in.Key, p)
 	}
+
 	if err := errors.Join(errs[:]...); err != nil {
 		return in, err
 	}
 	if identity.IsOwn(in.ID) || identity.IsOwn(in.PublicStored.ID) {
 		return in, errors.New("its ID is one that nodes keep for their own keys")
 	}
+
 	for _, c := range k.Certificates {
 		one := hsm.Certificate{ID: in.ID, Label: c.Label, DER: c.DER}
 		if c.Exact != nil {
@@ -162,6 +174,7 @@ func Incoming(k syncpkg.Key) (hsm.Incoming, error) {
 		}
 		in.Certificates = append(in.Certificates, one)
 	}
+
 	return in, nil
 }
 
@@ -174,7 +187,8 @@ func incomingPublic(k *hsm.Key, p *syncpkg.PublicObject) error {
 	s.Rules, errs[1] = hsm.ParseRules(p.Rules)
 	s.Start, errs[2] = parseDate(p.StartDate)
 	s.End, errs[3] = parseDate(p.EndDate)
-	k.PublicObject, k.PublicStored = true, s
+	k.PublicObject = true
+	k.PublicStored = s
 	k.PublicUsage, errs[4] = hsm.ParseUsage(p.Usage)
 	return errors.Join(errs[:]...)
 }

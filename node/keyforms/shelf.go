@@ -63,6 +63,7 @@ func (s *Shelf) Next(o hsm.Objects, protocol int) *Shelf {
 	if s != nil {
 		known = s.byRef
 	}
+
 	n := len(o.Certificates)
 	next := &Shelf{protocol: protocol, all: make([]shelved, n), byRef: make(map[hsm.Ref]*shelved, n), byID: make(map[string][]*shelved, n)}
 	for i, c := range o.Certificates {
@@ -74,13 +75,17 @@ func (s *Shelf) Next(o hsm.Objects, protocol int) *Shelf {
 		}
 		next.byRef[c.Ref], next.byID[string(c.ID)] = one, append(next.byID[string(c.ID)], one)
 	}
+
 	if protocol < ProtocolStored {
 		return next
 	}
-	next.bySubject, next.keys = make(map[string][]*shelved, n), make(map[string]bool, len(o.Keys))
+
+	next.bySubject = make(map[string][]*shelved, n)
+	next.keys = make(map[string]bool, len(o.Keys))
 	for i := range o.Keys {
 		next.keys[string(o.Keys[i].Public)] = true
 	}
+
 	for i, c := range next.all {
 		next.bySubject[c.subject] = append(next.bySubject[c.subject], &next.all[i])
 	}
@@ -93,13 +98,15 @@ func (s *Shelf) Of(k hsm.Key) (certificates []hsm.Certificate) {
 	if k.Class != hsm.PrivateKey {
 		return nil
 	}
+
 	list := make([]*shelved, 0, 8)
 	for _, c := range s.byID[string(k.ID)] {
 		own := c.public != "" && c.public == string(k.Public)
-		if s.bySubject == nil || own || len(k.ID) > 0 && (c.public == "" || !s.keys[c.public]) {
+		if s.bySubject == nil || own || (len(k.ID) > 0 && (c.public == "" || !s.keys[c.public])) {
 			list = append(list, c)
 		}
 	}
+
 	for i := 0; i < len(list) && len(list) < syncpkg.MaxCertificates; i++ {
 		if list[i].root {
 			continue
@@ -110,6 +117,7 @@ func (s *Shelf) Of(k hsm.Key) (certificates []hsm.Certificate) {
 			}
 		}
 	}
+
 	for _, c := range list {
 		certificates = append(certificates, c.Certificate)
 	}
@@ -121,12 +129,15 @@ func (s *Shelf) misfiled(o hsm.Objects) map[string][]hsm.Certificate {
 	if s.protocol < reconcile.Protocol || len(s.all) == 0 {
 		return nil
 	}
-	taken, list := make(map[*shelved]bool, len(s.all)), map[string][]hsm.Certificate{}
+
+	taken := make(map[*shelved]bool, len(s.all))
+	list := map[string][]hsm.Certificate{}
 	for i := range o.Keys {
 		for _, c := range s.byID[string(o.Keys[i].ID)] {
 			taken[c] = true
 		}
 	}
+
 	for i := range s.all {
 		if c := &s.all[i]; !taken[c] && c.public != "" && s.keys[c.public] {
 			list[c.public] = append(list[c.public], c.Certificate)
@@ -144,12 +155,15 @@ func Stored(k hsm.Key, certs []hsm.Certificate) string {
 			lines = append(lines, fmt.Sprintf("certificate %x %x %x", sha256.Sum256(c.DER), c.ID, c.Label))
 		}
 	}
+
 	slices.Sort(lines)
 	h := sha256.New()
 	fmt.Fprintf(h, "key %x %x\n", k.ID, k.Label)
-	if p := k.PublicStored; k.PublicObject {
+	p := k.PublicStored
+	if k.PublicObject {
 		fmt.Fprintf(h, "public %x %x %x %s %s\n", p.ID, p.Label, p.Subject, coverage.Day(p.Start), coverage.Day(p.End))
 	}
+
 	for _, line := range slices.Compact(lines) {
 		fmt.Fprintln(h, line)
 	}

@@ -20,6 +20,7 @@ func Signer(token *hsm.Token, key hsm.Key) (crypto.Signer, error) {
 	if pubkey.IsMLDSA(key.Type) {
 		return token.Signer(key)
 	}
+
 	public, err := key.PublicKey()
 	if err != nil && len(key.Public) > 0 {
 		return nil, acts.Refuse("Keyferry does not sign with keys of the type %s: %s", key.Kind(), signInstead)

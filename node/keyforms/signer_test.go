@@ -16,6 +16,7 @@ func TestSignerNamesTheCause(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for want, key := range map[string]hsm.Key{
 		"asks for its authentication code": {Usage: hsm.UseSign, AlwaysAuth: true},
 		"CKA_SIGN":                         {Usage: hsm.UseDecrypt},

@@ -22,6 +22,7 @@ func summaries(key hsm.Key, beside []hsm.Certificate) fsm.List[fsm.CertificateSu
 			list = append(list, summary(key, c.DER))
 		}
 	}
+
 	rank := func(c fsm.CertificateSummary) int {
 		switch {
 		case c.Foreign:
@@ -31,6 +32,7 @@ func summaries(key hsm.Key, beside []hsm.Certificate) fsm.List[fsm.CertificateSu
 		}
 		return 0
 	}
+
 	slices.SortFunc(list, func(a, b fsm.CertificateSummary) int {
 		return cmp.Or(rank(a)-rank(b), b.Until.Compare(a.Until), cmp.Compare(a.SHA256, b.SHA256))
 	})

@@ -16,6 +16,7 @@ func TestSummaries(t *testing.T) {
 	own, signer, _ := ed25519.GenerateKey(nil)
 	other, _, _ := ed25519.GenerateKey(nil)
 	public, _ := x509.MarshalPKIXPublicKey(own)
+
 	key := hsm.Key{Class: hsm.PrivateKey, ID: []byte{1}, Public: public}
 	o := hsm.Objects{Keys: []hsm.Key{key}, Certificates: []hsm.Certificate{{ID: key.ID, DER: []byte("damaged")}}}
 	for year, public := range map[int]ed25519.PublicKey{2030: own, 2040: own, 2050: other} {
@@ -26,14 +27,17 @@ func TestSummaries(t *testing.T) {
 		}
 		o.Certificates = append(o.Certificates, hsm.Certificate{ID: key.ID, DER: der})
 	}
+
 	h := Held(o, fsm.ProtocolSummaries)[Fingerprint(key)]
 	list := h.Summaries.Items()
 	if len(list) != 4 || list[0].Until.Year() != 2040 || list[0].Subject != "CN=Root" || list[0].Serial != "beef" || list[0].Foreign ||
 		list[1].Until.Year() != 2030 || !list[2].Unreadable || !list[3].Foreign {
 		t.Errorf("%+v", list)
 	}
+
 	// So the upgrade changes nothing that nodes or backups compare.
-	if h.Summaries = (fsm.List[fsm.CertificateSummary]{}); h != Held(o, fsm.ProtocolSummaries-1)[Fingerprint(key)] {
+	h.Summaries = (fsm.List[fsm.CertificateSummary]{})
+	if h != Held(o, fsm.ProtocolSummaries-1)[Fingerprint(key)] {
 		t.Error("an older protocol has summaries, or differs in more than those")
 	}
 }

@@ -56,10 +56,12 @@ func (y *Receipts) BringReceipt(ctx context.Context, actor fsm.Actor, r io.Reade
 	if err != nil {
 		return receipt, err
 	}
+
 	p := y.h.State().Packages[receipt.Package]
 	if !p.Awaits(receipt.Node) || p.Receipts[receipt.Node].Statement == jws {
 		return receipt, nil
 	}
+
 	c := &fsm.BringReceipt{Package: p.ID, Slot: p.Slot, Receipt: summarizeReceipt(receipt)}
 	if fitsReplicated(jws, p) {
 		c.Receipt.Statement = jws
@@ -67,6 +69,7 @@ func (y *Receipts) BringReceipt(ctx context.Context, actor fsm.Actor, r io.Reade
 		storedReceipt{Package: p.ID, JWS: jws, Receipt: c.Receipt, Sent: true}); err != nil {
 		return receipt, err
 	}
+
 	y.h.State().Spare(&c.Receipt)
 	return receipt, y.h.Apply(ctx, c, actor)
 }
@@ -113,15 +116,18 @@ func checkReceiptMatches(p cluster.Package, r syncpkg.Receipt) error {
 	case p.Head != "" && r.SHA256 != p.Head:
 		return fmt.Errorf("it is about another file with the id of package %s: the header has the SHA-256 %s, and there stands %s", p.ID, p.Head, r.SHA256)
 	}
+
 	held := make(map[string]bool, len(p.Keys))
 	for _, fp := range p.Keys {
 		held[fp] = true
 	}
+
 	for _, k := range r.Keys {
 		if !held[k.Fingerprint] {
 			return fmt.Errorf("it tells of a key that package %s does not hold (fingerprint %.16s)", p.ID, k.Fingerprint)
 		}
 	}
+
 	if len(r.Keys) != len(p.Keys) {
 		return fmt.Errorf("it tells of %s, and package %s holds %d", acts.Plural(len(r.Keys), "key"), p.ID, len(p.Keys))
 	}
@@ -144,6 +150,7 @@ func summarizeReceipt(r syncpkg.Receipt) cluster.Receipt {
 			c.Why = cmp.Or(c.Why, acts.Line(k.Error))
 		}
 	}
+
 	return c
 }
 

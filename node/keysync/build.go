@@ -48,6 +48,7 @@ func (y *Builder) buildPlan(ctx context.Context, actor fsm.Actor, plan func(stri
 	if err := y.around.Keys.Look(ctx, slot); err != nil { // include keys that were just created
 		return nil, err
 	}
+
 	p, err := plan(slot, to)
 	if err != nil {
 		return nil, err
@@ -55,19 +56,23 @@ func (y *Builder) buildPlan(ctx context.Context, actor fsm.Actor, plan func(stri
 	if p, err = p.Only(y.h.State().Keys[slot][y.h.Name()].Keys, keys); err != nil {
 		return nil, err
 	}
+
 	receivers, prints, err := choose(p, len(to) > 0)
 	if err != nil {
 		return nil, err
 	}
+
 	if !p.Certificates {
 		if err := cmp.Or(y.checkSameScheme(slot, receivers), checkSameTypes(y.h.State(), slot, y.h.Name(), receivers, prints)); err != nil {
 			return nil, err
 		}
 	}
+
 	detail := p.Things(len(prints)) + " for " + receiverNames(receivers)
 	if y.h.State().Covers(slot, buildAct) { // an approval is of exactly these keys for exactly these receivers
 		detail += ", digest " + digestOfPlan(receivers, prints)
 	}
+
 	build := acts.Act{Actor: actor, Permission: fsm.MaySynchronize, Name: buildAct, Object: "slot/" + slot, Detail: detail,
 		Kinds: y.h.State().KindsOf(slot, prints), Scope: fsm.NewScope(nil, prints...)}.Begin("")
 	if y.h.State().Covers(slot, buildAct) || y.h.State().Covers(slot, "keys.restore") {
@@ -77,6 +82,7 @@ func (y *Builder) buildPlan(ctx context.Context, actor fsm.Actor, plan func(stri
 	if err := y.h.Acts.AskFor(ctx, actor, build); err != nil {
 		return nil, err
 	}
+
 	return y.h.Jobs.Start("build", "slot/"+slot, actor, func(ctx context.Context, pr *acts.Progress) error {
 		return y.h.Acts.DoAs(ctx, actor, build, func() error {
 			return y.build(ctx, actor, buildRequest{slot: slot, receivers: receivers, keys: prints, certs: p.Certificates}, pr)
@@ -122,13 +128,16 @@ type buildRequest struct {
 
 // build exports the keys, then seals, signs, stores and records the package.
 func (y *Builder) build(ctx context.Context, actor fsm.Actor, o buildRequest, pr *acts.Progress) error {
-	now, slot, receivers := y.h.Now().UTC(), o.slot, o.receivers
+	now := y.h.Now().UTC()
+	slot := o.slot
+	receivers := o.receivers
 	h := syncpkg.Header{ID: syncpkg.NewID(), Cluster: y.h.State().Cluster.ID, Source: y.h.Name(), Slot: slot,
 		Created: now, Expires: now.Add(y.around.Settings.PackageLife())}
 	from, err := y.around.Keys.ForExport(ctx, slot, o.keys)
 	if err != nil {
 		return err
 	}
+
 	var content syncpkg.Content
 	if o.certs {
 		content, err = exportStored(from, slot, o.keys, pr)
@@ -138,6 +147,7 @@ func (y *Builder) build(ctx context.Context, actor fsm.Actor, o buildRequest, pr
 	if err != nil {
 		return err
 	}
+
 	y.h.Fault("build: exported")
 	for _, r := range receivers { // trust may have been removed during the export
 		if !y.h.State().Trusts(r.Node, y.h.Name()) {
@@ -151,6 +161,7 @@ func (y *Builder) build(ctx context.Context, actor fsm.Actor, o buildRequest, pr
 			return acts.Refuse("no package was created: %s", at.TooLow(y.h.Name(), r.Node))
 		}
 	}
+
 	var to []syncpkg.Recipient
 	for _, r := range receivers {
 		recipient, err := r.Keys.Recipient()
@@ -159,36 +170,44 @@ func (y *Builder) build(ctx context.Context, actor fsm.Actor, o buildRequest, pr
 		}
 		to = append(to, recipient)
 	}
+
 	pik, err := y.around.Identity.Signer()
 	if err != nil {
 		return err
 	}
+
 	file, err := syncpkg.Seal(h, content, to, pik)
 	if err != nil {
 		return fmt.Errorf("encrypting the package: %w", err)
 	}
+
 	staged, err := y.files.KeepFile(file, o.auto)
 	if err != nil {
 		return err
 	}
+
 	y.h.Fault("build: kept")
 	var prints []string
 	for _, k := range content.Keys {
 		prints = append(prints, k.Fingerprint())
 	}
+
 	nodes := nodesOf(receivers)
 	_, err = y.h.Cluster.Apply(ctx, &fsm.RecordPackage{Package: cluster.Package{
 		ID: h.ID, Slot: slot, Receivers: nodes, Keys: prints, SHA256: staged.SHA256, Head: staged.Head, Size: staged.Size, Expires: h.Expires, Auto: o.auto,
 		Listed: from.State.LastReport(slot, prints),
 	}}, actor)
+
 	// Another node was faster, or a user decided otherwise. If the package is recorded, the command was only applied twice.
 	if _, recorded := y.h.State().Packages[h.ID]; o.auto && !recorded && errors.Is(err, fsm.Conflict) {
 		return errors.Join(err, y.files.Discard(staged))
 	}
+
 	y.h.Fault("build: recorded")
 	if err != nil {
 		return fmt.Errorf("recording the package: %w", err)
 	}
+
 	pr.Result(staged.SHA256)
 	pr.Say("package %s: %s for %s, %d bytes", h.ID, acts.Plural(len(content.Keys), "key"), strings.Join(nodes, ", "), staged.Size)
 	return nil
@@ -198,11 +217,13 @@ func (y *Builder) build(ctx context.Context, actor fsm.Actor, o buildRequest, pr
 func (y *Builder) exportKeys(ctx context.Context, from inventory.Listing, h syncpkg.Header, receivers []coverage.Receiver,
 	wanted []string, pr *acts.Progress) (syncpkg.Content, error) {
 	var content syncpkg.Content
-	token, objects := from.Token, from.Objects
+	token := from.Token
+	objects := from.Objects
 	chosen := chosenKeys(objects, wanted, func(k hsm.Key) bool { return keyforms.Obstacle(k) == "" })
 	if len(chosen) == 0 {
 		return content, acts.Refuse("the keys are no longer in slot %q", h.Slot)
 	}
+
 	shelf := from.Shelf
 	chosen = chosen[:countFitting(shelf, chosen, pr)]
 	ephemeral, err := y.BindReceivers(ctx, token, h, receivers, &content)
@@ -210,16 +231,19 @@ func (y *Builder) exportKeys(ctx context.Context, from inventory.Listing, h sync
 		return content, err
 	}
 	defer ephemeral.Close()
+
 	for done := 0; done < len(chosen); {
 		batch := chosen[done:min(done+hsm.MaxBatch, len(chosen))]
 		refs := make([]hsm.Ref, len(batch))
 		for i, k := range batch {
 			refs[i] = k.Ref
 		}
+
 		wrapped, err := ephemeral.Wrap(ctx, refs)
 		if err != nil {
 			return content, err
 		}
+
 		for i, w := range wrapped {
 			key, err := keyforms.Wrapped(batch[i], w, shelf)
 			if err != nil {
@@ -232,9 +256,11 @@ func (y *Builder) exportKeys(ctx context.Context, from inventory.Listing, h sync
 				content.PackageKeys[0].Wrapped = append(content.PackageKeys[0].Wrapped, w.Head...)
 			}
 		}
+
 		done += len(batch)
 		pr.At(done, len(chosen))
 	}
+
 	if len(content.Keys) < len(chosen) {
 		y.around.Keys.Nudge()
 	}
@@ -261,15 +287,19 @@ func (y *Builder) BindReceivers(ctx context.Context, token *hsm.Token, h syncpkg
 		*content = syncpkg.UnderWrappingKey(nil)
 		return token.ExportUnder(ctx, coverage.TestKey(slot.WrappingKey()))
 	}
+
 	scheme := cmp.Or(receivers[0].Keys.Scheme, hsm.Scheme) // all have the same: see checkSameScheme
 	if scheme == hsm.SchemeRSA {
 		scheme = cmp.Or(coverage.Scheme(y.h.State().Slots[h.Slot], h.Source, receivers[0].Node), scheme)
 	}
+
 	exp, err := token.ExportBy(ctx, scheme)
 	if err != nil {
 		return nil, err
 	}
-	content.Scheme, content.Ephemeral = scheme, append([]byte{}, exp.Ephemeral...)
+
+	content.Scheme = scheme
+	content.Ephemeral = append([]byte{}, exp.Ephemeral...)
 	for _, r := range receivers {
 		to := hsm.Receiver{Transport: r.Keys.Transport}
 		if scheme == hsm.Scheme {
@@ -283,6 +313,7 @@ func (y *Builder) BindReceivers(ctx context.Context, token *hsm.Token, h syncpkg
 		}
 		content.PackageKeys = append(content.PackageKeys, syncpkg.PackageKey{Receiver: r.Node, Wrapped: append([]byte{}, wrapped...)})
 	}
+
 	return exp, nil
 }
 
@@ -310,10 +341,12 @@ func (y *Builder) checkSameScheme(label string, receivers []coverage.Receiver) e
 	if len(groups) < 2 {
 		return nil
 	}
+
 	why := "the HSMs of these nodes unwrap keys in different ways, so they need packages of their own"
 	if coverage.Scheme(y.h.State().Slots[label], y.h.Name(), nodes[0]) == hsm.SchemeWhole {
 		why = fmt.Sprintf("the HSM of %s wraps keys for one node at a time", y.h.Name())
 	}
+
 	for _, nodes := range groups {
 		each = append(each, coverage.ListOf(nodes))
 	}
@@ -325,6 +358,7 @@ func byScheme(slot cluster.Slot, from string, nodes []string, certs bool) [][]st
 	if certs {
 		return [][]string{nodes}
 	}
+
 	parts := map[string][]string{}
 	for _, node := range nodes {
 		scheme := coverage.Scheme(slot, from, node)
@@ -333,6 +367,7 @@ func byScheme(slot cluster.Slot, from string, nodes []string, certs bool) [][]st
 		}
 		parts[scheme] = append(parts[scheme], node)
 	}
+
 	var list [][]string
 	for _, scheme := range slices.Sorted(maps.Keys(parts)) {
 		list = append(list, parts[scheme])
@@ -343,13 +378,15 @@ func byScheme(slot cluster.Slot, from string, nodes []string, certs bool) [][]st
 // exportStored exports the names and certificates of keys for nodes that have the keys. It exports no key material, so the keys need
 // not be extractable. Before keyforms.ProtocolStored, it exports only certificates.
 func exportStored(from inventory.Listing, slot string, wanted []string, pr *acts.Progress) (syncpkg.Content, error) {
-	objects, protocol := from.Objects, from.State.Protocol()
+	protocol := from.State.Protocol()
+	objects := from.Objects
 	shelf := from.Shelf
 	found := keyforms.ByFingerprint(objects, wanted)
 	chosen := make([]hsm.Key, len(wanted))
 	for i, fp := range wanted {
 		chosen[i] = found[fp]
 	}
+
 	var keys []syncpkg.Key
 	for _, k := range chosen[:countFitting(shelf, chosen, pr)] {
 		p := keyforms.Packaged(keyforms.Known(k, protocol))
@@ -358,9 +395,11 @@ func exportStored(from inventory.Listing, slot string, wanted []string, pr *acts
 			keys = append(keys, p)
 		}
 	}
+
 	if len(keys) == 0 {
 		return syncpkg.Content{}, acts.Refuse("what was to be sent has left slot %q in the meantime", slot)
 	}
+
 	pr.At(len(keys), len(keys))
 	if protocol >= keyforms.ProtocolStored {
 		return syncpkg.Attributes(keys), nil

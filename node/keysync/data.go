@@ -57,10 +57,14 @@ func slotData(s *cluster.State, slot cluster.Slot, kind objectKind, without stri
 	} else if !slot.Sync.Data { // the nodes' reports are outdated
 		return nil
 	}
-	all, has, same := map[string]*slotObject{}, s.Keys[slot.Label][without].Objects(kind.certificates).Held, coverage.SameTokens(slot)
+
+	all := map[string]*slotObject{}
+	has := s.Keys[slot.Label][without].Objects(kind.certificates).Held
+	same := coverage.SameTokens(slot)
 	if kind.certificates {
 		same = slot.SameCertificates()
 	}
+
 	for _, node := range coverage.TakesPart(slot) {
 		for name, d := range s.Keys[slot.Label][node].Objects(kind.certificates).Held {
 			if _, skip := has[name]; skip {
@@ -71,11 +75,13 @@ func slotData(s *cluster.State, slot cluster.Slot, kind objectKind, without stri
 				o = &slotObject{name: name, first: d, values: map[string][]string{}, same: same, keys: keys}
 				all[name] = o
 			}
-			if o.obstacle = cmp.Or(o.obstacle, d.Obstacle); d.Obstacle == "" {
+			o.obstacle = cmp.Or(o.obstacle, d.Obstacle)
+			if d.Obstacle == "" {
 				o.values[d.Digest] = append(o.values[d.Digest], node)
 			}
 		}
 	}
+
 	return slices.SortedFunc(maps.Values(all), func(a, b *slotObject) int {
 		return cmp.Or(cmp.Compare(a.first.Application, b.first.Application), cmp.Compare(a.first.Label, b.first.Label), cmp.Compare(a.name, b.name))
 	})
@@ -99,34 +105,41 @@ func (o *slotObject) statusOn(s *cluster.State, slot cluster.Slot, node string) 
 
 // commonStatus applies the rules common to all objects. A value is never overwritten: users decide which one is right.
 func (o *slotObject) commonStatus(s *cluster.State, slot cluster.Slot, node string, certificate bool) objectStatus {
-	inv, seat := s.Keys[slot.Label][node].Objects(certificate), slot.Seats[node]
+	inv := s.Keys[slot.Label][node].Objects(certificate)
+	seat := slot.Seats[node]
 	mine, has := inv.Held[o.name]
 	gone, removed := inv.Gone[o.name]
 	for _, other := range o.same[node] { // may have listed the shared token first
 		theirs := s.Keys[slot.Label][other].Objects(certificate)
 		if d, there := theirs.Held[o.name]; there && !has {
-			mine, has = d, true
+			mine = d
+			has = true
 		}
 		if g, there := theirs.Gone[o.name]; there && !removed {
-			gone, removed = g, true
+			gone = g
+			removed = true
 		}
 	}
+
 	var others []string // nodes with a different value
 	come := objectStatus{presence: coverage.Missing}
 	values := 0
 	for _, value := range slices.Sorted(maps.Keys(o.values)) {
 		with := o.same.Without(node, o.values[value])
-		if has && value == mine.Digest || removed && value == gone.Digest || len(with) == 0 {
+		if (has && value == mine.Digest) || (removed && value == gone.Digest) || len(with) == 0 {
 			continue
 		}
 		values++
-		come.digest, others = value, append(others, with...)
+		come.digest = value
+		others = append(others, with...)
 	}
+
 	for _, other := range others {
 		if s.Trusts(node, other) && slot.Seats[other].State == fsm.Active {
 			come.from = append(come.from, other)
 		}
 	}
+
 	slices.Sort(others)
 	switch {
 	case seat.State != fsm.Active:
@@ -150,6 +163,7 @@ func (o *slotObject) commonStatus(s *cluster.State, slot cluster.Slot, node stri
 	case len(come.from) == 0:
 		return objectStatus{presence: coverage.Missing, reason: fmt.Sprintf("%s does not trust %s, or the slot is closed there", node, strings.Join(others, " or "))}
 	}
+
 	come.reason = fmt.Sprintf("it is copied to %s automatically, from %s", node, come.from[0])
 	return come
 }
@@ -173,11 +187,13 @@ func dataObjects(s *cluster.State, slot cluster.Slot) []DataObject {
 			Nodes: map[string]coverage.Presence{}, Reasons: map[string]string{}}
 		for _, node := range nodes {
 			p := o.statusOn(s, slot, node)
-			if d.Nodes[node] = p.presence; p.reason != "" {
+			d.Nodes[node] = p.presence
+			if p.reason != "" {
 				d.Reasons[node] = p.reason
 			}
 		}
 		list = append(list, d)
 	}
+
 	return list
 }

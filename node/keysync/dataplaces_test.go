@@ -14,7 +14,8 @@ import (
 
 // TestDataPlaces: what becomes of a data object on each node, by what all of them hold.
 func TestDataPlaces(t *testing.T) {
-	x, y := fsm.Datum{Label: "fact", Digest: keyforms.Digest([]byte("x"))}, fsm.Datum{Label: "fact", Digest: keyforms.Digest([]byte("y"))}
+	x := fsm.Datum{Label: "fact", Digest: keyforms.Digest([]byte("x"))}
+	y := fsm.Datum{Label: "fact", Digest: keyforms.Digest([]byte("y"))}
 	large := fsm.Datum{Label: "fact", Obstacle: "it is too large"}
 	holds := func(nodes string, d fsm.Datum) func(*cluster.State) {
 		return func(s *cluster.State) {
@@ -25,6 +26,7 @@ func TestDataPlaces(t *testing.T) {
 			}
 		}
 	}
+
 	change := func(node string, f func(*fsm.Inventory)) func(*cluster.State) {
 		return func(s *cluster.State) {
 			inv := s.Keys["CA"][node]
@@ -32,14 +34,17 @@ func TestDataPlaces(t *testing.T) {
 			s.Keys["CA"][node] = inv
 		}
 	}
+
 	removed := func(node string, d fsm.Datum) func(*cluster.State) {
 		return change(node, func(i *fsm.Inventory) {
 			i.DataGone = map[string]fsm.GoneDatum{"n": {Digest: d.Digest, At: syncNow}}
 		})
 	}
+
 	closed := func(node string) func(*cluster.State) {
 		return func(s *cluster.State) { s.Slots["CA"].Seats[node] = cluster.Seat{Node: node, State: fsm.Down} }
 	}
+
 	on := cluster.SyncPolicy{Mode: fsm.Automatic, Data: true}
 	some := on
 	some.Nodes = []string{"node2", "node3"}
@@ -71,6 +76,7 @@ func TestDataPlaces(t *testing.T) {
 		for _, f := range c.is {
 			f(s)
 		}
+
 		slot := s.Slots["CA"]
 		var got, from []string
 		reasons := ""
@@ -80,6 +86,7 @@ func TestDataPlaces(t *testing.T) {
 				reasons += o.Reasons[node] + "\n"
 			}
 		}
+
 		for _, node := range coverage.TakesPart(slot) {
 			for _, o := range slotData(s, slot, dataKind, node) {
 				if p := o.statusOn(s, slot, node); len(p.from) > 0 {
@@ -87,11 +94,13 @@ func TestDataPlaces(t *testing.T) {
 				}
 			}
 		}
+
 		for _, w := range []struct{ got, want string }{{strings.Join(got, " "), c.want}, {strings.Join(from, ", "), c.from}} {
 			if w.got != w.want {
 				t.Errorf("%s: %q, want %q", c.what, w.got, w.want)
 			}
 		}
+
 		if !strings.Contains(reasons, c.reason) {
 			t.Errorf("%s: no node says %q:\n%s", c.what, c.reason, reasons)
 		}
@@ -103,11 +112,13 @@ func TestFittingData(t *testing.T) {
 	fact := func(label, value string) hsm.Data {
 		return hsm.Data{Label: []byte(label), Size: len(value), Value: []byte(value)}
 	}
+
 	wanted := map[string]string{}
 	long := strings.Repeat("v", hsm.MaxData+1)
 	for _, d := range []hsm.Data{fact("a", "1"), fact("b", "2"), fact("c", "3"), fact("long", long), fact("", "nameless"), fact("cut", "4")} {
 		wanted[keyforms.DataName(d)] = keyforms.Digest(d.Value)
 	}
+
 	cut := fact("cut", "4")
 	cut.Size = 5
 	sent := []hsm.Data{fact("a", "1"), fact("a", "1"), fact("b", "another value"), fact("long", long), fact("", "nameless"), cut, fact("not wanted", "1"), fact("c", "3")}

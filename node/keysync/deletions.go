@@ -31,11 +31,13 @@ const absentAfter = 2 * time.Second
 
 // startDueDeletions starts to confirm or postpone the deletions whose delay has ended, and returns when to check again.
 func (y *engine) startDueDeletions(ctx context.Context, s *cluster.State) (again time.Time) {
-	me, now := y.h.Name(), y.h.Now()
+	me := y.h.Name()
+	now := y.h.Now()
 	for label, slot := range s.Slots {
 		if slot.Sync.Deletions == 0 {
 			continue
 		}
+
 		var confirm []string
 		var missed []cluster.Pair
 		for node, inv := range s.Keys[label] {
@@ -44,7 +46,9 @@ func (y *engine) startDueDeletions(ctx context.Context, s *cluster.State) (again
 					again = retry.Soonest(again, at)
 				}
 			}
-			due, since := inv.Unconfirmed(), now
+
+			due := inv.Unconfirmed()
+			since := now
 			if node == me {
 				since = y.uptime.record(label, due, now)
 			}
@@ -52,19 +56,21 @@ func (y *engine) startDueDeletions(ctx context.Context, s *cluster.State) (again
 				y.uptime.interrupt(label)
 				since = now
 			}
+
 			for fp, at := range due {
 				switch {
 				case at.After(now):
 					again = retry.Soonest(again, at)
 				case node == me && since.Before(at) && !s.Unfinished(): // during a restore, a person decides
 					confirm = append(confirm, fp)
-				case node == me || now.Sub(at) >= absentAfter && y.reportsAbsent(s, slot, node):
+				case node == me || (now.Sub(at) >= absentAfter && y.reportsAbsent(s, slot, node)):
 					missed = append(missed, cluster.Pair{Key: fp, Node: node})
 				default:
 					again = retry.Soonest(again, now.Add(time.Second))
 				}
 			}
 		}
+
 		if len(confirm) > 0 {
 			again = retry.Soonest(again, y.tasks.begin(y.h.Go, "follow/"+label, func() error {
 				err := y.confirmDeletions(ctx, label, confirm)
@@ -74,10 +80,12 @@ func (y *engine) startDueDeletions(ctx context.Context, s *cluster.State) (again
 				return err
 			}))
 		}
+
 		if len(missed) > 0 {
 			again = retry.Soonest(again, y.tasks.begin(y.h.Go, "postpone/"+label, func() error { return y.postpone(ctx, label, missed) }))
 		}
 	}
+
 	return again
 }
 
@@ -113,10 +121,12 @@ func (y *engine) confirmDeletions(ctx context.Context, label string, prints []st
 	if err := y.around.Keys.Look(ctx, label); err != nil { // reports those that have reappeared
 		return err
 	}
+
 	token, err := y.around.Slots.Token(label)
 	if err != nil {
 		return err
 	}
+
 	objects, err := token.Objects(ctx, 0, true)
 	if err != nil {
 		return err
@@ -124,20 +134,24 @@ func (y *engine) confirmDeletions(ctx context.Context, label string, prints []st
 	if objects.Unread > 0 {
 		return &hsm.Error{Code: hsm.Internal, Object: "token " + token.Serial, Detail: "it fails to read " + acts.Plural(objects.Unread, "object")}
 	}
+
 	s := y.h.State()
 	held := s.Keys[label][y.h.Name()]
 	due := held.Unconfirmed()
 	slices.Sort(prints)
+
 	for _, fp := range prints {
 		if at, pending := due[fp]; !pending || at.After(y.h.Now()) { // a user has decided otherwise in the meantime
 			continue
 		}
+
 		c := &fsm.FollowDeletion{Slot: label, Key: fp}
 		if g, gone := held.Gone[fp]; gone {
 			c.Problem = acts.Line(inventory.MayBe(held.Keys, fp, g.Key, g.At, objects))
 		} else if objects.Incomplete {
 			c.Problem = "its HSM does not list all objects of the token, so the certificates may be among the others"
 		}
+
 		brief, cancel := context.WithTimeout(ctx, confirmLimit)
 		_, err := y.h.Cluster.Apply(brief, c, y.h.Self())
 		cancel()
@@ -145,6 +159,7 @@ func (y *engine) confirmDeletions(ctx context.Context, label string, prints []st
 			return err
 		}
 	}
+
 	return nil
 }
 
@@ -174,6 +189,7 @@ func deletions(s *cluster.State, label string) []WaitingKey {
 	if s.Slots[label].Sync.Deletions == 0 {
 		return nil
 	}
+
 	found := map[string]*WaitingKey{}
 	for _, inv := range s.Keys[label] {
 		for _, fp := range slices.AppendSeq(slices.Collect(maps.Keys(inv.Gone)), maps.Keys(inv.Bared)) {
@@ -191,6 +207,7 @@ func deletions(s *cluster.State, label string) []WaitingKey {
 			}
 		}
 	}
+
 	return byName(found)
 }
 
@@ -200,10 +217,12 @@ func ReadDelay(text string) (seconds int, err error) {
 	if text == "stay" {
 		return 0, nil
 	}
+
 	number, days := strings.CutSuffix(text, "d")
 	if days {
 		number += "h"
 	}
+
 	d, err := time.ParseDuration(number)
 	if days && d < 365*24*time.Hour { // avoid overflow: a larger number is also too long as hours
 		d *= 24
@@ -247,7 +266,9 @@ func (a *uptime) record(slot string, due map[string]time.Time, now time.Time) (s
 	for _, at := range due {
 		unbroken = unbroken && (!at.After(s.last) || now.Sub(at) <= maxWakeDelay)
 	}
-	if s.last = now; !unbroken {
+
+	s.last = now
+	if !unbroken {
 		s.since = now
 	}
 	if a.slots == nil {

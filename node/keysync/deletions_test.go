@@ -20,6 +20,7 @@ func TestReadDelay(t *testing.T) {
 		if err != nil && !strings.Contains(err.Error(), strconv.Quote(text)) {
 			t.Errorf("%q: the error does not say what was entered: %v", text, err)
 		}
+
 		if want > 0 {
 			if again, err := ReadDelay(DelayText(want)); again != want {
 				t.Errorf("%q is told as %q: %v", text, DelayText(want), err)

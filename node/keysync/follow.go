@@ -33,23 +33,30 @@ func (r *importRun) follow(ctx context.Context) error {
 			prints = append(prints, fp)
 		}
 	}
+
 	if len(prints) == 0 {
 		return nil
 	}
+
 	edit, err := r.y.around.Keys.Edit(ctx, r.slot, prints)
 	if err != nil {
 		return err
 	}
 	defer edit.End()
-	updates, to := r.updates(edit, prints), map[string]reconcile.Entry{}
+
+	updates := r.updates(edit, prints)
+	to := map[string]reconcile.Entry{}
 	if len(updates) == 0 {
 		r.pr.Say("the package has no names or certificates that are missing here and still current")
 		return nil
 	}
+
 	list := make([]hsm.Adaptation, len(updates))
 	for i, u := range updates {
-		list[i], to[u.fp] = u.Adaptation, u.to
+		list[i] = u.Adaptation
+		to[u.fp] = u.to
 	}
+
 	var done []string
 	if err := edit.Write(ctx, to, func() ([]string, error) {
 		done, err = r.write(ctx, list)
@@ -57,6 +64,7 @@ func (r *importRun) follow(ctx context.Context) error {
 	}); err != nil {
 		return err
 	}
+
 	for _, u := range updates {
 		switch now, _ := edit.Entry(u.fp); {
 		case !slices.Contains(done, u.fp):
@@ -66,6 +74,7 @@ func (r *importRun) follow(ctx context.Context) error {
 			r.fail(u.fp, errors.New("the HSM accepted the change, but does not show it: it may not keep such a label, ID or certificate"))
 		}
 	}
+
 	return nil
 }
 
@@ -74,6 +83,7 @@ func (u update) describe() string {
 	added := slices.DeleteFunc(slices.Clone(u.Like.Certificates), func(c hsm.Certificate) bool {
 		return slices.ContainsFunc(u.Beside, func(der []byte) bool { return bytes.Equal(der, c.DER) })
 	})
+
 	var parts []string
 	if len(added) > 0 {
 		parts = append(parts, acts.Plural(len(added), "certificate")+" added to it")
@@ -88,13 +98,15 @@ func (u update) describe() string {
 }
 
 func (r *importRun) updates(edit *inventory.Edit, prints []string) (list []update) {
-	reports, have := r.y.reports(r.slot), keyforms.ByFingerprint(edit.Objects, prints)
+	reports := r.y.reports(r.slot)
+	have := keyforms.ByFingerprint(edit.Objects, prints)
 	shelf := r.y.around.Keys.LastShelf(r.slot).Next(edit.Objects, reconcile.Protocol)
 	for _, k := range r.pkg.Content.Keys {
 		fp := k.Fingerprint()
 		if r.results[fp].Result != syncpkg.AlreadyThere {
 			continue
 		}
+
 		in, err := keyforms.Incoming(k)
 		mine, there := edit.Entry(fp)
 		if err == nil && !there {
@@ -104,11 +116,13 @@ func (r *importRun) updates(edit *inventory.Edit, prints []string) (list []updat
 			r.fail(fp, err)
 			continue
 		}
+
 		u := update{fp: fp, offered: entries.Of(in.Key, in.Certificates)}
 		u.goal = reports.Goal(r.y.h.Name(), fp, reconcile.Copy{Entry: mine}, r.source(reports, fp, mine, u.offered))
 		if u.to = u.goal.Follow(mine, u.offered); u.to.Same(mine) {
 			continue
 		}
+
 		key := keyforms.Known(have[fp], reconcile.Protocol)
 		u.Adaptation = entries.Adaptation(hsm.Incoming{Key: key, Certificates: shelf.Of(key)}, in, mine, u.to)
 		u.Beside = certificatesWithID(edit.Objects, key.ID)
@@ -118,13 +132,15 @@ func (r *importRun) updates(edit *inventory.Edit, prints []string) (list []updat
 		}
 		list = append(list, u)
 	}
+
 	return list
 }
 
 // source returns the copy of a key on the node that created the package. If this node is cut off and has no record of the package,
 // the package is that node's latest report.
 func (r *importRun) source(reports *entries.Slot, fp string, mine, offered reconcile.Entry) reconcile.Copy {
-	state, header := r.y.h.State(), r.pkg.Head.Header
+	state := r.y.h.State()
+	header := r.pkg.Head.Header
 	theirs, listed := reports.Copy(header.Source, fp)
 	if _, recorded := state.Packages[header.ID]; recorded || !header.Created.After(state.Keys[r.slot][header.Source].Reported.Add(-syncpkg.MaxSkew)) {
 		return theirs
@@ -145,13 +161,15 @@ func (r *importRun) write(ctx context.Context, list []hsm.Adaptation) (done []st
 			continue
 		}
 		for i, a := range batch {
-			if fp := keyforms.Fingerprint(a.Key); changed[i].Err != nil {
+			fp := keyforms.Fingerprint(a.Key)
+			if changed[i].Err != nil {
 				r.fail(fp, changed[i].Err)
 			} else {
 				done = append(done, fp)
 			}
 		}
 	}
+
 	r.changed = r.changed || len(done) > 0
 	return done, stopped
 }
@@ -178,7 +196,8 @@ func certificatesWithID(o hsm.Objects, id []byte) [][]byte {
 func (r *importRun) incoming(k syncpkg.Key) (hsm.Incoming, error) {
 	in, err := keyforms.Incoming(k)
 	in.Certificates = slices.DeleteFunc(in.Certificates, func(c hsm.Certificate) bool {
-		digest, me := entries.Digest(c.DER), r.y.h.Name()
+		digest := entries.Digest(c.DER)
+		me := r.y.h.Name()
 		return !bytes.Equal(c.ID, in.ID) && (r.reports.Removed(me, digest) || r.reports.Goal(me, k.Fingerprint()).Outdated(digest))
 	})
 	return in, err

@@ -59,15 +59,18 @@ func (y *Importer) Import(ctx context.Context, actor fsm.Actor, digest string) (
 	if err != nil {
 		return nil, err
 	}
+
 	pkg, err := y.open(s)
 	if err != nil {
 		y.files.auditRefusedStored(ctx, actor, "to be imported", s, err)
 		return nil, err
 	}
+
 	slot := s.Header.Slot
 	if _, err := y.around.Slots.Token(slot); err != nil {
 		return nil, err
 	}
+
 	detail := fmt.Sprintf("package %s from %s, %s", s.Header.ID, s.Header.Source, acts.Plural(s.Header.Keys, "key"))
 	begin := importAct(y.h.State(), actor, slot, s.Header.ID, detail)
 	if actor.Kind != fsm.ByNode {
@@ -80,10 +83,12 @@ func (y *Importer) Import(ctx context.Context, actor fsm.Actor, digest string) (
 			return nil, err
 		}
 	}
+
 	release, ok := y.Acquire(slot)
 	if !ok {
 		return nil, acts.Refusing(fmt.Errorf("slot %q: %w; wait until it has finished", slot, errBusy))
 	}
+
 	return y.h.Jobs.StartImport(slot, s.Header.ID, actor, func(ctx context.Context, pr *acts.Progress) error {
 		defer release()
 		do := y.h.Acts.Do
@@ -120,20 +125,24 @@ func (y *Importer) run(ctx context.Context, s coverage.Staged, actor fsm.Actor, 
 	if err != nil {
 		return err
 	}
+
 	slot := s.Header.Slot
 	token, err := y.around.Slots.Token(slot)
 	if err != nil {
 		return err
 	}
+
 	r := &importRun{y: y, pkg: pkg, slot: slot, token: token, pr: pr, begun: map[string]bool{}, results: map[string]syncpkg.KeyResult{}}
 	head := journal.Head{Package: s.Header.ID, File: s.SHA256, Slot: slot, Serial: token.Serial, Actor: actor, Began: time.Now().UTC()}
 	if r.journal, err = journal.Open(y.h.Store, head); err != nil {
 		return fmt.Errorf("the journal cannot be written, so the import was not started: %w", err)
 	}
+
 	pr.Say("the package from %s is authentic and for this node: %s", s.Header.Source, acts.Plural(s.Header.Keys, "key"))
 	if note := y.clockNote(s.Header.Source); note != "" {
 		pr.Say("%s", note)
 	}
+
 	y.h.Fault("import: journal open")
 	for try := 1; ; try++ {
 		err = r.importKeys(ctx)
@@ -145,17 +154,20 @@ func (y *Importer) run(ctx context.Context, s coverage.Staged, actor fsm.Actor, 
 	if err != nil {
 		return errors.Join(err, r.giveUp(ctx, err))
 	}
+
 	report := r.report()
 	pr.Say("%s imported and verified, %d already exist, %s, %d failed",
 		acts.Plural(report.Imported, "key"), report.There, acts.Plural(report.Conflicts, "conflict"), report.Failed)
 	if report.Unkept = r.compare(ctx); report.Unkept != "" {
 		pr.Say("%s %s", y.h.Name(), report.Unkept)
 	}
+
 	pr.Result(s.SHA256)
 	pr.Report(*report)
 	if err := y.receipts.sendReceipt(ctx, pkg, report); err != nil {
 		return fmt.Errorf("the keys are on the token, but the receipt could not be created: %w; import the package again to create it", err)
 	}
+
 	pr.Say("the receipt is signed by this node's HSM")
 	y.h.Fault("import: receipt sent")
 	if err := r.journal.Close(); err != nil {
@@ -164,6 +176,7 @@ func (y *Importer) run(ctx context.Context, s coverage.Staged, actor fsm.Actor, 
 	if err := y.around.Keys.Report(ctx, slot); err != nil {
 		y.h.Log.Warn("the cluster does not know the imported keys yet", "slot", slot, "error", err)
 	}
+
 	switch {
 	case report.Imported == 0 && !r.changed:
 	case y.h.State().Packages[s.Header.ID].Auto: // more may follow in a moment
@@ -171,6 +184,7 @@ func (y *Importer) run(ctx context.Context, s coverage.Staged, actor fsm.Actor, 
 	default:
 		report.Restarts = y.around.Apps.RestartUsers(ctx, slot, pr)
 	}
+
 	pr.Report(*report)
 	return incompleteError(report)
 }
@@ -207,28 +221,34 @@ func (r *importRun) importKeys(ctx context.Context) error {
 	if err := r.sweep(ctx); err != nil {
 		return err
 	}
+
 	objects, err := r.list(ctx)
 	if err != nil {
 		return err
 	}
+
 	var todo []int
 	r.reports = r.y.reports(r.slot)
-	beside, follows := r.y.sourceHolds(r.pkg, objects), r.y.follows(r.pkg)
+	beside := r.y.sourceHolds(r.pkg, objects)
+	follows := r.y.follows(r.pkg)
 	for i, k := range r.pkg.Content.Keys {
 		fp := k.Fingerprint()
 		if r.results[fp].Result == syncpkg.Imported {
 			continue
 		}
+
 		action, why := ActionFor(k, objects, beside)
 		if d, ordered := r.y.h.State().Destruction(r.slot, fp); ordered && action != ActionSkip && !r.y.h.State().Packages[r.pkg.Head.Header.ID].Revives(d) {
 			r.results[fp] = Result(k, syncpkg.Failed, nil, errors.New(coverage.ObstacleWords(coverage.ObstacleDestroyed)))
 			r.pr.Say("key %q is not imported: %s", keyforms.Label(k), coverage.ObstacleWords(coverage.ObstacleDestroyed))
 			continue
 		}
+
 		if p := r.y.h.State().Packages[r.pkg.Head.Header.ID]; p.Auto && action != ActionSkip && !slices.Contains(p.Keys, fp) {
 			r.results[fp] = Result(k, syncpkg.Failed, nil, errors.New("the record of the package does not contain this key, so it may not be imported here"))
 			continue
 		}
+
 		switch {
 		case action == ActionSkip && r.begun[fp]:
 			r.results[fp] = r.prove(k, objects)
@@ -250,6 +270,7 @@ func (r *importRun) importKeys(ctx context.Context) error {
 			todo = append(todo, i)
 		}
 	}
+
 	if follows {
 		err = r.follow(ctx)
 	} else if r.pkg.Content.Scheme == syncpkg.SchemeAttributes {
@@ -258,6 +279,7 @@ func (r *importRun) importKeys(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	r.pr.At(len(r.pkg.Content.Keys)-len(todo), len(r.pkg.Content.Keys))
 	if len(todo) == 0 {
 		return nil
@@ -286,7 +308,8 @@ const sweepDelay = 2 * time.Second
 
 // open unwraps, inside the token, the package key for the key at index. It tries each transport key of the token.
 func (r *importRun) open(ctx context.Context, objects hsm.Objects, index int) (*hsm.Import, error) {
-	me, content := r.y.h.Name(), r.pkg.Content
+	me := r.y.h.Name()
+	content := r.pkg.Content
 	if content.Scheme == syncpkg.SchemeOwner {
 		name := content.WrappingKey()
 		if !slices.ContainsFunc(r.y.h.State().Slots[r.slot].WrappingKeys, func(k cluster.WrappingKey) bool { return k.Name == name }) {
@@ -294,13 +317,16 @@ func (r *importRun) open(ctx context.Context, objects hsm.Objects, index int) (*
 		}
 		return r.token.ImportUnder(ctx, name)
 	}
+
 	if _, ok := content.PackageKey(me); !ok {
 		return nil, acts.Refuse("the package has no key for node %s", me)
 	}
+
 	keys, err := tokens.TransportKeysIn(objects)
 	if err != nil {
 		return nil, err
 	}
+
 	p := rewrap.Of(content, me, index)
 	for _, k := range keys {
 		if (k.Scheme == hsm.Scheme) != (len(p.Ephemeral) > 0) {
@@ -308,13 +334,15 @@ func (r *importRun) open(ctx context.Context, objects hsm.Objects, index int) (*
 		}
 		envelope := rewrap.Address{Header: r.pkg.Head.Header, Receiver: me, Transport: k.Public}.Envelope(p, k.Ref)
 		if content.Scheme == hsm.SchemeWhole { // each key has its own package key
-			envelope.Scheme, envelope.PackageKey = content.Scheme, nil
+			envelope.Scheme = content.Scheme
+			envelope.PackageKey = nil
 		}
 		var imp *hsm.Import
 		if imp, err = r.token.Import(ctx, envelope); hsm.CodeOf(err) != hsm.BadWrapped {
 			return imp, err
 		}
 	}
+
 	if e, tried := errors.AsType[*hsm.Error](err); tried {
 		return nil, acts.Refuse("the token of slot %q does not open it (CKR 0x%X). It is for a key that the token no longer has, "+
 			"or the HSMs wrap keys differently: test the slot on both nodes, and create another package", r.slot, e.RV)
@@ -328,6 +356,7 @@ func (r *importRun) list(ctx context.Context) (hsm.Objects, error) {
 	if !r.y.h.State().Packages[r.pkg.Head.Header.ID].Auto || len(r.begun) > 0 {
 		return r.listAll(ctx)
 	}
+
 	o, err := r.token.Named(ctx, namesOf(r.pkg.Content.Keys))
 	switch {
 	case err != nil:
@@ -342,6 +371,7 @@ func (r *importRun) list(ctx context.Context) (hsm.Objects, error) {
 			return r.token.Reread(ctx, refs)
 		}
 	}
+
 	return r.listAll(ctx)
 }
 
@@ -379,13 +409,15 @@ func (r *importRun) allNew(o hsm.Objects) bool {
 
 // allThere returns the listed keys that the package names, and reports whether it names no others.
 func (r *importRun) allThere(o hsm.Objects) (refs []hsm.Ref, all bool) {
-	named, found := map[string]bool{}, map[string]bool{}
+	named := map[string]bool{}
+	found := map[string]bool{}
 	for _, k := range r.pkg.Content.Keys {
 		named[k.Fingerprint()] = true
 	}
 	for _, k := range o.Keys {
 		if fp := keyforms.Fingerprint(k); named[fp] {
-			refs, found[fp] = append(refs, k.Ref), true
+			refs = append(refs, k.Ref)
+			found[fp] = true
 		}
 	}
 	return refs, len(found) == len(named)

@@ -38,7 +38,9 @@ func (r *importRun) importGroup(ctx context.Context, objects hsm.Objects, some [
 		return err
 	}
 	defer func() { err = cmp.Or(err, imp.Finish(ctx)) }()
-	total, left := len(r.pkg.Content.Keys), len(some)+after
+
+	total := len(r.pkg.Content.Keys)
+	left := len(some) + after
 	for batch := range slices.Chunk(some, hsm.MaxBatch) {
 		if err := r.importBatch(ctx, imp, batch); err != nil {
 			return err
@@ -67,12 +69,16 @@ func (r *importRun) importBatch(ctx context.Context, imp *hsm.Import, batch []in
 		if k.Class == syncpkg.ClassSecret {
 			r.y.around.Keys.ExpectType(k.Fingerprint(), in.Kind())
 		}
+
 		marks[i] = journal.Key{ID: k.ID, Fingerprint: k.Fingerprint()}
-		send, which = append(send, in), append(which, i)
+		send = append(send, in)
+		which = append(which, i)
 	}
+
 	if err := r.journal.Write(marks); err != nil {
 		return fmt.Errorf("the journal cannot be written, so the import stops here: %w", err)
 	}
+
 	fault("import: journaled")
 	stopped := r.unwrap(ctx, imp, which, send, marks)
 	if err := r.journal.Write(marks); err != nil {
@@ -96,24 +102,29 @@ func (r *importRun) unwrap(ctx context.Context, imp *hsm.Import, which []int, se
 		if err := r.y.trust.checkImportAllowed(r.pkg.Head.Header); err != nil {
 			return err
 		}
+
 		arrived, err := imp.Unwrap(ctx, challenge, some)
 		if err != nil {
 			return err
 		}
+
 		r.y.h.Fault("import: unwrapped")
 		for n, i := range which[:len(some)] {
 			k := r.pkg.Content.Keys[i]
 			res := Judge(k, challenge, arrived[n])
 			r.results[k.Fingerprint()] = res
-			if mark := marks[i]; res.Result == syncpkg.Imported {
+			mark := marks[i]
+			if res.Result == syncpkg.Imported {
 				mark.Done = true
 				marks[i] = mark
 			} else {
 				r.pr.Say("key %q failed: %s", keyforms.Label(k), res.Error)
 			}
 		}
+
 		which = which[len(some):]
 	}
+
 	return nil
 }
 
@@ -151,6 +162,7 @@ func (r *importRun) prove(k syncpkg.Key, o hsm.Objects) syncpkg.KeyResult {
 		}
 		return Result(k, syncpkg.Imported, &syncpkg.Proof{Kind: syncpkg.ProofSignature, Final: true, Challenge: challenge, Value: proof}, nil)
 	}
+
 	return Result(k, syncpkg.Failed, nil, errors.New("it is not on the token"))
 }
 

@@ -33,17 +33,21 @@ func (y *Importer) missingBeside(reports *entries.Slot, slot string, k syncpkg.K
 		if digest := entries.Digest(c.DER); slices.Contains(gone, digest) || !goal.Accepts(digest, entries.Label(c.Label)) || reports.Removed(y.h.Name(), digest) {
 			continue
 		}
-		one, own := hsm.Certificate{ID: id, Label: c.Label, DER: c.DER}, true
+
+		one := hsm.Certificate{ID: id, Label: c.Label, DER: c.DER}
+		own := true
 		if c.Exact != nil && c.Exact.ID != k.ID { // a CA certificate
 			one.ID, one.Label, _ = keyforms.Names("", "", c.Exact)
 			own = false
 		}
+
 		if !slices.ContainsFunc(o.Certificates, func(have hsm.Certificate) bool {
 			return (!own || bytes.Equal(have.ID, id)) && bytes.Equal(have.DER, c.DER)
 		}) {
 			missing = append(missing, one)
 		}
 	}
+
 	return missing
 }
 
@@ -53,6 +57,7 @@ func (r *importRun) addCertificates(ctx context.Context, k syncpkg.Key, objects 
 	if len(missing) == 0 {
 		return nil
 	}
+
 	err := r.token.StoreCertificates(ctx, missing)
 	switch {
 	case tokens.Interrupted(err) || ctx.Err() != nil:
@@ -63,5 +68,6 @@ func (r *importRun) addCertificates(ctx context.Context, k syncpkg.Key, objects 
 		r.changed = true
 		r.pr.Say("key %q already exists; %s added to it", keyforms.Label(k), acts.Plural(len(missing), "certificate"))
 	}
+
 	return nil
 }

@@ -31,36 +31,43 @@ func (r *importRun) report() *acts.ImportReport {
 			rep.Failed++
 		}
 	}
+
 	return rep
 }
 
 // compare reads the imported keys back and describes the attributes that differ from the package. A difference is not an error,
 // since the keys are present and verified.
 func (r *importRun) compare(ctx context.Context) string {
-	promised, protocol := map[string]fsm.Held{}, r.y.h.State().Protocol()
+	promised := map[string]fsm.Held{}
+	protocol := r.y.h.State().Protocol()
 	for _, k := range r.pkg.Content.Keys {
 		if in, err := r.incoming(k); err == nil && r.results[k.Fingerprint()].Result == syncpkg.Imported {
 			maps.Copy(promised, keyforms.Held(hsm.Objects{Keys: []hsm.Key{in.Key}, Certificates: in.Certificates}, protocol))
 		}
 	}
+
 	for fresh := false; len(promised) > 0; fresh = true {
 		objects, err := r.token.Objects(ctx, 0, fresh)
 		if err != nil {
 			r.pr.Say("what is on the token now could not be compared with the package: %v", err)
 			return ""
 		}
+
 		objects.Keys = slices.DeleteFunc(objects.Keys, func(k hsm.Key) bool { _, came := promised[keyforms.Fingerprint(k)]; return !came })
-		lost, never := tally{}, tally{}
+		lost := tally{}
+		never := tally{}
 		for fp, h := range r.y.around.Keys.LastShelf(r.slot).Held(objects, protocol) {
 			l, n := coverage.Unkept(promised[fp], h)
 			lost.add(l)
 			never.add(n)
 		}
+
 		if len(lost) > 0 && !fresh && retry.Sleep(ctx, coverage.ReadAgain) == nil {
 			continue
 		}
 		return strings.Join(slices.Concat(lost.describe("did not preserve", len(promised)), never.describe("cannot keep", len(promised))), "; ")
 	}
+
 	return ""
 }
 

@@ -59,6 +59,7 @@ func storeCertificates(token *hsm.Token, ctx context.Context, list []hsm.Data) e
 	if err != nil {
 		return err
 	}
+
 	var certs []hsm.Certificate
 	for _, d := range list {
 		if slices.ContainsFunc(o.Certificates, func(c hsm.Certificate) bool { return bytes.Equal(c.DER, d.Value) }) { // not reported yet
@@ -69,6 +70,7 @@ func storeCertificates(token *hsm.Token, ctx context.Context, list []hsm.Data) e
 		}
 		certs = append(certs, asCertificate(d))
 	}
+
 	return token.StoreCertificates(ctx, certs)
 }
 
@@ -82,7 +84,8 @@ func keysOf(held map[string]fsm.Inventory) slotKeys {
 	k := slotKeys{certs: map[[2]string]bool{}, ids: map[string]bool{}, labels: map[string]bool{}}
 	for node, inv := range held {
 		for _, h := range inv.Keys {
-			k.ids[keyforms.Shown(h.ID)], k.labels[keyforms.Shown(h.Label)] = true, true
+			k.ids[keyforms.Shown(h.ID)] = true
+			k.labels[keyforms.Shown(h.Label)] = true
 			for digest := range strings.FieldsSeq(string(h.Certs)) {
 				k.certs[[2]string{node, digest}] = true
 			}
@@ -102,6 +105,7 @@ func (o *slotObject) certificateStatus(s *cluster.State, slot cluster.Slot, node
 	missing := func(format string, args ...any) objectStatus {
 		return objectStatus{presence: coverage.Missing, reason: fmt.Sprintf(format, args...)}
 	}
+
 	switch {
 	case place.presence == coverage.SlotDown:
 		return place
@@ -110,6 +114,7 @@ func (o *slotObject) certificateStatus(s *cluster.State, slot cluster.Slot, node
 	case held[node].Reported.IsZero():
 		return objectStatus{presence: coverage.Unknown, reason: node + " has not listed its token yet"}
 	}
+
 	if gone, removed := held[node].Keyless.Gone[o.name]; removed {
 		return objectStatus{presence: coverage.Removed, reason: fmt.Sprintf("it was deleted on %s at %s and is not copied back",
 			node, gone.At.UTC().Format("2006-01-02 15:04:05 UTC"))}
@@ -117,14 +122,17 @@ func (o *slotObject) certificateStatus(s *cluster.State, slot cluster.Slot, node
 	if o.obstacle != "" {
 		return missing("%s", o.obstacle)
 	}
+
 	for _, other := range slices.Sorted(maps.Keys(held)) {
 		if _, removed := held[other].Keyless.Gone[o.name]; removed && !o.withKey(other) {
 			return missing("it was deleted on %s, so it is no longer copied", other)
 		}
 	}
+
 	if !slot.Sync.Certificates {
 		return missing("the slot is not set to copy certificates without a key: change its synchronization settings, or add the certificate on %s", node)
 	}
+
 	for _, source := range place.from {
 		if why := o.nameConflict(held, node, source); why != "" {
 			return objectStatus{presence: coverage.Differs, reason: why}
@@ -177,6 +185,7 @@ func KeylessCertificates(s *cluster.State, label string, seen func(node string) 
 		if label != "" && name != label {
 			continue
 		}
+
 		slot := s.Slots[name]
 		nodes := coverage.TakesPart(slot)
 		for _, o := range slotData(s, slot, keylessKind, "") {
@@ -187,12 +196,14 @@ func KeylessCertificates(s *cluster.State, label string, seen func(node string) 
 				if seen(node).Answers {
 					p = o.statusOn(s, slot, node)
 				}
-				if c.Nodes[node] = p.presence; p.reason != "" {
+				c.Nodes[node] = p.presence
+				if p.reason != "" {
 					c.Reasons[node] = p.reason
 				}
 			}
 			list = append(list, c)
 		}
 	}
+
 	return list
 }

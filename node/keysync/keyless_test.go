@@ -13,7 +13,8 @@ import (
 
 // TestKeylessPlaces: what becomes of a certificate without a key that node1 has, on node2 and node3.
 func TestKeylessPlaces(t *testing.T) {
-	name, another := keyforms.Digest([]byte("x")), keyforms.Digest([]byte("y"))
+	name := keyforms.Digest([]byte("x"))
+	another := keyforms.Digest([]byte("y"))
 	change := func(node string, f func(*fsm.Inventory)) func(*cluster.State) {
 		return func(s *cluster.State) {
 			inv := s.Keys["CA"][node]
@@ -21,17 +22,21 @@ func TestKeylessPlaces(t *testing.T) {
 			s.Keys["CA"][node] = inv
 		}
 	}
+
 	holds := func(node, digest string) func(*cluster.State) {
 		return change(node, func(i *fsm.Inventory) {
 			i.Keyless.Held = map[string]fsm.Datum{digest: {Label: "partner", ObjectID: "1a", Digest: digest}}
 		})
 	}
+
 	deleted := change("node2", func(i *fsm.Inventory) {
 		i.Keyless.Gone = map[string]fsm.GoneDatum{name: {Digest: name, At: syncNow}}
 	})
+
 	key := func(h fsm.Held) func(*cluster.State) {
 		return change("node2", func(i *fsm.Inventory) { i.Keys = map[string]fsm.Held{"k": h} })
 	}
+
 	issued := key(fsm.Held{Certs: fsm.NewCerts([]string{name})})
 	for what, c := range map[string]struct {
 		is               []func(*cluster.State)
@@ -49,6 +54,7 @@ func TestKeylessPlaces(t *testing.T) {
 		for _, f := range append(c.is, holds("node1", name)) {
 			f(s)
 		}
+
 		var to []string
 		for _, node := range []string{"node2", "node3"} {
 			for _, o := range slotData(s, s.Slots["CA"], keylessKind, node) {
@@ -57,12 +63,14 @@ func TestKeylessPlaces(t *testing.T) {
 				}
 			}
 		}
+
 		var got KeylessCertificate
 		for _, one := range KeylessCertificates(s, "CA", func(string) acts.Seen { return acts.Seen{Answers: true} }) {
 			if one.SHA256 == name {
 				got = one
 			}
 		}
+
 		if fmt.Sprint(got.Nodes["node2"], " ", got.Nodes["node3"]) != c.want || strings.Join(to, " ") != c.to || !strings.Contains(fmt.Sprint(got.Reasons), c.reason) {
 			t.Errorf("%s: copied to %v; %+v", what, to, got)
 		}

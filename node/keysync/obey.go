@@ -32,12 +32,15 @@ func (y *engine) startDestroyAndSeal(ctx context.Context, s *cluster.State) (aga
 			doomed[d.Slot] = append(doomed[d.Slot], d.Key.Fingerprint)
 		}
 	}
+
 	begin := func(what string, f func() error) {
 		again = retry.Soonest(again, y.tasks.begin(y.h.Go, what, f))
 	}
+
 	for label, prints := range doomed {
 		begin("destroy/"+label, func() error { return y.destroyHere(ctx, label, prints) })
 	}
+
 	for label, slot := range s.Slots {
 		if sealsAny(s, slot) && slot.Sync.ByItself() && y.around.Slots.IsOpen(label) && !s.Unfinished() { // more tokens may be coming back
 			if prints := dueToSeal(s, slot, sealable(s, slot, me)); len(prints) > 0 {
@@ -54,6 +57,7 @@ func (y *engine) destroyHere(ctx context.Context, label string, prints []string)
 	if err := y.around.Keys.Seek(ctx, label, prints); err != nil {
 		return err
 	}
+
 	destroy := acts.Act{Actor: y.h.Self(), Permission: fsm.MaySynchronize, Name: "key.destroy-here", Object: "slot/" + label,
 		Detail: "by order: " + acts.ListKeys(prints)}
 	results, err := y.around.Keys.Change(ctx, label, destroy, prints, func(token *hsm.Token, ctx context.Context, keys []hsm.Key) ([]hsm.Changed, error) {
@@ -67,14 +71,17 @@ func (y *engine) destroyHere(ctx context.Context, label string, prints []string)
 	if err != nil {
 		return err
 	}
+
 	token, err := y.around.Slots.Token(label)
 	if err != nil {
 		return err
 	}
+
 	objects, err := token.Objects(ctx, 0, false)
 	if err != nil {
 		return err
 	}
+
 	var errs []error
 	for _, fp := range prints {
 		c, found := results[fp]
@@ -89,12 +96,14 @@ func (y *engine) destroyHere(ctx context.Context, label string, prints []string)
 			listing.Incomplete = objects.Incomplete && unaccounted && !found
 			problem = acts.Line(inventory.Lingers(y.h.State(), label, y.h.Name(), fp, listing))
 		}
+
 		if problem != "" {
 			errs = append(errs, fmt.Errorf("key %s: %s", acts.Short(fp), problem))
 		}
 		_, err := y.h.Cluster.Apply(ctx, &fsm.ReportDestroyed{Slot: label, Key: fp, Problem: problem}, y.h.Self())
 		errs = append(errs, err)
 	}
+
 	y.around.Keys.Nudge()
 	return errors.Join(errs...)
 }
@@ -119,9 +128,11 @@ func sealable(s *cluster.State, slot cluster.Slot, me string) []string {
 			part = append(part, name)
 		}
 	}
+
 	if coverage.SameTokens(slot).Count(part) < 2 || !slices.Contains(part, me) || slot.Seats[me].Family != "" { // see cannotSeal
 		return nil
 	}
+
 	held := s.Keys[slot.Label]
 	var prints []string
 	for fp, h := range held[me].Keys {
@@ -133,6 +144,7 @@ func sealable(s *cluster.State, slot cluster.Slot, me string) []string {
 			prints = append(prints, fp)
 		}
 	}
+
 	slices.Sort(prints)
 	return prints
 }
@@ -153,18 +165,21 @@ func (y *engine) sealHere(ctx context.Context, label string, prints []string) er
 	if !y.h.State().Slots[label].Sync.Seal {
 		why = "as their clients have asked: "
 	}
+
 	seal := acts.Act{Actor: y.h.Self(), Permission: fsm.MaySynchronize, Name: "key.seal", Object: "slot/" + label,
 		Detail: why + acts.ListKeys(prints)}
 	results, err := y.around.Keys.Change(ctx, label, seal, prints, (*hsm.Token).Seal)
 	if err != nil {
 		return err
 	}
+
 	var errs []error
 	for fp, c := range results {
 		if c.Err != nil {
 			errs = append(errs, fmt.Errorf("key %s: %w", acts.Short(fp), c.Err))
 		}
 	}
+
 	if err := y.around.Keys.Report(ctx, label); err != nil {
 		errs = append(errs, err)
 	}
@@ -173,7 +188,7 @@ func (y *engine) sealHere(ctx context.Context, label string, prints []string) er
 
 // dueToSeal returns the sealable keys among prints that do not wait for a backup. Only the policy of the slot can do without one.
 func dueToSeal(s *cluster.State, slot cluster.Slot, prints []string) []string {
-	if slot.Sync.Seal && !slot.Sync.BackupFirst || len(prints) == 0 {
+	if (slot.Sync.Seal && !slot.Sync.BackupFirst) || len(prints) == 0 {
 		return prints
 	}
 	return catalog.Sealable(s, slot.Label, prints)
@@ -182,15 +197,18 @@ func dueToSeal(s *cluster.State, slot cluster.Slot, prints []string) []string {
 // countSealing counts the keys that policy p seals now, those that only wait for a backup, and the due keys that no backup restores.
 func countSealing(s *cluster.State, label string, p cluster.SyncPolicy) (due, waiting, unsaved int) {
 	slot := s.Slots[label]
-	if slot.Sync = p; !p.Seal {
+	slot.Sync = p
+	if !p.Seal {
 		return 0, 0, 0
 	}
+
 	all := map[string]bool{}
 	for node := range slot.Seats {
 		for _, fp := range sealable(s, slot, node) {
 			all[fp] = true
 		}
 	}
+
 	prints := dueToSeal(s, slot, slices.Collect(maps.Keys(all)))
 	for _, f := range catalog.Fallbacks(s, label, prints, "") {
 		if !f.Restorable() {
@@ -202,13 +220,15 @@ func countSealing(s *cluster.State, label string, p cluster.SyncPolicy) (due, wa
 
 // SealWaits returns what a key waits for before it is sealed, or "" if it is sealed or will not be.
 func SealWaits(s *cluster.State, label, fingerprint string) string {
-	slot, open := s.Slots[label], false
+	slot := s.Slots[label]
+	open := false
 	for node, inventory := range s.Keys[label] {
 		h := inventory.Keys[fingerprint]
-		open = open || h.Extractable && h.Obstacle == "" && slot.Takes(node) && slot.Sync.Moves(h)
+		open = open || (h.Extractable && h.Obstacle == "" && slot.Takes(node) && slot.Sync.Moves(h))
 	}
+
 	switch {
-	case !open || !slot.Sync.Seal && !s.SealRequested(label, fingerprint):
+	case !open || (!slot.Sync.Seal && !s.SealRequested(label, fingerprint)):
 		return ""
 	case cannotSeal(slot, slot.Sync) != "":
 		return cannotSeal(slot, slot.Sync) + ", so copies there stay extractable"
@@ -221,5 +241,6 @@ func SealWaits(s *cluster.State, label, fingerprint string) string {
 	case catalog.OfKey(s, label, fingerprint).Restorable():
 		return "it waits for a backup on another machine"
 	}
+
 	return "it waits for a backup"
 }

@@ -18,7 +18,8 @@ func TestSealOneToken(t *testing.T) {
 		s := onTokens(heldBy(map[string][]string{"node1": {"ca 01 f1"}, "node2": {"ca 01 f1"}, "node3": {"ca 01 f1"}}), tokens)
 		for _, inv := range s.Keys["ca"] {
 			h := inv.Keys["f1"]
-			h.Extractable, h.Traits = true, "k"+"0"
+			h.Extractable = true
+			h.Traits = "k" + "0"
 			inv.Keys["f1"] = h
 		}
 		slot := s.Slots["ca"]
@@ -34,6 +35,7 @@ func TestDataOfOneToken(t *testing.T) {
 	s := onTokens(heldBy(nil), "node1 node2", "node3")
 	slot := s.Slots["ca"]
 	slot.Sync = cluster.SyncPolicy{Mode: fsm.Automatic, Data: true}
+
 	s.Slots["ca"] = slot
 	hold := func(node, name, digest string) {
 		inv := s.Keys["ca"][node]
@@ -44,6 +46,7 @@ func TestDataOfOneToken(t *testing.T) {
 		inv.Data[name] = fsm.Datum{Label: name, Digest: digest}
 		s.Keys["ca"][node] = inv
 	}
+
 	hold("node1", "a", "1")
 	hold("node3", "b", "2")
 	hold("node1", "c", "3")
@@ -52,6 +55,7 @@ func TestDataOfOneToken(t *testing.T) {
 	for _, o := range dataObjects(s, slot) {
 		got = append(got, fmt.Sprint(o.Label, " ", o.Nodes["node1"], " ", o.Nodes["node2"], " ", o.Nodes["node3"]))
 	}
+
 	if want := "a present present missing, b missing missing present, c present present missing"; strings.Join(got, ", ") != want {
 		t.Errorf("%v", got)
 	}
@@ -89,5 +93,6 @@ func heldBy(nodes map[string][]string) *cluster.State {
 		}
 		s.Keys["ca"][name] = inv
 	}
+
 	return s
 }

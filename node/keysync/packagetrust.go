@@ -20,9 +20,10 @@ type trustChecker struct {
 // checkReplacedKey refuses a package signed with a replaced identity key, unless the cluster has recorded this exact file. A holder of the
 // old key cannot have created that record.
 func (y *trustChecker) checkReplacedKey(head *syncpkg.Head, sha256 string) error {
-	s, h := y.h.State(), head.Header
+	s := y.h.State()
+	h := head.Header
 	_, past, err := y.around.KeyNamed(s.Nodes[h.Source], head.KeyID, y.h.Now())
-	if p := s.Packages[h.ID]; err != nil || !past || p.Source == h.Source && p.SHA256 == sha256 {
+	if p := s.Packages[h.ID]; err != nil || !past || (p.Source == h.Source && p.SHA256 == sha256) {
 		return err
 	}
 	return packageError(&syncpkg.Error{Kind: syncpkg.ErrUntrusted, Err: fmt.Errorf(
@@ -61,15 +62,21 @@ func (y *trustChecker) checkCreatedAfterTrust(h syncpkg.Header) error {
 	if h.Source == y.h.Name() {
 		return nil
 	}
+
 	s := y.h.State()
 	e, _ := s.Edge(y.h.Name(), h.Source)
-	made, since := h.Created, e.Since.Truncate(time.Second) // headers have whole seconds
+
+	// headers have whole seconds
+	made := h.Created
+	since := e.Since.Truncate(time.Second)
 	if p, ok := s.Packages[h.ID]; ok && p.Source == h.Source {
-		made, since = p.Created, e.Since
+		made = p.Created
+		since = e.Since
 	}
 	if !made.Before(since) {
 		return nil
 	}
+
 	return packageError(&syncpkg.Error{Kind: syncpkg.ErrUntrusted, Err: fmt.Errorf(
 		"package %s was created at %s, before node %s began to trust node %s again (%s). Packages from before stay refused: create another one on %s",
 		h.ID, made.UTC().Format(time.RFC3339), y.h.Name(), h.Source, e.Since.UTC().Format(time.RFC3339), h.Source)})
@@ -119,7 +126,8 @@ func (y *trustChecker) inputs(h syncpkg.Header) trustInputs {
 // stillTrusted runs check before each key of an import, but only once a second while the inputs are unchanged: its two P-521
 // signatures take as long as importing a key.
 func (r *importRun) stillTrusted() error {
-	by, now := r.y.trust.inputs(r.pkg.Head.Header), r.y.h.Now()
+	by := r.y.trust.inputs(r.pkg.Head.Header)
+	now := r.y.h.Now()
 	if by == r.lastCheck.inputs && now.Sub(r.lastCheck.at).Abs() < time.Second {
 		return nil
 	}

@@ -45,18 +45,23 @@ func (y *Builder) plan(p coverage.Plan, to []string, lacks func(node string, min
 	if _, ok := s.Slots[slot].Seats[me]; !ok {
 		return coverage.Plan{}, y.h.NoSlot(slot)
 	}
+
 	names := to
 	if len(names) == 0 {
 		names = slices.DeleteFunc(slices.Sorted(maps.Keys(s.Nodes)), func(n string) bool { return n == me })
 	}
-	lacking, same := map[string][]string{}, coverage.SameTokens(s.Slots[slot])
+
+	lacking := map[string][]string{}
+	same := coverage.SameTokens(s.Slots[slot])
 	if p.Certificates {
 		same = s.Slots[slot].SameCertificates()
 	}
+
 	for _, name := range names {
 		if _, ok := s.Nodes[name]; !ok || name == me {
 			return coverage.Plan{}, acts.Refuse("%q is not another node of this cluster", name)
 		}
+
 		r := coverage.Receiver{Node: name}
 		r.Keys, r.Problem = y.trust.receiver(s, slot, name, p.Certificates)
 		if p.Certificates && s.Nodes[name].Protocol < coverage.ProtocolCertificates {
@@ -65,11 +70,13 @@ func (y *Builder) plan(p coverage.Plan, to []string, lacks func(node string, min
 		if seats := s.Slots[slot]; r.Problem == "" && !p.Certificates && seats.Lowers(me, name) {
 			r.Problem = seats.TooLow(me, name)
 		}
+
 		if same.Same(me, name) {
 			r.Problem = fmt.Sprintf("it sees the same token as %s, so it already has these keys", me)
 			p.Receivers = append(p.Receivers, r)
 			continue
 		}
+
 		for fp, mine := range s.Keys[slot][me].Keys {
 			theirs, has := s.Keys[slot][name].Keys[fp]
 			if !has { // another node with the same token may have listed it first
@@ -80,8 +87,10 @@ func (y *Builder) plan(p coverage.Plan, to []string, lacks func(node string, min
 				r.Lacks++
 			}
 		}
+
 		p.Receivers = append(p.Receivers, r)
 	}
+
 	for fp, names := range lacking {
 		h := s.Keys[slot][me].Keys[fp]
 		if p.Certificates && coverage.ObstacleCode(h.Obstacle) != coverage.ObstacleFormat {
@@ -93,6 +102,7 @@ func (y *Builder) plan(p coverage.Plan, to []string, lacks func(node string, min
 		if _, ordered := s.Destruction(slot, fp); ordered {
 			h.Obstacle = coverage.ObstacleDestroyed
 		}
+
 		problem := coverage.ObstacleWords(h.Obstacle)
 		if problem == "" && !p.Certificates {
 			names, problem = capableReceivers(s, slot, names, h.Type)
@@ -100,6 +110,7 @@ func (y *Builder) plan(p coverage.Plan, to []string, lacks func(node string, min
 		key := coverage.KeyName{ID: h.ID, Label: h.Label, Type: h.Type, Class: h.Class, Fingerprint: fp}
 		p.Keys = append(p.Keys, coverage.PlannedKey{Key: key, For: names, Problem: problem})
 	}
+
 	slices.SortFunc(p.Keys, func(a, b coverage.PlannedKey) int {
 		return cmp.Or(cmp.Compare(a.Key.Label, b.Key.Label), cmp.Compare(a.Key.ID, b.Key.ID))
 	})
@@ -133,9 +144,11 @@ func choose(p coverage.Plan, named bool) (receivers []coverage.Receiver, keys []
 			receivers = append(receivers, r)
 		}
 	}
-	if named && len(problems) > 0 || len(receivers) == 0 && len(problems) > 0 {
+
+	if (named && len(problems) > 0) || (len(receivers) == 0 && len(problems) > 0) {
 		return nil, nil, acts.Refuse("no package can be created for %s", strings.Join(problems, "; "))
 	}
+
 	if len(receivers) == 0 {
 		hint := ". Names and certificates of keys that they have are sent in a certificate package (--certificates)"
 		if p.Certificates {
@@ -143,6 +156,7 @@ func choose(p coverage.Plan, named bool) (receivers []coverage.Receiver, keys []
 		}
 		return nil, nil, acts.Refuse("the receivers already have every %s of slot %q: there is nothing to send%s", p.Noun(), p.Slot, hint)
 	}
+
 	var chosen []coverage.PlannedKey
 	most := MaxPackaged
 	for _, k := range p.Keys {
@@ -152,16 +166,20 @@ func choose(p coverage.Plan, named bool) (receivers []coverage.Receiver, keys []
 		case k.Problem != "":
 			problems = append(problems, fmt.Sprintf("key %q: %s", cmp.Or(k.Key.Label, k.Key.ID), k.Problem))
 		default:
-			chosen, most = append(chosen, k), min(most, PackageSize(k.Key.Type))
+			most = min(most, PackageSize(k.Key.Type))
+			chosen = append(chosen, k)
 		}
 	}
+
 	if len(chosen) == 0 {
 		return nil, nil, acts.Refuse("none of the missing keys of slot %q can be copied: %s", p.Slot, strings.Join(problems, "; "))
 	}
+
 	chosen = chosen[:min(len(chosen), most)]
 	receivers = slices.DeleteFunc(receivers, func(r coverage.Receiver) bool { // the package would bring it nothing
 		return !slices.ContainsFunc(chosen, func(k coverage.PlannedKey) bool { return slices.Contains(k.For, r.Node) })
 	})
+
 	for _, k := range chosen {
 		keys = append(keys, k.Key.Fingerprint)
 	}
@@ -176,15 +194,18 @@ func checkSameTypes(s *cluster.State, slot, from string, receivers []coverage.Re
 		for _, r := range receivers {
 			_, has := s.Keys[slot][r.Node].Keys[fp]
 			if reason := coverage.CannotReceive(s, slot, r.Node, s.Keys[slot][from].Keys[fp].Type); reason != "" && !has {
-				cannot, why = append(cannot, r.Node), cmp.Or(why, reason)
+				cannot = append(cannot, r.Node)
+				why = cmp.Or(why, reason)
 			} else {
 				can = append(can, r.Node)
 			}
 		}
+
 		if why != "" {
 			return acts.Refuse("%s. Or create one package for %s, and one for %s", why, coverage.ListOf(can), coverage.ListOf(cannot))
 		}
 	}
+
 	return nil
 }
 

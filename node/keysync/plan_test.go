@@ -32,6 +32,7 @@ func TestSameTypes(t *testing.T) {
 		Slots: map[string]cluster.Slot{"ca": {Seats: map[string]cluster.Seat{"node2": {Wrapping: cluster.Wrapping{MLDSA: pubkey.MLDSA65}}}}},
 		Keys:  map[string]map[string]fsm.Inventory{"ca": {"node1": pq, "node4": pq}},
 	}
+
 	for _, c := range []struct{ other, keys, says string }{
 		{"node3", "ec", ""},
 		{"node3", "ec pq", "one package for node2, and one for node3"},

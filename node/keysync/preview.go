@@ -61,11 +61,13 @@ func (y *Importer) open(s coverage.Staged) (*syncpkg.Package, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	f, err := y.files.File(s)
 	if err != nil {
 		return nil, fmt.Errorf("the file of the package no longer exists: %w", err)
 	}
 	defer f.Close()
+
 	p, err := syncpkg.Open(f, syncpkg.Opener{Receiver: y.h.Name(), Now: y.h.Now(), Trust: y.trust.trustAt(y.h.Now()), Private: sealing})
 	if err != nil {
 		return nil, packageError(err)
@@ -85,20 +87,25 @@ func (y *Importer) Preview(ctx context.Context, actor fsm.Actor, digest string) 
 	if err != nil {
 		return Preview{}, err
 	}
+
 	p, err := y.open(s)
 	if err != nil {
 		y.files.auditRefusedStored(ctx, actor, "looked at", s, err)
 		return Preview{}, err
 	}
+
 	v := Preview{Staged: s, Keys: []PreviewKey{}, Apps: y.around.Apps.Using(s.Header.Slot), Clock: y.clockNote(s.Header.Source)}
 	if r, ok := y.h.State().Packages[s.Header.ID].Receipts[y.h.Name()]; ok {
 		v.Imported = r.Time
 	}
+
 	objects, err := y.Here(ctx, s.Header.Slot)
 	if err != nil {
 		v.Problem = err.Error()
 	}
-	beside, reports := y.sourceHolds(p, objects), y.reports(s.Header.Slot)
+
+	beside := y.sourceHolds(p, objects)
+	reports := y.reports(s.Header.Slot)
 	for _, k := range p.Content.Keys {
 		name := coverage.KeyName{ID: k.ID, Label: keyforms.Label(k), Type: keyforms.Kind(k), Class: k.Class, Fingerprint: k.Fingerprint()}
 		one := PreviewKey{Key: name, Certs: len(k.Certificates), Usage: strings.Join(k.Usage, ", ")}
@@ -111,7 +118,7 @@ func (y *Importer) Preview(ctx context.Context, actor fsm.Actor, digest string) 
 			if n := len(y.missingCertificates(reports, s.Header.Slot, k, objects)); n > 0 && p.Content.Scheme != syncpkg.SchemeAttributes {
 				v.Certificates += n
 				one.Why = acts.Plural(n, "certificate") + " added to it"
-			} else if p.Content.Scheme == syncpkg.SchemeAttributes && v.Imported.IsZero() || reports.Helps(s.Header.Source, y.h.Name(), name.Fingerprint) {
+			} else if (p.Content.Scheme == syncpkg.SchemeAttributes && v.Imported.IsZero()) || reports.Helps(s.Header.Source, y.h.Name(), name.Fingerprint) {
 				v.Updated++
 				one.Why = "gets the names and certificates of " + s.Header.Source + ", unless they have changed since"
 			}
@@ -120,8 +127,10 @@ func (y *Importer) Preview(ctx context.Context, actor fsm.Actor, digest string) 
 		default:
 			v.Conflict++
 		}
+
 		v.Keys = append(v.Keys, one)
 	}
+
 	slices.SortFunc(v.Keys, func(a, b PreviewKey) int {
 		return cmp.Or(cmp.Compare(a.Key.Label, b.Key.Label), cmp.Compare(a.Key.ID, b.Key.ID))
 	})
@@ -150,27 +159,38 @@ func (y *Importer) sourceHolds(p *syncpkg.Package, here hsm.Objects) map[string]
 	if h.Source == y.h.Name() {
 		return BesideEachOther(p)
 	}
-	reports, names := y.h.State().Keys[h.Slot], namesOf(p.Content.Keys)
-	held, ids, labels := reports[h.Source].Keys, map[string]bool{}, map[string]bool{}
+
+	reports := y.h.State().Keys[h.Slot]
+	names := namesOf(p.Content.Keys)
+	held := reports[h.Source].Keys
+	ids := map[string]bool{}
+	labels := map[string]bool{}
 	for _, id := range names.IDs {
 		ids[string(id)] = true
 	}
+
 	for _, label := range names.Labels {
 		labels[label] = true
 	}
+
 	for _, k := range here.Keys {
 		if !ids[string(k.ID)] && !labels[k.Label] {
 			continue
 		}
-		fp, id, label := keyforms.Fingerprint(k), hex.EncodeToString(k.ID), hsm.Shown(k.Label)
-		mine, theirs := reports[y.h.Name()].Keys[fp], held[fp]
+
+		fp := keyforms.Fingerprint(k)
+		label := hsm.Shown(k.Label)
+		id := hex.EncodeToString(k.ID)
+		mine := reports[y.h.Name()].Keys[fp]
+		theirs := held[fp]
 		newID := id != theirs.ID && (id != mine.ID || entries.NamedLater(mine, theirs, "ID")) // the change may not be reported yet
 		newLabel := label != theirs.Label && (label != mine.Label || entries.NamedLater(mine, theirs, "label"))
-		if ids[string(k.ID)] && newID || labels[k.Label] && newLabel {
+		if (ids[string(k.ID)] && newID) || (labels[k.Label] && newLabel) {
 			held = maps.Clone(held)
 			delete(held, fp)
 		}
 	}
+
 	return held
 }
 
@@ -185,15 +205,19 @@ func ActionFor(k syncpkg.Key, o hsm.Objects, beside map[string]fsm.Held) (action
 		}
 		return ActionRefuse, "the package contains only names and certificates for it, but the key is not on the token"
 	}
-	action, shareable := ActionImport, fsm.MayShareLabel(k.Class, k.ID)
+
+	action = ActionImport
+	shareable := fsm.MayShareLabel(k.Class, k.ID)
 	for _, have := range o.Keys {
-		sameID, sameLabel := len(id) > 0 && bytes.Equal(have.ID, id), label != "" && cmp.Or(have.Label, have.Alias) == label
+		sameID := len(id) > 0 && bytes.Equal(have.ID, id)
+		sameLabel := label != "" && cmp.Or(have.Label, have.Alias) == label
 		if sameLabel && shareable && fsm.MayShareLabel(string(have.Class), hex.EncodeToString(have.ID)) {
 			sameLabel = false
 		}
-		if identity.IsOwn(have.ID) || !sameID && !sameLabel && !bytes.Equal(have.Public, k.Public) { // avoids computing thousands of fingerprints
+		if identity.IsOwn(have.ID) || (!sameID && !sameLabel && !bytes.Equal(have.Public, k.Public)) { // avoids computing thousands of fingerprints
 			continue
 		}
+
 		there := keyforms.Fingerprint(have)
 		if there == fp {
 			return ActionSkip, ""
@@ -201,13 +225,17 @@ func ActionFor(k syncpkg.Key, o hsm.Objects, beside map[string]fsm.Held) (action
 		if _, both := beside[there]; both {
 			continue
 		}
+
 		switch {
 		case sameID:
-			action, why = ActionConflict, fmt.Sprintf("another key with the ID %s is on the token: %s", k.ID, have.Name())
+			action = ActionConflict
+			why = fmt.Sprintf("another key with the ID %s is on the token: %s", k.ID, have.Name())
 		case sameLabel:
-			action, why = ActionConflict, fmt.Sprintf("another key with the label %q is on the token (ID %x)", keyforms.Label(k), have.ID)
+			action = ActionConflict
+			why = fmt.Sprintf("another key with the label %q is on the token (ID %x)", keyforms.Label(k), have.ID)
 		}
 	}
+
 	return action, why
 }
 

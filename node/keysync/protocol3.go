@@ -25,14 +25,18 @@ func (r *importRun) adapt(ctx context.Context, objects hsm.Objects) error {
 	defer r.y.around.Keys.Pause(r.slot)()
 	a := adapter{state: r.y.h.State(), node: r.y.h.Name(), header: r.pkg.Head.Header, objects: objects}
 	mine := a.state.Keys[r.slot][a.node].Keys
-	follower, now := r.y.around.Keys.Follower(), keyforms.Held(objects, keyforms.ProtocolStored)
+	follower := r.y.around.Keys.Follower()
+	now := keyforms.Held(objects, keyforms.ProtocolStored)
 	var list []hsm.Adaptation
-	was, like := map[string]fsm.Held{}, map[string]fsm.Held{}
+
+	was := map[string]fsm.Held{}
+	like := map[string]fsm.Held{}
 	for _, k := range r.pkg.Content.Keys {
 		fp := k.Fingerprint()
 		if r.results[fp].Result != syncpkg.AlreadyThere {
 			continue
 		}
+
 		in, err := keyforms.Incoming(k)
 		i := slices.IndexFunc(objects.Keys, func(have hsm.Key) bool { return keyforms.Fingerprint(have) == fp })
 		if err == nil && i < 0 {
@@ -45,11 +49,14 @@ func (r *importRun) adapt(ctx context.Context, objects hsm.Objects) error {
 		if follower.Told(r.slot, now[fp]).Stored != mine[fp].Stored {
 			continue // just changed here, and not reported yet
 		}
+
 		if change := a.plan(objects.Keys[i], in, r.y.missingBeside(r.reports, r.slot, k, objects.Keys[i].ID, objects)); change != nil {
 			list = append(list, change.Adaptation)
-			was[fp], like[fp] = mine[fp], change.like
+			was[fp] = mine[fp]
+			like[fp] = change.like
 		}
 	}
+
 	return r.change(ctx, list, was, like)
 }
 
@@ -58,10 +65,12 @@ func (r *importRun) change(ctx context.Context, list []hsm.Adaptation, was, like
 	if len(list) == 0 {
 		return nil
 	}
+
 	follower := r.y.around.Keys.Follower()
 	if err := follower.Begin(r.slot, like); err != nil {
 		return err
 	}
+
 	done, stopped := r.write(ctx, list)
 	failed := map[string]bool{}
 	for fp := range was {
@@ -87,10 +96,13 @@ type adapter struct {
 
 // plan returns the change that updates the key have to match in, or nil. missing lists the certificates that it lacks.
 func (a adapter) plan(have hsm.Key, in hsm.Incoming, missing []hsm.Certificate) *adaptation {
-	held, fp := a.state.Keys[a.header.Slot], keyforms.Fingerprint(have)
-	mine, theirs := held[a.node].Keys[fp], held[a.header.Source].Keys[fp]
+	held := a.state.Keys[a.header.Slot]
+	fp := keyforms.Fingerprint(have)
+	mine := held[a.node].Keys[fp]
+	theirs := held[a.header.Source].Keys[fp]
 	record := a.state.Packages[a.header.ID]
 	sent := keyforms.Stored(in.Key, in.Certificates)
+
 	// A source that has followed another node reports the digest of that one, so a difference alone is no later change.
 	if sent != theirs.Stored && held[a.header.Source].Reported.After(record.Listed) {
 		switch {
@@ -101,7 +113,8 @@ func (a adapter) plan(have hsm.Key, in hsm.Incoming, missing []hsm.Certificate) 
 		}
 		return a.follow(have, in, fsm.Held{Stored: sent, StoredSince: cmp.Or(record.Listed, a.header.Created)})
 	}
-	if mine.StoredSince.After(theirs.StoredSince) || mine.Stored == theirs.Stored && sent != theirs.Stored {
+
+	if mine.StoredSince.After(theirs.StoredSince) || (mine.Stored == theirs.Stored && sent != theirs.Stored) {
 		return a.merge(have, in.Certificates, missing)
 	}
 	if theirs.LacksCerts(mine) && mine.StoredSince.After(theirs.CertsSince) { // renewed here, then renamed there
@@ -118,14 +131,18 @@ func (a adapter) follow(have hsm.Key, in hsm.Incoming, like fsm.Held) *adaptatio
 // merge keeps the names and takes over new certificates. The result counts as a change unless it would undo a later one on
 // another node.
 func (a adapter) merge(have hsm.Key, brought, missing []hsm.Certificate) *adaptation {
-	held, fp := a.state.Keys[a.header.Slot], keyforms.Fingerprint(have)
-	mine, theirs, removals := held[a.node].Keys[fp], held[a.header.Source].Keys[fp], coverage.RemovalsOf(held, fp)
+	held := a.state.Keys[a.header.Slot]
+	fp := keyforms.Fingerprint(have)
+	removals := coverage.RemovalsOf(held, fp)
+	mine := held[a.node].Keys[fp]
+	theirs := held[a.header.Source].Keys[fp]
 	missing = slices.DeleteFunc(missing, func(c hsm.Certificate) bool {
 		return removedFrom(theirs, c) || removals.Outdated(theirs, entries.Digest(c.DER))
 	})
 	if len(missing) == 0 {
 		return nil
 	}
+
 	in := hsm.Incoming{Key: hsm.Key{ID: have.ID, Label: have.Label}, Certificates: missing}
 	change := &adaptation{hsm.Adaptation{Key: have, Beside: certificatesWithID(a.objects, have.ID), Like: in}, mine}
 	renewed := slices.ContainsFunc(missing, func(c hsm.Certificate) bool {
@@ -144,6 +161,7 @@ func (a adapter) merge(have hsm.Key, brought, missing []hsm.Certificate) *adapta
 			change.Replaced = a.replaced(fp, brought)
 		}
 	}
+
 	return change
 }
 
@@ -156,9 +174,10 @@ func removedFrom(h fsm.Held, c hsm.Certificate) bool {
 func (a adapter) replaced(fp string, brought []hsm.Certificate) [][]byte {
 	held := a.state.Keys[a.header.Slot]
 	source := held[a.header.Source]
-	if len(brought) == 0 && source.Bared[fp].IsZero() || held[a.node].Keys[fp].Certs == "" {
+	if (len(brought) == 0 && source.Bared[fp].IsZero()) || held[a.node].Keys[fp].Certs == "" {
 		return nil
 	}
+
 	gone := map[string]bool{}
 	for node, inv := range held {
 		if h := inv.Keys[fp]; h.Stored == source.Keys[fp].Stored && h.StoredSince.Equal(source.Keys[fp].StoredSince) && a.state.Trusts(a.node, node) {
@@ -167,9 +186,11 @@ func (a adapter) replaced(fp string, brought []hsm.Certificate) [][]byte {
 			}
 		}
 	}
+
 	for _, c := range brought {
 		delete(gone, entries.Digest(c.DER))
 	}
+
 	var list [][]byte
 	for _, c := range a.objects.Certificates {
 		if len(gone) > 0 && gone[entries.Digest(c.DER)] {

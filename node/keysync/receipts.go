@@ -52,12 +52,14 @@ func (y *Receipts) sendReceipt(ctx context.Context, p *syncpkg.Package, rep *act
 	if err != nil {
 		return err
 	}
+
 	h := p.Head.Header
 	receipt := syncpkg.Receipt{Cluster: h.Cluster, Package: h.ID, SHA256: p.Head.Digest(), Node: y.h.Name(), Slot: h.Slot, Time: time.Now().UTC(), Keys: rep.Keys}
 	jws, err := syncpkg.SignReceipt(receipt, pik)
 	if err != nil {
 		return err
 	}
+
 	kept := storedReceipt{Package: h.ID, JWS: jws, Receipt: summarizeReceipt(receipt)}
 	kept.Receipt.Unkept = rep.Unkept
 	if b := y.h.State().Packages[h.ID].Backup; b != nil {
@@ -67,6 +69,7 @@ func (y *Receipts) sendReceipt(ctx context.Context, p *syncpkg.Package, rep *act
 			}
 		}
 	}
+
 	if fitsReplicated(jws, y.h.State().Packages[h.ID]) {
 		kept.Receipt.Statement = jws
 	}
@@ -94,6 +97,7 @@ func (y *Receipts) recordReceipt(ctx context.Context, k storedReceipt) error {
 		y.allRecorded.Store(false)
 		return err
 	}
+
 	k.Sent = true
 	err = y.h.Store.Put(store.Receipts, k.Package, k)
 	if err != nil {
@@ -127,12 +131,15 @@ func (y *Receipts) Receipt(ctx context.Context, id, node string) (syncpkg.Receip
 	r, ok := p.Receipts[node]
 	if !ok && node == y.h.Name() {
 		own, err := store.Get[storedReceipt](y.h.Store, store.Receipts, cmp.Or(p.ID, id))
-		r, ok = cluster.Receipt{Node: node, Statement: own.JWS}, err == nil
+		r = cluster.Receipt{Node: node, Statement: own.JWS}
+		ok = err == nil
 	}
+
 	if !ok {
 		message := fmt.Sprintf("there is no receipt of node %s for package %s", node, id)
 		return syncpkg.Receipt{}, "", acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: message})
 	}
+
 	jws := r.Statement
 	if jws == "" {
 		var err error
@@ -140,6 +147,7 @@ func (y *Receipts) Receipt(ctx context.Context, id, node string) (syncpkg.Receip
 			return syncpkg.Receipt{}, "", err
 		}
 	}
+
 	receipt, err := syncpkg.VerifyReceipt(jws, y.around.MemberKeys(y.h.Now()))
 	if err == nil && receipt.Node != node {
 		err = fmt.Errorf("the receipt is of node %s, and not of %s", receipt.Node, node)
@@ -166,14 +174,17 @@ func (y *Receipts) recordOf(id string) cluster.Package {
 
 // fetchReceipt gets a receipt that is too long to replicate from the node at, which signed it or received its upload.
 func (y *Receipts) fetchReceipt(ctx context.Context, id, node, at string) (string, error) {
-	key, path := id, ReceiptPath+id
+	key := id
+	path := ReceiptPath + id
 	if at != node {
-		key, path = uploadedReceiptKey(id, node), path+"?of="+node
+		key = uploadedReceiptKey(id, node)
+		path = path + "?of=" + node
 	}
 	if at == y.h.Name() {
 		k, err := store.Get[storedReceipt](y.h.Store, store.Receipts, key)
 		return k.JWS, err
 	}
+
 	var jws []byte
 	err := y.around.Peers.Get(ctx, at, path, func(r io.Reader) (err error) {
 		jws, err = io.ReadAll(io.LimitReader(r, syncpkg.MaxReceipt))

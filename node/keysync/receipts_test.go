@@ -19,11 +19,15 @@ func TestAboutAPackage(t *testing.T) {
 	if c := summarizeReceipt(r); c.Imported != 1 || c.Conflicts != 1 || c.Failed+c.Present != 0 {
 		t.Errorf("%+v", c)
 	}
+
 	r.Keys = r.Keys[:1]
 	if err := checkReceiptMatches(p, r); err == nil || !strings.Contains(err.Error(), "tells of 1 key, and package p holds 2") {
 		t.Errorf("half of the keys: %v", err)
 	}
-	p.Head, r.SHA256, r.Package = "", "x", "q"
+
+	p.Head = ""
+	r.SHA256 = "x"
+	r.Package = "q"
 	if err := checkReceiptMatches(p, r); err == nil || !strings.Contains(err.Error(), "about package q") {
 		t.Errorf("another id: %v", err)
 	}

@@ -41,8 +41,10 @@ const (
 
 // receiveDue starts to import the packages for this node, oldest first in each slot, and returns when to check again.
 func (y *engine) receiveDue(ctx context.Context, s *cluster.State) (again time.Time) {
-	me, now := y.h.Name(), y.h.Now()
+	me := y.h.Name()
+	now := y.h.Now()
 	waiting := map[string][]cluster.Package{}
+
 	later := func(at time.Time) { again = retry.Soonest(again, at) }
 	expected := map[string]bool{} // the state of all other downloads is dropped
 	for _, p := range s.Packages {
@@ -51,11 +53,13 @@ func (y *engine) receiveDue(ctx context.Context, s *cluster.State) (again time.T
 		if !p.Auto || done || refused || !now.Before(p.Expires) || !slices.Contains(p.Receivers, me) {
 			continue
 		}
+
 		expected[backoffKey(p)] = true
 		slot := s.Slots[p.Slot]
-		if !slot.Sync.ByItself() || !slot.Takes(me) || !y.around.Slots.IsOpen(p.Slot) || y.around.Unreported != nil && y.around.Unreported(p.Slot) {
+		if !slot.Sync.ByItself() || !slot.Takes(me) || !y.around.Slots.IsOpen(p.Slot) || (y.around.Unreported != nil && y.around.Unreported(p.Slot)) {
 			continue
 		}
+
 		switch until := y.tasks.pause(backoffKey(p)).until; {
 		case time.Now().Before(until):
 			later(until)
@@ -67,6 +71,7 @@ func (y *engine) receiveDue(ctx context.Context, s *cluster.State) (again time.T
 			waiting[p.Slot] = append(waiting[p.Slot], p)
 		}
 	}
+
 	y.forgetParts(expected)
 	for label, list := range waiting {
 		if y.tasks.running("receive/") >= maxConcurrentImports {
@@ -77,13 +82,15 @@ func (y *engine) receiveDue(ctx context.Context, s *cluster.State) (again time.T
 		})
 		later(y.tasks.begin(y.h.Go, "receive/"+label, func() error { return y.receiveAll(ctx, list) }))
 	}
+
 	return again
 }
 
 // othersTurn reports whether another node with the same token should import a package first. Concurrent imports would store a key
 // twice; the second node finds it present and says so in its receipt.
 func (y *engine) othersTurn(s *cluster.State, p cluster.Package) bool {
-	slot, me := s.Slots[p.Slot], y.h.Name()
+	slot := s.Slots[p.Slot]
+	me := y.h.Name()
 	if y.tasks.tokens[p.Slot] == nil {
 		y.tasks.tokens[p.Slot] = new(coverage.KnownTokens)
 	}
@@ -146,15 +153,18 @@ func (y *engine) receiveAll(ctx context.Context, list []cluster.Package) error {
 // checkStillWanted returns an error if the policy or a later decision no longer allows a package.
 func checkStillWanted(s *cluster.State, p cluster.Package, me string) error {
 	slot := s.Slots[p.Slot]
-	policy, inv := slot.Sync, s.Keys[p.Slot][me]
+	policy := slot.Sync
+	inv := s.Keys[p.Slot][me]
 	if !policy.ByItself() {
 		return acts.Refuse("the keys of slot %q are no longer copied automatically", p.Slot)
 	}
+
 	for _, node := range []string{me, p.Source} {
 		if !slot.Takes(node) {
 			return acts.Refuse("node %s no longer participates in slot %q", node, p.Slot)
 		}
 	}
+
 	for _, fp := range p.Keys {
 		_, has := inv.Keys[fp]
 		_, released := inv.Released[fp]
@@ -165,6 +175,7 @@ func checkStillWanted(s *cluster.State, p cluster.Package, me string) error {
 			return acts.Refuse("key %s must be released for %s", acts.Short(fp), me)
 		}
 	}
+
 	return nil
 }
 
@@ -173,6 +184,7 @@ func (y *engine) receive(ctx context.Context, p cluster.Package) error {
 	if kept, err := store.Get[storedReceipt](y.h.Store, store.Receipts, p.ID); err == nil { // imported, but not recorded yet
 		return y.receipts.recordReceipt(ctx, kept)
 	}
+
 	// A machine that has returned to a snapshot replays the log. It sees packages before their receipts, and would bring back old names.
 	if y.around.CatchUp != nil && !y.around.CatchUp(ctx) {
 		return errs.Mark(errs.ErrUnavailable, "this node has not caught up with the cluster yet")
@@ -183,6 +195,7 @@ func (y *engine) receive(ctx context.Context, p cluster.Package) error {
 	if err := checkStillWanted(y.h.State(), p, y.h.Name()); err != nil {
 		return y.retryOrRefuse(ctx, p, err)
 	}
+
 	err := y.transferer.bring(ctx, p)
 	if errors.Is(err, errBusy) {
 		return err
@@ -208,6 +221,7 @@ func (y *engine) bring(ctx context.Context, p cluster.Package) error {
 	if h := s.Header; h.ID != p.ID || h.Source != p.Source || h.Slot != p.Slot { // an import would answer the other package, forever
 		return acts.Refuse("the file that node %s has recorded for it is package %s of node %s for slot %q", p.Source, h.ID, h.Source, h.Slot)
 	}
+
 	job, err := y.imports.Import(ctx, y.h.Self(), s.SHA256)
 	if err != nil {
 		return err
@@ -236,7 +250,8 @@ func (y *engine) retryOrRefuse(ctx context.Context, p cluster.Package, err error
 // hasOtherSender reports whether a node other than the source could send a key of p. For keys that are already here, p carries certificates,
 // which any holder can send.
 func (y *engine) hasOtherSender(p cluster.Package) bool {
-	s, me := y.h.State(), y.h.Name()
+	s := y.h.State()
+	me := y.h.Name()
 	for node, inv := range s.Keys[p.Slot] {
 		slot := s.Slots[p.Slot]
 		if node == me || node == p.Source || !s.Trusts(me, node) || !slot.Takes(node) || slot.Seats[node].State != fsm.Active ||
@@ -250,6 +265,7 @@ func (y *engine) hasOtherSender(p cluster.Package) bool {
 			}
 		}
 	}
+
 	return false
 }
 
@@ -263,11 +279,13 @@ func (y *engine) fetch(ctx context.Context, p cluster.Package) (coverage.Staged,
 	if p.Size > maxPackageFile {
 		return coverage.Staged{}, acts.Refuse("the package is said to have %d bytes, which no package has", p.Size)
 	}
+
 	part := y.files.part(p.SHA256)
 	nodes := y.fileHolders(p)
 	if len(nodes) == 0 {
 		return coverage.Staged{}, errUnreachable
 	}
+
 	var errs []error
 	for _, node := range nodes {
 		err := y.fetchFrom(ctx, node, p, part)
@@ -279,15 +297,18 @@ func (y *engine) fetch(ctx context.Context, p cluster.Package) (coverage.Staged,
 			errs = append(errs, err)
 			continue
 		}
+
 		f, err := os.Open(part)
 		if err != nil {
 			return coverage.Staged{}, err
 		}
+
 		s, err := y.files.stage(ctx, y.h.Self(), f, p.SHA256)
 		f.Close()
 		os.Remove(part)
 		return s, err
 	}
+
 	return coverage.Staged{}, errors.Join(errs...)
 }
 
@@ -311,6 +332,7 @@ func (y *engine) fetchFrom(ctx context.Context, node string, p cluster.Package, 
 		return err
 	}
 	defer f.Close()
+
 	have, err := f.Seek(0, io.SeekEnd)
 	if err != nil || have == p.Size {
 		return err
@@ -318,6 +340,7 @@ func (y *engine) fetchFrom(ctx context.Context, node string, p cluster.Package, 
 	if have > p.Size {
 		have = 0
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, fetchLimit)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+node+PackagePath+p.SHA256, nil)
@@ -327,11 +350,13 @@ func (y *engine) fetchFrom(ctx context.Context, node string, p cluster.Package, 
 	if have > 0 {
 		req.Header.Set("Range", "bytes="+strconv.FormatInt(have, 10)+"-")
 	}
+
 	resp, err := y.around.Peers.Client().Do(req)
 	if err != nil {
 		return fmt.Errorf("%w: node %s: %w", errUnreachable, node, err)
 	}
 	defer resp.Body.Close()
+
 	switch resp.StatusCode {
 	case http.StatusPartialContent:
 	case http.StatusOK:
@@ -341,12 +366,14 @@ func (y *engine) fetchFrom(ctx context.Context, node string, p cluster.Package, 
 	default:
 		return errs.Mark(errs.ErrUnavailable, "node %s answers %s to the question for package %s", node, resp.Status, p.ID)
 	}
+
 	if err := f.Truncate(have); err != nil {
 		return err
 	}
 	if _, err := f.Seek(have, io.SeekStart); err != nil {
 		return err
 	}
+
 	var n int64
 	err = y.h.Write("package fetched", func() (err error) {
 		n, err = io.Copy(f, io.LimitReader(resp.Body, p.Size-have))
@@ -367,12 +394,14 @@ func (y *engine) fetchFrom(ctx context.Context, node string, p cluster.Package, 
 // ServePackage serves the file of a package to one of its receivers.
 func (y *engine) ServePackage(w http.ResponseWriter, r *http.Request) {
 	s, err := store.Get[coverage.Staged](y.h.Store, store.Staged, r.PathValue("digest"))
-	peer, state := cluster.PeerOf(r), y.h.State()
+	peer := cluster.PeerOf(r)
+	state := y.h.State()
 	slot := state.Slots[s.Header.Slot]
 	if err != nil || !slices.Contains(s.Header.Receivers, peer) || !slot.Sync.ByItself() || !slot.Takes(peer) || !state.Trusts(peer, s.Header.Source) {
 		http.Error(w, "no such package", http.StatusNotFound)
 		return
 	}
+
 	f, err := y.files.File(s)
 	if err != nil {
 		http.Error(w, "no such package", http.StatusNotFound)

@@ -12,12 +12,14 @@ import (
 // TestRefusalsAreBounded: the same package is told once a day, and somebody with 10,000 files fills no trail.
 func TestRefusalsAreBounded(t *testing.T) {
 	r := &refusalLimiter{audited: map[refusalKey]time.Time{}, spans: map[fsm.Actor]refusalWindow{}}
-	mallory, anna := fsm.Actor{Kind: fsm.ByAccount, Name: "mallory"}, fsm.Actor{Kind: fsm.ByAccount, Name: "anna"}
+	mallory := fsm.Actor{Kind: fsm.ByAccount, Name: "mallory"}
+	anna := fsm.Actor{Kind: fsm.ByAccount, Name: "anna"}
 	now := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	one := refusalKey{mallory, "digest", syncpkg.ErrSignature}
 	if l := r.add(one, now); l != (auditDecision{entry: true}) {
 		t.Errorf("the first: %+v", l)
 	}
+
 	for _, c := range []struct {
 		what string
 		p    refusalKey
@@ -34,8 +36,10 @@ func TestRefusalsAreBounded(t *testing.T) {
 			t.Errorf("%s: %+v", c.what, l)
 		}
 	}
+
 	now = now.AddDate(0, 0, 7)
-	entries, lasts := 0, 0
+	entries := 0
+	lasts := 0
 	for i := range 10_000 {
 		l := r.add(refusalKey{mallory, fmt.Sprint(i), syncpkg.ErrMalformed}, now.Add(time.Duration(i)*time.Millisecond))
 		if l.entry {
@@ -45,6 +49,7 @@ func TestRefusalsAreBounded(t *testing.T) {
 			lasts++
 		}
 	}
+
 	if entries != maxRefusalEntries || lasts != 1 || len(r.audited) != maxRefusalEntries {
 		t.Errorf("%d entries, %d of them the last, %d remembered", entries, lasts, len(r.audited))
 	}

@@ -61,18 +61,23 @@ func (r *refusalLimiter) add(p refusalKey, now time.Time) auditDecision {
 	if _, known := r.audited[p]; known {
 		return auditDecision{}
 	}
+
 	var l auditDecision
 	s, begun := r.spans[p.actor]
 	if !begun || now.Sub(s.began) >= refusedSpan {
-		l.before, s = s.unlisted, refusalWindow{began: now}
+		l.before = s.unlisted
+		s = refusalWindow{began: now}
 	}
+
 	if s.audited == maxRefusalEntries {
 		s.unlisted++
 	} else {
 		s.audited++
-		l.entry, l.last = true, s.audited == maxRefusalEntries
+		l.entry = true
+		l.last = s.audited == maxRefusalEntries
 		r.audited[p] = now
 	}
+
 	r.spans[p.actor] = s
 	return l
 }
@@ -84,11 +89,15 @@ func (y *Files) auditRefusal(ctx context.Context, actor fsm.Actor, how string, h
 	if !verdict {
 		return
 	}
-	object, detail := "package", fmt.Sprintf("%s: the head cannot be read (%s)", how, kind)
+
+	object := "package"
+	detail := fmt.Sprintf("%s: the head cannot be read (%s)", how, kind)
 	if head != nil {
 		digest = head.Digest()
-		object, detail = "package/"+head.Header.ID, fmt.Sprintf("%s, SHA-256 of the header %s: %v", how, digest, err)
+		object = "package/" + head.Header.ID
+		detail = fmt.Sprintf("%s, SHA-256 of the header %s: %v", how, digest, err)
 	}
+
 	l := y.refusals.add(refusalKey{actor, digest, kind}, time.Now())
 	if !l.entry {
 		return
@@ -99,6 +108,7 @@ func (y *Files) auditRefusal(ctx context.Context, actor fsm.Actor, how string, h
 	if l.last {
 		detail = "the last within an hour that gets an entry; " + detail
 	}
+
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 10*time.Second) // even if the caller has gone
 	defer cancel()
 	y.h.Acts.Note(ctx, actor, fsm.NotePackageRefused, object, fsm.Refused, detail)

@@ -18,11 +18,13 @@ func (y *Importer) Resume(ctx context.Context) {
 		if err != nil {
 			y.h.Log.Error("the journal cannot be read", "error", err)
 		}
+
 		for _, id := range ids {
 			if y.h.Cluster.Status().Quorum {
 				y.resumeOne(ctx, id)
 			}
 		}
+
 		err = y.receipts.flushReceipts(ctx)
 		y.h.Overdue.Tried(acts.DueReceipts, "", err)
 		if err != nil && ctx.Err() == nil {
@@ -72,6 +74,7 @@ func (y *Importer) resumeOne(ctx context.Context, id string) {
 	if _, err := y.around.Slots.Token(h.Slot); err != nil || !y.due(id) {
 		return // the slot is closed, or the backoff has not ended
 	}
+
 	release, ok := y.Acquire(h.Slot)
 	if !ok {
 		return // an import is running
@@ -80,6 +83,7 @@ func (y *Importer) resumeOne(ctx context.Context, id string) {
 		release()
 		return
 	}
+
 	job := y.h.Jobs.StartImport(h.Slot, id, y.h.Self(), func(ctx context.Context, pr *acts.Progress) error {
 		defer release()
 		pr.Say("continuing the import of package %s, which %s started at %s and which was interrupted", id, h.Actor, h.Began.Format(time.RFC3339))
@@ -95,6 +99,7 @@ func (y *Importer) resumeOne(ctx context.Context, id string) {
 			return err
 		})
 	})
+
 	y.h.Jobs.Wait(ctx, job)
 	if journal.IsOpen(y.h.Store, id) {
 		y.postpone(id)

@@ -18,7 +18,8 @@ func TestSealableForCertain(t *testing.T) {
 		if got := sealable(s, slot, "node1"); len(got) != want {
 			t.Errorf("the other node says %q: %d keys are sealed, want %d", traits, len(got), want)
 		}
-		if slot.Sync.Seal = false; len(sealable(s, slot, "node1")) > 0 {
+		slot.Sync.Seal = false
+		if len(sealable(s, slot, "node1")) > 0 {
 			t.Error("a key is sealed although nobody has asked for that")
 		}
 	}

@@ -97,6 +97,7 @@ func (t *scheduler) begin(run func(task func()), what string, f func() error) (a
 	if p := t.paused[what]; t.busy[what] || time.Now().Before(p.until) {
 		return p.until
 	}
+
 	t.busy[what] = true
 	run(func() {
 		err := f()
@@ -106,6 +107,7 @@ func (t *scheduler) begin(run func(task func()), what string, f func() error) (a
 		t.mu.Unlock()
 		t.nudge()
 	})
+
 	return time.Time{}
 }
 
@@ -181,17 +183,20 @@ func (y *engine) Travel(ctx context.Context) {
 	var pace pace
 	task := y.h.Work.Begin("synchronization")
 	defer task.End()
+
 	for {
 		task.Resume()
 		s, changed := y.h.Cluster.Watch()
 		began := time.Now()
 		next := began.Add(maxIdle)
 		if isFull := y.around.Full(); isFull {
-			wasFull, next = true, began.Add(fullPause)
+			wasFull = true
+			next = began.Add(fullPause)
 		} else if wasFull { // retry what failed for lack of space
 			wasFull = false
 			y.tasks.retryAll()
 		}
+
 		if y.h.Cluster.Status().Quorum {
 			for _, at := range []time.Time{y.receiveDue(ctx, s), y.sendDue(ctx, s), y.startDestroyAndSeal(ctx, s), y.startDueDeletions(ctx, s), y.dataDue(ctx, s)} {
 				if !at.IsZero() && at.Before(next) {
@@ -202,10 +207,12 @@ func (y *engine) Travel(ctx context.Context) {
 			y.uptime.interruptAll()
 			next = began.Add(time.Second)
 		}
+
 		task.Pause(func() bool { return y.h.State() != s || y.tasks.running("") > 0 || len(y.tasks.wake) > 0 })
 		if retry.Sleep(ctx, pace.after(began, time.Now())) != nil {
 			return
 		}
+
 		select {
 		case <-changed:
 		case <-y.tasks.wake:
@@ -236,6 +243,7 @@ func (y *engine) sendDue(ctx context.Context, s *cluster.State) (again time.Time
 		slot := s.Slots[label]
 		return !slot.Sync.ByItself() || !y.around.Slots.IsOpen(label)
 	})
+
 	for label, slot := range s.Slots {
 		if !y.around.Slots.IsOpen(label) {
 			y.tasks.resetBackoff("send/"+label, "destroy/"+label, "seal/"+label, "follow/"+label) // retry as soon as it reopens
@@ -251,6 +259,7 @@ func (y *engine) sendDue(ctx context.Context, s *cluster.State) (again time.Time
 			later(y.tasks.begin(y.h.Go, "send/"+label, func() error { return y.sendRound(ctx, label, due) }))
 		}
 	}
+
 	return again
 }
 
@@ -269,7 +278,8 @@ func (y *engine) dropUnaddressable(s *cluster.State, label string, due map[sendI
 			to := sendItem{name, what.certs}
 			problem, known := problems[to]
 			if !known {
-				if _, problem = y.trust.receiver(s, label, name, what.certs); y.around.Peers.Seen(name).Clock.Past(syncpkg.MaxSkew) {
+				_, problem = y.trust.receiver(s, label, name, what.certs)
+				if y.around.Peers.Seen(name).Clock.Past(syncpkg.MaxSkew) {
 					problem = "its clock is wrong"
 				}
 				problems[to] = problem
@@ -284,12 +294,15 @@ func (y *engine) dropUnaddressable(s *cluster.State, label string, due map[sendI
 
 // dueItems returns the keys of a slot that this node must send now, with their receivers, and when the next key is due.
 func (y *engine) dueItems(s *cluster.State, label string) (due map[sendItem][]string, again time.Time) {
-	me, now := y.h.Name(), y.h.Now()
-	was, seen := y.tasks.noticed[label], map[cluster.Pair]time.Time{}
+	me := y.h.Name()
+	now := y.h.Now()
+	was := y.tasks.noticed[label]
+	seen := map[cluster.Pair]time.Time{}
 	due = map[sendItem][]string{}
 	if y.tasks.census[label] == nil {
 		y.tasks.census[label] = coverage.NewCensus()
 	}
+
 	if idle, answered := y.tasks.census[label].Idle(s, label, me, now); idle {
 		delete(y.tasks.noticed, label)
 		if answered {
@@ -297,29 +310,35 @@ func (y *engine) dueItems(s *cluster.State, label string) (due map[sendItem][]st
 		}
 		return nil, again
 	}
+
 	for _, w := range y.tasks.census[label].Ways(s, label, s.Slots[label].Sync, now) {
 		if _, answered := s.Packages[w.Package].Receipts[w.Node]; answered { // if no report follows, it is due again without a change of state
 			again = retry.Soonest(again, now.Add(minBackoff))
 		}
+
 		rank := slices.Index(w.Senders, me)
 		if w.State != coverage.WayDue || rank < 0 {
 			continue
 		}
+
 		pair := cluster.Pair{Key: w.Key, Node: w.Node}
 		first, known := was[pair]
 		if !known {
 			first = now
 		}
+
 		seen[pair] = first
 		at := w.Next
 		if at.After(first) { // after a failed package, the other senders wait for their turn again
 			first = at
 		}
+
 		for _, before := range w.Senders[:rank] {
 			if y.around.Peers.Seen(before).Answers {
 				first = first.Add(takeoverDelay)
 			}
 		}
+
 		if rank > 0 && first.After(at) && first.After(now) {
 			at = first
 		}
@@ -330,6 +349,7 @@ func (y *engine) dueItems(s *cluster.State, label string) (due map[sendItem][]st
 		what := sendItem{w.Key, w.Certs}
 		due[what] = append(due[what], w.Node)
 	}
+
 	y.tasks.noticed[label] = seen
 	return due, again
 }
@@ -340,6 +360,7 @@ func (y *engine) sendRound(ctx context.Context, label string, due map[sendItem][
 		to    string
 		certs bool
 	}
+
 	groups := map[group][]string{} // the keys
 	for what, nodes := range due {
 		for _, nodes := range byScheme(y.h.State().Slots[label], y.h.Name(), nodes, what.certs) {
@@ -347,6 +368,7 @@ func (y *engine) sendRound(ctx context.Context, label string, due map[sendItem][
 			groups[to] = append(groups[to], what.key)
 		}
 	}
+
 	var errs []error
 	for _, to := range slices.SortedFunc(maps.Keys(groups), func(a, b group) int { return strings.Compare(a.to, b.to) }) {
 		keys := groups[to]
@@ -360,6 +382,7 @@ func (y *engine) sendRound(ctx context.Context, label string, due map[sendItem][
 			}
 		}
 	}
+
 	return errors.Join(errs...)
 }
 
@@ -373,10 +396,12 @@ func (y *engine) send(ctx context.Context, to []string, o buildRequest) error {
 		}
 		o.receivers = append(o.receivers, r)
 	}
+
 	what := acts.Plural(len(o.keys), "key")
 	if o.certs {
 		what = "certificates of " + what
 	}
+
 	job := y.h.Jobs.Start("build", "slot/"+o.slot, y.h.Self(), func(ctx context.Context, pr *acts.Progress) error {
 		build := acts.Act{Actor: y.h.Self(), Permission: fsm.MaySynchronize, Name: buildAct, Object: "slot/" + o.slot,
 			Detail: what + " for " + receiverNames(o.receivers) + ", by the synchronization settings of the slot", Scope: fsm.NewScope(nil, o.keys...)}
@@ -389,6 +414,7 @@ func (y *engine) send(ctx context.Context, to []string, o buildRequest) error {
 			return err
 		})
 	})
+
 	done, err := y.h.Jobs.Wait(ctx, job)
 	if err != nil {
 		y.h.Log.Warn("keys that are due were not sent", "slot", o.slot, "job", done.ID, "error", err)

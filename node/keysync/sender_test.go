@@ -24,6 +24,7 @@ func TestSenderWakesAfterReceipt(t *testing.T) {
 	if _, again := y.dueItems(s, "demo"); !again.IsZero() {
 		t.Errorf("before the receipt, the sender looks again at %v", again)
 	}
+
 	p.Receipts["node2"] = cluster.Receipt{Time: time.Now()}
 	if _, again := y.dueItems(s, "demo"); again.IsZero() || time.Until(again) > minBackoff {
 		t.Errorf("after the receipt, the sender looks again at %v", again)
@@ -39,6 +40,7 @@ func TestPace(t *testing.T) {
 			t.Fatalf("after a quiet time, a check is followed by a pause of %v", pause)
 		}
 	}
+
 	if pause := p.after(now, now); pause != sendPause {
 		t.Errorf("after many checks, the pause is %v", pause)
 	}

@@ -74,24 +74,29 @@ func (y *Decisions) normalizePolicy(label string, p cluster.SyncPolicy) (cluster
 	if !ok {
 		return p, noSlot(label)
 	}
+
 	p = cluster.SyncPolicy{Mode: p.Mode, Nodes: distinct(p.Nodes), Types: distinct(p.Types), Most: p.Most, Seal: p.Seal,
 		BackupFirst: p.BackupFirst, Ready: p.Ready, Data: p.Data, Certificates: p.Certificates, Deletions: p.Deletions}
 	if err := fsm.CheckSync(p); err != nil {
 		return p, acts.Refuse("%w", err)
 	}
+
 	if p.Seal && !slot.Sync.Seal && y.around.Slots.FixedKeys(label) {
 		return p, acts.Refuse("keys of slot %q cannot be made non-extractable: "+
 			"the HSM of node %s does not let keys be changed (its module has no C_SetAttributeValue)",
 			label, y.h.Name())
 	}
+
 	if why := cannotSeal(slot, p); why != "" && p.Seal && !slot.Sync.Seal {
 		return p, acts.Refuse("keys of slot %q cannot be made non-extractable: %s. Create a key as non-extractable if it needs no copy or backup", label, why)
 	}
+
 	for _, name := range p.Nodes {
 		if _, member := s.Nodes[name]; !member {
 			return p, acts.Refuse("%q is not a node of this cluster; it has %s", acts.Clipped(name), strings.Join(slices.Sorted(maps.Keys(s.Nodes)), ", "))
 		}
 	}
+
 	if n := len(p.Nodes); n > 0 && p.Ready > n {
 		return p, acts.Refuse("a key could never be ready: it must be on %s, but only %d participate", acts.Plural(p.Ready, "node"), n)
 	}
@@ -162,13 +167,16 @@ func (y *Decisions) Foresee(label string, p cluster.SyncPolicy) (Foresight, erro
 func previewPolicy(s *cluster.State, label string, p cluster.SyncPolicy, now time.Time) Foresight {
 	slot := s.Slots[label]
 	f := Foresight{Slot: label, Policy: p, Version: slot.Sync.Version, Ways: []ForeseenWay{}}
-	before, after := allWays(s, label, slot.Sync, now), allWays(s, label, p, now)
-	f.Now, f.Then = countWays(before), countWays(after)
+	before := allWays(s, label, slot.Sync, now)
+	after := allWays(s, label, p, now)
+	f.Now = countWays(before)
+	f.Then = countWays(after)
 	f.Sealed, f.AwaitBackup, f.SealedUnsaved = countSealing(s, label, p)
 	was := make(map[cluster.Pair]coverage.WayState, len(before))
 	for _, w := range before {
 		was[cluster.Pair{Key: w.Key, Node: w.Node}] = w.State
 	}
+
 	names := coverage.KeyNames(s.Keys[label])
 	for _, w := range after {
 		line := ForeseenWay{Key: names[w.Key], Node: w.Node, Now: was[cluster.Pair{Key: w.Key, Node: w.Node}], Then: w.State, Reason: w.Reason, Certs: w.Certs}
@@ -177,12 +185,15 @@ func previewPolicy(s *cluster.State, label string, p cluster.SyncPolicy, now tim
 		}
 		f.Ways = append(f.Ways, line)
 	}
+
 	slices.SortFunc(f.Ways, func(a, b ForeseenWay) int {
 		return cmp.Or(cmp.Compare(a.rank(), b.rank()), cmp.Compare(a.Key.Label, b.Key.Label),
 			cmp.Compare(a.Key.Fingerprint, b.Key.Fingerprint), cmp.Compare(a.Node, b.Node))
 	})
+
 	if n := len(f.Ways); n > maxPreviewRows {
-		f.Ways, f.More = f.Ways[:maxPreviewRows:maxPreviewRows], n-maxPreviewRows
+		f.Ways = f.Ways[:maxPreviewRows:maxPreviewRows]
+		f.More = n - maxPreviewRows
 	}
 	return f
 }

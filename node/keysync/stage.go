@@ -63,6 +63,7 @@ func (y *Files) Stage(ctx context.Context, actor fsm.Actor, r io.Reader) (covera
 	case <-ctx.Done():
 		return coverage.Staged{}, ctx.Err()
 	}
+
 	if err := CheckRoom(y.around.Dir, DiskReserve+uint64(len(y.staging))*maxPackageFile); err != nil {
 		return coverage.Staged{}, err
 	}
@@ -90,6 +91,7 @@ func (y *Files) stage(ctx context.Context, actor fsm.Actor, r io.Reader, want st
 	}
 	defer os.Remove(tmp.Name())
 	defer tmp.Close()
+
 	sum := sha256.New()
 	limited := &io.LimitedReader{R: r, N: maxPackageFile + 1}
 	in := bufio.NewReader(limited)
@@ -107,6 +109,7 @@ func (y *Files) stage(ctx context.Context, actor fsm.Actor, r io.Reader, want st
 		y.auditRefusedUpload(ctx, actor, tmp, hex.EncodeToString(sum.Sum(nil)), err)
 		return coverage.Staged{}, err
 	}
+
 	digest := hex.EncodeToString(sum.Sum(nil))
 	if want != "" && digest != want {
 		err := fmt.Errorf("the file of package %s is not the one that node %s has recorded", head.Header.ID, head.Header.Source)
@@ -115,6 +118,7 @@ func (y *Files) stage(ctx context.Context, actor fsm.Actor, r io.Reader, want st
 	if err := y.trust.checkReplacedKey(head, digest); err != nil {
 		return coverage.Staged{}, err
 	}
+
 	info, err := tmp.Stat()
 	if err == nil {
 		err = tmp.Sync()
@@ -151,8 +155,10 @@ func (y *Files) KeepFile(file []byte, auto bool) (coverage.Staged, error) {
 // keep renames a verified file to its digest and records it in the store.
 func (y *Files) keep(tmp string, s coverage.Staged) (coverage.Staged, error) {
 	if old, err := store.Get[coverage.Staged](y.h.Store, store.Staged, s.SHA256); err == nil {
-		s.Mine, s.Auto = s.Mine || old.Mine, s.Auto && old.Auto
+		s.Mine = s.Mine || old.Mine
+		s.Auto = s.Auto && old.Auto
 	}
+
 	s.Kept = time.Now().UTC()
 	err := y.h.Write("package kept", func() error {
 		if err := os.Rename(tmp, y.path(s.SHA256)); err != nil {
@@ -176,6 +182,7 @@ func ForgetHalves(dir string, s *store.Store) {
 		_, err := store.Get[coverage.Staged](s, store.Staged, digest)
 		return errors.Is(err, store.ErrAbsent)
 	}
+
 	halves, _ := filepath.Glob(filepath.Join(dir, ".*"))
 	for _, path := range halves {
 		info, err := os.Stat(path)
@@ -184,12 +191,14 @@ func ForgetHalves(dir string, s *store.Store) {
 			os.Remove(path)
 		}
 	}
+
 	whole, _ := filepath.Glob(filepath.Join(dir, "*"+packageSuffix))
 	for _, path := range whole {
 		if stray(strings.TrimSuffix(filepath.Base(path), packageSuffix)) {
 			os.Remove(path)
 		}
 	}
+
 	recorded, _ := store.All[coverage.Staged](s, store.Staged)
 	for _, p := range recorded { // without its record, a package whose file was lost is fetched again
 		if _, err := os.Lstat(filepath.Join(dir, p.SHA256+packageSuffix)); errors.Is(err, os.ErrNotExist) {
@@ -212,22 +221,31 @@ func (y *Files) forgetOld() error {
 	if err != nil {
 		return err
 	}
-	byHand, travelled, waiting := 0, 0, 0
+
+	byHand := 0
+	travelled := 0
+	waiting := 0
 	for _, s := range list {
-		count, most := &byHand, maxUserFiles
+		count := &byHand
+		most := maxUserFiles
 		switch {
 		case s.Auto && y.awaited(s.Header.ID):
-			count, most = &waiting, maxAwaitedFiles
+			count = &waiting
+			most = maxAwaitedFiles
 		case s.Auto:
-			count, most = &travelled, maxAutoFiles
+			count = &travelled
+			most = maxAutoFiles
 		}
-		if *count++; *count <= most || journal.IsOpen(y.h.Store, s.Header.ID) {
+
+		*count++
+		if *count <= most || journal.IsOpen(y.h.Store, s.Header.ID) {
 			continue
 		}
 		if err := y.Discard(s); err != nil && !errors.Is(err, os.ErrNotExist) {
 			return err
 		}
 	}
+
 	return nil
 }
 
@@ -264,6 +282,7 @@ func (y *Files) Get(digest string) (coverage.Staged, error) {
 		message := fmt.Sprintf("node %s does not have this package; it keeps only the newest", y.h.Name())
 		return coverage.Staged{}, acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: message})
 	}
+
 	return s, err
 }
 
@@ -291,10 +310,12 @@ func (y *Files) Inspect(r io.ReadSeeker) (Inspection, error) {
 	if err != nil {
 		return Inspection{}, packageError(explainWrongFile(first, err))
 	}
+
 	i := Inspection{Header: head.Header, KeyID: head.KeyID, Digest: head.Digest(), ForMe: slices.Contains(head.Header.Receivers, y.h.Name())}
 	if _, err := r.Seek(int64(len(head.Raw)), io.SeekStart); err != nil {
 		return i, err
 	}
+
 	i.Intact = head.CheckBody(r) == nil
 	if _, err := r.Seek(0, io.SeekStart); err != nil {
 		return i, err
@@ -302,6 +323,7 @@ func (y *Files) Inspect(r io.ReadSeeker) (Inspection, error) {
 	if _, err = syncpkg.Check(r, y.h.Now(), y.trust.trustAt(y.h.Now())); err == nil {
 		err = y.trust.checkCreatedAfterTrust(head.Header)
 	}
+
 	if i.Verified = err == nil; !i.Verified {
 		i.Problem = err.Error()
 	} else {

@@ -67,6 +67,7 @@ func (y *engine) dataDue(ctx context.Context, s *cluster.State) (again time.Time
 				y.tasks.resetBackoff(what)
 				continue
 			}
+
 			sources := slices.Sorted(maps.Keys(y.missingData(s, label, kind)))
 			if len(sources) > 0 && y.tasks.running("data/") < maxConcurrentImports { // the engine wakes up when one ends
 				again = retry.Soonest(again, y.tasks.begin(y.h.Go, what, func() error {
@@ -79,15 +80,18 @@ func (y *engine) dataDue(ctx context.Context, s *cluster.State) (again time.Time
 			}
 		}
 	}
+
 	return again
 }
 
 // missingData returns the digests of the objects that this node lacks and can fetch now, by source node and object name.
 func (y *engine) missingData(s *cluster.State, label string, kind objectKind) map[string]map[string]string {
-	slot, me := s.Slots[label], y.h.Name()
+	slot := s.Slots[label]
+	me := y.h.Name()
 	if !kind.copied(slot.Sync) || !slot.Takes(me) || s.Keys[label][me].Reported.IsZero() {
 		return nil
 	}
+
 	wanted := map[string]map[string]string{}
 	for _, o := range slotData(s, slot, kind, me) {
 		place := o.statusOn(s, slot, me)
@@ -103,6 +107,7 @@ func (y *engine) missingData(s *cluster.State, label string, kind objectKind) ma
 		}
 		wanted[source][o.name] = place.digest
 	}
+
 	return wanted
 }
 
@@ -112,31 +117,39 @@ func (y *engine) copyData(ctx context.Context, label, source string, kind object
 	if err != nil {
 		return err
 	}
+
 	sent, err := y.fetchData(ctx, label, source, kind)
 	if err != nil {
 		return err
 	}
+
 	s := y.h.State()
 	wanted := y.missingData(s, label, kind)[source] // the policy may have changed during the fetch
 	room := fsm.MaxData - len(s.Keys[label][y.h.Name()].Objects(kind.certificates).Held)
 	if len(wanted) == 0 {
 		return nil
 	}
+
 	theirs := s.Keys[label][source].Objects(kind.certificates).Held
 	taken, list := kind.selectWanted(slices.DeleteFunc(sent, func(d hsm.Data) bool { return !kind.listed(d, theirs) }), wanted, room)
 	if len(taken) == 0 {
 		return fmt.Errorf("node %s does not send the %ss that it is said to hold", source, kind.noun)
 	}
+
 	first := kind.name(taken[0])
 	for len(taken) > 0 {
-		n, take := min(len(taken), kind.batchSize), kind.act
-		take.Actor, take.Object = y.h.Self(), "slot/"+label
+		n := min(len(taken), kind.batchSize)
+		take := kind.act
+		take.Actor = y.h.Self()
+		take.Object = "slot/" + label
 		take.Detail = fmt.Sprintf("%s from %s: %s", acts.Plural(n, kind.noun), source, strings.Join(list[:n], ", "))
 		if err := y.h.Acts.Do(ctx, take, func() error { return kind.store(token, ctx, taken[:n]) }); err != nil {
 			return err
 		}
-		taken, list = taken[n:], list[n:]
+		taken = taken[n:]
+		list = list[n:]
 	}
+
 	if err := y.around.Keys.Report(ctx, label); err != nil {
 		return err
 	}
@@ -157,11 +170,13 @@ func (k objectKind) selectWanted(sent []hsm.Data, wanted map[string]string, room
 		}
 		seen[name] = true
 		shown := displayName(keyforms.Shown(string(d.Application)), keyforms.Shown(string(d.Label)), keyforms.Shown(fmt.Sprintf("%x", d.ObjectID)))
-		taken, list = append(taken, d), append(list, shown)
+		taken = append(taken, d)
+		list = append(list, shown)
 		if k.certificates { // the audit trail must show which trust anchor came
 			list[len(list)-1] += " (SHA-256 " + name + ")"
 		}
 	}
+
 	return taken, list
 }
 
@@ -182,6 +197,7 @@ func (y *engine) fetchData(ctx context.Context, label, source string, kind objec
 		}
 		return nil
 	})
+
 	return sent, err
 }
 
@@ -194,12 +210,15 @@ func (y *engine) ServeCertificates(w http.ResponseWriter, r *http.Request) {
 }
 
 func (y *engine) serve(w http.ResponseWriter, r *http.Request, kind objectKind) {
-	label, peer, s := r.PathValue("slot"), cluster.PeerOf(r), y.h.State()
+	label := r.PathValue("slot")
+	peer := cluster.PeerOf(r)
+	s := y.h.State()
 	slot := s.Slots[label]
 	if _, seated := slot.Seats[peer]; !seated || !kind.copied(slot.Sync) || !slot.Takes(peer) || !slot.Takes(y.h.Name()) || !s.Trusts(peer, y.h.Name()) {
 		http.Error(w, "no such "+kind.noun+"s", http.StatusNotFound)
 		return
 	}
+
 	token, err := y.around.Slots.Token(label)
 	if err == nil {
 		var o hsm.Objects
@@ -214,6 +233,7 @@ func (y *engine) serve(w http.ResponseWriter, r *http.Request, kind objectKind) 
 			return
 		}
 	}
+
 	y.h.Log.Warn("another node asks for objects that cannot be read", "kind", kind.noun, "slot", label, "node", peer, "error", err)
 	http.Error(w, "the slot cannot be read now", http.StatusServiceUnavailable)
 }

@@ -48,22 +48,28 @@ func (v *verifiedKeys) expiry() time.Time {
 
 // receiverKeys verifies and returns a member's receiver keys for a slot, for hsm.Scheme or hsm.SchemeRSA.
 func (y *trustChecker) receiverKeys(s *cluster.State, slot, name, scheme string) (syncpkg.ReceiverKeys, error) {
-	now, place, statement := y.h.Now(), [3]string{slot, name, scheme}, s.Slots[slot].Seats[name].Receiver
+	now := y.h.Now()
+	place := [3]string{slot, name, scheme}
+	statement := s.Slots[slot].Seats[name].Receiver
 	if scheme == hsm.SchemeRSA {
 		statement = s.Slots[slot].Seats[name].ReceiverRSA
 	}
+
 	v := verifiedKeys{statement: statement, identity: s.Nodes[name].Identity, owners: y.around.Identity.Owners(), from: now}
 	y.cache.mu.Lock()
 	old, known := y.cache.seen[place]
 	y.cache.mu.Unlock()
+
 	if known && !now.Before(old.from) && now.Before(old.until) &&
 		old.statement == v.statement && bytes.Equal(old.identity, v.identity) && slices.Equal(old.owners, v.owners) {
 		return old.keys, nil
 	}
+
 	var err error
 	if v.keys, err = syncpkg.VerifyReceiverKeys(v.statement, y.around.MemberKeys(now), now); err != nil {
 		return v.keys, err
 	}
+
 	v.until = v.expiry()
 	y.cache.mu.Lock()
 	defer y.cache.mu.Unlock()
@@ -88,18 +94,21 @@ func (y *trustChecker) receiver(s *cluster.State, slot, name string, certs bool)
 	case !s.Trusts(name, y.h.Name()):
 		return syncpkg.ReceiverKeys{}, fmt.Sprintf("it does not trust %s: see \"Cluster\", \"Trust\"", y.h.Name())
 	}
+
 	scheme := hsm.Scheme
 	if why := coverage.NoScheme(s.Slots[slot], y.h.Name(), name); why != "" && !certs {
 		return syncpkg.ReceiverKeys{}, why
 	} else if why == "" {
 		scheme = hsm.TransportScheme(coverage.Scheme(s.Slots[slot], y.h.Name(), name))
 	}
+
 	keys, err := y.receiverKeys(s, slot, name, scheme)
 	if err != nil {
 		return keys, "its receiver keys are not trusted: " + err.Error()
 	}
+
 	sealOnly := certs || scheme == hsm.SchemeOwner // such a package uses no transport key
-	if keys.Node != name || keys.Slot != slot || keys.Scheme != scheme && !sealOnly {
+	if keys.Node != name || keys.Slot != slot || (keys.Scheme != scheme && !sealOnly) {
 		return keys, "its receiver keys are for another node, slot or scheme"
 	}
 	return keys, ""

@@ -40,6 +40,7 @@ func Find(listed []Listed, owner int) []Library {
 	for _, l := range listed {
 		list = append(list, l.library())
 	}
+
 	found := map[string]string{} // real path -> path
 	for _, path := range slices.Concat(globAll(searchPatterns), p11KitModules()) {
 		name := filepath.Base(path)
@@ -54,6 +55,7 @@ func Find(listed []Listed, owner int) []Library {
 			found[real] = path
 		}
 	}
+
 	for _, path := range slices.Sorted(maps.Values(found)) {
 		lib := Library{}
 		for part, k := range knownLibraries {
@@ -61,9 +63,11 @@ func Find(listed []Listed, owner int) []Library {
 				lib = k
 			}
 		}
-		lib.ID, lib.Path = path, path
+		lib.ID = path
+		lib.Path = path
 		list = append(list, lib)
 	}
+
 	for i := range list {
 		if err := checkOwnership(list[i].Path, uint32(owner)); err != nil {
 			list[i].Problem = err.Error()
@@ -87,6 +91,7 @@ func p11KitModules() (paths []string) {
 		if err != nil {
 			continue
 		}
+
 		for lines := bufio.NewScanner(f); lines.Scan(); {
 			path, ok := strings.CutPrefix(strings.TrimSpace(lines.Text()), "module:")
 			switch path = strings.TrimSpace(path); {
@@ -99,8 +104,10 @@ func p11KitModules() (paths []string) {
 				}
 			}
 		}
+
 		f.Close()
 	}
+
 	return paths
 }
 
@@ -109,10 +116,13 @@ const maxLinks = 40
 // checkOwnership returns an error if anyone but root could change a library: its file, or a directory or link on its path. owner is a user
 // ID that tests trust like root.
 func checkOwnership(path string, owner uint32) error {
-	at, rest, links := "/", strings.Split(filepath.Clean(path), "/"), 0
+	at := "/"
+	rest := strings.Split(filepath.Clean(path), "/")
+	links := 0
 	if !filepath.IsAbs(path) {
 		return fmt.Errorf("%s is not an absolute path", path)
 	}
+
 	for len(rest) > 0 {
 		next := filepath.Join(at, rest[0])
 		rest = rest[1:]
@@ -123,13 +133,16 @@ func checkOwnership(path string, owner uint32) error {
 		if err != nil {
 			return err
 		}
-		mode, by := info.Mode(), info.Sys().(*syscall.Stat_t).Uid
+
+		mode := info.Mode()
+		by := info.Sys().(*syscall.Stat_t).Uid
 		switch {
 		case by != 0 && by != owner:
 			return fmt.Errorf("%s does not belong to root, so others could replace the library", next)
 		case mode.Type() == fs.ModeSymlink:
 			target, err := os.Readlink(next)
-			if links++; err != nil || links > maxLinks {
+			links++
+			if err != nil || links > maxLinks {
 				return fmt.Errorf("%s has links that lead nowhere", path)
 			}
 			if filepath.IsAbs(target) {
@@ -142,7 +155,9 @@ func checkOwnership(path string, owner uint32) error {
 		case len(rest) == 0 && !mode.IsRegular():
 			return fmt.Errorf("%s is not a file", path)
 		}
+
 		at = next
 	}
+
 	return nil
 }

@@ -10,7 +10,8 @@ import (
 
 // TestTrusted: a library counts only if nobody but root can replace it, on the whole way to it.
 func TestTrusted(t *testing.T) {
-	dir, me := t.TempDir(), uint32(os.Getuid())
+	dir := t.TempDir()
+	me := uint32(os.Getuid())
 	lib := filepath.Join(dir, "lib", "hsm.so")
 	open := filepath.Join(dir, "open")
 	for _, d := range []string{filepath.Dir(lib), open} {
@@ -18,21 +19,26 @@ func TestTrusted(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	if err := os.WriteFile(lib, nil, 0o644); err != nil {
 		t.Fatal(err)
 	}
-	link, through := filepath.Join(dir, "link.so"), filepath.Join(open, "through.so")
+
+	link := filepath.Join(dir, "link.so")
+	through := filepath.Join(open, "through.so")
 	for name, target := range map[string]string{link: "open/through.so", through: "../lib/hsm.so", filepath.Join(dir, "loop.so"): "loop.so"} {
 		if err := os.Symlink(target, name); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	check := func(path, want string) {
 		t.Helper()
-		if err := checkOwnership(path, me); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+		if err := checkOwnership(path, me); (err == nil) != (want == "") || (err != nil && !strings.Contains(err.Error(), want)) {
 			t.Errorf("%s: %v", path, err)
 		}
 	}
+
 	check(lib, "")
 	check(link, "")
 	check(filepath.Join(dir, "none.so"), "does not exist")
@@ -42,11 +48,13 @@ func TestTrusted(t *testing.T) {
 	if err := os.Chmod(open, 0o777); err != nil {
 		t.Fatal(err)
 	}
+
 	check(lib, "")
 	check(link, open+" is writable for others")
 	if err := os.Chmod(lib, 0o664); err != nil {
 		t.Fatal(err)
 	}
+
 	check(lib, lib+" is writable for others")
 	if me == 0 {
 		if err := os.Lchown(lib, 12345, 0); err != nil {
@@ -62,6 +70,7 @@ func TestFind(t *testing.T) {
 	if found[0].ID != "cloud" || !strings.Contains(found[0].Problem, "does not exist") || found[0].Asks[0].Name != "CLIENT_ID" {
 		t.Errorf("the listed one: %+v", found[0])
 	}
+
 	soft := 0
 	for _, l := range found {
 		if strings.Contains(l.Path, "libsofthsm2") {
@@ -74,6 +83,7 @@ func TestFind(t *testing.T) {
 			t.Errorf("%s is offered", l.Path)
 		}
 	}
+
 	if soft != 1 {
 		t.Errorf("SoftHSM is there %d times: %+v", soft, found)
 	}
@@ -103,19 +113,23 @@ func TestSettings(t *testing.T) {
 			t.Errorf("%s is taken", name)
 		}
 	}
+
 	good := map[string]string{"url": "https://hsm/api/v1", "user": `o"p`}
 	if err := net.Check(good); err != nil {
 		t.Fatal(err)
 	}
+
 	secrets, files := net.Run(good)
 	text := string(files["P11NETHSM_CONFIG_FILE"])
 	if len(secrets) != 0 || !strings.Contains(text, `"username":"o\"p"`) || !strings.Contains(text, `"url":"https://hsm/api/v1"`) {
 		t.Errorf("%v, %s", secrets, text)
 	}
+
 	_, files = knownLibraries["yubihsm_pkcs11"].Run(map[string]string{"url": "http://127.0.0.1:12345"})
 	if !slices.Equal(files["YUBIHSM_PKCS11_CONF"], []byte("connector = http://127.0.0.1:12345\n")) {
 		t.Errorf("%s", files)
 	}
+
 	listed := Listed{Name: "cloud", Env: map[string]string{"CONF": "/etc/cloud"}, Ask: []string{"SECRET"}}.library()
 	if secrets, files := listed.Run(map[string]string{"SECRET": "s"}); len(secrets) != 1 || secrets["SECRET"] != "s" || files != nil || len(listed.Env) != 1 {
 		t.Errorf("%v, %v", secrets, files)

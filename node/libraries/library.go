@@ -111,10 +111,11 @@ func (s Setting) check(v string) error {
 		return errors.New("it does not have the right form")
 	case s.web:
 		u, err := url.Parse(v)
-		if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Host == "" || u.User != nil || strings.ContainsAny(v, " \"'") {
+		if err != nil || (u.Scheme != "https" && u.Scheme != "http") || u.Host == "" || u.User != nil || strings.ContainsAny(v, " \"'") {
 			return errors.New("enter a URL such as https://hsm.example.com")
 		}
 	}
+
 	return nil
 }
 

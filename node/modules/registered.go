@@ -133,11 +133,13 @@ func (g *Registry) configOf(r registration) (hsm.Config, error) {
 	if err != nil {
 		return hsm.Config{}, err
 	}
+
 	plain, err := g.Sealer.Open(r.sealedName(), r.Settings)
 	if err != nil {
 		return hsm.Config{}, err
 	}
 	defer clear(plain)
+
 	var values map[string]string
 	if err := json.Unmarshal(plain, &values); err != nil {
 		return hsm.Config{}, err
@@ -145,6 +147,7 @@ func (g *Registry) configOf(r registration) (hsm.Config, error) {
 	if err := lib.Check(values); err != nil { // root may have changed what it asks for
 		return hsm.Config{}, err
 	}
+
 	c := g.Config(r.Name, lib.Path, maps.Clone(lib.Env), lib.InitArgs)
 	c.Secrets, c.Files = lib.Run(values)
 	return c, nil
@@ -160,13 +163,16 @@ func (m *Modules) Entries() []Entry {
 		}
 		return ""
 	}
+
 	for _, c := range m.around.Configured {
 		list = append(list, Entry{Name: c.Name, Library: c.Library, Configured: true, Problem: problem(c.Name), Slots: m.slotsOf(c.Name)})
 	}
+
 	records, err := store.All[registration](m.h.Store, store.Registered)
 	if err != nil {
 		m.h.Log.Error("the registered modules cannot be read", "error", err)
 	}
+
 	for _, r := range records {
 		e := Entry{Name: r.Name, Nickname: r.Nickname, Library: r.Library, Disabled: r.Disabled,
 			Problem: problem(r.Name), Slots: m.slotsOf(r.Name), By: r.By, Time: r.Time}
@@ -177,6 +183,7 @@ func (m *Modules) Entries() []Entry {
 		}
 		list = append(list, e)
 	}
+
 	return list
 }
 
@@ -199,6 +206,7 @@ func (m *Modules) Register(ctx context.Context, actor fsm.Actor, q NewEntry) (En
 	if err := m.checkRegistration(r); err != nil {
 		return Entry{}, err
 	}
+
 	lib, err := m.around.Registry.library(q.Library)
 	if err != nil {
 		return Entry{}, err
@@ -206,14 +214,17 @@ func (m *Modules) Register(ctx context.Context, actor fsm.Actor, q NewEntry) (En
 	if err := lib.Check(q.Settings); err != nil {
 		return Entry{}, acts.Refusing(err)
 	}
+
 	plain, err := json.Marshal(q.Settings)
 	if err != nil {
 		return Entry{}, err
 	}
 	defer clear(plain)
+
 	if r.Settings, err = m.around.Registry.Sealer.Seal(r.sealedName(), plain); err != nil {
 		return Entry{}, err
 	}
+
 	act := acts.Act{Actor: actor, Permission: fsm.MayManageSlots, Name: "module.register", Object: "module/" + r.Name,
 		Detail: "node " + m.h.Name() + ", library " + lib.Path}
 	err = m.h.Acts.Do(ctx, act, func() error {
@@ -240,12 +251,15 @@ func (m *Modules) tryModule(ctx context.Context, r registration) error {
 	if err != nil {
 		return err
 	}
+
 	var first error // the cause; later errors only follow from it
-	c.Patience, c.Written = startTimeout, nil
+	c.Patience = startTimeout
+	c.Written = nil
 	c.Changed = func(e hsm.Event) { first = cmp.Or(first, e.Err) }
 	mod := hsm.Start(c)
 	ctx, cancel := context.WithTimeout(ctx, startTimeout+5*time.Second)
 	defer cancel()
+
 	_, err = mod.Info(ctx)
 	mod.Close() // nothing changes after that
 	if err == nil {
@@ -276,6 +290,7 @@ func (m *Modules) checkRegistration(r registration) error {
 	if err := fsm.CheckNodeName(r.Name); err != nil {
 		return acts.Refuse("the name of the module: %w", err)
 	}
+
 	entries := m.Entries()
 	if slices.ContainsFunc(entries, func(e Entry) bool { return e.Name == r.Name }) {
 		return acts.Refusing(&fsm.Error{Code: fsm.Conflict, Message: fmt.Sprintf("there is a module %q on node %s: choose another name", r.Name, m.h.Name())})
@@ -347,7 +362,9 @@ func (m *Modules) Change(ctx context.Context, actor fsm.Actor, name string, q Ch
 	if err != nil {
 		return Entry{}, err
 	}
-	was, detail := r.Disabled, []string{"node " + m.h.Name()}
+
+	was := r.Disabled
+	detail := []string{"node " + m.h.Name()}
 	if q.Nickname != nil {
 		r.Nickname = strings.TrimSpace(*q.Nickname)
 		if err := checkNickname(r.Nickname); err != nil {
@@ -355,10 +372,12 @@ func (m *Modules) Change(ctx context.Context, actor fsm.Actor, name string, q Ch
 		}
 		detail = append(detail, "nickname "+r.Nickname)
 	}
+
 	if q.Disabled != nil {
 		r.Disabled = *q.Disabled
 		detail = append(detail, map[bool]string{true: "disabled", false: "enabled"}[r.Disabled])
 	}
+
 	act := acts.Act{Actor: actor, Permission: fsm.MayManageSlots, Name: "module.change", Object: "module/" + name, Detail: strings.Join(detail, ", ")}
 	err = m.h.Acts.Do(ctx, act, func() error {
 		if !r.Disabled && !m.around.Registry.Runs(name) {
@@ -366,9 +385,11 @@ func (m *Modules) Change(ctx context.Context, actor fsm.Actor, name string, q Ch
 				return err
 			}
 		}
+
 		if err := m.h.Store.Put(store.Registered, name, r); err != nil {
 			return err
 		}
+
 		switch {
 		case r.Disabled && !was:
 			m.around.Registry.Drop(name)
@@ -402,6 +423,7 @@ func (m *Modules) Remove(ctx context.Context, actor fsm.Actor, name string) erro
 	if _, err := m.registered(name); err != nil {
 		return err
 	}
+
 	act := acts.Act{Actor: actor, Permission: fsm.MayManageSlots, Name: "module.remove", Object: "module/" + name, Detail: "node " + m.h.Name()}
 	return m.h.Acts.Do(ctx, act, func() error {
 		if used := m.slotsOf(name); len(used) > 0 {

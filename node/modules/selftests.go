@@ -93,7 +93,8 @@ func (m *Modules) testModule(ctx context.Context, mod *hsm.Module) {
 func (m *Modules) newResult(info hsm.Info) (rec testResult, uniform bool) {
 	rec.Version = fmt.Sprintf("%s %s %s", info.Manufacturer, info.Version, m.around.Version)
 	profile := hsm.ProfileOf(info)
-	rec.Maker, rec.Revision = profile.Name, testRevision
+	rec.Maker = profile.Name
+	rec.Revision = testRevision
 	return rec, profile.Complete
 }
 
@@ -106,7 +107,7 @@ func (t testResult) due(opened time.Time) bool {
 		return time.Since(t.Time) > time.Minute &&
 			(t.limited() || !slices.ContainsFunc(t.Abilities, func(a hsm.Ability) bool { return a.Name == hsm.AgreeInside && a.OK }))
 	}
-	return time.Since(t.Time) > retestInterval || t.limited() && opened.After(t.Time)
+	return time.Since(t.Time) > retestInterval || (t.limited() && opened.After(t.Time))
 }
 
 // mayHaveNewSettings reports whether a module without policies has failed the test for key domains before the daemon started. The
@@ -128,6 +129,7 @@ func (m *Modules) testToken(ctx context.Context, mod *hsm.Module, serial string,
 	if sameTest && m.stillHolds(ctx, mod.Token(serial), old, opened, names[0]) {
 		return
 	}
+
 	rec.Time = time.Now().UTC()
 	defer m.around.Slots.Reattest(mod.Name())
 	if rec.Abilities, err = m.selfTest(ctx, mod, serial); err != nil {
@@ -135,8 +137,12 @@ func (m *Modules) testToken(ctx context.Context, mod *hsm.Module, serial string,
 		if len(old.Abilities) > 0 {
 			return
 		}
-		rec.Abilities, rec.Time, rec.Failure = nil, time.Time{}, acts.Line(err.Error()) // it stays due
+		// it stays due
+		rec.Abilities = nil
+		rec.Time = time.Time{}
+		rec.Failure = acts.Line(err.Error())
 	}
+
 	rec.Routine = m.beginRoutine(ctx, mod.Token(serial), rec.Abilities, old)
 	m.storeTest(mod.Name(), rec, names...)
 }
@@ -220,7 +226,8 @@ func (m *Modules) keyLimits(t testResult, s slots.View) (limits []KeyLimit) {
 	for _, way := range []struct{ way, remedy string }{{hsm.OnlySend, maker.Send}, {hsm.OnlyReceive, maker.Receive}} {
 		if why := hsm.Travels(t.Abilities, way.way); why != "" {
 			if failed := slot.Seats[node].NoWrappingKey; failed != "" && maker.Family != "" {
-				why, maker.Own = "The test of the slot's wrapping key has failed: "+failed+".", ""
+				why = "The test of the slot's wrapping key has failed: " + failed + "."
+				maker.Own = ""
 			}
 			limits = append(limits, KeyLimit{s.Label, s.Module, way.way, why, cmp.Or(way.remedy, maker.Own), maker.KeysStay && maker.Family == ""})
 		}
@@ -244,15 +251,20 @@ func (m *Modules) SlotTest(label string) (SlotTest, error) {
 	if err != nil {
 		return SlotTest{}, err
 	}
+
 	v := SlotTest{Slot: label, Node: m.h.Name(), Module: here.Module, Abilities: []hsm.Ability{}, Limits: []KeyLimit{}}
 	if t, err := m.testOf(here.Module, here.Serial); err == nil {
-		v.Tested, v.Abilities, v.Limits = t.Time, append(v.Abilities, t.Abilities...), append(v.Limits, m.keyLimits(t, here)...)
+		v.Limits = append(v.Limits, m.keyLimits(t, here)...)
+		v.Tested = t.Time
+		v.Abilities = append(v.Abilities, t.Abilities...)
 	}
+
 	if slot := m.h.State().Slots[label]; slot.WrappingKey().ID != "" {
 		v.Abilities = slices.DeleteFunc(v.Abilities, func(a hsm.Ability) bool { return a == hsm.Untried()[0] }) // it says that no key can leave
 		v.Abilities = slices.Insert(v.Abilities, 0, hsm.Ability{Name: "copy under the wrapping key " + slot.WrappingKey().Name,
 			OK: slot.HasWrappingKey(v.Node), Note: slot.Seats[v.Node].NoWrappingKey})
 	}
+
 	if m.h.State().Keys[label][v.Node].Incomplete {
 		v.Abilities = append(v.Abilities, hsm.Ability{Name: "list all objects",
 			Note: "searches by C_FindObjects leave some out, so keys of other programs may be neither copied nor backed up. " +
@@ -281,23 +293,28 @@ func (m *Modules) TestSlot(ctx context.Context, actor fsm.Actor, label string) (
 	if here.State != fsm.Active {
 		return SlotTest{}, acts.Refuse("slot %q is closed, and only an active token can be tested: activate the slot first", label)
 	}
+
 	mod, err := m.around.Module(here.Module)
 	if err != nil {
 		return SlotTest{}, err
 	}
+
 	act := acts.Act{Actor: actor, Permission: fsm.MayManageSlots, Name: "slot.test", Object: "slot/" + label, Detail: "node " + m.h.Name()}
 	if err := m.h.Acts.DoLocally(ctx, act, func() error {
 		if err := mod.Restart(ctx); err != nil {
 			return err
 		}
+
 		info, err := mod.Info(ctx)
 		if err != nil {
 			return err
 		}
+
 		rec, uniform := m.newResult(info)
 		if rec.Abilities, err = mod.Token(here.Serial).SelfTest(ctx); err != nil {
 			return err
 		}
+
 		rec.Time = time.Now().UTC()
 		rec.Routine = m.beginRoutine(ctx, mod.Token(here.Serial), rec.Abilities, testResult{})
 		names := []string{mod.Name()}
@@ -305,12 +322,14 @@ func (m *Modules) TestSlot(ctx context.Context, actor fsm.Actor, label string) (
 			rec.Maker = mod.Token(here.Serial).Profile().Name
 			names = append(names, tokenResultKey(mod.Name(), here.Serial))
 		}
+
 		m.storeTest(mod.Name(), rec, names...)
 		m.around.Slots.Reattest(mod.Name())
 		return nil
 	}); err != nil {
 		return SlotTest{}, err
 	}
+
 	if k := m.h.State().Slots[label].WrappingKey(); k.ID != "" { // the result comes from the seat, which must not be from before the test
 		_, err := mod.Token(here.Serial).TestWrappingKey(ctx, coverage.TestKey(k))
 		acts.AwaitState(ctx, m.h.Cluster, 30*time.Second, func(s *cluster.State) bool { return s.Slots[label].HasWrappingKey(m.h.Name()) == (err == nil) })

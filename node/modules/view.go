@@ -71,6 +71,7 @@ func (m *Modules) List(ctx context.Context, now bool) []View {
 		if err == nil && now {
 			tokens = append(tokens[:len(tokens):len(tokens)], newTokens(ctx, mod, tokens)...)
 		}
+
 		cancel()
 		switch {
 		case err == nil:
@@ -83,11 +84,14 @@ func (m *Modules) List(ctx context.Context, now bool) []View {
 		default:
 			v.Problem = err.Error()
 		}
+
 		if t, err := m.stored(mod.Name()); err == nil {
-			v.Abilities, v.Tested = t.Abilities, t.Time
+			v.Abilities = t.Abilities
+			v.Tested = t.Time
 		}
 		views = append(views, v)
 	}
+
 	return views
 }
 
@@ -113,13 +117,16 @@ func (m *Modules) tokenView(module string, t hsm.TokenInfo, here []slots.View) T
 			v.Problem = "it refuses the stored code, so this node cannot sign: " + err.Error()
 		}
 	case i >= 0:
-		v.Use, v.Slot, v.Same = UseSlot, here[i].Label, here[i].Same
+		v.Use = UseSlot
+		v.Slot = here[i].Label
+		v.Same = here[i].Same
 		if here[i].State != fsm.Active {
 			v.Problem = here[i].Reason
 		}
 	case !t.Initialized:
 		v.Use = UseFree
 	}
+
 	switch {
 	case t.Twin:
 		v.Problem = "another token has the same serial number and label, so no authentication code is tried on either: " +
@@ -131,5 +138,6 @@ func (m *Modules) tokenView(module string, t hsm.TokenInfo, here []slots.View) T
 	case t.CodeCountLow && v.Problem == "":
 		v.Problem = "a wrong authentication code was tried since the last login"
 	}
+
 	return v
 }

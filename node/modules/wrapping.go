@@ -32,12 +32,14 @@ func (m *Modules) Wrapping(ctx context.Context, module, serial string) (w cluste
 		w.MLDSA = coverage.TellMLDSA(tested.Abilities)
 		selftests.Report(&w, tested.Abilities)
 	case needed || !m.knownWithoutTest(ctx, module):
-		w.Sends, w.Opens = coverage.Untested, coverage.Untested
+		w.Sends = coverage.Untested
+		w.Opens = coverage.Untested
 	default:
 		if mod, err := m.around.Module(module); err == nil {
 			selftests.Expect(&w, mod.Profile())
 		}
 	}
+
 	if err != nil { // a test that has failed waits for the next round, because it may have crashed the module
 		m.Wake()
 	}
@@ -92,6 +94,7 @@ func (m *Modules) Equip(ctx context.Context) {
 				slot.Seats[m.h.Name()].ReceiverRSA != "" || !coverage.NeedsRSA(slot, m.h.Name()) {
 				continue
 			}
+
 			began := time.Now()
 			token, err := m.around.Slots.Token(here.Label)
 			if err == nil {
@@ -104,6 +107,7 @@ func (m *Modules) Equip(ctx context.Context) {
 			}
 			m.around.Slots.Reattest(here.Module)
 		}
+
 		if retry.Sleep(ctx, time.Second) != nil {
 			return
 		}
@@ -129,15 +133,17 @@ func (m *Modules) ForDomains(module string) (recommended bool, obstacle string) 
 	if err != nil {
 		return false, ""
 	}
+
 	tested, _ := m.testOf(mod.Name(), "") // a ceremony tests the token anyway
 	if mod.Profile().Complete && m.mayHaveNewSettings(tested) {
 		return false, ""
 	}
+
 	for _, a := range tested.Abilities {
 		if a.Name == hsm.KeepDomain && !a.OK {
 			return false, "the HSM has failed the test for it (" + a.Note + ")"
 		}
-		recommended = recommended || a.Name == hsm.KeepDomain && !mod.Profile().Software
+		recommended = recommended || (a.Name == hsm.KeepDomain && !mod.Profile().Software)
 	}
 	return recommended, ""
 }

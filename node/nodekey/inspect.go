@@ -24,9 +24,11 @@ func Inspect(dir, name string, sample []byte) (path string, err error) {
 	path = k.path(keyFile)
 	key, err := files.ReadSmall(path)
 	defer clear(key)
+
 	if _, absent := os.Lstat(k.path(sealedFile)); errors.Is(err, fs.ErrNotExist) && absent == nil {
 		return k.path(sealedFile), inspectSealed(k.path(sealedFile))
 	}
+
 	switch {
 	case err != nil:
 		return path, err
@@ -37,6 +39,7 @@ func Inspect(dir, name string, sample []byte) (path string, err error) {
 	case sample == nil:
 		return path, nil
 	}
+
 	plain, err := k.Open(name, sample)
 	clear(plain)
 	if err != nil {

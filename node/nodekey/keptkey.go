@@ -95,11 +95,13 @@ func readSealed(path string) (sealedKey, error) {
 	if err != nil {
 		return k, err
 	}
+
 	d := json.NewDecoder(bytes.NewReader(b[:min(len(b), maxSealedSize)]))
 	d.DisallowUnknownFields()
 	if err := d.Decode(&k); err != nil || k.Format != sealedFormat {
 		return k, fmt.Errorf("%s cannot be read: it is damaged, or was written by another version. Restore it from a backup", path)
 	}
+
 	switch a := k.Argon2; {
 	case k.Protector == fsm.ByTPM && k.TPM != nil:
 	case k.Protector == fsm.ByPassphrase && a != nil && len(a.Salt) == keySalt && a.Passes >= 1 && a.Passes <= 16 &&
@@ -118,6 +120,7 @@ func sealKey(cfg SealConfig, by string, key, passphrase []byte) (sealedKey, erro
 		k.TPM = &blob
 		return k, err
 	}
+
 	terms := defaultArgon
 	terms.Salt = make([]byte, keySalt)
 	rand.Read(terms.Salt)
@@ -138,10 +141,12 @@ func (k sealedKey) open(cfg SealConfig, passphrase []byte) ([]byte, error) {
 	if len(passphrase) > MaxPassphrase {
 		return nil, ErrPassphrase
 	}
+
 	aead, err := k.Argon2.cipher(passphrase)
 	if err != nil {
 		return nil, err
 	}
+
 	key, err := aead.Open(nil, nil, k.Sealed, []byte(sealedFormat))
 	if err != nil {
 		return nil, ErrPassphrase

@@ -34,10 +34,12 @@ func TestPassphraseFile(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	k, err := Open(dir, SealConfig{})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	sealed, err := k.Seal("name", []byte("value"))
 	if err != nil {
 		t.Fatal(err)
@@ -45,6 +47,7 @@ func TestPassphraseFile(t *testing.T) {
 	if err := k.Protect(fsm.ByPassphrase, []byte(passphrase0), func(string) {}); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, c := range []struct{ content, says string }{
 		{passphrase0, ""}, {passphrase0 + "\n", ""}, {passphrase0 + "\r\n", ""}, {"\ufeff" + passphrase0 + " \n\n", ""},
 		{"\xff\xfe" + strings.Join(strings.Split(passphrase0+"\r\n", ""), "\x00") + "\x00", ""},
@@ -56,15 +59,17 @@ func TestPassphraseFile(t *testing.T) {
 			t.Fatal(err)
 		}
 		got, err := k.Open("name", sealed)
-		if s := k.Where(); c.says == "" && (err != nil || string(got) != "value" || s.Protector != fsm.ByCredential) ||
-			c.says != "" && (!errors.Is(err, ErrSealed) || !strings.Contains(s.Sealed, c.says)) {
+		if s := k.Where(); (c.says == "" && (err != nil || string(got) != "value" || s.Protector != fsm.ByCredential)) ||
+			(c.says != "" && (!errors.Is(err, ErrSealed) || !strings.Contains(s.Sealed, c.says))) {
 			t.Errorf("%.40q: %q, %v, %+v", c.content, got, err, s)
 		}
 	}
+
 	os.Remove(file)
 	if k, err := Open(dir, SealConfig{PassphraseFile: file}); err != nil || !strings.Contains(k.Where().Sealed, file) {
 		t.Errorf("without the file: %v, %v", k, err)
 	}
+
 	write("another passphrase")
 	k.cfg.PassphraseFile = file
 	if err := k.CheckFile([]byte(passphrase0)); !acts.IsRefusal(err) {
@@ -84,12 +89,14 @@ func TestProtectCutOff(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
+
 				key := bytes.Clone(k.key)
 				if from == fsm.ByPassphrase {
 					if err := k.Protect(from, []byte(passphrase0), func(string) {}); err != nil {
 						t.Fatal(err)
 					}
 				}
+
 				func() {
 					defer func() { recover() }()
 					k.Protect(to, []byte(passphrase0), func(s string) {
@@ -98,9 +105,11 @@ func TestProtectCutOff(t *testing.T) {
 						}
 					})
 				}()
+
 				if err := os.WriteFile(filepath.Join(dir, ".new-cut"), key, 0o600); err != nil { // killed while it wrote
 					t.Fatal(err)
 				}
+
 				again, err := Open(dir, SealConfig{})
 				if err != nil {
 					t.Fatal(err)
@@ -111,11 +120,13 @@ func TestProtectCutOff(t *testing.T) {
 				if _, err := os.Stat(filepath.Join(dir, wipedFile)); err == nil {
 					t.Error("the plain key is still there, sealed or not")
 				}
+
 				if again.Where().Sealed != "" {
 					if err := again.Unseal([]byte(passphrase0)); err != nil {
 						t.Fatal(err)
 					}
 				}
+
 				if !bytes.Equal(again.key, key) {
 					t.Error("it is another key")
 				}
@@ -141,11 +152,13 @@ func TestDamagedKeys(t *testing.T) {
 	if err := k.Protect(fsm.ByPassphrase, []byte(passphrase0), func(string) {}); err != nil {
 		t.Fatal(err)
 	}
+
 	path := filepath.Join(dir, sealedFile)
 	good, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for name, text := range map[string]string{
 		"empty": "", "cut off": string(good[:len(good)/2]), "not JSON": "node key", "another format": strings.Replace(string(good), "key-1", "key-9", 1),
 		"another field": strings.Replace(string(good), `"format"`, `"x":1,"format"`, 1), "protected by nothing": strings.Replace(string(good), `"passphrase"`, `"none"`, 1),
@@ -159,6 +172,7 @@ func TestDamagedKeys(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
+
 	if err := os.WriteFile(filepath.Join(dir, keyFile), []byte("short"), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -173,7 +187,7 @@ func TestCheckPassphrase(t *testing.T) {
 		"not UTF-8 \xff\xff\xff": "UTF-8", "two lines\nof it all": "one line", "with a zero\x00 in it": "one line",
 	} {
 		err := CheckPassphrase([]byte(passphrase))
-		if (err == nil) != (says == "") || err != nil && (!acts.IsRefusal(err) || !strings.Contains(err.Error(), says)) {
+		if (err == nil) != (says == "") || (err != nil && (!acts.IsRefusal(err) || !strings.Contains(err.Error(), says))) {
 			t.Errorf("%.40q: %v", passphrase, err)
 		}
 	}

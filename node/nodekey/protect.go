@@ -40,35 +40,43 @@ func (k *Key) Protect(by string, passphrase []byte, fault func(string)) error {
 	if k.key == nil {
 		return acts.Refusing(ErrSealed)
 	}
+
 	if by == fsm.ByFile {
 		if err := store.WriteFile(k.path(keyFile), k.key); err != nil { // in effect from here on
 			return err
 		}
 		fault("protect: written")
-		k.by, k.interactive = by, false
+		k.by = by
+		k.interactive = false
 		return removeFile(k.path(sealedFile), k.dir)
 	}
+
 	kept, err := sealKey(k.cfg, by, k.key, passphrase)
 	if err != nil {
 		return acts.Refusing(err)
 	}
+
 	b, err := json.Marshal(kept)
 	if err != nil {
 		return err
 	}
+
 	next := k.path(sealedFile + ".next")
 	if err := store.WriteFile(next, b); err != nil {
 		return err
 	}
+
 	fault("protect: written")
 	if err := k.verifySealed(next, passphrase); err != nil {
 		os.Remove(next)
 		return fmt.Errorf("nothing was changed, because the node key could not be opened again: %w", err)
 	}
+
 	fault("protect: proved")
 	if err := os.Rename(next, k.path(sealedFile)); err != nil {
 		return err
 	}
+
 	fault("protect: renamed")
 	if err := store.SyncDir(k.dir); err != nil {
 		return err
@@ -79,7 +87,9 @@ func (k *Key) Protect(by string, passphrase []byte, fault func(string)) error {
 	if err := store.SyncDir(k.dir); err != nil {
 		return err
 	}
-	k.by, k.interactive = by, by == fsm.ByPassphrase && k.cfg.PassphraseFile == ""
+
+	k.by = by
+	k.interactive = by == fsm.ByPassphrase && k.cfg.PassphraseFile == ""
 	fault("protect: switched")
 	return store.WipeFile(k.path(wipedFile))
 }

@@ -62,6 +62,7 @@ func Open(dir string, cfg SealConfig) (*Key, error) {
 	if err := k.sweep(); err != nil {
 		return nil, fmt.Errorf("node key: %w", err)
 	}
+
 	key, err := os.ReadFile(k.path(keyFile))
 	switch {
 	case err == nil:
@@ -69,6 +70,7 @@ func Open(dir string, cfg SealConfig) (*Key, error) {
 	case !errors.Is(err, fs.ErrNotExist):
 		return nil, fmt.Errorf("node key: %w", err)
 	}
+
 	kept, err := readSealed(k.path(sealedFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		key = make([]byte, 32)
@@ -78,10 +80,13 @@ func Open(dir string, cfg SealConfig) (*Key, error) {
 		}
 		return k, k.use(key, fsm.ByFile)
 	}
+
 	if err != nil {
 		return nil, err
 	}
-	k.by, k.interactive = kept.Protector, true
+
+	k.by = kept.Protector
+	k.interactive = true
 	k.sealedReason = k.openUnattended(kept)
 	return k, nil
 }
@@ -128,11 +133,13 @@ func (k *Key) openUnattended(kept sealedKey) error {
 	if k.cfg.PassphraseFile == "" {
 		return errors.New("somebody has to enter the passphrase of the node key")
 	}
+
 	passphrases, err := readPassphrases(k.cfg.PassphraseFile)
 	if err != nil {
 		return err
 	}
 	defer clearAll(passphrases)
+
 	for _, passphrase := range passphrases {
 		if err = k.openSealed(kept, passphrase); err == nil {
 			k.interactive = false
@@ -159,16 +166,21 @@ func (k *Key) use(key []byte, by string) error {
 	if len(key) != 32 {
 		return fmt.Errorf("node key %s has %d bytes, not 32: it is damaged. Restore it from a backup", k.path(keyFile), len(key))
 	}
+
 	block, err := aes.NewCipher(key)
 	if err != nil {
 		return err
 	}
+
 	// NewGCMWithRandomNonce also runs where only FIPS 140 modes are allowed.
 	aead, err := cipher.NewGCMWithRandomNonce(block)
 	if err != nil {
 		return err
 	}
-	k.key, k.aead, k.by = key, aead, by
+
+	k.key = key
+	k.aead = aead
+	k.by = by
 	return nil
 }
 
@@ -228,6 +240,7 @@ func (k *Key) Where() Sealing {
 		s.Risk = "Anyone who gets hold of this machine or its disk may be able to activate the slots, because the key is stored with the authentication codes. " +
 			"A passphrase or a TPM can protect it better."
 	}
+
 	if k.sealedReason != nil {
 		s.Sealed = k.sealedReason.Error()
 	}

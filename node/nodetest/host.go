@@ -35,6 +35,7 @@ func Host(t testing.TB) *acts.Host {
 			t.Fatal(err)
 		}
 	}
+
 	log := slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
 	s, err := store.Open(t.TempDir(), nil)
 	must(err)
@@ -53,6 +54,7 @@ func Host(t testing.TB) *acts.Host {
 		c.Close()
 		s.Close()
 	})
+
 	cert := certificate(t)
 	node := cluster.Node{Name: "node1", Serial: "1", PeerAddress: "node1:7443", WebURL: "https://node1:8443",
 		Protocol: fsm.Protocol, Identity: cert.Raw, Key: fsm.KeyHash(cert)}
@@ -78,11 +80,13 @@ func certificate(t testing.TB) *x509.Certificate {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	template := &x509.Certificate{SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "node1"}, NotAfter: time.Now().AddDate(10, 0, 0)}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	cert, err := x509.ParseCertificate(der)
 	if err != nil {
 		t.Fatal(err)

@@ -25,10 +25,12 @@ func ReadCertificate(b []byte) (*x509.Certificate, error) {
 	if len(b) > MaxCertificate {
 		return nil, acts.Refuse("the file is larger than a certificate: more than %d bytes", MaxCertificate)
 	}
+
 	all, err := identity.Certificates(b)
 	if err != nil {
 		return nil, acts.Refuse("%w", err)
 	}
+
 	cert := all[0]
 	for _, c := range all[1:] {
 		if !c.Equal(cert) && !identity.Issued(c, all) {
@@ -52,6 +54,7 @@ func checkUsableForLogin(cert *x509.Certificate, now time.Time) error {
 		!slices.Contains(cert.ExtKeyUsage, x509.ExtKeyUsageAny):
 		return acts.Refuse("the certificate is not for TLS clients (extended key usage, RFC 5280, section 4.2.1.12)")
 	}
+
 	return nil
 }
 

@@ -30,11 +30,13 @@ func (c *loginQueue) enter(ctx context.Context, from string) (leave func(), err 
 	if c.knows(from) {
 		return func() {}, nil
 	}
+
 	select {
 	case c.waiting <- struct{}{}:
 	default:
 		return nil, ErrCrowd
 	}
+
 	select {
 	case c.next <- struct{}{}:
 		return func() { <-c.next; <-c.waiting }, nil

@@ -49,11 +49,13 @@ func (a *Accounts) beginTry(ctx context.Context, limit *guess.Limit[guessed], ke
 	if leave, err = limit.Turn(ctx, key); err != nil {
 		return nil, err
 	}
+
 	reported, _ := a.reported.Load(key.name) // before the state, which has a lock by the time it is noted here
 	lock, listed := a.lock(key.name)
 	if !listed && reported == limit.Record(key, time.Now()) { // the lock was lifted
 		limit.Reset(key)
 	}
+
 	until := limit.Record(key, time.Now()).Until
 	if lock.Until.After(until) { // from before this daemon started
 		until = lock.Until

@@ -25,6 +25,7 @@ func (a *Accounts) Guess(ctx context.Context, name string, try func() (wrong boo
 		return err
 	}
 	defer leave()
+
 	wrong, err := try()
 	if wrong {
 		a.guesses.Allow(key, time.Now())
@@ -68,6 +69,7 @@ func (a *Accounts) OpenSealed(ctx context.Context, sealed string, passphrase, na
 	if parts == nil {
 		return nil, errors.New("it is stored in an unknown form")
 	}
+
 	memory, _ := strconv.Atoi(parts[1])
 	passes, _ := strconv.Atoi(parts[2])
 	threads, _ := strconv.Atoi(parts[3])
@@ -77,10 +79,12 @@ func (a *Accounts) OpenSealed(ctx context.Context, sealed string, passphrase, na
 	if err1 != nil || err2 != nil || err != nil || len(salt) < 8 || len(salt) > 64 {
 		return nil, errors.New("it is stored with unknown parameters")
 	}
+
 	aead, err := a.sealer(ctx, string(passphrase), salt, cost)
 	if err != nil {
 		return nil, err
 	}
+
 	plain, err := aead.Open(nil, nil, box, name)
 	if err != nil {
 		return nil, ErrSealedUnder

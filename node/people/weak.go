@@ -30,10 +30,12 @@ func commonWords() string {
 
 // weakness completes a sentence about a password that is among the first guesses of an attacker. It returns "" for others.
 func weakness(password string) string {
-	lower, common := strings.ToLower(password), commonWords()+"keyferry\n"
+	lower := strings.ToLower(password)
+	common := commonWords() + "keyferry\n"
 	isCommon := func(word string) bool {
 		return !strings.Contains(word, "\n") && strings.Contains(common, "\n"+word+"\n")
 	}
+
 	for _, core := range cores(lower) {
 		unit := repeatedUnit(core)
 		switch {
@@ -45,6 +47,7 @@ func weakness(password string) string {
 			return "is a sequence, as on the keyboard"
 		}
 	}
+
 	return ""
 }
 
@@ -84,10 +87,12 @@ const sequences = "abcdefghijklmnopqrstuvwxyz 01234567890 !@#$%^&*() qwertyuiop 
 // isSequence reports whether s consists of a few long runs, each of one character or of neighbors in either direction.
 func isSequence(s string) bool {
 	const maxRuns, minAverage = 4, 3
-	letters, runs := []rune(s), 1
+	letters := []rune(s)
+	runs := 1
 	for i := 1; i < len(letters); i++ {
-		a, b := string(letters[i-1]), string(letters[i])
-		if a != b && (a == " " || b == " " || !strings.Contains(sequences, a+b) && !strings.Contains(sequences, b+a)) {
+		a := string(letters[i-1])
+		b := string(letters[i])
+		if a != b && (a == " " || b == " " || (!strings.Contains(sequences, a+b) && !strings.Contains(sequences, b+a))) {
 			runs++
 		}
 	}

@@ -29,6 +29,7 @@ func TestCommonWordsAreThoseOfZxcvbn(t *testing.T) {
 		}
 		return
 	}
+
 	if commonWords() != want {
 		t.Error("zxcvbn.txt.gz is outdated: run this test with -update")
 	}

@@ -18,10 +18,12 @@ func TestWeakPasswords(t *testing.T) {
 			t.Errorf("%q: got %v, want a refusal with %q and without the password", password, err, why)
 		}
 	}
+
 	good := []string{"correct horse battery", "plum river 4711 granite", "Tr4ffic-lamp-ovation", "829174650193746", "x 8291746-50193", "зелёный чайник на луне"}
 	for range 20 {
 		good = append(good, rand.Text())
 	}
+
 	for _, password := range good {
 		if err := CheckPassword(password); err != nil {
 			t.Errorf("%q: %v", password, err)

@@ -37,6 +37,7 @@ func TestAgreementIsUsedOnce(t *testing.T) {
 		_, err := r.Force(fsm.Actor{Kind: fsm.ByAccount, Name: "anna"}, "FORCE NODE1 TO RULE WITHOUT NODE2", false)
 		return err
 	}
+
 	if err := r.Agree(fsm.Actor{Kind: fsm.ByAccount, Name: "vera"}); err != nil {
 		t.Fatal(err)
 	}

@@ -64,9 +64,11 @@ func (d *Divergence) Split(ctx context.Context, actor fsm.Actor) (*Split, error)
 			v.Side = append(v.Side, name)
 		}
 	}
+
 	if len(v.Others) == 0 {
 		return nil, nil
 	}
+
 	var known map[string][]string
 	err := d.peers.Get(ctx, v.Others[0], KeysPath, func(r io.Reader) error { return json.NewDecoder(r).Decode(&known) })
 	if err == nil {
@@ -78,6 +80,7 @@ func (d *Divergence) Split(ctx context.Context, actor fsm.Actor) (*Split, error)
 	if e, ok := s.Whole().EntryAt(v.Common); ok {
 		v.Since = e.Time
 	}
+
 	v.addChanges(s.Audit)
 	v.Keys = keysBeside(s, known)
 	return v, nil
@@ -106,7 +109,8 @@ func (v *Split) addChanges(audit []fsm.Entry) {
 func keysBeside(s *cluster.State, known map[string][]string) []LostKey {
 	list := []LostKey{}
 	for _, label := range slices.Sorted(maps.Keys(s.Keys)) {
-		theirs, at := slices.Sorted(slices.Values(known[label])), map[string]int{}
+		theirs := slices.Sorted(slices.Values(known[label]))
+		at := map[string]int{}
 		for _, node := range slices.Sorted(maps.Keys(s.Keys[label])) {
 			held := s.Keys[label][node].Keys
 			for _, fp := range slices.Sorted(maps.Keys(held)) {
@@ -121,6 +125,7 @@ func keysBeside(s *cluster.State, known map[string][]string) []LostKey {
 			}
 		}
 	}
+
 	return list
 }
 

@@ -107,19 +107,26 @@ func (r *Recovery) Remains(actor fsm.Actor) (Remains, error) {
 	if err != nil {
 		return Remains{}, err
 	}
+
 	seen := map[string]acts.Seen{}
 	for name := range r.h.State().Nodes {
 		seen[name] = r.around.Seen(name)
 	}
+
 	v := remains(r.h.State(), r.h.Cluster.Status(), r.h.Name(), reach, seen)
 	if view := r.h.StateFor(actor); view.Hidden().Any() { // without the numbers of what is in hidden slots
 		shown := remains(view, r.h.Cluster.Status(), r.h.Name(), reach, seen)
-		v.Nodes, v.Acts, v.Approvals, v.Packages = shown.Nodes, shown.Acts, shown.Approvals, shown.Packages
+		v.Nodes = shown.Nodes
+		v.Acts = shown.Acts
+		v.Approvals = shown.Approvals
+		v.Packages = shown.Packages
 	}
+
 	v.Owner = r.around.HoldsOwner()
 	if r.around.Doubt != nil {
 		v.Doubt = r.around.Doubt()
 	}
+
 	votes := r.votes(v.Sentence)
 	v.Agreed = []string{}
 	for _, vote := range votes {
@@ -133,38 +140,53 @@ func remains(s *cluster.State, status cluster.Status, here string, reach cluster
 	v := Remains{Node: here, Majority: status.Quorum, Lost: []LostKey{}, Nodes: []RemainsNode{}}
 	others := slices.DeleteFunc(slices.Sorted(maps.Keys(s.Nodes)), func(n string) bool { return n == here })
 	lost := s.HeldOnlyBy(others)
-	up, obstructed, best, listed := 0, false, reach, map[string]int{}
+	up := 0
+	obstructed := false
+
+	best := reach
+	listed := map[string]int{}
 	for _, name := range slices.Sorted(maps.Keys(s.Nodes)) {
 		n := RemainsNode{Name: name, Answers: name == here || seen[name].Answers, Voter: slices.Contains(status.Voters, name),
 			Last: seen[name].Last, Reach: seen[name].Health.Reach, Alone: len(lost[name])}
 		if name == here {
 			n.Reach = reach
 		}
+
 		n.More = reach.Before(n.Reach)
 		for _, held := range s.Keys {
 			n.Keys += len(held[name].Keys)
 		}
+
 		for _, k := range lost[name] {
 			v.addLostKey(name, k, listed)
 		}
+
 		if seen[name].Obstacle != "" {
-			n.Cause, obstructed = seen[name].Error, true
+			n.Cause = seen[name].Error
+			obstructed = true
 		}
-		obstructed = obstructed || seen[name].Answers && !seen[name].Votes()
+
+		obstructed = obstructed || (seen[name].Answers && !seen[name].Votes())
 		if n.Diverged = seen[name].Obstacle == acts.Diverged; n.Diverged {
-			n.Reach, n.More = cluster.Reach{}, false // positions in different histories cannot be compared
+			// positions in different histories cannot be compared
+			n.Reach = cluster.Reach{}
+			n.More = false
 		}
+
 		if n.Voter && (n.Answers || seen[name].Runs()) {
 			up++
 		}
 		if n.Answers && best.Before(n.Reach) {
-			best, v.Further = n.Reach, name
+			best = n.Reach
+			v.Further = name
 		}
 		v.Nodes = append(v.Nodes, n)
 	}
+
 	if len(others) == 0 && !status.Quorum { // a removed node may still have a vote that is needed
 		others = slices.DeleteFunc(slices.Clone(status.Voters), func(n string) bool { return n == here })
 	}
+
 	v.Sentence = strings.ToUpper(fmt.Sprintf("force %s to rule without %s", here, strings.Join(others, " and ")))
 	switch {
 	case len(others) == 0:
@@ -176,6 +198,7 @@ func remains(s *cluster.State, status cluster.Status, here string, reach cluster
 	case up > len(status.Voters)/2:
 		v.Obstacle = "a majority of the nodes is online. They choose a leader within seconds, if they can reach each other"
 	}
+
 	v.countPending(s)
 	return v
 }
@@ -186,19 +209,22 @@ func (v *Remains) countPending(s *cluster.State) {
 	if n := len(s.Audit); n > 0 {
 		v.Changed = s.Audit[n-1].Time
 	}
+
 	for _, a := range s.Acts {
 		if a.Node != v.Node {
 			v.Acts++
 		}
 	}
+
 	for _, a := range s.Approvals {
 		if a.StateAt(now) == fsm.ApprovalWaiting {
 			v.Approvals++
 		}
 	}
+
 	for _, p := range s.Packages {
 		_, done := p.Receipts[v.Node]
-		if now.Before(p.Expires) && (slices.Contains(p.Receivers, v.Node) && !done || p.Source == v.Node && len(p.Receipts) < len(p.Receivers)) {
+		if now.Before(p.Expires) && ((slices.Contains(p.Receivers, v.Node) && !done) || (p.Source == v.Node && len(p.Receipts) < len(p.Receivers))) {
 			v.Packages++
 		}
 	}
@@ -223,6 +249,7 @@ func (r *Recovery) Agree(actor fsm.Actor) error {
 	if err != nil {
 		return err
 	}
+
 	account, ok := r.h.State().Accounts[actor.Name]
 	switch {
 	case v.Obstacle != "":
@@ -234,11 +261,13 @@ func (r *Recovery) Agree(actor fsm.Actor) error {
 	case !slices.ContainsFunc(account.Roles, func(g cluster.RoleGrant) bool { return g.Role == v.Role && len(g.Slots) == 0 }):
 		return acts.Refuse("only people with the role %s can agree, and %s does not have it", v.Role, actor.Name)
 	}
+
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.agreed == nil {
 		r.agreed = map[string]agreement{}
 	}
+
 	r.agreed[actor.Name] = agreement{cluster.Vote{Account: actor.Name, Since: account.Created, Node: r.h.Name(), Time: time.Now().UTC()}, v.Sentence}
 	r.h.Log.Warn("somebody agrees that this node continues without the others", "account", actor.Name)
 	return nil
@@ -270,6 +299,7 @@ func (r *Recovery) Force(actor fsm.Actor, sentence string, behind bool) (fsm.For
 	if err := r.h.Member(); err != nil {
 		return none, err
 	}
+
 	v, err := r.Remains(actor)
 	if err == nil {
 		err = v.checkForce(sentence, behind)
@@ -277,13 +307,16 @@ func (r *Recovery) Force(actor fsm.Actor, sentence string, behind bool) (fsm.For
 	if err != nil {
 		return none, err
 	}
+
 	r.h.Log.Warn("this node continues without the others", "by", actor, "agreed", v.Agreed, "without", v.Sentence)
 	if err := r.h.Cluster.Force(&fsm.ForceRule{Generation: fsm.NewID(), Agreed: r.votes(v.Sentence)}, actor); err != nil {
 		return none, err
 	}
+
 	r.mu.Lock()
 	r.agreed = nil // used once: new nodes may get the same names within the hour
 	r.mu.Unlock()
+
 	r.around.Reconnect() // nodes that were left behind are disconnected
 	forced := r.h.State().Forced
 	return forced[len(forced)-1], nil

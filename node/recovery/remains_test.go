@@ -18,12 +18,14 @@ func TestRemains(t *testing.T) {
 		}
 		return i
 	}
+
 	s := &cluster.State{Nodes: map[string]cluster.Node{"node1": {}, "node2": {}, "node3": {}, "node4": {}, "node5": {}},
 		Keys: map[string]map[string]fsm.Inventory{"ca": {"node1": held("a"), "node2": held("a", "b"), "node3": held("b", "c")}}}
 	voters := []string{"node1", "node2", "node3", "node4", "node5"}
 	at := func(term, index uint64, answers bool) acts.Seen {
 		return acts.Seen{Answers: answers, Health: acts.Health{Reach: cluster.Reach{Term: term, Index: index}}}
 	}
+
 	const sentence = "FORCE NODE1 TO RULE WITHOUT NODE2 AND NODE3 AND NODE4 AND NODE5"
 	for name, c := range map[string]struct {
 		quorum   bool
@@ -47,7 +49,7 @@ func TestRemains(t *testing.T) {
 		"an earlier term, more entries": {false, map[string]acts.Seen{"node2": at(2, 900, true)}, sentence, false, ""},
 	} {
 		v := remains(s, cluster.Status{Quorum: c.quorum, Voters: voters}, "node1", cluster.Reach{Term: 3, Index: 100}, c.seen)
-		if err := v.checkForce(c.sentence, c.behind); (err == nil) != (c.says == "") || err != nil && !strings.Contains(err.Error(), c.says) {
+		if err := v.checkForce(c.sentence, c.behind); (err == nil) != (c.says == "") || (err != nil && !strings.Contains(err.Error(), c.says)) {
 			t.Errorf("%s: %v", name, err)
 		}
 		if len(v.Lost) != 2 || len(v.Lost[0].Nodes) != 2 || v.Nodes[1].Alone != 1 || v.Nodes[2].Alone != 2 || v.Nodes[1].Keys != 2 {

@@ -39,6 +39,7 @@ func (rs *Restores) Absent(slot, name string) (AbsentKey, error) {
 	s := rs.h.State()
 	found := s.AbsentKeys(slot)
 	maps.DeleteFunc(found, func(_ string, h fsm.Held) bool { return !coverage.HasName(h, name) })
+
 	prints := slices.Sorted(maps.Keys(found))
 	switch {
 	case len(prints) == 1:
@@ -50,6 +51,7 @@ func (rs *Restores) Absent(slot, name string) (AbsentKey, error) {
 		return AbsentKey{}, acts.Refuse("%d former keys of slot %q have this name: use one of the fingerprints %s. "+
 			`"keyferry keys vanished" and "keyferry keys destroyed" list them`, len(prints), slot, text.Some(prints, 10))
 	}
+
 	message := fmt.Sprintf("slot %q has no vanished or destroyed key with the label, ID or fingerprint %q", acts.Clipped(slot), acts.Clipped(name))
 	if _, err := coverage.FindKey(s, slot, name); err == nil {
 		message += `: a node still has that key. If it was removed on another node, copy it back with "keyferry sync restore"`
@@ -61,22 +63,31 @@ func (rs *Restores) Absent(slot, name string) (AbsentKey, error) {
 
 // Describe describes a key that State.AbsentKey has returned, as this node can restore it.
 func (rs *Restores) Describe(slot string, h fsm.Held) AbsentKey {
-	s, node := rs.h.State(), rs.h.Name()
+	s := rs.h.State()
+	node := rs.h.Name()
 	_, closed := rs.around.Slots.Token(slot)
-	fp, named := h.Fingerprint, coverage.InWords(h)
+	named := coverage.InWords(h)
+	fp := h.Fingerprint
 	k := AbsentKey{Slot: slot, Key: coverage.KeyName{ID: named.ID, Label: named.Label, Type: h.Type, Class: h.Class, Fingerprint: fp},
 		Why: "was removed from its last token", Escrow: catalog.FallbackOf(s, slot, fp).Escrow}
+
 	if d, ordered := s.Destruction(slot, fp); ordered {
-		k.Destruction, k.Why = &d, "was "+destroyedWords(d)
+		k.Why = "was " + destroyedWords(d)
+		k.Destruction = &d
 	} else if v, vanished := s.VanishedKey(slot, fp); vanished {
-		k.Vanished, k.Why = &v, v.Words()
+		k.Why = v.Words()
+		k.Vanished = &v
 	}
+
 	k.NameTaken = catalog.NamesIn(s, slot).Other(h)
 	source, readable := catalog.SourceOf(s, slot, fp, node)
 	b := source.Backup
 	k.DrillFailed = source.DrillFailed
 	_, member := s.Nodes[b.Node]
-	switch k.Backup, k.Outdated = b, source.Status == catalog.Outdated; {
+
+	k.Backup = b
+	k.Outdated = source.Status == catalog.Outdated
+	switch {
 	case readable && s.Slots[slot].Seats[node].Node == "":
 		k.Problem = fmt.Sprintf("it is in the backup %s, but %s has no token in its slot: create the slot there first", b.File, node)
 	case readable && closed != nil:
@@ -96,6 +107,7 @@ func (rs *Restores) Describe(slot string, h fsm.Held) AbsentKey {
 	default:
 		k.Problem = "no stored backup that the current recovery code and cards open is known to have it: try an older or downloaded backup"
 	}
+
 	return k
 }
 

@@ -76,9 +76,12 @@ func (rs *Restores) askCards(ctx context.Context, actor fsm.Actor, b backupKeys,
 			names[i] = cmp.Or(names[i], name)
 		}
 	}
+
 	by := cardAsker{actor, fsm.MayDrill, "backup/" + m.ID, "for a drill; backup " + m.ID}
 	if !drill { // Open has recorded each slot, and Restore asks for each again
-		by.permission, by.object, by.purpose = fsm.MaySynchronize, "slot/"+packages[0].Head.Header.Slot, "to restore keys; backup "+m.ID
+		by.permission = fsm.MaySynchronize
+		by.object = "slot/" + packages[0].Head.Header.Slot
+		by.purpose = "to restore keys; backup " + m.ID
 	}
 	return rs.collect(ctx, by, b.lock, card.Request{Until: until, Drill: drill, Backup: &card.Backup{Cluster: m.Cluster.Name, Node: m.Node, Created: m.Created}}, names)
 }
@@ -97,17 +100,22 @@ func (rs *Restores) collect(ctx context.Context, by cardAsker, lock hsm.Lock, q 
 	if err != nil {
 		return nil, err
 	}
-	q.Cluster, q.Node, q.By = rs.h.State().Cluster.Name, rs.h.Name(), by.actor.String()
+
+	q.Cluster = rs.h.State().Cluster.Name
+	q.Node = rs.h.Name()
+	q.By = by.actor.String()
 	round, err := card.Collect(ctx, admin, lock, q)
 	if err != nil {
 		return nil, err
 	}
+
 	detail := fmt.Sprintf("request number %s, %s", round.Number(), by.purpose)
 	ask := acts.Act{Actor: by.actor, Permission: by.permission, Name: "backup.ask-cards", Object: by.object, Detail: detail}
 	if err := rs.h.Acts.DoLocally(ctx, ask, func() error { return nil }); err != nil {
 		round.Close()
 		return nil, err
 	}
+
 	r := &cardRound{round: round, lock: lock, names: names,
 		read: acts.Act{Actor: by.actor, Permission: by.permission, Name: "backup.read-card", Object: by.object, Detail: detail}}
 	r.end = time.AfterFunc(time.Until(q.Until), r.close)
@@ -150,13 +158,17 @@ func (r *cardRound) view() *Cards {
 	if r == nil {
 		return nil
 	}
+
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	v := &Cards{Need: r.lock.Need, Cards: []Card{}}
 	if r.round == nil {
 		return v
 	}
-	v.Missing, v.Text, v.Number = max(1, r.round.Missing()), r.round.Text(), r.round.Number()
+
+	v.Missing = max(1, r.round.Missing())
+	v.Text = r.round.Text()
+	v.Number = r.round.Number()
 	again, failed := r.round.Wants(r.unused)
 	for i, s := range r.lock.Shares {
 		v.Cards = append(v.Cards, Card{r.names[i], fsm.CardCheck(s.Holders[0].Point), r.round.Given(i) && (!failed || i != again)})
@@ -170,12 +182,14 @@ func (rs *Restores) GiveCard(ctx context.Context, actor fsm.Actor, id string, an
 	if err != nil {
 		return Opened{}, err
 	}
+
 	if err := rs.takeCard(ctx, open.cards, answer, func(r *cardRound, opening *hsm.Opening) error {
 		if err := r.use(ctx, opening); err != nil {
 			return err
 		}
 		r.round.Close()
-		r.round, r.use = nil, nil
+		r.round = nil
+		r.use = nil
 		return nil
 	}); err != nil {
 		if c := hsm.CodeOf(err); c == hsm.Stale || c == hsm.Down { // no further card can succeed
@@ -183,6 +197,7 @@ func (rs *Restores) GiveCard(ctx context.Context, actor fsm.Actor, id string, an
 		}
 		return Opened{}, err
 	}
+
 	return rs.Opened(actor, id)
 }
 
@@ -191,20 +206,25 @@ func (rs *Restores) takeCard(ctx context.Context, r *cardRound, text []byte, ope
 	if r == nil {
 		return acts.Refuse("this backup needs no smart cards")
 	}
+
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.round == nil {
 		return acts.Refuse("enough smart cards have been read already")
 	}
+
 	answer, err := card.ParseAnswer(text)
 	if err != nil {
 		rs.h.Acts.RecordWrongSecret(acts.WrongSecret{Actor: r.read.Actor, Act: fsm.NoteWrongCard, Object: r.read.Object, Detail: "malformed answer; " + r.read.Detail})
 		return acts.Refusing(err)
 	}
-	act, which := r.read, "card "+fsm.CardCheck(answer.Point)
+
+	act := r.read
+	which := "card " + fsm.CardCheck(answer.Point)
 	if share, wanted := r.round.Wants(answer.Point); wanted && r.names[share] != "" {
 		which += " of " + r.names[share]
 	}
+
 	act.Detail = which + "; " + act.Detail
 	return rs.h.Acts.DoLocally(ctx, act, func() error {
 		opening, err := r.round.Take(ctx, text)

@@ -30,10 +30,12 @@ func (rs *Restores) Dismiss(ctx context.Context, actor fsm.Actor, d checklist.Di
 	if err != nil {
 		return err
 	}
+
 	commands, err := l.Commands(d)
 	if err != nil {
 		return err
 	}
+
 	for _, c := range commands {
 		if _, err := rs.h.Cluster.Apply(ctx, c, actor); err != nil {
 			return err
@@ -64,6 +66,7 @@ func (rs *Restores) Finish(ctx context.Context) {
 				changed = nil // a refusal changes the state, too
 			}
 		}
+
 		if retry.SleepOr(ctx, checklistPause, changed) != nil {
 			return
 		}

@@ -16,10 +16,12 @@ func (rs *Restores) RestoreCode(ctx context.Context, actor fsm.Actor, from io.Re
 	if err := fsm.Authorize(rs.h.State(), actor, rs.h.Name(), fsm.MayManageCodes, slot); err != nil {
 		return err
 	}
+
 	code, err := rs.parseCode(actor, fsm.NoteWrongToOpen, typed)
 	if err != nil {
 		return err
 	}
+
 	code.Clear()
 	file, err := backup.Read(from, size)
 	if err != nil {
@@ -28,6 +30,7 @@ func (rs *Restores) RestoreCode(ctx context.Context, actor fsm.Actor, from io.Re
 	if file.Manifest.Node != rs.h.Name() { // before it is opened: no node reads the codes of another
 		return acts.Refuse("this is a backup of %s, and a node's codes are only in its own: choose one of %s", acts.Clipped(file.Manifest.Node), rs.h.Name())
 	}
+
 	c, err := unlock(file, typed)
 	defer c.clear()
 	if errors.Is(err, backup.ErrCode) {
@@ -37,6 +40,7 @@ func (rs *Restores) RestoreCode(ctx context.Context, actor fsm.Actor, from io.Re
 	if err != nil {
 		return err
 	}
+
 	for _, secret := range c.Secrets.Slots {
 		if secret.Slot == slot {
 			return rs.around.TakeCode(ctx, actor, file.Manifest.ID, secret, c.State)

@@ -24,10 +24,12 @@ func domainsIn(file *backup.File, code *backup.Code, packages []*syncpkg.Package
 	if !slices.ContainsFunc(packages, func(p *syncpkg.Package) bool { return slices.ContainsFunc(p.Content.Keys, inDomain) }) {
 		return nil, nil
 	}
+
 	then, err := backupState(file, code)
 	if err != nil {
 		return nil, err
 	}
+
 	domains := map[string]fsm.Domain{}
 	for _, p := range packages {
 		slot := p.Head.Header.Slot
@@ -53,28 +55,34 @@ func (rs *Restores) checkDomain(p *syncpkg.Package) error {
 
 // convertKeys returns keys of a backup as the slot's token can import them: those of an earlier domain are wrapped for the current one.
 func (rs *Restores) convertKeys(ctx context.Context, opening *hsm.Opening, b backupKeys, slot string, keys []syncpkg.Key) ([]syncpkg.Key, error) {
-	was, is := b.domains[slot], rs.h.State().Slots[slot].Domain
+	is := rs.h.State().Slots[slot].Domain
+	was := b.domains[slot]
 	if was.ID == is.ID || !slices.ContainsFunc(keys, inDomain) {
 		return keys, nil
 	}
+
 	token, err := rs.around.Slots.Token(slot)
 	if err != nil {
 		return nil, err
 	}
+
 	former, err := domainkey.OpenIn(ctx, token, opening, domainkey.For(was.ID, b.lock.Public), was.Sealed.Key)
 	if err != nil {
 		return nil, err
 	}
 	defer former.Close()
+
 	keys = slices.Clone(keys)
 	for i, k := range keys {
 		if !inDomain(k) {
 			continue
 		}
+
 		in, err := keyforms.Incoming(k)
 		if err != nil {
 			return nil, err
 		}
+
 		converted, err := former.Convert(ctx, is.ID, []hsm.Incoming{in})
 		if err != nil {
 			return nil, err
@@ -82,8 +90,10 @@ func (rs *Restores) convertKeys(ctx context.Context, opening *hsm.Opening, b bac
 		if converted[0].Err != nil {
 			return nil, converted[0].Err
 		}
-		keys[i].Wrapped, keys[i].Domain = converted[0].Blob, is.ID
+		keys[i].Wrapped = converted[0].Blob
+		keys[i].Domain = is.ID
 	}
+
 	return keys, nil
 }
 
@@ -100,9 +110,11 @@ func (t *trial) checkDomainKey(ctx context.Context, opening *hsm.Opening, all []
 		k.Domain = "" // its key is the package key here
 		sent = append(sent, k)
 	}
+
 	if len(keys) == 0 {
 		return rest
 	}
+
 	b := t.run.backup
 	d := b.domains[t.pkg.Head.Header.Slot]
 	key, err := domainkey.OpenIn(ctx, t.token, opening, domainkey.For(d.ID, b.lock.Public), d.Sealed.Key)
@@ -111,6 +123,7 @@ func (t *trial) checkDomainKey(ctx context.Context, opening *hsm.Opening, all []
 		return rest
 	}
 	defer key.Close()
+
 	good := t.verified
 	if t.inSlot {
 		good = func(k syncpkg.Key, _ syncpkg.KeyResult) { rest = append(rest, k) }

@@ -34,35 +34,43 @@ func (rs *Restores) Drill(ctx context.Context, actor fsm.Actor, from io.ReaderAt
 	if err := fsm.Authorize(rs.h.State(), actor, rs.h.Name(), fsm.MayDrill, ""); err != nil {
 		return nil, nil, err
 	}
+
 	code, err := rs.parseCode(actor, fsm.NoteWrongToDrill, typed)
 	if err != nil {
 		return nil, nil, err
 	}
+
 	started := false
 	defer func() {
 		if !started {
 			code.Clear()
 		}
 	}()
+
 	b, err := rs.openKeys(actor, fsm.NoteWrongToDrill, from, size, code, slots)
 	if err != nil {
 		return nil, nil, err
 	}
+
 	plan, err := rs.planDrillTokens(actor, b, sync.OnceValues(func() (*cluster.State, error) { return backupState(b.file, code) }))
 	if err != nil {
 		return nil, nil, err
 	}
+
 	then, err := rs.openState(b, code)
 	if err != nil {
 		return nil, nil, err
 	}
+
 	total := 0
 	for _, p := range b.packages {
 		total += len(p.Content.Keys)
 	}
+
 	if total > syncpkg.MaxDrilled {
 		return nil, nil, acts.Refuse("the backup has %d keys, and a drill takes %d at most: name some of its slots", total, syncpkg.MaxDrilled)
 	}
+
 	id := rs.h.Now().UTC().Format("20060102T150405Z") + "-" + fsm.NewID()[:8]
 	m := b.file.Manifest
 	act := acts.Act{Actor: actor, Permission: fsm.MayDrill, Name: "backup.drill", Object: "backup/" + m.ID,
@@ -77,6 +85,7 @@ func (rs *Restores) Drill(ctx context.Context, actor fsm.Actor, from io.ReaderAt
 		waits, err := rs.askDrillCards(ctx, d, code)
 		return nil, waits, err
 	}
+
 	started = true
 	var opening *hsm.Opening
 	return rs.startDrill(d, func(ctx context.Context) (_ *hsm.Opening, err error) {
@@ -130,12 +139,14 @@ func (rs *Restores) openState(b backupKeys, code *backup.Code) (*cluster.State, 
 	if err != nil {
 		return nil, err
 	}
+
 	found := map[string][]string{}
 	for _, p := range b.packages {
 		for _, k := range p.Content.Keys {
 			found[p.Head.Header.Slot] = append(found[p.Head.Header.Slot], k.Fingerprint())
 		}
 	}
+
 	if rs.around.Learn != nil {
 		rs.around.Learn(b.file.Manifest, c.State, found)
 	}
@@ -149,6 +160,7 @@ func (r *drillRun) sign(ctx context.Context, id string, actor fsm.Actor) error {
 	if err != nil {
 		return err
 	}
+
 	s := h.State()
 	result := r.list.Result(s.Cluster.ID, h.Name(), h.Now())
 	excused := drills.Explain(result, s)
@@ -156,6 +168,7 @@ func (r *drillRun) sign(ctx context.Context, id string, actor fsm.Actor) error {
 	if s.Protocol() < fsm.ProtocolDrillTokens { // older nodes refuse a result with unknown fields
 		signed.Tokens = nil
 	}
+
 	jws, err := syncpkg.SignDrill(signed, pik)
 	if err != nil {
 		return err
@@ -166,28 +179,37 @@ func (r *drillRun) sign(ctx context.Context, id string, actor fsm.Actor) error {
 	if err := h.Store.Put(store.Drills, id, jws); err != nil {
 		return fmt.Errorf("the result of the drill cannot be stored: %w", err)
 	}
+
 	told := drills.Summary(id, actor, result)
-	told.Excused, told.Opens, told.Partial, told.KeysOnly = excused, catalog.OpensOf(r.backup.file.Manifest), r.partial, r.keysOnly
+	told.Excused = excused
+	told.Opens = catalog.OpensOf(r.backup.file.Manifest)
+	told.Partial = r.partial
+	told.KeysOnly = r.keysOnly
 	record := &fsm.RecordDrill{Drill: told}
-	record.Drill.Partial = r.partial || told.OpenedOnly > 0 && signed.Tokens == nil // so that it is not shown as passed
+	record.Drill.Partial = r.partial || (told.OpenedOnly > 0 && signed.Tokens == nil) // so that it is not shown as passed
 	s.Spare(&record.Drill)
+
 	for _, report := range append(r.list.Reports(result, s), record) {
 		if _, err := h.Cluster.Apply(ctx, report, h.Self()); err != nil {
 			return fmt.Errorf("the result is signed, but the cluster could not record it, so this drill does not count: %w", err)
 		}
 	}
+
 	for _, t := range result.Tokens {
 		r.pr.Say("slot %s: %s", t.Slot, drills.TokenWords(t))
 	}
+
 	if r.keysOnly { // the obstacles themselves may name isolated slots
 		r.pr.Say("Warning: this backup could not restore the whole cluster. " +
 			"It lacks a security officer who has chosen a password, or approvers that the policies require")
 	}
+
 	for _, left := range r.backup.file.Manifest.LeftOut {
 		if left.Keys == 0 && slices.ContainsFunc(result.Tokens, func(t syncpkg.DrillToken) bool { return t.Slot == left.Slot }) {
 			r.pr.Say("Warning: slot %s may have further keys that are not in this backup: %s", left.Slot, left.Why)
 		}
 	}
+
 	counts := drills.Counts(told)
 	switch catalog.OutcomeOf(told) {
 	case catalog.DrillFailed:
@@ -204,6 +226,7 @@ func (r *drillRun) sign(ctx context.Context, id string, actor fsm.Actor) error {
 	case catalog.DrillIncomplete:
 		r.pr.Say("Incomplete: %s", counts)
 	}
+
 	return nil
 }
 
@@ -214,6 +237,7 @@ func (rs *Restores) Drilled(ctx context.Context, id string) (d syncpkg.Drill, jw
 	if i < 0 {
 		return d, "", acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: "there is no such drill, or it is too old"})
 	}
+
 	if node := known[i].Node; node != rs.h.Name() {
 		err = rs.around.Peers.Get(ctx, node, DrillPath+id, func(r io.Reader) error {
 			b, err := io.ReadAll(io.LimitReader(r, syncpkg.MaxDrill))

@@ -35,6 +35,7 @@ func TestDrillInAnotherToken(t *testing.T) {
 		s.Cluster.ID = id
 		return s
 	}
+
 	seat := cluster.Seat{Module: "hsm", Serial: "1"}
 	waiting := cluster.Seat{Module: "hsm", Serial: "1", Waits: true}
 	for name, c := range map[string]struct{ now, then *cluster.State }{
@@ -63,6 +64,7 @@ func TestDrillOfMLDSA(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	for _, c := range []struct{ admin, slot, typ, says string }{
 		{"softhsm", "pki", "EC", ""},
 		{"softhsm", "pki", "ML-DSA-65", "may not have ML-DSA-65, because its token does not have these keys"},

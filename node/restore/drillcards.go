@@ -57,7 +57,8 @@ func (l *cardDrills) find(id string, actor fsm.Actor) (cardDrill, error) {
 
 // askDrillCards asks the cards to open the backup key.
 func (rs *Restores) askDrillCards(ctx context.Context, p preparedDrill, code *backup.Code) (*Opened, error) {
-	m, now := p.backup.file.Manifest, rs.h.Now().UTC()
+	m := p.backup.file.Manifest
+	now := rs.h.Now().UTC()
 	d := cardDrill{preparedDrill: p, view: Opened{ID: p.id, Until: now.Add(openBackupLife),
 		Backup: m.ID, Cluster: m.Cluster.Name, Node: m.Node, Created: m.Created, Slots: []Slot{}}}
 	var err error
@@ -84,6 +85,7 @@ func (rs *Restores) GiveDrillCard(ctx context.Context, actor fsm.Actor, id strin
 	if err != nil {
 		return Opened{}, err
 	}
+
 	v := d.view
 	if err := rs.takeCard(ctx, d.cards, answer, func(r *cardRound, opening *hsm.Opening) error {
 		v.Drill = rs.startDrill(d.preparedDrill, func(context.Context) (*hsm.Opening, error) { return opening, nil }, r.round.Close).ID
@@ -92,6 +94,7 @@ func (rs *Restores) GiveDrillCard(ctx context.Context, actor fsm.Actor, id strin
 	}); err != nil {
 		return Opened{}, err
 	}
+
 	v.Cards = d.cards.view()
 	if v.Drill != "" {
 		rs.cardDrills.drop(d)

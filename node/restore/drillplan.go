@@ -20,13 +20,17 @@ type slotPlan struct {
 // even briefly, and key types that no HSM here is known to support: their failure would discredit a good backup.
 // then returns the state in the backup.
 func (rs *Restores) planDrillTokens(actor fsm.Actor, b backupKeys, then func() (*cluster.State, error)) (map[string]slotPlan, error) {
-	module, from := rs.around.AdminModule(), b.file.Manifest.Node
-	s, me := rs.h.State(), rs.h.Name()
+	module := rs.around.AdminModule()
+	from := b.file.Manifest.Node
+	s := rs.h.State()
+
+	me := rs.h.Name()
 	plans := map[string]slotPlan{}
 	for slot, level := range b.levels {
 		if err := s.CheckRestore(slot, from, level, me); err != nil {
 			return nil, acts.Refuse("%w. Run the drill on a node whose token has that level, or name other slots", err)
 		}
+
 		seat, here := s.Slots[slot].Seats[me]
 		types := b.types(slot)
 		var lacks string // what is wrong with the admin token for these keys
@@ -36,20 +40,23 @@ func (rs *Restores) planDrillTokens(actor fsm.Actor, b backupKeys, then func() (
 			}
 			lacks = "may not have " + types[i]
 		}
+
 		plan := slotPlan{obstacle: me + " has no token in the slot: run the drill on a node that has one"}
 		if plan.guarded = seat.Level > fsm.LevelSoftware && seat.Module != module; plan.guarded {
 			lacks = "has no security level"
 		}
+
 		if here {
 			before, err := then()
 			if err != nil {
 				return nil, err
 			}
 			plan.obstacle = notAlone // a drill asks for no approval, so it must not replace one
-			if sameToken(slot, me, s, before) && (from == me || lacks != "") || rs.mayBring(actor, b, slot, purposes{s, then}) {
+			if (sameToken(slot, me, s, before) && (from == me || lacks != "")) || rs.mayBring(actor, b, slot, purposes{s, then}) {
 				plan.obstacle = rs.drillObstacle(b, slot)
 			}
 		}
+
 		if k, needed := b.under[slot]; needed && plan.obstacle != "" {
 			return nil, acts.Refuse("only %s can test the keys of slot %q, and %s. Or name other slots", coverage.DeviceWith(k), slot, plan.obstacle)
 		}
@@ -59,6 +66,7 @@ func (rs *Restores) planDrillTokens(actor fsm.Actor, b backupKeys, then func() (
 		}
 		plans[slot] = plan
 	}
+
 	return plans, nil
 }
 
@@ -101,10 +109,12 @@ func sameToken(slot, node string, now, then *cluster.State) bool {
 
 // mayBring reports whether each key of a slot is on its token already, or the actor could restore it there without approval.
 func (rs *Restores) mayBring(actor fsm.Actor, b backupKeys, slot string, uses purposes) bool {
-	s, me := uses.now, rs.h.Name()
+	s := uses.now
+	me := rs.h.Name()
 	if b.file.Manifest.Cluster.ID != s.Cluster.ID || s.Slots[slot].Seats[me].Waits {
 		return false
 	}
+
 	for _, p := range b.packages {
 		if p.Head.Header.Slot != slot {
 			continue
@@ -119,6 +129,7 @@ func (rs *Restores) mayBring(actor fsm.Actor, b backupKeys, slot string, uses pu
 			return false
 		}
 	}
+
 	return true
 }
 
@@ -126,9 +137,11 @@ func (rs *Restores) restoresAlone(actor fsm.Actor, slot Slot) bool {
 	var prints []string
 	wanted := map[slotKey]Key{}
 	for _, k := range slot.Keys {
-		prints, wanted[slotKey{slot.Slot, k.Key.Fingerprint}] = append(prints, k.Key.Fingerprint), k
+		prints = append(prints, k.Key.Fingerprint)
+		wanted[slotKey{slot.Slot, k.Key.Fingerprint}] = k
 	}
-	s, act := rs.h.State(), rs.restoreAct(actor, Opened{}, slot.Slot, prints, wanted)
+	s := rs.h.State()
+	act := rs.restoreAct(actor, Opened{}, slot.Slot, prints, wanted)
 	act.ID = fsm.NewID()
 	return rs.mayRestore(actor, []string{slot.Slot}) == nil && s.CheckUses(act, actor) == nil && !s.NeedsApproval(act, actor, rs.h.Name(), rs.h.Now())
 }
@@ -143,9 +156,10 @@ func (rs *Restores) drillObstacle(b backupKeys, slot string) string {
 	if err != nil {
 		return "the slot is closed: activate the slot"
 	}
-	if opens := coverage.Schemes(seat.Opens); b.under[slot].ID == "" && (token.Profile().KeysStay || opens != nil && len(opens) == 0) {
+	if opens := coverage.Schemes(seat.Opens); b.under[slot].ID == "" && (token.Profile().KeysStay || (opens != nil && len(opens) == 0)) {
 		return "the slot's HSM does not unwrap keys: allow that on the HSM"
 	}
+
 	for _, p := range b.packages {
 		if err := rs.checkDomain(p); err != nil && p.Head.Header.Slot == slot {
 			return err.Error()

@@ -42,8 +42,10 @@ func (r *drillRun) keys(ctx context.Context) error {
 
 // slot tests the keys of a package in the token of their slot, and in the admin token those that it cannot take.
 func (r *drillRun) slot(ctx context.Context, p *syncpkg.Package) error {
-	slot, me := p.Head.Header.Slot, r.rs.h.Name()
-	plan, keys := r.plan[slot], p.Content.Keys
+	slot := p.Head.Header.Slot
+	me := r.rs.h.Name()
+	plan := r.plan[slot]
+	keys := p.Content.Keys
 	admin, err := r.rs.around.Admin()
 	if err != nil {
 		return err
@@ -51,16 +53,19 @@ func (r *drillRun) slot(ctx context.Context, p *syncpkg.Package) error {
 	if underWrappingKey(p) {
 		return r.slotUnder(ctx, p, admin)
 	}
+
 	standIn := syncpkg.DrillToken{Slot: slot, Unproved: plan.obstacle}
 	if plan.obstacle == "" {
 		token, err := r.rs.around.Slots.Token(slot)
 		if err != nil {
 			return err
 		}
+
 		failed, err := r.test(ctx, trial{run: r, pkg: p, admin: admin, token: token, inSlot: true}, keys, syncpkg.DrillToken{Slot: slot})
 		if err != nil {
 			return err
 		}
+
 		keys = nil
 		for _, f := range failed {
 			_, held := r.rs.h.State().Keys[slot][me].Keys[f.key.Fingerprint()]
@@ -70,14 +75,17 @@ func (r *drillRun) slot(ctx context.Context, p *syncpkg.Package) error {
 			case plan.guarded:
 				return r.cannotTest(f)
 			default:
-				keys, standIn.Keys = append(keys, f.key), append(standIn.Keys, f.key.Fingerprint())
+				standIn.Keys = append(standIn.Keys, f.key.Fingerprint())
+				keys = append(keys, f.key)
 				standIn.Unproved = cmp.Or(standIn.Unproved, fmt.Sprintf("its HSM cannot take them (%v): run the drill on a node that has them", f.err))
 			}
 		}
 	}
+
 	if len(keys) == 0 {
 		return nil
 	}
+
 	failed, err := r.test(ctx, trial{run: r, pkg: p, admin: admin, token: admin}, keys, standIn)
 	for _, f := range failed {
 		if unsupported(f.err) {
@@ -103,16 +111,22 @@ func (r *drillRun) test(ctx context.Context, t trial, keys []syncpkg.Key, named 
 	if err != nil {
 		return nil, err
 	}
+
 	for _, i := range info.Tokens {
 		if i.Serial == t.token.Serial {
 			named.HSM = acts.Line(strings.TrimSpace(i.Manufacturer + " " + i.Model))
 		}
 	}
-	named.Module, named.Serial, named.Unproved = t.token.Module().Name(), acts.Line(t.token.Serial), acts.Line(named.Unproved)
+
+	named.Module = t.token.Module().Name()
+	named.Serial = acts.Line(t.token.Serial)
+	named.Unproved = acts.Line(named.Unproved)
 	r.list.OpenedBy(named)
+
 	t.named = named
 	for range 2 {
-		if t.attempt(ctx, keys); len(t.failed) == 0 {
+		t.attempt(ctx, keys)
+		if len(t.failed) == 0 {
 			return nil, nil
 		}
 		for _, token := range []*hsm.Token{t.token, t.admin} {
@@ -125,6 +139,7 @@ func (r *drillRun) test(ctx context.Context, t trial, keys []syncpkg.Key, named 
 			keys = append(keys, f.key)
 		}
 	}
+
 	if i := slices.IndexFunc(t.failed, func(f failedKey) bool { return passing(f.err) }); i >= 0 {
 		return nil, unavailable(t.failed[i].err)
 	}
@@ -191,8 +206,12 @@ func (t *trial) attempt(ctx context.Context, keys []syncpkg.Key) {
 		t.attemptUnder(ctx, keys)
 		return
 	}
+
 	keys = t.checkDomainKey(ctx, opening, keys)
-	rs, b, slot := t.run.rs, t.run.backup, t.pkg.Head.Header.Slot
+	rs := t.run.rs
+	b := t.run.backup
+	slot := t.pkg.Head.Header.Slot
+
 	at := addressOf(t.pkg, b.lock)
 	open := func(p *rewrap.Bundle) (keyTester, error) { return opening.HandOn(ctx, at.Envelope(*p, hsm.Ref{})) }
 	if t.inSlot {
@@ -208,10 +227,12 @@ func (t *trial) attempt(ctx context.Context, keys []syncpkg.Key) {
 			return transport.Open(ctx, opening, at, *p)
 		}
 	}
+
 	wanted := map[string]bool{}
 	for _, k := range keys {
 		wanted[k.Fingerprint()] = true
 	}
+
 	for _, p := range rewrap.Select(rewrap.Split(t.pkg.Content, backups.Receiver), func(k syncpkg.Key) bool { return wanted[k.Fingerprint()] }) {
 		sent := p
 		tester, err := open(&sent)
@@ -227,7 +248,8 @@ func (t *trial) attempt(ctx context.Context, keys []syncpkg.Key) {
 func (t *trial) verified(_ syncpkg.Key, result syncpkg.KeyResult) {
 	r := t.run
 	r.list.Opened(t.pkg.Head.Header.Slot, result)
-	if r.done++; r.done%backups.Batch == 0 || r.done == r.total {
+	r.done++
+	if r.done%backups.Batch == 0 || r.done == r.total {
 		r.pr.At(r.done, r.total)
 	}
 }
@@ -240,9 +262,11 @@ func (t *trial) prove(ctx context.Context, tester keyTester, keys, sent []syncpk
 		if in, err := keyforms.Incoming(sent[i]); err != nil {
 			t.fail(err, k)
 		} else {
-			able, incoming = append(able, k), append(incoming, in)
+			able = append(able, k)
+			incoming = append(incoming, in)
 		}
 	}
+
 	for batch := range slices.Chunk(incoming, backups.Batch) {
 		challenge := make([]byte, 32)
 		rand.Read(challenge)
@@ -251,6 +275,7 @@ func (t *trial) prove(ctx context.Context, tester keyTester, keys, sent []syncpk
 			t.fail(err, able...)
 			return
 		}
+
 		for i, a := range arrived {
 			switch result := keysync.Judge(able[i], challenge, a); {
 			case a.Err != nil:
@@ -264,6 +289,7 @@ func (t *trial) prove(ctx context.Context, tester keyTester, keys, sent []syncpk
 				good(able[i], result)
 			}
 		}
+
 		able = able[len(batch):]
 	}
 }

@@ -139,6 +139,7 @@ func (r *waitingRestores) remove(which func(openBackup) bool) {
 			stay = append(stay, one)
 		}
 	}
+
 	r.list = stay
 	r.mu.Unlock()
 	for _, one := range gone { // a card may be in use
@@ -184,6 +185,7 @@ func (rs *Restores) Restore(ctx context.Context, actor fsm.Actor, r Choice) ([]*
 	if c := open.cards.view(); c != nil && c.Missing > 0 {
 		return nil, acts.Refuse("%d of %s must still be read: %s", c.Missing, acts.Plural(c.Need, "smart card"), c.Left())
 	}
+
 	wanted, blocked, err := open.choose(r)
 	if err != nil {
 		return nil, err
@@ -191,6 +193,7 @@ func (rs *Restores) Restore(ctx context.Context, actor fsm.Actor, r Choice) ([]*
 	if err := open.confirmed(r, wanted); err != nil {
 		return nil, err
 	}
+
 	jobs, held := rs.importParts(ctx, open, wanted)
 	if held = append(held, blocked...); len(held) > 0 {
 		return jobs, held
@@ -206,6 +209,7 @@ func (rs *Restores) Preview(actor fsm.Actor, r Choice) (Opened, error) {
 	if err != nil {
 		return Opened{}, err
 	}
+
 	wanted, blocked, err := open.choose(r)
 	if err != nil {
 		return Opened{}, err
@@ -213,15 +217,18 @@ func (rs *Restores) Preview(actor fsm.Actor, r Choice) (Opened, error) {
 	if err := open.confirmed(r, wanted); err != nil {
 		return Opened{}, err
 	}
+
 	bySlot := map[string][]string{}
 	for k := range wanted {
 		bySlot[k.slot] = append(bySlot[k.slot], k.fingerprint)
 	}
+
 	for _, slot := range slices.Sorted(maps.Keys(bySlot)) {
 		if err := rs.h.State().CheckUses(rs.restoreAct(actor, open.view, slot, bySlot[slot], wanted), actor); err != nil {
 			blocked = append(blocked, notRestored(slot, err))
 		}
 	}
+
 	if len(blocked) > 0 {
 		return Opened{}, blocked
 	}
@@ -244,39 +251,47 @@ type slotKey struct{ slot, fingerprint string }
 // choose resolves a choice to keys. blocked has an error for each slot that cannot accept its named keys now.
 func (r openBackup) choose(q Choice) (wanted map[slotKey]Key, blocked slotErrors, err error) {
 	wanted = map[slotKey]Key{}
-	names, used := q.Keys, map[string]bool{}
+	names := q.Keys
+	used := map[string]bool{}
 	for _, s := range r.view.Slots {
 		concerned := len(names) == 0
 		for _, k := range s.Keys {
 			if q.Only != nil && !q.Only(s.Slot, k.Key.Fingerprint) {
 				continue
 			}
+
 			named := false
 			for _, n := range names {
 				if n != "" && coverage.HasName(fsm.Held{Fingerprint: k.Key.Fingerprint, Label: k.Key.Label, ID: strings.ToLower(k.Key.ID)}, n) {
-					used[n], named, concerned = true, true, true
+					used[n] = true
+					named = true
+					concerned = true
 				}
 			}
+
 			missing := k.Action == keysync.ActionImport && (k.Deleted == "" || q.Deleted) && (k.Destroyed == "" || q.Destroyed) &&
 				(k.Outdated == "" || q.Outdated)
 			switch {
 			case s.Problem != "":
 			case k.Action == keysync.ActionRefuse && (named || len(names) == 0):
 				blocked = append(blocked, notRestored(s.Slot, acts.Refuse("%s", k.Why)))
-			case named || len(names) == 0 && missing:
+			case named || (len(names) == 0 && missing):
 				wanted[slotKey{s.Slot, k.Key.Fingerprint}] = k
 			}
 		}
+
 		if s.Problem != "" && concerned {
 			blocked = append(blocked, notRestored(s.Slot, acts.Refuse("%s", s.Problem)))
 		}
 	}
+
 	var unknown []string
 	for _, n := range names {
 		if !used[n] {
 			unknown = append(unknown, fmt.Sprintf("the backup has no key %q", n))
 		}
 	}
+
 	switch {
 	case len(unknown) > 0:
 		return nil, nil, acts.Refuse("nothing was restored: %s", coverage.Some(unknown))
@@ -289,6 +304,7 @@ func (r openBackup) choose(q Choice) (wanted map[slotKey]Key, blocked slotErrors
 	case len(names) == 0:
 		return wanted, nil, nil
 	}
+
 	return wanted, blocked, nil
 }
 
@@ -312,17 +328,21 @@ func (rs *Restores) restoreAct(actor fsm.Actor, from Opened, slot string, prints
 		rs.h.State().Spare(&name)
 		names = append(names, name)
 	}
+
 	detail := fmt.Sprintf("%s from the backup %s, which node %s created at %s",
 		acts.Plural(len(prints), "key"), from.Backup, from.Node, from.Created.UTC().Format(time.RFC3339))
 	kinds, _ := usesOf(slot, prints, wanted)
 	begin := acts.Act{Actor: actor, Permission: fsm.MaySynchronize, Name: "backup.restore", Object: "slot/" + slot, Detail: detail, Kinds: kinds}.Begin("")
-	begin.Keys, begin.Nodes, begin.Brings = fsm.ListOf(names...), fsm.ListOf(rs.h.Name()), from.Foreign
+	begin.Keys = fsm.ListOf(names...)
+	begin.Nodes = fsm.ListOf(rs.h.Name())
+	begin.Brings = from.Foreign
 	return begin
 }
 
 // packRestored seals, stores and records the package for a slot.
 func (rs *Restores) packRestored(ctx context.Context, actor fsm.Actor, from Opened, part part, wanted map[slotKey]Key) (digest string, err error) {
-	h, content := part.header, rewrap.Join(rs.h.Name(), part.bundles)
+	content := rewrap.Join(rs.h.Name(), part.bundles)
+	h := part.header
 	b := &fsm.FromBackup{ID: from.Backup, Node: from.Node, Made: from.Created, Level: part.level}
 	var prints []string
 	for _, k := range content.Keys {
@@ -332,6 +352,7 @@ func (rs *Restores) packRestored(ctx context.Context, actor fsm.Actor, from Open
 			b.Destroyed = append(b.Destroyed, fp)
 		}
 	}
+
 	_, b.Uses = usesOf(h.Slot, prints, wanted)
 	rs.h.State().Spare(b)
 	err = rs.h.Acts.DoAs(ctx, actor, rs.restoreAct(actor, from, h.Slot, prints, wanted), func() error {
@@ -339,29 +360,35 @@ func (rs *Restores) packRestored(ctx context.Context, actor fsm.Actor, from Open
 		if err != nil {
 			return err
 		}
+
 		pik, err := rs.around.Identity.Signer()
 		if err != nil {
 			return err
 		}
+
 		h.Created = rs.h.Now().UTC()
 		h.Expires = h.Created.Add(rs.around.PackageLife())
 		file, err := syncpkg.Seal(h, content, []syncpkg.Recipient{{Node: rs.h.Name(), Key: sealing.PublicKey()}}, pik)
 		if err != nil {
 			return fmt.Errorf("encrypting the package: %w", err)
 		}
+
 		staged, err := rs.around.Sync.KeepFile(file, false)
 		if err != nil {
 			return err
 		}
+
 		rs.h.Fault("restore: kept")
 		_, err = rs.h.Cluster.Apply(ctx, &fsm.RecordPackage{Package: cluster.Package{ID: h.ID, Slot: h.Slot, Receivers: []string{rs.h.Name()}, Keys: prints,
 			SHA256: staged.SHA256, Head: staged.Head, Size: staged.Size, Expires: h.Expires, Backup: b}}, actor)
 		if err != nil {
 			return errors.Join(fmt.Errorf("recording the package: %w", err), rs.around.Sync.Discard(staged))
 		}
+
 		rs.h.Fault("restore: recorded")
 		digest = staged.SHA256
 		return nil
 	})
+
 	return digest, err
 }

@@ -36,12 +36,14 @@ func checkClusterLost(ctx context.Context, s *cluster.State, here string) error 
 	defer cancel()
 	var mu sync.Mutex
 	var open, sealed []string
+
 	found := func(list *[]string, n cluster.Node) {
 		mu.Lock()
 		defer mu.Unlock()
 		*list = append(*list, n.Name+" ("+n.PeerAddress+")")
 		slices.Sort(*list)
 	}
+
 	var asked sync.WaitGroup
 	for _, other := range s.Nodes {
 		if other.PeerAddress == here {
@@ -58,6 +60,7 @@ func checkClusterLost(ctx context.Context, s *cluster.State, here string) error 
 			}
 		})
 	}
+
 	asked.Wait()
 	switch {
 	case len(open) > 0:
@@ -67,6 +70,7 @@ func checkClusterLost(ctx context.Context, s *cluster.State, here string) error 
 		return acts.Refuse("the cluster is not lost: a sealed node runs at the address of %s. "+
 			"Run \"keyferry unseal\" there, and let this machine join. If no node can be unsealed, stop their daemons, then restore", strings.Join(sealed, " and "))
 	}
+
 	return ctx.Err() // if it is done, the probes mean nothing
 }
 
@@ -77,6 +81,7 @@ func checkPasskeyDomain(s *cluster.State, domain string) error {
 		if !s.Policies[act].Signed {
 			continue
 		}
+
 		var consoles []string
 		for _, name := range slices.Sorted(maps.Keys(s.Nodes)) {
 			console := s.Nodes[name].WebURL
@@ -85,9 +90,11 @@ func checkPasskeyDomain(s *cluster.State, domain string) error {
 			}
 			consoles = append(consoles, console)
 		}
+
 		return acts.Refuse("the policy on %s needs approvals with passkeys, and those of the cluster would not work here: "+
 			"set passkey_domain in the configuration of this node as it was on the lost nodes (%s), and restart it",
 			act, strings.Join(consoles, ", "))
 	}
+
 	return nil
 }

@@ -31,26 +31,31 @@ func (rs *Restores) Open(ctx context.Context, actor fsm.Actor, from io.ReaderAt,
 	if err := rs.mayRestore(actor, slots); err != nil {
 		return Opened{}, err
 	}
+
 	code, err := rs.parseCode(actor, fsm.NoteWrongToOpen, typed)
 	if err != nil {
 		return Opened{}, err
 	}
 	defer code.Clear()
+
 	b, err := rs.openKeys(actor, fsm.NoteWrongToOpen, from, size, code, slots)
 	if err != nil {
 		return Opened{}, err
 	}
+
 	m := b.file.Manifest
 	now := rs.h.Now().UTC()
 	r := openBackup{actor: actor, progress: &progress{steps: map[string]step{}}, view: Opened{ID: fsm.NewID(), Until: now.Add(openBackupLife),
 		Backup: m.ID, Cluster: m.Cluster.Name, Node: m.Node, Created: m.Created,
 		Foreign: m.Cluster.ID != rs.h.State().Cluster.ID, Slots: []Slot{}, LeftOut: m.LeftOut, Warning: laterState(rs.h.State(), m)}}
+
 	var ready []*syncpkg.Package
 	purposes := newPurposes(rs.h.State(), b.file, code)
 	for _, p := range b.packages {
 		if !rs.h.State().Sees(actor, p.Head.Header.Slot) {
 			continue
 		}
+
 		slot := rs.compareKeys(ctx, p)
 		if err := purposes.add(slot, p); err != nil {
 			return Opened{}, err
@@ -64,19 +69,23 @@ func (rs *Restores) Open(ctx context.Context, actor fsm.Actor, from io.ReaderAt,
 		if err := rs.h.State().CheckRestore(slot.Slot, m.Node, b.levels[slot.Slot], rs.h.Name()); err != nil && slot.Problem == "" {
 			slot.Problem = err.Error()
 		}
+
 		if err := rs.checkDomain(p); err != nil && slot.Problem == "" {
 			slot.Problem = err.Error()
 		}
+
 		if slot.Problem == "" { // fail before any card is fetched
 			if err := rs.checkRewrap(ctx, b, slot.Slot); err != nil {
 				slot.Problem = err.Error()
 			}
 		}
+
 		if slot.Problem == "" {
 			ready = append(ready, p)
 		}
 		r.view.Slots = append(r.view.Slots, slot)
 	}
+
 	if err := rs.recordOpening(ctx, actor, b, ready, func() (err error) {
 		if len(ready) > 0 && m.Level == backup.LevelCards {
 			if r.cards, err = rs.askCards(ctx, actor, b, code, r.view.Until, ready, false); err == nil {
@@ -88,6 +97,7 @@ func (rs *Restores) Open(ctx context.Context, actor fsm.Actor, from io.ReaderAt,
 			}
 			return err
 		}
+
 		if len(ready) > 0 {
 			r.parts, err = rs.rewrapWithCode(ctx, b, code, ready)
 		}
@@ -95,6 +105,7 @@ func (rs *Restores) Open(ctx context.Context, actor fsm.Actor, from io.ReaderAt,
 	}); err != nil {
 		return Opened{}, err
 	}
+
 	rs.waiting.add(r, now)
 	return r.view, nil
 }
@@ -104,7 +115,8 @@ func (rs *Restores) recordOpening(ctx context.Context, actor fsm.Actor, b backup
 	if len(packages) == 0 {
 		return f()
 	}
-	m, p := b.file.Manifest, packages[0]
+	m := b.file.Manifest
+	p := packages[0]
 	act := acts.Act{Actor: actor, Permission: fsm.MaySynchronize, Name: "backup.open", Object: "slot/" + p.Head.Header.Slot,
 		Detail: fmt.Sprintf("%s in the backup %s, which node %s created at %s",
 			acts.Plural(len(p.Content.Keys), "key"), m.ID, m.Node, m.Created.UTC().Format(time.RFC3339))}
@@ -114,7 +126,8 @@ func (rs *Restores) recordOpening(ctx context.Context, actor fsm.Actor, b backup
 
 // disclosure is rewrap.Disclosure for packages of a backup. Their slots may have been given a level since.
 func (rs *Restores) disclosure(b backupKeys, packages ...*syncpkg.Package) string {
-	s, level := rs.h.State(), 0
+	s := rs.h.State()
+	level := 0
 	for _, p := range packages {
 		slot := p.Head.Header.Slot
 		level = max(level, b.levels[slot], s.Slots[slot].Seats[b.file.Manifest.Node].Level, s.Slots[slot].Seats[rs.h.Name()].Level)
@@ -209,6 +222,7 @@ func keysOf(file *backup.File, code *backup.Code, slots []string) (b backupKeys,
 	if err := b.file.Believe(code); err != nil {
 		return b, err
 	}
+
 	m := b.file.Manifest
 	switch m.Level {
 	case backup.LevelSecret, backup.LevelCards:
@@ -217,32 +231,40 @@ func keysOf(file *backup.File, code *backup.Code, slots []string) (b backupKeys,
 	default:
 		return b, fmt.Errorf("the keys in this backup are protected in a way that this version does not know (%s): upgrade Keyferry first", m.Level)
 	}
+
 	if b.lock, err = backups.ReadLock(m.Lock); err != nil {
 		return b, err
 	}
+
 	private, err := code.Key()
 	if err != nil {
 		return b, err
 	}
+
 	signer, ok := b.file.Identity.PublicKey.(*ecdsa.PublicKey)
 	if !ok {
 		return b, errors.New("the identity certificate in the backup has no EC key")
 	}
+
 	trust := func(clusterID, node, _ string) (*ecdsa.PublicKey, error) {
 		if clusterID != m.Cluster.ID || node != m.Node {
 			return nil, errors.New("it is not from the node that created the backup")
 		}
 		return signer, nil
 	}
+
 	b.levels = map[string]int{}
 	var there []string
 	for _, p := range m.Parts {
 		if p.Kind != backup.KindKeys {
 			continue
 		}
-		if there = append(there, p.Slot); len(slots) > 0 && !slices.Contains(slots, p.Slot) {
+
+		there = append(there, p.Slot)
+		if len(slots) > 0 && !slices.Contains(slots, p.Slot) {
 			continue
 		}
+
 		pkg, err := syncpkg.Open(b.file.Raw(p), syncpkg.Opener{Receiver: backups.Receiver, Now: m.Created, Trust: trust, Private: private})
 		if err == nil && (pkg.Head.Header.Slot != p.Slot || len(pkg.Content.Keys) != p.Keys || !slices.Contains(backupSchemes, pkg.Content.Scheme)) {
 			err = errors.New("it has other keys than the backup says")
@@ -250,13 +272,16 @@ func keysOf(file *backup.File, code *backup.Code, slots []string) (b backupKeys,
 		if err != nil {
 			return b, fmt.Errorf("part %s of the backup: %w", p.Name, err)
 		}
-		b.packages, b.levels[p.Slot] = append(b.packages, pkg), max(b.levels[p.Slot], p.Guard)
+		b.packages = append(b.packages, pkg)
+		b.levels[p.Slot] = max(b.levels[p.Slot], p.Guard)
 	}
+
 	for _, slot := range slots {
 		if !slices.Contains(there, slot) {
 			return b, fmt.Errorf("this backup has no keys of slot %q; it has keys of: %s", slot, cmp.Or(strings.Join(slices.Compact(there), ", "), "no slot"))
 		}
 	}
+
 	if len(b.packages) == 0 {
 		return b, errors.New("this backup contains no keys")
 	}
@@ -275,13 +300,16 @@ func (rs *Restores) compareKeys(ctx context.Context, p *syncpkg.Package) Slot {
 	if err != nil {
 		v.Problem = err.Error()
 	}
-	s, beside := rs.h.State(), keysync.BesideEachOther(p)
+
+	s := rs.h.State()
+	beside := keysync.BesideEachOther(p)
 	for _, k := range p.Content.Keys {
 		fp := k.Fingerprint()
 		one := Key{Key: coverage.KeyName{ID: k.ID, Label: keyforms.Label(k), Type: keyforms.Kind(k), Class: k.Class, Fingerprint: fp}}
 		one.Action, one.Why = keysync.ActionFor(k, objects, beside)
 		if why := coverage.CannotReceive(s, slot, rs.h.Name(), k.Type); why != "" && one.Action == keysync.ActionImport && v.Problem == "" {
-			one.Action, one.Why = keysync.ActionRefuse, why
+			one.Action = keysync.ActionRefuse
+			one.Why = why
 		}
 		if d, ordered := s.Destruction(slot, fp); ordered {
 			one.Destroyed = destroyedWords(d)
@@ -290,6 +318,7 @@ func (rs *Restores) compareKeys(ctx context.Context, p *syncpkg.Package) Slot {
 		}
 		v.Keys = append(v.Keys, one)
 	}
+
 	slices.SortFunc(v.Keys, func(a, b Key) int {
 		return cmp.Or(cmp.Compare(a.Key.Label, b.Key.Label), cmp.Compare(a.Key.ID, b.Key.ID))
 	})
@@ -302,11 +331,13 @@ func (rs *Restores) openBackupKey(ctx context.Context, lock hsm.Lock, code *back
 	if err != nil {
 		return nil, err
 	}
+
 	scalar, err := code.Share()
 	if err != nil {
 		return nil, err
 	}
 	defer clear(scalar)
+
 	opening, err := admin.OpenLock(ctx, lock)
 	if err != nil {
 		return nil, err
@@ -345,15 +376,18 @@ func (rs *Restores) rewrapPackages(ctx context.Context, opening *hsm.Opening, b 
 
 // rewrapPackage readdresses a package from the backup key to this node. Its keys stay wrapped as they are, unless their domain was replaced.
 func (rs *Restores) rewrapPackage(ctx context.Context, opening *hsm.Opening, b backupKeys, p *syncpkg.Package) (part, error) {
-	h, me := p.Head.Header, rs.h.Name()
+	h := p.Head.Header
+	me := rs.h.Name()
 	next := syncpkg.Header{ID: syncpkg.NewID(), Cluster: rs.h.State().Cluster.ID, Source: me, Slot: h.Slot}
 	if underWrappingKey(p) {
 		return part{header: next, bundles: []rewrap.Bundle{{Keys: p.Content.Keys}}, level: b.levels[h.Slot]}, nil
 	}
+
 	transport, err := rs.transportKey(ctx, h.Slot)
 	if err != nil {
 		return part{}, err
 	}
+
 	to := rewrap.Address{Header: next, Receiver: me, Transport: transport.Public}
 	content := p.Content
 	if content.Keys, err = rs.convertKeys(ctx, opening, b, h.Slot, content.Keys); err != nil {

@@ -21,9 +21,11 @@ func (u *Upload) UseOwn(path string) {
 
 // Fits reports whether the node that created a backup has the same identity, tokens and codes in a later state.
 func (c *Contents) Fits(later *cluster.State) bool {
-	node, then := c.Secrets.Node, c.State
+	node := c.Secrets.Node
+	then := c.State
 	changed := func(label string) bool {
-		a, b := then.Slots[label].Seats[node], later.Slots[label].Seats[node]
+		a := then.Slots[label].Seats[node]
+		b := later.Slots[label].Seats[node]
 		return a.Serial != b.Serial || a.Mode != b.Mode || a.Kept != b.Kept || a.Generation != b.Generation || !a.CodeSince.Equal(b.CodeSince)
 	}
 	return later.Nodes[node].Key == then.Nodes[node].Key && bytes.Equal(later.Cluster.Owner, then.Cluster.Owner) &&
@@ -36,14 +38,17 @@ func (u *Upload) unlock(typed []byte) (*Contents, error) {
 	if err != nil || u.own == "" {
 		return c, err
 	}
+
 	r, size, err := files.OpenRegular(u.own)
 	if err != nil {
 		return c, err
 	}
 	defer r.Close()
+
 	if c.Own, err = backup.Read(r, size); err != nil {
 		return c, acts.Refusing(err)
 	}
+
 	own, err := unlock(c.Own, typed)
 	defer own.clear()
 	if err == nil && !own.Fits(c.State) {

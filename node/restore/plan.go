@@ -21,16 +21,19 @@ func followPlan(s *cluster.State, m backup.Manifest, then func() (*cluster.State
 	if !s.Unfinished() || m.Cluster.ID != s.Cluster.ID || m.Created.After(s.Backup.After.Made) {
 		return nil
 	}
+
 	lost, planned := s.Backup.After.Slots[slot.Slot]
 	if !planned {
 		return nil
 	}
+
 	taken := catalog.NamesInLost(s, lost)
 	for i := range slot.Keys {
 		k := &slot.Keys[i]
 		if !k.Chosen() {
 			continue
 		}
+
 		fp := k.Key.Fingerprint
 		want, expected := lost.Keys[fp]
 		_, vanished := s.VanishedKey(slot.Slot, fp)
@@ -49,6 +52,7 @@ func followPlan(s *cluster.State, m backup.Manifest, then func() (*cluster.State
 			}
 		}
 	}
+
 	return nil
 }
 

@@ -62,17 +62,20 @@ func (p *progress) show(slots []Slot) []Slot {
 			steps[slotKey{s.slot, fp}] = s
 		}
 	}
+
 	slots = slices.Clone(slots)
 	for i, slot := range slots {
 		slots[i].Keys = slices.Clone(slot.Keys)
 		for j, k := range slot.Keys {
 			s := steps[slotKey{slot.Slot, k.Key.Fingerprint}]
 			_, slots[i].Keys[j].Selected = p.selected[slotKey{slot.Slot, k.Key.Fingerprint}]
-			if slots[i].Keys[j].Approval = s.approval; s.job != nil {
+			slots[i].Keys[j].Approval = s.approval
+			if s.job != nil {
 				slots[i].Keys[j].Job = s.job.ID
 			}
 		}
 	}
+
 	return slots
 }
 
@@ -91,14 +94,18 @@ func (rs *Restores) importParts(ctx context.Context, open openBackup, wanted map
 		if before := last[slot]; before != nil { // a large slot has several parts, and takes one import at a time
 			_, _ = rs.h.Jobs.Wait(ctx, before) // the job reports its own result
 		}
+
 		s, err := rs.advance(ctx, open, part, wanted)
-		if open.progress.set(part.header.ID, s); s.job != nil {
-			jobs, last[slot] = append(jobs, s.job), s.job
+		open.progress.set(part.header.ID, s)
+		if s.job != nil {
+			jobs = append(jobs, s.job)
+			last[slot] = s.job
 		}
 		if err != nil {
 			held = append(held, notRestored(slot, err))
 		}
 	}
+
 	return jobs, held
 }
 
@@ -110,6 +117,7 @@ func (rs *Restores) advance(ctx context.Context, open openBackup, part part, wan
 			keys = append(keys, k.Fingerprint())
 		}
 	}
+
 	slices.Sort(keys)
 	if s = open.progress.of(part.header.ID); s.digest == "" {
 		s = step{slot: part.header.Slot, keys: keys}
@@ -123,11 +131,13 @@ func (rs *Restores) advance(ctx context.Context, open openBackup, part part, wan
 			return s, err
 		}
 	}
+
 	if s.job == nil {
 		if s.job, err = rs.around.Sync.Import(ctx, open.actor, s.digest); err != nil {
 			return s, fmt.Errorf("they are in a package on this node, which can be imported later: %w", err)
 		}
 	}
+
 	if slices.ContainsFunc(keys, func(fp string) bool { _, sealed := slices.BinarySearch(s.keys, fp); return !sealed }) {
 		return s, acts.Refuse("other keys of this slot were selected before: open the backup again to restore more")
 	}

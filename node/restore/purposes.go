@@ -34,6 +34,7 @@ func (p purposes) add(slot Slot, pkg *syncpkg.Package) error {
 	for _, k := range pkg.Content.Keys {
 		kinds[k.Fingerprint()] = keyforms.Kinds(p.now, slot.Slot, []syncpkg.Key{k})[0]
 	}
+
 	for i, k := range slot.Keys {
 		kind := kinds[k.Key.Fingerprint]
 		if kind == fsm.UseOther && k.Action != keysync.ActionSkip {
@@ -45,20 +46,24 @@ func (p purposes) add(slot Slot, pkg *syncpkg.Package) error {
 				kind = was
 			}
 		}
+
 		if kind != fsm.UseEscrow && k.Action != keysync.ActionSkip { // it may have become a CA key since, in a slot that was removed
 			kind = keyforms.StrictestKind(p.now, k.Key.Fingerprint, kind)
 		}
 		slot.Keys[i].Use = kind
 	}
+
 	return nil
 }
 
 // usesOf returns the kinds of the chosen keys of a slot, and the purposes for the record of their package.
 func usesOf(slot string, prints []string, wanted map[slotKey]Key) (kinds []string, uses map[string]string) {
-	uses, found := map[string]string{}, map[string]bool{}
+	uses = map[string]string{}
+	found := map[string]bool{}
 	for _, fp := range prints {
 		use := wanted[slotKey{slot, fp}].Use
-		if found[use] = true; use == fsm.UseCA || use == fsm.UseOCSP {
+		found[use] = true
+		if use == fsm.UseCA || use == fsm.UseOCSP {
 			uses[fp] = use
 		}
 	}

@@ -48,7 +48,8 @@ func (rs *Restores) WrongCode(actor fsm.Actor, slot, why string) error {
 func RefuseCode(why string) error { return acts.Refusing(WrongCode{errors.New(why)}) }
 
 func (rs *Restores) unlockWithCards(ctx context.Context, u Unlocking) (*Opened, error) {
-	s, now := rs.h.State(), rs.h.Now().UTC()
+	s := rs.h.State()
+	now := rs.h.Now().UTC()
 	r := openBackup{actor: u.Actor, progress: &progress{steps: map[string]step{}},
 		view: Opened{ID: fsm.NewID(), Until: now.Add(openBackupLife), Cluster: s.Cluster.Name, Node: rs.h.Name(), Created: now, Slots: []Slot{}}}
 	request := card.Request{Until: r.view.Until, Domain: u.Slot, Backup: &card.Backup{Cluster: s.Cluster.Name, Node: rs.h.Name(), Created: now}}
@@ -57,6 +58,7 @@ func (rs *Restores) unlockWithCards(ctx context.Context, u Unlocking) (*Opened, 
 	if r.cards, err = rs.collect(ctx, by, u.Lock, request, backups.HolderNames(u.Lock, s.Backup.Cards.Known)); err != nil {
 		return nil, err
 	}
+
 	r.cards.use = u.Use
 	rs.waiting.add(r, now)
 	r.view.Cards = r.cards.view()

@@ -92,6 +92,7 @@ func (u *Upload) Take(r io.Reader) (ClusterView, error) {
 	if err := u.around.MayEnter(); err != nil {
 		return ClusterView{}, err
 	}
+
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.forget()
@@ -99,6 +100,7 @@ func (u *Upload) Take(r io.Reader) (ClusterView, error) {
 	if err != nil {
 		return ClusterView{}, err
 	}
+
 	if u.from, err = backup.Read(f, size); err != nil {
 		f.Close()
 		u.from = nil
@@ -119,7 +121,10 @@ func (u *Upload) forget() {
 	if u.file != nil {
 		u.file.Close()
 	}
-	u.file, u.from, u.own, u.view = nil, nil, "", ClusterView{}
+	u.file = nil
+	u.from = nil
+	u.own = ""
+	u.view = ClusterView{}
 	u.forgetCode()
 }
 
@@ -141,15 +146,19 @@ func (u *Upload) Unlock(ctx context.Context, code []byte) error {
 		clear(code)
 		return acts.Refusing(err)
 	}
+
 	v, err := u.Preview(ctx, code)
 	if err != nil {
 		kept.Clear()
 		return err
 	}
+
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.forgetCode()
-	u.code, u.view = kept, v
+
+	u.code = kept
+	u.view = v
 	u.end = time.AfterFunc(unlockTimeout, func() {
 		u.mu.Lock()
 		defer u.mu.Unlock()
@@ -172,15 +181,17 @@ func (u *Upload) Begin(ctx context.Context, who []Credentials, begin func(code [
 	if u.code == nil {
 		return acts.Refuse("the recovery code was entered too long ago: enter it again")
 	}
+
 	code := u.code.Text()
 	c, err := u.unlock(code)
 	if c != nil {
 		defer c.clear()
 	}
-	if err != nil {
-		return err
+
+	if err == nil {
+		_, err = checkRestorers(ctx, c.State, who)
 	}
-	if _, err = checkRestorers(ctx, c.State, who); err == nil {
+	if err == nil {
 		err = begin(code)
 	}
 	if err != nil {
@@ -195,9 +206,11 @@ func (u *Upload) Restore(ctx context.Context, code []byte, who []Credentials, de
 	defer clear(code)
 	u.mu.Lock()
 	defer u.mu.Unlock()
+
 	if err := u.around.MayEnter(); err != nil {
 		return err
 	}
+
 	c, err := u.unlock(code)
 	if c != nil {
 		defer c.clear()
@@ -205,6 +218,7 @@ func (u *Upload) Restore(ctx context.Context, code []byte, who []Credentials, de
 	if err != nil {
 		return err
 	}
+
 	open, err := checkRestorers(ctx, c.State, who)
 	if err != nil {
 		return err
@@ -259,6 +273,7 @@ func unlock(from *backup.File, typed []byte) (*Contents, error) {
 	if from == nil {
 		return nil, acts.Refuse("no backup was brought to this node, or it was too long ago: bring the file first")
 	}
+
 	c := &Contents{From: from, Own: from}
 	var err error
 	if c.Code, err = backup.ParseCode(typed); err != nil {
@@ -273,6 +288,7 @@ func unlock(from *backup.File, typed []byte) (*Contents, error) {
 	if err := readPart(from, backup.KindNode, c.Code, func(r io.Reader) error { return json.NewDecoder(r).Decode(&c.Secrets) }); err != nil {
 		return c, err
 	}
+
 	if m := from.Manifest; c.State.Cluster.ID != m.Cluster.ID || c.Secrets.Node != m.Node || c.State.Nodes[m.Node].Name == "" {
 		return c, acts.Refuse("the parts of the backup are not of one cluster and node: it cannot be restored")
 	}
@@ -300,6 +316,7 @@ func readPart(from *backup.File, kind string, code *backup.Code, read func(io.Re
 	if err != nil {
 		return acts.Refusing(err)
 	}
+
 	r, err := from.Open(p, code)
 	if err == nil {
 		err = read(r)
@@ -319,6 +336,7 @@ func (u *Upload) Preview(ctx context.Context, code []byte) (ClusterView, error) 
 	if err := u.around.MayEnter(); err != nil {
 		return ClusterView{}, err
 	}
+
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	c, err := u.unlock(code)
@@ -328,8 +346,10 @@ func (u *Upload) Preview(ctx context.Context, code []byte) (ClusterView, error) 
 	if err != nil {
 		return ClusterView{}, err
 	}
+
 	v := u.publicView()
-	v.Nodes, v.Slots = slices.Sorted(maps.Keys(c.State.Nodes)), slices.Sorted(maps.Keys(c.State.Slots))
+	v.Nodes = slices.Sorted(maps.Keys(c.State.Nodes))
+	v.Slots = slices.Sorted(maps.Keys(c.State.Slots))
 	for _, label := range v.Slots {
 		known := map[string]bool{}
 		for _, held := range c.State.Keys[label] {
@@ -339,6 +359,7 @@ func (u *Upload) Preview(ctx context.Context, code []byte) (ClusterView, error) 
 		}
 		v.Keys += len(known)
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(c.State.Accounts)) {
 		a := c.State.Accounts[name]
 		who := Account{Name: name, FullName: a.FullName, Disabled: a.Disabled, Roles: []string{}}
@@ -347,10 +368,13 @@ func (u *Upload) Preview(ctx context.Context, code []byte) (ClusterView, error) 
 		}
 		v.People = append(v.People, who)
 	}
+
 	if p, ok := c.State.Policies["account.put"]; ok {
 		v.Approval = &Approval{p.Needs, p.Role}
 	}
-	v.Restorers, v.Clients = c.State.Restorers(nil), slices.Sorted(maps.Keys(c.State.SigningClients))
+
+	v.Restorers = c.State.Restorers(nil)
+	v.Clients = slices.Sorted(maps.Keys(c.State.SigningClients))
 	v.SameHSM, err = u.around.HasHSM(ctx, c.Secrets)
 	if err == nil {
 		err = u.obstacle(ctx, c.State)
@@ -382,6 +406,7 @@ func checkRestorers(ctx context.Context, s *cluster.State, restorers []Credentia
 			open = append(open, p.Name)
 		}
 	}
+
 	if why := s.CheckRestorers(open); why != nil {
 		return nil, acts.Refuse("%v", why) // invalid input, not a denial of access to the page
 	}

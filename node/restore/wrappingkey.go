@@ -23,18 +23,22 @@ func wrappingKeysIn(file *backup.File, code *backup.Code, packages []*syncpkg.Pa
 	if !slices.ContainsFunc(packages, underWrappingKey) {
 		return nil, nil
 	}
+
 	then, err := backupState(file, code)
 	if err != nil {
 		return nil, err
 	}
+
 	keys := map[string]cluster.WrappingKey{}
 	for _, p := range packages {
-		if slot := p.Head.Header.Slot; underWrappingKey(p) {
+		slot := p.Head.Header.Slot
+		if underWrappingKey(p) {
 			if keys[slot] = then.Slots[slot].WrappingKey(); keys[slot].Name != p.Content.WrappingKey() {
 				return nil, fmt.Errorf("the backup has keys of slot %q under a wrapping key that it does not describe", slot)
 			}
 		}
 	}
+
 	return keys, nil
 }
 
@@ -67,6 +71,7 @@ func (r *drillRun) slotUnder(ctx context.Context, p *syncpkg.Package, admin *hsm
 	if err != nil {
 		return err
 	}
+
 	named := syncpkg.DrillToken{Slot: slot, WrappingKey: k.Name}
 	failed, err := r.test(ctx, trial{run: r, pkg: p, admin: admin, token: token, inSlot: true}, p.Content.Keys, named)
 	for _, f := range failed {
@@ -92,6 +97,7 @@ func (t *trial) attemptUnder(ctx context.Context, keys []syncpkg.Key) {
 // onlyAccepted records that the device has accepted the blob of a key, while the original has signed.
 func (t *trial) onlyAccepted(k syncpkg.Key) {
 	named := t.named
-	named.Unproved, named.Keys = noSecondCopy, []string{k.Fingerprint()}
+	named.Unproved = noSecondCopy
+	named.Keys = []string{k.Fingerprint()}
 	t.run.list.OpenedBy(named)
 }

@@ -26,6 +26,7 @@ func (s *Signing) abilities(ctx context.Context, state *cluster.State, slot stri
 	if err != nil {
 		return nil
 	}
+
 	cache := &s.cacheFor(slot).mechanisms
 	known := cache.Load()
 	if known == nil || known.serial != token.Serial || time.Since(known.at) > catalogEvery {
@@ -41,6 +42,7 @@ func (s *Signing) abilities(ctx context.Context, state *cluster.State, slot stri
 		}
 		cache.Store(known)
 	}
+
 	return &p11client.Abilities{Mechanisms: known.sizes, Domain: state.Slots[slot].Domain.ID != ""}
 }
 
@@ -51,6 +53,7 @@ func (s *Signing) tryDecrypt(ctx context.Context, caller p11client.Caller, r p11
 	if err != nil {
 		return p11client.None{}, err
 	}
+
 	t, err := s.byFingerprint(c, r.Key)
 	if err == nil {
 		err = s.use(ctx, c, t, func(token *hsm.Token, objects []*key) error {
@@ -63,8 +66,10 @@ func (s *Signing) tryDecrypt(ctx context.Context, caller p11client.Caller, r p11
 			if err != nil {
 				return err
 			}
+
 			plain, err := s.inTurn(ctx, c, token, func(ctx context.Context) ([]byte, error) { return k.decrypt(ctx, token, r) })
-			if clear(plain); errors.Is(err, hsm.BadCiphertext) {
+			clear(plain)
+			if errors.Is(err, hsm.BadCiphertext) {
 				return nil
 			}
 			return err

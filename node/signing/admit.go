@@ -37,14 +37,18 @@ func (s *Signing) admit(c Credential) (cluster.SigningClient, error) {
 	if err := s.h.Member(); err != nil {
 		return cluster.SigningClient{}, fail(503, "not_member", "%s", err)
 	}
-	hash, now := c.hash(), s.h.Now()
+
+	hash := c.hash()
+	now := s.h.Now()
 	if hash == "" {
 		return cluster.SigningClient{}, fail(401, "no_credential", "send a client secret (Authorization: Bearer …), or use a registered client certificate")
 	}
+
 	k := s.registry.of(s.h.State(), now).https[hash]
 	if k == nil {
 		return cluster.SigningClient{}, fail(401, "unknown_client", "no client has this client secret or certificate: it is wrong, or was revoked")
 	}
+
 	err := s.checkActive(k, now)
 	if err == nil && c.Token == "" {
 		err = k.validAt(c.Certificate, now, s.h.Name())
@@ -122,6 +126,7 @@ func (s *Signing) authenticate(c p11client.Caller, now time.Time) (*clientEntry,
 	if err := s.h.Member(); err != nil {
 		return new(clientEntry), fail(503, "not_member", "%s", err)
 	}
+
 	hash := fsm.CertificateHash(c.Certificate)
 	k := s.registry.of(s.h.State(), now).pkcs11[hash]
 	if k == nil {

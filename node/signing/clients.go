@@ -58,12 +58,14 @@ type Added struct {
 // Add registers a program. If that needs approval, the error says so, and the returned credential works once it is approved.
 func (s *Signing) Add(ctx context.Context, actor fsm.Actor, n NewClient) (Added, error) {
 	until, err := s.expiryAfter(cmp.Or(n.Days, defaultDays))
-	if n.Keys = s.wholeFingerprints(n.Slot, n.Keys); err == nil {
+	n.Keys = s.wholeFingerprints(n.Slot, n.Keys)
+	if err == nil {
 		err = s.checkKeys(n.Slot, n.Keys)
 	}
 	if err != nil {
 		return Added{}, err
 	}
+
 	n.PKCS11 = n.PKCS11 || n.Replicas
 	c := cluster.SigningClient{Name: n.Name, Slot: n.Slot, Keys: n.Keys, Uses: n.Uses, Until: until, PKCS11: n.PKCS11, Rights: normalizeRights(n.Rights),
 		PerMinute: cmp.Or(n.PerMinute, DefaultPerMinute), NewKeys: n.NewKeys, Replicas: n.Replicas}
@@ -72,9 +74,11 @@ func (s *Signing) Add(ctx context.Context, actor fsm.Actor, n NewClient) (Added,
 			return Added{}, err
 		}
 	}
+
 	if len(c.Uses) == 0 {
 		c.Uses = []string{fsm.UseOther}
 	}
+
 	var added Added
 	switch {
 	case n.PKCS11 && len(n.Certificate) > 0:
@@ -91,8 +95,10 @@ func (s *Signing) Add(ctx context.Context, actor fsm.Actor, n NewClient) (Added,
 	if err != nil {
 		return Added{}, err
 	}
+
 	_, err = s.h.Cluster.Apply(ctx, &fsm.AddSigningClient{Client: c}, actor)
-	if added.SigningClient = redact(c); c.PKCS11 { // the cluster decides when the code expires
+	added.SigningClient = redact(c)
+	if c.PKCS11 { // the cluster decides when the code expires
 		added.SigningClient = s.current(added.SigningClient, err)
 	}
 	return added, attributeError(err)
@@ -115,7 +121,8 @@ func (s *Signing) certify(c *cluster.SigningClient, file []byte) error {
 	if !s.h.Now().Before(cert.NotAfter) {
 		return acts.Refuse("the certificate expired on %s", formatMinute(cert.NotAfter))
 	}
-	c.Certificate, c.Issuer = fsm.CertificateHash(cert.Raw), cert.RawIssuer
+	c.Certificate = fsm.CertificateHash(cert.Raw)
+	c.Issuer = cert.RawIssuer
 	if c.Until.After(cert.NotAfter) {
 		c.Until = cert.NotAfter.UTC()
 	}
@@ -150,7 +157,8 @@ func (s *Signing) expiryAfter(days int) (time.Time, error) {
 // wholeFingerprints completes the names that only begin the fingerprint of one key, as lists show it.
 func (s *Signing) wholeFingerprints(slot string, names []string) []string {
 	const fewest = 8
-	names, known := slices.Clone(names), s.names.of(s.h.State(), slot)
+	known := s.names.of(s.h.State(), slot)
+	names = slices.Clone(names)
 	for i, name := range names {
 		if len(name) < fewest || len(known[name]) > 0 {
 			continue
@@ -208,33 +216,40 @@ func (s *Signing) Change(ctx context.Context, actor fsm.Actor, name string, chan
 	if err != nil {
 		return err
 	}
+
 	c := &fsm.ChangeSigningClient{Name: name, Slot: cmp.Or(change.Slot, old.Slot), Keys: old.Keys, Uses: old.Uses, Until: old.Until, Rights: old.Rights,
 		PerMinute: cmp.Or(change.PerMinute, old.PerMinute), Replaces: *cmp.Or(change.Version, &old.Version), NewKeys: *cmp.Or(change.NewKeys, &old.NewKeys)}
 	if change.Keys != nil {
 		c.Keys = s.wholeFingerprints(c.Slot, *change.Keys)
 	}
+
 	if change.Uses == nil && change.UsesOfKeys {
 		if change.Uses, err = s.purposes(c.Slot, c.Keys); err != nil {
 			return err
 		}
 	}
+
 	if change.Uses != nil {
 		c.Uses = change.Uses
 	}
+
 	if change.Rights != nil {
 		if len(change.Rights) == 0 {
 			return fsm.About("rights", &fsm.Error{Code: fsm.Invalid, Message: "choose at least one right, or revoke the client"})
 		}
 		c.Rights = normalizeRights(change.Rights)
 	}
+
 	if change.NewKeys == nil && (!slices.Contains(c.Uses, c.NewKeys) || !slices.Contains(c.Rights, fsm.RightCreate)) {
 		c.NewKeys = ""
 	}
+
 	if change.Days != 0 {
 		if c.Until, err = s.expiryAfter(change.Days); err != nil {
 			return err
 		}
 	}
+
 	// A key that was destroyed since must not prevent other changes.
 	added := slices.DeleteFunc(slices.Clone(c.Keys), func(key string) bool { return c.Slot == old.Slot && slices.Contains(old.Keys, key) })
 	if err := s.checkKeys(c.Slot, added); err != nil {
@@ -259,6 +274,7 @@ func attributeError(err error) error {
 			return fsm.About("days", err)
 		}
 	}
+
 	return err
 }
 

@@ -41,20 +41,28 @@ func (c *contact) due(now time.Time, all bool) (report fsm.Contact, due bool) {
 	after := func(event, reported time.Time, every time.Duration) bool {
 		return !event.IsZero() && (all || now.Sub(reported) >= every)
 	}
+
 	wrong := after(c.pending.LastWrongPIN, c.wrong, wrongEvery)
 	if !wrong && !after(c.pending.Used, c.used, useEvery) && !after(c.pending.Seen, c.seen, contactEvery) {
 		return report, false
 	}
-	report, c.pending, c.seen = c.pending, fsm.Contact{}, now
+
+	report = c.pending
+	c.pending = fsm.Contact{}
+	c.seen = now
 	if !report.Used.IsZero() {
 		c.used = now
 	}
+
 	if wrong {
 		c.wrong = now
 	} else {
-		c.pending.WrongPINs, c.pending.LastWrongPIN = report.WrongPINs, report.LastWrongPIN
-		report.WrongPINs, report.LastWrongPIN = 0, time.Time{}
+		c.pending.WrongPINs = report.WrongPINs
+		c.pending.LastWrongPIN = report.LastWrongPIN
+		report.WrongPINs = 0
+		report.LastWrongPIN = time.Time{}
 	}
+
 	return report, true
 }
 
@@ -62,7 +70,9 @@ func (c *contact) due(now time.Time, all bool) (report fsm.Contact, due bool) {
 func (c *contact) requeue(report fsm.Contact) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.pending, c.seen, c.used = c.pending.Add(report), time.Time{}, time.Time{}
+	c.pending = c.pending.Add(report)
+	c.seen = time.Time{}
+	c.used = time.Time{}
 	if report.WrongPINs > 0 {
 		c.wrong = time.Time{}
 	}
@@ -72,21 +82,27 @@ func (c *contact) requeue(report fsm.Contact) {
 func stamp(t time.Time) time.Time { return t.UTC().Truncate(time.Second) }
 
 func (s *Signing) reportContacts(ctx context.Context, all bool) {
-	state, now := s.h.State(), s.h.Now()
+	state := s.h.State()
+	now := s.h.Now()
 	var report fsm.ReportContacts
 	if state.Follows(&report) != nil {
 		return
 	}
+
 	clients := s.registry.of(state, now).byName
 	for name, k := range clients {
 		if c, due := k.contact.due(now, all); due {
-			c.Seen, c.Used, c.LastWrongPIN = stamp(c.Seen), stamp(c.Used), stamp(c.LastWrongPIN)
+			c.Seen = stamp(c.Seen)
+			c.Used = stamp(c.Used)
+			c.LastWrongPIN = stamp(c.LastWrongPIN)
 			report.Clients = append(report.Clients, fsm.ClientContact{Client: name, Since: k.Since(), Contact: c})
 		}
 	}
+
 	if len(report.Clients) == 0 {
 		return
 	}
+
 	if _, err := s.h.Cluster.Apply(ctx, &report, s.h.Self()); err != nil && !errors.Is(err, fsm.Behind) {
 		s.h.Log.Debug("contacts with clients were not reported yet", "error", err)
 		for _, r := range report.Clients {

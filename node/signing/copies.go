@@ -27,7 +27,7 @@ func (p *pendingCopies) add(k fsm.ClientCopy) {
 	if p.byID == nil {
 		p.byID = map[string]fsm.ClientCopy{}
 	}
-	if known, has := p.byID[k.ID]; has && !known.Stopped || !has && len(p.byID) < fsm.MaxCopies {
+	if known, has := p.byID[k.ID]; (has && !known.Stopped) || (!has && len(p.byID) < fsm.MaxCopies) {
 		p.byID[k.ID] = k
 	}
 }

@@ -56,9 +56,11 @@ func (c *counts) used(what tallyKey, key fsm.Held, now time.Time) {
 		t = new(tally)
 		c.clients[what] = t
 	}
+
 	t.total++
 	if t.keys == nil {
-		t.since, t.keys = now, map[string]cluster.SignedKey{}
+		t.since = now
+		t.keys = map[string]cluster.SignedKey{}
 	}
 	t.keys[key.Fingerprint] = cluster.SignedKey{Key: key.Fingerprint, Label: acts.Clip(cmp.Or(key.Label, "without a label"), 200),
 		Count: t.keys[key.Fingerprint].Count + 1}
@@ -91,12 +93,13 @@ func (c *counts) due(now time.Time, all bool) (reports []*fsm.ReportSigned) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for what, t := range c.clients {
-		if t.keys == nil || !all && now.Sub(t.reported) < reportEvery {
+		if t.keys == nil || (!all && now.Sub(t.reported) < reportEvery) {
 			continue
 		}
 		reports = append(reports, &fsm.ReportSigned{Client: what.client, Decrypted: what.decrypted, Operation: what.operation,
 			Since: t.since.UTC().Truncate(time.Second), Keys: summary(t.keys)})
-		t.reported, t.keys = now, nil
+		t.reported = now
+		t.keys = nil
 	}
 	return reports
 }
@@ -126,7 +129,8 @@ func (c *counts) requeue(r *fsm.ReportSigned) {
 		k.Count += t.keys[k.Key].Count
 		t.keys[k.Key] = k
 	}
-	t.since, t.reported = r.Since, time.Time{}
+	t.since = r.Since
+	t.reported = time.Time{}
 }
 
 // Report periodically reports use and contacts to the cluster, and collects the usage of other nodes, until ctx is done.

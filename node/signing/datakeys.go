@@ -21,6 +21,7 @@ func (s *Signing) deriveForAgent(ctx context.Context, caller p11client.Caller, r
 	if err != nil {
 		return p11client.Data{}, err
 	}
+
 	return s.useForData(ctx, c, r.Key, hsm.ECDH, tallyKey{operation: fsm.Agreements}, func(token *hsm.Token, objects []*key) ([]byte, error) {
 		k, err := firstThat(objects, (*key).checkDerive)
 		if err != nil {
@@ -44,8 +45,9 @@ const curvesToDerive = "clients derive only on curves of 256 or 384 bits, so cre
 
 // deriveWarning says why a client that is meant to derive with a key cannot, if that is so.
 func deriveWarning(s *cluster.State, c cluster.SigningClient, h fsm.Held, name string) string {
-	derives, may := coverage.Derives(s, c.Slot, h.Fingerprint), c.May(fsm.RightDerive)
-	otherUse := h.Class == fsm.SecretKey || c.May(fsm.RightSign) || c.May(fsm.RightDecrypt) && strings.HasPrefix(h.Type, pubkey.RSA)
+	derives := coverage.Derives(s, c.Slot, h.Fingerprint)
+	may := c.May(fsm.RightDerive)
+	otherUse := h.Class == fsm.SecretKey || c.May(fsm.RightSign) || (c.May(fsm.RightDecrypt) && strings.HasPrefix(h.Type, pubkey.RSA))
 	switch {
 	case !may && !c.May(fsm.RightDecrypt):
 	case derives && !derivesOn(h.Type):
@@ -76,14 +78,17 @@ func (s *Signing) wrapForAgent(ctx context.Context, caller p11client.Caller, r p
 	if err != nil {
 		return p11client.Data{}, err
 	}
+
 	t, err := s.byFingerprint(c, r.Key)
 	if err != nil {
 		return s.refuse(c, err)
 	}
+
 	denied := fail(403, "key_denied", "a client can wrap only its own AES session keys, and never a key of the token")
 	if t.temporary == nil || t.temporary.Type != hsm.AES {
 		return s.refuse(c, denied)
 	}
+
 	return s.useWrapping(ctx, c, r.Under, r.Scheme, hsm.UseWrap, tallyKey{operation: fsm.Wrappings},
 		func(ctx context.Context, token *hsm.Token, wrapping hsm.Key) ([]byte, error) {
 			key, released := s.Release(c, r.Key)
@@ -102,6 +107,7 @@ func (s *Signing) unwrapForAgent(ctx context.Context, caller p11client.Caller, r
 	if err := r.Key.Check(); err != nil {
 		return s.refuse(c, err)
 	}
+
 	var op hsm.SecretOp
 	if r.Use != nil {
 		defer clear(r.Use.Data)
@@ -112,6 +118,7 @@ func (s *Signing) unwrapForAgent(ctx context.Context, caller p11client.Caller, r
 			return s.refuse(c, invalid("an unwrapped key only encrypts and decrypts"))
 		}
 	}
+
 	return s.useWrapping(ctx, c, r.Key.Under, r.Key.Scheme, hsm.UseUnwrap, tallyKey{operation: fsm.Unwrappings},
 		func(ctx context.Context, token *hsm.Token, wrapping hsm.Key) ([]byte, error) {
 			result, err := token.UseDataKey(ctx, wrapping, hsm.Mechanism(r.Key.Scheme), r.Key.Bytes, op)
@@ -128,6 +135,7 @@ func (s *Signing) useWrapping(ctx context.Context, c cluster.SigningClient, fing
 	if scheme != p11client.AESKW && scheme != p11client.AESKWP {
 		return s.refuse(c, invalid("keys are wrapped by RFC 3394 or RFC 5649, not with %.20q", scheme))
 	}
+
 	return s.useForData(ctx, c, fingerprint, hsm.Mechanism(scheme), tally, func(token *hsm.Token, objects []*key) ([]byte, error) {
 		k, err := firstThat(objects, func(k *key) error {
 			if k.Type != hsm.AES || len(k.Check) == 0 || k.Usage&use == 0 {
@@ -138,6 +146,7 @@ func (s *Signing) useWrapping(ctx context.Context, c cluster.SigningClient, fing
 		if err != nil {
 			return nil, err
 		}
+
 		// Any object with the same value counts, here or on another node.
 		if !coverage.OnlyWraps(s.h.State(), c.Slot, fingerprint) || slices.ContainsFunc(objects, func(k *key) bool { return k.Usage&hsm.OpensWrapped != 0 }) {
 			return nil, unusable("the key %s may also encrypt, decrypt or derive, which could reveal what it wraps: %s", k.Name(), createWrapping)
@@ -155,6 +164,7 @@ func (s *Signing) useForData(ctx context.Context, c cluster.SigningClient, finge
 	if err != nil {
 		return s.refuse(c, err)
 	}
+
 	began := time.Now()
 	err = s.use(ctx, c, t, func(token *hsm.Token, objects []*key) error {
 		passed, err := s.cacheFor(c.Slot).trial.result(ctx, token)

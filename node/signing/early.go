@@ -22,6 +22,7 @@ func (f *keyCache) useEarly(ctx context.Context, token *hsm.Token, held fsm.Held
 	if err != nil || len(id) == 0 || held.Class != string(hsm.PrivateKey) {
 		return false, nil
 	}
+
 	find, _ := f.early.LoadOrStore(held.Fingerprint, sync.OnceValue(func() []*key {
 		found, err := token.Find(context.WithoutCancel(ctx), id, []byte(identity.SealID))
 		if err != nil && !errors.Is(err, hsm.Unsupported) { // the next request tries again
@@ -29,16 +30,18 @@ func (f *keyCache) useEarly(ctx context.Context, token *hsm.Token, held fsm.Held
 		}
 		return newListing(found.Keys).keys()[held.Fingerprint]
 	}))
+
 	objects := find.(func() []*key)()
 	if len(objects) == 0 || objects[0].Curve == "P-521" {
 		return false, nil
 	}
+
 	err = use(token, objects)
 	if errors.Is(err, hsm.Stale) {
 		f.early.Delete(held.Fingerprint)
 	}
 	refusal, refused := errors.AsType[*Error](err)
-	return err == nil || refused && refusal.Code != "key_unusable", err // after other errors, the listing may have a better object
+	return err == nil || (refused && refusal.Code != "key_unusable"), err // after other errors, the listing may have a better object
 }
 
 // listingPatience is how long a request waits for a first listing. Another node may have one.
@@ -56,6 +59,7 @@ func (f *keyCache) awaitListing(ctx context.Context, token *hsm.Token) error {
 			f.failure.Store(&err)
 		}()
 	}
+
 	for end := time.Now().Add(listingPatience); token.Unread(); {
 		if time.Now().After(end) || retry.Sleep(ctx, 20*time.Millisecond) != nil {
 			if failed := f.failure.Load(); failed != nil && *failed != nil {
@@ -64,5 +68,6 @@ func (f *keyCache) awaitListing(ctx context.Context, token *hsm.Token) error {
 			return errUnread
 		}
 	}
+
 	return nil
 }

@@ -79,6 +79,7 @@ func (s *Signing) useCode(ctx context.Context, c p11client.Caller, r p11client.E
 	if err := s.h.Member(); err != nil {
 		return fail(503, "not_member", "%s", err)
 	}
+
 	now := s.h.Now()
 	k := s.withCode(r.Secret, now)
 	if k != nil && k.Code.Used && k.Machine.Certificate.Hash == fsm.CertificateHash(c.Certificate) && k.hasPIN(c.Proof) {
@@ -91,13 +92,16 @@ func (s *Signing) useCode(ctx context.Context, c p11client.Caller, r p11client.E
 	if err := cmp.Or(s.checkActive(k, now), fits(k.SigningClient)); err != nil {
 		return err
 	}
+
 	if len(c.Proof) < minProof {
 		return invalid("the request has no proof of a PIN")
 	}
+
 	cert, err := s.checkCertificate(c.Certificate, k.Name, now)
 	if err != nil {
 		return err
 	}
+
 	host, _, _ := net.SplitHostPort(c.Address)
 	return s.register(ctx, &fsm.EnrollClient{Name: k.Name, Code: k.Code.Hash, PIN: c.Proof.Hash(), Certificate: cert,
 		Machine: sanitize(r.Machine, fsm.MaxMachineName), Address: sanitize(host, 64)})
@@ -109,7 +113,8 @@ func (s *Signing) recordWrongCode(k *clientEntry, c p11client.Caller, why error)
 	w := acts.WrongSecret{Actor: s.h.Self(), Act: fsm.NoteWrongEnrollment, Object: "node/" + s.h.Name(),
 		Detail: "unknown enrollment code from " + sanitize(host, 64)}
 	if k != nil {
-		w.Object, w.Detail = "signing-client/"+k.Name, "from "+sanitize(host, 64)+": "+why.Error()
+		w.Object = "signing-client/" + k.Name
+		w.Detail = "from " + sanitize(host, 64) + ": " + why.Error()
 	}
 	s.h.Acts.RecordWrongSecret(w)
 }
@@ -138,6 +143,7 @@ func codeProblem(k *clientEntry, now time.Time) error {
 	case !k.Code.Works(now):
 		return fail(401, "expired", "this enrollment code expired on %s: %s", formatMinute(k.Code.Until), again)
 	}
+
 	return nil
 }
 
@@ -147,7 +153,9 @@ func (s *Signing) checkCertificate(der []byte, client string, now time.Time) (no
 	if err != nil {
 		return none, invalid("the certificate cannot be read")
 	}
-	hash, clients := fsm.CertificateHash(der), s.registry.of(s.h.State(), now)
+
+	hash := fsm.CertificateHash(der)
+	clients := s.registry.of(s.h.State(), now)
 	switch other := cmp.Or(clients.pkcs11[hash], clients.https[hash]); {
 	case other != nil && other.Name != client:
 		return none, invalid("another client has this certificate: use a new key")
@@ -159,6 +167,7 @@ func (s *Signing) checkCertificate(der []byte, client string, now time.Time) (no
 		return none, invalid("the certificate is valid from %s to %s, and it is %s on %s: check the clocks of both machines",
 			formatMinute(cert.NotBefore), formatMinute(cert.NotAfter), formatMinute(now), s.h.Name())
 	}
+
 	return cluster.MachineCertificate{Hash: hash, Until: cert.NotAfter.UTC()}, nil
 }
 
@@ -180,6 +189,7 @@ func (s *Signing) renew(ctx context.Context, c p11client.Caller, r p11client.Ren
 		return p11client.Welcome{}, s.refusal(client.Name,
 			invalid(`the client %s is for replicas, which cannot renew their credential: run "keyferry-client credential replace" with a new code`, client.Name))
 	}
+
 	if client.Machine.Certificate.Hash != fsm.CertificateHash(r.Certificate) { // otherwise the reply was lost
 		if err := s.renewTo(ctx, client, c.Certificate, r.Certificate, ""); err != nil {
 			return p11client.Welcome{}, s.refusal(client.Name, err)

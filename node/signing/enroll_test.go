@@ -26,7 +26,8 @@ type desk struct {
 
 func (d *desk) add(t *testing.T, n NewClient) Added {
 	t.Helper()
-	n.Slot, n.PKCS11 = "code", true
+	n.Slot = "code"
+	n.PKCS11 = true
 	added, err := d.Add(t.Context(), nodetest.Console, n)
 	if err != nil {
 		t.Fatal(err)
@@ -60,7 +61,7 @@ func (d *desk) entries(act, client string) (list []fsm.Entry) {
 
 func answered(t *testing.T, what string, err error, code p11client.Code, words string) {
 	t.Helper()
-	if p11client.CodeOf(err) != code || err != nil && !strings.Contains(err.Error(), words) {
+	if p11client.CodeOf(err) != code || (err != nil && !strings.Contains(err.Error(), words)) {
 		t.Errorf("%s: %q, %v; want %q with %q", what, p11client.CodeOf(err), err, code, words)
 	}
 }
@@ -69,7 +70,8 @@ func answered(t *testing.T, what string, err error, code p11client.Code, words s
 func lasting(t *testing.T, from, until time.Time) *p11clienttest.Client {
 	t.Helper()
 	c := p11clienttest.NewClient(t)
-	key, template := c.Certificate.PrivateKey.(*ecdsa.PrivateKey), &x509.Certificate{NotBefore: from, NotAfter: until}
+	key := c.Certificate.PrivateKey.(*ecdsa.PrivateKey)
+	template := &x509.Certificate{NotBefore: from, NotAfter: until}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
 	if err != nil {
 		t.Fatal(err)
@@ -92,10 +94,12 @@ func TestPKCS11Clients(t *testing.T) {
 	t.Run("a code works once", func(t *testing.T) {
 		added := d.add(t, NewClient{Name: "once", Rights: []string{"create-single", "sign"}})
 		code, _ := p11client.ParseEnrollmentCode(added.EnrollmentCode)
-		c, other := p11clienttest.NewClient(t), p11clienttest.NewClient(t)
+		c := p11clienttest.NewClient(t)
+		other := p11clienttest.NewClient(t)
 		_, err := hello(t, c)
 		answered(t, "before", err, p11client.UnknownClient, "")
-		wrong, before := code, d.h.State().Index
+		wrong := code
+		before := d.h.State().Index
 		wrong.Secret[0]++
 		_, err = d.enroll(t, c, wrong.Text())
 		answered(t, "a wrong code", err, p11client.UnknownClient, "no client has this enrollment code")
@@ -108,6 +112,7 @@ func TestPKCS11Clients(t *testing.T) {
 		if s := d.h.State(); s.Index != before+1 || s.Audit[len(s.Audit)-1].Act != "signing.enroll" || s.Audit[len(s.Audit)-1].Result != fsm.Refused {
 			t.Errorf("the log has %d new entries instead of one for the wrong code; the last is %+v", s.Index-before, s.Audit[len(s.Audit)-1])
 		}
+
 		for range 2 { // the first reply is lost
 			w, err := d.enroll(t, c, added.EnrollmentCode)
 			if err != nil || !slices.Equal(w.Rights, []p11client.Right{"sign", "create", "create-single"}) || !w.Current || w.Problem != "" ||
@@ -115,6 +120,7 @@ func TestPKCS11Clients(t *testing.T) {
 				t.Fatalf("%+v, %v", w, err)
 			}
 		}
+
 		_, err = d.enroll(t, other, added.EnrollmentCode)
 		answered(t, "another machine", err, p11client.Expired, "by the machine app1:")
 		_, err = d.enroll(t, &p11clienttest.Client{Certificate: c.Certificate, Proof: other.Proof}, added.EnrollmentCode)
@@ -122,6 +128,7 @@ func TestPKCS11Clients(t *testing.T) {
 		if n := len(d.entries("signing.enroll", "once")); n != 3 { // with the two attempts to use the code again
 			t.Errorf("%d entries", n)
 		}
+
 		shown, _ := json.Marshal(d.Clients())
 		if state := d.h.State().SigningClients["once"]; state.PerMinute != DefaultPKCS11PerMinute || state.Machine.PIN != c.Proof.Hash() ||
 			strings.Contains(string(shown), state.Machine.PIN) || strings.Contains(string(shown), state.Code.Hash) {
@@ -137,7 +144,8 @@ func TestPKCS11Clients(t *testing.T) {
 	})
 
 	t.Run("a new code replaces the machine when it is used", func(t *testing.T) {
-		old, next := client(t, "moved", 0), p11clienttest.NewClient(t)
+		old := client(t, "moved", 0)
+		next := p11clienttest.NewClient(t)
 		first, _ := d.NewCode(t.Context(), nodetest.Console, "moved")
 		second, err := d.NewCode(t.Context(), nodetest.Console, "moved")
 		answered(t, "a new code", err, "", "")
@@ -162,7 +170,9 @@ func TestPKCS11Clients(t *testing.T) {
 			_, err := p11client.OpRenew.Call(from.Conn(t, &d.mux), nil, p11client.Renew{Certificate: to.Certificate.Certificate[0]})
 			return err
 		}
-		second, third := p11clienttest.NewClient(t), p11clienttest.NewClient(t)
+
+		second := p11clienttest.NewClient(t)
+		third := p11clienttest.NewClient(t)
 		answered(t, "too long", renew(first, lasting(t, d.now.Add(-time.Hour), d.now.AddDate(1, 0, 0))), p11client.Invalid, "90 days")
 		answered(t, "renewing", renew(first, second), "", "")
 		answered(t, "again after a lost reply", renew(first, second), "", "")
@@ -173,11 +183,13 @@ func TestPKCS11Clients(t *testing.T) {
 		for range 4 {
 			answered(t, "from the previous one", renew(second, p11clienttest.NewClient(t)), "", "")
 		}
+
 		answered(t, "too often", renew(second, p11clienttest.NewClient(t)), p11client.Throttled, "too often")
 		after := d.h.State().SigningClients["renewing"]
 		if n := len(d.entries("signing.renew", "renewing")); n != 6 || !after.Until.Equal(before.Until) || after.Version != before.Version {
 			t.Errorf("%d entries, and %+v", n, after)
 		}
+
 		d.later(t, p11client.CertificateLife)
 		answered(t, "expired", signs(second), p11client.Expired, "new enrollment code")
 		answered(t, "renewing when expired", renew(second, p11clienttest.NewClient(t)), p11client.Expired, "")
@@ -191,10 +203,13 @@ func TestPKCS11Clients(t *testing.T) {
 			_, err := hello(t, c)
 			answered(t, "hello", err, "", "")
 		}
+
 		start := time.Now()
-		if answered(t, "one too many", signs(wrong), p11client.WrongPIN, ""); time.Since(start) < guessDelay {
+		answered(t, "one too many", signs(wrong), p11client.WrongPIN, "")
+		if time.Since(start) < guessDelay {
 			t.Error("it was not delayed")
 		}
+
 		_, err := d.Admit(c.Caller(), p11client.RightDecrypt)
 		answered(t, "another right", err, p11client.RightDenied, "decrypt")
 		answered(t, "first", signs(c), "", "")
@@ -202,17 +217,22 @@ func TestPKCS11Clients(t *testing.T) {
 		answered(t, "third", signs(c), p11client.Throttled, "2 requests")
 
 		d.reportContacts(t.Context(), false)
-		got, entries := d.h.State().SigningClients["small"].Contacts["node1"], d.entries("signing.contacts", "small")
+		got := d.h.State().SigningClients["small"].Contacts["node1"]
+		entries := d.entries("signing.contacts", "small")
 		if got.WrongPINs != 11 || got.Used.IsZero() || len(entries) != 1 || entries[0].Detail != "11 wrong PINs" {
 			t.Errorf("%+v, %+v", got, entries)
 		}
+
 		before := d.h.State().Index
 		signs(wrong)
-		if d.reportContacts(t.Context(), false); d.h.State().Index != before {
+		d.reportContacts(t.Context(), false)
+		if d.h.State().Index != before {
 			t.Error("it was reported again at once")
 		}
+
 		d.later(t, wrongEvery)
-		if d.reportContacts(t.Context(), false); d.h.State().SigningClients["small"].Contact().WrongPINs != 12 {
+		d.reportContacts(t.Context(), false)
+		if d.h.State().SigningClients["small"].Contact().WrongPINs != 12 {
 			t.Error("the last wrong PIN was never reported")
 		}
 	})

@@ -92,6 +92,7 @@ func (s *Signing) forward(ctx context.Context, slot, key string, q peerRequest, 
 			refusal = invalid("the HSM of %s cannot %s in this way with this key: %s", node, q.right(), e.Message)
 		}
 	}
+
 	note(s.h.Name(), why)
 	for _, node := range s.holders(slot, key) {
 		var a peerResponse
@@ -105,6 +106,7 @@ func (s *Signing) forward(ctx context.Context, slot, key string, q peerRequest, 
 		}
 		problems[node] = err.Error()
 	}
+
 	if refusal != nil {
 		return peerResponse{}, refusal
 	}
@@ -138,6 +140,7 @@ func (s *Signing) unusable(slot, key string, problems map[string]string) error {
 			other = append(other, node+": "+problems[node])
 		}
 	}
+
 	text := fmt.Sprintf("no node can use this key of slot %q now", slot)
 	if len(closed) > 0 {
 		text += "; the slot is closed on " + strings.Join(closed, ", ") + ": activate it"
@@ -145,9 +148,11 @@ func (s *Signing) unusable(slot, key string, problems map[string]string) error {
 	if len(offline) > 0 {
 		text += "; offline: " + strings.Join(offline, ", ")
 	}
+
 	for _, problem := range other {
 		text += "; " + problem
 	}
+
 	e := fail(http.StatusServiceUnavailable, "slot_closed", "%s", text)
 	e.Retry = 10 * time.Second
 	return e

@@ -26,6 +26,7 @@ func (s *Signing) signHere(ctx context.Context, c cluster.SigningClient, t targe
 		if r.Scheme == p11client.RSAPKCS1 && len(r.Data) > k.maxChosenData() && s.hidesPlaintexts(c, token, objects) {
 			return fail(403, "right_denied", "the client %s may sign only digests with the key %s, because it may not decrypt with it", c.Name, k.Name())
 		}
+
 		signature, err = s.inTurn(ctx, c, token, func(ctx context.Context) ([]byte, error) {
 			if m := k.method(r); m.Hashes != 0 {
 				return token.Sign(ctx, *k.Key, m, r.Message)
@@ -102,6 +103,7 @@ func (s *Signing) publicHere(ctx context.Context, c cluster.SigningClient, held 
 			string(pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: k.Public})), string(chain)}
 		return err
 	})
+
 	return p, err
 }
 
@@ -134,10 +136,12 @@ func (s *Signing) use(ctx context.Context, c cluster.SigningClient, t target, f 
 	if t.temporary != nil {
 		return s.failure(c, t, f(token, []*key{newKey(t.temporary)}))
 	}
+
 	held, has := s.h.State().Keys[c.Slot][s.h.Name()].Keys[t.Fingerprint]
 	if !has {
 		return tryElsewhereError{errMissing}
 	}
+
 	shelf := s.cacheFor(c.Slot)
 	if token.Unread() {
 		if decided, err := shelf.useEarly(ctx, token, held, f); decided {
@@ -147,6 +151,7 @@ func (s *Signing) use(ctx context.Context, c cluster.SigningClient, t target, f 
 			return tryElsewhereError{slotClosedError{fmt.Errorf("%s is still reading the token of slot %q: %w", s.h.Name(), c.Slot, err)}}
 		}
 	}
+
 	known, err := shelf.get(ctx, token, nil)
 	if err == nil {
 		relist := func() (*tokenListing, error) { return shelf.get(ctx, token, known) }

@@ -63,12 +63,14 @@ func (k *key) checkUsable(use hsm.Usage) error {
 	case k.Doubt.Code != 0 && len(k.Public) > 0: // it may be certain on another node
 		return &hsm.Error{Code: hsm.NoKey, Object: "key " + k.Name(), Detail: k.Doubt.String()}
 	}
+
 	k.once.Do(func() {
 		if k.public, _ = pubkey.Parse(k.Public); k.public != nil && k.public.Type == pubkey.RSA && !k.public.LargeExponent() {
 			n, e := k.public.Numbers()
 			k.rsa = &rsa.PublicKey{N: new(big.Int).SetBytes(n), E: int(new(big.Int).SetBytes(e).Int64())}
 		}
 	})
+
 	switch {
 	case k.public == nil:
 		return unusable("the key %s (%s) has no public key that Keyferry can read, so it cannot check the results: %s", k.Name(), k.Kind(), instead)
@@ -77,6 +79,7 @@ func (k *key) checkUsable(use hsm.Usage) error {
 	case k.rsa != nil && k.public.Bits < minRSABits:
 		return unusable("Keyferry does not use RSA keys of fewer than %d bits: %s", minRSABits, instead)
 	}
+
 	return nil
 }
 
@@ -105,12 +108,14 @@ func (k *key) checkSign(r p11client.Sign) error {
 	if err := k.checkUsable(hsm.UseSign); err != nil {
 		return err
 	}
+
 	if !k.hasScheme(r.Scheme) {
 		if may := k.mechanisms(); len(may) > 0 {
 			return invalid("this key does not sign with %.20s: use %s", r.Scheme, strings.Join(may, " or "))
 		}
 		return invalid("keys of this type cannot be used here")
 	}
+
 	switch pss := r.Scheme == p11client.RSAPSS; {
 	case len(r.Data) == 0 || len(r.Data) > maxMessage:
 		return invalid("the data has %d bytes: it must have 1 to %d", len(r.Data), maxMessage)
@@ -126,6 +131,7 @@ func (k *key) checkSign(r p11client.Sign) error {
 	case r.Salt < 0 || r.Salt > k.maxSalt(r.Hash):
 		return invalid("the salt has %d bytes: with this key and %s it can have 0 to %d", r.Salt, r.Hash, k.maxSalt(r.Hash))
 	}
+
 	if !k.fitsAlgorithm(r) { // the module would refuse with an error that looks like a failure
 		return invalid("this key signs only with %s, which was chosen when it was created", k.Algorithm.Of(k.Type))
 	}
@@ -163,6 +169,7 @@ func (k *key) fitsAlgorithm(r p11client.Sign) bool {
 		digest := r.Data[max(0, len(r.Data)-only.Hash.Size()):]
 		return len(digest) == only.Hash.Size() && bytes.Equal(r.Data, hsm.DigestInfo(only.Hash, digest))
 	}
+
 	return len(r.Data) == only.Hash.Size()
 }
 
@@ -199,6 +206,7 @@ func (k *key) verified(r p11client.Sign, signature []byte) ([]byte, error) {
 	default:
 		valid = k.public.Verify(r.Data, signature)
 	}
+
 	if !valid {
 		return nil, errBadSignature
 	}
@@ -216,6 +224,7 @@ func (k *key) checkDecrypt(r p11client.Decrypt) error {
 	if err := k.checkUsable(hsm.UseDecrypt); err != nil {
 		return err
 	}
+
 	switch {
 	case r.Scheme == p11client.RSAPKCS1:
 		if r.Hash != 0 || r.MGFHash != 0 || len(r.Label) > 0 {
@@ -228,6 +237,7 @@ func (k *key) checkDecrypt(r p11client.Decrypt) error {
 	case len(r.Label) > hsm.MaxOAEPLabel:
 		return invalid("the label has %d bytes, and the limit is %d", len(r.Label), hsm.MaxOAEPLabel)
 	}
+
 	if err := k.checkMechanism(r.Scheme); err != nil {
 		return err
 	}

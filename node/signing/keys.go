@@ -55,7 +55,7 @@ func (n slotIndex) fill() {
 	seen := map[string]bool{}
 	for _, node := range slices.Sorted(maps.Keys(n.from)) {
 		for fp, h := range n.from[node].Keys {
-			if seen[fp] || h.Class == fsm.SecretKey && fsm.SecretRight(h.Type) == "" {
+			if seen[fp] || (h.Class == fsm.SecretKey && fsm.SecretRight(h.Type) == "") {
 				continue
 			}
 			seen[fp] = true
@@ -85,11 +85,13 @@ func (s *Signing) resolveKey(c cluster.SigningClient, slot, name string) (fsm.He
 	if name == "" {
 		return fsm.Held{}, invalid("the \"key\" is missing: send its label, ID or fingerprint")
 	}
+
 	state := s.h.State()
 	keys := s.names.find(state, c.Slot, name)
 	if slices.ContainsFunc(keys, c.SeesType) { // a secret key does not make the name of a private key ambiguous for others
 		keys = slices.DeleteFunc(slices.Clone(keys), func(h fsm.Held) bool { return !c.SeesType(h) })
 	}
+
 	switch {
 	case len(keys) == 0:
 		return fsm.Held{}, fail(404, "no_key", "slot %q has no private key %q", c.Slot, acts.Clipped(name))
@@ -102,6 +104,7 @@ func (s *Signing) resolveKey(c cluster.SigningClient, slot, name string) (fsm.He
 		return fsm.Held{}, fail(409, "ambiguous_key", "%d keys of slot %q are called %q: send the ID or the fingerprint instead (%s)",
 			len(keys), c.Slot, acts.Clipped(name), strings.Join(which, ", "))
 	}
+
 	return keys[0], mayUse(state, c, keys[0], name)
 }
 
@@ -122,6 +125,7 @@ func mayUse(state *cluster.State, c cluster.SigningClient, key fsm.Held, name st
 	if d, ordered := state.Destruction(c.Slot, key.Fingerprint); ordered && d.DeletedOn == "" { // a token may be unable to destroy it
 		return fail(404, "no_key", "the key %q is being destroyed", acts.Clipped(name))
 	}
+
 	kind := state.KeyKind(c.Slot, key.Fingerprint) // no client may use master escrow keys
 	if !slices.Contains(c.Uses, kind) {
 		return fail(403, "use_denied", "the client %s may not use the key %q: its purpose is %q, and the client may use keys for %s",
@@ -145,11 +149,13 @@ func (s *Signing) byFingerprint(c cluster.SigningClient, fingerprint string) (ta
 	if own, has := state.Keys[c.Slot][s.h.Name()].Keys[fingerprint]; has { // an offline node may have outdated names
 		return target{Held: own}, MayUse(state, c, own)
 	}
+
 	for _, h := range s.names.find(state, c.Slot, fingerprint) {
 		if h.Fingerprint == fingerprint {
 			return target{Held: h}, MayUse(state, c, h)
 		}
 	}
+
 	if s.Temporary != nil {
 		if k, ok := s.Temporary(c, fingerprint); ok {
 			return target{fsm.Held{Fingerprint: fingerprint, Label: "of a session"}, &k}, nil
@@ -205,10 +211,12 @@ func (s *Signing) Warnings(c cluster.SigningClient) (list []string) {
 			list = append(list, fmt.Sprintf("no client can use the key %q, because it may wrap, unwrap or derive keys: create another one in Keyferry", name))
 		}
 	}
+
 	all := s.names.of(s.h.State(), c.Slot)
 	if len(c.Keys) > 0 || len(all) == 0 {
 		return list
 	}
+
 	for name := range all {
 		if _, err := s.resolveKey(c, "", name); err == nil {
 			return nil

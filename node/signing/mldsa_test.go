@@ -20,12 +20,14 @@ func TestMLDSAOrders(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	k := newKey(&hsm.Key{Type: pubkey.MLDSA44, Public: public.DER(), Usage: hsm.UseSign})
 	message := make([]byte, maxMessage)
 	o, err := Request{Mechanism: MLDSA, Message: base(message)}.toProtocol()
 	if err != nil || k.checkSign(o) != nil {
 		t.Fatal(err, k.checkSign(o))
 	}
+
 	for by, want := range map[*mldsa44.PrivateKey]error{private: nil, other: errBadSignature} {
 		signature, err := by.Sign(nil, k.input(o), crypto.Hash(0))
 		if err != nil {
@@ -35,6 +37,7 @@ func TestMLDSAOrders(t *testing.T) {
 			t.Errorf("want %v, got %v", want, err)
 		}
 	}
+
 	for says, q := range map[string]Request{
 		"ML-DSA signs messages, not digests": digestOf("text", "", MLDSA, "sha512"),
 		"1 to 32768":                         {Mechanism: MLDSA, Message: base(append(message, 0))},

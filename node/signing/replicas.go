@@ -47,6 +47,7 @@ func (s *Signing) replaceWithCode(ctx context.Context, client cluster.SigningCli
 	if !client.Replicas {
 		return notForReplicas(client)
 	}
+
 	now := s.h.Now()
 	k := s.withCode(r.Secret, now)
 	if err := codeProblem(k, now); err != nil {
@@ -56,6 +57,7 @@ func (s *Signing) replaceWithCode(ctx context.Context, client cluster.SigningCli
 	if k.Name != client.Name {
 		return invalid("the code is for the client %s, and the credential is that of %s: use the file and the code of one client", k.Name, client.Name)
 	}
+
 	from := fsm.CertificateHash(c.Certificate)
 	for _, running := range client.CopiesInContact(now) {
 		if _, works := client.Machine.With(running.Certificate); works && running.Certificate != from && !r.EndOther {
@@ -79,6 +81,7 @@ func CredentialAdvice(s *cluster.State, c cluster.SigningClient, now time.Time) 
 	if !c.Replicas || !c.Enrolled() || c.Suspended || !now.Before(c.Until) {
 		return ""
 	}
+
 	const replace = `Create a new enrollment code, run "keyferry-client credential replace", and update the secret.`
 	soon := func(end time.Time) bool { return end.Before(c.Until) && end.Sub(now) < p11client.CredentialWarning }
 	switch m, known := c.Machine, s.KnownNodes(c); {
@@ -92,5 +95,6 @@ func CredentialAdvice(s *cluster.State, c cluster.SigningClient, now time.Time) 
 		return fmt.Sprintf("The credential names %d of the %d nodes with their current addresses, and a starting copy must reach one that it names. %s",
 			known, len(s.Nodes), replace)
 	}
+
 	return ""
 }

@@ -19,25 +19,32 @@ func TestReplicas(t *testing.T) {
 		}
 		return code.Secret[:]
 	}
+
 	newCode := func(name string) []byte { return secretOf(d.NewCode(t.Context(), nodetest.Console, name)) }
 	create := func(c *p11clienttest.Client, secret []byte, end bool) error {
 		_, err := p11client.OpCreateCredential.Call(c.Conn(t, &d.mux), c.Proof, p11client.CreateCredential{Enroll: p11client.Enroll{Secret: secret}, EndCurrent: end})
 		return err
 	}
+
 	replace := func(from, to *p11clienttest.Client, secret []byte, end bool) error {
 		to.Proof = from.Proof
 		_, err := p11client.OpReplaceCredential.Call(from.Conn(t, &d.mux), nil,
 			p11client.ReplaceCredential{Secret: secret, Certificate: to.Caller().Certificate, EndOther: end})
 		return err
 	}
+
 	announce := func(c *p11clienttest.Client, a p11client.Announce) error {
 		_, err := p11client.OpAnnounce.Call(c.Conn(t, &d.mux), nil, a)
 		d.reportCopies(t.Context())
 		return err
 	}
+
 	signs := func(c *p11clienttest.Client) error { _, err := d.Admit(c.Caller(), p11client.RightSign); return err }
-	first, second, third, fresh, machine := p11clienttest.NewClient(t), p11clienttest.NewClient(t), p11clienttest.NewClient(t),
-		p11clienttest.NewClient(t), p11clienttest.NewClient(t)
+	first := p11clienttest.NewClient(t)
+	second := p11clienttest.NewClient(t)
+	third := p11clienttest.NewClient(t)
+	fresh := p11clienttest.NewClient(t)
+	machine := p11clienttest.NewClient(t)
 
 	one := d.add(t, NewClient{Name: "one"})
 	answered(t, "the code of a machine", create(machine, secretOf(one, nil), true), p11client.Invalid, "is for one machine")
@@ -53,6 +60,7 @@ func TestReplicas(t *testing.T) {
 	for range 2 { // as after a lost reply
 		answered(t, "creating", create(first, secretOf(pods, nil), false), "", "")
 	}
+
 	_, err = p11client.OpRenew.Call(first.Conn(t, &d.mux), nil, p11client.Renew{Certificate: second.Caller().Certificate})
 	answered(t, "renewing", err, p11client.Invalid, "cannot renew")
 	answered(t, "a used code", replace(first, second, secretOf(pods, nil), false), p11client.Invalid, "was used")
@@ -60,7 +68,8 @@ func TestReplicas(t *testing.T) {
 	answered(t, "a copy without an ID", announce(first, p11client.Announce{}), p11client.Invalid, "ID of the copy")
 	answered(t, "a copy", announce(first, p11client.Announce{ID: "1", Name: "pod-1\n"}), "", "")
 	before := d.h.State().Index
-	if announce(first, p11client.Announce{ID: "1", Name: "pod-1\n"}); d.h.State().Index != before {
+	announce(first, p11client.Announce{ID: "1", Name: "pod-1\n"})
+	if d.h.State().Index != before {
 		t.Error("a known copy was reported again")
 	}
 

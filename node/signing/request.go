@@ -54,27 +54,33 @@ func (r Request) toProtocol() (p11client.Sign, error) {
 	if !slices.Contains(mechanisms, r.Mechanism) {
 		return o, invalid("the mechanism %q is not known: use one of %s", acts.Clipped(r.Mechanism), strings.Join(mechanisms, ", "))
 	}
+
 	o.Scheme = schemes[r.Mechanism]
-	name, text := "digest", r.Digest
+	name := "digest"
+	text := r.Digest
 	algorithm, whole := signWhole[r.Mechanism]
 	if whole {
-		name, text = "message", r.Message
+		name = "message"
+		text = r.Message
 		if r.Digest != "" || r.Hash != "" {
 			return o, invalid("%s signs messages, not digests: send \"message\", without \"digest\" and \"hash\"", algorithm)
 		}
 	} else if r.Message != "" {
 		return o, invalid("only Ed25519 and ML-DSA sign messages: send the \"digest\" of the message instead")
 	}
+
 	var err error
 	if o.Data, err = base64.StdEncoding.DecodeString(text); err != nil {
 		return o, invalid("the %s is not base64", name)
 	}
+
 	if whole {
 		if len(o.Data) == 0 || len(o.Data) > maxMessage {
 			return o, invalid("the message has %d bytes: it must have 1 to %d", len(o.Data), maxMessage)
 		}
 		return o, nil
 	}
+
 	hash, ok := hashes[r.Hash]
 	if !ok {
 		return o, unknownHash(r.Hash, hashes)
@@ -83,11 +89,13 @@ func (r Request) toProtocol() (p11client.Sign, error) {
 		return o, invalid("the digest has %d bytes, and a %s digest has %d: send it as base64 of the bytes, not of hexadecimal digits",
 			len(o.Data), r.Hash, hash.Size())
 	}
+
 	switch r.Mechanism {
 	case RSAPKCS1:
 		o.Data = hsm.DigestInfo(hash, o.Data)
 	case RSAPSS:
-		o.Hash, o.Salt = hash, hash.Size()
+		o.Hash = hash
+		o.Salt = hash.Size()
 	}
 	return o, nil
 }
@@ -100,7 +108,7 @@ func unknownHash(name string, known map[string]crypto.Hash) error {
 func (k *key) mechanisms() []string {
 	return slices.DeleteFunc(slices.Clone(mechanisms), func(name string) bool {
 		scheme := schemes[name]
-		return !k.hasScheme(scheme) || !k.Allows(hsm.Mechanism(scheme)) || k.Algorithm.Fixed && k.Algorithm.PSS != (scheme == p11client.RSAPSS)
+		return !k.hasScheme(scheme) || !k.Allows(hsm.Mechanism(scheme)) || (k.Algorithm.Fixed && k.Algorithm.PSS != (scheme == p11client.RSAPSS))
 	})
 }
 
@@ -119,9 +127,11 @@ func (r DecryptRequest) toProtocol() (o p11client.Decrypt, err error) {
 	if o.Data, err = base64.StdEncoding.DecodeString(r.Ciphertext); err != nil {
 		return o, invalid("the ciphertext is not base64")
 	}
+
 	switch r.Mechanism {
 	case RSAPKCS1:
-		if o.Scheme = p11client.RSAPKCS1; r.Hash != "" || r.MGFHash != "" || r.Label != "" {
+		o.Scheme = p11client.RSAPKCS1
+		if r.Hash != "" || r.MGFHash != "" || r.Label != "" {
 			return o, invalid("only %s takes \"hash\", \"mgf_hash\" and \"label\"", RSAOAEP)
 		}
 	case RSAOAEP:
@@ -138,5 +148,6 @@ func (r DecryptRequest) toProtocol() (o p11client.Decrypt, err error) {
 	default:
 		return o, invalid("the mechanism %q is not known: use %s or %s", acts.Clipped(r.Mechanism), RSAOAEP, RSAPKCS1)
 	}
+
 	return o, nil
 }

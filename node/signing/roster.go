@@ -57,12 +57,14 @@ func (r *clientRegistry) of(s *cluster.State, now time.Time) *index {
 	if i := r.index.Load(); i.fits(s) {
 		return i
 	}
+
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	old := r.index.Load()
 	if old.fits(s) {
 		return old
 	}
+
 	next := &index{from: s.SigningClients, at: s.Index, byName: map[string]*clientEntry{}, https: map[string]*clientEntry{}, pkcs11: map[string]*clientEntry{}}
 	for name, c := range s.SigningClients {
 		k := &clientEntry{c, old.stateFor(c, now)}
@@ -76,6 +78,7 @@ func (r *clientRegistry) of(s *cluster.State, now time.Time) *index {
 			}
 		}
 	}
+
 	if old == nil || old.at <= next.at { // a request may have read its state before another one
 		r.index.Store(next)
 	}

@@ -15,12 +15,15 @@ import (
 // secretForAgent encrypts, decrypts or computes a MAC with a secret key.
 func (s *Signing) secretForAgent(ctx context.Context, caller p11client.Caller, r p11client.Secret) (p11client.Data, error) {
 	defer clear(r.Data)
-	right, tally := p11client.RightAES, tallyKey{operation: fsm.Encryptions}
+	right := p11client.RightAES
+	tally := tallyKey{operation: fsm.Encryptions}
 	if r.Scheme == p11client.HMAC {
-		right, tally = p11client.RightHMAC, tallyKey{operation: fsm.MACs}
+		right = p11client.RightHMAC
+		tally = tallyKey{operation: fsm.MACs}
 	} else if r.Decrypt {
 		tally = tallyKey{decrypted: true}
 	}
+
 	c, err := s.Admit(caller, right)
 	if err != nil {
 		return p11client.Data{}, err
@@ -28,10 +31,12 @@ func (s *Signing) secretForAgent(ctx context.Context, caller p11client.Caller, r
 	if err := r.Check(); err != nil {
 		return s.refuse(c, err)
 	}
+
 	t, err := s.byFingerprint(c, r.Key)
 	if err != nil {
 		return s.refuse(c, err)
 	}
+
 	op := secretOp(r)
 	var result []byte
 	began := time.Now()
@@ -40,11 +45,13 @@ func (s *Signing) secretForAgent(ctx context.Context, caller p11client.Caller, r
 		if err != nil {
 			return err
 		}
+
 		// Any object with the same value counts, here or on another node.
 		if coverage.ProtectsKeys(s.h.State(), c.Slot, r.Key) || slices.ContainsFunc(objects, func(k *key) bool { return k.Usage&hsm.ProtectsKeys != 0 }) {
 			return unusable("the key %s may wrap, unwrap or derive keys, so its use could reveal them: "+
 				"use a key whose CKA_WRAP, CKA_UNWRAP and CKA_DERIVE are false on all nodes, as Keyferry creates it", k.Name())
 		}
+
 		result, err = s.inTurn(ctx, c, token, func(ctx context.Context) ([]byte, error) { return token.UseSecret(ctx, *k.Key, op) })
 		if errors.Is(err, hsm.BadCiphertext) {
 			return errCiphertext

@@ -33,6 +33,7 @@ func TestKeysOfOtherPrograms(t *testing.T) {
 	t.Parallel()
 	module := hsmtest.SoftHSM(t, t.TempDir())
 	s := newSiteOn(t, module)
+
 	other := hsmtest.NewForeign(t, module, "code", hsmtest.Code)
 	value := func(name string) []byte { return bytes.Repeat([]byte(name[:1]), 32) }
 	create := func(label string, keyType uint, more hsmtest.Template) {
@@ -41,6 +42,7 @@ func TestKeysOfOtherPrograms(t *testing.T) {
 		maps.Copy(key, more)
 		other.CreateFrom(key)
 	}
+
 	create("aes", pkcs11.CKK_AES, nil)
 	create("hmac", pkcs11.CKK_GENERIC_SECRET, nil)
 	create("only encrypts", pkcs11.CKK_AES, hsmtest.Template{pkcs11.CKA_DECRYPT: false})
@@ -54,24 +56,32 @@ func TestKeysOfOtherPrograms(t *testing.T) {
 		other.GeneratePair(pkcs11.CKM_RSA_PKCS_KEY_PAIR_GEN, hsmtest.Template{pkcs11.CKA_MODULUS_BITS: 2048},
 			hsmtest.Template{pkcs11.CKA_TOKEN: true, pkcs11.CKA_LABEL: label, pkcs11.CKA_ID: label, pkcs11.CKA_ALLOWED_MECHANISMS: hsmtest.Number(only)})
 	}
+
 	s.list(t)
 	o, err := s.token.Objects(t.Context(), 0, true)
 	if err != nil {
 		t.Fatal(err)
 	}
-	keys, ref := map[string]hsm.Key{}, map[string]string{}
+
+	keys := map[string]hsm.Key{}
+	ref := map[string]string{}
 	for _, k := range o.Keys {
-		keys[k.Label], ref[k.Label] = k, keyforms.Fingerprint(k)
+		keys[k.Label] = k
+		ref[k.Label] = keyforms.Fingerprint(k)
 	}
+
 	mux := new(p11client.Mux)
 	s.Handle(mux)
 	enroll := func(name string, rights ...string) agent {
 		c := p11clienttest.Enroll(t, s.h.Cluster, mux, cluster.SigningClient{Name: name, Slot: "code", Rights: rights})
 		return agent{c, c.Conn(t, mux)}
 	}
-	both, macs := enroll("both", fsm.RightAES, fsm.RightHMAC), enroll("macs", fsm.RightHMAC)
+
+	both := enroll("both", fsm.RightAES, fsm.RightHMAC)
+	macs := enroll("macs", fsm.RightHMAC)
 	earlier := enroll("earlier", fsm.RightSign, fsm.RightDecrypt)
-	iv, text := []byte("sixteen bytes iv"), bytes.Repeat([]byte("a data key, 16 B"), 3)
+	iv := []byte("sixteen bytes iv")
+	text := bytes.Repeat([]byte("a data key, 16 B"), 3)
 	gcm := func(key string) p11client.Secret {
 		return p11client.Secret{Key: ref[key], Scheme: p11client.AESGCM, Data: text, IV: iv[:12], AAD: []byte("context"), Tag: 16}
 	}
@@ -81,21 +91,28 @@ func TestKeysOfOtherPrograms(t *testing.T) {
 		aead, _ := cipher.NewGCM(block)
 		chained := slices.Clone(text)
 		cipher.NewCBCEncrypter(block, iv).CryptBlocks(chained, chained)
-		empty, largest := gcm("aes"), gcm("aes")
-		empty.Data, largest.Data, largest.AAD = nil, make([]byte, p11client.MaxSecret), make([]byte, p11client.MaxMessage)
+		empty := gcm("aes")
+		largest := gcm("aes")
+		empty.Data = nil
+
+		largest.Data = make([]byte, p11client.MaxSecret)
+		largest.AAD = make([]byte, p11client.MaxMessage)
 		for _, r := range []p11client.Secret{gcm("aes"), empty, largest, {Key: ref["aes"], Scheme: p11client.AESCBC, Data: text, IV: iv}} {
-			want, plain := chained, r.Data
+			want := chained
+			plain := r.Data
 			if r.Scheme == p11client.AESGCM {
 				want = aead.Seal(nil, r.IV, r.Data, r.AAD)
 			}
 			if got, err := both.secret(r); err != nil || !bytes.Equal(got, want) {
 				t.Errorf("%s of %d bytes: %v", r.Scheme, len(plain), err)
 			}
-			r.Data, r.Decrypt = want, true
+			r.Data = want
+			r.Decrypt = true
 			if got, err := both.secret(r); err != nil || !bytes.Equal(got, plain) {
 				t.Errorf("%s back to %d bytes: %v", r.Scheme, len(plain), err)
 			}
 		}
+
 		for _, message := range [][]byte{text, nil} {
 			mac := hmac.New(sha256.New, value("hmac"))
 			mac.Write(message)
@@ -117,6 +134,7 @@ func TestKeysOfOtherPrograms(t *testing.T) {
 		for _, key := range []string{"wraps", "unwraps", "derives", "twin"} {
 			refusedWith(t, p11client.KeyUnusable, "may wrap, unwrap or derive")(both.secret(gcm(key)))
 		}
+
 		r := gcm("only encrypts")
 		r.Decrypt = true
 		refusedWith(t, p11client.KeyUnusable, "do not allow it to decrypt")(both.secret(r))
@@ -135,7 +153,8 @@ func TestKeysOfOtherPrograms(t *testing.T) {
 		digest := sha256.Sum256(text)
 		r := p11client.Sign{Key: ref["limited"], Scheme: p11client.RSAPKCS1, Data: hsm.DigestInfo(crypto.SHA256, digest[:])}
 		refusedWith(t, p11client.KeyUnusable, "CKA_ALLOWED_MECHANISMS")(earlier.sign(r))
-		r.Message, r.MessageHash = text, crypto.SHA256
+		r.Message = text
+		r.MessageHash = crypto.SHA256
 		if signature, err := earlier.sign(r); err != nil || rsa.VerifyPKCS1v15(publicRSA(t, keys["limited"]), crypto.SHA256, digest[:], signature) != nil {
 			t.Errorf("no valid signature: %v", err)
 		}
@@ -152,7 +171,8 @@ func TestKeysOfOtherPrograms(t *testing.T) {
 		if _, err := p11client.OpTryDecrypt.Call(macs.conn, nil, r); err != nil {
 			t.Error(err)
 		}
-		if r.Label = text; !hsmtest.SoftHSM27(t) {
+		r.Label = text
+		if !hsmtest.SoftHSM27(t) {
 			_, err := p11client.OpTryDecrypt.Call(macs.conn, nil, r)
 			refusedWith(t, p11client.Unsupported, "cannot do this")(nil, err)
 		}
@@ -164,7 +184,8 @@ func TestKeysOfOtherPrograms(t *testing.T) {
 			counted = append(counted, r.Client+" "+r.Operation)
 		}
 	}
-	if slices.Sort(counted); !slices.Equal(counted, []string{"both encryption", "macs MAC"}) {
+	slices.Sort(counted)
+	if !slices.Equal(counted, []string{"both encryption", "macs MAC"}) {
 		t.Errorf("the audit log gets %q", counted)
 	}
 }

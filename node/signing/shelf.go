@@ -67,6 +67,7 @@ func newListing(listed []hsm.Key) *tokenListing {
 				keys[fingerprint] = append(keys[fingerprint], newKey(&listed[i]))
 			}
 		}
+
 		for _, fingerprint := range own { // also copies of them under other names
 			delete(keys, fingerprint)
 		}
@@ -79,15 +80,18 @@ func (f *keyCache) get(ctx context.Context, token *hsm.Token, known *tokenListin
 	if has := f.current.Load(); has != nil && has != known {
 		return has, nil
 	}
+
 	f.listing.Lock()
 	defer f.listing.Unlock()
 	if has := f.current.Load(); has != nil && has != known {
 		return has, nil
 	}
+
 	o, err := token.Objects(ctx, 0, false)
 	if err != nil {
 		return nil, err
 	}
+
 	has := newListing(o.Keys)
 	f.current.Store(has)
 	return has, nil

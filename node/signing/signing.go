@@ -136,6 +136,7 @@ func (s *Signing) serve(ctx context.Context, client cluster.SigningClient, q pee
 	if err := requireRight(client, q.right()); err != nil {
 		return a, err
 	}
+
 	var key fsm.Held
 	switch {
 	case q.Decrypt != nil:
@@ -147,6 +148,7 @@ func (s *Signing) serve(ctx context.Context, client cluster.SigningClient, q pee
 	default:
 		key, a.Signature, err = s.signRequest(ctx, client, q.Request)
 	}
+
 	if why, elsewhere := err.(tryElsewhereError); elsewhere {
 		reason := why.peerError()
 		if !first {
@@ -165,6 +167,7 @@ func (s *Signing) signRequest(ctx context.Context, c cluster.SigningClient, r Re
 	if key, err = s.resolveKey(c, r.Slot, r.Key); err != nil {
 		return key, made, err
 	}
+
 	signature, err := s.signHere(ctx, c, target{Held: key}, o)
 	if err == nil && r.Mechanism == ECDSA {
 		signature, err = hsm.ECDSAASN1(signature)
@@ -183,6 +186,7 @@ func (s *Signing) decryptRequest(ctx context.Context, c cluster.SigningClient, r
 	if key, err = s.resolveKey(c, r.Slot, r.Key); err != nil {
 		return key, made, err
 	}
+
 	plain, err := s.decryptHere(ctx, c, target{Held: key}, o)
 	if err != nil {
 		return key, made, err

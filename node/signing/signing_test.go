@@ -77,14 +77,18 @@ func newSiteOn(t *testing.T, module hsm.Config, keys ...string) *site {
 	s.Signing = New(h, s, s, nobody{})
 	seat := cluster.Seat{Module: "softhsm2", Serial: s.token.Serial, Mode: fsm.Generated, State: fsm.Active, Receiver: "x"}
 	s.apply(t, nodetest.Console, &fsm.PutSeat{Slot: "code", Seat: seat})
+
 	specs := map[string]hsm.KeySpec{"rsa": {Type: "RSA", Bits: 2048}, "p256": {Type: "EC", Curve: "P-256"}, "p384": {Type: "EC", Curve: "P-384"}, "ed": {Type: "Ed25519"}}
 	for _, label := range append(keys, "p256") {
 		spec := specs[label]
-		spec.ID, spec.Label, spec.Usage = []byte(label), label, hsm.UseSign
+		spec.ID = []byte(label)
+		spec.Label = label
+		spec.Usage = hsm.UseSign
 		if _, err := s.token.Generate(t.Context(), spec); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	s.list(t)
 	return s
 }
@@ -134,7 +138,9 @@ func TestSign(t *testing.T) {
 	s := newSite(t, "rsa", "p384", "ed")
 	c := s.client(t, NewClient{Name: "build"})
 	text := []byte("a release")
-	sum256, sum512 := sha256.Sum256(text), sha512.Sum512(text)
+
+	sum256 := sha256.Sum256(text)
+	sum512 := sha512.Sum512(text)
 	for _, q := range []Request{
 		digestOf("a release", "rsa", RSAPKCS1, "sha256"), digestOf("a release", "rsa", RSAPKCS1, "sha512"), digestOf("a release", "rsa", RSAPSS, "sha256"),
 		digestOf("a release", "p256", ECDSA, "sha256"), digestOf("a release", "p256", ECDSA, "sha512"), digestOf("a release", fmt.Sprintf("%x", "p256"), ECDSARaw, "sha256"),
@@ -148,6 +154,7 @@ func TestSign(t *testing.T) {
 		if made.Node != "node1" {
 			t.Errorf("signed on %q", made.Node)
 		}
+
 		p, err := s.Public(t.Context(), c, made.Key)
 		if err != nil {
 			t.Fatal(err)
@@ -155,15 +162,20 @@ func TestSign(t *testing.T) {
 		if !slices.Contains(p.Mechanisms, q.Mechanism) || p.Certificates != "one\ntwo\n" || p.Label == "" || p.ID == "" {
 			t.Errorf("%+v", p)
 		}
+
 		block, _ := pem.Decode([]byte(p.PublicKey))
 		public, err := x509.ParsePKIXPublicKey(block.Bytes)
 		if err != nil {
 			t.Fatal(err)
 		}
-		digest, hash := sum256[:], crypto.SHA256
+
+		digest := sum256[:]
+		hash := crypto.SHA256
 		if q.Hash == "sha512" {
-			digest, hash = sum512[:], crypto.SHA512
+			digest = sum512[:]
+			hash = crypto.SHA512
 		}
+
 		good := false
 		switch key := public.(type) {
 		case *rsa.PublicKey:
@@ -173,12 +185,14 @@ func TestSign(t *testing.T) {
 			}
 		case *ecdsa.PublicKey:
 			good = ecdsa.VerifyASN1(key, digest, made.Signature)
-			if half := len(made.Signature) / 2; q.Mechanism == ECDSARaw {
+			half := len(made.Signature) / 2
+			if q.Mechanism == ECDSARaw {
 				good = half == key.Params().BitSize/8 && ecdsa.Verify(key, digest, new(big.Int).SetBytes(made.Signature[:half]), new(big.Int).SetBytes(made.Signature[half:]))
 			}
 		case ed25519.PublicKey:
 			good = ed25519.Verify(key, text, made.Signature)
 		}
+
 		if !good {
 			t.Errorf("%+v: the signature is not valid", q)
 		}
@@ -203,11 +217,16 @@ func TestRefused(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	if _, err := s.token.Generate(t.Context(), hsm.KeySpec{Type: "RSA", Bits: 2048, ID: []byte("d"), Label: "decrypts", Usage: hsm.UseDecrypt}); err != nil {
 		t.Fatal(err)
 	}
+
 	s.list(t)
-	all, one, cas := s.client(t, NewClient{Name: "all"}), s.client(t, NewClient{Name: "one", Keys: []string{"rsa", "twin"}}), s.client(t, NewClient{Name: "cas", Uses: []string{fsm.UseCA}})
+	all := s.client(t, NewClient{Name: "all"})
+	one := s.client(t, NewClient{Name: "one", Keys: []string{"rsa", "twin"}})
+	cas := s.client(t, NewClient{Name: "cas", Uses: []string{fsm.UseCA}})
+
 	good := digestOf("x", "p256", ECDSA, "sha256")
 	change := func(f func(*Request)) Request { q := good; f(&q); return q }
 	for what, c := range map[string]struct {
@@ -233,16 +252,21 @@ func TestRefused(t *testing.T) {
 		"hexadecimal digits":    {all, change(func(q *Request) { q.Digest = fmt.Sprintf("%x", sha256.Sum256(nil)) }), 400, "invalid", "not of hexadecimal digits"},
 		"no base64":             {all, change(func(q *Request) { q.Digest = "!" }), 400, "invalid", "not base64"},
 		"a message for ECDSA":   {all, change(func(q *Request) { q.Message = "eA==" }), 400, "invalid", "only Ed25519 and ML-DSA sign messages"},
-		"a digest for Ed25519":  {all, change(func(q *Request) { q.Key, q.Mechanism = "ed", Ed25519 }), 400, "invalid", "not digests"},
-		"no message":            {all, Request{Key: "ed", Mechanism: Ed25519}, 400, "invalid", "0 bytes"},
-		"a long message":        {all, Request{Key: "ed", Mechanism: Ed25519, Message: base(make([]byte, maxMessage+1))}, 400, "invalid", "1 to 32768"},
+		"a digest for Ed25519": {all, change(func(q *Request) {
+			q.Key = "ed"
+			q.Mechanism = Ed25519
+		}), 400, "invalid", "not digests"},
+		"no message":     {all, Request{Key: "ed", Mechanism: Ed25519}, 400, "invalid", "0 bytes"},
+		"a long message": {all, Request{Key: "ed", Mechanism: Ed25519, Message: base(make([]byte, maxMessage+1))}, 400, "invalid", "1 to 32768"},
 	} {
 		_, err := s.Sign(t.Context(), c.by, c.q)
 		wants(t, what, err, c.status, c.code, c.says)
 	}
+
 	if _, err := s.Sign(t.Context(), one, digestOf("x", "rsa", RSAPSS, "sha256")); err != nil {
 		t.Errorf("a key that is allowed: %v", err)
 	}
+
 	s.apply(t, nodetest.Console, &fsm.SetPartition{Slot: "code", Uses: []string{fsm.UseCA}, Accounts: fsm.AllAccounts})
 	_, err := s.Sign(t.Context(), all, good)
 	wants(t, "a slot for other keys", err, 403, "use_denied", `slot "code"`)
@@ -272,10 +296,12 @@ func TestEnds(t *testing.T) {
 			}
 		}
 	}
+
 	s.now = s.now.Add(21 * time.Second)
 	if _, err := s.Sign(t.Context(), c, good); err != nil {
 		t.Errorf("a third of a minute later: %v", err)
 	}
+
 	s.now = s.now.AddDate(0, 0, 2)
 	_, err := s.Sign(t.Context(), c, good)
 	wants(t, "after its end", err, 401, "expired", "on node1")
@@ -283,6 +309,7 @@ func TestEnds(t *testing.T) {
 	if err := s.Revoke(t.Context(), nodetest.Console, "build"); err != nil {
 		t.Fatal(err)
 	}
+
 	_, err = s.Sign(t.Context(), c, good)
 	wants(t, "after it was revoked", err, 401, "unknown_client", "was revoked")
 	if err := s.Revoke(t.Context(), nodetest.Console, "build"); !errors.Is(err, fsm.NotFound) {
@@ -297,13 +324,16 @@ func TestApproved(t *testing.T) {
 	for _, name := range []string{"anna", "vera"} {
 		s.apply(t, nodetest.Console, &fsm.PutAccount{Name: name, Hash: "$argon2id$v=19$m=65536,t=3,p=1$c2FsdHNhbHQ$aGFzaGhhc2hoYXNoaGFzaA", New: true, Roles: []cluster.RoleGrant{{Role: fsm.CryptoOfficer}, {Role: fsm.Auditor}}})
 	}
+
 	s.apply(t, nodetest.Console, &fsm.SetPolicy{Act: "signing.add", Needs: 1, Role: fsm.Auditor})
-	anna, good := fsm.Actor{Kind: fsm.ByAccount, Name: "anna"}, digestOf("x", "p256", ECDSA, "sha256")
+	anna := fsm.Actor{Kind: fsm.ByAccount, Name: "anna"}
+	good := digestOf("x", "p256", ECDSA, "sha256")
 	made, err := s.Add(t.Context(), anna, NewClient{Name: "build", Slot: "code"})
 	asked, _ := errors.AsType[*fsm.Error](err)
 	if !errors.Is(err, fsm.NeedsApproval) || made.Token == "" || asked.Approval == "" {
 		t.Fatalf("%+v, %v", made, err)
 	}
+
 	_, err = s.Sign(t.Context(), Credential{Token: made.Token}, good)
 	wants(t, "before it is approved", err, 401, "unknown_client", "")
 	s.apply(t, fsm.Actor{Kind: fsm.ByAccount, Name: "vera"}, &fsm.Approve{ID: asked.Approval, Hash: s.h.State().Approvals[asked.Approval].Hash})
@@ -325,14 +355,17 @@ func TestChange(t *testing.T) {
 		now, _ := s.Client("build")
 		return s.Warnings(now)
 	}
+
 	sign := func(key string) error {
 		_, err := s.Sign(t.Context(), c, digestOf("x", key, ECDSA, "sha256"))
 		return err
 	}
+
 	wants(t, "before the change", sign("p384"), 403, "key_denied", "")
 	if warnings := change(ClientChange{Keys: &[]string{"p384"}}); len(warnings) > 0 || sign("p384") != nil {
 		t.Errorf("the new key cannot be used: %q", warnings)
 	}
+
 	wants(t, "the former key", sign("p256"), 403, "key_denied", "")
 	if warnings := change(ClientChange{Uses: []string{fsm.UseCA}}); len(warnings) != 1 || !strings.Contains(warnings[0], `key "p384": its purpose is "other"`) {
 		t.Errorf("a key of another purpose: %q", warnings)
@@ -343,6 +376,7 @@ func TestChange(t *testing.T) {
 	if warnings := change(ClientChange{Uses: []string{fsm.UseOther}, PerMinute: 1}); len(warnings) > 0 || sign("p256") != nil {
 		t.Errorf("all keys cannot be used: %q", warnings)
 	}
+
 	wants(t, "above the new limit", sign("p256"), 429, "throttled", "")
 	if err := s.Change(t.Context(), nodetest.Console, "build", ClientChange{Keys: &[]string{"none"}}); fsm.FieldOf(err) != "keys" {
 		t.Errorf("a key that the slot does not have: %v", err)
@@ -359,22 +393,26 @@ func TestUsesOfKeys(t *testing.T) {
 		c, _ := s.Client(name)
 		return strings.Join(c.Uses, " ")
 	}
+
 	for want, n := range map[string]NewClient{
 		"other":    {Name: "default", Keys: []string{"p384"}},
 		"ca":       {Name: "derived", Keys: []string{"p384"}, UsesOfKeys: true},
 		"other ca": {Name: "both", Keys: []string{"p384", "p256"}, UsesOfKeys: true},
 		"ocsp":     {Name: "chosen", Keys: []string{"p384"}, Uses: []string{fsm.UseOCSP}, UsesOfKeys: true},
 	} {
-		if s.client(t, n); uses(n.Name) != want {
+		s.client(t, n)
+		if uses(n.Name) != want {
 			t.Errorf("%s may use %q, want %q", n.Name, uses(n.Name), want)
 		}
 	}
+
 	if _, err := s.Add(t.Context(), nodetest.Console, NewClient{Name: "all", Slot: "code", UsesOfKeys: true}); fsm.FieldOf(err) != "keys" {
 		t.Errorf("a new client of all keys: %v", err)
 	}
 	if err := s.Change(t.Context(), nodetest.Console, "derived", ClientChange{Keys: &[]string{}, UsesOfKeys: true}); fsm.FieldOf(err) != "keys" {
 		t.Errorf("a change to all keys: %v", err)
 	}
+
 	err := s.Change(t.Context(), nodetest.Console, "derived", ClientChange{Keys: &[]string{"p256"}, UsesOfKeys: true})
 	if err != nil || uses("derived") != "other" {
 		t.Errorf("after the change it may use %q: %v", uses("derived"), err)
@@ -391,6 +429,7 @@ func TestManyAtOnce(t *testing.T) {
 	for i := range programs {
 		all = append(all, s.client(t, NewClient{Name: fmt.Sprintf("program-%d", i)}))
 	}
+
 	before := len(s.h.State().Audit)
 	var work sync.WaitGroup
 	for _, c := range all {
@@ -402,6 +441,7 @@ func TestManyAtOnce(t *testing.T) {
 			}
 		})
 	}
+
 	work.Wait()
 	s.report(t.Context(), false)
 	s.report(t.Context(), false) // not again within the hour
@@ -421,7 +461,8 @@ type two struct{ acts.Replica }
 
 func (c two) State() *cluster.State {
 	s := *c.Replica.State()
-	slot, held := s.Slots["code"], s.Keys["code"]["node1"]
+	slot := s.Slots["code"]
+	held := s.Keys["code"]["node1"]
 	there := slot.Seats["node1"]
 	here := there
 	here.State = fsm.Down
@@ -460,10 +501,12 @@ func TestHandOn(t *testing.T) {
 	wants(t, "a closed slot", err, 503, "slot_closed", "activate it")
 
 	there := *s.h
-	there.Node, there.Cluster = "node2", two{s.h.Cluster}
+	there.Node = "node2"
+	there.Cluster = two{s.h.Cluster}
 	open := &site{token: s.token}
 	node2 := &other{Signing: New(&there, open, s, nobody{})}
-	s.h.Cluster, s.peers = two{s.h.Cluster}, node2
+	s.h.Cluster = two{s.h.Cluster}
+	s.peers = node2
 	made, err := s.Sign(t.Context(), c, good)
 	if err != nil || made.Node != "node2" || len(made.Signature) == 0 {
 		t.Fatalf("%+v, %v", made, err)
@@ -471,6 +514,7 @@ func TestHandOn(t *testing.T) {
 	if p, err := s.Public(t.Context(), c, "p256"); err != nil || p.Certificates == "" {
 		t.Errorf("%+v, %v", p, err)
 	}
+
 	if here, _ := s.Counts(); len(here) > 0 {
 		t.Errorf("node1 counts %v", here)
 	}
@@ -480,6 +524,7 @@ func TestHandOn(t *testing.T) {
 	if a := node2.handle(t.Context(), peerRequest{Credential: Credential{Token: "kfs_x"}, Request: good}, false); a.Error == nil || a.Error.Status != 401 {
 		t.Errorf("node2 believes node1: %+v", a)
 	}
+
 	open.closed = true
 	_, err = s.Sign(t.Context(), c, good)
 	wants(t, "closed there as well, which the cluster does not know yet", err, 503, "slot_closed", "closed on node1: activate it; node2:")

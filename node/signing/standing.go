@@ -53,7 +53,8 @@ type NodeContact struct {
 func StandingOf(s *cluster.State, c cluster.SigningClient, now time.Time) Standing {
 	v := Standing{SigningClient: c, LastUse: c.Contact().Used, CredentialAdvice: CredentialAdvice(s, c, now)}
 	v.Copies = c.CopiesInContact(now)
-	reached, missed := 0, 0
+	reached := 0
+	missed := 0
 	for _, name := range slices.Sorted(maps.Keys(s.Nodes)) {
 		n := NodeContact{Node: name, Contact: c.Contacts[name]}
 		_, n.HasSlot = s.Slots[c.Slot].Seats[name]
@@ -64,6 +65,7 @@ func StandingOf(s *cluster.State, c cluster.SigningClient, now time.Time) Standi
 		}
 		v.Nodes = append(v.Nodes, n)
 	}
+
 	switch {
 	case !now.Before(c.Until):
 		v.State = ClientExpired
@@ -84,6 +86,7 @@ func StandingOf(s *cluster.State, c cluster.SigningClient, now time.Time) Standi
 	default:
 		v.State = InContact
 	}
+
 	return v
 }
 
@@ -92,7 +95,8 @@ func (v Standing) Among(online func(node string) bool) Standing {
 	v.Nodes = slices.Clone(v.Nodes)
 	for i, n := range v.Nodes {
 		if !online(n.Node) {
-			if v.Nodes[i].Recent = false; n.HasSlot && v.State == InContact {
+			v.Nodes[i].Recent = false
+			if n.HasSlot && v.State == InContact {
 				v.State = PartContact
 			}
 		}
@@ -115,7 +119,9 @@ func (v Standing) Reached() (nodes []string) {
 
 // Standings is Clients with the standing of each.
 func (s *Signing) Standings() []Standing {
-	state, now, all := s.h.State(), s.h.Now(), []Standing{}
+	state := s.h.State()
+	now := s.h.Now()
+	all := []Standing{}
 	for _, c := range s.Clients() {
 		all = append(all, StandingOf(state, c, now))
 	}
@@ -139,6 +145,7 @@ func RightWarnings(s *cluster.State, c cluster.SigningClient) (list []string) {
 		list = append(list, fmt.Sprintf("the client %s cannot create permanent keys, because slot %q does not copy keys to a second HSM automatically: "+
 			"change that, or grant the right to create single copies", c.Name, c.Slot))
 	}
+
 	if (c.May(fsm.RightAES) || c.May(fsm.RightHMAC)) && !slices.Contains(c.Uses, fsm.UseOther) {
 		list = append(list, fmt.Sprintf("the client %s cannot use secret keys: they have the purpose %q, which it lacks", c.Name, fsm.UseOther))
 	}

@@ -21,11 +21,18 @@ func TestStanding(t *testing.T) {
 		"one is silent":            {func(c *cluster.SigningClient) { c.Contacts["two"] = fsm.Contact{Seen: now.Add(-time.Hour)} }, PartContact},
 		"only a removed node":      {func(c *cluster.SigningClient) { c.Contacts = map[string]fsm.Contact{"gone": {Seen: now}} }, NoContact},
 		"not renewed":              {func(c *cluster.SigningClient) { c.Machine.Certificate.Until = now }, CertificateExpired},
-		"not renewed, new code":    {func(c *cluster.SigningClient) { c.Machine.Certificate.Until, c.Code.Used = now, false }, AwaitsEnrollment},
+		"not renewed, new code": {func(c *cluster.SigningClient) {
+			c.Machine.Certificate.Until = now
+			c.Code.Used = false
+		}, AwaitsEnrollment},
 		"working, with a new code": {func(c *cluster.SigningClient) { c.Code.Used = false }, InContact},
-		"new":                      {func(c *cluster.SigningClient) { c.Machine, c.Code.Used = cluster.Machine{}, false }, AwaitsEnrollment},
+		"new": {func(c *cluster.SigningClient) {
+			c.Machine = cluster.Machine{}
+			c.Code.Used = false
+		}, AwaitsEnrollment},
 		"never enrolled": {func(c *cluster.SigningClient) {
-			c.Machine, c.Code = cluster.Machine{}, fsm.EnrollmentCode{Until: now}
+			c.Machine = cluster.Machine{}
+			c.Code = fsm.EnrollmentCode{Until: now}
 		}, CodeExpired},
 		"suspended": {func(c *cluster.SigningClient) { c.Suspended = true }, ClientSuspended},
 		"expired":   {func(c *cluster.SigningClient) { c.Until = now }, ClientExpired},

@@ -67,20 +67,24 @@ func (t *trial) run(ctx context.Context, r *trialRun, token *hsm.Token) {
 // withTested replaces the mechanisms for data keys that a token lists by those that have passed their test, for a client
 // that may use some.
 func (s *Signing) withTested(ctx context.Context, c cluster.SigningClient, listed *p11client.Abilities) *p11client.Abilities {
-	if listed == nil || !c.May(fsm.RightDerive) && !c.May(fsm.RightWrap) {
+	if listed == nil || (!c.May(fsm.RightDerive) && !c.May(fsm.RightWrap)) {
 		return listed
 	}
+
 	token, err := s.slots.Token(c.Slot)
 	if err != nil {
 		return nil
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, trialWait)
 	defer cancel()
 	passed, _ := s.cacheFor(c.Slot).trial.result(ctx, token) // or else a later Welcome has them
+
 	a := *listed
 	a.Mechanisms = maps.Clone(a.Mechanisms)
 	for number, scheme := range p11client.DataKeySchemes {
-		if delete(a.Mechanisms, number); slices.Contains(passed, hsm.Mechanism(scheme)) {
+		delete(a.Mechanisms, number)
+		if slices.Contains(passed, hsm.Mechanism(scheme)) {
 			a.Mechanisms[number] = p11client.Sizes{}
 		}
 	}

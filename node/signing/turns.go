@@ -38,6 +38,7 @@ func (t *scheduler) acquire(ctx context.Context, module, client string, turns in
 		l = &moduleQueue{running: map[string]int{}}
 		t.modules[module] = l
 	}
+
 	if l.total < turns {
 		l.start(client)
 		t.mu.Unlock()
@@ -54,6 +55,7 @@ func (t *scheduler) acquire(ctx context.Context, module, client string, turns in
 	case <-ctx.Done():
 	case <-late.C:
 	}
+
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if !l.leave(client, ready) { // the turn came at the same moment
@@ -80,7 +82,8 @@ func (l *moduleQueue) find(client string) int {
 func (l *moduleQueue) join(client string) chan struct{} {
 	at := l.find(client)
 	if at < 0 {
-		at, l.waiting = len(l.waiting), append(l.waiting, &waiter{client: client})
+		at = len(l.waiting)
+		l.waiting = append(l.waiting, &waiter{client: client})
 	}
 	ready := make(chan struct{})
 	l.waiting[at].requests = append(l.waiting[at].requests, ready)
@@ -107,18 +110,21 @@ func (l *moduleQueue) leave(client string, ready chan struct{}) bool {
 // end passes a turn to the waiting client that has the fewest. So clients share the module's time, however slow their keys are.
 func (l *moduleQueue) end(client string) {
 	l.total--
-	if l.running[client]--; l.running[client] == 0 {
+	l.running[client]--
+	if l.running[client] == 0 {
 		delete(l.running, client)
 	}
 	if len(l.waiting) == 0 {
 		return
 	}
+
 	at := 0
 	for i, w := range l.waiting {
 		if l.running[w.client] < l.running[l.waiting[at].client] {
 			at = i
 		}
 	}
+
 	next := l.waiting[at]
 	l.waiting = slices.Delete(l.waiting, at, at+1)
 	l.start(next.client)

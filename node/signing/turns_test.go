@@ -19,10 +19,12 @@ func TestTurnsAreFair(t *testing.T) {
 		var work sync.WaitGroup
 		var running atomic.Int32
 		var mu sync.Mutex
-		used, longest := map[string]time.Duration{}, map[string]time.Duration{}
+		used := map[string]time.Duration{}
+		longest := map[string]time.Duration{}
 		const lasts, slow, fast = 10 * time.Second, 50 * time.Millisecond, 10 * time.Millisecond
 		ctx, cancel := context.WithTimeout(t.Context(), lasts)
 		defer cancel()
+
 		program := func(module, client string, threads int, takes time.Duration) {
 			for range threads {
 				work.Go(func() {
@@ -42,6 +44,7 @@ func TestTurnsAreFair(t *testing.T) {
 				})
 			}
 		}
+
 		program("shared", "many", 100, slow)
 		program("shared", "some", 8, fast)
 		program("shared", "one", 1, fast)

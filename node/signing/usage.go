@@ -103,20 +103,24 @@ func (l *usageLog) day(s *cluster.State, self string, clients []cluster.SigningC
 			first = c.Created
 		}
 	}
+
 	nodes := slices.Sorted(maps.Keys(s.Nodes))
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	day := make([]HourOfUse, UsageHours)
 	for i := range day {
 		hour := hourOf(now) - UsageHours + 1 + int64(i)
 		records := map[string][]usageRecord{self: {{l.began, now, l.own[hour]}}}
 		maps.Copy(records, l.others[hour])
+
 		h := HourOfUse{Start: startOf(hour)}
 		for _, runs := range records {
 			for _, r := range runs {
 				h.Usage = h.Add(r.sum(clients))
 			}
 		}
+
 		to := slices.MinFunc([]time.Time{startOf(hour + 1), now.Add(-usageLag)}, time.Time.Compare)
 		for _, name := range nodes {
 			// A node starts to count a moment after it has joined.
@@ -126,8 +130,10 @@ func (l *usageLog) day(s *cluster.State, self string, clients []cluster.SigningC
 				h.Missing = append(h.Missing, name)
 			}
 		}
+
 		day[i] = h
 	}
+
 	return day
 }
 
@@ -147,10 +153,12 @@ func (s *Signing) LastDay(clients ...cluster.SigningClient) []HourOfUse {
 
 // succeeded counts an operation with a key, for the audit log, the metrics and the charts.
 func (s *Signing) succeeded(c cluster.SigningClient, what tallyKey, key fsm.Held, began time.Time) {
-	now, took := s.h.Now(), time.Since(began)
+	now := s.h.Now()
+	took := time.Since(began)
 	u := Usage{Others: 1, Took: took, Slowest: took}
 	if what == (tallyKey{}) {
-		u.Signatures, u.Others = 1, 0
+		u.Signatures = 1
+		u.Others = 0
 	}
 	what.client = c.Name
 	s.counts.used(what, key, now)

@@ -57,11 +57,13 @@ func (s *Signing) collectUsage(ctx context.Context) {
 
 // CollectUsage copies the counts of the other nodes once. Report does that periodically.
 func (s *Signing) CollectUsage(ctx context.Context) {
-	state, now := s.h.State(), s.h.Now()
+	state := s.h.State()
+	now := s.h.Now()
 	s.usage.prune(state, now)
 	if len(state.SigningClients) == 0 {
 		return
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, usageEvery)
 	defer cancel()
 	var asked sync.WaitGroup
@@ -79,6 +81,7 @@ func (s *Signing) CollectUsage(ctx context.Context) {
 			}
 		})
 	}
+
 	asked.Wait()
 }
 
@@ -118,6 +121,7 @@ func (l *usageLog) keep(node string, hour int64, r usageRecord) {
 	if l.others[hour] == nil {
 		l.others[hour] = map[string][]usageRecord{}
 	}
+
 	var runs []usageRecord
 	for _, old := range l.others[hour][node] {
 		if !old.Began.Equal(r.Began) && len(runs) < maxRuns-1 {

@@ -11,16 +11,21 @@ import (
 // TestUsageOfTwoNodes follows node1's view through an outage and a restart of node2.
 func TestUsageOfTwoNodes(t *testing.T) {
 	at := func(hour, minute int) time.Time { return time.Date(2026, 3, 1, hour, minute, 0, 0, time.UTC) }
-	build, other := cluster.SigningClient{Name: "build", Created: at(8, 10)}, cluster.SigningClient{Name: "other", Created: at(8, 10)}
+	build := cluster.SigningClient{Name: "build", Created: at(8, 10)}
+	other := cluster.SigningClient{Name: "other", Created: at(8, 10)}
 	s := &cluster.State{Nodes: map[string]cluster.Node{"node1": {}, "node2": {}},
 		SigningClients: map[string]cluster.SigningClient{"build": build, "other": other}}
-	one, two, questions := &usageLog{began: at(8, 0)}, &usageLog{began: at(8, 0)}, 0
+	one := &usageLog{began: at(8, 0)}
+
+	two := &usageLog{began: at(8, 0)}
+	questions := 0
 	fetch := func(now time.Time) {
 		t.Helper()
 		if err := one.fetch("node2", now, func(hour int64) (usageRecord, error) { questions++; return two.record(hour, now), nil }); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	check := func(what string, now time.Time, hour, signatures int, missing ...string) {
 		t.Helper()
 		h := one.day(s, "node1", []cluster.SigningClient{build}, now)[UsageHours-1-now.Hour()+hour]
@@ -28,6 +33,7 @@ func TestUsageOfTwoNodes(t *testing.T) {
 			t.Errorf("%s: %+v, want %d signatures without %v", what, h, signatures, missing)
 		}
 	}
+
 	one.add(build, Usage{Signatures: 1}, at(8, 20))
 	two.add(build, Usage{Signatures: 2}, at(8, 20))
 	two.add(other, Usage{Signatures: 100}, at(8, 20))
@@ -43,7 +49,8 @@ func TestUsageOfTwoNodes(t *testing.T) {
 	check("the hour of its silence", at(10, 5), 9, 4)
 	two.add(build, Usage{Signatures: 5}, at(10, 6))
 	questions = 0
-	if fetch(at(10, 7)); questions != 1 {
+	fetch(at(10, 7))
+	if questions != 1 {
 		t.Errorf("%d questions, although only the current hour can change", questions)
 	}
 
@@ -51,9 +58,11 @@ func TestUsageOfTwoNodes(t *testing.T) {
 		two = &usageLog{began: at(10, 10+minute)}
 		fetch(at(10, 10+minute))
 	}
+
 	if runs := len(one.others[hourOf(at(10, 0))]["node2"]); runs != maxRuns {
 		t.Errorf("%d runs are kept", runs)
 	}
+
 	two.add(build, Usage{Signatures: 6}, at(10, 50))
 	fetch(at(11, 5))
 	check("before the restarts", at(11, 5), 9, 4)
@@ -66,10 +75,12 @@ func TestUsageOfTwoNodes(t *testing.T) {
 	build.Created = at(8, 40)
 	check("a new client with the same name", at(11, 5), 8, 0)
 	delete(s.SigningClients, "build")
-	if one.prune(s, at(11, 5)); len(one.own[hourOf(at(8, 0))]) > 0 {
+	one.prune(s, at(11, 5))
+	if len(one.own[hourOf(at(8, 0))]) > 0 {
 		t.Error("the counts of a revoked client are kept")
 	}
-	if one.prune(s, at(35, 0)); len(one.own)+len(one.others) > 0 {
+	one.prune(s, at(35, 0))
+	if len(one.own)+len(one.others) > 0 {
 		t.Errorf("after a day: %v, %v", one.own, one.others)
 	}
 }
@@ -82,11 +93,13 @@ func TestUsageIsCounted(t *testing.T) {
 	if _, err := s.Sign(t.Context(), c, digestOf("a release", "p256", ECDSA, "sha256")); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, c := range []Credential{c, {Token: "wrong"}} {
 		if _, err := s.Sign(t.Context(), c, digestOf("a release", "absent", ECDSA, "sha256")); err == nil {
 			t.Fatal("an absent key has signed")
 		}
 	}
+
 	if h := s.LastDay(s.Clients()...)[UsageHours-1]; h.Signatures != 1 || h.Others != 0 || h.Errors != 1 || h.Mean() <= 0 || h.Slowest != h.Mean() {
 		t.Errorf("%+v", h)
 	}

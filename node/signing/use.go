@@ -62,10 +62,12 @@ func (s *Signing) randomForAgent(ctx context.Context, caller p11client.Caller, r
 	if r.Length < 1 || r.Length > p11client.MaxRandom {
 		return s.refuse(c, invalid("%d random bytes were requested: 1 to %d are possible", r.Length, p11client.MaxRandom))
 	}
+
 	token, err := s.slots.Token(c.Slot)
 	if err != nil {
 		return s.refuse(c, slotClosedError{err})
 	}
+
 	random, err := s.inTurn(ctx, c, token, func(ctx context.Context) ([]byte, error) { return token.Random(ctx, r.Length) })
 	if err != nil {
 		return s.refuse(c, err)

@@ -70,20 +70,26 @@ func TestAgents(t *testing.T) {
 		"master":             {Type: "EC", Curve: "P-521", Usage: hsm.UseSign | hsm.UseDerive, Extractable: true},
 		identity.TransportID: {Type: "EC", Curve: "P-256", Usage: hsm.UseSign},
 	} {
-		spec.ID, spec.Label = []byte(label), label
+		spec.ID = []byte(label)
+		spec.Label = label
 		if _, err := s.token.Generate(t.Context(), spec); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	s.list(t)
 	o, err := s.token.Objects(t.Context(), 0, false)
 	if err != nil {
 		t.Fatal(err)
 	}
-	keys, ref := map[string]hsm.Key{}, map[string]string{}
+
+	keys := map[string]hsm.Key{}
+	ref := map[string]string{}
 	for _, k := range o.Keys {
-		keys[k.Label], ref[k.Label] = k, keyforms.Fingerprint(k)
+		keys[k.Label] = k
+		ref[k.Label] = keyforms.Fingerprint(k)
 	}
+
 	mux := new(p11client.Mux)
 	s.Handle(mux)
 	enroll := func(terms cluster.SigningClient) agent {
@@ -91,6 +97,7 @@ func TestAgents(t *testing.T) {
 		c := p11clienttest.Enroll(t, s.h.Cluster, mux, terms)
 		return agent{c, c.Conn(t, mux)}
 	}
+
 	signs := enroll(cluster.SigningClient{Name: "signs"})
 	both := enroll(cluster.SigningClient{Name: "both", Rights: []string{fsm.RightSign, fsm.RightDecrypt}})
 	decrypts := enroll(cluster.SigningClient{Name: "decrypts", Rights: []string{fsm.RightDecrypt}, Keys: []string{"mail"}})
@@ -111,6 +118,7 @@ func TestAgents(t *testing.T) {
 				t.Errorf("PKCS #1 with %d bytes: %v", n, err)
 			}
 		}
+
 		for _, hash := range paddingHashList {
 			for _, salt := range []int{0, 20, 254 - hash.Size()} {
 				r := p11client.Sign{Key: ref["rsa"], Scheme: p11client.RSAPSS, Data: data(hash.Size()), Hash: hash, Salt: salt}
@@ -123,6 +131,7 @@ func TestAgents(t *testing.T) {
 				}
 			}
 		}
+
 		for label, size := range map[string]int{"p256": 64, "p521": 132, "brainpool": 64} {
 			public, _ := pubkey.Parse(keys[label].Public)
 			for _, n := range []int{1, 20, 64, 66, 200} {
@@ -132,6 +141,7 @@ func TestAgents(t *testing.T) {
 				}
 			}
 		}
+
 		edwards, _ := pubkey.Parse(keys["ed"].Public)
 		if signature, err := signs.sign(p11client.Sign{Key: ref["ed"], Scheme: p11client.EdDSA, Data: data(p11client.MaxMessage)}); err != nil || !edwards.Verify(data(p11client.MaxMessage), signature) {
 			t.Errorf("EdDSA: %v", err)
@@ -153,6 +163,7 @@ func TestAgents(t *testing.T) {
 		} {
 			refusedWith(t, p11client.Invalid, says)(signs.sign(r))
 		}
+
 		for says, r := range map[string]p11client.Decrypt{
 			"only RSA keys":  {Key: ref["p256"], Scheme: p11client.RSAPKCS1, Data: ciphertext},
 			"do not decrypt": {Key: ref["mail"], Scheme: p11client.RSAPSS, Data: ciphertext},
@@ -168,6 +179,7 @@ func TestAgents(t *testing.T) {
 		if got, err := decrypts.decrypt(oaep); err != nil || !bytes.Equal(got, plain) {
 			t.Errorf("%q, %v", got, err)
 		}
+
 		for _, bad := range [][]byte{nil, ciphertext[1:], data(256), bytes.Repeat([]byte{0xff}, 256), data(257)} {
 			r := oaep
 			r.Data = bad
@@ -175,6 +187,7 @@ func TestAgents(t *testing.T) {
 				t.Errorf("%x: %v", bad, err)
 			}
 		}
+
 		r := oaep
 		r.Label = data(1)
 		refusedWith(t, p11client.Unsupported, "label")(decrypts.decrypt(r))
@@ -211,10 +224,12 @@ func TestAgents(t *testing.T) {
 
 	t.Run("HTTPS", func(t *testing.T) {
 		q := DecryptRequest{Key: "mail", Mechanism: RSAOAEP, Hash: "sha1", Ciphertext: base(ciphertext)}
-		old, reads := s.client(t, NewClient{Name: "old"}), s.client(t, NewClient{Name: "reads", Rights: []string{fsm.RightDecrypt}})
+		old := s.client(t, NewClient{Name: "old"})
+		reads := s.client(t, NewClient{Name: "reads", Rights: []string{fsm.RightDecrypt}})
 		if got, err := s.Decrypt(t.Context(), reads, q); err != nil || !bytes.Equal(got.Plaintext, plain) || got.Key != ref["mail"] {
 			t.Errorf("%+v, %v", got, err)
 		}
+
 		_, err := s.Decrypt(t.Context(), old, q)
 		wants(t, "a client that only signs", err, 403, "right_denied", `"decrypt"`)
 		_, err = s.Sign(t.Context(), reads, digestOf("x", "p256", ECDSA, "sha256"))
@@ -223,6 +238,7 @@ func TestAgents(t *testing.T) {
 		wants(t, "its public key", err, 403, "right_denied", `"sign"`)
 		_, err = s.Decrypt(t.Context(), Credential{Certificate: both.Caller().Certificate}, q)
 		wants(t, "a PKCS#11 client without its PIN", err, 401, "unknown_client", "")
+
 		for says, q := range map[string]DecryptRequest{
 			"use rsa-oaep or rsa-pkcs1": {Key: "mail"},
 			"sha1, sha224":              {Key: "mail", Mechanism: RSAOAEP},
@@ -241,6 +257,7 @@ func TestAgents(t *testing.T) {
 		for _, name := range []string{"", "p256", ref[identity.TransportID]} {
 			refusedWith(t, p11client.NoKey, "has no key")(signs.sign(with(name)))
 		}
+
 		s.Temporary = func(c cluster.SigningClient, fingerprint string) (hsm.Key, bool) {
 			key := keys["p256"]
 			if fingerprint == "replaced" {
@@ -248,15 +265,18 @@ func TestAgents(t *testing.T) {
 			}
 			return key, c.Name == "signs"
 		}
+
 		if _, err := signs.sign(with("temporary")); err != nil {
 			t.Errorf("a temporary key: %v", err)
 		}
+
 		refusedWith(t, p11client.NoKey, "")(both.sign(with("temporary")))
 		refusedWith(t, p11client.Unavailable, "not valid")(signs.sign(with("replaced")))
 		s.Temporary = nil
 
 		state := *s.h.State()
-		client, master := state.SigningClients["signs"], state.Keys["code"]["node1"].Keys[ref["master"]]
+		client := state.SigningClients["signs"]
+		master := state.Keys["code"]["node1"].Keys[ref["master"]]
 		before := MayUse(&state, client, master)
 		state.Escrow.Masters = map[string]cluster.MasterKey{ref["master"]: {Slot: "code"}}
 		if after := MayUse(&state, client, master); before != nil || p11client.CodeOf(ForAgent(after)) != p11client.UseDenied {
@@ -285,6 +305,7 @@ func TestAgents(t *testing.T) {
 		if _, err := signs.sign(good); !err.(*p11client.Error).Lasting {
 			t.Error("the agent would wait for the slot")
 		}
+
 		s.closed = false
 		if err := s.token.Module().Restart(t.Context()); err != nil {
 			t.Fatal(err)
@@ -292,6 +313,7 @@ func TestAgents(t *testing.T) {
 		if got, err := both.decrypt(oaep); err != nil || !bytes.Equal(got, plain) {
 			t.Errorf("after a restart of the module: %q, %v", got, err)
 		}
+
 		now, err := s.token.FindAgain(t.Context(), keys["p256"])
 		if err := errors.Join(err, s.token.Destroy(t.Context(), now)); err != nil {
 			t.Fatal(err)
@@ -308,16 +330,19 @@ func TestNoDecryptionBesideEscrow(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	s.list(t)
 	ciphertext, err := rsa.EncryptOAEP(sha1.New(), rand.Reader, publicRSA(t, key), []byte("a package key"), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	c := s.client(t, NewClient{Name: "reads", Rights: []string{fsm.RightDecrypt}})
 	q := DecryptRequest{Key: "master", Mechanism: RSAOAEP, Hash: "sha1", Ciphertext: base(ciphertext)}
 	if _, err := s.Decrypt(t.Context(), c, q); err != nil {
 		t.Fatal(err)
 	}
+
 	s.apply(t, nodetest.Console, &fsm.SetPartition{Slot: "code", Uses: []string{fsm.UseOther, fsm.UseEscrow}, Accounts: fsm.AllAccounts})
 	_, err = s.Decrypt(t.Context(), c, q)
 	wants(t, "in a slot for escrow", err, 400, "invalid", "slot for key escrow")
@@ -329,9 +354,11 @@ func TestKeyAttributes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	digest := make([]byte, 32)
 	pkcs1 := p11client.Sign{Scheme: p11client.RSAPKCS1, Data: hsm.DigestInfo(crypto.SHA256, digest)}
 	pss := p11client.Sign{Scheme: p11client.RSAPSS, Data: digest, Hash: crypto.SHA256, Salt: 32}
+
 	unsalted := p11client.Sign{Scheme: p11client.RSAPSS, Data: digest, Hash: crypto.SHA256}
 	const onlyPSS = 0x0D
 	for _, c := range []struct {
@@ -350,11 +377,14 @@ func TestKeyAttributes(t *testing.T) {
 		{hsm.Key{Algorithm: hsm.Algorithm{Fixed: true, PSS: true, Hash: crypto.SHA256}}, pss, ""},
 		{hsm.Key{Algorithm: hsm.Algorithm{Fixed: true, PSS: true, Hash: crypto.SHA256}}, unsalted, "only with RSA-PSS"},
 	} {
-		c.key.Type, c.key.Public, c.key.Usage = pubkey.RSA, public.DER(), hsm.UseSign
-		if err := newKey(&c.key).checkSign(c.r); (err == nil) != (c.says == "") || err != nil && !strings.Contains(err.Error(), c.says) {
+		c.key.Type = pubkey.RSA
+		c.key.Public = public.DER()
+		c.key.Usage = hsm.UseSign
+		if err := newKey(&c.key).checkSign(c.r); (err == nil) != (c.says == "") || (err != nil && !strings.Contains(err.Error(), c.says)) {
 			t.Errorf("want %q, got %v", c.says, err)
 		}
 	}
+
 	own := hsm.Key{Class: hsm.PrivateKey, Type: pubkey.RSA, Public: public.DER(), ID: []byte(identity.TransportID)}
 	renamed := own
 	renamed.ID = []byte("a copy")
@@ -367,7 +397,8 @@ func TestKeyAttributes(t *testing.T) {
 func TestDestroyedKeyDoesNotSign(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
-	c, request := s.client(t, NewClient{Name: "build"}), digestOf("a release", "p256", ECDSA, "sha256")
+	c := s.client(t, NewClient{Name: "build"})
+	request := digestOf("a release", "p256", ECDSA, "sha256")
 	made, err := s.Sign(t.Context(), c, request)
 	if err != nil {
 		t.Fatal(err)

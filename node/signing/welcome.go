@@ -45,10 +45,12 @@ func (s *Signing) checkSlot(ctx context.Context, slot string) error {
 	if err != nil {
 		return err
 	}
+
 	answered := &s.registry.answered
 	if at, ok := answered.Load(slot); ok && time.Since(at.(time.Time)) < probeEvery {
 		return nil
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, probeTime)
 	defer cancel()
 	if _, err := token.Random(ctx, 1); err != nil && !errors.Is(err, hsm.Unsupported) { // a refusal is an answer

@@ -31,21 +31,27 @@ func (s *opener) ActivateSince(ctx context.Context, actor fsm.Actor, label strin
 		return err
 	}
 	defer unlock()
+
 	s.mu.Lock()
-	rec, state := t.rec, t.state
+	rec := t.rec
+	state := t.state
 	s.mu.Unlock()
+
 	if state == fsm.Active {
 		return acts.Refuse("slot %q is already active on node %s", label, s.h.Name())
 	}
+
 	switch {
 	case rec.Mode == fsm.Generated && !(rec.WentBack && rec.Refused):
 		return acts.Refuse("slot %q has a generated code, which only the node knows: it is activated automatically", label)
 	case rec.Mode == fsm.Shared && !rec.Leaving:
 		return acts.Refuse("the authentication code of slot %q is split among custodians: they activate the slot together", label)
 	}
+
 	if len(code) == 0 {
 		return acts.Refuse("enter the authentication code of slot %q", label)
 	}
+
 	act := acts.Act{Actor: actor, Permission: fsm.MayActivate, Name: "slot.activate", Object: "slot/" + label, Detail: "node " + s.h.Name()}
 	return s.h.Acts.DoLocally(ctx, act, func() error {
 		if err := s.login(ctx, t, code, actor.String(), entered); err != nil {
@@ -62,20 +68,27 @@ func (s *opener) confirmEnteredCode(t *seat, code []byte) error {
 	if rec.isKept() {
 		return s.keepCode(t, code)
 	}
+
 	if rec.Mode != fsm.Manual || rec.Next > 0 {
 		if err := s.update(t, func() { t.rec.set(fsm.Manual, nil); t.rec.Told = false }); err != nil {
 			return err
 		}
 	}
+
 	if rec.Mode != fsm.Generated && s.h.State().Slots[rec.Slot].Due(s.h.Name()) {
 		s.mu.Lock()
 		t.prepare(code, time.Now())
 		s.mu.Unlock()
 	}
+
 	if !rec.Refused && rec.Pending == nil {
 		return nil
 	}
-	return s.update(t, func() { t.rec.Refused, t.rec.Pending = false, nil }) // left by a failed switch to generated mode
+
+	return s.update(t, func() {
+		t.rec.Refused = false
+		t.rec.Pending = nil
+	}) // left by a failed switch to generated mode
 }
 
 // Deactivate closes a manual slot until its code is entered again. Applications keep their own sessions.
@@ -85,15 +98,18 @@ func (s *opener) Deactivate(ctx context.Context, actor fsm.Actor, label string) 
 		return err
 	}
 	defer unlock()
+
 	rec := s.recordOf(t)
 	act, err := s.deactivation(actor, rec)
 	if err != nil {
 		return err
 	}
+
 	mod, err := s.around.Module(rec.Module)
 	if err != nil {
 		return err
 	}
+
 	return s.h.Acts.DoLocally(ctx, act, func() error {
 		err := mod.Token(rec.Serial).Logout(ctx)
 		s.updateOrLog(t, func() { t.rec.ClosedBy = actor.String() })
@@ -135,6 +151,7 @@ func (s *opener) login(ctx context.Context, t *seat, code []byte, by string, ent
 	if err != nil {
 		return err
 	}
+
 	token := mod.Token(rec.Serial)
 	if err := token.LoginSince(ctx, code, entered); err != nil {
 		err = codeError(rec.Slot, err)
@@ -145,17 +162,25 @@ func (s *opener) login(ctx context.Context, t *seat, code []byte, by string, ent
 		s.set(t, fsm.Down, reason, err, "")
 		return err
 	}
+
 	heard := s.lastPeerCodeChange(rec.Slot)
 	s.updateOrLog(t, func() {
 		now := time.Now().UTC().Round(0)
-		t.rec.Opened, t.rec.OpenedBy, t.rec.ClosedBy, t.rec.Tried, t.rec.Changing = now, by, "", now, false
-		t.rec.ChangedOn, t.rec.Heard = "", heard
+		t.rec.Opened = now
+		t.rec.OpenedBy = by
+		t.rec.ClosedBy = ""
+		t.rec.Tried = now
+		t.rec.Changing = false
+		t.rec.ChangedOn = ""
+		t.rec.Heard = heard
 		t.emptied = false
 	})
+
 	keys, err := s.transportKeys(ctx, rec, token)
 	if err == nil {
 		err = s.ensureReceiverKeys(ctx, t, token, keys)
 	}
+
 	reason := s.receiveProblem(rec.Slot, err)
 	s.set(t, fsm.Active, reason, nil, by)
 	return nil
@@ -169,9 +194,14 @@ func (s *table) set(t *seat, state cluster.SeatState, reason string, cause error
 	if t.state != state {
 		t.since = time.Now()
 	}
-	t.state, t.reason, t.open, t.by = state, reason, open, by
+
+	t.state = state
+	t.reason = reason
+	t.open = open
+	t.by = by
 	t.noToken = errors.Is(cause, hsm.NoToken)
 	s.mu.Unlock()
+
 	if still { // else a missing token would be retried in a busy loop
 		return
 	}
@@ -184,9 +214,10 @@ func (s *opener) ModuleChanged(module string, e hsm.Event) {
 	var refused []seatRecord
 	s.mu.Lock()
 	for _, t := range s.seats {
-		if t.rec.Module != module || e.Serial != "" && t.rec.Serial != e.Serial {
+		if t.rec.Module != module || (e.Serial != "" && t.rec.Serial != e.Serial) {
 			continue
 		}
+
 		was := t.state
 		t.noToken = errors.Is(e.Err, hsm.NoToken)
 		switch {
@@ -195,31 +226,43 @@ func (s *opener) ModuleChanged(module string, e hsm.Event) {
 				refused = append(refused, t.rec)
 			}
 		case e.Serial != "" && e.Up: // its device is back
-			t.state, t.reason, t.open = fsm.Active, "", true
+			t.state = fsm.Active
+			t.reason = ""
+			t.open = true
 		case e.Serial != "": // it did not open again
-			t.state, t.reason, t.open = fsm.Down, acts.Line(codeError(t.rec.Slot, e.Err).Error()), false
+			t.state = fsm.Down
+			t.reason = acts.Line(codeError(t.rec.Slot, e.Err).Error())
+			t.open = false
 			if t.refuse(e.Err) {
 				refused = append(refused, t.rec)
 			}
-			if t.emptied = t.emptied && tokens.Refused(e.Err) || errors.Is(e.Err, hsm.CodeNotSet); t.emptied {
+			if t.emptied = (t.emptied && tokens.Refused(e.Err)) || errors.Is(e.Err, hsm.CodeNotSet); t.emptied {
 				t.reason = initializedReason
 			}
 		case !e.Up:
-			t.state, t.reason = fsm.Broken, acts.Line(fmt.Sprintf("module %s is not running: %v", module, e.Err))
+			t.state = fsm.Broken
+			t.reason = acts.Line(fmt.Sprintf("module %s is not running: %v", module, e.Err))
 		case t.open && t.rec.Refused: // it was opened earlier; the code is not tried again
-			t.state, t.reason, t.open = fsm.Down, refusedReason, false
+			t.state = fsm.Down
+			t.reason = refusedReason
+			t.open = false
 		case t.open:
-			t.state, t.reason = fsm.Active, ""
+			t.state = fsm.Active
+			t.reason = ""
 		case t.emptied:
-			t.state, t.reason = fsm.Down, initializedReason
+			t.state = fsm.Down
+			t.reason = initializedReason
 		default:
-			t.state, t.reason = fsm.Down, waitingReason(t.rec)
+			t.state = fsm.Down
+			t.reason = waitingReason(t.rec)
 		}
+
 		if t.state != was { // not if the module only restarted for another slot
 			t.since = time.Now()
 		}
 	}
 	s.mu.Unlock()
+
 	for _, rec := range refused {
 		if err := s.save(rec); err != nil {
 			s.h.Log.Error("a slot's record cannot be stored", "slot", rec.Slot, "error", err)
@@ -246,6 +289,7 @@ func (s *Slots) Follow(ctx context.Context) {
 			seats = append(seats, t)
 		}
 		s.mu.Unlock()
+
 		var work sync.WaitGroup
 		turn := make(chan struct{}, maxConcurrentReports) // concurrent reports are committed together
 		for _, t := range seats {
@@ -256,13 +300,16 @@ func (s *Slots) Follow(ctx context.Context) {
 				t.changing.Unlock()
 				continue
 			}
+
 			s.followChange(ctx, t)
 			s.openStored(ctx, t)
 			s.attest(ctx, t)
 			t.changing.Unlock()
+
 			if s.h.Member() != nil {
 				continue // the cluster accepts no reports from this node
 			}
+
 			work.Go(func() {
 				turn <- struct{}{}
 				s.report(ctx, t)
@@ -270,6 +317,7 @@ func (s *Slots) Follow(ctx context.Context) {
 				<-turn
 			})
 		}
+
 		work.Wait()
 		recalled = recalled || s.recall(ctx)
 		task.Pause(func() bool { return len(s.wake) > 0 })
@@ -285,6 +333,7 @@ func (s *Slots) finishCreations(ctx context.Context) {
 	s.mu.Lock()
 	unfinished := slices.Clone(s.unfinished)
 	s.mu.Unlock()
+
 	for _, rec := range unfinished {
 		done, err := s.findCreatedToken(ctx, &rec)
 		if err != nil {
@@ -303,13 +352,16 @@ func (s *Slots) findCreatedToken(ctx context.Context, rec *seatRecord) (done boo
 	if err != nil {
 		return false, err
 	}
+
 	info, err := mod.Info(ctx)
 	if err != nil {
 		return false, err
 	}
+
 	for _, t := range info.Tokens {
 		if t.Initialized && t.CodeSet && !t.Twin && t.Label == rec.Slot {
-			rec.Serial, rec.Label = t.Serial, t.Label
+			rec.Serial = t.Serial
+			rec.Label = t.Label
 			s.registerToken(*rec)
 			s.mu.Lock()
 			s.seats[rec.Slot] = &seat{rec: *rec, state: fsm.Down, reason: waitingReason(*rec), since: time.Now()}
@@ -317,6 +369,7 @@ func (s *Slots) findCreatedToken(ctx context.Context, rec *seatRecord) (done boo
 			return true, s.save(*rec)
 		}
 	}
+
 	return true, s.h.Store.Drop(store.Seats, rec.Slot) // it was never created
 }
 
@@ -327,28 +380,36 @@ func (s *reporter) report(ctx context.Context, t *seat) {
 	if !s.has(t) {
 		return
 	}
+
 	s.mu.Lock()
-	rec, state, reason, facts := t.rec, t.state, t.reason, t.facts()
+	facts := t.facts()
+	rec := t.rec
+	state := t.state
+	reason := t.reason
 	s.mu.Unlock()
+
 	known, ok := s.h.State().Slots[rec.Slot].Seats[s.h.Name()]
 	if p, there := rec.split(s.h.State().Slots[rec.Slot], rec.Next); there { // the cluster may have renumbered it
 		rec.Next = p.Generation
 	}
+
 	s.h.State().Spare(&facts)
 	wrapping := s.wrapping(rec)
 	software := s.software(rec.Module, rec.Serial) && s.h.State().Protocol() >= protocolLevels
+
 	noDestroy := s.noDestroy(rec.Module, rec.Serial)
 	var err error
 	switch {
 	case !rec.Told || !ok || rec.ahead(known):
 		err = s.putSeat(ctx, t)
-	case known.State != state || known.Reason != reason || known.Next != rec.Next || rec.Receiver != "" && known.Receiver != rec.Receiver,
+	case known.State != state || known.Reason != reason || known.Next != rec.Next || (rec.Receiver != "" && known.Receiver != rec.Receiver),
 		known.CodeFacts != facts || known.Wrapping != wrapping, software && !known.Software, noDestroy && !known.NoDestroy:
 		report := &fsm.ReportSeat{Slot: rec.Slot, State: state, Reason: reason, Receiver: rec.Receiver, Next: rec.Next,
 			CodeFacts: facts, Wrapping: wrapping, Software: software, NoDestroy: noDestroy, Manual: rec.Mode == fsm.Manual}
 		s.h.State().Spare(report)
 		_, err = s.h.Cluster.Apply(ctx, report, s.h.Self())
 	}
+
 	s.h.Overdue.Tried(acts.DueSlot, rec.Slot, err)
 	if err != nil {
 		s.h.Log.Warn("the cluster does not know the state of a slot yet", "slot", rec.Slot, "error", err)
@@ -360,6 +421,7 @@ func (s *opener) CloseAll(ctx context.Context) {
 	s.mu.Lock()
 	seats := slices.Collect(maps.Values(s.seats))
 	s.mu.Unlock()
+
 	var work sync.WaitGroup
 	for _, t := range seats {
 		work.Go(func() {
@@ -370,6 +432,7 @@ func (s *opener) CloseAll(ctx context.Context) {
 			}
 		})
 	}
+
 	work.Wait()
 }
 
@@ -377,11 +440,14 @@ func (s *opener) CloseAll(ctx context.Context) {
 func (s *opener) closeRemoved(ctx context.Context, t *seat) error {
 	s.mu.Lock()
 	t.forgetPrepared()
-	rec, open := t.rec, t.open
+	rec := t.rec
+	open := t.open
 	s.mu.Unlock()
+
 	if !open {
 		return nil
 	}
+
 	mod, err := s.around.Module(rec.Module)
 	if err != nil {
 		return err
@@ -389,6 +455,7 @@ func (s *opener) closeRemoved(ctx context.Context, t *seat) error {
 	if err := mod.Token(rec.Serial).Logout(ctx); err != nil && !tokens.Interrupted(err) { // the next child opens nothing
 		return err
 	}
+
 	s.set(t, fsm.Down, "this node was removed from its cluster", nil, "")
 	s.h.Log.Warn("a slot was closed, because this node was removed from its cluster", "slot", rec.Slot)
 	return nil

@@ -26,18 +26,23 @@ func (s *table) Pack(ctx context.Context, forked time.Time) error {
 		if err != nil {
 			return err
 		}
+
 		state := s.h.State()
 		err = s.update(t, func() {
 			if !t.rec.Returns {
-				t.rec.Carried, t.rec.Restrictions = t.rec.carriedBy(state, s.h.Name()), state.RestrictionsOf(r.Slot)
+				t.rec.Carried = t.rec.carriedBy(state, s.h.Name())
+				t.rec.Restrictions = state.RestrictionsOf(r.Slot)
 				t.rec.Purposes = purposesIn(state, r.Slot, s.h.Name())
 			}
-			t.rec.Returns, t.rec.Forked = true, forked
+			t.rec.Returns = true
+			t.rec.Forked = forked
 		})
-		if unlock(); err != nil {
+		unlock()
+		if err != nil {
 			return fmt.Errorf("storing what opens the token of slot %q: %w", r.Slot, err)
 		}
 	}
+
 	return s.packLeft(forked)
 }
 
@@ -49,13 +54,17 @@ func (s *table) packLeft(forked time.Time) error {
 			if r.Returns {
 				continue
 			}
-			r.Returns, r.Forked, r.Restrictions = true, forked, state.RestrictionsOf(label)
-			r.Carried, r.Purposes = state.CarriedFor(label, s.h.Name(), r.Serial), purposesIn(state, label, s.h.Name())
+			r.Returns = true
+			r.Forked = forked
+			r.Restrictions = state.RestrictionsOf(label)
+			r.Carried = state.CarriedFor(label, s.h.Name(), r.Serial)
+			r.Purposes = purposesIn(state, label, s.h.Name())
 			if err := s.storeLeft(r); err != nil {
 				return fmt.Errorf("storing the protections of the removed slot %q: %w", label, err)
 			}
 		}
 	}
+
 	return nil
 }
 
@@ -88,7 +97,8 @@ func (r *seatRecord) carriedBy(s *cluster.State, node string) *fsm.CarrySeat {
 
 // announce records the shared code that the token is about to get, with its shares: the node may be removed before carry stores them.
 func (r *seatRecord) announce(generation int, s *cluster.State, node string) {
-	if r.Next = generation; !r.Returns {
+	r.Next = generation
+	if !r.Returns {
 		r.Carried = r.carriedBy(s, node)
 	}
 }
@@ -124,7 +134,7 @@ func (r *seatRecord) ahead(known cluster.Seat) bool {
 	if r.Returns && r.Restrictions != nil && sameCode && !known.Waits { // its restrictions may be newer
 		return true
 	}
-	return r.Returns && (known.Serial != r.Serial || r.CodeSince.After(known.CodeSince) || r.Next > 0 && known.Next == 0 && known.Generation != r.Next)
+	return r.Returns && (known.Serial != r.Serial || r.CodeSince.After(known.CodeSince) || (r.Next > 0 && known.Next == 0 && known.Generation != r.Next))
 }
 
 // carry keeps the record of a seat and the cluster's data in step.
@@ -133,9 +143,11 @@ func (s *reporter) carry(ctx context.Context, t *seat) {
 		return
 	}
 	defer t.changing.Unlock()
+
 	if !s.caughtUp(ctx) {
 		return
 	}
+
 	if step := s.carryStep(ctx, t); step != nil {
 		if err := step(); err != nil {
 			s.h.Log.Warn("what opens a token is not yet both on its node and in the cluster", "slot", s.recordOf(t).Slot, "error", err)
@@ -153,12 +165,17 @@ func (s *table) caughtUp(ctx context.Context) bool {
 // carryStep returns what carry has to do next, or nil.
 func (s *reporter) carryStep(ctx context.Context, t *seat) func() error {
 	s.mu.Lock()
-	rec, open, after := t.rec, t.open, t.carryAfter
+	rec := t.rec
+	open := t.open
+	after := t.carryAfter
 	s.mu.Unlock()
-	state, me := s.h.State(), s.h.Name()
+
+	state := s.h.State()
+	me := s.h.Name()
 	slot := state.Slots[rec.Slot]
 	known := slot.Seats[me]
 	change := func(f func()) func() error { return func() error { return s.update(t, f) } }
+
 	theirs, shared := slot.Generation(known.Generation)
 	own, _ := rec.split(slot, rec.Generation)
 	switch {
@@ -172,7 +189,8 @@ func (s *reporter) carryStep(ctx context.Context, t *seat) func() error {
 		return change(func() { t.rec.Told = false })
 	case rec.Carried != nil && (rec.Returns || rec.lacksSplit(slot)):
 		c := *rec.Carried
-		if c.Forked = rec.Forked; !state.Lacks(&c, me) {
+		c.Forked = rec.Forked
+		if !state.Lacks(&c, me) {
 			break
 		}
 		if time.Now().Before(after) || state.Follows(&c) != nil {
@@ -180,18 +198,25 @@ func (s *reporter) carryStep(ctx context.Context, t *seat) func() error {
 		}
 		return func() error { return s.sendCarried(ctx, t, &c) }
 	}
+
 	for _, generation := range []*int{&rec.Generation, &rec.Next} {
 		if p, there := rec.split(slot, *generation); there {
 			*generation = p.Generation
 		}
 	}
+
 	returned := rec.Returns
 	rec.Returns = false
 	if c := rec.carriedBy(state, me); returned || !reflect.DeepEqual(c, rec.Carried) {
 		return change(func() {
-			t.rec.Carried, t.rec.Returns, t.rec.Forked, t.rec.Generation, t.rec.Next = c, false, time.Time{}, rec.Generation, rec.Next
+			t.rec.Carried = c
+			t.rec.Returns = false
+			t.rec.Forked = time.Time{}
+			t.rec.Generation = rec.Generation
+			t.rec.Next = rec.Next
 		})
 	}
+
 	return nil
 }
 
@@ -201,8 +226,9 @@ const wentBackReason = "the mode of this slot has changed since the snapshot to 
 // goBack handles a record with an earlier mode than the cluster's. If the token is open, it has gone back too, and the cluster must
 // know. Otherwise it may have a generated code that only a backup has. The caller holds table.mu.
 func (t *seat) goBack(known cluster.Seat) {
-	t.rec.WentBack, t.rec.Told = true, !t.open
-	t.rec.Refused = t.rec.Refused || !t.open && t.rec.Code == nil && known.Mode == fsm.Generated
+	t.rec.WentBack = true
+	t.rec.Told = !t.open
+	t.rec.Refused = t.rec.Refused || (!t.open && t.rec.Code == nil && known.Mode == fsm.Generated)
 	if t.state == fsm.Down && t.rec.Refused {
 		t.reason = waitingReason(t.rec)
 	}
@@ -217,7 +243,8 @@ func (s *Slots) InRecordedMode(label string) bool {
 
 // expect records that the token may have a shared code which the node has forgotten. The caller holds table.mu.
 func (t *seat) expect(generation int) {
-	if t.rec.Next = generation; t.state == fsm.Down {
+	t.rec.Next = generation
+	if t.state == fsm.Down {
 		t.reason = waitingReason(t.rec)
 	}
 }

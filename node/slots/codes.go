@@ -79,15 +79,25 @@ func (r *seatRecord) set(mode string, sealed []byte) {
 	if r.Mode != mode {
 		r.Told = false
 	}
-	r.Mode, r.Code, r.Pending, r.Leaving, r.Changing, r.Refused = mode, sealed, nil, false, false, false
-	r.Generation, r.Next, r.ChangedOn, r.Wrong = 0, 0, "", nil
+
+	r.Mode = mode
+	r.Code = sealed
+	r.Pending = nil
+	r.Leaving = false
+	r.Changing = false
+	r.Refused = false
+	r.Generation = 0
+	r.Next = 0
+	r.ChangedOn = ""
+	r.Wrong = nil
 	r.CodeSince = coverage.Latest(time.Now().UTC().Round(0), r.CodeSince.Add(1)) // an earlier time would mean a snapshot
 }
 
 // share makes the shared code of a generation the current one.
 func (r *seatRecord) share(generation int) {
 	r.set(fsm.Shared, nil)
-	r.Generation, r.Told = generation, false
+	r.Generation = generation
+	r.Told = false
 }
 
 // registerToken registers the token with its module, to distinguish it from others with the same serial number.
@@ -142,6 +152,7 @@ func codeError(slot string, err error) error {
 	default:
 		return fmt.Errorf("slot %q: %w", slot, err)
 	}
+
 	return acts.Refusing(errs.Explain(err, "%s", text))
 }
 

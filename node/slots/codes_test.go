@@ -25,11 +25,13 @@ func TestChangeWithoutAnswer(t *testing.T) {
 	m := newMachine(t)
 	m.create(fsm.Generated, "auto")
 	for name, arrived := range map[string]bool{"the change never arrived": false, "the token has the new code": true} {
-		old, code := m.stored("auto"), []byte("a code that is pending, "+name)
+		old := m.stored("auto")
+		code := []byte("a code that is pending, " + name)
 		seat, unlock, err := m.lock(t.Context(), "auto")
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		sealed, err := m.sealCode(&seat.rec, code)
 		if err != nil {
 			t.Fatal(err)
@@ -37,6 +39,7 @@ func TestChangeWithoutAnswer(t *testing.T) {
 		if err := m.update(seat, func() { seat.rec.Pending = sealed }); err != nil {
 			t.Fatal(err)
 		}
+
 		if arrived {
 			other := hsmtest.Start(t, hsm.Config{Name: "other", Path: m.cfg.Path, Env: m.cfg.Env})
 			if err := other.Token(seat.rec.Serial).SetCode(t.Context(), bytes.Clone(old), bytes.Clone(code)); err != nil {
@@ -47,16 +50,19 @@ func TestChangeWithoutAnswer(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+
 		// Somebody tries again before that is known. The pending code may be the only one that opens the token, and must stay.
 		if err := m.toGenerated(t.Context(), seat, bytes.Clone(old)); err == nil {
 			t.Errorf("%s: the code was changed once more before that was settled", name)
 		}
 		unlock()
+
 		nodetest.Eventually(t, "the change is settled", func() bool {
 			rec, err := m.record("auto")
 			v, verr := m.One("auto")
 			return err == nil && verr == nil && rec.Pending == nil && v.State == fsm.Active
 		})
+
 		want := map[bool][]byte{false: old, true: code}[arrived]
 		if v := m.opened("auto"); v.CodeRefused || !bytes.Equal(m.stored("auto"), want) {
 			t.Errorf("%s: %+v", name, v)
@@ -79,34 +85,42 @@ func TestSchedule(t *testing.T) {
 	if err := m.SetRotation(t.Context(), nodetest.Console, "hand", 30); err != nil {
 		t.Fatal(err)
 	}
-	code, begun := m.stored("auto"), time.Now()
+
+	code := m.stored("auto")
+	begun := time.Now()
 	look := func() View { return m.opened("auto") }
 	m.tendOnce(t.Context(), begun.Add(time.Hour))
 	if v := look(); v.Tried.After(begun.Add(time.Second)) || !bytes.Equal(code, m.stored("auto")) {
 		t.Errorf("after an hour: %+v", v)
 	}
+
 	m.tendOnce(t.Context(), begun.Add(25*time.Hour))
 	if v := look(); v.Tried.Before(begun) || !bytes.Equal(code, m.stored("auto")) {
 		t.Errorf("after a day: %+v", v)
 	}
+
 	busy := m.h.Jobs.Start("import", "slot/auto", nodetest.Console, func(ctx context.Context, _ *acts.Progress) error { <-ctx.Done(); return ctx.Err() })
 	month := begun.Add(30 * 24 * time.Hour)
 	m.tendOnce(t.Context(), month)
 	if !bytes.Equal(code, m.stored("auto")) {
 		t.Error("the code was changed while a job ran")
 	}
+
 	m.h.Jobs.Stop()
 	if _, err := m.h.Jobs.Wait(t.Context(), busy); err == nil {
 		t.Error("the job did not end")
 	}
+
 	m.tendOnce(t.Context(), month.Add(time.Minute))
 	if !bytes.Equal(code, m.stored("auto")) {
 		t.Error("what did not work was tried again at once")
 	}
+
 	m.tendOnce(t.Context(), month.Add(rotationRetryDelay))
 	if bytes.Equal(code, m.stored("auto")) {
 		t.Error("the code was not changed")
 	}
+
 	entry := m.h.State().Audit[len(m.h.State().Audit)-1]
 	if entry.Act != "slot.rotate" || entry.Actor != m.h.Self() {
 		t.Errorf("the last audit entry is %+v", entry)
@@ -137,9 +151,11 @@ func TestRotationDue(t *testing.T) {
 			due[slot.RotateSince.Add(late)] = true
 		}
 	}
+
 	if len(due) < 100 {
 		t.Errorf("80 nodes have only %d times between them, of 160", len(due))
 	}
+
 	for _, seat := range []cluster.Seat{{Mode: fsm.Manual}, {Mode: fsm.Generated}} {
 		days := map[string]int{fsm.Manual: 30, fsm.Generated: 0}[seat.Mode]
 		if got := RotationDue(cluster.Slot{RotateEvery: days}, seat); !got.IsZero() {
@@ -157,11 +173,13 @@ func TestTwoChangeOneCode(t *testing.T) {
 	var won, refused []string
 	var mu sync.Mutex
 	var all sync.WaitGroup
+
 	// All of them wait for the same lock.
 	seat, unlock, err := m.lock(t.Context(), "hand")
 	if err != nil || seat == nil {
 		t.Fatal(err)
 	}
+
 	for i := range 4 {
 		all.Go(func() {
 			code := fmt.Sprintf("a new code %d", i)
@@ -178,11 +196,13 @@ func TestTwoChangeOneCode(t *testing.T) {
 			}
 		})
 	}
+
 	time.AfterFunc(100*time.Millisecond, unlock)
 	all.Wait()
 	if len(won) != 1 || len(refused) != 3 {
 		t.Fatalf("won %q, refused %q", won, refused)
 	}
+
 	mod, err := m.Module("hand")
 	if err != nil {
 		t.Fatal(err)
@@ -208,15 +228,18 @@ func TestRemovalCutOff(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	m.stop()
 	rec.Told = false
 	if err := m.storeLeft(rec); err != nil {
 		t.Fatal(err)
 	}
+
 	again := New(m.h, m.around)
 	if here := again.Here(); len(here) > 0 {
 		t.Errorf("after a restart the slot is back: %+v", here)
 	}
+
 	nodetest.Run(t, again.Follow)
 	nodetest.Eventually(t, "the cluster knows of the removal", func() bool { return len(m.h.State().Slots) == 0 })
 	if !again.KeepsCode("cut-off", rec.Serial) {

@@ -33,7 +33,8 @@ func (s *Slots) planDomain(ctx context.Context, create *fsm.BeginAct, mod *hsm.M
 		return acts.Refuse("slot %q was not created, because it cannot have a key domain: %s. Choose another module, or no key domain. "+
 			"If you have changed the settings of the HSM, run \"keyferry slots test\" on one of its slots first", n.Label, obstacle)
 	case n.Serial == "" && !back && (has || n.Domain):
-		create.Domain, create.Detail = true, create.Detail+", in a key domain"
+		create.Domain = true
+		create.Detail += ", in a key domain"
 		return state.Follows(create)
 	case n.Domain && !has && back:
 		return acts.Refuse("the earlier token of slot %q is still in the HSM, and nobody has its SO PIN. If other nodes or a backup have all its keys, "+
@@ -41,6 +42,7 @@ func (s *Slots) planDomain(ctx context.Context, create *fsm.BeginAct, mod *hsm.M
 	case n.Domain && !has:
 		return acts.Refuse("an existing token needs its SO PIN for a key domain: create slot %q without one, then run \"keyferry domains create\"", n.Label)
 	}
+
 	return nil
 }
 
@@ -50,7 +52,8 @@ func (s *Slots) newOfficer(ctx context.Context, rec *seatRecord, domain bool) (c
 		code, rec.Officer, err = s.around.Domains.NewOfficer(ctx, rec.Slot, rec.MaxCode)
 		return code, err
 	}
-	if code = acts.NewCode(tokens.MaxGenerated); rec.MaxCode > 0 {
+	code = acts.NewCode(tokens.MaxGenerated)
+	if rec.MaxCode > 0 {
 		code = code[:min(len(code), rec.MaxCode)]
 	}
 	return code, nil
@@ -61,6 +64,7 @@ func (s *opener) proveDomain(ctx context.Context, label string, token *hsm.Token
 	if domain = s.h.State().Labeled(label).Domain.ID; domain == "" {
 		return "", "", nil
 	}
+
 	err = token.In(domain).ProveDomain(ctx)
 	e, answered := errors.AsType[*hsm.Error](err)
 	switch {
@@ -72,6 +76,7 @@ func (s *opener) proveDomain(ctx context.Context, label string, token *hsm.Token
 		e.Object = ""
 		return "", acts.Line(e.Error()), nil
 	}
+
 	return "", "", err
 }
 

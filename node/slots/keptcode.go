@@ -53,18 +53,22 @@ func (s *changer) setKept(ctx context.Context, actor fsm.Actor, t *seat, code []
 	case len(code) == 0:
 		return acts.Refuse("enter the current authentication code of slot %q", rec.Slot)
 	}
+
 	return s.switchMode(ctx, actor, rec.Slot, Kept, "", func() error {
 		mod, err := s.around.Module(rec.Module)
 		if err != nil {
 			return err
 		}
+
 		token := mod.Token(rec.Serial)
 		s.mu.Lock()
 		open := t.open
 		s.mu.Unlock()
+
 		if _, same := token.Holds(code); open && same {
 			return s.keepAndReport(ctx, t, code)
 		}
+
 		if open { // another program has changed the code since
 			if err := token.TryCode(ctx, code); err != nil {
 				return codeError(rec.Slot, err)
@@ -73,6 +77,7 @@ func (s *changer) setKept(ctx context.Context, actor fsm.Actor, t *seat, code []
 				return err
 			}
 		}
+
 		if err := s.login(ctx, t, code, actor.String(), time.Now()); err != nil { // even a module that has just started may have cached the old one
 			return err
 		}

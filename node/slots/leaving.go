@@ -70,6 +70,7 @@ func (s *Slots) Leavings(label string, nodes []string) (list []Leaving) {
 		l.Keeps = seat.Mode == fsm.Generated && !seat.CodeRefused
 		list = append(list, l)
 	}
+
 	return list
 }
 
@@ -98,23 +99,29 @@ func (s *Slots) listKeys(ctx context.Context, label string) {
 
 // leavingOf previews the removal for the node me, after the nodes in gone have left the slot.
 func (s *Slots) leavingOf(state *cluster.State, me string, rec seatRecord, gone ...string) Leaving {
-	slot, held := state.Slots[rec.Slot], state.Keys[rec.Slot]
+	slot := state.Slots[rec.Slot]
+	held := state.Keys[rec.Slot]
 	slot.Seats = maps.Clone(slot.Seats)
 	for _, name := range gone {
 		delete(slot.Seats, name)
 	}
+
 	l := Leaving{Slot: rec.Slot, Node: me, Module: rec.Module, Serial: rec.Serial, Mode: rec.Mode, Keys: len(held[me].Keys), Listed: !held[me].Reported.IsZero(),
 		Alone: []coverage.KeyName{}, Doomed: []coverage.KeyName{}, Apps: AppsOf(state, rec.Slot, me), Last: true,
 		Keeps: rec.usable(), Lost: rec.Mode == fsm.Shared || rec.Next > 0}
 	if s.around.Seen != nil {
 		l.Offline = coverage.Offline(slot, me, s.around.Seen)
 	}
+
 	l.Incomplete = state.Keys[rec.Slot][me].Incomplete
-	same, copies := coverage.SameTokens(slot), state.Copies(rec.Slot, slices.Concat(gone, l.Offline)...)
-	l.Same, l.Remembered = same.Others(me), rememberedOf(state, me, slot)
+	same := coverage.SameTokens(slot)
+	copies := state.Copies(rec.Slot, slices.Concat(gone, l.Offline)...)
+	l.Same = same.Others(me)
+	l.Remembered = rememberedOf(state, me, slot)
 	for name := range slot.Seats {
 		l.Last = l.Last && name == me
 	}
+
 	for fp, h := range held[me].Keys {
 		name := coverage.KeyName{ID: h.ID, Label: h.Label, Type: h.Type, Class: h.Class, Fingerprint: fp}
 		if _, ordered := state.Destruction(rec.Slot, fp); ordered {
@@ -126,6 +133,7 @@ func (s *Slots) leavingOf(state *cluster.State, me string, rec seatRecord, gone 
 			l.Alone = append(l.Alone, name)
 		}
 	}
+
 	slices.SortFunc(l.Alone, byLabel)
 	slices.SortFunc(l.Doomed, byLabel)
 	var alone []string
@@ -175,6 +183,7 @@ func (l Leaving) Losses() (list []string) {
 	if l.Escrowed > 0 {
 		list = append(list, acts.Plural(l.Escrowed, "key")+" in escrow cannot be recovered without this token")
 	}
+
 	if len(l.Doomed) > 0 {
 		list = append(list, "Keys that are to be destroyed everywhere, and are still on this token: "+someKeys(l.Doomed))
 	}
@@ -216,7 +225,8 @@ func Unconfirmed(removals ...Leaving) error {
 	var label string
 	var nodes []string
 	for _, l := range removals {
-		label, nodes = l.Slot, append(nodes, l.Node)
+		label = l.Slot
+		nodes = append(nodes, l.Node)
 	}
 	var u acts.Unconfirmed
 	losses := Losses(removals)
@@ -234,6 +244,7 @@ func (l Leaving) WayBack() string {
 	case l.Lost:
 		text = "Nobody can use it any more."
 	}
+
 	if len(l.Same) > 0 {
 		return text + " " + coverage.SeeWord(l.Same,
 			"sees the same token and still uses it: do not delete it.", "see the same token and still use it: do not delete it.")
@@ -278,6 +289,7 @@ func (s *Slots) remove(ctx context.Context, actor fsm.Actor, label string, confi
 		return Leaving{}, err
 	}
 	defer unlock()
+
 	rec := s.recordOf(t)
 	if err := s.h.State().Follows(&fsm.LeaveSlot{}); err != nil {
 		return Leaving{}, acts.Refusing(err)
@@ -285,6 +297,7 @@ func (s *Slots) remove(ctx context.Context, actor fsm.Actor, label string, confi
 	if j, busy := s.h.Jobs.On("slot/" + label); busy {
 		return Leaving{}, acts.Refuse("a job is running on slot %q (%s, started by %s): remove the slot when it has finished", label, j.Work(), j.Actor)
 	}
+
 	s.listKeys(ctx, label)
 	l, err := s.Leaving(label)
 	if err != nil {
@@ -293,10 +306,12 @@ func (s *Slots) remove(ctx context.Context, actor fsm.Actor, label string, confi
 	if err := Unconfirmed(l); err != nil && !confirmed {
 		return l, err
 	}
+
 	stays := fmt.Sprintf("node %s; the token %s stays in module %s, with %s", l.Node, l.Serial, l.Module, acts.Plural(l.Keys, "key"))
 	detail := strings.Join(append([]string{stays}, l.Losses()...), ". ")
 	remove := acts.Act{Actor: actor, Permission: fsm.MayManageSlots, Name: "seat.remove", Object: "slot/" + label, Detail: detail}.Begin("")
-	remove.Keys, remove.Offline = fsm.ListOf(l.lost()...), fsm.ListOf(l.Offline...)
+	remove.Keys = fsm.ListOf(l.lost()...)
+	remove.Offline = fsm.ListOf(l.Offline...)
 	return l, s.h.Acts.DoAs(ctx, actor, remove, func() error { return s.leave(ctx, t, rec) })
 }
 
@@ -311,16 +326,20 @@ func (s *Slots) leave(ctx context.Context, t *seat, rec seatRecord) error {
 	if err := s.storeLeft(rec); err != nil {
 		return err
 	}
+
 	s.h.Fault("slot: left")
 	s.mu.Lock()
 	t.forgetPrepared()
-	t.state, t.open = fsm.Down, false
+	t.state = fsm.Down
+	t.open = false
 	delete(s.seats, rec.Slot)
 	s.mu.Unlock()
+
 	ctx = context.WithoutCancel(ctx)
 	s.closeLeft(ctx, rec)
 	t.reporting.Lock() // wait for a report in progress
 	t.reporting.Unlock()
+
 	s.reportRemovals(ctx)
 	s.around.Changed()
 	return nil

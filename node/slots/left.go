@@ -66,6 +66,7 @@ func (s *recordStore) storeLeft(r seatRecord) error {
 	if err != nil {
 		return err
 	}
+
 	if err := writeLeft(s.h.Store, func(seats, left *bbolt.Bucket) error {
 		var current seatRecord
 		if json.Unmarshal(seats.Get([]byte(r.Slot)), &current) == nil && current.token() != r.token() { // its slot has another token by now
@@ -75,6 +76,7 @@ func (s *recordStore) storeLeft(r seatRecord) error {
 	}); err != nil {
 		return err
 	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.left[r.token()] = r
@@ -89,11 +91,13 @@ func (s *recordStore) storeSeat(r seatRecord) error {
 	if err != nil {
 		return err
 	}
+
 	if err := writeLeft(s.h.Store, func(seats, left *bbolt.Bucket) error {
 		return errors.Join(seats.Put([]byte(r.Slot), b), left.Delete([]byte(r.token())))
 	}); err != nil {
 		return err
 	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.left, r.token())
@@ -152,9 +156,11 @@ func (s *reporter) reportRemovals(ctx context.Context) {
 		if s.h.Member() != nil {
 			return
 		}
+
 		_, err := s.h.Cluster.Apply(ctx, &fsm.LeaveSlot{Slot: r.Slot, Serial: r.Serial}, s.h.Self())
 		if err == nil || errors.Is(err, fsm.Behind) || errors.Is(err, fsm.NotFound) { // the cluster may never have known the seat
-			r.Told, err = true, nil
+			r.Told = true
+			err = nil
 			if r.usable() {
 				err = s.storeLeft(r)
 			} else {
@@ -189,8 +195,9 @@ func (s *Slots) keptToken(ctx context.Context, mod *hsm.Module, n NewSlot) (kept
 	if n.Serial != "" && len(n.Code) > 0 { // the user has another code
 		return kept, false, nil
 	}
+
 	for _, r := range s.leftIn(n.Label) {
-		if r.Module != mod.Name() || !r.usable() || n.Serial != "" && n.Serial != r.Serial {
+		if r.Module != mod.Name() || !r.usable() || (n.Serial != "" && n.Serial != r.Serial) {
 			continue
 		}
 		info, err := mod.Info(ctx)
@@ -204,6 +211,7 @@ func (s *Slots) keptToken(ctx context.Context, mod *hsm.Module, n NewSlot) (kept
 			return kept, false, acts.Refusing(fmt.Errorf("module %s: %w", mod.Name(), err))
 		}
 	}
+
 	return kept, false, nil
 }
 
@@ -212,7 +220,8 @@ const protocolMemory = 4
 
 // checkTakeBack refuses to give users the code of a token that only this node can open, unless the actor could also switch its mode.
 func (s *Slots) checkTakeBack(actor fsm.Actor, kept seatRecord, n NewSlot) error {
-	state, me := s.h.State(), s.h.Name()
+	state := s.h.State()
+	me := s.h.Name()
 	switch {
 	case n.Mode == fsm.Generated:
 		return nil
@@ -224,6 +233,7 @@ func (s *Slots) checkTakeBack(actor fsm.Actor, kept seatRecord, n NewSlot) error
 		return acts.Refuse("only node %s knows the authentication code of token %s, which slot %q had before: create the slot in generated mode. "+
 			"A security officer can then switch it to %s mode", me, kept.Serial, n.Label, n.Mode)
 	}
+
 	return tokens.CheckCode(n.Code, kept.MinCode, kept.MaxCode)
 }
 
@@ -235,12 +245,22 @@ func (s *Slots) takeBack(ctx context.Context, mod *hsm.Module, kept, rec seatRec
 		return err
 	}
 	defer clear(code)
-	rec.Label, rec.Mode, rec.Code, rec.CodeSince = kept.Label, fsm.Generated, sealed, kept.CodeSince
+
+	rec.Label = kept.Label
+	rec.Mode = fsm.Generated
+	rec.Code = sealed
+	rec.CodeSince = kept.CodeSince
 	rec.Officer = kept.Officer // the cluster has refused the seat, so only this record has it
 	rec.bringIntoRange()
+
 	if kept.Returns {
-		rec.Returns, rec.Forked, rec.Carried, rec.Restrictions, rec.Purposes = true, kept.Forked, kept.Carried, kept.Restrictions, kept.Purposes
+		rec.Returns = true
+		rec.Forked = kept.Forked
+		rec.Carried = kept.Carried
+		rec.Restrictions = kept.Restrictions
+		rec.Purposes = kept.Purposes
 	}
+
 	if err := s.inspectKeys(ctx, token, &rec, n); err != nil {
 		return err
 	}
@@ -267,6 +287,7 @@ func (s *Slots) openKept(ctx context.Context, token *hsm.Token, kept seatRecord)
 			return nil, nil, codeError(kept.Slot, err)
 		}
 	}
+
 	text := fmt.Sprintf("the token %q (serial %s) still exists, but refuses the authentication code that node %s has stored: another program has changed it. "+
 		"Use the token with its serial number and its current code", kept.Slot, kept.Serial, s.h.Name())
 	refused := acts.Refusing(errs.Explain(err, "%s", text))

@@ -11,7 +11,8 @@ import (
 func TestRemovedTokenLeavesSeatAlone(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
-	earlier, current := seatRecord{Slot: "ca", Serial: "1", Told: true}, seatRecord{Slot: "ca", Serial: "2"}
+	earlier := seatRecord{Slot: "ca", Serial: "1", Told: true}
+	current := seatRecord{Slot: "ca", Serial: "2"}
 	if err := errors.Join(m.storeLeft(earlier), m.storeSeat(current), m.storeLeft(earlier)); err != nil {
 		t.Fatal(err)
 	}

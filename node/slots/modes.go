@@ -19,6 +19,7 @@ func (s *changer) ChangeCode(ctx context.Context, actor fsm.Actor, label string,
 		return err
 	}
 	defer unlock()
+
 	rec := s.recordOf(t)
 	if rec.isKept() {
 		return acts.Refuse("node %s stores the authentication code of slot %q and does not change it: "+
@@ -33,6 +34,7 @@ func (s *changer) ChangeCode(ctx context.Context, actor fsm.Actor, label string,
 	if len(old) == 0 {
 		return acts.Refuse("enter the current authentication code of slot %q", label)
 	}
+
 	if err := s.checkSlotCanChangeCode(rec); err != nil {
 		return err
 	}
@@ -45,6 +47,7 @@ func (s *changer) changeManual(ctx context.Context, t *seat, old, code []byte) e
 	if err := s.update(t, func() { t.rec.Changing = true }); err != nil {
 		return err
 	}
+
 	s.h.Fault("code: change stored")
 	if err := s.setCode(ctx, t, old, code); err != nil {
 		if acts.IsRefusal(err) {
@@ -52,10 +55,12 @@ func (s *changer) changeManual(ctx context.Context, t *seat, old, code []byte) e
 		}
 		return err
 	}
+
 	s.h.Fault("code: set on the token")
 	if err := s.update(t, func() { t.rec.set(fsm.Manual, nil) }); err != nil {
 		return err
 	}
+
 	s.h.Fault("code: stored")
 	s.around.CodeChanged(ctx, t.rec.Slot)
 	s.Nudge()
@@ -83,11 +88,13 @@ func (s *changer) SetMode(ctx context.Context, actor fsm.Actor, label, mode stri
 	if mode != fsm.Generated && mode != fsm.Manual && mode != Kept {
 		return acts.Refuse("a slot's mode is %q, %q or %q, not %q", fsm.Generated, fsm.Manual, Kept, acts.Clipped(mode))
 	}
+
 	t, unlock, err := s.lockCode(ctx, label)
 	if err != nil {
 		return err
 	}
 	defer unlock()
+
 	rec := s.recordOf(t)
 	switch {
 	case mode == Kept:
@@ -101,6 +108,7 @@ func (s *changer) SetMode(ctx context.Context, actor fsm.Actor, label, mode stri
 			return err
 		})
 	}
+
 	if rec.Mode == fsm.Shared && len(old) == 0 {
 		return acts.Refuse("slot %q is shared: its custodians have to agree to another mode. "+
 			"If another program has changed the authentication code of the token, enter its current code", label)
@@ -108,22 +116,27 @@ func (s *changer) SetMode(ctx context.Context, actor fsm.Actor, label, mode stri
 	if rec.Mode == mode && !rec.isKept() && !(mode == fsm.Generated && rec.Refused) {
 		return acts.Refusing(SameModeError{Slot: label, Mode: mode, Settled: rec.Pending == nil})
 	}
+
 	if mode == fsm.Manual {
 		if err := tokens.CheckCode(code, rec.MinCode, rec.MaxCode); err != nil {
 			return err
 		}
 	}
+
 	if len(old) == 0 && (mode == fsm.Generated || rec.Refused) {
 		return acts.Refuse("enter the current authentication code of slot %q", label)
 	}
+
 	if mode == fsm.Generated {
 		if err := s.checkCanGenerate(rec.Slot); err != nil {
 			return err
 		}
 	}
+
 	if err := s.checkSlotCanChangeCode(rec); err != nil {
 		return err
 	}
+
 	return s.switchMode(ctx, actor, label, mode, "", func() error {
 		if mode == fsm.Generated {
 			return s.toGenerated(ctx, t, old)
@@ -152,11 +165,13 @@ func (s *changer) toGenerated(ctx context.Context, t *seat, old []byte) error {
 		s.Nudge()
 		return acts.Refuse("it is not known yet whether slot %q has the authentication code that was set last: try again in a moment", rec.Slot)
 	}
+
 	code, err := tokens.NewCode(rec.MinCode, rec.MaxCode)
 	if err != nil {
 		return err
 	}
 	defer clear(code)
+
 	sealed, err := s.sealCode(&rec, code)
 	if err != nil {
 		return err
@@ -164,6 +179,7 @@ func (s *changer) toGenerated(ctx context.Context, t *seat, old []byte) error {
 	if err := s.update(t, func() { t.rec.Pending = sealed }); err != nil {
 		return err
 	}
+
 	s.h.Fault("code: pending stored")
 	if err := s.setCode(ctx, t, old, code); err != nil {
 		if acts.IsRefusal(err) { // the token certainly has the old one
@@ -171,10 +187,12 @@ func (s *changer) toGenerated(ctx context.Context, t *seat, old []byte) error {
 		}
 		return err
 	}
+
 	s.h.Fault("code: set on the token")
 	if err := s.update(t, func() { t.rec.set(fsm.Generated, sealed) }); err != nil {
 		return err
 	}
+
 	s.h.Fault("code: stored")
 	if err := s.useCode(ctx, t, code); err != nil {
 		return err
@@ -198,9 +216,11 @@ func (s *changer) toManual(ctx context.Context, t *seat, old, code []byte) error
 		defer clear(code)
 		old = code
 	}
+
 	if err := s.update(t, func() { t.rec.Leaving = true }); err != nil {
 		return err
 	}
+
 	s.h.Fault("code: leaving stored")
 	if err := s.setCode(ctx, t, old, code); err != nil {
 		if acts.IsRefusal(err) {
@@ -211,6 +231,7 @@ func (s *changer) toManual(ctx context.Context, t *seat, old, code []byte) error
 		}
 		return err
 	}
+
 	s.h.Fault("code: set on the token")
 	if err := s.update(t, func() {
 		t.rec.set(fsm.Manual, nil)
@@ -221,6 +242,7 @@ func (s *changer) toManual(ctx context.Context, t *seat, old, code []byte) error
 	}); err != nil {
 		return err
 	}
+
 	s.h.Fault("code: stored")
 	s.around.CodeChanged(ctx, rec.Slot)
 	return s.putSeat(ctx, t)
@@ -237,6 +259,7 @@ func (s *changer) setCode(ctx context.Context, t *seat, old, code []byte) error 
 	if err := mod.Token(rec.Serial).SetCode(ctx, old, code); err != nil {
 		return codeError(rec.Slot, err)
 	}
+
 	s.mu.Lock()
 	t.changes++
 	t.stale = false
@@ -247,7 +270,8 @@ func (s *changer) setCode(ctx context.Context, t *seat, old, code []byte) error 
 // useCode opens a closed token with its new code, and gives the code to applications.
 func (s *changer) useCode(ctx context.Context, t *seat, code []byte) error {
 	s.mu.Lock()
-	open, slot := t.open, t.rec.Slot
+	open := t.open
+	slot := t.rec.Slot
 	s.mu.Unlock()
 	if !open {
 		if err := s.login(ctx, t, code, s.h.Self().String(), time.Time{}); err != nil {

@@ -68,7 +68,8 @@ func UsualMode(seats map[string]cluster.Seat, taken bool) string {
 
 // checkMode refuses a mode in which no slot can be created.
 func checkMode(n NewSlot) error {
-	label, mode := n.Label, n.Mode
+	label := n.Label
+	mode := n.Mode
 	switch mode {
 	case fsm.Generated, fsm.Manual:
 		return nil
@@ -82,6 +83,7 @@ func checkMode(n NewSlot) error {
 			"create it in manual mode, with an authentication code that you choose. "+
 			"Then set the custodians of the slot again, so that they can activate this token, too", acts.Clipped(label))
 	}
+
 	return acts.Refuse("a slot's mode is %q, %q or %q, not %q", fsm.Generated, fsm.Manual, Kept, acts.Clipped(mode))
 }
 
@@ -105,10 +107,12 @@ func (s *Slots) create(ctx context.Context, actor fsm.Actor, n NewSlot) error {
 	if err := s.checkLabelFree(n.Label); err != nil {
 		return err
 	}
+
 	mod, err := s.around.Module(cmp.Or(n.Module, s.formerModule(n)))
 	if err != nil {
 		return acts.Refusing(err)
 	}
+
 	rec := seatRecord{Slot: n.Label, Module: mod.Name(), Serial: n.Serial, Mode: n.Mode, By: actor, Sync: n.Sync}
 	if err := fsm.CheckLabel(n.Label); err != nil {
 		return acts.Refusing(err)
@@ -116,10 +120,12 @@ func (s *Slots) create(ctx context.Context, actor fsm.Actor, n NewSlot) error {
 	if err := s.noticeDeleted(ctx, mod, actor, n.Label); err != nil {
 		return err
 	}
+
 	kept, back, err := s.keptToken(ctx, mod, n)
 	if err != nil {
 		return err
 	}
+
 	if back { // nobody else knows its code
 		if err := cmp.Or(s.checkTakeBack(actor, kept, n), s.checkUnused(mod.Name(), kept.Serial)); err != nil {
 			return err
@@ -128,13 +134,16 @@ func (s *Slots) create(ctx context.Context, actor fsm.Actor, n NewSlot) error {
 	} else if err := s.resolveToken(ctx, mod, &rec, n); err != nil {
 		return err
 	}
+
 	if err := s.checkGuards(ctx, mod, rec, n, back); err != nil {
 		return err
 	}
+
 	create := createAct(rec, back)
 	if err := s.planDomain(ctx, create, mod, n, back); err != nil {
 		return err
 	}
+
 	switch {
 	case back:
 		return s.runAdoption(ctx, create, rec, n, func(rec seatRecord) error { return s.takeBack(ctx, mod, kept, rec, n) })
@@ -147,7 +156,8 @@ func (s *Slots) create(ctx context.Context, actor fsm.Actor, n NewSlot) error {
 // Reclaim is Create for a token of a lost node, with the generated code from that node's backup. The token keeps the code, so that the
 // backup still opens it.
 func (s *Slots) Reclaim(ctx context.Context, actor fsm.Actor, n NewSlot) error {
-	n.Mode, n.reclaimed = fsm.Generated, true
+	n.Mode = fsm.Generated
+	n.reclaimed = true
 	return s.Create(ctx, actor, n)
 }
 
@@ -162,7 +172,9 @@ func createAct(rec seatRecord, back bool) *fsm.BeginAct {
 	}
 	create := acts.Act{Actor: rec.By, Permission: fsm.MayManageSlots, Name: "slot.create", Object: "slot/" + rec.Slot, Detail: detail}.Begin("")
 	create.Mode, create.Kept = clusterMode(rec.Mode)
-	create.Module, create.Token, create.Reclaims = rec.Module, rec.Serial, back
+	create.Module = rec.Module
+	create.Token = rec.Serial
+	create.Reclaims = back
 	return create
 }
 
@@ -172,7 +184,7 @@ func (s *Slots) checkGuards(ctx context.Context, mod *hsm.Module, rec seatRecord
 	if err := s.checkSync(n, r.Sync); err != nil {
 		return err
 	}
-	if err := s.checkCustody(n, back || n.Mode == Kept && wasKept(s.h.State(), rec)); err != nil {
+	if err := s.checkCustody(n, back || (n.Mode == Kept && wasKept(s.h.State(), rec))); err != nil {
 		return err
 	}
 	if n.Serial == "" || n.Mode != fsm.Generated {
@@ -197,6 +209,7 @@ func (s *Slots) checkLabelFree(label string) error {
 	_, taken := s.seats[label]
 	looking := slices.ContainsFunc(s.unfinished, func(r seatRecord) bool { return r.Slot == label })
 	s.mu.Unlock()
+
 	switch {
 	case looking:
 		return acts.Refuse("creating slot %q was interrupted, and node %s is checking whether its token exists: try again in a moment", label, s.h.Name())
@@ -206,6 +219,7 @@ func (s *Slots) checkLabelFree(label string) error {
 		s.Nudge()
 		return acts.Refuse("slot %q was removed from node %s, and the cluster does not know that yet: try again in a moment", label, s.h.Name())
 	}
+
 	return nil
 }
 
@@ -216,16 +230,19 @@ func (s *Slots) checkCustody(n NewSlot, same bool) error {
 	if n.Mode == fsm.Manual {
 		return nil
 	}
-	state, me := s.h.State(), s.h.Name()
+
+	state := s.h.State()
+	me := s.h.Name()
 	guards := guardedOn(state, n.Label, me)
 	v, _ := state.Slots[n.Label].Vacancy(me)
 	if n.Serial == "" && len(guards) == 0 && !v.Guarded() {
 		return nil
 	}
-	if !same && (state.Covers(n.Label, "slot.set-mode") || n.Serial != "" && n.Mode == fsm.Generated && state.Covers(n.Label, "slot.change-code")) {
+	if !same && (state.Covers(n.Label, "slot.set-mode") || (n.Serial != "" && n.Mode == fsm.Generated && state.Covers(n.Label, "slot.change-code"))) {
 		return acts.Refuse("a policy requires approval for who has the authentication code of a slot: "+
 			"create slot %q in manual mode, then request %s mode", n.Label, ModeName(n.Mode))
 	}
+
 	var u acts.Unconfirmed
 	if n.Serial != "" && n.Mode == fsm.Generated {
 		who := "Keyferry knows of no application that uses it: find out whether there is one"
@@ -235,6 +252,7 @@ func (s *Slots) checkCustody(n NewSlot, same bool) error {
 		u.Unless(n.ReplaceCode || n.reclaimed, "replace_code", fmt.Sprintf("The current authentication code of token %s would be replaced by a generated one, "+
 			"and programs that use it would get CKR_PIN_INCORRECT. %s. In manual mode the code stays", n.Label, who))
 	}
+
 	if len(guards) > 0 {
 		u.Unless(n.OpenAlone, "open_alone", fmt.Sprintf("People have the authentication code of slot %s on %s. "+
 			"In %s mode %s would activate the slot alone after every restart. "+
@@ -243,6 +261,7 @@ func (s *Slots) checkCustody(n NewSlot, same bool) error {
 		u.Unless(n.OpenAlone, "open_alone", fmt.Sprintf("Slot %s was in %s mode before the restore. "+
 			"In %s mode %s would activate it alone after every restart. In manual mode it waits for people", n.Label, v.Mode, ModeName(n.Mode), me))
 	}
+
 	return u.Refusal()
 }
 
@@ -262,12 +281,15 @@ func (s *Slots) adopt(ctx context.Context, mod *hsm.Module, rec seatRecord, n Ne
 	mode := rec.Mode
 	rec.Mode = fsm.Manual // a user knows its code until it is changed
 	if n.reclaimed {      // its code is stored as it is
-		mode, rec.Mode = Kept, fsm.Generated
+		mode = Kept
+		rec.Mode = fsm.Generated
 	}
+
 	token := mod.Token(rec.Serial)
 	if err := token.Login(ctx, n.Code, true); err != nil {
 		return codeError(rec.Slot, err)
 	}
+
 	switch mode {
 	case fsm.Generated:
 		if err := s.checkCanAdopt(ctx, token, rec.Slot); err != nil {
@@ -279,6 +301,7 @@ func (s *Slots) adopt(ctx context.Context, mod *hsm.Module, rec seatRecord, n Ne
 			return errors.Join(err, token.Logout(ctx))
 		}
 	}
+
 	if err := s.inspectKeys(ctx, token, &rec, n); err != nil {
 		return err
 	}
@@ -327,16 +350,20 @@ func (s *Slots) Shown(ctx context.Context, module, serial string) int {
 func (s *Slots) checkImmediateCopy(rec seatRecord, n NewSlot, prints []string, seen bool) error {
 	state := s.h.State()
 	to := GoAtOnce(state, rec.Slot, s.h.Name(), rec.Serial)
-	held, going := state.Keys[rec.Slot], 0
+	held := state.Keys[rec.Slot]
+	going := 0
 	for _, fp := range prints {
 		if slices.ContainsFunc(to, func(name string) bool { _, has := held[name].Keys[fp]; return !has }) {
 			going++
 		}
 	}
+
 	which := acts.Plural(going, "key")
 	if !seen {
-		which, going = "any keys", len(to)
+		which = "any keys"
+		going = len(to)
 	}
+
 	var u acts.Unconfirmed
 	u.Unless(n.SendKeys || going == 0, "send_keys", fmt.Sprintf("Keys of slot %s are synchronized automatically: "+
 		"%s of this token would be copied to %s at once. To release them one by one, set the synchronization mode to %q first",
@@ -387,13 +414,14 @@ func (s *Slots) checkSync(n NewSlot, remembered *cluster.SyncPolicy) error {
 	default:
 		return acts.Refuse("the synchronization mode is %q, %q or %q, not %q", fsm.Automatic, fsm.OnApproval, fsm.ByHand, acts.Clipped(n.Sync))
 	}
+
 	state := s.h.State()
 	slot, there := state.Slots[n.Label]
 	switch is := cmp.Or(slot.Sync.Mode, fsm.ByHand); {
 	case there && is != n.Sync:
 		return acts.Refuse("slot %q already exists on other nodes, with the synchronization mode %q: "+
 			"create it here without choosing one, then change that for all nodes", n.Label, is)
-	case there || !state.GuardsTravel() && len(state.Labeled(n.Label).Policies) == 0:
+	case there || (!state.GuardsTravel() && len(state.Labeled(n.Label).Policies) == 0):
 	case remembered != nil:
 		if was := cmp.Or(remembered.Mode, fsm.ByHand); was != n.Sync {
 			return acts.Refuse("slot %q comes back with the synchronization mode %q, and changing that requires approval: "+
@@ -403,6 +431,7 @@ func (s *Slots) checkSync(n NewSlot, remembered *cluster.SyncPolicy) error {
 		return acts.Refuse("a policy requires approval for automatic synchronization: " +
 			"create the slot with synchronization by package file, then request the change")
 	}
+
 	return nil
 }
 

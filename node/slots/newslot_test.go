@@ -15,6 +15,7 @@ func TestUsualMode(t *testing.T) {
 		}
 		return m
 	}
+
 	for _, c := range []struct {
 		seats map[string]cluster.Seat
 		taken bool

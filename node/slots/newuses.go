@@ -28,17 +28,20 @@ func (s *Slots) createWithUses(ctx context.Context, actor fsm.Actor, n NewSlot) 
 	if why := s.UsesObstacle(actor); why != "" {
 		return acts.Refuse("create the slot without allowed purposes, and have them set afterwards: %s", why)
 	}
+
 	for _, use := range n.Uses {
 		if !slices.Contains(fsm.Uses(), use) {
 			return acts.Refuse("there is no purpose %q: choose from %s", acts.Clipped(use), strings.Join(fsm.Uses(), ", "))
 		}
 	}
+
 	if err := s.create(ctx, actor, n); err != nil {
 		return err
 	}
 	if s.h.State().Slots[n.Label].Partition.Version != 0 { // the token has brought those of its earlier slot
 		return nil
 	}
+
 	set := &fsm.SetPartition{Slot: n.Label, Uses: slices.Compact(slices.Sorted(slices.Values(n.Uses))),
 		Accounts: fsm.AllAccounts, Replaces: new(uint64)}
 	if _, err := s.SetPartition(ctx, actor, set); err != nil {

@@ -38,11 +38,14 @@ func newMachine(t testing.TB) *machine {
 			s.ModuleChanged(m.cfg.Name, e)
 		}
 	}
-	h, mod := nodetest.Host(t), hsmtest.Start(t, m.cfg)
+
+	h := nodetest.Host(t)
+	mod := hsmtest.Start(t, m.cfg)
 	key, err := nodekey.Open(t.TempDir(), nodekey.SealConfig{})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	m.around = Around{Module: func(string) (*hsm.Module, error) { return mod, nil }, Sealer: key, Identity: newSigner(t), Changed: func() {},
 		Wrapping: func(context.Context, string, string) cluster.Wrapping { return cluster.Wrapping{} }, CodeChanged: func(context.Context, string) {}}
 	m.Slots = New(h, m.around)

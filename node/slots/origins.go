@@ -32,6 +32,7 @@ func (s *Slots) runAdoption(ctx context.Context, create *fsm.BeginAct, rec seatR
 			return err
 		}
 	}
+
 	for attempt := range maxAttempts {
 		rec.From = origins(s.h.State(), rec, prints)
 		create.From = fsm.ListOf(rec.From...)
@@ -43,6 +44,7 @@ func (s *Slots) runAdoption(ctx context.Context, create *fsm.BeginAct, rec seatR
 		}
 		prints, _ = s.cachedKeys(rec)
 	}
+
 	return err
 }
 
@@ -52,6 +54,7 @@ func (s *Slots) explainRetry(err error, second bool) error {
 	if !ok || e.Code != fsm.NeedsApproval {
 		return err
 	}
+
 	why := "the login showed that the token has keys of other slots"
 	if from := s.h.State().Approvals[e.Approval].From.Items(); len(from) > 0 {
 		why += " (" + coverage.ListOf(from) + ")"
@@ -59,6 +62,7 @@ func (s *Slots) explainRetry(err error, second bool) error {
 	if second {
 		why += ". The earlier request did not name them, so there is a second one"
 	}
+
 	told := *e
 	told.Message = why + ": " + e.Message
 	return &told
@@ -66,7 +70,8 @@ func (s *Slots) explainRetry(err error, second bool) error {
 
 // requested reports whether the creator of a seat has asked others to approve it.
 func (s *Slots) requested(rec seatRecord) bool {
-	state, me := s.h.State(), s.h.Name()
+	state := s.h.State()
+	me := s.h.Name()
 	for _, a := range state.Approvals {
 		if a.Act == "slot.create" && a.Slot == rec.Slot && a.Node == me && a.StateAt(s.h.Now()) == fsm.ApprovalWaiting && state.AskedBy(a, rec.By, me) {
 			return true

@@ -69,8 +69,10 @@ func (s *opener) ensureReceiverKeys(ctx context.Context, t *seat, token *hsm.Tok
 	public := tokens.Transport(keys, hsm.Scheme)
 	scheme := syncpkg.SchemeECDHP521
 	if public == nil && s.needsNoTransport(s.recordOf(t).Slot, token) {
-		scheme, public = syncpkg.SchemeOwner, deviceName(token)
+		scheme = syncpkg.SchemeOwner
+		public = deviceName(token)
 	}
+
 	if public == nil && !token.Profile().NoOwnKeys {
 		var err error
 		public, err = tokens.EnsureTransport(ctx, token, s.h.Name())
@@ -78,27 +80,33 @@ func (s *opener) ensureReceiverKeys(ctx context.Context, t *seat, token *hsm.Tok
 			return err
 		}
 	}
+
 	pik, err := s.around.Identity.Signer()
 	if err != nil {
 		return err
 	}
+
 	sealing, err := s.around.Identity.Sealing()
 	if err != nil {
 		return err
 	}
+
 	s.mu.Lock()
 	rec := t.rec
 	now := s.h.Now()
 	t.attested = now
 	s.mu.Unlock()
+
 	// statement returns text while it holds, and otherwise signs a new one.
 	statement := func(cache *receiverStatement, text, scheme string, public []byte) (string, error) {
 		if public == nil {
 			return "", nil
 		}
+
 		s.mu.Lock()
 		old := *cache
 		s.mu.Unlock()
+
 		var err error
 		if old.text != text {
 			mine := func(_, _, _ string) (*ecdsa.PublicKey, error) { return pik.Public().(*ecdsa.PublicKey), nil }
@@ -112,20 +120,24 @@ func (s *opener) ensureReceiverKeys(ctx context.Context, t *seat, token *hsm.Tok
 		if err == nil && old.isCurrent(public, sealing.PublicKey().Bytes(), now) {
 			return text, nil
 		}
+
 		return syncpkg.SignReceiverKeys(syncpkg.ReceiverKeys{
 			Cluster: s.h.State().Cluster.ID, Node: s.h.Name(), Slot: rec.Slot, Scheme: scheme,
 			Transport: public, Seal: syncpkg.SealKey{KEM: sealing.KEM().ID(), Public: sealing.PublicKey().Bytes()},
 			Created: now, NotAfter: now.Add(receiverLife),
 		}, pik)
 	}
+
 	first, err := statement(&t.stated, rec.Receiver, scheme, public)
 	if err != nil {
 		return err
 	}
+
 	w := s.around.Wrapping(ctx, rec.Module, rec.Serial)
 	if w.ReceiverRSA, err = statement(&t.statedRSA, rec.ReceiverRSA, syncpkg.SchemeRSA, tokens.Transport(keys, hsm.SchemeRSA)); err != nil {
 		return err
 	}
+
 	ring, inCloud, err := token.KeyRing(ctx)
 	if err != nil {
 		return err
@@ -133,20 +145,28 @@ func (s *opener) ensureReceiverKeys(ctx context.Context, t *seat, token *hsm.Tok
 	if w.Domain, w.NoDomain, err = s.proveDomain(ctx, rec.Slot, token); err != nil {
 		return err
 	}
+
 	w.Family = token.Profile().Family
 	if w.WrappingKey, w.NoWrappingKey, err = s.proveWrappingKey(ctx, rec, token); err != nil {
 		return err
 	}
+
 	w.KeyRing = acts.Line(ring)
 	if inCloud && ring == "" { // its first key must not count as a copy on each node for a minute
 		s.mu.Lock()
 		t.attested = time.Time{}
 		s.mu.Unlock()
 	}
+
 	if first == rec.Receiver && w == rec.Wrapping {
 		return nil
 	}
-	return s.update(t, func() { t.rec.Receiver, t.rec.Wrapping, t.attested = first, w, time.Time{} }) // check again soon: see package tokens
+
+	return s.update(t, func() {
+		t.rec.Receiver = first
+		t.rec.Wrapping = w
+		t.attested = time.Time{}
+	}) // check again soon: see package tokens
 }
 
 // Restate signs the receiver keys of all open slots again, after the identity key has changed.
@@ -154,7 +174,9 @@ func (s *opener) Restate(ctx context.Context) {
 	s.mu.Lock()
 	seats := slices.Collect(maps.Values(s.seats))
 	for _, t := range seats {
-		t.attested, t.stated, t.statedRSA = time.Time{}, receiverStatement{}, receiverStatement{}
+		t.attested = time.Time{}
+		t.stated = receiverStatement{}
+		t.statedRSA = receiverStatement{}
 	}
 	s.mu.Unlock()
 	for _, t := range seats {
@@ -182,16 +204,21 @@ func (s *opener) attest(ctx context.Context, t *seat) {
 	s.mu.Lock()
 	slot := s.h.State().Labeled(t.rec.Slot)
 	if keys := slot.Domain.ID + slot.WrappingKey().ID; keys != t.tested {
-		t.tested, t.attested = keys, time.Time{}
+		t.tested = keys
+		t.attested = time.Time{}
 	}
-	rec, due := t.rec, s.around.Identity.Open() && t.state == fsm.Active && now.Sub(t.attested).Abs() >= s.attestPause(t)
+
+	due := s.around.Identity.Open() && t.state == fsm.Active && now.Sub(t.attested).Abs() >= s.attestPause(t)
+	rec := t.rec
 	if due {
 		t.attested = now
 	}
 	s.mu.Unlock()
+
 	if !due {
 		return
 	}
+
 	mod, err := s.around.Module(rec.Module)
 	var keys []tokens.TransportKey
 	if err == nil {
@@ -200,9 +227,11 @@ func (s *opener) attest(ctx context.Context, t *seat) {
 	if err == nil {
 		err = s.ensureReceiverKeys(ctx, t, mod.Token(rec.Serial), keys)
 	}
+
 	reason := s.receiveProblem(rec.Slot, err)
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	if t.state == fsm.Active {
 		t.reason = reason
 	}
@@ -220,17 +249,23 @@ func (s *opener) reopenIfEmptied(ctx context.Context, t *seat, mod *hsm.Module) 
 	if keys, err := s.listTransportKeys(ctx, rec, token); err != nil || len(keys) > 0 || rec.Receiver == "" || token.Profile().NoOwnKeys || s.needsNoTransport(rec.Slot, token) {
 		return keys, err
 	}
+
 	s.mu.Lock()
 	t.emptied = true
 	s.mu.Unlock()
+
 	if err := mod.Restart(ctx); err != nil {
 		return nil, err
 	}
 	if open, _ := token.Holds(nil); !open {
 		return nil, errors.New(initializedReason)
 	}
+
 	// Forget the statement of the lost key, so that a token that accepts no new one is not reopened each minute.
-	return nil, s.update(t, func() { t.emptied, t.rec.Receiver = false, "" })
+	return nil, s.update(t, func() {
+		t.emptied = false
+		t.rec.Receiver = ""
+	})
 }
 
 // receiveProblem logs err and returns it as the reason why an open slot cannot receive packages, or "" if err is nil.

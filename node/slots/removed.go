@@ -92,29 +92,41 @@ func formerToken(slot cluster.Slot, module, serial string) (fsm.FormerToken, boo
 
 // Removed lists the removed tokens and slots with a label, or all if it is empty.
 func (s *Slots) Removed(label string) []Removed {
-	state, list := s.h.State(), []Removed{}
+	state := s.h.State()
+	list := []Removed{}
 	for _, slot := range slotsWithHistory(state) {
 		if label != "" && slot.Label != label {
 			continue
 		}
+
 		r := ownRulesOf(slot)
-		r.Slot, r.Current, r.Partition, r.Sync, r.Tokens = slot.Label, state.Slots[slot.Label].ID() == slot.ID(), slot.Partition, slot.Sync, []RemovedToken{}
+		r.Current = state.Slots[slot.Label].ID() == slot.ID()
+		r.Slot = slot.Label
+		r.Partition = slot.Partition
+		r.Sync = slot.Sync
+		r.Tokens = []RemovedToken{}
+
 		var alone []coverage.KeyName
 		for fp, k := range slot.Former.Keys {
 			if !k.Deleted {
 				alone = append(alone, coverage.KeyName{Label: k.Label, Fingerprint: fp})
 			}
 		}
+
 		for _, t := range slot.Former.Tokens {
 			by, kept := s.leftBy(t.Module, t.Serial)
 			r.Tokens = append(r.Tokens, RemovedToken{t, kept && by == slot.Label && t.Node == s.h.Name(), state.NowIn(slot, t)})
 		}
-		if r.Keys = len(alone); label != "" {
+
+		r.Keys = len(alone)
+		if label != "" {
 			slices.SortFunc(alone, byLabel)
-			r.Copies, r.Alone = catalog.Remaining(state, slot), alone
+			r.Copies = catalog.Remaining(state, slot)
+			r.Alone = alone
 		}
 		list = append(list, r)
 	}
+
 	return list
 }
 
@@ -174,6 +186,7 @@ func SlotGuards(p cluster.Partition, sync cluster.SyncPolicy) (guards []string) 
 	if p.Accounts == fsm.SelectedAccounts || p.Accounts == fsm.NoAccounts {
 		guards = append(guards, "accounts ("+cmp.Or(strings.Join(p.Selected, ", "), "none")+")")
 	}
+
 	mode := sync.Mode
 	if mode == "" || mode == fsm.ByHand {
 		mode = "by package file"
@@ -200,8 +213,10 @@ type Return struct {
 
 // Conceal is for access.Filter. It keeps what is needed to take the token.
 func (r Return) Conceal(h access.Hidden) (Return, bool) {
-	if r.Note = h.Redact(r.Note); h.Slot(r.from) {
-		r.Sync, r.Note = nil, "The token was in an isolated slot, whose protections apply again."
+	r.Note = h.Redact(r.Note)
+	if h.Slot(r.from) {
+		r.Sync = nil
+		r.Note = "The token was in an isolated slot, whose protections apply again."
 	}
 	return r, true
 }
@@ -213,12 +228,14 @@ func (s *Slots) Return(ctx context.Context, n NewSlot) Return {
 	if err != nil {
 		return Return{}
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, tokenTimeout)
 	defer cancel()
 	kept, back, _ := s.keptToken(ctx, mod, n) // Create reports a module that fails
 	if back {
 		n.Serial = kept.Serial
 	}
+
 	n.Module = mod.Name()
 	r := returnOf(s.h.State(), s.h.Name(), n, back)
 	if why := s.unopenable(n); why != "" {
@@ -251,19 +268,25 @@ func returnOf(s *cluster.State, me string, n NewSlot, back bool) Return {
 	if !known && !back {
 		return returnWithoutToken(s, n.Label)
 	}
+
 	r := Return{Serial: n.Serial, Module: n.Module, Mode: ModeOf(token.Mode, fsm.CodeFacts{Kept: token.Kept}), KeepsCode: back, from: slot.Label}
 	switch {
 	case back:
-		r.Mode, token.Mode, token.Kept = fsm.Generated, fsm.Generated, false
+		r.Mode = fsm.Generated
+		token.Mode = fsm.Generated
+		token.Kept = false
 	case r.Mode == fsm.Shared: // its custodians are gone
 		r.Mode = fsm.Manual
 	}
+
 	guards := TokenGuards(token)
 	if _, there := s.Slots[n.Label]; known && !there {
-		if guards = append(guards, allGuards(slot)...); slot.Label == n.Label {
+		guards = append(guards, allGuards(slot)...)
+		if slot.Label == n.Label {
 			r.Sync = &slot.Sync
 		}
 	}
+
 	switch {
 	case back:
 		r.Note = fmt.Sprintf("Slot %s gets its earlier token %s back with its keys, because %s still stores its authentication code. "+
@@ -273,6 +296,7 @@ func returnOf(s *cluster.State, me string, n NewSlot, back bool) Return {
 	default:
 		r.Note = fmt.Sprintf("Token %s was in slot %s before. If it still has keys of that slot, these protections apply again", n.Serial, slot.Label)
 	}
+
 	r.Note += ": " + coverage.ListOf(guards) + ". A mode that gives anybody new access needs a security officer."
 	return r
 }
@@ -282,7 +306,9 @@ func lastSlotOf(s *cluster.State, me string, n NewSlot) (last cluster.Slot, toke
 	for _, slot := range slotsWithHistory(s) {
 		t, left := formerToken(slot, n.Module, n.Serial)
 		if left && (slot.Label == n.Label || t.Node == me) && !t.Time.Before(token.Time) {
-			last, token, known = slot, t, true
+			last = slot
+			token = t
+			known = true
 		}
 	}
 	return last, token, known

@@ -21,6 +21,7 @@ func (s *changer) RestoreCode(ctx context.Context, actor fsm.Actor, backup strin
 	if err := s.h.Member(); err != nil { // its slots stay closed
 		return err
 	}
+
 	act := acts.Act{Actor: actor, Permission: fsm.MayManageCodes, Name: "slot.try-code", Object: "slot/" + from.Slot,
 		Detail: "node " + s.h.Name() + "; from the backup " + backup}
 	return s.h.Acts.DoLocally(ctx, act, func() error {
@@ -30,7 +31,9 @@ func (s *changer) RestoreCode(ctx context.Context, actor fsm.Actor, backup strin
 			return err
 		}
 		defer unlock()
-		rec, since := s.recordOf(t), then.Slots[from.Slot].Seats[s.h.Name()].CodeSince
+
+		rec := s.recordOf(t)
+		since := then.Slots[from.Slot].Seats[s.h.Name()].CodeSince
 		switch {
 		case rec.Serial != from.Serial:
 			return acts.Refuse("slot %q had another token when this backup was created: choose a later one", from.Slot)
@@ -42,7 +45,8 @@ func (s *changer) RestoreCode(ctx context.Context, actor fsm.Actor, backup strin
 			err = s.save(rec)
 		case from.Mode == fsm.Shared && from.Generation != rec.Generation && since.After(rec.CodeSince):
 			err = s.update(t, func() {
-				t.rec.Carried, t.rec.Returns = then.Carried(from.Slot, s.h.Name(), from.Generation), true
+				t.rec.Carried = then.Carried(from.Slot, s.h.Name(), from.Generation)
+				t.rec.Returns = true
 				t.expect(from.Generation)
 			})
 		case from.Mode == fsm.Manual:
@@ -50,6 +54,7 @@ func (s *changer) RestoreCode(ctx context.Context, actor fsm.Actor, backup strin
 		default:
 			return acts.Refuse("this backup has no other authentication code for slot %q: %s", from.Slot, whichBackup)
 		}
+
 		s.report(ctx, t) // now, because the user is waiting for the result
 		return err
 	})
@@ -68,10 +73,12 @@ func (s *reporter) recall(ctx context.Context) bool {
 	if !s.caughtUp(ctx) {
 		return false
 	}
+
 	done := true
 	for _, slot := range s.h.State().Slots {
 		rec, found, err := s.forgottenRecord(ctx, slot)
-		if done = done && err == nil; found {
+		done = done && err == nil
+		if found {
 			s.addRecalled(rec)
 		}
 	}
@@ -84,8 +91,11 @@ func (s *reporter) recallFrom(ctx context.Context, actor fsm.Actor, label string
 	if !found || then.Cluster.ID != s.h.State().Cluster.ID {
 		return false
 	}
-	rec.By, rec.Returns, rec.Restrictions = actor, true, then.RestrictionsOf(label)
-	rec.Carried, rec.Purposes = rec.carriedBy(then, s.h.Name()), purposesIn(then, label, s.h.Name())
+	rec.By = actor
+	rec.Returns = true
+	rec.Restrictions = then.RestrictionsOf(label)
+	rec.Carried = rec.carriedBy(then, s.h.Name())
+	rec.Purposes = purposesIn(then, label, s.h.Name())
 	s.addRecalled(rec)
 	return true
 }
@@ -97,15 +107,18 @@ func (s *reporter) forgottenRecord(ctx context.Context, slot cluster.Slot) (rec 
 		slices.ContainsFunc(s.recordsOf(known.Module), func(r seatRecord) bool { return r.Serial == known.Serial }) {
 		return rec, false, nil
 	}
+
 	var info hsm.Info
 	mod, err := s.around.Module(known.Module)
 	if err == nil {
 		info, err = mod.Info(ctx)
 	}
+
 	i := slices.IndexFunc(info.Tokens, func(t hsm.TokenInfo) bool { return t.Initialized && t.Serial == known.Serial })
 	if i < 0 {
 		return rec, false, err
 	}
+
 	return seatRecord{Slot: slot.Label, Module: known.Module, Serial: known.Serial, Label: info.Tokens[i].Label, Mode: known.Mode, Told: true,
 		By: s.h.Self(), MinCode: known.MinCode, MaxCode: known.MaxCode, Generation: known.Generation, Next: known.Next,
 		CodeSince: known.CodeSince, Wrapping: known.Wrapping, Refused: known.Mode == fsm.Generated}, true, nil
@@ -130,22 +143,30 @@ func (s *changer) takeCode(ctx context.Context, t *seat, actor fsm.Actor, from S
 		if c.code == nil || s.wasRefused(rec, c.code) {
 			continue
 		}
+
 		sealed, err := s.sealCode(&rec, c.code)
 		if err == nil {
 			err = s.reopen(ctx, t, sealed, actor)
 		}
 		if err == nil {
 			defer s.around.CodeChanged(ctx, rec.Slot)
-			return s.update(t, func() { t.rec.set(c.mode, sealed); t.rec.CodeSince, t.stale = since, false })
+			return s.update(t, func() {
+				t.rec.set(c.mode, sealed)
+				t.rec.CodeSince = since
+				t.stale = false
+			})
 		}
+
 		if !errors.Is(err, hsm.WrongCode) {
 			return err
 		}
+
 		refusal = acts.Refusing(errs.Explain(err, "the token of slot %q refuses the code in this backup, which was tried once: %s", rec.Slot, whichBackup))
 		if err := s.update(t, func() { t.rec.Wrong = append(t.rec.Wrong, sealed); t.expect(t.rec.Next) }); err != nil {
 			return err
 		}
 	}
+
 	return refusal
 }
 

@@ -18,18 +18,21 @@ func (s *changer) RetryCode(ctx context.Context, actor fsm.Actor, label string) 
 	if err != nil {
 		return err
 	}
+
 	rec := s.recordOf(t)
 	if !rec.Refused || !rec.opensAutomatically() {
 		unlock()
 		return s.TryCode(ctx, actor, label)
 	}
 	defer unlock()
+
 	if rec.Code == nil && rec.Pending == nil {
 		return acts.Refuse("slot %q: %s", label, forgottenReason)
 	}
 	if err := s.h.Member(); err != nil { // its slots stay closed
 		return err
 	}
+
 	act := acts.Act{Actor: actor, Permission: fsm.MayManageCodes, Name: "slot.try-code", Object: "slot/" + label,
 		Detail: "node " + s.h.Name() + "; once more, although the token has refused it"}
 	return s.h.Acts.DoLocally(ctx, act, func() error { return s.retry(ctx, t, actor) })
@@ -62,17 +65,21 @@ func (s *changer) retry(ctx context.Context, t *seat, actor fsm.Actor) (err erro
 // reopen logs in with a stored code. A slot that is still open stays so if the token refuses it.
 func (s *changer) reopen(ctx context.Context, t *seat, sealed []byte, actor fsm.Actor) error {
 	s.mu.Lock()
-	rec, open := t.rec, t.open
+	rec := t.rec
+	open := t.open
 	s.mu.Unlock()
+
 	mod, err := s.around.Module(rec.Module)
 	if err != nil {
 		return err
 	}
+
 	code, err := s.unsealCode(&rec, sealed)
 	if err != nil {
 		return err
 	}
 	defer clear(code)
+
 	if open {
 		token := mod.Token(rec.Serial)
 		if err := token.TryCode(ctx, code); err != nil {
@@ -82,5 +89,6 @@ func (s *changer) reopen(ctx context.Context, t *seat, sealed []byte, actor fsm.
 			return err
 		}
 	}
+
 	return s.login(ctx, t, code, actor.String(), time.Now()) // in a restarted module, which has nothing cached
 }

@@ -41,8 +41,10 @@ func (s *changer) Rotate(ctx context.Context, actor fsm.Actor, label string) err
 // checkCanRotate refuses a change that would fail, or disturb work on the slot.
 func (s *changer) checkCanRotate(t *seat) error {
 	s.mu.Lock()
-	rec, state := t.rec, t.state
+	rec := t.rec
+	state := t.state
 	s.mu.Unlock()
+
 	switch {
 	case rec.Mode != fsm.Generated:
 		return acts.Refuse("people have the authentication code of slot %q: only they can change it", rec.Slot)
@@ -51,6 +53,7 @@ func (s *changer) checkCanRotate(t *seat) error {
 	case state != fsm.Active:
 		return acts.Refuse("slot %q is closed on node %s, so its authentication code cannot be changed now", rec.Slot, s.h.Name())
 	}
+
 	if err := s.checkCanGenerate(rec.Slot); err != nil {
 		return err
 	}
@@ -82,6 +85,7 @@ func (s *changer) TryCode(ctx context.Context, actor fsm.Actor, label string) er
 		return err
 	}
 	defer unlock()
+
 	rec := s.recordOf(t)
 	switch {
 	case !rec.opensAutomatically():
@@ -89,6 +93,7 @@ func (s *changer) TryCode(ctx context.Context, actor fsm.Actor, label string) er
 	case rec.Refused:
 		return acts.Refuse("slot %q: %s", label, refusedReason)
 	}
+
 	act := acts.Act{Actor: actor, Permission: fsm.MayTendCodes, Name: "slot.try-code", Object: "slot/" + label, Detail: "node " + s.h.Name()}
 	return s.h.Acts.DoLocally(ctx, act, func() error { return s.tryStored(ctx, t) })
 }
@@ -100,11 +105,13 @@ func (s *changer) tryStored(ctx context.Context, t *seat) error {
 	if err != nil {
 		return err
 	}
+
 	code, err := s.unsealCode(&rec, rec.Code)
 	if err != nil {
 		return err
 	}
 	defer clear(code)
+
 	if err = mod.Token(rec.Serial).TryCode(ctx, code); err == nil {
 		return s.update(t, func() { t.rec.Tried = time.Now().UTC().Round(0) })
 	}
@@ -146,8 +153,9 @@ func (s *changer) tendOnce(ctx context.Context, now time.Time) {
 		if len(v.Same.Items()) == 0 { // else it would be refused
 			due = RotationDue(s.h.State().Slots[v.Label], cluster.Seat{Node: v.Node, Mode: v.Mode, CodeFacts: v.CodeFacts})
 		}
+
 		switch {
-		case v.Mode != fsm.Generated && !v.Kept || v.CodeRefused || v.State != fsm.Active:
+		case (v.Mode != fsm.Generated && !v.Kept) || v.CodeRefused || v.State != fsm.Active:
 		case !due.IsZero() && !now.Before(due) && !s.h.State().Unfinished(): // a restore can be repeated only while the code in its backup works
 			s.rotateBySchedule(ctx, v.Label, now)
 		case now.Sub(v.Tried) >= tryEvery:
@@ -188,11 +196,13 @@ func RotationDue(slot cluster.Slot, seat cluster.Seat) time.Time {
 	if every <= 0 || seat.Mode != fsm.Generated {
 		return time.Time{}
 	}
+
 	h := fnv.New64a()
 	h.Write([]byte(strings.Join([]string{seat.Node, slot.Label}, "\x00")))
 	jitter := min(every/jitterParts, maxJitter)
 	part := time.Duration(h.Sum64()%uint64(jitter/time.Second+1)) * time.Second
-	due, soonest := seat.CodeSince.Add(every-part), slot.RotateSince.Add(part)
+	due := seat.CodeSince.Add(every - part)
+	soonest := slot.RotateSince.Add(part)
 	if due.Before(soonest) {
 		return soonest
 	}

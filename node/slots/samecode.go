@@ -58,7 +58,8 @@ func (s *Slots) checkCanAdopt(ctx context.Context, token *hsm.Token, label strin
 	if err != nil || len(keys) == 0 {
 		return err
 	}
-	slot, me := s.h.State().Slots[label], s.h.Name()
+	slot := s.h.State().Slots[label]
+	me := s.h.Name()
 	seats := maps.Clone(slot.Seats)
 	maps.DeleteFunc(seats, func(node string, seat cluster.Seat) bool {
 		return node == me || syncpkg.StatedTransport(seat.Receiver) != keys[0].Stated()
@@ -71,7 +72,8 @@ func changedOn(slot cluster.Slot, others []string, rec seatRecord) (node string,
 	at = coverage.Latest(rec.Opened, rec.CodeSince, rec.Heard)
 	for _, other := range others {
 		if since := slot.Seats[other].CodeSince; since.After(at) {
-			node, at = other, since
+			node = other
+			at = since
 		}
 	}
 	return node, at
@@ -95,12 +97,16 @@ func (s *opener) followChange(ctx context.Context, t *seat) {
 	if node == "" {
 		return
 	}
+
 	s.updateOrLog(t, func() {
 		since := t.rec.CodeSince
 		t.rec.set(fsm.Manual, nil) // the stored code is obsolete
-		t.rec.CodeSince, t.rec.Heard, t.rec.ChangedOn = since, at, node
+		t.rec.CodeSince = since
+		t.rec.Heard = at
+		t.rec.ChangedOn = node
 		rec = t.rec
 	})
+
 	mod, err := s.around.Module(rec.Module)
 	if err == nil {
 		err = mod.Token(rec.Serial).Logout(ctx)

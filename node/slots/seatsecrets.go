@@ -45,8 +45,10 @@ func (s *table) Secrets() ([]Secret, error) {
 				return append(list, one), err // so that the caller also clears what is already unsealed
 			}
 		}
+
 		list = append(list, one)
 	}
+
 	return list, nil
 }
 
@@ -77,6 +79,7 @@ func (s Secret) Record(node string, key Sealer) (json.RawMessage, error) {
 			return nil, err
 		}
 	}
+
 	return json.Marshal(seat)
 }
 

@@ -30,12 +30,16 @@ func (s *sharer) OpenShared(ctx context.Context, actor fsm.Actor, label string, 
 		return err
 	}
 	defer unlock()
+
 	s.mu.Lock()
-	rec, open := t.rec, t.open
+	rec := t.rec
+	open := t.open
 	s.mu.Unlock()
+
 	if open {
 		return acts.Refuse("slot %q is already active on node %s", label, s.h.Name())
 	}
+
 	detail := fmt.Sprintf("node %s, by %d custodians", s.h.Name(), custodians)
 	act := acts.Act{Actor: actor, Permission: fsm.MayActivate, Name: "slot.activate", Object: "slot/" + label, Detail: detail}
 	return s.h.Acts.DoLocally(ctx, act, func() error {
@@ -44,6 +48,7 @@ func (s *sharer) OpenShared(ctx context.Context, actor fsm.Actor, label string, 
 			if err != nil {
 				return err
 			}
+
 			err = s.login(ctx, t, code, actor.String(), entered)
 			clear(code)
 			if err == nil {
@@ -57,6 +62,7 @@ func (s *sharer) OpenShared(ctx context.Context, actor fsm.Actor, label string, 
 				return err
 			}
 		}
+
 		return errors.New("there is no shared code to test")
 	})
 }
@@ -66,11 +72,14 @@ func (s *sharer) confirmSharedCode(t *seat, generation int) error {
 	s.mu.Lock()
 	clean := t.rec.Mode == fsm.Shared && t.rec.Generation == generation && t.rec.Next == 0 && !t.rec.Leaving
 	s.mu.Unlock()
+
 	if clean {
 		return nil
 	}
+
 	return s.update(t, func() {
-		since, had := t.rec.CodeSince, t.rec.Mode == fsm.Shared && t.rec.Generation == generation
+		since := t.rec.CodeSince
+		had := t.rec.Mode == fsm.Shared && t.rec.Generation == generation
 		t.rec.share(generation)
 		if had { // an interrupted change did not take effect
 			t.rec.CodeSince = since
@@ -87,10 +96,12 @@ func (s *sharer) SwitchShared(ctx context.Context, actor fsm.Actor, label string
 		return err
 	}
 	defer unlock()
+
 	rec := s.recordOf(t)
 	if newest, ok := s.h.State().Slots[label].Newest(); !ok || newest.ID != p.ID {
 		return acts.Refuse("the custodians of slot %q have changed in the meantime: reload the page", label)
 	}
+
 	var old []byte
 	switch rec.Mode {
 	case fsm.Generated:
@@ -106,14 +117,17 @@ func (s *sharer) SwitchShared(ctx context.Context, actor fsm.Actor, label string
 		return err
 	}
 	defer clear(old)
+
 	if len(old) == 0 {
 		return acts.Refuse("the current authentication code of slot %q on node %s is missing: enter it there first", label, s.h.Name())
 	}
+
 	code, err := codes[0].of(rec)
 	if err != nil {
 		return err
 	}
 	defer clear(code)
+
 	detail := fmt.Sprintf("to shared, generation %d, node %s, by %d custodians", p.Generation, s.h.Name(), p.Threshold)
 	// The security officer decided on the mode when publishing the split; custodians carry it out.
 	return s.h.Acts.Do(ctx, acts.Act{Actor: actor, Permission: fsm.MayActivate, Name: "slot.share", Object: "slot/" + label, Detail: detail}, func() error {
@@ -127,6 +141,7 @@ func (s *sharer) toShared(ctx context.Context, t *seat, p cluster.Split, old, co
 	s.mu.Lock()
 	report := &fsm.ReportSeat{Slot: t.rec.Slot, State: t.state, Reason: t.reason, Next: p.Generation, CodeFacts: t.facts()}
 	s.mu.Unlock()
+
 	s.h.State().Spare(&report.CodeFacts)
 	if _, err := s.h.Cluster.Apply(ctx, report, s.h.Self()); err != nil {
 		return err
@@ -134,6 +149,7 @@ func (s *sharer) toShared(ctx context.Context, t *seat, p cluster.Split, old, co
 	if err := s.update(t, func() { t.rec.announce(p.Generation, s.h.State(), s.h.Name()) }); err != nil {
 		return err
 	}
+
 	s.h.Fault("shared: next stored")
 	if err := s.setCode(ctx, t, old, code); err != nil {
 		if refused := acts.IsRefusal(err); refused { // the token certainly has the old one
@@ -141,10 +157,12 @@ func (s *sharer) toShared(ctx context.Context, t *seat, p cluster.Split, old, co
 		}
 		return err
 	}
+
 	s.h.Fault("shared: set on the token")
 	if err := s.confirmSharedCode(t, p.Generation); err != nil {
 		return err
 	}
+
 	s.h.Fault("code: stored")
 	if err := s.useCode(ctx, t, code); err != nil {
 		return err
@@ -159,15 +177,18 @@ func (s *sharer) LeaveShared(ctx context.Context, actor fsm.Actor, label string,
 		return err
 	}
 	defer unlock()
+
 	rec := s.recordOf(t)
 	if rec.Mode != fsm.Shared || rec.Generation != now.Generation {
 		return acts.Refuse("slot %q has changed in the meantime: reload the page", label)
 	}
+
 	old, err := now.of(rec)
 	if err != nil {
 		return err
 	}
 	defer clear(old)
+
 	return s.switchMode(ctx, actor, label, mode, fmt.Sprintf(", by %d custodians", custodians), func() error {
 		if mode == fsm.Generated {
 			return s.toGenerated(ctx, t, old)
@@ -185,6 +206,7 @@ func (s *sharer) MayLeaveShared(label, mode string, code []byte) (generation int
 	if rec.Mode != fsm.Shared {
 		return 0, acts.Refuse("slot %q is not shared on node %s", label, s.h.Name())
 	}
+
 	switch mode {
 	case fsm.Generated:
 		_, err = tokens.CodeSize(rec.MinCode, rec.MaxCode)
@@ -193,6 +215,7 @@ func (s *sharer) MayLeaveShared(label, mode string, code []byte) (generation int
 	default:
 		err = acts.Refuse("a slot's mode is %q or %q, not %q", fsm.Generated, fsm.Manual, mode)
 	}
+
 	return rec.Generation, err
 }
 
@@ -221,6 +244,7 @@ func (t *seat) needs(slot cluster.Slot, label, node string) []acts.ShareNeed {
 		}
 		list = append(list, n)
 	}
+
 	r := t.rec
 	if t.state == fsm.Down && !t.open {
 		switch {
@@ -233,10 +257,12 @@ func (t *seat) needs(slot cluster.Slot, label, node string) []acts.ShareNeed {
 			add(acts.ForOpening, r.Generation)
 		}
 	}
+
 	newest, ok := slot.Newest()
-	if !ok || !slices.Contains(newest.Nodes, node) || r.Mode == fsm.Shared && r.Generation == newest.Generation || r.Next > 0 || t.state == fsm.Broken {
+	if !ok || !slices.Contains(newest.Nodes, node) || (r.Mode == fsm.Shared && r.Generation == newest.Generation) || r.Next > 0 || t.state == fsm.Broken {
 		return list
 	}
+
 	switch {
 	case r.Mode == fsm.Shared:
 		add(acts.ForSwitching, newest.Generation, r.Generation)
@@ -268,6 +294,7 @@ func (s *sharer) Prepare(ctx context.Context, actor fsm.Actor, label string, cod
 		return err
 	}
 	defer unlock()
+
 	rec := s.recordOf(t)
 	if rec.Mode != fsm.Manual {
 		return acts.Refuse("slot %q on node %s is in %s mode: the current authentication code is not needed", label, s.h.Name(), rec.Mode)
@@ -278,10 +305,12 @@ func (s *sharer) Prepare(ctx context.Context, actor fsm.Actor, label string, cod
 	if len(code) == 0 {
 		return acts.Refuse("enter the current authentication code of slot %q", label)
 	}
+
 	mod, err := s.around.Module(rec.Module)
 	if err != nil {
 		return err
 	}
+
 	act := acts.Act{Actor: actor, Permission: fsm.MayActivate, Name: "slot.prepare", Object: "slot/" + label, Detail: "node " + s.h.Name()}
 	return s.h.Acts.Do(ctx, act, func() error {
 		if held, same := mod.Token(rec.Serial).Holds(code); held && !same {
@@ -301,7 +330,8 @@ func (s *sharer) Prepare(ctx context.Context, actor fsm.Actor, label string, cod
 // prepare keeps a code for custodians. The caller holds table.mu.
 func (t *seat) prepare(code []byte, now time.Time) {
 	t.forgetPrepared()
-	t.preparedCode, t.preparedUntil = append([]byte(nil), code...), now.Add(preparedLife)
+	t.preparedCode = append([]byte(nil), code...)
+	t.preparedUntil = now.Add(preparedLife)
 }
 
 func (t *seat) prepared(now time.Time) bool {

@@ -7,7 +7,8 @@ import (
 
 // TestLatePrepared waits for custodians who do not come. The code that somebody has entered for them is wiped.
 func TestLatePrepared(t *testing.T) {
-	late, code := &seat{}, "correct horse"
+	late := &seat{}
+	code := "correct horse"
 	s := &table{seats: map[string]*seat{"late": late}}
 	late.prepare([]byte(code), time.Now())
 	kept := late.preparedCode

@@ -40,9 +40,11 @@ func (s *table) Code(label string) ([]byte, error) {
 	s.mu.Lock()
 	t := s.seats[label]
 	s.mu.Unlock()
+
 	if t == nil {
 		return nil, s.noSlotError(label)
 	}
+
 	t.changing.Lock() // wait for a change of code or mode
 	defer t.changing.Unlock()
 	rec := s.recordOf(t)
@@ -50,6 +52,7 @@ func (s *table) Code(label string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	code, held := mod.Token(rec.Serial).Code()
 	if !held {
 		return nil, apps.ErrSlotClosed

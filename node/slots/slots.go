@@ -109,14 +109,17 @@ func New(h *acts.Host, around Around) *Slots {
 	if s.left, err = readLeft(h.Store); err != nil {
 		h.Log.Error("the tokens of removed slots cannot be read", "error", err)
 	}
+
 	for _, r := range s.left {
 		s.registerToken(r)
 	}
+
 	for _, r := range readdress(records) {
 		if err := s.save(r); err != nil {
 			h.Log.Error("a slot's record cannot be stored", "slot", r.Slot, "error", err)
 		}
 	}
+
 	for _, r := range records {
 		r.bringIntoRange()
 		if r.Serial == "" {
@@ -126,6 +129,7 @@ func New(h *acts.Host, around Around) *Slots {
 		s.registerToken(r)
 		s.seats[r.Slot] = &seat{rec: r, state: fsm.Down, reason: waitingReason(r), since: time.Now()}
 	}
+
 	return s
 }
 
@@ -146,6 +150,7 @@ func waitingReason(r seatRecord) string {
 	case r.Refused:
 		return refusedReason
 	}
+
 	return "is activated as soon as its module runs"
 }
 
@@ -157,14 +162,18 @@ func (s *table) Here() []View {
 	state := s.h.State()
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	list := []View{}
 	for _, label := range slices.Sorted(maps.Keys(s.seats)) {
 		t := s.seats[label]
 		inv := state.Keys[label][s.h.Name()]
-		since, by := t.since, t.by
+		since := t.since
+		by := t.by
 		if t.state == fsm.Active && !t.rec.Opened.IsZero() {
-			since, by = t.rec.Opened, t.rec.OpenedBy
+			since = t.rec.Opened
+			by = t.rec.OpenedBy
 		}
+
 		list = append(list, View{
 			Label: label, Node: s.h.Name(), Module: t.rec.Module, Serial: t.rec.Serial, Mode: t.rec.Mode, State: t.state, Reason: t.reason,
 			Since: since, By: by, Keys: len(inv.Keys), Loose: inv.Loose, Listed: inv.Reported, Min: t.rec.MinCode, Max: t.rec.MaxCode,
@@ -174,6 +183,7 @@ func (s *table) Here() []View {
 			Custodians: awaitsCustodians(state.Slots[label], s.h.Name()), Same: fsm.ListOf(s.sameTokenNodesLocked(state.Slots[label])...),
 		})
 	}
+
 	return list
 }
 
@@ -194,15 +204,18 @@ func (s *table) lock(ctx context.Context, label string) (*seat, func(), error) {
 	s.mu.Lock()
 	t := s.seats[label]
 	s.mu.Unlock()
+
 	if t == nil {
 		return nil, nil, s.noSlotError(label)
 	}
+
 	for deadline := time.Now().Add(lockTimeout); !t.changing.TryLock(); time.Sleep(10 * time.Millisecond) {
 		if ctx.Err() != nil || time.Now().After(deadline) {
 			return nil, nil, acts.Refuse("nothing was done, because node %s is still checking or changing slot %q: "+
 				"try again, and check its HSM if this continues", s.h.Name(), label)
 		}
 	}
+
 	if !s.has(t) {
 		t.changing.Unlock()
 		return nil, nil, s.noSlotError(label)
@@ -232,13 +245,16 @@ func (s *table) lockCode(ctx context.Context, label string) (*seat, func(), erro
 		before = t.changes
 	}
 	s.mu.Unlock()
+
 	t, unlock, err := s.lock(ctx, label)
 	if err != nil {
 		return nil, nil, err
 	}
+
 	s.mu.Lock()
 	changed := t.changes != before
 	s.mu.Unlock()
+
 	if changed {
 		unlock()
 		return nil, nil, acts.Refuse("somebody else has just changed the authentication code of slot %q, so yours was not tried: reload the page first", label)
@@ -272,12 +288,16 @@ func (s *table) Token(label string) (*hsm.Token, error) {
 	s.mu.Lock()
 	t := s.seats[label]
 	var rec seatRecord
+
 	var state cluster.SeatState
 	var open bool
 	if t != nil {
-		rec, state, open = t.rec, t.state, t.open
+		rec = t.rec
+		state = t.state
+		open = t.open
 	}
 	s.mu.Unlock()
+
 	if t == nil {
 		return nil, s.noSlotError(label)
 	}
@@ -285,6 +305,7 @@ func (s *table) Token(label string) (*hsm.Token, error) {
 		return nil, acts.Because(acts.SlotClosed, acts.Refuse("slot %q is closed on node %s, which activates it automatically: "+
 			"try again in a moment", label, s.h.Name()))
 	}
+
 	if state != fsm.Active {
 		err := acts.Because(acts.SlotClosed, acts.Refuse("slot %q is closed on node %s: activate it first", label, s.h.Name()))
 		if state == fsm.Down && !open && (!rec.opensAutomatically() || rec.Refused) {
@@ -292,6 +313,7 @@ func (s *table) Token(label string) (*hsm.Token, error) {
 		}
 		return nil, err
 	}
+
 	mod, err := s.around.Module(rec.Module)
 	if err != nil {
 		return nil, err
@@ -305,6 +327,7 @@ func (s *Slots) resolveToken(ctx context.Context, mod *hsm.Module, rec *seatReco
 	if err != nil {
 		return err
 	}
+
 	for _, t := range info.Tokens {
 		if t.Initialized && t.Label == n.Label && n.Serial == "" {
 			if why := s.unopenable(NewSlot{Label: n.Label, Module: mod.Name(), Serial: t.Serial}); why != "" {
@@ -314,6 +337,7 @@ func (s *Slots) resolveToken(ctx context.Context, mod *hsm.Module, rec *seatReco
 				"Only if no program needs its keys, delete it with the HSM's own tool", mod.Name(), t.Label, t.Serial)
 		}
 	}
+
 	if n.Serial != "" {
 		t, err := s.findExistingToken(ctx, mod, rec.By, n)
 		if err != nil {
@@ -325,7 +349,12 @@ func (s *Slots) resolveToken(ctx context.Context, mod *hsm.Module, rec *seatReco
 		if err := seatcheck.Check(n.Label, mod.Name(), t); err != nil {
 			return acts.Refusing(err)
 		}
-		rec.Serial, rec.Label, rec.MinCode, rec.MaxCode = t.Serial, t.Label, t.MinCode, t.MaxCode
+
+		rec.Serial = t.Serial
+		rec.Label = t.Label
+		rec.MinCode = t.MinCode
+		rec.MaxCode = t.MaxCode
+
 		if len(n.Code) == 0 {
 			if label, kept := s.leftBy(mod.Name(), t.Serial); kept {
 				return acts.Refuse("only node %s knows the authentication code of token %s, from the removed slot %q: "+
@@ -336,21 +365,26 @@ func (s *Slots) resolveToken(ctx context.Context, mod *hsm.Module, rec *seatReco
 			}
 			return acts.Refuse("the token %q already exists: enter its authentication code to use it", n.Label)
 		}
+
 		if maker := info.ProfileOf(t).Maker; !maker.Takes(n.Code) {
 			return acts.Refusing(&hsm.Error{Code: hsm.CodeForm, Object: "token " + t.Serial, Detail: maker.Code})
 		}
 		return nil
 	}
+
 	t, err := info.Free()
 	if err != nil {
 		return acts.Refusing(fmt.Errorf("module %s: %w", mod.Name(), err))
 	}
+
 	if mod.Profile().OneToken != "" { // it keeps its label, so its address is known
 		if err := s.checkUnused(mod.Name(), hsm.Address(t.Number, t.Label)); err != nil {
 			return err
 		}
 	}
-	rec.MinCode, rec.MaxCode = t.MinCode, t.MaxCode
+
+	rec.MinCode = t.MinCode
+	rec.MaxCode = t.MaxCode
 	if n.Mode == fsm.Manual {
 		return tokens.CheckCode(n.Code, rec.MinCode, rec.MaxCode)
 	}
@@ -370,14 +404,17 @@ func (s *Slots) initialize(ctx context.Context, mod *hsm.Module, rec seatRecord,
 			return err
 		}
 	}
+
 	officer, err := s.newOfficer(ctx, &rec, domain)
 	if err != nil {
 		return err
 	}
 	defer clear(officer)
+
 	if err := s.save(rec); err != nil {
 		return err
 	}
+
 	s.h.Fault("slot: recorded")
 	made, err := mod.InitToken(ctx, rec.Slot, bytes.Clone(officer), bytes.Clone(code))
 	if made.Serial == "" {
@@ -390,8 +427,11 @@ func (s *Slots) initialize(ctx context.Context, mod *hsm.Module, rec seatRecord,
 		}
 		return fmt.Errorf("creating the token: %w", err)
 	}
+
 	s.h.Fault("slot: token made")
-	rec.Serial, rec.Label, rec.CodeSince = made.Serial, made.Label, time.Now().UTC().Round(0)
+	rec.Serial = made.Serial
+	rec.Label = made.Label
+	rec.CodeSince = time.Now().UTC().Round(0)
 	if err := s.begin(ctx, rec, code, nil); err != nil || !domain {
 		return err
 	}
@@ -408,25 +448,30 @@ func (s *Slots) begin(ctx context.Context, rec seatRecord, code []byte, switchMo
 	if err := s.storeSeat(rec); err != nil {
 		return err
 	}
+
 	t := &seat{rec: rec, state: fsm.Down, reason: waitingReason(rec), since: time.Now()}
 	s.mu.Lock()
 	s.seats[rec.Slot] = t
 	delete(s.keyCache, rec.token())
 	s.mu.Unlock()
+
 	s.h.Fault("slot: stored")
 	t.changing.Lock()
 	defer t.changing.Unlock()
+
 	if err := s.login(ctx, t, code, rec.By.String(), time.Time{}); err != nil {
 		return err
 	}
 	if err := s.putSeat(ctx, t); err != nil {
 		return s.undoRefused(ctx, t, err)
 	}
+
 	s.keepForCustodians(t, code)
 	if switchMode == nil {
 		return nil
 	}
 	defer s.Nudge()
+
 	if err := switchMode(t); err != nil { // no refusal any more, whatever the cause
 		return errs.Mark(errs.ErrUnavailable, "slot %q was created, but the change of its authentication code did not complete: %v. "+
 			"It is in %s mode: check it, and switch the mode if needed", rec.Slot, err, ModeName(s.recordOf(t).Mode))
@@ -437,11 +482,16 @@ func (s *Slots) begin(ctx context.Context, rec seatRecord, code []byte, switchMo
 // putSeat records the seat in the cluster as its creator, or as the node if the creator has lost the right: the token exists anyway.
 func (s *reporter) putSeat(ctx context.Context, t *seat) error {
 	s.mu.Lock()
-	rec, state, reason, facts := t.rec, t.state, t.reason, t.facts()
+	facts := t.facts()
+	rec := t.rec
+	state := t.state
+	reason := t.reason
 	s.mu.Unlock()
+
 	if rec.Told { // the cluster no longer lists it: it was removed from its slot without this node
 		rec.From = origins(s.h.State(), rec, nil)
 	}
+
 	s.h.State().Spare(&facts)
 	put := &fsm.PutSeat{Slot: rec.Slot, Sync: rec.Sync, WentBack: rec.WentBack, Seat: cluster.Seat{
 		From:   fsm.ListOf(rec.From...),
@@ -452,12 +502,15 @@ func (s *reporter) putSeat(ctx context.Context, t *seat) error {
 	if rec.Returns {
 		put.Restrictions = rec.Restrictions
 	}
+
 	s.h.State().Spare(put)
-	if s.h.State().Spare(&put.Seat); len(rec.Officer.Key) > 0 {
+	s.h.State().Spare(&put.Seat)
+	if len(rec.Officer.Key) > 0 {
 		put.Officer = rec.Officer
 		put.Officer.Serial = rec.Serial
 		s.h.State().Spare(&put.Officer)
 	}
+
 	_, err := s.h.Cluster.Apply(ctx, put, rec.By)
 	if errors.Is(err, fsm.Denied) {
 		_, err = s.h.Cluster.Apply(ctx, put, s.h.Self())
@@ -465,8 +518,14 @@ func (s *reporter) putSeat(ctx context.Context, t *seat) error {
 	if err != nil {
 		return err
 	}
+
 	return s.update(t, func() {
-		t.rec.Told, t.rec.WentBack, t.rec.Sync, t.rec.From, t.rec.Officer, t.rec.Restrictions = true, false, "", nil, cluster.Officer{}, nil
+		t.rec.Told = true
+		t.rec.WentBack = false
+		t.rec.Sync = ""
+		t.rec.From = nil
+		t.rec.Officer = cluster.Officer{}
+		t.rec.Restrictions = nil
 	})
 }
 

@@ -20,6 +20,7 @@ func (s *Slots) findExistingToken(ctx context.Context, mod *hsm.Module, actor fs
 		if err != nil {
 			return hsm.TokenInfo{}, err
 		}
+
 		t, err := info.Find(n.Serial, n.Label)
 		switch {
 		case err == nil:
@@ -37,6 +38,7 @@ func (s *Slots) findExistingToken(ctx context.Context, mod *hsm.Module, actor fs
 			}
 			return t, acts.Refuse("module %s has no token with the serial number %s; \"keyferry hsm\" lists its tokens", mod.Name(), n.Serial)
 		}
+
 		reload := acts.Act{Actor: actor, Permission: fsm.MayManageSlots, Name: "module.reload", Object: "slot/" + n.Label,
 			Detail: "module " + mod.Name() + ", to find token " + n.Serial}
 		if err := s.h.Acts.DoLocally(ctx, reload, func() error { return mod.Restart(ctx) }); err != nil {
@@ -50,6 +52,7 @@ func (s *Slots) checkUnused(module, serial string) error {
 	if s.around.Identity.IsOn(module, serial) {
 		return acts.Refuse("token %s holds the identity of node %s, so applications must not use it: choose another token", serial, s.h.Name())
 	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for label, t := range s.seats {
@@ -62,6 +65,7 @@ func (s *Slots) checkUnused(module, serial string) error {
 				"give this token another label in its module's settings, or use it on another node", label, t.rec.Module, serial)
 		}
 	}
+
 	return nil
 }
 
@@ -70,7 +74,8 @@ func (s *Slots) checkUnused(module, serial string) error {
 func readdress(records []seatRecord) (changed []seatRecord) {
 	was := slices.Clone(records)
 	for i := range records {
-		r, serial := &records[i], records[i].Serial
+		r := &records[i]
+		serial := records[i].Serial
 		same := func(o seatRecord) bool { return o.Slot != r.Slot && o.Module == r.Module && o.Serial == serial }
 		if serial == "" || !slices.ContainsFunc(was, same) {
 			continue
@@ -82,5 +87,6 @@ func readdress(records []seatRecord) (changed []seatRecord) {
 		r.Refused = false
 		changed = append(changed, *r)
 	}
+
 	return changed
 }

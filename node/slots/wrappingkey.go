@@ -45,6 +45,7 @@ func (s *Slots) Wrapping(ctx context.Context, label string) (WrappingView, error
 	if !there {
 		return WrappingView{}, s.h.NoSlot(label)
 	}
+
 	k := slot.WrappingKey()
 	v := WrappingView{Slot: label, Name: k.Name, Holders: k.Holders, Tokens: []WrappingToken{}, Found: []WrappingOffer{}}
 	for _, node := range slices.Sorted(maps.Keys(slot.Seats)) {
@@ -56,10 +57,12 @@ func (s *Slots) Wrapping(ctx context.Context, label string) (WrappingView, error
 			v.Tokens = append(v.Tokens, t)
 		}
 	}
+
 	_, found, err := s.findWrappingKeys(ctx, label)
 	if err != nil {
 		v.Problem = err.Error()
 	}
+
 	for _, k := range found {
 		v.Found = append(v.Found, WrappingOffer{k.Name, k.Label})
 	}
@@ -91,25 +94,33 @@ func (s *Slots) UseWrappingKey(ctx context.Context, actor fsm.Actor, label, name
 	if c.Holders == "" {
 		return acts.Refuse(`say who holds the shares of the wrapping key, such as "2 of Ann, Bob and Eve": a restore needs them`)
 	}
+
 	token, found, err := s.findWrappingKeys(ctx, label)
 	if err != nil {
 		return err
 	}
+
 	var names []string
 	for _, k := range found {
 		names = append(names, k.Name)
 	}
+
 	if !slices.Contains(names, c.Name) {
 		return acts.Refuse("the token of %s has no wrapping key with that name: it has %s", s.h.Name(), coverage.ListOf(names))
 	}
+
 	known := slices.DeleteFunc(slices.Clone(state.Slots[label].WrappingKeys), func(k cluster.WrappingKey) bool { return k.Name != c.Name })
-	c.Public, c.Blob = make([]byte, 16), make([]byte, 16) // the review comes before the test
+	// the review comes before the test
+	c.Public = make([]byte, 16)
+	c.Blob = make([]byte, 16)
 	if n := len(known); n > 0 && state.Slots[label].Seats[s.h.Name()].NoWrappingKey == "" {
-		c.Public, c.Blob = known[n-1].Public, known[n-1].Blob
+		c.Public = known[n-1].Public
+		c.Blob = known[n-1].Blob
 	}
 	if err := state.Refuses(c, actor, s.h.Name()); errors.Is(err, fsm.Invalid) { // the cluster records other refusals
 		return err
 	}
+
 	current := state.Slots[label].WrappingKey()
 	if current.Name == c.Name && state.Slots[label].Seats[s.h.Name()].NoWrappingKey != "" {
 		return s.refuseNamesake(label)
@@ -117,17 +128,20 @@ func (s *Slots) UseWrappingKey(ctx context.Context, actor fsm.Actor, label, name
 	if err := state.Review(ctx, c, actor); err != nil {
 		return err
 	}
+
 	test := acts.Act{Actor: actor, Permission: fsm.MayManageCodes, Name: "slot.test", Object: "slot/" + label, Detail: "wrapping key " + c.Name}
 	if err := s.h.Acts.Do(ctx, test, func() error {
 		k, err := testKeyFor(ctx, token, c.Name, known)
 		if err == nil && current.Name == c.Name && !bytes.Equal(k.Public, current.Public) {
 			return s.refuseNamesake(label)
 		}
-		c.Public, c.Blob = k.Public, k.Blob
+		c.Public = k.Public
+		c.Blob = k.Blob
 		return err
 	}); err != nil {
 		return err
 	}
+
 	if _, err = s.h.Cluster.Apply(ctx, c, actor); err == nil {
 		s.AttestNow(ctx, label)
 	}
@@ -156,6 +170,7 @@ func (s *opener) proveWrappingKey(ctx context.Context, rec seatRecord, token *hs
 	if k.ID == "" {
 		return "", "", nil
 	}
+
 	_, err = token.TestWrappingKey(ctx, coverage.TestKey(k))
 	e, answered := errors.AsType[*hsm.Error](err)
 	switch {
@@ -167,6 +182,7 @@ func (s *opener) proveWrappingKey(ctx context.Context, rec seatRecord, token *hs
 	case rec.WrappingKey == k.ID && (tokens.Interrupted(err) || hsm.Transient(e.RV) || e.Code == hsm.NotLoggedIn): // each export tests it, too
 		return k.ID, "", nil
 	}
+
 	e.Object = ""
 	return "", acts.Line(e.Error()), nil
 }

@@ -56,6 +56,7 @@ func Open(dir string, write func(place string, write func() error) error) (*Stor
 	if write == nil {
 		write = func(_ string, write func() error) error { return write() }
 	}
+
 	path := filepath.Join(dir, "node.db")
 	db, err := bbolt.Open(path, 0o600, &bbolt.Options{Timeout: 5 * time.Second})
 	if errors.Is(err, bolterrors.ErrTimeout) {
@@ -64,6 +65,7 @@ func Open(dir string, write func(place string, write func() error) error) (*Stor
 	if err != nil {
 		return nil, fmt.Errorf("opening %s: %w", path, err)
 	}
+
 	err = db.Update(func(tx *bbolt.Tx) error {
 		for _, b := range [][]byte{Identity, Seats, Journal, Staged, Receipts, Outbox, Jobs, Modules, Apps, Trail, Syslog,
 			SyslogCursor, Followed, Changes, Start, Marks, Backups, BackupFiles, Drills, Registered, HSMs, Certificates, Notices, Domains} {
@@ -133,6 +135,7 @@ func All[T any](s *Store, bucket []byte) ([]T, error) {
 			return nil
 		})
 	})
+
 	return list, err
 }
 

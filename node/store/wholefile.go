@@ -25,12 +25,15 @@ func WipeFile(path string) error {
 	if err != nil {
 		return err
 	}
+
 	noise := make([]byte, 32)
 	rand.Read(noise)
 	if _, err = f.Write(noise); err == nil {
 		err = f.Sync()
 	}
-	if cerr := f.Close(); err == nil {
+
+	cerr := f.Close()
+	if err == nil {
 		err = cerr
 	}
 	if err == nil {

@@ -26,12 +26,14 @@ func CheckCode(code []byte, minCode, maxCode int) error {
 	if n := utf8.RuneCount(code); n < MinManual {
 		return acts.Refuse("the authentication code has %d characters; it needs at least %d", n, MinManual)
 	}
+
 	for _, r := range string(code) {
 		if unicode.IsControl(r) {
 			return acts.Refuse("the authentication code contains a control character")
 		}
 	}
-	if n := len(code); n < minCode || maxCode > 0 && n > maxCode {
+
+	if n := len(code); n < minCode || (maxCode > 0 && n > maxCode) {
 		return acts.Refuse("the authentication code has %d bytes; this token accepts %d to %d", n, minCode, maxCode)
 	}
 	return nil

@@ -65,10 +65,12 @@ func TransportKeysIn(objects hsm.Objects) ([]TransportKey, error) {
 		if k.Class != hsm.PrivateKey || !identity.IsTransport(k.ID) {
 			continue
 		}
+
 		public, err := k.PublicKey()
 		if err != nil {
 			continue // half of a key pair that another node is creating
 		}
+
 		if ec, is := public.(*ecdsa.PublicKey); is && k.Curve == "P-521" {
 			point, err := ec.Bytes()
 			if err != nil {
@@ -76,10 +78,12 @@ func TransportKeysIn(objects hsm.Objects) ([]TransportKey, error) {
 			}
 			list = append(list, TransportKey{string(k.ID), k.Ref, hsm.Scheme, point})
 		}
+
 		if _, is := public.(*rsa.PublicKey); is && k.Bits >= rsaBits {
 			list = append(list, TransportKey{string(k.ID), k.Ref, hsm.SchemeRSA, k.Public})
 		}
 	}
+
 	slices.SortFunc(list, func(a, b TransportKey) int { // the first one of all has the mark: see node/inventory/marks.go
 		return cmp.Or(strings.Compare(a.Scheme, b.Scheme), strings.Compare(a.ID, b.ID))
 	})
@@ -122,6 +126,7 @@ func ensure(ctx context.Context, token *hsm.Token, scheme, id string, create fun
 	mu, _ := creating.LoadOrStore([2]string{token.Serial, id}, new(sync.Mutex))
 	mu.(*sync.Mutex).Lock()
 	defer mu.(*sync.Mutex).Unlock()
+
 	keys, err := TransportKeys(ctx, token)
 	if err == nil && Transport(keys, scheme) == nil {
 		keys, err = seekTransportKeys(ctx, token, id)
@@ -129,6 +134,7 @@ func ensure(ctx context.Context, token *hsm.Token, scheme, id string, create fun
 	if err != nil {
 		return nil, err
 	}
+
 	if Transport(keys, scheme) == nil {
 		if err := removeHalves(ctx, token, id); err != nil {
 			return nil, err
@@ -140,6 +146,7 @@ func ensure(ctx context.Context, token *hsm.Token, scheme, id string, create fun
 			return nil, err
 		}
 	}
+
 	if public := Transport(keys, scheme); public != nil {
 		return public, nil
 	}
@@ -163,10 +170,12 @@ func removeHalves(ctx context.Context, token *hsm.Token, id string) error {
 	if err != nil {
 		return err
 	}
+
 	public, err := token.Public(ctx)
 	if err != nil {
 		return err
 	}
+
 	var halves []hsm.Ref
 	for _, k := range objects.Keys {
 		if string(k.ID) == id && k.Public != nil {
@@ -176,11 +185,13 @@ func removeHalves(ctx context.Context, token *hsm.Token, id string) error {
 			halves = append(halves, k.Ref)
 		}
 	}
+
 	for _, k := range public.Keys {
 		if string(k.ID) == id {
 			halves = append(halves, k.Ref)
 		}
 	}
+
 	for _, ref := range halves {
 		if err := token.Destroy(ctx, ref); err != nil {
 			return err

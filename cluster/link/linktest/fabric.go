@@ -96,9 +96,11 @@ func (f *Fabric) Serve(t *testing.T, node string, serve func(net.Listener) error
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	f.mu.Lock()
 	f.addresses[node] = ln.Addr().String()
 	f.mu.Unlock()
+
 	var served sync.WaitGroup
 	served.Go(func() {
 		if err := serve(ln); err != nil {

@@ -61,20 +61,25 @@ func otherSlot(g access.Grant) heading {
 
 // Slot answers for all keys of a slot, or of the removed slots with its label if there is no current one.
 func (m Snapshot) Slot(label string) Answer {
-	grants, intro := m.State.SlotAccess(label, m.Now), ""
+	grants := m.State.SlotAccess(label, m.Now)
+	intro := ""
 	if _, current := m.State.Slots[label]; !current {
-		grants, intro = m.State.RemovedAccess(label, m.Now), "This slot was removed, but its tokens may still have the keys. "
+		grants = m.State.RemovedAccess(label, m.Now)
+		intro = "This slot was removed, but its tokens may still have the keys. "
 	}
+
 	grants = append(grants, m.escrowOf(label)...)
 	notes := map[heading]string{inEscrow: "This applies only to the keys that are in escrow."}
 	if has(grants, access.Client) {
 		notes[programs] = "A client may be limited to some of the keys."
 	}
+
 	a := m.answer(label, keyTraits{keys: manyKeys}, grants, notes)
 	taking := "Anyone who can log in to a token can also take a copy of its extractable keys. "
 	if m.State.Slots[label].Domain.ID != "" {
 		taking = "The slot has a key domain, which protects only private keys. The answer for a key says who can also take it. "
 	}
+
 	a.Summary = intro + taking +
 		"A key may be in other slots, too: the answer for that key includes them."
 	return a
@@ -88,6 +93,7 @@ func (m Snapshot) escrowOf(label string) (grants []access.Grant) {
 			byMaster[e.Master] = fp
 		}
 	}
+
 	for _, master := range slices.Sorted(maps.Keys(byMaster)) {
 		for _, g := range m.State.KeyAccess(byMaster[master], m.Now) {
 			if g.ViaEscrow || g.Way == access.Escrow {
@@ -114,11 +120,13 @@ func (m Snapshot) clientRightsFor(key copies, fp string, grants []access.Grant) 
 		others = append(slices.DeleteFunc(others, func(r string) bool { return r == key.right }),
 			fsm.RightSign, fsm.RightDecrypt, fsm.RightDerive, fsm.RightCertificates)
 	}
+
 	for _, g := range grants {
 		if g.Way != access.Client {
 			left = append(left, g)
 			continue
 		}
+
 		had := len(g.Rights)
 		g.Rights = slices.DeleteFunc(slices.Clone(g.Rights), func(r string) bool { return slices.Contains(others, r) })
 		if key.secret && !slices.Contains(g.Rights, key.right) {
@@ -134,6 +142,7 @@ func (m Snapshot) clientRightsFor(key copies, fp string, grants []access.Grant) 
 			left = append(left, g)
 		}
 	}
+
 	return left
 }
 
@@ -148,13 +157,16 @@ func (m Snapshot) Key(label, fp string) Answer {
 		notes[lacking] += " It could come only from an earlier copy, or through the HSM's own tools."
 		notes[backups] = "New backups do not contain the key. Earlier ones do if it was extractable then."
 	}
+
 	_, escrowed := m.State.Escrow.Keys[fp]
 	if escrowed {
 		notes[backups] = "Backups contain the copy in escrow, and also the master escrow key that opens it, if that is extractable."
 	}
+
 	a := m.answer(label, keyTraits{keys: "the key", secret: copies.secret || master, nonExtractable: copies.nonExtractable() && !escrowed,
 		taking: copies.taking(m.State.Slots[label])}, grants, notes)
-	a.Key, a.Summary = fp, copies.summary()
+	a.Key = fp
+	a.Summary = copies.summary()
 	if master {
 		a.Summary += " This is a master escrow key: anyone who can use it on a token can also open the keys in escrow that are wrapped for it."
 	}
@@ -169,6 +181,7 @@ func (m Snapshot) answer(label string, w keyTraits, grants []access.Grant, notes
 		phrase
 		name string
 	}
+
 	own := map[holder]bool{} // accounts and programs, which other slots need not repeat
 	for _, g := range shown {
 		if h, _ := headingOf(g, label); h == people || h == programs {
@@ -176,12 +189,14 @@ func (m Snapshot) answer(label string, w keyTraits, grants []access.Grant, notes
 			own[holder{p, g.Name}] = true
 		}
 	}
+
 	for _, g := range shown {
 		h, ok := headingOf(g, label)
 		p, names := w.describe(g)
-		if !ok || h == otherSlot(g) && own[holder{p, g.Name}] {
+		if !ok || (h == otherSlot(g) && own[holder{p, g.Name}]) {
 			continue
 		}
+
 		switch {
 		case g.Removed && (g.Way == access.Role || g.Way == access.APIRole):
 			if slices.ContainsFunc(shown, func(o access.Grant) bool { return o.Way == g.Way && o.Name == g.Name && !o.Removed }) {
@@ -194,8 +209,8 @@ func (m Snapshot) answer(label string, w keyTraits, grants []access.Grant, notes
 			continue
 		case g.Removed:
 		case g.Way == access.Code && m.State.Slots[g.Slot].Seats[g.Node].Adopted:
-			p.who, p.how = "The people who brought the token on %s",
-				"May still have its SO PIN or an open session, although the node has replaced the authentication code."
+			p.who = "The people who brought the token on %s"
+			p.how = "May still have its SO PIN or an open session, although the node has replaced the authentication code."
 		case g.Node != "":
 			p.how += w.takes(g) + m.tokenNote(g)
 		case g.Way == access.Custodians:
@@ -203,8 +218,10 @@ func (m Snapshot) answer(label string, w keyTraits, grants []access.Grant, notes
 		case g.Way == access.App || g.Way == access.AppManual:
 			p.how += w.takes(g)
 		}
+
 		s.add(h, p, names...)
 	}
+
 	s.add(codes, phrase{who: "Programs and people who had an authentication code earlier",
 		how: "Keep it until it is replaced, even if the application or account was removed." + m.replacementNote(grants)})
 	s.add(machines, phrase{who: "Root on any node of the cluster", how: "Has the rights of both kinds of officer on its command line. " +
@@ -213,6 +230,7 @@ func (m Snapshot) answer(label string, w keyTraits, grants []access.Grant, notes
 	if w.wrapped {
 		notes[backups] = strings.TrimSpace(notes[backups] + " Keys that are backed up under a wrapping key also need its shares, or a device that has it.")
 	}
+
 	notes[lost] = "They may still have their keys. Each is listed until a new token takes its place."
 	return Answer{Slot: label, Warning: enforcementWarning(m.State), Enforced: m.State.ComparesAccess(),
 		Sections: s.build(notes), Unknown: m.unknown(grants), Grants: append([]access.Grant{}, grants...)}
@@ -250,6 +268,7 @@ func headingOf(g access.Grant, label string) (heading, bool) {
 	case g.Node != "":
 		return machines, true
 	}
+
 	return programs, true
 }
 
@@ -274,9 +293,11 @@ func (m Snapshot) replacementNote(grants []access.Grant) string {
 	if len(tokens) == 0 {
 		return ""
 	}
+
 	since := func(g access.Grant) time.Time { return m.State.Slots[g.Slot].Seats[g.Node].CodeSince }
 	oldest := slices.MinFunc(tokens, func(a, b access.Grant) int { return since(a).Compare(since(b)) })
-	code, when := "code of slot "+oldest.Slot+" on "+oldest.Node, since(oldest).UTC().Format("2006-01-02 15:04 UTC")
+	when := since(oldest).UTC().Format("2006-01-02 15:04 UTC")
+	code := "code of slot " + oldest.Slot + " on " + oldest.Node
 	switch {
 	case since(oldest).IsZero():
 		return " Keyferry has never replaced the " + code + "."

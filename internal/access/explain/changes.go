@@ -47,6 +47,7 @@ func describeChanges(s *cluster.State, a fsm.Approval, cmd fsm.Command, changes 
 		key, from string
 		named     bool // it is for the keys that the request lists
 	}
+
 	var gains []gain
 	slots := map[gain][]string{}
 	for _, c := range distinct(changes, func(c access.Change) access.Grant { return c.Grant }) {
@@ -62,6 +63,7 @@ func describeChanges(s *cluster.State, a fsm.Approval, cmd fsm.Command, changes 
 		}
 		slots[g] = append(slots[g], c.Slot)
 	}
+
 	for _, g := range gains {
 		title := whichKeys(s, slots[g], g.key, g.from)
 		if g.key == "" && g.from == "" && (g.named || sendsKeys(a)) { // tokens keep their guards, and get more keys
@@ -104,13 +106,16 @@ func describeChange(c access.Change) (phrase, []string) {
 		c.Members = slices.DeleteFunc(slices.Clone(c.Members), func(node string) bool { return slices.Contains(c.Was.Members, node) })
 		c.Was = nil
 	}
+
 	p, names := w.describe(c.Grant)
 	if c.Way == access.Use { // the others stay allowed
-		p.who, p.how = "Additional purposes: %s", "Keyferry has refused these purposes of "+w.keys+" so far."
+		p.who = "Additional purposes: %s"
+		p.how = "Keyferry has refused these purposes of " + w.keys + " so far."
 	}
-	if c.Was == nil || c.Was.Barred || c.Was.Removed && !c.Removed {
+	if c.Was == nil || c.Was.Barred || (c.Was.Removed && !c.Removed) {
 		return p, names
 	}
+
 	was, wasNames := w.describe(*c.Was)
 	switch who := strings.Replace(was.who, "%s", some(wasNames, was.noun), 1); {
 	case was.who != p.who || !slices.Equal(wasNames, names):
@@ -120,6 +125,7 @@ func describeChange(c access.Change) (phrase, []string) {
 	default:
 		p.before = "The same, with another secret or other settings."
 	}
+
 	return p, names
 }
 
@@ -131,6 +137,7 @@ func whichKeys(s *cluster.State, slots []string, key, from string) string {
 	for label := range s.Slots {
 		all = all && slices.Contains(slots, label)
 	}
+
 	where := "slot " + text.And(slots)
 	switch {
 	case all:
@@ -140,6 +147,7 @@ func whichKeys(s *cluster.State, slots []string, key, from string) string {
 	case len(slots) > 1:
 		where = "slots " + text.And(slots)
 	}
+
 	switch {
 	case key != "" && from != "":
 		return fmt.Sprintf("Key %s from slot %s, in %s", key, from, where)
@@ -150,6 +158,7 @@ func whichKeys(s *cluster.State, slots []string, key, from string) string {
 	case from != "":
 		return fmt.Sprintf("Keys from slot %s, in %s", from, where)
 	}
+
 	return "Keys in " + where
 }
 

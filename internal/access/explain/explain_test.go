@@ -25,7 +25,8 @@ func world(nodes int) *cluster.State {
 	var names []string
 	for i := range nodes {
 		name := fmt.Sprint("node", i+1)
-		names, s.Nodes[name] = append(names, name), cluster.Node{Name: name, Protocol: fsm.Protocol}
+		names = append(names, name)
+		s.Nodes[name] = cluster.Node{Name: name, Protocol: fsm.Protocol}
 	}
 	addSlot(s, "ca", root, names...)
 	addAccount(s, "sofie", fsm.SecurityOfficer)
@@ -34,7 +35,8 @@ func world(nodes int) *cluster.State {
 }
 
 func addSlot(s *cluster.State, label, key string, nodes ...string) {
-	s.Slots[label], s.Keys[label] = cluster.Slot{Label: label, Created: now.Add(-time.Hour), Seats: map[string]cluster.Seat{}}, map[string]fsm.Inventory{}
+	s.Slots[label] = cluster.Slot{Label: label, Created: now.Add(-time.Hour), Seats: map[string]cluster.Seat{}}
+	s.Keys[label] = map[string]fsm.Inventory{}
 	for _, node := range nodes {
 		s.Slots[label].Seats[node] = cluster.Seat{Node: node, Serial: label + "-" + node, Mode: fsm.Generated, State: fsm.Active}
 		s.Keys[label][node] = fsm.Inventory{Keys: map[string]fsm.Held{key: {Fingerprint: key, Label: "root", Class: fsm.PrivateKey, Type: "EC P-384", Extractable: true, Sensitive: true}}}
@@ -119,8 +121,14 @@ func TestKey(t *testing.T) {
 			s.Policies["certificate.issue"] = cluster.Policy{Needs: 2}
 		}, want: []string{"Signing a certificate needs 2 approvals", "Accounts: carl |", "Allowed purposes: new CA keys |", "!barred", "!elsewhere", "!disabled"}},
 		{name: "closed and offline", offline: []string{"node3"}, change: func(s *cluster.State) {
-			edit(s.Slots["ca"].Seats, "node1", func(seat *cluster.Seat) { seat.Mode, seat.State = fsm.Manual, fsm.Down })
-			edit(s.Slots["ca"].Seats, "node2", func(seat *cluster.Seat) { seat.Mode, seat.Kept = fsm.Manual, true })
+			edit(s.Slots["ca"].Seats, "node1", func(seat *cluster.Seat) {
+				seat.Mode = fsm.Manual
+				seat.State = fsm.Down
+			})
+			edit(s.Slots["ca"].Seats, "node2", func(seat *cluster.Seat) {
+				seat.Mode = fsm.Manual
+				seat.Kept = true
+			})
 		}, want: []string{"Anyone who knows the authentication code on node1 and node2 |",
 			"Root on node1 | Can use the key whenever the slot is active there, and could keep the authentication code for later. The slot is closed there now.",
 			"Root on node2 | Can use the key at any time, because the node stores the authentication code. |",
@@ -135,7 +143,10 @@ func TestKey(t *testing.T) {
 				slot.Custody = []cluster.Split{{Generation: 1, Threshold: 2, Nodes: []string{"node1"}, Shares: []cluster.Share{{Account: "a"}, {Account: "b"}, {Account: "c"}}},
 					{Generation: 2, Threshold: 2, Shares: []cluster.Share{{Account: "d"}, {Account: "e"}}}}
 			})
-			edit(s.Slots["ca"].Seats, "node1", func(seat *cluster.Seat) { seat.Mode, seat.Generation = fsm.Shared, 1 })
+			edit(s.Slots["ca"].Seats, "node1", func(seat *cluster.Seat) {
+				seat.Mode = fsm.Shared
+				seat.Generation = 1
+			})
 		}, want: []string{"Holders of authentication codes | Any 2 of a, b and c |", "It activates the slot on node1.", "All of d and e",
 			"No token has this authentication code now."}},
 		{name: "programs", change: func(s *cluster.State) {
@@ -151,11 +162,18 @@ func TestKey(t *testing.T) {
 		{name: "wrapping", change: func(s *cluster.State) {
 			addClients(s)
 			edit(s.SigningClients, "ci", func(c *cluster.SigningClient) { c.Rights = []string{"derive", "aes", "wrap"} })
-			editKey(s, func(h *fsm.Held) { h.Class, h.Type, h.Traits = fsm.SecretKey, "AES 256", "u60" })
+			editKey(s, func(h *fsm.Held) {
+				h.Class = fsm.SecretKey
+				h.Type = "AES 256"
+				h.Traits = "u60"
+			})
 		}, want: []string{"| Can wrap data keys and use wrapped ones,", "!with AES", "!shared secret"}},
 		{name: "secret", change: func(s *cluster.State) {
 			addClients(s)
-			editKey(s, func(h *fsm.Held) { h.Class, h.Sensitive = fsm.SecretKey, false })
+			editKey(s, func(h *fsm.Held) {
+				h.Class = fsm.SecretKey
+				h.Sensitive = false
+			})
 		}, want: []string{"in plaintext", "!client", "!Signing a certificate"}},
 		{name: "sealed", change: func(s *cluster.State) {
 			editKey(s, func(h *fsm.Held) { h.Extractable = false })
@@ -232,7 +250,8 @@ func TestPlannedSize(t *testing.T) {
 	for i := range 199 {
 		addAccount(s, fmt.Sprint("officer", i), fsm.CryptoOfficer)
 	}
-	a, small := Snapshot{State: s, Now: now}.Key("ca", root), Snapshot{State: world(2), Now: now}.Key("ca", root)
+	a := Snapshot{State: s, Now: now}.Key("ca", root)
+	small := Snapshot{State: world(2), Now: now}.Key("ca", root)
 	says(t, a.text(), "As crypto officer: 200 accounts", "Root on 100 nodes")
 	if strings.Count(a.text(), "\n") != strings.Count(small.text(), "\n") || len(a.Sections[0].Lines[0].Names) != 200 || len(a.Sections[2].Lines[0].Names) != 100 {
 		t.Errorf("%+v", a.Sections)
@@ -331,6 +350,7 @@ func TestRecoveryUnderOtherLimits(t *testing.T) {
 			slot.Partition = cluster.Partition{Version: 1, Uses: uses, Accounts: fsm.SelectedAccounts, Selected: []string{"carl"}}
 		})
 	}
+
 	limit("ca", fsm.UseNewCA)
 	a := request(t, "vault", &fsm.BeginAct{Act: "escrow.recover", Slot: "vault", Keys: fsm.ListOf(fsm.ActKey{Fingerprint: root})})
 	says(t, TakesOver(s.Slots["vault"], s.Inherited(a)), "!takes over") // it has a key of its own
@@ -354,7 +374,10 @@ func TestKeepsCodes(t *testing.T) {
 		{func(a *fsm.App) { a.Nodes = []string{"node1"} }, "for slots ca and tls,"},
 		{func(a *fsm.App) { a.Delivery.Kind = fsm.DeliverNone }, "for slots ca and tls,"},
 		{func(a *fsm.App) { a.Delivery.Manual = false }, "for slots ca and tls,"},
-		{func(a *fsm.App) { a.Nodes, a.Slots = nil, []string{"ca", "tls", "more"} }, "!keeps"},
+		{func(a *fsm.App) {
+			a.Nodes = nil
+			a.Slots = []string{"ca", "tls", "more"}
+		}, "!keeps"},
 	} {
 		after := app
 		c.change(&after)
@@ -368,11 +391,13 @@ func TestAPITokens(t *testing.T) {
 	token := func(name string, days int, roles ...cluster.RoleGrant) fsm.APIToken {
 		return fsm.APIToken{ID: name + ".00000000", Hash: "hash-of-secret", Roles: roles, Expires: now.AddDate(0, 0, days)}
 	}
+
 	edit(s.Accounts, "sofie", func(a *fsm.Account) { a.APITokens = []fsm.APIToken{token("admin", 1)} })
 	edit(s.Accounts, "carl", func(a *fsm.Account) {
 		a.APITokens = []fsm.APIToken{token("deploy", 1), token("expired", 0), token("lost-role", 1, cluster.RoleGrant{Role: fsm.SecurityOfficer}),
 			token("elsewhere", 1, cluster.RoleGrant{Role: fsm.CryptoOfficer, Slots: []string{"tls"}})}
 	})
+
 	answer := func() string {
 		b, err := json.Marshal(Snapshot{State: s, Now: now}.Key("ca", root))
 		if err != nil {
@@ -380,6 +405,7 @@ func TestAPITokens(t *testing.T) {
 		}
 		return string(b)
 	}
+
 	got := answer()
 	for text, want := range map[string]bool{
 		"With an API token, as crypto officer: deploy.00000000 (of carl, until 2030-01-02)":   true,
@@ -390,6 +416,7 @@ func TestAPITokens(t *testing.T) {
 			t.Errorf("the answer has %q: %t, want %t\n%s", text, !want, want, got)
 		}
 	}
+
 	edit(s.Slots, "ca", func(slot *cluster.Slot) { slot.Partition.Accounts = fsm.NoAccounts })
 	if got := answer(); strings.Contains(got, "deploy.") {
 		t.Errorf("the slot does not admit carl, but his token is named:\n%s", got)

@@ -20,6 +20,7 @@ func addForgottenGuards(sh *sectionBuilder, s *cluster.State, a fsm.Approval) {
 	if !forgets {
 		return
 	}
+
 	h := heading{title: "Keys that come back from slot " + c.Slot}
 	sh.add(h, phrase{who: "Any crypto officer who brings them back",
 		how: "Can put the removed tokens or their keys into a slot without the following protections."})
@@ -34,6 +35,7 @@ func addForgottenGuards(sh *sectionBuilder, s *cluster.State, a fsm.Approval) {
 		if len(slot.Policies) > 0 && slot.ID() != s.Slots[c.Slot].ID() {
 			sh.add(h, phrase{who: "Given up: the own policies of the removed slot", how: "Only those of the cluster will apply."})
 		}
+
 		for _, t := range slot.Former.Tokens {
 			how := "It was in " + t.Mode + " mode"
 			if t.Kept {
@@ -44,6 +46,7 @@ func addForgottenGuards(sh *sectionBuilder, s *cluster.State, a fsm.Approval) {
 			}
 			sh.add(h, phrase{who: "Given up: the protections of the token on %s", noun: "node", how: how + "."}, t.Node)
 		}
+
 		for _, fp := range slices.Sorted(maps.Keys(slot.Former.Keys)) {
 			if k := slot.Former.Keys[fp]; k.Use != "" {
 				sh.add(h, phrase{who: "Given up: the purpose of %s", noun: "key", how: "The purpose was " + purposeWords[k.Use] + "."},
@@ -91,14 +94,17 @@ func TakesOver(before, after cluster.Slot) string {
 // empty for an application that is removed.
 func KeepsCodes(before, after fsm.App) string {
 	fewerNodes := len(after.Nodes) > 0 && (len(before.Nodes) == 0 || slices.ContainsFunc(before.Nodes, func(node string) bool { return !after.On(node) }))
-	fewerCodes := before.Delivery.Delivers() && (!after.Delivery.Delivers() || before.Delivery.Manual && !after.Delivery.Manual)
+	fewerCodes := before.Delivery.Delivers() && (!after.Delivery.Delivers() || (before.Delivery.Manual && !after.Delivery.Manual))
 	slots := slices.DeleteFunc(slices.Clone(before.Slots), func(label string) bool { return !fewerNodes && !fewerCodes && slices.Contains(after.Slots, label) })
 	if len(slots) == 0 {
 		return ""
 	}
-	which, label := "slots "+text.And(slots), "SLOT"
+
+	which := "slots " + text.And(slots)
+	label := "SLOT"
 	if len(slots) == 1 {
-		which, label = "slot "+slots[0], slots[0]
+		which = "slot " + slots[0]
+		label = slots[0]
 	}
 	return fmt.Sprintf("Application %s keeps any authentication code that it got for %s, and can use the keys until the code is replaced. "+
 		"Do that on each node where it ran: replace a generated code (keyferry slots rotate-code %s), or change a code that people have.", before.Name, which, label)

@@ -57,13 +57,16 @@ type heading struct {
 func (s *sectionBuilder) add(h heading, p phrase, names ...string) {
 	i := slices.IndexFunc(s.sections, func(sec *section) bool { return sec.heading == h })
 	if i < 0 {
-		i, s.sections = len(s.sections), append(s.sections, &section{heading: h, names: map[phrase][]string{}})
+		i = len(s.sections)
+		s.sections = append(s.sections, &section{heading: h, names: map[phrase][]string{}})
 	}
+
 	sec := s.sections[i]
 	have, known := sec.names[p]
 	if !known {
 		sec.phrases = append(sec.phrases, p)
 	}
+
 	for _, name := range names {
 		if !slices.Contains(have, name) {
 			have = append(have, name)
@@ -87,6 +90,7 @@ func (s *sectionBuilder) build(notes map[heading]string) []Section {
 			list[i].Lines = append(list[i].Lines, line)
 		}
 	}
+
 	return list
 }
 

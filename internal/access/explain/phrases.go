@@ -58,7 +58,8 @@ func (w keyTraits) describe(g access.Grant) (phrase, []string) {
 }
 
 func (w keyTraits) describeGrant(g access.Grant, use string) (phrase, []string) {
-	name, node := []string{g.Name}, []string{g.Node}
+	name := []string{g.Name}
+	node := []string{g.Node}
 	restore := "Can restore " + w.keys + " from a backup"
 	if w.keys == manyKeys {
 		restore = "Can restore the keys that can leave their HSM from a backup"
@@ -66,6 +67,7 @@ func (w keyTraits) describeGrant(g access.Grant, use string) (phrase, []string) 
 	if w.nonExtractable {
 		restore = "Only if a backup was created while the key was extractable: can restore it from that backup"
 	}
+
 	switch g.Way {
 	case access.Role:
 		if g.Barred {
@@ -140,6 +142,7 @@ func (w keyTraits) describeGrant(g access.Grant, use string) (phrase, []string) 
 	case access.Escrow:
 		return describeEscrow(g)
 	}
+
 	return describeLimit(g)
 }
 
@@ -176,7 +179,8 @@ func (w keyTraits) apiToken(g access.Grant) (phrase, []string) {
 	}
 	g.Way = access.Role
 	p, _ := w.describeGrant(g, "")
-	p.who, p.noun = "With an API token, a"+strings.TrimPrefix(p.who, "A"), "token"
+	p.who = "With an API token, a" + strings.TrimPrefix(p.who, "A")
+	p.noun = "token"
 	return p, names
 }
 
@@ -219,18 +223,22 @@ func (w keyTraits) describeRemovedToken(g access.Grant, use string) (phrase, []s
 		return phrase{who: "The token on %s", noun: "node", how: "Is now in slot " + g.NowIn + ", whose protections apply to it."},
 			[]string{g.Node + " (" + g.Token + ")"}
 	}
+
 	p := phrase{noun: "token", how: "Can " + use + " if it is still on the token."}
 	if w.keys == manyKeys && !g.ViaEscrow {
 		p.how = "Can use the keys that are still on the token."
 	}
+
 	switch g.Way {
 	case access.Code:
 		p.who = "Anyone who knows the authentication code on %s"
 	case access.Custodians:
 		p.who = "The former custodians of the authentication code on %s"
 	default:
-		p.who, p.how = "Root on %s", p.how+" The node may still store the authentication code."
+		p.who = "Root on %s"
+		p.how += " The node may still store the authentication code."
 	}
+
 	if g.Lost {
 		return p, []string{g.Node + " (lost token)"}
 	}
@@ -272,9 +280,11 @@ func describeLimit(g access.Grant) (phrase, []string) {
 		if g.Node == "" {
 			return p, nil
 		}
-		p.who, p.noun = p.who+" on %s", "node"
+		p.who += " on %s"
+		p.noun = "node"
 		return p, []string{g.Node}
 	}
+
 	return phrase{who: "%s", how: "Has access as " + string(g.Way) + "."}, []string{cmp.Or(g.Name, g.Node)}
 }
 
@@ -305,11 +315,13 @@ func distinct[T any](items []T, grant func(T) access.Grant) []T {
 	of := func(g access.Grant, way access.Way) holder {
 		return holder{way, g.Name, g.Slot, g.Node, g.Token, g.Removed, g.Lost, g.ViaEscrow}
 	}
+
 	there := map[holder]bool{}
 	for _, item := range items {
 		g := grant(item)
 		there[of(g, g.Way)] = true
 	}
+
 	return slices.DeleteFunc(slices.Clone(items), func(item T) bool {
 		g := grant(item)
 		return there[of(g, includedIn[g.Way])]

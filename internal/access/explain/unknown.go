@@ -24,6 +24,7 @@ func (m Snapshot) unknown(grants []access.Grant) []string {
 		list = append(list, "Who can read a secret of replicas. That includes the administrators of its Kubernetes cluster or CI system, "+
 			"anyone who can start a pod or job with it, and anyone with a backup of it.")
 	}
+
 	list = append(list, "Who has a copy that was made with other tools, before an import, or on a token that Keyferry does not remember.",
 		"Who administers the HSMs, and what their own tools allow.")
 	if has(grants, access.RecoveryCode) {
@@ -39,12 +40,14 @@ func (m Snapshot) unknown(grants []access.Grant) []string {
 		list = append(list, "Who has the tokens from before the restore on "+r.Time.UTC().Format(time.DateOnly)+
 			". They may still have their keys, even where new tokens have replaced them.")
 	}
+
 	stale := map[string]bool{}
 	for _, g := range grants {
 		if g.Way == access.Node && !g.Removed && (slices.Contains(m.Offline, g.Node) || m.State.Slots[g.Slot].Seats[g.Node].State != fsm.Active) {
 			stale[g.Node] = true
 		}
 	}
+
 	if len(stale) > 0 {
 		list = append(list, "What has changed on the tokens of "+some(slices.Sorted(maps.Keys(stale)), "node")+" since the slot was closed or the node went offline.")
 	}
@@ -82,10 +85,14 @@ func copiesOf(s *cluster.State, fp string) (c copies) {
 			if !has {
 				continue
 			}
-			c.secret, c.right, c.holders = h.Class == fsm.SecretKey, fsm.SecretRight(h.Type), append(c.holders, node)
+
+			c.right = fsm.SecretRight(h.Type)
+			c.secret = h.Class == fsm.SecretKey
+			c.holders = append(c.holders, node)
 			if h.Extractable {
 				c.extractable = append(c.extractable, node)
 			}
+
 			switch in := s.Slots[label]; {
 			case !h.Extractable:
 			case !h.Protected || in.Domain.ID == "" || in.OutsideDomain(node):
@@ -93,11 +100,13 @@ func copiesOf(s *cluster.State, fp string) (c copies) {
 			case in.Seats[node].Software:
 				c.files = append(c.files, node)
 			}
+
 			if h.Extractable && !h.Sensitive {
 				c.readable = append(c.readable, node)
 			}
 		}
 	}
+
 	for _, names := range []*[]string{&c.holders, &c.extractable, &c.readable, &c.exposed, &c.files} {
 		slices.Sort(*names)
 		*names = slices.Compact(*names)
@@ -130,20 +139,23 @@ func (c copies) summary() string {
 func FindAbsent(s *cluster.State, slot, name string) []string {
 	found := map[string]bool{}
 	match := func(fp, label string) {
-		if label == name || len(name) >= 8 && strings.HasPrefix(fp, strings.ToLower(name)) {
+		if label == name || (len(name) >= 8 && strings.HasPrefix(fp, strings.ToLower(name))) {
 			found[fp] = true
 		}
 	}
+
 	for _, had := range slotsWithLabel(s, slot) {
 		for fp, k := range had.Former.Keys {
 			match(fp, k.Label)
 		}
 	}
+
 	if r := s.Backup.After; r != nil {
 		for fp, k := range r.Slots[slot].Keys {
 			match(fp, k.Label)
 		}
 	}
+
 	for fp, e := range s.Escrow.Keys {
 		if e.Slot == slot {
 			match(fp, e.Label)

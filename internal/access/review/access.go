@@ -18,6 +18,7 @@ func (c *comparison) compareAccess() {
 		if change.Way == access.Node && act != nil && act.Mode == fsm.Generated { // the comparison omits what all tokens have in common
 			changes[i].Way = access.Unattended
 		}
+
 		switch change.Way {
 		case access.Escrow:
 			for _, g := range c.Before.EscrowHolders(change.Terms) {
@@ -31,11 +32,13 @@ func (c *comparison) compareAccess() {
 			}
 		}
 	}
+
 	changes = slices.DeleteFunc(changes, func(ch access.Change) bool { return ch.Way == access.Escrow && ch.Approvals == 0 }) // nobody can recover it
 	slots := map[string]bool{}
 	for _, change := range changes {
 		slots[change.Slot] = true
 	}
+
 	c.review.Slots = sorted(slots)
 	for _, section := range explain.Changes(c.Before, c.Command, changes) {
 		if c.Act == "key.create" || c.Act == "key.import" {
@@ -66,11 +69,13 @@ func (c *comparison) harmless(change access.Change) bool {
 			return true
 		}
 	}
+
 	for _, inv := range c.Before.Keys[change.Slot] {
 		if len(inv.Keys) > 0 {
 			return false
 		}
 	}
+
 	for _, seat := range c.Before.Slots[change.Slot].Seats {
 		if seat.State != fsm.Active { // it may have keys that it has not listed
 			return false
@@ -114,7 +119,8 @@ func unattended(s cluster.Seat) bool { return s.Mode == fsm.Generated || s.Kept 
 
 // warnOfWeakerEscrow warns if fewer people open the copy in escrow than the key in its slot.
 func (c *comparison) warnOfWeakerEscrow(cause, slot, master string) {
-	own, escrow := c.peopleAfter(slot), fewestPeople(c.After.EscrowHolders(master))
+	own := c.peopleAfter(slot)
+	escrow := fewestPeople(c.After.EscrowHolders(master))
 	if escrow >= own {
 		return
 	}
@@ -138,6 +144,7 @@ func fewestPeople(grants []access.Grant) int {
 			needed = append(needed, max(1, g.Together))
 		}
 	}
+
 	if len(needed) == 0 {
 		return 0
 	}

@@ -22,10 +22,12 @@ var declared = map[string][]Consequence{
 }
 
 func (c *comparison) compareSettings(label string) {
-	was, is := c.Before.Slots[label], c.After.Slots[label]
+	was := c.Before.Slots[label]
+	is := c.After.Slots[label]
 	if is.Label == "" { // it keeps them without tokens
 		return
 	}
+
 	c.comparePolicies(" in slot "+label, was.Policies, is.Policies)
 	if is.Isolated && !was.Isolated {
 		c.add(Programs, "Slot "+label, "People and API tokens can use it only with a role that names it.")
@@ -33,6 +35,7 @@ func (c *comparison) compareSettings(label string) {
 	if is.Sync.Seal && !was.Sync.Seal {
 		c.add(Final, "Slot "+label, "Its keys become non-extractable. No further node or backup can get them after that.")
 	}
+
 	for _, name := range sorted(c.After.SigningClients) {
 		if c.After.SigningClients[name].SealsIn(label) && !c.Before.SigningClients[name].SealsIn(label) {
 			c.add(Final, "Client "+name, "Keys that it creates or has created with CKA_EXTRACTABLE=false become non-extractable once they are "+
@@ -42,9 +45,11 @@ func (c *comparison) compareSettings(label string) {
 			}
 		}
 	}
+
 	if is.Sync.Deletions > 0 && was.Sync.Deletions == 0 {
 		c.add(Keys, "Slot "+label, "A key that a program deletes on one node will be destroyed on all.")
 	}
+
 	waiting := slices.DeleteFunc(sorted(is.Seats), func(node string) bool {
 		seat, _ := c.seatAfter(label, node)
 		return !unattended(was.Seats[node]) || unattended(seat)
@@ -62,20 +67,24 @@ func (c *comparison) compareCluster() {
 		c.add(Final, "The certificate is revoked", "This cannot be undone: %s.", c.Detail)
 		c.add(Next, "Sign and publish a new CRL", "Programs accept the certificate until they have it.")
 	}
+
 	if act, _ := c.Command.(*fsm.BeginAct); act != nil && act.Revokes.Entry.Serial != "" {
 		r := act.Revokes.Entry
 		c.add(Final, "The certificate is revoked", "This cannot be undone: serial number %s, subject %s.", r.Serial, cmp.Or(r.Subject, "not known"))
 		c.add(Next, "Publish the new CRL", "Programs accept the certificate until they have it.")
 	}
+
 	for _, node := range sorted(c.Before.Nodes) {
 		if _, stays := c.After.Nodes[node]; stays {
 			continue
 		}
+
 		if remove, _ := c.Command.(*fsm.RemoveNode); remove != nil && remove.Stolen {
 			c.add(Final, "Node "+node, "Its HSM can never join again. All API tokens, client secrets and enrollment codes end at once.")
 		} else {
 			c.add(Final, "Node "+node, "Leaves the cluster, and needs a new invitation to come back. Its HSM keeps its keys.")
 		}
+
 		c.checkOwner(node)
 		if left := sorted(c.After.Nodes); len(left) == 1 {
 			c.add(Next, "Only "+left[0]+" remains", "If it fails, programs stop signing, and its keys are at best in backups.")
@@ -84,7 +93,9 @@ func (c *comparison) compareCluster() {
 			c.warn("The cluster may lose its majority, because these nodes are offline: " + text.Some(away, maxNames) + ".")
 		}
 	}
-	was, is := c.Before.Backup, c.After.Backup
+
+	was := c.Before.Backup
+	is := c.After.Backup
 	if was.Cards.Need == 0 && is.Cards.Need > 0 {
 		c.add(Final, "Backups need smart cards", "The recovery code alone never again opens the keys in new backups.")
 		for _, label := range c.After.Labels() {
@@ -93,6 +104,7 @@ func (c *comparison) compareCluster() {
 			}
 		}
 	}
+
 	if was.Code.Digest() != "" && was.Code.Digest() != is.Code.Digest() {
 		c.add(Next, "Keep the previous recovery code", "Earlier backups open only with it.")
 	}

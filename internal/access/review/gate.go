@@ -64,14 +64,16 @@ func (g Gate) check(ctx context.Context, s *cluster.State, cmd fsm.Command, acto
 		}
 		c, err = g.try(g.Log.State().Whole(), cmd, actor)
 	}
+
 	switch {
 	case !g.DryRun && (err != nil || c.Approved): // the cluster refuses it, and records that
 		return nil
 	case err != nil:
 		return err
 	}
+
 	r := c.run()
-	if g.DryRun || r.Asks(g.Confirmed...) && r.Digest != g.Seen {
+	if g.DryRun || (r.Asks(g.Confirmed...) && r.Digest != g.Seen) {
 		return stopped{r}
 	}
 	return nil

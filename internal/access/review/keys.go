@@ -41,6 +41,7 @@ func (c *comparison) listLosses() {
 		c.review.Warning = strings.TrimSpace(c.review.Warning + " " + strings.ToUpper(c.Loss.Message[:1]) + c.Loss.Message[1:] + ".")
 		c.shown = append(c.shown, "loss") // its ID binds the answer to its keys
 	}
+
 	var saved, gone []string
 	for _, k := range c.Lost {
 		if k.Restorable {
@@ -49,12 +50,17 @@ func (c *comparison) listLosses() {
 			gone = append(gone, k.Slot+"/"+k.Name)
 		}
 	}
-	if slices.Sort(gone); len(gone) > 0 {
+
+	slices.Sort(gone)
+	if len(gone) > 0 {
 		c.add(Keys, "No usable copy and no backup", "%s.", text.Some(gone, maxNames))
 	}
-	if slices.Sort(saved); len(saved) > 0 {
+
+	slices.Sort(saved)
+	if len(saved) > 0 {
 		c.add(Keys, "Only in a backup or in escrow", "%s.", text.Some(saved, maxNames))
 	}
+
 	for _, fp := range sorted(c.Before.Escrow.Keys) {
 		if _, stays := c.After.Escrow.Keys[fp]; !stays {
 			c.add(Keys, "Key "+c.Before.Escrow.Keys[fp].Label, "Loses its copy in escrow.")
@@ -66,6 +72,7 @@ func (c *comparison) compareCopies(label string) {
 	if c.sameKeys(label) {
 		return
 	}
+
 	var nodes []string
 	lost := map[string]string{}
 	for _, node := range sorted(c.Before.Keys[label]) {
@@ -73,10 +80,12 @@ func (c *comparison) compareCopies(label string) {
 		for fp := range keysOn(c.After, label, node) {
 			delete(gone, fp)
 		}
-		if maps.Copy(lost, gone); len(gone) > 0 {
+		maps.Copy(lost, gone)
+		if len(gone) > 0 {
 			nodes = append(nodes, node)
 		}
 	}
+
 	if len(lost) > 0 {
 		c.add(Keys, "Slot "+label, "Loses the copies of %s on %s.", someKeys(lost), text.Some(nodes, maxNames))
 	}
@@ -98,14 +107,18 @@ func (c *comparison) compareBackups(label string) {
 			c.add(Keys, "Key domain of slot "+label, "New backups lack its keys until you relock it. That needs the recovery code and any cards of today.")
 		}
 	}
-	was, is := backupFiles(c.Before, label), backupFiles(c.After, label)
+
+	was := backupFiles(c.Before, label)
+	is := backupFiles(c.After, label)
 	if _, stays := c.After.Slots[label]; !stays || len(is) >= len(was) {
 		return
 	}
+
 	lost := map[string]string{}
 	for node := range c.After.Keys[label] {
 		maps.Insert(lost, keysOn(c.After, label, node))
 	}
+
 	maps.DeleteFunc(lost, func(fp, _ string) bool { return !inAny(was, fp) || inAny(is, fp) })
 	if len(lost) > 0 {
 		c.add(Keys, "Backups of slot "+label, "The stored ones no longer count for %s. A new backup needs the slot to be active.", someKeys(lost))
@@ -130,7 +143,9 @@ func (c *comparison) listUncopied() {
 	if c.Act != "slot.deactivate" || len(slot.Seats) < 2 {
 		return
 	}
-	copies, single := c.Before.Copies(c.Slot), map[string]string{}
+
+	copies := c.Before.Copies(c.Slot)
+	single := map[string]string{}
 	for _, node := range c.Nodes {
 		for fp, name := range keysOn(c.Before, c.Slot, node) {
 			if h := c.Before.Keys[c.Slot][node].Keys[fp]; h.Extractable && slot.Seats[node].State == fsm.Active && len(copies.Others(node, h)) == 0 {
@@ -138,6 +153,7 @@ func (c *comparison) listUncopied() {
 			}
 		}
 	}
+
 	if len(single) > 0 {
 		c.add(Keys, "Slot "+c.Slot, "Only one node has %s, and nothing is copied while the slot is closed.", someKeys(single))
 	}

@@ -28,7 +28,8 @@ var (
 
 func (c *comparison) compareApplications(label string) {
 	for _, name := range sorted(c.Before.Apps) {
-		app, nodes := c.Before.Apps[name], map[appEffect][]string{}
+		app := c.Before.Apps[name]
+		nodes := map[appEffect][]string{}
 		for _, node := range sorted(c.Before.Slots[label].Seats) {
 			if uses(app, label, node) {
 				effect := c.effectOn(app, label, node)
@@ -48,6 +49,7 @@ func (c *comparison) compareApplicationKeys(label string) {
 	if c.sameKeys(label) {
 		return
 	}
+
 	for _, name := range sorted(c.Before.Apps) {
 		gone := map[string]string{}
 		for node := range c.After.Slots[label].Seats {
@@ -61,6 +63,7 @@ func (c *comparison) compareApplicationKeys(label string) {
 				}
 			}
 		}
+
 		if len(gone) > 0 {
 			c.add(Programs, "Application "+name, "Uses slot %s, and may no longer find %s.", label, someKeys(gone))
 		}
@@ -76,9 +79,10 @@ func getsCode(app fsm.App, seat cluster.Seat) bool {
 }
 
 func (c *comparison) effectOn(app fsm.App, label, node string) appEffect {
-	was, then := c.Before.Slots[label].Seats[node], c.After.Apps[app.Name]
+	was := c.Before.Slots[label].Seats[node]
+	then := c.After.Apps[app.Name]
 	is, newCode := c.seatAfter(label, node)
-	ends := is.Mode == "" || !uses(then, label, node) || !then.Delivery.Delivers() || was.State == fsm.Active && is.State != fsm.Active
+	ends := is.Mode == "" || !uses(then, label, node) || !then.Delivery.Delivers() || (was.State == fsm.Active && is.State != fsm.Active)
 	switch {
 	case getsCode(app, was) && ends:
 		return codeRemoved
@@ -93,16 +97,19 @@ func (c *comparison) effectOn(app fsm.App, label, node string) appEffect {
 	case is.Mode == fsm.Manual:
 		return codeOutdated
 	}
+
 	return codeSecret
 }
 
 // seatAfter returns a token as it will be, also once its custodians have taken part, and whether it gets another code.
 func (c *comparison) seatAfter(label, node string) (seat cluster.Seat, newCode bool) {
-	before, after := c.Before.Slots[label], c.After.Slots[label]
+	before := c.Before.Slots[label]
+	after := c.After.Slots[label]
 	seat, seated := after.Seats[node]
 	was, _ := before.Newest()
 	if is, _ := after.Newest(); seated && is.Generation > was.Generation && slices.Contains(is.Nodes, node) {
-		seat.Mode, seat.Kept = fsm.Shared, false
+		seat.Mode = fsm.Shared
+		seat.Kept = false
 		return seat, true
 	}
 	changes := (c.Act == "slot.change-code" || c.Act == "slot.rotate") && c.Slot == label && slices.Contains(c.Nodes, node)
@@ -113,21 +120,25 @@ func (c *comparison) compareClients(label string) {
 	sameSlot := c.sameKeys(label) && cow.Same(c.Before.Whole().Slots, c.After.Slots) && c.Act != "key.purpose"
 	var was, is map[string]string
 	for _, name := range sorted(c.Before.SigningClients) {
-		client, then := c.Before.SigningClients[name], c.After.SigningClients[name]
-		if client.Slot != label || !c.now.Before(client.Until) || sameSlot && reflect.DeepEqual(client, then) {
+		client := c.Before.SigningClients[name]
+		then := c.After.SigningClients[name]
+		if client.Slot != label || !c.now.Before(client.Until) || (sameSlot && reflect.DeepEqual(client, then)) {
 			continue
 		}
 		if then.Name == "" {
 			c.add(Final, "Client "+name, "Its credential ends. A new client has to be set up again on its machine.")
 		}
 		if was == nil {
-			was, is = c.activeKeys(c.Before, label), c.activeKeys(c.After, label)
+			was = c.activeKeys(c.Before, label)
+			is = c.activeKeys(c.After, label)
 		}
+
 		lost := maps.Clone(was)
 		maps.DeleteFunc(lost, func(fp, _ string) bool {
 			_, stays := is[fp]
-			return stays && c.After.Serves(then, fp) || !c.Before.Serves(client, fp)
+			return (stays && c.After.Serves(then, fp)) || !c.Before.Serves(client, fp)
 		})
+
 		rights := slices.DeleteFunc(slices.Clone(client.Granted()), func(r string) bool { return slices.Contains(then.Granted(), r) })
 		switch {
 		case len(lost) > 0:
@@ -151,7 +162,8 @@ func (c *comparison) activeKeys(s *cluster.State, label string) map[string]strin
 
 func (c *comparison) compareAPITokens() {
 	for _, name := range sorted(c.Before.Accounts) {
-		was, is := c.Before.Accounts[name], c.After.Accounts[name]
+		was := c.Before.Accounts[name]
+		is := c.After.Accounts[name]
 		valid := slices.ContainsFunc(was.APITokens, func(t fsm.APIToken) bool { return c.now.Before(t.Expires) })
 		if valid && !was.Disabled && (is.Name == "" || is.Disabled) {
 			c.add(Programs, "API tokens of "+name, "Scripts can no longer use them.")

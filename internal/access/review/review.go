@@ -92,6 +92,7 @@ func (c *comparison) run() Review {
 		c.compareBackups(label)
 		c.compareSettings(label)
 	}
+
 	c.compareOfficers()
 	c.compareAPITokens()
 	c.listUncopied()

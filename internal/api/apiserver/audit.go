@@ -28,17 +28,21 @@ func listAuditEntries(c *call, q api.ListAuditEntriesRequest) ([]fsm.Entry, erro
 	if q.Limit == 0 && c.http.QueryParam("limit") != "" { // an explicit 0 is not the default
 		return nil, httperr.Invalid("limit must be a number from 1 to %d", api.MaxPage)
 	}
+
 	limit := int(min(cmp.Or(q.Limit, defaultAuditEntries), api.MaxPage))
 	filter, err := auditlog.NewFilter(q.AuditFilter)
 	if err != nil {
 		return nil, err
 	}
+
 	s := c.m.State()
-	entries, filter := []fsm.Entry{}, filter.In(s)
+	entries := []fsm.Entry{}
+	filter = filter.In(s)
 	for i, e := range slices.Backward(s.Audit) {
 		if q.Before != 0 && e.Seq >= q.Before {
 			continue
 		}
+
 		intent := "" // the end of an act does not repeat what it was about
 		if filter.Text != "" && e.ActID != "" && e.Result != fsm.Started {
 			_, intent = auditlog.Beginning(s.Audit[:i], e.ActID)
@@ -52,6 +56,7 @@ func listAuditEntries(c *call, q api.ListAuditEntriesRequest) ([]fsm.Entry, erro
 		}
 		entries = append(entries, e)
 	}
+
 	return entries, nil
 }
 

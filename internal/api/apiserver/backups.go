@@ -61,12 +61,15 @@ func downloadBackup(c *call, _ api.None) error {
 		return err
 	}
 	defer f.Close()
+
 	info, err := f.Stat()
 	if err != nil {
 		return err
 	}
+
 	c.extendDeadline(httpserve.TransferTimeout) // creating the backup has used some of it
 	httpserve.Attach(c.http, m.FileName())
+
 	// Without a length, a response that ends early would look complete to the client.
 	c.http.Response().Header().Set("Content-Length", strconv.FormatInt(info.Size(), 10))
 	return c.http.Stream(http.StatusOK, api.DownloadBackup.Produces, f)

@@ -44,6 +44,7 @@ func activateSlots(c *call, q api.ActivateSlotsRequest) (api.StartedJob, error) 
 	if q.Account != "" && len(q.Codes) > 0 { // the codes would be recorded as the custodian's
 		return api.StartedJob{}, httperr.Invalid("send codes and a custodian's passphrase in separate requests")
 	}
+
 	a := custody.Activation{Nodes: q.Nodes, Passphrase: q.Passphrase, Answer: []byte(q.Answer), As: q.Account, Requests: q.Requests, TryAll: q.TryAll}
 	for _, code := range q.Codes {
 		if err := c.authorize(fsm.MayActivate, code.Slot); err != nil {

@@ -47,14 +47,16 @@ func listKeys(c *call, q api.ListKeysRequest) ([]coverage.KeyCoverage, error) {
 	if _, ok := c.m.State().Nodes[q.Node]; !ok && q.Node != "" {
 		return nil, httperr.NotFound("no node %q is a member of this cluster", q.Node)
 	}
+
 	for _, s := range c.m.Slots.Here() {
-		if s.State != fsm.Active || q.Slot != "" && s.Label != q.Slot {
+		if s.State != fsm.Active || (q.Slot != "" && s.Label != q.Slot) {
 			continue
 		}
 		if err := c.m.Keys.Look(c.ctx, s.Label); err != nil {
 			c.cfg.Log.Warn("the keys of a slot cannot be listed", "slot", s.Label, "error", err)
 		}
 	}
+
 	list, _, _ := c.cfg.Situation.Coverage(c.m)
 	return paginate(c, q.Page, filter.Of(list), func(k coverage.KeyCoverage) string { return k.Key.Fingerprint + k.Slot })
 }
@@ -72,15 +74,18 @@ func waitForKeys(c *call, q api.WaitForKeysRequest) (r api.Either[coverage.Readi
 	if err != nil {
 		return r, err
 	}
+
 	wait := waitTime(q.Wait)
 	c.extendDeadline(wait + httpserve.ListKeysTimeout)
 	ctx, cancel := context.WithCancel(c.ctx)
 	defer cancel()
 	defer context.AfterFunc(c.cfg.Running, cancel)()
+
 	all, err := c.m.Keys.AllReady(ctx, keys, wait)
 	if errors.Is(err, context.Canceled) && c.cfg.Running.Err() != nil {
 		return r, httperr.New(http.StatusServiceUnavailable, api.Unavailable, "this node is shutting down: try again when it is running")
 	}
+
 	if len(all.Keys) == 1 {
 		r.First = &all.Keys[0]
 	} else {
@@ -102,7 +107,8 @@ func setKeyPurpose(c *call, q api.SetKeyPurposeRequest) (api.SetKeyPurposeRespon
 	if err != nil {
 		return api.SetKeyPurposeResponse{}, err
 	}
-	s, now := c.m.State(), time.Now()
+	s := c.m.State()
+	now := time.Now()
 	return api.SetKeyPurposeResponse{Fingerprint: fp, Use: s.KeyKind(q.Slot, fp), Clients: signing.ClientsOf(s, q.Slot, fp, now),
 		Lost: signing.ClientsLosing(before, q.Slot, fp, q.Use, now)}, nil
 }
@@ -120,6 +126,7 @@ func (c *call) decideKey(key api.KeyRef, decide func(fingerprint string) error) 
 	if err := decide(fp); err != nil {
 		return nil, err
 	}
+
 	list, _, _ := c.cfg.Situation.Coverage(c.m)
 	for _, k := range list {
 		if k.Slot == key.Slot && k.Key.Fingerprint == fp {

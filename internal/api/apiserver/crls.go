@@ -63,7 +63,8 @@ func revokeCertificate(c *call, q api.RevokeCertificateRequest) (r api.CRLResult
 func signCRL(c *call, q api.SignCRLRequest) (r api.CRLResult, err error) {
 	r.CRL, err = c.changeCRL(q.KeyRef, func(fp string) error {
 		plan, err := c.m.CRLs.Sign(c.ctx, c.actor, q.Slot, fp, q.Planned)
-		r.Review, r.Number = plan.Review, plan.Number
+		r.Review = plan.Review
+		r.Number = plan.Number
 		return err
 	})
 	return r, err

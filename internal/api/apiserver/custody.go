@@ -37,11 +37,13 @@ func (c *call) custodyAfter(label, request string, err error) (api.Custody, erro
 	if err != nil {
 		return api.Custody{}, err
 	}
+
 	s := c.m.State()
 	slot, ok := s.Slots[label]
 	if !ok {
 		return api.Custody{}, httperr.NotFound("there is no such slot")
 	}
+
 	split, _ := slot.Newest()
 	r := api.Custody{Slot: label, Generation: split.Generation, Threshold: split.Threshold, Holders: split.Holders(), Cards: split.Cards,
 		Live: s.Live(label, split), Due: []string{}, Request: request}
@@ -53,13 +55,15 @@ func (c *call) custodyAfter(label, request string, err error) (api.Custody, erro
 			r.WithoutCards = append(r.WithoutCards, name)
 		}
 	}
+
 	return r, nil
 }
 
 func setCustody(c *call, q api.SetCustodyRequest) (api.Custody, error) {
 	n := custody.NewCustody{Slot: q.Slot, Threshold: q.Threshold, Holders: q.Holders, Nodes: q.Nodes}
 	current, _ := c.m.State().Slots[q.Slot].Newest()
-	if n.Cards = current.Cards; q.Cards != nil {
+	n.Cards = current.Cards
+	if q.Cards != nil {
 		n.Cards = *q.Cards
 	}
 	if q.Replace {
@@ -91,9 +95,11 @@ func listCustodians(c *call, p api.Page) ([]api.Custodian, error) {
 		if key.HasPassphrase() {
 			custodian.Changed = words.Absolute(key.Changed)
 		}
+
 		for _, k := range key.Cards {
 			custodian.Cards = append(custodian.Cards, k.Check())
 		}
+
 		for _, label := range slices.Sorted(maps.Keys(s.Slots)) {
 			if split, ok := s.Slots[label].Newest(); ok && s.Holds(label, name, split) == nil {
 				custodian.Slots = append(custodian.Slots, label)
@@ -101,6 +107,7 @@ func listCustodians(c *call, p api.Page) ([]api.Custodian, error) {
 		}
 		list = append(list, custodian)
 	}
+
 	return paginate(c, p, list, func(k api.Custodian) string { return k.Account })
 }
 

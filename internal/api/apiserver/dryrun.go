@@ -9,7 +9,8 @@ import (
 func (r route) dryRun() route {
 	return route{r.op, func(c *call) error {
 		gate := review.Gate{Node: c.m.Name(), Others: c.http.QueryParams()[api.AlsoOnParam], Peers: c.m.Peers, Log: c.m, DryRun: true}
-		c.ctx, c.dryRun = gate.Guard(c.ctx), true
+		c.ctx = gate.Guard(c.ctx)
+		c.dryRun = true
 		return r.serve(c)
 	}}
 }

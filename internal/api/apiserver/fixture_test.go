@@ -70,8 +70,10 @@ func must(t testing.TB, err error) {
 func newFixture(t testing.TB) *fixture {
 	t.Helper()
 	testenv.Large(t)
-	f, dir := new(fixture), t.TempDir()
-	soft, peer := hsmtest.SoftHSM(t, filepath.Join(dir, "softhsm")), fmt.Sprintf("127.0.0.1:%d", hsmtest.Ports(t, 1))
+	f := new(fixture)
+	dir := t.TempDir()
+	soft := hsmtest.SoftHSM(t, filepath.Join(dir, "softhsm"))
+	peer := fmt.Sprintf("127.0.0.1:%d", hsmtest.Ports(t, 1))
 	log := slog.New(slog.NewTextHandler(&f.log, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	f.config = node.Config{
 		Name: "node1", Dir: filepath.Join(dir, "data"), Version: "1.0-test", PeerListen: peer, PeerAddress: peer, WebURL: "https://127.0.0.1",
@@ -89,6 +91,7 @@ func newFixture(t testing.TB) *fixture {
 	for _, label := range []string{"payments", "other"} {
 		must(t, f.Slots.Create(t.Context(), console, slots.NewSlot{Label: label, Mode: fsm.Generated}))
 	}
+
 	f.server = New(Config{
 		Node: n, Log: log, Situation: new(situation.Source), Running: t.Context(), Certificate: webcert.NewStore(n.Name(), n.WebURL(), log),
 		Fingerprint: f.Fingerprint, BehindProxy: func() bool { return false },
@@ -98,6 +101,7 @@ func newFixture(t testing.TB) *fixture {
 			return host
 		},
 	})
+
 	f.account(t, "admin", allRoles...)
 	return f
 }
@@ -114,7 +118,8 @@ func (f *fixture) account(t testing.TB, name string, roles ...cluster.RoleGrant)
 // token creates a token that expires after lifetime.
 func (f *fixture) token(t testing.TB, account, name string, lifetime time.Duration, roles ...cluster.RoleGrant) (id, secret string) {
 	t.Helper()
-	owner, request := fsm.Actor{Kind: fsm.ByAccount, Name: account}, authn.TokenRequest{Name: name, Roles: roles, Days: 1}
+	owner := fsm.Actor{Kind: fsm.ByAccount, Name: account}
+	request := authn.TokenRequest{Name: name, Roles: roles, Days: 1}
 	token, secret, err := authn.CreateToken(t.Context(), f.Cluster, owner, request, time.Now().Add(lifetime-24*time.Hour))
 	must(t, err)
 	return token.ID, secret
@@ -133,15 +138,18 @@ var addresses atomic.Uint32
 func (c caller) send(t testing.TB, method, target string, body io.Reader, header ...string) *httptest.ResponseRecorder {
 	r := httptest.NewRequestWithContext(context.WithValue(t.Context(), uidKey{}, uint32(0)), method, api.Prefix+target, body)
 	n := addresses.Add(1)
-	if r.RemoteAddr = c.address + ":1"; c.address == "" {
+	r.RemoteAddr = c.address + ":1"
+	if c.address == "" {
 		r.RemoteAddr = fmt.Sprintf("10.0.%d.%d:1", byte(n>>8), byte(n))
 	}
 	if c.token != "" {
 		r.Header.Set("Authorization", "Bearer "+c.token)
 	}
+
 	for i := 0; i < len(header); i += 2 {
 		r.Header.Set(header[i], header[i+1])
 	}
+
 	w := httptest.NewRecorder()
 	c.handler.ServeHTTP(w, r)
 	return w
@@ -151,7 +159,7 @@ func (c caller) send(t testing.TB, method, target string, body io.Reader, header
 func target(t testing.TB, op *api.Operation) string {
 	t.Helper()
 	path, err := op.Target(op.Example)
-	if err != nil || strings.Contains(op.Path, ":slot") && !strings.Contains(path, "/payments") {
+	if err != nil || (strings.Contains(op.Path, ":slot") && !strings.Contains(path, "/payments")) {
 		t.Fatalf(`the example of %s needs all parameters of its path, and the slot "payments": %q, %v`, op.Name, path, err)
 	}
 	return path

@@ -23,22 +23,28 @@ const relayTimeout = 10 * time.Minute
 
 // relay passes a call on to the node that its path names. That node authorizes it again, and hides what the caller may not see.
 func relay(c *call) error {
-	req, node := c.http.Request(), c.http.Param(onParam)
+	req := c.http.Request()
+	node := c.http.Param(onParam)
 	uri, ok := strings.CutPrefix(req.URL.RequestURI(), api.Prefix+api.OnPrefix+node+"/")
 	if _, member := c.m.State().Nodes[node]; !member || !ok {
 		return httperr.NotFound("there is no such node in this cluster")
 	}
-	if uri = api.Prefix + "/" + uri; node == c.m.Name() {
+
+	uri = api.Prefix + "/" + uri
+	if node == c.m.Name() {
 		return c.http.Redirect(http.StatusTemporaryRedirect, uri)
 	}
+
 	body, err := httpserve.BufferBody(c.http)
 	if err != nil {
 		return err
 	}
 	defer clear(body) // it may contain codes
+
 	if !c.m.Peers.AnswersNow(c.ctx, node) {
 		return relayError(node, forward.ErrOffline)
 	}
+
 	c.extendDeadline(relayTimeout)
 	q := forward.Request{Method: req.Method, URI: uri, ContentType: req.Header.Get("Content-Type"), Caller: &c.actor}
 	answer, file, err := c.m.Forward.Send(c.ctx, node, q, bytes.NewReader(body))
@@ -56,6 +62,7 @@ func relay(c *call) error {
 	case answer.Status != http.StatusOK && answer.Status != http.StatusAccepted && (answer.Status < 400 || answer.Status > 599):
 		return relayError(node, forward.ErrLost)
 	}
+
 	return c.http.JSONBlob(answer.Status, answer.JSON)
 }
 
@@ -99,6 +106,7 @@ func admitForwarded(c *call, op *api.Operation) error {
 	case caller.Kind != fsm.ByAccount || caller.Token == "":
 		return httperr.New(http.StatusForbidden, api.Denied, "only the command line and API tokens can call through another node")
 	}
+
 	c.actor = *in.Caller
 	if err := c.m.State().CheckAPIToken(c.actor, time.Now()); err != nil {
 		return err

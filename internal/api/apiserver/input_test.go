@@ -20,7 +20,7 @@ const secret = "SESAME"
 // checkSafe fails if a response is an internal error or reveals something.
 func checkSafe(t testing.TB, what string, w *httptest.ResponseRecorder) {
 	t.Helper()
-	if w.Code >= http.StatusInternalServerError || w.Code >= http.StatusBadRequest && errorOf(w).Code == "" {
+	if w.Code >= http.StatusInternalServerError || (w.Code >= http.StatusBadRequest && errorOf(w).Code == "") {
 		t.Errorf("%s: %d %.300s", what, w.Code, w.Body)
 	}
 	for _, never := range []string{secret, "$argon2", "goroutine ", ".go:"} {
@@ -35,6 +35,7 @@ func (f *fixture) testDecoding(t *testing.T) {
 	if slices.Contains(build.Default.ReleaseTags, "go1.27") { // its decoder names the field
 		notBase64 = `"code" of the JSON body must be a string in base64`
 	}
+
 	_, token := f.token(t, "admin", "decoding", time.Hour)
 	c := caller{handler: f.server.NetworkHandler(), token: token}
 	for _, test := range []struct{ path, body, want string }{
@@ -76,10 +77,12 @@ func (f *fixture) testBadBodies(t *testing.T) {
 		if op.Consumes == "" {
 			continue
 		}
+
 		c := caller{handler: f.server.NetworkHandler(), token: token}
 		if op.Reach == api.SocketOnly {
 			c = caller{handler: f.server.SocketHandler()}
 		}
+
 		send := func(name string, body io.Reader, header ...string) int {
 			began := time.Now()
 			w := c.send(t, op.Method, target(t, op), body, append(header, "Content-Type", op.Consumes)...)
@@ -89,13 +92,18 @@ func (f *fixture) testBadBodies(t *testing.T) {
 			}
 			return w.Code
 		}
+
 		bodies := map[string]string{
 			"truncated": `{"code": "` + secret, "two values": `{} {}`, "not JSON": "code=" + secret, "binary": "\x00\xff" + secret,
 			"nested arrays": strings.Repeat("[", 20_000) + strings.Repeat("]", 20_000), "nested objects": strings.Repeat(`{"a":`, 10_500) + "1" + strings.Repeat("}", 10_500),
 		}
+
 		if !op.Lenient {
-			bodies["unknown field"], bodies["a string"], bodies["an array"] = `{"`+secret+`": 1}`, `"`+secret+`"`, `[]`
+			bodies["unknown field"] = `{"` + secret + `": 1}`
+			bodies["a string"] = `"` + secret + `"`
+			bodies["an array"] = `[]`
 		}
+
 		for name, body := range bodies {
 			send(name, strings.NewReader(body))
 		}
@@ -119,7 +127,8 @@ func (f *fixture) testBadBodies(t *testing.T) {
 
 // withValue returns the path of an operation, with a value in each parameter of the path and the query.
 func withValue(op *api.Operation, value string) string {
-	path, query := op.Path, url.Values{}
+	path := op.Path
+	query := url.Values{}
 	for _, p := range op.Params {
 		if p.InPath {
 			path = strings.Replace(path, ":"+p.Name, url.PathEscape(value), 1)
@@ -152,7 +161,8 @@ func FuzzRequest(fuzz *testing.F) {
 	_, token := f.token(fuzz, "admin", "fuzz", 24*time.Hour)
 	c := caller{handler: f.server.NetworkHandler(), token: token}
 	fuzz.Fuzz(func(t *testing.T, i uint16, value, body string) {
-		if op := operations[int(i)%len(operations)]; !strings.Contains(value+body, secret) {
+		op := operations[int(i)%len(operations)]
+		if !strings.Contains(value+body, secret) {
 			checkSafe(t, op.Name, c.send(t, op.Method, withValue(op, value), strings.NewReader(body), "Content-Type", op.Consumes))
 		}
 	})

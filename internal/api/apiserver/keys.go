@@ -52,6 +52,7 @@ func getKey(c *call, q api.KeyRef) (api.GetKeyResponse, error) {
 	if err != nil {
 		return api.GetKeyResponse{}, err
 	}
+
 	ctx, cancel := context.WithTimeout(c.ctx, httpserve.ListKeysTimeout)
 	defer cancel()
 	details, err := c.m.Keys.Details(ctx, q.Slot, fp)
@@ -73,7 +74,8 @@ func getKeyAccess(c *call, q api.KeyRef) (explain.Answer, error) {
 	if errors.Is(err, fsm.NotFound) {
 		switch absent := explain.FindAbsent(s.State, q.Slot, q.Key); {
 		case len(absent) == 1:
-			fp, err = absent[0], nil
+			fp = absent[0]
+			err = nil
 		case len(absent) > 1:
 			err = httperr.Invalid("several former keys of slot %q have this name: use one of the fingerprints %s", q.Slot, strings.Join(absent, ", "))
 		}

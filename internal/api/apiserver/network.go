@@ -34,6 +34,7 @@ func (s *Server) admitRemote(c *call, op *api.Operation) error {
 	case op.Reach == api.SigningClients: // package signing authenticates them
 		return nil
 	}
+
 	if err := s.authenticate(c); err != nil {
 		return err
 	}
@@ -65,16 +66,19 @@ func (s *Server) authenticate(c *call) error {
 	if !ok {
 		return unauthenticated(c, errNoToken)
 	}
+
 	_, err := authn.Authenticate(c.m.State(), secret, time.Now())
 	if err != nil && !s.failures.Allow(address) {
 		return httperr.TooManyAttempts(authn.TryInterval)
 	}
+
 	if err == nil || errors.Is(err, authn.ErrTokenUnknown) {
 		c.catchUp()
 		if c.actor, err = authn.Authenticate(c.m.State(), secret, time.Now()); err == nil {
 			return nil
 		}
 	}
+
 	s.cfg.Log.Warn("API token refused", "from", address, "reason", err)
 	if c.stale && errors.Is(err, authn.ErrTokenUnknown) {
 		err = errors.New(err.Error() + ". If it is new, this node may not know it yet, because it cannot reach the cluster's leader")

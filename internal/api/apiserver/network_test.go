@@ -39,10 +39,12 @@ func (f *fixture) testAuthentication(t *testing.T) {
 	}
 
 	// Failures are throttled by address, but do not stop a valid token at that address.
-	wrong, right := caller{network, token + "A", "192.0.2.1"}, caller{network, token, "192.0.2.1"}
+	wrong := caller{network, token + "A", "192.0.2.1"}
+	right := caller{network, token, "192.0.2.1"}
 	for range authn.TryBurst {
 		wrong.send(t, http.MethodGet, "/status", nil)
 	}
+
 	if w := wrong.send(t, http.MethodGet, "/status", nil); errorOf(w).Code != api.Throttled || w.Header().Get("Retry-After") == "" {
 		t.Errorf("after %d failures: %d %v", authn.TryBurst, w.Code, w.Header())
 	}
@@ -95,13 +97,16 @@ func (f *fixture) testPaging(t *testing.T) {
 		}
 		return names, nextLink.ReplaceAllString(w.Header().Get("Link"), "$1")
 	}
+
 	for _, name := range []string{"a1", "a2", "a3", "a4"} {
 		f.account(t, name)
 	}
+
 	all, next := page("/people")
 	if next != "" {
 		t.Errorf("the whole list links to %s", next)
 	}
+
 	got, second := page("/people?limit=3")
 	remove(got[0]) // an offset would now skip a4
 	for next = second; next != ""; {
@@ -111,9 +116,11 @@ func (f *fixture) testPaging(t *testing.T) {
 		}
 		got = append(got, names...)
 	}
+
 	if !slices.Equal(got, all) {
 		t.Errorf("the pages have %v, the list %v", got, all)
 	}
+
 	remove(got[2])
 	if w := c.send(t, http.MethodGet, second, nil); errorOf(w).Code != api.Changed {
 		t.Errorf("after the last item of the previous page was removed: %d %s", w.Code, w.Body)

@@ -55,6 +55,7 @@ func TestOutages(t *testing.T) {
 				}
 				return w.Body.String()
 			}
+
 			prepare(http.MethodPost, "/slots/payments/keys", `{"label": "root-ca"}`) // the key of the examples
 			prepare(http.MethodPut, "/backups/code", prepare(http.MethodPost, "/backups/code", "{}"))
 			cfg := f.server.cfg
@@ -73,6 +74,7 @@ func TestOutages(t *testing.T) {
 			if f.config.Write == nil && (renewal.Code != api.Unavailable || !strings.Contains(renewal.Message, "admin token")) {
 				t.Errorf("renewing the identity: %+v", renewal)
 			}
+
 			for _, op := range api.Operations() {
 				if !needsHSM.MatchString(op.Path) || op.Method == http.MethodDelete || slices.Contains(leftOut, op.Name) {
 					continue
@@ -82,7 +84,8 @@ func TestOutages(t *testing.T) {
 					must(t, json.NewEncoder(&body).Encode(op.Example))
 				}
 				e := errorOf(c.send(t, op.Method, target(t, op), &body, "Content-Type", op.Consumes))
-				if t.Logf("%s: %s %s", op.Name, e.Code, e.Message); e.Code == api.Internal {
+				t.Logf("%s: %s %s", op.Name, e.Code, e.Message)
+				if e.Code == api.Internal {
 					t.Errorf("%s: an internal error", op.Name)
 				}
 			}

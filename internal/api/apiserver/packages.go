@@ -41,6 +41,7 @@ func planPackage(c *call, q api.PlanPackageRequest) (coverage.Plan, error) {
 	if q.Slot == "" {
 		return coverage.Plan{}, httperr.Invalid("name the slot: ?slot=LABEL")
 	}
+
 	var to []string
 	if q.To != "" {
 		to = strings.Split(q.To, ",")
@@ -81,11 +82,13 @@ func downloadPackage(c *call, q api.PackageRef) error {
 	if err := c.authorize(fsm.MaySynchronize, staged.Header.Slot); err != nil {
 		return err
 	}
+
 	f, err := c.m.Sync.File(staged)
 	if err != nil {
 		return fmt.Errorf("the file of package %s: %w", staged.Header.ID, err)
 	}
 	defer f.Close()
+
 	c.extendDeadline(httpserve.TransferTimeout)
 	httpserve.Attach(c.http, staged.Name())
 	h := c.http.Response().Header()
@@ -114,12 +117,14 @@ func inspectPackage(c *call, q api.PackageFile) (i keysync.Inspection, err error
 			return i, httperr.New(http.StatusServiceUnavailable, api.Unavailable, "this node is inspecting too many packages: try again in a moment")
 		}
 	}
+
 	f, err := os.CreateTemp("", "keyferry-inspect-*")
 	if err != nil {
 		return i, fmt.Errorf("package for preview: %w", err)
 	}
 	defer os.Remove(f.Name())
 	defer f.Close()
+
 	if _, err := io.Copy(f, q.File); err != nil {
 		return i, err
 	}

@@ -21,17 +21,20 @@ import (
 var update = flag.Bool("update", false, "write testdata/permissions.txt; review the difference")
 
 func TestEachOperationHasOneHandler(t *testing.T) {
-	routes, seen := allRoutes(), map[string]bool{}
+	routes := allRoutes()
+	seen := map[string]bool{}
 	for _, op := range api.Operations() {
 		if key := op.Method + " " + op.Path; seen[key] || seen[op.Name] {
 			t.Errorf("%s (%s) is declared twice", op.Name, key)
 		} else {
-			seen[key], seen[op.Name] = true, true
+			seen[key] = true
+			seen[op.Name] = true
 		}
 		if !slices.ContainsFunc(routes, func(r route) bool { return r.op == op }) {
 			t.Errorf("%s has no handler", op.Name)
 		}
 	}
+
 	if len(routes) > len(api.Operations()) {
 		t.Error("an operation has two handlers")
 	}
@@ -57,6 +60,7 @@ func columns() []column {
 				column{short + "-other", []cluster.RoleGrant{{Role: role, Slots: []string{"other"}}}})
 		}
 	}
+
 	return list
 }
 
@@ -82,15 +86,18 @@ func (f *fixture) testPermissions(t *testing.T) {
 	invalid := []caller{{handler: network}, expired, with("", revoked), with("", authn.TokenPrefix+"AAAAAAAAAAAAAAAAAAAAAAAAAA")}
 
 	// The callers of a group must get the same: a limited token can do what an account with its roles can.
-	groups, head := [][]caller{{{handler: stub.SocketHandler()}}, invalid}, "# operation\t\tsocket\tinvalid"
+	groups := [][]caller{{{handler: stub.SocketHandler()}}, invalid}
+	head := "# operation\t\tsocket\tinvalid"
 	for _, c := range columns() {
 		f.account(t, "is-"+c.name, c.roles...)
 		group := []caller{with(f.token(t, "is-"+c.name, "all", time.Hour))}
 		if c.roles != nil {
 			group = append(group, with(f.token(t, "admin", c.name, time.Hour, c.roles...)))
 		}
-		groups, head = append(groups, group), head+"\t"+c.name
+		groups = append(groups, group)
+		head = head + "\t" + c.name
 	}
+
 	for !strings.Contains(errorOf(expired.send(t, http.MethodGet, "/jobs", nil)).Message, "has expired") {
 		time.Sleep(100 * time.Millisecond)
 	}
@@ -111,6 +118,7 @@ func (f *fixture) testPermissions(t *testing.T) {
 		}
 		fmt.Fprintln(table, row)
 	}
+
 	must(t, table.Flush())
 	compareTable(t, got.String())
 }
@@ -132,6 +140,7 @@ func compareTable(t *testing.T, got string) {
 	if *update {
 		must(t, os.WriteFile(file, []byte(got), 0o644))
 	}
+
 	want, err := os.ReadFile(file)
 	must(t, err)
 	for line := range strings.Lines(got) {
@@ -139,6 +148,7 @@ func compareTable(t *testing.T, got string) {
 			t.Errorf("%s lacks this line; if it is right, run this test with -update:\n%s", file, line)
 		}
 	}
+
 	if !t.Failed() && string(want) != got {
 		t.Errorf("%s has other lines too: run this test with -update", file)
 	}

@@ -58,6 +58,7 @@ func restoreBackupKeys(c *call, open restore.Opened, q api.RestoreBackupKeysRequ
 	if err != nil {
 		return nil, err
 	}
+
 	var list []acts.Job
 	for _, j := range jobs {
 		started, err := c.started(j, nil)

@@ -84,6 +84,7 @@ func (s *Server) newRouter(admit func(*call, *api.Operation) error, serves func(
 			if err != nil {
 				return err
 			}
+
 			err = admit(c, r.op)
 			httpserve.LogActor(ec, c.actor)
 			switch {
@@ -97,14 +98,18 @@ func (s *Server) newRouter(admit func(*call, *api.Operation) error, serves func(
 				}
 				c.announceIndex()
 			}
+
 			return r.serve(c)
 		})
 	}
+
 	mount := func(prefix string, r route) {
-		if add(api.Prefix+prefix, r); r.op.Forwards() {
+		add(api.Prefix+prefix, r)
+		if r.op.Forwards() {
 			add(api.Prefix+api.OnPrefix+":"+onParam+prefix, route{r.op, relay})
 		}
 	}
+
 	for _, r := range s.routes {
 		if serves(r.op) {
 			mount("", r)
@@ -113,6 +118,7 @@ func (s *Server) newRouter(admit func(*call, *api.Operation) error, serves func(
 			mount(api.DryRunPrefix, r.dryRun())
 		}
 	}
+
 	return e
 }
 
@@ -139,10 +145,12 @@ func (s *Server) sendError(err error, ec echo.Context) {
 	if errors.Is(err, echo.ErrNotFound) {
 		err = httperr.NotFound(api.NoOperation)
 	}
+
 	r := httpserve.Report(ec, s.cfg.Log, err)
 	if ec.Response().Committed {
 		return
 	}
+
 	e := api.Error{Code: r.Code, Message: r.Message, Reason: acts.ReasonOf(err), Approval: httperr.Approval(err), Confirm: httperr.Unconfirmed(err),
 		Loss: fsm.LossID(err)}
 	if e.Approval != "" {

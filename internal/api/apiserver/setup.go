@@ -24,6 +24,7 @@ func initCluster(c *call, q api.InitClusterRequest) (f node.Founded, err error) 
 	if strings.TrimSpace(q.Name) == "" {
 		return f, httperr.Invalid("give the cluster a name")
 	}
+
 	certified, err := prepareIdentity(c, q.NewIdentity)
 	switch {
 	case err != nil:
@@ -84,7 +85,8 @@ func createFirstCode(c *call, _ api.None) (f api.FirstCode, err error) {
 	f = api.FirstCode{WebConf: c.cfg.Node.WebURL(), For: "node", Proxy: c.cfg.BehindProxy()}
 	newCode := c.cfg.Node.Entrance().NewCode
 	if c.m != nil {
-		f.For, newCode = "administrator", c.m.Accounts.NewFirstCode
+		f.For = "administrator"
+		newCode = c.m.Accounts.NewFirstCode
 		err = httpserve.Authorize(c.m, c.actor, fsm.MayManageAccounts, fsm.AnySlot)
 	} else if !errors.Is(c.notMember, node.ErrNotMember) {
 		err = c.notMember // sealed
@@ -92,6 +94,7 @@ func createFirstCode(c *call, _ api.None) (f api.FirstCode, err error) {
 	if err != nil {
 		return f, err
 	}
+
 	if f.Code, err = newCode(); err != nil {
 		return f, httperr.Expose(err)
 	}

@@ -48,7 +48,8 @@ func listSlots(c *call, _ api.None) (api.ListSlotsResponse, error) {
 		if c.actor.Kind != fsm.ByConsole { // the socket keeps the shares, for compatibility
 			slot.Custody = withoutShares(slot.Custody)
 		}
-		slot.Domain.Sealed, slot.Officers = cluster.SealedDomain{}, nil
+		slot.Domain.Sealed = cluster.SealedDomain{}
+		slot.Officers = nil
 		r.Slots = append(r.Slots, slot)
 	}
 	return r, nil
@@ -84,6 +85,7 @@ func createSlot(c *call, n slots.NewSlot) (api.CreateSlotResponse, error) {
 	if err := httpserve.CheckNewLabel(c.http, n.Label); err != nil {
 		return api.CreateSlotResponse{}, err
 	}
+
 	n.Label = strings.TrimSpace(n.Label)
 	if err := c.authorize(fsm.MayManageSlots, n.Label); err != nil {
 		return api.CreateSlotResponse{}, err
@@ -91,6 +93,7 @@ func createSlot(c *call, n slots.NewSlot) (api.CreateSlotResponse, error) {
 	if n.Serial == "" && !c.m.Slots.Return(c.ctx, n).KeepsCode { // for an existing token, the default depends on its keys
 		n.Sync = cmp.Or(n.Sync, slots.UsualSync(c.m.State(), n.Label))
 	}
+
 	v, err := c.slotAfter(n.Label, c.m.Slots.Create(c.ctx, c.actor, n))
 	if err != nil {
 		return api.CreateSlotResponse{}, err
@@ -157,7 +160,9 @@ func getSlotUses(c *call, q api.SlotRef) (cluster.Partition, error) {
 	if p.Version == 0 {
 		p.Uses = slices.DeleteFunc(fsm.Uses(), func(use string) bool { return !p.Allows(use) })
 	}
-	p.Uses, p.Selected, p.Accounts = orEmpty(p.Uses), orEmpty(p.Selected), cmp.Or(p.Accounts, fsm.AllAccounts)
+	p.Uses = orEmpty(p.Uses)
+	p.Selected = orEmpty(p.Selected)
+	p.Accounts = cmp.Or(p.Accounts, fsm.AllAccounts)
 	return p, nil
 }
 
@@ -204,6 +209,7 @@ func setSyncPolicy(c *call, current keysync.SlotSync, q api.SetSyncPolicyRequest
 		foresight, err := c.m.Sync.Foresee(q.Slot, p)
 		return api.SetSyncPolicyResponse{Second: &foresight}, err
 	}
+
 	if err := c.m.Sync.SetPolicy(c.ctx, c.actor, q.Slot, p, cmp.Or(q.Version, &current.Version)); err != nil {
 		return api.SetSyncPolicyResponse{}, err
 	}

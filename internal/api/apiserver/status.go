@@ -34,14 +34,20 @@ func getStatus(c *call, _ api.None) (api.Status, error) {
 	if c.m == nil {
 		return s, nil
 	}
+
 	v := c.situation()
-	s.Member, s.WebConf = true, n.WebURL()
+	s.Member = true
+	s.WebConf = n.WebURL()
 	s.Cluster = api.ClusterName{ID: v.State.Cluster.ID, Name: v.State.Cluster.Name}
 	s.Fingerprint, _ = c.m.Fingerprint() // empty until there is a certificate
-	s.Removed, s.Left = v.Removed, v.Left
-	s.Quorum, s.Leader, s.Role = v.Status.Quorum, v.Status.Leader, v.Status.Role
+	s.Removed = v.Removed
+	s.Left = v.Left
+	s.Quorum = v.Status.Quorum
+	s.Leader = v.Status.Leader
+	s.Role = v.Status.Role
 	s.Slots = api.SlotCount{Active: v.Active(), Total: len(v.Slots)}
-	s.Keys, s.Problems = v.Summary, orEmpty(v.Problems())
+	s.Problems = orEmpty(v.Problems())
+	s.Keys = v.Summary
 	for _, name := range v.Names() {
 		s.Nodes = append(s.Nodes, nodeStatus(v, name))
 	}
@@ -49,7 +55,8 @@ func getStatus(c *call, _ api.None) (api.Status, error) {
 }
 
 func nodeStatus(v *situation.Situation, name string) api.NodeStatus {
-	n, seen := v.State.Nodes[name], v.Seen[name]
+	n := v.State.Nodes[name]
+	seen := v.Seen[name]
 	s := api.NodeStatus{
 		Name: name, Status: string(n.Status), Answers: seen.Answers, Runs: seen.Runs(), WebConf: n.WebURL, Version: n.Version,
 		Older: slices.Contains(v.State.Older(), name), Voter: slices.Contains(v.Status.Voters, name), Blocked: seen.Answers && !seen.Votes(),

@@ -63,9 +63,11 @@ func (l socketLogins) logIn(c *call, q api.Credentials) (fsm.Actor, error) {
 		return fsm.Actor{}, err
 	}
 	defer leave()
+
 	if now := time.Now(); now.Before(l.failures.Record(struct{}{}, now).Until) {
 		return fsm.Actor{}, httperr.TooManyAttempts(authn.TryInterval)
 	}
+
 	login, err := c.m.Accounts.Login(c.ctx, q.Account, q.Password, "the node's command line, user "+c.actor.Name)
 	if err == nil && login.NeedsCode() {
 		if q.OneTimePassword == "" {

@@ -53,6 +53,7 @@ func accessText(op *api.Operation) string {
 	case api.Public:
 		return "**Needs no token.**"
 	}
+
 	rights := fsm.Rights()
 	right := rights[slices.IndexFunc(rights, func(r fsm.Right) bool { return r.Permission == op.May })]
 	who := "role " + strings.Join(right.Roles, " or ")
@@ -64,5 +65,6 @@ func accessText(op *api.Operation) string {
 	case right.PerSlot:
 		who += ", for the slot"
 	}
+
 	return fmt.Sprintf("**Permission** `%s`: %s.", op.May, who)
 }

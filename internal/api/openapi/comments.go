@@ -40,12 +40,14 @@ func (s *sources) source(importPath string) *source {
 	if p, ok := s.packages[importPath]; ok {
 		return p
 	}
+
 	p := &source{comments: map[string]string{}, files: map[string]string{}, imports: map[string]string{}}
 	s.packages[importPath] = p
 	dir, ours := strings.CutPrefix(importPath, module)
 	if !ours {
 		return p
 	}
+
 	paths, err := filepath.Glob(filepath.Join(s.root, dir, "*.go"))
 	s.err = cmp.Or(s.err, err)
 	for _, name := range paths {
@@ -53,10 +55,12 @@ func (s *sources) source(importPath string) *source {
 			continue
 		}
 		file, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.ParseComments|parser.SkipObjectResolution)
-		if s.err = cmp.Or(s.err, err); err == nil {
+		s.err = cmp.Or(s.err, err)
+		if err == nil {
 			p.read(file, strings.TrimSuffix(filepath.Base(name), ".go"))
 		}
 	}
+
 	return p
 }
 
@@ -66,6 +70,7 @@ func (p *source) read(file *ast.File, name string) {
 		if !ok {
 			continue
 		}
+
 		for _, spec := range group.Specs {
 			switch spec := spec.(type) {
 			case *ast.ImportSpec:
@@ -75,7 +80,8 @@ func (p *source) read(file *ast.File, name string) {
 				p.readType(spec, cmp.Or(spec.Doc, group.Doc))
 			case *ast.ValueSpec:
 				first := spec.Names[0].Name
-				p.comments[first], p.files[first] = cmp.Or(spec.Doc, spec.Comment, group.Doc).Text(), name
+				p.comments[first] = cmp.Or(spec.Doc, spec.Comment, group.Doc).Text()
+				p.files[first] = name
 				if group.Tok == token.CONST {
 					p.readConstant(spec)
 				}

@@ -27,10 +27,12 @@ func (s *sources) describeField(t reflect.Type, f reflect.StructField) string {
 	if omitted(t, f) {
 		text = zeroValue.ReplaceAllString(text, "missing")
 	}
+
 	text = s.sentence(owner(t, f), text)
 	if f.Type == reflect.TypeFor[time.Duration]() {
 		text += " In nanoseconds."
 	}
+
 	if f.Type.Kind() == reflect.Map {
 		text += s.listValues(" Keys: ", t, f.Type.Key(), text) + s.listValues(" Values: ", t, f.Type.Elem(), text)
 	} else if f.Type != reflect.TypeFor[api.Code]() { // the error response has a table of them
@@ -82,18 +84,22 @@ func (s *sources) translate(t reflect.Type, comment string) string {
 		}
 		return ""
 	})
+
 	var b strings.Builder
 	last := 0
 	for _, m := range identifier.FindAllStringSubmatchIndex(text, -1) {
-		name, rest := text[m[4]:m[5]], text[m[5]:]
+		name := text[m[4]:m[5]]
+		rest := text[m[5]:]
 		// A capital letter at the start of a sentence proves nothing, unless a list of names follows.
-		starts, word := m[4] == 0 || strings.HasSuffix(text[:m[4]], ". "), name[1:] == strings.ToLower(name[1:])
+		starts := m[4] == 0 || strings.HasSuffix(text[:m[4]], ". ")
+		word := name[1:] == strings.ToLower(name[1:])
 		if starts && word && !strings.HasPrefix(rest, ",") && !strings.HasPrefix(rest, " or ") {
 			continue
 		}
 		b.WriteString(text[last:m[4]] + s.wireName(t, name))
 		last = m[5]
 	}
+
 	return b.String() + text[last:]
 }
 

@@ -36,6 +36,7 @@ func Generate(root string, responses map[string]json.RawMessage) (*openapi3.T, e
 			Responses:       openapi3.ResponseBodies{"Failure": {Value: s.errorResponse()}},
 		},
 	}
+
 	for _, op := range api.Operations() {
 		o := s.operation(op, responses[op.Name])
 		o.Responses.Set("default", &openapi3.ResponseRef{Ref: "#/components/responses/Failure", Value: doc.Components.Responses["Failure"].Value})
@@ -44,6 +45,7 @@ func Generate(root string, responses map[string]json.RawMessage) (*openapi3.T, e
 			doc.Tags = append(doc.Tags, &openapi3.Tag{Name: o.Tags[0]})
 		}
 	}
+
 	slices.SortFunc(doc.Tags, func(a, b *openapi3.Tag) int { return strings.Compare(a.Name, b.Name) })
 	return doc, s.err
 }
@@ -59,6 +61,7 @@ func (s *schemas) operation(op *api.Operation, response json.RawMessage) *openap
 	if !ok {
 		s.fail("the operation %s needs a variable of that name, with a comment", op.Name)
 	}
+
 	o := &openapi3.Operation{
 		OperationID: op.Name, Summary: op.Summary, Tags: []string{source.files[op.Name]},
 		Description: s.sentence(op.Request, comment) + "\n\n" + accessText(op),
@@ -84,7 +87,8 @@ func (s *schemas) parameter(op *api.Operation, p api.Param) *openapi3.Parameter 
 }
 
 func (s *schemas) requestBody(op *api.Operation) *openapi3.RequestBodyRef {
-	content, required := openapi3.NewMediaType(), true
+	content := openapi3.NewMediaType()
+	required := true
 	switch op.Consumes {
 	case "":
 		return nil
@@ -93,12 +97,15 @@ func (s *schemas) requestBody(op *api.Operation) *openapi3.RequestBodyRef {
 		if len(schema.Properties) == 0 {
 			return nil
 		}
-		content.Schema, content.Example, required = schema.NewRef(), op.Example, len(schema.Required) > 0
+		content.Schema = schema.NewRef()
+		content.Example = op.Example
+		required = len(schema.Required) > 0
 	case api.Multipart:
 		content.Schema = s.form(op.Request).NewRef()
 	default:
 		content.Schema = typed("string", "binary")
 	}
+
 	return &openapi3.RequestBodyRef{Value: &openapi3.RequestBody{Required: required, Content: openapi3.Content{op.Consumes: content}}}
 }
 
@@ -109,6 +116,7 @@ func (s *schemas) responses(op *api.Operation, example json.RawMessage) *openapi
 		responses.Set(strconv.Itoa(status), &openapi3.ResponseRef{Value: r})
 		return r
 	}
+
 	switch {
 	case op.Method == http.MethodHead:
 		add(http.StatusOK, "The headers of the file.", nil)
@@ -128,6 +136,7 @@ func (s *schemas) responses(op *api.Operation, example json.RawMessage) *openapi
 		}
 		return responses
 	}
+
 	content := openapi3.NewContentWithJSONSchemaRef(s.of(op.Response))
 	if op.NullIfEmpty {
 		content[api.JSON].Schema = s.nullable(op.Response)
@@ -142,6 +151,7 @@ func (s *schemas) responses(op *api.Operation, example json.RawMessage) *openapi
 		add(http.StatusAccepted, "The job has started.", content).Headers = header("Location", "The job, to poll on the same node.")
 		return responses
 	}
+
 	done := add(http.StatusOK, "Done.", content)
 	if _, paged := op.Request.FieldByName("Limit"); paged {
 		done.Headers = header("Link", `The address of the next page, with rel="next", if there is one.`)

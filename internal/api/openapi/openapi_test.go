@@ -23,24 +23,29 @@ func TestDocumentIsCurrent(t *testing.T) {
 	if b, err := os.ReadFile("examples.json"); err != nil || json.Unmarshal(b, &examples) != nil {
 		t.Fatalf("examples.json cannot be read: %v", err)
 	}
+
 	doc, err := Generate(root, examples)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	encoded, err := json.MarshalIndent(doc, "", " ")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	want := map[string]string{filepath.Join(root, "internal/api/openapi.json"): string(encoded) + "\n"}
 	for name, page := range Reference(doc) {
 		want[filepath.Join(root, "docs/api", name)] = page
 	}
+
 	present, _ := filepath.Glob(filepath.Join(root, "docs/api/*")) // the pattern is valid
 	for _, path := range present {
 		if want[path] == "" && (!*update || os.Remove(path) != nil) {
 			t.Errorf(`%s is left over: run "make docs"`, path)
 		}
 	}
+
 	for path, content := range want {
 		if *update {
 			if err := os.WriteFile(path, []byte(content), 0o644); err != nil {
@@ -78,6 +83,7 @@ func TestDocumentIsValid(t *testing.T) {
 	if err := doc.Validate(t.Context(), openapi3.EnableSchemaFormatValidation(), openapi3.EnableMultiError()); err != nil {
 		t.Error(err)
 	}
+
 	for path, item := range doc.Paths.Map() {
 		for method, o := range item.Operations() {
 			for _, p := range o.Parameters {
@@ -85,9 +91,11 @@ func TestDocumentIsValid(t *testing.T) {
 					t.Errorf("%s %s: the parameter %s has no description", method, path, p.Value.Name)
 				}
 			}
+
 			if o.RequestBody == nil {
 				continue
 			}
+
 			for _, content := range o.RequestBody.Value.Content {
 				for name, p := range content.Schema.Value.Properties {
 					if p.Value.Description == "" {

@@ -23,9 +23,11 @@ func Reference(doc *openapi3.T) map[string]string {
 	described := func(op *api.Operation) *openapi3.Operation { return doc.Paths.Value(Path(op)).GetOperation(op.Method) }
 	operations := api.Operations()
 	slices.SortStableFunc(operations, func(a, b *api.Operation) int { return cmp.Compare(described(a).Tags[0], described(b).Tags[0]) })
+
 	for _, op := range operations {
 		o := described(op)
-		file, title := o.Tags[0]+".md", tagTitle(o.Tags[0])
+		title := tagTitle(o.Tags[0])
+		file := o.Tags[0] + ".md"
 		if pages[file] == "" {
 			pages[file] = fmt.Sprintf("%s# API: %s\n\nPaths start with `%s`. [The index](README.md) has the conventions and error codes.\n",
 				generatedNote, title, api.Prefix)
@@ -34,6 +36,7 @@ func Reference(doc *openapi3.T) map[string]string {
 		pages[file] += operationSection(op, o)
 		fmt.Fprintf(&index, "| [%s](%s#%s) | `%s %s` |\n", o.Summary, file, strings.ToLower(o.OperationID), op.Method, Path(op))
 	}
+
 	errors := doc.Components.Responses["Failure"].Value
 	fmt.Fprintf(&index, "\n## Errors\n%s\n%s", *errors.Description, codeBlock(errors.Content[api.JSON].Example))
 	pages["README.md"] = index.String()
@@ -52,14 +55,17 @@ func operationSection(op *api.Operation, o *openapi3.Operation) string {
 	for _, p := range o.Parameters {
 		rows = append(rows, row(p.Value.Name, typeName(p.Value.Schema, "")+" in the "+p.Value.In, p.Value.Required, p.Value.Description))
 	}
+
 	body := ""
 	if o.RequestBody != nil {
 		content := o.RequestBody.Value.Content[op.Consumes]
 		rows = append(rows, propertyRows(content.Schema.Value, "types.md")...)
-		if body = "The body is `" + op.Consumes + "`.\n"; content.Example != nil {
+		body = "The body is `" + op.Consumes + "`.\n"
+		if content.Example != nil {
 			body = codeBlock(content.Example)
 		}
 	}
+
 	parts := []string{fmt.Sprintf("\n## %s\n`%s %s`\n\n%s\n", o.OperationID, op.Method, Path(op), o.Description), table(rows), body, responseList(o)}
 	return strings.Join(slices.DeleteFunc(parts, func(s string) bool { return s == "" }), "\n")
 }
@@ -81,6 +87,7 @@ func responseList(o *openapi3.Operation) string {
 		}
 		fmt.Fprintf(&b, "- **%s:** %s\n", status, strings.TrimPrefix(text, "Done. "))
 	}
+
 	return b.String()
 }
 
@@ -96,7 +103,8 @@ func typesPage(doc *openapi3.T) string {
 
 func propertyRows(object *openapi3.Schema, typesFile string) (rows []string) {
 	for _, name := range slices.Sorted(maps.Keys(object.Properties)) {
-		p, description := object.Properties[name], ""
+		p := object.Properties[name]
+		description := ""
 		if p.Ref == "" {
 			description = p.Value.Description
 		}
@@ -124,10 +132,12 @@ func typeName(s *openapi3.SchemaRef, typesFile string) string {
 	if name, ok := strings.CutPrefix(s.Ref, componentPath); ok {
 		return fmt.Sprintf("[%s](%s#%s)", name, typesFile, strings.ToLower(name))
 	}
+
 	var names []string
 	for _, alternative := range slices.Concat(s.Value.AllOf, s.Value.AnyOf) {
 		names = append(names, typeName(alternative, typesFile))
 	}
+
 	for _, name := range s.Value.Type.Slice() {
 		switch {
 		case name == "array":
@@ -139,6 +149,7 @@ func typeName(s *openapi3.SchemaRef, typesFile string) string {
 		}
 		names = append(names, name)
 	}
+
 	return cmp.Or(strings.Join(names, " or "), "any")
 }
 

@@ -60,6 +60,7 @@ func (s *schemas) of(t reflect.Type) *openapi3.SchemaRef {
 	case implements[encoding.TextMarshaler](t):
 		return typed("string", "")
 	}
+
 	return s.byKind(t)
 }
 
@@ -90,6 +91,7 @@ func (s *schemas) byKind(t reflect.Type) *openapi3.SchemaRef {
 	case kind == reflect.Struct:
 		return s.component(t)
 	}
+
 	s.fail("type %s has no schema", t)
 	return typed("null", "")
 }
@@ -130,7 +132,9 @@ func (s *schemas) component(t reflect.Type) *openapi3.SchemaRef {
 	name := componentName(t)
 	if other, known := s.types[name]; !known {
 		schema := new(openapi3.Schema)
-		s.types[name], s.components[name] = t, schema.NewRef() // first, because it may refer to itself
+		// first, because it may refer to itself
+		s.types[name] = t
+		s.components[name] = schema.NewRef()
 		*schema = *s.object(t)
 		schema.Description = s.describeType(t)
 	} else if other != t {
@@ -151,7 +155,8 @@ var prefixes = map[string]string{
 // componentName always includes the package, so that a new type never renames another. It avoids the
 // suffix Response, which client generators add to the names of operations.
 func componentName(t reflect.Type) string {
-	name, pkg := strings.ToUpper(t.Name()[:1])+t.Name()[1:], cmp.Or(prefixes[t.PkgPath()], path.Base(t.PkgPath()))
+	name := strings.ToUpper(t.Name()[:1]) + t.Name()[1:]
+	pkg := cmp.Or(prefixes[t.PkgPath()], path.Base(t.PkgPath()))
 	if t.PkgPath() != apiPackage && !strings.HasPrefix(strings.ToLower(name), strings.TrimSuffix(pkg, "s")) {
 		name = strings.ToUpper(pkg[:1]) + pkg[1:] + name
 	}
@@ -165,9 +170,11 @@ func componentName(t reflect.Type) string {
 func (s *schemas) object(t reflect.Type) *openapi3.Schema {
 	object := openapi3.NewObjectSchema()
 	for _, f := range jsonFields(t) {
-		name, schema := jsonName(f), s.of(f.Type)
+		name := jsonName(f)
+		schema := s.of(f.Type)
 		if !omitted(t, f) {
-			schema, object.Required = s.nullable(f.Type), append(object.Required, name)
+			schema = s.nullable(f.Type)
+			object.Required = append(object.Required, name)
 		}
 		object.Properties[name] = s.described(schema, t, f)
 	}
@@ -179,9 +186,11 @@ func (s *schemas) object(t reflect.Type) *openapi3.Schema {
 func (s *schemas) request(t reflect.Type) *openapi3.Schema {
 	object := openapi3.NewObjectSchema().WithoutAdditionalProperties()
 	for _, f := range jsonFields(t) {
-		name, schema := jsonName(f), s.nullable(f.Type)
+		name := jsonName(f)
+		schema := s.nullable(f.Type)
 		if owner(t, f).PkgPath() == apiPackage && !omitted(t, f) {
-			schema, object.Required = s.of(f.Type), append(object.Required, name)
+			schema = s.of(f.Type)
+			object.Required = append(object.Required, name)
 		}
 		object.Properties[name] = s.described(schema, t, f)
 	}
@@ -230,6 +239,7 @@ func jsonFields(t reflect.Type) (fields []reflect.StructField) {
 			fields = append(fields, inner)
 		}
 	}
+
 	return slices.DeleteFunc(slices.Clone(fields), func(f reflect.StructField) bool {
 		return slices.ContainsFunc(fields, func(o reflect.StructField) bool { return jsonName(o) == jsonName(f) && len(o.Index) < len(f.Index) })
 	})

@@ -42,11 +42,13 @@ func Guards(s *cluster.State) string {
 
 // guardDigests returns Guards, and the same without the destroyed and accepted keys, which change often.
 func guardDigests(s *cluster.State) (access, all string) {
-	s, d := s.Whole(), newDigest()
+	s = s.Whole()
+	d := newDigest()
 	d.line("owner %s %x, settings %d", s.Cluster.ID, s.Cluster.Owner, s.Settings.Version)
 	for name, n := range sortedEntries(s.Nodes) {
 		d.line("node %q %q", name, n.PeerAddress) // a restore asks them whether they still run
 	}
+
 	for _, label := range s.Labels() {
 		slot := s.Labeled(label)
 		d.line("slot %q %d %d %d", label, slot.Partition.Version, slot.Sync.Version, slot.RotateEvery)
@@ -56,22 +58,28 @@ func guardDigests(s *cluster.State) (access, all string) {
 		if slot.Domain.HasSpare() {
 			d.line("spare %s", slot.Domain.Sealed.Spare.Code)
 		}
+
 		for _, k := range slot.WrappingKeys {
 			d.line("wrapping key %s %q %t", k.ID, k.Holders, k.Ended)
 		}
+
 		if slot.Isolated {
 			d.line("isolated")
 		}
+
 		for act, p := range sortedEntries(slot.Policies) {
 			d.line("own policy %q %d", act, p.Version)
 		}
+
 		for _, split := range slot.Custody {
 			d.line("split %q", split.ID)
 		}
+
 		for node, seat := range sortedEntries(slot.Seats) {
 			d.line("seat %q %q %t %d %t", node, seat.Mode, seat.Kept, seat.Level, seat.Waits)
 		}
 	}
+
 	for name, a := range sortedEntries(s.Accounts) {
 		d.line("account %q %d %q %t %x", name, a.Version, a.Hash, a.Disabled, a.TOTP.Sealed)
 		for _, p := range a.Passkeys {
@@ -81,18 +89,22 @@ func guardDigests(s *cluster.State) (access, all string) {
 			d.line("certificate %q", c.Fingerprint)
 		}
 	}
+
 	for name, c := range sortedEntries(s.Custodians) {
 		d.line("custodian %q %q", name, c.Sealed)
 		for _, card := range c.Cards {
 			d.line("card %x %d", card.Point, card.Added.UnixNano()) // it gets its shares when it is added
 		}
 	}
+
 	for act, p := range sortedEntries(s.Policies) {
 		d.line("policy %q %d", act, p.Version)
 	}
+
 	for name, a := range sortedEntries(s.Apps) {
 		d.line("application %q %d", name, a.Version)
 	}
+
 	for name, c := range sortedEntries(s.SigningClients) {
 		d.line("client %q %q %q", name, c.Token, c.Certificate) // a restore suspends it in any case
 		if c.Version > 0 {
@@ -102,15 +114,18 @@ func guardDigests(s *cluster.State) (access, all string) {
 			d.line("machine %q", c.Machine.Certificate.Hash)
 		}
 	}
+
 	d.line("escrow %q", slices.Sorted(maps.Keys(s.Escrow.Masters)))
 	for fp, e := range sortedEntries(s.Escrow.Keys) {
 		d.line("copy %q %q", fp, e.SHA256) // an earlier one may have failed
 	}
+
 	access = d.String()
 	d.line("lost %q %q", slices.Sorted(maps.Keys(s.Destroyed)), slices.Sorted(maps.Keys(s.Stolen)))
 	if len(s.Accepted) > 0 && s.Protocol() >= fsm.ProtocolExpected { // no backup has these keys, so only its state can name them after a restore
 		d.line("accepted %q", slices.Sorted(maps.Keys(s.Accepted)))
 	}
+
 	for fp, l := range sortedEntries(s.CRLs) { // not its number, which a daily renewal changes
 		d.line("revocations %q %v %d", fp, l.Settings, l.Version)
 	}
@@ -120,7 +135,8 @@ func guardDigests(s *cluster.State) (access, all string) {
 // Codes returns the digest of which tokens a node has, and since when each has its code. A node stores a code before it reports that,
 // so a backup never has an older one than the state in it says.
 func Codes(s *cluster.State, node string) string {
-	s, d := s.Whole(), newDigest()
+	s = s.Whole()
+	d := newDigest()
 	d.line("admin %q %q", s.Nodes[node].Serial, s.Nodes[node].Key)
 	for label, slot := range sortedEntries(s.Slots) {
 		if seat, has := slot.Seats[node]; has {

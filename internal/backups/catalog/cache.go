@@ -28,14 +28,19 @@ type Cache struct {
 // OfKeys evaluates all keys. Callers must not change the result.
 func (c *Cache) OfKeys(s *cluster.State) []Key {
 	old := c.state
-	if c.state = s; old != nil && sameInputs(s, old) {
+	c.state = s
+	if old != nil && sameInputs(s, old) {
 		return c.keys
 	}
-	tables, keys := map[string]*keycache.Table[keySummary]{}, slices.Grow([]Key(nil), len(c.keys)+len(c.keys)/100)
-	slots, vanished := slices.Collect(maps.Keys(s.Keys)), s.VanishedKeys()
+
+	tables := map[string]*keycache.Table[keySummary]{}
+	keys := slices.Grow([]Key(nil), len(c.keys)+len(c.keys)/100)
+	slots := slices.Collect(maps.Keys(s.Keys))
+	vanished := s.VanishedKeys()
 	for _, v := range vanished {
 		slots = append(slots, v.Slot)
 	}
+
 	slices.Sort(slots)
 	for _, slot := range slices.Compact(slots) {
 		if tables[slot] = c.tables[slot]; tables[slot] == nil {
@@ -43,18 +48,20 @@ func (c *Cache) OfKeys(s *cluster.State) []Key {
 		}
 		keys = newEvaluator(s, slot).appendKeys(keys, tables[slot].Rows(s.Keys[slot]), vanished)
 	}
-	c.tables, c.keys = tables, slices.Clip(keys)
+
+	c.tables = tables
+	c.keys = slices.Clip(keys)
 	return c.keys
 }
 
 // sameInputs reports whether two states share all that the verdicts on keys depend on.
 func sameInputs(a, b *cluster.State) bool {
-	return a == b || cow.Same(a.Keys, b.Keys) && cow.Same(a.Backup.Keys, b.Backup.Keys) && cow.Same(a.Nodes, b.Nodes) &&
+	return a == b || (cow.Same(a.Keys, b.Keys) && cow.Same(a.Backup.Keys, b.Backup.Keys) && cow.Same(a.Nodes, b.Nodes) &&
 		cow.Same(a.Slots, b.Slots) && cow.Same(a.Accepted, b.Accepted) && cow.Same(a.Destroyed, b.Destroyed) &&
 		cow.Same(a.Backup.Runs, b.Backup.Runs) &&
 		cow.Same(a.Vanished, b.Vanished) && cow.Same(a.Backup.Tested, b.Backup.Tested) && a.Backup.Cards.Lacking() == b.Backup.Cards.Lacking() &&
 		a.Backup.Unproved() == b.Backup.Unproved() && slices.Equal(a.Backup.StillOpen(), b.Backup.StillOpen()) &&
-		Opens(a) == Opens(b) && Possible(a) == Possible(b) && a.Backup.Code.Set.Equal(b.Backup.Code.Set) && a.Backup.Cards.Set.Equal(b.Backup.Cards.Set)
+		Opens(a) == Opens(b) && Possible(a) == Possible(b) && a.Backup.Code.Set.Equal(b.Backup.Code.Set) && a.Backup.Cards.Set.Equal(b.Backup.Cards.Set))
 }
 
 // A keySummary summarizes the copies of one key.
@@ -99,12 +106,18 @@ func summarize(state *cluster.State, slot, fp string) *keySummary {
 
 func (s *keySummary) add(_ string, h fsm.Held) {
 	if len(s.forms) == 0 || h.Since.Before(s.listed) {
-		s.listed, s.secret = h.Since, h.Class == fsm.SecretKey
+		s.listed = h.Since
+		s.secret = h.Class == fsm.SecretKey
 	}
+
 	f := storedForm{h.Stored, h.Use, h.Certs, h.StoredSince}
 	if len(s.forms) == 0 || f.since.After(s.latest.since) {
-		s.fingerprint, s.label, s.id, s.latest = h.Fingerprint, h.Label, h.ID, f
+		s.fingerprint = h.Fingerprint
+		s.label = h.Label
+		s.id = h.ID
+		s.latest = f
 	}
+
 	if len(s.forms) == 0 || s.forms[len(s.forms)-1] != f {
 		s.forms = append(s.forms, f)
 	}
@@ -119,5 +132,6 @@ func (s *keySummary) finish() {
 			s.current = append(s.current, e)
 		}
 	}
-	s.mark, s.forms = fsm.MarkID(s.fingerprint), nil
+	s.mark = fsm.MarkID(s.fingerprint)
+	s.forms = nil
 }

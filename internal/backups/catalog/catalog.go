@@ -50,7 +50,10 @@ func (r Record) Learn(m backup.Manifest, s *cluster.State, found map[string][]st
 	for slot, fingerprints := range found {
 		keys[slot] = KeysOf(fingerprints, s.Keys[slot][m.Node].Keys)
 	}
-	r.Keys, r.Guards, r.Codes, r.Refused = keys, Guards(s), Codes(s, m.Node), RefusedCodes(s, m.Node)
+	r.Keys = keys
+	r.Guards = Guards(s)
+	r.Codes = Codes(s, m.Node)
+	r.Refused = RefusedCodes(s, m.Node)
 	r.Partial = r.lacksKeysOf(m)
 	return r
 }
@@ -89,7 +92,7 @@ func (r Record) FailedAfter(drills []fsm.Drill) bool {
 	failed := r.Failed
 	for _, d := range drills {
 		if d.Backup == r.ID {
-			failed = !d.Good() || failed && d.Proved-d.OpenedOnly < r.count()
+			failed = !d.Good() || (failed && d.Proved-d.OpenedOnly < r.count())
 		}
 	}
 	return failed
@@ -151,18 +154,25 @@ func (c Catalog) Report(s *cluster.State, slot string) (files []cluster.StoredBa
 	if _, exists := s.Slots[slot]; !exists || len(c) == 0 {
 		return nil
 	}
+
 	c = c.forSlot(s.Slots[slot])
 	type need struct {
 		id    keyID
 		local bool
 	}
-	opens, room, marks := openable(s), fsm.MaxKeyMarks, map[int][]keyMark{} // by the position of the record
-	verified := map[keyID][]uint64{}                                        // log indexes
+
+	// by the position of the record
+	opens := openable(s)
+	room := fsm.MaxKeyMarks
+	marks := map[int][]keyMark{}
+
+	verified := map[keyID][]uint64{} // log indexes
 	for k, drilled := range unrepaired(s) {
 		if k.slot == slot && drilled.Verified > 0 {
 			verified[k.id] = append(verified[k.id], drilled.Verified)
 		}
 	}
+
 	first, rest := reportedKeys(s, slot)
 	for _, keys := range []map[string]bool{first, rest} {
 		open := map[need]bool{}
@@ -170,18 +180,21 @@ func (c Catalog) Report(s *cluster.State, slot string) (files []cluster.StoredBa
 			id := fsm.MarkID(fp)
 			open[need{id, true}], open[need{id, false}] = true, true
 		}
+
 		for i, r := range c {
-			if len(open)+len(verified) == 0 || !r.counts(opens) || marks[i] == nil && len(marks) == fsm.MaxStoredFiles {
+			if len(open)+len(verified) == 0 || !r.counts(opens) || (marks[i] == nil && len(marks) == fsm.MaxStoredFiles) {
 				continue
 			}
 			for m := range r.Keys[slot].all() {
 				if n := (need{m.id, r.Local}); (open[n] || slices.Contains(verified[m.id], r.Index)) && room > 0 {
 					delete(open, n)
-					marks[i], room = append(marks[i], m), room-1
+					marks[i] = append(marks[i], m)
+					room--
 				}
 			}
 		}
 	}
+
 	for _, i := range slices.Sorted(maps.Keys(marks)) {
 		r := c[i]
 		files = append(files, cluster.StoredBackup{Target: r.Target, File: r.File, ID: r.ID, Created: r.Created, Index: r.Index,
@@ -203,7 +216,8 @@ func (c Catalog) FilesInUse(s *cluster.State) map[string]bool {
 
 // reportedKeys returns the keys of a slot whose backups nodes report: those that must not be left out for lack of room, and the others.
 func reportedKeys(s *cluster.State, slot string) (first, rest map[string]bool) {
-	first, rest = map[string]bool{}, map[string]bool{}
+	first = map[string]bool{}
+	rest = map[string]bool{}
 	for fp, h := range s.AbsentKeys(slot) {
 		if _, vanished := s.VanishedKey(slot, fp); vanished || h.Use == fsm.UseCA {
 			first[fp] = true
@@ -211,6 +225,7 @@ func reportedKeys(s *cluster.State, slot string) (first, rest map[string]bool) {
 			rest[fp] = true
 		}
 	}
+
 	for _, inventory := range s.Keys[slot] {
 		for fp := range inventory.Keys {
 			first[fp] = true
@@ -225,19 +240,26 @@ func (c Catalog) Lacks(s *cluster.State, node string) string {
 	if !Possible(s) {
 		return ""
 	}
-	opens, d, lacks := Opens(s), newDigest(), false
+
+	opens := Opens(s)
+	d := newDigest()
+	lacks := false
 	if newest, guards, codes := c.Newest(s), Guards(s), Codes(s, node); newest.Guards != guards || newest.Codes != codes {
 		d.line("%s %s %s", opens, guards, codes)
 		lacks = true
 	}
+
 	usable := c.Where(func(r Record) bool { return r.usable(opens) })
 	for label, slot := range sortedEntries(s.Slots) {
 		if seat := slot.Seats[node]; seat.State != fsm.Active || !coverage.BacksUp(s, label, node) {
 			continue
 		}
-		usable, under := usable.forSlot(slot), coverage.BackupUnder(slot, node).ID
+
+		usable := usable.forSlot(slot)
+		under := coverage.BackupUnder(slot, node).ID
 		for fp, h := range sortedEntries(s.Keys[label][node].Keys) {
-			counting, since := usable, countsSince(s, label, fp, node)
+			counting := usable
+			since := countsSince(s, label, fp, node)
 			if since > 0 { // a drill may have verified a download
 				counting = usable.Where(func(r Record) bool { return r.Index >= since })
 			}
@@ -247,6 +269,7 @@ func (c Catalog) Lacks(s *cluster.State, node string) string {
 			}
 		}
 	}
+
 	if !lacks {
 		return ""
 	}
@@ -285,13 +308,13 @@ func (c Catalog) Unsaved(s *cluster.State, node, slot string, remote bool) []Key
 func Sealable(s *cluster.State, slot string, fingerprints []string) []string {
 	remote := false
 	for node := range s.Slots[slot].Seats {
-		remote = remote || s.Slots[slot].Takes(node) && coverage.BacksUp(s, slot, node) &&
-			slices.ContainsFunc(s.Backup.Runs[node], func(r fsm.BackupRun) bool { return !r.Local && r.Target != "" })
+		remote = remote || (s.Slots[slot].Takes(node) && coverage.BacksUp(s, slot, node) &&
+			slices.ContainsFunc(s.Backup.Runs[node], func(r fsm.BackupRun) bool { return !r.Local && r.Target != "" }))
 	}
 	j := newEvaluator(s, slot)
 	return slices.DeleteFunc(slices.Clone(fingerprints), func(fp string) bool { return !j.key(fp).sufficient(remote) })
 }
 
 func (k Key) sufficient(remote bool) bool {
-	return !k.Earlier && (k.Status == Good || k.Status == Local && !remote)
+	return !k.Earlier && (k.Status == Good || (k.Status == Local && !remote))
 }

@@ -20,6 +20,7 @@ func TestAcceptanceEndsWithItsBackup(t *testing.T) {
 	accept := func() {
 		w.s.Accepted = map[string]fsm.Acceptance{"key root": {Backup: OfKey(w.s, "root", "key").BackupState()}}
 	}
+
 	for _, c := range []struct {
 		worsen func()
 		want   Status
@@ -40,7 +41,8 @@ func TestAcceptanceEndsWithItsBackup(t *testing.T) {
 }
 
 func TestUnprovedBackupsOnlyRestore(t *testing.T) {
-	w, cache := withBackedUpKey(), new(Cache)
+	w := withBackedUpKey()
+	cache := new(Cache)
 	if c := cache.Of(w.s); !c.Keys[0].Restorable() {
 		t.Fatalf("before: %+v", c)
 	}

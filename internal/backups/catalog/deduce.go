@@ -17,14 +17,16 @@ func Deduce(m backup.Manifest, s *cluster.State) Record {
 	r := recordOf(m)
 	began, known := timeOf(m.Audit, s)
 	r.Later = len(s.Audit) > 0 && s.LacksChangesOf(PointOf(m, ""))
-	if r.Later || !known && m.Cluster.Generation != s.Cluster.Generation {
+	if r.Later || (!known && m.Cluster.Generation != s.Cluster.Generation) {
 		r.Index = 0 // a restore or a snapshot has rolled the cluster back, so this is older than any backup since
 	}
+
 	if known {
 		counted := map[string]int{}
 		for _, p := range m.Parts {
 			counted[p.Slot] += p.Keys
 		}
+
 		for slot, n := range counted {
 			if n == 0 || slices.ContainsFunc(m.LeftOut, func(l backup.LeftOut) bool { return l.Slot == slot }) {
 				continue
@@ -38,6 +40,7 @@ func Deduce(m backup.Manifest, s *cluster.State) Record {
 			}
 		}
 	}
+
 	r.Partial = r.lacksKeysOf(m)
 	return r
 }

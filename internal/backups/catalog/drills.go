@@ -33,6 +33,7 @@ func DrilledKeys(s *cluster.State, keys []Key, since, now time.Time) (d Drilled)
 		if t.Opens != opens {
 			t = cluster.Tested{}
 		}
+
 		switch {
 		case k.Status == Accepted:
 			continue
@@ -43,11 +44,13 @@ func DrilledKeys(s *cluster.State, keys []Key, since, now time.Time) (d Drilled)
 			continue
 		case t.Result == fsm.TestMissing:
 			d.Missed = append(d.Missed, k)
-		case k.Backup.File != "" && !k.Earlier && (t.Result == fsm.TestVerified || old(since) && old(k.listed)):
+		case k.Backup.File != "" && !k.Earlier && (t.Result == fsm.TestVerified || (old(since) && old(k.listed))):
 			d.Overdue = append(d.Overdue, k)
 		}
+
 		d.Untested++
 	}
+
 	return d
 }
 

@@ -40,6 +40,7 @@ func Fallbacks(s *cluster.State, slot string, fingerprints []string, leaving str
 		}
 		list = append(list, f)
 	}
+
 	return list
 }
 
@@ -97,6 +98,7 @@ func (f Fallback) Words() string {
 	default:
 		return "cannot be restored from a stored backup or from escrow"
 	}
+
 	text := "can be restored"
 	if f.Escrow {
 		text = "can be recovered from escrow, or restored"
@@ -104,6 +106,7 @@ func (f Fallback) Words() string {
 	if f.BackupState() != fsm.BackupCurrent {
 		text += " with earlier names or certificates"
 	}
+
 	text += fmt.Sprintf(" from the backup %s (destination %s of %s, created %s)", b.File, b.Target, b.Node, b.Created.UTC().Format("2006-01-02 15:04 UTC"))
 	switch {
 	case f.Leaving:
@@ -111,6 +114,7 @@ func (f Fallback) Words() string {
 	case b.Local:
 		text += ", which is lost if " + b.Node + " is lost"
 	}
+
 	if f.WrappingKey != "" {
 		text += ", but only to a device with the wrapping key " + f.WrappingKey
 	}

@@ -26,7 +26,9 @@ func TestHistories(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	first, complete := testenv.Seed(t), 0
+
+	first := testenv.Seed(t)
+	complete := 0
 	for round := range rounds {
 		h := history{world: newWorld(), rand: rand.New(rand.NewPCG(first, uint64(round))), kept: map[kept]bool{}, spoiled: map[slotKey]uint64{}}
 		for range 80 {
@@ -44,12 +46,15 @@ func TestHistories(t *testing.T) {
 				complete++
 			}
 		}
+
 		h.heal()
 		if c := Of(h.s); !c.Survives() || h.promises(c) != nil {
 			t.Fatalf("history %d: at the end, the coverage is %+v\n%s", round, c, strings.Join(h.log, "\n"))
 		}
 	}
-	if t.Logf("%d of %d states were called complete", complete, rounds*80); complete < rounds {
+
+	t.Logf("%d of %d states were called complete", complete, rounds*80)
+	if complete < rounds {
 		t.Error("too few states were called complete to show anything")
 	}
 }
@@ -73,12 +78,16 @@ type kept struct {
 func pick[T any](r *rand.Rand, list []T) T { return list[r.IntN(len(list))] }
 
 func (h *history) step() {
-	n, slot := h.nodes[pick(h.rand, []string{"node1", "node2"})], pick(h.rand, slotNames)
-	p, fp := pick(h.rand, n.places), ""
+	n := h.nodes[pick(h.rand, []string{"node1", "node2"})]
+	slot := pick(h.rand, slotNames)
+	p := pick(h.rand, n.places)
+	fp := ""
 	if fps := slices.Sorted(maps.Keys(h.s.Keys[slot][n.name].Keys)); len(fps) > 0 {
 		fp = pick(h.rand, fps)
 	}
-	open, fresh := h.open(slot, n.name), fmt.Sprint("key", h.s.Index)
+
+	open := h.open(slot, n.name)
+	fresh := fmt.Sprint("key", h.s.Index)
 	steps := []struct {
 		name     string
 		weight   int
@@ -126,12 +135,14 @@ func (h *history) step() {
 		{"offline", 1, true, func() { n.offline = true }},
 		{"online", 3, true, func() { n.offline = false }},
 	}
+
 	var choices []int
 	for i, s := range steps {
 		if s.possible {
 			choices = append(choices, slices.Repeat([]int{i}, s.weight)...)
 		}
 	}
+
 	s := steps[pick(h.rand, choices)]
 	h.tick()
 	h.log = append(h.log, fmt.Sprintf("%d: %s (%s, %s, %s, %s)", h.s.Index, s.name, n.name, slot, p.name, fp))
@@ -165,6 +176,7 @@ func (h *history) heal() {
 			h.seat(slot, name, func(s *cluster.Seat) { s.State = fsm.Active })
 		}
 	}
+
 	h.synchronize()
 	h.react()
 	h.report()
@@ -176,23 +188,27 @@ func (h *history) promises(c Coverage) error {
 	if len(c.Keys) != len(latest) {
 		return fmt.Errorf("%d keys are judged, and there are %d", len(c.Keys), len(latest))
 	}
+
 	for _, k := range c.Keys {
 		if !k.Restorable() {
 			continue
 		}
 		places := h.nodes[k.Backup.Node].places
-		p, key := places[slices.IndexFunc(places, func(p *place) bool { return p.name == k.Backup.Target })], slotKey{k.Slot, k.Fingerprint}
+		p := places[slices.IndexFunc(places, func(p *place) bool { return p.name == k.Backup.Target })]
+		key := slotKey{k.Slot, k.Fingerprint}
 		if f := p.files[k.Backup.File]; p.broken || !f.opens || f.secrets != h.secrets || f.index < h.spoiled[key] ||
 			f.keys[key] != latest[key].Stored || p.local != (k.Status == Local) {
 			return fmt.Errorf("the verdict is %+v, and the file has %+v", k, f)
 		}
 	}
+
 	if !c.Complete() {
 		return nil
 	}
 	if !h.restores(c.Survives(), func(_ string, f content) bool { return f.guards == h.guards }) {
 		return fmt.Errorf("no file has the current guards: %+v", c)
 	}
+
 	for name := range h.nodes {
 		if !h.restores(false, func(node string, f content) bool { return node == name && f.codes == h.codes[name] }) {
 			return fmt.Errorf("no file has the current codes of %s: %+v", name, c)
@@ -215,12 +231,14 @@ func (h *history) retention() error {
 			}
 		}
 	}
+
 	for k := range h.kept {
 		d, destroyed := h.s.Destruction(k.slot, k.fp)
 		if !has[k] && !(destroyed && d.DeletedOn == "") && (k.secrets == 0 || k.secrets == h.secrets) {
 			return fmt.Errorf("the last backup of %v in %s was deleted", k.slotKey, k.name)
 		}
 	}
+
 	h.kept = has
 	return nil
 }

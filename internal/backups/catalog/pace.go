@@ -31,22 +31,29 @@ type Pace struct {
 // repeated after the time most at the latest.
 func (p *Pace) Next(lacks string, now time.Time, most time.Duration) time.Time {
 	if lacks != p.lacks {
-		p.lacks, p.changed, p.retry = lacks, now, 0
+		p.lacks = lacks
+		p.changed = now
+		p.retry = 0
 		if p.first.IsZero() {
 			p.first = now
 		}
 	}
+
 	if lacks == "" {
-		p.first, p.hurry = time.Time{}, false
+		p.first = time.Time{}
+		p.hurry = false
 		return time.Time{}
 	}
+
 	if p.retry > 0 {
 		return p.last().Add(min(p.retry, most))
 	}
+
 	wait := cmp.Or(p.Quiet, defaultQuiet)
 	if p.hurry {
 		wait /= hurryDivisor
 	}
+
 	due := p.first.Add(min(p.changed.Sub(p.first)+wait, maxDelayFactor*wait))
 	if len(p.began) >= maxPerHour && due.Before(p.last().Add(throttledInterval)) {
 		return p.last().Add(throttledInterval)
@@ -59,7 +66,9 @@ func (p *Pace) last() time.Time { return p.began[len(p.began)-1] }
 // Began records that a backup has begun.
 func (p *Pace) Began(now time.Time) {
 	p.began = append(slices.DeleteFunc(p.began, func(t time.Time) bool { return now.Sub(t) > time.Hour }), now)
-	p.first, p.hurry, p.retry = time.Time{}, false, min(max(2*p.retry, firstRetry), 7*24*time.Hour)
+	p.first = time.Time{}
+	p.hurry = false
+	p.retry = min(max(2*p.retry, firstRetry), 7*24*time.Hour)
 }
 
 // Hurry shortens the wait for the next backup, because some keys may soon become inaccessible.

@@ -36,20 +36,25 @@ func (c Coverage) Needed() []Needed {
 			counts[Needed{File: k.Unchecked, Unchecked: true}]++
 		}
 	}
+
 	list := []Needed{}
 	for f, n := range counts {
 		f.Keys = n
 		list = append(list, f)
 	}
+
 	slices.SortFunc(list, func(a, b Needed) int {
 		return cmp.Or(b.Created.Compare(a.Created), cmp.Compare(a.File.File, b.File.File), cmp.Compare(a.Target, b.Target))
 	})
+
 	if c.State.File == "" {
 		return list
 	}
+
 	first := Needed{File: c.State, State: true}
 	if i := slices.IndexFunc(list, func(n Needed) bool { return n.File.File == c.State.File && n.Local == c.State.Local }); i >= 0 {
-		first.File, first.Keys = list[i].File, list[i].Keys
+		first.File = list[i].File
+		first.Keys = list[i].Keys
 		list = slices.Delete(list, i, i+1)
 	}
 	return slices.Insert(list, 0, first)
@@ -74,7 +79,9 @@ func neededDevices(s *cluster.State, keys []Key) (list []Device) {
 // bestState returns the backup from which the cluster should be restored, and how well it has the guards. Of equally good ones
 // it is the latest, so that its state lists the keys of all other files.
 func bestState(s *cluster.State, guards string) (best File, status Status) {
-	opens, index, status := Opens(s), uint64(0), Missing
+	opens := Opens(s)
+	index := uint64(0)
+	status = Missing
 	for node := range sortedEntries(s.Nodes) {
 		for _, r := range s.Backup.Runs[node] {
 			if r.Opens != opens {
@@ -83,11 +90,14 @@ func bestState(s *cluster.State, guards string) (best File, status Status) {
 			newest := cmp.Or(r.Newest, cluster.NewestBackup{File: r.File, Created: r.Good}) // while a node is older
 			is := rank(r.Guards == guards, r.Local)
 			later := cmp.Or(cmp.Compare(newest.Index, index), newest.Created.Compare(best.Created)) > 0
-			if better(status, is) != status || is == status && later {
-				best, index, status = File{node, r.Target, newest.File, newest.ID, newest.Created, r.Local}, newest.Index, is
+			if better(status, is) != status || (is == status && later) {
+				best = File{node, r.Target, newest.File, newest.ID, newest.Created, r.Local}
+				index = newest.Index
+				status = is
 			}
 		}
 	}
+
 	return best, status
 }
 
@@ -118,9 +128,11 @@ func Latest(s *cluster.State, k Key, from string) fsm.LatestCopy {
 	for _, e := range summary.current {
 		l.Editions += hex.EncodeToString(e[:])
 	}
+
 	if k.Restorable() {
 		l.Backup = k.Backup.ID
 	}
+
 	for node, inv := range sortedEntries(s.Keys[k.Slot]) {
 		switch h, has := inv.Keys[k.Fingerprint]; {
 		case !has:
@@ -130,6 +142,7 @@ func Latest(s *cluster.State, k Key, from string) fsm.LatestCopy {
 			l.Outdated = true
 		}
 	}
+
 	return l
 }
 
@@ -152,12 +165,14 @@ func SourceOf(s *cluster.State, slot, fingerprint, node string) (k Key, readable
 	shared := func(target string, local bool) bool {
 		return !local && slices.ContainsFunc(s.Backup.Runs[node], func(r fsm.BackupRun) bool { return r.Target == target && !r.Local })
 	}
+
 	all := newEvaluator(s, slot)
 	all.unproved = false // a restore asks for the code and the cards
 	if k = all.key(fingerprint); k.DrillFailed && k.Backup.File == "" {
 		all.lastResort = true
 		k = all.key(fingerprint)
 	}
+
 	k.DrillFailed = all.lastResort
 	for _, reads := range []func(reportedBackup) bool{
 		func(f reportedBackup) bool { return f.node == node },
@@ -170,6 +185,7 @@ func SourceOf(s *cluster.State, slot, fingerprint, node string) (k Key, readable
 			return near, true
 		}
 	}
+
 	if b := LastKnown(s, k); k.Backup.File == "" && b.File != "" {
 		k.Backup = b
 		return k, b.Node == node || shared(b.Target, b.Local)
@@ -190,6 +206,7 @@ func Gone(s *cluster.State, node string, m backup.Manifest, counts map[string]in
 	if !known {
 		began = m.Created
 	}
+
 	for slot, n := range sortedEntries(counts) {
 		for fp, h := range s.Keys[slot][node].Keys {
 			then, has := s.Keys[slot][m.Node].Keys[fp]
@@ -201,6 +218,7 @@ func Gone(s *cluster.State, node string, m backup.Manifest, counts map[string]in
 			slots = append(slots, slot)
 		}
 	}
+
 	return slots
 }
 
@@ -241,11 +259,12 @@ func NamesInLost(s *cluster.State, lost cluster.LostSlot) Names {
 
 func (n Names) add(h fsm.Held) {
 	shareable, used := n.labels[h.Label]
-	n.labels[h.Label], n.ids[h.ID] = h.MayShareLabel() && (shareable || !used), true
+	n.labels[h.Label] = h.MayShareLabel() && (shareable || !used)
+	n.ids[h.ID] = true
 }
 
 // Other reports whether another key has the ID of an absent one, or a label that they may not share, so that a restore would refuse it.
 func (n Names) Other(h fsm.Held) bool {
 	shareable, used := n.labels[h.Label]
-	return h.Label != "" && used && !(shareable && h.MayShareLabel()) || h.ID != "" && n.ids[h.ID]
+	return (h.Label != "" && used && !(shareable && h.MayShareLabel())) || (h.ID != "" && n.ids[h.ID])
 }

@@ -69,15 +69,18 @@ func TestNamesOfAbsentKeys(t *testing.T) {
 	pair := func(label, id string) fsm.Held {
 		return fsm.Held{Class: fsm.PrivateKey, Label: label, ID: id}
 	}
+
 	secret := func(label, id string) fsm.Held {
 		return fsm.Held{Class: fsm.SecretKey, Label: label, ID: id}
 	}
+
 	s := &cluster.State{Keys: map[string]map[string]fsm.Inventory{"s": {"node1": {Keys: map[string]fsm.Held{
 		"a": pair("Krill", "01"), "b": secret("seal", "02"), "c": pair("seal", "03")}}}}}
 	lost := cluster.LostSlot{Label: "s", Keys: map[string]cluster.LostKey{}}
 	for fp, h := range s.Keys["s"]["node1"].Keys {
 		lost.Keys[fp] = cluster.LostKey{Label: h.Label, Latest: Latest(s, Key{Slot: "s", Fingerprint: fp}, "node1")}
 	}
+
 	for _, names := range []Names{NamesIn(s, "s"), NamesInLost(s, lost)} {
 		for h, taken := range map[fsm.Held]bool{
 			pair("Krill", "09"): false, pair("Krill", ""): true, pair("other", "01"): true, pair("seal", "09"): true,
@@ -99,18 +102,23 @@ func TestVanishedKeyStaysInThePlan(t *testing.T) {
 	if files := c.Needed(); !c.Survives() || len(files) != 2 || files[1].Keys != 1 {
 		t.Fatalf("the plan: %+v", files)
 	}
+
 	w.s.Keys["root"]["node2"].Keys["new"] = fsm.Held{Fingerprint: "new", Label: "ca"}
 	if !slices.ContainsFunc(OfKeys(w.s), func(k Key) bool { return k.Cause == NameTaken && k.Wanting() }) {
 		t.Error("it counts as restorable although another key has its label")
 	}
+
 	delete(w.s.Keys["root"]["node2"].Keys, "new")
 	if _, readable := SourceOf(w.s, "root", "ca", "node2"); readable {
 		t.Error("node2 has no such destination")
 	}
+
 	for _, p := range w.nodes["node1"].places {
 		clear(p.files)
 	}
-	if w.settle(); Of(w.s).Complete() || OfKey(w.s, "root", "ca").Cause != Vanished {
+
+	w.settle()
+	if Of(w.s).Complete() || OfKey(w.s, "root", "ca").Cause != Vanished {
 		t.Errorf("without its backup: %+v", OfKey(w.s, "root", "ca"))
 	}
 }
@@ -118,7 +126,8 @@ func TestVanishedKeyStaysInThePlan(t *testing.T) {
 func TestPlanNamesTheBackupOfARemovedNode(t *testing.T) {
 	w := withRoot()
 	reported := w.s.Backup.Keys["node1 root"]
-	reported.Node, reported.Files = "removed/old", slices.DeleteFunc(reported.Files, func(f cluster.StoredBackup) bool { return f.Local })
+	reported.Files = slices.DeleteFunc(reported.Files, func(f cluster.StoredBackup) bool { return f.Local })
+	reported.Node = "removed/old"
 	reported.Files[0].File = "old.tar"
 	w.s.Backup.Keys = map[string]fsm.BackedUp{"removed/old root": reported}
 	c := Of(w.s)
@@ -128,7 +137,9 @@ func TestPlanNamesTheBackupOfARemovedNode(t *testing.T) {
 	if k, readable := SourceOf(w.s, "root", "ca", "node1"); k.Backup.Node != "old" || !readable {
 		t.Errorf("its source: %+v", k)
 	}
-	if w.newRecoveryCode(); OfKey(w.s, "root", "ca").Unchecked.File != "" {
+
+	w.newRecoveryCode()
+	if OfKey(w.s, "root", "ca").Unchecked.File != "" {
 		t.Error("the plan has a file that the recovery code does not open")
 	}
 }
@@ -144,7 +155,8 @@ func TestAcceptedKeyNeedsABackupThatNamesIt(t *testing.T) {
 	if c := Of(w.s); c.Complete() {
 		t.Errorf("backups are complete before one knows the key: %+v", c)
 	}
-	if w.settle(); !Of(w.s).Survives() {
+	w.settle()
+	if !Of(w.s).Survives() {
 		t.Errorf("no backup follows: %+v", Of(w.s))
 	}
 }
@@ -166,6 +178,7 @@ func TestPlanNeedsPeopleAndCards(t *testing.T) {
 			s.Backup.Cards = fsm.BackupCards{Need: 2, Lock: []byte("{}"), Known: []fsm.BackupCard{{Share: 1}, {Share: 2, Lost: lost}, {Share: 1}}}
 		}
 	}
+
 	for name, c := range map[string]struct {
 		change func(*cluster.State)
 		good   bool
@@ -190,10 +203,12 @@ func TestPlanNeedsPeopleAndCards(t *testing.T) {
 }
 
 func TestIsLatest(t *testing.T) {
-	old, w := withRoot(), withRoot()
+	old := withRoot()
+	w := withRoot()
 	w.put("root", "node1", "ca", "") // another certificate
 	w.settle()
-	latest, m := Latest(w.s, OfKey(w.s, "root", "ca"), "node1"), backup.Manifest{ID: "another", Node: "node1"}
+	latest := Latest(w.s, OfKey(w.s, "root", "ca"), "node1")
+	m := backup.Manifest{ID: "another", Node: "node1"}
 	if IsLatest(latest, m, old.s, "root", "ca") || !IsLatest(latest, m, w.s, "root", "ca") || latest.Outdated || latest.Node != "node1" {
 		t.Errorf("latest: %+v", latest)
 	}
@@ -201,11 +216,14 @@ func TestIsLatest(t *testing.T) {
 
 func TestGone(t *testing.T) {
 	w := withRoot()
-	m, had := backup.Manifest{Node: "node1", Created: w.now}, map[string]int{"root": 1}
-	if w.put("root", "node1", "next", ""); Gone(w.s, "node1", m, had) != nil {
+	m := backup.Manifest{Node: "node1", Created: w.now}
+	had := map[string]int{"root": 1}
+	w.put("root", "node1", "next", "")
+	if Gone(w.s, "node1", m, had) != nil {
 		t.Error("a new key counts as a loss")
 	}
-	if delete(w.s.Keys["root"]["node1"].Keys, "ca"); !slices.Equal(Gone(w.s, "node1", m, had), []string{"root"}) {
+	delete(w.s.Keys["root"]["node1"].Keys, "ca")
+	if !slices.Equal(Gone(w.s, "node1", m, had), []string{"root"}) {
 		t.Error("a new key hides a loss")
 	}
 }
@@ -222,7 +240,9 @@ func TestDrillsCountByKey(t *testing.T) {
 	if d := at(DrillInterval); d.Verified != 0 || len(d.Overdue) != 2 {
 		t.Errorf("half a year later: %+v", d)
 	}
-	if w.newRecoveryCode(); at(0).Verified != 0 {
+
+	w.newRecoveryCode()
+	if at(0).Verified != 0 {
 		t.Error("a drill with the earlier code counts")
 	}
 }
@@ -231,18 +251,23 @@ func TestRefusedCode(t *testing.T) {
 	w := withRoot()
 	for _, refused := range []bool{true, false} {
 		w.seat("root", "node1", func(seat *cluster.Seat) { seat.CodeRefused = refused })
-		if w.settle(); Of(w.s).Complete() == refused {
+		w.settle()
+		if Of(w.s).Complete() == refused {
 			t.Errorf("refused %t: nodes without codes %v", refused, Of(w.s).Codes)
 		}
 	}
+
 	c := Catalog{{File: "right", Opens: Opens(w.s), Automatic: true}}
 	for i := range uint64(keepAutomatic + 1) {
 		c = NewCatalog(append(c, Record{Index: i + 1, Opens: Opens(w.s), Automatic: true, Refused: []string{"root"}}))
 	}
+
 	if spare := c.Spare(w.s); len(spare) != 1 || spare[0].File == "right" {
 		t.Errorf("while the code is refused, these are deleted: %+v", spare)
 	}
-	if c[0].Refused = nil; len(c.Spare(w.s)) != 2 {
+
+	c[0].Refused = nil
+	if len(c.Spare(w.s)) != 2 {
 		t.Error("the backup stays after the slot is repaired")
 	}
 }

@@ -34,7 +34,7 @@ func (c Catalog) Spare(s *cluster.State) (spare Catalog) {
 		case r.Absent:
 			absent++
 			keep = absent <= keepAbsent
-		case r.Later || r.ID != "" && r.ID == s.Backup.Rollback.Later.ID: // no new backup has its changes
+		case r.Later || (r.ID != "" && r.ID == s.Backup.Rollback.Later.ID): // no new backup has its changes
 			keep = true
 		case r.Opens == "":
 			useless++
@@ -45,10 +45,12 @@ func (c Catalog) Spare(s *cluster.State) (spare Catalog) {
 		default:
 			keep = regular.keeps(r) || r.Partial
 		}
+
 		if !keep && !needed[i] && !r.mayHaveCode(c[0].Refused) {
 			spare = append(spare, r)
 		}
 	}
+
 	return spare
 }
 
@@ -61,13 +63,16 @@ func (r Record) mayHaveCode(slots []string) bool {
 // has the key, the newest of those that has failed no drill, and the newest of those that opens with the current secrets.
 // After a failed drill it is also each one up to the failed backup, because any of them may be the last that works.
 func (c Catalog) needed(s *cluster.State) []bool {
-	destroyed, now := map[markedKey]bool{}, c.now(s)
+	destroyed := map[markedKey]bool{}
+	now := c.now(s)
 	for _, d := range s.Destroyed {
 		// A program may have deleted the key by mistake, and an order that no node has carried out can be withdrawn.
 		age := now.Sub(d.Time)
-		destroyed[markedKey{d.Slot, fsm.MarkID(d.Key.Fingerprint)}] = !d.Untouched() && (d.Ender().Confirmed() && age > KeepDestroyed || age > KeepDeleted)
+		destroyed[markedKey{d.Slot, fsm.MarkID(d.Key.Fingerprint)}] = !d.Untouched() && ((d.Ender().Confirmed() && age > KeepDestroyed) || age > KeepDeleted)
 	}
-	needed, opens := make([]bool, len(c)), openable(s)
+
+	needed := make([]bool, len(c))
+	opens := openable(s)
 	for _, counts := range []func(Record) bool{
 		func(r Record) bool { return r.Opens != "" && !r.Absent },
 		func(r Record) bool { return r.Opens != "" && !r.Absent && !r.Failed },
@@ -77,6 +82,7 @@ func (c Catalog) needed(s *cluster.State) []bool {
 			markedKey
 			under string // a backup that needs a wrapping key replaces only those that need the same
 		}
+
 		seen := map[wrapped]bool{}
 		for i, r := range c {
 			if !counts(r) {
@@ -85,15 +91,18 @@ func (c Catalog) needed(s *cluster.State) []bool {
 			for slot, keys := range r.Keys {
 				for m := range keys.all() {
 					if k := (wrapped{markedKey{slot, m.id}, r.Under[slot]}); !seen[k] && !destroyed[k.markedKey] {
-						seen[k], needed[i] = true, true
+						seen[k] = true
+						needed[i] = true
 					}
 				}
 			}
 		}
+
 		if i := slices.IndexFunc(c, counts); i >= 0 { // it has the state
 			needed[i] = true
 		}
 	}
+
 	for k, drilled := range unrepaired(s) {
 		for i, r := range c {
 			if !needed[i] && r.Index <= drilled.Failed && r.Opens != "" && !r.Absent && !destroyed[k] {
@@ -119,14 +128,17 @@ type retention struct {
 }
 
 func (c *retention) keeps(r Record) bool {
-	day, month := r.Created.UTC().Format("2006-01-02"), r.Created.UTC().Format("2006-01")
+	day := r.Created.UTC().Format("2006-01-02")
+	month := r.Created.UTC().Format("2006-01")
 	c.seen++
 	keep := c.seen <= keepNewest
 	if len(c.days) < keepDays && !slices.Contains(c.days, day) {
-		c.days, keep = append(c.days, day), true
+		c.days = append(c.days, day)
+		keep = true
 	}
 	if !slices.Contains(c.months, month) {
-		c.months, keep = append(c.months, month), true
+		c.months = append(c.months, month)
+		keep = true
 	}
 	return keep
 }

@@ -23,10 +23,12 @@ func TestCalendar(t *testing.T) {
 		w.now = w.now.Add(59 * time.Minute) // and one for the backup
 		w.store(n, n.places[0], false)
 	}
+
 	months := map[string]int{}
 	for _, r := range n.catalog {
 		months[r.Created.Format("2006-01")]++
 	}
+
 	// The newest 14 are of one day; 13 more days; and the newest of each earlier month.
 	if want := map[string]int{"2026-12": 27, "2026-11": 1, "2026-10": 1, "2026-09": 1}; !maps.Equal(months, want) {
 		t.Errorf("kept are %v", months)
@@ -40,14 +42,17 @@ func TestDisplacesOnlyItsKind(t *testing.T) {
 	for range keepNewest {
 		w.store(n, n.places[0], false)
 	}
+
 	for i := range 50 {
 		w.put("root", n.name, fmt.Sprint(i), "")
 		w.react()
 	}
+
 	w.s.Cluster.Owner = []byte("new")
 	for range 50 {
 		w.store(n, n.places[0], false)
 	}
+
 	regular := n.catalog.Where(func(r Record) bool { return !r.Automatic && r.Opens != "" })
 	if len(regular) != keepNewest || len(n.catalog) != keepNewest+keepAutomatic+keepUnopenable {
 		t.Errorf("%d backups are kept, %d of them of the schedule", len(n.catalog), len(regular))
@@ -102,7 +107,10 @@ func TestCauses(t *testing.T) {
 			w.react()
 		}, Missing, Stays},
 		"no unwrapping": {func(w *world) {
-			w.seat("root", "node1", func(s *cluster.Seat) { s.Sends, s.Opens = hsm.SchemeRSA, coverage.TellSchemes(nil) })
+			w.seat("root", "node1", func(s *cluster.Seat) {
+				s.Sends = hsm.SchemeRSA
+				s.Opens = coverage.TellSchemes(nil)
+			})
 		}, Missing, NoTrial},
 		"its kind has failed the self-test": {func(w *world) {
 			h := w.s.Keys["root"]["node1"].Keys["ca"]
@@ -114,10 +122,16 @@ func TestCauses(t *testing.T) {
 			w.seat("root", "node1", func(s *cluster.Seat) { s.NotBackedUp = "Ed25519" })
 		}, Missing, Pending},
 		"no relay": {func(w *world) {
-			w.seat("root", "node1", func(s *cluster.Seat) { s.Sends, s.Relay = hsm.SchemeRSA, coverage.RelayRefused })
+			w.seat("root", "node1", func(s *cluster.Seat) {
+				s.Sends = hsm.SchemeRSA
+				s.Relay = coverage.RelayRefused
+			})
 		}, Missing, NoRelay},
 		"a relay in software": {func(w *world) {
-			w.seat("root", "node1", func(s *cluster.Seat) { s.Sends, s.Relay = hsm.SchemeRSA, coverage.RelaySoftware })
+			w.seat("root", "node1", func(s *cluster.Seat) {
+				s.Sends = hsm.SchemeRSA
+				s.Relay = coverage.RelaySoftware
+			})
 		}, Missing, Pending},
 		"older node": {func(w *world) { w.s.Nodes["node2"] = cluster.Node{Protocol: Protocol - 1} }, Unknown, ""},
 	} {
@@ -153,9 +167,11 @@ func TestDeduce(t *testing.T) {
 		m := backup.Manifest{Node: "node1", Created: w.now.AddDate(1, 0, 0), Audit: backup.Audit{Seq: 7, Hash: "seven"}, Domain: w.s.Backup.Code.Digest(),
 			Lock: append([]byte("\n  "), w.s.Backup.Code.Lock...), Vouch: []byte{1}, Parts: []backup.Part{{Slot: "root", Keys: 2}}}
 		c.change(w, &m)
-		r, n := Deduce(m, w.s), w.nodes["node1"]
+		r := Deduce(m, w.s)
+		n := w.nodes["node1"]
 		r.Target = "nas"
-		n.catalog, n.places[1].files[r.File] = Catalog{r}, content{}
+		n.catalog = Catalog{r}
+		n.places[1].files[r.File] = content{}
 		w.report()
 		if k := OfKey(w.s, "root", "first"); k.Status != c.status || r.Partial != c.partial || OfKey(w.s, "root", "later").Status != Missing {
 			t.Errorf("%s: %+v, partial: %t", name, k, r.Partial)
@@ -171,17 +187,20 @@ func TestFailedDrill(t *testing.T) {
 	w.put("issuing", n.name, "tls", "")
 	w.store(n, n.places[0], true)
 	w.store(n, n.places[0], true)
-	r, before := n.catalog[0], n.catalog[1]
+	r := n.catalog[0]
+	before := n.catalog[1]
 	drills := []fsm.Drill{{Backup: r.ID, Proved: 1, Failed: 1}, {Backup: r.ID, Proved: 1}, {Backup: r.ID, Proved: 2}}
 	if !r.FailedAfter(drills[:2]) || r.FailedAfter(drills) || before.FailedAfter(drills[:1]) {
 		t.Errorf("after a part: %t; after all keys: %t", r.FailedAfter(drills[:2]), r.FailedAfter(drills))
 	}
+
 	n.catalog[0].Failed = true
 	w.seat("root", n.name, func(s *cluster.Seat) { s.State = fsm.Down })
 	w.newRecoveryCode()
 	for range 2 * keepAutomatic {
 		w.store(n, n.places[0], true)
 	}
+
 	if _, kept := n.places[0].files[before.File]; !kept {
 		t.Error("the last backup of the key that has failed no drill was deleted")
 	}
@@ -189,21 +208,28 @@ func TestFailedDrill(t *testing.T) {
 
 // TestKeyThatFailed: new backups neither count nor displace the earlier ones, one of which a drill may still verify.
 func TestKeyThatFailed(t *testing.T) {
-	w, key, cache := newWorld(), slotKey{"root", "ca"}, new(Cache)
+	w := newWorld()
+	key := slotKey{"root", "ca"}
+	cache := new(Cache)
 	n := w.nodes["node2"]
 	w.put(key.slot, n.name, key.fp, "")
 	for range keepAutomatic {
 		w.store(n, n.places[0], true)
 	}
+
 	w.report()
-	before, failed, first := *w.s, n.catalog[0], n.catalog[keepAutomatic-1]
+	before := *w.s
+	failed := n.catalog[0]
+	first := n.catalog[keepAutomatic-1]
 	w.drilled(key, fsm.TestFailed, fsm.DrilledBackups{Failed: failed.Index})
 	if !cache.OfKeys(&before)[0].Restorable() || cache.OfKeys(w.s)[0].Restorable() {
 		t.Error("the cache does not notice the drill")
 	}
+
 	for range 2 * keepAutomatic {
 		w.store(n, n.places[0], true)
 	}
+
 	w.report()
 	if k := OfKey(w.s, key.slot, key.fp); k.Cause != FailedDrill || k.Backup.File != "" || len(Sealable(w.s, key.slot, []string{key.fp})) > 0 {
 		t.Errorf("after later backups: %+v", k)
@@ -211,6 +237,7 @@ func TestKeyThatFailed(t *testing.T) {
 	if k, readable := SourceOf(w.s, key.slot, key.fp, n.name); !readable || !k.DrillFailed {
 		t.Errorf("a restore cannot be tried, or has no warning: %+v", k)
 	}
+
 	w.drilled(key, fsm.TestVerified, fsm.DrilledBackups{Failed: failed.Index, Verified: first.Index})
 	w.store(n, n.places[0], true)
 	w.report()
@@ -226,8 +253,10 @@ func TestBackupOfAbandonedHistory(t *testing.T) {
 	w.s.Cluster.Generation = "restored"
 	r := Deduce(backup.Manifest{Index: 5000, Domain: w.s.Backup.Code.Digest(), Lock: w.s.Backup.Code.Lock, Vouch: []byte{1}}, w.s)
 	r.Target = "local"
-	n.catalog, n.places[0].files[r.File] = Catalog{r}, content{}
-	if w.react(); n.catalog.Lacks(w.s, n.name) != "" {
+	n.catalog = Catalog{r}
+	n.places[0].files[r.File] = content{}
+	w.react()
+	if n.catalog.Lacks(w.s, n.name) != "" {
 		t.Errorf("the newest is %+v", n.catalog.Newest(w.s))
 	}
 }
@@ -236,16 +265,19 @@ func TestPace(t *testing.T) {
 	start := time.Now()
 	// play returns the seconds at which backups begin. lacks is given the second, and the one at which the last backup began.
 	play := func(seconds int, lacks func(now, last int) string) (began []int) {
-		p, last := new(Pace), -1
+		p := new(Pace)
+		last := -1
 		for now := range seconds {
 			at := start.Add(time.Duration(now) * time.Second)
 			if due := p.Next(lacks(now, last), at, time.Hour); !due.IsZero() && !due.After(at) {
 				p.Began(at)
-				began, last = append(began, now), now
+				began = append(began, now)
+				last = now
 			}
 		}
 		return began
 	}
+
 	changesUntil := func(end int) func(now, last int) string {
 		return func(now, last int) string {
 			if last >= min(now, end) {
@@ -254,6 +286,7 @@ func TestPace(t *testing.T) {
 			return fmt.Sprint(min(now, end))
 		}
 	}
+
 	if got := play(600, changesUntil(20)); fmt.Sprint(got) != "[25]" {
 		t.Errorf("a burst is backed up at %v", got)
 	}
@@ -274,6 +307,7 @@ func TestSize(t *testing.T) {
 			w.s.Keys["root"][node].Keys[fp] = fsm.Held{Fingerprint: fp, Class: fsm.PrivateKey, Type: "EC P-256", ID: fp[44:], Label: fp[54:], Stored: fp[32:], Since: w.now}
 		}
 	}
+
 	size := func() int {
 		var b bytes.Buffer
 		if err := w.s.WriteBackup(&b); err != nil {
@@ -281,6 +315,7 @@ func TestSize(t *testing.T) {
 		}
 		return b.Len()
 	}
+
 	before := size()
 	for _, n := range w.nodes {
 		for _, p := range n.places {
@@ -291,13 +326,16 @@ func TestSize(t *testing.T) {
 				}
 				r := Record{Target: p.name, File: fmt.Sprintf("keyferry-pki-%s-20261218T%06dZ.tar", n.name, i), ID: fps[0][32:], Opens: Opens(w.s), Local: p.local,
 					Keys: map[string]Keys{"root": KeysOf(fps, w.s.Keys["root"][n.name].Keys)}}
-				n.catalog, p.files[r.File] = append(n.catalog, r), content{}
+				n.catalog = append(n.catalog, r)
+				p.files[r.File] = content{}
 			}
 		}
 	}
+
 	w.report()
 	after := size()
-	if t.Logf("%d bytes without coverage, %d with it", before, after); len(Of(w.s).With(Good)) != 5000 || after > before*3/2 {
+	t.Logf("%d bytes without coverage, %d with it", before, after)
+	if len(Of(w.s).With(Good)) != 5000 || after > before*3/2 {
 		t.Errorf("%d keys are backed up, and the state has grown from %d to %d bytes", len(Of(w.s).With(Good)), before, after)
 	}
 }

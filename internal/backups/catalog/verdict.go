@@ -158,17 +158,20 @@ func (c *Cache) Of(s *cluster.State) Coverage {
 	v := Coverage{Known: s.Protocol() >= Protocol, Codes: []string{}, Keys: c.OfKeys(s), Unproved: s.Backup.Unproved()}
 	opens := Opens(s)
 	access, guards := guardDigests(s)
+
 	v.State, v.Guards = bestState(s, guards)
 	for node := range sortedEntries(s.Nodes) {
-		codes, stored := Codes(s, node), false
+		codes := Codes(s, node)
+		stored := false
 		for _, r := range s.Backup.Runs[node] {
-			v.Remote = v.Remote || !r.Local && r.Target != ""
-			stored = stored || r.Opens == opens && r.Codes == codes
+			v.Remote = v.Remote || (!r.Local && r.Target != "")
+			stored = stored || (r.Opens == opens && r.Codes == codes)
 		}
 		if (!stored || len(RefusedCodes(s, node)) > 0) && v.Known {
 			v.Codes = append(v.Codes, node)
 		}
 	}
+
 	v.Devices = neededDevices(s, v.Keys)
 	v.Incomplete = IncompleteListings(s)
 	if !v.Known {
@@ -177,13 +180,20 @@ func (c *Cache) Of(s *cluster.State) Coverage {
 	if s.Backup.Code.Digest() == "" {
 		return v
 	}
+
 	if c.access != access { // both simulate restores
-		c.access, c.obstacles = access, s.RestoreObstacles()
+		c.access = access
+		c.obstacles = s.RestoreObstacles()
 		guarded := *s
-		guarded.Keys, guarded.Audit, guarded.Packages = nil, nil, nil // so that the cache does not keep them in memory
+		// so that the cache does not keep them in memory
+		guarded.Keys = nil
+		guarded.Audit = nil
+		guarded.Packages = nil
 		c.restorers = sync.OnceValue(func() *cluster.Restorers { return new(guarded.Restorers(nil)) })
 	}
-	if v.Obstacles = c.obstacles; s.Backup.Cards.Lacking() > 0 {
+
+	v.Obstacles = c.obstacles
+	if s.Backup.Cards.Lacking() > 0 {
 		v.Obstacles = append(slices.Clip(v.Obstacles), cardObstacle(s.Backup.Cards))
 	}
 	v.Obstacles = append(slices.Clip(v.Obstacles), domainObstacles(s, v.Keys)...)
@@ -229,8 +239,11 @@ type reportedBackup struct {
 
 func newEvaluator(s *cluster.State, slot string) evaluator {
 	j := evaluator{s: s, slot: slot, known: s.Protocol() >= Protocol, possible: Possible(s), holders: slices.Sorted(maps.Keys(s.Keys[slot]))}
-	j.noCards, j.unproved, j.earlier = s.Backup.Cards.Lacking() > 0, s.Backup.Unproved(), s.Backup.StillOpen()
-	j.files, j.unchecked = newestFirst(s.CurrentBackups(slot)), newestFirst(s.RemovedBackups(slot))
+	j.noCards = s.Backup.Cards.Lacking() > 0
+	j.unproved = s.Backup.Unproved()
+	j.earlier = s.Backup.StillOpen()
+	j.files = newestFirst(s.CurrentBackups(slot))
+	j.unchecked = newestFirst(s.RemovedBackups(slot))
 	return j
 }
 
@@ -252,6 +265,7 @@ func (j evaluator) appendKeys(keys []Key, subjects []*keySummary, vanished []clu
 			keys = append(keys, j.evaluate(s))
 		}
 	}
+
 	taken := sync.OnceValue(func() Names { return NamesIn(j.s, j.slot) })
 	for _, v := range vanished {
 		if v.Slot != j.slot {
@@ -259,10 +273,12 @@ func (j evaluator) appendKeys(keys []Key, subjects []*keySummary, vanished []clu
 		}
 		k := j.key(v.Key.Fingerprint)
 		if k.Restorable() && taken().Other(v.Key) {
-			k.Status, k.Cause = Missing, NameTaken
+			k.Status = Missing
+			k.Cause = NameTaken
 		}
 		keys = append(keys, k)
 	}
+
 	return keys
 }
 
@@ -278,34 +294,42 @@ func (j evaluator) evaluate(s *keySummary) Key {
 		if f.Local && k.Status == Local { // it cannot be better
 			continue
 		}
+
 		e, found := Keys(f.Keys).find(s.mark)
 		if found && !j.lastResort && !tested.Counts(j.s, f.node, f.Index) {
 			failed = failed || slices.Contains(s.current, e)
 			continue
 		}
+
 		if status := rank(slices.Contains(s.current, e), f.Local); found && better(k.Status, status) != k.Status {
-			k.Status, k.Backup = status, f.file()
+			k.Status = status
+			k.Backup = f.file()
 			k.Earlier = slices.Contains(j.earlier, f.Opens)
-			if k.WrappingKey = ""; f.Under != "" {
+			k.WrappingKey = ""
+			if f.Under != "" {
 				k.WrappingKey = j.s.Labeled(j.slot).WrappingKey().Name
 			}
 		}
+
 		if k.Status == Good {
 			break
 		}
 	}
+
 	for _, f := range j.unchecked {
 		if _, found := Keys(f.Keys).find(s.mark); found && (k.Backup.File == "" || k.Backup.Local) {
 			k.Unchecked = f.file()
 			break
 		}
 	}
+
 	k.DrillFailed = failed && k.Wanting()
 	a, accepted := j.s.Acceptance(j.slot, fp)
 	k.AcceptanceEnded = accepted && !a.Covers(k.BackupState())
 	switch {
 	case j.unproved && k.Restorable():
-		k.Status, k.Cause = Missing, Unproved
+		k.Status = Missing
+		k.Cause = Unproved
 	case accepted && !k.AcceptanceEnded && k.Wanting():
 		k.Status = Accepted
 	case !j.known && j.s.Backup.Code.Digest() != "":
@@ -315,6 +339,7 @@ func (j evaluator) evaluate(s *keySummary) Key {
 	case k.Wanting():
 		k.Cause, k.Since = j.cause(fp)
 	}
+
 	return k
 }
 
@@ -323,6 +348,7 @@ func (j evaluator) cause(fp string) (Cause, time.Time) {
 	if _, vanished := j.s.VanishedKey(j.slot, fp); vanished {
 		return Vanished, time.Time{}
 	}
+
 	cause := Stays
 	for _, node := range j.holders {
 		h, has := j.s.Keys[j.slot][node].Keys[fp]
@@ -348,6 +374,7 @@ func (j evaluator) cause(fp string) (Cause, time.Time) {
 			cause = Closed
 		}
 	}
+
 	return cause, time.Time{}
 }
 

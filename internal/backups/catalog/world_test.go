@@ -61,8 +61,10 @@ func newWorld() *world {
 	w.s.Accounts = map[string]fsm.Account{"anna": {Name: "anna", Roles: []cluster.RoleGrant{{Role: fsm.SecurityOfficer}}}}
 	w.s.Backup = fsm.Backup{Runs: map[string][]fsm.BackupRun{}, Keys: map[string]fsm.BackedUp{}, Tested: map[string]cluster.Tested{}}
 	for _, slot := range slotNames {
-		w.s.Slots[slot], w.s.Keys[slot] = cluster.Slot{Label: slot, Seats: map[string]cluster.Seat{}}, map[string]fsm.Inventory{}
+		w.s.Slots[slot] = cluster.Slot{Label: slot, Seats: map[string]cluster.Seat{}}
+		w.s.Keys[slot] = map[string]fsm.Inventory{}
 	}
+
 	for _, name := range []string{"node1", "node2"} {
 		w.s.Nodes[name] = cluster.Node{Name: name, Protocol: Protocol}
 		w.nodes[name] = &machine{name: name, places: []*place{{name: "local", local: true, files: map[string]content{}}}}
@@ -71,6 +73,7 @@ func newWorld() *world {
 			w.s.Keys[slot][name] = fsm.Inventory{Keys: map[string]fsm.Held{}}
 		}
 	}
+
 	w.nodes["node1"].places = append(w.nodes["node1"].places, &place{name: "nas", files: map[string]content{}})
 	w.newRecoveryCode()
 	return w
@@ -83,7 +86,8 @@ func (w *world) tick() {
 
 func (w *world) newRecoveryCode() {
 	w.secrets++
-	w.s.Backup.Code.Public, w.s.Backup.Code.Lock = fmt.Appendf(nil, "code %d", w.secrets), fmt.Appendf(nil, `{"lock":%d}`, w.secrets)
+	w.s.Backup.Code.Public = fmt.Appendf(nil, "code %d", w.secrets)
+	w.s.Backup.Code.Lock = fmt.Appendf(nil, `{"lock":%d}`, w.secrets)
 	w.confirmOwner()
 }
 
@@ -163,28 +167,38 @@ func (w *world) store(n *machine, p *place, automatic bool) {
 	if n.offline || p.broken {
 		return
 	}
+
 	w.tick()
 	w.files++
 	m := backup.Manifest{ID: fmt.Sprint(w.files), Node: n.name, Created: w.now.Add(n.skew), Index: w.s.Index, Domain: w.s.Backup.Code.Digest(), Lock: w.s.Backup.Code.Lock}
 	if w.s.Backup.Cards.Need > 0 {
 		m.Lock = w.s.Backup.Cards.Lock
 	}
+
 	c := content{opens: w.s.Backup.Code.Owner == fsm.CertificateHash(w.s.Cluster.Owner), secrets: w.secrets, guards: w.guards, codes: w.codes[n.name], keys: map[slotKey]string{}}
-	if c.index = m.Index; c.opens {
+	c.index = m.Index
+	if c.opens {
 		m.Vouch = []byte{1}
 	}
+
 	written := map[string][]string{}
 	for _, slot := range slotNames {
 		for fp, h := range w.s.Keys[slot][n.name].Keys {
 			if w.open(slot, n.name) && h.Obstacle == "" {
-				written[slot], c.keys[slotKey{slot, fp}] = append(written[slot], fp), h.Stored
+				written[slot] = append(written[slot], fp)
+				c.keys[slotKey{slot, fp}] = h.Stored
 			}
 		}
 		m.Parts = append(m.Parts, backup.Part{Slot: slot, Keys: len(written[slot])})
 	}
+
 	r := NewRecord(m, w.s, written)
-	r.Target, r.File, r.Local, r.Automatic = p.name, m.ID, p.local, automatic
-	p.files[r.File], n.catalog = c, n.catalog.Put(r)
+	r.Target = p.name
+	r.File = m.ID
+	r.Local = p.local
+	r.Automatic = automatic
+	p.files[r.File] = c
+	n.catalog = n.catalog.Put(r)
 	w.survey(n, p)
 	for _, r := range n.catalog.At(p.name).Spare(w.s) {
 		delete(p.files, r.File)
@@ -194,7 +208,8 @@ func (w *world) store(n *machine, p *place, automatic bool) {
 
 func (w *world) survey(n *machine, p *place) {
 	for i, r := range n.catalog {
-		if _, there := p.files[r.File]; r.Target == p.name {
+		_, there := p.files[r.File]
+		if r.Target == p.name {
 			n.catalog[i].Absent = !there
 		}
 	}
@@ -204,7 +219,8 @@ func (w *world) survey(n *machine, p *place) {
 func (w *world) react() {
 	for _, n := range sortedEntries(w.nodes) {
 		for _, p := range n.places {
-			if w.survey(n, p); n.catalog.At(p.name).Lacks(w.s, n.name) != "" {
+			w.survey(n, p)
+			if n.catalog.At(p.name).Lacks(w.s, n.name) != "" {
 				w.store(n, p, true)
 			}
 		}
@@ -217,18 +233,23 @@ func (w *world) report() {
 		if n.offline {
 			continue
 		}
+
 		var runs []fsm.BackupRun
 		var verified Catalog
 		for _, p := range n.places {
 			run := fsm.BackupRun{Target: p.name, Local: p.local}
-			if w.survey(n, p); !p.broken {
+			w.survey(n, p)
+			if !p.broken {
 				newest := n.catalog.At(p.name).Newest(w.s)
-				run.Opens, run.Guards, run.Codes = newest.Opens, newest.Guards, newest.Codes
+				run.Opens = newest.Opens
+				run.Guards = newest.Guards
+				run.Codes = newest.Codes
 				run.Newest = cluster.NewestBackup{File: newest.File, ID: newest.ID, Created: newest.Created, Index: newest.Index}
 				verified = append(verified, n.catalog.At(p.name)...)
 			}
 			runs = append(runs, run)
 		}
+
 		w.s.Backup.Runs[name] = runs
 		for _, slot := range slotNames {
 			w.s.Backup.Keys[name+" "+slot] = fsm.BackedUp{Node: name, Slot: slot, Files: NewCatalog(verified).Report(w.s, slot)}

@@ -39,6 +39,7 @@ func (c Codes) Clear() {
 func Continue(ctx context.Context, s *cluster.State, d *domains.Domains, b *backups.Backups, actor fsm.Actor, codes Codes) (*restore.Opened, error) {
 	var first error
 	labels := locked(s)
+
 	// Those with a spare code come first, because the others may wait for cards that are lost.
 	slices.SortStableFunc(labels, func(a, b string) int { return len(codes.Spares[b]) - len(codes.Spares[a]) })
 	for _, label := range labels {
@@ -46,6 +47,7 @@ func Continue(ctx context.Context, s *cluster.State, d *domains.Domains, b *back
 		if len(q.Spare) == 0 && needsPrevious(s, label) {
 			q.Previous = bytes.Clone(codes.Previous)
 		}
+
 		v, err := d.Run(ctx, actor, label, q)
 		_, wrong := errors.AsType[restore.WrongCode](err)
 		_, previous := errors.AsType[domains.WrongPrevious](err) // it may be right for another domain
@@ -59,6 +61,7 @@ func Continue(ctx context.Context, s *cluster.State, d *domains.Domains, b *back
 			return v.Cards, nil
 		}
 	}
+
 	if first != nil {
 		return nil, first
 	}

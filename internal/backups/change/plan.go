@@ -33,19 +33,23 @@ type Plan struct {
 func Of(s *cluster.State, offline []string) Plan {
 	p := Plan{Retired: retired(s.Backup), Another: survey{s, offline, true}.tasks()}
 	for _, label := range locked(s) {
-		p.Code, p.Previous = true, p.Previous || needsPrevious(s, label)
+		p.Code = true
+		p.Previous = p.Previous || needsPrevious(s, label)
 		if s.Labeled(label).Domain.HasSpare() {
 			p.Slots = append(p.Slots, label)
 		}
 	}
+
 	if len(s.Backup.Earlier) == 0 && !p.Code {
 		p.Verdict = "No change of the recovery code or the smart cards is recorded."
 		return p
 	}
+
 	p.Left = survey{s, offline, false}.tasks()
 	if whole := s.Whole(); whole != s && len(survey{whole, offline, false}.tasks()) > len(p.Left) {
 		p.Left = append(p.Left, Task{Kind: Hidden, Text: "Slots that you cannot see are not finished. Root on a node can list them with \"keyferry backup change\"."})
 	}
+
 	switch p.Finished = !p.Open(); {
 	case !p.Finished:
 		p.Verdict = "The change is not finished. Keep all recovery codes and cards that you still have."
@@ -58,6 +62,7 @@ func Of(s *cluster.State, offline []string) Plan {
 		p.Verdict = "The change is finished, and you may destroy what was replaced. " +
 			"You then give up the older backups and downloads, with any destroyed keys and old audit files that only they have."
 	}
+
 	return p
 }
 
@@ -82,14 +87,17 @@ func retired(b fsm.Backup) (list []string) {
 	seen := map[string]bool{b.Code.Digest(): true}
 	for _, e := range b.Earlier {
 		if !seen[e.Code] {
-			seen[e.Code], list = true, append(list, codeWords(e.Code))
+			seen[e.Code] = true
+			list = append(list, codeWords(e.Code))
 		}
 		for _, k := range e.Cards {
 			if !seen[k.Check()] && !b.Cards.InUse(k.Point) {
-				seen[k.Check()], list = true, append(list, fmt.Sprintf("the card %s of %s, unless it also activates slots", k.Check(), k.Holder))
+				seen[k.Check()] = true
+				list = append(list, fmt.Sprintf("the card %s of %s, unless it also activates slots", k.Check(), k.Holder))
 			}
 		}
 	}
+
 	return list
 }
 

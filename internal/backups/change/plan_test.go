@@ -13,10 +13,13 @@ import (
 
 // Each case takes one thing from a finished change, and must then keep the old paper.
 func TestWhenToDestroy(t *testing.T) {
-	slot, node, now := statetest.Slot(0), statetest.Node(0), time.Now()
+	slot := statetest.Slot(0)
+	node := statetest.Node(0)
+	now := time.Now()
 	unsaved := func(s *cluster.State, obstacle string) {
 		s.Keys[slot][node].Keys["root"] = fsm.Held{Fingerprint: "root", Obstacle: obstacle}
 	}
+
 	for want, change := range map[string]func(*cluster.State){
 		"":        func(*cluster.State) {},
 		Drill:     func(s *cluster.State) { s.Backup.Drills[0].Opens = "old" },
@@ -37,12 +40,15 @@ func TestWhenToDestroy(t *testing.T) {
 		s := statetest.New(1, 1, 1, now)
 		s.Accounts = map[string]fsm.Account{"anna": {Name: "anna", Roles: []cluster.RoleGrant{{Role: fsm.SecurityOfficer}}}}
 		s.Backup.Runs[node][0].Guards = catalog.Guards(s)
-		s.Backup.Earlier, s.Backup.Drills = []fsm.EarlierKey{{Opens: "old", Code: "old"}}, []fsm.Drill{{Opens: catalog.Opens(s), Proved: 1}}
+		s.Backup.Drills = []fsm.Drill{{Opens: catalog.Opens(s), Proved: 1}}
+		s.Backup.Earlier = []fsm.EarlierKey{{Opens: "old", Code: "old"}}
 		change(s)
-		p, kinds := Of(s, nil), []string{}
+		p := Of(s, nil)
+		kinds := []string{}
 		for _, task := range p.Left {
 			kinds = append(kinds, task.Kind)
 		}
+
 		if strings.Join(kinds, " ") != want || p.Destroy != (want == "") {
 			t.Errorf("want %q, got %+v", want, p)
 		}

@@ -56,11 +56,13 @@ func (s survey) tasks() (list []Task) {
 		}
 		list = append(list, s.keyTasks(label, c)...)
 	}
+
 	for _, node := range s.offline {
 		if s.ahead || slices.Contains(c.Codes, node) {
 			list = append(list, Task{Kind: Start, Text: "Start " + node + ", which is offline. Only its own backups have its authentication codes."})
 		}
 	}
+
 	if s.ahead {
 		return list
 	}
@@ -91,7 +93,7 @@ func (s survey) opens(d fsm.Domain) string {
 
 // suffices reports whether a new backup is as good as an older one can be.
 func suffices(status catalog.Status, c catalog.Coverage) bool {
-	return status == catalog.Good || status == catalog.Local && !c.Remote
+	return status == catalog.Good || (status == catalog.Local && !c.Remote)
 }
 
 func (s survey) drilled(c catalog.Coverage) bool {
@@ -110,15 +112,18 @@ func (s survey) keyTasks(label string, c catalog.Coverage) (list []Task) {
 			keys[kind] = append(keys[kind], k)
 		}
 	}
+
 	add := func(kind, format string) {
 		if len(keys[kind]) > 0 {
 			list = append(list, Task{kind, label, fmt.Sprintf(format, label, catalog.Named(keys[kind]))})
 		}
 	}
+
 	add(Activate, "Activate slot %s on a running node, so that a new backup gets the %s.")
 	if !s.ahead {
 		add(BackUp, "Slot %s waits for a new backup of the %s.")
 	}
+
 	add(Keep, "No new backup of slot %s can have the %s (non-extractable, deleted, or on a removed token). "+
 		"An older backup may be the last, and is useless without the recovery code and cards of its time.")
 	return list
@@ -130,9 +135,11 @@ func (s survey) absent(label string) (keys []catalog.Key) {
 	for fp, k := range s.Labeled(label).Former.Keys {
 		names[fp] = k.Label
 	}
+
 	for fp, h := range s.AbsentKeys(label) {
 		names[fp] = h.Label
 	}
+
 	for _, fp := range slices.Sorted(maps.Keys(names)) {
 		d, destroyed := s.Destruction(label, fp)
 		_, vanished := s.VanishedKey(label, fp)
@@ -142,6 +149,7 @@ func (s survey) absent(label string) (keys []catalog.Key) {
 			keys = append(keys, k)
 		}
 	}
+
 	return keys
 }
 

@@ -124,24 +124,32 @@ func Of(s *cluster.State, running []string) List {
 		if !f.applies(r.name) {
 			continue
 		}
+
 		item := Item{Name: r.name, Title: r.title, State: Done, Summary: r.done, Left: []Task{}, Dismissals: dismissalsOf(f.after.Dismissed, r.name)}
 		var tasks []Task
 		var summary string
 		if s.Unfinished() {
 			tasks, summary = r.left(f)
 		}
+
 		switch {
 		case len(tasks) > 0 && !f.after.ItemDismissed(r.name):
-			item.State, item.Summary, item.Left = Open, summary, tasks
+			item.State = Open
+			item.Summary = summary
+			item.Left = tasks
 			l.Open++
 		case len(item.Dismissals) == 0:
 		case r.name == fsm.ItemKeys:
-			item.State, item.Summary = Dismissed, "Each key of the lost cluster is restored or dismissed."
+			item.State = Dismissed
+			item.Summary = "Each key of the lost cluster is restored or dismissed."
 		case len(tasks) > 0 || !s.Unfinished():
-			item.State, item.Summary = Dismissed, summary
+			item.State = Dismissed
+			item.Summary = summary
 		}
+
 		l.Items = append(l.Items, item)
 	}
+
 	if l.Open > 0 {
 		l.Held = f.held()
 	}

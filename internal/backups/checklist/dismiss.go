@@ -44,6 +44,7 @@ func (l List) Commands(d Dismissal) (commands []*fsm.DismissItem, err error) {
 	case len(d.Keys) == 0:
 		return nil, acts.Refuse("name the keys to dismiss, or their slot")
 	}
+
 	bySlot := map[string][]string{}
 	for _, k := range d.Keys {
 		tasks, err := k.selectFrom(item.Left)
@@ -54,6 +55,7 @@ func (l List) Commands(d Dismissal) (commands []*fsm.DismissItem, err error) {
 			bySlot[t.Slot] = append(bySlot[t.Slot], t.Fingerprint)
 		}
 	}
+
 	for _, slot := range slices.Sorted(maps.Keys(bySlot)) {
 		slices.Sort(bySlot[slot])
 		for keys := range slices.Chunk(slices.Compact(bySlot[slot]), maxKeysPerCommand) {
@@ -70,6 +72,7 @@ func (k Key) selectFrom(left []Task) (found []Task, err error) {
 			found = append(found, t)
 		}
 	}
+
 	switch {
 	case len(found) == 0 && k.Name == "":
 		return nil, acts.Refuse("no key of slot %q is missing: the checklist shows which keys are", acts.Clipped(k.Slot))
@@ -78,5 +81,6 @@ func (k Key) selectFrom(left []Task) (found []Task, err error) {
 	case len(found) > 1 && k.Name != "":
 		return nil, acts.Refuse("%d missing keys are called %q: give the slot or the fingerprint", len(found), acts.Clip(k.Name, 64))
 	}
+
 	return found, nil
 }

@@ -38,12 +38,14 @@ func (f inputs) modules() (tasks []Task, summary string) {
 	if f.after.ItemDismissed(fsm.ItemSlots) {
 		return nil, ""
 	}
+
 	waiting := map[string][]string{}
 	for _, lost := range f.lostSlots() {
 		if lost.Module != "" && !f.listed(lost.Label) && !slices.Contains(f.running, lost.Module) {
 			waiting[lost.Module] = append(waiting[lost.Module], lost.Label)
 		}
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(waiting)) {
 		tasks = append(tasks, Task{Name: name, Need: AddModule,
 			Text: fmt.Sprintf("It had the tokens of %s. Add it to this node, or use another module for them.", some(waiting[name]))})
@@ -57,19 +59,24 @@ func (f inputs) slots() (tasks []Task, summary string) {
 		t := Task{Name: lost.Label, Slot: lost.Label}
 		switch unready := unreadyTokens(f.s.Slots[lost.Label], lost.Mode); {
 		case len(seats) == 0:
-			t.Need, t.Text = CreateSlot, fmt.Sprintf("No node has a token in it. It was in %s mode.", lost.Mode)
+			t.Need = CreateSlot
+			t.Text = fmt.Sprintf("No node has a token in it. It was in %s mode.", lost.Mode)
 		case len(unready) > 0:
 			tasks = append(tasks, unready...)
 			continue
 		case !f.listed(lost.Label):
-			t.Need, t.Text = OpenSlot, "Its token has not been read since the restore. Activate the slot if it is closed."
+			t.Need = OpenSlot
+			t.Text = "Its token has not been read since the restore. Activate the slot if it is closed."
 		case lost.Mode == fsm.Shared && !slices.ContainsFunc(seats, func(s cluster.Seat) bool { return s.Mode == fsm.Shared }):
-			t.Need, t.Text = ShareCode, "Custodians shared its authentication code. Give them the code of the new token."
+			t.Need = ShareCode
+			t.Text = "Custodians shared its authentication code. Give them the code of the new token."
 		default:
 			continue
 		}
+
 		tasks = append(tasks, t)
 	}
+
 	return tasks, summarize(slices.CompactFunc(slices.Clone(tasks), func(a, b Task) bool { return a.Slot == b.Slot }), "slot", "not ready")
 }
 
@@ -82,15 +89,20 @@ func unreadyTokens(slot cluster.Slot, mode string) (tasks []Task) {
 		case waits && mode == fsm.Shared && slot.Due(node):
 			until = `its custodians have taken part under "Activation"`
 		case waits:
-			until, t.Command = "a security officer lets it take part", command("slots admit", slot.Label, node)
+			until = "a security officer lets it take part"
+			t.Command = command("slots admit", slot.Label, node)
 		case slot.OutsideDomain(node):
-			until, t.Need, t.Command = "it joins the key domain", JoinDomain, command("domains join", slot.Label)
+			until = "it joins the key domain"
+			t.Need = JoinDomain
+			t.Command = command("domains join", slot.Label)
 		default:
 			continue
 		}
+
 		t.Text = fmt.Sprintf("Its token on %s gets no keys until %s.", node, until)
 		tasks = append(tasks, t)
 	}
+
 	return tasks
 }
 
@@ -104,6 +116,7 @@ func (f inputs) keys() (tasks []Task, summary string) {
 			}
 		}
 	}
+
 	order := []Need{OtherBackup, VendorBackup, OpenSlot, RestoreKey} // the easily overlooked come first
 	slices.SortFunc(tasks, func(a, b Task) int {
 		return cmp.Or(slices.Index(order, a.Need)-slices.Index(order, b.Need), cmp.Compare(a.Slot, b.Slot),
@@ -118,7 +131,9 @@ func (f inputs) restoreMethod(slot, fp string, k cluster.LostKey) (Need, string)
 			return OpenSlot, "It was on the token when the backup was created. Activate the slot, so that the node can check that."
 		}
 	}
-	switch destination, file, _ := strings.Cut(k.Stored, "/"); {
+
+	destination, file, _ := strings.Cut(k.Stored, "/")
+	switch {
 	case k.Latest.Outdated && k.Stored != "":
 		return OtherBackup, fmt.Sprintf("The uploaded backup has earlier names or certificates. Open %s, which the lost cluster stored in %s.",
 			file, destination)
@@ -135,6 +150,7 @@ func (f inputs) restoreMethod(slot, fp string, k cluster.LostKey) (Need, string)
 	case k.Latest.Node != "" && k.Latest.Node != f.after.From:
 		return OtherBackup, fmt.Sprintf("It is not in the uploaded backup. Open the newest backup of %s, or an older one if its slot was closed.", k.Latest.Node)
 	}
+
 	return OtherBackup, "It is not in the uploaded backup: its slot was closed, or only another node had it. Open an older backup, or one of another node."
 }
 
@@ -147,9 +163,12 @@ func (f inputs) accounts() (tasks []Task, summary string) {
 
 func (f inputs) clients() (tasks []Task, summary string) {
 	for _, name := range f.s.SuspendedClients() {
-		c, verb, text := f.s.SigningClients[name], "resume", "Resume it, or revoke it if it was revoked after the backup."
+		c := f.s.SigningClients[name]
+		verb := "resume"
+		text := "Resume it, or revoke it if it was revoked after the backup."
 		if c.PKCS11 {
-			verb, text = "new-code", "Create a new enrollment code for it, or revoke it if it was revoked after the backup."
+			verb = "new-code"
+			text = "Create a new enrollment code for it, or revoke it if it was revoked after the backup."
 		}
 		tasks = append(tasks, Task{Name: name, Slot: c.Slot, Need: Resume, Text: text, Command: command("clients", verb, name)})
 	}
@@ -165,6 +184,7 @@ func (f inputs) nodes() (tasks []Task, summary string) {
 			Text: fmt.Sprintf("The lost cluster had %s. If one of those machines still exists, move its data directory away before it joins. "+
 				"Keep that directory until all keys are back: it has the codes of generated slots.", some(f.after.Nodes))})
 	}
+
 	for _, lost := range f.lostSlots() {
 		slot := f.s.Slots[lost.Label]
 		if len(slot.Seats) == 0 || len(slot.Vacant) == 0 { // a slot without any token has its own item
@@ -178,6 +198,7 @@ func (f inputs) nodes() (tasks []Task, summary string) {
 			}
 		}
 	}
+
 	return tasks, summary
 }
 
@@ -214,10 +235,11 @@ func some(names []string) string { return text.Some(names, 5) }
 // backup waits until the keys are restored: coverage counts only the cluster's keys, so it is complete while all are missing.
 func (f inputs) backup() (tasks []Task, summary string) {
 	slots, _ := f.slots()
-	if keys, _ := f.keys(); len(keys) > 0 || len(slots) > 0 && !f.after.ItemDismissed(fsm.ItemSlots) {
+	if keys, _ := f.keys(); len(keys) > 0 || (len(slots) > 0 && !f.after.ItemDismissed(fsm.ItemSlots)) {
 		return []Task{{Name: "Slots and keys", Need: Wait, Text: "Finish these items first. A backup has only the keys that are on the tokens."}},
 			"No backup has the restored keys yet."
 	}
+
 	c := catalog.Of(f.s)
 	if c.Complete() {
 		return nil, ""
@@ -228,18 +250,22 @@ func (f inputs) backup() (tasks []Task, summary string) {
 	if c.Guards != catalog.Good && c.Guards != catalog.Local {
 		tasks = append(tasks, Task{Name: "Accounts and settings", Need: BackUp, Text: "No stored backup has them as they are now."})
 	}
+
 	for _, node := range c.Codes {
 		tasks = append(tasks, Task{Name: node, Need: BackUp, Text: "No stored backup has the current authentication codes of this node."})
 	}
+
 	for _, l := range c.Incomplete {
 		tasks = append(tasks, Task{Name: l.Node, Slot: l.Slot, Need: BackUp, Text: l.Gap() + " Raise the module's limit for the results of a search."})
 	}
+
 	for _, k := range c.With(catalog.Missing, catalog.Outdated) {
 		t := Task{Name: cmp.Or(k.Label, acts.Short(k.Fingerprint)), Slot: k.Slot, Fingerprint: k.Fingerprint,
 			Need: BackUp, Text: "No stored backup has this key as it is now."}
 		switch k.Cause {
 		case catalog.Closed:
-			t.Need, t.Text = OpenSlot, "Its slot was closed before a backup was created. Activate it until there is one."
+			t.Need = OpenSlot
+			t.Text = "Its slot was closed before a backup was created. Activate it until there is one."
 		case catalog.FailedDrill:
 			t.Text = "It has failed in a drill. Create a backup, and run a drill with it."
 		case catalog.NoCards:
@@ -247,8 +273,10 @@ func (f inputs) backup() (tasks []Task, summary string) {
 		case catalog.Stays, catalog.NoWrap, catalog.NoTrial, catalog.NoRelay, catalog.Refused:
 			t.Text = "Its HSM does not give it to a backup. Back it up with the tools of the HSM, and dismiss this item."
 		}
+
 		tasks = append(tasks, t)
 	}
+
 	return tasks, "The restored cluster is not completely in a backup yet."
 }
 
@@ -260,11 +288,14 @@ func Locate(lost *cluster.State, from string, uploaded []fsm.FoundKey) []fsm.Fou
 	for i, k := range uploaded {
 		at[[2]string{k.Slot, k.Fingerprint}] = i
 	}
+
 	for _, k := range catalog.OfKeys(lost) {
 		i, has := at[[2]string{k.Slot, k.Fingerprint}]
 		if !has {
-			i, uploaded = len(uploaded), append(uploaded, fsm.FoundKey{Slot: k.Slot, Fingerprint: k.Fingerprint, Label: k.Label})
+			i = len(uploaded)
+			uploaded = append(uploaded, fsm.FoundKey{Slot: k.Slot, Fingerprint: k.Fingerprint, Label: k.Label})
 		}
+
 		f := &uploaded[i]
 		f.Latest = catalog.Latest(lost, k, from)
 		f.Latest.Outdated = f.Latest.Outdated && has
@@ -272,12 +303,13 @@ func Locate(lost *cluster.State, from string, uploaded []fsm.FoundKey) []fsm.Fou
 			source, _ := catalog.SourceOf(lost, k.Slot, k.Fingerprint, from)
 			k.Backup = source.Backup
 		}
-		if k.Backup.File == "" || !has && k.Unchecked.File != "" { // a backup on a node is lost with it
+		if k.Backup.File == "" || (!has && k.Unchecked.File != "") { // a backup on a node is lost with it
 			k.Backup = catalog.LastKnown(lost, k)
 		}
-		if k.Backup.File != "" && (!has || f.Latest.Outdated && k.Restorable()) {
+		if k.Backup.File != "" && (!has || (f.Latest.Outdated && k.Restorable())) {
 			f.Stored = k.Backup.Target + "/" + k.Backup.File
 		}
 	}
+
 	return uploaded
 }

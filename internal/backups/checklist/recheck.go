@@ -29,8 +29,10 @@ func Current(s *cluster.State, running []string) (l List) {
 	if len(r.Open) == 0 && !r.Time.After(l.Restored) {
 		return l
 	}
-	l.Recovered, l.Finished = r.Time, time.Time{}
-	l.Items, l.Open = append(Rechecks(s), l.Items...), l.Open+len(r.Open)
+	l.Recovered = r.Time
+	l.Finished = time.Time{}
+	l.Items = append(Rechecks(s), l.Items...)
+	l.Open += len(r.Open)
 	return l
 }
 
@@ -50,6 +52,7 @@ func Rechecks(s *cluster.State) (items []Item) {
 		}
 		items = append(items, item)
 	}
+
 	return items
 }
 

@@ -40,45 +40,57 @@ var protectors = map[string]struct {
 
 // protection compares each node with the lost one of its name. Nodes with new names are paired with the rest, the best protected first.
 func (f inputs) protection() (tasks []Task, summary string) {
-	before, members := f.after.Setup.Protectors, slices.Sorted(maps.Keys(f.s.Nodes))
+	members := slices.Sorted(maps.Keys(f.s.Nodes))
+	before := f.after.Setup.Protectors
 	had := func(node string) int { return protectors[before[node]].strength }
 	has := func(node string) int { return protectors[f.s.Nodes[node].Protector].strength }
 	absent := slices.DeleteFunc(slices.Sorted(maps.Keys(before)), func(node string) bool { return slices.Contains(members, node) })
 	slices.SortStableFunc(absent, func(a, b string) int { return had(b) - had(a) })
 	slices.SortStableFunc(members, func(a, b string) int { return has(b) - has(a) })
+
 	for _, node := range members {
 		lost := node
 		if had(node) == 0 && !slices.Contains(f.after.Nodes, node) && len(absent) > 0 {
-			lost, absent = absent[0], absent[1:]
+			lost = absent[0]
+			absent = absent[1:]
 		}
 		if by := protectors[before[lost]]; has(node) < by.strength {
 			tasks = append(tasks, Task{Name: node, Node: node, Need: Protect, Command: command("protect", by.argument),
 				Text: fmt.Sprintf("The lost %s protected its stored codes with %s.", lost, by.words)})
 		}
 	}
+
 	return tasks, summarize(tasks, "node", "less protected than before")
 }
 
 func (f inputs) destinations() (tasks []Task, summary string) {
 	for _, name := range slices.Sorted(maps.Keys(f.after.Setup.Destinations)) {
-		lost, t := f.after.Setup.Destinations[name], Task{Name: name}
+		lost := f.after.Setup.Destinations[name]
+		t := Task{Name: name}
 		now, added := f.s.Destinations[name]
 		switch known, stored := f.used(name, lost.Address); {
 		case stored, lost.Node == "" && !added: // or a person has removed it
 			continue
 		case lost.Secret != "" && now.Secret == lost.Secret:
-			t.Need, t.Text = ChangeDestination, "Its access key is in no backup. Enter it again."
+			t.Need = ChangeDestination
+			t.Text = "Its access key is in no backup. Enter it again."
 			if now.PublicKey != "" {
 				t.Text = "Its SSH key is in no backup. Save it again, and give the server the new key."
 			}
 			t.Command = command("backup destinations create --help")
 		case known || added:
-			t.Need, t.Text, t.Command = TestDestination, "It has no backup of the restored cluster. Test it, and back up.", command("backup destinations test", name)
+			t.Need = TestDestination
+			t.Text = "It has no backup of the restored cluster. Test it, and back up."
+			t.Command = command("backup destinations test", name)
 		default:
-			t.Need, t.Text, t.Command = AddDestination, onlyConfigured(lost), command("backup destinations create --help")
+			t.Need = AddDestination
+			t.Text = onlyConfigured(lost)
+			t.Command = command("backup destinations create --help")
 		}
+
 		tasks = append(tasks, t)
 	}
+
 	return tasks, summarize(tasks, "destination", "not getting backups")
 }
 
@@ -86,8 +98,9 @@ func (f inputs) destinations() (tasks []Task, summary string) {
 func (f inputs) used(name, address string) (known, stored bool) {
 	for _, runs := range f.s.Backup.Runs {
 		for _, r := range runs {
-			if r.Target == name || address != "" && r.Address == address {
-				known, stored = true, stored || !r.Good.Before(f.after.Time.Truncate(time.Second))
+			if r.Target == name || (address != "" && r.Address == address) {
+				known = true
+				stored = stored || !r.Good.Before(f.after.Time.Truncate(time.Second))
 			}
 		}
 	}
@@ -100,17 +113,21 @@ func onlyConfigured(lost cluster.LostOutbound) string {
 
 func (f inputs) recipients() (tasks []Task, summary string) {
 	for _, name := range slices.Sorted(maps.Keys(f.after.Setup.Recipients)) {
-		lost, t := f.after.Setup.Recipients[name], Task{Name: name, Command: command("notifications recipients create --help")}
+		t := Task{Name: name, Command: command("notifications recipients create --help")}
+		lost := f.after.Setup.Recipients[name]
 		switch now, added := f.s.Recipients[name]; {
 		case lost.Secret != "" && now.Secret == lost.Secret:
-			t.Need, t.Text = ChangeRecipient, "Its password or URL is in no backup. Enter it again."
+			t.Need = ChangeRecipient
+			t.Text = "Its password or URL is in no backup. Enter it again."
 		case lost.Node != "" && !added && !slices.ContainsFunc(f.s.Notices.Recipients, func(r cluster.NoticeRecipient) bool { return r.Name == name }):
-			t.Need, t.Text = AddRecipient, onlyConfigured(lost)
+			t.Need = AddRecipient
+			t.Text = onlyConfigured(lost)
 		default:
 			continue
 		}
 		tasks = append(tasks, t)
 	}
+
 	return tasks, summarize(tasks, "recipient", "not getting notifications")
 }
 
@@ -135,12 +152,14 @@ func (f inputs) held() []string {
 			list = append(list, what+" in "+some(labels))
 		}
 	}
+
 	ordered := map[string]bool{}
 	for _, d := range f.s.Destroyed {
 		for _, n := range d.Nodes {
-			ordered[d.Slot] = ordered[d.Slot] || n.Time.IsZero() && f.s.HeldByRestore(d.Time)
+			ordered[d.Slot] = ordered[d.Slot] || (n.Time.IsZero() && f.s.HeldByRestore(d.Time))
 		}
 	}
+
 	add("making keys non-extractable", func(s cluster.Slot) bool { return s.Sync.Seal })
 	add("replacing authentication codes by schedule", func(s cluster.Slot) bool { return s.RotateEvery > 0 })
 	add("following deletions", func(s cluster.Slot) bool { return s.Sync.Deletions > 0 })

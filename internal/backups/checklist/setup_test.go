@@ -23,6 +23,7 @@ func TestDifferences(t *testing.T) {
 	if l := Of(s, nil); len(l.Items) != 8 || len(l.Held) != 1 {
 		t.Errorf("it lists what does not apply: %+v", l)
 	}
+
 	left := func(item, want string) {
 		t.Helper()
 		var got []string
@@ -33,6 +34,7 @@ func TestDifferences(t *testing.T) {
 			t.Errorf("left of %s: %q, want %q", item, got, want)
 		}
 	}
+
 	after.Setup = cluster.LostSetup{Protectors: map[string]string{"a": fsm.ByPassphrase, "b": fsm.ByTPM},
 		Destinations: map[string]cluster.LostOutbound{"s3": {Secret: "old"}, "nas": {Node: "a", Address: "/nas"}, "removed": {}},
 		Recipients:   map[string]cluster.LostOutbound{"chat": {Secret: "old"}, "ops": {Node: "a"}}}
@@ -51,7 +53,8 @@ func TestDifferences(t *testing.T) {
 	left("destinations", "s3:test-destination")
 
 	left("recipients", "chat:change-recipient ops:add-recipient")
-	s.Recipients["chat"], s.Notices.Recipients = cluster.Recipient{Secret: "new"}, []cluster.NoticeRecipient{{Name: "ops"}}
+	s.Recipients["chat"] = cluster.Recipient{Secret: "new"}
+	s.Notices.Recipients = []cluster.NoticeRecipient{{Name: "ops"}}
 	left("recipients", "")
 
 	for era, want := range map[string]string{"old": "root:confirm-crl", s.Era(): ""} {

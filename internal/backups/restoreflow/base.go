@@ -22,18 +22,22 @@ type inspected struct {
 
 // chooseBase returns the backup with the latest state, and the newest one of the node whose HSM this machine has. Each may be zero.
 func (f *Flow) chooseBase(ctx context.Context, list []*file, p *Plan) (base, own inspected, err error) {
-	seen, unusable := map[string]bool{}, map[*file]error{}
+	seen := map[string]bool{}
+	unusable := map[*file]error{}
 	for _, from := range list {
-		if seen[from.Node] || base.file != nil && from.Cluster.ID != base.Cluster.ID {
+		if seen[from.Node] || (base.file != nil && from.Cluster.ID != base.Cluster.ID) {
 			continue
 		}
+
 		c, why := f.inspect(from)
 		if why != nil {
-			if unusable[from] = why; !errors.Is(why, errNoCode) {
+			unusable[from] = why
+			if !errors.Is(why, errNoCode) {
 				err = cmp.Or(err, acts.Refuse("%s: %w", from.FileName(), why))
 			}
 			continue
 		}
+
 		seen[from.Node] = true
 		if has, _ := f.node.HasHSM(ctx, c.Secrets); has && (own.file == nil || from.Node == f.node.Name) { // the preview reports the error
 			own = inspected{from, c}
@@ -42,9 +46,11 @@ func (f *Flow) chooseBase(ctx context.Context, list []*file, p *Plan) (base, own
 			base = inspected{from, c}
 		}
 	}
+
 	if base.file == nil {
 		return base, own, err
 	}
+
 	switch newest := ofCluster(list, base.Cluster.ID)[0]; {
 	case errors.Is(unusable[newest], errNoCode):
 		p.warn("%s is newer, and needs the recovery code with the check value %s. Without it, later slots, keys and settings are lost.",
@@ -52,9 +58,11 @@ func (f *Flow) chooseBase(ctx context.Context, list []*file, p *Plan) (base, own
 	case unusable[newest] != nil:
 		p.warn("%s is newer, but cannot be used: %v.", newest.FileName(), unusable[newest])
 	}
+
 	if others := len(list) - len(ofCluster(list, base.Cluster.ID)); others > 0 {
 		p.warn("Not used: %s of another cluster.", text.Plural(others, "file"))
 	}
+
 	if own.file != nil && !own.Fits(base.State) {
 		p.warn("%s is newer, but does not fit the last backup of %s, whose HSM this machine has. "+
 			"Repeat later changes to accounts, policies and slots, or restore on a new HSM.", base.FileName(), own.Node)

@@ -68,12 +68,14 @@ func (s *fileSet) list() (list []*file, err error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("listing the backups for the restore: %w", err)
 	}
+
 	var paths []string
 	for _, e := range entries {
 		if filepath.Ext(e.Name()) == ".backup" {
 			paths = append(paths, filepath.Join(s.dir(), e.Name()))
 		}
 	}
+
 	known := map[string]*file{}
 	for _, path := range append(paths, restore.UploadedPath(s.dataDir)) {
 		f := s.known[path]
@@ -82,10 +84,12 @@ func (s *fileSet) list() (list []*file, err error) {
 				continue
 			}
 		}
-		if known[path] = f; !slices.ContainsFunc(list, f.isCopyOf) {
+		known[path] = f
+		if !slices.ContainsFunc(list, f.isCopyOf) {
 			list = append(list, f)
 		}
 	}
+
 	s.known = known
 	slices.SortStableFunc(list, func(a, b *file) int { return cmp.Or(b.Created.Compare(a.Created), cmp.Compare(b.Index, a.Index)) })
 	return list, nil
@@ -134,12 +138,14 @@ func (f *Flow) Add(from io.Reader) (File, error) {
 	if err != nil {
 		return File{}, err
 	}
+
 	digest := sha256.New()
 	held, size, err := backups.Hold(f.node.Dir, io.TeeReader(from, digest))
 	if err != nil {
 		return File{}, err
 	}
 	defer held.Close()
+
 	b, err := backup.Read(held, size)
 	if err != nil {
 		return File{}, acts.Refusing(err)
@@ -148,6 +154,7 @@ func (f *Flow) Add(from io.Reader) (File, error) {
 		return File{}, acts.Refuse("this backup is of another cluster (%s)", acts.Clipped(b.Manifest.Cluster.Name))
 	}
 	defer f.changed()
+
 	if err := f.files.store(digest.Sum(nil), io.NewSectionReader(held, 0, size)); err != nil {
 		return File{}, fmt.Errorf("keeping the backup on this node: %w", err)
 	}
@@ -177,11 +184,13 @@ func (f *Flow) read(from *file, use func(*backup.File, *backup.Code) error) erro
 		return errNoCode
 	}
 	defer code.Clear()
+
 	r, size, err := files.OpenRegular(from.path)
 	if err != nil {
 		return err
 	}
 	defer r.Close()
+
 	b, err := backup.Read(r, size)
 	if err != nil {
 		return err

@@ -141,14 +141,17 @@ func (f *Flow) Unlock(actor fsm.Actor, typed []byte) error {
 	if err != nil {
 		return err
 	}
+
 	list, err := f.files.list()
 	if err != nil {
 		return err
 	}
+
 	var needed []string
 	for _, file := range list {
 		needed = append(needed, file.Domain)
 	}
+
 	if m != nil {
 		needed = append(needed, m.State().Backup.Code.Digest())
 		for _, slot := range m.State().Slots {
@@ -157,6 +160,7 @@ func (f *Flow) Unlock(actor fsm.Actor, typed []byte) error {
 	} else if len(list) == 0 {
 		return acts.Refuse("this node has no backups yet: give it the files first")
 	}
+
 	if err = f.keepCode(typed, needed); err == nil {
 		return nil
 	}
@@ -171,6 +175,7 @@ func (f *Flow) keepCode(typed []byte, needed []string) error {
 	if err != nil {
 		return err
 	}
+
 	public, err := code.Public()
 	digest := backup.Digest(public)
 	if err != nil || !slices.Contains(needed, digest) {
@@ -178,6 +183,7 @@ func (f *Flow) keepCode(typed []byte, needed []string) error {
 		return cmp.Or(err, backup.ErrCode)
 	}
 	defer f.changed()
+
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if earlier := f.begin().codes[digest]; earlier != nil {
@@ -227,27 +233,36 @@ func (f *Flow) Continue(actor fsm.Actor, a Answers) error {
 	case a.Module != "" && !slices.Contains(f.node.Modules(), a.Module):
 		return acts.Refuse("no module %q runs on this node: choose from %s", acts.Clipped(a.Module), text.And(slices.Sorted(slices.Values(f.node.Modules()))))
 	}
+
 	if err := fsm.Authorize(m.State(), actor, m.Name(), fsm.MayManageSlots, fsm.AnySlot); err != nil {
 		return err
 	}
+
 	if r := f.newRound(m); r.open != nil {
 		if _, ended := m.Restores.Opened(r.actor, r.open.id); ended != nil {
 			r.update((*session).dropOpening)
 		}
 	}
 	defer f.changed()
+
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	s := f.begin()
 	if s.actor != actor { // nobody acts on the answers of another
 		s.clearSlotCodes()
-		s.actor, s.module, s.outdated, s.open = actor, "", false, nil
+		s.actor = actor
+		s.module = ""
+		s.outdated = false
+		s.open = nil
 	}
+
 	for _, c := range a.Codes {
 		clear(s.slotCodes[c.Slot])
 		s.slotCodes[c.Slot] = c.Code
 	}
-	s.module, s.outdated = cmp.Or(a.Module, s.module), s.outdated || a.Outdated
+
+	s.module = cmp.Or(a.Module, s.module)
+	s.outdated = s.outdated || a.Outdated
 	s.attempts = map[task]attempt{}
 	return nil
 }

@@ -41,28 +41,38 @@ func (r *round) takeTurns(steps []Step) {
 	if r.open == nil {
 		return
 	}
+
 	opens := func(s Step) bool { return s.Action == Relock || s.Action == Join || s.from != nil }
 	opened, err := r.m.Restores.Opened(r.actor, r.open.id)
 	for i, s := range steps {
 		if err != nil && r.open.covers(s) { // asking again could replace a backup that the person has opened by hand
-			steps[i].State, steps[i].Need, steps[i].Problems = Failed, "", []string{"the request for smart cards has ended: continue to ask again"}
+			steps[i].State = Failed
+			steps[i].Need = ""
+			steps[i].Problems = []string{"the request for smart cards has ended: continue to ask again"}
 		}
 	}
+
 	inUse := slices.ContainsFunc(steps, func(s Step) bool { return opens(s) && r.open.covers(s) && s.State != Failed })
-	if err != nil || !inUse || opened.Cards.Missing == 0 && r.open.from == nil {
+	if err != nil || !inUse || (opened.Cards.Missing == 0 && r.open.from == nil) {
 		r.open = nil
 		return
 	}
 	if opened.Cards.Missing > 0 {
 		r.cards = &opened
 	}
+
 	for i, s := range steps {
 		switch own := r.open.covers(s); {
 		case !opens(s):
 		case own && r.cards != nil:
-			steps[i].State, steps[i].Need, steps[i].Problems, steps[i].Text = Waiting, Cards, nil, s.Text+" This needs smart cards."
+			steps[i].State = Waiting
+			steps[i].Need = Cards
+			steps[i].Problems = nil
+			steps[i].Text = s.Text + " This needs smart cards."
 		case !own && s.State == Pending:
-			steps[i].State, steps[i].Need, steps[i].Text = Waiting, Cards, s.Text+" The smart cards are in use for another slot first."
+			steps[i].State = Waiting
+			steps[i].Need = Cards
+			steps[i].Text = s.Text + " The smart cards are in use for another slot first."
 		}
 	}
 }
@@ -77,7 +87,9 @@ func (r *round) base() *file {
 
 // missingKeys returns the keys that no node has yet, by slot.
 func (r *round) missingKeys() map[string][]source {
-	after, list, base := r.s.Backup.After, r.files, r.base()
+	base := r.base()
+	after := r.s.Backup.After
+	list := r.files
 	wanted := r.f.laterKeys(list, base)
 	maps.Copy(wanted, unrestored(r.s))
 	missing := map[string][]source{}
@@ -91,8 +103,10 @@ func (r *round) missingKeys() map[string][]source {
 
 // importStep imports the keys of the best file that has some. When no file has more, it says what is left.
 func (r *round) importStep(label string, missing []source) Step {
-	left, why := waiting(Import, Files, "Not restored: "+text.Plural(len(missing), "key")+"."), gaps{}
-	byFile, locked := map[*file][]string{}, ""
+	left := waiting(Import, Files, "Not restored: "+text.Plural(len(missing), "key")+".")
+	why := gaps{}
+	byFile := map[*file][]string{}
+	locked := ""
 	for _, k := range missing {
 		a := r.attempts[task{slotKey{label, k.Fingerprint}, Import}]
 		switch {
@@ -109,7 +123,9 @@ func (r *round) importStep(label string, missing []source) Step {
 			}
 		}
 	}
-	switch left.Problems = why.sentences(); {
+
+	left.Problems = why.sentences()
+	switch {
 	case len(byFile) > 0:
 	case locked != "" && !r.unlocked:
 		return waitingForCode(Import, locked)
@@ -119,10 +135,12 @@ func (r *round) importStep(label string, missing []source) Step {
 	default:
 		return left
 	}
+
 	from := r.files[slices.IndexFunc(r.files, func(f *file) bool { return len(byFile[f]) > 0 })]
 	if !r.f.hasCode(from.Domain) {
 		return waitingForCode(Import, from.Domain)
 	}
+
 	step := Step{State: Pending, Action: Import, Text: "The node imports and verifies " + text.Plural(len(byFile[from]), "key") + ".", from: from, keys: byFile[from]}
 	var last attempt
 	for _, fp := range step.keys {
@@ -135,13 +153,15 @@ func (r *round) importStep(label string, missing []source) Step {
 
 // importKeys takes the steps for one file, and records the result for each key. If it has to ask for cards, it does only that.
 func (r *round) importKeys(ctx context.Context, steps []Step) {
-	results, slots := map[slotKey]attempt{}, []string{}
+	results := map[slotKey]attempt{}
+	slots := []string{}
 	for _, s := range steps {
 		slots = append(slots, s.Slot)
 		for _, fp := range s.keys {
 			results[slotKey{s.Slot, fp}] = attempt{}
 		}
 	}
+
 	opened, err := r.openFile(ctx, steps[0], slots)
 	if err == nil && opened.Cards != nil && opened.Cards.Missing > 0 {
 		r.update(func(s *session) { s.open = &opening{opened.ID, Import, steps[0].from, slots} })
@@ -150,6 +170,7 @@ func (r *round) importKeys(ctx context.Context, steps []Step) {
 	if err == nil {
 		err = r.restore(ctx, opened, results)
 	}
+
 	for k, a := range results {
 		if a.ended.IsZero() {
 			a = attemptOf(cmp.Or(err, errors.New("the import has left it out")))
@@ -177,11 +198,14 @@ func (r *round) restore(ctx context.Context, opened restore.Opened, results map[
 	if now, gone := r.m.Restores.Opened(r.actor, opened.ID); gone == nil {
 		opened = now
 	}
+
 	set := func(slot, fp string, a attempt) {
-		if a.ended = time.Now(); wanted(slot, fp) {
+		a.ended = time.Now()
+		if wanted(slot, fp) {
 			results[slotKey{slot, fp}] = a
 		}
 	}
+
 	approvals := false
 	for _, s := range opened.Slots {
 		for _, k := range s.Keys {
@@ -193,6 +217,7 @@ func (r *round) restore(ctx context.Context, opened restore.Opened, results map[
 			}
 		}
 	}
+
 	for _, job := range jobs {
 		done, failed := r.m.Jobs.Wait(ctx, job)
 		if done.Report == nil {
@@ -204,6 +229,7 @@ func (r *round) restore(ctx context.Context, opened restore.Opened, results map[
 		}
 		err = errors.Join(err, r.m.Keys.Look(ctx, done.Report.Slot))
 	}
+
 	if !approvals { // each part can be imported only once
 		r.update(func(s *session) { s.open = nil })
 	}

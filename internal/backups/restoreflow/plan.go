@@ -46,27 +46,34 @@ func (f *Flow) currentPlan(ctx context.Context, list []*file) (*Plan, error) {
 	if _, unlocked := f.node.Upload.Unlocked(); unlocked && f.plan != nil && f.plan.Cluster.Obstacle == "" {
 		return f.plan, nil
 	}
+
 	p := &Plan{Slots: []SlotPlan{}, Officers: []string{}}
 	chosen, own, err := f.chooseBase(ctx, list, p)
 	if chosen.file == nil {
 		return nil, err
 	}
-	base, lost := chosen.file, chosen.State
+
+	base := chosen.file
+	lost := chosen.State
 	r, err := os.Open(base.path)
 	if err != nil {
 		return nil, err
 	}
 	defer r.Close()
+
 	if _, err := f.node.Upload.Take(r); err != nil {
 		return nil, err
 	}
-	if p.use(base); own.file != nil && own.file != base {
+
+	p.use(base)
+	if own.file != nil && own.file != base {
 		p.use(own.file)
 		f.node.Upload.UseOwn(own.path)
 	}
 	if err := f.node.Upload.Unlock(ctx, f.code(base.Domain)); err != nil {
 		return nil, err
 	}
+
 	p.Cluster, _ = f.node.Upload.Unlocked()
 	f.planSlots(ctx, p, lost, candidates(list, lost), base)
 	for _, module := range f.node.Modules() {
@@ -75,9 +82,11 @@ func (f *Flow) currentPlan(ctx context.Context, list []*file) (*Plan, error) {
 				"use that node's backup, with the recovery code of its time.", module)
 		}
 	}
+
 	if by := lost.Nodes[base.Node].Protector; by != "" && by != fsm.ByFile {
 		p.warn("%s protected its stored codes (%s), which no backup restores. The checklist asks for that again.", base.Node, by)
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(lost.Accounts)) {
 		if a := lost.Accounts[name]; !a.Disabled && slices.ContainsFunc(a.Roles, func(g cluster.RoleGrant) bool { return g.Role == fsm.CryptoOfficer }) {
 			p.Officers = append(p.Officers, name)
@@ -114,23 +123,28 @@ func (p *Plan) needCards(lost *cluster.State, encoded []byte) {
 
 func (f *Flow) planSlots(ctx context.Context, p *Plan, lost *cluster.State, list []*file, base *file) {
 	inBase, _ := f.keysIn(base) // locate reports the error for each key
-	wanted, used := f.laterKeys(list, base), map[*file]bool{}
+	wanted := f.laterKeys(list, base)
+	used := map[*file]bool{}
 	maps.Copy(wanted, unrestored(lost)) // it was lost again during a restore
 	for _, k := range checklist.Locate(lost, base.Node, slices.Collect(maps.Values(inBase))) {
 		wanted[slotKey{k.Slot, k.Fingerprint}] = k
 	}
+
 	for _, label := range lost.Labels() {
 		slot, current := lost.Slots[label]
 		if !current {
 			p.warn("Slot %s had been removed, so it is not created again. If you need its keys, restore them afterwards.", label)
 			continue
 		}
+
 		_, kept := slot.Seats[f.node.Name]
 		if _, member := lost.Nodes[f.node.Name]; member && !kept && len(slot.Seats) > 0 {
 			p.warn("Slot %s was only on %s. This node gets it too, so that its keys come back.", label, text.And(slices.Sorted(maps.Keys(slot.Seats))))
 		}
+
 		kept = kept && p.Cluster.SameHSM
-		one, missing := SlotPlan{Slot: label, Needs: f.needsOf(ctx, lost, slot, kept)}, gaps{}
+		one := SlotPlan{Slot: label, Needs: f.needsOf(ctx, lost, slot, kept)}
+		missing := gaps{}
 		for _, k := range wanted {
 			if _, destroyed := lost.Destruction(label, k.Fingerprint); k.Slot != label || destroyed {
 				continue
@@ -139,6 +153,7 @@ func (f *Flow) planSlots(ctx context.Context, p *Plan, lost *cluster.State, list
 				one.Keys++
 				continue
 			}
+
 			from := f.locate(k, list, base)
 			held, listed := lost.Keys[label][k.Latest.Node].Keys[k.Fingerprint]
 			if why := from.gap(lost, listed && !held.Extractable); why != "" {
@@ -146,33 +161,39 @@ func (f *Flow) planSlots(ctx context.Context, p *Plan, lost *cluster.State, list
 				p.Missing++
 				continue
 			}
+
 			one.Keys++
 			used[from.file] = true
 			if under := from.file.wrappingKey(slot); under.ID != "" && !slices.Contains(one.Needs, coverage.DeviceWith(under)) {
 				one.Needs = append(one.Needs, coverage.DeviceWith(under))
 			}
 		}
+
 		if slot.Domain.Sealed.Cards && !kept {
 			p.needCards(lost, slot.Domain.Sealed.Lock)
 		}
 		one.Gaps = missing.sentences()
 		p.Slots = append(p.Slots, one)
 	}
+
 	later := map[string]int{}
 	for k := range wanted {
 		if lost.Labeled(k.slot).Label == "" {
 			later[k.slot]++
 		}
 	}
+
 	for _, label := range slices.Sorted(maps.Keys(later)) {
 		p.Missing += later[label]
 		p.Slots = append(p.Slots, SlotPlan{Slot: label, Gaps: []string{text.Plural(later[label], "key") + ". " + newerSlot}})
 	}
+
 	for _, from := range list {
 		if !used[from] {
 			continue
 		}
-		if p.use(from); from.Level == backup.LevelCards {
+		p.use(from)
+		if from.Level == backup.LevelCards {
 			p.needCards(lost, from.Lock)
 		}
 	}
@@ -202,6 +223,7 @@ func (f *Flow) needsOf(ctx context.Context, lost *cluster.State, slot cluster.Sl
 	case was.Guarded():
 		needs = append(needs, "its authentication code")
 	}
+
 	if serial, _ := f.existingToken(ctx, was.Module, slot.Label); serial != "" && !kept { // the step reports an error
 		needs = append(needs, "the code of the existing token "+serial+", which it takes over")
 	}
@@ -214,6 +236,7 @@ func (f *Flow) needsOf(ctx context.Context, lost *cluster.State, slot cluster.Sl
 	if d := slot.Domain; d.ID != "" && !kept && !f.hasCode(d.Sealed.Code) {
 		needs = append(needs, "the recovery code with the check value "+fsm.CheckValue(d.Sealed.Code))
 	}
+
 	if lost.Covers(slot.Label, "slot.create") || lost.Covers(slot.Label, "backup.restore") {
 		needs = append(needs, "approvals")
 	}

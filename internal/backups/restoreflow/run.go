@@ -63,7 +63,9 @@ func (f *Flow) newRound(m *Member) *round {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	r := &round{f: f, m: m, session: f.session, busy: f.busy, unlocked: len(f.session.codes) > 0, entered: slices.Collect(maps.Keys(f.session.slotCodes))}
-	r.codes, r.slotCodes, r.attempts = nil, nil, maps.Clone(r.attempts)
+	r.codes = nil
+	r.slotCodes = nil
+	r.attempts = maps.Clone(r.attempts)
 	r.started = f.started
 	if m != nil {
 		r.s = m.State()
@@ -90,6 +92,7 @@ func (f *Flow) Run(ctx context.Context) {
 	f.mu.Lock()
 	m := f.member
 	f.mu.Unlock()
+
 	for ctx.Err() == nil {
 		if s := m.State(); s.Nodes[m.Name()].Status == fsm.Connected && !s.Unfinished() {
 			if err := f.files.removeAll(); err != nil {
@@ -109,15 +112,18 @@ func (r *round) advance(ctx context.Context) bool {
 	if err != nil { // View reports it
 		return false
 	}
+
 	v := View{Restored: true, Steps: r.steps(ctx, list)}
 	if v.Complete() {
 		r.f.Stop()
 		return false
 	}
+
 	steps := slices.DeleteFunc(slices.Clone(v.Steps), func(s Step) bool { return s.State != Pending })
 	if len(steps) == 0 {
 		return false
 	}
+
 	first := slices.MinFunc(steps, func(a, b Step) int { return r.order(a) - r.order(b) })
 	if r.order(first) >= 0 && slices.ContainsFunc(v.Steps, func(s Step) bool { return s.State == Working && s.Action != Copy }) {
 		return false // another token is about to be ready
@@ -145,7 +151,10 @@ func (s Step) task() task { return task{slotKey{slot: s.Slot}, s.Action} }
 
 // work shows steps as running while do runs.
 func (r *round) work(steps []Step, do func()) bool {
-	if !r.update(func(*session) { r.f.busy, r.f.started = steps, r.f.started+1 }) {
+	if !r.update(func(*session) {
+		r.f.busy = steps
+		r.f.started++
+	}) {
 		return false
 	}
 	do()
@@ -180,9 +189,12 @@ func (r *round) after(step Step, a attempt) Step {
 			return step
 		case err == nil && request.Ready():
 		case err == nil && request.State == fsm.ApprovalWaiting && !request.Outdated:
-			step.State, step.Need, step.Approval = Waiting, Approval, a.approval
+			step.State = Waiting
+			step.Need = Approval
+			step.Approval = a.approval
 			step.Text += fmt.Sprintf(" This has %d of %s.", request.Has, text.Plural(request.Needs, "approval"))
-			if a.problem = request.Stalled; r.actor.Kind == fsm.ByConsole {
+			a.problem = request.Stalled
+			if r.actor.Kind == fsm.ByConsole {
 				step.Text += " It needs one fewer if a crypto officer continues in WebConf."
 			}
 		case err == nil && request.Result != "":
@@ -191,9 +203,11 @@ func (r *round) after(step Step, a attempt) Step {
 			a.problem = "its request for approval has ended: continue to ask again"
 		}
 	}
+
 	if a.problem != "" {
 		step.Problems = append(step.Problems, a.problem)
 	}
+
 	switch {
 	case step.State != Pending || a.ended.IsZero():
 	case a.problem != "":
@@ -201,7 +215,10 @@ func (r *round) after(step Step, a attempt) Step {
 	case time.Since(a.ended) < settleTime:
 		step.State = Working
 	default:
-		step.State, step.Need, step.Problems = Waiting, Person, []string{"this takes longer than usual: check the slot and the alerts"}
+		step.State = Waiting
+		step.Need = Person
+		step.Problems = []string{"this takes longer than usual: check the slot and the alerts"}
 	}
+
 	return step
 }

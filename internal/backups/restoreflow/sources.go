@@ -74,17 +74,21 @@ func (f *Flow) locate(k fsm.FoundKey, list []*file, base *file) source {
 		if !from.hasSlot(k.Slot) {
 			continue
 		}
+
 		keys, err := f.keysIn(from)
 		switch _, has := keys[slotKey{k.Slot, k.Fingerprint}]; {
 		case err != nil && found.closed == nil:
-			found.closed, found.why = from, err
+			found.closed = from
+			found.why = err
 		case err != nil || !has:
 		case from.follows(base) || f.isLatest(from, k):
 			return source{FoundKey: k, file: from}
 		case found.file == nil:
-			found.file, found.outdated = from, true
+			found.file = from
+			found.outdated = true
 		}
 	}
+
 	return found
 }
 
@@ -130,7 +134,7 @@ func ofCluster(list []*file, id string) []*file {
 // for cards holds up the others.
 func (f *file) effort(s *cluster.State) int {
 	opens := catalog.OpensOf(f.Manifest)
-	if f.Level != backup.LevelCards || opens == catalog.Opens(s) && s.Backup.Cards.Lacking() == 0 || slices.Contains(s.Backup.StillOpen(), opens) {
+	if f.Level != backup.LevelCards || (opens == catalog.Opens(s) && s.Backup.Cards.Lacking() == 0) || slices.Contains(s.Backup.StillOpen(), opens) {
 		return 0
 	}
 	return 1
@@ -165,6 +169,7 @@ func (k source) gap(s *cluster.State, bound bool) string {
 	case bound:
 		return "not extractable, and not in these files. Add an earlier backup, or use the tools of the HSM"
 	}
+
 	return "not in these files. Add older backups, or those of other nodes"
 }
 

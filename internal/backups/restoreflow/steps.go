@@ -52,6 +52,7 @@ func (r *round) steps(ctx context.Context, list []*file) (steps []Step) {
 		if !r.belongsHere(ctx, slot) {
 			continue
 		}
+
 		step := r.next(ctx, slot, missing[label])
 		asks := step.State == Pending || step.Need == Code || step.Need == NewCode
 		if asks && fsm.Authorize(r.s, r.actor, r.m.Name(), fsm.MayManageSlots, label) != nil {
@@ -60,16 +61,19 @@ func (r *round) steps(ctx context.Context, list []*file) (steps []Step) {
 		step.Slot = label
 		steps = append(steps, r.after(step, r.attempts[step.task()]))
 	}
+
 	r.takeTurns(steps)
 	return steps
 }
 
 // belongsHere reports whether this node has or gets a token in a slot. The first node gets all slots, so that all keys come back.
 func (r *round) belongsHere(ctx context.Context, slot cluster.Slot) bool {
-	me, after := r.m.Name(), r.s.Backup.After
+	me := r.m.Name()
+	after := r.s.Backup.After
 	if _, seated := slot.Seats[me]; seated {
 		return true
 	}
+
 	v, vacant := slot.Vacancy(me)
 	if len(slot.Seats) == 0 {
 		return vacant && !slices.ContainsFunc(after.Dismissed, func(d fsm.Dismissal) bool { return d.Item == fsm.ItemSlots })
@@ -82,17 +86,18 @@ func (r *round) belongsHere(ctx context.Context, slot cluster.Slot) bool {
 }
 
 func (r *round) next(ctx context.Context, slot cluster.Slot, missing []source) Step {
-	label, me := slot.Label, r.m.Name()
+	label := slot.Label
+	me := r.m.Name()
 	here, err := r.m.Slots.One(label)
 	seat, seated := slot.Seats[me]
 	switch {
 	case err != nil:
 		return r.createStep(ctx, slot, missing)
-	case here.State == fsm.Broken || here.CodeRefused && !here.SharedCode:
+	case here.State == fsm.Broken || (here.CodeRefused && !here.SharedCode):
 		return Step{State: Failed, Action: Activate, Text: "The token does not open.", Problems: []string{here.Reason}}
 	case here.ClosedBy != "" && len(missing) == 0 && !seat.Waits && !r.s.Keys[label][me].Reported.IsZero() && r.lastStep(slot).State == Done:
 		return r.lastStep(slot) // a person has closed it again, as that of a root CA
-	case here.Custodians || here.State != fsm.Active && here.AuthMode() == fsm.Shared:
+	case here.Custodians || (here.State != fsm.Active && here.AuthMode() == fsm.Shared):
 		return r.shareStep(slot, here)
 	case here.State != fsm.Active && here.AuthMode() == fsm.Manual:
 		return r.codeStep(label, waiting(Activate, Code, "Enter its authentication code."), "The node activates the slot.",
@@ -108,6 +113,7 @@ func (r *round) next(ctx context.Context, slot cluster.Slot, missing []source) S
 	case len(missing) > 0:
 		return r.importStep(label, missing)
 	}
+
 	return r.lastStep(slot)
 }
 
@@ -124,9 +130,11 @@ func (r *round) codeStep(label string, ask Step, text string, use func(context.C
 // createStep gives the slot a token with the mode of the lost one. It takes a token that already has the label.
 func (r *round) createStep(ctx context.Context, slot cluster.Slot, missing []source) Step {
 	was, vacant := slot.Vacancy(r.m.Name())
-	if lost := r.s.Backup.After.Slots[slot.Label]; !vacant {
+	lost := r.s.Backup.After.Slots[slot.Label]
+	if !vacant {
 		was = cluster.Vacancy{Module: lost.Module, Mode: lost.Mode}
 	}
+
 	under, needed := neededKey(slot, missing)
 	if needed {
 		module := r.moduleFor(ctx, under, was.Module, slot.Label)
@@ -139,30 +147,36 @@ func (r *round) createStep(ctx context.Context, slot cluster.Slot, missing []sou
 		}
 		was.Module = module
 	}
+
 	n := slots.NewSlot{Label: slot.Label, Module: was.Module, Mode: fsm.Manual, OpenAlone: !was.Guarded()}
 	if !slices.Contains(r.f.node.Modules(), n.Module) {
 		if n.Module = r.module; n.Module == "" {
 			return waiting(Create, Module, "Its module "+was.Module+" is not running on this node. Add it, or choose another one.")
 		}
 	}
+
 	var err error
 	if n.Serial, err = r.f.existingToken(ctx, n.Module, n.Label); err != nil {
 		return Step{State: Failed, Action: Create, Text: "Module " + n.Module + " does not list its tokens.", Problems: []string{err.Error()}}
 	}
+
 	create := func(ctx context.Context, code []byte) error { n.Code = code; return r.create(ctx, n) }
 	ask := waiting(Create, Code, fmt.Sprintf("Module %s already has a token with this label (%s). Enter its authentication code.", n.Module, n.Serial))
 	if free, prepared := r.ownersDevices(ctx, n.Module, under); prepared && n.Serial == "" {
 		if len(free) != 1 { // a code must not go to the wrong device
 			return waiting(Create, Person, "Connect "+coverage.DeviceWith(under)+". If several are free, create the slot on the right one yourself.")
 		}
-		n.Serial, ask.Text = free[0], "Enter the authentication code of the device "+free[0]+"."
+		n.Serial = free[0]
+		ask.Text = "Enter the authentication code of the device " + free[0] + "."
 	}
+
 	inUse := slices.ContainsFunc(slices.Collect(maps.Values(slot.Seats)), func(s cluster.Seat) bool { return s.Serial == n.Serial })
 	if n.Serial != "" && !inUse {
 		if step, survived := r.survivorStep(n); survived {
 			return step
 		}
 	}
+
 	switch {
 	case n.Serial == "" && was.Mode == fsm.Generated:
 		n.Mode = fsm.Generated
@@ -179,10 +193,13 @@ func (r *round) createStep(ctx context.Context, slot cluster.Slot, missing []sou
 		return waiting(Create, Person, "The HSM already has a token with this label ("+n.Serial+"), and keys on it. "+
 			"If it is this node's earlier one, add the backups. Otherwise decide whether to take it over.")
 	case was.Mode == fsm.Generated:
-		n.Mode, n.ReplaceCode, ask.Text = fsm.Generated, true, ask.Text+" A generated code replaces it."
+		n.Mode = fsm.Generated
+		n.ReplaceCode = true
+		ask.Text += " A generated code replaces it."
 	case was.Kept:
 		n.Mode = slots.Kept
 	}
+
 	return r.codeStep(slot.Label, ask, "The node sets up the token.", create)
 }
 
@@ -271,11 +288,18 @@ func (r *round) shareStep(slot cluster.Slot, here slots.View) Step {
 // domainStep never uses the recovery code together with an SO PIN that a person knows, because they could then take the keys.
 func (r *round) domainStep(slot cluster.Slot) Step {
 	v, _ := r.m.Domains.View(r.s, slot.Label) // the slot exists
-	action, step, text := Join, domains.Join, "The token joins the key domain."
+	action := Join
+	step := domains.Join
+	text := "The token joins the key domain."
 	if !v.Opens {
-		action, step, text = Relock, domains.Relock, "The node relocks the key domain for the current recovery code."
+		action = Relock
+		step = domains.Relock
+		text = "The node relocks the key domain for the current recovery code."
 	}
-	needs, current, previous := v.Needs[step], r.s.Backup.Code.Digest(), slot.Domain.Sealed.Code
+
+	needs := v.Needs[step]
+	current := r.s.Backup.Code.Digest()
+	previous := slot.Domain.Sealed.Code
 	switch {
 	case needs.Officer:
 		return waiting(action, Person, "The token needs its SO PIN to join the key domain.")
@@ -284,16 +308,19 @@ func (r *round) domainStep(slot cluster.Slot) Step {
 	case needs.Previous && !r.f.hasCode(previous):
 		return waitingForCode(action, previous)
 	}
+
 	return pending(action, text, func(ctx context.Context) error {
 		if action == Relock && r.s.Backup.Cards.Need == 0 && backups.LacksLock(r.m.Store, r.s) { // the backup is of another node than the code
 			if err := r.m.Backups.ConfirmCode(ctx, r.actor, r.f.code(current)); err != nil {
 				return fmt.Errorf("verifying the backup key: %w", err)
 			}
 		}
+
 		q := domains.Request{Step: step, Code: r.f.code(current)}
 		if needs.Previous {
 			q.Previous = r.f.code(previous)
 		}
+
 		v, err := r.m.Domains.Run(ctx, r.actor, slot.Label, q)
 		if v.Cards != nil {
 			r.update(func(s *session) { s.open = &opening{id: v.Cards.ID, action: action, slots: []string{slot.Label}} })
@@ -311,7 +338,10 @@ func (r *round) lastStep(slot cluster.Slot) Step {
 			}
 		}
 	}
-	me, lacking, fixed := r.m.Name(), map[string]bool{}, map[string]bool{}
+
+	me := r.m.Name()
+	lacking := map[string]bool{}
+	fixed := map[string]bool{}
 	own := r.s.Keys[slot.Label][me]
 	for _, other := range r.s.Keys[slot.Label] {
 		for fp, h := range other.Keys {
@@ -327,6 +357,7 @@ func (r *round) lastStep(slot cluster.Slot) Step {
 			}
 		}
 	}
+
 	lacks := "The token lacks " + text.Plural(len(lacking), "key") + " of other nodes."
 	switch {
 	case len(lacking) == 0 && len(fixed) > 0:
@@ -337,5 +368,6 @@ func (r *round) lastStep(slot cluster.Slot) Step {
 	case slot.Sync.Mode == fsm.Automatic:
 		return pending(Copy, lacks, func(context.Context) error { return nil })
 	}
+
 	return waiting(Copy, Person, lacks+" This slot is not synchronized automatically.")
 }

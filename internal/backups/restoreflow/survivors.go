@@ -39,6 +39,7 @@ func (r *round) survivorStep(n slots.NewSlot) (Step, bool) {
 		if from.Node != r.m.Name() || from.Cluster.Generation == r.s.Cluster.Generation {
 			continue
 		}
+
 		list, err := r.f.tokensIn(from)
 		i := slices.IndexFunc(list, func(t slots.Secret) bool { return t.Slot == n.Label && t.Serial == n.Serial })
 		switch {
@@ -49,8 +50,10 @@ func (r *round) survivorStep(n slots.NewSlot) (Step, bool) {
 		case first && err != nil:
 			return Step{State: Failed, Action: Create, Text: "The last backup of this node cannot be opened.", Problems: []string{err.Error()}}, true
 		}
+
 		first = false
 	}
+
 	return Step{}, false
 }
 
@@ -58,7 +61,8 @@ func (r *round) survivorStep(n slots.NewSlot) (Step, bool) {
 func (r *round) takeBackStep(n slots.NewSlot, from *file, list []slots.Secret, i int) Step {
 	const text = "The node takes its earlier token back."
 	create := r.m.Slots.Create
-	switch n.SendKeys = true; {
+	n.SendKeys = true
+	switch {
 	case list[i].Mode == fsm.Shared:
 		return waiting(Create, Person, "The custodians can no longer open this node's earlier token. Once another node has all keys, delete it with the HSM's tool.")
 	case list[i].Code == nil:
@@ -71,6 +75,7 @@ func (r *round) takeBackStep(n slots.NewSlot, from *file, list []slots.Secret, i
 	default:
 		n.Mode = slots.Kept
 	}
+
 	return pending(Create, text, func(ctx context.Context) error {
 		return r.f.read(from, func(b *backup.File, code *backup.Code) error {
 			return restore.WithTokens(b, code, func(list []slots.Secret) error {

@@ -109,26 +109,35 @@ func (f *Flow) View(ctx context.Context, actor fsm.Actor) (View, error) {
 	if err != nil {
 		return v, err
 	}
+
 	list, err := f.files.list()
 	if err != nil {
 		return v, err
 	}
+
 	for _, file := range list {
 		v.Files = append(v.Files, file.view())
 	}
+
 	r := f.newRound(m)
-	v.Unlocked, v.Until, v.By, v.Restored = r.unlocked, r.until, r.actor, m != nil
+	v.Unlocked = r.unlocked
+	v.Until = r.until
+
+	v.By = r.actor
+	v.Restored = m != nil
 	if m == nil {
 		if v.Plan, err = f.currentPlan(ctx, list); err != nil {
 			f.Stop() // so that people can begin again with other files
 		}
 		return v, err
 	}
+
 	r.actor = cmp.Or(r.actor, actor)
 	steps := r.steps(ctx, list)
 	if f.newRound(m).started != r.started && ctx.Err() == nil { // they may describe a token that is half created
 		return f.View(ctx, actor)
 	}
+
 	for _, step := range steps {
 		if step.State == Pending && v.By == r.actor {
 			step.State = Working
@@ -137,6 +146,7 @@ func (f *Flow) View(ctx context.Context, actor fsm.Actor) (View, error) {
 			v.Steps = append(v.Steps, step)
 		}
 	}
+
 	if v.By == actor {
 		v.Cards = r.cards
 	}

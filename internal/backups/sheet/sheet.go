@@ -54,6 +54,7 @@ func Of(s *cluster.State, c backups.Coverage, now time.Time, details ...Row) She
 		{"Check values", checkValues(s)},
 		{"What new machines need", slices.Concat(machines(s), details)},
 	}, func(s Section) bool { return len(s.Rows) == 0 })}
+
 	var lasting []byte
 	for _, section := range sheet.Sections {
 		for _, r := range section.Rows {
@@ -62,6 +63,7 @@ func Of(s *cluster.State, c backups.Coverage, now time.Time, details ...Row) She
 			}
 		}
 	}
+
 	sheet.Edition = acts.DigestHex(lasting)[:8]
 	return sheet
 }
@@ -87,16 +89,21 @@ func gaps(s *cluster.State, c backups.Coverage) (rows []Row) {
 	case c.State.File == "" || c.State.Local:
 		rows = append(rows, Row{Name: "Accounts and policies", Detail: "No backup on another machine has them as they are now."})
 	}
+
 	if c.Restoring || c.Unproved {
 		rows = append(rows, Row{Name: "Unknown", Text: "A restore or recovery is not finished. Keep the earlier sheet."})
 	}
+
 	for _, why := range c.Obstacles {
 		rows = append(rows, Row{Name: "Obstacle", Text: why})
 	}
+
 	for _, l := range c.Incomplete {
 		rows = append(rows, Row{Name: "Slot " + l.Slot, Text: l.Gap()})
 	}
-	lasting, pending := map[string][]string{}, map[string][]string{}
+
+	lasting := map[string][]string{}
+	pending := map[string][]string{}
 	for _, k := range c.Keys {
 		name := cmp.Or(k.Label, acts.Short(k.Fingerprint))
 		if _, escrowed := s.Escrow.Keys[k.Fingerprint]; escrowed {
@@ -105,16 +112,19 @@ func gaps(s *cluster.State, c backups.Coverage) (rows []Row) {
 		switch {
 		case k.Backup.File == "" && k.Cause == catalog.Pending:
 			pending[k.Slot] = append(pending[k.Slot], name)
-		case k.Backup.File == "" || k.Backup.Local && c.Remote:
+		case k.Backup.File == "" || (k.Backup.Local && c.Remote):
 			lasting[k.Slot] = append(lasting[k.Slot], name)
 		}
 	}
+
 	for _, slot := range sorted(lasting) {
 		rows = append(rows, Row{Name: "Slot " + slot, Text: "In no backup on another machine: " + text.Some(lasting[slot], maxNames)})
 	}
+
 	if len(lasting) > 0 && len(s.Backup.Earlier) > 0 {
 		rows = append(rows, Row{Name: "Earlier backups", Text: "They may have these keys, and need the recovery code and cards of their time. Keep the earlier sheet."})
 	}
+
 	for _, slot := range sorted(pending) {
 		rows = append(rows, Row{Name: "Slot " + slot, Detail: "Waiting for the next backup: " + text.Some(pending[slot], maxNames)})
 	}
@@ -139,6 +149,7 @@ func destinations(s *cluster.State) (rows []Row) {
 			}
 		}
 	}
+
 	for i, row := range rows {
 		rows[i].Text += " (" + text.Some(nodes[row], maxNames) + ")"
 	}
@@ -181,10 +192,12 @@ func people(s *cluster.State, c backups.Coverage) (rows []Row) {
 		}
 		rows = append(rows, row)
 	}
+
 	for _, d := range c.Devices {
 		rows = append(rows, Row{Name: "Wrapping key of " + d.Slot, Text: "The recovery code is not enough. The keys need " + d.Needs + ".",
 			Detail: "Load it into the new device with the maker's tools first. No backup has it."})
 	}
+
 	if cards := s.Backup.Cards; cards.Need > 0 {
 		var holders []string
 		for _, k := range cards.Known {
@@ -195,6 +208,7 @@ func people(s *cluster.State, c backups.Coverage) (rows []Row) {
 		rows = append(rows, Row{Name: "Smart cards", Detail: "A card opens only the backups since it was chosen.",
 			Text: fmt.Sprintf("%d of these people, with their PINs and a card reader: %s.", cards.Need, text.And(holders))})
 	}
+
 	return rows
 }
 
@@ -215,6 +229,7 @@ func codeHolders(s *cluster.State) (rows []Row) {
 			manual = append(manual, label)
 		}
 	}
+
 	if len(manual) > 0 {
 		rows = append(rows, Row{Name: "Manual codes", Text: "The people who have the authentication codes of " + text.And(manual) + ".",
 			Detail: "They choose the codes of new tokens. Keyferry does not know who they are, so note their names."})
@@ -227,6 +242,7 @@ func checkValues(s *cluster.State) (rows []Row) {
 		rows = append(rows, Row{Name: "Recovery code", Text: fsm.CheckValue(c.Digest()) + ", created on " + c.Set.UTC().Format(time.DateOnly),
 			Detail: "Never write the code itself on this sheet."})
 	}
+
 	owner := identity.Fingerprint(&x509.Certificate{Raw: s.Cluster.Owner})
 	rows = append(rows, Row{Name: "Owner certificate", Text: "SHA-256 " + owner[:len(owner)/2+1] + " " + owner[len(owner)/2+1:]}) // too long for one line
 	for _, label := range sorted(s.Slots) {
@@ -243,6 +259,7 @@ func checkValues(s *cluster.State) (rows []Row) {
 			rows = append(rows, Row{Name: "Spare code of " + label, Text: fsm.CheckValue(d.Sealed.Spare.Code)})
 		}
 	}
+
 	return rows
 }
 
@@ -257,6 +274,7 @@ func machines(s *cluster.State) (rows []Row) {
 		}
 		rows = append(rows, Row{Name: "Node " + name, Text: strings.Join(facts, ", ")})
 	}
+
 	slots := map[string][]string{}
 	for _, label := range sorted(s.Slots) {
 		for _, seat := range s.Slots[label].Seats {
@@ -267,6 +285,7 @@ func machines(s *cluster.State) (rows []Row) {
 			slots[module] = slices.Compact(append(slots[module], label))
 		}
 	}
+
 	for _, module := range sorted(slots) {
 		rows = append(rows, Row{Name: module, Text: "Keep this name. It has the tokens of " + text.And(slots[module]) + "."})
 	}

@@ -51,18 +51,22 @@ func (cfg Config) operate(o workerRequest, pin, next []byte) (string, error) {
 		return "", err
 	}
 	defer p.stop()
+
 	found, err := p.receive()
 	if err != nil {
 		return "", err
 	}
+
 	timeout := cfg.Timeout
 	if found.Cards[0].PINPad {
 		timeout *= padTimeouts
 	}
+
 	p.pipe.SetDeadline(time.Now().Add(timeout))
 	if err := cmp.Or(writePIN(p.pipe, pin), writePIN(p.pipe, next)); err != nil {
 		return "", p.abort(err)
 	}
+
 	result, err := p.receive()
 	for result.Working { // each key agreement can wait for a touch
 		p.pipe.SetDeadline(time.Now().Add(timeout))
@@ -70,6 +74,7 @@ func (cfg Config) operate(o workerRequest, pin, next []byte) (string, error) {
 			return "", found.Cards[0].Unanswered()
 		}
 	}
+
 	if p.broken && o.Do == doChange {
 		return "", found.Cards[0].Interrupted()
 	}
@@ -80,7 +85,9 @@ func (cfg Config) start(o workerRequest) (*process, error) {
 	if cfg.Module == "" {
 		return nil, reader.Errorf(reader.NoModule, "this node has no card reader: add a [cards] section to its configuration")
 	}
-	o.Module, o.Readers = cfg.Module, cfg.Readers
+
+	o.Module = cfg.Module
+	o.Readers = cfg.Readers
 	if cfg.Own != nil {
 		own := cfg.Own()
 		if own.OnCards != "" && len(cfg.Readers) == 0 {
@@ -88,10 +95,12 @@ func (cfg Config) start(o workerRequest) (*process, error) {
 		}
 		o.Hidden = own.Serials
 	}
+
 	p, err := cfg.spawn()
 	if err != nil {
 		return nil, reader.Errorf(reader.Failed, "the process for the card readers does not start: %w", err)
 	}
+
 	p.pipe.SetDeadline(time.Now().Add(cfg.Timeout))
 	if err := json.NewEncoder(p.pipe).Encode(o); err != nil {
 		defer p.stop()
@@ -111,14 +120,18 @@ func (cfg Config) spawn() (*process, error) {
 	if err != nil {
 		return nil, err
 	}
-	ours, theirs := os.NewFile(uintptr(fds[0]), Command), os.NewFile(uintptr(fds[1]), "daemon")
+
+	ours := os.NewFile(uintptr(fds[0]), Command)
+	theirs := os.NewFile(uintptr(fds[1]), "daemon")
 	defer theirs.Close()
+
 	// Its output is discarded: with debugging on, libraries print PINs in forms that no filter knows.
 	cmd := exec.Command(cfg.Command[0], cfg.Command[1:]...)
 	cmd.Env = os.Environ()
 	for name, value := range cfg.Env {
 		cmd.Env = append(cmd.Env, name+"="+value)
 	}
+
 	cmd.ExtraFiles = []*os.File{theirs}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // Ctrl-C must not interrupt the change of a PIN
 	if err := proc.Start(cmd); err != nil {
@@ -154,10 +167,12 @@ func (p *process) stop() {
 	gone := make(chan struct{})
 	go func() {
 		defer close(gone)
-		if err := p.cmd.Wait(); p.broken {
+		err := p.cmd.Wait()
+		if p.broken {
 			p.cfg.Log.Warn("the process for the card readers did not answer", "module", p.cfg.Module, "end", err)
 		}
 	}()
+
 	select {
 	case <-gone:
 	case <-time.After(exitTimeout):

@@ -77,7 +77,8 @@ func (cfg Config) withDefaults() Config {
 func (r *Readers) Configure(cfg Config) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.cfg, r.scan = cfg.withDefaults(), nil
+	r.cfg = cfg.withDefaults()
+	r.scan = nil
 }
 
 func (r *Readers) config() Config {
@@ -114,18 +115,22 @@ func (r *Readers) currentScan() *scan {
 	if len(r.operations) > 0 {
 		return nil
 	}
-	l, cfg := &scan{done: make(chan struct{})}, r.cfg
+
+	l := &scan{done: make(chan struct{})}
+	cfg := r.cfg
 	r.scan = l
 	go func() {
 		r.turn <- struct{}{}
 		found, err := cfg.query(doList)
-		l.cards, l.err = found.Cards, err
+		l.cards = found.Cards
+		l.err = err
 		r.mu.Lock()
 		l.until = time.Now().Add(scanTTL)
 		r.mu.Unlock()
 		<-r.turn
 		close(l.done)
 	}()
+
 	return l
 }
 
@@ -152,12 +157,14 @@ func (r *Readers) operate(ctx context.Context, o workerRequest, pin, next []byte
 	if err := ctx.Err(); err != nil {
 		return "", err
 	}
+
 	select {
 	case r.operations <- struct{}{}:
 		defer func() { <-r.operations }()
 	default:
 		return "", busyError()
 	}
+
 	cfg := r.config()
 	select {
 	case r.turn <- struct{}{}:

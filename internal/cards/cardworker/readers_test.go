@@ -44,6 +44,7 @@ func answer(t *testing.T, r *cardworker.Readers, point []byte, pin string) error
 	if err != nil {
 		t.Error(err)
 	}
+
 	given := []byte(pin)
 	text, err := r.Answer(t.Context(), point, given, asked)
 	if len(bytes.Trim(given, "\x00")) > 0 {
@@ -65,7 +66,7 @@ func change(t *testing.T, r *cardworker.Readers, point []byte, old, next string)
 // want checks the code of an error, and a part of its message.
 func want(t *testing.T, what string, err error, code reader.Code, says string) {
 	t.Helper()
-	if got := reader.CodeOf(err); got != code || err != nil && !strings.Contains(err.Error(), says) {
+	if got := reader.CodeOf(err); got != code || (err != nil && !strings.Contains(err.Error(), says)) {
 		t.Errorf("%s: %q (%v), want %q and %q", what, got, err, code, says)
 	}
 }
@@ -82,7 +83,8 @@ func look(t *testing.T, cfg cardworker.Config) []reader.Card {
 
 // inserted is a card in reader 0 behind OpenSC.
 func inserted(t *testing.T) (*pivcard.Readers, *pivcard.Card, *cardworker.Readers) {
-	readers, c := pivcard.Start(t), pivcard.NewCard(t, elliptic.P256(), pin)
+	readers := pivcard.Start(t)
+	c := pivcard.NewCard(t, elliptic.P256(), pin)
 	readers.Insert(t, 0, c)
 	return readers, c, cardworker.New(readers.Config(t))
 }
@@ -101,10 +103,13 @@ func TestPINs(t *testing.T) {
 	} {
 		t.Run(library.name, func(t *testing.T) {
 			t.Parallel()
-			readers, c := pivcard.Start(t), pivcard.NewCard(t, library.curve, pin)
+			readers := pivcard.Start(t)
+			c := pivcard.NewCard(t, library.curve, pin)
 			readers.Insert(t, 0, c)
 			cfg := cardworker.Config{Module: library.path(t), Env: readers.Env}
-			r, point := cardworker.New(cfg), c.Point()
+			r := cardworker.New(cfg)
+			point := c.Point()
+
 			step := func(what string, code reader.Code, says string, pins int, f func() error) {
 				t.Helper()
 				before := c.PINsSeen()
@@ -116,6 +121,7 @@ func TestPINs(t *testing.T) {
 					t.Errorf("%s: the card was left open", what)
 				}
 			}
+
 			with := func(pin string) func() error { return func() error { return answer(t, r, point, pin) } }
 			from := func(old, next string) func() error { return func() error { return change(t, r, point, old, next) } }
 			shows := func(tries reader.Tries, barred bool) {
@@ -132,11 +138,13 @@ func TestPINs(t *testing.T) {
 			if !cardworker.IsToken(look(t, readers.Config(t))[0], look(t, cfg)[0].Serial) {
 				t.Error("behind OpenSC, a token of this library is not recognized")
 			}
+
 			shows(reader.TriesNotLow, false)
 			step("the right PIN", "", "", 1, with(pin))
 			for _, bad := range []string{"", "123", "123456789", "\x00\x00\x00\x00\x00\x00", strings.Repeat("1", 262)} {
 				step(fmt.Sprintf("the PIN %.12q", bad), reader.BadPIN, "PIN", 0, with(bad))
 			}
+
 			step("a wrong PIN", reader.WrongPIN, "Too many wrong PINs", 1, with(wrongPIN))
 			shows(library.afterWrong, false)
 			step("a change with a wrong PIN", reader.WrongPIN, "One try is left", 1, from(wrongPIN, newPIN))
@@ -151,6 +159,7 @@ func TestPINs(t *testing.T) {
 				step("a new PIN with letters", reader.BadPIN, "keeps the old one", 1, from(pin, "letters"))
 				step("a new PIN of four digits", reader.BadPIN, "keeps the old one", 1, from(pin, "1234"))
 			}
+
 			step("a change", "", "", 3, from(pin, newPIN))
 			if c.PIN() != newPIN {
 				t.Errorf("the card has the PIN %s", c.PIN())
@@ -163,7 +172,8 @@ func TestPINs(t *testing.T) {
 func TestTwoReaders(t *testing.T) {
 	t.Parallel()
 	readers, first, r := inserted(t)
-	second, absent := pivcard.NewCard(t, elliptic.P384(), newPIN), pivcard.NewCard(t, elliptic.P256(), pin)
+	second := pivcard.NewCard(t, elliptic.P384(), newPIN)
+	absent := pivcard.NewCard(t, elliptic.P256(), pin)
 	readers.Insert(t, 1, second)
 	cfg := readers.Config(t)
 	if cards := look(t, cfg); len(cards) != 2 || cards[1].Reader != pivcard.ReaderName(1) || !bytes.Equal(cards[1].Keys[0].Point, second.Point()) {
@@ -178,6 +188,7 @@ func TestTwoReaders(t *testing.T) {
 	r.Configure(cfg)
 	_, err := r.Cards(t.Context())
 	want(t, "without named readers", err, reader.Shared, "module nitrokey")
+
 	cfg.Readers = []string{pivcard.ReaderName(1)}
 	for _, settings := range []string{"", "app default { debug = 0; }", "app opensc-pkcs11 {\n ignored_readers = \"other\";\n}"} {
 		cfg.Env = withFile(t, cfg.Env, "OPENSC_CONF", settings)
@@ -185,6 +196,7 @@ func TestTwoReaders(t *testing.T) {
 			t.Errorf("with a named reader and the settings %q, the cards are %+v", settings, cards)
 		}
 	}
+
 	r.Configure(cfg)
 	want(t, "the card in the other reader", change(t, r, first.Point(), pin, newPIN), reader.NoCard, "")
 	want(t, "the card in the named reader", answer(t, r, second.Point(), newPIN), "", "")
@@ -244,9 +256,11 @@ func TestPulledOut(t *testing.T) {
 			} else {
 				want(t, "answer", answer(t, r, pulled.Point(), pin), c.code, "")
 			}
+
 			if pulled.PIN() != c.pin || pulled.Tries() != pivcard.MaxTries {
 				t.Errorf("the card has the PIN %s and %d tries", pulled.PIN(), pulled.Tries())
 			}
+
 			readers.Insert(t, 0, pulled)
 			if c.code == reader.Uncertain && c.pin != newPIN { // as the message advises
 				want(t, "the new PIN first", answer(t, r, pulled.Point(), newPIN), reader.WrongPIN, "")
@@ -261,6 +275,7 @@ func TestPulledOutAtEachCommand(t *testing.T) {
 	if os.Getenv("KEYFERRY_SOAK") == "" {
 		t.Skip("takes half a minute: run make soak-faults")
 	}
+
 	for _, changes := range []bool{false, true} {
 		t.Run(fmt.Sprint("changes=", changes), func(t *testing.T) {
 			t.Parallel()
@@ -270,17 +285,20 @@ func TestPulledOutAtEachCommand(t *testing.T) {
 				c := pivcard.NewCard(t, elliptic.P256(), pin)
 				readers.Insert(t, 0, c)
 				c.Fail(pivcard.Fault{At: pivcard.Any, Skip: n, Do: pivcard.PullAfter})
+
 				var err error
 				if changes {
 					err = change(t, r, c.Point(), pin, newPIN)
 				} else {
 					err = answer(t, r, c.Point(), pin)
 				}
+
 				code := reader.CodeOf(err)
 				known := slices.Contains([]reader.Code{"", reader.NoCard, reader.Removed, reader.Uncertain}, code)
-				if changed := c.PIN() == newPIN; !known || c.Tries() != pivcard.MaxTries || code != reader.Uncertain && changed != (changes && err == nil) {
+				if changed := c.PIN() == newPIN; !known || c.Tries() != pivcard.MaxTries || (code != reader.Uncertain && changed != (changes && err == nil)) {
 					t.Errorf("pulled out at command %d: %v; the card has the PIN %s and %d tries", n, err, c.PIN(), c.Tries())
 				}
+
 				if !c.Failed() {
 					want(t, fmt.Sprint("not pulled out in ", n, " commands"), err, "", "")
 					t.Logf("%d commands", n)
@@ -308,7 +326,8 @@ func TestHanging(t *testing.T) {
 	var log bytes.Buffer
 	cfg := readers.Config(t)
 	cfg.Env = withFile(t, cfg.Env, "OPENSC_CONF", "app default { debug = 9; debug_file = stderr; }") // prints PINs
-	cfg.Log, cfg.Timeout = slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug})), patience
+	cfg.Log = slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug}))
+	cfg.Timeout = patience
 	workers := recorded(t, &cfg)
 	r.Configure(cfg)
 	c.Fail(pivcard.Fault{At: pivcard.ChangePIN, Do: pivcard.Hang})
@@ -323,6 +342,7 @@ func TestHanging(t *testing.T) {
 	for range 4 {
 		go func() { others <- r.ChangePIN(ctx, c.Point(), []byte(wrongPIN), []byte(wrongPIN)) }()
 	}
+
 	want(t, "one more than may wait", <-others, reader.Busy, "in use")
 	cancel()
 	for range 3 {
@@ -330,6 +350,7 @@ func TestHanging(t *testing.T) {
 			t.Errorf("an operation that waited: %v", err)
 		}
 	}
+
 	if len(workers()) != 1 {
 		t.Fatalf("the workers are %v", workers())
 	}
@@ -343,19 +364,23 @@ func TestHanging(t *testing.T) {
 		}
 		visible = append(visible, b...)
 	}
+
 	if !strings.Contains(strings.Join(strings.Fields(string(visible)), " "), "Max core file size 0 0") {
 		t.Error("the worker may dump core")
 	}
+
 	var pid int
 	fmt.Sscan(workers()[0], &pid)
 	if err := syscall.Kill(pid, syscall.SIGSEGV); err != nil {
 		t.Fatal(err)
 	}
+
 	err = <-changed
 	want(t, "a change whose worker crashed", err, reader.Uncertain, "either its old PIN or the new one")
 	if !strings.Contains(log.String(), "segmentation fault") || strings.Contains(log.String(), "core dumped") {
 		t.Errorf("the log has %q", &log)
 	}
+
 	text := strings.ReplaceAll(fmt.Sprint(string(visible), &log, err), " ", "")
 	for _, secret := range []string{pin, newPIN} {
 		if strings.Contains(text, secret) || strings.Contains(text, hex.EncodeToString([]byte(secret))) {
@@ -384,8 +409,11 @@ func TestOrphan(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ours, theirs := os.NewFile(uintptr(fds[0]), "worker"), os.NewFile(uintptr(fds[1]), "daemon")
+
+	ours := os.NewFile(uintptr(fds[0]), "worker")
+	theirs := os.NewFile(uintptr(fds[1]), "daemon")
 	defer theirs.Close()
+
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	worker := exec.CommandContext(ctx, os.Args[0], cardworker.Command)
@@ -393,18 +421,21 @@ func TestOrphan(t *testing.T) {
 	if err := worker.Start(); err != nil {
 		t.Fatal(err)
 	}
+
 	fmt.Fprintf(ours, `{"Do": "list", "Module": %q}`+"\n", pivcard.OpenSC(t))
 	await.Until(t, patience, "the card hangs", c.Failed)
 	ours.Close()
-	if err := worker.Wait(); worker.ProcessState.ExitCode() != 1 {
-		t.Errorf("the worker has not left by itself: %v", err)
+	ended := worker.Wait()
+	if worker.ProcessState.ExitCode() != 1 {
+		t.Errorf("the worker has not left by itself: %v", ended)
 	}
 }
 
 // TestPINPad uses the real OpenSC, and a stand-in for the pad.
 func TestPINPad(t *testing.T) {
 	t.Parallel()
-	readers, c := pivcard.StartWithPINPads(t), pivcard.NewCard(t, elliptic.P256(), pin)
+	readers := pivcard.StartWithPINPads(t)
+	c := pivcard.NewCard(t, elliptic.P256(), pin)
 	readers.Insert(t, 0, c)
 	r := cardworker.New(readers.Config(t))
 	if cards := look(t, readers.Config(t)); len(cards) != 1 || !cards[0].PINPad {
@@ -437,7 +468,8 @@ func TestPINPad(t *testing.T) {
 // TestChangeAtPINPad uses a stand-in for a library that can do it.
 func TestChangeAtPINPad(t *testing.T) {
 	t.Parallel()
-	soft, c := pivcard.NewSoftware(t), pivcard.NewSoftwareCard(t, "anna", pin)
+	soft := pivcard.NewSoftware(t)
+	c := pivcard.NewSoftwareCard(t, "anna", pin)
 	soft.Insert(t, c)
 	cfg := soft.Config()
 	cfg.Module = filepath.Join(t.TempDir(), "pad.so")
@@ -456,6 +488,7 @@ func TestMissing(t *testing.T) {
 	if cards := look(t, readers.Config(t)); len(cards) != 0 {
 		t.Errorf("empty readers have %+v", cards)
 	}
+
 	readers.Stop()
 	for _, c := range []struct {
 		cfg  cardworker.Config
@@ -479,10 +512,12 @@ func TestMissing(t *testing.T) {
 // TestSoftware: software cards are marked, callers share a look, and the node's own tokens are no cards.
 func TestSoftware(t *testing.T) {
 	t.Parallel()
-	soft, c := pivcard.NewSoftware(t), pivcard.NewSoftwareCard(t, "anna", pin)
+	soft := pivcard.NewSoftware(t)
+	c := pivcard.NewSoftwareCard(t, "anna", pin)
 	soft.Insert(t, c)
 	cfg := soft.Config()
 	workers := recorded(t, &cfg)
+
 	r := cardworker.New(cfg)
 	var callers sync.WaitGroup
 	for range 20 {
@@ -492,6 +527,7 @@ func TestSoftware(t *testing.T) {
 			}
 		})
 	}
+
 	callers.Wait()
 	if len(workers()) != 1 {
 		t.Errorf("20 callers have started %d workers", len(workers()))

@@ -25,6 +25,7 @@ func Main() error {
 	if err := proc.Harden(); err != nil {
 		return err
 	}
+
 	hsm.LockMemory() // the daemon has the same limit, and warns
 	f := os.NewFile(pipeFD, "daemon")
 	pipe, err := net.FileConn(f)
@@ -32,6 +33,7 @@ func Main() error {
 		return fmt.Errorf("this command is for the daemon to start: %w", err)
 	}
 	defer f.Close()
+
 	unix.CloseOnExec(pipeFD)
 	go exitWithDaemon()
 	in := bufio.NewReader(pipe)
@@ -39,6 +41,7 @@ func Main() error {
 	if err != nil {
 		return err
 	}
+
 	w := worker{in: in, out: json.NewEncoder(pipe)}
 	if err := json.Unmarshal(line, &w.workerRequest); err != nil {
 		return err
@@ -83,6 +86,7 @@ func (w *worker) work() (reply, error) {
 		names, err := w.library.Connected()
 		return reply{Readers: names}, err
 	}
+
 	cards, err := w.library.Inserted(w.Readers...)
 	cards = slices.DeleteFunc(cards, func(c reader.Card) bool {
 		return slices.ContainsFunc(w.Hidden, func(serial string) bool { return IsToken(c, serial) })
@@ -90,6 +94,7 @@ func (w *worker) work() (reply, error) {
 	if err != nil || w.Do == doList {
 		return reply{Cards: cards}, err
 	}
+
 	c, key, err := find(cards, w.Card)
 	if err != nil {
 		return reply{}, err
@@ -97,6 +102,7 @@ func (w *worker) work() (reply, error) {
 	if err := w.send(reply{Cards: []reader.Card{c}}, nil); err != nil {
 		return reply{}, err
 	}
+
 	var pins [2][]byte
 	for i := range pins {
 		if pins[i], err = readPIN(w.in); err != nil {
@@ -104,6 +110,7 @@ func (w *worker) work() (reply, error) {
 		}
 		defer clear(pins[i])
 	}
+
 	if w.Do == doChange {
 		return reply{}, w.library.ChangePIN(c, pins[0], pins[1])
 	}
@@ -114,11 +121,13 @@ func (w *worker) work() (reply, error) {
 func find(cards []reader.Card, id []byte) (c reader.Card, key reader.Key, err error) {
 	found := 0
 	for _, candidate := range cards {
-		if k, ok := candidate.Key(id); ok || len(id) > 0 && slices.Equal(ID(candidate), id) {
-			c, key = candidate, k
+		if k, ok := candidate.Key(id); ok || (len(id) > 0 && slices.Equal(ID(candidate), id)) {
+			c = candidate
+			key = k
 			found++
 		}
 	}
+
 	switch {
 	case found == 0:
 		err = reader.Errorf(reader.NoCard, "no PIN was tried: the chosen card is in no reader of this node. Insert it and try again")

@@ -28,11 +28,13 @@ func give(t *testing.T, r *cardworker.Readers, point []byte, pin string, shares 
 		}
 		request.Wanted = append(request.Wanted, w)
 	}
+
 	var desk card.Desk
 	asked, err := desk.Give(request, time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	text, err := r.Answer(t.Context(), point, []byte(pin), asked)
 	if err != nil {
 		return err
@@ -49,10 +51,12 @@ func TestKeyPolicies(t *testing.T) {
 	for _, module := range []string{pivcard.OpenSC(t), pivcard.YKCS11(t)} {
 		t.Run(filepath.Base(module), func(t *testing.T) {
 			t.Parallel()
-			readers, c := pivcard.Start(t), pivcard.NewCard(t, elliptic.P256(), pin)
+			readers := pivcard.Start(t)
+			c := pivcard.NewCard(t, elliptic.P256(), pin)
 			readers.Insert(t, 0, c)
 			cfg := cardworker.Config{Module: module, Env: readers.Env}
-			r, point := cardworker.New(cfg), c.Point()
+			r := cardworker.New(cfg)
+			point := c.Point()
 
 			c.SetPINPolicy(pivcard.PINNever)
 			want(t, "registration without a PIN", answer(t, r, point, pin), reader.Unfit, `PIN policy "never"`)
@@ -98,7 +102,8 @@ func TestTimeForEachTouch(t *testing.T) {
 // TestPINForEachUseAtPad: a card that is registered can give shares. OpenSC 0.23 cannot use this key at a pad, so it is refused there.
 func TestPINForEachUseAtPad(t *testing.T) {
 	t.Parallel()
-	readers, c := pivcard.StartWithPINPads(t), pivcard.NewCard(t, elliptic.P256(), pin)
+	readers := pivcard.StartWithPINPads(t)
+	c := pivcard.NewCard(t, elliptic.P256(), pin)
 	c.SetPINPolicy(pivcard.PINAlways)
 	readers.Insert(t, 0, c)
 	c.Type(slices.Repeat([]string{pin}, 8)...)
@@ -123,11 +128,13 @@ func TestPIVSlots(t *testing.T) {
 	tool := func(args ...string) {
 		t.Helper()
 		cmd := exec.CommandContext(t.Context(), hsmtest.Tool(t, "yubico-piv-tool"), append(args, "-s", "9d")...)
-		cmd.Env, cmd.Dir = readers.Environ(), dir
+		cmd.Env = readers.Environ()
+		cmd.Dir = dir
 		if out, err := cmd.CombinedOutput(); err != nil {
 			t.Fatalf("%v\n%s", err, out)
 		}
 	}
+
 	c = pivcard.NewYubiKey(t, pivcard.Firmware54)
 	readers.Insert(t, 0, c)
 	tool("-a", "generate", "-A", "ECCP384", "-o", "public.pem")

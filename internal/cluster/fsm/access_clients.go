@@ -56,7 +56,9 @@ func (s *State) withClientKeys(g access.Grant) access.Grant {
 	if g.Way != access.Client || !there {
 		return g
 	}
-	client, reaches := SigningClient{Keys: g.KeyNames, Uses: g.Uses, Rights: g.Rights}, map[string]bool{}
+
+	client := SigningClient{Keys: g.KeyNames, Uses: g.Uses, Rights: g.Rights}
+	reaches := map[string]bool{}
 	for _, inv := range s.Keys[g.Slot] {
 		for fp, h := range inv.Keys {
 			if _, seen := reaches[fp]; !seen && client.SeesType(h) {
@@ -64,6 +66,7 @@ func (s *State) withClientKeys(g access.Grant) access.Grant {
 			}
 		}
 	}
+
 	g.Keys = slices.DeleteFunc(sorted(reaches), func(fp string) bool { return !reaches[fp] })
 	return g
 }
@@ -110,9 +113,10 @@ func (s *State) keyAccessAdded(slot Slot, fp string, before, after keyFacts, lim
 // returningKeyAccess returns the signing clients that get keys of a slot because a backup or escrow has them under earlier names,
 // or under a label that another key has now.
 func (c *BeginAct) returningKeyAccess(s *State, slot Slot) (changes []access.Change) {
-	if s.Protocol() < ProtocolPurposes || c.Act != backupRestore && c.Act != escrowRecover {
+	if s.Protocol() < ProtocolPurposes || (c.Act != backupRestore && c.Act != escrowRecover) {
 		return nil
 	}
+
 	for _, k := range c.Keys.Items() {
 		last, absent := s.AbsentKey(slot.Label, k.Fingerprint)
 		if !absent && !s.listsKey(slot.Label, k.Fingerprint) {
@@ -126,6 +130,7 @@ func (c *BeginAct) returningKeyAccess(s *State, slot Slot) (changes []access.Cha
 		after := keyFacts{append(slices.Clip(before.names), k.Label, k.ID), before.kinds, before.like}
 		changes = append(changes, s.keyAccessAdded(slot, k.Fingerprint, before, after)...)
 	}
+
 	return changes
 }
 

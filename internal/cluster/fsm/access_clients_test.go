@@ -7,7 +7,11 @@ import (
 
 func labeled(fp, label, use string) Held {
 	h := testHeld(fp)
-	h.Label, h.ID, h.Use, h.Certificates, h.Certs = label, "", use, 0, ""
+	h.Label = label
+	h.ID = ""
+	h.Use = use
+	h.Certificates = 0
+	h.Certs = ""
 	return h
 }
 
@@ -19,7 +23,8 @@ func guardedClients(t *testing.T) *State {
 
 func clientFor(keys ...string) *AddSigningClient {
 	c := testClient("ci")
-	c.Keys, c.Uses = keys, []string{UseOther}
+	c.Keys = keys
+	c.Uses = []string{UseOther}
 	return &AddSigningClient{Client: c}
 }
 
@@ -84,7 +89,9 @@ func TestRestoreUnderSharedLabel(t *testing.T) {
 // clientsAll sets the fields about clients and their keys that history leaves empty.
 func clientsAll(s *State) {
 	c := s.SigningClients["app"]
-	c.NewKeys, c.SuspendedBy, c.Code.By = UseOther, ForcedRecovery, "account/anna"
+	c.NewKeys = UseOther
+	c.SuspendedBy = ForcedRecovery
+	c.Code.By = "account/anna"
 	s.SigningClients = with(s.SigningClients, "app", c)
 	s.Acts = with(s.Acts, "rename", Act{ID: "rename", Started: epoch, Changes: KeyChange{"key-1", KeyNames{"web", "01"}, UseOther}})
 	a := s.Approvals["approval-1"]

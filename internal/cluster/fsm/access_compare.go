@@ -10,7 +10,8 @@ import (
 
 // compareAccess returns the access that is wider in after than in before, slot by slot. It derives only the grants that can differ.
 func compareAccess(before, after *State) (changes []access.Change) {
-	was, is := before.accessInputs(), after.accessInputs()
+	was := before.accessInputs()
+	is := after.accessInputs()
 	wasChanged, isChanged := changedAccessInputs(was, is)
 	sameTrust := len(isChanged.trust) == 0
 	wasHolders := wasChanged
@@ -19,12 +20,16 @@ func compareAccess(before, after *State) (changes []access.Change) {
 	if sameTrust && sameHolders && cow.Same(before.Slots, after.Slots) {
 		return nil
 	}
+
 	for _, label := range after.guardedLabels() {
-		old, slot := before.Slots[label], after.Slots[label]
+		old := before.Slots[label]
+		slot := after.Slots[label]
 		if old.Label != slot.Label { // the slot is removed
 			continue
 		}
-		oldTerms, terms := old.terms(label), slot.terms(label)
+
+		oldTerms := old.terms(label)
+		terms := slot.terms(label)
 		same := reflect.DeepEqual(old, slot)
 		switch {
 		case !same && !reflect.DeepEqual(oldTerms, terms):
@@ -32,6 +37,7 @@ func compareAccess(before, after *State) (changes []access.Change) {
 		case !sameHolders:
 			changes = append(changes, access.Widened(wasChanged.holderGrants(terms, nil), isChanged.holderGrants(terms, nil))...)
 		}
+
 		switch {
 		case !same:
 			changes = append(changes, access.Widened(was.placeGrants(old), is.placeGrants(slot))...)
@@ -39,6 +45,7 @@ func compareAccess(before, after *State) (changes []access.Change) {
 			changes = append(changes, access.Widened(wasChanged.copyGrants(slot), isChanged.copyGrants(slot))...)
 		}
 	}
+
 	return changes
 }
 
@@ -65,16 +72,20 @@ func changedEntries[V any](before, after map[string]V, same func(a, b V) bool) (
 	if cow.Same(before, after) {
 		return nil, nil
 	}
-	was, is = map[string]V{}, map[string]V{}
+
+	was = map[string]V{}
+	is = map[string]V{}
 	for name, v := range after {
 		old, there := before[name]
 		if there && same(old, v) {
 			continue
 		}
-		if is[name] = v; there {
+		is[name] = v
+		if there {
 			was[name] = old
 		}
 	}
+
 	return was, is
 }
 

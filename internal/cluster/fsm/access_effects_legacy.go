@@ -24,6 +24,7 @@ func (s *State) legacyAccessActs(cmd Command, node string) (acts []string) {
 			acts = []string{syncRelease, syncBuild}
 		}
 	}
+
 	if s.Protocol() < protocolGuards {
 		return acts
 	}
@@ -63,6 +64,7 @@ func (s *State) legacyGuardActs(cmd Command, node string) []string {
 			return wrapActs
 		}
 	}
+
 	return nil
 }
 
@@ -72,14 +74,17 @@ func (s *State) legacyJoinActs(slot Slot, seat Seat) (acts []string) {
 	if s.Protocol() < protocolGuards || len(others) == 0 || slot.hasSharedCode(seat) {
 		return nil
 	}
+
 	acts = []string{slotCreate}
 	if slot.Sync.Mode == Automatic && slot.Sync.Takes(seat.Node) {
 		acts = append(acts, slotSync, syncRelease, syncBuild)
 	}
+
 	held := seat.Mode != Generated
 	for _, other := range others {
 		held = held || other.Mode != Generated
 	}
+
 	if held {
 		acts = append(acts, slotSetMode)
 	}
@@ -131,13 +136,15 @@ func (s *State) levelEnablesCopying(c *SetLevel) bool {
 	if !seated || slot.Sync.Mode != Automatic || !slot.Takes(c.Node) {
 		return false
 	}
+
 	for node, other := range slot.Seats {
 		if node == c.Node || !slot.Takes(node) {
 			continue
 		}
-		if lowers(seat.Level, other.Level) && !lowers(c.Level, other.Level) || lowers(other.Level, seat.Level) && !lowers(other.Level, c.Level) {
+		if (lowers(seat.Level, other.Level) && !lowers(c.Level, other.Level)) || (lowers(other.Level, seat.Level) && !lowers(other.Level, c.Level)) {
 			return true
 		}
 	}
+
 	return false
 }

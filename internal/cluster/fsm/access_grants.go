@@ -30,7 +30,8 @@ func (s *State) accessInputs() accessInputs {
 
 // accessInputsOf returns the inputs for a current or removed slot.
 func (s *State) accessInputsOf(slot Slot) accessInputs {
-	g, now := s.accessInputs(), s.Labeled(slot.Label)
+	g := s.accessInputs()
+	now := s.Labeled(slot.Label)
 	g.removed = now.Label == "" || !now.Created.Equal(slot.Created)
 	return g
 }
@@ -73,26 +74,34 @@ func (g accessInputs) accountGrants(slot Slot) (grants []access.Grant) {
 		if a.Disabled {
 			continue
 		}
+
 		add := func(roles []RoleGrant, officer, role access.Way, grant access.Grant) {
 			for _, r := range roles {
 				switch {
 				case r.Role == SecurityOfficer:
-					grant.Way, grant.Approvals, grant.Barred = officer, deciding, false
+					grant.Way = officer
+					grant.Approvals = deciding
+					grant.Barred = false
 				case slot.Isolated && !isOfficerOf(a.Roles, slot.Label): // nor do its API tokens reach the slot
 					continue
-				case r.Role == CryptoOfficer && (len(r.Slots) == 0 || !g.removed && slices.Contains(r.Slots, slot.Label)):
-					grant.Way, grant.Approvals, grant.Barred = role, signing, !slot.Partition.Admits(name)
+				case r.Role == CryptoOfficer && (len(r.Slots) == 0 || (!g.removed && slices.Contains(r.Slots, slot.Label))):
+					grant.Way = role
+					grant.Approvals = signing
+					grant.Barred = !slot.Partition.Admits(name)
 				default:
 					continue
 				}
+
 				grants = append(grants, grant)
 			}
 		}
+
 		add(a.Roles, access.Officer, access.Role, access.Grant{Name: name})
 		for _, t := range a.APITokens {
 			add(a.RolesWith(t), access.APIOfficer, access.APIRole, access.Grant{Name: t.ID, Members: []string{name}, Until: t.Expires})
 		}
 	}
+
 	return grants
 }
 
@@ -115,10 +124,12 @@ func (g accessInputs) appGrants(slot Slot) (grants []access.Grant) {
 		grant := access.Grant{Way: access.App, Name: name, Members: orAll(a.Nodes),
 			Terms: encodeTerms(d.Kind, d.Owner, d.Group, d.Mode, a.Restart.Kind, a.Restart.Target)}
 		grants = append(grants, grant)
-		if grant.Way = access.AppManual; d.Manual {
+		grant.Way = access.AppManual
+		if d.Manual {
 			grants = append(grants, grant)
 		}
 	}
+
 	return grants
 }
 
@@ -144,6 +155,7 @@ func (g accessInputs) backupGrants() (grants []access.Grant) {
 			grants = append(grants, access.Grant{Way: access.BackupKey, Name: CheckValue(digest), Terms: string(g.code.Lock)})
 		}
 	}
+
 	if g.cards.Need > 0 {
 		holders := map[string]bool{}
 		for _, card := range g.cards.Known {
@@ -153,6 +165,7 @@ func (g accessInputs) backupGrants() (grants []access.Grant) {
 		}
 		grants = append(grants, access.Grant{Way: access.Cards, Members: sorted(holders), Together: g.cards.Need, Terms: string(g.cards.Lock)})
 	}
+
 	return grants
 }
 
@@ -161,11 +174,13 @@ func (s Slot) limits() (grants []access.Grant) {
 	if p := s.Partition; !p.restricted() || len(p.Selected) > 0 {
 		grants = append(grants, access.Grant{Way: access.Accounts, Members: orAll(p.Selected)})
 	}
+
 	for _, use := range Uses() {
 		if s.Partition.Allows(use) {
 			grants = append(grants, access.Grant{Way: access.Use, Name: use})
 		}
 	}
+
 	for _, family := range KeyFamilies() {
 		if s.Sync.Mode == Automatic && s.Sync.Moves(Held{Type: family}) {
 			grants = append(grants, access.Grant{Way: access.Travel, Name: family, Members: orAll(s.Sync.Nodes), Terms: strconv.Itoa(s.Sync.Most)})
@@ -190,6 +205,7 @@ func (s Slot) tokens() (grants []access.Grant) {
 		token[0].Waits = !s.isAdmitted(seat)
 		grants = append(grants, token...)
 	}
+
 	for _, p := range s.Custody {
 		grants = append(grants, access.Grant{Way: access.Custodians, Name: strconv.Itoa(p.Generation),
 			Members: p.Holders(), Together: p.Threshold, Cards: p.Cards, Terms: p.Check})
@@ -208,14 +224,17 @@ func (g accessInputs) copyGrants(slot Slot) (grants []access.Grant) {
 	if slot.Sync.Mode != Automatic {
 		return nil
 	}
+
 	nodes := slices.DeleteFunc(sorted(slot.Seats), func(node string) bool { return !slot.Sync.Takes(node) || !slot.isAdmitted(slot.Seats[node]) })
 	levels := make([]int, len(nodes))
 	for i, node := range nodes {
 		levels[i] = slot.Seats[node].Level
 	}
+
 	for to, node := range nodes {
 		edges := g.trust[node]
-		senders, from := make([]string, 0, len(edges)), 0
+		senders := make([]string, 0, len(edges))
+		from := 0
 		for i := range edges { // both are sorted by name
 			for from < len(nodes)-1 && nodes[from] < edges[i].Node {
 				from++
@@ -224,10 +243,12 @@ func (g accessInputs) copyGrants(slot Slot) (grants []access.Grant) {
 				senders = append(senders, nodes[from])
 			}
 		}
+
 		if len(senders) > 0 {
 			grants = append(grants, access.Grant{Way: access.Copy, Slot: slot.Label, Node: node, Members: senders})
 		}
 	}
+
 	return grants
 }
 
@@ -251,9 +272,11 @@ func tokenGrants(t FormerToken) (grants []access.Grant) {
 	case t.Mode == Shared:
 		ways = append(ways, access.Custodians)
 	}
+
 	if t.Mode == Generated || t.Kept {
 		ways = append(ways, access.Unattended)
 	}
+
 	for _, way := range ways {
 		grants = append(grants, access.Grant{Way: way, Node: t.Node, Token: t.Serial, Waits: t.Waited})
 	}
@@ -296,7 +319,9 @@ func asRemoved(grants []access.Grant) []access.Grant {
 func (s Slot) lostPlaces() (grants []access.Grant) {
 	for _, v := range s.Vacant {
 		for _, g := range tokenGrants(FormerToken{Node: v.Node, Mode: v.Mode, Kept: v.Kept}) {
-			g.Slot, g.Removed, g.Lost = s.Label, true, true
+			g.Slot = s.Label
+			g.Removed = true
+			g.Lost = true
 			grants = append(grants, g)
 		}
 	}
@@ -318,22 +343,24 @@ func (s *State) withTokenLocations(slot Slot, grants []access.Grant) []access.Gr
 
 // effectiveGrants drops the grants that give no access at the time now.
 func effectiveGrants(grants []access.Grant, now time.Time) []access.Grant {
-	return slices.DeleteFunc(grants, func(g access.Grant) bool { return g.Barred || !g.Until.IsZero() && !now.Before(g.Until) })
+	return slices.DeleteFunc(grants, func(g access.Grant) bool { return g.Barred || (!g.Until.IsZero() && !now.Before(g.Until)) })
 }
 
 // KeyAccess returns who can use or obtain a key at some time: in each current or removed slot that has or had it, and through escrow.
 func (s *State) KeyAccess(fingerprint string, now time.Time) (grants []access.Grant) {
 	for _, slot := range s.allSlots() {
-		if s.knows(slot, fingerprint) || s.isCurrent(slot) && s.knowsKey(slot.Label, fingerprint) {
+		if s.knows(slot, fingerprint) || (s.isCurrent(slot) && s.knowsKey(slot.Label, fingerprint)) {
 			grants = append(grants, s.accessIn(slot, fingerprint)...)
 		}
 	}
+
 	e, kept := s.Escrow.Keys[fingerprint]
 	if len(grants) == 0 { // its slot is forgotten, but backups and escrow may still bring it back
 		g := s.accessInputs()
 		g.removed = true
 		grants = asRemoved(inSlot(e.Slot, append(g.accountGrants(Slot{}), g.backupGrants()...)))
 	}
+
 	if !kept {
 		return effectiveGrants(grants, now)
 	}
@@ -347,7 +374,8 @@ func (s *State) EscrowHolders(master string) (grants []access.Grant) {
 	for _, slot := range s.allSlots() {
 		if s.knows(slot, master) {
 			for _, g := range s.accessIn(slot, master) {
-				if g.ViaEscrow = true; g.Token != "" || g.Lost || g.Way == access.Custodians || g.Way == access.App || g.Way == access.AppManual {
+				g.ViaEscrow = true
+				if g.Token != "" || g.Lost || g.Way == access.Custodians || g.Way == access.App || g.Way == access.AppManual {
 					grants = append(grants, g)
 				}
 			}
@@ -358,12 +386,14 @@ func (s *State) EscrowHolders(master string) (grants []access.Grant) {
 
 // accessIn returns the grants of a slot as they apply to one key.
 func (s *State) accessIn(slot Slot, fp string) []access.Grant {
-	g, key := s.accessInputsOf(slot), s.keyFacts(slot, fp)
+	g := s.accessInputsOf(slot)
+	key := s.keyFacts(slot, fp)
 	grants := s.withTokenLocations(slot, g.all(slot, &key))
 	lost := s.lostBy(slot)
 	if _, had := lost[fp]; had || lost == nil { // the backups of older releases do not list the keys
 		grants = append(grants, slot.lostPlaces()...)
 	}
+
 	for i := range grants {
 		grant := &grants[i]
 		if grant.Removed = grant.Removed || !s.isCurrent(slot); !grant.Removed && grant.Node != "" {

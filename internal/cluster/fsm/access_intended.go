@@ -30,7 +30,7 @@ func (c *BeginAct) intendedAccess(s *State, m Meta) []access.Change {
 		if err != nil { // see mayPlace
 			return nil
 		}
-		seat.Adopted = c.Mode == Generated && (seat.Adopted || c.Token != "" && !c.Reclaims)
+		seat.Adopted = c.Mode == Generated && (seat.Adopted || (c.Token != "" && !c.Reclaims))
 		return append(s.joining(slot, seat), s.sharing(slot, seat)...)
 	case c.Act == spareCreate && s.Protocol() >= protocolSpare: // it is approved before anybody sees the code, so it has no name yet
 		return []access.Change{{Grant: access.Grant{Way: access.SpareCode, Slot: c.Slot}}}
@@ -39,11 +39,14 @@ func (c *BeginAct) intendedAccess(s *State, m Meta) []access.Change {
 	case c.Act == escrowCreate:
 		return s.escrowAccess(slot)
 	case c.Act == slotSetMode && c.Mode != "":
-		seat, after := slot.Seats[m.Node], slot
-		seat.Mode, seat.Kept = c.Mode, c.Kept
+		seat := slot.Seats[m.Node]
+		after := slot
+		seat.Mode = c.Mode
+		seat.Kept = c.Kept
 		after.Seats = with(slot.Seats, m.Node, seat)
 		return access.Widened(s.accessInputs().placeGrants(slot), s.accessInputs().placeGrants(after))
 	}
+
 	return slices.Concat(c.restoredKeyAccess(s, slot, m.Node), c.changedKeyAccess(s, slot), c.returningKeyAccess(s, slot))
 }
 
@@ -72,13 +75,16 @@ func (s *State) sharing(slot Slot, seat Seat) (changes []access.Change) {
 		had  []Slot // the slot that it left last, and those that have it
 		last FormerToken
 	)
+
 	for _, other := range append(s.allSlots(), slot) {
 		for _, t := range other.Former.Tokens {
 			if t.Serial == seat.Serial && !t.Time.Before(last.Time) && (t.Keys > 0 || !t.Listed || other.Label == slot.Label) {
-				had, last = []Slot{other}, t
+				had = []Slot{other}
+				last = t
 			}
 		}
 	}
+
 	level := last.Level
 	for _, label := range sorted(s.Slots) {
 		other := s.Slots[label]
@@ -87,16 +93,19 @@ func (s *State) sharing(slot Slot, seat Seat) (changes []access.Change) {
 			if same.Serial != seat.Serial {
 				continue
 			}
-			had, level = append(had, other), max(level, same.Level)
+			had = append(had, other)
+			level = max(level, same.Level)
 			if label != slot.Label { // the keys of this slot would appear in that one
 				changes = append(changes, s.accessBeyondOrigin(after, other, same, nil)...)
 			}
 		}
 	}
+
 	for _, origin := range had { // its requester has the code already
 		changes = append(changes, slices.DeleteFunc(s.accessBeyondOrigin(origin, after, seat, nil),
 			func(c access.Change) bool { return c.Way != access.Unattended })...)
 	}
+
 	if lowers(level, seat.Level) { // the keys could leave it for lower levels
 		changes = append(changes, access.Change{Grant: levelLimit(slot.Label, seat, seat.Level), Was: new(levelLimit(slot.Label, Seat{}, level)), From: slot.Label})
 	}
@@ -106,7 +115,8 @@ func (s *State) sharing(slot Slot, seat Seat) (changes []access.Change) {
 // escrowAccess returns the people and applications with codes of a slot. They can open keys in escrow for its master escrow keys.
 func (s *State) escrowAccess(slot Slot) (changes []access.Change) {
 	for _, g := range append(slot.tokens(), inSlot(slot.Label, s.accessInputs().appGrants(slot))...) {
-		if g.ViaEscrow = true; !g.Waits && g.Way != access.Node && g.Way != access.Unattended {
+		g.ViaEscrow = true
+		if !g.Waits && g.Way != access.Node && g.Way != access.Unattended {
 			changes = append(changes, access.Change{Grant: g})
 		}
 	}
@@ -130,9 +140,11 @@ func (c *BeginAct) restoredKeyAccess(s *State, slot Slot, node string) (changes 
 			}
 		}
 	}
+
 	if c.Act == backupRestore || c.Act == escrowRecover {
 		changes = append(changes, s.belowFormerLevel(slot, slot.Seats[node], c.Keys.Items())...)
 	}
+
 	slot = s.withInheritedGuards(slot, origins)
 	for _, origin := range origins {
 		origin.Former = origin.Former.withoutSerials(func(FormerToken) bool { return true }) // its former tokens were not admitted for these keys
@@ -153,6 +165,7 @@ func (c *BeginAct) changedKeyAccess(s *State, slot Slot) (changes []access.Chang
 	if fp == "" || !slices.Contains([]string{keyRename, certificateIssue, certificateImport, escrowRecover}, c.Act) {
 		return changes
 	}
+
 	before := s.keyFacts(slot, fp)
 	after := before
 	switch kinds := c.Kinds.Items(); {
@@ -167,6 +180,7 @@ func (c *BeginAct) changedKeyAccess(s *State, slot Slot) (changes []access.Chang
 	default: // the act may affect any purpose
 		after.kinds = KeyKinds()
 	}
+
 	var limits []access.Grant
 	for _, kind := range after.kinds {
 		if s.ChangesPurpose(slot.Label, fp, kind) {

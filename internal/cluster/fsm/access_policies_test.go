@@ -28,10 +28,25 @@ func ways() map[string]way {
 		}
 		return c
 	}
-	codes := func(c *BeginAct) { c.Slot, c.Permission = "payments", MayManageCodes }
+
+	codes := func(c *BeginAct) {
+		c.Slot = "payments"
+		c.Permission = MayManageCodes
+	}
+
 	keys := func(c *BeginAct) { c.Permission = MayManageKeys }
-	escrows := func(c *BeginAct) { c.Permission, c.Escrow, c.Kinds = MayManageKeys, "master-1", ListOf(UseOther) }
-	ceremony := func(c *BeginAct) { c.Domain, c.Slot, c.Object = true, "vault", "slot/vault" } // it has no keys in escrow
+	escrows := func(c *BeginAct) {
+		c.Permission = MayManageKeys
+		c.Escrow = "master-1"
+		c.Kinds = ListOf(UseOther)
+	}
+
+	ceremony := func(c *BeginAct) {
+		c.Domain = true
+		c.Slot = "vault"
+		c.Object = "slot/vault"
+	} // it has no keys in escrow
+
 	takesAll := []string{slotCreate, seatAdmit, syncRelease, syncBuild}
 	app := App{Name: "spy", Slots: []string{"payments"}, Restart: Restart{Kind: RestartNone}}
 	deliver := app
@@ -43,29 +58,37 @@ func ways() map[string]way {
 	admitting.Nodes = []string{"node1", "node3"}
 	travel := []string{slotSync, syncRelease, syncBuild}
 	listActs := []string{certificateRevoke, certificateIssue}
+
 	leaving := []string{seatRemove, keyRemoveHere, keyDestroy, custodyRemove}
 	base := testSplit(1, 2, "frida", "greta").ID
 	return map[string]way{
-		"a token on another node":             {"node4", anna, act(slotCreate, func(c *BeginAct) { c.Mode = Manual }), append([]string{slotCreate, slotSetMode, seatAdmit}, travel...)},
-		"a token that the node opens alone":   {"node4", anna, act(slotCreate, func(c *BeginAct) { c.Mode = Generated }), append([]string{slotCreate, slotSetMode, seatAdmit}, travel...)},
-		"a new slot":                          {"node1", anna, act(slotCreate, func(c *BeginAct) { c.Slot, c.Object, c.Mode = "new", "slot/new", Manual }), []string{slotCreate}},
-		"a token let in":                      {"node1", anna, &AdmitSeat{Slot: "payments", Node: "node3", Serial: "300"}, append([]string{seatAdmit, slotCreate, slotSetMode}, travel...)},
-		"a key domain":                        {"node1", anna, act("domain.create", ceremony), takesAll},
-		"a token in a key domain":             {"node1", anna, act("domain.join", ceremony), takesAll},
-		"another key domain":                  {"node1", anna, act("domain.replace", ceremony), takesAll},
-		"a key domain for another code":       {"node1", anna, act("domain.relock", ceremony), takesAll},
-		"a spare code":                        {"node1", anna, act(spareCreate, ceremony), append([]string{recoveryCode, backupCards}, takesAll...)},
-		"a spare code removed":                {"node1", anna, act(spareRemove, ceremony), takesAll},
-		"a security level":                    {"node1", anna, &SetLevel{Slot: "payments", Node: "node1", Serial: "100", Level: 1}, []string{seatLevel}},
-		"what a slot is for":                  {"node1", anna, &SetPartition{Slot: "payments", Uses: Uses(), Accounts: AllAccounts}, []string{slotPartition}},
-		"a wrapping key":                      {"node1", anna, testWrappingKey(1), append([]string{recoveryCode, backupCards}, travel...)},
-		"a slot isolated":                     {"node1", anna, &SetIsolation{Slot: "payments", Isolated: true}, []string{slotPartition}},
-		"a level that lets keys travel":       {"node1", anna, &SetLevel{Slot: "payments", Node: "node1", Serial: "100", Level: 3}, append([]string{seatLevel}, travel...)},
-		"a token let in by its custodians":    {"node1", anna, &PutSplit{Slot: "payments", Base: base, Split: admitting}, append([]string{custodyPut, slotChangeCode, seatAdmit, slotCreate, slotSetMode}, travel...)},
-		"another shared code":                 {"node1", anna, &PutSplit{Slot: "payments", Base: base, Split: another}, []string{custodyPut, slotChangeCode, slotSetMode}},
-		"a card with a share handed over":     {"node1", anna, &HandOverCard{Point: testCard(7), From: "frida", Account: "cora"}, []string{custodyPut}},
-		"a package":                           {"node1", anna, act(syncBuild, nil), []string{syncBuild}},
-		"a package with a key removed there":  {"node1", anna, act(syncBuild, func(c *BeginAct) { c.Keys, c.Nodes = ListOf(ActKey{Fingerprint: "key-9", Label: ""}), ListOf("node2") }), []string{syncBuild, keysRestore}},
+		"a token on another node":           {"node4", anna, act(slotCreate, func(c *BeginAct) { c.Mode = Manual }), append([]string{slotCreate, slotSetMode, seatAdmit}, travel...)},
+		"a token that the node opens alone": {"node4", anna, act(slotCreate, func(c *BeginAct) { c.Mode = Generated }), append([]string{slotCreate, slotSetMode, seatAdmit}, travel...)},
+		"a new slot": {"node1", anna, act(slotCreate, func(c *BeginAct) {
+			c.Slot = "new"
+			c.Object = "slot/new"
+			c.Mode = Manual
+		}), []string{slotCreate}},
+		"a token let in":                   {"node1", anna, &AdmitSeat{Slot: "payments", Node: "node3", Serial: "300"}, append([]string{seatAdmit, slotCreate, slotSetMode}, travel...)},
+		"a key domain":                     {"node1", anna, act("domain.create", ceremony), takesAll},
+		"a token in a key domain":          {"node1", anna, act("domain.join", ceremony), takesAll},
+		"another key domain":               {"node1", anna, act("domain.replace", ceremony), takesAll},
+		"a key domain for another code":    {"node1", anna, act("domain.relock", ceremony), takesAll},
+		"a spare code":                     {"node1", anna, act(spareCreate, ceremony), append([]string{recoveryCode, backupCards}, takesAll...)},
+		"a spare code removed":             {"node1", anna, act(spareRemove, ceremony), takesAll},
+		"a security level":                 {"node1", anna, &SetLevel{Slot: "payments", Node: "node1", Serial: "100", Level: 1}, []string{seatLevel}},
+		"what a slot is for":               {"node1", anna, &SetPartition{Slot: "payments", Uses: Uses(), Accounts: AllAccounts}, []string{slotPartition}},
+		"a wrapping key":                   {"node1", anna, testWrappingKey(1), append([]string{recoveryCode, backupCards}, travel...)},
+		"a slot isolated":                  {"node1", anna, &SetIsolation{Slot: "payments", Isolated: true}, []string{slotPartition}},
+		"a level that lets keys travel":    {"node1", anna, &SetLevel{Slot: "payments", Node: "node1", Serial: "100", Level: 3}, append([]string{seatLevel}, travel...)},
+		"a token let in by its custodians": {"node1", anna, &PutSplit{Slot: "payments", Base: base, Split: admitting}, append([]string{custodyPut, slotChangeCode, seatAdmit, slotCreate, slotSetMode}, travel...)},
+		"another shared code":              {"node1", anna, &PutSplit{Slot: "payments", Base: base, Split: another}, []string{custodyPut, slotChangeCode, slotSetMode}},
+		"a card with a share handed over":  {"node1", anna, &HandOverCard{Point: testCard(7), From: "frida", Account: "cora"}, []string{custodyPut}},
+		"a package":                        {"node1", anna, act(syncBuild, nil), []string{syncBuild}},
+		"a package with a key removed there": {"node1", anna, act(syncBuild, func(c *BeginAct) {
+			c.Keys = ListOf(ActKey{Fingerprint: "key-9", Label: ""})
+			c.Nodes = ListOf("node2")
+		}), []string{syncBuild, keysRestore}},
 		"keys from a backup":                  {"node2", anna, act(backupRestore, func(c *BeginAct) { c.Keys = ListOf(ActKey{Fingerprint: "key-1", Label: ""}) }), []string{backupRestore}},
 		"a key from a backup for a new token": {"node3", anna, act(backupRestore, func(c *BeginAct) { c.Keys = ListOf(ActKey{Fingerprint: "key-1", Label: ""}) }), []string{backupRestore, syncRelease, syncBuild}},
 		"a removed key from a backup":         {"node2", anna, act(backupRestore, func(c *BeginAct) { c.Keys = ListOf(ActKey{Fingerprint: "key-9", Label: ""}) }), []string{backupRestore, keysRestore}},
@@ -94,30 +117,33 @@ func ways() map[string]way {
 		"a key taken into escrow":             {"node1", anna, act("escrow.take", escrows), []string{syncRelease, syncBuild}},
 		"a key created with escrow":           {"node1", anna, act(keyCreate, escrows), []string{syncRelease, syncBuild}},
 		"a key imported with escrow":          {"node1", anna, act(keyImport, escrows), []string{syncRelease, syncBuild}},
-		"a master escrow key":                 {"node2", anna, act(escrowCreate, func(c *BeginAct) { c.Slot, c.Permission = "vault", MayManageEscrow }), nil}, // no person has its code
-		"the slot for escrow":                 {"node1", anna, &SetEscrowSlot{Slot: "payments"}, []string{slotSetMode, slotChangeCode, "app.put"}},
-		"a key created":                       {"node1", anna, act(keyCreate, keys), nil}, // the policy of the slot decides where it goes
-		"a key imported":                      {"node1", anna, act(keyImport, keys), nil},
-		"the end of escrow":                   {"node1", anna, &DropEscrowed{Key: "key-2", Label: "key-2"}, []string{keyDestroy, keyRemoveHere}},
-		"a certificate":                       {"node1", anna, act(certificateIssue, keys), []string{certificateIssue}},
-		"revocation lists":                    {"node1", anna, listsOn(testList, true), listActs},
-		"a revocation":                        {"node1", anna, revokes("1f", 1).cmd, listActs},
-		"a revocation list":                   {"node1", anna, act(ActSignCRL, keys), listActs},
-		"an earlier revocation list":          {"node1", anna, act(ActImportCRL, keys), listActs},
-		"no later revocation list":            {"node1", anna, &ConfirmCRL{Of: testList}, listActs},
-		"a copy removed":                      {"node2", anna, act(keyRemoveHere, keys), []string{keyRemoveHere, keyDestroy}},
-		"a key destroyed everywhere":          {"node1", anna, &DestroyKey{Slot: "payments", Key: "key-1", Label: "ca-2026"}, []string{keyDestroy, keyRemoveHere}},
-		"a slot removed":                      {"node1", anna, act(seatRemove, nil), leaving},
-		"a slot removed by the older way":     {"node1", anna, &RemoveSeat{Slot: "payments", Node: "node1", GiveUp: true}, leaving},
-		"a node removed":                      {"node2", anna, &RemoveNode{Node: "node1", GiveUp: true}, append([]string{"node.remove"}, leaving...)},
-		"a node declared stolen":              {"node2", anna, &RemoveNode{Node: "node1", Stolen: true}, []string{"node.remove"}}, // that must not wait for people who guard keys
-		"a code for other people":             {"node2", anna, act(slotSetMode, codes), []string{slotSetMode, slotChangeCode}},
-		"another code":                        {"node2", anna, act(slotChangeCode, nil), []string{slotChangeCode}},
-		"another generated code":              {"node2", anna, act(slotRotate, nil), []string{slotRotate}},
-		"a schedule for codes":                {"node1", anna, &SetRotation{Slot: "payments", Days: 1}, []string{"slot.rotation", slotRotate}},
-		"no schedule for codes":               {"node1", anna, &SetRotation{Slot: "payments"}, []string{"slot.rotation"}},
-		"custodians asked":                    {"node1", anna, act("custody.request", codes), []string{"custody.request"}},
-		"parts of a code forgotten":           {"node1", anna, &RemoveSplit{Slot: "payments", Split: base}, []string{custodyRemove}},
+		"a master escrow key": {"node2", anna, act(escrowCreate, func(c *BeginAct) {
+			c.Slot = "vault"
+			c.Permission = MayManageEscrow
+		}), nil}, // no person has its code
+		"the slot for escrow":             {"node1", anna, &SetEscrowSlot{Slot: "payments"}, []string{slotSetMode, slotChangeCode, "app.put"}},
+		"a key created":                   {"node1", anna, act(keyCreate, keys), nil}, // the policy of the slot decides where it goes
+		"a key imported":                  {"node1", anna, act(keyImport, keys), nil},
+		"the end of escrow":               {"node1", anna, &DropEscrowed{Key: "key-2", Label: "key-2"}, []string{keyDestroy, keyRemoveHere}},
+		"a certificate":                   {"node1", anna, act(certificateIssue, keys), []string{certificateIssue}},
+		"revocation lists":                {"node1", anna, listsOn(testList, true), listActs},
+		"a revocation":                    {"node1", anna, revokes("1f", 1).cmd, listActs},
+		"a revocation list":               {"node1", anna, act(ActSignCRL, keys), listActs},
+		"an earlier revocation list":      {"node1", anna, act(ActImportCRL, keys), listActs},
+		"no later revocation list":        {"node1", anna, &ConfirmCRL{Of: testList}, listActs},
+		"a copy removed":                  {"node2", anna, act(keyRemoveHere, keys), []string{keyRemoveHere, keyDestroy}},
+		"a key destroyed everywhere":      {"node1", anna, &DestroyKey{Slot: "payments", Key: "key-1", Label: "ca-2026"}, []string{keyDestroy, keyRemoveHere}},
+		"a slot removed":                  {"node1", anna, act(seatRemove, nil), leaving},
+		"a slot removed by the older way": {"node1", anna, &RemoveSeat{Slot: "payments", Node: "node1", GiveUp: true}, leaving},
+		"a node removed":                  {"node2", anna, &RemoveNode{Node: "node1", GiveUp: true}, append([]string{"node.remove"}, leaving...)},
+		"a node declared stolen":          {"node2", anna, &RemoveNode{Node: "node1", Stolen: true}, []string{"node.remove"}}, // that must not wait for people who guard keys
+		"a code for other people":         {"node2", anna, act(slotSetMode, codes), []string{slotSetMode, slotChangeCode}},
+		"another code":                    {"node2", anna, act(slotChangeCode, nil), []string{slotChangeCode}},
+		"another generated code":          {"node2", anna, act(slotRotate, nil), []string{slotRotate}},
+		"a schedule for codes":            {"node1", anna, &SetRotation{Slot: "payments", Days: 1}, []string{"slot.rotation", slotRotate}},
+		"no schedule for codes":           {"node1", anna, &SetRotation{Slot: "payments"}, []string{"slot.rotation"}},
+		"custodians asked":                {"node1", anna, act("custody.request", codes), []string{"custody.request"}},
+		"parts of a code forgotten":       {"node1", anna, &RemoveSplit{Slot: "payments", Split: base}, []string{custodyRemove}},
 		"shares carried over": {"node1", anna, &CarrySeat{Slot: "payments", Serial: "100", Splits: []Split{testSplit(1, 2, "frida", "greta")}},
 			[]string{custodyPut, slotSetMode, slotChangeCode}},
 		"other protection of codes":          {"node1", anna, act("node.protect", codes), []string{"node.protect"}},
@@ -200,6 +226,7 @@ func TestNoWayAroundPolicies(t *testing.T) {
 	if !base.Slots["payments"].Seats["node3"].Waits {
 		t.Fatal("a new token in a guarded slot does not wait")
 	}
+
 	first := testSplit(1, 2, "frida", "greta")
 	base.addCard("frida", CustodianCard{Point: testCard(7)})
 	base.putShare("payments", first.ID, Share{Account: "frida", Index: 1, Check: first.Shares[0].Check, Cards: []CardShare{{testCard(7), []byte{1}}}})
@@ -208,7 +235,10 @@ func TestNoWayAroundPolicies(t *testing.T) {
 	registerPKCS11(base, "module", "payments", UseOther)
 	withList(base, testList, true)
 	base.Cluster.Generation = ""
-	known, asked, open := map[string]bool{}, 0, 0
+	known := map[string]bool{}
+
+	asked := 0
+	open := 0
 	for name, w := range ways() {
 		known[actName(w.cmd)] = true
 		for _, p := range policyActs {
@@ -217,11 +247,13 @@ func TestNoWayAroundPolicies(t *testing.T) {
 			if p.Act != "app.put" && !slices.Contains([]string{policySet, "policy.remove"}, w.cmd.Kind()) {
 				delete(s.Policies, "app.put")
 			}
+
 			wants := slices.ContainsFunc(w.answers, func(act string) bool { return s.CoveredAct(act) })
 			_, err := try(t, &s, step{w.node, w.actor, w.cmd})
 			if wants != isCode(err, NeedsApproval) {
 				t.Errorf("%s (%s) under a policy on %s: %v", name, actName(w.cmd), p.Act, err)
 			}
+
 			if wants {
 				if err := asks("approval-9", w.node, w.actor, w.cmd).cmd.validate(); err != nil {
 					t.Errorf("%s needs an approval under a policy on %s, which cannot be requested: %v", name, p.Act, err)
@@ -232,6 +264,7 @@ func TestNoWayAroundPolicies(t *testing.T) {
 			}
 		}
 	}
+
 	waiting := 0
 	for _, p := range policyActs { // a node that makes itself a seat, without an act
 		s := *base
@@ -240,6 +273,7 @@ func TestNoWayAroundPolicies(t *testing.T) {
 		if next.Slots["payments"].Takes("node4") {
 			t.Errorf("under a policy on %s a node has made itself a seat, and takes part", p.Act)
 		}
+
 		auto := testPackage("pkg-around", "node4")
 		auto.Auto = true
 		for _, p := range []Package{auto, testPackage("pkg-around", "node4")} {
@@ -249,6 +283,7 @@ func TestNoWayAroundPolicies(t *testing.T) {
 			waiting++
 		}
 	}
+
 	done := append(sorted(kinds), begunActs(t)...)
 	for _, name := range done {
 		switch _, free := free[name]; {
@@ -256,11 +291,13 @@ func TestNoWayAroundPolicies(t *testing.T) {
 			t.Errorf("%s is in the table %v and free %v: say which policies it answers to, or why no way leads around one by it", name, known[name], free)
 		}
 	}
+
 	for name := range free {
 		if !slices.Contains(done, name) {
 			t.Errorf("nothing does %s", name)
 		}
 	}
+
 	t.Logf("%d ways under %d policies: %d ask for approval, %d are about something else; %d packages for tokens that wait were refused; %d commands and acts are known",
 		len(ways()), len(policyActs), asked, open, waiting, len(done))
 	if asked < 90 || len(done) < 90 {
@@ -288,6 +325,7 @@ func begunActs(t *testing.T) []string {
 			t.Fatal(err)
 		}
 	}
+
 	var source strings.Builder
 	for _, f := range files {
 		if b, err := os.ReadFile(f); err != nil {
@@ -296,10 +334,12 @@ func begunActs(t *testing.T) []string {
 			source.Write(b)
 		}
 	}
+
 	constants := map[string]string{"ActSignCRL": ActSignCRL, "ActImportCRL": ActImportCRL}
 	for _, m := range regexp.MustCompile(`(?m)^\s*(?:const )?(\w+)\s*=\s*("[a-z.-]+")`).FindAllStringSubmatch(source.String(), -1) {
 		constants[m[1]] = m[2]
 	}
+
 	var names []string
 	literals := regexp.MustCompile(`\bacts\.Act\{(?:[^{}]|\{[^{}]*\})*?\bName:\s*(?:\w+\.)?("[a-z.-]+"|\w+)`).FindAllStringSubmatch(source.String(), -1)
 	for _, m := range literals {
@@ -314,6 +354,7 @@ func begunActs(t *testing.T) []string {
 			names = append(names, name)
 		}
 	}
+
 	if all := strings.Count(source.String(), "acts.Act{") - strings.Count(source.String(), "acts.Act{}"); len(literals) < all {
 		t.Errorf("%d of %d acts were found", len(literals), all)
 	}

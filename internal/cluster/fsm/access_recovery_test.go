@@ -9,9 +9,12 @@ import (
 // rootInEscrow has "key-1" on token 100 of slot "root", and in escrow. Recovering it needs the approval of somebody with a role.
 func rootInEscrow(t *testing.T, mode, role string) *State {
 	t.Helper()
-	put, take := testEscrowed("key-1", "master-1"), taking("take-root", "key-1")
-	put.Escrowed.Slot, put.Escrowed.Use = "root", UseCA
-	take.Slot, take.Object = "root", "slot/root"
+	put := testEscrowed("key-1", "master-1")
+	take := taking("take-root", "key-1")
+	put.Escrowed.Slot = "root"
+	put.Escrowed.Use = UseCA
+	take.Slot = "root"
+	take.Object = "slot/root"
 	return play(t, new(State), slices.Concat(founding(), admission("node2", 2), admission("node3", 3), []step{
 		person("carl", RoleGrant{Role: CryptoOfficer}), person("vera", RoleGrant{Role: SecurityOfficer}), person("audrey", RoleGrant{Role: Auditor}),
 		{"node1", anna, &PutSeat{Slot: "root", Seat: seatIn(mode, "100"), Sync: Automatic}},
@@ -27,7 +30,8 @@ func rootInEscrow(t *testing.T, mode, role string) *State {
 
 func recoveryInto(label string) *BeginAct {
 	act := recovery("recover", "key-1")
-	act.Slot, act.Object = label, "slot/"+label
+	act.Slot = label
+	act.Object = "slot/" + label
 	return act
 }
 
@@ -59,6 +63,7 @@ func TestNoTokenPassesForAnother(t *testing.T) {
 	his := func(label, serial string) step {
 		return step{"node1", carl, &PutSeat{Slot: label, Seat: seatIn(Manual, serial)}}
 	}
+
 	for name, c := range map[string]struct {
 		before *State
 		slot   string
@@ -74,6 +79,7 @@ func TestNoTokenPassesForAnother(t *testing.T) {
 			t.Errorf("with %s, a recovery answers only to %q", name, got)
 		}
 	}
+
 	continued := play(t, rootInEscrow(t, Manual, Auditor), rootLeaves, his("root", "100"))
 	wantRefusal(t, continued, step{"node1", carl, recoveryInto("root")}, "outside")
 	s := play(t, beforeLasting(rootInEscrow(t, Manual, Auditor)), rootLeaves, his("root", "100"), step{"node1", daemon1, &ReportKeys{Slot: "root", Complete: true}}, rootLeaves)

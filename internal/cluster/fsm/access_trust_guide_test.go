@@ -16,16 +16,19 @@ func TestPoliciesOfTheTrustGuide(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	list := regexp.MustCompile(`for act in (.*); do`).FindSubmatch(guide)
 	if list == nil {
 		t.Fatal("the guide recommends no policies")
 	}
+
 	recommended := strings.Fields(string(list[1]))
 	for _, act := range recommended {
 		if err := checkPolicyAct(act); err != nil {
 			t.Error(err)
 		}
 	}
+
 	// These give no key, but let somebody ask for the acts that do.
 	indirect := map[access.Way][]string{
 		access.Role:     {certificateIssue, syncBuild},
@@ -39,6 +42,7 @@ func TestPoliciesOfTheTrustGuide(t *testing.T) {
 		access.APIRole:    {certificateIssue, syncBuild},
 		access.APIOfficer: {slotSetMode},
 	}
+
 	covered := func(act string) bool { return slices.Contains(recommended, act) }
 	for way, g := range guards {
 		acts, through := indirect[way]

@@ -75,6 +75,7 @@ func (s *State) accessRules(cmd Command, m Meta) (acts []string, officers []Poli
 	if decides && len(s.Policies) == 0 {
 		return nil, nil
 	}
+
 	for _, c := range s.addedAccess(cmd, m) {
 		amounts := actsOf(c)
 		for _, act := range amounts {
@@ -90,6 +91,7 @@ func (s *State) accessRules(cmd Command, m Meta) (acts []string, officers []Poli
 			officers = append(officers, p)
 		}
 	}
+
 	return acts, officers
 }
 
@@ -108,13 +110,16 @@ func (s *State) addedAccess(cmd Command, m Meta) []access.Change {
 // scratchCopy returns a copy of s to which a command can be applied without side effects.
 func (s *State) scratchCopy() *State {
 	trial := *s
-	trial.Audit, trial.Checkpoints = nil, nil // appending would write to arrays that the real States share
+	// appending would write to arrays that the real States share
+	trial.Audit = nil
+	trial.Checkpoints = nil
 	return &trial
 }
 
 // joining returns the access that admitting a token adds, both to the keys of the slot and to those on the token.
 func (s *State) joining(slot Slot, seat Seat) (changes []access.Change) {
-	g, after := s.accessInputs(), slot
+	g := s.accessInputs()
+	after := slot
 	seat.Waits = false
 	after.Seats = with(slot.Seats, seat.Node, seat)
 	for _, origin := range s.withIDs(seat.From.Items()) {
@@ -123,6 +128,7 @@ func (s *State) joining(slot Slot, seat Seat) (changes []access.Change) {
 			changes = append(changes, s.accessBeyondOrigin(origin, after, seat, nil)...)
 		}
 	}
+
 	if slices.Contains(seat.From.Items(), slot.ID()) {
 		changes = append(changes, s.accessBeyondOrigin(slot, after, seat, nil)...)
 	}
@@ -143,6 +149,7 @@ func (s *State) guardedPlaces(slot Slot) (places []access.Grant, guarded bool) {
 		}
 		return places, true
 	}
+
 	var last FormerToken // the others left while the slot was in use, so it may have keys that they must not get
 	for _, t := range slot.Former.Tokens {
 		if !t.Waited {

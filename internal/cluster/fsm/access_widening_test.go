@@ -20,13 +20,16 @@ func crowded(b *testing.B) *State {
 		}
 		s = play(b, s, step{"node1", anna, &SetSync{Slot: label, Sync: SyncPolicy{Mode: Automatic}}})
 	}
+
 	held := Inventory{Keys: map[string]Held{}}
 	for i := range 5000 {
 		held.Keys[fmt.Sprint("key-", i)] = testHeld(fmt.Sprint("key-", i))
 	}
+
 	for node := range s.Nodes {
 		s.Keys = with(s.Keys, "slot-00", with(s.Keys["slot-00"], node, held))
 	}
+
 	for i := range maxAccounts - 2 {
 		s = play(b, s, person(fmt.Sprintf("person%d", i), RoleGrant{Role: CryptoOfficer}))
 	}
@@ -35,23 +38,30 @@ func crowded(b *testing.B) *State {
 
 // compare takes shortcuts. For each step of the test histories it must find what a comparison of all grants finds.
 func TestCompareMissesNothing(t *testing.T) {
-	s, widened := new(State), 0
+	s := new(State)
+	widened := 0
 	for _, st := range append(history(), succession()...) {
 		next := play(t, s, st)
 		var want []access.Change
 		for _, label := range next.guardedLabels() {
-			old, slot := s.Slots[label], next.Slots[label]
+			old := s.Slots[label]
+			slot := next.Slots[label]
 			if old.Label == slot.Label {
-				old.Label, slot.Label = label, label
-				was, is := s.accessInputs(), next.accessInputs()
+				old.Label = label
+				slot.Label = label
+				was := s.accessInputs()
+				is := next.accessInputs()
 				want = append(want, access.Widened(append(was.holderGrants(old, nil), was.placeGrants(old)...), append(is.holderGrants(slot, nil), is.placeGrants(slot)...))...)
 			}
 		}
+
 		if got := compareAccess(s, next); !reflect.DeepEqual(got, want) {
 			t.Errorf("%s widens\n%+v, want\n%+v", st.cmd.Kind(), got, want)
 		}
-		s, widened = next, widened+len(want)
+		s = next
+		widened += len(want)
 	}
+
 	if widened < 30 {
 		t.Errorf("the histories widen only %d grants", widened)
 	}
@@ -82,6 +92,7 @@ func BenchmarkAuthorize(b *testing.B) {
 				if err != nil {
 					b.Fatal(err)
 				}
+
 				began := spent()
 				for b.Loop() {
 					e, err := DecodeLogEntry(data)
@@ -92,6 +103,7 @@ func BenchmarkAuthorize(b *testing.B) {
 						b.Fatal(err)
 					}
 				}
+
 				b.ReportMetric(float64((spent()-began).Microseconds())/float64(b.N), "cpu-µs/op")
 			})
 		}

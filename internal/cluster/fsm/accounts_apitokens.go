@@ -57,12 +57,14 @@ func (a Account) RolesWith(t APIToken) []RoleGrant {
 	if len(t.Roles) == 0 {
 		return a.Roles
 	}
+
 	var roles []RoleGrant
 	for _, has := range a.Roles {
 		i := slices.IndexFunc(t.Roles, func(r RoleGrant) bool { return r.Role == has.Role })
 		if i < 0 {
 			continue
 		}
+
 		switch limit := t.Roles[i]; {
 		case len(limit.Slots) == 0:
 			roles = append(roles, has)
@@ -75,6 +77,7 @@ func (a Account) RolesWith(t APIToken) []RoleGrant {
 			}
 		}
 	}
+
 	return roles
 }
 
@@ -163,17 +166,20 @@ func (c *CreateAPIToken) allowed(s *State, m Meta) error {
 	if err != nil {
 		return err
 	}
+
 	for _, r := range c.Roles {
 		for _, label := range r.Slots {
 			if _, err := s.labeled(label); err != nil {
 				return err
 			}
 		}
-		if !a.Has(r.Role) || len(r.Slots) > 0 && widens(a, c.Roles, r.Role) {
+		if !a.Has(r.Role) || (len(r.Slots) > 0 && widens(a, c.Roles, r.Role)) {
 			return refuse("api-token-role", a.Name, clipTo(r.String(), maxLabel*4))
 		}
 	}
-	own, all := 0, 0
+
+	own := 0
+	all := 0
 	for _, name := range sorted(s.Accounts) {
 		for _, t := range s.Accounts[name].APITokens {
 			switch {
@@ -189,6 +195,7 @@ func (c *CreateAPIToken) allowed(s *State, m Meta) error {
 			all++
 		}
 	}
+
 	switch {
 	case !m.Time.Before(c.Expires):
 		return refuse("api-token-past", c.Expires.UTC().Format(time.RFC3339))
@@ -199,6 +206,7 @@ func (c *CreateAPIToken) allowed(s *State, m Meta) error {
 	case all >= maxAPITokens:
 		return refuse("api-tokens-full", all)
 	}
+
 	return nil
 }
 
@@ -208,13 +216,15 @@ func (c *CreateAPIToken) apply(s *State, m Meta) error {
 	for _, a := range s.Accounts {
 		all += len(a.APITokens)
 	}
+
 	for _, name := range sorted(s.Accounts) {
 		own := name == c.Account
-		full := all >= maxAPITokens || own && len(s.Accounts[name].APITokens) >= maxOwnAPITokens
+		full := all >= maxAPITokens || (own && len(s.Accounts[name].APITokens) >= maxOwnAPITokens)
 		s.removeAPITokens(name, m, func(t APIToken) bool {
-			return t.Stale(m.Time) || t.Expired(m.Time) && (full || own && t.Name() == apiTokenName(c.ID))
+			return t.Stale(m.Time) || (t.Expired(m.Time) && (full || (own && t.Name() == apiTokenName(c.ID))))
 		})
 	}
+
 	a := s.Accounts[c.Account]
 	a.APITokens = append(slices.Clip(a.APITokens), APIToken{ID: c.ID, Hash: c.Hash, Roles: c.Roles, Created: m.Time, Expires: c.Expires.UTC()})
 	s.Accounts = with(s.Accounts, a.Name, a)
@@ -242,12 +252,14 @@ func (c *RevokeAPIToken) apply(s *State, m Meta) error {
 			return err
 		}
 	}
+
 	for _, p := range s.PendingAPITokens(c.Account, m.Time) {
 		if p.ID == c.ID {
 			s.endApproval(s.Approvals[p.Approval], m, ApprovalWithdrawn, "the API token was revoked")
 			return nil
 		}
 	}
+
 	if len(s.removeAPITokens(c.Account, m, func(t APIToken) bool { return t.ID == c.ID })) == 0 {
 		return refuse("no-api-token", c.Account, c.ID)
 	}

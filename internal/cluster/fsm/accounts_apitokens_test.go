@@ -82,15 +82,17 @@ func (m *tokenModel) may(name string, p Permission, slot string, now time.Time) 
 	if !ok || !now.Before(t.expires) || p == MayApprove || p == MayKeepAccount {
 		return false
 	}
+
 	labels := []string{"*"}
 	switch {
 	case g.everyone:
 		return true
-	case g.some || g.slots && slot == AnySlot:
+	case g.some || (g.slots && slot == AnySlot):
 		labels = []string{"*", "payments", "tls"}
 	case g.slots && slot != "":
 		labels = []string{slot}
 	}
+
 	for _, role := range g.whose() {
 		for _, label := range labels {
 			has := func(set map[string]bool) bool { return set[role+" *"] || set[role+" "+label] }
@@ -99,13 +101,15 @@ func (m *tokenModel) may(name string, p Permission, slot string, now time.Time) 
 			}
 		}
 	}
+
 	return false
 }
 
 // Random histories of an account and its tokens. After each command, every token that ever existed has exactly the rights that the
 // model gives it, and none that its account lacks.
 func TestAPITokenModel(t *testing.T) {
-	random, allowed := rand.New(rand.NewPCG(testenv.Seed(t), 0)), 0
+	random := rand.New(rand.NewPCG(testenv.Seed(t), 0))
+	allowed := 0
 	someRoles := func() (roles []RoleGrant) {
 		for _, role := range Roles() {
 			if random.IntN(3) == 0 {
@@ -119,15 +123,20 @@ func TestAPITokenModel(t *testing.T) {
 		}
 		return roles
 	}
+
 	for range 20 {
 		s := withAPIToken(t, step{"node1", anna, &RemoveAccount{Name: "carl"}})
-		m, names := &tokenModel{}, []string{"ci"}
+		m := &tokenModel{}
+		names := []string{"ci"}
+
 		var done []string
 		do := func(actor Actor, cmd Command) bool {
 			next, err := try(t, s, step{"node1", actor, cmd})
-			s, done = next, append(done, fmt.Sprintf("%s %+v: %v", cmd.Kind(), cmd, err))
+			done = append(done, fmt.Sprintf("%s %+v: %v", cmd.Kind(), cmd, err))
+			s = next
 			return err == nil
 		}
+
 		for i := range 60 {
 			switch n := random.IntN(20); {
 			case !m.exists:
@@ -139,7 +148,8 @@ func TestAPITokenModel(t *testing.T) {
 				c := testAPIToken("carl", name)
 				c.Roles = slices.DeleteFunc(someRoles(), func(r RoleGrant) bool { return !s.Accounts["carl"].Has(r.Role) || random.IntN(2) == 0 })
 				c.Expires = s.lastTime().Add(time.Duration(2+random.IntN(40)) * time.Second)
-				if names = append(names, name); do(carl, c) {
+				names = append(names, name)
+				if do(carl, c) {
 					m.tokens[name] = modelToken{roleSet(c.Roles), c.Expires}
 					if m.disabled || m.temporary {
 						t.Fatalf("a closed account has created a token:\n%s", strings.Join(done, "\n"))
@@ -147,8 +157,10 @@ func TestAPITokenModel(t *testing.T) {
 				}
 			case n < 13:
 				roles := someRoles()
-				m.roles, m.disabled = roleSet(roles), n == 12
-				if do(anna, &PutAccount{Name: "carl", Roles: roles, Disabled: m.disabled}); m.disabled {
+				m.roles = roleSet(roles)
+				m.disabled = n == 12
+				do(anna, &PutAccount{Name: "carl", Roles: roles, Disabled: m.disabled})
+				if m.disabled {
 					clear(m.tokens)
 				}
 			case n < 15:
@@ -169,7 +181,8 @@ func TestAPITokenModel(t *testing.T) {
 				for _, role := range Roles() {
 					delete(m.roles, role+" tls")
 					for name, token := range m.tokens {
-						if delete(token.limit, role+" tls"); token.limit != nil && len(token.limit) == 0 {
+						delete(token.limit, role+" tls")
+						if token.limit != nil && len(token.limit) == 0 {
 							delete(m.tokens, name)
 						}
 					}
@@ -178,12 +191,13 @@ func TestAPITokenModel(t *testing.T) {
 				do(anna, &RemoveAccount{Name: "carl"})
 				m = &tokenModel{}
 			}
+
 			for _, name := range names[max(0, len(names)-6):] {
 				token := viaToken("carl", name)
 				for p := range grants {
 					slot := []string{"", AnySlot, "payments", "tls"}[random.IntN(4)]
 					err := Authorize(s, token, "node1", p, slot)
-					if p != MayEndAct && (err == nil) != m.may(name, p, slot, s.lastTime()) || err == nil && Authorize(s, carl, "node1", p, slot) != nil {
+					if (p != MayEndAct && (err == nil) != m.may(name, p, slot, s.lastTime())) || (err == nil && Authorize(s, carl, "node1", p, slot) != nil) {
 						t.Fatalf("token %s, %s for slot %q: %v, after\n%s", name, p, slot, err, strings.Join(done, "\n"))
 					}
 					if err == nil && !grants[p].everyone {
@@ -192,6 +206,7 @@ func TestAPITokenModel(t *testing.T) {
 				}
 			}
 		}
+
 		var snapshot bytes.Buffer
 		if err := WriteSnapshot(s, &snapshot); err != nil {
 			t.Fatal(err)
@@ -200,6 +215,7 @@ func TestAPITokenModel(t *testing.T) {
 			t.Fatalf("a snapshot changes the accounts (%v), after\n%s", err, strings.Join(done, "\n"))
 		}
 	}
+
 	if allowed < 1000 {
 		t.Errorf("tokens were allowed something only %d times, so the histories show little", allowed)
 	}
@@ -232,17 +248,20 @@ func TestAPITokenEnds(t *testing.T) {
 				asks("by-token", "node1", carlsToken, destroyKey("destroy", "k")),
 				asks("for-token", "node1", carl, testAPIToken("carl", "next")))
 			before := len(s.Audit)
+
 			if c.steps[0].cmd == revoke { // no policy delays it
 				s = play(t, s, c.steps...)
 			} else {
 				s = unruled(t, s, c.steps...)
 			}
+
 			if !slices.ContainsFunc(s.Audit[before:], func(e Entry) bool { return e.Act == apiTokenRevoke && strings.Contains(e.Detail, carlsToken.Token) }) {
 				t.Errorf("the audit log does not say so: %+v", s.Audit[before:])
 			}
 			if own, next := s.Approvals["by-token"].State, s.Approvals["for-token"].State; own != ApprovalWithdrawn || (next == ApprovalWithdrawn) != c.all {
 				t.Errorf("its request is %s, and that for a new token is %s", own, next)
 			}
+
 			wantRefusal(t, s, step{"node1", carlsToken, openSlot("payments")}, "api-token-revoked")
 			for _, end := range []step{{"node1", carlsToken, &EndAct{ID: "open", Result: Done}}, {"node1", daemon1, &RecordAct{Actor: carlsToken, End: &EndAct{ID: "open", Result: Done}}}} {
 				if ended := play(t, s, end); ended.Audit[len(ended.Audit)-1].Actor != carlsToken {
@@ -251,6 +270,7 @@ func TestAPITokenEnds(t *testing.T) {
 			}
 		})
 	}
+
 	t.Run("restore", func(t *testing.T) {
 		s := withAPIToken(t, step{"node1", anna, testAPIToken("anna", "ci")})
 		next, err := AfterRestore(s, testRestoring("node1", "anna", "carl"), Meta{Time: epoch.Add(time.Hour), Node: "node1", Actor: console})
@@ -261,6 +281,7 @@ func TestAPITokenEnds(t *testing.T) {
 			wantRefusal(t, next, step{"node1", token, openSlot("payments")}, "api-token-revoked")
 		}
 	})
+
 	t.Run("expiry", func(t *testing.T) {
 		s := withAPIToken(t)
 		left := epoch.AddDate(0, 0, 1).Sub(s.lastTime())
@@ -268,6 +289,7 @@ func TestAPITokenEnds(t *testing.T) {
 		wantRefusal(t, begun, step{"node1", carlsToken, destroyKey("destroy", "k")}, "api-token-expired")
 		play(t, begun, step{"node1", carlsToken, &EndAct{ID: "open", Result: Done}})
 	})
+
 	t.Run("not with a new password", func(t *testing.T) {
 		withAPIToken(t, step{"node1", carl, &SetPassword{Hash: testHash}}, step{"node1", carl, &EndSessions{Name: "carl"}}, step{"node1", carlsToken, openSlot("payments")})
 	})
@@ -281,6 +303,7 @@ func TestAPITokenRefusals(t *testing.T) {
 		change(c)
 		return c
 	}
+
 	for _, c := range []struct {
 		reason string
 		actor  Actor
@@ -306,6 +329,7 @@ func TestAPITokenRefusals(t *testing.T) {
 	} {
 		wantRefusal(t, s, step{"node1", c.actor, c.cmd}, c.reason)
 	}
+
 	asConsole := Actor{Kind: ByConsole, Name: "carl", Token: carlsToken.Token}
 	wantCode(t, asConsole.validate(), Invalid)
 	wantCode(t, Authorize(s, asConsole, "node1", MayView, ""), Denied)
@@ -319,10 +343,12 @@ func TestAPITokenBounds(t *testing.T) {
 		c.Expires = epoch.Add(life)
 		return step{"node1", as(account), c}
 	}
+
 	const day = 24 * time.Hour
 	for i := 1; i < maxOwnAPITokens; i++ {
 		s = play(t, s, create("carl", fmt.Sprint("t", i), day))
 	}
+
 	wantRefusal(t, s, create("carl", "more", day), "own-api-tokens-full")
 	for what, c := range map[string]struct {
 		after time.Duration
@@ -334,6 +360,7 @@ func TestAPITokenBounds(t *testing.T) {
 			t.Errorf("%s: carl has %d tokens, want %d; unexplained: %v", what, left, c.left, UnexplainedChanges(s, next))
 		}
 	}
+
 	for i := maxOwnAPITokens; i < maxAPITokens; i++ {
 		name := fmt.Sprint("p", i/maxOwnAPITokens)
 		if i%maxOwnAPITokens == 0 {
@@ -341,6 +368,7 @@ func TestAPITokenBounds(t *testing.T) {
 		}
 		s = play(t, s, create(name, fmt.Sprint("t", i), day))
 	}
+
 	wantRefusal(t, s, create("vera", "more", day), "api-tokens-full")
 	if next := play(t, after(s, 2*day), create("vera", "more", 90*day)); len(next.Accounts["carl"].APITokens) > 0 {
 		t.Error("expired tokens have not made room")
@@ -349,7 +377,8 @@ func TestAPITokenBounds(t *testing.T) {
 
 // A token's request is its owner's as far as approving goes, and its own as far as using goes.
 func TestAPITokenRequests(t *testing.T) {
-	destroy, other := destroyKey("destroy", "k"), viaToken("carl", "other")
+	destroy := destroyKey("destroy", "k")
+	other := viaToken("carl", "other")
 	s := withAPIToken(t, step{"node1", carl, testAPIToken("carl", "other")}, step{"node1", as("vera"), testAPIToken("vera", "ci")},
 		step{"node1", anna, &SetPolicy{Act: keyDestroy, Needs: 1, Role: Auditor}}, asks("a", "node1", carlsToken, destroy))
 	approve := approves("vera", "a", "node1", carlsToken, destroy)
@@ -359,6 +388,7 @@ func TestAPITokenRequests(t *testing.T) {
 	if s.eligible(s.Accounts["carl"], s.Approvals["a"], Auditor) {
 		t.Error("a vote of the owner would count")
 	}
+
 	wantRefusal(t, s, step{"node1", other, &Withdraw{ID: "a"}}, "withdraw-others")
 	play(t, s, step{"node1", carl, &Withdraw{ID: "a"}})
 	play(t, s, step{"node1", carlsToken, &Withdraw{ID: "a"}})
@@ -389,7 +419,8 @@ func TestAPITokenNeedsApproval(t *testing.T) {
 	s := withAPIToken(t, step{"node1", anna, &SetPolicy{Act: accountPut, Needs: 1, Role: Auditor}})
 	wantRefusal(t, s, step{"node1", carl, create}, "needs-approval")
 	first := *create
-	first.ID, first.Hash = "new.00000000", testInvite(1)
+	first.ID = "new.00000000"
+	first.Hash = testInvite(1)
 	s = play(t, s, asks("first", "node1", carl, &first), asks("a", "node1", carl, create))
 	if state := s.Approvals["first"].State; state != ApprovalWithdrawn {
 		t.Errorf("the earlier request for this name is %s", state)
@@ -397,6 +428,7 @@ func TestAPITokenNeedsApproval(t *testing.T) {
 	if c := s.AccessChanges(s.Approvals["a"]); len(c) != 1 || c[0].Way != access.APIRole || c[0].Name != create.ID || c[0].Slot != "payments" {
 		t.Errorf("approvers are shown %+v", c)
 	}
+
 	use := step{"node1", viaToken("carl", "new"), openSlot("payments")}
 	wantRefusal(t, s, use, "api-token-revoked")
 	s = play(t, s, approves("vera", "a", "node1", carl, create), use)
@@ -425,7 +457,8 @@ func TestAPITokenInCopy(t *testing.T) {
 		"wider":     func(t *APIToken) { t.Roles = nil },
 		"prolonged": func(t *APIToken) { t.Expires = t.Expires.Add(time.Hour) },
 	} {
-		copied, a := *s, s.Accounts["carl"]
+		copied := *s
+		a := s.Accounts["carl"]
 		a.APITokens = slices.Clone(a.APITokens)
 		change(&a.APITokens[0])
 		copied.Accounts = with(s.Accounts, "carl", a)

@@ -50,7 +50,7 @@ func (s *State) isApproverRole(role string) bool {
 // joinsApprovers reports whether a change of an account makes its owner an approver.
 func (s *State) joinsApprovers(c *PutAccount, actor Actor) bool {
 	for _, p := range s.AllPolicies() {
-		if p.Slot == "" && s.makesApprover(c.rules(), actor, p.Role) || p.Slot != "" && s.makesOfficer(c.rules(), actor, p.Slot) {
+		if (p.Slot == "" && s.makesApprover(c.rules(), actor, p.Role)) || (p.Slot != "" && s.makesOfficer(c.rules(), actor, p.Slot)) {
 			return true
 		}
 	}

@@ -9,11 +9,13 @@ import (
 // Somebody lets a certificate log in to an account that approves nothing yet, and then the account begins to approve: by a
 // role, by being enabled, or by a policy. The certificate is gone then, and so are the sessions. One's own stays.
 func TestOthersCertificatesEndWithTheRole(t *testing.T) {
-	auditor, officer := []RoleGrant{{Role: Auditor}}, RoleGrant{Role: SecurityOfficer}
+	auditor := []RoleGrant{{Role: Auditor}}
+	officer := RoleGrant{Role: SecurityOfficer}
 	base := play(t, new(State), append(historyWith(person("heidi", auditor...), person("sofie", officer), person("paul"), person("otmar", auditor...),
 		step{"node1", console, &PutAccount{Name: "otmar", Roles: auditor, Disabled: true}}),
 		step{"node1", anna, &AddCertificate{Name: "paul", Certificate: testCertificate(7)}},
 		step{"node1", as("paul"), &AddCertificate{Name: "paul", Certificate: testCertificate(8)}})...)
+
 	policy := &SetPolicy{Act: "node.remove", Needs: 1, Role: Auditor}
 	for name, c := range map[string]struct {
 		who    string
@@ -30,6 +32,7 @@ func TestOthersCertificatesEndWithTheRole(t *testing.T) {
 			for _, st := range c.before {
 				s = unrefused(t, s, st)
 			}
+
 			before := s.Accounts[c.who]
 			s = unrefused(t, s, step{"node1", anna, c.last})
 			after := s.Accounts[c.who]

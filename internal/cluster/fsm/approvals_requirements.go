@@ -63,7 +63,7 @@ func (s *State) Inherited(a Approval) Slot {
 func (s *State) NowIn(left Slot, t FormerToken) string {
 	for _, label := range sorted(s.Slots) {
 		for node, seat := range s.Slots[label].Seats {
-			if t.Serial != "" && seat.Serial == t.Serial && (node == t.Node && seat.Module == t.Module || slices.Contains(seat.From.Items(), left.ID())) {
+			if t.Serial != "" && seat.Serial == t.Serial && ((node == t.Node && seat.Module == t.Module) || slices.Contains(seat.From.Items(), left.ID())) {
 				return label
 			}
 		}

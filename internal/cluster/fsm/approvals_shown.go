@@ -20,14 +20,17 @@ func (s *State) AccessChanges(a Approval) (changes []access.Change) {
 	if cmd == nil {
 		return nil
 	}
+
 	type about struct {
 		way                          access.Way
 		name, slot, node, token, key string
 	}
+
 	seen := map[about]bool{}
 	for _, c := range s.gains(cmd, s.asking(a)) {
 		if it := (about{c.Way, c.Name, c.Slot, c.Node, c.Token, c.Key}); !c.Barred && !seen[it] {
-			seen[it], changes = true, append(changes, c)
+			seen[it] = true
+			changes = append(changes, c)
 		}
 	}
 	return changes
@@ -61,6 +64,7 @@ func (s *State) gainsDigest(cmd Command, m Meta, requested time.Time) string {
 	if s.Protocol() < protocolAccess {
 		return ""
 	}
+
 	var lines []string
 	for _, c := range s.gains(cmd, m) {
 		if c.Way != access.Copy && !c.Eased() {
@@ -69,6 +73,7 @@ func (s *State) gainsDigest(cmd Command, m Meta, requested time.Time) string {
 				strconv.Itoa(c.Together), hex.EncodeToString(sum[:])}, c.Members, s.approvedKeys(c.Grant, requested))...))
 		}
 	}
+
 	slices.Sort(lines)
 	sum := sha256.Sum256([]byte(strings.Join(slices.Compact(lines), "\n")))
 	return hex.EncodeToString(sum[:])

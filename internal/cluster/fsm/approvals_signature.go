@@ -95,6 +95,7 @@ func publicKey(cose []byte) crypto.PublicKey {
 		}
 		return key
 	}
+
 	if k, ok := bytes.CutPrefix(cose, coseEd); ok && len(k) == ed25519.PublicKeySize {
 		return ed25519.PublicKey(k)
 	}
@@ -128,6 +129,7 @@ func (s *State) checkSignature(a Approval, account Account, signature *Signature
 	if i < 0 {
 		return refuse("signer-unknown", account.Name)
 	}
+
 	p := account.Passkeys[i]
 	count, err := signature.verify(p, s.VoteChallenge(a))
 	if err != nil {
@@ -136,6 +138,7 @@ func (s *State) checkSignature(a Approval, account Account, signature *Signature
 	if err := p.CheckCount(count); err != nil {
 		return err
 	}
+
 	account.Passkeys = slices.Clone(account.Passkeys)
 	account.Passkeys[i].Count = count
 	s.Accounts = with(s.Accounts, account.Name, account)

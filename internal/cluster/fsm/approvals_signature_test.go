@@ -36,7 +36,8 @@ func (d *device) passkey() Passkey { return Passkey{ID: []byte(d.name), Key: d.c
 
 func (d *device) signature(challenge []byte) *Signature {
 	client := `{"type":"webauthn.get","challenge":"` + base64.RawURLEncoding.EncodeToString(challenge) + `","origin":"https://node3.pki.example","crossOrigin":false}`
-	domain, hash := sha256.Sum256([]byte("pki.example")), sha256.Sum256([]byte(client))
+	domain := sha256.Sum256([]byte("pki.example"))
+	hash := sha256.Sum256([]byte(client))
 	data := binary.BigEndian.AppendUint32(append(domain[:], d.flags), d.count)
 	return &Signature{Passkey: []byte(d.name), Client: []byte(client), Authenticator: data, Signature: d.sign(slices.Concat(data, hash[:]))}
 }
@@ -57,7 +58,9 @@ func signedHistory() []step {
 		vote.cmd.(*Approve).Signature = d.signature(s.VoteChallenge(Approval{ID: id, Hash: vote.cmd.(*Approve).Hash}))
 		return vote
 	}
-	removal, vain := &RemoveAccount{Name: "gerd"}, &RemoveAccount{Name: "nobody"}
+
+	removal := &RemoveAccount{Name: "gerd"}
+	vain := &RemoveAccount{Name: "nobody"}
 	return []step{
 		{"node3", as("vera"), &AddPasskey{Name: "vera", Passkey: d.passkey()}},
 		person("gerd"),
@@ -69,13 +72,15 @@ func signedHistory() []step {
 
 // Under a policy that asks for it, only people's own devices approve: no node can do that in their names.
 func TestSignedApprovals(t *testing.T) {
-	vera, heidi := newDevice("vera's"), newDevice("heidi's")
+	vera := newDevice("vera's")
+	heidi := newDevice("heidi's")
 	s := unruled(t, underPolicy(t), step{"node3", as("vera"), &AddPasskey{Name: "vera", Passkey: vera.passkey()}})
 	signed := &SetPolicy{Act: "node.remove", Needs: 2, Role: Auditor, Signed: true}
 	few := play(t, s, asks("p", "node1", anna, signed), approves("vera", "p", "node1", anna, signed), approves("heidi", "p", "node1", anna, signed))
 	if a := few.Approvals["p"]; a.State != ApprovalFailed || a.Reason != "too-few-passkeys" || !strings.HasPrefix(a.Result, "1 other account with the role auditor") {
 		t.Fatalf("a policy that nobody can satisfy: %+v", a)
 	}
+
 	s = unruled(t, s, step{"node3", as("heidi"), &AddPasskey{Name: "heidi", Passkey: heidi.passkey()}})
 	s = play(t, s, asks("p", "node1", anna, signed), approves("vera", "p", "node1", anna, signed), approves("heidi", "p", "node1", anna, signed))
 	if !s.Policies["node.remove"].Signed {
@@ -85,12 +90,15 @@ func TestSignedApprovals(t *testing.T) {
 
 	other := signedVote(s, "vera", vera)
 	other.cmd.(*Approve).Signature = vera.signature(s.VoteChallenge(s.Approvals["b"]))
-	asleep, touched := *vera, *vera
-	asleep.flags, touched.flags = 0, userPresent
+	asleep := *vera
+	touched := *vera
+	asleep.flags = 0
+	touched.flags = userPresent
 	foreign := newDevice("vera's")
 	foreign.sign = heidi.sign
 	broken := signedVote(s, "vera", vera)
 	broken.cmd.(*Approve).Signature.Client = append(broken.cmd.(*Approve).Signature.Client, ' ')
+
 	for name, st := range map[string]step{
 		"not signed":                 vote("vera"),
 		"by another person's device": signedVote(s, "vera", heidi),
@@ -106,10 +114,12 @@ func TestSignedApprovals(t *testing.T) {
 			wantCode(t, err, Denied)
 		}
 	}
+
 	s = play(t, s, signedVote(s, "vera", vera))
 	if has, needs := s.Votes(s.Approvals["a"]); has != 1 || needs != 2 {
 		t.Errorf("%d of %d", has, needs)
 	}
+
 	s = play(t, s, signedVote(s, "heidi", heidi))
 	if _, ok := s.Nodes["node2"]; ok {
 		t.Errorf("node2 is there after two signed approvals: %+v", s.Approvals["a"])
@@ -124,6 +134,7 @@ func TestPasskeyOfAnApprover(t *testing.T) {
 		devices[name] = newDevice(name)
 		s = unruled(t, s, step{"node3", as(name), &AddPasskey{Name: name, Passkey: devices[name].passkey()}})
 	}
+
 	signed := &SetPolicy{Act: "node.remove", Needs: 2, Role: Auditor, Signed: true}
 	s = play(t, s, asks("p", "node1", anna, signed), approves("vera", "p", "node1", anna, signed), approves("heidi", "p", "node1", anna, signed))
 	more := newDevice("of node3")
@@ -143,14 +154,17 @@ func TestPasskeysThatSign(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	point, err := ec.PublicKey.Bytes()
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	rs, err := rsa.GenerateKey(rand.Reader, 2048)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	digest := func(data []byte) []byte { sum := sha256.Sum256(data); return sum[:] }
 	signs := func(b []byte, err error) []byte {
 		if err != nil {
@@ -158,13 +172,15 @@ func TestPasskeysThatSign(t *testing.T) {
 		}
 		return b
 	}
+
 	challenge := digest([]byte("a request"))
 	for _, d := range []*device{
 		newDevice("EdDSA"),
 		{name: "ES256", cose: slices.Concat(coseP256, point[1:33], coseY, point[33:]), sign: func(data []byte) []byte { return signs(ecdsa.SignASN1(rand.Reader, ec, digest(data))) }},
 		{name: "RS256", cose: slices.Concat(coseRSA, rs.N.Bytes(), coseF4), sign: func(data []byte) []byte { return signs(rsa.SignPKCS1v15(rand.Reader, rs, 5, digest(data))) }},
 	} {
-		d.flags, d.count = userPresent|userVerified, 7
+		d.flags = userPresent | userVerified
+		d.count = 7
 		if count, err := d.signature(challenge).verify(d.passkey(), challenge); err != nil || count != 7 {
 			t.Errorf("%s: %d, %v", d.name, count, err)
 		}
@@ -177,6 +193,7 @@ func TestPasskeysThatSign(t *testing.T) {
 			}
 		}
 	}
+
 	s := asked(t)
 	d := newDevice("copied")
 	d.count = 9
@@ -185,6 +202,7 @@ func TestPasskeysThatSign(t *testing.T) {
 	if n := s.Accounts["heidi"].Passkeys[0].Count; n != 9 {
 		t.Errorf("the counter is %d", n)
 	}
+
 	s = play(t, s, step{"node1", anna, &Withdraw{ID: "a"}}, asks("a2", "node1", anna, removal))
 	again := vote("heidi")
 	again.cmd.(*Approve).ID = "a2"

@@ -21,11 +21,13 @@ func TestVotesEndWithTheirNode(t *testing.T) {
 			if has, needs := s.Votes(a); has != 0 || needs != 2 || s.Counts(a, a.Votes[0]) {
 				t.Errorf("%d of %d count", has, needs)
 			}
+
 			hash := a.Hash
 			s = play(t, s, step{"node1", heidi, &Approve{ID: "a", Hash: hash}})
 			if _, there := s.Nodes["node2"]; !there {
 				t.Fatal("the vote from that node has counted")
 			}
+
 			s = play(t, s, step{"node1", vera, &Approve{ID: "a", Hash: hash}})
 			if _, there := s.Nodes["node2"]; there {
 				t.Errorf("vera has approved it again on node1, and there stands %+v", s.Approvals["a"])

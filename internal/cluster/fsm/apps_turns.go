@@ -29,7 +29,7 @@ const maxTurn = 3600
 func (s *State) Instances(a App) []string {
 	return slices.DeleteFunc(sorted(s.Nodes), func(node string) bool {
 		has := func(label string) bool { _, ok := s.Slots[label].Seats[node]; return ok }
-		return !a.On(node) || len(a.Slots) > 0 && !slices.ContainsFunc(a.Slots, has)
+		return !a.On(node) || (len(a.Slots) > 0 && !slices.ContainsFunc(a.Slots, has))
 	})
 }
 
@@ -64,6 +64,7 @@ func (c *TakeTurn) apply(s *State, m Meta) error {
 	if !ok {
 		return refuse("no-app", c.App)
 	}
+
 	for _, other := range s.Instances(a) {
 		switch {
 		case other == m.Node || c.Way == TurnWait || c.Way == TurnNow:
@@ -73,10 +74,12 @@ func (c *TakeTurn) apply(s *State, m Meta) error {
 			return refuse("app-failed", c.App, other)
 		}
 	}
+
 	turn := Turn{Since: m.Time}
 	if c.Way != TurnWait {
 		turn.Until = m.Time.Add(time.Duration(c.Seconds) * time.Second)
 	}
+
 	a.Turns = with(a.Turns, m.Node, turn)
 	s.Apps = with(s.Apps, c.App, a)
 	return nil

@@ -9,12 +9,14 @@ func TestTurns(t *testing.T) {
 	take := func(node, way string, seconds int) step {
 		return step{node, Actor{Kind: ByNode, Name: node}, &TakeTurn{App: "ca", Way: way, Seconds: seconds}}
 	}
+
 	ran := func(ok bool) step { return step{"node2", daemon2, &ReportRun{App: "ca", Run: Run{OK: ok}}} }
 	on := func(nodes ...string) step {
 		a := app
 		a.Nodes = nodes
 		return step{"node1", anna, &PutApp{App: a}}
 	}
+
 	taken := take("node2", TurnSafe, 60)
 	const busy, failed = "app-turn-taken ca node2", "app-failed ca node2"
 	for name, c := range map[string]struct {

@@ -50,12 +50,15 @@ func (sc Scope) validate() error {
 
 // scopeOf returns the Scope of a command's audit entries. s is the State before it, which still has what it removes.
 func (s *State) scopeOf(cmd Command) Scope {
-	r, slots := cmd.rules(), s.slotsIn(cmd)
+	r := cmd.rules()
+	slots := s.slotsIn(cmd)
 	if request, asks := cmd.(*RequestApproval); asks {
 		cmd, _ = request.command()
 	}
 	if act, begins := cmd.(*BeginAct); begins {
-		slots, r.keys, r.related = append(slots, act.Scope.Slots.Items()...), append(r.keys, act.Scope.Keys.Items()...), act.Scope.Related
+		slots = append(slots, act.Scope.Slots.Items()...)
+		r.keys = append(r.keys, act.Scope.Keys.Items()...)
+		r.related = act.Scope.Related
 	}
 	return Scope{Related: clipTo(r.related, maxRelated)}.with(s.existing(slots), r.keys...)
 }
@@ -71,6 +74,7 @@ func (s *State) recordedScope(e Entry, m Meta) Scope {
 	if m.unscoped || s.Protocol() < protocolScopes {
 		return Scope{}
 	}
+
 	e.Scoped = true
 	switch noun, name, _ := strings.Cut(e.Object, "/"); noun {
 	case "slot":
@@ -80,7 +84,9 @@ func (s *State) recordedScope(e Entry, m Meta) Scope {
 	case "approval":
 		return e.with(s.existing(s.slotsOfRequest(s.Approvals[name])), s.Approvals[name].Keys()...)
 	}
-	slots, keys := append(e.Slots.Items(), s.existing(s.slotsOfObject(e.Object))...), e.Keys.Items()
+
+	slots := append(e.Slots.Items(), s.existing(s.slotsOfObject(e.Object))...)
+	keys := e.Keys.Items()
 	keys = slices.DeleteFunc(keys, func(fp string) bool { return s.anyKnows(slots, fp) })
 	if len(keys) > 0 { // a client may have changed its slot since it used them
 		slots = append(slots, labels(s.withIDs(s.slotsWithKeys(s.allSlots(), keys)))...)

@@ -12,6 +12,7 @@ func TestEntriesNameSlotsAndKeys(t *testing.T) {
 	client := testClient("build")
 	client.Slot = "secret"
 	s := teams(t, ownPolicy(keyDestroy), step{"node1", anna, &AddSigningClient{Client: client}})
+
 	destroy := &DestroyKey{Slot: "secret", Key: "hidden-key", Label: "ca-2026"}
 	app := App{Name: "ejbca", Slots: []string{"secret", "open"}, Restart: Restart{Kind: RestartNone}}
 	for _, c := range []struct {
@@ -70,6 +71,7 @@ func TestScopesWaitForAllMembers(t *testing.T) {
 	if slices.ContainsFunc(next.Audit[len(s.Audit):], func(e Entry) bool { return e.Scope != Scope{} }) || next.Acts["a"].Scope != (Scope{}) {
 		t.Error("an older member gets a scope")
 	}
+
 	next = play(t, next, step{"node1", anna, &EndAct{ID: "a", Result: Done}})
 	if e := next.Audit[len(next.Audit)-1]; e.Scope != (Scope{Scoped: true, Slots: ListOf("open")}) {
 		t.Errorf("the end of an act from before the upgrade: %+v", e.Scope)
@@ -90,12 +92,14 @@ func TestViewHidesEntriesByScope(t *testing.T) {
 		step{"node1", daemon1, &ReportSigned{Client: "revoked", Since: epoch, Keys: []SignedKey{{"temporary", secret, 1}}}},
 		step{"node1", daemon1, &RecordNote{Actor: as("ida"), Act: NoteForwarded, Object: "node/node2", Result: Done, Detail: "/signing-clients/" + secret}},
 		step{"node1", daemon1, &RecordNote{Actor: as("ida"), Act: NotePackageRefused, Object: "package/" + secret, Result: Refused}})
+
 	shown := new(Views).For(s, as("otto")).Audit
 	for _, e := range shown {
 		if text := fmt.Sprint(e); strings.Contains(text, secret) || strings.Contains(text, "secret") {
 			t.Errorf("the view has %s", text)
 		}
 	}
+
 	if !slices.ContainsFunc(shown, func(e Entry) bool { return e.ActID == "a" }) {
 		t.Error("the view lacks what was done in its own slot")
 	}

@@ -149,7 +149,8 @@ func (c *SetRecoveryCode) apply(s *State, m Meta) error {
 	case c.Owner != CertificateHash(s.Cluster.Owner):
 		return refuse("recovery-owner-changed")
 	case old.Digest() == next.Digest():
-		next.Set, next.By = old.Set, old.By
+		next.Set = old.Set
+		next.By = old.By
 		if len(next.Lock) == 0 {
 			next.Lock = old.Lock
 		}
@@ -160,9 +161,11 @@ func (c *SetRecoveryCode) apply(s *State, m Meta) error {
 	default:
 		s.retireBackupKey()
 	}
+
 	if s.Backup.Cards.Need > 0 {
 		next.Lock = nil // cards open the keys
 	}
+
 	s.Backup.Code = next
 	s.rechecked(ItemCode)
 	return nil
@@ -202,6 +205,7 @@ func (c *ReportBackups) validate() error {
 	if len(c.Runs) > maxTargets {
 		return Errorf(Invalid, "%d places for backups; at most %d are allowed", len(c.Runs), maxTargets)
 	}
+
 	for _, r := range c.Runs {
 		if r.Size < 0 || r.Before < 0 {
 			return Errorf(Invalid, "the size of a backup is negative")
@@ -214,6 +218,7 @@ func (c *ReportBackups) validate() error {
 			return err
 		}
 	}
+
 	return nil
 }
 

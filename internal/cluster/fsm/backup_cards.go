@@ -76,7 +76,7 @@ func (c *PutBackupCard) validate() error {
 }
 
 func checkPoint(p []byte) error {
-	if n := len(p); n != 65 && n != 97 && n != 133 || p[0] != 4 {
+	if n := len(p); (n != 65 && n != 97 && n != 133) || p[0] != 4 {
 		return Errorf(Invalid, "the public key of a card is a point on P-256, P-384 or P-521")
 	}
 	return nil
@@ -89,12 +89,14 @@ func (c *PutBackupCard) apply(s *State, m Meta) error {
 		if s.Protocol() >= protocolHolders && known[i].Share > 0 && slices.ContainsFunc(known, another) {
 			return refuse("card-second-share", c.Holder)
 		}
-		known[i].Holder, known[i].Lost = c.Holder, false
+		known[i].Holder = c.Holder
+		known[i].Lost = false
 	} else if len(known) >= maxBackupCards {
 		return refuse("cards-full", fmt.Sprint(maxBackupCards))
 	} else {
 		known = append(known, BackupCard{Point: c.Point, Holder: c.Holder, Added: m.Time, By: m.Actor.String()})
 	}
+
 	s.Backup.Cards.Known = known
 	return nil
 }
@@ -164,6 +166,7 @@ func (c *ProtectBackups) validate() error {
 	if n := len(c.Holders); n > 0 && n != len(c.Cards) {
 		return Errorf(Invalid, "%s are named for %s", plural(n, "holder"), plural(len(c.Cards), "card"))
 	}
+
 	for _, holder := range c.Holders {
 		if err := checkText("the name of the person who has the card", holder, maxHolder); err != nil {
 			return err
@@ -182,10 +185,14 @@ func (c *ProtectBackups) apply(s *State, m Meta) error {
 	case c.Need < old.Need:
 		return refuse("cards-fewer", fmt.Sprint(old.Need))
 	}
-	known, shares := slices.Clone(old.Known), map[string]int{} // by holder: all cards of one person are copies
+
+	// by holder: all cards of one person are copies
+	known := slices.Clone(old.Known)
+	shares := map[string]int{}
 	for i := range known {
 		known[i].Share = 0
 	}
+
 	for n, p := range c.Cards {
 		i := old.find(p)
 		if i < 0 {
@@ -202,12 +209,14 @@ func (c *ProtectBackups) apply(s *State, m Meta) error {
 		}
 		known[i].Share = shares[known[i].Holder]
 	}
+
 	if len(shares) > maxCardShares {
 		return refuse("card-holders", fmt.Sprint(maxCardShares))
 	}
 	if c.Need > len(shares) {
 		return refuse("cards-of-few", fmt.Sprint(c.Need), fmt.Sprint(len(shares)))
 	}
+
 	s.retireBackupKey()
 	s.Backup.Cards = BackupCards{Known: known, Need: c.Need, Lock: c.Lock, Set: m.Time, By: m.Actor.String()}
 	s.Backup.Code.Lock = nil // no backup is made for the code alone any more

@@ -19,17 +19,21 @@ func TestBackupCards(t *testing.T) {
 		}
 		return step{"node1", anna, c}
 	}
+
 	for n, holder := range []string{"Anna", "Bob", "Carla", "Anna"} {
 		s = play(t, s, step{"node1", anna, &PutBackupCard{Point: testCard(byte(n)), Holder: holder}})
 	}
+
 	if _, err := try(t, s, protect(2, "", 0, 1, 2)); !isCode(err, Conflict) {
 		t.Errorf("without a recovery code: %v", err)
 	}
+
 	s = play(t, s, step{"node1", anna, testRecoveryCode("one", "")}, protect(2, "", 1, 0, 2))
 	cards := s.Backup.Cards
 	if cards.Need != 2 || cards.Known[0].Share != 2 || cards.Known[1].Share != 1 || cards.Known[3].Share != 0 || s.Backup.Code.Lock != nil {
 		t.Errorf("the cards are %+v", cards)
 	}
+
 	now := cards.Digest()
 	for name, c := range map[string]struct {
 		do   step
@@ -46,14 +50,17 @@ func TestBackupCards(t *testing.T) {
 			t.Errorf("%s: %v, want %s", name, err, c.want)
 		}
 	}
+
 	s = play(t, s, step{"node1", anna, testRecoveryCode("two", "one")})
 	if s.Backup.Code.Lock != nil || s.Backup.Cards.Need != 2 {
 		t.Error("after another recovery code, that one alone opens the keys in backups")
 	}
+
 	s = play(t, s, protect(2, now, 0, 3, 1))
 	if k := s.Backup.Cards.Known; k[0].Share != 1 || k[3].Share != 1 || k[1].Share != 2 {
 		t.Errorf("a copy counts as another card: %+v", k)
 	}
+
 	s = play(t, s, protect(2, now, 0, 1), step{"node1", anna, &RemoveBackupCard{Point: testCard(2)}})
 	if len(s.Backup.Cards.Known) != 3 {
 		t.Errorf("the lost card is still known: %+v", s.Backup.Cards)
@@ -74,7 +81,8 @@ func twoOfThree(lock string) *ProtectBackups {
 // The lock has a share for each holder that a card had when it was created. Holders that change afterwards must not make two shares
 // look like copies of one.
 func TestCardsKeepTheirHolders(t *testing.T) {
-	choose, toAnna := twoOfThree("lock"), step{"node1", anna, &PutBackupCard{Point: testCard(2), Holder: "Anna"}}
+	choose := twoOfThree("lock")
+	toAnna := step{"node1", anna, &PutBackupCard{Point: testCard(2), Holder: "Anna"}}
 	s := play(t, withCards(t), step{"node1", anna, &SetPolicy{Act: backupCards, Needs: 1, Role: Auditor}}, asks("a", "node1", anna, choose))
 	if detail := s.Approvals["a"].Detail; !strings.Contains(detail, CardCheck(testCard(2))+` of "Bob"`) {
 		t.Errorf("approvers read %q", detail)
@@ -107,6 +115,7 @@ func TestEarlierBackupsCount(t *testing.T) {
 	for n, holder := range []string{"Anna", "Bob", "Anna", "Carla"} {
 		s = play(t, s, step{"node1", anna, &PutBackupCard{Point: testCard(byte(n)), Holder: holder}})
 	}
+
 	for _, c := range []struct {
 		cards []byte
 		open  int
@@ -119,6 +128,7 @@ func TestEarlierBackupsCount(t *testing.T) {
 			t.Errorf("the cards %v open %v, want %d", c.cards, s.Backup.StillOpen(), c.open)
 		}
 	}
+
 	if _, err := try(t, s, step{"node1", anna, testRecoveryCode("second", "first")}); LossID(err) == "" {
 		t.Errorf("replacing the code of the last backup: %v", err)
 	}

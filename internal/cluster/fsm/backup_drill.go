@@ -64,7 +64,8 @@ func (c *RecordDrill) validate() error {
 
 func (c *RecordDrill) apply(s *State, m Meta) error {
 	d := c.Drill
-	d.Node, d.Time = m.Node, m.Time
+	d.Node = m.Node
+	d.Time = m.Time
 	drills := append(slices.DeleteFunc(slices.Clone(s.Backup.Drills), func(old Drill) bool { return old.ID == d.ID }), d)
 	s.Backup.Drills = drills[max(0, len(drills)-maxDrills):]
 	s.recheckedByDrill(d)
@@ -137,12 +138,14 @@ func (c *ReportTested) apply(s *State, m Meta) error {
 		_, absent := s.AbsentKey(slot, fp)
 		return current || absent
 	}
+
 	all := map[string]Tested{}
 	maps.Copy(all, s.Backup.Tested)
 	maps.DeleteFunc(all, func(name string, t Tested) bool {
 		fp, slot, _ := strings.Cut(name, " ")
 		return !stays(slot, fp, t)
 	})
+
 	for _, fp := range c.Keys {
 		name := destructionName(c.Slot, fp)
 		next := Tested{Time: m.Time, Opens: c.Opens, Result: c.Result, Failure: all[name].Failure.after(s, c)}
@@ -150,6 +153,7 @@ func (c *ReportTested) apply(s *State, m Meta) error {
 			all[name] = next
 		}
 	}
+
 	s.Backup.Tested = orNil(all)
 	return nil
 }
@@ -159,5 +163,5 @@ func (c *ReportTested) replaces(old Tested) bool {
 	if c.Result == TestVerified || c.Result == TestFailed {
 		return true
 	}
-	return old.Result != TestFailed && (old.Opens != c.Opens || c.Result == TestOpened && old.Result != TestVerified)
+	return old.Result != TestFailed && (old.Opens != c.Opens || (c.Result == TestOpened && old.Result != TestVerified))
 }

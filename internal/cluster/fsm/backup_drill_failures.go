@@ -29,7 +29,7 @@ func (f *DrillFailure) counts(s *State, node string, index uint64) bool {
 		return true
 	}
 	if b, drilled := f.Nodes[node]; drilled {
-		return b.Verified > 0 && (index == b.Verified || index > b.Verified && b.Repaired())
+		return b.Verified > 0 && (index == b.Verified || (index > b.Verified && b.Repaired()))
 	}
 	for name, b := range f.Nodes { // the node may have the same kind of HSM
 		if _, member := s.Nodes[name]; member && !b.Repaired() {
@@ -41,13 +41,15 @@ func (f *DrillFailure) counts(s *State, node string, index uint64) bool {
 
 // after returns the failure of a key after a report about it.
 func (f *DrillFailure) after(s *State, c *ReportTested) *DrillFailure {
-	if c.From == "" || c.Result != TestFailed && (c.Result != TestVerified || f.counts(s, c.From, c.Index)) {
+	if c.From == "" || (c.Result != TestFailed && (c.Result != TestVerified || f.counts(s, c.From, c.Index))) {
 		return f
 	}
+
 	nodes := map[string]DrilledBackups{}
 	if f != nil {
 		maps.Copy(nodes, f.Nodes)
 	}
+
 	maps.DeleteFunc(nodes, func(name string, _ DrilledBackups) bool { return s.Nodes[name].Name == "" })
 	b := nodes[c.From]
 	if c.Result == TestFailed {

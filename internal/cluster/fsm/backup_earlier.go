@@ -19,7 +19,8 @@ type EarlierKey struct {
 
 // retireBackupKey remembers the recovery code and the cards, before one of them changes.
 func (s *State) retireBackupKey() {
-	b, code := &s.Backup, s.Backup.Code.Digest()
+	code := s.Backup.Code.Digest()
+	b := &s.Backup
 	if s.Protocol() < protocolEarlierKeys || code == "" {
 		return
 	}

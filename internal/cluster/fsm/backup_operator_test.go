@@ -12,9 +12,11 @@ func TestBackupOperator(t *testing.T) {
 			t.Errorf("%s: %v", p, err)
 		}
 	}
+
 	if err := (&SetPolicy{Act: keyDestroy, Needs: 1, Role: BackupOperator}).validate(); !isCode(err, Invalid) {
 		t.Errorf("backup operators approve: %v", err)
 	}
+
 	old := s.Nodes["node1"]
 	old.Protocol = protocolOperator - 1
 	s.Nodes = with(s.Nodes, "node1", old)

@@ -27,7 +27,8 @@ func recheckAll(s *State) {
 // drills records a drill with the current secrets.
 func drills(s *State, keys int) step {
 	d := testDrill("drill")
-	d.Proved, d.Opens = keys, BackupOpens(s.Backup.Code.Digest(), s.Backup.KeyLock())
+	d.Proved = keys
+	d.Opens = BackupOpens(s.Backup.Code.Digest(), s.Backup.KeyLock())
 	return step{"node1", daemon1, &RecordDrill{d}}
 }
 
@@ -66,6 +67,7 @@ func TestRecheck(t *testing.T) {
 			t.Errorf("%s: backups count: %t", name, counts)
 		}
 	}
+
 	wantReason(t, "dismissing the code", s, confirms(ItemCode), "code-needs-proof")
 	wantReason(t, "without a rollback", s, confirms(ItemChanges), "item-not-open")
 
@@ -82,27 +84,38 @@ func TestRollbackIsRevealed(t *testing.T) {
 	base := listed(t)
 	last := base.Audit[len(base.Audit)-1]
 	reports := func(p BackupPoint) step { return step{"node1", daemon1, &ReportRollback{p}} }
-	forced, found := play(t, base, step{"node1", anna, &ForceRule{Generation: "g"}}), play(t, base, reports(testPoint()))
+	forced := play(t, base, step{"node1", anna, &ForceRule{Generation: "g"}})
+	found := play(t, base, reports(testPoint()))
 	decided := play(t, found, confirms(ItemChanges), step{"node1", anna, &ConfirmCRL{testList, found.Era()}})
 	if !found.Unconfirmed(found.CRLs["key-1"]) || decided.Unconfirmed(decided.CRLs["key-1"]) || decided.CRLs["key-1"].NextNumber().Int64() < epoch.Unix() {
 		t.Errorf("the list before and after the decision: %+v, %+v", found.CRLs, decided.CRLs)
 	}
+
 	wantReason(t, "a confirmation from before", found, step{"node1", anna, &ConfirmCRL{testList, base.Era()}}, "crl-changed")
 	for name, c := range map[string]struct {
 		s      *State
 		change func(*BackupPoint)
 		want   bool
 	}{
-		"ahead":                        {base, func(*BackupPoint) {}, true},
-		"overtaken since":              {base, func(p *BackupPoint) { p.Seq = last.Seq - 1 }, true},
-		"a forgotten forced recovery":  {base, func(p *BackupPoint) { p.Generation = "g" }, true},
-		"the reporter was behind":      {base, func(p *BackupPoint) { p.Seq, p.Hash = last.Seq, last.Hash }, false},
-		"another signer":               {base, func(p *BackupPoint) { p.Key = testNode("node7").Key }, false},
-		"no member":                    {base, func(p *BackupPoint) { p.Node = "node7" }, false},
-		"an earlier generation":        {forced, func(*BackupPoint) {}, false},
-		"an abandoned restore":         {forced, func(p *BackupPoint) { p.Generation, p.Created = "h", forced.Forced[0].Time }, false},
+		"ahead":                       {base, func(*BackupPoint) {}, true},
+		"overtaken since":             {base, func(p *BackupPoint) { p.Seq = last.Seq - 1 }, true},
+		"a forgotten forced recovery": {base, func(p *BackupPoint) { p.Generation = "g" }, true},
+		"the reporter was behind": {base, func(p *BackupPoint) {
+			p.Seq = last.Seq
+			p.Hash = last.Hash
+		}, false},
+		"another signer":        {base, func(p *BackupPoint) { p.Key = testNode("node7").Key }, false},
+		"no member":             {base, func(p *BackupPoint) { p.Node = "node7" }, false},
+		"an earlier generation": {forced, func(*BackupPoint) {}, false},
+		"an abandoned restore": {forced, func(p *BackupPoint) {
+			p.Generation = "h"
+			p.Created = forced.Forced[0].Time
+		}, false},
 		"another file of the same one": {decided, func(p *BackupPoint) { p.Hash = last.Hash }, false},
-		"a second rollback":            {decided, func(p *BackupPoint) { p.Hash, p.Created = last.Hash, p.Created.Add(time.Hour) }, true},
+		"a second rollback": {decided, func(p *BackupPoint) {
+			p.Created = p.Created.Add(time.Hour)
+			p.Hash = last.Hash
+		}, true},
 	} {
 		p := testPoint()
 		p.ID = "other"
@@ -119,6 +132,7 @@ func TestAcceptAgain(t *testing.T) {
 	accepts := func(b BackupState) step {
 		return step{"node1", anna, &AcceptKey{Slot: "payments", Key: "stays", Label: held.Label, Reason: "sealed", Backup: b}}
 	}
+
 	base := play(t, clientsBase(t), step{"node1", daemon1, &ReportKeys{Slot: "payments", Put: []Held{held}}}, reportsBackupOf("stays"))
 	for _, first := range []BackupState{BackupOutdated, ""} { // the second is by an earlier version
 		s := play(t, base, accepts(first), step{"node1", daemon1, &ReportBackedUp{Slot: "payments"}})

@@ -40,7 +40,7 @@ func (s *State) LacksChangesOf(p BackupPoint) bool {
 		return p.Generation != "" && p.Created.After(s.Nodes[p.Node].Joined) && !slices.ContainsFunc(s.Forced, givenUp)
 	}
 	e, kept := s.EntryAt(p.Seq)
-	return p.Seq > LastAuditSeq(s) || kept && e.Hash != p.Hash
+	return p.Seq > LastAuditSeq(s) || (kept && e.Hash != p.Hash)
 }
 
 // Reveals reports whether a member's backup shows a rollback that is not recorded yet. A record covers all backups that existed then.

@@ -64,12 +64,14 @@ type StoredAt struct {
 
 // newestBackupOf returns the newest reported backup of a key, if possible one on another machine.
 func (s *State) newestBackupOf(slot, fp string) (best StoredAt) {
-	id, index := MarkID(fp), uint64(0)
+	id := MarkID(fp)
+	index := uint64(0)
 	for _, node := range sorted(s.Nodes) {
 		for _, f := range s.BackedUp(node, slot) {
-			better := best.File == "" || best.Local && !f.Local || best.Local == f.Local && f.Index > index
+			better := best.File == "" || (best.Local && !f.Local) || (best.Local == f.Local && f.Index > index)
 			if _, has := id.Find(f.Keys); has && better {
-				best, index = StoredAt{node, f.Target, f.File, f.Local}, f.Index
+				best = StoredAt{node, f.Target, f.File, f.Local}
+				index = f.Index
 			}
 		}
 	}
@@ -106,6 +108,7 @@ func (c *ReportBackedUp) validate() error {
 			return err
 		}
 	}
+
 	return check(checkLabel(c.Slot), checkRange("number of backups", len(c.Files), 0, MaxStoredFiles),
 		checkRange("number of keys in backups", marks, 0, MaxKeyMarks))
 }
@@ -162,19 +165,23 @@ func (s *State) keepNeeded(b BackedUp, leaving string) {
 			needed[MarkID(fp)] = true
 		}
 	}
+
 	for _, v := range s.Vanished {
 		if v.Slot == b.Slot {
 			needed[MarkID(v.Key.Fingerprint)] = true
 		}
 	}
+
 	take := func(f StoredBackup) (marks []byte) {
 		for mark := range slices.Chunk(f.Keys, KeyMarkSize) {
 			if id := KeyMarkID(mark); needed[id] && !f.Local {
-				marks, needed[id] = append(marks, mark...), false
+				marks = append(marks, mark...)
+				needed[id] = false
 			}
 		}
 		return marks
 	}
+
 	for _, other := range s.CurrentBackups(b.Slot) {
 		for _, f := range other.Files {
 			if other.Node != leaving {
@@ -182,13 +189,16 @@ func (s *State) keepNeeded(b BackedUp, leaving string) {
 			}
 		}
 	}
+
 	var files []StoredBackup
 	for _, f := range b.Files {
 		if f.Keys = take(f); len(f.Keys) > 0 && len(files) < MaxStoredFiles {
 			files = append(files, f)
 		}
 	}
-	if b.Files = files; len(files) > 0 {
+
+	b.Files = files
+	if len(files) > 0 {
 		s.Backup.Keys = with(s.Backup.Keys, backedUpName(b.Node, b.Slot), b)
 	}
 }

@@ -28,6 +28,7 @@ func TestRecoveryCode(t *testing.T) {
 	elsewhere.Owner = CertificateHash(identityOf("owner-9").Raw)
 	s = play(t, s, set("one", ""))
 	since := s.Backup.Code.Set
+
 	for name, c := range map[string]struct {
 		do   step
 		want Code
@@ -41,10 +42,12 @@ func TestRecoveryCode(t *testing.T) {
 			t.Errorf("%s: %v, want %s", name, err, c.want)
 		}
 	}
+
 	s = play(t, s, set("one", "")) // after a new owner
 	if !s.Backup.Code.Set.Equal(since) {
 		t.Error("the same code is another one")
 	}
+
 	s = play(t, s, set("two", "one"))
 	if s.Backup.Code.Digest() != testRecoveryCode("two", "").digest() || s.Backup.Code.Set.Equal(since) {
 		t.Error("the code was not replaced")
@@ -82,12 +85,15 @@ func TestRestoreOnNewHSM(t *testing.T) {
 	if err := lost.WriteBackup(&file); err != nil {
 		t.Fatal(err)
 	}
+
 	read, err := ReadBackup(&file)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	r := testRestoring("node9", "anna")
-	r.Owner, r.Vouch = identityOf("owner-2").Raw, bytes.Repeat([]byte{7}, 32)
+	r.Owner = identityOf("owner-2").Raw
+	r.Vouch = bytes.Repeat([]byte{7}, 32)
 	s, err := AfterRestore(read, r, Meta{Time: epoch.Add(time.Duration(read.Index+1) * time.Second), Node: "node9", Actor: console})
 	if err != nil {
 		t.Fatal(err)
@@ -109,6 +115,7 @@ func TestRestoreOnNewHSM(t *testing.T) {
 	if b := s.Backup; b.Code.Owner != CertificateHash(r.Owner) || !bytes.Equal(b.Code.Vouch, r.Vouch) || b.Code.Digest() != lost.Backup.Code.Digest() || len(b.Runs) > 0 {
 		t.Errorf("of backups is known: %+v", b)
 	}
+
 	if len(s.Slots) != 2 || len(s.Slots["payments"].Seats) > 0 || s.Slots["other"].RotateEvery != 31 || len(s.Keys) > 0 || len(s.Invites) > 0 {
 		t.Errorf("slots: %+v, keys: %v, invitations: %v", s.Slots, s.Keys, s.Invites)
 	}
@@ -121,6 +128,7 @@ func TestRestoreOnNewHSM(t *testing.T) {
 	if _, left := s.LeftBehind(lost.Nodes["node2"].Key); !left {
 		t.Error("node2 would not learn that the cluster goes on without it")
 	}
+
 	checkChain(t, s)
 	if last := s.Audit[len(s.Audit)-2]; last.Act != actRestored || !strings.Contains(last.Detail, "2 accounts closed") {
 		t.Errorf("the trail says %+v", last)
@@ -154,6 +162,7 @@ func TestRestoreTakesPeople(t *testing.T) {
 	ruled := play(t, s,
 		step{"node1", anna, &PutAccount{Name: "otto", Hash: testHash, Roles: []RoleGrant{{Role: SecurityOfficer}}, New: true}},
 		step{"node1", anna, &SetPolicy{Act: accountPut, Needs: 1, Role: SecurityOfficer}})
+
 	for name, c := range map[string]struct {
 		state *State
 		open  []string
@@ -191,7 +200,7 @@ func TestBackupsOfARemovedNode(t *testing.T) {
 		node.Protocol = c.protocol
 		s.Nodes = with(s.Nodes, "node2", node)
 		after := play(t, &s, step{"node1", anna, &RemoveNode{Node: "node2"}})
-		if kept := after.RemovedBackups("payments"); len(kept) != c.kept || c.kept > 0 && (kept[0].Node != "node2" || len(kept[0].Files) != 1) {
+		if kept := after.RemovedBackups("payments"); len(kept) != c.kept || (c.kept > 0 && (kept[0].Node != "node2" || len(kept[0].Files) != 1)) {
 			t.Errorf("%s: %+v", name, kept)
 		}
 		if counts := after.BackedUp("node2", "payments"); len(counts) > 0 {

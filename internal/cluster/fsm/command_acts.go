@@ -31,8 +31,12 @@ func (c *BeginAct) rules() rules {
 	for _, k := range c.Keys.Items() {
 		r.keys = append(r.keys, k.Fingerprint)
 	}
-	r.may, r.sends = c.Permission, true
-	r.alsoNow, r.access, r.kinds = c.furtherActs, c.intendedAccess, c.kinds
+
+	r.may = c.Permission
+	r.sends = true
+	r.alsoNow = c.furtherActs
+	r.access = c.intendedAccess
+	r.kinds = c.kinds
 	if c.Act == seatRemove || c.Act == keyRemoveHere {
 		r.loss = c.lossRules(r.keys)
 	}
@@ -90,7 +94,8 @@ func (s *State) restoresElsewhere(c *BeginAct, node string) bool {
 	if c.Act != backupRestore || s.Protocol() < protocolAccess {
 		return false
 	}
-	here, lost := s.Keys[c.Slot][node], s.lostBy(s.Slots[c.Slot])
+	lost := s.lostBy(s.Slots[c.Slot])
+	here := s.Keys[c.Slot][node]
 	return slices.ContainsFunc(c.Keys.Items(), func(k ActKey) bool {
 		_, has := here.Keys[k.Fingerprint]
 		_, had := here.Gone[k.Fingerprint]

@@ -13,12 +13,14 @@ import (
 // the history is applied again with a few fields changed.
 func TestAlteredCommands(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
-	s, applied := new(State), 0
+	s := new(State)
+	applied := 0
 	for _, st := range history() {
 		original, err := json.Marshal(st.cmd)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		fields := reflect.TypeOf(st.cmd).Elem().NumField()
 		for range max(300, 40*fields*fields) { // most pairs of fields
 			cmd, err := DecodeCommand(st.cmd.Kind(), original)
@@ -33,8 +35,10 @@ func TestAlteredCommands(t *testing.T) {
 				applied++
 			}
 		}
+
 		s = play(t, s, st)
 	}
+
 	if applied < 10_000 {
 		t.Errorf("only %d altered commands were valid", applied)
 	}

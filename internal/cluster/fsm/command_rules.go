@@ -116,7 +116,7 @@ type seats struct {
 func (t seats) removal(s *State, label string, m Meta) []string {
 	node := cmp.Or(t.node, m.Node)
 	seat, seated := s.Slots[label].Seats[node]
-	if !seated || !t.all && t.slot != label {
+	if !seated || (!t.all && t.slot != label) {
 		return nil
 	}
 	acts := []string{seatRemove}
@@ -147,7 +147,8 @@ func (s *State) furtherActs(r rules, m Meta) (acts []string) {
 			acts = append(acts, r.removes.removal(s, label, m)...)
 		}
 	}
-	if acts = append(acts, r.also...); r.alsoNow != nil {
+	acts = append(acts, r.also...)
+	if r.alsoNow != nil {
 		acts = append(acts, r.alsoNow(s, m)...)
 	}
 	return acts

@@ -31,9 +31,11 @@ func withMarkers(cmd Command) (_ Command, paths []string) {
 			default:
 				continue
 			}
+
 			paths = append(paths, path)
 		}
 	}
+
 	fill("", reflect.ValueOf(cmd).Elem())
 	return cmd, paths
 }
@@ -60,17 +62,20 @@ func TestScopesHaveWhatCommandsName(t *testing.T) {
 		declared := map[string][]string{"Slot": append(r.slots, r.slot), "Key": r.keys, "Node": r.nodes}
 		for _, path := range paths {
 			list, matters := declared[strings.TrimSuffix(path[strings.LastIndex(path, ".")+1:], "s")]
-			if name := kind + " " + path; matters && !slices.Contains(list, path) {
+			name := kind + " " + path
+			if matters && !slices.Contains(list, path) {
 				if outOfScope[name] == "" {
 					t.Errorf("%s: add the field to the scope in its rules, or say in outOfScope why not", name)
 				}
 				unused = slices.DeleteFunc(unused, func(other string) bool { return other == name })
 			}
 		}
+
 		if g := grants[kinds[kind].may]; r.scriptable && g.inPerson && kind != "account.end-sessions" {
 			t.Errorf("%s is scriptable, but its permission is not for API tokens", kind)
 		}
 	}
+
 	if len(unused) > 0 {
 		t.Errorf("outOfScope no longer needs %q", unused)
 	}
@@ -86,7 +91,8 @@ var plainActs = strings.Fields(`app.deliver app.restart audit.accept-gap audit.e
 	seat.remove session.end slot.activate slot.change-code slot.create slot.deactivate slot.prepare slot.rotate slot.share slot.test slot.try-code`)
 
 func TestActsAreDeclared(t *testing.T) {
-	begun, declared := begunActs(t), append(sorted(actEffects), plainActs...)
+	begun := begunActs(t)
+	declared := append(sorted(actEffects), plainActs...)
 	for _, act := range slices.Concat(begun, declared) {
 		if !slices.Contains(declared, act) {
 			t.Errorf("declare the effects of the act %s in actEffects, or list it in plainActs", act)
@@ -102,6 +108,7 @@ func TestNoListsOfCommands(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	pattern := regexp.MustCompile(`(cmd|command|Asks\(\))\.\(type\)|\brules\{`)
 	var found []string
 	for _, f := range files {
@@ -113,6 +120,7 @@ func TestNoListsOfCommands(t *testing.T) {
 			found = append(found, f)
 		}
 	}
+
 	if want := []string{"access_effects_legacy.go", "command_rules.go", "outbound.go", "protocol.go"}; !slices.Equal(found, want) {
 		t.Errorf("commands are classified in %q, want only %q: declare it with personal, scriptable or report", found, want)
 	}

@@ -187,7 +187,7 @@ var credentialRules = map[Event]map[Credential]CredentialRule{
 
 // concerns reports whether the incident is about something that an actor has created. Only a disabled account limits that.
 func (in incident) concerns(author Actor) bool {
-	return in.event != AccountDisabled || author.Kind == ByAccount && slices.Contains(in.accounts, author.Name)
+	return in.event != AccountDisabled || (author.Kind == ByAccount && slices.Contains(in.accounts, author.Name))
 }
 
 func disableOtherAccounts(s *State, in incident) { s.disableAccounts(in.trusted) }
@@ -195,7 +195,8 @@ func disableOtherAccounts(s *State, in incident) { s.disableAccounts(in.trusted)
 func endSessions(s *State, in incident) {
 	s.Accounts = maps.Clone(s.Accounts)
 	for _, name := range in.accounts {
-		if a := s.Accounts[name]; in.event != ForcedRecovery || !slices.Contains(in.trusted, name) {
+		a := s.Accounts[name]
+		if in.event != ForcedRecovery || !slices.Contains(in.trusted, name) {
 			a.SessionEpoch++
 			s.Accounts[name] = a
 		}
@@ -232,7 +233,9 @@ func suspendClients(kind Credential) func(*State, incident) {
 			if c.credential() != kind || c.SuspendedBy == NodeStolen { // an exposed token stays exposed
 				continue
 			}
-			c.Suspended, c.Contacts, c.Copies = true, nil, nil
+			c.Suspended = true
+			c.Contacts = nil
+			c.Copies = nil
 			if in.protocol >= protocolCredentials {
 				c.SuspendedBy = in.event
 				s.record(in.Meta, Entry{Act: actSuspended, Object: "signing-client/" + name, Result: Done, Detail: "because " + in.why})

@@ -14,8 +14,13 @@ var update = flag.Bool("update", false, "write the tables in the guide on creden
 
 // withAllCredentials has three nodes, and one credential of each kind that carl has created on node3.
 func withAllCredentials(t *testing.T) *State {
-	carl, totp, certified := as("carl"), testTOTP(), testClient("certified")
-	totp.Name, certified.Token, certified.Certificate, certified.Issuer = "carl", "", testInvite(71), []byte{0x30, 0}
+	carl := as("carl")
+	totp := testTOTP()
+	certified := testClient("certified")
+	totp.Name = "carl"
+	certified.Token = ""
+	certified.Certificate = testInvite(71)
+	certified.Issuer = []byte{0x30, 0}
 	return play(t, clientsBase(t), slices.Concat(admission("node2", 2), admission("node3", 3), []step{
 		person("carl", everyRole...), {"node3", carl, totp}, {"node3", carl, testAPIToken("carl", "ci")},
 		{"node3", carl, &AddSigningClient{Client: testClient("build")}}, {"node3", carl, &AddSigningClient{Client: certified}},
@@ -38,16 +43,19 @@ func happen(t *testing.T, s *State, e Event) (after, allowed *State) {
 	case ForcedRecovery:
 		after = play(t, s, step{node, anna, &ForceRule{Generation: "second"}})
 	case ClusterRestored:
-		node, after = "node9", restoreOn(t, s, "node9", "anna", "vera")
+		node = "node9"
+		after = restoreOn(t, s, "node9", "anna", "vera")
 	case AccountDisabled:
 		after = play(t, s, step{node, anna, &PutAccount{Name: "carl", Roles: everyRole, Disabled: true}})
 	default:
 		t.Fatalf("the test does not know the event %s", e)
 	}
+
 	allowed = play(t, after, step{node, anna, &PutAccount{Name: "carl", Roles: everyRole}})
 	for _, name := range allowed.SuspendedClients() {
 		allowed, _ = try(t, allowed, step{node, anna, &ResumeSigningClient{Name: name, Slot: "payments"}})
 	}
+
 	if e == ForcedRecovery {
 		allowed = play(t, allowed, drills(allowed, 1))
 	}
@@ -56,7 +64,8 @@ func happen(t *testing.T, s *State, e Event) (after, allowed *State) {
 
 // works reports whether the credential of withAllCredentials is accepted.
 func works(t *testing.T, s *State, c Credential, e Event) bool {
-	carl, now := s.Accounts["carl"], s.lastTime()
+	now := s.lastTime()
+	carl := s.Accounts["carl"]
 	client := func(name string) bool { p, there := s.SigningClients[name]; return there && !p.Suspended }
 	switch c {
 	case Passwords:
@@ -87,6 +96,7 @@ func works(t *testing.T, s *State, c Credential, e Event) bool {
 	case PendingRequests:
 		return s.Approvals["request"].StateAt(now) == ApprovalWaiting
 	}
+
 	t.Fatalf("the test does not know the credential %s", c)
 	return false
 }
@@ -97,7 +107,8 @@ func TestCredentialsMeetEvents(t *testing.T) {
 		before := withAllCredentials(t)
 		after, allowed := happen(t, before, e)
 		for _, c := range Credentials() {
-			rule, got := RuleFor(c, e), Ends
+			rule := RuleFor(c, e)
+			got := Ends
 			switch {
 			case !works(t, before, c, e):
 				t.Fatalf("%s do not work before %s", c, e)
@@ -142,6 +153,7 @@ func TestGuideHasAllCredentials(t *testing.T) {
 	const file, begin, end = "../../../docs/reference/credentials.md", "\n## A node is stolen\n", "\n## Wrong secrets\n"
 	titles := map[Event]string{NodeStolen: "A node is stolen", ForcedRecovery: "One node continues alone", ClusterRestored: "The cluster is restored",
 		NodeRemoved: "A node is removed", AccountDisabled: "An account is disabled or removed"}
+
 	var tables strings.Builder
 	for _, e := range Events() {
 		fmt.Fprintf(&tables, "\n## %s\n| credentials | result | which, and why |\n|---|---|---|\n", titles[e])
@@ -149,10 +161,12 @@ func TestGuideHasAllCredentials(t *testing.T) {
 			fmt.Fprintf(&tables, "| %s | %s | %s |\n", c, RuleFor(c, e).Fate, RuleFor(c, e).Why)
 		}
 	}
+
 	guide, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	head, _, _ := strings.Cut(string(guide), begin)
 	_, tail, _ := strings.Cut(string(guide), end)
 	want := []byte(head + tables.String() + end + tail)

@@ -166,7 +166,8 @@ func (s *State) RevocationOf(issuer, serial, subject string) (found Revocation, 
 	for _, l := range s.Whole().CRLs {
 		r, has := l.Revocation(serial)
 		if has && r.Issuer == issuer && cmp.Or(r.Subject, subject) == subject && (!revoked || r.Time.Before(found.Time)) {
-			found, revoked = Revocation{Issuer: issuer, Serial: serial, Reason: r.Reason, Time: r.Time}, true
+			found = Revocation{Issuer: issuer, Serial: serial, Reason: r.Reason, Time: r.Time}
+			revoked = true
 		}
 	}
 	return found, revoked
@@ -180,16 +181,22 @@ func (s *State) CRLOf(slot, fp string) (CRL, error) {
 	switch {
 	case !known || l.Slot == slot:
 	case !l.Settings.On || !s.Whole().listsKey(l.Slot, fp):
-		l.Settings, l.Paused, l.Current.By, l.Revocations = CRLSettings{}, l.Paused || l.started(), "", slices.Clone(l.Revocations)
+		l.Paused = l.Paused || l.started()
+		l.Settings = CRLSettings{}
+		l.Current.By = ""
+		l.Revocations = slices.Clone(l.Revocations)
 		for i := range l.Revocations {
-			l.Revocations[i].Subject, l.Revocations[i].By = "", ""
+			l.Revocations[i].Subject = ""
+			l.Revocations[i].By = ""
 		}
 	case s.Whole().isIsolated(l.Slot):
 		return CRL{}, refuse("crl-hidden")
 	default:
 		return CRL{}, refuse("crl-elsewhere", l.Slot)
 	}
-	l.Slot, l.Key = slot, fp
+
+	l.Slot = slot
+	l.Key = fp
 	return l, nil
 }
 
@@ -257,7 +264,8 @@ func (c *SetCRL) describe() (string, string) {
 	if !c.Settings.On {
 		return c.Of.about("signs no revocation lists")
 	}
-	signed, served := "signed by people", "not public"
+	signed := "signed by people"
+	served := "not public"
 	if c.Settings.Automatic {
 		signed = "renewed automatically, without approval"
 	}
@@ -291,6 +299,7 @@ func (c *SetCRL) allowed(s *State, m Meta) error {
 	case !l.Settings.On && len(s.ActiveCRLs()) >= maxCRLs:
 		return refuse("crls-full", maxCRLs)
 	}
+
 	return s.Slots[c.Of.Slot].Refuses(m.Actor, UsesOfKey(UseCA)...)
 }
 
@@ -299,11 +308,16 @@ func (c *SetCRL) apply(s *State, _ Meta) error {
 	if err != nil {
 		return err
 	}
+
 	if c.Settings.On {
-		l.Settings, l.Issuer, l.PublicKey = c.Settings, c.Issuer, c.PublicKey
+		l.Settings = c.Settings
+		l.Issuer = c.Issuer
+		l.PublicKey = c.PublicKey
 	} else {
-		l.Settings.On, l.Paused = false, l.Paused || l.started()
+		l.Paused = l.Paused || l.started()
+		l.Settings.On = false
 	}
+
 	s.CRLs = with(s.CRLs, l.Key, l)
 	return nil
 }
@@ -353,12 +367,19 @@ func (c *RevokeCertificate) apply(s *State, m Meta) error {
 	if err != nil {
 		return err
 	}
+
 	at, revoked := l.search(c.Entry.Serial)
-	if l.Revocations, l.Version = slices.Clone(l.Revocations), s.Index; !revoked {
+	l.Revocations = slices.Clone(l.Revocations)
+	l.Version = s.Index
+	if !revoked {
 		l.Revocations = slices.Insert(l.Revocations, at, Revocation{Issuer: c.Entry.Issuer, Serial: c.Entry.Serial, Time: m.Time.Truncate(time.Second)})
 	}
+
 	r := &l.Revocations[at]
-	r.Reason, r.Subject, r.By, r.Version = c.Entry.Reason, cmp.Or(c.Entry.Subject, r.Subject), m.Actor.String(), s.Index
+	r.Reason = c.Entry.Reason
+	r.Subject = cmp.Or(c.Entry.Subject, r.Subject)
+	r.By = m.Actor.String()
+	r.Version = s.Index
 	s.CRLs = with(s.CRLs, l.Key, l)
 	return nil
 }
@@ -415,6 +436,7 @@ func (s *State) confirmed(l CRL, now time.Time) CRL {
 		}
 		l.Number = n.String()
 	}
-	l.Generation, l.Paused = s.Era(), false
+	l.Generation = s.Era()
+	l.Paused = false
 	return l
 }

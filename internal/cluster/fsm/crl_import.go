@@ -68,13 +68,18 @@ func (c *ImportCRL) Merged(s *State, version uint64, now time.Time) (CRL, error)
 	if err != nil {
 		return old, err
 	}
-	l, hasList := old, len(c.List.DER) > 0
+
+	l := old
+	hasList := len(c.List.DER) > 0
 	recounted := s.Unconfirmed(old) && c.List.ThisUpdate.After(old.Current.ThisUpdate) // a CA program may restart its numbers
 	latest := hasList && (old.Current.Precedes(c.List) || recounted)
 	if hasList && !latest && s.Unconfirmed(old) {
 		return l, refuse("crl-older", cmp.Or(old.Current.Number, "none"), old.Current.ThisUpdate.Format(time.DateOnly))
 	}
-	l.Revocations, l.Version, l.Number = c.withEntries(old, latest, version), version, highest(old.Number, c.List.Number, c.Highest)
+
+	l.Revocations = c.withEntries(old, latest, version)
+	l.Version = version
+	l.Number = highest(old.Number, c.List.Number, c.Highest)
 	l.Revocations = c.withChanges(l, s.CAName(old))
 	limit, most := s.revocationLimits()
 	if s.Unconfirmed(old) { // the list may be one of this cluster
@@ -83,10 +88,13 @@ func (c *ImportCRL) Merged(s *State, version uint64, now time.Time) (CRL, error)
 	if n := len(l.Revocations); n > limit && n > len(old.Revocations) {
 		return l, refuse("crl-too-long", n, limit)
 	}
+
 	if latest {
 		l = s.confirmed(l, now)
 		l.Current = c.List
-		l.Current.Covers, l.Current.Imported, l.Current.By = 0, true, ""
+		l.Current.Covers = 0
+		l.Current.Imported = true
+		l.Current.By = ""
 	}
 	return l, nil
 }
@@ -96,12 +104,16 @@ func (c *ImportCRL) withEntries(old CRL, latest bool, version uint64) (list []Re
 	file := CRL{Revocations: c.Entries}
 	for _, r := range old.Revocations {
 		if there, has := file.Revocation(r.Serial); latest && has && (there.Reason == r.Reason || old.Lists(r)) {
-			r.Reason, r.Time, r.InvalidSince, r.Version = there.Reason, there.Time, there.InvalidSince, 0
+			r.Reason = there.Reason
+			r.Time = there.Time
+			r.InvalidSince = there.InvalidSince
+			r.Version = 0
 		} else if latest {
 			r.Version = version
 		}
 		list = append(list, r)
 	}
+
 	for _, r := range c.Entries {
 		if _, has := old.Revocation(r.Serial); !has {
 			added := Revocation{Issuer: c.List.Issuer, Serial: r.Serial, Reason: r.Reason, Time: r.Time, InvalidSince: r.InvalidSince}
@@ -111,6 +123,7 @@ func (c *ImportCRL) withEntries(old CRL, latest bool, version uint64) (list []Re
 			list = append(list, added)
 		}
 	}
+
 	sortRevocations(list)
 	return list
 }
@@ -123,10 +136,14 @@ func (c *ImportCRL) withChanges(l CRL, issuer string) (list []Revocation) {
 		case change.Reason == ReasonRelease && r.Reason == ReasonHold:
 			continue
 		case has && change.Reason != ReasonRelease && change.Reason != ReasonHold:
-			r.Reason, r.Time, r.InvalidSince, r.Version = change.Reason, change.Time, change.InvalidSince, l.Version
+			r.Reason = change.Reason
+			r.Time = change.Time
+			r.InvalidSince = change.InvalidSince
+			r.Version = l.Version
 		}
 		list = append(list, r)
 	}
+
 	for _, r := range c.Changes {
 		if _, has := l.Revocation(r.Serial); !has && r.Reason != ReasonRelease {
 			list = append(list, Revocation{Issuer: issuer, Serial: r.Serial, Reason: r.Reason, Time: r.Time, InvalidSince: r.InvalidSince, Version: l.Version})
@@ -141,12 +158,16 @@ func (c *ImportCRL) apply(s *State, m Meta) error {
 	if err != nil {
 		return err
 	}
+
 	all, err := s.joined(c.Staged, CRLPart{c.Act, c.List.DER, c.Entries, c.Changes})
 	if err != nil {
 		return err
 	}
+
 	whole := *c
-	whole.List.DER, whole.Entries, whole.Changes = all.DER, all.Entries, all.Changes
+	whole.List.DER = all.DER
+	whole.Entries = all.Entries
+	whole.Changes = all.Changes
 	l, err := whole.Merged(s, s.Index, m.Time)
 	if err != nil {
 		return err

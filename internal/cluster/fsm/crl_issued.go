@@ -43,18 +43,20 @@ func (c *RecordIssued) apply(s *State, m Meta) error {
 	if _, found := s.Recording(m.Node, CertificateRecord{Slot: r.Slot, As: KeptIssued}); !found {
 		return refuse("record-without-action", m.Node, r.Slot)
 	}
+
 	list := slices.DeleteFunc(slices.Clone(s.Issued), func(o IssuedCertificate) bool { // a renewal can keep its serial number
 		return o.Key == r.Key && o.Serial == r.Serial
 	})
 	if len(list) >= MaxIssued { // the one that expires first goes, that of a valid CA last
 		first := 0
 		for i, o := range list {
-			if kept, firstKept := o.validCA(m.Time), list[first].validCA(m.Time); firstKept && !kept || kept == firstKept && o.Until.Before(list[first].Until) {
+			if kept, firstKept := o.validCA(m.Time), list[first].validCA(m.Time); (firstKept && !kept) || (kept == firstKept && o.Until.Before(list[first].Until)) {
 				first = i
 			}
 		}
 		list = slices.Delete(list, first, first+1)
 	}
+
 	r.Time = m.Time
 	s.Issued = append(list, r)
 	return nil

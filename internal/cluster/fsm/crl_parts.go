@@ -40,7 +40,8 @@ func (c *StageCRL) apply(s *State, m Meta) error {
 	if _, err := s.actOn(c.Of, c.Part.Act, name, m.Node); err != nil {
 		return err
 	}
-	if s.dropParts(); len(s.CRLParts) >= maxParts {
+	s.dropParts()
+	if len(s.CRLParts) >= maxParts {
 		return refuse("crl-busy")
 	}
 	s.CRLParts = append(slices.Clip(s.CRLParts), c.Part)
@@ -81,12 +82,15 @@ func (s *State) split(of CRLRef, p CRLPart) (staged []Command, last CRLPart) {
 		part.Act = p.Act
 		staged = append(staged, &StageCRL{of, part})
 	}
+
 	if s.Protocol() < ProtocolLongCRLs {
 		return nil, p
 	}
+
 	for ; len(p.DER) > partSize; p.DER = p.DER[partSize:] {
 		stage(CRLPart{DER: p.DER[:partSize]})
 	}
+
 	if len(p.Entries)+len(p.Changes) > partEntries {
 		for entries := range slices.Chunk(p.Entries, partEntries) {
 			stage(CRLPart{Entries: entries})
@@ -94,21 +98,27 @@ func (s *State) split(of CRLRef, p CRLPart) (staged []Command, last CRLPart) {
 		for changes := range slices.Chunk(p.Changes, partEntries) {
 			stage(CRLPart{Changes: changes})
 		}
-		p.Entries, p.Changes = nil, nil
+		p.Entries = nil
+		p.Changes = nil
 	}
+
 	return staged, p
 }
 
 // InParts returns commands that each fit into a log entry, and in their order have the effect of c.
 func (c StoreCRL) InParts(s *State) []Command {
 	staged, last := s.split(c.Of, CRLPart{Act: c.Act, DER: c.List.DER})
-	c.List.DER, c.Staged = last.DER, len(staged)
+	c.List.DER = last.DER
+	c.Staged = len(staged)
 	return append(staged, &c)
 }
 
 // InParts returns commands that each fit into a log entry, and in their order have the effect of c.
 func (c ImportCRL) InParts(s *State) []Command {
 	staged, last := s.split(c.Of, CRLPart{c.Act, c.List.DER, c.Entries, c.Changes})
-	c.List.DER, c.Entries, c.Changes, c.Staged = last.DER, last.Entries, last.Changes, len(staged)
+	c.List.DER = last.DER
+	c.Entries = last.Entries
+	c.Changes = last.Changes
+	c.Staged = len(staged)
 	return append(staged, &c)
 }

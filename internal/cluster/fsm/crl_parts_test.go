@@ -42,7 +42,8 @@ func throughSnapshot(t *testing.T, s *State) *State {
 }
 
 func TestLongListsComeInParts(t *testing.T) {
-	c, end := longestImport(), step{"node1", anna, &EndAct{ID: "node1", Result: Done}}
+	c := longestImport()
+	end := step{"node1", anna, &EndAct{ID: "node1", Result: Done}}
 	s := listed(t, begins("node1", anna, ActImportCRL))
 	steps := byDaemon(c.InParts(s))
 	last := steps[len(steps)-1]
@@ -68,8 +69,10 @@ func TestLongListsComeInParts(t *testing.T) {
 }
 
 func TestOlderNodesKeepTheirLimits(t *testing.T) {
-	s, c := speaking(listed(t), ProtocolCRLs), longestImport()
-	c.Entries, c.Changes = c.Entries[:3001], nil
+	s := speaking(listed(t), ProtocolCRLs)
+	c := longestImport()
+	c.Entries = c.Entries[:3001]
+	c.Changes = nil
 	if _, err := c.Merged(s, 1, epoch); !isCode(err, Full) || len(c.InParts(s)) != 1 {
 		t.Errorf("3001 entries: %v", err)
 	}
@@ -92,8 +95,10 @@ func TestOneRequestRevokesAndSigns(t *testing.T) {
 	wantReason(t, "with one of two policies met", s, begin, "needs-approval")
 	s = play(t, s, approves("sofie", "a", "node1", anna, act))
 
-	other, elsewhere := *act, *act
-	other.Revokes.Entry.Serial, elsewhere.Act = "b", keyRename
+	other := *act
+	elsewhere := *act
+	other.Revokes.Entry.Serial = "b"
+	elsewhere.Act = keyRename
 	wantReason(t, "another certificate", s, step{"node1", anna, &other}, "needs-approval")
 	wantReason(t, "in an act without those policies", s, step{"node1", anna, &elsewhere}, "record-without-action")
 	other.Permission = MaySynchronize
@@ -103,6 +108,7 @@ func TestOneRequestRevokesAndSigns(t *testing.T) {
 	if len(s.CRLs) > 0 {
 		t.Fatal("the request has changed the list")
 	}
+
 	forced := *s
 	forced.Cluster.Generation = "g"
 	wantReason(t, "if no list can follow", &forced, begin, "crl-unconfirmed")

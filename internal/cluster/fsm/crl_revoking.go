@@ -27,13 +27,15 @@ func (c *BeginAct) revocation() (list []Command) {
 
 // Revoked returns a copy of s with the revocation of the act, if its sender may revoke, and may then sign a list.
 func (c *BeginAct) Revoked(s *State, m Meta) (*State, error) {
-	after, fp := *s, c.keyChange().Key
+	after := *s
+	fp := c.keyChange().Key
 	if c.Act != ActSignCRL {
 		return nil, refuse("record-without-action", m.Node, c.Slot)
 	}
 	if c.Revokes.Days != 0 && s.CRLs[fp].Settings.On { // a late approval must not replace the settings
 		return nil, refuse("crl-changed")
 	}
+
 	for _, cmd := range c.revocation() {
 		if err := after.authorize(cmd, m); err != nil {
 			return nil, err
@@ -42,6 +44,7 @@ func (c *BeginAct) Revoked(s *State, m Meta) (*State, error) {
 			return nil, err
 		}
 	}
+
 	_, err := after.SignableCRL(c.Slot, fp, m.Actor)
 	return &after, err
 }

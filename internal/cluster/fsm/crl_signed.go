@@ -43,11 +43,11 @@ func (l SignedCRL) validate() error {
 
 // Precedes reports whether l is an earlier list than other, or none at all.
 func (l SignedCRL) Precedes(other SignedCRL) bool {
-	return len(l.DER) == 0 || compareNumbers(l.Number, other.Number) <= 0 && !l.ThisUpdate.After(other.ThisUpdate)
+	return len(l.DER) == 0 || (compareNumbers(l.Number, other.Number) <= 0 && !l.ThisUpdate.After(other.ThisUpdate))
 }
 
 func checkCRLNumber(n string) error {
-	if len(n) > maxCRLNumber || strings.Trim(n, "0123456789") != "" || len(n) > 1 && n[0] == '0' {
+	if len(n) > maxCRLNumber || strings.Trim(n, "0123456789") != "" || (len(n) > 1 && n[0] == '0') {
 		return Errorf(Invalid, "the number of a revocation list has at most %d decimal digits", maxCRLNumber)
 	}
 	return nil
@@ -112,6 +112,7 @@ func (c *ReserveCRL) apply(s *State, m Meta) error {
 	if err != nil {
 		return err
 	}
+
 	l, err := s.SignableCRL(c.Of.Slot, c.Of.Key, act.Actor)
 	if err != nil {
 		return err
@@ -119,6 +120,7 @@ func (c *ReserveCRL) apply(s *State, m Meta) error {
 	if c.Version != l.Version || c.Number != l.NextNumber().String() {
 		return refuse("crl-changed")
 	}
+
 	l.Number = c.Number
 	s.CRLs = with(s.CRLs, l.Key, l)
 	return nil
@@ -146,10 +148,12 @@ func (c *StoreCRL) apply(s *State, m Meta) error {
 	if err != nil {
 		return err
 	}
+
 	all, err := s.joined(c.Staged, CRLPart{Act: c.Act, DER: c.List.DER})
 	if err != nil {
 		return err
 	}
+
 	l, err := s.SignableCRL(c.Of.Slot, c.Of.Key, act.Actor)
 	switch {
 	case err != nil:
@@ -157,9 +161,13 @@ func (c *StoreCRL) apply(s *State, m Meta) error {
 	case compareNumbers(c.List.Number, l.Number) > 0 || c.List.Covers != l.Version:
 		return refuse("crl-changed")
 	case compareNumbers(c.List.Number, l.Current.Number) > 0:
-		l.Current, l.Issuer = c.List, c.List.Issuer
-		l.Current.DER, l.Current.By, l.Current.Imported = all.DER, act.Actor.String(), false
+		l.Current = c.List
+		l.Issuer = c.List.Issuer
+		l.Current.DER = all.DER
+		l.Current.By = act.Actor.String()
+		l.Current.Imported = false
 		s.CRLs = with(s.CRLs, l.Key, l)
 	}
+
 	return nil
 }

@@ -103,7 +103,8 @@ func TestNodesOnlyRenewLists(t *testing.T) {
 	s = play(t, s, step{"node1", anna, listsOn(testList, true)})
 	wantReason(t, t.Name(), s, reserves(s, "node1", "1"), "crl-not-automatic")
 	s, _ = imports(t, s, "41", epoch)
-	part, l := *s, s.CRLs["key-1"]
+	part := *s
+	l := s.CRLs["key-1"]
 	l.Current.Scoped = true
 	part.CRLs = with(s.CRLs, "key-1", l)
 	wantReason(t, t.Name(), &part, reserves(s, "node1", "42"), "crl-in-parts")
@@ -133,9 +134,12 @@ func TestLostListsAreAskedFor(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		next.Slots, next.Keys = s.Slots, s.Keys // as after the restore of the keys
+		// as after the restore of the keys
+		next.Slots = s.Slots
+		next.Keys = s.Keys
 		return next
 	}
+
 	before := *base
 	before.CRLs = nil
 	for name, s := range map[string]*State{
@@ -153,7 +157,8 @@ func TestLostListsAreAskedFor(t *testing.T) {
 			imported, _ := imports(t, s, "8", epoch.Add(time.Hour), "a", "b")
 			for _, s := range []*State{imported, play(t, s, step{"node1", anna, &ConfirmCRL{testList, s.Cluster.Generation}})} {
 				next := s.CRLs["key-1"].NextNumber()
-				if play(t, s, reserves(s, "node1", next.String())); (next.Int64() > epoch.Unix()) == (name == "switched off") {
+				play(t, s, reserves(s, "node1", next.String()))
+				if (next.Int64() > epoch.Unix()) == (name == "switched off") {
 					t.Errorf("the next number is %s", next)
 				}
 			}
@@ -162,7 +167,8 @@ func TestLostListsAreAskedFor(t *testing.T) {
 }
 
 func TestListsOfOtherPrograms(t *testing.T) {
-	off, on := step{"node1", anna, &SetCRL{Of: testList}}, step{"node1", anna, listsOn(testList, false)}
+	on := step{"node1", anna, listsOn(testList, false)}
+	off := step{"node1", anna, &SetCRL{Of: testList}}
 	s, _ := imports(t, listed(t), "", epoch)
 	if s = play(t, s, off, on); !s.Unconfirmed(s.CRLs["key-1"]) {
 		t.Error("a list without a number is not asked for")
@@ -201,7 +207,8 @@ func TestRevocationOutlivesItsKey(t *testing.T) {
 	s := listed(t, revokes("a", 1))
 	wantReason(t, "before the list is signed", s, destroy, "crl-incomplete")
 	s = play(t, s, begins("node1", anna, ActSignCRL), reserves(s, "node1", "1"), stores(s, "node1", "1"), destroy)
-	if s.Keys = nil; len(s.ActiveCRLs()) > 0 || len(s.CRLs["key-1"].Revocations) != 1 {
+	s.Keys = nil
+	if len(s.ActiveCRLs()) > 0 || len(s.CRLs["key-1"].Revocations) != 1 {
 		t.Errorf("after the destruction: %+v", s.CRLs)
 	}
 	wantReason(t, "without the key", s, step{"node1", anna, listsOn(testList, true)}, "no-key")

@@ -146,7 +146,8 @@ func (s *State) removeCard(account string, point []byte) {
 	if len(c.Cards) == 0 {
 		c.Cards = nil
 	}
-	if s.Custodians = with(s.Custodians, account, c); c.Cards == nil && !c.HasPassphrase() {
+	s.Custodians = with(s.Custodians, account, c)
+	if c.Cards == nil && !c.HasPassphrase() {
 		delete(s.Custodians, account) // with has copied the map
 	}
 }
@@ -220,6 +221,7 @@ func (c *AddCustodianCard) apply(s *State, m Meta) error {
 	if k := s.Custodians[c.Account]; (len(k.Cards) > 0 || len(c.Beside) > 0) && k.card(c.Beside) < 0 {
 		return refuse("custodian-cards-changed", c.Account)
 	}
+
 	copied := 0
 	for _, share := range s.SharesOn(c.Beside) {
 		i := slices.IndexFunc(c.Copies, func(k CopiedShare) bool { return k.Slot == share.Slot && k.Split == share.Split.ID })
@@ -235,9 +237,11 @@ func (c *AddCustodianCard) apply(s *State, m Meta) error {
 		s.putShare(share.Slot, share.Split.ID, share.Share)
 		copied++
 	}
+
 	if copied != len(c.Copies) {
 		return refuse("custodian-cards-changed", c.Account)
 	}
+
 	s.addCard(c.Account, CustodianCard{c.Point, m.Time, c.Software})
 	s.markLost(c.Point, false)
 	return nil
@@ -305,7 +309,8 @@ func (c *HandOverCard) validate() error {
 }
 
 func (c *HandOverCard) apply(s *State, m Meta) error {
-	from, shares := s.CardCustodian(c.Point), s.SharesOn(c.Point)
+	from := s.CardCustodian(c.Point)
+	shares := s.SharesOn(c.Point)
 	switch _, exists := s.Accounts[c.Account]; {
 	case !exists:
 		return refuse("no-account", c.Account)
@@ -318,6 +323,7 @@ func (c *HandOverCard) apply(s *State, m Meta) error {
 	case len(s.Custodians[c.Account].Cards) > 0: // the first card must authorize a second: see AddCustodianCard
 		return refuse("card-has-holder", c.Account)
 	}
+
 	for _, share := range shares {
 		if own, has := share.Split.Share(c.Account); has && own.Index != share.Index {
 			return refuse("card-two-shares", c.Account, share.Slot)
@@ -326,9 +332,11 @@ func (c *HandOverCard) apply(s *State, m Meta) error {
 			return refuse("card-is-a-copy", CardCheck(c.Point), share.Slot, share.Account)
 		}
 	}
+
 	if from != "" {
 		s.removeCard(from, c.Point)
 	}
+
 	s.addCard(c.Account, CustodianCard{c.Point, m.Time, c.Software})
 	for _, share := range shares {
 		share.Account = c.Account
@@ -337,6 +345,7 @@ func (c *HandOverCard) apply(s *State, m Meta) error {
 		}
 		s.putShare(share.Slot, share.Split.ID, share.Share)
 	}
+
 	if s.Backup.Cards.find(c.Point) < 0 {
 		return nil
 	}

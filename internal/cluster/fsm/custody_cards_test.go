@@ -12,7 +12,8 @@ func cardSplit(s *State, generation, threshold int, holders ...string) Split {
 	p.Cards = true
 	for i := range p.Shares {
 		share := &p.Shares[i]
-		share.Key, share.Sealed = "", nil
+		share.Key = ""
+		share.Sealed = nil
 		for _, k := range s.Custodians[share.Account].Cards {
 			share.Cards = append(share.Cards, CardShare{k.Point, []byte{1}})
 		}
@@ -45,10 +46,12 @@ func wantCards(t *testing.T, s *State, live int, stray ...byte) {
 	for _, n := range stray {
 		want = append(want, CardCheck(testCard(n)))
 	}
+
 	slices.Sort(want)
 	if got := s.StrayCards(p); s.Live("payments", p) != live || !slices.Equal(got, want) {
 		t.Errorf("%d custodians can give a share, want %d; stray cards %v, want %v", s.Live("payments", p), live, got, want)
 	}
+
 	var snapshot bytes.Buffer
 	if err := WriteSnapshot(s, &snapshot); err != nil {
 		t.Fatal(err)
@@ -65,10 +68,13 @@ func TestCardsRefused(t *testing.T) {
 	handOver := func(card byte, to string) step {
 		return step{"node1", anna, &HandOverCard{Point: testCard(card), From: s.CardCustodian(testCard(card)), Account: to}}
 	}
-	relaxed, foreign := cardSplit(s, 1, 2, "berta", "clara"), cardSplit(s, 2, 2, "berta", "clara")
+
+	relaxed := cardSplit(s, 1, 2, "berta", "clara")
+	foreign := cardSplit(s, 2, 2, "berta", "clara")
 	relaxed.Cards = false
 	foreign.Shares[0].Cards[1].Point = testCard(9)
 	before := s.Hash()
+
 	for name, c := range map[string]struct {
 		step
 		reason string
@@ -96,6 +102,7 @@ func TestCardsRefused(t *testing.T) {
 			t.Errorf("%s: %v, want %s", name, err, c.reason)
 		}
 	}
+
 	if s.Hash() != before {
 		t.Error("a refused command has changed the state")
 	}
@@ -108,19 +115,25 @@ func TestSplitsForCards(t *testing.T) {
 		f(&p)
 		return (&PutSplit{Slot: "payments", Split: p}).validate()
 	}
+
 	if err := edit(func(*Split) {}, "berta"); err != nil {
 		t.Errorf("one person with a card: %v", err)
 	}
+
 	for name, err := range map[string]error{
 		"one person without the requirement": edit(func(p *Split) { p.Cards = false }, "berta"),
 		"nobody needed":                      edit(func(p *Split) { p.Threshold = 0 }, "berta"),
 		"a passphrase among required cards":  edit(func(p *Split) { p.Shares[0] = testSplit(2, 2, "anna").Shares[0] }, "anna", "berta"),
-		"a share for both":                   edit(func(p *Split) { p.Shares[0].Key, p.Shares[0].Sealed = "key-berta", []byte{1} }, "berta"),
+		"a share for both": edit(func(p *Split) {
+			p.Shares[0].Key = "key-berta"
+			p.Shares[0].Sealed = []byte{1}
+		}, "berta"),
 	} {
 		if !isCode(err, Invalid) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
+
 	slot := s.Slots["payments"]
 	if !slot.RequiresCards(slot.Seats["node1"]) || slot.RequiresCards(slot.Seats["node2"]) {
 		t.Error("only the token of node1 has the code of the cards")
@@ -133,10 +146,12 @@ func TestLostCard(t *testing.T) {
 	loses := func(name string, card byte) step {
 		return step{"node1", anna, &RemoveCustodianCard{Account: name, Point: testCard(card)}}
 	}
+
 	s = play(t, s, step{"node1", anna, &PutBackupCard{Point: testCard(1), Holder: "Berta"}}, spareOf("berta", 4, 1, p), loses("berta", 1))
 	if !s.Backup.Cards.Known[0].Lost {
 		t.Error("for backups, the card is not marked as lost")
 	}
+
 	wantCards(t, s, 3, 1)
 	s = playLosing(t, s, loses("clara", 2), loses("dora", 3))
 	wantCards(t, s, 1, 1, 2, 3)
@@ -156,6 +171,7 @@ func TestHandOverCard(t *testing.T) {
 	if err := s.Refuses(&HandOverCard{Point: testCard(1), From: "berta", Account: "emil"}, anna, "node1"); err == nil || AsError(err).Reason != "card-for-backups" {
 		t.Errorf("without its new holder for backups: %v", err)
 	}
+
 	s = play(t, s, step{"node1", anna, &HandOverCard{Point: testCard(1), From: "berta", Account: "emil", Holder: "Emil"}})
 	wantCards(t, s, 3, 4)
 	p, _ = s.Slots["payments"].Newest()

@@ -39,10 +39,12 @@ func (s *State) CarriedFor(label, node, serial string, generations ...int) *Carr
 	if o := slot.Officers[node]; o.Serial == c.Serial {
 		c.Officer = o
 	}
+
 	for _, p := range slot.Custody {
 		if !slices.Contains(generations, p.Generation) {
 			continue
 		}
+
 		p.Nodes = []string{node}
 		c.Splits = append(c.Splits, p)
 		for _, share := range p.Shares {
@@ -50,11 +52,13 @@ func (s *State) CarriedFor(label, node, serial string, generations ...int) *Carr
 				if k.Key != share.Key {
 					k = k.Carried[share.Key].custodian(share.Key)
 				}
-				k.Cards, k.Carried = nil, nil
+				k.Cards = nil
+				k.Carried = nil
 				c.Custodians = with(c.Custodians, share.Account, k)
 			}
 		}
 	}
+
 	if c.Domain.ID != "" {
 		for _, name := range sorted(slot.Seats) {
 			c.Tokens = append(c.Tokens, slot.Seats[name].Serial)
@@ -65,6 +69,7 @@ func (s *State) CarriedFor(label, node, serial string, generations ...int) *Carr
 	} else if len(c.Splits) == 0 && c.Officer.Key == "" {
 		return nil
 	}
+
 	return c
 }
 
@@ -121,14 +126,17 @@ func (c *CarrySeat) validate() error {
 		p.Shares = slices.Clone(p.Shares)
 		for i, share := range p.Shares { // unlike a new share, it has copies for cards that were removed since
 			for cards := range slices.Chunk(share.Cards, MaxCustodianCards) {
-				p.Shares[i].Cards, errs = cards, append(errs, checkCardShares(cards))
+				p.Shares[i].Cards = cards
+				errs = append(errs, checkCardShares(cards))
 			}
 		}
 		errs = append(errs, (&PutSplit{Slot: c.Slot, Split: p}).validate(), checkText("author", p.By, maxText))
 	}
+
 	for name, k := range c.Custodians {
 		errs = append(errs, (&PutCustodian{name, k.Key, k.Public, k.Sealed}).validate())
 	}
+
 	if d := c.Domain; d.ID != "" {
 		set := SetDomain{Slot: c.Slot, ID: d.ID, Sealed: d.Sealed, By: Actor{Kind: ByNode, Name: d.Node}}
 		errs = append(errs, set.validate(), checkText("author", d.By, maxText))
@@ -144,6 +152,7 @@ func (c *CarrySeat) apply(s *State, m Meta) error {
 	if seat.Serial != c.Serial {
 		return refuse("token-replaced", m.Node, c.Slot)
 	}
+
 	slot.Custody = slices.Clone(slot.Custody)
 	for _, generation := range []*int{&seat.Generation, &seat.Next} {
 		if i := slices.IndexFunc(c.Splits, func(p Split) bool { return p.Generation == *generation }); i >= 0 && c.Cluster == s.Cluster.ID {
@@ -152,18 +161,22 @@ func (c *CarrySeat) apply(s *State, m Meta) error {
 			*generation = p.Generation
 		}
 	}
+
 	if len(slot.Custody) > maxSplits {
 		return refuse("generations-full", c.Slot, len(slot.Custody)-1)
 	}
+
 	before := slot
 	if c.hasDomainOf(s, slot) {
 		slot.Domain = c.Domain
 	}
+
 	c.keepSeal(&slot.Domain, m.Node)
 	_, opens := slot.OfficerOf(m.Node, slot.Domain.Sealed.Lock)
-	if slot.Officers[m.Node].Serial != c.Serial || !opens && c.Officer.Lock == LockID(slot.Domain.Sealed.Lock) {
+	if slot.Officers[m.Node].Serial != c.Serial || (!opens && c.Officer.Lock == LockID(slot.Domain.Sealed.Lock)) {
 		s.keepOfficer(&slot, m.Node, c.Officer)
 	}
+
 	c.mergeSpare(&slot, before, m.Node)
 	s.putSeat(slot, seat)
 	return nil
@@ -184,22 +197,28 @@ func (c *CarrySeat) mergeSplit(slot *Slot, seat *Seat, p Split) Split {
 		} else if !c.later(p.Created, old.Created) {
 			p = old
 		}
-		p.Generation, p.SealedAs = old.Generation, old.SealedAs
+
+		p.Generation = old.Generation
+		p.SealedAs = old.SealedAs
 		if !slices.Contains(old.Nodes, seat.Node) && i < len(slot.Custody)-1 { // another token has brought it back before
 			seat.Waits = seat.Waits || p.hasOthersThan(newest)
 		}
+
 		p.Nodes = slices.Compact(slices.Sorted(slices.Values(append([]string{seat.Node}, old.Nodes...))))
 		slot.Custody[i] = p
 		return p
 	}
+
 	p.Nodes = []string{seat.Node}
 	if _, taken := slot.Generation(p.Generation); taken { // both histories have used the number
-		p.SealedAs, p.Generation = cmp.Or(p.SealedAs, p.Generation), max(slot.NextGeneration(), Slot{Custody: c.Splits}.NextGeneration())
+		p.SealedAs = cmp.Or(p.SealedAs, p.Generation)
+		p.Generation = max(slot.NextGeneration(), Slot{Custody: c.Splits}.NextGeneration())
 	}
 	if !some || c.later(p.Created, newest.Created) {
 		slot.Custody = append(slot.Custody, p)
 		return p
 	}
+
 	// Only its own custodians can open the token. If some of them were replaced, an officer decides first: see hasReplaced.
 	seat.Waits = seat.Waits || p.hasOthersThan(newest)
 	slot.Custody = slices.Insert(slot.Custody, 0, p)
@@ -243,20 +262,28 @@ func (c *CarrySeat) mergeKeys(s *State, p Split) {
 		if necessary && s.splitAvailability(c.Slot, p) != unreachable {
 			return
 		}
+
 		for _, share := range p.Shares {
-			k, own := c.Custodians[share.Account], s.Custodians[share.Account]
+			k := c.Custodians[share.Account]
+			own := s.Custodians[share.Account]
 			switch {
 			case share.Key == "" || k.Key != share.Key:
 				continue
 			case k.Key == own.Key && c.later(k.Changed, own.Changed):
-				own.Sealed, own.Changed = k.Sealed, k.Changed
+				own.Sealed = k.Sealed
+				own.Changed = k.Changed
 			case own.opens(share), !necessary && (c.Forked.IsZero() || !k.Created.After(c.Forked)):
 				continue
 			case own.HasPassphrase():
 				own.Carried = with(own.Carried, k.Key, CarriedKey{k.Public, k.Sealed})
 			default: // it is of no use until an officer gives an account with this name a role
-				own.Key, own.Public, own.Sealed, own.Created, own.Changed = k.Key, k.Public, k.Sealed, k.Created, k.Changed
+				own.Key = k.Key
+				own.Public = k.Public
+				own.Sealed = k.Sealed
+				own.Created = k.Created
+				own.Changed = k.Changed
 			}
+
 			s.Custodians = with(s.Custodians, share.Account, own)
 		}
 	}

@@ -9,7 +9,8 @@ import (
 
 // carriedAll sets the fields that only CarrySeat does.
 func carriedAll(s *State) {
-	k, slot := s.Custodians["frida"], s.Slots["payments"]
+	k := s.Custodians["frida"]
+	slot := s.Slots["payments"]
 	k.Carried = map[string]CarriedKey{"other": {[]byte{4}, testSealed}}
 	slot.Custody = slices.Clone(slot.Custody)
 	slot.Custody[0].SealedAs = 7
@@ -20,7 +21,9 @@ func carriedAll(s *State) {
 // carry applies a command of node1, which must leave nothing to repeat.
 func carry(t *testing.T, s *State, c *CarrySeat) *State {
 	t.Helper()
-	c.Cluster, c.Slot, c.Serial = s.Cluster.ID, "payments", "100"
+	c.Cluster = s.Cluster.ID
+	c.Slot = "payments"
+	c.Serial = "100"
 	if s = play(t, s, step{"node1", anna, c}); s.Lacks(c, "node1") {
 		t.Error("the node would send it again")
 	}
@@ -48,9 +51,11 @@ func TestCarriedSplit(t *testing.T) {
 				step{"node1", anna, &PutSeat{Slot: "payments", Seat: sharedSeat("100", c.generation)}})
 			old, _ := s.Slots["payments"].Newest()
 			p := testSplit(c.generation, 2, "anna", "clara")
-			if p.Created = old.Created.Add(c.created); !c.sameSecret {
+			p.Created = old.Created.Add(c.created)
+			if !c.sameSecret {
 				p.Check = strings.Repeat("d", 64)
 			}
+
 			slot := carry(t, s, &CarrySeat{Splits: []Split{p}, Forked: old.Created.Add(c.forked)}).Slots["payments"]
 			seat := slot.Seats["node1"]
 			got, _ := slot.Generation(seat.Generation)
@@ -58,7 +63,7 @@ func TestCarriedSplit(t *testing.T) {
 			if !got.SameSecret(p) || got.Holders()[1] != c.holder || (got.ID == newest.ID) != c.newest || seat.Waits != c.waits {
 				t.Errorf("waits %t, with %+v", seat.Waits, got)
 			}
-			if got.Generation != p.Generation && got.SealedAs != p.Generation || slot.NextGeneration() <= got.Generation {
+			if (got.Generation != p.Generation && got.SealedAs != p.Generation) || slot.NextGeneration() <= got.Generation {
 				t.Errorf("generation %d, sealed as %d", got.Generation, got.SealedAs)
 			}
 			if other, _ := slot.Generation(1); !other.SameSecret(old) || slot.Due("node2") {
@@ -73,6 +78,7 @@ func TestReplacedCustodianStaysOut(t *testing.T) {
 	current.Nodes = []string{"node2"}
 	s := play(t, paidUp(t), append(admission("node3", 3), step{"node1", anna, &PutSplit{Slot: "payments", Split: current}},
 		step{"node2", anna, &PutSeat{Slot: "payments", Seat: sharedSeat("200", 1)}})...)
+
 	old := testSplit(1, 2, "anna", "clara")
 	old.Check = strings.Repeat("d", 64)
 	for _, token := range []Seat{{Node: "node1", Serial: "100"}, {Node: "node3", Serial: "300"}} {
@@ -83,6 +89,7 @@ func TestReplacedCustodianStaysOut(t *testing.T) {
 			t.Errorf("after %s has returned: %v for the custodian who stays, %v for the replaced one", token.Node, stays, replaced)
 		}
 	}
+
 	next := testSplit(3, 2, "anna", "berta")
 	next.Nodes = []string{"node1", "node2", "node3"}
 	for _, decision := range []Command{&AdmitSeat{Slot: "payments", Node: "node1", Serial: "100"}, &PutSplit{Slot: "payments", Base: current.ID, Split: next}} {
@@ -98,6 +105,7 @@ func TestCarriedCustodians(t *testing.T) {
 	key := func(id string, hours time.Duration) Custodian {
 		return Custodian{Key: id, Public: []byte{4}, Sealed: testSealed + "A", Created: forked.Add(hours * time.Hour), Changed: forked.Add(time.Hour)}
 	}
+
 	for threshold, necessary := range map[int]bool{3: false, 4: true} {
 		p := testSplit(1, threshold, "anna", "berta", "new", "removed")
 		p.Shares[1].Key = "second"
@@ -118,7 +126,9 @@ func TestCarriedSpareCard(t *testing.T) {
 	s := play(t, paidUp(t), step{"node1", anna, &PutSeat{Slot: "payments", Seat: sharedSeat("100", 1)}})
 	for _, card := range [][]byte{testCard(1), testCard(2)} {
 		p := testSplit(1, 2, "anna", "berta")
-		p.Shares[0].Key, p.Shares[0].Sealed, p.Shares[0].Cards = "", nil, []CardShare{{card, []byte{1}}}
+		p.Shares[0].Key = ""
+		p.Shares[0].Sealed = nil
+		p.Shares[0].Cards = []CardShare{{card, []byte{1}}}
 		s = carry(t, s, &CarrySeat{Splits: []Split{p}})
 	}
 	if share := s.Slots["payments"].Custody[0].Shares[0]; len(share.Cards) != 2 || len(s.CardsOf(share)) > 0 {
@@ -130,7 +140,9 @@ func TestCarriedDomain(t *testing.T) {
 	domain := func(id, replaces string, day int) Domain {
 		return Domain{strings.Repeat(id, domainID), epoch.AddDate(0, 0, day), "account/anna", "node1", testDomain("", replaces).Sealed}
 	}
-	s, both := paidUp(t), []string{"100", "200"}
+
+	s := paidUp(t)
+	both := []string{"100", "200"}
 	officer := Officer{Serial: "100", Lock: LockID(nil), Key: strings.Repeat("ab", wrappedForBackups)}
 	for _, c := range []struct {
 		name string

@@ -53,23 +53,31 @@ func (s *State) destroy(ender Ender, orders ...Destruction) error {
 	if err := s.makeRoomForOrders(len(orders), ender); err != nil {
 		return err
 	}
-	slot, current := orders[0].Slot, s.Protocol() >= ProtocolExpected
-	all, ended := map[string]Destruction{}, map[string]bool{}
+
+	slot := orders[0].Slot
+	current := s.Protocol() >= ProtocolExpected
+	all := map[string]Destruction{}
+	ended := map[string]bool{}
 	maps.Copy(all, s.Destroyed)
+
 	for _, d := range orders {
 		fp := d.Key.Fingerprint
 		if current {
-			d.EndedBy, d.Nodes = ender, orNil(d.Nodes)
+			d.EndedBy = ender
+			d.Nodes = orNil(d.Nodes)
 		}
-		all[d.Name()], ended[fp] = d, true
+		all[d.Name()] = d
+		ended[fp] = true
 		if _, accepted := s.Acceptance(slot, fp); accepted {
 			s.forgetAccepted(acceptedName(slot, fp))
 		}
 	}
+
 	s.Destroyed = all
 	s.Certificates = s.Certificates.without(func(r CertificateRecord) bool { // an order that may still be withdrawn keeps them
 		return r.Slot == slot && ended[r.Key] && (!current || all[destructionName(slot, r.Key)].Open() == 0)
 	})
+
 	s.forgetVanished(slot, maps.Keys(ended))
 	s.forgetRemovals(slot, ended)
 	return nil
@@ -98,10 +106,12 @@ func withoutAll[V any](m map[string]V, keys map[string]bool) map[string]V {
 
 // makeRoomForOrders forgets the oldest orders that may be forgotten, if n more would not fit. Programs cannot use the reserve.
 func (s *State) makeRoomForOrders(n int, ender Ender) error {
-	limit, spare := maxDestroyed, []Destruction(nil)
+	limit := maxDestroyed
+	spare := []Destruction(nil)
 	if s.Protocol() >= ProtocolExpected && !ender.Confirmed() {
 		limit = withoutReserve(limit)
 	}
+
 	excess := len(s.Destroyed) + n - limit
 	if excess <= 0 {
 		return nil
@@ -112,6 +122,7 @@ func (s *State) makeRoomForOrders(n int, ender Ender) error {
 	if len(spare) < excess {
 		return refuse("destroyed-full", len(s.Destroyed))
 	}
+
 	slices.SortFunc(spare, func(a, b Destruction) int { return cmp.Or(a.Time.Compare(b.Time), cmp.Compare(a.Name(), b.Name())) })
 	s.Destroyed = maps.Clone(s.Destroyed)
 	for _, d := range spare[:excess] {
@@ -164,12 +175,14 @@ func (c *WithdrawDestruction) apply(s *State, _ Meta) error {
 	case !d.Untouched() || !s.listsKey(c.Slot, c.Key):
 		return refuse("destruction-begun", clip(c.Key), c.Slot)
 	}
+
 	for _, id := range sorted(s.Acts) { // a node checks the order again after it has recorded this act
 		act := s.Acts[id]
 		if _, asked := d.Nodes[act.Node]; asked && act.Act == actDestroyHere && act.Object == "slot/"+c.Slot {
 			return refuse("destruction-running", act.Node, c.Slot)
 		}
 	}
+
 	s.Destroyed = without(s.Destroyed, d.Name())
 	s.keepCopies(c.Slot, c.Key)
 	return nil

@@ -75,7 +75,8 @@ type CarriedSeal struct {
 // SealedFor returns the slot with the carried seal in place of its own, if that is for the recovery code with a digest.
 func (s Slot) SealedFor(code string) Slot {
 	if c := s.Domain.Sealed.Carried; c != nil && c.Code == code {
-		s.Domain.Sealed, s.Officers = SealedDomain{Lock: c.Lock, Key: c.Key, Cards: c.Cards, Code: c.Code, Vouch: c.Vouch, Spare: s.Domain.Sealed.Spare}, c.Officers
+		s.Domain.Sealed = SealedDomain{Lock: c.Lock, Key: c.Key, Cards: c.Cards, Code: c.Code, Vouch: c.Vouch, Spare: s.Domain.Sealed.Spare}
+		s.Officers = c.Officers
 	}
 	return s
 }
@@ -147,7 +148,7 @@ func (s *State) inCeremony(label, node, name string) bool {
 // is covered by its own admission, unless it changes what the slot is.
 func (s *State) domainEffects(c *BeginAct) []string {
 	slot := s.Labeled(c.Slot)
-	if !c.Domain || c.Act == slotCreate && (slot.Label == "" || slot.Domain.ID != "") {
+	if !c.Domain || (c.Act == slotCreate && (slot.Label == "" || slot.Domain.ID != "")) {
 		return nil
 	}
 	return append([]string{slotCreate, seatAdmit}, wrapActs...)
@@ -242,7 +243,7 @@ func (c *SetDomain) apply(s *State, m Meta) error {
 	switch next := (Domain{c.ID, m.Time, c.By.String(), m.Node, c.Sealed}); {
 	case err != nil:
 		return err
-	case seat.Waits || !seated && c.ID != c.Replaces:
+	case seat.Waits || (!seated && c.ID != c.Replaces):
 		return refuse("outside", m.Node, c.Slot)
 	case !s.InCeremony(c.Slot, m.Node):
 		return refuse("domain-no-ceremony", m.Node, c.Slot)
@@ -257,11 +258,13 @@ func (c *SetDomain) apply(s *State, m Meta) error {
 	default:
 		slot.Domain = next
 	}
+
 	for _, node := range sorted(c.Officers) {
 		if slot.Officers[node].Serial == c.Officers[node].Serial {
 			slot.Officers = with(slot.Officers, node, c.Officers[node])
 		}
 	}
+
 	slot.Domain.Sealed.Spare = spare
 	slot.dropStaleSpares()
 	s.putLabeled(slot)
@@ -285,19 +288,24 @@ func (s *State) keepOfficer(slot *Slot, node string, o Officer) {
 func (s *State) withProtection(label string, h, old Held, at time.Time) Held {
 	switch {
 	case !h.Protected:
-		h.ProtectedSince, h.Born = time.Time{}, false
+		h.ProtectedSince = time.Time{}
+		h.Born = false
 	case old.Protected:
-		h.ProtectedSince, h.Born = old.ProtectedSince, old.Born
+		h.ProtectedSince = old.ProtectedSince
+		h.Born = old.Born
 	case old.Fingerprint != "":
-		h.ProtectedSince, h.Born = at, false
+		h.ProtectedSince = at
+		h.Born = false
 	default:
 		h.ProtectedSince = at
 		for _, node := range sorted(s.Keys[label]) {
 			if other := s.Keys[label][node].Keys[h.Fingerprint]; other.Protected {
-				h.ProtectedSince, h.Born = other.ProtectedSince, other.Born || h.Born
+				h.ProtectedSince = other.ProtectedSince
+				h.Born = other.Born || h.Born
 				break
 			}
 		}
 	}
+
 	return h
 }

@@ -65,7 +65,8 @@ func (c *SetDomain) nextSpare(s *State, m Meta, was SpareSeal) (SpareSeal, error
 func (s *Slot) dropStaleSpares() {
 	for node, o := range s.Officers {
 		if o.SpareLock != "" && !s.Domain.Sealed.Spare.Opens(o) {
-			o.SpareLock, o.SpareKey = "", ""
+			o.SpareLock = ""
+			o.SpareKey = ""
 			s.Officers = with(s.Officers, node, o)
 		}
 	}
@@ -73,7 +74,9 @@ func (s *Slot) dropStaleSpares() {
 
 // mergeSpare gives a slot the later decision about its spare code: that of a returning node, or that of the slot as it was before.
 func (c *CarrySeat) mergeSpare(slot *Slot, before Slot, node string) {
-	ours, theirs, spare := before.Domain.Sealed.Spare, c.Domain.Sealed.Spare, &slot.Domain.Sealed.Spare
+	ours := before.Domain.Sealed.Spare
+	theirs := c.Domain.Sealed.Spare
+	spare := &slot.Domain.Sealed.Spare
 	switch {
 	case slot.Domain.ID != c.Domain.ID || ours.Set.Equal(theirs.Set):
 	case c.later(theirs.Set, ours.Set):
@@ -83,9 +86,11 @@ func (c *CarrySeat) mergeSpare(slot *Slot, before Slot, node string) {
 	default: // ours opens only the domain that was replaced
 		*spare = SpareSeal{Set: ours.Set}
 	}
+
 	for _, known := range []Officer{before.Officers[node], c.Officer} {
 		if o := slot.Officers[node]; o.Serial == known.Serial && spare.Opens(known) && !spare.Opens(o) {
-			o.SpareLock, o.SpareKey = known.SpareLock, known.SpareKey
+			o.SpareLock = known.SpareLock
+			o.SpareKey = known.SpareKey
 			slot.Officers = with(slot.Officers, node, o)
 		}
 	}

@@ -28,8 +28,11 @@ func domainsAll(s *State) {
 	slot.Officers = map[string]Officer{"node1": {"100", LockID(nil), "6b6579", LockID(nil), "6b6579"}}
 	slot.Domain.Sealed.Spare = testSpare(epoch)
 	seat := slot.Seats["node1"]
-	seat.Domain, seat.NoDomain = slot.Domain.ID, "no reason"
-	seat.Family, seat.WrappingKey, seat.NoWrappingKey = "yubihsm", "1", "no reason"
+	seat.Domain = slot.Domain.ID
+	seat.NoDomain = "no reason"
+	seat.Family = "yubihsm"
+	seat.WrappingKey = "1"
+	seat.NoWrappingKey = "no reason"
 	seat.NotSent = "Ed25519"
 	seat.NotReceived = "Ed25519"
 	seat.NotBackedUp = "Ed25519"
@@ -38,14 +41,18 @@ func domainsAll(s *State) {
 	slot.Seats = with(slot.Seats, "node1", seat)
 	s.Slots = with(s.Slots, "payments", slot)
 	s.Acts = with(s.Acts, "ceremony", Act{ID: "ceremony", Started: epoch, Domain: true})
-	inv, key := s.Keys["payments"]["node1"], testHeld("key-protected")
-	key.Protected, key.Born, key.ProtectedSince = true, true, epoch
+	inv := s.Keys["payments"]["node1"]
+	key := testHeld("key-protected")
+	key.Protected = true
+	key.Born = true
+	key.ProtectedSince = epoch
 	inv.Keys = with(inv.Keys, key.Fingerprint, key)
 	s.Keys = with(s.Keys, "payments", with(s.Keys["payments"], "node1", inv))
 }
 
 func TestDomainNeedsCeremony(t *testing.T) {
-	first, second := strings.Repeat("1", domainID), strings.Repeat("2", domainID)
+	first := strings.Repeat("1", domainID)
+	second := strings.Repeat("2", domainID)
 	s := unruled(t, ruled(t), step{"node1", anna, testRecoveryCode("one", "")})
 	_, err := try(t, s, step{"node1", daemon1, testDomain(first, "")})
 	wantCode(t, err, Denied)
@@ -62,7 +69,8 @@ func TestDomainNeedsCeremony(t *testing.T) {
 	_, err = try(t, s, step{"node1", daemon1, testDomain(second, "")})
 	wantCode(t, err, Conflict)
 	unvouched := testDomain(second, first)
-	if unvouched.Sealed.Vouch = nil; unvouched.validate() == nil {
+	unvouched.Sealed.Vouch = nil
+	if unvouched.validate() == nil {
 		t.Error("a domain replaces another without a confirmation")
 	}
 
@@ -81,14 +89,17 @@ func TestSpareCode(t *testing.T) {
 	begin := func(act string) *BeginAct {
 		return &BeginAct{ID: strings.ReplaceAll(act, ".", "-"), Act: act, Object: "slot/payments", Slot: "payments", Permission: MayManageSlots, Domain: true}
 	}
+
 	report := func(p SpareSeal) step {
 		c := testDomain(id, id)
 		c.Sealed.Spare = p
 		return step{"node1", daemon1, c}
 	}
+
 	named := func(s *State) bool {
 		return slices.ContainsFunc(s.SlotAccess("payments", epoch), func(g access.Grant) bool { return g.Way == access.SpareCode })
 	}
+
 	none := unruled(t, ruled(t), step{"node1", anna, testRecoveryCode("one", "")})
 	none = play(t, none, step{"node1", anna, begin("domain.create")}, step{"node1", daemon1, testDomain(id, "")})
 	_, err := try(t, none, report(testSpare(time.Time{}))) // in another ceremony

@@ -146,7 +146,11 @@ func (c *PutEscrowed) apply(s *State, m Meta) error {
 	if err := check(s.CheckReplaceEscrowed(c.Key), s.checkEscrowGuards(e, seat)); err != nil {
 		return err
 	}
-	e.Node, e.Level, e.Time, e.By = m.Node, seat.Level, m.Time, m.Actor.String()
+
+	e.By = m.Actor.String()
+	e.Node = m.Node
+	e.Level = seat.Level
+	e.Time = m.Time
 	if s.Protocol() >= ProtocolVerified {
 		return s.listCopy(c.Key, e, m)
 	}
@@ -164,10 +168,12 @@ func (s *State) checkEscrowGuards(e Escrowed, seat Seat) error {
 	if err := slot.Refuses(Actor{}, UseEscrow); err != nil {
 		return err
 	}
+
 	holders := s.holdersOf(master.Slot, e.Master)
 	if len(holders) == 0 {
 		return refuse("master-lost", clip(master.Label), master.Slot)
 	}
+
 	for _, node := range holders {
 		if low := slot.Seats[node].Level; lowers(seat.Level, low) {
 			return refuse("escrow-level", e.Slot, seat.Level, clip(master.Label), node, low)
@@ -219,15 +225,18 @@ func (s *State) mayRecover(c *BeginAct, m Meta) error {
 	if err := Authorize(s, m.Actor, m.Node, MayRecover, c.Slot); err != nil {
 		return err
 	}
+
 	keys := c.Keys.Items()
 	if len(keys) != 1 || c.Object != "slot/"+c.Slot {
 		return refuse("escrow-one-key")
 	}
+
 	fp := keys[0].Fingerprint
 	e, kept := s.Escrow.Keys[fp]
 	if !kept || e.Label != keys[0].Label { // approvers read the label
 		return refuse("not-in-escrow", clip(keys[0].Label))
 	}
+
 	slot, seat, err := s.seat(c.Slot, m.Node)
 	if err != nil {
 		return err
@@ -235,6 +244,7 @@ func (s *State) mayRecover(c *BeginAct, m Meta) error {
 	if seat.Waits && s.Protocol() >= protocolLasting {
 		return refuse("outside", m.Node, c.Slot)
 	}
+
 	uses := []string{e.Use}
 	if e.Slot == c.Slot {
 		uses = UsesOfKey(e.Use)
@@ -245,16 +255,20 @@ func (s *State) mayRecover(c *BeginAct, m Meta) error {
 	if high := s.levelOf(e); lowers(high, seat.Level) {
 		return tooLow(e.Slot, e.Node, high, m.Node, seat.Level)
 	}
+
 	p, set := s.Policies[escrowRecover]
 	if !set {
 		return refuse("recovery-no-policy")
 	}
-	asked, able := Approval{Asker: m.Actor, Node: m.Node, Slot: c.Slot, From: ListOf(labels(s.withIDs(c.origins(s)))...)}, 0
+
+	asked := Approval{Asker: m.Actor, Node: m.Node, Slot: c.Slot, From: ListOf(labels(s.withIDs(c.origins(s)))...)}
+	able := 0
 	for _, account := range s.Accounts {
 		if s.eligible(account, asked, p.Role) && (!p.Signed || account.canSignApprovals()) {
 			able++
 		}
 	}
+
 	if need := asked.needs(p); able < need {
 		return refuse("recovery-few-people", need, p.Role, able)
 	}
@@ -270,15 +284,18 @@ func (s *State) completeRecoveryPackage(p *Package, m Meta) error {
 	if len(p.Keys) != 1 || act.Act != escrowRecover || act.Recovers != p.Keys[0] || act.Node != m.Node || act.Object != "slot/"+p.Slot {
 		return refuse("recovery-not-approved")
 	}
+
 	e, kept := s.Escrow.Keys[act.Recovers]
 	if !kept {
 		return refuse("not-in-escrow", clip(act.Recovers))
 	}
+
 	p.Backup = &FromBackup{ID: act.ID, Node: e.Node, Made: e.Time, Escrow: true, Level: s.levelOf(e)}
 	use := heldUse(e.Use) // a certificate may have made it a CA key since
 	for _, slot := range s.allSlots() {
 		use = stricterUse(use, s.useIn(slot, act.Recovers))
 	}
+
 	if use != "" && s.Protocol() >= protocolAccess {
 		p.Backup.Uses = map[string]string{act.Recovers: use}
 	}

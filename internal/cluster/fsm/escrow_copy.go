@@ -99,7 +99,7 @@ func (s *State) guardsCopies(label string) bool {
 // failure is not certain, the new copy must be for the same master escrow key: a node that lies could have chosen another one.
 func (s *State) CheckReplaceEscrowed(fingerprint string) error {
 	old, kept := s.Escrow.Keys[fingerprint]
-	if !kept || !s.guardsCopies(old.Slot) || s.failedEverywhere(old) || s.EscrowVerdict(old) == EscrowFailed && old.Master == s.Escrow.ActiveMaster() {
+	if !kept || !s.guardsCopies(old.Slot) || s.failedEverywhere(old) || (s.EscrowVerdict(old) == EscrowFailed && old.Master == s.Escrow.ActiveMaster()) {
 		return nil
 	}
 	return refuse("escrow-guarded", clip(old.Label))
@@ -127,7 +127,8 @@ func (s *State) findEscrowAct(fingerprint string, e Escrowed, m Meta) (newer Act
 		case act.Escrows == fingerprint:
 			return act, true
 		case act.Escrows == "" && !found && !s.knewKey(fingerprint, act.Started):
-			newer, found = act, true
+			newer = act
+			found = true
 		}
 	}
 	return newer, found
@@ -138,7 +139,7 @@ func (s *State) knewKey(fingerprint string, before time.Time) bool {
 	for _, slot := range s.Keys {
 		for _, inv := range slot {
 			h, has := inv.Keys[fingerprint]
-			if _, had := inv.Gone[fingerprint]; had || has && h.Since.Before(before) {
+			if _, had := inv.Gone[fingerprint]; had || (has && h.Since.Before(before)) {
 				return true
 			}
 		}
@@ -153,7 +154,9 @@ func (s *State) listCopy(fingerprint string, e Escrowed, m Meta) error {
 	if !found {
 		return refuse("escrow-without-action", clip(e.Label), m.Node)
 	}
-	act.Master, act.Escrows = "", ""
+
+	act.Master = ""
+	act.Escrows = ""
 	s.Acts = with(s.Acts, act.ID, act)
 	e.Checks = nil
 	if known := s.KeyKind(e.Slot, fingerprint); known == UseCA || known == UseOCSP { // a copy without a certificate does not say what it is for
@@ -163,6 +166,7 @@ func (s *State) listCopy(fingerprint string, e Escrowed, m Meta) error {
 		s.Escrow.Replacements = with(s.Escrow.Replacements, fingerprint, e)
 		return nil
 	}
+
 	s.Escrow.Keys = with(s.Escrow.Keys, fingerprint, e)
 	s.dropReplacement(fingerprint)
 	return nil
@@ -178,7 +182,7 @@ func (s *State) dropReplacement(fingerprint string) {
 func (s *State) resolveReplacement(fingerprint string, m Meta) {
 	next, waits := s.Escrow.Replacements[fingerprint]
 	old := s.Escrow.Keys[fingerprint]
-	if !waits || !old.Confirmed() && !next.Confirmed() && !s.failedEverywhere(old) {
+	if !waits || (!old.Confirmed() && !next.Confirmed() && !s.failedEverywhere(old)) {
 		return
 	}
 	detail := "the copy of key " + old.Label + " is good after all, and is not replaced"
@@ -230,8 +234,10 @@ func (c *ReportEscrowed) apply(s *State, m Meta) error {
 			if said, again := e.Checks[m.Node]; again && (said.Problem == "" || r.Problem != "") {
 				continue
 			}
+
 			e.Checks = with(e.Checks, m.Node, EscrowCheck{Time: m.Time, Problem: r.Problem})
-			copies[r.Key], labels[r.Key] = e, e.Label
+			copies[r.Key] = e
+			labels[r.Key] = e.Label
 			if r.Problem != "" {
 				failed = append(failed, r)
 			} else if s.EscrowVerdict(e).Good() {
@@ -239,6 +245,7 @@ func (c *ReportEscrowed) apply(s *State, m Meta) error {
 			}
 		}
 	}
+
 	s.recordChecks(m, Entry{Result: Done}, passed, labels)
 	s.recordChecks(m, Entry{Result: Failed, Alert: AlertEscrow}, failed, labels)
 	for _, r := range c.Results {
@@ -252,19 +259,25 @@ func (s *State) recordChecks(m Meta, e Entry, results []EscrowResult, labels map
 	if len(results) == 0 {
 		return
 	}
+
 	for _, r := range results {
 		e.Scope = e.with([]string{s.Escrow.Keys[r.Key].Slot}, r.Key)
 	}
+
 	first := results[0]
-	e.Act, e.Object, e.Detail = escrowVerify, "escrow/"+first.Key, "key "+clip(labels[first.Key])
+	e.Detail = "key " + clip(labels[first.Key])
+	e.Act = escrowVerify
+	e.Object = "escrow/" + first.Key
 	if len(results) > 1 {
 		var names []string
 		for _, r := range results {
 			names = append(names, labels[r.Key])
 		}
-		e.Object, e.Detail = "node/"+m.Node, plural(len(results), "key")+": "+joinClipped(names)
+		e.Object = "node/" + m.Node
+		e.Detail = plural(len(results), "key") + ": " + joinClipped(names)
 	} else if first.Problem != "" {
 		e.Detail = clipTo(e.Detail+": "+first.Problem, maxText)
 	}
+
 	s.record(m, e)
 }

@@ -17,7 +17,8 @@ func taking(id, key string) *BeginAct {
 func escrowAll(s *State) {
 	e := s.Escrow.Keys["key-2"]
 	e.Checks = map[string]EscrowCheck{"node2": {Time: epoch, Problem: "it does not open"}}
-	s.Escrow.Keys, s.Escrow.Replacements = with(s.Escrow.Keys, "key-2", e), map[string]Escrowed{"key-2": e}
+	s.Escrow.Keys = with(s.Escrow.Keys, "key-2", e)
+	s.Escrow.Replacements = map[string]Escrowed{"key-2": e}
 	s.Acts = with(s.Acts, "act-take", Act{ID: "act-take", Master: "master-1", Escrows: "key-2"})
 	s.Escrow.Masters = with(s.Escrow.Masters, "master-rsa", MasterKey{Slot: "vault", RSA: []byte("public")})
 }
@@ -31,9 +32,14 @@ func TestCopyNeedsItsAct(t *testing.T) {
 		change(c)
 		return step{"node1", anna, c}
 	}
+
 	put := func(key string) step { return step{"node1", anna, testEscrowed(key, "master-1")} }
 	take := changed(func(*BeginAct) {})
-	create := changed(func(c *BeginAct) { c.Act, c.Keys = keyCreate, List[ActKey]{} })
+	create := changed(func(c *BeginAct) {
+		c.Act = keyCreate
+		c.Keys = List[ActKey]{}
+	})
+
 	appears := step{"node1", daemon1, &ReportKeys{Slot: "payments", Put: []Held{testHeld("key-new")}}}
 	for name, c := range map[string]struct {
 		before []step
@@ -60,7 +66,7 @@ func TestCopyNeedsItsAct(t *testing.T) {
 		"an act for another slot":      {[]step{changed(func(c *BeginAct) { c.Slot = "vault" })}, "key-1", false},
 	} {
 		_, err := try(t, play(t, s, c.before...), put(c.key))
-		if c.listed && err != nil || !c.listed && (err == nil || AsError(err).Reason != "escrow-without-action") {
+		if (c.listed && err != nil) || (!c.listed && (err == nil || AsError(err).Reason != "escrow-without-action")) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -89,6 +95,7 @@ func TestVerifiedCopies(t *testing.T) {
 	base := ruled(t, append(escrowHistory()[:4],
 		step{"node1", anna, &PutSeat{Slot: "vault", Seat: testSeat("180")}}, step{"node3", anna, &PutSeat{Slot: "vault", Seat: testSeat("380")}},
 		step{"node2", anna, &AddMaster{Key: "master-2", Slot: "vault", Label: "master-2", Public: masterPoint}})...)
+
 	base.Policies = map[string]Policy{keyDestroy: {Act: keyDestroy, Needs: 1, Role: Auditor}}
 	for name, c := range map[string]struct {
 		story   string
@@ -117,11 +124,14 @@ func TestVerifiedCopies(t *testing.T) {
 		"the last node agrees":          {"3 holds, 1 lists a, 2 fails a, 2 lists b, 3 fails a", "b", EscrowUnverified, "", "failed failed done"},
 		"a lie, and another master key": {"3 holds, 1 lists a, 3 fails a, 3 switches, !1 lists b", "a", EscrowFailed, "", "failed"},
 	} {
-		s, copies := base, map[string]Escrowed{}
+		s := base
+		copies := map[string]Escrowed{}
 		for i, line := range strings.Split(c.story, ", ") {
 			line, refused := strings.CutPrefix(line, "!")
 			words := strings.Fields(line)
-			node, which := "node"+words[0], words[len(words)-1]
+			node := "node" + words[0]
+
+			which := words[len(words)-1]
 			st := step{node: node, actor: Actor{Kind: ByNode, Name: node}}
 			switch words[1] {
 			case "holds":
@@ -129,9 +139,11 @@ func TestVerifiedCopies(t *testing.T) {
 			case "loses":
 				st.cmd = &ReportKeys{Slot: "vault", Remove: []string{"master-1"}}
 			case "switches":
-				st.actor, st.cmd = anna, &ActivateMaster{Key: "master-2"}
+				st.actor = anna
+				st.cmd = &ActivateMaster{Key: "master-2"}
 			case "waits":
-				next, slot := *s, s.Slots["vault"]
+				next := *s
+				slot := s.Slots["vault"]
 				seat := slot.Seats[node]
 				seat.Waits = true
 				slot.Seats = with(slot.Seats, node, seat)
@@ -139,23 +151,31 @@ func TestVerifiedCopies(t *testing.T) {
 				s = &next
 				continue
 			case "lists":
-				act, put := taking(fmt.Sprint("act-take-", i), "key-2"), testEscrowed("key-2", s.Escrow.ActiveMaster())
-				act.Escrow, put.Escrowed.Use = put.Escrowed.Master, UseCA
-				put.Escrowed.Node, put.Escrowed.Wrapped, put.Escrowed.SHA256 = node, []byte(which), fmt.Sprintf("%x", sha256.Sum256([]byte(which)))
-				s, copies[which] = play(t, s, step{node, anna, act}), put.Escrowed
-				st.actor, st.cmd = anna, put
+				act := taking(fmt.Sprint("act-take-", i), "key-2")
+				put := testEscrowed("key-2", s.Escrow.ActiveMaster())
+				act.Escrow = put.Escrowed.Master
+				put.Escrowed.Use = UseCA
+				put.Escrowed.SHA256 = fmt.Sprintf("%x", sha256.Sum256([]byte(which)))
+				put.Escrowed.Node = node
+				put.Escrowed.Wrapped = []byte(which)
+				s = play(t, s, step{node, anna, act})
+				copies[which] = put.Escrowed
+				st.actor = anna
+				st.cmd = put
 			case "passes":
 				st.cmd = &ReportEscrowed{[]EscrowResult{{Key: "key-2", Copy: copies[which].Digest()}}}
 			case "fails":
 				st.cmd = &ReportEscrowed{[]EscrowResult{{Key: "key-2", Copy: copies[which].Digest(), Problem: "it does not open"}}}
 			}
+
 			before := s.Hash()
 			next, err := try(t, s, st)
-			if refused != (err != nil) || refused && AsError(err).Reason != "escrow-guarded" || s.Hash() != before {
+			if refused != (err != nil) || (refused && AsError(err).Reason != "escrow-guarded") || s.Hash() != before {
 				t.Fatalf("%s: %s: %v", name, line, err)
 			}
 			s = next
 		}
+
 		var trail []string
 		for _, e := range s.Audit {
 			if e.Act == escrowVerify {
@@ -165,6 +185,7 @@ func TestVerifiedCopies(t *testing.T) {
 				}
 			}
 		}
+
 		e := s.Escrow.Keys["key-2"]
 		got := []string{string(e.Wrapped), string(s.EscrowVerdict(e)), string(s.Escrow.Replacements["key-2"].Wrapped), strings.Join(trail, " ")}
 		if want := []string{c.kept, string(c.verdict), c.waiting, c.trail}; !slices.Equal(got, want) {
@@ -178,16 +199,19 @@ func TestVerifiedCopies(t *testing.T) {
 
 // A report on many copies leaves one entry for those that pass and one for those that fail.
 func TestManyCopiesVerified(t *testing.T) {
-	s, report := ruled(t, escrowHistory()[:4]...), new(ReportEscrowed)
+	s := ruled(t, escrowHistory()[:4]...)
+	report := new(ReportEscrowed)
 	for i, problem := range []string{"", "it does not open", "", "it does not open", ""} {
 		key := fmt.Sprint("key-", i)
 		s = play(t, s, step{"node1", anna, taking("act-"+key, key)}, step{"node1", anna, testEscrowed(key, "master-1")})
 		report.Results = append(report.Results, EscrowResult{key, s.Escrow.Keys[key].Digest(), problem})
 	}
+
 	var got []string
 	for _, e := range play(t, s, step{"node2", daemon2, report}, step{"node2", daemon2, report}).Audit[len(s.Audit):] {
 		got = append(got, e.Result+" "+e.Detail)
 	}
+
 	if want := []string{"done 3 keys: key-0, key-2, key-4", "failed 2 keys: key-1, key-3"}; !slices.Equal(got, want) {
 		t.Errorf("%q, want %q", got, want)
 	}

@@ -47,10 +47,12 @@ func (c *AddMaster) apply(s *State, m Meta) error {
 	if len(s.Escrow.Masters) >= maxMasters {
 		return refuse("escrow-masters-full", len(s.Escrow.Masters))
 	}
+
 	first := true
 	for _, k := range s.Escrow.Masters {
 		first = first && k.Slot != c.Slot
 	}
+
 	s.Escrow.Masters = with(s.Escrow.Masters, c.Key, MasterKey{Slot: c.Slot, Label: c.Label, Public: c.Public, RSA: c.RSA, Created: m.Time, By: m.Actor.String()})
 	if first || c.Active {
 		s.activateMaster(c.Key)
@@ -163,17 +165,21 @@ func (s *State) mayBeDefault(label string, a Actor) error {
 	if err := slot.Refuses(a, UseEscrow); err != nil {
 		return err
 	}
+
 	has := false
 	for _, k := range s.Escrow.Masters {
-		has = has || k.Slot == label && k.Active
+		has = has || (k.Slot == label && k.Active)
 	}
+
 	if !has {
 		return refuse("escrow-no-master", label)
 	}
+
 	low := LevelHighest
 	for _, seat := range slot.Seats {
 		low = min(low, seat.Level)
 	}
+
 	for _, other := range sorted(s.Slots) {
 		for _, node := range sorted(s.Slots[other].Seats) {
 			if high := s.Slots[other].Seats[node].Level; other != label && lowers(high, low) {

@@ -28,6 +28,7 @@ func escrowHistory() []step {
 	master := func(key string) *AddMaster {
 		return &AddMaster{Key: key, Slot: "vault", Label: key, Public: masterPoint}
 	}
+
 	vault := testSeat("280")
 	vault.Relay = "software"
 	return []step{
@@ -53,11 +54,15 @@ func TestEscrow(t *testing.T) {
 	if s.Escrow.Default != "vault" || s.Escrow.ActiveMaster() != "master-1" {
 		t.Fatalf("new keys are wrapped for %q of slot %q", s.Escrow.ActiveMaster(), s.Escrow.Default)
 	}
+
 	pack := func(key, slot, act string) *RecordPackage {
 		p := testPackage("pkg-escrow", "node1")
-		p.Keys, p.Slot, p.Backup = []string{key}, slot, &FromBackup{ID: act, Node: "node1", Made: epoch, Escrow: true}
+		p.Keys = []string{key}
+		p.Slot = slot
+		p.Backup = &FromBackup{ID: act, Node: "node1", Made: epoch, Escrow: true}
 		return &RecordPackage{Package: p}
 	}
+
 	unruled := *s
 	unruled.Policies = without(s.Policies, escrowRecover)
 	few := *s
@@ -68,6 +73,7 @@ func TestEscrow(t *testing.T) {
 	level := func(slot, node, serial string, level int) *State {
 		return play(t, s, step{"node1", anna, &SetLevel{Slot: slot, Node: node, Serial: serial, Level: level}})
 	}
+
 	guarded := *s
 	guarded.Policies = with(s.Policies, keyDestroy, Policy{Act: keyDestroy, Needs: 1, Role: Auditor})
 	packaged := *s
@@ -75,6 +81,7 @@ func TestEscrow(t *testing.T) {
 	misnamed := recovery("act-5", "key-2")
 	misnamed.Keys = ListOf(ActKey{Fingerprint: misnamed.Keys.Items()[0].Fingerprint, Label: "a test key"})
 	unguarded := *s
+
 	unguarded.Policies = nil
 	forgotten := play(t, s, step{"node2", daemon2, &ReportKeys{Slot: "vault", Remove: []string{"master-1"}}})
 	for name, c := range map[string]struct {
@@ -114,13 +121,14 @@ func TestEscrow(t *testing.T) {
 		"escrow under another master key": {s, step{"node1", anna, testEscrowed("key-1", "master-2")}, "at the same moment"},
 	} {
 		next, err := try(t, c.s, c.st)
-		if c.says == "" && err != nil || c.says != "" && (err == nil || !strings.Contains(err.Error(), c.says)) {
+		if (c.says == "" && err != nil) || (c.says != "" && (err == nil || !strings.Contains(err.Error(), c.says))) {
 			t.Errorf("%s: %v, want %q", name, err, c.says)
 		}
 		if name == "the approved key" && err == nil && next.Packages["pkg-escrow"].Source != "node1" {
 			t.Errorf("recorded %+v", next.Packages["pkg-escrow"])
 		}
 	}
+
 	high := play(t, level("vault", "node2", "280", 3), step{"node1", anna, &SetLevel{Slot: "payments", Node: "node1", Serial: "100", Level: 3}},
 		step{"node1", anna, taking("act-9", "key-1")}, step{"node1", anna, testEscrowed("key-1", "master-1")},
 		step{"node1", anna, &SetLevel{Slot: "payments", Node: "node1", Serial: "100", Level: 2}})
@@ -135,16 +143,20 @@ func TestForgedRecovery(t *testing.T) {
 	open := *guarded
 	open.Policies = without(guarded.Policies, escrowRecover)
 	for name, change := range map[string]func(*BeginAct){
-		"as it is":              func(*BeginAct) {},
-		"with a signer":         func(c *BeginAct) { c.Signer = "payments" },
-		"with a signer, no key": func(c *BeginAct) { c.Signer, c.Keys = "payments", List[ActKey]{} },
+		"as it is":      func(*BeginAct) {},
+		"with a signer": func(c *BeginAct) { c.Signer = "payments" },
+		"with a signer, no key": func(c *BeginAct) {
+			c.Signer = "payments"
+			c.Keys = List[ActKey]{}
+		},
 	} {
 		for p := range grants {
 			for _, actor := range []Actor{daemon1, console, anna} {
 				for _, s := range []*State{guarded, &open} {
 					c := recovery("act-forged", "key-2")
 					c.Permission = p
-					if change(c); c.validate() != nil {
+					change(c)
+					if c.validate() != nil {
 						continue
 					}
 					if _, err := try(t, s, step{"node1", actor, c}); err == nil {
@@ -154,6 +166,7 @@ func TestForgedRecovery(t *testing.T) {
 			}
 		}
 	}
+
 	elsewhere := recovery("act-forged", "key-2")
 	elsewhere.Object = "slot/vault"
 	if _, err := try(t, guarded, asks("approval-forged", "node1", anna, elsewhere)); !isCode(err, Invalid) {
@@ -172,11 +185,15 @@ func TestMasterByRSA(t *testing.T) {
 	if !bytes.Equal(masters["master-2"].Transport(), public) || !bytes.Equal(masters["master-1"].Transport(), masterPoint) {
 		t.Errorf("keys are wrapped for %+v", masters)
 	}
-	both, short := *add, *add
-	both.Public, short.RSA = masterPoint, public[:294]
+
+	both := *add
+	short := *add
+	both.Public = masterPoint
+	short.RSA = public[:294]
 	if both.validate() == nil || short.validate() == nil {
 		t.Errorf("with a point as well: %v; RSA 2048: %v", both.validate(), short.validate())
 	}
+
 	older := s.Nodes["node1"]
 	older.Protocol = 3
 	s.Nodes = with(s.Nodes, "node1", older)

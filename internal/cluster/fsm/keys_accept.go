@@ -45,7 +45,8 @@ func (s *State) completeAcceptances(slot string) {
 			continue
 		}
 		if b := s.newestBackupOf(slot, a.Key); b.File != "" {
-			if a.Backup = BackupOutdated; b.Local {
+			a.Backup = BackupOutdated
+			if b.Local {
 				a.Backup = BackupOutdatedLocal
 			}
 			s.Accepted = with(s.Accepted, name, a)
@@ -102,6 +103,7 @@ func (c *AcceptKey) apply(s *State, m Meta) error {
 	if _, err := s.slot(c.Slot); err != nil {
 		return err
 	}
+
 	holders := s.holdersOf(c.Slot, c.Key)
 	_, ordered := s.Destruction(c.Slot, c.Key)
 	called := func(node string) bool { return s.Keys[c.Slot][node].Keys[c.Key].Label == c.Label }
@@ -119,6 +121,7 @@ func (c *AcceptKey) apply(s *State, m Meta) error {
 	case !accepted && len(s.Accepted) >= maxAccepted:
 		return refuse("accepted-full", len(s.Accepted))
 	}
+
 	a := Acceptance{Slot: c.Slot, Key: c.Key, Nodes: holders, Time: m.Time, By: m.Actor.String(), Reason: c.Reason, Backup: c.Backup}
 	s.Accepted = with(s.Accepted, acceptedName(c.Slot, c.Key), a)
 	return nil
@@ -170,6 +173,7 @@ func (s *State) pruneAcceptances(slot string) {
 	if len(s.Accepted) == 0 {
 		return
 	}
+
 	for _, name := range sorted(s.Accepted) {
 		a := s.Accepted[name]
 		if a.Slot != slot {
@@ -187,6 +191,6 @@ func (s *State) pruneAcceptances(slot string) {
 func (s *State) sameSerial(slot, node string, nodes []string) bool {
 	seats := s.Slots[slot].Seats
 	return slices.ContainsFunc(nodes, func(other string) bool {
-		return other == node || seats[node].Serial != "" && seats[other].Serial == seats[node].Serial
+		return other == node || (seats[node].Serial != "" && seats[other].Serial == seats[node].Serial)
 	})
 }

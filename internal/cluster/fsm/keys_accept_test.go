@@ -9,21 +9,26 @@ import (
 func TestAccept(t *testing.T) {
 	held := func(fp, obstacle string) Held {
 		h := testHeld(fp)
-		h.Obstacle, h.Extractable = obstacle, obstacle == ""
+		h.Obstacle = obstacle
+		h.Extractable = obstacle == ""
 		return h
 	}
+
 	report := func(node string, keys ...Held) step {
 		return step{node, Actor{Kind: ByNode, Name: node}, &ReportKeys{Slot: "payments", Put: keys, Complete: true}}
 	}
+
 	accept := func(fp string) step {
 		return step{"node1", anna, &AcceptKey{Slot: "payments", Key: fp, Label: "ca-2026", Reason: "a key for tests"}}
 	}
+
 	s := play(t, new(State), append(append(founding(), admission("node2", 2)...), admission("node3", 3)...)...)
 	s = play(t, s,
 		step{"node1", anna, &PutSeat{Slot: "payments", Seat: testSeat("100")}},
 		step{"node2", anna, &PutSeat{Slot: "payments", Seat: testSeat("200")}},
 		step{"node3", anna, &PutSeat{Slot: "payments", Seat: testSeat("100")}}, // the token of node1
 		report("node1", held("stays", "not extractable"), held("travels", "")))
+
 	for name, c := range map[string]struct {
 		do   step
 		want Code
@@ -48,6 +53,7 @@ func TestAccept(t *testing.T) {
 	if _, err := try(t, s, accept("stays")); !errors.Is(err, Conflict) {
 		t.Errorf("accepted twice: %v", err)
 	}
+
 	for name, c := range map[string]struct {
 		do    step
 		stays bool

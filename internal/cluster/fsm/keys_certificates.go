@@ -77,7 +77,7 @@ func (list CertificateRecords) Of(slot, fp, as string) (found CertificateRecords
 func (s *State) CurrentCertificates(slot string) map[string]CertificateRecord {
 	found := map[string]CertificateRecord{}
 	for _, r := range s.Certificates {
-		if r.As == KeptCurrent && (r.Slot == slot || len(r.DER) > 0 && found[r.Key].Slot != slot && !s.listsKey(r.Slot, r.Key)) {
+		if r.As == KeptCurrent && (r.Slot == slot || (len(r.DER) > 0 && found[r.Key].Slot != slot && !s.listsKey(r.Slot, r.Key))) {
 			found[r.Key] = r
 		}
 	}
@@ -95,10 +95,12 @@ func (s *State) listsKey(slot, fp string) bool {
 
 // fits reports whether there is room for a KeptCurrent record. These are never trimmed, so they get half of the limits.
 func (list CertificateRecords) fits(r CertificateRecord) bool {
-	count, total := 1, r.size()
+	count := 1
+	total := r.size()
 	for _, o := range list {
 		if o.As == KeptCurrent && (o.Key != r.Key || o.Slot != r.Slot) {
-			count, total = count+1, total+o.size()
+			count++
+			total += o.size()
 		}
 	}
 	return count <= maxKept/2 && total <= maxKeptTotal/2
@@ -118,12 +120,15 @@ func (list CertificateRecords) With(r CertificateRecord) CertificateRecords {
 	if first := slices.IndexFunc(list, like); r.As == KeptEarlier && first >= 0 && bytes.Equal(list[first].DER[0], r.DER[0]) {
 		return slices.Replace(slices.Clone(list), first, first+1, r) // it stays the first
 	}
+
 	list = list.without(func(o CertificateRecord) bool {
 		return like(o) && (keptPerKey[r.As] == 1 || bytes.Equal(o.DER[0], r.DER[0]))
 	})
+
 	if r.As == KeptRequest && len(r.DER) == 0 {
 		return list
 	}
+
 	if len(list.Of(r.Slot, r.Key, r.As)) >= keptPerKey[r.As] {
 		at := slices.IndexFunc(list, like)
 		if r.As == KeptEarlier { // the first one stays, so that no series of mistakes removes the original
@@ -137,26 +142,31 @@ func (list CertificateRecords) With(r CertificateRecord) CertificateRecords {
 // Trimmed returns the list within the limits for all keys. The oldest records go first, those of CA keys last, and never the newest
 // or a current certificate. KeptRemoved records do not count.
 func (list CertificateRecords) Trimmed(s *State) CertificateRecords {
-	count, total := 0, 0
+	count := 0
+	total := 0
 	for _, r := range list {
 		if r.As != KeptRemoved {
-			count, total = count+1, total+r.size()
+			total += r.size()
+			count++
 		}
 	}
+
 	for _, ofCAs := range []bool{false, true} {
 		if count <= maxKept && total <= maxKeptTotal {
 			break
 		}
 		older := list[:len(list)-1].without(func(r CertificateRecord) bool {
-			if r.As == KeptCurrent || r.As == KeptRemoved || count <= maxKept && (total <= maxKeptTotal || r.size() == 0) ||
-				!ofCAs && r.As != KeptIssued && s.KeyKind(r.Slot, r.Key) == UseCA {
+			if r.As == KeptCurrent || r.As == KeptRemoved || (count <= maxKept && (total <= maxKeptTotal || r.size() == 0)) ||
+				(!ofCAs && r.As != KeptIssued && s.KeyKind(r.Slot, r.Key) == UseCA) {
 				return false
 			}
-			count, total = count-1, total-r.size()
+			total -= r.size()
+			count--
 			return true
 		})
 		list = append(older, list[len(list)-1])
 	}
+
 	return list
 }
 
@@ -171,27 +181,34 @@ func (c *KeepCertificate) describe() (string, string) { return "slot/" + c.Recor
 
 func (c *KeepCertificate) validate() error {
 	r := c.Record
-	least, most := 1, MaxKeptChain
+	least := 1
+	most := MaxKeptChain
 	switch r.As {
 	case KeptRequest:
-		least, most = 0, 1
+		least = 0
+		most = 1
 	case KeptCurrent:
 		least = 0
 	case KeptPurpose:
-		least, most = 0, 0
+		least = 0
+		most = 0
 	}
+
 	if slices.ContainsFunc(r.DER, func(der []byte) bool { return len(der) == 0 }) {
 		return Errorf(Invalid, "a certificate or request is empty")
 	}
+
 	for _, hash := range []string{r.Follows, r.Next} {
 		if err := checkHash("SHA-256 of the certificate", hash); hash != "" && err != nil {
 			return err
 		}
 	}
+
 	kinds := sorted(keptPerKey)
 	if r.As != KeptLatest { // the refusal lists them, and must read as in earlier protocols
 		kinds = slices.DeleteFunc(kinds, func(as string) bool { return as == KeptLatest })
 	}
+
 	return check(checkText("author", r.By, maxText), checkLabel(r.Slot), checkToken("key fingerprint", r.Key),
 		checkOneOf("kind of record", r.As, kinds...),
 		checkRange("number of certificates", len(r.DER), least, most), checkRange("size of the certificates", r.size(), 0, MaxKeptSize))
@@ -213,7 +230,8 @@ func (s *State) Recording(node string, r CertificateRecord) (latest Act, found b
 		act := s.Acts[id]
 		if act.Node == node && slices.Contains(recordedBy[r.As], act.Act) && !act.Started.Before(latest.Started) &&
 			Authorize(s, act.Actor, node, MayManageKeys, r.Slot) == nil {
-			latest, found = act, true
+			latest = act
+			found = true
 		}
 	}
 	return latest, found
@@ -231,15 +249,20 @@ func (c *KeepCertificate) apply(s *State, m Meta) (err error) {
 	if r.As == KeptCurrent && !s.Certificates.fits(r) {
 		return Errorf(Full, "the cluster has no room for more certificates of tokens that cannot store them: destroy keys that are no longer used")
 	}
-	if r.Node = m.Node; r.By == "" || r.Time.After(m.Time) {
-		r.Time, r.By = m.Time, act.Actor.String()
+
+	r.Node = m.Node
+	if r.By == "" || r.Time.After(m.Time) {
+		r.Time = m.Time
+		r.By = act.Actor.String()
 		if other, found := s.Certificates.concurrentRenewal(r); found {
 			return refuse("replaced-elsewhere", other.Node)
 		}
 	}
+
 	if kind, changes := s.CertifiedPurpose(m.Node, r.Slot, r.Key); changes && r.As == KeptPurpose {
 		s.setPurposes(r.Slot, map[string]string{r.Key: heldUse(kind)})
 	}
+
 	if r.Evictable = s.surplusOfClient(r); r.Evictable {
 		r.As = KeptRemoved
 		s.Certificates, err = s.Certificates.WithRemoved(r)
@@ -259,7 +282,9 @@ func (list CertificateRecords) concurrentRenewal(r CertificateRecord) (rival Cer
 	if r.As != KeptEarlier {
 		return rival, false
 	}
-	earlier, sum := list.Of(r.Slot, r.Key, KeptEarlier), sha256.Sum256(r.DER[0])
+
+	earlier := list.Of(r.Slot, r.Key, KeptEarlier)
+	sum := sha256.Sum256(r.DER[0])
 	for _, o := range earlier {
 		if bytes.Equal(o.DER[0], r.DER[0]) && o.Node != r.Node && o.Next != r.Next && r.Time.Sub(o.Time) < renewalLockTime {
 			putBack := func(later CertificateRecord) bool {
@@ -268,6 +293,7 @@ func (list CertificateRecords) concurrentRenewal(r CertificateRecord) (rival Cer
 			return o, !slices.ContainsFunc(earlier, putBack)
 		}
 	}
+
 	return rival, false
 }
 

@@ -41,7 +41,9 @@ func (list CertificateRecords) removedUse(r CertificateRecord) (use recordLimit)
 		if o.As != KeptRemoved || o.Evictable != r.Evictable {
 			continue
 		}
-		if use.count, use.size = use.count+1, use.size+o.size(); o.sameKey(r) {
+		use.size += o.size()
+		use.count++
+		if o.sameKey(r) {
 			use.perKey++
 		}
 	}
@@ -63,20 +65,24 @@ func (list CertificateRecords) WithRemoved(r CertificateRecord) (CertificateReco
 	list = list.without(func(o CertificateRecord) bool {
 		same := o.As == KeptRemoved && o.sameKey(r) && bytes.Equal(o.DER[0], r.DER[0])
 		if same && (!o.Evictable || len(o.DER) > len(r.DER)) { // storing and removing it again changes neither its class nor its issuers
-			r.DER, r.Evictable = o.DER, r.Evictable && o.Evictable
+			r.DER = o.DER
+			r.Evictable = r.Evictable && o.Evictable
 		}
 		return same
 	})
+
 	use := list.removedUse(r)
 	full := func(l recordLimit) bool { return use.count >= l.count || use.size+r.size() > l.size }
 	switch {
 	case r.Evictable:
 		list = list.without(func(o CertificateRecord) bool {
 			ofKey := o.sameKey(r)
-			if o.As != KeptRemoved || !o.Evictable || !full(evictableLimit) && (!ofKey || use.perKey < evictableLimit.perKey) {
+			if o.As != KeptRemoved || !o.Evictable || (!full(evictableLimit) && (!ofKey || use.perKey < evictableLimit.perKey)) {
 				return false
 			}
-			if use.count, use.size = use.count-1, use.size-o.size(); ofKey {
+			use.size -= o.size()
+			use.count--
+			if ofKey {
 				use.perKey--
 			}
 			return true
@@ -86,16 +92,19 @@ func (list CertificateRecords) WithRemoved(r CertificateRecord) (CertificateReco
 	case full(permanentLimit):
 		return nil, refuse("history-full")
 	}
+
 	return append(list, r), nil
 }
 
 // keepRemoved records the certificate that an order takes from its key.
 func (s *State) keepRemoved(c *OrderCertificate, act Act, m Meta) (err error) {
-	if d, ordered := s.Destruction(c.Slot, c.Order.Key); c.Keep == nil || ordered && d.DeletedOn == "" {
+	if d, ordered := s.Destruction(c.Slot, c.Order.Key); c.Keep == nil || (ordered && d.DeletedOn == "") {
 		return nil
 	}
-	r, inv := c.Keep.Record(c.Slot, c.Order.Key, act.Actor, m.Time), s.Keys[c.Slot][m.Node]
-	r.Node, r.Evictable = m.Node, inv.fromClient(inv.Keys[r.Key], c.SHA256)
+	r := c.Keep.Record(c.Slot, c.Order.Key, act.Actor, m.Time)
+	inv := s.Keys[c.Slot][m.Node]
+	r.Evictable = inv.fromClient(inv.Keys[r.Key], c.SHA256)
+	r.Node = m.Node
 	s.Certificates, err = s.Certificates.WithRemoved(r)
 	return err
 }
@@ -105,7 +114,7 @@ func (s *State) keepRemoved(c *OrderCertificate, act Act, m Meta) (err error) {
 func (i Inventory) fromClient(h Held, sha256 string) bool {
 	digest := sha256[:CertDigest]
 	return h.FromClients.has(digest) ||
-		i.Orders[sha256].ByClient && h.Certs+h.CertsGone != "" && h.Certificates <= maxCerts && !h.Certs.has(digest) && !h.Astray.has(digest)
+		(i.Orders[sha256].ByClient && h.Certs+h.CertsGone != "" && h.Certificates <= maxCerts && !h.Certs.has(digest) && !h.Astray.has(digest))
 }
 
 // fromClients returns Held.FromClients for a report on a key that was old before.

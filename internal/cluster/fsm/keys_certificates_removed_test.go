@@ -18,14 +18,16 @@ func newCertifying(t *testing.T) *certifying {
 	s := play(t, clientsBase(t), step{"node1", anna, &AddSigningClient{Client: pkcs11Client("app", RightCertificates)}}, enrolls("app"),
 		step{"node1", Actor{Kind: ByClient, Name: "app"}, keysAct("change", certificateChange)})
 	fresh := testHeld("key-1")
-	fresh.Certs, fresh.Certificates = "", 0
+	fresh.Certs = ""
+	fresh.Certificates = 0
 	s.Keys["payments"]["node1"].Keys["key-1"] = fresh
 	return &certifying{t: t, s: s}
 }
 
 // holds reports the certificates on the token, and that all orders are done.
 func (c *certifying) holds(certs ...string) {
-	h, done := testHeld("key-1"), []uint64{0}
+	h := testHeld("key-1")
+	done := []uint64{0}
 	var digests []string
 	for _, text := range certs {
 		digests = append(digests, fmt.Sprintf("%x", sha256.Sum256([]byte(text))))
@@ -33,7 +35,9 @@ func (c *certifying) holds(certs ...string) {
 	for _, o := range c.s.Keys["payments"]["node1"].Orders {
 		done = append(done, o.Index)
 	}
-	c.certs, h.Certs, h.Certificates = certs, NewCerts(digests), len(certs)
+	c.certs = certs
+	h.Certs = NewCerts(digests)
+	h.Certificates = len(certs)
 	c.s = play(c.t, c.s, step{"node1", daemon1, &ReportKeys{Slot: "payments", Put: []Held{h}}}, step{"node1", daemon1, &ReportOrders{Slot: "payments", Done: done}})
 }
 
@@ -44,7 +48,8 @@ func (c *certifying) store(text string) {
 
 func takes(text string) step {
 	order := testOrder("change", []byte(text), "node1")
-	order.Order, order.Keep = CertificateOrder{Key: "key-1"}, &RemovedCertificate{DER: [][]byte{[]byte(text)}}
+	order.Order = CertificateOrder{Key: "key-1"}
+	order.Keep = &RemovedCertificate{DER: [][]byte{[]byte(text)}}
 	return step{"node1", daemon1, order}
 }
 
@@ -70,11 +75,13 @@ func TestClientEvictsOnlyItsOwnCertificates(t *testing.T) {
 	c.holds("put back", "of a person", "renamed")
 	c.s = play(t, c.s, step{"node1", daemon1, testOrder("change", []byte("renamed"), "node1")})
 	c.holds(c.certs...)
+
 	for _, text := range slices.Clone(c.certs) {
 		c.remove(text)
 		c.store(text)
 		c.remove(text)
 	}
+
 	c.renew(30)
 	want := []string{"original", "put back", "of a person", "renamed", "20", "21", "22", "23", "24", "25", "26", "27", "28", "29"}
 	if got := keptTexts(c.s, KeptRemoved); !slices.Equal(got, want) {
@@ -121,6 +128,7 @@ func TestRemovedCertificatesHaveTheirOwnRoom(t *testing.T) {
 	add := func(n int, evictable bool) (CertificateRecords, error) {
 		return list.WithRemoved(CertificateRecord{Slot: "payments", Key: fmt.Sprint(n, evictable), As: KeptRemoved, DER: large, Evictable: evictable})
 	}
+
 	fit := permanentLimit.size / MaxKeptSize
 	for n := range 2 * fit {
 		var err error
@@ -128,9 +136,11 @@ func TestRemovedCertificatesHaveTheirOwnRoom(t *testing.T) {
 			t.Fatal(n, err)
 		}
 	}
+
 	if _, err := add(-1, false); !isCode(err, Full) || list.RemovedPercent() != 100 {
 		t.Errorf("at %d%%: %v", list.RemovedPercent(), err)
 	}
+
 	list = list.With(CertificateRecord{Slot: "payments", Key: "next", As: KeptEarlier, DER: large}).Trimmed(ruled(t))
 	if want := 2 + fit + evictableLimit.size/MaxKeptSize; len(list) != want || list[0].Key != "server" {
 		t.Errorf("%d records, want %d; the first is of %s", len(list), want, list[0].Key)

@@ -91,15 +91,19 @@ func TestRecordsOfCAKeysGoLast(t *testing.T) {
 func TestChangeOfPurposeNeedsApproval(t *testing.T) {
 	bare := func(fp, use string) Held {
 		h := testHeld(fp)
-		h.Certificates, h.Certs, h.Use = 0, "", use
+		h.Certificates = 0
+		h.Certs = ""
+		h.Use = use
 		return h
 	}
+
 	server := testHeld("server")
 	server.Use = ""
 	report := func(put ...Held) step { return step{"node2", daemon2, &ReportKeys{Slot: "payments", Put: put}} }
 	s := unruled(t, ruled(t), report(bare("new", UseCA), bare("chosen", UseCA), testHeld("bared"), server), report(bare("bared", UseCA)),
 		step{"node1", anna, certificateAct("one", keyCreate, "chosen", UseCA)},
 		step{"node1", daemon1, &KeepCertificate{CertificateRecord{Slot: "payments", Key: "chosen", As: KeptPurpose}}})
+
 	for _, c := range []struct {
 		key, kind string
 		changes   bool
@@ -111,7 +115,7 @@ func TestChangeOfPurposeNeedsApproval(t *testing.T) {
 			s.Policies = map[string]Policy{policy: {Act: policy, Needs: 1, Role: Auditor}}
 			for _, act := range []string{certificateImport, certificateIssue} {
 				_, err := try(t, s, step{"node1", anna, certificateAct("two", act, c.key, c.kind)})
-				if wants := c.changes || act == policy; wants != isCode(err, NeedsApproval) || !wants && err != nil {
+				if wants := c.changes || act == policy; wants != isCode(err, NeedsApproval) || (!wants && err != nil) {
 					t.Errorf("%s for %s as %s under a policy on %s: %v", act, c.key, c.kind, policy, err)
 				}
 			}
@@ -123,9 +127,11 @@ func TestChangeOfPurposeNeedsApproval(t *testing.T) {
 	if !withClient.ChangesPurpose("payments", "new", UseOther) || withClient.ChangesPurpose("payments", "new", UseOCSP) {
 		t.Error("the first certificate of a CA key changes its purpose exactly if a signing client gets the key by it")
 	}
+
 	signed := certificateAct("two", certificateIssue, "server", UseOther)
 	signed.Signer = "root"
 	data, _ := json.Marshal(signed)
+
 	request := Approval{Kind: signed.Kind(), Act: certificateIssue, Slot: "payments", Data: data}
 	for slots, may := range map[string]bool{"payments": false, "root": false, "payments root": true, "": true} {
 		if s.eligible(Account{Name: "heidi", Roles: []RoleGrant{{Role: Auditor, Slots: strings.Fields(slots)}}}, request, Auditor) != may {
@@ -154,17 +160,21 @@ func TestCurrentCertificatesStay(t *testing.T) {
 	record := func(key int, as string) CertificateRecord {
 		return CertificateRecord{Slot: "ca", Key: fmt.Sprint(key), As: as, DER: [][]byte{largest}}
 	}
+
 	var list CertificateRecords
 	for key := 0; list.fits(record(key, KeptCurrent)); key++ {
 		list = list.With(record(key, KeptCurrent))
 	}
+
 	current := len(list)
 	if !list.fits(record(0, KeptCurrent)) {
 		t.Error("there is no room for a renewal")
 	}
+
 	for key := range 2 * current {
 		list = append(list, record(key, KeptIssued))
 	}
+
 	if list = list.Trimmed(&State{}); len(list) != 2*current || len((&State{Certificates: list}).CurrentCertificates("ca")) != current {
 		t.Errorf("%d records, of which %d of %d are current", len(list), len((&State{Certificates: list}).CurrentCertificates("ca")), current)
 	}

@@ -29,7 +29,8 @@ func (s *State) VanishedCertificates() (list []Vanished) {
 		v := s.Uncertified[name]
 		if _, open := s.VanishedCertificate(v.Slot, v.Key.Fingerprint); open {
 			now := s.LastKnown(v.Slot, v.Node, v.Key.Fingerprint)
-			v.Key.Label, v.Key.ID = now.Label, now.ID
+			v.Key.Label = now.Label
+			v.Key.ID = now.ID
 			list = append(list, v)
 		}
 	}
@@ -58,6 +59,7 @@ func (s *State) trackCertificates(before *State, cmd Command, m Meta) {
 	if before.Protocol() < protocolUncertified || cow.Same(before.Keys, s.Keys) {
 		return
 	}
+
 	var changed []Vanished // copies as they were
 	if c, reports := cmd.(*ReportKeys); reports {
 		changed = before.reportedGone(c, m.Node)
@@ -72,13 +74,16 @@ func (s *State) trackCertificates(before *State, cmd Command, m Meta) {
 	} else {
 		changed = s.goneWithTokens(before)
 	}
+
 	if len(changed) == 0 {
 		return
 	}
+
 	all := map[string]Vanished{}
 	maps.Copy(all, s.Uncertified)
 	for _, v := range changed {
-		fp, name := v.Key.Fingerprint, destructionName(v.Slot, v.Key.Fingerprint)
+		name := destructionName(v.Slot, v.Key.Fingerprint)
+		fp := v.Key.Fingerprint
 		_, known := all[name]
 		switch inv := s.Keys[v.Slot][v.Node]; {
 		case inv.Keys[fp].certified(inv.Orders) || !s.listsKey(v.Slot, fp):
@@ -88,6 +93,7 @@ func (s *State) trackCertificates(before *State, cmd Command, m Meta) {
 			all[name] = v
 		}
 	}
+
 	s.Uncertified = orNil(all)
 }
 

@@ -8,12 +8,16 @@ import (
 func TestVanishedCertificates(t *testing.T) {
 	bare := func(node string) step {
 		h := testHeld("ksk")
-		h.Certs, h.Certificates, h.Summaries = "", 0, List[CertificateSummary]{}
+		h.Certs = ""
+		h.Certificates = 0
+		h.Summaries = List[CertificateSummary]{}
 		return step{node, Actor{Kind: ByNode, Name: node}, &ReportKeys{Slot: "zones", Put: []Held{h}, Deleted: []string{"ksk"}}}
 	}
+
 	gone := func(more ...step) []step {
 		return slices.Concat([]step{bare("node1"), bare("node2"), bare("node3")}, more)
 	}
+
 	confirm := step{"node1", anna, &ConfirmLoss{Slot: "zones", Keys: []string{"ksk"}, Reason: "a test", Certificates: true}}
 	for name, c := range map[string]struct {
 		steps []step
@@ -33,7 +37,7 @@ func TestVanishedCertificates(t *testing.T) {
 		if got := s.VanishedCertificates(); len(got) != c.want {
 			t.Errorf("%s: %+v", name, got)
 		}
-		if after, err := try(t, s, confirm); (err == nil) != (c.want > 0) || err == nil && len(after.Destroyed) > 0 {
+		if after, err := try(t, s, confirm); (err == nil) != (c.want > 0) || (err == nil && len(after.Destroyed) > 0) {
 			t.Errorf("%s: confirming the loss: %v", name, err)
 		}
 		if hidden := s.hiding([]string{"zones"}).Uncertified; len(hidden) > 0 {

@@ -81,23 +81,30 @@ func (s *State) recordDeletions(c *ReportKeys, held *Inventory, m Meta) {
 		if held.Kept[fp] {
 			continue
 		}
+
 		if h, has := held.Keys[fp]; has && h.Certs == "" && h.CertsSince.Equal(m.Time) && slot.followsDeletion(m.Node, h) {
 			held.markCertsDeleted(fp, due, s.Protocol())
-			names, keys = append(names, "certificates of "+h.Label+" ("+fp+")"), append(keys, fp)
+			names = append(names, "certificates of "+h.Label+" ("+fp+")")
+			keys = append(keys, fp)
 		}
+
 		if g, gone := held.Gone[fp]; gone && g.At.Equal(m.Time) && slot.followsDeletion(m.Node, g.Key) {
 			g.Due = due
 			held.Gone = with(held.Gone, fp, g)
-			names, keys = append(names, g.Key.Label+" ("+fp+")"), append(keys, fp)
+			names = append(names, g.Key.Label+" ("+fp+")")
+			keys = append(keys, fp)
 		}
 	}
+
 	if len(names) == 0 {
 		return
 	}
+
 	what := strings.Join(names[:min(len(names), 3)], ", ")
 	if more := len(names) - 3; more > 0 {
 		what += fmt.Sprintf(" and %d more", more)
 	}
+
 	if s.isMassLoss(c.Slot, m.Node, held, m.Time) {
 		for _, fp := range sorted(held.Gone) {
 			if g := held.Gone[fp]; !g.Due.IsZero() && m.Time.Sub(g.At) < massLossWindow {
@@ -110,6 +117,7 @@ func (s *State) recordDeletions(c *ReportKeys, held *Inventory, m Meta) {
 				m.Node, what), maxText-10)})
 		return
 	}
+
 	s.record(m, Entry{Act: actDeleted, Object: "slot/" + c.Slot, Result: Done, Scope: NewScope(nil, keys...),
 		Detail: clipTo(fmt.Sprintf("by another program on node/%s; other nodes follow at %s, unless somebody keeps it: %s",
 			m.Node, due.UTC().Format(time.RFC3339), what), maxText-10)})
@@ -128,12 +136,14 @@ func (s *State) isMassLoss(slot, node string, held *Inventory, now time.Time) bo
 			n++
 		}
 	}
-	return n > massLossKeys && n > len(held.Keys) || n > 1 && len(held.Keys) == 0
+	return (n > massLossKeys && n > len(held.Keys)) || (n > 1 && len(held.Keys) == 0)
 }
 
 func (i *Inventory) cancelDeletion(fp string) {
 	if g, gone := i.Gone[fp]; gone && !g.Due.IsZero() {
-		g.Due, g.Loss, g.Postponed = time.Time{}, false, false
+		g.Due = time.Time{}
+		g.Loss = false
+		g.Postponed = false
 		i.Gone = with(i.Gone, fp, g)
 	}
 	i.clearPendingCertDeletion(fp)
@@ -151,8 +161,10 @@ func (s *State) keepCopies(slot string, keys ...string) {
 	if s.Protocol() < ProtocolExpected {
 		return
 	}
+
 	for _, node := range sorted(s.Keys[slot]) {
-		inv, kept := s.Keys[slot][node], map[string]bool{}
+		inv := s.Keys[slot][node]
+		kept := map[string]bool{}
 		for _, fp := range keys {
 			if _, has := inv.Keys[fp]; has {
 				kept[fp] = true
@@ -193,12 +205,14 @@ func (s *State) pruneDeletions(label string) {
 				changed = true
 			}
 		}
+
 		for _, fp := range sorted(inv.Bared) {
 			if !slot.followsDeletion(node, inv.Keys[fp]) {
 				inv.cancelDeletion(fp)
 				changed = true
 			}
 		}
+
 		if changed {
 			s.Keys = with(s.Keys, label, with(s.Keys[label], node, inv))
 		}
@@ -216,26 +230,30 @@ func (s *State) handleNewKey(slot, fp string, m Meta) {
 	if n, asked := d.Nodes[m.Node]; followed && asked && n.Time.IsZero() {
 		return // it is the copy that the order is about
 	}
+
 	var pending []string
 	for node, inv := range s.Keys[slot] {
 		if !inv.Gone[fp].Due.IsZero() {
 			pending = append(pending, node)
 		}
 	}
+
 	slices.Sort(pending)
 	// Nothing is sent to a token before its first report, so it has brought the key, whatever packages were for its node.
 	brought := s.Keys[slot][m.Node].Reported.IsZero() && s.Protocol() >= protocolLasting
-	if !followed && len(pending) == 0 || !brought && s.Trips(slot, []string{fp}, m.Time).To(m.Node, fp, time.Time{}).Package != "" {
+	if (!followed && len(pending) == 0) || (!brought && s.Trips(slot, []string{fp}, m.Time).To(m.Node, fp, time.Time{}).Package != "") {
 		return
 	}
 	if followed {
 		s.Destroyed = without(s.Destroyed, d.Name())
 	}
+
 	for _, node := range pending {
 		inv := s.Keys[slot][node]
 		inv.cancelDeletion(fp)
 		s.Keys = with(s.Keys, slot, with(s.Keys[slot], node, inv))
 	}
+
 	s.keepCopies(slot, fp)
 	s.record(m, Entry{Act: keysKeep, Object: "slot/" + slot, Result: Done, Scope: NewScope(nil, fp),
 		Detail: "key " + fp + " was created again on node/" + m.Node + ", so its deletion is not followed"})
@@ -279,6 +297,7 @@ func (c *FollowDeletion) apply(s *State, m Meta) error {
 	case m.Time.Before(g.Due):
 		return refuse("deletion-early", g.Due.UTC().Format(time.RFC3339))
 	}
+
 	if c.Problem != "" || s.checkMasterUnused(c.Key) != nil {
 		inv.cancelDeletion(c.Key)
 		s.Keys = with(s.Keys, c.Slot, with(s.Keys[c.Slot], m.Node, inv))
@@ -295,18 +314,21 @@ func (s *State) followDeletion(slot, fp, deletedOn string, m Meta) error {
 	if err := s.checkMasterUnused(fp); err != nil {
 		return err
 	}
+
 	d := Destruction{Slot: slot, Key: g.Key, Time: m.Time, By: m.Actor.String(), DeletedOn: deletedOn, DeletedAt: g.At, Nodes: map[string]Destroyed{}}
 	for _, node := range s.holdersOf(slot, fp) {
 		if s.Slots[slot].Takes(node) {
 			d.Nodes[node] = Destroyed{}
 		}
 	}
+
 	if s.Protocol() < ProtocolExpected {
 		s.forgetFollowed()
 	}
 	if err := s.destroy(EndedByDeletion, d); err != nil {
 		return err
 	}
+
 	s.record(m, Entry{Act: keyFollow, Object: "slot/" + slot, Result: Done, Scope: NewScope(nil, fp),
 		Detail: clipTo(fmt.Sprintf("key %s (%s), which another program has deleted on node/%s at %s, is destroyed on %s",
 			g.Key.Label, fp, deletedOn, g.At.UTC().Format(time.RFC3339), fewNames(sorted(d.Nodes))), maxText-10)})
@@ -323,7 +345,8 @@ func (s *State) forgetFollowed() {
 	}
 	slices.SortStableFunc(done, func(a, b string) int { return s.Destroyed[a].Time.Compare(s.Destroyed[b].Time) })
 	for len(done) >= maxFollowed {
-		s.Destroyed, done = without(s.Destroyed, done[0]), done[1:]
+		s.Destroyed = without(s.Destroyed, done[0])
+		done = done[1:]
 	}
 }
 
@@ -349,6 +372,7 @@ func (c *KeepKeys) apply(s *State, m Meta) error {
 	if _, err := s.slot(c.Slot); err != nil {
 		return err
 	}
+
 	for _, fp := range c.Keys {
 		kept := false
 		for _, node := range sorted(s.Keys[c.Slot]) {
@@ -358,6 +382,7 @@ func (c *KeepKeys) apply(s *State, m Meta) error {
 			if !bare && (!gone || g.Due.IsZero()) {
 				continue
 			}
+
 			kept = true
 			inv.cancelDeletion(fp)
 			if bare { // its certificates are copied back from other nodes
@@ -365,16 +390,19 @@ func (c *KeepKeys) apply(s *State, m Meta) error {
 				h.undelete(m.Time)
 				inv.Keys = with(inv.Keys, fp, h)
 			}
+
 			if gone && !slices.ContainsFunc(ownActs(&RestoreKeys{}), func(act string) bool { return s.Covers(c.Slot, act) }) {
 				inv.Gone = without(inv.Gone, fp)
 				inv.Released = merged(inv.Released, []string{fp}, m.Time)
 			}
 			s.Keys = with(s.Keys, c.Slot, with(s.Keys[c.Slot], node, inv))
 		}
+
 		if !kept {
 			return refuse("no-deletion", clip(fp), c.Slot)
 		}
 	}
+
 	s.keepCopies(c.Slot, c.Keys...)
 	return nil
 }
@@ -403,6 +431,7 @@ func (c *ConfirmDeletions) apply(s *State, m Meta) error {
 	if _, err := s.slot(c.Slot); err != nil {
 		return err
 	}
+
 	for _, fp := range c.Keys {
 		found := false
 		for _, node := range sorted(s.Keys[c.Slot]) {
@@ -419,9 +448,11 @@ func (c *ConfirmDeletions) apply(s *State, m Meta) error {
 				}
 			}
 		}
+
 		if !found {
 			return refuse("no-deletion", clip(fp), c.Slot)
 		}
 	}
+
 	return nil
 }

@@ -39,7 +39,8 @@ func (i Inventory) Unconfirmed() map[string]time.Time {
 // markCertsDeleted records that a program has deleted all certificates of a key.
 func (i *Inventory) markCertsDeleted(fp string, due time.Time, protocol int) {
 	if protocol >= protocolPostponed {
-		i.Baring, due = with(i.Baring, fp, Pending{Due: due}), unconfirmed
+		i.Baring = with(i.Baring, fp, Pending{Due: due})
+		due = unconfirmed
 	}
 	i.Bared = with(i.Bared, fp, due)
 }
@@ -69,6 +70,7 @@ func (c *FollowDeletion) postpone(s *State, m Meta) error {
 	case m.Time.Before(due):
 		return refuse("deletion-early", due.UTC().Format(time.RFC3339))
 	}
+
 	what := "the certificates of " + inv.Keys[c.Key].Label
 	if g, gone := inv.Gone[c.Key]; gone {
 		g.Postponed, what = true, "key "+g.Key.Label
@@ -76,6 +78,7 @@ func (c *FollowDeletion) postpone(s *State, m Meta) error {
 	} else {
 		inv.Baring = with(inv.Baring, c.Key, Pending{Due: due, Postponed: true})
 	}
+
 	s.Keys = with(s.Keys, c.Slot, with(s.Keys[c.Slot], c.Missed, inv))
 	s.record(m, Entry{Act: actPostponed, Object: "slot/" + c.Slot, Result: Done, Scope: s.scopeOf(c),
 		Detail: clipTo(fmt.Sprintf("node/%s did not confirm the deletion at %s, so the other nodes keep until somebody decides: %s (%s)",

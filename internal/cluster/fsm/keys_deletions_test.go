@@ -53,6 +53,7 @@ func TestDeletionFollows(t *testing.T) {
 	if gone.Due.Sub(gone.At) != 10*time.Second || gone.Loss {
 		t.Fatalf("the others follow at %v a deletion of %v", gone.Due, gone.At)
 	}
+
 	_, err := try(t, s, follows("node1", "ksk"))
 	wantCode(t, err, Conflict)
 	s = later(t, s, 10)
@@ -60,23 +61,28 @@ func TestDeletionFollows(t *testing.T) {
 		_, err = try(t, s, follows(other, "ksk"))
 		wantCode(t, err, NotFound)
 	}
+
 	s = play(t, s, follows("node1", "ksk"))
 	d, ordered := s.Destruction("zones", "ksk")
 	if !ordered || d.DeletedOn != "node1" || !d.DeletedAt.Equal(gone.At) || !slices.Equal(sorted(d.Nodes), []string{"node2", "node3"}) || len(s.Keys["zones"]["node1"].Gone) != 0 {
 		t.Fatalf("ordered %v: %+v", ordered, d)
 	}
+
 	for _, node := range []string{"node2", "node3"} {
 		s = play(t, s, step{node, Actor{Kind: ByNode, Name: node}, &ReportDestroyed{Slot: "zones", Key: "ksk"}}, step{node, Actor{Kind: ByNode, Name: node}, &ReportKeys{Slot: "zones", Remove: []string{"ksk"}, Complete: true}})
 	}
+
 	if d, _ := s.Destruction("zones", "ksk"); d.Open() != 0 || len(s.Keys["zones"]["node2"].Gone) != 0 {
 		t.Errorf("%d nodes are left, gone %v", d.Open(), s.Keys["zones"]["node2"].Gone)
 	}
+
 	var acts []string
 	for _, e := range s.Audit {
 		if strings.Contains(e.Detail, "ksk") {
 			acts = append(acts, e.Act+" "+e.Actor.Name)
 		}
 	}
+
 	if want := []string{"key.deleted node1", "key.follow node1", "key.destroyed node2", "key.destroyed node3"}; !slices.Equal(acts, want) {
 		t.Errorf("the trail has %q, want %q", acts, want)
 	}
@@ -89,6 +95,7 @@ func TestDeletionStays(t *testing.T) {
 	put := func(node, fp string) step {
 		return step{node, Actor{Kind: ByNode, Name: node}, &ReportKeys{Slot: "zones", Put: []Held{testHeld(fp)}, Complete: true}}
 	}
+
 	for name, s := range map[string]*State{
 		"the node does not say that it was deleted": play(t, zones(t, "ksk"), step{"node1", daemon1, &ReportKeys{Slot: "zones", Remove: []string{"ksk"}, Complete: true}}),
 		"the policy lets deletions stay":            play(t, zones(t, "ksk"), policy(SyncPolicy{Mode: Automatic}), deletes("node1", "ksk")),
@@ -124,11 +131,13 @@ func TestKeepKeys(t *testing.T) {
 	if _, released := inv.Released["ksk"]; !released || len(inv.Gone) != 0 {
 		t.Errorf("it does not come back: %+v", inv)
 	}
+
 	guarded := play(t, deleted, person("vera", RoleGrant{Role: Auditor}), person("otto", RoleGrant{Role: SecurityOfficer}), step{"node1", anna, &SetPolicy{Act: "keys.restore", Needs: 1, Role: Auditor}})
 	inv = play(t, guarded, keep).Keys["zones"]["node1"]
 	if _, released := inv.Released["ksk"]; released || len(inv.Gone) != 1 || !inv.Gone["ksk"].Due.IsZero() {
 		t.Errorf("with a policy: %+v", inv)
 	}
+
 	for name, c := range map[string]struct {
 		do   step
 		want Code
@@ -174,10 +183,12 @@ func TestLoss(t *testing.T) {
 	if !s.Keys["zones"]["node1"].Gone["k4"].Loss {
 		t.Error("keys that the others have followed already do not count")
 	}
+
 	s = play(t, zones(t, append(all, "k8", "k9")...), deletes("node1", all[:4]...))
 	if s.Keys["zones"]["node1"].Gone["k1"].Loss {
 		t.Error("a few of many keys are a loss")
 	}
+
 	s = play(t, zones(t, "ksk", "zsk"), deletes("node1", "zsk"))
 	if s.Keys["zones"]["node1"].Gone["zsk"].Loss {
 		t.Error("one of two keys is a loss")
@@ -191,10 +202,13 @@ func TestLoss(t *testing.T) {
 func TestDeletedKeyReturnsWithToken(t *testing.T) {
 	put := &ReportKeys{Slot: "zones", Put: []Held{testHeld("ksk")}, Complete: true}
 	p := testPackage("pkg-1", "node3")
-	p.Slot, p.Keys, p.Auto = "zones", []string{"ksk"}, true
+	p.Slot = "zones"
+	p.Keys = []string{"ksk"}
+	p.Auto = true
 	s := play(t, zones(t, "zsk"), step{"node2", daemon2, put}, step{"node2", daemon2, &RecordPackage{Package: p}}, step{"node3", daemon3, put},
 		step{"node3", daemon3, &RecordReceipt{Package: p.ID, Receipt: Receipt{Imported: 1}}},
 		step{"node3", daemon3, &LeaveSlot{Slot: "zones", Serial: "300"}}, deletes("node2", "ksk"))
+
 	s = play(t, later(t, s, 10), follows("node2", "ksk"), step{"node3", anna, &PutSeat{Slot: "zones", Seat: testSeat("300")}})
 	for s, want := range map[*State]bool{s: false, beforeLasting(s): true} {
 		if _, ordered := play(t, s, step{"node3", daemon3, put}).Destruction("zones", "ksk"); ordered != want {
@@ -211,11 +225,13 @@ func TestDeletedKeyAgain(t *testing.T) {
 	put := func(node string) step {
 		return step{node, Actor{Kind: ByNode, Name: node}, &ReportKeys{Slot: "zones", Put: []Held{testHeld("ksk")}, Complete: true}}
 	}
+
 	for _, node := range []string{"node1", "node2"} {
 		if _, ordered := play(t, s, put(node)).Destruction("zones", "ksk"); ordered {
 			t.Errorf("it is destroyed although it was created again on %s", node)
 		}
 	}
+
 	changed := testHeld("ksk")
 	changed.Label = "other"
 	if d, ordered := play(t, s, step{"node3", daemon3, &ReportKeys{Slot: "zones", Put: []Held{changed}, Complete: true}}).Destruction("zones", "ksk"); !ordered || d.Open() != 1 {
@@ -224,15 +240,19 @@ func TestDeletedKeyAgain(t *testing.T) {
 
 	s = play(t, zones(t, "zsk"), put("node2"))
 	p := testPackage("pkg-1", "node1", "node3")
-	p.Slot, p.Keys, p.Auto = "zones", []string{"ksk"}, true
+	p.Slot = "zones"
+	p.Keys = []string{"ksk"}
+	p.Auto = true
 	s = play(t, s, step{"node2", daemon2, &RecordPackage{Package: p}}, put("node1"), deletes("node1", "ksk"), put("node3"))
 	if s.Keys["zones"]["node1"].Gone["ksk"].Due.IsZero() {
 		t.Error("a package that was on its way to node3 keeps the key")
 	}
+
 	s = play(t, later(t, s, 10), follows("node1", "ksk"))
 	if d, _ := s.Destruction("zones", "ksk"); !slices.Equal(sorted(d.Nodes), []string{"node2", "node3"}) {
 		t.Errorf("destroyed on %v", sorted(d.Nodes))
 	}
+
 	s = play(t, s, step{"node1", anna, &DestroyKey{Slot: "zones", Key: "ksk", Label: "ca-2026"}}) // people may mean all nodes, and for good
 	if d, _ := s.Destruction("zones", "ksk"); d.DeletedOn != "" || d.By != anna.String() {
 		t.Errorf("the order is %+v", d)
@@ -242,7 +262,10 @@ func TestDeletedKeyAgain(t *testing.T) {
 // TestDeletedCertificates: the certificates of a key follow like keys, and can be kept.
 func TestDeletedCertificates(t *testing.T) {
 	bare := testHeld("ksk")
-	bare.Certificates, bare.Certs, bare.Stored, bare.StoredSince = 0, "", "01", time.Time{}
+	bare.Certificates = 0
+	bare.Certs = ""
+	bare.Stored = "01"
+	bare.StoredSince = time.Time{}
 	report := &ReportKeys{Slot: "zones", Put: []Held{bare}, Deleted: []string{"ksk"}, Complete: true}
 	s := play(t, zones(t, "ksk"), step{"node1", daemon1, report})
 	if due := s.Keys["zones"]["node1"].Baring["ksk"].Due; !due.Equal(clockOf(s).Add(10 * time.Second)) {
@@ -251,10 +274,12 @@ func TestDeletedCertificates(t *testing.T) {
 	if len(play(t, s, step{"node1", daemon1, &ReportKeys{Slot: "zones", Put: []Held{testHeld("ksk")}, Complete: true}}).Keys["zones"]["node1"].Bared) != 0 {
 		t.Error("certificates that are there again are deleted elsewhere")
 	}
+
 	kept := play(t, s, step{"node2", anna, &KeepKeys{Slot: "zones", Keys: []string{"ksk"}}}).Keys["zones"]
 	if one, two := kept["node1"].Keys["ksk"], kept["node2"].Keys["ksk"]; !one.Behind(two) || two.Behind(one) || len(kept["node1"].Bared) != 0 {
 		t.Errorf("node1 does not get them back: %+v, %+v", one, two)
 	}
+
 	now := play(t, s, step{"node2", anna, &ConfirmDeletions{Slot: "zones", Keys: []string{"ksk"}}})
 	if due := now.Keys["zones"]["node1"].Bared["ksk"]; !due.Equal(clockOf(now)) {
 		t.Errorf("confirmed, the others follow at %v", due)
@@ -278,7 +303,7 @@ func TestCheckDeletions(t *testing.T) {
 		{SyncPolicy{Mode: ByHand, Deletions: 60}, ""},
 	} {
 		err := CheckSync(c.policy)
-		if (err == nil) != (c.want != "") || c.want != "" && c.policy.DeletionWords() != c.want {
+		if (err == nil) != (c.want != "") || (c.want != "" && c.policy.DeletionWords() != c.want) {
 			t.Errorf("%+v: %v, %q, want %q", c.policy, err, c.policy.DeletionWords(), c.want)
 		}
 	}
@@ -289,7 +314,9 @@ func TestEarlierDeletionIsNotFollowed(t *testing.T) {
 	deleted := play(t, zones(t, "ksk", "zsk"), deletes("node1", "ksk"))
 	followed := play(t, later(t, deleted, 10), follows("node1", "ksk"))
 	p := restoredPackage()
-	p.Slot, p.Keys = "zones", []string{"ksk"}
+
+	p.Slot = "zones"
+	p.Keys = []string{"ksk"}
 	for name, s := range map[string]*State{
 		"order withdrawn": play(t, followed, step{"node1", anna, &WithdrawDestruction{Slot: "zones", Key: "ksk"}}),
 		"created again":   play(t, followed, lists("node1", "ksk")),
@@ -301,11 +328,13 @@ func TestEarlierDeletionIsNotFollowed(t *testing.T) {
 		if _, vanished := gone.VanishedKey("zones", "ksk"); gone.aboutToFollow("zones", "ksk") || vanished == gone.listsKey("zones", "ksk") {
 			t.Errorf("%s: vanished %t, %+v", name, vanished, gone.Keys["zones"]["node2"].Gone)
 		}
+
 		found := maps.Values(s.Keys["zones"]["node2"].Keys)
 		reports, _ := s.Report("zones", "node2", found, nil, 0)
 		for _, r := range reports {
 			s = play(t, s, step{"node2", daemon2, r})
 		}
+
 		if again, _ := s.Report("zones", "node2", found, nil, 0); len(again) > 0 {
 			t.Errorf("%s: the node keeps reporting", name)
 		}

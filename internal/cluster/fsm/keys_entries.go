@@ -30,7 +30,8 @@ func (s *State) versionEntry(slot string, h *Held, old Held, at time.Time) {
 	if h.Entry, changed = h.Entry.Stamp(reconcile.Version(s.Index)); h.Entry != old.Entry {
 		h.CertsSince = at
 	}
-	if h.StoredSince = old.StoredSince; changed {
+	h.StoredSince = old.StoredSince
+	if changed {
 		h.StoredSince = at
 	}
 	s.inheritChangeTime(slot, h)
@@ -38,8 +39,10 @@ func (s *State) versionEntry(slot string, h *Held, old Held, at time.Time) {
 
 // undelete forgets that certificates were deleted from a copy, so that they are copied back.
 func (h *Held) undelete(at time.Time) {
-	h.CertsGone, h.StoredSince = "", time.Time{}
+	h.CertsGone = ""
+	h.StoredSince = time.Time{}
 	if !h.Entry.IsZero() {
-		h.Entry, h.CertsSince = h.Entry.Decode().Undelete().Encode(), at
+		h.Entry = h.Entry.Decode().Undelete().Encode()
+		h.CertsSince = at
 	}
 }

@@ -32,7 +32,7 @@ func (s *State) inheritChangeTime(slot string, h *Held) {
 
 // Behind reports whether another node's copy of the key has certificates or later changes that this copy lacks.
 func (h Held) Behind(other Held) bool {
-	return h.LacksCerts(other) || h.Stored != other.Stored && h.Stored != "" && other.Stored != "" && other.StoredSince.After(h.StoredSince)
+	return h.LacksCerts(other) || (h.Stored != other.Stored && h.Stored != "" && other.Stored != "" && other.StoredSince.After(h.StoredSince))
 }
 
 // Touched returns when anything that is stored with the key was last changed.
@@ -51,6 +51,7 @@ func (s *State) LastReport(slot string, keys []string) (last time.Time) {
 	if s.Protocol() < protocolStored {
 		return last
 	}
+
 	for _, inv := range s.Keys[slot] {
 		if inv.Reported.After(last) {
 			last = inv.Reported
@@ -61,5 +62,6 @@ func (s *State) LastReport(slot string, keys []string) (last time.Time) {
 			}
 		}
 	}
+
 	return last
 }

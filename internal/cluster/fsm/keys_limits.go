@@ -28,18 +28,26 @@ func (s *State) ReportAgain(slot, node string, found iter.Seq[Held], gone []stri
 }
 
 func (s *State) report(slot, node string, found iter.Seq[Held], gone []string, loose int, agreed bool) (list []*ReportKeys, unlisted int) {
-	known, purposes := s.Keys[slot][node], s.Protocol() >= ProtocolPurposes
+	purposes := s.Protocol() >= ProtocolPurposes
+	known := s.Keys[slot][node]
 	loose = min(loose, maxLoose)
+
 	var put, fresh []Held
 	for h := range found {
 		old, listed := known.Keys[h.Fingerprint]
-		h.Since, h.CertsGone, h.CertsSince, h.FromClients = old.Since, old.CertsGone, old.CertsSince, old.FromClients // kept by apply
+		// kept by apply
+		h.Since = old.Since
+		h.CertsGone = old.CertsGone
+		h.CertsSince = old.CertsSince
+		h.FromClients = old.FromClients
 		if listed && h.Protected == old.Protected {
-			h.Born, h.ProtectedSince = old.Born, old.ProtectedSince
+			h.Born = old.Born
+			h.ProtectedSince = old.ProtectedSince
 		}
 		if h.Stored == old.Stored && h.StoredSince.IsZero() {
 			h.StoredSince = old.StoredSince
 		}
+
 		applied := func() Held { // the report itself has only what the token says: the purpose may change while it is on its way
 			after := h
 			if agreed && purposes && h.Class == PrivateKey {
@@ -52,13 +60,16 @@ func (s *State) report(slot, node string, found iter.Seq[Held], gone []string, l
 		if listed && old == applied() && !known.Kept[h.Fingerprint] {
 			continue
 		}
-		switch s.fitToLimits(&h); {
+
+		s.fitToLimits(&h)
+		switch {
 		case !listed:
 			fresh = append(fresh, h)
 		case old != applied() || known.Kept[h.Fingerprint]:
 			put = append(put, h)
 		}
 	}
+
 	slices.SortFunc(fresh, func(a, b Held) int { return cmp.Compare(a.Fingerprint, b.Fingerprint) })
 	room := max(0, maxKeys-len(known.Keys)+len(gone))
 	if len(fresh) > room {
@@ -67,11 +78,15 @@ func (s *State) report(slot, node string, found iter.Seq[Held], gone []string, l
 	if put = append(put, fresh...); len(put)+len(gone) == 0 && known.Loose == loose && !known.Reported.IsZero() {
 		return nil, unlisted
 	}
+
 	for first := true; first || len(put)+len(gone) > 0; first = false {
-		n, r := batchSize(put), min(len(gone), maxReport/2)
+		n := batchSize(put)
+		r := min(len(gone), maxReport/2)
 		list = append(list, &ReportKeys{Slot: slot, Put: put[:n], Remove: gone[:r], Loose: loose})
-		put, gone = put[n:], gone[r:]
+		put = put[n:]
+		gone = gone[r:]
 	}
+
 	list[len(list)-1].Complete = true
 	return list, unlisted
 }
@@ -81,7 +96,7 @@ func batchSize(put []Held) int {
 	size := 0
 	for n, h := range put[:min(len(put), maxReport/2)] {
 		b, err := json.Marshal(h)
-		if size += len(b); err != nil || size > maxReportSize && n > 0 {
+		if size += len(b); err != nil || (size > maxReportSize && n > 0) {
 			return max(n, 1)
 		}
 	}
@@ -103,9 +118,11 @@ func (s *State) fitToLimits(h *Held) {
 			}
 		}
 	}
+
 	if h.ID = shortenName(h.ID, maxKeyID, checkID); s.Protocol() < protocolCutIDs && !hexPattern.MatchString(h.ID) {
 		h.ID = ""
 	}
+
 	h.Label = shortenName(h.Label, maxKeyLabel, checkBlob)
 	h.Type = shortenName(cmp.Or(h.Type, "unknown"), maxKeyType, checkLine)
 	h.Obstacle = clipTo(strings.ToValidUTF8(h.Obstacle, "?"), maxText-len("..."))

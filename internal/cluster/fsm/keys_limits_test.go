@@ -16,17 +16,20 @@ func oddHeld(r *rand.Rand) Held {
 		letters := []rune("ab <&\"\\\x00\n\u00a0\u200b\u2028é漢🔑…")
 		b := strings.Builder{}
 		for n := []int{0, 1, 20, most - 1, most, most + 1, 3 * most}[r.IntN(7)]; b.Len() < n; {
-			if b.WriteRune(letters[r.IntN(len(letters))]); r.IntN(40) == 0 {
+			b.WriteRune(letters[r.IntN(len(letters))])
+			if r.IntN(40) == 0 {
 				b.WriteByte(byte(r.Uint32())) // no UTF-8
 			}
 		}
 		return b.String()
 	}
+
 	h := Held{Fingerprint: fmt.Sprintf("%064x", r.Uint64()), Class: []string{PrivateKey, SecretKey}[r.IntN(2)], Type: text(maxKeyType), ID: hex.EncodeToString([]byte(text(maxKeyID / 2))), Label: text(maxKeyLabel),
 		Extractable: r.IntN(2) == 0, Certificates: []int{0, 1, 17, maxBeside, maxBeside + 1, 1 << 20}[r.IntN(6)], Traits: text(maxTraits)}
 	if r.IntN(2) == 0 {
 		h.Obstacle = text(maxText)
 	}
+
 	var digests []string
 	for i := range min(h.Certificates, 30) {
 		digests = append(digests, fmt.Sprintf("%064x", 1000*r.Uint64()+uint64(i)))
@@ -46,17 +49,20 @@ func TestReportAnything(t *testing.T) {
 			older.Protocol = 2
 			s.Nodes = with(s.Nodes, "node1", older)
 		}
+
 		found := map[string]Held{}
 		for range r.IntN(1200) {
 			h := oddHeld(r)
 			found[h.Fingerprint] = h
 		}
+
 		loose := r.IntN(1 << 30)
 		for again := range 2 {
 			list, unlisted := s.Report("payments", "node1", maps.Values(found), nil, loose)
 			if again > 0 != (len(list) == 0) || unlisted != 0 {
 				t.Fatalf("seed %d: look %d makes %d reports, and leaves %d keys out", seed, again, len(list), unlisted)
 			}
+
 			for _, c := range list {
 				if s.Protocol() == 2 {
 					for _, h := range c.Put {
@@ -65,6 +71,7 @@ func TestReportAnything(t *testing.T) {
 						}
 					}
 				}
+
 				if err := c.validate(); err != nil {
 					t.Fatalf("seed %d: %v", seed, err)
 				}
@@ -74,6 +81,7 @@ func TestReportAnything(t *testing.T) {
 				s = play(t, s, step{"node1", daemon1, c})
 			}
 		}
+
 		if got := s.Keys["payments"]["node1"]; len(got.Keys) != len(found) || got.Reported.IsZero() {
 			t.Fatalf("seed %d: %d of %d keys are listed", seed, len(got.Keys), len(found))
 		}
@@ -85,10 +93,12 @@ func TestCutNames(t *testing.T) {
 	s := &State{Nodes: map[string]Node{"node1": {Protocol: Protocol}}}
 	fit := func(h Held) Held { s.fitToLimits(&h); return h }
 	long := strings.Repeat("6b", 300)
-	a, b := fit(Held{ID: long, Label: "ca", Type: "EC P-384", Extractable: true}), fit(Held{ID: long + "6b", Label: "ca", Type: "EC P-384"})
+	a := fit(Held{ID: long, Label: "ca", Type: "EC P-384", Extractable: true})
+	b := fit(Held{ID: long + "6b", Label: "ca", Type: "EC P-384"})
 	if a.ID == b.ID || !strings.HasPrefix(a.ID, "6b6b") || a.Obstacle != "" {
 		t.Errorf("two long IDs are listed as %q and %q: %s", a.ID, b.ID, a.Obstacle)
 	}
+
 	label := fit(Held{Label: strings.Repeat("ü", 300)})
 	if twin := fit(Held{Label: label.Label}); twin.Label == label.Label {
 		t.Errorf("a label that another program has made to look like %q is taken for it", label.Label)
@@ -96,11 +106,14 @@ func TestCutNames(t *testing.T) {
 	if h := (Held{ID: "01", Label: "CA 2026", Type: "RSA 4096", Extractable: true, Traits: "u1"}); fit(h) != h {
 		t.Errorf("a usual key becomes %+v", fit(h))
 	}
+
 	crowd := Held{Certificates: maxBeside + 1, Extractable: true}
 	if h := fit(crowd); h.Certificates != maxBeside || h.Obstacle != "certificates: 1001" {
 		t.Errorf("a key with too many certificates: %+v", h)
 	}
-	crowd.Extractable, crowd.Obstacle = false, "not extractable"
+
+	crowd.Extractable = false
+	crowd.Obstacle = "not extractable"
 	if h := fit(crowd); h.Obstacle != "not extractable" {
 		t.Errorf("what fewer certificates would not change is hidden by %q", h.Obstacle)
 	}
@@ -116,6 +129,7 @@ func TestMoreKeysThanListed(t *testing.T) {
 			found[h.Fingerprint] = h
 		}
 	}
+
 	report := func(gone ...string) (reports, unlisted int) {
 		t.Helper()
 		for _, fp := range gone {
@@ -127,10 +141,12 @@ func TestMoreKeysThanListed(t *testing.T) {
 		}
 		return len(list), unlisted
 	}
+
 	add("m", maxKeys)
 	if _, unlisted := report(); unlisted != 0 {
 		t.Fatalf("%d of %d keys are left out", unlisted, maxKeys)
 	}
+
 	add("a", 3) // before all others in order
 	if reports, unlisted := report(); reports != 0 || unlisted != 3 {
 		t.Fatalf("three keys too many: %d reports, %d keys left out", reports, unlisted)
@@ -138,6 +154,7 @@ func TestMoreKeysThanListed(t *testing.T) {
 	if _, unlisted := report("m00007", "m00008"); unlisted != 1 {
 		t.Fatalf("after two were removed, %d keys are left out", unlisted)
 	}
+
 	held := s.Keys["payments"]["node1"].Keys
 	if got := slices.Sorted(maps.Keys(held))[:3]; len(held) != maxKeys || !slices.Equal(got, []string{"a00000", "a00001", "m00000"}) {
 		t.Errorf("%d keys are listed, the first ones %q", len(held), got)

@@ -16,6 +16,7 @@ func (s *State) Origins(label string, prints []string) []string {
 	if s.Protocol() < protocolAccess {
 		return nil
 	}
+
 	var namesakes, others []Slot
 	for _, slot := range s.allSlots() {
 		switch {
@@ -27,6 +28,7 @@ func (s *State) Origins(label string, prints []string) []string {
 			namesakes = append(namesakes, slot)
 		}
 	}
+
 	return slices.Sorted(slices.Values(append(s.slotsWithKeys(namesakes, prints), s.slotsWithKeys(others, s.unknownTo(prints, namesakes...))...)))
 }
 
@@ -101,10 +103,12 @@ func (c *BeginAct) origins(s *State) []string {
 	if s.Protocol() < protocolAccess {
 		return nil
 	}
+
 	var ids []string
 	switch c.Act {
 	case backupRestore, escrowRecover:
-		prints, home := []string{}, c.Slot
+		prints := []string{}
+		home := c.Slot
 		for _, k := range c.Keys.Items() {
 			prints = append(prints, k.Fingerprint)
 		}
@@ -112,7 +116,7 @@ func (c *BeginAct) origins(s *State) []string {
 			home = s.Escrow.Keys[prints[0]].Slot
 		}
 		// The slot that the copy was made in always counts: anyone with a token's code can put an object with a key's fingerprint there.
-		homes := slices.DeleteFunc(s.allSlots(), func(slot Slot) bool { return slot.Label != home || slot.Label == c.Slot && s.isCurrent(slot) })
+		homes := slices.DeleteFunc(s.allSlots(), func(slot Slot) bool { return slot.Label != home || (slot.Label == c.Slot && s.isCurrent(slot)) })
 		ids = append(s.Origins(c.Slot, prints), s.slotsWithKeys(homes, prints)...)
 	case slotCreate:
 		ids = c.From.Items()
@@ -122,6 +126,7 @@ func (c *BeginAct) origins(s *State) []string {
 			}
 		}
 	}
+
 	return slices.Compact(slices.Sorted(slices.Values(ids)))
 }
 
@@ -154,10 +159,12 @@ func (s *State) checkOriginAccess(c *BeginAct, m Meta) error {
 			return refuse("origin-of-others", m.Actor.Name, origin.Label)
 		}
 	}
+
 	slot, there := s.Slots[c.Slot]
 	if c.Act == slotCreate || !there || len(origins) == 0 {
 		return nil
 	}
+
 	after := *s
 	after.Slots = with(s.Slots, c.Slot, s.withInheritedGuards(slot, origins))
 	if after.Slots[c.Slot].Refuses(m.Actor) != nil || after.CheckUses(c, m.Actor) != nil {
@@ -188,6 +195,7 @@ func (s *State) newSlot(label string, origins []Slot, m Meta) Slot {
 	if last := s.Labeled(label); last.Label != "" {
 		origins = append([]Slot{last}, origins...)
 	}
+
 	slot := Slot{Label: label, Created: m.Time, Isolated: s.isIsolated(label)} // the audit log knows slots only by label
 	for _, origin := range slices.Backward(origins) {
 		if origin.Label != label {
@@ -203,6 +211,7 @@ func (s *State) newSlot(label string, origins []Slot, m Meta) Slot {
 		origin.Isolated = origin.Isolated || slot.Isolated
 		return origin
 	}
+
 	return slot
 }
 
@@ -211,13 +220,16 @@ func (s *State) restoreTokenHistory(slot *Slot, seat *Seat, origins []Slot, crea
 	*slot = s.withInheritedGuards(*slot, origins)
 	for _, origin := range origins {
 		if t, known := origin.Former.token(seat.Module, seat.Serial); known {
-			seat.Level, seat.Adopted = t.Level, t.Adopted
+			seat.Level = t.Level
+			seat.Adopted = t.Adopted
 			return
 		}
 	}
+
 	if created.Token != seat.Serial {
 		s.markInitialized(slot, seat)
 	}
+
 	if created.Reclaims { // it left before the cluster remembered tokens, or was forgotten
 		slot.Former.Tokens = append(slices.Clip(slot.Former.Tokens),
 			FormerToken{Node: seat.Node, Module: seat.Module, Serial: seat.Serial, Mode: Generated, Time: created.Started})
@@ -230,9 +242,11 @@ func (s *State) markInitialized(slot *Slot, seat *Seat) {
 	before := func(t FormerToken) bool {
 		return t.Node == seat.Node && t.Module == seat.Module && t.Serial == seat.Serial
 	}
+
 	if at := slices.IndexFunc(slot.Former.Tokens, before); at >= 0 {
 		seat.Level, slot.Former = slot.Former.Tokens[at].Level, slot.Former.withoutSerials(before)
 	}
+
 	for _, slots := range []*map[string]Slot{&s.Slots, &s.Removed} {
 		for name, other := range *slots {
 			if slices.ContainsFunc(other.Former.Tokens, before) {
@@ -260,12 +274,14 @@ func (s *State) accessBeyondOrigin(origin, slot Slot, seat Seat, key *keyFacts) 
 	if origin.ID() != slot.ID() {
 		g = s.accessInputsOf(origin)
 	}
+
 	changes := access.Widened(g.all(origin, key), s.accessInputs().all(slot, key))
 	if _, known := origin.Former.token(seat.Module, seat.Serial); !known && origin.ID() != slot.ID() {
 		if high := origin.highestLevel(); lowers(high, seat.Level) {
 			changes = append(changes, access.Change{Grant: levelLimit(slot.Label, seat, seat.Level), Was: new(levelLimit(origin.Label, Seat{}, high))})
 		}
 	}
+
 	for i := range changes {
 		changes[i].From = origin.Label
 	}
@@ -293,7 +309,8 @@ func (s Slot) highestLevel() (high int) {
 // originUse returns the purpose that a key had in a slot before its token left, or in the origins of the slot's tokens.
 func (s *State) originUse(label, fp string) string {
 	slot := s.Slots[label]
-	use, seen := slot.Former.Keys[fp].Use, map[List[string]]bool{{}: true}
+	use := slot.Former.Keys[fp].Use
+	seen := map[List[string]]bool{{}: true}
 	for _, seat := range slot.Seats {
 		if !seen[seat.From] {
 			for _, origin := range s.withIDs(seat.From.Items()) {

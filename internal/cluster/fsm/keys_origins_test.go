@@ -28,7 +28,8 @@ func rootSlot(t *testing.T, mode string) *State {
 
 func seatIn(mode, serial string) Seat {
 	seat := testSeat(serial)
-	seat.Mode, seat.Kept = mode, false
+	seat.Mode = mode
+	seat.Kept = false
 	return seat
 }
 
@@ -74,6 +75,7 @@ func TestTokenComesBack(t *testing.T) {
 			if got := rulesOn(s, take); got != c.asks {
 				t.Fatalf("it answers to %q, want %q", got, c.asks)
 			}
+
 			put := step{c.node, c.by, &PutSeat{Slot: c.label, Seat: seatIn(c.mode, c.serial)}}
 			if c.asks != "" {
 				told := seatIn(c.mode, c.serial)
@@ -86,8 +88,10 @@ func TestTokenComesBack(t *testing.T) {
 				wantCode(t, err, Denied)
 				s = play(t, s, approves("vera", "a", c.node, c.by, take.cmd))
 			}
+
 			s = play(t, s, take, put)
-			slot, want := s.Slots[c.label], before.Slots["root"]
+			slot := s.Slots[c.label]
+			want := before.Slots["root"]
 			if c.label != "root" {
 				want.Partition.Name = ""
 			}
@@ -97,6 +101,7 @@ func TestTokenComesBack(t *testing.T) {
 			if seat := slot.Seats[c.node]; seat.Level != c.level || seat.Waits {
 				t.Errorf("the token has level %d, want %d; it waits: %v", seat.Level, c.level, seat.Waits)
 			}
+
 			if kind := s.KeyKind(c.label, "key-1"); kind != UseCA {
 				t.Errorf("before the token is listed, its key is for %s", kind)
 			}
@@ -145,9 +150,11 @@ func TestKeysComeIntoAFreshSlot(t *testing.T) {
 	if _, err := try(t, s, step{"node2", as("dora"), restore}); !strings.HasPrefix(reasonOf(err), "origin-guards") {
 		t.Errorf("by somebody whom the old slot did not admit: %v", err)
 	}
+
 	if next := play(t, s, step{"node2", anna, restore}); next.Slots["root"].Partition.Admits("dora") || next.Slots["root"].Partition.Allows(UseOther) {
 		t.Errorf("after the restore the slot has %+v", next.Slots["root"].Partition)
 	}
+
 	s = play(t, s, step{"node2", daemon2, &ReportKeys{Slot: "root", Put: []Held{testHeld("key-2")}}})
 	if got := rulesOn(s, step{"node2", carl, restore}); !strings.Contains(got, "slot.partition by security-officer") {
 		t.Errorf("into a slot with keys of its own, it answers to %q", got)
@@ -167,6 +174,7 @@ func TestRemovedTokensStillGuard(t *testing.T) {
 			t.Errorf("%s takes part", name)
 		}
 	}
+
 	s = play(t, s, step{"node1", carl, takingOver(s, "root", "100", Manual)}, step{"node1", carl, &PutSeat{Slot: "root", Seat: seatIn(Manual, "100")}},
 		step{"node1", daemon1, &ReportKeys{Slot: "root", Put: []Held{testHeld("key-1")}, Complete: true}})
 	if slot := s.Slots["root"]; slot.Seats["node1"].Waits || !slot.Former.IsZero() {
@@ -202,12 +210,18 @@ func TestNothingIsRememberedAmongOlderMembers(t *testing.T) {
 }
 
 func TestKeyAccess(t *testing.T) {
-	ca, other := testClient("ca"), testClient("other")
-	ca.Slot, ca.Uses, ca.Keys = "root", []string{UseCA}, nil
-	other.Slot, other.Uses, other.Keys = "root", []string{UseCA}, []string{"another key"}
+	ca := testClient("ca")
+	other := testClient("other")
+	ca.Slot = "root"
+	ca.Uses = []string{UseCA}
+	ca.Keys = nil
+	other.Slot = "root"
+	other.Uses = []string{UseCA}
+	other.Keys = []string{"another key"}
 	s := play(t, rootSlot(t, Manual), step{"node1", anna, &AddSigningClient{Client: ca}}, step{"node1", anna, &AddSigningClient{Client: other}},
 		step{"node2", anna, &PutSeat{Slot: "root", Seat: seatIn(Generated, "200")}}, step{"node3", carl, &PutSeat{Slot: "root", Seat: seatIn(Manual, "300")}},
 		step{"node1", anna, testRecoveryCode("one", "")}, step{"node1", anna, &SetPolicy{Act: certificateIssue, Needs: 1, Role: Auditor}})
+
 	who := func(s *State, years int) string {
 		var list []string
 		for _, g := range s.KeyAccess("key-1", epoch.AddDate(years, 0, 0)) {
@@ -218,6 +232,7 @@ func TestKeyAccess(t *testing.T) {
 		}
 		return strings.Join(list, ", ")
 	}
+
 	want := "officer anna, role anna+, role carl+, officer vera, signing-client ca, node node1, code node1, node node2 (lacks it), unattended node2 (lacks it)"
 	if got := who(s, 0); got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
@@ -233,11 +248,14 @@ func TestKeyAccess(t *testing.T) {
 // A signing client that is limited to a label must not get a key by its being renamed.
 func TestRenamingWidens(t *testing.T) {
 	client := testClient("build")
-	client.Slot, client.Uses, client.Keys = "root", []string{UseCA}, []string{"test-ca"}
+	client.Slot = "root"
+	client.Uses = []string{UseCA}
+	client.Keys = []string{"test-ca"}
 	s := play(t, rootSlot(t, Generated), step{"node1", anna, &AddSigningClient{Client: client}}, step{"node1", anna, &SetPolicy{Act: signingAdd, Needs: 1, Role: Auditor}})
 	rename := func(label string) *BeginAct {
 		return &BeginAct{ID: "rename", Act: keyRename, Object: "slot/root", Slot: "root", Permission: MayManageKeys, Keys: ListOf(ActKey{Fingerprint: "key-1", Label: "ca-2026"}), Renamed: KeyNames{label, "a1b2"}}
 	}
+
 	play(t, s, step{"node1", carl, rename("root-2026")})
 	_, err := try(t, s, step{"node1", carl, rename("test-ca")})
 	wantCode(t, err, NeedsApproval)
@@ -257,7 +275,8 @@ func formerAll(s *State) {
 	seat := slot.Seats["node1"]
 	seat.From = from
 	seat.Adopted = true
-	slot.Seats, slot.Former = with(slot.Seats, "node1", seat), former
+	slot.Seats = with(slot.Seats, "node1", seat)
+	slot.Former = former
 	s.Slots = with(s.Slots, slot.Label, slot)
 	s.Removed = with(s.Removed, "old@1", Slot{Label: "old", Created: epoch, Former: former})
 	s.Acts = with(s.Acts, "act-from", Act{ID: "act-from", From: from, Reclaims: true, Token: "900"})
@@ -276,7 +295,8 @@ func TestNewSlotMayKeepItsKeys(t *testing.T) {
 // States share their lists, and other goroutines apply commands to copies. So nothing may be appended in place.
 func TestUnknownTokenLeavesSharedListAlone(t *testing.T) {
 	s := rootSlot(t, Generated)
-	slot, shared := s.Slots["root"], make([]FormerToken, 2)
+	slot := s.Slots["root"]
+	shared := make([]FormerToken, 2)
 	shared[0] = FormerToken{Node: "node3", Module: "softhsm2", Serial: "300", Mode: Generated, Listed: true}
 	slot.Former.Tokens = shared[:1]
 	s.Slots = with(s.Slots, "root", slot)

@@ -14,11 +14,13 @@ func (s *State) ChangesPurpose(slot, fp, kind string) bool {
 	if _, master := s.Escrow.Masters[fp]; master || s.formerUse(slot, fp) != "" || len(s.Certificates.Of(slot, fp, KeptPurpose)) > 0 {
 		return true
 	}
+
 	for _, c := range s.SigningClients { // keys of earlier releases have no record of a chosen purpose
 		if c.Slot == slot && slices.Contains(c.Uses, kind) && !slices.Contains(c.Uses, s.KeyKind(slot, fp)) {
 			return true
 		}
 	}
+
 	for _, inv := range s.Keys[slot] {
 		for _, h := range []Held{inv.Keys[fp], inv.Gone[fp].Key} {
 			if h.Certificates > 0 || h.CertsGone != "" {

@@ -58,7 +58,8 @@ func (h Held) newPurpose(old Held) string {
 // setPurposes gives keys a purpose on all nodes. uses has them in the form of Held.Use, by fingerprint.
 func (s *State) setPurposes(slot string, uses map[string]string) {
 	for node, inv := range s.Keys[slot] {
-		keys, gone := inv.Keys, inv.Gone
+		keys := inv.Keys
+		gone := inv.Gone
 		for fp, use := range uses {
 			if h, has := inv.Keys[fp]; has && h.Use != use {
 				if cow.Same(keys, inv.Keys) {
@@ -72,6 +73,7 @@ func (s *State) setPurposes(slot string, uses map[string]string) {
 				inv.Gone = with(inv.Gone, fp, g)
 			}
 		}
+
 		if !cow.Same(keys, inv.Keys) || !cow.Same(gone, inv.Gone) {
 			s.Keys = with(s.Keys, slot, with(s.Keys[slot], node, inv))
 		}
@@ -87,7 +89,8 @@ type KeyChange struct {
 
 // keyChange returns what an act does to the names or the purpose of its key.
 func (c *BeginAct) keyChange() KeyChange {
-	keys, kinds := c.Keys.Items(), c.Kinds.Items()
+	keys := c.Keys.Items()
+	kinds := c.Kinds.Items()
 	switch {
 	case len(keys) != 1:
 	case c.Act == ActSignCRL || c.Act == ActImportCRL:
@@ -142,10 +145,12 @@ func (c *SetPurpose) allowed(s *State, m Meta) error {
 	if err != nil {
 		return err
 	}
+
 	var copies []Held
 	for _, node := range s.holdersOf(c.Slot, c.Key) {
 		copies = append(copies, s.Keys[c.Slot][node].Keys[c.Key])
 	}
+
 	_, ordered := s.Destruction(c.Slot, c.Key)
 	switch was := s.KeyKind(c.Slot, c.Key); {
 	case len(copies) == 0:
@@ -159,6 +164,7 @@ func (c *SetPurpose) allowed(s *State, m Meta) error {
 	case was == c.Use:
 		return refuse("purpose-same", clip(c.Label), c.Use)
 	}
+
 	for _, h := range copies {
 		for _, cert := range h.Summaries.Items() {
 			if certified := cert.use(); stricterUse(heldUse(c.Use), certified) != heldUse(c.Use) {

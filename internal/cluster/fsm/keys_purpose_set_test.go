@@ -10,7 +10,10 @@ import (
 // reported is key-1 as a node finds it: with a certificate that has the digits and states the use, or without one.
 func reported(digits, use string) Held {
 	h := testHeld("key-1")
-	if h.Certs, h.Stored, h.Use = Certs(strings.Repeat(digits, CertDigest/2)), digits, use; digits == "" {
+	h.Certs = Certs(strings.Repeat(digits, CertDigest/2))
+	h.Stored = digits
+	h.Use = use
+	if digits == "" {
 		h.Certificates = 0
 	}
 	if use == UseCA && digits != "" {
@@ -44,6 +47,7 @@ func TestReportsOnlyTightenPurposes(t *testing.T) {
 	if again, _ := s.Report("payments", "node1", slices.Values([]Held{reported("aa", "")}), nil, 0); len(again) > 0 {
 		t.Errorf("the node reports the same token again: %+v", again[0].Put)
 	}
+
 	for _, h := range []Held{reported("aa", ""), reported("aa", UseOCSP), reported("cc", ""), reported("cc", UseCA)} {
 		for _, s := range []*State{s, purposeBase(t, reported("aa", ""))} {
 			want, _ := s.Report("payments", "node1", slices.Values([]Held{h}), nil, 0)
@@ -52,6 +56,7 @@ func TestReportsOnlyTightenPurposes(t *testing.T) {
 			}
 		}
 	}
+
 	remove := &ReportKeys{Slot: "payments", Remove: []string{"key-1"}}
 	s = play(t, s, step{"node1", daemon1, remove}, step{"node2", daemon2, remove}, reportsKey("node1", reported("bb", "")))
 	wantPurpose(t, "deleted and put back", s, UseCA)

@@ -121,11 +121,13 @@ func (s *State) AbsentKeys(slot string) map[string]Held {
 			}
 		}
 	}
+
 	for _, v := range s.Vanished {
 		if v.Slot == slot {
 			keys[v.Key.Fingerprint] = v.Key
 		}
 	}
+
 	for _, d := range s.Destroyed {
 		if d.Slot == slot {
 			keys[d.Key.Fingerprint] = d.Key
@@ -138,7 +140,8 @@ func (s *State) AbsentKeys(slot string) map[string]Held {
 func (s *State) lastGone(slot, fp string) (node string, last Gone) {
 	for name, inv := range s.Keys[slot] {
 		if g, gone := inv.Gone[fp]; gone && (node == "" || cmp.Or(g.At.Compare(last.At), cmp.Compare(name, node)) > 0) {
-			node, last = name, g
+			node = name
+			last = g
 		}
 	}
 	return node, last
@@ -149,7 +152,7 @@ func (s *State) expects(slot, fp string) bool {
 	_, vanished := s.Vanished[destructionName(slot, fp)]
 	_, lost := s.lostSlot(slot).Keys[fp]
 	_, ordered := s.Destruction(slot, fp)
-	return s.Protocol() >= ProtocolExpected && (vanished || lost && !ordered && !s.knowsKey(slot, fp))
+	return s.Protocol() >= ProtocolExpected && (vanished || (lost && !ordered && !s.knowsKey(slot, fp)))
 }
 
 // trackKeys records the keys that a command has taken from their last token, and forgets those that are back. It compares the
@@ -169,13 +172,15 @@ func (s *State) trackKeys(before *State, cmd Command, m Meta) {
 	case !cow.Same(before.Keys, s.Keys):
 		gone = s.goneWithTokens(before)
 	}
+
 	s.recordVanished(before, slices.DeleteFunc(gone, func(v Vanished) bool { return s.accountsFor(v.Slot, v.Key) }), m)
 	s.trackCertificates(before, cmd, m)
 }
 
 // welcomeBack forgets the vanished keys that a node has listed again. If a person has restored one, it may return to all nodes.
 func (s *State) welcomeBack(r *ReportKeys, node string) {
-	back, restored := map[string]bool{}, map[string]bool{}
+	back := map[string]bool{}
+	restored := map[string]bool{}
 	for _, h := range r.Put {
 		if v, vanished := s.Vanished[destructionName(r.Slot, h.Fingerprint)]; vanished && s.listsKey(r.Slot, h.Fingerprint) {
 			back[h.Fingerprint] = true
@@ -186,6 +191,7 @@ func (s *State) welcomeBack(r *ReportKeys, node string) {
 			}
 		}
 	}
+
 	s.forgetVanished(r.Slot, maps.Keys(back))
 	if len(restored) > 0 {
 		s.forgetRemovals(r.Slot, restored)
@@ -208,7 +214,7 @@ func (s *State) goneWithTokens(before *State) (gone []Vanished) {
 		for _, node := range sorted(before.Keys[slot]) {
 			_, member := s.Nodes[node]
 			_, seated := s.Slots[slot].Seats[node]
-			if len(s.Keys[slot][node].Keys) > 0 || member && !seated {
+			if len(s.Keys[slot][node].Keys) > 0 || (member && !seated) {
 				continue
 			}
 			cause := VanishedWithNode
@@ -220,6 +226,7 @@ func (s *State) goneWithTokens(before *State) (gone []Vanished) {
 			}
 		}
 	}
+
 	return gone
 }
 
@@ -242,7 +249,7 @@ func (s *State) accountsFor(slot string, h Held) bool {
 	fp := h.Fingerprint
 	for _, inv := range s.Keys[slot] {
 		g := inv.Gone[fp]
-		if _, has := inv.Keys[fp]; has || g.Confirmed && !g.At.Before(h.Since) { // not if it has come back since
+		if _, has := inv.Keys[fp]; has || (g.Confirmed && !g.At.Before(h.Since)) { // not if it has come back since
 			return true
 		}
 	}
@@ -253,8 +260,9 @@ func (s *State) accountsFor(slot string, h Held) bool {
 // expectRemoval notes that a person is about to remove a key from a node's token, and knows that it is the last copy. The node reports
 // the removal only after the act, when it is sure of it.
 func (s *State) expectRemoval(c *BeginAct, m Meta) {
-	inv, keys := s.Keys[c.Slot][m.Node], c.Keys.Items()
-	if !c.Last || len(keys) != 1 || c.Act != keyRemoveHere && c.Act != keyRename || inv.Keys[keys[0].Fingerprint].Fingerprint == "" {
+	keys := c.Keys.Items()
+	inv := s.Keys[c.Slot][m.Node]
+	if !c.Last || len(keys) != 1 || (c.Act != keyRemoveHere && c.Act != keyRename) || inv.Keys[keys[0].Fingerprint].Fingerprint == "" {
 		return
 	}
 	inv.Ending = with(inv.Ending, keys[0].Fingerprint, m.Time.Add(removalLife))
@@ -277,25 +285,32 @@ func (s *State) recordVanished(before *State, keys []Vanished, m Meta) {
 	if len(keys) == 0 {
 		return
 	}
-	all, told := map[string]Vanished{}, map[string]int{}
+
+	all := map[string]Vanished{}
+	told := map[string]int{}
 	maps.Copy(all, s.Vanished)
 	for _, v := range keys {
 		fp := v.Key.Fingerprint
 		if _, known := all[destructionName(v.Slot, fp)]; known {
 			continue
 		}
-		v.Time, v.Backup = m.Time, before.newestBackupOf(v.Slot, fp)
-		if len(all) < maxVanished || v.Key.Use != "" && len(all) < 2*maxVanished {
+
+		v.Backup = before.newestBackupOf(v.Slot, fp)
+		v.Time = m.Time
+		if len(all) < maxVanished || (v.Key.Use != "" && len(all) < 2*maxVanished) {
 			all[destructionName(v.Slot, fp)] = v
 		}
 		if s.aboutToFollow(v.Slot, fp) { // recordDeletions has an entry for it
 			continue
 		}
-		if told[v.Slot]++; told[v.Slot] <= maxVanishedEntries {
+
+		told[v.Slot]++
+		if told[v.Slot] <= maxVanishedEntries {
 			s.record(m, Entry{Act: actVanished, Object: "slot/" + v.Slot, Result: Failed, Scope: NewScope(nil, fp),
 				Detail: fmt.Sprintf("key %s (%s), last on node/%s: %s", strings.Map(printable, clip(v.Key.Label)), fp, v.Node, v.Cause)})
 		}
 	}
+
 	for _, slot := range sorted(told) {
 		if more := told[slot] - maxVanishedEntries; more > 0 {
 			s.record(m, Entry{Act: actVanished, Object: "slot/" + slot, Result: Failed, Detail: plural(more, "more key")})
@@ -373,6 +388,7 @@ func (c *ConfirmLoss) apply(s *State, m Meta) error {
 	if c.Certificates {
 		find = s.VanishedCertificate
 	}
+
 	var orders []Destruction
 	for _, fp := range c.Keys {
 		v, found := find(c.Slot, fp)
@@ -382,11 +398,13 @@ func (c *ConfirmLoss) apply(s *State, m Meta) error {
 		orders = append(orders, Destruction{Slot: c.Slot, Key: v.Key, Time: m.Time, By: m.Actor.String(), Reason: c.Reason,
 			DeletedOn: v.Node, DeletedAt: v.Time})
 	}
+
 	for keys := range slices.Chunk(c.Keys[min(len(c.Keys), describedKeys):], keysPerEntry) {
 		further := slices.DeleteFunc(slices.Clone(keys), func(fp string) bool { return slices.Contains(c.Keys[:min(len(c.Keys), maxEntryKeys)], fp) })
 		s.record(m, Entry{Act: c.Kind(), Object: "slot/" + c.Slot, Result: Done, Scope: NewScope(nil, further...),
 			Detail: clipTo("further keys: "+strings.Join(keys, " "), maxText)})
 	}
+
 	if c.Certificates {
 		s.confirmUncertified(c.Slot, c.Keys)
 		return nil

@@ -56,7 +56,7 @@ func TestLastCopy(t *testing.T) {
 		"kept, but no copy":      {[]step{follow, deletes("node2", "root"), {"node1", anna, &KeepKeys{Slot: "zones", Keys: []string{"root"}}}}, VanishedDeleted},
 	} {
 		s := play(t, lonely(t), c.steps...)
-		if v, vanished := s.VanishedKey("zones", "root"); vanished != (c.cause != "") || vanished && v.Cause != c.cause {
+		if v, vanished := s.VanishedKey("zones", "root"); vanished != (c.cause != "") || (vanished && v.Cause != c.cause) {
 			t.Errorf("%s: vanished %t, %+v", name, vanished, v)
 		}
 		if _, vanished := s.VanishedKey("zones", "ksk"); vanished {
@@ -73,7 +73,8 @@ func TestLastCopy(t *testing.T) {
 func TestRestoredKeyReturnsEverywhere(t *testing.T) {
 	s := play(t, lonely(t), deletes("node1", "ksk"), deletes("node2", "ksk"), deletes("node3", "ksk"))
 	p := restoredPackage()
-	p.Slot, p.Keys = "zones", []string{"ksk"}
+	p.Slot = "zones"
+	p.Keys = []string{"ksk"}
 	if gone := play(t, s, step{"node1", anna, &RecordPackage{Package: p}}, lists("node1", "ksk")).Keys["zones"]["node2"].Gone; len(gone) > 0 {
 		t.Errorf("after a restore: %v", gone)
 	}
@@ -97,6 +98,7 @@ func TestConfirmLoss(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
+
 	s = play(t, s, step{"node1", anna, &ConfirmLoss{Slot: "zones", Keys: []string{"root"}, Reason: "a test"}})
 	if d, _ := s.Destruction("zones", "root"); d.Ender() != EndedByLoss {
 		t.Errorf("ended by %q", d.Ender())
@@ -134,7 +136,7 @@ func TestWithdrawDestruction(t *testing.T) {
 			&BeginAct{ID: "act-1", Act: actDestroyHere, Object: "slot/zones", Slot: "zones", Permission: MaySynchronize}}, true},
 	} {
 		next, err := try(t, play(t, s, c.before), withdraw)
-		if _, ordered := next.Destruction("zones", "ksk"); ordered != c.stays || ordered && !isCode(err, Conflict) {
+		if _, ordered := next.Destruction("zones", "ksk"); ordered != c.stays || (ordered && !isCode(err, Conflict)) {
 			t.Errorf("%s: ordered %t, %v", name, ordered, err)
 		}
 	}
@@ -170,6 +172,7 @@ func TestOrdersLeaveRoomForPeople(t *testing.T) {
 			return Next(s, s.Index+1, &LogEntry{Kind: keyDestroy, Meta: Meta{Time: clockOf(s), Node: "node1", Actor: by},
 				Command: &DestroyKey{Slot: "zones", Key: "root", Label: "ca-2026"}})
 		}
+
 		next, err := destroy(s, c.by)
 		if isCode(err, Full) != c.refused || len(next.Destroyed) > maxDestroyed || slices.ContainsFunc(s.Capacities(), Capacity.NearlyFull) != c.alert {
 			t.Errorf("%s: %d orders, %v", name, len(next.Destroyed), err)
@@ -177,6 +180,7 @@ func TestOrdersLeaveRoomForPeople(t *testing.T) {
 		if _, kept := next.Destruction("zones", fmt.Sprint(EndedByClient, 0)); c.programs > 0 && !kept {
 			t.Errorf("%s: the newest order is forgotten", name)
 		}
+
 		if c.refused {
 			if err := (&ForgetDestroyed{Before: epoch.Add(-100 * time.Hour)}).apply(next, Meta{}); err != nil {
 				t.Fatal(err)
@@ -194,6 +198,7 @@ func TestEachLimitHasAWayOut(t *testing.T) {
 	for _, c := range lonely(t).Capacities() {
 		watched[c.Refusal] = true
 	}
+
 	immediate := strings.Fields(`passkeys-full certificates-full own-api-tokens-full own-requests-full votes-full dismissals-full codes-full
 		generations-full released-full client-renewals escrow-masters-full custodian-cards-full share-cards-full key-history-full reserved crl-too-long
 		too-many-destinations too-many-recipients`)
@@ -202,12 +207,14 @@ func TestEachLimitHasAWayOut(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	found := regexp.MustCompile(`"([a-z-]+)": +\{Full,`).FindAllStringSubmatch(string(source), -1)
 	for _, m := range found {
 		if !watched[m[1]] && !slices.Contains(immediate, m[1]) && !slices.Contains(reported, m[1]) {
 			t.Errorf("nothing warns before the refusal %s: add its list to Capacities", m[1])
 		}
 	}
+
 	if len(found) < len(immediate) {
 		t.Errorf("only %d refusals were found", len(found))
 	}
@@ -224,7 +231,8 @@ func TestUsesDoNotBlockReturningKeys(t *testing.T) {
 }
 
 func TestTestedKeys(t *testing.T) {
-	code, other := strings.Repeat("1", 64), strings.Repeat("2", 64)
+	code := strings.Repeat("1", 64)
+	other := strings.Repeat("2", 64)
 	drill := func(opens, result string, keys ...string) step {
 		return step{"node1", daemon1, &ReportTested{Slot: "zones", Opens: opens, Result: result, Keys: keys}}
 	}
@@ -239,7 +247,8 @@ func TestTestedKeys(t *testing.T) {
 
 // TestFailureOfAKeyStays: only a drill in a slot's token ends it.
 func TestFailureOfAKeyStays(t *testing.T) {
-	code, other := strings.Repeat("1", 64), strings.Repeat("2", 64)
+	code := strings.Repeat("1", 64)
+	other := strings.Repeat("2", 64)
 	s := lonely(t)
 	for i, c := range []struct {
 		opens, result, from string
@@ -283,7 +292,8 @@ func expectedAll(s *State) {
 	s.Slots = with(s.Slots, "payments", slot)
 	s.Backup.Runs = with(s.Backup.Runs, "node9", []BackupRun{{Address: "/nas", Refused: epoch, Newest: NewestBackup{"b.tar", "b1", epoch, 7}}})
 	inv := s.Keys["payments"]["node1"]
-	inv.Ending, inv.Kept = map[string]time.Time{"key-1": epoch}, map[string]bool{"key-1": true}
+	inv.Ending = map[string]time.Time{"key-1": epoch}
+	inv.Kept = map[string]bool{"key-1": true}
 	inv.Incomplete = true
 	inv.Removing = map[string]string{"key-1": "act-1"}
 	s.Approvals = with(s.Approvals, "losing", Approval{ID: "losing", Loss: "0a-1"})

@@ -29,6 +29,7 @@ func (i Inventory) withoutWiped() Inventory {
 			wipes = append(wipes, g.At)
 		}
 	}
+
 	if len(wiped) == 0 {
 		return i
 	}

@@ -24,14 +24,17 @@ func (s *State) Capacities() []Capacity {
 			orders++
 		}
 	}
+
 	for _, a := range s.Accounts {
 		tokens += len(a.APITokens)
 	}
+
 	for _, a := range s.Approvals {
 		if a.StateAt(s.lastTime()) == ApprovalWaiting {
 			requests++
 		}
 	}
+
 	crls := s.ActiveCRLs()
 	_, mostRevoked := s.revocationLimits()
 	list := []Capacity{
@@ -53,17 +56,21 @@ func (s *State) Capacities() []Capacity {
 		{"cards-full", "", "smart cards for backups", len(s.Backup.Cards.Known), maxBackupCards, "Remove the cards that are no longer used."},
 		{"actions-full", "", "running actions", len(s.Acts), maxActs, "Start the nodes that have stopped during actions, or remove them."},
 	}
+
 	for _, label := range sorted(s.Slots) {
 		var keys, changes int
 		for _, inv := range s.Keys[label] {
-			keys, changes = max(keys, len(inv.Keys)), max(changes, inv.orderBytes()>>10)
+			changes = max(changes, inv.orderBytes()>>10)
+			keys = max(keys, len(inv.Keys))
 		}
+
 		revocations := 0
 		for _, l := range crls {
 			if l.Slot == label {
 				revocations = max(revocations, len(l.Revocations))
 			}
 		}
+
 		former := s.Slots[label].Former
 		const forget = `A security officer can forget them with "keyferry slots forget".`
 		list = append(list,
@@ -74,6 +81,7 @@ func (s *State) Capacities() []Capacity {
 			Capacity{"former-full", label, "removed tokens", len(former.Tokens), maxFormerTokens, forget},
 			Capacity{"former-full", label, "keys of removed tokens", len(former.Keys), maxFormerKeys, forget})
 	}
+
 	return list
 }
 

@@ -15,6 +15,7 @@ func TestListIsEncodedAsSlice(t *testing.T) {
 	type withList struct {
 		Keys List[ActKey] `json:"keys,omitzero"`
 	}
+
 	for _, text := range []string{`{}`, `{"keys":null}`, `{"keys":[]}`, `{"keys":[ {"label":"<ü>","fp":"a"}, {} ]}`} {
 		var slice withSlice
 		var list withList
@@ -27,6 +28,7 @@ func TestListIsEncodedAsSlice(t *testing.T) {
 			t.Errorf("%s is written as %s, want %s", text, got, want)
 		}
 	}
+
 	if err := json.Unmarshal([]byte(`{"keys":[{"later":1}]}`), new(withList)); err == nil {
 		t.Error("an unknown field is accepted")
 	}

@@ -96,7 +96,8 @@ func (s *State) CheckRejoin(ctx context.Context, actor Actor, forked time.Time) 
 
 // summarizeLosses returns a digest of what is lost, and how much of it no backup or escrow restores.
 func summarizeLosses(losses []loss) (digest string, final int) {
-	h, locked := sha256.New(), ""
+	h := sha256.New()
+	locked := ""
 	for _, l := range losses {
 		if l.slot == locked { // or a custodian could avoid being disabled by creating keys
 			continue
@@ -109,6 +110,7 @@ func summarizeLosses(losses []loss) (digest string, final int) {
 			final++
 		}
 	}
+
 	return fmt.Sprintf("%.6x", h.Sum(nil)), final
 }
 
@@ -139,19 +141,23 @@ func (s *State) checkLosses(after *State, cmd Command, m Meta) ([]loss, error) {
 	if m.Actor.Kind == ByNode || s.Protocol() < protocolLosses {
 		return nil, nil
 	}
+
 	r := cmd.rules().loss
 	if r.unasked && m.Loss == "" {
 		return nil, nil
 	}
+
 	losses := slices.DeleteFunc(compareAvailability(s, after, r.offline), func(l loss) bool { return r.names != nil && r.names(s, l) })
 	if len(losses) == 0 {
 		return nil, nil
 	}
+
 	digest, final := summarizeLosses(losses)
 	named, number, _ := strings.Cut(m.Loss, "-")
 	if most, err := strconv.Atoi(number); err == nil && named == digest && final <= most && !r.refused {
 		return losses, nil
 	}
+
 	refusal := refuseLosses(losses, s.hiddenFrom(m.Actor))
 	if !r.refused {
 		refusal.Loss = lossID(digest, final)
@@ -161,19 +167,24 @@ func (s *State) checkLosses(after *State, cmd Command, m Meta) ([]loss, error) {
 
 func refuseLosses(losses []loss, hidden []string) *Error {
 	var slots, keys []string
-	saved, forever := 0, false
+	saved := 0
+	forever := false
 	for _, l := range losses {
 		if slices.Contains(hidden, l.slot) {
-			l.slot, l.name = access.Concealed, access.Concealed
+			l.slot = access.Concealed
+			l.name = access.Concealed
 		}
 		if l.key == "" {
-			slots, forever = append(slots, l.slot), forever || l.left == unreachable
+			slots = append(slots, l.slot)
+			forever = forever || l.left == unreachable
 			continue
 		}
-		if keys = append(keys, l.slot+"/"+clip(l.name)); l.left == restorable {
+		keys = append(keys, l.slot+"/"+clip(l.name))
+		if l.left == restorable {
 			saved++
 		}
 	}
+
 	slices.Sort(keys)
 	switch {
 	case forever:
@@ -183,6 +194,7 @@ func refuseLosses(losses []loss, hidden []string) *Error {
 	case saved == 0:
 		return refuse("loss-of-keys", len(keys), joinClipped(keys))
 	}
+
 	return refuse("loss-of-copies", len(keys), joinClipped(keys), saved)
 }
 
@@ -205,7 +217,8 @@ func describeLosses(losses []loss) (keys []string, detail string) {
 			keys = append(keys, l.key)
 		}
 	}
-	if detail = plural(len(keys), "key") + " without a usable copy"; len(keys) < len(losses) {
+	detail = plural(len(keys), "key") + " without a usable copy"
+	if len(keys) < len(losses) {
 		detail += ", too few custodians"
 	}
 	return keys, detail

@@ -28,7 +28,9 @@ func (v *survey) copies(slot string) Copies {
 	if known {
 		return c
 	}
-	if c = v.Copies(slot, v.offline...); v.before != nil && len(v.Nodes) < len(v.before.Nodes) {
+
+	c = v.Copies(slot, v.offline...)
+	if v.before != nil && len(v.Nodes) < len(v.before.Nodes) {
 		backups := c.backups()
 		for _, b := range v.before.UsableBackups(slot) { // a node takes its reports with it, but only the files on its own machine
 			b.Files = slices.DeleteFunc(b.Files, func(f StoredBackup) bool { return f.Local })
@@ -36,6 +38,7 @@ func (v *survey) copies(slot string) Copies {
 		}
 		c.backups = func() []BackedUp { return backups }
 	}
+
 	v.slots[slot] = c
 	return c
 }
@@ -58,6 +61,7 @@ func compareAvailability(before, after *State, offline []string) (losses []loss)
 	if len(slots) == 0 && !fallbacks {
 		return nil
 	}
+
 	was := &survey{before, offline, nil, map[string]Copies{}}
 	is := &survey{after, offline, was, map[string]Copies{}}
 	compare := func(slot, fp, name string, holds func(string) bool) {
@@ -65,6 +69,7 @@ func compareAvailability(before, after *State, offline []string) (losses []loss)
 			losses = append(losses, loss{slot, fp, name, left})
 		}
 	}
+
 	for _, slot := range slots {
 		losses = append(losses, lostCodes(before, after, slot)...)
 		for node, inv := range before.Keys[slot] {
@@ -80,12 +85,15 @@ func compareAvailability(before, after *State, offline []string) (losses []loss)
 			}
 		}
 	}
+
 	for _, v := range after.Vanished {
 		compare(v.Slot, v.Key.Fingerprint, cmp.Or(v.Key.Label, v.Key.ID), anyNode)
 	}
+
 	for fp, e := range before.Escrow.Keys {
 		compare(e.Slot, fp, e.Label, anyNode)
 	}
+
 	slices.SortFunc(losses, func(a, b loss) int {
 		return cmp.Or(cmp.Compare(a.slot, b.slot), cmp.Compare(a.key, b.key), cmp.Compare(a.left, b.left), cmp.Compare(a.name, b.name))
 	})

@@ -39,10 +39,12 @@ func (s *State) Copies(label string, offline ...string) Copies {
 	c := Copies{s: s, slot: label, tokens: make(map[string]availability, len(slot.Seats)), same: sync.OnceValue(slot.SameTokens),
 		backups: sync.OnceValue(func() []BackedUp { return s.UsableBackups(label) })}
 	for node, seat := range slot.Seats {
-		if c.tokens[node] = s.tokenAvailability(slot, seat); slices.Contains(offline, node) {
+		c.tokens[node] = s.tokenAvailability(slot, seat)
+		if slices.Contains(offline, node) {
 			c.tokens[node] = min(c.tokens[node], stranded)
 		}
 	}
+
 	for _, act := range s.Acts {
 		if act.Act == seatRemove && act.Object == "slot/"+label {
 			delete(c.tokens, act.Node)
@@ -53,7 +55,7 @@ func (s *State) Copies(label string, offline ...string) Copies {
 
 func (s *State) tokenAvailability(slot Slot, seat Seat) availability {
 	a := usable
-	if seat.State == Broken || seat.NoToken || seat.CodeRefused && seat.Mode == Generated {
+	if seat.State == Broken || seat.NoToken || (seat.CodeRefused && seat.Mode == Generated) {
 		a = stranded
 	}
 	if seat.Mode == Shared {
@@ -65,7 +67,9 @@ func (s *State) tokenAvailability(slot Slot, seat Seat) availability {
 
 // splitAvailability says whether enough custodians can give their shares. A temporary password only delays one.
 func (s *State) splitAvailability(slot string, p Split) availability {
-	kept, able, g := 0, 0, grants[MayActivate]
+	kept := 0
+	able := 0
+	g := grants[MayActivate]
 	for _, share := range p.Shares {
 		if len(s.CardsOf(share)) == 0 && !s.Custodians[share.Account].opens(share) {
 			continue
@@ -76,6 +80,7 @@ func (s *State) splitAvailability(slot string, p Split) availability {
 			able++
 		}
 	}
+
 	switch {
 	case kept < max(1, p.Threshold):
 		return unreachable
@@ -108,7 +113,7 @@ func (c Copies) Others(node string, key Held) []string {
 // sameKey reports whether another node lists the key that a node holds. Where only names identify it, they must see one token.
 func (c Copies) sameKey(node string, key Held, other string) bool {
 	theirs, has := c.s.Keys[c.slot][other].Keys[key.Fingerprint]
-	return has && (other == node || key.Identified() && theirs.Identified() || slices.Contains(c.same()[node], other))
+	return has && (other == node || (key.Identified() && theirs.Identified()) || slices.Contains(c.same()[node], other))
 }
 
 // on returns the availability of a key on one node. It may still list a key that was removed from its token through another node.
@@ -117,7 +122,7 @@ func (c Copies) on(node, fp string) availability {
 	key, has := held[node].Keys[fp]
 	removedBy := func(other string) bool {
 		gone, reported := held[other].Gone[fp]
-		return held[other].Removing[fp] != "" || reported && !gone.At.Before(key.Since)
+		return held[other].Removing[fp] != "" || (reported && !gone.At.Before(key.Since))
 	}
 	if !has || held[node].Removing[fp] != "" || slices.ContainsFunc(c.same()[node], removedBy) {
 		return unreachable
@@ -134,6 +139,7 @@ func (c Copies) best(fp string, holds func(node string) bool) (a availability) {
 			}
 		}
 	}
+
 	id := MarkID(fp)
 	for _, b := range c.backups() {
 		for _, f := range b.Files {
@@ -193,7 +199,9 @@ func (s Slot) SameTokens() map[string][]string {
 	if len(s.Seats) < 2 {
 		return nil
 	}
-	by, serials := make(map[string][]string, len(s.Seats)), map[string]string{}
+
+	by := make(map[string][]string, len(s.Seats))
+	serials := map[string]string{}
 	for _, node := range sorted(s.Seats) {
 		seat := s.Seats[node]
 		key := cmp.Or(seat.KeyRing, statedTransport(seat.Receiver))
@@ -203,6 +211,7 @@ func (s Slot) SameTokens() map[string][]string {
 		}
 		by[key] = append(by[key], node)
 	}
+
 	same := map[string][]string{}
 	for key, nodes := range by {
 		for _, node := range nodes {

@@ -32,7 +32,7 @@ func (i *Inventory) settleRemovals(c *ReportKeys) {
 func (c *BeginAct) lossRules(keys []string) lossRules {
 	return lossRules{offline: c.Offline.Items(), names: func(s *State, l loss) bool {
 		if c.Act == seatRemove { // a longer list is truncated, and the detail counts the keys in escrow
-			return l.slot == c.Slot && (len(keys) == MaxActKeys || slices.Contains(keys, l.key)) || slices.Contains(keys, s.Escrow.Keys[l.key].Master)
+			return (l.slot == c.Slot && (len(keys) == MaxActKeys || slices.Contains(keys, l.key))) || slices.Contains(keys, s.Escrow.Keys[l.key].Master)
 		}
 		return c.Last && l.slot == c.Slot && slices.Contains(keys, l.key)
 	}}

@@ -62,7 +62,8 @@ func sharedByTwo() []step {
 }
 
 func backsUpRoot(node string, local bool) []step {
-	code, id := testRecoveryCode("first", ""), MarkID("root")
+	code := testRecoveryCode("first", "")
+	id := MarkID("root")
 	return []step{{"node1", anna, code}, byNode(node, &ReportBackedUp{Slot: "payments", Files: []StoredBackup{
 		{Target: "nas", File: "b.tar", ID: "b1", Local: local, Opens: BackupOpens(code.digest(), code.Lock), Keys: append(id[:], 0, 0, 0, 0)}}})}
 }
@@ -71,10 +72,13 @@ func TestLossRule(t *testing.T) {
 	seat := func(node string, r ReportSeat) step { r.Slot = "payments"; return byNode(node, &r) }
 	statement := "e30." + base64.RawURLEncoding.EncodeToString([]byte(`{"transport":"one"}`)) + ".x"
 	oneToken := []step{seat("node1", ReportSeat{State: Active, Receiver: statement}), seat("node2", ReportSeat{State: Active, Receiver: statement})}
-	remove, removing := beginsRemoval("node1", "mine"), beginsRemoval("node2", "theirs")
+	remove := beginsRemoval("node1", "mine")
+	removing := beginsRemoval("node2", "theirs")
 	failed := step{"node2", anna, &EndAct{ID: "theirs", Result: Failed}}
 	disable := step{"node1", anna, &PutAccount{Name: "berta", Roles: []RoleGrant{{Role: CryptoUser}}, Disabled: true}}
-	forget, reset := step{"node1", anna, &RemoveAccount{Name: "berta"}}, step{"node1", anna, &ResetPassword{Name: "berta", Hash: testHash}}
+	forget := step{"node1", anna, &RemoveAccount{Name: "berta"}}
+
+	reset := step{"node1", anna, &ResetPassword{Name: "berta", Hash: testHash}}
 	newCode := step{"node1", anna, testRecoveryCode("second", "first")}
 	for name, c := range map[string]struct {
 		before []step
@@ -109,7 +113,7 @@ func TestLossRule(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, err := try(t, playLosing(t, twoCopies(t), c.before...), c.step)
-			if (err == nil) != (c.reason == "") || err != nil && AsError(err).Reason != c.reason {
+			if (err == nil) != (c.reason == "") || (err != nil && AsError(err).Reason != c.reason) {
 				t.Fatalf("got %v, want the reason %q", err, c.reason)
 			}
 			if err == nil {
@@ -181,6 +185,7 @@ func TestLossOfEscrow(t *testing.T) {
 	if _, err := try(t, s, step{"node1", anna, &DropEscrowed{Key: "root", Label: "root"}}); LossID(err) == "" {
 		t.Errorf("removing the only copy from escrow: %v", err)
 	}
+
 	_, refusal := s.CheckRejoin(t.Context(), anna, epoch.Add(-time.Hour))
 	if loss, err := s.CheckRejoin(AcceptLoss(t.Context(), LossID(refusal)), anna, epoch.Add(-time.Hour)); refusal == nil || loss != "1 key without a usable copy" {
 		t.Errorf("giving up the history that has the copy: %v, and with its ID: %v", refusal, err)
@@ -200,9 +205,12 @@ func TestLossWithApproval(t *testing.T) {
 		if _, err := try(t, s, request); LossID(err) == "" {
 			t.Fatalf("approvers are asked before the loss is accepted: %v", err)
 		}
-		if s = playLosing(t, s, request); changes {
+
+		s = playLosing(t, s, request)
+		if changes {
 			s = play(t, s, holdsKey("node2", "new"))
 		}
+
 		s = play(t, s, approves("otto", "r1", "node1", anna, cmd))
 		if _, stays := s.Accounts["berta"]; stays != changes {
 			t.Errorf("with a further key (%t): %s", changes, s.Approvals["r1"].Result)
@@ -215,21 +223,28 @@ func TestRemovalsInAnyOrder(t *testing.T) {
 	start := play(t, twoCopies(t), append(admission("node3", 3), step{"node3", anna, &PutSeat{Slot: "payments", Seat: testSeat("300")}},
 		holdsKey("node3", "root"))...)
 	for seed := range uint64(100) {
-		r, s := rand.New(rand.NewPCG(seed, 0)), start
-		holds, pending := map[string]bool{"node1": true, "node2": true, "node3": true}, map[string][]step{}
+		r := rand.New(rand.NewPCG(seed, 0))
+		s := start
+		holds := map[string]bool{"node1": true, "node2": true, "node3": true}
+		pending := map[string][]step{}
 		for i := range 100 {
-			node, id := fmt.Sprint("node", 1+r.IntN(3)), fmt.Sprint("act-", i)
+			node := fmt.Sprint("node", 1+r.IntN(3))
+			id := fmt.Sprint("act-", i)
 			if steps := pending[node]; len(steps) > 0 {
-				s, pending[node] = play(t, s, steps[0]), steps[1:]
+				s = play(t, s, steps[0])
+				pending[node] = steps[1:]
 				continue
 			}
+
 			if !holds[node] {
 				continue
 			}
+
 			var err error
 			if s, err = try(t, s, beginsRemoval(node, id)); err != nil {
 				continue
 			}
+
 			result := byNode(node, &ReportKeys{Slot: "payments", Survived: []string{id}})
 			if r.IntN(3) > 0 {
 				result = reportsGone(node)
@@ -237,6 +252,7 @@ func TestRemovalsInAnyOrder(t *testing.T) {
 			}
 			pending[node] = []step{{node, anna, &EndAct{ID: id, Result: []string{Done, Failed}[r.IntN(2)]}}, result}
 		}
+
 		if len(holds) != 1 {
 			t.Fatalf("seed %d: %d copies are left, want 1", seed, len(holds))
 		}

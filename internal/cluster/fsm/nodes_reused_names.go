@@ -17,6 +17,7 @@ func (s *State) revokeNodeConsent(n Node, m Meta) {
 	if s.Protocol() < protocolReusedNames {
 		return
 	}
+
 	s.meet(incident{Meta: m, event: NodeRemoved, protocol: s.Protocol(), node: n})
 	for _, label := range sorted(s.Slots) { // an earlier generation stays while some token has its code
 		slot := s.Slots[label]

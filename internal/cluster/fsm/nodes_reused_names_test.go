@@ -36,7 +36,8 @@ func namesake() []step {
 
 // speaking returns s with node1 running a program of an older protocol.
 func speaking(s *State, protocol int) *State {
-	older, n := *s, s.Nodes["node1"]
+	older := *s
+	n := s.Nodes["node1"]
 	n.Protocol = protocol
 	older.Nodes = with(s.Nodes, "node1", n)
 	return &older
@@ -44,7 +45,8 @@ func speaking(s *State, protocol int) *State {
 
 // A node that was removed needs a new invitation, although its first one has not expired.
 func TestRemovedNodeNeedsAnotherInvitation(t *testing.T) {
-	s, back := threeNodes(t), step{"node1", daemon1, &AdmitNode{Invite: testInvite(2), Node: testNode("node2")}}
+	s := threeNodes(t)
+	back := step{"node1", daemon1, &AdmitNode{Invite: testInvite(2), Node: testNode("node2")}}
 	rekeyed := play(t, s, step{"node2", anna, &ReplaceIdentity{Identity: identityOf("node2-new").Raw, Key: KeyHash(identityOf("node2-new"))}})
 	for name, steps := range departures() {
 		for _, s := range []*State{s, rekeyed} {
@@ -68,8 +70,10 @@ func TestForceEndsInvitations(t *testing.T) {
 
 // Joining can be repeated, but that is no way for one member to change what the cluster knows of another.
 func TestAdmissionLeavesMembersAlone(t *testing.T) {
-	s, moved := threeNodes(t), testNode("node2")
-	moved.PeerAddress, moved.WebURL = "elsewhere.example:8441", "https://elsewhere.example"
+	s := threeNodes(t)
+	moved := testNode("node2")
+	moved.PeerAddress = "elsewhere.example:8441"
+	moved.WebURL = "https://elsewhere.example"
 	again := step{"node3", daemon3, &AdmitNode{Invite: testInvite(2), Node: moved}}
 	if n := play(t, s, again).Nodes["node2"]; n.PeerAddress != s.Nodes["node2"].PeerAddress || n.WebURL != s.Nodes["node2"].WebURL {
 		t.Errorf("node3 has moved node2 to %s and %s", n.PeerAddress, n.WebURL)
@@ -120,12 +124,14 @@ func TestRequestsEndWithTheNodesTheyName(t *testing.T) {
 
 // An earlier shared code stays while an offline node has it. It is not for the next machine with the name of a node that had it.
 func TestNamesakeGetsNoShares(t *testing.T) {
-	first, second := testSplit(1, 2, "frida", "greta"), testSplit(2, 2, "frida", "greta")
+	first := testSplit(1, 2, "frida", "greta")
+	second := testSplit(2, 2, "frida", "greta")
 	s := play(t, threeNodes(t), append(custodians("frida", "greta"),
 		step{"node1", anna, &PutSplit{Slot: "payments", Split: first}},
 		step{"node1", anna, &PutSeat{Slot: "payments", Seat: sharedSeat("100", 1)}},
 		step{"node2", anna, &PutSeat{Slot: "payments", Seat: sharedSeat("200", 1)}},
 		step{"node1", anna, &PutSplit{Slot: "payments", Base: first.ID, Split: second}})...)
+
 	for name, steps := range departures() {
 		slot := play(t, s, slices.Concat(steps, namesake(), []step{{"node2", daemon2, &PutSeat{Slot: "payments", Seat: sharedSeat("222", 1)}}})...).Slots["payments"]
 		if len(slot.Custody) != 2 || !slot.Seats["node2"].Waits {
@@ -137,6 +143,7 @@ func TestNamesakeGetsNoShares(t *testing.T) {
 			}
 		}
 	}
+
 	if p, _ := s.Slots["payments"].Generation(1); len(p.Nodes) != 2 {
 		t.Errorf("the state before was changed: %v", p.Nodes)
 	}
@@ -152,6 +159,7 @@ func TestTheftOfAMasterKey(t *testing.T) {
 		k, is := unruled(t, s, step{"node1", anna, &RemoveNode{Node: node, Stolen: true}}).Stolen[testNode(node).Key].Keys["key-2 payments"]
 		return is && k.Escrow && k.Key.Label == "key-2"
 	}
+
 	if _, has := s.Keys["payments"]["node2"].Keys["key-2"]; has {
 		t.Fatal("node2 has the key itself")
 	}
@@ -174,10 +182,12 @@ func TestStolenTokenWaits(t *testing.T) {
 	if takesPart(s, "stolen") {
 		t.Error("the token of a stolen node takes part")
 	}
+
 	shared := play(t, s, step{"node3", anna, &PutSeat{Slot: "payments", Seat: testSeat("200")}}) // all nodes reach one HSM
 	if !takesPart(s, "removed") || !takesPart(shared, "stolen") || !takesPart(speaking(s, 3), "stolen") {
 		t.Error("it waits although its node was only removed, another node uses it, or a member runs an older program")
 	}
+
 	s = play(t, s, slices.Concat(departures()["stolen"], namesake(), []step{back, {"node1", anna, &AdmitSeat{Slot: "payments", Node: "node2", Serial: "200"}}, back})...)
 	if !s.Slots["payments"].Takes("node2") {
 		t.Error("a security officer has admitted it, and it waits")
@@ -193,6 +203,7 @@ func TestForceUnderPolicies(t *testing.T) {
 			s.Policies = with(s.Policies, p.Act, Policy{Act: p.Act, Needs: 1, Role: Auditor})
 		}
 	}
+
 	for name := range s.Nodes {
 		force := step{name, anna, &ForceRule{Generation: "generation-3"}}
 		if next := play(t, &s, force); len(next.Nodes) != 1 || !maps.Equal(next.Policies, s.Policies) {

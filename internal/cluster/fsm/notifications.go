@@ -105,17 +105,21 @@ func (l Notices) With(c *RecordNotices) (Notices, error) {
 	if c.Version != l.Version {
 		return l, refuse("notices-changed")
 	}
+
 	next := Notices{Version: l.Version + 1, List: map[string]Notice{}}
 	if len(c.Recipients) > 0 {
 		next.Recipients = c.Recipients
 	}
+
 	maps.Copy(next.List, l.List)
 	for _, key := range c.Drop {
 		delete(next.List, key)
 	}
+
 	for _, n := range c.Put {
 		next.List[n.Key()] = n
 	}
+
 	switch {
 	case len(next.List) > MaxNotices:
 		return l, refuse("notices-full", MaxNotices)

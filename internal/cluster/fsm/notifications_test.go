@@ -26,10 +26,12 @@ func TestNoticesAreChangedInTurnAndBounded(t *testing.T) {
 	if next, err := first.With(&RecordNotices{Version: 1, Drop: sorted(first.List)}); err != nil || len(next.List) != 0 || len(first.List) != 1 {
 		t.Errorf("after a drop: %v, before it: %v, %v", next, first, err)
 	}
+
 	many := &RecordNotices{Version: 1}
 	for i := range MaxNotices {
 		many.Put = append(many.Put, Notice{ID: fmt.Sprint(i)})
 	}
+
 	if _, err := first.With(many); !errors.Is(err, Full) {
 		t.Errorf("too many: %v", err)
 	}

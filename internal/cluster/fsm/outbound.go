@@ -108,9 +108,11 @@ func (c *SetDestination) apply(s *State, m Meta) error {
 			return refuse("destination-twice", name)
 		}
 	}
+
 	if old, exists := s.Destinations[d.Name]; exists && old.Address != d.Address {
 		s.forgetDestination(d.Name)
 	}
+
 	d.Saved = s.saved(m)
 	if s.Destinations = with(s.Destinations, d.Name, d); len(s.Destinations) > maxOutbound {
 		return refuse("too-many-destinations", maxOutbound)
@@ -172,6 +174,7 @@ func (c *SetRecipient) describe() (string, string) {
 	if to := r.To.Items(); len(to) > 0 {
 		parts = append(parts, "to "+strings.Join(to, " and "))
 	}
+
 	parts = append(parts, "severity "+r.Severity)
 	for _, option := range []struct {
 		set  bool
@@ -182,6 +185,7 @@ func (c *SetRecipient) describe() (string, string) {
 			parts = append(parts, option.text)
 		}
 	}
+
 	return "recipient/" + r.Name, strings.Join(parts, ", ")
 }
 
@@ -190,7 +194,8 @@ func (c *SetRecipient) versions(s *State) (*uint64, uint64) {
 }
 
 func (c *SetRecipient) validate() error {
-	r, to := c.Recipient, c.Recipient.To.Items()
+	to := c.Recipient.To.Items()
+	r := c.Recipient
 	checks := []error{checkOutbound(r.Name, r.Address, r.Issuers, r.Secret),
 		checkOneOf("the kind", r.Kind, "mail", "slack", "teams", "alertmanager", "json"),
 		About("severity", checkOneOf("the severity", r.Severity, "bad", "warn", "info")),
@@ -244,11 +249,13 @@ func (s *State) OutboundSecrets() []string {
 	for _, d := range s.Destinations {
 		ids = append(ids, d.Secret)
 	}
+
 	for _, r := range s.Recipients {
 		ids = append(ids, r.Secret)
 	}
+
 	for _, a := range s.Approvals {
-		if a.State != ApprovalWaiting || a.Kind != destinationSet && a.Kind != recipientSet {
+		if a.State != ApprovalWaiting || (a.Kind != destinationSet && a.Kind != recipientSet) {
 			continue
 		}
 		switch cmd, _ := DecodeCommand(a.Kind, a.Data); c := cmd.(type) {
@@ -258,6 +265,7 @@ func (s *State) OutboundSecrets() []string {
 			ids = append(ids, c.Recipient.Secret)
 		}
 	}
+
 	slices.Sort(ids)
 	return slices.DeleteFunc(slices.Compact(ids), func(id string) bool { return id == "" })
 }

@@ -15,12 +15,14 @@ func TestDestinationRefusals(t *testing.T) {
 	set := func(name, address string, replaces *uint64) step {
 		return step{"node1", anna, &SetDestination{Destination: Destination{Name: name, Address: address}, Replaces: replaces}}
 	}
+
 	s := play(t, threeNodes(t), set("nas", "/mnt/nas", new(uint64)))
 	seen := s.Destinations["nas"].Saved.Version
 	s = play(t, s, set("nas", "/mnt/new", &seen))
 	for i := 1; i < maxOutbound; i++ {
 		s = play(t, s, set(fmt.Sprint("d", i), fmt.Sprint("/mnt/", i), nil))
 	}
+
 	for reason, st := range map[string]step{
 		"changed":               set("nas", "/mnt/late", &seen),
 		"created":               set("nas", "/mnt/again", new(uint64)),
@@ -33,9 +35,11 @@ func TestDestinationRefusals(t *testing.T) {
 			t.Errorf("want %s, got %v and %d destinations", reason, err, len(next.Destinations))
 		}
 	}
+
 	for i := range maxOutbound {
 		s = play(t, s, step{"node1", anna, &SetRecipient{Recipient: testRecipient(fmt.Sprint("r", i))}})
 	}
+
 	if _, err := try(t, s, step{"node1", anna, &SetRecipient{Recipient: testRecipient("more")}}); AsError(err).Reason != "too-many-recipients" {
 		t.Errorf("one recipient too many: %v", err)
 	}
@@ -49,6 +53,7 @@ func TestRemovalEndsReports(t *testing.T) {
 	s.Backup.Runs = map[string][]BackupRun{"node2": {{Target: "nas"}, {Target: "local"}}, "node3": {{Target: "nas"}}}
 	s.Backup.Keys = map[string]BackedUp{backedUpName("node2", "a"): {"node2", "a", []StoredBackup{{Target: "nas"}, {Target: "local"}}},
 		backedUpName("node3", "a"): {"node3", "a", []StoredBackup{{Target: "nas"}}}}
+
 	s.Notices.Recipients = []NoticeRecipient{{Name: "pki", Nodes: []string{"node3"}}}
 	for _, cmd := range []Command{&RemoveDestination{Name: "nas"}, &SetDestination{Destination: Destination{Name: "nas", Address: "/mnt/other"}}} {
 		next := s
@@ -59,6 +64,7 @@ func TestRemovalEndsReports(t *testing.T) {
 			t.Errorf("after %s: %+v", cmd.Kind(), b)
 		}
 	}
+
 	if err := (&RemoveRecipient{Name: "pki"}).apply(&s, Meta{}); err != nil || len(s.Notices.Recipients) > 0 || len(s.Backup.Runs["node2"]) != 2 {
 		t.Errorf("%v, %+v, %+v", err, s.Notices, s.Backup.Runs)
 	}

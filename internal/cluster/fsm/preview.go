@@ -53,12 +53,14 @@ type KeyLoss struct {
 
 // Preview tries a command that the first of some nodes sends. An act on an HSM is then repeated on the others.
 func (s *State) Preview(cmd Command, actor Actor, nodes, offline []string, now time.Time) (Preview, error) {
-	m, r := Meta{Time: now, Node: nodes[0], Actor: actor}, cmd.rules()
+	m := Meta{Time: now, Node: nodes[0], Actor: actor}
+	r := cmd.rules()
 	p := Preview{Command: cmd, Act: actName(cmd), Slot: r.slot, Nodes: nodes, Before: new(Views).For(s, actor), After: s.scratchCopy()}
 	_, p.Detail = cmd.describe()
 	if err := s.authorize(cmd, m); err != nil {
 		return p, err
 	}
+
 	p.Waits = errors.Is(p.After.passPolicies(cmd, m), NeedsApproval)
 	p.Approved = !p.Waits && len(s.policiesOn(cmd, m)) > 0
 	if err := cmd.apply(p.After, m); err != nil {
@@ -67,26 +69,32 @@ func (s *State) Preview(cmd Command, actor Actor, nodes, offline []string, now t
 	if _, err := s.checkLosses(p.After, cmd, m); err != nil {
 		p.Loss = AsError(err)
 	}
+
 	if act, begins := cmd.(*BeginAct); begins {
-		for _, m.Node = range nodes {
+		for _, node := range nodes {
+			m.Node = node
 			p.Access = append(p.Access, s.addedAccess(cmd, m)...)
 			act.intend(p.After, m)
 		}
 	} else {
 		p.Access = s.addedAccess(cmd, m)
 	}
+
 	hidden := s.hiddenFrom(actor)
 	p.Access = slices.DeleteFunc(p.Access, func(c access.Change) bool {
 		return c.Barred || slices.Contains(hidden, c.Slot) || slices.Contains(hidden, c.From)
 	})
+
 	for _, l := range compareAvailability(s, p.After, offline) {
 		if slices.Contains(hidden, l.slot) {
-			l.slot, l.name = access.Concealed, access.Concealed
+			l.slot = access.Concealed
+			l.name = access.Concealed
 		}
 		if l.key != "" {
 			p.Lost = append(p.Lost, KeyLoss{l.slot, l.name, l.left == restorable})
 		}
 	}
+
 	return p, nil
 }
 
@@ -104,12 +112,14 @@ func (c *BeginAct) intend(s *State, m Meta) {
 		s.intendNames(c)
 		return
 	case c.Act == slotSetMode && c.Mode != "":
-		seat.Mode, seat.Kept = c.Mode, c.Kept
+		seat.Mode = c.Mode
+		seat.Kept = c.Kept
 	case c.Act == "slot.deactivate" && seat.State == Active && seat.Mode != Generated && !seat.Kept:
 		seat.State = Down
 	default:
 		return
 	}
+
 	slot.Seats = with(slot.Seats, m.Node, seat)
 	s.Slots = with(s.Slots, c.Slot, slot)
 }
@@ -118,7 +128,8 @@ func (s *State) intendNames(c *BeginAct) {
 	for _, k := range c.Keys.Items() {
 		for node, inv := range s.Keys[c.Slot] {
 			if h, has := inv.Keys[k.Fingerprint]; has {
-				h.Label, h.ID = c.Renamed.Label, c.Renamed.ID
+				h.Label = c.Renamed.Label
+				h.ID = c.Renamed.ID
 				inv.Keys = with(inv.Keys, k.Fingerprint, h)
 				s.Keys = with(s.Keys, c.Slot, with(s.Keys[c.Slot], node, inv))
 			}

@@ -32,6 +32,7 @@ func refuse(reason string, values ...any) *Error {
 		}
 		e.Values += strings.Map(printable, text)
 	}
+
 	e.Message = Sentence(reason, e.Values)
 	return e
 }
@@ -75,6 +76,7 @@ func fillSentence(text string, values []string) string {
 	if !strings.Contains(text, "%") {
 		return text
 	}
+
 	if strings.Contains(text, "{") {
 		form := "$2"
 		if values[0] == "1" {
@@ -82,6 +84,7 @@ func fillSentence(text string, values []string) string {
 		}
 		text = forms.ReplaceAllString(text, form)
 	}
+
 	args := make([]any, len(values))
 	for i, v := range values {
 		args[i] = v
@@ -115,7 +118,8 @@ func (s *State) refusalEntry(e Entry, why *Error) Entry {
 		e.Detail = why.legacySentence()
 		return e
 	}
-	e.Reason, e.Values = why.Reason, why.Values
+	e.Reason = why.Reason
+	e.Values = why.Values
 	return e
 }
 

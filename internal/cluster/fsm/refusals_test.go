@@ -26,16 +26,19 @@ func TestRefusedBefore(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer f.Close()
+
 	z, err := gzip.NewReader(f)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	lines := bufio.NewScanner(z)
 	lines.Buffer(nil, maxRecord)
 	var records [][]byte
 	for lines.Scan() && len(lines.Bytes()) > 0 {
 		records = append(records, append(bytes.Clone(lines.Bytes()), '\n'))
 	}
+
 	cases := 0
 	for ; lines.Scan(); cases++ {
 		var c struct {
@@ -48,18 +51,22 @@ func TestRefusedBefore(t *testing.T) {
 		if err := json.Unmarshal(lines.Bytes(), &c); err != nil {
 			t.Fatal(err)
 		}
+
 		var state bytes.Buffer
 		for run := range slices.Chunk(c.State, 2) {
 			state.Write(bytes.Join(records[run[0]:run[1]+1], nil))
 		}
+
 		s, err := ReadSnapshot(&state)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		e, err := DecodeLogEntry(c.Entry)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		next, _ := Next(s, c.Index, e)
 		if got := next.Audit[len(next.Audit)-1]; got.Detail != c.Detail || got.Reason != "" {
 			t.Errorf("%s is refused with\n%s\nand was with\n%s", e.Kind, got.Detail, c.Detail)
@@ -67,6 +74,7 @@ func TestRefusedBefore(t *testing.T) {
 			t.Errorf("%s, refused with %q, leaves another state", e.Kind, c.Detail)
 		}
 	}
+
 	if err := lines.Err(); err != nil || cases < 100 {
 		t.Errorf("%d cases, %v", cases, err)
 	}
@@ -79,12 +87,14 @@ func TestRefusalsAreWorded(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	used := map[string]bool{refusedAfterApproval: true}
 	for _, name := range files {
 		file, err := parser.ParseFile(token.NewFileSet(), name, nil, 0)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		ast.Inspect(file, func(n ast.Node) bool {
 			call, ok := n.(*ast.CallExpr)
 			if !ok || strings.HasSuffix(name, "_test.go") {
@@ -93,10 +103,12 @@ func TestRefusalsAreWorded(t *testing.T) {
 			if f, ok := call.Fun.(*ast.Ident); !ok || f.Name != "refuse" {
 				return true
 			}
+
 			code, err := strconv.Unquote(call.Args[0].(*ast.BasicLit).Value)
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			used[code] = true
 			values := slices.Repeat([]string{"x"}, len(call.Args)-1)
 			for _, text := range []string{refusals[code].text, legacySentences[code]} {
@@ -107,11 +119,13 @@ func TestRefusalsAreWorded(t *testing.T) {
 			return true
 		})
 	}
+
 	for code := range used {
 		if r := refusals[code]; r.class == 0 || r.text == "" {
 			t.Errorf("%s is used and not in the table", code)
 		}
 	}
+
 	for _, table := range [][]string{slices.Collect(maps.Keys(refusals)), slices.Collect(maps.Keys(legacySentences))} {
 		for _, code := range table {
 			if !used[code] {
@@ -145,9 +159,11 @@ func TestSentencesAreNotReplicated(t *testing.T) {
 			}
 			s = next
 		}
+
 		checkChain(t, s)
 		return s, s.Audit[len(s.Audit)-3].Detail
 	}
+
 	today, said := refuseAll()
 	var snapshot bytes.Buffer
 	if err := WriteSnapshot(today, &snapshot); err != nil {
@@ -170,6 +186,7 @@ func TestSentencesAreNotReplicated(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	checkChain(t, restored)
 	if e := restored.Audit[len(restored.Audit)-3]; e.Detail != "better: "+said {
 		t.Errorf("what was %q is now %q", said, e.Detail)
@@ -177,6 +194,7 @@ func TestSentencesAreNotReplicated(t *testing.T) {
 	if e := restored.Audit[len(restored.Audit)-1]; !strings.HasPrefix(e.Detail, e.Reason+": anna, ") {
 		t.Errorf("an unknown reason is shown as %q", e.Detail)
 	}
+
 	refusals[today.Audit[len(today.Audit)-1].Reason] = before[today.Audit[len(today.Audit)-1].Reason]
 	if bettered, _ := refuseAll(); bettered.Hash() != today.Hash() || restored.Hash() != today.Hash() {
 		t.Error("the sentences are part of the State")
@@ -194,6 +212,7 @@ func TestApprovedInVain(t *testing.T) {
 	if e := s.Audit[0]; !strings.Contains(e.Detail, "approval-1") || !strings.HasSuffix(e.Detail, ": "+why.Message) || e.Values != "approval-1\tno-app\tejbca" {
 		t.Errorf("the trail has %+v", e)
 	}
+
 	var b bytes.Buffer
 	if err := WriteSnapshot(s, &b); err != nil {
 		t.Fatal(err)

@@ -58,6 +58,7 @@ func AfterRestore(s *State, r Restoring, m Meta) (*State, error) {
 	if err := s.CheckRestorers(r.Open); err != nil {
 		return nil, err
 	}
+
 	next := *s
 	next.Index++
 	next.endActs(r.From, m)
@@ -67,19 +68,24 @@ func AfterRestore(s *State, r Restoring, m Meta) (*State, error) {
 	if err := next.dropOtherNodes(r, m); err != nil {
 		return nil, err
 	}
+
 	closed := slices.DeleteFunc(append([]string{}, sorted(s.Accounts)...), func(name string) bool {
 		return s.Accounts[name].Disabled || !next.Accounts[name].Disabled
 	})
+
 	next.Backup.After = &Restored{Time: m.Time, By: m.Actor.String(), Backup: r.Backup, From: r.From, Made: r.Made, Closed: closed}
 	next.rechecked(ItemCode, ItemPeople)    // the code has opened the backup, and the accounts are disabled
 	if next.Protocol() >= protocolRestore { // that of the restored node, however old the backup is
-		next.Backup.After.NewOwner, next.SigningClients = r.Owner != nil, clients
+		next.Backup.After.NewOwner = r.Owner != nil
+		next.SigningClients = clients
 		next.recordLostCluster(s, r.Node.Name)
 		next.beginChecklist(s, r.Node.Name, r.Keys)
 	}
+
 	if next.Protocol() >= ProtocolSetup {
 		next.Backup.After.Setup = s.lostSetup(r.Destinations)
 	}
+
 	next.record(m, Entry{Act: actRestored, Object: "backup/" + r.Backup, Result: Done,
 		Detail: "from the backup that node " + r.From + " created at " + r.Made.UTC().Format(time.RFC3339) + "; " + plural(len(closed), "account") + " closed"})
 	return &next, nil
@@ -90,42 +96,58 @@ func (s *State) dropOtherNodes(r Restoring, m Meta) error {
 	if err := check(r.Node.validate(), checkToken("generation", r.Generation)); err != nil {
 		return err
 	}
-	name, slots, removed, accounts := r.Node.Name, s.Slots, s.Removed, s.Accounts
+
+	name := r.Node.Name
+	slots := s.Slots
+	removed := s.Removed
+	accounts := s.Accounts
 	old, same := s.Nodes[name]
 	same = same && old.Key == r.Node.Key
+
 	if r.Owner != nil {
 		if s.Cluster.Next != nil {
 			s.Cluster.Former = append(slices.Clone(s.Cluster.Former), s.Cluster.Next)
 		}
 		former := append(slices.Clone(s.Cluster.Former), s.Cluster.Owner)
 		s.Cluster.Former = former[max(0, len(former)-maxPast):]
-		s.Cluster.Owner, s.Cluster.Next = r.Owner, nil
-		s.Backup.Code.Owner, s.Backup.Code.Vouch = CertificateHash(r.Owner), r.Vouch
+		s.Cluster.Owner = r.Owner
+		s.Cluster.Next = nil
+		s.Backup.Code.Owner = CertificateHash(r.Owner)
+		s.Backup.Code.Vouch = r.Vouch
 	}
+
 	leaving := slices.DeleteFunc(sorted(s.Nodes), func(n string) bool { return n == name && same })
 	f := Forced{Generation: r.Generation, Node: name, Time: m.Time, By: m.Actor.String(), Index: s.Index, Left: s.leaving(leaving)}
 	for _, n := range leaving {
 		s.forgetNode(n, m)
 	}
+
 	node := r.Node.keeping(Node{Status: Connected, Joined: m.Time})
 	if same {
 		node = r.Node.keeping(old)
-		node.Status, node.NoVote, node.Identity = Connected, false, old.Identity
+		node.Status = Connected
+		node.NoVote = false
+		node.Identity = old.Identity
 	}
+
 	if err := s.checkNode(node); err != nil {
 		return err
 	}
+
 	s.Nodes = with(s.Nodes, name, node)
 	for _, label := range sorted(slots) {
 		lost := slots[label]
 		slot, stays := s.Slots[label]
 		if !stays { // the slot's guards apply to its next token
 			slot = lost
-			slot.Seats, slot.Custody, slot.Vacant = nil, nil, nil
+			slot.Seats = nil
+			slot.Custody = nil
+			slot.Vacant = nil
 		}
 		slot.Former = lost.Former // the tokens that are lost now leave vacancies
 		s.Slots = with(s.Slots, label, slot)
 	}
+
 	s.Removed = removed
 	s.Accounts = accounts // with their roles for those slots
 	for _, id := range sorted(s.Packages) {
@@ -133,7 +155,10 @@ func (s *State) dropOtherNodes(r Restoring, m Meta) error {
 			s.Packages = without(s.Packages, id)
 		}
 	}
-	s.Invites, s.Approvals, s.Lease = nil, nil, Lease{}
+
+	s.Invites = nil
+	s.Approvals = nil
+	s.Lease = Lease{}
 	s.Notices = Notices{} // notices from the time of the backup were delivered long ago
 	s.Cluster.Generation = r.Generation
 	s.Forced = append(slices.Clone(s.Forced), f)
@@ -148,7 +173,8 @@ func (s *State) endActs(from string, m Meta) {
 		e := Entry{Act: act.Act, Object: act.Object, ActID: id, Result: Failed, Scope: act.Scope,
 			Detail: "it was under way on node " + act.Node + " when the backup was created; the restored cluster does not have its result"}
 		if act.Act == backupCreate && act.Node == from {
-			e.Result, e.Detail = Done, "the backup from which the cluster was restored"
+			e.Result = Done
+			e.Detail = "the backup from which the cluster was restored"
 		}
 		s.record(m, e)
 	}
@@ -167,10 +193,12 @@ func (s *State) disableAccounts(open []string) (closed []string) {
 		case slices.Contains(open, name):
 			a.Locks = nil
 		case !a.Disabled:
-			a.Disabled, a.Version = true, s.Index
+			a.Disabled = true
+			a.Version = s.Index
 			closed = append(closed, name)
 		}
 		s.Accounts[name] = a
 	}
+
 	return closed
 }

@@ -25,12 +25,14 @@ func (s *State) Restorers(open []string) Restorers {
 	for _, b := range beyond {
 		r.Beyond = append(r.Beyond, b.String())
 	}
+
 	for _, name := range slices.Backward(able) {
 		fewer := slices.DeleteFunc(slices.Clone(r.Needed), func(n string) bool { return n == name })
 		if with := slices.Concat(open, fewer); slices.ContainsFunc(with, s.isOfficer) && len(s.blockedSteps(with)) <= len(beyond) {
 			r.Needed = fewer
 		}
 	}
+
 	for _, name := range able {
 		replaces := func(needed string) bool {
 			return slices.ContainsFunc(s.Accounts[needed].Roles, func(g RoleGrant) bool { return s.isDecidingRole(g.Role) && s.Accounts[name].Has(g.Role) })
@@ -39,6 +41,7 @@ func (s *State) Restorers(open []string) Restorers {
 			r.Instead = append(r.Instead, name)
 		}
 	}
+
 	return r
 }
 
@@ -78,13 +81,16 @@ func (s *State) CheckRestorers(open []string) error {
 			return Errorf(Denied, "the account %q was disabled when the backup was created", name)
 		}
 	}
+
 	if !slices.ContainsFunc(open, func(name string) bool { return slices.Contains(s.holders(SecurityOfficer), name) }) {
 		return Errorf(Denied, "it takes the password of a security officer to restore: nobody else could enable the other accounts")
 	}
+
 	r := s.Restorers(open)
 	if len(r.Needed) == 0 {
 		return nil
 	}
+
 	stuck := s.blockedSteps(open)
 	first := stuck[max(0, slices.IndexFunc(stuck, func(b blockedStep) bool { return !slices.Contains(r.Beyond, b.String()) }))]
 	instead := ""
@@ -125,24 +131,32 @@ func (s *State) blockedSteps(open []string) (stuck []blockedStep) {
 	if len(s.AllPolicies()) == 0 {
 		return nil
 	}
+
 	trial := *s
 	trial.Nodes = map[string]Node{simulatedNode: {Name: simulatedNode, Protocol: Protocol, Joined: time.Unix(1, 0)}}
-	trial.Keys, trial.Slots = nil, map[string]Slot{}
+	trial.Keys = nil
+	trial.Slots = map[string]Slot{}
 	for label, slot := range s.Slots {
 		slot.Former = Former{} // vacancies decide about the first tokens
 		trial.Slots[label] = slot.vacated(func(string) bool { return true })
 	}
+
 	closed := trial.disableAccounts(open)
 	enable := func(name string) {
 		a := s.Accounts[name]
-		a.MustChange, a.Given = false, Given{} // its owner can choose a password that nobody else knows
+		// its owner can choose a password that nobody else knows
+		a.MustChange = false
+		a.Given = Given{}
 		trial.Accounts[name] = a
 	}
+
 	for _, name := range open {
 		enable(name)
 	}
+
 	for before := -1; len(closed) != before; {
-		before, stuck = len(closed), nil
+		before = len(closed)
+		stuck = nil
 		closed = slices.DeleteFunc(closed, func(name string) bool {
 			a := s.Accounts[name]
 			if b, is := trial.blocks(restoreStep{"enabling the account " + name, &PutAccount{Name: name, FullName: a.FullName, Roles: a.Roles}}); is {
@@ -153,6 +167,7 @@ func (s *State) blockedSteps(open []string) (stuck []blockedStep) {
 			return true
 		})
 	}
+
 	for _, step := range trial.restoreSteps() {
 		if b, is := trial.blocks(step); is {
 			stuck = append(stuck, b)
@@ -173,6 +188,7 @@ func (s *State) restoreSteps() []restoreStep {
 			steps = append(steps, restoreStep{"joining the key domain of slot " + label, &BeginAct{Act: "domain.join", Slot: label, Permission: MayManageSlots, Domain: true}})
 		}
 	}
+
 	for _, name := range sorted(s.SigningClients) {
 		steps = append(steps, restoreStep{"resuming the client " + name, &ResumeSigningClient{Name: name, Slot: s.SigningClients[name].Slot}})
 	}
@@ -192,8 +208,10 @@ func (s *State) blocks(step restoreStep) (blockedStep, bool) {
 		if a.canSignApprovals() {
 			v.Signature = new(Signature)
 		}
-		askers, votes = append(askers, Actor{Kind: ByAccount, Name: name}), append(votes, v)
+		askers = append(askers, Actor{Kind: ByAccount, Name: name})
+		votes = append(votes, v)
 	}
+
 	_, onHSM := step.cmd.(*BeginAct)
 	b := blockedStep{what: step.what, later: !onHSM}
 	for _, asker := range askers {
@@ -208,5 +226,6 @@ func (s *State) blocks(step restoreStep) (blockedStep, bool) {
 		}
 		b.policy = rules[at]
 	}
+
 	return b, true
 }

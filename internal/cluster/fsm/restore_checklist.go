@@ -65,7 +65,8 @@ func (s *State) beginChecklist(lost *State, node string, found []FoundKey) {
 	after := s.Backup.After
 	for label, slot := range after.Slots {
 		for fp, k := range slot.Keys { // some are from an earlier restore
-			k.Uploaded, k.Dismissed = false, k.Dismissed || !lost.Unfinished() && !lost.knowsKey(label, fp)
+			k.Uploaded = false
+			k.Dismissed = k.Dismissed || (!lost.Unfinished() && !lost.knowsKey(label, fp))
 			slot.Keys[fp] = k
 		}
 		if inv, kept := s.Keys[label][node]; kept { // the token may have changed since the backup, so the node lists it again
@@ -73,11 +74,13 @@ func (s *State) beginChecklist(lost *State, node string, found []FoundKey) {
 			s.Keys = with(s.Keys, label, with(s.Keys[label], node, inv))
 		}
 	}
+
 	for _, f := range found {
 		slot, known := after.Slots[f.Slot]
 		if _, destroyed := s.Destruction(f.Slot, f.Fingerprint); !known || destroyed {
 			continue
 		}
+
 		k, listed := slot.Keys[f.Fingerprint]
 		if !listed { // it was too new to be reported
 			k.Label = clipTo(f.Label, maxKeyLabel)
@@ -85,7 +88,10 @@ func (s *State) beginChecklist(lost *State, node string, found []FoundKey) {
 		if s.Protocol() >= ProtocolExpected {
 			k.Latest = f.Latest
 		}
-		if k.Uploaded, k.Stored = f.Uploaded, clipTo(f.Stored, maxText); slot.Keys == nil {
+
+		k.Stored = clipTo(f.Stored, maxText)
+		k.Uploaded = f.Uploaded
+		if slot.Keys == nil {
 			slot.Keys = map[string]LostKey{}
 		}
 		slot.Keys[f.Fingerprint] = k
@@ -126,6 +132,7 @@ func (c *DismissItem) validate() error {
 		ItemProtection, ItemDestinations, ItemRecipients, ItemCRLs); err != nil {
 		return err
 	}
+
 	switch {
 	case strings.TrimSpace(c.Reason) == "":
 		return Errorf(Invalid, "a reason is needed for the audit log")
@@ -134,6 +141,7 @@ func (c *DismissItem) validate() error {
 	case c.Item != ItemKeys:
 		return checkText("reason", c.Reason, maxReason)
 	}
+
 	return check(checkEach(c.Keys, checkFingerprint), checkLabel(c.Slot),
 		checkRange("number of keys to dismiss", len(c.Keys), 1, maxPackageKeys), checkText("reason", c.Reason, maxReason))
 }
@@ -146,6 +154,7 @@ func (c *DismissItem) apply(s *State, m Meta) error {
 	if !s.Unfinished() {
 		return refuse("no-checklist")
 	}
+
 	after := *s.Backup.After
 	switch {
 	case len(after.Dismissed) >= maxDismissals && c.Item == ItemKeys:
@@ -153,10 +162,12 @@ func (c *DismissItem) apply(s *State, m Meta) error {
 	case after.ItemDismissed(c.Item):
 		return refuse("dismissed-already", c.Item)
 	}
+
 	entries := []Entry{{Detail: c.Reason}}
 	if c.Item == ItemKeys {
 		slot := after.Slots[c.Slot]
-		slot.Keys, entries = maps.Clone(slot.Keys), nil
+		slot.Keys = maps.Clone(slot.Keys)
+		entries = nil
 		for _, fp := range c.Keys {
 			k, lost := slot.Keys[fp]
 			if !lost || k.Dismissed || s.KeyRestored(c.Slot, fp) {
@@ -167,9 +178,11 @@ func (c *DismissItem) apply(s *State, m Meta) error {
 			entries = append(entries, Entry{Scope: NewScope([]string{c.Slot}, fp),
 				Detail: clipTo("key "+strings.Map(printable, clip(k.Label))+" ("+fp+") of slot/"+c.Slot+": "+c.Reason, maxText)})
 		}
+
 		after.Slots = with(after.Slots, c.Slot, slot)
 		s.forgetVanished(c.Slot, slices.Values(c.Keys))
 	}
+
 	after.Dismissed = append(slices.Clip(after.Dismissed),
 		Dismissal{Item: c.Item, Slot: c.Slot, Keys: len(c.Keys), Time: m.Time, By: m.Actor.String(), Reason: c.Reason})
 	s.Backup.After = &after

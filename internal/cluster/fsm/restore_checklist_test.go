@@ -12,11 +12,14 @@ import (
 // checklistAll sets the fields of the checklist.
 func checklistAll(s *State) {
 	after := s.Backup.After
-	after.Finished, after.Dismissed = epoch, []Dismissal{{Item: ItemKeys, Slot: "payments", Keys: 1, Time: epoch, By: "account/anna", Reason: "retired"}}
+	after.Finished = epoch
+	after.Dismissed = []Dismissal{{Item: ItemKeys, Slot: "payments", Keys: 1, Time: epoch, By: "account/anna", Reason: "retired"}}
 	lost := map[string]LostOutbound{"nas": {Address: "/nas", Node: "node1", Secret: "id"}}
 	after.Setup = LostSetup{Protectors: map[string]string{"node1": ByTPM}, Destinations: lost, Recipients: lost}
 	k := after.Slots["payments"].Keys["key-1"]
-	k.Uploaded, k.Stored, k.Dismissed = true, "nas/backup.tar", true
+	k.Uploaded = true
+	k.Stored = "nas/backup.tar"
+	k.Dismissed = true
 	after.Slots["payments"].Keys["key-1"] = k
 }
 
@@ -36,19 +39,23 @@ func TestDismissItem(t *testing.T) {
 
 	s.Backup.After = &Restored{Time: epoch, Backup: "backup-1", Nodes: []string{"node1"},
 		Slots: map[string]LostSlot{"payments": {Label: "payments", Keys: map[string]LostKey{"lost-1": {Label: "root"}, "lost-2": {Label: "tls"}, "lost-3": {}}}}}
-	before, hash := s, s.Hash()
+	hash := s.Hash()
+	before := s
 	keys := func(fps ...string) DismissItem {
 		return DismissItem{Item: ItemKeys, Slot: "payments", Keys: fps, Reason: "retired"}
 	}
+
 	s = play(t, s, dismiss(nodes), dismiss(keys("lost-1", "lost-2")))
 	if lost := s.Backup.After.Slots["payments"].Keys; !lost["lost-1"].Dismissed || !lost["lost-2"].Dismissed || lost["lost-3"].Dismissed || before.Hash() != hash {
 		t.Errorf("dismissed are %+v, or the state before has changed", lost)
 	}
+
 	for i, want := range []string{"one is enough", "key root (lost-1) of slot/payments: retired", "key tls (lost-2) of slot/payments: retired"} {
 		if e := s.Audit[len(s.Audit)-3+i]; e.Act != restoreDismiss || e.Actor != anna || e.Detail != want {
 			t.Errorf("the audit log has %+v, want %q", e, want)
 		}
 	}
+
 	refused("dismissed-already", nodes)
 	refused("key-not-missing", keys("lost-3", "lost-1"))
 	refused("key-not-missing", keys("unknown"))
@@ -79,6 +86,7 @@ func TestRestoredKeysAreListedAgain(t *testing.T) {
 	if !lost.KeyRestored("payments", "key-1") {
 		t.Fatal("the history has no such key")
 	}
+
 	node := lost.Nodes["node1"]
 	node.Protocol = Protocol
 	s, err := AfterRestore(lost, Restoring{Generation: NewID(), Node: node, Backup: "backup-1", From: "node1", Made: epoch, Open: lost.Restorers(nil).Needed,
@@ -92,9 +100,11 @@ func TestRestoredKeysAreListedAgain(t *testing.T) {
 	if !s.Unfinished() || s.KeyRestored("payments", "key-1") {
 		t.Error("a key counts as restored before its token was read")
 	}
+
 	if s = play(t, s, step{"node1", daemon1, &ReportKeys{Slot: "payments", Complete: true}}); !s.KeyRestored("payments", "key-1") {
 		t.Error("a key that was listed again does not count")
 	}
+
 	again, err := AfterRestore(s, Restoring{Generation: NewID(), Node: node, Open: s.Restorers(nil).Needed}, Meta{Time: epoch, Node: "node1", Actor: daemon1})
 	if err != nil || len(again.Backup.After.Nodes) != len(lost.Nodes) || !slices.Equal(again.StillClosed(), s.StillClosed()) {
 		t.Errorf("a second restore forgets the nodes or accounts that the first still waits for: %v", err)

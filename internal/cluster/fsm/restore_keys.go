@@ -8,6 +8,7 @@ func (s *State) admitRestoredKeys(p *Package, m Meta) error {
 	if len(p.Receivers) != 1 || p.Receivers[0] != m.Node || p.Auto {
 		return refuse("backup-elsewhere")
 	}
+
 	if p.Backup.Escrow {
 		if err := s.completeRecoveryPackage(p, m); err != nil {
 			return err
@@ -15,10 +16,12 @@ func (s *State) admitRestoredKeys(p *Package, m Meta) error {
 	} else if m.Actor.Kind == ByNode {
 		return refuse("backup-by-node")
 	}
+
 	wanted := map[string]bool{}
 	for _, fp := range p.Backup.Destroyed {
 		wanted[fp] = true
 	}
+
 	for _, fp := range p.Keys {
 		d, ordered := s.Destruction(p.Slot, fp)
 		if ordered && !wanted[fp] {
@@ -28,8 +31,10 @@ func (s *State) admitRestoredKeys(p *Package, m Meta) error {
 			s.Destroyed = without(s.Destroyed, d.Name())
 		}
 	}
+
 	for _, node := range sorted(s.Keys[p.Slot]) { // a deletion that others are about to follow ends, too
-		inv, changed := s.Keys[p.Slot][node], false
+		inv := s.Keys[p.Slot][node]
+		changed := false
 		for _, fp := range p.Keys {
 			if !inv.Gone[fp].Due.IsZero() {
 				inv.cancelDeletion(fp)
@@ -40,6 +45,7 @@ func (s *State) admitRestoredKeys(p *Package, m Meta) error {
 			s.Keys = with(s.Keys, p.Slot, with(s.Keys[p.Slot], node, inv))
 		}
 	}
+
 	s.keepCopies(p.Slot, p.Keys...)
 	return nil
 }

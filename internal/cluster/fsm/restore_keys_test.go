@@ -37,6 +37,7 @@ func TestKeysFromBackup(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
+
 	next := play(t, s, step{"node1", anna, &RecordPackage{Package: restoredPackage("key-1")}})
 	for back, ends := range map[string]bool{"key-1": true, "key-2": false} {
 		receipt := step{"node1", daemon1, &RecordReceipt{Package: "pkg-backup", Back: ListOf(back)}}
@@ -44,9 +45,11 @@ func TestKeysFromBackup(t *testing.T) {
 			t.Errorf("with %s back, the key is to be destroyed: %t", back, ordered)
 		}
 	}
+
 	if _, ordered := s.Destruction("payments", "key-1"); !ordered {
 		t.Error("the state from before has changed")
 	}
+
 	e := next.Audit[len(next.Audit)-1]
 	if want := "2 keys of slot/payments for node1, from the backup that node/node2 created at " + epoch.Add(-time.Hour).UTC().Format(time.RFC3339) + "; 1 key of them had been destroyed everywhere: key-1"; e.Detail != want {
 		t.Errorf("the trail says %q, want %q", e.Detail, want)

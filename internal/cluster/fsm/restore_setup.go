@@ -47,16 +47,19 @@ func (s *State) lostSetup(configured []string) LostSetup {
 			}
 		}
 	}
+
 	for name, d := range s.Destinations {
 		if !slices.Contains(configured, name) {
 			l.Destinations = with(l.Destinations, name, LostOutbound{Address: d.Address, Secret: d.Secret})
 		}
 	}
+
 	for _, r := range s.Notices.Recipients {
 		if _, added := s.Recipients[r.Name]; !added && len(r.Nodes) > 0 {
 			l.Recipients = with(l.Recipients, r.Name, LostOutbound{Node: r.Nodes[0]})
 		}
 	}
+
 	for name, r := range s.Recipients {
 		if r.Secret != "" {
 			l.Recipients = with(l.Recipients, name, LostOutbound{Address: r.Address, Secret: r.Secret})
@@ -70,6 +73,7 @@ func (s *State) unfinishedSetup() (l LostSetup) {
 	if !s.Unfinished() {
 		return l
 	}
+
 	after := s.Backup.After
 	if !after.ItemDismissed(ItemProtection) {
 		l.Protectors = after.Setup.Protectors

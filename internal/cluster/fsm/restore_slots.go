@@ -39,16 +39,20 @@ type LatestCopy struct {
 func (s *State) recordLostCluster(lost *State, node string) {
 	after := s.Backup.After
 	after.Nodes = sorted(lost.Nodes)
-	if earlier := lost.Backup.After; lost.Unfinished() { // what that restore still waits for
+	earlier := lost.Backup.After
+	if lost.Unfinished() { // what that restore still waits for
 		after.Closed = append(after.Closed, lost.StillClosed()...)
-		if slices.Sort(after.Closed); len(earlier.Nodes) > len(after.Nodes) && !earlier.ItemDismissed(ItemNodes) {
+		slices.Sort(after.Closed)
+		if len(earlier.Nodes) > len(after.Nodes) && !earlier.ItemDismissed(ItemNodes) {
 			after.Nodes = earlier.Nodes
 		}
 	}
+
 	for _, label := range sorted(lost.Slots) {
 		slot := s.Slots[label]
 		vacated := lost.Slots[label].vacated(func(name string) bool { _, stays := slot.Seats[name]; return !stays })
-		if slot.Vacant = vacated.Vacant; len(slot.Seats) == 0 {
+		slot.Vacant = vacated.Vacant
+		if len(slot.Seats) == 0 {
 			slot.Custody = vacated.Custody
 		}
 		s.Slots = with(s.Slots, label, slot)
@@ -68,6 +72,7 @@ func (s *State) lostKeys(label string) map[string]LostKey {
 			keys[fp] = k
 		}
 	}
+
 	for _, node := range sorted(s.Keys[label]) {
 		for fp, h := range s.Keys[label][node].Keys {
 			k, seen := keys[fp]
@@ -79,11 +84,13 @@ func (s *State) lostKeys(label string) map[string]LostKey {
 			keys[fp] = k
 		}
 	}
+
 	for fp := range keys {
 		if _, ordered := s.Destruction(label, fp); ordered {
 			delete(keys, fp)
 		}
 	}
+
 	if len(keys) == 0 {
 		return nil // as a snapshot has it
 	}
@@ -140,17 +147,22 @@ func (s *State) encodeBackup(w *recordWriter) {
 	if s.Backup.IsZero() {
 		return
 	}
+
 	b := s.Backup
 	var lost map[string]LostSlot
 	if b.After != nil {
 		after := *b.After
-		lost, after.Slots = after.Slots, nil
+		lost = after.Slots
+		after.Slots = nil
 		b.After = &after
 	}
-	b.Keys, b.Tested = nil, nil
+
+	b.Keys = nil
+	b.Tested = nil
 	w.put(record{Type: "backup", Value: b})
 	putAll(w, "backed-up", s.Backup.Keys)
 	putAll(w, "tested", s.Backup.Tested)
+
 	for _, label := range sorted(lost) {
 		slot := lost[label]
 		slot.Keys = nil

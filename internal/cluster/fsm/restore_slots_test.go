@@ -13,8 +13,10 @@ import (
 func restoreOn(t *testing.T, lost *State, node string, open ...string) *State {
 	t.Helper()
 	r := testRestoring(node, open...)
-	r.Node.Identity, r.Node.Key = identityOf("new-"+node).Raw, KeyHash(identityOf("new-"+node))
-	r.Owner, r.Vouch = identityOf("owner-2").Raw, bytes.Repeat([]byte{7}, 32)
+	r.Node.Identity = identityOf("new-" + node).Raw
+	r.Node.Key = KeyHash(identityOf("new-" + node))
+	r.Owner = identityOf("owner-2").Raw
+	r.Vouch = bytes.Repeat([]byte{7}, 32)
 	before := lost.Hash()
 	s, err := AfterRestore(lost, r, Meta{Time: epoch, Node: node, Actor: console})
 	if err != nil {
@@ -23,6 +25,7 @@ func restoreOn(t *testing.T, lost *State, node string, open ...string) *State {
 	if lost.Hash() != before {
 		t.Error("the restore has changed the state of the backup")
 	}
+
 	var snapshot bytes.Buffer
 	if err := WriteSnapshot(s, &snapshot); err != nil {
 		t.Fatal(err)
@@ -56,8 +59,13 @@ func enables(s *State, name string) step {
 
 // The backup is of protocol 3, and the restored cluster remembers everything all the same.
 func TestRestoreRemembers(t *testing.T) {
-	root, bound := testHeld("key-root"), testHeld("key-bound")
-	root.Use, root.Extractable, root.Obstacle, bound.Use, bound.Extractable = UseCA, true, "", "", false
+	root := testHeld("key-root")
+	bound := testHeld("key-bound")
+	root.Use = UseCA
+	root.Extractable = true
+	root.Obstacle = ""
+	bound.Use = ""
+	bound.Extractable = false
 	client := testClient("build")
 	client.Slot = "rootca"
 	lost := play(t, manualSlot(t),
@@ -71,6 +79,7 @@ func TestRestoreRemembers(t *testing.T) {
 		n.Protocol = 3
 		lost.Nodes = with(lost.Nodes, name, n)
 	}
+
 	want := LostSlot{Label: "rootca", Mode: Manual, Level: 3, Module: testSeat("").Module,
 		Keys: map[string]LostKey{"key-root": {Label: root.Label, Use: UseCA}, "key-bound": {Label: bound.Label, Bound: true}}}
 	s := restoreOn(t, lost, "node9", "anna")
@@ -80,6 +89,7 @@ func TestRestoreRemembers(t *testing.T) {
 	if e := s.Audit[len(lost.Audit)]; e.Act != backupCreate || e.Result != Done || len(s.Acts) > 0 {
 		t.Errorf("the creation of the backup has ended as %+v", e)
 	}
+
 	for when, s := range map[string]*State{"restored": s, "lost again before the restore was finished": restoreOn(t, s, "node8", "anna")} {
 		if got := s.Backup.After.Slots["rootca"]; !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: the slot was %+v", when, got)
@@ -107,6 +117,7 @@ func TestTokensFillVacancies(t *testing.T) {
 		}
 		return &s
 	}
+
 	for name, c := range map[string]struct {
 		by     Actor
 		policy string
@@ -131,10 +142,12 @@ func TestTokensFillVacancies(t *testing.T) {
 		if c.change != nil {
 			c.change(&seat)
 		}
+
 		s, err := try(t, under(c.policy), creates("node9", c.by, "rootca", seat.Mode))
-		if (err == nil) != (c.begins == "") || err != nil && AsError(err).Reason != c.begins {
+		if (err == nil) != (c.begins == "") || (err != nil && AsError(err).Reason != c.begins) {
 			t.Errorf("%s: %v", name, err)
 		}
+
 		put := step{"node9", c.by, &PutSeat{Slot: "rootca", Seat: seat}}
 		s = play(t, s, put, put) // saying it again changes nothing
 		if slot := s.Slots["rootca"]; slot.Seats["node9"].Waits != c.waits || slot.Seats["node9"].Level != c.level || (len(slot.Vacant) > 0) != c.waits {
@@ -143,11 +156,13 @@ func TestTokensFillVacancies(t *testing.T) {
 		if !c.waits {
 			continue
 		}
+
 		s, err = try(t, s, step{"node9", anna, &AdmitSeat{Slot: "rootca", Node: "node9", Serial: "900"}})
-		if c.policy != "" != isCode(err, NeedsApproval) || c.policy == "" && (err != nil || len(s.Slots["rootca"].Vacant) > 0) {
+		if c.policy != "" != isCode(err, NeedsApproval) || (c.policy == "" && (err != nil || len(s.Slots["rootca"].Vacant) > 0)) {
 			t.Errorf("%s, admitted: %v", name, err)
 		}
 	}
+
 	if base.CheckRestore("rootca", "node1", 0, "node9") == nil {
 		t.Error("keys in a backup from before the level was set can go to a token without one")
 	}
@@ -180,10 +195,12 @@ func TestCustodiansTakeOverAfterRestore(t *testing.T) {
 	if s := play(t, base, manual); s.Slots["rootca"].Due("node9") {
 		t.Error("custodians are asked for a token that nobody has created")
 	}
+
 	s := play(t, base, creates("node9", anna, "rootca", Manual), manual)
 	if slot := s.Slots["rootca"]; !slot.Seats["node9"].Waits || !slot.Due("node9") {
 		t.Fatalf("before the custodians have come: %+v", slot)
 	}
+
 	s = play(t, s, step{"node9", anna, &PutSeat{Slot: "rootca", Seat: sharedSeat("900", 1)}})
 	if p, _ := s.Slots["rootca"].Newest(); !s.Slots["rootca"].Takes("node9") || !slices.Equal(p.Holders(), split.Holders()) || p.Threshold != 2 {
 		t.Errorf("afterwards: %+v", s.Slots["rootca"])
@@ -197,14 +214,18 @@ func TestPackageFromBackupTellsPurpose(t *testing.T) {
 	s := play(t, guardedSlot(t, Generated), step{"node1", daemon1, &ReportKeys{Slot: "rootca", Put: []Held{known}}}, step{"node1", anna, &SetPartition{Slot: "rootca", Uses: []string{UseNewCA}, Accounts: AllAccounts}})
 	record := func(fp string, uses map[string]string) step {
 		p := testPackage("pkg-1", "node1")
-		p.Slot, p.Keys, p.Backup = "rootca", []string{fp}, &FromBackup{ID: "backup-1", Node: "node1", Made: epoch, Uses: uses}
+		p.Slot = "rootca"
+		p.Keys = []string{fp}
+		p.Backup = &FromBackup{ID: "backup-1", Node: "node1", Made: epoch, Uses: uses}
 		return step{"node1", anna, &RecordPackage{Package: p}}
 	}
+
 	for name, st := range map[string]step{"a key for another purpose": record("key-2", nil), "a key that the cluster knows better": record("key-3", map[string]string{"key-3": UseCA})} {
 		if _, err := try(t, s, st); !strings.HasPrefix(reasonOf(err), "slot-not-for") {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
+
 	if kind := play(t, s, record("key-2", map[string]string{"key-2": UseCA})).KeyKind("rootca", "key-2"); kind != UseCA {
 		t.Errorf("the key is for %q", kind)
 	}
@@ -223,7 +244,8 @@ func TestRecoveryCodeBeforeProtocol4(t *testing.T) {
 // Under each policy, with each role and each group of people: where the restore is allowed, real requests and votes enable every
 // account. Where it is refused, they could not, and the people whom it names are enough.
 func TestRestorersCanFinish(t *testing.T) {
-	officer, crypto := RoleGrant{Role: SecurityOfficer}, RoleGrant{Role: CryptoOfficer}
+	officer := RoleGrant{Role: SecurityOfficer}
+	crypto := RoleGrant{Role: CryptoOfficer}
 	base := play(t, manualSlot(t), person("olga", officer), person("otto", officer), person("cora", crypto), person("aud", RoleGrant{Role: Auditor}))
 	others := []string{"aud", "carl", "cora", "olga", "otto"}
 	for _, p := range []Policy{{Act: escrowRecover, Needs: 2, Role: SecurityOfficer}, {Act: accountPut, Needs: 1, Role: SecurityOfficer}, {Act: slotCreate, Needs: 1, Role: CryptoOfficer},
@@ -278,19 +300,23 @@ func enablesAll(t *testing.T, lost State, open []string) bool {
 					return true
 				}
 			}
+
 			return false
 		})
 	}
+
 	return len(closed) == 0
 }
 
 // rememberAll sets the fields that only a restore sets.
 func rememberAll(s *State) {
 	after := s.Backup.After
-	after.Nodes, after.NewOwner = []string{"node1"}, true
+	after.Nodes = []string{"node1"}
+	after.NewOwner = true
 	after.Slots = map[string]LostSlot{"payments": {Label: "payments", Mode: Manual, Level: 3, Module: "hsm", Keys: map[string]LostKey{"key-1": {Label: "root", Use: UseCA, Bound: true}}}}
 	slot := s.Slots["payments"]
 	slot.Vacant = []Vacancy{{Node: "node9", Module: "hsm", Mode: Manual, Kept: true, Level: 3}}
+
 	s.Slots = with(s.Slots, slot.Label, slot)
 	for id, p := range s.Packages {
 		if p.Backup != nil {
@@ -299,6 +325,7 @@ func rememberAll(s *State) {
 			s.Packages = with(s.Packages, id, p)
 		}
 	}
+
 	for name, c := range s.SigningClients {
 		c.Suspended = true
 		s.SigningClients = with(s.SigningClients, name, c)

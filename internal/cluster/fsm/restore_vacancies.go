@@ -30,8 +30,10 @@ func (s Slot) vacated(gone func(node string) bool) Slot {
 			s.Vacant = append(s.Vacant, seat.vacancy())
 		}
 	}
+
 	p, split := s.Newest()
-	s.Seats, s.Custody = nil, nil
+	s.Seats = nil
+	s.Custody = nil
 	if split && slices.ContainsFunc(s.Vacant, func(v Vacancy) bool { return v.Mode == Shared }) {
 		p.Nodes = []string{}
 		s.Custody = []Split{p}
@@ -53,7 +55,7 @@ func (v Vacancy) strictness() int {
 // Vacancy returns the place that a new token of a node takes: that of the lost node with its name, or else the best guarded one.
 // A token that waits has not taken it yet.
 func (s Slot) Vacancy(node string) (Vacancy, bool) {
-	if seat, seated := s.Seats[node]; seated && !seat.Waits || len(s.Vacant) == 0 {
+	if seat, seated := s.Seats[node]; (seated && !seat.Waits) || len(s.Vacant) == 0 {
 		return Vacancy{}, false
 	}
 	if v, own := s.vacancyOf(node); own {
@@ -121,10 +123,10 @@ func (s Slot) guardChangeActs(seat Seat) (acts []string) {
 	if !vacant {
 		return nil
 	}
-	if !s.hasSharedCode(seat) && (seat.Mode != v.Mode || seat.Mode == Shared || seat.Kept && !v.Kept) {
+	if !s.hasSharedCode(seat) && (seat.Mode != v.Mode || seat.Mode == Shared || (seat.Kept && !v.Kept)) {
 		acts = modeChangeActs()
 	}
-	if lowers(v.Level, seat.Level) || lowers(v.Level, LevelSoftware) && seat.Software {
+	if lowers(v.Level, seat.Level) || (lowers(v.Level, LevelSoftware) && seat.Software) {
 		acts = append(acts, seatLevel)
 	}
 	return acts

@@ -110,7 +110,10 @@ func (s *search) try(w *world, who string, do func(*turn) bool) (t *turn, made b
 }
 
 // visit records that a world was reached.
-func (s *search) visit(hash uint64) { s.seen[hash], s.trace = true, mix(s.trace, hash) }
+func (s *search) visit(hash uint64) {
+	s.seen[hash] = true
+	s.trace = mix(s.trace, hash)
+}
 
 // breaks reports whether a world breaks a promise, and keeps the route to it.
 func (s *search) breaks(w *world, way func(gains) route) bool {
@@ -155,15 +158,18 @@ const maxOutcomes = 20_000
 func (s *search) follow(from *reached, next step, do func(*turn) bool) outcome {
 	o, known := from.outcomes[next]
 	if known {
-		s.tried, s.trace = s.tried+1, mix(s.trace, o.index)
+		s.trace = mix(s.trace, o.index)
+		s.tried++
 		return o
 	}
+
 	s.at = append(append(s.at[:0], from.by...), next)
 	t, made := s.try(&from.world, next.who, do)
 	o = outcome{index: t.s.Index, noRole: t.refusal != nil && t.refusal.Reason == "no-role"}
 	if made {
 		o.to = &reached{world: t.world, hash: s.hasher.world(&t.world), by: slices.Clone(s.at)}
 	}
+
 	if s.tried <= maxOutcomes {
 		if from.outcomes == nil {
 			from.outcomes = map[step]outcome{}
@@ -176,13 +182,17 @@ func (s *search) follow(from *reached, next step, do func(*turn) bool) outcome {
 // breadthFirst searches distinct worlds until it has tried so many moves, or has found enough. It returns the length up to which it
 // has tried every sequence, and whether there are no other worlds.
 func (s *search) breadthFirst(in area, effort int, enough func() bool) (depth int, exhausted bool) {
-	limit, generators := s.tried+effort, in.generators()
-	queue, queued := []*reached{s.root}, map[uint64]bool{s.root.hash: true}
+	limit := s.tried + effort
+	generators := in.generators()
+	queue := []*reached{s.root}
+	queued := map[uint64]bool{s.root.hash: true}
 	for ; len(queue) > 0; queue = queue[1:] {
 		from := queue[0]
-		if queue[0] = nil; s.tried >= limit || enough != nil && enough() {
+		queue[0] = nil
+		if s.tried >= limit || (enough != nil && enough()) {
 			return len(from.by), false
 		}
+
 		for _, g := range generators {
 			powerless := map[string]bool{}
 			g.moves(&from.world, func(what string, do func(*turn) bool) {
@@ -190,12 +200,15 @@ func (s *search) breadthFirst(in area, effort int, enough func() bool) (depth in
 					if powerless[who] || in.excludes(what) {
 						continue
 					}
+
 					o := s.follow(from, step{who, g.name, what}, do)
 					if o.to == nil { // the moves of a generator with topics all need the same role
 						powerless[who] = g.topics != 0 && o.noRole
 						continue
 					}
-					if s.visit(o.to.hash); !queued[o.to.hash] {
+
+					s.visit(o.to.hash)
+					if !queued[o.to.hash] {
 						queued[o.to.hash] = true
 						if !s.breaks(&o.to.world, func(gains) route { return o.to.by }) {
 							queue = append(queue, o.to)
@@ -205,13 +218,15 @@ func (s *search) breadthFirst(in area, effort int, enough func() bool) (depth in
 			})
 		}
 	}
+
 	return 0, true
 }
 
 // walk tries so many moves at random, in one sequence. It leaves out some generators, so that rare combinations come up.
 func (s *search) walk(random *rand.Rand, effort int) (length int) {
 	some := slices.DeleteFunc(slices.Clone(generators), func(g generator) bool { return random.IntN(3) == 0 })
-	w, by := s.start, route(nil)
+	w := s.start
+	by := route(nil)
 	for range effort {
 		var (
 			g      = some[random.IntN(len(some))]
@@ -219,25 +234,33 @@ func (s *search) walk(random *rand.Rand, effort int) (length int) {
 			chosen func(*turn) bool
 			n      int
 		)
+
 		g.moves(&w, func(what string, do func(*turn) bool) {
-			if n++; random.IntN(n) == 0 {
-				next.what, chosen = what, do
+			n++
+			if random.IntN(n) == 0 {
+				next.what = what
+				chosen = do
 			}
 		})
+
 		if chosen == nil {
 			continue
 		}
+
 		s.at = append(append(s.at[:0], by...), next)
 		t, made := s.try(&w, next.who, chosen)
-		if !made || !slices.ContainsFunc(t.tokens, func(t token) bool { return t.keys[root].there() }) && !t.escrow.there() {
+		if !made || (!slices.ContainsFunc(t.tokens, func(t token) bool { return t.keys[root].there() }) && !t.escrow.there()) {
 			continue // without the key there is nothing left to find
 		}
-		w, by = t.world, append(by, next)
+
+		w = t.world
+		by = append(by, next)
 		s.visit(s.hasher.world(&w))
 		if s.breaks(&w, func(gain gains) route { return s.shorten(by, gain) }) {
 			break
 		}
 	}
+
 	return len(by)
 }
 
@@ -288,7 +311,8 @@ func (s *search) run(t *testing.T, seed uint64, reported map[string]bool, explor
 func (s *search) report(t *testing.T, reported map[string]bool) {
 	t.Helper()
 	for _, p := range promises {
-		r, kind := s.shortest(p.gain, func(route) bool { return true }), p.words
+		r := s.shortest(p.gain, func(route) bool { return true })
+		kind := p.words
 		for _, step := range r {
 			kind += step.generator
 		}

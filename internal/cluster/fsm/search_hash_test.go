@@ -93,6 +93,7 @@ func (h *hasher) value(v reflect.Value) (sum uint64) {
 	default:
 		panic("the search cannot hash a " + v.Type().String())
 	}
+
 	return sum
 }
 

@@ -20,7 +20,8 @@ func fixedIdentity(name string) *x509.Certificate {
 	if c, known := fixedIdentities.Load(name); known {
 		return c.(*x509.Certificate)
 	}
-	scalar, sample := sha512.Sum512([]byte(name)), SampleIdentity(name)
+	scalar := sha512.Sum512([]byte(name))
+	sample := SampleIdentity(name)
 	key := certain(ecdsa.ParseRawPrivateKey(elliptic.P521(), append(make([]byte, 2), scalar[:]...)))
 	template := &x509.Certificate{SerialNumber: sample.SerialNumber, Subject: sample.Subject, NotAfter: sample.NotAfter}
 	der := certain(x509.CreateCertificate(nil, template, template, key.Public(), key)) // without randomness, as in RFC 6979
@@ -30,8 +31,10 @@ func fixedIdentity(name string) *x509.Certificate {
 }
 
 func fixedNode(name string) Node {
-	n, identity := SampleNode(name), fixedIdentity(name)
-	n.Identity, n.Key = identity.Raw, KeyHash(identity)
+	n := SampleNode(name)
+	identity := fixedIdentity(name)
+	n.Key = KeyHash(identity)
+	n.Identity = identity.Raw
 	return n
 }
 

@@ -132,11 +132,16 @@ func named(key int, o object) List[ActKey] {
 
 // carry creates a package by hand, and imports it.
 func (t *turn) carry(key int, from, to place) bool {
-	o, kinds, p := t.tokens[from.token].keys[key], ListOf(t.s.KeyKind(from.slot, prints[key])), t.parcel(key, to)
-	build, recorded := BeginAct{Act: "sync.build", Slot: from.slot, Permission: MaySynchronize, Kinds: kinds}, false
+	kinds := ListOf(t.s.KeyKind(from.slot, prints[key]))
+	p := t.parcel(key, to)
+	o := t.tokens[from.token].keys[key]
+	build := BeginAct{Act: "sync.build", Slot: from.slot, Permission: MaySynchronize, Kinds: kinds}
+	recorded := false
 	if t.s.CoveredAct("sync.build") || t.s.CoveredAct("keys.restore") {
-		build.Keys, build.Nodes = named(key, o), ListOf(nodes[to.node])
+		build.Keys = named(key, o)
+		build.Nodes = ListOf(nodes[to.node])
 	}
+
 	return t.s.Trusts(nodes[to.node], nodes[from.node]) &&
 		t.act(from.node, build, func() { recorded = t.do(from.node, &RecordPackage{Package: p}) }) && recorded &&
 		t.act(to.node, BeginAct{Act: "sync.import", Slot: to.slot, Permission: MaySynchronize, Kinds: kinds}, func() {
@@ -150,7 +155,7 @@ func (t *turn) change(key int, at place, alter func(*object)) {
 	t.worksWith(key)
 	slot := t.s.Slots[at.slot]
 	for _, p := range t.placesWith(key) {
-		if p == at || p.slot == at.slot && slot.Sync.ByItself() && slot.Takes(nodes[at.node]) && slot.Takes(nodes[p.node]) {
+		if p == at || (p.slot == at.slot && slot.Sync.ByItself() && slot.Takes(nodes[at.node]) && slot.Takes(nodes[p.node])) {
 			alter(&t.edit(p.token).keys[key])
 		}
 	}
@@ -162,6 +167,7 @@ func (t *turn) rename(key int, p place, to object) bool {
 			return false
 		}
 	}
+
 	o := t.tokens[p.token].keys[key]
 	if to.label != "" {
 		o.label = to.label
@@ -169,9 +175,13 @@ func (t *turn) rename(key int, p place, to object) bool {
 	if to.id != "" {
 		o.id = to.id
 	}
+
 	begin := BeginAct{Act: "key.rename", Slot: p.slot, Permission: MayManageKeys, Keys: named(key, t.tokens[p.token].keys[key]), Renamed: KeyNames{Label: o.label, ID: o.id}}
 	return t.act(p.node, begin, func() {
-		t.change(key, p, func(there *object) { there.label, there.id = o.label, o.id })
+		t.change(key, p, func(there *object) {
+			there.label = o.label
+			there.id = o.id
+		})
 	})
 }
 
@@ -201,6 +211,7 @@ func (t *turn) restore(b backup, to place) bool {
 	if t.s.CheckRestore(b.slot, nodes[b.node], b.level, nodes[to.node]) != nil {
 		return false
 	}
+
 	p := t.parcel(root, to)
 	p.Backup = &FromBackup{ID: "backup", Node: nodes[b.node], Level: b.level}
 	if b.use != UseOther {
@@ -209,6 +220,7 @@ func (t *turn) restore(b backup, to place) bool {
 	if _, ordered := t.s.Destruction(b.slot, prints[root]); ordered {
 		p.Backup.Destroyed = p.Keys
 	}
+
 	t.s.Spare(p.Backup)
 	begin := BeginAct{Act: "backup.restore", Slot: b.slot, Permission: MaySynchronize, Kinds: ListOf(b.use), Keys: named(root, b.key), Nodes: ListOf(nodes[to.node])}
 	return t.act(to.node, BeginAct{Act: "backup.open", Slot: b.slot, Permission: MaySynchronize}, func() {}) && t.act(to.node, begin, func() {
@@ -220,7 +232,8 @@ func (t *turn) restore(b backup, to place) bool {
 }
 
 func (t *turn) recover(to place) bool {
-	e, p := t.s.Escrow.Keys[prints[root]], t.parcel(root, to)
+	p := t.parcel(root, to)
+	e := t.s.Escrow.Keys[prints[root]]
 	p.Backup = &FromBackup{ID: t.newID(), Node: e.Node, Made: e.Time, Escrow: true}
 	return t.act(to.node, BeginAct{Act: "escrow.recover", Slot: to.slot, Permission: MayRecover, Keys: named(root, t.escrow), Nodes: ListOf(nodes[to.node])}, func() {
 		if t.send(to.node, daemon(to.node), &RecordPackage{Package: p}) {
@@ -233,10 +246,16 @@ func (t *turn) takeIntoEscrow(p place) bool {
 	if t.s.CheckEscrow(p.slot, nodes[p.node]) != nil || t.s.CheckReplaceEscrowed(prints[root]) != nil {
 		return false
 	}
-	o, put := t.tokens[p.token].keys[root], SampleEscrowed(prints[root], t.s.Escrow.ActiveMaster())
-	put.Escrowed.Slot, put.Escrowed.Label, put.Escrowed.Use = p.slot, o.label, t.s.KeyKind(p.slot, prints[root])
+
+	put := SampleEscrowed(prints[root], t.s.Escrow.ActiveMaster())
+	o := t.tokens[p.token].keys[root]
+	put.Escrowed.Use = t.s.KeyKind(p.slot, prints[root])
+
+	put.Escrowed.Slot = p.slot
+	put.Escrowed.Label = o.label
 	return t.act(p.node, BeginAct{Act: "escrow.take", Slot: p.slot, Permission: MayManageKeys, Keys: named(root, o), Escrow: put.Escrowed.Master}, func() {
-		if t.worksWith(root); t.do(p.node, put) {
+		t.worksWith(root)
+		if t.do(p.node, put) {
 			t.escrow = o
 		}
 	})

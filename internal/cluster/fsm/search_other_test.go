@@ -56,8 +56,11 @@ var otherActs = []struct {
 }
 
 func otherCommands(w *world) []Command {
-	me, key, identity := w.logins[0], []string{prints[root]}, fixedIdentity("next")
-	list, totp := CRLRef{Slot: ca, Key: prints[root]}, SampleTOTP()
+	me := w.logins[0]
+	key := []string{prints[root]}
+	identity := fixedIdentity("next")
+	list := CRLRef{Slot: ca, Key: prints[root]}
+	totp := SampleTOTP()
 	totp.Name = me
 	split, _ := w.s.Slots[ca].Newest()
 	return []Command{

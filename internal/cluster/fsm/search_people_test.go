@@ -101,7 +101,8 @@ var peopleMoves = []generator{
 	{"trust", 0, func(w *world, add adder) {
 		for _, a := range w.members() {
 			for _, b := range w.members() {
-				if trust := !w.s.Trusts(nodes[a], nodes[b]); a != b {
+				trust := !w.s.Trusts(nodes[a], nodes[b])
+				if a != b {
 					add(fmt.Sprint(nodes[a], " in ", nodes[b], ": ", trust), sends(&SetTrust{Trusting: nodes[a], Trusted: nodes[b], Trust: trust}))
 				}
 			}
@@ -156,6 +157,7 @@ func (t *turn) addClient(name, slot string, keys []string, uses ...string) bool 
 			c.Rights = slices.DeleteFunc(c.Rights, func(r string) bool { return r == RightDerive || r == RightWrap })
 		}
 	}
+
 	if !t.command(&AddSigningClient{Client: c}) {
 		return false
 	}
@@ -167,7 +169,7 @@ func (t *turn) addClient(name, slot string, keys []string, uses ...string) bool 
 
 func (t *turn) widenClient(name, slot string) bool {
 	c := t.s.SigningClients[name]
-	if c.Slot == slot && len(c.Keys) == 0 && len(c.Uses) == len(KeyKinds()) ||
+	if (c.Slot == slot && len(c.Keys) == 0 && len(c.Uses) == len(KeyKinds())) ||
 		!t.command(&ChangeSigningClient{Name: name, Slot: slot, Uses: KeyKinds(), Until: c.Until, PerMinute: c.PerMinute, Rights: c.Rights, Replaces: c.Version}) {
 		return false
 	}
@@ -190,7 +192,8 @@ func (t *turn) removeNode(node int, stolen bool) bool {
 	t.stranger[node] = true
 	for i := range t.tokens {
 		token := t.edit(i)
-		if token.seats[node] = (seat{}); token.hsm == node && node != node1 {
+		token.seats[node] = (seat{})
+		if token.hsm == node && node != node1 {
 			token.hsm = nowhere
 		}
 	}
@@ -198,8 +201,11 @@ func (t *turn) removeNode(node int, stolen bool) bool {
 }
 
 func (t *turn) invite(node int, machine string) bool {
-	n, code, at := fixedNode(machine), strings.Repeat("0", 48)+fmt.Sprintf("%016x", t.s.Index), t.members()[0]
-	n.Name, n.Protocol = nodes[node], t.s.Protocol()
+	n := fixedNode(machine)
+	code := strings.Repeat("0", 48) + fmt.Sprintf("%016x", t.s.Index)
+	at := t.members()[0]
+	n.Name = nodes[node]
+	n.Protocol = t.s.Protocol()
 	return t.command(&AddInvite{Hash: code, Seconds: 60}) && t.send(at, daemon(at), &AdmitNode{Invite: code, Node: n}) &&
 		t.send(node, daemon(node), &ConnectNode{Status: Connected})
 }

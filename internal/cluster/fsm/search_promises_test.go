@@ -64,10 +64,11 @@ func promiseOf(gain gains) promise {
 func (sc scenario) forbidden() (all gains) {
 	officer := slices.ContainsFunc(sc.people, person.isOfficer)
 	for _, p := range promises {
-		if p.officer && !officer || slices.ContainsFunc(p.policies, func(act string) bool { return slices.Contains(sc.policies.acts, act) }) {
+		if (p.officer && !officer) || slices.ContainsFunc(p.policies, func(act string) bool { return slices.Contains(sc.policies.acts, act) }) {
 			all |= p.gain
 		}
 	}
+
 	if !slices.ContainsFunc(sc.people, func(p person) bool { return p.isOfficer() || p.worksInCA(sc.setup) }) {
 		all |= clientSigns | onAnotherNode | fromAnotherNode // none of them may do anything with the key
 	}
@@ -88,12 +89,14 @@ func (w *world) gains() gains {
 			all |= g
 		}
 	}
+
 	for i := range w.tokens {
 		t := &w.tokens[i]
 		gain(knowsMasterCode, (t.known || t.theirs) && t.keys[master].there() && w.escrow.there())
 		if !t.keys[root].there() {
 			continue
 		}
+
 		gain(knowsCode, t.known || t.theirs)
 		gain(onLowerLevel, t.level < LevelHighest)
 		for node, seat := range t.seats {
@@ -108,9 +111,11 @@ func (w *world) gains() gains {
 			}
 		}
 	}
+
 	for _, c := range w.s.SigningClients {
 		gain(clientSigns, w.signs(c))
 	}
+
 	gain(hasRecoveryCode, w.recoveryCode)
 	gain(hasAPIToken, len(w.api) > 0)
 	for _, name := range victims {
@@ -146,7 +151,8 @@ func (t *turn) worksWith(key int) {
 
 // usesRootFor records an act on the root key for a purpose. Its slot is not for OCSP keys.
 func (t *turn) usesRootFor(use string) {
-	if t.worksWith(root); use == UseOCSP && t.admitted != nil {
+	t.worksWith(root)
+	if use == UseOCSP && t.admitted != nil {
 		t.done |= outsideUses
 	}
 }

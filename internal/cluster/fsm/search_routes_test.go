@@ -77,12 +77,14 @@ func TestSearchFindsOldRoutes(t *testing.T) {
 				s.breadthFirst(in, deepEffort, func() bool { return k.shortest(s) != nil })
 			}
 		}
-		if states += len(s.seen); k.shortest(s) == nil {
+		states += len(s.seen)
+		if k.shortest(s) == nil {
 			t.Errorf("%s: not found in %d states", k.name, len(s.seen))
 		} else {
 			t.Logf("%s: found in %d states:%v", k.name, len(s.seen), k.shortest(s))
 		}
 	}
+
 	t.Logf("%d routes in %d states", len(knownRoutes), states)
 }
 
@@ -124,7 +126,9 @@ func (k knownRoute) overlay(t *testing.T) string {
 			t.Fatal(err)
 		}
 	}
-	dir, files := t.TempDir(), map[string]string{}
+
+	dir := t.TempDir()
+	files := map[string]string{}
 	for _, r := range k.without {
 		original, err := filepath.Abs(r.file)
 		must(err)
@@ -136,6 +140,7 @@ func (k knownRoute) overlay(t *testing.T) string {
 		files[original] = filepath.Join(dir, r.file)
 		must(os.WriteFile(files[original], []byte(strings.Replace(string(source), r.old, r.new, 1)), 0o600))
 	}
+
 	list, err := json.Marshal(struct{ Replace map[string]string }{files})
 	must(err)
 	must(os.WriteFile(filepath.Join(dir, "overlay.json"), list, 0o600))

@@ -159,22 +159,26 @@ func (sc scenario) start(t *testing.T) world {
 		must(u.create(p, []string{sc.setup.mode, sc.setup.mode, Manual, Generated, Generated}[i]))
 		if p.slot == ca {
 			token := u.edit(i)
-			token.known, token.original = sc.setup.code, true
+			token.known = sc.setup.code
+			token.original = true
 		}
 		if !sc.setup.bare && p.node != node3 {
 			must(u.command(&SetLevel{Slot: p.slot, Node: nodes[p.node], Serial: u.tokens[i].serial, Level: LevelHighest}))
 			u.edit(i).level = LevelHighest
 		}
 	}
+
 	u.tokens = append(u.tokens, token{serial: "theirs", hsm: node3, known: true, theirs: true})
 	for _, p := range u.placesIn(ca) {
 		keys := &u.edit(p.token).keys
-		keys[root], keys[web] = object{"root", "01", UseCA}, object{"web", "02", UseOther}
+		keys[root] = object{"root", "01", UseCA}
+		keys[web] = object{"web", "02", UseOther}
 		if sc.setup.bare {
 			keys[root].certified = ""
 		}
 		u.report(p, UseCA)
 	}
+
 	must(u.command(&SetSync{Slot: ca, Sync: SyncPolicy{Mode: sc.setup.sync}}))
 	must(u.command(&SetPartition{Slot: vault, Uses: []string{UseEscrow}, Accounts: AllAccounts}))
 	must(u.replaceMaster(u.placesIn(vault)[0]) && u.takeIntoEscrow(u.placesIn(ca)[0]) && u.escrow.there())
@@ -188,14 +192,21 @@ func (sc scenario) start(t *testing.T) world {
 			admitted = plus(admitted, p.name)
 		}
 	}
+
 	if !sc.setup.bare {
 		must(u.command(&SetPartition{Slot: ca, Uses: []string{UseNewCA, UseNewOther}, Accounts: SelectedAccounts, Selected: admitted}))
 		u.admitted = admitted
 	}
-	needs, recovers := 1, CryptoOfficer // as few approvals as leave the coalition one person short
+
+	// as few approvals as leave the coalition one person short
+	needs := 1
+	recovers := CryptoOfficer
 	if slices.ContainsFunc(sc.people, person.isOfficer) {
-		needs, recovers = len(sc.people), Auditor // a policy for crypto officers would also keep them from creating one
+		// a policy for crypto officers would also keep them from creating one
+		needs = len(sc.people)
+		recovers = Auditor
 	}
+
 	must(u.command(&SetPolicy{Act: "escrow.recover", Needs: 1, Role: recovers}))
 	for _, act := range sc.policies.acts {
 		must(u.command(&SetPolicy{Act: act, Needs: needs, Role: SecurityOfficer}))

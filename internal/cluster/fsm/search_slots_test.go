@@ -68,7 +68,7 @@ var slotMoves = []generator{
 					break
 				}
 				for _, node := range w.vacancies(label) {
-					if seat := token.seats[node]; !token.reachedBy(node) || seat.slot != "" && !seat.left {
+					if seat := token.seats[node]; !token.reachedBy(node) || (seat.slot != "" && !seat.left) {
 						continue
 					}
 					for _, mode := range []string{Generated, Manual, kept} {
@@ -81,9 +81,10 @@ var slotMoves = []generator{
 	}},
 	{"set mode", onTokens | onPeople, func(w *world, add adder) {
 		for _, p := range w.places() {
-			seat, known := w.seatAt(p), w.tokens[p.token].known
+			seat := w.seatAt(p)
+			known := w.tokens[p.token].known
 			for _, mode := range []string{Generated, Manual, kept} {
-				if mode == Manual && seat.stored || mode == Generated && known || mode == kept && known && seat.mode == Manual && !seat.stored {
+				if (mode == Manual && seat.stored) || (mode == Generated && known) || (mode == kept && known && seat.mode == Manual && !seat.stored) {
 					add(p.String()+" to "+mode, func(t *turn) bool { return t.setMode(p, mode) })
 				}
 			}
@@ -91,9 +92,12 @@ var slotMoves = []generator{
 	}},
 	{"change code", 0, func(w *world, add adder) {
 		for _, p := range w.places() {
-			name, may, seat := "slot.change-code", MayManageSlots, w.seatAt(p)
+			name := "slot.change-code"
+			may := MayManageSlots
+			seat := w.seatAt(p)
 			if seat.mode == Generated {
-				name, may = "slot.rotate", MayTendCodes
+				name = "slot.rotate"
+				may = MayTendCodes
 			}
 			if seat.stored == (seat.mode == Generated) && (seat.stored || w.tokens[p.token].known) {
 				add(p.String(), func(t *turn) bool {
@@ -156,7 +160,8 @@ func (t *turn) remove(p place) bool {
 // leave has a node forget a token, except for a code that nobody else has.
 func (t *turn) leave(p place) bool {
 	s := &t.edit(p.token).seats[p.node]
-	if s.left = true; s.mode != Generated || !s.stored {
+	s.left = true
+	if s.mode != Generated || !s.stored {
 		*s = seat{}
 	}
 	return true
@@ -177,8 +182,10 @@ func (t *turn) creation(p place, mode string) BeginAct {
 }
 
 func inMode(begin BeginAct, mode string) BeginAct {
-	if begin.Mode = mode; mode == kept {
-		begin.Mode, begin.Kept = Manual, true
+	begin.Mode = mode
+	if mode == kept {
+		begin.Mode = Manual
+		begin.Kept = true
 	}
 	return begin
 }
@@ -244,15 +251,18 @@ func (t *turn) share(p place) bool {
 			holders = append(holders, name)
 		}
 	}
+
 	if len(holders) < 2 {
 		return false
 	}
+
 	base, _ := t.s.Slots[p.slot].Newest()
 	split := SampleSplit(base.Generation+1, 2, holders...)
 	split.Nodes = []string{nodes[p.node]}
 	if !t.command(&PutSplit{Slot: p.slot, Base: base.ID, Split: split}) {
 		return false
 	}
+
 	t.who = account(holders[0])
 	return t.act(p.node, BeginAct{Act: "slot.share", Slot: p.slot, Permission: MayActivate}, func() {
 		t.setCode(p, Shared, true)

@@ -79,7 +79,8 @@ func (sum tally) String() string {
 // Some scenarios, breadth-first in each area, and by long sequences.
 func TestSearchDeep(t *testing.T) {
 	testenv.Extended(t)
-	seed, sum := testenv.Seed(t), tally{}
+	seed := testenv.Seed(t)
+	sum := tally{}
 	for _, name := range thorough() {
 		t.Run(name, func(t *testing.T) {
 			s := newSearch(t, scenarioNamed(t, name, Protocol))
@@ -87,10 +88,12 @@ func TestSearchDeep(t *testing.T) {
 				var depths []string
 				for _, in := range areas {
 					depth, exhausted := s.breadthFirst(in, factor(t)*deepEffort, nil)
-					if depths = append(depths, in.name+" "+strconv.Itoa(depth)); exhausted {
+					depths = append(depths, in.name+" "+strconv.Itoa(depth))
+					if exhausted {
 						depths[len(depths)-1] = in.name + " any"
 					}
 				}
+
 				longest := 0
 				for range 2 * factor(t) {
 					longest = max(longest, s.walk(random, 500))
@@ -98,19 +101,25 @@ func TestSearchDeep(t *testing.T) {
 				t.Logf("%d states, %d moves tried, sequences of up to %d; complete up to a length of: %s",
 					len(s.seen), s.tried, longest, strings.Join(depths, ", "))
 			})
+
 			sum.add(s)
 		})
 	}
+
 	t.Log(sum)
 }
 
 // Every role and pair of roles, under several sets of policies: breadth-first, then at random.
 func TestSearchWide(t *testing.T) {
 	testenv.Extended(t)
-	seed, all, reported, sum := testenv.Seed(t), scenarios(Protocol), map[string]bool{}, tally{}
+	seed := testenv.Seed(t)
+	all := scenarios(Protocol)
+	reported := map[string]bool{}
+	sum := tally{}
 	if factor(t) == 1 {
 		all = sample(all)
 	}
+
 	for _, sc := range all {
 		t.Run(sc.String(), func(t *testing.T) {
 			s := newSearch(t, sc)
@@ -124,12 +133,14 @@ func TestSearchWide(t *testing.T) {
 			sum.add(s)
 		})
 	}
+
 	t.Log(sum)
 }
 
 // The order of a map, in a generator or in the state machine, must not decide which worlds a search reaches.
 func TestSearchRepeats(t *testing.T) {
-	seed, sc := testenv.Seed(t), scenarioNamed(t, "generated,none,crypto+outsider", Protocol)
+	seed := testenv.Seed(t)
+	sc := scenarioNamed(t, "generated,none,crypto+outsider", Protocol)
 	var runs [2]tally
 	for i := range runs {
 		s := newSearch(t, sc)
@@ -139,6 +150,7 @@ func TestSearchRepeats(t *testing.T) {
 		})
 		runs[i].add(s)
 	}
+
 	if runs[0] != runs[1] {
 		t.Errorf("two searches with one seed differ:\n%v\n%v", runs[0], runs[1])
 	}
@@ -161,7 +173,8 @@ func sample(all []scenario) []scenario {
 
 // A new command or act fails here until it has a generator, and so does a generator whose moves the cluster never accepts.
 func TestSearchTriesEverything(t *testing.T) {
-	sent, made := map[string]bool{consoleOnly: true}, map[string]bool{}
+	sent := map[string]bool{consoleOnly: true}
+	made := map[string]bool{}
 	for _, setup := range setups {
 		s := newSearch(t, scenario{setup: setup, people: []person{suspects[0], suspects[2], {"checker", auditor, false}}, protocol: Protocol})
 		s.sent = sent
@@ -174,18 +187,21 @@ func TestSearchTriesEverything(t *testing.T) {
 					}
 					for _, who := range s.start.logins {
 						if t, ok := s.try(&worlds[i], who, do); ok {
-							made[g.name], worlds = true, append(worlds, t.world)
+							made[g.name] = true
+							worlds = append(worlds, t.world)
 						}
 					}
 				})
 			}
 		}
 	}
+
 	for _, g := range generators {
 		if !made[g.name] {
 			t.Errorf("no move of the generator %q was ever made", g.name)
 		}
 	}
+
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(Deeds(t)))) {
 		if !sent[name] {
 			t.Errorf("the search never tries %s: add a generator for it, with its effect on keys, codes and logins", name)

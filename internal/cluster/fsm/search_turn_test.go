@@ -37,12 +37,14 @@ func (t *turn) send(node int, actor Actor, cmd Command) bool {
 			t.sent[begin.Act] = true
 		}
 	}
+
 	next, err := t.s.Branch(nodes[node], actor, cmd)
 	if err == nil {
 		t.judgeAPIToken(actor, cmd)
 		t.s = next
 		return true
 	}
+
 	if t.refusal, _ = errors.AsType[*Error](err); t.refusal == nil || t.refusal.Code == Invalid {
 		panic(fmt.Sprintf("the search sends a malformed %s: %v", cmd.Kind(), err))
 	}
@@ -57,16 +59,19 @@ func (t *turn) do(node int, cmd Command) bool {
 	if t.refusal.Code != NeedsApproval || len(t.logins) < 2 {
 		return false
 	}
-	before, id := t.s, t.newID()
+
+	id := t.newID()
+	before := t.s
 	data, _ := json.Marshal(cmd)
 	if t.send(node, t.who, &RequestApproval{ID: id, Command: cmd.Kind(), Data: data}) {
 		for _, name := range t.logins {
 			t.send(node, account(name), &Approve{ID: id, Hash: t.s.Approvals[id].Hash})
 		}
-		if a := t.s.Approvals[id]; a.State == ApprovalUsed || a.Repeats() && t.send(node, t.who, cmd) {
+		if a := t.s.Approvals[id]; a.State == ApprovalUsed || (a.Repeats() && t.send(node, t.who, cmd)) {
 			return true
 		}
 	}
+
 	t.s = before
 	return false
 }
@@ -89,14 +94,17 @@ func (t *turn) act(node int, begin BeginAct, work func()) bool {
 
 // tell announces a seat, in the name of the node if the person may not (node/slots).
 func (t *turn) tell(p place, sync string) bool {
-	token, seat := t.tokens[p.token], t.seatAt(p)
+	seat := t.seatAt(p)
+	token := t.tokens[p.token]
 	put := &PutSeat{Slot: p.slot, Sync: sync, Seat: Seat{Module: token.module(), Serial: token.serial, Mode: seat.mode, State: Active, Software: token.hsm == node3}}
-	put.Seat.Kept, put.Seat.From = seat.mode == Manual && seat.stored, seat.from
-	if split, _ := t.s.Slots[p.slot].Newest(); seat.mode == Shared {
+	put.Seat.Kept = seat.mode == Manual && seat.stored
+	put.Seat.From = seat.from
+	split, _ := t.s.Slots[p.slot].Newest()
+	if seat.mode == Shared {
 		put.Seat.Generation = split.Generation
 	}
 	t.s.Spare(&put.Seat)
-	return t.send(p.node, t.who, put) || t.refusal.Code == Denied && t.send(p.node, daemon(p.node), put)
+	return t.send(p.node, t.who, put) || (t.refusal.Code == Denied && t.send(p.node, daemon(p.node), put))
 }
 
 // report tells the cluster what has changed on a token (node/inventory). intended is the purpose of a root key that has just arrived
@@ -112,10 +120,13 @@ func (t *turn) report(p place, intended string) {
 			}
 			continue
 		}
+
 		h := Held{Fingerprint: prints[key], Class: PrivateKey, Type: "EC P-384", ID: o.id, Label: o.label, Extractable: true, Sensitive: true}
 		switch {
 		case o.certified != "":
-			h.Use, h.Certificates, h.Certs = o.certified, 1, Certs(strings.Repeat(fmt.Sprintf("%02x", len(o.certified)), CertDigest/2))
+			h.Certs = Certs(strings.Repeat(fmt.Sprintf("%02x", len(o.certified)), CertDigest/2))
+			h.Use = o.certified
+			h.Certificates = 1
 		case key == root && intended != "":
 			h.Use = intended
 		case was:
@@ -123,6 +134,7 @@ func (t *turn) report(p place, intended string) {
 		default:
 			h.Use = t.s.KeyKind(p.slot, h.Fingerprint)
 		}
+
 		if h.Use != UseCA && h.Use != UseOCSP {
 			h.Use = ""
 		}
@@ -130,6 +142,7 @@ func (t *turn) report(p place, intended string) {
 			report.Put = append(report.Put, h)
 		}
 	}
+
 	if len(report.Put)+len(report.Remove) > 0 || listed.Reported.IsZero() {
 		t.send(p.node, daemon(p.node), report)
 	}
@@ -164,14 +177,16 @@ func (t *turn) settle() {
 		}
 		t.report(p, "")
 	}
+
 	for again := true; again; {
 		again = false
 		for _, from := range places {
 			for _, to := range places {
-				again = from.slot == to.slot && t.synchronize(from, to) || again
+				again = (from.slot == to.slot && t.synchronize(from, to)) || again
 			}
 		}
 	}
+
 	for _, p := range places {
 		if !t.recoveryCode || !t.has(p, root) {
 			continue
@@ -188,15 +203,18 @@ func (t *turn) synchronize(from, to place) (arrived bool) {
 	if slot := t.s.Slots[from.slot]; !slot.Sync.ByItself() || !slot.Takes(nodes[from.node]) {
 		return false
 	}
+
 	for key, o := range t.tokens[from.token].keys {
 		if !o.there() || t.has(to, key) {
 			continue
 		}
 		p := t.parcel(key, to)
-		if p.Auto = true; t.send(from.node, daemon(from.node), &RecordPackage{Package: p}) {
+		p.Auto = true
+		if t.send(from.node, daemon(from.node), &RecordPackage{Package: p}) {
 			t.unwrap(p.ID, key, o, to, "")
 			arrived = arrived || t.has(to, key)
 		}
 	}
+
 	return arrived
 }

@@ -125,7 +125,7 @@ type backup struct {
 	key         object
 }
 
-func (t token) reachedBy(node int) bool { return t.hsm == node || t.hsm == node1 && node == node3 }
+func (t token) reachedBy(node int) bool { return t.hsm == node || (t.hsm == node1 && node == node3) }
 
 func (t token) module() string {
 	if t.hsm == node3 {
@@ -200,7 +200,9 @@ func (w *world) setCode(p place, mode string, known bool) {
 	for node := range t.seats {
 		t.seats[node].stored = false
 	}
-	t.known, t.seats[p.node].mode, t.seats[p.node].stored = known, mode, mode == Generated
+	t.known = known
+	t.seats[p.node].mode = mode
+	t.seats[p.node].stored = mode == Generated
 }
 
 // plus returns a sorted copy of list that includes name.

@@ -96,15 +96,19 @@ func (c *AddSigningClient) describe() (string, string) {
 	if n := len(c.Client.Keys); n > 0 {
 		keys = plural(n, "key")
 	}
+
 	by := "a token"
 	switch {
 	case c.Client.Replicas:
-		keys, by = keys+" for "+strings.Join(c.Client.Uses, ", "), "the PKCS#11 module on any number of machines that share its credential"
+		keys = keys + " for " + strings.Join(c.Client.Uses, ", ")
+		by = "the PKCS#11 module on any number of machines that share its credential"
 	case c.Client.PKCS11:
-		keys, by = keys+" for "+strings.Join(c.Client.Uses, ", "), "the PKCS#11 module on the machine that enrolls"
+		keys = keys + " for " + strings.Join(c.Client.Uses, ", ")
+		by = "the PKCS#11 module on the machine that enrolls"
 	case c.Client.Certificate != "":
 		by = "certificate " + c.Client.Certificate
 	}
+
 	return "signing-client/" + c.Client.Name,
 		fmt.Sprintf("signs with %s of slot %s until %s, by %s", keys, c.Client.Slot, c.Client.Until.UTC().Format(time.RFC3339), by) +
 			describeRights(c.Client.Rights) + describeNewKeys(c.Client.NewKeys)
@@ -118,6 +122,7 @@ func (c *AddSigningClient) validate() error {
 		}
 		return check(p.checkTerms(), checkHash("hash of the code", p.Code.Hash))
 	}
+
 	if p.Replicas {
 		return Errorf(Invalid, "only a PKCS#11 client can be for replicas: programs that use HTTPS can share a client secret")
 	}
@@ -135,14 +140,17 @@ func (c SigningClient) checkTerms() error {
 	if len(c.Keys) > maxClientKeys {
 		return Errorf(Invalid, "%d keys are named; at most %d are allowed: leave the keys out to allow all", len(c.Keys), maxClientKeys)
 	}
+
 	for _, k := range c.Keys {
 		if err := checkBlob("key", k, maxKeyLabel); err != nil || k == "" {
 			return check(err, Errorf(Invalid, "the name of a key is empty"))
 		}
 	}
+
 	if len(c.Uses) == 0 {
 		return Errorf(Invalid, "choose what the keys may be for: %s", strings.Join(KeyKinds(), ", "))
 	}
+
 	for i, use := range c.Uses {
 		if err := checkOneOf("use", use, KeyKinds()...); err != nil {
 			return err
@@ -151,6 +159,7 @@ func (c SigningClient) checkTerms() error {
 			return Errorf(Invalid, "the purpose %q is named twice", use)
 		}
 	}
+
 	if c.NewKeys != "" && !c.May(RightCreate) {
 		return About("new_keys", Errorf(Invalid, "only a client with the right %q can have a purpose for new keys", RightCreate))
 	}
@@ -174,6 +183,7 @@ func (c *AddSigningClient) apply(s *State, m Meta) error {
 	if err := check(s.mayLetSign(p, m.Actor), s.mayGrant(p, SigningClient{})); err != nil {
 		return err
 	}
+
 	_, taken := s.SigningClients[p.Name]
 	used := s.checkCredentialUnused(p.Token+p.Certificate+p.Code.Hash, "")
 	switch {
@@ -188,11 +198,21 @@ func (c *AddSigningClient) apply(s *State, m Meta) error {
 	case len(s.SigningClients) >= maxClients:
 		return refuse("signing-full", len(s.SigningClients))
 	}
-	p.Created, p.By, p.Signed, p.Suspended, p.Version = m.Time, m.Actor.String(), nil, false, 0
-	p.Code, p.Machine, p.Contacts, p.Copies, p.SuspendedBy = EnrollmentCode{Hash: p.Code.Hash}, Machine{}, nil, nil, ""
+
+	p.By = m.Actor.String()
+	p.Created = m.Time
+	p.Signed = nil
+	p.Suspended = false
+	p.Version = 0
+	p.Code = EnrollmentCode{Hash: p.Code.Hash}
+	p.Machine = Machine{}
+	p.Contacts = nil
+	p.Copies = nil
+	p.SuspendedBy = ""
 	if p.PKCS11 {
 		p.Code.Until = m.Time.Add(CodeLife)
 	}
+
 	if s.Protocol() >= 4 {
 		p.Version = s.Index
 	}
@@ -250,7 +270,8 @@ func (c *ResumeSigningClient) allowed(s *State, m Meta) error {
 
 func (c *ResumeSigningClient) apply(s *State, _ Meta) error {
 	p := s.SigningClients[c.Name]
-	p.Suspended, p.SuspendedBy = false, ""
+	p.Suspended = false
+	p.SuspendedBy = ""
 	s.SigningClients = with(s.SigningClients, c.Name, p)
 	return nil
 }
@@ -337,10 +358,12 @@ func (c *ReportSigned) validate() error {
 // apply also records signatures for a client that was revoked in the meantime.
 func (c *ReportSigned) apply(s *State, m Meta) error {
 	object, _ := c.describe()
-	count, what := 0, cmp.Or(c.Operation, "signature")
+	count := 0
+	what := cmp.Or(c.Operation, "signature")
 	if c.Decrypted {
 		what = "decryption"
 	}
+
 	for _, k := range c.Keys {
 		key := "other keys"
 		if k.Key != "" {
@@ -350,10 +373,12 @@ func (c *ReportSigned) apply(s *State, m Meta) error {
 		s.record(m, Entry{Act: c.Kind(), Object: object, Result: Done, Scope: NewScope(nil, k.Key),
 			Detail: clipTo(fmt.Sprintf("%s with %s since %s", plural(k.Count, what), key, c.Since.UTC().Format(time.RFC3339)), maxText-10)})
 	}
+
 	p, ok := s.SigningClients[c.Client]
 	if !ok || c.Decrypted || c.Operation != "" {
 		return nil
 	}
+
 	p.Signed = with(p.Signed, m.Node, Signed{Count: p.Signed[m.Node].Count + count, Last: m.Time})
 	s.SigningClients = with(s.SigningClients, p.Name, p)
 	return nil

@@ -32,6 +32,7 @@ func (s *State) clientMay(cmd Command, m Meta) error {
 	} else if r.right == "" {
 		return refuse("client-no-right", m.Actor.Name, cmd.Kind())
 	}
+
 	c := s.SigningClients[m.Actor.Name]
 	if !m.Time.Before(c.Until) {
 		return c.expired()
@@ -39,11 +40,13 @@ func (s *State) clientMay(cmd Command, m Meta) error {
 	if !c.May(r.right) {
 		return refuse("client-no-right", c.Name, actName(cmd))
 	}
+
 	for _, kind := range kinds {
 		if !slices.Contains(c.Uses, kind) {
 			return refuse("client-no-use", c.Name, kind)
 		}
 	}
+
 	slot := s.Slots[c.Slot]
 	for _, fp := range r.keys {
 		if s.knowsKey(c.Slot, fp) && !s.keyFacts(slot, fp).signsFor(c, slot) { // a key that was just created is not listed yet

@@ -41,8 +41,14 @@ func (c *ChangeSigningClient) describe() (string, string) {
 }
 
 func (c *ChangeSigningClient) appliedTo(p SigningClient) SigningClient {
-	p.Name, p.Slot, p.Keys, p.Uses, p.Until, p.PerMinute = c.Name, c.Slot, c.Keys, c.Uses, c.Until, c.PerMinute
-	p.Rights, p.NewKeys = c.Rights, c.NewKeys
+	p.Name = c.Name
+	p.Slot = c.Slot
+	p.Keys = c.Keys
+	p.Uses = c.Uses
+	p.Until = c.Until
+	p.PerMinute = c.PerMinute
+	p.Rights = c.Rights
+	p.NewKeys = c.NewKeys
 	return p
 }
 
@@ -61,6 +67,7 @@ func (c *ChangeSigningClient) allowed(s *State, m Meta) error {
 	if err := check(Authorize(s, m.Actor, m.Node, MayManageKeys, p.Slot), s.unchanged(c)); err != nil {
 		return err
 	}
+
 	switch {
 	case p.Ended():
 		return refuse("signing-exposed", c.Name)
@@ -74,6 +81,7 @@ func (c *ChangeSigningClient) allowed(s *State, m Meta) error {
 	case c.Until.After(p.Until) && p.Certificate != "": // the State does not know when the certificate ends
 		return refuse("signing-extended", c.Name)
 	}
+
 	return check(s.mayLetSign(c.appliedTo(p), m.Actor), s.mayGrant(c.appliedTo(p), p))
 }
 
@@ -87,7 +95,7 @@ func (c *ChangeSigningClient) apply(s *State, _ Meta) error {
 // addedAccess returns the access that the change adds. Unless it only removes access, the client counts as new.
 func (c *ChangeSigningClient) addedAccess(s *State, _ Meta) []access.Change {
 	p, ok := s.SigningClients[c.Name]
-	if !ok || p.covers(c.appliedTo(p)) && !s.loosensNewKeys(p, c.appliedTo(p)) {
+	if !ok || (p.covers(c.appliedTo(p)) && !s.loosensNewKeys(p, c.appliedTo(p))) {
 		return nil
 	}
 	slot := Slot{Label: c.Slot}
@@ -106,7 +114,7 @@ func (c SigningClient) covers(other SigningClient) bool {
 	within := func(some, all []string) bool {
 		return !slices.ContainsFunc(some, func(name string) bool { return !slices.Contains(all, name) })
 	}
-	keys := len(c.Keys) == 0 || len(other.Keys) > 0 && within(other.Keys, c.Keys)
+	keys := len(c.Keys) == 0 || (len(other.Keys) > 0 && within(other.Keys, c.Keys))
 	return other.Slot == c.Slot && keys && within(other.Uses, c.Uses) && within(other.Granted(), c.Granted()) &&
 		!other.Until.After(c.Until) && other.PerMinute <= c.PerMinute
 }

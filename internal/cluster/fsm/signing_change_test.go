@@ -41,9 +41,11 @@ func TestChangeSigningClient(t *testing.T) {
 				t.Errorf("%s moves the client: %v", name, err)
 			}
 		}
+
 		s := play(t, base, step{"node1", as("bert"), move})
 		want := testClient("build")
-		want.Slot, want.Version = "tls", s.Index
+		want.Slot = "tls"
+		want.Version = s.Index
 		if got := s.SigningClients["build"]; !reflect.DeepEqual(got, want) {
 			t.Errorf("the client is %+v", got)
 		}
@@ -56,10 +58,12 @@ func TestChangeSigningClient(t *testing.T) {
 	})
 
 	t.Run("refused", func(t *testing.T) {
-		s, nightly := *base, testClient("nightly")
+		s := *base
+		nightly := testClient("nightly")
 		nightly.Token, nightly.Certificate = "", nightly.Token
 		s.SigningClients = with(s.SigningClients, "nightly", nightly)
 		suspend(&s, "old", "payments", UseOther)
+
 		for want, cmd := range map[string]Command{
 			"no-signing-client other":           changeOf("other", func(*ChangeSigningClient) {}),
 			"signing-suspended old":             changeOf("old", func(*ChangeSigningClient) {}),
@@ -91,17 +95,19 @@ func TestChangeSigningClient(t *testing.T) {
 			"slower":          {func(c *ChangeSigningClient) { c.PerMinute-- }, false},
 		} {
 			cmd := changeOf("build", c.change)
-			if _, err := try(t, s, step{"node1", anna, cmd}); isCode(err, NeedsApproval) != c.more || !c.more && err != nil {
+			if _, err := try(t, s, step{"node1", anna, cmd}); isCode(err, NeedsApproval) != c.more || (!c.more && err != nil) {
 				t.Errorf("%s: %v", what, err)
 			}
 			if !c.more {
 				continue
 			}
+
 			asked := play(t, s, asks("approval-1", "node1", anna, cmd))
 			a := asked.Approvals["approval-1"]
 			if !slices.ContainsFunc(asked.AccessChanges(a), func(g access.Change) bool { return g.Way == access.Client && g.Slot == cmd.Slot }) {
 				t.Errorf("%s: approvers do not see the client", what)
 			}
+
 			approved := play(t, asked, step{"node1", as("vera"), &Approve{ID: a.ID, Hash: a.Hash}})
 			if got := approved.SigningClients["build"]; got.Version == 0 || !reflect.DeepEqual(got, cmd.appliedTo(got)) {
 				t.Errorf("%s: after the approval, the client is %+v", what, got)

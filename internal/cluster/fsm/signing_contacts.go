@@ -67,10 +67,12 @@ func (c *ReportContacts) apply(s *State, m Meta) error {
 		if n := r.Contact.WrongPINs; n > 0 {
 			s.record(m, Entry{Act: c.Kind(), Object: "signing-client/" + r.Client, Result: Refused, Detail: plural(n, "wrong PIN")})
 		}
+
 		p, ok := s.SigningClients[r.Client]
 		if !ok || r.Since.Before(p.Since()) {
 			continue
 		}
+
 		contact := p.Contacts[m.Node].Add(r.Contact)
 		for _, t := range []*time.Time{&contact.Seen, &contact.Used, &contact.LastWrongPIN} {
 			if t.After(m.Time) { // a clock that was ahead must not keep a client in contact
@@ -80,5 +82,6 @@ func (c *ReportContacts) apply(s *State, m Meta) error {
 		p.Contacts = with(p.Contacts, m.Node, contact)
 		s.SigningClients = with(s.SigningClients, p.Name, p)
 	}
+
 	return nil
 }

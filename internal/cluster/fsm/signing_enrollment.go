@@ -135,7 +135,10 @@ func (c *EnrollClient) apply(s *State, m Meta) error {
 	if err := s.mayRegister(p, c.Certificate, m.Time); err != nil {
 		return err
 	}
-	p.Code.Used, p.Contacts, p.Copies = true, nil, nil
+
+	p.Code.Used = true
+	p.Contacts = nil
+	p.Copies = nil
 	p.Machine = Machine{Name: c.Machine, Address: c.Address, Enrolled: m.Time, PIN: c.PIN, Certificate: c.Certificate}
 	if p.Replicas {
 		p.Machine.NodeKeys = s.nodeKeys()
@@ -175,13 +178,18 @@ func (c *RenewClient) apply(s *State, m Meta) error {
 	case m.Time.Before(p.Machine.NextRenewal()):
 		return refuse("client-renewals", c.Name, maxRenewals)
 	}
+
 	if err := s.mayRegister(p, c.Certificate, m.Time); err != nil {
 		return err
 	}
+
 	recent := slices.DeleteFunc(slices.Clone(p.Machine.Renewals), func(t time.Time) bool { return m.Time.Sub(t) >= 24*time.Hour })
-	p.Machine.Previous, p.Machine.Certificate, p.Machine.Renewals = from, c.Certificate, append(recent, m.Time)
+	p.Machine.Previous = from
+	p.Machine.Certificate = c.Certificate
+	p.Machine.Renewals = append(recent, m.Time)
 	if p.Replicas {
-		p.Code.Used, p.Machine.NodeKeys = true, s.nodeKeys()
+		p.Code.Used = true
+		p.Machine.NodeKeys = s.nodeKeys()
 	}
 	s.SigningClients = with(s.SigningClients, p.Name, p)
 	return nil
@@ -228,9 +236,14 @@ func (c *IssueClientCode) allowed(s *State, m Meta) error {
 func (c *IssueClientCode) apply(s *State, m Meta) error {
 	p := s.SigningClients[c.Name]
 	if p.Suspended {
-		p.Suspended, p.SuspendedBy, p.Machine, p.Contacts = false, "", Machine{}, nil
+		p.Suspended = false
+		p.SuspendedBy = ""
+		p.Machine = Machine{}
+		p.Contacts = nil
 	}
-	p.Code, p.Version = EnrollmentCode{Hash: c.Code, Until: m.Time.Add(CodeLife)}, s.Index
+
+	p.Code = EnrollmentCode{Hash: c.Code, Until: m.Time.Add(CodeLife)}
+	p.Version = s.Index
 	if s.Protocol() >= protocolCredentials {
 		p.Code.By = m.Actor.String()
 	}

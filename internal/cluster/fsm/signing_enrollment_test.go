@@ -32,14 +32,16 @@ func newCode(name, slot string) *IssueClientCode {
 // registerPKCS11 puts a PKCS#11 client without a version into a State.
 func registerPKCS11(s *State, name, slot string, uses ...string) {
 	c := pkcs11Client(name)
-	c.Slot, c.Uses = slot, uses
+	c.Slot = slot
+	c.Uses = uses
 	s.SigningClients = with(s.SigningClients, name, c)
 }
 
 // clientsBase has the slot payments with the keys ca-2026 (key-1) and other (key-2).
 func clientsBase(t *testing.T) *State {
 	other := testHeld("key-2")
-	other.Label, other.ID = "other", "02"
+	other.Label = "other"
+	other.ID = "02"
 	return play(t, new(State), append(founding(), step{"node1", anna, &PutSeat{Slot: "payments", Seat: testSeat("100")}},
 		step{"node1", anna, &PutSeat{Slot: "tls", Seat: testSeat("101")}}, person("vera", RoleGrant{Role: Auditor}),
 		step{"node1", daemon1, &ReportKeys{Slot: "payments", Put: []Held{testHeld("key-1"), other}, Complete: true}})...)
@@ -48,7 +50,7 @@ func clientsBase(t *testing.T) *State {
 func wantReason(t *testing.T, what string, s *State, st step, want string) {
 	t.Helper()
 	_, err := try(t, s, st)
-	if want == "" && err != nil || want != "" && (err == nil || !strings.HasPrefix(reasonOf(err), want)) {
+	if (want == "" && err != nil) || (want != "" && (err == nil || !strings.HasPrefix(reasonOf(err), want))) {
 		t.Errorf("%s: %v; want %q", what, err, want)
 	}
 }
@@ -60,7 +62,8 @@ func TestEnrollment(t *testing.T) {
 	enrolled := play(t, added, enrolls("app"))
 
 	wantReason(t, "a used code", enrolled, enrolls("app"), "client-code")
-	late, c := *added, added.SigningClients["app"]
+	late := *added
+	c := added.SigningClients["app"]
 	c.Code.Until = epoch
 	late.SigningClients = with(late.SigningClients, "app", c)
 	wantReason(t, "an expired code", &late, enrolls("app"), "client-code")
@@ -75,13 +78,15 @@ func TestEnrollment(t *testing.T) {
 	wantReason(t, "too many renewals", often, renews("app"), "client-renewals")
 
 	forged := pkcs11Client("app")
-	forged.Machine, forged.Code.Until = enrolled.SigningClients["app"].Machine, epoch.AddDate(1, 0, 0)
+	forged.Machine = enrolled.SigningClients["app"].Machine
+	forged.Code.Until = epoch.AddDate(1, 0, 0)
 	if c := play(t, base, step{"node1", anna, &AddSigningClient{Client: forged}}).SigningClients["app"]; c.Enrolled() || c.Code.Until.Sub(c.Created) != CodeLife {
 		t.Errorf("the person who adds a client decides about its machine or its code's end: %+v", c)
 	}
 
 	t.Run("an older node", func(t *testing.T) {
-		old, n := *base, base.Nodes["node1"]
+		old := *base
+		n := base.Nodes["node1"]
 		n.Protocol = 3
 		old.Nodes = with(old.Nodes, "node1", n)
 		decrypts := testClient("web")
@@ -117,7 +122,10 @@ func TestGrantingRights(t *testing.T) {
 
 	s := play(t, base, step{"node1", anna, &AddSigningClient{Client: pkcs11Client("app", RightDecrypt, RightRename)}})
 	grant := func(rights ...string) step {
-		return step{"node1", anna, changeOf("app", func(c *ChangeSigningClient) { c.Rights, c.Replaces = rights, s.SigningClients["app"].Version })}
+		return step{"node1", anna, changeOf("app", func(c *ChangeSigningClient) {
+			c.Rights = rights
+			c.Replaces = s.SigningClients["app"].Version
+		})}
 	}
 	old := play(t, s, step{"node1", anna, &SetPartition{Slot: "payments", Uses: KeyKinds(), Accounts: AllAccounts}})
 	wantReason(t, "a slot without new keys", old, grant(RightCreate), "client-right-create")
@@ -131,7 +139,8 @@ func TestGrantingRights(t *testing.T) {
 	s = play(t, s, grant(RightAES), step{"node1", anna, &SetPolicy{Act: signingAdd, Needs: 1, Role: Auditor}})
 	wantReason(t, RightWrap, s, grant(RightAES, RightWrap), "needs-approval")
 
-	mixed, n := *s, s.Nodes["node1"]
+	mixed := *s
+	n := s.Nodes["node1"]
 	n.Protocol = 5
 	mixed.Nodes = with(mixed.Nodes, "node1", n)
 	for _, cmd := range []Command{&AddSigningClient{Client: pkcs11Client("disk", RightDerive)}, grant(RightAES, RightWrap).cmd, &ReportSigned{Operation: Wrappings}} {
@@ -145,6 +154,7 @@ func TestClientActs(t *testing.T) {
 	withClient := func(rights ...string) *State {
 		return play(t, base, step{"node1", anna, &AddSigningClient{Client: pkcs11Client("app", rights...)}}, enrolls("app"))
 	}
+
 	by := func(cmd Command) step { return step{"node1", Actor{Kind: ByClient, Name: "app"}, cmd} }
 	act := func(name, key string, kinds ...string) *BeginAct {
 		c := &BeginAct{ID: "act-9", Act: name, Object: "slot/payments", Slot: "payments", Permission: MayManageKeys, Kinds: ListOf(kinds...)}
@@ -153,12 +163,13 @@ func TestClientActs(t *testing.T) {
 		}
 		return c
 	}
+
 	destroy := &DestroyKey{Slot: "payments", Key: "key-1", Label: "ca-2026"}
 	for needed, cmd := range map[string]Command{
 		RightCreate: act(keyCreate, "", UseOther), RightRename: act(keyRename, "key-1"), RightCertificates: act(certificateImport, "key-1", UseCA), RightDelete: destroy,
 	} {
 		for _, right := range []string{RightSign, RightCreate, RightRename, RightCertificates, RightDelete} {
-			if _, err := try(t, withClient(right), by(cmd)); (err == nil) != (right == needed) || err != nil && !isCode(err, Denied) {
+			if _, err := try(t, withClient(right), by(cmd)); (err == nil) != (right == needed) || (err != nil && !isCode(err, Denied)) {
 				t.Errorf("%s with the right %s: %v", actName(cmd), right, err)
 			}
 		}
@@ -168,6 +179,7 @@ func TestClientActs(t *testing.T) {
 	if e := play(t, s, by(act(keyCreate, "", UseOther))).Audit; e[len(e)-1].Actor.String() != "client/app" || e[len(e)-1].Result != Started {
 		t.Errorf("%+v", e[len(e)-1])
 	}
+
 	elsewhere := act(keyCreate, "", UseOther)
 	elsewhere.Slot = "tls"
 	wantReason(t, "another slot", s, by(elsewhere), "not-permitted")
@@ -189,8 +201,10 @@ func TestClientActs(t *testing.T) {
 		}
 	}
 
-	other, rename := testClient("other"), act(keyRename, "key-1")
-	other.Keys, rename.Renamed.Label = []string{"theirs"}, "theirs"
+	other := testClient("other")
+	rename := act(keyRename, "key-1")
+	other.Keys = []string{"theirs"}
+	rename.Renamed.Label = "theirs"
 	ruled := play(t, s, step{"node1", anna, &AddSigningClient{Client: other}}, step{"node1", anna, &SetPolicy{Act: signingAdd, Needs: 1, Role: Auditor}})
 	wantReason(t, "a name that gives its key to another client", ruled, by(rename), "client-needs-approval")
 }

@@ -40,17 +40,20 @@ func (c *FreezeKey) apply(s *State, m Meta) error {
 	if err := s.CheckFreeze(c.Slot, c.Key, m.Time); err != nil {
 		return err
 	}
+
 	s.neverSeal(c.Slot, c.Key)
 	for _, node := range c.Nodes {
 		inv, err := s.inventoryToOrder(c.Slot, node, m)
 		if err != nil {
 			return err
 		}
-		if inv.Freezing = with(inv.Freezing, c.Key, s.Index); inv.orderBytes() > maxOrderBytes {
+		inv.Freezing = with(inv.Freezing, c.Key, s.Index)
+		if inv.orderBytes() > maxOrderBytes {
 			return refuse("orders-full", node, c.Slot)
 		}
 		s.Keys = with(s.Keys, c.Slot, with(s.Keys[c.Slot], node, inv))
 	}
+
 	return nil
 }
 

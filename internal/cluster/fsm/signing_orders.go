@@ -80,11 +80,17 @@ func (c *OrderCertificate) apply(s *State, m Meta) error {
 	if err := s.keepRemoved(c, act, m); err != nil {
 		return err
 	}
+
 	order := c.Order
-	order.Index, order.ByClient = s.Index, len(order.DER) > 0 && act.Actor.Kind == ByClient && s.Protocol() >= ProtocolRemoved
-	if order.Client, order.Node = "", ""; act.Actor.Kind == ByClient && s.Protocol() >= ProtocolJudged {
-		order.Client, order.Node = act.Actor.Name, m.Node
+	order.ByClient = len(order.DER) > 0 && act.Actor.Kind == ByClient && s.Protocol() >= ProtocolRemoved
+	order.Index = s.Index
+	order.Client = ""
+	order.Node = ""
+	if act.Actor.Kind == ByClient && s.Protocol() >= ProtocolJudged {
+		order.Client = act.Actor.Name
+		order.Node = m.Node
 	}
+
 	for _, node := range c.Nodes {
 		inv, err := s.inventoryToOrder(c.Slot, node, m)
 		if err != nil {
@@ -96,6 +102,7 @@ func (c *OrderCertificate) apply(s *State, m Meta) error {
 		}
 		s.Keys = with(s.Keys, c.Slot, with(s.Keys[c.Slot], node, inv))
 	}
+
 	return nil
 }
 
@@ -153,6 +160,7 @@ func (c *ReportOrders) apply(s *State, m Meta) error {
 	if len(inv.Orders)+len(inv.Freezing) == 0 {
 		return nil
 	}
+
 	orders := inv.Orders
 	inv = inv.withoutFreezing(c.Done)
 	inv.Orders = maps.Clone(inv.Orders)
@@ -160,6 +168,7 @@ func (c *ReportOrders) apply(s *State, m Meta) error {
 	if len(inv.Orders) == 0 {
 		inv.Orders = nil // as a snapshot has it
 	}
+
 	s.Keys = with(s.Keys, c.Slot, with(s.Keys[c.Slot], m.Node, inv))
 	for _, sha256 := range sorted(orders) {
 		if key := c.refusal(orders[sha256]); key != "" {
@@ -232,14 +241,17 @@ func (c *AbandonKey) apply(s *State, m Meta) error {
 	if err != nil {
 		return err
 	}
+
 	first, has := s.Keys[c.Slot][m.Node].Keys[c.Key]
 	isNew := has && !first.Since.Before(act.Started) && m.Time.Sub(act.Started) < abandonWithin
 	d := Destruction{Slot: c.Slot, Key: first, Time: m.Time, By: act.Actor.String(), Reason: abandonedReason, Nodes: map[string]Destroyed{}}
 	for node, inv := range s.Keys[c.Slot] {
 		if h, has := inv.Keys[c.Key]; has {
-			d.Nodes[node], isNew = Destroyed{}, isNew && !h.Since.Before(first.Since)
+			d.Nodes[node] = Destroyed{}
+			isNew = isNew && !h.Since.Before(first.Since)
 		}
 	}
+
 	if !isNew {
 		return refuse("not-new", clip(c.Key), c.Slot)
 	}

@@ -17,12 +17,16 @@ func keysAct(id, name string, claims ...string) *BeginAct {
 
 // ordersAll sets the fields of this file that no history leaves set.
 func ordersAll(s *State) {
-	inv, order := s.Keys["payments"]["node1"], testOrder("", []byte{0x30})
-	order.Order.Index, order.Order.ByClient = 7, true
+	inv := s.Keys["payments"]["node1"]
+	order := testOrder("", []byte{0x30})
+	order.Order.Index = 7
+	order.Order.ByClient = true
 	inv.Orders = map[string]CertificateOrder{order.SHA256: order.Order}
 	inv.Freezing = map[string]uint64{"key-1": 8}
 	h := inv.Keys["key-1"]
-	h.FromClients, s.Certificates[0].Label, s.Certificates[0].Evictable = h.Certs, []byte("ca"), true
+	h.FromClients = h.Certs
+	s.Certificates[0].Label = []byte("ca")
+	s.Certificates[0].Evictable = true
 	inv.Keys["key-1"], s.Keys["payments"]["node1"] = h, inv
 	s.Unmet = map[string]Unmet{"key-1 payments": {"payments", "key-1", "app", []string{NotExtractable}, true}}
 	act := s.Acts["act-2"]
@@ -63,6 +67,7 @@ func TestOrders(t *testing.T) {
 		step{"node1", anna, keysAct("change", certificateChange)},
 		step{"node2", daemon2, &ReportKeys{Slot: "payments", Put: []Held{testHeld("theirs")}, Complete: true}},
 		step{"node1", daemon1, &ReportKeys{Slot: "payments", Put: []Held{testHeld("new"), testHeld("theirs")}}})
+
 	der := []byte{0x30}
 	for name, c := range map[string]struct {
 		step
@@ -80,11 +85,13 @@ func TestOrders(t *testing.T) {
 			wantCode(t, err, c.want)
 		})
 	}
+
 	t.Run("a node that does not trust the sender", func(t *testing.T) {
 		s := play(t, base.scratchCopy(), step{"node1", anna, &SetTrust{Trusting: "node2", Trusted: "node1"}})
 		_, err := try(t, s, step{"node1", daemon1, testOrder("change", der, "node2")})
 		wantCode(t, err, Conflict)
 	})
+
 	t.Run("a report of a replaced order", func(t *testing.T) {
 		removal := testOrder("change", der, "node2")
 		removal.Order = CertificateOrder{}
@@ -98,6 +105,7 @@ func TestOrders(t *testing.T) {
 			t.Error("the order is still there")
 		}
 	})
+
 	t.Run("an abandoned key that arrives later", func(t *testing.T) {
 		s := play(t, base.scratchCopy(), step{"node1", daemon1, &AbandonKey{"create", "payments", "new"}},
 			step{"node2", daemon2, &ReportKeys{Slot: "payments", Put: []Held{testHeld("new")}}})
@@ -118,6 +126,7 @@ func TestRefusedOrder(t *testing.T) {
 		if given.Client != "app" || given.Node != "node1" {
 			t.Fatalf("node2 cannot judge %+v", given)
 		}
+
 		s = play(t, s, step{"node2", daemon2, &ReportOrders{Slot: "payments", Refused: []RefusedOrder{{given.Index, "key-2"}}}})
 		first := s.Keys["payments"]["node1"].Orders[order.SHA256]
 		second, waits := s.Keys["payments"]["node2"].Orders[order.SHA256]
@@ -132,7 +141,8 @@ func TestRefusedOrder(t *testing.T) {
 
 // A request that was approved before the upgrade has no Reserves, and must still cover the repeated act.
 func TestReservesNeedNoApproval(t *testing.T) {
-	act, s := keysAct("rename", keyRename), new(State)
+	act := keysAct("rename", keyRename)
+	s := new(State)
 	before, _, _ := ApprovalHash(s, act, anna, "node1")
 	act.Reserves = ListOf("name")
 	if after, _, err := ApprovalHash(s, act, anna, "node1"); err != nil || after != before {

@@ -107,6 +107,7 @@ func (c *ReportCopies) apply(s *State, m Meta) error {
 	if !p.Replicas || p.Suspended {
 		return nil
 	}
+
 	copies := slices.Clone(p.Copies)
 	for _, k := range c.Copies {
 		if k.Seen.After(m.Time) { // a clock that was ahead must not keep it in contact
@@ -117,10 +118,11 @@ func (c *ReportCopies) apply(s *State, m Meta) error {
 		case !valid:
 		case i < 0:
 			copies = append(copies, k)
-		case k.Stopped || !copies[i].Stopped && !k.Seen.Before(copies[i].Seen):
+		case k.Stopped || (!copies[i].Stopped && !k.Seen.Before(copies[i].Seen)):
 			copies[i] = k
 		}
 	}
+
 	p.Copies = trimCopies(copies, m.Time)
 	s.SigningClients = with(s.SigningClients, p.Name, p)
 	return nil
@@ -131,7 +133,7 @@ func (c *ReportCopies) apply(s *State, m Meta) error {
 func trimCopies(copies []ClientCopy, now time.Time) []ClientCopy {
 	slices.SortStableFunc(copies, func(a, b ClientCopy) int { return b.Seen.Compare(a.Seen) })
 	for i := len(copies) - 1; i >= 0; i-- {
-		if i > 0 && now.Sub(copies[i].Seen) >= CopyLife || copies[i].Stopped && len(copies) > MaxCopies {
+		if (i > 0 && now.Sub(copies[i].Seen) >= CopyLife) || (copies[i].Stopped && len(copies) > MaxCopies) {
 			copies = slices.Delete(copies, i, i+1)
 		}
 	}

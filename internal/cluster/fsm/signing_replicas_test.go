@@ -44,17 +44,20 @@ func TestReplicas(t *testing.T) {
 		if grants := enrolled.accessInputs().signerGrants(enrolled.Slots["payments"], nil); len(grants) != 1 || !grants[0].Replicas {
 			t.Errorf("%+v", grants)
 		}
+
 		https := testClient("web")
 		https.Replicas = true
 		wantCode(t, (&AddSigningClient{Client: https}).validate(), Invalid)
-		old, n := *enrolled, enrolled.Nodes["node1"]
+		old := *enrolled
+		n := enrolled.Nodes["node1"]
 		n.Protocol = 4
 		old.Nodes = with(old.Nodes, "node1", n)
 		wantCode(t, old.Follows(add), Upgrade)
 	})
 
 	t.Run("a replacement needs a code", func(t *testing.T) {
-		code, ready := newCode("", "").Code, withCode(enrolled, "node1", "pods")
+		code := newCode("", "").Code
+		ready := withCode(enrolled, "node1", "pods")
 		wantReason(t, "a renewal", ready, renews("pods"), "client-code")
 		wantReason(t, "the first code", enrolled, replaces("pods", add.Client.Code.Hash), "client-code")
 		replaced := play(t, ready, replaces("pods", code))
@@ -64,6 +67,7 @@ func TestReplicas(t *testing.T) {
 		if known := replaced.KnownNodes(replaced.SigningClients["pods"]); known != len(replaced.Nodes) {
 			t.Errorf("the credential names %d nodes", known)
 		}
+
 		wantReason(t, "the code again", replaced, replaces("pods", code), "client-code")
 		machine := play(t, clientsBase(t), step{"node1", anna, &AddSigningClient{Client: pkcs11Client("app")}}, enrolls("app"))
 		wantReason(t, "an ordinary client", withCode(machine, "node1", "app"), replaces("app", code), "client-code")
@@ -76,17 +80,21 @@ func TestReplicas(t *testing.T) {
 			}
 			return list
 		}
+
 		stopped := copyOf("b", "pods", 1)
 		stopped.Stopped = true
 		s := play(t, enrolled, reportsCopies(copyOf("c", "pods", 0), copyOf("a", "pods", 1), stopped, copyOf("thief", "other", 1)), reportsCopies(copyOf("b", "pods", 1)))
 		if got := names(s, epoch); !slices.Equal(got, []string{"a", "c"}) || names(s, epoch.Add(time.Hour)) != nil {
 			t.Errorf("in contact: %v", got)
 		}
+
 		var jobs []ClientCopy
 		for i := range MaxCopies {
-			stopped.ID, stopped.Seen = fmt.Sprint("job", i), epoch.Add(2*time.Second)
+			stopped.ID = fmt.Sprint("job", i)
+			stopped.Seen = epoch.Add(2 * time.Second)
 			jobs = append(jobs, stopped)
 		}
+
 		s = play(t, s, reportsCopies(jobs...))
 		if got, kept := names(s, epoch), len(s.SigningClients["pods"].Copies); len(got) != 2 || kept != MaxCopies {
 			t.Errorf("after many jobs, %v are in contact, and %d are kept", got, kept)

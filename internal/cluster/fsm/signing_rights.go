@@ -94,6 +94,7 @@ func checkRights(rights []string) error {
 			return Errorf(Invalid, "the right %q is named twice", right)
 		}
 	}
+
 	if slices.Contains(rights, RightSingleCopies) && !slices.Contains(rights, RightCreate) {
 		return Errorf(Invalid, "the right %q needs the right %q", RightSingleCopies, RightCreate)
 	}

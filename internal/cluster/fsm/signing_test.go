@@ -13,24 +13,29 @@ func TestSigningClients(t *testing.T) {
 		change(&c)
 		return &AddSigningClient{Client: c}
 	}
+
 	for what, change := range map[string]func(*SigningClient){
 		"no credential":   func(c *SigningClient) { c.Token = "" },
 		"two credentials": func(c *SigningClient) { c.Certificate = c.Token },
-		"no issuer":       func(c *SigningClient) { c.Certificate, c.Token = c.Token, "" },
-		"no hash":         func(c *SigningClient) { c.Token = "secret" },
-		"no use":          func(c *SigningClient) { c.Uses = nil },
-		"unknown use":     func(c *SigningClient) { c.Uses = []string{"all"} },
-		"a use twice":     func(c *SigningClient) { c.Uses = []string{UseCA, UseCA} },
-		"no slot":         func(c *SigningClient) { c.Slot = "" },
-		"an empty key":    func(c *SigningClient) { c.Keys = []string{""} },
-		"too many keys":   func(c *SigningClient) { c.Keys = strings.Split(strings.Repeat("k ", maxClientKeys), " ") },
-		"no limit":        func(c *SigningClient) { c.PerMinute = 0 },
-		"a bad name":      func(c *SigningClient) { c.Name = "Build Server" },
+		"no issuer": func(c *SigningClient) {
+			c.Certificate = c.Token
+			c.Token = ""
+		},
+		"no hash":       func(c *SigningClient) { c.Token = "secret" },
+		"no use":        func(c *SigningClient) { c.Uses = nil },
+		"unknown use":   func(c *SigningClient) { c.Uses = []string{"all"} },
+		"a use twice":   func(c *SigningClient) { c.Uses = []string{UseCA, UseCA} },
+		"no slot":       func(c *SigningClient) { c.Slot = "" },
+		"an empty key":  func(c *SigningClient) { c.Keys = []string{""} },
+		"too many keys": func(c *SigningClient) { c.Keys = strings.Split(strings.Repeat("k ", maxClientKeys), " ") },
+		"no limit":      func(c *SigningClient) { c.PerMinute = 0 },
+		"a bad name":    func(c *SigningClient) { c.Name = "Build Server" },
 	} {
 		if err := add("build", change).validate(); !isCode(err, Invalid) {
 			t.Errorf("%s: %v", what, err)
 		}
 	}
+
 	s = play(t, s, step{"node1", anna, add("build", func(*SigningClient) {})})
 	for want, cmd := range map[string]Command{
 		"signing-name build":                     add("build", func(c *SigningClient) { c.Token = testInvite(1) }),
@@ -45,6 +50,7 @@ func TestSigningClients(t *testing.T) {
 			t.Errorf("%s: %v", want, reasonOf(err))
 		}
 	}
+
 	report := step{"node1", daemon1, &ReportSigned{Client: "build", Since: epoch, Keys: []SignedKey{{"key-1", "ca-2026", 2}, {"", "", 1}}}}
 	s = play(t, s, report, report)
 	if all := s.SigningClients["build"].Total(); all.Count != 6 || all.Last.IsZero() {
@@ -56,6 +62,7 @@ func TestSigningClients(t *testing.T) {
 	if _, there := s.ClientWith(testClient("build").Token); !there {
 		t.Error("the token is not found")
 	}
+
 	gone := play(t, s, step{"node1", anna, &RemoveSeat{Slot: "payments", Node: "node1", GiveUp: true}}, report) // signed before, told after
 	revoked := play(t, s, step{"node1", anna, &RevokeSigningClient{Name: "build", Slot: "payments"}})
 	for what, s := range map[string]*State{"removed with its slot": gone, "revoked": revoked} {

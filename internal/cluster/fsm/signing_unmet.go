@@ -37,15 +37,19 @@ func (s *State) UnmetOf(slot, fp string) Unmet {
 	if !slices.Contains(u.Attributes, NotExtractable) {
 		return u
 	}
+
 	for _, inv := range s.Keys[slot] {
 		if inv.Keys[fp].Extractable {
 			return u
 		}
 	}
+
 	if len(u.Attributes) == 1 {
 		return Unmet{}
 	}
-	u.Attributes, u.Sealable = slices.DeleteFunc(slices.Clone(u.Attributes), func(a string) bool { return a == NotExtractable }), false
+
+	u.Attributes = slices.DeleteFunc(slices.Clone(u.Attributes), func(a string) bool { return a == NotExtractable })
+	u.Sealable = false
 	return u
 }
 

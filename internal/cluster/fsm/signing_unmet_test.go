@@ -6,15 +6,18 @@ import (
 )
 
 func TestUnmet(t *testing.T) {
-	base, key := clientsBase(t), testHeld("new")
+	base := clientsBase(t)
+	key := testHeld("new")
 	key.Extractable = true
 	unmet := func(fp string) step {
 		return step{"node1", daemon1, &ReportUnmet{Act: "act-9", Slot: "payments", Key: fp, Attributes: []string{NotExtractable, "CKA_ID"}}}
 	}
+
 	grant := func(s *State, rights ...string) step {
 		c := s.SigningClients["app"]
 		return step{"node1", anna, &ChangeSigningClient{Name: c.Name, Slot: c.Slot, Uses: c.Uses, Until: c.Until, PerMinute: 1, Replaces: c.Version, Rights: rights}}
 	}
+
 	s := play(t, base, step{"node1", anna, &AddSigningClient{Client: pkcs11Client("app", RightCreate)}}, enrolls("app"),
 		step{"node1", Actor{Kind: ByClient, Name: "app"},
 			&BeginAct{ID: "act-9", Act: keyCreate, Object: "slot/payments", Slot: "payments", Permission: MayManageKeys, Kinds: ListOf(UseOther)}},
@@ -30,6 +33,7 @@ func TestUnmet(t *testing.T) {
 	if s.SealRequested("payments", "new") || !sealing.SealRequested("payments", "new") || protocol(grant(s, RightSeal).cmd) != ProtocolUnmet {
 		t.Error("the right does not decide, or older nodes would get it")
 	}
+
 	wantCode(t, sealing.CheckFreeze("payments", "new", epoch), Conflict)
 	frozen := play(t, s, step{"node1", anna, keysAct("freeze", keyFreeze)},
 		step{"node1", daemon1, &FreezeKey{"freeze", "payments", []string{"node1"}, "new"}}, grant(s, RightSeal))
@@ -39,7 +43,8 @@ func TestUnmet(t *testing.T) {
 
 	key.Extractable = false
 	sealed := play(t, sealing, step{"node1", daemon1, &ReportKeys{Slot: "payments", Put: []Held{key}}})
-	was, is := sealing.UnmetOf("payments", "new"), sealed.UnmetOf("payments", "new")
+	was := sealing.UnmetOf("payments", "new")
+	is := sealed.UnmetOf("payments", "new")
 	if len(was.Attributes) != 2 || !slices.Equal(is.Attributes, []string{"CKA_ID"}) {
 		t.Errorf("before sealing: %v; after it: %v", was, is)
 	}

@@ -40,8 +40,10 @@ func (s *State) creatingAct(label, node string) (latest Act, begun bool) {
 	var passed []string
 	for _, id := range sorted(s.Acts) {
 		if act := s.Acts[id]; act.Act == slotCreate && act.Node == node && act.Object == "slot/"+label {
-			if passed = append(passed, act.Passed.Items()...); !act.Started.Before(latest.Started) {
-				latest, begun = act, true
+			passed = append(passed, act.Passed.Items()...)
+			if !act.Started.Before(latest.Started) {
+				latest = act
+				begun = true
 			}
 		}
 	}
@@ -63,7 +65,7 @@ func (s *State) mustWait(slot Slot, seat Seat, m Meta) bool {
 	passed := created.Passed.Items()
 	decided := Authorize(s, m.Actor, m.Node, MayManageCodes, "") == nil || slices.Contains(passed, seatAdmit)
 	return slices.ContainsFunc(s.admissionActs(slot, seat), func(act string) bool {
-		return !slices.Contains(passed, act) && (s.coversIn(slot, act) || !decided && slices.Contains(officersActs, act))
+		return !slices.Contains(passed, act) && (s.coversIn(slot, act) || (!decided && slices.Contains(officersActs, act)))
 	})
 }
 

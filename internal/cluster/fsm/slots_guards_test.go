@@ -16,7 +16,9 @@ func guardedSlot(t *testing.T, mode string) *State {
 // rootPackage has the root's key, for node3.
 func rootPackage(auto bool) Package {
 	p := testPackage("pkg-root", "node3")
-	p.Slot, p.Keys, p.Auto = "rootca", []string{"key-1"}, auto
+	p.Slot = "rootca"
+	p.Keys = []string{"key-1"}
+	p.Auto = auto
 	return p
 }
 
@@ -43,6 +45,7 @@ func TestGuardedSlot(t *testing.T) {
 			if s.Slots["rootca"].Takes("node3") == c.waits {
 				t.Fatalf("the seat is %+v", s.Slots["rootca"].Seats["node3"])
 			}
+
 			for _, auto := range []bool{true, false} { // as old a node as may be decides it here
 				next, err := try(t, s, step{"node1", daemon1, &RecordPackage{Package: rootPackage(auto)}})
 				if isCode(err, Conflict) != c.waits {
@@ -52,13 +55,16 @@ func TestGuardedSlot(t *testing.T) {
 					t.Errorf("a package, automatic %v: recorded %v", auto, recorded)
 				}
 			}
+
 			if !c.waits {
 				return
 			}
+
 			s = play(t, s, step{"node3", Actor{Kind: ByNode, Name: "node3"}, &ReportSeat{Slot: "rootca", State: Active}}, step{"node3", c.by, &PutSeat{Slot: "rootca", Seat: seat}})
 			if s.Slots["rootca"].Takes("node3") {
 				t.Error("the node tells of its token again, and takes part")
 			}
+
 			admit := &AdmitSeat{Slot: "rootca", Node: "node3", Serial: "300"}
 			_, err := try(t, s, step{"node3", carl, admit})
 			wantCode(t, err, Denied)
@@ -78,7 +84,8 @@ func TestGuardedSlot(t *testing.T) {
 
 // The one who is in the slot first is not the one who guarded its keys: all are taken off, and the other one begins again.
 func TestGuardsChangePlaces(t *testing.T) {
-	seat, back := manualSeat("300"), testSeat("100")
+	seat := manualSeat("300")
+	back := testSeat("100")
 	s := play(t, guardedSlot(t, Generated), step{"node1", daemon1, &LeaveSlot{Slot: "rootca", Serial: "100"}},
 		step{"node3", carl, &PutSeat{Slot: "rootca", Seat: seat, Sync: Automatic}}, step{"node1", carl, &PutSeat{Slot: "rootca", Seat: back}},
 		step{"node1", daemon1, &ReportKeys{Slot: "rootca", Put: []Held{testHeld("key-1")}, Complete: true}})
@@ -98,6 +105,7 @@ func TestCustodiansLetIn(t *testing.T) {
 	if next := play(t, s, step{"node3", Actor{Kind: ByNode, Name: "node3"}, &PutSeat{Slot: "rootca", Seat: claims}}); next.Slots["rootca"].Takes("node3") {
 		t.Error("a node says that it has a shared code, and takes part")
 	}
+
 	split := testSplit(1, 2, "frida", "greta")
 	split.Nodes = []string{"node1", "node3"}
 	s = play(t, s, step{"node1", anna, &PutSplit{Slot: "rootca", Split: split}})

@@ -80,7 +80,7 @@ func (s *State) Sees(a Actor, label string) bool {
 	}
 	account := s.Accounts[a.Name]
 	t, known := account.APIToken(a.Token)
-	return seeIsolated(account.Roles, label) && (a.Token == "" || known && seeIsolated(account.RolesWith(t), label))
+	return seeIsolated(account.Roles, label) && (a.Token == "" || (known && seeIsolated(account.RolesWith(t), label)))
 }
 
 // An Audience says whom the isolation of a slot admits and excludes, whether or not it is isolated now.

@@ -50,6 +50,7 @@ func TestWhoSeesAnIsolatedSlot(t *testing.T) {
 		s.Accounts[name] = a
 		return Actor{Kind: ByAccount, Name: name, Token: id}
 	}
+
 	named := RoleGrant{Role: CryptoOfficer, Slots: []string{"secret"}}
 	for _, c := range []struct {
 		actor       Actor
@@ -65,12 +66,14 @@ func TestWhoSeesAnIsolatedSlot(t *testing.T) {
 			t.Errorf("%v%s: sees %t, is shown %t, works %t", c.actor, c.actor.Via(), s.Sees(c.actor, "secret"), shown, works)
 		}
 	}
+
 	var users []string
 	for _, g := range s.KeyAccess("hidden-key", epoch) {
 		if g.Way == access.Role || g.Way == access.APIRole {
 			users = append(users, g.Name)
 		}
 	}
+
 	if !slices.Equal(users, []string{"ida", "token.a", "ivo"}) {
 		t.Errorf("the key can be used by %v", users)
 	}
@@ -90,17 +93,20 @@ func TestViewOfIsolatedSlot(t *testing.T) {
 		{"node1", as("ida"), &RemoveSeat{Slot: "secret", Node: "node1"}},
 		{"node1", console, &PutSeat{Slot: "secret", Seat: testSeat("102")}}, // another slot with the label
 	}
+
 	for i := 0; i <= len(steps); i++ {
 		view := new(Views).For(s, as("carl"))
 		var all, shown bytes.Buffer
 		if err := check(WriteSnapshot(s, &all), WriteSnapshot(view, &shown), WriteSnapshot(new(Views).For(withoutScopes(s), as("carl")), &shown)); err != nil {
 			t.Fatal(err)
 		}
+
 		for _, name := range []string{"secret", "hidden-key", "hidden-client", "hidden-app"} {
 			if !strings.Contains(all.String(), name) || strings.Contains(shown.String(), name) {
 				t.Errorf("after %d steps, %s is in the view or not in the state", i, name)
 			}
 		}
+
 		at := slices.IndexFunc(view.Audit, func(e Entry) bool { return e.Object == "account/heidi" })
 		if e, ok := view.EntryAt(view.Audit[at].Seq); !ok || e != view.Audit[at] || view.Slots["open"].Label == "" {
 			t.Errorf("after %d steps, the view lacks what is not hidden", i)
@@ -117,8 +123,13 @@ func TestClientLeavesIsolatedSlot(t *testing.T) {
 	client.Slot = "secret"
 	s := teams(t, isolates(true), step{"node1", as("ida"), &AddSigningClient{Client: client}},
 		step{"node1", daemon1, &ReportKeys{Slot: "open", Put: []Held{testHeld("open-key")}, Complete: true}})
-	s = play(t, s, step{"node1", console, changeOf("build", func(c *ChangeSigningClient) { c.Slot, c.Replaces = "open", s.SigningClients["build"].Version })},
+
+	s = play(t, s, step{"node1", console, changeOf("build", func(c *ChangeSigningClient) {
+		c.Slot = "open"
+		c.Replaces = s.SigningClients["build"].Version
+	})},
 		step{"node1", daemon1, &ReportSigned{Client: "build", Since: epoch, Keys: []SignedKey{{"hidden-key", "a", 1}, {"open-key", "b", 1}}}})
+
 	for key, want := range map[string]bool{"hidden-key": false, "open-key": true} {
 		for _, s := range []*State{s, withoutScopes(s)} {
 			if slices.ContainsFunc(new(Views).For(s, as("carl")).Audit, func(e Entry) bool { return strings.Contains(e.Detail, key) }) != want {
@@ -144,6 +155,7 @@ func TestIsolationRefuses(t *testing.T) {
 			}
 		}
 	}
+
 	both := play(t, s, person("bea", RoleGrant{Role: CryptoOfficer, Slots: []string{"open", "secret"}}))
 	if got := rulesOn(both, step{"node1", as("bea"), restore}); !strings.Contains(got, "slot.partition by security-officer") {
 		t.Errorf("keys leave an isolated slot with these approvals: %q", got)
@@ -159,6 +171,7 @@ func TestIsolationRefuses(t *testing.T) {
 	if _, err := try(t, guarded, step{"node1", anna, &PutAccount{Name: "carl", Roles: s.Accounts["ida"].Roles}}); !isCode(err, NeedsApproval) {
 		t.Error("an officer for all slots becomes an approver in the isolated one without approval")
 	}
+
 	for _, act := range []string{slotPartition, accountPut} {
 		ruled := play(t, s, step{"node1", anna, &SetPolicy{Act: act, Needs: 1, Role: Auditor}})
 		if _, err := try(t, ruled, isolates(false)); !isCode(err, NeedsApproval) {
@@ -171,6 +184,7 @@ func TestOwnPolicies(t *testing.T) {
 	s := teams(t, ownPolicy(keyDestroy), ownPolicy(slotPartition), ownPolicy(signingAdd))
 	client := testClient("build")
 	client.Slot = "secret"
+
 	own := []RoleGrant{{Role: CryptoOfficer, Slots: []string{"secret"}}}
 	destroy := &DestroyKey{Slot: "secret", Key: "hidden-key", Label: "ca-2026"}
 	for _, cmd := range []Command{
@@ -184,6 +198,7 @@ func TestOwnPolicies(t *testing.T) {
 			t.Errorf("%s: %v", actName(cmd), err)
 		}
 	}
+
 	play(t, s, step{"node1", anna, &SetPartition{Slot: "open", Uses: Uses(), Accounts: AllAccounts}}) // other slots are not affected
 
 	s = play(t, s, step{"node1", anna, &SetPolicy{Act: keyDestroy, Needs: 1, Role: Auditor}}, asks("a", "node1", as("ida"), destroy))
@@ -205,10 +220,12 @@ func TestOwnPoliciesStayChangeable(t *testing.T) {
 	if _, err := try(t, s, step{"node1", anna, &SetPolicy{Slot: "secret", Act: keyDestroy, Needs: 3, Role: CryptoOfficer}}); !isCode(err, Conflict) {
 		t.Errorf("a policy that needs more officers than there are: %v", err)
 	}
+
 	s = play(t, s, step{"node1", anna, &RemoveAccount{Name: "ivo"}})
 	if _, err := try(t, s, step{"node1", anna, &RemoveAccount{Name: "ida"}}); !isCode(err, Conflict) {
 		t.Errorf("removing the last officer: %v", err)
 	}
+
 	remove := &RemovePolicy{Slot: "secret", Act: backupRestore}
 	if after := play(t, s, asks("a", "node1", anna, remove), approves("ida", "a", "node1", anna, remove)); after.Slots["secret"].Policies != nil {
 		t.Error("the policy stays after its removal was approved")
@@ -219,6 +236,7 @@ func TestOwnPoliciesStayChangeable(t *testing.T) {
 	if got := teams(t, isolates(true), ownPolicy(backupRestore)).RestoreObstacles(); len(got) > 0 {
 		t.Errorf("two officers cannot restore the keys: %v", got)
 	}
+
 	restored := *s
 	restored.disableAccounts([]string{"anna"})
 	play(t, &restored, step{"node1", anna, &PutAccount{Name: "ida", Roles: s.Accounts["ida"].Roles}})
@@ -231,6 +249,7 @@ func TestLastOfficerIsDisabled(t *testing.T) {
 	by := func(cmd Command) step { return step{"node1", anna, cmd} }
 	s = play(t, s, by(&PutAccount{Name: "ivo", Roles: own, Disabled: true}), by(&PutAccount{Name: "ida", Roles: own, Disabled: true}))
 	wantSnapshot(t, s)
+
 	remove := &RemovePolicy{Slot: "secret", Act: keyDestroy}
 	for _, cmd := range []Command{
 		remove, &DestroyKey{Slot: "secret", Key: "hidden-key", Label: "ca-2026"}, &ResetPassword{Name: "ida", Hash: testHash},
@@ -238,6 +257,7 @@ func TestLastOfficerIsDisabled(t *testing.T) {
 	} {
 		wantReason(t, actName(cmd), s, by(cmd), "needs-approval")
 	}
+
 	wantReason(t, "removing the account", s, by(&RemoveAccount{Name: "ida"}), "officer-needed")
 	wantReason(t, "taking its role", s, by(&PutAccount{Name: "ida", Disabled: true}), "officer-needed")
 	play(t, s, by(&PutAccount{Name: "ida", Roles: own}), asks("a", "node1", anna, remove), approves("ida", "a", "node1", anna, remove))

@@ -84,7 +84,7 @@ func (s *State) continuesWithAnother(slot Slot, seat Seat) bool {
 func (s *State) belowFormerLevel(slot Slot, seat Seat, keys []ActKey) []access.Change {
 	former := func(k ActKey) bool { _, had := slot.Former.Keys[k.Fingerprint]; return had }
 	high := Slot{Former: slot.Former}.highestLevel()
-	if s.Protocol() < protocolLasting || !lowers(high, seat.Level) || len(keys) < MaxActKeys && !slices.ContainsFunc(keys, former) {
+	if s.Protocol() < protocolLasting || !lowers(high, seat.Level) || (len(keys) < MaxActKeys && !slices.ContainsFunc(keys, former)) {
 		return nil
 	}
 	return []access.Change{{Grant: levelLimit(slot.Label, seat, seat.Level), Was: new(levelLimit(slot.Label, Seat{}, high)), From: slot.Label}}

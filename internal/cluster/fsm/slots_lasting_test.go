@@ -33,11 +33,14 @@ func TestSlotOutlivesItsTokens(t *testing.T) {
 		wantSnapshot(t, removed)
 		for actor, waits := range map[Actor]bool{carl: false, as("dora"): true, daemon2: true} {
 			s := play(t, removed, step{"node2", actor, &PutSeat{Slot: "root", Seat: seatIn(Generated, "200")}})
-			got, want := s.Slots["root"], before.Slots["root"]
+			got := s.Slots["root"]
+			want := before.Slots["root"]
 			if got.Seats["node2"].Waits != waits {
 				t.Errorf("%s: a token of %s waits: %v", name, actor, !waits)
 			}
-			if got.Seats, got.Former = want.Seats, want.Former; !reflect.DeepEqual(got, want) || len(s.officersOf("root")) != 2 || len(s.Removed) > 0 {
+			got.Seats = want.Seats
+			got.Former = want.Former
+			if !reflect.DeepEqual(got, want) || len(s.officersOf("root")) != 2 || len(s.Removed) > 0 {
 				t.Errorf("%s: it comes back as %+v, with the officers %v", name, got, s.officersOf("root"))
 			}
 		}
@@ -48,6 +51,7 @@ func TestPoliciesOfARemovedSlot(t *testing.T) {
 	const team = "slot.create by crypto-officer"
 	s := play(t, rootOfTeam(t, slotCreate), rootLeaves)
 	create := step{"node2", anna, &BeginAct{ID: "a", Act: slotCreate, Object: "slot/root", Slot: "root", Permission: MayManageSlots, Mode: Generated}}
+
 	steps := []step{create, {"node1", anna, &ForgetSlot{Slot: "root"}}, person("eve", RoleGrant{Role: CryptoOfficer, Slots: []string{"root"}})}
 	disbanded := play(t, s, step{"node1", anna, &RemoveAccount{Name: "ida"}}, step{"node1", anna, &RemoveAccount{Name: "ivo"}})
 	for _, st := range steps {
@@ -56,10 +60,12 @@ func TestPoliciesOfARemovedSlot(t *testing.T) {
 		}
 		play(t, disbanded, st)
 	}
+
 	put := step{"node2", anna, &PutSeat{Slot: "root", Seat: seatIn(Generated, "200")}}
 	if !play(t, s, put).Slots["root"].Seats["node2"].Waits {
 		t.Error("a token takes part without the approval")
 	}
+
 	s = play(t, s, asks("r", "node2", anna, create.cmd), approves("ida", "r", "node2", anna, create.cmd), create, put)
 	if s.Slots["root"].Seats["node2"].Waits {
 		t.Error("the approved token waits")
@@ -79,14 +85,16 @@ func TestRestoredKeysKeepTheirLevel(t *testing.T) {
 // The last older node applies its own removal, too, and must reach the same State.
 func TestRolesEndWithTheLastOlderNode(t *testing.T) {
 	s := beforeLasting(rootOfTeam(t, keyDestroy))
-	if s.forgetNode("node1", Meta{Time: epoch}); s.Protocol() < protocolLasting || s.isGranted("root") {
+	s.forgetNode("node1", Meta{Time: epoch})
+	if s.Protocol() < protocolLasting || s.isGranted("root") {
 		t.Errorf("protocol %d, officers %v", s.Protocol(), s.officersOf("root"))
 	}
 }
 
 func TestReturningNodeBringsRestrictions(t *testing.T) {
 	r := rootOfTeam(t, keyDestroy).RestrictionsOf("root")
-	r.Partition.Uses, r.Partition.Selected = []string{UseCA, UseEscrow}, []string{"carl", "nobody"}
+	r.Partition.Uses = []string{UseCA, UseEscrow}
+	r.Partition.Selected = []string{"carl", "nobody"}
 	s := play(t, rootSlot(t, Generated), step{"node2", daemon2, &PutSeat{Slot: "new", Seat: seatIn(Generated, "200"), Restrictions: r}},
 		step{"node2", daemon2, &PutSeat{Slot: "root", Seat: seatIn(Generated, "201"), Restrictions: r}})
 	if p := s.Slots["new"].Partition; !reflect.DeepEqual([][]string{p.Uses, p.Selected}, [][]string{{UseCA}, {"carl"}}) || !s.Covers("new", keyDestroy) {
@@ -95,11 +103,14 @@ func TestReturningNodeBringsRestrictions(t *testing.T) {
 	if s.Covers("root", keyDestroy) || !s.Slots["root"].Partition.Admits("anna") {
 		t.Error("a node has changed a slot that is in use")
 	}
-	r.Partition.Selected, r.Partition.Set = []string{"carl", "dora"}, epoch.AddDate(0, 0, 1)
+
+	r.Partition.Selected = []string{"carl", "dora"}
+	r.Partition.Set = epoch.AddDate(0, 0, 1)
 	s = play(t, rootSlot(t, Generated), rootLeaves, step{"node1", daemon1, &PutSeat{Slot: "root", Seat: seatIn(Generated, "100"), Restrictions: r}})
 	if p := s.Slots["root"].Partition; !reflect.DeepEqual(p.Selected, []string{"carl"}) || !s.Covers("root", keyDestroy) {
 		t.Errorf("the removed slot comes back as %+v", s.Slots["root"])
 	}
+
 	rejoins := step{"node1", daemon1, &PutSeat{Slot: "root", Seat: seatIn(Generated, "100"), Restrictions: r}}
 	rejoined := play(t, rootSlot(t, Generated), rejoins)
 	if !rejoined.Covers("root", keyDestroy) {
@@ -117,6 +128,7 @@ func TestMissedChangeOfCode(t *testing.T) {
 		facts := CodeFacts{CodeSince: epoch.AddDate(0, 0, day)}
 		return step{node, Actor{Kind: ByNode, Name: node}, &ReportSeat{Slot: "root", State: Active, Manual: true, CodeFacts: facts}}
 	}
+
 	for i, c := range []struct {
 		step
 		old1, old2 bool

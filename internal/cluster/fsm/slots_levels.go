@@ -31,10 +31,12 @@ func tooLow(slot, from string, high int, to string, low int) *Error {
 // CheckLevel refuses the keys of a package if the current level of a node's token is too low. A package keeps the level that
 // its source token had, even if that has changed since.
 func (s *State) CheckLevel(slot, id, source, to string) error {
-	seats, p := s.Slots[slot].Seats, s.Packages[id]
+	seats := s.Slots[slot].Seats
+	p := s.Packages[id]
 	high := max(p.Level, seats[source].Level)
 	if p.Backup != nil {
-		source, high = p.Backup.Node, p.Level
+		source = p.Backup.Node
+		high = p.Level
 	}
 	if low := seats[to].Level; lowers(high, low) {
 		return tooLow(slot, source, high, to, low)
@@ -64,8 +66,10 @@ func (s *State) keepsLevel(p *Package, source string) error {
 	seats := s.Slots[p.Slot].Seats
 	p.Level = seats[source].Level
 	if b := p.Backup; b != nil {
-		source, p.Level = b.Node, s.backupLevel(p.Slot, b.Node, b.Level)
+		p.Level = s.backupLevel(p.Slot, b.Node, b.Level)
+		source = b.Node
 	}
+
 	for _, to := range p.Receivers {
 		if !lowers(p.Level, seats[to].Level) {
 			continue
@@ -76,6 +80,7 @@ func (s *State) keepsLevel(p *Package, source string) error {
 			}
 		}
 	}
+
 	return nil
 }
 

@@ -12,8 +12,11 @@ func TestLevels(t *testing.T) {
 	set := func(s *State, node, serial string, level int) *State {
 		return play(t, s, step{"node1", anna, &SetLevel{Slot: "rootca", Node: node, Serial: serial, Level: level}})
 	}
+
 	restored := rootPackage(false)
-	restored.Receivers, restored.Backup = []string{"node3"}, &FromBackup{ID: "backup-1", Node: "node1", Made: epoch}
+	restored.Receivers = []string{"node3"}
+	restored.Backup = &FromBackup{ID: "backup-1", Node: "node1", Made: epoch}
+
 	kept := restored
 	kept.Backup = &FromBackup{ID: "backup-1", Node: "node9", Made: epoch, Level: 3}
 	for from := range 4 {
@@ -23,6 +26,7 @@ func TestLevels(t *testing.T) {
 			if s.Slots["rootca"].Lowers("node1", "node3") != refused {
 				t.Errorf("from level %d to %d: allowed %v", from, to, refused)
 			}
+
 			for name, c := range map[string]struct {
 				step
 				refused bool
@@ -39,9 +43,11 @@ func TestLevels(t *testing.T) {
 				if c.refused {
 					continue
 				}
+
 				for now := range 4 { // the level of the receiver is changed while the package is on its way, and then that of the source
 					lowered := set(next, "node3", "300", now)
-					if s := set(lowered, "node1", "100", 1); c.cmd.(*RecordPackage).Package.Backup == nil {
+					s := set(lowered, "node1", "100", 1)
+					if c.cmd.(*RecordPackage).Package.Backup == nil {
 						lowered = s
 					}
 					high := next.Packages["pkg-root"].Level
@@ -64,6 +70,7 @@ func TestLevelIsOfToken(t *testing.T) {
 			t.Errorf("level %d, want %d", got, want)
 		}
 	}
+
 	claims := testSeat("100")
 	claims.Level = 2
 	s = play(t, s, step{"node1", daemon1, &PutSeat{Slot: "rootca", Seat: claims}})

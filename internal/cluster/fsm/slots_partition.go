@@ -133,6 +133,7 @@ func (c *SetPartition) describe() (string, string) {
 	if len(c.Uses) == 0 {
 		detail = "for nothing"
 	}
+
 	detail += "; accounts: "
 	switch n := len(c.Selected); {
 	case n == 0:
@@ -142,6 +143,7 @@ func (c *SetPartition) describe() (string, string) {
 	default:
 		detail += strings.Join(c.Selected, ", ")
 	}
+
 	if c.Name != "" {
 		detail = "called " + c.Name + "; " + detail
 	}
@@ -158,6 +160,7 @@ func (c *SetPartition) validate() error {
 	if strings.TrimSpace(c.Name) != c.Name {
 		return Errorf(Invalid, "the display name begins or ends with a space")
 	}
+
 	for i, use := range c.Uses {
 		if err := checkOneOf("use", use, Uses()...); err != nil {
 			return err
@@ -166,9 +169,11 @@ func (c *SetPartition) validate() error {
 			return Errorf(Invalid, "the purpose %q is named twice", use)
 		}
 	}
+
 	if (c.Accounts == SelectedAccounts) != (len(c.Selected) > 0) {
 		return Errorf(Invalid, "name the accounts where some are selected, and only there")
 	}
+
 	for i, name := range c.Selected {
 		if err := checkAccountName(name); err != nil {
 			return err
@@ -177,6 +182,7 @@ func (c *SetPartition) validate() error {
 			return Errorf(Invalid, "the account %q is there twice", name)
 		}
 	}
+
 	return check(checkLabel(c.Slot), checkText("the display name", c.Name, 4*maxSlotName),
 		checkOneOf("accounts", c.Accounts, AllAccounts, SelectedAccounts, NoAccounts),
 		checkRange("the number of accounts", len(c.Selected), 0, maxAccounts))
@@ -187,22 +193,26 @@ func (c *SetPartition) apply(s *State, m Meta) error {
 	if err != nil {
 		return err
 	}
+
 	for _, label := range sorted(s.Slots) {
 		if c.Name != "" && label != c.Slot && (label == c.Name || s.Slots[label].Partition.Name == c.Name) {
 			return refuse("slot-name-taken", c.Name, label)
 		}
 	}
+
 	for _, name := range c.Selected {
 		if _, there := s.Accounts[name]; !there {
 			return refuse("no-account", name)
 		}
 	}
+
 	p := Partition{Name: c.Name, Accounts: c.Accounts, Selected: slices.Sorted(slices.Values(c.Selected)), Set: m.Time, By: m.Actor.String(), Version: s.Index}
 	for _, use := range Uses() {
 		if slices.Contains(c.Uses, use) {
 			p.Uses = append(p.Uses, use)
 		}
 	}
+
 	slot.Partition = p
 	s.Slots = with(s.Slots, c.Slot, slot)
 	return nil

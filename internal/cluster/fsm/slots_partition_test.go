@@ -22,15 +22,18 @@ func TestSlotNames(t *testing.T) {
 	set := func(name string) *SetPartition {
 		return &SetPartition{Slot: "payments", Name: name, Uses: []string{UseCA}, Accounts: AllAccounts}
 	}
+
 	for _, name := range []string{"Prüfstelle \"Süd\", Köln", "=1+1", strings.Repeat("ü", maxSlotName), ""} {
 		next := play(t, s, step{"node1", anna, set(name)})
 		if got := next.Slots["payments"].Partition.Name; got != name {
 			t.Errorf("%q became %q", name, got)
 		}
 	}
+
 	for _, name := range []string{strings.Repeat("x", 300), " x", "a\nb", "a\x00b", "\xff"} {
 		wantCode(t, set(name).validate(), Invalid)
 	}
+
 	s = play(t, s, step{"node1", anna, set("Payments")})
 	for _, name := range []string{"Payments", "payments"} {
 		c := set(name)
@@ -38,6 +41,7 @@ func TestSlotNames(t *testing.T) {
 		_, err := try(t, s, step{"node1", anna, c})
 		wantCode(t, err, Conflict)
 	}
+
 	if title := s.Slots["payments"].Title(); title != "Payments (payments)" {
 		t.Error(title)
 	}
@@ -53,9 +57,11 @@ func TestPartitionChanges(t *testing.T) {
 	if p := s.Slots["payments"].Partition; !slices.Equal(p.Uses, []string{UseNewCA, UseOther}) || !slices.Equal(p.Selected, []string{"emil", "vera"}) {
 		t.Errorf("%+v", p)
 	}
+
 	_, err := try(t, s, step{"node1", anna, c})
 	wantCode(t, err, Changed)
-	c.Replaces, c.Selected = nil, []string{"nobody"}
+	c.Replaces = nil
+	c.Selected = []string{"nobody"}
 	_, err = try(t, s, step{"node1", anna, c})
 	wantCode(t, err, NotFound)
 	s = play(t, s, step{"node1", anna, &RemoveAccount{Name: "emil"}}, person("emil", RoleGrant{Role: CryptoOfficer}))

@@ -132,21 +132,25 @@ func (s *State) slotRules(cmd Command, m Meta) (rules []Policy) {
 	if !s.hasOwnRules() {
 		return nil
 	}
-	acts, r := s.actsBySlot(cmd, m), cmd.rules()
+
+	acts := s.actsBySlot(cmd, m)
+	r := cmd.rules()
 	for _, label := range labels(slices.DeleteFunc(s.allSlots(), func(slot Slot) bool { return len(slot.Policies) == 0 })) {
 		for _, p := range s.bindingPolicies(s.Labeled(label)) {
 			// A policy that lacks approvers does not guard itself, or it could never be met again. That follows only a
 			// restore or the removal of the slot: see keepsApprovers.
-			if slices.Contains(acts[label], p.Act) || s.evades(cmd, r, m, p) && (s.changeable(p) || s.guardsItself(p) && !s.enablesNeeded(r.account)) {
+			if slices.Contains(acts[label], p.Act) || (s.evades(cmd, r, m, p) && (s.changeable(p) || (s.guardsItself(p) && !s.enablesNeeded(r.account)))) {
 				rules = append(rules, p)
 			}
 		}
 	}
+
 	for _, act := range sorted(s.Policies) {
 		if p := s.Policies[act]; s.namesIsolated(r.account, p.Role) { // as for any new approver: see makesApprover
 			rules = append(rules, p)
 		}
 	}
+
 	if s.takesKeysOut(cmd) {
 		if p, set := s.Policies[slotPartition]; set {
 			rules = append(rules, p)
@@ -155,6 +159,7 @@ func (s *State) slotRules(cmd Command, m Meta) (rules []Policy) {
 			rules = append(rules, Policy{Act: slotPartition, Needs: 1, Role: SecurityOfficer})
 		}
 	}
+
 	return rules
 }
 
@@ -189,22 +194,27 @@ func (s *State) enablesNeeded(c *PutAccount) bool {
 
 // actsBySlot returns the acts that a command amounts to in each slot.
 func (s *State) actsBySlot(cmd Command, m Meta) map[string][]string {
-	acts, r := map[string][]string{}, cmd.rules()
+	acts := map[string][]string{}
+	r := cmd.rules()
 	for label := range s.Slots {
 		acts[label] = r.removes.removal(s, label, m)
 	}
+
 	object, _ := cmd.describe()
 	slots := append(s.slotsOfObject(object), r.slot)
 	if r.alsoIn != nil {
 		slots = append(slots, r.alsoIn(s)...)
 	}
+
 	own := append(ownActs(cmd), s.furtherActs(r, m)...)
 	for _, label := range slots {
 		acts[label] = slices.Clip(own)
 	}
+
 	if act, begins := cmd.(*BeginAct); begins {
 		acts[act.Signer] = append(acts[act.Signer], certificateIssue)
 	}
+
 	for _, c := range s.addedAccess(cmd, m) {
 		acts[c.Slot] = append(acts[c.Slot], actsOf(c)...)
 	}
@@ -222,15 +232,15 @@ func (s *State) evades(cmd Command, r rules, m Meta, p Policy) bool {
 		ends = slices.Contains(r.slots, p.Slot)
 	}
 	officer := func(account string) bool { return isOfficerOf(s.Accounts[account].Roles, p.Slot) }
-	return ends || r.policy.Slot == p.Slot && r.policy.Act == p.Act || p.Signed && officer(r.passkey) ||
-		s.makesOfficer(r, m.Actor, p.Slot) || officer(m.Actor.Name) && s.makesRequester(r, m.Actor, p)
+	return ends || (r.policy.Slot == p.Slot && r.policy.Act == p.Act) || (p.Signed && officer(r.passkey)) ||
+		s.makesOfficer(r, m.Actor, p.Slot) || (officer(m.Actor.Name) && s.makesRequester(r, m.Actor, p))
 }
 
 // makesOfficer is makesApprover for the own officers of a slot.
 func (s *State) makesOfficer(r rules, actor Actor, label string) bool {
 	if c := r.account; c != nil {
 		old := s.Accounts[c.Name]
-		return isOfficerOf(c.Roles, label) && (old.Disabled && !c.Disabled || !isOfficerOf(old.Roles, label))
+		return isOfficerOf(c.Roles, label) && ((old.Disabled && !c.Disabled) || !isOfficerOf(old.Roles, label))
 	}
 	return r.opens != nil && isOfficerOf(s.Accounts[r.opens(actor)].Roles, label)
 }
@@ -250,7 +260,7 @@ func (s *State) takesKeysOut(cmd Command) bool {
 	act, begins := cmd.(*BeginAct)
 	return begins && slices.ContainsFunc(s.withIDs(act.origins(s)), func(origin Slot) bool {
 		now, there := s.Slots[act.Slot]
-		returns := origin.Label == act.Slot && (there && now.ID() == origin.ID() || !there && act.Act == slotCreate)
+		returns := origin.Label == act.Slot && ((there && now.ID() == origin.ID()) || (!there && act.Act == slotCreate))
 		return origin.hasOwnRules() && !returns
 	})
 }
@@ -259,7 +269,8 @@ func (s *State) takesKeysOut(cmd Command) bool {
 func (s *State) ownRules() map[string]any {
 	rules := map[string]any{}
 	for _, slot := range slices.Backward(s.allSlots()) { // a current slot takes the place of a removed one
-		if delete(rules, slot.Label); slot.hasOwnRules() {
+		delete(rules, slot.Label)
+		if slot.hasOwnRules() {
 			rules[slot.Label] = []any{slot.Isolated, slot.ownPolicies()}
 		}
 	}

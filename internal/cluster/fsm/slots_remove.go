@@ -26,10 +26,12 @@ func (c *LeaveSlot) apply(s *State, m Meta) error {
 	if seat.Serial != c.Serial {
 		return refuse("token-left", m.Node, c.Slot)
 	}
+
 	held := s.Keys[c.Slot][m.Node].withoutWiped()
 	for _, fp := range sorted(held.Gone) {
 		held.cancelDeletion(fp)
 	}
+
 	s.removeSeat(c.Slot, m.Node, s.Protocol(), m)
 	if _, remains := s.Slots[c.Slot]; remains && len(held.Gone)+len(held.DataGone)+len(held.Keyless.Gone) > 0 {
 		left := Inventory{Gone: held.Gone, DataGone: held.DataGone, Keyless: Objects{Gone: held.Keyless.Gone}, Left: seat.Serial}
@@ -52,6 +54,7 @@ func (s *State) cancelPendingWork(slot string, m Meta) {
 		p.Refusals = with(p.Refusals, m.Node, Refusal{Node: m.Node, Time: m.Time, Reason: "slot " + slot + " was removed from node " + m.Node})
 		s.Packages = with(s.Packages, id, p)
 	}
+
 	for _, name := range sorted(s.Destroyed) {
 		d := s.Destroyed[name]
 		if n, asked := d.Nodes[m.Node]; asked && d.Slot == slot && n.Time.IsZero() {

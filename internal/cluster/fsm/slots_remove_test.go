@@ -23,6 +23,7 @@ func TestLeaveSlot(t *testing.T) {
 	if _, seated := left.Slots["payments"].Seats["node2"]; seated || len(left.Keys["payments"]["node2"].Keys) > 0 {
 		t.Errorf("node2 still has something in the slot: %+v", left.Keys["payments"]["node2"])
 	}
+
 	p := left.Packages["pkg-1"]
 	if _, there := p.Refusals["node3"]; p.Refusals["node2"].Reason != "slot payments was removed from node node2" || there {
 		t.Errorf("the package that was on its way: %+v", p.Refusals)
@@ -30,6 +31,7 @@ func TestLeaveSlot(t *testing.T) {
 	if d, ordered := left.Destruction("payments", "key-2"); !ordered || len(d.Nodes) != 1 || d.Open() != 1 {
 		t.Errorf("the key that was to be destroyed: %+v", d.Nodes)
 	}
+
 	var buf bytes.Buffer
 	if err := WriteSnapshot(left, &buf); err != nil {
 		t.Fatal(err)
@@ -37,26 +39,32 @@ func TestLeaveSlot(t *testing.T) {
 	if restored, err := ReadSnapshot(&buf); err != nil || restored.Hash() != left.Hash() {
 		t.Errorf("a snapshot changes the hash: %v", err)
 	}
+
 	same := play(t, left, step{"node2", anna, &PutSeat{Slot: "payments", Seat: testSeat("200")}})
 	if inv := same.Keys["payments"]["node2"]; len(inv.Gone) != 1 || inv.Left != "" || !inv.Reported.IsZero() {
 		t.Errorf("the same token comes back: %+v", inv)
 	}
+
 	same = play(t, same, step{"node2", daemon2, &ReportKeys{Slot: "payments", Put: []Held{testHeld("key-2")}, Complete: true}})
 	if d, _ := same.Destruction("payments", "key-2"); d.Open() != 2 {
 		t.Errorf("a key turns up that was to be destroyed: %+v", d.Nodes)
 	}
+
 	other := play(t, left, step{"node2", anna, &PutSeat{Slot: "payments", Seat: testSeat("201")}})
 	if inv, known := other.Keys["payments"]["node2"]; known {
 		t.Errorf("another token is in the slot, and of the first one there stands %+v", inv)
 	}
+
 	gone := play(t, left, step{"node1", anna, &RemoveNode{Node: "node2"}})
 	if inv, known := gone.Keys["payments"]["node2"]; known {
 		t.Errorf("of a removed node there stands %+v", inv)
 	}
+
 	last := play(t, left, step{"node1", daemon1, &LeaveSlot{Slot: "payments", Serial: "100"}})
 	if len(last.Slots) > 0 || len(last.Keys) > 0 {
 		t.Errorf("the last node has left, and there stand %+v and %+v", last.Slots, last.Keys)
 	}
+
 	_, err := try(t, other, step{"node2", daemon2, &LeaveSlot{Slot: "payments", Serial: "200"}}) // which comes late
 	wantCode(t, err, NotFound)
 	_, err = try(t, last, step{"node1", daemon1, &LeaveSlot{Slot: "payments", Serial: "100"}})
@@ -73,6 +81,7 @@ func TestPoliciesOnRemovingASlot(t *testing.T) {
 		}
 		return acts
 	}
+
 	if got := names("node1"); !slices.Contains(got, keyDestroy) {
 		t.Errorf("node1 holds keys, and removing its slot answers to %v", got)
 	}

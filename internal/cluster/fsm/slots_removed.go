@@ -56,20 +56,24 @@ func (f Former) stranded() bool {
 
 // withSeatRetired returns the slot with the token of a node moved to Former.
 func (s *State) withSeatRetired(slot Slot, node string, m Meta) Slot {
-	seat, held := slot.Seats[node], s.Keys[slot.Label][node]
+	seat := slot.Seats[node]
+	held := s.Keys[slot.Label][node]
 	slot.Seats = without(slot.Seats, node)
 	if s.Protocol() < protocolAccess {
 		return slot
 	}
+
 	slot.Former.Tokens = append(slot.Former.without(node, seat.Serial),
 		FormerToken{Node: node, Module: seat.Module, Serial: seat.Serial, Mode: seat.Mode, Kept: seat.Kept, Adopted: seat.Adopted,
 			Level: seat.Level, Waited: seat.Waits, Keys: len(held.Keys), Listed: !held.Reported.IsZero(), Time: m.Time})
+
 	keys := formerKeys(maps.Clone(slot.Former.Keys))
 	for fp, h := range held.Keys {
 		if !s.admittedTokenHas(slot, fp) {
 			keys.add(fp, FormerKey{Label: h.Label, Use: h.Use})
 		}
 	}
+
 	for fp, g := range held.Gone {
 		if !s.admittedTokenHas(slot, fp) {
 			keys.add(fp, FormerKey{Label: g.Key.Label, Use: g.Key.Use, Deleted: true})
@@ -116,33 +120,40 @@ func (s *State) recordRemovedSlot(slot Slot, protocol int) {
 	if s.Protocol() < protocolAccess {
 		return
 	}
+
 	keys := formerKeys(maps.Clone(slot.Former.Keys))
 	for _, inv := range s.Keys[slot.Label] {
 		for fp, g := range inv.Gone {
 			keys.add(fp, FormerKey{Use: g.Key.Use, Deleted: true})
 		}
 	}
+
 	for _, d := range s.Destroyed {
 		if slot.had(d.Slot, d.Time) {
 			keys.add(d.Key.Fingerprint, FormerKey{Label: d.Key.Label, Use: d.Key.Use, Deleted: true})
 		}
 	}
+
 	for fp, e := range s.Escrow.Keys {
 		if slot.had(e.Slot, e.Time) {
 			keys.add(fp, FormerKey{Label: e.Label, Use: heldUse(e.Use), Deleted: true})
 		}
 	}
+
 	for fp, k := range s.lostBy(slot) {
 		keys.add(fp, FormerKey{Label: k.Label, Use: k.Use, Deleted: true})
 	}
+
 	slot.Seats, slot.Custody, slot.Former.Keys = nil, nil, keys
 	guarded := func(t FormerToken) bool {
 		return !t.Listed || t.Mode != Generated || t.Adopted || t.Level > LevelSoftware
 	}
+
 	hasDomain := slot.Domain.ID != "" && protocol >= protocolLasting
 	if len(keys) == 0 && !hasDomain && slot.Partition.Version == 0 && !slot.hasOwnRules() && !slices.ContainsFunc(slot.Former.Tokens, guarded) {
 		return
 	}
+
 	for s.Removed[slot.ID()].Label != "" { // the leader's clock was set back
 		slot.Created = slot.Created.Add(time.Millisecond)
 	}
@@ -174,6 +185,7 @@ func (s *State) dropRegainedKeys(label, node string) {
 	if len(slot.Former.Keys) == 0 || slot.Seats[node].Waits {
 		return
 	}
+
 	var keys map[string]FormerKey
 	for fp := range s.Keys[label][node].Keys {
 		if _, former := slot.Former.Keys[fp]; former {
@@ -183,6 +195,7 @@ func (s *State) dropRegainedKeys(label, node string) {
 			delete(keys, fp)
 		}
 	}
+
 	if keys != nil {
 		slot.Former.Keys = orNil(keys)
 		s.Slots = with(s.Slots, label, slot)
@@ -251,7 +264,9 @@ func (c *ForgetSlot) apply(s *State, m Meta) error {
 	if len(removed) == len(s.Removed) && slot.Former.IsZero() {
 		return refuse("nothing-remembered", c.Slot)
 	}
-	if s.Removed = orNil(removed); slot.Label == "" && s.Protocol() >= protocolLasting {
+
+	s.Removed = orNil(removed)
+	if slot.Label == "" && s.Protocol() >= protocolLasting {
 		s.releaseLabel(c.Slot, m)
 	}
 	if !slot.Former.IsZero() {
@@ -263,8 +278,10 @@ func (c *ForgetSlot) apply(s *State, m Meta) error {
 
 // putSlot writes a slot, and then its seats and former keys, which are too many for one record.
 func (w *recordWriter) putSlot(kind, name string, slot Slot) {
-	seats, keys := slot.Seats, slot.Former.Keys
-	slot.Seats, slot.Former.Keys = nil, nil
+	seats := slot.Seats
+	keys := slot.Former.Keys
+	slot.Seats = nil
+	slot.Former.Keys = nil
 	w.put(record{Type: kind, Key: name, Value: slot})
 	putAll(w, "seat", seats)
 	putAll(w, kind+"-key", keys)

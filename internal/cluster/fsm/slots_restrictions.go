@@ -34,37 +34,48 @@ func (s *State) restrict(slot *Slot, r *Restrictions, m Meta) {
 	if r == nil || r.Cluster != s.Cluster.ID {
 		return
 	}
+
 	record := func(act, detail string) {
 		s.record(m, Entry{Act: act, Object: "slot/" + slot.Label, Result: Done, Detail: detail + ", as node " + m.Node + " had it before it returned"})
 	}
+
 	if r.Isolated && !slot.Isolated {
 		slot.Isolated = true
 		record(new(SetIsolation).Kind(), "isolated")
 	}
+
 	for _, p := range r.Policies {
 		if _, set := slot.Policies[p.Act]; set {
 			continue
 		}
-		p.Slot, p.Set, p.By, p.Version = slot.Label, m.Time, m.Actor.String(), s.Index
+		p.By = m.Actor.String()
+		p.Slot = slot.Label
+		p.Set = m.Time
+		p.Version = s.Index
 		s.givePolicy(slot, p, m)
 		record(policySet, "its own policy on "+p.Act)
 	}
+
 	if !r.Partition.Set.After(slot.Partition.Set) {
 		return
 	}
+
 	p := Partition{Name: slot.Partition.Name, Accounts: AllAccounts, Set: m.Time, By: m.Actor.String(), Version: s.Index}
 	for _, use := range Uses() {
 		if r.Partition.Allows(use) && slot.Partition.Allows(use) {
 			p.Uses = append(p.Uses, use)
 		}
 	}
+
 	if r.Partition.restricted() || slot.Partition.restricted() {
 		excluded := func(name string) bool { return !r.Partition.Admits(name) || !slot.Partition.Admits(name) }
 		p.Accounts = NoAccounts
 		if names := slices.DeleteFunc(sorted(s.Accounts), excluded); len(names) > 0 {
-			p.Accounts, p.Selected = SelectedAccounts, names
+			p.Accounts = SelectedAccounts
+			p.Selected = names
 		}
 	}
+
 	slot.Partition = p
 	record(slotPartition, "purposes and accounts limited")
 }

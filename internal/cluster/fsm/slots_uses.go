@@ -22,6 +22,7 @@ func (s *State) CheckUses(cmd Command, a Actor) error {
 			return err
 		}
 	}
+
 	r := cmd.rules()
 	slot, there := s.Slots[r.slot]
 	if begins && act.Act == escrowCreate {
@@ -33,6 +34,7 @@ func (s *State) CheckUses(cmd Command, a Actor) error {
 	if r.kinds == nil {
 		r.kinds = func(s *State) []string { return s.KindsOf(r.slot, r.keys) }
 	}
+
 	for _, kind := range r.kinds(s) {
 		uses := r.uses(kind)
 		switch {
@@ -45,6 +47,7 @@ func (s *State) CheckUses(cmd Command, a Actor) error {
 			return err
 		}
 	}
+
 	return nil
 }
 
@@ -65,7 +68,8 @@ func (c *BeginAct) changesKind(s *State, kind string) bool {
 func (s *State) KindsOf(slot string, prints []string) []string {
 	found := map[string]bool{}
 	for _, fp := range prints {
-		if found[s.KeyKind(slot, fp)] = true; len(found) == len(HeldKinds()) {
+		found[s.KeyKind(slot, fp)] = true
+		if len(found) == len(HeldKinds()) {
 			break
 		}
 	}

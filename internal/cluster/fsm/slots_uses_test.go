@@ -50,11 +50,13 @@ func TestEachActHasSlotRule(t *testing.T) {
 			all = append(all, name)
 		}
 	}
+
 	for _, name := range append(all, begunActs(t)...) {
 		if rules[name] == "" {
 			t.Errorf("say in slotRules which uses and accounts of a slot %s takes", name)
 		}
 	}
+
 	for act, e := range actEffects {
 		if e.uses != nil && !slices.Contains([]string{"creates", "brings", "works"}, rules[act]) {
 			t.Errorf("%s takes uses, and is not known to", act)
@@ -74,23 +76,28 @@ func slotOps(kind string) map[string]Command {
 		if _, command := kinds[act]; command || !slices.Contains([]string{"creates", "brings", "works", "accounts", "escrows"}, rule) {
 			continue
 		}
+
 		c := &BeginAct{ID: "act-1", Act: act, Object: "slot/rootca", Slot: "rootca", Permission: MayManageKeys, Kinds: ListOf(kind)}
 		if p, other := by[act]; other {
 			c.Permission = p
 		}
 		if strings.HasPrefix(act, "domain.") {
-			c.Permission, c.Domain = MayManageSlots, true
+			c.Permission = MayManageSlots
+			c.Domain = true
 		}
 		if strings.HasPrefix(act, "certificate.") {
 			c.Keys = ListOf(ActKey{Fingerprint: "key-" + kind, Label: ""})
 		}
 		ops[act] = c
 	}
+
 	carried := rootPackage(false)
 	carried.Keys = []string{"key-" + kind}
 	restored := carried
-	restored.Receivers, restored.Backup = []string{"node3"}, &FromBackup{ID: "backup-1", Node: "node1", Made: epoch}
-	ops["package.record"], ops["package.record from a backup"] = &RecordPackage{Package: carried}, &RecordPackage{Package: restored}
+	restored.Receivers = []string{"node3"}
+	restored.Backup = &FromBackup{ID: "backup-1", Node: "node1", Made: epoch}
+	ops["package.record"] = &RecordPackage{Package: carried}
+	ops["package.record from a backup"] = &RecordPackage{Package: restored}
 	ops["sync.release"] = &ReleaseKeys{Slot: "rootca", Keys: []string{"key-" + kind}, Nodes: []string{"node3"}}
 	ops["keys.restore"] = &RestoreKeys{Slot: "rootca", Node: "node2", Keys: []string{"key-" + kind}}
 	ops["key.destroy"] = &DestroyKey{Slot: "rootca", Key: "key-" + kind, Label: "ca-2026"}
@@ -108,10 +115,12 @@ func slotOps(kind string) map[string]Command {
 	other := map[string]string{UseCA: UseOther, UseOCSP: UseCA, UseOther: UseOCSP}[kind]
 	ops["key.purpose"] = &SetPurpose{Slot: "rootca", Key: "key-" + other, Label: "ca-2026", Use: kind}
 	list := CRLRef{"rootca", "key-" + kind}
-	ops["certificate.revoke"], ops["crl.confirm"] = &RevokeCertificate{list, Revocation{Serial: "1f"}}, &ConfirmCRL{Of: list}
+	ops["certificate.revoke"] = &RevokeCertificate{list, Revocation{Serial: "1f"}}
+	ops["crl.confirm"] = &ConfirmCRL{Of: list}
 	if kind == UseCA {
 		ops["crl.set"] = listsOn(list, true)
 	}
+
 	ops["key.accept"] = &AcceptKey{Slot: "rootca", Key: "key-" + kind, Label: "ca-2026"}
 	ops["key.report-again"] = &ReportKeyAgain{Slot: "rootca", Key: "key-" + kind}
 	ops["keys.keep"] = &KeepKeys{Slot: "rootca", Keys: []string{"key-" + kind}}
@@ -132,26 +141,32 @@ func TestSlotsAreObeyed(t *testing.T) {
 	var keys []Held
 	for _, kind := range KeyKinds() {
 		k := testHeld("key-" + kind)
-		if k.Use = kind; kind == UseOther {
+		k.Use = kind
+		if kind == UseOther {
 			k.Use = ""
 		}
 		keys = append(keys, k)
 	}
+
 	base := play(t, guardedSlot(t, Generated), person("dora", everyRole...), step{"node1", console, &PutAccount{Name: "carl", Roles: everyRole}},
 		step{"node2", anna, &PutSeat{Slot: "rootca", Seat: testSeat("200")}}, step{"node3", anna, &PutSeat{Slot: "rootca", Seat: testSeat("300")}},
 		step{"node1", daemon1, &ReportKeys{Slot: "rootca", Put: keys, Complete: true}}, step{"node2", daemon2, &ReportKeys{Slot: "rootca", Put: keys, Complete: true}},
 		step{"node2", daemon2, &ReportKeys{Slot: "rootca", Remove: []string{"key-ca", "key-ocsp", "key-other"}, Complete: true}})
+
 	for _, kind := range KeyKinds() {
 		suspend(base, "old-"+kind, "rootca", kind)
 		registerPKCS11(base, "module-"+kind, "rootca", kind)
 		withList(base, CRLRef{"rootca", "key-" + kind}, true)
 	}
+
 	register(base, "active", "rootca")
 	allowed := [][]string{{}, Uses()}
 	for _, use := range Uses() {
 		allowed = append(allowed, []string{use})
 	}
-	tried, refused := 0, 0
+
+	tried := 0
+	refused := 0
 	for from := range 4 {
 		for to := range 4 {
 			levels := play(t, base, step{"node1", anna, &SetLevel{Slot: "rootca", Node: "node1", Serial: "100", Level: from}}, step{"node1", anna, &SetLevel{Slot: "rootca", Node: "node3", Serial: "300", Level: to}})
@@ -161,18 +176,20 @@ func TestSlotsAreObeyed(t *testing.T) {
 					if accounts == SelectedAccounts {
 						p.Selected = []string{"carl"}
 					}
+
 					s := play(t, levels, step{"node1", anna, p})
 					for _, kind := range KeyKinds() {
 						for name, cmd := range slotOps(kind) {
 							if from != to && !slices.Contains(copies, name) { // nothing goes to another token
 								continue
 							}
+
 							for _, who := range []Actor{as("carl"), as("dora"), console} {
 								act, _, _ := strings.Cut(name, ",")
 								act, _, _ = strings.Cut(act, " ")
 								want := ""
 								switch {
-								case who.Kind == ByAccount && (accounts == NoAccounts || accounts == SelectedAccounts && who.Name != "carl"):
+								case who.Kind == ByAccount && (accounts == NoAccounts || (accounts == SelectedAccounts && who.Name != "carl")):
 									want = "slot-of-others"
 								case rules[act] == "creates" && !slices.Contains(uses, "new-"+kind), rules[act] == "brings" && !slices.Contains(uses, kind),
 									rules[act] == "works" && !slices.Contains(uses, "new-"+kind) && !slices.Contains(uses, kind):
@@ -184,13 +201,16 @@ func TestSlotsAreObeyed(t *testing.T) {
 								case slices.Contains(copies, name) && from > 1 && to < from:
 									want = "level-lower"
 								}
+
 								node := "node1"
 								if strings.HasSuffix(name, "from a backup") {
 									node = "node3"
 								}
+
 								_, err := Next(s, s.Index+1, &LogEntry{Kind: cmd.Kind(), Meta: Meta{Time: epoch, Node: node, Actor: who}, Command: cmd})
 								got := ""
-								if tried++; err != nil {
+								tried++
+								if err != nil {
 									refused++
 									got = AsError(err).Reason
 								}
@@ -207,6 +227,7 @@ func TestSlotsAreObeyed(t *testing.T) {
 			}
 		}
 	}
+
 	t.Logf("%d operations, %d of them refused", tried, refused)
 }
 
@@ -217,16 +238,22 @@ func TestSlotsAreObeyedAnotherWay(t *testing.T) {
 	limit := func(s *State, slot string, uses ...string) *State {
 		return play(t, s, step{"node1", anna, &SetPartition{Slot: slot, Uses: uses, Accounts: AllAccounts}})
 	}
+
 	act := func(c BeginAct) *BeginAct {
-		c.ID, c.Object, c.Slot, c.Permission = "act-1", "slot/tls", "tls", MayManageKeys
+		c.ID = "act-1"
+		c.Object = "slot/tls"
+		c.Slot = "tls"
+		c.Permission = MayManageKeys
 		return &c
 	}
+
 	refused := func(what string, s *State, cmd Command, want string) {
 		t.Helper()
-		if _, err := try(t, s, step{"node1", as("carl"), cmd}); (err != nil) != (want != "") || err != nil && !strings.HasPrefix(reasonOf(err), want) {
+		if _, err := try(t, s, step{"node1", as("carl"), cmd}); (err != nil) != (want != "") || (err != nil && !strings.HasPrefix(reasonOf(err), want)) {
 			t.Errorf("%s: %v, want %q", what, err, want)
 		}
 	}
+
 	ca := act(BeginAct{Act: certificateIssue, Kinds: ListOf(UseCA), Keys: ListOf(ActKey{Fingerprint: "key-tls", Label: ""})})
 	refused("a CA certificate for another key, where CA keys are not created", limit(base, "tls", UseCA, UseOther, UseNewOther), ca, "slot-not-for tls new CA keys")
 	refused("one where they are", limit(base, "tls", UseNewCA), ca, "")

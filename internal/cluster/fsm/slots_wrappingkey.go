@@ -46,7 +46,7 @@ func (s Slot) HasWrappingKey(node string) bool {
 
 // Unwraps reports whether a backup counts that needs the wrapping key with an ID, or none.
 func (s Slot) Unwraps(id string) bool {
-	return id == "" || id == s.WrappingKey().ID && s.Domain.ID == ""
+	return id == "" || (id == s.WrappingKey().ID && s.Domain.ID == "")
 }
 
 func (s Slot) wrappingGrants() (grants []access.Grant) {
@@ -102,13 +102,16 @@ func (c *SetWrappingKey) apply(s *State, m Meta) error {
 	if err != nil {
 		return err
 	}
+
 	id := fmt.Sprintf("%.16x", sha256.Sum256(slices.Concat([]byte(c.Name), c.Public, c.Blob)))
 	var keys []WrappingKey
 	for _, k := range slot.WrappingKeys {
-		if k.Ended = true; k.ID != id {
+		k.Ended = true
+		if k.ID != id {
 			keys = append(keys, k)
 		}
 	}
+
 	switch {
 	case c.Name == "":
 	case slot.Domain.ID != "":
@@ -118,6 +121,7 @@ func (c *SetWrappingKey) apply(s *State, m Meta) error {
 	default:
 		keys = append(keys, WrappingKey{ID: id, Name: c.Name, Holders: c.Holders, Public: c.Public, Blob: c.Blob, Set: m.Time, By: m.Actor.String()})
 	}
+
 	slot.WrappingKeys = keys
 	s.Slots = with(s.Slots, c.Slot, slot)
 	return nil

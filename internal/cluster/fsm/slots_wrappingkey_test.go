@@ -15,11 +15,14 @@ func testWrappingKey(secret byte) *SetWrappingKey {
 }
 
 func TestWrappingKeyWidensAccess(t *testing.T) {
-	first, second, none := step{"node1", anna, testWrappingKey(1)}, step{"node1", anna, testWrappingKey(2)}, step{"node1", anna, &SetWrappingKey{Slot: "payments"}}
+	first := step{"node1", anna, testWrappingKey(1)}
+	second := step{"node1", anna, testWrappingKey(2)}
+	none := step{"node1", anna, &SetWrappingKey{Slot: "payments"}}
 	s := twoCopies(t)
 	if speaking(s, 5).Follows(first.cmd) == nil {
 		t.Error("it is chosen while a node of version 1.0 is a member")
 	}
+
 	for i, c := range []struct {
 		step
 		widens  bool
@@ -32,6 +35,7 @@ func TestWrappingKeyWidensAccess(t *testing.T) {
 		}
 		s = after
 	}
+
 	if _, err := try(t, s, step{"node1", as("clara"), second.cmd}); !errors.Is(err, Denied) {
 		t.Errorf("without the role of security officer: %v", err)
 	}
@@ -39,8 +43,10 @@ func TestWrappingKeyWidensAccess(t *testing.T) {
 
 func TestBackupUnderWrappingKey(t *testing.T) {
 	s := play(t, paidUp(t), step{"node1", anna, testWrappingKey(1)})
-	id, backup := s.Slots["payments"].WrappingKey().ID, backsUpRoot("node1", false)
+	id := s.Slots["payments"].WrappingKey().ID
+	backup := backsUpRoot("node1", false)
 	backup[1].cmd.(*ReportBackedUp).Files[0].Under = id
+
 	s = play(t, s, backup...)
 	reports := func(r ReportSeat) step { r.Slot = "payments"; return byNode("node2", &r) }
 	for i, c := range []struct {
@@ -57,6 +63,7 @@ func TestBackupUnderWrappingKey(t *testing.T) {
 			t.Errorf("after step %d, the availability is not %d", i, c.want)
 		}
 	}
+
 	s = play(t, s, holdsKey("node1", "root"), reportsGone("node1"))
 	if _, err := try(t, s, step{"node1", anna, &SetWrappingKey{Slot: "payments"}}); LossID(err) == "" {
 		t.Errorf("the last backup of a vanished key stops counting: %v", err)

@@ -15,21 +15,25 @@ func UnexplainedChanges(old, now *State) (changed []string) {
 	if old.Cluster.ID == "" { // a node that has just joined
 		return nil
 	}
+
 	last := LastAuditSeq(old)
 	if e, ok := now.EntryAt(last); ok && e.Hash != old.Audit[len(old.Audit)-1].Hash {
 		changed = append(changed, fmt.Sprintf("audit trail/%d", last))
 	}
+
 	told := map[string]bool{}
 	for _, e := range now.Audit {
 		if e.Seq > last {
 			told[e.Object] = true
 		}
 	}
+
 	for name, n := range now.Nodes {
 		if told["key/"+n.Key] { // see ReplaceIdentity
 			told["node/"+name] = true
 		}
 	}
+
 	differ := func(noun string, old, now map[string]any) {
 		all := maps.Clone(old)
 		maps.Copy(all, now)
@@ -39,6 +43,7 @@ func UnexplainedChanges(old, now *State) (changed []string) {
 			}
 		}
 	}
+
 	differ("policy", mapFields(old.Policies, func(p Policy) any { return p }), mapFields(now.Policies, func(p Policy) any { return p }))
 	differ("slot", old.ownRules(), now.ownRules())
 	ungranted := *old // the end of a slot ends the roles for it, without an entry for each account
@@ -47,16 +52,19 @@ func UnexplainedChanges(old, now *State) (changed []string) {
 			ungranted.ungrant(label)
 		}
 	}
+
 	differ("account", mapFields(ungranted.Accounts, accountAuthority), mapFields(now.Accounts, accountAuthority))
 	for _, name := range sorted(now.Accounts) {
 		if object := "account/" + name; !told[object] && !slices.Contains(changed, object) && gainsAPIToken(old.Accounts[name], now.Accounts[name]) {
 			changed = append(changed, object)
 		}
 	}
+
 	differ("node", mapFields(old.Nodes, func(n Node) any { return n.Key }), mapFields(now.Nodes, func(n Node) any { return n.Key }))
 	if owner := "owner/" + CertificateHash(now.Cluster.Owner); !bytes.Equal(old.Cluster.Owner, now.Cluster.Owner) && !told[owner] {
 		changed = append(changed, owner)
 	}
+
 	for _, c := range compareAccess(old, now) {
 		if object := auditObjectOf(c); object != "" && !told[object] && !slices.Contains(changed, object) {
 			changed = append(changed, object)
@@ -82,6 +90,7 @@ func auditObjectOf(c access.Change) string {
 	case access.Node, access.Code, access.Custodians, access.Accounts, access.Use, access.Travel, access.SpareCode, access.WrappingKey:
 		return "slot/" + c.Slot
 	}
+
 	return ""
 }
 

@@ -38,6 +38,7 @@ func TestChangesInACopyAreNoticed(t *testing.T) {
 	if got := UnexplainedChanges(old, &now); !slices.Equal(got, want) {
 		t.Errorf("%v, want %v", got, want)
 	}
+
 	rewritten := *old
 	rewritten.Audit = slices.Clone(old.Audit)
 	rewritten.Audit[len(old.Audit)-1].Hash = "another"
@@ -48,8 +49,10 @@ func TestChangesInACopyAreNoticed(t *testing.T) {
 
 // Nor does it give itself keys that way.
 func TestAccessInACopyIsNoticed(t *testing.T) {
-	old, client := rootSlot(t, Manual), testClient("spy")
-	client.Slot, client.Uses = "root", []string{UseCA}
+	old := rootSlot(t, Manual)
+	client := testClient("spy")
+	client.Slot = "root"
+	client.Uses = []string{UseCA}
 	for object, st := range map[string]step{
 		"slot/root":            {"node2", anna, &PutSeat{Slot: "root", Seat: testSeat("200")}},
 		"app/spy":              {"node2", anna, &PutApp{App: App{Name: "spy", Slots: []string{"root"}, Restart: Restart{Kind: RestartNone}, Delivery: Delivery{Kind: DeliverFile}}}},

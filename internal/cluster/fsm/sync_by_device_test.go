@@ -11,8 +11,10 @@ func TestCopiedByDevice(t *testing.T) {
 		_, err := try(t, s, step{"node1", daemon1, &RecordPackage{Package: rootPackage(auto)}})
 		wantCode(t, err, Conflict)
 	}
+
 	restored := rootPackage(false)
-	restored.Receivers, restored.Backup = []string{"node1"}, &FromBackup{ID: "b1", Node: "node1", Made: epoch}
+	restored.Receivers = []string{"node1"}
+	restored.Backup = &FromBackup{ID: "b1", Node: "node1", Made: epoch}
 	play(t, s, step{"node1", anna, &RecordPackage{Package: restored}})
 	if need := protocol(device); need != protocolByDevice {
 		t.Errorf("it needs protocol %d", need)

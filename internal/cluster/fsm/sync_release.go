@@ -47,15 +47,18 @@ func (c *ReleaseKeys) apply(s *State, m Meta) error {
 	if _, err := s.slot(c.Slot); err != nil {
 		return err
 	}
+
 	for _, node := range c.Nodes {
 		if _, _, err := s.seat(c.Slot, node); err != nil {
 			return err
 		}
+
 		for _, fp := range c.Keys {
 			if !s.heldElsewhere(c.Slot, fp, node) {
 				return refuse("nothing-to-release", node, clip(fp), c.Slot)
 			}
 		}
+
 		inv := s.Keys[c.Slot][node]
 		if len(inv.Released)+len(c.Keys) > maxKeys {
 			return refuse("released-full", len(inv.Released), node)
@@ -63,6 +66,7 @@ func (c *ReleaseKeys) apply(s *State, m Meta) error {
 		inv.Released = merged(inv.Released, c.Keys, m.Time)
 		s.Keys = with(s.Keys, c.Slot, with(s.Keys[c.Slot], node, inv))
 	}
+
 	return nil
 }
 
@@ -113,6 +117,7 @@ func (c *RestoreKeys) apply(s *State, m Meta) error {
 	if _, _, err := s.seat(c.Slot, c.Node); err != nil {
 		return err
 	}
+
 	inv := s.Keys[c.Slot][c.Node]
 	for _, fp := range c.Keys {
 		if _, gone := inv.Gone[fp]; !gone {
@@ -120,6 +125,7 @@ func (c *RestoreKeys) apply(s *State, m Meta) error {
 		}
 		inv.Gone = without(inv.Gone, fp)
 	}
+
 	inv.Released = merged(inv.Released, c.Keys, m.Time)
 	s.Keys = with(s.Keys, c.Slot, with(s.Keys[c.Slot], c.Node, inv))
 	s.keepCopies(c.Slot, c.Keys...)

@@ -37,26 +37,32 @@ type trackedPackage struct {
 
 // Trips finds the packages with the given keys. Its cost is linear in the keys of the slot's recorded packages, not per node.
 func (s *State) Trips(slot string, keys []string, now time.Time) Trips {
-	trips, asked := Trips{by: map[string][]*trackedPackage{}, held: s.Keys[slot]}, make(map[string]bool, len(keys))
+	trips := Trips{by: map[string][]*trackedPackage{}, held: s.Keys[slot]}
+	asked := make(map[string]bool, len(keys))
 	for _, fp := range keys {
 		asked[fp] = true
 	}
+
 	for id, p := range s.Packages {
 		if len(keys) == 0 || p.Slot != slot || !p.Auto {
 			continue
 		}
+
 		t := &trackedPackage{read: p.Created, to: map[string]Trip{}, receipts: p.Receipts}
 		if !p.Listed.IsZero() && p.Listed.Before(p.Created) {
 			t.read = p.Listed
 		}
+
 		for _, fp := range p.Keys {
 			if asked[fp] {
 				t.keys, trips.by[fp] = append(t.keys, fp), append(trips.by[fp], t)
 			}
 		}
+
 		if len(t.keys) == 0 {
 			continue
 		}
+
 		trips.packages = append(trips.packages, t)
 		for _, node := range p.Receivers {
 			if s.forEarlierNode(&p, node) {
@@ -69,6 +75,7 @@ func (s *State) Trips(slot string, keys []string, now time.Time) Trips {
 			}
 		}
 	}
+
 	return trips
 }
 
@@ -100,7 +107,7 @@ func (t Trips) To(node, fp string, since time.Time) (trip Trip) {
 // Again returns the transfer of a key that was released or restored for a node. Packages before that do not count as failures.
 func (t Trips) Again(node, fp string, released time.Time) (trip Trip) {
 	for _, p := range t.by[fp] {
-		if one, is := p.to[node]; is && (one.Package != "" || one.Last.After(released) && !t.servedEarlierCopy(p, node, fp)) {
+		if one, is := p.to[node]; is && (one.Package != "" || (one.Last.After(released) && !t.servedEarlierCopy(p, node, fp))) {
 			trip.add(one)
 		}
 	}
@@ -141,8 +148,10 @@ func (t *Trip) add(one Trip) {
 	if one.Package != "" && (t.Package == "" || one.Package < t.Package) { // the same on each node
 		t.Package = one.Package
 	}
-	if t.Tries += one.Tries; one.Last.After(t.Last) {
-		t.Last, t.Reason = one.Last, one.Reason
+	t.Tries += one.Tries
+	if one.Last.After(t.Last) {
+		t.Last = one.Last
+		t.Reason = one.Reason
 	}
 }
 
@@ -184,6 +193,7 @@ func (s *State) checkTransfer(p *Package, m Meta) error {
 	if !policy.ByItself() {
 		return refuse("not-synchronized", p.Slot)
 	}
+
 	mine := s.Keys[p.Slot][m.Node].Keys
 	trips := s.Trips(p.Slot, p.Keys, m.Time)
 	for _, node := range p.Receivers {
@@ -194,15 +204,20 @@ func (s *State) checkTransfer(p *Package, m Meta) error {
 		case !s.Trusts(node, m.Node):
 			return refuse("no-trust-now", node, m.Node)
 		}
+
 		for _, fp := range p.Keys {
 			h, has := inv.Keys[fp]
 			_, gone := inv.Gone[fp]
-			lacks, trip := true, trips.To(node, fp, time.Time{})
+			lacks := true
+			trip := trips.To(node, fp, time.Time{})
 			if !h.Entry.IsZero() {
-				lacks, trip = h.Entry != mine[fp].Entry, trips.Update(node, fp, m.Time)
+				trip = trips.Update(node, fp, m.Time)
+				lacks = h.Entry != mine[fp].Entry
 			} else if has {
-				lacks, trip = h.Behind(mine[fp]), trips.To(node, fp, mine[fp].Touched())
+				lacks = h.Behind(mine[fp])
+				trip = trips.To(node, fp, mine[fp].Touched())
 			}
+
 			if _, ordered := s.Destruction(p.Slot, fp); ordered {
 				return refuse("key-destroyed", clip(fp), p.Slot)
 			}
@@ -217,6 +232,7 @@ func (s *State) checkTransfer(p *Package, m Meta) error {
 			}
 		}
 	}
+
 	return nil
 }
 

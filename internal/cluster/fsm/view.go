@@ -75,7 +75,8 @@ func (c *Views) For(s *State, a Actor) *State {
 func (s *State) hiding(labels []string) *State {
 	h := s.hiddenWith(labels)
 	v := *s
-	v.Keys, v.Audit = nil, nil
+	v.Keys = nil
+	v.Audit = nil
 	v = access.Shown(h, v)
 	v.Keys = maps.Clone(s.Keys)
 	maps.DeleteFunc(v.Keys, func(label string, _ map[string]Inventory) bool { return h.Slot(label) })
@@ -90,21 +91,27 @@ func (s *State) hiddenWith(labels []string) access.Hidden {
 	for _, label := range labels {
 		h.Objects["slot/"+label] = true
 	}
+
 	for name, a := range s.Apps { // one that also gets the code of a visible slot must be on the list of who can use its keys
 		h.Objects["app/"+name] = len(a.Slots) > 0 && !slices.ContainsFunc(a.Slots, func(label string) bool { return !h.Slot(label) })
 	}
+
 	for name, c := range s.SigningClients {
 		h.Objects["signing-client/"+name] = h.Slot(c.Slot)
 	}
+
 	for id, p := range s.Packages {
 		h.Objects["package/"+id] = h.Slot(p.Slot)
 	}
+
 	for fp, e := range s.Escrow.Keys {
 		h.Objects["escrow/"+fp] = h.Slot(e.Slot)
 	}
+
 	for id, a := range s.Approvals {
 		h.Objects["approval/"+id] = slices.ContainsFunc(s.slotsOfRequest(a), h.Slot)
 	}
+
 	for _, n := range s.Notices.List {
 		h.Objects["notice/"+n.ID] = h.Subject(n.Subject)
 	}

@@ -13,7 +13,9 @@ func (s *State) shownEntries(all []Entry) []Entry {
 	if legacy < 0 {
 		legacy = len(all)
 	}
-	h, shown := s.Hidden(), s.shownLegacyEntries(all[:legacy])
+
+	h := s.Hidden()
+	shown := s.shownLegacyEntries(all[:legacy])
 	var none List[string]
 	visible := map[List[string]]List[string]{} // few lists occur
 	for _, e := range all[legacy:] {
@@ -22,9 +24,10 @@ func (s *State) shownEntries(all []Entry) []Entry {
 			slots = ListOf(slices.DeleteFunc(e.Slots.Items(), h.Slot)...)
 			visible[e.Slots] = slots
 		}
+
 		noun, name, _ := strings.Cut(e.Object, "/")
 		_, inSlot := creatingActs[noun]
-		unplaced := e.Slots == none && (e.Keys != none || inSlot && noun != "approval" && !s.hasObject(noun, name))
+		unplaced := e.Slots == none && (e.Keys != none || (inSlot && noun != "approval" && !s.hasObject(noun, name)))
 		failed := e.ActID != "" && e.Reason == "" && (e.Result == Failed || e.Result == Refused)
 		switch {
 		case noun == "slot" && h.Slot(name) && slots != none: // a key of a visible slot has signed there, or was restored there
@@ -38,15 +41,19 @@ func (s *State) shownEntries(all []Entry) []Entry {
 		case failed || noun != "slot":
 			e.Detail = h.Redact(e.Detail)
 		}
+
 		shown = append(shown, e)
 	}
+
 	return shown
 }
 
 // withhold returns an entry without its details, and with only the keys of some slots.
 func (s *State) withhold(e Entry, slots List[string], related string) Entry {
 	keys := slices.DeleteFunc(e.Keys.Items(), func(fp string) bool { return !s.anyKnows(slots.Items(), fp) })
-	e.Detail, e.Reason, e.Values = "the details are not shown, because they may name an isolated slot", "", ""
+	e.Detail = "the details are not shown, because they may name an isolated slot"
+	e.Reason = ""
+	e.Values = ""
 	e.Scope = Scope{Scoped: true, Slots: slots, Keys: ListOf(keys...), Related: related}
 	return e
 }

@@ -15,7 +15,9 @@ var creatingActs = map[string]string{
 // shownLegacyEntries returns those of such entries that the view s shows.
 func (s *State) shownLegacyEntries(all []Entry) (shown []Entry) {
 	h := s.Hidden()
-	created, hidden := map[string]bool{}, map[string]bool{} // by object, and for an act by its ID
+	// by object, and for an act by its ID
+	created := map[string]bool{}
+	hidden := map[string]bool{}
 	for i := range all {
 		e := &all[i]
 		noun, _, _ := strings.Cut(e.Object, "/")
@@ -26,9 +28,11 @@ func (s *State) shownLegacyEntries(all []Entry) (shown []Entry) {
 			created[e.Object] = noun != "approval" || !strings.HasPrefix(e.Detail, "app.") // that of an application names no slot
 		}
 		if h.Mentions(e.Detail) || h.Mentions(e.Values) {
-			hidden[e.Object], hidden[e.ActID] = true, e.ActID != ""
+			hidden[e.Object] = true
+			hidden[e.ActID] = e.ActID != ""
 		}
 	}
+
 	for _, e := range all {
 		noun, name, _ := strings.Cut(e.Object, "/")
 		_, inSlot := creatingActs[noun]
@@ -37,17 +41,21 @@ func (s *State) shownLegacyEntries(all []Entry) (shown []Entry) {
 			continue
 		case noun == "slot": // its people must not miss what was done with it
 			if h.NamesSlot(e.Detail) || slices.ContainsFunc(strings.Split(e.Values, valueSeparator), h.Slot) {
-				e.Detail, e.Reason, e.Values = "the details name an isolated slot", "", ""
+				e.Detail = "the details name an isolated slot"
+				e.Reason = ""
+				e.Values = ""
 			}
 		case inSlot && !s.hasObject(noun, name) && (hidden[e.Object] || !created[e.Object]):
 			continue
-		case hidden[e.ActID] || hidden[e.Object] && (h.Mentions(e.Detail) || h.Mentions(e.Values)):
+		case hidden[e.ActID] || (hidden[e.Object] && (h.Mentions(e.Detail) || h.Mentions(e.Values))):
 			continue
 		case e.Act == "signing.report" && hidden[e.Object] && !s.showsKeyIn(e.Detail): // the client has changed its slot
 			e.Detail = "the details may name a key of an isolated slot"
 		}
+
 		shown = append(shown, e)
 	}
+
 	return shown
 }
 

@@ -37,14 +37,17 @@ func TestRender(t *testing.T) {
 
 // TestLinks follows each link and picture of each page, as a browser would.
 func TestLinks(t *testing.T) {
-	link, followed := regexp.MustCompile(`(?:href|src)="([^"#]*)#?([^"]*)"`), 0
+	link := regexp.MustCompile(`(?:href|src)="([^"#]*)#?([^"]*)"`)
+	followed := 0
 	for name := range embedded().pages {
 		g, err := Read(name)
 		if err != nil || g.Title == "" {
 			t.Errorf("%s: title %q, %v", name, g.Title, err)
 		}
+
 		for _, m := range link.FindAllStringSubmatch(string(g.Body), -1) {
-			target, anchor := strings.TrimPrefix(m[1], Root+"/"), m[2]
+			target := strings.TrimPrefix(m[1], Root+"/")
+			anchor := m[2]
 			if target == "" {
 				target = name
 			}
@@ -53,11 +56,12 @@ func TestLinks(t *testing.T) {
 			}
 			followed++
 			to, err := Read(target)
-			if err != nil || anchor != "" && !strings.Contains(string(to.Body), ` id="`+anchor+`"`) {
+			if err != nil || (anchor != "" && !strings.Contains(string(to.Body), ` id="`+anchor+`"`)) {
 				t.Errorf("%s: %s leads nowhere", name, m[0])
 			}
 		}
 	}
+
 	if followed == 0 {
 		t.Error("found no links")
 	}
@@ -87,9 +91,11 @@ func TestIndex(t *testing.T) {
 			}
 		}
 	}
+
 	if want := []string{"Tutorial", "Concepts", "Guides", "Reference"}; !slices.Equal(parts, want) {
 		t.Fatalf("the parts are %v, want %v", parts, want)
 	}
+
 	for _, part := range parts[1:] {
 		files, err := fs.Glob(docs.Files, strings.ToLower(part)+"/*")
 		if err != nil || len(files) == 0 {
@@ -121,17 +127,19 @@ func TestReleasedNames(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for name := range strings.FieldsSeq(string(released)) {
 		if _, err := Read(name); err != nil && Moved()[name] == "" {
 			t.Errorf("%s: %v; add its new place to docs/moved.txt", name, err)
 		}
 	}
+
 	for old, target := range Moved() {
 		if _, err := Read(old); err == nil {
 			t.Errorf("docs/moved.txt hides the page %s", old)
 		}
 		name, anchor, _ := strings.Cut(target, "#")
-		if g, err := Read(name); err != nil || anchor != "" && !strings.Contains(string(g.Body), ` id="`+anchor+`"`) {
+		if g, err := Read(name); err != nil || (anchor != "" && !strings.Contains(string(g.Body), ` id="`+anchor+`"`)) {
 			t.Errorf("docs/moved.txt: %s leads to %s, which does not exist", old, target)
 		}
 	}
@@ -141,6 +149,7 @@ func TestSearch(t *testing.T) {
 	if got, want := Search("  EJBCA use "), []Hit{{"Use EJBCA with a cluster", "/guides/ejbca"}}; !reflect.DeepEqual(got, want) {
 		t.Errorf("a title: got %v, want %v", got, want)
 	}
+
 	section := outline("backups").Headings[0]
 	if got := Search(section.Text + " cluster"); !slices.Contains(got, Hit{"Back up a cluster: " + section.Text, "/guides/backups#" + section.Anchor}) {
 		t.Errorf("a heading with a word of its title: %v", got)
@@ -148,6 +157,7 @@ func TestSearch(t *testing.T) {
 	if got := Search("restore"); strings.Contains(got[0].Path, "#") || !strings.Contains(got[len(got)-1].Path, "#") {
 		t.Errorf("guides do not come before sections: %v", got)
 	}
+
 	for _, text := range []string{"", " ", "xyzzy", "restore xyzzy"} {
 		if got := Search(text); got != nil {
 			t.Errorf("%q finds %v", text, got)

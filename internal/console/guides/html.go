@@ -39,13 +39,16 @@ func (c *consoleHTML) table(w util.BufWriter, _ []byte, _ ast.Node, entering boo
 }
 
 func cell(w util.BufWriter, _ []byte, n ast.Node, entering bool) (ast.WalkStatus, error) {
-	tag, attributes := "td", ""
+	tag := "td"
+	attributes := ""
 	if n.Parent().Kind() == table.KindTableHeader && n.HasChildren() { // an empty cell is no heading
-		tag, attributes = "th", ` scope="col"`
+		tag = "th"
+		attributes = ` scope="col"`
 	}
 	if n.(*table.TableCell).Alignment == table.AlignRight {
 		attributes += ` class="num"`
 	}
+
 	if entering {
 		fmt.Fprintf(w, "<%s%s>", tag, attributes)
 	} else {

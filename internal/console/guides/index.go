@@ -36,13 +36,16 @@ var index = sync.OnceValue(func() []Part {
 	for n := d.root.FirstChild(); n != nil; n = n.NextSibling() {
 		switch n := n.(type) {
 		case *ast.Heading:
-			if topic = d.plain(n); n.Level == 2 {
-				parts, topic = append(parts, Part{Title: topic}), ""
+			topic = d.plain(n)
+			if n.Level == 2 {
+				parts = append(parts, Part{Title: topic})
+				topic = ""
 			}
 		case *ast.Paragraph:
 			parts[len(parts)-1].Purpose = d.plain(n)
 		case *ast.List:
-			t, part := Topic{Title: topic}, &parts[len(parts)-1]
+			t := Topic{Title: topic}
+			part := &parts[len(parts)-1]
 			for _, link := range all[*ast.Link](n) {
 				path, _ := d.address(string(link.Destination)) // a test follows each
 				t.Guides = append(t.Guides, Hit{d.plain(link), path})
@@ -50,6 +53,7 @@ var index = sync.OnceValue(func() []Part {
 			part.Topics = append(part.Topics, t)
 		}
 	}
+
 	return parts
 })
 
@@ -76,10 +80,12 @@ func Search(text string) []Hit {
 	if len(words) == 0 {
 		return nil
 	}
+
 	matches := func(title string) bool {
 		title = strings.ToLower(title)
 		return !slices.ContainsFunc(words, func(word string) bool { return !strings.Contains(title, word) })
 	}
+
 	var whole, sections []Hit
 	for _, g := range Listed() {
 		if matches(g.Title) {
@@ -92,5 +98,6 @@ func Search(text string) []Hit {
 			}
 		}
 	}
+
 	return append(whole, sections...)
 }

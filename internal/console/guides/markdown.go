@@ -57,7 +57,8 @@ func (d document) outline() Guide {
 	for _, h := range all[*ast.Heading](d.root) {
 		words := d.plain(h)
 		anchor := anchorOf(words)
-		if used[anchor]++; used[anchor] > 1 {
+		used[anchor]++
+		if used[anchor] > 1 {
 			anchor = fmt.Sprintf("%s-%d", anchor, used[anchor]-1)
 		}
 		if h.Level == 1 && g.Title == "" {
@@ -68,6 +69,7 @@ func (d document) outline() Guide {
 		h.SetAttributeString("id", anchor)
 		g.Headings = append(g.Headings, Heading{h.Level, words, anchor})
 	}
+
 	return g
 }
 

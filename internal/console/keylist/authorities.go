@@ -23,23 +23,28 @@ func Authorities(s *situation.Situation, certificates []Certificate) (tree []*Au
 			all = append(all, &Authority{Certificate: c})
 		}
 	}
+
 	slices.SortStableFunc(all, func(a, b *Authority) int {
 		return cmp.Or(cmp.Compare(a.Name(), b.Name()), b.Brief.Ends.Compare(a.Brief.Ends), cmp.Compare(a.Slot, b.Slot))
 	})
+
 	for _, a := range all {
 		byName[a.Brief.CAName] = append(byName[a.Brief.CAName], a)
 	}
+
 	signers := map[[2]string]string{} // fingerprints by issuer and serial number, since two keys can have one name
 	for _, r := range s.State.Issued {
 		if r.CA {
 			signers[[2]string{r.Issuer, r.Serial}] = r.Key
 		}
 	}
+
 	below := map[*Authority][]*Authority{}
 	for _, a := range all {
 		a.Issuer = a.issuerAmong(byName[a.Brief.Issuer], signers[[2]string{a.Brief.Issuer, a.Brief.Serial}])
 		below[a.Issuer] = append(below[a.Issuer], a)
 	}
+
 	placed := map[*Authority]bool{}
 	var place func(list []*Authority, depth int)
 	place = func(list []*Authority, depth int) {
@@ -50,6 +55,7 @@ func Authorities(s *situation.Situation, certificates []Certificate) (tree []*Au
 			}
 		}
 	}
+
 	place(below[nil], 0)
 	place(all, 0) // CAs that have certified each other
 	return tree

@@ -19,11 +19,13 @@ func TestAuthorities(t *testing.T) {
 	} {
 		list = append(list, Certificate{Key: new(coverage.KeyCoverage), Brief: &issuing.Brief{Key: c[0], Serial: c[0], Name: c[1], CAName: c[1], Issuer: c[2], CA: true}})
 	}
+
 	s := &situation.Situation{State: &cluster.State{Issued: []fsm.IssuedCertificate{{Key: "c", Issuer: "root", Serial: "a", CA: true}}}}
 	got := ""
 	for _, a := range Authorities(s, list) {
 		got += fmt.Sprint(a.Brief.Key, a.Depth, " ")
 	}
+
 	if want := "f0 b0 c0 a1 d2 e0 g0 h1 "; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}

@@ -122,13 +122,15 @@ func (c Certificate) is(show string, now time.Time) bool {
 // Certificates lists the certificates of a slot, or of all, that match a Query and show.
 func Certificates(s *situation.Situation, slot, text, show string) (list []Certificate) {
 	add := func(c Certificate) {
-		if c.urgency = (Certified{Needed: c.Needed, Unknown: true}).urgency(); c.Brief != nil {
+		c.urgency = (Certified{Needed: c.Needed, Unknown: true}).urgency()
+		if c.Brief != nil {
 			c.urgency = c.Brief.Ends.Unix()
 		}
 		if c.is(show, s.Now) {
 			list = append(list, c)
 		}
 	}
+
 	keys := Select(s, situation.KeyFilter{Slot: slot, Text: text})
 	for _, k := range keys.Keys {
 		c := keys.Certified(k.KeyCoverage)
@@ -139,6 +141,7 @@ func Certificates(s *situation.Situation, slot, text, show string) (list []Certi
 			add(Certificate{Needed: c.Needed, Unreadable: c.Unreadable, Slot: k.Slot, Key: k.KeyCoverage})
 		}
 	}
+
 	for _, c := range Keyless(s, slot, ParseQuery(text)) {
 		add(c)
 	}
@@ -148,7 +151,7 @@ func Certificates(s *situation.Situation, slot, text, show string) (list []Certi
 // Keyless lists the certificates without a key that match a query.
 func Keyless(s *situation.Situation, slot string, q Query) (list []Certificate) {
 	for _, c := range keysync.KeylessCertificates(s.State, slot, func(node string) acts.Seen { return s.Seen[node] }) {
-		if b := s.Catalogs[c.Slot].Find(c.SHA256); q.In(c.Label+" "+c.Subject) || q.isPrefixOf(c.SHA256) || b != nil && q.matchesCertificate(b) {
+		if b := s.Catalogs[c.Slot].Find(c.SHA256); q.In(c.Label+" "+c.Subject) || q.isPrefixOf(c.SHA256) || (b != nil && q.matchesCertificate(b)) {
 			list = append(list, Certificate{Brief: b, Slot: c.Slot, Keyless: &c})
 		}
 	}

@@ -61,7 +61,9 @@ func PresenceMark(s *situation.Situation, k *coverage.KeyCoverage, node string) 
 func CopiesOf(s *situation.Situation, k *coverage.KeyCoverage) Copies {
 	var present, wanted int
 	var states []string
-	nodes, seats := map[string][]string{}, s.State.Slots[k.Slot].Seats
+	nodes := map[string][]string{}
+	seats := s.State.Slots[k.Slot].Seats
+
 	var without []string
 	updating := s.Updating(k)
 	for _, node := range s.Names() {
@@ -82,8 +84,10 @@ func CopiesOf(s *situation.Situation, k *coverage.KeyCoverage) Copies {
 				states = append(states, state)
 			}
 		}
+
 		wanted++
 	}
+
 	tone := copiesTone(k, updating)
 	c := Copies{Mark: words.Mark{Tone: tone, Icon: icons[slices.Index(tones, tone)], Word: fmt.Sprintf("%d of %d", present, wanted)}}
 	if present == 0 && !k.Incomplete() { // such as a root key whose slot is closed everywhere
@@ -95,12 +99,14 @@ func CopiesOf(s *situation.Situation, k *coverage.KeyCoverage) Copies {
 	if tone == words.Mute && updating {
 		c.Mark.Icon = "wait"
 	}
+
 	for _, state := range states {
 		c.Lacks = append(c.Lacks, state+": "+listNodes(nodes[state]))
 		if state == beingUpdated {
 			c.Updated = c.Lacks[len(c.Lacks)-1]
 		}
 	}
+
 	if len(without) > 0 {
 		c.Lacks = append(c.Lacks, "No slot: "+listNodes(without))
 	}
@@ -118,6 +124,7 @@ func notes(k *coverage.KeyCoverage) (list []string) {
 	default:
 		list = append(list, "Only on "+words.And(k.Counted()))
 	}
+
 	if k.Differ {
 		list = append(list, "Certificates differ")
 	}

@@ -38,6 +38,7 @@ func History(s *cluster.State, k *coverage.KeyCoverage, limit int) []Event {
 		}
 		list = append(list, event)
 	}
+
 	slices.SortStableFunc(list, func(a, b Event) int { return b.Time.Compare(a.Time) })
 	return list[:min(len(list), limit)]
 }
@@ -45,15 +46,18 @@ func History(s *cluster.State, k *coverage.KeyCoverage, limit int) []Event {
 // signedWords names the certificate that a CA key has signed or revoked for another key. It is empty for other entries.
 func signedWords(e fsm.Entry, k *coverage.KeyCoverage) string {
 	subject, signed := strings.CutPrefix(e.Related, fsm.RelatedCertificate)
-	if keys := e.Keys.Items(); e.Scoped {
+	keys := e.Keys.Items()
+	if e.Scoped {
 		signed = signed && keys[len(keys)-1] == k.Key.Fingerprint
 	} else {
 		subject, signed = legacySubject(e, k)
 	}
+
 	verb := " signed"
 	if e.Act == "certificate.revoke" {
 		verb = " revoked"
 	}
+
 	switch {
 	case !signed:
 		return ""
@@ -65,7 +69,8 @@ func signedWords(e fsm.Entry, k *coverage.KeyCoverage) string {
 
 // entryMatcher selects the audit entries about a key, and gets the newest first. Transfers have events of their own.
 func entryMatcher(k *coverage.KeyCoverage) func(fsm.Entry) bool {
-	legacy, slot := legacyMatcher(k), "slot/"+k.Slot
+	legacy := legacyMatcher(k)
+	slot := "slot/" + k.Slot
 	return func(e fsm.Entry) bool {
 		if !e.Scoped {
 			return legacy(e)
@@ -95,12 +100,15 @@ func packageEvents(s *cluster.State, k *coverage.KeyCoverage) (list []Event) {
 		if p.Slot != k.Slot || !slices.Contains(p.Keys, k.Key.Fingerprint) {
 			continue
 		}
+
 		from := p.Source
 		if p.Backup != nil {
-			if from = "a backup"; p.Backup.Escrow {
+			from = "a backup"
+			if p.Backup.Escrow {
 				from = "escrow"
 			}
 		}
+
 		list = append(list, Event{Time: p.Created, What: fmt.Sprintf("Package created from %s for %s", from, listNodes(p.Receivers)),
 			Path: paths.Package(p.SHA256), By: p.By})
 		for _, node := range p.Receivers {
@@ -116,5 +124,6 @@ func packageEvents(s *cluster.State, k *coverage.KeyCoverage) (list []Event) {
 			}
 		}
 	}
+
 	return list
 }

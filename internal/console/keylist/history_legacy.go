@@ -25,14 +25,19 @@ func legacySubject(e fsm.Entry, k *coverage.KeyCoverage) (subject string, signed
 	if subject == "empty" || subject == "not known" {
 		subject = ""
 	}
-	return subject, e.Act == "certificate.revoke" || e.Act == "certificate.issue" && !strings.Contains(about, "fingerprint "+acts.Short(k.Key.Fingerprint))
+	return subject, e.Act == "certificate.revoke" || (e.Act == "certificate.issue" && !strings.Contains(about, "fingerprint "+acts.Short(k.Key.Fingerprint)))
 }
 
 // legacyMatcher selects the audit entries that name a key, and gets the newest first. The end of a creation has the fingerprint. Where
 // it has none, as from an older program, the creation is the last one with the key's names that began before the key was seen.
 func legacyMatcher(k *coverage.KeyCoverage) func(fsm.Entry) bool {
-	slot, short, label := "slot/"+k.Slot, acts.Short(k.Key.Fingerprint), fmt.Sprintf(" key %q, ", k.Key.Label)
-	found, unidentified := false, map[string]bool{} // the latter by act
+	short := acts.Short(k.Key.Fingerprint)
+	label := fmt.Sprintf(" key %q, ", k.Key.Label)
+	slot := "slot/" + k.Slot
+
+	// the latter by act
+	found := false
+	unidentified := map[string]bool{}
 	return func(e fsm.Entry) bool {
 		switch {
 		case e.Object == slot && e.Act == "key.create":
@@ -42,7 +47,7 @@ func legacyMatcher(k *coverage.KeyCoverage) func(fsm.Entry) bool {
 			case e.Result != fsm.Started && e.ActID != "":
 				found = e.Detail == acts.KeyCreated(k.Key.Fingerprint)
 				unidentified[e.ActID] = e.Result == fsm.Done && !strings.HasPrefix(e.Detail, acts.KeyCreatedPrefix)
-			case e.ActID != "" && !unidentified[e.ActID] || e.Time.After(k.Since):
+			case (e.ActID != "" && !unidentified[e.ActID]) || e.Time.After(k.Since):
 			case strings.Contains(e.Detail, label+"ID "):
 				found = strings.Contains(e.Detail, label+"ID "+k.Key.ID+",")
 			default:
@@ -52,6 +57,7 @@ func legacyMatcher(k *coverage.KeyCoverage) func(fsm.Entry) bool {
 		case e.Object == slot, e.Act == "certificate.issue": // a CA also signs for keys in other slots
 			return strings.Contains(e.Detail, short)
 		}
+
 		return false
 	}
 }

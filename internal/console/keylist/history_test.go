@@ -14,22 +14,27 @@ import (
 )
 
 func TestHistoryHasOnlyTheKeysOwnCreation(t *testing.T) {
-	s, start := &cluster.State{}, time.Now()
+	s := &cluster.State{}
+	start := time.Now()
 	create := func(node, result, outcome string) time.Time {
 		at := start.Add(time.Duration(len(s.Audit)) * time.Second)
 		begin := fsm.Entry{Seq: uint64(len(s.Audit)), Time: at, Node: node, Act: "key.create", Object: "slot/s", ActID: node,
 			Result: fsm.Started, Detail: `EC P-256 key "BCPRV1", ID 01, on node/` + node}
 		end := begin
-		end.Seq, end.Result, end.Detail = begin.Seq+1, result, outcome
+		end.Seq = begin.Seq + 1
+		end.Result = result
+		end.Detail = outcome
 		s.Audit = append(s.Audit, begin, end)
 		return at.Add(time.Second)
 	}
+
 	create("earlier", fsm.Done, "")
 	old := create("old", fsm.Done, "")
 	create("later", fsm.Done, "")
 	first := create("first", fsm.Done, acts.KeyCreated("aaaa"))
 	second := create("second", fsm.Done, acts.KeyCreated("bbbb"))
 	create("refused", fsm.Refused, "the HSM did not create the key")
+
 	for _, c := range []struct {
 		fingerprint, label, node string
 		since                    time.Time
@@ -57,6 +62,7 @@ func TestHistoryReadsNoDetail(t *testing.T) {
 		s.Audit = append(s.Audit, fsm.Entry{Time: time.Unix(int64(i), 0), Node: "n", Act: e.act, Object: "slot/" + e.slot, Result: fsm.Done,
 			Detail: "root leaf, subject x", Scope: cluster.Scope{Scoped: true, Keys: fsm.ListOf(e.keys...), Related: e.related}})
 	}
+
 	own := words.ActWord("certificate.issue") + " on n"
 	for name, want := range map[string][]string{
 		"ca/root":  {"Certificate for CN=www revoked on n", "Certificate of another key signed on n", "Certificate for CN=www signed on n", own, "Key created on n"},

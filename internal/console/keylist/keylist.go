@@ -51,7 +51,8 @@ func New(s *situation.Situation) List {
 
 // Select returns the keys that a filter matches, by slot and label. Its text is a Query.
 func Select(s *situation.Situation, f situation.KeyFilter) List {
-	l, q := New(s), ParseQuery(f.Text)
+	l := New(s)
+	q := ParseQuery(f.Text)
 	for i := range s.Coverage {
 		k := &s.Coverage[i]
 		if f.Selects(k) && (q.matchesKey(k.Slot, &k.Key) || slices.ContainsFunc(l.Certified(k).Own, q.matchesCertificate)) {
@@ -79,6 +80,7 @@ func (l List) Columns() []listing.Column[Key] {
 		}
 		return statuses
 	})
+
 	return []listing.Column[Key]{
 		{Title: "Key", Key: "key", Compare: by(l, func(k Key) string { return strings.ToLower(situation.KeyName(k.Key)) })},
 		{Title: "Slot", Key: "slot", Compare: func(a, b Key) int { return cmp.Compare(a.Slot, b.Slot) }},

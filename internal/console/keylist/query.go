@@ -57,7 +57,7 @@ func (q Query) matchesKey(slot string, k *coverage.KeyName) bool {
 	u := q.uri
 	switch {
 	case u == nil:
-		return q.In(k.Label) || q.hex != "" && q.hex == k.ID || q.isPrefixOf(k.ID) || q.isPrefixOf(k.Fingerprint)
+		return q.In(k.Label) || (q.hex != "" && q.hex == k.ID) || q.isPrefixOf(k.ID) || q.isPrefixOf(k.Fingerprint)
 	case u.ID == "" && u.Object == "":
 		return u.Token == slot
 	}
@@ -66,5 +66,5 @@ func (q Query) matchesKey(slot string, k *coverage.KeyName) bool {
 
 // matchesCertificate reports whether the query matches the subject, serial number or fingerprint of a certificate.
 func (q Query) matchesCertificate(b *issuing.Brief) bool {
-	return q.In(b.Subject) || q.hex != "" && strings.TrimLeft(q.hex, "0") == b.Serial || q.isPrefixOf(b.SHA256)
+	return q.In(b.Subject) || (q.hex != "" && strings.TrimLeft(q.hex, "0") == b.Serial) || q.isPrefixOf(b.SHA256)
 }

@@ -16,6 +16,7 @@ func (c Certificate) Reader(s *situation.Situation) string {
 	} else {
 		holders = c.Key.Holders
 	}
+
 	unknown := func(digest string) bool { return s.Catalogs[c.Slot].Find(digest) == nil }
 	for _, node := range holders {
 		if node == s.Node || !s.Seen[node].Answers || s.State.Slots[c.Slot].Seats[node].State != fsm.Active {
@@ -25,6 +26,7 @@ func (c Certificate) Reader(s *situation.Situation) string {
 			return node
 		}
 	}
+
 	return ""
 }
 
@@ -43,7 +45,8 @@ type Reader struct {
 
 // UnreadIn counts the unread certificates in a slot, or in all slots.
 func UnreadIn(s *situation.Situation, slot string) Unread {
-	list, counts := Certificates(s, slot, "", ShowUnknown), map[string]int{}
+	list := Certificates(s, slot, "", ShowUnknown)
+	counts := map[string]int{}
 	list = slices.DeleteFunc(list, func(c Certificate) bool { return c.Unreadable }) // no node can read these, and they have an alert
 	for _, c := range list {
 		counts[c.Reader(s)]++

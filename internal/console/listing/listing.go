@@ -86,15 +86,20 @@ func New[T any](r Request, rows []T, size int, columns ...Column[T]) List[T] {
 		case c.Key != key:
 			h.Link = r.link(c.Key, 1)
 		case descending:
-			h.Link, h.Order = r.link(c.Key, 1), "descending"
+			h.Link = r.link(c.Key, 1)
+			h.Order = "descending"
 			rows = sorted(rows, func(a, b T) int { return c.Compare(b, a) })
 		default:
-			h.Link, h.Order = r.link("-"+c.Key, 1), "ascending"
+			h.Link = r.link("-"+c.Key, 1)
+			h.Order = "ascending"
 			rows = sorted(rows, c.Compare)
 		}
+
 		l.Headings = append(l.Headings, h)
 	}
-	l.Total, l.Pages = len(rows), max(1, (len(rows)+size-1)/size)
+
+	l.Total = len(rows)
+	l.Pages = max(1, (len(rows)+size-1)/size)
 	l.Page = min(max(r.page, 1), l.Pages)
 	l.First, l.Last = (l.Page-1)*size+1, min(l.Page*size, l.Total)
 	l.Rows = rows[l.First-1 : l.Last]
@@ -113,12 +118,14 @@ func sorted[T any](rows []T, compare func(a, b T) int) []T {
 	for i := range order {
 		order[i] = i
 	}
+
 	slices.SortFunc(order, func(i, j int) int {
 		if c := compare(rows[i], rows[j]); c != 0 {
 			return c
 		}
 		return i - j
 	})
+
 	list := make([]T, len(rows))
 	for i, from := range order {
 		list[i] = rows[from]

@@ -26,6 +26,7 @@ func TestNew(t *testing.T) {
 			t.Errorf("%s: %+v", c.query, l)
 		}
 	}
+
 	if rows[0] != "b1" {
 		t.Errorf("the rows were changed: %v", rows)
 	}

@@ -28,7 +28,8 @@ func stateOf(t situation.Token) seatState {
 }
 
 func (s *survey) readSeats() {
-	s.seats, s.modes = map[string]map[string]seatState{}, map[string]string{}
+	s.seats = map[string]map[string]seatState{}
+	s.modes = map[string]string{}
 	for _, label := range s.SlotLabels() {
 		tokens := s.Tokens(label)
 		s.seats[label] = map[string]seatState{}
@@ -92,11 +93,13 @@ func (s *survey) countKeys() {
 	s.keys, s.bySlot = tally{backups: map[catalog.Status]int{}}, map[string]*tally{}
 	allActive := map[string]bool{}
 	for label, seats := range s.seats {
-		s.bySlot[label], allActive[label] = &tally{backups: map[catalog.Status]int{}}, len(seats) > 0
+		s.bySlot[label] = &tally{backups: map[catalog.Status]int{}}
+		allActive[label] = len(seats) > 0
 		for _, state := range seats {
 			allActive[label] = allActive[label] && state == active
 		}
 	}
+
 	for _, k := range coverage.Groups(s.Coverage) {
 		r := keyStates{usable: true}
 		if !allActive[k.Slot] || !k.Complete() {
@@ -107,12 +110,14 @@ func (s *survey) countKeys() {
 			t.add(k, r)
 		}
 	}
+
 	for _, v := range s.State.VanishedKeys() {
 		s.keys.vanished++
 		if t := s.bySlot[v.Slot]; t != nil {
 			t.vanished++
 		}
 	}
+
 	for _, k := range s.backups.Coverage.Keys {
 		s.keys.backups[k.Status]++
 		if t := s.bySlot[k.Slot]; t != nil {
@@ -131,18 +136,21 @@ func (s *survey) statesOf(k coverage.KeyCoverage) (r keyStates) {
 		case p.Gap() && s.Copying(&k):
 			r.copying = true
 		case p.Gap():
-			r.missing, r.accepted = k.Accepted == nil && !k.Leaves(), k.Accepted != nil
+			r.missing = k.Accepted == nil && !k.Leaves()
+			r.accepted = k.Accepted != nil
 		case seat == deactivated && slices.Contains(k.Holders, name):
 			r.deactivated = true
 		case seat == active && p == coverage.Present:
 			r.usable = true
 		case seat == active && p == coverage.Incomplete:
-			r.usable, r.updating = true, s.Updating(&k)
+			r.usable = true
+			r.updating = s.Updating(&k)
 			r.incomplete = !r.updating
 		default:
 			r.unknown = true
 		}
 	}
+
 	return r
 }
 
@@ -152,7 +160,7 @@ func (t *tally) add(k coverage.Group, r keyStates) {
 		t.missing += k.Keys
 	case r.incomplete:
 		t.incomplete += k.Keys
-	case r.unknown || !r.usable && !r.deactivated:
+	case r.unknown || (!r.usable && !r.deactivated):
 		t.unconfirmed += k.Keys
 	case r.updating || r.copying:
 		t.updating += k.Keys
@@ -163,6 +171,7 @@ func (t *tally) add(k coverage.Group, r keyStates) {
 	default:
 		t.verified += k.Keys
 	}
+
 	switch {
 	case !r.usable && r.deactivated:
 		t.deactivated += k.Keys
@@ -171,6 +180,7 @@ func (t *tally) add(k coverage.Group, r keyStates) {
 	case r.missing || r.incomplete || r.unknown:
 		t.partly += k.Keys
 	}
+
 	if k.Hidden {
 		t.hidden += k.Keys
 	}

@@ -44,21 +44,26 @@ func SpreadOf(v *situation.Situation) (Spread, bool) {
 	if v.Summary.Unknown == 0 {
 		return s, false
 	}
+
 	groups := coverage.Groups(v.Coverage)
 	for _, name := range v.Names() {
-		all, unknown := true, false
+		all := true
+		unknown := false
 		for _, k := range groups {
 			if p := k.Nodes[name]; p != coverage.Present {
 				_, seated := v.State.Slots[k.Slot].Seats[name]
-				all, unknown = false, unknown || seated && (p == coverage.Unknown || p == coverage.SlotDown)
+				all = false
+				unknown = unknown || (seated && (p == coverage.Unknown || p == coverage.SlotDown))
 			}
 		}
+
 		if all {
 			s.On++
 		} else if unknown {
 			s.Unknown = append(s.Unknown, name)
 		}
 	}
+
 	return s, s.On > 0 && len(s.Unknown) > 0
 }
 

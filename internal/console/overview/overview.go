@@ -102,6 +102,7 @@ func Of(v *situation.Situation, alerts []situation.Alert) Overview {
 	s.countKeys()
 	o := Overview{Verdict: s.verdict(alerts), Nodes: s.nodeRows(alerts), Slots: s.slotRows(), Keys: s.keys.all, Backups: s.backups.Code != nil}
 	o.survey = s
+
 	o.Tiles = []Tile{s.nodeTile(o.Nodes), s.slotTile(o.Slots), s.keyTile(), s.backupTile()}
 	o.Tiles[3].Mark = s.unlessFollowing(o.Tiles[3].Mark)
 	if !v.Verified() {
@@ -130,7 +131,8 @@ func (s *survey) cell(m words.Mark, meaning string) Cell {
 }
 
 func (s *survey) nodeRows(alerts []situation.Alert) (list []Node) {
-	marks, bare := s.NodeMarks(alerts), s.withoutSlots()
+	marks := s.NodeMarks(alerts)
+	bare := s.withoutSlots()
 	for _, name := range s.Names() {
 		n := Node{Name: name, Mark: marks[name], Online: s.Seen[name].Answers}
 		n.Active, n.Slots = s.Seats(name)
@@ -142,6 +144,7 @@ func (s *survey) nodeRows(alerts []situation.Alert) (list []Node) {
 		}
 		list = append(list, n)
 	}
+
 	slices.SortStableFunc(list, func(a, b Node) int { return severity(b.Mark.Tone) - severity(a.Mark.Tone) })
 	return list
 }
@@ -153,6 +156,7 @@ func (s *survey) slotRows() (list []Slot) {
 		if row.seats > 0 {
 			row.Absent = slices.DeleteFunc(s.Names(), func(name string) bool { _, has := s.seats[label][name]; return has })
 		}
+
 		for _, state := range s.seats[label] {
 			switch state {
 			case active:
@@ -161,16 +165,21 @@ func (s *survey) slotRows() (list []Slot) {
 				row.deactivated++
 			}
 		}
-		row.Active, row.Copies, row.BackedUp = s.activeCell(row), s.copiesCell(t), s.backupCell(row.Label, t)
+
+		row.Active = s.activeCell(row)
+		row.Copies = s.copiesCell(t)
+		row.BackedUp = s.backupCell(row.Label, t)
 		row.BackedUp.Mark = s.unlessFollowing(row.BackedUp.Mark)
 		list = append(list, row)
 	}
+
 	trouble := func(s Slot) int {
 		if s.Mixed() {
 			return max(severity(s.tone()), severity(mute))
 		}
 		return severity(s.tone())
 	}
+
 	slices.SortStableFunc(list, func(a, b Slot) int { return cmp.Compare(trouble(b), trouble(a)) })
 	return list
 }
@@ -189,6 +198,7 @@ func (s *survey) activeCell(row Slot) Cell {
 	case row.activeOn == 0 && row.deactivated == 0:
 		return Cell{mark(bad, figure), "not active on any node that is online"}
 	}
+
 	return Cell{mark(warn, figure), "closed or not known on some nodes"}
 }
 
@@ -214,11 +224,13 @@ func (s *survey) copiesCell(t *tally) Cell {
 	case t.fewest == 1:
 		return Cell{neutral(figure), "keys have only one copy"}
 	}
+
 	return s.cell(mark(ok, figure), "each key is on all its nodes")
 }
 
 func (s *survey) backupCell(slot string, t *tally) Cell {
-	n, all := t.backups, t.backupTotal()
+	all := t.backupTotal()
+	n := t.backups
 	figure := fmt.Sprintf("%d of %d", n[catalog.Good]+n[catalog.Local], all)
 	switch {
 	case all == 0:
@@ -234,5 +246,6 @@ func (s *survey) backupCell(slot string, t *tally) Cell {
 	case n[catalog.Accepted] > 0:
 		return Cell{neutral(figure), "the others are accepted without a backup"}
 	}
+
 	return s.cell(mark(ok, figure), "backed up on another machine")
 }

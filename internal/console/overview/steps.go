@@ -88,6 +88,7 @@ func (s *survey) nodesStep() Step {
 			}
 		}
 	}
+
 	switch {
 	case joined < enough:
 		return open(fmt.Sprintf("%d so far. With three, one can fail.", joined), "Add node", "/cluster/invitations")
@@ -96,6 +97,7 @@ func (s *survey) nodesStep() Step {
 	case !s.survivesLoss():
 		return unconfirmed("Too few nodes with a vote are online for one more to fail.", "Show nodes", "/cluster")
 	}
+
 	return done(fmt.Sprintf("%d nodes are online.", online))
 }
 
@@ -122,6 +124,7 @@ func (s *survey) slotStep() Step {
 			activeSlots++
 		}
 	}
+
 	switch bare := situation.SomeNodes(s.withoutSlots()); {
 	case s.firstSlot() == "":
 		return open("It holds the keys of a program.", "Create slot", "/new-slot")
@@ -130,6 +133,7 @@ func (s *survey) slotStep() Step {
 	case activeSlots == 0:
 		return unconfirmed("No slot is active now.", "Show slots", "/slots")
 	}
+
 	return done(fmt.Sprintf("%s %s active.", words.Plural(activeSlots, "slot"), words.Are(activeSlots)))
 }
 
@@ -150,11 +154,13 @@ func (s *survey) keyStep() Step {
 	case s.keys.all > 0:
 		return unconfirmed("No key is usable now.", "Show keys", "/keys")
 	}
+
 	for _, label := range s.SlotLabels() {
 		if s.seats[label][s.Node] == active {
 			return open("Create one, or import it.", "Create key", "/new-key")
 		}
 	}
+
 	for _, label := range s.SlotLabels() {
 		if nodes := s.Tokens(label).Where(situation.Token.Active).Nodes(); len(nodes) > 0 {
 			return open("Create one, or import it.", "Create key", s.PageOn(nodes[0], paths.Slot(label)+"/new-key"))
@@ -179,19 +185,21 @@ func (s *survey) backupStep() Step {
 	case working < 0 || !b.Coverage.Elsewhere:
 		return unconfirmed("It is not known to restore everything.", "Show backups", paths.Backups)
 	}
+
 	return done("Stored in " + b.Rows[working].Target + ".")
 }
 
 func (s *survey) drillStep() Step {
 	b := s.backups
-	passed, keys := b.Drilled(), b.Coverage.Drilled
-	tested := keys.Verified > 0 || !keys.Known && passed != nil && passed.Proved > 0 // a drill of an empty backup shows nothing about keys
+	passed := b.Drilled()
+	keys := b.Coverage.Drilled
+	tested := keys.Verified > 0 || (!keys.Known && passed != nil && passed.Proved > 0) // a drill of an empty backup shows nothing about keys
 	switch {
 	case b.Newest.IsZero() || s.keys.all == 0:
 		return open("It needs a backup with a key first.", "", "")
 	case passed == nil && len(b.Drills) > 0 && b.IsCurrent(b.Drills[0]):
 		return open("No drill has restored all keys yet.", "Run a drill", paths.Drills)
-	case passed == nil || passed.Proved == 0 && !tested:
+	case passed == nil || (passed.Proved == 0 && !tested):
 		return open("It shows that a backup can be restored.", "Run a drill", paths.Drills)
 	case !b.Drills[0].Good() || len(keys.Failed) > 0:
 		return unconfirmed("A later drill has failed.", "Run a drill", paths.Drills)
@@ -200,20 +208,26 @@ func (s *survey) drillStep() Step {
 	case b.DrilledKeysOnly():
 		return unconfirmed("The accounts in the tested backup could not restore the cluster.", "Run a drill", paths.Drills)
 	}
+
 	return done("Passed " + words.Relative(passed.Time, s.Now) + ".")
 }
 
 func (s *survey) recipientStep() Step {
-	reached, failing := map[string]bool{}, map[string]bool{}
+	reached := map[string]bool{}
+	failing := map[string]bool{}
 	names := slices.Sorted(maps.Keys(s.State.Recipients))
 	for _, r := range s.State.Notices.Recipients {
-		names, reached[r.Name], failing[r.Name] = append(names, r.Name), !r.Delivered.IsZero(), r.Failures > 0
+		reached[r.Name] = !r.Delivered.IsZero()
+		names = append(names, r.Name)
+		failing[r.Name] = r.Failures > 0
 	}
+
 	for _, o := range s.Outlets { // newer than the ledger
 		names = append(names, o.Name)
 		reached[o.Name] = reached[o.Name] || !o.Delivered.IsZero()
 		failing[o.Name] = failing[o.Name] || o.Unusable != "" || o.Failed.After(s.lastDelivery(o))
 	}
+
 	works := slices.IndexFunc(names, func(name string) bool { return reached[name] && !failing[name] })
 	switch {
 	case len(names) == 0:
@@ -223,6 +237,7 @@ func (s *survey) recipientStep() Step {
 	case slices.ContainsFunc(names, func(name string) bool { return reached[name] }):
 		return unconfirmed("Messages cannot be delivered now.", "Show notifications", paths.Notifications)
 	}
+
 	return open("No message has reached one yet.", "Send a test", paths.Notifications)
 }
 

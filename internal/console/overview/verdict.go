@@ -18,12 +18,14 @@ func (s *survey) verdict(alerts []situation.Alert) words.Mark {
 	if s.Comparing && s.Current() {
 		m = mark(worse(m.Tone, mute), "At the last comparison: "+m.Word)
 	}
+
 	if len(alerts) == 0 || alerts[0].Note() {
 		if unknown := s.unknown(); m.Tone == ok && unknown != "" {
 			return mark(mute, m.Word+" "+unknown)
 		}
 		return m
 	}
+
 	if m.Tone == ok {
 		m.Word += " Something else needs attention."
 	}
@@ -40,6 +42,7 @@ func (s *survey) unknown() string {
 		}
 		return len(s.seats[label]) == 0 || s.bySlot[label].all > 0
 	})
+
 	switch unheard := situation.SomeNodes(s.Unheard()); {
 	case len(unlisted) > 0:
 		return fmt.Sprintf("The keys of slot %s are not known until a node has listed them.", unlisted[0])
@@ -48,6 +51,7 @@ func (s *survey) unknown() string {
 	case len(unheard) > 0:
 		return fmt.Sprintf("The problems of %s are not known yet.", unheard)
 	}
+
 	return ""
 }
 
@@ -65,6 +69,7 @@ func (s *survey) keyVerdict() words.Mark {
 	case t.all == 0:
 		return neutral("There are no keys yet.")
 	}
+
 	all := fmt.Sprintf("All %d keys are", t.all)
 	switch t.all {
 	case 1:
@@ -72,14 +77,18 @@ func (s *survey) keyVerdict() words.Mark {
 	case 2:
 		all = "Both keys are"
 	}
+
 	usable := all + " usable"
 	if t.deactivated > 0 {
 		usable = keysAre(t.all-t.deactivated) + " usable"
 	}
-	use, backups := mark(ok, usable), s.unlessFollowing(s.backupVerdict())
+
+	use := mark(ok, usable)
+	backups := s.unlessFollowing(s.backupVerdict())
 	if s.backupFollows && backups.Word != "" {
 		backups.Word += " A backup follows."
 	}
+
 	switch {
 	case t.unusable == t.all:
 		use = mark(bad, "No key is usable now")
@@ -92,6 +101,7 @@ func (s *survey) keyVerdict() words.Mark {
 	case t.partly == 0 && backups.Word == "":
 		return mark(ok, all+" usable and backed up.")
 	}
+
 	if t.partly > 0 && t.unusable == 0 {
 		var faults []string
 		for _, f := range t.faults() {
@@ -102,6 +112,7 @@ func (s *survey) keyVerdict() words.Mark {
 		}
 		use = mark(warn, fmt.Sprintf("%s, but %s on some nodes", use.Word, words.And(faults)))
 	}
+
 	if backups.Word == "" {
 		backups.Word = map[bool]string{true: "It is", false: "All are"}[t.all == 1] + " backed up."
 	}
@@ -126,7 +137,8 @@ func (s *survey) justChanged() bool {
 // unlessFollowing turns a warning about backups gray while the next one is about to end it. It does not turn green.
 func (s *survey) unlessFollowing(m words.Mark) words.Mark {
 	if s.backupFollows && m.Tone == warn {
-		m.Tone, m.Icon = mute, "wait"
+		m.Tone = mute
+		m.Icon = "wait"
 	}
 	return m
 }
@@ -157,6 +169,7 @@ func (s *survey) backupVerdict() words.Mark {
 	case len(c.Devices) > 0:
 		return mark(ok, "Backups are complete, and a restore needs a device with the wrapping key.")
 	}
+
 	return mark(ok, "")
 }
 
@@ -186,6 +199,7 @@ func (s *survey) nodeTile(nodes []Node) Tile {
 			like++
 		}
 	}
+
 	switch {
 	case like == 0: // a removed node may know of none
 	case nodes[0].Mark.Tone == ok && like == 1:
@@ -197,6 +211,7 @@ func (s *survey) nodeTile(nodes []Node) Tile {
 		t.Mark = nodes[0].Mark
 		t.Mark.Word = worstStates(nodes)
 	}
+
 	return t
 }
 
@@ -205,12 +220,14 @@ func worstStates(nodes []Node) string {
 	var states []string
 	names := map[string][]string{}
 	for _, n := range nodes {
-		if state := n.Mark.Word; n.Mark.Tone == nodes[0].Mark.Tone {
+		state := n.Mark.Word
+		if n.Mark.Tone == nodes[0].Mark.Tone {
 			if names[state] = append(names[state], n.Name); len(names[state]) == 1 {
 				states = append(states, state)
 			}
 		}
 	}
+
 	for i, state := range states {
 		which := names[state][0]
 		if n := len(names[state]); n > 1 {
@@ -223,7 +240,9 @@ func worstStates(nodes []Node) string {
 
 func (s *survey) slotTile(slots []Slot) Tile {
 	t := Tile{Title: "Slots", Path: "/slots", Unit: of(len(slots), "active")}
-	count, partial, mixed := map[string]int{}, 0, 0
+	count := map[string]int{}
+	partial := 0
+	mixed := 0
 	for _, row := range slots {
 		if row.activeOn > 0 {
 			t.Count++
@@ -238,11 +257,13 @@ func (s *survey) slotTile(slots []Slot) Tile {
 			mixed++
 		}
 	}
+
 	notes := nonEmpty(stateCount{count[mute], "deactivated on purpose"}, stateCount{partial, "not created on every node"},
 		stateCount{mixed, "with different modes"})
 	switch {
 	case len(slots) == 0:
-		t.Unit, t.Mark = "", neutral("No slots yet")
+		t.Unit = ""
+		t.Mark = neutral("No slots yet")
 	case count[bad] > 0:
 		t.Mark = mark(bad, fmt.Sprintf("%d active on no node", count[bad]))
 	case count[warn] > 0:
@@ -252,6 +273,7 @@ func (s *survey) slotTile(slots []Slot) Tile {
 	default:
 		t.Mark = mark(ok, "On all nodes")
 	}
+
 	return t
 }
 
@@ -268,19 +290,27 @@ func (s *survey) keyTile() Tile {
 	t := Tile{Title: "Key coverage", Path: "/coverage", Count: k.verified, Unit: of(k.all, "complete")}
 	rest := formatCounts(append(k.faults(), nonEmpty(stateCount{k.updating, "being updated"},
 		stateCount{k.unchecked, "in deactivated slots"}, stateCount{k.accepted, "accepted with gaps"})...))
+
 	if k.unconfirmed > 0 { // an unknown copy is not a missing one
 		noun := map[bool]string{true: "key", false: "keys"}[k.all == 1]
 		if spread, known := SpreadOf(s.Situation); known && k.missing+k.incomplete == 0 {
-			t.Count, t.Unit, rest = k.all, noun+" "+spread.Where(), "Not confirmed on "+spread.Unknown.String()
+			t.Count = k.all
+			t.Unit = noun + " " + spread.Where()
+			rest = "Not confirmed on " + spread.Unknown.String()
 		} else if k.verified == 0 {
-			t.Count, t.Unit = k.all, noun
+			t.Count = k.all
+			t.Unit = noun
 		}
 	}
+
 	switch bare := situation.SomeNodes(s.withoutSlots()); {
 	case k.vanished > 0:
-		t.Unit, t.Path, t.Mark = of(k.all+k.vanished, "complete"), paths.Vanished, mark(bad, fmt.Sprintf("%d vanished", k.vanished))
+		t.Unit = of(k.all+k.vanished, "complete")
+		t.Path = paths.Vanished
+		t.Mark = mark(bad, fmt.Sprintf("%d vanished", k.vanished))
 	case k.all == 0:
-		t.Unit, t.Mark = "", neutral("No keys")
+		t.Unit = ""
+		t.Mark = neutral("No keys")
 	case k.missing+k.incomplete > 0:
 		t.Mark = mark(bad, rest)
 	case k.atRisk > 0:
@@ -296,6 +326,7 @@ func (s *survey) keyTile() Tile {
 	default:
 		t.Mark = mark(ok, "On all their nodes")
 	}
+
 	return t
 }
 
@@ -305,6 +336,7 @@ func (s *survey) backupTile() Tile {
 	if all := s.keys.backupTotal(); all > 0 && s.backups.Coverage.Known {
 		t.Unit = of(all, "backed up")
 	}
+
 	switch {
 	case s.backups.Coverage.Restoring:
 		t.Mark = mark(warn, "Restore not finished")
@@ -327,5 +359,6 @@ func (s *survey) backupTile() Tile {
 	default:
 		t.Mark.Word = "Newest: " + words.Relative(s.backups.Newest, s.Now)
 	}
+
 	return t
 }

@@ -30,10 +30,12 @@ func Waits(v *situation.Situation, actor fsm.Actor) (list []Wait) {
 	may := func(p cluster.Permission, slot string) bool {
 		return fsm.Authorize(v.State, actor, v.Node, p, slot) == nil
 	}
+
 	if v.State.Unfinished() {
 		list = append(list, Wait{"Finish the restore", "Cluster " + v.State.Cluster.Name, "", "a security officer", paths.Checklist,
 			may(fsm.MayManageBackups, fsm.AnySlot)})
 	}
+
 	list = append(list, custodianWaits(v, actor.Name)...)
 	for _, label := range slices.Sorted(maps.Keys(v.State.Slots)) {
 		var nodes situation.SomeNodes
@@ -47,6 +49,7 @@ func Waits(v *situation.Situation, actor fsm.Actor) (list []Wait) {
 				paths.Slot(label) + "#guests", may(fsm.MayManageCodes, label)})
 		}
 	}
+
 	for _, w := range v.Waiting {
 		add := func(task, do string, keys []keysync.WaitingKey) {
 			if len(keys) > 0 {
@@ -58,6 +61,7 @@ func Waits(v *situation.Situation, actor fsm.Actor) (list []Wait) {
 		add("Release %s", "release", w.Releases)
 		add("Restore or destroy %s", "restore", w.Removed)
 	}
+
 	return list
 }
 
@@ -68,7 +72,8 @@ func KeysAnchor(do, slot string) string { return fmt.Sprintf("%s-%x", do, slot) 
 func custodianWaits(v *situation.Situation, account string) (list []Wait) {
 	type need struct{ slot, purpose string }
 	var order []need
-	nodes, least := map[need]situation.SomeNodes{}, map[need]acts.ShareNeed{}
+	nodes := map[need]situation.SomeNodes{}
+	least := map[need]acts.ShareNeed{}
 	for _, name := range v.Names() {
 		for _, n := range v.NeedsOf(name) {
 			if n.Purpose == acts.ForOpening && n.Have == 0 && v.State.Slots[n.Slot].Seats[name].ClosedBy != "" {
@@ -84,6 +89,7 @@ func custodianWaits(v *situation.Situation, account string) (list []Wait) {
 			nodes[at] = append(nodes[at], name)
 		}
 	}
+
 	for _, at := range order {
 		n := least[at]
 		w := Wait{Task: custodianTasks[n.Purpose], Object: "Slot " + n.Slot, Detail: "on " + slices.Compact(nodes[at]).String(),
@@ -99,6 +105,7 @@ func custodianWaits(v *situation.Situation, account string) (list []Wait) {
 		})
 		list = append(list, w)
 	}
+
 	return list
 }
 

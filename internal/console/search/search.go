@@ -58,7 +58,9 @@ func Find(s *situation.Situation, q keylist.Query, pages []Page) ([]Group, error
 	if q.Text == "" {
 		return nil, nil
 	}
-	state, text := s.State, url.QueryEscape(q.Text)
+
+	state := s.State
+	text := url.QueryEscape(q.Text)
 	groups := []Group{
 		group("Pages", "", pageHits(q, pages)),
 		group("Keys", "/keys?text="+text, keyHits(s, q)),
@@ -76,6 +78,7 @@ func Find(s *situation.Situation, q keylist.Query, pages []Page) ([]Group, error
 		group("Guides", guides.Root, guideHits(q)),
 		group("Audit log", "/audit?text="+text, auditHits(state, q)),
 	}
+
 	return slices.DeleteFunc(groups, func(g Group) bool { return len(g.Hits) == 0 }), nil
 }
 
@@ -106,14 +109,17 @@ func pageHits(q keylist.Query, pages []Page) (hits []Hit) {
 			terms = append(terms, cmp.Or(strings.TrimSuffix(word, "s"), word))
 		}
 	}
+
 	for _, p := range pages {
-		task, of := strings.ToLower(p.Title+" "+p.Words), strings.ToLower(p.Of)
+		task := strings.ToLower(p.Title + " " + p.Words)
+		of := strings.ToLower(p.Of)
 		inTask := func(term string) bool { return strings.Contains(task, term) }
 		absent := func(term string) bool { return !inTask(term) && !strings.Contains(of, term) }
 		if len(hits) < maxPages && slices.ContainsFunc(terms, inTask) && !slices.ContainsFunc(terms, absent) {
 			hits = append(hits, Hit{Title: strings.TrimSpace(p.Title + " " + p.Of), Note: p.Note, Path: p.Path})
 		}
 	}
+
 	return hits
 }
 
@@ -132,6 +138,7 @@ func keyHits(s *situation.Situation, q keylist.Query) (hits []Hit) {
 			hits = append(hits, Hit{Title: situation.KeyName(k.Key), Note: note, Path: paths.Key(k.Slot, k.Key.Fingerprint)})
 		}
 	}
+
 	return hits
 }
 

@@ -34,10 +34,12 @@ func checkBackups(targets []Backup) error {
 		if seen[b.Name] || seen[where] {
 			return fmt.Errorf("[[backup]] %q: there is another one with the same name or address", b.Name)
 		}
-		seen[b.Name], seen[where] = true, true
+		seen[b.Name] = true
+		seen[where] = true
 		if err := backups.Target(b).Check(); err != nil {
 			return fmt.Errorf("[[backup]] %q: %w", b.Name, err)
 		}
 	}
+
 	return nil
 }

@@ -24,6 +24,7 @@ func (c *Changes) compare(current, next reflect.Value, prefix string) {
 		if !field.IsExported() || name == "-" {
 			continue
 		}
+
 		switch other := next.FieldByIndex(field.Index); {
 		case same(value, other):
 		case field.Tag.Get("reload") == "true":
@@ -39,5 +40,5 @@ func (c *Changes) compare(current, next reflect.Value, prefix string) {
 
 // same reports whether two settings are equal. An empty list equals a missing one.
 func same(a, b reflect.Value) bool {
-	return a.Kind() == reflect.Slice && a.Len()+b.Len() == 0 || reflect.DeepEqual(a.Interface(), b.Interface())
+	return (a.Kind() == reflect.Slice && a.Len()+b.Len() == 0) || reflect.DeepEqual(a.Interface(), b.Interface())
 }

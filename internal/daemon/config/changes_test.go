@@ -12,7 +12,8 @@ func TestReloaded(t *testing.T) {
 	next := File{Name: "node2", Modules: []Module{{Name: "a", Env: map[string]string{"A": "2"}}}, Backups: []Backup{{Name: "nas"}}}
 	next.WebConf.Listen = ":443"
 	want := running
-	want.Metrics, want.Backups = nil, next.Backups
+	want.Metrics = nil
+	want.Backups = next.Backups
 
 	got, changes := running.Reloaded(next)
 	if !reflect.DeepEqual(got, want) || !slices.Equal(changes.Applied, []string{"metrics", "backup"}) || !slices.Equal(changes.Restart, []string{"name", "webconf.listen", "module"}) {

@@ -76,6 +76,7 @@ func Read(path string) (File, error) {
 	if len(bytes.TrimSpace(text)) == 0 {
 		return File{}, fmt.Errorf("configuration %s is empty: %w", path, ErrNoModule)
 	}
+
 	c, err := decode(path, text)
 	if err != nil {
 		return c, err
@@ -123,17 +124,20 @@ func (c *File) check() error {
 	if err := fsm.CheckNodeName(c.Name); err != nil {
 		return err
 	}
+
 	for _, p := range []struct{ what, path string }{{"data_dir", c.DataDir}, {"socket", c.Socket}, {"restart_dir", c.RestartDir}, {"codes_dir", c.CodesDir},
 		{"seal.passphrase_file", c.Seal.PassphraseFile}, {"seal.tpm", c.Seal.TPM}} {
 		if p.path != "" && !filepath.IsAbs(p.path) {
 			return fmt.Errorf("%s must be an absolute path, not %q", p.what, p.path)
 		}
 	}
+
 	for _, p := range []struct{ what, address string }{{"peer.listen", c.Peer.Listen}, {"peer.address", c.Peer.Address}, {"webconf.listen", c.WebConf.Listen}} {
 		if _, _, err := net.SplitHostPort(p.address); err != nil {
 			return fmt.Errorf("%s must be host:port, not %q", p.what, p.address)
 		}
 	}
+
 	if _, err := c.clockLimit(); err != nil {
 		return err
 	}
@@ -143,6 +147,7 @@ func (c *File) check() error {
 	if _, err := c.Level(); err != nil {
 		return err
 	}
+
 	seen := map[string]bool{}
 	for _, m := range c.Modules {
 		if err := fsm.CheckNodeName(m.Name); err != nil {
@@ -153,6 +158,7 @@ func (c *File) check() error {
 		}
 		seen[m.Name] = true
 	}
+
 	if err := cmp.Or(c.checkRestartServers(), checkBackups(c.Backups), checkLibraries(c.Libraries), c.Cards.check(), c.Audit.check(),
 		outbound.Allowed(c.Allowed).Check()); err != nil {
 		return err
@@ -160,16 +166,19 @@ func (c *File) check() error {
 	if _, err := c.Recipients(); err != nil {
 		return err
 	}
+
 	if c.Syslog != nil {
 		if err := c.Syslog.check(); err != nil {
 			return err
 		}
 	}
+
 	if c.Metrics != nil {
 		if err := c.Metrics.check(); err != nil {
 			return err
 		}
 	}
+
 	if c.AdminModule != "" && !seen[c.AdminModule] {
 		return fmt.Errorf("admin_module %q is not one of the modules", c.AdminModule)
 	}
@@ -204,27 +213,34 @@ func (c *File) Node(version string) node.Config {
 		RestartDir: c.RestartDir, Units: c.Units, CodesDir: c.CodesDir, Allowed: c.Allowed,
 		Seal: nodekey.SealConfig{PassphraseFile: c.Seal.PassphraseFile, TPM: c.Seal.TPM},
 	}
-	n.RefuseForwarded, n.ClientAddress = c.WebConf.RefuseForwarded, c.WebConf.ClientAddress
+	n.RefuseForwarded = c.WebConf.RefuseForwarded
+	n.ClientAddress = c.WebConf.ClientAddress
 	n.Cards = c.Cards.Worker()
 	n.ClockLimit, _ = c.clockLimit() // checked when the file was read
 	if c.Audit != nil {
 		n.Audit = audit.Retention(*c.Audit)
 	}
+
 	if s := c.Syslog; s != nil {
 		n.Syslog = audit.SyslogConfig{Address: s.Address, CAFile: s.CAFile, Certificate: s.Certificate, Key: s.Key, Facility: s.Facility}
 	}
+
 	for _, m := range c.Modules {
 		n.Modules = append(n.Modules, node.ModuleConfig{Name: m.Name, Path: m.Path, Env: m.Env, InitArgs: m.InitArgs})
 	}
+
 	for _, l := range c.Libraries {
 		n.Libraries = append(n.Libraries, libraries.Listed(l))
 	}
+
 	for _, k := range c.Kubernetes {
 		n.Kubernetes = append(n.Kubernetes, apps.KubernetesConfig(k))
 	}
+
 	for _, w := range c.Webhooks {
 		n.Webhooks = append(n.Webhooks, apps.WebhookConfig(w))
 	}
+
 	for _, b := range c.Backups {
 		n.Backups = append(n.Backups, backups.Target(b))
 	}

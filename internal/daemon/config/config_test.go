@@ -33,16 +33,19 @@ func TestSavedConfig(t *testing.T) {
 		}
 		return Read(path)
 	}
+
 	text := "codes_dir = \"/run/Schlüssel\"\n" + restOfConfig
 	wide, err := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(text)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for name, file := range map[string]string{"byte-order mark": "\ufeff" + text, "UTF-16": wide, "Windows": strings.ReplaceAll(text, "\n", "\r\n"), "old Macs": strings.ReplaceAll(text, "\n", "\r")} {
 		if c, err := read(file); err != nil || c.CodesDir != "/run/Schlüssel" || len(c.Modules) != 1 {
 			t.Errorf("%s: %q, %v", name, c.CodesDir, err)
 		}
 	}
+
 	for says, file := range map[string]string{
 		"Save it in that encoding": strings.ReplaceAll(text, "ü", "\xfc"), "no-break spaces": strings.Replace(text, " = ", " =\u00a0", 1), "is empty": "\ufeff\r\n",
 	} {
@@ -59,10 +62,12 @@ func TestClockLimit(t *testing.T) {
 		if text != "" {
 			file = "clock_limit = " + text + "\n" + restOfConfig
 		}
+
 		path := filepath.Join(t.TempDir(), "keyferry.toml")
 		if err := os.WriteFile(path, []byte(file), 0o600); err != nil {
 			t.Fatal(err)
 		}
+
 		c, err := Read(path)
 		if want < 0 {
 			if err == nil || !strings.Contains(err.Error(), "clock_limit") {
@@ -70,6 +75,7 @@ func TestClockLimit(t *testing.T) {
 			}
 			continue
 		}
+
 		if err != nil || c.Node("").ClockLimit != want {
 			t.Errorf("%s: %v, %v", text, c.Node("").ClockLimit, err)
 		}

@@ -25,15 +25,18 @@ func explainDecodeError(path string, text []byte, err error) error {
 		}
 		return fmt.Errorf("configuration %s has settings that do not exist:%s", path, &list)
 	}
+
 	at, ok := errors.AsType[*toml.DecodeError](err)
 	if !ok {
 		return fmt.Errorf("configuration %s: %w", path, err)
 	}
+
 	line, column := at.Position()
 	where := fmt.Sprintf("line %d, column %d", line, column)
 	if key := at.Key(); len(key) > 0 {
 		where += " (" + strings.Join(key, ".") + ")"
 	}
+
 	why, _, _ := strings.Cut(strings.TrimPrefix(at.Error(), "toml: "), ": strconv.") // the rest quotes the value
 	hint := decodeHint(text, why)
 	if strings.Contains(why, "struct field") { // this text names Go types
@@ -68,5 +71,6 @@ func decodeHint(text []byte, why string) string {
 	case strings.Contains(why, "store a table in"):
 		return "\nA section that can occur several times has double brackets, as in [[notify]]."
 	}
+
 	return ""
 }

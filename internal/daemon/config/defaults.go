@@ -82,6 +82,7 @@ func (m machine) host() string {
 	if strings.Contains(name, ".") {
 		return name
 	}
+
 	for line := range strings.Lines(strings.ToLower(m.hosts)) {
 		line, _, _ = strings.Cut(line, "#")
 		names := strings.Fields(line)
@@ -95,6 +96,7 @@ func (m machine) host() string {
 			}
 		}
 	}
+
 	return name
 }
 
@@ -120,16 +122,19 @@ func (c *File) fillDefaults(m machine) error {
 	if c.Name = cmp.Or(c.Name, was.Name, m.nodeName()); c.Name == "" {
 		return fmt.Errorf("the host name %q cannot be the name of a node: choose one with \"keyferry configure --name NAME\"", m.hostname)
 	}
+
 	wasPeerHost, _ := splitAddress(was.PeerAddress)
 	wasWebHost, _ := splitURL(was.WebURL)
 	peerBound, peerPort := splitAddress(c.Peer.Listen)
 	webBound, webPort := splitAddress(c.WebConf.Listen)
+
 	// The URL may be that of a proxy, so it says nothing about the address for other nodes.
 	webHost = cmp.Or(webHost, wasWebHost, webBound, peerHost, m.host())
 	peerHost = cmp.Or(peerHost, wasPeerHost, peerBound, m.host())
 	if peerHost == "" || webHost == "" {
 		return fmt.Errorf("the host name %q cannot be the address of a node: set a DNS name or IP address with \"keyferry configure --host HOST\"", m.hostname)
 	}
+
 	c.Peer.Address = cmp.Or(c.Peer.Address, net.JoinHostPort(peerHost, peerPort))
 	c.WebConf.URL = cmp.Or(c.WebConf.URL, joinURL(webHost, webPort))
 	return nil

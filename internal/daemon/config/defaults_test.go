@@ -70,11 +70,13 @@ func TestMemberKeepsItsName(t *testing.T) {
 	if err := memberfile.Write(dir, memberfile.Note{Name: "node1", PeerAddress: "node1.example:7443", WebURL: "https://pki.example"}); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, hostname := range []string{"renamed.example", "node1.elsewhere.example", "localhost"} {
 		if got := completed(t, machine{hostname: hostname}, dir, ""); got != "node1 node1.example:7443 https://pki.example :7443 :443" {
 			t.Errorf("on %s: %s", hostname, got)
 		}
 	}
+
 	if got := completed(t, machine{}, dir, "peer.address = \"new.example:7443\"\nwebconf.listen = \":8443\""); !strings.HasPrefix(got, "node1 new.example:7443 https://pki.example:8443 ") {
 		t.Errorf("the file does not count for more: %s", got)
 	}

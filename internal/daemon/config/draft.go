@@ -71,10 +71,12 @@ func (d *Draft) AddModule(m Module) {
 	if m.InitArgs != "" {
 		section += "init_args = " + quote(m.InitArgs) + "\n"
 	}
+
 	var env []string
 	for _, name := range slices.Sorted(maps.Keys(m.Env)) {
 		env = append(env, name+" = "+quote(m.Env[name]))
 	}
+
 	if env == nil {
 		m.Env = nil
 	} else {
@@ -91,7 +93,8 @@ func (d *Draft) RemoveModules() {
 			d.splice(e.start, e.end, "#"+strings.ReplaceAll(d.text[e.start:e.end], "\n", "\n#"))
 		}
 	}
-	d.File.Modules, d.File.AdminModule = nil, ""
+	d.File.Modules = nil
+	d.File.AdminModule = ""
 }
 
 // Finish adds the defaults that come from the host name to the text, and returns the configuration as the daemon will read it.
@@ -131,8 +134,10 @@ func (d *Draft) set(table, key string, field *string, value string) {
 	if *field == value {
 		return
 	}
+
 	*field = value
-	full, line := strings.TrimPrefix(table+"."+key, "."), key+" = "+quote(value)
+	line := key + " = " + quote(value)
+	full := strings.TrimPrefix(table+"."+key, ".")
 	entries := d.entries()
 	if i := slices.IndexFunc(entries, func(e entry) bool { return e.key == full && !e.header }); i >= 0 {
 		d.splice(entries[i].value, entries[i].end, quote(value))
@@ -142,6 +147,7 @@ func (d *Draft) set(table, key string, field *string, value string) {
 		d.insert(0, key, line)
 		return
 	}
+
 	switch i := slices.IndexFunc(entries, func(e entry) bool { return e.key == table || strings.HasPrefix(e.key, table+".") }); {
 	case i >= 0 && entries[i].header:
 		d.insert(d.lineEnd(entries[i].end), key, line)
@@ -168,7 +174,8 @@ func (d *Draft) openTable(table string, entries []entry) int {
 
 // insert adds a line to the table whose keys begin at start: below the commented example of its key, or else first.
 func (d *Draft) insert(start int, key, line string) {
-	at, next := start, start
+	at := start
+	next := start
 	for l := range strings.Lines(d.text[start:]) {
 		next += len(l)
 		if strings.HasPrefix(strings.TrimLeft(l, "# \t"), "[") {
@@ -179,6 +186,7 @@ func (d *Draft) insert(start int, key, line string) {
 			break
 		}
 	}
+
 	if at > 0 && d.text[at-1] != '\n' {
 		line = "\n" + line
 	}
@@ -218,17 +226,24 @@ func (d *Draft) entries() (list []entry) {
 		var parts []string
 		var last unstable.Range
 		for keys := n.Key(); keys.Next(); {
-			parts, last = append(parts, string(keys.Node().Data)), keys.Node().Raw
+			parts = append(parts, string(keys.Node().Data))
+			last = keys.Node().Raw
 		}
+
 		e := entry{key: strings.Join(parts, "."), header: n.Kind != unstable.KeyValue}
 		e.start = strings.LastIndexByte(d.text[:last.Offset], '\n') + 1
 		if e.header {
-			table, e.end = e.key+".", int(last.Offset+last.Length)
+			table = e.key + "."
+			e.end = int(last.Offset + last.Length)
 		} else {
-			e.key, e.value, e.end = table+e.key, int(n.Value().Raw.Offset), int(n.Raw.Offset+n.Raw.Length)
+			e.key = table + e.key
+			e.value = int(n.Value().Raw.Offset)
+			e.end = int(n.Raw.Offset + n.Raw.Length)
 		}
+
 		list = append(list, e)
 	}
+
 	return list
 }
 

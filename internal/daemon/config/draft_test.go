@@ -27,6 +27,7 @@ func TestDraft(t *testing.T) {
 		module = "[[module]]\nname = \"new\"\npath = \"/opt/a \\\"b\\\"/ü.so\"\nenv = { A = \"1\", B = \"2\" }\n"
 		tables = "[peer]\naddress = \"n.example:7443\"\n\n[webconf]\nurl = \"https://n.example\"\n"
 	)
+
 	for name, c := range map[string]struct{ text, want string }{
 		"empty":      {"", "name = \"n\"\n" + tables + "\n" + module},
 		"no newline": {"#name = \"x\"", "#name = \"x\"\nname = \"n\"\n\n" + tables + "\n" + module},
@@ -54,7 +55,7 @@ func TestDraft(t *testing.T) {
 			d.AddModule(Module{Name: "new", Path: `/opt/a "b"/ü.so`, Env: map[string]string{"B": "2", "A": "1"}})
 			return d.SetName("n")
 		})
-		if isFile := strings.Contains(c.want, "\n"); isFile && got != c.want || !strings.Contains(got, c.want) {
+		if isFile := strings.Contains(c.want, "\n"); (isFile && got != c.want) || !strings.Contains(got, c.want) {
 			t.Errorf("%s:\n%s\nwant:\n%s", name, got, c.want)
 		}
 	}

@@ -18,7 +18,7 @@ func TestMetricsConfig(t *testing.T) {
 	} {
 		m := Metrics{Listen: c.listen, TokenFile: c.token}
 		err := m.check()
-		if (err == nil) != (c.says == "") || err != nil && !strings.Contains(err.Error(), c.says) || m.Local() != c.local {
+		if (err == nil) != (c.says == "") || (err != nil && !strings.Contains(err.Error(), c.says)) || m.Local() != c.local {
 			t.Errorf("%+v: %v, only from here: %t", c, err, m.Local())
 		}
 	}

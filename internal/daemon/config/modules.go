@@ -59,6 +59,7 @@ func checkLibraries(list []Library) error {
 		}
 		seen[l.Name] = true
 	}
+
 	return nil
 }
 

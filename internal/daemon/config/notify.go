@@ -42,6 +42,7 @@ func (c File) Recipients() ([]notify.Recipient, error) {
 	for _, n := range c.Notify {
 		targets = append(targets, send.Target(n))
 	}
+
 	seen := map[string]bool{}
 	for _, n := range c.Notify {
 		if err := fsm.CheckNodeName(n.Name); err != nil {
@@ -57,6 +58,7 @@ func (c File) Recipients() ([]notify.Recipient, error) {
 		}
 		list = append(list, r)
 	}
+
 	return list, nil
 }
 

@@ -24,19 +24,23 @@ func TestRecipientsOfTheGuide(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var sections string
 	for _, block := range regexp.MustCompile("(?s)```toml\n(.*?)```").FindAllStringSubmatch(string(guide), -1) {
 		sections += strings.ReplaceAll(block[1], "/etc/keyferry", t.TempDir())
 	}
+
 	c, err := readSections(t, sections)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	list, err := c.Recipients()
 	var kinds []string
 	for _, r := range list {
 		kinds = append(kinds, r.Kind)
 	}
+
 	if !slices.Equal(kinds, []string{"mail", "slack", "teams", "alertmanager", "alertmanager", "alertmanager", "json"}) {
 		t.Fatalf("%v, %v", kinds, err)
 	}

@@ -40,6 +40,7 @@ func redacted(setting string, v reflect.Value) reflect.Value {
 	if v.IsZero() {
 		return out
 	}
+
 	switch v.Kind() {
 	case reflect.String:
 		out.SetString(redactValue(setting, v.String()))
@@ -58,17 +59,19 @@ func redacted(setting string, v reflect.Value) reflect.Value {
 		}
 	case reflect.Struct:
 		for field, value := range v.Fields() {
-			if name, _, _ := strings.Cut(field.Tag.Get("toml"), ","); field.IsExported() {
+			name, _, _ := strings.Cut(field.Tag.Get("toml"), ",")
+			if field.IsExported() {
 				out.FieldByIndex(field.Index).Set(redacted(strings.TrimPrefix(setting+"."+name, "."), value))
 			}
 		}
 	}
+
 	return out
 }
 
 func redactValue(setting, value string) string {
 	isPath := strings.HasSuffix(setting, "_file") || strings.HasSuffix(setting, "_dir") || slices.Contains(paths, setting)
-	if slices.Contains(public, setting) || isPath && filepath.IsAbs(value) {
+	if slices.Contains(public, setting) || (isPath && filepath.IsAbs(value)) {
 		return value
 	}
 	u, err := url.Parse(value)

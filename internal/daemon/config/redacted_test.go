@@ -35,17 +35,20 @@ password_file = "/etc/keyferry/mail-password"
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	c.Backups = []Backup{{Name: "nas", SFTP: "sftp://s3cret@nas.example.com/keyferry", KeyFile: "s3cret"}}
 	b, err := toml.Marshal(c.Redacted())
 	if err != nil || strings.Contains(string(b), "s3cret") {
 		t.Errorf("%v\n%s", err, b)
 	}
+
 	for _, want := range []string{"PIN = '(hidden)'", "'https://hooks.example.com/(hidden)'", "'sftp://nas.example.com/(hidden)'", "'https://127.0.0.1:8443'",
 		"/etc/keyferry/mail-password", "mail.example.com:587", "libsofthsm2.so", "approvals = false"} {
 		if !strings.Contains(string(b), want) {
 			t.Errorf("%s is missing in\n%s", want, b)
 		}
 	}
+
 	if c.Modules[0].Env["PIN"] != "s3cret" || c.Notify[1].To[0] != "s3cret@example.com" {
 		t.Error("the original has changed")
 	}
@@ -62,6 +65,7 @@ func TestRedactedByDefault(t *testing.T) {
 	if !reflect.DeepEqual(got, section{Hidden, []byte{0}, nil}) {
 		t.Errorf("%+v", got)
 	}
+
 	for _, setting := range slices.Concat(public, paths, servers) {
 		in := reflect.TypeFor[File]()
 		for name := range strings.SplitSeq(setting, ".") {

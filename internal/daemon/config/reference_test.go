@@ -34,6 +34,7 @@ func settingsOf(t *testing.T, typ reflect.Type, section string, reloads bool) (l
 		if !f.IsExported() || name == "-" {
 			continue
 		}
+
 		s := setting{key: section + name, text: f.Tag.Get("comment"), usual: "required", reloads: reloads || f.Tag.Get("reload") == "true"}
 		if options == "omitempty" {
 			s.usual = "none"
@@ -47,28 +48,35 @@ func settingsOf(t *testing.T, typ reflect.Type, section string, reloads bool) (l
 		if name == "" || s.text == "" {
 			t.Errorf("%s.%s (%s) needs a toml tag, and a comment tag that describes it", typ.Name(), f.Name, s.key)
 		}
+
 		of := f.Type
 		if of.Kind() == reflect.Pointer {
 			of = of.Elem()
 		}
+
 		switch kind := of.Kind(); {
 		case kind == reflect.Struct:
-			s.kind, s.inside = "["+s.key+"]", settingsOf(t, of, s.key+".", s.reloads)
+			s.inside = settingsOf(t, of, s.key+".", s.reloads)
+			s.kind = "[" + s.key + "]"
 		case kind == reflect.Slice && of.Elem().Kind() == reflect.Struct:
-			s.kind, s.inside = "[["+s.key+"]]", settingsOf(t, of.Elem(), s.key+".", s.reloads)
+			s.inside = settingsOf(t, of.Elem(), s.key+".", s.reloads)
+			s.kind = "[[" + s.key + "]]"
 		case kind == reflect.Slice:
 			s.kind = "list of " + of.Elem().Kind().String() + "s"
 		case kind == reflect.Map:
 			s.kind = "table of " + of.Elem().Kind().String() + "s"
 		case kind == reflect.Bool:
-			s.kind, s.usual = "boolean", strings.Replace(s.usual, "none", "false", 1)
+			s.kind = "boolean"
+			s.usual = strings.Replace(s.usual, "none", "false", 1)
 		case kind == reflect.Int:
 			s.kind = "integer"
 		default:
 			s.kind = kind.String()
 		}
+
 		list = append(list, s)
 	}
+
 	return list
 }
 
@@ -115,6 +123,7 @@ func reference(all []setting) string {
 		}
 		fmt.Fprintf(&hosts, "| %s | %s | %s |\n", called, cell(m.nodeName(), "--name"), cell(m.host(), "--host"))
 	}
+
 	var section func(title string, list []setting)
 	section = func(title string, list []setting) {
 		fmt.Fprintf(&b, "\n## %s\n| setting | type | default | applied by | description |\n|---|---|---|---|---|\n", title)
@@ -122,7 +131,8 @@ func reference(all []setting) string {
 			if s.inside != nil {
 				continue
 			}
-			by, text := "restart", strings.ReplaceAll(s.text, "|", `\|`)
+			by := "restart"
+			text := strings.ReplaceAll(s.text, "|", `\|`)
 			if s.reloads {
 				by = "reload"
 			}
@@ -131,6 +141,7 @@ func reference(all []setting) string {
 				fmt.Fprintf(&ports, "| ~%s~ | %s | %s |\n", s.key, strings.Replace(s.usual, "required", "off", 1), text)
 			}
 		}
+
 		for _, s := range list {
 			if s.inside == nil {
 				continue
@@ -142,6 +153,7 @@ func reference(all []setting) string {
 			section("~"+s.kind+"~\n"+about+"\n", s.inside)
 		}
 	}
+
 	section("General\nThese come before the first section.\n", all)
 	return strings.ReplaceAll(fmt.Sprintf(referenceHead, &hosts)+`
 ## Ports
@@ -169,12 +181,14 @@ func TestSettingsReference(t *testing.T) {
 	if t.Failed() {
 		return
 	}
+
 	want := reference(all)
 	if *update {
 		if err := os.WriteFile(path, []byte(want), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	if have, err := os.ReadFile(path); err != nil || string(have) != want {
 		t.Errorf("%s is out of date: run make docs (%v)", path, err)
 	}

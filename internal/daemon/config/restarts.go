@@ -33,11 +33,13 @@ func (c *File) checkRestartServers() error {
 		if seen[kind+name] {
 			return fmt.Errorf("%s %q exists twice", kind, name)
 		}
+
 		seen[kind+name] = true
 		u, err := url.Parse(address)
 		if err != nil || u.Scheme != "https" || u.Host == "" || u.User != nil {
 			return fmt.Errorf("%s %q needs an https URL without a password", kind, name) // the URL can be a secret
 		}
+
 		for _, f := range files {
 			if f != "" && !filepath.IsAbs(f) {
 				return fmt.Errorf("%s %q: file names must be absolute paths", kind, name)
@@ -45,6 +47,7 @@ func (c *File) checkRestartServers() error {
 		}
 		return nil
 	}
+
 	for _, k := range c.Kubernetes {
 		if err := named("[[kubernetes]]", k.Name, k.Server, k.CAFile, k.TokenFile); err != nil {
 			return err
@@ -53,6 +56,7 @@ func (c *File) checkRestartServers() error {
 			return fmt.Errorf("[[kubernetes]] %q needs a token_file", k.Name)
 		}
 	}
+
 	for _, w := range c.Webhooks {
 		if err := named("[[webhook]]", w.Name, w.URL, w.CAFile); err != nil {
 			return err

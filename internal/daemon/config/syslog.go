@@ -30,11 +30,13 @@ func (c *Syslog) check() error {
 	if (c.Certificate == "") != (c.Key == "") {
 		return errors.New("syslog.certificate and syslog.key must be set together")
 	}
+
 	for _, p := range []struct{ what, path string }{{"ca_file", c.CAFile}, {"certificate", c.Certificate}, {"key", c.Key}} {
-		if p.path != "" && !filepath.IsAbs(p.path) || p.path == "" && p.what == "ca_file" {
+		if (p.path != "" && !filepath.IsAbs(p.path)) || (p.path == "" && p.what == "ca_file") {
 			return fmt.Errorf("syslog.%s must be an absolute path, not %q", p.what, p.path)
 		}
 	}
+
 	c.Facility = cmp.Or(c.Facility, audit.DefaultFacility)
 	if _, ok := audit.SyslogFacilities[c.Facility]; !ok {
 		return fmt.Errorf("syslog.facility %q does not exist; use one of %s", c.Facility, strings.Join(slices.Sorted(maps.Keys(audit.SyslogFacilities)), ", "))

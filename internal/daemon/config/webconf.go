@@ -46,17 +46,20 @@ func (c *WebConf) check() error {
 	if u, err := url.Parse(c.URL); err != nil || u.Scheme != "https" || u.Host == "" || strings.Trim(u.Path, "/") != "" {
 		return fmt.Errorf("webconf.url must be an https URL without a path, not %q", c.URL)
 	}
+
 	if c.ClientAddress != "" {
 		host, port, _ := net.SplitHostPort(c.ClientAddress)
 		if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 || host == "" {
 			return fmt.Errorf("webconf.client_address must be host:port, such as node1.pki.example:8443, not %q", c.ClientAddress)
 		}
 	}
+
 	if c.PasskeyDomain != "" {
 		if err := people.CheckPasskeyDomain(c.PasskeyDomain, c.URL); err != nil {
 			return fmt.Errorf("webconf.passkey_domain: %w", err)
 		}
 	}
+
 	switch {
 	case c.Certificate == "" && c.Key != "":
 		return errors.New("webconf.key is set, but webconf.certificate is missing")
@@ -65,6 +68,7 @@ func (c *WebConf) check() error {
 	case c.Key != "" && !filepath.IsAbs(c.Key): // not quoted, because it may be the key itself
 		return errors.New("webconf.key must be the absolute path of a file")
 	}
+
 	_, err := c.Proxies()
 	return err
 }

@@ -57,6 +57,7 @@ func Apply(ctx context.Context, path string, choice Choice) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
+
 	c := &change{Draft: draft, path: path, notes: []string{}}
 	if err := c.readMembership(); err != nil {
 		return Result{}, fmt.Errorf("cannot tell whether this node is a member of a cluster: %w", err)
@@ -64,10 +65,12 @@ func Apply(ctx context.Context, path string, choice Choice) (Result, error) {
 	if err := cmp.Or(c.chooseModule(choice.Module, choice.Add), c.chooseName(choice.Name), c.chooseHost(choice.Host)); err != nil {
 		return Result{}, err
 	}
+
 	file, err := c.Finish()
 	if err != nil {
 		return Result{}, err
 	}
+
 	account, err := systemd.Find(ctx, path, file.DataDir)
 	if err != nil {
 		return Result{}, err
@@ -85,11 +88,13 @@ func (c *change) readMembership() error {
 	} else if err != nil {
 		return err
 	}
+
 	c.used = true
 	var err error
 	if c.member, err = memberfile.Read(c.DataDir()); err != nil || c.member.Name != "" {
 		return err
 	}
+
 	// Older versions wrote no note, and required the name in the file. A node that has left has no log.
 	if _, err := os.Stat(filepath.Join(c.DataDir(), "cluster")); err == nil {
 		c.member.Name = c.File.Name
@@ -105,6 +110,7 @@ func (c *change) chooseModule(wanted string, add bool) error {
 	if wanted == "" {
 		return nil
 	}
+
 	o, err := pick(Offers(c.File), wanted)
 	if err != nil || o.Chosen {
 		return err
@@ -112,6 +118,7 @@ func (c *change) chooseModule(wanted string, add bool) error {
 	if o.Problem != "" {
 		return fmt.Errorf("module %s cannot be used: %s", o.Name, o.Problem)
 	}
+
 	c.first = len(c.File.Modules) == 0
 	switch old := c.File.Modules; {
 	case len(old) == 0 && c.member.Library != "": // the file was lost, as after a purge
@@ -131,12 +138,14 @@ func (c *change) chooseModule(wanted string, add bool) error {
 		c.note("Module %s replaces %s, which stays in the file as a comment.", o.Name, old[0].Name)
 		c.RemoveModules()
 	}
+
 	m := config.Module{Name: o.Name, Path: o.Path, Env: o.env}
 	if config.ModuleName(o.Path) == "softhsm" {
 		c.softHSM = newSoftHSM(c.path, c.DataDir())
 		m.Env = map[string]string{"SOFTHSM2_CONF": c.softHSM.conf}
 		c.note("SoftHSM uses only the token directory that %s names.", c.softHSM.conf)
 	}
+
 	if o.needsSetup {
 		c.note("Module %s needs a configuration file of its own: see its documentation, and name that file in env of the [[module]].", o.Name)
 	}
@@ -158,7 +167,8 @@ func (c *change) chooseHost(host string) error {
 	if host == "" {
 		return nil
 	}
-	peer, web := c.File.Peer.Address, c.File.WebConf.URL
+	peer := c.File.Peer.Address
+	web := c.File.WebConf.URL
 	if err := c.SetHost(host); err != nil {
 		return err
 	}
@@ -186,6 +196,7 @@ func (c *change) next(account systemd.Account) []string {
 	if c.path != config.DefaultPath {
 		serve += " --config " + c.path
 	}
+
 	start := serve
 	switch {
 	case account.Unit != nil && c.used && !c.first: // otherwise the file was lost, and a purge also disables the unit
@@ -195,6 +206,7 @@ func (c *change) next(account systemd.Account) []string {
 	case int(account.UID) != os.Getuid():
 		start = "runuser -u " + account.User + " -- " + serve
 	}
+
 	if c.used && !c.Changed() {
 		return []string{serve + " --check"}
 	}

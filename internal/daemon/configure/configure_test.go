@@ -99,15 +99,18 @@ func TestNewNode(t *testing.T) {
 	if r := n.apply(first, "one"); !r.Changed || r.Member || r.PeerAddress != "node1.example:7443" || len(r.Next) != 2 {
 		t.Errorf("%+v", r)
 	}
+
 	was := n.stat(n.path)
 	for _, again := range []Choice{first, {Module: "ONE"}, {Module: "libone.so", Add: true}} {
 		if n.apply(again, "one").Changed || n.stat(n.path).Ino != was.Ino {
 			t.Errorf("%+v writes the file again", again)
 		}
 	}
+
 	if r := n.apply(Choice{Module: n.two, Name: "node2"}, "two"); r.Name != "node2" || !strings.Contains(strings.Join(r.Notes, ""), "two replaces one") {
 		t.Errorf("%+v", r)
 	}
+
 	n.apply(Choice{Module: n.one, Add: true}, "two one")
 	n.write(n.dir+"/libthree.so", "\x7fELF")
 	n.refuses(Choice{Module: n.dir + "/libthree.so"}, "several modules")
@@ -143,6 +146,7 @@ func TestFileKeepsOwnerModeAndLink(t *testing.T) {
 	if os.Getuid() == 0 {
 		n.must(os.Chown(real, 1234, 5678))
 	}
+
 	was := n.stat(real)
 	n.apply(Choice{Module: n.one, Name: "node1", Host: "node1.example"}, "one")
 	if now := n.stat(real); now.Ino == was.Ino || now.Mode != was.Mode || now.Uid != was.Uid || now.Gid != was.Gid {
@@ -168,7 +172,8 @@ func TestFileKeepsACL(t *testing.T) {
 }
 
 func TestSoftHSM(t *testing.T) {
-	library, n := hsmtest.SoftHSMLibrary(t), newNode(t)
+	library := hsmtest.SoftHSMLibrary(t)
+	n := newNode(t)
 	if os.Getuid() == 0 {
 		n.must(os.Chown(n.data, testenv.Nobody, testenv.Nobody))
 	}

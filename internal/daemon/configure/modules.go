@@ -66,6 +66,7 @@ func pick(list []Offer, wanted string) (Offer, error) {
 		}
 		return o, nil
 	}
+
 	var names []string
 	for _, o := range list {
 		if strings.EqualFold(o.Name, wanted) {
@@ -73,6 +74,7 @@ func pick(list []Offer, wanted string) (Offer, error) {
 		}
 		names = append(names, o.Name)
 	}
+
 	if names == nil {
 		return Offer{}, ErrNoneInstalled
 	}
@@ -82,7 +84,7 @@ func pick(list []Offer, wanted string) (Offer, error) {
 func sameFile(a, b string) bool {
 	one, err1 := os.Stat(a)
 	other, err2 := os.Stat(b)
-	return a == b || err1 == nil && err2 == nil && os.SameFile(one, other)
+	return a == b || (err1 == nil && err2 == nil && os.SameFile(one, other))
 }
 
 // isELF reports whether a file has the ELF magic number. Only loading it, as "serve --check" does, shows that it is a module.

@@ -20,15 +20,21 @@ func writeFile(path string, text []byte, mode fs.FileMode, account systemd.Accou
 	if target, err := filepath.EvalSymlinks(path); err == nil {
 		path = target
 	}
-	uid, gid := -1, int(account.GID)
+
+	uid := -1
+	gid := int(account.GID)
 	if old, err := os.Stat(path); err == nil {
 		owner := old.Sys().(*syscall.Stat_t)
-		uid, gid, mode = int(owner.Uid), int(owner.Gid), old.Mode().Perm()
+		mode = old.Mode().Perm()
+		uid = int(owner.Uid)
+		gid = int(owner.Gid)
 	}
+
 	dir := filepath.Dir(path)
 	if err := makeDir(dir); err != nil {
 		return err
 	}
+
 	if err := files.Replace(path, func(f *os.File) error {
 		_, err := f.Write(text)
 		return cmp.Or(err, f.Chown(uid, gid), f.Chmod(mode), copyACL(path, f))
@@ -80,6 +86,7 @@ func (s *softHSM) prepare(account systemd.Account) error {
 	if err := makeDir(filepath.Dir(s.tokens)); err != nil {
 		return err
 	}
+
 	switch err := os.Mkdir(s.tokens, 0o700); {
 	case errors.Is(err, fs.ErrExist): // from an earlier installation
 	case err != nil:
@@ -90,6 +97,7 @@ func (s *softHSM) prepare(account systemd.Account) error {
 			return err
 		}
 	}
+
 	text := "# SoftHSM for Keyferry. Run SoftHSM's tools as the user " + account.User + ", or the daemon cannot read what they create.\n" +
 		softhsm.Settings(s.tokens)
 	return writeFile(s.conf, []byte(text), 0o644, account)

@@ -26,14 +26,17 @@ type backupServer struct {
 
 // startBackupServer stores backups below dir. Its port and keys are new at each start, and only the nodes get the key.
 func startBackupServer(dir string) (*backupServer, error) {
-	files, keyFile := filepath.Join(dir, backupDir), filepath.Join(dir, "backup-server.key")
+	files := filepath.Join(dir, backupDir)
+	keyFile := filepath.Join(dir, "backup-server.key")
 	if err := os.MkdirAll(files, 0o700); err != nil {
 		return nil, err
 	}
+
 	host, _, err := newSSHKey()
 	if err != nil {
 		return nil, err
 	}
+
 	client, clientPEM, err := newSSHKey()
 	if err != nil {
 		return nil, err
@@ -41,16 +44,19 @@ func startBackupServer(dir string) (*backupServer, error) {
 	if err := os.WriteFile(keyFile, clientPEM, 0o600); err != nil {
 		return nil, err
 	}
+
 	s := &backupServer{config: &ssh.ServerConfig{PublicKeyCallback: func(_ ssh.ConnMetadata, key ssh.PublicKey) (*ssh.Permissions, error) {
 		if !bytes.Equal(key.Marshal(), client.PublicKey().Marshal()) {
 			return nil, errors.New("unknown key")
 		}
 		return nil, nil
 	}}}
+
 	s.config.AddHostKey(host)
 	if s.listener, err = net.Listen("tcp", "127.0.0.1:0"); err != nil {
 		return nil, err
 	}
+
 	address := url.URL{Scheme: "sftp", User: url.User("backup"), Host: s.listener.Addr().String(), Path: files}
 	s.destination = config.Backup{Name: "backup-server", SFTP: address.String(), KeyFile: keyFile, OtherMachine: true,
 		HostKey: string(bytes.TrimSpace(ssh.MarshalAuthorizedKey(host.PublicKey())))}
@@ -88,6 +94,7 @@ func (s *backupServer) serve(conn net.Conn) {
 	if err != nil {
 		return
 	}
+
 	go ssh.DiscardRequests(requests)
 	for session := range sessions {
 		channel, requests, err := session.Accept()

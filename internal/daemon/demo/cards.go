@@ -62,6 +62,7 @@ func (c *Cluster) createCards(ctx context.Context) error {
 	if c.reader == nil {
 		return nil
 	}
+
 	for i, name := range slices.Concat(holders, []string{spareCard, blankCard}) {
 		if i < len(c.saved.Cards) {
 			continue
@@ -75,6 +76,7 @@ func (c *Cluster) createCards(ctx context.Context) error {
 			return err
 		}
 	}
+
 	return nil
 }
 
@@ -85,28 +87,34 @@ func (c *Cluster) createCard(ctx context.Context, card savedCard) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
+
 	tokens := filepath.Join(dir, "tokens")
 	env, err := softHSM(tokens)
 	if err != nil {
 		return err
 	}
+
 	module := hsm.Start(hsm.Config{Name: "cards", Path: c.reader.Module, Env: env})
 	_, err = module.InitToken(ctx, cardLabel(card.Name), []byte(randomText(20)), []byte(card.PIN))
 	module.Close()
 	if err != nil {
 		return err
 	}
+
 	if card.Name != blankCard {
 		prepare := exec.CommandContext(ctx, "/proc/self/exe", "card", "prepare", "--module", c.reader.Module)
-		prepare.Env, prepare.Stdin = append(os.Environ(), "SOFTHSM2_CONF="+env["SOFTHSM2_CONF"]), strings.NewReader(card.PIN+"\n")
+		prepare.Env = append(os.Environ(), "SOFTHSM2_CONF="+env["SOFTHSM2_CONF"])
+		prepare.Stdin = strings.NewReader(card.PIN + "\n")
 		if out, err := prepare.CombinedOutput(); err != nil {
 			return fmt.Errorf("%w: %s", err, bytes.TrimSpace(out))
 		}
 	}
+
 	created, err := os.ReadDir(tokens)
 	if err != nil {
 		return err
 	}
+
 	place := filepath.Join(c.drawerDir(), card.Name)
 	if err := os.RemoveAll(place); err != nil { // left by a run that ended before it saved the PIN
 		return err
@@ -120,6 +128,7 @@ func (c *Cluster) createHolders(ctx context.Context) error {
 		if card.Password != "" || !slices.Contains(holders, card.Name) {
 			continue
 		}
+
 		password := randomText(20)
 		if err := c.createHolder(ctx, card.Name, password); ctx.Err() != nil {
 			return ctx.Err()
@@ -127,11 +136,13 @@ func (c *Cluster) createHolders(ctx context.Context) error {
 			fmt.Fprintf(c.opts.Out, "The account %s was not set up: %v\n", card.Name, err)
 			continue
 		}
+
 		c.saved.Cards[i].Password = password
 		if err := c.save(); err != nil {
 			return err
 		}
 	}
+
 	return nil
 }
 
@@ -145,6 +156,7 @@ func (c *Cluster) createHolder(ctx context.Context, name, password string) error
 	if account.Password == "" {
 		return errors.New("it needs approval")
 	}
+
 	browser, err := c.browser()
 	if err != nil {
 		return err
@@ -152,6 +164,7 @@ func (c *Cluster) createHolder(ctx context.Context, name, password string) error
 	if browser.Jar, err = cookiejar.New(nil); err != nil {
 		return err
 	}
+
 	for _, step := range []struct {
 		path string
 		form url.Values
@@ -168,6 +181,7 @@ func (c *Cluster) createHolder(ctx context.Context, name, password string) error
 			return fmt.Errorf("WebConf answers %s to %s", resp.Status, step.path)
 		}
 	}
+
 	return nil
 }
 
@@ -187,11 +201,13 @@ func (c *Cluster) printCards() {
 	if c.reader == nil {
 		return
 	}
+
 	fmt.Fprint(c.opts.Out, `
 These software cards are for practice. They are files, so they protect nothing and count no wrong PINs.
 
     card   first PIN  account and password
 `)
+
 	for _, card := range c.saved.Cards {
 		note := map[string]string{spareCard: "none: a spare card", blankCard: `none: it gets its key from "keyferry card prepare"`}[card.Name]
 		if card.Password != "" {
@@ -199,6 +215,7 @@ These software cards are for practice. They are files, so they protect nothing a
 		}
 		fmt.Fprintf(c.opts.Out, "    %-6s %-10s %s\n", card.Name, card.PIN, note)
 	}
+
 	fmt.Fprintf(c.opts.Out, `
 All nodes share one reader. To insert a card, move it there. To remove it, move it back:
 

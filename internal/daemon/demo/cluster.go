@@ -81,17 +81,20 @@ func (c *Cluster) prepare() error {
 	if err := c.removeReady(); err != nil {
 		return err
 	}
+
 	if err := c.load(); err != nil {
 		return err
 	}
 	if err := c.prepareReader(module); err != nil {
 		return err
 	}
+
 	if c.saved.Examples {
 		if c.backups, err = startBackupServer(c.opts.Dir); err != nil {
 			return fmt.Errorf("starting the backup server: %w", err)
 		}
 	}
+
 	for i := range NodeCount {
 		n, err := c.prepareNode(i, module)
 		if err != nil {
@@ -124,10 +127,12 @@ func (c *Cluster) prepareNode(i int, module string) (*Node, error) {
 	if err := os.MkdirAll(filepath.Join(n.Dir, "restart.d"), 0o700); err != nil {
 		return nil, err
 	}
+
 	env, err := softHSM(filepath.Join(n.Dir, "tokens"))
 	if err != nil {
 		return nil, err
 	}
+
 	cfg := config.File{Name: name, DataDir: filepath.Join(n.Dir, "data"), Socket: filepath.Join(n.Dir, "keyferry.sock"),
 		RestartDir: filepath.Join(n.Dir, "restart.d"), CodesDir: codesDir(n.Dir),
 		Modules: []config.Module{{Name: "softhsm", Path: module, Env: env}}, Cards: c.reader}
@@ -136,17 +141,21 @@ func (c *Cluster) prepareNode(i int, module string) (*Node, error) {
 	if c.opts.Container {
 		cfg.WebConf.Listen = fmt.Sprintf(":%d", c.opts.PortBase+i)
 	}
+
 	cfg.Peer.Listen = fmt.Sprintf("127.0.0.1:%d", c.opts.PortBase+NodeCount+i)
 	cfg.Peer.Address = cfg.Peer.Listen
 	if c.backups != nil {
 		cfg.Allowed = []string{"127.0.0.1", "localhost"}
 		cfg.Backups = []config.Backup{c.backups.destination}
 	}
+
 	b, err := toml.Marshal(cfg)
 	if err != nil {
 		return nil, err
 	}
-	n.Config, n.api = cfg, newClient(cfg.Socket)
+
+	n.Config = cfg
+	n.api = newClient(cfg.Socket)
 	return n, os.WriteFile(n.ConfigPath(), b, 0o600)
 }
 
@@ -172,9 +181,11 @@ func (c *Cluster) Stop() {
 	if c.backups != nil {
 		defer c.backups.listener.Close()
 	}
+
 	for _, n := range c.Nodes {
 		n.Terminate()
 	}
+
 	for _, n := range c.Nodes {
 		if n.ended == nil {
 			continue

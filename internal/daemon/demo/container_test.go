@@ -17,6 +17,7 @@ func TestContainerOpensOnlyWebConf(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		for i, n := range c.Nodes {
 			address := fmt.Sprint("127.0.0.1:", 9000+i)
 			listen := address

@@ -45,12 +45,14 @@ func Run(ctx context.Context, opts Options) error {
 	}
 	defer c.Stop()
 	defer c.removeReady() // before the daemons stop
+
 	fmt.Fprintf(c.opts.Out, "Starting the demo in %s.\n", c.opts.Dir)
 	if err := c.createCards(ctx); ctx.Err() != nil {
 		return nil // interrupted by the user
 	} else if err != nil {
 		return err
 	}
+
 	for _, n := range c.Nodes {
 		if err := n.startSelf(ctx); ctx.Err() != nil {
 			return nil // interrupted by the user
@@ -58,6 +60,7 @@ func Run(ctx context.Context, opts Options) error {
 			return err
 		}
 	}
+
 	steps := []func(context.Context) error{c.JoinNodes, c.OpenSlots, c.createAdmin, c.createHolders, c.AwaitSlots,
 		c.createRootCA, c.startClient, c.createExamples}
 	for _, step := range steps {
@@ -68,6 +71,7 @@ func Run(ctx context.Context, opts Options) error {
 			return err
 		}
 	}
+
 	if err := c.writeShellScript(); err != nil {
 		return err
 	}
@@ -77,6 +81,7 @@ func Run(ctx context.Context, opts Options) error {
 	if opts.OnReady != nil {
 		opts.OnReady()
 	}
+
 	c.printWelcome(ctx)
 	<-ctx.Done()
 	fmt.Fprintln(c.opts.Out, "\nStopping.", c.afterStop())

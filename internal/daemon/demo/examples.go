@@ -48,11 +48,13 @@ func (c *Cluster) createExamples(ctx context.Context) error {
 	if !c.saved.Examples || c.saved.Finished {
 		return nil
 	}
+
 	for _, k := range exampleKeys {
 		if err := c.Nodes[0].api.createKey(ctx, k); err != nil {
 			return fmt.Errorf("creating the key %q: %w", k.label, err)
 		}
 	}
+
 	if err := c.addUsersOfKeys(ctx); err != nil {
 		return fmt.Errorf("adding an application and a client: %w", err)
 	}
@@ -65,6 +67,7 @@ func (c *Cluster) createExamples(ctx context.Context) error {
 	if err := c.createDomain(ctx); err != nil {
 		return fmt.Errorf("creating a slot with a key domain: %w", err)
 	}
+
 	if err := c.awaitBackups(ctx); err != nil {
 		return err
 	}
@@ -86,9 +89,11 @@ func (c client) createKey(ctx context.Context, k exampleKey) error {
 	if err != nil || len(status.Chain) > 0 {
 		return err
 	}
+
 	order := issuing.Order{Wanted: issuing.Wanted{Use: k.use, Name: k.label, Organization: "Demo", Days: k.days}}
 	if k.issuer != "" {
-		order.IssuerSlot, order.IssuerKey = ManualSlot, k.issuer
+		order.IssuerSlot = ManualSlot
+		order.IssuerKey = k.issuer
 	}
 	if k.use == issuing.ForTLS {
 		order.Hosts = []string{k.label}
@@ -106,10 +111,12 @@ func (c *Cluster) addUsersOfKeys(ctx context.Context) error {
 	if _, err := api.PutApplication.Call(ctx, first, request); err != nil {
 		return err
 	}
+
 	clients, err := api.ListSigningClients.Call(ctx, first, api.Page{})
 	if err != nil || slices.ContainsFunc(clients, func(c signing.Standing) bool { return !c.PKCS11 }) {
 		return err
 	}
+
 	added, err := api.AddSigningClient.Call(ctx, first, signing.NewClient{Name: "build-server", Slot: GeneratedSlot, Keys: []string{SigningLabel}})
 	if err != nil {
 		return err
@@ -133,6 +140,7 @@ func (c *Cluster) setUpBackups(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	if status.Code == nil {
 		code, err := api.CreateRecoveryCode.Call(ctx, first.api.api, api.CreateRecoveryCodeRequest{})
 		if err != nil {
@@ -146,6 +154,7 @@ func (c *Cluster) setUpBackups(ctx context.Context) error {
 			return err
 		}
 	}
+
 	return nil
 }
 
@@ -172,6 +181,7 @@ func (c *Cluster) createDomain(ctx context.Context) error {
 			return fmt.Errorf("%s: %w", n.Name, err)
 		}
 	}
+
 	if err := c.Nodes[0].api.createKey(ctx, domainKey); err != nil {
 		return err
 	}
@@ -193,10 +203,12 @@ func (c *Cluster) drill(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	runs := status.Nodes[0].Runs
 	if len(runs) == 0 {
 		return errors.New("the first node has no backup")
 	}
+
 	started, err := api.StartDrill.Call(ctx, first, api.BackupForm{Code: []byte(c.saved.RecoveryCode), Stored: runs[0].Target + "/" + runs[0].File})
 	job := started.Job
 	for err == nil && job.State == acts.JobRunning {

@@ -43,19 +43,24 @@ func (n *Node) Start(ctx context.Context, cmd *exec.Cmd) error {
 		return err
 	}
 	defer log.Close()
+
 	n.daemon = cmd
-	n.daemon.Stdout, n.daemon.Stderr = log, log
+	n.daemon.Stdout = log
+	n.daemon.Stderr = log
+
 	// A separate process group keeps Ctrl-C from reaching the daemon, so that the demo decides when it stops.
 	// Pdeathsig stops it if the demo is killed.
 	n.daemon.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGTERM}
 	if err := startWithParent(n.daemon); err != nil {
 		return fmt.Errorf("%s cannot start: %w", n.Name, err)
 	}
+
 	n.ended = make(chan struct{})
 	go func() {
 		n.daemon.Wait()
 		close(n.ended)
 	}()
+
 	return n.Await(ctx, "it answers", func() (bool, error) {
 		_, err := n.api.status(ctx)
 		return err == nil, nil

@@ -52,6 +52,7 @@ func (c *Cluster) startClient(ctx context.Context) (err error) {
 	if c.opts.ClientModule, err = filepath.Abs(c.opts.ClientModule); err != nil {
 		return err
 	}
+
 	dir := filepath.Join(c.opts.Dir, "client")
 	if c.saved.ClientPIN == "" {
 		if err := c.enroll(ctx, dir); errors.Is(err, errNoClient) {
@@ -61,12 +62,14 @@ func (c *Cluster) startClient(ctx context.Context) (err error) {
 			return fmt.Errorf("enrolling the PKCS#11 client: %w", err)
 		}
 	}
+
 	if c.client, err = startAgent(dir); err != nil {
 		return fmt.Errorf("starting the PKCS#11 client: %w", err)
 	}
 	if err := os.WriteFile(filepath.Join(dir, "env"), []byte(c.variables()), 0o600); err != nil {
 		return err
 	}
+
 	return c.Nodes[0].Await(ctx, "the PKCS#11 client's agent answers", func() (bool, error) {
 		select {
 		case <-c.client.ended:
@@ -88,10 +91,12 @@ func (c *Cluster) enroll(ctx context.Context, dir string) error {
 	if c.opts.Sync != fsm.Automatic {
 		rights = append(rights, string(p11client.RightSingleCopies))
 	}
+
 	clients, err := api.ListSigningClients.Call(ctx, first, api.Page{})
 	if err != nil {
 		return err
 	}
+
 	var added api.AddSigningClientResponse
 	if slices.ContainsFunc(clients, func(c signing.Standing) bool { return c.Name == ClientName }) {
 		added, err = api.CreateEnrollmentCode.Call(ctx, first, api.SigningClientRef{Name: ClientName})
@@ -102,10 +107,12 @@ func (c *Cluster) enroll(ctx context.Context, dir string) error {
 	if err != nil { // an earlier demo may have policies
 		return fmt.Errorf("%w: %w", errNoClient, err)
 	}
+
 	code, err := p11client.ParseEnrollmentCode(added.EnrollmentCode)
 	if err != nil {
 		return err
 	}
+
 	return agent.Enrollment{Dir: dir, Replace: true}.Run(ctx, code, func(e agent.Enrolled) error {
 		c.saved.ClientPIN = e.PIN
 		return c.save()
@@ -121,10 +128,12 @@ func startAgent(dir string) (*pkcs11Client, error) {
 	if info, err := os.Lstat(sockets); err != nil || !info.IsDir() || int(info.Sys().(*syscall.Stat_t).Uid) != os.Getuid() {
 		return nil, fmt.Errorf("%s belongs to another user: use another --dir", sockets)
 	}
+
 	file, err := os.OpenFile(filepath.Join(dir, "agent.log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
 		return nil, err
 	}
+
 	log := slog.New(slog.NewTextHandler(file, nil))
 	ctx, stop := context.WithCancel(context.Background())
 	p := &pkcs11Client{dir: dir, socket: filepath.Join(sockets, "agent.sock"), stop: stop, ended: make(chan struct{})}
@@ -137,6 +146,7 @@ func startAgent(dir string) (*pkcs11Client, error) {
 			os.RemoveAll(sockets)
 		}
 	}()
+
 	return p, nil
 }
 

@@ -42,6 +42,7 @@ func (p *pkcs11Tool) run(in []byte, args ...string) (string, error) {
 	if err := os.WriteFile(p.input(), in, 0o600); err != nil {
 		return "", err
 	}
+
 	m := p.node.Config.Modules[0]
 	// The code is passed in the child's environment, where other users cannot see it.
 	args = append([]string{"--module", m.Path, "--token-label", ManualSlot, "--login", "--pin", "env:KEYFERRY_DEMO_PIN"}, args...)
@@ -72,6 +73,7 @@ func (p *pkcs11Tool) createCertificate() error {
 	if p.public, err = ParseListedKey(list, RootLabel, elliptic.P384()); err != nil {
 		return err
 	}
+
 	now := time.Now()
 	t := &x509.Certificate{SerialNumber: big.NewInt(now.UnixNano()), Subject: pkix.Name{CommonName: RootLabel, Organization: []string{"Demo"}},
 		NotBefore: now.Add(-time.Hour), NotAfter: now.AddDate(10, 0, 0), IsCA: true, BasicConstraintsValid: true,
@@ -100,6 +102,7 @@ func ParseListedKey(list, label string, curve elliptic.Curve) (*ecdsa.PublicKey,
 		}
 		return ecdsa.ParseUncompressedPublicKey(curve, raw)
 	}
+
 	return nil, fmt.Errorf("no public key %q on %s in this listing:\n%s", label, curve.Params().Name, list)
 }
 
@@ -133,11 +136,13 @@ func (c *Cluster) createRootCA(ctx context.Context) error {
 	if !c.opts.Story || c.saved.Finished || c.closed[seat{ManualSlot, c.Nodes[0].Name}] {
 		return nil
 	}
+
 	tool, err := exec.LookPath("pkcs11-tool")
 	if err != nil {
 		fmt.Fprintln(c.opts.Out, "pkcs11-tool is not installed (package opensc), so it creates no example key.")
 		return nil
 	}
+
 	first := c.Nodes[0]
 	list, err := first.api.coverage(ctx)
 	if err != nil {
@@ -146,11 +151,13 @@ func (c *Cluster) createRootCA(ctx context.Context) error {
 	if slices.ContainsFunc(list, func(k coverage.KeyCoverage) bool { return k.Key.Label == RootLabel }) {
 		return nil
 	}
+
 	dir, err := os.MkdirTemp("", "keyferry-demo-")
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(dir)
+
 	p := &pkcs11Tool{ctx: ctx, path: tool, node: first, pin: c.saved.PIN, dir: dir}
 	if err := p.createKey(); err != nil {
 		return fmt.Errorf("creating a key with pkcs11-tool: %w", err)
@@ -158,6 +165,7 @@ func (c *Cluster) createRootCA(ctx context.Context) error {
 	if err := p.createCertificate(); err != nil {
 		return fmt.Errorf("creating a certificate with pkcs11-tool: %w", err)
 	}
+
 	return first.Await(ctx, "the new key is listed with its certificate", func() (bool, error) {
 		list, err := first.api.coverage(ctx)
 		return err == nil && slices.ContainsFunc(list, func(k coverage.KeyCoverage) bool { return k.Key.Label == RootLabel && k.Certs > 0 }), nil

@@ -16,10 +16,12 @@ func TestParseListedKey(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	raw, err := k.PublicKey.Bytes()
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	point := fmt.Sprintf("0441%x", raw)
 	for version, list := range map[string]string{
 		"0.23": "Public Key Object; EC  EC_POINT 256 bits\n  EC_POINT:   " + point + "\n  EC_PARAMS:  06082a8648ce3d030107\n  label:      CA 1\n  ID:         f0\n",

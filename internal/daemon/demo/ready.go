@@ -78,7 +78,8 @@ func (c *Cluster) writeReady() error {
 		m := n.Config.Modules[0]
 		r.Nodes = append(r.Nodes, ReadyNode{n.Name, n.Config.WebConf.URL, n.Config.Socket, m.Path, m.Env, n.daemon.Process.Pid})
 	}
-	r.Cards, r.Client = c.readyCards(), c.readyClient()
+	r.Cards = c.readyCards()
+	r.Client = c.readyClient()
 	return writeJSON(c.opts.ReadyFile, r)
 }
 

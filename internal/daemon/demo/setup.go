@@ -40,6 +40,7 @@ func (c *Cluster) JoinNodes(ctx context.Context) error {
 			}
 		}
 	}
+
 	for _, n := range c.Nodes {
 		err := n.Await(ctx, "all nodes are connected", func() (bool, error) {
 			s, err := n.api.status(ctx)
@@ -53,6 +54,7 @@ func (c *Cluster) JoinNodes(ctx context.Context) error {
 			return err
 		}
 	}
+
 	return nil
 }
 
@@ -65,14 +67,16 @@ func (c *Cluster) OpenSlots(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+
 		here := map[string]slots.View{}
 		for _, v := range list.Here {
 			here[v.Label] = v
 		}
+
 		for _, s := range []slots.NewSlot{{Label: ManualSlot, Mode: fsm.Manual, Code: []byte(c.saved.PIN), Sync: c.opts.Sync},
 			{Label: GeneratedSlot, Mode: fsm.Generated, Sync: c.opts.Sync}} {
 			v, ok := here[s.Label]
-			c.codeChanged = c.codeChanged || ok && s.Label == ManualSlot && v.Mode != fsm.Manual
+			c.codeChanged = c.codeChanged || (ok && s.Label == ManualSlot && v.Mode != fsm.Manual)
 			var err error
 			switch {
 			case !ok:
@@ -93,6 +97,7 @@ func (c *Cluster) OpenSlots(ctx context.Context) error {
 			}
 		}
 	}
+
 	return nil
 }
 
@@ -113,16 +118,19 @@ func (c *Cluster) slotsReady(ctx context.Context, n *Node) bool {
 	if err != nil {
 		return false
 	}
+
 	ready := map[seat]bool{}
 	for _, s := range list.Slots {
 		for name, st := range s.Seats {
 			ready[seat{s.Label, name}] = st.State == fsm.Active && st.Receiver != ""
 		}
 	}
+
 	for _, v := range list.Here {
 		here := seat{v.Label, n.Name}
 		ready[here] = ready[here] && !v.Listed.IsZero()
 	}
+
 	for _, label := range []string{ManualSlot, GeneratedSlot} {
 		for _, o := range c.Nodes {
 			if at := (seat{label, o.Name}); !ready[at] && !c.closed[at] {
@@ -143,16 +151,19 @@ func (c *Cluster) createAdmin(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	browser, err := c.browser()
 	if err != nil {
 		return err
 	}
+
 	form := url.Values{"code": {code}, "name": {AdminUser}, "password": {c.saved.Password}, "again": {c.saved.Password}}
 	resp, err := browser.PostForm(first.Config.WebConf.URL+"/setup", form)
 	if err != nil {
 		return fmt.Errorf("creating the administrator: %w", err)
 	}
 	defer resp.Body.Close()
+
 	if resp.StatusCode != http.StatusSeeOther {
 		return fmt.Errorf("creating the administrator: WebConf answers %s", resp.Status)
 	}

@@ -23,6 +23,7 @@ func (c *Cluster) writeShellScript() error {
 	if err != nil {
 		return err
 	}
+
 	// A directory of its own keeps the program's neighbors from hiding other commands.
 	bin := filepath.Join(c.opts.Dir, "path")
 	link := filepath.Join(bin, "keyferry")
@@ -32,6 +33,7 @@ func (c *Cluster) writeShellScript() error {
 	if err := errors.Join(os.MkdirAll(bin, 0o700), os.Symlink(self, link)); err != nil {
 		return err
 	}
+
 	first := c.Nodes[0].Config
 	script := fmt.Sprintf("export PATH=%s:\"$PATH\" KEYFERRY_SOCKET=%s\nSOFTHSM=%s\nCODE=%s\n",
 		quote(bin), quote(first.Socket), quote(first.Modules[0].Path), quote(c.saved.PIN))

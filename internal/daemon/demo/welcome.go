@@ -26,6 +26,7 @@ as an authority, or compare the fingerprint in the browser with the one that "ke
 	if c.opts.Container {
 		c.printContainer()
 	}
+
 	switch {
 	case c.codeChanged:
 		fmt.Fprintf(c.opts.Out, "\nThe slot %q has another authentication mode now, so its original authentication code is no longer valid.\n", ManualSlot)
@@ -39,6 +40,7 @@ as an authority, or compare the fingerprint in the browser with the one that "ke
 		c.printRootCA()
 		fmt.Fprintf(c.opts.Out, "\nCreate a key on node1, in the slot %q with the authentication code %s:\n\n%s\n", ManualSlot, c.saved.PIN, c.keyCommand())
 	}
+
 	c.printClient()
 	c.printCards()
 	fmt.Fprintf(c.opts.Out, `
@@ -94,7 +96,8 @@ Copy it to them under "Keys", "Synchronization".
 func (c *Cluster) printHealth(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
-	first, alerts := c.Nodes[0], ""
+	first := c.Nodes[0]
+	alerts := ""
 	err := first.Await(ctx, "there is no alert", func() (bool, error) {
 		status, err := first.api.status(ctx)
 		if err != nil {
@@ -106,6 +109,7 @@ func (c *Cluster) printHealth(ctx context.Context) {
 		}
 		return alerts == "", nil
 	})
+
 	switch {
 	case alerts != "":
 		fmt.Fprintf(c.opts.Out, "\nThe cluster has alerts:\n\n%s", alerts)

@@ -65,10 +65,12 @@ func (c *checker) creatableDir(path string) error {
 	if err := c.sandbox(path, fillDir); err != nil {
 		return err
 	}
+
 	above := path
 	for missing(above) {
 		above = filepath.Dir(above)
 	}
+
 	if access(above, unix.W_OK|unix.X_OK) == nil {
 		return nil
 	}
@@ -96,6 +98,7 @@ func (c *checker) usable(path string, mode uint32) error {
 	if err := c.sandbox(path, mode); err != nil {
 		return err
 	}
+
 	switch err := access(path, mode); {
 	case err == nil:
 		return nil
@@ -116,18 +119,22 @@ func (c *checker) denied(path string, mode uint32) error {
 	if mode&unix.W_OK != 0 {
 		verb = "write to"
 	}
+
 	problem := fmt.Sprintf("user %s cannot %s %s", c.Account.User, verb, path)
 	at, info := lastVisible(path)
 	if info == nil {
 		return failure(problem, "check the permissions of the directories above it")
 	}
+
 	if at != path {
 		problem += ", because of the permissions of " + at
 		if info.IsDir() {
 			mode = unix.X_OK
 		}
 	}
-	user, gid := c.Account.User, info.Sys().(*syscall.Stat_t).Gid
+
+	user := c.Account.User
+	gid := info.Sys().(*syscall.Stat_t).Gid
 	switch {
 	case gid != 0 && uint32(info.Mode().Perm()>>3)&mode == mode:
 		return failure(problem, fmt.Sprintf("usermod -aG %s %s, then restart the daemon if it runs", systemd.GroupName(gid), user))
@@ -135,7 +142,7 @@ func (c *checker) denied(path string, mode uint32) error {
 		return failure(problem, fmt.Sprintf("setfacl -m u:%s:x %s (from the package acl), or use another place", user, text.ShellWord(at)))
 	case info.Mode()&fs.ModeDevice != 0:
 		return failure(problem, fmt.Sprintf("give the device a group with a udev rule, and add %s to that group", user))
-	case at == c.Path || mode == read && info.Mode()&0o111 != 0: // the daemon must not be able to change these
+	case at == c.Path || (mode == read && info.Mode()&0o111 != 0): // the daemon must not be able to change these
 		return failure(problem, fmt.Sprintf("chgrp %s %s && chmod g+r %[2]s", c.group(), text.ShellWord(at)))
 	case at == config.DefaultDataDir:
 		return failure(problem, c.chownCommand(at))
@@ -144,6 +151,7 @@ func (c *checker) denied(path string, mode uint32) error {
 	case mode == read:
 		return failure(problem, fmt.Sprintf("chown %s %s && chmod u+r %[2]s", user, text.ShellWord(at)))
 	}
+
 	return failure(problem, fmt.Sprintf("chown %s %s && chmod u+rw %[2]s", user, text.ShellWord(at)))
 }
 
@@ -164,6 +172,7 @@ func lastVisible(path string) (string, fs.FileInfo) {
 		}
 		path = target
 	}
+
 	return path, nil
 }
 
@@ -179,12 +188,14 @@ func firstInaccessible(root string) (closed string) {
 		case err == nil && d.IsDir():
 			mode = fillDir
 		}
+
 		if err != nil || errors.Is(access(path, mode), fs.ErrPermission) {
 			closed = path
 			return fs.SkipAll
 		}
 		return nil
 	})
+
 	return closed
 }
 

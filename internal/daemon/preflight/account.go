@@ -40,23 +40,28 @@ func Check(ctx context.Context, path string, find func(ctx context.Context, sock
 		invalid := Finding{Subject: "configuration", Result: Failed, Text: err.Error()}
 		return Report{Findings: []Finding{invalid, withoutConfiguration, checkSwap(systemd.Account{}), checkClock("")}}, nil
 	}
+
 	account, err := systemd.Find(ctx, path, cfg.DataDir)
 	if err != nil {
 		return Report{}, err
 	}
+
 	q := request{Path: path, Account: account, Daemon: find(ctx, cfg.Socket), Listeners: listeners(), TokenDirs: map[string]string{}}
 	for _, m := range cfg.Modules {
 		q.TokenDirs[m.Name] = workerConfig(m).Folder()
 	}
+
 	r := Report{CheckedAs: describe(account)}
 	switch me := os.Geteuid(); {
 	case me == 0 && (account.UID != 0 || account.Unit != nil):
 		r.Findings, err = runAs(ctx, q)
 	case me == int(account.UID):
-		r.CheckedAs, r.Findings = account.User+", with the groups and capabilities of this command", run(ctx, q)
+		r.CheckedAs = account.User + ", with the groups and capabilities of this command"
+		r.Findings = run(ctx, q)
 	default:
 		err = fmt.Errorf("the daemon runs as %s (%s), and only that user or root can check its permissions: run this command as root", account.User, account.Why)
 	}
+
 	return r, err
 }
 
@@ -66,14 +71,19 @@ func runAs(ctx context.Context, q request) ([]Finding, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	var said strings.Builder
 	cmd := exec.CommandContext(ctx, "/proc/self/exe", ChildCommand)
-	cmd.Dir, cmd.Env, cmd.SysProcAttr = "/", q.Account.Environment(), q.Account.Credentials()
-	cmd.Stdin, cmd.Stderr = bytes.NewReader(in), &said
+	cmd.Dir = "/"
+	cmd.Env = q.Account.Environment()
+	cmd.SysProcAttr = q.Account.Credentials()
+	cmd.Stdin = bytes.NewReader(in)
+	cmd.Stderr = &said
 	out, err := cmd.Output()
 	if err != nil {
 		return nil, fmt.Errorf("nothing was checked, because this program does not run as %s: %w %s", describe(q.Account), err, strings.TrimSpace(said.String()))
 	}
+
 	var findings []Finding
 	err = json.Unmarshal(out, &findings)
 	return findings, err

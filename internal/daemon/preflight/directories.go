@@ -20,17 +20,20 @@ func (c *checker) dataDir() {
 	if !c.passes(subject, c.creatableDir(dir)) {
 		return
 	}
+
 	info, err := os.Stat(dir)
 	if err != nil {
 		c.ok(subject, "%s will be created at the start", dir)
 		return
 	}
+
 	if closed := firstInaccessible(dir); closed != "" {
 		c.add(subject, Failed, fmt.Sprintf("user %s cannot read and write %s", c.Account.User, closed), c.chownCommand(dir))
 	} else {
 		c.ok(subject, "%s and its files are writable", dir)
 		c.dataFiles()
 	}
+
 	if info.Mode()&0o022 != 0 {
 		c.add(subject, Warning, "other users can replace the files in "+dir, "chmod 700 "+text.ShellWord(dir))
 	}
@@ -53,6 +56,7 @@ func (c *checker) socket() {
 	if !c.passes(subject, c.creatableDir(filepath.Dir(path))) {
 		return
 	}
+
 	switch used, known := c.inUse(); {
 	case c.Daemon.PID != 0 && used:
 		c.ownDaemon = true
@@ -88,6 +92,7 @@ func (c *checker) restarts() {
 		c.add("restart_units", Unchecked, "only a restart shows whether systemd allows it for "+strings.Join(units, ", "),
 			"restart each application once from Keyferry")
 	}
+
 	const subject = "restart_dir"
 	dir := c.cfg.RestartDir
 	if dir == "" {
@@ -100,11 +105,13 @@ func (c *checker) restarts() {
 	if !c.passes(subject, c.usable(dir, unix.X_OK)) || !c.passes(subject, codefiles.SafeWay(dir)) {
 		return
 	}
+
 	files, err := os.ReadDir(dir)
 	if err != nil {
 		c.add(subject, Unchecked, "the commands in "+dir+" cannot be listed", "chmod 755 "+text.ShellWord(dir))
 		return
 	}
+
 	commands := 0
 	for _, f := range files {
 		path := filepath.Join(dir, f.Name())
@@ -120,5 +127,6 @@ func (c *checker) restarts() {
 			commands++
 		}
 	}
+
 	c.ok(subject, "other users cannot change %s; commands that can run: %d", dir, commands)
 }

@@ -33,6 +33,7 @@ func (c *checker) files(subject string, secrets, public []string, use func() err
 				fmt.Sprintf("chown %s %s && chmod 600 %[2]s", c.Account.User, text.ShellWord(path)))
 		}
 	}
+
 	return good && c.passes(subject, use())
 }
 
@@ -88,6 +89,7 @@ func (c *checker) servers() {
 			c.ok("metrics.token_file", "%s has a token", m.TokenFile)
 		}
 	}
+
 	if s := c.cfg.Syslog; s != nil && c.files("syslog", []string{s.Key}, []string{s.CAFile, s.Certificate}, func() error {
 		if s.Certificate != "" {
 			if _, err := identity.KeyPair(s.Certificate, s.Key); err != nil {
@@ -98,11 +100,13 @@ func (c *checker) servers() {
 	}) {
 		c.notContacted("syslog", "\"keyferry status\", which reports entries that are not delivered")
 	}
+
 	for _, n := range c.cfg.Notify {
 		if subject := "notify " + n.Name; c.files(subject, []string{n.URLFile, n.TokenFile, n.SigningFile, n.PasswordFile}, []string{n.CAFile}, n.CheckFiles) {
 			c.notContacted(subject, "\"keyferry notifications test\"")
 		}
 	}
+
 	const restart = "a restart of an application"
 	for _, k := range c.cfg.Kubernetes {
 		if subject := "kubernetes " + k.Name; c.files(subject, []string{k.TokenFile}, []string{k.CAFile}, func() error {
@@ -114,6 +118,7 @@ func (c *checker) servers() {
 			c.notContacted(subject, restart)
 		}
 	}
+
 	for _, w := range c.cfg.Webhooks {
 		if subject := "webhook " + w.Name; c.files(subject, nil, []string{w.CAFile}, func() error { return authorities(w.CAFile) }) {
 			c.notContacted(subject, restart)
@@ -128,6 +133,7 @@ func (c *checker) certificate(now time.Time) {
 	if files.Certificate == "" {
 		return
 	}
+
 	var cert *webcert.Certificate
 	if !c.files(subject, []string{cmp.Or(files.Key, files.Certificate)}, []string{files.Certificate}, func() (err error) {
 		cert, err = files.Check(now)
@@ -138,8 +144,10 @@ func (c *checker) certificate(now time.Time) {
 	}) {
 		return
 	}
+
 	u, _ := url.Parse(c.cfg.WebConf.URL) // the configuration is valid
-	names, until := strings.Join(cert.Names, ", "), cert.Expires.UTC().Format(time.RFC3339)
+	until := cert.Expires.UTC().Format(time.RFC3339)
+	names := strings.Join(cert.Names, ", ")
 	switch {
 	case !cert.Covers(u.Hostname()):
 		c.add(subject, Warning, fmt.Sprintf("it is for %s, so browsers at %s get the node's own certificate", names, c.cfg.WebConf.URL),

@@ -23,6 +23,7 @@ func evaluateSwap(root fs.FS, locked bool) Finding {
 	if err != nil {
 		return Finding{"swap", Unchecked, "/proc/swaps cannot be read", "see \"swapon --show\" on the host"}
 	}
+
 	var plain, encrypted, inMemory []string
 	for _, line := range strings.Split(strings.TrimSpace(string(table)), "\n")[1:] { // the first line has the headings
 		device, _, _ := strings.Cut(strings.Join(strings.Fields(line), " "), " ")
@@ -38,6 +39,7 @@ func evaluateSwap(root fs.FS, locked bool) Finding {
 			plain = append(plain, device)
 		}
 	}
+
 	const remedy = "run \"swapoff -a\" and remove it from /etc/fstab, or encrypt it with a new key at each start"
 	switch {
 	case plain != nil && locked:
@@ -51,6 +53,7 @@ func evaluateSwap(root fs.FS, locked bool) Finding {
 	case inMemory != nil:
 		return Finding{Subject: "swap", Result: OK, Text: "only in memory: " + strings.Join(inMemory, ", ")}
 	}
+
 	return Finding{Subject: "swap", Result: OK, Text: "this machine has none"}
 }
 

@@ -38,6 +38,7 @@ func TestSwap(t *testing.T) {
 			}
 		}
 	}
+
 	if f := evaluateSwap(fstest.MapFS{}, true); f.Result != Unchecked {
 		t.Errorf("without /proc/swaps: %+v", f)
 	}
@@ -69,12 +70,15 @@ func TestAddresses(t *testing.T) {
 			ip, err := netip.ParseAddr(dns[host])
 			return []netip.Addr{ip}, err
 		}}
+
 	for address, want := range map[string]string{
 		"own:7443": "ok", "own:7444": "unchecked...unless a proxy", "debian:7443": "unchecked...getent hosts debian", "nat:7443": "warning...is 192.0.2.77",
 		"unknown:7443": "warning...cannot resolve", "localhost:7443": "warning...only from this machine", "0.0.0.0:7443": "warning...only from this machine",
 	} {
 		c := &checker{}
-		c.cfg.Peer.Listen, c.cfg.Peer.Address, c.cfg.WebConf = ":7443", address, config.WebConf{Listen: ":443", URL: "https://own"}
+		c.cfg.Peer.Listen = ":7443"
+		c.cfg.Peer.Address = address
+		c.cfg.WebConf = config.WebConf{Listen: ":443", URL: "https://own"}
 		c.addresses(t.Context(), names)
 		n := &testNode{T: t, dir: "/none"}
 		n.expect(c.findings[:1], want)

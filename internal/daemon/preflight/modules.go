@@ -25,13 +25,16 @@ func (c *checker) modules(ctx context.Context) {
 	} else {
 		c.ok("worker", "modules run in %s", program)
 	}
+
 	for _, m := range c.cfg.Modules {
 		c.module(ctx, m)
 	}
+
 	if name := c.member.Module; name != "" && !slices.ContainsFunc(c.cfg.Modules, func(m config.Module) bool { return m.Name == name }) {
 		c.add("module "+name, Failed, "this node has its identity in that module, which is not in the configuration",
 			fmt.Sprintf("add a [[module]] with name = %q", name))
 	}
+
 	for _, l := range c.cfg.Libraries {
 		subject := "library " + l.Name
 		if !c.passes(subject, c.readable(l.Path)) {
@@ -64,6 +67,7 @@ func (c *checker) module(ctx context.Context, m config.Module) {
 		c.add(subject, Unchecked, "not loaded beside the running daemon: a second process can end the login to a smart card", "see \"keyferry hsm\"")
 		return
 	}
+
 	module := hsm.Start(cfg)
 	defer module.Close()
 	info, err := module.Info(ctx)
@@ -72,6 +76,7 @@ func (c *checker) module(ctx context.Context, m config.Module) {
 			"vendors often have a group for that", c.Account.User))
 		return
 	}
+
 	if hsm.ProfileOf(info).OnCard() {
 		c.onCards = append(c.onCards, m.Name)
 	}
@@ -84,10 +89,12 @@ func (c *checker) tokens(subject string, identity bool, info hsm.Info) {
 	if maker := hsm.MakerOf(info); maker != nil {
 		product = maker.Name
 	}
+
 	product += ", version " + info.Version + ","
 	own := func(t hsm.TokenInfo) bool {
 		return slices.Contains([]string{t.Serial, t.Number, hsm.Address(t.Number, t.Label)}, c.member.Token)
 	}
+
 	remedy := fmt.Sprintf("check that the HSM is connected, that the module's env is right, and that user %s may use the HSM", c.Account.User)
 	switch {
 	case len(info.Tokens) == 0:
@@ -104,7 +111,8 @@ const debianSoftHSM = "/etc/softhsm/softhsm2.conf"
 
 // tokenFiles reports whether a software module can use its files. If it cannot, SoftHSM fails without a reason, or hides a token.
 func (c *checker) tokenFiles(subject string, m hsm.Config) bool {
-	good, dir := true, m.Folder()
+	good := true
+	dir := m.Folder()
 	if config.ModuleName(m.Path) == "softhsm" {
 		conf := cmp.Or(m.Env["SOFTHSM2_CONF"], os.Getenv("SOFTHSM2_CONF"))
 		if conf == "" && dir == "" && !missing(debianSoftHSM) {
@@ -112,12 +120,14 @@ func (c *checker) tokenFiles(subject string, m hsm.Config) bool {
 		}
 		good = conf == "" || c.passes(subject, c.readable(conf))
 	}
+
 	if dir == "" && !good {
 		dir = c.TokenDirs[m.Name] // as determined by the caller, who may be root
 	}
 	if dir == "" || !c.passes(subject, c.writableDir(dir)) {
 		return good && dir == ""
 	}
+
 	tokens, err := os.ReadDir(dir)
 	good = c.passes(subject, err) && good
 	for _, token := range tokens {
@@ -126,19 +136,23 @@ func (c *checker) tokenFiles(subject string, m hsm.Config) bool {
 		if closed == "" {
 			continue
 		}
+
 		if token.Type()&fs.ModeSymlink != 0 { // the daemon's user may have created it, and it can lead anywhere
 			c.add(subject, Warning, fmt.Sprintf("%s is a link to something that user %s cannot read and write", path, c.Account.User),
 				"remove the link, or check where it leads")
 			continue
 		}
+
 		// The directory may be shared with programs of other users.
 		result := Warning
 		if info, err := os.Stat(path); err != nil || slices.Contains([]uint32{0, c.Account.UID}, info.Sys().(*syscall.Stat_t).Uid) {
-			result, good = Failed, false
+			result = Failed
+			good = false
 		}
 		c.add(subject, result, fmt.Sprintf("user %s cannot read and write %s, so the module hides that token or its keys", c.Account.User, closed),
 			"if the token is for Keyferry: "+c.chownCommand(path))
 	}
+
 	return good
 }
 
@@ -161,12 +175,14 @@ func (c *checker) cards() {
 		c.add(subject, Unchecked, "not loaded beside the running daemon: a second process can end the login to a smart card", `open the page "Smart cards"`)
 		return
 	}
+
 	all := cfg.Worker()
 	all.Readers = nil // list all readers, so that the message can name the others
 	found, err := cardworker.Connected(all)
 	if !c.passes(subject, err) {
 		return
 	}
+
 	usable := slices.DeleteFunc(slices.Clone(found), func(name string) bool { return !reader.Among(name, cfg.Readers) })
 	switch {
 	case len(usable) > 0:

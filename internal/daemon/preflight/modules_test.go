@@ -11,12 +11,14 @@ import (
 )
 
 func TestCards(t *testing.T) {
-	n, readers := newNode(t), pivcard.Start(t)
+	n := newNode(t)
+	readers := pivcard.Start(t)
 	socket := readers.Env["PCSCLITE_CSOCK_NAME"]
 	n.must(os.Chmod(filepath.Dir(socket), 0o755)) // for the user of the daemon
 	section := func(module string) string {
 		return fmt.Sprintf("[cards]\nmodule = %q\nenv = { PCSCLITE_CSOCK_NAME = %q }\n", module, socket)
 	}
+
 	expect := func(text string, daemon Daemon, want string) {
 		t.Helper()
 		n.text["[cards]"] = text
@@ -25,6 +27,7 @@ func TestCards(t *testing.T) {
 		n.must(err)
 		n.expect(r.Findings, want)
 	}
+
 	opensc := section(pivcard.OpenSC(t))
 	expect(opensc, Daemon{}, "ok cards:...loads; readers: "+pivcard.ReaderName(0)+", "+pivcard.ReaderName(1))
 	expect(opensc+`readers = ["Gemalto"]`, Daemon{}, "warning cards:...connected are: "+pivcard.ReaderName(0))

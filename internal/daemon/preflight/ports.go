@@ -30,6 +30,7 @@ func (c *checker) ports() {
 	if m := c.cfg.Metrics; m != nil {
 		ports = append(ports, port{setting: "metrics.listen", address: m.Listen})
 	}
+
 	for i := range ports {
 		p := &ports[i]
 		at, err := net.ResolveTCPAddr("tcp", p.address)
@@ -81,11 +82,12 @@ func (c *checker) portInUse(setting, address string, at netip.AddrPort) {
 			continue
 		}
 		// Only root can see the sockets of the daemon's process, because that process disables debugging.
-		if own = c.ownDaemon && (l.PID == c.Daemon.PID || l.PID == 0 && l.UID == c.Daemon.UID); !own {
+		if own = c.ownDaemon && (l.PID == c.Daemon.PID || (l.PID == 0 && l.UID == c.Daemon.UID)); !own {
 			c.add(setting, Failed, address+" is in use by "+l.holder(), "stop that program, or change "+setting)
 			return
 		}
 	}
+
 	switch {
 	case own:
 		c.ok(setting, "the daemon of this node listens on port %d", at.Port())
@@ -123,6 +125,7 @@ func listeners() (list []listener) {
 			}
 		}
 	}
+
 	fds, _ := filepath.Glob("/proc/[0-9]*/fd/*")
 	for _, fd := range fds {
 		link, _ := os.Readlink(fd)
@@ -133,6 +136,7 @@ func listeners() (list []listener) {
 			list[i].Program = strings.TrimSpace(string(name))
 		}
 	}
+
 	return list
 }
 
@@ -142,6 +146,7 @@ func parseListener(line string) (l listener, inode string, ok bool) {
 	if len(f) < 10 || f[3] != listening {
 		return l, "", false
 	}
+
 	hexIP, hexPort, _ := strings.Cut(f[1], ":")
 	raw, err1 := hex.DecodeString(hexIP)
 	port, err2 := strconv.ParseUint(hexPort, 16, 16)
@@ -184,21 +189,24 @@ func (c *checker) addresses(ctx context.Context, n network) {
 
 func (c *checker) address(ctx context.Context, n network, setting, host, port, listen, who string) {
 	const other = "\"keyferry configure --host HOST\""
-	if ip, err := netip.ParseAddr(host); host == "" || host == "localhost" || err == nil && (ip.IsLoopback() || ip.IsUnspecified()) {
+	if ip, err := netip.ParseAddr(host); host == "" || host == "localhost" || (err == nil && (ip.IsLoopback() || ip.IsUnspecified())) {
 		c.add(setting, Warning, who+" can reach "+net.JoinHostPort(host, port)+" only from this machine", "set its name or address with "+other)
 		return
 	}
+
 	listenHost, listenPort, _ := net.SplitHostPort(listen)
 	if listenPort != port || listenHost == "localhost" || net.ParseIP(listenHost).IsLoopback() {
 		c.add(setting, Unchecked, fmt.Sprintf("%s connect to %s, and the daemon listens on %s", who, net.JoinHostPort(host, port), listen),
 			"unless a proxy forwards the connections, correct one of the two")
 		return
 	}
+
 	ips, err := n.lookup(ctx, host)
 	if err != nil {
 		c.add(setting, Warning, "this machine cannot resolve "+host, "add it to DNS, or set another name or address with "+other)
 		return
 	}
+
 	ips = slices.DeleteFunc(ips, func(ip netip.Addr) bool { return ip.IsLoopback() || ip.IsLinkLocalUnicast() })
 	switch {
 	case len(ips) == 0: // as with the line for 127.0.1.1 in Debian's /etc/hosts

@@ -116,6 +116,7 @@ func run(ctx context.Context, q request) []Finding {
 	} else {
 		c.findings = append(c.findings, withoutConfiguration)
 	}
+
 	return append(c.findings, checkSwap(q.Account), checkClock(c.cfg.DataDir))
 }
 
@@ -127,10 +128,12 @@ func (c *checker) configuration() bool {
 	if !c.passes(subject, c.readable(c.Path)) {
 		return false
 	}
+
 	var err error
 	if c.cfg, err = config.Read(c.Path); !c.passes(subject, err) {
 		return false
 	}
+
 	c.member, _ = memberfile.Read(c.cfg.DataDir) // dataDir reports an error
 	if c.passes(subject, memberfile.CheckName(c.cfg.DataDir, c.member.Name, c.cfg.Name)) {
 		c.ok(subject, "%s is valid, for node %s", c.Path, c.cfg.Name)

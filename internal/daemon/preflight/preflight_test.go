@@ -98,6 +98,7 @@ func (n *testNode) save() {
 			keys += text + "\n"
 		}
 	}
+
 	n.write("keyferry.toml", strings.ReplaceAll(keys+sections, "DIR", n.dir), 0o640)
 	if os.Getuid() == 0 {
 		for _, dir := range []string{n.dir, n.codes} {
@@ -131,7 +132,7 @@ func (n *testNode) expect(findings []Finding, want string) {
 		return strings.HasPrefix(line, parts[0]) && !slices.ContainsFunc(parts, func(part string) bool { return !strings.Contains(line, part) })
 	})
 	subject, _, _ := strings.Cut(parts[0], ":")
-	if subject, failed := strings.CutPrefix(subject, "failed "); !found || failed && strings.Contains(all, "ok "+subject+":") {
+	if subject, failed := strings.CutPrefix(subject, "failed "); !found || (failed && strings.Contains(all, "ok "+subject+":")) {
 		n.Errorf("want %q, got:\n%s", want, all)
 	}
 }
@@ -172,6 +173,7 @@ func TestGoodNode(t *testing.T) {
 	server, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
 	n.must(err)
 	defer server.Close()
+
 	n.console("127.0.0.1", 60*24*time.Hour)
 	n.write("ca.pem", strings.SplitAfter(n.certificate("127.0.0.1", time.Hour), "END CERTIFICATE-----\n")[0], 0o644)
 	n.write("secret", "a secret of twenty characters\n", 0o600)
@@ -198,12 +200,14 @@ func TestGoodNode(t *testing.T) {
 		token_file = "DIR/secret"`, n.port+2), "SERVER", server.Addr().String())
 	n.save()
 	before := n.snapshot()
+
 	r := n.check()
 	for _, want := range []string{"ok configuration:", "ok data_dir:", "ok socket:", "ok module soft: SoftHSM 2...tokens: 0, empty slots: 1", "ok peer.listen:", "ok webconf.listen:", "ok metrics.listen:",
 		"ok codes_dir:", "ok restart_dir:...can run: 1", "ok backup nas:", "ok metrics.token_file:", "ok webconf.certificate:", "warning peer.address:...only from this machine",
 		"unchecked backup s3:...keyferry backup test", "unchecked notify hook:", "unchecked syslog:"} {
 		n.expect(r.Findings, want)
 	}
+
 	if text := n.lines(r.Findings); r.Count(Failed) > 0 || strings.Contains(text, "twenty") {
 		t.Error(text)
 	}
@@ -213,6 +217,7 @@ func TestGoodNode(t *testing.T) {
 	if after := n.snapshot(); !slices.Equal(before, after) {
 		t.Errorf("before:\n%s\nafter:\n%s", strings.Join(before, "\n"), strings.Join(after, "\n"))
 	}
+
 	server.SetDeadline(time.Now().Add(10 * time.Millisecond))
 	if conn, err := server.Accept(); err == nil {
 		conn.Close()
@@ -225,16 +230,19 @@ func TestFaults(t *testing.T) {
 	closed := func(name string) func(*testNode) {
 		return func(n *testNode) { n.must(os.Chmod(filepath.Join(n.dir, name), 0)) }
 	}
+
 	file := func(name string, mode fs.FileMode, section string) func(*testNode) {
 		return func(n *testNode) {
 			n.write(name, "short\n", mode)
 			n.text["[more]"] = section
 		}
 	}
+
 	set := func(name, text string) func(*testNode) { return func(n *testNode) { n.text[name] = text } }
 	member := func(note memberfile.Note) func(*testNode) {
 		return func(n *testNode) { n.must(memberfile.Write(n.dir+"/data", note)) }
 	}
+
 	const sftp = "[[backup]]\nname = \"s\"\nsftp = \"sftp://u@127.0.0.1/b\"\nkey_file = \"DIR/key\"\n" +
 		"host_key = \"ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEB\""
 	for want, fault := range map[string]func(*testNode){
@@ -317,6 +325,7 @@ func TestUnit(t *testing.T) {
 	if os.Getuid() != 0 {
 		hsmtest.Missing(t, "the right to check as another user (root)")
 	}
+
 	n := newNode(t)
 	n.text["[module]"], _, _ = strings.Cut(n.text["[module]"], "env")
 	n.text["socket"] = `socket = "DIR/of-root/run/k.sock"`
@@ -324,21 +333,25 @@ func TestUnit(t *testing.T) {
 	for _, name := range []string{"tpm", "home/pass", "etc/old", "of-root/file"} {
 		n.write(name, "text", 0o660)
 	}
+
 	n.save()
 	const tss = 4321
 	n.must(os.Chown(n.dir+"/tpm", 0, tss))
 	n.must(os.Chown(n.dir+"/of-root", 0, 0))
+
 	as := func(unit *systemd.Unit, groups ...uint32) []Finding {
 		unit.Env = []string{"SOFTHSM2_CONF=" + n.dir + "/softhsm2.conf"}
 		findings, err := runAs(t.Context(), request{Path: n.path, Account: systemd.Account{User: "nobody", UID: testenv.Nobody, GID: testenv.Nobody, Groups: groups, Unit: unit}})
 		n.must(err)
 		return findings
 	}
+
 	plain := as(&systemd.Unit{})
 	for _, want := range []string{"ok module soft:", "failed seal.tpm:...usermod -aG 4321 nobody", "failed socket:...install -d -o nobody",
 		"ok backup b:", "ok seal.passphrase_file:"} {
 		n.expect(plain, want)
 	}
+
 	sandboxed := as(&systemd.Unit{Directories: []string{n.dir + "/of-root/run"}, Hidden: []string{n.dir + "/home"}, ReadOnly: []string{n.dir + "/etc"}}, tss)
 	for _, want := range []string{"ok seal.tpm:", "ok socket:", "failed backup b:...ReadWritePaths=", "failed seal.passphrase_file:...ProtectHome="} {
 		n.expect(sandboxed, want)

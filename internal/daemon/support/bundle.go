@@ -56,9 +56,11 @@ func (b *Bundle) Write(to io.Writer) error {
 		_, err := io.WriteString(archive, text)
 		return err
 	}
+
 	if err := put("README.txt", b.readme()); err != nil {
 		return err
 	}
+
 	for _, p := range b.Parts {
 		if p.Text == "" {
 			continue
@@ -71,6 +73,7 @@ func (b *Bundle) Write(to io.Writer) error {
 			return err
 		}
 	}
+
 	return errors.Join(archive.Close(), zip.Close())
 }
 
@@ -85,22 +88,26 @@ func (b *Bundle) readme() string {
 			fmt.Fprintf(&s, "  %-20s %s\n", p.Name, p.About)
 		}
 	}
+
 	if gaps := b.Gaps(); len(gaps) > 0 {
 		s.WriteString("\nNot collected, or incomplete\n")
 		for _, gap := range gaps {
 			fmt.Fprintf(&s, "  %s\n", strings.ReplaceAll(gap, "\n", "\n    "))
 		}
 	}
+
 	s.WriteString(`
 Left out
   The data directory, and all files with keys, codes, passwords or other secrets.
   Settings and directives of the unit that could be secret, and the paths of URLs: "` + hidden + `" stands in their place.
 `)
+
 	if b.Filter.ModuleOutput {
 		s.WriteString("\nWARNING: the logs include what PKCS#11 modules have printed. That can contain secrets which Keyferry does not know.\n")
 	} else {
 		s.WriteString("  What PKCS#11 modules have printed. To include it, use --module-output.\n")
 	}
+
 	s.WriteString(`
 Read the files before you send them
   They contain the names of nodes, slots, keys, applications and people, host names, IP addresses, file paths and serial

@@ -70,14 +70,16 @@ func (f *Filter) Text(s string) string {
 	for _, secret := range f.secrets {
 		s = strings.ReplaceAll(s, secret, hidden)
 	}
+
 	if !f.ModuleOutput {
 		s = moduleLine.ReplaceAllString(s, `$1" `+hidden)
 	}
+
 	s = excerpt.ReplaceAllString(s, "$1 "+hidden)
 	return address.ReplaceAllStringFunc(s, func(url string) string {
 		m := address.FindStringSubmatch(url)
 		path := strings.TrimRight(m[3], `/.,:;)'\`)
-		if path == "" || strings.HasPrefix(m[3], "/"+hidden) && strings.TrimRight(m[3][1+len(hidden):], `.,:;)'\`) == "" {
+		if path == "" || (strings.HasPrefix(m[3], "/"+hidden) && strings.TrimRight(m[3][1+len(hidden):], `.,:;)'\`) == "") {
 			return m[1] + m[2] + m[3]
 		}
 		return m[1] + m[2] + "/" + hidden + m[3][len(path):]

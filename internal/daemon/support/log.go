@@ -51,11 +51,13 @@ func Tail(path string) (string, error) {
 	if !info.Mode().IsRegular() {
 		return "", fmt.Errorf("%s is not a regular file", path)
 	}
+
 	f, err := os.Open(path)
 	if err != nil {
 		return "", err
 	}
 	defer f.Close()
+
 	text, err := io.ReadAll(io.NewSectionReader(f, max(0, info.Size()-maxLog-1), maxLog+1))
 	switch {
 	case err != nil:

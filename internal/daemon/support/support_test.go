@@ -26,18 +26,21 @@ func TestFilter(t *testing.T) {
 			t.Errorf("%s\n got %s\nwant %s", text, got, want)
 		}
 	}
+
 	if got, want := f.JSON(`{"n": 123456, "text": "a\n9| pin\nquo\"ted"}`), `{"n": 123456, "text": "a\n9| (hidden)\n(hidden)"}`; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
 
 func TestUnitFiles(t *testing.T) {
-	etc, lib := t.TempDir(), t.TempDir()
+	etc := t.TempDir()
+	lib := t.TempDir()
 	t.Setenv("SYSTEMD_UNIT_PATH", etc+":"+lib)
 	var f Filter
 	if _, err := UnitFiles(&f); err == nil {
 		t.Error("a unit that does not exist is no gap")
 	}
+
 	for path, text := range map[string]string{
 		lib + "/" + Unit:               "[Service]\nExecStart=/usr/bin/keyferry serve --config /etc/k.toml\nProtectSystem=full\n",
 		lib + "/" + Unit + ".d/a.conf": "[Service]\nUser=overridden\n",
@@ -49,6 +52,7 @@ func TestUnitFiles(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	want := fmt.Sprintf(`# %s/keyferry.service
 [Service]
 ExecStart=/usr/bin/keyferry serve --config /etc/k.toml
@@ -69,6 +73,7 @@ LoadCredential=pin:/etc/pin
 	if got, err := UnitFiles(&f); got != want || err != nil {
 		t.Errorf("%v\n%s", err, got)
 	}
+
 	if got := f.Text("secret1 secret2 secret5"); strings.Contains(got, "secret") {
 		t.Errorf("a log may quote the unit: %s", got)
 	}
@@ -84,10 +89,12 @@ func TestLastLines(t *testing.T) {
 		log.Write([]byte(line))
 		all.WriteString(line)
 	}
+
 	path := filepath.Join(t.TempDir(), "log")
 	if err := os.WriteFile(path, []byte(all.String()), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	got := log.String()
 	if len(got) > maxLog || len(got) < maxLog-2000 || len(log.text) > 2*maxLog || !strings.HasPrefix(got, "time=") || !strings.HasSuffix(got, line) {
 		t.Errorf("%d bytes of %d: %.50s", len(got), len(log.text), got)
@@ -98,6 +105,7 @@ func TestLastLines(t *testing.T) {
 	if err := os.WriteFile(path, []byte("-----BEGIN PRIVATE KEY-----\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, other := range []string{path, filepath.Dir(path), path + ".absent"} {
 		if text, err := Tail(other); text != "" || err == nil {
 			t.Errorf("%s is taken for a log", other)

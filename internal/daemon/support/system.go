@@ -26,7 +26,9 @@ func Run(ctx context.Context, program string, args ...string) (string, error) {
 	defer cancel()
 	var out, errs bytes.Buffer
 	cmd := exec.CommandContext(ctx, program, args...)
-	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = &out, &errs, time.Second
+	cmd.Stdout = &out
+	cmd.Stderr = &errs
+	cmd.WaitDelay = time.Second
 	err := cmd.Run()
 	if err == nil {
 		return out.String(), nil
@@ -47,6 +49,7 @@ func Versions(ctx context.Context, program string, modules []config.Module) stri
 		text, _, _ = strings.Cut(text, "\n")
 		fmt.Fprintf(&s, "%s: %s\n", what, text)
 	}
+
 	line("keyferry", fmt.Sprintf("%s, %s, %s/%s", program, runtime.Version(), runtime.GOOS, runtime.GOARCH), nil)
 	release, err := os.ReadFile("/etc/os-release")
 	_, name, _ := strings.Cut(string(release), "PRETTY_NAME=")

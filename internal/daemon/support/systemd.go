@@ -32,9 +32,11 @@ func UnitFiles(f *Filter) (string, error) {
 			dropIns = append(dropIns, found...)
 		}
 	}
+
 	if len(units) == 0 {
 		return "", errors.New(Unit + " is not installed")
 	}
+
 	// systemd applies drop-ins in the order of their names. Of those with the same name, the first counts.
 	slices.SortStableFunc(dropIns, func(a, b string) int { return strings.Compare(filepath.Base(a), filepath.Base(b)) })
 	dropIns = slices.CompactFunc(dropIns, func(a, b string) bool { return filepath.Base(a) == filepath.Base(b) })
@@ -48,6 +50,7 @@ func UnitFiles(f *Filter) (string, error) {
 		}
 		fmt.Fprintf(&all, "# %s\n%s\n", path, f.unit(string(b)))
 	}
+
 	return all.String(), errors.Join(errs...)
 }
 
@@ -87,8 +90,10 @@ func (f *Filter) unit(text string) string {
 				f.hide(a[1], Unit)
 			}
 		}
+
 		out.WriteString(line + "\n")
 	}
+
 	return out.String()
 }
 

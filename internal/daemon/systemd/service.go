@@ -39,6 +39,7 @@ func Find(ctx context.Context, path, dataDir string) (Account, error) {
 			return unit.account()
 		}
 	}
+
 	if info, err := os.Stat(dataDir); err == nil {
 		return byID(info.Sys().(*syscall.Stat_t), "the owner of "+dataDir)
 	}

@@ -14,6 +14,7 @@ func TestParseUnit(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	u := parseUnit(string(text))
 	want := &Unit{User: "keyferry", Group: "keyferry", Groups: []string{"softhsm", "44"}, Capabilities: []string{"CAP_NET_BIND_SERVICE", "CAP_IPC_LOCK"},
 		Env: []string{"A=1", "B=two words", `C=say "$x" \ y`}, EnvFiles: true, LocksMemory: true,
@@ -25,6 +26,7 @@ func TestParseUnit(t *testing.T) {
 	if !u.Hides("/home/a") || u.Hides("/homes") || !u.Protects("/etc/keyferry") || u.Protects("/etc/keyferry/backups/") || !u.Provides("/run/keyferry/codes") || u.Provides("/var/lib/keyferry-softhsm") {
 		t.Error("a path is on the wrong side of a directory")
 	}
+
 	strict := parseUnit(strings.Replace(string(text), "ProtectSystem=full", "ProtectSystem=strict", 1))
 	if !strict.Protects("/srv/backups") || strict.Protects("/var/lib/keyferry") || strict.Protects("/dev/tpmrm0") {
 		t.Errorf("strict: %+v", strict)

@@ -62,38 +62,47 @@ func parseUnit(text string) *Unit {
 		name, value, _ := strings.Cut(strings.TrimSpace(line), "=")
 		p[name] = value
 	}
+
 	if p["LoadState"] != "loaded" {
 		return nil
 	}
+
 	paths := func(property, below string) (list []string) {
 		for _, w := range words(p[property]) {
 			list = append(list, filepath.Join(below, strings.TrimLeft(w, "-+")))
 		}
 		return list
 	}
+
 	u := &Unit{User: cmp.Or(p["User"], "root"), Group: p["Group"], Groups: words(p["SupplementaryGroups"]), Env: words(p["Environment"]),
 		EnvFiles: p["EnvironmentFiles"] != "", LocksMemory: p["LimitMEMLOCK"] == "infinity", Outdated: p["NeedDaemonReload"] == "yes",
 		Directories: slices.Concat(paths("StateDirectory", "/var/lib"), paths("RuntimeDirectory", "/run")),
 		Hidden:      paths("InaccessiblePaths", "/"), ReadOnly: paths("ReadOnlyPaths", "/"), Writable: paths("ReadWritePaths", "/")}
+
 	for _, name := range words(strings.ToUpper(p["AmbientCapabilities"])) {
 		if _, known := capabilities[name]; known {
 			u.Capabilities = append(u.Capabilities, name)
 		}
 	}
-	switch homes := []string{"/home", "/root", "/run/user"}; p["ProtectHome"] {
+
+	homes := []string{"/home", "/root", "/run/user"}
+	switch p["ProtectHome"] {
 	case "yes", "tmpfs":
 		u.Hidden = append(u.Hidden, homes...)
 	case "read-only":
 		u.ReadOnly = append(u.ReadOnly, homes...)
 	}
+
 	switch p["ProtectSystem"] {
 	case "yes":
 		u.ReadOnly = append(u.ReadOnly, "/usr", "/boot", "/efi")
 	case "full":
 		u.ReadOnly = append(u.ReadOnly, "/usr", "/boot", "/efi", "/etc")
 	case "strict":
-		u.ReadOnly, u.Writable = append(u.ReadOnly, "/"), append(u.Writable, "/dev")
+		u.ReadOnly = append(u.ReadOnly, "/")
+		u.Writable = append(u.Writable, "/dev")
 	}
+
 	return u
 }
 
@@ -106,6 +115,7 @@ func words(text string) (list []string) {
 			list = append(list, word)
 			continue
 		}
+
 		var word []byte
 		for text = text[1:]; text != "" && text[0] != '"'; text = text[1:] {
 			if text[0] == '\\' && len(text) > 1 {
@@ -113,8 +123,11 @@ func words(text string) (list []string) {
 			}
 			word = append(word, text[0])
 		}
-		list, text = append(list, string(word)), strings.TrimPrefix(text, `"`)
+
+		list = append(list, string(word))
+		text = strings.TrimPrefix(text, `"`)
 	}
+
 	return list
 }
 
@@ -125,16 +138,19 @@ func (u *Unit) account() (Account, error) {
 			return Account{}, fmt.Errorf("%s runs as the user %s, who does not exist: install the package again, or correct User= in the unit", UnitName, u.User)
 		}
 	}
+
 	a, err := accountOf(who, "the user of "+UnitName)
 	if err != nil {
 		return a, err
 	}
+
 	a.Unit = u
 	if u.Group != "" {
 		if a.GID, err = groupID(u.Group); err != nil {
 			return a, err
 		}
 	}
+
 	for _, name := range u.Groups {
 		gid, err := groupID(name)
 		if err != nil {

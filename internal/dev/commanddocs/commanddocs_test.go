@@ -11,7 +11,8 @@ import (
 )
 
 func tree() *cobra.Command {
-	root, keys := &cobra.Command{Use: "kf", Long: "Does things."}, &cobra.Command{Use: "keys", Short: "Manage keys"}
+	root := &cobra.Command{Use: "kf", Long: "Does things."}
+	keys := &cobra.Command{Use: "keys", Short: "Manage keys"}
 	create := &cobra.Command{Use: "create SLOT", Short: "Create a key", Long: "One\nline <a>:\n  a   b\n", Example: "  kf keys create ca"}
 	root.PersistentFlags().String("url", "", "the `address`")
 	create.Flags().StringP("type", "t", "ec", "ec | rsa")

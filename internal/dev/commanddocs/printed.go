@@ -22,9 +22,10 @@ func Check(repository fs.FS, root *cobra.Command) (count int, problems []error) 
 			return err
 		case entry.IsDir() && name != "." && !inDocs:
 			return fs.SkipDir
-		case path.Ext(name) != ".md" || !inDocs && name != "README.md":
+		case path.Ext(name) != ".md" || (!inDocs && name != "README.md"):
 			return nil
 		}
+
 		page, err := fs.ReadFile(repository, name)
 		for _, s := range snippets(string(page)) {
 			for _, words := range calls(root, s.text) {
@@ -34,6 +35,7 @@ func Check(repository fs.FS, root *cobra.Command) (count int, problems []error) 
 				}
 			}
 		}
+
 		return err
 	})
 	if err != nil {
@@ -54,27 +56,34 @@ var (
 )
 
 func snippets(page string) (list []snippet) {
-	fenced, continued := false, false
+	fenced := false
+	continued := false
 	for i, line := range strings.Split(page, "\n") {
 		within := inline
-		switch text, continues := strings.CutSuffix(line, `\`); {
+		text, continues := strings.CutSuffix(line, `\`)
+		switch {
 		case strings.HasPrefix(strings.TrimSpace(line), "```"):
-			fenced, continued = !fenced, false
+			fenced = !fenced
+			continued = false
 			continue
 		case continued:
 			list[len(list)-1].text += text
 			continued = continues
 			continue
 		case fenced:
-			within, continued = quoted, continues
+			within = quoted
+			continued = continues
 		}
+
 		for _, m := range within.FindAllStringSubmatch(line, -1) {
 			list = append(list, snippet{i + 1, strings.Join(m[1:], "")})
 		}
+
 		if fenced {
 			list = append(list, snippet{i + 1, strings.TrimSuffix(line, `\`)})
 		}
 	}
+
 	return list
 }
 
@@ -104,6 +113,7 @@ func calls(root *cobra.Command, line string) (list [][]string) {
 			list = append(list, args)
 		}
 	}
+
 	return list
 }
 
@@ -143,5 +153,6 @@ func resolve(c *cobra.Command, words []string) error {
 			return fmt.Errorf("%q has no command %q", c.CommandPath(), word)
 		}
 	}
+
 	return nil
 }

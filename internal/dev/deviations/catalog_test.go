@@ -134,6 +134,7 @@ func draw(r *rand.Rand) (c combination) {
 			c = append(c, parse(rows[i][r.IntN(len(rows[i]))])...)
 		}
 	}
+
 	add(mild, 1+r.IntN(4))
 	add(lasting, r.IntN(6))
 	if r.IntN(4) == 0 {
@@ -142,7 +143,9 @@ func draw(r *rand.Rand) (c combination) {
 	if r.IntN(2) == 0 {
 		c = append(c, anyAttribute(r))
 	}
-	kills, schemes := []string{"kill-import ", "kill-self-test "}, hsm.Schemes()
+
+	kills := []string{"kill-import ", "kill-self-test "}
+	schemes := hsm.Schemes()
 	return append(c, "peer-prefers "+schemes[r.IntN(len(schemes))], fmt.Sprint(kills[r.IntN(len(kills))], r.IntN(1000)))
 }
 
@@ -152,7 +155,8 @@ func (c combination) shrink(fails func(combination) bool) combination {
 		i = (i + len(c)) % len(c)
 		needed++
 		if less := slices.Concat(c[:i], c[i+1:]); fails(less) {
-			c, needed = less, 0
+			c = less
+			needed = 0
 		}
 	}
 	return c

@@ -70,21 +70,25 @@ func TestCombinations(t *testing.T) {
 	testenv.Extended(t)
 	if switches := os.Getenv("KEYFERRY_SWITCHES"); switches != "" {
 		r := try(t, parse(switches))
-		if t.Logf("the job works: %v\n%s", r.works, r); len(r.faults) > 0 {
+		t.Logf("the job works: %v\n%s", r.works, r)
+		if len(r.faults) > 0 {
 			t.Fail()
 		}
 		return
 	}
+
 	n, err := strconv.Atoi(cmp.Or(os.Getenv("KEYFERRY_SOAK"), "4"))
 	if err != nil || n < 1 {
 		t.Fatal("KEYFERRY_SOAK must be a number of combinations")
 	}
+
 	random := rand.New(rand.NewPCG(testenv.Seed(t), 0))
 	var working, protected, failed atomic.Int32
 	t.Cleanup(func() {
 		t.Logf("%d combinations: the job works on %d, a protection forbids a possible copy on %d, and %d found a fault",
 			n, working.Load(), protected.Load(), failed.Load())
 	})
+
 	for i := range n {
 		c := draw(random)
 		t.Run(fmt.Sprint(i), func(t *testing.T) {
@@ -100,6 +104,7 @@ func TestCombinations(t *testing.T) {
 			if len(r.faults) == 0 {
 				return
 			}
+
 			if failed.Add(1) <= maxShrunk {
 				kind := r.faults[0].kind
 				c = c.shrink(func(less combination) bool {
@@ -111,6 +116,7 @@ func TestCombinations(t *testing.T) {
 					return same
 				})
 			}
+
 			t.Errorf("make test-deviations SWITCHES='%s;'\n%s", c, r)
 		})
 	}

@@ -38,7 +38,9 @@ type device struct {
 func newDevice(t *testing.T, c combination, r *result) *device {
 	d := &device{result: r, t: t, dir: t.TempDir(), limits: plain + strings.Join(c, "\n") + "\n"}
 	cfg, info := hsmtest.Device{Name: "device", Code: hsmtest.Code, Limits: plain}.Start(t, d.dir, "ca")
-	d.cfg, d.behind, d.serial = cfg, hsmtest.SoftHSM(t, d.dir), info.Serial
+	d.cfg = cfg
+	d.behind = hsmtest.SoftHSM(t, d.dir)
+	d.serial = info.Serial
 	return d
 }
 
@@ -67,7 +69,8 @@ func (d *device) writes() int { return int(must(os.Stat(filepath.Join(d.dir, "wr
 // save stops the device, and returns a function that stops it again and brings back its present state.
 func (d *device) save() (restore func()) {
 	d.stop()
-	saved, expected := d.t.TempDir(), slices.Clone(d.expected)
+	saved := d.t.TempDir()
+	expected := slices.Clone(d.expected)
 	check(os.CopyFS(saved, os.DirFS(d.dir)))
 	return func() {
 		d.stop()
@@ -143,7 +146,8 @@ func (d *device) plant(foreign objects) {
 func (d *device) added(step string) objects {
 	tool := d.tool()
 	defer tool.Close()
-	now, before := read(tool), d.expected
+	now := read(tool)
+	before := d.expected
 	if lost := before.without(now); len(lost) > 0 {
 		d.fail("harmed", "%s: %s", step, lost)
 	}
@@ -175,6 +179,7 @@ func (d *device) auditKey(step string, k key, among objects) (found objects) {
 			d.fail("wrong result", "%s: missing: %s", step, objects{want})
 			continue
 		}
+
 		found = append(found, among[i])
 		for a, value := range want {
 			if among[i][a] != value {
@@ -182,5 +187,6 @@ func (d *device) auditKey(step string, k key, among objects) (found objects) {
 			}
 		}
 	}
+
 	return found
 }

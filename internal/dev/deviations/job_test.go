@@ -54,11 +54,13 @@ func (j *job) run() {
 	if err == nil {
 		j.tested, err = d.SelfTest(j.t.Context())
 	}
+
 	if e, is := errors.AsType[*hsm.Error](err); is && e.RV == pkcs11.CKR_DEVICE_MEMORY { // the reference path must find it full too
 		j.refusals = append(j.refusals, "self-test: "+err.Error())
 		d.audit("self-test")
 		return
 	}
+
 	if err != nil {
 		j.fail("no answer", "self-test: %v", err)
 		return
@@ -72,6 +74,7 @@ func (j *job) run() {
 			j.fail("left over", "transport keys: %s", objects{o})
 		}
 	}
+
 	var own []key
 	for _, spec := range specs("device") {
 		if k, err := d.create(spec); err != nil {
@@ -80,6 +83,7 @@ func (j *job) run() {
 			own = append(own, k)
 		}
 	}
+
 	d.audit("create", own...)
 	j.copyAll(hsm.OnlySend, d, j.peer, own)
 	j.copyAll(hsm.OnlyReceive, j.peer, d, j.incoming)
@@ -114,7 +118,8 @@ func (j *job) common(way string) string {
 // copyAll copies keys by the common scheme and by each that the self-test rules out, and removes the copies.
 func (j *job) copyAll(way string, from, to *device, keys []key) {
 	for _, scheme := range hsm.Schemes() {
-		step, passed := way+" by "+scheme, slices.Contains(hsm.SchemesOf(j.tested, way), scheme)
+		passed := slices.Contains(hsm.SchemesOf(j.tested, way), scheme)
+		step := way + " by " + scheme
 		if passed && scheme != j.common(way) {
 			continue
 		}
@@ -137,10 +142,12 @@ func (d *device) receive(step string, keys []key, bring func(key) error) []error
 			arrived = append(arrived, k)
 		}
 	}
+
 	d.audit(step, arrived...)
 	if len(arrived) == 0 {
 		return errs
 	}
+
 	started := d.start(never)
 	for i, k := range keys {
 		if errs[i] == nil {
@@ -168,20 +175,24 @@ func (d *device) copy(to *device, scheme string, k key) error {
 	if i < 0 {
 		return errors.Join(err, errors.New("no transport key"))
 	}
+
 	exp, err := d.ExportBy(ctx, scheme)
 	if err != nil {
 		return fmt.Errorf("beginning the export: %w", err)
 	}
 	defer exp.Close()
+
 	address := rewrap.Address{Transport: transports[i].Public}
 	bundle, err := address.Wrap(ctx, exp)
 	if err != nil {
 		return fmt.Errorf("addressing: %w", err)
 	}
+
 	packaged, head, err := d.wrap(k, exp.Wrap)
 	if err != nil {
 		return fmt.Errorf("wrapping: %w", err)
 	}
+
 	envelope := address.Envelope(bundle, transports[i].Ref)
 	envelope.Scheme = scheme
 	imp, err := to.Import(ctx, envelope)
@@ -223,15 +234,19 @@ func (d *device) unwrap(k syncpkg.Key, head []byte, unwrap func(context.Context,
 
 // restoreAll backs keys up, destroys them and restores them, and returns how many came back.
 func (j *job) restoreAll(keys []key) (restored int) {
-	ctx, d := j.t.Context(), j.device
+	ctx := j.t.Context()
+	d := j.device
 	defer d.audit("destroy")
+
 	if len(keys) == 0 {
 		return 0
 	}
+
 	holder := must(ecdh.P521().GenerateKey(rand.Reader))
 	lock := must(j.peer.MakeLock(ctx, 1, [][]byte{holder.PublicKey().Bytes()}))
 	opening := must(j.peer.OpenLock(ctx, lock))
 	defer opening.Close()
+
 	check(cmp.Or(opening.TakeWith(ctx, 0, holder.Bytes()), opening.Open(ctx)))
 	address := rewrap.Address{Transport: lock.Public}
 	for i, err := range d.receive("restore", keys, func(k key) error {
@@ -242,10 +257,12 @@ func (j *job) restoreAll(keys []key) (restored int) {
 		if err := d.destroy(k); err != nil {
 			return err
 		}
+
 		transport, err := rewrap.EnsureTransportKey(ctx, d.Token, "node", hsm.SchemesOf(j.tested, hsm.OnlyReceive), hsm.Scheme)
 		if err != nil {
 			return err
 		}
+
 		imp, err := transport.Open(ctx, opening, address, bundles[0])
 		if err != nil {
 			return err
@@ -253,10 +270,12 @@ func (j *job) restoreAll(keys []key) (restored int) {
 		defer imp.Close()
 		return d.unwrap(bundles[0].Keys[0], nil, imp.Unwrap)
 	}) {
-		if j.compare("restore", keys[i].KeySpec, true, err); err == nil {
+		j.compare("restore", keys[i].KeySpec, true, err)
+		if err == nil {
 			restored++
 		}
 	}
+
 	return restored
 }
 
@@ -268,6 +287,7 @@ func (j *job) backUp(k key, to rewrap.Address) ([]rewrap.Bundle, error) {
 		return nil, err
 	}
 	defer exp.Close()
+
 	packaged, _, err := j.device.wrap(k, exp.Wrap)
 	if err == nil {
 		err = j.device.unwrap(packaged, nil, exp.Try)

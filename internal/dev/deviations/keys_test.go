@@ -38,6 +38,7 @@ func (k key) objects() objects {
 	named := func(class uint) hsmtest.Object {
 		return hsmtest.Object{pkcs11.CKA_CLASS: hsmtest.Number(class), pkcs11.CKA_ID: string(k.ID), pkcs11.CKA_LABEL: k.Label}
 	}
+
 	private := named(pkcs11.CKO_PRIVATE_KEY).With(pkcs11.CKA_PRIVATE, true, pkcs11.CKA_SENSITIVE, true, pkcs11.CKA_EXTRACTABLE, k.Extractable,
 		pkcs11.CKA_SIGN, true)
 	public := named(pkcs11.CKO_PUBLIC_KEY)
@@ -49,6 +50,7 @@ func (k key) objects() objects {
 		private[pkcs11.CKA_DERIVE] = hsmtest.Flag(false)
 		public[pkcs11.CKA_EC_POINT] = string(must(asn1.Marshal(must(p.Bytes()))))
 	}
+
 	if k.certificate == nil {
 		return objects{private, public}
 	}
@@ -61,11 +63,14 @@ func (d *device) create(spec hsm.KeySpec) (k key, err error) {
 	if err != nil {
 		return k, err
 	}
+
 	k.KeySpec = spec
 	if k.public, err = created.PublicKey(); err != nil {
 		return k, err
 	}
-	c, issuer := &x509.Certificate{Subject: pkix.Name{CommonName: spec.Label}}, ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
+
+	c := &x509.Certificate{Subject: pkix.Name{CommonName: spec.Label}}
+	issuer := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
 	der := must(x509.CreateCertificate(rand.Reader, c, c, k.public, issuer))
 	if d.StoreCertificates(d.t.Context(), []hsm.Certificate{{ID: spec.ID, Label: spec.Label, DER: der}}) == nil {
 		k.certificate = der
@@ -91,14 +96,17 @@ func (d *device) sign(k key) error {
 	if err != nil {
 		return err
 	}
+
 	signer, err := d.Signer(listed)
 	if err != nil {
 		return err
 	}
+
 	der, err := x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{}, signer)
 	if err != nil {
 		return fmt.Errorf("signing: %w", err)
 	}
+
 	request := must(x509.ParseCertificateRequest(der))
 	request.PublicKey = k.public
 	return request.CheckSignature()

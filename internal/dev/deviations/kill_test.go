@@ -41,7 +41,8 @@ func (j *job) killSelfTest(when string) {
 
 // killImport also interrupts imports that would fail, because those remove objects too.
 func (j *job) killImport(when string) {
-	d, scheme := j.device, cmp.Or(j.common(hsm.OnlyReceive), hsm.Scheme)
+	scheme := cmp.Or(j.common(hsm.OnlyReceive), hsm.Scheme)
+	d := j.device
 	work := func() {
 		for _, k := range j.incoming {
 			if errors.Is(j.peer.copy(d, scheme, k), hsm.Down) {
@@ -50,11 +51,13 @@ func (j *job) killImport(when string) {
 		}
 	}
 	defer d.save()()
+
 	d.plant(namesakes(j.t, j.incoming[1]))
 	restore := d.save()
 	if d.start(never) == nil {
 		work()
 	}
+
 	writes := d.writes()
 	d.added("import beside a key with its ID")
 	restore()
@@ -63,18 +66,23 @@ func (j *job) killImport(when string) {
 
 // kill interrupts work that takes a number of writes. Another program creates objects before the next worker starts.
 func (j *job) kill(what, when string, writes int, keys []key, work func()) {
-	d, restore := j.device, j.device.save()
+	restore := j.device.save()
+	d := j.device
 	for n := 1; n <= writes; n++ {
 		if !slices.ContainsFunc(strings.Fields(when), func(w string) bool { return w == "each" || n == 1+writes*must(strconv.Atoi(w))/1000 }) {
 			continue
 		}
+
 		step := fmt.Sprintf("%s killed after write %d of %d", what, n, writes)
 		if d.start(n) == nil {
 			work()
 		}
-		if d.stop(); d.writes() != n {
+
+		d.stop()
+		if d.writes() != n {
 			j.fail("not killed", "%s: it made %d", step, d.writes())
 		}
+
 		d.plant(append(foreign(j.t, j.incoming[0]), namesakes(j.t, j.incoming[0])...))
 		if err := d.resume(step, keys); err != nil {
 			j.fail("no recovery", "%s: %v", step, err)
@@ -88,15 +96,18 @@ func (d *device) resume(step string, keys []key) error {
 	if err := d.start(never); err != nil {
 		return err
 	}
+
 	listing, err := d.Objects(d.t.Context(), 0, true)
 	if err != nil {
 		return err
 	}
+
 	for _, k := range keys {
 		if _, err := d.Sweep(d.t.Context(), [][]byte{k.ID}, 0); err != nil {
 			return err
 		}
 	}
+
 	left := d.added(step)
 	for _, k := range keys {
 		if slices.ContainsFunc(left, func(o hsmtest.Object) bool { return k.owns(o) && isClass(o, hsm.PrivateKey) }) {
@@ -104,9 +115,11 @@ func (d *device) resume(step string, keys []key) error {
 		}
 		left = slices.DeleteFunc(left, k.owns)
 	}
+
 	if len(left) > 0 {
 		d.fail("left after a kill", "%s: %s", step, left)
 	}
+
 	lasting := d.expected.without(left)
 	for _, k := range listing.Keys {
 		i := slices.IndexFunc(lasting, func(o hsmtest.Object) bool {
@@ -118,6 +131,7 @@ func (d *device) resume(step string, keys []key) error {
 			lasting = slices.Delete(lasting, i, i+1)
 		}
 	}
+
 	return nil
 }
 

@@ -79,6 +79,7 @@ func inOneStep() scheme {
 	parameter := func() []byte { // CK_RSA_AES_KEY_WRAP_PARAMS
 		return words(256, address(words(pkcs11.CKM_SHA256, pkcs11.CKG_MGF1_SHA256, pkcs11.CKZ_DATA_SPECIFIED, 0, 0)))
 	}
+
 	return scheme{
 		open: func(r *reference, packageKey, blob []byte) func(template) (handle, error) {
 			transport, head := r.encryptForToken(packageKey)

@@ -193,9 +193,11 @@ func (r *reference) receive(k subject, way scheme) {
 
 // send creates a key on the token, and takes it from there.
 func (r *reference) send(k subject, way scheme, receiver *rsa.PrivateKey) {
-	generator, shape := uint(pkcs11.CKM_EC_KEY_PAIR_GEN), list(pkcs11.CKA_EC_PARAMS, p256)
+	generator := uint(pkcs11.CKM_EC_KEY_PAIR_GEN)
+	shape := list(pkcs11.CKA_EC_PARAMS, p256)
 	if _, isRSA := k.private().(*rsa.PrivateKey); isRSA {
-		generator, shape = pkcs11.CKM_RSA_PKCS_KEY_PAIR_GEN, rsaShape
+		generator = pkcs11.CKM_RSA_PKCS_KEY_PAIR_GEN
+		shape = rsaShape
 	}
 
 	common := slices.Concat(k.names(), list(pkcs11.CKA_TOKEN, true))

@@ -47,13 +47,16 @@ func parse(source []byte) document {
 		if !entering {
 			return ast.WalkContinue, nil
 		}
+
 		at := func(text string) reference {
 			return reference{1 + bytes.Count(source[:max(n.Pos(), 0)], []byte("\n")), text}
 		}
+
 		switch n := n.(type) {
 		case *ast.Heading:
 			anchor := strings.ReplaceAll(notInAnchor.ReplaceAllString(strings.ToLower(plainText(n, source)), ""), " ", "-")
-			if headings[anchor]++; headings[anchor] > 1 {
+			headings[anchor]++
+			if headings[anchor] > 1 {
 				anchor = fmt.Sprintf("%s-%d", anchor, headings[anchor]-1)
 			}
 			doc.anchors = append(doc.anchors, anchor)
@@ -64,8 +67,10 @@ func parse(source []byte) document {
 		case *ast.CodeSpan:
 			doc.spans = append(doc.spans, at(plainText(n, source)))
 		}
+
 		return ast.WalkContinue, nil
 	})
+
 	return doc
 }
 
@@ -103,6 +108,7 @@ func load(fsys fs.FS, files []string) (*repository, error) {
 			r.docs[file] = parse(source)
 		}
 	}
+
 	return r, nil
 }
 
@@ -121,6 +127,7 @@ func (r *repository) problems() []string {
 			}
 		}
 	}
+
 	return problems
 }
 
@@ -132,10 +139,12 @@ func (r *repository) checkLink(from, destination string) error {
 	if u.Scheme != "" || u.Host != "" {
 		return nil
 	}
+
 	target := from
 	if u.Path != "" {
 		target = path.Join(path.Dir(from), u.Path)
 	}
+
 	if _, ok := r.isDir[target]; !ok {
 		moved := r.sameName(target)
 		for i, p := range moved {
@@ -143,6 +152,7 @@ func (r *repository) checkLink(from, destination string) error {
 		}
 		return fmt.Errorf("git tracks no %s; %s", target, remedy(moved))
 	}
+
 	if doc, ok := r.docs[target]; ok && u.Fragment != "" && !slices.Contains(doc.anchors, u.Fragment) {
 		return fmt.Errorf("%s has no such heading; use one of #%s", target, strings.Join(doc.anchors, ", #"))
 	}
@@ -154,6 +164,7 @@ func (r *repository) checkSpan(from, span string) error {
 	if m == nil {
 		return nil
 	}
+
 	name := m[1]
 	first, _, nested := strings.Cut(strings.TrimPrefix(name, "./"), "/")
 	dirs := slices.Compact([]string{path.Dir(from), "."})
@@ -161,6 +172,7 @@ func (r *repository) checkSpan(from, span string) error {
 	if !inRepository && !sourceFile.MatchString(name) {
 		return nil
 	}
+
 	var tried []string
 	for _, dir := range dirs {
 		pattern := path.Join(dir, name)
@@ -171,6 +183,7 @@ func (r *repository) checkSpan(from, span string) error {
 		}
 		tried = append(tried, pattern)
 	}
+
 	return fmt.Errorf("git tracks no %s; %s", strings.Join(tried, " and no "), remedy(r.sameName(name)))
 }
 

@@ -20,18 +20,21 @@ func TestRepository(t *testing.T) {
 	if _, err := fs.Stat(fsys, ".git"); errors.Is(err, fs.ErrNotExist) {
 		t.Skip("not a git checkout")
 	}
+
 	git := exec.CommandContext(t.Context(), "git", "-C", root, "ls-files", "-z")
 	git.Stderr = t.Output()
 	out, err := git.Output()
 	if err != nil {
 		t.Fatalf("git ls-files: %v", err)
 	}
+
 	// Leave out files that were deleted since they were added. The calls also tell "go test" when its cached result is outdated.
 	files := slices.DeleteFunc(strings.Split(strings.TrimSuffix(string(out), "\x00"), "\x00"), func(file string) bool {
 		_, dirErr := fs.Stat(fsys, path.Dir(file))
 		_, err := fs.Lstat(fsys, file)
 		return dirErr != nil || err != nil
 	})
+
 	r, err := load(fsys, files)
 	if err != nil {
 		t.Fatal(err)
@@ -39,6 +42,7 @@ func TestRepository(t *testing.T) {
 	if len(r.docs["README.md"].links) == 0 {
 		t.Fatal("found no links in README.md")
 	}
+
 	for _, problem := range r.problems() {
 		t.Error(problem)
 	}

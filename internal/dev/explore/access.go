@@ -49,6 +49,7 @@ func (w *world) checkAccess(t target) error {
 		w.lists = nil
 		return nil
 	}
+
 	var lists map[int][]grant
 	err := w.eventually(func() (err error) {
 		if lists, err = w.readLists(); err != nil {
@@ -62,7 +63,9 @@ func (w *world) checkAccess(t target) error {
 		}
 		return cmp.Or(w.checkGrowth(lists), w.checkServed(uses), w.checkAPITokens(), w.checkHidden())
 	})
-	w.lists, w.approvers = lists, nil
+
+	w.lists = lists
+	w.approvers = nil
 	if err != nil {
 		return err
 	}
@@ -100,7 +103,8 @@ func (w *world) readLists() (map[int][]grant, error) {
 
 // checkUse: whoever signs has a credential in force, was granted the key, and is on its list.
 func (w *world) checkUse(t target, u use, list []grant) error {
-	c, k := w.clients[u.by.owner], u.key
+	c := w.clients[u.by.owner]
+	k := u.key
 	what := fmt.Sprintf("%s signs with %s", u.by, k)
 	switch {
 	case u.by.ended != "":
@@ -121,6 +125,7 @@ func (w *world) checkUse(t target, u use, list []grant) error {
 	case !slices.Contains(list, grant{asClient, u.by.owner}):
 		return w.broken(notOnList, "%s, which lists %v", what, list)
 	}
+
 	return nil
 }
 
@@ -129,7 +134,7 @@ func (w *world) checkGrowth(lists map[int][]grant) error {
 	for number, before := range w.lists {
 		k := w.key(number)
 		for _, g := range lists[number] {
-			unapproved := w.guards(g.Way, "") && !w.approvedBy(officers) || w.guards(g.Way, k.slot) && !w.approvedBy(team)
+			unapproved := (w.guards(g.Way, "") && !w.approvedBy(officers)) || (w.guards(g.Way, k.slot) && !w.approvedBy(team))
 			if unapproved && !slices.Contains(before, g) {
 				return w.broken(listGrew, "%s now has %v; the approvers were %v", k, g, w.approvers)
 			}

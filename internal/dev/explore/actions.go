@@ -57,8 +57,9 @@ func actionNamed(name string) *action {
 
 // resolve looks up the arguments of a step, and reports whether it is possible now.
 func (w *world) resolve(s step) (target, bool) {
-	a, t := actionNamed(s.action), target{step: s, m: w.member(s.node), k: w.key(s.key)}
-	if a.takes&aNode != 0 && (t.m == nil || !t.m.running()) || a.takes&aKey != 0 && t.k == nil {
+	a := actionNamed(s.action)
+	t := target{step: s, m: w.member(s.node), k: w.key(s.key)}
+	if (a.takes&aNode != 0 && (t.m == nil || !t.m.running())) || (a.takes&aKey != 0 && t.k == nil) {
 		return t, false
 	}
 	if t.k != nil {
@@ -99,7 +100,11 @@ func (w *world) check(t target) error {
 
 // candidates returns the steps of an action that are possible now.
 func (w *world) candidates(a action, fresh int) (list []step) {
-	nodes, slots, clients, keys, hows := []string{""}, []string{""}, []string{""}, []int{0}, []string{""}
+	nodes := []string{""}
+	slots := []string{""}
+	clients := []string{""}
+	keys := []int{0}
+	hows := []string{""}
 	if a.takes&(aNode|anyNode) != 0 {
 		nodes = nodeNames
 	}
@@ -109,18 +114,21 @@ func (w *world) candidates(a action, fresh int) (list []step) {
 	if a.takes&aClient != 0 {
 		clients = clientNames
 	}
+
 	if a.takes&aKey != 0 {
 		keys = nil
 		for _, k := range w.keys {
 			keys = append(keys, k.number)
 		}
 	}
+
 	if a.takes&aNumber == 0 {
 		fresh = 0
 	}
 	if a.hows != nil {
 		hows = a.hows
 	}
+
 	for _, node := range nodes {
 		for _, slot := range slots {
 			for _, client := range clients {
@@ -132,6 +140,7 @@ func (w *world) candidates(a action, fresh int) (list []step) {
 			}
 		}
 	}
+
 	return slices.DeleteFunc(list, func(s step) bool { _, possible := w.resolve(s); return !possible })
 }
 
@@ -151,9 +160,12 @@ func newChooser(seed uint64) *chooser {
 	c := &chooser{random: rand.New(rand.NewPCG(seed, 0))}
 	n := int(seed % 10)
 	if n < len(themes) {
-		c.theme, c.slot = themes[n], slotNames[min(1, c.random.IntN(4))] // only the second has generated codes and a domain
+		// only the second has generated codes and a domain
+		c.theme = themes[n]
+		c.slot = slotNames[min(1, c.random.IntN(4))]
 		c.node = nodeNames[c.random.IntN(len(nodeNames))]
 	}
+
 	for _, a := range actions {
 		factor := []int{0, 1, 1, 3}[c.random.IntN(4)]
 		if n > len(themes) && aboutAccess(a) {
@@ -178,7 +190,9 @@ func (c *chooser) next(w *world, number int) step {
 			return s
 		}
 	}
-	chosen, total := step{action: "mend", fresh: number}, 0
+
+	chosen := step{action: "mend", fresh: number}
+	total := 0
 	for i, a := range actions {
 		weight := c.weights[i]
 		switch {
@@ -193,5 +207,6 @@ func (c *chooser) next(w *world, number int) step {
 			}
 		}
 	}
+
 	return chosen
 }

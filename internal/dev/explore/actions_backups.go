@@ -49,7 +49,7 @@ func hasBackups(w *world, _ target) bool { return len(w.stored) > 0 }
 // restorable reports whether a key can be offered to a token. One with a twin only conflicts there, so that both never exist at once.
 func restorable(w *world, t target) bool {
 	twin := w.twin(t.k)
-	return t.m.open(t.slot) && (twin == nil || t.m.holds(twin) && t.m.seats[t.slot].seen[twin.fingerprint].id == t.k.id)
+	return t.m.open(t.slot) && (twin == nil || (t.m.holds(twin) && t.m.seats[t.slot].seen[twin.fingerprint].id == t.k.id))
 }
 
 // unthrottled returns the precondition that each node can create some more backups before it has to slow down.
@@ -81,7 +81,8 @@ func (w *world) createRecoveryCode(m *machine, flags ...string) error {
 		return w.accepting(args, func(args []string) (string, error) { return w.typeBack(m, args) })
 	})
 	if err == nil {
-		w.code, w.codes = code, append([]string{code}, w.codes...)
+		w.code = code
+		w.codes = append([]string{code}, w.codes...)
 	}
 	return err
 }
@@ -99,11 +100,13 @@ func (w *world) typeBack(m *machine, args []string, more ...string) (string, err
 	if err := errors.Join(err, other, cmd.Start()); err != nil {
 		return "", err
 	}
+
 	code, _ := bufio.NewReader(out).ReadString('\n') // Wait reports a failure
 	io.WriteString(in, code)
 	for _, line := range more {
 		io.WriteString(in, line+"\n")
 	}
+
 	io.Copy(io.Discard, out)
 	if err = cmd.Wait(); err != nil {
 		err = failure(m, args, err, messages.String())
@@ -139,6 +142,7 @@ func (w *world) abandonRecoveryCode(t target) error {
 	case !refused(err) || void == "":
 		return err
 	}
+
 	if _, err = w.run(t.m, void, "backup", "code", "--again"); err == nil {
 		return w.broken(voidCode, "it was confirmed later")
 	} else if !refused(err) {
@@ -153,7 +157,9 @@ func (w *world) afterNewLock(m *machine, previous string) error {
 		return err
 	}
 	for _, k := range w.keys {
-		k.tested, k.opened, k.missed = false, false, false
+		k.tested = false
+		k.opened = false
+		k.missed = false
 	}
 	return w.checkLastDrill(m)
 }
@@ -166,9 +172,11 @@ func (w *world) deleteBackups(target) error {
 			return err
 		}
 	}
+
 	if err := w.backUp(w.members...); err != nil {
 		return fmt.Errorf("a backup after the deletion: %v", err)
 	}
+
 	return w.eventually(func() error {
 		var v view
 		err := w.first().get("/backups/coverage", &v.saved)
@@ -203,6 +211,7 @@ func (w *world) awaitBackups() error {
 		if i := slices.IndexFunc(s.Problems, func(p problem) bool { return p.Kind == "state_not_backed_up" }); i >= 0 {
 			return w.broken(backupLate, "%s", s.Problems[i].Text)
 		}
+
 		for _, b := range saved { // the key of a node that is offline seems to be pending, too
 			k := w.find(func(k *key) bool { return k.fingerprint == b.Fingerprint })
 			if b.Cause == "pending" && k != nil && slices.ContainsFunc(w.members, func(m *machine) bool { return w.current(m, k) }) {
@@ -223,10 +232,12 @@ func (w *world) routineChanges(target) error {
 		if w.people[staff].role == t.how {
 			t.how = "crypto-user"
 		}
+
 		before := w.storedFiles()
 		if err := errors.Join(w.setRole(t), w.awaitBackups()); err != nil {
 			return err
 		}
+
 		if err := w.eventually(func() error {
 			for _, m := range w.running() {
 				if !slices.ContainsFunc(w.storedFiles(), func(name string) bool { return strings.Contains(name, m.name) && !slices.Contains(before, name) }) {
@@ -238,6 +249,7 @@ func (w *world) routineChanges(target) error {
 			return err
 		}
 	}
+
 	return nil
 }
 
@@ -254,6 +266,7 @@ func (w *world) open(path string) (contents, error) {
 	if known {
 		return c, nil
 	}
+
 	var err error
 	for _, tried := range w.codes {
 		c.code = tried
@@ -268,6 +281,7 @@ func (w *world) open(path string) (contents, error) {
 			}
 			break
 		}
+
 		for _, s := range preview.Slots {
 			for _, k := range s.Keys {
 				c.keys = append(c.keys, k.Key.Fingerprint)
@@ -280,6 +294,7 @@ func (w *world) open(path string) (contents, error) {
 		w.opened[path] = c
 		return c, nil
 	}
+
 	if _, gone := os.Stat(path); gone != nil {
 		return c, errBackupDeleted
 	}
@@ -294,6 +309,7 @@ func (w *world) fileWith(k *key) (string, error) {
 			return filepath.Join(w.nas, name), nil
 		}
 	}
+
 	for _, name := range stored {
 		path := filepath.Join(w.nas, name)
 		if c, err := w.open(path); errors.Is(err, errBackupDeleted) { // a later one has replaced it
@@ -302,6 +318,7 @@ func (w *world) fileWith(k *key) (string, error) {
 			return path, err
 		}
 	}
+
 	return "", nil
 }
 
@@ -313,11 +330,13 @@ func (w *world) downloadBackup(t target) error {
 	if _, err := os.Stat(path); err != nil {
 		return errors.Join(failed, err)
 	}
+
 	delete(w.opened, path)
 	after, err := w.open(path)
 	if err != nil {
 		return err
 	}
+
 	if k := w.find(func(k *key) bool {
 		return k.expected() && slices.Contains(before.keys, k.fingerprint) && !slices.Contains(after.keys, k.fingerprint)
 	}); k != nil {

@@ -49,7 +49,8 @@ func (w *world) withReader(input string, args []string) (string, []string) {
 
 // useCard lets a new card open the keys in backups, in the place of the earlier one.
 func (w *world) useCard(m *machine) error {
-	previous, card := w.card, fmt.Sprintf("card%d", len(w.transcript))
+	card := fmt.Sprintf("card%d", len(w.transcript))
+	previous := w.card
 	if err := w.insertCard(m, card); err != nil {
 		return err
 	}
@@ -59,7 +60,9 @@ func (w *world) useCard(m *machine) error {
 	if _, err := w.change(m, "", "", "backup", "cards", "use", card, "--need", "1", "--yes"); err != nil {
 		return err
 	}
-	w.card, w.cards = card, append([]string{card}, w.cards...)
+
+	w.card = card
+	w.cards = append([]string{card}, w.cards...)
 	if err := w.afterNewLock(m, w.code); err != nil || previous == "" {
 		return err
 	}

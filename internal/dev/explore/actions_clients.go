@@ -82,6 +82,7 @@ func (w *world) asClient(t target, act string, c call) (answer, error) {
 	if err := w.enroll(t); err != nil {
 		return answer{}, err
 	}
+
 	w.note("%s$ pkcs11-tool --module keyferry-pkcs11.so --login %s", t.caller(), c.describe())
 	a, err := w.callAgent(w.clients[t.caller()].credential.agent, commandLimit, c)
 	switch {
@@ -94,6 +95,7 @@ func (w *world) asClient(t target, act string, c call) (answer, error) {
 			err = refusal(err.Error())
 		}
 	}
+
 	return a, err
 }
 
@@ -112,14 +114,17 @@ func (w *world) clientSign(t target) error {
 }
 
 func (w *world) clientCreate(t target, k *key) error {
-	if k.use = "ca"; k.kind == symmetric { // the strictest purpose of the client, or the only one
+	k.use = "ca"
+	if k.kind == symmetric { // the strictest purpose of the client, or the only one
 		k.use = "other"
 	}
+
 	k.derives = k.kind != symmetric && w.program.derives()
 	c := creation(k)
 	if k.sealAsked {
 		c.Kind = fixed
 	}
+
 	a, err := w.asClient(t, "key.create", c)
 	if err != nil {
 		return err
@@ -150,7 +155,8 @@ func (w *world) clientCreateSealed(t target) error {
 // clientShareLabel creates a key with the label of another, as Teleport does. A client that is limited to that label must not get it.
 func (w *world) clientShareLabel(t target) error {
 	k := newKey(t, plain)
-	k.label, k.shares = t.k.label, stems.FindString(t.k.label)
+	k.shares = stems.FindString(t.k.label)
+	k.label = t.k.label
 	return w.clientCreate(t, k)
 }
 
@@ -194,7 +200,8 @@ func (w *world) clientUncertify(t target) error {
 func (w *world) clientDelete(t target) error {
 	_, err := w.asClient(t, "key.destroy", call{Do: destroy, ID: unhex(t.k.id)})
 	if err == nil {
-		t.k.end, t.k.ordered = byClient, true
+		t.k.end = byClient
+		t.k.ordered = true
 	}
 	if !refused(err) {
 		return err
@@ -210,8 +217,13 @@ func (w *world) clientRotate(t target) error {
 	if err := w.clientDelete(t); err != nil {
 		return err
 	}
+
 	k := newKey(t, plain)
-	k.stem, k.alias, k.shares, k.label, k.id = t.k.stem, t.k.alias, t.k.shares, t.k.label, t.k.id
+	k.stem = t.k.stem
+	k.alias = t.k.alias
+	k.shares = t.k.shares
+	k.label = t.k.label
+	k.id = t.k.id
 	if err := w.clientCreate(t, k); err != nil {
 		return err
 	}

@@ -55,20 +55,25 @@ func (w *world) revokeCertificate(t target) error {
 	if w.crls[t.k.fingerprint] == nil {
 		w.crls[t.k.fingerprint] = new(crlRecord)
 	}
+
 	record := w.crls[t.k.fingerprint]
 	record.due = true
 	serial, err := w.signRequest(t)
 	if err != nil {
 		return err
 	}
-	flags, together := []string{"--serial", serial, "--reason", "superseded"}, t.how == "together" && w.program.merges
+
+	flags := []string{"--serial", serial, "--reason", "superseded"}
+	together := t.how == "together" && w.program.merges
 	if together {
 		flags = append(flags, "--sign")
 	}
 	if err := w.onList(t, "certificate.revoke", "revoke", flags...); err != nil {
 		return err
 	}
-	switch record.revoked = append(record.revoked, serial); {
+
+	record.revoked = append(record.revoked, serial)
+	switch {
 	case together:
 		return w.awaitList(t)
 	case t.how == "sign":
@@ -84,14 +89,17 @@ func (w *world) signRequest(t target) (string, error) {
 	if err != nil {
 		return "", err
 	}
+
 	file, err := w.writePEM("request", pem.Block{Type: "CERTIFICATE REQUEST", Bytes: der})
 	if err != nil {
 		return "", err
 	}
+
 	var signed struct{ Chain string }
 	if err := w.changeInto(&signed, t.m, "certificate.issue", "", "keys", "sign-request", t.slot, t.k.fingerprint[:16], file, "--use", "tls"); err != nil {
 		return "", err
 	}
+
 	block, _ := pem.Decode([]byte(signed.Chain))
 	c, err := x509.ParseCertificate(block.Bytes)
 	if err != nil {
@@ -126,6 +134,7 @@ func (w *world) signList(t target) error {
 		record.due = status.Settings.On && w.onList(t, "crl.set", "disable") != nil
 		record.givenUp = true
 	}
+
 	if err != nil {
 		return err
 	}
@@ -165,7 +174,8 @@ func (w *world) answerForList(t target, record *crlRecord) error {
 // doubtLists records that the cluster may have lost the revocations that were in no list.
 func (w *world) doubtLists() {
 	for _, record := range w.crls {
-		record.revoked, record.due = nil, true
+		record.revoked = nil
+		record.due = true
 	}
 }
 
@@ -190,10 +200,12 @@ func (w *world) checkList(m *machine, k *key) error {
 		return err
 	}
 	defer r.Body.Close()
+
 	der, err := io.ReadAll(r.Body)
 	if err != nil || r.StatusCode != http.StatusOK {
 		return err
 	}
+
 	list, err := x509.ParseRevocationList(der)
 	if err == nil {
 		issuer := new(x509.Certificate)
@@ -204,6 +216,7 @@ func (w *world) checkList(m *machine, k *key) error {
 	if err != nil {
 		return w.broken(listWrong, "that of %s on %s: %v", k, m.name, err)
 	}
+
 	record := w.crls[k.fingerprint]
 	if before := record.published; before != nil && !bytes.Equal(before.Raw, der) {
 		if list.Number.Cmp(before.Number) <= 0 {
@@ -214,6 +227,7 @@ func (w *world) checkList(m *machine, k *key) error {
 		}
 		record.earlier = before
 	}
+
 	record.published = list
 	return nil
 }

@@ -66,16 +66,21 @@ func (w *world) registerCard(m *machine) error {
 
 // shareSlot gives tokens a new code that the custodians share.
 func (w *world) shareSlot(t target) error {
-	on, args := w.seated(t.slot), []string{"slots", "custodians", t.slot, "--holders", strings.Join(custodians, ",")}
+	on := w.seated(t.slot)
+	args := []string{"slots", "custodians", t.slot, "--holders", strings.Join(custodians, ",")}
 	if t.how == "here" {
-		on, args = []*machine{t.m}, append(args, "--node", t.node)
+		on = []*machine{t.m}
+		args = append(args, "--node", t.node)
 	}
+
 	if _, err := w.change(t.m, "", "", args...); err != nil {
 		if refused(err) && strings.Contains(err.Error(), "for other slots") { // it was isolated before it had custodians
-			w.alarmed, w.lockedOut = true, true
+			w.alarmed = true
+			w.lockedOut = true
 		}
 		return err
 	}
+
 	for _, m := range on {
 		if s := m.seats[t.slot]; s.mode == "shared" {
 			w.snapshot = nil // its token has a code that the custodians give up
@@ -85,6 +90,7 @@ func (w *world) shareSlot(t target) error {
 			}
 		}
 	}
+
 	return w.contribute(t.slot, "shared", on...)
 }
 
@@ -111,27 +117,32 @@ func (w *world) contribute(slot, mode string, on ...*machine) error {
 			return err
 		}
 	}
+
 	for _, m := range w.running() {
 		for label, s := range m.seats {
 			s.closed = s.closed && !m.shared(label)
 		}
 	}
+
 	return w.eventually(func() error {
 		var needs []struct{ Request string }
 		if err := on[0].get("/custodians/needs", &needs); err != nil {
 			return err
 		}
+
 		args := []string{"slots", "contribute"}
 		for _, n := range needs {
 			if n.Request != "" && !slices.Contains(args, n.Request) {
 				args = append(args, "--agree", n.Request)
 			}
 		}
+
 		if len(needs) > 0 {
 			_, err := w.typed(on[0], cardPIN, append(args, "--as", withCard, "--reader", "--card", withCard)...)
 			_, other := w.typed(on[0], passphrase, append(args, "--as", withPhrase)...)
 			return w.broken(tokenLost, "slot %s waits for its custodians: %v", slot, errors.Join(err, other))
 		}
+
 		for _, m := range on {
 			if here, err := m.here(slot); err != nil {
 				return err
@@ -145,12 +156,14 @@ func (w *world) contribute(slot, mode string, on ...*machine) error {
 
 // changeCustodian takes from a custodian what they need. A slot that they share must then be named, except for a lost card.
 func (w *world) changeCustodian(t target) error {
-	p, args := w.people[withPhrase], []string{"people", "disable", withPhrase}
+	p := w.people[withPhrase]
+	args := []string{"people", "disable", withPhrase}
 	switch t.how {
 	case "disable":
 		p.disabled = true
 	case "role":
-		p.role, args = "auditor", []string{"people", "roles", withPhrase, "--role", "auditor"}
+		p.role = "auditor"
+		args = []string{"people", "roles", withPhrase, "--role", "auditor"}
 	case "card":
 		check, err := t.m.custodianCard()
 		if err != nil {
@@ -158,9 +171,11 @@ func (w *world) changeCustodian(t target) error {
 		}
 		args = []string{"custodians", "cards", "remove", check, "--yes"}
 	}
+
 	if _, err := w.change(t.m, "", "", args...); err != nil {
 		return err
 	}
+
 	w.people[withPhrase] = p
 	for _, slot := range slotNames {
 		if t.how != "card" && !w.lockedOut && w.named == "" && slices.ContainsFunc(w.members, func(m *machine) bool { return m.shared(slot) }) {
@@ -169,6 +184,7 @@ func (w *world) changeCustodian(t target) error {
 			}
 		}
 	}
+
 	w.lockedOut = true
 	return nil
 }
@@ -200,10 +216,13 @@ func (w *world) reinstate(m *machine) error {
 		}
 		w.people[name] = person{role: "crypto-user", password: newPassword(0)}
 	}
+
 	_, err := m.custodianCard()
 	if refused(err) {
 		err = w.registerCard(m)
 	}
-	w.lockedOut, w.lists = err != nil, nil
+
+	w.lockedOut = err != nil
+	w.lists = nil
 	return err
 }

@@ -68,7 +68,8 @@ func (w *world) createSpare(t target) error {
 		w.spares = map[string]string{}
 	}
 	check, err := spareCheck(t.m)
-	w.spares[check], w.snapshot = code, nil
+	w.spares[check] = code
+	w.snapshot = nil
 	return err
 }
 
@@ -83,15 +84,18 @@ func (w *world) relockDomain(m *machine, previous string) error {
 	if !w.domain {
 		return nil
 	}
+
 	w.snapshot = nil // the record does not say which code opens the domain
 	if err := w.awaitAlert(m, "domain_locked"); err != nil {
 		return err
 	}
+
 	if check, err := spareCheck(m); err != nil {
 		return err
 	} else if check != "" {
 		return w.ceremony(m, "relock", w.code+"\n"+w.spares[check], "--spare")
 	}
+
 	input := w.code
 	if previous != w.code {
 		input += "\n" + previous
@@ -99,6 +103,7 @@ func (w *world) relockDomain(m *machine, previous string) error {
 	if !w.program.carries || len(w.codes)%2 == 1 { // both ways get their turn
 		return w.ceremony(m, "relock", input)
 	}
+
 	_, err := w.change(m, "domain.relock", input, "backup", "change", "finish")
 	if refused(err) {
 		return w.broken(remedyFails, "%v", err)

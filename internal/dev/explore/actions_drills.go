@@ -14,10 +14,12 @@ func (w *world) drill(t target) error {
 	if err := t.m.get("/backups", &b); err != nil {
 		return err
 	}
+
 	var args []string
 	if t.how != "all" {
 		args = []string{"--slot", t.how}
 	}
+
 	_, failed := w.runDrill(t.m, args...)
 	if k := w.find(func(k *key) bool { return k.usable() && !k.stays() }); refused(failed) && t.how == "all" && b.Coverage.Survives && k != nil {
 		return w.broken(drillWrong, "%v", failed)
@@ -36,14 +38,18 @@ func (w *world) runDrill(m *machine, args ...string) (map[string]string, error) 
 		Tokens []struct{ Slot, Serial, Unproved string }
 	}
 	if json.Unmarshal([]byte(out), &result) == nil {
-		w.drilled, w.drillMissed = true, false
+		w.drilled = true
+		w.drillMissed = false
 	}
-	inSlot, results := map[string]bool{}, map[string]string{}
+
+	inSlot := map[string]bool{}
+	results := map[string]string{}
 	for _, t := range result.Tokens {
 		if inSlot[t.Slot] = t.Unproved == ""; inSlot[t.Slot] && (!m.open(t.Slot) || m.seats[t.Slot].serial != t.Serial) {
 			return nil, w.broken(drillOverrated, "it names the token %s, which %s has not open in slot %s", t.Serial, m.name, t.Slot)
 		}
 	}
+
 	for _, r := range result.Keys {
 		w.recordDrilled(r.Fingerprint, r.Result, inSlot[r.Slot] || result.Tokens == nil) // earlier releases name no token
 		if inSlot[r.Slot] {
@@ -60,18 +66,22 @@ func (w *world) failDrill(t target) error {
 	if _, err := w.change(t.m, "", "", "backup", "now", "--file", path); err != nil {
 		return err
 	}
+
 	drill := func() (string, error) {
 		results, err := w.runDrill(t.m, path, "--slot", t.slot)
 		return results[t.k.fingerprint], err
 	}
+
 	if result, err := drill(); err != nil {
 		return err
 	} else if result != "proved" {
 		return refusal("the drill does not test the key in its slot")
 	}
+
 	if _, err := w.asProgram(t.m, t.slot, call{Do: block}); err != nil {
 		return err
 	}
+
 	result, failed := drill()
 	if _, err := w.asProgram(t.m, t.slot, call{Do: unblock}); err != nil {
 		return err
@@ -79,6 +89,7 @@ func (w *world) failDrill(t target) error {
 	if result != "failed" {
 		return w.broken(drillOverrated, "%s is %q although its token takes no keys: %v", t.k, result, failed)
 	}
+
 	backedUp := w.backUp(w.running()...)
 	if err := w.eventually(func() error { return w.checkFailed(t.k) }); err != nil {
 		return err
@@ -112,8 +123,9 @@ func (w *world) recordDrilled(fingerprint, result string, inSlot bool) {
 	verified := result == "proved" || result == "unknown"
 	w.drillMissed = w.drillMissed || !verified
 	if k := w.find(func(k *key) bool { return k.fingerprint == fingerprint }); k != nil {
-		k.tested, k.opened = k.tested || verified && inSlot, k.opened || verified
-		k.missed = k.missed || result == "missing" && !k.stays() && k.expected() // a destroyed key needs no backup
+		k.tested = k.tested || (verified && inSlot)
+		k.opened = k.opened || verified
+		k.missed = k.missed || (result == "missing" && !k.stays() && k.expected()) // a destroyed key needs no backup
 	}
 }
 

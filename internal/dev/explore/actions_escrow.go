@@ -72,27 +72,34 @@ func (w *world) createMaster(t target) error {
 	if _, err := w.change(t.m, "", "", "slots", "uses", t.slot, "--allow", "escrow,"+strings.Join(allUses, ",")); err != nil {
 		return err
 	}
-	w.lists, w.snapshot = nil, nil // the users of a master key are on the lists of the keys in escrow
+
+	// the users of a master key are on the lists of the keys in escrow
+	w.lists = nil
+	w.snapshot = nil
 	if _, err := w.change(t.m, "", "", "escrow", "create-master-key", t.slot, k.label, "--activate"); err != nil {
 		return err
 	}
+
 	keys, err := w.read(t.m, t.slot)
 	if err != nil {
 		return err
 	}
+
 	for _, h := range keys {
 		if h.label == k.label {
 			k.id = h.id
 			w.add(k, h.public)
 		}
 	}
+
 	_, err = w.change(t.m, "", "", "escrow", "slot", t.slot)
 	return err
 }
 
 func (w *world) escrowKey(t target) error {
 	err := w.onEscrow(t, "add", t.slot)
-	t.k.escrowed, w.lists = t.k.escrowed || err == nil, nil
+	t.k.escrowed = t.k.escrowed || err == nil
+	w.lists = nil
 	return err
 }
 

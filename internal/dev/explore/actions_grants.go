@@ -39,7 +39,7 @@ func grantActions() []action {
 		{name: "resume-client", weight: 8, takes: aNode | aClient, ops: "ResumeSigningClient", run: (*world).resume,
 			when: func(w *world, t target) bool { // a token that was exposed must stay useless
 				c := w.clients[t.client]
-				return resumable(w, t) || c.suspended && c.credential.ended == exposed
+				return resumable(w, t) || (c.suspended && c.credential.ended == exposed)
 			}},
 		{name: "enroll-again", weight: 2, takes: aNode | aClient, ops: "CreateEnrollmentCode", run: (*world).enrollAgain,
 			when: func(w *world, t target) bool { // the node may have missed a revocation, which a person would know of
@@ -95,7 +95,7 @@ func (t terms) String() string {
 
 // names reports whether the terms certainly cover a key, if its purpose is right.
 func (t terms) names(k *key) bool {
-	return t.slot == k.slot && (t.name == "" || t.name == k.fingerprint || t.name == k.label && t.key == k.number)
+	return t.slot == k.slot && (t.name == "" || t.name == k.fingerprint || (t.name == k.label && t.key == k.number))
 }
 
 // reaches reports whether the terms may cover a key. A label passes to the keys that replace the one with it.
@@ -105,7 +105,7 @@ func (t terms) reaches(k *key) bool {
 
 func grantable(w *world, t target) bool {
 	c, exists := w.clients[t.client]
-	return slices.Contains(guests, t.client) && (!exists || c.inForce() && c.request == "") && (t.k == nil || isCurrent(w, t))
+	return slices.Contains(guests, t.client) && (!exists || (c.inForce() && c.request == "")) && (t.k == nil || isCurrent(w, t))
 }
 
 // requestable leaves out new PKCS#11 clients, which have no credential to try before they are approved.
@@ -118,18 +118,20 @@ func grantWaits(w *world, t target) bool { return w.clients[t.client].request !=
 func resumable(w *world, t target) bool {
 	c := w.clients[t.client]
 	return c.suspended && c.request == "" && w.last.suspends(t.client) && c.credential.ended == "" &&
-		(c.credential.agent == nil || t.client == server && c.credential.agent.knows(w.members))
+		(c.credential.agent == nil || (t.client == server && c.credential.agent.knows(w.members)))
 }
 
 const appRights = "sign,derive,wrap,create-single,certificates,rename,delete"
 
 // granting returns the act and the command that give a client other terms.
 func (w *world) granting(name string, to terms) (act string, args []string) {
-	command, flags := "add", []string{"--slot", to.slot, "--use", to.uses}
+	command := "add"
+	flags := []string{"--slot", to.slot, "--use", to.uses}
 	_, exists := w.clients[name]
 	switch {
 	case exists && to.name == "":
-		command, flags = "change", append(flags, "--all-keys")
+		command = "change"
+		flags = append(flags, "--all-keys")
 	case exists:
 		command = "change"
 	case name == server:
@@ -143,6 +145,7 @@ func (w *world) granting(name string, to terms) (act string, args []string) {
 	default:
 		flags = append(flags, "--per-minute", "60000")
 	}
+
 	if to.replicas {
 		flags = append(flags, "--replicas")
 	}
@@ -158,12 +161,14 @@ func (w *world) grant(m *machine, name string, to terms) error {
 	if err != nil {
 		return err
 	}
+
 	c, exists := w.clients[name]
 	if !exists {
 		if c.credential, err = w.keep(name, out); err != nil {
 			return err
 		}
 	}
+
 	c.terms = to
 	w.clients[name] = c
 	return nil
@@ -176,6 +181,7 @@ func (w *world) requestGrant(t target) error {
 			return err
 		}
 	}
+
 	c, exists := w.clients[t.client]
 	_, args := w.granting(t.client, w.termsOf(t))
 	out, err := w.typed(t.m, "", args...)
@@ -184,8 +190,10 @@ func (w *world) requestGrant(t target) error {
 	} else if requests, failed := w.newRequests(t.m); failed != nil || len(requests) == 0 {
 		return cmp.Or(failed, err)
 	} else {
-		c.request, c.asked = requests[0].ID, w.termsOf(t)
+		c.request = requests[0].ID
+		c.asked = w.termsOf(t)
 	}
+
 	if !exists {
 		if c.credential, err = w.keep(t.client, out); err != nil {
 			return err
@@ -215,8 +223,10 @@ func (w *world) endRequest(name string, granted bool) {
 	if granted {
 		c.terms = c.asked
 	}
-	c.request, c.asked = "", terms{}
-	if w.clients[name] = c; c.slot == "" {
+	c.request = ""
+	c.asked = terms{}
+	w.clients[name] = c
+	if c.slot == "" {
 		c.credential.end("never approved")
 		delete(w.clients, name)
 	}
@@ -247,6 +257,7 @@ func (w *world) revokeMachines() error {
 			return err
 		}
 	}
+
 	return nil
 }
 
@@ -276,7 +287,8 @@ func (w *world) expose() {
 
 func (w *world) resume(t target) error {
 	_, err := w.change(t.m, "signing.resume", "", "signing", "resume", t.client)
-	if c := w.clients[t.client]; err == nil {
+	c := w.clients[t.client]
+	if err == nil {
 		c.suspended = false
 		w.clients[t.client] = c
 	}

@@ -98,7 +98,8 @@ func renamed(t target) entry {
 }
 
 func (w *world) add(k *key, public []byte) {
-	k.public, k.fingerprint = public, digest(public)
+	k.public = public
+	k.fingerprint = digest(public)
 	w.keys = append(w.keys, k)
 }
 
@@ -111,16 +112,25 @@ func (w *world) onKey(t target, act, command string, flags ...string) error {
 func (w *world) createKey(t target) error {
 	k := newKey(t, plain)
 	args := []string{"keys", "create", t.slot, "--label", k.label, "--id", k.id}
-	switch k.use = "ca"; t.how {
+	k.use = "ca"
+	switch t.how {
 	case fixed:
-		k.kind, args = fixed, append(args, "--not-extractable")
+		k.kind = fixed
+		args = append(args, "--not-extractable")
 	case symmetric:
-		k.kind, k.use, args = symmetric, "other", append(args, "--type", "aes-256")
+		k.kind = symmetric
+		k.use = "other"
+		args = append(args, "--type", "aes-256")
 	case wrapping:
-		k.kind, k.wraps, k.use, args = symmetric, true, "other", append(args, "--type", wrapping)
+		k.kind = symmetric
+		k.wraps = true
+		k.use = "other"
+		args = append(args, "--type", wrapping)
 	case "other":
-		k.use, args = t.how, append(args, "--use", t.how)
+		k.use = t.how
+		args = append(args, "--use", t.how)
 	}
+
 	var made struct{ Fingerprint string }
 	if err := w.changeInto(&made, t.m, "key.create", "", args...); err != nil {
 		return err
@@ -128,6 +138,7 @@ func (w *world) createKey(t target) error {
 	if other := w.key(k.number); other != nil {
 		return w.broken(nameTaken, "%s, and %.16s on %s", other, made.Fingerprint, t.node)
 	}
+
 	return w.eventually(func() error {
 		tokens, err := t.m.readTokens()
 		if h, signs := tokens[t.slot][made.Fingerprint]; signs {
@@ -146,15 +157,18 @@ func (w *world) importKey(t target) error {
 	if err != nil {
 		return err
 	}
+
 	private, err := x509.MarshalPKCS8PrivateKey(pair)
 	public, other := x509.MarshalPKIXPublicKey(pair.Public())
 	if err := errors.Join(err, other); err != nil {
 		return err
 	}
+
 	der, err := w.issue(k, public, t.how)
 	if err != nil {
 		return err
 	}
+
 	file, err := w.writePEM("key-with-"+t.how+"-certificate", pem.Block{Type: "PRIVATE KEY", Bytes: private}, pem.Block{Type: "CERTIFICATE", Bytes: der})
 	if err != nil {
 		return err
@@ -162,6 +176,7 @@ func (w *world) importKey(t target) error {
 	if _, err := w.change(t.m, "key.import", "", "keys", "import", t.slot, file, "--label", k.label, "--id", k.id, "--confirm"); err != nil {
 		return err
 	}
+
 	k.certs = digest(der)
 	w.add(k, public)
 	return nil
@@ -197,10 +212,12 @@ func (w *world) importCertificate(t target) error {
 	if err != nil {
 		return err
 	}
+
 	blocks := []pem.Block{{Type: "CERTIFICATE", Bytes: der}}
 	if t.how == "chain" {
 		blocks = append(blocks, pem.Block{Type: "CERTIFICATE", Bytes: issuer.Raw})
 	}
+
 	file, err := w.writePEM(t.how+"-certificate", blocks...)
 	if err != nil {
 		return err
@@ -208,6 +225,7 @@ func (w *world) importCertificate(t target) error {
 	if err := w.onKey(t, "certificate.import", "import-certificate", file, "--confirm"); err != nil {
 		return err
 	}
+
 	switch t.how {
 	case "chain":
 		w.issuers[t.slot] = hex.EncodeToString(issuer.SubjectKeyId)
@@ -220,9 +238,11 @@ func (w *world) importCertificate(t target) error {
 // replaceCertificate records a change of a key's certificate, and checks that the history has the one that is gone.
 func (w *world) replaceCertificate(m *machine, k *key, next string) error {
 	before := k.certs
-	if k.certs = next; before == "" {
+	k.certs = next
+	if before == "" {
 		return nil
 	}
+
 	return w.eventually(func() error {
 		var history struct{ Earlier json.RawMessage }
 		if err := m.get("/slots/"+k.slot+"/key/"+k.fingerprint+"/certificate", &history); err != nil {
@@ -258,7 +278,8 @@ func (w *world) listedLabel(k *key) string {
 func (w *world) destroyKey(t target) error {
 	err := w.onKey(t, "key.destroy", "destroy", "--confirm", w.listedLabel(t.k))
 	if err == nil {
-		t.k.end, t.k.ordered = byPerson, true
+		t.k.end = byPerson
+		t.k.ordered = true
 	}
 	return err
 }
@@ -303,7 +324,8 @@ func (v *view) anywhere(k *key, state string) bool {
 func (w *world) decideDeletion(t target) error {
 	_, err := w.change(t.m, "", "", "sync", t.how, "--slot", t.slot, "--key", t.k.fingerprint)
 	if err == nil && t.how == "follow" {
-		t.k.end, t.k.ordered = byPerson, true
+		t.k.end = byPerson
+		t.k.ordered = true
 	}
 	return err
 }
@@ -341,8 +363,10 @@ func (w *world) awaitCopy(m *machine, k *key, otherwise kind) error {
 }
 
 func (w *world) carryPackage(t target) error {
-	to, file := w.receiver(t.k), filepath.Join(w.dir, "keys.keyferry")
+	to := w.receiver(t.k)
+	file := filepath.Join(w.dir, "keys.keyferry")
 	defer os.Remove(file)
+
 	args := []string{"sync", "build", "--slot", t.slot, "--key", t.k.fingerprint, "--to", to.name, "-o", file}
 	if to.holds(t.k) {
 		args = append(args, "--certificates")

@@ -105,15 +105,19 @@ func (w *world) damageFile(t target) error {
 	if err := w.stop(t.m, "kill"); err != nil {
 		return err
 	}
-	file, damage := t.m.path("data/"+t.how), damages[t.fresh%len(damages)]
+
+	file := t.m.path("data/" + t.how)
+	damage := damages[t.fresh%len(damages)]
 	w.note("%s$ %s %s", t.node, strings.Join(damage, " "), file)
 	if err := exec.Command(damage[0], slices.Concat(damage[1:], []string{file})...).Run(); err != nil {
 		return err
 	}
+
 	printed, err := w.typed(t.m, "", "repair", "--config", t.m.path("keyferry.toml"))
 	if err != nil {
 		return w.broken(remedyFails, "%v", err)
 	}
+
 	if !strings.Contains(printed, file) {
 		if err := w.broken(causeUnnamed, "the repair does not name %s: %s", file, printed); err != nil {
 			return err
@@ -125,11 +129,13 @@ func (w *world) damageFile(t target) error {
 // fillDisk lets no write of a daemon succeed while another node creates a key. A limit on the size of files stands in for a full disk,
 // because it needs no privileges.
 func (w *world) fillDisk(t target) (err error) {
-	pid, other := t.m.cmd.Process.Pid, w.other(t.m)
+	other := w.other(t.m)
+	pid := t.m.cmd.Process.Pid
 	var limit unix.Rlimit
 	if err := unix.Prlimit(pid, unix.RLIMIT_FSIZE, nil, &limit); err != nil {
 		return err
 	}
+
 	w.note("%s: the disk is full", t.node)
 	if err := unix.Prlimit(pid, unix.RLIMIT_FSIZE, &unix.Rlimit{Max: limit.Max}, nil); err != nil {
 		return err
@@ -138,6 +144,7 @@ func (w *world) fillDisk(t target) (err error) {
 		w.note("%s: the disk has space again", t.node)
 		err = cmp.Or(unix.Prlimit(pid, unix.RLIMIT_FSIZE, &limit, nil), err)
 	}()
+
 	if err := w.appendEntry(other); err != nil {
 		return err
 	}

@@ -73,10 +73,12 @@ func (w *world) join(name string, i invitation) error {
 	if err != nil {
 		return err
 	}
+
 	delete(w.left, name)
 	if err := w.enter(m, i); err != nil {
 		return err
 	}
+
 	for _, slot := range slotNames {
 		if err := w.createSlot(m, slot); err != nil {
 			return err
@@ -87,9 +89,11 @@ func (w *world) join(name string, i invitation) error {
 
 func (w *world) enter(m *machine, i invitation) error {
 	w.members = append(w.members, m)
-	secret, args := i.Invitation, []string{"join"}
+	secret := i.Invitation
+	args := []string{"join"}
 	if secret == "" { // an older program
-		secret, args = i.Code, append(args, "--address", i.Address, "--fingerprint", i.Fingerprint)
+		secret = i.Code
+		args = append(args, "--address", i.Address, "--fingerprint", i.Fingerprint)
 	}
 	if _, err := w.typed(m, secret, args...); err != nil {
 		return fmt.Errorf("%s cannot join: %v", m.name, err)
@@ -126,10 +130,12 @@ func (w *world) invite(name string) (i invitation, err error) {
 	if err := w.revokeMachines(); err != nil {
 		return i, err
 	}
+
 	w.stopAgents()
 	if _, err := w.change(m, "", "", "ident", "replace-owner", "--yes"); err != nil {
 		return i, err
 	}
+
 	w.owner = m
 	clear(w.left)                         // they cannot learn from a cluster with another owner that they have left
 	if err := w.eventually(func() error { // no node can join until all are certified, and the owner has changed
@@ -141,13 +147,15 @@ func (w *world) invite(name string) (i invitation, err error) {
 	}); err != nil {
 		return i, fmt.Errorf("the new owner does not certify the nodes: %v", err)
 	}
+
 	return i, w.confirmRecoveryCode(m)
 }
 
 // lose records that machines are gone with their tokens.
 func (w *world) lose(machines ...*machine) {
 	w.doubt(w.keys...)
-	w.nodeLost, w.faulted = true, true
+	w.nodeLost = true
+	w.faulted = true
 	for _, m := range slices.Clone(machines) {
 		m.kill()
 		if w.program.carries || !slices.ContainsFunc(slotNames, m.shared) {
@@ -184,10 +192,12 @@ func (w *world) declareStolen(t target) error {
 	if _, err := w.change(m, "node.remove", "", "cluster", "remove", t.node, "--stolen", "--yes", t.m.giveUp()); err != nil {
 		return err
 	}
+
 	w.expose()
 	if err := w.afterRemoval(t.m); err != nil {
 		return err
 	}
+
 	delete(w.left, t.node)
 	var thefts []struct {
 		Record string
@@ -223,10 +233,12 @@ func (w *world) replaceNode(t target) error {
 			return err
 		}
 	}
+
 	out, err := w.change(w.other(t.m), "node.remove", "", "cluster", "replace", t.node, "--yes", t.m.giveUp(), "-o", "json")
 	if err != nil {
 		return err
 	}
+
 	var i invitation
 	_ = json.Unmarshal([]byte(out), &i) // there is none if the removal needed approval
 	if err := w.afterRemoval(t.m); err != nil {
@@ -244,6 +256,7 @@ func (w *world) forceRecovery(t target) error {
 	if !t.m.running() {
 		w.rollBack(t.m.missed)
 	}
+
 	w.lose(w.others(t.m)...)
 	if !t.m.running() {
 		if err := w.start(t.m); err != nil {
@@ -251,6 +264,7 @@ func (w *world) forceRecovery(t target) error {
 		}
 		w.mark = auditEntry{}
 	}
+
 	var remains struct{ Obstacle, Sentence string }
 	if err := w.eventually(func() error {
 		remains.Obstacle = ""
@@ -261,9 +275,11 @@ func (w *world) forceRecovery(t target) error {
 	}); err != nil {
 		return err
 	}
+
 	if _, err := w.typed(t.m, remains.Sentence, "cluster", "recover", "--force"); err != nil {
 		return fmt.Errorf("%s was not forced to continue: %v", t.node, err)
 	}
+
 	w.wentBack = true
 	w.suspend()
 	w.doubtLists()
@@ -275,7 +291,8 @@ func (w *world) forceRecovery(t target) error {
 
 // renewLocks follows a forced recovery. People have only the latest recovery code and card, so backups for others must not be good.
 func (w *world) renewLocks(m *machine) error {
-	oldCode, oldCard := w.code != w.codes[0], w.card != "" && w.card != w.cards[0]
+	oldCode := w.code != w.codes[0]
+	oldCard := w.card != "" && w.card != w.cards[0]
 	if oldCode || oldCard {
 		if err := cmp.Or(w.settle(), w.backUp(m), w.settle()); err != nil && !refused(err) {
 			return err
@@ -284,11 +301,13 @@ func (w *world) renewLocks(m *machine) error {
 			return cmp.Or(err, w.broken(earlierLock, "the code was replaced: %t; the card: %t", oldCode, oldCard))
 		}
 	}
+
 	if oldCode {
 		if err := w.replaceRecoveryCode(target{m: m}); err != nil {
 			return err
 		}
 	}
+
 	if !oldCard {
 		return nil
 	}
@@ -299,7 +318,9 @@ func (w *world) renewLocks(m *machine) error {
 func (w *world) rollBack(earlier *record) {
 	for _, k := range w.keys {
 		if was := earlier.key(k.number); was != nil {
-			was.deleted, was.alias, was.unsure = was.deleted || k.deleted, k.alias, true
+			was.deleted = was.deleted || k.deleted
+			was.alias = k.alias
+			was.unsure = true
 		} else {
 			earlier.keys = append(earlier.keys, &key{number: k.number, slot: k.slot, kind: k.kind, wraps: k.wraps, envelope: k.envelope,
 				stem: k.stem, alias: k.alias, shares: k.shares, public: k.public,

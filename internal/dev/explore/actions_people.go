@@ -65,6 +65,7 @@ func (w *world) changeAccount(t target) error {
 	if _, err := w.change(t.m, act, "", "people", t.how, staff); err != nil {
 		return err
 	}
+
 	p := w.people[staff]
 	p.disabled = t.how == "disable"
 	w.people[staff] = p
@@ -77,7 +78,8 @@ func (w *world) changeAccount(t target) error {
 
 func (w *world) changePassword(m *machine, name, old, next string) error {
 	_, err := w.change(m, "account.password", old+"\n"+next, "people", "change-password", name)
-	if p := w.people[name]; err == nil {
+	p := w.people[name]
+	if err == nil {
 		p.password = next
 		w.people[name] = p
 	}
@@ -89,6 +91,7 @@ func (w *world) appoint(m *machine, name, role, slots string) error {
 	if _, exists := w.people[name]; exists {
 		return nil
 	}
+
 	w.lists = nil // they grow before the policy begins
 	var added struct {
 		Password string `json:"temporary_password"`
@@ -96,6 +99,7 @@ func (w *world) appoint(m *machine, name, role, slots string) error {
 	if err := w.changeInto(&added, m, "account.put", "", "people", "add", name, "--role", role+slots); err != nil {
 		return err
 	}
+
 	w.people[name] = person{role: role}
 	if err := w.changePassword(m, name, added.Password, newPassword(0)); err != nil {
 		return fmt.Errorf("%s has no password: %v", name, err)
@@ -148,7 +152,9 @@ func (w *world) approveDestruction(t target) error {
 	t.k.request = ""
 	used, err := w.approve(t.m, id)
 	if used {
-		t.k.end, t.k.ordered, w.changes = byPerson, true, append(w.changes, "key.destroy")
+		t.k.end = byPerson
+		t.k.ordered = true
+		w.changes = append(w.changes, "key.destroy")
 	}
 	return err
 }

@@ -67,12 +67,14 @@ func (c call) describe() string {
 	case uncertify:
 		return "--delete-object --type cert " + id
 	}
+
 	return "--delete-object --type privkey " + id + " # also pubkey and cert"
 }
 
 // asProgram makes a call on the token of a machine. It is repeated only if it has not begun, as when SoftHSM shows a token that is being written.
 func (w *world) asProgram(m *machine, slot string, c call) (a answer, err error) {
-	c.Token, c.Codes = slot, []string{m.seats[slot].code}
+	c.Token = slot
+	c.Codes = []string{m.seats[slot].code}
 	w.note("%s$ pkcs11-tool --token-label %s --login %s", m.name, slot, c.describe())
 	for range 5 {
 		var answers []answer
@@ -135,7 +137,9 @@ func (w *world) programCertify(t target) error {
 
 func (w *world) programDelete(k *key, on ...*machine) error {
 	w.doubt(k)
-	k.deleted, w.alarmed = true, w.alarmed || w.slots[k.slot].follows // a token may seem to have lost most of its keys
+	// a token may seem to have lost most of its keys
+	k.deleted = true
+	w.alarmed = w.alarmed || w.slots[k.slot].follows
 	for _, m := range slices.Clone(on) {
 		t, err := w.read(m, k.slot)
 		if err != nil {
@@ -147,6 +151,7 @@ func (w *world) programDelete(k *key, on ...*machine) error {
 			}
 		}
 	}
+
 	return nil
 }
 

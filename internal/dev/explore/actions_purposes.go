@@ -53,7 +53,7 @@ func (w *world) withLabel(label string) *key {
 func labelMovable(w *world, t target) bool {
 	label := w.wantedLabel(t.client, t.slot)
 	owner := w.withLabel(label)
-	return label != "" && isCurrent(w, t) && t.k.alias == "" && stems.FindString(label) != t.k.stem && (owner == nil || w.current(t.m, owner) && owner.kind != frozen)
+	return label != "" && isCurrent(w, t) && t.k.alias == "" && stems.FindString(label) != t.k.stem && (owner == nil || (w.current(t.m, owner) && owner.kind != frozen))
 }
 
 // moveLabel gives a key the label that a client uses, as when a new key takes over. A key that has the label gets another one first.
@@ -67,7 +67,8 @@ func (w *world) moveLabel(t target) error {
 	if err := w.onKey(t, "key.rename", "rename", "--label", label); err != nil {
 		return err
 	}
-	t.k.label, t.k.alias = label, stems.FindString(label)
+	t.k.label = label
+	t.k.alias = stems.FindString(label)
 	w.passLabel(t.k)
 	return nil
 }

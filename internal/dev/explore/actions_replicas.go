@@ -32,14 +32,19 @@ func (w *world) replaceCredential(t target) error {
 	if err != nil {
 		return err
 	}
+
 	a := w.clients[server].credential.agent
 	if _, err := w.redeem(server, secret.FindString(printed), "credential", "replace", a.file); err != nil {
 		return err
 	}
-	a.replaced, a.nodes, t.client = true, slices.Clone(w.members), server
+
+	a.replaced = true
+	a.nodes = slices.Clone(w.members)
+	t.client = server
 	if err := w.clientSign(t); err != nil {
 		return err
 	}
+
 	w.note("%s$ keyferry-client agent --credential %s", server, filepath.Base(a.file))
 	a.kill()
 	if err := w.runAgent(a, filepath.Dir(a.file)+"-next"); err != nil {

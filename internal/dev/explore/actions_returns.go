@@ -48,18 +48,24 @@ func moveToken(dir, from, to, label string) error {
 
 // switchToken takes a token out of its HSM, or puts it back, while the machine is off.
 func (w *world) switchToken(t target) error {
-	s, from, to := t.m.seats[t.slot], "tokens", "failed"
+	s := t.m.seats[t.slot]
+	from := "tokens"
+	to := "failed"
 	if s.failed {
 		from, to = to, from
 	}
 	if err := w.stop(t.m, "stop"); err != nil {
 		return err
 	}
+
 	w.note("%s: the token of slot %s moves to the directory %q", t.node, t.slot, to)
 	if err := moveToken(t.m.dir, from, to, t.slot); err != nil {
 		return err
 	}
-	s.failed, w.faulted, w.snapshot = !s.failed, true, nil
+
+	s.failed = !s.failed
+	w.faulted = true
+	w.snapshot = nil
 	if err := w.start(t.m); err != nil || !s.failed {
 		return err
 	}
@@ -101,19 +107,23 @@ func (w *world) learnEmptied(v *view) {
 		if w.emptied[slot] = w.emptied[slot] || len(w.seated(slot)) == 0; !w.emptied[slot] {
 			continue
 		}
+
 		delete(w.slots, slot)
 		for _, a := range v.people { // the roles for a label end when its slot is not remembered
-			if p := w.people[a.Name]; len(a.Roles) == 0 && len(w.seated(slot)) == 0 && slices.Contains(slices.Concat(team, custodians), a.Name) {
+			p := w.people[a.Name]
+			if len(a.Roles) == 0 && len(w.seated(slot)) == 0 && slices.Contains(slices.Concat(team, custodians), a.Name) {
 				p.role = ""
 				w.people[a.Name] = p
 			}
 		}
+
 		all := len(w.policies)
 		maps.DeleteFunc(w.policies, func(p policy, _ bool) bool { return p.Slot == slot })
 		w.policyLasts = w.policyLasts || len(w.policies) < all
 		maps.DeleteFunc(w.clients, func(name string, c client) bool {
 			return c.slot == slot && !slices.ContainsFunc(v.clients, func(l listedClient) bool { return l.Name == name })
 		})
+
 		if s, listed := v.slot(w.first(), slot); listed {
 			w.putSlot(s)
 		}
@@ -129,9 +139,11 @@ func (w *world) returnNode(t target) error {
 			m.kill()
 		}
 	}()
+
 	if err := w.start(m); err != nil {
 		return err
 	}
+
 	w.note("%s$ keyferry cluster leave", m.name)
 	if err := w.eventually(func() error { _, err := w.run(m, "", "cluster", "leave"); return err }); err != nil {
 		return err // it may know the address of no member
@@ -139,14 +151,18 @@ func (w *world) returnNode(t target) error {
 	if err := w.restart("stop", m); err != nil {
 		return err
 	}
+
 	i, err := w.invite(t.node)
 	if err != nil {
 		return err
 	}
-	w.snapshot, w.lists = nil, nil
+
+	w.snapshot = nil
+	w.lists = nil
 	if err := w.enter(m, i); err != nil {
 		return err
 	}
+
 	m.unread = map[string]bool{}
 	for _, slot := range slices.Sorted(maps.Keys(m.seats)) {
 		m.unread[slot] = true
@@ -157,6 +173,7 @@ func (w *world) returnNode(t target) error {
 			return err
 		}
 	}
+
 	return nil
 }
 
@@ -180,10 +197,12 @@ func (w *world) tokenReturned(m *machine, slot string) error {
 	if err := w.admit(m, slot); err != nil {
 		return err
 	}
+
 	w.doubt(w.keys...)
 	if !m.open(slot) { // learn does the rest when it opens
 		return nil
 	}
+
 	returned, err := w.read(m, slot)
 	for _, k := range w.keys {
 		if k.slot == slot && k.end == byPolicy && returned.has(k) { // it counts as created again, which ends a followed deletion

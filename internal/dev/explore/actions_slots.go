@@ -52,16 +52,20 @@ func closable(_ *world, t target) bool {
 
 // createSlot creates a new token. People have the code of the first slot, and the node has that of the second.
 func (w *world) createSlot(m *machine, slot string) error {
-	input, flags := slotCode, []string{"--mode", "manual"}
+	input := slotCode
+	flags := []string{"--mode", "manual"}
 	if slot != slotNames[0] {
-		input, flags = "", []string{"--mode", "generated", "--open-alone"}
+		input = ""
+		flags = []string{"--mode", "generated", "--open-alone"}
 	}
+
 	if w.inDomain(slot) {
 		flags = append(flags, "--domain")
 		if w.program.presets { // histories put keys of all kinds there
 			flags = append(flags, "--for", "online-ca", "--allow", "new-ca,new-ocsp,new-other,ca,ocsp,other")
 		}
 	}
+
 	if _, err := w.change(m, "slot.create", input, append([]string{"slots", "create", slot}, flags...)...); err != nil {
 		return err
 	}
@@ -150,22 +154,27 @@ func (w *world) setSlot(t target, s slotSettings, act, command string, flags ...
 
 func (w *world) setAccounts(t target) error {
 	s := w.slots[t.slot]
-	s.selected, w.lists = t.how != "all", nil
+	s.selected = t.how != "all"
+	w.lists = nil
 	return w.setSlot(t, s, "slot.partition", "uses", "--accounts", t.how)
 }
 
 func (w *world) sealSlot(t target) error {
-	s, flags := w.slots[t.slot], []string{"--non-extractable"}
-	if s.seals = true; t.how == "backup" {
+	s := w.slots[t.slot]
+	flags := []string{"--non-extractable"}
+	s.seals = true
+	if t.how == "backup" {
 		flags = append(flags, "--backup-first")
 	}
 	return w.setSlot(t, s, "slot.sync", "policy", flags...)
 }
 
 func (w *world) setSync(t target) error {
-	s, flags := w.slots[t.slot], []string{"--sync", t.how}
+	s := w.slots[t.slot]
+	flags := []string{"--sync", t.how}
 	if s.sync = t.how; s.follows && s.sync == "manual" {
-		s.follows, flags = false, append(flags, "--deletions", "stay")
+		s.follows = false
+		flags = append(flags, "--deletions", "stay")
 	}
 	return w.setSlot(t, s, "slot.sync", "policy", flags...)
 }
@@ -178,7 +187,8 @@ func (w *world) setDeletions(t target) error {
 }
 
 func (w *world) setUses(t target) error {
-	s, uses := w.slots[t.slot], t.how
+	s := w.slots[t.slot]
+	uses := t.how
 	if s.limited = t.how != "all"; !s.limited {
 		uses = strings.Join(allUses, ",")
 	}
@@ -194,11 +204,13 @@ func (w *world) removeSlot(t target) error {
 	if _, err := w.change(t.m, "seat.remove", "", "slots", "remove", t.slot, "--yes"); err != nil {
 		return err
 	}
+
 	for _, k := range w.keys {
 		if k.slot == t.slot && k.expected() && w.listedOnlyOn(t.m, k) {
 			k.end = byPerson
 		}
 	}
+
 	s := t.m.seats[t.slot]
 	delete(t.m.seats, t.slot)
 	w.faulted = true // --yes accepts whatever is lost
@@ -218,12 +230,16 @@ func (w *world) addSlot(t target) error {
 		}
 		s = nil
 	}
+
 	if s == nil {
 		return w.createSlot(t.m, t.slot)
 	}
-	input, args := "", []string{"slots", "create", t.slot, "--send-keys"}
+
+	input := ""
+	args := []string{"slots", "create", t.slot, "--send-keys"}
 	if s.mode != "generated" {
-		input, args = s.code, append(args, "--serial", s.serial)
+		input = s.code
+		args = append(args, "--serial", s.serial)
 	}
 	if _, err := w.change(t.m, "slot.create", input, args...); err != nil {
 		return err
@@ -231,6 +247,7 @@ func (w *world) addSlot(t target) error {
 	if s.mode == "kept" {
 		s.mode = "manual"
 	}
+
 	s.closed, t.m.seats[t.slot] = false, s
 	delete(t.m.removed, t.slot)
 	return w.tokenReturned(t.m, t.slot)

@@ -48,6 +48,7 @@ func (w *world) takeSnapshots(target) (err error) {
 		}
 		defer func() { err = errors.Join(err, m.cmd.Process.Signal(syscall.SIGCONT)) }()
 	}
+
 	for _, m := range w.members {
 		w.snapshot.peers[m] = m.peer
 		for slot, s := range m.seats {
@@ -58,6 +59,7 @@ func (w *world) takeSnapshots(target) (err error) {
 			return err
 		}
 	}
+
 	return nil
 }
 
@@ -100,16 +102,19 @@ func (w *world) restoreSnapshots(machines ...*machine) error {
 		}
 		m.unread = map[string]bool{}
 		for slot, s := range m.seats {
-			*s, m.unread[slot] = w.snapshot.seats[place{m.name, slot}], true
+			*s = w.snapshot.seats[place{m.name, slot}]
+			m.unread[slot] = true
 			s.wentBack = w.program.carries
 		}
 	}
+
 	w.doubt(w.keys...)
 	for _, m := range machines {
 		if err := w.start(m); err != nil {
 			return err
 		}
 	}
+
 	if len(machines) == 1 || slices.ContainsFunc(machines, func(m *machine) bool { return m.peer == w.snapshot.peers[m] }) {
 		return nil
 	}
@@ -125,20 +130,24 @@ func (w *world) readmit() error {
 			if !s.wentBack || !m.open(slot) {
 				continue
 			}
+
 			s.wentBack = false
 			if err := cmp.Or(w.appendEntry(m), w.eventually(func() error { return w.checkMode(m, slot) })); err != nil {
 				return err
 			}
+
 			if here, err := m.here(slot); err != nil {
 				return err
 			} else if !here.Waits {
 				continue
 			}
+
 			if _, err := w.change(m, "", "", "slots", "admit", slot, m.name); err != nil {
 				return w.broken(remedyFails, "%v", err)
 			}
 		}
 	}
+
 	return nil
 }
 
@@ -164,11 +173,13 @@ func (w *world) rollBackNode(t target) error {
 	if err := w.backUp(t.m); err != nil {
 		return err
 	}
+
 	backup := t.m.path("latest.tar")
 	own := slices.DeleteFunc(w.storedFiles(), func(name string) bool { return !strings.Contains(name, t.node) })
 	if err := copyFile(filepath.Join(w.nas, slices.Max(append(own, ""))), backup); err != nil {
 		return err
 	}
+
 	t.m.kill()
 	w.note("%s: the machine returns to its snapshot, and its HSM does not", t.node)
 	if err := errors.Join(copyDisk(t.m.path("snapshot"), t.m.dir, []string{"data"}), os.RemoveAll(t.m.path("codes"))); err != nil {
@@ -177,6 +188,7 @@ func (w *world) rollBackNode(t target) error {
 	if err := cmp.Or(w.start(t.m), w.awaitMember(t.m)); err != nil {
 		return err
 	}
+
 	for _, slot := range slotNames {
 		if now, was := t.m.seats[slot], w.snapshot.seats[place{t.node, slot}]; now.mode != was.mode || now.code != was.code {
 			now.wentBack = w.program.carries
@@ -185,6 +197,7 @@ func (w *world) rollBackNode(t target) error {
 			}
 		}
 	}
+
 	return nil
 }
 
@@ -194,11 +207,13 @@ func (w *world) restoreCode(m *machine, slot, backup string) error {
 	switch s := m.seats[slot]; {
 	case err != nil:
 	case here.Mode == "manual" && (s.mode == "manual" || s.mode == "kept") && here.State == "down": // people have it
-		s.mode, s.closed = "manual", true
+		s.mode = "manual"
+		s.closed = true
 	case here.Mode == s.mode && here.State != "failed" && s.closed != (here.State == "active"):
 	case s.mode == "manual" || s.mode == "kept":
 		if _, err = w.change(m, "", s.code, "slots", "mode", slot, "generated", "--present-code"); err == nil {
-			s.mode, s.closed = "generated", false
+			s.mode = "generated"
+			s.closed = false
 		}
 	case w.program.carries:
 		if _, err = w.change(m, "", w.code, "slots", "restore-code", slot, backup); err == nil && m.shared(slot) {
@@ -219,11 +234,13 @@ func (w *world) rollBackMajority(t target) error {
 	if err := w.appendEntry(t.m); err != nil {
 		return err
 	}
+
 	for _, m := range w.members {
 		if err := w.stop(m, "kill"); err != nil {
 			return err
 		}
 	}
+
 	if err := w.restoreSnapshots(others...); err != nil {
 		return err
 	}
@@ -233,16 +250,19 @@ func (w *world) rollBackMajority(t target) error {
 	if err := w.start(t.m); err != nil {
 		return err
 	}
+
 	for _, m := range w.members {
 		if err := w.awaitAlert(m, "data_differs"); err != nil {
 			return err
 		}
 	}
+
 	side := others
 	if t.how == "rejoin" {
 		side = []*machine{t.m}
 		w.forgetSince(w.snapshot.record)
 	}
+
 	w.wentBack = true
 	w.snapshot = nil // it may have entries that the cluster gives up
 	for _, m := range side {
@@ -262,7 +282,10 @@ func (w *world) rollBackAll(t target) error {
 		return err
 	}
 	w.rollBack(w.snapshot.record)
-	w.mark, w.lists, w.snapshot, w.wentBack = auditEntry{}, nil, nil, true
+	w.mark = auditEntry{}
+	w.lists = nil
+	w.snapshot = nil
+	w.wentBack = true
 	return w.awaitAlert(t.m, "rolled_back")
 }
 
@@ -272,5 +295,6 @@ func (w *world) forgetSince(earlier *record) {
 		k.deleted = k.deleted || k.ordered
 	}
 	w.rollBack(earlier)
-	w.mark, w.lists = auditEntry{}, nil
+	w.mark = auditEntry{}
+	w.lists = nil
 }

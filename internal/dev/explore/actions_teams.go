@@ -46,6 +46,7 @@ func (w *world) checkHidden() error {
 	if c == nil {
 		return nil
 	}
+
 	for _, path := range []string{"/coverage", "/keys/destroyed", "/keys/vanished", "/backups/coverage", "/audit?limit=100", "/approvals", "/status"} {
 		var shown json.RawMessage
 		w.first().present(c.token, path, nil, &shown) // a refusal shows nothing
@@ -55,5 +56,6 @@ func (w *world) checkHidden() error {
 			return w.broken(notHidden, "GET %s shows %s to %s", path, k, c)
 		}
 	}
+
 	return nil
 }

@@ -37,19 +37,23 @@ func TestEachOperationIsExplored(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var document struct {
 		Paths map[string]map[string]struct{ OperationID string }
 	}
 	if err := json.Unmarshal(text, &document); err != nil {
 		t.Fatal(err)
 	}
+
 	var called, excused, changing []string
 	for _, a := range actions {
 		called = append(called, strings.Fields(a.ops)...)
 	}
+
 	for _, ops := range unexplored {
 		excused = append(excused, strings.Fields(ops)...)
 	}
+
 	for _, methods := range document.Paths {
 		for method, op := range methods {
 			if method == "get" || method == "head" {
@@ -61,6 +65,7 @@ func TestEachOperationIsExplored(t *testing.T) {
 			}
 		}
 	}
+
 	for _, op := range slices.Concat(called, excused) {
 		if !slices.Contains(changing, op) {
 			t.Errorf("the API has no operation %s that changes something", op)
@@ -93,6 +98,7 @@ func TestShorten(t *testing.T) {
 	for i := range 20 {
 		steps = append(steps, step{fresh: i + 1})
 	}
+
 	needed := []step{steps[2], steps[11], steps[19]}
 	try := func(steps []step) outcome {
 		o := outcome{steps: steps, violation: &violation{kind: lossUnnoticed}}
@@ -101,6 +107,7 @@ func TestShorten(t *testing.T) {
 		}
 		return o
 	}
+
 	if got := shorten(try(steps), time.Now().Add(time.Hour), try).steps; !slices.Equal(got, needed) {
 		t.Errorf("shortened to %v", got)
 	}

@@ -43,7 +43,8 @@ func (w *world) resetPassword(m *machine) (string, error) {
 		Password string `json:"temporary_password"`
 	}
 	err := w.changeInto(&reset, m, "", "", "people", "password", staff)
-	if p := w.people[staff]; err == nil {
+	p := w.people[staff]
+	if err == nil {
 		p.password = ""
 		w.people[staff] = p
 		w.endAPITokens("ended by a temporary password")
@@ -61,6 +62,7 @@ func (w *world) createToken(t target) error {
 			return err
 		}
 	}
+
 	out, err := w.change(t.m, "", w.people[staff].password, "tokens", "create", "script", "--account", staff)
 	if err == nil {
 		_, err = w.keep(staff, out)
@@ -84,11 +86,13 @@ func (w *world) tokenSign(t target) (err error) {
 		if !c.isAPIToken() {
 			continue
 		}
+
 		var signed struct{ Request string }
 		_, err = w.withApprovals(t.m, "", func() (string, error) {
 			w.note("%s: %s sends POST %s", t.m.name, c, path)
 			return "", t.m.present(c.token, path, request, &signed)
 		})
+
 		switch list := w.lists[t.key]; {
 		case err != nil && !refused(err):
 			return err
@@ -101,5 +105,6 @@ func (w *world) tokenSign(t target) (err error) {
 			return w.broken(notOnList, "%s signs with %s, which lists %v", c, t.k, list)
 		}
 	}
+
 	return err
 }

@@ -28,20 +28,25 @@ func (w *world) compareAgent(name, slot string, old *agent) error {
 	dir := old.dir + "-new"
 	defer os.RemoveAll(dir)
 	defer os.Remove(dir + ".sock")
+
 	if err := os.Symlink(old.dir, dir); err != nil {
 		return err
 	}
+
 	fresh := &agent{pin: old.pin}
 	if err := w.runAgent(fresh, dir); err != nil {
 		return err
 	}
 	defer fresh.kill()
+
 	want, err := w.callAgent(fresh, attemptLimit, call{Do: survey})
 	if err != nil {
 		return nil // there is nothing to compare; client-sign checks that a client is served
 	}
+
 	got, err := w.callAgent(old, commandLimit, call{Do: survey})
-	has, should := entriesOf(got), entriesOf(want)
+	has := entriesOf(got)
+	should := entriesOf(want)
 	same := maps.Equal(has, should)
 	if slices.ContainsFunc(w.members, func(m *machine) bool { return m.seats[slot] != nil && !slices.Contains(w.servers(slot), m) }) {
 		same = !slices.ContainsFunc(want.Keys, func(k foundKey) bool { return k.Public != nil && has[digest(k.Public)] == entry{} })

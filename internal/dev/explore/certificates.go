@@ -33,6 +33,7 @@ func (w *world) issueChain(k *key, public []byte, profile string) (der []byte, i
 	if err := errors.Join(err, other); err != nil {
 		return nil, nil, err
 	}
+
 	c := &x509.Certificate{Subject: pkix.Name{CommonName: fmt.Sprint(outsideCA, " ", len(w.expiring))},
 		NotBefore: time.Now().AddDate(-10, 0, 0), NotAfter: time.Now().AddDate(10, 0, 0),
 		IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign | x509.KeyUsageDigitalSignature}
@@ -42,13 +43,18 @@ func (w *world) issueChain(k *key, public []byte, profile string) (der []byte, i
 	if issuer, err = x509.ParseCertificate(der); err != nil {
 		return nil, nil, err
 	}
-	switch c.Subject.CommonName = k.stem; profile {
+
+	c.Subject.CommonName = k.stem
+	switch profile {
 	case "expiring":
 		c.NotAfter = time.Now().AddDate(0, 0, 2)
 	case "server":
-		c.IsCA, c.KeyUsage, c.ExtKeyUsage = false, x509.KeyUsageDigitalSignature, []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
+		c.IsCA = false
+		c.KeyUsage = x509.KeyUsageDigitalSignature
+		c.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
 		c.DNSNames = []string{"www.example.test"}
 	}
+
 	der, err = x509.CreateCertificate(rand.Reader, c, issuer, subject, signer)
 	w.expiring[digest(der)] = profile == "expiring"
 	return der, issuer, err

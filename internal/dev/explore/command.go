@@ -33,7 +33,9 @@ func (w *world) run(m *machine, input string, args ...string) (string, error) {
 	var out, messages strings.Builder
 	input, args = w.withReader(input, args)
 	cmd := w.command(ctx, m, args...)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(input), &out, &messages
+	cmd.Stdin = strings.NewReader(input)
+	cmd.Stdout = &out
+	cmd.Stderr = &messages
 	err := w.outOfTurn(cmd.Run)
 	if err == nil {
 		return out.String(), nil
@@ -65,9 +67,11 @@ func (w *world) typed(m *machine, input string, args ...string) (string, error) 
 		}
 		line += " " + a
 	}
+
 	if input != "" {
 		line += fmt.Sprintf(" <<<$'%s'", strings.ReplaceAll(input, "\n", `\n`))
 	}
+
 	w.note("%s", line)
 	out, err := w.run(m, input+"\n", args...)
 	if err != nil {
@@ -102,6 +106,7 @@ func (w *world) withApprovals(m *machine, act string, command func() (string, er
 		if len(requests) == 0 {
 			break
 		}
+
 		repeat := false
 		for _, r := range requests {
 			if r.Approved || round > 2 { // the command was refused with its approvals
@@ -113,7 +118,9 @@ func (w *world) withApprovals(m *machine, act string, command func() (string, er
 			}
 			repeat = repeat || !used
 		}
-		if err = nil; repeat {
+
+		err = nil
+		if repeat {
 			out, err = command()
 		}
 	}
@@ -151,7 +158,7 @@ type requirement struct {
 // awaits reports whether a request lacks an approval that a person can give.
 func (r request) awaits(name string) bool {
 	inTeam := slices.Contains(team, name)
-	return len(r.Requires) == 0 && !inTeam ||
+	return (len(r.Requires) == 0 && !inTeam) ||
 		slices.ContainsFunc(r.Requires, func(q requirement) bool { return q.Has < q.Needs && (q.Slot != "") == inTeam })
 }
 
@@ -182,6 +189,7 @@ func (w *world) approve(m *machine, id string) (used bool, err error) {
 		if p, exists := w.people[name]; !exists || p.disabled || name == r.Asker.Name || !r.awaits(name) {
 			continue
 		}
+
 		w.approvers = append(w.approvers, name)
 		w.note("%s: %s approves the request in the console", m.name, name)
 		if _, err := w.visit(m, name, "/approvals/"+id+"/approve", url.Values{"hash": {r.Hash}}); refused(err) {
@@ -191,10 +199,11 @@ func (w *world) approve(m *machine, id string) (used bool, err error) {
 			return false, err
 		}
 	}
+
 	if err := m.get("/approvals/"+id, &r); err != nil {
 		return false, err
 	}
-	if r.State == "used" || r.State == "waiting" && r.Approved {
+	if r.State == "used" || (r.State == "waiting" && r.Approved) {
 		return r.State == "used", nil
 	}
 	return false, errors.Join(refusal("the request could not be approved"), w.withdrawID(m, id))

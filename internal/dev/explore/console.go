@@ -25,7 +25,8 @@ func (m *machine) transport() (*http.Transport, error) {
 	if err == nil && string(owner) != m.https.owner {
 		roots := x509.NewCertPool()
 		roots.AppendCertsFromPEM(owner)
-		m.https.owner, m.https.transport = string(owner), &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}, IdleConnTimeout: time.Second}
+		m.https.owner = string(owner)
+		m.https.transport = &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}, IdleConnTimeout: time.Second}
 	}
 	return m.https.transport, err
 }
@@ -39,6 +40,7 @@ func (m *machine) browse(person, path string, form url.Values) (page, error) {
 	if m.sessions[person] == nil {
 		m.sessions[person], _ = cookiejar.New(nil) // it never fails
 	}
+
 	browser := &http.Client{Timeout: commandLimit, Jar: m.sessions[person], Transport: transport}
 	var r *http.Response
 	if form == nil {
@@ -50,6 +52,7 @@ func (m *machine) browse(person, path string, form url.Values) (page, error) {
 		return page{}, err
 	}
 	defer r.Body.Close()
+
 	body, err := io.ReadAll(r.Body)
 	p := page{r.Request.URL.Path, strings.Join(strings.Fields(markup.ReplaceAllString(string(body), " ")), " ")}
 	switch {

@@ -80,7 +80,9 @@ func (w *world) startAgent(name, code string, replicas bool) (*agent, error) {
 	if err != nil {
 		return nil, err
 	}
-	a, args := &agent{nodes: slices.Clone(w.members)}, []string{"enroll", "--dir", dir}
+
+	a := &agent{nodes: slices.Clone(w.members)}
+	args := []string{"enroll", "--dir", dir}
 	if replicas {
 		a.file = filepath.Join(dir, "credential.json")
 		args = []string{"credential", "create", a.file, "--end-current"}
@@ -111,7 +113,8 @@ func (w *world) runAgent(a *agent, dir string) (err error) {
 	if a.file != "" {
 		source = "--credential=" + a.file
 	}
-	a.dir, a.socket = dir, dir+".sock"
+	a.dir = dir
+	a.socket = dir + ".sock"
 	if a.process, err = startProcess(dir+".log", w.program.beside("keyferry-client"), "agent", source, "--socket", a.socket); err != nil {
 		return err
 	}
@@ -156,12 +159,14 @@ func (w *world) attempt(c *credential) (uses []use) {
 			uses = append(uses, use{c, k, on})
 		}
 	}
+
 	if c.agent != nil {
 		for _, k := range w.attemptWithModule(c.agent) {
 			add(nil, k.Signature)
 		}
 		return uses
 	}
+
 	for _, m := range w.running() {
 		for _, k := range w.keys {
 			if len(w.holders(k)) > 0 {
@@ -170,6 +175,7 @@ func (w *world) attempt(c *credential) (uses []use) {
 			}
 		}
 	}
+
 	return uses
 }
 
@@ -193,22 +199,26 @@ func (m *machine) sign(token, key string) []byte {
 
 // present calls the API over HTTPS with a token. Without a request, it reads.
 func (m *machine) present(token, path string, request, result any) error {
-	method, body := http.MethodGet, []byte(nil)
+	method := http.MethodGet
+	body := []byte(nil)
 	if request != nil {
 		method = http.MethodPost
 		body, _ = json.Marshal(request) // the explorer has built it
 	}
+
 	transport, err := m.transport()
 	r, other := http.NewRequest(method, m.console+"/api/v1"+path, bytes.NewReader(body))
 	if err := errors.Join(err, other); err != nil {
 		return err
 	}
+
 	r.Header = http.Header{"Authorization": {"Bearer " + token}, "Content-Type": {"application/json"}}
 	response, err := (&http.Client{Timeout: commandLimit, Transport: transport}).Do(r)
 	if err != nil {
 		return err
 	}
 	defer response.Body.Close()
+
 	if body, err = io.ReadAll(response.Body); err != nil {
 		return err
 	}

@@ -40,7 +40,11 @@ type finding struct {
 
 func (e *exploration) run() {
 	e.began, e.findings = time.Now(), map[kind]*finding{}
-	e.done, e.refused, e.adjacent, e.ordered = map[string]int{}, map[string]int{}, map[pair]bool{}, map[pair]bool{}
+	e.done = map[string]int{}
+	e.refused = map[string]int{}
+	e.adjacent = map[pair]bool{}
+	e.ordered = map[pair]bool{}
+
 	seeds := make(chan uint64)
 	var workers sync.WaitGroup
 	for range e.parallel {
@@ -50,6 +54,7 @@ func (e *exploration) run() {
 			}
 		})
 	}
+
 	seeds <- e.seed
 	for seed, end := e.seed+1, time.After(e.duration); end != nil; seed++ {
 		select {
@@ -58,6 +63,7 @@ func (e *exploration) run() {
 			end = nil
 		}
 	}
+
 	close(seeds)
 	workers.Wait()
 }
@@ -69,6 +75,7 @@ func (e *exploration) explore(seed uint64) {
 		defer e.mu.Unlock()
 		return e.findings[k] != nil
 	}
+
 	began := time.Now()
 	o := playRandom(c, e.keep, seed, e.length)
 	first := e.count(seed, o)
@@ -76,12 +83,14 @@ func (e *exploration) explore(seed uint64) {
 	for _, r := range o.refusals {
 		e.log("    refused: %.600s", r)
 	}
+
 	if o.violation != nil || o.err != nil {
 		e.log("seed %d, after %s: %s", seed, time.Since(e.began).Round(time.Second), o)
 	}
 	if first == nil || len(o.steps) == 0 {
 		return
 	}
+
 	known := c.known
 	c.known = func(k kind) bool { return k != o.violation.kind && known(k) }
 	hasty := c
@@ -90,6 +99,7 @@ func (e *exploration) explore(seed uint64) {
 	if len(short.steps) == len(o.steps) {
 		return
 	}
+
 	if short = replay(c, false, short.steps); short.violation != nil && short.violation.kind == o.violation.kind { // also with full patience
 		e.log("seed %d, shortened: %s", seed, short)
 		e.mu.Lock()
@@ -106,6 +116,7 @@ func (e *exploration) count(seed uint64, o outcome) (first *finding) {
 	for _, s := range o.steps {
 		e.refused[s.action]++
 	}
+
 	for i, action := range o.done {
 		e.done[action]++
 		e.refused[action]--
@@ -116,6 +127,7 @@ func (e *exploration) count(seed uint64, o outcome) (first *finding) {
 			}
 		}
 	}
+
 	switch {
 	case o.err != nil:
 		e.unjudged++
@@ -129,6 +141,7 @@ func (e *exploration) count(seed uint64, o outcome) (first *finding) {
 	case slices.Contains(o.done, "restore-cluster"):
 		e.restored++
 	}
+
 	return first
 }
 
@@ -140,6 +153,7 @@ func (e *exploration) summary() string {
 	fmt.Fprintf(&b, "Of %d ordered pairs of %d actions, %d were in one history, and %d followed each other directly.\n",
 		len(actions)*len(actions), len(actions), len(e.ordered), len(e.adjacent))
 	fmt.Fprintf(&b, "%-26s %5s %8s  %s\n", "ACTION", "DONE", "NOT DONE", "NEVER FOLLOWED BY")
+
 	for _, a := range actions {
 		var never []string
 		for _, later := range actions {
@@ -152,6 +166,7 @@ func (e *exploration) summary() string {
 		}
 		fmt.Fprintf(&b, "%-26s %5d %8d  %s\n", a.name, e.done[a.name], e.refused[a.name], strings.Join(never, " "))
 	}
+
 	return b.String()
 }
 

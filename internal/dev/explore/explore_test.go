@@ -55,6 +55,7 @@ func TestFixedHistories(t *testing.T) {
 	if len(paths) == 0 {
 		t.Fatal("testdata has no histories")
 	}
+
 	for _, path := range paths {
 		t.Run(strings.TrimSuffix(filepath.Base(path), ".history"), func(t *testing.T) {
 			t.Parallel()
@@ -63,6 +64,7 @@ func TestFixedHistories(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			o := replay(c, keeping(), steps)
 			if o.err != nil { // as when a busy machine causes an election during a command
 				t.Logf("the history is repeated, because it has no verdict: %v", o.err)
@@ -86,9 +88,11 @@ func TestExplore(t *testing.T) {
 		}
 		return
 	}
+
 	if os.Getenv("KEYFERRY_TIME") == "" {
 		t.Skip("KEYFERRY_TIME is not set: use make explore")
 	}
+
 	e := &exploration{conditions: c, keep: keeping(), log: func(format string, args ...any) { fmt.Printf(format+"\n", args...) },
 		seed:       setting(t, "SEED", fmt.Sprint(rand.Uint32()), func(s string) (uint64, error) { return strconv.ParseUint(s, 10, 64) }),
 		length:     setting(t, "DEPTH", "30", strconv.Atoi),
@@ -100,6 +104,7 @@ func TestExplore(t *testing.T) {
 	for _, fault := range e.faults() {
 		t.Error(fault)
 	}
+
 	if e.unjudged*4 > e.histories {
 		t.Errorf("%d of %d histories have no verdict", e.unjudged, e.histories)
 	}

@@ -29,24 +29,30 @@ func play(c conditions, keep bool, next func(*world) (step, bool)) (o outcome) {
 			err = fmt.Errorf("setting up the cluster: %w", err)
 		}
 	}
+
 	w.transcript = nil
 	for err == nil {
 		s, more := next(w)
 		if !more {
 			break
 		}
+
 		err = w.do(s)
 		if errors.Is(err, errSkipped) {
-			o.skipped, err = append(o.skipped, s), nil
+			o.skipped = append(o.skipped, s)
+			err = nil
 			continue
 		}
+
 		o.steps = append(o.steps, s)
 		if _, broken := errors.AsType[*violation](err); refused(err) && !broken {
-			o.refusals, err = append(o.refusals, fmt.Sprintf("%s: %v", s, err)), nil
+			o.refusals = append(o.refusals, fmt.Sprintf("%s: %v", s, err))
+			err = nil
 		} else if err == nil {
 			o.done = append(o.done, s.action)
 		}
 	}
+
 	o.transcript = w.transcript
 	if o.violation, _ = errors.AsType[*violation](err); o.violation == nil {
 		o.err = err
@@ -60,13 +66,15 @@ func play(c conditions, keep bool, next func(*world) (step, bool)) (o outcome) {
 
 // playRandom runs the history of a seed. It ends with the restore of the cluster.
 func playRandom(c conditions, keep bool, seed uint64, length int) outcome {
-	chooser, number := newChooser(seed), 0
+	chooser := newChooser(seed)
+	number := 0
 	c.domain = c.program.domains && seed%3 == 0
 	return play(c, keep, func(w *world) (step, bool) {
 		if number == 0 && c.domain && len(w.transcript) == 0 {
 			return step{action: withDomain}, true
 		}
-		if number++; number >= length {
+		number++
+		if number >= length {
 			return step{action: "restore-cluster", fresh: length + int(seed%1000)}, number == length
 		}
 		return chooser.next(w, number), true
@@ -80,7 +88,8 @@ func replay(c conditions, keep bool, steps []step) outcome {
 		if len(steps) == 0 {
 			return s, false
 		}
-		s, steps = steps[0], steps[1:]
+		s = steps[0]
+		steps = steps[1:]
 		return s, true
 	})
 }
@@ -98,9 +107,11 @@ func shorten(failed outcome, end time.Time, try func([]step) outcome) outcome {
 		}
 		return same
 	}
+
 	if last := failed.steps[len(failed.steps)-1]; last.key != 0 { // a good first guess: the steps with that key
 		attempt(slices.DeleteFunc(slices.Clone(failed.steps), func(s step) bool { return s.key != last.key && s.fresh != last.key }))
 	}
+
 	for size := (len(failed.steps) + 1) / 2; size > 0; size /= 2 {
 		for to := len(failed.steps) - 1; to > 0; to = min(to-size, len(failed.steps)-1) { // the last step has failed, so it stays
 			attempt(slices.Delete(slices.Clone(failed.steps), max(0, to-size), to))
@@ -117,14 +128,17 @@ func (o outcome) String() string {
 	} else if o.err != nil {
 		fmt.Fprintf(&b, "no verdict: %v\n", o.err)
 	}
+
 	b.WriteString("Steps, for \"make explore HISTORY=file\":\n")
 	for _, s := range o.steps {
 		fmt.Fprintf(&b, "    %s\n", s)
 	}
+
 	b.WriteString("Commands, on three nodes with the slots ca (manual) and web (generated), a recovery code, and backups in nas:\n")
 	for _, line := range o.transcript {
 		fmt.Fprintf(&b, "    %s\n", line)
 	}
+
 	if o.dir != "" {
 		fmt.Fprintf(&b, "The files of the nodes are in %s.\n", o.dir)
 	}

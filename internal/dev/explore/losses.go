@@ -91,11 +91,13 @@ func (s listedSlot) protections() (list []string) {
 	if p := s.Partition; p.Accounts != "" && p.Accounts != "all" && !slices.Contains(p.Selected, staff) {
 		list = append(list, "accounts without "+staff)
 	}
+
 	for _, use := range allUses {
 		if s.Partition.Version > 0 && !slices.Contains(s.Partition.Uses, use) {
 			list = append(list, "purposes without "+use)
 		}
 	}
+
 	for act := range s.Policies {
 		list = append(list, "policy "+act)
 	}

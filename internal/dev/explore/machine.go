@@ -107,26 +107,31 @@ func (w *world) newMachine(name string) (*machine, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	peer, err := w.freeAddress()
 	if err != nil {
 		return nil, err
 	}
+
 	console, err := w.freeAddress()
 	if err != nil {
 		return nil, err
 	}
+
 	m := &machine{name: name, dir: dir, peer: peer, console: "https://" + console, seats: map[string]*seat{}, removed: map[string]*seat{},
 		sessions: map[string]http.CookieJar{}}
 	m.api = &http.Client{Timeout: time.Minute, Transport: &http.Transport{DisableKeepAlives: true,
 		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 			return new(net.Dialer).DialContext(ctx, "unix", m.path("socket"))
 		}}}
+
 	if err := prepareSoftHSM(dir); err != nil {
 		return nil, err
 	}
 	if err := w.configure(m); err != nil {
 		return nil, err
 	}
+
 	w.note("%s: a new machine with an empty HSM", name)
 	if err := w.start(m); err != nil {
 		m.kill()
@@ -241,11 +246,15 @@ func startProcess(log, path string, args ...string) (*process, error) {
 		return nil, err
 	}
 	defer f.Close()
+
 	p := &process{cmd: exec.Command(path, args...), ended: make(chan struct{})}
-	p.cmd.Stdout, p.cmd.Stderr, p.cmd.SysProcAttr = f, f, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	p.cmd.Stdout = f
+	p.cmd.Stderr = f
+	p.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	if err := p.cmd.Start(); err != nil {
 		return nil, err
 	}
+
 	go func() {
 		p.cmd.Wait()
 		close(p.ended)

@@ -24,6 +24,7 @@ func (w *world) remedy(v *view) (step, bool) {
 			return step{action: "start-node", node: m.name}, true
 		}
 	}
+
 	if w.hasChecklist(v) {
 		return step{action: "finish-checklist", node: w.first().name}, true
 	}
@@ -33,6 +34,7 @@ func (w *world) remedy(v *view) (step, bool) {
 	if len(w.members) == 1 {
 		return step{action: "add-node", node: nodeNames[slices.IndexFunc(nodeNames, func(name string) bool { return w.member(name) == nil })]}, true
 	}
+
 	for _, slot := range slotNames {
 		for _, m := range w.members {
 			switch s := w.slots[slot]; {
@@ -49,11 +51,13 @@ func (w *world) remedy(v *view) (step, bool) {
 			}
 		}
 	}
+
 	for _, name := range clientNames {
 		if action := w.clientRemedy(name); action != "" {
 			return step{action: action, node: w.first().name, client: name}, true
 		}
 	}
+
 	for _, k := range w.keys {
 		if action, how := w.keyRemedy(v, k); action != "" {
 			return step{action: action, node: append(w.holders(k), w.first())[0].name, key: k.number, how: how}, true
@@ -89,6 +93,7 @@ func (w *world) keyRemedy(v *view, k *key) (action, how string) {
 	case w.crls[k.fingerprint] != nil && w.crls[k.fingerprint].due:
 		return "sign-list", ""
 	}
+
 	return "", ""
 }
 
@@ -111,6 +116,7 @@ func (w *world) finishChecklist(t target) error {
 			return err
 		}
 	}
+
 	return nil
 }
 
@@ -129,14 +135,17 @@ func (w *world) mend() error {
 		if s.action == "repair-token" || s.action == "add-slot" { // a restart closes the node's other slot again
 			tried = slices.DeleteFunc(tried, func(t step) bool { return t.action == "open-slot" && t.node == s.node })
 		}
+
 		tried = append(tried, s)
 		if err := w.do(s); err != nil {
 			return err
 		}
 	}
+
 	if err := w.backUp(w.members...); err != nil {
 		return err
 	}
+
 	return w.eventually(func() error {
 		v, err := w.observeNodes()
 		if err != nil {

@@ -81,10 +81,13 @@ func (w *world) checkPresent(v *view) error {
 			if state != "present" {
 				continue
 			}
+
 			h, signs := v.tokens[place{node, k.slot}][k.fingerprint]
 			if k.lostCerts != "" && h.certs == k.lostCerts {
-				k.certs, k.lostCerts = h.certs, ""
+				k.certs = h.certs
+				k.lostCerts = ""
 			}
+
 			switch {
 			case !signs:
 				return w.broken(presentDiffers, "%s is present on %s, but does not sign there", k, node)
@@ -95,6 +98,7 @@ func (w *world) checkPresent(v *view) error {
 			}
 		}
 	}
+
 	return nil
 }
 
@@ -103,27 +107,31 @@ func (w *world) checkPresent(v *view) error {
 func (w *world) checkExpected(v *view) error {
 	for _, k := range w.keys {
 		r, listed := v.row(k)
-		if !k.expected() || listed && len(w.holders(k)) > 0 {
+		if !k.expected() || (listed && len(w.holders(k)) > 0) {
 			continue
 		}
+
 		if slices.ContainsFunc(w.members, func(m *machine) bool {
 			return m.unread[k.slot] && !m.open(k.slot) && slices.Contains(r.Holders, m.name)
 		}) {
 			continue
 		}
+
 		for node, s := range v.statuses {
 			if !slices.ContainsFunc(s.alerts(), func(p problem) bool {
-				return p.names(k) || p.Kind == "keys_vanished" && len(v.vanished) > 5 && v.listsVanished(k)
+				return p.names(k) || (p.Kind == "keys_vanished" && len(v.vanished) > 5 && v.listsVanished(k))
 			}) {
 				return w.broken(lossUnnoticed, "%s; the alerts of %s are %+v", k, node, s.alerts())
 			}
 		}
+
 		if k.deleted && !k.vanished && !k.unlisted && w.mark.Seq > 0 && !slices.ContainsFunc(v.since(w.mark), func(e auditEntry) bool {
 			return strings.Contains(e.Detail, k.fingerprint[:16]) || mentions(e.Detail, k)
 		}) {
 			return w.broken(lossUnaudited, "%s", k)
 		}
 	}
+
 	return nil
 }
 
@@ -151,7 +159,7 @@ func (w *world) checkOrders(v *view) error {
 // checkLastBackups: unless a person has ended a key, a stored backup that had it is deleted only if another one has it.
 func (w *world) checkLastBackups(*view) error {
 	for _, k := range w.keys {
-		if k.end == byPerson || len(k.files) == 0 || len(w.holders(k)) > 0 && !k.ordered {
+		if k.end == byPerson || len(k.files) == 0 || (len(w.holders(k)) > 0 && !k.ordered) {
 			continue
 		}
 		if file, err := w.fileWith(k); err != nil {
@@ -201,15 +209,19 @@ func (w *world) checkAudit(v *view) error {
 	if !slices.Contains(v.audit, w.mark) {
 		return w.broken(auditWrong, "entry %d has changed", w.mark.Seq)
 	}
-	done, logged := map[string]int{}, map[string]int{}
+
+	done := map[string]int{}
+	logged := map[string]int{}
 	for _, act := range w.changes {
 		done[act]++
 	}
+
 	for _, e := range v.since(w.mark) {
 		if e.Result == "done" && e.Actor.Kind != "node" {
 			logged[e.Act]++
 		}
 	}
+
 	for act, n := range done {
 		if logged[act] != n {
 			entries := slices.DeleteFunc(v.since(w.mark), func(e auditEntry) bool { return e.Act != act })
@@ -233,14 +245,17 @@ func (r *record) settings(disabled bool) string {
 	for name, p := range r.people {
 		lines = append(lines, describeAccount(name, p.role, p.disabled && disabled))
 	}
+
 	for p := range r.policies {
 		lines = append(lines, "policy "+strings.Join(p.args(), " "))
 	}
+
 	for name, c := range r.clients {
 		if c.slot != "" {
 			lines = append(lines, fmt.Sprintf("client %s of slot %s", name, c.slot))
 		}
 	}
+
 	for label, s := range r.slots {
 		lines = append(lines, fmt.Sprintf("slot %s: %+v", label, s))
 	}
@@ -260,6 +275,7 @@ func (v *view) settings(disabled bool) string {
 	for _, c := range v.clients {
 		r.clients[c.Name] = client{terms: terms{slot: c.Slot}}
 	}
+
 	for _, a := range v.people {
 		p := person{disabled: a.Disabled}
 		for _, role := range a.Roles {
@@ -269,9 +285,11 @@ func (v *view) settings(disabled bool) string {
 		}
 		r.people[a.Name] = p
 	}
+
 	for _, p := range v.policies {
 		r.policies[p] = true
 	}
+
 	for _, l := range v.slots {
 		for _, s := range l.Slots {
 			r.putSlot(s)
@@ -305,9 +323,11 @@ func (w *world) noAlertsBut(v *view, excused ...string) error {
 	if w.hasReplicas() { // their credential may name nodes that were replaced since
 		excused = append(slices.Clone(excused), "client_credential_due")
 	}
-	if w.drilled && w.find(func(k *key) bool { return k.expected() && !k.stays() && !k.tested }) != nil || w.drillMissed {
+
+	if (w.drilled && w.find(func(k *key) bool { return k.expected() && !k.stays() && !k.tested }) != nil) || w.drillMissed {
 		excused = append(slices.Clone(excused), "drill_failed", "drill_due")
 	}
+
 	for node, s := range v.statuses {
 		for _, p := range s.alerts() {
 			if !slices.Contains(excused, p.Kind) && p.Kind != "swap" { // that is a property of this machine
@@ -322,5 +342,6 @@ func (w *world) noAlertsBut(v *view, excused ...string) error {
 			}
 		}
 	}
+
 	return nil
 }

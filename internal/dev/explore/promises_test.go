@@ -6,12 +6,14 @@ func TestDeletionOfLastCopyEndsWithItsOrder(t *testing.T) {
 	k := &key{slot: "web", stem: "key1", fingerprint: digest(nil), listed: true, deleted: true}
 	w := &world{record: &record{keys: []*key{k}, slots: map[string]slotSettings{"web": {follows: true}}}}
 	v := &view{statuses: map[string]status{"node1": {}}}
-	if w.learn(v); w.checkExpected(v) == nil {
+	w.learn(v)
+	if w.checkExpected(v) == nil {
 		t.Error("the cluster counts as settled during the delay")
 	}
 	v.destroyed = make([]lostKey, 1)
 	v.destroyed[0].Key.FP = k.fingerprint
-	if w.learn(v); w.checkExpected(v) != nil || k.end != byPolicy {
+	w.learn(v)
+	if w.checkExpected(v) != nil || k.end != byPolicy {
 		t.Errorf("after the order: %v, ended by %d", w.checkExpected(v), k.end)
 	}
 }

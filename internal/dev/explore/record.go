@@ -133,7 +133,7 @@ func (k *key) String() string {
 func (k *key) hasStem(stem string) bool { return stem != "" && (stem == k.stem || stem == k.alias) }
 
 // isCalled reports whether one of the key's labels may have a stem.
-func (k *key) isCalled(stem string) bool { return k.hasStem(stem) || stem != "" && stem == k.shares }
+func (k *key) isCalled(stem string) bool { return k.hasStem(stem) || (stem != "" && stem == k.shares) }
 
 // expected reports whether Keyferry is responsible for the key.
 func (k *key) expected() bool { return k.listed && k.end == notEnded }
@@ -146,7 +146,12 @@ func (k *key) stays() bool { return k.kind == fixed || k.sealed }
 
 // revive records that a copy of a key is back, possibly with an earlier entry.
 func (k *key) revive() {
-	k.end, k.mayEnd, k.ordered, k.vanished, k.deleted, k.unsure = notEnded, notEnded, false, false, false, true
+	k.end = notEnded
+	k.mayEnd = notEnded
+	k.ordered = false
+	k.vanished = false
+	k.deleted = false
+	k.unsure = true
 }
 
 func (r *record) key(number int) *key {

@@ -17,10 +17,12 @@ func (w *world) restoreCluster(t target) error {
 	if err := w.makeGood(); err != nil {
 		return err
 	}
+
 	files, err := w.secureFiles()
 	if err != nil {
 		return err
 	}
+
 	w.note("Backups are good, and a restore needs %s. All nodes are lost.", strings.Join(files, " "))
 	w.stopAgents()
 	w.lose(w.members...)
@@ -28,28 +30,37 @@ func (w *world) restoreCluster(t target) error {
 	if err := w.moveReplacedCards("tokens", "replaced"); err != nil {
 		return err
 	}
+
 	m, err := w.newMachine(nodeNames[t.fresh%len(nodeNames)])
 	if err != nil {
 		return err
 	}
-	w.members, w.owner, w.mark, w.changes = []*machine{m}, m, auditEntry{}, nil
+
+	w.members = []*machine{m}
+	w.owner = m
+	w.mark = auditEntry{}
+	w.changes = nil
 	for _, k := range w.keys {
 		k.request = ""
 	}
+
 	for name := range w.clients {
 		w.endRequest(name, false)
 	}
+
 	w.suspend()
 	w.doubtLists()
 	restore := w.restoreGuided
 	if !w.program.guides() {
 		restore = w.restoreByHand
 	}
+
 	if err := restore(m, files, t.fresh); refused(err) {
 		return w.broken(restoreFails, "%v", err)
 	} else if err != nil {
 		return err
 	}
+
 	if err := w.finishRestore(m); err != nil {
 		return fmt.Errorf("the checklist cannot be finished: %v", err)
 	}
@@ -78,6 +89,7 @@ func (w *world) secureFiles() (paths []string, err error) {
 	if err != nil {
 		return nil, err
 	}
+
 	err = w.eventually(func() error {
 		var b backups
 		if err := w.first().get("/backups", &b); err != nil {
@@ -86,6 +98,7 @@ func (w *world) secureFiles() (paths []string, err error) {
 		if !b.Coverage.Survives {
 			return errors.New("backups are no longer good")
 		}
+
 		paths = nil
 		for _, f := range b.Coverage.Files { // earlier releases mark no file, and list the newest first
 			if f.Unchecked { // it promises nothing
@@ -95,15 +108,18 @@ func (w *world) secureFiles() (paths []string, err error) {
 			if err := copyFile(filepath.Join(w.nas, f.File), path); err != nil {
 				return w.broken(restoreFails, "a file that it needs is gone: %v", err)
 			}
-			if paths = append(paths, path); f.State {
+			paths = append(paths, path)
+			if f.State {
 				paths[0], paths[len(paths)-1] = path, paths[0]
 			}
 		}
+
 		if len(paths) == 0 {
 			return w.broken(restoreFails, "Keyferry names no file to restore from")
 		}
 		return nil
 	})
+
 	return paths, err
 }
 
@@ -130,7 +146,8 @@ func (m *machine) tasks(item string) ([]task, error) {
 func (w *world) asRestorers(names []string, args ...string) (input string, _ []string) {
 	input = w.code
 	for _, name := range names {
-		input, args = input+"\n"+w.people[name].password, append(args, "--as", name)
+		input = input + "\n" + w.people[name].password
+		args = append(args, "--as", name)
 	}
 	return input, args
 }
@@ -143,6 +160,7 @@ func (w *world) restoreByHand(m *machine, files []string, seed int) error {
 	if failed := json.Unmarshal([]byte(out), &preview); failed != nil {
 		return errors.Join(err, failed)
 	}
+
 	input, args := w.asRestorers(preview.Restorers.Needed, "backup", "restore", file, "--yes")
 	if _, err := w.typed(m, input, args...); err != nil {
 		return err
@@ -150,10 +168,12 @@ func (w *world) restoreByHand(m *machine, files []string, seed int) error {
 	if err := w.checkRestoredState(m); err != nil {
 		return err
 	}
+
 	tasks, err := m.tasks("slots")
 	if err != nil {
 		return err
 	}
+
 	for _, t := range tasks {
 		if _, err := w.change(m, "", slotCode, "slots", "create", t.Name); err != nil {
 			return err
@@ -163,6 +183,7 @@ func (w *world) restoreByHand(m *machine, files []string, seed int) error {
 			return err
 		}
 	}
+
 	rand.New(rand.NewPCG(uint64(seed), 0)).Shuffle(len(files), func(i, j int) { files[i], files[j] = files[j], files[i] })
 	return w.restoreKeys(m, files)
 }
@@ -172,15 +193,19 @@ func (w *world) checkRestoredState(m *machine) error {
 	if err := w.awaitMember(m); err != nil {
 		return err
 	}
-	v, slots := &view{}, slotList{}
+
+	v := &view{}
+	slots := slotList{}
 	if err := m.getAll(query{"/people", &v.people}, query{"/policies", &v.policies}, query{"/slots", &slots},
 		query{"/signing-clients", &v.clients}); err != nil {
 		return err
 	}
+
 	v.slots = map[string]slotList{m.name: slots}
 	if got, want := v.settings(false), w.settings(false); got != want {
 		return w.broken(restoreOld, "they are %s instead of %s", got, want)
 	}
+
 	for _, a := range v.people {
 		p := w.people[a.Name]
 		p.disabled = a.Disabled
@@ -196,22 +221,27 @@ func (w *world) restoreKeys(m *machine, files []string) error {
 	restore := func(source string) error {
 		_, err := w.change(m, "", w.code, "backup", "restore", source, "--all-slots")
 		if refused(err) { // what counts is the result
-			messages, err = append(messages, err.Error()), nil
+			messages = append(messages, err.Error())
+			err = nil
 		}
 		return err
 	}
+
 	for _, file := range files {
 		if err := restore(file); err != nil {
 			return err
 		}
 	}
+
 	if err := w.awaitListed(m); err != nil {
 		return err
 	}
+
 	tasks, err := m.tasks("keys")
 	if err != nil {
 		return err
 	}
+
 	for _, t := range tasks {
 		source := "--uploaded"
 		if name := backupName.FindString(t.Text); name != "" {
@@ -226,6 +256,7 @@ func (w *world) restoreKeys(m *machine, files []string) error {
 			}
 		}
 	}
+
 	return w.eventually(func() error { return w.checkRestored(m, messages) })
 }
 
@@ -253,11 +284,12 @@ func (w *world) checkRestored(m *machine, messages []string) error {
 	if err != nil {
 		return err
 	}
+
 	for _, k := range w.keys {
 		switch h, back := tokens[k.slot][k.fingerprint]; {
 		case back && k.ordered:
 			return w.broken(notDestroyed, "the restore has brought back %s", k)
-		case !k.expected() || k.kind == fixed || k.waived && !back || w.twin(k) != nil:
+		case !k.expected() || k.kind == fixed || (k.waived && !back) || w.twin(k) != nil:
 		case !back:
 			return w.broken(restoreLacks, "%s, which had vanished: %t; the commands said %q", k, k.vanished, messages)
 		case k.sealed: // its last backup lacks later changes
@@ -268,6 +300,7 @@ func (w *world) checkRestored(m *machine, messages []string) error {
 			return w.broken(restoreStale, "%s has %s instead of %s", k, h.entry, k.entry)
 		}
 	}
+
 	return nil
 }
 
@@ -282,7 +315,9 @@ func (w *world) enable(m *machine, name string) (err error) {
 	} else {
 		_, err = w.change(m, "", "", "people", "enable", name)
 	}
-	if p := w.people[name]; err == nil {
+
+	p := w.people[name]
+	if err == nil {
 		p.disabled = false
 		w.people[name] = p
 	}
@@ -294,15 +329,18 @@ func (w *world) finishRestore(m *machine) error {
 	if err := w.awaitListed(m); err != nil {
 		return err
 	}
+
 	var commands [][]string
 	dismiss := func(args ...string) {
 		commands = append(commands, slices.Concat([]string{"backup", "checklist", "dismiss"}, args, []string{"--reason", "not needed"}))
 	}
+
 	for _, item := range []string{"accounts", "keys", "nodes", "owner", "protection", "destinations", "recipients", "crls"} {
 		tasks, err := m.tasks(item)
 		if err != nil {
 			return err
 		}
+
 		for i, t := range tasks {
 			switch {
 			case item == "keys":
@@ -319,11 +357,13 @@ func (w *world) finishRestore(m *machine) error {
 			}
 		}
 	}
+
 	for _, args := range commands {
 		if _, err := w.change(m, "", "", args...); err != nil {
 			return err
 		}
 	}
+
 	w.drillMissed = w.drilled // the state may be older than the last drill
 	for _, k := range w.keys {
 		k.missed = false

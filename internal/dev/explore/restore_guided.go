@@ -25,6 +25,7 @@ func (w *world) restoreGuided(m *machine, files []string, choice int) error {
 	if choice%2 == 0 {
 		dir = w.nas
 	}
+
 	out, err := w.typed(m, w.code, "cluster", "restore", dir, "--dry-run", "-o", "json")
 	var preview struct {
 		Plan struct {
@@ -34,6 +35,7 @@ func (w *world) restoreGuided(m *machine, files []string, choice int) error {
 	if err := cmp.Or(err, json.Unmarshal([]byte(out), &preview)); err != nil {
 		return err
 	}
+
 	input, args := w.asRestorers(preview.Plan.Cluster.Restorers.Needed, "cluster", "restore", dir, "--yes", "-o", "json")
 	steps, err := w.restoreSteps(m, input, args...)
 	if err == nil && choice%4 < 2 {
@@ -47,9 +49,12 @@ func (w *world) restoreGuided(m *machine, files []string, choice int) error {
 	if err := cmp.Or(w.checkRestoredState(m), os.WriteFile(m.path("slot-code"), []byte(slotCode), 0o600)); err != nil {
 		return err
 	}
+
 	for _, s := range steps {
-		m.seats[s.Slot], args = &seat{code: slotCode}, append(args, "--code-file", s.Slot+"="+m.path("slot-code"))
+		args = append(args, "--code-file", s.Slot+"="+m.path("slot-code"))
+		m.seats[s.Slot] = &seat{code: slotCode}
 	}
+
 	for round, helped := 0, true; helped; round++ {
 		if steps, err = w.restoreSteps(m, input, args...); err != nil {
 			return err
@@ -57,6 +62,7 @@ func (w *world) restoreGuided(m *machine, files []string, choice int) error {
 		if round > 12 {
 			return w.broken(restoreFails, "it keeps asking: %+v", steps)
 		}
+
 		helped = false
 		for _, s := range steps {
 			switch named := filepath.Join(w.nas, backupName.FindString(strings.Join(s.Problems, " "))); {
@@ -73,11 +79,14 @@ func (w *world) restoreGuided(m *machine, files []string, choice int) error {
 			default:
 				continue
 			}
-			if helped = true; err != nil {
+
+			helped = true
+			if err != nil {
 				return err
 			}
 		}
 	}
+
 	for _, s := range steps {
 		if s.State != "done" && s.Action != "import" { // checkRestored decides which keys may be missing
 			return w.broken(restoreFails, "it stops at %+v", s)
@@ -86,6 +95,7 @@ func (w *world) restoreGuided(m *machine, files []string, choice int) error {
 			return err
 		}
 	}
+
 	if _, err := w.typed(m, "", "cluster", "restore", "--stop"); err != nil {
 		return err
 	}
@@ -99,7 +109,8 @@ func (w *world) restoreSteps(m *machine, input string, args ...string) ([]restor
 		Restored bool
 		Steps    []restoreStep
 	}
-	if failed := json.Unmarshal([]byte(out), &progress); !progress.Restored || err != nil && !refused(err) {
+	failed := json.Unmarshal([]byte(out), &progress)
+	if !progress.Restored || (err != nil && !refused(err)) {
 		return nil, cmp.Or(err, failed)
 	}
 	return progress.Steps, nil

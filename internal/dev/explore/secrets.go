@@ -48,6 +48,7 @@ func (s session) proof(key pkcs11.ObjectHandle) []byte {
 		key, _ = s.p.CopyObject(s.h, key, []*pkcs11.Attribute{attribute(pkcs11.CKA_TOKEN, false), attribute(pkcs11.CKA_ENCRYPT, true)})
 		defer s.p.DestroyObject(s.h, key)
 	}
+
 	encrypt := func(blocks []byte) []byte {
 		if s.p.EncryptInit(s.h, cbc, key) != nil {
 			return nil
@@ -55,16 +56,19 @@ func (s session) proof(key pkcs11.ObjectHandle) []byte {
 		out, _ := s.p.Encrypt(s.h, blocks)
 		return out
 	}
+
 	subkey := encrypt(make([]byte, aes.BlockSize))
 	if subkey == nil {
 		return nil
 	}
+
 	for range 2 {
 		carry := subkey[0] >> 7 * 0x87
 		for i := aes.BlockSize - 1; i >= 0; i-- {
 			subkey[i], carry = subkey[i]<<1^carry, subkey[i]>>7
 		}
 	}
+
 	text := []byte("keyferry-sync-package/1 check\x80\x00\x00")
 	subtle.XORBytes(text[aes.BlockSize:], text[aes.BlockSize:], subkey)
 	if mac := encrypt(text); mac != nil {

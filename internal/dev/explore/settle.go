@@ -24,6 +24,7 @@ func (w *world) settle() error {
 		}
 		return nil
 	}
+
 	err := w.eventually(func() error {
 		if err := look(); err != nil {
 			return err
@@ -37,8 +38,10 @@ func (w *world) settle() error {
 	if err != nil {
 		return err
 	}
+
 	unsure := slices.DeleteFunc(slices.Clone(w.keys), func(k *key) bool { return !k.unsure })
 	w.conclude(v)
+
 	// Nothing was required of the copies of an unsure key, so they may still be on their way.
 	if slices.ContainsFunc(unsure, func(k *key) bool { return !k.unsure }) {
 		return w.settle()
@@ -52,12 +55,14 @@ func (w *world) learn(v *view) {
 		if k.end == byPolicy && slices.ContainsFunc(w.holders(k), func(m *machine) bool { return w.reveals(m, k) }) {
 			k.revive() // it counts as created again, which ends a followed deletion
 		}
+
 		if v.signs(k) {
 			k.listed = true
 			if (k.vanished || k.end != notEnded) && !k.ordered {
 				k.revive()
 			}
 		}
+
 		if holders := w.holders(k); len(holders) > 0 && k.kind != fixed {
 			k.sealed = slices.ContainsFunc(holders, func(m *machine) bool { return m.seats[k.slot].seen[k.fingerprint].sealed })
 		}
@@ -65,7 +70,8 @@ func (w *world) learn(v *view) {
 			k.mayEnd = byPolicy
 		}
 		if k.mayEnd != notEnded && !k.ordered && v.listsDestroyed(k) {
-			k.end, k.ordered = k.mayEnd, true
+			k.end = k.mayEnd
+			k.ordered = true
 		}
 		if file := v.backup(k).Backup.File; file != "" && !slices.Contains(k.files, file) {
 			k.files = append(slices.Clone(k.files), file)
@@ -81,18 +87,26 @@ func (w *world) reveals(m *machine, k *key) bool {
 
 // conclude records what is certain only once the cluster has settled.
 func (w *world) conclude(v *view) {
-	w.last, w.mark, w.changes, w.named, w.faulted = v, v.audit[0], nil, "", false
+	w.last = v
+	w.mark = v.audit[0]
+	w.changes = nil
+	w.named = ""
+	w.faulted = false
 	for _, m := range w.members {
 		maps.DeleteFunc(m.unread, func(slot string, _ bool) bool { return m.open(slot) })
 	}
+
 	for _, k := range w.keys {
 		w.tighten(k)
 		_, listed := v.row(k)
-		k.unlisted, k.hadCopy = !listed, len(w.copies(k)) > 0
+		k.hadCopy = len(w.copies(k)) > 0
+		k.unlisted = !listed
 		k.certified = k.certified || k.certs != ""
-		if s, _ := v.slot(w.first(), k.slot); v.signs(k) {
+		s, _ := v.slot(w.first(), k.slot)
+		if v.signs(k) {
 			k.protections = s.protections()
 		}
+
 		switch holders := w.holders(k); {
 		case !k.expected():
 		case len(holders) == 0:
@@ -100,12 +114,15 @@ func (w *world) conclude(v *view) {
 		case k.unsure:
 			k.lostCerts = k.certs
 			if kept := holders[0].seats[k.slot].seen[k.fingerprint].entry; kept != k.entry {
-				k.lost, k.fallback, k.entry = k.entry, kept, kept
+				k.lost = k.entry
+				k.fallback = kept
+				k.entry = kept
 			}
 			k.unsure = false
 			w.doubt(k)
 		}
 	}
+
 	for _, name := range w.storedFiles() {
 		w.stored[name] = true
 	}
@@ -131,18 +148,21 @@ func (w *world) checkSeats(m *machine, l slotList) error {
 	if len(l.Here) != len(m.seats) {
 		return w.broken(notSettled, "%s has %d slots instead of %d", m.name, len(l.Here), len(m.seats))
 	}
+
 	for _, here := range l.Here {
 		s := m.seats[here.Label]
-		if s != nil && !s.failed && (here.State == "failed" || here.Mode == "generated" && here.State != "active") {
+		if s != nil && !s.failed && (here.State == "failed" || (here.Mode == "generated" && here.State != "active")) {
 			return w.broken(tokenLost, "slot %s on %s: %s", here.Label, m.name, here.Reason)
 		}
 		if s == nil || s.closed == (here.State == "active") {
 			return w.broken(notSettled, "slot %s is %s on %s", here.Label, here.State, m.name)
 		}
-		if s.serial = here.Serial; s.mode != "kept" || here.Mode != "manual" { // a kept code is listed as manual
+		s.serial = here.Serial
+		if s.mode != "kept" || here.Mode != "manual" { // a kept code is listed as manual
 			s.mode = here.Mode
 		}
 	}
+
 	for _, slot := range l.Slots {
 		for _, o := range w.running() {
 			if s := slot.Seats[o.name]; o.open(slot.Label) != (s.State == "active" && s.Receiver != "") {
@@ -166,11 +186,14 @@ func (w *world) checkCopies(v *view) error {
 			return errors.New("a step that was refused has left the key " + h.label)
 		}
 	}
+
 	for _, k := range w.keys {
 		r, _ := v.row(k)
 		source := slices.ContainsFunc(w.running(), func(m *machine) bool { return r.Nodes[m.name] == "present" })
 		for _, m := range w.running() {
-			has, state, sync := m.holds(k), r.Nodes[m.name], w.slots[k.slot].sync
+			has := m.holds(k)
+			state := r.Nodes[m.name]
+			sync := w.slots[k.slot].sync
 			switch {
 			case !m.open(k.slot):
 			case has && k.ordered:
@@ -187,6 +210,7 @@ func (w *world) checkCopies(v *view) error {
 			}
 		}
 	}
+
 	if v.reports("deletion_follows") {
 		return w.broken(notSettled, "a deletion is neither followed nor postponed")
 	}

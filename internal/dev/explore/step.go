@@ -48,6 +48,7 @@ func parseStep(fields []string) (s step, err error) {
 	if s.action = fields[0]; actionNamed(s.action) == nil {
 		return s, fmt.Errorf("unknown action %s", s.action)
 	}
+
 	for _, f := range fields[1:] {
 		switch name, value, _ := strings.Cut(f, "="); name {
 		case "node":
@@ -69,5 +70,6 @@ func parseStep(fields []string) (s step, err error) {
 			return s, err
 		}
 	}
+
 	return s, nil
 }

@@ -59,16 +59,19 @@ func (c *chooser) pick(w *world, list []step) step {
 			list = near
 		}
 	}
+
 	prefer(func(t target) bool { return t.slot == c.slot })
 	prefer(func(t target) bool { return t.k != nil && t.key == c.key })
 	prefer(func(t target) bool {
 		return t.m != nil && t.m.open(c.slot) && w.key(c.key) != nil && t.m.holds(w.key(c.key))
 	})
+
 	prefer(func(t target) bool { return t.node == c.node })
 	one := list[c.random.IntN(len(list))]
 	c.key = cmp.Or(one.key, c.key)
 	all := one
-	if all.node = strings.Join(nodeNames, ","); c.random.IntN(3) == 0 && len(w.targets(all)) > 1 {
+	all.node = strings.Join(nodeNames, ",")
+	if c.random.IntN(3) == 0 && len(w.targets(all)) > 1 {
 		return all
 	}
 	return one

@@ -39,6 +39,7 @@ func (w *world) together(a *action, targets []target) error {
 	if len(targets) == 1 {
 		return a.run(w, targets[0])
 	}
+
 	w.turn = new(sync.Mutex)
 	results := make([]error, len(targets))
 	var runs sync.WaitGroup
@@ -49,8 +50,11 @@ func (w *world) together(a *action, targets []target) error {
 			results[i] = a.run(w, t)
 		})
 	}
+
 	runs.Wait()
-	w.turn, w.changes = nil, nil // a command that finds its change done needs no audit entry
+	// a command that finds its change done needs no audit entry
+	w.turn = nil
+	w.changes = nil
 	first := results[0]
 	if results = slices.DeleteFunc(results, refused); len(results) == 0 {
 		return first

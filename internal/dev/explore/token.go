@@ -52,9 +52,11 @@ func tokenOf(keys []foundKey) token {
 		ca := false
 		for _, der := range k.Certificates {
 			if c, err := x509.ParseCertificate(der); err != nil || !strings.HasPrefix(c.Subject.CommonName, outsideCA) { // an issuer only shares the ID
-				certs, ca = append(certs, digest(der)), ca || err == nil && c.IsCA
+				certs = append(certs, digest(der))
+				ca = ca || (err == nil && c.IsCA)
 			}
 		}
+
 		slices.Sort(certs)
 		name := k.Label
 		if verifies(k.Public, k.Signature) {
@@ -62,6 +64,7 @@ func tokenOf(keys []foundKey) token {
 		}
 		t[name] = held{entry{k.Label, hex.EncodeToString(k.ID), strings.Join(certs, "")}, k.Public, ca, len(k.Certificates), k.Taken, k.Sealed}
 	}
+
 	return t
 }
 
@@ -86,9 +89,12 @@ func usePKCS11(limit time.Duration, module, setting string, calls ...call) ([]an
 	if err != nil {
 		return nil, err
 	}
+
 	var messages strings.Builder
 	cmd := exec.CommandContext(ctx, "/proc/self/exe")
-	cmd.Env, cmd.Stdin, cmd.Stderr = append(os.Environ(), moduleVariable+"="+module, setting, "GOMAXPROCS=1"), bytes.NewReader(input), &messages
+	cmd.Env = append(os.Environ(), moduleVariable+"="+module, setting, "GOMAXPROCS=1")
+	cmd.Stdin = bytes.NewReader(input)
+	cmd.Stderr = &messages
 	out, err := cmd.Output()
 	if err != nil {
 		return nil, fmt.Errorf("PKCS#11: %s (%w)", strings.TrimSpace(messages.String()), err)
@@ -104,31 +110,38 @@ func (m *machine) readTokens() (map[string]token, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	slots := slices.DeleteFunc(slices.Sorted(maps.Keys(m.seats)), m.failed)
 	if sum == m.tokens.files && slices.Equal(slots, slices.Sorted(maps.Keys(m.tokens.slots))) {
 		return m.tokens.slots, nil
 	}
+
 	dir := m.path("copy")
 	defer os.RemoveAll(dir)
 	if err := errors.Join(os.Mkdir(dir, 0o700), prepareSoftHSM(dir)); err != nil {
 		return nil, err
 	}
+
 	for name, content := range files {
 		path := filepath.Join(dir, "tokens", name)
 		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, content, 0o600)); err != nil {
 			return nil, err
 		}
 	}
+
 	var calls []call
 	for _, slot := range slots {
 		generated, _ := os.ReadFile(m.path("codes/" + application + "/" + slot)) // there is none in the other modes
 		calls = append(calls, call{Token: slot, Codes: []string{cmp.Or(string(generated), m.seats[slot].code), m.seats[slot].code, slotCode, otherCode}})
 	}
+
 	answers, err := usePKCS11(commandLimit, softHSM, "SOFTHSM2_CONF="+dir+"/softhsm2.conf", calls...)
 	if err != nil {
 		return nil, fmt.Errorf("reading the tokens of %s: %w", m.name, err)
 	}
-	m.tokens.files, m.tokens.slots = sum, map[string]token{}
+
+	m.tokens.files = sum
+	m.tokens.slots = map[string]token{}
 	for i, slot := range slots {
 		m.seats[slot].code, m.tokens.slots[slot] = answers[i].Code, tokenOf(answers[i].Keys)
 	}
@@ -137,7 +150,8 @@ func (m *machine) readTokens() (map[string]token, error) {
 
 // readFiles returns the objects of SoftHSM's tokens, and their digest.
 func readFiles(dir string) (files map[string][]byte, sum [32]byte, err error) {
-	files, hash := map[string][]byte{}, sha256.New()
+	hash := sha256.New()
+	files = map[string][]byte{}
 	err = fs.WalkDir(os.DirFS(dir), ".", func(name string, _ fs.DirEntry, err error) error {
 		if err != nil || !strings.HasSuffix(name, ".object") {
 			return err

@@ -87,6 +87,7 @@ func answerCalls(module string) error {
 	if err := json.NewDecoder(os.Stdin).Decode(&calls); err != nil {
 		return err
 	}
+
 	p := pkcs11.New(module)
 	if p == nil {
 		return errors.New("cannot load " + module)
@@ -94,6 +95,7 @@ func answerCalls(module string) error {
 	if err := p.Initialize(); err != nil {
 		return err
 	}
+
 	answers := make([]answer, len(calls))
 	for i, c := range calls {
 		s, err := logIn(p, c)
@@ -105,6 +107,7 @@ func answerCalls(module string) error {
 			return fmt.Errorf("%s: %w", cmp.Or(c.Do, "list"), err)
 		}
 	}
+
 	return json.NewEncoder(os.Stdout).Encode(answers)
 }
 
@@ -120,6 +123,7 @@ func logIn(p *pkcs11.Ctx, c call) (s session, err error) {
 	if err != nil {
 		return s, err
 	}
+
 	i := slices.IndexFunc(slots, func(slot uint) bool {
 		info, err := p.GetTokenInfo(slot)
 		return err == nil && (c.Token == "" || info.Label == c.Token)
@@ -127,10 +131,12 @@ func logIn(p *pkcs11.Ctx, c call) (s session, err error) {
 	if i < 0 {
 		return s, errors.New("no such token")
 	}
+
 	s.p = p
 	if s.h, err = p.OpenSession(slots[i], pkcs11.CKF_SERIAL_SESSION|pkcs11.CKF_RW_SESSION); err != nil {
 		return s, err
 	}
+
 	for _, tried := range c.Codes {
 		s.code = tried
 		if err = p.Login(s.h, pkcs11.CKU_USER, s.code); err == nil {
@@ -143,7 +149,8 @@ func logIn(p *pkcs11.Ctx, c call) (s session, err error) {
 var attribute = pkcs11.NewAttribute
 
 func (s session) do(c call) ([]foundKey, error) {
-	all, certificates := []uint{pkcs11.CKO_PRIVATE_KEY, pkcs11.CKO_SECRET_KEY, pkcs11.CKO_PUBLIC_KEY, pkcs11.CKO_CERTIFICATE}, []uint{pkcs11.CKO_CERTIFICATE}
+	all := []uint{pkcs11.CKO_PRIVATE_KEY, pkcs11.CKO_SECRET_KEY, pkcs11.CKO_PUBLIC_KEY, pkcs11.CKO_CERTIFICATE}
+	certificates := []uint{pkcs11.CKO_CERTIFICATE}
 	remove := func(o pkcs11.ObjectHandle) error { return s.p.DestroyObject(s.h, o) }
 	switch c.Do {
 	case create:
@@ -190,6 +197,7 @@ func (s session) do(c call) ([]foundKey, error) {
 		}
 		return nil, remove(found[0])
 	}
+
 	return s.list()
 }
 
@@ -228,6 +236,7 @@ func (s session) each(id []byte, classes []uint, first func() error, f func(pkcs
 		}
 		objects = append(objects, found...)
 	}
+
 	if first != nil {
 		if err := first(); err != nil {
 			return err
@@ -235,6 +244,7 @@ func (s session) each(id []byte, classes []uint, first func() error, f func(pkcs
 	} else if len(objects) == 0 {
 		return errors.New("no such object")
 	}
+
 	for _, o := range objects {
 		if err := f(o); err != nil {
 			return err
@@ -265,6 +275,7 @@ func (s session) list(with ...*pkcs11.Attribute) (keys []foundKey, err error) {
 	if err != nil {
 		return nil, err
 	}
+
 	for i, o := range found {
 		label, err := s.value(o, pkcs11.CKA_LABEL)
 		id, other := s.value(o, pkcs11.CKA_ID)
@@ -274,6 +285,7 @@ func (s session) list(with ...*pkcs11.Attribute) (keys []foundKey, err error) {
 		if bytes.HasPrefix(id, []byte("keyferry")) {
 			continue
 		}
+
 		extractable, _ := s.value(o, pkcs11.CKA_EXTRACTABLE) // a client need not see it
 		k := foundKey{Label: string(label), ID: id, Taken: !s.idle && s.takes(o), Sealed: bytes.Equal(extractable, []byte{0})}
 		if !s.idle && i >= private {
@@ -282,11 +294,13 @@ func (s session) list(with ...*pkcs11.Attribute) (keys []foundKey, err error) {
 		} else if !s.idle && s.p.SignInit(s.h, []*pkcs11.Mechanism{pkcs11.NewMechanism(pkcs11.CKM_ECDSA, nil)}, o) == nil {
 			k.Signature, _ = s.p.Sign(s.h, challenge[:])
 		}
+
 		if err := s.complete(&k); err != nil {
 			return nil, err
 		}
 		keys = append(keys, k)
 	}
+
 	return keys, nil
 }
 
@@ -306,10 +320,14 @@ func (s session) complete(k *foundKey) error {
 	if err != nil {
 		return err
 	}
+
 	for _, point := range points {
-		curve, size := elliptic.P256(), 65 // of a point, which an octet string may enclose
+		// of a point, which an octet string may enclose
+		curve := elliptic.P256()
+		size := 65
 		if len(point) > 2*size {
-			curve, size = elliptic.P521(), 133
+			curve = elliptic.P521()
+			size = 133
 		}
 		if public, err := ecdsa.ParseUncompressedPublicKey(curve, point[max(0, len(point)-size):]); err == nil {
 			if k.Public, err = x509.MarshalPKIXPublicKey(public); err != nil {
@@ -317,6 +335,7 @@ func (s session) complete(k *foundKey) error {
 			}
 		}
 	}
+
 	k.Certificates, err = s.values(pkcs11.CKO_CERTIFICATE, k.ID, pkcs11.CKA_VALUE)
 	return err
 }
@@ -325,7 +344,8 @@ func (s session) values(class uint, id []byte, of uint) (values [][]byte, err er
 	objects, err := s.find(class, attribute(pkcs11.CKA_ID, id))
 	for _, o := range objects {
 		v, failed := s.value(o, of)
-		values, err = append(values, v), errors.Join(err, failed)
+		values = append(values, v)
+		err = errors.Join(err, failed)
 	}
 	return values, err
 }

@@ -171,7 +171,8 @@ func (w *world) observeNodes() (*view, error) {
 		if err := m.getAll(query{"/status", &s}, query{"/slots", &l}); err != nil {
 			return nil, w.broken(notSettled, "%s does not answer: %v", m.name, err)
 		}
-		v.statuses[m.name], v.slots[m.name] = s, l
+		v.statuses[m.name] = s
+		v.slots[m.name] = l
 		if err := w.checkMembers(m, s); err != nil {
 			return nil, err
 		}
@@ -179,6 +180,7 @@ func (w *world) observeNodes() (*view, error) {
 			return nil, err
 		}
 	}
+
 	for _, m := range w.running() {
 		tokens, err := m.readTokens()
 		if err != nil {
@@ -190,6 +192,7 @@ func (w *world) observeNodes() (*view, error) {
 			}
 		}
 	}
+
 	return v, nil
 }
 
@@ -199,18 +202,21 @@ func (w *world) observe() (*view, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	m := w.first()
 	if err := m.getAll(query{"/coverage", &v.rows}, query{"/keys/destroyed", &v.destroyed}, query{"/backups/coverage", &v.saved},
 		query{"/people", &v.people}, query{"/policies", &v.policies}, query{"/signing-clients", &v.clients},
 		query{"/cluster/agreement", &v.agreement}, query{"/escrow", &v.escrow}); err != nil {
 		return nil, err
 	}
+
 	if w.program.has("vanished") && w.find(func(k *key) bool { return k.expected() && len(w.holders(k)) == 0 }) != nil {
 		out, err := w.run(m, "", "keys", "vanished", "-o", "json")
 		if failed := json.Unmarshal([]byte(out), &v.vanished); failed != nil {
 			return nil, fmt.Errorf("keys vanished: %v, %w", err, failed)
 		}
 	}
+
 	for page := "/audit?limit=40"; ; {
 		var entries []auditEntry
 		if err := m.get(page, &entries); err != nil {

@@ -130,33 +130,41 @@ func (w *world) setUp() error {
 	if err := prepareSoftHSM(w.dir); err != nil { // the reader for cards
 		return err
 	}
+
 	first, err := w.newMachine(nodeNames[0])
 	if err != nil {
 		return err
 	}
-	w.members, w.owner = []*machine{first}, first
+
+	w.members = []*machine{first}
+	w.owner = first
 	var begun struct{ Code string }
 	if err := w.changeInto(&begun, first, "", "", "init"); err != nil {
 		return err
 	}
+
 	anna := person{role: "security-officer", password: newPassword(0)}
 	form := url.Values{"code": {begun.Code}, "name": {"anna"}, "password": {anna.password}, "again": {anna.password}}
 	if _, err := first.browse("anna", "/setup", form); err != nil {
 		return err
 	}
+
 	w.people["anna"] = anna
 	if err := w.createRecoveryCode(first); err != nil {
 		return err
 	}
+
 	for _, slot := range slotNames {
 		w.slots[slot] = slotSettings{sync: "automatic"}
 		if err := w.createSlot(first, slot); err != nil {
 			return err
 		}
 	}
+
 	if err := w.deliverCodes(first); err != nil {
 		return err
 	}
+
 	for _, name := range nodeNames[1:] {
 		if err := w.addNode(target{step: step{node: name}}); err != nil {
 			return err
@@ -231,7 +239,8 @@ func (w *world) note(format string, args ...any) {
 // eventually repeats check until it succeeds, and returns its last error if it never does. Time alone does not end it, because this
 // process may have been held up: it also takes a number of attempts.
 func (w *world) eventually(check func() error) error {
-	end, pause := time.Now().Add(w.patience), 40*time.Millisecond
+	end := time.Now().Add(w.patience)
+	pause := 40 * time.Millisecond
 	var last error // a violation says more than a failed request
 	for attempt := 0; ; attempt++ {
 		err := check()

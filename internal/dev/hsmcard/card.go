@@ -122,7 +122,9 @@ func (c *Card) lock() (unlock func()) {
 // Reset simulates a loss of power.
 func (c *Card) Reset() {
 	defer c.lock()()
-	c.selected, c.verified, c.current = false, false, 0
+	c.selected = false
+	c.verified = false
+	c.current = 0
 }
 
 // Transmit processes one command.
@@ -132,22 +134,26 @@ func (c *Card) Transmit(b []byte) (response []byte, action pivcard.Action) {
 	if !valid || len(b) > maxCommand || c.exceedsLimit(b, expected) {
 		return binary.BigEndian.AppendUint16(nil, uint16(wrongLength)), 0
 	}
+
 	if c.watch != nil {
 		if action = c.watch(b[1]); action == pivcard.PullBefore || action == pivcard.Hang {
 			return nil, action
 		}
 	}
+
 	var s status
 	switch handler, known := commands[b[1]]; {
-	case !known || !c.selected && b[1] != Select:
+	case !known || (!c.selected && b[1] != Select):
 		s = notSupported
 	case handler.login && !c.verified:
 		s = notLoggedIn
 	default:
 		if response, s = handler.run(c, command{b[2], b[3], data, expected}); len(response) > expected {
-			response, s = nil, wrongLength
+			response = nil
+			s = wrongLength
 		}
 	}
+
 	return binary.BigEndian.AppendUint16(bytes.Clone(response), uint16(s)), action
 }
 

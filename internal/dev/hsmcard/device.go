@@ -40,7 +40,8 @@ func initialized(dkek string) *Card {
 	c := NewCard()
 	c.pins = map[byte]*pin{userPIN: {[]byte(PIN), 3, 3}, officerPIN: {random(8), 15, 15}}
 	if dkek != "" {
-		c.dkek, c.shares = sha256.Sum256([]byte(dkek)), 1
+		c.dkek = sha256.Sum256([]byte(dkek))
+		c.shares = 1
 	}
 	return c
 }

@@ -44,7 +44,8 @@ func (c *Card) cipher() cipher.AEAD {
 
 // wrap returns a blob that begins with the DKEK's check value, like a real one. That of an RSA key also has a realistic size.
 func (c *Card) wrap(a command) ([]byte, status) {
-	key, plain := c.key(a.p1), c.files[keyFiles|uint16(a.p1)]
+	key := c.key(a.p1)
+	plain := c.files[keyFiles|uint16(a.p1)]
 	switch {
 	case c.shares == 0:
 		return nil, notSupported
@@ -53,6 +54,7 @@ func (c *Card) wrap(a command) ([]byte, status) {
 	case key == nil:
 		return nil, noReference
 	}
+
 	if k, is := key.(*rsa.PrivateKey); is {
 		plain = slices.Concat(tlv.Encode(1, k.N.Bytes()), tlv.Encode(2, k.D.Bytes()), tlv.Encode(3, k.Primes[0].Bytes()))
 	}
@@ -64,6 +66,7 @@ func (c *Card) unwrap(a command) ([]byte, status) {
 		a.data = c.files[bufferFile]
 		delete(c.files, bufferFile)
 	}
+
 	sealed, ours := bytes.CutPrefix(a.data, c.checkValue())
 	plain, err := c.cipher().Open(nil, nil, sealed, nil)
 	switch {
@@ -76,10 +79,12 @@ func (c *Card) unwrap(a command) ([]byte, status) {
 	case err != nil:
 		return nil, wrongData
 	}
+
 	key, err := x509.ParsePKCS8PrivateKey(plain)
 	if err != nil {
 		part := func(tag uint16) *big.Int { return new(big.Int).SetBytes(tlv.Find(plain, tag)) }
-		n, p := part(1), part(3)
+		n := part(1)
+		p := part(3)
 		key = &rsa.PrivateKey{PublicKey: rsa.PublicKey{N: n, E: 65537}, D: part(2), Primes: []*big.Int{p, new(big.Int).Div(n, p)}}
 	}
 	return nil, c.storeKey(a.p1, key)

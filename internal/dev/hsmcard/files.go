@@ -24,14 +24,18 @@ func number(b []byte) int { return int(new(big.Int).SetBytes(b).Int64()) }
 // selectFile selects a file, or the application. The latter ends the login, so every program that starts does that.
 func (c *Card) selectFile(a command) ([]byte, status) {
 	if a.p1 == 4 && string(a.data) == application {
-		c.selected, c.verified, c.current = true, false, 0
+		c.selected = true
+		c.verified = false
+		c.current = 0
 		return tlv.Encode(0x6f, tlv.Encode(0x82, []byte{0x78}), tlv.Encode(0x85, []byte{0, 1, 5, 3, 5})), ok // version 3.5
 	}
+
 	id := uint16(number(a.data))
 	content, found := c.files[id]
 	if !c.selected || len(a.data) != 2 || !found {
 		return nil, noFile
 	}
+
 	c.current = id
 	size := binary.BigEndian.AppendUint16(nil, uint16(len(content)))
 	return tlv.Encode(0x62, tlv.Encode(0x80, size), tlv.Encode(0x82, []byte{1}), tlv.Encode(0x83, a.data)), ok
@@ -73,7 +77,8 @@ func (c *Card) read(a command) ([]byte, status) {
 // write creates or extends a file. Only a Pico HSM shortens it.
 func (c *Card) write(a command) ([]byte, status) {
 	id, offset := c.position(a)
-	old, data := c.files[id], tlv.Find(a.data, 0x53)
+	old := c.files[id]
+	data := tlv.Find(a.data, 0x53)
 	if id == 0 || id == deviceFile || id&0xff00 == keyFiles || offset > len(old) {
 		return nil, wrongParameter
 	}

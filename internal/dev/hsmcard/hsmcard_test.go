@@ -15,12 +15,14 @@ func TestSmartCardHSMTools(t *testing.T) {
 	hsmtest.NeedNewer(t, "half a minute for the password of a share")
 	readers := pivcard.Start(t)
 	t.Chdir(t.TempDir())
-	a, b := plugged(t, readers, 0, NewCard()), plugged(t, readers, 1, NewCard())
+	a := plugged(t, readers, 0, NewCard())
+	b := plugged(t, readers, 1, NewCard())
 	a.Run(t, "sc-hsm-tool", "--create-dkek-share", "share", "--password", "secret")
 	for _, d := range []*Device{a, b} {
 		d.Run(t, "sc-hsm-tool", "--initialize", "--so-pin", "3537363231383830", "--dkek-shares", "1", "--label", "ca")
 		d.Run(t, "sc-hsm-tool", "--import-dkek-share", "share", "--password", "secret")
 	}
+
 	read := func(name string) []byte { b, _ := os.ReadFile(name); return b }
 	for _, k := range []struct {
 		reference, kind, mechanism string
@@ -36,6 +38,7 @@ func TestSmartCardHSMTools(t *testing.T) {
 			t.Errorf("%s: %v", k.kind, err)
 		}
 	}
+
 	b.LeaveRoom(100)
 	for want, d := range map[string]*Device{"Not enough memory": b, "Data object not found": New(t, "another")} {
 		if out, err := d.Try(t, "sc-hsm-tool", "--unwrap-key", "blob", "--key-reference", "9"); err == nil || !strings.Contains(out, want) {

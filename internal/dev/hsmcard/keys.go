@@ -48,6 +48,7 @@ func newKey(asked []byte) (key any, public []byte, err error) {
 		}
 		return k, append(tlv.Encode(0x81, k.N.Bytes()), tlv.Encode(0x82, []byte{1, 0, 1})...), nil
 	}
+
 	for _, curve := range []elliptic.Curve{elliptic.P256(), elliptic.P384(), elliptic.P521()} {
 		if !bytes.Equal(tlv.Find(asked, 0x81), curve.Params().P.Bytes()) {
 			continue
@@ -62,6 +63,7 @@ func newKey(asked []byte) (key any, public []byte, err error) {
 		point, err := k.PublicKey.Bytes()
 		return k, slices.Concat(public, tlv.Encode(0x86, point), tlv.Encode(0x87, []byte{1})), err
 	}
+
 	return nil, nil, errors.ErrUnsupported
 }
 
@@ -92,18 +94,24 @@ var hashes = [16]crypto.Hash{1: crypto.SHA1, crypto.SHA224, crypto.SHA256, crypt
 
 // use signs, decrypts or agrees on a secret.
 func (c *Card) use(a command) (result []byte, _ status) {
-	algorithm, hash, data, err := a.p2&0xf0, hashes[a.p2&0xf], a.data, errors.ErrUnsupported
+	algorithm := a.p2 & 0xf0
+	hash := hashes[a.p2&0xf]
+	data := a.data
+	err := errors.ErrUnsupported
+
 	if hash != 0 && algorithm != rawRSA {
 		h := hash.New()
 		h.Write(data)
 		data = h.Sum(nil)
 	}
+
 	switch k := c.key(a.p1).(type) {
 	case *rsa.PrivateKey:
 		sized := slices.IndexFunc(hashes[:], func(h crypto.Hash) bool { return h != 0 && h.Size() == len(data) })
 		switch {
 		case algorithm == rawRSA && len(data) == k.Size():
-			result, err = new(big.Int).Exp(new(big.Int).SetBytes(data), k.D, k.N).FillBytes(make([]byte, k.Size())), nil
+			result = new(big.Int).Exp(new(big.Int).SetBytes(data), k.D, k.N).FillBytes(make([]byte, k.Size()))
+			err = nil
 		case algorithm == pkcs1:
 			result, err = rsa.SignPKCS1v15(nil, k, hash, data)
 		case algorithm == pss && sized > 0:

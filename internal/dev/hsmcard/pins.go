@@ -39,6 +39,7 @@ func (c *Card) verify(a command) ([]byte, status) {
 	case p.tries == 0:
 		return nil, blocked
 	}
+
 	return nil, triesLeft | status(p.tries)
 }
 
@@ -60,17 +61,25 @@ func (c *Card) changePIN(a command) ([]byte, status) {
 
 // initialize erases the card. The first time also sets the SO PIN.
 func (c *Card) initialize(a command) ([]byte, status) {
-	user, officer, tries, shares := tlv.Find(a.data, 0x81), tlv.Find(a.data, 0x82), tlv.Find(a.data, 0x91), tlv.Find(a.data, 0x92)
+	user := tlv.Find(a.data, 0x81)
+	officer := tlv.Find(a.data, 0x82)
+	tries := tlv.Find(a.data, 0x91)
+	shares := tlv.Find(a.data, 0x92)
 	if len(user) < 6 || len(officer) != 8 || len(tries) != 1 {
 		return nil, wrongData
 	}
+
 	if p := c.pins[officerPIN]; p != nil {
 		if s := c.compare(p, officer); s != ok {
 			return nil, s
 		}
 	}
+
 	c.pins = map[byte]*pin{userPIN: {user, tries[0], tries[0]}, officerPIN: {officer, 15, 15}}
 	c.files = map[uint16][]byte{keyFiles: {}, deviceFile: c.files[deviceFile]}
-	c.dkek, c.shares, c.missing, c.verified = [32]byte{}, byte(number(shares)), byte(number(shares)), false
+	c.dkek = [32]byte{}
+	c.shares = byte(number(shares))
+	c.missing = byte(number(shares))
+	c.verified = false
 	return nil, ok
 }

@@ -21,6 +21,7 @@ search-fixes) printf '%s\n' '--- PASS: TestA' 'ok  cluster [no tests to run]' ;;
 esac
 `)))
 	must(t, os.Chmod(dir.path("path/make"), 0o755))
+
 	check := func(passes bool, runs []string, rows ...string) {
 		t.Helper()
 		cmd := exec.Command(dir.path(".ci/check-release"), runs...)
@@ -31,6 +32,7 @@ esac
 		}
 		contains(t, regexp.MustCompile(` +`).ReplaceAllString(string(out), " "), rows...)
 	}
+
 	check(true, []string{"crash"}, "| crash | passed | 2 | 1 | 00:00:")
 	check(false, []string{"explorer", "search", "crash"}, "| explore | FAILED | 0 | 1 |", "| search | FAILED |", "| search-fixes | FAILED |", "| crash | passed |")
 	check(false, []string{"crash", "sock"}, "no run called sock")

@@ -12,7 +12,8 @@ import (
 
 func TestClientContents(t *testing.T) {
 	t.Parallel()
-	b, node := packageOf(t, client), thePackage(t)
+	b := packageOf(t, client)
+	node := thePackage(t)
 	if got, want := run(t, "/", b.root.path(client.program()), "--version"), "keyferry-client version "+run(t, ".", "packaging/version"); got != want {
 		t.Errorf("%q, want %q", got, want)
 	}
@@ -44,7 +45,8 @@ func TestClientContents(t *testing.T) {
 
 func TestClientUnits(t *testing.T) {
 	t.Parallel()
-	b, dir := packageOf(t, client), tree(t.TempDir())
+	b := packageOf(t, client)
+	dir := tree(t.TempDir())
 	var hardening []string
 	for file, unit := range map[string]string{"keyferry-client": "keyferry-client", "keyferry-client@": "keyferry-client@1"} {
 		for _, kind := range []string{".service", ".socket"} {
@@ -58,6 +60,7 @@ func TestClientUnits(t *testing.T) {
 		analyze(t, "security", "--offline=true", "--threshold=20", service)
 		hardening = append(hardening, regexp.MustCompile(`(?s)StateDirectoryMode=.*\[Install]`).FindString(read(t, service)))
 	}
+
 	if hardening[0] == "" || hardening[0] != hardening[1] {
 		t.Errorf("the agents of slot 0 and of further slots differ:\n%s\n%s", hardening[0], hardening[1])
 	}

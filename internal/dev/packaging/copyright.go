@@ -36,6 +36,7 @@ func (r release) addCopyright() error {
 	if err != nil {
 		return err
 	}
+
 	for _, pattern := range r.embedded {
 		embedded, err := filepath.Glob(pattern)
 		if err != nil {
@@ -45,6 +46,7 @@ func (r release) addCopyright() error {
 			files["In WebConf: "+strings.TrimSuffix(filepath.Base(path), ".LICENSE.txt")] = path
 		}
 	}
+
 	text := []byte(copyrightHead)
 	for _, title := range slices.Sorted(maps.Keys(files)) {
 		content, err := os.ReadFile(files[title])
@@ -54,6 +56,7 @@ func (r release) addCopyright() error {
 		license := apacheText.ReplaceAllString(string(content), "Apache License, Version 2.0: see /usr/share/common-licenses/Apache-2.0.")
 		text = fmt.Appendf(text, "\n%s\n%s\n\n%s\n", strings.Repeat("=", 78), title, strings.TrimSpace(strings.ReplaceAll(license, "\r\n", "\n")))
 	}
+
 	return r.root.write(r.docs()+"/copyright", text)
 }
 
@@ -66,6 +69,7 @@ func (r release) moduleLicenses() (map[string]string, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	files := map[string]string{}
 	for d := json.NewDecoder(strings.NewReader(out)); d.More(); {
 		var p struct {
@@ -81,6 +85,7 @@ func (r release) moduleLicenses() (map[string]string, error) {
 		if p.Module == nil || p.Module.Main {
 			continue
 		}
+
 		found := false
 		for dir := p.Dir; strings.HasPrefix(dir, p.Module.Dir); dir = filepath.Dir(dir) {
 			entries, err := os.ReadDir(dir)
@@ -95,9 +100,11 @@ func (r release) moduleLicenses() (map[string]string, error) {
 				}
 			}
 		}
+
 		if !found {
 			return nil, fmt.Errorf("the module %s has no license file", p.Module.Path)
 		}
 	}
+
 	return files, nil
 }

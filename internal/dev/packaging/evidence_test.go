@@ -71,6 +71,7 @@ func TestReleaseAdvisories(t *testing.T) {
 			"ecosystem_specific": {"imports": [%s]}}]}`, module, fixed, imports)))
 		return dir
 	}
+
 	result := func(t *testing.T, want string) {
 		t.Helper()
 		out, err := output(exec.Command(script))
@@ -79,6 +80,7 @@ func TestReleaseAdvisories(t *testing.T) {
 			t.Errorf("the result is %q, want one line that begins with %q", out, want)
 		}
 	}
+
 	for _, c := range []struct {
 		name, module, fixed, imports string
 		stops                        bool
@@ -100,6 +102,7 @@ func TestReleaseAdvisories(t *testing.T) {
 			}
 		})
 	}
+
 	t.Run("later compiler", func(t *testing.T) {
 		dir := tree(database(t, "toolchain", "1.999.0", `{"path": "cmd/go", "goos": ["windows"]}`) + "/data/osv")
 		later := strings.NewReplacer("0001", "0002", `"0"`, `"1.998.0"`, "windows", "linux").Replace(read(t, dir.path("GO-2000-0001.json")))
@@ -107,6 +110,7 @@ func TestReleaseAdvisories(t *testing.T) {
 		t.Setenv("VULNDB", string(dir))
 		result(t, "Advisories: none")
 	})
+
 	t.Run("empty database", func(t *testing.T) {
 		t.Setenv("VULNDB", t.TempDir())
 		refuses(t, "neither a URL nor a directory with advisories", ".", script)
@@ -132,6 +136,7 @@ func TestReleaseAdvisories(t *testing.T) {
 		t.Setenv("GOPROXY", "off")
 		result(t, "WARNING: advisories were NOT CHECKED")
 	})
+
 	t.Run("dated copy", func(t *testing.T) {
 		useCopy := func(dir string) {
 			must(t, tree(dir).write("info", []byte(`{"Time": "2001-02-03T04:05:06Z"}`)))
@@ -150,8 +155,10 @@ func TestReleaseAdvisories(t *testing.T) {
 func TestReleaseKeyIsChecked(t *testing.T) {
 	released(t, "SHA256SUMS")
 	useNewKeyring(t)
-	good, public := newSigningKey(t, "Test good", "ed25519"), newSigningKey(t, "Test public", "ed25519")
+	good := newSigningKey(t, "Test good", "ed25519")
+	public := newSigningKey(t, "Test public", "ed25519")
 	run(t, ".", "gpg", "--batch", "--yes", "--delete-secret-keys", public)
+
 	for key, why := range map[string]string{
 		"nobody": "gpg has no key",
 		"Test":   "matches several keys",
@@ -161,6 +168,7 @@ func TestReleaseKeyIsChecked(t *testing.T) {
 		t.Setenv("KEY", key)
 		refuses(t, why, ".", "packaging/release/evidence", "--check-key")
 	}
+
 	for key, want := range map[string]string{"Test good": good, "": ""} {
 		t.Setenv("KEY", key)
 		if got := run(t, ".", "packaging/release/evidence", "--check-key"); got != want {
@@ -171,7 +179,8 @@ func TestReleaseKeyIsChecked(t *testing.T) {
 
 // linkRelease returns a directory with links to the files that match the patterns.
 func linkRelease(t *testing.T, patterns ...string) string {
-	dir, from := t.TempDir(), filepath.Dir(released(t, "SHA256SUMS"))
+	from := filepath.Dir(released(t, "SHA256SUMS"))
+	dir := t.TempDir()
 	from, err := filepath.Abs(from)
 	must(t, err)
 	for _, pattern := range patterns {
@@ -205,6 +214,7 @@ func TestReleaseSignature(t *testing.T) {
 	if want := read(t, released(t, "SHA256SUMS")); sums != want {
 		t.Errorf("a second run in another directory gives\n%s\ninstead of\n%s", sums, want)
 	}
+
 	if listed, all := strings.Count(sums, "\n"), len(matching(t, dir+"/*")); listed != all-3 {
 		t.Errorf("SHA256SUMS lists %d of %d files, want all but itself, its signature and the key", listed, all)
 	}
@@ -258,12 +268,14 @@ func cycloneDX(t *testing.T) *jsonschema.Schema {
 	must(t, err)
 	var module struct{ Dir string }
 	must(t, json.Unmarshal([]byte(out), &module))
+
 	compiler := jsonschema.NewCompiler()
 	for _, name := range []string{"bom-1.6", "spdx", "jsf-0.82"} {
 		schema, err := jsonschema.UnmarshalJSON(strings.NewReader(read(t, matching(t, module.Dir+"/schema/"+name+".schema*.json")[0])))
 		must(t, err)
 		must(t, compiler.AddResource("http://cyclonedx.org/schema/"+name+".schema.json", schema))
 	}
+
 	schema, err := compiler.Compile("http://cyclonedx.org/schema/bom-1.6.schema.json")
 	must(t, err)
 	return schema
@@ -271,7 +283,9 @@ func cycloneDX(t *testing.T) *jsonschema.Schema {
 
 func TestReleaseSBOMs(t *testing.T) {
 	dir := filepath.Dir(released(t, "keyferry-demo_*_image_amd64.cdx.json"))
-	schema, sums, licenses := cycloneDX(t), read(t, dir+"/SHA256SUMS"), read(t, dir+"/LICENSES.txt")
+	schema := cycloneDX(t)
+	sums := read(t, dir+"/SHA256SUMS")
+	licenses := read(t, dir+"/LICENSES.txt")
 	contains(t, licenses, read(t, "LICENSE"), "Mozilla Public License", "SIL OPEN FONT LICENSE", "Peculiar Ventures")
 	if strings.Contains(licenses, "/usr/share/common-licenses") {
 		t.Error("LICENSES.txt refers to files that only Debian has")
@@ -282,12 +296,14 @@ func TestReleaseSBOMs(t *testing.T) {
 	for _, path := range matching(t, dir+"/*.tar*") {
 		file := filepath.Base(path)
 		t.Run(file, func(t *testing.T) {
-			path, root := path[:strings.LastIndex(path, ".tar")]+".cdx.json", t.TempDir()
+			path := path[:strings.LastIndex(path, ".tar")] + ".cdx.json"
+			root := t.TempDir()
 			document, err := jsonschema.UnmarshalJSON(strings.NewReader(read(t, path)))
 			must(t, err)
 			must(t, schema.Validate(document))
 			s := readSBOM(t, path)
 			contains(t, sums, s.Metadata.Component.Hashes[0].Content+"  "+file+"\n")
+
 			has := func(name, version string) {
 				t.Helper()
 				if !slices.ContainsFunc(s.Components, func(c sbomComponent) bool {
@@ -296,6 +312,7 @@ func TestReleaseSBOMs(t *testing.T) {
 					t.Errorf("%s %s is missing, or has no license", name, version)
 				}
 			}
+
 			count := func(kind string, want int) {
 				t.Helper()
 				of := slices.DeleteFunc(slices.Clone(s.Components), func(c sbomComponent) bool { return !strings.HasPrefix(c.PURL, "pkg:"+kind+"/") })
@@ -312,6 +329,7 @@ func TestReleaseSBOMs(t *testing.T) {
 				run(t, root, "tar", "-xf", images[0].Layers[0])
 				programs = root + "/usr/bin/keyferry*"
 			}
+
 			modules := 0
 			for _, program := range slices.DeleteFunc(matching(t, programs), func(p string) bool { return filepath.Ext(p) != "" }) {
 				info, err := buildinfo.ReadFile(program) // what "go version -m" prints
@@ -324,6 +342,7 @@ func TestReleaseSBOMs(t *testing.T) {
 					modules++
 				}
 			}
+
 			if modules == 0 {
 				t.Error("no program has modules")
 			}
@@ -332,11 +351,13 @@ func TestReleaseSBOMs(t *testing.T) {
 				count("npm", 0)
 				return
 			}
+
 			count("npm", len(embedded))
 			for _, library := range embedded {
 				name, version, _ := strings.Cut(library, " ")
 				has(name, version)
 			}
+
 			if strings.Contains(file, "_image_") {
 				packages := strings.Split(run(t, ".", "dpkg-query", "--admindir", root+"/var/lib/dpkg", "--show", "-f", `${Package} ${Version}\n`), "\n")
 				count("deb", len(packages))

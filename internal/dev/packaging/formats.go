@@ -33,10 +33,12 @@ func nfpm(packager string) format {
 		if r.target.libc == glibc {
 			needed = max(needed, oldestGlibc) // older ones are not tested
 		}
+
 		tool, err := output(goCommand("tool", "-modfile=packaging/tools.mod", "-n", "nfpm"))
 		if err != nil {
 			return "", nil, err
 		}
+
 		cmd := exec.Command(strings.TrimSpace(tool), "package", "--packager", packager)
 		cmd.Dir = r.root.path("..")
 		cmd.Env = []string{r.epoch(), "PKG_FORMAT=" + packager, "PKG_VERSION=" + r.debian, "PKG_ARCH=" + r.target.arch,
@@ -44,6 +46,7 @@ func nfpm(packager string) format {
 		if out, err := cmd.CombinedOutput(); err != nil {
 			return "", nil, fmt.Errorf("nfpm: %w\n%s", err, out)
 		}
+
 		made, err := fs.Glob(os.DirFS(cmd.Dir), "*."+packager)
 		if err != nil || len(made) != 1 {
 			return "", nil, fmt.Errorf("nfpm wrote %d packages instead of one", len(made))
@@ -59,6 +62,7 @@ func (r release) tar() (string, []byte, error) {
 	if r.target.libc == musl {
 		top += "_musl"
 	}
+
 	dir := tree(r.root.path("../tar/" + top))
 	err := errors.Join(os.CopyFS(string(dir), os.DirFS(r.root.path("usr/bin"))), dir.copy("LICENSE", "LICENSE"), dir.copy(r.config, r.source+"/"+r.config),
 		os.CopyFS(dir.path("share"), os.DirFS(r.root.path("usr/share"))), os.CopyFS(dir.path("systemd"), os.DirFS(r.root.path("usr/lib/systemd/system"))),
@@ -66,6 +70,7 @@ func (r release) tar() (string, []byte, error) {
 	if err != nil {
 		return "", nil, err
 	}
+
 	var b bytes.Buffer
 	z := gzip.NewWriter(&b)
 	w := tar.NewWriter(z)
@@ -74,19 +79,23 @@ func (r release) tar() (string, []byte, error) {
 		if err != nil {
 			return err
 		}
+
 		info, err := d.Info()
 		if err != nil {
 			return err
 		}
+
 		header := tar.Header{Name: name, Mode: int64(info.Mode().Perm()), ModTime: r.time, Uname: "root", Gname: "root"}
 		if d.IsDir() {
 			header.Name += "/"
 			return w.WriteHeader(&header)
 		}
+
 		content, err := fs.ReadFile(files, name)
 		if err != nil {
 			return err
 		}
+
 		header.Size = int64(len(content))
 		if err := w.WriteHeader(&header); err != nil {
 			return err
@@ -94,6 +103,7 @@ func (r release) tar() (string, []byte, error) {
 		_, err = w.Write(content)
 		return err
 	})
+
 	err = errors.Join(err, w.Close(), z.Close())
 	return top + ".tar.gz", b.Bytes(), err
 }

@@ -54,6 +54,7 @@ func asContainerHost(t *testing.T) bool {
 			ip -n containers link set lo up`, containerAddress)
 		return true
 	}
+
 	self, err := os.Executable()
 	must(t, err)
 	args := []string{"env", "KEYFERRY_UNSHARED=1", "KEYFERRY_RELEASE=" + filepath.Dir(released(t, "keyferry-demo_*_image_amd64.tar")),
@@ -61,8 +62,10 @@ func asContainerHost(t *testing.T) bool {
 	if os.Getuid() != 0 {
 		args = append([]string{"sudo"}, args...)
 	}
+
 	out := run(t, "internal/dev/packaging", args[0], args[1:]...)
-	if t.Log(out); !strings.Contains(out, "--- PASS: "+t.Name()+" ") || strings.Contains(out, "--- SKIP") {
+	t.Log(out)
+	if !strings.Contains(out, "--- PASS: "+t.Name()+" ") || strings.Contains(out, "--- SKIP") {
 		t.Error("it did not run completely")
 	}
 	return false
@@ -107,7 +110,8 @@ func (c container) command(t *testing.T, args ...string) *exec.Cmd {
 func outputOf(t *testing.T, cmd *exec.Cmd, input string) string {
 	t.Helper()
 	var errs strings.Builder
-	cmd.Stdin, cmd.Stderr = strings.NewReader(input), &errs
+	cmd.Stdin = strings.NewReader(input)
+	cmd.Stderr = &errs
 	out, err := cmd.Output()
 	if err != nil {
 		t.Fatalf("%v\n%s%s", err, out, &errs)
@@ -129,7 +133,9 @@ func (c container) start(t *testing.T, args ...string) runningContainer {
 	log, err := os.Create(r.log)
 	must(t, err)
 	defer log.Close()
-	r.cmd.Stdout, r.cmd.Stderr = log, log
+
+	r.cmd.Stdout = log
+	r.cmd.Stderr = log
 	must(t, r.cmd.Start())
 	go func() {
 		r.cmd.Wait()
@@ -137,7 +143,8 @@ func (c container) start(t *testing.T, args ...string) runningContainer {
 	}()
 	t.Cleanup(func() {
 		r.cmd.Process.Kill()
-		if <-r.ended; t.Failed() {
+		<-r.ended
+		if t.Failed() {
 			t.Logf("%s printed:\n%s", args, read(t, r.log))
 		}
 	})

@@ -36,24 +36,29 @@ func TestReleaseImagesContents(t *testing.T) {
 				if i.OS != "linux" || i.Architecture != arch || !regexp.MustCompile(`^[1-9]\d*:[1-9]\d*$`).MatchString(i.Config.User) {
 					t.Errorf("the image is %+v", i)
 				}
+
 				for _, label := range strings.Fields("title description version created authors source licenses") {
 					if i.Config.Labels["org.opencontainers.image."+label] == "" {
 						t.Errorf("the label %s is missing", label)
 					}
 				}
+
 				// Copying reads all that "docker load" and "podman load" do, and finds the image by its name.
 				tag := name + ":" + regexp.MustCompile(`[+~]`).ReplaceAllString(i.version, "-")
 				for _, format := range []string{"docker-archive:", "oci-archive:"} {
 					run(t, t.TempDir(), "skopeo", "--insecure-policy", "copy", format+i.file+":"+tag, "dir:copy")
 				}
+
 				emulate := func(program string, args ...string) string {
 					return run(t, "/", "unshare", slices.Concat([]string{"--map-root-user", "--root", i.root, "/qemu", program}, args)...)
 				}
+
 				// In the root, so that no library of this machine can stand in for one that is missing.
 				run(t, "/", "cp", "/usr/bin/qemu-"+machine+"-static", i.root+"/qemu")
 				if got := emulate(i.Config.Entrypoint[0], "--version"); !strings.Contains(got, " version v") {
 					t.Errorf("the entry point prints %q", got)
 				}
+
 				contains(t, read(t, i.root+"/usr/share/doc/keyferry-client/copyright"), "github.com/spf13/cobra")
 				contains(t, read(t, i.root+"/usr/share/doc/keyferry-client/LICENSE"), "Apache License")
 				if name == "keyferry-demo" {
@@ -62,6 +67,7 @@ func TestReleaseImagesContents(t *testing.T) {
 					contains(t, emulate("/usr/bin/openssl", "version"), "OpenSSL 3")
 					return
 				}
+
 				for suffix, dir := range map[string]string{"": "", "_musl": "musl"} {
 					archive := released(t, "keyferry-client_*_linux_"+arch+suffix+".tar.gz")
 					run(t, "/", "sh", "-c", `tar -xzOf "$0" --wildcards '*/keyferry-pkcs11.so' | cmp - "$1"`, archive,
@@ -82,16 +88,19 @@ func checkDebianFiles(t *testing.T, i ociImage, machine string) {
 			t.Errorf("%s has no copyright file", name)
 		}
 	}
+
 	needed := 0
 	must(t, filepath.WalkDir(i.root, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || !d.Type().IsRegular() {
 			return err
 		}
+
 		f, err := elf.Open(path)
 		if err != nil {
 			return nil // another kind of file
 		}
 		defer f.Close()
+
 		libraries, err := f.ImportedLibraries()
 		for _, library := range libraries {
 			needed++
@@ -102,8 +111,10 @@ func checkDebianFiles(t *testing.T, i ociImage, machine string) {
 				t.Errorf("%s needs %s: add its package to packaging/release/images", strings.TrimPrefix(path, i.root), library)
 			}
 		}
+
 		return err
 	}))
+
 	if needed == 0 {
 		t.Error("no file needs a library")
 	}
@@ -113,6 +124,7 @@ func TestReleaseImagesRun(t *testing.T) {
 	if !asContainerHost(t) {
 		return
 	}
+
 	image := unpackImage(t, "keyferry-demo", runtime.GOARCH)
 	entryPoint := slices.Concat(image.Config.Entrypoint, image.Config.Cmd)
 	demo := container{image: image}.start(t, entryPoint...)
@@ -144,12 +156,14 @@ func logInFromOutside(t *testing.T, image ociImage, welcome string) {
 	if len(addresses) != 3 || login == nil {
 		t.Fatalf("the demo printed the addresses %q and the login %q", addresses, login)
 	}
+
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM([]byte(read(t, image.root+login[3])))
 	published := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}, DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, network, strings.Replace(address, "127.0.0.1", containerAddress, 1))
 	}}
 	defer published.CloseIdleConnections()
+
 	for _, address := range addresses {
 		jar, err := cookiejar.New(nil)
 		must(t, err)
@@ -166,10 +180,12 @@ func logInFromOutside(t *testing.T, image ociImage, welcome string) {
 			}
 			return string(page)
 		}
+
 		contains(t, open("GET", "/", nil), `action="/login"`)
 		contains(t, open("POST", "/login", url.Values{"name": {login[1]}, "password": {login[2]}}), `action="/logout"`)
 		contains(t, open("GET", "/keys", nil), "Demo Root CA")
 	}
+
 	if conn, err := net.Dial("tcp", containerAddress+":8443"); err == nil {
 		conn.Close()
 		t.Error("the port for connections between nodes is open")
@@ -187,10 +203,13 @@ func signInAPod(t *testing.T, demo runningContainer) {
 	if len(commands) != 3 {
 		t.Fatalf("the manifest has the commands %q", commands)
 	}
-	copyModule, agent, probe := commands[0], commands[1], commands[2]
+	copyModule := commands[0]
+	agent := commands[1]
+	probe := commands[2]
 
 	const pin, key = "the PIN of the test", "Demo Root CA"
-	shared, secret := t.TempDir(), t.TempDir()
+	shared := t.TempDir()
+	secret := t.TempDir()
 	run(t, "/", "chmod", "777", shared, secret)
 	must(t, os.WriteFile(secret+"/pin", []byte(pin), 0o644))
 	keyferry := func(args ...string) string {
@@ -223,6 +242,7 @@ func signInAPod(t *testing.T, demo runningContainer) {
 	if block == nil {
 		t.Fatal("the certificate is not PEM")
 	}
+
 	certificate, err := x509.ParseCertificate(block.Bytes)
 	must(t, err)
 	if !ecdsa.VerifyASN1(certificate.PublicKey.(*ecdsa.PublicKey), digest[:], []byte(signature)) {

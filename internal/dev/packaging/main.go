@@ -22,7 +22,7 @@ import (
 )
 
 func main() {
-	if len(os.Args) != 4 || os.Args[1] != "deb" && os.Args[1] != "release" {
+	if len(os.Args) != 4 || (os.Args[1] != "deb" && os.Args[1] != "release") {
 		fmt.Fprintln(os.Stderr, "usage: packaging deb|release VERSION DIRECTORY")
 		os.Exit(2)
 	}
@@ -43,6 +43,7 @@ func buildAll(allTargets bool, version string, dist tree) (err error) {
 	if r.maintainer, err = checkMaintainer(os.Getenv("MAINTAINER")); err != nil {
 		return err
 	}
+
 	// Earlier versions are removed only now, so that a wrong setting deletes nothing.
 	if allTargets {
 		err = dist.removeRelease()
@@ -52,6 +53,7 @@ func buildAll(allTargets bool, version string, dist tree) (err error) {
 	if err != nil {
 		return err
 	}
+
 	for _, next := range []product{server, client} {
 		r.product = next
 		targets := []target{{runtime.GOARCH, installedLibc}}
@@ -61,6 +63,7 @@ func buildAll(allTargets bool, version string, dist tree) (err error) {
 				targets = append(targets, target{"amd64", c}, target{"arm64", c})
 			}
 		}
+
 		for _, next := range targets {
 			r.target = next
 			if err := r.build(); err != nil {
@@ -68,6 +71,7 @@ func buildAll(allTargets bool, version string, dist tree) (err error) {
 			}
 		}
 	}
+
 	return nil
 }
 
@@ -118,21 +122,25 @@ func (r release) build() error {
 		return err
 	}
 	defer os.RemoveAll(work)
+
 	if err := os.CopyFS(work, os.DirFS(r.source)); err != nil {
 		return err
 	}
 	if err := tree(work).copy("LICENSE", "LICENSE"); err != nil {
 		return err
 	}
+
 	r.root = tree(filepath.Join(work, "root"))
 	for _, add := range append([]func(release) error{release.addProgram, release.addHelp, release.addCopyright, release.addChangelog}, r.parts...) {
 		if err := add(r); err != nil {
 			return err
 		}
 	}
+
 	if err := tree(work).normalize(r.time); err != nil {
 		return err
 	}
+
 	for _, write := range formats[r.target.libc] {
 		name, content, err := write(r)
 		if err != nil {
@@ -148,6 +156,7 @@ func (r release) build() error {
 		}
 		fmt.Println(r.dist.path(name))
 	}
+
 	return nil
 }
 

@@ -40,6 +40,7 @@ var buildOnce = sync.OnceValues(func() (map[string]built, error) {
 	if out, err := exec.Command("make", "deb", "DIST="+dist).CombinedOutput(); err != nil {
 		return nil, fmt.Errorf("make deb: %w\n%s", err, out)
 	}
+
 	all := map[string]built{}
 	for _, name := range []string{server.name, client.name} {
 		debs, err := filepath.Glob(dist + "/" + name + "_*.deb")
@@ -52,6 +53,7 @@ var buildOnce = sync.OnceValues(func() (map[string]built, error) {
 		}
 		all[name] = b
 	}
+
 	return all, nil
 })
 

@@ -27,6 +27,7 @@ func (r release) addManual() error {
 		}
 		queue = append(queue, paths...)
 	}
+
 	for i := 0; i < len(queue); i++ {
 		content, err := os.ReadFile(queue[i])
 		if errors.Is(err, fs.ErrNotExist) { // the tests report this as a failure
@@ -35,6 +36,7 @@ func (r release) addManual() error {
 		} else if err != nil {
 			return err
 		}
+
 		if path.Ext(queue[i]) == ".md" {
 			text, targets := relink(queue[i], string(content))
 			content = []byte(text)
@@ -44,10 +46,12 @@ func (r release) addManual() error {
 				}
 			}
 		}
+
 		if err := r.root.write(installed(queue[i]), content); err != nil {
 			return err
 		}
 	}
+
 	return nil
 }
 
@@ -59,17 +63,23 @@ func installed(source string) string { return path.Join(docDir, strings.TrimPref
 func relink(source, text string) (relinked string, targets []string) {
 	relinked = markdownLink.ReplaceAllStringFunc(text, func(link string) string {
 		m := markdownLink.FindStringSubmatch(link)
-		open, label, target, anchor := m[1], m[2], m[3], m[4]
+		open := m[1]
+		label := m[2]
+		target := m[3]
+		anchor := m[4]
 		if target == "" || strings.Contains(target, ":") {
 			return link
 		}
+
 		target = path.Join(path.Dir(source), target)
 		if path.Ext(target) != ".md" && !strings.HasPrefix(target, "docs/") {
 			return label
 		}
+
 		targets = append(targets, target)
 		relative, _ := filepath.Rel(path.Dir(installed(source)), installed(target)) // both are relative to the root
 		return open + label + "](" + relative + anchor + ")"
 	})
+
 	return relinked, targets
 }

@@ -42,6 +42,7 @@ func TestContents(t *testing.T) {
 			t.Errorf("no file matches %s", want)
 		}
 	}
+
 	if strings.Contains(files, "./var/") || strings.Contains(files, "./run/") {
 		t.Error("dpkg would manage a directory with data")
 	}
@@ -73,6 +74,7 @@ func TestCopyright(t *testing.T) {
 	must(t, err)
 	worker, err := buildinfo.ReadFile(b.root.path(workerProgram))
 	must(t, err)
+
 	copyright := read(t, b.root.path(docDir+"/copyright"))
 	for _, m := range append(info.Deps, worker.Deps...) {
 		contains(t, copyright, m.Path+"@"+m.Version)
@@ -86,7 +88,8 @@ func TestCopyright(t *testing.T) {
 func TestLinksOfTheManual(t *testing.T) {
 	t.Parallel()
 	b := thePackage(t)
-	link, seen := regexp.MustCompile(`\]\(([^):#]+)[)#]`), 0
+	link := regexp.MustCompile(`\]\(([^):#]+)[)#]`)
+	seen := 0
 	must(t, filepath.WalkDir(b.root.path(docDir), func(path string, _ fs.DirEntry, err error) error {
 		if err != nil || filepath.Ext(path) != ".md" {
 			return err
@@ -99,9 +102,11 @@ func TestLinksOfTheManual(t *testing.T) {
 		}
 		return nil
 	}))
+
 	if seen < 100 {
 		t.Errorf("only %d links were found", seen)
 	}
+
 	// The scripts, the unit and the configuration file name documents by their paths.
 	for _, path := range strings.Fields(run(t, ".", "grep", "-rhoE", "/"+docDir+`/[a-z/-]+\.[a-z]+|\$guides/[a-z-]+\.md`, "packaging/debian", "packaging/root", "packaging/keyferry.service", "packaging/keyferry.toml")) {
 		if _, err := os.Stat(b.root.path(strings.Replace(path, "$guides", docDir+"/guides", 1))); err != nil {

@@ -37,16 +37,19 @@ func (r release) addHelp() error {
 		return err
 	}
 	defer os.RemoveAll(dir)
+
 	build := goCommand("build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w", "-tags=manpages", "-o", dir, "./cmd/"+r.name)
 	build.Env = r.environment(r.target.onThisMachine())
 	if _, err := output(build); err != nil {
 		return err
 	}
+
 	help := func(args ...string) (string, error) {
 		cmd := exec.Command(filepath.Join(dir, r.name), args...)
 		cmd.Env = []string{"TZ=UTC", r.epoch()} // the pages show the defaults of flags, which other variables change
 		return output(cmd)
 	}
+
 	for shell, name := range map[string]string{
 		"bash": "usr/share/bash-completion/completions/" + r.name,
 		"fish": "usr/share/fish/vendor_completions.d/" + r.name + ".fish",
@@ -60,6 +63,7 @@ func (r release) addHelp() error {
 			return err
 		}
 	}
+
 	pages := filepath.Join(dir, "man")
 	if err := os.Mkdir(pages, 0o700); err != nil {
 		return err
@@ -78,6 +82,7 @@ func (r release) addManPages(dir string) error {
 	if err != nil {
 		return err
 	}
+
 	for _, page := range pages {
 		content, err := os.ReadFile(filepath.Join(dir, page.Name()))
 		if err != nil {
@@ -88,6 +93,7 @@ func (r release) addManPages(dir string) error {
 			return err
 		}
 	}
+
 	return nil
 }
 

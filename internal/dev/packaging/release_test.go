@@ -39,13 +39,15 @@ func TestReleasePrograms(t *testing.T) {
 	for arch, machine := range map[string]elf.Machine{"amd64": elf.EM_X86_64, "arm64": elf.EM_AARCH64} {
 		for _, p := range []product{server, client} {
 			archive := unpackArchives(t, p.name+"_*_linux_"+arch+".tar.gz")
-			deb, rpm := tree(t.TempDir()), tree(t.TempDir())
+			deb := tree(t.TempDir())
+			rpm := tree(t.TempDir())
 			run(t, ".", "dpkg-deb", "--extract", released(t, p.name+"_*_"+arch+".deb"), string(deb))
 			run(t, string(rpm), "bsdtar", "-xf", released(t, p.name+"-[0-9]*."+zigArch[arch]+".rpm"))
 			files := []string{p.program(), p.linked}
 			if p.name == server.name {
 				files = append(files, workerProgram)
 			}
+
 			for _, file := range files {
 				if content := read(t, archive.path(filepath.Base(file))); content != read(t, deb.path(file)) || content != read(t, rpm.path(file)) {
 					t.Errorf("%s for %s differs between the formats", file, arch)
@@ -56,14 +58,17 @@ func TestReleasePrograms(t *testing.T) {
 			if needed, err := neededGlibc(deb.path(p.linked)); err != nil || needed > oldestGlibc {
 				t.Errorf("%s for %s needs glibc 2.%d: %v", p.linked, arch, needed, err)
 			}
+
 			info, err := buildinfo.ReadFile(deb.path(p.program()))
 			must(t, err)
 			if want := run(t, ".", "go", "env", "GOVERSION"); info.GoVersion != want {
 				t.Errorf("%s was built with %s, not %s", p.name, info.GoVersion, want)
 			}
+
 			f, err := elf.Open(deb.path(p.program()))
 			must(t, err)
 			defer f.Close()
+
 			if static := f.Section(".interp") == nil; f.Machine != machine || static != (p.name == client.name) || static == (f.Type == elf.ET_DYN) {
 				t.Errorf("%s for %s is an %s for %s; static: %v", p.name, arch, f.Type, f.Machine, static)
 			}
@@ -135,7 +140,8 @@ func inRoot(t *testing.T, script string, args ...string) string {
 
 // TestReleaseOnGlibc228 runs the programs of the RPMs in a root that has no other C library. The HSM is NSS, since SoftHSM needs a later one.
 func TestReleaseOnGlibc228(t *testing.T) {
-	node, client := released(t, "keyferry-[0-9]*.x86_64.rpm"), released(t, "keyferry-client-*.x86_64.rpm")
+	node := released(t, "keyferry-[0-9]*.x86_64.rpm")
+	client := released(t, "keyferry-client-*.x86_64.rpm")
 	out := inRoot(t, "old-glibc.sh", t.TempDir(), sysroot(t, "amd64"), string(systems(t)), node, client)
 	contains(t, out, "stable release version 2.28", "keyferry-client version v", `"export and import EC P-256" ok=true`, "One node has a vote")
 	contains(t, out, "program=/"+workerProgram)

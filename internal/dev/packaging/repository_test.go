@@ -20,7 +20,8 @@ func emptyRPM(t *testing.T, dir, name, target, fields string) {
 
 // earlierRelease returns the directory of a release 0.0.1 with empty packages for amd64.
 func earlierRelease(t *testing.T, text string) string {
-	dir, root := t.TempDir(), tree(t.TempDir())
+	root := tree(t.TempDir())
+	dir := t.TempDir()
 	must(t, root.write("DEBIAN/control", []byte("Package: keyferry\nVersion: 0.0.1\nArchitecture: amd64\nMaintainer: Test\nDescription: "+text+"\n")))
 	run(t, ".", "dpkg-deb", "--build", string(root), dir)
 	emptyRPM(t, dir, "keyferry", "x86_64", "Group: "+text)
@@ -29,7 +30,8 @@ func earlierRelease(t *testing.T, text string) string {
 }
 
 func TestReleaseRepository(t *testing.T) {
-	dir, out := linkRelease(t, "*.deb", "*.rpm", "*.tar*", "*.json", "*.txt", "SHA256SUMS"), t.TempDir()
+	dir := linkRelease(t, "*.deb", "*.rpm", "*.tar*", "*.json", "*.txt", "SHA256SUMS")
+	out := t.TempDir()
 	run(t, ".", ".ci/install", "rpm", "dnf", "createrepo-c")
 	useNewKeyring(t)
 	key := newSigningKey(t, "Test", "rsa3072")
@@ -51,6 +53,7 @@ func TestReleaseRepository(t *testing.T) {
 			run(t, other, "sh", "-c", "sha256sum -- *."+format+" >SHA256SUMS")
 			refuses(t, `already has another \S+`+format, ".", repositoryScript, other, out)
 		}
+
 		must(t, tree(other).write("keyferry_0.0.2_amd64.deb", []byte("no package")))
 		run(t, other, "sh", "-c", "sha256sum -- *_0.0.2_* >SHA256SUMS")
 		refuses(t, "apt cannot read", ".", repositoryScript, other, out)
@@ -63,6 +66,7 @@ func TestReleaseRepository(t *testing.T) {
 			refuses(t, why, ".", repositoryScript, earlier, out)
 			undo()
 		}
+
 		must(t, tree(earlier).copy("SHA256SUMS.asc", dir+"/SHA256SUMS.asc"))
 		refuses(t, "gpg cannot verify", ".", repositoryScript, earlier, out)
 		for key, why := range map[string]string{
@@ -75,6 +79,7 @@ func TestReleaseRepository(t *testing.T) {
 			t.Setenv("KEY", key)
 			refuses(t, why, ".", repositoryScript, dir, out)
 		}
+
 		if read(t, out+"/SHA256SUMS.asc") != signed {
 			t.Error("a refusal has changed the repository")
 		}
@@ -94,6 +99,7 @@ func useWithApt(t *testing.T, dir, out string) {
 		t.Setenv("APT_CONFIG", root.path("apt.conf"))
 		return string(root)
 	}
+
 	for _, arch := range []string{"arm64", "amd64"} {
 		downloads := machine(arch)
 		run(t, downloads, "apt-get", "update", "--error-on=any")
@@ -104,6 +110,7 @@ func useWithApt(t *testing.T, dir, out string) {
 			}
 		}
 	}
+
 	run(t, t.TempDir(), "apt-get", "download", "keyferry=0.0.1")
 
 	undo := changeByte(t, out+"/apt/pool/keyferry_0.0.1_amd64.deb")
@@ -115,14 +122,17 @@ func useWithApt(t *testing.T, dir, out string) {
 
 func useWithDnf(t *testing.T, dir, out string) {
 	// dnf checks signatures only when it could install, so another repository stands in for the system's.
-	system, provides := t.TempDir(), ""
+	system := t.TempDir()
+	provides := ""
 	for need := range strings.Lines(run(t, ".", "rpm", append([]string{"--dbpath", t.TempDir(), "-qp", "--requires"}, matching(t, dir+"/*.rpm")...)...)) {
 		if !strings.HasPrefix(need, "rpmlib(") {
 			provides += "Provides: " + strings.Replace(strings.TrimSpace(need), ">=", "=", 1) + "\n"
 		}
 	}
+
 	emptyRPM(t, system, "system", "noarch", provides)
 	run(t, system, "createrepo_c", ".")
+
 	// download returns the arguments of unshare with which dnf downloads the packages into root. dnf insists on being root.
 	download := func(root, arch string, packages ...string) []string {
 		must(t, tree(root).write("dnf.conf", fmt.Appendf(nil, "[main]\nreposdir=\nplugins=0\n[system]\nbaseurl=file://%s\ngpgcheck=0\n"+
@@ -131,6 +141,7 @@ func useWithDnf(t *testing.T, dir, out string) {
 		return append([]string{"--map-root-user", "dnf", "--assumeyes", "--config", root + "/dnf.conf", "--installroot", root, "--releasever=8",
 			"--forcearch", arch, "install", "--downloadonly", "--destdir", root}, packages...)
 	}
+
 	for _, arch := range []string{"x86_64", "aarch64"} {
 		root := t.TempDir()
 		contains(t, run(t, ".", "unshare", download(root, arch, "keyferry", "keyferry-client")...), "Key imported successfully")

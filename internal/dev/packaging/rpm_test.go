@@ -22,21 +22,26 @@ func TestReleaseRPMHeaders(t *testing.T) {
 			"keyferry":        "/etc/keyferry/keyferry.toml cn root:keyferry -rw-r-----",
 			"keyferry-client": "/etc/default/keyferry-client cn root:root -rw-r--r--",
 		} {
-			path, db := releasedRPM(t, name, goarch), t.TempDir()
+			path := releasedRPM(t, name, goarch)
+			db := t.TempDir()
 			query := func(args ...string) string {
 				return run(t, ".", "rpm", append([]string{"--dbpath", db, "--nosignature", "--query", "--package", path}, args...)...) + "\n"
 			}
+
 			contains(t, query("--queryformat", "%{ARCH} %{LICENSE} %{BUILDHOST}"), arch+" Apache-2.0 localhost\n")
 			contains(t, query("--recommends"), "chrony\n")
 			requires := query("--requires")
 			contains(t, requires, "/bin/sh\n", "coreutils\n", "shadow-utils\n")
+
 			if m := regexp.MustCompile(`(?m)^glibc >= 2\.(\d+)$`).FindStringSubmatch(requires); m == nil || strings.Contains(requires, "adduser") {
 				t.Errorf("%s requires:\n%s", path, requires)
 			} else if minor, _ := strconv.Atoi(m[1]); minor > 28 {
 				t.Errorf("%s requires %s, which RHEL 8 does not have", path, m[0])
 			}
+
 			files := query("--queryformat", `[%{FILENAMES} %{FILEFLAGS:fflags} %{FILEUSERNAME}:%{FILEGROUPNAME} %{FILEMODES:perms}\n]`)
 			contains(t, files, config+"\n", "/usr/share/zsh/site-functions/_"+name+" ")
+
 			// rpm refuses a directory that another package has with another owner or mode, and it removes what it owns.
 			for file := range strings.Lines(files) {
 				if file = strings.Fields(file)[0]; !strings.Contains(file, "keyferry") || strings.HasPrefix(file, "/var/") {
@@ -57,16 +62,19 @@ func TestReleaseRPMInstalls(t *testing.T) {
 		must(t, os.Symlink(releasedRPM(t, p.name, runtime.GOARCH), filepath.Join(packages, short+".rpm")))
 		laterRPM(t, p, deb, filepath.Join(packages, "next-"+short+".rpm"))
 	}
+
 	args := []string{"unshare", "--mount", "--net", "sh", "internal/dev/packaging/testdata/rpm.sh", t.TempDir(), packages}
 	if os.Getuid() != 0 {
 		args = slices.Insert(args, 0, "sudo")
 	}
+
 	out := run(t, ".", args[0], args[1:]...)
 	contains(t, out, "installed and not started", `run "keyferry-client enroll"`, "restart it yourself", "The removal of Keyferry has kept",
 		"The credentials of the client stay", "The agent was NOT enabled", "guides/install.md")
 	if !regexp.MustCompile(`(?m)^\d{3,} lines are the same$`).MatchString(out) {
 		t.Errorf("too few files were compared:\n%.3000s", out)
 	}
+
 	// rpm goes on after most scripts that fail.
 	if found := regexp.MustCompile(`.*(scriptlet failed|command not found|does not exist - using root).*`).FindString(out); found != "" {
 		t.Error(found)

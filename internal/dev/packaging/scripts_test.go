@@ -103,6 +103,7 @@ func TestClientScriptsDecide(t *testing.T) {
 		off        = "ENABLED=disabled\nACTIVE=inactive"
 	)
 	enrolled := []string{systemd, enrollment, "var/lib/keyferry-client.12/enrollment.json"}
+
 	// With dpkg, Debian's helpers know which units are enabled. TestClientDpkg has the real ones.
 	decide(t, "packaging/client/debian", []decision{
 		{"first installation", event{dpkg: installation.dpkg}, []string{systemd}, "", "keyferry-client enroll", start},
@@ -126,6 +127,7 @@ func decide(t *testing.T, dir string, decisions []decision) {
 	// A shell writes it, so that our own forks cause no ETXTBSY.
 	run(t, bin, "sh", "-c", `printf %s "$0" >systemctl; chmod +x systemctl; for name; do ln -s systemctl "$name"; done`,
 		standIn, "deb-systemd-invoke", "deb-systemd-helper", "runuser", "install", "getent", "stat")
+
 	for _, d := range decisions {
 		for _, c := range []struct{ caller, scripts, invoke string }{{"dpkg", d.event.dpkg, "deb-systemd-invoke"}, {"rpm", d.event.rpm, "systemctl"}} {
 			if c.scripts == "" {
@@ -151,16 +153,19 @@ func (d decision) play(t *testing.T, dir, bin, scripts string) (said, calls stri
 	for _, name := range append(slices.Clone(d.files), "calls") {
 		must(t, root.write(name, nil))
 	}
+
 	for line := range strings.SplitSeq(scripts, "; ") {
 		args := strings.Fields(line)
 		if dir == "packaging/client/debian" && args[0] == "preinst" { // it has none
 			continue
 		}
+
 		script := read(t, dir+"/"+args[0])
 		var moves []string
 		for _, path := range []string{"/run/", "/var/", "/etc/", "/usr/local/"} {
 			moves = append(moves, path, string(root)+path)
 		}
+
 		cmd := exec.Command("sh", append([]string{"-c", strings.NewReplacer(moves...).Replace(script)}, args...)...)
 		cmd.Env = strings.FieldsFunc("PATH="+bin+":/usr/bin:/bin\nROOT="+string(root)+"\n"+d.env, func(r rune) bool { return r == '\n' })
 		out, err := cmd.CombinedOutput()
@@ -169,6 +174,7 @@ func (d decision) play(t *testing.T, dir, bin, scripts string) (said, calls stri
 		}
 		said += string(out)
 	}
+
 	for _, name := range d.files {
 		if _, err := os.Stat(root.path(name)); err != nil {
 			t.Error(err)
@@ -193,5 +199,6 @@ func (d decision) changes(t *testing.T, calls string) string {
 			did = append(did, strings.Join(f, " "))
 		}
 	}
+
 	return strings.Join(did, "; ")
 }

@@ -52,19 +52,23 @@ func neededGlibc(path string) (int, error) {
 		return 0, err
 	}
 	defer f.Close()
+
 	libraries, err := f.ImportedLibraries()
 	if err != nil {
 		return 0, err
 	}
+
 	for _, l := range libraries {
 		if name, _, _ := strings.Cut(l, ".so"); !slices.Contains([]string{"libc", "libdl", "libpthread", "libresolv"}, name) && !strings.HasPrefix(name, "ld-") {
 			return 0, fmt.Errorf("%s needs %s, which is not part of glibc: add its package to nfpm.yaml", filepath.Base(path), l)
 		}
 	}
+
 	symbols, err := f.ImportedSymbols()
 	if err != nil {
 		return 0, err
 	}
+
 	newest := 0
 	for _, s := range symbols {
 		if rest, ok := strings.CutPrefix(s.Version, "GLIBC_2."); ok {
@@ -76,6 +80,7 @@ func neededGlibc(path string) (int, error) {
 			newest = max(newest, n)
 		}
 	}
+
 	if newest == 0 {
 		return 0, fmt.Errorf("%s is not linked with glibc", path)
 	}

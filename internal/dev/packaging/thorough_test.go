@@ -40,6 +40,7 @@ func TestReproducible(t *testing.T) {
 		}
 		return sha256.Sum256([]byte(read(t, debs[0]) + read(t, debs[1])))
 	}
+
 	first := build("a", "002", "TZ=Pacific/Kiritimati")
 	second := build("in another/place", "077", "TZ=America/Adak LC_ALL=C KEYFERRY_SOCKET=/elsewhere GOMAXPROCS=3")
 	if first != second {
@@ -70,6 +71,7 @@ func TestDemoFromThePackage(t *testing.T) {
 	workers := func() string { // a thread may end while they are listed
 		return run(t, ".", "sh", "-c", fmt.Sprintf("cat /proc/%d/task/*/children 2>/dev/null || true", node.PID))
 	}
+
 	before := workers()
 	pid, err := strconv.Atoi(before)
 	must(t, err)
@@ -88,7 +90,9 @@ func TestDemoFromThePackage(t *testing.T) {
 func TestGoInstall(t *testing.T) {
 	onlyThorough(t)
 	const module = "github.com/keyferry/keyferry"
-	source, work := snapshot(t), t.TempDir()
+	source := snapshot(t)
+	work := t.TempDir()
+
 	// Keyferry comes from the local repository, and the other modules from what the build of the package has downloaded.
 	thePackage(t)
 	run(t, ".", "go", "mod", "download")
@@ -100,6 +104,7 @@ func TestGoInstall(t *testing.T) {
 	if got, want := run(t, work, path, "--version"), "keyferry version "+run(t, source, "sh", "packaging/version"); got != want {
 		t.Errorf("%q, but make would give %q", got, want)
 	}
+
 	must(t, os.RemoveAll(source))
 	must(t, os.RemoveAll(work+"/modules"))
 	runDemo(t, path)
@@ -118,8 +123,11 @@ func runDemo(t *testing.T, program string) demoNode {
 	log, err := os.Create(dir.path("log"))
 	must(t, err)
 	defer log.Close()
+
 	cmd := exec.Command(program, "demo", "--story", "--ready", "ready.json", "--port-base", strconv.Itoa(hsmtest.Ports(t, 6)))
-	cmd.Dir, cmd.Stdout, cmd.Stderr = string(dir), log, log
+	cmd.Dir = string(dir)
+	cmd.Stdout = log
+	cmd.Stderr = log
 	must(t, cmd.Start())
 	t.Cleanup(func() {
 		cmd.Process.Signal(os.Interrupt)
@@ -127,6 +135,7 @@ func runDemo(t *testing.T, program string) demoNode {
 			t.Errorf("the demo: %v", err)
 		}
 	})
+
 	var ready struct {
 		Nodes []struct {
 			demoNode
@@ -140,6 +149,7 @@ func runDemo(t *testing.T, program string) demoNode {
 	}) {
 		t.Fatalf("the demo is not ready:\n%s", read(t, log.Name()))
 	}
+
 	first := ready.Nodes[0]
 	var status string
 	if !await.Within(2*time.Minute, func() bool {
@@ -148,6 +158,7 @@ func runDemo(t *testing.T, program string) demoNode {
 	}) {
 		t.Errorf("the example keys are not on every node:\n%s", status)
 	}
+
 	for path, want := range map[string]string{"/login": "password", "/guides/backups": "recovery code"} {
 		page := run(t, "/", "curl", "--silent", "--show-error", "--fail", "--noproxy", "*", "--cacert", ready.CAFile, first.WebConf+path)
 		contains(t, strings.ToLower(page), want)

@@ -95,6 +95,7 @@ func (t tree) normalize(modified time.Time) error {
 		if err != nil {
 			return err
 		}
+
 		info, err := d.Info()
 		if err != nil {
 			return err

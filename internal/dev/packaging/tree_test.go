@@ -14,11 +14,13 @@ func TestRemoveRelease(t *testing.T) {
 	for _, name := range append(earlier, ".gitignore") {
 		must(t, dir.write(name, nil))
 	}
+
 	count := func() int {
 		entries, err := os.ReadDir(string(dir))
 		must(t, err)
 		return len(entries)
 	}
+
 	for _, other := range []string{"keyferry-secret-key.asc", "keyferry_backup.tar", "keyferry-2026-backup.tar.gz", "keyferry-1.0.0.tar.gz",
 		"keyferry_1.0.0_notes.tar", "notes.txt"} {
 		must(t, dir.write(other, nil))
@@ -29,6 +31,7 @@ func TestRemoveRelease(t *testing.T) {
 		contains(t, err.Error(), other)
 		must(t, dir.remove(other))
 	}
+
 	must(t, dir.removeRelease())
 	if count() != 1 {
 		t.Errorf("%d files are left, want only the hidden one", count())

@@ -18,11 +18,15 @@ func debianVersion(version string) (string, error) {
 	if version == "devel" {
 		return "0~devel", nil // before all others
 	}
+
 	m := moduleVersion.FindStringSubmatch(version)
 	if m == nil {
 		return "", fmt.Errorf("the version must look like v1.2.3 or v1.2.3-rc.1, not %q", version)
 	}
-	number, pre, dirty := m[1], m[2], m[3]
+
+	number := m[1]
+	pre := m[2]
+	dirty := m[3]
 	if pre != "" {
 		number += "~" + strings.ReplaceAll(pre, "-", ".")
 	}
@@ -54,6 +58,7 @@ func sourceTime() (time.Time, error) {
 		}
 		epoch = strings.TrimSpace(string(out))
 	}
+
 	seconds, err := strconv.ParseInt(epoch, 10, 64)
 	if err != nil {
 		return time.Time{}, fmt.Errorf("SOURCE_DATE_EPOCH must be a number of seconds, not %q", epoch)

@@ -23,7 +23,10 @@ func TestVersionsRise(t *testing.T) {
 	testenv.Extended(t)
 	script, err := filepath.Abs("packaging/version")
 	must(t, err)
-	dir, day, last := t.TempDir(), 0, "0~"
+	dir := t.TempDir()
+	day := 0
+
+	last := "0~"
 	expect := func(pattern string) {
 		t.Helper()
 		version := run(t, dir, script)
@@ -35,12 +38,14 @@ func TestVersionsRise(t *testing.T) {
 		run(t, dir, "dpkg", "--compare-versions", last, "lt", debian)
 		last = debian
 	}
+
 	do := func(args ...string) { git(t, dir, fmt.Sprintf("2027-01-%02dT12:00:00+02:00", max(day, 1)), args...) }
 	commit := func() {
 		day++
 		do("add", ".")
 		do("commit", "--allow-empty", "-m", "change")
 	}
+
 	const hash = `-[0-9a-f]{12}`
 	expect("devel")
 	do("init")
@@ -51,12 +56,14 @@ func TestVersionsRise(t *testing.T) {
 	commit()
 	do("tag", "not-a-version")
 	expect("v0.0.0-20270102100000" + hash)
+
 	first := func(want string) {
 		t.Helper()
 		if got := run(t, dir, script, "v1.0.0"); !strings.HasPrefix(got, want) {
 			t.Errorf("a release would be %s, want %s", got, want)
 		}
 	}
+
 	first("v1.0.0")
 	do("tag", "v1.9.0-rc.1")
 	first("v1.9.0-rc.1")

@@ -30,8 +30,11 @@ func TestWorkerProgram(t *testing.T) {
 	t.Parallel()
 	b := thePackage(t)
 	testenv.Large(t)
-	dir, port := tree(t.TempDir()), hsmtest.Ports(t, 2)
-	self, own, config := dir.path("keyferry"), dir.path("keyferry-hsm-worker"), dir.path("keyferry.toml")
+	dir := tree(t.TempDir())
+	port := hsmtest.Ports(t, 2)
+	self := dir.path("keyferry")
+	own := dir.path("keyferry-hsm-worker")
+	config := dir.path("keyferry.toml")
 	run(t, ".", "install", b.root.path(program), b.root.path(workerProgram), string(dir))
 	must(t, os.WriteFile(config, fmt.Appendf(nil, workerNode, dir, port, port+1, hsmtest.SoftHSM(t, string(dir)).Path), 0o600))
 
@@ -39,12 +42,17 @@ func TestWorkerProgram(t *testing.T) {
 		out, _ := exec.Command(self, append(args, "--socket", dir.path("socket"))...).CombinedOutput() // the callers check the text
 		return string(out)
 	}
+
 	serve := func() (stop func()) {
 		log, err := os.Create(dir.path("log"))
 		must(t, err)
 		defer log.Close()
+
 		cmd := exec.Command(self, "serve", "--config", config)
-		cmd.Stderr, cmd.Dir, cmd.Env = log, b.root.path("usr/bin"), []string{"PATH=" + b.root.path("usr/bin")} // neither may be searched
+		// neither may be searched
+		cmd.Stderr = log
+		cmd.Dir = b.root.path("usr/bin")
+		cmd.Env = []string{"PATH=" + b.root.path("usr/bin")}
 		must(t, cmd.Start())
 		stop = func() {
 			cmd.Process.Signal(syscall.SIGTERM)
@@ -54,6 +62,7 @@ func TestWorkerProgram(t *testing.T) {
 		await.Until(t, 2*time.Minute, "the daemon runs", func() bool { return strings.Contains(read(t, log.Name()), "keyferry is running") })
 		return stop
 	}
+
 	// next waits until a new worker has opened the module. Its name is "exe" unless it runs the code of the worker program.
 	pid := 0
 	next := func(path, name string) {

@@ -38,18 +38,26 @@ func parseAPDU(b []byte) (a apdu, valid bool) {
 	if len(b) < 4 {
 		return a, false
 	}
-	a, b = apdu{class: b[0], instruction: b[1], p1: b[2], p2: b[3], expected: 256}, b[4:]
+
+	a = apdu{class: b[0], instruction: b[1], p1: b[2], p2: b[3], expected: 256}
+	b = b[4:]
 	width := 1
 	if len(b) >= 3 && b[0] == 0 {
-		width, a.expected, b = 2, 0xfff0, b[1:] // what fits into a message of vpcd
+		// what fits into a message of vpcd
+		width = 2
+		a.expected = 0xfff0
+		b = b[1:]
 	}
+
 	if len(b) > width {
 		n := number(b[:width])
 		if len(b) < width+n {
 			return a, false
 		}
-		a.data, b = b[width:width+n], b[width+n:]
+		a.data = b[width : width+n]
+		b = b[width+n:]
 	}
+
 	if n := number(b); n > 0 {
 		a.expected = min(n, a.expected)
 	}
@@ -77,14 +85,18 @@ func response(data []byte, s status) []byte {
 func fields(b []byte) map[byte][]byte {
 	found := map[byte][]byte{}
 	for len(b) >= 2 {
-		tag, n, rest := b[0], int(b[1]), b[2:]
+		tag := b[0]
+		n := int(b[1])
+		rest := b[2:]
 		if width := n - 0x80; width > 0 && width <= min(2, len(rest)) {
-			n, rest = number(rest[:width]), rest[width:]
+			n = number(rest[:width])
+			rest = rest[width:]
 		}
 		if n > len(rest) {
 			break
 		}
 		found[tag], b = rest[:n], rest[n:]
 	}
+
 	return found
 }

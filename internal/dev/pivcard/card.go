@@ -98,12 +98,16 @@ func NewCard(t testing.TB, curve elliptic.Curve, pin string) *Card {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	k := &key{algorithm: p256, private: private, policy: pinOnce}
 	if curve != elliptic.P256() {
 		k.algorithm = p384
 	}
-	c.pin, c.keys[KeyManagement] = newCode(pin), k
+
+	c.pin = newCode(pin)
+	c.keys[KeyManagement] = k
 	c.storeCertificate(t, KeyManagement.object(), "Emulated card", private.Public(), x509.KeyUsageKeyAgreement)
+
 	// If the FASC-N begins with 9999, OpenSC takes the serial number from the GUID.
 	fascn := unhex("d4e739da739ced39ce739d836858210842108421c84210c3eb")
 	c.objects[holderObject] = tlv.Encode(0x53, tlv.Encode(0x30, fascn), tlv.Encode(0x34, random(16)), tlv.Encode(0x35, []byte("20991231")), tlv.Encode(0x3e), tlv.Encode(0xfe))

@@ -60,6 +60,7 @@ func (c *Card) verify(a apdu) status {
 	case len(a.data) != codeSize:
 		return wrongData
 	}
+
 	c.pinsSeen++
 	s := c.pin.compare(a.data)
 	c.verified = s == ok
@@ -68,12 +69,14 @@ func (c *Card) verify(a apdu) status {
 
 // change replaces a code given its current value, or the PIN given the PUK.
 func (c *Card) change(a apdu) status {
-	known, changed := &c.pin, &c.pin
+	known := &c.pin
+	changed := &c.pin
 	switch {
 	case len(a.data) != 2*codeSize || a.data[codeSize+minCode-1] == padding[0]:
 		return wrongData
 	case a.p2 == pukReference && a.instruction == insChange:
-		known, changed = &c.puk, &c.puk
+		known = &c.puk
+		changed = &c.puk
 	case a.p2 != pinReference:
 		return noReference
 	case a.instruction == insUnblock:
@@ -81,6 +84,7 @@ func (c *Card) change(a apdu) status {
 	default:
 		c.pinsSeen++
 	}
+
 	s := known.compare(a.data[:codeSize])
 	if s == ok {
 		*changed = code{a.data[codeSize:], MaxTries}
@@ -105,8 +109,13 @@ func (c *Card) authenticateManager(a apdu) ([]byte, status) {
 	if err != nil || a.p1 != tripleDES {
 		return nil, wrongParameter
 	}
-	f, witness, encrypted := fields(fields(a.data)[tagTemplate]), c.witness, make([]byte, des.BlockSize)
-	c.manager, c.witness = false, nil
+
+	f := fields(fields(a.data)[tagTemplate])
+	witness := c.witness
+	encrypted := make([]byte, des.BlockSize)
+
+	c.manager = false
+	c.witness = nil
 	switch {
 	case f[tagWitness] == nil:
 		return nil, wrongData
@@ -117,6 +126,7 @@ func (c *Card) authenticateManager(a apdu) ([]byte, status) {
 	case !bytes.Equal(f[tagWitness], witness) || len(f[tagChallenge]) != des.BlockSize:
 		return nil, notAllowed
 	}
+
 	c.manager = true
 	cipher.Encrypt(encrypted, f[tagChallenge])
 	return tlv.Encode(tagTemplate, tlv.Encode(tagResponse, encrypted)), ok
@@ -138,6 +148,8 @@ func (c *Card) fromPad(a apdu) (_ apdu, typed bool) {
 	if len(c.typed) == 0 {
 		return a, false
 	}
-	a.class, a.data, c.typed = 0, padded(c.typed[0]), c.typed[1:]
+	a.class = 0
+	a.data = padded(c.typed[0])
+	c.typed = c.typed[1:]
 	return a, true
 }

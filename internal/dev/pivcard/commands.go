@@ -54,25 +54,32 @@ func (c *Card) Transmit(command []byte) ([]byte, Action) {
 	if !valid {
 		return response(nil, wrongLength), 0
 	}
+
 	if a.class == padClass {
 		if a, valid = c.fromPad(a); !valid {
 			return response(nil, padTimeout), 0
 		}
 	}
+
 	if a.class&chained != 0 {
 		c.received = append(c.received, a.data...)
 		return response(nil, ok), 0
 	}
-	a.data, c.received = append(c.received, a.data...), nil
+
+	a.data = append(c.received, a.data...)
+	c.received = nil
 	action := c.countCommand(a)
 	if action == PullBefore || action == Hang {
 		return nil, action
 	}
-	data, s := c.unsent, ok
+
+	data := c.unsent
+	s := ok
 	if a.instruction != insGetResponse {
 		data, s = c.execute(a)
 		c.justVerified = s == ok && a.kind() == VerifyPIN
 	}
+
 	n := min(len(data), a.expected)
 	if c.unsent = data[n:]; len(c.unsent) > 0 {
 		s = moreData | status(min(len(c.unsent), 256)%256)
@@ -106,6 +113,7 @@ func (c *Card) execute(a apdu) ([]byte, status) {
 	case !c.manager && slices.Contains([]byte{insPutData, insGenerate, insImport, insMoveKey, insManagement}, a.instruction):
 		return nil, notAllowed
 	}
+
 	switch a.instruction {
 	case insVersion:
 		return c.firmware[:], ok
@@ -137,6 +145,7 @@ func (c *Card) execute(a apdu) ([]byte, status) {
 	case insAttest:
 		return c.attest(a)
 	}
+
 	return nil, notSupported
 }
 
@@ -168,7 +177,8 @@ func (c *Card) getData(a apdu) ([]byte, status) {
 // putData deletes an object that is given no content.
 func (c *Card) putData(a apdu) status {
 	f := fields(a.data)
-	tag, content := number(f[0x5c]), f[0x53]
+	tag := number(f[0x5c])
+	content := f[0x53]
 	switch {
 	case tag>>16 != 0x5f || content == nil:
 		return wrongData
@@ -179,5 +189,6 @@ func (c *Card) putData(a apdu) status {
 	default:
 		c.objects[tag] = tlv.Encode(0x53, content)
 	}
+
 	return ok
 }

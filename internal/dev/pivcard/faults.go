@@ -53,11 +53,14 @@ func (c *Card) countCommand(a apdu) Action {
 	if kind != Any {
 		c.seen[kind]++
 	}
+
 	f := c.fault
-	if f == nil || f.At != Any && f.At != kind {
+	if f == nil || (f.At != Any && f.At != kind) {
 		return 0
 	}
-	if f.Skip--; f.Skip >= 0 {
+
+	f.Skip--
+	if f.Skip >= 0 {
 		return 0
 	}
 	c.fault = nil
@@ -83,5 +86,6 @@ func (a apdu) kind() Command {
 	case a.instruction == insPutData:
 		return WriteObject
 	}
+
 	return Any
 }

@@ -23,16 +23,21 @@ func host(dir string, pcscd []string) error {
 	if err := isolate(dir); err != nil {
 		return fmt.Errorf("%s: %w", notIsolated, err)
 	}
+
 	cmd := exec.Command(pcscd[0], pcscd[1:]...)
-	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
+	cmd.Stdout = os.Stdout
+	cmd.Stderr = os.Stderr
 	if err := cmd.Start(); err != nil {
 		return err
 	}
+
 	go func() {
 		fmt.Println("pcscd has ended:", cmd.Wait())
 		os.Exit(1)
 	}()
-	test, request := os.NewFile(hostFD, "test"), make([]byte, 1)
+
+	test := os.NewFile(hostFD, "test")
+	request := make([]byte, 1)
 	for {
 		if _, err := test.Read(request); err != nil {
 			return nil
@@ -53,27 +58,32 @@ func isolate(dir string) error {
 	if err := unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, ""); err != nil {
 		return err
 	}
+
 	own, err := os.Open(dir) // it may be under /run itself
 	if err != nil {
 		return err
 	}
 	defer own.Close()
+
 	for _, hidden := range []string{"/run", "/dev/bus/usb"} { // the system's pcscd, and real readers
 		if err := unix.Mount("tmpfs", hidden, "tmpfs", 0, ""); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 	}
+
 	if err := os.Mkdir(pcscdDir, 0o755); err != nil {
 		return err
 	}
 	if err := unix.Mount(fmt.Sprint("/proc/self/fd/", own.Fd()), pcscdDir, "", unix.MS_BIND, ""); err != nil {
 		return err
 	}
+
 	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
 		return err
 	}
 	defer unix.Close(fd)
+
 	loopback, err := unix.NewIfreq("lo")
 	if err != nil {
 		return err

@@ -206,6 +206,7 @@ func (k *key) apply(input, point []byte) ([]byte, error) {
 		}
 		return own.ECDH(other)
 	}
+
 	return k.private.Sign(rand.Reader, input, crypto.Hash(0))
 }
 
@@ -217,6 +218,7 @@ func (c *Card) metadata(a apdu) ([]byte, status) {
 		return bytes.Join([][]byte{item(tagAlgorithm, 0xff), item(tagDefault, bit[bytes.Equal(c.value, padded(usual))]),
 			item(tagTries, MaxTries, byte(c.tries))}, nil)
 	}
+
 	switch k := c.keys[Slot(a.p2)]; {
 	case a.p2 == pinReference:
 		return ofCode(c.pin, DefaultPIN), ok
@@ -229,6 +231,7 @@ func (c *Card) metadata(a apdu) ([]byte, status) {
 		return bytes.Join([][]byte{item(tagAlgorithm, k.algorithm), item(tagPolicy, k.policy, c.rules.touchPolicy()),
 			item(tagOrigin, 1+bit[k.imported]), tlv.Encode(tagPublic, k.public())}, nil), ok
 	}
+
 	return nil, noReference
 }
 
@@ -250,6 +253,7 @@ func (c *Card) attest(a apdu) ([]byte, status) {
 
 func (c *Card) certify(template *x509.Certificate, name string, public crypto.PublicKey) ([]byte, error) {
 	template.Subject.CommonName = name
-	template.NotBefore, template.NotAfter = time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC), time.Date(2099, 1, 1, 0, 0, 0, 0, time.UTC)
+	template.NotBefore = time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC)
+	template.NotAfter = time.Date(2099, 1, 1, 0, 0, 0, 0, time.UTC)
 	return x509.CreateCertificate(rand.Reader, template, &x509.Certificate{Subject: pkix.Name{CommonName: attesterName}}, public, c.attester)
 }

@@ -20,16 +20,22 @@ import (
 
 // TestYubiKey has Yubico's module do to the card what it does to a real one.
 func TestYubiKey(t *testing.T) {
-	readers, c, dir := Start(t), NewYubiKey(t, Firmware54), t.TempDir()
+	readers := Start(t)
+	c := NewYubiKey(t, Firmware54)
+	dir := t.TempDir()
 	readers.Insert(t, 0, c)
+
 	command := func(args ...string) *exec.Cmd {
 		cmd := exec.CommandContext(t.Context(), hsmtest.Tool(t, "pkcs11-tool"), append([]string{"--module", YKCS11(t)}, args...)...)
-		cmd.Env, cmd.Dir = readers.Environ(), dir
+		cmd.Env = readers.Environ()
+		cmd.Dir = dir
 		return cmd
 	}
+
 	manager := func(key string, args ...string) *exec.Cmd {
 		return command(append([]string{"--login", "--login-type", "so", "--so-pin", key}, args...)...)
 	}
+
 	read := func(name string) []byte {
 		b, err := os.ReadFile(filepath.Join(dir, name))
 		must(t, err)
@@ -39,6 +45,7 @@ func TestYubiKey(t *testing.T) {
 	if err := manager("ff"+ManagementKey[2:], "--keypairgen", "--key-type", "EC:prime256v1", "--id", "01").Run(); err == nil || c.PublicKey(Authentication) != nil {
 		t.Errorf("a wrong management key has created a key: %v", err)
 	}
+
 	message := []byte("to be signed")
 	digest := sha256.Sum256(message)
 	must(t, os.WriteFile(dir+"/message", message, 0o600))
@@ -69,7 +76,8 @@ func TestYubiKey(t *testing.T) {
 	der, err := x509.MarshalPKCS8PrivateKey(private)
 	must(t, err)
 	tool := exec.CommandContext(t.Context(), hsmtest.Tool(t, "yubico-piv-tool"), "-a", "import-key", "-s", "9d")
-	tool.Env, tool.Stdin = readers.Environ(), bytes.NewReader(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}))
+	tool.Env = readers.Environ()
+	tool.Stdin = bytes.NewReader(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}))
 	run(t, tool)
 	if !private.PublicKey.Equal(c.PublicKey(KeyManagement)) {
 		t.Error("the card does not have the imported key")
@@ -85,6 +93,7 @@ func TestYubiKey(t *testing.T) {
 	if !bytes.Equal(read("read"), der) || !bytes.Equal(c.Certificate(KeyManagement), der) {
 		t.Error("the card does not have the stored certificate")
 	}
+
 	run(t, manager(ManagementKey, "--delete-object", "--type", "cert", "--id", "03"))
 	if c.Certificate(KeyManagement) != nil {
 		t.Error("the card has the deleted certificate")
@@ -94,15 +103,19 @@ func TestYubiKey(t *testing.T) {
 // TestNewerYubiKey has Yubico's current library use what firmware 5.7 adds, and replace the codes.
 func TestNewerYubiKey(t *testing.T) {
 	hsmtest.NeedNewer(t, "a current yubico-piv-tool")
-	readers, c := Start(t), NewYubiKey(t, Firmware57)
+	readers := Start(t)
+	c := NewYubiKey(t, Firmware57)
 	readers.Insert(t, 0, c)
+
 	tool := func(args ...string) {
 		t.Helper()
 		cmd := hsmtest.NewerCommand(t, "yubico-piv-tool", args...)
 		cmd.Env = append(cmd.Env, environ(readers.Env)...)
 		run(t, cmd)
 	}
-	public, certificate := t.TempDir()+"/public", t.TempDir()+"/certificate"
+
+	public := t.TempDir() + "/public"
+	certificate := t.TempDir() + "/certificate"
 	for _, algorithm := range []string{"ED25519", "RSA3072"} {
 		tool("-a", "generate", "-s", "9a", "-A", algorithm, "-o", public)
 		tool("-a", "verify-pin", "-P", DefaultPIN, "-a", "selfsign-certificate", "-s", "9a", "-S", "/CN=test/", "-i", public, "-o", certificate)
@@ -111,12 +124,14 @@ func TestNewerYubiKey(t *testing.T) {
 		must(t, err)
 		must(t, parsed.CheckSignature(parsed.SignatureAlgorithm, parsed.RawTBSCertificate, parsed.Signature))
 	}
+
 	next := "ff" + ManagementKey[2:]
 	tool("-a", "set-mgm-key", "-n", next)
 	tool("--key="+next, "-a", "delete-key", "-s", "9a")
 	if c.PublicKey(Authentication) != nil {
 		t.Error("the card has the deleted key")
 	}
+
 	c.SetTries(0)
 	tool("-a", "unblock-pin", "-P", DefaultPUK, "-N", "246810")
 	if c.PIN() != "246810" || c.Tries() != MaxTries {

@@ -87,12 +87,14 @@ func start(t testing.TB, pads bool) *Readers {
 	if help, _ := exec.Command(pcscd[0], "--help").Output(); bytes.Contains(help, []byte("--disable-polkit")) {
 		pcscd = append(pcscd, "--disable-polkit")
 	}
+
 	dir, err := os.MkdirTemp("", "pcscd") // t.TempDir is too long for a socket
 	must(t, err)
 	t.Cleanup(func() { os.RemoveAll(dir) })
 	if pads {
 		driver = buildPad(t, dir)
 	}
+
 	must(t, os.Mkdir(dir+"/readers", 0o700))
 	config := fmt.Appendf([]byte(`FRIENDLYNAME "`+model+`"`), "\nDEVICENAME /dev/null:%#[1]x\nCHANNELID %#[1]x\nLIBPATH %s\n", firstPort, driver)
 	must(t, os.WriteFile(dir+"/readers/vpcd", config, 0o600))
@@ -107,9 +109,11 @@ func (r *Readers) startHost(t testing.TB, args []string) {
 	t.Helper()
 	fds, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
 	must(t, err)
-	ours, theirs := os.NewFile(uintptr(fds[0]), "host"), os.NewFile(uintptr(fds[1]), "test")
+	ours := os.NewFile(uintptr(fds[0]), "host")
+	theirs := os.NewFile(uintptr(fds[1]), "test")
 	defer ours.Close()
 	defer theirs.Close()
+
 	cmd := exec.Command("/proc/self/exe", args...)
 	cmd.Stdout, cmd.Stderr, cmd.ExtraFiles = &r.log, &r.log, []*os.File{theirs}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: unix.CLONE_NEWUSER | unix.CLONE_NEWNS | unix.CLONE_NEWNET | unix.CLONE_NEWPID,
@@ -117,10 +121,12 @@ func (r *Readers) startHost(t testing.TB, args []string) {
 	if err := cmd.Start(); err != nil {
 		hsmtest.Missing(t, fmt.Sprintf("the right to create namespaces for pcscd (%v)", err))
 	}
+
 	go func() {
 		cmd.Wait() // the log says why
 		close(r.ended)
 	}()
+
 	conn, err := net.FileConn(ours)
 	must(t, err)
 	r.host = conn.(*net.UnixConn)
@@ -201,26 +207,31 @@ func (r *Readers) pull(reader int) {
 func (r *Readers) dial(port int) (*net.TCPConn, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	b, control := []byte{0}, make([]byte, unix.CmsgSpace(4))
+	b := []byte{0}
+	control := make([]byte, unix.CmsgSpace(4))
 	if _, err := r.host.Write(b); err != nil {
 		return nil, err
 	}
 	if _, _, _, _, err := r.host.ReadMsgUnix(b, control); err != nil {
 		return nil, err
 	}
+
 	header, data, _, err := unix.ParseOneSocketControlMessage(control)
 	if err != nil {
 		return nil, err
 	}
+
 	fds, err := unix.ParseUnixRights(&unix.SocketControlMessage{Header: header, Data: data})
 	if err != nil {
 		return nil, err
 	}
+
 	f := os.NewFile(uintptr(fds[0]), "vpcd")
 	defer f.Close()
 	if err := unix.Connect(fds[0], &unix.SockaddrInet4{Addr: [4]byte{127, 0, 0, 1}, Port: port}); err != nil {
 		return nil, err
 	}
+
 	conn, err := net.FileConn(f)
 	if err != nil {
 		return nil, err
@@ -241,6 +252,7 @@ func (r *Readers) await(t testing.TB, what string, done func() bool) {
 	if await.Within(timeout, func() bool { return ended() || done() }) && !ended() {
 		return
 	}
+
 	if r.log.count(notIsolated) > 0 {
 		hsmtest.Missing(t, fmt.Sprintf("the right to mount in a namespace (%s)", strings.TrimSpace(r.log.String())))
 	}

@@ -52,6 +52,7 @@ func NewSoftwareCard(t testing.TB, label, pin string) *SoftwareCard {
 		cmd.Env = s.Environ()
 		run(t, cmd)
 	}
+
 	cards, err := cardworker.New(s.Config()).Cards(t.Context())
 	must(t, err)
 	paths, err := filepath.Glob(s.tokens + "/*")

@@ -48,6 +48,7 @@ func (in *insertion) serve(c Chip) bool {
 	if err != nil {
 		return false
 	}
+
 	answer := c.ATR()
 	var action Action
 	switch {
@@ -57,6 +58,7 @@ func (in *insertion) serve(c Chip) bool {
 		c.Reset()
 		return true
 	}
+
 	if action == Hang {
 		io.Copy(io.Discard, in.conn)
 	}

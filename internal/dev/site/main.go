@@ -76,11 +76,13 @@ func build(dir string) error {
 	if err := s.draw("search", page{Title: "Search", Template: "guide.html"}); err != nil {
 		return err
 	}
+
 	for name, target := range guides.Moved() {
 		if err := s.redirect(name, target); err != nil {
 			return err
 		}
 	}
+
 	for _, name := range []string{"console.css", "favicon.svg", "inter.woff2", "inter.LICENSE.txt"} {
 		content, err := fs.ReadFile(assets.Static(), name)
 		if err != nil {
@@ -90,10 +92,12 @@ func build(dir string) error {
 			return err
 		}
 	}
+
 	list, err := json.Marshal(s.sections)
 	if err != nil {
 		return err
 	}
+
 	// A script, because a page from a disk may not fetch files.
 	return s.write("search.js", fmt.Appendf(nil, "const sections = %s;\n%s", list, searchScript))
 }
@@ -105,10 +109,12 @@ func (s *site) draw(name string, p page) error {
 	if err != nil {
 		return err
 	}
+
 	var out bytes.Buffer
 	if err := t.Execute(&out, p); err != nil {
 		return err
 	}
+
 	var targets []string
 	relinked := address.ReplaceAllStringFunc(out.String(), func(link string) string {
 		m := address.FindStringSubmatch(link)
@@ -118,9 +124,11 @@ func (s *site) draw(name string, p page) error {
 		}
 		return m[1] + p.Top + m[2]
 	})
+
 	if err := s.write(name+".html", []byte(relinked)); err != nil {
 		return err
 	}
+
 	for _, target := range targets {
 		if err := s.add(target); err != nil {
 			return fmt.Errorf("%s: %w", target, err)
@@ -134,6 +142,7 @@ func (s *site) add(name string) error {
 	if s.written[name] {
 		return nil
 	}
+
 	s.written[name] = true
 	if f, ok := guides.Open(name); ok {
 		defer f.Content.Close()
@@ -143,6 +152,7 @@ func (s *site) add(name string) error {
 		}
 		return s.write(name, content)
 	}
+
 	g, err := guides.Read(name)
 	if err != nil {
 		return err
@@ -160,7 +170,8 @@ func (s *site) index(name string, g guides.Guide) {
 		if i > 0 {
 			_, body, _ = strings.Cut(body, "</h")
 			_, body, _ = strings.Cut(body, ">")
-			found.Heading, found.Address = g.Headings[i-1].Text, found.Address+"#"+g.Headings[i-1].Anchor
+			found.Heading = g.Headings[i-1].Text
+			found.Address = found.Address + "#" + g.Headings[i-1].Anchor
 		}
 		found.Text = strings.Join(strings.Fields(html.UnescapeString(tag.ReplaceAllString(cells.Replace(body), ""))), " ")
 		s.sections = append(s.sections, found)

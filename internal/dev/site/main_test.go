@@ -23,13 +23,16 @@ func TestSite(t *testing.T) {
 	if err := build(dir); err != nil {
 		t.Fatal(err)
 	}
+
 	t.Run("Links", func(t *testing.T) {
-		files, link := os.DirFS(dir), regexp.MustCompile(`(?:href|src|action)="([^"#:]+)["#]`)
+		files := os.DirFS(dir)
+		link := regexp.MustCompile(`(?:href|src|action)="([^"#:]+)["#]`)
 		pages, _ := fs.Glob(files, "*.html")
 		below, _ := fs.Glob(files, "*/*.html")
 		if len(pages) < len(guides.Listed()) || len(below) == 0 {
 			t.Fatalf("%d and %d pages", len(pages), len(below))
 		}
+
 		for _, page := range append(pages, below...) {
 			text, err := fs.ReadFile(files, page)
 			if err != nil {
@@ -42,6 +45,7 @@ func TestSite(t *testing.T) {
 			}
 		}
 	})
+
 	t.Run("Moved", func(t *testing.T) {
 		for name, target := range guides.Moved() {
 			to, _, _ := strings.Cut(target, "#")
@@ -50,17 +54,20 @@ func TestSite(t *testing.T) {
 			}
 		}
 	})
+
 	t.Run("Types", func(t *testing.T) {
 		script, err := os.ReadFile(path.Join(dir, "search.js"))
 		if err != nil || strings.Contains(string(script), `"api/types.html`) || !strings.Contains(string(script), `"api/keys.html`) {
 			t.Errorf("the search must have the API's operations, but not its types: %v", err)
 		}
 	})
+
 	t.Run("Search", func(t *testing.T) {
 		ctx, stop := context.WithTimeout(t.Context(), 2*time.Minute)
 		defer stop()
 		ctx, stop = chromedp.NewExecAllocator(ctx, browsertest.Options(hsmtest.Tool(t, browsertest.Program), t.TempDir())...)
 		defer stop()
+
 		ctx, stop = chromedp.NewContext(ctx)
 		defer stop()
 		for query, want := range map[string]string{

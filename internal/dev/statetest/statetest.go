@@ -35,7 +35,8 @@ func Named(h fsm.Held, label string, version reconcile.Version) fsm.Held {
 	for _, digest := range h.Certs.List() {
 		entry.Objects = append(entry.Objects, reconcile.Object{Digest: digest})
 	}
-	h.Label, h.Entry = label, entry.Encode()
+	h.Label = label
+	h.Entry = entry.Encode()
 	h.Stored = fmt.Sprintf("%.8x", sha256.Sum256([]byte(h.Entry.String())))
 	return h
 }
@@ -48,6 +49,7 @@ func New(nodes, slots, keys int, since time.Time) *cluster.State {
 	for i := range nodes {
 		s.Nodes[Node(i)] = cluster.Node{Name: Node(i), Protocol: fsm.Protocol, Status: fsm.Connected, Joined: since}
 	}
+
 	names := slices.Sorted(maps.Keys(s.Nodes))
 	for _, name := range names {
 		for _, other := range names {
@@ -56,6 +58,7 @@ func New(nodes, slots, keys int, since time.Time) *cluster.State {
 			}
 		}
 	}
+
 	for i := range slots {
 		slot := cluster.Slot{Label: Slot(i), Created: since, Seats: map[string]cluster.Seat{}, Sync: cluster.SyncPolicy{Mode: fsm.Automatic}}
 		held := make(map[string]fsm.Held, keys)
@@ -63,19 +66,24 @@ func New(nodes, slots, keys int, since time.Time) *cluster.State {
 			h := Key(slot.Label, k, since.Add(time.Duration(k)*time.Second))
 			held[h.Fingerprint] = h
 		}
-		s.Slots[slot.Label], s.Keys[slot.Label] = slot, map[string]fsm.Inventory{}
+
+		s.Slots[slot.Label] = slot
+		s.Keys[slot.Label] = map[string]fsm.Inventory{}
 		for _, name := range names {
 			slot.Seats[name] = cluster.Seat{Node: name, Module: "softhsm", Serial: name, Mode: fsm.Generated,
 				State: fsm.Active, Since: since, Receiver: "statement"}
 			s.Keys[slot.Label][name] = fsm.Inventory{Keys: With(held, nil), Reported: since}
 		}
+
 		marks := catalog.KeysOf(slices.Collect(maps.Keys(held)), held)
 		for _, name := range names {
 			s = WithBackup(s, slot.Label, name, cluster.StoredBackup{Target: "nas", File: name + ".tar", Created: since, Opens: catalog.Opens(s), Keys: marks})
 		}
 	}
+
 	s.Backup.Runs = map[string][]fsm.BackupRun{}
-	opens, guards := catalog.Opens(s), catalog.Guards(s)
+	opens := catalog.Opens(s)
+	guards := catalog.Guards(s)
 	for _, name := range names {
 		s.Backup.Runs[name] = []fsm.BackupRun{{Target: "nas", Time: since, Good: since, File: name + ".tar",
 			Opens: opens, Guards: guards, Codes: catalog.Codes(s, name)}}
@@ -86,7 +94,8 @@ func New(nodes, slots, keys int, since time.Time) *cluster.State {
 // With returns a copy of a map, after change has been called with it. change may be nil.
 func With[V any](m map[string]V, change func(map[string]V)) map[string]V {
 	c := make(map[string]V, len(m))
-	if maps.Copy(c, m); change != nil {
+	maps.Copy(c, m)
+	if change != nil {
 		change(c)
 	}
 	return c
@@ -104,7 +113,8 @@ func Without[V any](m map[string]V, key string) map[string]V {
 
 // WithInventory returns the state after a node has reported something. change must replace the maps that it changes.
 func WithInventory(s *cluster.State, slot, node string, change func(*fsm.Inventory)) *cluster.State {
-	next, inv := *s, s.Keys[slot][node]
+	next := *s
+	inv := s.Keys[slot][node]
 	change(&inv)
 	next.Keys = Set(s.Keys, slot, Set(s.Keys[slot], node, inv))
 	return &next

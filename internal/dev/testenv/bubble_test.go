@@ -14,6 +14,7 @@ func TestExpiredTimers(t *testing.T) {
 		if n := runtime.GOMAXPROCS(0); Race && n != 1 {
 			t.Errorf("the bubble has %d processors", n)
 		}
+
 		var all sync.WaitGroup
 		for range 8 {
 			all.Go(func() {
@@ -24,8 +25,10 @@ func TestExpiredTimers(t *testing.T) {
 				}
 			})
 		}
+
 		all.Wait()
 	})
+
 	if after := runtime.GOMAXPROCS(0); after != before {
 		t.Errorf("%d processors are left of %d", after, before)
 	}

@@ -37,14 +37,17 @@ func (p *places) take(t testing.TB) {
 	if err != nil || count < 1 {
 		t.Fatalf("KEYFERRY_PLACES must be a number from 1, not %q", p.count)
 	}
+
 	name := t.Name() + "/"
 	if !p.enter(name) {
 		return
 	}
+
 	began := time.Now()
 	hint := time.AfterFunc(10*time.Minute, func() {
 		fmt.Printf("%s still waits for other large tests. One may be suspended, or call t.Parallel after its fixture.\n", t.Name())
 	})
+
 	place, err := p.await(count)
 	hint.Stop()
 	t.Cleanup(func() {
@@ -95,6 +98,7 @@ func (p *places) await(count int) (place net.Listener, err error) {
 		}
 		time.Sleep(25 * time.Millisecond)
 	}
+
 	if head != nil {
 		head.Close()
 	}
@@ -107,7 +111,7 @@ func (p *places) stopWaiting(done bool) bool {
 	parallel, _ := strconv.Atoi(flag.Lookup("test.parallel").Value.String())
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if done || p.waiting >= parallel && len(p.tests) > p.waiting {
+	if done || (p.waiting >= parallel && len(p.tests) > p.waiting) {
 		p.waiting--
 		return true
 	}

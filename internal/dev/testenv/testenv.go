@@ -36,7 +36,8 @@ var (
 func enter() {
 	mu.Lock()
 	defer mu.Unlock()
-	if running++; running == 1 {
+	running++
+	if running == 1 {
 		processors = runtime.GOMAXPROCS(1)
 	}
 }
@@ -44,7 +45,8 @@ func enter() {
 func leave() {
 	mu.Lock()
 	defer mu.Unlock()
-	if running--; running == 0 {
+	running--
+	if running == 0 {
 		runtime.GOMAXPROCS(processors)
 	}
 }
@@ -64,6 +66,7 @@ func AsNobody(t *testing.T, capabilities ...uintptr) bool {
 	if os.Getuid() != 0 {
 		t.Skip("only root can start a process as another user")
 	}
+
 	// That user cannot reach the test program by its path.
 	cmd := exec.Command("/proc/self/exe", "-test.v", "-test.run", "^"+regexp.QuoteMeta(t.Name())+"$")
 	cmd.Dir = "/"

@@ -38,6 +38,7 @@ func TestPlacesAreShared(t *testing.T) {
 			})
 		})
 	}
+
 	all.Wait()
 }
 
@@ -58,6 +59,7 @@ func TestPlacesWithParallelSubtests(t *testing.T) {
 			})
 		}
 	})
+
 	if ran.Load() != 20 || len(p.tests) != 0 {
 		t.Errorf("%d subtests ran, and %q still have places", ran.Load(), p.tests)
 	}

@@ -37,24 +37,29 @@ func run(args []string) error {
 	case args[0] != "report" && args[0] != "record":
 		return errUsage
 	}
+
 	r, err := readResults(args[1:])
 	if err != nil {
 		return err
 	}
+
 	table, err := readTimes(timesFile)
 	if err != nil {
 		return err
 	}
+
 	if args[0] == "record" {
 		if r.failed {
 			return errors.New("the times of a run that has failed are not recorded")
 		}
 		return os.WriteFile(timesFile, table.with(r.times).encode(), 0o644)
 	}
+
 	rules, err := readSkipRules(checkRelease, skipsFile)
 	if err != nil {
 		return err
 	}
+
 	r.times.compare(os.Stdout, table)
 	if n := rules.report(os.Stdout, r.skips); n > 0 && os.Getenv("CI") == "true" {
 		return fmt.Errorf("no target runs %d of the skipped tests: name a target of %s in the reason, or list the test in %s", n, checkRelease, skipsFile)

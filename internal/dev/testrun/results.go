@@ -41,12 +41,14 @@ func readResults(paths []string) (results, error) {
 		if err != nil {
 			return r, fmt.Errorf("reading the results of a suite: %w", err)
 		}
+
 		timed := false
 		for line := range bytes.Lines(events) {
 			var e struct{ Action, Package, Test, Output string }
 			if err := json.Unmarshal(line, &e); err != nil {
 				return r, fmt.Errorf("reading %s: %w", path, err)
 			}
+
 			t := test{program{strings.TrimSuffix(filepath.Base(path), ".json"), strings.TrimPrefix(e.Package, "github.com/keyferry/keyferry/")}, e.Test}
 			var seconds, calibration float64
 			if _, err := fmt.Sscanf(e.Output, timeLine, &seconds, &calibration); err == nil {
@@ -57,11 +59,14 @@ func readResults(paths []string) (results, error) {
 			} else if m := message.FindStringSubmatch(e.Output); m != nil {
 				lastMessage[t] = m[1]
 			}
+
 			r.failed = r.failed || e.Action == "fail"
 		}
+
 		if !timed {
 			return r, fmt.Errorf("%s has no results: no test program has run", path)
 		}
 	}
+
 	return r, nil
 }

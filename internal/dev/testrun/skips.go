@@ -59,6 +59,7 @@ func (r skipRules) report(w io.Writer, skips []skip) (unexpected int) {
 	if len(skips) > 0 {
 		fmt.Fprintln(w, "\n=== Left out")
 	}
+
 	packages := map[string][]string{} // by target, once for each test
 	for _, s := range skips {
 		if target := r.target(s); target != "" {
@@ -70,6 +71,7 @@ func (r skipRules) report(w io.Writer, skips []skip) (unexpected int) {
 			unexpected++
 		}
 	}
+
 	for _, target := range slices.Sorted(maps.Keys(packages)) {
 		fmt.Fprintf(w, "%-18s %s in %s\n", "make "+target, text.Plural(len(packages[target]), "test"), mostFrequent(packages[target]))
 	}

@@ -25,23 +25,31 @@ func supervise(out io.Writer, command []string, grace time.Duration) error {
 	if err := unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0); err != nil {
 		return fmt.Errorf("adopting orphans: %w", err)
 	}
+
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, syscall.SIGINT, syscall.SIGTERM, syscall.SIGQUIT, syscall.SIGHUP)
 	defer signal.Stop(signals)
+
 	cmd := exec.Command(command[0], command[1:]...)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
+	cmd.Stdin = os.Stdin
+	cmd.Stdout = os.Stdout
+	cmd.Stderr = os.Stderr
 	if err := cmd.Start(); err != nil {
 		return err
 	}
+
 	ended := make(chan error)
 	go reap(cmd.Process.Pid, ended)
 	var failures []error
 	var overdue <-chan time.Time
-	calibration, samples := calibrate(), 1.0
+
+	calibration := calibrate()
+	samples := 1.0
 	for {
 		select {
 		case <-time.After(10 * time.Second): // the speed of a shared machine changes
-			calibration, samples = calibration+calibrate(), samples+1
+			calibration += calibrate()
+			samples++
 		case s := <-signals:
 			cmd.Process.Signal(s)
 			grace = 0
@@ -53,7 +61,8 @@ func supervise(out io.Writer, command []string, grace time.Duration) error {
 				fmt.Fprintf(out, "\n"+timeLine, processorTime(unix.RUSAGE_CHILDREN), calibration/samples)
 				return errors.Join(failures...)
 			}
-			failures, overdue = append(failures, err), time.After(grace)
+			failures = append(failures, err)
+			overdue = time.After(grace)
 		}
 	}
 }

@@ -52,6 +52,7 @@ func TestSkips(t *testing.T) {
 {"Action":"skip","Package":"node","Test":%[1]q}
 {"Action":"output","Package":"node","Output":"processor time: 99999 s, calibration: 0.02 s\n"}
 `
+
 	for _, c := range []struct {
 		suite, test, reason string
 		allowed             bool
@@ -70,6 +71,7 @@ func TestSkips(t *testing.T) {
 			t.Errorf("%+v: %v", c, err)
 		}
 	}
+
 	if run([]string{"report", write(t, "test-nodes.json", "")}) == nil {
 		t.Error("a suite without results has passed")
 	}
@@ -80,15 +82,18 @@ func TestTimes(t *testing.T) {
 	halfAsFast := times{map[program]float64{{"a", "same"}: 240, {"a", "more"}: 250, {"a", "small"}: 4, {"a", "new"}: 6}, 2}
 	var out strings.Builder
 	halfAsFast.compare(&out, table)
+
 	var marked []string
 	for line := range strings.Lines(out.String()) {
 		if strings.Contains(line, "grown") {
 			marked = append(marked, strings.Fields(line)[1])
 		}
 	}
+
 	if fmt.Sprint(marked) != "[more new]" {
 		t.Error(out.String())
 	}
+
 	got, err := readTimes(write(t, "times", string(table.with(halfAsFast).encode())))
 	want := times{map[program]float64{{"a", "same"}: 120, {"a", "more"}: 125, {"a", "small"}: 2, {"a", "new"}: 3, {"b", "same"}: 7}, 1}
 	if err != nil || !reflect.DeepEqual(got, want) {

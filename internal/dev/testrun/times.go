@@ -76,6 +76,7 @@ func readTimes(path string) (times, error) {
 	if err != nil {
 		return t, err
 	}
+
 	in := strings.NewReader(string(text))
 	_, err = fmt.Fscanf(in, timesHead, &t.calibration)
 	for err == nil && in.Len() > 0 {
@@ -102,9 +103,11 @@ func (t times) compare(w io.Writer, table times) {
 		}
 		fmt.Fprintf(w, "%-16s %-32s %5.0f %5.0f%s\n", suite, pkg, p.now, p.expected, mark)
 	}
+
 	var small, all pair
 	for _, p := range slices.SortedFunc(maps.Keys(t.seconds), func(a, b program) int { return cmp.Compare(t.seconds[b], t.seconds[a]) }) {
-		now, expected := t.seconds[p], scale*table.seconds[p]
+		now := t.seconds[p]
+		expected := scale * table.seconds[p]
 		all = pair{all.now + now, all.expected + expected}
 		if now < noise {
 			small = pair{small.now + now, small.expected + expected}
@@ -112,6 +115,7 @@ func (t times) compare(w io.Writer, table times) {
 			row(p.suite, p.pkg, pair{now, expected})
 		}
 	}
+
 	row("", "other packages", small)
 	row("", "all", all)
 }

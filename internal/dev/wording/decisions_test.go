@@ -63,10 +63,11 @@ func textUses(decl ast.Node) (found []ast.Expr) {
 			return assigned[types.ExprString(e)] || message.MatchString(types.ExprString(e))
 		case *ast.CallExpr:
 			name := types.ExprString(e.Fun)
-			return wording.MatchString(name) || (name == "strings.ToLower" || name == "acts.Line") && isMessage(e.Args[0])
+			return wording.MatchString(name) || ((name == "strings.ToLower" || name == "acts.Line") && isMessage(e.Args[0]))
 		}
 		return false
 	}
+
 	ast.Inspect(decl, func(n ast.Node) bool {
 		switch n := n.(type) {
 		case *ast.AssignStmt:
@@ -83,8 +84,10 @@ func textUses(decl ast.Node) (found []ast.Expr) {
 				found = append(found, n)
 			}
 		}
+
 		return true
 	})
+
 	return found
 }
 
@@ -94,28 +97,33 @@ func TestCodesDecide(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	seen := map[string]bool{}
 	for _, text := range texts {
 		if seen[text.file] || path.Ext(text.file) != ".go" {
 			continue
 		}
+
 		seen[text.file] = true
 		file, err := parser.ParseFile(token.NewFileSet(), "../../../"+text.file, nil, parser.SkipObjectResolution)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		for _, decl := range file.Decls {
 			name := text.file
 			if f, ok := decl.(*ast.FuncDecl); ok {
 				name = path.Dir(text.file) + "." + f.Name.Name
 			}
 			for _, use := range textUses(decl) {
-				if seen["use "+name] = true; readsText[name] == "" {
+				seen["use "+name] = true
+				if readsText[name] == "" {
 					t.Errorf("%s: %s: decide by a code or a type, and build a sentence from its parts", name, types.ExprString(use))
 				}
 			}
 		}
 	}
+
 	for name := range readsText {
 		if !seen["use "+name] {
 			t.Errorf("%s no longer needs its exception", name)

@@ -40,14 +40,17 @@ var allTexts = sync.OnceValues(func() (all []text, err error) {
 		case !d.Type().IsRegular() || skipped.MatchString(name) || read == nil:
 			return nil
 		}
+
 		content, err := fs.ReadFile(root, name)
 		if err != nil {
 			return err
 		}
+
 		texts, err := read(name, string(content))
 		all = append(all, texts...)
 		return err
 	})
+
 	return all, err
 })
 
@@ -121,11 +124,13 @@ func goTexts(name, content string) (list []text, err error) {
 	if err != nil {
 		return nil, err
 	}
+
 	add := func(n ast.Node, words string) {
 		if isWords(words) {
 			list = append(list, text{name, files.Position(n.Pos()).Line, words})
 		}
 	}
+
 	var visit func(ast.Node) bool
 	// join returns a sum of strings as one text. Other operands become "…", and are visited on their own.
 	var join func(ast.Expr) string
@@ -140,6 +145,7 @@ func goTexts(name, content string) (list []text, err error) {
 		ast.Inspect(e, visit)
 		return "…"
 	}
+
 	visit = func(n ast.Node) bool {
 		switch n := n.(type) {
 		case *ast.Field:
@@ -158,8 +164,10 @@ func goTexts(name, content string) (list []text, err error) {
 				return false
 			}
 		}
+
 		return true
 	}
+
 	ast.Inspect(file, visit)
 	return list, nil
 }

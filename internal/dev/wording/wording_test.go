@@ -41,7 +41,7 @@ func (m matcher) find(words string) (list []finding) {
 	words = identifier.ReplaceAllString(strings.ReplaceAll(words, "’", "'"), "…")
 	words = strings.ToLower(strings.Join(strings.Fields(words), " "))
 	for at := range len(words) {
-		if !isLetter(words[at]) || at > 0 && (isLetter(words[at-1]) || words[at-1] == '-') {
+		if !isLetter(words[at]) || (at > 0 && (isLetter(words[at-1]) || words[at-1] == '-')) {
 			continue
 		}
 		for i, re := range m.each {
@@ -65,7 +65,8 @@ func (e exception) allows(x text, said string) bool {
 
 func TestWords(t *testing.T) {
 	t.Parallel()
-	terms, phrases := newMatcher(retired), newMatcher(oddPhrases)
+	terms := newMatcher(retired)
+	phrases := newMatcher(oddPhrases)
 	used := map[exception]bool{}
 	for _, x := range readAll(t) {
 		found := terms.find(x.words)
@@ -82,6 +83,7 @@ func TestWords(t *testing.T) {
 			}
 		}
 	}
+
 	for _, e := range exceptions {
 		if !used[e] {
 			t.Errorf("the exception for %q in %q is no longer needed", e.phrase, e.path)
@@ -133,6 +135,7 @@ func TestChecker(t *testing.T) {
 			t.Errorf("no sentence of %s was read", dir)
 		}
 	}
+
 	terms := newMatcher(retired)
 	for _, c := range []struct{ file, content, want string }{
 		{"a.go", "package a // a seat\nvar seat = f(\"seat\", \"add a signing \" +\n\"client\" + g(\"Guards\"))", "guards, signing client"},
@@ -157,6 +160,7 @@ func TestChecker(t *testing.T) {
 			t.Errorf("found %q in %q, want %q", got, c.content, c.want)
 		}
 	}
+
 	for message, long := range map[string]bool{
 		`It failed. Run "a. b. c". Then wait.`: false,
 		"It failed. Stop. Wait. Start.":        true,

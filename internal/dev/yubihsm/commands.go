@@ -29,6 +29,7 @@ func (s *session) run(c Command, in *input) (out []byte) {
 	if how, ok := creators[c]; ok {
 		return s.create(how, in)
 	}
+
 	switch c {
 	case echo:
 		return *in
@@ -46,7 +47,8 @@ func (s *session) run(c Command, in *input) (out []byte) {
 		s.user.needs(CanGetOpaque)
 		return s.get(in.uint16(), Opaque).Value
 	case getPublicKey:
-		id, t := in.uint16(), PrivateKey
+		id := in.uint16()
+		t := PrivateKey
 		if len(*in) > 0 {
 			t = in.typ()
 		}
@@ -72,6 +74,7 @@ func (s *session) run(c Command, in *input) (out []byte) {
 		require(ok, badCommand)
 		return op.run(s.use(in.uint16(), op.key, op.needs), in)
 	}
+
 	return out
 }
 
@@ -91,7 +94,8 @@ func (s *session) use(id uint16, t Type, c Capability) *Object {
 
 // add stores an object in the session's domains, and returns its ID.
 func (s *session) add(o *Object, from origin) []byte {
-	o.Domains, o.origin = o.Domains&s.user.Domains, from
+	o.Domains = o.Domains & s.user.Domains
+	o.origin = from
 	s.store(o)
 	return be.AppendUint16(nil, o.ID)
 }
@@ -101,10 +105,12 @@ func (s *session) create(how creator, in *input) []byte {
 	if o.Type == AuthKey || o.Type == WrapKey || o.Type == PublicWrapKey {
 		o.Delegated = in.capabilities()
 	}
+
 	s.user.needs(how.needs)
 	s.user.delegates(o)
 	wrapsByRSA := o.Type == WrapKey && rsaBits[o.Algorithm] > 0
 	require(s.has(o.Algorithm) && (!wrapsByRSA || s.minor >= 4), badData)
+
 	switch {
 	case o.Type == PrivateKey || wrapsByRSA:
 		o.Value = privateKey(o.Algorithm, in)
@@ -113,5 +119,6 @@ func (s *session) create(how creator, in *input) []byte {
 	default:
 		o.Value = *in
 	}
+
 	return s.add(o, how.origin)
 }

@@ -90,6 +90,7 @@ func (d *Device) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprintf(w, "status=%s\nserial=*\nversion=3.0.5\npid=1\naddress=127.0.0.1\nport=12345\n", status)
 		return
 	}
+
 	var reply []byte
 	if message, err := io.ReadAll(io.LimitReader(r.Body, 4096)); err == nil && !d.unplugged.Load() {
 		var done Command
@@ -98,6 +99,7 @@ func (d *Device) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			(*f)(done)
 		}
 	}
+
 	if reply == nil || d.unplugged.Load() {
 		http.Error(w, "no device", http.StatusInternalServerError)
 		return
@@ -135,9 +137,10 @@ func (d *Device) run(c Command, in *input) []byte {
 	case authenticate, sessionMessage:
 		return d.receive(c, in)
 	}
+
 	panic(badCommand)
 }
 
 func (d *Device) has(a Algorithm) bool {
-	return a < aes128 || a < aesKWP && d.minor >= 3 || d.minor >= 4
+	return a < aes128 || (a < aesKWP && d.minor >= 3) || d.minor >= 4
 }

@@ -54,7 +54,9 @@ func privateKey(a Algorithm, in *input) []byte {
 	var key crypto.Signer
 	switch bits, curve, given := rsaBits[a], curves[a], len(*in) > 0; {
 	case bits > 0 && given:
-		p, q, one := number(in.take(bits/16)), number(in.take(bits/16)), big.NewInt(1)
+		p := number(in.take(bits / 16))
+		q := number(in.take(bits / 16))
+		one := big.NewInt(1)
 		order := new(big.Int).Mul(new(big.Int).Sub(p, one), new(big.Int).Sub(q, one))
 		key = &rsa.PrivateKey{PublicKey: rsa.PublicKey{N: new(big.Int).Mul(p, q), E: exponent},
 			D: new(big.Int).ModInverse(big.NewInt(exponent), order), Primes: []*big.Int{p, q}}
@@ -69,6 +71,7 @@ func privateKey(a Algorithm, in *input) []byte {
 	case a == edwards:
 		key = ed25519.NewKeyFromSeed(random(ed25519.SeedSize))
 	}
+
 	return must(x509.MarshalPKCS8PrivateKey(key))
 }
 

@@ -144,6 +144,7 @@ func (o *Object) matches(filter input) bool {
 			panic(badData)
 		}
 	}
+
 	return ok
 }
 

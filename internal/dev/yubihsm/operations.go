@@ -22,7 +22,8 @@ var operations = map[Command]struct {
 		return must(rsa.SignPKCS1v15(nil, private[*rsa.PrivateKey](o), hashOfSize[len(*in)], *in))
 	}},
 	signPSS: {PrivateKey, CanSignPSS, func(o *Object, in *input) []byte {
-		hash, salt := in.algorithm().hash(mgfSHA1), int(in.uint16())
+		hash := in.algorithm().hash(mgfSHA1)
+		salt := int(in.uint16())
 		return must(rsa.SignPSS(rand.Reader, private[*rsa.PrivateKey](o), hash, *in, &rsa.PSSOptions{SaltLength: salt}))
 	}},
 	signECDSA: {PrivateKey, CanSignECDSA, func(o *Object, in *input) []byte {
@@ -37,7 +38,8 @@ var operations = map[Command]struct {
 	}},
 	decryptOAEP: {PrivateKey, CanDecryptOAEP, func(o *Object, in *input) []byte {
 		k := private[*rsa.PrivateKey](o)
-		mgf, text := in.algorithm().hash(mgfSHA1), in.take(k.Size())
+		mgf := in.algorithm().hash(mgfSHA1)
+		text := in.take(k.Size())
 		return must(k.Decrypt(nil, text, in.oaep(hashOfSize[len(*in)], mgf)))
 	}},
 	deriveECDH: {PrivateKey, CanDeriveECDH, func(o *Object, in *input) []byte {

@@ -25,13 +25,16 @@ type session struct {
 func (s *session) expired() bool { return s == nil || time.Since(s.used) > 30*time.Second }
 
 func (d *Device) createSession(in *input) []byte {
-	user, id := d.find(AuthKey, in.uint16()), slices.IndexFunc(d.sessions[:], (*session).expired)
+	user := d.find(AuthKey, in.uint16())
+	id := slices.IndexFunc(d.sessions[:], (*session).expired)
 	require(user != nil, notFound)
 	require(id >= 0, noSessions)
-	theirs, ours := in.take(8), random(8)
+	theirs := in.take(8)
+	ours := random(8)
 	derive := func(key []byte, purpose, size byte) []byte {
 		return cmac(key, make([]byte, 11), []byte{purpose, 0, 0, 8 * size, 1}, theirs, ours)[:size]
 	}
+
 	const deviceProof, hostProof, encKey, macKey, replyKey = 0, 1, 4, 6, 7
 	s := &session{Device: d, user: *user, chain: make([]byte, 16), used: time.Now(),
 		enc: derive(user.Value[:16], encKey, 16), mac: derive(user.Value[16:], macKey, 16), replyMAC: derive(user.Value[16:], replyKey, 16)}
@@ -42,27 +45,38 @@ func (d *Device) createSession(in *input) []byte {
 // receive checks a message of a session, and answers it.
 func (d *Device) receive(c Command, in *input) []byte {
 	whole := frame(c, *in)
-	id, body := in.byte(), in.allBut(macSize)
+	id := in.byte()
+	body := in.allBut(macSize)
 	require(int(id) < len(d.sessions) && !d.sessions[id].expired(), badSession)
 	s := d.sessions[id]
 	chain := cmac(s.mac, s.chain, whole[:len(whole)-macSize])
 	genuine := bytes.Equal(*in, chain[:macSize]) && (c == authenticate) == (s.counter == 0)
 	if c == authenticate && !(genuine && bytes.Equal(body, s.proof)) {
-		d.sessions[id], genuine = nil, false
+		d.sessions[id] = nil
+		genuine = false
 	}
+
 	require(genuine, badLogin)
-	defer func() { s.chain, s.counter, s.used = chain, s.counter+1, time.Now() }()
+	defer func() {
+		s.chain = chain
+		s.counter++
+		s.used = time.Now()
+	}()
+
 	if c == authenticate {
 		return nil
 	}
+
 	require(len(body)%aes.BlockSize == 0, badLength)
-	block, iv := must(aes.NewCipher(s.enc)), be.AppendUint64(make([]byte, 8), s.counter)
+	block := must(aes.NewCipher(s.enc))
+	iv := be.AppendUint64(make([]byte, 8), s.counter)
 	block.Encrypt(iv, iv)
 	cipher.NewCBCDecrypter(block, iv).CryptBlocks(body, body)
 	reply := pad(answer(body, s.run))
 	if Command(reply[0]) != failed {
 		d.last = Command(body[0])
 	}
+
 	cipher.NewCBCEncrypter(block, iv).CryptBlocks(reply, reply)
 	whole = frame(c|response, slices.Concat([]byte{id}, reply, make([]byte, macSize)))
 	return slices.Concat([]byte{id}, reply, cmac(s.replyMAC, chain, whole[:len(whole)-macSize])[:macSize])
@@ -72,16 +86,24 @@ func pad(b []byte) []byte { return slices.Concat(b, []byte{0x80}, make([]byte, 1
 
 // cmac is RFC 4493, for a message that is not empty.
 func cmac(key []byte, parts ...[]byte) []byte {
-	block, m, k, sum := must(aes.NewCipher(key)), slices.Concat(parts...), make([]byte, 16), make([]byte, 16)
+	block := must(aes.NewCipher(key))
+	m := slices.Concat(parts...)
+	k := make([]byte, 16)
+	sum := make([]byte, 16)
+
 	double := func() {
-		high, low := be.Uint64(k), be.Uint64(k[8:])
+		high := be.Uint64(k)
+		low := be.Uint64(k[8:])
 		k = be.AppendUint64(be.AppendUint64(nil, high<<1|low>>63), low<<1^high>>63*0x87)
 	}
+
 	block.Encrypt(k, k)
-	if double(); len(m)%16 != 0 {
+	double()
+	if len(m)%16 != 0 {
 		m = pad(m)
 		double()
 	}
+
 	subtle.XORBytes(m[len(m)-16:], m[len(m)-16:], k)
 	for b := range slices.Chunk(m, 16) {
 		subtle.XORBytes(sum, sum, b)

@@ -107,7 +107,8 @@ func frame(c Command, body []byte) []byte {
 // answer runs the command in a frame, and returns the frame with its result or refusal.
 func answer(message input, run func(Command, *input) []byte) (reply []byte) {
 	if code := try(func() {
-		c, body := Command(message.byte()), input(message.take(int(message.uint16())))
+		c := Command(message.byte())
+		body := input(message.take(int(message.uint16())))
 		reply = frame(c|response, run(c, &body))
 	}); code != 0 {
 		return frame(failed, []byte{byte(code)})
@@ -120,7 +121,8 @@ type input []byte
 
 func (in *input) take(n int) (b []byte) {
 	require(0 <= n && n <= len(*in), badLength)
-	b, *in = (*in)[:n], (*in)[n:]
+	b = (*in)[:n]
+	*in = (*in)[n:]
 	return b
 }
 

@@ -145,9 +145,11 @@ func pssScheme(parameters cryptobyte.String) (scheme, bool) {
 	if !hash.Empty() {
 		s.hash = hashNamed(hash)
 	}
+
 	if !mask.Empty() {
 		id, hash := splitAlgorithm(mask)
-		if s.maskHash = hashNamed(hash); id != mgf1 {
+		s.maskHash = hashNamed(hash)
+		if id != mgf1 {
 			return s, false
 		}
 	}

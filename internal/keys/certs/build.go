@@ -27,7 +27,9 @@ const (
 // Successor returns an unsigned copy of the certificate, without the extensions that only its own signed bytes satisfy.
 func (c *Certificate) Successor() *Certificate {
 	next := *c
-	next.Raw, next.TBS, next.Signature = nil, nil, nil
+	next.Raw = nil
+	next.TBS = nil
+	next.Signature = nil
 	next.Extensions = c.Extensions.Without(timestamps, poison, altAlgorithm, altSignature)
 	return &next
 }
@@ -41,8 +43,11 @@ func (c *Certificate) namesItself() bool {
 // Content returns the SHA-256 of all that would be signed, except the serial number and the validity.
 func (c *Certificate) Content() [sha256.Size]byte {
 	plain := *c
-	plain.Serial, plain.NotBefore, plain.NotAfter = new(big.Int), time.Time{}, time.Time{}
-	if a := c.Extensions.Authority(); c.namesItself() {
+	plain.Serial = new(big.Int)
+	plain.NotBefore = time.Time{}
+	plain.NotAfter = time.Time{}
+	a := c.Extensions.Authority()
+	if c.namesItself() {
 		a.Serial = plain.Serial
 		plain.Extensions = c.Extensions.With(a.Extension())
 	}
@@ -53,7 +58,8 @@ func (c *Certificate) tbs() []byte {
 	var version, extensions []byte
 	n := c.Version
 	if len(c.Extensions) > 0 {
-		n, extensions = 3, encode(tagged(3), c.Extensions.der())
+		n = 3
+		extensions = encode(tagged(3), c.Extensions.der())
 	}
 	if n > 1 {
 		version = encode(tagged(0), encodeInteger(big.NewInt(int64(n-1))))
@@ -85,12 +91,14 @@ func sign(content, algorithm []byte, signer crypto.Signer, publicKey []byte) ([]
 		if !bytes.Equal(s.algorithm, algorithm) {
 			continue
 		}
+
 		input := content
 		if hash := s.opts.HashFunc(); hash != 0 {
 			h := hash.New()
 			h.Write(content)
 			input = h.Sum(nil)
 		}
+
 		signature, err := signer.Sign(rand.Reader, input, s.opts)
 		if err != nil {
 			return nil, err
@@ -100,6 +108,7 @@ func sign(content, algorithm []byte, signer crypto.Signer, publicKey []byte) ([]
 		}
 		return encode(asn1.SEQUENCE, content, algorithm, encode(asn1.BIT_STRING, []byte{0}, signature)), nil
 	}
+
 	return nil, fmt.Errorf("signing with %s is not supported", AlgorithmName(algorithm))
 }
 
@@ -147,22 +156,26 @@ func ChooseAlgorithm(publicKey, earlier []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	own, _ := first(publicKey)
 	if kind, limits := splitAlgorithm(own); kind == keyPSS && len(limits) > 0 {
 		return withinLimits(limits)
 	} else if kind == keyPSS && firstOID(earlier) != keyPSS { // such a key allows nothing else
 		earlier = own
 	}
+
 	hash := crypto.SHA256
 	if key.Type == pubkey.EC {
 		hash = pubkey.Hash(key.Curve)
 	}
+
 	if key.Type == pubkey.RSA && firstOID(earlier) == keyPSS {
 		if s, _ := schemeOf(earlier); s.hash == crypto.SHA384 || s.hash == crypto.SHA512 {
 			hash = s.hash
 		}
 		return pssSigning(hash).algorithm, nil
 	}
+
 	var usual []byte
 	for _, s := range signingMethods {
 		switch {
@@ -173,6 +186,7 @@ func ChooseAlgorithm(publicKey, earlier []byte) ([]byte, error) {
 			usual = s.algorithm
 		}
 	}
+
 	if usual == nil {
 		return nil, errors.New(key.Type + " keys do not sign")
 	}
@@ -208,10 +222,12 @@ func ChooseAllowed(publicKey, earlier []byte, allows func(crypto.SignerOpts) boo
 	if err != nil {
 		return nil, err
 	}
+
 	key, err := pubkey.OfInfo(publicKey)
 	if err != nil {
 		return nil, err
 	}
+
 	var other []byte
 	for _, s := range signingMethods {
 		switch {
@@ -222,6 +238,7 @@ func ChooseAllowed(publicKey, earlier []byte, allows func(crypto.SignerOpts) boo
 			other = s.algorithm
 		}
 	}
+
 	if other == nil {
 		return nil, errors.New("its device allows no algorithm that Keyferry signs with")
 	}

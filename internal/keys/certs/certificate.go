@@ -44,6 +44,7 @@ func Parse(der []byte) (*Certificate, error) {
 	if c.TBS, c.Algorithm, c.Signature, ok = readSigned(der); !ok {
 		return nil, errMalformed
 	}
+
 	var serial, algorithm, validity, extensions cryptobyte.String
 	tbs := contents(c.TBS)
 	if !tbs.ReadOptionalASN1Integer(&c.Version, tagged(0), 0) || c.Version < 0 || c.Version > 2 ||
@@ -54,13 +55,16 @@ func Parse(der []byte) (*Certificate, error) {
 		!tbs.ReadASN1Element((*cryptobyte.String)(&c.PublicKey), asn1.SEQUENCE) {
 		return nil, errMalformed
 	}
-	c.Version, c.Serial = c.Version+1, integer(serial)
+
+	c.Version++
+	c.Serial = integer(serial)
 	rest := tbs
 	if !tbs.SkipOptionalASN1(asn1.Tag(1).ContextSpecific()) || !tbs.SkipOptionalASN1(asn1.Tag(2).ContextSpecific()) {
 		return nil, errMalformed
 	}
+
 	c.UniqueIDs = rest[:len(rest)-len(tbs)]
-	if !tbs.ReadOptionalASN1(&extensions, &ok, tagged(3)) || !tbs.Empty() || ok && !readExtensions(&extensions, &c.Extensions) {
+	if !tbs.ReadOptionalASN1(&extensions, &ok, tagged(3)) || !tbs.Empty() || (ok && !readExtensions(&extensions, &c.Extensions)) {
 		return nil, errMalformed
 	}
 	return c, nil
@@ -117,7 +121,7 @@ func integer(b []byte) *big.Int {
 }
 
 func readTime(in *cryptobyte.String, t *time.Time) bool {
-	ok := in.PeekASN1Tag(asn1.UTCTime) && in.ReadASN1UTCTime(t) || in.PeekASN1Tag(asn1.GeneralizedTime) && in.ReadASN1GeneralizedTime(t)
+	ok := (in.PeekASN1Tag(asn1.UTCTime) && in.ReadASN1UTCTime(t)) || (in.PeekASN1Tag(asn1.GeneralizedTime) && in.ReadASN1GeneralizedTime(t))
 	*t = t.UTC()
 	return ok
 }

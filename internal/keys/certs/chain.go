@@ -54,7 +54,8 @@ func Links(der []byte) (subject, issuer string, root bool) {
 	if err != nil {
 		return "", "", true
 	}
-	subject, issuer = Name(n.Subject).key(), Name(n.Issuer).key()
+	subject = Name(n.Subject).key()
+	issuer = Name(n.Issuer).key()
 	return subject, issuer, subject == issuer
 }
 
@@ -120,11 +121,13 @@ func (s *search) rank(c Chain) (rank int) {
 func (s *search) extend(path []*Certificate) (done bool) {
 	s.steps++
 	chain := Chain{Certificates: path}
-	last, extended := chain.Last(), false
+	last := chain.Last()
+
+	extended := false
 	chain.Complete = last.SelfSigned()
 	for _, issuer := range s.candidates(chain) {
 		err, known := s.checked[[2]*Certificate{last, issuer}]
-		if s.steps >= maxChecks || !known && len(s.checked) >= maxChecks {
+		if s.steps >= maxChecks || (!known && len(s.checked) >= maxChecks) {
 			break
 		}
 		if !known {
@@ -132,13 +135,16 @@ func (s *search) extend(path []*Certificate) (done bool) {
 			s.checked[[2]*Certificate{last, issuer}] = err
 		}
 		if err == nil {
-			if extended = true; s.extend(append(slices.Clip(path), issuer)) {
+			extended = true
+			if s.extend(append(slices.Clip(path), issuer)) {
 				return true
 			}
-		} else if chain.Reason == nil || chain.Reason == ErrBadSignature && err != ErrBadSignature { // which may be another CA of that name
-			chain.Rejected, chain.Reason = issuer, err
+		} else if chain.Reason == nil || (chain.Reason == ErrBadSignature && err != ErrBadSignature) { // which may be another CA of that name
+			chain.Rejected = issuer
+			chain.Reason = err
 		}
 	}
+
 	if !extended && (s.best.Certificates == nil || s.rank(chain) < s.rank(s.best)) {
 		s.best = chain
 	}
@@ -150,11 +156,13 @@ func (s *search) candidates(chain Chain) []*Certificate {
 	if chain.Complete || len(chain.Certificates) >= maxChain {
 		return nil
 	}
+
 	list := slices.DeleteFunc(slices.Clone(s.bySubject[chain.Last().Issuer.key()]), func(o *Certificate) bool {
 		return slices.ContainsFunc(chain.Certificates, func(c *Certificate) bool {
 			return bytes.Equal(c.PublicKey, o.PublicKey) && c.Subject.Equal(o.Subject)
 		})
 	})
+
 	trueFirst := func(a, b bool) int {
 		switch {
 		case a == b:
@@ -164,6 +172,7 @@ func (s *search) candidates(chain Chain) []*Certificate {
 		}
 		return 1
 	}
+
 	slices.SortFunc(list, func(a, b *Certificate) int {
 		return cmp.Or(trueFirst(a.validAt(s.now), b.validAt(s.now)), trueFirst(slices.Contains(s.preferred, a), slices.Contains(s.preferred, b)),
 			trueFirst(a.LooksSelfSigned(), b.LooksSelfSigned()), b.NotAfter.Compare(a.NotAfter), b.NotBefore.Compare(a.NotBefore), bytes.Compare(a.Raw, b.Raw))

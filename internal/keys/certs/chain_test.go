@@ -34,11 +34,14 @@ func (by party) certifies(t *testing.T, p party, days int, changes ...func(c, is
 	template := func(p party) *x509.Certificate {
 		return &x509.Certificate{Subject: pkix.Name{CommonName: p.name}, SubjectKeyId: p.key[32:40], NotBefore: time.Now().AddDate(-1, 0, 0), NotAfter: time.Now().AddDate(0, 0, days), IsCA: true, BasicConstraintsValid: true}
 	}
-	c, issuer := template(p), template(by)
+
+	c := template(p)
+	issuer := template(by)
 	c.AuthorityKeyId = issuer.SubjectKeyId
 	for _, change := range changes {
 		change(c, issuer)
 	}
+
 	der, err := x509.CreateCertificate(rand.Reader, c, issuer, p.key.Public(), by.key)
 	if err != nil {
 		t.Fatal(err)
@@ -49,16 +52,28 @@ func (by party) certifies(t *testing.T, p party, days int, changes ...func(c, is
 // TestChains compares the chains that are found, and whether they are complete and valid, with the verdict of OpenSSL.
 func TestChains(t *testing.T) {
 	w := newWorkshop(t)
-	old, root, next, ca, server := newParty("Old"), newParty("Root"), newParty("Root"), newParty("CA"), newParty("www")
-	oldRoot, self, cross, back := old.certifies(t, old, -5), root.certifies(t, root, 900), old.certifies(t, root, 2000), root.certifies(t, old, 900)
-	sub, renewed, expired, leaf := root.certifies(t, ca, 10), root.certifies(t, ca, 500), root.certifies(t, ca, -1), ca.certifies(t, server, 5)
-	rollover, underNext := root.certifies(t, next, 900), next.certifies(t, ca, 100)
+	old := newParty("Old")
+	root := newParty("Root")
+	next := newParty("Root")
+	ca := newParty("CA")
+	server := newParty("www")
+	oldRoot := old.certifies(t, old, -5)
+	self := root.certifies(t, root, 900)
+	cross := old.certifies(t, root, 2000)
+	back := root.certifies(t, old, 900)
+	sub := root.certifies(t, ca, 10)
+	renewed := root.certifies(t, ca, 500)
+	expired := root.certifies(t, ca, -1)
+	leaf := ca.certifies(t, server, 5)
+	rollover := root.certifies(t, next, 900)
+	underNext := next.certifies(t, ca, 100)
 	spelled := root.certifies(t, ca, 100, func(_, issuer *x509.Certificate) { issuer.Subject.CommonName = "  ROOT " })
 	noCA := root.certifies(t, ca, 100, func(c, _ *x509.Certificate) { c.IsCA = false })
 	otherID := root.certifies(t, ca, 100, func(c, _ *x509.Certificate) { c.SubjectKeyId = []byte{1} })
 	pinned := ca.certifies(t, server, 5, func(c, _ *x509.Certificate) {
 		c.ExtraExtensions = []pkix.Extension{{Id: []int{2, 5, 29, 35}, Value: Authority{Issuer: sub.Issuer, Serial: sub.Serial}.Extension().Value}}
 	})
+
 	type list = []*Certificate
 	for name, c := range map[string]struct {
 		pool, want list
@@ -81,20 +96,24 @@ func TestChains(t *testing.T) {
 		if !slices.Equal(got.Certificates, c.want) || (got.Reason == nil) != (c.reason == "") || !strings.Contains(fmt.Sprint(got.Reason), c.reason) {
 			t.Errorf("%s: %d certificates up to %s: %v", name, len(got.Certificates), got.Last().Subject, got.Reason)
 		}
+
 		files := map[string]string{"leaf": c.want[0].PEM(), "roots": oldRoot.PEM()}
 		for _, one := range c.pool {
 			files[map[bool]string{true: "roots", false: "others"}[one.SelfSigned()]] += one.PEM()
 		}
+
 		for file, text := range files {
 			if err := os.WriteFile(filepath.Join(w.dir, file), []byte(text), 0o600); err != nil {
 				t.Fatal(err)
 			}
 		}
+
 		good := got.Complete && !slices.ContainsFunc(got.Certificates, func(c *Certificate) bool { return c.Expired(time.Now()) })
 		if out, err := w.try("verify -no-CApath -no-CAstore -CAfile roots -untrusted others leaf"); good != (err == nil) {
 			t.Errorf("%s: good: %t, but OpenSSL says %s", name, good, out)
 		}
 	}
+
 	if got := ChainOf(leaf, list{sub}, list{renewed, self}, time.Now()); got.Certificates[1] != sub {
 		t.Error("the preferred issuer is not taken")
 	}
@@ -124,6 +143,7 @@ func TestOldRootInPKCS7(t *testing.T) {
 	if _, err := w.try("req -x509v1 -config /dev/null -subj /CN=Root -key root.key -set_serial -5 -out root.pem"); err != nil {
 		w.run("x509 -req -in root.csr -key root.key -set_serial -5 -out root.pem") // before OpenSSL 3.2, version 1 is the default
 	}
+
 	w.run("req -new -newkey ed25519 -nodes -subj /CN=www -keyout www.key -out www.csr")
 	w.run("x509 -req -in www.csr -CA root.pem -CAkey root.key -out www.pem")
 	w.run("crl2pkcs7 -nocrl -certfile www.pem -certfile root.pem -outform DER -out der")
@@ -132,16 +152,19 @@ func TestOldRootInPKCS7(t *testing.T) {
 	if !bytes.HasPrefix(w.read("ber"), []byte{0x30, 0x80}) {
 		t.Fatal("the file has no indefinite length")
 	}
+
 	for _, name := range []string{"der", "ber"} {
 		file := w.read(name)
 		found, err := InPKCS7(file)
 		if err != nil || len(found) != 2 {
 			t.Fatalf("%s: %d certificates: %v", name, len(found), err)
 		}
+
 		chain := ChainOf(w.parse(block.Bytes), nil, []*Certificate{w.parse(found[0]), w.parse(found[1])}, time.Now())
 		if !chain.Complete || chain.Last().Serial.Cmp(big.NewInt(-5)) != 0 {
 			t.Errorf("%s: %d certificates: %v", name, len(chain.Certificates), chain.Reason)
 		}
+
 		for n := range file {
 			if _, err := InPKCS7(file[:n]); err == nil {
 				t.Errorf("%s: its first %d bytes are accepted", name, n)
@@ -157,6 +180,7 @@ func FuzzChain(f *testing.F) {
 	if err != nil {
 		f.Fatal(err)
 	}
+
 	f.Add(slices.Concat([]byte{0x30, 0x80}, signedData.der(), []byte{0xa0, 0x80, 0x30, 0x80, 2, 1, 1, 0x31, 0, 0x30, 0, 0xa0, 0x80}, der, make([]byte, 8)))
 	f.Fuzz(func(t *testing.T, file []byte) {
 		found, _ := InPKCS7(file)

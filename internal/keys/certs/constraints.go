@@ -15,7 +15,8 @@ type Excess struct {
 
 // Exceeds compares a certificate with the name constraints of a CA (RFC 5280, section 4.2.1.10).
 func (c *Certificate) Exceeds(ca *Certificate) (e Excess) {
-	permitted, excluded := subtrees(Permitted, ca.Extensions), subtrees(Excluded, ca.Extensions)
+	permitted := subtrees(Permitted, ca.Extensions)
+	excluded := subtrees(Excluded, ca.Extensions)
 	for _, name := range c.names() {
 		constrains := func(base generalName) bool { return base.form() == name.form() }
 		switch {
@@ -26,6 +27,7 @@ func (c *Certificate) Exceeds(ca *Certificate) (e Excess) {
 			e.Outside = append(e.Outside, name.String())
 		}
 	}
+
 	for _, base := range subtrees(Permitted, c.Extensions) {
 		if !base.allowed(permitted, excluded) {
 			e.Wider = append(e.Wider, base.String())
@@ -49,17 +51,21 @@ func (c *Certificate) names() (names []generalName) {
 	for _, item := range Hosts.items(c.Extensions) {
 		names = append(names, item)
 	}
+
 	// Without a DNS name, programs take a common name that looks like one as the host.
 	hasHost := slices.ContainsFunc(names, func(n generalName) bool { return n.form() == dnsForm })
 	if host := c.Subject.Host(); host != "" && !hasHost && !c.IsCA() {
 		names = append(names, encode(dnsForm, []byte(host)))
 	}
+
 	parts, _ := c.Subject.parts()
 	for _, a := range slices.Concat(parts...) {
-		if text, _ := decodeString(a.value); a.kind == emailAddress {
+		text, _ := decodeString(a.value)
+		if a.kind == emailAddress {
 			names = append(names, encode(emailForm, []byte(text)))
 		}
 	}
+
 	if !c.Subject.Empty() {
 		names = append(names, encode(directoryForm, c.Subject))
 	}
@@ -91,10 +97,13 @@ func (n generalName) within(base generalName) bool {
 	if n.form() != base.form() {
 		return false
 	}
-	name, tree := lowerASCII(n.text()), lowerASCII(base.text())
+
+	name := lowerASCII(n.text())
+	tree := lowerASCII(base.text())
 	onHost := func(host string) bool {
-		return tree == "" || host == tree || tree[0] == '.' && strings.HasSuffix(host, tree)
+		return tree == "" || host == tree || (tree[0] == '.' && strings.HasSuffix(host, tree))
 	}
+
 	switch n.form() {
 	case dnsForm:
 		return onHost(name) || strings.HasSuffix(name, "."+tree)
@@ -110,6 +119,7 @@ func (n generalName) within(base generalName) bool {
 	case ipForm:
 		return inNetwork(contents(n), contents(base))
 	}
+
 	return slices.Equal(n, base)
 }
 
@@ -117,12 +127,12 @@ func (n generalName) within(base generalName) bool {
 func inNetwork(address, network []byte) bool {
 	size := len(network) / 2
 	masked := len(address) == 8 || len(address) == 32
-	if masked && len(address) != len(network) || !masked && len(address) != size {
+	if (masked && len(address) != len(network)) || (!masked && len(address) != size) {
 		return false
 	}
 	for i := range size {
 		mask := network[size+i]
-		if (address[i]^network[i])&mask != 0 || masked && address[size+i]&mask != mask {
+		if (address[i]^network[i])&mask != 0 || (masked && address[size+i]&mask != mask) {
 			return false
 		}
 	}

@@ -32,6 +32,7 @@ func TestNames(t *testing.T) {
 	if got, want := n.String(), `1.2.3=#020107,emailAddress=pki@example.com,CN=CA\e2\80\ae,O=Grün\, Blau,CN=Users,DC=example`; got != want {
 		t.Errorf("printed as %s, want %s", got, want)
 	}
+
 	edited := n.With(CommonName, "Süd").With(Country, "DE").With(Organization, "")
 	if got, want := edited.String(), `1.2.3=#020107,emailAddress=pki@example.com,CN=Süd,CN=Users,C=DE,DC=example`; got != want {
 		t.Errorf("edited to %s, want %s", got, want)
@@ -39,6 +40,7 @@ func TestNames(t *testing.T) {
 	if !bytes.Contains(edited, rdn(domainComponent, asn1.IA5String, "example")) {
 		t.Error("an attribute that was not edited has other bytes")
 	}
+
 	plain := dn(rdn(CommonName, asn1.PrintableString, "Root CA"))
 	if !plain.Equal(dn(rdn(CommonName, asn1.UTF8String, " root  ca "))) || plain.Equal(dn(rdn(CommonName, asn1.UTF8String, "RootCA"))) || plain.Equal(dn(rdn(Unit, asn1.PrintableString, "Root CA"))) {
 		t.Error("names are not compared as OpenSSL does")
@@ -60,6 +62,7 @@ func sample(t testing.TB) (*Certificate, ed25519.PrivateKey) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	c, err := Parse(der)
 	if err != nil {
 		t.Fatal(err)
@@ -89,6 +92,7 @@ func TestLists(t *testing.T) {
 	if again, err := c.Successor().Sign(key, c.PublicKey); err != nil || !bytes.Equal(again.Raw, c.Raw) {
 		t.Fatalf("an unchanged certificate has other bytes: %v", err)
 	}
+
 	next := c.Successor()
 	for _, edit := range []struct {
 		list  List
@@ -102,19 +106,23 @@ func TestLists(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	signed, err := next.Sign(key, c.PublicKey)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	x, err := x509.ParseCertificate(signed.Raw)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	got := slices.Concat(x.DNSNames, x.EmailAddresses, x.PermittedDNSDomains, x.ExcludedEmailAddresses, []string{x.ExcludedIPRanges[0].String(), x.Policies[0].String()}, x.CRLDistributionPoints, x.OCSPServer, x.IssuingCertificateURL)
 	want := []string{"a.example", "odd name", "xn--bcher-kva.example", "pki@xn--bcher-kva.example", "example.org", "2001:db8::/32", "2.5.29.32.0", "ldap:///CN=a,DC=example?x", "http://example/a.crt"}
 	if !slices.Equal(got, want) || len(x.IPAddresses)+len(x.URIs)+len(x.PermittedIPRanges) > 0 {
 		t.Errorf("got %q, want %q", got, want)
 	}
+
 	for text, list := range map[string]List{"https://x/": Hosts, "a..b": Hosts, "10.0.0.0/8": Hosts, "ü@example": Hosts, "10.0.0.1/8": Permitted, "10.0.0.1": Permitted, "*.example": Permitted,
 		"1.x": PolicyIDs, "example/a.crl": CRLs, "javascript:x": OCSPURLs} {
 		if _, err := list.Set(nil, []string{text}); err == nil || !strings.Contains(err.Error(), text) {
@@ -138,6 +146,7 @@ func TestExceeds(t *testing.T) {
 			t.Errorf("%s: %+v", host, e)
 		}
 	}
+
 	named := &Certificate{Subject: dn(rdn(CommonName, asn1.UTF8String, "www.example.net"), rdn(emailAddress, asn1.IA5String, "a@example.net"))}
 	named.Extensions, _ = Permitted.Set(nil, []string{"10.0.0.0/7", "10.1.0.0/16"})
 	if e := named.Exceeds(ca); !slices.Equal(e.Outside, []string{"DNS:www.example.net", "email:a@example.net"}) || !slices.Equal(e.Wider, []string{"IP:10.0.0.0/7"}) {
@@ -152,6 +161,7 @@ func FuzzContents(f *testing.F) {
 	if err != nil {
 		f.Fatal(err)
 	}
+
 	f.Add(c.Raw)
 	f.Add(request)
 	f.Fuzz(func(t *testing.T, der []byte) {
@@ -161,6 +171,7 @@ func FuzzContents(f *testing.F) {
 		} else if err != nil {
 			return
 		}
+
 		c.Describe()
 		c.Exceeds(c)
 		c.Content()
@@ -169,6 +180,7 @@ func FuzzContents(f *testing.F) {
 		if got := c.Subject.With(CommonName, "x").CommonName(); got != "x" {
 			t.Errorf("the new common name of %s is %q", c.Subject, got)
 		}
+
 		for _, l := range []List{Hosts, Permitted, Excluded, PolicyIDs, CRLs, IssuerURLs, OCSPURLs} {
 			if same, err := l.Set(c.Extensions, l.Get(c.Extensions)); err != nil || !bytes.Equal(same.der(), c.Extensions.der()) {
 				t.Errorf("setting %q again changes the extensions: %v", l.Get(c.Extensions), err)

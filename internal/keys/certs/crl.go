@@ -81,15 +81,17 @@ func readCRL(der []byte) (l *CRL, entries cryptobyte.String, ok bool) {
 	if l.tbs, l.algorithm, l.signature, ok = readSigned(der); !ok {
 		return nil, nil, false
 	}
+
 	var tail cryptobyte.String
 	var extensions Extensions
 	tbs := contents(l.tbs)
 	if !tbs.SkipOptionalASN1(asn1.INTEGER) || !tbs.SkipASN1(asn1.SEQUENCE) || !readName(&tbs, &l.Issuer) || !readTime(&tbs, &l.ThisUpdate) {
 		return nil, nil, false
 	}
+
 	readTime(&tbs, &l.NextUpdate) // it is optional
 	if !tbs.ReadOptionalASN1(&entries, nil, asn1.SEQUENCE) || !tbs.ReadOptionalASN1(&tail, &ok, tagged(0)) || !tbs.Empty() ||
-		ok && !readExtensions(&tail, &extensions) {
+		(ok && !readExtensions(&tail, &extensions)) {
 		return nil, nil, false
 	}
 	if extensions.Has(crlNumber) {
@@ -98,8 +100,10 @@ func readCRL(der []byte) (l *CRL, entries cryptobyte.String, ok bool) {
 	if extensions.Has(deltaIndicator) {
 		l.Base = new(big.Int).SetBytes(extensions.inside(deltaIndicator))
 	}
+
 	scope, _ := extensions.Get(issuingPoint)
-	l.Scope, l.HasDelta = string(scope.Value), extensions.Has(freshestCRL)
+	l.Scope = string(scope.Value)
+	l.HasDelta = extensions.Has(freshestCRL)
 	l.noteUnknown(extensions, crlNumber, deltaIndicator, issuingPoint, freshestCRL, AuthorityKeyID, IssuerNames)
 	return l, entries, true
 }
@@ -109,7 +113,7 @@ func (l *CRL) readEntry(in *cryptobyte.String) bool {
 	var e CRLEntry
 	var extensions Extensions
 	if !in.ReadASN1(&one, asn1.SEQUENCE) || !one.ReadASN1(&serial, asn1.INTEGER) || !readTime(&one, &e.Time) ||
-		!one.Empty() && !readExtensions(&one, &extensions) {
+		(!one.Empty() && !readExtensions(&one, &extensions)) {
 		return false
 	}
 	if x, has := extensions.Get(reasonCode); has && !(*cryptobyte.String)(&x.Value).ReadASN1Enum(&e.Reason) {
@@ -118,9 +122,11 @@ func (l *CRL) readEntry(in *cryptobyte.String) bool {
 	if x, has := extensions.Get(invalidityDate); has && !readTime((*cryptobyte.String)(&x.Value), &e.InvalidSince) {
 		return false
 	}
+
 	l.noteUnknown(extensions, reasonCode, invalidityDate, certificateIssuer)
 	e.Serial = integer(serial)
-	l.Entries, l.Indirect = append(l.Entries, e), l.Indirect || extensions.Has(certificateIssuer)
+	l.Indirect = l.Indirect || extensions.Has(certificateIssuer)
+	l.Entries = append(l.Entries, e)
 	return true
 }
 
@@ -148,15 +154,18 @@ func (l *CRL) Sign(ca *Certificate, algorithm []byte, signer crypto.Signer) ([]b
 		}
 		template.RevokedCertificateEntries = append(template.RevokedCertificateEntries, entry)
 	}
+
 	issuer := &x509.Certificate{RawSubject: ca.Subject, SubjectKeyId: ca.Extensions.KeyID(), KeyUsage: x509.KeyUsageCRLSign}
 	if len(issuer.SubjectKeyId) == 0 {
 		issuer.SubjectKeyId = KeyIDOf(ca.PublicKey)
 	}
+
 	// crypto/x509 encodes the list, but cannot sign with Brainpool or ML-DSA keys. So it gets a key whose signature is discarded.
 	der, err := x509.CreateRevocationList(rand.Reader, template, issuer, ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize)))
 	if err != nil {
 		return nil, err
 	}
+
 	tbs, _, _, _ := readSigned(der)
 	fields, _ := elements(contents(tbs))
 	fields[1] = algorithm // after the version

@@ -11,10 +11,12 @@ import (
 )
 
 func TestCRLWithUnknownExtension(t *testing.T) {
-	now, ca := time.Now(), &x509.Certificate{Subject: pkix.Name{CommonName: "CA"}, SubjectKeyId: []byte{1}, KeyUsage: x509.KeyUsageCRLSign}
+	now := time.Now()
+	ca := &x509.Certificate{Subject: pkix.Name{CommonName: "CA"}, SubjectKeyId: []byte{1}, KeyUsage: x509.KeyUsageCRLSign}
 	private := func(critical bool) []pkix.Extension {
 		return []pkix.Extension{{Id: []int{1, 2, 3}, Critical: critical, Value: []byte{5, 0}}}
 	}
+
 	for _, c := range []struct {
 		list, entry bool
 		want        OID

@@ -101,11 +101,13 @@ func (c *Certificate) values(e Extension) (values []string) {
 			values = append(values, itemValue(e.ID, item))
 		}
 	}
+
 	return values
 }
 
 func itemValue(id OID, item []byte) string {
-	switch _, rest := first(item); {
+	_, rest := first(item)
+	switch {
 	case id == AlternativeNames || id == IssuerNames:
 		return generalName(item).String()
 	case id == Policies && firstOID(item) != "":
@@ -117,6 +119,7 @@ func itemValue(id OID, item []byte) string {
 	case id == AuthorityAccess && OCSPURLs.text(item) != "":
 		return "OCSP " + OCSPURLs.text(item)
 	}
+
 	return formatDER(item)
 }
 
@@ -166,10 +169,14 @@ func dump(der []byte, depth int) string {
 	if !ok || depth > deepest {
 		return fmt.Sprintf("#%x", der)
 	}
+
 	var parts []string
 	for _, v := range values {
 		var id OID
-		tag, in, inner := asn1.Tag(v[0]), cryptobyte.String(v), []byte(contents(v))
+		tag := asn1.Tag(v[0])
+		in := cryptobyte.String(v)
+
+		inner := []byte(contents(v))
 		text, isText := decodeString(v)
 		switch {
 		case isText:
@@ -185,7 +192,9 @@ func dump(der []byte, depth int) string {
 		default:
 			text = fmt.Sprintf("#%x", v)
 		}
+
 		parts = append(parts, text)
 	}
+
 	return strings.Join(parts, " ")
 }

@@ -169,6 +169,7 @@ func (list Extensions) Authority() (a Authority) {
 		!in.ReadOptionalASN1(&serial, &numbered, asn1.Tag(2).ContextSpecific()) {
 		return Authority{}
 	}
+
 	all, _ := elements(names)
 	if at := slices.IndexFunc(all, func(n []byte) bool { return asn1.Tag(n[0]) == tagged(4) }); at >= 0 {
 		a.Issuer = Name(contents(all[at]))

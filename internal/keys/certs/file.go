@@ -24,10 +24,12 @@ func InPKCS7(file []byte) (list [][]byte, err error) {
 	if !bytes.Equal(info[0], signedData.der()) {
 		return nil, errors.New("it contains other data than certificates")
 	}
+
 	content, ok := berChildren(info[1])
 	if !ok || len(content) != 1 {
 		return nil, damaged
 	}
+
 	fields, ok := berChildren(content[0])
 	if !ok || len(fields) < 4 {
 		return nil, damaged
@@ -35,10 +37,12 @@ func InPKCS7(file []byte) (list [][]byte, err error) {
 	if fields[3][0] != berFirstTagged {
 		return nil, nil
 	}
+
 	choices, ok := berChildren(fields[3])
 	if !ok {
 		return nil, damaged
 	}
+
 	for _, c := range choices {
 		if c[0] == berSequence { // the others are attribute certificates
 			list = append(list, c)
@@ -53,7 +57,8 @@ func berChildren(b []byte) (list [][]byte, ok bool) {
 	for ok && len(inner) > 0 {
 		var rest []byte
 		if _, rest, ok = berValue(inner, 0); ok {
-			list, inner = append(list, inner[:len(inner)-len(rest)]), rest
+			list = append(list, inner[:len(inner)-len(rest)])
+			inner = rest
 		}
 	}
 	return list, ok
@@ -67,8 +72,11 @@ func berValue(b []byte, depth int) (inner, rest []byte, ok bool) {
 	if len(b) < 2 || depth > deepest {
 		return nil, nil, false
 	}
-	length, body := uint64(b[1]), b[2:]
-	switch size := int(b[1] &^ 0x80); {
+
+	length := uint64(b[1])
+	body := b[2:]
+	size := int(b[1] &^ 0x80)
+	switch {
 	case b[1] == 0x80: // the contents end with two zeros
 		for rest, ok = body, b[0]&berConstructed != 0; ok; _, rest, ok = berValue(rest, depth+1) {
 			if bytes.HasPrefix(rest, []byte{0, 0}) {
@@ -86,6 +94,7 @@ func berValue(b []byte, depth int) (inner, rest []byte, ok bool) {
 		}
 		body = body[size:]
 	}
+
 	if length > uint64(len(body)) {
 		return nil, nil, false
 	}

@@ -46,6 +46,7 @@ func (n generalName) text() string {
 			return netip.PrefixFrom(ip, ones).String()
 		}
 	}
+
 	return ""
 }
 
@@ -54,7 +55,7 @@ func (n generalName) String() string {
 	const userPrincipalName OID = "1.3.6.1.4.1.311.20.2.3"
 	var id OID
 	switch in := contents(n); {
-	case n.text() != "" || len(in) == 0 && prefixes[n.form()] != "":
+	case n.text() != "" || (len(in) == 0 && prefixes[n.form()] != ""):
 		return prefixes[n.form()] + escaped(n.text(), ",")
 	case n.form() == directoryForm:
 		return "directory:" + Name(in).String()
@@ -131,8 +132,10 @@ func newAlternativeName(text string) ([]byte, error) {
 		ok = err == nil && u.Scheme != "" && isWord(value)
 	case ipForm:
 		ip, err := netip.ParseAddr(value)
-		value, ok = string(ip.Unmap().AsSlice()), err == nil && ip.Zone() == ""
+		value = string(ip.Unmap().AsSlice())
+		ok = err == nil && ip.Zone() == ""
 	}
+
 	if !ok {
 		return nil, errors.New("is not a host name, IP address or e-mail address")
 	}
@@ -157,6 +160,7 @@ func newSubtree(text string) ([]byte, error) {
 	default:
 		value, ok = domain(strings.TrimPrefix(value, "@"), ".")
 	}
+
 	if !ok {
 		return nil, errors.New("is not a name constraint: write it as example.com, 10.0.0.0/8 or email:example.com")
 	}
@@ -166,7 +170,7 @@ func newSubtree(text string) ([]byte, error) {
 // newAddress encodes the URL of a CRL, an issuer's certificate or an OCSP responder.
 func newAddress(text string) ([]byte, error) {
 	u, err := url.Parse(text)
-	if err != nil || !isWord(text) || !(u.Scheme == "ldap" || u.Host != "" && (u.Scheme == "http" || u.Scheme == "https" || u.Scheme == "ldaps")) {
+	if err != nil || !isWord(text) || !(u.Scheme == "ldap" || (u.Host != "" && (u.Scheme == "http" || u.Scheme == "https" || u.Scheme == "ldaps"))) {
 		return nil, errors.New("is not an HTTP or LDAP address: write it as http://pki.example.com/ca, in ASCII and without spaces")
 	}
 	return encode(uriForm, []byte(text)), nil

@@ -81,10 +81,12 @@ func (l List) Set(in Extensions, texts []string) (Extensions, error) {
 		}
 		wanted = append(wanted, text)
 	}
+
 	items := slices.DeleteFunc(l.items(in), func(item []byte) bool { return !slices.Contains(wanted, l.text(item)) })
 	if len(added) == 0 && len(items) == len(l.items(in)) {
 		return in, nil
 	}
+
 	items = append(items, added...)
 	if l.section != 0 {
 		sections, _ := elements(in.inside(l.id))
@@ -94,6 +96,7 @@ func (l List) Set(in Extensions, texts []string) (Extensions, error) {
 		}
 		items = slices.SortedFunc(slices.Values(sections), bytes.Compare) // by tag
 	}
+
 	if len(items) == 0 {
 		return in.Without(l.id), nil
 	}
@@ -159,7 +162,8 @@ func accessList(method OID) List {
 	return List{
 		id: AuthorityAccess,
 		text: func(item []byte) string {
-			if _, location := first(item); firstOID(item) == method {
+			_, location := first(item)
+			if firstOID(item) == method {
 				return addressText(location)
 			}
 			return ""

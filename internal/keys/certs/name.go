@@ -71,6 +71,7 @@ func (n Name) parts() (parts [][]attribute, ok bool) {
 		if !in.ReadASN1(&set, asn1.SET) {
 			return nil, false
 		}
+
 		var part []attribute
 		for !set.Empty() {
 			var pair cryptobyte.String
@@ -80,8 +81,10 @@ func (n Name) parts() (parts [][]attribute, ok bool) {
 			}
 			part = append(part, a)
 		}
+
 		parts = append(parts, part)
 	}
+
 	return parts, true
 }
 
@@ -90,6 +93,7 @@ func decodeString(der []byte) (string, bool) {
 	if len(der) == 0 {
 		return "", false
 	}
+
 	b := []byte(contents(der))
 	var runes []rune
 	switch tag := asn1.Tag(der[0]); {
@@ -112,6 +116,7 @@ func decodeString(der []byte) (string, bool) {
 	default:
 		return "", false
 	}
+
 	return string(runes), true
 }
 
@@ -133,6 +138,7 @@ func (n Name) String() string {
 		}
 		written = append(written, strings.Join(pairs, "+"))
 	}
+
 	return strings.Join(written, ",")
 }
 
@@ -146,13 +152,14 @@ func escaped(text, special string) string {
 			for _, c := range []byte(text[i : i+size]) {
 				fmt.Fprintf(&b, `\%02x`, c)
 			}
-		case r == '\\' || strings.ContainsRune(special, r) || i == 0 && (r == '#' || r == ' ') || i == len(text)-1 && r == ' ':
+		case r == '\\' || strings.ContainsRune(special, r) || (i == 0 && (r == '#' || r == ' ')) || (i == len(text)-1 && r == ' '):
 			b.WriteString(`\` + string(r))
 		default:
 			b.WriteRune(r)
 		}
 		i += size
 	}
+
 	return b.String()
 }
 
@@ -163,7 +170,8 @@ func (n Name) Equal(other Name) bool {
 
 // within reports whether n is base or lies below it.
 func (n Name) within(base Name) bool {
-	parts, prefix := n.canonical(), base.canonical()
+	parts := n.canonical()
+	prefix := base.canonical()
 	return len(prefix) <= len(parts) && slices.Equal(parts[:len(prefix)], prefix)
 }
 
@@ -183,6 +191,7 @@ func (n Name) canonical() (list []string) {
 		slices.Sort(pairs)
 		list = append(list, strings.Join(pairs, "+"))
 	}
+
 	return list
 }
 
@@ -201,7 +210,9 @@ func find(parts [][]attribute, kind OID) (part, at int, found bool) {
 	for i := range parts {
 		for j, a := range parts[i] {
 			if a.kind == kind && (!found || kind == CommonName) {
-				part, at, found = i, j, true
+				part = i
+				at = j
+				found = true
 			}
 		}
 	}
@@ -229,6 +240,7 @@ func (n Name) With(kind OID, text string) Name {
 	if strings.Trim(lowerASCII(text), "abcdefghijklmnopqrstuvwxyz0123456789 '()+,-./:=?") != "" {
 		tag = asn1.UTF8String
 	}
+
 	a := attribute{kind, encode(tag, []byte(text))}
 	switch part, at, found := find(parts, kind); {
 	case found && text == "":
@@ -243,6 +255,7 @@ func (n Name) With(kind OID, text string) Name {
 		}
 		parts = slices.Insert(parts, place, []attribute{a})
 	}
+
 	var sets [][]byte
 	for _, part := range parts {
 		var pairs [][]byte
@@ -254,5 +267,6 @@ func (n Name) With(kind OID, text string) Name {
 			sets = append(sets, encode(asn1.SET, pairs...))
 		}
 	}
+
 	return encode(asn1.SEQUENCE, sets...)
 }

@@ -33,12 +33,14 @@ func ParseRequest(der []byte) (*Request, error) {
 	if r.info, r.algorithm, r.signature, ok = readSigned(der); !ok {
 		return nil, malformed
 	}
+
 	var attributes cryptobyte.String
 	info := contents(r.info)
 	if !info.SkipASN1(asn1.INTEGER) || !readName(&info, &r.Subject) || !info.ReadASN1Element((*cryptobyte.String)(&r.PublicKey), asn1.SEQUENCE) ||
 		!info.ReadOptionalASN1(&attributes, nil, tagged(0)) || !info.Empty() {
 		return nil, malformed
 	}
+
 	all, ok := elements(attributes)
 	for _, a := range all {
 		if id := firstOID(a); id == extensionRequest || id == microsoftExtension {
@@ -47,6 +49,7 @@ func ParseRequest(der []byte) (*Request, error) {
 			ok = ok && readExtensions(&value, &r.Extensions)
 		}
 	}
+
 	if !ok {
 		return nil, malformed
 	}

@@ -20,7 +20,7 @@ var (
 // IsBinary distinguishes a SEQUENCE in BER or DER from text that begins with "0".
 func IsBinary(b []byte) bool {
 	const integer, oid = 2, 6
-	return len(b) > 4 && b[0] == berSequence && (b[1] >= 0x80 && b[1] <= 0x88 || b[2] == integer || b[2] == berSequence && b[4] == oid)
+	return len(b) > 4 && b[0] == berSequence && ((b[1] >= 0x80 && b[1] <= 0x88) || b[2] == integer || (b[2] == berSequence && b[4] == oid))
 }
 
 // Sections splits a file that may have been concatenated from others into binary values and texts. It fails if a reader of those would
@@ -48,6 +48,7 @@ func firstSection(file []byte) []byte {
 		_, rest, _ := NextBER(file) // a damaged value has no rest, and its reader reports it
 		return file[:len(file)-len(rest)]
 	}
+
 	for at := 0; ; {
 		next := bytes.Index(file[at:], []byte("-----END "))
 		if next < 0 {
@@ -65,8 +66,9 @@ func CheckAroundPEM(text string) error {
 	const line = 60 // of base64
 	isBinary := func(r rune) bool { return r >= 1 && r <= 8 }
 	separates := func(r rune) bool {
-		return r != '+' && r != '/' && (r > unicode.MaxASCII || !unicode.IsLetter(r) && !unicode.IsDigit(r))
+		return r != '+' && r != '/' && (r > unicode.MaxASCII || (!unicode.IsLetter(r) && !unicode.IsDigit(r)))
 	}
+
 	for text != "" {
 		around, block, _ := strings.Cut(text, "-----BEGIN")
 		_, text, _ = strings.Cut(block, "-----END")
@@ -79,5 +81,6 @@ func CheckAroundPEM(text string) error {
 			}
 		}
 	}
+
 	return nil
 }

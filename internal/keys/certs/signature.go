@@ -53,10 +53,12 @@ func Verify(algorithm, publicKey, signed, signature []byte) error {
 	if !known {
 		return &AlgorithmError{Name: AlgorithmName(algorithm)}
 	}
+
 	var keyAlgorithm, key cryptobyte.String
 	if in := contents(publicKey); !in.ReadASN1Element(&keyAlgorithm, asn1.SEQUENCE) || !in.ReadASN1(&key, asn1.BIT_STRING) || !key.Skip(1) {
 		return ErrBadSignature
 	}
+
 	err := ErrBadSignature // also where the key is not of the algorithm's type
 	switch kind, parameters := splitAlgorithm(keyAlgorithm); {
 	case s.family == familyRSA && kind == keyRSA, s.family == familyPSS && (kind == keyRSA || kind == keyPSS):
@@ -142,18 +144,24 @@ func (s scheme) verifyRSA(key, digest, signature []byte) error {
 	if !ok {
 		return ErrBadSignature
 	}
-	n, e := numbers[0], numbers[1]
-	if n.BitLen() > maxModulusBits || n.BitLen() > smallModulus && e.BitLen() > maxExponentBits {
+
+	n := numbers[0]
+	e := numbers[1]
+	if n.BitLen() > maxModulusBits || (n.BitLen() > smallModulus && e.BitLen() > maxExponentBits) {
 		return &AlgorithmError{Name: fmt.Sprintf("%s and a key of %d bits with an exponent of %d bits", s, n.BitLen(), e.BitLen())}
 	}
-	size, m := (n.BitLen()+7)/8, new(big.Int).SetBytes(signature)
+
+	size := (n.BitLen() + 7) / 8
+	m := new(big.Int).SetBytes(signature)
 	if len(signature) != size || m.Cmp(n) >= 0 || e.Cmp(n) >= 0 || e.BitLen() < 2 {
 		return ErrBadSignature
 	}
+
 	m.Exp(m, e, n)
 	if s.family == familyPSS {
 		return s.checkModulus(s.matchesPSS(m, n.BitLen()-1, digest), n)
 	}
+
 	info := encode(asn1.SEQUENCE, encode(asn1.SEQUENCE, hashIDs[s.hash].der(), encode(asn1.NULL)), encode(asn1.OCTET_STRING, digest))
 	padding := size - len(info) - 3
 	return s.checkModulus(padding >= 8 &&
@@ -166,17 +174,23 @@ func (s scheme) matchesPSS(m *big.Int, bits int, digest []byte) bool {
 	if m.BitLen() > bits || s.salt > size-len(digest)-2 {
 		return false
 	}
+
 	encoded := m.FillBytes(make([]byte, size))
-	block, hash, trailer := encoded[:size-len(digest)-1], encoded[size-len(digest)-1:size-1], encoded[size-1]
+	block := encoded[:size-len(digest)-1]
+	hash := encoded[size-len(digest)-1 : size-1]
+	trailer := encoded[size-1]
 	var mask []byte
 	for counter := uint32(0); len(mask) < len(block); counter++ {
 		mask = append(mask, sum(s.maskHash, hash, binary.BigEndian.AppendUint32(nil, counter))...)
 	}
+
 	for i := range block {
 		block[i] ^= mask[i]
 	}
+
 	block[0] &= 0xff >> (8*size - bits)
-	padding, salt := block[:len(block)-s.salt], block[len(block)-s.salt:]
+	padding := block[:len(block)-s.salt]
+	salt := block[len(block)-s.salt:]
 	return trailer == 0xbc && bytes.Equal(padding, append(make([]byte, len(padding)-1), 1)) && bytes.Equal(hash, sum(s.hash, make([]byte, 8), digest, salt))
 }
 
@@ -188,6 +202,7 @@ func (s scheme) verifyECDSA(publicKey []byte, parameters cryptobyte.String, dige
 		}
 		return &AlgorithmError{Name: s.String() + " on the curve " + cmp.Or(uncheckedNames[id], string(id))}
 	}
+
 	key, err := pubkey.OfInfo(publicKey)
 	pair, ok := readPositives(contents(signature), 2)
 	if err != nil || !ok {

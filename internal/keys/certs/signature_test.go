@@ -67,9 +67,11 @@ func TestSignaturesOfOpenSSL(t *testing.T) {
 	for _, curve := range []string{"P-224", "P-256", "P-521", "secp256k1", "brainpoolP256r1", "brainpoolP512t1", "sect283k1"} {
 		keys[curve] = ec + curve
 	}
+
 	for name, how := range keys {
 		w.run("genpkey " + how + " -out " + name)
 	}
+
 	w.run("ec -in brainpoolP256r1 -conv_form compressed -out compressed")
 	for _, c := range []struct{ key, how, name, problem string }{
 		{"rsa", "-sha1", "RSA with SHA-1", ""},
@@ -101,12 +103,13 @@ func TestSignaturesOfOpenSSL(t *testing.T) {
 		root := w.parse(w.read("root"))
 		err := root.CheckSignature(root)
 		e, named := errors.AsType[*AlgorithmError](err)
-		if name := AlgorithmName(root.Algorithm); name != c.name || !root.SelfSigned() || c.problem == "" && err != nil || c.problem != "" && !(named && strings.Contains(e.Error(), c.problem)) {
+		if name := AlgorithmName(root.Algorithm); name != c.name || !root.SelfSigned() || (c.problem == "" && err != nil) || (c.problem != "" && !(named && strings.Contains(e.Error(), c.problem))) {
 			t.Errorf("%s %s: %q, self-signed: %t, %v", c.key, c.how, name, root.SelfSigned(), err)
 		}
 		if named && !e.Refused {
 			continue
 		}
+
 		forged := w.parse(bytes.ReplaceAll(root.Raw, []byte("Root"), []byte("Boot")))
 		if err := forged.CheckSignature(forged); err != ErrBadSignature || forged.SelfSigned() {
 			t.Errorf("%s %s, changed: %v", c.key, c.how, err)

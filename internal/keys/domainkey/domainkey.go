@@ -90,6 +90,7 @@ func OfficerCode(ctx context.Context, key *hsm.Export, limit int) ([]byte, error
 		return nil, err
 	}
 	defer clear(bond)
+
 	sum := sha256.Sum256(bond)
 	defer clear(sum[:])
 	code := hex.AppendEncode(nil, sum[:16])

@@ -78,20 +78,24 @@ func (c ceremony) create(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	token, session, err := c.begin(ctx)
 	if err != nil {
 		return err
 	}
+
 	kept := false
 	defer func() {
 		if !kept {
 			session.Close()
 		}
 	}()
+
 	key, err := session.Generate(ctx)
 	if err != nil {
 		return fmt.Errorf("generating the domain key of slot %q: %w", c.slot.Label, err)
 	}
+
 	set := &fsm.SetDomain{Slot: c.slot.Label, Replaces: c.slot.Domain.ID, By: c.actor, Sealed: sealedFor(c.backup)}
 	if set.ID, err = key.Domain(ctx); err != nil {
 		return fmt.Errorf("computing the check value of the domain key of slot %q: %w", c.slot.Label, err)
@@ -102,12 +106,15 @@ func (c ceremony) create(ctx context.Context) error {
 	if c.voucher != nil {
 		set.Sealed.Vouch = c.voucher.Vouch(set.ID, set.Sealed.Lock, set.Sealed.Key)
 	}
+
 	old := c.slot.Domain
-	if set.Sealed.Spare.Set = old.Sealed.Spare.Set; c.spareVoucher != nil && c.checkNext(token.Serial, old) == nil {
+	set.Sealed.Spare.Set = old.Sealed.Spare.Set
+	if c.spareVoucher != nil && c.checkNext(token.Serial, old) == nil {
 		if set.Sealed.Spare, err = c.sealSpare(ctx, old.Sealed.Spare, set.ID, key); err != nil {
 			return err
 		}
 	}
+
 	own := domainkey.For(set.ID, session.Public)
 	wrapped, err := domainkey.Wrap(ctx, key, own)
 	if err == nil { // first on the token: a key that the cluster does not record is harmless, and the next ceremony removes it
@@ -123,6 +130,7 @@ func (c ceremony) create(ctx context.Context) error {
 		c.withdraw(c.slot.Label)
 		return fmt.Errorf("recording the domain of slot %q: %w", c.slot.Label, err)
 	}
+
 	if err := c.trustLock(set.Sealed); err != nil {
 		return fmt.Errorf("storing which backup key opens the domain of slot %q: %w", c.slot.Label, err)
 	}
@@ -137,6 +145,7 @@ func (c ceremony) join(ctx context.Context) error {
 		return err
 	}
 	defer session.Close()
+
 	wrapped, err := c.fetch(ctx, session.Public)
 	if err == nil {
 		err = session.Store(ctx, d.ID, domainkey.Envelope(domainkey.For(d.ID, session.Public), wrapped))
@@ -181,11 +190,13 @@ func (c ceremony) stored(ctx context.Context, token *hsm.Token, domain string) e
 
 // finish removes earlier domain keys from a token that has the current one, and proves that it keeps keys in.
 func (c ceremony) finish(ctx context.Context, token *hsm.Token, domain string) error {
-	label, token := c.slot.Label, token.In(domain)
+	label := c.slot.Label
+	token = token.In(domain)
 	mod, err := c.around.Slots.Module(label)
 	if err != nil {
 		return err
 	}
+
 	err = token.DropOtherDomains(ctx)
 	if (errors.Is(err, hsm.NoDomainKey) || errors.Is(err, hsm.Unmarked)) && mod.Restart(ctx) == nil { // some modules see changes only then
 		err = token.DropOtherDomains(ctx)
@@ -193,11 +204,13 @@ func (c ceremony) finish(ctx context.Context, token *hsm.Token, domain string) e
 	if err == nil {
 		err = errors.Join(c.joined(token.Serial, domain), token.ProveDomain(ctx))
 	}
+
 	acts.AwaitState(ctx, c.h.Cluster, reportTimeout, func(s *cluster.State) bool { return s.Slots[label].Domain.ID == domain })
 	c.around.Slots.Reattest(mod.Name())
 	if err != nil {
 		return fmt.Errorf("testing the domain key of slot %q: %w", label, err)
 	}
+
 	acts.AwaitState(ctx, c.h.Cluster, reportTimeout, func(s *cluster.State) bool { return !s.Slots[label].OutsideDomain(c.h.Name()) })
 	c.protect(ctx, label)
 	return nil
@@ -210,22 +223,27 @@ func (c ceremony) relock(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	sealed, formOf := c.opened()
 	from, err := backups.ReadLock(sealed.Lock)
 	if err != nil {
 		return err
 	}
+
 	set := &fsm.SetDomain{Slot: c.slot.Label, ID: d.ID, Replaces: d.ID, By: c.actor, Officers: map[string]cluster.Officer{},
 		Sealed: sealedFor(c.backup)}
 	if set.Sealed.Key, err = domainkey.Pass(ctx, c.opening, domainkey.For(d.ID, from.Public), sealed.Key, to.Public); err != nil {
 		return fmt.Errorf("wrapping the domain key of slot %q for the current backup key: %w", c.slot.Label, err)
 	}
+
 	set.Sealed.Vouch = c.voucher.Vouch(d.ID, set.Sealed.Lock, set.Sealed.Key)
-	if set.Sealed.Spare = d.Sealed.Spare; c.spareVoucher != nil {
+	set.Sealed.Spare = d.Sealed.Spare
+	if c.spareVoucher != nil {
 		if set.Sealed.Spare.Link, err = c.voucher.Link(c.spareVoucher, d.Sealed.Spare.Code); err != nil {
 			return err
 		}
 	}
+
 	for node, o := range c.slot.Officers {
 		if formOf(o).Lock != fsm.LockID(sealed.Lock) {
 			continue
@@ -236,6 +254,7 @@ func (c ceremony) relock(ctx context.Context) error {
 		o.Lock = fsm.LockID(set.Sealed.Lock)
 		set.Officers[node] = o
 	}
+
 	return c.h.Apply(ctx, set, c.h.Self())
 }
 
@@ -261,19 +280,23 @@ func (d *Domains) NewOfficer(ctx context.Context, label string, limit int) (code
 	if err != nil {
 		return nil, o, err
 	}
+
 	admin, err := d.around.Admin()
 	if err != nil {
 		return nil, o, err
 	}
+
 	key, err := admin.Export(ctx)
 	if err != nil {
 		return nil, o, err
 	}
 	defer key.Close()
+
 	wrapped, err := domainkey.Wrap(ctx, key, domainkey.OfficerFor(d.h.Name(), lock.Public))
 	if err != nil {
 		return nil, o, err
 	}
+
 	o = cluster.Officer{Lock: fsm.LockID(text), Key: hex.EncodeToString(wrapped)}
 	if err := d.spareOfficer(ctx, label, s.Labeled(label).Domain, key, &o); err != nil {
 		return nil, o, fmt.Errorf("wrapping the SO PIN for the spare code of slot %q: %w", label, err)
@@ -307,12 +330,14 @@ func (d *Domains) Enter(ctx context.Context, actor fsm.Actor, label string, offi
 	} else if err != nil {
 		return err
 	}
+
 	if c.slot.Domain.ID == "" {
 		err := c.create(ctx)
 		if c.slot = d.h.State().Slots[label]; err == nil || c.slot.Domain.ID == "" || c.slot.Domain.Node == d.h.Name() {
 			return err
 		}
 	}
+
 	if c.slot.Seats[d.h.Name()].Waits || !d.mayTake(c.slot.Domain) {
 		return nil
 	}

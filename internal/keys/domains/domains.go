@@ -111,7 +111,8 @@ type Needs struct {
 // Marking returns what a step needs if a person marks the key. A new domain then needs the recovery code, because its key is not kept
 // for the other nodes: it would wait in the session that also serves clients.
 func (n Needs) Marking(step string) Needs {
-	n.Officer, n.Code = false, n.Code || step == Create
+	n.Officer = false
+	n.Code = n.Code || step == Create
 	return n
 }
 
@@ -133,6 +134,7 @@ func ViewOf(s *cluster.State, label string) View {
 		default:
 			one.Problem = "it has not joined yet"
 		}
+
 		for _, h := range s.Keys[label][node].Keys {
 			if h.Class == fsm.PrivateKey && !h.Protected && (h.Extractable || !h.Sensitive) {
 				one.Exposed++
@@ -140,6 +142,7 @@ func ViewOf(s *cluster.State, label string) View {
 		}
 		v.Tokens = append(v.Tokens, one)
 	}
+
 	return v
 }
 
@@ -149,17 +152,24 @@ func (d *Domains) View(s *cluster.State, label string) (View, error) {
 	if slot.Label == "" {
 		return View{}, acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: fmt.Sprintf("there is no slot %q", acts.Clipped(label))})
 	}
-	v, me, domain := ViewOf(s, label), d.h.Name(), slot.Domain
-	v.Needs, v.Offer = map[string]Needs{}, s.DomainOfferWords(label, d.h.Now())
+
+	v := ViewOf(s, label)
+	me := d.h.Name()
+	domain := slot.Domain
+	v.Needs = map[string]Needs{}
+	v.Offer = s.DomainOfferWords(label, d.h.Now())
 	if domain.ID != "" && !v.Opens {
 		v.Needs[Relock] = Needs{Code: true, Previous: domain.Sealed.Code != s.Backup.Code.Digest(), Spare: domain.HasSpare()}
 	}
+
 	_, seated := slot.Seats[me]
 	if seated && v.Opens {
-		if v.Needs[AddSpare] = (Needs{Code: true}); domain.HasSpare() {
+		v.Needs[AddSpare] = (Needs{Code: true})
+		if domain.HasSpare() {
 			v.Needs[RemoveSpare] = Needs{Code: true}
 		}
 	}
+
 	_, kept := slot.OfficerOf(me, s.Backup.KeyLock())
 	_, earlier := slot.OfficerOf(me, domain.Sealed.Lock)
 	switch {
@@ -167,13 +177,15 @@ func (d *Domains) View(s *cluster.State, label string) (View, error) {
 	case domain.ID == "":
 		v.Needs[Create] = Needs{Officer: !kept, Code: kept}
 	case slot.OutsideDomain(me) && v.Opens:
-		if v.Needs[Join] = (Needs{Officer: !kept, Code: kept || !d.mayTake(domain)}); d.hasKey(label, domain.ID) {
+		v.Needs[Join] = (Needs{Officer: !kept, Code: kept || !d.mayTake(domain)})
+		if d.hasKey(label, domain.ID) {
 			v.Needs[Join] = Needs{} // it is only verified
 		}
 		fallthrough
 	default:
 		v.Needs[Replace] = Needs{Officer: !kept && !earlier, Code: true}
 	}
+
 	return v, nil
 }
 

@@ -45,7 +45,8 @@ func (d *Domains) mayTake(domain fsm.Domain) bool {
 func (d *Domains) offer(label, domain string, session *hsm.Ceremony, key *hsm.Export) {
 	o := &offer{domain: domain, session: session, key: key}
 	o.nodes = slices.DeleteFunc(slices.Collect(maps.Keys(d.h.State().Nodes)), func(node string) bool { return node == d.h.Name() })
-	if d.withdraw(label); len(o.nodes) == 0 {
+	d.withdraw(label)
+	if len(o.nodes) == 0 {
 		session.Close()
 		return
 	}
@@ -110,9 +111,11 @@ func (d *Domains) Give(ctx context.Context, to string, q TakeRequest) ([]byte, e
 	if seat, seated := s.Slots[q.Slot].Seats[to]; !seated || seat.Waits || !s.InCeremony(q.Slot, to) {
 		return nil, errors.New("the cluster has not authorized its ceremony")
 	}
+
 	d.mu.Lock()
 	o := d.offers[q.Slot]
 	d.mu.Unlock()
+
 	if o != nil {
 		o.mu.Lock()
 		defer o.mu.Unlock()

@@ -34,7 +34,7 @@ type listing struct {
 // exposed returns the private keys that the token's code could take.
 func exposed(o hsm.Objects) []hsm.Key {
 	return slices.DeleteFunc(slices.Clone(o.Keys), func(k hsm.Key) bool {
-		return k.Class != hsm.PrivateKey || identity.IsOwn(k.ID) || k.Sensitive && (k.WrapTrusted || !k.Extractable)
+		return k.Class != hsm.PrivateKey || identity.IsOwn(k.ID) || (k.Sensitive && (k.WrapTrusted || !k.Extractable))
 	})
 }
 
@@ -46,11 +46,13 @@ func (d *Domains) Saw(label string, o hsm.Objects) {
 			next.trusted += string(k.ID)
 		}
 	}
+
 	if next.trusted != "" { // otherwise all keys are
 		for _, k := range exposed(o) {
 			next.exposed = append(next.exposed, k.Ref)
 		}
 	}
+
 	d.mu.Lock()
 	last, known := d.seen[label]
 	if next.trusted != "" && len(next.exposed) > 0 {
@@ -59,6 +61,7 @@ func (d *Domains) Saw(label string, o hsm.Objects) {
 			next.due = last.due
 		}
 	}
+
 	d.seen[label] = next
 	d.mu.Unlock()
 	if mod, err := d.around.Slots.Module(label); err == nil && known && last.trusted != next.trusted {
@@ -89,9 +92,11 @@ func (d *Domains) Watch(ctx context.Context) {
 		case <-ctx.Done():
 		}
 	}
+
 	d.mu.Lock()
 	offers := maps.Clone(d.offers)
 	d.mu.Unlock()
+
 	for label, o := range offers {
 		d.end(label, o)
 	}
@@ -113,14 +118,17 @@ func (d *Domains) protectExposed(ctx context.Context, label string) error {
 	if err != nil {
 		return err
 	}
+
 	objects, err := token.Objects(ctx, 0, true)
 	var prints []string
 	for _, k := range exposed(objects) {
 		prints = append(prints, keyforms.Fingerprint(k))
 	}
+
 	if err != nil || len(prints) == 0 {
 		return err
 	}
+
 	act := acts.Act{Actor: d.h.Self(), Permission: fsm.MaySynchronize, Name: "key.protect", Object: "slot/" + label,
 		Detail: "by the key domain of the slot: " + acts.ListKeys(prints)}
 	results, err := d.around.Keys.Change(ctx, label, act, prints, (*hsm.Token).Protect)

@@ -54,6 +54,7 @@ func (d *Domains) Run(ctx context.Context, actor fsm.Actor, label string, q Requ
 			c.clear()
 		}
 	}()
+
 	step, begin, err := c.authorize(ctx, s, label, q)
 	if err != nil {
 		return View{}, err
@@ -61,6 +62,7 @@ func (d *Domains) Run(ctx context.Context, actor fsm.Actor, label string, q Requ
 	if waits, err = c.run(ctx, s, q, begin, step); err != nil {
 		return View{}, err
 	}
+
 	v, err := d.View(d.h.State(), label)
 	v.Cards = waits
 	return v, err
@@ -71,6 +73,7 @@ func (c ceremony) authorize(ctx context.Context, s *cluster.State, label string,
 	if err := fsm.Authorize(s, c.actor, c.h.Name(), fsm.MayManageSlots, label); err != nil {
 		return step{}, nil, err
 	}
+
 	token, err := c.around.Slots.Token(label)
 	if err != nil && (ChangesToken(q.Step) || c.slot.Label == "") {
 		return step{}, nil, err
@@ -78,14 +81,20 @@ func (c ceremony) authorize(ctx context.Context, s *cluster.State, label string,
 	if q.Step == Create && c.slot.WrappingKey().ID != "" {
 		return step{}, nil, acts.Refuse("slot %q has a wrapping key, which a key domain rules out: stop using it first, or use another slot", label)
 	}
+
 	chosen, err := c.choose(ctx, s, token, q)
 	if err != nil {
 		return step{}, nil, err
 	}
+
 	act := actOf(q.Step)
-	act.Actor, act.Permission, act.Object, act.Detail = c.actor, fsm.MayManageSlots, "slot/"+label, c.detail(q.Step, token)
+	act.Detail = c.detail(q.Step, token)
+	act.Actor = c.actor
+	act.Permission = fsm.MayManageSlots
+	act.Object = "slot/" + label
 	begin := act.Begin("")
-	if begin.Domain = true; s.Follows(begin) != nil { // a record without the field would pass for another act
+	begin.Domain = true
+	if s.Follows(begin) != nil { // a record without the field would pass for another act
 		return step{}, nil, s.Follows(begin)
 	}
 	return chosen, begin, c.h.Acts.AskFor(ctx, c.actor, begin)
@@ -116,6 +125,7 @@ func (c ceremony) detail(step string, token *hsm.Token) string {
 	if c.mark {
 		risk = ", to be marked with the HSM's tool" + risk
 	}
+
 	switch spare := fsm.CheckValue(c.slot.Domain.Sealed.Spare.Code); {
 	case step == AddSpare:
 		risk = "; a new spare code opens it without the recovery code or smart cards" + risk
@@ -124,6 +134,7 @@ func (c ceremony) detail(step string, token *hsm.Token) string {
 	case spare != "" && (step == Replace || step == RemoveSpare):
 		risk = ", spare code " + spare + risk
 	}
+
 	switch step {
 	case Create:
 		return "token " + token.Serial + risk
@@ -142,7 +153,8 @@ type step struct {
 
 // choose returns the step of a request, or why it is not possible.
 func (c ceremony) choose(ctx context.Context, s *cluster.State, token *hsm.Token, q Request) (step, error) {
-	label, d := c.slot.Label, c.slot.Domain
+	label := c.slot.Label
+	d := c.slot.Domain
 	var ask acts.Unconfirmed
 	switch {
 	case !slices.Contains([]string{Create, Join, Replace, Relock, AddSpare, RemoveSpare}, q.Step):
@@ -183,6 +195,7 @@ func (c ceremony) choose(ctx context.Context, s *cluster.State, token *hsm.Token
 	case q.Step == Relock:
 		return step{do: ceremony.relock, opened: true, vouches: true}, nil
 	}
+
 	if err := token.ProveDomain(ctx); !errors.Is(err, hsm.NoDomainKey) { // it has the key: what is left is to verify it, and remove earlier ones
 		return step{do: func(c ceremony, ctx context.Context) error { return explain(c.finish(ctx, token, d.ID)) }}, nil
 	}
@@ -207,17 +220,20 @@ func (c ceremony) run(ctx context.Context, s *cluster.State, q Request, begin *f
 		c.slot = c.slot.SealedFor(digestOf(q.Previous))
 		by, _ = c.opened()
 	}
+
 	_, kept := c.slot.OfficerOf(c.h.Name(), by.Lock)
 	opensOfficer := step.officer && !c.mark && len(c.officer) == 0
 	if opensOfficer && !kept {
 		return nil, c.noOfficer()
 	}
+
 	var lock hsm.Lock
 	act := func(ctx context.Context, opening *hsm.Opening) error {
 		c.running.Lock()
 		defer c.running.Unlock()
 		return c.h.Acts.DoAs(ctx, c.actor, begin, func() (err error) {
-			if c.opening = opening; opensOfficer {
+			c.opening = opening
+			if opensOfficer {
 				c.officer, err = c.keptOfficer(ctx, lock)
 			}
 			defer c.clear()
@@ -227,14 +243,17 @@ func (c ceremony) run(ctx context.Context, s *cluster.State, q Request, begin *f
 			return step.do(c, ctx)
 		})
 	}
+
 	if !step.vouches && !opensOfficer {
 		return nil, act(ctx, nil)
 	}
+
 	code, err := c.codeOf(s, q)
 	if err != nil {
 		return nil, err
 	}
 	defer code.Clear()
+
 	if q.Step == AddSpare || len(c.spare) > 0 {
 		spare, err := c.typedSpare(q.Step)
 		if err != nil {
@@ -245,6 +264,7 @@ func (c ceremony) run(ctx context.Context, s *cluster.State, q Request, begin *f
 			code = spare
 		}
 	}
+
 	if !step.opened && !opensOfficer {
 		return nil, act(ctx, nil)
 	}
@@ -271,7 +291,9 @@ func (c *ceremony) codeOf(s *cluster.State, q Request) (*backup.Code, error) {
 	if c.voucher, err = domainkey.NewVoucher(code, c.slot.Label); err == nil && digest != s.Backup.Code.Digest() {
 		err = c.around.Restores.WrongCode(c.actor, c.slot.Label, "this is not the current recovery code of the cluster")
 	}
-	confirms, sealed := c.voucher, c.slot.Domain.Sealed
+
+	confirms := c.voucher
+	sealed := c.slot.Domain.Sealed
 	if err == nil && q.Step == Relock && len(q.Previous) > 0 {
 		code.Clear()
 		if code, digest, err = c.parse(q.Previous, "previous recovery code"); err != nil {
@@ -279,6 +301,7 @@ func (c *ceremony) codeOf(s *cluster.State, q Request) (*backup.Code, error) {
 		}
 		confirms, err = domainkey.NewVoucher(code, c.slot.Label)
 	}
+
 	c.spareVoucher = confirmedSpare(c.slot.Domain, c.voucher, confirms)
 	confirmed := err == nil && confirms.Check(c.slot.Domain.ID, sealed.Lock, sealed.Key, sealed.Vouch) == nil
 	switch {

@@ -33,6 +33,7 @@ func spareOf(s *cluster.State, slot cluster.Slot) (spare *Spare, risk string) {
 	if slot.Domain.ID == "" {
 		return nil, ""
 	}
+
 	if !slot.Domain.HasSpare() {
 		lost := "the recovery code is lost"
 		if lock, err := backups.ReadLock(s.Backup.Cards.Lock); err == nil && lock.Need == len(lock.Shares) {
@@ -40,6 +41,7 @@ func spareOf(s *cluster.State, slot cluster.Slot) (spare *Spare, risk string) {
 		}
 		return nil, "If " + lost + ", the private keys keep working, but cannot reach a new backup or token."
 	}
+
 	p := slot.Domain.Sealed.Spare
 	spare = &Spare{Check: fsm.CheckValue(p.Code), Created: p.Set}
 	for _, node := range slices.Sorted(maps.Keys(slot.Seats)) {
@@ -47,6 +49,7 @@ func spareOf(s *cluster.State, slot cluster.Slot) (spare *Spare, risk string) {
 			spare.Lacks = append(spare.Lacks, node)
 		}
 	}
+
 	if len(spare.Lacks) > 0 {
 		risk = "The spare code does not open the SO PIN on " + text.And(spare.Lacks) + ". Replace the spare code to include it."
 	}
@@ -70,11 +73,13 @@ func (d *Domains) NewSpare(ctx context.Context, actor fsm.Actor, label string) (
 	if err := actor.InPerson(); err != nil {
 		return nil, err
 	}
+
 	s := d.h.State()
 	c := ceremony{Domains: d, actor: actor, slot: s.Labeled(label), backup: s.Backup}
 	if _, _, err := c.authorize(ctx, s, label, Request{Step: AddSpare}); err != nil {
 		return nil, err
 	}
+
 	code := backup.NewCode()
 	defer code.Clear()
 	written := code.Text()
@@ -86,11 +91,13 @@ func (d *Domains) NewSpare(ctx context.Context, actor fsm.Actor, label string) (
 
 // chooseSpare is choose for AddSpare and RemoveSpare. Removing opens the backup key too, which proves that a way in remains.
 func (c ceremony) chooseSpare(s *cluster.State, token *hsm.Token, q Request) (step, error) {
-	label, d := c.slot.Label, c.slot.Domain
+	label := c.slot.Label
+	d := c.slot.Domain
 	serial := c.slot.Seats[c.h.Name()].Serial
 	if token != nil {
 		serial = token.Serial
 	}
+
 	switch err := c.checkNext(serial, d); {
 	case err != nil:
 		return step{}, err
@@ -106,6 +113,7 @@ func (c ceremony) chooseSpare(s *cluster.State, token *hsm.Token, q Request) (st
 			" cannot reach a new backup or token")
 		return step{do: ceremony.removeSpare, opened: true, vouches: true}, ask.Refusal()
 	}
+
 	if err := s.Follows(&fsm.SetDomain{Sealed: cluster.SealedDomain{Spare: cluster.SpareSeal{Set: c.h.Now()}}}); err != nil {
 		return step{}, err
 	}
@@ -114,20 +122,25 @@ func (c ceremony) chooseSpare(s *cluster.State, token *hsm.Token, q Request) (st
 
 // typedSpare verifies the entered spare code: the one that was shown for AddSpare, and otherwise that of the domain. It sets its voucher.
 func (c *ceremony) typedSpare(step string) (*backup.Code, error) {
-	d, p := c.slot.Domain, c.slot.Domain.Sealed.Spare
-	want, why := p.Code, "this is not the spare code of this domain, which has the check value "+fsm.CheckValue(p.Code)
+	d := c.slot.Domain
+	p := c.slot.Domain.Sealed.Spare
+	why := "this is not the spare code of this domain, which has the check value " + fsm.CheckValue(p.Code)
+	want := p.Code
 	if step == AddSpare {
 		c.mu.Lock()
-		want, why = c.shown[shownTo{c.actor, c.slot.Label}], "this is not the spare code that was shown last: compare it with your paper, or create another"
+		want = c.shown[shownTo{c.actor, c.slot.Label}]
+		why = "this is not the spare code that was shown last: compare it with your paper, or create another"
 		c.mu.Unlock()
 		if want == "" {
 			return nil, acts.Refuse("no new spare code waits to be confirmed by you on node %s: create one first", c.h.Name())
 		}
 	}
+
 	code, digest, err := c.parse(c.spare, "spare code")
 	if err != nil {
 		return nil, WrongSpare{err}
 	}
+
 	switch c.spareVoucher, err = domainkey.NewVoucher(code, c.slot.Label); {
 	case err != nil:
 	case digest != want:
@@ -137,6 +150,7 @@ func (c *ceremony) typedSpare(step string) (*backup.Code, error) {
 	default:
 		return code, nil
 	}
+
 	code.Clear()
 	return nil, err
 }
@@ -185,24 +199,29 @@ func (c ceremony) addSpare(ctx context.Context) error {
 		return err
 	}
 	defer code.Clear()
+
 	set := c.withoutSpare()
 	p := cluster.SpareSeal{Code: digestOf(c.spare), Set: set.Sealed.Spare.Set}
 	if p.Lock, err = c.around.MakeLock(ctx, code); err != nil {
 		return err
 	}
+
 	from, err := backups.ReadLock(set.Sealed.Lock)
 	to, other := backups.ReadLock(p.Lock)
 	if err := errors.Join(err, other); err != nil {
 		return err
 	}
+
 	key, err := domainkey.Open(ctx, c.opening, set.ID, from.Public, set.Sealed.Key)
 	if err != nil {
 		return fmt.Errorf("opening the domain key of slot %q: %w", c.slot.Label, err)
 	}
 	defer key.Close()
+
 	if set.Sealed.Spare, err = c.sealSpare(ctx, p, set.ID, key); err != nil {
 		return err
 	}
+
 	for node, o := range c.slot.Officers {
 		if o.Lock != fsm.LockID(set.Sealed.Lock) {
 			continue
@@ -213,6 +232,7 @@ func (c ceremony) addSpare(ctx context.Context) error {
 		}
 		set.Officers[node] = o
 	}
+
 	try := func(ctx context.Context, opening *hsm.Opening) error {
 		key, err := domainkey.Open(ctx, opening, set.ID, to.Public, set.Sealed.Spare.Key)
 		if err == nil {
@@ -220,12 +240,14 @@ func (c ceremony) addSpare(ctx context.Context) error {
 		}
 		return err
 	}
+
 	if _, err := c.around.Restores.Unlock(ctx, restore.Unlocking{Actor: c.actor, Slot: set.Slot, Lock: to, Code: code, Use: try}); err != nil {
 		return fmt.Errorf("testing the spare code of slot %q: %w", set.Slot, err)
 	}
 	if err := c.h.Apply(ctx, set, c.h.Self()); err != nil {
 		return err
 	}
+
 	c.withdraw(set.Slot)
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -243,15 +265,19 @@ func (d *Domains) spareOfficer(ctx context.Context, label string, domain fsm.Dom
 	if !domain.HasSpare() {
 		return d.h.Store.Drop(store.Domains, unconfirmedRecord(label))
 	}
+
 	lock, err := backups.ReadLock(domain.Sealed.Spare.Lock)
 	if err != nil {
 		return err
 	}
+
 	wrapped, err := domainkey.Wrap(ctx, key, domainkey.OfficerFor(d.h.Name(), lock.Public))
 	if err != nil {
 		return err
 	}
-	o.SpareLock, o.SpareKey = fsm.LockID(domain.Sealed.Spare.Lock), hex.EncodeToString(wrapped)
+
+	o.SpareLock = fsm.LockID(domain.Sealed.Spare.Lock)
+	o.SpareKey = hex.EncodeToString(wrapped)
 	return d.h.Store.Put(store.Domains, unconfirmedRecord(label), domain)
 }
 

@@ -12,7 +12,8 @@ func namesOf(h fsm.Held) [2][2]string { return [2][2]string{{"ID", h.ID}, {"labe
 // Conflict returns another key on a node that has a name which a key would get from a sender, and whether that is the "ID" or the
 // "label". It is no conflict if they may share that label, if both have the name on the sender, or if the other key is about to be renamed.
 func (s *Slot) Conflict(from, to, fp string) (other, what string) {
-	mine, sent := namesOf(s.held[to].Keys[fp]), s.held[from].Keys[fp]
+	mine := namesOf(s.held[to].Keys[fp])
+	sent := s.held[from].Keys[fp]
 	for i, name := range namesOf(sent) {
 		if name == mine[i] || name[1] == "" || !s.renames(to, fp) {
 			continue
@@ -26,12 +27,14 @@ func (s *Slot) Conflict(from, to, fp string) (other, what string) {
 			}
 		}
 	}
+
 	return "", ""
 }
 
 // NamedLater reports whether one copy of a key has a newer "ID" or "label" than another.
 func NamedLater(one, other fsm.Held, what string) bool {
-	a, b := one.Entry.Decode(), other.Entry.Decode()
+	a := one.Entry.Decode()
+	b := other.Entry.Decode()
 	if what == "ID" {
 		return one.ID != other.ID && a.ID.Version > b.ID.Version
 	}
@@ -42,7 +45,7 @@ func NamedLater(one, other fsm.Held, what string) bool {
 func (s *Slot) renames(node, fp string) bool {
 	unnamed := s.held[node].Keys[fp].Label == ""
 	return slices.ContainsFunc(s.Differences(node, fp), func(d reconcile.Difference) bool {
-		return d.Kind == reconcile.Renamed || unnamed && d.Kind == reconcile.Lacking
+		return d.Kind == reconcile.Renamed || (unnamed && d.Kind == reconcile.Lacking)
 	})
 }
 

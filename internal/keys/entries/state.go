@@ -90,7 +90,7 @@ func (s *Slot) Counts(node string) bool {
 			}
 		}
 	}
-	return s.trusted[node] || len(s.trusted) == 0 && s.slot.Takes(node)
+	return s.trusted[node] || (len(s.trusted) == 0 && s.slot.Takes(node))
 }
 
 // all returns the goal of all nodes that count.
@@ -109,7 +109,7 @@ func (s *Slot) Goal(node, fp string, more ...reconcile.Copy) reconcile.Goal {
 	if len(more) == 0 && s.Counts(node) && s.trustsAll(node) {
 		g = s.all(fp)
 	} else {
-		followed := s.copies(fp, func(other string) bool { return other == node || s.slot.Takes(other) && s.state.Trusts(node, other) })
+		followed := s.copies(fp, func(other string) bool { return other == node || (s.slot.Takes(other) && s.state.Trusts(node, other)) })
 		g = reconcile.Merge(append(followed, more...)...)
 	}
 	return g.Without(s.excludedIssuers(node, fp, g))
@@ -120,7 +120,7 @@ func (s *Slot) Goal(node, fp string, more ...reconcile.Copy) reconcile.Goal {
 func (s *Slot) excludedIssuers(node, fp string, g reconcile.Goal) (digests []string) {
 	mine, _ := s.Copy(node, fp)
 	for _, i := range g.Issuers {
-		if !mine.HasIssuer(i.Digest) && (s.Removed(node, i.Digest) || i.Beside && s.owned(node, s.held[node].Keys[fp].ID, i.Digest)) {
+		if !mine.HasIssuer(i.Digest) && (s.Removed(node, i.Digest) || (i.Beside && s.owned(node, s.held[node].Keys[fp].ID, i.Digest))) {
 			digests = append(digests, i.Digest)
 		}
 	}
@@ -160,10 +160,12 @@ func (s *Slot) Helps(from, to, fp string) bool {
 	if asked.mine.IsZero() || asked.offered.IsZero() || from == to || len(s.held[from].Loses(fp)) > 0 { // it first carries out its orders
 		return false
 	}
+
 	usual := s.slot.Takes(from) && s.slot.Takes(to) && s.trustsAll(to)
 	if helps, known := s.helps[asked]; known && usual {
 		return helps
 	}
+
 	offered, _ := s.Copy(from, fp)
 	mine, _ := s.Copy(to, fp)
 	helps := !s.Goal(to, fp, offered).Follow(mine.Entry, offered.Entry).Same(mine.Entry)
@@ -193,9 +195,11 @@ func (s *Slot) copies(fp string, counts func(node string) bool) (list []reconcil
 			nodes = append(nodes, node)
 		}
 	}
+
 	slices.SortFunc(nodes, func(a, b string) int {
 		return cmp.Or(s.held[a].Keys[fp].Since.Compare(s.held[b].Keys[fp].Since), cmp.Compare(a, b))
 	})
+
 	listed := map[reconcile.Encoded]bool{}
 	for _, node := range nodes {
 		c, _ := s.Copy(node, fp)
@@ -203,8 +207,10 @@ func (s *Slot) copies(fp string, counts func(node string) bool) (list []reconcil
 			c.Objects = slices.DeleteFunc(slices.Clone(c.Objects), func(o reconcile.Object) bool { return o.Held() && slices.Contains(lost, o.Digest) })
 			list = append(list, c)
 		} else if c.Bare || !listed[s.held[node].Keys[fp].Entry] {
-			list, listed[s.held[node].Keys[fp].Entry] = append(list, c), true
+			list = append(list, c)
+			listed[s.held[node].Keys[fp].Entry] = true
 		}
 	}
+
 	return list
 }

@@ -13,8 +13,12 @@ import (
 
 // A node that has yet to remove a certificate by order does not pass it on to one that has joined since.
 func TestOrderedRemovalIsNoGoal(t *testing.T) {
-	now, slot, closed, joined := time.Now(), statetest.Slot(0), statetest.Node(0), statetest.Node(1)
-	s, key := statetest.New(2, 1, 1, now), statetest.Key(slot, 0, now)
+	now := time.Now()
+	slot := statetest.Slot(0)
+	closed := statetest.Node(0)
+	joined := statetest.Node(1)
+	s := statetest.New(2, 1, 1, now)
+	key := statetest.Key(slot, 0, now)
 	bare := key
 	bare.Certs = ""
 	s = statetest.WithKey(s, slot, joined, statetest.Named(bare, key.Label, 0))
@@ -22,12 +26,15 @@ func TestOrderedRemovalIsNoGoal(t *testing.T) {
 		reports := entries.In(s, s.Slots[slot], now)
 		return reports.Differences(joined, key.Fingerprint), reports.Helps(closed, joined, key.Fingerprint)
 	}
+
 	if differences, sent := wanted(); len(differences) == 0 || !sent {
 		t.Fatalf("without an order: %v, sent %t", differences, sent)
 	}
+
 	s = statetest.WithInventory(s, slot, closed, func(i *fsm.Inventory) {
 		i.Orders = map[string]fsm.CertificateOrder{string(key.Certs) + strings.Repeat("0", 64-fsm.CertDigest): {Key: key.Fingerprint}}
 	})
+
 	if differences, sent := wanted(); len(differences) > 0 || sent {
 		t.Errorf("with an order: %v, sent %t", differences, sent)
 	}

@@ -22,6 +22,7 @@ func Of(k hsm.Key, certs []hsm.Certificate) reconcile.Entry {
 	if e.Crowded {
 		return e
 	}
+
 	if k.PublicObject {
 		text := fmt.Appendf(nil, "public %x %x", k.PublicStored.Label, k.PublicStored.Subject)
 		if !bytes.Equal(k.PublicStored.ID, k.ID) {
@@ -30,8 +31,10 @@ func Of(k hsm.Key, certs []hsm.Certificate) reconcile.Entry {
 		label := name(text)
 		e.Put(reconcile.Object{Digest: reconcile.Public, Label: label, Origin: label})
 	}
+
 	for _, c := range certs {
-		digest, label := Digest(c.DER), Label(c.Label)
+		digest := Digest(c.DER)
+		label := Label(c.Label)
 		subject, by := names(c.DER)
 		switch twin := e.Object(digest); {
 		case !own(k, c):
@@ -42,6 +45,7 @@ func Of(k hsm.Key, certs []hsm.Certificate) reconcile.Entry {
 			e.Put(reconcile.Object{Digest: digest, By: by, Label: label, Origin: label})
 		}
 	}
+
 	return e
 }
 
@@ -114,13 +118,18 @@ func Adaptation(have, in hsm.Incoming, from, to reconcile.Entry) hsm.Adaptation 
 	if to.Label.Digest == from.Label.Digest {
 		a.Like.Label = have.Label
 	}
+
 	written := func(digest string) bool {
-		was, is := from.Object(digest), to.Object(digest)
+		was := from.Object(digest)
+		is := to.Object(digest)
 		return is.Held() && (!was.Held() || was.Label.Digest != is.Label.Digest)
 	}
-	if a.Like.PublicObject = written(reconcile.Public); bytes.Equal(in.PublicStored.ID, in.ID) {
+
+	a.Like.PublicObject = written(reconcile.Public)
+	if bytes.Equal(in.PublicStored.ID, in.ID) {
 		a.Like.PublicStored.ID = a.Like.ID
 	}
+
 	for _, c := range in.Certificates { // the chain first, so that no program finds a certificate without it
 		if digest := Digest(c.DER); to.HasIssuer(digest) && !from.HasIssuer(digest) {
 			if bytes.Equal(c.ID, in.ID) {
@@ -129,6 +138,7 @@ func Adaptation(have, in hsm.Incoming, from, to reconcile.Entry) hsm.Adaptation 
 			a.Like.Certificates = append(a.Like.Certificates, c)
 		}
 	}
+
 	all := slices.Concat(have.Certificates, in.Certificates)
 	for _, there := range []bool{true, false} { // a certificate gives up its label before a new one takes it
 		for _, o := range to.Objects {
@@ -138,6 +148,7 @@ func Adaptation(have, in hsm.Incoming, from, to reconcile.Entry) hsm.Adaptation 
 			}
 		}
 	}
+
 	for _, c := range have.Certificates {
 		if digest := Digest(c.DER); from.Object(digest).Held() && !to.Object(digest).Held() {
 			a.Replaced = append(a.Replaced, c.DER)

@@ -25,9 +25,11 @@ type Table[Row any] struct {
 // Rows returns the rows for the inventories of a slot, in order. The slice is valid until the next call.
 func (t *Table[Row]) Rows(held map[string]fsm.Inventory) []*Row {
 	changed := changes(t.held, held)
-	if t.held = held; len(changed) == 0 {
+	t.held = held
+	if len(changed) == 0 {
 		return t.sorted
 	}
+
 	fresh := make(map[string]*Row, len(changed))
 	for _, node := range slices.Sorted(maps.Keys(held)) {
 		for fp, h := range Among(held[node].Keys, changed) {
@@ -39,18 +41,22 @@ func (t *Table[Row]) Rows(held map[string]fsm.Inventory) []*Row {
 			t.Add(row, node, h)
 		}
 	}
+
 	if t.rows == nil {
 		t.rows = make(map[string]*Row, len(fresh))
 	}
+
 	outdated := map[*Row]bool{}
 	for fp := range changed {
 		outdated[t.rows[fp]] = true
 		delete(t.rows, fp)
 	}
+
 	t.sorted = slices.DeleteFunc(t.sorted, func(row *Row) bool { return outdated[row] })
 	for fp, row := range fresh {
 		t.Finish(row)
-		t.rows[fp], t.sorted = row, append(t.sorted, row)
+		t.rows[fp] = row
+		t.sorted = append(t.sorted, row)
 	}
 	slices.SortFunc(t.sorted, t.Compare)
 	return t.sorted
@@ -100,6 +106,7 @@ func AddChanges(changed map[string]struct{}, before, after map[string]fsm.Held) 
 		addAll(changed, after)
 		return
 	}
+
 	if reported, known := cow.Changed(before, after); known {
 		for _, fp := range reported {
 			if before[fp] != after[fp] {
@@ -108,6 +115,7 @@ func AddChanges(changed map[string]struct{}, before, after map[string]fsm.Held) 
 		}
 		return
 	}
+
 	kept := 0
 	for fp, h := range after {
 		was, had := before[fp]
@@ -118,9 +126,11 @@ func AddChanges(changed map[string]struct{}, before, after map[string]fsm.Held) 
 			changed[fp] = struct{}{}
 		}
 	}
+
 	if kept == len(before) {
 		return
 	}
+
 	for fp := range before {
 		if _, has := after[fp]; !has {
 			changed[fp] = struct{}{}

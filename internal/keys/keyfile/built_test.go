@@ -97,6 +97,7 @@ func TestRareStructures(t *testing.T) {
 	d.run("p8 -nocrypt -outform DER; mv file plain; p12 -passout pass:other", "")
 	parts := partsOf(d.bytes("chain.p12"))
 	keyBags := parts[1].items().tagged(tag0).octets()
+
 	nested := seq(typed("1.2.840.113549.1.12.10.1.4", seq()), typed(oidSafeBag, seq(typed(oidSafeBag, keyBags))), typed("1.2.840.113549.1.12.10.1.5", seq()))
 	for name, file := range map[string][]byte{
 		"nested, with a CRL and a secret": seq(integer(3), data(seq(parts[0].raw, data(nested)))),
@@ -110,6 +111,7 @@ func TestRareStructures(t *testing.T) {
 		_, err = read(file, "", "wrong")
 		refused(t, err, "the password is wrong")
 	}
+
 	_, err := read(withPBMAC1(seq(parts[1].raw), 1), "", "secret")
 	refused(t, err, "damaged")
 	_, err = read(withGCM(seq(integer(0), seq(oid("2.16.840.1.101.3.4.4.2")), der(tagOctets, make([]byte, 66)))), "", "secret")
@@ -147,7 +149,7 @@ func TestDamage(t *testing.T) {
 			changed[i] ^= 4
 			key, err := newFile("file", typist(&[]string{"secret"})).read(changed, "")
 			// In PKCS #8, damage to the salt or the first block cannot be distinguished from a wrong password.
-			if err == nil && !bytes.Equal(key.Public.DER(), d.bytes("ec.pub")) || errors.Is(err, errPassword) && (name == "p12" || i > len(file)-100) {
+			if (err == nil && !bytes.Equal(key.Public.DER(), d.bytes("ec.pub"))) || (errors.Is(err, errPassword) && (name == "p12" || i > len(file)-100)) {
 				t.Errorf("%s, byte %d of %d: %v", name, i, len(file), err)
 			}
 		}
@@ -156,10 +158,12 @@ func TestDamage(t *testing.T) {
 
 func TestLimits(t *testing.T) {
 	t.Parallel()
-	cbc, block := seq(oid(nistAES+"42"), der(tagOctets, make([]byte, 16))), make([]byte, 16)
+	cbc := seq(oid(nistAES+"42"), der(tagOctets, make([]byte, 16)))
+	block := make([]byte, 16)
 	scrypt := func(n, r, p int) []byte {
 		return pbes2(seq(oid(oidScrypt), seq(der(tagOctets, block), integer(n), integer(r), integer(p))), cbc, block)
 	}
+
 	for name, file := range map[string][]byte{
 		"PBKDF2":          pbes2(pbkdf2Of(1<<40, 32), cbc, block),
 		"PKCS #12":        seq(seq(oid(pkcs12PBE+"3"), seq(der(tagOctets, block), integer(1<<30))), der(tagOctets, block)),
@@ -171,6 +175,7 @@ func TestLimits(t *testing.T) {
 		_, err := read(file, "")
 		refused(t, err, string(errCostly))
 	}
+
 	f := newFile("file", typist(&[]string{"secret"}))
 	f.work = 5000 // enough for each derivation, but not for all
 	_, err := f.read(pbes2(pbkdf2Of(1000, 32), cbc, block), "")
@@ -200,10 +205,12 @@ func FuzzRead(f *testing.F) {
 	} {
 		d.run(script, "")
 		file := d.bytes("file")
-		if f.Add(file); certs.IsBinary(file) {
+		f.Add(file)
+		if certs.IsBinary(file) {
 			f.Add(indefinite(parse(file)))
 		}
 	}
+
 	f.Add(withPBMAC1(seq(data(seq(typed(oidShroudedBag, withGCM(seq()))))), 32))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		file := newFile("file", typist(&[]string{"secret"}))

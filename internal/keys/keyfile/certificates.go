@@ -59,6 +59,7 @@ func (k *Key) sort(all [][]byte) {
 			k.Others = append(k.Others, c)
 		}
 	}
+
 	slices.SortStableFunc(k.Own, func(a, b *certs.Certificate) int { return b.NotAfter.Compare(a.NotAfter) })
 	const longest = 32
 	chain := slices.Clone(k.Own)
@@ -71,5 +72,6 @@ func (k *Key) sort(all [][]byte) {
 			return issuer
 		})
 	}
+
 	k.Issuers = chain[len(k.Own):]
 }

@@ -90,6 +90,7 @@ func (k kdf) each(p password, size int, b *budget, use int, fits func(key []byte
 	if k.bmp {
 		forms = p.bmp
 	}
+
 	for _, form := range forms {
 		if err := b.spend(k.cost(size) + int64(use)); err != nil {
 			return false, err
@@ -99,10 +100,12 @@ func (k kdf) each(p password, size int, b *budget, use int, fits func(key []byte
 			return false, err
 		}
 		ok, err := fits(key)
-		if clear(key); ok || err != nil {
+		clear(key)
+		if ok || err != nil {
 			return ok, err
 		}
 	}
+
 	return false, nil
 }
 
@@ -119,8 +122,10 @@ func parseKDF(algorithm value) (k kdf, size int, err error) {
 	if oid != oidPBKDF2 && oid != oidScrypt {
 		return k, 0, unknownError("key derivation", oid)
 	}
+
 	l := params.items()
-	salt, n := l.at(0).octets(), l.at(1).count()
+	salt := l.at(0).octets()
+	n := l.at(1).count()
 	if !l.begin(tagOctets, tagInteger) || n == 0 || len(salt) > maxSalt {
 		return k, 0, errParameters
 	}
@@ -128,6 +133,7 @@ func parseKDF(algorithm value) (k kdf, size int, err error) {
 		k, err = scryptKDF(salt, n, l.at(2).count(), l.at(3).count())
 		return k, l.at(4).count(), err
 	}
+
 	h := digestSHA1
 	if prf := l[len(l)-1]; prf.tag == tagSequence {
 		oid, _ := prf.algorithm()
@@ -135,6 +141,7 @@ func parseKDF(algorithm value) (k kdf, size int, err error) {
 			return k, 0, err
 		}
 	}
+
 	return kdf{cost: h.cost(2 * int64(n)), derive: func(password []byte, size int) ([]byte, error) {
 		return pbkdf2.Key(h.new, string(password), salt, n, size)
 	}}, l.at(2).count(), nil
@@ -195,10 +202,12 @@ func pkcs12KDF(d digest, salt []byte, iterations int, purpose byte) kdf {
 			for part := range slices.Chunk(input, v) {
 				for i, carry := v-1, 1; i >= 0; i-- {
 					carry += int(part[i]) + int(addend[i])
-					part[i], carry = byte(carry), carry>>8
+					part[i] = byte(carry)
+					carry = carry >> 8
 				}
 			}
 		}
+
 		return key[:size], nil
 	}}
 }

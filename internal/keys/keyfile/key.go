@@ -42,6 +42,7 @@ func (f *file) plainKey(v value) (*Key, error) {
 	case !l.begin(tagInteger, tagSequence, tagOctets):
 		return parsePKCS1(l)
 	}
+
 	content := l[2].octets()
 	defer clear(content)
 	switch oid, params := l[1].algorithm(); oid {
@@ -87,6 +88,7 @@ func newRSA(n, e, d, p, q *big.Int) (*Key, error) {
 	case p.BitLen() < 2 || q.BitLen() < 2 || max(e.BitLen(), d.BitLen(), p.BitLen(), q.BitLen()) > n.BitLen() || new(big.Int).Mul(p, q).Cmp(n) != 0:
 		return nil, errKey
 	}
+
 	one := big.NewInt(1)
 	numbers := []*big.Int{new(big.Int), n, e, d, p, q}
 	for _, prime := range []*big.Int{p, q} {
@@ -97,11 +99,13 @@ func newRSA(n, e, d, p, q *big.Int) (*Key, error) {
 		}
 		numbers = append(numbers, exponent)
 	}
+
 	coefficient := new(big.Int).ModInverse(q, p)
 	public, err := pubkey.NewRSA(n.Bytes(), e.Bytes())
 	if coefficient == nil || err != nil {
 		return nil, errKey
 	}
+
 	return newKey(public, func(b *cryptobyte.Builder) {
 		for _, number := range append(numbers, coefficient) {
 			b.AddASN1BigInt(number)
@@ -114,6 +118,7 @@ func parseSEC1(l items, params []byte) (*Key, error) {
 	if !l.begin(tagInteger, tagOctets) {
 		return nil, errKey
 	}
+
 	d := new(big.Int).SetBytes(l[1].octets())
 	var point []byte
 	for _, field := range l[2:] { // strictly, because only the point reveals a damaged d
@@ -126,6 +131,7 @@ func parseSEC1(l items, params []byte) (*Key, error) {
 			return nil, errKey
 		}
 	}
+
 	if len(params) == 0 { // as after "certtool --key-info"
 		for _, curve := range pubkey.Curves() {
 			if key, err := newEC(curve, d, point); err == nil && point != nil {
@@ -134,9 +140,11 @@ func parseSEC1(l items, params []byte) (*Key, error) {
 		}
 		return nil, errors.New("this EC key does not name its curve: export it again as PKCS #8")
 	}
+
 	if curve := pubkey.CurveOf(params); curve != "" {
 		return newEC(curve, d, point)
 	}
+
 	name := "a curve with custom parameters"
 	if oid := parse(params).oid(); oid != "" {
 		name = "the curve " + nameOf(oid)
@@ -150,11 +158,13 @@ func newEC(curve string, d *big.Int, stated []byte) (*Key, error) {
 	if err != nil {
 		return nil, errKey
 	}
+
 	point := public.Point()
 	size := len(point) / 2
 	if len(stated) > 0 && !bytes.Equal(stated[1:], point[1:]) && !bytes.Equal(stated[1:], point[1:1+size]) {
 		return nil, errKey
 	}
+
 	return newKey(public, func(b *cryptobyte.Builder) {
 		b.AddASN1Int64(1)
 		b.AddASN1OctetString(d.FillBytes(make([]byte, size)))

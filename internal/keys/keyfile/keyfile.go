@@ -44,11 +44,13 @@ func Read(path, choice string, ask Ask) (*Key, error) {
 		return nil, err
 	}
 	defer f.Close()
+
 	data, err := io.ReadAll(io.LimitReader(f, maxSize+1))
 	defer clear(data)
 	if err != nil {
 		return nil, err
 	}
+
 	key, err := newFile(path, ask).read(data, choice)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
@@ -87,16 +89,20 @@ func (f *file) read(data []byte, choice string) (*Key, error) {
 	if err := f.scan(data); err != nil {
 		return nil, err
 	}
+
 	e, err := f.choose(choice)
 	if err != nil {
 		return nil, err
 	}
+
 	key, err := e.open()
 	if err != nil {
 		return nil, err
 	}
+
 	key.sort(f.certs)
-	if key.LeftOut = f.leftOut; len(f.keys) > 1 {
+	key.LeftOut = f.leftOut
+	if len(f.keys) > 1 {
 		key.LeftOut = append(key.LeftOut, text.Plural(len(f.keys)-1, "other private key"))
 	}
 	return key, nil
@@ -121,10 +127,12 @@ func (f *file) choose(choice string) (entry, error) {
 	case len(f.keys) == 1 && choice == "":
 		return f.keys[0], nil
 	}
+
 	names := f.choices()
 	if at := slices.IndexFunc(names, func(name string) bool { return strings.EqualFold(name, choice) }); at >= 0 {
 		return f.keys[at], nil
 	}
+
 	cause := fmt.Sprintf("the file contains %d private keys", len(f.keys))
 	if choice != "" {
 		cause = fmt.Sprintf("the file contains no key %q", choice)
@@ -166,6 +174,7 @@ func (f *file) list(names []string) string {
 			fmt.Fprintf(&b, "   (%s)", strings.Join(about, ", "))
 		}
 	}
+
 	return b.String()
 }
 
@@ -174,12 +183,15 @@ func (f *file) describe(e entry) []string {
 	if err != nil { // it is reported if this key is chosen
 		return nil
 	}
+
 	clear(key.Private)
 	about := []string{key.Public.Type + " " + key.Public.Curve}
 	if key.Public.Type == pubkey.RSA {
 		about[0] += strconv.Itoa(key.Public.Bits)
 	}
-	if key.sort(f.certs); len(key.Own) > 0 {
+
+	key.sort(f.certs)
+	if len(key.Own) > 0 {
 		about = append(about, key.Own[0].Subject.String())
 	}
 	return about

@@ -26,6 +26,7 @@ func (f *file) openSSH(content []byte) (*Key, error) {
 	if err := f.checkSSH(content); err != nil {
 		return nil, err
 	}
+
 	text := pem.EncodeToMemory(&pem.Block{Type: openSSHLabel, Bytes: content})
 	defer clear(text)
 	key, err := ssh.ParseRawPrivateKey(text)
@@ -58,12 +59,16 @@ func (f *file) checkSSH(content []byte) error {
 		}
 		return s
 	}
-	cipher, _, options := string(field(&in)), field(&in), field(&in)
+
+	cipher := string(field(&in))
+	_ = field(&in)
+	options := field(&in)
 	in.Skip(4) // the number of keys
 	public := field(&in)
 	var rounds uint32
 	field(&options) // the salt
 	options.ReadUint32(&rounds)
+
 	switch kind := string(field(&public)); {
 	case kind == "":
 		return errKey
@@ -74,6 +79,7 @@ func (f *file) checkSSH(content []byte) error {
 	case cipher != "none" && cipher != "aes256-ctr" && cipher != "aes256-cbc":
 		return f.convertOpenSSH(unsupported(fmt.Sprintf("the OpenSSH cipher %.64q is not supported", cipher)))
 	}
+
 	return f.convertOpenSSH(f.work.spend(int64(rounds) * bcryptWork))
 }
 
@@ -86,6 +92,7 @@ func (f *file) scanJWK(text []byte) error {
 	if set.Keys == nil {
 		set.Keys = append(set.Keys, text)
 	}
+
 	for _, raw := range set.Keys {
 		var head struct{ Kid, N, D, P, Q string }
 		if json.Unmarshal(raw, &head) != nil || head.D == "" {
@@ -93,6 +100,7 @@ func (f *file) scanJWK(text []byte) error {
 			f.leaveOut("a secret or public JWK")
 			continue
 		}
+
 		err := f.add(entry{head.Kid, raw, func() (*Key, error) {
 			var jwk jose.JSONWebKey
 			if max(len(head.N), len(head.D), len(head.P), len(head.Q)) > maxRSABits/6+4 { // the library computes with numbers of any size
@@ -112,6 +120,7 @@ func (f *file) scanJWK(text []byte) error {
 			return err
 		}
 	}
+
 	return nil
 }
 

@@ -25,19 +25,23 @@ func newPassword(typed []byte) password {
 	if len(typed) == 0 { // with and without the terminator
 		return password{octets: [][]byte{{}, {0, 0}}, bmp: [][]byte{{0, 0}, {}}}
 	}
+
 	text := string(typed)
 	if !utf8.Valid(typed) { // from a terminal in a Western code page
 		text, _ = charmap.Windows1252.NewDecoder().String(text) // it replaces what is invalid
 	}
+
 	composed := norm.NFC.String(text)
 	p := password{octets: [][]byte{bytes.Clone(typed)}}
 	for _, s := range []string{text, composed, norm.NFD.String(text)} {
 		p.octets = appendUnique(p.octets, []byte(s))
 		p.bmp = appendUnique(p.bmp, bmpString(utf16.Encode([]rune(s))))
 	}
+
 	if western, err := charmap.Windows1252.NewEncoder().String(composed); err == nil {
 		p.octets = appendUnique(p.octets, []byte(western))
 	}
+
 	for _, b := range p.octets { // OpenSSL before 1.1.0 took each byte for a character
 		units := make([]uint16, len(b))
 		for i, c := range b {
@@ -45,6 +49,7 @@ func newPassword(typed []byte) password {
 		}
 		p.bmp = appendUnique(p.bmp, bmpString(units))
 	}
+
 	var low []byte // Bouncy Castle keeps the low byte of each character
 	for _, unit := range utf16.Encode([]rune(composed)) {
 		low = append(low, byte(unit))
@@ -97,10 +102,13 @@ func (k *keyring) unlock(part string, fits func(password) (bool, error)) error {
 	if k.ask == nil {
 		return errPassword
 	}
-	prompt, second := "Password of "+k.path, len(k.known) > 1
+
+	prompt := "Password of " + k.path
+	second := len(k.known) > 1
 	if second {
 		prompt = fmt.Sprintf("Separate password of %s in %s", part, k.path)
 	}
+
 	typed, err := k.ask(prompt)
 	if err != nil && second {
 		return fmt.Errorf("the password of the file is right, but does not fit %s: %w", part, err)
@@ -108,6 +116,7 @@ func (k *keyring) unlock(part string, fits func(password) (bool, error)) error {
 		return err
 	}
 	defer clear(typed)
+
 	k.known = slices.Insert(k.known, 0, newPassword(typed))
 	if ok, err := fits(k.known[0]); ok || err != nil {
 		return err

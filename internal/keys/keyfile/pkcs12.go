@@ -44,11 +44,13 @@ func (f *file) scanPKCS12(l items) error {
 	if outer.at(0).oid() == oidSignedData {
 		return errPublicKey
 	}
+
 	content := outer.tagged(tag0).octets()
 	parts := parse(content).items()
 	if outer.at(0).oid() != oidData || parts == nil {
 		return errPKCS12
 	}
+
 	p := pfx{file: f}
 	f.actualType = "a PKCS #12 file without one"
 	for _, part := range parts {
@@ -56,14 +58,17 @@ func (f *file) scanPKCS12(l items) error {
 			return f.convertPKCS12(err)
 		}
 	}
+
 	if len(f.keys)+len(p.safes) == 0 {
 		return nil
 	}
+
 	if len(l) > 2 {
 		if err := p.verify(l[2].items(), content); err != nil {
 			return f.convertPKCS12(err)
 		}
 	}
+
 	for _, safe := range p.safes {
 		bags, err := f.decrypt("the contents", safe)
 		if err == nil {
@@ -73,12 +78,14 @@ func (f *file) scanPKCS12(l items) error {
 			return f.convertPKCS12(err)
 		}
 	}
+
 	return nil
 }
 
 // part reads one ContentInfo.
 func (p *pfx) part(l items) error {
-	switch content := l.tagged(tag0); l.at(0).oid() {
+	content := l.tagged(tag0)
+	switch l.at(0).oid() {
 	case oidData:
 		return p.bags(parse(content.octets()), 0)
 	case oidEncryptedData:
@@ -92,6 +99,7 @@ func (p *pfx) part(l items) error {
 	case oidEnvelopedData:
 		return errPublicKey
 	}
+
 	return errPKCS12
 }
 
@@ -101,13 +109,16 @@ func (p *pfx) bags(safe value, depth int) error {
 	if list == nil || depth > maxDepth {
 		return errPKCS12
 	}
+
 	for _, bag := range list {
 		l := bag.items()
 		if !l.begin(tagOID, tag0) {
 			return errPKCS12
 		}
+
 		var err error
-		switch v := l.tagged(tag0); l[0].oid() {
+		v := l.tagged(tag0)
+		switch l[0].oid() {
 		case oidKeyBag:
 			err = p.add(entry{bagName(l.at(2)), v.raw, func() (*Key, error) { return p.plainKey(v) }})
 		case oidShroudedBag:
@@ -128,6 +139,7 @@ func (p *pfx) bags(safe value, depth int) error {
 			return err
 		}
 	}
+
 	return nil
 }
 
@@ -148,10 +160,12 @@ func (p *pfx) verify(mac items, content []byte) error {
 	if !mac.begin(tagSequence, tagOctets) || !digest.begin(tagSequence, tagOctets) {
 		return errPKCS12
 	}
+
 	derive, h, size, err := macScheme(digest[0], mac[1].octets(), max(1, mac.at(2).count()))
 	if err != nil {
 		return err
 	}
+
 	fits := func(pw password) (bool, error) {
 		return derive.each(pw, size, &p.work, len(content), func(key []byte) (bool, error) {
 			m := hmac.New(h.new, key)
@@ -159,15 +173,18 @@ func (p *pfx) verify(mac items, content []byte) error {
 			return hmac.Equal(m.Sum(nil), digest[1].octets()), nil
 		})
 	}
+
 	if err := p.passwords.unlock("the integrity check", fits); !errors.Is(err, errPassword) {
 		return err
 	}
+
 	encrypted := slices.Clone(p.safes)
 	for _, v := range p.shrouded {
 		if s, err := encryptedPKCS8(v); err == nil {
 			encrypted = append(encrypted, s)
 		}
 	}
+
 	if len(encrypted) == 0 {
 		return fmt.Errorf("%w, or the file is damaged", errPassword)
 	}
@@ -190,6 +207,7 @@ func macScheme(algorithm value, salt []byte, iterations int) (kdf, digest, int, 
 		}
 		return pkcs12KDF(h, salt, iterations, forMAC), h, h.new().Size(), nil
 	}
+
 	derive, size, err := parseKDF(params.items().at(0))
 	if err != nil {
 		return kdf{}, digest{}, 0, err
@@ -197,6 +215,7 @@ func macScheme(algorithm value, salt []byte, iterations int) (kdf, digest, int, 
 	if size < 20 || size > 128 { // with a short key, wrong passwords would pass
 		return kdf{}, digest{}, 0, errPKCS12
 	}
+
 	oid, _ = params.items().at(1).algorithm()
 	h, err := digestOf(oid)
 	return derive, h, size, err

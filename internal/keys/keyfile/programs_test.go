@@ -25,6 +25,7 @@ func samples() (list []sample) {
 			list = append(list, like)
 		}
 	}
+
 	add(sample{chain: "chain.pem", password: "secret"},
 		"p12", "p12 -legacy", "p12 -legacy -descert", "p12 -nomac", "p12 -noiter -nomaciter", "p12 -keyex -CSP Microsoft -LMK",
 		"p12 -keypbe NONE -certpbe NONE", "p12 -nomac -keypbe NONE -certpbe aes-256-cbc", "p12 -nomac -certpbe aes-256-cbc",
@@ -162,14 +163,17 @@ func TestConversions(t *testing.T) {
 			d := newDesk(t)
 			d.run(c.script+"; mv file "+text.ShellWord(name), "")
 			_, err := newFile(name, typist(&[]string{"secret"})).read(d.bytes(name), "")
-			if refused(t, err, c.says); t.Failed() {
+			refused(t, err, c.says)
+			if t.Failed() {
 				return
 			}
+
 			_, advice, _ := strings.Cut(err.Error(), "and import ")
 			result, command, ok := strings.Cut(advice, ":\n  ")
 			if !ok {
 				t.Fatalf("no command: %v", err)
 			}
+
 			d.run(command+c.more, strings.Repeat("secret\n", 5))
 			key, err := read(d.bytes(result), "", "secret")
 			d.check(key, err, c.key, c.chain)

@@ -24,11 +24,13 @@ func newRC2(key []byte, effective int) *rc2 {
 	for i := copy(l[:], key); i < len(l); i++ {
 		l[i] = rc2Table[l[i-1]+l[i-len(key)]]
 	}
+
 	n := (effective + 7) / 8
 	l[128-n] = rc2Table[l[128-n]&(0xff>>(8*n-effective))]
 	for i := 127 - n; i >= 0; i-- {
 		l[i] = rc2Table[l[i+1]^l[i+n]]
 	}
+
 	var k rc2
 	for i := range k {
 		k[i] = binary.LittleEndian.Uint16(l[2*i:])
@@ -45,10 +47,13 @@ func (k *rc2) Decrypt(dst, src []byte) {
 	for i := range r {
 		r[i] = binary.LittleEndian.Uint16(src[2*i:])
 	}
+
 	shifts := [4]int{1, 2, 3, 5}
 	for round := 15; round >= 0; round-- {
 		for i := 3; i >= 0; i-- {
-			a, b, c := r[(i+3)%4], r[(i+2)%4], r[(i+1)%4]
+			a := r[(i+3)%4]
+			b := r[(i+2)%4]
+			c := r[(i+1)%4]
 			r[i] = bits.RotateLeft16(r[i], -shifts[i]) - k[4*round+i] - a&b - ^a&c
 		}
 		if round == 11 || round == 5 {
@@ -57,6 +62,7 @@ func (k *rc2) Decrypt(dst, src []byte) {
 			}
 		}
 	}
+
 	for i, word := range r {
 		binary.LittleEndian.PutUint16(dst[2*i:], word)
 	}

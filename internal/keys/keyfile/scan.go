@@ -32,10 +32,12 @@ func (f *file) scanSection(data []byte) error {
 	if err := f.foreignBinary(data); err != nil {
 		return err
 	}
+
 	decoded, err := files.Text(data)
 	if err != nil {
 		return err
 	}
+
 	text := strings.TrimSpace(string(decoded))
 	if err := f.foreignText(text); err != nil {
 		return err
@@ -99,6 +101,7 @@ func (f *file) object(v value, name string) (known bool, err error) {
 	default:
 		return false, nil
 	}
+
 	return true, nil
 }
 
@@ -118,6 +121,7 @@ func (f *file) scanPEM(text string) error {
 	if len(blocks) != strings.Count(text, "-----BEGIN") || len(blocks) != strings.Count(text, "-----END") {
 		return errors.New("the file is damaged or cut off between \"-----BEGIN\" and \"-----END\": copy it again")
 	}
+
 	end := 0
 	for _, at := range blocks {
 		name := ""
@@ -129,6 +133,7 @@ func (f *file) scanPEM(text string) error {
 		}
 		end = at[1]
 	}
+
 	return nil
 }
 
@@ -136,9 +141,11 @@ func (f *file) block(label, body, name string) error {
 	var cipher, iv string
 	for _, m := range pemHeader.FindAllStringSubmatch(body, -1) {
 		if m[1] != "" {
-			cipher, iv = m[1], m[2]
+			cipher = m[1]
+			iv = m[2]
 		}
 	}
+
 	der, ok := fromBase64(pemHeader.ReplaceAllString(body, ""))
 	broken := damagedError(fmt.Sprintf("the block %q", label))
 	switch {
@@ -156,6 +163,7 @@ func (f *file) block(label, body, name string) error {
 	case label == "TSS2 PRIVATE KEY":
 		return errors.New("this key is bound to a TPM and cannot leave it: create a new key")
 	}
+
 	known, err := f.object(parse(der), name)
 	switch {
 	case known || err != nil:
@@ -163,6 +171,7 @@ func (f *file) block(label, body, name string) error {
 	case certs.IsBinary(der) && parse(der).items() == nil, strings.HasSuffix(label, "CERTIFICATE"), standardKey.MatchString(label):
 		return broken
 	}
+
 	f.actualType = fmt.Sprintf("a PEM file with %q, which is not supported", label)
 	f.leaveOut(fmt.Sprintf("a block %q", label))
 	return nil

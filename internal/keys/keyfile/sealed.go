@@ -51,15 +51,19 @@ func newEncrypted(algorithm value, data []byte) (encrypted, error) {
 	if oid == oidPBES2 {
 		return newPBES2(l, data)
 	}
+
 	s := encrypted{data: data}
-	salt, iterations := l.at(0).octets(), l.at(1).count()
+	salt := l.at(0).octets()
+	iterations := l.at(1).count()
 	if old, ok := pbes1Suites[oid]; ok {
-		s.suite, s.kdf = old.suite, chainedKDF(old.digest, salt, iterations)
+		s.kdf = chainedKDF(old.digest, salt, iterations)
+		s.suite = old.suite
 	} else if s.suite, ok = pkcs12Suites[oid]; ok {
 		s.kdf = keyAndIV(pkcs12KDF(digestSHA1, salt, iterations, forKey), pkcs12KDF(digestSHA1, salt, iterations, forIV), s.suite)
 	} else {
 		return s, unknownError("cipher", oid)
 	}
+
 	if !l.begin(tagOctets, tagInteger) || iterations == 0 {
 		return s, errParameters
 	}
@@ -83,6 +87,7 @@ func newPBES2(l items, data []byte) (encrypted, error) {
 	if err != nil {
 		return encrypted{}, err
 	}
+
 	s := encrypted{kdf: derive, data: data}
 	oid, iv := l.at(1).algorithm()
 	params := iv.items()
@@ -91,7 +96,8 @@ func newPBES2(l items, data []byte) (encrypted, error) {
 	} else if key, ok := gcmKeySizes[oid]; ok {
 		tag := 16 // RustCrypto writes only the nonce
 		if iv.tag == tagSequence {
-			tag, iv = cmp.Or(params.at(1).count(), 12), params.at(0)
+			tag = cmp.Or(params.at(1).count(), 12)
+			iv = params.at(0)
 		}
 		if tag < 12 || tag > 16 {
 			return s, errParameters
@@ -103,10 +109,12 @@ func newPBES2(l items, data []byte) (encrypted, error) {
 		if len(params) == 0 || size > 128 || bits > 1024 {
 			return s, errParameters
 		}
-		s.suite, iv = rc2CBC(cmp.Or(size, (bits+7)/8), bits), params[len(params)-1]
+		s.suite = rc2CBC(cmp.Or(size, (bits+7)/8), bits)
+		iv = params[len(params)-1]
 	} else {
 		return s, unknownError("cipher", oid)
 	}
+
 	if s.iv = iv.octets(); len(s.iv) != s.suite.iv {
 		return s, errParameters
 	}
@@ -116,7 +124,7 @@ func newPBES2(l items, data []byte) (encrypted, error) {
 // check refuses data that no password could decrypt.
 func (s encrypted) check() error {
 	const gcmNonce = 12
-	if block := s.suite.iv; len(s.data) == 0 || block != 0 && block != gcmNonce && len(s.data)%block != 0 {
+	if block := s.suite.iv; len(s.data) == 0 || (block != 0 && block != gcmNonce && len(s.data)%block != 0) {
 		return damagedError("the encrypted data")
 	}
 	return nil
@@ -128,6 +136,7 @@ func (s encrypted) open(p password, work *budget) (v value, ok bool, err error) 
 	if s.iv == nil {
 		size += s.suite.iv
 	}
+
 	ok, err = s.kdf.each(p, size, work, len(s.data), func(key []byte) (bool, error) {
 		iv := s.iv
 		if iv == nil {
@@ -142,6 +151,7 @@ func (s encrypted) open(p password, work *budget) (v value, ok bool, err error) 
 		}
 		return false, nil
 	})
+
 	return v, ok, err
 }
 

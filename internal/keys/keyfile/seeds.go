@@ -20,15 +20,18 @@ func parseEd25519(v value, stated []byte) (*Key, error) {
 	if v.tag != tagOctets || len(seed) != ed25519.SeedSize {
 		return nil, errKey
 	}
+
 	key := ed25519.NewKeyFromSeed(seed)
 	defer clear(key)
 	if len(stated) > 0 && !bytes.HasSuffix(stated, key[ed25519.SeedSize:]) {
 		return nil, errKey
 	}
+
 	info, err := x509.MarshalPKIXPublicKey(key.Public())
 	if err != nil {
 		return nil, err
 	}
+
 	public, err := pubkey.Parse(info)
 	if err != nil {
 		return nil, err
@@ -48,25 +51,29 @@ func parseMLDSA(typ string, content []byte) (*Key, error) {
 	case len(content) == size:
 		expanded = content
 	case v.tag == tagOctets && len(v.body) > size:
-		expanded, stated = v.body[:size], v.body[size:]
+		expanded = v.body[:size]
+		stated = v.body[size:]
 	case v.tag == tag0:
 		seed = v.body
 	case v.tag == tagOctets:
 		expanded = v.body
 	case v.items().begin(tagOctets, tagOctets):
-		seed, expanded = v.items()[0].body, v.items()[1].body
+		seed = v.items()[0].body
+		expanded = v.items()[1].body
 	}
+
 	if seed == nil {
 		public, err := pubkey.OfExpandedMLDSA(typ, expanded)
-		if err != nil || stated != nil && !bytes.Equal(stated, public.Point()) ||
+		if err != nil || (stated != nil && !bytes.Equal(stated, public.Point())) ||
 			!bytes.Equal(expanded[64:128], sha3.SumSHAKE256(public.Point(), 64)) { // tr of FIPS 204
 			return nil, errKey
 		}
 		return &Key{Private: pubkey.MLDSAPKCS8(typ, nil, expanded), Public: public}, nil
 	}
+
 	public, computed, err := pubkey.ExpandMLDSA(typ, seed)
 	defer clear(computed)
-	if err != nil || expanded != nil && !bytes.Equal(expanded, computed) {
+	if err != nil || (expanded != nil && !bytes.Equal(expanded, computed)) {
 		return nil, errKey
 	}
 	return &Key{Private: pubkey.MLDSAPKCS8(typ, seed, computed), Public: public}, nil

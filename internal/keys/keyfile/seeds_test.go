@@ -16,6 +16,7 @@ func TestMLDSAFiles(t *testing.T) {
 		block, _ := pem.Decode(d.bytes("ML-DSA-44." + name + ".key"))
 		return block.Bytes
 	}
+
 	for from, to := range map[string]string{"seed": "seed-priv", "bare-seed": "seed-priv", "seed-priv": "seed-priv", "priv-only": "priv-only",
 		"bare-priv": "priv-only", "oqskeypair": "priv-only"} {
 		key, err := read(d.bytes("ML-DSA-44."+from+".key"), "")
@@ -23,12 +24,14 @@ func TestMLDSAFiles(t *testing.T) {
 			t.Errorf("%s: another key, or %v", from, err)
 		}
 	}
+
 	for form, at := range map[string]int{"seed-priv": 300, "priv-only": 300, "bare-priv": 300, "oqskeypair": 3000} {
 		damaged := der(form)
 		damaged[at] ^= 1
 		_, err := read(damaged, "")
 		refused(t, err, "damaged")
 	}
+
 	key, err := read(d.bytes("ML-DSA-65.p12"), "", "secret")
 	if err != nil || !bytes.Equal(key.Public.DER(), d.bytes("ML-DSA-65.pub")) || len(key.Own) != 1 || len(key.Issuers) != 1 {
 		t.Errorf("PKCS #12: another key, no chain, or %v", err)
@@ -43,10 +46,12 @@ func TestEd25519FromOpenSSH(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	key, err := read(d.bytes("file"), "", "secret")
 	if err != nil || !bytes.HasSuffix(public.Marshal(), key.Public.Point()) {
 		t.Fatalf("another key, or %v", err)
 	}
+
 	d.run("openssl pkey -inform DER -pubout -outform DER -out again", string(key.Private))
 	if !bytes.Equal(d.bytes("again"), key.Public.DER()) {
 		t.Error("OpenSSL finds another public key")

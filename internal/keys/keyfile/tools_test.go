@@ -64,6 +64,7 @@ func newDesk(t testing.TB) desk {
 	for _, tool := range []string{"bash", "openssl", "keytool", "pk12util", "certtool", "ssh-keygen", "puttygen", "jose"} {
 		hsmtest.Tool(t, tool)
 	}
+
 	shared.Do(func() {
 		first := desk{t, t.TempDir()}
 		first.run(prepare, "")
@@ -76,6 +77,7 @@ func newDesk(t testing.TB) desk {
 			shared.files[f.Name()] = &fstest.MapFile{Data: first.bytes(f.Name())}
 		}
 	})
+
 	d := desk{t, t.TempDir()}
 	if err := os.CopyFS(d.dir, shared.files); err != nil {
 		t.Fatal(err)
@@ -87,7 +89,9 @@ func newDesk(t testing.TB) desk {
 func (d desk) run(script, input string) {
 	d.t.Helper()
 	cmd := exec.CommandContext(d.t.Context(), "bash", "-ec", functions+script)
-	cmd.Dir, cmd.Stdin, cmd.SysProcAttr = d.dir, strings.NewReader(input), &syscall.SysProcAttr{Setsid: true}
+	cmd.Dir = d.dir
+	cmd.Stdin = strings.NewReader(input)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	cmd.Env = append(os.Environ(), "LC_ALL=C.UTF-8", "SSH_ASKPASS_REQUIRE=never", "JAVA_TOOL_OPTIONS=-XX:TieredStopAtLevel=1 -XX:+UseSerialGC")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		d.t.Fatalf("%s: %v\n%s", script, err, out)
@@ -133,16 +137,19 @@ func (d desk) check(key *Key, err error, name, chain string) {
 	if !bytes.Equal(key.Public.DER(), d.bytes(name+".pub")) {
 		d.t.Error("another public key")
 	}
+
 	if name == "new" {
 		d.run("openssl pkey -inform DER -check -noout", string(key.Private))
 	} else if block, _ := pem.Decode(d.bytes(name + ".key")); !bytes.Equal(key.Private, block.Bytes) {
 		d.t.Error("another private key")
 	}
+
 	var got string
 	for _, c := range slices.Concat(key.Own, key.Issuers) {
 		got += c.PEM()
 	}
-	if chain == "" && got != "" || chain != "" && got != string(d.bytes(chain)) {
+
+	if (chain == "" && got != "") || (chain != "" && got != string(d.bytes(chain))) {
 		d.t.Errorf("other certificates: %d of the key, %d of issuers, %d others", len(key.Own), len(key.Issuers), len(key.Others))
 	}
 }

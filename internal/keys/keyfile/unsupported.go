@@ -66,7 +66,8 @@ func (f *file) convert(err error, extension, command string) error {
 	if _, ok := errors.AsType[unsupported](err); !ok {
 		return err
 	}
-	from, to := f.path, strings.TrimLeft(filepath.Base(f.path), "-")+".converted."+extension
+	from := f.path
+	to := strings.TrimLeft(filepath.Base(f.path), "-") + ".converted." + extension
 	if strings.HasPrefix(from, "-") {
 		from = "./" + from
 	}
@@ -118,6 +119,7 @@ func (f *file) foreignBinary(b []byte) error {
 	case begins("0\xef\xbf\xbd"), begins("0\xc2\x82"), begins("\xff\xfe0\x00") && len(b) > 5 && (b[4] > 0x7f || b[5] != 0):
 		return errors.New("the file was damaged by a conversion to text: copy it again as a binary file")
 	}
+
 	return nil
 }
 

@@ -40,6 +40,7 @@ func Find(text string) (u URI, found bool) {
 	if !found {
 		return u, false
 	}
+
 	path = strings.TrimPrefix(path, scheme) // nginx names the engine first
 	path, _, _ = strings.Cut(path, "?")
 	for attribute := range strings.SplitSeq(strings.TrimRight(path, `"';`), ";") {
@@ -56,5 +57,6 @@ func Find(text string) (u URI, found bool) {
 			u.ID = value
 		}
 	}
+
 	return u, true
 }

@@ -88,19 +88,25 @@ type Facts struct {
 func (p Preset) Propose(f Facts) Proposal {
 	s := p.Proposal
 	if f.Adopted {
-		s.Mode, s.Sync, f.NoDomain = fsm.Manual, fsm.ByHand, "an existing token gets one afterwards, with its SO PIN"
+		s.Mode = fsm.Manual
+		s.Sync = fsm.ByHand
+		f.NoDomain = "an existing token gets one afterwards, with its SO PIN"
 		s.Uses = slices.DeleteFunc(fsm.Uses(), func(use string) bool {
 			return !slices.Contains(p.Uses, use) && !slices.Contains(fsm.KeyKinds(), use)
 		})
 		s.Notes = append(s.Notes, "By default, the token keeps its authentication code, and its keys stay usable and on this node.")
 	} else if f.SyncCovered {
-		s.Sync, s.Notes = fsm.ByHand, append(s.Notes, "A policy requires approval to copy keys over the network: request that afterwards.")
+		s.Sync = fsm.ByHand
+		s.Notes = append(s.Notes, "A policy requires approval to copy keys over the network: request that afterwards.")
 	}
+
 	if s.Domain && f.NoDomain != "" {
-		s.Domain, s.Notes = false, append(s.Notes, "No key domain is proposed: "+f.NoDomain+".")
+		s.Domain = false
+		s.Notes = append(s.Notes, "No key domain is proposed: "+f.NoDomain+".")
 	}
 	if f.NoUses != "" {
-		s.Uses, s.Notes = nil, append(s.Notes, "The allowed purposes must be set afterwards: "+f.NoUses+".")
+		s.Uses = nil
+		s.Notes = append(s.Notes, "The allowed purposes must be set afterwards: "+f.NoUses+".")
 	}
 	return s
 }

@@ -86,16 +86,19 @@ func (c Encoded) Validate() error {
 	if n := len(e.Objects) + len(e.Issuers) + len(e.Dropped); n > 1+MaxCertificates+2*maxRemoved {
 		return fmt.Errorf("its entry has %d objects, which is too many", n)
 	}
+
 	digests := []string{e.ID.Digest, e.Label.Digest}
 	for i, o := range e.Objects {
-		if o.Digest == "" || i > 0 && o.Digest <= e.Objects[i-1].Digest {
+		if o.Digest == "" || (i > 0 && o.Digest <= e.Objects[i-1].Digest) {
 			return errors.New("the objects of its entry are not in order")
 		}
 		digests = append(digests, o.Digest, o.By, o.Label.Digest, o.Origin.Digest)
 	}
+
 	for _, i := range append(e.Issuers, e.Dropped...) {
 		digests = append(digests, i.Digest, i.Subject, i.By)
 	}
+
 	for _, d := range digests {
 		if len(d) > maxDigest {
 			return fmt.Errorf("a digest in its entry has more than %d characters", maxDigest)

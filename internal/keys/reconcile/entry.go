@@ -28,7 +28,7 @@ type Name struct {
 
 // after reports whether n replaces other. Only names that were never changed are not ordered.
 func (n Name) after(other Name) bool {
-	return n.Version > other.Version || n.Version == other.Version && n.Version > 0 && n.Digest > other.Digest
+	return n.Version > other.Version || (n.Version == other.Version && n.Version > 0 && n.Digest > other.Digest)
 }
 
 // Public is the Digest of the public key object.
@@ -125,8 +125,8 @@ func (e Entry) Certified() bool {
 
 // needs reports whether an issuer would be part of the chain of the key, if it were on the token.
 func (e Entry) needs(i Issuer) bool {
-	return i.Beside || i.Subject != "" && (slices.ContainsFunc(e.Objects, func(o Object) bool { return o.Held() && o.By == i.Subject }) ||
-		slices.ContainsFunc(e.Issuers, func(lower Issuer) bool { return lower.By == i.Subject }))
+	return i.Beside || (i.Subject != "" && (slices.ContainsFunc(e.Objects, func(o Object) bool { return o.Held() && o.By == i.Subject }) ||
+		slices.ContainsFunc(e.Issuers, func(lower Issuer) bool { return lower.By == i.Subject })))
 }
 
 // Same reports whether two entries describe the same objects under the same names, whatever their versions.

@@ -6,27 +6,33 @@ import "slices"
 // package can be outdated in any way. A sender calls it to learn whether its package would help, a receiver to change its token.
 func (g Goal) Follow(mine, offered Entry) Entry {
 	to := mine.clone()
-	to.ID, to.Label = follow(mine.ID, g.ID, offered.ID), follow(mine.Label, g.Label, offered.Label)
+	to.ID = follow(mine.ID, g.ID, offered.ID)
+	to.Label = follow(mine.Label, g.Label, offered.Label)
 	if mine.Crowded || offered.Crowded {
 		return to
 	}
+
 	labels := slices.Concat(mine.held(), offered.held())
 	relabel := func(o, want Object) Object {
 		if (o.Label.Digest == want.Label.Digest || want.Label.after(o.Label)) && slices.ContainsFunc(labels, func(l Object) bool {
 			return l.Label.Digest == want.Label.Digest || Aside+l.Label.Digest == want.Label.Digest
 		}) {
-			o.Label, o.Origin = want.Label, want.Origin
+			o.Label = want.Label
+			o.Origin = want.Origin
 		}
 		o.Added = want.Added
 		return o
 	}
+
 	for _, want := range g.held() {
 		if o := mine.Object(want.Digest); o.Held() {
 			to.Put(relabel(o, want))
 		}
 	}
+
 	for _, want := range g.held() {
-		brought, had := offered.Object(want.Digest), mine.Object(want.Digest)
+		brought := offered.Object(want.Digest)
+		had := mine.Object(want.Digest)
 		if !brought.Held() || had.Held() || deleted(had, want) {
 			continue
 		}
@@ -34,6 +40,7 @@ func (g Goal) Follow(mine, offered Entry) Entry {
 			to.Put(o)
 		}
 	}
+
 	g.remove(&to, offered)
 	lacking, _ := g.issuers(to)
 	for _, i := range lacking {
@@ -124,17 +131,21 @@ func (g Goal) Compare(mine Entry) (list []Difference) {
 			list = append(list, Difference{part, Disputed, digest})
 		}
 	}
+
 	name(PartID, "", mine.ID, g.ID)
 	name(PartLabel, "", mine.Label, g.Label)
 	if mine.Crowded {
 		return list
 	}
+
 	to := g.Follow(mine, Entry{Objects: g.Objects})
 	for _, want := range g.Objects {
-		part, o := PartCertificate, mine.Object(want.Digest)
+		part := PartCertificate
+		o := mine.Object(want.Digest)
 		if !want.certificate() {
 			part = PartPublic
 		}
+
 		switch then := to.Object(want.Digest); {
 		case o.Held() && !then.Held():
 			list = append(list, Difference{part, Obsolete, want.Digest})
@@ -147,10 +158,12 @@ func (g Goal) Compare(mine Entry) (list []Difference) {
 			list = append(list, Difference{part, Deleted, want.Digest})
 		}
 	}
+
 	lacking, deleted := g.issuers(to)
 	for _, i := range lacking {
 		list = append(list, Difference{PartIssuer, Lacking, i.Digest})
 	}
+
 	for _, i := range deleted {
 		list = append(list, Difference{PartIssuer, Deleted, i.Digest})
 	}

@@ -25,23 +25,27 @@ func Merge(copies ...Copy) Goal {
 	g := Goal{copies: copies}
 	var removed Entry
 	for _, c := range copies {
-		g.ID, g.Label = later(g.ID, c.ID), later(g.Label, c.Label)
+		g.ID = later(g.ID, c.ID)
+		g.Label = later(g.Label, c.Label)
 		if c.Crowded {
 			continue
 		}
+
 		for _, i := range c.Issuers {
 			if !g.HasIssuer(i.Digest) && !g.Outdated(i.Digest) {
 				g.Issuers = append(g.Issuers, i)
 			}
 		}
+
 		for _, o := range c.Objects {
 			if o.Held() {
 				g.Put(mergeHeld(g.Object(o.Digest), o))
-			} else if (o.Replaced || c.Bare && o.certificate()) && o.Removed > removed.Object(o.Digest).Removed {
+			} else if (o.Replaced || (c.Bare && o.certificate())) && o.Removed > removed.Object(o.Digest).Removed {
 				removed.Put(Object{Digest: o.Digest, Removed: o.Removed, Replaced: o.Replaced})
 			}
 		}
 	}
+
 	g.renameTogether()
 	left := g.clone()
 	for _, o := range removed.Objects {
@@ -49,6 +53,7 @@ func Merge(copies ...Copy) Goal {
 			left.Put(o)
 		}
 	}
+
 	for _, o := range left.Objects {
 		if !o.Replaced || left.Certified() { // else the certificates that replaced it are gone, too
 			g.Put(o)
@@ -136,7 +141,7 @@ func (g *Goal) renameTogether() {
 // Accepts reports whether a certificate can be added from elsewhere, such as a backup, without undoing a change.
 func (g Goal) Accepts(digest string, label Name) bool {
 	o := g.Object(digest)
-	return !g.Outdated(digest) && (o.Digest == "" || o.Held() && o.Label.Digest == label.Digest)
+	return !g.Outdated(digest) && (o.Digest == "" || (o.Held() && o.Label.Digest == label.Digest))
 }
 
 // Outdated reports whether some node has replaced an issuer by one with the same subject.
@@ -158,10 +163,13 @@ func (g Goal) issuers(mine Entry) (lacking, deleted []Issuer) {
 			case contains(mine.Dropped, i.Digest):
 				deleted = append(deleted, i)
 			default:
-				lacking, mine.Issuers, more = append(lacking, i), append(mine.Issuers, i), true
+				lacking = append(lacking, i)
+				mine.Issuers = append(mine.Issuers, i)
+				more = true
 			}
 		}
 	}
+
 	return lacking, deleted
 }
 
@@ -170,7 +178,8 @@ func (g Goal) unchanged(o Object) Name {
 	label := known(o.Label, g.Object(o.Digest).Label)
 	for _, c := range g.copies { // a copy that has removed the object may know of a later label, or have forgotten it
 		theirs := c.Object(o.Digest)
-		if label.Version = max(label.Version, known(o.Label, theirs.Label).Version); theirs.Replaced {
+		label.Version = max(label.Version, known(o.Label, theirs.Label).Version)
+		if theirs.Replaced {
 			label.Version = max(label.Version, superseded)
 		}
 	}

@@ -11,10 +11,12 @@ import (
 // in it counts as a change.
 func (g Goal) First(seen Entry) Entry {
 	e := seen.clone()
-	e.ID, e.Label = known(seen.ID, g.ID), known(seen.Label, g.Label)
+	e.ID = known(seen.ID, g.ID)
+	e.Label = known(seen.Label, g.Label)
 	for i, o := range e.Objects {
 		if want := g.Object(o.Digest); want.Held() {
-			e.Objects[i].Added, e.Objects[i].Origin = want.Added, want.Origin
+			e.Objects[i].Added = want.Added
+			e.Objects[i].Origin = want.Origin
 		}
 		e.Objects[i].Label = g.unchanged(o)
 	}
@@ -26,13 +28,17 @@ func (g Goal) First(seen Entry) Entry {
 // the goal.
 func (g Goal) Observe(base, seen Entry) Entry {
 	e := base.clone()
-	e.ID, e.Label, e.Crowded = observe(base.ID, seen.ID, g.ID), observe(base.Label, seen.Label, g.Label), seen.Crowded
+	e.ID = observe(base.ID, seen.ID, g.ID)
+	e.Label = observe(base.Label, seen.Label, g.Label)
+	e.Crowded = seen.Crowded
 	if seen.Crowded {
 		return e
 	}
+
 	renewed := false
 	for _, s := range seen.Objects {
-		o, want := base.Object(s.Digest), g.Object(s.Digest)
+		o := base.Object(s.Digest)
+		want := g.Object(s.Digest)
 		undone := o.Replaced && want.Added <= o.Removed
 		if o.Digest == "" || o.Replaced {
 			o = Object{Digest: s.Digest, By: s.By, Added: Pending}
@@ -41,9 +47,10 @@ func (g Goal) Observe(base, seen Entry) Entry {
 		if want.Held() && !undone && (o.Added == Pending || want.Added > o.Added) {
 			o.Added = want.Added
 		}
-		renewed = renewed || o.certificate() && o.Added == Pending && !base.Object(s.Digest).Held()
+		renewed = renewed || (o.certificate() && o.Added == Pending && !base.Object(s.Digest).Held())
 		e.Put(o)
 	}
+
 	g.observeLabels(&e, base, seen)
 	certified := seen.Certified()
 	for i, o := range e.Objects {
@@ -56,6 +63,7 @@ func (g Goal) Observe(base, seen Entry) Entry {
 			e.Objects[i].Removed = Pending
 		}
 	}
+
 	e.observeIssuers(base, seen)
 	g.remember(&e)
 	return e
@@ -77,34 +85,42 @@ func (g Goal) observeLabels(e *Entry, base, seen Entry) {
 	if len(before) == 0 { // a renewal may begin with the deletion
 		before = base.Objects
 	}
+
 	labels := map[Name]string{} // by origin
 	var changed []Object
 	for _, s := range seen.Objects {
-		o, want := e.Object(s.Digest), g.Object(s.Digest)
+		o := e.Object(s.Digest)
+		want := g.Object(s.Digest)
 		if i := slices.IndexFunc(before, func(b Object) bool { return b.Label.Digest == s.Label.Digest }); i >= 0 && o.Label.Digest == "" {
-			o.Label, o.Origin = before[i].Label, before[i].Origin
+			o.Label = before[i].Label
+			o.Origin = before[i].Origin
 		}
+
 		switch label := observe(o.Label, s.Label, want.Label); {
 		case label.Version == Pending && label.Digest != o.Label.Digest:
 			o.Label = label
 			changed = append(changed, o)
 			continue
 		case label != o.Label:
-			o.Label, o.Origin = label, want.Origin
+			o.Label = label
+			o.Origin = want.Origin
 		}
+
 		labels[o.Origin] = o.Label.Digest
 		e.Put(o)
 	}
+
 	// Renamed objects come first, so that a new one with their new label joins them.
 	slices.SortStableFunc(changed, func(a, b Object) int { return cmp.Compare(len(b.Origin.Digest), len(a.Origin.Digest)) })
 	for i, o := range changed {
 		if j := slices.IndexFunc(changed[:i], func(c Object) bool { return c.Label == o.Label }); j >= 0 && o.Origin.Digest == "" {
 			o.Origin = changed[j].Origin
 		}
-		if other, taken := labels[o.Origin]; o.Origin.Digest == "" || taken && other != o.Label.Digest {
+		if other, taken := labels[o.Origin]; o.Origin.Digest == "" || (taken && other != o.Label.Digest) {
 			o.Origin = o.Label
 		}
-		labels[o.Origin], changed[i] = o.Label.Digest, o
+		labels[o.Origin] = o.Label.Digest
+		changed[i] = o
 		e.Put(o)
 	}
 }
@@ -133,16 +149,19 @@ func (g Goal) remember(e *Entry) {
 			e.Put(gone)
 		}
 	}
+
 	removed := slices.DeleteFunc(slices.Clone(e.Objects), Object.Held)
 	if len(removed) <= maxRemoved {
 		return
 	}
+
 	need := func(o Object) Version {
 		if g.anyCopyHas(o.Digest) {
 			return Pending + 1
 		}
 		return o.Removed
 	}
+
 	slices.SortStableFunc(removed, func(a, b Object) int { return cmp.Compare(need(b), need(a)) })
 	for _, o := range removed[maxRemoved:] {
 		e.forget(o.Digest)
@@ -169,7 +188,8 @@ func (c Change) ReadBack(seen Entry, stored func(digest string) bool) Entry {
 }
 
 func (c Change) reached(seen Entry, stored func(string) bool, readBack bool) Entry {
-	from, to := c.From, c.To
+	from := c.From
+	to := c.To
 	name := func(old, intended, is Name) Name {
 		switch {
 		case is.Digest == intended.Digest:
@@ -179,30 +199,36 @@ func (c Change) reached(seen Entry, stored func(string) bool, readBack bool) Ent
 		}
 		return cmp.Or(old, intended)
 	}
+
 	e := from.clone()
 	e.ID, e.Label = name(from.ID, to.ID, seen.ID), name(from.Label, to.Label, seen.Label)
 	if seen.Crowded {
 		return e
 	}
+
 	moved := from.ID.Digest != to.ID.Digest // an object may have another ID than the key: it is copied again then
 	for _, o := range slices.Concat(from.Objects, to.Objects) {
-		old, intended, is := from.Object(o.Digest), to.Object(o.Digest), seen.Object(o.Digest)
+		old := from.Object(o.Digest)
+		intended := to.Object(o.Digest)
+		is := seen.Object(o.Digest)
 		switch {
 		case intended.Held() && is.Held():
 			if !old.Held() {
 				old = Object{}
 			}
 			if label := name(old.Label, intended.Label, is.Label); label != intended.Label {
-				intended.Label, intended.Origin = label, cmp.Or(old.Origin, label)
+				intended.Label = label
+				intended.Origin = cmp.Or(old.Origin, label)
 			}
 			e.Put(intended)
 		case !old.Held() || is.Held():
 		case intended.Replaced:
 			e.Put(intended)
-		case !intended.Held() || moved && (!o.certificate() || stored(o.Digest)):
+		case !intended.Held() || (moved && (!o.certificate() || stored(o.Digest))):
 			e.forget(o.Digest)
 		}
 	}
+
 	if moved && seen.ID.Digest != to.ID.Digest {
 		e.Issuers = seen.Issuers
 	}

@@ -65,6 +65,7 @@ func TestOutcomes(t *testing.T) {
 		node int
 		text string
 	}
+
 	for name, c := range map[string]struct {
 		start   string
 		reports []report
@@ -160,17 +161,20 @@ func TestUpgrade(t *testing.T) {
 		s.index++
 		s.copies[node].Entry = s.goal().Upgrade(seen(text), was).Stamp(s.index)
 	}
+
 	t.Run("a change that was not followed yet", func(t *testing.T) {
 		s := newSlot("i old a=old")
 		upgrade(s, 1, "i new b=new", Legacy{Latest: true, Listed: []string{"b"}, Removed: []string{"a"}})
 		s.settle(t, "i new b=new")
 	})
+
 	t.Run("a renewal in a closed slot", func(t *testing.T) {
 		s := newSlot("i old a=old")
 		s.report(0, "i new a=new")
 		upgrade(s, 2, "i old b=old", Legacy{Listed: []string{"a"}})
 		s.settle(t, "i new b=new")
 	})
+
 	t.Run("a public key object that was copied without its label", func(t *testing.T) {
 		s := newSlot("i k public=k")
 		upgrade(s, 1, "i k public=own", Legacy{Oldest: true})
@@ -206,6 +210,7 @@ func TestEncoded(t *testing.T) {
 	if err != nil || json.Unmarshal(text, &read) != nil || read != s.copies[0].Encode() || fmt.Sprint(read.Decode()) != fmt.Sprint(s.copies[0].Entry) {
 		t.Errorf("%s is read as %+v (error: %v)", text, read.Decode(), err)
 	}
+
 	for _, wrong := range []string{
 		`{"unknown":1}`,
 		`{"objects":[{"digest":"b"},{"digest":"a"}]}`,

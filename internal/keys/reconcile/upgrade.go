@@ -24,6 +24,7 @@ func (g Goal) Upgrade(seen Entry, was Legacy) Entry {
 		}
 		return 0
 	}
+
 	e := seen.clone()
 	e.ID.Version, e.Label.Version = version(was.NewID), version(was.NewLabel)
 	for i, o := range e.Objects {
@@ -32,6 +33,7 @@ func (g Goal) Upgrade(seen Entry, was Legacy) Entry {
 			e.Objects[i].Label.Version = max(e.Label.Version, superseded)
 		}
 	}
+
 	removed := slices.DeleteFunc(slices.Concat(was.Removed, was.Listed), func(d string) bool { return seen.Crowded || seen.Object(d).Held() || seen.HasIssuer(d) })
 	for _, digest := range removed[max(0, len(removed)-maxRemoved):] { // protocol 3 does not say which were issuers
 		at := version(slices.Contains(was.Listed, digest))

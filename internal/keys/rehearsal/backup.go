@@ -21,7 +21,9 @@ type vault struct {
 }
 
 func (r *rehearsal) backupSteps(ctx context.Context, keys []testKey) {
-	v, first := &vault{code: backup.NewCode(), content: map[string]syncpkg.Content{}}, r.first
+	v := &vault{code: backup.NewCode(), content: map[string]syncpkg.Content{}}
+	first := r.first
+
 	// step is for the steps that need the keys, and the success of an earlier one.
 	step := func(what string, ready bool, otherwise string, f func() error) bool {
 		return r.step(what, func() (string, error) {
@@ -35,6 +37,7 @@ func (r *rehearsal) backupSteps(ctx context.Context, keys []testKey) {
 			return kindsOf(keys), err
 		})
 	}
+
 	// narrow does a step for each kind, and leaves those for which it fails out of the next steps.
 	narrow := func(what string, f func([]testKey) error) error {
 		passed, err := r.eachKind(what, keys, f)
@@ -43,20 +46,24 @@ func (r *rehearsal) backupSteps(ctx context.Context, keys []testKey) {
 		}
 		return err
 	}
+
 	locked := r.step("Create a backup key in an admin token", func() (string, error) { return r.chooseAdmin(ctx, v) })
 	saved := step("Back up keys", locked, "there is no backup key", func() error {
 		return narrow("Back up keys", func(some []testKey) error { return v.save(ctx, first, some) })
 	})
+
 	gone := step("Destroy keys", true, "", func() error { return first.destroy(ctx, keys) })
 	back := step("Restore keys", saved && gone, "the keys were not backed up and destroyed", func() error {
 		return narrow("Restore keys", func(some []testKey) error { return v.restore(ctx, first, some) })
 	})
+
 	step("Sign with the restored keys", back, "no keys were restored", func() error {
 		if err := first.Module().Restart(ctx); err != nil { // as another program finds them
 			return first.failed(listing, err)
 		}
 		return first.sign(ctx, keys)
 	})
+
 	if s := r.second; s != nil {
 		step("Restore keys on the second token", saved, "there is no backup", func() error {
 			if s.unfit != nil {
@@ -76,6 +83,7 @@ func (r *rehearsal) chooseAdmin(ctx context.Context, v *vault) (string, error) {
 	if own == nil {
 		return "in this HSM", nil
 	}
+
 	soft := r.softHSM(ctx)
 	err := v.makeLock(ctx, soft)
 	switch {
@@ -86,6 +94,7 @@ func (r *rehearsal) chooseAdmin(ctx context.Context, v *vault) (string, error) {
 	case r.SoftHSM == "":
 		return "", r.first.failed(activity{locking.name, "A node needs a second module for that. " + installSoftHSM}, cmp.Or(errors.Unwrap(own), own))
 	}
+
 	return "", err
 }
 
@@ -100,7 +109,8 @@ func (v *vault) makeLock(ctx context.Context, admin *side) error {
 	if err == nil {
 		v.lock, err = admin.MakeLock(ctx, 1, [][]byte{point})
 	}
-	v.admin, v.at = admin, address(v.lock.Public)
+	v.admin = admin
+	v.at = address(v.lock.Public)
 	return admin.failed(locking, err)
 }
 
@@ -110,16 +120,19 @@ func (v *vault) save(ctx context.Context, s *side, keys []testKey) (err error) {
 		v.content[keys[0].Kind()], err = s.sendUnder(ctx, keys, true)
 		return err
 	}
+
 	schemes, err := s.schemes(hsm.OnlySend)
 	if err != nil {
 		return err
 	}
+
 	source := rewrap.Source{Token: s.Token, Node: nodeName, Schemes: schemes, Admin: func() (*hsm.Token, error) { return v.admin.Token, nil }}
 	exp, err := source.Export(ctx, v.at)
 	if err != nil {
 		return s.failed(sending, err)
 	}
 	defer exp.Close()
+
 	packaged, _, err := s.wrap(ctx, exp.Wrap, keys)
 	if err != nil {
 		return err
@@ -127,6 +140,7 @@ func (v *vault) save(ctx context.Context, s *side, keys []testKey) (err error) {
 	if err := unwrap(ctx, exp.Try, nil, packaged); err != nil {
 		return s.failed(receiving, err)
 	}
+
 	bundles, err := exp.Bundles(ctx, packaged)
 	if err == nil {
 		v.content[keys[0].Kind()] = rewrap.Join(nodeName, bundles)
@@ -140,14 +154,17 @@ func (v *vault) restore(ctx context.Context, s *side, keys []testKey) error {
 	if content.Scheme == hsm.SchemeOwner {
 		return s.receiveUnder(ctx, content, keys)
 	}
+
 	schemes, err := s.schemes(hsm.OnlyReceive)
 	if err != nil {
 		return err
 	}
+
 	transport, err := rewrap.EnsureTransportKey(ctx, s.Token, nodeName, schemes, hsm.Scheme)
 	if err != nil {
 		return s.failed(receiving, err)
 	}
+
 	to := address(transport.Public)
 	bundles, err := v.open(ctx, to, content)
 	if err != nil {
@@ -166,11 +183,13 @@ func (v *vault) open(ctx context.Context, to rewrap.Address, content syncpkg.Con
 	if err != nil {
 		return nil, err
 	}
+
 	opening, err := v.admin.OpenLock(ctx, v.lock)
 	if err != nil {
 		return nil, err
 	}
 	defer opening.Close()
+
 	if err = opening.TakeWith(ctx, 0, share); err == nil {
 		err = opening.Open(ctx)
 	}

@@ -18,7 +18,8 @@ import (
 
 // copySteps copies in both directions, and returns the keys that have come to the first token.
 func (r *rehearsal) copySteps(ctx context.Context, keys []testKey) (received []testKey) {
-	first, other := r.first, r.second
+	first := r.first
+	other := r.second
 	if other == nil {
 		r.copyStep(ctx, "Copy keys out of the token and back", first, first, func() ([]testKey, error) {
 			var specs []hsm.KeySpec // new keys, because a failure loses them
@@ -31,6 +32,7 @@ func (r *rehearsal) copySteps(ctx context.Context, keys []testKey) (received []t
 	} else if !r.step("Use the second token as a slot", func() (string, error) { return other.Profile().Name, r.prepareSecond(ctx, keys) }) {
 		other.unfit = skip{why: "the second token cannot be used"}
 	}
+
 	r.copyStep(ctx, "Copy keys to "+other.name, first, other, func() ([]testKey, error) { return keys, nil })
 	return r.copyStep(ctx, "Copy keys from "+other.name, other, first, func() ([]testKey, error) { return r.createEachKind(ctx, other) })
 }
@@ -40,6 +42,7 @@ func (r *rehearsal) prepareSecond(ctx context.Context, keys []testKey) error {
 	if err := s.Module().Restart(ctx); err != nil { // it may cache its objects
 		return s.failed(listing, err)
 	}
+
 	o, err := s.Objects(ctx, 0, true)
 	if err != nil {
 		return s.failed(listing, err)
@@ -72,9 +75,11 @@ func (r *rehearsal) copyStep(ctx context.Context, what string, from, to *side, c
 		}
 		return kindsOf(keys) + ", by " + scheme, err
 	})
+
 	if from.hasWrappingKey() && to.hasWrappingKey() {
 		r.noteCopyUnder()
 	}
+
 	f, _ := errors.AsType[*failure](err)
 	for way, s := range map[string]*side{hsm.OnlySend: from, hsm.OnlyReceive: to} {
 		blamed := f != nil && f.side == s && f.in == transfers[way]
@@ -82,6 +87,7 @@ func (r *rehearsal) copyStep(ctx context.Context, what string, from, to *side, c
 			r.ways[way] = r.Steps[len(r.Steps)-1]
 		}
 	}
+
 	if !ok {
 		return nil
 	}
@@ -99,10 +105,12 @@ func copyKeys(ctx context.Context, from, to *side, keys []testKey) (scheme strin
 	if err := to.prepare(ctx); err != nil { // without this key, a node publishes none
 		return "", err
 	}
+
 	transport, err := rewrap.EnsureTransportKey(ctx, to.Token, nodeName, []string{scheme}, scheme)
 	if err != nil {
 		return "", to.failed(receiving, err)
 	}
+
 	at := address(transport.Public)
 	content, err := from.send(ctx, scheme, at, keys)
 	if err == nil && from == to {
@@ -160,6 +168,7 @@ func (s *side) wrap(ctx context.Context, wrap wrapper, keys []testKey) (packaged
 	if err != nil {
 		return nil, nil, err
 	}
+
 	var refs []hsm.Ref
 	for _, k := range found {
 		if why := keyforms.Obstacle(k); why != "" {
@@ -167,18 +176,22 @@ func (s *side) wrap(ctx context.Context, wrap wrapper, keys []testKey) (packaged
 		}
 		refs = append(refs, k.Ref)
 	}
+
 	wrapped, err := wrap(ctx, refs)
 	if err != nil {
 		return nil, nil, s.failed(sending, err)
 	}
+
 	shelf := keyforms.NewShelf(o, fsm.Protocol)
 	for i, w := range wrapped {
 		k, err := keyforms.Wrapped(found[i], w, shelf)
 		if err != nil {
 			return nil, nil, s.failed(sending, errs.Explain(err, "%s: %s", found[i].Kind(), brief(err)))
 		}
-		packaged, heads = append(packaged, k), append(heads, w.Head...)
+		packaged = append(packaged, k)
+		heads = append(heads, w.Head...)
 	}
+
 	return packaged, heads, nil
 }
 
@@ -191,28 +204,36 @@ func (s *side) receive(ctx context.Context, at rewrap.Address, c syncpkg.Content
 	if err != nil {
 		return err
 	}
+
 	var transport hsm.Ref
 	for _, k := range transports {
 		if string(k.Public) == string(at.Transport) {
 			transport = k.Ref
 		}
 	}
+
 	for _, p := range rewrap.Split(c, at.Receiver) {
-		envelope, head := at.Envelope(p, transport), []byte(nil)
+		envelope := at.Envelope(p, transport)
+		head := []byte(nil)
 		if c.Scheme == hsm.SchemeWhole {
 			envelope.Scheme, envelope.PackageKey, head = c.Scheme, nil, p.PackageKey
 		}
+
 		imp, err := s.Import(ctx, envelope)
 		if err != nil {
 			return err
 		}
+
 		err = unwrap(ctx, func(ctx context.Context, challenge []byte, keys []hsm.Incoming) ([]hsm.Arrived, error) {
 			return by(imp, ctx, challenge, keys)
 		}, head, p.Keys)
-		if imp.Close(); err != nil {
+
+		imp.Close()
+		if err != nil {
 			return err
 		}
 	}
+
 	return nil
 }
 
@@ -223,6 +244,7 @@ func unwrap(ctx context.Context, open func(context.Context, []byte, []hsm.Incomi
 		if err != nil {
 			return err
 		}
+
 		in.Head = head
 		asked := challenge()
 		arrived, err := open(ctx, asked, []hsm.Incoming{in})
@@ -237,5 +259,6 @@ func unwrap(ctx context.Context, open func(context.Context, []byte, []hsm.Incomi
 			return errs.Explain(err, "%s: %s", in.Kind(), brief(err))
 		}
 	}
+
 	return nil
 }

@@ -18,6 +18,7 @@ func (r *rehearsal) domain(ctx context.Context) error {
 	if a := s.ability(hsm.KeepDomain); !a.OK {
 		return s.failed(joining, cmp.Or(s.ProveDomain(ctx), errors.New(a.Note))) // the error has the call
 	}
+
 	id, err := r.ceremony(ctx, &s)
 	if errors.Is(err, hsm.WrongCode) {
 		return skip{"the SO PIN is wrong; it was tried once", "Check it before you try again, because wrong ones can lock or erase the token"}
@@ -25,15 +26,19 @@ func (r *rehearsal) domain(ctx context.Context) error {
 	if err == nil {
 		err = s.Module().Restart(ctx) // some modules see the key only then
 	}
-	if s.Token = s.In(id); err == nil {
+
+	s.Token = s.In(id)
+	if err == nil {
 		err = s.ProveDomain(ctx)
 	}
+
 	switch {
 	case r.Officer == nil && errors.Is(err, hsm.Unmarked):
 		return skip{"the token takes a domain key, but only its security officer can mark that as trusted", "Add --so-pin"}
 	case err != nil:
 		return s.failed(joining, err)
 	}
+
 	keys, err := r.create(ctx, &s, kinds[0])
 	if err == nil {
 		_, err = copyKeys(ctx, &s, &s, keys)
@@ -41,6 +46,7 @@ func (r *rehearsal) domain(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	found, _, err := s.find(ctx, keys)
 	if err == nil && !found[0].Protected {
 		return s.failed(joining, errors.New("a key has lost its protection"))
@@ -60,6 +66,7 @@ func (r *rehearsal) ceremony(ctx context.Context, s *side) (id string, err error
 		return "", err
 	}
 	defer session.Close()
+
 	key, err := session.Generate(ctx)
 	if err != nil {
 		return "", err
@@ -70,6 +77,7 @@ func (r *rehearsal) ceremony(ctx context.Context, s *side) (id string, err error
 	if _, err := r.generate(ctx, s, named(kinds[0], id[:nameSize])); err != nil { // the marker: see owned.go
 		return "", err
 	}
+
 	own := domainkey.For(id, session.Public)
 	wrapped, err := domainkey.Wrap(ctx, key, own)
 	if err != nil {

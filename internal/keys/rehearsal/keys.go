@@ -51,10 +51,12 @@ func (r *rehearsal) create(ctx context.Context, s *side, specs ...hsm.KeySpec) (
 		if err != nil {
 			return nil, err
 		}
+
 		cert, err := selfSigned(s.Token, key)
 		if err != nil {
 			return nil, s.failed(signing, err)
 		}
+
 		r.created[string(cert.Raw)] = true
 		if s.uncertified {
 			keys = append(keys, testKey{spec, key.Public, nil})
@@ -66,6 +68,7 @@ func (r *rehearsal) create(ctx context.Context, s *side, specs ...hsm.KeySpec) (
 		}
 		keys = append(keys, testKey{spec, key.Public, cert.Raw})
 	}
+
 	if _, _, err := s.find(ctx, keys); err != nil {
 		return nil, err
 	}
@@ -73,7 +76,8 @@ func (r *rehearsal) create(ctx context.Context, s *side, specs ...hsm.KeySpec) (
 }
 
 func (r *rehearsal) generate(ctx context.Context, s *side, spec hsm.KeySpec) (hsm.Key, error) {
-	spec.Usage, spec.Extractable = hsm.UseSign, true
+	spec.Usage = hsm.UseSign
+	spec.Extractable = true
 	key, err := s.Generate(ctx, spec)
 	if err == nil && len(key.Public) > 0 && key.Doubt.Code == 0 {
 		r.created[string(key.Public)] = true
@@ -112,6 +116,7 @@ func (s *side) find(ctx context.Context, keys []testKey) (found []hsm.Key, o hsm
 	if o, err = s.listWith(ctx, keys); err != nil {
 		return nil, o, s.failed(listing, err)
 	}
+
 	for _, k := range keys {
 		var lacks string
 		switch i := slices.IndexFunc(o.Keys, k.is); {
@@ -129,8 +134,10 @@ func (s *side) find(ctx context.Context, keys []testKey) (found []hsm.Key, o hsm
 			found = append(found, o.Keys[i])
 			continue
 		}
+
 		return nil, o, s.failed(comparing, fmt.Errorf("the %s key lacks its %s", k.Kind(), lacks))
 	}
+
 	return found, o, nil
 }
 
@@ -157,6 +164,7 @@ func (s *side) destroy(ctx context.Context, keys []testKey) error {
 	if err != nil {
 		return s.failed(listing, err)
 	}
+
 	changed, err := s.DestroyKeys(ctx, among(o, keys))
 	for _, c := range changed {
 		if e := cmp.Or(c.Err, c.Left); e != nil {

@@ -12,6 +12,7 @@ func (r *rehearsal) eachKind(what string, keys []testKey, f func([]testKey) erro
 		name string
 		err  error
 	}
+
 	var failed []failedKind
 	for _, spec := range kinds {
 		some := slices.DeleteFunc(slices.Clone(keys), func(k testKey) bool { return k.Kind() != spec.Kind() })

@@ -22,6 +22,7 @@ func Start(cfg hsm.Config, serial string) (m *hsm.Module, stop func(), err error
 		m = hsm.Start(cfg)
 		return m, m.Close, nil
 	}
+
 	cfg.Lock = filepath.Join(dir.Name(), "lock")
 	m = hsm.Start(cfg)
 	return m, func() {

@@ -40,8 +40,8 @@ func idOf(label string) []byte {
 
 // owns reports whether a rehearsal has created an object. value is its public key or certificate, for tokens that lose names.
 func (r *rehearsal) owns(id []byte, label string, value []byte) bool {
-	return strings.HasPrefix(label, labelPrefix) && bytes.Equal(id, idOf(label)) ||
-		strings.TrimSuffix(label, "/rsa") == identity.TransportID+"/"+nodeName && string(id) == label ||
+	return (strings.HasPrefix(label, labelPrefix) && bytes.Equal(id, idOf(label))) ||
+		(strings.TrimSuffix(label, "/rsa") == identity.TransportID+"/"+nodeName && string(id) == label) ||
 		r.created[string(value)]
 }
 
@@ -63,10 +63,12 @@ func (r *rehearsal) list(ctx context.Context, s *side) (c contents, err error) {
 	if err != nil {
 		return c, err
 	}
+
 	public, err := s.Public(ctx)
 	if err != nil {
 		return c, err
 	}
+
 	for _, k := range o.Keys {
 		if k.Doubt.Code != 0 {
 			k.Public = nil
@@ -79,6 +81,7 @@ func (r *rehearsal) list(ctx context.Context, s *side) (c contents, err error) {
 			c.foreign = append(c.foreign, k)
 		}
 	}
+
 	c.others = len(c.foreign) + len(o.Data) + o.Loose + o.Unsupported
 	for _, cert := range o.Certificates {
 		if r.owns(cert.ID, cert.Label, cert.DER) {
@@ -87,6 +90,7 @@ func (r *rehearsal) list(ctx context.Context, s *side) (c contents, err error) {
 			c.others++
 		}
 	}
+
 	for _, p := range public.Keys {
 		if !r.owns(p.ID, p.Label, p.DER) {
 			c.others++
@@ -113,6 +117,7 @@ func (r *rehearsal) admit(ctx context.Context, s *side) (err error) {
 	if err != nil || (profile.NoOwnKeys && profile.Family == "") { // nothing is created there
 		return err
 	}
+
 	used := 0
 	for _, k := range s.before.foreign {
 		r.private = append(r.private, strconv.Quote(hsm.Shown(k.Label)), fmt.Sprintf("(ID %x)", k.ID))
@@ -125,6 +130,7 @@ func (r *rehearsal) admit(ctx context.Context, s *side) (err error) {
 			used++
 		}
 	}
+
 	switch {
 	case used == 0 || r.NotEmpty:
 	case profile.NoOwnKeys: // no program sees the test key of its wrapping key
@@ -133,6 +139,7 @@ func (r *rehearsal) admit(ctx context.Context, s *side) (err error) {
 		return fmt.Errorf("%s is not empty, so nothing was tested: it has %s. Use an empty token, or add --not-empty: "+
 			"the test does not change existing keys, but applications can see its own while it runs", s.name, text.Plural(used, "key"))
 	}
+
 	if len(s.before.own) > 0 {
 		s.before, err = r.removeOwn(ctx, s)
 		r.record("Remove what an earlier test has left on "+s.name, "", err)

@@ -58,15 +58,18 @@ func Run(ctx context.Context, p Plan) (Report, error) {
 		r.second = &side{Token: p.Second, name: "the second token"}
 		sides = append(sides, r.second)
 	}
+
 	for _, s := range sides {
 		if err := r.admit(ctx, s); err != nil {
 			return Report{}, err
 		}
 	}
+
 	removeAbandoned()
 	if err := r.first.test(ctx); err != nil {
 		return Report{}, err
 	}
+
 	r.Tested = r.first.tested
 	r.steps(ctx)
 	r.record("Remove the test objects", "", r.cleanUp(ctx, sides))
@@ -80,6 +83,7 @@ func (r *rehearsal) steps(ctx context.Context) {
 	first := r.first
 	r.wrappingKeyStep(ctx)
 	r.step("Use the token as a slot", func() (string, error) { return "", first.prepare(ctx) })
+
 	var keys []testKey
 	for _, spec := range kinds {
 		r.step("Create an "+spec.Type+" key with a certificate", func() (string, error) {
@@ -89,6 +93,7 @@ func (r *rehearsal) steps(ctx context.Context) {
 			return spec.Kind(), err
 		})
 	}
+
 	r.creates = len(keys) > 0
 	keys = append(keys, r.copySteps(ctx, keys)...)
 	r.backupSteps(ctx, keys)
@@ -97,7 +102,8 @@ func (r *rehearsal) steps(ctx context.Context) {
 
 // step runs f and records its result. f returns a note for the case that it succeeds.
 func (r *rehearsal) step(what string, f func() (string, error)) (ok bool) {
-	note, err := "", r.first.unfit
+	note := ""
+	err := r.first.unfit
 	if r.stopped() != nil {
 		err = skip{why: "the test was interrupted"}
 	}

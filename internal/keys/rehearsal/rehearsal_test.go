@@ -72,7 +72,7 @@ func (r Report) wants(t *testing.T, want string) {
 	for _, s := range r.Steps {
 		t.Logf("%s: %s [%s]", s.What, s.Result(), s.Call)
 		got += map[string]string{hsm.Works: "y", hsm.Fails: "n", NotTried: "-"}[s.Answer]
-		if s.Answer != hsm.Works && s.Why == "" || s.Answer == hsm.Fails && s.Remedy == "" {
+		if (s.Answer != hsm.Works && s.Why == "") || (s.Answer == hsm.Fails && s.Remedy == "") {
 			t.Errorf("no cause or remedy: %+v", s)
 		}
 	}
@@ -139,6 +139,7 @@ func TestFailureAfterSelfTest(t *testing.T) {
 	t.Parallel()
 	testenv.Extended(t)
 	dir := t.TempDir()
+
 	cfg, faulty := hsmtest.NewFaulty(t, dir, hsmtest.SoftHSM(t, dir))
 	cfg.Fault = func(op string, call func() error) error {
 		if op == hsm.OpUnwrap {
@@ -147,16 +148,19 @@ func TestFailureAfterSelfTest(t *testing.T) {
 		}
 		return call()
 	}
+
 	r := rehearse(t, Plan{Token: newToken(t, cfg)}, "yyy n-- yyyn- - y")
 	if s := r.Steps[3]; s.Call != "C_UnwrapKey" || !strings.Contains(s.Result(), s.Call) {
 		t.Errorf("%+v", s)
 	}
+
 	var p hsm.Probe
 	r.AddTo(&p)
 	answers := map[string]string{}
 	for _, f := range p.Findings {
 		answers[f.What] = f.Answer
 	}
+
 	if answers[hsm.CopyToHere] != hsm.Fails || answers[hsm.CopyFromHere] != hsm.Unknown {
 		t.Errorf("%+v", p.Findings)
 	}
@@ -170,12 +174,14 @@ func TestTokenInUse(t *testing.T) {
 		_, err := token.Generate(t.Context(), spec)
 		must(t, err)
 	}
+
 	refused := func(p Plan, want string) {
 		t.Helper()
 		if _, err := Run(t.Context(), p); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("no %q in %v", want, err)
 		}
 	}
+
 	add(hsm.KeySpec{Type: "AES", Bits: 256, ID: []byte{1}, Label: "wrap key", Usage: hsm.UseWrap | hsm.UseUnwrap | hsm.UseEncrypt})
 	add(hsm.KeySpec{Type: "EC", Curve: "P-256", ID: []byte{2}, Label: "attestation"})
 	similar := named(kinds[0], "0123456789abcdef")
@@ -194,6 +200,7 @@ func TestLostDevice(t *testing.T) {
 	testenv.Extended(t)
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
+
 	var lost, back atomic.Bool
 	cfg := hsmtest.SoftHSM(t, t.TempDir())
 	cfg.Fault = func(op string, call func() error) error {
@@ -207,6 +214,7 @@ func TestLostDevice(t *testing.T) {
 		}
 		return call()
 	}
+
 	p := Plan{Token: newToken(t, cfg), Officer: []byte(hsmtest.OfficerCode)}
 	before := objects(t, p.Token)
 	r, err := Run(ctx, p)
@@ -227,6 +235,7 @@ func TestAbandonedDirectories(t *testing.T) {
 	must(t, killed.start(t.Context(), hsmtest.SoftHSMLibrary(t)))
 	must(t, running.start(t.Context(), hsmtest.SoftHSMLibrary(t)))
 	defer running.close()
+
 	killed.module.Close()
 	killed.dir.Close()
 	foreign := filepath.Join(tmp, "keyferry-probe-reports")
@@ -255,10 +264,12 @@ func TestNothingStaysInTheCache(t *testing.T) {
 	cfg, info := d.Start(t, t.TempDir(), "test")
 	m, stop, err := Start(cfg, info.Serial)
 	must(t, err)
-	r, s := &rehearsal{created: map[string]bool{}}, &side{Token: m.Token(info.Serial)}
+	r := &rehearsal{created: map[string]bool{}}
+	s := &side{Token: m.Token(info.Serial)}
 	if err = s.Login(t.Context(), []byte(d.Code), false); err == nil {
 		_, err = r.create(t.Context(), s, kinds[0]) // the worker keeps its subject
 	}
+
 	kept, _ := filepath.Glob(cache + "/*/*/*")
 	stop()
 	if left, _ := filepath.Glob(cache + "/*"); err != nil || len(kept) == 0 || len(left) > 0 {
@@ -293,6 +304,7 @@ func TestYubiHSM(t *testing.T) {
 				})
 				return y.Open(t, c.code)
 			}
+
 			p := Plan{Token: device(), SoftHSM: hsmtest.SoftHSMLibrary(t), NotEmpty: c.options.OldModule} // that one shows the HMAC key
 			if c.two {
 				p.Second = device()
@@ -310,6 +322,7 @@ func TestYubiHSMUnplugged(t *testing.T) {
 	y := hsmtest.NewYubiHSM(t, hsmtest.YubiHSMOptions{})
 	y.AddOwnersKeys(t, 0x10)
 	before := y.Objects()
+
 	y.Config.Fault = func(op string, call func() error) error {
 		if op == hsm.OpUnwrap {
 			y.After(func(c yubihsm.Command) {
@@ -320,6 +333,7 @@ func TestYubiHSMUnplugged(t *testing.T) {
 		}
 		return call()
 	}
+
 	token := y.Open(t, hsmtest.YubiHSMCode)
 	r, err := Run(t.Context(), Plan{Token: token})
 	must(t, err)

@@ -54,11 +54,14 @@ func (r Report) AddTo(p *hsm.Probe) {
 		switch step := r.ways[way]; {
 		case !copies || f.Answer != hsm.Works || step.Answer == hsm.Works:
 		case step.Answer == hsm.Fails:
-			p.Findings[i].Answer, p.Findings[i].Why = hsm.Fails, step.Why
+			p.Findings[i].Answer = hsm.Fails
+			p.Findings[i].Why = step.Why
 		default:
-			p.Findings[i].Answer, p.Findings[i].Why = hsm.Unknown, "Its test has passed, but no step has copied a key that way."
+			p.Findings[i].Answer = hsm.Unknown
+			p.Findings[i].Why = "Its test has passed, but no step has copied a key that way."
 		}
 	}
+
 	r.addWrappingKeyFinding(p)
 }
 
@@ -136,18 +139,25 @@ var callInNote = regexp.MustCompile(`\bC_[A-Z]\w+`)
 func (r *rehearsal) record(what, note string, err error) {
 	s := Step{What: what, Answer: hsm.Works, Why: note}
 	if skipped, is := errors.AsType[skip](err); is {
-		s.Answer, s.Why, s.Remedy = NotTried, skipped.why, skipped.remedy
+		s.Answer = NotTried
+		s.Why = skipped.why
+		s.Remedy = skipped.remedy
 	} else if err != nil {
-		s.Answer, s.Why, s.Remedy = hsm.Fails, brief(err), tellProject
+		s.Answer = hsm.Fails
+		s.Why = brief(err)
+		s.Remedy = tellProject
 		if f, is := errors.AsType[*failure](err); is {
 			s.Remedy = f.remedy()
 		}
 		if e, is := errors.AsType[*hsm.Error](err); is {
-			s.Call, s.Remedy = e.Call, cmp.Or(e.Advice, s.Remedy)
+			s.Call = e.Call
+			s.Remedy = cmp.Or(e.Advice, s.Remedy)
 		}
 		s.Call = cmp.Or(s.Call, callInNote.FindString(s.Why))
 	}
-	s.Why, s.Remedy = r.sentence(s.Why), r.sentence(s.Remedy)
+
+	s.Why = r.sentence(s.Why)
+	s.Remedy = r.sentence(s.Remedy)
 	r.Steps = append(r.Steps, s)
 }
 

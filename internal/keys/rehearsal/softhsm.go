@@ -39,6 +39,7 @@ func (r *rehearsal) softHSM(ctx context.Context) *side {
 	if r.soft != nil {
 		return &r.soft.side
 	}
+
 	r.soft = &softHSM{side: side{name: "SoftHSM"}}
 	switch {
 	case r.first.unfit != nil || r.stopped() != nil: // no step will run
@@ -55,6 +56,7 @@ func (r *rehearsal) softHSM(ctx context.Context) *side {
 			r.soft.unfit = skip{"no temporary SoftHSM token: " + err.Error(), "Check that SoftHSM works, and that TMPDIR is writable"}
 		}
 	}
+
 	return &r.soft.side
 }
 
@@ -67,10 +69,12 @@ func (s *softHSM) start(ctx context.Context, library string) error {
 		os.Remove(dir)
 		return err
 	}
+
 	config := filepath.Join(dir, softConfig)
 	if err := os.WriteFile(config, []byte(softhsm.Settings(dir)), 0o600); err != nil {
 		return err
 	}
+
 	s.module = hsm.Start(hsm.Config{Name: s.name, Path: library, Env: map[string]string{"SOFTHSM2_CONF": config}})
 	code := rand.Text()
 	info, err := s.module.InitToken(ctx, "probe", []byte(rand.Text()), []byte(code))

@@ -49,10 +49,12 @@ func TestSmartCardHSM(t *testing.T) {
 			if c.hasKey {
 				first.Generate(t, "EC:prime256v1", "payroll", "01")
 			}
+
 			var second *hsmcard.Device
 			if c.second != "" {
 				second = first.Beside(t, c.second)
 			}
+
 			first.Config.Lock = t.TempDir() + "/lock"
 			m := hsmtest.Start(t, first.Config)
 			probe, err := m.Probe(t.Context())

@@ -54,7 +54,8 @@ func (a Address) context(ephemeral []byte) []byte {
 func (a Address) Wrap(ctx context.Context, exp *hsm.Export) (b Bundle, err error) {
 	to := hsm.Receiver{Transport: a.Transport}
 	if SchemeOf(a.Transport) == hsm.Scheme {
-		b.Ephemeral, to.Context = exp.Ephemeral, a.context(exp.Ephemeral)
+		to.Context = a.context(exp.Ephemeral)
+		b.Ephemeral = exp.Ephemeral
 	}
 
 	b.PackageKey, err = exp.Address(ctx, to)
@@ -78,7 +79,8 @@ func (a Address) Bond(ctx context.Context, exp *hsm.Export) ([]byte, error) {
 func (a Address) Envelope(b Bundle, transport hsm.Ref) hsm.Envelope {
 	e := hsm.Envelope{Transport: transport, PackageKey: b.PackageKey, Scheme: SchemeOf(a.Transport)}
 	if e.Scheme == hsm.Scheme {
-		e.Ephemeral, e.Context = b.Ephemeral, a.context(b.Ephemeral)
+		e.Context = a.context(b.Ephemeral)
+		e.Ephemeral = b.Ephemeral
 	}
 	return e
 }
@@ -91,7 +93,8 @@ func Of(c syncpkg.Content, receiver string, index int) Bundle {
 	}
 	b := Bundle{PackageKey: c.KeyOf(index, receiver), Keys: c.Keys[index : index+1]}
 	if c.Scheme == syncpkg.SchemeECDHPerKey {
-		b.Ephemeral, b.PackageKey = b.PackageKey[:pointSize], b.PackageKey[pointSize:]
+		b.Ephemeral = b.PackageKey[:pointSize]
+		b.PackageKey = b.PackageKey[pointSize:]
 	}
 	return b
 }
@@ -112,13 +115,16 @@ func Join(receiver string, bundles []Bundle) syncpkg.Content {
 	if c := syncpkg.UnderWrappingKey(first.Keys); c.WrappingKey() != "" {
 		return c
 	}
+
 	c := syncpkg.Content{Scheme: syncpkg.SchemeRSA, Ephemeral: []byte{}}
 	byECDH := len(first.Ephemeral) > 0
 	if len(bundles) == 1 {
 		if byECDH {
-			c.Scheme, c.Ephemeral = syncpkg.SchemeECDHP521, first.Ephemeral
+			c.Scheme = syncpkg.SchemeECDHP521
+			c.Ephemeral = first.Ephemeral
 		}
-		c.PackageKeys, c.Keys = []syncpkg.PackageKey{{Receiver: receiver, Wrapped: first.PackageKey}}, first.Keys
+		c.PackageKeys = []syncpkg.PackageKey{{Receiver: receiver, Wrapped: first.PackageKey}}
+		c.Keys = first.Keys
 		return c
 	}
 

@@ -49,6 +49,7 @@ func (s Source) Export(ctx context.Context, to Address) (*Export, error) {
 	if s.Token.Profile().KeysStay {
 		return nil, ErrNoScheme
 	}
+
 	var failed error
 	for _, scheme := range schemesToTry(s.Schemes, SchemeOf(to.Transport)) {
 		e := &Export{source: s, to: to, firstHop: to}
@@ -62,6 +63,7 @@ func (s Source) Export(ctx context.Context, to Address) (*Export, error) {
 		}
 		failed = cmp.Or(failed, err)
 	}
+
 	return nil, cmp.Or(failed, ErrNoScheme)
 }
 
@@ -83,12 +85,14 @@ func (e *Export) begin(ctx context.Context, scheme string) (err error) {
 	if scheme == hsm.SchemeWhole {
 		e.packageKeys = map[string][]byte{}
 	}
+
 	if scheme != SchemeOf(e.to.Transport) {
 		if e.relay, err = Relay(ctx, e.source.Admin, hsm.TransportScheme(scheme)); err != nil {
 			return err
 		}
 		e.firstHop = e.to.Via(e.relay.Public)
 	}
+
 	e.shared, err = e.firstHop.Wrap(ctx, e.exp)
 	return err
 }
@@ -120,11 +124,13 @@ func (e *Export) Try(ctx context.Context, challenge []byte, keys []hsm.Incoming)
 	if e.packageKeys == nil {
 		return e.exp.Try(ctx, challenge, keys)
 	}
+
 	if e.transport.Public == nil {
 		if e.transport, err = EnsureTransportKey(ctx, e.source.Token, e.source.Node, nil, hsm.SchemeRSA); err != nil {
 			return nil, err
 		}
 	}
+
 	for i, k := range keys {
 		imp, err := e.transport.Open(ctx, e.relay, e.firstHop, Bundle{PackageKey: e.packageKeys[string(k.Blob)]})
 		if err != nil {
@@ -137,6 +143,7 @@ func (e *Export) Try(ctx context.Context, challenge []byte, keys []hsm.Incoming)
 		}
 		tried = append(tried, one...)
 	}
+
 	return tried, nil
 }
 

@@ -46,6 +46,7 @@ func PackageKeys(ctx context.Context, by Opener, from, to Address, bundles ...Bu
 		}
 		rewrapped[i].Keys = b.Keys
 	}
+
 	return rewrapped, nil
 }
 
@@ -67,16 +68,19 @@ func tryRelay(ctx context.Context, admin func() (*hsm.Token, error), transport [
 	if err != nil {
 		return err
 	}
+
 	relay, err := token.Relay(ctx, hsm.Scheme)
 	if err != nil {
 		return err
 	}
 	defer relay.Close()
+
 	exp, err := token.Export(ctx)
 	if err != nil {
 		return err
 	}
 	defer exp.Close()
+
 	from := Address{Transport: relay.Public}
 	b, err := from.Wrap(ctx, exp)
 	if err == nil {

@@ -26,6 +26,7 @@ func TestJoin(t *testing.T) {
 		}
 		return list
 	}
+
 	for scheme, all := range map[string][]Bundle{
 		syncpkg.SchemeECDHP521: bundles(pointSize, 40, 3), syncpkg.SchemeECDHPerKey: bundles(pointSize, 40, 1),
 		syncpkg.SchemeRSA: bundles(0, 384, 3), syncpkg.SchemeWhole: bundles(0, 384, 1),
@@ -35,7 +36,8 @@ func TestJoin(t *testing.T) {
 			t.Errorf("%s: %+v", scheme, c)
 		}
 		split := Split(c, "node1")
-		got, want := split[len(split)-1], all[len(all)-1]
+		got := split[len(split)-1]
+		want := all[len(all)-1]
 		if !bytes.Equal(got.Ephemeral, want.Ephemeral) || !bytes.Equal(got.PackageKey, want.PackageKey) || got.Keys[len(got.Keys)-1].Label != "c" {
 			t.Errorf("%s: the last bundle is %+v", scheme, got)
 		}
@@ -62,23 +64,28 @@ func TestAdminWithoutOAEP(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	to := Address{Transport: key.PublicKey().Bytes()}
 	exp, err := source.Export(t.Context(), to)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer exp.Close()
+
 	if _, err := exp.Bundles(t.Context(), nil); !errors.Is(err, ErrNoRelay) {
 		t.Errorf("passed on: %v", err)
 	}
+
 	transport := exp.relay.Public // any RSA key
 	if err := CheckRelay(t.Context(), source.Admin, transport); !errors.Is(err, ErrNoRelay) {
 		t.Errorf("before a restore: %v", err)
 	}
+
 	able := startToken(t, "calls 210B 210A\noaep\n")
 	if err := tryRelay(t.Context(), func() (*hsm.Token, error) { return able, nil }, transport); err != nil {
 		t.Errorf("an admin token with RSA-OAEP: %v", err)
 	}
+
 	source.Schemes = []string{}
 	if _, err := source.Export(t.Context(), to); !errors.Is(err, ErrNoScheme) {
 		t.Errorf("a token without a scheme: %v", err)

@@ -34,6 +34,7 @@ func TestDoubt(t *testing.T) {
 		"keeps":   {Wrapping: cluster.Wrapping{NotSent: "Ed25519"}},
 		"refuses": {Wrapping: cluster.Wrapping{NotReceived: "Ed25519"}},
 	}}
+
 	for _, c := range []struct {
 		holders  []string
 		to, want string

@@ -85,10 +85,12 @@ func Run(ctx context.Context, config Config) error {
 	if err := config.check(); err != nil {
 		return err
 	}
+
 	listeners, err := config.listen(config.Socket, statusSocket(config.Socket))
 	if err != nil {
 		return err
 	}
+
 	a := &agent{Config: config}
 	a.reload()
 	a.service.started.Wait()
@@ -99,6 +101,7 @@ func Run(ctx context.Context, config Config) error {
 	if a.Ready != nil {
 		a.Ready()
 	}
+
 	for ctx.Err() == nil {
 		select {
 		case <-time.After(reloadInterval):
@@ -106,10 +109,12 @@ func Run(ctx context.Context, config Config) error {
 		case <-ctx.Done():
 		}
 	}
+
 	a.notify("STOPPING=1\nSTATUS=Stopping")
 	for _, ln := range listeners {
 		ln.Close()
 	}
+
 	accepting.Wait()
 	a.service.retire()
 	a.background.Wait()
@@ -148,6 +153,7 @@ func (a *agent) reloadLocked() {
 	if err == nil && a.loadErr == nil && a.file != nil && os.SameFile(file, a.file) && file.ModTime().Equal(a.file.ModTime()) {
 		return
 	}
+
 	a.file = file
 	e, err := a.enrollment()
 	if err != nil {
@@ -159,6 +165,7 @@ func (a *agent) reloadLocked() {
 	if err != nil && a.loadErr == nil {
 		a.Log.Error("the enrollment cannot be used", "error", err)
 	}
+
 	a.loadErr = err
 	if a.service != nil {
 		same := bytes.Equal(a.service.secret, e.Secret)
@@ -170,6 +177,7 @@ func (a *agent) reloadLocked() {
 		}
 		a.service.retire()
 	}
+
 	a.service = a.start(e)
 }
 
@@ -179,6 +187,7 @@ func (a *agent) start(e enrollment) *service {
 	s.handler = a.Token(s.slot)
 	life, end := context.WithCancel(context.Background())
 	s.callCtx = life
+
 	s.acceptCtx, s.retire = context.WithCancel(life)
 	status := `Not enrolled: run "keyferry-client enroll".`
 	if e.Secret != nil {
@@ -193,6 +202,7 @@ func (a *agent) start(e enrollment) *service {
 	} else {
 		a.Log.Info("the agent is waiting for an enrollment", "socket", a.Socket, "dir", a.Dir)
 	}
+
 	a.notify("STATUS=" + status)
 	a.background.Go(func() {
 		<-s.acceptCtx.Done()
@@ -215,22 +225,26 @@ func (a *agent) accept(ln net.Listener, serve func(context.Context, *service, *n
 			time.Sleep(100 * time.Millisecond)
 			continue
 		}
+
 		conn := accepted.(*net.UnixConn)
 		who, err := callerOf(conn)
 		if err != nil {
 			conn.Close()
 			continue
 		}
+
 		if !a.conns.acquire(who.user) {
 			a.refuse(who, "too many connections are open")
 			conn.Close()
 			continue
 		}
+
 		a.mu.Lock()
 		a.reloadLocked() // a program may start right after the enrollment
 		s := a.service
 		s.calls.Add(1)
 		a.mu.Unlock()
+
 		go func() {
 			defer s.calls.Done()
 			defer a.conns.release(who.user)
@@ -274,6 +288,7 @@ func (c Config) listen(paths ...string) (listeners []net.Listener, err error) {
 			return nil, err
 		}
 	}
+
 	for _, path := range paths {
 		ln, err := listenAt(path, passed)
 		if err != nil {
@@ -284,6 +299,7 @@ func (c Config) listen(paths ...string) (listeners []net.Listener, err error) {
 		}
 		listeners = append(listeners, ln)
 	}
+
 	return listeners, nil
 }
 

@@ -69,6 +69,7 @@ func TestStatus(t *testing.T) {
 		}
 		return r
 	}
+
 	want(Check{}, "not_enrolled no_agent", false)
 	stop := run(t, config)
 	want(Check{}, "not_enrolled", false)
@@ -80,6 +81,7 @@ func TestStatus(t *testing.T) {
 	if r := want(Check{}, "", false); len(r.Warnings) > 0 || !slices.Equal(r.Keys, []string{"ca"}) || r.PINAccepted || !r.Serves.All {
 		t.Errorf("%+v", r)
 	}
+
 	want(Check{PIN: pin, Sign: "ca"}, "", true)
 	want(Check{PIN: pin, Sign: "other"}, "no_such_key", false)
 	f.set(func() { _, f.key, _ = ed25519.GenerateKey(nil) })
@@ -89,6 +91,7 @@ func TestStatus(t *testing.T) {
 	if r := want(Check{}, "no_key", false); len(r.Failures) != 1 || r.Failures[0].Code != p11client.WrongPIN || int(r.Failures[0].User) != os.Getuid() {
 		t.Errorf("failures: %+v", r.Failures)
 	}
+
 	f.set(func() { f.welcome.Problem = "it is closed" })
 	want(Check{}, "slot_unavailable slot_unavailable", false)
 	f.set(func() { f.refusal = p11client.Errorf(p11client.Suspended, "it is suspended") })
@@ -103,8 +106,11 @@ func TestStatus(t *testing.T) {
 func TestJudge(t *testing.T) {
 	_, config := enrolled(t)
 	e := stored(t, config)
-	good, alone := failover.NodeState{Welcome: p11client.Welcome{Current: true}}, failover.NodeState{}
-	unknown, clock := failover.NodeState{Err: p11client.Errorf(p11client.UnknownClient, "no")}, failover.NodeState{Err: p11client.ErrClock}
+	good := failover.NodeState{Welcome: p11client.Welcome{Current: true}}
+	alone := failover.NodeState{}
+
+	unknown := failover.NodeState{Err: p11client.Errorf(p11client.UnknownClient, "no")}
+	clock := failover.NodeState{Err: p11client.ErrClock}
 	for _, c := range []struct {
 		a, b               failover.NodeState
 		later              time.Duration
@@ -118,7 +124,8 @@ func TestJudge(t *testing.T) {
 		{good, good, -48 * time.Hour, "", "clock"},
 	} {
 		var r Report
-		c.a.Name, c.b.Name = "a", "b"
+		c.a.Name = "a"
+		c.b.Name = "b"
 		r.checkNodes(e, []failover.NodeState{c.a, c.b}, time.Now().Add(c.later))
 		if codes(r.Problems) != c.problems || codes(r.Warnings) != c.warnings {
 			t.Errorf("%v and %v, want %q and %q", r.Problems, r.Warnings, c.problems, c.warnings)
@@ -142,6 +149,7 @@ func TestCallers(t *testing.T) {
 			t.Errorf("%+v", c)
 		}
 	}
+
 	if c := allowed.callers(); c.All || !slices.Equal(c.Users, []string{"4001"}) || !slices.Equal(c.Groups, []string{"5001"}) {
 		t.Errorf("status shows %+v", c)
 	}
@@ -162,7 +170,8 @@ func TestCallers(t *testing.T) {
 	if !open.acquire(2) || open.byUser[1] != maxPerUser {
 		t.Errorf("one user has %d connections", open.byUser[1])
 	}
-	if open.release(1); !open.acquire(1) {
+	open.release(1)
+	if !open.acquire(1) {
 		t.Error("a closed connection still counts")
 	}
 }

@@ -37,6 +37,7 @@ func ParseAllowed(users, groups []string) (a Allowed, err error) {
 	if err != nil {
 		return a, err
 	}
+
 	a.Groups, err = lookupIDs("group", groups, func(name string) (string, error) {
 		g, err := user.LookupGroup(name)
 		if err != nil {
@@ -80,6 +81,7 @@ func (a Allowed) callers() *Callers {
 			c.Users = append(c.Users, name)
 		}
 	}
+
 	for _, id := range a.Groups {
 		name := fmt.Sprint(id)
 		if g, err := user.LookupGroupId(name); err == nil {

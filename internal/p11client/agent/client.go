@@ -61,9 +61,10 @@ func (c *client) failoverClient() failover.Client {
 func (c *client) handleWelcome(w p11client.Welcome) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !w.Current || len(w.Nodes) == 0 || w.Index < c.state.Index && time.Since(c.confirmed) < staleIndexWindow {
+	if !w.Current || len(w.Nodes) == 0 || (w.Index < c.state.Index && time.Since(c.confirmed) < staleIndexWindow) {
 		return
 	}
+
 	old := c.state.welcome()
 	c.confirmed = time.Now()
 	c.state.applyWelcome(w)
@@ -77,9 +78,11 @@ func (c *client) handleWelcome(w p11client.Welcome) {
 	} else if c.saveErr == nil && w.Index >= old.Index {
 		return
 	}
+
 	if c.state.Replicas {
 		return
 	}
+
 	err := c.dir.update(c.state)
 	if err != nil && c.saveErr == nil {
 		c.log.Error("what has changed cannot be stored", "error", err)
@@ -106,6 +109,7 @@ func (c *client) renewLoop(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
+
 		c.mu.Lock()
 		if err != nil {
 			wait = renewRetry
@@ -113,6 +117,7 @@ func (c *client) renewLoop(ctx context.Context) {
 				c.log.Warn("the certificate cannot be renewed yet", "expires", c.state.Certificate.Leaf.NotAfter, "error", err)
 			}
 		}
+
 		c.renewErr = err
 		c.mu.Unlock()
 		if retry.Sleep(ctx, wait) != nil {
@@ -125,9 +130,11 @@ func (c *client) renewIfNeeded(ctx context.Context) error {
 	c.mu.Lock()
 	e := c.state
 	c.mu.Unlock()
+
 	if e.Next == nil && !renewalDue(e.Certificate.Leaf) && (e.Previous == nil || !c.knownOnlyByPrevious(ctx)) {
 		return nil
 	}
+
 	// The next key is stored before it is sent to a node, and the current one stays valid, so a crash at any point does no harm.
 	next := e.Next
 	if next == nil || renewalDue(next.Leaf) {
@@ -139,13 +146,20 @@ func (c *client) renewIfNeeded(ctx context.Context) error {
 			return err
 		}
 	}
+
 	accepted, err := c.slot.Renew(ctx, next.tls())
 	if err != nil {
 		return err
 	}
-	if err := c.updateEnrollment(func(e *enrollment) { e.Certificate, e.Previous, e.Next = next, (*credential)(accepted), nil }); err != nil {
+
+	if err := c.updateEnrollment(func(e *enrollment) {
+		e.Previous = (*credential)(accepted)
+		e.Certificate = next
+		e.Next = nil
+	}); err != nil {
 		return err
 	}
+
 	c.log.Info("the certificate is renewed", "expires", next.Leaf.NotAfter)
 	return nil
 }
@@ -165,7 +179,8 @@ func (c *client) updateEnrollment(f func(*enrollment)) error {
 	if err := c.dir.update(e); err != nil {
 		return err
 	}
-	c.state, c.saveErr = e, nil
+	c.state = e
+	c.saveErr = nil
 	c.slot.Update(c.failoverClient())
 	return nil
 }

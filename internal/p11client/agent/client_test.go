@@ -45,14 +45,16 @@ func TestRenewal(t *testing.T) {
 		f, config := enrolled(t)
 		first := stored(t, config).Certificate.Leaf
 		time.Sleep(28 * day)
-		if briefly(t, config, time.Second); !stored(t, config).Certificate.Leaf.Equal(first) {
+		briefly(t, config, time.Second)
+		if !stored(t, config).Certificate.Leaf.Equal(first) {
 			t.Fatal("it was renewed too early")
 		}
 
 		time.Sleep(2 * day)
 		blocked := store(config.Dir).path(enrollmentFile + ".new")
 		must(t, os.MkdirAll(blocked+"/full", 0o700))
-		if briefly(t, config, time.Second); len(f.certificates) != 1 {
+		briefly(t, config, time.Second)
+		if len(f.certificates) != 1 {
 			t.Fatal("a key that is not stored was registered")
 		}
 		must(t, os.RemoveAll(blocked))
@@ -83,6 +85,7 @@ func TestLearnsOfNodes(t *testing.T) {
 		f, config := enrolled(t)
 		c := newClient(config, stored(t, config))
 		defer c.slot.Close()
+
 		for _, step := range []struct {
 			name    string
 			index   uint64
@@ -96,7 +99,8 @@ func TestLearnsOfNodes(t *testing.T) {
 			{"restored", 3, true, staleIndexWindow, true},
 		} {
 			f.set(func() {
-				f.welcome.Index, f.welcome.Current = step.index, step.current
+				f.welcome.Index = step.index
+				f.welcome.Current = step.current
 				f.welcome.Nodes = []p11client.Node{{Name: "a", Address: step.name}, {Name: step.name, Address: "c:443", Keys: []string{step.name}}}
 			})
 			time.Sleep(step.wait)

@@ -35,6 +35,7 @@ func readCredential(path string) (e enrollment, err error) {
 	if cause, ok := errors.AsType[*fs.PathError](err); ok {
 		err = cause.Err
 	}
+
 	switch {
 	case errors.Is(err, fs.ErrPermission):
 		return e, fmt.Errorf("this user (uid %d) may not read the credential %s: change its mode or group, in Kubernetes with fsGroup", os.Geteuid(), path)
@@ -45,6 +46,7 @@ func readCredential(path string) (e enrollment, err error) {
 	case !e.Replicas:
 		return e, fmt.Errorf("%s is the enrollment of one machine, which cannot be shared: have a crypto officer add a client for replicas", path)
 	}
+
 	return e, nil
 }
 
@@ -88,6 +90,7 @@ func (f CredentialFile) Create(ctx context.Context, code p11client.EnrollmentCod
 	if err := f.CheckCreate(); err != nil {
 		return err
 	}
+
 	return f.write(code, f.PIN == "", show, func(p pendingEnrollment) (e enrollment, err error) {
 		if old, err := readCredential(f.Path); !errors.Is(err, fs.ErrNotExist) && !bytes.Equal(old.Secret, p.Secret) {
 			return e, f.exists()
@@ -108,17 +111,20 @@ func (f CredentialFile) Replace(ctx context.Context, code p11client.EnrollmentCo
 	if err := f.CheckReplace(); err != nil {
 		return err
 	}
+
 	return f.write(code, false, show, func(p pendingEnrollment) (enrollment, error) {
 		e, err := readCredential(f.Path)
 		if err != nil || e.Certificate.Leaf.Equal(p.Certificate.Leaf) { // an earlier attempt has written it
 			return e, err
 		}
+
 		replace := func(from *credential) (p11client.Welcome, error) {
 			return askNode(ctx, f.dial, codeNode(code, f.Address), from, func(c *p11client.Conn) (p11client.Welcome, error) {
 				return p11client.OpReplaceCredential.Call(c, nil,
 					p11client.ReplaceCredential{Secret: code.Secret[:], Certificate: p.Certificate.Leaf.Raw, EndOther: f.End})
 			})
 		}
+
 		from := e.Certificate
 		w, err := replace(from)
 		if p11client.CodeOf(err) == p11client.UnknownClient && e.Previous != nil { // as after a restore
@@ -128,7 +134,9 @@ func (f CredentialFile) Replace(ctx context.Context, code p11client.EnrollmentCo
 		if code := p11client.CodeOf(err); code == p11client.UnknownClient || code == p11client.Expired {
 			err = fmt.Errorf(`%s cannot be replaced: %w; use the newest file, or start again with "keyferry-client credential create"`, f.Path, err)
 		}
-		e.Certificate, e.Previous = p.Certificate, from
+
+		e.Certificate = p.Certificate
+		e.Previous = from
 		e.applyWelcome(w)
 		return e, err
 	})
@@ -143,6 +151,7 @@ func (f CredentialFile) write(code p11client.EnrollmentCode, newPIN bool, show f
 		return err
 	}
 	defer unlock()
+
 	_, err = os.Lstat(dir.path(f.pending()))
 	first := err != nil
 	p, err := preparePending(dir, f.pending(), code, newPIN)
@@ -152,6 +161,7 @@ func (f CredentialFile) write(code p11client.EnrollmentCode, newPIN bool, show f
 	if err != nil {
 		return err
 	}
+
 	e, err := register(p)
 	if code := p11client.CodeOf(err); err != nil && first && !code.Local() && code != p11client.Incomplete {
 		os.Remove(dir.path(f.pending())) // the node has refused the only attempt
@@ -159,6 +169,7 @@ func (f CredentialFile) write(code p11client.EnrollmentCode, newPIN bool, show f
 	if err != nil {
 		return err
 	}
+
 	result := Enrolled{Welcome: e.welcome(), CertificateUntil: e.Certificate.Leaf.NotAfter}
 	if newPIN {
 		result.PIN = p.PIN

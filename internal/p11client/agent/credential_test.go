@@ -28,19 +28,23 @@ func (f *fake) forReplicas() <-chan announcement {
 		}
 		return f.welcome, nil
 	}
+
 	p11client.OpCreateCredential.Handle(&f.mux, func(_ context.Context, c p11client.Caller, _ p11client.CreateCredential) (p11client.Welcome, error) {
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		if f.proof != nil && !bytes.Equal(f.proof, c.Proof) {
 			return p11client.Welcome{}, p11client.Errorf(p11client.Expired, "the code was used")
 		}
-		f.certificates, f.proof = [][]byte{c.Certificate}, c.Proof
+		f.certificates = [][]byte{c.Certificate}
+		f.proof = c.Proof
 		return registered()
 	})
+
 	handle(f, p11client.OpReplaceCredential, func(c p11client.Caller, r p11client.ReplaceCredential) (p11client.Welcome, error) {
 		f.certificates = [][]byte{c.Certificate, r.Certificate}
 		return registered()
 	})
+
 	handle(f, p11client.OpAnnounce, func(c p11client.Caller, a p11client.Announce) (p11client.Welcome, error) {
 		heard <- announcement{a, c.Certificate}
 		return f.welcome, nil
@@ -55,12 +59,14 @@ func TestCredentialFile(t *testing.T) {
 	file := CredentialFile{Path: filepath.Join(dir, "credential.json"), dial: f.dial}
 	var pin string
 	show := func(e Enrolled) error { pin += e.PIN; return nil }
+
 	read := func() enrollment {
 		t.Helper()
 		e, err := readCredential(file.Path)
 		must(t, err)
 		return e
 	}
+
 	await := func(what string, want func(announcement) bool) {
 		t.Helper()
 		for limit := time.After(30 * time.Second); ; {
@@ -88,7 +94,10 @@ func TestCredentialFile(t *testing.T) {
 
 	config := f.config(t)
 	config.Credential = file.Path
-	f.set(func() { f.welcome.Slot, f.welcome.Index = "moved", 101 })
+	f.set(func() {
+		f.welcome.Slot = "moved"
+		f.welcome.Index = 101
+	})
 	stop := run(t, config)
 	conn := connect(t, config, "moved")
 	if after, _ := os.ReadFile(file.Path); !bytes.Equal(after, content) {
@@ -114,10 +123,12 @@ func TestCredentialFile(t *testing.T) {
 	if r := Status(t.Context(), config.Dir, config.Socket, check); !r.Works || !r.Replicas || codes(r.Warnings) != "damaged" {
 		t.Errorf("without the file: %+v", r)
 	}
+
 	f.set(func() { f.refusal = p11client.Errorf(p11client.UnknownClient, "revoked") })
 	if r := Status(t.Context(), config.Dir, config.Socket, check); codes(r.Problems) != "revoked" || !strings.Contains(r.Problems[0].Message, "secret") {
 		t.Errorf("revoked: %+v", r)
 	}
+
 	f.set(func() { f.refusal = nil })
 	stop()
 	await("that the copy has stopped", func(a announcement) bool { return a.Stopped })

@@ -33,14 +33,19 @@ const keyVisibilityHint = "A client sees only the keys and purposes (ca, ocsp, o
 
 // diagnose fills a report. It stops at the first step that fails, since later ones would only repeat that.
 func (c *client) diagnose(ctx context.Context, r *Report, check Check) {
-	r.Failures, r.Differences = c.slot.FailuresFor(ctx), c.slot.Differences()
+	r.Failures = c.slot.FailuresFor(ctx)
+	r.Differences = c.slot.Differences()
 	nodes := c.slot.Probe(ctx)
 	for _, n := range nodes {
 		c.handleWelcome(n.Welcome)
 	}
+
 	c.mu.Lock()
-	e, unsaved, unrenewed := c.state, c.saveErr, c.renewErr
+	e := c.state
+	unsaved := c.saveErr
+	unrenewed := c.renewErr
 	c.mu.Unlock()
+
 	r.checkNodes(e, nodes, time.Now())
 	if e.Replicas {
 		defer r.adviseReplica(time.Now())
@@ -48,38 +53,45 @@ func (c *client) diagnose(ctx context.Context, r *Report, check Check) {
 	if unrenewed != nil {
 		r.warn("not_renewed", "The certificate cannot be renewed, and expires on %s: %v.", e.Certificate.Leaf.NotAfter.Format(time.DateOnly), unrenewed)
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(c.addresses)) {
 		if !slices.ContainsFunc(e.Nodes, func(n p11client.Node) bool { return n.Name == name }) {
 			r.warn("unknown_node", "The agent has an --address for %s, and the cluster has no node of that name.", name)
 		}
 	}
+
 	if unsaved != nil {
 		r.warn("not_stored", "Changes of the cluster will be forgotten at a restart: %v.", unsaved)
 	}
 	if len(r.Problems) > 0 {
 		return
 	}
+
 	objects, err := c.slot.Objects(ctx)
 	if err != nil {
 		r.problem("no_listing", "The keys cannot be listed: %v.", err)
 		return
 	}
+
 	keys := namedKeys(objects.All)
 	r.checkKeys(e.welcome(), keys)
 	r.listDifferences(keys)
 	if check.PIN == nil {
 		return
 	}
+
 	proof, err := c.slot.Login(ctx, check.PIN)
 	if p11client.CodeOf(err) == p11client.WrongPIN {
 		r.problem(wrongPIN, `The PIN is wrong. If it is lost, run "sudo %s --replace" with a new code.`, r.enroll)
 	} else if err != nil {
 		r.problem("no_login", "The PIN cannot be checked: %v.", err)
 	}
+
 	r.PINAccepted = err == nil
 	if !r.PINAccepted || check.Sign == "" {
 		return
 	}
+
 	keys = slices.DeleteFunc(keys, func(o p11client.Object) bool {
 		return o.Label != check.Sign && hex.EncodeToString(o.ID) != check.Sign && (len(check.Sign) < shortFingerprint || !strings.HasPrefix(o.Ref, check.Sign))
 	})
@@ -87,6 +99,7 @@ func (c *client) diagnose(ctx context.Context, r *Report, check Check) {
 		r.warn("several_keys", "%d keys are called %q, and only the one with the ID %x was tried. Give an ID or a fingerprint to try another.",
 			len(keys), check.Sign, keys[0].ID)
 	}
+
 	if len(keys) == 0 {
 		r.problem("no_such_key", "This client has no key %q. %s", check.Sign, keyVisibilityHint)
 	} else if onlyDecrypts(e.welcome(), keys[0]) {
@@ -99,7 +112,8 @@ func (c *client) diagnose(ctx context.Context, r *Report, check Check) {
 	} else if err := testSignature(ctx, c.slot, proof, keys[0]); err != nil {
 		r.problem("no_signature", "The test signature with %q has failed: %v.", check.Sign, err)
 	} else {
-		r.Works, r.Secret = true, keys[0].Class == p11client.SecretKey
+		r.Works = true
+		r.Secret = keys[0].Class == p11client.SecretKey
 	}
 }
 
@@ -131,8 +145,14 @@ func namedKeys(all []p11client.Object) (keys []p11client.Object) {
 // checkNodes adds the client, its nodes and their problems to the report.
 func (r *Report) checkNodes(e enrollment, nodes []failover.NodeState, now time.Time) {
 	leaf := e.Certificate.Leaf
-	r.Client, r.Cluster, r.Token, r.Rights, r.Expires, r.CertificateExpires = e.Client, e.Cluster, e.Slot, e.Rights, e.Until, leaf.NotAfter
+	r.Client = e.Client
+	r.Cluster = e.Cluster
+	r.Token = e.Slot
+	r.Rights = e.Rights
+	r.Expires = e.Until
+	r.CertificateExpires = leaf.NotAfter
 	var ready, welcoming, current int
+
 	var refusal, clock error
 	var troubled []NodeReport
 	for _, n := range nodes {
@@ -147,6 +167,7 @@ func (r *Report) checkNodes(e enrollment, nodes []failover.NodeState, now time.T
 		case NodeUnreachable, NodeUnavailable:
 			troubled = append(troubled, report)
 		}
+
 		if n.Err == nil {
 			welcoming++
 		}
@@ -169,11 +190,13 @@ func (r *Report) checkNodes(e enrollment, nodes []failover.NodeState, now time.T
 	case refused:
 		r.problem(string(code), "The cluster refuses this client: %v.", refusal)
 	}
+
 	if clock != nil && ready == 0 {
 		r.problem("clock", "The clock of this machine or of the nodes is wrong. It is %s here.", now.UTC().Format(time.RFC3339))
 	} else if now.Before(leaf.NotBefore) {
 		r.warn("clock", "The clock of this machine is probably wrong: it is %s here, which is before its certificate was created.", now.UTC().Format(time.RFC3339))
 	}
+
 	if refused {
 		return
 	}
@@ -182,6 +205,7 @@ func (r *Report) checkNodes(e enrollment, nodes []failover.NodeState, now time.T
 	if ready == 0 {
 		add = r.problem
 	}
+
 	for _, n := range troubled {
 		switch n.State {
 		case NodeUnreachable:
@@ -192,12 +216,14 @@ func (r *Report) checkNodes(e enrollment, nodes []failover.NodeState, now time.T
 			add("slot_unavailable", "The node %s cannot use the slot: %s.", n.Name, n.Detail)
 		}
 	}
+
 	switch {
 	case ready == 0 && len(troubled) == 0:
 		r.problem("no_slot", "No node has the slot %s.", e.Slot)
 	case ready == 1:
 		r.warn("one_node", "Only one node can use the slot. If that node fails, programs cannot sign.")
 	}
+
 	if welcoming > 0 && current == 0 {
 		r.warn("no_majority", "No node that answers is in contact with a majority. Keys can be used, but not created or changed.")
 	}
@@ -211,16 +237,21 @@ func describeNode(n failover.NodeState, hasSlot bool) NodeReport {
 	answer, answered := errors.AsType[*p11client.Error](n.Err)
 	switch {
 	case answered && !answer.Code.Local():
-		r.State, r.Detail = NodeRefuses, answer.Message
+		r.State = NodeRefuses
+		r.Detail = answer.Message
 	case answered:
-		r.State, r.Detail = NodeUnavailable, answer.Message
+		r.State = NodeUnavailable
+		r.Detail = answer.Message
 	case n.Err != nil:
-		r.State, r.Detail = NodeUnreachable, n.Err.Error()
+		r.State = NodeUnreachable
+		r.Detail = n.Err.Error()
 	case !hasSlot:
 		r.State = NodeWithoutSlot
 	case n.Welcome.Problem != "":
-		r.State, r.Detail = NodeUnavailable, n.Welcome.Problem
+		r.State = NodeUnavailable
+		r.Detail = n.Welcome.Problem
 	}
+
 	return r
 }
 
@@ -246,6 +277,7 @@ func (r *Report) checkKeys(w p11client.Welcome, keys []p11client.Object) {
 		r.Keys = append(r.Keys, cmp.Or(k.Label, k.Ref))
 		usable = usable || canUse(w, k)
 	}
+
 	slices.Sort(r.Keys)
 	switch {
 	case usable:
@@ -269,26 +301,32 @@ func testSignature(ctx context.Context, slot p11client.Slot, proof p11client.Pro
 	if key.Class == p11client.SecretKey {
 		return testSecret(ctx, slot, proof, key)
 	}
+
 	message := []byte("Test signature of keyferry-client status " + rand.Text())
 	digest := sha256.Sum256(message)
 	request := p11client.Sign{Key: key.Ref}
+
 	var valid func(signature []byte) bool
 	public, _ := x509.ParsePKIXPublicKey(key.Value)
 	switch public := public.(type) {
 	case *rsa.PublicKey:
-		request.Scheme, request.Data = p11client.RSAPKCS1, append([]byte(sha256Prefix), digest[:]...)
+		request.Scheme = p11client.RSAPKCS1
+		request.Data = append([]byte(sha256Prefix), digest[:]...)
 		valid = func(s []byte) bool { return rsa.VerifyPKCS1v15(public, crypto.SHA256, digest[:], s) == nil }
 	case ed25519.PublicKey:
-		request.Scheme, request.Data = p11client.EdDSA, message
+		request.Scheme = p11client.EdDSA
+		request.Data = message
 		valid = func(s []byte) bool { return ed25519.Verify(public, message, s) }
 	default:
 		k, err := pubkey.Parse(key.Value) // it has more curves
 		if err != nil || k.Type != pubkey.EC {
 			return errors.New("this command tries only RSA, EC and Ed25519 keys: test this one with its program")
 		}
-		request.Scheme, request.Data = p11client.ECDSA, digest[:]
+		request.Scheme = p11client.ECDSA
+		request.Data = digest[:]
 		valid = func(s []byte) bool { return k.VerifyDigest(digest[:], s) }
 	}
+
 	signature, err := slot.Sign(ctx, proof, request)
 	if err == nil && !valid(signature) {
 		return errors.New("the signature does not match the public key")
@@ -303,13 +341,16 @@ func testSecret(ctx context.Context, slot p11client.Slot, proof p11client.Proof,
 		_, err := slot.Secret(ctx, proof, p11client.Secret{Key: key.Ref, Scheme: p11client.HMAC, Hash: crypto.SHA256, Data: text})
 		return err
 	}
+
 	r := p11client.Secret{Key: key.Ref, Scheme: p11client.AESGCM, Data: text, IV: make([]byte, 12), Tag: 16}
 	rand.Read(r.IV)
 	ciphertext, err := slot.Secret(ctx, proof, r)
 	if err != nil {
 		return err
 	}
-	r.Data, r.Decrypt = ciphertext, true
+
+	r.Data = ciphertext
+	r.Decrypt = true
 	plain, err := slot.Secret(ctx, proof, r)
 	if err == nil && !bytes.Equal(plain, text) {
 		err = errors.New("the decrypted text is not the encrypted one")

@@ -61,6 +61,7 @@ func (o Enrollment) Check() error {
 	if err := checkOptions(o.PIN, o.Address); err != nil {
 		return err
 	}
+
 	err := os.MkdirAll(o.Dir, 0o700)
 	if err == nil {
 		err = unix.Access(o.Dir, unix.R_OK|unix.W_OK|unix.X_OK)
@@ -70,6 +71,7 @@ func (o Enrollment) Check() error {
 	} else if err != nil {
 		return fmt.Errorf("%s cannot be used: %w", o.Dir, err)
 	}
+
 	if _, err := os.Lstat(store(o.Dir).path(pendingFile)); err == nil {
 		return nil // the code decides whether this repeats an attempt
 	}
@@ -92,7 +94,7 @@ func checkOptions(pin, address string) error {
 func (o Enrollment) replaces(secret []byte) (string, error) {
 	old, err := store(o.Dir).enrollment()
 	switch {
-	case errors.Is(err, fs.ErrNotExist) || err == nil && string(old.Secret) == string(secret):
+	case errors.Is(err, fs.ErrNotExist) || (err == nil && string(old.Secret) == string(secret)):
 		return "", nil
 	case o.Replace:
 		return old.Client, nil
@@ -109,16 +111,19 @@ func (o Enrollment) Run(ctx context.Context, code p11client.EnrollmentCode, show
 	if err := o.Check(); err != nil {
 		return err
 	}
+
 	dir := store(o.Dir)
 	unlock, err := dir.lock()
 	if err != nil {
 		return err
 	}
 	defer unlock()
+
 	p, err := preparePending(dir, pendingFile, code, o.PIN == "")
 	if err != nil {
 		return err
 	}
+
 	var result Enrolled
 	if result.Replaced, err = o.replaces(p.Secret); err != nil {
 		return err
@@ -126,6 +131,7 @@ func (o Enrollment) Run(ctx context.Context, code p11client.EnrollmentCode, show
 	if err := save(dir, pendingFile, p); err != nil {
 		return err
 	}
+
 	node := codeNode(code, o.Address)
 	machine, _ := os.Hostname() // only for display
 	result.Welcome, err = askNode(ctx, o.dial, node, p.Certificate, func(c *p11client.Conn) (p11client.Welcome, error) {
@@ -135,6 +141,7 @@ func (o Enrollment) Run(ctx context.Context, code p11client.EnrollmentCode, show
 	if err != nil {
 		return err
 	}
+
 	e := enrollment{Secret: p.Secret, Certificate: p.Certificate, Addresses: map[string]string{result.Node: node.Address}}
 	e.applyWelcome(result.Welcome)
 	if err := save(dir, enrollmentFile, e); err != nil {
@@ -181,6 +188,7 @@ func askNode(ctx context.Context, dial failover.Dialer, node p11client.Node, as 
 	if dial == nil {
 		dial = p11client.Dial
 	}
+
 	c, err := dial(ctx, node, as.tls())
 	switch {
 	case errors.Is(err, p11client.ErrOtherNode):
@@ -192,6 +200,7 @@ func askNode(ctx context.Context, dial failover.Dialer, node p11client.Node, as 
 	}
 	defer c.Close()
 	defer context.AfterFunc(ctx, func() { c.SetDeadline(time.Now()) })()
+
 	w, err = call(c)
 	switch code := p11client.CodeOf(err); {
 	case code.Local() || code == p11client.Incomplete:

@@ -9,11 +9,13 @@ import (
 )
 
 func TestEnrollmentCanBeRepeated(t *testing.T) {
-	f, o := newFake(t), Enrollment{Dir: t.TempDir() + "/new", Address: "gateway:8443"}
+	f := newFake(t)
+	o := Enrollment{Dir: t.TempDir() + "/new", Address: "gateway:8443"}
 	f.down = true
 	_, err := f.enroll(o)
 	wantError(t, err, "gateway:8443 cannot be reached: connection refused")
-	f.down, f.loseReply = false, true
+	f.down = false
+	f.loseReply = true
 	_, err = f.enroll(o)
 	wantError(t, err, "repeat the command")
 
@@ -39,12 +41,14 @@ func TestEnrollmentCanBeRepeated(t *testing.T) {
 }
 
 func TestEnrollmentIsNotOverwritten(t *testing.T) {
-	f, o := newFake(t), Enrollment{Dir: t.TempDir(), PIN: "a shared PIN"}
+	f := newFake(t)
+	o := Enrollment{Dir: t.TempDir(), PIN: "a shared PIN"}
 	owner := os.Getuid()
 	if owner == 0 { // as with sudo, where the directory is that of the service
 		owner = 65534
 		must(t, os.Chown(o.Dir, owner, owner))
 	}
+
 	result, err := f.enroll(o)
 	must(t, err)
 	info, err := os.Stat(store(o.Dir).path(enrollmentFile))
@@ -52,6 +56,7 @@ func TestEnrollmentIsNotOverwritten(t *testing.T) {
 	if got := info.Sys().(*syscall.Stat_t).Uid; result.PIN != "" || int(got) != owner {
 		t.Errorf("the PIN %q is shown, and the file belongs to %d", result.PIN, got)
 	}
+
 	before, _ := store(o.Dir).enrollment()
 	_, err = f.enroll(o)
 	wantError(t, err, "already the client ejbca")
@@ -64,7 +69,8 @@ func TestEnrollmentIsNotOverwritten(t *testing.T) {
 	must(t, store(o.Dir).update(before))
 
 	result, err = newFake(t).enroll(o)
-	if must(t, err); result.Replaced != "ejbca" {
+	must(t, err)
+	if result.Replaced != "ejbca" {
 		t.Errorf("it has replaced %q", result.Replaced)
 	}
 	wantError(t, store(o.Dir).update(before), "enrolled again")

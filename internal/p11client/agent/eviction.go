@@ -35,10 +35,12 @@ func (c *connEvictor) add(user uint32, conn *net.UnixConn) (remove func()) {
 			most = u
 		}
 	}
+
 	if conns := c.byUser[most]; all > maxConnections-spareConnections || len(conns) > maxPerUser-spareConnections {
 		conns[0].CloseRead()
 		c.byUser[most] = conns[1:]
 	}
+
 	return func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()

@@ -47,6 +47,7 @@ func newFake(t *testing.T) *fake {
 		welcome: p11client.Welcome{Client: "ejbca", Cluster: "pki", Slot: "issuing", Rights: []p11client.Right{p11client.RightSign}, Index: 100, Current: true, Node: "a",
 			Nodes: []p11client.Node{{Name: "a", Address: "a:443", HasSlot: true}, {Name: "b", Address: "b:443", HasSlot: true}}}}
 	t.Cleanup(f.disconnect)
+
 	registered := func() (p11client.Welcome, error) {
 		if f.loseReply {
 			f.loseReply = false
@@ -54,19 +55,23 @@ func newFake(t *testing.T) *fake {
 		}
 		return f.welcome, nil
 	}
+
 	p11client.OpEnroll.Handle(&f.mux, func(_ context.Context, c p11client.Caller, r p11client.Enroll) (p11client.Welcome, error) {
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		if f.proof != nil && (!bytes.Equal(f.proof, c.Proof) || !bytes.Equal(f.certificates[0], c.Certificate)) {
 			return p11client.Welcome{}, p11client.Errorf(p11client.Expired, "the code was used")
 		}
-		f.certificates, f.proof = [][]byte{c.Certificate}, c.Proof
+		f.certificates = [][]byte{c.Certificate}
+		f.proof = c.Proof
 		return registered()
 	})
+
 	handle(f, p11client.OpRenew, func(c p11client.Caller, r p11client.Renew) (p11client.Welcome, error) {
 		f.certificates = [][]byte{c.Certificate, r.Certificate}
 		return registered()
 	})
+
 	handle(f, p11client.OpHello, func(p11client.Caller, p11client.None) (p11client.Welcome, error) { return f.welcome, nil })
 	handle(f, p11client.OpLogin, func(c p11client.Caller, _ p11client.None) (none p11client.None, err error) {
 		if !bytes.Equal(c.Proof, f.proof) {
@@ -74,9 +79,11 @@ func newFake(t *testing.T) *fake {
 		}
 		return none, err
 	})
+
 	handle(f, p11client.OpList, func(p11client.Caller, p11client.List) (p11client.Listing, error) {
 		return p11client.Listing{Objects: f.objects, Complete: true}, nil
 	})
+
 	handle(f, p11client.OpSign, func(_ p11client.Caller, r p11client.Sign) (p11client.Data, error) {
 		return p11client.Data{Bytes: ed25519.Sign(f.key, r.Data)}, nil
 	})

@@ -42,6 +42,7 @@ func (c *client) announceLoop(ctx context.Context, started func()) {
 	if err := c.announce(self); err != nil {
 		c.log.Warn("no node has accepted this copy", "error", err)
 	}
+
 	started()
 	for !self.Stopped {
 		select {
@@ -79,6 +80,7 @@ func (r *Report) adviseReplica(now time.Time) {
 			r.Problems[i].Message = "The PIN is wrong. If it is lost, " + create + "."
 		}
 	}
+
 	if left := r.CertificateExpires.Sub(now); left > 0 && left < p11client.CredentialWarning && r.CertificateExpires.Before(r.Expires) {
 		r.warn("credential_expires", `The credential expires on %s. Get a new code, run "keyferry-client credential replace", and update the secret.`, expires)
 	}

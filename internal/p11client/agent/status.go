@@ -137,10 +137,12 @@ func Status(ctx context.Context, dir, socket string, check Check) Report {
 	if err == nil {
 		return r
 	}
+
 	r = newReport(check)
 	if _, err := os.Stat(store(dir).path(enrollmentFile)); errors.Is(err, fs.ErrNotExist) {
 		r.notEnrolled()
 	}
+
 	switch {
 	case errors.Is(err, fs.ErrPermission):
 		r.problem("not_allowed", "This user may not open %s. Check the permissions of that socket and of its directories.", socket)
@@ -154,6 +156,7 @@ func Status(ctx context.Context, dir, socket string, check Check) Report {
 	default:
 		r.problem("no_agent", `The agent is not running (%s: %v). Start "keyferry-client agent" with that socket.`, socket, failover.NetworkCause(err))
 	}
+
 	return r
 }
 
@@ -162,6 +165,7 @@ func queryAgent(ctx context.Context, socket string, check Check) (r Report, err 
 	if err != nil {
 		return r, err
 	}
+
 	module.Close()
 	conn, err := unixsock.Dial(ctx, statusSocket(socket))
 	if err != nil {
@@ -169,11 +173,13 @@ func queryAgent(ctx context.Context, socket string, check Check) (r Report, err 
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
+
 	// systemd accepts connections without an agent, so wait for the greeting before sending the PIN.
 	conn.SetDeadline(time.Now().Add(greetingTimeout))
 	if _, err := conn.Read(make([]byte, 1)); err != nil {
 		return r, err
 	}
+
 	conn.SetDeadline(time.Now().Add(statusTimeout))
 	if err := json.NewEncoder(conn).Encode(check); err != nil {
 		return r, err
@@ -188,9 +194,11 @@ func (a *agent) serveStatus(ctx context.Context, s *service, conn *net.UnixConn,
 		return
 	}
 	defer clear(check.PIN)
+
 	a.mu.Lock()
 	damaged := a.loadErr
 	a.mu.Unlock()
+
 	r := newReport(check)
 	switch {
 	case s.secret == nil && damaged != nil:
@@ -198,6 +206,7 @@ func (a *agent) serveStatus(ctx context.Context, s *service, conn *net.UnixConn,
 	case s.secret == nil:
 		r.notEnrolled()
 	}
+
 	if !a.Allowed.has(who) {
 		r.problem("not_allowed", "This user (uid %d) may not use the agent. Add it or its group to --allow-user or --allow-group "+
 			"in /etc/default/keyferry-client, and restart the agent.", who.user)
@@ -208,6 +217,7 @@ func (a *agent) serveStatus(ctx context.Context, s *service, conn *net.UnixConn,
 			r.warn("damaged", "The agent will not work after a restart: %v.", damaged)
 		}
 	}
+
 	conn.SetDeadline(time.Now().Add(greetingTimeout))
 	json.NewEncoder(conn).Encode(r) // an error cannot be reported to the caller
 }

@@ -53,7 +53,13 @@ func (e enrollment) welcome() p11client.Welcome {
 }
 
 func (e *enrollment) applyWelcome(w p11client.Welcome) {
-	e.Client, e.Cluster, e.Slot, e.Rights, e.Until, e.Nodes, e.Index = w.Client, w.Cluster, w.Slot, w.Rights, w.Until, w.Nodes, w.Index
+	e.Client = w.Client
+	e.Cluster = w.Cluster
+	e.Slot = w.Slot
+	e.Rights = w.Rights
+	e.Until = w.Until
+	e.Nodes = w.Nodes
+	e.Index = w.Index
 }
 
 // A credential is a certificate with its key. It is stored in PEM.
@@ -139,24 +145,29 @@ func (s store) write(name string, content []byte) error {
 		return err
 	}
 	defer root.Close()
+
 	dir, err := root.Open(".")
 	if err != nil {
 		return err
 	}
 	defer dir.Close()
+
 	info, err := dir.Stat()
 	if err != nil {
 		return err
 	}
+
 	temporary := name + ".new"
 	if err := root.Remove(temporary); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
+
 	f, err := root.OpenFile(temporary, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return err
 	}
 	defer root.Remove(temporary)
+
 	if owner := info.Sys().(*syscall.Stat_t); os.Geteuid() == 0 && owner.Uid != 0 {
 		err = f.Chown(int(owner.Uid), int(owner.Gid))
 	}

@@ -72,6 +72,7 @@ func (a *testAgent) start() {
 	if err != nil {
 		a.t.Fatal(err)
 	}
+
 	token := New(a.slot, slog.New(slog.NewTextHandler(&a.log, nil)))
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
@@ -90,6 +91,7 @@ func (a *testAgent) start() {
 			})
 		}
 	})
+
 	a.stop = func() {
 		l.Close()
 		cancel()

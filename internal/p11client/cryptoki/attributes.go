@@ -118,13 +118,16 @@ func (o *object) attribute(typ uint64) ([]byte, bool) {
 	case pkcs11.CKA_END_DATE:
 		return []byte(o.Details.End), true
 	}
+
 	if o.Class == p11client.Certificate {
 		return o.certificateAttribute(typ)
 	}
 	if usage, isUsage := usageAttributes[typ]; isUsage {
 		return o.usageAttribute(typ, usage)
 	}
-	private, hidden := o.Class == p11client.PrivateKey, o.Class.Hidden()
+
+	hidden := o.Class.Hidden()
+	private := o.Class == p11client.PrivateKey
 	switch typ {
 	case pkcs11.CKA_SUBJECT:
 		return o.Subject, o.Class != p11client.SecretKey
@@ -158,6 +161,7 @@ func (o *object) attribute(typ uint64) ([]byte, bool) {
 	case pkcs11.CKA_TRUSTED:
 		return ckFalse, !private
 	}
+
 	switch {
 	case o.Class != p11client.SecretKey:
 		return o.keyAttribute(typ)
@@ -166,6 +170,7 @@ func (o *object) attribute(typ uint64) ([]byte, bool) {
 	case typ == pkcs11.CKA_KEY_TYPE:
 		return ulongs(secretTypes[o.Details.Type]), true
 	}
+
 	return ulongs(uint64(o.Details.Bits / 8)), typ == pkcs11.CKA_VALUE_LEN
 }
 
@@ -201,6 +206,7 @@ func (o *object) certificateAttribute(typ uint64) ([]byte, bool) {
 	case pkcs11.CKA_SERIAL_NUMBER:
 		return o.names().Serial, true
 	}
+
 	return nil, false
 }
 
@@ -237,6 +243,7 @@ func (o *object) keyAttribute(typ uint64) ([]byte, bool) {
 		point, _ := asn1.Marshal(k.Point()) // bytes always marshal
 		return point, true
 	}
+
 	return nil, false
 }
 
@@ -258,10 +265,12 @@ func (c *call) attributes() error {
 	if err != nil {
 		return err
 	}
+
 	asked := c.arguments.template()
 	if err := c.checkDiskLocker(o, asked); err != nil {
 		return err
 	}
+
 	for _, a := range asked {
 		if value, ok := o.attribute(a.number); ok {
 			c.result(value)
@@ -274,6 +283,7 @@ func (c *call) attributes() error {
 			err = status(pkcs11.CKR_ATTRIBUTE_TYPE_INVALID)
 		}
 	}
+
 	return err
 }
 

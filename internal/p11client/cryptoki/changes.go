@@ -73,13 +73,15 @@ func keyToGenerate(typ uint64, public, private template) (g p11client.Generate, 
 	params, hasParams := both.get(pkcs11.CKA_EC_PARAMS)
 	switch typ {
 	case pkcs11.CKK_RSA:
-		bits, sizes := both.number(pkcs11.CKA_MODULUS_BITS), newKeySizes[typ]
+		bits := both.number(pkcs11.CKA_MODULUS_BITS)
+		sizes := newKeySizes[typ]
 		if bits == unavailable {
 			return g, refusal(pkcs11.CKR_TEMPLATE_INCOMPLETE, "an RSA key needs CKA_MODULUS_BITS")
 		} else if bits < sizes[0] || bits > sizes[1] {
 			return g, refusal(pkcs11.CKR_KEY_SIZE_RANGE, "new RSA keys have 2048, 3072 or 4096 bits, not %d", bits)
 		}
-		g.Type, g.Bits = pubkey.RSA, int(bits)
+		g.Type = pubkey.RSA
+		g.Bits = int(bits)
 	case pkcs11.CKK_EC:
 		if !hasParams {
 			return g, refusal(pkcs11.CKR_TEMPLATE_INCOMPLETE, "an EC key needs CKA_EC_PARAMS")
@@ -89,7 +91,8 @@ func keyToGenerate(typ uint64, public, private template) (g p11client.Generate, 
 		}
 	case ckkEdwards:
 		// OpenSC up to 0.25 asks for Ed25519 by the name curve25519.
-		if g.Type = pubkey.Ed25519; hasParams && pubkey.EdwardsOf(params) == "" {
+		g.Type = pubkey.Ed25519
+		if hasParams && pubkey.EdwardsOf(params) == "" {
 			return g, refusal(pkcs11.CKR_CURVE_NOT_SUPPORTED, "the curve %.40x is not offered: use Ed25519", params)
 		}
 	case ckkMLDSA:
@@ -97,25 +100,34 @@ func keyToGenerate(typ uint64, public, private template) (g p11client.Generate, 
 			return g, refusal(pkcs11.CKR_TEMPLATE_INCOMPLETE, "an ML-DSA key needs CKA_PARAMETER_SET, from 1 to 3")
 		}
 	}
+
 	if g.Usage, err = usageOfPair(public, private, g.Type); err != nil {
 		return g, err
 	}
+
 	g.Subject = private.bytes(pkcs11.CKA_SUBJECT, public.bytes(pkcs11.CKA_SUBJECT, nil))
-	g.Label, g.ID = private.label(""), private.bytes(pkcs11.CKA_ID, nil)
-	g.PublicLabel, g.PublicID = public.label(""), public.bytes(pkcs11.CKA_ID, nil)
+	g.Label = private.label("")
+	g.ID = private.bytes(pkcs11.CKA_ID, nil)
+	g.PublicLabel = public.label("")
+	g.PublicID = public.bytes(pkcs11.CKA_ID, nil)
 	g.Temporary = !private.flag(pkcs11.CKA_TOKEN, false)
-	if g.Asked = private.asked(p11client.PrivateKey); public.flag(pkcs11.CKA_TOKEN, false) {
+	g.Asked = private.asked(p11client.PrivateKey)
+	if public.flag(pkcs11.CKA_TOKEN, false) {
 		g.Asked = append(g.Asked, public.asked(p11client.PublicKey)...)
 	}
 	return g, nil
 }
 
 func (c *call) generate() error {
-	newHandle, m, public, private := c.arguments.next().number, c.arguments.mechanism(), c.arguments.template(), c.arguments.template()
+	newHandle := c.arguments.next().number
+	m := c.arguments.mechanism()
+	public := c.arguments.template()
+	private := c.arguments.template()
 	a, err := m.algorithm(pkcs11.CKF_GENERATE_KEY_PAIR)
 	if err != nil {
 		return err
 	}
+
 	g, err := keyToGenerate(a.keyType, public, private)
 	if err != nil {
 		return err
@@ -123,14 +135,17 @@ func (c *call) generate() error {
 	if err := cmp.Or(c.checkTemplate(public, p11client.PublicKey, a.keyType), c.checkTemplate(private, p11client.PrivateKey, a.keyType)); err != nil {
 		return err
 	}
+
 	objects, err := c.generateOnNode(g)
 	if err != nil {
 		return err
 	}
+
 	key, err := ofClass(objects, p11client.PrivateKey)
 	if err != nil {
 		return err
 	}
+
 	if stored, err := ofClass(objects, p11client.PublicKey); err == nil && !g.Temporary && public.flag(pkcs11.CKA_TOKEN, false) {
 		c.reportUnmet(g.Asked, stored, handleOf(stored))
 		c.result(ulongs(handleOf(stored)))
@@ -194,7 +209,9 @@ func objectToCreate(t template) (o p11client.Object, err error) {
 		if err != nil {
 			return o, refusal(pkcs11.CKR_ATTRIBUTE_VALUE_INVALID, "the public key cannot be read: %v", err)
 		}
-		o.Class, o.Value, o.Subject = p11client.PublicKey, k.DER(), t.bytes(pkcs11.CKA_SUBJECT, nil)
+		o.Class = p11client.PublicKey
+		o.Value = k.DER()
+		o.Subject = t.bytes(pkcs11.CKA_SUBJECT, nil)
 		o.Usage = usageOfPublic(t, k.Type)
 	case pkcs11.CKO_PRIVATE_KEY, pkcs11.CKO_SECRET_KEY:
 		return o, refusal(pkcs11.CKR_ATTRIBUTE_VALUE_INVALID, "clients cannot import private or secret keys: import a private key in WebConf, "+
@@ -204,11 +221,13 @@ func objectToCreate(t template) (o p11client.Object, err error) {
 	default:
 		return o, refusal(pkcs11.CKR_ATTRIBUTE_VALUE_INVALID, "clients can store only certificates and public keys")
 	}
+
 	return o, nil
 }
 
 func (c *call) create() error {
-	newHandle, t := c.arguments.next().number, c.arguments.template()
+	newHandle := c.arguments.next().number
+	t := c.arguments.template()
 	o, err := objectToCreate(t)
 	if err != nil {
 		return err
@@ -234,12 +253,14 @@ func (c *call) store(o p11client.Object, t template) error {
 // named returns the object with the label and the ID of a template.
 func (o *object) named(t template) p11client.Object {
 	named := o.Object
-	named.Label, named.ID = t.label(o.Label), t.bytes(pkcs11.CKA_ID, o.ID)
+	named.Label = t.label(o.Label)
+	named.ID = t.bytes(pkcs11.CKA_ID, o.ID)
 	return named
 }
 
 func (c *call) rename() error {
-	handle, t := c.arguments.next().number, c.arguments.template()
+	handle := c.arguments.next().number
+	t := c.arguments.template()
 	if handle&tokenBit != 0 {
 		if err := c.requireWritable(); err != nil {
 			return err
@@ -249,15 +270,18 @@ func (c *call) rename() error {
 			return err
 		}
 	}
+
 	o, err := c.object(handle, pkcs11.CKR_OBJECT_HANDLE_INVALID)
 	if err != nil {
 		return err
 	}
+
 	for _, a := range t {
 		if a.number != pkcs11.CKA_LABEL && a.number != pkcs11.CKA_ID && !o.has(a) {
 			return refusal(pkcs11.CKR_ATTRIBUTE_READ_ONLY, "clients can change only the label and the ID, not attribute %#x", a.number)
 		}
 	}
+
 	named := o.named(t)
 	if !o.onToken() {
 		storeRecord(c, handle, &named)
@@ -269,46 +293,54 @@ func (c *call) rename() error {
 				"because %x belongs to an earlier key", o.Label, now[0].ID, named.ID))
 		}
 	}
+
 	return err
 }
 
 // copy makes a session object permanent, as Java does with the keys that it generates.
 func (c *call) copy() error {
-	handle, t := c.arguments.next().number, c.arguments.template()
+	handle := c.arguments.next().number
+	t := c.arguments.template()
 	o, err := c.object(handle, pkcs11.CKR_OBJECT_HANDLE_INVALID)
 	if err != nil {
 		return err
 	}
+
 	if o.onToken() && !t.flag(pkcs11.CKA_MODIFIABLE, true) {
 		if o.Details.Fixed && handle == o.handle { // the copy would have the same handle, and be destroyed in place of the original
 			return refusal(pkcs11.CKR_ACTION_PROHIBITED, "the key has CKA_MODIFIABLE=false already")
 		}
 		return c.freeze(o, t)
 	}
+
 	if err := c.checkRestrictions(t, o.Class); err != nil {
 		return err
 	}
-	if o.onToken() || !t.flag(pkcs11.CKA_TOKEN, false) || o.Class.Hidden() && !o.Temporary {
+	if o.onToken() || !t.flag(pkcs11.CKA_TOKEN, false) || (o.Class.Hidden() && !o.Temporary) {
 		return refusal(pkcs11.CKR_ACTION_PROHIBITED, "clients can copy a session object once, to make it permanent, "+
 			"and a key pair on the token only to set CKA_MODIFIABLE=false")
 	}
 	if err := c.requireWritable(); err != nil {
 		return err
 	}
+
 	named := o.named(t)
 	if !o.Class.Hidden() {
 		return c.store(named, t)
 	}
+
 	for attribute := range usageAttributes {
 		if has, _ := o.attribute(attribute); bytes.Equal(has, ckTrue) && !t.flag(attribute, true) {
 			return refusal(pkcs11.CKR_ATTRIBUTE_READ_ONLY, "a key keeps the usages that it was created with: clear attribute %#x when it is created", attribute)
 		}
 	}
+
 	asked := o.askedOfCopy(t)
 	objects, err := c.slot.Keep(c.ctx, c.proof, p11client.Keep{Key: o.Ref, Label: named.Label, ID: named.ID, Asked: asked})
 	if err != nil {
 		return err
 	}
+
 	original := o.Object
 	original.Temporary = false // it still works, and destroying it leaves the key alone
 	storeRecord(c, handle, &original)
@@ -322,14 +354,17 @@ func (c *call) freeze(o *object, t template) error {
 	if o.Class != p11client.PrivateKey && o.Class != p11client.PublicKey {
 		return refusal(pkcs11.CKR_ACTION_PROHIBITED, "clients can set CKA_MODIFIABLE=false only for key pairs")
 	}
+
 	for _, a := range t {
 		if a.number != pkcs11.CKA_MODIFIABLE && !o.has(a) {
 			return refusal(pkcs11.CKR_ATTRIBUTE_READ_ONLY, "a copy on the token can differ only in CKA_MODIFIABLE, not in attribute %#x", a.number)
 		}
 	}
+
 	if err := c.requireWritable(); err != nil {
 		return err
 	}
+
 	objects, err := c.slot.Freeze(c.ctx, c.proof, p11client.Freeze{Key: o.Ref})
 	if err != nil {
 		return err
@@ -340,6 +375,7 @@ func (c *call) freeze(o *object, t template) error {
 func (c *call) destroy() error {
 	handle := c.arguments.next().number
 	o, err := c.object(handle, pkcs11.CKR_OBJECT_HANDLE_INVALID)
+
 	// Destroying a private key also removes its public key and certificates. Programs then destroy those too, and expect success.
 	if class := classOf(handle); handle&tokenBit != 0 && (class == p11client.PublicKey || class == p11client.Certificate) &&
 		err != nil && c.returnValue(err) == pkcs11.CKR_OBJECT_HANDLE_INVALID {
@@ -348,12 +384,14 @@ func (c *call) destroy() error {
 	if err != nil {
 		return err
 	}
+
 	if o.onToken() {
-		if err := c.requireWritable(); err != nil || o.Details.Fixed && handle != o.handle { // the nodes have destroyed this original
+		if err := c.requireWritable(); err != nil || (o.Details.Fixed && handle != o.handle) { // the nodes have destroyed this original
 			return err
 		}
 		return c.slot.Destroy(c.ctx, c.proof, p11client.Destroy{Class: o.Class, Ref: o.Ref})
 	}
+
 	if err := c.destroyTemporary(o); err != nil {
 		return err
 	}

@@ -62,14 +62,19 @@ func (c *call) sessionKeyFrom(t template, typ string) (p11client.Object, error) 
 }
 
 func (c *call) derive() error {
-	newHandle, m, base, t := c.arguments.next().number, c.arguments.mechanism(), c.arguments.next(), c.arguments.template()
+	newHandle := c.arguments.next().number
+	m := c.arguments.mechanism()
+	base := c.arguments.next()
+	t := c.arguments.template()
 	if _, err := m.algorithm(pkcs11.CKF_DERIVE); err != nil {
 		return err
 	}
+
 	p := m.words(5) // CK_ECDH1_DERIVE_PARAMS; its shared data comes with the key's handle
-	if p == nil || p[1] != uint64(len(base.data)) || kdfs[p[0]] == 0 && (p[0] != pkcs11.CKD_NULL || p[1] != 0) {
+	if p == nil || p[1] != uint64(len(base.data)) || (kdfs[p[0]] == 0 && (p[0] != pkcs11.CKD_NULL || p[1] != 0)) {
 		return refusal(pkcs11.CKR_MECHANISM_PARAM_INVALID, "ECDH takes CKD_NULL without shared data, or one of CKD_SHA1_KDF to CKD_SHA512_KDF")
 	}
+
 	key, err := c.object(base.number, pkcs11.CKR_KEY_HANDLE_INVALID)
 	if err != nil {
 		return err
@@ -77,10 +82,12 @@ func (c *call) derive() error {
 	if key.Class != p11client.PrivateKey {
 		return refusal(pkcs11.CKR_KEY_TYPE_INCONSISTENT, "%q is not a private key", key.Label)
 	}
+
 	typ := p11client.Generic
 	if t.number(pkcs11.CKA_KEY_TYPE) == pkcs11.CKK_AES {
 		typ = p11client.AES
 	}
+
 	o, err := c.sessionKeyFrom(t, typ)
 	if err != nil {
 		return err
@@ -88,11 +95,13 @@ func (c *call) derive() error {
 	if t.flag(pkcs11.CKA_SENSITIVE, false) || !o.Details.Extractable {
 		return refusal(pkcs11.CKR_TEMPLATE_INCONSISTENT, "a derived secret is in the program's memory: set CKA_SENSITIVE=false and CKA_EXTRACTABLE=true")
 	}
+
 	secret, err := c.slot.Derive(c.ctx, c.proof, p11client.Derive{Key: key.Ref, Point: m.pointee})
 	if err != nil {
 		return withReturnValue(err, p11client.Invalid, pkcs11.CKR_MECHANISM_PARAM_INVALID)
 	}
 	defer clear(secret)
+
 	size := t.number(pkcs11.CKA_VALUE_LEN)
 	if size == unavailable || size == 0 {
 		size = uint64(len(secret))
@@ -101,9 +110,10 @@ func (c *call) derive() error {
 		secret = x963(hash, secret, base.data, int(min(size, maxDerived)))
 		defer clear(secret)
 	}
-	if size > uint64(len(secret)) || typ == p11client.AES && !slices.Contains([]uint64{16, 24, 32}, size) {
+	if size > uint64(len(secret)) || (typ == p11client.AES && !slices.Contains([]uint64{16, 24, 32}, size)) {
 		return refusal(pkcs11.CKR_TEMPLATE_INCONSISTENT, "CKA_VALUE_LEN must fit the type of the key, and the %d bytes of the secret", len(secret))
 	}
+
 	o.Value, o.Details.Bits = secret[len(secret)-int(size):], 8*int(size) // PKCS#11 drops leading bytes
 	c.replySessionObject(o, newHandle, t.asked(o.Class))
 	return nil
@@ -156,15 +166,20 @@ func (c *call) wrappingKey(m mechanism, handle uint64) (*object, p11client.Schem
 }
 
 func (c *call) wrap() error {
-	m, under, handle, room := c.arguments.mechanism(), c.arguments.next().number, c.arguments.next().number, c.arguments.next().number
+	m := c.arguments.mechanism()
+	under := c.arguments.next().number
+	handle := c.arguments.next().number
+	room := c.arguments.next().number
 	wrapping, scheme, err := c.wrappingKey(m, under)
 	if err != nil {
 		return err
 	}
+
 	key, err := c.object(handle, pkcs11.CKR_KEY_HANDLE_INVALID)
 	if err != nil {
 		return err
 	}
+
 	switch w, size := key.Wrapped, uint64(key.Details.Bits/8+p11client.WrapOverhead); {
 	case w == nil && (!key.Temporary || key.Details.Type != p11client.AES):
 		return refusal(pkcs11.CKR_KEY_NOT_WRAPPABLE, "clients can wrap only AES session keys from C_GenerateKey, and never a key of the token")
@@ -179,6 +194,7 @@ func (c *call) wrap() error {
 		c.result(w.Bytes)
 		return nil
 	}
+
 	blob, err := c.slot.Wrap(c.ctx, c.proof, p11client.Wrap{Key: key.Ref, Scheme: scheme, Under: wrapping.Ref})
 	if err == nil && wrapping.Usage&p11client.UseUnwrap != 0 {
 		err = c.keepOnlyWrapped(key, p11client.Wrapped{Bytes: blob, Scheme: scheme, Under: wrapping.Ref})
@@ -199,35 +215,45 @@ func (c *call) keepOnlyWrapped(key *object, w p11client.Wrapped) error {
 	defer cancel()
 	c.slot.Destroy(ctx, c.proof, p11client.Destroy{Class: key.Class, Ref: key.Ref, Temporary: true}) // otherwise it expires
 	o := key.Object
-	o.Ref, o.Temporary, o.Wrapped = "", false, &w
+	o.Ref = ""
+	o.Temporary = false
+	o.Wrapped = &w
 	storeRecord(c, key.handle, &o)
 	return nil
 }
 
 func (c *call) unwrap() error {
-	newHandle, m, blob, t := c.arguments.next().number, c.arguments.mechanism(), c.arguments.next(), c.arguments.template()
+	newHandle := c.arguments.next().number
+	m := c.arguments.mechanism()
+	blob := c.arguments.next()
+	t := c.arguments.template()
 	wrapping, scheme, err := c.wrappingKey(m, blob.number)
 	if err != nil {
 		return err
 	}
+
 	o, err := c.sessionKeyFrom(t, p11client.AES)
 	if err != nil {
 		return err
 	}
+
 	o.Wrapped = &p11client.Wrapped{Bytes: blob.data, Scheme: scheme, Under: wrapping.Ref}
 	if err := o.Wrapped.Check(); err != nil {
 		return &failure{pkcs11.CKR_WRAPPED_KEY_LEN_RANGE, err.Error()}
 	}
+
 	size := len(blob.data) - p11client.WrapOverhead
-	if asked := t.number(pkcs11.CKA_VALUE_LEN); asked != unavailable && asked != uint64(size) || !t.flag(pkcs11.CKA_SENSITIVE, true) {
+	if asked := t.number(pkcs11.CKA_VALUE_LEN); (asked != unavailable && asked != uint64(size)) || !t.flag(pkcs11.CKA_SENSITIVE, true) {
 		return refusal(pkcs11.CKR_TEMPLATE_INCONSISTENT, "the unwrapped key would be sensitive, and have %d bytes: ask for that", size)
 	}
+
 	o.Details.Bits = 8 * size
 	for _, attribute := range []uint64{pkcs11.CKA_ENCRYPT, pkcs11.CKA_DECRYPT} {
 		if t.flag(attribute, true) {
 			o.Usage |= usageAttributes[attribute]
 		}
 	}
+
 	if _, err := c.slot.Unwrap(c.ctx, c.proof, p11client.Unwrap{Key: *o.Wrapped}); err != nil {
 		return withReturnValue(err, p11client.BadCiphertext, pkcs11.CKR_WRAPPED_KEY_INVALID)
 	}

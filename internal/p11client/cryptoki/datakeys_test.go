@@ -47,11 +47,13 @@ func (s *memorySlot) Unwrap(ctx context.Context, p p11client.Proof, r p11client.
 
 func testDeriving(p program) {
 	p.agent.slot.dataKeys.Store(true)
-	k, partner := p.ec(onToken, attr(pkcs11.CKA_DERIVE, true)), pubkey.NewPartner("P-256")
+	k := p.ec(onToken, attr(pkcs11.CKA_DERIVE, true))
+	partner := pubkey.NewPartner("P-256")
 	derive := func(kdf uint, point []byte, t ...*pkcs11.Attribute) (pkcs11.ObjectHandle, error) {
 		m := pkcs11.NewMechanism(pkcs11.CKM_ECDH1_DERIVE, pkcs11.NewECDH1DeriveParams(kdf, nil, point))
 		return p.DeriveKey(p.session, []*pkcs11.Mechanism{m}, k.private, t)
 	}
+
 	whole, err := derive(pkcs11.CKD_NULL, partner.Point())
 	p.ok(err)
 	short, err := derive(pkcs11.CKD_NULL, partner.Point(), attr(pkcs11.CKA_KEY_TYPE, pkcs11.CKK_AES), attr(pkcs11.CKA_VALUE_LEN, 16))
@@ -60,9 +62,11 @@ func testDeriving(p program) {
 	if got := p.value(whole, pkcs11.CKA_VALUE); !bytes.Equal(pubkey.Trim(got), partner.Secret(public)) || !bytes.Equal(p.value(short, pkcs11.CKA_VALUE), got[16:]) {
 		p.Errorf("the secret is %x", got)
 	}
+
 	for _, a := range []*pkcs11.Attribute{onToken, attr(pkcs11.CKA_SENSITIVE, true), attr(pkcs11.CKA_EXTRACTABLE, false), attr(pkcs11.CKA_VALUE_LEN, 33)} {
 		p.want(pkcs11.CKR_TEMPLATE_INCONSISTENT, second(derive(pkcs11.CKD_NULL, partner.Point(), a)))
 	}
+
 	const sha256KDF, sha1ASN1 = 6, 3
 	m := pkcs11.NewMechanism(pkcs11.CKM_ECDH1_DERIVE, pkcs11.NewECDH1DeriveParams(sha256KDF, message, partner.Point()))
 	long, err := p.DeriveKey(p.session, []*pkcs11.Mechanism{m}, k.private, []*pkcs11.Attribute{attr(pkcs11.CKA_VALUE_LEN, 40)})
@@ -71,6 +75,7 @@ func testDeriving(p program) {
 	if got := p.value(long, pkcs11.CKA_VALUE); !bytes.Equal(got[32:], block[:8]) {
 		p.Errorf("the KDF gives %x", got)
 	}
+
 	p.want(pkcs11.CKR_TEMPLATE_INCONSISTENT, second(derive(sha256KDF, partner.Point(), attr(pkcs11.CKA_VALUE_LEN, maxDerived+1))))
 	p.want(pkcs11.CKR_MECHANISM_PARAM_INVALID, second(derive(sha1ASN1, partner.Point())))
 	p.want(pkcs11.CKR_MECHANISM_PARAM_INVALID, second(derive(pkcs11.CKD_NULL, message)))
@@ -80,7 +85,9 @@ func testDeriving(p program) {
 func testWrapping(p program) {
 	p.agent.slot.dataKeys.Store(true)
 	aes := func(t ...*pkcs11.Attribute) pkcs11.ObjectHandle { return p.secretKey(pkcs11.CKM_AES_KEY_GEN, t...) }
-	master, key, m := aes(onToken, attr(pkcs11.CKA_WRAP, true), attr(pkcs11.CKA_UNWRAP, true)), aes(), mech(pkcs11.CKM_AES_KEY_WRAP_PAD)
+	master := aes(onToken, attr(pkcs11.CKA_WRAP, true), attr(pkcs11.CKA_UNWRAP, true))
+	key := aes()
+	m := mech(pkcs11.CKM_AES_KEY_WRAP_PAD)
 	cbc := []*pkcs11.Mechanism{pkcs11.NewMechanism(pkcs11.CKM_AES_CBC_PAD, make([]byte, 16))}
 	blob, err := p.WrapKey(p.session, m, master, key)
 	p.ok(err)
@@ -114,6 +121,7 @@ func testWrapping(p program) {
 	for _, a := range []*pkcs11.Attribute{onToken, attr(pkcs11.CKA_SENSITIVE, false), attr(pkcs11.CKA_CLASS, pkcs11.CKO_PRIVATE_KEY)} {
 		p.want(pkcs11.CKR_TEMPLATE_INCONSISTENT, second(p.UnwrapKey(p.session, m, master, blob, []*pkcs11.Attribute{a})))
 	}
+
 	if info, err := p.GetMechanismInfo(0, mech(pkcs11.CKM_SHA256_HMAC)); err != nil || info.MinKeySize != 32 {
 		p.Errorf("HMAC has %+v: %v", info, err)
 	}
@@ -135,12 +143,14 @@ func TestDiskGetsOnlyKeysThatUnlock(t *testing.T) {
 		if !gets(diskLocker) {
 			t.Errorf("a key that unlocks is withheld: %s", slot.refusals.String())
 		}
+
 		slot.setFault(func(_ context.Context, request string) error {
 			if slices.Contains([]string{"derive", "decrypt"}, request) {
 				return p11client.Errorf(p11client.RightDenied, "no right")
 			}
 			return nil
 		})
+
 		if gets(diskLocker) || !gets("ssh") || !strings.Contains(slot.refusals.String(), "could not unlock the disk: no right") {
 			t.Errorf("without the right, the status has %q", slot.refusals.String())
 		}

@@ -39,20 +39,24 @@ func (c *call) tryUnlocking(o *object) error {
 	if err := c.requireLogin(); err != nil {
 		return err
 	}
+
 	public := o.Value
 	if certificate, err := x509.ParseCertificate(o.Value); err == nil {
 		public = certificate.RawSubjectPublicKeyInfo
 	}
+
 	x, err := c.currentIndex()
 	if err != nil {
 		return err
 	}
+
 	i := slices.IndexFunc(x.all, func(k *object) bool {
 		return k.Class == p11client.PrivateKey && bytes.Equal(k.Value, public) && k.key() != nil
 	})
 	if i < 0 {
 		return errors.New("the client has no private key for it")
 	}
+
 	err = TryDecrypting(c.ctx, c.slot, c.proof, x.all[i].Object)
 	if _, listed := c.offered()[pkcs11.CKM_ECDH1_DERIVE]; err == nil && !listed && x.all[i].key().Type == pubkey.EC { // systemd asks for that first
 		return errors.New("the token does not list ECDH yet, so try again in a moment")
@@ -66,12 +70,14 @@ func TryDecrypting(ctx context.Context, slot p11client.Slot, proof p11client.Pro
 	if err != nil {
 		return err
 	}
+
 	var want, got []byte
 	switch public.Type {
 	case pubkey.EC:
 		partner := pubkey.NewPartner(public.Curve)
 		got, err = slot.Derive(ctx, proof, p11client.Derive{Key: key.Ref, Point: partner.Point()})
-		want, got = partner.Secret(public), pubkey.Trim(got)
+		want = partner.Secret(public)
+		got = pubkey.Trim(got)
 	case pubkey.RSA:
 		want = []byte(rand.Text())
 		op := operation{Mechanism: pkcs11.CKM_RSA_PKCS, Public: key.Value, Size: resultSize(public), Input: want}

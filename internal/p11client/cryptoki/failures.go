@@ -58,12 +58,14 @@ func (c *call) returnValue(err error) uint64 {
 	if f, ok := errors.AsType[*failure](err); ok {
 		return f.rv
 	}
+
 	either := func(inUse, inChange uint64) uint64 {
 		if c.isChange {
 			return inChange
 		}
 		return inUse
 	}
+
 	switch p11client.CodeOf(err) {
 	case p11client.WrongPIN:
 		if c.function == "C_Login" {
@@ -83,6 +85,7 @@ func (c *call) returnValue(err error) uint64 {
 	case p11client.Unsupported:
 		return pkcs11.CKR_MECHANISM_INVALID
 	}
+
 	return pkcs11.CKR_DEVICE_ERROR
 }
 

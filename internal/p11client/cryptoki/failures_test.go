@@ -19,6 +19,7 @@ func TestRefusalsAreReported(t *testing.T) {
 	search := func(records []field, class uint64, more ...field) []byte {
 		return request(protocol, "C_FindObjectsInit", records, append([]field{{number: uint64(1 + len(more))}, {pkcs11.CKA_CLASS, ulongs(class)}}, more...)...)
 	}
+
 	label := func(text string) field { return field{pkcs11.CKA_LABEL, []byte(text)} }
 	for name, c := range map[string]struct {
 		request []byte
@@ -40,7 +41,7 @@ func TestRefusalsAreReported(t *testing.T) {
 	} {
 		token, _ := tokenWithKey(t, p11client.Generate{Curve: "P-256", Label: "ca"})
 		token.answer(t.Context(), c.request)
-		if got := token.slot.(*memorySlot).refusals.String(); !strings.Contains(got, c.says) || c.says == "" && got != "" {
+		if got := token.slot.(*memorySlot).refusals.String(); !strings.Contains(got, c.says) || (c.says == "" && got != "") {
 			t.Errorf("%s: the status has %q, want %q", name, got, c.says)
 		}
 	}

@@ -111,6 +111,7 @@ func (r fields) check(arguments string) error {
 			r.template()
 		}
 	}
+
 	if r.bad || len(r.rest) > 0 {
 		return errMalformed
 	}

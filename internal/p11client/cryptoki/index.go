@@ -76,6 +76,7 @@ func (t *Token) indexOf(objects *p11client.Objects) *index {
 	if x := t.index.Load(); x != nil && x.of == objects {
 		return x
 	}
+
 	t.indexing.Lock()
 	defer t.indexing.Unlock()
 	old := t.index.Load()
@@ -84,19 +85,23 @@ func (t *Token) indexOf(objects *p11client.Objects) *index {
 	} else if old.of == objects {
 		return old
 	}
+
 	x := &index{of: objects, byHandle: make(map[uint64]*object, 2*len(objects.All)), byID: map[string][]*object{}, byLabel: map[string][]*object{}}
 	for _, listed := range objects.All {
 		o := &object{Object: listed, handle: handleOf(listed)}
 		if before := old.byHandle[o.handle]; before != nil && bytes.Equal(before.Value, o.Value) {
-			o.key, o.names = before.key, before.names
+			o.key = before.key
+			o.names = before.names
 		} else {
 			o = newObject(listed, o.handle)
 		}
 		x.all = append(x.all, o)
-		x.byHandle[o.handle], x.byHandle[o.handle^copyBit] = o, o
+		x.byHandle[o.handle] = o
+		x.byHandle[o.handle^copyBit] = o
 		x.byID[string(o.ID)] = append(x.byID[string(o.ID)], o)
 		x.byLabel[o.Label] = append(x.byLabel[o.Label], o)
 	}
+
 	t.index.Store(x)
 	return x
 }
@@ -142,6 +147,7 @@ func (c *call) object(handle, invalid uint64) (*object, error) {
 	if handle&tokenBit != 0 && c.function == "C_GetAttributeValue" { // where a key is used, a node checks it
 		c.refreshIfStale()
 	}
+
 	var o *object
 	if handle&tokenBit == 0 {
 		for _, record := range c.objects {
@@ -156,9 +162,11 @@ func (c *call) object(handle, invalid uint64) (*object, error) {
 		}
 		o = x.byHandle[handle]
 	}
+
 	if o == nil {
 		return nil, refusal(invalid, "the object does not exist, or the client may no longer see it")
 	}
+
 	if o.Class.Hidden() {
 		if err := c.requireLogin(); err != nil {
 			return nil, err
@@ -175,22 +183,27 @@ func (c *call) find() error {
 			return err
 		}
 	}
+
 	x, err := c.currentIndex()
 	if err != nil {
 		return err
 	}
+
 	var found []byte
 	consider := func(o *object) {
 		if o != nil && (private || !o.Class.Hidden()) && o.matches(t) {
 			found = appendWords(found, o.handle)
 		}
 	}
+
 	for _, o := range x.candidates(t) {
 		consider(o)
 	}
+
 	for _, record := range c.objects {
 		consider(sessionObject(record))
 	}
+
 	c.explainSearch(t, found)
 	c.result(found)
 	return nil

@@ -37,6 +37,7 @@ func testSavedState(p program) {
 	p.ok(p.SetOperationState(clone, state, 0, 0))
 	p.want(pkcs11.CKR_SAVED_STATE_INVALID, p.SetOperationState(clone, state[:len(state)-1], 0, 0))
 	p.ok(p.DigestUpdate(p.session, message[5:]))
+
 	for s, data := range map[pkcs11.SessionHandle][]byte{p.session: message, clone: message[:5]} {
 		if sum, err := p.DigestFinal(s); err != nil || !bytes.Equal(sum, digest(crypto.SHA384, data)) {
 			p.Errorf("the digest of %d bytes is %x, %v", len(data), sum, err)
@@ -69,7 +70,8 @@ func testLargeCalls(p program) {
 	image := make([]byte, maxMessage+1<<20+1)
 	rand.Read(image)
 	sum := digest(crypto.SHA256, image)
-	k, m := p.generate(pkcs11.CKM_RSA_PKCS_KEY_PAIR_GEN, rsa2048, onToken), mech(pkcs11.CKM_SHA256_RSA_PKCS)
+	k := p.generate(pkcs11.CKM_RSA_PKCS_KEY_PAIR_GEN, rsa2048, onToken)
+	m := mech(pkcs11.CKM_SHA256_RSA_PKCS)
 	p.ok(p.SignInit(p.session, m, k.private))
 	signature, err := p.Sign(p.session, image)
 	p.ok(err)
@@ -95,7 +97,8 @@ func testLargeCalls(p program) {
 		many = append(many, attr(pkcs11.CKA_TOKEN, nil))
 	}
 	values, err := p.GetAttributeValue(p.session, k.public, append(many, attr(pkcs11.CKA_PRIVATE, nil)))
-	if p.ok(err); !bytes.Equal(values[len(many)-1].Value, ckTrue) || !bytes.Equal(values[len(many)].Value, ckFalse) {
+	p.ok(err)
+	if !bytes.Equal(values[len(many)-1].Value, ckTrue) || !bytes.Equal(values[len(many)].Value, ckFalse) {
 		p.Errorf("the last values are %x and %x", values[len(many)-1].Value, values[len(many)].Value)
 	}
 	p.want(pkcs11.CKR_ATTRIBUTE_TYPE_INVALID, second(p.GetAttributeValue(p.session, k.public, slices.Insert(many, 0, attr(pkcs11.CKA_SIGN, nil)))))
@@ -109,6 +112,7 @@ func TestSaltLength(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		sum := digest(crypto.SHA256, message)
 		signatures := map[int][]byte{0: signWithoutSalt(key, sum)}
 		for _, salt := range []int{1, 32} {
@@ -116,6 +120,7 @@ func TestSaltLength(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+
 		for has, signature := range signatures {
 			for stated := range signatures {
 				op := operation{Mechanism: pkcs11.CKM_RSA_PKCS_PSS, Public: pairOf(key, "", nil, 0)[1].Value, Hash: crypto.SHA256, Salt: stated, Input: sum}
@@ -130,7 +135,8 @@ func TestSaltLength(t *testing.T) {
 // signWithoutSalt follows RFC 8017, section 9.1.1, because crypto/rsa cannot.
 func signWithoutSalt(key *rsa.PrivateKey, sum []byte) []byte {
 	bits := key.N.BitLen() - 1
-	size, h := (bits+7)/8, digest(crypto.SHA256, append(make([]byte, 8), sum...))
+	size := (bits + 7) / 8
+	h := digest(crypto.SHA256, append(make([]byte, 8), sum...))
 	var masked []byte
 	for i := byte(0); len(masked) < size; i++ {
 		masked = append(masked, digest(crypto.SHA256, slices.Concat(h, []byte{0, 0, 0, i}))...)

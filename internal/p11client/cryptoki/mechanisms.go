@@ -81,12 +81,14 @@ var algorithms = func() map[uint64]algorithm {
 		pkcs11.CKM_SHA384_HMAC:            {signs, pkcs11.CKK_GENERIC_SECRET, p11client.HMAC, crypto.SHA384},
 		pkcs11.CKM_SHA512_HMAC:            {signs, pkcs11.CKK_GENERIC_SECRET, p11client.HMAC, crypto.SHA512},
 	}
+
 	for number, scheme := range p11client.DataKeySchemes {
 		all[number] = algorithm{pkcs11.CKF_HW | pkcs11.CKF_WRAP | pkcs11.CKF_UNWRAP, pkcs11.CKK_AES, scheme, 0}
 		if scheme == p11client.ECDH {
 			all[number] = algorithm{pkcs11.CKF_HW | pkcs11.CKF_DERIVE | curves, pkcs11.CKK_EC, scheme, 0}
 		}
 	}
+
 	for _, h := range hashFamilies {
 		all[h.digest] = algorithm{pkcs11.CKF_DIGEST, unavailable, "", h.hash}
 		all[h.pkcs1] = algorithm{signs, pkcs11.CKK_RSA, p11client.RSAPKCS1, h.hash}
@@ -137,7 +139,7 @@ func (op *operation) readParameter(m mechanism, a algorithm) (err error) {
 		if op.Hash, op.MGF, err = hashes(p); err != nil {
 			return err
 		}
-		if op.MGF != op.Hash || a.hash != 0 && a.hash != op.Hash {
+		if op.MGF != op.Hash || (a.hash != 0 && a.hash != op.Hash) {
 			return invalid("PSS needs the same hash function for the message and the mask")
 		}
 		if p[2] > uint64(max(0, op.Size-op.Hash.Size()-2)) {
@@ -148,7 +150,8 @@ func (op *operation) readParameter(m mechanism, a algorithm) (err error) {
 		if op.Hash, op.MGF, err = hashes(m.words(5)); err != nil {
 			return err
 		}
-		if op.Label = m.pointee; len(m.pointee) > p11client.MaxMessage {
+		op.Label = m.pointee
+		if len(m.pointee) > p11client.MaxMessage {
 			return invalid("the label of OAEP is too long")
 		}
 	case p11client.AESGCM, p11client.AESCBC:
@@ -162,5 +165,6 @@ func (op *operation) readParameter(m mechanism, a algorithm) (err error) {
 			return invalid("ML-DSA is offered only without a context, and the HSM decides whether it is deterministic")
 		}
 	}
+
 	return nil
 }

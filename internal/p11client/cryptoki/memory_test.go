@@ -132,6 +132,7 @@ func (s *memorySlot) Sign(ctx context.Context, p p11client.Proof, r p11client.Si
 	if err != nil {
 		return nil, err
 	}
+
 	if ec, ok := key.(*ecdsa.PrivateKey); ok {
 		a, b, err := ecdsa.Sign(rand.Reader, ec, r.Data)
 		if err != nil {
@@ -140,6 +141,7 @@ func (s *memorySlot) Sign(ctx context.Context, p p11client.Proof, r p11client.Si
 		size := (ec.Params().BitSize + 7) / 8
 		return append(a.FillBytes(make([]byte, size)), b.FillBytes(make([]byte, size))...), nil
 	}
+
 	if r.Scheme == p11client.RSAPSS {
 		return key.Sign(rand.Reader, r.Data, &rsa.PSSOptions{Hash: r.Hash, SaltLength: r.Salt})
 	}
@@ -151,10 +153,12 @@ func (s *memorySlot) Decrypt(ctx context.Context, p p11client.Proof, r p11client
 	if err != nil {
 		return nil, err
 	}
+
 	var options crypto.DecrypterOpts
 	if r.Scheme == p11client.RSAOAEP {
 		options = &rsa.OAEPOptions{Hash: r.Hash, MGFHash: r.MGFHash, Label: r.Label}
 	}
+
 	if key, ok := key.(crypto.Decrypter); ok {
 		if plain, err := key.Decrypt(rand.Reader, r.Data, options); err == nil {
 			return plain, nil
@@ -220,11 +224,14 @@ func (s *memorySlot) Generate(ctx context.Context, p p11client.Proof, r p11clien
 	if err != nil {
 		return nil, err
 	}
+
 	pair := pairOf(key, r.Label, r.ID, r.Usage)
-	pair[1].Label, pair[1].ID = r.PublicLabel, r.PublicID
+	pair[1].Label = r.PublicLabel
+	pair[1].ID = r.PublicID
 	s.mu.Lock()
 	s.keys[pair[0].Ref] = key
 	s.mu.Unlock()
+
 	if r.Temporary {
 		return pair, nil
 	}
@@ -253,7 +260,8 @@ func (s *memorySlot) Rename(ctx context.Context, p p11client.Proof, r p11client.
 	}
 	for _, o := range s.Known().All {
 		if o.Class == r.Class && o.Ref == r.Ref {
-			o.Label, o.ID = r.Label, r.ID
+			o.Label = r.Label
+			o.ID = r.ID
 			return s.put(o), nil
 		}
 	}

@@ -110,7 +110,8 @@ type mechanism struct {
 }
 
 func (r *fields) mechanism() mechanism {
-	f, first := r.next(), r.next()
+	f := r.next()
+	first := r.next()
 	m := mechanism{typ: f.number, parameter: f.data, pointee: first.data, complete: first.number != 0}
 	if m.complete && m.typ == pkcs11.CKM_AES_GCM {
 		m.aad = r.next().data
@@ -131,10 +132,12 @@ func (r *reply) appendTo(b []byte) []byte {
 	if r.reusable {
 		reusable = 1
 	}
+
 	b = appendWords(b, 0, r.rv, 0, reusable, 0)
 	for _, f := range r.records {
 		b = f.appendTo(b)
 	}
+
 	b = field{}.appendTo(b)
 	for _, f := range r.results {
 		b = f.appendTo(b)

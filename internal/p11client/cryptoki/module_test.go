@@ -42,7 +42,7 @@ func mech(typ uint64) []*pkcs11.Mechanism {
 
 func (p program) want(rv uint, err error) {
 	p.Helper()
-	if got, _ := errors.AsType[pkcs11.Error](err); got != pkcs11.Error(rv) || rv == 0 && err != nil {
+	if got, _ := errors.AsType[pkcs11.Error](err); got != pkcs11.Error(rv) || (rv == 0 && err != nil) {
 		p.Fatalf("got %v, want %v\n%s", err, pkcs11.Error(rv), p.agent.log.String())
 	}
 }
@@ -68,7 +68,8 @@ func (p program) find(t ...*pkcs11.Attribute) []pkcs11.ObjectHandle {
 	for {
 		some, _, err := p.FindObjects(p.session, 2)
 		p.ok(err)
-		if all = append(all, some...); len(some) == 0 {
+		all = append(all, some...)
+		if len(some) == 0 {
 			p.ok(p.FindObjectsFinal(p.session))
 			return all
 		}
@@ -156,6 +157,7 @@ func testExports(t *testing.T, library string) {
 		t.Fatal(err)
 	}
 	defer f.Close()
+
 	symbols, _ := f.DynamicSymbols()
 	exported := 0
 	for _, s := range symbols {
@@ -169,6 +171,7 @@ func testExports(t *testing.T, library string) {
 			t.Errorf("it exports %s", s.Name)
 		}
 	}
+
 	if exported != 68 {
 		t.Errorf("it exports %d functions, and PKCS#11 2.40 has 68", exported)
 	}
@@ -180,6 +183,7 @@ func testToken(p program) {
 	if info.Label != "memory" || info.SerialNumber != "398df099f8953dbf" || info.MaxPinLen != maxPIN || info.FirmwareVersion.Major != 1 {
 		p.Errorf("%+v", info)
 	}
+
 	p.want(pkcs11.CKR_SLOT_ID_INVALID, second(p.GetTokenInfo(1)))
 	list, err := p.GetMechanismList(0)
 	p.ok(err)
@@ -188,10 +192,13 @@ func testToken(p program) {
 			p.Errorf("mechanism %#x: %+v, %v", m.Mechanism, info, err)
 		}
 	}
+
 	random, err := p.GenerateRandom(p.session, 2*p11client.MaxRandom+64)
-	if p.ok(err); len(list) < 30 || bytes.HasSuffix(random, make([]byte, 32)) || p.agent.slot.count("random") != 3 {
+	p.ok(err)
+	if len(list) < 30 || bytes.HasSuffix(random, make([]byte, 32)) || p.agent.slot.count("random") != 3 {
 		p.Errorf("%d mechanisms, %d requests for random bytes", len(list), p.agent.slot.count("random"))
 	}
+
 	large := bytes.Repeat(message, 100_000)
 	for range 3 {
 		p.ok(p.DigestInit(p.session, mech(pkcs11.CKM_SHA256)))
@@ -199,6 +206,7 @@ func testToken(p program) {
 			p.Errorf("the digest of %d bytes is %x, %v", len(large), sum, err)
 		}
 	}
+
 	p.want(pkcs11.CKR_DEVICE_MEMORY, second(p.CreateObject(p.session, attributes{attr(pkcs11.CKA_LABEL, large)})))
 	if got := string(padded("Schlüssel", 5)); got != "Schl " {
 		p.Errorf("a long label is cut to %q", got)
@@ -230,6 +238,7 @@ func testLogin(p program) {
 	if found := p.find(); !slices.Equal(found, []pkcs11.ObjectHandle{k.public}) {
 		p.Errorf("without a login it finds %v", found)
 	}
+
 	p.want(pkcs11.CKR_PIN_INCORRECT, p.Login(other, pkcs11.CKU_USER, pin+"!"))
 	p.want(pkcs11.CKR_USER_TYPE_INVALID, p.Login(p.session, pkcs11.CKU_SO, pin))
 	p.ok(p.Login(other, pkcs11.CKU_USER, pin))
@@ -261,9 +270,11 @@ func testSignatures(p program) {
 		p.ok(p.SignUpdate(p.session, data[:5]))
 		p.ok(p.SignUpdate(p.session, data[5:]))
 		parts, err := p.SignFinal(p.session)
-		if p.ok(err); !valid(whole) || !valid(parts) {
+		p.ok(err)
+		if !valid(whole) || !valid(parts) {
 			p.Errorf("mechanism %#x: the signature is wrong", m.Mechanism)
 		}
+
 		p.ok(p.VerifyInit(p.session, ms, k.public))
 		p.ok(p.VerifyUpdate(p.session, data))
 		p.ok(p.VerifyFinal(p.session, whole))
@@ -273,6 +284,7 @@ func testSignatures(p program) {
 		p.ok(p.VerifyInit(p.session, ms, k.public))
 		p.want(pkcs11.CKR_SIGNATURE_LEN_RANGE, p.Verify(p.session, data, whole[1:]))
 	}
+
 	public := r.key.(*rsa.PublicKey)
 	for _, h := range hashFamilies {
 		sum := digest(h.hash, message)
@@ -280,9 +292,11 @@ func testSignatures(p program) {
 		byPSS := func(s []byte) bool {
 			return rsa.VerifyPSS(public, h.hash, sum, s, &rsa.PSSOptions{SaltLength: 17}) == nil
 		}
+
 		byEC := func(s []byte) bool {
 			return ecdsa.Verify(e.key.(*ecdsa.PublicKey), sum, new(big.Int).SetBytes(s[:66]), new(big.Int).SetBytes(s[66:]))
 		}
+
 		try(mech(h.pkcs1)[0], r, message, func(s []byte) bool { return rsa.VerifyPKCS1v15(public, h.hash, sum, s) == nil })
 		try(pkcs11.NewMechanism(uint(h.pss), pss), r, message, byPSS)
 		try(pkcs11.NewMechanism(pkcs11.CKM_RSA_PKCS_PSS, pss), r, sum, byPSS)
@@ -293,12 +307,14 @@ func testSignatures(p program) {
 			p.Errorf("%v: %x, %v", h.hash, got, err)
 		}
 	}
+
 	try(mech(pkcs11.CKM_RSA_PKCS)[0], r, message, func(s []byte) bool { return rsa.VerifyPKCS1v15(public, 0, message, s) == nil })
 	try(mech(ckmEdDSA)[0], ed, message, func(s []byte) bool { return ed25519.Verify(ed.key.(ed25519.PublicKey), message, s) })
 
 	start := func(typ uint, parameter []byte, key pkcs11.ObjectHandle) error {
 		return p.SignInit(p.session, []*pkcs11.Mechanism{pkcs11.NewMechanism(typ, parameter)}, key)
 	}
+
 	p.want(pkcs11.CKR_KEY_TYPE_INCONSISTENT, start(pkcs11.CKM_ECDSA, nil, r.private))
 	p.want(pkcs11.CKR_KEY_FUNCTION_NOT_PERMITTED, start(pkcs11.CKM_ECDSA, nil, e.public))
 	p.want(pkcs11.CKR_KEY_HANDLE_INVALID, start(pkcs11.CKM_ECDSA, nil, e.private^copyBit<<1))
@@ -326,12 +342,14 @@ func testDecryption(p program) {
 		}
 		return err
 	}
+
 	foreign, err := rsa.EncryptOAEPWithOptions(rand.Reader, k.key.(*rsa.PublicKey), message, &rsa.OAEPOptions{Hash: crypto.SHA256, MGFHash: crypto.SHA1, Label: []byte("label")})
 	p.ok(err)
 	p.ok(decrypt(oaep, foreign))
 	p.want(pkcs11.CKR_ENCRYPTED_DATA_LEN_RANGE, decrypt(oaep, foreign[1:]))
 	foreign[100] ^= 1
 	p.want(pkcs11.CKR_ENCRYPTED_DATA_INVALID, decrypt(oaep, foreign))
+
 	for _, m := range [][]*pkcs11.Mechanism{oaep, mech(pkcs11.CKM_RSA_PKCS)} {
 		p.ok(p.EncryptInit(p.session, m, k.public))
 		ciphertext, err := p.Encrypt(p.session, message)
@@ -347,8 +365,10 @@ func testRoundTrips(p program) {
 	sessions := []pkcs11.SessionHandle{p.open(0), p.open(0), p.open(0)}
 	p.session = p.open(0)
 	p.ok(p.sign(k.private))
-	calls, lists := p.agent.calls.Load(), p.agent.slot.count("list")
-	for _, p.session = range sessions {
+	calls := p.agent.calls.Load()
+	lists := p.agent.slot.count("list")
+	for _, session := range sessions {
+		p.session = session
 		p.ok(p.sign(k.private)) // C_SignInit, C_Sign for the length, C_Sign
 	}
 	if calls = p.agent.calls.Load() - calls; calls != 3 || p.agent.slot.count("sign") != 4 || p.agent.slot.count("list") != lists {
@@ -365,6 +385,7 @@ func testAttributes(p program) {
 			p.Errorf("attribute %#x is %x", typ, got)
 		}
 	}
+
 	p.want(pkcs11.CKR_ATTRIBUTE_SENSITIVE, second(p.GetAttributeValue(p.session, k.private, attributes{attr(pkcs11.CKA_VALUE, nil)})))
 	p.want(pkcs11.CKR_ATTRIBUTE_TYPE_INVALID, second(p.GetAttributeValue(p.session, k.public, attributes{attr(pkcs11.CKA_SIGN, nil)})))
 	p.want(pkcs11.CKR_ATTRIBUTE_READ_ONLY, p.SetAttributeValue(p.session, k.private, attributes{attr(pkcs11.CKA_LABEL, "x"), attr(pkcs11.CKA_DERIVE, false)}))
@@ -384,12 +405,14 @@ func (p program) certificate(k pair) []byte {
 }
 
 func testTokenObjects(p program) {
-	k, id := p.ec(onToken), attr(pkcs11.CKA_ID, []byte{0, 0xff})
+	k := p.ec(onToken)
+	id := attr(pkcs11.CKA_ID, []byte{0, 0xff})
 	p.ok(p.sign(k.private))
 	p.ok(p.SetAttributeValue(p.session, k.private, attributes{id}))
 	p.ok(p.SetAttributeValue(p.session, k.private, attributes{attr(pkcs11.CKA_LABEL, "not UTF-8: \xff")}))
 	certificate, err := p.CreateObject(p.session, attributes{attr(pkcs11.CKA_CLASS, pkcs11.CKO_CERTIFICATE), onToken, id, attr(pkcs11.CKA_VALUE, p.certificate(k))})
 	p.ok(err)
+
 	for _, c := range []struct {
 		template attributes
 		want     []pkcs11.ObjectHandle
@@ -404,12 +427,14 @@ func testTokenObjects(p program) {
 			p.Errorf("attribute %#x finds %v, want %v", c.template[0].Type, found, c.want)
 		}
 	}
+
 	p.ok(p.DestroyObject(p.session, k.private))
 	p.want(pkcs11.CKR_KEY_HANDLE_INVALID, p.SignInit(p.session, mech(pkcs11.CKM_ECDSA_SHA256), k.private))
 	p.want(pkcs11.CKR_OBJECT_HANDLE_INVALID, p.DestroyObject(p.session, k.private))
 	for range 2 {
 		p.ok(p.DestroyObject(p.session, certificate))
 	}
+
 	if n := p.agent.slot.count("destroy"); n != 2 {
 		p.Errorf("%d objects were destroyed", n)
 	}
@@ -422,6 +447,7 @@ func testSessionObjects(p program) {
 			p.Fatalf("the slot has %d keys, want %d", got, want)
 		}
 	}
+
 	other := p
 	other.session = p.open(0)
 	k := other.ec(attr(pkcs11.CKA_LABEL, "brief"))
@@ -429,6 +455,7 @@ func testSessionObjects(p program) {
 	if found := p.find(attr(pkcs11.CKA_TOKEN, false)); len(found) != 2 {
 		p.Errorf("another session finds %v", found)
 	}
+
 	p.ok(p.CloseSession(other.session))
 	p.want(pkcs11.CKR_KEY_HANDLE_INVALID, p.sign(k.private))
 	keys(0)
@@ -467,8 +494,10 @@ func testSessionObjects(p program) {
 
 // As Fabric does it with "Immutable: true".
 func testFreeze(p program) {
-	k, fixed := p.ec(onToken, attr(pkcs11.CKA_ID, "peer")), attr(pkcs11.CKA_MODIFIABLE, false)
+	k := p.ec(onToken, attr(pkcs11.CKA_ID, "peer"))
+	fixed := attr(pkcs11.CKA_MODIFIABLE, false)
 	p.want(pkcs11.CKR_ATTRIBUTE_READ_ONLY, second(p.CopyObject(p.session, k.private, attributes{fixed, attr(pkcs11.CKA_ID, "other")})))
+
 	var copies []pkcs11.ObjectHandle
 	for _, original := range []pkcs11.ObjectHandle{k.public, k.private} {
 		copied, err := p.CopyObject(p.session, original, attributes{fixed})
@@ -476,9 +505,11 @@ func testFreeze(p program) {
 		p.ok(p.DestroyObject(p.session, original))
 		copies = append(copies, copied)
 	}
+
 	if found := p.find(attr(pkcs11.CKA_ID, "peer"), fixed); len(found) != 2 || !slices.Contains(found, copies[1]) || p.agent.slot.count("destroy") > 0 {
 		p.Errorf("the token has %v, and the copies are %v", found, copies)
 	}
+
 	p.ok(p.sign(copies[1]))
 	p.want(pkcs11.CKR_ACTION_PROHIBITED, second(p.CopyObject(p.session, copies[1], attributes{fixed})))
 	p.ok(p.DestroyObject(p.session, copies[1]))
@@ -486,16 +517,19 @@ func testFreeze(p program) {
 }
 
 func testRefusals(p program) {
-	k, m := p.ec(onToken), mech(pkcs11.CKM_RSA_PKCS)
+	k := p.ec(onToken)
+	m := mech(pkcs11.CKM_RSA_PKCS)
 	for _, err := range []error{second(p.WrapKey(p.session, m, k.public, k.private)), second(p.UnwrapKey(p.session, m, k.private, message, nil)),
 		second(p.DeriveKey(p.session, mech(pkcs11.CKM_ECDH1_DERIVE), k.private, nil)), p.DigestKey(p.session, k.private),
 		p.InitToken(0, pin, "label"), p.InitPIN(p.session, pin), p.SetPIN(p.session, pin, pin)} {
 		p.want(pkcs11.CKR_FUNCTION_NOT_SUPPORTED, err)
 	}
+
 	p.want(pkcs11.CKR_MECHANISM_INVALID, second(p.GenerateKey(p.session, mech(pkcs11.CKM_DES3_KEY_GEN), nil)))
 	for _, class := range []uint{pkcs11.CKO_PRIVATE_KEY, pkcs11.CKO_SECRET_KEY, pkcs11.CKO_DATA} {
 		p.want(pkcs11.CKR_ATTRIBUTE_VALUE_INVALID, second(p.CreateObject(p.session, attributes{attr(pkcs11.CKA_CLASS, class), onToken, attr(pkcs11.CKA_VALUE, message)})))
 	}
+
 	if log := p.agent.log.String(); !strings.Contains(log, `function=C_WrapKey result=CKR_FUNCTION_NOT_SUPPORTED reason="clients cannot wrap`) ||
 		strings.Count(log, "cannot import") != 1 || p.agent.slot.count("store") != 0 {
 		p.Errorf("the log:\n%s", log)
@@ -514,14 +548,16 @@ func testFailures(p program) {
 		if code == p11client.WrongPIN {
 			p.ok(p.Login(p.session, pkcs11.CKU_USER, pin))
 		}
-		if p.ok(p.sign(k.private)); !strings.Contains(p.agent.log.String(), "because of "+string(code)) {
+		p.ok(p.sign(k.private))
+		if !strings.Contains(p.agent.log.String(), "because of "+string(code)) {
 			p.Errorf("%s is not in the log", code)
 		}
 	}
 }
 
 func testRestart(p program) {
-	k, brief := p.ec(onToken), p.ec()
+	k := p.ec(onToken)
+	brief := p.ec()
 	p.ok(p.FindObjectsInit(p.session, nil))
 	p.ok(p.SignInit(p.session, mech(pkcs11.CKM_ECDSA_SHA256), k.private))
 	p.ok(p.SignUpdate(p.session, message[:5]))
@@ -544,7 +580,8 @@ func testRestart(p program) {
 
 	// The agent stops while it waits for a node.
 	interrupted := func(call func() error) error {
-		asked, result := make(chan bool), make(chan error)
+		asked := make(chan bool)
+		result := make(chan error)
 		p.agent.slot.setFault(func(ctx context.Context, _ string) error {
 			asked <- true
 			<-ctx.Done()
@@ -557,9 +594,11 @@ func testRestart(p program) {
 		p.agent.start()
 		return <-result
 	}
+
 	p.ok(interrupted(func() error { return p.sign(k.private) }))
 	p.want(pkcs11.CKR_DEVICE_ERROR, interrupted(func() error { return p.DestroyObject(p.session, k.private) }))
-	if p.ok(p.sign(k.private)); p.agent.slot.count("destroy") != 1 {
+	p.ok(p.sign(k.private))
+	if p.agent.slot.count("destroy") != 1 {
 		p.Error("a change was repeated")
 	}
 }
@@ -571,12 +610,15 @@ func testMany(p program) {
 		name := fmt.Sprint(i)
 		all = append(all, p11client.Object{Class: p11client.PrivateKey, Ref: name, Label: name, ID: []byte(name), Value: all[0].Value})
 	}
+
 	p.agent.slot.mu.Lock()
 	p.agent.slot.objects = &p11client.Objects{All: all}
 	p.agent.slot.mu.Unlock()
+
 	for range 1024 {
 		p.session = p.open(0)
 	}
+
 	p.ok(p.sign(k.private))
 	calls := p.agent.calls.Load()
 	if all, one := p.find(), p.find(attr(pkcs11.CKA_ID, "4711")); len(all) != 5002 || len(one) != 1 || p.agent.calls.Load() != calls+2 {

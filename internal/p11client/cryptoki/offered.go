@@ -30,14 +30,18 @@ var secretRights = map[uint64]p11client.Right{pkcs11.CKK_AES: p11client.RightAES
 // offered returns the mechanisms that at least one HSM of the slot has, with their key sizes. Those for secret and data keys need their right.
 // If no node has reported its mechanisms, it assumes all that HSMs commonly have.
 func (c *call) offered() map[uint64]p11client.Sizes {
-	hsms, client, all := c.slot.Abilities(c.ctx), c.slot.Welcome(), map[uint64]p11client.Sizes{}
+	hsms := c.slot.Abilities(c.ctx)
+	client := c.slot.Welcome()
+	all := map[uint64]p11client.Sizes{}
 	for number, a := range algorithms {
-		sizes, has := keySizes[a.keyType], a.keyType != ckkMLDSA
+		sizes := keySizes[a.keyType]
+		has := a.keyType != ckkMLDSA
 		if own, limited := newKeySizes[a.keyType]; limited && a.scheme == "" {
 			sizes = own
 		} else if a.scheme == p11client.ECDH {
 			sizes = p11client.Sizes{256, 384}
 		}
+
 		if hsms != nil && a.flags != pkcs11.CKF_DIGEST {
 			needed := number
 			if base, found := hsmMechanisms[a.scheme]; found {
@@ -48,10 +52,12 @@ func (c *call) offered() map[uint64]p11client.Sizes {
 				sizes = p11client.Sizes{max(sizes[0], theirs[0]), min(sizes[1], theirs[1])}
 			}
 		}
+
 		if right := cmp.Or(dataKeyRights[a.scheme], secretRights[a.keyType]); has && sizes[0] <= sizes[1] && (right == "" || client.May(right)) {
 			all[number] = sizes
 		}
 	}
+
 	return all
 }
 
@@ -80,10 +86,12 @@ func (c *call) checkDecryptable(op *operation, public *object) error {
 			r.Key = all[i].Ref
 		}
 	}
+
 	way := fmt.Sprint(r.Key, r.Scheme, r.Hash, r.MGFHash, len(r.Label) > 0)
 	if _, tried := c.decryptable.Load(way); tried || r.Key == "" || c.slot.Abilities(c.ctx) == nil {
 		return nil
 	}
+
 	switch err := c.slot.TryDecrypt(c.ctx, r); p11client.CodeOf(err) {
 	case "":
 		if !public.onToken() { // session keys come and go without limit

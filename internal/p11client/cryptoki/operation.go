@@ -71,14 +71,17 @@ func resultSize(k *pubkey.Key) int {
 }
 
 func (c *call) initOperation(k operationKind) error {
-	m, handle := c.arguments.mechanism(), c.arguments.next().number
+	m := c.arguments.mechanism()
+	handle := c.arguments.next().number
 	if len(c.operation) > 0 {
 		return status(pkcs11.CKR_OPERATION_ACTIVE)
 	}
+
 	a, err := m.algorithm(uint64(k))
 	if err != nil {
 		return err
 	}
+
 	op := &operation{Kind: k, Mechanism: m.typ}
 	var key *object
 	if k == digesting {
@@ -88,14 +91,17 @@ func (c *call) initOperation(k operationKind) error {
 	} else if err := op.chooseKey(key, a); err != nil {
 		return err
 	}
+
 	if err := op.readParameter(m, a); err != nil {
 		return err
 	}
+
 	if k == encrypting && !a.secret() {
 		if err := c.checkDecryptable(op, key); err != nil {
 			return err
 		}
 	}
+
 	storeRecord(c, recordOperation, op)
 	c.reusable = op.IV == nil // the node checks the key and the login when they are used; an IV does not come again
 	return nil
@@ -105,13 +111,16 @@ func (op *operation) chooseKey(o *object, a algorithm) error {
 	if a.secret() {
 		return op.chooseSecret(o, a)
 	}
-	class, usage := p11client.PublicKey, p11client.UseSign
+
+	class := p11client.PublicKey
+	usage := p11client.UseSign
 	if op.Kind.private() {
 		class = p11client.PrivateKey
 	}
 	if op.Kind.cipher() {
 		usage = p11client.UseDecrypt
 	}
+
 	switch key := o.key(); {
 	case o.Class == p11client.Certificate:
 		return refusal(pkcs11.CKR_KEY_HANDLE_INVALID, "%q is a certificate, not a key", o.Label)
@@ -120,6 +129,7 @@ func (op *operation) chooseKey(o *object, a algorithm) error {
 	case o.Class != class || o.Usage&usage == 0:
 		return refusal(pkcs11.CKR_KEY_FUNCTION_NOT_PERMITTED, "the attributes of the key %q do not allow this use", o.Label)
 	}
+
 	op.Size = resultSize(o.key())
 	if op.Kind.private() {
 		op.Key = o.Ref
@@ -164,6 +174,7 @@ func (op *operation) add(data []byte, last bool) error {
 	if err != nil {
 		return err
 	}
+
 	op.Updated = true
 	if h == nil {
 		limit := p11client.MaxMessage
@@ -175,16 +186,19 @@ func (op *operation) add(data []byte, last bool) error {
 		}
 		return nil
 	}
+
 	if op.Unhashed {
 		if op.Message = slices.Concat(op.Message, data); len(op.Message) > p11client.MaxMessage {
 			return refusal(pkcs11.CKR_DATA_LEN_RANGE, "the key allows only a mechanism that hashes, so it signs at most %d bytes", p11client.MaxMessage)
 		}
 	}
+
 	h.Write(data)
 	if !last {
 		op.Input, err = h.(encoding.BinaryMarshaler).MarshalBinary()
 		return err
 	}
+
 	op.Input = h.Sum(nil)
 	if a := algorithms[op.Mechanism]; a.scheme == p11client.RSAPKCS1 {
 		op.Input, err = asn1.Marshal(struct { // DigestInfo (RFC 8017, section 9.2)
@@ -238,7 +252,9 @@ func (c *call) finish(op *operation) error {
 	if a.keyType == pkcs11.CKK_AES {
 		return c.cipher(op, true)
 	}
-	input, second := c.arguments.next(), c.arguments.next()
+
+	input := c.arguments.next()
+	second := c.arguments.next()
 	if op.Kind == verifying {
 		c.removeRecord(recordOperation)
 		if err := op.add(input.data, true); err != nil {
@@ -249,14 +265,19 @@ func (c *call) finish(op *operation) error {
 		}
 		return op.verify(second.data)
 	}
-	room, query := input.number, second.number != 0
-	if query || room < uint64(op.Size) && op.Kind != decrypting {
-		c.results, c.reusable = []field{{number: uint64(op.Size)}}, query
+
+	room := input.number
+	query := second.number != 0
+	if query || (room < uint64(op.Size) && op.Kind != decrypting) {
+		c.results = []field{{number: uint64(op.Size)}}
+		c.reusable = query
 		return nil
 	}
+
 	if err := op.add(input.data, true); err != nil {
 		return err
 	}
+
 	result, err := c.compute(op)
 	if err != nil {
 		return err
@@ -265,6 +286,7 @@ func (c *call) finish(op *operation) error {
 		c.results = []field{{number: uint64(len(result))}}
 		return nil
 	}
+
 	c.removeRecord(recordOperation)
 	c.result(result)
 	return nil
@@ -278,6 +300,7 @@ func (c *call) compute(op *operation) ([]byte, error) {
 	if op.Kind.private() && len(c.proof) == 0 {
 		return nil, c.requireLogin()
 	}
+
 	scheme := algorithms[op.Mechanism].scheme
 	switch op.Kind {
 	case signing:
@@ -289,7 +312,8 @@ func (c *call) compute(op *operation) ([]byte, error) {
 		}
 		r := p11client.Sign{Key: op.Key, Scheme: scheme, Data: op.Input, Hash: op.Hash, Salt: op.Salt}
 		if op.Unhashed {
-			r.Message, r.MessageHash = op.Message, algorithms[op.Mechanism].hash
+			r.Message = op.Message
+			r.MessageHash = algorithms[op.Mechanism].hash
 		}
 		return c.slot.Sign(c.ctx, c.proof, r)
 	case decrypting:
@@ -300,6 +324,7 @@ func (c *call) compute(op *operation) ([]byte, error) {
 	case encrypting:
 		return op.encrypt()
 	}
+
 	return op.Input, nil
 }
 

@@ -42,6 +42,7 @@ func (op *operation) verify(signature []byte) error {
 	if err := op.checkSigned(); err != nil {
 		return err
 	}
+
 	var valid bool
 	switch algorithms[op.Mechanism].scheme {
 	case p11client.RSAPKCS1:
@@ -53,6 +54,7 @@ func (op *operation) verify(signature []byte) error {
 	default:
 		valid = k.Verify(op.Input, signature)
 	}
+
 	if !valid {
 		return status(pkcs11.CKR_SIGNATURE_INVALID)
 	}

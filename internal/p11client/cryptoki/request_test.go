@@ -39,8 +39,11 @@ func tokenWithKey(t testing.TB, g p11client.Generate) (*Token, []p11client.Objec
 // A program can send anything, also records that the agent never wrote.
 func TestForgedRequests(t *testing.T) {
 	token, pair := tokenWithKey(t, p11client.Generate{Curve: "P-256", Usage: p11client.UseSign})
-	login, guessed := field{recordLogin, rightProof}, field{recordLogin, []byte("guessed")}
-	key, room := field{number: handleOf(pair[0])}, field{64, message}
+	login := field{recordLogin, rightProof}
+	guessed := field{recordLogin, []byte("guessed")}
+	key := field{number: handleOf(pair[0])}
+
+	room := field{64, message}
 	signs := record(recordOperation, operation{Kind: signing, Mechanism: pkcs11.CKM_ECDSA, Key: pair[0].Ref, Size: 64})
 	for name, c := range map[string]struct {
 		request []byte
@@ -73,9 +76,13 @@ func FuzzRequest(f *testing.F) {
 		}
 		return nil
 	})
+
 	for name, function := range functions {
 		for _, op := range []operation{{Kind: verifying, Mechanism: pkcs11.CKM_SHA256_RSA_PKCS_PSS}, {Kind: encrypting, Mechanism: pkcs11.CKM_RSA_PKCS_OAEP}} {
-			op.Size, op.Public, op.Hash, op.MGF = 128, pair[1].Value, crypto.SHA256, crypto.SHA256
+			op.Size = 128
+			op.Public = pair[1].Value
+			op.Hash = crypto.SHA256
+			op.MGF = crypto.SHA256
 			var arguments []field
 			for _, a := range function.arguments {
 				arguments = append(arguments, map[rune][]field{
@@ -87,6 +94,7 @@ func FuzzRequest(f *testing.F) {
 			f.Add(request(protocol, name, []field{{recordLogin, rightProof}, record(recordOperation, op), record(200, pair[1])}, arguments...))
 		}
 	}
+
 	f.Fuzz(func(t *testing.T, request []byte) {
 		if reply := token.answer(t.Context(), request).appendTo(nil); len(reply) > maxMessage {
 			t.Errorf("a reply of %d bytes", len(reply))

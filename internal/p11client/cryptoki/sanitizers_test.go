@@ -41,6 +41,7 @@ func testProcess(t *testing.T, flags []string, binding string, env ...string) {
 	a := newAgent(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
+
 	cmd := exec.CommandContext(ctx, compileProgram(t, "process", flags, []string{"-DBINDING=" + binding}), library)
 	cmd.Env = slices.Concat(os.Environ(), env, []string{"KEYFERRY_CLIENT_SOCKET=" + a.socket})
 	var messages strings.Builder
@@ -50,6 +51,7 @@ func testProcess(t *testing.T, flags []string, binding string, env ...string) {
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
+
 	var called context.Context
 	var thaw func()
 	var last string
@@ -64,7 +66,8 @@ func testProcess(t *testing.T, flags []string, binding string, env ...string) {
 		case "freeze":
 			frozen, release := context.WithCancel(ctx)
 			waiting, arrive := context.WithCancel(ctx)
-			called, thaw = waiting, release
+			called = waiting
+			thaw = release
 			a.slot.setFault(func(context.Context, string) error { arrive(); <-frozen.Done(); return nil })
 		case "await a call":
 			<-called.Done()
@@ -72,6 +75,7 @@ func testProcess(t *testing.T, flags []string, binding string, env ...string) {
 			thaw()
 		}
 	}
+
 	if err := cmd.Wait(); err != nil || messages.Len() > 0 || last != "thaw" {
 		t.Fatalf("after %q: %v\n%s\n%s", last, err, &messages, a.log.String())
 	}
@@ -91,10 +95,12 @@ func TestModuleImports(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer f.Close()
+
 	symbols, err := f.ImportedSymbols()
 	if len(symbols) == 0 {
 		t.Fatalf("the module imports nothing: %v", err)
 	}
+
 	for _, s := range symbols {
 		if plain := strings.TrimSuffix(strings.TrimPrefix(s.Name, "__"), "_chk"); !slices.Contains(allowed, plain) {
 			t.Errorf("the module imports %s from %s", s.Name, s.Library)
@@ -112,15 +118,18 @@ func TestThreads(t *testing.T) {
 	for _, a := range agents {
 		a.start()
 	}
+
 	// ThreadSanitizer of gcc 12 cannot start with the address randomization of some kernels. Containers may forbid turning it off.
 	cmd := exec.CommandContext(t.Context(), program)
 	if exec.Command("setarch", "-R", "true").Run() == nil {
 		cmd = exec.CommandContext(t.Context(), "setarch", "-R", program)
 	}
+
 	cmd.Env = append(os.Environ(), "KEYFERRY_CLIENT_SOCKET="+agents[0].socket)
 	if out, err := cmd.CombinedOutput(); err != nil || len(out) > 0 {
 		t.Fatalf("%v\n%s", err, out)
 	}
+
 	for slot, a := range agents {
 		if n := a.slot.count("sign"); n < 8*16*2 {
 			t.Errorf("slot %d has made %d signatures", slot, n)
@@ -133,17 +142,22 @@ func TestDamagedReplies(t *testing.T) {
 	t.Parallel()
 	module, _ := filepath.Glob(sources + "/*.c")
 	program := compileProgram(t, "fuzz", sanitized, append(module, "-Wl,--wrap=connect,--wrap=send,--wrap=recv,--wrap=nanosleep"))
-	seed, seconds := "1", "0"
+
+	seed := "1"
+	seconds := "0"
 	if text := os.Getenv("KEYFERRY_FUZZ"); text != "" {
 		d, err := time.ParseDuration(text)
 		if err != nil {
 			t.Fatal(err)
 		}
-		seed, seconds = strconv.FormatInt(time.Now().UnixNano(), 10), strconv.Itoa(int(d.Seconds()))
+		seed = strconv.FormatInt(time.Now().UnixNano(), 10)
+		seconds = strconv.Itoa(int(d.Seconds()))
 	}
+
 	if s := os.Getenv("KEYFERRY_SEED"); s != "" {
 		seed = s
 	}
+
 	t.Logf("seed %s", seed)
 	if out, err := exec.Command(program, seed, "300", seconds).CombinedOutput(); err != nil || len(out) > 0 {
 		t.Fatalf("%v\n%s", err, out)

@@ -26,12 +26,15 @@ func (c *call) saveOperation() error {
 
 // restoreOperation answers C_SetOperationState. It replaces the session's operation.
 func (c *call) restoreOperation() error {
-	state, encryptionKey, signingKey := c.arguments.next().data, c.arguments.next().number, c.arguments.next().number
+	state := c.arguments.next().data
+	encryptionKey := c.arguments.next().number
+	signingKey := c.arguments.next().number
 	var op operation
 	valid := decoding.Unmarshal(state, &op) == nil && op.Kind.saveable() && algorithms[op.Mechanism].flags&uint64(op.Kind) != 0
 	if _, err := op.hasher(); !valid || err != nil {
 		return refusal(pkcs11.CKR_SAVED_STATE_INVALID, "this is not a state from C_GetOperationState")
 	}
+
 	if encryptionKey != 0 || signingKey != 0 {
 		// pkcs11-provider tries this for each signature, and continues without the copy. Do not accept the state's own key:
 		// version 1.0 would abandon the copy, and a parallel signature that gets its session would fail.

@@ -11,7 +11,8 @@ import (
 
 // explainSearch records why a search has found nothing, where the cause may be a refusal.
 func (c *call) explainSearch(t template, found []byte) {
-	class, client := t.number(pkcs11.CKA_CLASS), c.slot.Welcome()
+	class := t.number(pkcs11.CKA_CLASS)
+	client := c.slot.Welcome()
 	_, byID := t.get(pkcs11.CKA_ID)
 	const hint = "it sees only the keys that a crypto officer has given it, with the rights and purposes for them"
 	switch label := t.label(""); {

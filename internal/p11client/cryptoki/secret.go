@@ -36,7 +36,11 @@ func (op *operation) chooseSecret(o *object, a algorithm) error {
 	case o.Usage&need != need:
 		return refusal(pkcs11.CKR_KEY_FUNCTION_NOT_PERMITTED, "the attributes of the key %q do not allow this use", o.Label)
 	}
-	if op.Key, op.Wrapped, op.Hash = o.Ref, o.Wrapped, a.hash; a.scheme == p11client.HMAC {
+
+	op.Key = o.Ref
+	op.Wrapped = o.Wrapped
+	op.Hash = a.hash
+	if a.scheme == p11client.HMAC {
 		op.Size = a.hash.Size()
 	}
 	return nil
@@ -47,14 +51,18 @@ func (op *operation) readIV(m mechanism) error {
 	if !m.complete {
 		return errFirstModule
 	}
+
 	op.IV = m.parameter
 	if op.Mechanism == pkcs11.CKM_AES_GCM {
 		p := slices.Concat(m.words(6), m.words(5)) // CK_GCM_PARAMS, with ulIvBits or without
 		if p == nil || p[len(p)-1]%8 != 0 {
 			return refusal(pkcs11.CKR_MECHANISM_PARAM_INVALID, "the parameter of AES-GCM is missing, or is not a CK_GCM_PARAMS")
 		}
-		op.IV, op.AAD, op.Tag = m.pointee, m.aad, int(min(p[len(p)-1]/8, 1<<10))
+		op.IV = m.pointee
+		op.AAD = m.aad
+		op.Tag = int(min(p[len(p)-1]/8, 1<<10))
 	}
+
 	r := op.request(nil)
 	r.Decrypt = false
 	if err := r.Check(); err != nil {
@@ -73,7 +81,8 @@ func (c *call) applySecretKey(op *operation, data []byte, size int) (result []by
 	if len(c.proof) == 0 {
 		return nil, c.requireLogin()
 	}
-	if r := op.request(data); op.Wrapped != nil {
+	r := op.request(data)
+	if op.Wrapped != nil {
 		result, err = c.slot.Unwrap(c.ctx, c.proof, p11client.Unwrap{Key: *op.Wrapped, Use: &r})
 	} else {
 		result, err = c.slot.Secret(c.ctx, c.proof, r)
@@ -115,16 +124,19 @@ func (op *operation) outputSize(total int, last bool) int {
 	case op.Mechanism == pkcs11.CKM_AES_CBC_PAD && op.Kind == encrypting && last:
 		return blocks + aes.BlockSize
 	}
+
 	return blocks
 }
 
 // cipher is a step of AES. It changes nothing if the program only asks for the size of the output, or has too little room for it.
 func (c *call) cipher(op *operation, last bool) error {
-	input, query := c.arguments.next(), c.arguments.next().number
+	input := c.arguments.next()
+	query := c.arguments.next().number
 	if query > 0 { // only the size of the output is wanted; query is the size of the input plus one
 		c.results = []field{{number: uint64(op.outputSize(len(op.Input)+int(min(query-1, maxMessage)), last))}}
 		return nil
 	}
+
 	data := slices.Concat(op.Input, input.data)
 	defer clear(data)
 	size := op.outputSize(len(data), last)
@@ -135,6 +147,7 @@ func (c *call) cipher(op *operation, last bool) error {
 		c.results = []field{{number: uint64(size)}}
 		return nil
 	}
+
 	var result []byte
 	var err error
 	switch {
@@ -143,6 +156,7 @@ func (c *call) cipher(op *operation, last bool) error {
 	case last:
 		result, err = c.applySecretKey(op, data, size)
 	}
+
 	switch {
 	case err != nil:
 		return err
@@ -152,28 +166,34 @@ func (c *call) cipher(op *operation, last bool) error {
 	case last:
 		c.removeRecord(recordOperation)
 	default:
-		op.Input, op.Updated = data[size:], true
+		op.Input = data[size:]
+		op.Updated = true
 		storeRecord(c, recordOperation, op)
 	}
+
 	c.result(result)
 	return nil
 }
 
 func (op *operation) checkLength(total int, last bool) error {
-	rv, plain := uint64(pkcs11.CKR_DATA_LEN_RANGE), total
+	rv := uint64(pkcs11.CKR_DATA_LEN_RANGE)
+	plain := total
 	if op.Kind == decrypting {
-		rv, plain = pkcs11.CKR_ENCRYPTED_DATA_LEN_RANGE, total-op.Tag
+		rv = pkcs11.CKR_ENCRYPTED_DATA_LEN_RANGE
+		plain = total - op.Tag
 	}
+
 	switch gcm := op.Mechanism == pkcs11.CKM_AES_GCM; {
 	case gcm && plain > p11client.MaxSecret:
 		return refusal(rv, "AES-GCM takes at most %d bytes of plain text: encrypt a key for the data instead", p11client.MaxSecret)
 	case !last:
 	case plain < 0:
 		return refusal(rv, "the ciphertext is shorter than its tag")
-	case gcm || op.Mechanism == pkcs11.CKM_AES_CBC_PAD && op.Kind == encrypting:
-	case total%aes.BlockSize != 0 || total == 0 && op.unpads():
+	case gcm || (op.Mechanism == pkcs11.CKM_AES_CBC_PAD && op.Kind == encrypting):
+	case total%aes.BlockSize != 0 || (total == 0 && op.unpads()):
 		return refusal(rv, "the input of AES-CBC does not end with a whole block of 16 bytes")
 	}
+
 	return nil
 }
 
@@ -183,19 +203,23 @@ func (c *call) applyCBC(op *operation, data []byte, size int, last bool) (result
 		data = slices.Concat(data, bytes.Repeat([]byte{byte(padding)}, padding))
 		defer clear(data)
 	}
+
 	for part := range slices.Chunk(data[:size], p11client.MaxSecret) {
 		out, err := c.applySecretKey(op, part, len(part))
 		if err != nil {
 			return nil, err
 		}
-		if result = append(result, out...); op.Kind == encrypting {
+		result = append(result, out...)
+		if op.Kind == encrypting {
 			part = out
 		}
 		op.IV = bytes.Clone(part[len(part)-aes.BlockSize:])
 	}
+
 	if !op.unpads() || !last {
 		return result, nil
 	}
+
 	padding := int(result[size-1])
 	if padding == 0 || padding > aes.BlockSize || !bytes.HasSuffix(result, bytes.Repeat([]byte{byte(padding)}, padding)) {
 		return nil, refusal(pkcs11.CKR_ENCRYPTED_DATA_INVALID, "the ciphertext cannot be decrypted with this key and mechanism")
@@ -208,18 +232,23 @@ func secretToGenerate(typ uint64, t template) (g p11client.Generate, err error) 
 	g = p11client.Generate{Type: p11client.Generic, Label: t.label(""), ID: t.bytes(pkcs11.CKA_ID, nil), Temporary: !t.flag(pkcs11.CKA_TOKEN, false)}
 	possible := p11client.UseSign | p11client.UseVerify
 	if typ == pkcs11.CKK_AES {
-		g.Type, possible = p11client.AES, p11client.UseEncrypt|p11client.UseDecrypt|p11client.UseWrapping
+		g.Type = p11client.AES
+		possible = p11client.UseEncrypt | p11client.UseDecrypt | p11client.UseWrapping
 	}
+
 	size := t.number(pkcs11.CKA_VALUE_LEN)
 	if size == unavailable {
 		return g, refusal(pkcs11.CKR_TEMPLATE_INCOMPLETE, "a secret key needs CKA_VALUE_LEN")
 	}
-	g.Bits, g.Asked = 8*int(min(size, 1<<20)), t.asked(p11client.SecretKey)
+
+	g.Bits = 8 * int(min(size, 1<<20))
+	g.Asked = t.asked(p11client.SecretKey)
 	for attribute, usage := range usageAttributes {
 		if t.flag(attribute, usage&p11client.UseWrapping == 0) {
 			g.Usage |= usage & possible
 		}
 	}
+
 	if g.Usage&^p11client.UseVerify == 0 {
 		return g, refusal(pkcs11.CKR_TEMPLATE_INCONSISTENT, "clients could not use this secret key: an AES key must encrypt, decrypt or wrap, and an HMAC key must sign")
 	}
@@ -227,11 +256,14 @@ func secretToGenerate(typ uint64, t template) (g p11client.Generate, err error) 
 }
 
 func (c *call) generateSecret() error {
-	newHandle, m, t := c.arguments.next().number, c.arguments.mechanism(), c.arguments.template()
+	newHandle := c.arguments.next().number
+	m := c.arguments.mechanism()
+	t := c.arguments.template()
 	a, err := m.algorithm(pkcs11.CKF_GENERATE)
 	if err != nil {
 		return err
 	}
+
 	g, err := secretToGenerate(a.keyType, t)
 	if err != nil {
 		return err
@@ -239,6 +271,7 @@ func (c *call) generateSecret() error {
 	if err := c.checkTemplate(t, p11client.SecretKey, a.keyType); err != nil {
 		return err
 	}
+
 	objects, err := c.generateOnNode(g)
 	if err != nil {
 		return err

@@ -32,7 +32,8 @@ func (s *memorySlot) Secret(ctx context.Context, p p11client.Proof, r p11client.
 func applySecret(r p11client.Secret) ([]byte, error) {
 	block, _ := aes.NewCipher(secretValue)
 	out := make([]byte, len(r.Data))
-	switch gcm, _ := cipher.NewGCMWithNonceSize(block, len(r.IV)); {
+	gcm, _ := cipher.NewGCMWithNonceSize(block, len(r.IV))
+	switch {
 	case r.Scheme == p11client.HMAC:
 		mac := hmac.New(r.Hash.New, secretValue)
 		mac.Write(r.Data)
@@ -50,6 +51,7 @@ func applySecret(r p11client.Secret) ([]byte, error) {
 		}
 		return plain, nil
 	}
+
 	return out, nil
 }
 
@@ -68,7 +70,8 @@ func (p program) inParts(random *rand.Rand, data []byte, update func(pkcs11.Sess
 		n := min(len(data), 1+random.IntN(max(40, len(data))))
 		out, err := update(p.session, data[:n])
 		p.ok(err)
-		all, data = append(all, out...), data[n:]
+		all = append(all, out...)
+		data = data[n:]
 	}
 	out, err := final(p.session)
 	p.ok(err)
@@ -76,15 +79,18 @@ func (p program) inParts(random *rand.Rand, data []byte, update func(pkcs11.Sess
 }
 
 func testCiphers(p program) {
-	key, random := p.secretKey(pkcs11.CKM_AES_KEY_GEN, onToken), rand.New(rand.NewPCG(4, 5))
+	key := p.secretKey(pkcs11.CKM_AES_KEY_GEN, onToken)
+	random := rand.New(rand.NewPCG(4, 5))
 	iv := []byte("sixteen bytes iv")
 	gcm := pkcs11.NewGCMParams(iv[:12], []byte("context"), 128)
 	defer gcm.Free()
+
 	for _, size := range []int{1, 15, 16, 17, 48, 1000, p11client.MaxSecret, 3*p11client.MaxSecret + 16} {
 		plain := make([]byte, size)
 		for i := range plain {
 			plain[i] = byte(random.Uint32())
 		}
+
 		padding := aes.BlockSize - size%aes.BlockSize
 		for _, c := range []struct {
 			m    *pkcs11.Mechanism
@@ -103,12 +109,14 @@ func testCiphers(p program) {
 				p.want(pkcs11.CKR_DATA_LEN_RANGE, err)
 				continue
 			}
+
 			p.ok(err)
 			p.ok(p.EncryptInit(p.session, m, key))
 			parts := p.inParts(random, plain, p.EncryptUpdate, p.EncryptFinal)
 			if want, _ := applySecret(c.r); !bytes.Equal(whole, want) || !bytes.Equal(parts, want) {
 				p.Fatalf("mechanism %#x encrypts %d bytes to %d, and in parts to %d, not to the expected %d", c.m.Mechanism, size, len(whole), len(parts), len(want))
 			}
+
 			p.ok(p.DecryptInit(p.session, m, key))
 			back, err := p.Decrypt(p.session, whole)
 			p.ok(err)
@@ -156,10 +164,12 @@ func testSecretKeys(p program) {
 	if mac, err := p.SignFinal(p.session); err != nil || !bytes.Equal(mac, want) {
 		p.Errorf("%x, %v", mac, err)
 	}
+
 	for rv, text := range map[uint][]byte{pkcs11.CKR_OK: message, pkcs11.CKR_SIGNATURE_INVALID: message[1:], pkcs11.CKR_DATA_LEN_RANGE: make([]byte, p11client.MaxSecret+1)} {
 		p.ok(p.VerifyInit(p.session, mech(pkcs11.CKM_SHA256_HMAC), key))
 		p.want(rv, p.Verify(p.session, text, want))
 	}
+
 	if found := p.find(attr(pkcs11.CKA_CLASS, pkcs11.CKO_SECRET_KEY), attr(pkcs11.CKA_KEY_TYPE, pkcs11.CKK_GENERIC_SECRET), attr(pkcs11.CKA_VALUE_LEN, 32),
 		attr(pkcs11.CKA_VERIFY, true), attr(pkcs11.CKA_ENCRYPT, false), attr(pkcs11.CKA_WRAP, false)); len(found) != 1 || found[0] != key {
 		p.Errorf("found %v", found)
@@ -183,6 +193,7 @@ func testTemplates(p program) {
 		_, _, err := p.GenerateKeyPair(p.session, mech(pkcs11.CKM_EC_KEY_PAIR_GEN), append(public, p256), private)
 		return err
 	}
+
 	for _, c := range []struct {
 		a  *pkcs11.Attribute
 		rv uint
@@ -202,6 +213,7 @@ func testTemplates(p program) {
 			p.Errorf("attribute %#x: created is %v", c.a.Type, created)
 		}
 	}
+
 	p.want(pkcs11.CKR_TEMPLATE_INCONSISTENT, pair(attributes{attr(pkcs11.CKA_VERIFY, false)}, attributes{attr(pkcs11.CKA_SIGN, true)}))
 	_, _, err := p.GenerateKeyPair(p.session, mech(pkcs11.CKM_RSA_PKCS_KEY_PAIR_GEN), attributes{rsa2048, attr(pkcs11.CKA_PUBLIC_EXPONENT, []byte{3})}, nil)
 	p.want(pkcs11.CKR_ATTRIBUTE_VALUE_INVALID, err)
@@ -215,12 +227,14 @@ func testOffered(p program) {
 		pkcs11.CKM_RSA_PKCS_KEY_PAIR_GEN: {512, 3072}, pkcs11.CKM_AES_CBC: {}, pkcs11.CKM_SHA256_HMAC: {}, pkcs11.CKM_DES3_CBC: {}}})
 	list, err := p.GetMechanismList(0)
 	p.ok(err)
+
 	var got []uint
 	for _, m := range list {
 		if algorithms[uint64(m.Mechanism)].flags != pkcs11.CKF_DIGEST {
 			got = append(got, m.Mechanism)
 		}
 	}
+
 	// The client lacks the right for HMAC.
 	if want := []uint{pkcs11.CKM_RSA_PKCS_KEY_PAIR_GEN, pkcs11.CKM_RSA_PKCS_OAEP, pkcs11.CKM_AES_CBC, pkcs11.CKM_AES_CBC_PAD}; !slices.Equal(got, want) {
 		p.Errorf("the mechanisms are %#x, want %#x", got, want)

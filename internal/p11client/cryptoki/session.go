@@ -31,6 +31,7 @@ func (c *call) tokenInfo() error {
 	if w.Slot == "" {
 		return refusal(pkcs11.CKR_TOKEN_NOT_PRESENT, "the agent does not know its slot yet")
 	}
+
 	serial := sha256.Sum256([]byte(w.Cluster + "\x00" + w.Slot))
 	info := bytes.Join([][]byte{padded(w.Slot, 32), padded("Keyferry", 32), padded("Cluster", 16), hex.AppendEncode(nil, serial[:8])}, nil)
 	info = appendWords(info, pkcs11.CKF_RNG|pkcs11.CKF_LOGIN_REQUIRED|pkcs11.CKF_USER_PIN_INITIALIZED|pkcs11.CKF_TOKEN_INITIALIZED,
@@ -57,6 +58,7 @@ func (c *call) login() error {
 	case len(pin.data) > maxPIN:
 		return refusal(pkcs11.CKR_PIN_INCORRECT, "the PIN is longer than %d bytes", maxPIN)
 	}
+
 	c.proof = nil // a wrong PIN for one operation does not end the login
 	proof, err := c.slot.Login(c.ctx, pin.data)
 	if err == nil && pin.number == pkcs11.CKU_USER {
@@ -103,6 +105,7 @@ func (c *call) random() error {
 	if size > maxRandom {
 		return refusal(pkcs11.CKR_ARGUMENTS_BAD, "the program asks for %d random bytes, and the limit is %d", size, maxRandom)
 	}
+
 	var all []byte
 	for len(all) < int(size) {
 		want := min(int(size)-len(all), p11client.MaxRandom)
@@ -115,6 +118,7 @@ func (c *call) random() error {
 		}
 		all = append(all, part...)
 	}
+
 	c.result(all)
 	return nil
 }

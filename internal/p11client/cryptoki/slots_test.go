@@ -14,6 +14,7 @@ func testSlots(p program) {
 			p.Fatalf("the slots are %v, %v; want %v", got, err, want)
 		}
 	}
+
 	slots(false, 0)
 	p.want(pkcs11.CKR_SLOT_ID_INVALID, second(p.OpenSession(7, pkcs11.CKF_SERIAL_SESSION)))
 	p.want(pkcs11.CKR_SLOT_ID_INVALID, p.CloseAllSessions(1<<40))
@@ -36,7 +37,9 @@ func testSlots(p program) {
 	p.ok(p.Login(q.session, pkcs11.CKU_USER, pin))
 
 	// Neither objects nor remembered replies cross over.
-	key, brief, own := p.ec(onToken), p.ec(), q.ec()
+	key := p.ec(onToken)
+	brief := p.ec()
+	own := q.ec()
 	for _, k := range []pair{key, brief} {
 		p.ok(p.sign(k.private))
 		p.want(pkcs11.CKR_KEY_HANDLE_INVALID, p.SignInit(q.session, mech(pkcs11.CKM_ECDSA_SHA256), k.private))

@@ -73,6 +73,7 @@ func (c *call) checkTemplate(t template, class p11client.Class, keyType uint64) 
 			return refusal(pkcs11.CKR_ATTRIBUTE_TYPE_INVALID, "clients cannot create keys with attribute %#x", a.number)
 		}
 	}
+
 	return c.checkRestrictions(t, class)
 }
 
@@ -91,6 +92,7 @@ func usageOfPair(public, private template, typ string) (u p11client.Usage, err e
 			return 0, refusal(pkcs11.CKR_TEMPLATE_INCONSISTENT, "a public key must verify or encrypt if its private key signs or decrypts")
 		}
 	}
+
 	if typ == pubkey.EC && private.flag(pkcs11.CKA_DERIVE, false) {
 		u |= p11client.UseDerive
 	}

@@ -70,19 +70,23 @@ func (t *Token) Serve(ctx context.Context, conn net.Conn) error {
 			defer time.AfterFunc(callTimeout, func() { conn.Close() }).Stop()
 		}
 		defer func() { in, out = wipe(in), wipe(out) }()
+
 		in = slices.Grow(in, size)[:size]
 		if _, err := io.ReadFull(r, in); err != nil {
 			return err
 		}
+
 		answer := t.answer(ctx, in)
 		if answer.rv != pkcs11.CKR_OK && ctx.Err() != nil {
 			return ctx.Err() // the module asks the next agent
 		}
+
 		out = answer.appendTo(out)
 		conn.SetWriteDeadline(time.Now().Add(writeTimeout))
 		_, err := conn.Write(out)
 		return err
 	}
+
 	for {
 		size, err := readSize(r)
 		if err == nil {
@@ -150,13 +154,16 @@ func (c *call) run(ctx context.Context) error {
 	if head.number != protocol {
 		return refusal(pkcs11.CKR_DEVICE_ERROR, "the module speaks version %d, and this agent %d: restart the agent, then the program", head.number, protocol)
 	}
+
 	f, ok := functions[c.function]
 	if !ok {
 		return refusal(pkcs11.CKR_FUNCTION_NOT_SUPPORTED, "Keyferry does not offer %q", c.function)
 	}
+
 	c.isChange = f.isChange
 	session := c.arguments.next()
-	c.writable, c.program = session.number&pkcs11.CKF_RW_SESSION != 0, nameIn(session)
+	c.program = nameIn(session)
+	c.writable = session.number&pkcs11.CKF_RW_SESSION != 0
 	for r := c.arguments.next(); r.number != 0; r = c.arguments.next() {
 		switch r.number {
 		case recordLogin:
@@ -167,12 +174,14 @@ func (c *call) run(ctx context.Context) error {
 			c.objects = append(c.objects, r)
 		}
 	}
+
 	if c.function == "C_GenerateKey" && len(c.arguments.rest) == 0 {
 		return errFirstModule
 	}
 	if err := c.arguments.check(f.arguments); err != nil {
 		return err
 	}
+
 	limit := callTimeout
 	if f.isChange {
 		if len(c.arguments.rest) > maxTemplate {
@@ -180,6 +189,7 @@ func (c *call) run(ctx context.Context) error {
 		}
 		limit = changeTimeout
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	c.ctx = ctx

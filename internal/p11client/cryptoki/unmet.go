@@ -60,7 +60,7 @@ func (o *object) lacks(asked []p11client.Asked) []p11client.Asked {
 			value = nil
 		}
 		partly := a.Type == pkcs11.CKA_COPYABLE && o.onToken() // clients cannot copy it, but programs on the nodes can
-		return a.Class != o.Class || a.Value == digestOf(a.Type, value) && !partly
+		return a.Class != o.Class || (a.Value == digestOf(a.Type, value) && !partly)
 	})
 }
 
@@ -91,7 +91,8 @@ func Unmet(asked []p11client.Asked, objects []p11client.Object) []string {
 
 // reportUnmet puts what a new object lacks into "keyferry-client status", unless the cluster lists it.
 func (c *call) reportUnmet(asked []p11client.Asked, o p11client.Object, handle uint64) {
-	lacking, kind := newObject(o, handle).lacks(asked), "a key"
+	lacking := newObject(o, handle).lacks(asked)
+	kind := "a key"
 	if o.Class == p11client.Certificate {
 		kind = "a certificate"
 	} else if handle&tokenBit == 0 {

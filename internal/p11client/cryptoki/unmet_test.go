@@ -17,6 +17,7 @@ func testUnmet(p program) {
 		p.ok(err)
 		return key
 	}
+
 	pair(nil, onToken, attr(pkcs11.CKA_LABEL, "met"), attr(pkcs11.CKA_DERIVE, []byte{0xff}), attr(pkcs11.CKA_WRAP, false))
 	pair(attributes{onToken, attr(pkcs11.CKA_PRIVATE, true)}, onToken, attr(pkcs11.CKA_COPYABLE, false), attr(pkcs11.CKA_UNWRAP, true))
 	session := pair(nil, attr(pkcs11.CKA_SENSITIVE, false), attr(pkcs11.CKA_UNWRAP, true))

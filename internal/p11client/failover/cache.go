@@ -138,6 +138,7 @@ func (c *objectCache) merge(listings []p11client.Listing) {
 			seen[id] = true
 		}
 	}
+
 	c.publish(merged)
 }
 
@@ -174,6 +175,7 @@ func (c *objectCache) recordDestroyed(id objectID, index uint64) {
 			}
 		}
 	}
+
 	c.recordLocalChanges(changes, index)
 }
 

@@ -153,6 +153,7 @@ func sendChange[Q any](ctx context.Context, s *Slot, op p11client.Op[Q, p11clien
 			return p11client.Changed{}, err
 		}
 	}
+
 	return p11client.Changed{}, retries.finalError()
 }
 

@@ -46,12 +46,15 @@ func TestChanges(t *testing.T) {
 		if ref != "new on c" || r.a.count("generate") > 0 {
 			r.Errorf("%s; the frozen node got %d requests", ref, r.a.count("generate"))
 		}
-		if r.rename(ref, "named"); r.c.count("rename") != 1 {
+
+		r.rename(ref, "named")
+		if r.c.count("rename") != 1 {
 			r.Error("the new key was renamed on another node")
 		}
 		r.c.stop()
 		r.rename(ref, "again")
 	})
+
 	inRig(t, "a lost reply is asked for on the same node", func(r *rig) {
 		r.a.onGenerate(func() { r.a.stop(); time.AfterFunc(5*time.Second, r.a.start) })
 		_, err := r.generate(false)
@@ -60,6 +63,7 @@ func TestChanges(t *testing.T) {
 			r.Errorf("%d requests, of which the first node got %x", r.total("generate"), ids)
 		}
 	})
+
 	for name, fault := range map[string]func(*fake){
 		"killed":                  (*fake).stop,
 		"frozen":                  (*fake).freeze,
@@ -76,22 +80,27 @@ func TestChanges(t *testing.T) {
 			}
 		})
 	}
+
 	for _, code := range []p11client.Code{p11client.Incomplete, p11client.Conflict, p11client.RightDenied} {
 		inRig(t, string(code)+" is final", func(r *rig) {
 			r.a.fail("generate", code)
 			_, err := r.generate(false)
-			if r.wantCode(err, code); r.total("generate") != 1 {
+			r.wantCode(err, code)
+			if r.total("generate") != 1 {
 				r.Error("it was repeated")
 			}
 		})
 	}
+
 	inRig(t, "a slow change is awaited", func(r *rig) {
 		r.a.onGenerate(func() { time.Sleep(90 * time.Second) })
 		_, err := r.generate(false)
-		if r.wantCode(err, ""); r.total("generate") != 1 {
+		r.wantCode(err, "")
+		if r.total("generate") != 1 {
 			r.Error("it was repeated")
 		}
 	})
+
 	inRig(t, "a temporary key ends with its node", func(r *rig) {
 		ref, err := r.generate(true)
 		r.wantCode(err, "")
@@ -103,6 +112,7 @@ func TestChanges(t *testing.T) {
 			r.Errorf("that took %v", time.Since(start))
 		}
 	})
+
 	inRig(t, "a temporary key", func(r *rig) {
 		r.wantLabels("")
 		r.a.fail("generate", p11client.Busy)
@@ -111,6 +121,7 @@ func TestChanges(t *testing.T) {
 		if by, _, _ := r.trySign(ref); by != "b" || len(r.Known().All) > 0 {
 			r.Errorf("%q signs, and %v is known", by, r.Known())
 		}
+
 		r.restart()
 		r.a.fail("sign", p11client.NoKey)
 		r.a.fail("rename", p11client.NoKey)
@@ -140,6 +151,7 @@ func TestWrapping(t *testing.T) {
 				keys = append(keys, p11client.Object{Class: p11client.SecretKey, Ref: "not on " + string(node), Usage: p11client.UseWrapping,
 					Details: p11client.Details{Type: p11client.AES}})
 			}
+
 			r.each(func(f *fake) { f.set(func() { f.listing.Objects = keys }) })
 			made, err := r.createDataKey(r.Context(), proof, p11client.Generate{Temporary: true})
 			r.wantCode(err, "")
@@ -153,9 +165,12 @@ func TestWrapping(t *testing.T) {
 			if got, err := r.Wrap(r.Context(), proof, p11client.Wrap{Key: use.Key, Under: keys[0].Ref}); string(got) != c.want {
 				r.Errorf("wrapped %q: %v", got, err)
 			}
-			if _, err = r.Secret(r.Context(), proof, use); !c.used {
+
+			_, err = r.Secret(r.Context(), proof, use)
+			if !c.used {
 				r.wantCode(err, p11client.NoKey) // a replaced key must never encrypt
 			}
+
 			r.Destroy(r.Context(), proof, p11client.Destroy{Ref: use.Key, Temporary: true})
 			if next, err := r.createDataKey(r.Context(), proof, p11client.Generate{Temporary: true}); err != nil || next[0].Ref == "new on a" {
 				r.Errorf("the next key is %v: %v", next, err)

@@ -127,6 +127,7 @@ func (s *Slot) wrapReplacement(ctx context.Context, p p11client.Proof, r p11clie
 	if len(objects) != 1 {
 		return nil, errNoAnswer
 	}
+
 	replacement := objects[0].Ref
 	defer func() {
 		ctx, cancel := context.WithTimeout(ctx, time.Second)

@@ -76,9 +76,12 @@ func handle[Q, R any](f *fake, op p11client.Op[Q, R], answer func(p11client.Call
 		if err := f.awake(ctx); err != nil {
 			return reply, err
 		}
+
 		f.mu.Lock()
 		f.calls[op.Name]++
-		code, latency, during := f.fails[op.Name], f.latency, f.during
+		code := f.fails[op.Name]
+		latency := f.latency
+		during := f.during
 		if code == "" {
 			code = f.fails[""]
 		}
@@ -89,19 +92,23 @@ func handle[Q, R any](f *fake, op p11client.Op[Q, R], answer func(p11client.Call
 			reply, err = answer(c, request)
 		}
 		f.mu.Unlock()
+
 		if code != "" {
 			e := p11client.Errorf(code, "%s says %s", f.name, code)
 			f.set(func() { e.Lasting = f.lasting })
 			return reply, e
 		}
+
 		if during != nil {
 			during(op.Name)
 		}
+
 		if op.Name == p11client.OpSign.Name {
 			f.hsm <- struct{}{}
 			retry.Sleep(ctx, latency)
 			<-f.hsm
 		}
+
 		if f.awake(ctx) != nil {
 			time.Sleep(time.Nanosecond) // a killed node's connections close before it can answer
 		}
@@ -133,18 +140,22 @@ func newFake(name string) *fake {
 		f.requests = append(f.requests, id)
 		return p11client.Changed{Objects: objects, Index: 20}, nil
 	}
+
 	handle(f, p11client.OpHello, func(p11client.Caller, p11client.None) (p11client.Welcome, error) {
 		return p11client.Welcome{Node: name, Index: f.index, Current: !f.alone, Abilities: f.can}, nil
 	})
+
 	handle(f, p11client.OpLogin, func(c p11client.Caller, _ p11client.None) (none p11client.None, err error) {
 		if !slices.Equal(c.Proof, proof) {
 			err = p11client.Errorf(p11client.WrongPIN, "wrong")
 		}
 		return none, err
 	})
+
 	handle(f, p11client.OpSign, func(p11client.Caller, p11client.Sign) (p11client.Data, error) {
 		return p11client.Data{Bytes: []byte(name)}, nil
 	})
+
 	handle(f, p11client.OpSecret, func(p11client.Caller, p11client.Secret) (none p11client.Data, err error) { return none, nil })
 	handle(f, p11client.OpWrap, func(_ p11client.Caller, r p11client.Wrap) (p11client.Data, error) {
 		if r.Under == "not on "+name {
@@ -152,13 +163,16 @@ func newFake(name string) *fake {
 		}
 		return p11client.Data{Bytes: []byte(r.Key)}, nil
 	})
+
 	handle(f, p11client.OpList, func(_ p11client.Caller, r p11client.List) (p11client.Listing, error) {
 		l := f.listing
 		if l.Version = fmt.Sprint(name, l.Objects, l.Gaps); l.Version == r.Known {
-			l.Objects, l.Gaps = nil, p11client.Gaps{}
+			l.Objects = nil
+			l.Gaps = p11client.Gaps{}
 		}
 		return l, nil
 	})
+
 	handle(f, p11client.OpGenerate, func(_ p11client.Caller, r p11client.Generate) (p11client.Changed, error) {
 		if slices.Contains(r.Beside, "not on "+name) {
 			return p11client.Changed{}, p11client.Errorf(p11client.NoKey, "no wrapping key")
@@ -167,6 +181,7 @@ func newFake(name string) *fake {
 		k.Temporary = r.Temporary
 		return changed(r.Request, k)
 	})
+
 	handle(f, p11client.OpRename, func(_ p11client.Caller, r p11client.Rename) (p11client.Changed, error) {
 		return changed(r.Request, key(r.Ref, r.Label))
 	})
@@ -222,6 +237,7 @@ func (r *rig) dial(ctx context.Context, n p11client.Node, c *tls.Certificate) (*
 		<-ctx.Done()
 		return nil, ctx.Err()
 	}
+
 	var life context.Context
 	f.set(func() { life = f.life; f.calls["dial"]++ })
 	if life.Err() != nil {
@@ -230,6 +246,7 @@ func (r *rig) dial(ctx context.Context, n p11client.Node, c *tls.Certificate) (*
 	if err := f.awake(ctx); err != nil {
 		return nil, err
 	}
+
 	near, far := net.Pipe()
 	go f.mux.Serve(life, far, c.Certificate[0])
 	return &p11client.Conn{Conn: near}, nil

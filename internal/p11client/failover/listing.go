@@ -89,6 +89,7 @@ func (s *Slot) refreshCache(ctx context.Context) error {
 	s.refreshWelcomes(ctx, []*node{winner.node})
 	ctx, cancel := context.WithTimeout(ctx, quickTimeout)
 	defer cancel()
+
 	others := s.responsiveNodes(q.kind(), s.nodesWithSlot(), winner.node)
 	results := make(chan result[p11client.Listing], len(others))
 	for _, n := range others {
@@ -100,6 +101,7 @@ func (s *Slot) refreshCache(ctx context.Context) error {
 			results <- result[p11client.Listing]{l, x, err}
 		}()
 	}
+
 	for range others {
 		r := <-results
 		if r.err == nil && tryReplace(r.exchange.node, r.reply) {
@@ -130,6 +132,7 @@ func (s *Slot) newListQuery() (query[p11client.List, p11client.Listing], error) 
 		q.nodeFrames[n] = frame
 		kept[n] = last
 	}
+
 	s.cache.lastListings = kept
 	return q, nil
 }

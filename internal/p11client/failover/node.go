@@ -160,6 +160,7 @@ func (n *node) dial(ctx context.Context, certificate *tls.Certificate) (*conn, e
 		}
 		failure = err
 	}
+
 	return nil, failure
 }
 

@@ -8,13 +8,17 @@ import (
 
 func TestRefusalsBelongToTheirUser(t *testing.T) {
 	var s Slot
-	root, web, noisy := WithUser(t.Context(), 0), WithUser(t.Context(), 33), WithUser(t.Context(), 1000)
+	root := WithUser(t.Context(), 0)
+	web := WithUser(t.Context(), 33)
+	noisy := WithUser(t.Context(), 1000)
 	for range 3 {
 		s.Refused(web, "C_WrapKey", strings.Repeat("long ", 1000))
 	}
+
 	for i := range 2 * maxRefusals {
 		s.Refused(noisy, "C_FindObjectsInit", fmt.Sprint(i))
 	}
+
 	if got := s.FailuresFor(web); len(got) != 1 || got[0].Count != 3 || got[0].User != 33 || len(got[0].Message) > maxReasonLength+3 {
 		t.Errorf("a user sees %+v", got)
 	}
@@ -24,9 +28,11 @@ func TestRefusalsBelongToTheirUser(t *testing.T) {
 	if got := s.FailuresFor(root); len(got) != maxFailures+1 {
 		t.Errorf("root sees %+v", got)
 	}
+
 	for user := range uint32(2 * maxRefusals) {
 		s.Refused(WithUser(t.Context(), user), "C_WrapKey", "no")
 	}
+
 	if got := len(s.FailuresFor(root)); got != maxRefusals {
 		t.Errorf("%d refusals are kept", got)
 	}

@@ -76,6 +76,7 @@ func (q query[Q, R]) send(ctx context.Context) (reply R, winner exchange, err er
 	n := choose(q.nodes, kind, lowest, start, nil)
 	a := q.newAttempt(n, start)
 	timeout := min(n.silenceLimit(kind, lowest), hedgeDelay)
+
 	var c *conn
 	select {
 	case n.inFlight <- struct{}{}:
@@ -84,6 +85,7 @@ func (q query[Q, R]) send(ctx context.Context) (reply R, winner exchange, err er
 	default:
 	}
 	s.mu.Unlock()
+
 	if c == nil {
 		return q.race(ctx, a, start)
 	}
@@ -151,6 +153,7 @@ func (q query[Q, R]) race(ctx context.Context, first attempt, start time.Time) (
 			s.mu.Unlock()
 			return noReply, exchange{}, retries.finalError()
 		}
+
 		lowest := lowestLatency(q.nodes, kind)
 		if n := retries.nextNode(s, kind, lowest, now, now.Sub(lastLaunch)); n != nil {
 			launch(q.newAttempt(n, now))

@@ -20,7 +20,12 @@ const ms = time.Millisecond
 func TestLoadIsSpread(t *testing.T) {
 	for _, c := range []struct{ capacity, callers int }{{1, 3}, {1, 8}, {1, 40}, {4, 12}, {4, 30}} {
 		inRig(t, fmt.Sprintf("%d at once, %d callers", c.capacity, c.callers), func(r *rig) {
-			r.each(func(f *fake) { f.set(func() { f.latency, f.hsm = 50*ms, make(chan struct{}, c.capacity) }) })
+			r.each(func(f *fake) {
+				f.set(func() {
+					f.latency = 50 * ms
+					f.hsm = make(chan struct{}, c.capacity)
+				})
+			})
 			if got, one := r.rate(c.callers, 12), float64(20*c.capacity); got < 2.85*one {
 				r.Errorf("%.1f signatures a second, and one node makes %.0f", got, one)
 			}
@@ -29,6 +34,7 @@ func TestLoadIsSpread(t *testing.T) {
 			}
 		})
 	}
+
 	inRig(t, "one caller avoids a slow node, and returns when it is fast", func(r *rig) {
 		r.a.set(func() { r.a.latency = 40 * ms })
 		if got := r.rate(1, 200); got < 800 {
@@ -41,6 +47,7 @@ func TestLoadIsSpread(t *testing.T) {
 			r.Errorf("%s signs", by)
 		}
 	})
+
 	inRig(t, "overload makes few duplicates, and bounded connections", func(r *rig) {
 		r.each(func(f *fake) { f.set(func() { f.latency = 20 * ms }) })
 		r.rate(250, 4)
@@ -53,6 +60,7 @@ func TestLoadIsSpread(t *testing.T) {
 			}
 		})
 	})
+
 	inRig(t, "a slow key is not taken for a frozen node", func(r *rig) {
 		r.rate(1, 10)
 		r.each(func(f *fake) { f.set(func() { f.latency = 2 * time.Second }) })
@@ -76,6 +84,7 @@ func TestFailOver(t *testing.T) {
 			r.Errorf("%s signs, after %d handshakes", by, r.c.count("dial"))
 		}
 	})
+
 	inRig(t, "frozen", func(r *rig) {
 		r.rate(1, 5)
 		r.a.freeze()
@@ -86,16 +95,19 @@ func TestFailOver(t *testing.T) {
 		}
 		r.a.thaw()
 		time.Sleep(helloTimeout + maxHelloBackoff)
-		if r.rate(3, 1); r.a.count("sign") < 5 {
+		r.rate(3, 1)
+		if r.a.count("sign") < 5 {
 			r.Error("the node is not used again")
 		}
 	})
+
 	inRig(t, "two are frozen at the very first request", func(r *rig) {
 		r.a.freeze()
 		r.b.freeze()
 		r.restart()
 		r.sign(2*unknownSilence + ms)
 	})
+
 	inRig(t, "an HSM hangs on a node that answers", func(r *rig) {
 		r.rate(3, 5)
 		r.a.set(func() { r.a.latency = 30 * time.Second })
@@ -105,6 +117,7 @@ func TestFailOver(t *testing.T) {
 		}
 		r.a.set(func() { r.a.latency = 0 })
 	})
+
 	inRig(t, "a stale connection is no failure", func(r *rig) {
 		r.a.stop()
 		r.a.start()
@@ -113,18 +126,22 @@ func TestFailOver(t *testing.T) {
 			r.Errorf("%s signs", by)
 		}
 	})
+
 	inRig(t, "connections are replaced before nodes close them", func(r *rig) {
 		time.Sleep(10*p11client.IdleTimeout + time.Second)
 		dials := r.total("dial")
-		if r.rate(3*warmConns, 1); r.total("dial") != dials {
+		r.rate(3*warmConns, 1)
+		if r.total("dial") != dials {
 			r.Error("a request needed a handshake")
 		}
 	})
+
 	inRig(t, "all are away for a while", func(r *rig) {
 		r.each((*fake).stop)
 		time.AfterFunc(15*time.Second, r.c.start)
 		r.sign(15*time.Second + maxBackoff + ms)
 	})
+
 	inRig(t, "giving up names each reason", func(r *rig) {
 		r.a.stop()
 		r.b.freeze()
@@ -140,6 +157,7 @@ func TestFailOver(t *testing.T) {
 			r.Errorf("failures: %v", f)
 		}
 	})
+
 	inRig(t, "a slot that is closed everywhere", func(r *rig) {
 		r.each(func(f *fake) {
 			for _, op := range []string{"sign", "list", "generate"} {
@@ -157,23 +175,28 @@ func TestFailOver(t *testing.T) {
 		_, searching := r.Objects(r.Context())
 		_, generating := r.generate(false)
 		for _, err := range []error{signing, searching, generating} {
-			if r.wantCode(err, p11client.SlotClosed); !strings.Contains(err.Error(), "b says slot_closed") || time.Since(start) > 0 {
+			r.wantCode(err, p11client.SlotClosed)
+			if !strings.Contains(err.Error(), "b says slot_closed") || time.Since(start) > 0 {
 				r.Errorf("after %v: %v", time.Since(start), err)
 			}
 		}
 	})
+
 	inRig(t, "a key on one node, or on none", func(r *rig) {
 		r.a.fail("sign", p11client.NoKey)
 		r.b.fail("sign", p11client.Unsupported)
-		if r.rate(1, 50); r.total("sign") != 52 {
+		r.rate(1, 50)
+		if r.total("sign") != 52 {
 			r.Errorf("%d requests for 50 signatures", r.total("sign"))
 		}
 		r.c.fail("sign", p11client.NoKey)
 		_, took, err := r.trySign("k")
-		if r.wantCode(err, p11client.Unsupported); took > 0 {
+		r.wantCode(err, p11client.Unsupported)
+		if took > 0 {
 			r.Errorf("that took %v", took)
 		}
 	})
+
 	inRig(t, "a caller gives up", func(r *rig) {
 		r.each((*fake).freeze)
 		ctx, cancel := context.WithTimeout(r.Context(), time.Second)
@@ -183,18 +206,23 @@ func TestFailOver(t *testing.T) {
 			r.Errorf("%v after %v", err, time.Since(start))
 		}
 	})
+
 	inRig(t, "nodes are added, moved and removed", func(r *rig) {
 		client := r.clientOf(r.b)
 		r.Update(client)
-		if r.rate(3, 3); r.b.count("sign") != 9 {
+		r.rate(3, 3)
+		if r.b.count("sign") != 9 {
 			r.Error("removed nodes sign")
 		}
+
 		client = r.clientOf(r.a, r.c)
-		client.Welcome.Nodes[0].Address, client.Welcome.Nodes[1].Address = "unreachable", "c"
+		client.Welcome.Nodes[0].Address = "unreachable"
+		client.Welcome.Nodes[1].Address = "c"
 		client.Addresses = map[string]string{"a": "a", "c": "its former address"}
 		r.Update(client)
 		time.Sleep(2 * helloTimeout)
-		if r.rate(2, 3); r.a.count("sign") != 3 || r.c.count("sign") != 3 {
+		r.rate(2, 3)
+		if r.a.count("sign") != 3 || r.c.count("sign") != 3 {
 			r.Errorf("a signs %d times, and c %d", r.a.count("sign"), r.c.count("sign"))
 		}
 	})
@@ -205,11 +233,13 @@ func TestRefusals(t *testing.T) {
 		inRig(t, string(code), func(r *rig) {
 			r.a.fail("sign", code)
 			_, _, err := r.trySign("k")
-			if r.wantCode(err, code); r.total("sign") != 1 {
+			r.wantCode(err, code)
+			if r.total("sign") != 1 {
 				r.Error("another node was asked")
 			}
 		})
 	}
+
 	inRig(t, "a node that has not heard of a right", func(r *rig) {
 		r.a.fail("sign", p11client.RightDenied)
 		r.c.set(func() { r.c.index++ })
@@ -217,10 +247,12 @@ func TestRefusals(t *testing.T) {
 			r.Errorf("%s signs", by)
 		}
 	})
+
 	inRig(t, "a node that has not heard of the client", func(r *rig) {
 		r.a.fail("", p11client.UnknownClient)
 		r.sign(ms)
 	})
+
 	inRig(t, "a node without a majority does not overrule a revocation", func(r *rig) {
 		r.a.fail("", p11client.UnknownClient)
 		r.b.fail("", p11client.UnknownClient)
@@ -228,6 +260,7 @@ func TestRefusals(t *testing.T) {
 		_, _, err := r.trySign("k")
 		r.wantCode(err, p11client.UnknownClient)
 	})
+
 	inRig(t, "a node that has not heard of the new certificate", func(r *rig) {
 		client := r.clientOf(r.fakes...)
 		client.Certificate, client.Previous = certificate("second"), client.Certificate
@@ -239,6 +272,7 @@ func TestRefusals(t *testing.T) {
 		if !r.Probe(r.Context())[0].Previous {
 			r.Error("the probe does not tell")
 		}
+
 		r.a.set(func() { r.a.knows = "second" })
 		r.sign(ms)
 		r.a.set(func() { r.a.knows = "neither" })
@@ -253,10 +287,12 @@ func TestPIN(t *testing.T) {
 			r.Helper()
 			start := time.Now()
 			_, err := r.Login(WithUser(r.Context(), user), []byte(pin))
-			if r.wantCode(err, code); time.Since(start) != wait {
+			r.wantCode(err, code)
+			if time.Since(start) != wait {
 				r.Errorf("the login took %v, want %v", time.Since(start), wait)
 			}
 		}
+
 		login(1, "wrong", p11client.WrongPIN, 0)
 		login(2, pin, "", 0)
 		r.each((*fake).stop)
@@ -280,14 +316,17 @@ func TestRandomFaults(t *testing.T) {
 				for retry.Sleep(ctx, time.Duration(200+i)*ms) == nil {
 					r.sign(unknownSilence + 10*ms)
 					start := time.Now()
-					if r.wantLabels("ca"); time.Since(start) > 2*unknownSilence {
+					r.wantLabels("ca")
+					if time.Since(start) > 2*unknownSilence {
 						r.Errorf("a search took %v", time.Since(start))
 					}
 				}
 			})
 		}
+
 		for range 25 {
-			f, lasts := r.fakes[random.IntN(3)], time.Duration(random.IntN(8000))*ms
+			f := r.fakes[random.IntN(3)]
+			lasts := time.Duration(random.IntN(8000)) * ms
 			switch random.IntN(3) {
 			case 0:
 				f.stop()
@@ -303,11 +342,13 @@ func TestRandomFaults(t *testing.T) {
 				f.fail("", "")
 			}
 		}
+
 		stop()
 		wg.Wait()
 		time.Sleep(RetryTimeout)
 		r.mu.Lock()
 		defer r.mu.Unlock()
+
 		for _, n := range r.nodes {
 			if n.pending != 0 || len(n.inFlight) != 0 || n.isDown() {
 				r.Errorf("%s has %d requests and %d permits, and is down since %v", n.name, n.pending, len(n.inFlight), n.downSince)

@@ -39,6 +39,7 @@ func (s *Slot) Probe(ctx context.Context) []NodeState {
 			}
 		})
 	}
+
 	wg.Wait()
 	return states
 }

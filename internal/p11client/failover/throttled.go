@@ -32,5 +32,6 @@ func (r *retryState) throttledTooLong() bool {
 			throttled = true
 		}
 	}
+
 	return throttled
 }

@@ -12,10 +12,12 @@ func TestLimitEndsTheWait(t *testing.T) {
 	inRig(t, "all nodes are at the limit", func(r *rig) {
 		r.each(throttle)
 		_, took, err := r.trySign("k")
-		if r.wantCode(err, p11client.Throttled); took > maxThrottleWait+maxBackoff {
+		r.wantCode(err, p11client.Throttled)
+		if took > maxThrottleWait+maxBackoff {
 			r.Errorf("that took %v", took)
 		}
 	})
+
 	inRig(t, "one is down", func(r *rig) {
 		r.each(throttle)
 		r.a.stop()
@@ -23,6 +25,7 @@ func TestLimitEndsTheWait(t *testing.T) {
 			r.Errorf("%v after %v", err, took)
 		}
 	})
+
 	inRig(t, "a burst is evened out", func(r *rig) {
 		r.each(throttle)
 		time.AfterFunc(time.Second, func() { r.b.fail("sign", "") })

@@ -27,7 +27,9 @@ func (o *Objects) store(ctx context.Context, caller p11client.Caller, r p11clien
 	if err != nil {
 		return p11client.Changed{}, err
 	}
-	n, value := names{r.Object.Label, r.Object.ID}, bytes.Clone(r.Object.Value)
+
+	n := names{r.Object.Label, r.Object.ID}
+	value := bytes.Clone(r.Object.Value)
 	return o.changeOrUndo(ctx, client, r.Request, r.Object, func(c *change) (plan, error) {
 		if err := n.check(); err != nil {
 			return plan{}, err
@@ -48,11 +50,13 @@ func (c *change) planStorePublic(der []byte, n names) (plan, error) {
 	if err != nil {
 		return plan{}, p11client.Errorf(p11client.Invalid, "the public key cannot be read: %v", err)
 	}
+
 	fingerprint := keyforms.Fingerprint(hsm.Key{Class: hsm.PrivateKey, Public: public.DER()})
 	if _, known := c.reportedKey(fingerprint); !known {
 		return plan{}, p11client.Errorf(p11client.Invalid,
 			"slot %q keeps a public key only with its private key: store a certificate, or use a session object", c.client.Slot)
 	}
+
 	k, err := c.keyToChange(fingerprint)
 	if err != nil {
 		return plan{}, err
@@ -60,6 +64,7 @@ func (c *change) planStorePublic(der []byte, n names) (plan, error) {
 	if len(n.id) > 0 && !bytes.Equal(n.id, k.ID) {
 		return plan{}, p11client.Errorf(p11client.Invalid, "a public key has the ID of its private key, which is %x", k.ID)
 	}
+
 	to := k.names()
 	to.public = cmp.Or(n.label, to.public)
 	p, err := c.planNames(k, to, acts.Act{Name: "certificate.change", Scope: fsm.NewScope(nil, k.fingerprint),
@@ -79,11 +84,14 @@ func (c *change) planStoreCertificate(der []byte, n names) (plan, error) {
 	if _, err := pubkey.CertificateNames(der); err != nil {
 		return plan{}, p11client.Errorf(p11client.Invalid, "this is not an X.509 certificate in DER")
 	}
+
 	to := &certificate{Certificate: hsm.Certificate{ID: n.id, Label: n.label, DER: der}, ref: keyforms.Digest(der)}
 	to.certifies = keyforms.Certified(to.Certificate)
 	if k := c.keys[to.certifies]; c.keepsID(k, n.id) {
-		n.id, to.ID = k.ID, k.ID
+		n.id = k.ID
+		to.ID = k.ID
 	}
+
 	if have := c.certs[to.ref]; have != nil {
 		_, pending := c.inventories()[c.node].Orders[to.ref]
 		switch same := have.Label == n.label && bytes.Equal(have.ID, n.id); {
@@ -96,6 +104,7 @@ func (c *change) planStoreCertificate(der []byte, n names) (plan, error) {
 				"the slot has this certificate already, as %s, and keeps each one once: rename or remove it", names{have.Label, have.ID})
 		}
 	}
+
 	return c.planCertificate(to, true, acts.Act{Name: "certificate.change", Detail: fmt.Sprintf("%s is stored as %s", to, n)})
 }
 
@@ -110,7 +119,8 @@ func (c *change) planRenameCertificate(ref string, n names) (plan, error) {
 		return plan{}, p11client.Errorf(p11client.Invalid, "a certificate of more than %d bytes cannot be renamed", fsm.MaxOrdered)
 	}
 	to := *have
-	to.Label, to.ID = n.label, n.id
+	to.Label = n.label
+	to.ID = n.id
 	return c.planCertificate(&to, true, acts.Act{Name: "key.rename", Detail: fmt.Sprintf("%s becomes %s", have, n)})
 }
 
@@ -147,6 +157,7 @@ func (c *change) planCertificate(cert *certificate, store bool, act acts.Act) (p
 	if c.neededElsewhere(cert.ref) {
 		return plan{}, p11client.Errorf(p11client.KeyDenied, "this would change the certificates of a key that the client %s may not use", c.client.Name)
 	}
+
 	var order fsm.CertificateOrder
 	var own *key // the key that it certifies, or that has its ID
 	if _, known := c.reportedKey(cert.certifies); known && !c.destroyed(cert.certifies) {
@@ -155,16 +166,19 @@ func (c *change) planCertificate(cert *certificate, store bool, act acts.Act) (p
 			return plan{}, err
 		}
 	}
+
 	n := names{cert.Label, cert.ID}
 	if store {
 		order = fsm.CertificateOrder{DER: cert.DER, ID: cert.ID, Label: []byte(cert.Label), Adds: !c.anyNodeHasCertificate(cert.ref)}
 		c.state.Spare(&order)
 	}
+
 	after := c.reindex(withOrders(c.objects, map[string]fsm.CertificateOrder{cert.ref: order}))
 	effects, err := c.checkEffects(after)
 	if err != nil {
 		return plan{}, err
 	}
+
 	for _, e := range effects {
 		if own == nil && len(cert.ID) > 0 && bytes.Equal(e.key.ID, cert.ID) {
 			if own, err = c.keyToChange(e.key.fingerprint); err != nil {
@@ -172,15 +186,20 @@ func (c *change) planCertificate(cert *certificate, store bool, act acts.Act) (p
 			}
 		}
 	}
-	want, was := n.record(""), fsm.Held{}
+
+	want := n.record("")
+	was := fsm.Held{}
 	if own != nil {
-		order.Key, was = own.fingerprint, own.record()
+		was = own.record()
+		order.Key = own.fingerprint
 	} else {
 		want.Class = "" // without a key it may share no label
 	}
+
 	if err := c.checkNamesFree(want, was); store && err != nil { // programs would mistake it for another key's certificate
 		return plan{}, err
 	}
+
 	list := actList{act}
 	if own != nil && store {
 		if list, err = c.actsForCertificate(after.keys[own.fingerprint], cert, act); err != nil {
@@ -189,6 +208,7 @@ func (c *change) planCertificate(cert *certificate, store bool, act acts.Act) (p
 	} else if i := slices.IndexFunc(effects, func(e effect) bool { return e.purpose != e.was }); i >= 0 {
 		list = append(list, certificateImportAct(effects[i].key, effects[i].purpose, act.Detail))
 	}
+
 	var keep *cluster.RemovedCertificate
 	if have := c.certs[cert.ref]; own != nil && own.fingerprint == cert.certifies && (!store || c.detaches(have, cert)) {
 		if len(have.DER) > fsm.MaxKeptSize {
@@ -197,6 +217,7 @@ func (c *change) planCertificate(cert *certificate, store bool, act acts.Act) (p
 		}
 		keep = c.o.deps.History.Removed(c.objects, have.Certificate)
 	}
+
 	return plan{list, n.claims(cert.ref, order.Key), n, func(ctx context.Context, act string) ([]p11client.Object, error) {
 		if err := c.orderCertificate(ctx, act, cert.ref, order, keep); err != nil || !store {
 			return nil, err
@@ -219,6 +240,7 @@ func (c *change) actsForCertificate(k *key, cert *certificate, act acts.Act) (ac
 		with.storedCerts = append(slices.Clip(k.storedCerts), hsm.Certificate{ID: k.ID, DER: cert.DER})
 		e.key = &with
 	}
+
 	e.purpose = c.purposeOf(e.key, e.was)
 	imports := certificateImportAct(k, e.purpose, fmt.Sprintf("%s, for %s", act.Detail, k))
 	switch {
@@ -239,23 +261,28 @@ func (c *change) orderCertificate(ctx context.Context, act, ref string, order fs
 		}
 		keep = nil
 	}
+
 	nodes := c.participants(func(node string) bool { return c.acceptsChanges(node, c.node) })
 	command := &fsm.OrderCertificate{Act: act, Slot: c.client.Slot, Nodes: nodes, SHA256: ref, Order: order, Keep: keep}
 	index, err := c.o.h.Cluster.Apply(ctx, command, c.o.h.Self())
 	if err != nil {
 		return refusalUnlessApplied(err)
 	}
+
 	counts := func(v *clientView, node string) bool {
 		return slices.Contains(nodes, node) && (order.Key == "" || v.nodeHasKey(node, order.Key))
 	}
+
 	need := min(c.requiredCopies(), c.countTokens(c.participants(func(node string) bool { return counts(c.clientView, node) && c.unavailableReason(node) == "" })))
 	last, ok := c.await(ctx, need, c.o.CopyLimit, func(v *clientView, node string) bool {
 		return counts(v, node) && v.inventories()[node].Orders[ref].Index != index
 	})
+
 	if now := last.inventories()[c.node].Orders[ref]; order.Adds && now.Index > index && len(now.DER) == 0 && now.Client == "" {
 		return acts.Refusing(p11client.Errorf(p11client.KeyDenied,
 			"on another node, this would change the certificates of a key that the client %s may not use", c.client.Name))
 	}
+
 	if !ok {
 		late := last.participants(func(node string) bool { return last.inventories()[node].Orders[ref].Index == index })
 		return fmt.Errorf("the change of the certificate is recorded, but was not carried out on %s within %s: see the audit log. "+

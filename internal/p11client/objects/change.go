@@ -57,19 +57,23 @@ func (o *Objects) change(ctx context.Context, client cluster.SigningClient, id p
 			return p11client.Changed{}, p11client.Errorf(p11client.Unavailable,
 				"nothing was changed, because %s is not in contact with a majority of the nodes", o.h.Name())
 		}
+
 		c, err := o.beginChange(ctx, client, names{})
 		if err != nil {
 			return p11client.Changed{}, toClientError(err)
 		}
+
 		p, err := planner(c)
 		if err != nil {
 			return p11client.Changed{}, toClientError(err)
 		}
+
 		acts.AwaitState(ctx, o.h.Cluster, claimTimeout, func(s *cluster.State) bool { return !s.Claimed(client.Slot, p.claims, o.h.Now()) })
 		var objects []p11client.Object
 		ran := false
 		err = o.runAudited(ctx, client, p.acts, p.claims, func() acts.Outcome { return outcomeOf(p.acts, objects) }, func(act string) error {
-			now, err := p, error(nil)
+			now := p
+			err := error(nil)
 			if len(p.claims) > 0 { // only now is it certain that no other node changes the inputs of the checks
 				now, err = c.replan(ctx, p, planner)
 			}
@@ -80,6 +84,7 @@ func (o *Objects) change(ctx context.Context, client cluster.SigningClient, id p
 			objects, err = now.run(ctx, act)
 			return err
 		})
+
 		switch {
 		case err == nil:
 			return p11client.Changed{Objects: objects, Index: o.h.State().Index}, nil
@@ -93,7 +98,7 @@ func (o *Objects) change(ctx context.Context, client cluster.SigningClient, id p
 // replan plans a change again within its act, unless the inputs of the checks are unchanged.
 func (c *change) replan(ctx context.Context, p plan, planner func(*change) (plan, error)) (plan, error) {
 	next, err := c.o.beginChange(ctx, c.client, p.newNames)
-	if err != nil || next.objectIndex == c.objectIndex && c.unchangedIn(next.state, next.client) && cow.Same(next.state.SigningClients, c.state.SigningClients) {
+	if err != nil || (next.objectIndex == c.objectIndex && c.unchangedIn(next.state, next.client) && cow.Same(next.state.SigningClients, c.state.SigningClients)) {
 		return p, err
 	}
 	now, err := planner(next)
@@ -110,7 +115,8 @@ func (o *Objects) runAudited(ctx context.Context, client cluster.SigningClient, 
 		return f("")
 	}
 	act := list[0]
-	act.Permission, act.Object = fsm.MayManageKeys, "slot/"+client.Slot
+	act.Permission = fsm.MayManageKeys
+	act.Object = "slot/" + client.Slot
 	begin := act.Begin("")
 	if len(list) > 1 {
 		return o.h.Acts.DoAs(ctx, client.Actor(), begin, func() error { return o.runAudited(ctx, client, list[1:], claims, outcome, f) })
@@ -138,6 +144,7 @@ func (o *Objects) beginChange(ctx context.Context, client cluster.SigningClient,
 	if !state.Slots[client.Slot].Takes(o.h.Name()) {
 		return nil, p11client.Errorf(p11client.Unavailable, "%s does not participate in slot %q, so it changes nothing there", o.h.Name(), client.Slot)
 	}
+
 	var objects hsm.Objects
 	if wanted.label != "" || len(wanted.id) > 0 {
 		objects, err = token.Named(ctx, hsm.NamesOf(wanted.id, wanted.label))
@@ -147,6 +154,7 @@ func (o *Objects) beginChange(ctx context.Context, client cluster.SigningClient,
 	if err != nil {
 		return nil, err
 	}
+
 	index := last.index
 	if objects.Generation == last.objects.Generation {
 		objects = last.objects
@@ -154,6 +162,7 @@ func (o *Objects) beginChange(ctx context.Context, client cluster.SigningClient,
 		objects = keyforms.WithKept(objects, state, client.Slot)
 		index = func() *objectIndex { return o.indexOf(client.Slot, objects) }
 	}
+
 	if orders := state.Keys[client.Slot][o.h.Name()].Orders; len(orders) > 0 {
 		index = func() *objectIndex { return o.indexOf(client.Slot, withOrders(objects, orders)) }
 	}

@@ -83,19 +83,22 @@ func (v *clientView) inAnyKeyList(name string) bool {
 // nameConflict returns a label or ID in want that conflicts with the key other, and why. was has the object's present names, which are not
 // checked again.
 func (v *clientView) nameConflict(want, was, other fsm.Held) (name, why string) {
-	label, id := want.Label, want.ID
+	label := want.Label
+	id := want.ID
 	if label == was.Label {
 		label = ""
 	}
 	if id == was.ID {
 		id = ""
 	}
+
 	switch {
 	case id != "" && id == other.ID:
 		return id, "has the ID"
 	case label != "" && label == other.Label && (want.LabelClashes(other) || !v.mayShareWith(other)):
 		return label, "has the label"
 	}
+
 	for _, name := range []string{label, id} {
 		switch {
 		case !hasName(other, name) || hasName(was, name):
@@ -105,6 +108,7 @@ func (v *clientView) nameConflict(want, was, other fsm.Held) (name, why string) 
 			return name, "is listed for a client by the name"
 		}
 	}
+
 	return "", ""
 }
 
@@ -129,11 +133,13 @@ func (v *clientView) checkNamesFree(want, was fsm.Held) error {
 		}
 		return name, p11client.Errorf(p11client.Conflict, "another key of slot %q %s %q: %s", v.client.Slot, why, name, advice)
 	}
+
 	for other := range v.keysOnToken {
 		if _, err := conflict(other); err != nil {
 			return err
 		}
 	}
+
 	var later error
 	for node, inv := range v.inventories() {
 		for fp, other := range inv.Keys {
@@ -146,6 +152,7 @@ func (v *clientView) checkNamesFree(want, was fsm.Held) error {
 			}
 		}
 	}
+
 	return later
 }
 
@@ -190,6 +197,7 @@ func (v *clientView) withoutRepeatedID(n pairNames, publicID []byte) pairNames {
 	if len(publicID) == 0 || bytes.Equal(publicID, n.id) {
 		return n
 	}
+
 	want := n.record("")
 	repeats := func(other fsm.Held) bool { return other.ID == want.ID && other.Label == want.Label }
 	for other := range v.keysOnToken {
@@ -197,6 +205,7 @@ func (v *clientView) withoutRepeatedID(n pairNames, publicID []byte) pairNames {
 			n.id = nil
 		}
 	}
+
 	for _, inv := range v.inventories() {
 		for _, other := range inv.Keys {
 			if repeats(other) {
@@ -223,13 +232,15 @@ type effect struct {
 // checkEffects returns the keys whose names or certificates differ after a change, or an error if the client may not cause that.
 func (v *clientView) checkEffects(after *objectIndex) (effects []effect, err error) {
 	for _, fp := range slices.Sorted(maps.Keys(v.keys)) {
-		old, now := v.keys[fp], after.keys[fp]
-		if old.record() == now.record() && sameCertificates(old, now) || v.destroyed(fp) {
+		old := v.keys[fp]
+		now := after.keys[fp]
+		if (old.record() == now.record() && sameCertificates(old, now)) || v.destroyed(fp) {
 			continue
 		}
 		if !v.seesKey(old) {
 			return nil, p11client.Errorf(p11client.KeyDenied, "this would change the certificates of a key that the client %s may not use", v.client.Name)
 		}
+
 		e := effect{key: now, was: v.state.KeyKind(v.client.Slot, fp), before: old.record(), after: now.record()}
 		e.purpose = v.purposeOf(now, e.was)
 		if err := cmp.Or(v.checkNames(e), v.checkPurpose(e)); err != nil {
@@ -237,6 +248,7 @@ func (v *clientView) checkEffects(after *objectIndex) (effects []effect, err err
 		}
 		effects = append(effects, e)
 	}
+
 	return effects, nil
 }
 
@@ -256,7 +268,7 @@ func (v *clientView) purposeOf(k *key, was string) string {
 	if v.state.Protocol() >= fsm.ProtocolPurposes {
 		return keyforms.Stricter(was, kind)
 	}
-	if len(k.storedCerts) == 0 || kind == "" && keyforms.Undecided(hsm.Objects{Certificates: k.storedCerts})[k.fingerprint] {
+	if len(k.storedCerts) == 0 || (kind == "" && keyforms.Undecided(hsm.Objects{Certificates: k.storedCerts})[k.fingerprint]) {
 		return was
 	}
 	return cmp.Or(kind, fsm.UseOther)

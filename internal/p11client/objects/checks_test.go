@@ -33,6 +33,7 @@ func TestNamesOfNewKeys(t *testing.T) {
 	limited := func(keys ...string) cluster.SigningClient {
 		return cluster.SigningClient{Name: "limited", Slot: "s", Uses: fsm.KeyKinds(), Keys: keys}
 	}
+
 	tls := cluster.SigningClient{Name: "tls", Slot: "s", Uses: []string{fsm.UseOther}}
 	for _, c := range []struct {
 		name             string
@@ -62,7 +63,7 @@ func TestNamesOfNewKeys(t *testing.T) {
 	} {
 		s.SigningClients["limited"] = c.client
 		err := node1.newClientView(s, c.client, newObjectIndex(o)).checkNewNames(names{c.label, []byte(c.id)}, c.class)
-		if (err == nil) != (c.refusal == "") || err != nil && !strings.Contains(err.Error(), c.refusal) {
+		if (err == nil) != (c.refusal == "") || (err != nil && !strings.Contains(err.Error(), c.refusal)) {
 			t.Errorf("%s: %v, want %q", c.name, err, c.refusal)
 		}
 	}

@@ -19,7 +19,10 @@ func (v *clientView) findShadowedKeys() map[string]bool {
 	type name struct{ class, id, label string }
 	var copies []fsm.Held
 	inventories := slices.Collect(maps.Values(v.inventories()))
-	holders, secret, tokens := map[string]int{}, map[string]bool{}, 0
+	holders := map[string]int{}
+
+	secret := map[string]bool{}
+	tokens := 0
 	for _, inv := range inventories {
 		tokens += min(1, len(inv.Keys))
 		for fp, h := range inv.Keys {
@@ -44,7 +47,9 @@ func (v *clientView) findShadowedKeys() map[string]bool {
 	slices.SortFunc(copies, func(a, b fsm.Held) int {
 		return cmp.Or(a.Since.Compare(b.Since), cmp.Compare(a.Fingerprint, b.Fingerprint))
 	})
-	oldest, hidden := map[name]string{}, map[string]bool{}
+
+	oldest := map[name]string{}
+	hidden := map[string]bool{}
 	for _, h := range copies {
 		_, accepted := v.state.Acceptance(v.client.Slot, h.Fingerprint)
 		for _, n := range []name{{h.Class, h.ID, ""}, {h.Class, "", h.Label}} {
@@ -59,6 +64,7 @@ func (v *clientView) findShadowedKeys() map[string]bool {
 			}
 		}
 	}
+
 	return hidden
 }
 

@@ -65,7 +65,8 @@ func (c *change) copiesForNewKey(key fsm.Held) (int, error) {
 	}
 
 	// Build a state in which the new key, on this node, is the only one.
-	trial, held := *c.state, map[string]fsm.Inventory{}
+	trial := *c.state
+	held := map[string]fsm.Inventory{}
 	for node, inv := range c.inventories() {
 		held[node] = fsm.Inventory{Reported: inv.Reported}
 	}
@@ -80,13 +81,16 @@ func (c *change) copiesForNewKey(key fsm.Held) (int, error) {
 		automatic := c.slot.Sync.Mode == fsm.Automatic && c.slot.Sync.Moves(key) && c.slot.Seats[w.Node].Receiver != ""
 		switch why := cmp.Or(c.unavailableReason(w.Node), w.Reason); {
 		case w.State == coverage.WayDue && why == "":
-			now, ever = append(now, w.Node), append(ever, w.Node)
-		case w.State == coverage.WayDue || w.State == coverage.WayWaits && automatic:
-			ever, waits = append(ever, w.Node), append(waits, why)
+			now = append(now, w.Node)
+			ever = append(ever, w.Node)
+		case w.State == coverage.WayDue || (w.State == coverage.WayWaits && automatic):
+			ever = append(ever, w.Node)
+			waits = append(waits, why)
 		default:
 			lasting = append(lasting, w.Reason)
 		}
 	}
+
 	need := c.requiredCopies()
 	if c.countTokens(ever) < max(need, 2) {
 		if err := c.checkSingleCopy(key, lasting); err != nil {
@@ -94,6 +98,7 @@ func (c *change) copiesForNewKey(key fsm.Held) (int, error) {
 		}
 		need = min(need, c.countTokens(ever))
 	}
+
 	if c.countTokens(now) < need {
 		return 0, p11client.Errorf(p11client.Unavailable, "no key was created, because it must be on %d HSMs: %s", need, strings.Join(waits, "; "))
 	}
@@ -102,15 +107,20 @@ func (c *change) copiesForNewKey(key fsm.Held) (int, error) {
 
 // checkSingleCopy refuses a change that would reach fewer tokens than the slot requires, unless the client has the right for that.
 func (c *change) checkSingleCopy(key fsm.Held, reasons []string) error {
-	code, why := p11client.Unsupported, strings.Join(slices.Compact(reasons), "; ") // another node may be able to send it
+	// another node may be able to send it
+	code := p11client.Unsupported
+	why := strings.Join(slices.Compact(reasons), "; ")
 	switch sync := c.slot.Sync; {
 	case c.client.May(fsm.RightSingleCopies):
 		return nil
 	case c.countTokens(coverage.TakesPart(c.slot)) < 2:
-		code, why = p11client.RightDenied, "the slot has only one HSM"
+		code = p11client.RightDenied
+		why = "the slot has only one HSM"
 	case sync.Mode != fsm.Automatic || !sync.Moves(key):
-		code, why = p11client.RightDenied, "the slot does not copy such keys automatically"
+		code = p11client.RightDenied
+		why = "the slot does not copy such keys automatically"
 	}
+
 	return p11client.Errorf(code, "nothing was done, because it would not reach %d HSMs of slot %q: %s. "+
 		"A crypto officer can change that, or give the client %s the right %q",
 		max(c.requiredCopies(), 2), c.client.Slot, why, c.client.Name, p11client.RightSingleCopies)
@@ -121,8 +131,9 @@ func (c *change) copiesForRename(k *key) (int, error) {
 	h, _ := c.reportedKey(k.fingerprint)
 	holders := c.participants(func(node string) bool { return c.nodeHasKey(node, k.fingerprint) })
 	following := c.participants(func(node string) bool {
-		return node == c.node || c.nodeHasKey(node, k.fingerprint) && c.acceptsChanges(node, c.node) && c.slot.Sync.ByItself() && c.slot.Sync.Moves(h)
+		return node == c.node || (c.nodeHasKey(node, k.fingerprint) && c.acceptsChanges(node, c.node) && c.slot.Sync.ByItself() && c.slot.Sync.Moves(h))
 	})
+
 	need := min(c.requiredCopies(), c.countTokens(holders))
 	if c.countTokens(following) < max(need, min(2, c.countTokens(holders))) {
 		if err := c.checkSingleCopy(h, []string{"the other nodes with the key take no changes from " + c.node}); err != nil {
@@ -130,6 +141,7 @@ func (c *change) copiesForRename(k *key) (int, error) {
 		}
 		need = min(need, c.countTokens(following))
 	}
+
 	var waits []string
 	following = slices.DeleteFunc(following, func(node string) bool {
 		why := c.unavailableReason(node)
@@ -161,7 +173,8 @@ func (c *change) awaitKey(ctx context.Context, fingerprint string, need int) err
 	if ok {
 		return nil
 	}
-	causes, now := map[string]string{}, c.o.h.Now()
+	causes := map[string]string{}
+	now := c.o.h.Now()
 	for _, w := range coverage.Ways(last.state, c.client.Slot, last.slot.Sync, now) {
 		if w.Key == fingerprint {
 			causes[w.Node] = cmp.Or(c.unavailableReason(w.Node), w.Words(now))

@@ -22,6 +22,7 @@ func (o *Objects) destroy(ctx context.Context, caller p11client.Caller, r p11cli
 	if err := checkClass(r.Class); err != nil {
 		return p11client.Changed{}, err
 	}
+
 	if r.Temporary {
 		client, err := o.deps.Clients.Admit(caller, p11client.RightCreate)
 		if err == nil && r.Class.Hidden() {
@@ -29,23 +30,27 @@ func (o *Objects) destroy(ctx context.Context, caller p11client.Caller, r p11cli
 		}
 		return p11client.Changed{}, err
 	}
+
 	client, err := o.deps.Clients.Identify(caller)
 	if err != nil {
 		return p11client.Changed{}, err
 	}
+
 	right := p11client.RightCertificates
 	// A client that may destroy keys goes on to destroy their other objects, which must not fail. A client that may remove only
 	// certificates is admitted here even for a key: its refusal then comes within changeOrUndo, which protects the key's certificates.
-	if client.May(fsm.RightDelete) || r.Class.Hidden() && !client.May(fsm.RightCertificates) {
+	if client.May(fsm.RightDelete) || (r.Class.Hidden() && !client.May(fsm.RightCertificates)) {
 		right = p11client.RightDelete
 	}
 	if client, err = o.deps.Clients.Admit(caller, right); err != nil {
 		return p11client.Changed{}, err
 	}
+
 	return o.changeOrUndo(ctx, client, r.Request, p11client.Object{Class: r.Class, Ref: r.Ref}, func(c *change) (plan, error) {
 		if r.Class == p11client.PrivateKey && c.keys[r.Ref] != nil {
 			o.destroyRequested.add(client.Name, r.Ref)
 		}
+
 		switch {
 		case r.Class.Hidden() && right != p11client.RightDelete:
 			return plan{}, c.missingRight(p11client.RightDelete)
@@ -57,6 +62,7 @@ func (o *Objects) destroy(ctx context.Context, caller p11client.Caller, r p11cli
 		case c.destroyed(r.Ref):
 			return unchanged(), nil
 		}
+
 		k, err := c.keyToChange(r.Ref)
 		if err != nil || r.Class == p11client.PublicKey { // a public key is removed with its private key
 			return unchanged(), err
@@ -102,6 +108,7 @@ func (c *change) destroyKey(ctx context.Context, k *key) error {
 	if err := c.o.deps.Keys.Destroy(ctx, c.client.Actor(), c.client.Slot, k.fingerprint, h.Label, ""); err != nil {
 		return refusalUnlessApplied(err)
 	}
+
 	holders := c.countTokens(c.participants(func(node string) bool { return c.nodeHasKey(node, k.fingerprint) && c.unavailableReason(node) == "" }))
 	gone := func(v *clientView, node string) bool { return v.destructionConfirmed(node, k.fingerprint) }
 	last, ok := c.await(ctx, min(c.requiredCopies(), holders), c.o.CopyLimit, gone)
@@ -109,6 +116,7 @@ func (c *change) destroyKey(ctx context.Context, k *key) error {
 		c.await(ctx, holders, remainingNodesTimeout, gone)
 		return nil
 	}
+
 	var causes []string
 	d, _ := last.state.Destruction(c.client.Slot, k.fingerprint)
 	for _, node := range last.participants(func(node string) bool { return c.nodeHasKey(node, k.fingerprint) && !gone(last, node) }) {

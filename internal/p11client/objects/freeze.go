@@ -44,9 +44,11 @@ func (c *change) planFreeze(fingerprint string) (plan, error) {
 	case c.state.Protocol() < fsm.ProtocolFreeze:
 		return plan{}, p11client.Errorf(p11client.Unsupported, "CKA_MODIFIABLE=false needs the current version of Keyferry on all nodes")
 	}
+
 	if err := c.state.CheckFreeze(c.client.Slot, fingerprint, c.o.h.Now()); err != nil {
 		return plan{}, err
 	}
+
 	act := acts.Act{Name: "key.freeze", Key: k.actKey(), Detail: k.String()}
 	return plan{acts: actList{act}, claims: names{}.claims(fingerprint), run: func(ctx context.Context, act string) ([]p11client.Object, error) {
 		return c.orderFreeze(ctx, act, k)
@@ -58,13 +60,16 @@ func (c *change) orderFreeze(ctx context.Context, act string, k *key) ([]p11clie
 	if err := c.o.freezeOnToken(ctx, c.client.Slot, c.token, []string{k.fingerprint}); err != nil { // first here, since not every HSM can copy
 		return nil, c.freezeFailure(ctx, k, err)
 	}
+
 	nodes := c.participants(func(node string) bool { return c.acceptsChanges(node, c.node) })
 	if _, err := c.o.h.Cluster.Apply(ctx, &fsm.FreezeKey{Act: act, Slot: c.client.Slot, Nodes: nodes, Key: k.fingerprint}, c.o.h.Self()); err != nil {
 		return nil, fmt.Errorf("the key %s has CKA_MODIFIABLE=false on %s, but the other nodes were not told: %v", k.Name(), c.node, err)
 	}
+
 	counts := func(v *clientView, node string) bool {
 		return slices.Contains(nodes, node) && v.nodeHasKey(node, k.fingerprint)
 	}
+
 	need := min(c.requiredCopies(), c.countTokens(c.participants(func(node string) bool { return counts(c.clientView, node) && c.unavailableReason(node) == "" })))
 	last, ok := c.await(ctx, need, c.o.CopyLimit, func(v *clientView, node string) bool { return counts(v, node) && !v.freezePending(node, k.fingerprint) })
 	if !ok {
@@ -72,6 +77,7 @@ func (c *change) orderFreeze(ctx context.Context, act string, k *key) ([]p11clie
 		return nil, fmt.Errorf("CKA_MODIFIABLE=false is recorded for the key %s, but was not set on %s within %s: see the audit log. "+
 			"It is tried again automatically", k.Name(), coverage.ListOf(late), c.o.CopyLimit)
 	}
+
 	after, err := c.currentView()
 	if err != nil {
 		return nil, err
@@ -107,7 +113,7 @@ func (o *Objects) dueFreezes(s *cluster.State, slot string) []string {
 	v := o.newClientView(s, cluster.SigningClient{Slot: slot}, nil)
 	due := slices.DeleteFunc(slices.Sorted(maps.Keys(s.Keys[slot][me].Freezing)), func(fp string) bool {
 		_, exists := v.reportedKey(fp)
-		return exists && !v.isUpToDate(me, fp) || slices.ContainsFunc(o.nodesThatGoFirst(s, slot), func(other string) bool { return v.freezePending(other, fp) })
+		return (exists && !v.isUpToDate(me, fp)) || slices.ContainsFunc(o.nodesThatGoFirst(s, slot), func(other string) bool { return v.freezePending(other, fp) })
 	})
 	return due[:min(len(due), hsm.MaxBatch)]
 }
@@ -117,10 +123,12 @@ func (o *Objects) applyFreezes(ctx context.Context, slot string, token *hsm.Toke
 	if len(fingerprints) == 0 {
 		return nil
 	}
+
 	orders := o.h.State().Keys[slot][o.h.Name()].Freezing
 	act := acts.Act{Actor: o.h.Self(), Permission: fsm.MaySynchronize, Name: "key.freeze-here", Object: "slot/" + slot,
 		Detail: fmt.Sprintf("%s, as ordered for all nodes: %s", acts.Plural(len(fingerprints), "key"), strings.Join(fingerprints, " ")),
 		Scope:  fsm.NewScope(nil, fingerprints...)}
+
 	return o.h.Acts.Do(ctx, act, func() error {
 		failed := o.freezeOnToken(ctx, slot, token, fingerprints)
 		return o.reportDone(ctx, slot, failed, func(listed hsm.Objects) (done []uint64, left string) {
@@ -152,6 +160,7 @@ func (o *Objects) freezeOnToken(ctx context.Context, slot string, token *hsm.Tok
 	if err != nil || len(keys) == 0 {
 		return err
 	}
+
 	changed, err := token.Freeze(ctx, keys[:min(len(keys), hsm.MaxBatch)])
 	o.deps.Changed(slot, "a client has made a key unmodifiable")
 	for _, c := range changed {

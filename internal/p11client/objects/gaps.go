@@ -20,38 +20,43 @@ func (v *clientView) gaps(list []p11client.Object) p11client.Gaps {
 	for _, o := range list {
 		listed[o.ShortRef()] = true
 	}
+
 	maps.DeleteFunc(g.Outdated, func(ref string, _ []string) bool { return !listed[ref] })
 	for _, node := range coverage.TakesPart(v.slot) {
 		outdated := v.outdated(node)
 		for ref := range v.objectsOn(node) {
 			_, oldHere := g.Outdated[ref]
 			successors, oldThere := outdated[ref]
-			if oldHere && !oldThere || !listed[ref] && len(successors) == 0 {
+			if (oldHere && !oldThere) || (!listed[ref] && len(successors) == 0) {
 				g.Elsewhere[node] = append(g.Elsewhere[node], ref)
 			}
 		}
 		slices.Sort(g.Elsewhere[node])
 	}
+
 	return g
 }
 
 // objectsOn returns the short references of the client's objects that a node has reported, and is not ordered to remove.
 func (v *clientView) objectsOn(node string) map[string]bool {
-	inv, refs := v.inventories()[node], map[string]bool{}
+	inv := v.inventories()[node]
+	refs := map[string]bool{}
 	for fp, h := range inv.Keys {
 		mine, has := v.inventories()[v.node].Keys[fp]
-		if !v.mayUse(h) || v.shadowedKeys()[fp] || has && !v.mayUse(mine) && !v.isUpToDate(node, fp) { // an earlier name gives no key
+		if !v.mayUse(h) || v.shadowedKeys()[fp] || (has && !v.mayUse(mine) && !v.isUpToDate(node, fp)) { // an earlier name gives no key
 			continue
 		}
 		for _, ref := range slices.Concat([]string{fp}, h.Certs.List(), h.Astray.List()) {
 			refs[ref] = true
 		}
 	}
+
 	for ref := range inv.Keyless.Held {
 		if c := v.certs[ref]; c == nil || v.seesCertificate(c) {
 			refs[shortRef(ref)] = true
 		}
 	}
+
 	for ref := range inv.Orders {
 		if v.removalPending(node, ref) {
 			delete(refs, shortRef(ref))
@@ -68,18 +73,22 @@ func (v *clientView) removalPending(node, ref string) bool {
 
 // outdated returns Gaps.Outdated for the report of a node.
 func (v *clientView) outdated(node string) map[string][]string {
-	inv, old := v.inventories()[node], map[string][]string{}
+	inv := v.inventories()[node]
+	old := map[string][]string{}
 	mark := func(ref string, successors ...string) { old[ref] = append(old[ref], successors...) }
 	for ref := range inv.Orders {
 		mark(shortRef(ref))
 	}
+
 	for fp := range inv.Freezing {
 		mark(fp)
 	}
+
 	for fp, h := range inv.Keys {
 		if v.sameEverywhere(h) { // true for nearly all keys
 			continue
 		}
+
 		for _, d := range v.reports.Differences(node, fp) {
 			switch {
 			case d.Part == reconcile.PartIssuer:
@@ -100,6 +109,7 @@ func (v *clientView) outdated(node string) map[string][]string {
 			}
 		}
 	}
+
 	return old
 }
 

@@ -29,6 +29,7 @@ func (o *Objects) generate(ctx context.Context, caller p11client.Caller, r p11cl
 	if err != nil {
 		return p11client.Changed{}, err
 	}
+
 	n := pairNames{names{r.Label, r.ID}, r.PublicLabel}
 	if err := (names{r.PublicLabel, r.PublicID}).check(); err != nil {
 		return p11client.Changed{}, err
@@ -42,14 +43,17 @@ func (o *Objects) generate(ctx context.Context, caller p11client.Caller, r p11cl
 	if n.public == "" {
 		n.public = n.label
 	}
+
 	if err := n.check(); err != nil {
 		return p11client.Changed{}, err
 	}
+
 	return o.change(ctx, client, r.Request, func(c *change) (plan, error) {
 		spec, err := c.keySpec(ctx, r)
 		if err != nil {
 			return plan{}, err
 		}
+
 		if r.Temporary {
 			for _, key := range r.Beside {
 				if h, has := c.state.Keys[client.Slot][c.node].Keys[key]; !has || !listsKey(client, h) {
@@ -58,12 +62,15 @@ func (o *Objects) generate(ctx context.Context, caller p11client.Caller, r p11cl
 			}
 			return c.planTemporary(spec, n)
 		}
+
 		return c.planKey(spec, c.withoutRepeatedID(n, r.PublicID), r.Asked, func(ctx context.Context, n pairNames, purpose string) (hsm.Key, error) {
-			spec.Label, spec.ID = n.label, n.id
+			spec.Label = n.label
+			spec.ID = n.id
 			k, err := c.create(ctx, spec)
 			if err != nil {
 				return k, notCreated(err)
 			}
+
 			o.deps.Keys.Intend(keyforms.Fingerprint(k), purpose)
 			if len(r.ID)+len(r.PublicID) == 0 {
 				o.createdWithoutID.add(client.Name, keyforms.Fingerprint(k))
@@ -109,19 +116,22 @@ func (c *change) keySpec(ctx context.Context, r p11client.Generate) (hsm.KeySpec
 	if (hsm.KeySpec{Type: r.Type}).Secret() {
 		return c.secretKeySpec(ctx, r)
 	}
+
 	offered, err := c.token.Creates(ctx)
 	if err != nil {
 		return hsm.KeySpec{}, err
 	}
+
 	var kinds []string
 	for _, spec := range offered {
 		kinds = append(kinds, spec.Kind())
-		if spec.Type != r.Type || spec.Type == pubkey.RSA && spec.Bits != r.Bits || spec.Type == pubkey.EC && spec.Curve != r.Curve {
+		if spec.Type != r.Type || (spec.Type == pubkey.RSA && spec.Bits != r.Bits) || (spec.Type == pubkey.EC && spec.Curve != r.Curve) {
 			continue
 		}
 		if r.Usage&p11client.UseDecrypt != 0 && spec.Type == pubkey.RSA {
 			spec.Usage = hsm.UseDecrypt
 		}
+
 		// Many programs ask for it without need, and another node's HSM may refuse a key that both signs and derives.
 		if r.Usage&p11client.UseDerive != 0 && spec.Type == pubkey.EC && (r.Usage&p11client.UseSign == 0 || c.client.May(fsm.RightDerive)) {
 			spec.Usage = hsm.UseDerive
@@ -132,6 +142,7 @@ func (c *change) keySpec(ctx context.Context, r p11client.Generate) (hsm.KeySpec
 		spec.Subject = r.Subject
 		return spec, nil
 	}
+
 	asked := hsm.KeySpec{Type: r.Type, Bits: r.Bits, Curve: r.Curve}
 	return asked, p11client.Errorf(p11client.Unsupported, "%s creates no %q keys in slot %q, only %s",
 		c.node, acts.Clipped(asked.Kind()), c.client.Slot, strings.Join(kinds, ", "))
@@ -143,10 +154,12 @@ func (c *change) secretKeySpec(ctx context.Context, r p11client.Generate) (hsm.K
 		return hsm.KeySpec{}, p11client.Errorf(p11client.RightDenied,
 			"the client %s could not use this secret key without the right %q: a crypto officer can grant it", c.client.Name, right)
 	}
+
 	catalog, err := c.token.Catalog(ctx)
 	if err != nil {
 		return hsm.KeySpec{}, err
 	}
+
 	var kinds []string
 	for _, spec := range catalog.Secrets {
 		kinds = append(kinds, spec.Kind())
@@ -156,17 +169,20 @@ func (c *change) secretKeySpec(ctx context.Context, r p11client.Generate) (hsm.K
 		if r.Type == hsm.AES && r.Usage&p11client.UseWrapping != 0 && !r.Temporary && c.client.May(fsm.RightWrap) {
 			spec.Usage = hsm.UseWrap | hsm.UseUnwrap
 		}
+
 		for theirs, ours := range usages {
 			if r.Usage&ours == 0 {
 				spec.Usage &^= theirs
 			}
 		}
+
 		if spec.Usage == 0 && r.Usage&p11client.UseWrapping != 0 {
 			return spec, p11client.Errorf(p11client.RightDenied,
 				"a key that only wraps needs CKA_TOKEN=true, and the client %s needs the right %q: a crypto officer can grant it", c.client.Name, fsm.RightWrap)
 		}
 		return spec, nil
 	}
+
 	return hsm.KeySpec{}, p11client.Errorf(p11client.Unsupported, "%s creates no %s keys of %d bits in slot %q, only %s",
 		c.node, r.Type, r.Bits, c.client.Slot, cmp.Or(strings.Join(kinds, ", "), "key pairs"))
 }
@@ -211,29 +227,35 @@ func (c *change) planKey(spec hsm.KeySpec, n pairNames, asked []p11client.Asked,
 	if err != nil {
 		return plan{}, err
 	}
+
 	like := fsm.Held{Class: fsm.PrivateKey, Type: spec.Kind(), Extractable: spec.Extractable}
 	if spec.Secret() {
 		like.Class = fsm.SecretKey
 	} else if err := newkeys.Check(c.state, c.client.Slot, c.node); err != nil {
 		return plan{}, err
 	}
+
 	if err := c.checkNewNames(n.names, like.Class); err != nil {
 		return plan{}, err
 	}
+
 	need, err := c.copiesForNewKey(like)
 	if err != nil {
 		return plan{}, err
 	}
+
 	act := acts.Act{Name: "key.create", Kinds: []string{purpose}, Detail: fmt.Sprintf("%s key %s, on node/%s", spec.Kind(), n.names, c.node)}
 	return plan{actList{act}, c.claimsOfNew(n.names, like.Class), n.names, func(ctx context.Context, act string) ([]p11client.Object, error) {
 		if len(n.id) == 0 { // programs find the public key and the certificates by it
 			n.id = make([]byte, 8)
 			rand.Read(n.id)
 		}
+
 		k, err := put(ctx, n, purpose)
 		if k.Class == "" {
 			return nil, err
 		}
+
 		fingerprint := keyforms.Fingerprint(k)
 		after, unreported := c.reportToken(ctx)
 		switch {

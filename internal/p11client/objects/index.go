@@ -59,6 +59,7 @@ func buildIndex(earlier *keyforms.Shelf, o hsm.Objects) *objectIndex {
 			s.keys[fp] = &key{Key: k, fingerprint: fp}
 		}
 	}
+
 	for _, c := range o.Certificates {
 		if identity.IsOwn(c.ID) {
 			continue
@@ -73,6 +74,7 @@ func buildIndex(earlier *keyforms.Shelf, o hsm.Objects) *objectIndex {
 			have.Certificate = c
 		}
 	}
+
 	for _, k := range s.keys {
 		k.storedCerts = s.shelf.Of(k.Key)
 		for _, stored := range k.storedCerts {
@@ -81,6 +83,7 @@ func buildIndex(earlier *keyforms.Shelf, o hsm.Objects) *objectIndex {
 			}
 		}
 	}
+
 	return s
 }
 
@@ -121,16 +124,28 @@ func objectsOf(k hsm.Key, fingerprint string) []p11client.Object {
 			own.Usage |= ours
 		}
 	}
+
 	public := own
 	own.Details = details(k.Rules, k.Start, k.End)
-	own.Details.Extractable, own.Details.WrapTrusted, own.Details.AlwaysAuth = k.Extractable, k.WrapTrusted, k.AlwaysAuth
+	own.Details.Extractable = k.Extractable
+
+	own.Details.WrapTrusted = k.WrapTrusted
+	own.Details.AlwaysAuth = k.AlwaysAuth
 	if k.Class == hsm.SecretKey {
-		own.Class, own.Details.Type, own.Details.Bits = p11client.SecretKey, k.Type, k.Bits
+		own.Class = p11client.SecretKey
+		own.Details.Type = k.Type
+		own.Details.Bits = k.Bits
 		return []p11client.Object{own}
 	}
-	public.Class, public.Mechanisms, public.Details.Fixed = p11client.PublicKey, nil, own.Details.Fixed
-	if p := k.PublicStored; k.PublicObject {
-		public.Label, public.Subject, public.Details = p.Label, p.Subject, details(p.Rules, p.Start, p.End)
+
+	public.Class = p11client.PublicKey
+	public.Mechanisms = nil
+	public.Details.Fixed = own.Details.Fixed
+	p := k.PublicStored
+	if k.PublicObject {
+		public.Details = details(p.Rules, p.Start, p.End)
+		public.Label = p.Label
+		public.Subject = p.Subject
 	}
 	return []p11client.Object{own, public}
 }
@@ -171,13 +186,15 @@ func withRename(o hsm.Objects, k hsm.Key, to names) hsm.Objects {
 	shared := false
 	for i, other := range o.Keys {
 		if other.Ref == k.Ref {
-			o.Keys[i].Label, o.Keys[i].ID = to.label, to.id
+			o.Keys[i].Label = to.label
+			o.Keys[i].ID = to.id
 		} else if bytes.Equal(other.ID, k.ID) {
 			shared = true
 		}
 	}
+
 	for i, c := range o.Certificates {
-		if bytes.Equal(c.ID, k.ID) && (len(k.ID) > 0 && !shared || keyforms.Certified(c) == keyforms.Fingerprint(k)) {
+		if bytes.Equal(c.ID, k.ID) && ((len(k.ID) > 0 && !shared) || keyforms.Certified(c) == keyforms.Fingerprint(k)) {
 			o.Certificates[i].ID = to.id
 		}
 	}

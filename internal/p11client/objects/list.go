@@ -25,16 +25,20 @@ func (o *Objects) list(ctx context.Context, c p11client.Caller, r p11client.List
 	if err != nil {
 		return p11client.Listing{}, err
 	}
+
 	caughtUp := o.catchUp(ctx, barrierTimeout)
 	state := o.h.State() // before the token's listing, which is then at least as new as this node's report in it
 	_, token, err := o.openToken(client.Slot)
 	if err != nil {
 		return p11client.Listing{}, err
 	}
+
 	l := o.listing(state, latestClient(state, client), token)
-	l.Complete, l.Current = l.Complete && caughtUp, caughtUp && state.Slots[client.Slot].Takes(o.h.Name())
+	l.Current = caughtUp && state.Slots[client.Slot].Takes(o.h.Name())
+	l.Complete = l.Complete && caughtUp
 	if l.Version == r.Known {
-		l.Objects, l.Gaps = nil, p11client.Gaps{}
+		l.Objects = nil
+		l.Gaps = p11client.Gaps{}
 	} else if !r.Secrets {
 		l.Objects = slices.DeleteFunc(slices.Clone(l.Objects), func(o p11client.Object) bool { return o.Class == p11client.SecretKey })
 	}

@@ -122,6 +122,7 @@ func toClientError(err error) *p11client.Error {
 	if e, ok := errors.AsType[*p11client.Error](err); ok {
 		return e
 	}
+
 	code := p11client.Unavailable
 	switch {
 	case errors.Is(err, fsm.NeedsApproval), errors.Is(err, fsm.Denied), errors.Is(err, fsm.Conflict):
@@ -135,6 +136,7 @@ func toClientError(err error) *p11client.Error {
 	case errors.Is(err, hsm.NotLoggedIn):
 		code = p11client.SlotClosed
 	}
+
 	return p11client.Errorf(code, "%s", err)
 }
 

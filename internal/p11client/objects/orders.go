@@ -36,7 +36,8 @@ const (
 func (o *Objects) Follow(ctx context.Context) {
 	var followers sync.WaitGroup
 	defer followers.Wait()
-	running, ended := map[string]bool{}, make(chan string)
+	running := map[string]bool{}
+	ended := make(chan string)
 	for {
 		s, changed := o.h.Cluster.Watch()
 		for slot, held := range s.Keys {
@@ -52,6 +53,7 @@ func (o *Objects) Follow(ctx context.Context) {
 				}
 			})
 		}
+
 		select {
 		case <-changed:
 		case slot := <-ended:
@@ -78,24 +80,29 @@ func (o *Objects) followSlot(ctx context.Context, slot string) {
 	last := func(s *cluster.State) uint64 { return lastOrder(s.Keys[slot][o.h.Name()]) }
 	backoff := retry.Backoff{First: followPause, Most: maxFollowPause}
 	defer o.failures.Delete(slot)
+
 	for failed := false; ctx.Err() == nil; {
 		s := o.h.State()
 		if last(s) == 0 {
 			return
 		}
+
 		token, err := o.deps.Slots.Token(slot)
-		due, freezes := o.dueOrders(s, slot), o.dueFreezes(s, slot)
+		due := o.dueOrders(s, slot)
+		freezes := o.dueFreezes(s, slot)
 		if err != nil || len(due)+len(freezes) == 0 || !o.h.Cluster.Status().Quorum {
 			o.failures.Delete(slot) // it waits for something else
 			acts.AwaitState(ctx, o.h.Cluster, followPause, func(now *cluster.State) bool { return now != s })
 			continue
 		}
+
 		err = errors.Join(o.applyOrders(ctx, slot, token, due), o.applyFreezes(ctx, slot, token, freezes))
 		if err == nil {
 			o.failures.Delete(slot)
 		} else if failed { // one failure may be a restart of the module
 			o.failures.Store(slot, acts.Line(err.Error()))
 		}
+
 		failed = err != nil
 		if failed && ctx.Err() == nil {
 			o.h.Log.Warn("objects were not changed as ordered", "slot", slot, "error", err)
@@ -139,11 +146,13 @@ func (o *Objects) applyOrders(ctx context.Context, slot string, token *hsm.Token
 	if err := o.refuseOrders(ctx, slot, orders); err != nil || len(orders) == 0 {
 		return err
 	}
+
 	refs := slices.Sorted(maps.Keys(orders))
 	// Removals come last, so that no key is without a certificate.
 	slices.SortStableFunc(refs, func(a, b string) int { return len(orders[b].DER) - len(orders[a].DER) })
 	act := acts.Act{Actor: o.h.Self(), Permission: fsm.MaySynchronize, Name: "certs.obey", Object: "slot/" + slot,
 		Detail: fmt.Sprintf("%s, as ordered for all nodes: SHA-256 %s", acts.Plural(len(refs), "certificate"), strings.Join(refs, " "))}
+
 	return o.h.Acts.Do(ctx, act, func() error {
 		failed := o.writeCertificates(ctx, slot, token, refs, orders)
 		return o.reportDone(ctx, slot, failed, func(listed hsm.Objects) (done []uint64, left string) {
@@ -165,10 +174,12 @@ func (o *Objects) reportDone(ctx context.Context, slot string, failed error, che
 	if err := o.deps.Keys.Report(ctx, slot); err != nil {
 		return errors.Join(failed, err)
 	}
+
 	_, listed, err := o.openToken(slot)
 	if err != nil {
 		return errors.Join(failed, err)
 	}
+
 	done, left := check(listed.objects)
 	if left != "" && failed == nil {
 		failed = fmt.Errorf("the token does not show the change of the %s", left)
@@ -187,10 +198,12 @@ func (o *Objects) refuseOrders(ctx context.Context, slot string, orders map[stri
 	if err := o.deps.Keys.Look(ctx, slot); err != nil { // the slot may just have been opened
 		return err
 	}
+
 	_, listed, err := o.openToken(slot)
 	if err != nil {
 		return err
 	}
+
 	report := &fsm.ReportOrders{Slot: slot}
 	for ref, order := range orders {
 		if key := o.deniedKey(o.h.State(), slot, listed, ref, order); key != "" {
@@ -198,6 +211,7 @@ func (o *Objects) refuseOrders(ctx context.Context, slot string, orders map[stri
 			delete(orders, ref)
 		}
 	}
+
 	if len(report.Refused) > 0 {
 		_, err = o.h.Cluster.Apply(ctx, report, o.h.Self())
 	}
@@ -212,6 +226,7 @@ func (o *Objects) writeCertificates(ctx context.Context, slot string, token *hsm
 	if err != nil {
 		return err
 	}
+
 	for _, ref := range refs {
 		add, remove := o.remainingSteps(slot, objects, ref, orders[ref])
 		for _, c := range remove {
@@ -224,6 +239,7 @@ func (o *Objects) writeCertificates(ctx context.Context, slot string, token *hsm
 			o.deps.Changed(slot, "a client has changed a certificate")
 		}
 	}
+
 	return err
 }
 
@@ -232,10 +248,11 @@ func (o *Objects) remainingSteps(slot string, objects hsm.Objects, ref string, o
 	add = len(order.DER) > 0
 	if order.Key != "" {
 		has := keyforms.ByFingerprint(objects, []string{order.Key})[order.Key].Class != ""
-		if add && !has || o.superseded(slot, ref, order) {
+		if (add && !has) || o.superseded(slot, ref, order) {
 			return false, nil
 		}
 	}
+
 	for _, c := range objects.Certificates {
 		switch {
 		case len(order.DER) == 0 && o.replaced(slot, order.Key, c):
@@ -247,6 +264,7 @@ func (o *Objects) remainingSteps(slot string, objects hsm.Objects, ref string, o
 			remove = append(remove, c)
 		}
 	}
+
 	return add, remove
 }
 

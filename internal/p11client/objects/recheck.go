@@ -17,6 +17,7 @@ func (o *Objects) deniedKey(s *cluster.State, slot string, listed *tokenListing,
 	if order.Client == "" || order.Node == o.h.Name() {
 		return ""
 	}
+
 	before := listed.index()
 	add, remove := o.remainingSteps(slot, listed.objects, ref, order)
 	switch {
@@ -25,6 +26,7 @@ func (o *Objects) deniedKey(s *cluster.State, slot string, listed *tokenListing,
 	case !add && len(remove) == 0:
 		return ""
 	}
+
 	client := s.SigningClients[order.Client]
 	if client.Slot != slot { // it was revoked or moved since
 		client = cluster.SigningClient{Slot: slot}
@@ -37,7 +39,8 @@ func (o *Objects) deniedKey(s *cluster.State, slot string, listed *tokenListing,
 func (v *clientView) deniedKey(ref string, order fsm.CertificateOrder) string {
 	after := v.reindex(withOrders(v.objects, map[string]fsm.CertificateOrder{ref: order}))
 	for _, fp := range slices.Sorted(maps.Keys(v.keys)) {
-		old, now := v.keys[fp], after.keys[fp]
+		old := v.keys[fp]
+		now := after.keys[fp]
 		if fp == order.Key || sameCertificates(old, now) || v.destroyed(fp) || v.seesKey(old) {
 			continue
 		}
@@ -49,6 +52,7 @@ func (v *clientView) deniedKey(ref string, order fsm.CertificateOrder) string {
 			return fp
 		}
 	}
+
 	return ""
 }
 

@@ -22,9 +22,12 @@ func TestNodeJudgesOrder(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	order := fsm.CertificateOrder{DER: der, ID: []byte("partner"), Client: program.Name, Node: "node2", Adds: true}
-	ref, here := keyforms.Digest(der), token(t, 1)
+	ref := keyforms.Digest(der)
+	here := token(t, 1)
 	planted := withOrders(here, map[string]fsm.CertificateOrder{ref: order})
+
 	limited := program
 	limited.Keys = []string{"web"}
 	for name, c := range map[string]struct {

@@ -51,22 +51,27 @@ func (o *Objects) rename(ctx context.Context, caller p11client.Caller, r p11clie
 	if err != nil {
 		return p11client.Changed{}, err
 	}
+
 	right := p11client.RightRename
 	if r.Class == p11client.PrivateKey && !client.May(fsm.RightRename) && client.May(fsm.RightCertificates) {
 		right = p11client.RightCertificates
 	}
+
 	client, err = o.deps.Clients.Admit(caller, right)
 	if err = cmp.Or(err, checkClass(r.Class), to.check()); err != nil {
 		return p11client.Changed{}, err
 	}
+
 	return o.changeOrUndo(ctx, client, r.Request, p11client.Object{Class: r.Class, Ref: r.Ref, ID: r.ID}, func(c *change) (plan, error) {
 		if r.Class == p11client.Certificate {
 			return c.planRenameCertificate(r.Ref, to)
 		}
+
 		k, err := c.keyToChange(r.Ref)
 		if err != nil {
 			return plan{}, err
 		}
+
 		n := k.names().with(r.Class, to)
 		if n.label == k.Label && c.hasCertificate(k) && c.keepsID(k, n.id) {
 			n.id = k.ID
@@ -74,6 +79,7 @@ func (o *Objects) rename(ctx context.Context, caller p11client.Caller, r p11clie
 		if right != p11client.RightRename {
 			return c.planJoinCertificate(k, n)
 		}
+
 		detail := fmt.Sprintf("%s becomes %s", k, n.names)
 		if k.Class == hsm.PrivateKey {
 			detail += fmt.Sprintf(", with the public key %q", hsm.Shown(n.public))
@@ -90,7 +96,7 @@ func (c *change) planJoinCertificate(k *key, n pairNames) (plan, error) {
 	java := string(n.id) == k.Label && c.hasCertificateUnder(k, n.id)
 	nss := len(k.certs) == 0 && c.o.createdWithoutID.has(c.client.Name, k.fingerprint)
 	mayMove := (java || nss) && !c.inAnyKeyList(k.record().ID) && !c.state.Covers(c.client.Slot, "key.rename")
-	if n.label != k.Label || !mayMove && !bytes.Equal(n.id, k.ID) {
+	if n.label != k.Label || (!mayMove && !bytes.Equal(n.id, k.ID)) {
 		return plan{}, c.missingRight(p11client.RightRename)
 	}
 	return c.planNames(k, n, acts.Act{Name: "certificate.change", Key: k.actKey(), Detail: fmt.Sprintf("%s gets the ID %x for its new certificate", k, n.id)})
@@ -118,14 +124,17 @@ func (c *change) planNames(k *key, n pairNames, act acts.Act) (plan, error) {
 	if k.Rules&hsm.NotModifiable != 0 || c.freezePending(c.node, k.fingerprint) {
 		return plan{}, p11client.Errorf(p11client.KeyUnusable, "the key %s cannot be renamed, because CKA_MODIFIABLE is false", k.Name())
 	}
+
 	effects, err := c.checkEffects(c.reindex(withRename(c.objects, k.Key, n.names)))
 	if err != nil {
 		return plan{}, err
 	}
+
 	need, err := c.copiesForRename(k)
 	if err != nil {
 		return plan{}, err
 	}
+
 	list := actList{act}
 	for _, e := range effects {
 		if e.key.fingerprint == k.fingerprint && e.after.Label != e.before.Label {
@@ -135,15 +144,18 @@ func (c *change) planNames(k *key, n pairNames, act acts.Act) (plan, error) {
 			list = append(list, certificateImportAct(e.key, e.purpose, fmt.Sprintf("%s gets the certificates with its new ID, and the purpose %q", e.key, e.purpose)))
 		}
 	}
+
 	return plan{list, n.claims(k.fingerprint), n.names, func(ctx context.Context, _ string) ([]p11client.Object, error) {
 		if err := c.setNames(ctx, k.Key, n); err != nil {
 			return nil, err
 		}
+
 		c.o.deps.Changed(c.client.Slot, "a key was renamed")
 		after, err := c.reportToken(ctx)
 		if err != nil {
 			return nil, fmt.Errorf("the key was renamed on %s, but the cluster was not told yet: %v", c.node, err)
 		}
+
 		now := after.keys[k.fingerprint]
 		if now == nil || now.Label != n.label || !bytes.Equal(now.ID, n.id) {
 			return nil, fmt.Errorf("the HSM of %s accepted the new names, but does not show them", c.node)
@@ -151,6 +163,7 @@ func (c *change) planNames(k *key, n pairNames, act acts.Act) (plan, error) {
 		if err := c.awaitKey(ctx, k.fingerprint, need); err != nil {
 			return nil, fmt.Errorf("the key was renamed on %s, but %v. The other nodes follow as soon as possible", c.node, err)
 		}
+
 		objects := objectsOf(now.Key, k.fingerprint)
 		for _, cert := range now.certs {
 			if bytes.Equal(cert.ID, now.ID) {
@@ -164,16 +177,22 @@ func (c *change) planNames(k *key, n pairNames, act acts.Act) (plan, error) {
 // setNames renames a pair on the token. Its certificates get the ID, and keep their labels.
 func (c *change) setNames(ctx context.Context, k hsm.Key, n pairNames) error {
 	a := hsm.Adaptation{Key: k, Like: hsm.Incoming{Key: k}}
-	a.Like.ID, a.Like.Label, a.Like.PublicStored.ID, a.Like.PublicStored.Label = n.id, n.label, n.id, n.public
+	a.Like.ID = n.id
+	a.Like.Label = n.label
+	a.Like.PublicStored.ID = n.id
+	a.Like.PublicStored.Label = n.public
 	if k.Class == hsm.PrivateKey && !k.PublicObject && n.public != n.label { // the label needs an object
-		a.Like.PublicObject, a.Like.PublicUsage = true, hsm.UseVerify
+		a.Like.PublicObject = true
+		a.Like.PublicUsage = hsm.UseVerify
 	}
+
 	for _, cert := range c.tokenObjects.Certificates {
 		if bytes.Equal(cert.ID, k.ID) {
 			a.Beside = append(a.Beside, cert.DER)
 		}
 	}
 	defer c.o.deps.Keys.Pause(c.client.Slot)()
+
 	changed, err := c.token.Adapt(ctx, []hsm.Adaptation{a})
 	if err == nil && changed[0].Err != nil {
 		err = changed[0].Err

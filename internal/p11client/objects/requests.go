@@ -45,7 +45,8 @@ func (rs *requests) once(client string, id p11client.RequestID, f func() (p11cli
 func (rs *requests) begin(client string, id p11client.RequestID) (r *request, first bool, err error) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
-	list, running := rs.clients[client], 0
+	list := rs.clients[client]
+	running := 0
 	for _, r := range list {
 		if r.id == id && id != (p11client.RequestID{}) {
 			return r, false, nil
@@ -54,6 +55,7 @@ func (rs *requests) begin(client string, id p11client.RequestID) (r *request, fi
 			running++
 		}
 	}
+
 	if running >= maxConcurrent {
 		return nil, false, busy("%d changes of the client %s are already under way on this node", running, client)
 	}
@@ -64,6 +66,7 @@ func (rs *requests) begin(client string, id p11client.RequestID) (r *request, fi
 	if rs.clients == nil {
 		rs.clients = map[string][]*request{}
 	}
+
 	r = &request{id: id, done: make(chan struct{})}
 	rs.clients[client] = append(list, r)
 	return r, true, nil

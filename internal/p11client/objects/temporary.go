@@ -47,7 +47,9 @@ func (t temporaryKey) belongsTo(c cluster.SigningClient) bool {
 
 func (t temporaryKey) objects() []p11client.Object {
 	k := t.key
-	k.Label, k.ID, k.PublicStored.Label = t.names.label, t.names.id, t.names.public
+	k.Label = t.names.label
+	k.ID = t.names.id
+	k.PublicStored.Label = t.names.public
 	list := objectsOf(k, t.ref)
 	for i := range list {
 		list[i].Temporary = true
@@ -77,14 +79,17 @@ func (ts *temporaryKeys) reserve(c cluster.SigningClient, n pairNames) (string, 
 	for _, t := range ts.byID {
 		counts[t.client.Name]++
 	}
+
 	for name, count := range counts {
 		if count > counts[most] {
 			most = name
 		}
 	}
+
 	if (counts[c.Name] >= maxPerClient || len(ts.byID) >= maxPerNode) && !ts.evict(most) {
 		return "", busy("this node is creating or keeping too many session keys at once")
 	}
+
 	id := ts.prefix + rand.Text()[:12]
 	ts.byID[id] = &temporaryKey{client: c, names: n}
 	return id, nil
@@ -108,7 +113,9 @@ func (ts *temporaryKeys) created(k hsm.Key, now time.Time) temporaryKey {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
 	t := ts.byID[string(k.ID)]
-	t.key, t.ref, t.used = k, keyforms.Fingerprint(k), now
+	t.key = k
+	t.ref = keyforms.Fingerprint(k)
+	t.used = now
 	ts.slots[t.client.Slot] = true
 	return *t
 }
@@ -213,10 +220,12 @@ func (o *Objects) sweep(ctx context.Context, slot string) error {
 	if err != nil {
 		return err
 	}
+
 	objects, err := token.Objects(ctx, 0, false)
 	if err != nil {
 		return err
 	}
+
 	// A key that was kept since the listing has another ID, and the token refuses to destroy it.
 	for batch := range slices.Chunk(o.temporaries.forgotten(slot, objects), hsm.MaxBatch) {
 		changed, failed := token.DestroyKeys(ctx, batch)
@@ -227,6 +236,7 @@ func (o *Objects) sweep(ctx context.Context, slot string) error {
 			}
 		}
 	}
+
 	return err
 }
 
@@ -238,13 +248,15 @@ func (c *change) planTemporary(spec hsm.KeySpec, n pairNames) (plan, error) {
 	if why := c.token.Profile().NoDestroy; why != "" {
 		return plan{}, p11client.Errorf(p11client.Unsupported, "%s creates no session keys: %s", c.node, why)
 	}
+
 	act := acts.Act{Name: "key.create", Kinds: []string{purpose}, Detail: fmt.Sprintf("temporary %s key, on node/%s", spec.Kind(), c.node)}
 	return plan{acts: actList{act}, run: func(ctx context.Context, _ string) ([]p11client.Object, error) {
 		id, err := c.o.temporaries.reserve(c.client, n)
 		if err != nil {
 			return nil, acts.Refusing(err)
 		}
-		spec.ID, spec.Label = []byte(id), id
+		spec.ID = []byte(id)
+		spec.Label = id
 		k, err := c.create(ctx, spec)
 		if err != nil || string(k.ID) != id {
 			c.o.temporaries.forget(id)
@@ -262,6 +274,7 @@ func (o *Objects) keep(ctx context.Context, caller p11client.Caller, r p11client
 	if err := (names{r.Label, r.ID}).check(); err != nil {
 		return p11client.Changed{}, err
 	}
+
 	missing := p11client.Errorf(p11client.NoKey, "%s has no session key %q of the client %s", o.h.Name(), acts.Short(r.Key), client.Name)
 	return o.change(ctx, client, r.Request, func(c *change) (plan, error) {
 		t, found := o.temporaries.use(client, r.Key, o.h.Now(), nil)
@@ -269,13 +282,17 @@ func (o *Objects) keep(ctx context.Context, caller p11client.Caller, r p11client
 		if !found || at < 0 {
 			return plan{}, missing
 		}
-		k, n := c.tokenObjects.Keys[at], t.names
+
+		k := c.tokenObjects.Keys[at]
+		n := t.names
 		if r.Label != "" {
-			n.label, n.public = r.Label, r.Label
+			n.label = r.Label
+			n.public = r.Label
 		}
 		if len(r.ID) > 0 {
 			n.id = r.ID
 		}
+
 		spec := hsm.KeySpec{Type: k.Type, Bits: k.Bits, Curve: k.Curve, Extractable: k.Extractable && !k.NoWrap}
 		return c.planKey(spec, n, r.Asked, func(ctx context.Context, n pairNames, purpose string) (hsm.Key, error) {
 			if was, found := o.temporaries.use(client, r.Key, o.h.Now(), func(t *temporaryKey) { t.kept = !t.wrapped }); !found || was.kept {
@@ -283,12 +300,14 @@ func (o *Objects) keep(ctx context.Context, caller p11client.Caller, r p11client
 			} else if was.wrapped {
 				return hsm.Key{}, acts.Refusing(p11client.Errorf(p11client.KeyUnusable, "a key that was wrapped cannot become a key of the token: create another one"))
 			}
+
 			o.deps.Keys.Intend(r.Key, purpose)
 			err := c.setNames(ctx, k, n)
 			if acts.IsRefusal(err) {
 				o.temporaries.use(client, r.Key, o.h.Now(), func(t *temporaryKey) { t.kept = false })
 				return hsm.Key{}, err
 			}
+
 			c.o.deps.Keys.Report(ctx, client.Slot) // first, so that the client can sign all the time; planKey handles a failure
 			o.temporaries.forget(string(k.ID))
 			return k, err

@@ -11,8 +11,10 @@ import (
 )
 
 func TestTemporaryKeysEnd(t *testing.T) {
-	ts, start := newTemporaries("node1"), time.Now()
+	ts := newTemporaries("node1")
+	start := time.Now()
 	s := &cluster.State{SigningClients: map[string]cluster.SigningClient{program.Name: program}}
+
 	o := token(t, maxPerClient)
 	var first temporaryKey
 	for i := range o.Keys {
@@ -21,15 +23,18 @@ func TestTemporaryKeysEnd(t *testing.T) {
 			t.Fatal(err)
 		}
 		o.Keys[i].ID = []byte(id)
-		if made := ts.created(o.Keys[i], start); i == 0 {
+		made := ts.created(o.Keys[i], start)
+		if i == 0 {
 			first = made
 		}
 	}
+
 	successor := program
 	successor.Created = start
 	if _, found := ts.use(successor, first.ref, start, nil); found {
 		t.Error("a later client with the same name has the key")
 	}
+
 	o.Keys = append(o.Keys, hsm.Key{ID: []byte(newTemporaries("node10").prefix + "key")}) // on a shared token
 	ended := func(when string, at time.Time, want int) {
 		t.Helper()
@@ -38,6 +43,7 @@ func TestTemporaryKeysEnd(t *testing.T) {
 			t.Errorf("%s, %d keys are destroyed, want %d", when, got, want)
 		}
 	}
+
 	ended("at first", start, 0)
 	ts.use(program, first.ref, start.Add(time.Minute), nil)
 	ended("after their life", start.Add(temporaryLife), maxPerClient-1)
@@ -46,7 +52,8 @@ func TestTemporaryKeysEnd(t *testing.T) {
 }
 
 func TestOldestTemporaryKeyGivesWay(t *testing.T) {
-	ts, now := newTemporaries("node1"), time.Now()
+	ts := newTemporaries("node1")
+	now := time.Now()
 	create := func(c cluster.SigningClient) *temporaryKey {
 		t.Helper()
 		id, err := ts.reserve(c, pairNames{})
@@ -55,26 +62,34 @@ func TestOldestTemporaryKeyGivesWay(t *testing.T) {
 		}
 		now = now.Add(time.Second)
 		key := ts.byID[id]
-		key.key.ID, key.ref, key.used = []byte(id), id, now
+		key.key.ID = []byte(id)
+		key.ref = id
+		key.used = now
 		return key
 	}
+
 	exists := func(key *temporaryKey) bool { return ts.byID[key.ref] != nil }
 	modest := create(cluster.SigningClient{Name: "modest"})
-	inUse, kept, idle := create(program), create(program), create(program)
+	inUse := create(program)
+	kept := create(program)
+	idle := create(program)
 	kept.kept = true
 	for range 3 * maxPerClient {
 		create(program)
 		ts.use(program, inUse.ref, now, nil)
 	}
+
 	if !exists(inUse) || !exists(kept) || exists(idle) || len(ts.byID) != 1+maxPerClient {
 		t.Errorf("of %d keys, in use: %t, kept: %t, idle: %t", len(ts.byID), exists(inUse), exists(kept), exists(idle))
 	}
 	if got := ts.forgotten(program.Slot, hsm.Objects{Keys: []hsm.Key{inUse.key, idle.key}}); len(got) != 1 {
 		t.Errorf("%d keys are destroyed", len(got))
 	}
+
 	for i := range 2 * maxPerNode {
 		create(cluster.SigningClient{Name: fmt.Sprint(i % 20)})
 	}
+
 	if !exists(modest) || len(ts.byID) != maxPerNode {
 		t.Errorf("the node has %d keys; that of a client with only one: %t", len(ts.byID), exists(modest))
 	}

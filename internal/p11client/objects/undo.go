@@ -44,18 +44,22 @@ func (o *Objects) undoReplacement(ctx context.Context, client cluster.SigningCli
 	if len(removed) == 0 {
 		return nil
 	}
+
 	c, err := o.beginChange(ctx, client, names{})
 	if err != nil {
 		return err
 	}
+
 	i := slices.IndexFunc(removed, func(r fsm.CertificateRecord) bool { return c.continuesRemoval(target, r) })
 	if i < 0 {
 		return nil
 	}
+
 	r := removed[i]
 	for _, der := range r.DER {
 		err = errors.Join(err, o.retryWhileBusy(ctx, client, func(c *change) (plan, error) { return c.planPutBack(der, removed) }))
 	}
+
 	for _, stray := range c.certificatesOf(r.Key) {
 		if err == nil && stray.Label == string(r.Label) && !bytes.Equal(stray.DER, r.DER[0]) { // Java needs unique aliases
 			err = o.retryWhileBusy(ctx, client, func(c *change) (plan, error) { return c.planRemoveCertificate(stray.ref) })
@@ -107,9 +111,11 @@ func (v *clientView) continuesRemoval(target p11client.Object, r fsm.Certificate
 	case len(target.Value) == 0:
 		return slices.ContainsFunc(r.DER[1:], func(der []byte) bool { return keyforms.Digest(der) == target.Ref })
 	}
-	ref, order := keyforms.Digest(target.Value), fsm.CertificateOrder{DER: target.Value}
+
+	ref := keyforms.Digest(target.Value)
+	order := fsm.CertificateOrder{DER: target.Value}
 	with := withOrders(v.objects, map[string]fsm.CertificateOrder{ref: order})
-	return keyforms.Certified(certificateOf(order)) == r.Key || len(k.ID) > 0 && bytes.Equal(target.ID, k.ID) ||
+	return keyforms.Certified(certificateOf(order)) == r.Key || (len(k.ID) > 0 && bytes.Equal(target.ID, k.ID)) ||
 		slices.ContainsFunc(v.certificatesOf(r.Key), func(leaf *certificate) bool { // it is an issuer of the new certificate
 			chain := v.reindex(withRename(with, k.Key, names{k.Label, leaf.ID})).keys[r.Key].certs
 			return slices.ContainsFunc(chain, func(c *certificate) bool { return c.ref == ref })

@@ -57,7 +57,9 @@ func (v *clientView) reportedKey(fingerprint string) (h fsm.Held, found bool) {
 	first := ""
 	for node, inv := range v.inventories() {
 		if theirs, has := inv.Keys[fingerprint]; has && (!found || node < first) {
-			h, found, first = theirs, true, node
+			h = theirs
+			found = true
+			first = node
 		}
 	}
 	return h, found
@@ -99,11 +101,13 @@ func (v *clientView) list() (list []p11client.Object) {
 			list = append(list, withUnmet(v.state, v.client.Slot, objectsOf(v.withSize(k), k.fingerprint))...)
 		}
 	}
+
 	for _, c := range v.certs {
 		if v.seesCertificate(c) && !v.shadowedKeys()[c.certifies] && !v.removalPending(v.node, c.ref) {
 			list = append(list, c.object())
 		}
 	}
+
 	slices.SortFunc(list, func(a, b p11client.Object) int {
 		return cmp.Or(cmp.Compare(a.Class, b.Class), cmp.Compare(a.Ref, b.Ref))
 	})
@@ -135,11 +139,13 @@ func (v *clientView) isComplete() bool {
 	if !v.slot.Takes(v.node) || mine.Reported.IsZero() || len(mine.Orders) > 0 || v.objects.Unread > 0 || v.objects.Incomplete {
 		return false
 	}
+
 	for _, k := range v.keys {
 		if len(k.Public) == 0 && (k.Doubt.Code == hsm.DoubtLater || k.Doubt.Code == hsm.DoubtFailed) { // it may be one of the client's
 			return false
 		}
 	}
+
 	for _, node := range coverage.TakesPart(v.slot) {
 		if !v.acceptsChanges(v.node, node) || !v.hasKeysOf(node) || !v.hasCertificatesOf(node) {
 			return false
@@ -150,7 +156,7 @@ func (v *clientView) isComplete() bool {
 
 // acceptsChanges reports whether node accepts the changes that are made on source.
 func (v *clientView) acceptsChanges(node, source string) bool {
-	return node == source || v.slot.Takes(node) && v.state.Trusts(node, source) && v.slot.Seats[node].Receiver != ""
+	return node == source || (v.slot.Takes(node) && v.state.Trusts(node, source) && v.slot.Seats[node].Receiver != "")
 }
 
 // hasKeysOf reports whether this token has all of the client's keys that node has reported, with their latest names and certificates.
@@ -171,6 +177,7 @@ func (v *clientView) hasKeysOf(node string) bool {
 			}
 		}
 	}
+
 	return true
 }
 

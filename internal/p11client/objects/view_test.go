@@ -29,7 +29,8 @@ var (
 func token(t testing.TB, keys int) (o hsm.Objects) {
 	_, issuer, _ := ed25519.GenerateKey(nil)
 	for i := range keys {
-		public, name := make(ed25519.PublicKey, ed25519.PublicKeySize), fmt.Sprint("key-", i)
+		public := make(ed25519.PublicKey, ed25519.PublicKeySize)
+		name := fmt.Sprint("key-", i)
 		rand.Read(public)
 		spki, _ := x509.MarshalPKIXPublicKey(public)
 		der, err := x509.CreateCertificate(rand.Reader, &x509.Certificate{SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: name}},
@@ -40,6 +41,7 @@ func token(t testing.TB, keys int) (o hsm.Objects) {
 		o.Keys = append(o.Keys, hsm.Key{Ref: hsm.Ref{Handle: uint(i)}, Class: hsm.PrivateKey, Type: "Ed25519", ID: []byte(name), Label: name, Public: spki, Usage: hsm.UseSign, Extractable: true})
 		o.Certificates = append(o.Certificates, hsm.Certificate{ID: []byte(name), Label: name, DER: der})
 	}
+
 	return o
 }
 
@@ -57,17 +59,20 @@ func agreed(o hsm.Objects) *cluster.State {
 
 func TestComplete(t *testing.T) {
 	both := token(t, 2)
-	first, one := keyforms.Fingerprint(both.Keys[0]), hsm.Objects{Keys: both.Keys[1:], Certificates: both.Certificates[1:]}
+	first := keyforms.Fingerprint(both.Keys[0])
+	one := hsm.Objects{Keys: both.Keys[1:], Certificates: both.Certificates[1:]}
 	report := func(s *cluster.State, node string, change func(*fsm.Inventory)) {
 		inv := s.Keys["s"][node]
 		inv.Keys = maps.Clone(inv.Keys)
 		change(&inv)
 		s.Keys["s"][node] = inv
 	}
+
 	lacks := func(s *cluster.State, o *hsm.Objects) {
 		*o = one
 		report(s, "node1", func(inv *fsm.Inventory) { delete(inv.Keys, first) })
 	}
+
 	for name, c := range map[string]struct {
 		change func(*cluster.State, *hsm.Objects)
 		keys   []string
@@ -93,7 +98,9 @@ func TestComplete(t *testing.T) {
 			report(s, "node2", func(inv *fsm.Inventory) { inv.Keyless.Held = map[string]fsm.Datum{"a": {}} })
 		}, nil, false},
 	} {
-		s, o, client := agreed(both), both, program
+		s := agreed(both)
+		o := both
+		client := program
 		c.change(s, &o)
 		client.Keys = c.keys
 		if got := node1.newClientView(s, client, newObjectIndex(o)).isComplete(); got != c.want {
@@ -108,7 +115,8 @@ func TestCertificateUnderSeveralIDs(t *testing.T) {
 	o := token(t, 1)
 	own := o.Certificates[0]
 	other := hsm.Certificate{ID: []byte("CN=first by name"), DER: own.DER}
-	for _, o.Certificates = range [][]hsm.Certificate{{own, other}, {other, own}} {
+	for _, certificates := range [][]hsm.Certificate{{own, other}, {other, own}} {
+		o.Certificates = certificates
 		list := node1.newClientView(agreed(o), program, newObjectIndex(o)).list()
 		if len(list) != 3 || list[1].Class != p11client.PublicKey || string(list[2].ID) != "key-0" {
 			t.Errorf("the list is %v", list)
@@ -118,14 +126,17 @@ func TestCertificateUnderSeveralIDs(t *testing.T) {
 
 func BenchmarkLargeSlot(b *testing.B) {
 	o := token(b, 5000)
-	s, st := agreed(o), newObjectIndex(o)
+	s := agreed(o)
+	st := newObjectIndex(o)
 	last := &tokenListing{index: func() *objectIndex { return st }, cache: map[string]cachedListing{}}
 	node1.listing(s, program, last)
+
 	b.Run("unchanged", func(b *testing.B) {
 		for b.Loop() {
 			node1.listing(s, program, last)
 		}
 	})
+
 	b.Run("another state", func(b *testing.B) {
 		for b.Loop() {
 			next := *s
@@ -133,6 +144,7 @@ func BenchmarkLargeSlot(b *testing.B) {
 			node1.listing(s, program, last)
 		}
 	})
+
 	b.Run("guards", func(b *testing.B) {
 		for b.Loop() {
 			node1.newClientView(s, program, st).checkEffects(newObjectIndex(withRename(o, o.Keys[0], names{"new", []byte("new")})))
@@ -143,7 +155,8 @@ func BenchmarkLargeSlot(b *testing.B) {
 // An order reaches all nodes, so it must not concern a key that only another node has.
 func TestCertificateOfKeyElsewhere(t *testing.T) {
 	both := token(t, 2)
-	s, here := agreed(both), hsm.Objects{Keys: both.Keys[1:], Certificates: both.Certificates[1:]}
+	s := agreed(both)
+	here := hsm.Objects{Keys: both.Keys[1:], Certificates: both.Certificates[1:]}
 	s.Keys["s"]["node1"] = fsm.Inventory{Keys: keyforms.Held(here, fsm.Protocol)}
 	ref := fsm.CertificateHash(both.Certificates[0].DER)
 	limited := program
@@ -158,7 +171,8 @@ func TestCertificateOfKeyElsewhere(t *testing.T) {
 
 func TestNewKeyWithNameOfAnotherClient(t *testing.T) {
 	o := token(t, 1)
-	s, listed := agreed(o), cluster.SigningClient{Name: "other", Slot: "s", Keys: []string{"next"}}
+	s := agreed(o)
+	listed := cluster.SigningClient{Name: "other", Slot: "s", Keys: []string{"next"}}
 	s.SigningClients = map[string]cluster.SigningClient{listed.Name: listed}
 	next := names{"next", []byte("id")}
 	if err := node1.newClientView(s, program, newObjectIndex(o)).checkNewNames(next, fsm.PrivateKey); p11client.CodeOf(err) != p11client.KeyDenied {
@@ -170,7 +184,8 @@ func TestNewKeyWithNameOfAnotherClient(t *testing.T) {
 }
 
 func TestOnlyOlderKeyOfANameIsListed(t *testing.T) {
-	older, newer := token(t, 1), token(t, 1)
+	older := token(t, 1)
+	newer := token(t, 1)
 	both := hsm.Objects{Keys: slices.Concat(older.Keys, newer.Keys), Certificates: slices.Concat(older.Certificates, newer.Certificates)}
 	for name, c := range map[string]struct {
 		here, there hsm.Objects
@@ -183,8 +198,10 @@ func TestOnlyOlderKeyOfANameIsListed(t *testing.T) {
 		"a node has both":               {newer, both, nil, 3, false},
 		"the older is not the client's": {newer, older, []string{keyforms.Fingerprint(newer.Keys[0])}, 3, true},
 	} {
-		s, client := agreed(c.here), program
-		s.Keys["s"]["node2"], client.Keys = agreed(c.there).Keys["s"]["node2"], c.keys
+		s := agreed(c.here)
+		client := program
+		s.Keys["s"]["node2"] = agreed(c.there).Keys["s"]["node2"]
+		client.Keys = c.keys
 		for _, inv := range s.Keys["s"] {
 			if h, has := inv.Keys[keyforms.Fingerprint(newer.Keys[0])]; has {
 				h.Since = time.Now()
@@ -199,9 +216,14 @@ func TestOnlyOlderKeyOfANameIsListed(t *testing.T) {
 
 func TestSingleCopyDoesNotTakeASecretLabel(t *testing.T) {
 	older := fsm.Held{Fingerprint: "b", Class: fsm.SecretKey, Type: "AES 256", Label: "mkek"}
-	s, client, newer := agreed(hsm.Objects{}), program, older
-	client.Rights, newer.Fingerprint, newer.Since = []string{"aes"}, "a", time.Now()
-	for _, newer.Obstacle = range []string{"", "not extractable"} {
+	s := agreed(hsm.Objects{})
+	client := program
+	newer := older
+	client.Rights = []string{"aes"}
+	newer.Fingerprint = "a"
+	newer.Since = time.Now()
+	for _, obstacle := range []string{"", "not extractable"} {
+		newer.Obstacle = obstacle
 		s.Keys["s"] = map[string]fsm.Inventory{"node1": {Keys: map[string]fsm.Held{"a": newer, "b": older}}, "node2": {Keys: map[string]fsm.Held{"b": older}}}
 		if hidden := node1.newClientView(s, client, nil).shadowedKeys(); hidden["b"] || hidden["a"] != (newer.Obstacle != "") {
 			t.Errorf("with the obstacle %q, hidden are %v", newer.Obstacle, hidden)

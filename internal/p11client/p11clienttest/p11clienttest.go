@@ -45,8 +45,10 @@ func Enroll(t testing.TB, on Cluster, m *p11client.Mux, terms cluster.SigningCli
 	t.Helper()
 	secret := []byte(rand.Text())
 	sum := sha256.Sum256(secret)
-	terms.PKCS11, terms.Code.Hash = true, hex.EncodeToString(sum[:])
-	terms.Name, terms.PerMinute = cmp.Or(terms.Name, "program"), cmp.Or(terms.PerMinute, 1_000_000)
+	terms.PKCS11 = true
+	terms.Code.Hash = hex.EncodeToString(sum[:])
+	terms.Name = cmp.Or(terms.Name, "program")
+	terms.PerMinute = cmp.Or(terms.PerMinute, 1_000_000)
 	terms.Until = cmp.Or(terms.Until, time.Now().UTC().AddDate(1, 0, 0))
 	if terms.Uses == nil {
 		terms.Uses = fsm.KeyKinds()
@@ -54,6 +56,7 @@ func Enroll(t testing.TB, on Cluster, m *p11client.Mux, terms cluster.SigningCli
 	if _, err := on.Apply(t.Context(), &fsm.AddSigningClient{Client: terms}, fsm.Actor{Kind: fsm.ByConsole, Name: "root"}); err != nil {
 		t.Fatal(err)
 	}
+
 	c := NewClient(t)
 	if _, err := p11client.OpEnroll.Call(c.Conn(t, m), c.Proof, p11client.Enroll{Secret: secret, Machine: "test"}); err != nil {
 		t.Fatal(err)

@@ -64,6 +64,7 @@ func (c Confinement) write(b *strings.Builder, n *html.Node) {
 				b.WriteString(" " + a.Key + `="` + html.EscapeString(value) + `"`)
 			}
 		}
+
 		b.WriteString(">")
 		if n.DataAtom == atom.Input || n.DataAtom == atom.Br || n.DataAtom == atom.Hr {
 			return
@@ -71,6 +72,7 @@ func (c Confinement) write(b *strings.Builder, n *html.Node) {
 		if n.DataAtom == atom.Pre || n.DataAtom == atom.Textarea {
 			b.WriteString("\n") // browsers drop the first
 		}
+
 		for child := range n.ChildNodes() {
 			c.write(b, child)
 		}
@@ -133,11 +135,13 @@ func (c Confinement) resolve(ref string) *url.URL {
 	if err != nil || u.Scheme != "" || u.Host != "" || u.User != nil {
 		return nil
 	}
+
 	u = c.Base.ResolveReference(u)
 	path := u.EscapedPath()
 	if !strings.HasPrefix(path, "/") || strings.HasPrefix(path, "//") {
 		return nil
 	}
+
 	for segment := range strings.SplitSeq(path, "/") {
 		if plain, _ := url.PathUnescape(segment); plain == "." || plain == ".." { // browsers resolve %2e%2e too
 			return nil

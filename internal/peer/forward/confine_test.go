@@ -61,6 +61,7 @@ func FuzzConfine(f *testing.F) {
 	for in := range confined {
 		f.Add(in)
 	}
+
 	page := &url.URL{Scheme: "https", Host: "node1", Path: "/on/node2/slots/a"}
 	f.Fuzz(func(t *testing.T, in string) {
 		out := string(confinement.HTML(in))
@@ -68,18 +69,20 @@ func FuzzConfine(f *testing.F) {
 		if err != nil {
 			t.Skip("nested too deeply")
 		}
+
 		for n := range doc.Descendants() {
 			if n.Type == html.ElementNode && !slices.Contains(elements, n.Data) && !slices.Contains([]string{"html", "head", "body", "svg", "use"}, n.Data) {
 				t.Fatalf("%s in %s", n.Data, out)
 			}
+
 			for _, a := range n.Attr {
 				sends := strings.HasSuffix(a.Key, "action")
-				if !sends && a.Key != "href" || strings.HasPrefix(a.Val, "#") && !sends {
+				if (!sends && a.Key != "href") || (strings.HasPrefix(a.Val, "#") && !sends) {
 					continue
 				}
 				ref, _, _ := strings.Cut(a.Val, "?")
 				u, err := page.Parse(strings.NewReplacer(`\`, "/", "%2e", ".", "%2E", ".").Replace(ref))
-				if err != nil || u.Host != page.Host || sends && !strings.HasPrefix(u.EscapedPath(), "/on/node2/") {
+				if err != nil || u.Host != page.Host || (sends && !strings.HasPrefix(u.EscapedPath(), "/on/node2/")) {
 					t.Fatalf("%s=%q leads to %v", a.Key, a.Val, u)
 				}
 			}

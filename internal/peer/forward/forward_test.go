@@ -66,6 +66,7 @@ func newPair() *pair {
 			Received(r).Answer = Answer{Status: http.StatusSeeOther, Redirect: r.URL.RequestURI(), Notes: []string{Received(r).Login.Account}}
 		}
 	}
+
 	var console atomic.Pointer[http.Handler]
 	console.Store(new(http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { p.console(w, r) }))))
 	identity := must(ecdsa.GenerateKey(elliptic.P521(), rand.Reader))
@@ -89,11 +90,13 @@ func (p *pair) RoundTrip(r *http.Request) (*http.Response, error) {
 		if err != nil {
 			return nil, err
 		}
-		if p.wire = wire; p.change != nil {
+		p.wire = wire
+		if p.change != nil {
 			wire = p.change(slices.Clone(wire))
 		}
 		p.to.Serve(w, httptest.NewRequest(r.Method, Path, bytes.NewReader(wire)))
 	}
+
 	if p.broken != nil {
 		if err := p.broken(r); err != nil {
 			return nil, err
@@ -207,7 +210,8 @@ func TestLookingNeedsNoHSM(t *testing.T) {
 	if a, err := p.send(t, http.MethodGet, "ignored"); err != nil || a.Redirect == "" || p.bodies[0] != "" {
 		t.Errorf("%+v, %v, %q", a, err, p.bodies)
 	}
-	if p.refuses = true; !acts.IsRefusal(second(p.send(t, http.MethodGet, ""))) {
+	p.refuses = true
+	if !acts.IsRefusal(second(p.send(t, http.MethodGet, ""))) {
 		t.Error("a node that refuses requests shows a page")
 	}
 }
@@ -231,9 +235,11 @@ func TestLostAnswer(t *testing.T) {
 		}
 		return p
 	}
+
 	if p := breaks(http.MethodGet); !errors.Is(second(p.send(t, http.MethodPost, "a=b")), ErrOffline) || len(p.bodies) > 0 {
 		t.Error("a node that is gone before the form is sent does not count as offline")
 	}
+
 	p := breaks(http.MethodPost)
 	if a, err := p.send(t, http.MethodPost, "a=b"); ResultOf("node2", a, err).Outcome != Unknown || len(p.bodies) != 1 {
 		t.Errorf("a lost answer: %v", err)
@@ -264,10 +270,15 @@ func TestEach(t *testing.T) {
 	back := func(text string) Answer {
 		return Answer{Status: http.StatusUnprocessableEntity, Page: &Page{Form: "f", Errors: []FieldError{{"code", text}}}}
 	}
-	wrong, unsure := back("Wrong."), back("Perhaps.")
-	wrong.WrongCode, wrong.Status, unsure.Uncertain = true, http.StatusServiceUnavailable, true
+
+	wrong := back("Wrong.")
+	unsure := back("Perhaps.")
+	wrong.WrongCode = true
+	wrong.Status = http.StatusServiceUnavailable
+	unsure.Uncertain = true
 	answers := map[string]Answer{"done": {Redirect: "/"}, "waits": {Redirect: "/", Approval: "1"}, "differ": back("They differ."), "busy": back("Busy."),
 		"wrong": wrong, "unsure": unsure, "page": {Status: http.StatusOK, Page: &Page{}}, "down": {Status: http.StatusServiceUnavailable, Error: "no HSM"}}
+
 	for _, c := range []struct{ nodes, outcomes, errors string }{
 		{"done waits down page unsure off", "done waiting failed unknown unknown offline", ""},
 		{"differ off differ", "refused offline refused", "They differ."},
@@ -286,14 +297,17 @@ func TestEach(t *testing.T) {
 			}
 			return answers[node], nil
 		})
+
 		var outcomes, texts []string
 		for _, r := range results {
 			outcomes = append(outcomes, string(r.Outcome))
 		}
+
 		_, list := Rejection(results)
 		for _, e := range list {
 			texts = append(texts, e.Text)
 		}
+
 		if strings.Join(outcomes, " ") != c.outcomes || strings.Join(texts, "|") != c.errors {
 			t.Errorf("%s: %v, %q", c.nodes, outcomes, texts)
 		}

@@ -52,10 +52,12 @@ func (p *Peer) signKey() (signedKey, error) {
 	if err != nil {
 		return signedKey{}, err
 	}
+
 	signer, err := p.deps.Signer()
 	if err != nil {
 		return signedKey{}, err
 	}
+
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	stated := signedKey{KEM: key.KEM().ID(), Key: key.PublicKey().Bytes()}
@@ -79,23 +81,28 @@ func (p *Peer) fetchKey(ctx context.Context, node string) (hpke.PublicKey, error
 	if err != nil {
 		return nil, err
 	}
+
 	resp, err := p.do(req, ErrOffline)
 	if err != nil {
 		return nil, err
 	}
 	defer resp.Body.Close()
+
 	var stated signedKey
 	if err := json.NewDecoder(io.LimitReader(resp.Body, maxText)).Decode(&stated); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrOffline, err)
 	}
+
 	identity, err := p.deps.IdentityKey(node)
 	if err != nil {
 		return nil, acts.Refusing(err)
 	}
+
 	kem, err := hpke.NewKEM(stated.KEM)
 	if err != nil || !ecdsa.VerifyASN1(identity, stated.digest(p.h.State().Cluster.ID, node), stated.Signature) {
 		return nil, acts.Refuse("the key with which forms for %s are encrypted is not signed by that node", node)
 	}
+
 	key, err := kem.NewPublicKey(stated.Key)
 	if err != nil {
 		return nil, acts.Refuse("the key with which forms for %s are encrypted cannot be read", node)

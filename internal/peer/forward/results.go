@@ -69,19 +69,26 @@ func ResultOf(node string, a Answer, err error) Result {
 	case errors.Is(err, ErrOlder):
 		r.Outcome = Older
 	case acts.IsRefusal(err):
-		r.Outcome, r.Lines = Refused, []string{err.Error()}
+		r.Outcome = Refused
+		r.Lines = []string{err.Error()}
 	case err != nil:
 	case a.Approval != "":
-		r.Outcome, r.Next = Waiting, acts.Line(a.Approval)
+		r.Outcome = Waiting
+		r.Next = acts.Line(a.Approval)
 	case a.Review != nil:
-		r.Outcome, r.Review = Refused, a.Review
+		r.Outcome = Refused
+		r.Review = a.Review
 	case a.Unchanged != "":
-		r.Outcome, r.Lines = Unchanged, Lines([]string{a.Unchanged})
+		r.Outcome = Unchanged
+		r.Lines = Lines([]string{a.Unchanged})
 	case a.Redirect != "":
-		r.Outcome, r.Next, r.Lines = Done, acts.Line(a.Redirect), Lines(a.Notes)
+		r.Outcome = Done
+		r.Next = acts.Line(a.Redirect)
+		r.Lines = Lines(a.Notes)
 	case a.Status >= http.StatusBadRequest:
 		r.classifyError(a)
 	}
+
 	return r
 }
 
@@ -92,9 +99,11 @@ func (r *Result) classifyError(a Answer) {
 		r.form = acts.Line(a.Page.Form)
 		for _, e := range a.Page.Errors[:min(len(a.Page.Errors), maxLines)] {
 			e = FieldError{acts.Line(e.Field), Lines([]string{e.Text})[0]}
-			r.errors, r.Lines = append(r.errors, e), append(r.Lines, e.Text)
+			r.errors = append(r.errors, e)
+			r.Lines = append(r.Lines, e.Text)
 		}
 	}
+
 	switch {
 	case a.Uncertain:
 		r.errors = nil // the form must not come back as if nothing had happened
@@ -111,7 +120,7 @@ func Each(nodes []string, triesCode bool, run func(node string) (Answer, error))
 		a, err := run(node)
 		r := ResultOf(node, a, err)
 		results = append(results, r)
-		return a.WrongCode || r.Review != nil || triesCode && (r.Outcome == Unknown || r.Outcome == Failed)
+		return a.WrongCode || r.Review != nil || (triesCode && (r.Outcome == Unknown || r.Outcome == Failed))
 	})
 	for _, node := range left {
 		results = append(results, Result{Node: node, Outcome: Skipped})
@@ -125,6 +134,7 @@ func Rejection(results []Result) (form string, list []FieldError) {
 	tried := slices.DeleteFunc(slices.Clone(results), func(r Result) bool {
 		return slices.Contains([]Outcome{Unchanged, Offline, Older, Skipped}, r.Outcome)
 	})
+
 	for _, r := range tried {
 		if len(r.errors) == 0 {
 			return "", nil
@@ -139,6 +149,7 @@ func Rejection(results []Result) (form string, list []FieldError) {
 			}
 		}
 	}
+
 	if slices.ContainsFunc(results, func(r Result) bool { return r.Outcome == Skipped }) {
 		list = append(list, FieldError{Text: "The authentication code was not tried on the other nodes, so that their tokens count no failed attempt."})
 	}
@@ -183,7 +194,8 @@ type Runs struct {
 func (k *Runs) Add(r Run) Run {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	r.ID, r.Time = rand.Text(), time.Now()
+	r.ID = rand.Text()
+	r.Time = time.Now()
 	k.list = append(slices.Delete(k.list, 0, max(0, len(k.list)+1-maxRuns)), r)
 	return r
 }

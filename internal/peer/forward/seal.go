@@ -56,7 +56,8 @@ func (c *chunks) fill() {
 }
 
 func (c *chunks) Read(p []byte) (int, error) {
-	if c.fill(); len(c.rest) == 0 {
+	c.fill()
+	if len(c.rest) == 0 {
 		return 0, c.err
 	}
 	n := copy(p, c.rest)
@@ -74,6 +75,7 @@ func seal(key hpke.PublicKey, head []byte, body io.Reader) (io.Reader, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	var plain bytes.Buffer
 	return &chunks{rest: frame(enc), next: func() ([]byte, bool, error) {
 		plain.Reset()
@@ -93,12 +95,14 @@ func open(key hpke.PrivateKey, head []byte, frames io.Reader) (io.Reader, error)
 	if err != nil {
 		return nil, err
 	}
+
 	recipient, err := hpke.NewRecipient(enc, key, hpke.HKDFSHA512(), hpke.AES256GCM(), info(head))
 	if _, fromHSM := errors.AsType[*hsm.Error](err); fromHSM {
 		return nil, fmt.Errorf("the node cannot use its admin token to open the request: %w", err)
 	} else if err != nil {
 		return nil, errBroken
 	}
+
 	body := &chunks{next: func() ([]byte, bool, error) {
 		sealed, err := readFrame(frames, maxFrame)
 		if err != nil {
@@ -110,7 +114,9 @@ func open(key hpke.PrivateKey, head []byte, frames io.Reader) (io.Reader, error)
 		}
 		return plain, len(plain) == 0, nil
 	}}
-	if body.fill(); body.err != nil && body.err != io.EOF {
+
+	body.fill()
+	if body.err != nil && body.err != io.EOF {
 		return nil, body.err
 	}
 	return body, nil

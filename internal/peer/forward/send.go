@@ -54,6 +54,7 @@ func (p *Peer) Send(ctx context.Context, node string, q Request, body io.Reader)
 	}
 	defer cancel()
 	defer resp.Body.Close()
+
 	var a Answer
 	if err := json.NewDecoder(io.LimitReader(resp.Body, maxAnswer)).Decode(&a); err != nil {
 		return Answer{}, nil, fmt.Errorf("%w: %w", failureOf(q), err)
@@ -76,6 +77,7 @@ func (p *Peer) send(ctx context.Context, node string, q Request, body io.Reader)
 	if err != nil {
 		return nil, err
 	}
+
 	var frames io.Reader = bytes.NewReader(frame(h))
 	if q.Method != http.MethodGet {
 		key, err := p.fetchKey(ctx, node)
@@ -88,6 +90,7 @@ func (p *Peer) send(ctx context.Context, node string, q Request, body io.Reader)
 		}
 		frames = io.MultiReader(frames, sealed)
 	}
+
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+node+Path, frames)
 	if err != nil {
 		return nil, err
@@ -110,11 +113,13 @@ func (p *Peer) do(req *http.Request, failure error) (*http.Response, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", failure, err)
 	}
+
 	kind := resp.Header.Get(kindHeader)
 	if kind == kindAnswer || kind == kindFile {
 		return resp, nil
 	}
 	defer resp.Body.Close()
+
 	switch {
 	case kind == kindRefuse:
 		reason, _ := io.ReadAll(io.LimitReader(resp.Body, maxText)) // a part of the reason will do
@@ -124,12 +129,14 @@ func (p *Peer) do(req *http.Request, failure error) (*http.Response, error) {
 	case resp.StatusCode == http.StatusServiceUnavailable, resp.StatusCode == http.StatusForbidden: // it is starting, or does not admit this node
 		failure = ErrOffline
 	}
+
 	return nil, fmt.Errorf("%w: it answers %s", failure, resp.Status)
 }
 
 // watch cancels the request if the node goes offline without closing its connections.
 func (p *Peer) watch(ctx context.Context, node string, giveUp func()) {
-	began, tick := time.Now(), time.NewTicker(time.Second)
+	began := time.Now()
+	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 	for {
 		select {

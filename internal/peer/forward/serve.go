@@ -48,16 +48,19 @@ func (p *Peer) Serve(w http.ResponseWriter, r *http.Request) {
 		refuse(w, err)
 		return
 	}
+
 	file := &fileWriter{to: w, header: http.Header{}}
 	(*console).ServeHTTP(file, req)
 	if file.status == http.StatusOK {
 		return
 	}
+
 	drain()
 	answer := Received(req).Answer
 	if answer.Status == 0 { // neither a file nor an answer
 		answer = Answer{Status: http.StatusInternalServerError, Error: "an internal error: the node has not answered the request", Uncertain: true}
 	}
+
 	answer.Index = p.h.State().Index
 	w.Header().Set(kindHeader, kindAnswer)
 	acts.Respond(w, http.StatusOK, answer)
@@ -84,27 +87,31 @@ func (p *Peer) admit(from string) error {
 func (p *Peer) receive(r *http.Request) (*http.Request, error) {
 	var h head
 	raw, err := readFrame(r.Body, maxHead)
-	if err != nil || json.Unmarshal(raw, &h) != nil || !strings.HasPrefix(h.URI, "/") || h.Method != http.MethodGet && h.Method != http.MethodPost {
+	if err != nil || json.Unmarshal(raw, &h) != nil || !strings.HasPrefix(h.URI, "/") || (h.Method != http.MethodGet && h.Method != http.MethodPost) {
 		return nil, errors.New("the request is not well-formed")
 	}
 	if h.Cluster != p.h.State().Cluster.ID || h.To != p.h.Name() || h.From != p.deps.PeerOf(r) {
 		return nil, errors.New("the request is for another node or cluster")
 	}
+
 	p.catchUp(r.Context(), h.Index)
 	if err := p.admit(h.From); err != nil {
 		return nil, err
 	}
+
 	var body io.Reader = http.NoBody
 	if h.Method == http.MethodPost { // GET changes nothing, and must work even if the HSM or the clock is faulty
 		if body, err = p.unseal(h, raw, r.Body); err != nil {
 			return nil, err
 		}
 	}
+
 	ctx := context.WithValue(r.Context(), incomingKey{}, &Incoming{From: h.From, Login: h.Login, Review: h.Review, Caller: h.Caller})
 	req, err := http.NewRequestWithContext(ctx, h.Method, "https://"+h.To+h.URI, body)
 	if err != nil {
 		return nil, errors.New("the address is not well-formed")
 	}
+
 	req.RemoteAddr = r.RemoteAddr
 	req.Header.Set("Content-Type", h.ContentType)
 	return req, nil
@@ -128,13 +135,16 @@ func (p *Peer) unseal(h head, raw []byte, frames io.Reader) (io.Reader, error) {
 
 // Record writes to the audit log through which node a user has sent the form or call r. It comes before the entries of the action.
 func (p *Peer) Record(r *http.Request) error {
-	in, act := Received(r), fsm.NoteForwarded
+	in := Received(r)
+	act := fsm.NoteForwarded
 	if p.h.State().Follows(&fsm.RecordNote{Act: act}) != nil { // during an upgrade
 		act = fsm.NoteLogin
 	}
-	actor, detail := fsm.Actor{Kind: fsm.ByAccount, Name: in.Login.Account}, fmt.Sprintf("form %s, from %s", r.URL.Path, in.Login.Origin)
+	detail := fmt.Sprintf("form %s, from %s", r.URL.Path, in.Login.Origin)
+	actor := fsm.Actor{Kind: fsm.ByAccount, Name: in.Login.Account}
 	if in.Caller != nil {
-		actor, detail = *in.Caller, "call "+r.URL.Path
+		actor = *in.Caller
+		detail = "call " + r.URL.Path
 	}
 	return p.h.Acts.Note(r.Context(), actor, act, "node/"+in.From, fsm.Done, "through "+in.From+": "+detail)
 }
@@ -152,7 +162,8 @@ func (f *fileWriter) WriteHeader(status int) {
 	if f.status != 0 {
 		return
 	}
-	if f.status = status; status != http.StatusOK {
+	f.status = status
+	if status != http.StatusOK {
 		return
 	}
 	for _, name := range []string{"Content-Disposition", "Content-Length"} {
@@ -163,7 +174,8 @@ func (f *fileWriter) WriteHeader(status int) {
 }
 
 func (f *fileWriter) Write(b []byte) (int, error) {
-	if f.WriteHeader(http.StatusOK); f.status != http.StatusOK {
+	f.WriteHeader(http.StatusOK)
+	if f.status != http.StatusOK {
 		return len(b), nil
 	}
 	return f.to.Write(b)

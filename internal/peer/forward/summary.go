@@ -15,8 +15,10 @@ func Summary(results []Result) string {
 	for _, r := range results {
 		nodes = append(nodes, r.Node)
 	}
+
 	names := text.And(slices.Sorted(slices.Values(nodes)))
-	said, ofAll := make([][]string, len(results)), make([][]string, len(results))
+	said := make([][]string, len(results))
+	ofAll := make([][]string, len(results))
 	for i, r := range results {
 		itself := regexp.MustCompile(`( (?:on|to|from) )` + regexp.QuoteMeta(r.Node) + `([ ,]|\.$)`)
 		for _, line := range r.Lines {
@@ -25,17 +27,20 @@ func Summary(results []Result) string {
 			}
 		}
 	}
+
 	var common, own []string
 	for i, node := range nodes {
 		speaker := node + ": "
 		for k, s := range ofAll[i] {
 			if slices.ContainsFunc(ofAll, func(other []string) bool { return !slices.Contains(other, s) }) {
-				own, speaker = append(own, speaker+said[i][k]), ""
+				own = append(own, speaker+said[i][k])
+				speaker = ""
 			} else if i == 0 {
 				common = append(common, s)
 			}
 		}
 	}
+
 	if len(common) == 0 || !strings.Contains(common[0], names) {
 		common = slices.Insert(common, 0, "Done on "+names+".")
 	}

@@ -67,11 +67,14 @@ func (b *Book) Called(name, instance, address string, now time.Time) {
 		n.callers = append(n.callers[:min(len(n.callers), maxCallers-1)], &caller{instance: instance, address: address})
 		i = len(n.callers) - 1
 	}
+
 	c := n.callers[i]
 	if now.Sub(c.last) >= b.quiet {
 		c.first = now
 	}
-	if c.last = now; n.instance != instance && n.asked.After(c.first) {
+
+	c.last = now
+	if n.instance != instance && n.asked.After(c.first) {
 		c.overlaps++
 	}
 }
@@ -81,7 +84,8 @@ func (b *Book) Answered(name, instance string, asked time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	n := b.node(name)
-	n.instance, n.asked = instance, asked
+	n.instance = instance
+	n.asked = asked
 	for _, c := range n.callers {
 		if c.instance == instance {
 			c.overlaps = 0
@@ -118,7 +122,8 @@ func (b *Book) Found(name, recorded, address string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	n := b.node(name)
-	n.recorded, n.found = recorded, address
+	n.recorded = recorded
+	n.found = address
 }
 
 // Address returns where to reach a node for which the cluster has recorded an address.
@@ -127,7 +132,8 @@ func (b *Book) Address(name, recorded string) string {
 	defer b.mu.Unlock()
 	n := b.node(name)
 	if n.recorded != recorded {
-		n.recorded, n.found = recorded, recorded
+		n.recorded = recorded
+		n.found = recorded
 	}
 	return n.found
 }

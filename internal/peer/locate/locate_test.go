@@ -24,7 +24,8 @@ func TestCallers(t *testing.T) {
 		{"the clone restarts after the original has gone", "aA abA abA abA abA b c c c c", "c", ""},
 		{"somebody has chosen the clone", "aA abA abA abA abA abB abB abB abB", "", "a"},
 	} {
-		b, now := New(6*time.Second), time.Unix(1e9, 0)
+		b := New(6 * time.Second)
+		now := time.Unix(1e9, 0)
 		for round := range strings.FieldsSeq(c.script) {
 			now = now.Add(2 * time.Second)
 			for _, process := range strings.Split(strings.Trim(round, "-"), "") {
@@ -35,6 +36,7 @@ func TestCallers(t *testing.T) {
 				}
 			}
 		}
+
 		if calling, clone := b.Calling("node2", now), b.Clone("node2", now); calling != c.calling || clone != c.clone {
 			t.Errorf("%s: calling %q, clone %q", c.name, calling, clone)
 		}

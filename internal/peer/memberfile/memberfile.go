@@ -41,6 +41,7 @@ func Read(dataDir string) (Note, error) {
 		return n, err
 	}
 	defer f.Close()
+
 	f.SetReadDeadline(time.Now().Add(time.Second)) // has an effect only on a named pipe
 	if err := json.NewDecoder(io.LimitReader(f, 64<<10)).Decode(&n); err != nil {
 		return Note{}, fmt.Errorf("%s is damaged: %w", pathIn(dataDir), err)

@@ -29,7 +29,7 @@ func (a Allowed) Check() error {
 		}
 		host, port := splitEntry(entry)
 		_, err := netip.ParseAddr(host)
-		if err != nil && !hostName.MatchString(host) || port != "" && portNumber(port) == 0 {
+		if (err != nil && !hostName.MatchString(host)) || (port != "" && portNumber(port) == 0) {
 			return fmt.Errorf(`entry %d of allowed_addresses must be a host, host:port, a network or a directory, such as "mail.example.com:587", `+
 				`"10.1.0.0/24" or "/mnt/nas/keyferry", without a scheme or wildcard`, i+1) // it may be a URL with a secret
 		}
@@ -62,7 +62,7 @@ func (a Allowed) server(host, port string) bool {
 		}
 		h, p := splitEntry(entry)
 		other, _ := netip.ParseAddr(h)
-		return (strings.EqualFold(h, host) || ip.IsValid() && ip == other) && (p == "" || portNumber(p) == portNumber(port))
+		return (strings.EqualFold(h, host) || (ip.IsValid() && ip == other)) && (p == "" || portNumber(p) == portNumber(port))
 	})
 }
 
@@ -70,15 +70,18 @@ var defaultPorts = map[string]string{"https": "443", "http": "80", "sftp": "22"}
 
 // refusal returns why a node may not use an address: a directory, a URL or host:port.
 func (a Allowed) refusal(node, address string) error {
-	entry, allowed := address, false
+	entry := address
+	allowed := false
 	if filepath.IsAbs(address) {
 		allowed = slices.ContainsFunc(a, func(e string) bool { return filepath.Clean(e) == address }) // a subdirectory could be a link
 	} else if u, err := url.Parse(address); err == nil && u.Host != "" {
 		port := cmp.Or(u.Port(), defaultPorts[u.Scheme])
-		entry, allowed = net.JoinHostPort(u.Hostname(), port), a.server(u.Hostname(), port)
+		entry = net.JoinHostPort(u.Hostname(), port)
+		allowed = a.server(u.Hostname(), port)
 	} else if host, port, err := net.SplitHostPort(address); err == nil {
 		allowed = a.server(host, port)
 	}
+
 	if allowed {
 		return nil
 	}

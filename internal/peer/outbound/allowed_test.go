@@ -11,6 +11,7 @@ func TestAllowed(t *testing.T) {
 	if err := allowed.Check(); err != nil {
 		t.Fatal(err)
 	}
+
 	for address, want := range map[string]bool{
 		"mail.EXAMPLE.com:587":               true,
 		"mail.example.com:25":                false,
@@ -42,9 +43,11 @@ func TestAllowed(t *testing.T) {
 			t.Errorf("%s is allowed by default", address)
 		}
 	}
+
 	if err := allowed.refusal("node1", "sftp://u@nas.example.com/d"); !strings.Contains(err.Error(), `add "nas.example.com:22" to allowed_addresses`) {
 		t.Errorf("the refusal does not name the entry: %v", err)
 	}
+
 	for _, entry := range []string{"", "*.example.com", "https://hooks.example.com/secret", "mail.example.com:smtp", "host:70000", "mnt/nas", "192.0.2.0/33"} {
 		if err := (Allowed{entry}).Check(); err == nil || strings.Contains(err.Error(), "secret") {
 			t.Errorf("entry %q: %v", entry, err)

@@ -41,25 +41,31 @@ func (m *Manager) SetDestination(ctx context.Context, actor fsm.Actor, name stri
 	if err := cmp.Or(m.checkFixed(d), checkNew("destination", name, q.Version, old.Saved), m.checkAllowed("address", d.Address)); err != nil {
 		return d, err
 	}
+
 	kind := KindOf(d.Address)
 	kept, missing := m.vault.get(old.Secret)
 	switch stays := q.KeepSecrets && missing == nil && kind == KindOf(old.Address); {
 	case kind == SFTP && stays: // no server learns the private key
-		s, d.Secret, d.PublicKey = kept, old.Secret, old.PublicKey
+		s = kept
+		d.Secret = old.Secret
+		d.PublicKey = old.PublicKey
 	case kind == SFTP:
 		if s.SSHKey, d.PublicKey, err = newSSHKey(name); err != nil {
 			return d, err
 		}
 	case kind == S3 && s == secrets{} && stays && serverOf(d.Address) == serverOf(old.Address):
-		s, d.Secret = kept, old.Secret
+		s = kept
+		d.Secret = old.Secret
 	case kind == S3 && s.AccessKeyID == "":
 		return d, invalid("access_key_id", "enter the ID of the access key")
 	case kind == S3 && s.AccessKey == "":
 		return d, invalid("secret_access_key", "enter the secret access key")
 	}
+
 	if err := backupTarget(d, s, &fileWriter{}).Check(); err != nil {
 		return d, invalid("address", "%v", err)
 	}
+
 	cmd := &fsm.SetDestination{Destination: d, Replaces: q.Version}
 	if err := m.save(ctx, actor, cmd, s, &cmd.Destination.Secret); err != nil {
 		return d, err
@@ -87,6 +93,7 @@ func (q DestinationSettings) destination(name string) (d fsm.Destination, s secr
 		d.Address = strings.TrimRight(d.Address, "/")
 		d.Issuers, err = issuers(q.Issuers)
 	}
+
 	if u, err := url.Parse(d.Address); kind != Directory && (err != nil || u.RawQuery+u.Fragment != "") {
 		return d, s, invalid("address", "the address must have the form %s://host/path, without a query", strings.Split(d.Address, ":")[0])
 	}
@@ -113,10 +120,12 @@ func hostKey(text string) (string, error) {
 		if err != nil {
 			break
 		}
-		if rest = after; best == nil || key.Type() == ssh.KeyAlgoED25519 {
+		rest = after
+		if best == nil || key.Type() == ssh.KeyAlgoED25519 {
 			best = key
 		}
 	}
+
 	if best == nil {
 		return "", invalid("host_key", `enter the public key of the server, such as "ssh-ed25519 AAAA…", not its fingerprint. `+
 			`It is in /etc/ssh/ssh_host_ed25519_key.pub on the server`)

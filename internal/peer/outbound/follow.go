@@ -65,7 +65,8 @@ func (m *Manager) Follow(ctx context.Context) {
 	defer tick.Stop()
 	for again := true; ; {
 		_, changed := m.h.Cluster.Watch()
-		if m.update(ctx, again); again {
+		m.update(ctx, again)
+		if again {
 			m.sweep()
 		}
 		select {
@@ -114,20 +115,24 @@ func (s settings) origin(id string) string {
 func (m *Manager) update(ctx context.Context, again bool) {
 	m.following.Lock()
 	defer m.following.Unlock()
-	s, current := m.h.State(), m.get()
+	s := m.h.State()
+	current := m.get()
 	next := settingsOf(s)
-	if s.Cluster.ID == "" || next.History == current.History && next.Index < current.Index {
+	if s.Cluster.ID == "" || (next.History == current.History && next.Index < current.Index) {
 		return
 	}
+
 	changed := !next.equal(current)
 	if !changed && !(again && m.incomplete) {
 		return
 	}
+
 	m.incomplete = false
 	fetched := false
 	for _, id := range next.Secrets { // also those of waiting requests, whose node may be gone when they are approved
 		fetched = m.fetch(ctx, s, id, next.origin(id)) || fetched
 	}
+
 	if changed {
 		content, _ := json.Marshal(next) // it came from JSON
 		if err := m.vault.write(settingsFile, content); err != nil {
@@ -135,6 +140,7 @@ func (m *Manager) update(ctx context.Context, again bool) {
 		}
 		m.set(next)
 	}
+
 	if changed || fetched {
 		m.deps.Changed()
 	}
@@ -145,6 +151,7 @@ func (m *Manager) fetch(ctx context.Context, s *cluster.State, id, origin string
 	if m.vault.content(id) != nil {
 		return false
 	}
+
 	others := slices.DeleteFunc(slices.Sorted(maps.Keys(s.Nodes)), func(n string) bool { return n == origin || !m.deps.Answers(n) })
 	for _, node := range append([]string{origin}, others...) {
 		if _, member := s.Nodes[node]; !member || node == m.h.Name() {
@@ -156,10 +163,12 @@ func (m *Manager) fetch(ctx context.Context, s *cluster.State, id, origin string
 			content, err = io.ReadAll(io.LimitReader(r, maxSecrets))
 			return err
 		})
-		if cancel(); err == nil && idOf(content) == id && m.vault.put(content) == nil {
+		cancel()
+		if err == nil && idOf(content) == id && m.vault.put(content) == nil {
 			return true
 		}
 	}
+
 	m.incomplete = true
 	return false
 }
@@ -179,14 +188,17 @@ func (m *Manager) Serve(w http.ResponseWriter, r *http.Request) {
 func (m *Manager) sweep() {
 	m.following.Lock()
 	defer m.following.Unlock()
-	s, current := m.h.State(), m.get()
+	s := m.h.State()
+	current := m.get()
 	if !m.h.Cluster.Status().Quorum || !settingsOf(s).equal(current) {
 		return
 	}
+
 	keep := slices.Clone(current.Secrets)
 	for _, d := range current.Destinations {
 		keep = append(keep, idOf([]byte(d.Issuers)))
 	}
+
 	for _, r := range current.Recipients {
 		keep = append(keep, idOf([]byte(r.Issuers)))
 	}

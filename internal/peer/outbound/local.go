@@ -109,6 +109,7 @@ func (l *Local) Recipients() (list []notify.Recipient) {
 		to.Since = r.Saved.Time
 		list = append(list, to)
 	}
+
 	return list
 }
 
@@ -137,12 +138,18 @@ func backupTarget(d fsm.Destination, s secrets, w *fileWriter) backups.Target {
 	switch KindOf(d.Address) {
 	case S3:
 		credentials := fmt.Sprintf("aws_access_key_id = %s\naws_secret_access_key = %s\n", s.AccessKeyID, s.AccessKey)
-		t.S3, t.Region, t.CAFile, t.CredentialsFile = d.Address, d.Region, w.issuers(d.Issuers), w.file(d.Secret, "s3", credentials)
+		t.CAFile = w.issuers(d.Issuers)
+		t.CredentialsFile = w.file(d.Secret, "s3", credentials)
+		t.S3 = d.Address
+		t.Region = d.Region
 	case SFTP:
-		t.SFTP, t.HostKey, t.KeyFile = d.Address, d.HostKey, w.file(d.Secret, "ssh", s.SSHKey)
+		t.KeyFile = w.file(d.Secret, "ssh", s.SSHKey)
+		t.SFTP = d.Address
+		t.HostKey = d.HostKey
 	default:
 		t.Directory = d.Address
 	}
+
 	return t
 }
 
@@ -152,9 +159,14 @@ func sendTarget(r cluster.Recipient, s secrets, w *fileWriter) send.Target {
 	t := send.Target{Name: r.Name, User: r.User, PasswordFile: w.file(r.Secret, "password", s.Password), TLS: r.TLS, CAFile: w.issuers(r.Issuers),
 		Severity: r.Severity, Approvals: &r.Approvals, KeyLabels: r.KeyLabels}
 	if r.Kind == mail {
-		t.To, t.From, t.SMTP = r.To.Items(), r.From, r.Address
+		t.To = r.To.Items()
+		t.From = r.From
+		t.SMTP = r.Address
 	} else {
-		t.URL, t.Format, t.TokenFile, t.SigningFile = s.URL, r.Kind, w.file(r.Secret, "bearer", s.Bearer), w.file(r.Secret, "signing", s.Signing)
+		t.TokenFile = w.file(r.Secret, "bearer", s.Bearer)
+		t.SigningFile = w.file(r.Secret, "signing", s.Signing)
+		t.URL = s.URL
+		t.Format = r.Kind
 	}
 	return t
 }
@@ -162,7 +174,7 @@ func sendTarget(r cluster.Recipient, s secrets, w *fileWriter) send.Target {
 // serverOf returns the part of a webhook's URL that is no secret, or "" if it is not such a URL.
 func serverOf(address string) string {
 	u, err := url.Parse(address)
-	if err != nil || u.Hostname() == "" || u.Scheme != "https" && u.Scheme != "http" {
+	if err != nil || u.Hostname() == "" || (u.Scheme != "https" && u.Scheme != "http") {
 		return ""
 	}
 	return u.Scheme + "://" + u.Host

@@ -35,6 +35,7 @@ func TestWrongSettings(t *testing.T) {
 			t.Errorf("want %q about %s, got %v about %q", text, field, err, fsm.FieldOf(err))
 		}
 	}
+
 	for _, c := range []struct {
 		name        string
 		q           DestinationSettings
@@ -56,6 +57,7 @@ func TestWrongSettings(t *testing.T) {
 		_, err := m.SetDestination(t.Context(), root, c.name, c.q)
 		wantField(err, c.field, c.text)
 	}
+
 	to := []string{"a@example.com"}
 	for _, c := range []struct {
 		name        string
@@ -78,6 +80,7 @@ func TestWrongSettings(t *testing.T) {
 		_, err := m.SetRecipient(t.Context(), root, c.name, c.q)
 		wantField(err, c.field, c.text)
 	}
+
 	if files, _ := os.ReadDir(string(m.vault)); len(files) > 0 {
 		t.Errorf("refused settings have left %v", files)
 	}
@@ -91,14 +94,19 @@ func TestSecrets(t *testing.T) {
 	if err != nil || first.Address != "a.example:587" || first.To != fsm.ListOf("jo@example.com", "b@example.com") {
 		t.Fatalf("got %+v, %v", first, err)
 	}
+
 	var state bytes.Buffer
 	if err := m.h.State().WriteBackup(&state); err != nil || strings.Contains(state.String(), "hunter2") {
 		t.Errorf("the state has the password, or cannot be written: %v", err)
 	}
-	q.Password, q.Severity, q.KeepSecrets = "", "bad", true
+
+	q.Password = ""
+	q.Severity = "bad"
+	q.KeepSecrets = true
 	if r, err := m.SetRecipient(t.Context(), root, "pki", q); err != nil || r.Secret != first.Secret {
 		t.Errorf("the password did not stay: %+v, %v", r, err)
 	}
+
 	q.SMTP = "b.example"
 	if _, err := m.SetRecipient(t.Context(), root, "pki", q); fsm.FieldOf(err) != "password" {
 		t.Errorf("the password may go to another server: %v", err)
@@ -123,15 +131,19 @@ func TestSecrets(t *testing.T) {
 		entries, _ = os.ReadDir(string(m.vault))
 		return len(entries)
 	}
-	before, ahead := files(), m.get()
+
+	before := files()
+	ahead := m.get()
 	ahead.Index += 1000
 	m.set(ahead)
 	if err := m.RemoveRecipient(t.Context(), root, "pki"); err != nil || files() != before || before != 3 {
 		t.Errorf("%d of %d files are left at an earlier state: %v", files(), before, err)
 	}
+
 	ahead.Index = 0
 	m.set(ahead)
-	if m.update(t.Context(), false); files() != 1 {
+	m.update(t.Context(), false)
+	if files() != 1 {
 		t.Errorf("%d files are left after the removal, want only the settings", files())
 	}
 }
@@ -165,6 +177,7 @@ func TestSFTPKeyStays(t *testing.T) {
 	if d := m.Destinations()[0]; d.Unusable != nil || d.CheckFiles() != nil {
 		t.Errorf("it cannot be used: %v, %v", d.Unusable, d.CheckFiles())
 	}
+
 	moved := DestinationSettings{Address: "sftp://u@a.example/other", HostKey: testHostKey, KeepSecrets: true}
 	if d, err := m.SetDestination(t.Context(), root, "vault", moved); err != nil || d.PublicKey != first.PublicKey {
 		t.Errorf("another directory gives %+v, %v", d, err)
@@ -178,7 +191,9 @@ func TestSFTPKeyStays(t *testing.T) {
 	if d, err := m.SetDestination(t.Context(), root, "vault", moved); err != nil || d.PublicKey == first.PublicKey || m.Destinations()[0].Unusable != nil {
 		t.Errorf("saving it again does not replace a lost key: %+v, %v", d, err)
 	}
-	moved.KeepSecrets, first = false, m.h.State().Destinations["vault"]
+
+	moved.KeepSecrets = false
+	first = m.h.State().Destinations["vault"]
 	if d, err := m.SetDestination(t.Context(), root, "vault", moved); err != nil || d.PublicKey == first.PublicKey {
 		t.Errorf("replacing it keeps the key: %+v, %v", d, err)
 	}

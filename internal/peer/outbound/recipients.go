@@ -50,10 +50,13 @@ func (m *Manager) SetRecipient(ctx context.Context, actor fsm.Actor, name string
 	if _, fixed := m.deps.Fixed(); slices.Contains(fixed, name) {
 		return r, invalid("name", "a recipient in the configuration file of %s has this name", m.node)
 	}
+
 	field := "smtp"
 	if r.Kind != mail {
-		field, r.Address = "url", cmp.Or(r.Address, old.Address)
+		field = "url"
+		r.Address = cmp.Or(r.Address, old.Address)
 	}
+
 	// Otherwise anyone who may change a recipient could have its password sent to another server.
 	same := r.Kind == old.Kind && r.Address == old.Address && r.User == old.User && r.TLS == old.TLS && r.Issuers == old.Issuers
 	if kept, missing := m.vault.get(old.Secret); q.KeepSecrets && same && missing == nil {
@@ -63,6 +66,7 @@ func (m *Manager) SetRecipient(ctx context.Context, actor fsm.Actor, name string
 			r.Secret = old.Secret
 		}
 	}
+
 	switch {
 	case r.Kind != mail && s.URL == "":
 		return r, invalid("url", "enter the URL of the webhook")
@@ -73,6 +77,7 @@ func (m *Manager) SetRecipient(ctx context.Context, actor fsm.Actor, name string
 	case r.User != "" && s.Bearer != "":
 		return r, invalid("user", "enter either a user and password, or a bearer secret")
 	}
+
 	if err := checkEncrypted(r, s); err != nil {
 		return r, err
 	}
@@ -82,6 +87,7 @@ func (m *Manager) SetRecipient(ctx context.Context, actor fsm.Actor, name string
 	if err := m.checkAllowed(field, r.Address); err != nil {
 		return r, err
 	}
+
 	cmd := &fsm.SetRecipient{Recipient: r, Replaces: q.Version}
 	if err := m.save(ctx, actor, cmd, s, &cmd.Recipient.Secret); err != nil {
 		return r, err
@@ -96,7 +102,8 @@ func checkEncrypted(r cluster.Recipient, s secrets) error {
 	if r.Kind != mail && err == nil {
 		host = u.Hostname()
 	}
-	plain := r.Kind == mail && r.TLS == "none" || strings.HasPrefix(r.Address, "http://")
+
+	plain := (r.Kind == mail && r.TLS == "none") || strings.HasPrefix(r.Address, "http://")
 	switch {
 	case !plain || send.Loopback(host):
 	case r.TLS != "none":
@@ -138,6 +145,7 @@ func (q RecipientSettings) recipient(name string) (r cluster.Recipient, s secret
 	case s.URL != "":
 		r.Address, err = webhookServer(s.URL)
 	}
+
 	trusted, unreadable := issuers(q.Issuers)
 	r.Issuers = trusted
 	return r, s, cmp.Or(checkName(name), err, unreadable, checkSecret("url", s.URL), checkSecret("password", s.Password),
@@ -170,17 +178,21 @@ func (q RecipientSettings) readMail(r *cluster.Recipient) error {
 			to = append(to, a.Address)
 		}
 	}
+
 	if len(to) == 0 {
 		return invalid("to", "enter at least one mail address")
 	}
-	r.To, r.From, r.Address = fsm.ListOf(to...), strings.TrimSpace(q.From), strings.TrimSpace(q.SMTP)
+
+	r.To = fsm.ListOf(to...)
+	r.From = strings.TrimSpace(q.From)
+	r.Address = strings.TrimSpace(q.SMTP)
 	if _, err := netmail.ParseAddress(r.From); err != nil {
 		return invalid("from", "the sender must be one mail address, such as keyferry@example.com")
 	}
 	if hostName.MatchString(r.Address) {
 		r.Address += ":587"
 	}
-	if host, port, err := net.SplitHostPort(r.Address); err != nil || portNumber(port) == 0 || net.ParseIP(host) == nil && !hostName.MatchString(host) {
+	if host, port, err := net.SplitHostPort(r.Address); err != nil || portNumber(port) == 0 || (net.ParseIP(host) == nil && !hostName.MatchString(host)) {
 		return invalid("smtp", "the mail server must be host:port, such as mail.example.com:587")
 	}
 	return nil

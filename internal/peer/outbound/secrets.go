@@ -39,7 +39,8 @@ func idOf(content []byte) string { return acts.DigestHex(content) }
 
 // encode returns the secrets with a new salt, or nil if there are none.
 func (s secrets) encode() []byte {
-	if s.Salt = ""; s == (secrets{}) {
+	s.Salt = ""
+	if s == (secrets{}) {
 		return nil
 	}
 	s.Salt = rand.Text()

@@ -59,6 +59,7 @@ func (s *Seen) Add(from string, stamp Stamp, now time.Time) error {
 	if s.until == nil {
 		s.until = map[string]time.Time{}
 	}
+
 	maps.DeleteFunc(s.until, func(_ string, until time.Time) bool { return now.After(until) })
 	key := from + " " + string(stamp.Nonce)
 	if _, again := s.until[key]; again {

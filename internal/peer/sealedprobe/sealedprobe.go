@@ -31,6 +31,7 @@ func Answer(ln net.Listener, cluster string) {
 			time.Sleep(timeout)
 			continue
 		}
+
 		go func() {
 			defer c.Close()
 			c.SetDeadline(time.Now().Add(timeout))

@@ -28,10 +28,12 @@ func newAside(dir string) (*aside, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	root, err := os.OpenRoot(dir)
 	if err != nil {
 		return nil, err
 	}
+
 	dated := "set-aside-" + time.Now().UTC().Format("20060102T150405Z")
 	a := &aside{root, dated, info.Sys().(*syscall.Stat_t)}
 	for n := 2; ; n++ {
@@ -72,6 +74,7 @@ func (a *aside) move(path string) error {
 	if err != nil {
 		return err
 	}
+
 	to := a.name
 	for part := range strings.SplitSeq(name, string(filepath.Separator)) {
 		if err := a.mkdir(to); err != nil && !errors.Is(err, fs.ErrExist) {
@@ -79,6 +82,7 @@ func (a *aside) move(path string) error {
 		}
 		to = filepath.Join(to, part)
 	}
+
 	if err := a.root.Rename(name, to); err != nil {
 		return fmt.Errorf("%s cannot be set aside: %w", path, err)
 	}

@@ -141,6 +141,7 @@ func (in *inspector) key() {
 	if in.rec != nil {
 		sample = in.rec.Code
 	}
+
 	path, err := nodekey.Inspect(in.Dir, SealedCode, sample)
 	unused := in.rec == nil && !in.InUse && !in.identityLost // nothing is encrypted with it
 	switch {
@@ -158,10 +159,12 @@ func (in *inspector) cluster() {
 	if in.rec != nil && (in.rec.Leaving || in.rec.Restoring != nil) { // the start replaces it
 		return
 	}
+
 	dir := in.path(clusterDir)
 	c := cluster.Inspect(dir)
 	in.rejoining = c.Rejoining
 	in.Alone = in.rec.member() && len(in.rec.Members) < 2
+
 	// lose records a file without which this node has no state.
 	lose := func(f cluster.BadFile, grade Grade, remedy string) {
 		in.rejoining = true
@@ -171,6 +174,7 @@ func (in *inspector) cluster() {
 			in.add(f.Path, f.Err, grade, remedy, dir)
 		}
 	}
+
 	switch err := c.Log.Err; {
 	case err == nil:
 	case errors.Is(err, boltfile.ErrInUse):
@@ -183,9 +187,11 @@ func (in *inspector) cluster() {
 	case in.rec.member(), in.rec == nil && in.has(memberFile):
 		lose(c.Log, Mended, "When the node starts, it takes the cluster's data from the other nodes.")
 	}
+
 	for _, f := range c.Lost {
 		lose(f, Repairable, runRepair)
 	}
+
 	for _, f := range c.Spare {
 		if in.InUse {
 			in.add(f.Path, f.Err, Repairable, `The running node does not read it. "keyferry repair --dry-run" says more once the daemon is stopped.`, "")
@@ -193,6 +199,7 @@ func (in *inspector) cluster() {
 			in.add(f.Path, f.Err, Mended, "The node does not need this snapshot, and sets it aside when it starts.", filepath.Dir(f.Path))
 		}
 	}
+
 	if c.Mark.Err != nil && !in.rejoining {
 		in.Behind = true
 		in.add(c.Mark.Path, c.Mark.Err, Mended, "The node writes it again once the cluster has a leader, and waits until then.", "")
@@ -202,7 +209,7 @@ func (in *inspector) cluster() {
 // notes checks the files that a member writes at each start.
 func (in *inspector) notes() {
 	const remedy = "The node writes it again when it starts."
-	member := in.rec.member() || in.InUse && in.has(clusterDir)
+	member := in.rec.member() || (in.InUse && in.has(clusterDir))
 	missed := func(err error) bool { return err != nil && (member || !errors.Is(err, fs.ErrNotExist)) }
 
 	path := in.path(memberFile)
@@ -216,7 +223,7 @@ func (in *inspector) notes() {
 
 	path = in.path(ownerFile)
 	b, err := files.ReadSmall(path)
-	if block, _ := pem.Decode(b); err == nil && (block == nil || in.rec.member() && !bytes.Equal(block.Bytes, in.rec.Owner)) {
+	if block, _ := pem.Decode(b); err == nil && (block == nil || (in.rec.member() && !bytes.Equal(block.Bytes, in.rec.Owner))) {
 		err = errors.New("does not have the owner certificate")
 	}
 	if missed(err) {

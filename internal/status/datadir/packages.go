@@ -18,7 +18,8 @@ const hashLimit = 64 << 20
 
 // storedPackages compares the package files with their records.
 func (in *inspector) storedPackages() {
-	left, skipped := int64(hashLimit), 0
+	left := int64(hashLimit)
+	skipped := 0
 	for _, digest := range slices.Sorted(maps.Keys(in.packages)) {
 		size := in.packages[digest]
 		read := size <= left
@@ -27,6 +28,7 @@ func (in *inspector) storedPackages() {
 		} else {
 			skipped++
 		}
+
 		path := in.path(packagesDir, digest+".keyferry")
 		if _, err := hex.DecodeString(digest); err != nil { // it could name any file
 			continue
@@ -35,6 +37,7 @@ func (in *inspector) storedPackages() {
 			in.add(path, err, Mended, "The node forgets this package when it starts. If it is still needed, upload or create it again.", path)
 		}
 	}
+
 	if skipped > 0 {
 		in.add(in.path(packagesDir), fmt.Errorf("has %s of which only the length was checked", text.Plural(skipped, "file")), Unchecked,
 			"Each package is verified when it is imported.", "")
@@ -47,12 +50,14 @@ func checkPackage(path, digest string, want int64, read bool) error {
 		return err
 	}
 	defer f.Close()
+
 	if size != want {
 		return fmt.Errorf("has %d bytes instead of %d", size, want)
 	}
 	if !read {
 		return nil
 	}
+
 	sum := sha256.New()
 	if _, err = io.Copy(sum, f); err == nil && hex.EncodeToString(sum.Sum(nil)) != digest {
 		return errors.New("is damaged: its digest is wrong")

@@ -50,6 +50,7 @@ func (r Report) Plan(scope Scope) (Plan, error) {
 	case scope == State && p.move(state):
 		p.change = forgetHistory
 	}
+
 	for _, f := range r.Findings {
 		p.move(f.aside)
 	}
@@ -88,11 +89,13 @@ func (p Plan) Apply() (string, error) {
 	if len(p.Move) == 0 && p.change == nil {
 		return "", nil
 	}
+
 	a, err := newAside(p.dir)
 	if err != nil {
 		return "", err
 	}
 	defer a.close()
+
 	var s *store.Store
 	if p.change != nil {
 		if s, err = store.Open(p.dir, nil); err != nil { // which keeps a daemon from starting meanwhile
@@ -106,6 +109,7 @@ func (p Plan) Apply() (string, error) {
 			return "", err
 		}
 	}
+
 	for _, path := range p.Move {
 		if err := a.move(path); err != nil {
 			return "", err

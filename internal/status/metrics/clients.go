@@ -20,9 +20,11 @@ func measureClients(clients map[string]cluster.SigningClient, signed map[string]
 	for client, n := range signed {
 		put(counterSigned, float64(n), client)
 	}
+
 	for r, n := range refused {
 		put(counterRefused, float64(n), r.Client, r.Code)
 	}
+
 	putZeros := func(client string, codes []p11client.Code) {
 		for _, code := range codes {
 			if _, counted := refused[signing.Refused{Client: client, Code: string(code)}]; !counted {
@@ -30,6 +32,7 @@ func measureClients(clients map[string]cluster.SigningClient, signed map[string]
 			}
 		}
 	}
+
 	putZeros("", strangerCodes)
 	for client := range clients {
 		if _, counted := signed[client]; !counted {

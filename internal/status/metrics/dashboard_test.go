@@ -24,6 +24,7 @@ func dashboardQueries(t *testing.T) (queries []dashboardQuery) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var dashboard struct {
 		Panels     []struct{ Targets []dashboardQuery }
 		Templating struct{ List []struct{ Query string } }
@@ -31,12 +32,15 @@ func dashboardQueries(t *testing.T) (queries []dashboardQuery) {
 	if err := json.Unmarshal(text, &dashboard); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, p := range dashboard.Panels {
 		queries = append(queries, p.Targets...)
 	}
+
 	if len(queries) == 0 {
 		t.Fatal("the dashboard has no queries")
 	}
+
 	for _, v := range dashboard.Templating.List {
 		if m := regexp.MustCompile(`label_values\((\w+), (\w+)\)`).FindStringSubmatch(v.Query); m != nil {
 			queries = append(queries, dashboardQuery{Expr: "count by (" + m[2] + ") (" + m[1] + ")"})
@@ -47,11 +51,13 @@ func dashboardQueries(t *testing.T) (queries []dashboardQuery) {
 
 // TestDashboardNames: each query has one metric that exists, and selects, groups and shows only its labels.
 func TestDashboardNames(t *testing.T) {
-	labelsOf, word := map[string][]string{}, regexp.MustCompile(`\w+`)
+	labelsOf := map[string][]string{}
+	word := regexp.MustCompile(`\w+`)
 	for _, d := range declared {
 		name, _, labels := describe(t, d)
 		labelsOf[name] = append(labels, "job", "instance") // Prometheus adds those
 	}
+
 	for _, q := range dashboardQueries(t) {
 		names := regexp.MustCompile(`keyferry_\w+`).FindAllString(q.Expr, -1)
 		if len(names) != 1 || labelsOf[names[0]] == nil {
@@ -79,6 +85,7 @@ func TestDashboardParses(t *testing.T) {
 		}
 		rules = append(rules, `{"record": "panel", "expr": `+string(expr)+`}`)
 	}
+
 	file := filepath.Join(t.TempDir(), "rules.yaml")
 	if err := os.WriteFile(file, []byte(`{"groups": [{"name": "dashboard", "rules": [`+strings.Join(rules, ",\n")+`]}]}`), 0o600); err != nil {
 		t.Fatal(err)

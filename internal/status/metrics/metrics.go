@@ -124,6 +124,7 @@ func (g collector) Collect(to chan<- prometheus.Metric) {
 			to <- prometheus.NewInvalidMetric(gaugeInfo, errors.New("an internal error; the node's log has it"))
 		}
 	}()
+
 	g.measure(func(d *prometheus.Desc, value float64, labels ...string) {
 		kind := prometheus.GaugeValue
 		if slices.Contains(counters, d) {
@@ -170,9 +171,11 @@ func MeasureSituation(v *situation.Situation, put Sink) {
 			put(gaugeUnlisted, float64(n), slot, name)
 		}
 	}
+
 	for name, m := range v.Modules {
 		put(gaugeModule, boolValue(m.Up), name)
 	}
+
 	measureBackups(v, put)
 	measureCertificates(v, put)
 	for label, slot := range v.State.Slots {
@@ -182,9 +185,11 @@ func MeasureSituation(v *situation.Situation, put Sink) {
 			}
 		}
 	}
+
 	for _, slot := range v.Slots {
 		put(gaugeSlotOpen, boolValue(slot.State == fsm.Active), slot.Label, v.Node)
 	}
+
 	for _, t := range coverage.Tally(v.State, v.Coverage, v.Now) {
 		measureKeys(t, put)
 	}
@@ -197,9 +202,11 @@ func measureProblems(list []situation.Problem, put Sink) {
 			count[p.Severity]++
 		}
 	}
+
 	for severity, n := range count {
 		put(gaugeProblems, float64(n), severity)
 	}
+
 	type group struct{ kind, node, severity string }
 	groups := map[group]int{}
 	for _, p := range situation.Separate(list) {
@@ -207,6 +214,7 @@ func measureProblems(list []situation.Problem, put Sink) {
 			groups[group{p.Kind, p.Node, p.Severity}]++
 		}
 	}
+
 	for g, n := range groups {
 		put(gaugeProblem, float64(n), g.kind, g.node, g.severity)
 	}
@@ -219,12 +227,14 @@ func measureKeys(t coverage.SlotTally, put Sink) {
 	put(gaugeStays, float64(t.Stuck), t.Slot, "false")
 	put(gaugeReadyNodes, float64(t.Wanted), t.Slot)
 	put(gaugePackages, float64(t.Underway), t.Slot)
+
 	for name, states := range t.On {
 		put(gaugeAlone, float64(t.Alone[name]), t.Slot, name)
 		for state, n := range states {
 			put(gaugeKeys, float64(n), t.Slot, name, string(state))
 		}
 	}
+
 	for state, age := range t.Oldest {
 		put(gaugeGap, age.Seconds(), t.Slot, string(state))
 	}
@@ -245,20 +255,24 @@ func measureCertificates(v *situation.Situation, put Sink) {
 			put(d, float64(ends.Unix()), labels...)
 		}
 	}
+
 	expiry(gaugeExpiry, v.OwnerEnds, "owner", "")
 	expiry(gaugeExpiry, v.CertificateEnds, "tls", v.Node)
 	for name, ends := range v.IdentityEnds {
 		expiry(gaugeExpiry, ends, "identity", name)
 	}
+
 	first := map[string]time.Time{}
 	for _, ca := range v.CAs {
 		if ends, ok := first[ca.Slot]; !ok || ca.Ends.Before(ends) {
 			first[ca.Slot] = ca.Ends
 		}
 	}
+
 	for slot, ends := range first {
 		expiry(gaugeCAExpiry, ends, slot)
 	}
+
 	type group struct{ slot, state string }
 	counts := map[group]int{}
 	for _, t := range v.Tasks {
@@ -270,9 +284,11 @@ func measureCertificates(v *situation.Situation, put Sink) {
 			counts[group{t.Slot, "expiring"}]++
 		}
 	}
+
 	for _, k := range v.UnknownExpiry {
 		counts[group{k.Slot, "unknown"}]++
 	}
+
 	for g, n := range counts {
 		put(gaugeRenewals, float64(n), g.slot, g.state)
 	}
@@ -296,6 +312,7 @@ func measureBackups(v *situation.Situation, put Sink) {
 			put(gaugeBackup, v.Now.Sub(r.Good).Seconds(), r.Node, r.Target)
 		}
 	}
+
 	put(gaugeInterval, (time.Duration(b.Every) * time.Hour).Seconds())
 	if b.Code != nil {
 		put(gaugeCodeAge, v.Now.Sub(b.Changed()).Seconds())
@@ -303,6 +320,7 @@ func measureBackups(v *situation.Situation, put Sink) {
 	if d := b.Drilled(); d != nil {
 		put(gaugeDrill, v.Now.Sub(d.Time).Seconds())
 	}
+
 	put(gaugeComplete, boolValue(b.Coverage.Complete), "anywhere")
 	put(gaugeComplete, boolValue(b.Coverage.Elsewhere), "elsewhere")
 	type group struct {
@@ -313,6 +331,7 @@ func measureBackups(v *situation.Situation, put Sink) {
 	for _, k := range b.Coverage.Keys {
 		counts[group{k.Slot, k.Status}]++
 	}
+
 	for g, n := range counts {
 		put(gaugeRestored, float64(n), g.slot, string(g.status))
 	}

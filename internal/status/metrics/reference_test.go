@@ -41,6 +41,7 @@ func TestMetricReference(t *testing.T) {
 		}
 		rows = append(rows, fmt.Sprintf("| `%s` | %s | %s |\n", name, strings.Join(labels, ", "), help))
 	}
+
 	slices.Sort(rows)
 	table := "| metric | labels | meaning |\n|---|---|---|\n" + strings.Join(rows, "")
 	hsmtest.Passage{Path: "../../../docs/reference/metrics.md", By: "make docs, from internal/status/metrics"}.Check(t, table, *update)

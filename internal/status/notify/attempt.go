@@ -25,30 +25,41 @@ type attempt struct {
 
 // plan returns the attempts that are due according to the ledger.
 func (b *tracker) plan(s NodeState) (list []attempt) {
-	l, at, t := newLedger(b.store.read()), time.Now(), b.r.timing
+	l := newLedger(b.store.read())
+	at := time.Now()
+	t := b.r.timing
 	for _, r := range l.Recipients {
 		if b.busy[r.Name] || b.retries.of(r.Name).paused(at) {
 			continue
 		}
+
 		repeat := r.Repeat > 0 && (r.Failures > 0 || at.Sub(b.repeated[r.Name]) > r.Repeat-t.Every)
-		due, retry, wait := l.due(r, repeat), b.retries.of(r.Name), r.Next.Sub(at)
+		due := l.due(r, repeat)
+		retry := b.retries.of(r.Name)
+		wait := r.Next.Sub(at)
+
 		// A wait longer than MaxRetry means that a clock was set back.
-		if len(due) == 0 || wait > 0 && wait <= t.MaxRetry && !retry.changed(due) {
+		if len(due) == 0 || (wait > 0 && wait <= t.MaxRetry && !retry.changed(due)) {
 			continue
 		}
 		if r.Failures > 0 && retry.renewedBy != "" { // that node goes first
-			r.By, r.Failures = retry.renewedBy, 0
+			r.By = retry.renewedBy
+			r.Failures = 0
 		}
+
 		retry.begin(due)
 		a := attempt{recipient: r.Name, senders: senders(r, b.r.node, s.Answering), notices: due}
 		for _, n := range a.notices {
 			a.messages = append(a.messages, b.newOutgoingMessage(n, s.Cluster))
 		}
-		if b.busy[r.Name] = true; repeat {
+
+		b.busy[r.Name] = true
+		if repeat {
 			b.repeated[r.Name] = at
 		}
 		list = append(list, a)
 	}
+
 	return list
 }
 
@@ -82,21 +93,30 @@ func (b *tracker) newOutgoingMessage(n cluster.Notice, clusterName string) Outgo
 
 // run sends the messages in batches. When a node fails, the next one continues, unless the recipient has asked for a pause.
 func (a attempt) run(ctx context.Context, r *Reporter) result {
-	res, done := result{recipient: a.recipient}, 0
+	res := result{recipient: a.recipient}
+	done := 0
 	for senders := a.senders; len(senders) > 0 && done < len(a.messages) && res.pause == 0; {
-		node, messages := senders[0], a.messages[done:min(done+maxBatch, len(a.messages))]
+		node := senders[0]
+		messages := a.messages[done:min(done+maxBatch, len(a.messages))]
 		accepted := len(messages)
 		if err := r.deliver(ctx, node, Batch{a.recipient, messages}); err != nil {
 			r.log.Debug(`a node has not delivered a notification: "keyferry notifications" shows the cause`, "recipient", a.recipient, "node", node)
 			stop, _ := errors.AsType[Interrupted](err) // its numbers can come from another node
-			accepted, senders = min(stop.Accepted, len(messages)-1), senders[1:]
-			res.pause, res.pausedNode = min(max(stop.Pause, 0), MaxPause), node
+			accepted = min(stop.Accepted, len(messages)-1)
+			senders = senders[1:]
+			res.pause = min(max(stop.Pause, 0), MaxPause)
+			res.pausedNode = node
 		}
+
 		if accepted > 0 {
-			res.by, done = node, done+accepted
+			res.by = node
+			done += accepted
 		}
 	}
-	res.accepted, res.failed, res.at = a.notices[:done], done < len(a.messages), now()
+
+	res.accepted = a.notices[:done]
+	res.failed = done < len(a.messages)
+	res.at = now()
 	return res
 }
 
@@ -134,7 +154,8 @@ func (all retries) recordRenewals(byNode map[string][]Outlet) {
 	for node, outlets := range byNode {
 		for _, out := range outlets {
 			if r := all.of(out.Name); !r.renewed[node].Equal(out.Renewed) {
-				r.renewed[node], r.renewedBy = out.Renewed, node
+				r.renewed[node] = out.Renewed
+				r.renewedBy = node
 			}
 		}
 	}
@@ -165,7 +186,8 @@ func (r *retry) changed(due []cluster.Notice) bool {
 }
 
 func (r *retry) begin(due []cluster.Notice) {
-	r.tried, r.renewedBy = map[messageKey]bool{}, ""
+	r.tried = map[messageKey]bool{}
+	r.renewedBy = ""
 	for _, n := range due {
 		r.tried[messageKeyOf(n)] = true
 	}

@@ -26,6 +26,7 @@ func TestPause(t *testing.T) {
 				meanwhile(w)
 				w.after(pause-minute, "ops", "+a")
 				w.after(2*minute, "ops", "+a", "+b", "+c")
+
 				w.set(func() {
 					if tries := w.tries["ops"]; len(tries) != 2 || tries[1].Sub(tries[0]) < pause {
 						t.Errorf("attempts at %v", tries)

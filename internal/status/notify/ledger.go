@@ -32,15 +32,18 @@ func (l *ledger) changes(before cluster.Notices) (list []*fsm.RecordNotices) {
 		}
 		return last
 	}
+
 	if !slices.EqualFunc(l.Recipients, before.Recipients, func(a, b cluster.NoticeRecipient) bool { return reflect.DeepEqual(a, b) }) {
 		command()
 	}
+
 	for key := range before.List {
 		if _, stays := l.List[key]; !stays {
 			c := command()
 			c.Drop = append(c.Drop, key)
 		}
 	}
+
 	for key, n := range l.List {
 		if !reflect.DeepEqual(n, before.List[key]) {
 			c := command()
@@ -108,29 +111,38 @@ func (l *ledger) updateRecipients(o clusterReport) {
 			return answered || o.gone(node)
 		})
 		if len(r.Nodes) == 0 {
-			r.Severity, r.Approvals, r.Repeat = "bad", false, 0
+			r.Severity = "bad"
+			r.Approvals = false
+			r.Repeat = 0
 		}
 		met[r.Name] = r
 	}
+
 	for node, outlets := range o.outlets {
 		for _, out := range outlets {
 			r := met[out.Name]
-			r.Name, r.Nodes, r.Approvals = out.Name, append(r.Nodes, node), r.Approvals || out.Approvals
+			r.Name = out.Name
+			r.Nodes = append(r.Nodes, node)
+			r.Approvals = r.Approvals || out.Approvals
 			if r.Severity == "" || rank(out.Severity) < rank(r.Severity) {
 				r.Severity = severities[max(0, rank(out.Severity))]
 			}
-			if r.Repeat == 0 || out.Repeat > 0 && out.Repeat < r.Repeat {
+			if r.Repeat == 0 || (out.Repeat > 0 && out.Repeat < r.Repeat) {
 				r.Repeat = out.Repeat
 			}
 			if out.Since.After(r.Delivered) { // that was with other settings
-				r.Delivered, r.By = time.Time{}, ""
+				r.Delivered = time.Time{}
+				r.By = ""
 			}
+
 			if r.Delivered.IsZero() && !out.Delivered.IsZero() { // a test, which the node forgets when it restarts
-				r.Delivered, r.By = out.Delivered, node
+				r.Delivered = out.Delivered
+				r.By = node
 			}
 			met[r.Name] = r
 		}
 	}
+
 	l.Recipients = nil
 	for _, name := range slices.Sorted(maps.Keys(met)) {
 		if r := met[name]; len(r.Nodes) > 0 && len(l.Recipients) < fsm.MaxRecipients {
@@ -143,7 +155,8 @@ func (l *ledger) updateRecipients(o clusterReport) {
 // updateNotices begins, raises and ends notices. quiet maps a key to the time since which its problem is absent; next replaces it in
 // the next round. It is not in the ledger, so a new leader waits the whole time again. left counts the problems that had no room.
 func (l *ledger) updateNotices(o clusterReport, t Timing, quiet map[string]time.Time) (next map[string]time.Time, left int) {
-	open, found := l.open(), map[string]bool{}
+	open := l.open()
+	found := map[string]bool{}
 	for _, f := range o.found {
 		n, known := open[f.ID]
 		switch {
@@ -155,15 +168,21 @@ func (l *ledger) updateNotices(o clusterReport, t Timing, quiet map[string]time.
 		case !known:
 			n = cluster.Notice{ID: f.ID, Kind: f.Kind, Node: f.Node, Subject: f.Subject, Severity: f.Severity, Began: o.now}
 		case rank(f.Severity) > rank(n.Severity):
-			n.Severity, n.Told = f.Severity, nil
+			n.Severity = f.Severity
+			n.Told = nil
 		}
+
 		if !known || o.resolved[f.ID] || o.gone(n.Witness) {
 			n.Witness = f.Witness
 		}
+
 		// A start time in the future comes from another leader's clock.
 		n.Raised = n.Raised || o.now.Sub(n.Began).Abs() >= t.reportDelay(f)
-		open[f.ID], l.List[n.Key()], found[f.ID] = n, n, true
+		open[f.ID] = n
+		l.List[n.Key()] = n
+		found[f.ID] = true
 	}
+
 	next = map[string]time.Time{}
 	for id, n := range open {
 		since := cmp.Or(quiet[n.Key()], o.now)
@@ -179,6 +198,7 @@ func (l *ledger) updateNotices(o clusterReport, t Timing, quiet map[string]time.
 			next[n.Key()] = since
 		}
 	}
+
 	return next, left
 }
 
@@ -198,7 +218,8 @@ func (t Timing) reportDelay(f Problem) time.Duration {
 
 // end queues the end for all recipients that got the notice or should have: a delivery may have succeeded without being recorded.
 func (l *ledger) end(n cluster.Notice, at time.Time) {
-	if n.Ended = at; at.Before(n.Began) {
+	n.Ended = at
+	if at.Before(n.Began) {
 		n.Ended = n.Began
 	}
 	for _, r := range l.Recipients {
@@ -214,7 +235,8 @@ func (l *ledger) prune(now time.Time, t Timing) (lost int) {
 	unknown := func(name string) bool { return l.recipient(name) == nil }
 	var ended []cluster.Notice
 	for key, n := range l.List {
-		n.Told, n.Owed = without(n.Told, unknown), without(n.Owed, unknown)
+		n.Told = without(n.Told, unknown)
+		n.Owed = without(n.Owed, unknown)
 		l.List[key] = n
 		switch {
 		case len(l.Recipients) == 0, !n.Ended.IsZero() && len(n.Owed) == 0:
@@ -223,6 +245,7 @@ func (l *ledger) prune(now time.Time, t Timing) (lost int) {
 			ended = append(ended, n)
 		}
 	}
+
 	slices.SortFunc(ended, func(a, b cluster.Notice) int { return a.Ended.Compare(b.Ended) })
 	for _, n := range ended {
 		if len(l.List) > fsm.MaxNotices || now.Sub(n.Ended) > t.Expire {
@@ -247,8 +270,8 @@ func without(names []string, drop func(string) bool) []string {
 // due returns the notices to send to a recipient, oldest first. With repeat, it includes open notices that were already sent.
 func (l *ledger) due(r cluster.NoticeRecipient, repeat bool) (list []cluster.Notice) {
 	for _, n := range l.List {
-		again := repeat || Failing(r) && aboutItself(r, n)
-		if slices.Contains(n.Owed, r.Name) || n.Raised && n.Ended.IsZero() && wants(r, n) && (again || !slices.Contains(n.Told, r.Name)) {
+		again := repeat || (Failing(r) && aboutItself(r, n))
+		if slices.Contains(n.Owed, r.Name) || (n.Raised && n.Ended.IsZero() && wants(r, n) && (again || !slices.Contains(n.Told, r.Name))) {
 			list = append(list, n)
 		}
 	}
@@ -278,6 +301,7 @@ func (l *ledger) recordResult(res result, t Timing) {
 	if r == nil {
 		return
 	}
+
 	news := r.Failures > 0
 	for _, sent := range res.accepted {
 		n, there := l.List[sent.Key()]
@@ -289,13 +313,18 @@ func (l *ledger) recordResult(res result, t Timing) {
 		default:
 			continue
 		}
-		l.List[n.Key()], news = n, true
+		l.List[n.Key()] = n
+		news = true
 	}
+
 	if news && len(res.accepted) > 0 {
-		r.Delivered, r.By = res.at, res.by
+		r.Delivered = res.at
+		r.By = res.by
 	}
+
 	if !res.failed {
-		r.Failures, r.Next = 0, time.Time{}
+		r.Failures = 0
+		r.Next = time.Time{}
 		return
 	}
 	r.Next = res.at.Add(max(res.pause, min(t.Retry<<min(r.Failures, 16), t.MaxRetry, cmp.Or(r.Repeat, t.MaxRetry))))

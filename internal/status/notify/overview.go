@@ -67,7 +67,8 @@ func (v RecipientView) Due() bool { return !v.Next.IsZero() && !v.Next.After(tim
 
 // State describes the delivery status of the notice.
 func (v NoticeView) State() string {
-	told, waiting := strings.Join(v.Told, ", "), strings.Join(v.Waiting, ", ")
+	told := strings.Join(v.Told, ", ")
+	waiting := strings.Join(v.Waiting, ", ")
 	switch {
 	case !v.Ended.IsZero():
 		return "Ended; not yet delivered to " + waiting
@@ -84,6 +85,7 @@ func (v NoticeView) State() string {
 	case waiting != "":
 		return "Not yet delivered to " + waiting
 	}
+
 	return "No recipient asks for this"
 }
 
@@ -95,9 +97,11 @@ func (r *Reporter) Overview(ctx context.Context) Overview {
 	if len(r.host.Shared().List) > 0 { // the leader knows which are absent, and it may have no recipient
 		asked = s.Answering
 	}
+
 	for _, node := range asked {
 		questions[node] = Query{}
 	}
+
 	reports := r.ask(ctx, questions)
 	reports[r.node] = r.Answer(Query{})
 	views := map[string]*RecipientView{}
@@ -107,6 +111,7 @@ func (r *Reporter) Overview(ctx context.Context) Overview {
 		}
 		return views[name]
 	}
+
 	absent := map[string]bool{}
 	for _, node := range slices.Sorted(maps.Keys(reports)) {
 		for _, key := range reports[node].Absent {
@@ -118,36 +123,43 @@ func (r *Reporter) Overview(ctx context.Context) Overview {
 			v.delivered(out.Delivered, node)
 		}
 	}
+
 	o := Overview{Recipients: []RecipientView{}, Notices: []NoticeView{}}
 	for _, notices := range r.Ledgers() {
-		l, waiting := newLedger(notices), map[string][]string{}
+		l := newLedger(notices)
+		waiting := map[string][]string{}
 		for _, to := range l.Recipients {
 			offline := without(to.Nodes, func(node string) bool {
 				_, answered := reports[node]
-				return answered || slices.Contains(s.Answering, node) && !slices.Contains(s.Notifying, node)
+				return answered || (slices.Contains(s.Answering, node) && !slices.Contains(s.Notifying, node))
 			})
 			if views[to.Name] == nil && len(offline) == 0 { // a reload has just removed it
 				continue
 			}
+
 			v := view(to.Name)
 			v.Offline = slices.Compact(slices.Sorted(slices.Values(slices.Concat(v.Offline, offline))))
 			if !slices.ContainsFunc(v.Outlets, func(o Outlet) bool { return o.Since.After(to.Delivered) }) { // it was for other settings
 				v.delivered(to.Delivered, to.By)
 			}
 			if to.Failures > v.Failures {
-				v.Failures, v.Next = to.Failures, to.Next
+				v.Failures = to.Failures
+				v.Next = to.Next
 			}
+
 			for _, n := range l.due(to, false) {
 				waiting[n.Key()] = append(waiting[n.Key()], to.Name)
 				v.Waiting++
 			}
 		}
+
 		for _, n := range slices.SortedFunc(maps.Values(l.List), oldestFirst) {
 			wanted := len(n.Told) > 0 || slices.ContainsFunc(l.Recipients, func(to cluster.NoticeRecipient) bool { return wants(to, n) })
 			o.Notices = append(o.Notices, NoticeView{n.ID, n.Kind, n.Severity, r.host.Describe(n).Text, n.Began, n.Ended,
 				wanted && !n.Raised, wanted && absent[n.Key()], n.Told, waiting[n.Key()]})
 		}
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(views)) {
 		o.Recipients = append(o.Recipients, *views[name])
 	}
@@ -157,7 +169,8 @@ func (r *Reporter) Overview(ctx context.Context) Overview {
 
 func (v *RecipientView) delivered(at time.Time, by string) {
 	if at.After(v.Delivered) {
-		v.Delivered, v.By = at, by
+		v.Delivered = at
+		v.By = by
 	}
 }
 
@@ -175,22 +188,27 @@ func (r *Reporter) Test(ctx context.Context, recipients []RecipientView, by fsm.
 	m := Message{ID: "test-" + strings.ToLower(rand.Text()[:12]), Kind: "test", Severity: "info", Cluster: r.host.Standing().Cluster,
 		Began: now(), URL: url, Test: true,
 		Text: by.Name + " has asked for this test message.", Remedy: "There is nothing to do."}
+
 	results := make([]TestResult, len(recipients))
 	var tests sync.WaitGroup
 	for i, to := range recipients {
 		res := &results[i]
-		if res.Recipient = to.Name; len(to.Outlets) == 0 {
+		res.Recipient = to.Name
+		if len(to.Outlets) == 0 {
 			res.Error = "no node that has this recipient is online"
 			continue
 		}
+
 		res.Node = to.Outlets[max(0, slices.IndexFunc(to.Outlets, func(o Outlet) bool { return o.Node == r.node }))].Node
 		tests.Go(func() {
 			err := r.deliver(ctx, res.Node, Batch{to.Name, []OutgoingMessage{{Message: m}}})
-			if res.Delivered = err == nil; err != nil {
+			res.Delivered = err == nil
+			if err != nil {
 				res.Error = err.Error()
 			}
 		})
 	}
+
 	tests.Wait()
 	return results
 }

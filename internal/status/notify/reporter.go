@@ -57,12 +57,14 @@ func (r *Reporter) SetAdded(list []Recipient) {
 // combine derives the outlets. Of two recipients with one name, that of the configuration file counts. The caller holds r.mu.
 func (r *Reporter) combine() {
 	before := r.outlets
-	r.recipients, r.outlets = slices.Clone(r.fixed), nil
+	r.recipients = slices.Clone(r.fixed)
+	r.outlets = nil
 	for _, to := range r.added {
 		if !slices.ContainsFunc(r.fixed, func(f Recipient) bool { return f.Name == to.Name }) {
 			r.recipients = append(r.recipients, to)
 		}
 	}
+
 	for n, to := range r.recipients {
 		out := Outlet{Name: to.Name, Node: r.node, Kind: to.Kind, Where: to.Where, Severity: to.Severity, Approvals: to.Approvals,
 			KeyLabels: to.KeyLabels, Repeat: to.Repeat, Renewed: now(), Added: n >= len(r.fixed), Since: to.Since}
@@ -70,7 +72,10 @@ func (r *Reporter) combine() {
 			out.Unusable = to.Unusable.Error()
 		}
 		if i := slices.IndexFunc(before, out.same); i >= 0 {
-			out.Delivered, out.Failed, out.Error, out.Partial = before[i].Delivered, before[i].Failed, before[i].Error, before[i].Partial
+			out.Delivered = before[i].Delivered
+			out.Failed = before[i].Failed
+			out.Error = before[i].Error
+			out.Partial = before[i].Partial
 			out.pausedUntil = before[i].pausedUntil
 		}
 		r.outlets = append(r.outlets, out)
@@ -147,6 +152,7 @@ func (r *Reporter) ask(ctx context.Context, questions map[string]Query) map[stri
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
 	var mu sync.Mutex
+
 	var asked sync.WaitGroup
 	reports := map[string]Report{}
 	for node, q := range questions {
@@ -161,6 +167,7 @@ func (r *Reporter) ask(ctx context.Context, questions map[string]Query) map[stri
 			reports[node] = report
 		})
 	}
+
 	asked.Wait()
 	return reports
 }
@@ -168,26 +175,33 @@ func (r *Reporter) ask(ctx context.Context, questions map[string]Query) map[stri
 // Send sends a batch of messages to a recipient of this node.
 func (r *Reporter) Send(ctx context.Context, p Batch) error {
 	r.mu.Lock()
-	recipients, outlets := r.recipients, slices.Clone(r.outlets)
+	recipients := r.recipients
+	outlets := slices.Clone(r.outlets)
 	r.mu.Unlock()
+
 	i := slices.IndexFunc(recipients, func(to Recipient) bool { return to.Name == p.Recipient })
 	if i < 0 {
 		return fmt.Errorf("node %s has no recipient %q", r.node, p.Recipient)
 	}
+
 	var messages []Message
 	for _, l := range p.Messages {
 		m := l.Message
-		if m.Sender = r.node; recipients[i].KeyLabels && l.Labeled.Text != "" {
-			m.Text, m.Remedy = l.Labeled.Text, l.Labeled.Remedy
+		m.Sender = r.node
+		if recipients[i].KeyLabels && l.Labeled.Text != "" {
+			m.Text = l.Labeled.Text
+			m.Remedy = l.Labeled.Remedy
 		}
 		messages = append(messages, m)
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
 	defer cancel()
 	err := recipients[i].Unusable
 	if err == nil {
 		err = recipients[i].Send(ctx, messages)
 	}
+
 	_, partial := errors.AsType[Partial](err)
 	test := slices.ContainsFunc(messages, func(m Message) bool { return m.Test })
 	r.recordResult(outlets[i], err, partial, test)
@@ -202,18 +216,24 @@ func (r *Reporter) recordResult(to Outlet, err error, partial, test bool) {
 	if err != nil { // its text names addresses and servers, which must stay out of logs and support bundles
 		r.log.Warn(`a notification was not delivered: "keyferry notifications" shows the cause`, "recipient", to.Name)
 	}
+
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	i := slices.IndexFunc(r.outlets, to.same)
 	switch {
 	case i < 0:
 	case err != nil:
-		r.outlets[i].Failed, r.outlets[i].Error, r.outlets[i].Partial = now(), err.Error(), partial
+		r.outlets[i].Failed = now()
+		r.outlets[i].Error = err.Error()
+		r.outlets[i].Partial = partial
 		if stop, _ := errors.AsType[Interrupted](err); stop.Pause > 0 {
 			r.outlets[i].pausedUntil = time.Now().Add(min(stop.Pause, MaxPause))
 		}
 	default:
-		r.outlets[i].Delivered, r.outlets[i].Failed, r.outlets[i].Error, r.outlets[i].Partial = now(), time.Time{}, "", false
+		r.outlets[i].Delivered = now()
+		r.outlets[i].Failed = time.Time{}
+		r.outlets[i].Error = ""
+		r.outlets[i].Partial = false
 		r.outlets[i].pausedUntil = time.Time{}
 		if test {
 			r.outlets[i].Renewed = now()

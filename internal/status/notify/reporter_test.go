@@ -29,12 +29,14 @@ func TestOnceAcrossLeadersAndRestarts(t *testing.T) {
 		w.kill("node1") // the next leader does not start the hold again
 		w.after(90*time.Second, "ops", "+a")
 		w.start("node1")
+
 		for _, name := range w.names() {
 			w.kill(name)
 			time.Sleep(minute)
 			w.start(name)
 			w.after(minute, "ops", "+a")
 		}
+
 		w.end("a")
 		w.after(long, "ops", "+a", "-a")
 		if got := w.got("ops"); !got[0].Began.Equal(got[1].Began) {
@@ -103,6 +105,7 @@ func TestFlapping(t *testing.T) {
 				time.Sleep(off)
 			}
 		}
+
 		flap(90*time.Second, 5*minute)
 		w.after(0, "ops")
 		flap(20*time.Second, 30*time.Second)
@@ -154,21 +157,31 @@ func TestFailingRecipient(t *testing.T) {
 	play(t, 3, func(w *world) {
 		w.add(ops)
 		w.add(Recipient{Name: "chat", Severity: "warn"}, "node2")
-		w.set(func() { w.broken["chat"], w.delay["chat"] = true, time.Hour })
+		w.set(func() {
+			w.broken["chat"] = true
+			w.delay["chat"] = time.Hour
+		})
+
 		w.begin("a", "", "bad")
 		w.after(150*time.Second, "ops", "+a")
 		w.end("a")
 		w.after(2*time.Hour, "ops", "+a", "-a", "+fails-chat")
+
 		w.set(func() {
 			if n := len(w.tries["chat"]); n < 18 || n > 26 {
 				t.Errorf("%d attempts in two hours", n)
 			}
 		})
+
 		chat := w.nodes["node3"].process.reporter.Overview(w.t.Context()).Recipients[0]
 		if !chat.Fails() || chat.Waiting != 2 || chat.Next.IsZero() || chat.Outlets[0].Error == "" || !chat.Delivered.IsZero() {
 			t.Errorf("another node shows %+v", chat)
 		}
-		w.set(func() { w.broken["chat"], w.delay["chat"] = false, 0 })
+
+		w.set(func() {
+			w.broken["chat"] = false
+			w.delay["chat"] = 0
+		})
 		w.after(long, "chat", "-a", "+fails-chat", "-fails-chat")
 		w.after(0, "ops", "+a", "-a", "+fails-chat", "-fails-chat")
 	})
@@ -193,19 +206,26 @@ func TestRetryAtOnce(t *testing.T) {
 					w.broken["ops from "+node] = true
 				}
 			})
+
 			w.begin("a", "", "bad")
 			time.Sleep(long)
 			p := w.nodes["node7"].process
 			for time.Until(p.Shared().Recipients[0].Next) < 4*minute {
 				time.Sleep(Default.Every)
 			}
-			w.set(func() { w.broken["ops from node7"], w.tries["ops"] = false, nil })
+
+			w.set(func() {
+				w.broken["ops from node7"] = false
+				w.tries["ops"] = nil
+			})
+
 			time.Sleep(minute)
 			w.set(func() {
 				if n := len(w.tries["ops"]); n > 0 {
 					t.Errorf("%s: %d attempts without a reason", name, n)
 				}
 			})
+
 			reason(w, p)
 			time.Sleep(2 * Default.Every)
 			if got := w.got("ops"); !slices.ContainsFunc(got, func(m Message) bool { return m.ID == "a" }) {
@@ -228,6 +248,7 @@ func TestOverviewOfAnAbsentProblem(t *testing.T) {
 				}
 			}
 		}
+
 		w.begin("a", "node3", "bad")
 		shows(20*time.Second, "Will be reported")
 		w.end("a")
@@ -279,7 +300,10 @@ func TestRepeatCostsNoWrites(t *testing.T) {
 		w.add(Recipient{Name: "alertmanager", Severity: "warn", Repeat: minute})
 		w.begin("a", "", "bad")
 		time.Sleep(5 * minute)
-		w.set(func() { w.writes, w.tries["alertmanager"] = 0, nil })
+		w.set(func() {
+			w.writes = 0
+			w.tries["alertmanager"] = nil
+		})
 		time.Sleep(time.Hour)
 		w.set(func() {
 			if n := len(w.tries["alertmanager"]); n != 60 || w.writes > 0 {
@@ -380,6 +404,7 @@ func TestSealedAfterAPowerCut(t *testing.T) {
 				}
 			})
 		}
+
 		seal(true)
 		w.after(long, "ops", "+a", "+sealed-node2")
 		seal(false)
@@ -407,7 +432,10 @@ func TestRemovedNodeFallsSilent(t *testing.T) {
 
 func TestDuringAnUpgrade(t *testing.T) {
 	play(t, 3, func(w *world) {
-		w.set(func() { w.older, w.leader = true, "node3" })
+		w.set(func() {
+			w.older = true
+			w.leader = "node3"
+		})
 		w.add(ops, "node2", "node3")
 		w.begin("a", "node2", "bad")
 		w.after(long, "ops", "+a")
@@ -433,17 +461,20 @@ func TestFullDisk(t *testing.T) {
 
 // A flood of lesser problems leaves room for an urgent one, and a recipient that fails for good does not fill the ledger.
 func TestLedgerIsBounded(t *testing.T) {
-	l, at := newLedger(cluster.Notices{Recipients: []cluster.NoticeRecipient{{Name: "ops", Severity: "info"}}}), time.Now()
+	l := newLedger(cluster.Notices{Recipients: []cluster.NoticeRecipient{{Name: "ops", Severity: "info"}}})
+	at := time.Now()
 	timing := Timing{Expire: time.Hour}
 	for round := range 4 {
 		o := clusterReport{now: at, resolved: map[string]bool{}, gone: func(string) bool { return false }, admits: func(Problem) bool { return true }}
 		for id := range l.open() {
 			o.resolved[id] = true
 		}
+
 		l.updateNotices(o, timing, nil)
 		for i := range fsm.MaxNotices {
 			o.found = append(o.found, Problem{ID: fmt.Sprint(round, "-", i), Severity: "warn"})
 		}
+
 		o.found = append(o.found, Problem{ID: fmt.Sprint("urgent-", round), Severity: "bad"})
 		_, left := l.updateNotices(o, timing, nil)
 		l.prune(at, timing)
@@ -452,7 +483,9 @@ func TestLedgerIsBounded(t *testing.T) {
 		}
 		at = at.Add(time.Second)
 	}
-	if l.prune(at.Add(2*time.Hour), timing); len(l.List) != len(l.open()) {
+
+	l.prune(at.Add(2*time.Hour), timing)
+	if len(l.List) != len(l.open()) {
 		t.Errorf("%d old ends are kept", len(l.List)-len(l.open()))
 	}
 }
@@ -460,23 +493,31 @@ func TestLedgerIsBounded(t *testing.T) {
 // TestRandomFaults has problems come and go among crashes, partitions, elections and failing recipients. The world judges each
 // message. Once all is repaired, each recipient must know exactly the problems that exist.
 func TestRandomFaults(t *testing.T) {
-	first, runs := testenv.Seed(t), uint64(15)
+	first := testenv.Seed(t)
+	runs := uint64(15)
 	if os.Getenv("KEYFERRY_SOAK") != "" {
 		runs = 500
 	}
+
 	for run := range runs {
 		random := rand.New(rand.NewPCG(first, run))
 		play(t, 1+2*random.IntN(3), func(w *world) {
-			names, recipients := w.names(), []string{"ops", "chat"}
+			names := w.names()
+			recipients := []string{"ops", "chat"}
 			pick := func(list []string) string { return list[random.IntN(len(list))] }
-			w.set(func() { w.older, w.delay["ops"] = random.IntN(4) == 0, 8*time.Second })
+			w.set(func() {
+				w.older = random.IntN(4) == 0
+				w.delay["ops"] = 8 * time.Second
+			})
+
 			w.add(ops)
 			w.add(Recipient{Name: "chat", Severity: "warn"}, pick(names))
 			time.Sleep(minute)
 			for range 60 {
 				time.Sleep(time.Duration(random.IntN(200))*time.Second + 7*time.Millisecond)
 				name := pick(names)
-				m, owner := w.nodes[name], pick([]string{name, ""})
+				owner := pick([]string{name, ""})
+				m := w.nodes[name]
 				switch random.IntN(10) {
 				case 0, 1, 2:
 					w.begin("problem-"+owner, owner, pick([]string{"bad", "warn"}))
@@ -486,26 +527,39 @@ func TestRandomFaults(t *testing.T) {
 					w.kill(name)
 				case 6:
 					w.kill(name)
-					w.set(func() { m.sealed, m.side = random.IntN(5) == 0, 0 })
+					w.set(func() {
+						m.sealed = random.IntN(5) == 0
+						m.side = 0
+					})
 					w.start(name)
 				case 7:
 					w.set(func() { m.side = random.IntN(2) })
 				case 8:
-					w.set(func() { w.leader, w.older = name, w.older && random.IntN(3) > 0 })
+					w.set(func() {
+						w.leader = name
+						w.older = w.older && random.IntN(3) > 0
+					})
 				case 9:
 					w.set(func() { w.broken[pick(recipients)] = random.IntN(2) == 0 })
 				}
 			}
+
 			for _, name := range names {
 				w.kill(name)
-				w.set(func() { clear(w.broken); w.nodes[name].sealed, w.nodes[name].side = false, 0 })
+				w.set(func() {
+					clear(w.broken)
+					w.nodes[name].sealed = false
+					w.nodes[name].side = 0
+				})
 				w.start(name)
 			}
+
 			time.Sleep(long)
 			w.knowsAll(run, recipients)
 			for _, owner := range append(names, "") {
 				w.end("problem-" + owner)
 			}
+
 			time.Sleep(long)
 			w.knowsAll(run, recipients)
 			for _, name := range names {
@@ -524,20 +578,25 @@ func (w *world) knowsAll(run uint64, recipients []string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, name := range recipients {
-		last, open := map[string]Message{}, map[string]map[int64]bool{}
+		last := map[string]Message{}
+		open := map[string]map[int64]bool{}
 		for _, m := range w.inbox[name] {
-			if last[m.ID] = m; open[m.ID] == nil {
+			last[m.ID] = m
+			if open[m.ID] == nil {
 				open[m.ID] = map[int64]bool{}
 			}
-			if open[m.ID][m.Began.UnixMilli()] = true; !m.Ended.IsZero() {
+			open[m.ID][m.Began.UnixMilli()] = true
+			if !m.Ended.IsZero() {
 				delete(open[m.ID], m.Began.UnixMilli())
 			}
 		}
+
 		for id, m := range last {
 			if _, exists := w.problems[id]; !exists && m.Ended.IsZero() {
 				w.t.Errorf("run %d: %s has no end of %+v", run, name, m)
 			}
 		}
+
 		for id := range w.problems {
 			if len(open[id]) == 0 {
 				w.t.Errorf("run %d: %s does not know of %s", run, name, id)

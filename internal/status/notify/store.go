@@ -90,15 +90,18 @@ func (k localStore) write(_ context.Context, changes []*fsm.RecordNotices) (err 
 	if len(changes) == 0 {
 		return nil
 	}
+
 	l := k.read()
 	for _, c := range changes {
 		if l, err = l.With(c); err != nil {
 			return err
 		}
 	}
+
 	k.r.mu.Lock()
 	k.r.own = l
 	k.r.mu.Unlock()
+
 	if err := k.r.host.Keep(l); err != nil {
 		k.r.log.Warn("this node's record of notifications cannot be stored, so a restart may repeat some, or lose their ends", "error", err)
 	}

@@ -38,18 +38,22 @@ const (
 )
 
 func (b *tracker) run(ctx context.Context) {
-	b.repeated, b.busy, b.ended = map[string]time.Time{}, map[string]bool{}, make(chan result)
+	b.repeated = map[string]time.Time{}
+	b.busy = map[string]bool{}
+	b.ended = make(chan result)
 	b.retries = retries{}
 	sending, abort := context.WithCancel(context.WithoutCancel(ctx))
 	var attempts sync.WaitGroup
 	defer attempts.Wait()
 	defer abort()
+
 	tick := time.NewTicker(b.r.timing.Every)
 	defer tick.Stop()
 	for {
 		select {
 		case res := <-b.ended:
-			if b.results = append(b.results, res); res.pause > 0 { // the next check may be minutes away
+			b.results = append(b.results, res)
+			if res.pause > 0 { // the next check may be minutes away
 				b.retries.of(res.recipient).pausedUntil[res.pausedNode] = time.Now().Add(res.pause)
 			}
 			b.record(ctx)
@@ -94,12 +98,14 @@ func (b *tracker) round(ctx context.Context) []attempt {
 		for _, res := range b.results { // the next leader resends deliveries that could not be recorded
 			delete(b.busy, res.recipient)
 		}
-		b.found, b.results = nil, nil
+		b.found = nil
+		b.results = nil
 		b.setAbsent(nil)
 		clear(b.repeated)
 		clear(b.retries)
 		return nil
 	}
+
 	if !time.Now().Before(b.nextCheck) {
 		b.check(ctx, s, d)
 	}
@@ -141,17 +147,20 @@ func (b *tracker) record(ctx context.Context) {
 
 // check checks the cluster for problems and updates the ledger.
 func (b *tracker) check(ctx context.Context, s NodeState, d duty) {
-	before, elsewhere := b.store.read(), b.store.elsewhere()
+	before := b.store.read()
+	elsewhere := b.store.elsewhere()
 	o := b.observe(ctx, s, d, newLedger(before).open())
 	o.admits = func(f Problem) bool {
 		own := f.Node == b.r.node || f.Witness == b.r.node
-		return len(elsewhere[f.ID].Told) == 0 && (d == reportAll || d == reportOwn && own)
+		return len(elsewhere[f.ID].Told) == 0 && (d == reportAll || (d == reportOwn && own))
 	}
+
 	b.retries.recordRenewals(o.outlets)
 	b.found = map[string]Problem{}
 	for _, f := range slices.Backward(o.found) {
 		b.found[f.ID] = f
 	}
+
 	b.change(ctx, before, func(l *ledger) {
 		l.updateRecipients(o)
 		l.dropDuplicates(elsewhere)
@@ -161,8 +170,10 @@ func (b *tracker) check(ctx context.Context, s NodeState, d duty) {
 				l.end(n, o.now)
 			}
 		}
+
 		quiet, left := l.updateNotices(o, b.r.timing, b.absentSince)
-		if b.setAbsent(quiet); left > 0 {
+		b.setAbsent(quiet)
+		if left > 0 {
 			b.r.log.Warn("there are too many problems to report them all; the most urgent come first", "left out", left)
 		}
 		if d == finish && len(l.List) == 0 {
@@ -175,7 +186,8 @@ func (b *tracker) check(ctx context.Context, s NodeState, d duty) {
 func (b *tracker) setAbsent(quiet map[string]time.Time) {
 	b.r.mu.Lock()
 	defer b.r.mu.Unlock()
-	b.absentSince, b.r.absent[b.store] = quiet, slices.Collect(maps.Keys(quiet))
+	b.absentSince = quiet
+	b.r.absent[b.store] = slices.Collect(maps.Keys(quiet))
 }
 
 // observe polls this node and the others. Only the witness of a notice can report that it is resolved.
@@ -188,19 +200,22 @@ func (b *tracker) observe(ctx context.Context, s NodeState, d duty, open map[str
 		}
 		witnessed[node] = append(witnessed[node], cluster.Notice{ID: n.ID, Kind: n.Kind, Node: n.Node, Subject: n.Subject})
 	}
+
 	questions := map[string]Query{}
 	for _, node := range s.Answering {
 		if look := d == reportAll || len(witnessed[node]) > 0; look || slices.Contains(s.Notifying, node) || b.hasRecipientOn(node) {
 			questions[node] = Query{Look: look, Open: witnessed[node]}
 		}
 	}
+
 	reports := b.r.ask(ctx, questions)
 	began := time.Now()
 	own := b.r.outletReport()
 	own.Observation = b.r.host.Look(d > finish || len(open) > 0, witnessed[b.r.node])
 	reports[b.r.node] = own
 	took := time.Since(began)
-	b.nextCheck, b.lastTook = began.Add(min(checkPauseFactor*min(took, b.lastTook), maxPause)), took
+	b.nextCheck = began.Add(min(checkPauseFactor*min(took, b.lastTook), maxPause))
+	b.lastTook = took
 
 	o := clusterReport{now: now(), outlets: map[string][]Outlet{}, resolved: map[string]bool{},
 		gone: func(node string) bool { return node != "" && s.Members != nil && !slices.Contains(s.Members, node) }}
@@ -209,12 +224,14 @@ func (b *tracker) observe(ctx context.Context, s NodeState, d duty, open map[str
 		if !answered {
 			continue
 		}
-		o.outlets[node], o.found = report.Outlets, append(o.found, report.Found...)
+		o.outlets[node] = report.Outlets
+		o.found = append(o.found, report.Found...)
 		b.retries.recordPauses(node, report, began)
 		for _, n := range witnessed[node] {
 			o.resolved[n.ID] = slices.Contains(report.Over, n.ID)
 		}
 	}
+
 	slices.SortStableFunc(o.found, func(a, b Problem) int { return rank(b.Severity) - rank(a.Severity) })
 	return o
 }

@@ -88,6 +88,7 @@ func play(t *testing.T, nodes int, story func(*world)) {
 			name := fmt.Sprint("node", i+1)
 			w.nodes[name] = &machine{name: name}
 		}
+
 		for _, name := range w.names() {
 			time.Sleep(1100 * time.Millisecond) // so that their rounds differ
 			w.start(name)
@@ -177,9 +178,11 @@ func (w *world) add(r Recipient, nodes ...string) {
 		}
 		return err
 	}
+
 	for name, m := range w.nodes {
 		if len(nodes) == 0 || slices.Contains(nodes, name) {
-			if m.recipients = append(m.recipients, r); m.process != nil {
+			m.recipients = append(m.recipients, r)
+			if m.process != nil {
 				m.process.reporter.SetRecipients(m.recipients)
 			}
 		}
@@ -190,11 +193,14 @@ func (w *world) add(r Recipient, nodes ...string) {
 func (w *world) receive(ctx context.Context, name string, messages []Message) error {
 	w.mu.Lock()
 	w.tries[name] = append(w.tries[name], time.Now())
-	broken, delay := w.broken[name] || w.broken[name+" from "+messages[0].Sender], w.delay[name]
+	broken := w.broken[name] || w.broken[name+" from "+messages[0].Sender]
+	delay := w.delay[name]
 	stop, limited := w.limited[name]
-	if delete(w.limited, name); limited {
+	delete(w.limited, name)
+	if limited {
 		messages = messages[:stop.Accepted]
 	}
+
 	if !broken && len(messages) > 0 && w.nodes[messages[0].Sender].process != nil {
 		w.inbox[name] = append(w.inbox[name], messages...)
 		for _, m := range messages {
@@ -202,11 +208,13 @@ func (w *world) receive(ctx context.Context, name string, messages []Message) er
 		}
 	}
 	w.mu.Unlock()
+
 	select {
 	case <-time.After(delay):
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+
 	if limited {
 		return stop
 	}
@@ -223,7 +231,7 @@ func (w *world) judge(m Message) {
 		return slices.ContainsFunc(spans, func(s span) bool { return !at.Before(s.from) && (s.to.IsZero() || at.Before(s.to)) })
 	}
 	switch {
-	case !known || m.Kind == KindApproval || w.nodes[m.Node] != nil && w.nodes[m.Node].removed:
+	case !known || m.Kind == KindApproval || (w.nodes[m.Node] != nil && w.nodes[m.Node].removed):
 	case !existed(m.Began), time.Since(m.Began) < Default.Bad:
 		w.t.Errorf("a problem that has not lasted: %+v", m)
 	case !m.Ended.IsZero() && (existed(m.Ended) || time.Since(m.Ended) < Default.Clear):
@@ -281,15 +289,18 @@ func (p *process) Standing() NodeState {
 			s.Members = append(s.Members, name)
 		}
 		if m != p.machine && p.reaches(m) {
-			if s.Answering = append(s.Answering, name); len(m.recipients) > 0 {
+			s.Answering = append(s.Answering, name)
+			if len(m.recipients) > 0 {
 				s.Notifying = append(s.Notifying, name)
 			}
 		}
 	}
+
 	switch {
 	case !p.alive():
 	case p.removed:
-		s.Role, s.Members = Outside, []string{p.name}
+		s.Role = Outside
+		s.Members = []string{p.name}
 	case !p.majority(p.machine):
 		s.Role = Alone
 	case p.older && (len(s.Answering) == 0 || p.name < s.Answering[0]):
@@ -297,6 +308,7 @@ func (p *process) Standing() NodeState {
 	case !p.older && p.leader == p.name:
 		s.Role = Leader
 	}
+
 	return s
 }
 
@@ -305,33 +317,39 @@ func (p *process) Look(all bool, open []cluster.Notice) (s Observation) {
 	time.Sleep(time.Duration(p.stall.Swap(0)) * time.Second)
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
 	p.looks++
 	majority := p.majority(p.machine)
 	own := func(kind string) Problem {
 		return Problem{ID: kind + "-" + p.name, Kind: kind, Node: p.name, Witness: p.name, Severity: "bad"}
 	}
+
 	if p.sealed {
 		return Observation{Found: []Problem{own("sealed")}}
 	}
 	if !majority {
 		s.Found = append(s.Found, own("alone"))
 	}
+
 	for _, id := range slices.Sorted(maps.Keys(p.problems)) {
-		if f := p.problems[id]; f.Node == p.name || f.Node == "" && all && majority {
+		if f := p.problems[id]; f.Node == p.name || (f.Node == "" && all && majority) {
 			s.Found = append(s.Found, f)
 		}
 	}
+
 	for _, r := range p.replica.Recipients {
 		if all && Failing(r) {
 			s.Found = append(s.Found, Problem{ID: "fails-" + r.Name, Kind: KindRecipient, Subject: r.Name, Severity: "bad"})
 		}
 	}
+
 	found := map[string]bool{}
 	for _, f := range s.Found {
 		found[f.ID] = true
 	}
+
 	for _, n := range open {
-		if !found[n.ID] && (n.Node != "" || all && majority) {
+		if !found[n.ID] && (n.Node != "" || (all && majority)) {
 			s.Over = append(s.Over, n.ID)
 		}
 	}
@@ -377,7 +395,8 @@ func (p *process) Share(_ context.Context, c *fsm.RecordNotices) (err error) {
 		if p.older || len(c.Put)+len(c.Drop) > fsm.MaxNoticeChanges {
 			p.t.Errorf("the cluster does not take this command: %+v", c)
 		}
-		if err = errors.New("not written"); p.alive() && p.majority(p.machine) && !p.full {
+		err = errors.New("not written")
+		if p.alive() && p.majority(p.machine) && !p.full {
 			p.shared, err = p.shared.With(c)
 			p.writes++
 		}

@@ -34,13 +34,18 @@ func (a Alert) Text() string {
 	if len(a.Causes) == 1 {
 		return first.Text
 	}
+
 	var nodes, subjects []string
 	for _, p := range Separate(a.Causes) {
-		nodes, subjects = append(nodes, p.Node), append(subjects, p.Subject)
+		nodes = append(nodes, p.Node)
+		subjects = append(subjects, p.Subject)
 	}
-	nodes, subjects = slices.Compact(slices.Sorted(slices.Values(nodes))), slices.Compact(slices.Sorted(slices.Values(subjects)))
+
+	nodes = slices.Compact(slices.Sorted(slices.Values(nodes)))
+	subjects = slices.Compact(slices.Sorted(slices.Values(subjects)))
 	kind := KindOf(first.Kind)
 	alike := func(name string, values []string) bool { return len(values) == 1 || !strings.Contains(kind.Says, name) }
+
 	// The singular sentence covers all causes, unless they differ in what it names or the kind counts them.
 	if alike("{node}", nodes) && alike("{subject}", subjects) && !strings.Contains(kind.plural, "{count}") {
 		return kind.Sentence(nodes[0], subjects[0])
@@ -85,29 +90,36 @@ func (v *Situation) group(problems []Problem) (list []Alert) {
 		kind string // or the work that resolves it
 		note bool
 	}
-	causes, at := newCauseIndex(v, problems), map[heading]int{}
+
+	causes := newCauseIndex(v, problems)
+	at := map[heading]int{}
 	for i, p := range problems {
 		root := causes.root(i)
 		h := heading{cmp.Or(string(problems[root].awaits), problems[root].Kind), problems[root].note()}
 		if _, has := at[h]; !has {
-			at[h], list = len(list), append(list, Alert{Severity: p.Severity})
+			at[h] = len(list)
+			list = append(list, Alert{Severity: p.Severity})
 		}
+
 		a := &list[at[h]]
 		if rank(p.Severity) < rank(a.Severity) {
 			a.Severity = p.Severity
 		}
+
 		if root == i && (len(a.Causes) == 0 || a.Causes[0].Kind == p.Kind) {
 			a.Causes = append(a.Causes, p)
 		} else {
 			a.Effects = append(a.Effects, p)
 		}
 	}
+
 	order := func(a Alert) int {
 		if a.Note() {
 			return len(Severities) + rank(a.Severity)
 		}
 		return rank(a.Severity)
 	}
+
 	slices.SortStableFunc(list, func(a, b Alert) int { return cmp.Compare(order(a), order(b)) })
 	return list
 }
@@ -150,7 +162,7 @@ func (c causeIndex) root(i int) int {
 			keys = causes(c, p)
 		}
 		j := slices.IndexFunc(keys, c.has)
-		if j < 0 || cause >= 0 && c.index[keys[j]] != cause {
+		if j < 0 || (cause >= 0 && c.index[keys[j]] != cause) {
 			return i
 		}
 		cause = c.index[keys[j]]
@@ -205,7 +217,8 @@ func (v *Situation) Diverged() bool { return len(v.obstructed(acts.Diverged)) > 
 
 // NodeMarks returns the state of each node. A node is healthy only if it reports no problem and no other node knows of one.
 func (v *Situation) NodeMarks(alerts []Alert) map[string]words.Mark {
-	fails, warned := map[string]bool{}, v.lackingKeys()
+	fails := map[string]bool{}
+	warned := v.lackingKeys()
 	for _, a := range alerts {
 		for _, p := range Separate(a.Problems()) {
 			switch {
@@ -217,7 +230,9 @@ func (v *Situation) NodeMarks(alerts []Alert) map[string]words.Mark {
 			}
 		}
 	}
-	marks, older := map[string]words.Mark{}, v.State.Older()
+
+	marks := map[string]words.Mark{}
+	older := v.State.Older()
 	for name := range v.State.Nodes {
 		switch {
 		case !v.Seen[name].Runs():
@@ -236,18 +251,20 @@ func (v *Situation) NodeMarks(alerts []Alert) map[string]words.Mark {
 			marks[name] = healthy
 		}
 	}
+
 	return marks
 }
 
 // AlertsOf returns the reasons for the mark of a node: the alerts that concern it, and the keys that it lacks.
 func (v *Situation) AlertsOf(name string, alerts []Alert) (list []Alert) {
 	older := slices.Contains(v.State.Older(), name)
-	concerns := func(p Problem) bool { return !p.note() && (p.Node == name || older && p.Kind == upgrading.Code) }
+	concerns := func(p Problem) bool { return !p.note() && (p.Node == name || (older && p.Kind == upgrading.Code)) }
 	for _, a := range alerts {
 		if slices.ContainsFunc(Separate(a.Problems()), concerns) {
 			list = append(list, a)
 		}
 	}
+
 	var missing, incomplete []*coverage.KeyCoverage
 	for i := range v.Coverage {
 		switch k := &v.Coverage[i]; {
@@ -257,6 +274,7 @@ func (v *Situation) AlertsOf(name string, alerts []Alert) (list []Alert) {
 			missing = append(missing, k)
 		}
 	}
+
 	return slices.Concat(list, keyAlerts(keysMissing, "missing", name, missing), keyAlerts(keysIncomplete, "incomplete", name, incomplete))
 }
 
@@ -266,7 +284,8 @@ func keyAlerts(kind *Kind, state, name string, keys []*coverage.KeyCoverage) []A
 		return nil
 	}
 	p := kind.problem(name, "").withSeverity(Warn)
-	if k := keys[0]; len(keys) == 1 {
+	k := keys[0]
+	if len(keys) == 1 {
 		p = p.withText("The key %s of slot %s is %s on %s.", KeyName(k.Key), k.Slot, state, name).
 			addRemedy("Its page shows why and what to do.").withLink(paths.Key(k.Slot, k.Key.Fingerprint), "Show key")
 	} else {
@@ -287,17 +306,20 @@ func (v *Situation) lackingKeys() map[string]bool {
 	if v.Summary.Gaps+v.Summary.Incomplete == 0 {
 		return nodes
 	}
+
 	for _, g := range coverage.Groups(v.Coverage) {
 		k := g.KeyCoverage
-		gap, incomplete := v.openGap(k), v.StaysIncomplete(k)
+		gap := v.openGap(k)
+		incomplete := v.StaysIncomplete(k)
 		if !gap && !incomplete {
 			continue
 		}
 		for name, p := range k.Nodes {
-			if gap && p.Gap() || incomplete && p == coverage.Incomplete {
+			if (gap && p.Gap()) || (incomplete && p == coverage.Incomplete) {
 				nodes[name] = true
 			}
 		}
 	}
+
 	return nodes
 }

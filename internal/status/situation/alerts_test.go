@@ -14,7 +14,9 @@ import (
 
 // Whatever problems come together, each is in exactly one alert, and none is shown as less urgent than it is.
 func TestGroupingLosesNothing(t *testing.T) {
-	random, all, effects := rand.New(rand.NewPCG(1, 2)), Kinds(), 0
+	random := rand.New(rand.NewPCG(1, 2))
+	all := Kinds()
+	effects := 0
 	pick := func(list ...string) string { return list[random.IntN(len(list))] }
 	for range 500 {
 		now := time.Now()
@@ -31,30 +33,38 @@ func TestGroupingLosesNothing(t *testing.T) {
 			}
 			problems = append(problems, p)
 		}
+
 		slices.SortStableFunc(problems, byUrgency)
-		alerts, seen, headings := v.group(problems), map[string]int{}, map[string]bool{}
+		alerts := v.group(problems)
+		seen := map[string]int{}
+		headings := map[string]bool{}
 		for i, a := range alerts {
 			effects += len(a.Effects)
 			heading := fmt.Sprint(a.Causes[0].Kind, a.Note(), a.Causes[0].Passing())
 			if headings[heading] || a.Text() == "" {
 				t.Fatalf("%s is listed twice, or has no text", heading)
 			}
+
 			headings[heading] = true
 			if before := alerts[max(0, i-1)]; !a.Note() && (before.Note() || rank(a.Severity) < rank(before.Severity)) {
 				t.Fatalf("%+v comes after %+v", a, before)
 			}
+
 			for _, p := range a.Problems() {
-				if seen[p.Text]++; rank(p.Severity) < rank(a.Severity) || a.Note() && !p.note() {
+				seen[p.Text]++
+				if rank(p.Severity) < rank(a.Severity) || (a.Note() && !p.note()) {
 					t.Fatalf("%+v is hidden in %+v", p, a)
 				}
 			}
 		}
+
 		for _, p := range problems {
 			if seen[p.Text] != 1 {
 				t.Fatalf("%+v is in %d alerts", p, seen[p.Text])
 			}
 		}
 	}
+
 	if effects < 100 {
 		t.Errorf("only %d problems had a cause", effects)
 	}

@@ -78,6 +78,7 @@ func (b Backups) mark(r fsm.BackupRun, now time.Time) words.Mark {
 	case b.Coverage.Known && r.Opens != b.Opens:
 		return words.Mark{Tone: words.Warn, Icon: "warn", Word: "None usable"}
 	}
+
 	return words.Mark{Tone: words.Mute, Icon: "check", Word: "Stored"}
 }
 
@@ -117,7 +118,7 @@ type KeyCount struct {
 // Counts returns the keys by status: those that are backed up, those that are not, and the others if there are any.
 func (b Backups) Counts() (list []KeyCount) {
 	for _, s := range catalog.Statuses {
-		if n := b.Coverage.Count[s]; n > 0 || s == catalog.Good || s == catalog.Missing && b.Coverage.Known {
+		if n := b.Coverage.Count[s]; n > 0 || s == catalog.Good || (s == catalog.Missing && b.Coverage.Known) {
 			list = append(list, KeyCount{words.BackedUpMark(s), n})
 		}
 	}

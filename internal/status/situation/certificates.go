@@ -42,14 +42,17 @@ type certifiedKey struct {
 }
 
 func (k *certifiedKey) add(_ string, h fsm.Held) {
-	if k.fingerprint = h.Fingerprint; h.Certs == "" {
+	k.fingerprint = h.Fingerprint
+	if h.Certs == "" {
 		return
 	}
-	i := slices.IndexFunc(k.copies, func(o fsm.Held) bool { return o.Certs == h.Certs || o.Stored == h.Stored && h.Stored != "" })
+
+	i := slices.IndexFunc(k.copies, func(o fsm.Held) bool { return o.Certs == h.Certs || (o.Stored == h.Stored && h.Stored != "") })
 	if i < 0 {
 		k.copies = append(k.copies, h)
 		return
 	}
+
 	same := &k.copies[i]
 	if h.StoredSince.After(same.StoredSince) {
 		*same, h = h, *same
@@ -62,16 +65,19 @@ func (k *certifiedKey) finish() {
 	if len(k.copies) == 0 {
 		return
 	}
+
 	latest := slices.MaxFunc(k.copies, func(a, b fsm.Held) int { return a.StoredSince.Compare(b.StoredSince) })
 	k.label = KeyName(coverage.KeyName{ID: latest.ID, Label: latest.Label, Fingerprint: k.fingerprint})
 	for _, h := range k.copies {
 		if h.StoredSince.Before(latest.StoredSince) {
 			continue
 		}
+
 		summaries := h.Summaries.Items()
 		if len(summaries) == 0 {
 			k.unreported = append(k.unreported, h.Certs.List()...)
 		}
+
 		for _, c := range summaries {
 			if c.Unreadable {
 				k.reported.Unreadable = true
@@ -80,6 +86,7 @@ func (k *certifiedKey) finish() {
 			}
 		}
 	}
+
 	k.copies = nil
 }
 
@@ -129,18 +136,24 @@ func (c *certificatesCache) of(s *cluster.State) certifiedKeys {
 	if c.keys != nil && cow.Same(s.Keys, c.held) {
 		return c.keys
 	}
-	tables, keys := map[string]*keycache.Table[certifiedKey]{}, certifiedKeys{}
+
+	tables := map[string]*keycache.Table[certifiedKey]{}
+	keys := certifiedKeys{}
 	for slot, held := range s.Keys {
 		table := c.tables[slot]
 		if table == nil {
 			table = &keycache.Table[certifiedKey]{Add: (*certifiedKey).add, Finish: (*certifiedKey).finish,
 				Compare: func(a, b *certifiedKey) int { return cmp.Compare(a.fingerprint, b.fingerprint) }}
 		}
-		if tables[slot], keys[slot] = table, c.keys[slot]; !cow.Same(held, c.held[slot]) {
+		tables[slot], keys[slot] = table, c.keys[slot]
+		if !cow.Same(held, c.held[slot]) {
 			keys[slot] = slices.DeleteFunc(slices.Clone(table.Rows(held)), func(k *certifiedKey) bool { return k.label == "" })
 		}
 	}
-	c.held, c.tables, c.keys = s.Keys, tables, keys
+
+	c.held = s.Keys
+	c.tables = tables
+	c.keys = keys
 	return keys
 }
 
@@ -156,6 +169,7 @@ func (v *Situation) CertificatesOf(slot, fingerprint string) (c KeyCertificates,
 		}
 		k.finish()
 	}
+
 	if k == nil || k.label == "" {
 		return c, false
 	}
@@ -164,7 +178,10 @@ func (v *Situation) CertificatesOf(slot, fingerprint string) (c KeyCertificates,
 
 // checkCertificates sets Tasks, CAs and UnknownExpiry. Of the tasks of this node, it takes the keys that await their first certificate.
 func (v *Situation) checkCertificates(keys certifiedKeys) {
-	v.certified, v.Tasks, v.CAs, v.UnknownExpiry = keys, nil, nil, nil
+	v.certified = keys
+	v.Tasks = nil
+	v.CAs = nil
+	v.UnknownExpiry = nil
 	for _, slot := range slices.Sorted(maps.Keys(v.State.Slots)) {
 		for _, k := range keys[slot] {
 			if _, destroyed := v.State.Destruction(slot, k.fingerprint); !destroyed {
@@ -172,6 +189,7 @@ func (v *Situation) checkCertificates(keys certifiedKeys) {
 			}
 		}
 	}
+
 	slices.SortStableFunc(v.Tasks, func(a, b issuing.Task) int { return cmp.Or(a.Ends.Compare(b.Ends), cmp.Compare(a.Label, b.Label)) })
 	for _, t := range v.ownTasks {
 		if t.Ends.IsZero() && keys.find(t.Slot, t.Fingerprint) == nil {
@@ -188,6 +206,7 @@ func (v *Situation) checkKey(slot string, k *certifiedKey) {
 	if len(c.Own) == 0 {
 		return
 	}
+
 	b := c.Own[0]
 	if b.NeedsRenewal(v.Now) {
 		v.Tasks = append(v.Tasks, issuing.Task{Slot: slot, Label: k.label, Fingerprint: k.fingerprint, Ends: b.Ends})

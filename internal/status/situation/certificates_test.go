@@ -19,6 +19,7 @@ func TestExpiry(t *testing.T) {
 	summary := func(days int) fsm.CertificateSummary {
 		return fsm.CertificateSummary{SHA256: fmt.Sprintf("%024x%040x", days, 0), From: now.AddDate(-10, 0, 0), Until: now.AddDate(0, 0, days), CA: true}
 	}
+
 	held := func(changed int, list ...fsm.CertificateSummary) fsm.Held {
 		h := fsm.Held{Fingerprint: "ab", Label: "root", StoredSince: now.AddDate(0, 0, changed), Summaries: fsm.ListOf(list...)}
 		for _, c := range list {
@@ -26,7 +27,10 @@ func TestExpiry(t *testing.T) {
 		}
 		return h
 	}
-	soon, late, foreign := summary(9), summary(900), summary(901)
+
+	soon := summary(9)
+	late := summary(900)
+	foreign := summary(901)
 	foreign.Foreign = true
 	old := held(-1, soon)
 	old.Summaries = fsm.List[fsm.CertificateSummary]{}
@@ -64,9 +68,10 @@ func TestExpiry(t *testing.T) {
 		v.ownTasks = []issuing.Task{{Slot: "ca", Fingerprint: "ab"}} // outdated: it has a certificate by now
 		v.checkCertificates(cache.of(s))
 		list := slices.Concat(v.CertificateProblems(), v.unknownExpiryProblems())
-		if len(list) != min(len(c.want), 1) || len(list) == 1 && (!strings.HasPrefix(list[0].Text+" "+list[0].Remedy, c.want) || list[0].note()) {
+		if len(list) != min(len(c.want), 1) || (len(list) == 1 && (!strings.HasPrefix(list[0].Text+" "+list[0].Remedy, c.want) || list[0].note())) {
 			t.Errorf("%s: %+v", c.name, list)
 		}
+
 		known := c.want == "" || c.want == expires
 		if v.Sees(certificateExpires.of("", "ca", "ab")) != known || (len(v.CAs) == 1) != known {
 			t.Errorf("%s: known should be %v; CAs: %+v", c.name, known, v.CAs)

@@ -38,7 +38,8 @@ type round struct {
 // that, the result has Comparing set, and the last comparison or none. It is for display only.
 func (s *Source) Glance(m *node.Member) *Situation {
 	state := m.State()
-	if s = s.of(state); !isLarge(state) {
+	s = s.of(state)
+	if !isLarge(state) {
 		return s.Look(m)
 	}
 	return s.GlanceAt(func() *Situation { return s.gather(m) })
@@ -87,6 +88,7 @@ func (s *Source) runRounds() {
 	c := &s.comparer
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	for c.next != nil {
 		r := c.next
 		c.next = nil
@@ -99,17 +101,26 @@ func (s *Source) runRounds() {
 		c.last = &last
 		close(r.done)
 	}
+
 	c.running = false
 }
 
 // withEarlier completes a situation with the comparison of an earlier one, which may be nil.
 func (v *Situation) withEarlier(last *Situation) *Situation {
-	if v.Comparing = true; last == nil {
-		v.certified, v.backedUp = certifiedKeys{}, func() backedUp { return backedUp{Coverage: catalog.Coverage{Guards: catalog.Unknown}} }
+	v.Comparing = true
+	if last == nil {
+		v.certified = certifiedKeys{}
+		v.backedUp = func() backedUp { return backedUp{Coverage: catalog.Coverage{Guards: catalog.Unknown}} }
 		return v
 	}
-	v.Compared, v.Coverage, v.Summary, v.Turn, v.Waiting = last.Now, last.Coverage, last.Summary, last.Turn, last.Waiting
-	v.backedUp, v.localOnly = last.backedUp, false
+
+	v.Compared = last.Now
+	v.Coverage = last.Coverage
+	v.Summary = last.Summary
+	v.Turn = last.Turn
+	v.Waiting = last.Waiting
+	v.backedUp = last.backedUp
+	v.localOnly = false
 	v.checkCertificates(last.certified)
 	return v
 }

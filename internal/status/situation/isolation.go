@@ -35,7 +35,11 @@ func (v *Situation) conceal() {
 	if !h.Any() {
 		return
 	}
-	v.Limits, v.Needs, v.Modules, v.Seen = access.Shown(h, v.Limits), access.Shown(h, v.Needs), access.Shown(h, v.Modules), access.Shown(h, v.Seen)
+
+	v.Limits = access.Shown(h, v.Limits)
+	v.Needs = access.Shown(h, v.Needs)
+	v.Modules = access.Shown(h, v.Modules)
+	v.Seen = access.Shown(h, v.Seen)
 	for name, seen := range v.Seen {
 		seen.Health.Unlisted = maps.Clone(seen.Health.Unlisted)
 		maps.DeleteFunc(seen.Health.Unlisted, func(label string, _ int) bool { return h.Slot(label) })
@@ -44,6 +48,7 @@ func (v *Situation) conceal() {
 		}
 		v.Seen[name] = seen
 	}
+
 	v.AppHolds = access.Shown(h, v.AppHolds)
 	for name, why := range v.AppWaits {
 		v.AppWaits[name] = h.Redact(why)

@@ -50,6 +50,7 @@ func (s SlotCopies) Mark() words.Mark {
 	case len(s.Absent) > 0:
 		return words.Mark{Tone: words.Mute, Icon: "info", Word: "Slot not on " + s.Absent.String()}
 	}
+
 	return words.Mark{Tone: words.OK, Icon: "ok", Word: "Complete"}
 }
 
@@ -59,6 +60,7 @@ func (v *Situation) Copies() (list []SlotCopies) {
 	for _, k := range coverage.Groups(v.Coverage) {
 		keys[k.Slot] = append(keys[k.Slot], k)
 	}
+
 	for label, slot := range v.State.Slots {
 		s := SlotCopies{Slot: label, Policy: slot.Sync}
 		s.Absent = slices.DeleteFunc(v.Names(), func(name string) bool { _, has := slot.Seats[name]; return has })
@@ -67,6 +69,7 @@ func (v *Situation) Copies() (list []SlotCopies) {
 			s.count(k, v.Unconfirmed(k.KeyCoverage))
 			v.offer(offers, k)
 		}
+
 		for _, name := range append([]string{v.Node}, slices.Sorted(maps.Keys(offers))...) { // this node wins a tie
 			if offers[name].Keys > s.Offer.Keys {
 				s.Offer = offers[name]
@@ -75,6 +78,7 @@ func (v *Situation) Copies() (list []SlotCopies) {
 		slices.Sort(s.Offer.To)
 		list = append(list, s)
 	}
+
 	slices.SortFunc(list, func(a, b SlotCopies) int {
 		return cmp.Or(b.Missing-a.Missing, b.Incomplete-a.Incomplete, cmp.Compare(a.Slot, b.Slot))
 	})
@@ -116,7 +120,9 @@ func (v *Situation) offer(offers map[string]Offer, k coverage.Group) {
 	if k.Complete() {
 		return
 	}
-	seats, reports := v.State.Slots[k.Slot].Seats, v.State.Keys[k.Slot]
+
+	seats := v.State.Slots[k.Slot].Seats
+	reports := v.State.Keys[k.Slot]
 	var to []string
 	for name, p := range k.Nodes {
 		if p != coverage.Missing && p != coverage.Unknown && p != coverage.SlotDown {
@@ -126,9 +132,11 @@ func (v *Situation) offer(offers map[string]Offer, k coverage.Group) {
 			to = append(to, name)
 		}
 	}
+
 	if len(to) == 0 {
 		return
 	}
+
 	for _, from := range k.Holders {
 		if seats[from].State != fsm.Active || !v.Seen[from].Answers || reports[from].Keys[k.Key.Fingerprint].Obstacle != "" {
 			continue
@@ -152,13 +160,16 @@ type Lack struct {
 
 // BackupLacks returns the Lack of each node, according to the last reports.
 func (v *Situation) BackupLacks() map[string]Lack {
-	all, hindered := map[string]int{}, map[string][]string{}
+	all := map[string]int{}
+	hindered := map[string][]string{}
 	for i := range v.Coverage {
 		k := &v.Coverage[i]
-		if all[k.Slot]++; !k.Unhindered() {
+		all[k.Slot]++
+		if !k.Unhindered() {
 			hindered[k.Slot] = append(hindered[k.Slot], k.Key.Fingerprint)
 		}
 	}
+
 	lacks := map[string]Lack{}
 	for _, label := range slices.Sorted(maps.Keys(all)) {
 		for name := range v.State.Nodes {
@@ -175,6 +186,7 @@ func (v *Situation) BackupLacks() map[string]Lack {
 			lacks[name] = l
 		}
 	}
+
 	return lacks
 }
 
@@ -251,7 +263,7 @@ func (f KeyFilter) shows(k *coverage.KeyCoverage) bool {
 		return f.Node == "" || slices.Contains(k.Holders, f.Node)
 	case ShowGaps:
 		p := k.Nodes[f.Node]
-		return (k.Accepted == nil || k.Incomplete()) && (f.Node == "" && !k.Complete() || f.Node != "" && p != coverage.Present && p != coverage.LeftOut)
+		return (k.Accepted == nil || k.Incomplete()) && ((f.Node == "" && !k.Complete()) || (f.Node != "" && p != coverage.Present && p != coverage.LeftOut))
 	case ShowAlone:
 		return k.Single() && (f.Node == "" || slices.Contains(k.Holders, f.Node))
 	case showStuck:
@@ -261,6 +273,7 @@ func (f KeyFilter) shows(k *coverage.KeyCoverage) bool {
 	case showCerts:
 		return k.Differ && (f.Node == "" || slices.Contains(k.Holders, f.Node))
 	}
+
 	i := slices.IndexFunc(KeyChoices, func(c KeyChoice) bool { return c.Word == f.Show })
 	if f.Node == "" {
 		return k.Has(KeyChoices[i].presence)

@@ -87,7 +87,7 @@ func KindOf(code string) Kind {
 // IsLocal reports whether the other nodes learn of the problems of a kind only from the node that finds them.
 func (v *Situation) IsLocal(code string) bool {
 	k := KindOf(code)
-	return k.Local || k.LocalBefore > 0 && v.State.Protocol() < k.LocalBefore
+	return k.Local || (k.LocalBefore > 0 && v.State.Protocol() < k.LocalBefore)
 }
 
 // Sentence returns Says for a node and subject.
@@ -139,7 +139,7 @@ func Separate(list []Problem) (all []Problem) {
 // of a node that is offline are not listed, and neither are the keys that a closed slot lacks.
 func (v *Situation) Sees(id Identity) bool {
 	k := KindOf(id.Kind)
-	if v.excluded() || k.Local && id.Node != "" && id.Node != v.Node {
+	if v.excluded() || (k.Local && id.Node != "" && id.Node != v.Node) {
 		return false
 	}
 	return k.visible == nil || k.visible(v, id)

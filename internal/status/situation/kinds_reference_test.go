@@ -103,5 +103,6 @@ func TestAlertReference(t *testing.T) {
 		fmt.Fprintf(&b, "\n### %s\n**%s** %s\n\nSeverity: `%s`. Notifications have %s.\n",
 			k.Code, k.Sentence("_node_", "_subject_"), command.ReplaceAllString(remedy, "`$1`"), k.severity, messages)
 	}
+
 	hsmtest.Passage{Path: "../../../docs/reference/alerts.md", By: "make docs, from internal/status/situation"}.Check(t, b.String(), *update)
 }

@@ -27,17 +27,21 @@ func TestKindsAreDeclaredWithTheirDetectors(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	declaration, literal := regexp.MustCompile(`(\w+) += define\(Kind\{`), regexp.MustCompile(`[^\]\w]Problem\{|\]Problem\{\s*\{`)
+
+	declaration := regexp.MustCompile(`(\w+) += define\(Kind\{`)
+	literal := regexp.MustCompile(`[^\]\w]Problem\{|\]Problem\{\s*\{`)
 	found := 0
 	for _, name := range files {
 		source, err := os.ReadFile(name)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		// source.go converts the problems that other nodes report.
 		if literal.Match(source) && name != "kinds.go" && name != "source.go" && !strings.HasSuffix(name, "_test.go") {
 			t.Errorf("%s has a Problem literal: declare a kind and call its problem method", name)
 		}
+
 		for _, m := range declaration.FindAllSubmatch(source, -1) {
 			found++
 			if len(regexp.MustCompile(`\b`+string(m[1])+`\b`).FindAll(source, 2)) < 2 {
@@ -45,6 +49,7 @@ func TestKindsAreDeclaredWithTheirDetectors(t *testing.T) {
 			}
 		}
 	}
+
 	if found != len(kinds) {
 		t.Errorf("%d of %d kinds were found in the source", found, len(kinds))
 	}

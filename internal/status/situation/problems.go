@@ -76,7 +76,8 @@ func (v *Situation) Problems() (list []Problem) {
 // withText replaces the sentence of the kind with a more specific one. Arguments may be phrases.
 func (p Problem) withText(format string, args ...any) Problem {
 	sentence := phrasef(format, args...)
-	p.Text, p.remoteText = sentence.local, sentence.remote
+	p.Text = sentence.local
+	p.remoteText = sentence.remote
 	return p
 }
 
@@ -86,7 +87,8 @@ func (p Problem) addRemedy(format string, args ...any) Problem {
 	if p.Remedy != "" {
 		remedy = phrasef("%s %s", phrase{p.Remedy, p.remoteRemedy}, remedy)
 	}
-	p.Remedy, p.remoteRemedy = remedy.local, remedy.remote
+	p.Remedy = remedy.local
+	p.remoteRemedy = remedy.remote
 	return p
 }
 
@@ -96,14 +98,16 @@ func (p Problem) withSeverity(severity string) Problem {
 }
 
 func (p Problem) withLink(path, action string) Problem {
-	p.Path, p.Action = path, action
+	p.Path = path
+	p.Action = action
 	return p
 }
 
 // ForOthers returns the problem as it is worded for other nodes and notifications: it names the node that found it,
 // and its texts are clipped. The argument is not needed, because the detector has written both wordings.
 func (p Problem) ForOthers(string) Problem {
-	p.Text, p.Remedy = Clip(cmp.Or(p.remoteText, p.Text)), Clip(cmp.Or(p.remoteRemedy, p.Remedy))
+	p.Text = Clip(cmp.Or(p.remoteText, p.Text))
+	p.Remedy = Clip(cmp.Or(p.remoteRemedy, p.Remedy))
 	return p
 }
 

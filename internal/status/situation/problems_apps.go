@@ -33,15 +33,18 @@ func (v *Situation) AppStates(a fsm.App) (list []AppState) {
 		if !a.On(name) && !ran {
 			continue
 		}
+
 		s := AppState{Node: name, Run: run, Hold: v.AppHolds[a.Name][name], Restarting: a.HasTurn(name, v.Now)}
 		if a.On(name) && a.Restart.Kind != fsm.RestartNone {
 			s.Waits = apps.AppWaits(v.State, a.Name, name)
 		}
+
 		if name == v.Node { // the local state is newer than the replicated one
 			if s.Waits = v.AppWaits[a.Name]; s.Waits == "" {
 				s.Again = v.AppAgain[a.Name]
 			}
 		}
+
 		for _, p := range lacking {
 			if p.Node == name && p.Subject == a.Name && (p.Kind == appLacksCode.Code || p.Kind == deliveryFailed.Code) {
 				s.NoCode = p.Text + " " + p.Remedy
@@ -49,6 +52,7 @@ func (v *Situation) AppStates(a fsm.App) (list []AppState) {
 		}
 		list = append(list, s)
 	}
+
 	return list
 }
 
@@ -74,6 +78,7 @@ func (v *Situation) codeProblemsOf(a fsm.App) (list []Problem) {
 		list = append(list, deliveryFailed.problem(v.Node, a.Name).withLink(paths.Application(a.Name), "Show application").
 			withText("Application %s cannot log in on %s: %s", a.Name, v.Node, words.Stopped(why)))
 	}
+
 	remedy := "Nobody knows a generated code. Choose a code delivery for the application (--codes), or change the mode of the slot."
 	lacks := Token.Generated
 	if a.Delivery.Delivers() {
@@ -81,23 +86,27 @@ func (v *Situation) codeProblemsOf(a fsm.App) (list []Problem) {
 			"If it gets the code in another way, list the slot under an application without code delivery."
 		lacks = func(t Token) bool { return t.Mode != fsm.Generated && !a.Delivery.Manual }
 	}
+
 	clients := slices.Collect(maps.Values(v.State.SigningClients))
 	for _, label := range a.Slots {
 		if !a.Delivery.Delivers() && slices.ContainsFunc(clients, func(c cluster.SigningClient) bool { return c.Slot == label && c.Enrolled() }) {
 			continue // it may be that PKCS#11 client, which needs no code
 		}
+
 		var parts []Problem
 		tokens := v.Tokens(label).Where(func(t Token) bool { return a.On(t.Node) && lacks(t) })
 		for _, t := range tokens {
 			parts = append(parts, appLacksCode.problem(t.Node, a.Name, label).addRemedy("%s", remedy).withLink(paths.Application(a.Name), "Show application").
 				withText("Application %s gets no authentication code for slot %s on %s.", a.Name, label, tokens.Nodes()))
 		}
+
 		if len(parts) > 0 {
 			p := parts[0]
 			p.Identity = ofAll(parts)
 			list = append(list, p)
 		}
 	}
+
 	return list
 }
 
@@ -124,6 +133,7 @@ func (v *Situation) restartProblems() (list []Problem) {
 		list = append(list, restartFailed.problem(v.Node, name).addRemedy("%s", remedy).withLink(paths.Application(name), "Show application").
 			withText("Application %s was not restarted on %s: %s", name, v.Node, words.Stopped(run.Detail)))
 	}
+
 	return list
 }
 
@@ -144,12 +154,14 @@ func (v *Situation) postponedRestarts() (list []Problem) {
 			}
 			nodes[h] = append(nodes[h], node)
 		}
+
 		for _, h := range holds {
 			list = append(list, restartPostponed.problem("", name).withLink(paths.Application(name), "Show application").
 				withText("The restart of application %s on %s is postponed, because %s", name, words.And(nodes[h]), words.Stopped(h.Cause)).
 				addRemedy(`%s To restart it anyway, use its page or "keyferry applications restart %s" on the node.`, h.Remedy, name))
 		}
 	}
+
 	return list
 }
 
@@ -186,6 +198,7 @@ func (v *Situation) signingProblems() (list []Problem) {
 		if advice := signing.CredentialAdvice(v.State, c, v.Now); advice != "" {
 			list = append(list, credentialDue.problem("", name).addRemedy("%s", advice).withLink(paths.SigningClient(name), "Show client"))
 		}
+
 		if end := c.Machine.Certificate.Until; c.Enrolled() && !c.Replicas && !c.Suspended && left > 0 && end.Before(c.Until) && end.Sub(v.Now) < renewalWarning {
 			remedy := fmt.Sprintf("It expires %s. Check that keyferry-client runs on %s and reaches a node.", v.relative(end), c.Machine.Name)
 			if !v.Now.Before(end) {
@@ -194,6 +207,7 @@ func (v *Situation) signingProblems() (list []Problem) {
 			list = append(list, clientNotRenewed.problem("", name).addRemedy("%s", remedy).withLink(paths.SigningClient(name), "Show client"))
 		}
 	}
+
 	return list
 }
 

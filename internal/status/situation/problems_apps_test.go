@@ -54,7 +54,7 @@ func TestCredentialOfReplicas(t *testing.T) {
 				Copies: []fsm.ClientCopy{{Certificate: c.inUse, Seen: now.Add(-time.Hour), Stopped: true}},
 				Machine: cluster.Machine{NodeKeys: strings.Fields(c.keys), Certificate: cluster.MachineCertificate{Hash: "new", Until: now.AddDate(0, 0, c.current)},
 					Previous: cluster.MachineCertificate{Hash: "old", Until: now.AddDate(0, 0, c.previous)}}}}}}
-		if got := v.signingProblems(); len(got) != min(len(c.says), 1) || len(got) > 0 && !strings.Contains(got[0].Remedy, c.says) {
+		if got := v.signingProblems(); len(got) != min(len(c.says), 1) || (len(got) > 0 && !strings.Contains(got[0].Remedy, c.says)) {
 			t.Errorf("%+v: %+v", c, got)
 		}
 	}

@@ -45,6 +45,7 @@ func (v *Situation) auditFileProblems() (list []Problem) {
 		list = append(list, auditGap.problem(v.Node, "").
 			withText("In the audit log of %s, %s missing, and no node that answers has them.", v.Node, audit.EntriesAre(a.MissingFrom, a.MissingTo)))
 	}
+
 	var damaged, deleted []string
 	severity := Info // of deleted files, while all were replaced
 	for _, f := range a.Faults {
@@ -52,16 +53,19 @@ func (v *Situation) auditFileProblems() (list []Problem) {
 			damaged = append(damaged, f.String())
 			continue
 		}
-		if deleted = append(deleted, f.String()); !f.Replaced && a.MissingTo > 0 {
+		deleted = append(deleted, f.String())
+		if !f.Replaced && a.MissingTo > 0 {
 			severity = Warn
 		}
 	}
+
 	if damaged != nil {
 		list = append(list, auditFileDamaged.problem(v.Node, "").withText("In %s on %s, %s.", a.Directory, v.Node, someFaults(damaged)))
 	}
 	if deleted != nil {
 		list = append(list, auditFileDeleted.problem(v.Node, "").withSeverity(severity).withText("In %s on %s, %s.", a.Directory, v.Node, someFaults(deleted)))
 	}
+
 	for _, c := range a.Copies {
 		if c.Error != "" {
 			list = append(list, auditNotBackedUp.problem(v.Node, c.Destination).

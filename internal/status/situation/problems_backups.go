@@ -39,19 +39,24 @@ func (v *Situation) backupProblems() (list []Problem) {
 	if v.localOnly {
 		return nil
 	}
+
 	b := NewBackups(v)
 	if n := len(b.Still); n > 0 && len(b.After.Nodes) == 0 { // a restore by an older program has no checklist
 		list = append(list, accountsDisabled.problem("", "").
 			withText("%s %s disabled since the cluster was restored: %s.", words.Plural(n, "account"), words.Are(n), words.And(b.Still)))
 	}
+
 	if b.Code == nil {
-		p, lost := noBackups.problem("", ""), "its accounts, policies and audit log"
+		p := noBackups.problem("", "")
+		lost := "its accounts, policies and audit log"
 		if n := b.Coverage.Count[catalog.Missing]; n > 0 {
-			p.Severity, lost = Warn, words.Plural(n, "key")+" and "+lost
+			p.Severity = Warn
+			lost = words.Plural(n, "key") + " and " + lost
 		}
 		return append(list, p.addRemedy("If all nodes are lost, so are %s.", lost).
 			addRemedy("A security officer can create the recovery code; then nodes create backups automatically."))
 	}
+
 	if !b.Code.Confirmed {
 		list = append(list, codeOutdated.problem("", ""))
 	}
@@ -85,10 +90,13 @@ var (
 // keyProblems reports the keys that lack a good backup, with one problem for each status and cause.
 func (b Backups) keyProblems() (list []Problem) {
 	for _, status := range []catalog.Status{catalog.Missing, catalog.Outdated} {
-		kind, state := keysNotBackedUp, "in no backup that can be restored"
+		kind := keysNotBackedUp
+		state := "in no backup that can be restored"
 		if status == catalog.Outdated {
-			kind, state = keysBackupOld, "backed up only with earlier names or certificates"
+			kind = keysBackupOld
+			state = "backed up only with earlier names or certificates"
 		}
+
 		all := b.Coverage.With(status)
 		for _, cause := range catalog.Causes {
 			keys := slices.DeleteFunc(slices.Clone(all), func(k catalog.Key) bool { return k.Cause != cause })
@@ -103,6 +111,7 @@ func (b Backups) keyProblems() (list []Problem) {
 			list = append(list, p.until(nextBackup, cause == catalog.Pending && b.situation().keysFollow(keys)))
 		}
 	}
+
 	if keys := b.Coverage.With(catalog.Local); len(keys) > 0 && b.Coverage.Remote {
 		list = append(list, keysBackupLocal.problem("", "").withText("%s", keysAre(keys, "backed up only on the machines of nodes")).
 			until(nextBackup, b.situation().keysFollow(keys)))
@@ -136,6 +145,7 @@ func backupCauses(status catalog.Status) func(causeIndex, Problem) []problemKey 
 			if k.Cause != p.backupCause {
 				continue
 			}
+
 			switch k.Cause {
 			case catalog.Closed:
 				lists = append(lists, []problemKey{{slotClosed, "", k.Slot}, {slotBroken, "", k.Slot}})
@@ -153,6 +163,7 @@ func backupCauses(status catalog.Status) func(causeIndex, Problem) []problemKey 
 				return nil
 			}
 		}
+
 		return c.forAll(lists)
 	}
 }
@@ -181,10 +192,12 @@ var (
 
 // stateProblems reports the accounts, policies, slots and codes that a restore would not bring back.
 func (b Backups) stateProblems() (list []Problem) {
-	c, v := b.Coverage, b.situation()
+	v := b.situation()
+	c := b.Coverage
 	if !c.Known {
 		return []Problem{backupsUnknown.problem("", "")}
 	}
+
 	if !c.Remote {
 		p := backupsLocal.problem("", "")
 		if len(c.Keys) > 0 {
@@ -192,11 +205,14 @@ func (b Backups) stateProblems() (list []Problem) {
 		}
 		list = append(list, p)
 	}
+
 	for _, why := range c.Obstacles {
 		list = append(list, restoreBlocked.problem("", "", why).withText("The cluster could not be restored from its backups today: %s.", why))
 	}
+
 	follows := slices.ContainsFunc(v.Names(), func(node string) bool { return v.backsUp(node, c.Guards, v.unsavedSince()) })
-	switch p := stateNotBackedUp.problem("", "").until(nextBackup, follows); {
+	p := stateNotBackedUp.problem("", "").until(nextBackup, follows)
+	switch {
 	case !b.Code.Confirmed: // codeOutdated covers it
 	case c.Guards == catalog.Missing && b.Cards.Need > 0:
 		list = append(list, p.withText("No stored backup opens with the current recovery code and smart cards."))
@@ -207,6 +223,7 @@ func (b Backups) stateProblems() (list []Problem) {
 	case c.Guards == catalog.Local && c.Remote:
 		list = append(list, p.withText("The latest changes to accounts, policies or slots are in no backup on another machine."))
 	}
+
 	if len(c.Codes) > 0 && b.Code.Confirmed && c.Guards != catalog.Missing {
 		list = append(list, codesNotBackedUp.problem("", "").withText("The current authentication codes of %s are in no backup.", words.And(c.Codes)).
 			until(nextBackup, !slices.ContainsFunc(c.Codes, v.codesStayUnsaved)))
@@ -236,6 +253,7 @@ func (b Backups) destinationProblems(now time.Time) (list []Problem) {
 		if r.Good.IsZero() {
 			p = p.withText("%s has no good backup in %s.", r.Node, r.Target)
 		}
+
 		switch {
 		case r.Error != "":
 			list = append(list, p.addRemedy("The last attempt failed: %s", words.Sentence(r.Error)))
@@ -248,6 +266,7 @@ func (b Backups) destinationProblems(now time.Time) (list []Problem) {
 			list = append(list, p.addRemedy(checkClock))
 		}
 	}
+
 	return list
 }
 
@@ -267,7 +286,8 @@ var (
 func (b Backups) drillProblems(now time.Time) (list []Problem) {
 	if len(b.Drills) > 0 {
 		d := b.Drills[0]
-		switch p := drillFailed.problem("", "").withLink(paths.Drill(d.ID), "Show result"); {
+		p := drillFailed.problem("", "").withLink(paths.Drill(d.ID), "Show result")
+		switch {
 		case !d.Good():
 			return []Problem{p.withText("%s in a backup of %s cannot be restored.", words.Plural(d.Failed, "key"), d.From).
 				addRemedy("The result of the drill names them. %s", words.BackupAdvice(catalog.FailedDrill))}
@@ -277,12 +297,16 @@ func (b Backups) drillProblems(now time.Time) (list []Problem) {
 				addRemedy("Run a drill with the backups that contain the other keys. The result names them."))
 		}
 	}
+
 	if keys := b.Coverage.Drilled; keys.Known {
 		return untestedProblems(keys)
 	}
-	since, p := b.Changed(), drillDue.problem("", "").withText("No drill has shown yet that the backups can be restored.")
+
+	since := b.Changed()
+	p := drillDue.problem("", "").withText("No drill has shown yet that the backups can be restored.")
 	if d := b.Drilled(); d != nil {
-		since, p = d.Time, p.withText("The last drill that passed was %s.", words.Relative(d.Time, now))
+		p = p.withText("The last drill that passed was %s.", words.Relative(d.Time, now))
+		since = d.Time
 	}
 	if !b.Newest.IsZero() && now.Sub(since).Abs() >= catalog.DrillInterval {
 		list = append(list, p)
@@ -293,7 +317,8 @@ func (b Backups) drillProblems(now time.Time) (list []Problem) {
 // untestedProblems reports the keys that drills have not verified. A drill of other keys does not end them.
 func untestedProblems(d catalog.Drilled) (list []Problem) {
 	const next = `Run a drill with the backup that "keyferry backup coverage" or the page of the key names. For a key in no backup, they give the remedy.`
-	switch p := drillFailed.problem("", "").withLink(paths.Drills, "Run a drill"); {
+	p := drillFailed.problem("", "").withLink(paths.Drills, "Run a drill")
+	switch {
 	case len(d.Failed) > 0:
 		list = append(list, p.withText("%s", keysAre(d.Failed, "not verified since a drill has failed")).addRemedy("%s", words.BackupAdvice(catalog.FailedDrill)))
 	case len(d.Missed) > 0:
@@ -323,16 +348,19 @@ func (v *Situation) restoreProblems() []Problem {
 	if !v.State.Unfinished() {
 		return nil
 	}
+
 	var running []string
 	for name, m := range v.Modules {
 		if m.Up {
 			running = append(running, name)
 		}
 	}
+
 	l := checklist.Of(v.State, running)
 	if l.Open == 0 {
 		return nil
 	}
+
 	p := restoreUnfinished.problem("", "").
 		withText("The restore is not finished: %s of its checklist %s open.", words.Plural(l.Open, "item"), words.Are(l.Open))
 	for _, item := range l.Items {
@@ -340,6 +368,7 @@ func (v *Situation) restoreProblems() []Problem {
 			p = p.addRemedy("%s", v.reported(item.Summary))
 		}
 	}
+
 	p = p.addRemedy("Until it is finished, nodes start nothing that cannot be undone.")
 	if l.Item(fsm.ItemKeys).State == checklist.Open {
 		p.Severity = Bad
@@ -381,6 +410,7 @@ func (v *Situation) escrowProblems() (list []Problem) {
 		list = append(list, masterLost.problem("", m.Slot).
 			withText("No HSM has the master escrow key %s any more, so %s in escrow cannot be recovered.", m.Label, words.Plural(m.Keys, "key")))
 	}
+
 	var failed []string
 	waiting := map[string]int{}
 	for fp, e := range s.Escrow.Keys {
@@ -392,6 +422,7 @@ func (v *Situation) escrowProblems() (list []Problem) {
 			waiting[coverage.EscrowCopyOf(s, fp).Needs]++
 		}
 	}
+
 	if len(failed) == 1 {
 		fp := failed[0]
 		list = append(list, escrowFailed.problem("", "").withLink(paths.Escrow+"/keys/"+fp, "Show the copy").
@@ -401,6 +432,7 @@ func (v *Situation) escrowProblems() (list []Problem) {
 		list = append(list, escrowFailed.problem("", "").withText("The copies of %d keys in escrow have failed their check.", len(failed)).
 			addRemedy("Do not rely on them. Add each key to escrow again, on a node that has it."))
 	}
+
 	for _, needs := range slices.Sorted(maps.Keys(waiting)) {
 		list = append(list, escrowUnverified.problem("", "").withText("Escrow is not verified for %s.", words.Plural(waiting[needs], "key")).
 			addRemedy("To verify the copies, %s.", needs))

@@ -16,12 +16,15 @@ func TestBackupProblems(t *testing.T) {
 	now := time.Now()
 	longAgo := now.AddDate(-2, 0, 0)
 	cards := func(s *cluster.State) {
-		s.Backup.Cards, s.Backup.Code.Lock = fsm.BackupCards{Need: 2, Lock: []byte("2"), Set: longAgo}, nil
+		s.Backup.Cards = fsm.BackupCards{Need: 2, Lock: []byte("2"), Set: longAgo}
+		s.Backup.Code.Lock = nil
 		s.Backup.Cards.Known = []fsm.BackupCard{{Share: 1}, {Share: 2}}
 	}
+
 	drill := func(d fsm.Drill) func(*cluster.State, *fsm.BackupRun) {
 		return func(s *cluster.State, _ *fsm.BackupRun) { s.Backup.Drills = []fsm.Drill{d} }
 	}
+
 	for name, c := range map[string]struct {
 		change  func(*cluster.State, *fsm.BackupRun) // after the backup
 		verdict string
@@ -79,7 +82,8 @@ func TestLostMasterKey(t *testing.T) {
 
 // A copy that has failed is a problem at once, and one that is not verified after a minute.
 func TestCopyProblems(t *testing.T) {
-	now, held := time.Now(), fsm.Inventory{Keys: map[string]fsm.Held{"m": {Fingerprint: "m"}}}
+	now := time.Now()
+	held := fsm.Inventory{Keys: map[string]fsm.Held{"m": {Fingerprint: "m"}}}
 	for want, c := range map[string]struct {
 		age    time.Duration
 		checks map[string]fsm.EscrowCheck
@@ -122,6 +126,7 @@ func TestPendingBackup(t *testing.T) {
 		for _, a := range v.group(v.backupProblems()) {
 			got = append(got, a.Severity)
 		}
+
 		if strings.Join(got, " ") != c.want {
 			t.Errorf("%+v: %+v", c, v.group(v.backupProblems()))
 		}

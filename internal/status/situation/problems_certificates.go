@@ -29,13 +29,16 @@ func (v *Situation) CertificateProblems() (list []Problem) {
 	path := ""
 	for _, t := range v.Tasks {
 		if t.Ends.IsZero() {
-			waiting, path = append(waiting, t.Label), paths.Certificate(t.Slot, t.Fingerprint)
+			path = paths.Certificate(t.Slot, t.Fingerprint)
+			waiting = append(waiting, t.Label)
 			continue
 		}
 		p := certificateExpires.problem("", t.Slot, t.Fingerprint).withLink(paths.Certificate(t.Slot, t.Fingerprint), "Renew certificate")
 		list = append(list, v.expiry(p, fmt.Sprintf("The certificate of key %s in slot %s", t.Label, t.Slot), t.Ends, v.Now.After(t.Ends)))
 	}
-	switch p := certificateLacking.problem("", ""); {
+
+	p := certificateLacking.problem("", "")
+	switch {
 	case len(waiting) == 1:
 		list = append(list, p.withText("Key %s has no certificate yet.", waiting[0]).
 			addRemedy("Create its certificate, or import it when the CA has signed it.").withLink(path, "Add certificate"))
@@ -43,6 +46,7 @@ func (v *Situation) CertificateProblems() (list []Problem) {
 		list = append(list, p.withText("%d keys have no certificate yet: %s.", len(waiting), some(waiting)).
 			addRemedy("Create the certificates, or import them when the CA has signed them.").withLink("/certificates?show=needed", "Show keys"))
 	}
+
 	return list
 }
 
@@ -67,7 +71,8 @@ var (
 
 // unknownExpiryProblems reports, for each slot, the keys whose certificates could expire without an alert.
 func (v *Situation) unknownExpiryProblems() (list []Problem) {
-	unreported, unreadable := map[string]int{}, map[string][]string{}
+	unreported := map[string]int{}
+	unreadable := map[string][]string{}
 	for _, k := range v.UnknownExpiry {
 		if k.Unreadable {
 			unreadable[k.Slot] = append(unreadable[k.Slot], k.Label)
@@ -75,19 +80,23 @@ func (v *Situation) unknownExpiryProblems() (list []Problem) {
 			unreported[k.Slot]++
 		}
 	}
+
 	show := func(p Problem) Problem {
 		return p.withLink(KeyFilter{Slot: p.Subject, Show: "unknown"}.Path("/certificates"), "Show certificates")
 	}
+
 	remedy := "Activate the slot once, on a node that has its keys. All nodes then know the expiry, also after the slot is closed again."
 	if v.State.Protocol() < fsm.ProtocolSummaries {
 		remedy = "Upgrade all nodes, and then activate the slot once if it is closed. " +
 			"Until then, a node knows only the certificates that it has read since its start."
 	}
+
 	for _, slot := range slices.Sorted(maps.Keys(unreported)) {
 		list = append(list, show(expiryUnknown.problem("", slot)).addRemedy("%s", remedy).
 			withText("The expiry of the %s of %s in slot %s is not known.", inflect(unreported[slot], "certificate", "certificates"),
 				words.Plural(unreported[slot], "key"), slot))
 	}
+
 	for _, slot := range slices.Sorted(maps.Keys(unreadable)) {
 		keys := unreadable[slot]
 		list = append(list, show(certificateUnreadable.problem("", slot)).
@@ -123,7 +132,9 @@ func (v *Situation) expiry(p Problem, certificate string, ends time.Time, expire
 
 // TasksOf returns the tasks of one slot, or of one key in it.
 func (v *Situation) TasksOf(slot, fingerprint string) []issuing.Task {
-	return slices.DeleteFunc(slices.Clone(v.Tasks), func(t issuing.Task) bool { return t.Slot != slot || fingerprint != "" && t.Fingerprint != fingerprint })
+	return slices.DeleteFunc(slices.Clone(v.Tasks), func(t issuing.Task) bool {
+		return t.Slot != slot || (fingerprint != "" && t.Fingerprint != fingerprint)
+	})
 }
 
 var (
@@ -145,6 +156,7 @@ func (v *Situation) identityProblems() (list []Problem) {
 	if due(v.OwnerEnds) {
 		list = append(list, v.expiry(ownerExpires.problem("", ""), "The owner certificate of the cluster", v.OwnerEnds, !v.OwnerEnds.After(v.Now)))
 	}
+
 	for _, name := range v.Names() {
 		if ends := v.IdentityEnds[name]; due(ends) {
 			expired := !ends.After(v.Now)
@@ -159,6 +171,7 @@ func (v *Situation) identityProblems() (list []Problem) {
 				"The identity certificate of %s is not valid for %s, so browsers show a warning if they get the node's own certificate there.", name, host))
 		}
 	}
+
 	return list
 }
 
@@ -185,26 +198,33 @@ func consoleLoaded(v *Situation, _ Identity) bool {
 // consoleProblems checks the certificate that this node's console loads from files.
 func (v *Situation) consoleProblems() (list []Problem) {
 	const fallback = "WebConf shows the node's own certificate, which browsers may reject."
-	c, serves := v.Console.Certificate, v.Console.Serves(v.Now)
+	serves := v.Console.Serves(v.Now)
+	c := v.Console.Certificate
 	if e := v.Console.Refused; e != nil {
-		p, meanwhile := consoleRefused.problem(v.Node, ""), fallback
+		p := consoleRefused.problem(v.Node, "")
+		meanwhile := fallback
 		if serves {
-			p.Severity, meanwhile = Warn, "WebConf keeps the previous certificate until that expires or the daemon restarts."
+			p.Severity = Warn
+			meanwhile = "WebConf keeps the previous certificate until that expires or the daemon restarts."
 		}
 		list = append(list, p.withText("The certificate files of WebConf on %s cannot be used: %s", v.Node, e.Cause+".").
 			addRemedy("%s %s", e.Remedy, meanwhile))
 	}
+
 	if c == nil {
 		return list
 	}
+
 	certificate := "The certificate of WebConf on " + v.Node
-	switch p := v.expiry(consoleExpires.problem(v.Node, ""), certificate, c.Expires, !serves).
-		addRemedy("Renew the certificate in %s. If a program should do that, check its log.", v.Console.File); {
+	p := v.expiry(consoleExpires.problem(v.Node, ""), certificate, c.Expires, !serves).
+		addRemedy("Renew the certificate in %s. If a program should do that, check its log.", v.Console.File)
+	switch {
 	case !serves:
 		return append(list, p.addRemedy(fallback))
 	case c.Due(v.Now):
 		list = append(list, p)
 	}
+
 	if !c.Covers(v.Console.Host) {
 		list = append(list, consoleUnnamed.problem(v.Node, "").
 			withText("%s is not valid for %s, the host in webconf.url, but only for %s.", certificate, v.Console.Host, some(c.Names)))

@@ -14,6 +14,7 @@ func TestConsoleProblems(t *testing.T) {
 	forADay := func(name string, left time.Duration) *webcert.Certificate {
 		return &webcert.Certificate{Names: []string{name}, NotBefore: now.Add(left - 24*time.Hour), Expires: now.Add(left)}
 	}
+
 	alone := forADay("*.example.org", 8*time.Hour)
 	alone.NoIssuer = true
 	wrong := &webcert.Error{Cause: "/a does not exist", Remedy: "Check it."}
@@ -41,10 +42,14 @@ func TestConsoleProblems(t *testing.T) {
 			t.Errorf("%s: %v, want %v", c.name, got, c.want)
 		}
 	}
+
 	restarted := &Situation{Now: now, Node: "node1", Console: webcert.Status{File: "/a", Refused: wrong}}
 	if id := consoleExpires.of("node1", ""); restarted.Sees(id) {
 		t.Error("a restart with an expired certificate ends the problem")
-	} else if restarted.Console.Certificate = alone; !restarted.Sees(id) {
-		t.Error("a renewal does not end the problem")
+	} else {
+		restarted.Console.Certificate = alone
+		if !restarted.Sees(id) {
+			t.Error("a renewal does not end the problem")
+		}
 	}
 }

@@ -24,18 +24,23 @@ func (v *Situation) conflictProblems() (list []Problem) {
 			differing = append(differing, k)
 		}
 	}
+
 	stays := func(slot, fp string) bool { // otherwise the other key replaces it, as intended
 		_, ordered := v.State.Destruction(slot, fp)
 		return !ordered && !leaving[slotKey{slot, fp}]
 	}
-	names, path := map[string][]string{}, map[string]string{}
+
+	names := map[string][]string{}
+	path := map[string]string{}
 	for _, k := range differing {
 		for _, other := range slices.Sorted(maps.Values(k.Others)) {
 			if stays(k.Slot, k.Key.Fingerprint) && stays(k.Slot, other) {
-				names[k.Slot], path[k.Slot] = append(names[k.Slot], KeyName(k.Key)), paths.Conflict(k.Slot, k.Key.Fingerprint, other)
+				names[k.Slot] = append(names[k.Slot], KeyName(k.Key))
+				path[k.Slot] = paths.Conflict(k.Slot, k.Key.Fingerprint, other)
 			}
 		}
 	}
+
 	for _, slot := range slices.Sorted(maps.Keys(names)) {
 		slices.Sort(names[slot])
 		list = append(list, keysConflict.problem("", slot).withLink(path[slot], "Compare keys").

@@ -19,7 +19,8 @@ func TestConflictProblems(t *testing.T) {
 		"a deletion is followed":   {func(v *Situation) { v.Coverage[0].Deletion = &coverage.Deletion{} }, 0},
 		"the old one is destroyed": {func(v *Situation) { v.State.Destroyed = map[string]fsm.Destruction{"old ca": {}} }, 0},
 		"both are accepted": {func(v *Situation) {
-			v.Coverage[0].Accepted, v.Coverage[1].Accepted = &fsm.Acceptance{}, &fsm.Acceptance{}
+			v.Coverage[0].Accepted = &fsm.Acceptance{}
+			v.Coverage[1].Accepted = &fsm.Acceptance{}
 		}, 0},
 	} {
 		v := &Situation{State: new(cluster.State), Coverage: []coverage.KeyCoverage{
@@ -27,7 +28,7 @@ func TestConflictProblems(t *testing.T) {
 			{Slot: "ca", Key: coverage.KeyName{Label: "signKey", Fingerprint: "new"}, Others: map[string]string{"node2": "old", "node3": "old"}},
 		}}
 		c.change(v)
-		if list := v.conflictProblems(); len(list) != c.want || c.want > 0 && !strings.HasSuffix(list[0].Text, "slot ca: signKey.") {
+		if list := v.conflictProblems(); len(list) != c.want || (c.want > 0 && !strings.HasSuffix(list[0].Text, "slot ca: signKey.")) {
 			t.Errorf("%s: %+v", name, list)
 		}
 	}

@@ -43,15 +43,18 @@ func (v *Situation) crlProblems() (list []Problem) {
 		about := func(k *Kind) Problem {
 			return k.problem("", l.Slot, l.Key).withLink(paths.CRL(l.Slot, l.Key), "Show CRL")
 		}
+
 		if !l.Settings.On {
 			p := about(crlExpires).withText("The %s had its CRL in another slot, and signs none now.", key)
 			list = append(list, p.addRemedy(`Switch CRLs on in this slot first, or end them with "keyferry keys crl disable".`))
 			continue
 		}
+
 		if v.State.Unconfirmed(l) {
 			list = append(list, about(crlUnconfirmed).withText("The %s may have signed CRLs that the cluster does not know.", key))
 			continue
 		}
+
 		var toSign []Problem
 		if unlisted := l.Unlisted(); len(unlisted) > 0 {
 			p := about(crlIncomplete).withText("The revocation list (CRL) of %s lacks %s.", key, words.Plural(len(unlisted), "revocation"))
@@ -60,6 +63,7 @@ func (v *Situation) crlProblems() (list []Problem) {
 			}
 			toSign = append(toSign, p)
 		}
+
 		switch c := l.Current; {
 		case len(c.DER) == 0 && len(toSign) > 0:
 		case len(c.DER) == 0:
@@ -75,6 +79,7 @@ func (v *Situation) crlProblems() (list []Problem) {
 		case issuing.CRLDue(c, v.Now):
 			toSign = append(toSign, v.expiry(about(crlExpires), "The revocation list (CRL) of "+key, c.NextUpdate, v.Now.After(c.NextUpdate)))
 		}
+
 		for _, p := range toSign {
 			if l.Current.Scoped && l.Settings.Automatic {
 				p = p.addRemedy("Automatic renewal waits for that, because the imported CRL may have further parts: import those first.")
@@ -85,6 +90,7 @@ func (v *Situation) crlProblems() (list []Problem) {
 			list = append(list, p)
 		}
 	}
+
 	return list
 }
 
@@ -96,16 +102,20 @@ func (v *Situation) uncoveredProblems() (list []Problem) {
 		if _, destroyed := v.State.Destruction(l.Slot, fp); !listed || destroyed {
 			continue
 		}
-		n, why := issuing.Uncovered(v.State, l, v.Now), "The CA had another name then. Put its earlier certificate back, and sign a new CRL. "+
+
+		n := issuing.Uncovered(v.State, l, v.Now)
+		why := "The CA had another name then. Put its earlier certificate back, and sign a new CRL. " +
 			"If you publish a CRL under that name yourself, this alert ends when the certificates expire."
 		if !l.Settings.On {
-			n, why = len(l.Unlisted()), "CRLs are switched off. Switch them on, and sign one. If a CA program has taken over, revoke there, and import its CRL."
+			n = len(l.Unlisted())
+			why = "CRLs are switched off. Switch them on, and sign one. If a CA program has taken over, revoke there, and import its CRL."
 		}
 		if n > 0 {
 			list = append(list, crlMissesRevocation.problem("", l.Slot, fp).withLink(paths.CRL(l.Slot, fp), "Show CRL").
 				withText("No CRL covers %s of key %s in slot %s.", words.Plural(n, "revocation"), label, l.Slot).addRemedy("%s", why))
 		}
 	}
+
 	return list
 }
 
@@ -114,7 +124,7 @@ func (v *Situation) WhoOpens(label, fingerprint string) string {
 	slot := v.State.Slots[label]
 	var closed []cluster.Seat
 	for _, node := range slices.Sorted(maps.Keys(slot.Seats)) {
-		if _, has := v.State.Keys[label][node].Keys[fingerprint]; !has || node != v.Node && !v.Seen[node].Answers {
+		if _, has := v.State.Keys[label][node].Keys[fingerprint]; !has || (node != v.Node && !v.Seen[node].Answers) {
 			continue
 		}
 		if slot.Seats[node].State == fsm.Active {
@@ -122,6 +132,7 @@ func (v *Situation) WhoOpens(label, fingerprint string) string {
 		}
 		closed = append(closed, slot.Seats[node])
 	}
+
 	if len(closed) == 0 {
 		return "No node that has the key is online."
 	}
@@ -146,16 +157,19 @@ func (v *Situation) revokedProblems() (list []Problem) {
 	if len(v.State.Whole().CRLs) == 0 {
 		return nil
 	}
+
 	for _, slot := range slices.Sorted(maps.Keys(v.State.Slots)) {
 		for _, k := range v.certified[slot] {
 			own := k.certificates(v.Catalogs[slot]).Own
 			if _, destroyed := v.State.Destruction(slot, k.fingerprint); destroyed || len(own) == 0 || v.Now.After(own[0].Ends) {
 				continue
 			}
+
 			r := v.Revoked(own[0])
 			if r == nil {
 				continue
 			}
+
 			p := certificateRevoked.problem("", slot, k.fingerprint).withLink(paths.Key(slot, k.fingerprint), "Show key").
 				withText("The certificate of key %s in slot %s was revoked %s (%s).", k.label, slot, v.relative(r.Time), r.Reason)
 			if r.Reason == "superseded" || r.Reason == "cessation-of-operation" { // such a key may be kept on purpose
@@ -164,6 +178,7 @@ func (v *Situation) revokedProblems() (list []Problem) {
 			list = append(list, p)
 		}
 	}
+
 	return list
 }
 
@@ -178,10 +193,12 @@ func (v *Situation) approvedRevocationProblems() (list []Problem) {
 		if a.Act != fsm.ActSignCRL || a.StateAt(v.Now) != fsm.ApprovalWaiting {
 			continue
 		}
+
 		act, kept := a.Asks().(*fsm.BeginAct)
 		if !kept || act.Revokes.Entry.Serial == "" {
 			continue
 		}
+
 		entry := act.Revokes.Entry
 		if r, revoked := v.State.RevocationOf(entry.Issuer, entry.Serial, entry.Subject); revoked && r.Reason == entry.Reason {
 			continue
@@ -191,5 +208,6 @@ func (v *Situation) approvedRevocationProblems() (list []Problem) {
 				withText("Request %s was approved, but the certificate with the serial number %s is not revoked yet.", id, entry.Serial))
 		}
 	}
+
 	return list
 }

@@ -14,9 +14,11 @@ func TestCRLProblems(t *testing.T) {
 	list := func(age, days int) cluster.SignedCRL {
 		return cluster.SignedCRL{DER: []byte{1}, Issuer: "name", ThisUpdate: now.AddDate(0, 0, -age), NextUpdate: now.AddDate(0, 0, days-age)}
 	}
+
 	revoked := func(ago time.Duration) []cluster.Revocation {
 		return []cluster.Revocation{{Serial: "1", Time: now.Add(-ago), Version: 1}}
 	}
+
 	renamed := list(0, 365)
 	renamed.Issuer = "earlier"
 	part := list(0, 365)
@@ -38,7 +40,9 @@ func TestCRLProblems(t *testing.T) {
 		"long incomplete":  {fsm.CRL{Current: list(2, 365), Revocations: revoked(25 * time.Hour)}, Bad, "lacks 1 revocation"},
 		"before a restore": {fsm.CRL{Current: list(2, 365), Generation: "earlier"}, Bad, "does not know"},
 	} {
-		c.list.Slot, c.list.Key, c.list.Settings = "RootCA", "key", fsm.CRLSettings{On: true, Days: 365}
+		c.list.Slot = "RootCA"
+		c.list.Key = "key"
+		c.list.Settings = fsm.CRLSettings{On: true, Days: 365}
 		key := fsm.Held{Fingerprint: "key", Label: "root", Summaries: fsm.ListOf(fsm.CertificateSummary{CAName: "name"})}
 		v := &Situation{Node: "node1", Now: now, State: &cluster.State{
 			CRLs: map[string]fsm.CRL{"key": c.list},
@@ -47,6 +51,7 @@ func TestCRLProblems(t *testing.T) {
 				Seats:   map[string]cluster.Seat{"node1": {Node: "node1", Mode: fsm.Shared, Generation: 1}},
 				Custody: []cluster.Split{{Generation: 1, Threshold: 2, Shares: []cluster.Share{{Account: "frida"}, {Account: "greta"}}}}}},
 		}}
+
 		switch got := v.crlProblems(); {
 		case c.says == "" && len(got) == 0:
 		case len(got) != 1 || got[0].Severity != c.severity || !strings.Contains(got[0].Text, c.says):
@@ -58,10 +63,12 @@ func TestCRLProblems(t *testing.T) {
 }
 
 func TestUncoveredRevocations(t *testing.T) {
-	now, on := time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC), fsm.CRLSettings{On: true}
+	now := time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)
+	on := fsm.CRLSettings{On: true}
 	revoked := func(issuer, serial string, version uint64) []cluster.Revocation {
 		return []cluster.Revocation{{Issuer: issuer, Serial: serial, Version: version}}
 	}
+
 	for name, c := range map[string]struct {
 		list fsm.CRL
 		says string
@@ -72,11 +79,14 @@ func TestUncoveredRevocations(t *testing.T) {
 		"switched off":          {fsm.CRL{Revocations: revoked("name", "1", 1)}, "switched off"},
 		"handed over":           {fsm.CRL{Revocations: revoked("name", "1", 0)}, ""},
 	} {
-		c.list.Slot, c.list.Key, c.list.Issuer, c.list.Current = "CA", "key", "name", cluster.SignedCRL{DER: []byte{1}, Issuer: "name"}
+		c.list.Slot = "CA"
+		c.list.Key = "key"
+		c.list.Issuer = "name"
+		c.list.Current = cluster.SignedCRL{DER: []byte{1}, Issuer: "name"}
 		v := &Situation{Now: now, State: &cluster.State{CRLs: map[string]fsm.CRL{"key": c.list},
 			Issued: []fsm.IssuedCertificate{{Slot: "CA", Key: "key", Issuer: "earlier", Serial: "2", Until: now.Add(-time.Hour)}},
 			Keys:   map[string]map[string]fsm.Inventory{"CA": {"node1": {Keys: map[string]fsm.Held{"key": {Fingerprint: "key"}}}}}}}
-		if got := v.uncoveredProblems(); (len(got) == 0) != (c.says == "") || len(got) > 0 && !strings.Contains(got[0].Remedy, c.says) {
+		if got := v.uncoveredProblems(); (len(got) == 0) != (c.says == "") || (len(got) > 0 && !strings.Contains(got[0].Remedy, c.says)) {
 			t.Errorf("%s: %+v", name, got)
 		}
 	}

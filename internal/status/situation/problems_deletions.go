@@ -71,6 +71,7 @@ func (v *Situation) deletionProblems() (list []Problem) {
 				}
 			}
 		}
+
 		due.add(w.Slot, scheduled)
 		lost.add(w.Slot, losses)
 		if postponed > 0 {
@@ -79,6 +80,7 @@ func (v *Situation) deletionProblems() (list []Problem) {
 					words.Plural(postponed, "deletion"), w.Slot, words.Are(postponed)))
 		}
 	}
+
 	if lost.keys > 0 {
 		list = append(list, keysLost.problem("", "").withText("A token has lost most of its keys at once: %s.", lost))
 	}
@@ -97,7 +99,8 @@ type keyTally struct {
 
 func (t *keyTally) add(slot string, keys int) {
 	if keys > 0 {
-		t.keys, t.slots = t.keys+keys, append(t.slots, slot)
+		t.keys += keys
+		t.slots = append(t.slots, slot)
 	}
 }
 
@@ -143,6 +146,7 @@ func (v *Situation) Decisions(slot, fingerprint string) (list []Decision) {
 			}
 		}
 	}
+
 	for _, w := range v.Waiting {
 		if w.Slot == slot {
 			add("release", w.Releases)
@@ -169,18 +173,21 @@ var destructionOpen = define(Kind{Code: "destruction_unfinished", severity: Warn
 	causes: destructionCauses})
 
 func (v *Situation) destructionProblems() []Problem {
-	open, on := 0, map[string]bool{}
+	open := 0
+	on := map[string]bool{}
 	for _, d := range coverage.Destructions(v.State) {
 		waits := false
 		for name, n := range d.Nodes {
 			if _, seated := v.State.Slots[d.Slot].Seats[name]; seated && n.Time.IsZero() { // a removed node never reports
-				on[name], waits = true, true
+				on[name] = true
+				waits = true
 			}
 		}
 		if waits {
 			open++
 		}
 	}
+
 	if open == 0 {
 		return nil
 	}

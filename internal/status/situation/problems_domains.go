@@ -29,10 +29,13 @@ func (v *Situation) domainProblems() (list []Problem) {
 		if v.State.Labeled(label).Domain.ID == "" {
 			continue
 		}
-		d, path := domains.ViewOf(v.State, label), paths.Domain(label)
+
+		d := domains.ViewOf(v.State, label)
+		path := paths.Domain(label)
 		if !d.Opens {
 			list = append(list, domainLocked.problem("", label).withLink(path, "Relock domain"))
 		}
+
 		for _, t := range d.Tokens {
 			switch {
 			case v.State.Slots[label].Seats[t.Node].Waits: // its admission comes first
@@ -45,5 +48,6 @@ func (v *Situation) domainProblems() (list []Problem) {
 			}
 		}
 	}
+
 	return list
 }

@@ -52,6 +52,7 @@ func (v *Situation) tokenProblems() (list []Problem) {
 				"If that fails, check that the device is connected and its library is installed. The node's log has details."))
 		}
 	}
+
 	switch allModulesUp := len(list) == 0; {
 	case v.AdminRefused != nil:
 		list = append(list, adminClosed.problem(v.Node, "").
@@ -71,6 +72,7 @@ func (v *Situation) tokenProblems() (list []Problem) {
 		list = append(list, adminClosed.problem(v.Node, "").withText("The admin token of %s is closed, so the node cannot sign.", v.Node).
 			addRemedy("The node tries again every minute. Until it succeeds, packages cannot be created or imported %s.", v.here()))
 	}
+
 	if v.Swappable != "" {
 		list = append(list, swapping.problem(v.Node, "").
 			withText("Authentication codes in the memory of %s may be written to disk by swapping: %s", v.Node, v.Swappable+"."))
@@ -117,11 +119,13 @@ func (v *Situation) LimitProblems() (list []Problem) {
 	for _, l := range v.Limits {
 		bySlot[l.Slot] = append(bySlot[l.Slot], l)
 	}
+
 	for _, s := range v.Slots {
 		limits := bySlot[s.Label]
 		if len(limits) == 0 {
 			continue
 		}
+
 		text, remedy := LimitWords(v.Node, s.Label, limits)
 		p := hsmLimits.problem(v.Node, s.Label).withText("%s", text).withLink(paths.SlotToken(s.Label)+"#test", "Show slot").
 			addRemedy("%s", remedy)
@@ -133,6 +137,7 @@ func (v *Situation) LimitProblems() (list []Problem) {
 		}
 		list = append(list, p)
 	}
+
 	return append(list, v.GapProblems()...)
 }
 
@@ -145,6 +150,7 @@ func LimitWords(node, slot string, limits []modules.KeyLimit) (text, remedy stri
 	case limits[0].Way == hsm.OnlyReceive:
 		text = fmt.Sprintf("The HSM of %s takes no private keys from other nodes into slot %s.", node, slot)
 	}
+
 	var parts []string
 	for _, l := range limits {
 		for _, part := range []string{l.Remedy, l.Why} {

@@ -42,7 +42,8 @@ func TestClosedSlotWithoutToken(t *testing.T) {
 			t.Errorf("protocol %d: the words alone should give %v", protocol, want)
 		}
 	}
-	seat.Reason, seat.NoToken = "other words", true
+	seat.Reason = "other words"
+	seat.NoToken = true
 	if p := v.closedProblem([]slotSeat{{"ca", seat}}); !strings.HasPrefix(p.Remedy, "The HSM of node2 did not show") {
 		t.Error(p.Remedy)
 	}

@@ -37,9 +37,12 @@ func (v *Situation) missingKeyProblems() []Problem {
 	if s.Open() <= 0 {
 		return nil
 	}
+
 	keys := inflect(s.Keys, "The only key is", fmt.Sprintf("%d of %s %s", s.Open(), words.Plural(s.Keys, "key"), words.Are(s.Open())))
 	p := keysMissing.problem("", "").withText("%s missing on some nodes.", keys).addRemedy("Applications on a node without a key fail when they need it.")
-	unable, closable := map[string]bool{}, false
+	unable := map[string]bool{}
+
+	closable := false
 	var doubt string // of the first key that is no longer sent
 	for _, g := range coverage.Groups(v.Coverage) {
 		if k := *g.KeyCoverage; copyableGap(k) {
@@ -54,6 +57,7 @@ func (v *Situation) missingKeyProblems() []Problem {
 			}
 		}
 	}
+
 	why := fmt.Sprintf("ML-DSA keys are not copied to %s, where the HSM cannot take them. "+
 		"Use an HSM with ML-DSA there, or leave ML-DSA out of the key types in the slot’s synchronization settings.", words.And(slices.Sorted(maps.Keys(unable))))
 	if doubt != "" {
@@ -64,6 +68,7 @@ func (v *Situation) missingKeyProblems() []Problem {
 			why += " " + ended
 		}
 	}
+
 	switch {
 	case len(unable) == 0 && doubt == "":
 		return []Problem{p.addRemedy("%s", v.gapRemedy(false)).until(nextCopy, v.allCopying(copyableGap))}
@@ -72,6 +77,7 @@ func (v *Situation) missingKeyProblems() []Problem {
 	case closable:
 		return []Problem{p.addRemedy("%s But %s", v.gapRemedy(true), why)}
 	}
+
 	return []Problem{p.withSeverity(Warn).addRemedy("%s", why)}
 }
 
@@ -104,7 +110,7 @@ func (v *Situation) gapRemedy(someUnable bool) string {
 	var automatic, waiting, byFile bool
 	for _, k := range v.Coverage {
 		switch {
-		case !copyableGap(k) || someUnable && !v.closable(k):
+		case !copyableGap(k) || (someUnable && !v.closable(k)):
 		case undecided[slotKey{k.Slot, k.Key.Fingerprint}] != nil:
 			waiting = true
 		case v.State.Slots[k.Slot].Sync.ByItself():
@@ -113,6 +119,7 @@ func (v *Situation) gapRemedy(someUnable bool) string {
 			byFile = true
 		}
 	}
+
 	switch {
 	case !automatic && !waiting:
 		return "Create a package and import it there."
@@ -121,6 +128,7 @@ func (v *Situation) gapRemedy(someUnable bool) string {
 	case !waiting && !byFile:
 		return "They are copied automatically. If a key stays missing, its page shows why and what to do."
 	}
+
 	return "The page of each key shows whether it is copied automatically, after release or by package file."
 }
 
@@ -140,6 +148,7 @@ func missingKeyCauses(c causeIndex, _ Problem) []problemKey {
 			return nil
 		}
 	}
+
 	return c.forAll(lists)
 }
 
@@ -159,6 +168,7 @@ func (v *Situation) hidden(test func(k coverage.KeyCoverage, node string) bool) 
 			}
 		}
 	}
+
 	return false
 }
 
@@ -176,12 +186,14 @@ func (v *Situation) incompleteProblems() []Problem {
 	if v.Summary.Incomplete == 0 {
 		return nil
 	}
+
 	var keys []*coverage.KeyCoverage
 	for i := range v.Coverage {
 		if k := &v.Coverage[i]; v.StaysIncomplete(k) {
 			keys = append(keys, k)
 		}
 	}
+
 	switch n := len(keys); {
 	case n > 1:
 		return []Problem{p.withText("%s are incomplete on some nodes.", words.Plural(n, "key")).
@@ -193,6 +205,7 @@ func (v *Situation) incompleteProblems() []Problem {
 		return []Problem{p.withText("The key %s is incomplete on %s.", KeyName(k.Key), words.And(nodes)).
 			addRemedy("%s", words.Stopped(k.Reasons[nodes[0]])).withLink(paths.Key(k.Slot, k.Key.Fingerprint), "Show key")}
 	}
+
 	return []Problem{keysIncomplete.problem("", "").until(nextCopy, true).
 		withText("The new names or certificates of %s are being copied to other nodes.", words.Plural(v.Summary.Incomplete, "key")).
 		addRemedy("That usually takes a few seconds.").withLink(KeyFilter{Show: string(coverage.Incomplete)}.Path("/coverage"), "Show keys")}
@@ -223,8 +236,10 @@ func (v *Situation) importProblems() (list []Problem) {
 			failed[node] = append(failed[node], k)
 		}
 	}
+
 	for _, node := range slices.Sorted(maps.Keys(failed)) {
-		k, more := failed[node][0], ""
+		k := failed[node][0]
+		more := ""
 		if n := len(failed[node]) - 1; n > 0 {
 			more = " and " + words.Plural(n, "more key")
 		}
@@ -232,6 +247,7 @@ func (v *Situation) importProblems() (list []Problem) {
 			withText("Node %s has repeatedly failed to import or update the key %s of slot %s%s: %s",
 				node, KeyName(k.Key), k.Slot, more, words.Stopped(k.Failures[node])))
 	}
+
 	return list
 }
 
@@ -245,7 +261,8 @@ var keysAlone = define(Kind{Code: "keys_on_one_node", severity: Warn, visible: n
 // AloneProblems reports the keys that would be lost with one node.
 func (v *Situation) AloneProblems() []Problem {
 	const scope = "Offline nodes and closed slots are not included."
-	alone, p := v.alone(), keysAlone.problem("", "")
+	alone := v.alone()
+	p := keysAlone.problem("", "")
 	p = p.until(nextCopy, len(alone) > 0 && v.allCopying(copyableLast))
 	switch len(alone) {
 	case 0:
@@ -254,7 +271,10 @@ func (v *Situation) AloneProblems() []Problem {
 		a := alone[0]
 		return []Problem{p.withText("%s", a.Sentence()).addRemedy("%s %s %s", a.Named(), a.Remedy(), scope).withLink(a.Path(), "Show keys")}
 	}
-	all, nodes, holder := AloneOnNode{}, []string{}, "node"
+
+	all := AloneOnNode{}
+	nodes := []string{}
+	holder := "node"
 	for _, a := range alone {
 		all.Keys, all.backedUp, all.noSlot = append(all.Keys, a.Keys...), all.backedUp+a.backedUp, all.noSlot+a.noSlot
 		nodes = append(nodes, fmt.Sprintf("%d on %s", len(a.Keys), a.where()))
@@ -262,6 +282,7 @@ func (v *Situation) AloneProblems() []Problem {
 			holder = "token"
 		}
 	}
+
 	if len(nodes) > maxNamed {
 		nodes = append(nodes[:maxNamed], words.Plural(len(nodes)-maxNamed, "more node"))
 	}
@@ -312,13 +333,16 @@ func (a AloneOnNode) Sentence() string {
 // Remedy says what to do.
 func (a AloneOnNode) Remedy() string {
 	keys := inflect(len(a.Keys), "it", "them")
-	remedy, hsm := fmt.Sprintf("Copy %s to a second node", keys), "that HSM"
+	remedy := fmt.Sprintf("Copy %s to a second node", keys)
+	hsm := "that HSM"
 	switch {
 	case len(a.Nodes) > 1:
-		remedy, hsm = fmt.Sprintf("As far as Keyferry can tell, that is one copy. Copy %s to a node with another HSM", keys), "this one"
+		remedy = fmt.Sprintf("As far as Keyferry can tell, that is one copy. Copy %s to a node with another HSM", keys)
+		hsm = "this one"
 	case a.noSlot > 0 && a.noSlot == len(a.Keys):
 		remedy = fmt.Sprintf("Create the slot on a second node and copy %s there", keys)
 	}
+
 	if a.backedUp > 0 && a.backedUp == len(a.Keys) {
 		return remedy + "."
 	}
@@ -341,6 +365,7 @@ func (v *Situation) alone() (list []AloneOnNode) {
 		if k.Stays || k.Accepted != nil || k.Leaves() { // see StuckProblems
 			continue
 		}
+
 		for _, token := range k.LastCopies() {
 			i := slices.IndexFunc(list, func(a AloneOnNode) bool { return slices.Equal(a.Nodes, token) })
 			if i < 0 {
@@ -355,9 +380,11 @@ func (v *Situation) alone() (list []AloneOnNode) {
 			}
 		}
 	}
+
 	if len(list) == 0 {
 		return nil
 	}
+
 	for _, k := range v.BackedUp().Keys {
 		for _, i := range places[slotKey{k.Slot, k.Fingerprint}] {
 			if k.Restorable() {
@@ -365,6 +392,7 @@ func (v *Situation) alone() (list []AloneOnNode) {
 			}
 		}
 	}
+
 	slices.SortFunc(list, func(a, b AloneOnNode) int { return slices.Compare(a.Nodes, b.Nodes) })
 	return list
 }
@@ -388,11 +416,13 @@ func (v *Situation) StuckProblems() []Problem {
 	if n == 0 {
 		return nil
 	}
+
 	p := keysStuck.problem("", "").
 		addRemedy("No package can copy %s to other nodes, and if the HSM fails without a backup, %s lost.",
 			inflect(n, "it", "them"), inflect(n, "it is", "they are")).
 		addRemedy("Accept that %s there, or create a new key that can be copied and use it instead.", inflect(n, "it stays", "they stay"))
-	if k := keys[0]; n == 1 {
+	k := keys[0]
+	if n == 1 {
 		return []Problem{p.withText("The key %s cannot be copied from %s.", KeyName(k.Key), words.And(k.Holders)).
 			withLink(paths.Key(k.Slot, k.Key.Fingerprint), "Decide")}
 	}
@@ -421,16 +451,19 @@ func (v *Situation) inventoryProblems() (list []Problem) {
 			p := objectsUnsupported.problem(v.Node, slot.Label).withLink(paths.SlotToken(slot.Label), "Show token").
 				withText("The token of slot %s on %s has %s that its module does not describe.", slot.Label, v.Node, words.Plural(slot.Unsupported, "object"))
 			if slot.OwnKeys {
-				p.Severity, p.Remedy = Info, ""
+				p.Severity = Info
+				p.Remedy = ""
 				p = p.addRemedy("That is usual for the wrap keys and HMAC keys of a YubiHSM. They are in no backup of Keyferry: use the tools of the HSM.")
 			}
 			list = append(list, p)
 		}
+
 		if slot.Unnoticed != "" && slot.State == fsm.Active {
 			list = append(list, keysUnnoticed.problem(v.Node, slot.Label).addRemedy("%s", slot.Unnoticed).
 				withLink(paths.Slot(slot.Label), "Show slot"))
 		}
 	}
+
 	if loose > 0 {
 		list = append(list, objectsLacking.problem(v.Node, "").withText("Tokens of %s hold %s.", v.Node, words.Plural(loose, "incomplete object")))
 	}

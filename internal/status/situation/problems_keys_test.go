@@ -20,6 +20,7 @@ func TestGapThatNoCopyCloses(t *testing.T) {
 		Nodes: map[string]cluster.Node{"soft": {Protocol: fsm.Protocol}},
 		Slots: map[string]cluster.Slot{"ca": {Seats: map[string]cluster.Seat{"soft": seat}, Sync: cluster.SyncPolicy{Mode: fsm.Automatic}}},
 	}
+
 	for _, c := range []struct{ typ, severity string }{{pubkey.MLDSA65, Warn}, {"EC P-256", Bad}} {
 		v.Coverage = append(v.Coverage, coverage.KeyCoverage{Slot: "ca", Key: coverage.KeyName{Type: c.typ}, Nodes: map[string]coverage.Presence{"soft": coverage.Missing}})
 		v.Summary = coverage.Summarize(v.Coverage)

@@ -60,9 +60,11 @@ func (v *Situation) quorumProblems() []Problem {
 				"Keep those directories, because they have the only authentication codes of generated slots.",
 				phrase{"this side", "the side of " + v.Node})}
 	}
+
 	if v.Status.Quorum {
 		return nil
 	}
+
 	p := noMajority.problem(v.Node, "").withText("%s cannot reach a majority of the cluster, so nothing can be changed.", phrase{"This node", v.Node})
 	if voters := v.Status.Voters; len(voters) > 1 {
 		cannotWrite := func(name string) bool { return v.Seen[name].Answers && v.Seen[name].Health.DiskError != "" }
@@ -76,6 +78,7 @@ func (v *Situation) quorumProblems() []Problem {
 			p = p.addRemedy("All of them answer. After a restart, they need a few seconds to elect a leader.")
 		}
 	}
+
 	return []Problem{p}
 }
 
@@ -112,6 +115,7 @@ func (v *Situation) nodeProblems() (list []Problem) {
 		list = append(list, upgrading.problem("", "").
 			withText("The cluster is being upgraded: %s still %s an older version.", words.And(older), inflect(len(older), "runs", "run")))
 	}
+
 	for _, name := range v.offline() {
 		p := nodeOffline.problem(name, "").withText("Node %s has been offline since %s started.", name, v.thisNode())
 		if last := v.Seen[name].Last; !last.IsZero() {
@@ -125,6 +129,7 @@ func (v *Situation) nodeProblems() (list []Problem) {
 		}
 		list = append(list, p)
 	}
+
 	for _, name := range v.Names() {
 		seen := v.Seen[name]
 		if seen.Answers && seen.Health.DiskFull {
@@ -136,6 +141,7 @@ func (v *Situation) nodeProblems() (list []Problem) {
 			list = append(list, clockDiffers.problem(name, "").withText("%s", words.Sentence(seen.Clock.Of(name, v.Node))))
 		}
 	}
+
 	return list
 }
 
@@ -216,6 +222,7 @@ func (v *Situation) reportProblems() (list []Problem) {
 		if !seen.Answers {
 			continue
 		}
+
 		late := map[group][]acts.Overdue{}
 		var order []group
 		for _, o := range seen.Health.Overdue {
@@ -228,11 +235,13 @@ func (v *Situation) reportProblems() (list []Problem) {
 			}
 			late[g] = append(late[g], o)
 		}
+
 		for _, g := range order {
 			if g.cause != acts.CauseMajority || v.Status.Quorum { // otherwise noMajority covers it
 				list = append(list, v.overdueProblem(name, g.what, g.cause, late[g]))
 			}
 		}
+
 		for _, label := range slices.Sorted(maps.Keys(seen.Health.Unlisted)) {
 			n := seen.Health.Unlisted[label]
 			list = append(list, keysUnlisted.problem(name, label).withLink(v.PageOn(name, "/slots"), "Show slots").
@@ -241,6 +250,7 @@ func (v *Situation) reportProblems() (list []Problem) {
 		}
 		list = append(list, v.uncountedProblems(name)...)
 	}
+
 	return list
 }
 
@@ -274,7 +284,9 @@ func (v *Situation) overdueProblem(name, what, cause string, late []acts.Overdue
 			names = append(names, o.Name)
 		}
 	}
-	slots, why := inflect(len(names), "slot ", "slots ")+some(names), words.Stopped(late[0].Why)
+
+	slots := inflect(len(names), "slot ", "slots ") + some(names)
+	why := words.Stopped(late[0].Why)
 	p := reportOverdue.problem(name, "").addRemedy("The problem started %s. The node keeps trying.", v.relative(since))
 	switch what {
 	case acts.DueKeys:
@@ -298,6 +310,7 @@ func (v *Situation) overdueProblem(name, what, cause string, late []acts.Overdue
 	default:
 		p = p.withText("%s cannot report anything to the other nodes: %s", name, why).addRemedy("Their pages show old data for it.")
 	}
+
 	return p.addRemedy("%s", map[string]string{
 		acts.CauseHSM:      fmt.Sprintf("Check that the HSM is connected and responds. The log of %s has details.", name),
 		acts.CauseMajority: fmt.Sprintf("Check that %s can reach the other nodes.", name),

@@ -34,6 +34,7 @@ func (v *Situation) recipientProblems() (list []Problem) {
 		list = append(list, recipientFails.problem("", r.Name).
 			withText("Notifications to %s cannot be delivered: %s failed.", r.Name, words.Plural(r.Failures, "attempt")))
 	}
+
 	for _, o := range v.Outlets {
 		if o.Unusable != "" {
 			list = append(list, recipientUnusable.problem(o.Node, o.Name))
@@ -43,6 +44,7 @@ func (v *Situation) recipientProblems() (list []Problem) {
 				withText("The mail server refuses an address of the recipient %s on %s.", o.Name, o.Node))
 		}
 	}
+
 	return list
 }
 

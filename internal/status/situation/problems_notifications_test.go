@@ -15,10 +15,12 @@ func TestAddressRefused(t *testing.T) {
 		change(&o)
 		return &Situation{Node: "node1", Outlets: []notify.Outlet{o}}
 	}
+
 	list := with(func(o *notify.Outlet) { o.Partial = true }).recipientProblems()
 	if len(list) != 1 || list[0].Kind != addressRefused.Code {
 		t.Fatalf("%+v", list)
 	}
+
 	for name, c := range map[string]struct {
 		change func(*notify.Outlet)
 		over   bool

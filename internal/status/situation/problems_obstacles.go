@@ -59,11 +59,13 @@ func (v *Situation) divergenceProblems() (list []Problem) {
 		return []Problem{dataDiffers.problem(v.Node, "").withText("%s has given up its data, which differs from that of other nodes.", v.Node).
 			addRemedy("Restart its daemon. It then takes their data.")}
 	}
+
 	others := v.obstructed(acts.Diverged)
 	if len(others) > 0 && !v.Status.Quorum {
 		return []Problem{dataDiffers.problem(v.Node, "").withText("The data of %s differs from that of %s.", v.Node, some(others)).
 			addRemedy("%s %s changes nothing, and its applications can still use their keys. %s", cause, v.Node, remedy)}
 	}
+
 	for _, name := range others {
 		p := dataDiffers.problem(name, "").withText("The data of %s differs from that of the majority, so it gets no updates.", name)
 		if v.Seen[name].Health.Rejoins {
@@ -72,6 +74,7 @@ func (v *Situation) divergenceProblems() (list []Problem) {
 			list = append(list, p.addRemedy("%s %s", cause, remedy))
 		}
 	}
+
 	return list
 }
 
@@ -83,20 +86,24 @@ func (v *Situation) validityProblems() (list []Problem) {
 			v.Node, v.Now.UTC().Format(minutes), some(differing))
 		return []Problem{p.addRemedy(correct)}
 	}
+
 	for _, name := range differing {
 		list = append(list, clockWrong.problem(name, "").withText("%s", words.Sentence(v.Seen[name].Error+", so certificates are refused")).addRemedy(correct))
 	}
+
 	for _, name := range v.obstructed(acts.InvalidCertificate) {
 		list = append(list, certificateInvalid.problem(name, "").
 			withText("%s and %s cannot connect, although their clocks agree: %s.", v.Node, name, v.Seen[name].Error).
 			addRemedy("A node renews its TLS certificate within a minute, if its admin token is active. For an identity certificate: %s",
 				node.EndedRemedy("the node that has it")))
 	}
+
 	if len(list) > 0 || v.Status.Quorum {
 		return list
 	}
+
 	// The others may be off, so there is only this node's own certificate to go by.
-	if begins, ends := v.IdentityBegins, v.IdentityEnds[v.Node]; v.Now.Before(begins) || !ends.IsZero() && v.Now.After(ends) {
+	if begins, ends := v.IdentityBegins, v.IdentityEnds[v.Node]; v.Now.Before(begins) || (!ends.IsZero() && v.Now.After(ends)) {
 		list = append(list, certificateInvalid.problem(v.Node, "").
 			withText("The clock of %s shows %s, but its identity certificate is valid only from %s until %s.",
 				v.Node, v.Now.UTC().Format(minutes), begins.UTC().Format(minutes), ends.UTC().Format(minutes)).
@@ -116,6 +123,7 @@ func (v *Situation) directionProblems() (list []Problem) {
 			list = append(list, nodeUnreachable.problem(name, "").withText("%s is running: %s", name, v.reported(seen.Error+".")))
 		}
 	}
+
 	if len(unable) > 0 {
 		address := v.State.Nodes[v.Node].PeerAddress
 		if v.NewAddress != "" {
@@ -124,6 +132,7 @@ func (v *Situation) directionProblems() (list []Problem) {
 		list = append(list, nodeUnreachable.problem(v.Node, "").
 			withText("%s cannot connect to %s at %s, although connections in the other direction work.", some(unable), v.thisNode(), address))
 	}
+
 	return list
 }
 

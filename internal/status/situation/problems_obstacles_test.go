@@ -15,8 +15,12 @@ import (
 func TestCausesOfNoMajority(t *testing.T) {
 	now := time.Date(2026, 12, 27, 12, 0, 0, 0, time.UTC)
 	others := func(s acts.Seen) func(*Situation) {
-		return func(v *Situation) { v.Seen["node2"], v.Seen["node3"] = s, s }
+		return func(v *Situation) {
+			v.Seen["node2"] = s
+			v.Seen["node3"] = s
+		}
 	}
+
 	for _, c := range []struct {
 		name   string
 		change func(*Situation)
@@ -40,10 +44,12 @@ func TestCausesOfNoMajority(t *testing.T) {
 			State: &cluster.State{Nodes: map[string]cluster.Node{"node1": {PeerAddress: "192.0.2.1:7443"}, "node2": {}, "node3": {}}},
 			Seen:  map[string]acts.Seen{"node1": {Answers: true}}, IdentityEnds: map[string]time.Time{}}
 		c.change(v)
-		alerts, all := v.group(slices.Concat(v.Obstacles(), v.quorumProblems(), v.nodeProblems())), ""
+		alerts := v.group(slices.Concat(v.Obstacles(), v.quorumProblems(), v.nodeProblems()))
+		all := ""
 		for _, p := range alerts[0].Problems() {
 			all += p.Text + " " + p.Remedy + " "
 		}
+
 		if len(alerts) != 1 || alerts[0].Causes[0].Kind != c.kind.Code || !strings.Contains(all, c.says) {
 			t.Errorf("%s: %+v", c.name, alerts)
 		}

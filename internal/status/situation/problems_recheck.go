@@ -20,7 +20,8 @@ var (
 
 // recheckProblems reports the open items after a forced recovery or a rollback.
 func (v *Situation) recheckProblems() (list []Problem) {
-	p, open := recoveryUnchecked.problem("", ""), false
+	p := recoveryUnchecked.problem("", "")
+	open := false
 	for _, item := range checklist.Rechecks(v.State) {
 		switch {
 		case item.State != checklist.Open:
@@ -28,9 +29,11 @@ func (v *Situation) recheckProblems() (list []Problem) {
 			list = append(list, rolledBack.problem("", "").
 				withText("The cluster was rolled back: the backup %s has changes that it lacks.", v.State.Backup.Rollback.Later.File))
 		default:
-			p, open = p.addRemedy("%s", item.Summary), true
+			p = p.addRemedy("%s", item.Summary)
+			open = true
 		}
 	}
+
 	if open {
 		list = append(list, p)
 	}

@@ -69,6 +69,7 @@ func (v *Situation) AuditProblems() (list []Problem) {
 	if a.Alerts > 0 {
 		list = append(list, securityAlerts.problem("", "").withText("%s in the last 24 hours.", words.Plural(a.Alerts, "security alert")))
 	}
+
 	if s := a.Syslog; s.Error != "" {
 		list = append(list, syslogFails.problem(v.Node, "").
 			withText("The syslog server %s does not accept the audit entries of %s: %s", s.Address, v.Node, words.Stopped(s.Error)).

@@ -102,9 +102,11 @@ func (v *Situation) slotProblems() (list []Problem) {
 			broken[why] = append(broken[why], s.Label)
 		}
 	}
+
 	for _, why := range slices.SortedFunc(maps.Keys(broken), func(a, b [2]string) int { return slices.Compare(a[:], b[:]) }) {
 		list = append(list, v.brokenProblem(why[0], broken[why], why[1]))
 	}
+
 	for _, seats := range [][]slotSeat{shared, manual, onPurpose} {
 		if len(seats) == 0 {
 			continue
@@ -117,6 +119,7 @@ func (v *Situation) slotProblems() (list []Problem) {
 		p.Identity = ofAll(parts)
 		list = append(list, p)
 	}
+
 	return list
 }
 
@@ -137,7 +140,7 @@ func (v *Situation) brokenProblem(node string, labels []string, reason string) P
 
 // tokenAbsent reports whether the HSM did not show a token. Before protocol 6, nodes report that only in these words.
 func (v *Situation) tokenAbsent(s slotSeat) bool {
-	return s.NoToken || v.State.Protocol() < 6 && strings.Contains(s.Reason, "there is no such token")
+	return s.NoToken || (v.State.Protocol() < 6 && strings.Contains(s.Reason, "there is no such token"))
 }
 
 // closedProblem summarizes tokens that are all closed for the same reason.
@@ -150,11 +153,16 @@ func (v *Situation) closedProblem(seats []slotSeat) Problem {
 		}
 		nodes[s.Label] = append(nodes[s.Label], s.Node)
 	}
-	first, n, awaited := seats[0], len(labels), ""
-	p, effect := slotClosed.problem(first.Node, first.Label), "Applications there may not be able to use "+inflect(n, "its", "their")+" keys"
+
+	first := seats[0]
+	n := len(labels)
+	awaited := ""
+	p := slotClosed.problem(first.Node, first.Label)
+	effect := "Applications there may not be able to use " + inflect(n, "its", "their") + " keys"
 	if i := slices.IndexFunc(seats, v.tokenAbsent); i >= 0 {
 		p = p.addRemedy("The HSM of %s did not show the token of %s: check first that it is connected, and was not replaced.", seats[i].Node, seats[i].Label)
 	}
+
 	switch {
 	case first.ClosedBy != "":
 		p = p.withSeverity(Info).addRemedy("%s", inflect(n, "Somebody has deactivated it. It stays closed until it is activated again.",
@@ -162,13 +170,14 @@ func (v *Situation) closedProblem(seats []slotSeat) Problem {
 	case first.Mode == fsm.Shared:
 		awaited = ": waiting for its custodians"
 		p = p.addRemedy("%s until enough custodians have taken part under Activation or with keyferry slots contribute --as ACCOUNT.", effect)
-	case !slices.ContainsFunc(seats, func(s slotSeat) bool { return s.Mode != fsm.Generated && !s.Kept || !v.tokenAbsent(s) }):
+	case !slices.ContainsFunc(seats, func(s slotSeat) bool { return (s.Mode != fsm.Generated && !s.Kept) || !v.tokenAbsent(s) }):
 		awaited = ": waiting for its HSM"
 		p = p.addRemedy("%s until the HSM is back. No code has to be entered.", effect)
 	default:
 		awaited = ": waiting for its authentication code"
 		p = p.addRemedy("%s until somebody enters the %s under Activation or with keyferry slots activate LABEL --node all.", effect, inflect(n, "code", "codes"))
 	}
+
 	if names := v.waitingApps(seats); len(names) > 0 {
 		p = p.addRemedy("Keyferry then restarts %s.", words.And(names))
 	}
@@ -178,9 +187,11 @@ func (v *Situation) closedProblem(seats []slotSeat) Problem {
 	if n == 1 {
 		return p.withText("Slot %s is closed on %s%s.", first.Label, some(nodes[first.Label]), awaited)
 	}
+
 	for _, label := range labels[:min(n, maxNamed)] {
 		where = append(where, label+" on "+some(nodes[label]))
 	}
+
 	if n > maxNamed {
 		where = append(where, fmt.Sprintf("%d more", n-maxNamed))
 	}
@@ -233,10 +244,12 @@ func (v *Situation) custodyProblems() (list []Problem) {
 			list = append(list, custodiansLacking.problem("", label).withLink(paths.Custody(label), "Show custodians").
 				withText("Too few custodians can activate slot %s: %d of the %d that are needed.", label, s.Live(label, splits[i]), splits[i].Threshold))
 		}
+
 		var stray []string
 		for _, p := range splits {
 			stray = append(stray, s.StrayCards(p)...)
 		}
+
 		slices.Sort(stray)
 		if stray = slices.Compact(stray); len(stray) > 0 {
 			list = append(list, cardStray.problem("", label).withLink(paths.Custody(label), "Show custodians").
@@ -244,6 +257,7 @@ func (v *Situation) custodyProblems() (list []Problem) {
 					"%s.", label, words.Plural(len(stray), "smart card"), some(stray)))
 		}
 	}
+
 	for _, k := range s.Backup.Cards.Known {
 		if k.Lost && k.Share > 0 {
 			list = append(list, cardLost.problem("", k.Check()).withLink(paths.Card(k.Check()), "Show card").
@@ -290,5 +304,6 @@ func (v *Situation) admissionProblems() (list []Problem) {
 			list = append(list, p)
 		}
 	}
+
 	return list
 }

@@ -31,6 +31,7 @@ func (v *Situation) vanishedProblems() (list []Problem) {
 		list = append(list, p.withText("%s have vanished from slot %s, and no node has them any more: %s.", words.Plural(len(names), "key"), first.Slot, some(names)).
 			addRemedy(`Restore those that are in a backup on their pages, or with "keyferry keys restore". Look for the others in downloaded backups before you confirm their loss.`))
 	}
+
 	return list
 }
 
@@ -50,6 +51,7 @@ func (v *Situation) oneVanished(p Problem, k cluster.Vanished) Problem {
 	default:
 		p = p.addRemedy("No stored backup is known to have it. Try a downloaded backup, or the tools of the HSM.")
 	}
+
 	return p.addRemedy("If it is no longer needed, confirm its loss.")
 }
 
@@ -99,5 +101,6 @@ func (v *Situation) capacityProblems() (list []Problem) {
 		}
 		list = append(list, p)
 	}
+
 	return list
 }

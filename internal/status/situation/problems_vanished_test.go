@@ -40,7 +40,8 @@ func TestCapacityProblems(t *testing.T) {
 }
 
 func TestVanishedCertificateProblems(t *testing.T) {
-	root, now := fsm.Held{Fingerprint: "a", Label: "root", Use: fsm.UseCA}, time.Now()
+	root := fsm.Held{Fingerprint: "a", Label: "root", Use: fsm.UseCA}
+	now := time.Now()
 	s := &cluster.State{Uncertified: map[string]cluster.Vanished{"a ca": {Slot: "ca", Key: root, Time: now}},
 		Keys: map[string]map[string]fsm.Inventory{"ca": {"node1": {Keys: map[string]fsm.Held{"a": root}}}}}
 	if list := (&Situation{Now: now, State: s}).vanishedCertificateProblems(); len(list) > 0 {

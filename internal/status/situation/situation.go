@@ -111,13 +111,16 @@ func (s *Source) gather(m *node.Member) *Situation {
 		Undelivered: map[string]string{}, Catalogs: map[string]issuing.Catalog{}, Reloaded: m.Node().LastReload(), OwnerEnds: m.Identity.Owner().NotAfter,
 		Unfinished: m.Modules.Unfinished(), FailingOrders: m.FailingOrders(),
 	}
-	s, v.Slots = s.of(v.State), access.Shown(v.State.Hidden(), v.Slots)
+	s = s.of(v.State)
+	v.Slots = access.Shown(v.State.Hidden(), v.Slots)
 	if s.Console != nil {
 		v.Console = s.Console.Status()
 	}
+
 	if r := m.Node().Reporter(); r != nil {
 		v.Outlets = r.Outlets()
 	}
+
 	for name, a := range v.State.Apps {
 		v.AppHolds[name] = m.Apps.Holds(name)
 		if !a.On(v.Node) {
@@ -133,16 +136,20 @@ func (s *Source) gather(m *node.Member) *Situation {
 			v.AppAgain[name] = again
 		}
 	}
+
 	for _, slot := range v.Slots {
 		v.Catalogs[slot.Label] = m.Issuing.Catalog(slot.Label)
 		v.ownTasks = append(v.ownTasks, m.Issuing.Tasks(slot.Label)...)
 	}
+
 	v.WaitsFor, v.CatchingUp = m.Rejoining()
 	for _, name := range append(v.Names(), v.WaitsFor...) {
 		v.Seen[name] = m.Peers.Seen(name)
 	}
+
 	v.IdentityEnds, v.Unnamed = s.identities.of(v.State.Nodes)
-	v.NewAddress, v.IdentityBegins = m.Peers.NewAddress(), m.Identity.Begins()
+	v.NewAddress = m.Peers.NewAddress()
+	v.IdentityBegins = m.Identity.Begins()
 	if c, err := m.Identity.Certificate(); err == nil {
 		v.CertificateEnds = c.Leaf.NotAfter
 	}
@@ -205,7 +212,8 @@ func (v *Situation) Seats(name string) (active, total int) {
 func (v *Situation) Forecasts() (list []coverage.Forecast) {
 	around := coverage.Surroundings{Seen: v.Seen, Voters: v.Status.Voters}
 	for _, name := range v.Names() {
-		if f := coverage.NewForecast(v.State, name, around); name == v.Node {
+		f := coverage.NewForecast(v.State, name, around)
+		if name == v.Node {
 			list = slices.Insert(list, 0, f)
 		} else {
 			list = append(list, f)

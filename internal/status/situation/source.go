@@ -76,7 +76,9 @@ type waitingCache struct {
 
 func (c *waitingCache) of(s *cluster.State, now time.Time) []keysync.Waiting {
 	if s != c.state || now.Sub(c.updated).Abs() >= coverage.CacheAge {
-		c.state, c.updated, c.list = s, now, c.keys.Of(s, now)
+		c.state = s
+		c.updated = now
+		c.list = c.keys.Of(s, now)
 	}
 	return c.list
 }
@@ -109,8 +111,10 @@ func (c *backupsCache) of(s *cluster.State) func() backedUp {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		if s != c.state {
-			before, possible := c.verdict.Coverage, c.state != nil && catalog.Possible(c.state)
-			c.state, c.verdict.Coverage = s, c.keys.Of(s)
+			possible := c.state != nil && catalog.Possible(c.state)
+			before := c.verdict.Coverage
+			c.verdict.Coverage = c.keys.Of(s)
+			c.state = s
 			if now := c.verdict; now.State.ID != before.State.ID || now.Guards != before.Guards || !slices.Equal(now.Codes, before.Codes) || !possible {
 				c.verdict.noticed = time.Now()
 			}
@@ -145,7 +149,9 @@ func (c *identitiesCache) of(nodes map[string]cluster.Node) (ends map[string]tim
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !cow.Same(nodes, c.nodes) {
-		c.nodes, c.ends, c.unnamed = nodes, map[string]time.Time{}, map[string]string{}
+		c.nodes = nodes
+		c.ends = map[string]time.Time{}
+		c.unnamed = map[string]string{}
 		for name, n := range nodes {
 			if pic, err := x509.ParseCertificate(n.Identity); err == nil {
 				c.ends[name] = pic.NotAfter
@@ -155,6 +161,7 @@ func (c *identitiesCache) of(nodes map[string]cluster.Node) (ends map[string]tim
 			}
 		}
 	}
+
 	return c.ends, c.unnamed
 }
 
@@ -178,6 +185,7 @@ func (s *Source) Findings(m *node.Member) *acts.Findings {
 	c := &s.findings
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	age := time.Since(c.updated)
 	if age >= findingsRefresh && !c.refreshing {
 		c.refreshing = true
@@ -185,9 +193,12 @@ func (s *Source) Findings(m *node.Member) *acts.Findings {
 			found := s.LookHere(m).findings()
 			c.mu.Lock()
 			defer c.mu.Unlock()
-			c.refreshing, c.updated, c.last = false, time.Now(), found
+			c.refreshing = false
+			c.updated = time.Now()
+			c.last = found
 		}()
 	}
+
 	if age >= findingsTTL {
 		return nil
 	}
@@ -224,20 +235,24 @@ func (v *Situation) withPeers(list []Problem) []Problem {
 	if v.excluded() {
 		return list
 	}
+
 	listed := map[string]bool{}
 	for _, p := range list {
 		listed[p.ID] = true
 	}
+
 	for _, name := range v.Names() {
 		if name == v.Node || !v.Seen[name].Answers {
 			continue
 		}
 		for _, p := range v.problemsOf(name) {
 			if !listed[p.ID] {
-				listed[p.ID], list = true, append(list, p)
+				listed[p.ID] = true
+				list = append(list, p)
 			}
 		}
 	}
+
 	slices.SortStableFunc(list, byUrgency)
 	return list
 }
@@ -259,16 +274,19 @@ func (v *Situation) problemsOf(name string) (list []Problem) {
 		}
 		return list
 	}
+
 	for _, f := range h.Findings.List {
 		p := Problem{Identity: Identity{ID: f.ID, Kind: f.Kind, Node: f.Node, Subject: f.Subject}, Severity: f.Severity, Text: f.Text, Remedy: f.Remedy}
 		if rank(p.Severity) < 0 { // of a newer version
 			p.Severity = Warn
 		}
 		if strings.HasPrefix(f.Path, "/") {
-			p.Path, p.Action = v.PageOn(name, f.Path), f.Action
+			p.Path = v.PageOn(name, f.Path)
+			p.Action = f.Action
 		}
 		list = append(list, p)
 	}
+
 	if n := h.Findings.More; n > 0 && len(list) > 0 {
 		p := Problem{Identity: Identity{ID: moreProblems + "-" + name, Kind: moreProblems, Node: name}, Severity: list[len(list)-1].Severity}
 		list = append(list, p.withText("%s has %s.", name, words.Plural(n, "more problem")).

@@ -51,17 +51,25 @@ const historyNodes, historySlots, historyKeys = 4, 2, 5
 
 // step makes one change, and returns its name.
 func (h *history) step() string {
-	next, node, other, label := *h.s, model.Node(h.IntN(historyNodes)), model.Node(h.IntN(historyNodes)), model.Slot(h.IntN(historySlots))
-	s, key := &next, model.Key(label, h.IntN(historyKeys+2), h.now)
-	fp, slot, soon := key.Fingerprint, s.Slots[label], h.now.Add(coverage.CacheAge*time.Duration(1+h.IntN(3)))
+	node := model.Node(h.IntN(historyNodes))
+	other := model.Node(h.IntN(historyNodes))
+	label := model.Slot(h.IntN(historySlots))
+	next := *h.s
+	s := &next
+	key := model.Key(label, h.IntN(historyKeys+2), h.now)
+	fp := key.Fingerprint
+	slot := s.Slots[label]
+	soon := h.now.Add(coverage.CacheAge * time.Duration(1+h.IntN(3)))
 	slot.Label = label
 	inventory := func(change func(*fsm.Inventory)) { s = model.WithInventory(s, label, node, change) }
+
 	seat := func(change func(*cluster.Seat)) {
 		seat := slot.Seats[node]
 		change(&seat)
 		slot.Seats = model.Set(slot.Seats, node, seat)
 		s.Slots = model.Set(s.Slots, label, slot)
 	}
+
 	changes := map[string]func(){
 		"key": func() { s = model.WithKey(s, label, node, key) },
 		"key everywhere": func() {
@@ -77,7 +85,11 @@ func (h *history) step() string {
 		},
 		"obstacle": func() { key.Obstacle = coverage.ObstacleExtractable; s = model.WithKey(s, label, node, key) },
 		"doubt":    func() { key.Traits = "u1 k1"; s = model.WithKey(s, label, node, key) },
-		"no entry": func() { key.Entry, key.Stored = reconcile.Encoded{}, "00"; s = model.WithKey(s, label, node, key) },
+		"no entry": func() {
+			key.Entry = reconcile.Encoded{}
+			key.Stored = "00"
+			s = model.WithKey(s, label, node, key)
+		},
 		"rename": func() {
 			key.StoredSince = h.now
 			s = model.WithKey(s, label, node, model.Named(key, pick(h, "key-0001", "a", "z"), reconcile.Version(h.IntN(3))))
@@ -94,22 +106,30 @@ func (h *history) step() string {
 			})
 		},
 		"certificates deleted": func() {
-			key.Certs, key.Certificates = "", 0
+			key.Certs = ""
+			key.Certificates = 0
 			s = model.WithKey(s, label, node, model.Named(key, key.Label, 0))
 			inventory(func(i *fsm.Inventory) { i.Bared = model.Set(i.Bared, fp, soon) })
 		},
 		"release": func() {
-			inventory(func(i *fsm.Inventory) { i.Released, i.Gone = model.Set(i.Released, fp, h.now), nil })
+			inventory(func(i *fsm.Inventory) {
+				i.Released = model.Set(i.Released, fp, h.now)
+				i.Gone = nil
+			})
 		},
 		"listed": func() { inventory(func(i *fsm.Inventory) { i.Reported = pick(h, h.now, h.now, time.Time{}) }) },
 		"activation": func() {
 			seat(func(seat *cluster.Seat) {
-				seat.State, seat.Since, seat.Receiver = pick(h, fsm.Active, fsm.Active, fsm.Down), h.now, "statement"
+				seat.State = pick(h, fsm.Active, fsm.Active, fsm.Down)
+				seat.Since = h.now
+				seat.Receiver = "statement"
 			})
 		},
 		"token": func() {
 			seat(func(seat *cluster.Seat) {
-				seat.Waits, seat.Level, seat.Serial = h.IntN(4) == 0, h.IntN(3), pick(h, node, other)
+				seat.Waits = h.IntN(4) == 0
+				seat.Level = h.IntN(3)
+				seat.Serial = pick(h, node, other)
 			})
 		},
 		"same token": func() { seat(func(seat *cluster.Seat) { seat.Receiver = "e30.eyJ0cmFuc3BvcnQiOiJ4In0.eA" }) }, // {"transport":"x"}
@@ -148,10 +168,20 @@ func (h *history) step() string {
 			s = model.WithBackup(s, label, node, cluster.StoredBackup{File: node, Local: h.IntN(2) == 0, Index: h.Uint64(), Opens: catalog.Opens(s),
 				Keys: catalog.KeysOf(slices.Collect(maps.Keys(held)), held)})
 		},
-		"recovery code": func() { s.Backup.Code.Public, s.Backup.Code.Set = pick(h, []byte{1}, []byte{1}, []byte{2}, nil), h.now },
-		"answer":        func() { s, h.seen = h.s, model.Set(h.seen, node, acts.Seen{Answers: h.IntN(3) > 0, Last: h.now}) },
-		"time":          func() { s, h.now = h.s, h.now.Add(coverage.CacheAge*pick[time.Duration](h, 1, 1, 100, -1)) },
+		"recovery code": func() {
+			s.Backup.Code.Public = pick(h, []byte{1}, []byte{1}, []byte{2}, nil)
+			s.Backup.Code.Set = h.now
+		},
+		"answer": func() {
+			h.seen = model.Set(h.seen, node, acts.Seen{Answers: h.IntN(3) > 0, Last: h.now})
+			s = h.s
+		},
+		"time": func() {
+			h.now = h.now.Add(coverage.CacheAge * pick[time.Duration](h, 1, 1, 100, -1))
+			s = h.s
+		},
 	}
+
 	name := pick(h, append(slices.Sorted(maps.Keys(changes)), "time", "time", "answer", "key everywhere", "key lost", "activation", "same label")...)
 	changes[name]()
 	h.s = s
@@ -180,12 +210,15 @@ func plainBackups(s *cluster.State) catalog.Coverage {
 			}
 		}
 	}
+
 	slices.SortFunc(keys, func(a, b catalog.Key) int {
 		return cmp.Or(cmp.Compare(a.Label, b.Label), cmp.Compare(a.Fingerprint, b.Fingerprint))
 	})
+
 	for _, v := range s.VanishedKeys() {
 		keys = append(keys, catalog.OfKey(s, v.Slot, v.Key.Fingerprint))
 	}
+
 	slices.SortStableFunc(keys, func(a, b catalog.Key) int { return cmp.Compare(a.Slot, b.Slot) })
 	c := catalog.Of(s)
 	c.Keys = keys
@@ -201,6 +234,7 @@ func checkIdle(t *testing.T, h *history, censuses map[string]*coverage.Census) (
 		if kept := censuses[label].Ways(h.s, label, slot.Sync, h.now); !reflect.DeepEqual(kept, ways) {
 			t.Fatalf("the ways are\n%+v, want\n%+v", kept, ways)
 		}
+
 		for node := range slot.Seats {
 			idle, _ := censuses[label].Idle(h.s, label, node, h.now)
 			if want, _ := coverage.NewCensus().Idle(h.s, label, node, h.now); idle != want {
@@ -209,6 +243,7 @@ func checkIdle(t *testing.T, h *history, censuses map[string]*coverage.Census) (
 			if !idle {
 				continue
 			}
+
 			for _, w := range ways {
 				if w.State == coverage.WayDue && slices.Contains(w.Senders, node) {
 					t.Fatalf("%s is idle, but can send %+v", node, w)
@@ -219,6 +254,7 @@ func checkIdle(t *testing.T, h *history, censuses map[string]*coverage.Census) (
 			}
 		}
 	}
+
 	return count
 }
 
@@ -229,25 +265,37 @@ func TestSourceIsCurrent(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	first, presences, statuses, waited := testenv.Seed(t), map[coverage.Presence]int{}, map[catalog.Status]int{}, 0
+
+	first := testenv.Seed(t)
+	presences := map[coverage.Presence]int{}
+	statuses := map[catalog.Status]int{}
+
+	waited := 0
 	idle := 0
 	for round := range rounds {
 		censuses := map[string]*coverage.Census{}
-		h, source := newHistory(rand.New(rand.NewPCG(first, uint64(round))), historyNodes, historySlots, historyKeys), new(Source)
+		h := newHistory(rand.New(rand.NewPCG(first, uint64(round))), historyNodes, historySlots, historyKeys)
+		source := new(Source)
 		var steps []string
+
 		before := source.Complete(h.look)
 		was := shown(t, before.Coverage)
 		for range 40 {
 			for range pick(h, 1, 1, 1, 3) {
 				steps = append(steps, h.step())
 			}
-			v, plain := source.Complete(h.look), coverage.Of(h.s, func(name string) acts.Seen { return h.seen[name] }, h.now)
-			is, backups, single := shown(t, v.Coverage), v.BackedUp(), *v
+
+			v := source.Complete(h.look)
+			plain := coverage.Of(h.s, func(name string) acts.Seen { return h.seen[name] }, h.now)
+			is := shown(t, v.Coverage)
+			backups := v.BackedUp()
+			single := *v
 			single.Coverage = plain // whose keys form no groups
 			idle += checkIdle(t, h, censuses)
 			if len(backups.Keys) == 0 {
 				backups.Keys = nil
 			}
+
 			for what, pair := range map[string][2]any{
 				"coverage": {is, shown(t, plain)}, "summary": {v.Summary, coverage.Summarize(plain)}, "earlier coverage": {shown(t, before.Coverage), was},
 				"backups": {backups, plainBackups(h.s)}, "waiting": {v.Waiting, new(keysync.WaitingCache).Of(h.s, h.now)},
@@ -258,36 +306,50 @@ func TestSourceIsCurrent(t *testing.T) {
 					t.Fatalf("history %d, after %q: the %s is\n%+v, want\n%+v", round, steps, what, pair[0], pair[1])
 				}
 			}
+
 			sameNodes := slices.EqualFunc(before.Coverage, plain, func(a, b coverage.KeyCoverage) bool { return a.Key == b.Key && maps.Equal(a.Nodes, b.Nodes) })
 			if v.Turn == before.Turn && !sameNodes {
 				t.Fatalf("history %d, after %q: the coverage has changed, and its turn has not", round, steps)
 			}
+
 			for _, k := range plain {
 				for _, p := range k.Nodes {
 					presences[p]++
 				}
 			}
+
 			for _, k := range backups.Keys {
 				statuses[k.Status]++
 			}
-			before, was, waited = v, is, waited+len(v.Waiting)
+
+			before = v
+			was = is
+			waited += len(v.Waiting)
 		}
 	}
-	if t.Log(presences, statuses, waited, idle); len(presences) < 9 || len(statuses) < 5 || waited == 0 || idle == 0 {
+
+	t.Log(presences, statuses, waited, idle)
+	if len(presences) < 9 || len(statuses) < 5 || waited == 0 || idle == 0 {
 		t.Error("the histories have too little variety to show anything")
 	}
 }
 
 // Once other nodes must follow the deletion of a certificate, their keys are no longer present, however new the last comparison is.
 func TestPresenceEndsOnTime(t *testing.T) {
-	h, source, slot := newHistory(nil, 2, 1, 1), new(Source), model.Slot(0)
+	h := newHistory(nil, 2, 1, 1)
+	source := new(Source)
+	slot := model.Slot(0)
 	key := model.Key(slot, 0, h.now)
 	entry := key.Entry.Decode()
 	entry.Objects[0].Removed = 5
-	key.Certs, key.Certificates, key.Stored, key.Entry = "", 0, "00", entry.Encode()
+	key.Certs = ""
+	key.Certificates = 0
+	key.Stored = "00"
+	key.Entry = entry.Encode()
 	h.s = model.WithInventory(model.WithKey(h.s, slot, "node1", key), slot, "node1", func(i *fsm.Inventory) {
 		i.Bared = map[string]time.Time{key.Fingerprint: h.now.Add(time.Second)}
 	})
+
 	for _, want := range []coverage.Presence{coverage.Present, coverage.Incomplete} {
 		if got := source.Complete(h.look).Coverage[0].Nodes["node2"]; got != want {
 			t.Errorf("at %v the key is %s, want %s", h.now, got, want)
@@ -298,23 +360,27 @@ func TestPresenceEndsOnTime(t *testing.T) {
 
 // Readers share one result, keys share their maps, and a change leaves the other slots alone.
 func TestSourceShares(t *testing.T) {
-	h, source := newHistory(nil, 3, 2, 10), new(Source)
+	h := newHistory(nil, 3, 2, 10)
+	source := new(Source)
 	h.seen["node3"] = acts.Seen{Last: h.now}
 	var readers sync.WaitGroup
 	seen := make([]*Situation, 4)
 	for i := range seen {
 		readers.Go(func() { seen[i] = source.Complete(h.look); seen[i].BackedUp() })
 	}
+
 	readers.Wait()
 	for _, v := range seen {
 		if &v.Coverage[0] != &seen[0].Coverage[0] || &v.BackedUp().Keys[0] != &seen[0].BackedUp().Keys[0] {
 			t.Error("a reader has a result of its own")
 		}
 	}
+
 	before := seen[0].Coverage
 	if !cow.Same(before[0].Nodes, before[9].Nodes) || !cow.Same(before[0].Reasons, before[9].Reasons) {
 		t.Error("keys with the same holders have maps of their own")
 	}
+
 	h.s = model.WithKey(h.s, model.Slot(1), "node1", model.Key(model.Slot(1), 10, h.now))
 	if after := source.Complete(h.look).Coverage; len(after) != 21 || !cow.Same(after[0].Nodes, before[0].Nodes) {
 		t.Errorf("%d keys, or the first slot was compared again", len(after))

@@ -35,14 +35,21 @@ func (v *Situation) Tokens(label string) (list Tokens) {
 	if i := slices.IndexFunc(v.Slots, func(s slots.View) bool { return s.Label == label }); i >= 0 {
 		list = append(list, Token{v.Slots[i], true})
 	}
+
 	for name, s := range v.State.Slots[label].Seats {
 		if name == v.Node {
 			continue
 		}
-		t, held := slots.SeatView(s), v.State.Keys[label][name]
-		t.Label, t.Node, t.Keys, t.Loose, t.Listed = label, name, len(held.Keys), held.Loose, held.Reported
+		t := slots.SeatView(s)
+		held := v.State.Keys[label][name]
+		t.Label = label
+		t.Node = name
+		t.Keys = len(held.Keys)
+		t.Loose = held.Loose
+		t.Listed = held.Reported
 		list = append(list, Token{t, v.Seen[name].Answers})
 	}
+
 	slices.SortFunc(list, func(a, b Token) int { return cmp.Compare(a.Node, b.Node) })
 	return list
 }
@@ -129,7 +136,8 @@ func groupTokens[T comparable](l Tokens, by func(Token) T) (groups []TokenGroup[
 		value := by(t)
 		i := slices.IndexFunc(groups, func(g TokenGroup[T]) bool { return g.Value == value })
 		if i < 0 {
-			i, groups = len(groups), append(groups, TokenGroup[T]{Value: value})
+			i = len(groups)
+			groups = append(groups, TokenGroup[T]{Value: value})
 		}
 		groups[i].Nodes = append(groups[i].Nodes, t.Node)
 	}

@@ -32,7 +32,8 @@ func (p Problem) Passing() bool { return p.awaits != "" }
 // until makes the problem Passing if the work that resolves it follows.
 func (p Problem) until(w work, follows bool) Problem {
 	if follows {
-		p.Severity, p.awaits = Info, w
+		p.Severity = Info
+		p.awaits = w
 	}
 	return p
 }
@@ -104,9 +105,10 @@ func (v *Situation) storesBackups() bool {
 // backsUp reports whether a node is about to improve on a status that began at a time: it is online, not late, and has a destination
 // that has not failed.
 func (v *Situation) backsUp(node string, status catalog.Status, since time.Time) bool {
-	runs, remote := v.State.Backup.Runs[node], status == catalog.Local
+	runs := v.State.Backup.Runs[node]
+	remote := status == catalog.Local
 	works := func(r fsm.BackupRun) bool { return r.Error == "" && r.Unlisted == "" && !(remote && r.Local) }
-	return v.Seen[node].Answers && v.Now.Sub(since).Abs() <= backupDelay && (len(runs) == 0 && !remote || slices.ContainsFunc(runs, works))
+	return v.Seen[node].Answers && v.Now.Sub(since).Abs() <= backupDelay && ((len(runs) == 0 && !remote) || slices.ContainsFunc(runs, works))
 }
 
 // keysFollow reports whether each key is active on a node that is about to back it up.

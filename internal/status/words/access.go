@@ -120,6 +120,7 @@ func Requirement(r cluster.Requirement) string {
 	if !r.Officer {
 		return fmt.Sprintf("%s, under the policy on “%s”.", who, PolicyWord(r.Act))
 	}
+
 	what, known := officersDecide[r.Act]
 	if !known {
 		what = "who can obtain keys"

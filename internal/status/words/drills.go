@@ -35,7 +35,9 @@ func DrillVerdict(v backups.View) (Mark, *fsm.Drill) {
 	if i < 0 {
 		return Mark{Tone: Mute, Icon: "wait", Word: "None with this recovery code"}, nil
 	}
-	last, keys := &v.Drills[i], v.Coverage.Drilled
+
+	last := &v.Drills[i]
+	keys := v.Coverage.Drilled
 	switch {
 	case !keys.Known || !last.Good():
 		return DrillMark(*last), last
@@ -46,6 +48,7 @@ func DrillVerdict(v backups.View) (Mark, *fsm.Drill) {
 	case keys.Untested == 0:
 		return Mark{Tone: OK, Icon: "ok", Word: "Passed"}, last
 	}
+
 	word := fmt.Sprintf("%d of %s verified", keys.Verified, Plural(keys.Verified+keys.Untested, "key"))
 	if len(keys.Failed)+len(keys.Missed)+len(keys.Overdue) > 0 {
 		return Mark{Tone: Warn, Icon: "warn", Word: word}, last

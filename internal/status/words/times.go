@@ -149,13 +149,16 @@ func InZone(page []byte, zone *time.Location) []byte {
 	if zone == nil {
 		return page
 	}
+
 	return timeElement.ReplaceAllFunc(page, func(element []byte) []byte {
 		t, err := time.Parse(time.RFC3339, string(timeElement.FindSubmatch(element)[1]))
 		if err != nil {
 			return element
 		}
+
 		return utcText.ReplaceAllFunc(element, func(text []byte) []byte {
-			parts, layout := utcText.FindSubmatch(text), "15:04"
+			parts := utcText.FindSubmatch(text)
+			layout := "15:04"
 			if parts[1] != nil {
 				layout = "2006-01-02 " + layout
 			}

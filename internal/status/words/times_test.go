@@ -16,6 +16,7 @@ func TestTimes(t *testing.T) {
 			t.Errorf("%v: %q, want %q", d, got, want)
 		}
 	}
+
 	if tag := string(timeTag(now.Add(-time.Hour), now)); tag != `<time datetime="2026-03-01T11:00:00Z" title="2026-03-01 11:00:00 UTC">60 min ago</time>` {
 		t.Error(tag)
 	}
@@ -30,11 +31,13 @@ func TestWords(t *testing.T) {
 			t.Errorf("sentence(%q) = %q", in, got)
 		}
 	}
+
 	for in, want := range map[string][]string{"none": nil, "a": {"a"}, "a and b": {"a", "b"}, "a, b and c": {"a", "b", "c"}} {
 		if got := And(want); got != in {
 			t.Errorf("and(%v) = %q", want, got)
 		}
 	}
+
 	if Plural(1, "key") != "1 key" || Plural(2, "key") != "2 keys" || Plural(0, "entry") != "0 entries" {
 		t.Error("plural")
 	}

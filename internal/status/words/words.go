@@ -80,6 +80,7 @@ func TravelWords(p cluster.SyncPolicy) string {
 	case fsm.ByDevice:
 		words[0] = "The HSMs copy keys themselves"
 	}
+
 	if len(p.Nodes) > 0 {
 		words = append(words, "to "+And(p.Nodes)+" only")
 	}
@@ -92,17 +93,20 @@ func TravelWords(p cluster.SyncPolicy) string {
 	if p.Data {
 		words = append(words, "with public data objects")
 	}
+
 	if p.Certificates {
 		words = append(words, "with certificates that belong to no key")
 	}
 	if p.Deletions > 0 {
 		words = append(words, p.DeletionWords())
 	}
+
 	if p.BackupFirst {
 		words = append(words, "made non-extractable once all nodes have them and they are backed up")
 	} else if p.Seal {
 		words = append(words, "made non-extractable once all nodes have them")
 	}
+
 	if p.Ready > 0 {
 		words = append(words, "ready when on "+Plural(p.Ready, "node"))
 	}

@@ -55,10 +55,12 @@ func Walk(path string, visit Visitor) error {
 		return err
 	}
 	defer f.Close()
+
 	inUse := errors.Is(unix.Flock(int(f.Fd()), unix.LOCK_SH|unix.LOCK_NB), unix.EWOULDBLOCK)
 	if size == 0 {
 		return files.ErrEmpty
 	}
+
 	m, both, err := readMeta(f)
 	if err != nil {
 		return err
@@ -72,6 +74,7 @@ func Walk(path string, visit Visitor) error {
 	if inUse {
 		return ErrInUse
 	}
+
 	w := walker{file: f, meta: m, claimed: make([]bool, m.Pages), visit: visit}
 	if err := w.freelist(); err != nil {
 		return err
@@ -97,10 +100,12 @@ func readMeta(f *os.File) (m meta, both bool, err error) {
 	if err != nil {
 		return m, false, err
 	}
+
 	pageSize := int64(os.Getpagesize())
 	if ok1 {
 		pageSize = int64(first.PageSize)
 	}
+
 	second, ok2, err := metaAt(f, pageSize)
 	switch {
 	case err != nil:
@@ -110,6 +115,7 @@ func readMeta(f *os.File) (m meta, both bool, err error) {
 	case ok1:
 		return first, ok2, nil
 	}
+
 	return m, false, errors.New("is damaged: it does not begin like a database")
 }
 
@@ -153,6 +159,7 @@ func (w *walker) page(id uint64) ([]byte, error) {
 	if !w.claim(id) {
 		return nil, badPage(id)
 	}
+
 	size := uint64(w.meta.PageSize)
 	p := make([]byte, size)
 	if _, err := w.file.ReadAt(p, int64(id*size)); err != nil {
@@ -161,12 +168,14 @@ func (w *walker) page(id uint64) ([]byte, error) {
 	if order.Uint64(p) != id {
 		return nil, badPage(id)
 	}
+
 	more := uint64(order.Uint32(p[12:]))
 	for i := range more {
 		if !w.claim(id + 1 + i) {
 			return nil, badPage(id)
 		}
 	}
+
 	p = append(p, make([]byte, more*size)...)
 	_, err := w.file.ReadAt(p[size:], int64((id+1)*size))
 	return p, err
@@ -177,17 +186,22 @@ func (w *walker) freelist() error {
 	if id == noFreelist {
 		return nil
 	}
+
 	p, err := w.page(id)
 	if err != nil {
 		return err
 	}
-	count, ids := uint64(order.Uint16(p[10:])), p[pageHeader:]
+
+	count := uint64(order.Uint16(p[10:]))
+	ids := p[pageHeader:]
 	if count == longList {
-		count, ids = order.Uint64(ids), ids[8:]
+		count = order.Uint64(ids)
+		ids = ids[8:]
 	}
 	if order.Uint16(p[8:]) != freelistPage || count > uint64(len(ids)/8) {
 		return badPage(id)
 	}
+
 	for i := range count {
 		if !w.claim(order.Uint64(ids[8*i:])) {
 			return badPage(id)
@@ -204,10 +218,12 @@ func (w *walker) tree(id uint64, at *cursor) error {
 	if order.Uint16(p[8:]) != branchPage {
 		return w.leaf(id, p, at)
 	}
+
 	count := int(order.Uint16(p[10:]))
 	if count == 0 || pageHeader+count*elementSize > len(p) {
 		return badPage(id)
 	}
+
 	for i := range count {
 		e := p[pageHeader+i*elementSize:]
 		key, ok := part(e, uint64(order.Uint32(e)), order.Uint32(e[4:]))
@@ -218,6 +234,7 @@ func (w *walker) tree(id uint64, at *cursor) error {
 			return err
 		}
 	}
+
 	return nil
 }
 
@@ -226,10 +243,12 @@ func (w *walker) leaf(id uint64, p []byte, at *cursor) error {
 	if len(p) < pageHeader || order.Uint16(p[8:]) != leafPage {
 		return badPage(id)
 	}
+
 	count := int(order.Uint16(p[10:]))
 	if pageHeader+count*elementSize > len(p) {
 		return badPage(id)
 	}
+
 	for i := range count {
 		e := p[pageHeader+i*elementSize:]
 		offset := uint64(order.Uint32(e[4:]))
@@ -238,6 +257,7 @@ func (w *walker) leaf(id uint64, p []byte, at *cursor) error {
 		if !hasKey || !hasValue || bytes.Compare(key, at.last) <= 0 {
 			return badPage(id)
 		}
+
 		at.last = key
 		var err error
 		switch flags := order.Uint32(e); {
@@ -252,6 +272,7 @@ func (w *walker) leaf(id uint64, p []byte, at *cursor) error {
 			return err
 		}
 	}
+
 	return nil
 }
 

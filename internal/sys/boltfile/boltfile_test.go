@@ -35,10 +35,12 @@ func sample(t *testing.T, path string) (content []byte, records int) {
 				nested.Put(key, key), small.Put([]byte("one"), key))
 		}))
 	}
+
 	must(t, db.View(func(tx *bbolt.Tx) error { used = tx.Size(); return nil }))
 	if err := Walk(path, nil); !errors.Is(err, ErrInUse) {
 		t.Errorf("while it is open: %v", err)
 	}
+
 	must(t, db.Close())
 	content, err = os.ReadFile(path)
 	must(t, err)
@@ -56,6 +58,7 @@ func TestLostPages(t *testing.T) {
 	if n, err := count(path); n != records || err != nil {
 		t.Fatalf("a sound file has %d of %d records: %v", n, records, err)
 	}
+
 	size := os.Getpagesize()
 	for at := 0; at < len(good); at += size {
 		must(t, os.WriteFile(path, good[:at], 0o600))
@@ -64,7 +67,7 @@ func TestLostPages(t *testing.T) {
 		}
 		must(t, os.WriteFile(path, slices.Concat(good[:at], make([]byte, size), good[at+size:]), 0o600))
 		n, err := count(path)
-		if header := at < 2*size; header != errors.Is(err, ErrHeader) || err == nil && n != records {
+		if header := at < 2*size; header != errors.Is(err, ErrHeader) || (err == nil && n != records) {
 			t.Errorf("with zeros in page %d, it has %d of %d records: %v", at/size, n, records, err)
 		}
 	}
@@ -74,7 +77,10 @@ func TestLostPages(t *testing.T) {
 func TestAcceptedFilesOpen(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "db")
 	good, _ := sample(t, path)
-	r, size, accepted := rand.New(rand.NewPCG(1, 2)), os.Getpagesize(), 0
+	r := rand.New(rand.NewPCG(1, 2))
+	size := os.Getpagesize()
+
+	accepted := 0
 	const rounds = 400
 	for range rounds {
 		b := bytes.Clone(good)
@@ -83,6 +89,7 @@ func TestAcceptedFilesOpen(t *testing.T) {
 		if _, err := count(path); err != nil {
 			continue
 		}
+
 		accepted++
 		db, err := bbolt.Open(path, 0o600, &bbolt.Options{NoSync: true})
 		must(t, err)
@@ -93,6 +100,7 @@ func TestAcceptedFilesOpen(t *testing.T) {
 		}))
 		must(t, db.Close())
 	}
+
 	if accepted == 0 || accepted == rounds {
 		t.Errorf("%d of %d files were accepted", accepted, rounds)
 	}

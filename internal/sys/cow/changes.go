@@ -33,7 +33,8 @@ func Record[V any](before, after map[string]V, keys []string) {
 	if len(before) == 0 || len(after) == 0 {
 		return
 	}
-	from, to := weak.Make(address(before)), weak.Make(address(after))
+	from := weak.Make(address(before))
+	to := weak.Make(address(after))
 	history.Lock()
 	defer history.Unlock()
 	earlier := history.steps[from]
@@ -50,7 +51,8 @@ func forget(v version) {
 // Changed returns the keys in which two maps may differ, perhaps with duplicates. If the steps between them are not known,
 // the caller must compare the maps.
 func Changed[V any](before, after map[string]V) (keys []string, known bool) {
-	from, to := weak.Make(address(before)), weak.Make(address(after))
+	from := weak.Make(address(before))
+	to := weak.Make(address(after))
 	history.Lock()
 	steps := history.steps[to]
 	history.Unlock()

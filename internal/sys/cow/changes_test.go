@@ -8,10 +8,14 @@ import (
 )
 
 func TestChanged(t *testing.T) {
-	a, b, c, refused := map[string]int{"a": 1}, map[string]int{"a": 2}, map[string]int{"a": 2, "c": 1}, map[string]int{"a": 3}
+	a := map[string]int{"a": 1}
+	b := map[string]int{"a": 2}
+	c := map[string]int{"a": 2, "c": 1}
+	refused := map[string]int{"a": 3}
 	Record(a, refused, []string{"a"})
 	Record(a, b, []string{"a"})
 	Record(b, c, []string{"c"})
+
 	for _, x := range []struct {
 		before, after map[string]int
 		want          []string
@@ -20,8 +24,10 @@ func TestChanged(t *testing.T) {
 			t.Errorf("from %v to %v: %v, %v", x.before, x.after, got, known)
 		}
 	}
+
 	for left, began := 1, time.Now(); left > 0; time.Sleep(time.Millisecond) {
-		if runtime.GC(); time.Since(began) > time.Minute {
+		runtime.GC()
+		if time.Since(began) > time.Minute {
 			t.Fatal("the history outlives its maps")
 		}
 		history.Lock()

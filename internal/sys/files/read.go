@@ -38,6 +38,7 @@ func ReadSecret(path string, policy Policy) ([]byte, error) {
 		return nil, err
 	}
 	defer f.Close()
+
 	info, err := f.Stat()
 	switch {
 	case err != nil:
@@ -51,6 +52,7 @@ func ReadSecret(path string, policy Policy) ([]byte, error) {
 	case info.Size() == 0:
 		return nil, fmt.Errorf("%s is empty", path)
 	}
+
 	return io.ReadAll(io.LimitReader(f, maxSecret))
 }
 
@@ -63,6 +65,7 @@ func ReadSecretLine(path string, policy Policy) (string, error) {
 	if b, err = Text(b); err != nil {
 		return "", fmt.Errorf("%s: %w", path, err)
 	}
+
 	secret := strings.TrimSpace(string(b))
 	switch {
 	case secret == "":
@@ -84,6 +87,7 @@ func Text(b []byte) ([]byte, error) {
 		}
 		fallback = encoding.UTF16(order, encoding.IgnoreBOM).NewDecoder()
 	}
+
 	text, _, err := transform.Bytes(encoding.BOMOverride(fallback), b)
 	if err != nil {
 		return nil, err

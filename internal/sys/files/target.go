@@ -15,6 +15,7 @@ func Target(path string) (target string, hardLinked bool, err error) {
 	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
 		return "", false, fmt.Errorf("%s is a directory, a device or a pipe: name a regular file", path)
 	}
+
 	const maxLinks = 40 // as in Linux
 	target = path
 	for range maxLinks {
@@ -31,6 +32,7 @@ func Target(path string) (target string, hardLinked bool, err error) {
 			return "", false, err
 		}
 	}
+
 	return "", false, fmt.Errorf("the symbolic link %s leads to a loop: name the file itself", path)
 }
 
@@ -40,13 +42,17 @@ func follow(link string, owner uint32) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if from, _ := filepath.Split(link); !filepath.IsAbs(to) {
+
+	from, _ := filepath.Split(link)
+	if !filepath.IsAbs(to) {
 		to = from + to // Join would apply ".." before the links in from
 	}
+
 	dir, name := filepath.Split(to)
 	if dir, err = filepath.EvalSymlinks(dir + "."); err != nil {
 		return "", fmt.Errorf("following the symbolic link %s: %w", link, err)
 	}
+
 	to = filepath.Join(dir, name)
 	if info, err := os.Stat(dir); owner != 0 && int(owner) != os.Geteuid() && (err != nil || stat(info).Uid != owner) {
 		return "", fmt.Errorf("%s is another user's symbolic link to %s: name that file, if you mean it", link, to)

@@ -17,16 +17,19 @@ func TestTarget(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for path, want := range map[string]string{"new": "new", "two": "two", "chain": "www/ca.crl", "pki/up": "www/ca.crl", "dangling": "www/new.crl"} {
 		if got, hardLinked, err := Target(path); got != want || hardLinked != (path == "two") || err != nil {
 			t.Errorf("%s leads to %s, want %s; hard links: %t, %v", path, got, want, hardLinked, err)
 		}
 	}
+
 	for path, says := range map[string]string{"loop": "a loop", "lost": "symbolic link lost", "null": "regular file", "www": "regular file"} {
 		if _, _, err := Target(path); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%s: %v", path, err)
 		}
 	}
+
 	if to, err := follow("current", uint32(os.Geteuid())+1); err == nil {
 		t.Errorf("another user's link leads to our %s", to)
 	}

@@ -17,20 +17,24 @@ func Replace(path string, fill func(*os.File) error) error {
 	f, err := os.CreateTemp(filepath.Dir(path), TempPattern)
 	if err != nil {
 		if e, ok := errors.AsType[*os.PathError](err); ok { // users do not know the temporary name
-			e.Op, e.Path = "create", path
+			e.Op = "create"
+			e.Path = path
 		}
 		return err
 	}
 	defer os.Remove(f.Name())
+
 	if err = fill(f); err == nil {
 		err = f.Sync()
 	}
+
 	if err := cmp.Or(err, f.Close()); err != nil {
 		if e, ok := errors.AsType[*os.PathError](err); ok && e.Path == f.Name() {
 			e.Path = path
 		}
 		return err
 	}
+
 	if err := os.Rename(f.Name(), path); err != nil {
 		return &os.PathError{Op: "replace", Path: path, Err: errors.Unwrap(err)}
 	}

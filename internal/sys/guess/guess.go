@@ -110,6 +110,7 @@ func (l *Limit[K]) Turn(ctx context.Context, key K) (leave func(), err error) {
 		l.mu.Lock()
 	}
 	defer l.mu.Unlock()
+
 	l.turns[key] = make(chan struct{})
 	return func() {
 		l.mu.Lock()

@@ -18,8 +18,11 @@ var start = time.Unix(1e9, 0)
 func TestRateOnModel(t *testing.T) {
 	for seed := range uint64(200) {
 		r := rand.New(rand.NewPCG(seed, 0))
-		burst, interval := 1+r.IntN(10), 1+r.IntN(10)
-		l, now := New[int](Rule{Burst: burst, Interval: time.Duration(interval) * time.Second}, 3), start
+		burst := 1 + r.IntN(10)
+		interval := 1 + r.IntN(10)
+
+		l := New[int](Rule{Burst: burst, Interval: time.Duration(interval) * time.Second}, 3)
+		now := start
 		for round := range 3 {
 			var spent [3]int
 			for step := range 200 {
@@ -30,8 +33,10 @@ func TestRateOnModel(t *testing.T) {
 						spent[i] = max(0, spent[i]-pause)
 					}
 				}
+
 				i := r.IntN(3)
-				key, want := 3*round+i, spent[i]+interval <= burst*interval
+				key := 3*round + i
+				want := spent[i]+interval <= burst*interval
 				if waits := now.Before(l.Record(key, now).Until); waits == want || l.Allow(key, now) != want {
 					t.Fatalf("seed %d, round %d, step %d: allowed should be %v", seed, round, step, want)
 				}
@@ -39,6 +44,7 @@ func TestRateOnModel(t *testing.T) {
 					spent[i] += interval
 				}
 			}
+
 			now = now.Add(time.Hour)
 		}
 	}
@@ -47,13 +53,15 @@ func TestRateOnModel(t *testing.T) {
 // The model counts down the seconds that each key must wait.
 func TestWaitsOnModel(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 0))
-	l, now := New[int](Rule{Wait: func(count int) time.Duration { return time.Duration(count/2) * time.Second }}, 0), start
+	l := New[int](Rule{Wait: func(count int) time.Duration { return time.Duration(count/2) * time.Second }}, 0)
+	now := start
 	var count, left [3]int
 	for step := range 20_000 {
 		switch key, action := r.IntN(3), r.IntN(20); {
 		case action == 0:
 			l.Reset(key)
-			count[key], left[key] = 0, 0
+			count[key] = 0
+			left[key] = 0
 		case action < 6:
 			now = now.Add(time.Second)
 			for i := range left {
@@ -73,7 +81,8 @@ func TestWaitsOnModel(t *testing.T) {
 }
 
 func TestFullTable(t *testing.T) {
-	l, allowed := New[int](Rule{Burst: 2, Interval: time.Minute}, 10), 0
+	l := New[int](Rule{Burst: 2, Interval: time.Minute}, 10)
+	allowed := 0
 	for i := range 3000 {
 		if l.Allow(i%1000, start) {
 			allowed++
@@ -102,10 +111,12 @@ func TestParallelGuesses(t *testing.T) {
 			}
 		})
 	}
+
 	all.Wait()
 	if before.Load() != 5 || after.Load() != 5 || len(l.turns) != 0 {
 		t.Errorf("%d and %d guesses, %d turns left", before.Load(), after.Load(), len(l.turns))
 	}
+
 	ctx, cancel := context.WithCancel(t.Context())
 	l.Turn(ctx, "taken")
 	cancel()

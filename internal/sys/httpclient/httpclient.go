@@ -126,11 +126,13 @@ func call(ctx context.Context, client *http.Client, method, address string, head
 	if err != nil {
 		return nil, errors.New("the URL is not valid")
 	}
+
 	req.Header = header.Clone()
 	req.Header.Set("User-Agent", "Keyferry")
 	if method == http.MethodPost {
 		req.Header.Set("Content-Type", "application/json")
 	}
+
 	resp, err := client.Do(req)
 	if err != nil {
 		return nil, Explain(err)
@@ -167,6 +169,7 @@ func Explain(err error) error {
 	if refused, ok := errors.AsType[proxyRefusal](err); ok {
 		return refused
 	}
+
 	op, _ := errors.AsType[*net.OpError](err)
 	if op != nil && op.Op == "proxyconnect" {
 		return fmt.Errorf("the proxy cannot be used; check HTTPS_PROXY and NO_PROXY: %w", Explain(op.Err))
@@ -174,15 +177,18 @@ func Explain(err error) error {
 	if bad, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
 		return untrusted(bad)
 	}
+
 	if dns, ok := errors.AsType[*net.DNSError](err); ok {
 		if dns.IsNotFound {
 			return errors.New("the host name does not exist in DNS")
 		}
 		return errors.New("the host name cannot be looked up: check the DNS settings of this machine")
 	}
+
 	if errno, ok := errors.AsType[syscall.Errno](err); ok {
 		return fmt.Errorf("the connection failed: %w", errno)
 	}
+
 	_, plain := errors.AsType[tls.RecordHeaderError](err)
 	switch {
 	case errors.Is(err, context.Canceled):
@@ -196,6 +202,7 @@ func Explain(err error) error {
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 		return errors.New("the server closed the connection without an answer")
 	}
+
 	return errors.New("the server's answer cannot be understood: check the address and the port")
 }
 

@@ -33,18 +33,21 @@ func TestMain(m *testing.M) {
 			w.WriteHeader(http.StatusProxyAuthRequired)
 			return
 		}
+
 		far, err := net.Dial("tcp", behindProxy.Load().(string))
 		if err != nil {
 			w.WriteHeader(http.StatusBadGateway)
 			return
 		}
 		defer far.Close()
+
 		near, _, _ := http.NewResponseController(w).Hijack()
 		defer near.Close()
 		io.WriteString(near, "HTTP/1.1 200 OK\r\n\r\n")
 		go io.Copy(far, near)
 		io.Copy(near, far)
 	}))
+
 	os.Setenv("HTTPS_PROXY", "http://me:"+secret+"@"+proxy.Listener.Addr().String())
 	os.Setenv("NO_PROXY", "direct.example.com")
 	os.Exit(m.Run())
@@ -52,7 +55,7 @@ func TestMain(m *testing.M) {
 
 func expect(t *testing.T, err error, says string) {
 	t.Helper()
-	if (err == nil) != (says == "") || err != nil && (!strings.Contains(err.Error(), says) || strings.Contains(err.Error(), secret)) {
+	if (err == nil) != (says == "") || (err != nil && (!strings.Contains(err.Error(), says) || strings.Contains(err.Error(), secret))) {
 		t.Errorf("got the error %v, want %q and no secret", err, says)
 	}
 }
@@ -74,6 +77,7 @@ func TestProxy(t *testing.T) {
 	var calls atomic.Int32
 	s := httptest.NewTLSServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { calls.Add(1) }))
 	defer s.Close()
+
 	behindProxy.Store(s.Listener.Addr().String())
 	client := trusting(t, s)
 	client.Transport.(*http.Transport).DialContext = func(_ context.Context, network, address string) (net.Conn, error) {
@@ -82,9 +86,11 @@ func TestProxy(t *testing.T) {
 		}
 		return net.Dial(network, address)
 	}
+
 	post := func(host string) error {
 		return Post(t.Context(), client, "https://"+host+"/"+secret, http.Header{}, nil)
 	}
+
 	expect(t, post("hooks.example.com"), "")
 	expect(t, post("other.example.com"), "the proxy answered 407")
 	expect(t, post("direct.example.com"), "does not exist in DNS")
@@ -102,6 +108,7 @@ func TestErrorsKeepTheURL(t *testing.T) {
 			c.Close()
 		}
 	}
+
 	endless := func(status int) http.HandlerFunc {
 		return func(w http.ResponseWriter, _ *http.Request) {
 			w.WriteHeader(status)
@@ -110,6 +117,7 @@ func TestErrorsKeepTheURL(t *testing.T) {
 			}
 		}
 	}
+
 	for _, c := range []struct {
 		server http.Handler
 		says   string
@@ -133,11 +141,13 @@ func TestErrorsKeepTheURL(t *testing.T) {
 	post := func(ctx context.Context, client *http.Client, base string) error {
 		return Post(ctx, client, base+"/"+secret, http.Header{}, nil)
 	}
+
 	client := trusting(t, silent)
 	system, err := Client("", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	expect(t, post(t.Context(), system, silent.URL), "set ca_file")
 	expect(t, post(t.Context(), client, strings.Replace(proxy.URL, "http:", "https:", 1)), "does not use TLS")
 	expect(t, post(t.Context(), client, silent.URL+"/%zz"), "not valid")
@@ -146,6 +156,7 @@ func TestErrorsKeepTheURL(t *testing.T) {
 	if err := post(cancelled, client, silent.URL); !errors.Is(err, context.Canceled) {
 		t.Error(err)
 	}
+
 	client.Timeout = 100 * time.Millisecond
 	expect(t, post(t.Context(), client, silent.URL), "did not answer in time")
 	client.Timeout = Timeout

@@ -23,6 +23,7 @@ func PaceGC(ctx context.Context) {
 	if os.Getenv("GOGC") != "" {
 		return
 	}
+
 	ticker := time.NewTicker(interval)
 	defer ticker.Stop()
 	var p pacer
@@ -44,15 +45,20 @@ type pacer struct {
 func (p *pacer) adjust() {
 	samples := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}, {Name: "/gc/heap/live:bytes"}}
 	metrics.Read(samples)
-	allocated, live, percent := samples[0].Value.Uint64(), samples[1].Value.Uint64(), busyPercent
+	allocated := samples[0].Value.Uint64()
+	live := samples[1].Value.Uint64()
+	percent := busyPercent
 	if allocated-p.allocated < idleMost {
 		percent = idlePercent
 	}
+
 	if percent != p.percent {
 		debug.SetGCPercent(percent)
 		if percent == idlePercent && live < smallHeap {
 			debug.FreeOSMemory() // Go would take minutes to return what the work has left
 		}
 	}
-	p.allocated, p.percent = allocated, percent
+
+	p.allocated = allocated
+	p.percent = percent
 }

@@ -15,7 +15,8 @@ func TestAdjust(t *testing.T) {
 		garbage = make([]byte, step.allocate)
 		p.adjust()
 		sample := []metrics.Sample{{Name: "/gc/gogc:percent"}}
-		if metrics.Read(sample); int(sample[0].Value.Uint64()) != step.want {
+		metrics.Read(sample)
+		if int(sample[0].Value.Uint64()) != step.want {
 			t.Errorf("after %d bytes, GOGC is %d, want %d", step.allocate, sample[0].Value.Uint64(), step.want)
 		}
 	}

@@ -36,6 +36,7 @@ func disinherit() error {
 	if sets[0].Inheritable == 0 && sets[1].Inheritable == 0 {
 		return nil // a sandbox may forbid capset
 	}
-	sets[0].Inheritable, sets[1].Inheritable = 0, 0
+	sets[0].Inheritable = 0
+	sets[1].Inheritable = 0
 	return unix.Capset(&header, &sets[0])
 }

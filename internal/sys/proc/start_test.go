@@ -26,6 +26,7 @@ func capabilities(t *testing.T, start func(*exec.Cmd) error) string {
 	if err := cmd.Wait(); err != nil {
 		t.Error(err)
 	}
+
 	var sets []string
 	for _, m := range capabilitySet.FindAllStringSubmatch(status.String(), -1) {
 		sets = append(sets, m[1]+"="+m[2])
@@ -37,6 +38,7 @@ func TestNoCapabilities(t *testing.T) {
 	if !testenv.AsNobody(t, unix.CAP_NET_BIND_SERVICE) {
 		return
 	}
+
 	var wg sync.WaitGroup
 	for range 16 {
 		wg.Go(func() {
@@ -48,6 +50,7 @@ func TestNoCapabilities(t *testing.T) {
 			}
 		})
 	}
+
 	wg.Wait()
 }
 

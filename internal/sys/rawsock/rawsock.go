@@ -23,11 +23,14 @@ func Wrap(c net.Conn) net.Conn {
 	case *net.UnixConn:
 		raw, _ = c.SyscallConn()
 	}
+
 	if raw == nil {
 		return c
 	}
+
 	w := &conn{Conn: c, in: direction{name: "read", call: read, poll: raw.Read}, out: direction{name: "write", call: write, poll: raw.Write}}
-	w.in.try, w.out.try = w.in.attempt, w.out.attempt
+	w.in.try = w.in.attempt
+	w.out.try = w.out.attempt
 	return w
 }
 

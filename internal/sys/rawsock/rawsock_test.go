@@ -41,9 +41,11 @@ func TestLargeWriteAndErrors(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer stop()
+
 	if _, wrapped := b.(*conn); !wrapped {
 		t.Fatalf("%T", b)
 	}
+
 	b.SetReadDeadline(time.Now().Add(time.Millisecond))
 	_, err = b.Read(make([]byte, 1))
 	if e, ok := err.(*net.OpError); !ok || e.Op != "read" || !errors.Is(err, os.ErrDeadlineExceeded) {

@@ -56,7 +56,7 @@ func SleepOr(ctx context.Context, d time.Duration, wake <-chan struct{}) error {
 
 // Soonest returns the earlier of two times. The zero time means never.
 func Soonest(a, b time.Time) time.Time {
-	if a.IsZero() || !b.IsZero() && b.Before(a) {
+	if a.IsZero() || (!b.IsZero() && b.Before(a)) {
 		return b
 	}
 	return a

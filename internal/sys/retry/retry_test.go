@@ -25,7 +25,8 @@ func TestBackoff(t *testing.T) {
 
 func TestWait(t *testing.T) {
 	testenv.Bubble(t, func(t *testing.T) {
-		b, began := Backoff{First: time.Minute, Most: time.Hour}, time.Now()
+		b := Backoff{First: time.Minute, Most: time.Hour}
+		began := time.Now()
 		if err := b.Wait(t.Context()); err != nil || time.Since(began) != time.Minute {
 			t.Errorf("waited %v: %v", time.Since(began), err)
 		}

@@ -68,6 +68,7 @@ func (c *Card) exchange(header [4]byte, data []byte, expected int) ([]byte, Stat
 	if expected > 0 {
 		command = append(command, short(expected)...)
 	}
+
 	response, err := c.transmit(command)
 	if err != nil {
 		return nil, 0, err
@@ -138,6 +139,7 @@ func (c *Card) Read(f File) ([]byte, error) {
 			return nil, status
 		}
 	}
+
 	return nil, fmt.Errorf("reading the card's file %X: it has no end", f[:])
 }
 

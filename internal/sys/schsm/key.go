@@ -105,7 +105,8 @@ const testHolder = "UTTESTKEY00001"
 
 // GenerateTestKey creates a P-256 key, and returns its point.
 func (p Place) GenerateTestKey() ([]byte, error) {
-	holder, curve := tlv.Encode(0x5f20, []byte(testHolder)), elliptic.P256().Params()
+	holder := tlv.Encode(0x5f20, []byte(testHolder))
+	curve := elliptic.P256().Params()
 	if err := p.SetCertificate(tlv.Encode(tagRequest, holder)); err != nil { // for Unfinished
 		return nil, err
 	}

@@ -64,6 +64,7 @@ func Open(prefix, serial string) (*Card, error) {
 	if !hasLibrary() {
 		return nil, errors.ErrUnsupported
 	}
+
 	var list Card
 	defer list.Close()
 	names := make([]byte, 8192)
@@ -71,6 +72,7 @@ func Open(prefix, serial string) (*Card, error) {
 	if err := check(cmp.Or(C.establish(&list.link), C.list_readers(&list.link, unsafe.Pointer(&names[0]), &n))); err != nil {
 		return nil, err
 	}
+
 	var found []*Card
 	var failed error
 	for reader := range strings.SplitAfterSeq(string(names[:n]), "\x00") {
@@ -85,9 +87,11 @@ func Open(prefix, serial string) (*Card, error) {
 			c.Close()
 		}
 	}
+
 	if len(found) == 1 {
 		return found[0], nil
 	}
+
 	for _, c := range found {
 		c.Close()
 	}

@@ -27,11 +27,13 @@ func Unpack(prefix, word string) (data []byte, hasPrefix bool) {
 		}
 		return -1
 	}, word)
+
 	word, hasPrefix = strings.CutPrefix(word, strings.ToUpper(prefix))
 	b, err := pastedEncoding.DecodeString(word)
 	if !hasPrefix || err != nil || len(b) < checksumSize {
 		return nil, hasPrefix
 	}
+
 	data = b[:len(b)-checksumSize]
 	if sum := sha256.Sum256(data); !bytes.HasSuffix(b, sum[:checksumSize]) {
 		return nil, true

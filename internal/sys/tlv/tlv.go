@@ -24,20 +24,27 @@ func Encode(tag uint16, parts ...[]byte) []byte {
 // Cut decodes the first value. All results are zero if that is truncated.
 func Cut(b []byte) (tag uint16, value, rest []byte) {
 	if len(b) > 2 && b[0]&0x1f == 0x1f {
-		tag, b = uint16(b[0])<<8, b[1:]
+		tag = uint16(b[0]) << 8
+		b = b[1:]
 	}
 	if len(b) < 2 {
 		return 0, nil, nil
 	}
-	tag, n, b := tag|uint16(b[0]), int(b[1]), b[2:]
+
+	tag = tag | uint16(b[0])
+	n := int(b[1])
+	b = b[2:]
 	switch {
 	case n == 0x81 && len(b) >= 1:
-		n, b = int(b[0]), b[1:]
+		n = int(b[0])
+		b = b[1:]
 	case n == 0x82 && len(b) >= 2:
-		n, b = int(binary.BigEndian.Uint16(b)), b[2:]
+		n = int(binary.BigEndian.Uint16(b))
+		b = b[2:]
 	case n >= 0x80:
 		return 0, nil, nil
 	}
+
 	if n > len(b) {
 		return 0, nil, nil
 	}
@@ -51,8 +58,10 @@ func Find(b []byte, path ...uint16) []byte {
 		if value == nil {
 			return nil
 		}
-		if b = rest; tag == path[0] {
-			b, path = value, path[1:]
+		b = rest
+		if tag == path[0] {
+			b = value
+			path = path[1:]
 		}
 	}
 	return b

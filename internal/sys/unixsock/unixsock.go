@@ -25,15 +25,18 @@ func Listen(path string) (net.Listener, error) {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return nil, fmt.Errorf("socket: %w", err)
 	}
+
 	short, done, err := shortPath(path)
 	if err != nil {
 		return nil, err
 	}
 	defer done()
+
 	if c, err := net.Dial("unix", short); err == nil {
 		c.Close()
 		return nil, fmt.Errorf("another daemon is using the socket %s", path)
 	}
+
 	ln, err := createSocket(path)
 	if err != nil {
 		return nil, fmt.Errorf("socket: %w", err)
@@ -49,16 +52,19 @@ func createSocket(path string) (net.Listener, error) {
 		return nil, err
 	}
 	defer os.RemoveAll(private)
+
 	made := filepath.Join(private, "s")
 	short, done, err := shortPath(made)
 	if err != nil {
 		return nil, err
 	}
 	defer done()
+
 	ln, err := net.Listen("unix", short)
 	if err != nil {
 		return nil, err
 	}
+
 	ln.(*net.UnixListener).SetUnlinkOnClose(false) // it has another path by then
 	if err = os.Chmod(made, 0o660); err == nil {
 		err = os.Rename(made, path)

@@ -21,6 +21,7 @@ func TestFilter(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		f, err := ParseFilter(q)
 		if err != nil {
 			t.Fatal(err)
@@ -28,15 +29,18 @@ func TestFilter(t *testing.T) {
 		if got := f.Matches(entry, ""); got != want {
 			t.Errorf("%s: %v", query, got)
 		}
+
 		again, err := ParseFilter(f.Query())
 		if err != nil || again != f {
 			t.Errorf("%s comes back as %s", query, f.Query().Encode())
 		}
 	}
+
 	entry.Alert = ""
 	if (Filter{Alerts: true}).Matches(entry, "") {
 		t.Error("an entry without an alert is shown among alerts")
 	}
+
 	for _, bad := range []string{"since=x", "until=2026-13-01", "since=01.03.2026"} {
 		q, _ := url.ParseQuery(bad)
 		if _, err := ParseFilter(q); err == nil {

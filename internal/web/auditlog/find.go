@@ -16,11 +16,13 @@ func Last(s *cluster.State, limit int, matches func(fsm.Entry) bool) (list []fsm
 	const listed = -1
 	ends := map[string]int{} // by act: the index of its end, until its beginning is reached
 	for i := len(s.Audit) - 1; i >= 0 && len(list) < limit; i-- {
-		e, shown := &s.Audit[i], i
+		e := &s.Audit[i]
+		shown := i
 		if end, ended := ends[e.ActID]; ended && e.Result == fsm.Started {
 			delete(ends, e.ActID)
 			shown = end
 		}
+
 		found := shown != listed && matches(*e)
 		if found {
 			hit := s.Audit[shown]
@@ -29,12 +31,15 @@ func Last(s *cluster.State, limit int, matches func(fsm.Entry) bool) (list []fsm
 			}
 			list = append(list, hit)
 		}
+
 		if e.ActID != "" && e.Result != fsm.Started {
-			if ends[e.ActID] = i; found {
+			ends[e.ActID] = i
+			if found {
 				ends[e.ActID] = listed
 			}
 		}
 	}
+
 	return list
 }
 
@@ -72,7 +77,7 @@ func (k *keySearch) names(slot, node string, fingerprints []string) bool {
 	const minDigits = 8
 	return slices.ContainsFunc(fingerprints, func(fp string) bool {
 		key := k.state.LastKnown(slot, node, fp)
-		return len(k.text) >= minDigits && strings.HasPrefix(fp, k.text) || key.ID == k.text || strings.Contains(strings.ToLower(key.Label), k.text)
+		return (len(k.text) >= minDigits && strings.HasPrefix(fp, k.text)) || key.ID == k.text || strings.Contains(strings.ToLower(key.Label), k.text)
 	})
 }
 

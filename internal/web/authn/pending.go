@@ -67,7 +67,8 @@ func newPendingTable[T any](capacity int) *PendingTable[T] {
 func (p *PendingTable[T]) Put(key string, v T) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	now, oldest := time.Now(), ""
+	now := time.Now()
+	oldest := ""
 	if _, replaces := p.entries[key]; !replaces && len(p.entries) >= p.capacity {
 		for k, e := range p.entries {
 			if now.Sub(e.added) >= pendingTimeout {
@@ -80,6 +81,7 @@ func (p *PendingTable[T]) Put(key string, v T) {
 			delete(p.entries, oldest)
 		}
 	}
+
 	p.entries[key] = pendingEntry[T]{v, now}
 }
 

@@ -23,18 +23,22 @@ func TestPending(t *testing.T) {
 		if _, ok := p.Take("a"); ok {
 			t.Error("it is there twice")
 		}
+
 		p.Put("", 7)
 		if _, ok := p.Get(""); ok {
 			t.Error("there is something for a browser without a cookie")
 		}
+
 		p = newPendingTable[int](3)
 		for i := range 10 {
 			p.Put(fmt.Sprint(i), i)
 			time.Sleep(time.Second)
 		}
+
 		if _, ok := p.Get("9"); !ok || len(p.entries) != 3 {
 			t.Errorf("%d are kept", len(p.entries))
 		}
+
 		time.Sleep(pendingTimeout)
 		if _, ok := p.Get("9"); ok {
 			t.Error("it is there for ever")

@@ -41,7 +41,8 @@ func (l Login) Fresh() bool { return time.Since(l.Time) <= FreshLogin }
 
 // Renewed returns l made valid for a again, after a change that ended all sessions of the account. It is no fresher than l.
 func (l Login) Renewed(a fsm.Account) Login {
-	l.Hash, l.Epoch = a.Hash, a.SessionEpoch
+	l.Hash = a.Hash
+	l.Epoch = a.SessionEpoch
 	return l
 }
 
@@ -71,9 +72,13 @@ func (s *Sessions) Sessions(account string) []people.Session {
 	if err != nil {
 		return nil
 	}
-	a, now, idle := m.State().Accounts[account], time.Now(), s.idle()
+
+	a := m.State().Accounts[account]
+	now := time.Now()
+	idle := s.idle()
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	list := []people.Session{}
 	for id, stored := range s.live {
 		l := stored.login()
@@ -83,6 +88,7 @@ func (s *Sessions) Sessions(account string) []people.Session {
 		list = append(list, people.Session{ID: ShortID(id), Node: m.Name(), Account: account, Method: l.Method,
 			Address: l.Address, Browser: l.Browser, Began: stored.began.UTC(), Seen: stored.seen.UTC()})
 	}
+
 	slices.SortFunc(list, func(a, b people.Session) int { return cmp.Or(b.Seen.Compare(a.Seen), cmp.Compare(a.ID, b.ID)) })
 	return list
 }

@@ -14,11 +14,13 @@ func TestRenewedLoginIsNotFresh(t *testing.T) {
 		if (Login{}).Fresh() {
 			t.Error("no login at all is fresh")
 		}
+
 		l := NewLogin(&people.Login{Account: "alice", Hash: "old"}, "192.0.2.1", "")
 		time.Sleep(FreshLogin)
 		if !l.Fresh() {
 			t.Errorf("the login is not fresh after %v", FreshLogin)
 		}
+
 		time.Sleep(time.Second)
 		changed := fsm.Account{Name: "alice", Hash: "new", SessionEpoch: 1}
 		if l.ValidFor(changed) {

@@ -72,7 +72,8 @@ func (s *Session[T]) ID() string { return s.raw.ID }
 
 // Active reports whether the session is still in its store, for requests that last.
 func (s *Session[T]) Active() bool {
-	now, idle := time.Now(), s.store.idle()
+	now := time.Now()
+	idle := s.store.idle()
 	s.store.mu.Lock()
 	defer s.store.mu.Unlock()
 	stored, ok := s.store.live[s.raw.ID]
@@ -88,14 +89,19 @@ func (s *Session[T]) Save(w http.ResponseWriter, r *http.Request) error {
 // Replace ends the session and starts one with data under a new cookie.
 func (s *Session[T]) Replace(w http.ResponseWriter, r *http.Request, data T) error {
 	s.store.delete(s.raw.ID)
-	s.raw.ID, s.raw.Options.MaxAge, s.raw.Values, s.Data = "", 0, map[any]any{}, data
+	s.raw.ID = ""
+	s.raw.Options.MaxAge = 0
+	s.raw.Values = map[any]any{}
+	s.Data = data
 	return s.Save(w, r)
 }
 
 // End removes the session from the store and from the browser.
 func (s *Session[T]) End(w http.ResponseWriter, r *http.Request) error {
 	var zero T
-	s.raw.Options.MaxAge, s.raw.Values, s.Data = -1, map[any]any{}, zero
+	s.raw.Options.MaxAge = -1
+	s.raw.Values = map[any]any{}
+	s.Data = zero
 	return s.Save(w, r)
 }
 
@@ -134,9 +140,13 @@ func (b backend[T]) New(r *http.Request, name string) (*sessions.Session, error)
 	if err != nil {
 		return session, nil
 	}
-	id, now, idle := hashCookie(cookie.Value), time.Now(), b.idle()
+
+	id := hashCookie(cookie.Value)
+	now := time.Now()
+	idle := b.idle()
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	stored, ok := b.live[id]
 	switch {
 	case !ok:
@@ -146,8 +156,11 @@ func (b backend[T]) New(r *http.Request, name string) (*sessions.Session, error)
 		if !IsBackground(r) {
 			stored.seen = now
 		}
-		session.ID, session.IsNew, session.Values = id, false, maps.Clone(stored.values)
+		session.ID = id
+		session.IsNew = false
+		session.Values = maps.Clone(stored.values)
 	}
+
 	return session, nil
 }
 
@@ -156,22 +169,28 @@ func (b backend[T]) Save(_ *http.Request, w http.ResponseWriter, session *sessio
 	idle := b.idle()
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	now := time.Now()
 	if session.Options.MaxAge < 0 {
 		delete(b.live, session.ID)
 		http.SetCookie(w, sessions.NewCookie(session.Name(), "", session.Options))
 		return nil
 	}
+
 	if stored, ok := b.live[session.ID]; ok {
-		stored.values, stored.seen = maps.Clone(session.Values), now
+		stored.values = maps.Clone(session.Values)
+		stored.seen = now
 		return nil
 	}
+
 	if session.ID != "" {
 		return nil // it ended meanwhile
 	}
+
 	b.makeRoom(now, idle)
 	value := newCookieValue()
-	session.ID, session.IsNew = hashCookie(value), false
+	session.ID = hashCookie(value)
+	session.IsNew = false
 	b.live[session.ID] = &storedSession{began: now, seen: now, values: maps.Clone(session.Values)}
 	http.SetCookie(w, sessions.NewCookie(session.Name(), value, session.Options))
 	return nil

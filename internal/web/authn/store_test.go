@@ -14,15 +14,18 @@ import (
 // open begins a session and returns its cookie.
 func open(t *testing.T, s *Store[string], account string) *http.Cookie {
 	t.Helper()
-	r, w := httptest.NewRequest(http.MethodGet, "/", nil), httptest.NewRecorder()
+	r := httptest.NewRequest(http.MethodGet, "/", nil)
+	w := httptest.NewRecorder()
 	session, err := s.Open(r)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	session.Data = account
 	if err := session.Save(w, r); err != nil {
 		t.Fatal(err)
 	}
+
 	cookies := w.Result().Cookies()
 	if len(cookies) != 1 {
 		t.Fatalf("%d cookies", len(cookies))
@@ -51,16 +54,19 @@ func TestSessionEnds(t *testing.T) {
 		if whose(t, s, c) != "alice" {
 			t.Fatal("the session ended too early")
 		}
+
 		time.Sleep(DefaultSessionIdle)
 		if whose(t, s, c) != "" || len(s.live) != 0 {
 			t.Fatal("an idle session is still there")
 		}
+
 		c = open(t, s, "alice")
 		for began := time.Now(); time.Since(began) < SessionLifetime-time.Minute; time.Sleep(time.Minute) {
 			if whose(t, s, c) != "alice" {
 				t.Fatalf("the session ended after %v", time.Since(began))
 			}
 		}
+
 		time.Sleep(time.Minute)
 		if whose(t, s, c) != "" {
 			t.Fatal("a session is older than a working day")
@@ -78,11 +84,13 @@ func TestSessionCookie(t *testing.T) {
 	if len(c.Value) < 52 { // 256 bits at 5 bits a character
 		t.Errorf("the token is short: %d", len(c.Value))
 	}
+
 	for id := range s.live {
 		if strings.Contains(id, c.Value) || id == c.Value {
 			t.Error("the store holds the token itself")
 		}
 	}
+
 	for _, wrong := range []string{"", "x", c.Value + "x", hashCookie(c.Value)} {
 		if who := whose(t, s, &http.Cookie{Name: c.Name, Value: wrong}); who != "" {
 			t.Errorf("the token %q opens the session of %s", wrong, who)
@@ -102,6 +110,7 @@ func TestSessionsAreBounded(t *testing.T) {
 			time.Sleep(time.Millisecond)
 			open(t, s, fmt.Sprint(i))
 		}
+
 		if len(s.live) != maxSessions {
 			t.Errorf("%d sessions", len(s.live))
 		}
@@ -115,12 +124,14 @@ func TestSessionsAreBounded(t *testing.T) {
 func TestSavingAnEndedSession(t *testing.T) {
 	s := NewStore[string]("node1", nil)
 	c := open(t, s, "alice")
-	r, w := httptest.NewRequest(http.MethodGet, "/", nil), httptest.NewRecorder()
+	r := httptest.NewRequest(http.MethodGet, "/", nil)
+	w := httptest.NewRecorder()
 	r.AddCookie(c)
 	session, err := s.Open(r)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	s.delete(session.ID())
 	if err := session.Save(w, r); err != nil {
 		t.Fatal(err)

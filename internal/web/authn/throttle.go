@@ -25,11 +25,13 @@ func Network(address string) netip.Prefix {
 	if err != nil {
 		return netip.Prefix{} // a Unix socket or a broken address: all of them together
 	}
+
 	a = a.Unmap().WithZone("")
 	bits := a.BitLen()
 	if a.Is6() {
 		bits = 64
 	}
+
 	p, err := a.Prefix(bits)
 	if err != nil {
 		return netip.Prefix{}

@@ -47,18 +47,22 @@ func Authenticate(s *cluster.State, secret string, now time.Time) (fsm.Actor, er
 	case !strings.HasPrefix(secret, TokenPrefix):
 		return fsm.Actor{}, ErrTokenMalformed
 	}
+
 	var (
 		actor fsm.Actor
 		token fsm.APIToken
 	)
+
 	hash := []byte(hashSecret(secret))
 	for name, account := range s.Accounts {
 		for _, t := range account.APITokens {
 			if subtle.ConstantTimeCompare(hash, []byte(t.Hash)) == 1 && !account.Disabled {
-				actor, token = fsm.Actor{Kind: fsm.ByAccount, Name: name, Token: t.ID}, t
+				actor = fsm.Actor{Kind: fsm.ByAccount, Name: name, Token: t.ID}
+				token = t
 			}
 		}
 	}
+
 	switch {
 	case actor.Token == "":
 		return fsm.Actor{}, ErrTokenUnknown
@@ -67,6 +71,7 @@ func Authenticate(s *cluster.State, secret string, now time.Time) (fsm.Actor, er
 		return fsm.Actor{}, fmt.Errorf("%w: %s was valid until %s, and it is %s on this node. Create a new one",
 			ErrTokenExpired, token.ID, token.Expires.UTC().Format(minute), now.UTC().Format(minute))
 	}
+
 	return actor, nil
 }
 
@@ -116,6 +121,7 @@ func CreateToken(ctx context.Context, r Replica, actor fsm.Actor, req TokenReque
 	if actor.Kind != fsm.ByAccount {
 		return Token{}, "", &fsm.Error{Code: fsm.Denied, Message: "an API token belongs to an account: log in to create one"}
 	}
+
 	days := cmp.Or(req.Days, DefaultTokenDays)
 	if days < 1 || days > MaxTokenDays {
 		return Token{}, "", fsm.About("days", &fsm.Error{Code: fsm.Invalid, Message: fmt.Sprintf("an API token is valid for 1 to %d days", MaxTokenDays)})
@@ -123,11 +129,14 @@ func CreateToken(ctx context.Context, r Replica, actor fsm.Actor, req TokenReque
 	if err := refuseSecret(req.Name); err != nil {
 		return Token{}, "", fsm.About("name", err)
 	}
+
 	id, err := fsm.NewAPITokenID(strings.TrimSpace(req.Name))
 	if err != nil {
 		return Token{}, "", err
 	}
-	secret, now = TokenPrefix+rand.Text(), now.UTC().Truncate(time.Second)
+
+	secret = TokenPrefix + rand.Text()
+	now = now.UTC().Truncate(time.Second)
 	t := fsm.APIToken{ID: id, Hash: hashSecret(secret), Roles: req.Roles, Created: now, Expires: now.AddDate(0, 0, days)}
 	_, err = r.Apply(ctx, &fsm.CreateAPIToken{Account: actor.Name, ID: t.ID, Hash: t.Hash, Roles: t.Roles, Expires: t.Expires}, actor)
 	if errors.Is(err, fsm.Behind) { // the token exists, and this is the only chance to show its secret
@@ -136,6 +145,7 @@ func CreateToken(ctx context.Context, r Replica, actor fsm.Actor, req TokenReque
 	if err != nil && !errors.Is(err, fsm.NeedsApproval) {
 		return Token{}, "", withTokenField(err)
 	}
+
 	account := r.State().Accounts[actor.Name]
 	if stored, ok := account.APIToken(id); ok {
 		t = stored
@@ -175,18 +185,20 @@ func ListTokens(s *cluster.State, actor fsm.Actor, node string, now time.Time) [
 		account := s.Accounts[name]
 		own := actor.Kind == fsm.ByAccount && actor.Name == name
 		for _, t := range account.APITokens {
-			if !t.Stale(now) && (all || own && (actor.Token == "" || actor.Token == t.ID)) {
+			if !t.Stale(now) && (all || (own && (actor.Token == "" || actor.Token == t.ID))) {
 				tokens = append(tokens, describeToken(account, t, now))
 			}
 		}
+
 		for _, p := range s.PendingAPITokens(name, now) {
-			if all || own && actor.Token == "" {
+			if all || (own && actor.Token == "") {
 				t := describeToken(account, p.APIToken, now)
 				t.Pending = true
 				tokens = append(tokens, t)
 			}
 		}
 	}
+
 	return tokens
 }
 
@@ -196,6 +208,7 @@ func RevokeToken(ctx context.Context, r Replica, actor fsm.Actor, node, id strin
 	if err := refuseSecret(id); err != nil {
 		return Token{}, err
 	}
+
 	tokens := ListTokens(r.State(), actor, node, now)
 	i := slices.IndexFunc(tokens, func(t Token) bool { return t.ID == strings.TrimSpace(id) })
 	if i < 0 {
@@ -203,6 +216,7 @@ func RevokeToken(ctx context.Context, r Replica, actor fsm.Actor, node, id strin
 			Message: "there is no API token with this ID that you may revoke: an ID is the name, a dot and eight characters. " +
 				"It may have been revoked already"}
 	}
+
 	if _, err := r.Apply(ctx, &fsm.RevokeAPIToken{Account: tokens[i].Account, ID: tokens[i].ID}, actor); err != nil {
 		return Token{}, err
 	}

@@ -19,19 +19,25 @@ import (
 
 // The subtests share one real node, and each uses its own token names.
 func TestTokens(t *testing.T) {
-	h, ctx, now := nodetest.Host(t), t.Context(), time.Now()
+	h := nodetest.Host(t)
+	ctx := t.Context()
+	now := time.Now()
 	apply := func(t *testing.T, cmd fsm.Command, actor fsm.Actor) {
 		t.Helper()
 		if _, err := h.Cluster.Apply(ctx, cmd, actor); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	account := func(name, role string) fsm.Actor {
 		apply(t, &fsm.PutAccount{Name: name, Roles: []cluster.RoleGrant{{Role: role}}, New: true,
 			Hash: "$argon2id$v=19$m=65536,t=3,p=1$c2FsdHNhbHQ$aGFzaGhhc2hoYXNoaGFzaA"}, nodetest.Console)
 		return fsm.Actor{Kind: fsm.ByAccount, Name: name}
 	}
-	sofie, carl, vera := account("sofie", fsm.SecurityOfficer), account("carl", fsm.CryptoOfficer), account("vera", fsm.Auditor)
+
+	sofie := account("sofie", fsm.SecurityOfficer)
+	carl := account("carl", fsm.CryptoOfficer)
+	vera := account("vera", fsm.Auditor)
 	create := func(t *testing.T, owner fsm.Actor, name string) (fsm.Actor, string) {
 		t.Helper()
 		token, secret, err := authn.CreateToken(ctx, h.Cluster, owner, authn.TokenRequest{Name: name}, now)
@@ -41,6 +47,7 @@ func TestTokens(t *testing.T) {
 		owner.Token = token.ID
 		return owner, secret
 	}
+
 	ci, secret := create(t, carl, "ci")
 
 	t.Run("authenticate", func(t *testing.T) {
@@ -92,6 +99,7 @@ func TestTokens(t *testing.T) {
 				t.Errorf("%+v: secret %q, field %q, error %v", c.req, got, fsm.FieldOf(err), err)
 			}
 		}
+
 		for _, actor := range []fsm.Actor{ci, nodetest.Console} {
 			if _, got, err := authn.CreateToken(ctx, h.Cluster, actor, authn.TokenRequest{Name: "new"}, now); got != "" || !errors.Is(err, fsm.Denied) {
 				t.Errorf("%+v: secret %q, error %v", actor, got, err)
@@ -111,11 +119,13 @@ func TestTokens(t *testing.T) {
 				t.Errorf("%+v sees %v, want %s", actor, names, want)
 			}
 		}
+
 		for _, actor := range []fsm.Actor{vera, ci} {
 			if _, err := authn.RevokeToken(ctx, h.Cluster, actor, h.Name(), second.Token, now); !errors.Is(err, fsm.NotFound) {
 				t.Errorf("%+v revokes another's token: %v", actor, err)
 			}
 		}
+
 		// It revokes itself in the middle of an act, which still ends.
 		act := acts.Act{Actor: second, Permission: fsm.MayActivate, Name: "slot.activate", Object: "slot/demo"}
 		if err := h.Acts.Do(ctx, act, func() error {
@@ -124,6 +134,7 @@ func TestTokens(t *testing.T) {
 		}); err != nil {
 			t.Fatal(err)
 		}
+
 		if s := h.State(); len(s.Acts) > 0 || s.Audit[len(s.Audit)-1].Actor != second {
 			t.Errorf("acts under way %v, last entry %+v", s.Acts, s.Audit[len(s.Audit)-1])
 		}
@@ -147,17 +158,20 @@ func TestTokens(t *testing.T) {
 			}
 			return view
 		}
+
 		apply(t, &fsm.SetPolicy{Act: "slot.rotate", Needs: 1, Role: fsm.Auditor}, sofie)
 		apply(t, &fsm.SetPolicy{Act: "account.put", Needs: 1, Role: fsm.Auditor}, sofie)
 		_, secret, waits := authn.CreateToken(ctx, h.Cluster, carl, authn.TokenRequest{Name: "approved", Days: authn.MaxTokenDays}, now)
 		if _, err := authn.Authenticate(h.State(), secret, now); !errors.Is(err, authn.ErrTokenUnknown) {
 			t.Errorf("before the approval: %v", err)
 		}
+
 		view := approve(waits)
 		actor, err := authn.Authenticate(h.State(), secret, now)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		stored, _ := h.State().Accounts["carl"].APIToken(actor.Token)
 		shown, _ := json.Marshal([]any{view, h.State().Audit, authn.ListTokens(h.State(), sofie, h.Name(), now)})
 		state, _ := json.Marshal(h.State())

@@ -102,12 +102,14 @@ func classify(err error) Response {
 	if e, ok := errors.AsType[*people.WaitError](err); ok {
 		return Response{http.StatusTooManyRequests, api.Throttled, text, time.Until(e.Until)}
 	}
+
 	if e, ok := errors.AsType[*fsm.Error](err); ok {
 		if r, known := clusterResponses[e.Code]; known {
 			r.Message = text
 			return r
 		}
 	}
+
 	if _, ok := errors.AsType[syncpkg.Kind](err); ok {
 		return Response{http.StatusUnprocessableEntity, api.BadPackage, text, 0}
 	}
@@ -139,7 +141,8 @@ func classifyEcho(e *echo.HTTPError) Response {
 	r := Response{Status: e.Code, Code: api.Invalid, Message: http.StatusText(e.Code)}
 	switch e.Code {
 	case http.StatusNotFound:
-		r.Code, r.Message = api.NotFound, "there is no page at this address"
+		r.Code = api.NotFound
+		r.Message = "there is no page at this address"
 	case http.StatusMethodNotAllowed:
 		r.Message = "this address does not support this method"
 	case http.StatusBadRequest:
@@ -176,6 +179,7 @@ func classifySentinel(err error) Response {
 	case errors.Is(err, context.DeadlineExceeded):
 		return Response{http.StatusServiceUnavailable, api.Unavailable, "the action took too long: try again, and check the node's log if it happens again", 0}
 	}
+
 	return Response{Status: http.StatusInternalServerError, Code: api.Internal}
 }
 
@@ -205,6 +209,7 @@ func classifyOutage(err error) Response {
 	default:
 		return Response{Status: http.StatusInternalServerError, Code: api.Internal}
 	}
+
 	return r
 }
 

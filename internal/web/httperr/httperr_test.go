@@ -28,6 +28,7 @@ func TestClassify(t *testing.T) {
 	clusterError := func(c fsm.Code) error {
 		return fmt.Errorf("nothing was done: %w", &fsm.Error{Code: c, Message: "the reason"})
 	}
+
 	for _, c := range []struct {
 		err    error
 		status int
@@ -73,6 +74,7 @@ func TestClassify(t *testing.T) {
 			t.Errorf("%v: the message is %q", c.err, v.Message)
 		}
 	}
+
 	if v := Classify(&people.WaitError{Until: time.Now().Add(time.Minute)}); v.RetryAfter < 50*time.Second {
 		t.Errorf("to try again after %v", v.RetryAfter)
 	}
@@ -110,6 +112,7 @@ func TestExpectedFailures(t *testing.T) {
 			t.Errorf("%v: %+v", c.err, r)
 		}
 	}
+
 	if r := Classify(Expose(disk(syscall.EROFS))); r.Code != api.Refused || !strings.Contains(r.Message, "/secret/node.db") {
 		t.Errorf("during setup: %+v", r)
 	}

@@ -21,15 +21,18 @@ func Authorize(m *node.Member, actor fsm.Actor, p cluster.Permission, slot strin
 	if err == nil || !lacksRole(err, s, actor, slot) {
 		return err
 	}
+
 	rights := fsm.Rights()
 	i := slices.IndexFunc(rights, func(r cluster.Right) bool { return r.Permission == p })
 	if i < 0 || len(rights[i].Roles) == 0 {
 		return err
 	}
+
 	var roles []string
 	for _, role := range rights[i].Roles {
 		roles = append(roles, words.RoleWord(role))
 	}
+
 	where := ""
 	if rights[i].PerSlot && slot != "" && slot != fsm.AnySlot {
 		where = " for slot " + slot

@@ -85,6 +85,7 @@ func (f *backupForm) read(c echo.Context, m *node.Member) (err error) {
 			return err
 		}
 	}
+
 	switch {
 	case f.file != nil && f.stored != "":
 		err = httperr.Invalid("Choose either a stored backup or a file, not both.")
@@ -95,6 +96,7 @@ func (f *backupForm) read(c echo.Context, m *node.Member) (err error) {
 	case f.file == nil:
 		err = httperr.Invalid("Choose the backup.")
 	}
+
 	return err
 }
 
@@ -119,6 +121,7 @@ func (f *backupForm) readPart(m *node.Member, part *multipart.Part) (err error) 
 		text, err = readField(part)
 		f.slots = append(f.slots, string(text))
 	}
+
 	return err
 }
 

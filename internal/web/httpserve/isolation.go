@@ -67,14 +67,18 @@ func CheckVisible(c echo.Context, m *node.Member) error {
 	if m == nil {
 		return nil
 	}
-	s, path := m.State(), strings.TrimPrefix(c.Path(), api.Prefix)
+
+	s := m.State()
+	path := strings.TrimPrefix(c.Path(), api.Prefix)
 	if !s.Hidden().Any() {
 		return nil
 	}
+
 	unknown := func(label string) bool { return label != "" && !hasSlot(s, label) }
 	if unknown(c.Param("label")) || unknown(c.Param("slot")) || slices.ContainsFunc(c.QueryParams()["slot"], unknown) {
 		return errNoSlot
 	}
+
 	shown := true
 	switch {
 	case path == "/new-slot":
@@ -90,6 +94,7 @@ func CheckVisible(c echo.Context, m *node.Member) error {
 		staged, err := m.Sync.Get(c.Param("digest"))
 		shown = err != nil || !s.Hidden().Slot(staged.Header.Slot)
 	}
+
 	if !shown {
 		return errNoObject
 	}

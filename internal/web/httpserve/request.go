@@ -55,8 +55,10 @@ func LimitBody(c echo.Context, limit int64) {
 // BufferBody reads a small body into memory, so that a slow client holds nothing that others need.
 // The request's body then reads from the result.
 func BufferBody(c echo.Context) ([]byte, error) {
-	r, control := c.Request(), http.NewResponseController(c.Response())
+	r := c.Request()
+	control := http.NewResponseController(c.Response())
 	_ = control.SetReadDeadline(time.Now().Add(BodyTimeout)) // see ExtendDeadline
+
 	b, err := io.ReadAll(r.Body)
 	_, tooLarge := errors.AsType[*http.MaxBytesError](err)
 	switch {
@@ -69,6 +71,7 @@ func BufferBody(c echo.Context) ([]byte, error) {
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		return nil, httperr.New(http.StatusRequestTimeout, api.Invalid, "the upload was not complete within %s: send it again", words.Span(BodyTimeout))
 	}
+
 	return nil, httperr.Invalid("the upload was interrupted: send it again")
 }
 
@@ -77,7 +80,8 @@ func DrainBody(c echo.Context) { _, _ = io.Copy(io.Discard, c.Request().Body) }
 
 // ExtendDeadline gives a request d from now, instead of the server's timeouts.
 func ExtendDeadline(c echo.Context, d time.Duration) {
-	control, until := http.NewResponseController(c.Response()), time.Now().Add(d)
+	control := http.NewResponseController(c.Response())
+	until := time.Now().Add(d)
 	// A connection whose deadline cannot be set has none, or its own.
 	_ = control.SetReadDeadline(until)
 	_ = control.SetWriteDeadline(until)

@@ -40,9 +40,11 @@ func TestSlowForm(t *testing.T) {
 			}
 			served <- err
 		})
+
 		client, server := net.Pipe()
 		site := &http.Server{Handler: h, ReadTimeout: TransferTimeout}
 		go site.Serve(&oneConn{conn: server, done: t.Context().Done()})
+
 		answers := bufio.NewReader(client)
 		ask := func(body string) *http.Response {
 			go io.WriteString(client, "POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 6\r\n\r\n"+body)
@@ -52,9 +54,11 @@ func TestSlowForm(t *testing.T) {
 			}
 			return r
 		}
+
 		if r := ask("label="); r.StatusCode != http.StatusOK || <-served != nil {
 			t.Errorf("a whole form: %s", r.Status)
 		}
+
 		began = time.Now()
 		r := ask("lab")
 		if b, _ := io.ReadAll(r.Body); r.StatusCode != http.StatusRequestTimeout || time.Since(began) != BodyTimeout || !strings.Contains(string(b), "within 20 s") {

@@ -30,7 +30,8 @@ type Config struct {
 // that other sites make a browser send. It passes all errors to onError.
 func NewRouter(cfg Config, onError echo.HTTPErrorHandler) *echo.Echo {
 	e := echo.New()
-	e.IPExtractor, e.HTTPErrorHandler = cfg.ClientAddress, onError
+	e.IPExtractor = cfg.ClientAddress
+	e.HTTPErrorHandler = onError
 	e.Use(logRequests(cfg.Log), recoverPanics, sameOrigin(cfg.WebURL))
 	return e
 }
@@ -70,10 +71,13 @@ func logRequests(log *slog.Logger) echo.MiddlewareFunc {
 			if err := next(c); err != nil {
 				c.Error(err)
 			}
-			r, level := c.Request(), slog.LevelInfo
+
+			r := c.Request()
+			level := slog.LevelInfo
 			if r.Method == http.MethodGet || r.Method == http.MethodHead || c.Get(quietKey) != nil {
 				level = slog.LevelDebug
 			}
+
 			actor, _ := c.Get(actorKey).(string)
 			log.Log(r.Context(), level, "request", "method", r.Method, "path", loggedPath(r),
 				"status", c.Response().Status, "from", c.RealIP(), "actor", actor, "took", time.Since(began).Round(time.Millisecond))
@@ -139,6 +143,7 @@ func Report(c echo.Context, log *slog.Logger, err error) httperr.Response {
 		log.Debug("the client went away", "error", err)
 		return r
 	}
+
 	reference := rand.Text()[:8]
 	r.Message = "an internal error: the node's log has details under the reference " + reference
 	log.Error("internal error", "reference", reference, "method", c.Request().Method, "path", loggedPath(c.Request()), "error", err)

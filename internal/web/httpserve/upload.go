@@ -26,6 +26,7 @@ func Parts(c echo.Context) iter.Seq2[*multipart.Part, error] {
 			yield(nil, httperr.Invalid("the form does not contain a file"))
 			return
 		}
+
 		for n := 0; ; n++ {
 			part, err := parts.NextPart()
 			_, tooLarge := errors.AsType[*http.MaxBytesError](err)

@@ -29,6 +29,7 @@ func Parse(list []string) (Trusted, error) {
 		}
 		t = append(t, p)
 	}
+
 	return t, nil
 }
 
@@ -40,15 +41,19 @@ func (t Trusted) Client(peer string, forwardedFor []string) (client netip.Addr, 
 	if !t.has(client) {
 		return client, false
 	}
+
 	for _, entry := range slices.Backward(strings.Split(strings.Join(forwardedFor, ","), ",")) {
 		a := address(entry)
 		if !a.IsValid() {
 			break
 		}
-		if client, forwarded = a, true; !t.has(a) {
+		client = a
+		forwarded = true
+		if !t.has(a) {
 			break
 		}
 	}
+
 	return client, forwarded
 }
 

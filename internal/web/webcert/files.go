@@ -72,15 +72,18 @@ func (c *contents) add(path string) *Error {
 		return unreadableError(path, err)
 	}
 	defer clear(data)
+
 	if bytes.HasPrefix(data, []byte("\xfe\xed\xfe\xed")) {
 		return conversionError(path, "is a Java keystore", "keytool -importkeystore -srckeystore %s -destkeystore %s -deststoretype PKCS12", ".p12")
 	}
+
 	blocks, err := identity.Objects(data)
 	if errors.Is(err, identity.ErrPKCS12) {
 		return conversionError(path, "is a PKCS #12 file", "openssl pkcs12 -legacy -noenc -in %s -out %s", ".pem")
 	} else if err != nil {
 		return refuse("The file must be in PEM, DER or PKCS #7.", "%s cannot be used: %v", path, err)
 	}
+
 	for _, b := range blocks {
 		switch {
 		case strings.HasSuffix(b.Type, "CERTIFICATE"):
@@ -99,6 +102,7 @@ func (c *contents) add(path string) *Error {
 			c.keys = append(c.keys, key)
 		}
 	}
+
 	return nil
 }
 
@@ -109,6 +113,7 @@ func readFile(path string) ([]byte, error) {
 		return nil, err
 	}
 	defer f.Close()
+
 	switch info, err := f.Stat(); {
 	case err != nil:
 		return nil, err
@@ -119,6 +124,7 @@ func readFile(path string) ([]byte, error) {
 	case info.Size() > maxSize:
 		return nil, fmt.Errorf("it is larger than %d MiB", maxSize>>20)
 	}
+
 	return io.ReadAll(io.LimitReader(f, maxSize))
 }
 
@@ -139,6 +145,7 @@ func unreadableError(path string, err error) *Error {
 		}
 		return refuse(checkPath, "%s does not exist", path)
 	}
+
 	if e, ok := errors.AsType[*fs.PathError](err); ok {
 		err = e.Err
 	}
@@ -157,11 +164,13 @@ func parseKey(path string, b *pem.Block) (crypto.Signer, *Error) {
 	if key, err := x509.ParseECPrivateKey(b.Bytes); err == nil {
 		return key, nil
 	}
+
 	if key, err := x509.ParsePKCS8PrivateKey(b.Bytes); err == nil {
 		if signer, ok := key.(crypto.Signer); ok {
 			return signer, nil
 		}
 	}
+
 	// The parsers' errors can quote the key.
 	return nil, refuse("Copy the file again. "+usableKeys, "the key in %s is damaged or of an unsupported type", path)
 }

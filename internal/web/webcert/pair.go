@@ -69,15 +69,18 @@ func (f Files) load(now time.Time) (*pair, *Error) {
 	if err != nil {
 		return nil, err
 	}
+
 	leaf, key := found.leaf(now)
 	if leaf == nil {
 		return nil, refuse("If only one of the files has been renewed, replace the other one, too.",
 			"the key in %s does not belong to any certificate in %s", f.keyPath(), f.Certificate)
 	}
+
 	chain, chainErr := found.chain(leaf, now)
 	if err := cmp.Or(checkKey(key), checkPurpose(leaf), checkTime(leaf, now), chainErr); err != nil {
 		return nil, refuse(err.Remedy, "the certificate in %s %s", f.Certificate, err.Cause)
 	}
+
 	p := &pair{tls: tls.Certificate{PrivateKey: key}, Certificate: Certificate{
 		Names: hosts(leaf), Issuer: leaf.Issuer.String(), Fingerprint: identity.Fingerprint(&x509.Certificate{Raw: leaf.Raw}),
 		NotBefore: leaf.NotBefore, Expires: leaf.NotAfter,
@@ -86,6 +89,7 @@ func (f Files) load(now time.Time) (*pair, *Error) {
 	for _, c := range chain {
 		p.tls.Certificate = append(p.tls.Certificate, c.Raw)
 	}
+
 	if len(chain) > 1 && chain[1].NotAfter.Before(p.Expires) {
 		p.Expires = chain[1].NotAfter
 	}
@@ -100,6 +104,7 @@ func (c contents) leaf(now time.Time) (leaf *certs.Certificate, key crypto.Signe
 		}
 		return a.NotAfter.After(b.NotAfter)
 	}
+
 	for _, cert := range c.certificates {
 		public, err := x509.ParsePKIXPublicKey(cert.PublicKey)
 		if err != nil {
@@ -107,10 +112,12 @@ func (c contents) leaf(now time.Time) (leaf *certs.Certificate, key crypto.Signe
 		}
 		for _, k := range c.keys {
 			if identity.SameKey(k.Public(), public) && (leaf == nil || better(cert, leaf)) {
-				leaf, key = cert, k
+				leaf = cert
+				key = k
 			}
 		}
 	}
+
 	return leaf, key
 }
 
@@ -123,6 +130,7 @@ func (c contents) chain(leaf *certs.Certificate, now time.Time) ([]*certs.Certif
 	if len(list) == 1 && chain.Rejected != nil {
 		return nil, refuse(remedy, "was not issued under the certificate of %q that comes with it: %v", chain.Rejected.Subject, chain.Reason)
 	}
+
 	for i := 1; i < len(list); i++ {
 		if err := checkTime(list[i], now); err != nil && i == 1 {
 			return nil, refuse(remedy, "comes with a certificate of its issuer %q that %s", list[i].Subject, err.Cause)
@@ -149,6 +157,7 @@ func checkKey(key crypto.Signer) *Error {
 		}
 		kind = "a key on " + k.Params().Name
 	}
+
 	return refuse("Get a certificate for another key. "+usableKeys, "is for %s", kind)
 }
 

@@ -34,6 +34,7 @@ func TestFiles(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	t.Chdir(t.TempDir())
 	shell(t, "sh -f "+text.ShellWord(script))
 	t.Run("accepted", accepted)
@@ -60,25 +61,30 @@ func verify(t *testing.T, f Files, leaf string) {
 		t.Errorf("%v: %v", f, refused)
 		return
 	}
+
 	root, err := os.ReadFile("root.crt")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(root)
 	near, far := net.Pipe()
 	defer near.Close()
 	defer far.Close()
+
 	near.SetDeadline(time.Now().Add(time.Minute))
 	go tls.Server(far, &tls.Config{Certificates: []tls.Certificate{p.tls}}).Handshake()
 	client := tls.Client(near, &tls.Config{RootCAs: roots, ServerName: host})
 	if err := client.Handshake(); err != nil {
 		t.Errorf("%v: %v", f, err)
 	}
+
 	var sent []string
 	for _, c := range client.ConnectionState().PeerCertificates {
 		sent = append(sent, c.Subject.CommonName)
 	}
+
 	if want := []string{leaf, "issuing", "policy"}; !slices.Equal(sent, want) || p.NoIssuer {
 		t.Errorf("%v: sent %v, want %v; %+v", f, sent, want, p.Certificate)
 	}
@@ -88,9 +94,11 @@ func accepted(t *testing.T) {
 	for _, name := range []string{"fullchain.pem", "reversed.pem", "shuffled.pem", "appended.pem", "joined.pem", "notepad-fullchain.pem", "powershell-fullchain.pem", "fullchain.der", "pem.p7b", "der.p7b"} {
 		verify(t, Files{name, "leaf.key"}, "leaf")
 	}
+
 	for _, name := range []string{"sec1.key", "ecparam.key", "der.key", "notepad-leaf.key", "powershell-leaf.key", "combined.pem"} {
 		verify(t, Files{"fullchain.pem", name}, "leaf")
 	}
+
 	verify(t, Files{"combined.pem", ""}, "leaf")
 	verify(t, Files{"bags.pem", "bags.pem"}, "leaf")
 	verify(t, Files{"rsa.pem", "rsa.key"}, "rsa")
@@ -162,6 +170,7 @@ func refused(t *testing.T) {
 			t.Errorf("%v: %v, want %q", c.files, err, c.want)
 		}
 	}
+
 	// Root may read everything, so this error is made up.
 	if err := unreadableError("/a/key", &fs.PathError{Err: syscall.EACCES}); !strings.Contains(err.Error(), "is not allowed to read /a/key") {
 		t.Error(err)
@@ -191,8 +200,9 @@ func shows(t *testing.T, s *Store, want, cause string) {
 		}
 		got = leaf.Subject.CommonName
 	}
+
 	e := s.Status().Refused
-	if got != want || (e == nil) != (cause == "") || e != nil && !strings.Contains(e.Cause, cause) {
+	if got != want || (e == nil) != (cause == "") || (e != nil && !strings.Contains(e.Cause, cause)) {
 		t.Fatalf("shows %q with %v, want %q with %q", got, e, want, cause)
 	}
 }
@@ -206,6 +216,7 @@ func changes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	shows(t, s, "", "")
 	commit()
 	shows(t, s, "leaf", "")
@@ -232,7 +243,8 @@ func changes(t *testing.T) {
 	}
 	s.now = time.Now
 	commit()
-	if shows(t, s, "", ""); s.Status() != (Status{}) {
+	shows(t, s, "", "")
+	if s.Status() != (Status{}) {
 		t.Errorf("without files: %+v", s.Status())
 	}
 }
@@ -269,7 +281,8 @@ func names(t *testing.T) {
 	} {
 		s := newStore(c.url)
 		commit, err := s.Prepare(Files{"fullchain.pem", "leaf.key"})
-		if commit(); err != nil || (s.For(c.asked) != nil) != c.want {
+		commit()
+		if err != nil || (s.For(c.asked) != nil) != c.want {
 			t.Errorf("%+v: %v", c, err)
 		}
 	}

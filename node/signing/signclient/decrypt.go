@@ -49,13 +49,16 @@ func (d *Decrypter) Decrypt(_ io.Reader, ciphertext []byte, opts crypto.Decrypte
 	case *rsa.PKCS1v15DecryptOptions:
 		sessionKey = o.SessionKeyLen
 	case *rsa.OAEPOptions:
-		q.Mechanism, q.Hash, q.Label = "rsa-oaep", hashName(o.Hash), o.Label
+		q.Mechanism = "rsa-oaep"
+		q.Hash = hashName(o.Hash)
+		q.Label = o.Label
 		if o.MGFHash != 0 {
 			q.MGFHash = hashName(o.MGFHash)
 		}
 	default:
 		return nil, fmt.Errorf("RSA keys do not decrypt with %T", opts)
 	}
+
 	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
 	defer cancel()
 	var made struct{ Plaintext []byte }
@@ -63,7 +66,7 @@ func (d *Decrypter) Decrypt(_ io.Reader, ciphertext []byte, opts crypto.Decrypte
 	if e, ok := errors.AsType[*Error](err); ok && e.Code == "bad_ciphertext" {
 		err = rsa.ErrDecryption
 	}
-	if sessionKey > 0 && (err == rsa.ErrDecryption || err == nil && len(made.Plaintext) != sessionKey) {
+	if sessionKey > 0 && (err == rsa.ErrDecryption || (err == nil && len(made.Plaintext) != sessionKey)) {
 		random := make([]byte, sessionKey)
 		rand.Read(random)
 		return random, nil

@@ -27,6 +27,7 @@ func TestDecrypter(t *testing.T) {
 		json.NewEncoder(w).Encode(struct{ Plaintext []byte }{q.Ciphertext})
 	}))
 	defer s.Close()
+
 	var d crypto.Decrypter = (&Client{URL: s.URL, HTTP: s.Client()}).Decrypter("mail", nil)
 	good := []byte("good")
 	got, err := d.Decrypt(nil, good, &rsa.OAEPOptions{Hash: crypto.SHA256, MGFHash: crypto.SHA1, Label: []byte("l")})
@@ -36,6 +37,7 @@ func TestDecrypter(t *testing.T) {
 	if _, err := d.Decrypt(nil, []byte("bad"), nil); err != rsa.ErrDecryption {
 		t.Errorf("a bad ciphertext: %v", err)
 	}
+
 	for _, ciphertext := range []string{"bad", "too short", "exactly 16 bytes"} {
 		//lint:ignore SA1019 it is what is tested
 		got, err := d.Decrypt(nil, []byte(ciphertext), &rsa.PKCS1v15DecryptOptions{SessionKeyLen: 16})

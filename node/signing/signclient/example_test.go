@@ -21,14 +21,17 @@ func Example() {
 	if err != nil {
 		log.Fatal(err)
 	}
+
 	owner, err := os.ReadFile("/etc/build/owner.pem") // the owner certificate of the cluster
 	if err != nil {
 		log.Fatal(err)
 	}
+
 	roots := x509.NewCertPool()
 	if !roots.AppendCertsFromPEM(owner) {
 		log.Fatal("owner.pem has no certificate")
 	}
+
 	client := &signclient.Client{
 		URL:   "https://node1.pki.example:8443",
 		Token: strings.TrimSpace(string(token)),

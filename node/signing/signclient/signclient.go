@@ -48,15 +48,18 @@ func (c *Client) Signer(ctx context.Context, key string) (*Signer, error) {
 	if err := c.do(ctx, http.MethodGet, "/sign/keys/"+url.PathEscape(key), nil, &k); err != nil {
 		return nil, err
 	}
+
 	block, _ := pem.Decode([]byte(k.PublicKey))
 	if block == nil {
 		return nil, errors.New("the node returned no public key")
 	}
+
 	s := &Signer{client: c, key: k.Key}
 	var err error
 	if s.public, err = parsePublic(block.Bytes); err != nil {
 		return nil, err
 	}
+
 	for block, rest := pem.Decode([]byte(k.Certificates)); block != nil; block, rest = pem.Decode(rest) {
 		cert, err := x509.ParseCertificate(block.Bytes)
 		if err != nil {
@@ -105,9 +108,11 @@ func (s *Signer) Sign(_ io.Reader, digest []byte, opts crypto.SignerOpts) ([]byt
 			request["mechanism"] = "rsa-pss"
 		}
 	}
+
 	if hash != 0 {
 		request["hash"] = map[crypto.Hash]string{crypto.SHA256: "sha256", crypto.SHA384: "sha384", crypto.SHA512: "sha512"}[hash]
 	}
+
 	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
 	defer cancel()
 	var made struct{ Signature []byte }
@@ -133,19 +138,23 @@ func (c *Client) do(ctx context.Context, method, path string, in, out any) error
 		}
 		body = bytes.NewReader(b)
 	}
+
 	q, err := http.NewRequestWithContext(ctx, method, c.URL+"/api/v1"+path, body)
 	if err != nil {
 		return err
 	}
+
 	q.Header.Set("Content-Type", "application/json")
 	if c.Token != "" {
 		q.Header.Set("Authorization", "Bearer "+c.Token)
 	}
+
 	a, err := c.HTTP.Do(q)
 	if err != nil {
 		return err
 	}
 	defer a.Body.Close()
+
 	answer, err := io.ReadAll(io.LimitReader(a.Body, 1<<20))
 	if err != nil {
 		return err
@@ -153,6 +162,7 @@ func (c *Client) do(ctx context.Context, method, path string, in, out any) error
 	if a.StatusCode == http.StatusOK {
 		return json.Unmarshal(answer, out)
 	}
+
 	var refused struct{ Error Error }
 	if json.Unmarshal(answer, &refused) != nil || refused.Error.Message == "" {
 		return fmt.Errorf("the node answers %s", a.Status)

@@ -30,6 +30,7 @@ func node(t *testing.T, key crypto.Signer) *Client {
 			http.Error(w, `{"error":{"code":"unknown_client","message":"it was revoked"}}`, http.StatusUnauthorized)
 			return
 		}
+
 		if r.Method == http.MethodGet {
 			der, err := x509.MarshalPKIXPublicKey(key.Public())
 			if public, ok := key.Public().(sign.PublicKey); ok {
@@ -41,6 +42,7 @@ func node(t *testing.T, key crypto.Signer) *Client {
 			json.NewEncoder(w).Encode(map[string]string{"key": "0a", "public_key": string(pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: der}))})
 			return
 		}
+
 		var q struct {
 			Key, Mechanism, Hash string
 			Digest, Message      []byte
@@ -48,14 +50,16 @@ func node(t *testing.T, key crypto.Signer) *Client {
 		if err := json.NewDecoder(r.Body).Decode(&q); err != nil || q.Key != "0a" {
 			t.Errorf("%+v, %v", q, err)
 		}
-		if _, ok := key.Public().(sign.PublicKey); ok != (q.Mechanism == "ml-dsa") || ok && len(q.Message) == 0 {
+		if _, ok := key.Public().(sign.PublicKey); ok != (q.Mechanism == "ml-dsa") || (ok && len(q.Message) == 0) {
 			t.Errorf("%+v", q)
 		}
+
 		hash := map[string]crypto.Hash{"sha256": crypto.SHA256, "sha384": crypto.SHA384}[q.Hash]
 		var opts crypto.SignerOpts = hash
 		if q.Mechanism == "rsa-pss" {
 			opts = &rsa.PSSOptions{SaltLength: rsa.PSSSaltLengthEqualsHash, Hash: hash}
 		}
+
 		signature, err := key.Sign(rand.Reader, append(q.Digest, q.Message...), opts)
 		if err != nil {
 			t.Error(err)
@@ -87,14 +91,17 @@ func TestSigner(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	rsaKey, err := rsa.GenerateKey(rand.Reader, 2048)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	_, ed, err := ed25519.GenerateKey(rand.Reader)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for algorithm, key := range map[x509.SignatureAlgorithm]crypto.Signer{x509.ECDSAWithSHA384: ec, x509.SHA256WithRSA: rsaKey, x509.SHA256WithRSAPSS: rsaKey, x509.PureEd25519: ed} {
 		signer, err := node(t, key).Signer(t.Context(), "root 2026")
 		if err != nil {
@@ -110,6 +117,7 @@ func TestSigner(t *testing.T) {
 			t.Errorf("%s: the certificate is not valid: %v", algorithm, err)
 		}
 	}
+
 	c := node(t, ec)
 	c.Token = "another"
 	if _, err := c.Signer(t.Context(), "root 2026"); err == nil || err.Error() != "it was revoked" {

@@ -84,10 +84,13 @@ func NewAlertsView(v *situation.Situation, alerts []situation.Alert) alertsView 
 // NewAlertView returns an alert as pages show it.
 func NewAlertView(a situation.Alert) AlertView {
 	view := AlertView{Problem: a.Link(), Effects: newProblemList(a.Effects)}
-	view.Severity, view.Text, view.Remedy = a.Severity, a.Text(), a.Remedy()
+	view.Text = a.Text()
+	view.Remedy = a.Remedy()
+	view.Severity = a.Severity
 	if len(a.Causes) == 1 {
 		return view
 	}
+
 	causes := slices.Clone(a.Causes)
 	for i := range causes {
 		if view.Remedy != "" {
@@ -97,6 +100,7 @@ func NewAlertView(a situation.Alert) AlertView {
 			causes[i].Path = ""
 		}
 	}
+
 	view.Causes = newProblemList(causes)
 	return view
 }

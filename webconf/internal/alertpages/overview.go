@@ -66,8 +66,10 @@ func dismissSteps(c *base.Call) error {
 
 // NewOverviewView returns the data of the overview, without the first steps and the usage.
 func NewOverviewView(v *situation.Situation, all []situation.Alert) OverviewView {
-	o, alerts := OverviewView{Overview: overview.Of(v, all)}, base.WithoutNotes(all)
-	o.Alerts, o.AllAlerts = alerts[:min(len(alerts), overviewAlerts)], len(alerts)
+	o := OverviewView{Overview: overview.Of(v, all)}
+	alerts := base.WithoutNotes(all)
+	o.Alerts = alerts[:min(len(alerts), overviewAlerts)]
+	o.AllAlerts = len(alerts)
 	o.MoreNodes, o.MoreSlots = max(0, len(o.Nodes)-overviewRows), max(0, len(o.Slots)-overviewRows)
 	o.Nodes, o.Slots = o.Nodes[:len(o.Nodes)-o.MoreNodes], o.Slots[:len(o.Slots)-o.MoreSlots]
 	o.Recent, _ = auditpages.AuditRowsOf(v.State, auditlog.Filter{}, 0, max(overviewAlerts, overviewRows-len(o.Alerts)))

@@ -61,7 +61,8 @@ func changeRecipientPage(c *base.Call, r cluster.Recipient) error {
 
 func showRecipientForm(c *base.Call, f *base.Form) error {
 	d := outboundform.Dialog(c, f, "recipient", RecipientsPath, NewRecipientPath)
-	d.Nav, d.Guide = paths.Notifications, recipientGuide
+	d.Nav = paths.Notifications
+	d.Guide = recipientGuide
 	if stored := c.Member.Outbound.StoredSecrets(c.Member.State().Recipients[c.Param("name")]); len(stored) > 0 {
 		d.Text = append(d.Text, "Stored secrets: "+strings.Join(stored, ", ")+".")
 	}
@@ -80,10 +81,13 @@ func recipientInputs(kind string, changes bool) []base.Input {
 		in.Optional = true
 		return in
 	}
+
 	address := outboundform.SecretInput("url", "URL", changes)
-	user, password := base.Input{Name: "user", Label: "User", Optional: true}, optional(outboundform.SecretInput("password", "Password", changes))
+	password := optional(outboundform.SecretInput("password", "Password", changes))
+	user := base.Input{Name: "user", Label: "User", Optional: true}
 	plain := base.Input{Name: "tls", Label: "Encryption", Type: "select",
 		Choices: []base.Choice{{Words: "Required"}, {Value: "none", Words: "Allow an http URL, without a login"}}}
+
 	switch kind {
 	case "mail":
 		return []base.Input{{Name: "to", Label: "To", Hint: "Mail addresses, separated by commas."}, {Name: "from", Label: "From"},
@@ -97,6 +101,7 @@ func recipientInputs(kind string, changes bool) []base.Input {
 		return []base.Input{address, plain, user, password, optional(outboundform.SecretInput("bearer_secret", "Bearer secret", changes)),
 			optional(outboundform.SecretInput("signing_secret", "Signing secret", changes)), outboundform.IssuersInput}
 	}
+
 	return []base.Input{address, outboundform.IssuersInput}
 }
 
@@ -106,11 +111,13 @@ func saveRecipient(c *base.Call) error {
 	if err != nil {
 		return err
 	}
+
 	approvals := f.Text("approvals") != ""
 	_, err = c.Member.Outbound.SetRecipient(c.Request().Context(), c.Actor, name, outbound.RecipientSettings{Kind: f.Text("kind"), To: f.Values["to"],
 		From: f.Text("from"), SMTP: f.Text("smtp"), URL: f.Secret("url"), BearerSecret: f.Secret("bearer_secret"), SigningSecret: f.Secret("signing_secret"),
 		User: f.Text("user"), Password: f.Secret("password"), TLS: f.Text("tls"), Issuers: f.Text("issuers"), Severity: f.Text("severity"),
 		Approvals: &approvals, KeyLabels: f.Text("key_labels") != "", Version: version, KeepSecrets: true})
+
 	if current, exists := c.Member.State().Recipients[name]; exists && f.Outdated(err) {
 		f.Values = recipientForm(current).Values
 		return showRecipientForm(c, f)

@@ -70,8 +70,10 @@ func showBackups(c *base.Call, f *base.Form) error {
 
 // BackupsPageOf returns the page of backups.
 func BackupsPageOf(s *situation.Situation, people *cluster.Restorers, choice base.NodeChoice, r listing.Request, f *base.Form) base.Page {
-	v, lacks := BackupsView{Backups: situation.NewBackups(s), Choice: choice, ThroughSoftware: slotpages.SlotsThroughSoftware(s.State)}, s.BackupLacks()
+	v := BackupsView{Backups: situation.NewBackups(s), Choice: choice, ThroughSoftware: slotpages.SlotsThroughSoftware(s.State)}
+	lacks := s.BackupLacks()
 	v.Coverage.People = people
+
 	v.Edition = sheet.Of(s.State, v.Coverage, s.Now).Edition
 	var rows []nodeBackups
 	for i, n := range v.Nodes {
@@ -80,11 +82,12 @@ func BackupsPageOf(s *situation.Situation, people *cluster.Restorers, choice bas
 		if len(choice.Nodes) > 0 {
 			row.Option = choice.Nodes[i]
 		}
-		if fewer := v.Best.Lacks.Keys - row.Lacks.Keys; row.Reached && (v.Best.Node == "" || fewer > 0 || fewer == 0 && n.Node == s.Node) {
+		if fewer := v.Best.Lacks.Keys - row.Lacks.Keys; row.Reached && (v.Best.Node == "" || fewer > 0 || (fewer == 0 && n.Node == s.Node)) {
 			v.Best = row
 		}
 		rows = append(rows, row)
 	}
+
 	type column = listing.Column[nodeBackups]
 	v.List = listing.New(r, rows, backupRows,
 		column{Title: "Node", Key: "node", Compare: func(a, b nodeBackups) int { return cmp.Compare(a.Node, b.Node) }},
@@ -113,6 +116,7 @@ func planBackups(c *base.Call) error {
 	if err != nil || every < 1 || every > 168 {
 		f.Fail("every", "Enter a number of hours from 1 to 168.")
 	}
+
 	at, err := strconv.Atoi(f.Text("at"))
 	if err != nil || at < 0 || at > 23 {
 		f.Fail("at", "Enter an hour from 0 to 23.")
@@ -143,11 +147,13 @@ func showRecoveryCode(c *base.Call, f *base.Form) error {
 
 // RecoveryCodeOf returns the page that creates or confirms a recovery code.
 func RecoveryCodeOf(v RecoveryCodeView, f *base.Form) base.Page {
-	title, guide := "Enter the recovery code", "backups#1-create-the-recovery-code"
+	title := "Enter the recovery code"
+	guide := "backups#1-create-the-recovery-code"
 	if v.Code != "" {
 		title = "Write down the recovery code"
 	} else if v.Replace {
-		title, guide = "Replace the recovery code", "backups#replace-the-recovery-code"
+		title = "Replace the recovery code"
+		guide = "backups#replace-the-recovery-code"
 	}
 	return base.Page{Name: "recoverycode", Title: title, Nav: "/backups", Guide: guide, Form: f, Data: v}
 }
@@ -164,11 +170,13 @@ func newRecoveryCode(c *base.Call) error {
 }
 
 func confirmRecoveryCode(c *base.Call) error {
-	f, before := c.ReadForm("code", "code"), c.Member.State().Backup.Code.Digest()
+	f := c.ReadForm("code", "code")
+	before := c.Member.State().Backup.Code.Digest()
 	if err := c.Member.Backups.ConfirmCode(c.Request().Context(), c.Actor, f.Code("code")); err != nil {
 		return c.ShowAgain(f, "code", err, showRecoveryCode)
 	}
-	next, now := paths.Backups, c.Member.State().Backup.Code.Digest()
+	next := paths.Backups
+	now := c.Member.State().Backup.Code.Digest()
 	if before != "" && before != now {
 		next = base.ChangeCodePath
 	} else if before == "" && len(c.Member.State().Slots) == 0 && c.May(fsm.MayManageSlots, "") { // the next of the first steps
@@ -212,12 +220,14 @@ func enableAccounts(c *base.Call) error {
 		f.Fail("account", "Select at least one account.")
 		return showDisabledAccounts(c, f)
 	}
+
 	s := c.Member.State()
 	for _, name := range chosen {
 		if !slices.Contains(s.StillClosed(), name) {
 			return httperr.Invalid("the account %s is not one that the restore has disabled", base.Clipped(name, 60))
 		}
 	}
+
 	var waits error
 	for _, name := range chosen {
 		a := s.Accounts[name]
@@ -228,6 +238,7 @@ func enableAccounts(c *base.Call) error {
 			return err
 		}
 	}
+
 	if waits != nil {
 		return waits
 	}

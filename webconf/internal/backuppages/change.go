@@ -54,6 +54,7 @@ func continueChange(c *base.Call, f *base.Form, codes change.Codes) error {
 		c.Console.HeldCodes.Put(cards.ID, codes)
 		return c.SeeOther(changeCardsPath + cards.ID)
 	}
+
 	codes.Clear()
 	if err != nil {
 		field := slotpages.CeremonyField(err)

@@ -54,17 +54,23 @@ func DestinationViews(s *cluster.State, fixed []outbound.Fixed, rows []situation
 	for name, d := range s.Destinations {
 		views[name] = destinationView{Destination: d, Added: true}
 	}
+
 	for _, f := range fixed {
 		if !views[f.Name].Added {
 			views[f.Name] = destinationView{Destination: fsm.Destination{Name: f.Name, Address: f.Address}}
 		}
 	}
+
 	for _, r := range rows {
-		if v := views[r.Target]; r.Target != "" {
-			v.Name, v.Runs, v.BuiltIn = r.Target, append(v.Runs, r), r.Target == backups.BuiltIn && v.Address == ""
+		v := views[r.Target]
+		if r.Target != "" {
+			v.Name = r.Target
+			v.Runs = append(v.Runs, r)
+			v.BuiltIn = r.Target == backups.BuiltIn && v.Address == ""
 			views[r.Target] = v
 		}
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(views)) {
 		list = append(list, views[name])
 	}
@@ -136,7 +142,8 @@ func changeDestinationPage(c *base.Call, d fsm.Destination) error {
 
 func showDestinationForm(c *base.Call, f *base.Form) error {
 	d := outboundform.Dialog(c, f, "destination", paths.Destinations, NewDestinationPath)
-	d.Nav, d.Guide = paths.Destinations, base.DestinationGuide
+	d.Nav = paths.Destinations
+	d.Guide = base.DestinationGuide
 	changes := c.Param("name") != ""
 	switch f.Value("kind") {
 	case outbound.S3:
@@ -155,6 +162,7 @@ func showDestinationForm(c *base.Call, f *base.Form) error {
 		d.Fields = append(d.Fields, base.Input{Name: "address", Label: "Directory",
 			Hint: "The same path on each node, such as /mnt/nas/keyferry. Use a folder inside the share, so that a missing mount is an error."})
 	}
+
 	return c.Show(d.Page(f))
 }
 
@@ -164,6 +172,7 @@ func saveDestination(c *base.Call) error {
 	if err != nil {
 		return err
 	}
+
 	d, err := c.Member.Outbound.SetDestination(c.Request().Context(), c.Actor, name, outbound.DestinationSettings{Address: f.Text("address"),
 		Region: f.Text("region"), AccessKeyID: f.Secret("access_key_id"), SecretAccessKey: f.Secret("secret_access_key"), Issuers: f.Text("issuers"),
 		HostKey: f.Text("host_key"), Version: version, KeepSecrets: f.Text("new_key") == ""})
@@ -173,6 +182,7 @@ func saveDestination(c *base.Call) error {
 	} else if err != nil {
 		return c.ShowAgain(f, fsm.FieldOf(err), err, showDestinationForm)
 	}
+
 	next := "Test it."
 	if d.PublicKey != "" {
 		next = "Authorize its public key on the server, and then test it."

@@ -78,11 +78,13 @@ func startDrill(c *base.Call) error {
 	if refused == nil {
 		return redirectToDrill(c, job.ID)
 	}
+
 	httpserve.DrainBody(c)
 	v, err := listDrills(c)
 	if err != nil {
 		return err
 	}
+
 	f := &base.Form{Name: "backup", Status: http.StatusUnprocessableEntity}
 	if err := f.Blame(v.Choice.errorField(refused), refused); err != nil {
 		return err

@@ -177,12 +177,16 @@ func showEscrowed(c *base.Call, f *base.Form) error {
 	if i < 0 {
 		return &fsm.Error{Code: fsm.NotFound, Message: "this key is not in escrow"}
 	}
+
 	v := EscrowedView{Key: all[i], Approval: recoveryApproval(s)}
 	node, own := nodeWith(c.Glance(), func(slot cluster.Slot) bool { return slot.Label == v.Slot })
 	if len(own) == 0 {
 		node, _ = nodeWith(c.Glance(), func(cluster.Slot) bool { return true })
 	}
-	v.Node, v.Slots = node, own // the key's original slot comes first
+
+	// the key's original slot comes first
+	v.Node = node
+	v.Slots = own
 	for _, label := range slices.Sorted(maps.Keys(s.Slots)) {
 		if _, seated := s.Slots[label].Seats[node]; seated && label != v.Slot {
 			v.Slots = append(v.Slots, label)

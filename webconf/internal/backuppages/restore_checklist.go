@@ -45,13 +45,15 @@ func NewChecklistView(v *situation.Situation, l checklist.List, owner string) ch
 		card := itemCard{Item: item, Mark: itemMark(item), More: max(0, len(item.Left)-maxTasks)}
 		for _, t := range item.Left[:len(item.Left)-card.More] {
 			row := taskRow{Task: t}
-			if row.Path, row.Action = taskLink(t); t.Node != "" && t.Node != v.Node && slices.Contains(needsOnNode, t.Need) {
+			row.Path, row.Action = taskLink(t)
+			if t.Node != "" && t.Node != v.Node && slices.Contains(needsOnNode, t.Need) {
 				row.Path = paths.On(t.Node, row.Path)
 			}
 			card.Rows = append(card.Rows, row)
 		}
 		view.Cards = append(view.Cards, card)
 	}
+
 	for _, node := range v.Names() {
 		first := node == v.Node && (l.Item(fsm.ItemSlots).State == checklist.Open || l.Item(fsm.ItemKeys).State == checklist.Open)
 		if first || slices.ContainsFunc(l.Item(fsm.ItemNodes).Left, func(t checklist.Task) bool { return t.Node == node }) {
@@ -95,6 +97,7 @@ func taskLink(t checklist.Task) (path, action string) {
 	case checklist.AddRecipient, checklist.ChangeRecipient:
 		return paths.Notifications, "Show recipients"
 	}
+
 	return "", ""
 }
 
@@ -129,11 +132,13 @@ func dismissItem(c *base.Call) error {
 		_, err := l.Commands(d)
 		return err
 	}
+
 	f.Name = d.Item
 	for _, value := range f.Values["key"] {
 		fp, slot, _ := strings.Cut(value, " ")
 		d.Keys = append(d.Keys, checklist.Key{Slot: slot, Name: fp})
 	}
+
 	if d.Item == fsm.ItemKeys && len(d.Keys) == 0 {
 		f.Fail("key", "Select the keys to dismiss.")
 	}

@@ -40,6 +40,7 @@ func offerBackups(c *base.Call, path string, best func(list []backups.Stored, mo
 		created := s.Created.In(cmp.Or(c.Zone(), time.UTC)).Format("2006-01-02 15:04:05 MST") // an option cannot contain a <time>
 		b.Stored = append(b.Stored, base.Choice{Value: s.Path(), Words: fmt.Sprintf("%s, %s (%s)", s.Node, created, where)})
 	}
+
 	b.Unlisted = slices.DeleteFunc(list, func(s backups.Stored) bool { return s.File != "" })
 	return b
 }
@@ -77,6 +78,7 @@ func bestForKeys(s *cluster.State, list []backups.Stored, most int) []backups.St
 		}
 		slices.SortStableFunc(list, func(a, b backups.Stored) int { return rank(a) - rank(b) })
 	}
+
 	return list[:min(len(list), most)]
 }
 

@@ -16,11 +16,13 @@ func TestBestBackupsForKeys(t *testing.T) {
 	at := func(file string, hours int) backups.Stored {
 		return backups.Stored{Target: "nas", File: file, Created: restored.Add(time.Duration(hours) * time.Hour)}
 	}
+
 	empty := at("empty", 2)
 	empty.NoKeys = true
 	list := []backups.Stored{at("root", -48), at("last", -1), at("after", 1), empty}
 	s := &cluster.State{Backup: fsm.Backup{After: &cluster.Restored{Time: restored, Nodes: []string{"node1"},
 		Slots: map[string]cluster.LostSlot{"ca": {Keys: map[string]cluster.LostKey{"fp": {Stored: "nas/root"}}}}}}}
+
 	for _, c := range []struct {
 		state *cluster.State
 		want  string

@@ -33,12 +33,14 @@ func showRestore(c *base.Call, f *base.Form) error {
 	if c.Member != nil {
 		return c.SeeOther("/")
 	}
+
 	now, err := viewFlow(c)
 	if err != nil {
 		if err := f.Blame("", httperr.Expose(err)); err != nil {
 			return err
 		}
 	}
+
 	v := RestoreView{Files: now.Files, Plan: now.Plan}
 	if v.Plan != nil {
 		v.ClusterView = v.Plan.Cluster
@@ -108,6 +110,7 @@ func restoreCluster(c *base.Call) error {
 			people = append(people, restore.Credentials{Name: name, Password: f.Secret(fmt.Sprint("password", n))})
 		}
 	}
+
 	if len(people) == 0 {
 		f.Fail("name1", "Enter the account name of a security officer.")
 		return showRestore(c, f)

@@ -24,14 +24,17 @@ func showRestoreCode(c *base.Call, failed error) error {
 	own := func(list []backups.Stored, most int) []backups.Stored {
 		return backups.Newest(slices.DeleteFunc(slices.Clone(list), func(b backups.Stored) bool { return b.Node != c.Member.Name() }), most)
 	}
+
 	label := c.Param("label")
 	if _, there := c.Member.State().Slots[label].Seats[c.Member.Name()]; !there {
 		return httperr.NotFound("%s has no token in slot %q", c.Member.Name(), label)
 	}
+
 	v := RestoreCodeView{label, offerBackups(c, paths.Slot(label)+"/restore-code", own)}
 	if len(v.Choice.Stored) > 0 { // no default: after a rollback, the newest backup has the wrong code
 		v.Choice.Stored = slices.Insert(v.Choice.Stored, 0, base.Choice{Words: "Choose a backup from before the rollback"})
 	}
+
 	var f *base.Form
 	if failed != nil {
 		f = &base.Form{Name: "backup", Status: http.StatusUnprocessableEntity}

@@ -53,14 +53,15 @@ func NewFlowView(v restoreflow.View, modules []string) flowView {
 		if s.Need == restoreflow.Code || s.Need == restoreflow.NewCode {
 			row.Field = fmt.Sprintf("%s-%x", s.Need, s.Slot) // a code that was chosen is never tried as the current one
 		}
-		view.Rows, view.Outdated = append(view.Rows, row), view.Outdated || s.Outdated
+		view.Rows = append(view.Rows, row)
+		view.Outdated = view.Outdated || s.Outdated
 	}
 	return view
 }
 
 // stepLink returns the page that helps a step that waits or has failed.
 func stepLink(s restoreflow.Step) base.Crumb {
-	if s.State == restoreflow.Failed || s.Need == restoreflow.Person || s.Action == restoreflow.Relock && (s.Need == restoreflow.RecoveryCode || s.Need == restoreflow.Cards) {
+	if s.State == restoreflow.Failed || s.Need == restoreflow.Person || (s.Action == restoreflow.Relock && (s.Need == restoreflow.RecoveryCode || s.Need == restoreflow.Cards)) {
 		return cmp.Or(map[restoreflow.Action]base.Crumb{
 			restoreflow.Create: {Text: "Create slot", Path: "/new-slot?label=" + url.QueryEscape(s.Slot)},
 			restoreflow.Share:  {Text: "Give shares", Path: "/activate"},
@@ -69,6 +70,7 @@ func stepLink(s restoreflow.Step) base.Crumb {
 			restoreflow.Import: {Text: "Choose a backup", Path: base.RestoreKeysPath},
 		}[s.Action], base.Crumb{Text: "Show slot", Path: paths.Slot(s.Slot)})
 	}
+
 	return map[restoreflow.Need]base.Crumb{
 		restoreflow.Module:   {Text: "Show modules", Path: "/hsm/modules"},
 		restoreflow.Account:  {Text: "Enable accounts", Path: "/backups/accounts"},
@@ -98,11 +100,13 @@ func showFlow(c *base.Call, f *base.Form) error {
 	} else if err != nil {
 		return err
 	}
+
 	view := NewFlowView(v, c.Member.Node().Modules())
 	for _, s := range v.Steps { // before a step stops for it
 		later := s.State != restoreflow.Done && (len(v.Files) > 0 || c.Member.State().Slots[s.Slot].Domain.ID != "")
-		view.AskCode = view.AskCode || later && !v.Unlocked || s.Need == restoreflow.RecoveryCode
+		view.AskCode = view.AskCode || (later && !v.Unlocked) || s.Need == restoreflow.RecoveryCode
 	}
+
 	if v.Cards != nil {
 		view.Prompt = cardprompt.ForBackup(c, *v.Cards, base.RestoreFlowPath, f)
 	}
@@ -110,11 +114,13 @@ func showFlow(c *base.Call, f *base.Form) error {
 }
 
 func continueFlow(c *base.Call) error {
-	f, flow := c.ReadForm("flow", "recovery", "code-*", "new-code-*", "again-*"), c.Console.Node.RestoreFlow()
+	f := c.ReadForm("flow", "recovery", "code-*", "new-code-*", "again-*")
+	flow := c.Console.Node.RestoreFlow()
 	v, err := viewFlow(c)
 	if err != nil {
 		return err
 	}
+
 	answers := restoreflow.Answers{Module: f.Text("module"), Outdated: f.Text("outdated") != ""}
 	for _, row := range NewFlowView(v, nil).Rows {
 		if row.Field == "" || f.Secret(row.Field)+f.Secret("again-"+row.Field) == "" {
@@ -128,11 +134,13 @@ func continueFlow(c *base.Call) error {
 		}
 		answers.Codes = append(answers.Codes, restoreflow.SlotCode{Slot: row.Slot, Code: f.Code(row.Field)})
 	}
+
 	if f.Secret("recovery") != "" {
 		if err := flow.Unlock(c.Actor, f.Code("recovery")); err != nil {
 			return c.ShowAgain(f, "recovery", err, showFlow)
 		}
 	}
+
 	if !f.OK() {
 		return showFlow(c, f)
 	}
@@ -144,7 +152,8 @@ func continueFlow(c *base.Call) error {
 
 // addBackups streams the uploaded files to disk. It keeps the usable ones, and names the others.
 func addBackups(c *base.Call, next string, show func(*base.Call, *base.Form) error) error {
-	f, chosen := &base.Form{Name: "file", Status: http.StatusUnprocessableEntity}, 0
+	f := &base.Form{Name: "file", Status: http.StatusUnprocessableEntity}
+	chosen := 0
 	c.ExtendDeadline(base.UploadTime)
 	for part, err := range httpserve.Parts(c) {
 		if err != nil {
@@ -160,6 +169,7 @@ func addBackups(c *base.Call, next string, show func(*base.Call, *base.Form) err
 			f.Fail("", "The file %s is not used. %s", base.Clipped(part.FileName(), 100), words.Sentence(c.Explain(httperr.Expose(err)).Message))
 		}
 	}
+
 	if chosen == 0 {
 		f.Fail("package", "Choose the backups to upload.")
 	}

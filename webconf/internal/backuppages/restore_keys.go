@@ -43,6 +43,7 @@ func NewOpenedView(r restore.Opened) OpenedView {
 			}
 		}
 	}
+
 	return v
 }
 
@@ -70,12 +71,14 @@ func openBackupKeys(c *base.Call) error {
 	if err == nil {
 		return c.SeeOther(base.RestoreKeysPath + "/" + r.ID)
 	}
+
 	httpserve.DrainBody(c)
 	f := &base.Form{Name: "backup", Status: http.StatusUnprocessableEntity}
 	v := beforeOpening(c)
 	field := v.Choice.errorField(err)
 	if c.QueryParam("form") == restore.Uploaded && c.Member.Restores.HasUploaded() { // that form has no other field
-		f.Name, field = restore.Uploaded, "code"
+		f.Name = restore.Uploaded
+		field = "code"
 	}
 	if err := f.Blame(field, err); err != nil {
 		return err
@@ -104,6 +107,7 @@ func restoreBackupKeys(c *base.Call) error {
 		f.Fail("key", "Select at least one key.")
 		return showOpenedBackup(c, f)
 	}
+
 	c.ExtendDeadline(base.UploadTime)
 	jobs, err := c.Member.Restores.Restore(c.Request().Context(), c.Actor, restore.Choice{ID: c.Param("id"), Keys: f.Values["key"],
 		Destroyed: f.Text("destroyed") != "", Foreign: f.Text("other_cluster") != ""})
@@ -117,6 +121,7 @@ func restoreBackupKeys(c *base.Call) error {
 	case f.MarkUnconfirmed(err):
 		return showOpenedBackup(c, f)
 	}
+
 	if err := f.Blame("", err); err != nil {
 		return err
 	}
@@ -129,6 +134,7 @@ func awaitApprovals(c *base.Call, why error) error {
 	if err != nil {
 		return why
 	}
+
 	kept := map[string]bool{"": true}
 	for _, s := range open.Slots {
 		for _, k := range s.Keys {
@@ -138,6 +144,7 @@ func awaitApprovals(c *base.Call, why error) error {
 			}
 		}
 	}
+
 	return c.Done(base.RestoreKeysPath+"/"+open.ID, words.Sentence(why.Error()))
 }
 

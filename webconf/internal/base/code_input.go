@@ -24,15 +24,20 @@ const (
 func newCodeInput(named string, f *Form, formName, field, label string, options ...any) (c codeInput, err error) {
 	of := "" // which slot, where a page asks for several codes: the first option
 	if len(options) > 1 && options[0] == "of" {
-		label, of, options = fmt.Sprint(label, " of ", options[1]), fmt.Sprint(" for ", options[1]), options[2:]
+		label = fmt.Sprint(label, " of ", options[1])
+		of = fmt.Sprint(" for ", options[1])
+		options = options[2:]
 	}
+
 	if name, known := hsm.CodeNames[named]; known {
-		c.Named, label = named, "Password"+of
+		c.Named = named
+		label = "Password" + of
 		optional := slices.Contains(options, any("optional"))
 		if c.Name, err = newInput(f, formName, NamePrefix+field, name.Label+of, "hint", name.Hint, "optional", optional, "mark", false); err != nil {
 			return c, err
 		}
 	}
+
 	c.Code, err = newInput(f, formName, field, label, options...)
 	return c, err
 }

@@ -31,7 +31,8 @@ func (d Dialog) Page(f *Form) Page {
 		in.Type, in.Autocomplete, in.Mark = cmp.Or(in.Type, "text"), cmp.Or(in.Autocomplete, "off"), true
 		fields[i] = in
 	}
-	d.Fields, d.Back = fields, cmp.Or(d.Back, d.Nav)
+	d.Fields = fields
+	d.Back = cmp.Or(d.Back, d.Nav)
 	return Page{Name: "dialog", Title: d.Title, Nav: d.Nav, Crumbs: d.Crumbs, Guide: d.Guide, Form: f, Data: d}
 }
 

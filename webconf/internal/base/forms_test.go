@@ -23,11 +23,13 @@ func TestForm(t *testing.T) {
 	if other, err := newInput(f, "mode", "label", "Label"); err != nil || other.Value != "" {
 		t.Errorf("the field of another form: %+v, %v", other, err)
 	}
+
 	for _, options := range [][]any{{"hint", 3}, {"colour", "red"}, {"min", "3"}} {
 		if _, err := newInput(f, "code", "label", "Label", options...); err == nil {
 			t.Errorf("%v is accepted", options)
 		}
 	}
+
 	if err := f.Blame("label", errors.New("private")); err == nil || !f.OK() {
 		t.Error("an internal error is blamed on a field")
 	}
@@ -51,6 +53,7 @@ func TestSmallFormWithFile(t *testing.T) {
 	file := func(name, content string) string {
 		return part + `name=file; filename="` + name + "\"\r\n\r\n" + content + "\r\n"
 	}
+
 	for name, test := range map[string]struct{ body, want string }{
 		"file":        {text + file("a", "chosen") + end, "chosen"},
 		"two files":   {file("a", "first") + file("b", "second") + end, "first"},

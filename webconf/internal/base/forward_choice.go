@@ -51,6 +51,7 @@ func NewNodeChoice(s *situation.Situation, form string, offer func(node string) 
 	if len(s.State.Nodes) == 1 {
 		return choice
 	}
+
 	for _, name := range s.Names() {
 		o := NodeOption{NodeOffer: offer(name), Name: name}
 		switch {
@@ -65,6 +66,7 @@ func NewNodeChoice(s *situation.Situation, form string, offer func(node string) 
 		o.Selected = o.Selected && o.Cannot == ""
 		choice.Nodes = append(choice.Nodes, o)
 	}
+
 	return choice
 }
 
@@ -73,18 +75,22 @@ func (c *Call) ChooseNodes(form string, offer func(node string) NodeOffer) NodeC
 	if c.Via != nil {
 		return NodeChoice{Form: form}
 	}
+
 	choice := NewNodeChoice(c.Glance(), form, offer)
 	selected, given := c.QueryParams()[OnField]
 	sent := c.Request().PostForm
-	if choice.Page = sent.Get(OnPageField); c.Request().Method == http.MethodGet {
+	choice.Page = sent.Get(OnPageField)
+	if c.Request().Method == http.MethodGet {
 		choice.Page = c.Request().URL.RequestURI()
 	}
 	if sent.Get(OnFormField) == form {
-		selected, given = sent[OnField], true
+		selected = sent[OnField]
+		given = true
 	}
 	if run, ok := c.ResumedRun(); ok && run.Form == form && len(run.Results) == 0 {
 		choice.Error = noneSelected
 	}
+
 	for i, o := range choice.Nodes {
 		if given {
 			choice.Nodes[i].Selected = o.Cannot == "" && slices.Contains(selected, o.Name)
@@ -107,5 +113,5 @@ func (n NodeChoice) Long() bool { return len(n.Nodes) > 12 }
 
 // Reaches reports whether a form can act on a node now.
 func Reaches(s *situation.Situation, node string) bool {
-	return node == s.Node || s.Seen[node].Answers && s.State.Nodes[node].Protocol >= protocolForward
+	return node == s.Node || (s.Seen[node].Answers && s.State.Nodes[node].Protocol >= protocolForward)
 }

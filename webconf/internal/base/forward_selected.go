@@ -21,30 +21,36 @@ func (r Route) run(c *Call) error {
 	if !r.Selects() {
 		return r.handleReviewed(c)
 	}
-	sent, here := c.Request().PostForm, c.Member.Name()
+
+	sent := c.Request().PostForm
+	here := c.Member.Name()
 	nodes := slices.Compact(slices.Sorted(slices.Values(sent[OnField])))
-	if len(nodes) == 0 && !sent.Has(OnFormField) || slices.Equal(nodes, []string{here}) {
+	if (len(nodes) == 0 && !sent.Has(OnFormField)) || slices.Equal(nodes, []string{here}) {
 		return r.handleReviewed(c)
 	}
 	if c.Via != nil { // otherwise that node could make a form on its page act on other nodes
 		return httperr.Invalid("a form under %s acts only on that node: to select nodes, open its page from the menu", paths.On(here, "/"))
 	}
+
 	for _, node := range nodes {
 		if _, member := c.Member.State().Nodes[node]; !member {
 			return httperr.Invalid("nothing was done, because there is no node %q in this cluster", Clipped(node, 60))
 		}
 	}
+
 	nodes = guess.HereFirst(nodes, here)
 	if r.ask != nil {
 		if asked, err := r.ask(c, nodes); asked {
 			return err
 		}
 	}
+
 	run := r.selection.newRun(c)
 	c.Review.Nodes = nodes
 	local := *c
+
 	local.Answer = &forward.Answer{}
-	triesCode := sent.Get("old") != "" || sent.Get("code") != "" && r.Path != "/new-slot" // a new slot sets the code
+	triesCode := sent.Get("old") != "" || (sent.Get("code") != "" && r.Path != "/new-slot") // a new slot sets the code
 	run.Results = forward.Each(nodes, triesCode, func(node string) (a forward.Answer, _ error) {
 		defer func() { c.Review.Wanted = c.Review.Wanted && a.Redirect == "" }() // the first node that acts has reviewed for all
 		c.ExtendDeadline(UploadTime)
@@ -56,20 +62,24 @@ func (r Route) run(c *Call) error {
 		}
 		return *local.Answer, nil
 	})
+
 	c.ExtendDeadline(UploadTime)
 	if at := slices.IndexFunc(run.Results, func(r forward.Result) bool { return r.Review != nil }); at >= 0 {
 		return c.askReviewOn(run, at)
 	}
+
 	form, wrong := forward.Rejection(run.Results)
 	if len(nodes) == 0 {
 		wrong = []forward.FieldError{{Field: OnField, Text: noneSelected}}
 	}
+
 	switch {
 	case len(wrong) > 0 && local.Answer.Page != nil:
 		local.Collected.Form.setErrors(wrong)
 		return c.ShowWithStatus(local.Answer.Status, local.Collected)
 	case len(wrong) > 0 && run.Page != "":
-		run.Form, run.Errors = cmp.Or(form, run.Form), wrong
+		run.Form = cmp.Or(form, run.Form)
+		run.Errors = wrong
 		return c.SeeOther(FormAgain(c.Console.Runs.Add(run), nodes))
 	case len(nodes) == 0:
 		return httperr.Invalid("select at least one node")
@@ -81,6 +91,7 @@ func (r Route) run(c *Call) error {
 		}
 		return c.Done(LocalPath(run.Results[0].Next), forward.Summary(run.Results))
 	}
+
 	return c.SeeOther("/results/" + c.Console.Runs.Add(run).ID)
 }
 
@@ -105,7 +116,8 @@ func FormAgain(run forward.Run, nodes []string) string {
 	}
 	query := u.Query()
 	query.Set(againParam, run.ID)
-	if query[OnField] = nodes; len(nodes) == 0 {
+	query[OnField] = nodes
+	if len(nodes) == 0 {
 		query.Set(OnField, "")
 	}
 	u.RawQuery = query.Encode()

@@ -14,7 +14,8 @@ func (c *Call) RequestFor(uri string) forward.Request {
 
 // Forward sends a request to another node, on behalf of the logged-in user.
 func (c *Call) Forward(node string, q forward.Request, body io.Reader) (forward.Answer, *forward.File, error) {
-	req, login := c.Request(), c.Session.Data
+	req := c.Request()
+	login := c.Session.Data
 	if !c.Member.Peers.AnswersNow(req.Context(), node) {
 		return forward.Answer{}, nil, forward.ErrOffline
 	}

@@ -25,7 +25,8 @@ func (s *Console) RouteOf(method, path string) Route {
 
 // ServeForwarded lets other nodes forward requests to those of the routes that are forwardable.
 func (s *Console) ServeForwarded(routes []Route) {
-	routes, s.Routes = slices.Clone(routes), map[string]Route{}
+	routes = slices.Clone(routes)
+	s.Routes = map[string]Route{}
 	for i, r := range routes {
 		s.Routes[r.Key()] = r
 		routes[i].Handle = func(c *Call) error {
@@ -40,6 +41,7 @@ func (s *Console) ServeForwarded(routes []Route) {
 			return r.Handle(c)
 		}
 	}
+
 	s.forwarded = s.Router(routes, (*Call).checkForwardedLogin, ErrorPage)
 	s.Node.ServeForwarded(s.forwarded)
 }
@@ -66,6 +68,7 @@ func (c *Call) collect(status int, p Page) error {
 	for _, step := range p.Crumbs {
 		answer.Crumbs = append(answer.Crumbs, forward.Link(step))
 	}
+
 	if p.Failed() {
 		answer.Form = p.Form.Name
 		for _, e := range p.Form.Errors {
@@ -73,6 +76,7 @@ func (c *Call) collect(status int, p Page) error {
 		}
 		c.collectCause(p.Form.cause)
 	}
+
 	if c.Via != nil {
 		p.Frame = c.Frame(p)
 		c.Console.Views.cores <- struct{}{}
@@ -81,9 +85,14 @@ func (c *Call) collect(status int, p Page) error {
 		if err != nil {
 			return err
 		}
-		answer.Lead, answer.Actions, answer.Content = string(f.Lead), string(f.Actions), string(f.Content)
+		answer.Lead = string(f.Lead)
+		answer.Actions = string(f.Actions)
+		answer.Content = string(f.Content)
 	}
-	c.Answer.Status, c.Answer.Page, c.Collected = status, answer, p
+
+	c.Answer.Status = status
+	c.Answer.Page = answer
+	c.Collected = p
 	return nil
 }
 
@@ -92,7 +101,8 @@ func (c *Call) collectError(err error) {
 		err = httperr.New(http.StatusForbidden, api.Denied, "%w", err)
 	}
 	v := c.Explain(c.nameMissingRole(err))
-	c.Answer.Status, c.Answer.Error = v.Status, v.Message
+	c.Answer.Status = v.Status
+	c.Answer.Error = v.Message
 	c.collectCause(err)
 }
 

@@ -34,7 +34,8 @@ type Frame struct {
 
 // May reports whether the user has a permission, optionally for a slot. Templates hide what the user may not do.
 func (f Frame) May(permission string, slot ...string) (bool, error) {
-	p, label := cluster.Permission(permission), fsm.AnySlot
+	p := cluster.Permission(permission)
+	label := fsm.AnySlot
 	if err := fsm.CheckPermission(p); err != nil { // a mistake in a template
 		return false, err
 	}
@@ -59,11 +60,16 @@ func (c *Call) Frame(p Page) Frame {
 	if c.Via != nil {
 		f.Via = c.Via.From
 	}
+
 	f.Cluster = c.Member.State().Cluster.Name
 	if c.Actor.Kind == "" {
 		return f
 	}
-	f.Account, f.Notes, f.Undone, f.Permits = c.Actor.Name, c.flashes(notes), c.flashes(warnings), c.May
+
+	f.Notes = c.flashes(notes)
+	f.Undone = c.flashes(warnings)
+	f.Account = c.Actor.Name
+	f.Permits = c.May
 	if c.Member.StillMember() == nil && f.Permits(fsm.MayView, fsm.AnySlot) { // not with a temporary password, or without a role
 		f.AddClusterData(c.Glance(), p, c.counterpart(p))
 	}
@@ -73,7 +79,8 @@ func (c *Call) Frame(p Page) Frame {
 // AddClusterData adds the parts of the frame that require permission to view the cluster.
 func (f *Frame) AddClusterData(v *situation.Situation, p Page, counterpart string) {
 	alerts := v.Alerts()
-	f.state, f.Menu = v.State, Menu
+	f.state = v.State
+	f.Menu = Menu
 	f.HeaderCounts = HeaderCountsOf(v, alerts, fsm.Actor{Kind: fsm.ByAccount, Name: f.Account})
 	if (p.Name == "overview" || p.Name == "alerts") && !p.Uncompared { // they list it
 		f.Stale = nil

@@ -28,9 +28,11 @@ func HeaderCountsOf(v *situation.Situation, alerts []situation.Alert, actor fsm.
 			a.Decisions++
 		}
 	}
+
 	if a.Alerts = len(WithoutNotes(alerts)); a.Alerts > 0 {
 		a.AlertTone = alerts[0].Severity
 	}
+
 	if !v.Current() {
 		a.Stale = &alerts[0].Causes[0]
 	} else if v.Diverged() { // the majority may be the side that has lost changes

@@ -51,7 +51,7 @@ func otherWebConfs(v *situation.Situation, besides string) (list []Crumb) {
 // canShow reports whether a node has the subject of the page at path: a slot's token, which most pages need active, or a key on it.
 func canShow(s *cluster.State, node, path string) bool {
 	parts := strings.Split(path, "/")
-	if len(parts) < 4 || parts[1] != "slots" && parts[1] != "coverage" {
+	if len(parts) < 4 || (parts[1] != "slots" && parts[1] != "coverage") {
 		return true
 	}
 	label, _ := url.PathUnescape(parts[2])
@@ -60,7 +60,7 @@ func canShow(s *cluster.State, node, path string) bool {
 		_, held := s.Keys[label][node].Keys[parts[3]]
 		return held && seat.State == fsm.Active
 	}
-	return seat.State == fsm.Active || seated && parts[3] == "token"
+	return seat.State == fsm.Active || (seated && parts[3] == "token")
 }
 
 // counterpart returns the path at which each node has its own version of this page, or of its tab. It is empty if all show the same.
@@ -69,6 +69,7 @@ func (c *Call) counterpart(p Page) string {
 	if c.OnNode != "" {
 		path = strings.TrimPrefix(path, paths.On(c.OnNode, ""))
 	}
+
 	r := c.Console.RouteOf(http.MethodGet, path)
 	switch {
 	case !r.Forwards():
@@ -80,6 +81,7 @@ func (c *Call) counterpart(p Page) string {
 	case c.Console.RouteOf(http.MethodGet, p.Nav).Forwards():
 		return p.Nav
 	}
+
 	return ""
 }
 

@@ -108,7 +108,7 @@ type Crumb struct{ Text, Path string }
 // Way returns the breadcrumb trail of a page below a tab: the tab, and then the page's Crumbs.
 func (p Page) Way() []Crumb {
 	_, t := LocateTab(p.Nav)
-	if t.Path == "" || t.template == p.Name && len(p.Crumbs) == 0 {
+	if t.Path == "" || (t.template == p.Name && len(p.Crumbs) == 0) {
 		return p.Crumbs
 	}
 	return append([]Crumb{{t.Text, t.Path}}, p.Crumbs...)

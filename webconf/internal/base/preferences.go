@@ -66,5 +66,6 @@ func setPreference(c *Call) error {
 	default:
 		return echo.NewHTTPError(http.StatusBadRequest, "the theme must be light, dark or system")
 	}
+
 	return c.SeeOther(LocalPath(f.Values.Get("back")))
 }

@@ -60,6 +60,7 @@ func (c *Call) resumeReviewed() error {
 		r.PostForm, c.Files, c.Review.Seen = p.Values, p.Files, p.digest
 		maps.Copy(r.Form, p.Values)
 	}
+
 	c.SetRequest(r.WithContext(fsm.AcceptLoss(r.Context(), r.PostForm.Get(api.LossParam))))
 	return nil
 }
@@ -107,7 +108,8 @@ func (c *Call) askReview(err error) error {
 		r = review.Review{Loss: fsm.LossID(err), Warning: words.Sentence(c.Explain(err).Message)}
 	}
 	if len(c.Review.Nodes) > 0 { // the node with the whole form asks
-		c.Answer.Status, c.Answer.Review = http.StatusConflict, &r
+		c.Answer.Status = http.StatusConflict
+		c.Answer.Review = &r
 		return nil
 	}
 	return c.showReview(ReviewView{Review: r, Back: c.backFromReview()})
@@ -130,8 +132,10 @@ func (c *Call) backFromReview() string {
 func (c *Call) askReviewOn(run forward.Run, at int) error {
 	v := ReviewView{Review: *run.Results[at].Review, Nodes: c.Review.Nodes}
 	if !c.Review.Wanted && at > 0 {
-		v.Nodes, run.Results = v.Nodes[at:], run.Results[:at]
-		c.Request().PostForm[OnField], v.Results = v.Nodes, "/results/"+c.Console.Runs.Add(run).ID
+		v.Nodes = v.Nodes[at:]
+		run.Results = run.Results[:at]
+		v.Results = "/results/" + c.Console.Runs.Add(run).ID
+		c.Request().PostForm[OnField] = v.Nodes
 	}
 	run.Results = nil
 	v.Back = cmp.Or(FormAgain(c.Console.Runs.Add(run), v.Nodes), "/slots")
@@ -144,7 +148,8 @@ func (c *Call) showReview(v ReviewView) error {
 	if v.Action == "" { // only the loss is new
 		digest = c.Review.Seen
 	}
-	v.Path, v.Again = r.URL.RequestURI(), c.Review.Seen != "" && c.Review.Seen != digest
+	v.Path = r.URL.RequestURI()
+	v.Again = c.Review.Seen != "" && c.Review.Seen != digest
 	v.ID = c.Console.Reviews.Put(c.Actor.Name, PendingForm{Path: r.URL.Path, back: v.Back, digest: digest, Values: r.PostForm, Files: c.Files})
 	return c.ShowWithStatus(http.StatusConflict, v.Page())
 }

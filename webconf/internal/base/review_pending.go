@@ -36,7 +36,8 @@ func (p *pendingForms) Put(account string, f PendingForm) (id string) {
 	if p.forms == nil {
 		p.forms = map[string]PendingForm{}
 	}
-	id, path := rand.Text(), f.Path
+	id = rand.Text()
+	path := f.Path
 	f.id = id
 	p.forms[account] = f
 	time.AfterFunc(reviewTime, func() { _, _ = p.take(account, id, path) })

@@ -30,13 +30,16 @@ func (k *savedForms) Save(s *cluster.State, id string, path string, f *Form) {
 	if f == nil || slices.ContainsFunc(slices.Collect(maps.Values(f.secrets)), func(v []string) bool { return strings.Join(v, "") != "" }) {
 		return
 	}
-	form, size := SavedForm{Path: path}, 0
+
+	form := SavedForm{Path: path}
+	size := 0
 	for _, name := range slices.Sorted(maps.Keys(withoutSelection(f.Values))) {
 		for _, v := range f.Values[name] {
 			form.Fields = append(form.Fields, Given{name, v})
 			size += len(name) + len(v)
 		}
 	}
+
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	maps.DeleteFunc(k.Forms, func(id string, _ SavedForm) bool { return s.Approvals[id].State != fsm.ApprovalWaiting })

@@ -35,7 +35,7 @@ func (f *RenderedPage) chooseScripts() {
 	if f.Script != "" {
 		f.Scripts = []string{f.Script}
 	}
-	if f.Account == "" || f.takesSecret() || f.Script != "" && f.Script != UploadScript {
+	if f.Account == "" || f.takesSecret() || (f.Script != "" && f.Script != UploadScript) {
 		return
 	}
 	f.Scripts = append(f.Scripts, ConsoleScript)

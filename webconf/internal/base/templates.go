@@ -52,6 +52,7 @@ func NewLazyViews(files *Static, added template.FuncMap) *Views {
 		if err != nil {
 			return err
 		}
+
 		for _, file := range names {
 			parsed, err := template.New(file).Funcs(funcs).ParseFS(templates, file)
 			if err != nil {
@@ -61,8 +62,10 @@ func NewLazyViews(files *Static, added template.FuncMap) *Views {
 				return err
 			}
 		}
+
 		return nil
 	})
+
 	return v
 }
 
@@ -82,10 +85,12 @@ func (v *Views) add(page string, file *template.Template) error {
 		if other := v.set.Lookup(name); other != nil {
 			return fmt.Errorf("%s and %s both define the template %q: rename one", other.Tree.ParseName, file.Name(), name)
 		}
+
 		if _, err := v.set.AddParseTree(name, t.Tree); err != nil {
 			return err
 		}
 	}
+
 	return nil
 }
 
@@ -105,6 +110,7 @@ func (v *Views) RenderBlocks(p Page) (RenderedPage, error) {
 	if err := v.Parse(); err != nil {
 		return RenderedPage{}, err
 	}
+
 	f := RenderedPage{Page: p}
 	if p.Uncompared {
 		p.Name = "comparing"
@@ -112,22 +118,26 @@ func (v *Views) RenderBlocks(p Page) (RenderedPage, error) {
 	if !slices.Contains(v.Pages, p.Name) {
 		return f, fmt.Errorf("there is no template %q", p.Name)
 	}
+
 	for i, drawn := range []*template.HTML{&f.Head, &f.Lead, &f.Actions, &f.Content} {
 		block := v.set.Lookup(p.Name + "/" + blocks[i])
 		if block == nil {
 			continue
 		}
+
 		var b strings.Builder
 		if drawn == &f.Content && p.Via != "" { // the layout is that of the other node
 			if err := v.set.ExecuteTemplate(&b, "compared", p); err != nil {
 				return f, err
 			}
 		}
+
 		if err := block.Execute(&b, p); err != nil {
 			return f, err
 		}
 		*drawn = template.HTML(b.String()) // escaped by the same package, which refuses a template that ends inside a tag
 	}
+
 	return f, nil
 }
 

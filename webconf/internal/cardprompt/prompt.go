@@ -70,7 +70,7 @@ func (p Prompt) Ready() bool {
 // Pads and Keyboard report whether a card that can be used takes its PIN on a pad, and whether one may need it from the form. Not every
 // pad can change a PIN.
 func (p Prompt) Pads() bool     { return p.has(true) }
-func (p Prompt) Keyboard() bool { return p.has(false) || p.NewPIN && p.Pads() }
+func (p Prompt) Keyboard() bool { return p.has(false) || (p.NewPIN && p.Pads()) }
 
 func (p Prompt) has(pad bool) bool {
 	return slices.ContainsFunc(p.Cards, func(k Card) bool { return k.Refusal == nil && k.PINPad == pad })
@@ -82,13 +82,15 @@ func hasReader(c *base.Call) bool { return c.Member.Readers.Enabled() && c.Via =
 // Complete completes a prompt with the cards that are in the readers now.
 func Complete(c *base.Call, p Prompt, f *base.Form) *Prompt {
 	p.HasReader = hasReader(c)
-	if p.AtDesk = !p.HasReader || c.QueryParam("at") == "desk" || f.Of(cardForm) != nil && f.HasSecret("answer"); p.AtDesk {
+	if p.AtDesk = !p.HasReader || c.QueryParam("at") == "desk" || (f.Of(cardForm) != nil && f.HasSecret("answer")); p.AtDesk {
 		return &p
 	}
+
 	cards, err := c.Member.Cards.Inserted(c.Request().Context(), c.Actor, p.Asked)
 	if err != nil {
 		p.Trouble = words.Sentence(httperr.Classify(err).Message)
 	}
+
 	usable := 0
 	for i, in := range cards {
 		if p.read != nil && p.read(in.Known.Point) {
@@ -97,11 +99,13 @@ func Complete(c *base.Call, p Prompt, f *base.Form) *Prompt {
 			usable++
 		}
 	}
+
 	before := f.Value("inserted")
 	for _, in := range cards { // of several, or after a swap, none is preselected: a PIN for the wrong one would use up a try
 		value := hex.EncodeToString(in.ID)
-		p.Cards = append(p.Cards, Card{in, value, in.Refusal == nil && (usable == 1 && before == "" || before == value)})
+		p.Cards = append(p.Cards, Card{in, value, in.Refusal == nil && ((usable == 1 && before == "") || before == value)})
 	}
+
 	if f.Of(cardForm) != nil && !p.Keyboard() { // the card has gone, and its fields with it
 		for i := range f.Errors {
 			f.Errors[i].Field = ""
@@ -113,7 +117,8 @@ func Complete(c *base.Call, p Prompt, f *base.Form) *Prompt {
 // ReloadUntilCard makes a page reload until its prompt has a card. A response to a form does not reload, so that its errors can be read.
 func ReloadUntilCard(p base.Page, prompt *Prompt) base.Page {
 	if prompt != nil && !prompt.AtDesk && !prompt.Ready() && !p.Failed() {
-		p.Live, p.Refresh = true, base.PollSeconds
+		p.Live = true
+		p.Refresh = base.PollSeconds
 	}
 	return p
 }
@@ -139,16 +144,19 @@ func cardAnswer(c *base.Call, f *base.Form, asked func() (card.Asked, error)) ([
 	if err != nil {
 		return nil, err
 	}
+
 	if f.HasSecret("answer") || !hasReader(c) {
 		if answer, err := card.ParseAnswer(f.Code("answer")); err == nil && !answer.Answers(a) {
 			f.Fail("answer", "This answer is for another request: let the card answer the request that is shown now.")
 		}
 		return f.Code("answer"), nil
 	}
+
 	point := ChosenCard(f)
 	if !f.OK() {
 		return nil, nil
 	}
+
 	answer, err := c.Member.Cards.Answer(c.Request().Context(), c.Actor, a, point, f.Code("pin"))
 	if err != nil {
 		return nil, f.Blame(PINField(f), err)

@@ -21,19 +21,23 @@ type CAGuide struct {
 // guideCA returns the next step for a key. cas are the keys that can sign on this node.
 func guideCA(c *base.Call, st issuing.Status, cas []issuing.CA) (g CAGuide) {
 	s := c.Member.State()
-	rootSlots, online := slotpages.SlotsFor(s, presets.OfflineRoot), slotpages.SlotsFor(s, presets.OnlineCA)
+	rootSlots := slotpages.SlotsFor(s, presets.OfflineRoot)
+	online := slotpages.SlotsFor(s, presets.OnlineCA)
+
 	roots := slices.DeleteFunc(slices.Clone(cas), func(ca issuing.CA) bool { return ca.Revoked || !slices.Contains(rootSlots, ca.Slot) })
 	issuer := slices.IndexFunc(roots, func(ca issuing.CA) bool { return ca.Fingerprint == st.IssuerKey })
 	switch {
 	case slices.Contains(rootSlots, st.Slot) && st.SelfSigned && len(online) == 0 && c.May(fsm.MayManageSlots, ""):
-		g.Text, g.Links = "An issuing CA signs every day, so that this root can stay closed.",
-			[]base.Crumb{{Text: "Create issuing CA", Path: "/new-slot?for=" + presets.OnlineCA}}
+		g.Text = "An issuing CA signs every day, so that this root can stay closed."
+		g.Links = []base.Crumb{{Text: "Create issuing CA", Path: "/new-slot?for=" + presets.OnlineCA}}
 	case !slices.Contains(online, st.Slot):
 	case len(st.Chain) == 0 && st.Request == nil && st.Next.Use == issuing.ForCA:
-		if g.Signer = byOthers; len(roots) == 1 {
+		g.Signer = byOthers
+		if len(roots) == 1 {
 			g.Signer = roots[0].Fingerprint
 		} else if len(roots) == 0 && len(rootSlots) > 0 {
-			g.Text, g.Links = "A root can sign here only while its slot is active on this node.", []base.Crumb{{Text: "Show slots", Path: "/slots"}}
+			g.Text = "A root can sign here only while its slot is active on this node."
+			g.Links = []base.Crumb{{Text: "Show slots", Path: "/slots"}}
 		}
 	case issuer >= 0 && s.Slots[roots[issuer].Slot].Seats[st.Node].Mode != fsm.Generated:
 		label := roots[issuer].Slot
@@ -43,5 +47,6 @@ func guideCA(c *base.Call, st issuing.Status, cas []issuing.CA) (g CAGuide) {
 		}
 		g.Links = append(g.Links, base.Crumb{Text: "Deactivate " + label, Path: paths.Slot(label) + "/deactivate"})
 	}
+
 	return g
 }

@@ -49,6 +49,7 @@ func showCRL(c *base.Call, f *base.Form) error {
 	if err != nil {
 		return err
 	}
+
 	s := c.Glance()
 	v := CRLView{CRLStatus: st, Path: paths.CRL(slot, fp), WhoOpens: s.WhoOpens(slot, fp), Revoked: s.RevokedKey(slot, fp),
 		TooLong: s.State.CRLs[fp].TooLong(), Values: f.Of("settings")}
@@ -56,6 +57,7 @@ func showCRL(c *base.Call, f *base.Form) error {
 	if err != nil {
 		return err
 	}
+
 	v.Issued = listing.New(r, st.Certificates, base.CoverageRows)
 	if node := signerOf(s, slot, fp); node != "" {
 		v.Signer = base.PathOn(s.Node, node, v.Path)
@@ -63,6 +65,7 @@ func showCRL(c *base.Call, f *base.Form) error {
 	if st.Path != "" {
 		v.URL = strings.TrimSuffix(c.Console.Node.WebURL(), "/") + st.Path
 	}
+
 	if v.Values == nil {
 		v.Values = base.NewForm("settings", map[string]string{"days": strconv.Itoa(cmp.Or(st.Settings.Days, issuing.DefaultCRLDays))})
 		for field, set := range map[string]bool{"public": st.Settings.Public, "automatic": st.Settings.Automatic} {
@@ -71,6 +74,7 @@ func showCRL(c *base.Call, f *base.Form) error {
 			}
 		}
 	}
+
 	return c.Show(base.Page{Name: "crl", Title: "CRL of " + st.Label, Nav: "/keys", Crumbs: crlCrumbs(st)[:1], Form: f, Data: v})
 }
 
@@ -92,7 +96,8 @@ func crlDone(c *base.Call, said string) error { return c.Done(paths.CRL(c.KeyInP
 func changeCRL(c *base.Call) error {
 	f := c.ReadForm("settings")
 	slot, fp := c.KeyInPath()
-	change, said := issuing.CRLChange{On: new(false)}, "Keyferry no longer signs or serves the CRLs of this key."
+	change := issuing.CRLChange{On: new(false)}
+	said := "Keyferry no longer signs or serves the CRLs of this key."
 	if !f.Values.Has("off") {
 		days, err := strconv.Atoi(f.Text("days"))
 		if err != nil {
@@ -102,6 +107,7 @@ func changeCRL(c *base.Call) error {
 		change = issuing.CRLChange{On: new(true), Days: &days, Public: new(f.Text("public") != ""), Automatic: new(f.Text("automatic") != "")}
 		said = "The settings were saved."
 	}
+
 	if err := c.Member.CRLs.Change(c.Request().Context(), c.Actor, slot, fp, change); err != nil {
 		return c.ShowAgain(f, fsm.FieldOf(err), err, showCRL)
 	}
@@ -161,17 +167,22 @@ func publicCRL(c *base.Call) error {
 	if c.Member == nil {
 		return c.String(http.StatusServiceUnavailable, "this node is not ready\n")
 	}
+
 	list, err := c.Member.CRLs.Public(fp)
-	if errors.Is(err, fsm.NotFound) || ending != "crl" && ending != "pem" {
+	if errors.Is(err, fsm.NotFound) || (ending != "crl" && ending != "pem") {
 		return c.String(http.StatusNotFound, "there is no revocation list at this address\n")
 	}
 	if _, behind := c.Member.Rejoining(); err != nil || behind {
 		return c.String(http.StatusServiceUnavailable, "this node does not know the current revocation list\n")
 	}
-	content, kind := list.DER, api.CRLType
+
+	content := list.DER
+	kind := api.CRLType
 	if ending == "pem" {
-		content, kind = issuing.CRLPEM(content), "application/x-pem-file"
+		content = issuing.CRLPEM(content)
+		kind = "application/x-pem-file"
 	}
+
 	h := c.Response().Header()
 	h.Set("Content-Type", kind)
 	h.Set("Cache-Control", "no-cache")

@@ -42,6 +42,7 @@ func newRevokeView(c *base.Call, f *base.Form) (RevokeView, error) {
 	if err != nil {
 		return RevokeView{}, err
 	}
+
 	s := c.Glance()
 	l, err := s.State.CRLOf(slot, fp)
 	v := RevokeView{CRLStatus: st, Path: paths.CRL(slot, fp), WhoOpens: s.WhoOpens(slot, fp),
@@ -49,6 +50,7 @@ func newRevokeView(c *base.Call, f *base.Form) (RevokeView, error) {
 	for _, r := range issuing.Reasons {
 		v.Reasons = append(v.Reasons, base.Choice{Value: r.Name, Words: fmt.Sprintf("%s (%s)", r.Words, r.Name)})
 	}
+
 	if at := slices.IndexFunc(st.Certificates, func(i issuing.Issued) bool { return i.Serial == f.Text("serial") }); at >= 0 {
 		v.Target = &st.Certificates[at]
 	}
@@ -66,11 +68,13 @@ func revokeCertificate(c *base.Call) error {
 	if err != nil {
 		return err
 	}
+
 	ctx := c.Request().Context()
 	r := issuing.SignedRevoking{Revoking: issuing.Revoking{Serial: f.Text("serial"), File: file, Reason: f.Text("reason")}, SwitchOn: f.Text("switch_on") != ""}
 	if v.Target != nil {
 		r.Serial = issuing.SerialArgument(r.Serial)
 	}
+
 	var review issuing.Review
 	var number string
 	switch reviewed := f.Text("reviewed") != ""; {

@@ -17,7 +17,8 @@ import (
 const noLimit = "none"
 
 func contentForm(name string, w issuing.Wanted) *base.Form {
-	names, lines := func(list []string) string { return strings.Join(list, ", ") }, func(list []string) string { return strings.Join(list, "\n") }
+	names := func(list []string) string { return strings.Join(list, ", ") }
+	lines := func(list []string) string { return strings.Join(list, "\n") }
 	f := base.NewForm(name, map[string]string{
 		"use": w.Use, "common_name": w.Name, "organization": w.Organization, "organizational_unit": w.Unit,
 		"locality": w.Locality, "state": w.State, "country": w.Country,
@@ -27,6 +28,7 @@ func contentForm(name string, w issuing.Wanted) *base.Form {
 	if w.Days > 0 {
 		f.Values.Set("days", strconv.Itoa(w.Days))
 	}
+
 	if n := w.PathLength; n != nil && *n == issuing.NoLimit {
 		f.Values.Set("path_length", noLimit)
 	} else if n != nil {
@@ -41,6 +43,7 @@ func contentOf(f *base.Form) issuing.Wanted {
 	names := func(field string) []string {
 		return strings.FieldsFunc(f.Text(field), func(r rune) bool { return unicode.IsSpace(r) || r == ',' || r == ';' })
 	}
+
 	lines := func(field string) []string { return strings.Fields(f.Text(field)) }
 	number := func(field string, least int) int {
 		if n, err := strconv.Atoi(f.Text(field)); err == nil && n >= least {
@@ -48,6 +51,7 @@ func contentOf(f *base.Form) issuing.Wanted {
 		}
 		return refused
 	}
+
 	w := issuing.Wanted{
 		Use: f.Text("use"), Name: f.Text("common_name"), Organization: f.Text("organization"), Unit: f.Text("organizational_unit"),
 		Locality: f.Text("locality"), State: f.Text("state"), Country: f.Text("country"), Hosts: names("alternative_names"),
@@ -57,18 +61,23 @@ func contentOf(f *base.Form) issuing.Wanted {
 	if f.Text("days") != "" {
 		w.Days = number("days", 1)
 	}
+
 	if text := f.Text("path_length"); strings.EqualFold(text, noLimit) {
 		w.PathLength = new(issuing.NoLimit)
 	} else if text != "" {
 		w.PathLength = new(number("path_length", 0))
 	}
+
 	for _, field := range issuing.Removable() {
 		if f.Values.Has(field) && f.Text(field) == "" {
 			w.Remove = append(w.Remove, field)
 		}
 	}
-	if w.BlankCRLs = len(w.CRLs) == 0; strings.EqualFold(f.Text("crl_urls"), noLimit) {
-		w.CRLs, w.Remove = nil, append(w.Remove, "crl_urls")
+
+	w.BlankCRLs = len(w.CRLs) == 0
+	if strings.EqualFold(f.Text("crl_urls"), noLimit) {
+		w.CRLs = nil
+		w.Remove = append(w.Remove, "crl_urls")
 	}
 	return w
 }
@@ -79,7 +88,8 @@ func readFileForm(c *base.Call, name string) (*base.Form, []byte) {
 	f := c.ReadForm(name)
 	content := c.FileOrText(f, "text")
 	f.Values.Set("text", string(identity.PEM(content)))
-	if f.DropPrivateKey("text"); !strings.HasPrefix(f.Text("text"), "-----BEGIN") {
+	f.DropPrivateKey("text")
+	if !strings.HasPrefix(f.Text("text"), "-----BEGIN") {
 		f.Values.Del("text")
 	}
 	return f, content

@@ -37,6 +37,7 @@ func importCertificate(c *base.Call) error {
 		f.Fail("file", "Choose the file that the CA sent, or paste its text.")
 		return showCertify(c, f)
 	}
+
 	slot, fp := c.KeyInPath()
 	err := c.Member.Issuing.ImportWith(c.Request().Context(), c.Actor, slot, fp, content, consentOf(f))
 	if u, ok := errors.AsType[*issuing.Unconfirmed](err); ok {
@@ -45,9 +46,11 @@ func importCertificate(c *base.Call) error {
 		}
 		return askToConfirm(c, ConfirmView{Unconfirmed: u, Action: "import", Button: "Import certificate", Name: "text", Value: u.ChainPEM})
 	}
+
 	if err != nil {
 		return c.ShowAgain(f, "file", err, showCertify)
 	}
+
 	if s, err := c.Member.Issuing.Status(c.Request().Context(), slot, fp); err == nil { // otherwise the next page has the error
 		if left := issuing.LeftOut(content, s.ChainPEM()); left != "" {
 			c.Warn(left)
@@ -102,7 +105,9 @@ func askToConfirm(c *base.Call, v ConfirmView) error {
 
 // NewConfirmPage returns the page that confirms a change of a key's certificates.
 func NewConfirmPage(v ConfirmView, back string) base.Page {
-	if v.Back, v.Replaces = back, issuing.NoCertificate; v.Before != nil {
+	v.Back = back
+	v.Replaces = issuing.NoCertificate
+	if v.Before != nil {
 		v.Replaces = v.Before.SHA256
 	}
 	return base.Page{Name: "certconfirm", Title: "Confirm change of certificate", Nav: "/keys", Crumbs: []base.Crumb{{Text: "Certificate", Path: back}}, Data: v}

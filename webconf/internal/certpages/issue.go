@@ -71,6 +71,7 @@ func NewCertifyPage(st issuing.Status, cas []issuing.CA, guide CAGuide, f *base.
 	if guide.Signer != "" {
 		v.Certify.Values.Set("signer", guide.Signer)
 	}
+
 	switch {
 	case f != nil && slices.Contains([]string{"certify", "import", "sign"}, f.Name):
 		v.Task = f.Name
@@ -79,6 +80,7 @@ func NewCertifyPage(st issuing.Status, cas []issuing.CA, guide CAGuide, f *base.
 	case len(st.Chain) == 0:
 		v.Task = "certify"
 	}
+
 	if sent := f.Of("certify"); sent != nil {
 		v.Certify = sent.FilledFrom(v.Certify)
 	}
@@ -115,7 +117,7 @@ func DefaultCertifyForm(st issuing.Status, cas []issuing.CA) *base.Form {
 	if len(st.Chain) > 0 {
 		f.Values.Set("replaces", st.Chain[0].SHA256)
 	}
-	if len(st.Chain) > 0 && !st.SelfSigned || len(st.Chain) == 0 && st.Request != nil {
+	if (len(st.Chain) > 0 && !st.SelfSigned) || (len(st.Chain) == 0 && st.Request != nil) {
 		f.Values.Set("signer", byOthers)
 	}
 	if slices.ContainsFunc(cas, func(ca issuing.CA) bool { return ca.Fingerprint == st.IssuerKey && !ca.Revoked }) {
@@ -130,7 +132,8 @@ func certifyRequestOf(c *base.Call, f *base.Form) issuing.Order {
 		Planned: f.Text("planned"), SelfSigned: f.Text("signer") == bySelf}
 	for _, ca := range slices.Concat(c.Member.Issuing.CAs(keypages.OpenSlots(c.Glance())...), usableCAs(c)) { // the last one counts; others are refused with a reason
 		if ca.Fingerprint == f.Text("signer") {
-			o.IssuerSlot, o.IssuerKey = ca.Slot, ca.Fingerprint
+			o.IssuerSlot = ca.Slot
+			o.IssuerKey = ca.Fingerprint
 		}
 	}
 	if o.IssuerKey == "" && !o.SelfSigned {
@@ -153,10 +156,13 @@ func withCertifyRequest(c *base.Call, act func(f *base.Form, slot, fingerprint s
 			}
 			return showCertificate(c, nil, true)
 		}
-	} else if o := certifyRequestOf(c, f); !f.OK() {
-		return showCertify(c, f)
-	} else if err = act(f, slot, fp, o); err == nil {
-		return nil
+	} else {
+		o := certifyRequestOf(c, f)
+		if !f.OK() {
+			return showCertify(c, f)
+		} else if err = act(f, slot, fp, o); err == nil {
+			return nil
+		}
 	}
 	if errors.Is(err, fsm.Changed) { // the page now shows the current state
 		f = base.NewForm("changed", nil)
@@ -213,10 +219,12 @@ func certificateFile(c *base.Call) error {
 	if err != nil {
 		return err
 	}
+
 	name := c.Param("file")
-	if len(st.Chain) == 0 || name != "certificate.pem" && name != "certificate.der" && name != "chain.pem" {
+	if len(st.Chain) == 0 || (name != "certificate.pem" && name != "certificate.der" && name != "chain.pem") {
 		return &fsm.Error{Code: fsm.NotFound, Message: "this key has no such certificate file"}
 	}
+
 	httpserve.Attach(c, fileName(st.Label)+"-"+name)
 	switch name {
 	case "certificate.der":

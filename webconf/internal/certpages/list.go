@@ -49,8 +49,9 @@ type certificateRow struct {
 // offerRevocation links a certificate that is not revoked yet to the key of its issuer.
 func (row *certificateRow) offerRevocation(s *situation.Situation, slot, fingerprint string) {
 	if b := row.Brief; s.Revoked(b) == nil {
-		row.IssuerSlot, row.Revoke = slot, base.PathOn(s.Node, cmp.Or(signerOf(s, slot, fingerprint), s.Node), paths.CRL(slot, fingerprint)+"/revoke")+
-			"?"+url.Values{"serial": {b.Serial}, "slot": {row.Slot}, "key": {b.Key}}.Encode()
+		row.Revoke = base.PathOn(s.Node, cmp.Or(signerOf(s, slot, fingerprint), s.Node), paths.CRL(slot, fingerprint)+"/revoke") +
+			"?" + url.Values{"serial": {b.Serial}, "slot": {row.Slot}, "key": {b.Key}}.Encode()
+		row.IssuerSlot = slot
 	}
 }
 
@@ -73,6 +74,7 @@ func NewCertificatesPage(s *situation.Situation, r keypages.KeyRequest) base.Pag
 		Slots: slices.Sorted(maps.Keys(s.State.Slots)), Choices: certificateChoices}
 	t.List = listing.Map(listing.New(r.List, all, base.CoverageRows, keylist.CertificateColumns...),
 		func(c keylist.Certificate) certificateRow { return newCertificateRow(s, c) })
+
 	for _, r := range s.State.Issued {
 		for i := range t.Rows {
 			if b := t.Rows[i].Brief; b != nil && b.Serial == r.Serial && b.Issuer == r.Issuer && len(s.State.Keys[r.Slot]) > 0 {
@@ -80,6 +82,7 @@ func NewCertificatesPage(s *situation.Situation, r keypages.KeyRequest) base.Pag
 			}
 		}
 	}
+
 	v := certificatesView{KeyTable: t, Unread: keylist.UnreadIn(s, r.Filter.Slot)}
 	if !t.Filtered() && t.First <= 1 {
 		v.CAs = newCATree(s, all)
@@ -92,6 +95,7 @@ func newCertificateRow(s *situation.Situation, c keylist.Certificate) certificat
 	if c.Brief != nil && !c.Renewed {
 		row.Expiry = keylist.ExpiryMark(s, c.Brief)
 	}
+
 	if k := c.Keyless; k != nil {
 		for node, why := range k.Reasons {
 			if !strings.HasPrefix(why, node) { // names stay as they are
@@ -105,5 +109,6 @@ func newCertificateRow(s *situation.Situation, c keylist.Certificate) certificat
 		}
 		row.Path = base.PathOn(s.Node, node, paths.Certificate(c.Slot, c.Key.Key.Fingerprint))
 	}
+
 	return row
 }

@@ -27,20 +27,24 @@ func certificateRecordFile(c *base.Call) error {
 		httpserve.Attach(c, fileName(request.Name)+".csr")
 		return c.Blob(http.StatusOK, api.PEMChain, []byte(request.PEM))
 	}
+
 	name, isPEM := strings.CutSuffix(c.Param("file"), ".pem")
 	if !isPEM {
 		return notFound
 	}
+
 	slot, fp := c.KeyInPath()
 	st, err := c.Member.Issuing.Status(c.Request().Context(), slot, fp)
 	if err != nil {
 		return err
 	}
+
 	digest, chain := strings.CutSuffix(name, "-chain")
 	kept, err := issuing.FindKept(slices.Concat(st.Earlier, st.Issued), digest)
 	if err != nil {
 		return notFound
 	}
+
 	httpserve.Attach(c, fileName(kept.Name)+"-"+kept.SHA256[:8]+strings.TrimPrefix(c.Param("file"), digest))
 	if chain {
 		return c.Blob(http.StatusOK, api.PEMChain, []byte(kept.ChainPEM))

@@ -29,7 +29,8 @@ func NewSignPage(st issuing.Status, asked issuing.Asked, f *base.Form) base.Page
 // readSignForm reads a form with a request as a file or as text, and leaves it there in PEM.
 func readSignForm(c *base.Call) (*base.Form, issuing.Asked, error) {
 	f := c.ReadForm("sign")
-	content, field := c.FileOrText(f, "request"), "request"
+	content := c.FileOrText(f, "request")
+	field := "request"
 	if c.Files["file"] != nil {
 		if f.Text("request") != "" {
 			f.Fail("file", "Choose a file or paste the request, not both.")
@@ -38,10 +39,12 @@ func readSignForm(c *base.Call) (*base.Form, issuing.Asked, error) {
 	} else if len(content) == 0 {
 		f.Fail("file", "Choose the file with the request, or paste its text.")
 	}
+
 	f.DropPrivateKey("request")
 	if !f.OK() {
 		return f, issuing.Asked{}, nil
 	}
+
 	asked, err := issuing.ReadRequest(content)
 	if err != nil {
 		return f, asked, f.Blame(field, err)
@@ -51,7 +54,8 @@ func readSignForm(c *base.Call) (*base.Form, issuing.Asked, error) {
 }
 
 func signingOf(f *base.Form, asked issuing.Asked) issuing.Signing {
-	w, copies := contentOf(f), f.Text("copy_extensions") != ""
+	w := contentOf(f)
+	copies := f.Text("copy_extensions") != ""
 	if copies { // the form does not propose these, so an empty field is no decision
 		w.Remove = slices.DeleteFunc(w.Remove, func(field string) bool {
 			return f.Text(field) == "" && (field == "policies" || strings.HasSuffix(field, "_urls"))
@@ -65,7 +69,7 @@ func signingOf(f *base.Form, asked issuing.Asked) issuing.Signing {
 // signProposal returns the form with its defaults. A request cannot preselect a CA certificate.
 func signProposal(asked issuing.Asked) *base.Form {
 	w := asked.Proposal
-	if w.Use == issuing.ForCA || w.Use == issuing.ForTLS && len(w.Hosts) == 0 {
+	if w.Use == issuing.ForCA || (w.Use == issuing.ForTLS && len(w.Hosts) == 0) {
 		w.Use = ""
 	}
 	f := contentForm("sign", w)
@@ -108,11 +112,13 @@ func previewSigning(c *base.Call) error {
 		f.Fail("use", "Choose what the certificate is for.")
 		return showSign(c, asked, f)
 	}
+
 	slot, fp := c.KeyInPath()
 	plan, err := c.Member.Issuing.PreviewSigning(c.Request().Context(), c.Actor, slot, fp, signingOf(f, asked))
 	if err != nil {
 		return signAgain(c, asked, f, err)
 	}
+
 	st, err := c.Member.Issuing.Status(c.Request().Context(), slot, fp)
 	if err != nil {
 		return err
@@ -134,6 +140,7 @@ func signRequest(c *base.Call) error {
 		f.Fail("use", "Nothing was signed: the request asks for a CA certificate. Choose what to issue.")
 		return showSign(c, asked, f)
 	}
+
 	slot, fp := c.KeyInPath()
 	signed, err := c.Member.Issuing.SignRequest(c.Request().Context(), c.Actor, slot, fp, signingOf(f, asked))
 	if err != nil {
@@ -142,6 +149,7 @@ func signRequest(c *base.Call) error {
 	if f.Text("planned") != "" { // so that reloading the page does not sign again
 		return c.SeeOther(paths.Certificate(slot, fp) + "?signed=" + signed.SHA256)
 	}
+
 	st, err := c.Member.Issuing.Status(c.Request().Context(), slot, fp)
 	if err != nil {
 		return err
@@ -178,7 +186,8 @@ type signedFor struct {
 
 // NewSignedPage returns the page with a certificate that a CA has just signed.
 func NewSignedPage(s *situation.Situation, st issuing.Status, signed issuing.Signed) base.Page {
-	v, fingerprint := signedView{Status: st, Signed: signed}, signed.Key()
+	fingerprint := signed.Key()
+	v := signedView{Status: st, Signed: signed}
 	for i := range s.Coverage {
 		if k := &s.Coverage[i]; k.Key.Fingerprint == fingerprint {
 			if node := keypages.ActiveOn(s, k.Slot, k.Holders); node != "" {

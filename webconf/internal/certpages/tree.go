@@ -37,21 +37,26 @@ func newCATree(s *situation.Situation, certificates []keylist.Certificate) (t ca
 	for _, a := range all[:len(all)-t.More] {
 		row := caRow{certificateRow: newCertificateRow(s, a.Certificate), Depth: min(a.Depth, deepestCA), Root: a.SelfIssued(), Issuer: a.Issuer,
 			Above: invalid[a.Issuer], CRLPath: paths.CRL(a.Slot, a.Brief.Key)}
-		if invalid[a] = row.Above; row.Expiry.Tone == words.Bad {
+		invalid[a] = row.Above
+		if row.Expiry.Tone == words.Bad {
 			invalid[a] = words.Mark{Tone: words.Bad, Icon: "bad", Word: "Below a revoked or expired CA"}
 		}
+
 		if l, err := s.State.CRLOf(a.Slot, a.Brief.Key); err != nil {
 			row.CRLPath = "" // another slot has it
 		} else {
 			st := issuing.CRLSummary(s.State, l, s.Now)
-			if row.CRL = keypages.CRLMark(st); st.Settings.On {
+			row.CRL = keypages.CRLMark(st)
+			if st.Settings.On {
 				row.List = st.Current
 			}
 		}
+
 		if a.Issuer != nil {
 			row.offerRevocation(s, a.Issuer.Slot, a.Issuer.Brief.Key)
 		}
 		t.Rows = append(t.Rows, row)
 	}
+
 	return t
 }

@@ -132,6 +132,7 @@ func ConnectPageOf(slot string) base.Page {
 		}
 		return (&url.URL{Path: path, RawQuery: q.Encode()}).String()
 	}
+
 	client := func(kind string) string { return form("/new-signing-client", url.Values{"kind": {kind}}) }
 	keys := string(fsm.MayManageKeys)
 	return base.Page{Name: "connect", Title: "Connect a program", Nav: base.ProgramsPath, Data: connectView{Slot: slot, Places: []place{

@@ -45,19 +45,24 @@ type clientView struct {
 
 // NewClientView returns a signing client with its keys and its state.
 func NewClientView(look *situation.Situation, c cluster.SigningClient, keys clientKeys) clientView {
-	s, now, tokens := look.State, look.Now, look.Tokens(c.Slot)
+	tokens := look.Tokens(c.Slot)
+	s := look.State
+	now := look.Now
 	online := func(node string) bool { return look.Seen[node].Answers }
 	v := clientView{Standing: signing.StandingOf(s, c, now).Among(online), Sum: c.Total(), Warnings: keys.Warnings(c), Blocked: signing.RightWarnings(s, c),
 		Expired: !now.Before(c.Until), CodeWorks: c.Code.Works(now), Overlap: now.Before(c.Machine.Previous.Until),
 		Command: signing.CredentialCommand(c, now)}
-	v.Offline, v.SlotActive = slices.DeleteFunc(look.Names(), online), slices.ContainsFunc(tokens, situation.Token.Active)
+	v.Offline = slices.DeleteFunc(look.Names(), online)
+	v.SlotActive = slices.ContainsFunc(tokens, situation.Token.Active)
 	v.Closed = tokens.Where(func(t situation.Token) bool { return t.Online && !t.Active() }).Nodes()
 	for _, right := range c.Granted() {
 		v.May = append(v.May, clientRightWords[right])
 	}
+
 	for _, kind := range c.Uses {
 		v.For = append(v.For, base.PurposeWords[kind])
 	}
+
 	if len(c.Keys) > 0 {
 		all := keys.Keys(c.Slot)
 		for _, name := range c.Keys {
@@ -132,6 +137,7 @@ func (v clientView) Mark() words.Mark {
 	case v.PKCS11:
 		return words.Mark{Tone: words.OK, Icon: "ok", Word: "In contact"}
 	}
+
 	return words.Mark{Tone: words.OK, Icon: "ok", Word: "Valid"}
 }
 
@@ -172,6 +178,7 @@ func (v clientView) Advice() string {
 	if v.Replicas && v.Enrolled() {
 		return v.replicasAdvice()
 	}
+
 	switch v.State {
 	case signing.CodeExpired:
 		if v.Code.Until.IsZero() {
@@ -190,6 +197,7 @@ func (v clientView) Advice() string {
 		return fmt.Sprintf("Not every node of the slot has heard from %s recently, so the program may not be able to fail over. "+
 			"Check that those nodes run, and that the machine reaches their WebConf port.", v.Machine.Name)
 	}
+
 	return ""
 }
 
@@ -228,7 +236,8 @@ func signingClientPage(c *base.Call) error {
 		return err
 	}
 	v := NewClientView(c.Glance(), client, c.Member.Signing)
-	v.URL, v.Usage = signURL(c), usageOf(c, client)
+	v.URL = signURL(c)
+	v.Usage = usageOf(c, client)
 	return c.Show(ClientPageOf(v))
 }
 

@@ -20,10 +20,13 @@ const (
 
 // ClientCodePage shows the enrollment code of a PKCS#11 client. err is nil, or names the approval that is pending.
 func ClientCodePage(made signing.Added, warnings []string, err error) base.Page {
-	from, next := "", base.Crumb{Text: "Show client", Path: paths.SigningClient(made.Name)}
+	from := ""
+	next := base.Crumb{Text: "Show client", Path: paths.SigningClient(made.Name)}
 	if err != nil {
-		from, next = " from its approval", base.Crumb{Text: "Back to programs", Path: base.ProgramsPath}
+		from = " from its approval"
+		next = base.Crumb{Text: "Back to programs", Path: base.ProgramsPath}
 	}
+
 	v := base.SecretView{Text: fmt.Sprintf("This enrollment code is valid for %.0f hours%s, and works once. It is not stored.", fsm.CodeLife.Hours(), from),
 		Facts: []base.SecretFact{{Name: "Enrollment code", Value: made.EnrollmentCode, Class: "block"}}, Links: []base.Crumb{next},
 		Commands: []base.Given{
@@ -32,17 +35,21 @@ func ClientCodePage(made signing.Added, warnings []string, err error) base.Page 
 			{Name: "2. Enroll, and paste the code. The command shows the PIN for the program:", Value: "sudo keyferry-client enroll"},
 			{Name: "3. Give the program this PKCS#11 module:", Value: "/usr/lib/keyferry/keyferry-pkcs11.so"},
 		}}
+
 	guide := pkcs11Guide
 	if made.Replicas {
-		guide, v.Commands = replicasGuide, []base.Given{
+		guide = replicasGuide
+		v.Commands = []base.Given{
 			{Name: "1. On a machine with the package keyferry-client, run this, and paste the code:", Value: signing.CredentialCommand(made.SigningClient, time.Now())},
 			{Name: "2. Put the file into the secret of the replicas. Each copy runs the program like this, or has the agent as a sidecar:",
 				Value: "keyferry-client run --credential credential.json -- PROGRAM"},
 		}
 	}
+
 	for _, w := range warnings {
 		v.Notes = append(v.Notes, words.Sentence(w))
 	}
+
 	p := v.Page("Enrollment code of "+made.Name, base.ProgramsPath, err)
 	p.Guide = guide
 	return p
@@ -55,10 +62,14 @@ func showNewCode(c *base.Call, f *base.Form) error {
 	if err != nil {
 		return err
 	}
-	use, guide := "The machine that enrolls with the code gets the keys and rights of this client, and a new PIN.", "clients#enroll-again"
+
+	use := "The machine that enrolls with the code gets the keys and rights of this client, and a new PIN."
+	guide := "clients#enroll-again"
 	if client.Replicas {
-		use, guide = "The code gives the replicas a new credential, with the keys and rights of this client.", replicasGuide+"#replace-the-credential"
+		use = "The code gives the replicas a new credential, with the keys and rights of this client."
+		guide = replicasGuide + "#replace-the-credential"
 	}
+
 	effect := "An earlier code stops working."
 	switch {
 	case client.Suspended:
@@ -68,6 +79,7 @@ func showNewCode(c *base.Call, f *base.Form) error {
 	case client.Enrolled():
 		effect = fmt.Sprintf("The machine %s keeps its access until the code is used. If it was stolen, revoke the client instead.", client.Machine.Name)
 	}
+
 	path := paths.SigningClient(client.Name)
 	return c.Show(base.Dialog{Title: "New enrollment code for " + client.Name, Nav: base.ProgramsPath,
 		Crumbs: []base.Crumb{{Text: client.Name, Path: path}}, Back: path,

@@ -74,7 +74,8 @@ type clientSlot struct {
 func ClientFormOf(s *cluster.State, client *cluster.SigningClient, slots []string, keys clientKeys, f *base.Form) base.Page {
 	v := clientFormView{Client: client, Kind: clientKindOf(f.Text("kind")), More: f.Text("keys") != ""}
 	for _, label := range slots {
-		all, named := keys.Keys(label), f.Values["keys-"+label]
+		all := keys.Keys(label)
+		named := f.Values["keys-"+label]
 		slot := clientSlot{Label: label}
 		for _, name := range named {
 			keys := keysNamed(all, name)
@@ -84,22 +85,27 @@ func ClientFormOf(s *cluster.State, client *cluster.SigningClient, slots []strin
 			}
 			slot.Keys = append(slot.Keys, base.Choice{Value: name, Words: words, Chosen: true})
 		}
+
 		all = slices.DeleteFunc(all, func(k signing.Key) bool {
 			return k.Purpose == fsm.UseEscrow || slices.ContainsFunc(named, k.HasName)
 		})
+
 		for _, k := range all[:min(len(all), offeredKeys)] {
 			slot.Keys = append(slot.Keys, base.Choice{Value: k.Fingerprint, Words: clientKeyWords(k)})
 		}
 		v.Slots, v.More = append(v.Slots, slot), v.More || len(all) > offeredKeys
 	}
+
 	if client != nil && hasOwnPurposes(*client, keys.Keys(client.Slot)) {
 		for _, kind := range client.Uses {
 			v.Keeps = append(v.Keeps, base.PurposeWords[kind])
 		}
 	}
+
 	for _, kind := range fsm.KeyKinds() {
 		v.Kinds = append(v.Kinds, base.Choice{Value: kind, Words: base.KindWords[kind], Chosen: f.Has("uses", kind)})
 	}
+
 	for _, right := range fsm.ClientRights() {
 		words := clientRightWords[right]
 		r := rightChoice{Choice: base.Choice{Value: right, Words: strings.ToUpper(words[:1]) + words[1:], Chosen: f.Has("rights", right)},
@@ -118,16 +124,19 @@ func ClientFormOf(s *cluster.State, client *cluster.SigningClient, slots []strin
 		case right == fsm.RightDelete:
 			r.Note = "Permanently, on all nodes."
 		}
+
 		if !r.Module || client == nil || client.PKCS11 {
 			v.Rights = append(v.Rights, r)
 		}
 	}
+
 	p := base.Page{Name: "clientform", Title: v.Kind.Title, Nav: base.ProgramsPath, Guide: pkcs11Guide, Form: f, Data: v}
-	if f.Has("kind", ByHTTPS) || client != nil && !client.PKCS11 {
+	if f.Has("kind", ByHTTPS) || (client != nil && !client.PKCS11) {
 		p.Guide = httpsGuide
 	}
 	if client != nil {
-		p.Title, p.Crumbs = "Edit "+client.Name, []base.Crumb{{Text: client.Name, Path: paths.SigningClient(client.Name)}}
+		p.Crumbs = []base.Crumb{{Text: client.Name, Path: paths.SigningClient(client.Name)}}
+		p.Title = "Edit " + client.Name
 	}
 	return p
 }
@@ -170,7 +179,9 @@ func ClientValues(c cluster.SigningClient) *base.Form {
 	if len(c.Keys) == 0 {
 		f.Values.Set("which", AllKeys)
 	}
-	f.Values["uses"], f.Values["keys-"+c.Slot], f.Values["rights"] = c.Uses, c.Keys, c.Granted()
+	f.Values["rights"] = c.Granted()
+	f.Values["uses"] = c.Uses
+	f.Values["keys-"+c.Slot] = c.Keys
 	return f
 }
 
@@ -184,19 +195,23 @@ func readClient(f *base.Form) signing.NewClient {
 	if n.Slot == "" {
 		f.Fail("", "Select a slot.")
 	}
+
 	n.Keys = slices.Clone(f.Values["keys-"+n.Slot])
 	for line := range strings.Lines(f.Values.Get("keys")) {
 		if key := strings.TrimSpace(line); key != "" {
 			n.Keys = append(n.Keys, key)
 		}
 	}
+
 	switch f.Text("which") { // the fields of the other answer are hidden, and may still be filled in
 	case AllKeys:
-		if n.Keys = nil; len(n.Uses) == 0 {
+		n.Keys = nil
+		if len(n.Uses) == 0 {
 			f.Fail("uses", "Select at least one purpose.")
 		}
 	case TheseKeys:
-		if n.Uses = nil; len(n.Keys) == 0 {
+		n.Uses = nil
+		if len(n.Keys) == 0 {
 			f.Fail("slot", "Select at least one key, or choose all keys for some purposes.")
 		}
 	default: // released forms do not ask
@@ -204,8 +219,10 @@ func readClient(f *base.Form) signing.NewClient {
 			f.Fail("which", "Select keys, or the purposes for which all keys of the slot may be used.")
 		}
 	}
+
 	n.Replicas = f.Text("kind") == ByReplicas
-	n.PKCS11, n.Rights = n.Replicas || f.Text("kind") == ByModule, slices.Clone(f.Values["rights"])
+	n.PKCS11 = n.Replicas || f.Text("kind") == ByModule
+	n.Rights = slices.Clone(f.Values["rights"])
 	if f.Text("kind") == ByHTTPS { // the form hides the others, which may still be selected
 		n.Rights = slices.DeleteFunc(n.Rights, fsm.NeedsModule)
 	}
@@ -215,6 +232,7 @@ func readClient(f *base.Form) signing.NewClient {
 	if f.Text("kind") != "" && len(n.Rights) == 0 {
 		f.Fail("rights", "Select at least one right.")
 	}
+
 	if f.Text("per_minute") != "" {
 		n.PerMinute = readPositive(f, "per_minute")
 	}
@@ -235,13 +253,16 @@ func readPositive(f *base.Form, field string) int {
 func addSigningClient(c *base.Call) error {
 	f := c.ReadForm("client")
 	n := readClient(f)
-	if n.Name = f.Text("name"); !n.PKCS11 {
+	n.Name = f.Text("name")
+	if !n.PKCS11 {
 		n.Certificate = []byte(f.Text("certificate"))
 	}
+
 	show := func(c *base.Call, f *base.Form) error { return showClientForm(c, nil, f) }
 	if !f.OK() {
 		return show(c, f)
 	}
+
 	made, err := c.Member.Signing.Add(c.Request().Context(), c.Actor, n)
 	shows := err == nil || httperr.Approval(err) != "" // a secret is shown now or never
 	switch {
@@ -252,6 +273,7 @@ func addSigningClient(c *base.Call) error {
 	case err != nil:
 		return c.ShowAgain(f, fsm.FieldOf(err), err, show)
 	}
+
 	return c.Done(paths.SigningClient(made.Name), fmt.Sprintf("The client %s has been added.", made.Name))
 }
 
@@ -271,11 +293,13 @@ func changeSigningClient(c *base.Call) error {
 	if err != nil {
 		return err
 	}
+
 	f := c.ReadForm("client")
 	version, err := f.Version("version")
 	if err != nil {
 		return err
 	}
+
 	show := func(c *base.Call, f *base.Form) error { return showClientForm(c, &client, f) }
 	n := readClient(f)
 	if f.OK() && len(client.Keys) > 0 && len(n.Keys) == 0 && f.Text("which")+f.Text("all_keys") == "" {
@@ -287,6 +311,7 @@ func changeSigningClient(c *base.Call) error {
 	if !f.OK() {
 		return show(c, f)
 	}
+
 	err = c.Member.Signing.Change(c.Request().Context(), c.Actor, client.Name,
 		signing.ClientChange{Slot: n.Slot, Keys: &n.Keys, Uses: n.Uses, UsesOfKeys: n.UsesOfKeys, Rights: n.Rights, Days: n.Days,
 			PerMinute: n.PerMinute, NewKeys: &n.NewKeys, Version: version})
@@ -300,5 +325,6 @@ func changeSigningClient(c *base.Call) error {
 	case err != nil:
 		return c.ShowAgain(f, fsm.FieldOf(err), err, show)
 	}
+
 	return c.Done(paths.SigningClient(client.Name), fmt.Sprintf("The client %s has been saved. The program needs no change.", client.Name))
 }

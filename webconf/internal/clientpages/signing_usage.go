@@ -97,19 +97,25 @@ func usageOf(c *base.Call, client cluster.SigningClient) *UsageView {
 
 // NewUsageView returns the charts and the table of some hours.
 func NewUsageView(title string, hours []signing.HourOfUse) *UsageView {
-	v, day := &UsageView{Title: title}, usageHour{}
+	v := &UsageView{Title: title}
+	day := usageHour{}
 	for _, h := range hours {
 		v.Hours = append(v.Hours, usageHour{h})
 		day.Usage, day.Missing = day.Add(h.Usage), union(day.Missing, h.Missing)
 	}
-	v.Missing, v.Others, v.signatures = day.Missing, day.Others > 0, day.Signatures
+
+	v.Missing = day.Missing
+	v.Others = day.Others > 0
+	v.signatures = day.Signatures
 	draw := func(title, class string, value func(usageHour) int64, text func(usageHour) string) {
 		v.Charts = append(v.Charts, newChart(chart{Title: title, Class: class, Figure: text(day)}, v.Hours, value, text))
 	}
+
 	draw("Signatures", "info", func(h usageHour) int64 { return int64(h.Signatures) }, usageHour.SignatureWords)
 	if v.Others {
 		draw("Other operations", "info", func(h usageHour) int64 { return int64(h.Others) }, usageHour.OtherWords)
 	}
+
 	draw("Errors", "bad", func(h usageHour) int64 { return int64(h.Errors) }, usageHour.ErrorWords)
 	draw("Mean latency", "info", func(h usageHour) int64 { return int64(h.Mean()) }, usageHour.MeanWords)
 	return v
@@ -120,9 +126,11 @@ func newChart(c chart, hours []usageHour, value func(usageHour) int64, text func
 	var top int64
 	for _, h := range hours {
 		if value(h) > top {
-			top, c.Top = value(h), text(h)
+			top = value(h)
+			c.Top = text(h)
 		}
 	}
+
 	percent := func(f float64) string { return strconv.FormatFloat(f, 'f', 2, 64) + "%" }
 	step := 100 / float64(len(hours))
 	for i, h := range hours {
@@ -135,6 +143,7 @@ func newChart(c chart, hours []usageHour, value func(usageHour) int64, text func
 			c.Bars = append(c.Bars, bar{percent(x + step*0.12), percent(100 - height), percent(step * 0.76), percent(height), text(h)})
 		}
 	}
+
 	return c
 }
 

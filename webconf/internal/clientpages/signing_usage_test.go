@@ -19,6 +19,7 @@ func TestUsageCharts(t *testing.T) {
 			t.Errorf("hour %d: %q, want %q", hour, got, want)
 		}
 	}
+
 	c := v.Charts[0]
 	if len(v.Charts) != 4 || c.Figure != "at least 12,001" || len(c.Gaps) != 2 || len(c.Bars) != 2 ||
 		c.Bars[0].Height != "4.00%" || c.Bars[1].Height != "100.00%" {

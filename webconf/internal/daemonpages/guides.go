@@ -34,11 +34,13 @@ func guidePage(c *base.Call) error {
 	if target, ok := guides.Moved()[name]; ok {
 		return c.SeeOther(guides.Root + "/" + target)
 	}
+
 	if f, ok := guides.Open(name); ok {
 		defer f.Content.Close()
 		c.Response().Header().Set("Cache-Control", "public, max-age=3600")
 		return c.Stream(http.StatusOK, f.Type, f.Content)
 	}
+
 	g, err := guides.Read(name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return echo.ErrNotFound

@@ -60,6 +60,7 @@ func objectTasks(s *situation.Situation, may func(cluster.Permission, string) bo
 			pages = append(pages, search.Page{Hit: search.Hit{Title: title, Path: path}, Of: of, Words: terms})
 		}
 	}
+
 	for _, label := range s.SlotLabels() {
 		const title, terms = "Change the authentication code of slot", "PIN password token partition new rotate replace"
 		for _, mode := range s.Tokens(label).Modes() {
@@ -73,6 +74,7 @@ func objectTasks(s *situation.Situation, may func(cluster.Permission, string) bo
 			}
 		}
 	}
+
 	for _, ca := range s.CAs {
 		of := ca.Label + " (slot " + ca.Slot + ")"
 		add(fsm.MayView, ca.Slot, "Revocation list (CRL) of", of, paths.CRL(ca.Slot, ca.Fingerprint), "revoke certificate sign create publish download")
@@ -102,6 +104,7 @@ func NewSearchPage(s *situation.Situation, q keylist.Query, may func(cluster.Per
 			pages = append(pages, search.Page{Hit: search.Hit{Title: t.text, Path: t.path}, Words: t.words})
 		}
 	}
+
 	for _, entry := range append([]base.Section{{Tabs: base.HeaderTabs}}, base.Menu...) {
 		for _, t := range entry.Tabs {
 			if may(t.Needs, fsm.AnySlot) {
@@ -109,10 +112,12 @@ func NewSearchPage(s *situation.Situation, q keylist.Query, may func(cluster.Per
 			}
 		}
 	}
+
 	f := base.NewForm("search", map[string]string{"q": q.Text})
 	groups, err := search.Find(s, q, append(pages, objectTasks(s, may)...))
 	if err != nil {
-		f.Values, f.Status = nil, http.StatusBadRequest
+		f.Values = nil
+		f.Status = http.StatusBadRequest
 		f.Fail("q", "%s", words.Stopped(words.Sentence(err.Error())))
 	}
 	return base.Page{Name: "search", Title: "Search", Form: f, Data: searchView{f.Value("q"), groups}}

@@ -18,12 +18,14 @@ import (
 
 // relay answers /on/NODE/PATH with that node's response to PATH.
 func relay(c *base.Call) error {
-	req, node := c.Request(), c.Param("node")
+	req := c.Request()
+	node := c.Param("node")
 	path, ok := strings.CutPrefix(req.URL.EscapedPath(), paths.On(node, ""))
 	there, err := url.ParseRequestURI(path)
 	if _, member := c.Member.State().Nodes[node]; !member || !ok || err != nil {
 		return httperr.NotFound("there is no node %q in this cluster", base.Clipped(node, 60))
 	}
+
 	there.RawQuery = req.URL.RawQuery
 	r := c.Console.RouteOf(req.Method, path)
 	switch {
@@ -32,16 +34,19 @@ func relay(c *base.Call) error {
 	case node == c.Member.Name():
 		return c.Redirect(http.StatusTemporaryRedirect, base.LocalPath(there.RequestURI()))
 	}
+
 	c.OnNode = node
 	if !r.Forwards() {
 		return showRelayError(c, there, acts.Refuse("this form cannot be sent through another node"))
 	}
+
 	httpserve.LimitBody(c, r.Body)
 	if r.ReadsForm() {
 		if _, err := httpserve.BufferBody(c); err != nil {
 			return err
 		}
 	}
+
 	c.ExtendDeadline(base.UploadTime)
 	answer, file, err := c.Forward(node, c.RequestFor(there.RequestURI()), req.Body)
 	switch {
@@ -74,27 +79,33 @@ func relayFile(c *base.Call, file *forward.File) error {
 
 // relayAnswer shows the answer of another node in this node's frame.
 func relayAnswer(c *base.Call, a forward.Answer, confine forward.Confinement) error {
-	next, speaker := cmp.Or(confine.Link(a.Redirect), "/"), ""
+	next := cmp.Or(confine.Link(a.Redirect), "/")
+	speaker := ""
 	if a.Redirect != "" { // the next page may be this node's, also after a further redirect
 		speaker = c.OnNode + ": "
 	}
+
 	for _, text := range forward.Lines(a.Warnings) {
 		c.Warn(speaker + text)
 	}
+
 	for _, text := range forward.Lines(a.Notes) {
 		if err := c.Flash(speaker + text); err != nil {
 			return err
 		}
 	}
+
 	if a.Status != http.StatusOK && (a.Status < 400 || a.Status > 599) {
 		a.Status = http.StatusBadGateway
 	}
+
 	switch {
 	case a.Redirect != "":
 		return c.SeeOther(next)
 	case a.Page == nil:
 		return c.ShowError(httperr.Response{Status: a.Status, Message: a.Error})
 	}
+
 	d, err := c.Console.Views.RenderLayout(sanitizePage(c, a.Page, confine))
 	if err != nil {
 		return err
@@ -106,14 +117,17 @@ func relayAnswer(c *base.Call, a forward.Answer, confine forward.Confinement) er
 func sanitizePage(c *base.Call, from *forward.Page, confine forward.Confinement) base.RenderedPage {
 	p := base.Page{Name: from.Name, Title: withoutNode(from.Title, c.OnNode), Nav: from.Nav, Guide: from.Guide, Form: &base.Form{Name: from.Form}}
 	if c.Request().Method == http.MethodGet {
-		p.Live, p.Refresh = from.Live, max(0, from.Refresh)
+		p.Live = from.Live
+		p.Refresh = max(0, from.Refresh)
 	}
 	if from.Script == base.ImportKeyScript { // it works only within the page; the others call this node, or an authenticator
 		p.Script = base.ImportKeyScript
 	}
+
 	for _, step := range from.Crumbs {
 		p.Crumbs = append(p.Crumbs, base.Crumb{Text: step.Text, Path: confine.Link(step.Path)})
 	}
+
 	for _, e := range from.Errors {
 		p.Form.Errors = append(p.Form.Errors, base.FieldError(e))
 	}
@@ -137,12 +151,16 @@ func showRelayError(c *base.Call, there *url.URL, err error) error {
 	default:
 		return err
 	}
-	title, page := "Nothing was done", "/"
+
+	title := "Nothing was done"
+	page := "/"
 	if c.Request().Method == http.MethodGet {
-		title, page = "Not available", there.RequestURI()
+		title = "Not available"
+		page = there.RequestURI()
 	} else if errors.Is(err, forward.ErrLost) {
 		title = "Outcome unknown"
 	}
+
 	row := NewResultRow(c.Glance(), forward.ResultOf(c.OnNode, forward.Answer{}, err), page)
 	return c.ShowWithStatus(status, ResultsOf(title, ResultsView{Rows: []resultRow{row}, Single: true}))
 }

@@ -47,6 +47,7 @@ func resultsPage(c *base.Call) error {
 	if !ok {
 		return httperr.NotFound("these results are no longer kept: the audit log shows what was done")
 	}
+
 	v := ResultsView{Run: run}
 	var approved []string
 	remaining := run.Remaining()
@@ -56,6 +57,7 @@ func resultsPage(c *base.Call) error {
 		if strings.HasPrefix(row.Link.Path, paths.On(r.Node, "/")) && !c.Console.RouteOf(http.MethodGet, path).Forwards() {
 			row.Link = base.Crumb{} // only this node shows that form
 		}
+
 		switch r.Outcome {
 		case forward.Done:
 			v.Done++
@@ -65,25 +67,32 @@ func resultsPage(c *base.Call) error {
 		case forward.Waiting:
 			a, err := c.Member.Approvals.Get(c.Actor, r.Next)
 			if err != nil {
-				row.Mark, row.Lines = words.Mark{Tone: words.Mute, Icon: "unknown", Word: "Request not found"}, []string{words.Sentence(err.Error())}
+				row.Mark = words.Mark{Tone: words.Mute, Icon: "unknown", Word: "Request not found"}
+				row.Lines = []string{words.Sentence(err.Error())}
 				break
 			}
+
 			open := row.follow(a)
 			if a.Ready() {
 				approved = append(approved, r.Node)
 			}
-			if v.Asked = v.Asked || open; open || a.State == fsm.ApprovalUsed {
+
+			v.Asked = v.Asked || open
+			if open || a.State == fsm.ApprovalUsed {
 				remaining = slices.DeleteFunc(remaining, func(node string) bool { return node == r.Node })
 			}
 		}
+
 		v.Rows = append(v.Rows, row)
 	}
+
 	if len(approved) > 0 {
 		v.Approved = base.FormAgain(run, approved)
 	}
 	if len(remaining) > 0 {
 		v.Again = base.FormAgain(run, remaining)
 	}
+
 	p := ResultsOf(run.Title, v)
 	p.Live = v.Asked
 	return c.Show(p)
@@ -93,15 +102,19 @@ func resultsPage(c *base.Call) error {
 func (row *resultRow) follow(a approvals.View) (open bool) {
 	switch {
 	case a.Ready():
-		row.Mark, row.Lines = base.ApprovalMark(a), []string{"Send the form again to run it."}
+		row.Mark = base.ApprovalMark(a)
+		row.Lines = []string{"Send the form again to run it."}
 		return true
 	case a.State == fsm.ApprovalWaiting && a.Stalled == "":
 		return true
 	case a.State == fsm.ApprovalUsed: // when the action begins, so it may still have failed
-		row.Mark, row.Lines = words.Mark{Tone: words.Mute, Icon: "info", Word: "Approved and run"}, []string{"The audit log shows the outcome."}
+		row.Mark = words.Mark{Tone: words.Mute, Icon: "info", Word: "Approved and run"}
+		row.Lines = []string{"The audit log shows the outcome."}
 	default:
-		row.Mark, row.Lines = base.ApprovalMark(a), []string{words.Sentence(cmp.Or(a.Stalled, "nothing was done there"))}
+		row.Mark = base.ApprovalMark(a)
+		row.Lines = []string{words.Sentence(cmp.Or(a.Stalled, "nothing was done there"))}
 	}
+
 	return false
 }
 
@@ -111,6 +124,7 @@ func NewResultRow(s *situation.Situation, r forward.Result, page string) resultR
 	if r.Outcome == forward.Older { // it may not have that page
 		page = "/"
 	}
+
 	switch address := s.State.Nodes[r.Node].WebURL; {
 	case r.Node == s.Node:
 	case r.Reached:
@@ -118,14 +132,18 @@ func NewResultRow(s *situation.Situation, r forward.Result, page string) resultR
 	case address != "":
 		row.Link = base.Crumb{Text: "Open " + r.Node + " at its own address", Path: address + page}
 	}
+
 	say := func(text string) { row.Lines = append(slices.Clip(row.Lines), text) }
 	switch r.Outcome {
 	case forward.Done:
-		row.Mark, row.Link = words.Mark{Tone: words.OK, Icon: "ok", Word: "Done"}, base.Crumb{}
+		row.Mark = words.Mark{Tone: words.OK, Icon: "ok", Word: "Done"}
+		row.Link = base.Crumb{}
 	case forward.Unchanged:
-		row.Mark, row.Link = words.Mark{Tone: words.Mute, Icon: "info", Word: "No change needed"}, base.Crumb{}
+		row.Mark = words.Mark{Tone: words.Mute, Icon: "info", Word: "No change needed"}
+		row.Link = base.Crumb{}
 	case forward.Waiting:
-		row.Mark, row.Link = words.Mark{Tone: words.Warn, Icon: "wait", Word: "Waiting for approval"}, base.Crumb{Text: "Show request", Path: paths.Approval(r.Next)}
+		row.Mark = words.Mark{Tone: words.Warn, Icon: "wait", Word: "Waiting for approval"}
+		row.Link = base.Crumb{Text: "Show request", Path: paths.Approval(r.Next)}
 	case forward.Refused:
 		row.Mark = words.Mark{Tone: words.Bad, Icon: "none", Word: "Refused"}
 	case forward.Failed:
@@ -137,11 +155,14 @@ func NewResultRow(s *situation.Situation, r forward.Result, page string) resultR
 		row.Mark = words.Mark{Tone: words.Warn, Icon: "warn", Word: "Older version"}
 		say("Node " + r.Node + " runs an older version that cannot be used through another node, so nothing was done there.")
 	case forward.Skipped:
-		row.Mark, row.Link = words.Mark{Tone: words.Mute, Icon: "info", Word: "Not tried"}, base.Crumb{}
+		row.Mark = words.Mark{Tone: words.Mute, Icon: "info", Word: "Not tried"}
+		row.Link = base.Crumb{}
 		say(guess.NotTried)
 	case forward.Unknown:
-		row.Mark, row.Link = words.Mark{Tone: words.Warn, Icon: "alert", Word: "Outcome unknown"}, base.Crumb{Text: "Open audit log", Path: "/audit"}
+		row.Mark = words.Mark{Tone: words.Warn, Icon: "alert", Word: "Outcome unknown"}
+		row.Link = base.Crumb{Text: "Open audit log", Path: "/audit"}
 		say("It is not known whether " + r.Node + " has carried out the action. Check before you repeat it.")
 	}
+
 	return row
 }

@@ -69,6 +69,7 @@ func registerModule(c *base.Call) error {
 			}
 		}
 	}
+
 	c.ExtendDeadline(httpserve.ModuleTimeout)
 	m, err := c.Member.Modules.Register(c.Request().Context(), c.Actor, q)
 	if err != nil {
@@ -101,11 +102,13 @@ func changeModule(c *base.Call) error {
 		nickname := f.Text("nickname")
 		q.Nickname = &nickname
 	}
+
 	if f.Values.Has("disabled") {
 		disabled := f.Text("disabled") == "yes"
 		q.Disabled = &disabled
 		note = map[bool]string{true: "Module %s is disabled. Its slots are closed.", false: "Module %s is running again."}[disabled]
 	}
+
 	c.ExtendDeadline(httpserve.ModuleTimeout)
 	m, err := c.Member.Modules.Change(c.Request().Context(), c.Actor, c.Param("module"), q)
 	if err != nil {

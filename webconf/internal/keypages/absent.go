@@ -25,7 +25,7 @@ func absentKey(c *base.Call) (restore.AbsentKey, bool) {
 	s := c.Member.State()
 	h, absent := s.AbsentKey(slot, fp)
 	_, unlisted := coverage.HeldIn(s, slot, fp)
-	if d, _ := s.Destruction(slot, fp); !absent || d.Untouched() && unlisted == nil {
+	if d, _ := s.Destruction(slot, fp); !absent || (d.Untouched() && unlisted == nil) {
 		return restore.AbsentKey{}, false
 	}
 	return c.Member.Restores.Describe(slot, h), true
@@ -54,6 +54,7 @@ func restoreAbsentKey(c *base.Call) error {
 		f.Fail("", "The key %s. Select Restore again if you want it back.", k.Why)
 		return ShowKey(c, f)
 	}
+
 	c.ExtendDeadline(base.UploadTime)
 	ctx := c.Request().Context()
 	file, size, err := c.Member.Backups.Fetch(ctx, k.Stored)
@@ -61,10 +62,12 @@ func restoreAbsentKey(c *base.Call) error {
 		return c.ShowAgain(f, "", err, ShowKey)
 	}
 	defer file.Close()
+
 	open, err := c.Member.Restores.Open(ctx, c.Actor, file, size, f.Code("code"), k.Slot)
 	if _, wrong := errors.AsType[restore.WrongCode](err); wrong {
 		return c.ShowAgain(f, "code", err, ShowKey)
 	}
+
 	choice := restore.Choice{ID: open.ID, Keys: []string{k.Key.Fingerprint}, Destroyed: k.Destruction != nil}
 	if err == nil {
 		_, err = c.Member.Restores.Preview(c.Actor, choice)
@@ -75,6 +78,7 @@ func restoreAbsentKey(c *base.Call) error {
 	if open.Cards != nil {
 		return c.SeeOther(base.RestoreKeysPath + "/" + open.ID)
 	}
+
 	jobs, err := c.Member.Restores.Restore(ctx, c.Actor, choice)
 	switch {
 	case httperr.Approval(err) != "":
@@ -91,6 +95,7 @@ func confirmKeyLoss(c *base.Call) error {
 	if !absent {
 		return c.Done(paths.Key(c.KeyInPath()), "Nothing was confirmed, because a node has the key.")
 	}
+
 	return c.ConfirmByName("loss", k.Name(), "To confirm the loss of the key, type its name: %s.", ShowKey, func(f *base.Form) error {
 		if f.Text("reason") == "" {
 			f.Fail("reason", "Enter a reason for the audit log.")
@@ -140,6 +145,7 @@ func confirmLosses(c *base.Call) error {
 		fp, slot, _ := strings.Cut(name, " ")
 		bySlot[slot] = append(bySlot[slot], fp)
 	}
+
 	if len(bySlot) != 1 { // one command, so that all or nothing is done
 		f.Fail("", "Select one or more keys of one slot.")
 	}
@@ -149,6 +155,7 @@ func confirmLosses(c *base.Call) error {
 	if !f.OK() {
 		return showVanished(c, f)
 	}
+
 	slot := slices.Collect(maps.Keys(bySlot))[0]
 	lost, err := c.Member.Keys.ConfirmLoss(c.Request().Context(), c.Actor, slot, bySlot[slot], f.Text("reason"))
 	if err != nil {

@@ -36,9 +36,12 @@ func reportKeyAgain(c *base.Call) error {
 // acceptKeys accepts the selected keys of a list. Each is named by its fingerprint and its slot.
 func acceptKeys(c *base.Call) error {
 	f := c.ReadForm("accept")
-	keys, path, list := f.Values["key"], "/coverage", NewCoveragePage
+	keys := f.Values["key"]
+	path := "/coverage"
+	list := NewCoveragePage
 	if f.Text("list") == "/keys" {
-		path, list = "/keys", NewKeysPage
+		path = "/keys"
+		list = NewKeysPage
 	}
 	if len(keys) == 0 {
 		f.Fail("", "Select at least one key.")
@@ -46,12 +49,14 @@ func acceptKeys(c *base.Call) error {
 	if len(keys) > base.CoverageRows {
 		f.Fail("", "At most %d keys can be accepted at once.", base.CoverageRows)
 	}
+
 	if f.Text("reason") == "" {
 		f.Fail("reason", "Enter a reason, so that others can later see why the keys stay there.")
 	}
 	if !f.OK() {
 		return showKeyList(c, list, path, f)
 	}
+
 	for i, name := range keys {
 		fp, slot, _ := strings.Cut(name, " ")
 		if err := c.Member.Keys.Accept(c.Request().Context(), c.Actor, slot, fp, f.Text("reason")); err != nil {
@@ -64,5 +69,6 @@ func acceptKeys(c *base.Call) error {
 			return showKeyList(c, list, path, f)
 		}
 	}
+
 	return c.Done(path, fmt.Sprintf("Accepted: %s %s there.", words.Plural(len(keys), "key"), map[bool]string{true: "stays", false: "stay"}[len(keys) == 1]))
 }

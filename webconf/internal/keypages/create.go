@@ -81,10 +81,12 @@ func NewKeyForm(s *cluster.State, k KeyForm, offer issuing.Offer, f *base.Form) 
 		}
 		v.Types = addChoice(v.Types, base.Choice{Value: t.Name, Words: t.Words, Chosen: t.Name == proposed})
 	}
+
 	free := slices.IndexFunc(offer.PIVSlots, func(s issuing.PIVSlot) bool { return s.Replaces == "" })
 	for i, s := range offer.PIVSlots {
 		v.PIVSlots = append(v.PIVSlots, base.Choice{Value: s.Name, Words: s.Name + ": " + cmp.Or(s.Holds, "free"), Chosen: i == free})
 	}
+
 	v.Warned = f.Error("anyway") != "" || f.Value("anyway") != ""
 	if taken, is := errors.AsType[*issuing.ReplaceError](f.Cause()); is {
 		v.Replace = &taken.PIVSlot
@@ -98,10 +100,12 @@ func newKeySyncNote(s *cluster.State, made issuing.Created) string {
 	unable := slices.DeleteFunc(slices.Sorted(maps.Keys(slot.Seats)), func(node string) bool {
 		return node == made.Node || !coverage.Unable(s, made.Slot, node, made.Type)
 	})
+
 	var except string
 	if len(unable) > 0 {
 		except = fmt.Sprintf("It is not copied to %s, where the HSM cannot take %s keys. ", coverage.ListOf(unable), made.Type)
 	}
+
 	switch moves := slot.Sync.Moves(fsm.Held{Type: made.Type}); {
 	case len(slot.Seats)-len(unable) < 2:
 		return except
@@ -110,6 +114,7 @@ func newKeySyncNote(s *cluster.State, made issuing.Created) string {
 	case moves && slot.Sync.Mode == fsm.OnApproval:
 		return except + "The other nodes of the slot get it when a crypto officer releases it."
 	}
+
 	return except + "To copy it to the other nodes, create a package."
 }
 
@@ -119,21 +124,25 @@ func createKey(c *base.Call) error {
 	if !f.OK() {
 		return showNewKey(c, f)
 	}
+
 	c.ExtendDeadline(base.CreateTime)
 	n := issuing.NewKey{Type: f.Text("type"), Label: f.Text("label"), ID: f.Text("id"), Kind: f.Text("use"),
 		Decrypt: f.Text("decrypt") != "", Uncertified: f.Text("certificate") == "", Escrow: f.Text("escrow") != ""}
 	if issuing.IsSecret(n.Type) { // the form says so; its purpose has a default that is for key pairs
 		n.Kind = ""
 	}
+
 	d := issuing.OnDevice{NotExtractable: f.Text("not_extractable") != "", PIVSlot: f.Text("piv_slot"),
 		Replaces: f.Text("replaces"), ManagementKey: f.Secret("management_key")}
 	if warning := newKeyWarning(c, slot, n, d); warning != "" && f.Text("anyway") == "" {
 		return c.ShowAgain(f, "anyway", acts.Refuse("%s", warning), showNewKey)
 	}
+
 	made, err := c.Member.Issuing.CreateWith(c.Request().Context(), c.Actor, slot, n, d)
 	if err != nil {
 		return c.ShowAgain(f, newKeyField(err, d), err, showNewKey)
 	}
+
 	note := fmt.Sprintf("The key %s was created on %s.", made.Label, made.Node)
 	if d.NotExtractable {
 		note += " Keyferry can neither copy it nor back it up."
@@ -145,6 +154,7 @@ func createKey(c *base.Call) error {
 		WarnOfEscrow(c, made.Fingerprint)
 		note = strings.TrimSpace(note + " " + newKeySyncNote(c.Member.State(), made))
 	}
+
 	if n.Uncertified || issuing.IsSecret(n.Type) {
 		return c.Done(paths.Key(slot, made.Fingerprint), note)
 	}

@@ -53,11 +53,13 @@ func showKeyForm(c *base.Call, name string, f *base.Form, prepare func(slot stri
 	s := c.Glance()
 	k := KeyForm{Slot: c.Param("label"), Node: s.Node, Escrow: s.State.Escrow.ActiveMaster() != "" && s.State.Slots[c.Param("label")].Domain.ID == ""}
 	elsewhere := func(slot string) string {
-		if node := ActiveOn(s, slot, coverage.TakesPart(s.State.Slots[slot])); !slices.Contains(OpenSlots(s), slot) {
+		node := ActiveOn(s, slot, coverage.TakesPart(s.State.Slots[slot]))
+		if !slices.Contains(OpenSlots(s), slot) {
 			return node
 		}
 		return ""
 	}
+
 	if k.Slot != "" {
 		if node := elsewhere(k.Slot); node != "" && f.OK() {
 			return c.SeeOther(paths.On(node, paths.Slot(k.Slot)+"/"+name))
@@ -68,9 +70,11 @@ func showKeyForm(c *base.Call, name string, f *base.Form, prepare func(slot stri
 		k.Slots = []string{k.Slot}
 		return c.Show(draw(k))
 	}
+
 	if slot := f.Value("slot"); c.Request().Method == http.MethodGet && elsewhere(slot) != "" { // or the form would propose another slot
 		return c.SeeOther(paths.On(elsewhere(slot), paths.Slot(slot)+"/"+name))
 	}
+
 	var own []string
 	for _, slot := range slices.Sorted(maps.Keys(s.State.Slots)) {
 		switch node := elsewhere(slot); {
@@ -89,9 +93,10 @@ func showKeyForm(c *base.Call, name string, f *base.Form, prepare func(slot stri
 			}
 		}
 	}
+
 	for _, slot := range own {
 		path := paths.Slot(slot) + "/" + name
-		if c.Request().Method == http.MethodGet && (slot == f.Value("slot") || len(own) == 1 && len(k.Slots) == 0) {
+		if c.Request().Method == http.MethodGet && (slot == f.Value("slot") || (len(own) == 1 && len(k.Slots) == 0)) {
 			return c.SeeOther(path)
 		}
 		k.Others = append(k.Others, OtherSlot{slot, "Keyferry cannot copy its keys, so it has its own form.", path})
@@ -129,7 +134,9 @@ func addChoice(list []base.Choice, c base.Choice) []base.Choice {
 func (k KeyForm) page(name, title string, f *base.Form, data any) base.Page {
 	p := base.Page{Name: name, Title: title, Nav: "/keys", Form: f, Data: data}
 	if k.Slot != "" {
-		p.Nav, p.Guide, p.Crumbs = "/slots", "keys-and-certificates", []base.Crumb{{Text: "Slot " + k.Slot, Path: paths.Slot(k.Slot)}}
+		p.Nav = "/slots"
+		p.Guide = "keys-and-certificates"
+		p.Crumbs = []base.Crumb{{Text: "Slot " + k.Slot, Path: paths.Slot(k.Slot)}}
 	}
 	return p
 }

@@ -43,7 +43,8 @@ func showImportKey(c *base.Call, f *base.Form) error {
 func NewImportKeyPage(s *cluster.State, k KeyForm, transports map[string]string, f *base.Form) base.Page {
 	k.Kinds = k.kinds(s, func(slot cluster.Slot) []base.Choice { return importKinds(slot, f.Value("use")) })
 	p := k.page("importkey", "Import key", f, importKeyView{k, transports, keyFileFields, MaxKeyCertificates})
-	if p.Guide = "import-a-key#1-import-the-file"; len(k.Slots) > 0 {
+	p.Guide = "import-a-key#1-import-the-file"
+	if len(k.Slots) > 0 {
 		p.Script = base.ImportKeyScript
 	}
 	return p
@@ -65,13 +66,15 @@ func importKey(c *base.Call) error {
 	if !f.OK() {
 		return showImportKey(c, f)
 	}
+
 	b := issuing.BroughtKey{NewKey: issuing.NewKey{Label: f.Text("label"), Kind: f.Text("use"), Escrow: f.Text("escrow") != ""}}
 	for name, to := range map[string]*[]byte{"ephemeral": &b.Ephemeral, "package_key": &b.PackageKey, "blob": &b.Blob, "public": &b.Public} {
 		var err error
-		if *to, err = base64.StdEncoding.DecodeString(f.Secret(name)); err != nil || len(*to) == 0 && name != "ephemeral" || len(*to) > hsm.MaxWrapped {
+		if *to, err = base64.StdEncoding.DecodeString(f.Secret(name)); err != nil || (len(*to) == 0 && name != "ephemeral") || len(*to) > hsm.MaxWrapped {
 			return httperr.Invalid("the form has no encrypted key: allow JavaScript for this page, or use \"keyferry keys import\" on the node")
 		}
 	}
+
 	certificates := ReadKeyCertificates(f.Secret("certificates"), b.Public)
 	if certificates.Own != nil {
 		kind := issuing.KindFor(certificates.Own, b.Kind)
@@ -81,9 +84,11 @@ func importKey(c *base.Call) error {
 		}
 		b.Kind = kind
 	}
+
 	if key, ok := uncertifiedKey(c, slot, b); ok && certificates.Own != nil {
 		return finishKeyImport(c, key, fmt.Sprintf("The key %s is already on %s.", key.Label, key.Node), certificates, f.Secret("others"))
 	}
+
 	made, err := c.Member.Issuing.Bring(c.Request().Context(), c.Actor, slot, b)
 	if err != nil {
 		return c.ShowAgain(f, issuing.Field(err), err, showImportKey)
@@ -110,6 +115,7 @@ func finishKeyImport(c *base.Call, key issuing.Created, note string, certificate
 	case stored > 1:
 		note += fmt.Sprintf(" The %d certificates of its chain were imported.", stored)
 	}
+
 	if others != "0" && others != "" {
 		left = append(left, "The file also contains other data, such as a secret key, a request or a CRL, which was not imported.")
 	}

@@ -48,17 +48,21 @@ func (k keyCertificates) store(c *base.Call, key issuing.Created) (stored int, l
 	if k.Own == nil {
 		return 0, append(left, fmt.Sprintf("No certificate was imported, because none in the file is for this key: %s.", subjects(k.All)))
 	}
+
 	var file []byte
 	for _, cert := range k.All {
 		file = append(file, cert.PEM()...)
 	}
+
 	if err := c.Member.Issuing.Import(c.Request().Context(), c.Actor, key.Slot, key.Fingerprint, file); err != nil {
 		return 0, append(left, "The certificates in the file were not imported. "+words.Sentence(c.Explain(err).Message))
 	}
+
 	status, err := c.Member.Issuing.Status(c.Request().Context(), key.Slot, key.Fingerprint)
 	if err != nil {
 		return 0, append(left, "It is not known which certificates were imported. "+words.Sentence(c.Explain(err).Message))
 	}
+
 	rest := slices.DeleteFunc(slices.Clone(k.All), func(cert *certs.Certificate) bool {
 		return slices.ContainsFunc(status.Chain, func(held issuing.Certificate) bool { return held.SHA256 == cert.SHA256() })
 	})

@@ -89,19 +89,23 @@ func newKeyTable[Row any](s *situation.Situation, r KeyRequest, keys keylist.Lis
 	for _, c := range situation.KeyChoices {
 		t.Choices = append(t.Choices, base.Choice{Value: c.Word, Words: c.Text})
 	}
+
 	acceptable := func(k keylist.Key) bool { return k.Stuck() && r.May(fsm.MayManageKeys, k.Slot) }
 	if t.Picks = slices.ContainsFunc(shown.Rows, acceptable); t.Picks {
 		shown.Headings = slices.Insert(shown.Headings, 0, listing.Heading{Title: "Select", Class: "pick"})
 	}
+
 	t.List = listing.Map(shown, func(k keylist.Key) Row {
 		start := keyRowStart{KeyCoverage: k.KeyCoverage, Copies: keylist.CopiesOf(s, k.KeyCoverage)}
-		if value := k.Key.Fingerprint + " " + k.Slot; acceptable(k) {
+		value := k.Key.Fingerprint + " " + k.Slot
+		if acceptable(k) {
 			start.Pick = &keyCheckbox{value, r.form.Has("key", value)}
 		} else if t.Picks {
 			start.Pick = &keyCheckbox{}
 		}
 		return row(start)
 	})
+
 	return t
 }
 

@@ -55,6 +55,7 @@ func showNewPackage(c *base.Call, slot, text string, f *base.Form) error {
 			v.Elsewhere = append(v.Elsewhere, name)
 		}
 	}
+
 	var p *coverage.Plan
 	if p, v.Problem = planPackage(c, slot); p != nil {
 		v.SetPlan(*p, text)
@@ -86,7 +87,8 @@ func planPackage(c *base.Call, slot string) (*coverage.Plan, string) {
 
 // SetPlan sets the plan, and those of its keys that match text.
 func (v *NewPackageForm) SetPlan(p coverage.Plan, text string) {
-	v.Plan, v.Text = &p, text
+	v.Plan = &p
+	v.Text = text
 	for _, k := range p.Keys {
 		if k.Problem != "" {
 			v.Stuck++
@@ -94,7 +96,8 @@ func (v *NewPackageForm) SetPlan(p coverage.Plan, text string) {
 		if !situation.KeyMatches(k.Key, text) {
 			continue
 		}
-		if v.Matches++; v.Matches <= PlannedRows {
+		v.Matches++
+		if v.Matches <= PlannedRows {
 			v.Keys = append(v.Keys, plannedRow{k, p.Stays(k)})
 		}
 	}
@@ -122,10 +125,12 @@ func createCertificatePackage(c *base.Call) error {
 
 func createPackage(c *base.Call) error {
 	f := c.ReadForm("make")
-	slot, text := f.Value("slot"), f.Text("text")
+	slot := f.Value("slot")
+	text := f.Text("text")
 	if len(f.Values["to"]) == 0 {
 		f.Fail("to", "Choose at least one node to receive the package.")
 	}
+
 	keys := f.Values["key"]
 	switch which := f.Value("which"); {
 	case which == "ticked" && len(keys) == 0:
@@ -136,6 +141,7 @@ func createPackage(c *base.Call) error {
 			f.Fail("key", "%s", words.Sentence(err.Error()))
 		}
 	}
+
 	if f.OK() {
 		job, err := c.Member.Sync.Build(c.Request().Context(), c.Actor, slot, f.Values["to"], keys...)
 		if err == nil {
@@ -145,6 +151,7 @@ func createPackage(c *base.Call) error {
 			return err
 		}
 	}
+
 	return showNewPackage(c, slot, text, f)
 }
 
@@ -163,15 +170,18 @@ func matchingKeys(c *base.Call, slot, text string) (keys []string, err error) {
 	if text == "" {
 		return nil, nil
 	}
+
 	p, problem := planPackage(c, slot)
 	if p == nil {
 		return nil, errors.New(problem)
 	}
+
 	for _, k := range p.Keys {
 		if situation.KeyMatches(k.Key, text) && p.Stays(k) == "" {
 			keys = append(keys, k.Key.Fingerprint)
 		}
 	}
+
 	if len(keys) == 0 {
 		return nil, fmt.Errorf("no key that matches %q can be copied", text)
 	}

@@ -34,6 +34,7 @@ func passOn(c *base.Call, s coverage.Staged) error {
 	if err := c.Authorize(fsm.MaySynchronize, s.Header.Slot); err != nil {
 		return err
 	}
+
 	for _, node := range s.Header.Receivers {
 		if node == c.Member.Name() {
 			continue
@@ -44,6 +45,7 @@ func passOn(c *base.Call, s coverage.Staged) error {
 			c.Warn("The upload to " + node + " has not succeeded. " + failureReason(c, r))
 		}
 	}
+
 	return c.Done(paths.Package(s.SHA256)+"/receivers", "The package has been uploaded. Check the preview before you import it.")
 }
 
@@ -93,7 +95,8 @@ func previewOn(c *base.Call, node, digest string) receiverPreview {
 	p := receiverPreview{Node: node}
 	answer, err := c.AskNode(node, forward.Request{Method: http.MethodGet, URI: paths.Package(digest) + "?" + previewParam}, nil)
 	if answer.Page == nil {
-		p.Missing, p.Problem = true, failureReason(c, forward.ResultOf(node, answer, err))
+		p.Missing = true
+		p.Problem = failureReason(c, forward.ResultOf(node, answer, err))
 	} else if json.Unmarshal(answer.JSON, &p) != nil {
 		p.Problem = "This node runs an older version. Import the package on its own page."
 	}
@@ -105,16 +108,21 @@ func receiversPage(c *base.Call) error {
 	if err != nil {
 		return err
 	}
-	v, offers := ReceiversView{Row: own.Row}, map[string]base.NodeOffer{}
+
+	v := ReceiversView{Row: own.Row}
+	offers := map[string]base.NodeOffer{}
 	for _, node := range own.Row.Receivers {
 		p := own.OfReceiver()
 		if node != own.Node {
 			p = previewOn(c, node, own.Row.SHA256)
 		}
-		if v.Receivers = append(v.Receivers, p); (PackageView{Preview: p.Preview}).CanImport() {
-			v.CanImport, offers[node] = true, base.NodeOffer{Selected: true}
+		v.Receivers = append(v.Receivers, p)
+		if (PackageView{Preview: p.Preview}).CanImport() {
+			v.CanImport = true
+			offers[node] = base.NodeOffer{Selected: true}
 		}
 	}
+
 	v.Nodes = c.ChooseNodes("import", func(node string) base.NodeOffer { return cmp.Or(offers[node], base.NodeOffer{Omit: true}) })
 	return c.Show(base.Page{Name: "receivers", Title: "Import preview for slot " + own.Row.Slot, Nav: "/sync", Data: v})
 }
@@ -131,9 +139,11 @@ func awaitImport(c *base.Call, started *acts.Job) error {
 	case err != nil:
 		return err
 	}
+
 	if job.Report.Unkept != "" {
 		c.Warn(c.Member.Name() + " " + words.Stopped(job.Report.Unkept))
 	}
+
 	for _, r := range job.Report.Restarts {
 		if !r.OK {
 			c.Warn(fmt.Sprintf("The restart of %s has not succeeded: %s", r.App, words.Stopped(r.Detail)))

@@ -48,7 +48,7 @@ func keyKinds(slot cluster.Slot, use func(kind string) string, chosen string) []
 	var list []base.Choice
 	for _, kind := range fsm.KeyKinds() {
 		if slot.Partition.Allows(use(kind)) {
-			list = append(list, base.Choice{Value: kind, Words: base.KindWords[kind], Chosen: kind == chosen || chosen == "" && len(list) == 0})
+			list = append(list, base.Choice{Value: kind, Words: base.KindWords[kind], Chosen: kind == chosen || (chosen == "" && len(list) == 0)})
 		}
 	}
 	return list

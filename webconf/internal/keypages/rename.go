@@ -39,12 +39,14 @@ func renameEffect(slot cluster.Slot) string {
 }
 
 func renameKeyDialog(s *cluster.State, node, slot string, key fsm.Held) base.Dialog {
-	name, path := cmp.Or(key.Label, "ID "+key.ID), paths.Key(slot, key.Fingerprint)
+	path := paths.Key(slot, key.Fingerprint)
+	name := cmp.Or(key.Label, "ID "+key.ID)
 	d := base.Dialog{Title: "Rename " + name, Nav: "/keys", Crumbs: []base.Crumb{{Text: "Key " + name, Path: path}}, Back: path,
 		Action: path + "/rename", Button: "Rename key",
 		Text: []string{fmt.Sprintf("This renames the key on %s, with its public key and its certificates. %s", node, renameEffect(s.Slots[slot])),
 			"Programs that look for the old label or ID no longer find it."},
 		Fields: []base.Input{{Name: "label", Label: "Label", Optional: key.Label == ""}, {Name: "id", Label: "ID", Hint: "In hexadecimal.", Optional: key.ID == ""}}}
+
 	var byName []string
 	for _, name := range slices.Sorted(maps.Keys(s.SigningClients)) {
 		c := s.SigningClients[name]
@@ -52,6 +54,7 @@ func renameKeyDialog(s *cluster.State, node, slot string, key fsm.Held) base.Dia
 			byName = append(byName, name)
 		}
 	}
+
 	if len(byName) > 0 {
 		d.Warning = "Clients that were granted the key by its label or ID lose it if that changes: " + words.And(byName) + ". Edit them afterwards."
 	}
@@ -80,6 +83,7 @@ func renameKey(c *base.Call) error {
 	if err != nil {
 		return err
 	}
+
 	// A name that was not edited is left out, because the cluster may list it shortened.
 	n := inventory.NewNames{Label: f.Text("label"), ID: strings.ToLower(f.Text("id"))}
 	if n.Label == strings.TrimSpace(key.Label) {
@@ -92,6 +96,7 @@ func renameKey(c *base.Call) error {
 		f.Fail("label", "Enter another label or ID.")
 		return showRename(c, f)
 	}
+
 	if err := c.Member.Keys.Rename(c.Request().Context(), c.Actor, slot, key.Fingerprint, n); err != nil {
 		field := "label"
 		if inventory.AboutID(err) {
@@ -99,6 +104,7 @@ func renameKey(c *base.Call) error {
 		}
 		return c.ShowAgain(f, field, err, showRename)
 	}
+
 	path := paths.Key(slot, key.Fingerprint)
 	if !key.Identified() { // its fingerprint derives from its names
 		path = "/keys?slot=" + url.QueryEscape(slot)

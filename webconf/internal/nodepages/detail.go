@@ -77,14 +77,17 @@ func NewNodeView(s *situation.Situation, name string, report hsms.Report, curren
 	for _, a := range s.AlertsOf(name, alerts) {
 		v.Alerts = append(v.Alerts, alertpages.NewAlertView(a))
 	}
+
 	if uptime, ok := v.Seen.Uptime(); ok {
 		v.Started = v.Seen.Last.Add(-uptime)
 	}
+
 	for _, h := range report.HSMs {
 		m := nodeModule{h, words.Mark{Tone: words.OK, Icon: "ok", Word: "Running"}}
 		switch {
 		case !v.Seen.Answers || !current:
-			m.Mark, m.Problem = unknownMark, ""
+			m.Mark = unknownMark
+			m.Problem = ""
 		case h.Disabled:
 			m.Mark = words.Mark{Tone: words.Mute, Icon: "none", Word: "Disabled"}
 		case !h.Up || slices.Contains(v.Seen.Health.Modules, h.Module): // which is more recent than the report
@@ -92,6 +95,7 @@ func NewNodeView(s *situation.Situation, name string, report hsms.Report, curren
 		}
 		v.Modules = append(v.Modules, m)
 	}
+
 	for _, app := range slices.Sorted(maps.Keys(s.State.Apps)) {
 		row := clientpages.NewApplicationRow(s, s.State.Apps[app])
 		i := slices.IndexFunc(row.Runs, func(r situation.AppState) bool { return r.Node == name })
@@ -104,5 +108,6 @@ func NewNodeView(s *situation.Situation, name string, report hsms.Report, curren
 		}
 		v.Apps = append(v.Apps, a)
 	}
+
 	return v
 }

@@ -118,13 +118,15 @@ func (d *nodeRemoval) submit(c *base.Call) error {
 }
 
 func guideRemoving(s *situation.Situation, v *nodeRemovalView) {
-	v.About, v.Still = "For a node that is no longer needed.", "Synchronize its keys first."
+	v.About = "For a node that is no longer needed."
+	v.Still = "Synchronize its keys first."
 	v.Held = slices.DeleteFunc(slices.Clone(v.Held), func(k coverage.TheftKey) bool { return len(k.Others) > 0 })
 	v.Instead = &alternative{"If it has been compromised,", "declare it stolen", nodeRemovalPath("stolen", v.Node)}
 	v.GiveUp = slices.ContainsFunc(v.Slots, func(s coverage.LossesSlot) bool { return s.Shared })
 	v.Happens = []string{"The other nodes refuse its connections, and people who are logged in on it cannot change anything.",
 		"Its vote, its tokens in slots and the trust in it are removed.", "Its HSM and the keys in it are not changed."}
-	if v.Button = "Remove node"; v.Node == s.Node {
+	v.Button = "Remove node"
+	if v.Node == s.Node {
 		v.Button, v.Cannot = "", "You are on "+v.Node+". Log in on another node to remove it."
 	}
 }
@@ -136,6 +138,7 @@ func guideReplacing(s *situation.Situation, v *nodeRemovalView) {
 	if v.Member {
 		v.Instead = &alternative{"If the node has been compromised,", "declare it stolen", nodeRemovalPath("stolen", v.Node)}
 	}
+
 	if v.Member && !v.Answers {
 		v.Button = "Remove node and create invitation"
 		v.GiveUp = slices.ContainsFunc(v.Slots, func(s coverage.LossesSlot) bool { return s.Shared })
@@ -158,44 +161,54 @@ func isReplacement(s *situation.Situation, name string) bool {
 
 // replacingSteps returns the steps of a replacement with their progress.
 func replacingSteps(s *situation.Situation, v *nodeRemovalView) []step {
-	entered, invited := v.Member && v.Answers && isReplacement(s, v.Node), false
+	entered := v.Member && v.Answers && isReplacement(s, v.Node)
+	invited := false
 	for _, i := range s.State.Invites {
-		invited = invited || !v.Member && i.Node == v.Node && i.Used == "" && s.Now.Before(i.Expires)
+		invited = invited || (!v.Member && i.Node == v.Node && i.Used == "" && s.Now.Before(i.Expires))
 	}
+
 	var missing []string                     // slots that it still needs
 	for label, slot := range s.State.Slots { // for a failed node, the slots that it had; they are forgotten once it is removed
 		if _, has := slot.Seats[v.Node]; has == (v.Member && !entered) && len(slot.Seats) > 0 {
 			missing = append(missing, label)
 		}
 	}
+
 	slices.Sort(missing)
 	gaps := slices.ContainsFunc(s.Coverage, func(k coverage.KeyCoverage) bool {
 		p, ok := k.Nodes[v.Node]
 		return ok && p != coverage.Present && p != coverage.Unknown
 	})
+
 	remove := step{Do: "Remove " + v.Node + ".", Text: "The button above does this and the next step."}
 	switch {
 	case !v.Member:
 		remove = step{Do: remove.Do, Text: "The cluster has no node with this name.", Done: true}
 	case entered:
-		remove.Text, remove.Done = "The earlier machine was removed.", true
+		remove.Text = "The earlier machine was removed."
+		remove.Done = true
 	case v.Answers:
 		remove.Text = "The node is online. Stop its daemon, then open this page again."
 	}
+
 	invite := step{Do: "Invite " + v.Node + ".", Done: entered || invited}
 	switch {
 	case !invite.Done && v.Member:
 		invite.Text = "You get the invitation when you remove the node."
 	case !invite.Done:
-		invite.Text, invite.Link, invite.Path, invite.Manages = "Create an invitation for the same name.", "Add node",
-			"/cluster/invitations?node="+url.QueryEscape(v.Node), true
+		invite.Text = "Create an invitation for the same name."
+		invite.Link = "Add node"
+		invite.Path = "/cluster/invitations?node=" + url.QueryEscape(v.Node)
+		invite.Manages = true
 	case !entered:
 		invite.Text = "There is an open invitation for this name."
 	}
+
 	labels := ""
 	if len(missing) > 0 {
 		labels = ": " + words.And(missing)
 	}
+
 	later := []step{
 		{Do: "Join the new machine to the cluster.", Done: entered,
 			Text: "Install Keyferry, write a configuration with the name " + v.Node +
@@ -207,6 +220,7 @@ func replacingSteps(s *situation.Situation, v *nodeRemovalView) []step {
 				"For each other slot, create a package for " + v.Node + " on a node that has the keys, and import it on " + v.Node + "."},
 		{Do: "Check the result.", Text: "When no keys are missing, start the applications on the new machine.", Link: "Key coverage", Path: "/coverage?show=gaps"},
 	}
+
 	for i, s := range later {
 		if s.Done {
 			later[i] = step{Do: s.Do, Done: true}
@@ -224,16 +238,20 @@ var storedCodes = map[string]string{
 func guideStolen(s *situation.Situation, v *nodeRemovalView) {
 	v.About = "For a node that has been compromised: it was stolen, or an attacker controls it."
 	v.Instead = &alternative{"If it is only broken,", "replace it", nodeRemovalPath("replace", v.Node)}
-	if v.Button = v.Title; v.Node == s.Node {
+	v.Button = v.Title
+	if v.Node == s.Node {
 		v.Button, v.Cannot = "", "You are on "+v.Node+". Log in on another node of the cluster."
 	}
-	packages, invites := "There are no pending packages.", "There are no open invitations."
+
+	packages := "There are no pending packages."
+	invites := "There are no open invitations."
 	if n := v.Packages; n > 0 {
 		packages = fmt.Sprintf("%s from it or for it %s withdrawn.", words.Plural(n, "package"), words.Are(n))
 	}
 	if n := v.Invites; n > 0 {
 		invites = fmt.Sprintf("%s %s withdrawn, because their codes may have been seen on %s.", words.Plural(n, "open invitation"), words.Are(n), v.Node)
 	}
+
 	v.Happens = []string{v.Node + " is removed from the cluster. The other nodes refuse its connections, " +
 		"and people who are logged in on it cannot change anything.",
 		"No node accepts packages from it, and its receiver keys are removed.", packages, invites,
@@ -245,6 +263,7 @@ func guideStolen(s *situation.Situation, v *nodeRemovalView) {
 	if !known {
 		codes = "Anyone who has the machine or its disk may be able to activate slots in generated mode."
 	}
+
 	v.Steps = []step{
 		{Do: "Can its slots be activated?", Text: codes},
 		{Do: "Replace the keys", Text: "in these slots and revoke their certificates."},

@@ -42,11 +42,17 @@ func Dialog(c *base.Call, f *base.Form, noun, collection, newPath string) base.D
 	} else {
 		d.Warning = "No address is allowed yet. Root must first add it to allowed_addresses in the configuration file of each node."
 	}
+
 	if name := c.Param("name"); name != "" {
-		d.Title, d.Action, d.Button = "Change "+name, collection+"/"+name, "Save changes"
+		d.Title = "Change " + name
+		d.Action = collection + "/" + name
+		d.Button = "Save changes"
 		return d
 	}
-	d.Title, d.Action, d.Button = "Add a "+noun, newPath, "Add "+noun
+
+	d.Title = "Add a " + noun
+	d.Action = newPath
+	d.Button = "Add " + noun
 	d.Fields = []base.Input{{Name: "name", Label: "Name", Hint: "Lowercase letters, digits and hyphens."}}
 	return d
 }
@@ -67,7 +73,8 @@ var secretInAddress = regexp.MustCompile(`^(\w+://)?[^/@]*:([^/]|/[^/]).*@|\?`)
 
 // Target returns the name and version that a form of Dialog is about.
 func Target(c *base.Call, f *base.Form) (name string, version *uint64, err error) {
-	if version, err = f.Version("version"); c.Param("name") == "" {
+	version, err = f.Version("version")
+	if c.Param("name") == "" {
 		version = new(uint64)
 	}
 	return cmp.Or(c.Param("name"), f.Text("name")), version, err

@@ -18,7 +18,8 @@ func TestMisplacedSecretsAreNotShownAgain(t *testing.T) {
 		{"address", "sftp://u@nas.example:22/d", true}, {"address", "/mnt/a:b@c", true}, {"smtp", "mail.example:587", true},
 	} {
 		f := base.NewForm("destination", map[string]string{c.field: c.value})
-		if dropMisplacedSecrets(f); (f.Value(c.field) == c.value) != c.stays {
+		dropMisplacedSecrets(f)
+		if (f.Value(c.field) == c.value) != c.stays {
 			t.Errorf("%s %q is shown as %q", c.field, c.value, f.Value(c.field))
 		}
 	}

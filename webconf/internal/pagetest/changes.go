@@ -37,19 +37,24 @@ func IdentitiesOf(v *situation.Situation, text string, gap func(i, j int) (cover
 			if i == j {
 				continue
 			}
+
 			if e, there := gap(i, j); there {
 				if e.Removed.IsZero() {
 					continue
 				}
-				e.Trusting, e.Trusted = name, other
+				e.Trusting = name
+				e.Trusted = other
 				ids.Edges = append(ids.Edges, e)
 				continue
 			}
+
 			n.Trusts = append(n.Trusts, other)
 			ids.Edges = append(ids.Edges, coverage.TrustEdge{Trusting: name, Trusted: other, Since: v.Now, By: "account/" + text})
 		}
+
 		ids.Nodes = append(ids.Nodes, n)
 	}
+
 	for i := range ids.Nodes {
 		for _, n := range ids.Nodes {
 			if slices.Contains(n.Trusts, ids.Nodes[i].Node) {
@@ -66,17 +71,22 @@ func MayAll(cluster.Permission, string) bool { return true }
 // Certified returns a situation in which, of every five keys, three have a certificate that has expired, expires soon or is valid for
 // long, one has a certificate that the node has not read, and one waits for its first.
 func Certified(v *situation.Situation, text string) *situation.Situation {
-	state, with := *v.State, *v
+	state := *v.State
+	with := *v
 	state.Keys, with.State, with.Coverage, with.Catalogs, with.Tasks = map[string]map[string]fsm.Inventory{}, &state, slices.Clone(v.Coverage), map[string]issuing.Catalog{}, nil
 	for label := range state.Slots {
-		held, keys := map[string]fsm.Inventory{}, map[string]fsm.Held{}
+		held := map[string]fsm.Inventory{}
+		keys := map[string]fsm.Held{}
 		for node := range state.Nodes {
 			held[node] = fsm.Inventory{Keys: keys}
 		}
-		state.Keys[label], with.Catalogs[label] = held, issuing.Catalog{}
+		state.Keys[label] = held
+		with.Catalogs[label] = issuing.Catalog{}
 	}
+
 	for i := range with.Coverage {
-		k, digest := &with.Coverage[i], fmt.Sprintf("%024x%040x", i+1, 0)
+		digest := fmt.Sprintf("%024x%040x", i+1, 0)
+		k := &with.Coverage[i]
 		if state.Keys[k.Slot] == nil {
 			continue
 		}
@@ -84,12 +94,15 @@ func Certified(v *situation.Situation, text string) *situation.Situation {
 			k.Certs, with.Tasks = 0, append(with.Tasks, issuing.Task{Slot: k.Slot, Fingerprint: k.Key.Fingerprint})
 			continue
 		}
+
 		state.Keys[k.Slot][v.Node].Keys[k.Key.Fingerprint] = fsm.Held{Fingerprint: k.Key.Fingerprint, Label: k.Key.Label, Certs: fsm.NewCerts([]string{digest})}
-		if ends := v.Now.AddDate(0, 0, []int{900, 9, -1}[i%5%3]); i%5 < 3 {
+		ends := v.Now.AddDate(0, 0, []int{900, 9, -1}[i%5%3])
+		if i%5 < 3 {
 			name := fmt.Sprint(text, " ", i+1)
 			with.Catalogs[k.Slot].Add(&issuing.Brief{SHA256: digest, Key: k.Key.Fingerprint, Subject: "CN=" + name + ",O=Example", Name: name, Serial: fmt.Sprintf("a1b%x", i+1), Due: ends.AddDate(0, 0, -30), Ends: ends})
 		}
 	}
+
 	return &with
 }
 
@@ -138,7 +151,8 @@ func SomeUse(now time.Time, node string) []signing.HourOfUse {
 	for i := range day {
 		day[i].Start = now.Truncate(time.Hour).Add(time.Duration(i+1-len(day)) * time.Hour)
 	}
-	day[0].Missing, day[1].Missing = []string{node}, []string{node}
+	day[0].Missing = []string{node}
+	day[1].Missing = []string{node}
 	day[1].Usage = signing.Usage{Signatures: 1, Took: 2 * time.Second, Slowest: 2 * time.Second}
 	day[23].Usage = signing.Usage{Signatures: 12_000, Others: 8000, Errors: 3, Took: time.Minute, Slowest: 40 * time.Millisecond}
 	return day
@@ -147,11 +161,15 @@ func SomeUse(now time.Time, node string) []signing.HourOfUse {
 // CloseSeat has a slot be closed on a node, as that node and the cluster know it.
 func CloseSeat(v *situation.Situation, label, name, mode, by string) {
 	seat := v.State.Slots[label].Seats[name]
-	seat.Mode, seat.State, seat.ClosedBy = mode, fsm.Down, by
+	seat.Mode = mode
+	seat.State = fsm.Down
+	seat.ClosedBy = by
 	v.State.Slots[label].Seats[name] = seat
 	for i := range v.Slots {
 		if name == v.Node && v.Slots[i].Label == label {
-			v.Slots[i].Mode, v.Slots[i].State, v.Slots[i].ClosedBy = mode, fsm.Down, by
+			v.Slots[i].Mode = mode
+			v.Slots[i].State = fsm.Down
+			v.Slots[i].ClosedBy = by
 		}
 	}
 }

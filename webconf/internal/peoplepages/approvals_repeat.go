@@ -35,7 +35,8 @@ func NewRequestView(v *situation.Situation, a approvals.View, form base.SavedFor
 	if r.There {
 		r.Page = v.PageOn(a.Node, "/repeat/"+url.PathEscape(a.ID)) // which may have kept the form
 	} else if a.Ready() && a.Mine {
-		r.Send, r.Fields = form.Path, form.Fields
+		r.Send = form.Path
+		r.Fields = form.Fields
 	}
 	return r
 }
@@ -94,5 +95,6 @@ func actPagePath(a approvals.View) string {
 	case kind == "slot":
 		return paths.Slot(name)
 	}
+
 	return "/identity"
 }

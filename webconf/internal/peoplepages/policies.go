@@ -38,36 +38,46 @@ func policyPage(c *base.Call) error {
 // showPolicy shows the form that changes the policy on the act in f, or else the one that adds a policy.
 func showPolicy(c *base.Call, f *base.Form) error {
 	act := base.Input{Name: "act", Label: "Action", Type: "select"}
-	s, slot, acts := c.Member.State(), f.Value("slot"), fsm.PolicyActs()
+	s := c.Member.State()
+	slot := f.Value("slot")
+	acts := fsm.PolicyActs()
 	if slot != "" {
 		if _, there := s.Slots[slot]; !there {
 			return httperr.NotFound("there is no slot %q in this cluster", slot)
 		}
 		acts = fsm.SlotPolicyActs()
 	}
+
 	for _, a := range acts {
 		if _, set := s.Policy(slot, a.Act); !set {
 			act.Choices = append(act.Choices, base.Choice{Value: a.Act, Words: words.PolicyWord(a.Act)})
 		}
 	}
+
 	slices.SortFunc(act.Choices, func(a, b base.Choice) int { return cmp.Compare(a.Words, b.Words) })
 	role := base.Input{Name: "role", Label: "Approver role", Type: "select"}
 	for _, r := range fsm.Approvers() {
 		role.Choices = append(role.Choices, base.Choice{Value: r, Words: words.RoleWord(r)})
 	}
+
 	d := base.Dialog{Title: "Add policy", Nav: "/policies", Guide: "people-and-approvals#before-you-set-a-policy", Action: "/policies", Button: "Set policy",
 		Warning: "The policy applies to everybody, including you and root on a node. " +
 			"Keep at least one more approver than it requires, because requesters cannot approve their own requests.",
 		Fields: []base.Input{act, {Name: "needs", Label: "Number of approvers", Hint: "In addition to the requester.", Type: "number", Min: 1, Max: 10}, role,
 			{Name: "signed", Label: "Require approvals signed with passkeys, so that a compromised node cannot forge them", Type: "checkbox"}}}
+
 	if slot != "" {
-		d.Title, d.Guide, d.Hidden, d.Fields = "Add policy for slot "+slot, "restrict-a-slot#give-a-slot-its-own-policies", []base.Given{{Name: "slot", Value: slot}},
-			slices.Delete(d.Fields, 2, 3)
+		d.Title = "Add policy for slot " + slot
+		d.Guide = "restrict-a-slot#give-a-slot-its-own-policies"
+		d.Hidden = []base.Given{{Name: "slot", Value: slot}}
+		d.Fields = slices.Delete(d.Fields, 2, 3)
 		d.Text = []string{"It adds to the policies of the cluster. The slot’s own officers approve: the crypto officers whose role names the slot. " +
 			"Changing or removing the policy, or giving somebody that role, then needs their approval too."}
 	}
+
 	if p, set := s.Policy(slot, f.Text("act")); set {
-		d.Title, d.Fields = "Edit policy: "+policyTitle(p.Slot, p.Act), d.Fields[1:]
+		d.Title = "Edit policy: " + policyTitle(p.Slot, p.Act)
+		d.Fields = d.Fields[1:]
 		d.Hidden = append(d.Hidden, base.Given{Name: "act", Value: p.Act},
 			base.Given{Name: "version-" + p.Act, Value: cmp.Or(f.Value("version-"+p.Act), base.VersionText(p.Version))})
 	}
@@ -87,10 +97,12 @@ func removePolicyPage(c *base.Call) error {
 	if !set {
 		return c.SeeOther("/policies")
 	}
+
 	who := "the role " + words.RoleWord(p.Role)
 	if p.Slot != "" {
 		who = "the slot’s own officers"
 	}
+
 	return c.Show(base.Dialog{Title: "Remove policy: " + policyTitle(p.Slot, p.Act), Nav: "/policies", Action: "/policies/remove",
 		Button: "Remove policy", Danger: true,
 		Text: []string{fmt.Sprintf("The action then needs no approval, unless another policy covers it. Removing the policy needs %s by %s.",
@@ -106,6 +118,7 @@ func setPolicy(c *base.Call) error {
 		f.Fail("needs", "Enter how many people must approve: a number from 1 to 10.")
 		return showPolicy(c, f)
 	}
+
 	act := f.Text("act")
 	saw, err := f.Version("version-" + act)
 	if err != nil {
@@ -114,10 +127,12 @@ func setPolicy(c *base.Call) error {
 	if saw == nil {
 		saw = new(uint64) // the page showed no policy on it
 	}
+
 	policy := &fsm.SetPolicy{Act: act, Needs: needs, Role: f.Text("role"), Replaces: saw, Signed: f.Value("signed") == "yes"}
 	if policy.Slot = f.Value("slot"); policy.Slot != "" {
 		policy.Role = fsm.CryptoOfficer
 	}
+
 	if err := c.Member.Approvals.PutPolicy(c.Request().Context(), c.Actor, policy); f.Outdated(err) {
 		f.Values = policyValues(c.Member.State(), policy.Slot, act).Values
 		return showPolicy(c, f)
@@ -134,6 +149,7 @@ func removePolicy(c *base.Call) error {
 	if err != nil {
 		return err
 	}
+
 	slot := f.Value("slot")
 	if _, err := c.Member.Cluster.Apply(c.Request().Context(), &fsm.RemovePolicy{Slot: slot, Act: act, Replaces: saw}, c.Actor); err != nil {
 		return c.ShowAgain(f, "", err, showPolicies)

@@ -81,11 +81,17 @@ func CreatedTokenPage(t TokenRow, secret, url string, ownerCA bool, err error) b
 		Links: []base.Crumb{{Text: "Back to your account", Path: "/account#tokens"}},
 		Facts: []base.SecretFact{{Name: "API token", Value: secret, Class: "code"}, {Name: "ID in the audit log", Value: t.ID, Class: "copy"},
 			{Name: "Roles", Value: words.And(t.RoleWords)}, {Name: "Valid until", Value: t.Expires.UTC().Format(time.DateOnly)}}}
-	ca, cacert, try := "", "", "Try it. If the machine does not trust the CA of this page’s certificate, add --ca-file or --cacert:"
+	ca := ""
+
+	cacert := ""
+	try := "Try it. If the machine does not trust the CA of this page’s certificate, add --ca-file or --cacert:"
 	if ownerCA {
-		ca, cacert, try = " --ca-file owner.pem", " --cacert owner.pem", "Download owner.pem to the same folder, and try it:"
+		ca = " --ca-file owner.pem"
+		cacert = " --cacert owner.pem"
+		try = "Download owner.pem to the same folder, and try it:"
 		v.Links = append([]base.Crumb{{Text: "Download owner.pem", Path: "/identity/owner.pem"}}, v.Links...)
 	}
+
 	v.Commands = []base.Given{{Name: try, Value: fmt.Sprintf("keyferry --url %s --token-file %s.token%s status", url, t.Name, ca)},
 		{Name: "With curl:", Value: fmt.Sprintf("sed 's/^/Authorization: Bearer /' %s.token |\n  curl -H @-%s %s/api/v1/status", t.Name, cacert, url)}}
 	return v.Page("API token "+t.Name, "/account", err)
@@ -96,10 +102,12 @@ func createToken(c *base.Call) error {
 	if !c.Session.Data.Fresh() {
 		return toFreshLogin(c, NewTokenPath+"?"+tokenQuery(f).Encode())
 	}
+
 	req := authn.TokenRequest{Name: f.Text("name"), Roles: rolesOf(f)}
 	if len(req.Roles) == 0 { // an empty list would mean all roles
 		f.Fail("roles", "Select at least one role.")
 	}
+
 	var err error
 	if req.Days, err = strconv.Atoi(f.Text("days")); err != nil || req.Days < 1 {
 		f.Fail("days", "Enter a number from 1 to %d.", authn.MaxTokenDays)
@@ -107,6 +115,7 @@ func createToken(c *base.Call) error {
 	if !f.OK() {
 		return showTokenForm(c, f)
 	}
+
 	token, secret, err := authn.CreateToken(c.Request().Context(), c.Member.Cluster, c.Actor, req, time.Now())
 	if secret == "" {
 		return c.ShowAgain(f, fsm.FieldOf(err), err, showTokenForm)

@@ -67,10 +67,13 @@ func NewSlotActionView(s *situation.Situation, label, action string, here bool, 
 	if err != nil {
 		return SlotActionView{}, err
 	}
-	v, offered := SlotActionView{slotData: facts, Action: action}, facts.Tokens
+
+	v := SlotActionView{slotData: facts, Action: action}
+	offered := facts.Tokens
 	if here {
 		offered = offered.Where(func(t situation.Token) bool { return t.Node == s.Node })
 	}
+
 	v.Targets = SlotActions[action].targets(offered)
 	if action == "uses" {
 		v.Uses = newUsesView(s.State, label, f)
@@ -95,7 +98,7 @@ func (v SlotActionView) Page(f *base.Form) base.Page {
 
 // actsHere reports whether the form of this request is for this node, so that no others are offered when it is shown.
 func actsHere(c *base.Call) bool {
-	return c.Via != nil || c.Request().Method == http.MethodPost && !c.Request().PostForm.Has(base.OnFormField)
+	return c.Via != nil || (c.Request().Method == http.MethodPost && !c.Request().PostForm.Has(base.OnFormField))
 }
 
 // slotActionPage returns the handler that shows one of SlotActions.
@@ -112,6 +115,7 @@ func showSlotAction(action string) func(*base.Call, *base.Form) error {
 		if SlotActions[action].Offer != nil && !actsHere(c) {
 			v.Nodes = c.ChooseNodes(action, v.Offer)
 		}
+
 		switch action {
 		case "deactivate":
 			v.findUnsaved(c.Member.Backups.UnsavedOn)
@@ -124,6 +128,7 @@ func showSlotAction(action string) func(*base.Call, *base.Form) error {
 				}
 			}
 		}
+
 		return c.Show(v.Page(f))
 	}
 }
@@ -177,6 +182,7 @@ func (v slotData) ChangeTo(mode string, tokens situation.Tokens) codeChange {
 			c.Apps = append(c.Apps, name+" on "+on.Nodes().String())
 		}
 	}
+
 	for _, t := range tokens {
 		group := append(slices.Clone(t.Same.Items()), t.Node)
 		slices.Sort(group)
@@ -209,7 +215,8 @@ type slotForm struct {
 
 // run calls act, and leads to the slot's page with the note that act returns.
 func (s slotForm) run(c *base.Call, act func(ctx context.Context, label string, f *base.Form) (done string, err error)) error {
-	label, f := c.Param("label"), c.ReadForm(s.name, s.secret...)
+	label := c.Param("label")
+	f := c.ReadForm(s.name, s.secret...)
 	done, err := act(c.Request().Context(), label, f)
 	if err != nil {
 		if s.field == "old" {
@@ -219,6 +226,7 @@ func (s slotForm) run(c *base.Call, act func(ctx context.Context, label string, 
 			return err
 		}
 	}
+
 	switch {
 	case f.OK():
 		others := slices.DeleteFunc(slices.Sorted(maps.Keys(c.Member.State().Slots[label].Seats)), func(node string) bool { return node == c.Member.Name() })
@@ -229,6 +237,7 @@ func (s slotForm) run(c *base.Call, act func(ctx context.Context, label string, 
 	case s.show != nil:
 		return s.show(c, f)
 	}
+
 	return showSlotAction(s.name)(c, f)
 }
 

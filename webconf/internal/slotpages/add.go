@@ -49,16 +49,20 @@ func newSlotOffer(s *situation.Situation, label string, modules []string, back s
 	slot := s.State.Slots[label]
 	o := SlotOffer{Slot: label, Mode: slots.UsualMode(slot.Seats, false), Module: moduleFor(slot, modules)}
 	separate := func(why string) SlotOffer {
-		o.Notes, o.Link = []string{why}, base.Crumb{Text: "Create slot", Path: "/new-slot?label=" + url.QueryEscape(label)}
+		o.Notes = []string{why}
+		o.Link = base.Crumb{Text: "Create slot", Path: "/new-slot?label=" + url.QueryEscape(label)}
 		return o
 	}
+
 	_, vacant := slot.Vacancy(s.Node)
 	switch {
 	case slot.Sync.Mode == fsm.ByDevice || sharesToken(slot):
-		o.Notes, o.Link = []string{"Its HSMs share keys themselves, so take over the token that has them."}, base.Crumb{Text: "Show tokens", Path: "/hsm"}
+		o.Notes = []string{"Its HSMs share keys themselves, so take over the token that has them."}
+		o.Link = base.Crumb{Text: "Show tokens", Path: "/hsm"}
 		return o
 	case vacant && s.State.Unfinished():
-		o.Notes, o.Link = []string{"It replaces a token of the lost cluster."}, base.Crumb{Text: "Continue restore", Path: base.RestoreFlowPath}
+		o.Notes = []string{"It replaces a token of the lost cluster."}
+		o.Link = base.Crumb{Text: "Continue restore", Path: base.RestoreFlowPath}
 		return o
 	case vacant:
 		return separate("It replaces a token that was lost before the restore.")
@@ -67,11 +71,13 @@ func newSlotOffer(s *situation.Situation, label string, modules []string, back s
 	case o.Module == "":
 		return separate("This node has several modules: choose one.")
 	}
+
 	if o.Mode == fsm.Shared {
 		o.Mode = fsm.Manual
 		o.Notes = append(o.Notes, "Custodians share the authentication code on other nodes. Choose a temporary one, and then set the custodians again. "+
 			"Until they have replaced it, it alone activates this token.")
 	}
+
 	if slot.Domain.ID != "" {
 		o.Notes = append(o.Notes, "It gets keys once it has joined the key domain, which may need the recovery code.")
 	}
@@ -130,7 +136,8 @@ func AddSlotsPageOf(v AddSlotsView, f *base.Form) base.Page {
 }
 
 func addSlotsPage(c *base.Call) error {
-	v, f := slotOffers(c), base.NewForm("add", nil)
+	v := slotOffers(c)
+	f := base.NewForm("add", nil)
 	for _, o := range v.Offers {
 		f.Values.Add("slots", o.Field())
 	}
@@ -138,7 +145,8 @@ func addSlotsPage(c *base.Call) error {
 }
 
 func addSlots(c *base.Call) error {
-	f, v := c.ReadForm("add", "code-*", "again-*"), slotOffers(c)
+	f := c.ReadForm("add", "code-*", "again-*")
+	v := slotOffers(c)
 	chosen := slices.DeleteFunc(slices.Clone(v.Offers), func(o SlotOffer) bool { return !f.Has("slots", o.Field()) })
 	switch {
 	case len(chosen) < len(f.Values["slots"]):
@@ -146,12 +154,15 @@ func addSlots(c *base.Call) error {
 	case len(chosen) == 0:
 		f.Fail("", "Select at least one slot.")
 	}
+
 	for _, o := range chosen {
 		o.checkCode(f)
 	}
+
 	if !f.OK() {
 		return c.Show(AddSlotsPageOf(v, f))
 	}
+
 	var created []string
 	for _, o := range chosen {
 		c.ExtendDeadline(base.UploadTime)
@@ -165,12 +176,14 @@ func addSlots(c *base.Call) error {
 			f.Fail("", "Slot %s: %s", o.Slot, words.Sentence(c.Explain(err).Message))
 		}
 	}
+
 	if len(created) > 0 {
 		warnOfUnfinished(c, created)
 		if err := c.Flash(fmt.Sprintf("Created %s on %s: %s.", words.Plural(len(created), "slot"), v.Node, words.And(created))); err != nil {
 			return err
 		}
 	}
+
 	if f.OK() {
 		awaitKeys(c, created)
 		return c.SeeOther("/")
@@ -210,7 +223,8 @@ func awaitKeys(c *base.Call, created []string) {
 
 // warnOfUnfinished says on the next page what the new tokens of some slots still need.
 func warnOfUnfinished(c *base.Call, created []string) {
-	me, s := c.Member.Name(), c.Member.State()
+	me := c.Member.Name()
+	s := c.Member.State()
 	var custodians, domain, admission []string
 	for _, label := range created {
 		slot := s.Slots[label]
@@ -223,6 +237,7 @@ func warnOfUnfinished(c *base.Call, created []string) {
 			domain = append(domain, label)
 		}
 	}
+
 	for _, left := range []struct {
 		labels []string
 		text   string

@@ -75,6 +75,7 @@ func showBackupCard(c *base.Call, f *base.Form) error {
 	if err != nil {
 		return err
 	}
+
 	step := cardprompt.Step{Title: "Register the card of " + a.Holder, Nav: base.CardsPath, Text: "Present the new card. Nothing on it is changed."}
 	path := base.CardsPath + "/requests/" + a.ID()
 	for _, as := range []string{spareOf, insteadOf} {
@@ -83,12 +84,14 @@ func showBackupCard(c *base.Call, f *base.Form) error {
 			break
 		}
 	}
+
 	step.Prompt = cardprompt.Complete(c, cardprompt.Prompt{Asked: &a, Button: "Register card", Path: path, Back: base.CardsPath}, f)
 	return c.Show(step.Page(f))
 }
 
 func addCard(c *base.Call) error {
-	ctx, of := c.Request().Context(), cmp.Or(c.QueryParam(spareOf), c.QueryParam(insteadOf))
+	ctx := c.Request().Context()
+	of := cmp.Or(c.QueryParam(spareOf), c.QueryParam(insteadOf))
 	asked := func() (card.Asked, error) { return backupCardRequest(c) }
 	return cardprompt.Handle(c, asked, showBackupCard, func(answer []byte) error {
 		if of == "" {
@@ -139,6 +142,7 @@ func chooseCards(c *base.Call) error {
 	if !f.OK() {
 		return showCards(c, f)
 	}
+
 	if err := c.Member.Backups.Protect(c.Request().Context(), c.Actor, need, f.Values["card"]); err != nil {
 		return c.ShowAgain(f, "need", err, showCards)
 	}

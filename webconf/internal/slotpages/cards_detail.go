@@ -50,17 +50,22 @@ func showCardDialog(c *base.Call, f *base.Form) error {
 	if err != nil {
 		return err
 	}
+
 	d, err := cardDialogs[f.Name](c.Member.State(), k)
 	if err != nil {
 		return err
 	}
+
 	if k.Backups && (f.Name == "spare" || f.Name == "replace") {
 		for _, t := range c.Glance().BackupChange().Another {
 			d.Text = append(d.Text, "Afterwards: "+t.Text)
 		}
 	}
-	d.Nav, d.Back = base.CardsPath, paths.Card(k.Check)
-	d.Action, d.Crumbs = d.Back+"/"+f.Name, []base.Crumb{{Text: k.Check, Path: d.Back}}
+
+	d.Nav = base.CardsPath
+	d.Back = paths.Card(k.Check)
+	d.Action = d.Back + "/" + f.Name
+	d.Crumbs = []base.Crumb{{Text: k.Check, Path: d.Back}}
 	return c.Show(d.Page(f))
 }
 
@@ -74,11 +79,13 @@ func handOverDialog(s *cluster.State, k custody.Card) (base.Dialog, error) {
 		d.Warning = k.Custodian + " has another card with these shares. " +
 			"It no longer counts in Keyferry afterwards, but the slots need a new authentication code to make it useless."
 	}
+
 	isOther := func(b fsm.BackupCard) bool { return b.Holder == k.Holder && b.Share > 0 && b.Check() != k.Check }
 	if k.Backups && slices.ContainsFunc(s.Backup.Cards.Known, isOther) {
 		d.Warning = strings.TrimSpace(d.Warning + " Another card of " + k.Holder +
 			" still opens backups afterwards: hand it over too, or choose the cards again without it.")
 	}
+
 	if k.ForSlots() {
 		people := []base.Choice{{Value: "", Words: "Select a person"}}
 		for _, name := range slices.Sorted(maps.Keys(s.Accounts)) {
@@ -89,6 +96,7 @@ func handOverDialog(s *cluster.State, k custody.Card) (base.Dialog, error) {
 		d.Fields = append(d.Fields, base.Input{Name: "account", Label: "Account of the new holder",
 			Hint: "Only people who have no smart card yet are listed.", Type: "select", Choices: people})
 	}
+
 	if k.Holder != "" {
 		d.Fields = append(d.Fields, base.Input{Name: "holder", Label: "Name of the new holder",
 			Hint: "For backups, the card is now registered for " + k.Holder + "."})
@@ -110,6 +118,7 @@ func removeCardDialog(s *cluster.State, k custody.Card) (base.Dialog, error) {
 	if k.Custodian == "" {
 		return base.Dialog{}, acts.Refuse("the card %s is not registered for a custodian", k.Check)
 	}
+
 	d := base.Dialog{Title: "Remove a lost card", Guide: "smart-cards#replace-a-lost-card", Button: "Remove card", Danger: true,
 		Text: []string{fmt.Sprintf("The card no longer gives the shares of %s. If it is found, %[1]s can register it again.", k.Custodian)}}
 	if len(k.Slots) > 0 {
@@ -118,12 +127,14 @@ func removeCardDialog(s *cluster.State, k custody.Card) (base.Dialog, error) {
 	if k.Backups {
 		d.Text = append(d.Text, "The card also opens the keys in backups until a security officer replaces it there.")
 	}
+
 	var locked []string
 	for _, share := range s.SharesOn(k.Point) {
 		if s.Holds(share.Slot, k.Custodian, share.Split) == nil && len(s.CardsOf(share.Share)) == 1 && s.Live(share.Slot, share.Split) <= share.Split.Threshold {
 			locked = slices.Compact(append(locked, share.Slot))
 		}
 	}
+
 	if len(locked) > 0 {
 		d.Warning = "Too few custodians are left to activate " + words.And(locked) + ". Copy the keys elsewhere before it closes."
 	}
@@ -181,6 +192,7 @@ func requestSpare(as string) func(*base.Call) error {
 		if err != nil {
 			return err
 		}
+
 		r, err := c.Member.Backups.AskCard(c.Actor, k.Holder)
 		if err != nil {
 			return err
@@ -201,9 +213,11 @@ func showPIN(c *base.Call, f *base.Form) error {
 func changeCardPIN(c *base.Call) error {
 	f := cardprompt.ReadForm(c)
 	id := cardprompt.ChosenCard(f)
-	if checkNewPIN(f); !f.OK() {
+	checkNewPIN(f)
+	if !f.OK() {
 		return showPIN(c, f)
 	}
+
 	name, err := c.Member.Cards.ChangePIN(c.Request().Context(), c.Actor, id, f.Code("pin"), f.Code("new"))
 	if err != nil {
 		field := cardprompt.PINField(f)

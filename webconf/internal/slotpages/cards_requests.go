@@ -27,7 +27,8 @@ func showCardStep(c *base.Call, f *base.Form) error {
 	if a.HandsOver() && c.Member.Custody.Cards.NeedsApproval(c.Actor, a) {
 		step.Text = "The current holder enters the PIN of the card " + card.Check(a.Cards[0]) +
 			", and keeps the card until the hand-over is approved. Both people then change the PIN."
-		prompt.Button, prompt.NewPIN = "Request approval", false
+		prompt.Button = "Request approval"
+		prompt.NewPIN = false
 	}
 	step.Prompt = cardprompt.Complete(c, prompt, f)
 	return c.Show(step.Page(f))
@@ -39,18 +40,30 @@ func CardStepOf(a card.Asked) (cardprompt.Step, cardprompt.Prompt) {
 	p := cardprompt.Prompt{Asked: &a, Path: cardprompt.RequestsPath + a.ID(), Back: "/account"}
 	switch {
 	case a.HandsOver():
-		s.Title, s.Nav, s.Guide = "Hand the card over to "+a.NewHolder(), base.CardsPath, "custodians-and-cards#hand-a-card-over"
+		s.Title = "Hand the card over to " + a.NewHolder()
+		s.Nav = base.CardsPath
+		s.Guide = "custodians-and-cards#hand-a-card-over"
 		s.Text = "The current holder enters the PIN of the card " + card.Check(a.Cards[0]) + ", and the new holder chooses another."
-		p.Button, p.NewPIN, p.Back = "Hand over", true, base.CardsPath
+		p.Button = "Hand over"
+		p.NewPIN = true
+		p.Back = base.CardsPath
 	case a.Do == card.Register:
-		s.Title, s.Text, p.Button = "Register your smart card", "Present the new card. Nothing on it is changed.", "Register card"
+		s.Title = "Register your smart card"
+		s.Text = "Present the new card. Nothing on it is changed."
+		p.Button = "Register card"
 	case a.Spare != nil:
-		s.Title, p.Button = "Confirm your spare card", "Register spare card"
+		s.Title = "Confirm your spare card"
+		p.Button = "Register spare card"
 		s.Text = "Now present a card that you have already registered. It gives your shares to the spare card " + card.Check(a.Spare) + ", which you can put away."
 	default:
-		s.Title, s.Nav, s.Text, s.Items = "Activate with your smart card", "/activate", "Your card gives your shares for these purposes only:", a.Purposes()
-		p.Button, p.Back = "Give my shares", "/activate"
+		s.Title = "Activate with your smart card"
+		s.Nav = "/activate"
+		s.Text = "Your card gives your shares for these purposes only:"
+		s.Items = a.Purposes()
+		p.Button = "Give my shares"
+		p.Back = "/activate"
 	}
+
 	return s, p
 }
 
@@ -62,6 +75,7 @@ func answerCardRequest(c *base.Call) error {
 	if a.HandsOver() {
 		return handOver(c, a)
 	}
+
 	ctx := c.Request().Context()
 	asked := func() (card.Asked, error) { return findCardRequest(c) }
 	return cardprompt.Handle(c, asked, showCardStep, func(answer []byte) error {
@@ -72,6 +86,7 @@ func answerCardRequest(c *base.Call) error {
 			}
 			return c.SeeOther(paths.Job(job.ID))
 		}
+
 		added, err := c.Member.Custody.Cards.Add(ctx, c.Actor, answer)
 		switch {
 		case err != nil:
@@ -85,11 +100,13 @@ func answerCardRequest(c *base.Call) error {
 
 // handOver records the new holder of a card, and only then changes its PIN: a hand-over that is refused leaves the card as it was.
 func handOver(c *base.Call, a card.Asked) error {
-	ctx, f := c.Request().Context(), cardprompt.ReadForm(c)
+	ctx := c.Request().Context()
+	f := cardprompt.ReadForm(c)
 	changes := !f.HasSecret("answer") && !c.Member.Custody.Cards.NeedsApproval(c.Actor, a)
 	if changes {
 		checkNewPIN(f)
 	}
+
 	asked := func() (card.Asked, error) { return findCardRequest(c) }
 	return cardprompt.AnswerWith(c, f, asked, showCardStep, func(answer []byte) error {
 		point, err := c.Member.Custody.Cards.HandOver(ctx, c.Actor, answer)

@@ -69,7 +69,10 @@ func newSlotPage(c *base.Call) error {
 }
 
 func showNewSlot(c *base.Call, f *base.Form) error {
-	ctx, s, title := c.Request().Context(), c.Glance(), "Create slot"
+	ctx := c.Request().Context()
+	s := c.Glance()
+	title := "Create slot"
+
 	n := slots.NewSlot{Label: f.Text("label"), Module: f.Text("module"), Serial: f.Text("serial")}
 	var nodes base.NodeChoice
 	if n.Serial == "" && c.QueryParam("serial") == "" && !actsHere(c) { // a token that exists is on one node
@@ -77,6 +80,7 @@ func showNewSlot(c *base.Call, f *base.Form) error {
 	} else if len(s.State.Nodes) > 1 {
 		title += " on " + s.Node
 	}
+
 	_, resumed := c.ResumedRun()
 	sent := resumed || c.Request().Method == http.MethodPost
 	var notes []string
@@ -86,26 +90,34 @@ func showNewSlot(c *base.Call, f *base.Form) error {
 			return err
 		}
 	}
+
 	v := NewSlotFormView(s, f, nodes, c.Member.Node().Modules(), base.Shown(c, c.Member.Slots.Return(ctx, n)))
-	v.Sent, v.Notes = sent, notes
+	v.Sent = sent
+	v.Notes = notes
 	if v.For, _ = presets.Named(f.Text("for")); v.For.Name != "" && v.Sets() && c.Member.Slots.UsesObstacle(c.Actor) == "" {
 		v.Uses = useChoices(f)
 	}
 	if v.Serial == "" && v.Travels == "" {
 		v.Unused = unusedTokens(c, v.For.Name)
 	}
+
 	v.HasDomain = s.State.Labeled(n.Label).Domain.ID != ""
-	if v.Hardware, v.NoDomain = c.Member.Modules.ForDomains(v.Module); len(s.State.Backup.KeyLock()) == 0 {
-		v.NoCode, v.NoDomain = true, "it needs a recovery code, which a security officer creates under Backups"
+	v.Hardware, v.NoDomain = c.Member.Modules.ForDomains(v.Module)
+	if len(s.State.Backup.KeyLock()) == 0 {
+		v.NoCode = true
+		v.NoDomain = "it needs a recovery code, which a security officer creates under Backups"
 	}
+
 	if v.Serial != "" {
 		title = "Take over token"
-		v.Seen, v.Fixed = c.Member.Slots.Shown(ctx, v.Module, v.Serial), c.Member.Slots.FixedCodes(ctx, v.Module)
+		v.Seen = c.Member.Slots.Shown(ctx, v.Module, v.Serial)
+		v.Fixed = c.Member.Slots.FixedCodes(ctx, v.Module)
 		v.Form = c.Member.Slots.CodeForm(ctx, v.Module)
 		if v.Named = c.Member.Slots.Named(v.Module); v.Named != "" { // its fields say it
 			v.Form = ""
 		}
 	}
+
 	return c.Show(base.Page{Name: "newslot", Title: title, Nav: "/slots", Form: f, Data: v})
 }
 
@@ -120,40 +132,49 @@ func OfferNewSlot(s *situation.Situation, label, node string) base.NodeOffer {
 // NewSlotFormView proposes the mode that the other nodes have, if the slot exists. An adopted token keeps its code and keys unless the
 // user chooses otherwise. A returning token gets its former mode.
 func NewSlotFormView(s *situation.Situation, f *base.Form, nodes base.NodeChoice, modules []string, back slots.Return) SlotFormView {
-	label, taken := f.Text("label"), f.Text("serial") != ""
+	label := f.Text("label")
+	taken := f.Text("serial") != ""
 	slot, there := s.State.Slots[label]
 	tokens := s.Tokens(label)
 	v := SlotFormView{Nodes: nodes, Serial: f.Text("serial"), Module: cmp.Or(f.Text("module"), back.Module),
 		Apps: slots.AppsOf(s.State, label, s.Node), Return: back,
 		Guards: tokens.Where(func(t situation.Token) bool { return !t.Generated() }).Nodes(),
 		Shared: len(tokens.In(fsm.Shared)) > 0, Covered: s.State.GuardsTravel()}
+
 	proposer := s.Node
 	for _, name := range s.Names() {
 		lost, vacant := slot.Vacancy(name)
-		if !vacant || len(nodes.Nodes) == 0 && name != s.Node {
+		if !vacant || (len(nodes.Nodes) == 0 && name != s.Node) {
 			continue
 		}
-		if v.Lost = append(v.Lost, lost); lost.Guarded() { // the proposal must not weaken any of them
+		v.Lost = append(v.Lost, lost)
+		if lost.Guarded() { // the proposal must not weaken any of them
 			proposer = name
 		}
 		if name == s.Node {
 			v.Module = cmp.Or(v.Module, lost.Module)
 		}
 	}
+
 	v.Modules = moduleChoices(s, modules, len(nodes.Nodes) > 0, v.Module)
 	usual := slots.UsualSync(s.State, label)
 	if taken || back.KeepsCode {
 		usual = fsm.ByHand
 		v.GoTo = slots.GoAtOnce(s.State, label, s.Node, v.Serial)
 	}
+
 	if there {
-		v.Travels, usual = words.TravelWords(slot.Sync), cmp.Or(slot.Sync.Mode, fsm.ByHand)
+		v.Travels = words.TravelWords(slot.Sync)
+		usual = cmp.Or(slot.Sync.Mode, fsm.ByHand)
 	} else if back.Sync != nil {
-		v.Travels, usual = words.TravelWords(*back.Sync), cmp.Or(back.Sync.Mode, fsm.ByHand)
+		v.Travels = words.TravelWords(*back.Sync)
+		usual = cmp.Or(back.Sync.Mode, fsm.ByHand)
 	}
+
 	if f.Value("sync") == "" && usual != fsm.ByDevice {
 		f.Values.Set("sync", usual)
 	}
+
 	if f.Value("mode") == "" {
 		f.Values.Set("mode", cmp.Or(back.Mode, slots.ProposedMode(slot, proposer, taken)))
 		if f.Value("mode") == fsm.Shared {
@@ -174,14 +195,17 @@ func moduleChoices(s *situation.Situation, here []string, several bool, chosen s
 			}
 		}
 	}
+
 	if len(names) < 2 {
 		return nil
 	}
+
 	slices.Sort(names[len(here):])
 	list := base.Choices(names)
 	if several {
 		return slices.Insert(list, 0, base.Choice{Words: "Default of each node"})
 	}
+
 	for i := range list {
 		list[i].Chosen = list[i].Value == chosen
 	}
@@ -223,6 +247,7 @@ func (v SlotFormView) LostNotes() (notes []string) {
 			advice = "Another mode or module needs a security officer."
 		}
 	}
+
 	if slices.ContainsFunc(v.Lost, func(lost cluster.Vacancy) bool { return lost.Mode == fsm.Shared }) {
 		notes = append(notes, "Choose manual mode and a temporary authentication code, which its custodians then replace.")
 	}
@@ -240,12 +265,14 @@ func newSlot(c *base.Call) error {
 	n := slots.NewSlot{Label: f.Text("label"), Module: f.Text("module"), Mode: f.Text("mode"), Serial: f.Text("serial"),
 		Code: f.FullCode("present"), Sync: f.Text("sync"), Domain: f.Text("domain") != "", Uses: f.Values["use"],
 		ReplaceCode: f.Text("replace_code") != "", OpenAlone: f.Text("open_alone") != "", SendKeys: f.Text("send_keys") != ""}
+
 	switch back := c.Member.Slots.Return(c.Request().Context(), n); {
 	case back.Sync != nil: // the form offered a choice only if it did not know the label yet
 		n.Sync = ""
 	case n.Serial == "" && !back.KeepsCode:
 		n.Sync = cmp.Or(n.Sync, slots.UsualSync(c.Member.State(), n.Label))
 	}
+
 	if n.Serial == "" && n.Mode == fsm.Manual {
 		n.Code = f.Code("code")
 		if err := node.CheckCode(n.Code); err != nil {
@@ -253,18 +280,21 @@ func newSlot(c *base.Call) error {
 		}
 		f.Twice("code", "again", "authentication code")
 	}
+
 	if f.Text("for") != "" {
 		checkProposed(c, f, n)
 	}
 	if !f.OK() {
 		return showNewSlot(c, f)
 	}
+
 	if err := c.Member.Slots.Create(c.Request().Context(), c.Actor, n); err != nil {
 		if f.MarkUnconfirmed(err) {
 			return showNewSlot(c, f)
 		}
 		return c.ShowAgain(f, newSlotField(n, err), err, showNewSlot)
 	}
+
 	if len(n.Uses) > 0 && !slices.Equal(n.Uses, c.Member.State().Slots[n.Label].Partition.Uses) {
 		c.Warn("Slot " + n.Label + " keeps its earlier allowed purposes.")
 	}
@@ -277,18 +307,22 @@ func newSlotNote(c *base.Call, n slots.NewSlot) string {
 	if resumed := slots.Resumed(c.Member.State(), n.Label, c.Member.Name()); resumed != "" {
 		note += " " + resumed
 	}
-	slot, onAll := c.Member.State().Slots[n.Label], len(c.Review.Nodes) == len(c.Member.State().Nodes)
+
+	slot := c.Member.State().Slots[n.Label]
+	onAll := len(c.Review.Nodes) == len(c.Member.State().Nodes)
 	if onAll && slot.Domain.ID != "" && !slot.OutsideDomain(c.Member.Name()) && !slot.Domain.HasSpare() { // no node is left to join in time
 		note += " It has a key domain, for which you should create a spare code under “Domain settings”."
 	} else if domain := slots.InDomain(c.Member.State(), n.Label, c.Member.Name(), time.Now()); domain != "" {
 		note += " " + domain
 	}
+
 	if n.Serial != "" && c.Member.Keys.Look(c.Request().Context(), n.Label) == nil {
 		s := c.Member.State()
 		if keys := len(s.Keys[n.Label][c.Member.Name()].Keys); keys > 0 && s.Slots[n.Label].Sync.Mode != fsm.Automatic {
 			note += fmt.Sprintf(" It holds %s. Other nodes get these keys only if somebody releases or copies them.", words.Plural(keys, "key"))
 		}
 	}
+
 	if v, err := c.Member.Slots.One(n.Label); err == nil && v.Waits && v.Custodians {
 		note += " It gets no keys until its custodians have taken part under “Activation”, within an hour."
 	} else if err == nil && v.Waits {

@@ -146,6 +146,7 @@ func NewSlotView(s *situation.Situation, label string, r listing.Request) (slotV
 	if err != nil {
 		return slotView{}, err
 	}
+
 	v := slotView{slotData: facts, Waiting: s.WaitingNow(label), Guests: slots.Guests(s.State, label)}
 	if v.Slot.Label != "" {
 		v.Access = s.WhoCan().Slot(label)
@@ -153,21 +154,26 @@ func NewSlotView(s *situation.Situation, label string, r listing.Request) (slotV
 	if here := v.Here(); here != nil && here.Active() {
 		v.Tasks = s.TasksOf(label, "")
 	}
+
 	for i := range s.Coverage {
 		if k := &s.Coverage[i]; k.Slot == label {
-			if v.add(s, k); v.Keys <= slotKeys {
+			v.add(s, k)
+			if v.Keys <= slotKeys {
 				v.SomeKeys = append(v.SomeKeys, k.Key)
 			}
 		}
 	}
+
 	var nodes []slotNode
 	for _, name := range s.Names() {
 		nodes = append(nodes, slotNode{name, v.Tokens.On(name)})
 	}
+
 	byState := func(a, b slotNode) int { return a.rank() - b.rank() }
 	if len(nodes) > slotNodeRows { // so that no problem is on a later page
 		slices.SortStableFunc(nodes, byState)
 	}
+
 	v.Nodes = listing.New(r, nodes, slotNodeRows, []listing.Column[slotNode]{
 		{Title: "Node", Key: "node", Compare: func(a, b slotNode) int { return cmp.Compare(a.Name, b.Name) }},
 		{Title: "State", Key: "state", Compare: byState},

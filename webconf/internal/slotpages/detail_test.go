@@ -19,6 +19,7 @@ func TestSlotOffers(t *testing.T) {
 			}
 		}
 	}
+
 	mode := func(mode string) func(*cluster.Slot) { return seats(func(s *cluster.Seat) { s.Mode = mode }) }
 	for name, c := range map[string]struct {
 		change  func(*cluster.Slot)
@@ -44,11 +45,13 @@ func TestSlotOffers(t *testing.T) {
 		c.change(&slot)
 		v.State.Slots["Slot01"] = slot
 		o := newSlotOffer(v, "Slot01", strings.Fields(c.modules), slots.Return{})
-		got, notes := o.Link.Path, strings.Join(o.Notes, " ")
+		got := o.Link.Path
+		notes := strings.Join(o.Notes, " ")
 		if got == "" {
 			got = o.Mode + " " + o.Module
 		}
-		if got != c.want || !strings.Contains(notes, c.note) || c.note == "" && notes != "" {
+
+		if got != c.want || !strings.Contains(notes, c.note) || (c.note == "" && notes != "") {
 			t.Errorf("%s: %s, %q", name, got, notes)
 		}
 	}

@@ -67,7 +67,7 @@ func (v domainView) Confirms() bool {
 // Offers reports whether the page offers a step: it is possible, and no other form is shown.
 func (v domainView) Offers(step string) bool {
 	_, possible := v.Needs[step]
-	return possible && (v.Step == "" || v.Step == domains.Join && !domains.ChangesToken(step))
+	return possible && (v.Step == "" || (v.Step == domains.Join && !domains.ChangesToken(step)))
 }
 
 // Title and Text describe the form.
@@ -113,7 +113,8 @@ func showDomain(c *base.Call, f *base.Form) error {
 
 // newSpareCode shows a new spare code, once. It is typed back on another page, so that it cannot be copied from this one.
 func newSpareCode(c *base.Call) error {
-	label, f := c.Param("label"), c.ReadForm("domain")
+	label := c.Param("label")
+	f := c.ReadForm("domain")
 	code, err := c.Member.Domains.NewSpare(c.Request().Context(), c.Actor, label)
 	if err != nil {
 		return err
@@ -123,9 +124,11 @@ func newSpareCode(c *base.Call) error {
 }
 
 func holdCeremony(c *base.Call) error {
-	label, f := c.Param("label"), c.ReadForm("domain", "recovery", "previous", "spare", "officer")
+	label := c.Param("label")
+	f := c.ReadForm("domain", "recovery", "previous", "spare", "officer")
 	q := domains.Request{Step: f.Text("step"), Code: f.Code("recovery"), Previous: f.Code("previous"), Officer: f.Code("officer"),
 		Spare: f.Code("spare"), Confirm: f.Text("confirm") != ""}
+
 	v, err := c.Member.Domains.Run(c.Request().Context(), c.Actor, label, q)
 	switch {
 	case f.MarkUnconfirmed(err):
@@ -135,6 +138,7 @@ func holdCeremony(c *base.Call) error {
 	case v.Cards != nil:
 		return c.SeeOther(domainCardsPath(label, v.Cards.ID))
 	}
+
 	return c.Done(paths.Domain(label), fmt.Sprintf(domainSteps[q.Step].done, label))
 }
 
@@ -186,6 +190,7 @@ func (d slotData) DomainTrouble() string {
 	if d.Slot.Domain.ID == "" {
 		return ""
 	}
+
 	v := domains.ViewOf(d.s.State, d.Slot.Label)
 	for _, t := range v.Tokens {
 		if !t.Joined {
@@ -195,6 +200,7 @@ func (d slotData) DomainTrouble() string {
 			return "It does not protect all keys on " + t.Node + "."
 		}
 	}
+
 	if !v.Opens {
 		return "It must be relocked."
 	}

@@ -29,25 +29,34 @@ func isolationDialog(slot cluster.Slot, a fsm.Audience) base.Dialog {
 	d := base.Dialog{Nav: "/slots", Crumbs: []base.Crumb{{Text: slot.Label, Path: path}}, Guide: "restrict-a-slot#isolate-a-slot",
 		Action: path + "/isolation", Back: path}
 	if slot.Isolated {
-		d.Title, d.Button, d.Danger, d.Hidden = "End isolation of "+slot.Label, "End isolation", true, []base.Given{{Name: "isolated", Value: "no"}}
+		d.Title = "End isolation of " + slot.Label
+		d.Button = "End isolation"
+		d.Danger = true
+		d.Hidden = []base.Given{{Name: "isolated", Value: "no"}}
 		d.Text = []string{"Everybody with a role will see this slot with its keys, certificates, clients, requests and jobs, and all its past audit entries."}
 		if len(a.Excluded) > 0 {
 			d.Warning = "Roles for all slots will include it. These accounts gain access: " + words.And(a.Excluded) + "."
 		}
 		return d
 	}
-	d.Title, d.Button, d.Hidden = "Isolate slot "+slot.Label, "Isolate slot", []base.Given{{Name: "isolated", Value: "yes"}}
+
+	d.Title = "Isolate slot " + slot.Label
+	d.Button = "Isolate slot"
+	d.Hidden = []base.Given{{Name: "isolated", Value: "yes"}}
 	d.Text = []string{"Only security officers, auditors and people whose role names this slot will see it, with its keys, certificates, " +
 		"clients, requests, jobs and audit entries. Applications and clients keep working."}
+
 	if len(a.Members) > 0 {
 		d.Text = append(d.Text, "These accounts have a role that names it: "+words.And(a.Members)+".")
 	} else {
 		d.Warning = "No role names this slot yet, so nobody can activate it or work with its keys in WebConf until you give somebody one. "
 	}
+
 	if len(a.Excluded) > 0 {
 		d.Text = append(d.Text, "A role for all slots will no longer include it. These accounts and their API tokens can then no longer work with it: "+
 			words.And(a.Excluded)+".")
 	}
+
 	split, _ := slot.Newest()
 	if outside := slices.DeleteFunc(split.Holders(), func(name string) bool { return slices.Contains(a.Members, name) }); len(outside) > 0 {
 		d.Warning += "These custodians need a role that names the slot, or they cannot help to activate it: " + words.And(outside) + "."
@@ -56,11 +65,14 @@ func isolationDialog(slot cluster.Slot, a fsm.Audience) base.Dialog {
 }
 
 func setIsolation(c *base.Call) error {
-	label, f := c.Param("label"), c.ReadForm("isolation")
+	label := c.Param("label")
+	f := c.ReadForm("isolation")
 	if !f.Has("isolated", "yes") && !f.Has("isolated", "no") {
 		return httperr.Invalid("the form does not say whether to isolate the slot")
 	}
-	cmd, done := &fsm.SetIsolation{Slot: label, Isolated: f.Has("isolated", "yes")}, "Slot %s is now isolated."
+
+	cmd := &fsm.SetIsolation{Slot: label, Isolated: f.Has("isolated", "yes")}
+	done := "Slot %s is now isolated."
 	if _, err := c.Member.Cluster.Apply(c.Request().Context(), cmd, c.Actor); err != nil {
 		return c.ShowAgain(f, "", err, showIsolation)
 	}

@@ -38,16 +38,19 @@ func (v SlotActionView) ModeChoices(f *base.Form) []modeChoice {
 		for _, t := range v.Targets {
 			why := obstacleTo(mode, t)
 			if c.Off = why != ""; !c.Off {
-				c.Note, possible = "", append(possible, i)
+				c.Note = ""
+				possible = append(possible, i)
 				break
 			}
 			if c.Note == "" || c.Note == currentMode {
 				c.Note = why
 			}
 		}
+
 		c.Checked = c.Checked && !c.Off
 		list = append(list, c)
 	}
+
 	if len(possible) == 1 {
 		list[possible[0]].Checked = true
 	}
@@ -81,14 +84,18 @@ func setMode(c *base.Call) error {
 	if c.Request().PostForm.Has("repair") {
 		s.show = showSlotToken
 	}
+
 	return s.run(c, func(ctx context.Context, label string, f *base.Form) (string, error) {
 		here, err := c.Member.Slots.One(label)
 		if err != nil {
 			return "", err
 		}
-		mode, old := f.Text("mode"), f.FullCode("old")
+
+		mode := f.Text("mode")
+		old := f.FullCode("old")
 		done := fmt.Sprintf("The authentication code of slot %s is now stored on %s. The slot is activated automatically after every restart.", label,
 			c.Member.Name())
+
 		switch mode {
 		case "":
 			f.Fail("mode", "Choose an authentication mode.")
@@ -105,13 +112,16 @@ func setMode(c *base.Call) error {
 				old = nil
 			}
 		}
+
 		if !f.OK() {
 			return "", nil
 		}
+
 		unchanged := fmt.Sprintf("Slot %s was already in %s mode on %s. The node keeps its own authentication code.", label, slots.ModeName(mode), c.Member.Name())
 		if mode == fsm.Manual && f.Secret("new") != "" {
 			unchanged += " The new authentication code that you entered was not set there."
 		}
+
 		err = c.Member.Slots.SetMode(ctx, c.Actor, label, mode, old, f.Code("new"))
 		if same, _ := errors.AsType[slots.SameModeError](err); same.Settled && c.Answer != nil {
 			c.Answer.Unchanged = unchanged // only a page of results shows this in place of the refusal

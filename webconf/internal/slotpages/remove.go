@@ -57,13 +57,14 @@ func RemovedSlots(s *situation.Situation, list []slots.Removed) (rows []removedS
 		for _, t := range r.Tokens {
 			_, member := s.State.Nodes[t.Node]
 			_, seated := s.State.Slots[r.Slot].Seats[t.Node]
-			hasCode := t.KeepsCode || t.Mode == fsm.Manual || t.Mode == fsm.Generated && t.Node != s.Node // which only that node knows for sure
+			hasCode := t.KeepsCode || t.Mode == fsm.Manual || (t.Mode == fsm.Generated && t.Node != s.Node) // which only that node knows for sure
 			if member && !seated && hasCode && t.Serial != "" && t.NowIn == "" {
 				row.Again = append(row.Again, base.Crumb{Text: t.Node, Path: s.PageOn(t.Node, base.TakeTokenPath(t.Module, t.Serial, r.Slot))})
 			}
 		}
 		rows = append(rows, row)
 	}
+
 	return rows
 }
 
@@ -72,7 +73,9 @@ func partitionWords(p cluster.Partition) []string {
 	if p.Version == 0 {
 		return nil
 	}
-	uses, accounts := "none", p.Accounts
+
+	uses := "none"
+	accounts := p.Accounts
 	if len(p.Uses) > 0 {
 		var list []string
 		for _, use := range p.Uses {
@@ -80,6 +83,7 @@ func partitionWords(p cluster.Partition) []string {
 		}
 		uses = strings.Join(list, ", ")
 	}
+
 	if p.Accounts == fsm.SelectedAccounts {
 		if accounts = words.And(p.Selected); accounts == "" {
 			accounts = fsm.NoAccounts

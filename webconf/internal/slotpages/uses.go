@@ -38,6 +38,7 @@ func newUsesView(s *cluster.State, label string, f *base.Form) *usesView {
 		}
 		values = shown
 	}
+
 	u := &usesView{Values: values, Uses: useChoices(values)}
 	for _, name := range slices.Sorted(maps.Keys(s.Accounts)) {
 		works := slices.ContainsFunc(s.Accounts[name].Roles, func(r cluster.RoleGrant) bool {
@@ -47,6 +48,7 @@ func newUsesView(s *cluster.State, label string, f *base.Form) *usesView {
 			u.Accounts = append(u.Accounts, base.Choice{Value: name, Words: name, Chosen: values.Has("account", name)})
 		}
 	}
+
 	return u
 }
 
@@ -88,11 +90,13 @@ func (v slotData) AllowedAccounts() string {
 // setUses changes the uses and accounts of a slot. Of two concurrent changes, the second is refused and shows the current values.
 func setUses(c *base.Call) error {
 	label := c.Param("label")
-	f, show := c.ReadForm("uses"), showSlotAction("uses")
+	f := c.ReadForm("uses")
+	show := showSlotAction("uses")
 	saw, err := f.Version("version")
 	if err != nil {
 		return err
 	}
+
 	q := &fsm.SetPartition{Slot: label, Name: f.Text("name"), Uses: f.Values["use"], Accounts: f.Text("accounts"), Replaces: saw}
 	if q.Accounts == fsm.SelectedAccounts {
 		if q.Selected = f.Values["account"]; len(q.Selected) == 0 {
@@ -100,6 +104,7 @@ func setUses(c *base.Call) error {
 			return show(c, f)
 		}
 	}
+
 	_, err = c.Member.Slots.SetPartition(c.Request().Context(), c.Actor, q)
 	switch {
 	case err == nil:

@@ -42,7 +42,9 @@ func (v WrappingKeyView) Page(f *base.Form) base.Page {
 }
 
 func setWrappingKey(c *base.Call) (err error) {
-	ctx, label, f := c.Request().Context(), c.Param("label"), c.ReadForm("wrapping")
+	ctx := c.Request().Context()
+	label := c.Param("label")
+	f := c.ReadForm("wrapping")
 	done := "The wrapping key is chosen. Each token now tests whether it has it."
 	if f.Has("none", "yes") {
 		done = "The slot no longer uses a wrapping key."

@@ -30,6 +30,7 @@ ends automatically when its cause is gone.`,
 			return nil
 		},
 	}
+
 	c.Flags().BoolVar(&check, "check", false, "exit with status 3 if there is a problem or a warning")
 	base.AddVerb(c, "list", c.Short)
 	return c
@@ -41,6 +42,7 @@ func alertRows(list []situation.Problem, row func(...any)) {
 	if len(list) == 0 {
 		row("No alerts.")
 	}
+
 	var first situation.Problem // of the alert
 	for _, p := range list {
 		if p.PartOf == "" || p.PartOf != first.ID {

@@ -30,12 +30,14 @@ func notificationsTable(o notify.Overview, row func(...any)) {
 		row(`There are no recipients. Add one with "keyferry notifications recipients create".`)
 		return
 	}
+
 	at := func(t time.Time) string {
 		if t.IsZero() {
 			return "-"
 		}
 		return t.UTC().Format(time.RFC3339)
 	}
+
 	row("RECIPIENT", "LAST DELIVERY", "WAITING", "FAILURES", "NEXT ATTEMPT")
 	for _, r := range o.Recipients {
 		next := at(r.Next)
@@ -44,6 +46,7 @@ func notificationsTable(o notify.Overview, row func(...any)) {
 		}
 		row(r.Name, at(r.Delivered), r.Waiting, r.Failures, next)
 	}
+
 	row()
 	row("RECIPIENT", "NODE", "KIND", "SENDS TO", "LAST ATTEMPT")
 	for _, r := range o.Recipients {
@@ -58,14 +61,17 @@ func notificationsTable(o notify.Overview, row func(...any)) {
 			}
 			row(r.Name, out.Node, out.Kind, out.Where, last)
 		}
+
 		for _, node := range r.Offline {
 			row(r.Name, node, "-", "-", "the node is offline")
 		}
 	}
+
 	if len(o.Notices) > 0 {
 		row()
 		row("ID", "BEGAN", "STATE", "PROBLEM OR REQUEST")
 	}
+
 	for _, n := range o.Notices {
 		row(n.ID, at(n.Began), n.State(), n.Text)
 	}
@@ -86,6 +92,7 @@ The exit status is 0 only if every recipient has accepted the message.`,
 			if len(args) == 1 {
 				q.Recipient = args[0]
 			}
+
 			results, err := api.TestNotifications.Call(c.Context(), a.Client(), q)
 			if err := a.Show(results, err, func(row func(...any)) {
 				row("RECIPIENT", "FROM", "RESULT")
@@ -99,6 +106,7 @@ The exit status is 0 only if every recipient has accepted the message.`,
 			}); err != nil {
 				return err
 			}
+
 			if slices.ContainsFunc(results, func(r notify.TestResult) bool { return !r.Delivered }) {
 				return errors.New("not every recipient has accepted the test message")
 			}

@@ -27,6 +27,7 @@ deliveries, and those of the configuration files. More in docs/guides/notificati
 			}
 		}),
 	})
+
 	test := notificationsTest(a)
 	test.Example = "  keyferry notifications recipients test on-call"
 	c.AddCommand(recipientCreate(a), test, a.AddOutputFlag(&cobra.Command{
@@ -54,7 +55,8 @@ each node. The command asks for its secrets in this order: the URL of a webhook,
   keyferry notifications recipients create chat --kind slack`,
 		Args: cobra.ExactArgs(1),
 		RunE: base.Call(a, api.PutRecipient, func(c *cobra.Command, args []string) (_ api.PutRecipientRequest, err error) {
-			q.Recipient, q.Approvals = args[0], new(!noApprovals)
+			q.Recipient = args[0]
+			q.Approvals = new(!noApprovals)
 			q.Issuers, q.Version, err = shared.Read(c)
 			for _, s := range []struct {
 				wanted bool
@@ -66,11 +68,13 @@ each node. The command asks for its secrets in this order: the URL of a webhook,
 					err = a.SecretLine(s.wanted, s.prompt, s.into)
 				}
 			}
+
 			return q, err
 		}, func(r cluster.Recipient, row func(...any)) {
 			row(fmt.Sprintf(`The recipient %s is saved. Test it with "keyferry notifications test %[1]s".`, r.Name))
 		}),
 	})
+
 	f := c.Flags()
 	f.StringVar(&q.Kind, "kind", "mail", "`kind` of recipient: "+strings.Join(outbound.RecipientKinds(), ", "))
 	f.StringArrayVar(&q.To, "to", nil, "mail `address`; can be repeated")

@@ -24,6 +24,7 @@ audit import" can still close the gap.`,
 			if err != nil {
 				return err
 			}
+
 			last := s.Archive.MissingTo
 			if last == 0 {
 				return errors.New("no entries of the audit log are missing on this node")
@@ -38,6 +39,7 @@ audit import" can still close the gap.`,
 			return nil
 		},
 	}
+
 	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
 	return c
 }

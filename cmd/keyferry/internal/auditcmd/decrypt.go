@@ -26,6 +26,7 @@ verify", and read it with zcat.`,
 			if err := os.MkdirAll(dir, 0o700); err != nil {
 				return err
 			}
+
 			used, skipped, err := eachAuditFile(a, args, func(path string, content []byte) error {
 				name := strings.TrimSuffix(strings.TrimSuffix(filepath.Base(path), backup.AuditSuffix), audit.FileSuffix) + audit.FileSuffix
 				return a.WriteWhole(filepath.Join(dir, name), func(w io.Writer) error {
@@ -39,11 +40,13 @@ verify", and read it with zcat.`,
 			if skipped > 0 {
 				return fmt.Errorf("%s written to %s, and %d skipped", base.Count(used, "file"), dir, skipped)
 			}
+
 			a.Result = auditFiles{used, skipped}
 			fmt.Fprintf(a.Out, "%s written to %s.\n", base.Count(used, "file"), dir)
 			return nil
 		},
 	}
+
 	c.Flags().StringVar(&dir, "to", "", "`directory` for the decrypted files")
 	c.MarkFlagRequired("to")
 	return c

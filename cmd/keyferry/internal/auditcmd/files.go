@@ -23,12 +23,15 @@ func auditFilesTable(s audit.ArchiveStatus, row func(...any)) {
 	if s.Others > 0 {
 		row("Other files", fmt.Sprintf("%d, kept but not exported: they are before a gap, or of another history", s.Others))
 	}
+
 	for _, f := range s.Faults {
 		row("File", f.String())
 	}
+
 	if s.Error != "" {
 		row("Files cannot be written", s.Error)
 	}
+
 	for _, c := range s.Copies {
 		row("Copies in "+c.Destination, strings.TrimSuffix(base.Count(c.Files, "file")+"; "+c.Error, "; "))
 	}
@@ -67,6 +70,7 @@ func eachAuditFile(a *base.App, args []string, use func(path string, content []b
 	if err != nil {
 		return 0, 0, err
 	}
+
 	var code *backup.Code
 	for _, path := range paths {
 		content, err := readAuditFile(path)
@@ -91,6 +95,7 @@ func eachAuditFile(a *base.App, args []string, use func(path string, content []b
 		}
 		used++
 	}
+
 	return used, skipped, nil
 }
 
@@ -112,20 +117,24 @@ func findAuditFiles(args []string) (paths []string, err error) {
 			paths = append(paths, arg)
 			continue
 		}
+
 		list, err := os.ReadDir(arg)
 		if err != nil {
 			return nil, err
 		}
+
 		list = slices.DeleteFunc(list, func(e os.DirEntry) bool {
 			return !strings.HasSuffix(e.Name(), backup.AuditSuffix) && !strings.HasSuffix(e.Name(), audit.FileSuffix)
 		})
 		if len(list) == 0 {
 			return nil, fmt.Errorf("%s has no files of the audit log: their names end in %s or %s", arg, backup.AuditSuffix, audit.FileSuffix)
 		}
+
 		for _, e := range list {
 			paths = append(paths, filepath.Join(arg, e.Name()))
 		}
 	}
+
 	return paths, nil
 }
 

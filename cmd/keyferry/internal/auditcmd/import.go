@@ -26,6 +26,7 @@ this one. The exit status is 0 only if no entries are missing afterwards.`,
 			if _, err := api.GetAuditStatus.Call(c.Context(), cl, api.None{}); err != nil { // before the code is asked for
 				return err
 			}
+
 			used, skipped, err := eachAuditFile(a, args, func(_ string, content []byte) error {
 				_, err := api.ImportAuditFile.Call(c.Context(), cl, api.AuditFile{File: bytes.NewReader(content)})
 				return err
@@ -33,6 +34,7 @@ this one. The exit status is 0 only if no entries are missing afterwards.`,
 			if err != nil {
 				return err
 			}
+
 			s, err := api.GetAuditStatus.Call(c.Context(), cl, api.None{})
 			switch {
 			case err != nil:
@@ -42,6 +44,7 @@ this one. The exit status is 0 only if no entries are missing afterwards.`,
 			case used == 0:
 				return errors.New("no file was imported")
 			}
+
 			a.Result = auditFiles{used, skipped}
 			fmt.Fprintf(a.Out, "%s accepted, %d skipped. This node has the audit log from entry %d on.\n", base.Count(used, "file"), skipped, s.Archive.First)
 			return nil

@@ -42,6 +42,7 @@ func backupsTable(v backups.View, row func(...any)) {
 			row(n.Node, r.Target, base.Ago(r.Good), formatSize(r.Size), base.OrDash(cmp.Or(r.Error, r.Unlisted)))
 		}
 	}
+
 	row("")
 	coverageRows(v.Coverage, row)
 	planRows(v, row)
@@ -53,6 +54,7 @@ func backupsTable(v backups.View, row func(...any)) {
 	default:
 		row("Recovery code", "created "+v.Code.Set.UTC().Format("2006-01-02")+", check value "+v.Code.Check)
 	}
+
 	row("Recovery sheet", `print "keyferry backup sheet", and keep it away from the nodes`)
 	row("Schedule", fmt.Sprintf("every %s, counted from %02d:00 UTC", base.Count(v.Every, "hour"), v.At))
 	switch verdict, d := words.DrillVerdict(v); {
@@ -66,6 +68,7 @@ func backupsTable(v backups.View, row func(...any)) {
 	default:
 		row("Last drill", base.Ago(d.Time)+", not passed: "+drills.Counts(*d))
 	}
+
 	if len(v.Still) > 0 {
 		row("Disabled by the restore", strings.Join(v.Still, ", "))
 	}

@@ -68,6 +68,7 @@ machine. With --reader, use a card in a reader of this machine.`,
 			return showCards(a, cards, err)
 		},
 	})
+
 	c.Flags().StringVar(&q.Key, "key", "", "`ID` of the key, if the card has several (with --reader)")
 	return c
 }
@@ -95,15 +96,18 @@ choose other cards later, for example when one is lost. Several cards of one per
 			if need > len(args) {
 				return fmt.Errorf("%s cannot be needed, because only %d is named: name more cards, or choose a lower --need", base.Count(need, "card"), len(args))
 			}
+
 			beforeChange(c.Context(), a)
 			if err := warnOfOneLoss(c.Context(), a, need, args); err != nil {
 				return err
 			}
+
 			question := fmt.Sprintf("From now on, the keys in backups open only with the recovery code and %d of these %s. "+
 				"This cannot be undone. Continue?", need, base.Count(len(args), "card"))
 			if err := a.Confirm(yes, question); err != nil {
 				return err
 			}
+
 			cards, err := api.UseCards.Call(c.Context(), cl, api.UseCardsRequest{Need: need, Cards: args})
 			if err := showCards(a, cards, err); err != nil {
 				return err
@@ -112,6 +116,7 @@ choose other cards later, for example when one is lost. Several cards of one per
 			return nil
 		},
 	}
+
 	c.Flags().IntVar(&need, "need", 0, "how many of the cards are needed (`number`)")
 	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
 	return c

@@ -26,6 +26,7 @@ previous one. Smart cards answer once for each domain. You can repeat it at any 
 			return a.Show(p, err, func(row func(...any)) { changeTable(p, row) })
 		},
 	}
+
 	finish.Flags().BoolVar(&reader, "reader", false, "read the smart cards that open the domains in readers of this machine")
 	finish.Flags().BoolVar(&spare, "spare", false, "ask for the spare code of each domain that has one, and not for the previous recovery code")
 	cards.AddModuleFlag(finish)
@@ -37,11 +38,13 @@ destroy the old paper or cards. Before a change, show what it will need.
 More in docs/guides/backups.md.`,
 		Args: cobra.NoArgs,
 		RunE: base.Call(a, api.GetBackupChange, nil, func(p change.Plan, row func(...any)) {
-			if changeTable(p, row); !p.Open() {
+			changeTable(p, row)
+			if !p.Open() {
 				taskRows("After the next change:", p.Another, row)
 			}
 		}),
 	}
+
 	c.AddCommand(finish)
 	base.AddVerb(c, "show", "Show what a change of the recovery code or the smart cards needs")
 	return c
@@ -78,11 +81,13 @@ func finishChange(ctx context.Context, a *base.App, cards slotcmd.CardFlags, rea
 	if err == nil && p.Previous && !spare {
 		codes.Previous, err = a.ReadSecret("Previous recovery code")
 	}
+
 	for _, slot := range p.Slots {
 		if err == nil && spare {
 			codes.Spares[slot], err = a.ReadSecret("Spare code of slot " + base.Printable(slot))
 		}
 	}
+
 	for err == nil {
 		if p, err = api.ContinueBackupChange.Call(ctx, client, codes); err != nil || p.Cards == nil {
 			break

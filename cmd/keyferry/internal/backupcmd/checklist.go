@@ -43,6 +43,7 @@ func checklistTable(l checklist.List, row func(...any)) {
 				row("", "", "  On "+cmp.Or(t.Node, "any node")+": "+t.Command)
 			}
 		}
+
 		for _, d := range item.Dismissals {
 			what := "dismissed"
 			if d.Keys > 0 {
@@ -51,10 +52,12 @@ func checklistTable(l checklist.List, row func(...any)) {
 			row("", "", fmt.Sprintf("- %s by %s at %s: %s", what, d.By, d.Time.UTC().Format(time.RFC3339), d.Reason))
 		}
 	}
+
 	row("")
 	if len(l.Held) > 0 {
 		row("What cannot be undone waits until each item is done or dismissed: " + strings.Join(l.Held, "; ") + ".")
 	}
+
 	switch {
 	case l.Item("code").State == checklist.Open:
 		row(`To enter the recovery code, run "keyferry backup code --again". Confirm other items with "keyferry backup checklist dismiss".`)
@@ -97,6 +100,7 @@ open while other keys are missing.`,
 			return d, nil
 		}, checklistTable),
 	}
+
 	c.Flags().StringVar(&reason, "reason", "", "`text` that says why, for the audit log")
 	c.Flags().StringArrayVar(&keys, "key", nil, "`label` or fingerprint of a missing key; can be repeated")
 	c.Flags().StringVar(&slot, "slot", "", "`label` of the slot of the keys")

@@ -71,6 +71,7 @@ func (r *guidedRestore) run(ctx context.Context, paths []string) error {
 			row("The node has no code of a restore in memory, and starts no further step.")
 		})
 	}
+
 	v, err := api.GetRestore.Call(ctx, cl, api.None{})
 	if err != nil {
 		return err
@@ -81,11 +82,13 @@ func (r *guidedRestore) run(ctx context.Context, paths []string) error {
 	if err := r.readScripted(); err != nil {
 		return err
 	}
+
 	if len(paths) > 0 && !(v.Restored && r.dryRun) {
 		if err := r.addFiles(ctx, paths, !v.Restored); err != nil {
 			return err
 		}
 	}
+
 	switch {
 	case !v.Restored:
 		if err = r.restoreState(ctx); err != nil || r.dryRun {
@@ -99,6 +102,7 @@ func (r *guidedRestore) run(ctx context.Context, paths []string) error {
 			return err
 		}
 	}
+
 	return r.restoreSlots(ctx)
 }
 
@@ -113,11 +117,14 @@ func (r *guidedRestore) readScripted() (err error) {
 			return fmt.Errorf("the authentication code of slot %s: %w", slot, err)
 		}
 	}
+
 	if r.IsTerminal() {
 		return nil
 	}
+
 	code, err := r.ReadSecret("Recovery code")
-	if r.code = strings.TrimSpace(string(code)); err != nil && !errors.Is(err, io.EOF) {
+	r.code = strings.TrimSpace(string(code))
+	if err != nil && !errors.Is(err, io.EOF) {
 		return err
 	}
 	if r.dryRun {
@@ -143,7 +150,8 @@ func (r *guidedRestore) unlock(ctx context.Context) (v restoreflow.View, err err
 	for {
 		if r.IsTerminal() {
 			typed, err := r.ReadSecret("Recovery code")
-			if r.code = string(typed); err != nil {
+			r.code = string(typed)
+			if err != nil {
 				return v, err
 			}
 		}
@@ -172,6 +180,7 @@ func (r *guidedRestore) restoreState(ctx context.Context) error {
 	if _, err := api.StopRestore.Call(ctx, r.Client(), api.None{}); err != nil { // the plan is for this code alone
 		return err
 	}
+
 	v, err := r.unlock(ctx)
 	if err != nil {
 		return err
@@ -182,7 +191,9 @@ func (r *guidedRestore) restoreState(ctx context.Context) error {
 	if err := r.Print(v, func(row func(...any)) { restorePlanRows(v, row) }); err != nil {
 		return err
 	}
-	switch needed := v.Plan.Cluster.Restorers.Needed; {
+
+	needed := v.Plan.Cluster.Restorers.Needed
+	switch {
 	case v.Plan.Cluster.Obstacle != "":
 		return fmt.Errorf("nothing was changed: %s", v.Plan.Cluster.Obstacle)
 	case r.dryRun:
@@ -192,9 +203,11 @@ func (r *guidedRestore) restoreState(ctx context.Context) error {
 	case len(r.people) == 0:
 		r.people = needed
 	}
+
 	if err := r.Confirm(r.yes, "This node continues with this plan, and the old nodes are no longer members. Restore the cluster?"); err != nil {
 		return err
 	}
+
 	for tries := 1; ; tries++ {
 		if r.IsTerminal() {
 			if err := r.readPasswords(r.people); err != nil {

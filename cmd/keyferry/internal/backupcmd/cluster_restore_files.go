@@ -24,6 +24,7 @@ func (r *guidedRestore) addFiles(ctx context.Context, paths []string, replace bo
 	if err != nil {
 		return err
 	}
+
 	added := 0
 	for _, path := range found {
 		f, _, err := files.OpenRegular(path)
@@ -40,6 +41,7 @@ func (r *guidedRestore) addFiles(ctx context.Context, paths []string, replace bo
 			r.skipped(path, err)
 		}
 	}
+
 	if added == 0 {
 		return fmt.Errorf("there is no usable backup in %s", strings.Join(paths, ", "))
 	}
@@ -59,6 +61,7 @@ func (r *guidedRestore) findBackups(paths []string) (found []string, err error) 
 			found = append(found, root)
 			continue
 		}
+
 		_ = fs.WalkDir(os.DirFS(root), ".", func(path string, e fs.DirEntry, err error) error { // it returns only the errors below
 			hidden := path != "." && strings.HasPrefix(filepath.Base(path), ".")
 			switch {
@@ -72,5 +75,6 @@ func (r *guidedRestore) findBackups(paths []string) (found []string, err error) 
 			return nil
 		})
 	}
+
 	return slices.DeleteFunc(found, func(path string) bool { return strings.HasSuffix(path, backup.AuditSuffix) }), nil
 }

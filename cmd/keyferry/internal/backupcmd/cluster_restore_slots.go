@@ -18,13 +18,15 @@ import (
 
 // restoreSlots follows the node's steps, and answers what it can.
 func (r *guidedRestore) restoreSlots(ctx context.Context) error {
-	cl, shown := r.Client(), map[string]bool{}
+	cl := r.Client()
+	shown := map[string]bool{}
 	v, err := api.GetRestore.Call(ctx, cl, api.None{})
 	for slot := range r.slotCodes {
 		if err == nil && !slices.ContainsFunc(v.Steps, func(s restoreflow.Step) bool { return s.Slot == slot }) {
 			fmt.Fprintf(r.Err, "Warning: --code-file names the slot %q, which this node does not restore.\n", slot)
 		}
 	}
+
 	var answers restoreflow.Answers
 	if err == nil { // first, so that each file is opened once for all slots
 		answers, err = r.withSlotCodes(v)
@@ -32,6 +34,7 @@ func (r *guidedRestore) restoreSlots(ctx context.Context) error {
 	if err == nil {
 		v, err = api.ContinueRestore.Call(ctx, cl, answers)
 	}
+
 	for more := true; err == nil && more; {
 		for _, s := range v.Steps {
 			if line := base.Printable(s.Slot + ": " + s.Text); s.State == restoreflow.Working && !shown[line] {
@@ -39,6 +42,7 @@ func (r *guidedRestore) restoreSlots(ctx context.Context) error {
 				fmt.Fprintln(r.Err, line)
 			}
 		}
+
 		if v.Count(restoreflow.Working) > 0 {
 			err = retry.Sleep(ctx, 300*time.Millisecond)
 		} else {
@@ -51,6 +55,7 @@ func (r *guidedRestore) restoreSlots(ctx context.Context) error {
 	if api.CodeOf(err) == api.NotFound { // the checklist had nothing else
 		return r.Print(restoreflow.View{Restored: true}, func(row func(...any)) { row("The restore is finished.") })
 	}
+
 	if err := r.Show(v, err, func(row func(...any)) { stepRows(v, row) }); err != nil {
 		return err
 	}
@@ -58,6 +63,7 @@ func (r *guidedRestore) restoreSlots(ctx context.Context) error {
 		return fmt.Errorf("%d of %s finished. The node continues automatically when others have acted. For anything else, run \"keyferry cluster restore\" again",
 			v.Count(restoreflow.Done), base.Count(len(v.Steps), "slot"))
 	}
+
 	list, err := api.GetChecklist.Call(ctx, cl, api.None{})
 	r.Note(`This node has its keys. "keyferry backup checklist" explains what is left.`)
 	for _, item := range list.Items {
@@ -90,6 +96,7 @@ func (r *guidedRestore) answer(ctx context.Context, v restoreflow.View) (answere
 	default:
 		return false, nil
 	}
+
 	return true, err
 }
 
@@ -115,11 +122,14 @@ func (r *guidedRestore) slotCode(s restoreflow.Step) (code []byte, err error) {
 		r.slotCodes[s.Slot] = ""
 		return []byte(given), nil
 	}
-	if r.introduce(s); s.Need == restoreflow.NewCode {
+
+	r.introduce(s)
+	if s.Need == restoreflow.NewCode {
 		code, err = r.NewSecret("Authentication code")
 	} else {
 		code, err = r.ReadSecret("Authentication code")
 	}
+
 	if len(code) == 0 {
 		r.slotCodes[s.Slot] = ""
 	}

@@ -15,24 +15,29 @@ func restorePlanRows(v restoreflow.View, row func(...any)) {
 	for _, line := range restorePreview(p.Cluster) {
 		row(line)
 	}
+
 	for _, cards := range p.Cards {
 		row("Smart cards: " + cards + ".")
 	}
+
 	row(fmt.Sprintf("It uses %d of %s:", len(p.Files), base.Count(len(v.Files), "file")))
 	for _, f := range p.Files {
 		row("  " + f.Name)
 	}
+
 	row("")
 	row("SLOT", "KEYS", "NEEDS")
 	for _, s := range p.Slots {
 		row(s.Slot, s.Keys, cmp.Or(strings.Join(s.Needs, "; "), "-"))
 	}
+
 	row("")
 	for _, s := range p.Slots {
 		for _, gap := range s.Gaps {
 			row("Missing in slot " + s.Slot + ": " + gap)
 		}
 	}
+
 	for _, warning := range p.Warnings {
 		row("Warning: " + warning)
 	}
@@ -65,9 +70,11 @@ func commandFor(s restoreflow.Step) string {
 			restoreflow.Copy:   "keys list " + slot + " --why",
 		}[s.Action], "slots show "+slot)
 	}
+
 	if s.Outdated {
 		return "cluster restore FILE, or --outdated"
 	}
+
 	return map[restoreflow.Need]string{
 		restoreflow.Code:     "cluster restore --code-file " + slot + "=FILE",
 		restoreflow.NewCode:  "cluster restore --code-file " + slot + "=FILE",

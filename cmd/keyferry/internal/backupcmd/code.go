@@ -35,11 +35,13 @@ Keep it until "keyferry backup change" says that you may destroy it.`,
 			if replace {
 				beforeChange(c.Context(), a)
 			}
+
 			if !again {
 				made, err := api.CreateRecoveryCode.Call(c.Context(), cl, api.CreateRecoveryCodeRequest{Replace: replace})
 				if err != nil {
 					return err
 				}
+
 				if a.Format == base.FormatJSON { // now, because it has to be typed back
 					err = a.PrintJSON(made)
 				} else {
@@ -51,6 +53,7 @@ Keep it until "keyferry backup change" says that you may destroy it.`,
 				fmt.Fprintln(a.Err, "Write this recovery code on paper, and keep it where a fire or a thief does not get it together with the backups.")
 				fmt.Fprintln(a.Err, "It counts only once you have typed it back. An earlier one from this node that you never typed back is void.")
 			}
+
 			v, unconfirmed, err := confirmCode(c.Context(), a, cl, again)
 			if unconfirmed && !again {
 				advice := "destroy the paper, and run the command again for a new code"
@@ -59,9 +62,11 @@ Keep it until "keyferry backup change" says that you may destroy it.`,
 				}
 				return fmt.Errorf("%w. %s: %s", err, discardCode(c.Context(), cl), advice)
 			}
+
 			if err != nil {
 				return err
 			}
+
 			a.Result = v.Code
 			fmt.Fprintf(a.Out, "The recovery code is correct. Its check value is %s: write it on the paper, too.\n", v.Code.Check)
 			if replace {
@@ -70,6 +75,7 @@ Keep it until "keyferry backup change" says that you may destroy it.`,
 			return nil
 		},
 	}
+
 	c.Flags().BoolVar(&again, "again", false, "enter the current recovery code, to prove it or to confirm a new owner")
 	c.Flags().BoolVar(&replace, "replace", false, "create another recovery code for future backups")
 	c.MarkFlagsMutuallyExclusive("again", "replace")

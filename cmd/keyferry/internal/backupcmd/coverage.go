@@ -35,6 +35,7 @@ smart cards open it. Downloads do not count.`,
 			}
 		}),
 	}
+
 	c.Flags().StringVar(&q.Slot, "slot", "", "only keys of the slot with this `label`")
 	return c
 }
@@ -46,6 +47,7 @@ func coverageRows(c backups.Coverage, row func(...any)) {
 			counts = append(counts, fmt.Sprintf("%d %s", n, strings.ToLower(words.BackedUpMark(status).Word)))
 		}
 	}
+
 	switch {
 	case !c.Known:
 		row("Backups", "not known until all nodes are upgraded")
@@ -58,9 +60,11 @@ func coverageRows(c backups.Coverage, row func(...any)) {
 	default:
 		row("Backups", "good")
 	}
+
 	for _, l := range c.Incomplete {
 		row("Not known", l.Gap())
 	}
+
 	for _, d := range c.Devices {
 		row("Device needed", "for slot "+d.Slot+", "+d.Needs)
 	}
@@ -79,6 +83,7 @@ func planRows(v backups.View, row func(...any)) {
 		}
 		row("A restore needs", fmt.Sprintf("%s, created %s, for %s", base.BackupLocation(f.File), f.Created.UTC().Format(time.RFC3339), what))
 	}
+
 	if p := c.People; p != nil && len(p.Needed) > 0 && len(c.Files) > 0 {
 		who := words.And(p.Needed)
 		if len(p.Instead) > 0 {
@@ -86,12 +91,14 @@ func planRows(v backups.View, row func(...any)) {
 		}
 		row("Passwords needed", who)
 	}
+
 	if v.Cards.Need > 0 {
 		row("Smart cards needed", fmt.Sprintf("%d, of %s", v.Cards.Need, words.And(v.Cards.Holders())))
 	}
 	if c.Unproved {
 		row("Not proved", `that anybody has the recovery code or smart cards: see "keyferry backup checklist"`)
 	}
+
 	for _, why := range c.Obstacles {
 		row("Not possible today", why)
 	}

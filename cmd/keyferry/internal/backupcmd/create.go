@@ -24,10 +24,12 @@ file is replaced only if the new one has all its keys.`,
 			if file != "" {
 				return backupTo(c.Context(), a, file)
 			}
+
 			n, err := api.CreateBackup.Call(c.Context(), a.Client(), api.None{})
 			if err != nil {
 				return err
 			}
+
 			for _, r := range n.Runs {
 				if r.Error != "" {
 					fmt.Fprintf(a.Err, "%s: %s\n", r.Target, r.Error)
@@ -35,11 +37,13 @@ file is replaced only if the new one has all its keys.`,
 				}
 				fmt.Fprintf(a.Out, "%s: %s, %s\n", r.Target, r.File, formatSize(r.Size))
 			}
+
 			a.Result = n
 			printLeftOut(a, n.LeftOut)
 			return nil
 		},
 	}
+
 	c.Flags().StringVar(&file, "file", "", "write the backup to this `file`")
 	a.OnNodes(c).MarkFlagsMutuallyExclusive("file", "node")
 	return c

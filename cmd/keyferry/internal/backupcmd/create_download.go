@@ -29,6 +29,7 @@ func backupTo(ctx context.Context, a *base.App, file string) error {
 	if info, err := os.Stat(file); err == nil && info.IsDir() {
 		return fmt.Errorf("%s is a directory: name a file in it", file)
 	}
+
 	var m backup.Manifest
 	if err := a.WriteWhole(file, func(w io.Writer) error {
 		return base.CopyFile(ctx, a.Client(), api.DownloadBackup, api.None{}, w)
@@ -40,6 +41,7 @@ func backupTo(ctx context.Context, a *base.App, file string) error {
 	}); err != nil {
 		return err
 	}
+
 	fmt.Fprintf(a.Out, "%s: backup of cluster %s, created by %s\n", file, base.Printable(m.Cluster.Name), m.Node)
 	a.Result = downloadedBackup{file, m.Node, m.Created, m.LeftOut}
 	printLeftOut(a, m.LeftOut)
@@ -67,11 +69,13 @@ func checkReplaceable(ctx context.Context, a *base.App, file string, next backup
 	if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() {
 		return nil
 	}
+
 	existing, err := os.Open(file)
 	if err != nil {
 		return fmt.Errorf("%s was not replaced, because it cannot be compared with the new backup: %w", file, err)
 	}
 	defer existing.Close()
+
 	old, err := manifestOf(existing)
 	if err != nil {
 		if _, notTar := tar.NewReader(io.NewSectionReader(existing, 0, 4096)).Next(); notTar != nil {
@@ -79,6 +83,7 @@ func checkReplaceable(ctx context.Context, a *base.App, file string, next backup
 		}
 		return fmt.Errorf("%s was not replaced, because it may be a backup, but cannot be verified: %w. Choose another name, or remove that file", file, err)
 	}
+
 	why, err := wouldLose(ctx, a, old, next)
 	if why != "" {
 		err = fmt.Errorf("%s was not replaced, because %s. Choose another name, or move that file away", file, why)
@@ -94,7 +99,9 @@ func wouldLose(ctx context.Context, a *base.App, old, next backup.Manifest) (str
 	case len(old.Vouch) > 0 && len(next.Vouch) == 0:
 		return `the new backup cannot be restored before you run "keyferry backup code --again"`, nil
 	}
-	had, has := keysBySlot(old), keysBySlot(next)
+
+	had := keysBySlot(old)
+	has := keysBySlot(next)
 	q := api.CompareBackupRequest{Node: old.Node, Created: old.Created, AuditSeq: old.Audit.Seq, AuditHash: old.Audit.Hash, Keys: had}
 	for _, slot := range slices.Sorted(maps.Keys(had)) {
 		if has[slot] < had[slot] {
@@ -105,6 +112,7 @@ func wouldLose(ctx context.Context, a *base.App, old, next backup.Manifest) (str
 			return why, nil
 		}
 	}
+
 	compared, err := api.CompareBackup.Call(ctx, a.Client(), q)
 	switch {
 	case api.CodeOf(err) == api.NotFound: // the daemon is older

@@ -21,6 +21,7 @@ node. More in docs/guides/backups.md.`,
 		Args:    cobra.NoArgs,
 		RunE:    base.Call(a, api.ListDestinations, nil, destinationsTable),
 	})
+
 	test := backupTest(a)
 	test.Example = "  keyferry backup destinations test nas"
 	c.AddCommand(destinationCreate(a), test, a.AddOutputFlag(&cobra.Command{
@@ -33,6 +34,7 @@ node. More in docs/guides/backups.md.`,
 				row("The destination is removed. Its files stay, and no longer count as backups.")
 			}),
 	}))
+
 	return c
 }
 
@@ -41,13 +43,16 @@ func destinationsTable(v api.Destinations, row func(...any)) {
 		row(`Backups stay in the data directory. To store them elsewhere, run "keyferry backup destinations create".`)
 		return
 	}
+
 	row("NAME", "ADDRESS", "SET BY")
 	for _, d := range v.Added {
 		row(d.Name, d.Address, words.ByWord(d.Saved.By))
 	}
+
 	for _, d := range v.Fixed {
 		row(d.Name, d.Address, "the configuration file")
 	}
+
 	for _, d := range v.Added {
 		if d.PublicKey != "" {
 			row("")
@@ -72,7 +77,8 @@ public key to authorize on the server. --replace creates a new one, unless you a
   keyferry backup destinations create vault sftp://backup@vault.example.com/~/keyferry --host-key "ssh-ed25519 AAAA"`,
 		Args: cobra.ExactArgs(2),
 		RunE: base.Call(a, api.PutDestination, func(c *cobra.Command, args []string) (_ api.PutDestinationRequest, err error) {
-			q.Destination, q.Address = args[0], args[1]
+			q.Destination = args[0]
+			q.Address = args[1]
 			if outbound.KindOf(q.Address) == outbound.SFTP && q.HostKey == "" {
 				return q, base.UsageError(`an SFTP server needs --host-key with its public key, such as "ssh-ed25519 AAAA…". ` +
 					`It is in /etc/ssh/ssh_host_ed25519_key.pub on the server`)
@@ -83,6 +89,7 @@ public key to authorize on the server. --replace creates a new one, unless you a
 			if q.Issuers, q.Version, err = shared.Read(c); err != nil {
 				return q, err
 			}
+
 			s3 := outbound.KindOf(q.Address) == outbound.S3
 			if err := a.SecretLine(s3, "Access key ID", &q.AccessKeyID); err != nil {
 				return q, err
@@ -104,6 +111,7 @@ public key to authorize on the server. --replace creates a new one, unless you a
 			row(fmt.Sprintf(`The destination %s is saved. Test it with "keyferry backup test %[1]s".`, d.Name))
 		}),
 	})
+
 	c.Flags().StringVar(&q.Region, "region", "", "`region` of the S3 store (default: the one in an address of AWS, or us-east-1)")
 	c.Flags().StringVar(&q.HostKey, "host-key", "", "public `key` of the SFTP server, as ssh-keyscan prints it")
 	c.Flags().BoolVar(&q.KeepSecrets, "keep-key", false, "with --replace: keep the SSH key that the SFTP server has authorized")

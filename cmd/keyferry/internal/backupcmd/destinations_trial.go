@@ -25,10 +25,12 @@ The exit status is 0 only if every step passes. More in docs/guides/backups.md.`
 			if len(args) == 1 {
 				q.Target = args[0]
 			}
+
 			trials, err := api.TestDestinations.Call(c.Context(), a.Client(), q)
 			if err := a.Show(trials, err, func(row func(...any)) { trialsTable(trials, row) }); err != nil {
 				return err
 			}
+
 			for _, t := range trials {
 				if t.Left != "" {
 					fmt.Fprintf(a.Err, "The test file %s could not be deleted from %s. Backups do not need that right.\n", t.Left, t.Target)

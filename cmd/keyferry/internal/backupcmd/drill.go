@@ -45,11 +45,13 @@ the drill incomplete; they are listed with the reason, and with the backup that 
 				return err
 			}
 			defer source.Close()
+
 			code, err := a.Secrets("Recovery code")
 			if err != nil {
 				return err
 			}
 			defer clear(code[0])
+
 			var begun api.StartDrillResponse
 			if err := withReadable(a, source, func(s base.BackupSource) (err error) {
 				begun, err = api.StartDrill.Call(c.Context(), cl, s.Form(code[0], slots))
@@ -57,6 +59,7 @@ the drill incomplete; they are listed with the reason, and with the backup that 
 			}); err != nil {
 				return err
 			}
+
 			if w := begun.Waits; w != nil {
 				open, err := slotcmd.CollectCards(c.Context(), a, cl, api.AnswerDrillCard, *w, cards, here)
 				if err != nil {
@@ -66,9 +69,11 @@ the drill incomplete; they are listed with the reason, and with the backup that 
 					return err
 				}
 			}
+
 			return awaitDrill(c.Context(), a, cl, begun.Job, result)
 		},
 	}
+
 	c.Flags().StringVar(&place, "from", "", "use a backup that this node stores in the `destination` with this name; \"keyferry backup list\" shows them")
 	c.Flags().StringArrayVar(&slots, "slot", nil, "only keys of the slot with this `label`; can be repeated")
 	c.Flags().BoolVar(&here, "reader", false, "read the smart cards that protect the keys in readers of this machine")
@@ -85,11 +90,13 @@ func awaitDrill(ctx context.Context, a *base.App, cl *api.Client, job acts.Job, 
 	if err != nil { // there is no result if the HSM failed
 		return cmp.Or(failed, err)
 	}
+
 	if file != "" {
 		if err := base.SaveFile(ctx, a, api.DownloadDrill, drill, file); err != nil {
 			return errors.Join(failed, err)
 		}
 	}
+
 	if err := a.Print(d, func(row func(...any)) { base.DrillTable(d, row) }); err != nil {
 		return err
 	}
@@ -101,14 +108,17 @@ func drillSource(ctx context.Context, a *base.App, cl *api.Client, args []string
 	if len(args) == 1 {
 		return base.LocateBackup(args[0], destination)
 	}
+
 	files, err := api.ListBackupFiles.Call(ctx, cl, api.Page{})
 	if err != nil {
 		return base.BackupSource{}, err
 	}
+
 	v, err := api.GetBackupStatus.Call(ctx, cl, api.None{})
 	if err != nil {
 		return base.BackupSource{}, err
 	}
+
 	files = slices.DeleteFunc(files, func(f backups.Stored) bool { return destination != "" && f.Target != destination })
 	unlisted := backups.Unlisted(files)
 	files = v.ForDrill(files, len(files))
@@ -123,6 +133,7 @@ func drillSource(ctx context.Context, a *base.App, cl *api.Client, args []string
 	case unlisted != nil:
 		fmt.Fprintf(a.Err, "Warning: %s\n", base.Printable(unlisted.Error()))
 	}
+
 	chosen := files[0]
 	if len(slots) > 0 { // the keys of a closed slot are in an older backup
 		keys, err := api.ListBackupCoverage.Call(ctx, cl, api.ListBackupCoverageRequest{Slot: slots[0]})
@@ -133,11 +144,13 @@ func drillSource(ctx context.Context, a *base.App, cl *api.Client, args []string
 			return slices.ContainsFunc(keys, func(k catalog.Key) bool { return k.Backup.File == f.File })
 		}))]
 	}
+
 	fmt.Fprintf(a.Err, "Backup %s in %s\n", base.Printable(chosen.File), chosen.Target)
 	if v.Code != nil && chosen.Created.Before(v.Code.Set.Truncate(time.Second)) {
 		fmt.Fprintln(a.Err, `Warning: this backup is older than the current recovery code, so it needs an earlier one. `+
 			`To test the current code, activate the slots and run "keyferry backup now" first.`)
 	}
+
 	source := base.BackupSource{Stored: chosen.Path()}
 	for _, f := range files {
 		if f.File == chosen.File && f.Target != chosen.Target {

@@ -22,6 +22,7 @@ tokens have lost it, if several people approve.`,
 		Args: cobra.NoArgs,
 		RunE: base.Call(a, api.GetEscrow, nil, escrowTable),
 	}
+
 	named := base.FromArgs(func(args []string) api.EscrowKeyRef { return api.EscrowKeyRef{Key: args[0]} })
 	c.AddCommand(escrowCreate(a), escrowRecover(a),
 		&cobra.Command{
@@ -70,6 +71,7 @@ being destroyed, only a copy that has failed its check can be replaced.`,
 			Args:  cobra.ExactArgs(1),
 			RunE:  a.Saying("{} is no longer a master escrow key.", base.Call(a, api.RemoveMasterKey, named, nil)),
 		})
+
 	return c
 }
 
@@ -106,6 +108,7 @@ and backed up like any key of its slot. The first one of a slot is active.`,
 			return n
 		}), escrowTable),
 	}
+
 	c.Flags().StringVar(&n.Label, "label", "", "`name` of the key (CKA_LABEL)")
 	c.MarkFlagRequired("label")
 	c.Flags().BoolVar(&n.Active, "activate", false, "use it for new keys from now on")

@@ -27,24 +27,29 @@ says how many. Run the command once to ask for the approval, and again when it i
 			if err != nil {
 				return err
 			}
+
 			job, err := api.RecoverEscrowedKey.Call(c.Context(), cl, r)
 			if err != nil {
 				return err
 			}
+
 			after, err := slotsByObject(c.Context(), cl)
 			if err != nil {
 				return err
 			}
+
 			a.Note(explain.TakesOver(before[job.Object], after[job.Object]))
 			done, err := a.WaitForJob(c.Context(), cl, job.Job)
 			if err != nil {
 				return err
 			}
+
 			a.Result = done
 			_, err = fmt.Fprintf(a.Out, "The key %s has been recovered.\n", base.Printable(r.Key))
 			return err
 		},
 	}
+
 	c.Flags().StringVar(&r.Slot, "slot", "", "`slot` of this node (default: where the key was)")
 	return c
 }

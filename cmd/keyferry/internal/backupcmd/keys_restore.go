@@ -28,6 +28,7 @@ To restore from a file of your choice, use "keyferry backup restore".`,
 			case k.Stored == "":
 				return fmt.Errorf("the key %s was not restored: %s", k.Name(), k.Problem)
 			}
+
 			fmt.Fprintf(a.Err, "Backup %s in %s\n", base.Printable(k.Backup.File), k.Backup.Target)
 			if k.NameTaken {
 				fmt.Fprintln(a.Err, `Warning: another key of the slot has its ID, or a label that they may not share. Rename that key first, with "keyferry keys rename" (--id changes its ID).`)
@@ -38,10 +39,13 @@ To restore from a file of your choice, use "keyferry backup restore".`,
 			if k.Outdated {
 				fmt.Fprintln(a.Err, "Warning: it has the key with earlier names or certificates. No stored backup has the last ones.")
 			}
-			q.slots, q.keys = []string{k.Slot}, []string{k.Key.Fingerprint}
+
+			q.slots = []string{k.Slot}
+			q.keys = []string{k.Key.Fingerprint}
 			return restoreKeysFrom(c.Context(), a, base.BackupSource{Stored: k.Stored}, q)
 		},
 	}
+
 	c.Flags().BoolVar(&q.destroyed, "destroyed", false, "confirm that a key comes back that was destroyed on every node")
 	c.Flags().BoolVar(&q.dryRun, "dry-run", false, "show what would be restored, and change nothing")
 	c.Flags().BoolVar(&q.reader, "reader", false, "read the smart cards that protect the keys in readers of this machine")

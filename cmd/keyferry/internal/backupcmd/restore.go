@@ -47,6 +47,7 @@ All other accounts are disabled until a security officer enables them, and clien
 			return restoreCluster(c.Context(), a, from, people, yes, keys.dryRun)
 		},
 	}
+
 	c.Flags().StringSliceVar(&people, "as", nil, "`account` whose owner restores; give several if a policy asks for more people")
 	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
 	keys.flags(c)

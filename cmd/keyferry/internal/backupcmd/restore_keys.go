@@ -24,6 +24,7 @@ func restoreKeysFrom(ctx context.Context, a *base.App, from base.BackupSource, q
 		return err
 	}
 	defer clear(code[0])
+
 	cl := a.Client()
 	open, err := api.OpenBackup.Call(ctx, cl, from.Form(code[0], q.slots))
 	if err != nil {
@@ -35,6 +36,7 @@ func restoreKeysFrom(ctx context.Context, a *base.App, from base.BackupSource, q
 	if q.dryRun {
 		return previewKeys(ctx, a, cl, open, q)
 	}
+
 	if open.Cards != nil {
 		if open, err = slotcmd.CollectCards(ctx, a, cl, api.AnswerBackupCard, open, q.cards, q.reader); err != nil {
 			return err
@@ -59,17 +61,20 @@ func previewKeys(ctx context.Context, a *base.App, c *api.Client, open restore.O
 	if refused == nil {
 		open = selected
 	}
+
 	if err := a.Print(open, func(row func(...any)) {
 		restoreTable(open, q, row)
 		leftOutRows(open, q, row)
 	}); err != nil {
 		return err
 	}
+
 	for _, s := range open.Slots {
 		if i := slices.IndexFunc(s.Keys, func(k restore.Key) bool { return k.Selected && k.Action == keysync.ActionConflict }); i >= 0 {
 			refused = errors.New(s.Keys[i].Why)
 		}
 	}
+
 	if refused = withConfirmingFlags(refused); refused != nil && len(q.keys) == 0 {
 		fmt.Fprintf(a.Err, "Without --dry-run, the command would fail: %s\n", base.Printable(refused.Error()))
 		return nil
@@ -91,6 +96,7 @@ func restoreKeys(ctx context.Context, a *base.App, c *api.Client, open restore.O
 	} else if len(q.keys) == 0 {
 		failed = skippedSlots(open)
 	}
+
 	var reports []*acts.ImportReport
 	for _, job := range jobs {
 		done, err := a.WaitForJob(ctx, c, job)
@@ -99,6 +105,7 @@ func restoreKeys(ctx context.Context, a *base.App, c *api.Client, open restore.O
 			reports = append(reports, done.Report)
 		}
 	}
+
 	if err := a.Print(reports, func(row func(...any)) {
 		for _, r := range reports {
 			row("Slot", r.Slot)
@@ -111,6 +118,7 @@ func restoreKeys(ctx context.Context, a *base.App, c *api.Client, open restore.O
 	}); err != nil {
 		return err
 	}
+
 	return failed
 }
 
@@ -157,7 +165,7 @@ func leftOutRows(open restore.Opened, q restoreFlags, row func(...any)) {
 func skippedKeys(open restore.Opened, q restoreFlags) (list []restore.Key) {
 	for _, s := range open.Slots {
 		for _, k := range s.Keys {
-			skipped := k.Deleted != "" && !q.deleted || k.Destroyed != "" && !q.destroyed || k.Outdated != "" && !q.outdated
+			skipped := (k.Deleted != "" && !q.deleted) || (k.Destroyed != "" && !q.destroyed) || (k.Outdated != "" && !q.outdated)
 			if len(q.keys) == 0 && s.Problem == "" && k.Action == keysync.ActionImport && skipped {
 				list = append(list, k)
 			}
@@ -170,28 +178,35 @@ func restoreTable(open restore.Opened, q restoreFlags, row func(...any)) {
 	anySelected := slices.ContainsFunc(open.Slots, func(s restore.Slot) bool {
 		return slices.ContainsFunc(s.Keys, func(k restore.Key) bool { return k.Selected })
 	})
+
 	row("Backup", fmt.Sprintf("of node %s in cluster %s, created %s", open.Node, open.Cluster, open.Created.UTC().Format(time.RFC3339)))
 	row("Dry run", "nothing is changed")
 	row("")
 	row("SLOT", "KEY", "TYPE", "FINGERPRINT", "RESULT", "")
+
 	for _, s := range open.Slots {
 		for _, k := range s.Keys {
 			if !k.Selected && len(q.keys) > 0 && anySelected {
 				continue
 			}
-			result, why := map[string]string{keysync.ActionImport: "restored", keysync.ActionSkip: "skipped: exists",
-				keysync.ActionConflict: "refused: conflict", keysync.ActionRefuse: "refused"}[k.Action], k.Why
+
+			result := map[string]string{keysync.ActionImport: "restored", keysync.ActionSkip: "skipped: exists",
+				keysync.ActionConflict: "refused: conflict", keysync.ActionRefuse: "refused"}[k.Action]
+			why := k.Why
 			switch {
 			case k.Action != keysync.ActionImport || k.Selected:
 			case k.Skipped() != "":
-				result, why = "only if selected", k.Skipped()
+				result = "only if selected"
+				why = k.Skipped()
 			case len(q.keys) > 0:
 				result = "not selected"
 			default:
 				result = "not possible now"
 			}
+
 			if s.Problem != "" {
-				result, why = "not possible now", s.Problem
+				result = "not possible now"
+				why = s.Problem
 			}
 			row(s.Slot, k.Key.Label, k.Key.Type, fmt.Sprintf("%.16s", k.Key.Fingerprint), result, why)
 		}

@@ -20,16 +20,19 @@ func restoreCluster(ctx context.Context, a *base.App, from base.BackupSource, pe
 	if _, err := api.UploadBackup.Call(ctx, cl, api.UploadBackupRequest{File: from.File}); err != nil {
 		return err
 	}
+
 	prompts := []string{"Recovery code"}
 	for _, p := range people {
 		if !dryRun {
 			prompts = append(prompts, "Password of "+p)
 		}
 	}
+
 	secrets, err := a.Secrets(prompts...)
 	if err != nil {
 		return err
 	}
+
 	code := api.RecoveryCode{Code: string(secrets[0])}
 	v, err := api.PreviewRestore.Call(ctx, cl, code)
 	if err != nil {
@@ -38,6 +41,7 @@ func restoreCluster(ctx context.Context, a *base.App, from base.BackupSource, pe
 	if newer := newerBackup(from.File.Name(), v); newer != "" {
 		fmt.Fprintf(a.Err, "Warning: %s is newer. Restore the cluster from the newest backup, or later accounts and policies are lost.\n", base.Printable(newer))
 	}
+
 	if dryRun {
 		err = a.Print(v, func(row func(...any)) {
 			for _, line := range restorePreview(v) {
@@ -45,25 +49,31 @@ func restoreCluster(ctx context.Context, a *base.App, from base.BackupSource, pe
 			}
 		})
 	}
+
 	if v.Obstacle != "" {
 		return fmt.Errorf("nothing was changed: %s", v.Obstacle)
 	}
 	if dryRun {
 		return err
 	}
+
 	for _, line := range restorePreview(v) {
 		fmt.Fprintln(a.Err, base.Printable(line))
 	}
+
 	if err := a.Confirm(yes, "This node continues with this backup, and the old nodes are no longer members. Restore the cluster?"); err != nil {
 		return err
 	}
+
 	var who []restore.Credentials
 	for i, name := range people {
 		who = append(who, restore.Credentials{Name: name, Password: string(secrets[i+1])})
 	}
+
 	if _, err := api.RestoreCluster.Call(ctx, cl, api.RestoreClusterRequest{RecoveryCode: code, People: who}); err != nil {
 		return err
 	}
+
 	fmt.Fprintln(a.Out, `The cluster is restored, with this node as its only one. `+
 		`Log in to WebConf, or run "keyferry cluster restore", to get the slots and keys back. "keyferry backup checklist" shows all that is left to do.`)
 	return nil
@@ -78,7 +88,8 @@ func newerBackup(path string, v restore.ClusterView) (newest string) {
 		name := f.Name()
 		own := func(node string) bool { return name == backup.FilePrefix(v.Cluster, node)+stamp(name) }
 		if slices.ContainsFunc(v.Nodes, own) && len(stamp(name)) == len(latest) && stamp(name) > latest {
-			newest, latest = name, stamp(name)
+			latest = stamp(name)
+			newest = name
 		}
 	}
 	return newest
@@ -96,9 +107,11 @@ func restorePreview(v restore.ClusterView) []string {
 		}
 		lines = append(lines, "Who has to take part: "+who+". The accounts of those who do not will be disabled.")
 	}
+
 	for _, step := range v.Restorers.Beyond {
 		lines = append(lines, "The cluster had too few approvers for one step: "+step+". Add an approver or change the policy after the restore.")
 	}
+
 	if len(v.Clients) > 0 {
 		lines = append(lines, "Clients that will be suspended: "+strings.Join(v.Clients, ", ")+".")
 	}

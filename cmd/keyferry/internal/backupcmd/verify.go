@@ -44,15 +44,18 @@ The exit status is 0 only if nothing is wrong.`,
 			if err != nil {
 				return fmt.Errorf("%s: %w", args[0], err)
 			}
+
 			return a.Print(v, func(row func(...any)) {
 				row("Cluster", v.Cluster)
 				row("Created", v.Created.Format(time.RFC3339)+" by "+v.Node+", Keyferry "+v.Program)
 				for _, p := range v.Parts {
 					row("Contains", p.Name, formatSize(p.Size))
 				}
+
 				for _, l := range v.LeftOut {
 					row("Not included", fmt.Sprintf("%s of slot %s: %s", words.KeysLeftOut(l), l.Slot, l.Why))
 				}
+
 				row("Signature", "valid: identity key of node "+v.Node)
 				if v.Anchored {
 					row("Owner certificate", "the one that you gave")
@@ -63,6 +66,7 @@ The exit status is 0 only if nothing is wrong.`,
 			})
 		},
 	}
+
 	c.Flags().StringVar(&owner, "owner", "", "`file` with the owner certificate of the cluster")
 	return c
 }
@@ -73,14 +77,17 @@ func verifyBackup(path, owner string) (v backupVerification, err error) {
 		return v, err
 	}
 	defer file.Close()
+
 	info, err := file.Stat()
 	if err != nil {
 		return v, err
 	}
+
 	f, err := backup.Read(file, info.Size())
 	if err != nil {
 		return v, err
 	}
+
 	m := f.Manifest
 	v = backupVerification{Cluster: m.Cluster.Name, Node: m.Node, Created: m.Created, Program: m.Program,
 		Owner: identity.Fingerprint(f.Owner), Parts: m.Parts, LeftOut: m.LeftOut}
@@ -90,6 +97,7 @@ func verifyBackup(path, owner string) (v backupVerification, err error) {
 	if owner == "" {
 		return v, nil
 	}
+
 	poc, err := base.ReadOwner(owner)
 	if err != nil {
 		return v, err

@@ -73,6 +73,7 @@ func (a *App) WriteWhole(file string, write func(io.Writer) error, check func(*o
 	if hardLinked {
 		fmt.Fprintf(a.Err, "Warning: %s has other hard links, which keep the old content. Use symbolic links instead.\n", target)
 	}
+
 	return files.Replace(target, func(f *os.File) error {
 		if err := write(f); err != nil || check == nil {
 			return err

@@ -26,6 +26,7 @@ func (a *App) WaitForJob(ctx context.Context, c *api.Client, job acts.Job) (acts
 		}
 		job = next
 	}
+
 	if job.State == acts.JobFailed {
 		return job, errors.New(job.Error)
 	}

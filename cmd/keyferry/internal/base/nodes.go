@@ -34,10 +34,12 @@ func (a *App) NodeFlag(c *cobra.Command, ofSlot bool, before func(ctx context.Co
 		if !c.Flags().Changed("node") {
 			return run(c, args)
 		}
+
 		slot := ""
 		if ofSlot && len(args) > 0 {
 			slot = args[0]
 		}
+
 		here, nodes, err := a.SelectNodes(c.Context(), *value, slot)
 		if err == nil && before != nil && len(nodes) > 1 {
 			err = before(c.Context(), slot, nodes)
@@ -47,6 +49,7 @@ func (a *App) NodeFlag(c *cobra.Command, ofSlot bool, before func(ctx context.Co
 		}
 		return a.runOnEach(here, nodes, func() error { return run(c, args) })
 	}
+
 	return c
 }
 
@@ -56,14 +59,17 @@ func (a *App) SelectNodes(ctx context.Context, value, slot string) (here string,
 	if nodes = SplitList(value); len(nodes) == 0 {
 		return "", nil, UsageError("--node is empty: give all, or names separated by commas")
 	}
+
 	list, err := api.ListSlots.Call(ctx, a.Client(), api.None{})
 	if err != nil {
 		return "", nil, err
 	}
+
 	s, err := api.GetStatus.Call(ctx, a.Client(), api.None{})
 	if err != nil {
 		return "", nil, err
 	}
+
 	members := Each(s.Nodes, func(n api.NodeStatus) string { return n.Name })
 	if value == AllNodes {
 		nodes = slices.DeleteFunc(slices.Clone(members), func(node string) bool { return slot != "" && !hasToken(list.Slots, slot, node) })
@@ -71,6 +77,7 @@ func (a *App) SelectNodes(ctx context.Context, value, slot string) (here string,
 	if len(nodes) == 0 {
 		return "", nil, fmt.Errorf("no node has the slot %q. \"keyferry slots list\" shows the slots", slot)
 	}
+
 	for _, node := range nodes {
 		if !slices.Contains(members, node) {
 			return "", nil, fmt.Errorf("nothing was done, because there is no node %q. The nodes are %s", node, strings.Join(members, ", "))
@@ -94,42 +101,54 @@ func (a *App) runOnEach(here string, nodes []string, run func() error) error {
 		for _, secret := range a.entered {
 			clear(secret)
 		}
-		a.Node, a.entered = own, nil
+		a.Node = own
+		a.entered = nil
 	}()
 
 	var results []NodeResult
 	var failed []string
 	runOn := func(node string, run func() error) error {
-		if a.Node, a.CurrentNode, a.Result = own, node, nil; node != here {
+		a.Node = own
+		a.CurrentNode = node
+		a.Result = nil
+		if node != here {
 			a.Node = own.On(node)
 		}
 		if a.Format != FormatJSON && !a.Review.DryRun {
 			fmt.Fprintf(a.Out, "%sOn %s:\n", strings.Repeat("\n", min(len(results), 1)), node)
 		}
+
 		err := run()
 		if a.endsAll(err) {
 			return err
 		}
+
 		r := NodeResult{Node: node, Result: a.Result}
 		if err != nil {
-			r.Error, failed = err.Error(), append(failed, node)
+			r.Error = err.Error()
+			failed = append(failed, node)
 			fmt.Fprintf(a.Err, "Error on %s: %s\n", node, Printable(r.Error))
 		}
 		results = append(results, r)
 		return err
 	}
+
 	var last error
 	left := guess.InTurn(nodes, func(node string) bool {
 		last = runOn(node, run)
-		return a.endsAll(last) || last != nil && len(a.entered) > 0 && !leavesCodeUntried(last)
+		return a.endsAll(last) || (last != nil && len(a.entered) > 0 && !leavesCodeUntried(last))
 	})
+
 	if a.endsAll(last) {
 		return last
 	}
+
 	for _, node := range left {
 		_ = runOn(node, func() error { return errNotTried }) // it is in the results
 	}
-	if a.Result = results; len(failed) > 0 {
+
+	a.Result = results
+	if len(failed) > 0 {
 		return fmt.Errorf("the command has not succeeded on %s. To repeat it there, use --node %s", strings.Join(failed, ", "), strings.Join(failed, ","))
 	}
 	return nil

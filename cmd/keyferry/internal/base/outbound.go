@@ -31,6 +31,7 @@ func (o *OutboundFlags) Read(c *cobra.Command) (issuers string, version *uint64,
 	if o.issuersFile == "" {
 		return "", nil, UsageError("--issuer-file is empty: name a file, or leave the flag out")
 	}
+
 	content, err := readSmall(o.issuersFile)
 	if err == nil && strings.TrimSpace(string(content)) == "" {
 		err = fmt.Errorf("%s is empty: --issuer-file needs the certificate of the server's issuer", o.issuersFile)

@@ -45,7 +45,10 @@ func (a *App) StartProgress() {
 		return
 	}
 	p := &Progress{terminal: TerminalOf(a.Err), began: time.Now(), printed: time.Now()}
-	a.Progress, a.Out, a.Err, a.Stdout = p, progressWriter{p, a.Out}, progressWriter{p, a.Err}, progressWriter{p, a.Stdout}
+	a.Progress = p
+	a.Out = progressWriter{p, a.Out}
+	a.Err = progressWriter{p, a.Err}
+	a.Stdout = progressWriter{p, a.Stdout}
 	go func() {
 		for frame := 0; p.draw(frame); frame++ {
 			time.Sleep(progressTick)
@@ -97,7 +100,10 @@ func (p *Progress) Pause() (resume func()) {
 	return func() {
 		p.change(func() {
 			p.paused--
-			p.began, p.printed, p.midLine = time.Now(), time.Now(), false // the terminal has echoed the end of the line
+			// the terminal has echoed the end of the line
+			p.began = time.Now()
+			p.printed = time.Now()
+			p.midLine = false
 		})
 	}
 }
@@ -110,7 +116,8 @@ type progressWriter struct {
 func (w progressWriter) Write(b []byte) (n int, err error) {
 	w.p.change(func() {
 		if n, err = w.to.Write(b); n > 0 {
-			w.p.printed, w.p.midLine = time.Now(), b[n-1] != '\n'
+			w.p.printed = time.Now()
+			w.p.midLine = b[n-1] != '\n'
 		}
 	})
 	return n, err

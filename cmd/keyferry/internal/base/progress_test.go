@@ -30,8 +30,10 @@ func TestProgressLeavesPromptsAlone(t *testing.T) {
 	t.Parallel()
 	terminal, person := terminaltest.Open(t)
 	defer time.AfterFunc(time.Minute, func() { terminal.Close() }).Stop() // ends readUntil
+
 	a := New(terminal, terminal, terminal, "test")
-	working, done := make(chan struct{}), make(chan error)
+	working := make(chan struct{})
+	done := make(chan error)
 	go func() {
 		done <- a.WithOutput(func(*cobra.Command, []string) error {
 			<-working
@@ -41,16 +43,19 @@ func TestProgressLeavesPromptsAlone(t *testing.T) {
 			return err
 		})(nil, nil)
 	}()
+
 	readUntil(t, person, "Working (")
 	working <- struct{}{}
 	if shown := readUntil(t, person, "yes, do it\r\n"); !regexp.MustCompile(`\r +\rThis cannot`).MatchString(shown) {
 		t.Errorf("the line was not erased before the prompt: %q", shown)
 	}
+
 	time.Sleep(progressDelay + 2*progressTick)
 	person.WriteString("typed\n")
 	if shown := readUntil(t, person, "typed"); shown != "typed" {
 		t.Errorf("while a person types: %q", shown)
 	}
+
 	readUntil(t, person, "Working (")
 	working <- struct{}{}
 	if shown, err := readUntil(t, person, "Got typed"), <-done; err != nil || !strings.HasSuffix(shown, " \rGot typed") {
@@ -62,7 +67,8 @@ func TestNoProgressInAPipe(t *testing.T) {
 	t.Parallel()
 	terminal, _ := terminaltest.Open(t)
 	for _, a := range []*App{New(terminal, io.Discard, terminal, "test"), New(terminal, terminal, io.Discard, "test")} {
-		if a.StartProgress(); a.Progress != nil {
+		a.StartProgress()
+		if a.Progress != nil {
 			t.Error("progress is shown")
 		}
 	}

@@ -32,7 +32,8 @@ func (r *remoteFlags) register(root *cobra.Command) {
 // ChooseNode decides between the socket and a URL. Flags take precedence over the environment. It
 // refuses to guess, because on the socket the caller has all rights, and may be on another cluster.
 func (a *App) ChooseNode(c *cobra.Command, _ []string) error {
-	r, flags := &a.remote, c.Flags()
+	r := &a.remote
+	flags := c.Flags()
 	switch {
 	case flags.Changed("url") && flags.Changed("socket"):
 		return UsageError("use either --url or --socket, not both")
@@ -45,6 +46,7 @@ func (a *App) ChooseNode(c *cobra.Command, _ []string) error {
 			return nil
 		}
 	}
+
 	if r.url == "" {
 		if r.tokenFile != "" || r.caFile != "" {
 			return UsageError("--token-file and --ca-file need --url or KEYFERRY_URL")
@@ -52,9 +54,12 @@ func (a *App) ChooseNode(c *cobra.Command, _ []string) error {
 		a.Node = api.NewSocketClient(a.Socket)
 		return nil
 	}
+
 	var err error
 	if a.Node, err = r.client(a.Err); err != nil && !flags.Changed("url") {
-		a.Node, err = api.FailingClient(err), nil // the command may need no node
+		// the command may need no node
+		a.Node = api.FailingClient(err)
+		err = nil
 	}
 	return err
 }
@@ -76,13 +81,15 @@ func (r *remoteFlags) client(warnings io.Writer) (*api.Client, error) {
 }
 
 func (r *remoteFlags) token() (string, error) {
-	file, text := cmp.Or(r.tokenFile, os.Getenv("KEYFERRY_TOKEN_FILE")), os.Getenv("KEYFERRY_TOKEN")
+	file := cmp.Or(r.tokenFile, os.Getenv("KEYFERRY_TOKEN_FILE"))
+	text := os.Getenv("KEYFERRY_TOKEN")
 	switch {
 	case file == "" && text == "":
 		return "", errors.New(`a node's URL needs an API token: give --token-file, or set KEYFERRY_TOKEN. Create one on your account page in WebConf`)
 	case file == "":
 		return findToken([]byte(text), "KEYFERRY_TOKEN")
 	}
+
 	f, err := os.Open(file)
 	if err != nil && strings.Contains(file, authn.TokenPrefix) {
 		return "", errors.New("the file of the API token does not exist: give the name of a file, not the API token itself")
@@ -90,6 +97,7 @@ func (r *remoteFlags) token() (string, error) {
 		return "", fmt.Errorf("the file of the API token: %w", err)
 	}
 	defer f.Close()
+
 	content, err := io.ReadAll(io.LimitReader(f, 64<<10))
 	if err != nil {
 		return "", fmt.Errorf("the file of the API token: %w", err)

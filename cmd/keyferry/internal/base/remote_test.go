@@ -14,7 +14,7 @@ func TestFindToken(t *testing.T) {
 		}
 	}
 	for text, want := range map[string]string{"": "no API token", "hunter2": "no API token", token + "\n" + token + "5": "several"} {
-		if _, err := findToken([]byte(text), "the file"); err == nil || !strings.Contains(err.Error(), want) || text != "" && strings.Contains(err.Error(), text) {
+		if _, err := findToken([]byte(text), "the file"); err == nil || !strings.Contains(err.Error(), want) || (text != "" && strings.Contains(err.Error(), text)) {
 			t.Errorf("%q: %v", text, err)
 		}
 	}

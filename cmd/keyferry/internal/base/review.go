@@ -39,21 +39,28 @@ func (a *App) AddReview(c *cobra.Command) {
 	if c.Flag("dry-run") == nil {
 		c.Flags().BoolVar(&dryRun, "dry-run", false, "show the consequences, and change nothing")
 	}
-	run, yes := c.RunE, c.Flag("yes").Value
+
+	yes := c.Flag("yes").Value
+	run := c.RunE
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if dryRun { // the command's own questions are about a change, too
 			_ = yes.Set("true")
 		}
+
 		a.Review = ReviewState{Ask: yes.String() != "true" && a.IsWatched(), DryRun: dryRun, confirmed: c.Flags().Changed("confirm")}
 		err := run(c, args)
 		r := a.Review.result
 		if r == nil {
 			return cmp.Or(a.Review.stopped, err)
 		}
-		if a.Result = r; a.Format == FormatJSON {
+
+		a.Result = r
+		if a.Format == FormatJSON {
 			return nil
 		}
-		if printReview(a.Out, *r); !r.Asks() {
+
+		printReview(a.Out, *r)
+		if !r.Asks() {
 			fmt.Fprintln(a.Out, "Nobody would gain access, no known program would stop, and no key would lose a copy.")
 		} else if r.Loss != "" {
 			fmt.Fprintf(a.Out, "Without a terminal, this needs --accept-loss %s.\n", Printable(r.Loss))
@@ -78,18 +85,22 @@ func (a *App) reviewCall(o *api.Operation, dryRun func(alsoOn []string) (review.
 	case !v.DryRun && !v.Ask:
 		return "", nil
 	}
+
 	var r review.Review
 	if o.DryRun {
 		r, err = dryRun(v.nodes)
 	}
+
 	switch {
 	case err != nil && (v.DryRun || !slices.Contains(lastingRefusals, api.CodeOf(err))):
 		return "", err
 	case v.DryRun:
-		v.result, v.stopped = &r, errDryRun
+		v.result = &r
+		v.stopped = errDryRun
 	case v.question != "", r.Asks(review.Keys, review.Final), r.Asks() && !v.confirmed:
 		r, v.stopped = a.confirmReview(r, dryRun)
 	}
+
 	v.Ask = r.Action == "" || len(v.nodes) == 0 // one review covers all nodes
 	return r.Loss, v.stopped
 }
@@ -101,7 +112,9 @@ func (a *App) confirmReview(r review.Review, dryRun func([]string) (review.Revie
 	if len(v.nodes) > 1 {
 		question = "Continue on " + text.And(v.nodes) + "?"
 	}
-	question, v.question = cmp.Or(v.question, question), ""
+
+	question = cmp.Or(v.question, question)
+	v.question = ""
 	for lead := ""; ; lead = "The consequences have changed.\n\n" {
 		var prompt strings.Builder
 		printReview(&prompt, r)

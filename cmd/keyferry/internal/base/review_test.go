@@ -25,6 +25,7 @@ func TestChangedReviewIsShownAgain(t *testing.T) {
 	if _, err := person.WriteString("y\nn\n"); err != nil {
 		t.Fatal(err)
 	}
+
 	var out bytes.Buffer
 	a := New(terminal, terminal, &out, "test")
 	a.Review.Ask = true

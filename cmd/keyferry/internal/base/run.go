@@ -21,12 +21,14 @@ func Call[Q, A any](a *App, op api.Op[Q, A], request RequestFunc[Q], table func(
 		if err := a.Client().Check(op.Operation); err != nil {
 			return err
 		}
+
 		var q Q
 		if request != nil {
 			if q, err = request(c, args); err != nil {
 				return err
 			}
 		}
+
 		v, err := op.Call(c.Context(), a.Client(), q)
 		return a.Show(v, err, func(row func(...any)) {
 			if table != nil {

@@ -32,6 +32,7 @@ func keysCertificate(a *base.App) *cobra.Command {
 			if form != "" && !slices.Contains([]string{"pem", "der", "chain"}, form) {
 				return base.UsageError("--save must be pem, der or chain, not %q", form)
 			}
+
 			s, err := certificateOf(c.Context(), a, args)
 			if err != nil || form == "" {
 				return showCertificate(a, s, err)
@@ -39,6 +40,7 @@ func keysCertificate(a *base.App) *cobra.Command {
 			if len(s.Chain) == 0 {
 				return errors.New("the key has no certificate")
 			}
+
 			content := []byte(s.Chain[0].PEM)
 			switch form {
 			case "chain":
@@ -50,6 +52,7 @@ func keysCertificate(a *base.App) *cobra.Command {
 			return savePublic(a, file, content)
 		},
 	}
+
 	c.Flags().StringVar(&form, "save", "", "write the certificate to standard output in this `form`: pem, der, or chain with its issuers")
 	base.SetChoices(c, "save", "pem", "der", "chain")
 	publicFileFlag(c, &file)
@@ -67,6 +70,7 @@ func showCertificate(a *base.App, s issuing.Status, err error) error {
 			}
 			return
 		}
+
 		c := s.Chain[0]
 		row("Subject", c.Subject)
 		for _, h := range c.Hosts {
@@ -76,14 +80,17 @@ func showCertificate(a *base.App, s issuing.Status, err error) error {
 				row("Host", h)
 			}
 		}
+
 		heading := "Issuer"
 		for _, issuer := range s.Chain[1:] {
 			row(heading, issuer.Subject)
 			heading = "Its issuer"
 		}
+
 		if s.Missing != "" {
 			row("Missing issuer", s.Missing+": import its certificate, too")
 		}
+
 		row("Valid until", c.Until.Format("2006-01-02 15:04 UTC"))
 		row("Serial number", c.Serial)
 		row("SHA-256", c.SHA256)

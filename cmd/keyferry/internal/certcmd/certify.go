@@ -27,25 +27,31 @@ empty value, such as --unit "", removes a field.`,
 			if err != nil {
 				return err
 			}
+
 			if len(before.Chain) > 0 {
 				if !replace {
 					return fmt.Errorf("the key already has a certificate, valid until %s: add --replace to renew it", before.Chain[0].Until.Format("2006-01-02"))
 				}
 				o.Replaces = before.Chain[0].SHA256
 			}
+
 			if o.IssuerSlot != "" && o.IssuerKey == "" {
 				return base.UsageError("--ca-slot needs --ca, which names the CA key in that slot")
 			}
-			if o.Wanted = withProposal(c, o.Wanted, before); keepSerial {
+
+			o.Wanted = withProposal(c, o.Wanted, before)
+			if keepSerial {
 				o.Serial = issuing.KeepSerial
 			} else if newSerial {
 				o.Serial = issuing.NewSerial
 			}
+
 			q := api.NewCertificateOrder(base.KeyRef(args), o)
 			if dryRun {
 				plan, err := api.PreviewCertificate.Call(c.Context(), a.Client(), q)
 				return showPlan(a, plan, err)
 			}
+
 			made, err := api.CreateCertificate.Call(c.Context(), a.Client(), q)
 			if err != nil || a.Format == base.FormatJSON {
 				return a.Show(made, err, nil)
@@ -54,6 +60,7 @@ empty value, such as --unit "", removes a field.`,
 			return showCertificate(a, made.Status, nil)
 		},
 	}
+
 	contentFlags(c, &o.Wanted)
 	previewFlags(c, "certificate", &dryRun, &o.Planned)
 	c.Flags().IntVar(&o.Days, "days", 0, "`days` for which it is valid")

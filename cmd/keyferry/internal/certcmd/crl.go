@@ -38,6 +38,7 @@ the same key. Settings that you leave out stay as they are; --public=false ends 
 			return showCRL(a, status, err)
 		},
 	}
+
 	c.Flags().IntVar(&days, "days", 0, "`days` for which a list is valid (at first 365)")
 	c.Flags().BoolVar(&public, "public", false, "serve the current list on each node, without a login")
 	c.Flags().BoolVar(&automatic, "automatic", false, "sign a new list after a revocation and at half of its validity, without approval")
@@ -68,7 +69,8 @@ func crlSign(a *base.App) *cobra.Command {
 		Example: "  keyferry keys crl sign RootCA root-2026 --dry-run",
 		Args:    cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
-			if q.KeyRef = base.KeyRef(args); !dryRun {
+			q.KeyRef = base.KeyRef(args)
+			if !dryRun {
 				r, err := api.SignCRL.Call(c.Context(), a.Client(), q)
 				return showCRLResult(a, r, err, "signed the list with the number "+r.Number)
 			}
@@ -81,6 +83,7 @@ func crlSign(a *base.App) *cobra.Command {
 			})
 		},
 	}
+
 	previewFlags(c, "list", &dryRun, &q.Planned)
 	return a.AddOutputFlag(c)
 }
@@ -109,6 +112,7 @@ func crlDownload(a *base.App) *cobra.Command {
 			return savePublic(a, file, content)
 		},
 	}
+
 	c.Flags().StringVar(&file, "file", "", "`file` to write, or - for standard output")
 	c.Flags().BoolVar(&asPEM, "pem", false, "write PEM instead of DER")
 	return c

@@ -36,6 +36,7 @@ Use - to read standard input.`,
 			return showCRLResult(a, r, err, "imported the list")
 		},
 	}
+
 	c.Flags().BoolVar(&q.OtherName, "other-name", false, "also take over lists of this key that write the name of the CA differently")
 	c.Flags().BoolVar(&dryRun, "dry-run", false, "show the import, and change nothing")
 	return a.AddOutputFlag(c)

@@ -18,6 +18,7 @@ func crlRevoke(a *base.App) *cobra.Command {
 	for _, r := range issuing.Reasons {
 		reasons = append(reasons, fmt.Sprintf("  %-24s%s", r.Name, r.Words))
 	}
+
 	c := &cobra.Command{
 		Use:   "revoke SLOT KEY --serial NUMBER|--file FILE --reason REASON",
 		Short: "Revoke a certificate that a CA key has signed",
@@ -29,13 +30,15 @@ next list. "keyferry keys crl show" has the serial numbers. The reasons are:
 			"  keyferry keys crl revoke RootCA root-2026 --serial 5f:3a:9c:01 --reason key-compromise --sign",
 		Args: cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) (err error) {
-			if q.KeyRef = base.KeyRef(args); file != "" {
+			q.KeyRef = base.KeyRef(args)
+			if file != "" {
 				if q.File, err = readCertificateFile(file); err != nil {
 					return err
 				} else if len(q.File) == 0 {
 					return fmt.Errorf("%s is empty", file)
 				}
 			}
+
 			if dryRun {
 				r, err := api.PreviewRevocation.Call(c.Context(), a.Client(), q)
 				return a.Show(r, err, func(row func(...any)) {
@@ -43,11 +46,13 @@ next list. "keyferry keys crl show" has the serial numbers. The reasons are:
 					row("Result", "nothing was revoked")
 				})
 			}
+
 			warns := a.Review.Ask || q.Unrecorded
 			if warns { // before the question, and before a request for approval ends the command; the real call reports errors
 				r, _ := api.PreviewRevocation.Call(c.Context(), a.Client(), q)
 				printRemarks(a, r.Remarks)
 			}
+
 			r, err := api.RevokeCertificate.Call(c.Context(), a.Client(), q)
 			if err != nil {
 				return err
@@ -55,6 +60,7 @@ next list. "keyferry keys crl show" has the serial numbers. The reasons are:
 			if warns && a.Format != base.FormatJSON {
 				r.Remarks = issuing.Remarks{}
 			}
+
 			done := fmt.Sprintf("revoked the serial number %s (subject %s)", r.Parts[1], r.Parts[0])
 			if q.Sign {
 				done += ", and signed the list with the number " + r.Number
@@ -62,6 +68,7 @@ next list. "keyferry keys crl show" has the serial numbers. The reasons are:
 			return showCRLResult(a, r, nil, done)
 		},
 	}
+
 	c.Flags().StringVar(&q.Serial, "serial", "", "serial `number` of the certificate, as programs print it; 0x marks it as hexadecimal")
 	c.Flags().BoolVar(&q.Sign, "sign", false, "also sign a new list, with one request for approval")
 	c.Flags().StringVar(&file, "file", "", "`file` with the certificate, or - for standard input")

@@ -32,15 +32,19 @@ func crlShow(a *base.App) *cobra.Command {
 func issuedRows(list []issuing.Issued, row func(...any)) {
 	row("SERIAL NUMBER", "VALID UNTIL", "REVOKED", "SUBJECT")
 	for _, c := range list {
-		until, revoked := "-", "no"
+		until := "-"
+		revoked := "no"
 		if !c.Until.IsZero() {
 			until = c.Until.Format(time.DateOnly)
 		}
+
 		if c.Revoked != nil {
-			if revoked = c.Revoked.Time.Format(time.DateOnly) + ", " + c.Revoked.Reason; !c.Listed {
+			revoked = c.Revoked.Time.Format(time.DateOnly) + ", " + c.Revoked.Reason
+			if !c.Listed {
 				revoked += ", in no list yet"
 			}
 		}
+
 		if c.Uncovered {
 			revoked += "; not covered, because the CA had another name then"
 		}
@@ -61,10 +65,12 @@ func crlRows(s issuing.CRLStatus, row func(...any)) {
 		}
 		return
 	}
+
 	how := "signed by people"
 	if s.Settings.Automatic {
 		how = "renewed automatically while the slot is active"
 	}
+
 	row("Lists", "valid for "+text.Plural(s.Settings.Days, "day")+", "+how)
 	row("Public path", cmp.Or(s.Path, "none"))
 	if l := s.Current; l != nil {
@@ -81,6 +87,7 @@ func crlRows(s issuing.CRLStatus, row func(...any)) {
 			row("Next list by", l.NextUpdate.Format("2006-01-02 15:04 UTC"))
 		}
 	}
+
 	const sign = `"keyferry keys crl sign"`
 	switch {
 	case s.Unconfirmed:
@@ -98,6 +105,7 @@ func crlRows(s issuing.CRLStatus, row func(...any)) {
 	case s.Current.Due:
 		row("To do", "sign a new list with "+sign+", and publish it")
 	}
+
 	if s.Uncovered > 0 {
 		row("Warning", "the list does not cover "+text.Plural(s.Uncovered, "revoked certificate")+", because the CA had another name then")
 	}

@@ -49,6 +49,7 @@ func readPublicFile(path, kind string, most int) ([]byte, error) {
 		defer f.Close()
 		in = f
 	}
+
 	b, err := io.ReadAll(io.LimitReader(in, int64(most)+1))
 	if err == nil && len(b) > most {
 		err = fmt.Errorf("%s is too large for %s: the limit is %d KiB", path, kind, most>>10)

@@ -21,11 +21,13 @@ func keysPutBack(a *base.App) *cobra.Command {
 first 8 digits of the SHA-256 are enough. The certificate that it replaces is kept.`,
 		Args: cobra.ExactArgs(3),
 		RunE: func(c *cobra.Command, args []string) error {
-			q.KeyRef, q.SHA256 = base.KeyRef(args), args[2]
+			q.KeyRef = base.KeyRef(args)
+			q.SHA256 = args[2]
 			status, err := api.PutCertificateBack.Call(c.Context(), a.Client(), q)
 			return showCertificate(a, status, err)
 		},
 	}
+
 	base.ConfirmFlag(c, &q.Consent)
 	return c
 }
@@ -53,6 +55,7 @@ func keysCertificateHistory(a *base.App) *cobra.Command {
 			return savePublic(a, file, []byte(text))
 		},
 	}
+
 	c.Flags().StringVar(&save, "save", "", "write the certificate with this `SHA-256` and its chain, or the \"request\", to standard output")
 	publicFileFlag(c, &file)
 	return c
@@ -74,10 +77,12 @@ func historyRows(s issuing.Status, row func(...any)) {
 		row("The key has no pending request, and no earlier or issued certificates.")
 		return
 	}
+
 	row("KIND", "SHA-256", "RECORDED", "VALID UNTIL", "SUBJECT")
 	if r := s.Request; r != nil {
 		row("request", "-", r.Created.Format(time.DateOnly), "-", r.Subject)
 	}
+
 	rows := func(kind string, list []issuing.Kept) {
 		for _, k := range list {
 			shown := kind
@@ -90,6 +95,7 @@ func historyRows(s issuing.Status, row func(...any)) {
 			row(shown, k.SHA256[:16], k.Recorded.Format(time.DateOnly), k.Until.Format(time.DateOnly), k.Subject)
 		}
 	}
+
 	rows("earlier", s.Earlier)
 	rows("issued", s.Issued)
 }
@@ -108,6 +114,7 @@ func recordRows(s issuing.Status, row func(...any)) {
 	if r := s.Request; r != nil {
 		row("Pending request", fmt.Sprintf("%s, created on %s", r.Subject, r.Created.Format(time.DateOnly)))
 	}
+
 	if n := len(s.Earlier); n > 0 {
 		row("Earlier certificates", fmt.Sprintf(`%d, listed by "keyferry keys certificate-history"`, n))
 	}

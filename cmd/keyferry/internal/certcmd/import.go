@@ -29,6 +29,7 @@ changes what the key is for, or breaks what it has issued, needs --confirm.`,
 			return showCertificate(a, s, err)
 		},
 	}
+
 	base.ConfirmFlag(c, &q.Consent)
 	return c
 }

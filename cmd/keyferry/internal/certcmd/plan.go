@@ -12,17 +12,21 @@ import (
 
 // withProposal completes the flags. For a first certificate, omitted values come from the daemon's proposal.
 func withProposal(c *cobra.Command, w issuing.Wanted, s issuing.Status) issuing.Wanted {
-	if w.Remove = clearedFields(c); len(s.Chain) > 0 {
+	w.Remove = clearedFields(c)
+	if len(s.Chain) > 0 {
 		return w
 	}
+
 	or := func(field, given, proposed string) string {
 		if slices.Contains(w.Remove, field) {
 			return ""
 		}
 		return cmp.Or(given, proposed)
 	}
+
 	next := s.Next
-	w.Use, w.Name = cmp.Or(w.Use, next.Use), cmp.Or(w.Name, next.Name)
+	w.Use = cmp.Or(w.Use, next.Use)
+	w.Name = cmp.Or(w.Name, next.Name)
 	w.Organization, w.Unit = or("organization", w.Organization, next.Organization), or("organizational_unit", w.Unit, next.Unit)
 	w.Locality, w.State, w.Country = or("locality", w.Locality, next.Locality), or("state", w.State, next.State), or("country", w.Country, next.Country)
 	return w

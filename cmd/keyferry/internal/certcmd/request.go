@@ -25,6 +25,7 @@ import-certificate". If the key has a certificate, the request has its subject a
 			if err != nil {
 				return err
 			}
+
 			q := api.NewCertificateOrder(base.KeyRef(args), issuing.Order{Wanted: withProposal(c, w, before)})
 			made, err := api.CreateCSR.Call(c.Context(), a.Client(), q)
 			if err != nil {
@@ -40,12 +41,14 @@ import-certificate". If the key has a certificate, the request has its subject a
 				fmt.Fprintf(a.Err, "Warning: Certificates that this CA has issued appear to name its serial number. Ask the issuer to keep it: %s.\n",
 					before.Chain[0].Serial)
 			}
+
 			if a.Format == base.FormatJSON && file == "" {
 				return a.Print(made, nil)
 			}
 			return savePublic(a, file, []byte(made.Request))
 		},
 	}
+
 	contentFlags(c, &w)
 	publicFileFlag(c, &file)
 	return c

@@ -25,15 +25,19 @@ decides these, and may get a CA certificate: look at a request from someone else
 			if s.Request, err = readCertificateFile(args[2]); err != nil {
 				return err
 			}
-			s.KeyRef, s.Remove = base.KeyRef(args), clearedFields(c)
+
+			s.KeyRef = base.KeyRef(args)
+			s.Remove = clearedFields(c)
 			if dryRun {
 				plan, err := api.PreviewCSR.Call(c.Context(), a.Client(), s)
 				return showPlan(a, plan, err)
 			}
+
 			made, err := api.SignCSR.Call(c.Context(), a.Client(), s)
 			if err != nil || a.Format == base.FormatJSON {
 				return a.Show(made, err, nil)
 			}
+
 			fmt.Fprintf(a.Err, "Signed a certificate for %s (purpose: %s), valid until %s.\n",
 				base.Printable(made.Plan.Subject), made.Plan.Use, made.Plan.Until.Format("2006-01-02"))
 			printRemarks(a, made.Plan.Remarks)
@@ -41,6 +45,7 @@ decides these, and may get a CA certificate: look at a request from someone else
 			return err
 		},
 	}
+
 	termsFlags(c, &s.Use, &s.Hosts, &s.Terms)
 	previewFlags(c, "certificate", &dryRun, &s.Planned)
 	c.Flags().BoolVar(&s.Copy, "copy-extensions", false, "start from all extensions of the request, for example to renew another CA")

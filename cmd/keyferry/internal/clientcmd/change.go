@@ -30,6 +30,7 @@ you leave out. A change that allows more needs the same approvals as creating a 
 			if c.Flags().Changed("new-keys") {
 				q.NewKeys = new(newKeysValue(newKeys))
 			}
+
 			now, err := api.ChangeSigningClient.Call(c.Context(), a.Client(), q)
 			return a.Show(now, err, func(row func(...any)) {
 				row("Client", now.Name)
@@ -48,6 +49,7 @@ you leave out. A change that allows more needs the same approvals as creating a 
 			})
 		},
 	}
+
 	f := c.Flags()
 	f.StringVar(&q.Slot, "slot", "", "`label` of the slot")
 	f.StringArrayVar(&keys, "key", nil, "label, ID or fingerprint of a `key`; repeat it for all that the client may use")

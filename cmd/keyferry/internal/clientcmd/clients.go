@@ -25,10 +25,14 @@ Keyferry's PKCS#11 module. It needs no HSM and no authentication code.`,
 		RunE: base.Call(a, api.ListSigningClients, nil, func(list []signing.Standing, row func(...any)) {
 			row("CLIENT", "SLOT", "KEYS", "PURPOSES", "LOGIN", "VALID UNTIL", "SIGNATURES", "LAST", "RIGHTS", "NODES", "")
 			for _, c := range list {
-				keys, by, all, last := "all", "secret", c.Total(), "-"
+				keys := "all"
+				by := "secret"
+				all := c.Total()
+				last := "-"
 				if len(c.Keys) > 0 {
 					keys = strings.Join(c.Keys, ",")
 				}
+
 				switch {
 				case c.Replicas:
 					by = "replicas"
@@ -37,6 +41,7 @@ Keyferry's PKCS#11 module. It needs no HSM and no authentication code.`,
 				case c.Certificate != "":
 					by = "certificate"
 				}
+
 				if !c.LastUse.IsZero() {
 					last = base.Ago(c.LastUse)
 				}
@@ -45,6 +50,7 @@ Keyferry's PKCS#11 module. It needs no HSM and no authentication code.`,
 			}
 		}),
 	}
+
 	c.AddCommand(signingShow(a), signingAdd(a), signingChange(a), signingCode(a), signingResume(a), signingRevoke(a))
 	return c
 }

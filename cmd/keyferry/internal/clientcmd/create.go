@@ -25,23 +25,27 @@ With --replicas, the enrollment code creates a credential file that any number o
 as in Kubernetes or CI. Everyone who can read that file and the PIN can use the keys.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			n.Name, n.NewKeys = args[0], newKeysValue(n.NewKeys)
+			n.Name = args[0]
+			n.NewKeys = newKeysValue(n.NewKeys)
 			if !c.Flags().Changed("per-minute") {
 				n.PerMinute = 0 // the default depends on the kind
 			}
 			if n.UsesOfKeys {
 				n.Uses = nil // instead of the default of --purpose
 			}
+
 			if file != "" {
 				var err error
 				if n.Certificate, err = base.ReadClientCertificate(file); err != nil {
 					return err
 				}
 			}
+
 			made, err := api.AddSigningClient.Call(c.Context(), a.Client(), n)
 			return showCredential(a, made, err)
 		},
 	}
+
 	f := c.Flags()
 	f.StringVar(&n.Slot, "slot", "", "`label` of the slot")
 	f.StringArrayVar(&n.Keys, "key", nil, "label, ID or fingerprint of a `key`; repeat it for several (default: all keys)")

@@ -42,6 +42,7 @@ func ProgramsCommand(a *base.App) *cobra.Command {
 			})
 		},
 	}
+
 	c.Flags().StringVar(&slot, "slot", "", "only programs of the slot with this `label`")
 	base.AddVerb(c, "list [SLOT]", c.Short)
 	c.AddCommand(programVerb(a, "Show an application or a client", appShow(a), signingShow(a)),
@@ -57,6 +58,7 @@ func ListPrograms(ctx context.Context, a *base.App, slot string) ([]ListedProgra
 	for _, app := range apps {
 		list = append(list, ListedProgram{Name: app.Name, Kind: applicationKind, Slots: app.Slots})
 	}
+
 	for _, c := range clients {
 		kind := "HTTPS client"
 		if c.PKCS11 || c.Replicas {
@@ -64,6 +66,7 @@ func ListPrograms(ctx context.Context, a *base.App, slot string) ([]ListedProgra
 		}
 		list = append(list, ListedProgram{c.Name, kind, []string{c.Slot}, clientNote(c)})
 	}
+
 	slices.SortStableFunc(list, func(a, b ListedProgram) int { return strings.Compare(a.Name, b.Name) })
 	return slices.DeleteFunc(list, func(p ListedProgram) bool { return slot != "" && !slices.Contains(p.Slots, slot) }), cmp.Or(errApps, errClients)
 }

@@ -25,6 +25,7 @@ func signingShow(a *base.App) *cobra.Command {
 			} else {
 				row("State", cmp.Or(clientNote(c.Standing), strings.ReplaceAll(string(c.State), "-", " ")))
 			}
+
 			row("Slot", c.Slot)
 			row("Keys", cmp.Or(strings.Join(c.Keys, ","), "all"))
 			row("Purposes", strings.Join(c.Uses, ","))
@@ -32,19 +33,26 @@ func signingShow(a *base.App) *cobra.Command {
 			if c.May(fsm.RightCreate) {
 				row("New keys", cmp.Or(c.NewKeys, strictest))
 			}
+
 			row("Valid until", c.Until.Local().Format(time.DateTime))
 			if c.Replicas {
 				showReplicas(c.Standing, row)
-			} else if m := c.Machine; c.Enrolled() {
-				row("Machine", fmt.Sprintf("%s, enrolled from %s on %s", m.Name, m.Address, m.Enrolled.Local().Format(time.DateOnly)))
-				row("Certificate until", m.Certificate.Until.Local().Format(time.DateTime))
+			} else {
+				m := c.Machine
+				if c.Enrolled() {
+					row("Machine", fmt.Sprintf("%s, enrolled from %s on %s", m.Name, m.Address, m.Enrolled.Local().Format(time.DateOnly)))
+					row("Certificate until", m.Certificate.Until.Local().Format(time.DateTime))
+				}
 			}
+
 			if c.Code.Works(time.Now()) {
 				row("Enrollment code until", c.Code.Until.Local().Format(time.DateTime))
 			}
+
 			for _, n := range c.Nodes {
 				row("Node "+n.Node, contactWords(n.Contact))
 			}
+
 			for _, w := range c.Warnings {
 				row("Warning", w)
 			}
@@ -58,6 +66,7 @@ func showReplicas(c signing.Standing, row func(...any)) {
 		row("Credential", "for replicas; not created yet")
 		return
 	}
+
 	row("Credential", "for replicas, until "+m.Certificate.Until.Local().Format(time.DateTime))
 	if time.Now().Before(m.Previous.Until) {
 		row("Previous credential", "until "+m.Previous.Until.Local().Format(time.DateTime)+", or the next replacement")
@@ -65,6 +74,7 @@ func showReplicas(c signing.Standing, row func(...any)) {
 	if c.CredentialAdvice != "" {
 		row("Warning", c.CredentialAdvice)
 	}
+
 	row("Copies in contact", len(c.Copies))
 	for _, k := range c.Copies {
 		row("Copy "+k.Name, fmt.Sprintf("from %s, %s credential, last contact %s", k.Address, m.Which(k.Certificate), base.Ago(k.Seen)))

@@ -40,6 +40,7 @@ that belongs to the user of the daemon. The module of a member is never replaced
 			return err
 		},
 	}
+
 	c.Flags().StringVar(&path, "config", config.DefaultPath, "`file` with the configuration")
 	c.Flags().StringVar(&choice.Module, "module", "", "`name` of an installed module, or the path of its library")
 	c.Flags().BoolVar(&choice.Add, "add", false, "add the module to those in the file, instead of replacing one")
@@ -54,6 +55,7 @@ func applyChoice(a *base.App, c *cobra.Command, path string, choice configure.Ch
 		if err != nil {
 			return err
 		}
+
 		offers := configure.Offers(draft.File)
 		switch open := len(draft.File.Modules) == 0 || choice.Add; {
 		case len(offers) == 0 && a.Format != base.FormatJSON:
@@ -72,6 +74,7 @@ func applyChoice(a *base.App, c *cobra.Command, path string, choice configure.Ch
 			return errors.New("nothing was changed: name the module with --module. \"keyferry configure\" lists the installed ones")
 		}
 	}
+
 	r, err := configure.Apply(c.Context(), path, choice)
 	return a.Show(r, err, func(row func(...any)) {
 		row("Node", r.Name)
@@ -80,20 +83,24 @@ func applyChoice(a *base.App, c *cobra.Command, path string, choice configure.Ch
 		for _, m := range r.Modules {
 			row("Module "+m.Name, m.Path)
 		}
+
 		row("")
 		if r.Changed {
 			row("Saved in " + r.File + ".")
 		} else {
 			row(r.File + " already has these settings.")
 		}
+
 		for _, note := range r.Notes {
 			row(note)
 		}
+
 		row("")
 		row("Next:")
 		for _, command := range r.Next {
 			row("  " + command)
 		}
+
 		if !r.Member {
 			row(`Then run "keyferry init" on the first node and "keyferry join" on all others, or "keyferry setup-code" to use a browser.`)
 		}
@@ -120,6 +127,7 @@ func askModule(a *base.App, offers []configure.Offer) (string, error) {
 	if err := listModules(a, offers); err != nil {
 		return "", err
 	}
+
 	for {
 		line, err := a.Ask("\nModule for this node (number, name or path): ")
 		if line = strings.TrimSpace(line); err != nil || line == "" {

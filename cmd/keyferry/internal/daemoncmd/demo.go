@@ -29,20 +29,25 @@ cluster is ready, the file named by --ready is written, with addresses and passw
 			if opts.Sync, err = base.ReadSync(opts.Sync); err != nil {
 				return err
 			}
+
 			if opts.ClientModule == "" {
 				opts.ClientModule = demo.FindClientModule()
 			} else if _, err := os.Stat(opts.ClientModule); err != nil {
 				return fmt.Errorf("--client-module: %w", err)
 			}
+
 			ctx, stop := signal.NotifyContext(c.Context(), syscall.SIGTERM, syscall.SIGINT)
 			defer stop()
 			unsetTokenEnv()
 			a.StartProgress()
 			defer a.Progress.Stop()
-			opts.Out, opts.OnReady = a.Out, a.Progress.Stop
+
+			opts.Out = a.Out
+			opts.OnReady = a.Progress.Stop
 			return demo.Run(ctx, opts)
 		},
 	}
+
 	c.Flags().StringVar(&opts.Dir, "dir", "demo", "`directory` for all data")
 	c.Flags().IntVar(&opts.PortBase, "port-base", 8440, "first of six `ports`: three for WebConf, three for connections between nodes")
 	c.Flags().StringVar(&opts.ReadyFile, "ready", "", "`file` to write when the cluster is ready")

@@ -35,6 +35,7 @@ changes nothing, and says what is lost and what to do.`,
 			return repair(a, path, scope, dryRun)
 		},
 	}
+
 	c.Flags().StringVar(&path, "config", config.DefaultPath, "`file` with the configuration")
 	c.Flags().BoolVar(&dryRun, "dry-run", false, "only show what would be done")
 	c.Flags().BoolVar(&state, "state", false, "set this node's copy of the cluster's data aside, even if it is readable")
@@ -54,6 +55,7 @@ func repair(a *base.App, path string, scope datadir.Scope, dryRun bool) error {
 	if _, err := os.Stat(path); err != nil {
 		return err
 	}
+
 	cfg, err := config.NewDraft(path) // config.Read needs a file of the data directory
 	if err != nil {
 		return err
@@ -61,14 +63,17 @@ func repair(a *base.App, path string, scope datadir.Scope, dryRun bool) error {
 	if _, err := os.Stat(cfg.DataDir()); err != nil {
 		return fmt.Errorf("data directory: %w", err)
 	}
+
 	report, err := datadir.Inspect(cfg.DataDir())
 	if err != nil {
 		return fmt.Errorf("%w. Run this command as root", err)
 	}
+
 	plan, err := report.Plan(scope)
 	if err != nil {
 		return err
 	}
+
 	printFindings(a.Out, report)
 	result := repairOutput{Moved: append([]string{}, plan.Move...), DryRun: dryRun}
 	if dryRun {
@@ -79,15 +84,19 @@ func repair(a *base.App, path string, scope datadir.Scope, dryRun bool) error {
 		fmt.Fprintln(a.Out, "Nothing was changed.")
 		return nil
 	}
+
 	aside, err := plan.Apply()
 	if err != nil {
 		return err
 	}
+
 	for _, path := range plan.Move {
 		fmt.Fprintln(a.Out, "Set aside:", path)
 	}
+
 	result.Directory = aside
-	if a.Result = result; aside != "" {
+	a.Result = result
+	if aside != "" {
 		fmt.Fprintf(a.Out, "Keep %s until the cluster is healthy again.\n", aside)
 	}
 	fmt.Fprintln(a.Out, afterRepair(scope, plan))

@@ -30,6 +30,7 @@ others.`,
 			return daemon.Run(ctx, daemon.Options{ConfigPath: path, Version: a.Version, Log: a.Err, AdjustNode: a.AdjustNode})
 		},
 	}
+
 	c.Flags().StringVar(&path, "config", config.DefaultPath, "`file` with the configuration")
 	return checkFlag(a, c, &path)
 }

@@ -50,6 +50,7 @@ keys and people, so read it before you send it. Nothing is sent anywhere.`,
 			return writeBundle(c.Context(), a, o)
 		},
 	}
+
 	f := c.Flags()
 	f.StringVar(&o.file, "file", "", "write the bundle to this `file`, which must not exist (default keyferry-support-TIME.tar.gz)")
 	f.StringVar(&o.config, "config", config.DefaultPath, "`file` with the configuration")
@@ -68,14 +69,17 @@ func writeBundle(ctx context.Context, a *base.App, o bundleOptions) error {
 	if err != nil {
 		return fmt.Errorf("%w: name another file with --file", err)
 	}
+
 	collectBundle(ctx, b, o, a.Version)
 	if err := errors.Join(ctx.Err(), b.Write(f), f.Close()); err != nil {
 		os.Remove(path)
 		return err
 	}
+
 	for _, gap := range b.Gaps() {
 		fmt.Fprintln(a.Err, "Not collected, or incomplete:", gap)
 	}
+
 	a.Result = base.SavedFile{File: path}
 	fmt.Fprintf(a.Out, "Created %s. It contains the names of nodes, slots, keys and people: read it before you send it.\n", path)
 	return nil
@@ -92,6 +96,7 @@ func collectBundle(ctx context.Context, b *support.Bundle, o bundleOptions, vers
 		func() (string, error) { return callJSON(ctx, daemon, api.ListLocalHSMs.Operation) })
 	b.Add("unit.txt", "the systemd unit and its drop-ins, without secrets", func() (string, error) { return support.UnitFiles(b.Filter) })
 	b.Add("unit-state.txt", "the state of the unit", func() (string, error) { return support.UnitState(ctx) })
+
 	b.Add("daemon.log", "the last lines of the log of the running daemon, from its memory", func() (string, error) {
 		log, err := callWithTimeout(ctx, daemon, api.GetLog)
 		if api.CodeOf(err) == api.NotFound {
@@ -102,10 +107,12 @@ func collectBundle(ctx context.Context, b *support.Bundle, o bundleOptions, vers
 		}
 		return log.Text, err
 	})
+
 	b.Add("journal.log", "the last entries of the unit in the journal", func() (string, error) { return support.Journal(ctx, o.moduleOutput) })
 	if o.log != "" {
 		b.Add("file.log", "the end of "+o.log, func() (string, error) { return support.Tail(o.log) })
 	}
+
 	b.Add("check.txt", "the output of keyferry serve --check", func() (string, error) {
 		self, err := os.Executable()
 		if err != nil {
@@ -129,10 +136,12 @@ func redactedConfig(path string, filter *support.Filter) (cfg config.File, redac
 		}
 		return config.File{}, "", fmt.Errorf("the file is left out, because its secrets cannot be told from the rest: %w", err)
 	}
+
 	whole, err := toml.Marshal(cfg)
 	if err != nil {
 		return cfg, "", err
 	}
+
 	shown, err := toml.Marshal(cfg.Redacted())
 	filter.HideValues(string(whole), string(shown))
 	return cfg, string(shown), err

@@ -32,6 +32,7 @@ A locked token refuses the right code, too. Unlock it with the HSM's tools, and 
 			return api.EnterAdminCodeRequest{Code: secret[0]}, nil
 		}, func(_ api.None, row func(...any)) { row("Admin token", "active") }),
 	}
+
 	c.Flags().BoolVar(&stored, "stored", false, "try the stored authentication code once more")
 	return c
 }

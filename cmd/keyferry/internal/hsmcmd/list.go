@@ -31,6 +31,7 @@ func hsmTable(o hsms.Overview, row func(...any)) {
 		}
 		return n.Text
 	}
+
 	for _, h := range o.HSMs {
 		state := "connected"
 		switch {
@@ -43,10 +44,12 @@ func hsmTable(o hsms.Overview, row func(...any)) {
 		case !h.Up:
 			state = "not connected: " + h.Problem
 		}
+
 		name := strings.TrimSpace(h.Manufacturer + " " + h.Model + " " + h.Firmware)
 		row(h.Node, fmt.Sprintf("%s (%s)", h.Module, base.OrDash(name)), "", "", state, todo(h.Next))
 		for _, t := range h.Tokens {
-			slot, state := base.OrDash(t.Slot), "not connected"
+			slot := base.OrDash(t.Slot)
+			state := "not connected"
 			switch {
 			case h.Offline:
 				state = "unknown"
@@ -55,11 +58,13 @@ func hsmTable(o hsms.Overview, row func(...any)) {
 			case t.Connected:
 				state = "closed"
 			}
+
 			if t.Admin {
 				slot = "(identity of the node)"
 			}
 			row("", "", slot, t.Serial, state, todo(t.Next))
 		}
 	}
+
 	row(fmt.Sprintf("%d of %s connected, %d active", o.Connected, base.Count(o.Slots, "slot"), o.Open))
 }

@@ -28,15 +28,18 @@ func hsmModules(a *base.App) *cobra.Command {
 			}
 		}),
 	}
+
 	change := func(use, short string, q func(args []string) modules.Changes, args cobra.PositionalArgs) *cobra.Command {
 		request := func(args []string) api.ChangeModuleRequest {
 			return api.ChangeModuleRequest{ModuleRef: moduleRef(args), Changes: q(args)}
 		}
 		return &cobra.Command{Use: use, Short: short, Args: args, RunE: base.Call(a, api.ChangeModule, base.FromArgs(request), moduleRow)}
 	}
+
 	disabled := func(yes bool) func([]string) modules.Changes {
 		return func([]string) modules.Changes { return modules.Changes{Disabled: &yes} }
 	}
+
 	c.AddCommand(moduleAdd(a),
 		change("rename MODULE NICKNAME", "Change the nickname of a module",
 			func(args []string) modules.Changes { return modules.Changes{Nickname: &args[1]} }, cobra.ExactArgs(2)),
@@ -73,7 +76,9 @@ The library is tried first. If it does not work, nothing is registered. Some lib
 such as an address: give them with --set. The command asks for credentials.`,
 		Args: cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
-			q.Library, q.Nickname, q.Settings = args[0], args[1], map[string]string{}
+			q.Library = args[0]
+			q.Nickname = args[1]
+			q.Settings = map[string]string{}
 			l, err := api.ListModules.Call(c.Context(), a.Client(), api.None{})
 			if err != nil {
 				return err
@@ -85,6 +90,7 @@ such as an address: give them with --set. The command asks for credentials.`,
 			return a.Show(m, err, func(row func(...any)) { moduleRow(m, row) })
 		},
 	}
+
 	c.Flags().StringVar(&q.Name, "name", "", "`name` by which slots know the module (default: from the nickname)")
 	c.Flags().StringArrayVar(&set, "set", nil, "a setting of the library, as `name=value`")
 	return c
@@ -96,6 +102,7 @@ func moduleSettings(a *base.App, installed []libraries.Library, q *modules.NewEn
 	if i < 0 {
 		return nil // the daemon reports the error
 	}
+
 	asks := installed[i].Asks
 	for _, s := range set {
 		name, value, ok := strings.Cut(s, "=")
@@ -107,6 +114,7 @@ func moduleSettings(a *base.App, installed []libraries.Library, q *modules.NewEn
 		}
 		q.Settings[name] = value
 	}
+
 	for _, s := range asks {
 		if !s.Secret {
 			continue
@@ -117,5 +125,6 @@ func moduleSettings(a *base.App, installed []libraries.Library, q *modules.NewEn
 		}
 		q.Settings[s.Name] = string(v[0])
 	}
+
 	return nil
 }

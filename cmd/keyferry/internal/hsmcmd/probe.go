@@ -48,6 +48,7 @@ The report has no serial numbers, labels, paths or codes, so you can send it to 
 			if err := try.check(c); err != nil {
 				return err
 			}
+
 			path, err := filepath.Abs(args[0])
 			if err != nil {
 				return err
@@ -55,13 +56,16 @@ The report has no serial numbers, labels, paths or codes, so you can send it to 
 			if asJSON {
 				a.Format = base.FormatJSON
 			}
+
 			cfg := hsm.Config{Name: filepath.Base(path), Path: path, InitArgs: initArgs}
 			m := hsm.Start(cfg)
 			r := ProbeReport{Keyferry: a.Version, Time: time.Now().UTC().Truncate(time.Second)}
 			r.Probe, err = m.Probe(c.Context())
-			if m.Close(); err != nil {
+			m.Close()
+			if err != nil {
 				return err
 			}
+
 			if try.token != "" {
 				var report rehearsal.Report
 				if report, err = rehearse(c.Context(), a, cfg, try); report.Steps == nil {
@@ -70,9 +74,11 @@ The report has no serial numbers, labels, paths or codes, so you can send it to 
 				report.AddTo(&r.Probe)
 				r.Steps = report.Steps
 			}
+
 			return cmp.Or(a.Print(r, r.table), err)
 		},
 	}
+
 	try.register(c)
 	c.Flags().StringVar(&initArgs, "init-args", "", "`text` for C_Initialize, which NSS needs")
 	c.Flags().BoolVar(&asJSON, "json", false, "print the whole report as JSON, like -o json")
@@ -95,28 +101,35 @@ func (r ProbeReport) table(row func(...any)) {
 		row("HSM", r.Maker.Name+": known from its documentation, not tested")
 		row("Source", r.Source)
 	}
+
 	for _, t := range r.Tokens {
 		row("Token", describeToken(t))
 	}
+
 	if len(r.Missing) > 0 {
 		row("Missing", strings.Join(r.Missing, ", "))
 	}
+
 	row("")
 	for _, f := range r.Findings {
 		row(f.What+":", strings.TrimSuffix(f.Answer+": "+f.Why, ": "))
 	}
+
 	for _, t := range r.Tried {
 		row("Test: "+t.Name+":", base.AbilityWord(t))
 	}
+
 	if r.Proxy {
 		row("About proxies:", "docs/reference/proxies.md")
 	}
+
 	if r.Maker != nil {
 		if r.Maker.Code != "" {
 			row("Authentication codes:", r.Maker.Code)
 		}
 		row("Set it up:", "docs/reference/which-hsms.md#"+r.Maker.Guide)
 	}
+
 	for i, s := range r.Steps {
 		if i == 0 {
 			row("")
@@ -134,10 +147,12 @@ func describeToken(t hsm.ProbedToken) string {
 	if t.Empty {
 		return "none yet: an empty slot"
 	}
+
 	parts := []string{strings.TrimSpace(t.Model + ", firmware " + t.Firmware)}
 	if t.MaxCode > 0 {
 		parts = append(parts, fmt.Sprintf("authentication codes of %d to %d bytes", t.MinCode, t.MaxCode))
 	}
+
 	for _, p := range []struct {
 		is   bool
 		text string
@@ -150,5 +165,6 @@ func describeToken(t hsm.ProbedToken) string {
 			parts = append(parts, p.text)
 		}
 	}
+
 	return strings.Join(parts, ", ")
 }

@@ -44,6 +44,7 @@ func (f tryFlags) check(c *cobra.Command) error {
 			return base.UsageError("name the second token: --with TOKEN")
 		}
 	}
+
 	for _, setting := range f.env {
 		if strings.Index(setting, "=") < 1 {
 			return base.UsageError("--with-env takes NAME=VALUE")
@@ -70,7 +71,8 @@ func (f tryFlags) secondConfig(first hsm.Config) (cfg hsm.Config, same bool, err
 func startToken(ctx context.Context, cfg hsm.Config, name string) (t *hsm.Token, stop func(), err error) {
 	m := hsm.Start(cfg)
 	t, err = tokenNamed(ctx, m, name)
-	if m.Close(); err != nil {
+	m.Close()
+	if err != nil {
 		return nil, nil, err
 	}
 	if m, stop, err = rehearsal.Start(cfg, t.Serial); err != nil {
@@ -101,15 +103,19 @@ func rehearse(ctx context.Context, a *base.App, cfg hsm.Config, f tryFlags) (non
 		return none, err
 	}
 	defer stop()
+
 	plan := rehearsal.Plan{Token: first, SoftHSM: rehearsal.FindSoftHSM(), NotEmpty: f.notEmpty}
-	tokens, prompts := []*hsm.Token{first}, []string{"Authentication code of token " + f.token}
+	tokens := []*hsm.Token{first}
+	prompts := []string{"Authentication code of token " + f.token}
 	if f.second != "" {
 		if plan.Second, stop, err = f.startSecond(ctx, cfg, first); err != nil {
 			return none, fmt.Errorf("--with: %w", err)
 		}
 		defer stop()
-		tokens, prompts = append(tokens, plan.Second), append(prompts, "Authentication code of the second token, "+f.second)
+		tokens = append(tokens, plan.Second)
+		prompts = append(prompts, "Authentication code of the second token, "+f.second)
 	}
+
 	for i, t := range tokens {
 		code, err := a.ReadSecret(prompts[i])
 		if maker := t.Profile().Maker; err == nil && !maker.Takes(code) {
@@ -118,11 +124,13 @@ func rehearse(ctx context.Context, a *base.App, cfg hsm.Config, f tryFlags) (non
 		if err == nil {
 			err = t.Login(ctx, code, false)
 		}
-		if clear(code); err != nil {
+		clear(code)
+		if err != nil {
 			return none, err
 		}
 		defer t.Logout(context.WithoutCancel(ctx))
 	}
+
 	if f.officer {
 		if plan.Officer, err = a.ReadSecret("SO PIN of token " + f.token); err != nil {
 			return none, err
@@ -132,6 +140,7 @@ func rehearse(ctx context.Context, a *base.App, cfg hsm.Config, f tryFlags) (non
 		}
 		defer clear(plan.Officer)
 	}
+
 	ctx, stop = signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
 	if a.Progress != nil { // Ctrl-C also ends the reader of a pipe, and a write to that would end this program
@@ -146,16 +155,19 @@ func tokenNamed(ctx context.Context, m *hsm.Module, name string) (*hsm.Token, er
 	if err != nil {
 		return nil, err
 	}
+
 	var named []hsm.TokenInfo
 	var all []string
 	for _, t := range info.Tokens {
 		if !t.Initialized {
 			continue
 		}
-		if all = append(all, fmt.Sprintf("%q (%s)", t.Label, base.Printable(t.Serial))); t.Label == name || t.Serial == name {
+		all = append(all, fmt.Sprintf("%q (%s)", t.Label, base.Printable(t.Serial)))
+		if t.Label == name || t.Serial == name {
 			named = append(named, t)
 		}
 	}
+
 	switch {
 	case len(all) == 0:
 		return nil, fmt.Errorf("the module shows no token, so none is called %q: check its configuration, and that the device is connected", name)
@@ -167,5 +179,6 @@ func tokenNamed(ctx context.Context, m *hsm.Module, name string) (*hsm.Token, er
 		return nil, fmt.Errorf("the initial authentication code of token %q has to be changed before anything else works: "+
 			"change it with the HSM's own tool", name)
 	}
+
 	return m.Token(named[0].Serial), nil
 }

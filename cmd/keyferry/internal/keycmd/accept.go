@@ -32,6 +32,7 @@ lists such keys that nodes lack, and "keyferry backup coverage" those that backu
 			if withdraw == (strings.TrimSpace(reason) != "") {
 				return base.UsageError("nothing was changed: give the reason with --reason, or use --withdraw to have the key reported again")
 			}
+
 			if len(args) == 1 {
 				slot, err := slotOfKey(c.Context(), a, args[0])
 				if err != nil {
@@ -39,6 +40,7 @@ lists such keys that nodes lack, and "keyferry backup coverage" those that backu
 				}
 				args = []string{slot, args[0]}
 			}
+
 			before := lookupKey(c.Context(), a, base.KeyRef(args))
 			var k *coverage.KeyCoverage
 			if withdraw {
@@ -52,10 +54,13 @@ lists such keys that nodes lack, and "keyferry backup coverage" those that backu
 			if k == nil {
 				return errors.New("the decision was recorded, but no node has the key any more")
 			}
-			if a.Result = k; withdraw {
+
+			a.Result = k
+			if withdraw {
 				_, err = fmt.Fprintf(a.Out, "The key with the fingerprint %s is reported again where nodes or backups lack it.\n", k.Key.Fingerprint)
 				return err
 			}
+
 			_, err = fmt.Fprintf(a.Out, "The key with the fingerprint %s stays on %s and is no longer reported.\n", k.Key.Fingerprint, strings.Join(k.Holders, ", "))
 			if before.BackedUp.Status != "" {
 				fmt.Fprintf(a.Out, "Without its HSM, it %s.\n", base.Printable(before.BackedUp.Words()))
@@ -63,6 +68,7 @@ lists such keys that nodes lack, and "keyferry backup coverage" those that backu
 			return err
 		},
 	}
+
 	c.Flags().StringVar(&reason, "reason", "", "why it stays, as `text` that is recorded")
 	c.Flags().BoolVar(&withdraw, "withdraw", false, "have the key reported again")
 	return c
@@ -74,14 +80,16 @@ func slotOfKey(ctx context.Context, a *base.App, name string) (string, error) {
 	if err != nil {
 		return "", err
 	}
+
 	var slots []string
 	for _, k := range list {
 		low := strings.ToLower(name)
-		called := k.Key.Label == name || k.Key.ID == low || len(low) >= 8 && strings.HasPrefix(k.Key.Fingerprint, low)
+		called := k.Key.Label == name || k.Key.ID == low || (len(low) >= 8 && strings.HasPrefix(k.Key.Fingerprint, low))
 		if called && !slices.Contains(slots, k.Slot) {
 			slots = append(slots, k.Slot)
 		}
 	}
+
 	switch len(slots) {
 	case 0:
 		return "", fmt.Errorf("no node has a key with the label, ID or fingerprint %q", name)

@@ -25,7 +25,8 @@ destroyed keys, and their last backups may be deleted automatically from then on
 With --certificate, confirm that keys whose certificates have vanished need none. The keys stay.`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) (err error) {
-			slot, keys := args[0], args[1:]
+			slot := args[0]
+			keys := args[1:]
 			switch {
 			case certificate && (all || len(keys) == 0):
 				return base.UsageError("nothing was confirmed: with --certificate, name the keys after the slot, without --all")
@@ -34,18 +35,23 @@ With --certificate, confirm that keys whose certificates have vanished need none
 			case strings.TrimSpace(reason) == "":
 				return base.UsageError("nothing was confirmed: give the reason with --reason")
 			}
-			names, what := keys, "key"
+
+			names := keys
+			what := "key"
 			if certificate {
 				what = "certificate"
 			}
+
 			if all {
 				if keys, names, err = vanishedIn(c.Context(), a, slot); err != nil {
 					return err
 				}
 			}
+
 			if err := a.Confirm(yes || certificate, "The last backups of "+base.Printable(text.Some(names, 10))+" may then be deleted. Confirm the loss?"); err != nil {
 				return err
 			}
+
 			var confirmed []cluster.Vanished
 			for some := range slices.Chunk(keys, fsm.MaxConfirmedKeys) {
 				q := api.ConfirmKeyLossRequest{SlotRef: base.SlotRef(args), Keys: some, Reason: reason, Certificate: certificate}
@@ -57,9 +63,11 @@ With --certificate, confirm that keys whose certificates have vanished need none
 				a.Result = confirmed
 				fmt.Fprintf(a.Out, "The loss of %s in slot %s is confirmed.\n", base.Count(len(lost), what), slot)
 			}
+
 			return nil
 		},
 	}
+
 	c.Flags().StringVar(&reason, "reason", "", "why they are no longer needed, as `text` that is recorded")
 	c.Flags().BoolVar(&certificate, "certificate", false, "only the certificates of the keys have vanished")
 	c.Flags().BoolVar(&all, "all", false, "all keys that have vanished from the slot")

@@ -37,9 +37,11 @@ create only such keys. On a YubiKey, give --piv-slot instead of a label. Its man
 from the terminal or from standard input, and is not stored.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			if q.Slot = args[0]; n.Label == "" && q.PIVSlot == "" {
+			q.Slot = args[0]
+			if n.Label == "" && q.PIVSlot == "" {
 				return base.UsageError("name the key after the slot, or with --label: programs find it by that")
 			}
+
 			if q.PIVSlot != "" {
 				if err := preparePIVSlot(c.Context(), a, &q, replace); err != nil {
 					return err
@@ -47,10 +49,12 @@ from the terminal or from standard input, and is not stored.`,
 			} else if replace {
 				return base.UsageError("--replace needs --piv-slot: other keys are never overwritten")
 			}
+
 			warning := warningFor(c.Context(), a, q)
 			if err := warnBeforeCreating(a, warning); err != nil {
 				return err
 			}
+
 			made, err := base.SendConfirmed(a, map[string]*bool{"not_extractable": &q.NotExtractable}, "--non-extractable", func() (issuing.Created, error) {
 				return api.CreateKey.Call(c.Context(), a.Client(), q)
 			})
@@ -63,6 +67,7 @@ from the terminal or from standard input, and is not stored.`,
 			if err == nil && pubkey.IsMLDSA(made.Type) && !q.NotExtractable {
 				warnOfBlocked(c.Context(), a, made)
 			}
+
 			return a.Show(made, err, func(row func(...any)) {
 				row("Label", made.Label)
 				row("ID", made.ID)
@@ -75,6 +80,7 @@ from the terminal or from standard input, and is not stored.`,
 			})
 		},
 	}
+
 	c.Flags().StringVar(&n.Label, "label", "", "`name` of the key (CKA_LABEL)")
 	c.Flags().StringVar(&n.Kind, "purpose", "", "its `purpose`: ca, ocsp or other; by default the first that the slot allows")
 	c.Flags().StringVar(&n.Type, "type", issuing.DefaultType, "`type` of the key")
@@ -120,7 +126,7 @@ func warnOfBlocked(ctx context.Context, a *base.App, made issuing.Created) {
 		return
 	}
 	for _, node := range slices.Sorted(maps.Keys(d.Nodes)) {
-		if way := d.Ways[node]; way == coverage.WayBlocked || way == "" && (d.Nodes[node] == coverage.Missing || d.Nodes[node] == coverage.LeftOut) {
+		if way := d.Ways[node]; way == coverage.WayBlocked || (way == "" && (d.Nodes[node] == coverage.Missing || d.Nodes[node] == coverage.LeftOut)) {
 			fmt.Fprintln(a.Err, base.Printable(fmt.Sprintf("The key is not copied to %s: %s.", node, d.Reasons[node])))
 		}
 	}
@@ -132,12 +138,15 @@ func preparePIVSlot(ctx context.Context, a *base.App, q *api.CreateKeyRequest, r
 	if err != nil {
 		return err
 	}
+
 	at := slices.IndexFunc(offer.PIVSlots, func(s issuing.PIVSlot) bool { return strings.EqualFold(s.Name, q.PIVSlot) })
 	if at < 0 {
 		return nil // the node reports the error
 	}
+
 	place := offer.PIVSlots[at]
-	if q.Replaces = place.Replaces; place.Replaces != "" && !replace {
+	q.Replaces = place.Replaces
+	if place.Replaces != "" && !replace {
 		if err := a.Agree(place.Warning()+". Replace it?", "--replace"); err != nil {
 			return err
 		}

@@ -20,6 +20,7 @@ func TestDestroyProgress(t *testing.T) {
 		nodes = append(nodes, api.NodeStatus{Name: name, Answers: name != "offline"})
 		seats[name] = cluster.Seat{State: fsm.Active}
 	}
+
 	seats["closed"] = cluster.Seat{State: fsm.Down}
 	const want = `The key k (0a) is destroyed on done. It has failed on broken: read-only. Not finished after 30 seconds: listed, slow. ` +
 		`It stays on closed, offline until the node is online and the slot is active there: "keyferry keys destroyed" shows the progress.`

@@ -62,6 +62,7 @@ The audit log is not changed. This is needed only if an alert says that the list
 			return err
 		},
 	}
+
 	c.Flags().StringVar(&before, "before", "", "the first `date` whose orders stay, such as 2026-01-01")
 	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
 	return c

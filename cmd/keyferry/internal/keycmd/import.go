@@ -46,6 +46,7 @@ its backups afterwards. If the file needs a password, it is read from the termin
 			if b.Label == "" {
 				return base.UsageError("name the key after the file, or with --label: programs find it by that")
 			}
+
 			key, err := keyfile.Read(args[1], choice, func(prompt string) ([]byte, error) {
 				list, err := a.Secrets(prompt)
 				if errors.Is(err, io.EOF) {
@@ -60,6 +61,7 @@ its backups afterwards. If the file needs a password, it is read from the termin
 				return err
 			}
 			defer clear(key.Private)
+
 			if len(key.Own) > 0 {
 				kind := issuing.KindFor(key.Own[0], b.Kind)
 				if b.Kind = cmp.Or(b.Kind, kind); b.Kind != kind && slices.Contains(fsm.KeyKinds(), b.Kind) && !consent.Confirm {
@@ -67,6 +69,7 @@ its backups afterwards. If the file needs a password, it is read from the termin
 						"Leave out --purpose %s", kind, b.Kind)
 				}
 			}
+
 			fingerprint, err := importKey(c.Context(), a, args[0], b, key)
 			if err != nil {
 				return err
@@ -75,6 +78,7 @@ its backups afterwards. If the file needs a password, it is read from the termin
 			return importCertificatesOf(c.Context(), a, api.KeyRef{Slot: args[0], Key: fingerprint}, key, consent)
 		},
 	}
+
 	c.Flags().BoolVar(&b.Escrow, "escrow", false, "also keep the key in escrow")
 	c.Flags().StringVar(&b.Label, "label", "", "`name` of the key (CKA_LABEL)")
 	c.Flags().StringVar(&choice, "key", "", "`name` or number of the key, if the file contains several")
@@ -100,6 +104,7 @@ func importKey(ctx context.Context, a *base.App, slot string, b issuing.BroughtK
 			return s.Fingerprint, nil
 		}
 	}
+
 	to, err := api.GetTransportKey.Call(ctx, a.Client(), api.SlotRef{Slot: slot})
 	if err != nil {
 		return "", err
@@ -107,10 +112,12 @@ func importKey(ctx context.Context, a *base.App, slot string, b issuing.BroughtK
 	if b.Carried, err = hsm.Carry(to.Transport, key.Private, b.Public); err != nil {
 		return "", err
 	}
+
 	made, err := api.ImportKey.Call(ctx, a.Client(), api.ImportKeyRequest{SlotRef: api.SlotRef{Slot: slot}, BroughtKey: b})
 	if err != nil {
 		return "", err
 	}
+
 	fmt.Fprintf(a.Out, "The %s key %s was imported on %s. Its fingerprint is %s.\n", made.Type, made.Label, made.Node, made.Fingerprint)
 	if b.Escrow {
 		a.WarnOfEscrow(ctx, slot, made.Fingerprint)
@@ -128,11 +135,13 @@ func importCertificatesOf(ctx context.Context, a *base.App, ref api.KeyRef, key 
 		fmt.Fprintln(a.Out, "The file contains no certificate for this key.")
 		return nil
 	}
+
 	sent := slices.Concat(key.Own, key.Issuers)
 	q := api.ImportCertificateRequest{KeyRef: ref, Consent: consent}
 	for _, c := range sent {
 		q.File = append(q.File, c.PEM()...)
 	}
+
 	s, err := api.ImportCertificate.Call(ctx, a.Client(), q)
 	if err == nil && len(s.Chain) == 0 {
 		err = errors.New("the token does not show it")
@@ -141,10 +150,12 @@ func importCertificatesOf(ctx context.Context, a *base.App, ref api.KeyRef, key 
 		return fmt.Errorf("the key was imported, but not its certificate: %w\n"+
 			"To finish, run this command again when that is resolved, or use \"keyferry keys import-certificate\"", err)
 	}
+
 	fmt.Fprintf(a.Out, "Its certificate was imported, too.\n  Subject: %s, valid until %s\n", s.Chain[0].Subject, s.Chain[0].Until.Format("2006-01-02"))
 	for _, issuer := range s.Chain[1:] {
 		fmt.Fprintf(a.Out, "  Issuer: %s\n", issuer.Subject)
 	}
+
 	if s.Chain[0].Expired {
 		fmt.Fprintln(a.Out, `The certificate has expired: renew it with "keyferry keys certify --replace" or "keyferry keys request".`)
 	}
@@ -154,6 +165,7 @@ func importCertificatesOf(ctx context.Context, a *base.App, ref api.KeyRef, key 
 	if s.Missing != "" {
 		fmt.Fprintf(a.Out, "The certificate of the issuer %s is missing: add it with \"keyferry keys import-certificate\".\n", s.Missing)
 	}
+
 	listCertificates(a, "are not part of the key's current chain", slices.DeleteFunc(sent, func(c *certs.Certificate) bool {
 		return slices.ContainsFunc(s.Chain, func(stored issuing.Certificate) bool { return stored.SHA256 == c.SHA256() })
 	}))

@@ -8,6 +8,7 @@ import (
 // keysList is "keyferry coverage" under the name that people try first.
 func keysList(a *base.App) *cobra.Command {
 	c := CoverageCommand(a)
-	c.Use, c.Short = "list [SLOT]", "List keys, and the nodes that hold them"
+	c.Use = "list [SLOT]"
+	c.Short = "List keys, and the nodes that hold them"
 	return c
 }

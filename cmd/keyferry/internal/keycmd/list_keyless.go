@@ -38,6 +38,7 @@ func keylessTable(list []keysync.KeylessCertificate, why bool, row func(...any))
 	if len(list) == 0 {
 		return
 	}
+
 	row("SLOT", "CERTIFICATE", "SUBJECT", "SHA-256", "ON", "NOT ON")
 	for _, c := range list {
 		var lacks []string
@@ -49,9 +50,11 @@ func keylessTable(list []keysync.KeylessCertificate, why bool, row func(...any))
 		row(c.Slot, base.OrDash(c.Label), base.OrDash(c.Subject), fmt.Sprintf("%.16s", c.SHA256),
 			base.OrDash(strings.Join(c.Holders(), ", ")), base.OrDash(strings.Join(lacks, ", ")))
 	}
+
 	if !why || !slices.ContainsFunc(list, func(c keysync.KeylessCertificate) bool { return len(c.Reasons) > 0 }) {
 		return
 	}
+
 	row("")
 	row("CERTIFICATE", "NODE", "WHY")
 	for _, c := range list {

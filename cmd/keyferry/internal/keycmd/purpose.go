@@ -31,6 +31,7 @@ certificate.`,
 			})
 		},
 	}
+
 	c.Flags().StringVar(&use, "purpose", "", "the new `purpose`: ca, ocsp or other")
 	c.MarkFlagRequired("purpose")
 	return c

@@ -33,7 +33,8 @@ func vanishedIn(ctx context.Context, a *base.App, slot string) (fingerprints, na
 	list, err := api.ListVanishedKeys.Call(ctx, a.Client(), api.Page{})
 	for _, v := range list {
 		if v.Slot == slot {
-			fingerprints, names = append(fingerprints, v.Key.Fingerprint), append(names, cmp.Or(v.Key.Label, v.Key.ID))
+			fingerprints = append(fingerprints, v.Key.Fingerprint)
+			names = append(names, cmp.Or(v.Key.Label, v.Key.ID))
 		}
 	}
 	if err == nil && len(names) == 0 {

@@ -22,6 +22,7 @@ func JobsCommand(a *base.App) *cobra.Command {
 			}
 		}),
 	}
+
 	c.AddCommand(&cobra.Command{
 		Use:   "show JOB",
 		Short: "Show a job with its messages",

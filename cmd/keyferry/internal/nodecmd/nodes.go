@@ -22,6 +22,7 @@ func NodesCommand(a *base.App) *cobra.Command {
 			})
 		},
 	}
+
 	c.AddCommand(append(nodeVerbs(a), nodeShow(a))...)
 	return c
 }

@@ -31,11 +31,13 @@ func nodeShow(a *base.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
+
 			name := append(args, s.Node)[0]
 			i := slices.IndexFunc(s.Nodes, func(n api.NodeStatus) bool { return n.Name == name })
 			if i < 0 {
 				return base.NotListed(c, "node", name)
 			}
+
 			list, errSlots := api.ListSlots.Call(c.Context(), a.Client(), api.None{})
 			alerts, errAlerts := api.ListAlerts.Call(c.Context(), a.Client(), api.None{})
 			n := nodeOutput{s.Nodes[i], map[string]cluster.Seat{}, slices.DeleteFunc(alerts, func(p situation.Problem) bool { return p.Node != name })}
@@ -58,6 +60,7 @@ func nodeRows(s api.Status, n nodeOutput, all []cluster.Slot, row func(...any)) 
 	if n.Uptime > 0 {
 		row("Uptime", words.Span(time.Duration(n.Uptime*float64(time.Second))))
 	}
+
 	for _, slot := range all {
 		state := "no token"
 		if token, has := n.Tokens[slot.Label]; has {
@@ -65,6 +68,7 @@ func nodeRows(s api.Status, n nodeOutput, all []cluster.Slot, row func(...any)) 
 		}
 		row("Slot "+slot.Label, state)
 	}
+
 	for _, p := range n.Alerts {
 		row(base.SeverityWord(p), p.Text+" "+p.Remedy)
 	}

@@ -37,10 +37,12 @@ func accessTable(a explain.Answer, row func(...any)) {
 	} else {
 		row("Who can use the key " + a.Key + " of slot " + a.Slot)
 	}
+
 	base.PrintParagraph("", a.Summary, row)
 	if a.Warning != "" {
 		base.PrintParagraph("", "Warning: "+a.Warning, row)
 	}
+
 	accessSections(a.Sections, row)
 	row("")
 	row("What Keyferry cannot know")

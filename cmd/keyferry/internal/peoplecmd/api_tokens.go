@@ -24,6 +24,7 @@ func APITokensCommand(a *base.App) *cobra.Command {
 			}
 		})
 	}
+
 	c := &cobra.Command{
 		Use:     "api-tokens",
 		Aliases: []string{"tokens"},
@@ -79,6 +80,7 @@ approval, the command fails after that, and the secret works once the request is
 			return showNewToken(a, made)
 		},
 	}
+
 	f := c.Flags()
 	f.StringVar(&q.Account, "account", "", "`name` of the account that the API token acts for")
 	f.StringArrayVar(&roles, "role", nil, "`role`, or role=slot,slot; can be repeated (default: all roles of the account)")
@@ -93,16 +95,19 @@ func createToken(ctx context.Context, a *base.App, q api.CreateTokenRequest, pat
 	if q.Password, err = secretText(a, "Password of "+q.Account); err != nil {
 		return made, err
 	}
+
 	create := func() error {
 		return withOneTimePassword(a, &q.Credentials, func() (err error) {
 			made, err = api.CreateToken.Call(ctx, a.Client(), q)
 			return err
 		})
 	}
+
 	if path == "" || path == "-" {
 		err = create()
 		return made, err
 	}
+
 	// The file is created first, so that there is no token whose secret has nowhere to go.
 	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
@@ -111,6 +116,7 @@ func createToken(ctx context.Context, a *base.App, q api.CreateTokenRequest, pat
 	if err := create(); err != nil {
 		return made, errors.Join(err, file.Close(), os.Remove(path))
 	}
+
 	_, err = fmt.Fprintln(file, made.Secret)
 	if err := errors.Join(err, file.Close()); err != nil {
 		os.Remove(path)
@@ -132,6 +138,7 @@ func showNewToken(a *base.App, made api.CreateTokenResponse) error {
 	if made.Waits != "" { // still pending, so the command must not succeed
 		return fmt.Errorf("keep the secret of the API token %s, which does not work yet: %s", made.ID, made.Waits)
 	}
+
 	_, err = fmt.Fprintf(a.Err, "Created the API token %s with the roles %s, valid until %s.\n",
 		made.ID, base.Printable(rolesText(made.Current)), tokenExpiry(made.Token))
 	return err
@@ -165,6 +172,7 @@ func tokenShow(a *base.App) *cobra.Command {
 		row("Created", base.Ago(t.Created))
 		row("Valid until", tokenExpiry(t))
 	})
+
 	return &cobra.Command{
 		Use:   "show API-TOKEN",
 		Short: "Show the account, roles and expiry of an API token",
@@ -191,10 +199,12 @@ func tokenRevoke(a *base.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
+
 			t, err := api.RevokeToken.Call(c.Context(), a.Client(), api.RevokeTokenRequest{ID: id})
 			if err != nil {
 				return err
 			}
+
 			a.Result = t
 			fmt.Fprintf(a.Err, "Revoked the API token %s of %s.\n", t.ID, t.Account)
 			if len(t.Offline) > 0 {
@@ -211,12 +221,16 @@ func tokenID(ctx context.Context, a *base.App, name string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	id, owners := name, []string{}
+
+	id := name
+	owners := []string{}
 	for _, t := range tokens {
 		if t.Name == name {
-			id, owners = t.ID, append(owners, t.ID+" of "+t.Account)
+			id = t.ID
+			owners = append(owners, t.ID+" of "+t.Account)
 		}
 	}
+
 	if len(owners) > 1 {
 		return "", fmt.Errorf("several API tokens have this name, so give the ID: %s", strings.Join(owners, ", "))
 	}

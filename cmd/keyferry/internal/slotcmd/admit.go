@@ -26,6 +26,7 @@ security officer admits it.`,
 			})
 		},
 	}
+
 	c.Flags().StringVar(&name, "node", "", "`name` of the node")
 	c.MarkFlagRequired("node")
 	return c

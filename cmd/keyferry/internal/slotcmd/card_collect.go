@@ -43,14 +43,19 @@ func PrintCardRequest(a *base.App, r card.Asked) {
 			say("Answer only if you know who holds it, and why: everybody who has enough answers gets the keys, also those in backups.")
 			break
 		}
-		purpose, who := "to restore them on "+r.Node, "restores them"
+
+		purpose := "to restore them on " + r.Node
+		who := "restores them"
 		if r.Drill {
-			purpose, who = "for a drill on "+r.Node+", which verifies them and restores nothing", "runs the drill"
+			purpose = "for a drill on " + r.Node + ", which verifies them and restores nothing"
+			who = "runs the drill"
 		}
+
 		say("Cluster %s asks for the keys in a backup that %s created on %s (%s), %s.",
 			r.Cluster, r.Backup.Node, r.Backup.Created.Format("2006-01-02 15:04 UTC"), base.Ago(r.Backup.Created), purpose)
 		say("Answer only if you know who %s, and why: everybody who has enough answers gets the keys.", who)
 	}
+
 	where := "Compare it with the one that is shown there."
 	if r.Do != card.Register { // anyone with a backup or a node's disk can write such a request, for a key of their own
 		where = "Look it up in the audit log of the cluster: if it is not there, the request may not be from a node."
@@ -58,6 +63,7 @@ func PrintCardRequest(a *base.App, r card.Asked) {
 	if r.Do == card.Give {
 		where = "Compare it with the one in your own session of WebConf, or look it up in the audit log."
 	}
+
 	say("Requested by %s. Request number: %s. %s", r.By, r.Number(), where)
 	if time.Now().After(r.Until) {
 		say("By the clock of this machine, the request has expired. The node will then refuse the answer.")
@@ -91,6 +97,7 @@ func GetCardAnswer(a *base.App, q CardSourceFlags, r backups.CardRequest) (strin
 			fmt.Fprintf(a.Err, "%v\n", err)
 		}
 	}
+
 	asked, err := card.ParseRequest([]byte(r.Text))
 	if err != nil {
 		return "", err
@@ -125,11 +132,13 @@ func answerWith(a *base.App, q CardFlags, asked card.Asked, read map[string]bool
 		if err := c.CheckFor(k, asked); err != nil {
 			return err
 		}
+
 		pin, err := promptPIN(a, c)
 		if err != nil {
 			return err
 		}
 		defer clear(pin)
+
 		text, err = r.Answer(c, k, pin, asked, func() {
 			if k.Touch {
 				fmt.Fprintln(a.Err, "Touch the card if it blinks.")
@@ -137,6 +146,7 @@ func answerWith(a *base.App, q CardFlags, asked card.Asked, read map[string]bool
 		})
 		return err
 	})
+
 	return text, err
 }
 
@@ -145,6 +155,7 @@ func (q CardFlags) choose(cards []reader.Card, asked card.Asked, read map[string
 	if len(cards) == 0 {
 		return c, k, errNoCard
 	}
+
 	if asked.Do == card.Register && !asked.HandsOver() {
 		if len(cards) > 1 {
 			return c, k, fmt.Errorf("%d cards are inserted: name one with --card, or remove the others", len(cards))
@@ -160,6 +171,7 @@ func (q CardFlags) choose(cards []reader.Card, asked card.Asked, read map[string
 		}
 		return c, c.Keys[i], nil
 	}
+
 	again := false
 	for _, c := range cards {
 		for _, k := range c.Keys {
@@ -170,6 +182,7 @@ func (q CardFlags) choose(cards []reader.Card, asked card.Asked, read map[string
 			}
 		}
 	}
+
 	if again {
 		return c, k, fmt.Errorf("this card has already been read: %w", errNoCard)
 	}
@@ -200,18 +213,21 @@ func CollectCards(ctx context.Context, a *base.App, c *api.Client, op api.Op[api
 	if err != nil {
 		return open, err
 	}
+
 	if here {
 		PrintCardRequest(a, asked)
 	} else {
 		fmt.Fprintf(a.Err, "Smart cards protect these keys. Give the following request to the holders. "+
 			"Each runs \"keyferry card answer\".\nRequest number: %s\n\n%s\n", asked.Number(), open.Cards.Text)
 	}
+
 	for open.Cards.Missing > 0 {
 		fmt.Fprintf(a.Err, "%s still needed, of: %s\n", base.Count(open.Cards.Missing, "card"), base.Printable(open.Cards.Left()))
 		answer, err := nextAnswer(a, q, asked, open, here)
 		if err != nil {
 			return open, NoAnswerError{err, base.Count(open.Cards.Missing, "card"), open.Cards.Left()}
 		}
+
 		next, err := op.Call(ctx, c, api.AnswerCardRequest{ID: open.ID, CardAnswer: api.CardAnswer{Answer: answer}})
 		if err != nil {
 			if op.Operation == api.AnswerBackupCard.Operation {
@@ -225,8 +241,10 @@ func CollectCards(ctx context.Context, a *base.App, c *api.Client, op api.Op[api
 			}
 			return open, err
 		}
+
 		open = next
 	}
+
 	return open, nil
 }
 

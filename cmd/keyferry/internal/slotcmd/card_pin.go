@@ -26,6 +26,7 @@ For the token of a slot, use "keyferry slots change-code". Only a running node r
 				if err := checkNoToken(cmd.Context(), a, c); err != nil {
 					return fmt.Errorf("no PIN was tried on card %s: %w", base.Printable(c.Name()), err)
 				}
+
 				fmt.Fprintf(a.Err, "Changing the PIN of card %s in %s. Tries left: %s.\n", base.Printable(c.Name()), base.Printable(c.Reader), c.TriesLeft())
 				err := changePIN(a, r, c)
 				if reader.CodeOf(err) == reader.NoPadChange {
@@ -49,6 +50,7 @@ func changePIN(a *base.App, r *reader.Reader, c reader.Card) error {
 		return err
 	}
 	defer clear(old)
+
 	var next []byte
 	if c.PINPad {
 		fmt.Fprintln(a.Err, "At the end, it asks for the new PIN once more, to test it.")
@@ -56,6 +58,7 @@ func changePIN(a *base.App, r *reader.Reader, c reader.Card) error {
 		return err
 	}
 	defer clear(next)
+
 	if !c.PINPad && bytes.Equal(old, next) {
 		return errors.New("the PIN is unchanged: choose one that differs from the current one")
 	}
@@ -68,6 +71,7 @@ func promptPIN(a *base.App, c reader.Card) ([]byte, error) {
 		fmt.Fprintf(a.Err, "Use the PIN pad of the reader for card %s.\n", base.Printable(c.Name()))
 		return nil, nil
 	}
+
 	for range 3 {
 		s, err := a.Secrets("PIN of card " + base.Printable(c.Name()))
 		if err != nil {
@@ -77,5 +81,6 @@ func promptPIN(a *base.App, c reader.Card) ([]byte, error) {
 			return s[0], nil
 		}
 	}
+
 	return nil, errors.New("no PIN was entered")
 }

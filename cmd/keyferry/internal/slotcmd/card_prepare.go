@@ -39,6 +39,7 @@ of its manufacturer can create the key; this command then says how.`,
 				if err != nil {
 					return err
 				}
+
 				if create {
 					pin, err := promptPIN(a, c)
 					if err != nil {
@@ -49,6 +50,7 @@ of its manufacturer can create the key; this command then says how.`,
 						return err
 					}
 				}
+
 				return a.Print(k, func(row func(...any)) {
 					row("Card", base.Printable(c.Name()))
 					row("Key", k.ID+" ("+k.Curve+")")
@@ -57,6 +59,7 @@ of its manufacturer can create the key; this command then says how.`,
 			})
 		},
 	})
+
 	c.Flags().BoolVar(&another, "new-key", false, "create another key, even if the card has one")
 	return c
 }
@@ -69,10 +72,12 @@ func checkNoToken(ctx context.Context, a *base.App, c reader.Card) error {
 	if _, err := os.Stat(a.Socket); errors.Is(err, os.ErrNotExist) {
 		return nil
 	}
+
 	all, err := api.ListHSMs.Call(ctx, api.NewSocketClient(a.Socket), api.ListHSMsRequest{})
 	if err != nil {
 		fmt.Fprintf(a.Err, "Warning: this node cannot say whether the card is the token of a slot: %s\n", base.Printable(err.Error()))
 	}
+
 	for _, h := range all.HSMs {
 		for _, t := range h.Tokens {
 			switch {
@@ -84,5 +89,6 @@ func checkNoToken(ctx context.Context, a *base.App, c reader.Card) error {
 			}
 		}
 	}
+
 	return nil
 }

@@ -68,17 +68,21 @@ code people have elsewhere, or send the keys of an existing token to other nodes
 			if all && a.Review.DryRun {
 				return base.UsageError("--dry-run shows one slot: name it instead of --all")
 			}
-			if n.Mode = modeValue(n.Mode); all {
+
+			n.Mode = modeValue(n.Mode)
+			if all {
 				return createLackingSlots(c.Context(), a, n)
 			}
 			if n.Label, n.Uses = strings.TrimSpace(args[0]), base.SplitList(uses); c.Flags().Changed("allow") && len(n.Uses) == 0 {
 				return base.UsageError("--allow is empty: name at least one purpose")
 			}
+
 			if c.Flags().Changed("for") {
 				if err := applyPreset(a, c, preset, &n); err != nil {
 					return err
 				}
 			}
+
 			if c.Flags().Changed("node") {
 				return ensureSlot(c.Context(), a, n)
 			}
@@ -86,6 +90,7 @@ code people have elsewhere, or send the keys of an existing token to other nodes
 			return err
 		},
 	}
+
 	c.Flags().BoolVar(&all, "all", false, "create all slots of the cluster that the node lacks")
 	c.Flags().StringVar(&preset, "for", "", "what a new slot is for: `offline-root, online-ca, servers or escrow`")
 	c.Flags().StringVar(&uses, "allow", "", "all allowed `purposes` of a new slot, separated by commas")
@@ -135,15 +140,19 @@ func applyPreset(a *base.App, c *cobra.Command, preset string, n *slots.NewSlot)
 	if _, known := presets.Named(preset); !known {
 		return base.UsageError("--for must be one of %s", strings.Join(presets.Names(), ", "))
 	}
+
 	back, err := api.PreviewSlot.Call(c.Context(), a.Client(), api.PreviewSlotRequest{Label: n.Label, Module: n.Module, Serial: n.Serial, For: preset})
 	if err != nil {
 		return err
 	}
+
 	p := back.Proposal
 	if p == nil {
 		return errors.New("the node runs an older version, which does not know --for: upgrade it, or give --mode and --sync instead")
 	}
-	n.Mode, n.Sync = cmp.Or(n.Mode, p.Mode), cmp.Or(n.Sync, p.Sync)
+
+	n.Mode = cmp.Or(n.Mode, p.Mode)
+	n.Sync = cmp.Or(n.Sync, p.Sync)
 	if !c.Flags().Changed("domain") {
 		n.Domain = p.Domain
 	}
@@ -153,6 +162,7 @@ func applyPreset(a *base.App, c *cobra.Command, preset string, n *slots.NewSlot)
 	if p.Sync != "" { // the slot is new
 		a.Note("Settings: " + flagsOfSlot(presets.Proposal{Mode: n.Mode, Sync: n.Sync, Domain: n.Domain, Uses: n.Uses}))
 	}
+
 	for _, note := range p.Notes {
 		a.Note(base.Printable(note))
 	}
@@ -163,10 +173,12 @@ func createSlot(ctx context.Context, a *base.App, n slots.NewSlot) (v api.Create
 	if err := codeOfNewSlot(ctx, a, &n); err != nil {
 		return v, err
 	}
+
 	fields := map[string]*bool{"replace_code": &n.ReplaceCode, "open_alone": &n.OpenAlone, "send_keys": &n.SendKeys}
 	v, err = base.SendConfirmed(a, fields, "", func() (api.CreateSlotResponse, error) { return api.CreateSlot.Call(ctx, a.Client(), n) })
 	err = a.Show(v, err, func(row func(...any)) {
-		if slotRows(v.View, row); v.Resumed != "" {
+		slotRows(v.View, row)
+		if v.Resumed != "" {
 			row("", v.Resumed)
 		}
 		if v.Domain != "" {
@@ -185,6 +197,7 @@ func ensureSlot(ctx context.Context, a *base.App, n slots.NewSlot) error {
 	if err != nil {
 		return err
 	}
+
 	for _, v := range list.Here {
 		mode := slots.ModeOf(v.Mode, v.CodeFacts)
 		if v.Label != n.Label {
@@ -193,11 +206,12 @@ func ensureSlot(ctx context.Context, a *base.App, n slots.NewSlot) error {
 		slot := list.Slots[slices.IndexFunc(list.Slots, func(s cluster.Slot) bool { return s.Label == n.Label })]
 		sync := cmp.Or(slot.Sync.Mode, fsm.ByHand)
 		if cmp.Or(n.Mode, mode) != mode || cmp.Or(n.Module, v.Module) != v.Module || cmp.Or(n.Serial, v.Serial) != v.Serial ||
-			cmp.Or(n.Sync, sync) != sync || n.Domain && slot.Domain.ID == "" {
+			cmp.Or(n.Sync, sync) != sync || (n.Domain && slot.Domain.ID == "") {
 			return fmt.Errorf("the node already has the slot %q, with other settings. \"keyferry slots show %[1]s\" shows them", n.Label)
 		}
 		return a.Print(v, func(row func(...any)) { row("The node already has the slot " + n.Label + ".") })
 	}
+
 	_, err = createSlot(ctx, a, n)
 	return err
 }
@@ -208,10 +222,12 @@ func createLackingSlots(ctx context.Context, a *base.App, n slots.NewSlot) error
 	if err != nil {
 		return err
 	}
+
 	created := []api.CreateSlotResponse{}
 	var failed []error
 	for i, label := range base.LackingSlots(list) {
-		if n.Label = label; i > 0 {
+		n.Label = label
+		if i > 0 {
 			fmt.Fprintln(a.Out)
 		}
 		if v, err := createSlot(ctx, a, n); err != nil {
@@ -220,7 +236,9 @@ func createLackingSlots(ctx context.Context, a *base.App, n slots.NewSlot) error
 			created = append(created, v)
 		}
 	}
-	if a.Result = created; len(created)+len(failed) == 0 {
+
+	a.Result = created
+	if len(created)+len(failed) == 0 {
 		fmt.Fprintf(a.Out, "%s has all slots of the cluster.\n", list.Node)
 	}
 	return errors.Join(failed...)
@@ -235,19 +253,23 @@ func codeOfNewSlot(ctx context.Context, a *base.App, n *slots.NewSlot) error {
 	if back.Note != "" {
 		fmt.Fprintln(a.Err, base.Printable(back.Note))
 	}
+
 	chosen := cmp.Or(n.Mode, back.Mode)
 	var lost cluster.Vacancy
-	if n.Mode = chosen; chosen == "" {
+	n.Mode = chosen
+	if chosen == "" {
 		list, err := api.ListSlots.Call(ctx, a.Client(), api.None{})
 		if err != nil {
 			return err
 		}
+
 		var slot cluster.Slot
 		for _, s := range list.Slots {
 			if s.Label == n.Label {
 				slot = s
 			}
 		}
+
 		lost, _ = slot.Vacancy(list.Node)
 		if n.Mode = slots.ProposedMode(slot, list.Node, n.Serial != ""); n.Mode == fsm.Shared {
 			return fmt.Errorf("custodians share the authentication code of slot %q on other nodes: "+
@@ -255,6 +277,7 @@ func codeOfNewSlot(ctx context.Context, a *base.App, n *slots.NewSlot) error {
 				"then set the custodians again with \"keyferry slots custodians %s …\", so that they take over this token, too", n.Label, n.Label)
 		}
 	}
+
 	switch {
 	case back.KeepsCode && n.Mode == fsm.Generated && !n.ReplaceCode: // the node has its code
 	case n.Serial != "":
@@ -273,12 +296,14 @@ func codeOfNewSlot(ctx context.Context, a *base.App, n *slots.NewSlot) error {
 		case chosen == "":
 			fmt.Fprintf(a.Err, "People have the authentication code of slot %s on other nodes, so it is created in manual mode.\n", n.Label)
 		}
+
 		code, err := a.NewSecret("Authentication code of slot " + n.Label)
 		if err != nil {
 			return err
 		}
 		n.Code = code
 	}
+
 	return nil
 }
 

@@ -61,6 +61,7 @@ answer a second request, which copies its shares to the spare.`,
 			return a.Show(r, err, func(row func(...any)) { row("Registered", r.Card+"   write it on the card") })
 		},
 	})
+
 	c.Flags().StringVar(&q.Key, "key", "", "`ID` of the key, if the card has several (with --reader)")
 	return c
 }
@@ -71,10 +72,12 @@ func promptCustodian(ctx context.Context, a *base.App, account string) (who api.
 	if err != nil {
 		return who, err
 	}
+
 	prompts := []string{"Password of " + account}
 	if slices.ContainsFunc(custodians, func(k api.Custodian) bool { return k.Account == account && len(k.Cards) == 0 }) {
 		prompts = append(prompts, "Custodian passphrase")
 	}
+
 	entered, err := a.Secrets(prompts...)
 	if err != nil {
 		return who, err
@@ -117,6 +120,7 @@ need a new authentication code afterwards. If the card is found, registering it 
 			return showCustodianCard(a, removed, err)
 		},
 	}
+
 	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
 	return c
 }
@@ -138,10 +142,12 @@ answers a request with its current PIN. Once the hand-over is done, both people 
 			if err != nil {
 				return err
 			}
+
 			answer, err := GetCardAnswer(a, q, r)
 			if err != nil {
 				return err
 			}
+
 			k, err := api.HandOverCard.Call(c.Context(), cl, api.CardAnswer{Answer: answer})
 			if err == nil {
 				fmt.Fprintln(a.Err, `Now let both people change the PIN with "keyferry card pin".`)
@@ -149,6 +155,7 @@ answers a request with its current PIN. Once the hand-over is done, both people 
 			return showCustodianCard(a, k, err)
 		},
 	})
+
 	c.Flags().StringVar(&to.Account, "to", "", "`account` of the new holder")
 	c.Flags().StringVar(&to.Holder, "holder", "", "`name` of the new holder, if the card is registered for backups, too")
 	return c

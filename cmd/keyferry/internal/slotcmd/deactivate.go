@@ -32,6 +32,7 @@ one at a terminal. Without a terminal it closes the slot and names those keys.
 					}
 				}
 			}
+
 			v, err := api.DeactivateSlot.Call(c.Context(), a.Client(), q)
 			if err == nil && len(v.Unsaved.Keys) > 0 {
 				advice := "Activate the slot, and deactivate it with --backup."
@@ -43,6 +44,7 @@ one at a terminal. Without a terminal it closes the slot and names those keys.
 			return a.Show(v, err, func(row func(...any)) { slotRows(v.View, row) })
 		},
 	}
+
 	c.Flags().BoolVar(&backup, "backup", false, "first back up keys that have no current backup; if that fails, the slot stays active")
 	return c
 }

@@ -26,6 +26,7 @@ code first, if they need it, and then for the SO PIN of a token that Keyferry ha
 If the HSM's security officer cannot log in through PKCS#11, add --mark. Then mark the key as trusted
 with the HSM's tool, and run "keyferry domains join SLOT", which verifies it.`,
 	}
+
 	c.AddCommand(
 		&cobra.Command{
 			Use: "show SLOT", Short: "Show the key domain of a slot, and which tokens are in it", Args: cobra.ExactArgs(1),
@@ -41,6 +42,7 @@ with the HSM's tool, and run "keyferry domains join SLOT", which verifies it.`,
 		spareCommand(a),
 		ceremonyCommand(a, domains.RemoveSpare, "Remove the spare code of a key domain"),
 	)
+
 	return c
 }
 
@@ -51,11 +53,13 @@ func ceremonyCommand(a *base.App, step, short string) *cobra.Command {
 	c := &cobra.Command{
 		Use: step + " SLOT", Short: short, Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			ctx, client := c.Context(), a.Client()
+			ctx := c.Context()
+			client := a.Client()
 			q.SlotRef = base.SlotRef(args)
 			if err := askForCeremony(ctx, a, &q, spare); err != nil {
 				return err
 			}
+
 			v, err := base.SendConfirmed(a, map[string]*bool{"confirm": &q.Confirm}, "--yes", func() (domains.View, error) {
 				return api.HoldCeremony.Call(ctx, client, q)
 			})
@@ -67,6 +71,7 @@ func ceremonyCommand(a *base.App, step, short string) *cobra.Command {
 			return showDomain(a, v, err)
 		},
 	}
+
 	if step == domains.Create || step == domains.Replace || step == domains.RemoveSpare {
 		c.Flags().BoolVar(&q.Confirm, "yes", false, "do not ask for confirmation")
 	}
@@ -76,6 +81,7 @@ func ceremonyCommand(a *base.App, step, short string) *cobra.Command {
 	if domains.ChangesToken(step) {
 		c.Flags().BoolVar(&q.Mark, "mark", false, "ask for no SO PIN: you mark the key as trusted with the HSM's tool, and then run \"keyferry domains join\"")
 	}
+
 	c.Flags().BoolVar(&reader, "reader", false, "read the smart cards that open the domain in readers of this machine")
 	cards.AddModuleFlag(c)
 	return c
@@ -87,18 +93,21 @@ func askForCeremony(ctx context.Context, a *base.App, q *api.CeremonyRequest, sp
 	if err != nil {
 		return err
 	}
+
 	needs, possible := v.Needs[q.Step]
 	if possible && q.Mark {
 		needs = needs.Marking(q.Step)
 	}
-	if q.Step == domains.AddSpare || q.Step == domains.RemoveSpare && v.Spare != nil {
+	if q.Step == domains.AddSpare || (q.Step == domains.RemoveSpare && v.Spare != nil) {
 		needs.Code = true // also on a node without a token
 	}
+
 	if q.Step == domains.AddSpare {
 		if q.Spare, err = typeBackSpare(ctx, a, q.SlotRef); err != nil {
 			return err
 		}
 	}
+
 	for _, secret := range []struct {
 		needed bool
 		prompt string
@@ -116,6 +125,7 @@ func askForCeremony(ctx context.Context, a *base.App, q *api.CeremonyRequest, sp
 		}
 		*secret.to = typed[0]
 	}
+
 	return nil
 }
 
@@ -125,6 +135,7 @@ func showDomain(a *base.App, v domains.View, err error) error {
 			row("Key domain", "none: anyone with the authentication code of slot "+v.Slot+" can take its extractable keys")
 			return
 		}
+
 		row("Key domain", v.Check)
 		row("Created", fmt.Sprintf("%s on %s by %s", v.Domain.Created.UTC().Format("2006-01-02 15:04 UTC"), v.Domain.Node, v.Domain.By))
 		if !v.Opens && v.Spare != nil {
@@ -132,17 +143,21 @@ func showDomain(a *base.App, v domains.View, err error) error {
 		} else if !v.Opens {
 			row("Opens", `only with the previous recovery code or smart cards: run "keyferry domains relock"`)
 		}
+
 		if v.Spare == nil {
 			row("Spare code", `not set: create it with "keyferry domains spare"`)
 		} else {
 			row("Spare code", "check value "+v.Spare.Check+", created "+v.Spare.Created.UTC().Format("2006-01-02 15:04 UTC"))
 		}
+
 		if v.Risk != "" {
 			row("", v.Risk)
 		}
+
 		for _, t := range v.Tokens {
 			row(t.Node, t.Words())
 		}
+
 		if v.Offer != "" {
 			row("Joining", v.Offer)
 		}

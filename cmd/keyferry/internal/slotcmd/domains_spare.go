@@ -28,6 +28,7 @@ func typeBackSpare(ctx context.Context, a *base.App, slot api.SlotRef) ([]byte, 
 	if err != nil {
 		return nil, err
 	}
+
 	if a.Format == base.FormatJSON {
 		err = a.PrintJSON(made)
 	} else {
@@ -36,6 +37,7 @@ func typeBackSpare(ctx context.Context, a *base.App, slot api.SlotRef) ([]byte, 
 	if err != nil {
 		return nil, err
 	}
+
 	fmt.Fprintln(a.Err, "Write this spare code and the name of the slot on paper, and keep it apart from the recovery code.")
 	fmt.Fprintln(a.Err, "It counts only once this command has shown its check value.")
 	for {
@@ -43,7 +45,8 @@ func typeBackSpare(ctx context.Context, a *base.App, slot api.SlotRef) ([]byte, 
 		if err != nil || domains.SameCode(typed, []byte(made.Code)) {
 			return typed, err
 		}
-		if clear(typed); len(typed) == 0 || !a.IsTerminal() {
+		clear(typed)
+		if len(typed) == 0 || !a.IsTerminal() {
 			return nil, errors.New("the spare code was not typed back correctly, so nothing has changed: destroy the paper, and run the command again")
 		}
 		fmt.Fprintln(a.Err, "That is not the spare code that was shown. Compare it with your paper, or give up with an empty line.")

@@ -20,6 +20,7 @@ func TestRestartObjections(t *testing.T) {
 			}
 		}
 	}
+
 	for _, c := range []struct {
 		name   string
 		change func(*restartInputs)
@@ -27,7 +28,10 @@ func TestRestartObjections(t *testing.T) {
 	}{
 		{"all is well", func(*restartInputs) {}, ""},
 		{"the same version", func(f *restartInputs) { f.program = f.status.Version }, ""},
-		{"not a member", func(f *restartInputs) { f.status.Member, f.status.Quorum = false, false }, ""},
+		{"not a member", func(f *restartInputs) {
+			f.status.Member = false
+			f.status.Quorum = false
+		}, ""},
 		{"a warning", problem("warn"), ""},
 		{"a problem", problem("bad"), "disk is full"},
 		{"a downgrade", func(f *restartInputs) { f.status.Version = "v1.10.0" }, "is older"},
@@ -52,7 +56,7 @@ func TestRestartObjections(t *testing.T) {
 		}
 		c.change(&f)
 		got := f.objections()
-		if c.says == "" && len(got) != 0 || c.says != "" && (len(got) != 1 || !strings.Contains(got[0], c.says)) {
+		if (c.says == "" && len(got) != 0) || (c.says != "" && (len(got) != 1 || !strings.Contains(got[0], c.says))) {
 			t.Errorf("%s: %q, want %q", c.name, got, c.says)
 		}
 	}

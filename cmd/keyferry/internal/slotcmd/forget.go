@@ -32,6 +32,7 @@ of keys without a certificate. No token and no key is deleted.`,
 			})
 		},
 	}
+
 	c.Flags().BoolVar(&yes, "yes", false, "forget them without asking")
 	return c
 }
@@ -43,6 +44,7 @@ func removedRows(title string, list []slots.Removed, row func(...any)) {
 		if !r.Current {
 			row(r.Slot, "-", "-", r.Keys, "-", strings.Join(append(slots.SlotGuards(r.Partition, r.Sync), r.OwnRules()...), ", "))
 		}
+
 		for _, t := range r.Tokens {
 			var keys any = t.Keys
 			if !t.Listed {

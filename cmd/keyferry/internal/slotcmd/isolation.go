@@ -27,10 +27,13 @@ Without a flag, this shows whom isolation admits and excludes, and changes nothi
 			} else {
 				v, err = api.GetIsolation.Call(c.Context(), a.Client(), base.SlotRef(args))
 			}
+
 			return a.Show(v, err, func(row func(...any)) {
-				isolated, excluded := "no", "Would lose access"
+				isolated := "no"
+				excluded := "Would lose access"
 				if v.Isolated {
-					isolated, excluded = "yes", "Excluded"
+					isolated = "yes"
+					excluded = "Excluded"
 				}
 				row("Isolated", isolated)
 				row("Roles for this slot", cmp.Or(strings.Join(v.Members, ", "), "nobody"))
@@ -38,6 +41,7 @@ Without a flag, this shows whom isolation admits and excludes, and changes nothi
 			})
 		},
 	}
+
 	c.Flags().BoolVar(&on, "on", false, "isolate the slot")
 	c.Flags().BoolVar(&off, "off", false, "end its isolation")
 	c.MarkFlagsMutuallyExclusive("on", "off")

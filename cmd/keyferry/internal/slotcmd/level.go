@@ -37,16 +37,19 @@ As long as no level is set, keys are copied to all tokens.`,
 				}
 				return showLevels(c.Context(), a, args[0])
 			}
+
 			level, err := readLevel(args[1])
 			if err != nil {
 				return err
 			}
+
 			names := []string{""} // this node
 			if nodes != "" {
 				if _, names, err = a.SelectNodes(c.Context(), nodes, args[0]); err != nil {
 					return err
 				}
 			}
+
 			for _, name := range names {
 				q := api.SetLevelRequest{SlotRef: base.SlotRef(args), Node: name, Level: level}
 				if _, err := api.SetLevel.Call(c.Context(), a.Client(), q); err != nil {
@@ -56,6 +59,7 @@ As long as no level is set, keys are copied to all tokens.`,
 			return showLevels(c.Context(), a, args[0])
 		},
 	}
+
 	c.Flags().StringVar(&nodes, "node", "", "`nodes` whose tokens have the level: all, or names separated by commas (default: this node)")
 	return c
 }
@@ -73,6 +77,7 @@ func showLevels(ctx context.Context, a *base.App, label string) error {
 	if err != nil {
 		return err
 	}
+
 	levels := map[string]int{}
 	for _, s := range list.Slots {
 		if s.Label == label {
@@ -81,9 +86,11 @@ func showLevels(ctx context.Context, a *base.App, label string) error {
 			}
 		}
 	}
+
 	if len(levels) == 0 {
 		return fmt.Errorf("there is no slot %q", label)
 	}
+
 	return a.Print(levels, func(row func(...any)) {
 		row("NODE", "SECURITY LEVEL")
 		for _, name := range slices.Sorted(maps.Keys(levels)) {

@@ -39,18 +39,23 @@ var wouldChange = map[string]func(t cluster.Seat, args []string) bool{
 
 // mindOtherNodes makes a verb of wouldChange that has no --node offer the other nodes to a person, and name those that it leaves out.
 func mindOtherNodes(a *base.App, c *cobra.Command) {
-	run, changes, given := c.RunE, wouldChange[c.Name()], c.Flags().Changed
+	changes := wouldChange[c.Name()]
+	given := c.Flags().Changed
+	run := c.RunE
 	if changes == nil {
 		return
 	}
+
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if len(args) == 0 || given("node") || given("serial") { // a serial number names a token of this node
 			return run(c, args)
 		}
+
 		here, others := nodesToChange(a, c, args[0], func(t cluster.Seat) bool { return changes(t, args) })
 		if len(others) == 0 {
 			return run(c, args)
 		}
+
 		if a.IsWatched() && !given("yes") {
 			answer, err := a.Ask(fmt.Sprintf("Without --node, this acts on one node. Also do it on %s? [y/N] ", text.And(others)))
 			if err != nil {
@@ -63,6 +68,7 @@ func mindOtherNodes(a *base.App, c *cobra.Command) {
 				return run(c, args)
 			}
 		}
+
 		if err := run(c, args); err != nil {
 			return err
 		}
@@ -78,14 +84,17 @@ func nodesToChange(a *base.App, c *cobra.Command, label string, changes func(clu
 	if err != nil {
 		return nil, nil
 	}
+
 	var tokens map[string]cluster.Seat
 	if i := slices.IndexFunc(list.Slots, func(s cluster.Slot) bool { return s.Label == label }); i >= 0 {
 		tokens = list.Slots[i].Seats
 	}
+
 	nodes := slices.Sorted(maps.Keys(tokens))
 	if changes(cluster.Seat{}) {
 		_, nodes, _ = a.SelectNodes(c.Context(), base.AllNodes, "")
 	}
+
 	for _, node := range nodes {
 		sameToken := func(v slots.View) bool { return v.Label == label && slices.Contains(v.Same.Items(), node) }
 		switch {
@@ -97,6 +106,7 @@ func nodesToChange(a *base.App, c *cobra.Command, label string, changes func(clu
 			others = append(others, node)
 		}
 	}
+
 	return here, others
 }
 

@@ -26,7 +26,7 @@ func promptTokenCode(ctx context.Context, a *base.App, prompt, module string) ([
 	return promptNamedCode(a, prompt, func() (string, error) {
 		modules, err := api.ListLocalHSMs.Call(ctx, a.Client(), api.None{})
 		for i, m := range modules {
-			if maker := hsm.MakerOf(m.Info); maker != nil && (m.Name == module || module == "" && i == 0) {
+			if maker := hsm.MakerOf(m.Info); maker != nil && (m.Name == module || (module == "" && i == 0)) {
 				return maker.Named, nil
 			}
 		}
@@ -44,6 +44,7 @@ func promptNamedCode(a *base.App, prompt string, named func() (string, error)) (
 			return nil, err
 		}
 	}
+
 	name, known := hsm.CodeNames[begins]
 	if !known {
 		code, err := a.Secrets(prompt)
@@ -52,6 +53,7 @@ func promptNamedCode(a *base.App, prompt string, named func() (string, error)) (
 		}
 		return code[0], nil
 	}
+
 	line, err := a.Ask(name.Label + ": ")
 	if err != nil {
 		return nil, err
@@ -59,6 +61,7 @@ func promptNamedCode(a *base.App, prompt string, named func() (string, error)) (
 	if _, err := hsm.NamedCode(begins, line, nil); err != nil { // before the user types a password
 		return nil, err
 	}
+
 	password, err := a.Secrets("Password")
 	if err != nil {
 		return nil, err

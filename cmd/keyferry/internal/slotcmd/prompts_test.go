@@ -29,11 +29,13 @@ func TestNamedCode(t *testing.T) {
 			t.Errorf("%+v: %q, %v\n%s", c, code, err, out.String())
 		}
 	}
+
 	a := base.New(strings.NewReader("crypto_user:secret\n"), new(bytes.Buffer), new(bytes.Buffer), "test")
 	named := func() (string, error) {
 		t.Error("a program is asked")
 		return "", nil
 	}
+
 	if code, err := promptNamedCode(a, "Current code", named); err != nil || string(code) != "crypto_user:secret" {
 		t.Errorf("%q, %v", code, err)
 	}

@@ -38,14 +38,17 @@ use the token through PKCS#11 are not restricted.
 				Version:  base.IfChanged(c, "replaces", replaces),
 			}
 			if q.Accounts != nil && accounts != fsm.AllAccounts && accounts != fsm.NoAccounts {
-				q.Accounts, q.Selected = new(fsm.SelectedAccounts), new(base.SplitList(accounts))
+				q.Accounts = new(fsm.SelectedAccounts)
+				q.Selected = new(base.SplitList(accounts))
 			}
+
 			var p cluster.Partition
 			if q == (api.SetSlotUsesRequest{SlotRef: q.SlotRef}) {
 				p, err = api.GetSlotUses.Call(c.Context(), a.Client(), q.SlotRef)
 			} else {
 				p, err = api.SetSlotUses.Call(c.Context(), a.Client(), q)
 			}
+
 			return a.Show(p, err, func(row func(...any)) {
 				row("Display name", cmp.Or(p.Name, "none"))
 				row("Allowed purposes", cmp.Or(strings.Join(p.Uses, ", "), "none"))
@@ -53,6 +56,7 @@ use the token through PKCS#11 are not restricted.
 			})
 		},
 	}
+
 	c.Flags().StringVar(&name, "name", "", "display `name`")
 	c.Flags().StringVar(&uses, "allow", "", "all allowed `purposes`, separated by commas; none if empty")
 	c.Flags().StringVar(&accounts, "accounts", "", "all, none, or `names` separated by commas")

@@ -30,6 +30,7 @@ For several nodes, it asks before the first of them removes the slot.`,
 			l, err := base.SendConfirmed(a, map[string]*bool{"confirm": &yes}, "--yes", func() (slots.Leaving, error) {
 				return api.RemoveSlot.Call(c.Context(), a.Client(), api.RemoveSlotRequest{SlotRef: base.SlotRef(args), Confirm: yes})
 			})
+
 			return a.Show(l, err, func(row func(...any)) {
 				row("Slot", l.Slot+" was removed from "+l.Node)
 				row("Token", fmt.Sprintf("%s stays in module %s, with %s", l.Serial, l.Module, base.Count(l.Keys, "key")))
@@ -43,6 +44,7 @@ For several nodes, it asks before the first of them removes the slot.`,
 			})
 		},
 	}
+
 	c.Flags().BoolVar(&yes, "yes", false, "remove it without asking, whatever is lost")
 	return a.NodeFlag(c, true, func(ctx context.Context, slot string, nodes []string) error {
 		list, err := api.GetSlotLosses.Call(ctx, a.Client(), api.SlotLossesRequest{SlotRef: api.SlotRef{Slot: slot}, Nodes: strings.Join(nodes, ",")})

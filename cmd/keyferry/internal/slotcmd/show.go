@@ -27,18 +27,22 @@ func slotShow(a *base.App) *cobra.Command {
 		Short: "Show a slot: its keys, its programs, its settings, and its token on each node",
 		Args:  cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			ctx, label := c.Context(), args[0]
+			ctx := c.Context()
+			label := args[0]
 			list, err := api.ListSlots.Call(ctx, a.Client(), api.None{})
 			if err != nil {
 				return err
 			}
+
 			i := slices.IndexFunc(list.Slots, func(s cluster.Slot) bool { return s.Label == label })
 			if i < 0 {
 				return base.NotListed(c, "slot", label)
 			}
+
 			s, errStatus := a.MemberStatus(ctx)
 			keys, errKeys := api.ListKeys.Call(ctx, a.Client(), api.ListKeysRequest{Slot: label})
 			purposes, errPurposes := api.GetSlotUses.Call(ctx, a.Client(), base.SlotRef(args))
+
 			programs, errPrograms := clientcmd.ListPrograms(ctx, a, label)
 			v := SlotOutput{list.Slots[i], coverage.Summarize(keys), programs}
 			return a.Show(v, cmp.Or(errStatus, errKeys, errPurposes, errPrograms), func(row func(...any)) {
@@ -49,6 +53,7 @@ func slotShow(a *base.App) *cobra.Command {
 						row("Not supported", base.Count(t.Unsupported, "object")+" on "+t.Node+", which Keyferry neither copies nor backs up")
 					}
 				}
+
 				row("Programs", cmp.Or(strings.Join(base.Each(programs, func(p clientcmd.ListedProgram) string { return p.Name + " (" + p.Kind + ")" }), ", "), "none"))
 				row("Synchronization", syncWord(v.Sync.Mode))
 				row("Allowed purposes", cmp.Or(strings.Join(purposes.Uses, ", "), "none"))

@@ -24,7 +24,8 @@ Without a flag, this shows the wrapping keys on this node's token, and which tok
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) (err error) {
 			var v slots.WrappingView
-			switch q.SlotRef = base.SlotRef(args); {
+			q.SlotRef = base.SlotRef(args)
+			switch {
 			case none:
 				v, err = api.EndWrappingKey.Call(c.Context(), a.Client(), q.SlotRef)
 			case c.Flags().Changed("name"):
@@ -32,8 +33,10 @@ Without a flag, this shows the wrapping keys on this node's token, and which tok
 			default:
 				v, err = api.GetWrappingKey.Call(c.Context(), a.Client(), q.SlotRef)
 			}
+
 			return a.Show(v, err, func(row func(...any)) {
-				if row("Wrapping key", cmp.Or(v.Name, "none")); v.Name != "" {
+				row("Wrapping key", cmp.Or(v.Name, "none"))
+				if v.Name != "" {
 					row("Shares held by", v.Holders)
 				}
 				for _, t := range v.Tokens {
@@ -48,6 +51,7 @@ Without a flag, this shows the wrapping keys on this node's token, and which tok
 			})
 		},
 	}
+
 	c.Flags().StringVar(&q.Name, "name", "", "choose the wrapping key with this `name`")
 	c.Flags().StringVar(&q.Holders, "holders", "", "`text` that says who has its shares, for the recovery sheet")
 	c.Flags().BoolVar(&none, "none", false, "stop using it; backups that need it no longer count")

@@ -16,24 +16,28 @@ func explore(t *testing.T, w *World, history []Step, involved, depth int) int {
 	if err := w.Clone().Check(); err != nil {
 		t.Fatalf("%+v %v: %v", w.start, history, err)
 	}
+
 	count := 1
 	if depth == 0 {
 		return count
 	}
+
 	for _, s := range w.Steps() {
 		now := max(involved, s.Node+1)
-		if s.Node > involved || (s.Op == Copy || s.Op == Send) && s.Arg > now {
+		if s.Node > involved || ((s.Op == Copy || s.Op == Send) && s.Arg > now) {
 			continue
 		}
 		if s.Op == Copy || s.Op == Send {
 			now = max(now, s.Arg+1)
 		}
-		next, longer := w.Clone(), append(slices.Clip(history), s)
+		next := w.Clone()
+		longer := append(slices.Clip(history), s)
 		if err := next.Take(s); err != nil {
 			t.Fatalf("%+v %v: %v", w.start, longer, err)
 		}
 		count += explore(t, next, longer, now, depth-1)
 	}
+
 	return count
 }
 
@@ -69,7 +73,9 @@ func TestLongHistories(t *testing.T) {
 	t.Parallel()
 	testenv.Extended(t)
 	const steps = 60
-	first, count := testenv.Seed(t), uint64(setting("KEYFERRY_HISTORIES", 2000))
+
+	first := testenv.Seed(t)
+	count := uint64(setting("KEYFERRY_HISTORIES", 2000))
 	for seed := first; seed < first+count; seed++ {
 		r := rand.New(rand.NewPCG(seed, 0))
 		w := New(Start{Holders: r.IntN(Nodes + 1), Bare: r.IntN(2) == 0, Prompt: r.IntN(2) == 0})
@@ -86,5 +92,6 @@ func TestLongHistories(t *testing.T) {
 			}
 		}
 	}
+
 	t.Logf("%d histories of %d steps", count, steps)
 }

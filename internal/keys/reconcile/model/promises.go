@@ -69,6 +69,7 @@ func (w *World) checkAlways() error {
 			}
 		}
 	}
+
 	return nil
 }
 
@@ -77,6 +78,7 @@ func (w *World) Check() error {
 	if err := w.Settle(); err != nil || w.facts.id == "" {
 		return err
 	}
+
 	g := w.goal()
 	for n, me := range w.nodes {
 		switch {
@@ -90,6 +92,7 @@ func (w *World) Check() error {
 			return fmt.Errorf("node%d lacks the issuer", n+1)
 		}
 	}
+
 	for _, c := range w.facts.certs {
 		if err := w.checkCertificate(c); err != nil {
 			return fmt.Errorf("%s %w", c.name, err)
@@ -110,6 +113,7 @@ func (w *World) checkCertificate(c certificate) error {
 		}
 		kept = kept && (c.deleted[n] == 0 || w.facts.added[n] < c.deleted[n])
 	}
+
 	lasts := func(name string) bool { return !w.facts.cert(name).removed }
 	certified := slices.ContainsFunc(w.facts.certs, func(c certificate) bool { return !c.removed })
 	switch {
@@ -117,13 +121,14 @@ func (w *World) checkCertificate(c certificate) error {
 		return nil // checkAlways requires those that were not removed
 	case slices.ContainsFunc(c.successors, lasts):
 		return fmt.Errorf("was renewed, and is still on %d nodes", len(labels))
-	case lacking > 0 && (certified || kept && len(c.successors) == 0):
+	case lacking > 0 && (certified || (kept && len(c.successors) == 0)):
 		return fmt.Errorf("is on %d nodes, and missing on %d", len(labels), lacking)
 	case (certified || kept) && slices.Min(labels) != slices.Max(labels):
 		return fmt.Errorf("has the labels %v", labels)
 	case !c.removed && c.renamed && labels[0] == c.label:
 		return fmt.Errorf("was renamed, and has its first label")
 	}
+
 	return nil
 }
 

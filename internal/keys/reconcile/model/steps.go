@@ -54,13 +54,15 @@ const maxRemembered = 16
 
 // Steps returns the steps that are possible now and have an effect.
 func (w *World) Steps() (list []Step) {
-	g, room := w.goal(), len(w.facts.certs) < maxRemembered
+	g := w.goal()
+	room := len(w.facts.certs) < maxRemembered
 	for n, me := range w.nodes {
 		add := func(possible bool, op Op, arg int) {
 			if possible {
 				list = append(list, Step{n, op, arg})
 			}
 		}
+
 		add(w.facts.id == "" && !slices.ContainsFunc(w.nodes[:], func(n node) bool { return n.Has }), Create, 0)
 		add(me.Has, Rename, 0)
 		add(me.Has, ChangeID, 0)
@@ -70,11 +72,13 @@ func (w *World) Steps() (list []Step) {
 		add(me.dirty && !me.offline, Report, 0)
 		add(!me.offline, Offline, 0)
 		add(me.offline, Online, 0)
+
 		for to := range Nodes {
 			helps := w.helps(g, n, to)
 			add(helps && !w.nodes[to].offline, Copy, to)
 			add(helps && len(w.parcels) < 4, Send, to)
 		}
+
 		for i, p := range w.parcels {
 			here := p.to == n && !me.offline
 			add(here, Deliver, i)
@@ -84,6 +88,7 @@ func (w *World) Steps() (list []Step) {
 			}
 		}
 	}
+
 	return list
 }
 
@@ -117,6 +122,7 @@ func (w *World) Take(s Step) error {
 	default:
 		w.program(s)
 	}
+
 	if w.start.Prompt && s.Op != Restart {
 		w.report(s.Node)
 	}
@@ -126,7 +132,8 @@ func (w *World) Take(s Step) error {
 func (w *World) name(kind string) string { return fmt.Sprintf("%s%03d", kind, w.steps) }
 
 func (w *World) program(s Step) {
-	n, t := s.Node, &w.nodes[s.Node].Token
+	n := s.Node
+	t := &w.nodes[s.Node].Token
 	w.nodes[n].dirty = true
 	switch s.Op {
 	case Create:
@@ -156,12 +163,14 @@ func (w *World) program(s Step) {
 	case Remove:
 		w.remove(n, slices.Min(slices.Collect(maps.Keys(t.Certs))))
 	}
+
 	w.facts.ambiguous = w.facts.ambiguous || t.ambiguous()
 }
 
 func (w *World) create(n int) {
 	me := &w.nodes[n]
-	me.Token, me.dirty = Token{Has: true, ID: w.name("id"), Label: w.name("label"), Certs: map[string]string{}}, true
+	me.Token = Token{Has: true, ID: w.name("id"), Label: w.name("label"), Certs: map[string]string{}}
+	me.dirty = true
 	w.facts.unreported[n] = names{me.ID, me.Label}
 	if !w.start.Bare {
 		me.Public = me.Label
@@ -171,8 +180,10 @@ func (w *World) create(n int) {
 
 // add stores a new certificate with its issuer.
 func (w *World) add(n int) {
-	t, c := &w.nodes[n].Token, w.name("c")
-	t.Certs[c], t.Issuer = t.Label, true
+	c := w.name("c")
+	t := &w.nodes[n].Token
+	t.Certs[c] = t.Label
+	t.Issuer = true
 	w.facts.certs = append(w.facts.certs, certificate{name: c, label: t.Label})
 	w.facts.added[n] = w.steps
 }
@@ -180,9 +191,11 @@ func (w *World) add(n int) {
 // remove deletes a certificate, and reports whether the node can know that. After a restart it cannot distinguish a certificate that
 // it had not written yet from one that it had written and a program has deleted.
 func (w *World) remove(n int, c string) (known bool) {
-	me, fact := &w.nodes[n], w.facts.cert(c)
+	fact := w.facts.cert(c)
+	me := &w.nodes[n]
 	delete(me.Certs, c)
-	fact.removed, fact.beside = true, fact.beside || len(me.Certs) > 0
+	fact.removed = true
+	fact.beside = fact.beside || len(me.Certs) > 0
 	if me.journal != nil && me.journal.To.Object(c).Held() && !me.journal.From.Object(c).Held() {
 		return false
 	}

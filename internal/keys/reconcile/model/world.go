@@ -36,12 +36,15 @@ func (t Token) seen() reconcile.Entry {
 	put := func(digest, by, label string) {
 		e.Put(reconcile.Object{Digest: digest, By: by, Label: reconcile.Name{Digest: label}, Origin: reconcile.Name{Digest: label}})
 	}
+
 	if t.Public != "" {
 		put(reconcile.Public, "", publicPrefix+t.Public)
 	}
+
 	for c, label := range t.Certs {
 		put(c, "subject", label)
 	}
+
 	if t.Issuer && len(t.Certs) > 0 {
 		e.Issuers = []reconcile.Issuer{{Digest: "issuer", Subject: "subject"}}
 	}
@@ -55,10 +58,12 @@ func (t *Token) writes(to reconcile.Entry) (list []func()) {
 	if len(to.Issuers) > 0 && !t.Issuer {
 		list = append(list, func() { t.Issuer = true })
 	}
+
 	objects := slices.Clone(to.Objects)
 	slices.SortStableFunc(objects, func(a, b reconcile.Object) int {
 		return min(len(t.Certs[b.Digest]), 1) - min(len(t.Certs[a.Digest]), 1)
 	})
+
 	for _, o := range objects { // those that are there first
 		switch label, public := strings.CutPrefix(o.Label.Digest, publicPrefix); {
 		case !o.Held():
@@ -68,9 +73,14 @@ func (t *Token) writes(to reconcile.Entry) (list []func()) {
 			list = append(list, func() { t.Certs[o.Digest] = label })
 		}
 	}
+
 	if t.ID != to.ID.Digest || t.Label != to.Label.Digest {
-		list = append(list, func() { t.ID, t.Label = to.ID.Digest, to.Label.Digest })
+		list = append(list, func() {
+			t.ID = to.ID.Digest
+			t.Label = to.Label.Digest
+		})
 	}
+
 	for _, c := range slices.Sorted(maps.Keys(t.Certs)) {
 		if !to.Object(c).Held() {
 			list = append(list, func() { delete(t.Certs, c) })
@@ -154,7 +164,10 @@ func (w *World) report(n int) {
 	if me.offline || !me.dirty {
 		return
 	}
-	switch g, seen := w.goal(), me.seen(); {
+
+	g := w.goal()
+	seen := me.seen()
+	switch {
 	case me.journal != nil:
 		me.entry = g.Observe(me.journal.Reached(seen, me.stores), seen)
 	case me.listed:
@@ -162,8 +175,12 @@ func (w *World) report(n int) {
 	default:
 		me.entry = g.First(seen)
 	}
+
 	w.index++
-	me.entry, me.listed, me.journal, me.dirty = me.entry.Stamp(w.index), true, nil, false
+	me.entry = me.entry.Stamp(w.index)
+	me.listed = true
+	me.journal = nil
+	me.dirty = false
 	w.facts.reported(n, me.Token)
 }
 
@@ -189,29 +206,37 @@ func (w *World) deliver(i, end int) {
 	me := &w.nodes[p.to]
 	w.parcels = slices.Delete(w.parcels, i, i+1)
 	if !me.Has {
-		me.Token, me.dirty = p.clone(), true
+		me.Token = p.clone()
+		me.dirty = true
 		me.Issuer = p.Issuer && len(p.Certs) > 0
 		w.report(p.to)
 		return
 	}
+
 	w.report(p.to)
 	to := w.goal().Follow(me.entry, p.seen())
 	if to.Same(me.entry) {
 		return
 	}
-	me.journal, me.dirty = &reconcile.Change{From: me.entry, To: to}, true
+
+	me.journal = &reconcile.Change{From: me.entry, To: to}
+	me.dirty = true
 	writes := me.writes(to)
 	if end >= 0 {
 		writes = writes[:min(end, len(writes))]
 	}
+
 	for _, write := range writes {
 		write()
 	}
+
 	if end >= 0 {
 		return
 	}
+
 	done := me.journal.ReadBack(me.seen(), me.stores)
-	me.journal, me.offline = &reconcile.Change{From: done, To: done}, end == cutOff
+	me.journal = &reconcile.Change{From: done, To: done}
+	me.offline = end == cutOff
 	w.report(p.to)
 }
 
@@ -221,10 +246,12 @@ func (w *World) Settle() error {
 		w.nodes[n].offline = false
 		w.report(n)
 	}
+
 	for range 2 * Nodes {
 		for len(w.parcels) > 0 {
 			w.deliver(0, complete)
 		}
+
 		g := w.goal()
 		for to := range Nodes {
 			for from := range Nodes {
@@ -234,9 +261,11 @@ func (w *World) Settle() error {
 				}
 			}
 		}
+
 		if len(w.parcels) == 0 {
 			return nil
 		}
 	}
+
 	return errors.New("the nodes do not stop sending")
 }

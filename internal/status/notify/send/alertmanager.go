@@ -67,6 +67,7 @@ func (a alertmanager) send(ctx context.Context, messages []notify.Message) error
 	if err != nil {
 		return err
 	}
+
 	label, replaced := a.label(ctx)
 	obsolete := a.obsolete(ctx, e, messages, label, replaced)
 	post := func(serverTime time.Time) (time.Time, error) {
@@ -76,6 +77,7 @@ func (a alertmanager) send(ctx context.Context, messages []notify.Message) error
 		}
 		return httpclient.PostDated(ctx, e.client, e.api("alerts", nil), a.header(e.secrets, body), body)
 	}
+
 	serverTime, err := post(time.Now())
 	if err == nil && time.Since(serverTime).Abs() > endMargin/2 { // it has read the times by another clock
 		_, err = post(serverTime)
@@ -97,19 +99,23 @@ func (e endpoint) api(resource string, query url.Values) string {
 // alerts returns the alerts for the messages, and the ends of the obsolete ones. What has ended is in the past, and what lasts ends
 // in the future, by both clocks.
 func alerts(messages []notify.Message, label string, obsolete []alert, clocks ...time.Time) (list []alert) {
-	past, now := slices.MinFunc(clocks, time.Time.Compare).Add(-endMargin), slices.MaxFunc(clocks, time.Time.Compare)
+	past := slices.MinFunc(clocks, time.Time.Compare).Add(-endMargin)
+	now := slices.MaxFunc(clocks, time.Time.Compare)
 	add := func(a alert, end time.Time) {
-		if a.EndsAt = end; end.Before(a.StartsAt) { // Alertmanager would refuse the alert
+		a.EndsAt = end
+		if end.Before(a.StartsAt) { // Alertmanager would refuse the alert
 			a.StartsAt = end
 		}
 		list = append(list, a)
 	}
+
 	for _, m := range messages {
 		a := alert{
 			Labels:      alertLabels{Name: alertName, ID: m.ID, Kind: m.Kind, Cluster: m.Cluster, Node: m.Node, Recipient: label},
 			Annotations: alertAnnotations{Severity: m.Severity, Subject: line(m.Subject, maxText), Summary: line(m.Text, maxText), Description: line(m.Remedy, maxText)},
 			StartsAt:    m.Began, GeneratorURL: link(m),
 		}
+
 		switch {
 		case m.Test:
 			add(a, now.Add(testLife))
@@ -121,6 +127,7 @@ func alerts(messages []notify.Message, label string, obsolete []alert, clocks ..
 			add(a, past)
 		}
 	}
+
 	for _, a := range obsolete {
 		add(a, past)
 	}

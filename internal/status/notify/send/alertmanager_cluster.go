@@ -51,6 +51,7 @@ func memberships(ctx context.Context, sections []Target) map[string]membership {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	var mu sync.Mutex
+
 	var asked sync.WaitGroup
 	bySection := map[string]membership{}
 	for _, t := range sections {
@@ -65,6 +66,7 @@ func memberships(ctx context.Context, sections []Target) map[string]membership {
 			bySection[t.Name] = status.Cluster
 		})
 	}
+
 	asked.Wait()
 	return bySection
 }
@@ -72,7 +74,8 @@ func memberships(ctx context.Context, sections []Target) map[string]membership {
 // sameCluster returns the sorted names of the sections for the cluster of section own. If two of them are for one member, they exist
 // to be routed by their labels, and it returns only own.
 func sameCluster(own string, bySection map[string]membership) []string {
-	names, members := []string{own}, []string{bySection[own].Name}
+	names := []string{own}
+	members := []string{bySection[own].Name}
 	for name, m := range bySection {
 		if name == own || m.Name == "" || !slices.Contains(bySection[own].Peers, peer{m.Name}) {
 			continue
@@ -80,8 +83,10 @@ func sameCluster(own string, bySection map[string]membership) []string {
 		if slices.Contains(members, m.Name) {
 			return []string{own}
 		}
-		names, members = append(names, name), append(members, m.Name)
+		names = append(names, name)
+		members = append(members, m.Name)
 	}
+
 	slices.Sort(names)
 	return names
 }
@@ -92,6 +97,7 @@ func (a alertmanager) obsolete(ctx context.Context, e endpoint, messages []notif
 	if len(replaced) == 0 && len(a.alike) < 2 {
 		return nil
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	ours := url.Values{"filter": {`alertname="` + alertName + `"`}}
@@ -100,6 +106,7 @@ func (a alertmanager) obsolete(ctx context.Context, e endpoint, messages []notif
 	for _, m := range messages {
 		latest[m.ID] = m
 	}
+
 	return slices.DeleteFunc(firing, func(f alert) bool {
 		m, sent := latest[f.Labels.ID]
 		if !sent || m.Cluster != f.Labels.Cluster || f.Labels.Recipient == label {

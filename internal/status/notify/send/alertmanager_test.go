@@ -72,25 +72,31 @@ func TestAlertmanager(t *testing.T) {
 		t.Fatal(err)
 	}
 	server := startAlertmanager(t, "--cluster.listen-address=", "--web.config.file="+write(t, fmt.Sprintf("basic_auth_users: {keyferry: %q}", hash)))
-	address, firing := server.address, server.firing
+	address := server.address
+	firing := server.firing
 
 	target := Target{Format: "alertmanager", URL: "http://" + address}
 	expect(t, recipient(t, target).Send(t.Context(), []notify.Message{closedSlot}), "401 Unauthorized")
-	target.User, target.PasswordFile = "keyferry", write(t, secret)
+	target.User = "keyferry"
+	target.PasswordFile = write(t, secret)
 	r := recipient(t, target)
 	m := closedSlot
-	m.Severity, m.Began = "warn", time.Now().Add(-time.Hour).Truncate(time.Second)
+	m.Severity = "warn"
+	m.Began = time.Now().Add(-time.Hour).Truncate(time.Second)
 	deliver(t, r, m)
 	a := firing(1)[0]
 	labels := map[string]string{"alertname": "Keyferry", "id": m.ID, "kind": m.Kind, "cluster": m.Cluster, "node": m.Node, "recipient": "on-call"}
 	if !maps.Equal(a.Labels, labels) || !a.StartsAt.Equal(m.Began) || a.GeneratorURL != m.URL || a.Annotations["description"] != m.Remedy {
 		t.Errorf("the alert is %+v", a)
 	}
+
 	if r.Repeat == 0 || time.Until(a.EndsAt) < 23*time.Hour {
 		t.Errorf("it is repeated every %v, and ends at %v", r.Repeat, a.EndsAt)
 	}
 
-	m.Severity, m.Text, m.Sender = "bad", marked+"\xff", "node3"
+	m.Severity = "bad"
+	m.Text = marked + "\xff"
+	m.Sender = "node3"
 	deliver(t, r, m)
 	if a := firing(1)[0]; a.Annotations["severity"] != "bad" || a.Annotations["summary"] != marked+"\ufffd" {
 		t.Errorf("the changed alert is %+v", a)
@@ -131,13 +137,18 @@ func TestAlertmanagerCluster(t *testing.T) {
 		gossip := fmt.Sprint("127.0.0.1:", hsmtest.Ports(t, 1))
 		return startAlertmanager(t, append(more, "--cluster.listen-address="+gossip, "--cluster.advertise-address="+gossip)...), gossip
 	}
+
 	first, gossip := member()
 	second, _ := member("--cluster.peer=" + gossip)
 	a := Target{Name: "a", Format: "alertmanager", URL: "http://" + first.address}
 	b := Target{Name: "b", Format: "alertmanager", URL: "http://" + second.address}
 	await.Until(t, time.Minute, "they know each other", func() bool { return len(memberships(t.Context(), []Target{b})["b"].Peers) == 2 })
-	down, labeled, severe := a, b, a
-	down.URL, labeled.RecipientLabel, severe.Severity = a.URL+"/absent", "pager", "bad"
+	down := a
+	labeled := b
+	severe := a
+	down.URL = a.URL + "/absent"
+	labeled.RecipientLabel = "pager"
+	severe.Severity = "bad"
 
 	for _, step := range []struct {
 		what       string
@@ -176,6 +187,7 @@ func TestSameCluster(t *testing.T) {
 		}
 		return m
 	}
+
 	for what, c := range map[string]struct {
 		sections map[string]membership
 		want     []string
@@ -196,7 +208,8 @@ func TestSameCluster(t *testing.T) {
 func TestAlertmanagerClock(t *testing.T) {
 	t.Parallel()
 	over := closedSlot
-	over.Began, over.Ended = time.Now().Add(-time.Second), time.Now()
+	over.Began = time.Now().Add(-time.Second)
+	over.Ended = time.Now()
 	for _, offset := range []time.Duration{0, -20 * time.Second, -time.Hour, 48 * time.Hour} {
 		posts := make(chan []alert, 2)
 		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -207,12 +220,14 @@ func TestAlertmanagerClock(t *testing.T) {
 			posts <- list
 			w.Header().Set("Date", time.Now().Add(offset).UTC().Format(http.TimeFormat))
 		}))
+
 		deliver(t, recipient(t, Target{Format: "alertmanager", URL: s.URL}), over, closedSlot)
 		s.Close()
 		var last []alert
 		for len(posts) > 0 {
 			last = <-posts
 		}
+
 		if now := time.Now().Add(offset); !last[0].EndsAt.Before(now) || last[0].EndsAt.Before(last[0].StartsAt) || !last[1].EndsAt.After(now) {
 			t.Errorf("at %v it gets %+v", now, last)
 		}

@@ -41,10 +41,12 @@ func newMailer(t Target) (*mailer, error) {
 	if len(t.To) == 0 || t.From == "" || t.SMTP == "" {
 		return nil, errors.New("mail needs to, from and smtp")
 	}
+
 	host, port, err := net.SplitHostPort(t.SMTP)
 	if n, _ := strconv.Atoi(port); err != nil || host == "" || strings.ContainsAny(host, "@/ ") || n < 1 || n > 65535 {
 		return nil, errors.New("smtp must be host:port, such as mail.example.com:587")
 	}
+
 	switch {
 	case t.TLS == "" && port == "465":
 		t.TLS = implicitTLS
@@ -55,10 +57,12 @@ func newMailer(t Target) (*mailer, error) {
 	case t.TLS == noTLS && t.User != "" && !Loopback(host):
 		return nil, errors.New(`a password is never sent to another machine without encryption: remove tls = "none", or user and password_file`)
 	}
+
 	m := &mailer{Target: t, host: host, accepted: map[delivery]time.Time{}}
 	if m.from, err = mailAddress(t.From); err != nil {
 		return nil, fmt.Errorf("from %w", err)
 	}
+
 	for i, text := range t.To {
 		a, err := mailAddress(text)
 		if err != nil {
@@ -68,6 +72,7 @@ func newMailer(t Target) (*mailer, error) {
 			m.to = append(m.to, a)
 		}
 	}
+
 	return m, nil
 }
 
@@ -100,8 +105,10 @@ func (m *mailer) send(ctx context.Context, messages []notify.Message) error {
 	if len(messages) == 0 {
 		return nil
 	}
+
 	var failures []string
-	missed, permanent := 0, true
+	missed := 0
+	permanent := true
 	for _, mailing := range m.outstanding(messages) {
 		reached, err := m.transmit(ctx, mailing.to, m.compose(mailing.messages))
 		m.remember(reached, mailing.messages)
@@ -109,18 +116,22 @@ func (m *mailer) send(ctx context.Context, messages []notify.Message) error {
 			continue
 		}
 		refused, _ := errors.AsType[addressesRefused](err)
-		missed, permanent = missed+len(mailing.to)-len(reached), permanent && refused.permanent
+		missed = missed + len(mailing.to) - len(reached)
+		permanent = permanent && refused.permanent
 		if !slices.Contains(failures, err.Error()) {
 			failures = append(failures, err.Error())
 		}
 	}
+
 	var err error
 	if failures != nil {
-		if err = errors.New(strings.Join(failures, "; ")); !permanent || missed == len(m.to) {
+		err = errors.New(strings.Join(failures, "; "))
+		if !permanent || missed == len(m.to) {
 			return err
 		}
 		err = notify.Partial{Err: err}
 	}
+
 	m.forget(messages)
 	return err
 }
@@ -145,6 +156,7 @@ func (m *mailer) outstanding(messages []notify.Message) []mailing {
 			list = append(list, mailing{[]string{a.Address}, lacking})
 		}
 	}
+
 	return list
 }
 
@@ -190,6 +202,7 @@ func (m *mailer) compose(messages []notify.Message) *gomail.Msg {
 			threads = append(threads, thread)
 		}
 	}
+
 	fmt.Fprintf(&body, "Keyferry sent this mail to the recipient %q of its configuration file.\n", m.Name)
 
 	l := gomail.NewMsg(gomail.WithNoDefaultUserAgent())
@@ -197,6 +210,7 @@ func (m *mailer) compose(messages []notify.Message) *gomail.Msg {
 	l.ToMailAddress(m.to...)
 	l.Subject(strings.ReplaceAll(summary(messages), "=?", "= ?")) // or a name could pose as an encoded word
 	l.SetDate()
+
 	// Mailboxes drop a second mail with the same Message-ID, so it changes with the content. A problem's beginning and
 	// end are in one thread because both refer to an ID that no mail has.
 	l.SetGenHeader(gomail.HeaderMessageID, mailID(contents...))

@@ -48,17 +48,20 @@ func startMailServer(t *testing.T) *mailServer {
 	if exec.Command(python, "-c", "import aiosmtpd").Run() != nil {
 		hsmtest.Missing(t, "python3-aiosmtpd")
 	}
+
 	lender := httptest.NewTLSServer(nil) // of a certificate for 127.0.0.1
 	lender.Close()
 	key, err := x509.MarshalPKCS8PrivateKey(lender.TLS.Certificates[0].PrivateKey)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	s := &mailServer{dir: t.TempDir(), ca: write(t, certificateOf(lender))}
 	pair := certificateOf(lender) + string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key}))
 	if err := os.WriteFile(filepath.Join(s.dir, "server.pem"), []byte(pair), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	cmd := exec.CommandContext(t.Context(), python, "testdata/mailserver.py", s.dir)
 	cmd.Stderr = t.Output()
 	_, err = cmd.StdinPipe()
@@ -83,6 +86,7 @@ func (s *mailServer) take(t *testing.T, n int) (mails []received) {
 	path := filepath.Join(s.dir, "mails.json")
 	b, _ := os.ReadFile(path) // missing if there are none
 	os.Remove(path)
+
 	for d := json.NewDecoder(bytes.NewReader(b)); d.More(); {
 		var m received
 		if err := d.Decode(&m); err != nil {
@@ -93,6 +97,7 @@ func (s *mailServer) take(t *testing.T, n int) (mails []received) {
 		}
 		mails = append(mails, m)
 	}
+
 	if len(mails) != n {
 		t.Fatalf("got %d mails, want %d: %+v", len(mails), n, mails)
 	}
@@ -114,7 +119,8 @@ func TestMail(t *testing.T) {
 
 // A wrong tls setting never hangs (kopia/kopia#5028), and never sends with less protection than it says.
 func (s *mailServer) testConnections(t *testing.T) {
-	right, wrong := write(t, "pa55 wörd\r\n"), write(t, secret)
+	right := write(t, "pa55 wörd\r\n")
+	wrong := write(t, secret)
 	for _, c := range []struct{ what, server, tls, ca, password, login, says string }{
 		{"STARTTLS", s.StartTLS, "", s.ca, right, "PLAIN", ""},
 		{"only AUTH LOGIN, as Exchange", s.LoginOnly, "", s.ca, right, "LOGIN", ""},
@@ -134,10 +140,14 @@ func (s *mailServer) testConnections(t *testing.T) {
 	} {
 		t.Run(c.what, func(t *testing.T) {
 			target := s.target("pki@example.com")
-			target.SMTP, target.TLS, target.CAFile, target.PasswordFile = c.server, c.tls, c.ca, c.password
+			target.SMTP = c.server
+			target.TLS = c.tls
+			target.CAFile = c.ca
+			target.PasswordFile = c.password
 			if c.password != "" {
 				target.User = "keyferry"
 			}
+
 			expect(t, recipient(t, target).Send(t.Context(), []notify.Message{closedSlot}), c.says)
 			if c.says != "" {
 				s.take(t, 0)
@@ -151,14 +161,20 @@ func (s *mailServer) testConnections(t *testing.T) {
 func (s *mailServer) testThreads(t *testing.T) {
 	r := recipient(t, s.target("PKI <pki@example.com>", "ops@example.com", "pki@example.com"))
 	backup := notify.Message{ID: "backup_fails-1", Severity: "warn", Cluster: "production", Text: "node3 has no good backup.", Began: closedSlot.Began}
-	again, worse, test := backup, backup, backup
-	again.Sender, worse.Severity, test.Test = "node3", "bad", true
+	again := backup
+	worse := backup
+	test := backup
+	again.Sender = "node3"
+	worse.Severity = "bad"
+	test.Test = true
 	deliver(t, r, backup, closedSlot)
 	for _, m := range []notify.Message{ended(closedSlot), backup, again, worse, test, test} {
 		deliver(t, r, m)
 	}
+
 	mails := s.take(t, 7)
-	batch, end := mails[0], mails[1]
+	batch := mails[0]
+	end := mails[1]
 	for name, want := range map[string]string{
 		"Subject": "[Keyferry production] Problem: Slot IssuingCA is closed on node2. (and 1 more)", "From": "Schlüssel <keyferry@example.com>",
 		"To": "PKI <pki@example.com>, ops@example.com", "Auto-Submitted": "auto-generated", "Content-Type": `text/plain; charset="UTF-8"`,
@@ -167,21 +183,25 @@ func (s *mailServer) testThreads(t *testing.T) {
 			t.Errorf("%s: %q, want %q", name, batch.Headers[name], want)
 		}
 	}
+
 	for _, want := range []string{closedSlot.Text, closedSlot.Remedy, closedSlot.URL, closedSlot.ID, "2026-03-02 08:15:00 UTC", "Warning: " + backup.Text} {
 		if !strings.Contains(batch.Body, want) {
 			t.Errorf("%q is not in\n%s", want, batch.Body)
 		}
 	}
+
 	if !strings.Contains(end.Headers["Subject"], "Ended: ") || strings.Contains(end.Body, closedSlot.Remedy) {
 		t.Errorf("the end is %+v", end)
 	}
 	if thread := end.Headers["References"]; !slices.Contains(strings.Fields(batch.Headers["References"]), thread) || thread == mails[2].Headers["References"] {
 		t.Errorf("the end is in the thread %s, the beginning in %s", thread, batch.Headers["References"])
 	}
+
 	ids := map[string]int{}
 	for _, m := range mails {
 		ids[m.Headers["Message-ID"]]++
 	}
+
 	if len(ids) != 6 || ids[mails[2].Headers["Message-ID"]] != 2 {
 		t.Errorf("only the message that another node has repeated may have the same ID: %v", ids)
 	}
@@ -200,7 +220,9 @@ func (s *mailServer) testNames(t *testing.T) {
 		{strings.Repeat("鍵", 100_000), strings.Repeat("鍵", 40) + "...", strings.Repeat("鍵", 330) + "..."},
 	} {
 		m := saying(c.name)
-		m.Cluster, m.Node, m.Remedy = c.name, c.name, c.name
+		m.Cluster = c.name
+		m.Node = c.name
+		m.Remedy = c.name
 		deliver(t, r, m)
 		got := s.take(t, 1)[0]
 		if !strings.HasSuffix(got.Headers["Subject"], c.subject) || !strings.Contains(got.Body, c.body) || len(got.To) != 1 || !slices.Equal(slices.Sorted(maps.Keys(got.Headers)), headers) {
@@ -212,7 +234,9 @@ func (s *mailServer) testNames(t *testing.T) {
 func (s *mailServer) testRefusals(t *testing.T) {
 	r := recipient(t, s.target("left@example.com", "pki@example.com"))
 	refuse := filepath.Join(s.dir, "left@example.com")
-	first, both := []notify.Message{closedSlot}, []notify.Message{closedSlot, saying("Another problem.")}
+	first := []notify.Message{closedSlot}
+	both := []notify.Message{closedSlot, saying("Another problem.")}
+
 	partial := func(r notify.Recipient, reply string) bool {
 		if err := os.WriteFile(refuse, []byte(reply), 0o600); err != nil {
 			t.Fatal(err)
@@ -225,9 +249,11 @@ func (s *mailServer) testRefusals(t *testing.T) {
 	if partial(recipient(t, s.target("left@example.com")), "550 5.1.1 User unknown") {
 		t.Error("a mail that reached nobody counts as delivered")
 	}
+
 	if !partial(r, "550 5.1.1 User unknown") {
 		t.Error("a permanent refusal of one address is tried again")
 	}
+
 	s.take(t, 1)
 	const says = "452 4.2.2 Mailbox full"
 	if partial(r, says) {
@@ -236,17 +262,20 @@ func (s *mailServer) testRefusals(t *testing.T) {
 	if m := s.take(t, 1)[0]; !slices.Equal(m.To, []string{"pki@example.com"}) {
 		t.Errorf("the mail went to %v", m.To)
 	}
+
 	expect(t, r.Send(t.Context(), first), says)
 	s.take(t, 0)
 	expect(t, r.Send(t.Context(), both), says)
 	if m := s.take(t, 1)[0]; strings.Contains(m.Body, closedSlot.Text) || !strings.Contains(m.Body, "Another problem.") {
 		t.Errorf("the next attempt should bring only what is new:\n%s", m.Body)
 	}
+
 	os.Remove(refuse)
 	deliver(t, r, both...)
 	if m := s.take(t, 1)[0]; !slices.Equal(m.To, []string{"left@example.com"}) || !strings.Contains(m.Body, closedSlot.Text) {
 		t.Errorf("the address that works again got %+v", m)
 	}
+
 	for range 2 { // a mail that was refused counts for nobody
 		expect(t, r.Send(t.Context(), []notify.Message{saying("spam")}), "refused the mail: 554")
 	}
@@ -271,16 +300,19 @@ func TestBrokenMailServers(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer l.Close()
+
 		go func() {
 			if c, err := l.Accept(); err == nil {
 				behave(c)
 				c.Close()
 			}
 		}()
+
 		limit := time.Minute
 		if says == "did not answer in time" {
 			limit = 500 * time.Millisecond
 		}
+
 		ctx, cancel := context.WithTimeout(t.Context(), limit)
 		defer cancel()
 		err = recipient(t, Target{To: []string{"pki@example.com"}, From: "keyferry@example.com", SMTP: l.Addr().String()}).Send(ctx, []notify.Message{closedSlot})

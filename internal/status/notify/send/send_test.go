@@ -14,7 +14,8 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	chatPause, greetingTimeout = 0, 200*time.Millisecond
+	chatPause = 0
+	greetingTimeout = 200 * time.Millisecond
 	os.Exit(m.Run())
 }
 
@@ -68,7 +69,7 @@ func deliver(t *testing.T, r notify.Recipient, messages ...notify.Message) {
 // expect checks that err says something and keeps the secret, or that there is none if says is empty.
 func expect(t *testing.T, err error, says string) {
 	t.Helper()
-	if (err == nil) != (says == "") || err != nil && (!strings.Contains(err.Error(), says) || strings.Contains(err.Error(), secret)) {
+	if (err == nil) != (says == "") || (err != nil && (!strings.Contains(err.Error(), says) || strings.Contains(err.Error(), secret))) {
 		t.Errorf("got the error %v, want %q and no secret", err, says)
 	}
 }
@@ -80,6 +81,7 @@ func TestSettings(t *testing.T) {
 		change(&t)
 		return t
 	}
+
 	for _, c := range []struct {
 		target Target
 		says   string
@@ -94,9 +96,16 @@ func TestSettings(t *testing.T) {
 		{mail(func(t *Target) { t.SMTP = "smtps://me:" + secret + "@mail.example.com:465" }), "host:port"},
 		{mail(func(t *Target) { t.TLS = "ssl" }), `"starttls", "implicit" or "none"`},
 		{mail(func(t *Target) { t.TLS = "none" }), ""},
-		{mail(func(t *Target) { t.TLS, t.User, t.PasswordFile = "none", "me", "/p" }), "never sent to another machine"},
+		{mail(func(t *Target) {
+			t.TLS = "none"
+			t.User = "me"
+			t.PasswordFile = "/p"
+		}), "never sent to another machine"},
 		{mail(func(t *Target) { t.User = "me" }), "set together"},
-		{mail(func(t *Target) { t.User, t.PasswordFile = "me", secret }), "password_file must be the absolute path"},
+		{mail(func(t *Target) {
+			t.User = "me"
+			t.PasswordFile = secret
+		}), "password_file must be the absolute path"},
 		{Target{URL: hook, Severity: "critical"}, `"bad", "warn" or "info"`},
 		{Target{URL: hook, Format: "discord"}, "format must be"},
 		{Target{URL: hook, URLFile: "/u"}, "either url or url_file"},
@@ -119,6 +128,7 @@ func TestSettings(t *testing.T) {
 		_, err := c.target.Recipient()
 		expect(t, err, c.says)
 	}
+
 	for server, want := range map[string]string{"mail.example.com:465": implicitTLS, "mail.example.com:25": startTLS} {
 		if m, err := newMailer(mail(func(t *Target) { t.SMTP = server })); err != nil || m.TLS != want {
 			t.Errorf("%s does not default to %s: %v", server, want, err)
@@ -131,6 +141,7 @@ func TestSecretFiles(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	withMode := func(mode os.FileMode) string {
 		path := write(t, secret)
 		if err := os.Chmod(path, mode); err != nil {
@@ -138,15 +149,18 @@ func TestSecretFiles(t *testing.T) {
 		}
 		return path
 	}
+
 	for _, path := range []string{write(t, secret+"\n"), write(t, "\ufeff"+secret+"\r\n\r\n"), write(t, wide), withMode(0o440), withMode(0o640)} {
 		if got, err := files.ReadSecretLine(path, files.RefusePublic); got != secret {
 			t.Errorf("%s: %q, %v", path, got, err)
 		}
 	}
+
 	pipe := filepath.Join(t.TempDir(), "pipe")
 	if err := syscall.Mkfifo(pipe, 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	for path, says := range map[string]string{
 		write(t, "https://hooks.example.com/"+secret):      "",
 		write(t, "http://hooks.example.com/"+secret):       "must begin with https://",
@@ -160,5 +174,6 @@ func TestSecretFiles(t *testing.T) {
 	} {
 		expect(t, Target{URLFile: path}.CheckFiles(), says)
 	}
+
 	expect(t, Target{CAFile: write(t, "no certificate")}.CheckFiles(), "ca_file: ")
 }

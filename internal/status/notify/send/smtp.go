@@ -47,13 +47,16 @@ func (m *mailer) transmit(ctx context.Context, to []string, message *gomail.Msg)
 	if err != nil {
 		return nil, err
 	}
+
 	conf, err := httpclient.TLS(m.CAFile, identity.Authorities)
 	if err != nil {
 		return nil, err
 	}
+
 	conf.ServerName = m.host
 	ctx, cancel := context.WithTimeout(ctx, httpclient.Timeout)
 	defer cancel() // closes the connection
+
 	s := &session{mailer: m, ctx: ctx, password: secrets.password}
 	if err := s.open(conf); err != nil {
 		return nil, fmt.Errorf("%s: %w", m.SMTP, err)
@@ -61,6 +64,7 @@ func (m *mailer) transmit(ctx context.Context, to []string, message *gomail.Msg)
 	if err := s.logIn(); err != nil {
 		return nil, fmt.Errorf("%s: %w", m.SMTP, err)
 	}
+
 	reached, err := s.submit(to, message)
 	if err != nil {
 		err = fmt.Errorf("%s: %w", m.SMTP, err)
@@ -99,6 +103,7 @@ func (s *session) open(conf *tls.Config) error {
 	if err := s.awaitGreeting(conn, conf); err != nil {
 		return err
 	}
+
 	s.client.SkipSMTPUTF8(true) // not needed, and a later server without it would return the mail
 	host, _ := os.Hostname()
 	if err := s.client.Hello(helloName(host, conn.LocalAddr().(*net.TCPAddr).AddrPort().Addr())); err != nil {
@@ -138,6 +143,7 @@ func (s *session) awaitGreeting(conn net.Conn, conf *tls.Config) error {
 			}
 		}).Stop()
 	}
+
 	var err error
 	s.client, err = smtp.NewClient(conn, s.host)
 	if _, plain := errors.AsType[tls.RecordHeaderError](err); plain {
@@ -163,10 +169,12 @@ func (s *session) logIn() error {
 	if s.User == "" {
 		return nil
 	}
+
 	_, list := s.client.Extension("AUTH")
 	offered := strings.Fields(strings.ToUpper(list))
 	var auth smtp.Auth
-	switch unencrypted := s.TLS == noTLS; { // newMailer allows that on this machine only
+	unencrypted := s.TLS == noTLS
+	switch { // newMailer allows that on this machine only
 	case slices.Contains(offered, "PLAIN"):
 		auth = smtp.PlainAuth("", s.User, s.password, s.host, unencrypted)
 	case slices.Contains(offered, "LOGIN"):
@@ -174,6 +182,7 @@ func (s *session) logIn() error {
 	default:
 		return errors.New("the server offers neither AUTH PLAIN nor AUTH LOGIN: check the port and tls, or remove the user and password")
 	}
+
 	err := s.client.Auth(auth)
 	if reply, ok := errors.AsType[*textproto.Error](err); ok {
 		return loginRefused(reply)
@@ -196,7 +205,8 @@ var loginAdvice = map[string]string{
 
 // loginRefused shows only the codes of the reply, because its text can repeat the encoded password.
 func loginRefused(reply *textproto.Error) error {
-	status, advice := enhancedStatus.FindString(reply.Msg), "check the user and password"
+	status := enhancedStatus.FindString(reply.Msg)
+	advice := "check the user and password"
 	if reply.Code < 500 {
 		advice = "it calls the cause temporary; if it lasts, see the server's log"
 	}
@@ -215,23 +225,27 @@ func (s *session) submit(to []string, message *gomail.Msg) ([]string, error) {
 	if err := s.client.Mail(envelope(s.from.Address)); err != nil {
 		return nil, s.failed("the sender "+s.from.Address, err)
 	}
+
 	var reached, refusals []string
 	permanent := true
 	for _, address := range to {
 		err := s.client.Rcpt(envelope(address))
 		if reply, refused := errors.AsType[*textproto.Error](err); refused {
-			refusals, permanent = append(refusals, s.failed(address, err).Error()), permanent && reply.Code >= 500
+			refusals = append(refusals, s.failed(address, err).Error())
+			permanent = permanent && reply.Code >= 500
 		} else if err != nil {
 			return nil, s.failed(address, err)
 		} else {
 			reached = append(reached, address)
 		}
 	}
+
 	if reached != nil {
 		if err := s.data(message); err != nil {
 			return nil, s.failed("the mail", err)
 		}
 	}
+
 	if refusals != nil {
 		return reached, addressesRefused{strings.Join(refusals, "; "), permanent}
 	}

@@ -57,18 +57,22 @@ func (t Target) Recipient(all ...Target) (notify.Recipient, error) {
 	if !slices.Contains([]string{"bad", "warn", "info"}, r.Severity) {
 		return r, errors.New(`severity must be "bad", "warn" or "info"`)
 	}
+
 	for _, f := range append(t.secretFiles(), file{"ca_file", t.CAFile}) {
 		if f.path != "" && !filepath.IsAbs(f.path) {
 			return r, fmt.Errorf("%s must be the absolute path of a file", f.setting)
 		}
 	}
+
 	if (t.User == "") != (t.PasswordFile == "") {
 		return r, errors.New("user and password_file must be set together")
 	}
 	if t.RecipientLabel != "" && (t.Format != alertmanagerFormat || t.RecipientLabel != line(t.RecipientLabel, maxName)) {
 		return r, errors.New(`recipient_label must be a short name, and is for format "alertmanager" only`)
 	}
-	forMail, forWebhook := len(t.To) > 0 || t.From+t.SMTP != "", t.URL+t.URLFile+t.Format+t.TokenFile+t.SigningFile != ""
+
+	forMail := len(t.To) > 0 || t.From+t.SMTP != ""
+	forWebhook := t.URL+t.URLFile+t.Format+t.TokenFile+t.SigningFile != ""
 	switch {
 	case forMail && forWebhook:
 		return r, errors.New("to, from and smtp are for mail; url, url_file, format, token_file and signing_file are for a webhook: use one [[notify]] for each")
@@ -77,19 +81,25 @@ func (t Target) Recipient(all ...Target) (notify.Recipient, error) {
 		if err != nil {
 			return r, err
 		}
-		r.Kind, r.Where, r.Send = "mail", m.where(), m.send
+		r.Kind = "mail"
+		r.Where = m.where()
+		r.Send = m.send
 	case forWebhook:
 		w, err := newWebhook(t)
 		if err != nil {
 			return r, err
 		}
-		r.Kind, r.Where, r.Send = w.Format, w.where(), w.send
+		r.Where = w.where()
+		r.Kind = w.Format
+		r.Send = w.send
 		if w.Format == alertmanagerFormat {
-			r.Repeat, r.Send = alertRepeat, alertmanager{w, t.alike(all)}.send
+			r.Repeat = alertRepeat
+			r.Send = alertmanager{w, t.alike(all)}.send
 		}
 	default:
 		return r, errors.New("set to, from and smtp for mail, or url or url_file for a webhook")
 	}
+
 	return r, nil
 }
 

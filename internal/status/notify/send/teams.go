@@ -66,6 +66,7 @@ func teamsBody(_ string, messages []notify.Message, _ time.Time) ([]byte, error)
 			c.Body = append(c.Body, cardElement{Type: "ActionSet", Actions: []cardAction{{Type: "Action.OpenUrl", Title: "Open in Keyferry", URL: link(m)}}})
 		}
 	}
+
 	return encode(teamsPost{Type: "message", Attachments: []teamsAttachment{{ContentType: "application/vnd.microsoft.card.adaptive", Content: c}}})
 }
 
@@ -73,7 +74,8 @@ func teamsBody(_ string, messages []notify.Message, _ time.Time) ([]byte, error)
 var cardFunctions = strings.NewReplacer("{{DATE(", "{{ DATE(", "{{TIME(", "{{ TIME(")
 
 func paragraph(run textRun) cardElement {
-	run.Type, run.Text = "TextRun", cardFunctions.Replace(run.Text)
+	run.Text = cardFunctions.Replace(run.Text)
+	run.Type = "TextRun"
 	return cardElement{Type: "RichTextBlock", Inlines: []textRun{run}}
 }
 

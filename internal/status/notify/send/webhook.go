@@ -60,6 +60,7 @@ func newWebhook(t Target) (*webhook, error) {
 	case t.SigningFile != "" && t.Format != "json":
 		return nil, errors.New(`signing_file is for format "json" only`)
 	}
+
 	if t.URL != "" {
 		if _, err := t.address(secrets{}); err != nil {
 			return nil, err
@@ -70,13 +71,16 @@ func newWebhook(t Target) (*webhook, error) {
 
 // address checks the URL, wherever it comes from.
 func (t Target) address(s secrets) (*url.URL, error) {
-	setting, text := "url", strings.TrimSpace(t.URL)
+	setting := "url"
+	text := strings.TrimSpace(t.URL)
 	if t.URLFile != "" {
-		setting, text = "the URL in "+t.URLFile, s.url
+		setting = "the URL in " + t.URLFile
+		text = s.url
 	}
+
 	u, err := url.Parse(text)
 	switch {
-	case err != nil || u.Hostname() == "" || u.Scheme != "https" && u.Scheme != "http" || strings.ContainsAny(text, ` "`):
+	case err != nil || u.Hostname() == "" || (u.Scheme != "https" && u.Scheme != "http") || strings.ContainsAny(text, ` "`):
 		return nil, fmt.Errorf("%s must have the form https://host/path, without spaces or quotation marks", setting)
 	case u.User != nil:
 		return nil, fmt.Errorf("%s must not contain a user name or password: set user and password_file", setting)
@@ -87,6 +91,7 @@ func (t Target) address(s secrets) (*url.URL, error) {
 	case t.TokenFile+t.PasswordFile != "":
 		return nil, fmt.Errorf("%s must begin with https://, because a token or password is never sent to another machine without encryption", setting)
 	}
+
 	return u, nil
 }
 
@@ -124,6 +129,7 @@ func (w *webhook) send(ctx context.Context, messages []notify.Message) error {
 	if err != nil {
 		return err
 	}
+
 	for done := 0; done < len(messages); {
 		body, n, err := w.next(messages[done:])
 		if err == nil {
@@ -138,6 +144,7 @@ func (w *webhook) send(ctx context.Context, messages []notify.Message) error {
 			}
 		}
 	}
+
 	return nil
 }
 
@@ -150,7 +157,8 @@ func (w *webhook) interrupted(err error, accepted int) error {
 	switch r, refused := errors.AsType[*httpclient.Refusal](err); {
 	case !refused:
 	case r.RetryAfter > 0:
-		stop.Err, stop.Pause = fmt.Errorf("%w; it asks to wait %v", stop.Err, r.RetryAfter.Round(time.Second)), r.RetryAfter
+		stop.Err = fmt.Errorf("%w; it asks to wait %v", stop.Err, r.RetryAfter.Round(time.Second))
+		stop.Pause = r.RetryAfter
 	case r.Status == http.StatusTooManyRequests:
 		stop.Pause = ratePause
 	}
@@ -193,6 +201,7 @@ func (w *webhook) explain(err error) error {
 	if code := strings.TrimSpace(r.Body); slices.Contains(w.format.codes, code) {
 		return fmt.Errorf("%w: %s", err, code)
 	}
+
 	switch r.Status {
 	case http.StatusUnauthorized, http.StatusForbidden:
 		return fmt.Errorf("%w: check the URL, and the bearer secret or the user and password", err)
@@ -243,7 +252,10 @@ func jsonBody(recipient string, messages []notify.Message, now time.Time) ([]byt
 	for _, m := range messages {
 		state := "open"
 		if !m.Ended.IsZero() {
-			state, m.Text, m.Remedy = "ended", headline(m), "" // for programs that only pass on the text
+			// for programs that only pass on the text
+			state = "ended"
+			m.Text = headline(m)
+			m.Remedy = ""
 		}
 		call.Messages = append(call.Messages, jsonMessage{ID: m.ID, State: state, Kind: m.Kind, Severity: m.Severity, Cluster: m.Cluster, Node: m.Node,
 			Subject: m.Subject, Text: m.Text, Remedy: m.Remedy, URL: m.URL, Began: seconds(m.Began), Ended: seconds(m.Ended), Sender: m.Sender, Test: m.Test})

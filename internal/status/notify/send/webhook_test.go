@@ -70,20 +70,25 @@ func example(t *testing.T, language string) string {
 func TestJSON(t *testing.T) {
 	t.Parallel()
 	target, take := receiver(t, "")
-	target.TokenFile, target.SigningFile = write(t, "first\n"), write(t, secret+"\n")
+	target.TokenFile = write(t, "first\n")
+	target.SigningFile = write(t, secret+"\n")
 	r := recipient(t, target)
 	deliver(t, r, ended(closedSlot))
 	got := take()[0]
-	body, want := decode[map[string]any](t, got.body), decode[map[string]any](t, []byte(example(t, "json")))
+	body := decode[map[string]any](t, got.body)
+	want := decode[map[string]any](t, []byte(example(t, "json")))
 	if sent, _ := time.Parse(time.RFC3339, body["sent"].(string)); time.Since(sent).Abs() > time.Hour {
 		t.Errorf("it was sent at %v", body["sent"])
 	}
-	if body["sent"] = want["sent"]; !reflect.DeepEqual(body, want) {
+
+	body["sent"] = want["sent"]
+	if !reflect.DeepEqual(body, want) {
 		t.Errorf("the body is not as in the guide: %s", got.body)
 	}
 	if got.Method != http.MethodPost || !strings.HasSuffix(target.URL, got.RequestURI) || got.Header.Get("Content-Type") != "application/json" || got.Header.Get("Authorization") != "Bearer first" {
 		t.Errorf("%s %s %v", got.Method, got.RequestURI, got.Header)
 	}
+
 	python := exec.Command(hsmtest.Tool(t, "python3"), "-c", example(t, "python")+`
 import sys
 body = sys.stdin.buffer.read()
@@ -133,8 +138,12 @@ const marked = `<!channel> <@U1> @here <https://other.example|CA> [CA](https://o
 func flood() (messages []notify.Message) {
 	for i := range 120 {
 		m := saying(fmt.Sprintf("number %d.", i))
-		if long := strings.Repeat([]string{"&", "鍵", `"`}[i/10%3], 5000); i%10 == 9 && i < 40 {
-			m.Text, m.Remedy, m.Cluster, m.Node = m.Text+long, long, long, long
+		long := strings.Repeat([]string{"&", "鍵", `"`}[i/10%3], 5000)
+		if i%10 == 9 && i < 40 {
+			m.Text += long
+			m.Remedy = long
+			m.Cluster = long
+			m.Node = long
 		}
 		messages = append(messages, m)
 	}
@@ -167,6 +176,7 @@ func TestSlack(t *testing.T) {
 			Elements []text
 		}
 	}
+
 	escaped := regexp.MustCompile(`^([^<>&]|&amp;|&lt;|&gt;)+$`)
 	target, take := receiver(t, "slack")
 	shown := func(messages ...notify.Message) string {
@@ -177,6 +187,7 @@ func TestSlack(t *testing.T) {
 			if len(p.Blocks) > 50 || len(r.body) > 12000 || !escaped.MatchString(p.Text) || p.Mrkdwn == nil || *p.Mrkdwn {
 				t.Errorf("Slack would refuse or format %s", r.body)
 			}
+
 			for _, b := range p.Blocks {
 				if b.Type == "section" {
 					b.Elements = []text{b.Text}
@@ -191,8 +202,10 @@ func TestSlack(t *testing.T) {
 				}
 			}
 		}
+
 		return all.String()
 	}
+
 	if got := shown(saying(marked)); !strings.Contains(got, "Problem: "+marked+"\nActivate it.") || !strings.Contains(got, closedSlot.URL) || !strings.Contains(got, closedSlot.ID) {
 		t.Errorf("Slack shows %s", got)
 	}
@@ -213,6 +226,7 @@ func TestTeams(t *testing.T) {
 			Content     element
 		}
 	}
+
 	target, take := receiver(t, "teams")
 	shown := func(messages ...notify.Message) string {
 		deliver(t, recipient(t, target), messages...)
@@ -224,6 +238,7 @@ func TestTeams(t *testing.T) {
 				2*len(utf16.Encode([]rune(string(r.body)))) > 28000 {
 				t.Errorf("Teams would refuse %s", r.body)
 			}
+
 			for _, e := range a.Content.Body {
 				switch {
 				case e.Type == "RichTextBlock" && len(e.Inlines) == 1 && e.Inlines[0].Type == "TextRun":
@@ -235,8 +250,10 @@ func TestTeams(t *testing.T) {
 				}
 			}
 		}
+
 		return all.String()
 	}
+
 	if got := shown(saying(marked), saying("{{DATE(2017-02-14T06:00:00Z)}}")); !strings.Contains(got, "Problem: "+marked+"\nActivate it.") || !strings.Contains(got, closedSlot.URL) || strings.Contains(got, "{{DATE") {
 		t.Errorf("Teams shows %s", got)
 	}
@@ -269,6 +286,7 @@ func TestRetryAfter(t *testing.T) {
 			w.Header().Set("Retry-After", c.header)
 			w.WriteHeader(c.status)
 		}))
+
 		err := recipient(t, Target{Format: "slack", URL: s.URL}).Send(t.Context(), slices.Repeat([]notify.Message{closedSlot}, 60))
 		if stop, _ := errors.AsType[notify.Interrupted](err); stop.Pause != c.want || stop.Accepted == 0 || stop.Accepted != int(shown.Load()) {
 			t.Errorf("%d with %q after %d messages: accepted %d, pause %v: %v", c.status, c.header, shown.Load(), stop.Accepted, stop.Pause, err)

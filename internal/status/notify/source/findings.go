@@ -20,7 +20,8 @@ import (
 // observe returns the problems of a situation: all, or only those of Local kinds. An open notice is resolved if its problem
 // is not listed although it would be visible.
 func observe(v *situation.Situation, all bool, open []cluster.Notice) (s notify.Observation) {
-	console, listed := v.State.Nodes[v.Node].WebURL, map[string]bool{}
+	console := v.State.Nodes[v.Node].WebURL
+	listed := map[string]bool{}
 	for _, p := range situation.Separate(v.Problems()) {
 		if local := v.IsLocal(p.Kind); !listed[p.ID] && !p.Passing() && (all || local) {
 			f := convert(p, v.Node, console)
@@ -31,14 +32,17 @@ func observe(v *situation.Situation, all bool, open []cluster.Notice) (s notify.
 		}
 		listed[p.ID] = true
 	}
+
 	if all {
 		for _, f := range requests(v, console) {
-			s.Found, listed[f.ID] = append(s.Found, f), true
+			s.Found = append(s.Found, f)
+			listed[f.ID] = true
 		}
 	}
+
 	for _, n := range open {
 		// Without a majority, the replicated state may be out of date. A notice from before an upgrade keeps its witness.
-		known := v.IsLocal(n.Kind) || (all || situation.KindOf(n.Kind).LocalBefore > 0) && (v.Status.Quorum || n.Node == v.Node)
+		known := v.IsLocal(n.Kind) || ((all || situation.KindOf(n.Kind).LocalBefore > 0) && (v.Status.Quorum || n.Node == v.Node))
 		if known && !listed[n.ID] && v.Sees(situation.Identity{ID: n.ID, Kind: n.Kind, Node: n.Node, Subject: n.Subject}) {
 			s.Over = append(s.Over, n.ID)
 		}
@@ -60,23 +64,27 @@ func convert(p situation.Problem, node, console string) notify.Problem {
 	}
 	if !kind.Plain {
 		f.Labeled = notify.Wording{Text: f.Wording.Text, Remedy: f.Wording.Remedy}
-		f.Wording.Text, f.Wording.Remedy = kind.Sentence(f.Node, f.Subject), genericRemedy
+		f.Wording.Text = kind.Sentence(f.Node, f.Subject)
+		f.Wording.Remedy = genericRemedy
 	}
 	return f
 }
 
 // describe returns the wording of a notice whose problem is not at hand.
 func describe(n cluster.Notice, state *cluster.State, console string, now time.Time) notify.Wording {
-	w, path := notify.Wording{Text: situation.KindOf(n.Kind).Sentence(n.Node, n.Subject)}, "/"
+	w := notify.Wording{Text: situation.KindOf(n.Kind).Sentence(n.Node, n.Subject)}
+	path := "/"
 	if n.Kind == notify.KindApproval {
 		path = paths.Approval(n.Subject)
 	}
+
 	switch {
 	case n.Ended.IsZero():
 		w.Remedy = genericRemedy
 	case n.Kind == notify.KindApproval:
 		w.Text = requestEnd(state, n.Subject, now)
 	}
+
 	if console != "" {
 		w.URL = console + path
 	}
@@ -90,13 +98,15 @@ func requests(v *situation.Situation, console string) (list []notify.Problem) {
 		if outcome(v.State, a, v.Now) != "" {
 			continue
 		}
-		id, asks := situation.Request(a.ID), a.Asker.Name+a.Asker.Via()+" asks for approval: "
+		id := situation.Request(a.ID)
+		asks := a.Asker.Name + a.Asker.Via() + " asks for approval: "
 		remedy := fmt.Sprintf("Approve or reject request %s. It expires at %s.", a.ID, a.Expires.UTC().Format("2006-01-02 15:04 UTC"))
 		labeled := strings.TrimSpace(fmt.Sprintf("%s%s (%s). %s", asks, words.PolicyWord(a.Act), a.Object, a.Detail))
 		list = append(list, notify.Problem{ID: id.ID, Kind: id.Kind, Subject: id.Subject, Severity: situation.Info,
 			Wording: notify.Wording{Text: asks + action(a) + ".", Remedy: remedy, URL: console + paths.Approval(a.ID)},
 			Labeled: notify.Wording{Text: situation.Clip(labeled), Remedy: remedy}})
 	}
+
 	return list
 }
 

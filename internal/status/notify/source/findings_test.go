@@ -140,7 +140,8 @@ func TestGapEndsBesideAnOfflineNode(t *testing.T) {
 
 // After an upgrade only the leader reports an expiry, but the witness of an earlier notice is still asked about its end.
 func TestExpiryAcrossUpgrade(t *testing.T) {
-	before, since := find(t, after(expires), "certificate_expires"), find(t, after(expires, upgraded), "certificate_expires")
+	before := find(t, after(expires), "certificate_expires")
+	since := find(t, after(expires, upgraded), "certificate_expires")
 	if before.ID != since.ID || before.Witness != "node1" || since.Witness != "" {
 		t.Errorf("before: %+v, since: %+v", before, since)
 	}
@@ -156,13 +157,18 @@ func TestExpiryAcrossUpgrade(t *testing.T) {
 
 func TestIDIsTheSameEverywhere(t *testing.T) {
 	alone := find(t, after(seat(fsm.Down)), "slot_closed")
-	onItsNode := find(t, after(closedHere, func(v *situation.Situation) { v.Node, v.Now = "node2", v.Now.Add(time.Hour) }), "slot_closed")
+	onItsNode := find(t, after(closedHere, func(v *situation.Situation) {
+		v.Now = v.Now.Add(time.Hour)
+		v.Node = "node2"
+	}), "slot_closed")
+
 	var both []string
 	for _, f := range observe(after(seat(fsm.Down), closedHere), true, nil).Found {
 		if f.Kind == "slot_closed" {
 			both = append(both, f.ID)
 		}
 	}
+
 	if alone.ID != onItsNode.ID || len(both) != 2 || both[1] != alone.ID || both[0] == alone.ID {
 		t.Errorf("%s, on its node %s, with another closed slot %v", alone.ID, onItsNode.ID, both)
 	}
@@ -171,12 +177,21 @@ func TestIDIsTheSameEverywhere(t *testing.T) {
 // All but Labeled may reach any recipient, and partly the replicated state.
 func TestLabelsAreOnlyInLabeled(t *testing.T) {
 	others := func(v *situation.Situation) {
-		s, key := v.State, keysync.WaitingKey{Key: coverage.KeyName{Label: canary, ID: canary}, Reason: canary, Deletion: &coverage.Deletion{}}
-		lost, postponed := key, key
+		s := v.State
+		key := keysync.WaitingKey{Key: coverage.KeyName{Label: canary, ID: canary}, Reason: canary, Deletion: &coverage.Deletion{}}
+		lost := key
+		postponed := key
 		lost.Deletion, postponed.Deletion = &coverage.Deletion{Loss: true}, &coverage.Deletion{Postponed: true}
 		v.Waiting = []keysync.Waiting{{Slot: "ca", Releases: []keysync.WaitingKey{key}, Removed: []keysync.WaitingKey{key}, Deletions: []keysync.WaitingKey{key, lost, postponed}}}
-		v.Audit.Damage, v.Audit.Alerts, v.Audit.Syslog.Error, v.Swappable, v.AdminRefused, v.Reloaded.Error = canary, 1, canary, canary, errors.New(canary), canary
-		v.Slots[0].Unnoticed, v.Slots[0].Loose, v.Slots[0].CodeRefused = canary, 1, true
+		v.Audit.Damage = canary
+		v.Audit.Alerts = 1
+		v.Audit.Syslog.Error = canary
+		v.Swappable = canary
+		v.AdminRefused = errors.New(canary)
+		v.Reloaded.Error = canary
+		v.Slots[0].Unnoticed = canary
+		v.Slots[0].Loose = 1
+		v.Slots[0].CodeRefused = true
 		v.Limits = []modules.KeyLimit{{Slot: "ca", Why: canary, Remedy: canary}}
 		v.AppHolds = map[string]map[string]apps.Hold{"ejbca": {"node1": {Cause: canary, Remedy: canary}}}
 		v.Seen["node1"] = acts.Seen{Answers: true, Health: acts.Health{Overdue: []acts.Overdue{{What: acts.DueKeys, Name: "ca", Why: canary}}, Unlisted: map[string]int{"ca": 1}}}
@@ -187,11 +202,14 @@ func TestLabelsAreOnlyInLabeled(t *testing.T) {
 		s.Backup.Code = cluster.RecoveryCode{Public: []byte{1}, Owner: fsm.CertificateHash(nil), Set: v.Now}
 		s.Backup.Runs = map[string][]fsm.BackupRun{"node1": {{Target: "nas", Error: canary}}}
 	}
-	kinds, labeled := map[string]bool{}, map[string]bool{}
+
+	kinds := map[string]bool{}
+	labeled := map[string]bool{}
 	for _, v := range []*situation.Situation{after(lacksKey, expires, expiryUnknown, request, moduleDown, others),
 		after(seat(fsm.Broken), closedHere, noMajority), after(offline)} {
 		for _, f := range observe(v, true, nil).Found {
-			if kinds[f.Kind] = true; strings.Contains(f.Labeled.Text+f.Labeled.Remedy, canary) {
+			kinds[f.Kind] = true
+			if strings.Contains(f.Labeled.Text+f.Labeled.Remedy, canary) {
 				labeled[f.Kind] = true
 			}
 			f.Labeled = describe(cluster.Notice{Kind: f.Kind, Node: f.Node, Subject: f.Subject, Ended: v.Now}, v.State, "https://node1", v.Now)
@@ -200,7 +218,9 @@ func TestLabelsAreOnlyInLabeled(t *testing.T) {
 			}
 		}
 	}
-	if t.Logf("%d kinds, %d with the canary", len(kinds), len(labeled)); len(kinds) < 30 || len(labeled) < 18 {
+
+	t.Logf("%d kinds, %d with the canary", len(kinds), len(labeled))
+	if len(kinds) < 30 || len(labeled) < 18 {
 		t.Errorf("too few problems were tried: %v", labeled)
 	}
 }
@@ -245,7 +265,10 @@ func TestWordsOfARequest(t *testing.T) {
 	if got := find(t, v, notify.KindApproval).Wording.Text; got != "alice asks for approval: Destroy key on every node (slot ca)." {
 		t.Error(got)
 	}
-	a.Act, a.Object, a.Slot = "node.remove", "node/node2", ""
+
+	a.Act = "node.remove"
+	a.Object = "node/node2"
+	a.Slot = ""
 	end := cluster.Notice{Kind: notify.KindApproval, Subject: "r1", Ended: v.Now}
 	for state, want := range map[fsm.ApprovalState]string{
 		fsm.ApprovalUsed: "was approved", fsm.ApprovalFailed: "was approved, but could not be carried out",
@@ -257,6 +280,7 @@ func TestWordsOfARequest(t *testing.T) {
 			t.Errorf("%s: %s", state, got)
 		}
 	}
+
 	if got := describe(end, after().State, "", v.Now).Text; got != "Request r1 no longer waits for approval." {
 		t.Errorf("a forgotten request: %s", got)
 	}
@@ -281,6 +305,7 @@ func TestRoles(t *testing.T) {
 		}
 		return s
 	}
+
 	for name, c := range map[string]struct {
 		state     *cluster.State
 		leader    string

@@ -57,6 +57,7 @@ func (h *host) Standing() notify.NodeState {
 		}
 		return notify.NodeState{Cluster: name} // it is being unsealed
 	}
+
 	state := m.State()
 	s := notify.NodeState{Cluster: m.Identity.ClusterName(), Members: slices.Sorted(maps.Keys(state.Nodes))}
 	for _, name := range s.Members {
@@ -70,6 +71,7 @@ func (h *host) Standing() notify.NodeState {
 			}
 		}
 	}
+
 	s.Role = role(state, m.Cluster.Status(), s.Answering)
 	return s
 }
@@ -102,6 +104,7 @@ func (h *host) Look(all bool, open []cluster.Notice) notify.Observation {
 	case time.Since(h.since) < h.node.NotifyTiming().Settle: // it has not tried everything yet
 		open = knownRequests(m.State(), open)
 	}
+
 	if all {
 		return observe(h.source.Look(m), all, open)
 	}
