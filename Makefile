@@ -151,7 +151,7 @@ test-package: deps-test ## Release: more on the Debian package: a second build i
 # These packages start no goroutines, so the race detector would only make them slow.
 SEQUENTIAL := internal/keys/reconcile/model syncpkg pubkey node/drills node/keyforms node/libraries node/recovery \
 	$(addprefix internal/,access access/explain api/openapi backups/catalog console/guides console/listing \
-		daemon/config daemon/configure daemon/preflight daemon/systemd dev/browsertest dev/commanddocs dev/doclinks dev/site dev/wording \
+		daemon/config daemon/configure daemon/preflight daemon/systemd dev/browsertest dev/commanddocs dev/doclinks dev/site dev/style dev/surface dev/wording \
 		keys/certs keys/keyfile keys/p11uri keys/reconcile status/words sys/acl sys/retry sys/text web/httperr web/proxies)
 test-sequential:
 	$(GO_TEST) $(SEQUENTIAL:%=./%)
@@ -374,7 +374,7 @@ assets: ## Generated-files: rebuild the font, icons and script libraries in asse
 
 # Its version stays until somebody changes it: another one finds other things. .ci/run has it run beside the tests.
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
-lint: vet staticcheck ## Start: go vet, gofmt, the released Go names, and staticcheck
+lint: vet staticcheck ## Start: go vet, gofmt, our rules of style, the released Go names, and staticcheck
 
 staticcheck: deps-build
 	nice -n 19 $(GO) run $(STATICCHECK) ./...
@@ -382,6 +382,7 @@ staticcheck: deps-build
 vet: deps-build
 	nice -n 10 $(GO) vet ./...
 	$(GO) build ./testdata/released
+	$(GO) run -buildvcs=false ./internal/dev/style
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { echo "gofmt would change:"; gofmt -l $$(git ls-files '*.go'); exit 1; }
 
 deps-build:
