@@ -12,7 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -94,7 +93,7 @@ func filler(n int) []byte { return fmt.Appendf(nil, "key %04d", n) }
 // await waits until the cluster knows something of the token, and tells how long that took.
 func (d *detector) await(b *testing.B, f func(map[string]fsm.Held) bool) time.Duration {
 	began := time.Now()
-	for seen := (*cluster.State)(nil); ; {
+	for seen := (*fsm.State)(nil); ; {
 		s := d.m.State()
 		if s != seen && f(s.Keys[d.slot][d.m.Name()].Keys) {
 			return time.Since(began)

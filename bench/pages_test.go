@@ -21,7 +21,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -109,7 +108,7 @@ func largePages(b *testing.B, t *table) {
 			b.Fatal(err)
 		}
 
-		awaitState(b, m, func(s *cluster.State) bool {
+		awaitState(b, m, func(s *fsm.State) bool {
 			return s.Keys[largeSlot][m.Name()].Keys[k.Key.Fingerprint].Label != k.Key.Label
 		})
 
@@ -156,7 +155,7 @@ func newLargeCluster(b *testing.B, nodes, keys int) *benchCluster {
 	}
 
 	m := c.nodes[0]
-	awaitState(b, m, func(s *cluster.State) bool {
+	awaitState(b, m, func(s *fsm.State) bool {
 		return !slices.ContainsFunc(c.nodes, func(m *node.Member) bool {
 			held := s.Keys[largeSlot][m.Name()]
 			return len(held.Keys) < keys || held.Reported.IsZero()
@@ -208,7 +207,7 @@ func certifiedToken(b *testing.B, keys int) (tokens, serial string) {
 	return filepath.Join(dir, "tokens"), info.Serial
 }
 
-func awaitState(b *testing.B, m *node.Member, reached func(*cluster.State) bool) {
+func awaitState(b *testing.B, m *node.Member, reached func(*fsm.State) bool) {
 	b.Helper()
 	for late := time.After(10 * time.Minute); ; {
 		s, changed := m.Cluster.Watch()

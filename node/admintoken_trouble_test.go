@@ -7,7 +7,6 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -82,7 +81,7 @@ func TestReplacedHSM(t *testing.T) {
 	newSlot(t, members, "demo", fsm.Generated)
 	a := members[0]
 	b := members[1]
-	if err := a.Sync.SetPolicy(t.Context(), console, "demo", cluster.SyncPolicy{Mode: fsm.Automatic}, nil); err != nil {
+	if err := a.Sync.SetPolicy(t.Context(), console, "demo", fsm.SyncPolicy{Mode: fsm.Automatic}, nil); err != nil {
 		t.Fatal(err)
 	}
 	newKey(t, a, "demo", ecKey("ca"))

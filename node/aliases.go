@@ -6,7 +6,6 @@ import (
 	"io"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/approvals"
@@ -205,7 +204,7 @@ var (
 func AboutID(err error) bool { return inventory.AboutID(err) }
 
 // AppWaits is apps.AppWaits.
-func AppWaits(s *cluster.State, name string, node string) string { return apps.AppWaits(s, name, node) }
+func AppWaits(s *fsm.State, name string, node string) string { return apps.AppWaits(s, name, node) }
 
 // CheckPasskeyDomain is people.CheckPasskeyDomain.
 func CheckPasskeyDomain(domain string, consoleURL string) error {
@@ -219,7 +218,7 @@ func CheckPassphrase(passphrase []byte) error { return nodekey.CheckPassphrase(p
 func CheckPassword(password string) error { return people.CheckPassword(password) }
 
 // CustodyMap is custody.CustodyMap.
-func CustodyMap(s *cluster.State) []HeldCode { return custody.CustodyMap(s) }
+func CustodyMap(s *fsm.State) []HeldCode { return custody.CustodyMap(s) }
 
 // IsReceipt is keysync.IsReceipt.
 func IsReceipt(r *bufio.Reader) bool { return keysync.IsReceipt(r) }
@@ -228,7 +227,7 @@ func IsReceipt(r *bufio.Reader) bool { return keysync.IsReceipt(r) }
 func IsRefusal(err error) bool { return acts.IsRefusal(err) }
 
 // NewForecast is coverage.NewForecast.
-func NewForecast(s *cluster.State, node string, around Surroundings) Forecast {
+func NewForecast(s *fsm.State, node string, around Surroundings) Forecast {
 	return coverage.NewForecast(s, node, around)
 }
 
@@ -236,7 +235,7 @@ func NewForecast(s *cluster.State, node string, around Surroundings) Forecast {
 func PackageStates() []PackageState { return coverage.PackageStates() }
 
 // Packages is coverage.Packages.
-func Packages(s *cluster.State, kept []Staged, me string, now time.Time, f PackageFilter) []PackageView {
+func Packages(s *fsm.State, kept []Staged, me string, now time.Time, f PackageFilter) []PackageView {
 	return coverage.Packages(s, kept, me, now, f)
 }
 
@@ -244,7 +243,7 @@ func Packages(s *cluster.State, kept []Staged, me string, now time.Time, f Packa
 func ParseMoment(s string, end bool) (time.Time, error) { return audit.ParseMoment(s, end) }
 
 // PutSetting is settings.Put.
-func PutSetting(s *cluster.Settings, key string, text string) error {
+func PutSetting(s *fsm.Settings, key string, text string) error {
 	return settings.Put(s, key, text)
 }
 
@@ -252,10 +251,10 @@ func PutSetting(s *cluster.Settings, key string, text string) error {
 func ReadCertificate(b []byte) (*x509.Certificate, error) { return people.ReadCertificate(b) }
 
 // RecentAlerts is audit.RecentAlerts.
-func RecentAlerts(s *cluster.State, now time.Time) int { return audit.RecentAlerts(s, now) }
+func RecentAlerts(s *fsm.State, now time.Time) int { return audit.RecentAlerts(s, now) }
 
 // RotationDue is slots.RotationDue.
-func RotationDue(slot cluster.Slot, seat cluster.Seat) time.Time {
+func RotationDue(slot fsm.Slot, seat fsm.Seat) time.Time {
 	return slots.RotationDue(slot, seat)
 }
 
@@ -266,12 +265,12 @@ func SettingKeys() []string { return settings.Keys() }
 func Summarize(list []KeyCoverage) Summary { return coverage.Summarize(list) }
 
 // Tally is coverage.Tally.
-func Tally(s *cluster.State, list []KeyCoverage, now time.Time) []SlotTally {
+func Tally(s *fsm.State, list []KeyCoverage, now time.Time) []SlotTally {
 	return coverage.Tally(s, list, now)
 }
 
 // UsualSync is slots.UsualSync.
-func UsualSync(s *cluster.State, label string) string { return slots.UsualSync(s, label) }
+func UsualSync(s *fsm.State, label string) string { return slots.UsualSync(s, label) }
 
 // VerifyAudit is audit.Verify.
 func VerifyAudit(r io.Reader, owner *x509.Certificate) (*AuditVerdict, error) {
@@ -284,11 +283,11 @@ func VerifyFile(r io.Reader, owner *x509.Certificate, pic *x509.Certificate, now
 }
 
 // ViewPackage is coverage.ViewPackage.
-func ViewPackage(s *cluster.State, p cluster.Package, kept *Staged, me string, now time.Time) PackageView {
+func ViewPackage(s *fsm.State, p fsm.Package, kept *Staged, me string, now time.Time) PackageView {
 	return coverage.ViewPackage(s, p, kept, me, now)
 }
 
 // WaitFor is approvals.WaitFor.
-func WaitFor(s *cluster.State, actor fsm.Actor, now time.Time) int {
+func WaitFor(s *fsm.State, actor fsm.Actor, now time.Time) int {
 	return approvals.WaitFor(s, actor, now)
 }

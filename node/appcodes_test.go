@@ -8,7 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/dev/testenv"
@@ -56,7 +55,7 @@ func (a *appNode) member(t testing.TB, n *Node) {
 func (a *appNode) app(t testing.TB, app fsm.App, script string) {
 	t.Helper()
 	app.Nodes = []string{}
-	app.Restart = cluster.Restart{Kind: fsm.RestartCommand, Target: app.Name}
+	app.Restart = fsm.Restart{Kind: fsm.RestartCommand, Target: app.Name}
 	if err := os.WriteFile(filepath.Join(a.cfg.RestartDir, app.Name), []byte("#!/bin/sh\n"+script+"\n"), 0o700); err != nil {
 		t.Fatal(err)
 	}

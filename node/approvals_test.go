@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -17,7 +16,7 @@ func newPerson(t testing.TB, m *Member, name string, roles ...string) fsm.Actor 
 	t.Helper()
 	cmd := &fsm.PutAccount{Name: name, Hash: "$argon2id$v=19$m=8,t=1,p=1$c2FsdHNhbHQ$aGFzaGhhc2hoYXNoaGFzaA", New: true}
 	for _, role := range roles {
-		cmd.Roles = append(cmd.Roles, cluster.RoleGrant{Role: role})
+		cmd.Roles = append(cmd.Roles, fsm.RoleGrant{Role: role})
 	}
 	if _, err := m.Cluster.Apply(t.Context(), cmd, console); err != nil {
 		t.Fatal(err)

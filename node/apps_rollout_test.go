@@ -9,7 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/inventory"
 	"github.com/keyferry/keyferry/node/issuing"
@@ -22,7 +21,7 @@ func TestRestartsTakeTurns(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 3)
 	newSlot(t, members, "ca", fsm.Generated)
-	travellers(t, members[0], "ca", cluster.SyncPolicy{Mode: fsm.Automatic})
+	travellers(t, members[0], "ca", fsm.SyncPolicy{Mode: fsm.Automatic})
 	dir := t.TempDir()
 
 	log := filepath.Join(dir, "log")
@@ -38,7 +37,7 @@ func TestRestartsTakeTurns(t *testing.T) {
 	}
 
 	one := members[0]
-	if err := one.Apps.Put(t.Context(), console, fsm.App{Name: "ca", Slots: []string{"ca"}, Restart: cluster.Restart{Kind: fsm.RestartCommand, Target: "restart"}}, nil); err != nil {
+	if err := one.Apps.Put(t.Context(), console, fsm.App{Name: "ca", Slots: []string{"ca"}, Restart: fsm.Restart{Kind: fsm.RestartCommand, Target: "restart"}}, nil); err != nil {
 		t.Fatal(err)
 	}
 

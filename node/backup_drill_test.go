@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
@@ -246,7 +245,7 @@ func TestDrillReplacesNoApproval(t *testing.T) {
 	b := members[1]
 	d := newDesk(t, b)
 	newSlot(t, members, "ca", fsm.Manual)
-	travellers(t, a, "ca", cluster.SyncPolicy{Mode: fsm.ByHand})
+	travellers(t, a, "ca", fsm.SyncPolicy{Mode: fsm.ByHand})
 	listedKey(t, a, "ca", "root")
 	code := recoveryCode(t, a)
 	file := downloaded(t, a)

@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
@@ -85,7 +84,7 @@ func newRSACluster(t *testing.T, hsms []rsaHSM) *rsaCluster {
 	}
 
 	newSlot(t, []*Member{c.soft}, "pki", fsm.Manual)
-	travellers(t, c.soft, "pki", cluster.SyncPolicy{Mode: fsm.ByHand})
+	travellers(t, c.soft, "pki", fsm.SyncPolicy{Mode: fsm.ByHand})
 	nodetest.CatchUp(t, c.soft, members...)
 	for _, m := range members {
 		for _, label := range keysOfNode(m) {

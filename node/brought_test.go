@@ -10,7 +10,6 @@ import (
 	"testing/iotest"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -72,7 +71,7 @@ func TestReceiptByHand(t *testing.T) {
 		if err := b.node.store.Put(store.Receipts, id+"/node3", map[string]any{"Package": id, "JWS": jws, "Sent": true}); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := b.Cluster.Apply(t.Context(), &fsm.BringReceipt{Package: id, Slot: "demo", Receipt: cluster.Receipt{Node: "node3", Imported: 1}}, console); err != nil {
+		if _, err := b.Cluster.Apply(t.Context(), &fsm.BringReceipt{Package: id, Slot: "demo", Receipt: fsm.Receipt{Node: "node3", Imported: 1}}, console); err != nil {
 			t.Fatal(err)
 		}
 		nodetest.Eventually(t, "node1 knows where it is", func() bool { return a.State().Packages[id].Receipts["node3"].At == "node2" })

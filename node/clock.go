@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/settings"
 )
@@ -75,7 +75,7 @@ func (n *Node) askTime(client *http.Client, req *http.Request, address string) (
 		return acts.Clock{}, 0, fmt.Errorf("the node at %s does not report its time, because it runs another version of Keyferry: upgrade the older of the two nodes", address)
 	}
 	limit = n.cfg.ClockLimit
-	told := cluster.Settings{}
+	told := fsm.Settings{}
 	if settings.Put(&told, "clock_limit", resp.Header.Get(limitHeader)) == nil && told.ClockLimit > 0 {
 		limit = time.Duration(told.ClockLimit) * time.Second
 	}

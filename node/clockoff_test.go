@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -43,7 +42,7 @@ func TestClockOff(t *testing.T) {
 		}
 	})
 	newSlot(t, members, "demo", fsm.Manual)
-	travellers(t, members[0], "demo", cluster.SyncPolicy{Mode: fsm.Automatic})
+	travellers(t, members[0], "demo", fsm.SyncPolicy{Mode: fsm.Automatic})
 	for i, wrong := range []time.Duration{-10 * time.Minute, 10 * time.Minute} {
 		off.Store(int64(wrong))
 		for _, m := range members {

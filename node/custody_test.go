@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node/acts"
@@ -27,7 +26,7 @@ func as(name string) fsm.Actor { return fsm.Actor{Kind: fsm.ByAccount, Name: nam
 func newCustodians(t testing.TB, m *Member, names ...string) {
 	t.Helper()
 	for _, name := range names {
-		_, err := m.Cluster.Apply(t.Context(), &fsm.PutAccount{Name: name, Roles: []cluster.RoleGrant{{Role: fsm.CryptoUser}}, New: true,
+		_, err := m.Cluster.Apply(t.Context(), &fsm.PutAccount{Name: name, Roles: []fsm.RoleGrant{{Role: fsm.CryptoUser}}, New: true,
 			Hash: "$argon2id$v=19$m=65536,t=3,p=1$c2FsdHNhbHQ$aGFzaGhhc2hoYXNoaGFzaA"}, console)
 		if err != nil {
 			t.Fatal(err)
@@ -125,7 +124,7 @@ func sharedEverywhere(t testing.TB, members []*Member, label string, generation 
 	}
 }
 
-func stateOf(t testing.TB, m *Member, label string) cluster.SeatState {
+func stateOf(t testing.TB, m *Member, label string) fsm.SeatState {
 	t.Helper()
 	v, err := m.Slots.One(label)
 	if err != nil {
@@ -435,7 +434,7 @@ func TestSharedCutOff(t *testing.T) {
 				t.Fatalf("%s was not reached", c.step)
 			}
 			rec := storedSeat(t, m, c.label)
-			if rec.Next > 0 && (rec.Carried == nil || !slices.ContainsFunc(rec.Carried.Splits, func(p cluster.Split) bool { return p.Generation == rec.Next })) {
+			if rec.Next > 0 && (rec.Carried == nil || !slices.ContainsFunc(rec.Carried.Splits, func(p fsm.Split) bool { return p.Generation == rec.Next })) {
 				t.Errorf("%s, cut off at %s: the node lacks the shares of the new code", c.label, c.step)
 			}
 		}

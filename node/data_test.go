@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
@@ -22,7 +21,7 @@ import (
 
 // testDataTravels has another program write data objects, change them and delete them, on nodes whose keys travel.
 func testDataTravels(t *testing.T, members []*Member, label string) {
-	travellers(t, members[0], label, cluster.SyncPolicy{Mode: fsm.Automatic, Data: true})
+	travellers(t, members[0], label, fsm.SyncPolicy{Mode: fsm.Automatic, Data: true})
 	write := func(m *Member, name, value string, more ...string) {
 		t.Helper()
 		file := filepath.Join(t.TempDir(), "value")
@@ -87,7 +86,7 @@ func testDataTravels(t *testing.T, members []*Member, label string) {
 	if sent, err := askForData(t, members[1], label); err != nil || len(sent) != 1 {
 		t.Errorf("node1 sends %d data objects, %v", len(sent), err)
 	}
-	travellers(t, members[0], label, cluster.SyncPolicy{Mode: fsm.Automatic})
+	travellers(t, members[0], label, fsm.SyncPolicy{Mode: fsm.Automatic})
 	if sent, err := askForData(t, members[1], label); err == nil {
 		t.Errorf("node1 sends %d data objects against the policy", len(sent))
 	}

@@ -12,7 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -63,11 +62,11 @@ func TestDeviceAway(t *testing.T) {
 	var faulty *hsmtest.Faulty
 	members := newCluster(t, 2, misbehaving(t, "node2", &faulty))
 	newSlot(t, members, "demo", fsm.Manual)
-	travellers(t, members[0], "demo", cluster.SyncPolicy{Mode: fsm.Automatic})
+	travellers(t, members[0], "demo", fsm.SyncPolicy{Mode: fsm.Automatic})
 	newKey(t, members[0], "demo", ecKey("before"))
 	travelled(t, members, "demo", 1)
 	faulty.Set(t, hsmtest.Fault{Call: "*", Slot: slotID(t, members[1], "demo"), Do: hsmtest.Lose, Value: pkcs11.CKR_DEVICE_REMOVED})
-	var seat cluster.Seat
+	var seat fsm.Seat
 	nodetest.Eventually(t, "node1 knows that the device is away", func() bool {
 		seat = members[0].State().Slots["demo"].Seats["node2"]
 		return seat.State == fsm.Down
@@ -108,7 +107,7 @@ func TestHalfRefused(t *testing.T) {
 	waitFor(t, members[0], "key 9", "node1", coverage.Present)
 	// A key is put on the token with two copies: its public key, then itself.
 	faulty.Set(t, hsmtest.Fault{Call: "C_CopyObject", Every: 4, Do: hsmtest.Return, Value: pkcs11.CKR_DEVICE_MEMORY})
-	travellers(t, members[0], "demo", cluster.SyncPolicy{Mode: fsm.Automatic})
+	travellers(t, members[0], "demo", fsm.SyncPolicy{Mode: fsm.Automatic})
 	b := members[1]
 	nodetest.Eventually(t, "half of the keys have come", func() bool { return len(b.State().Keys["demo"]["node2"].Keys) == keys/2 })
 	shown := func() (reasons []string) {
@@ -152,7 +151,7 @@ func TestStartsWithoutHSM(t *testing.T) {
 		t.Error("the node has waited for its HSM")
 	}
 	faulty.Set(t)
-	if _, err := m.Cluster.Apply(t.Context(), &fsm.PutApp{App: fsm.App{Name: "meanwhile", Restart: cluster.Restart{Kind: fsm.RestartNone}}}, console); err != nil {
+	if _, err := m.Cluster.Apply(t.Context(), &fsm.PutApp{App: fsm.App{Name: "meanwhile", Restart: fsm.Restart{Kind: fsm.RestartNone}}}, console); err != nil {
 		t.Error(err)
 	}
 	nodetest.Eventually(t, "the HSM is there", m.Identity.Open)

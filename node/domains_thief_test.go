@@ -25,7 +25,6 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/identity"
@@ -199,7 +198,7 @@ type thief struct {
 	t      *testing.T
 	node   string
 	module hsm.Config
-	state  *cluster.State  // as the data directory has it
+	state  *fsm.State      // as the data directory has it
 	trust  syncpkg.Trust   // public keys
 	has    loot            // also all that the thief has decrypted
 	code   string          // of the slot with the domain

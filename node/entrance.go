@@ -55,9 +55,9 @@ type Entry struct {
 	Founding  bool // a new cluster; otherwise an existing one is joined
 	Restoring bool // a lost cluster, from a backup
 	Running   bool
-	Stage     cluster.NodeStatus // empty before the first attempt
-	Account   string             // the first administrator, of a new cluster
-	Err       error              // why it ended
+	Stage     fsm.NodeStatus // empty before the first attempt
+	Account   string         // the first administrator, of a new cluster
+	Err       error          // why it ended
 }
 
 const (
@@ -285,7 +285,7 @@ func (e *Entrance) begin(now Entry, f func(context.Context) error) error {
 	return nil
 }
 
-func (e *Entrance) reach(s cluster.NodeStatus) {
+func (e *Entrance) reach(s fsm.NodeStatus) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.now.Stage = s

@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node/acts"
@@ -122,7 +121,7 @@ func TestFollowerWrites(t *testing.T) {
 	members := newCluster(t, 3)
 	for i, m := range members {
 		name := fmt.Sprintf("app%d", i)
-		app := fsm.App{Name: name, Slots: []string{}, Nodes: []string{}, Restart: cluster.Restart{Kind: fsm.RestartNone}}
+		app := fsm.App{Name: name, Slots: []string{}, Nodes: []string{}, Restart: fsm.Restart{Kind: fsm.RestartNone}}
 		if err := m.Apps.Put(t.Context(), console, app, nil); err != nil {
 			t.Errorf("%s: %v", m.Name(), err)
 		}
@@ -162,7 +161,7 @@ func TestRestartCommands(t *testing.T) {
 		{"good", "good", ""}, {"fails", "fails", "it is broken"}, {"open", "open", "changed by others"},
 		{"plain", "plain", "not an executable"}, {"absent", "absent", "does not exist"},
 	} {
-		app := fsm.App{Name: a.name, Slots: []string{"demo"}, Nodes: []string{"node2"}, Restart: cluster.Restart{Kind: fsm.RestartCommand, Target: a.command}}
+		app := fsm.App{Name: a.name, Slots: []string{"demo"}, Nodes: []string{"node2"}, Restart: fsm.Restart{Kind: fsm.RestartCommand, Target: a.command}}
 		if err := b.Apps.Put(t.Context(), console, app, nil); err != nil {
 			t.Fatal(err)
 		}
@@ -171,14 +170,14 @@ func TestRestartCommands(t *testing.T) {
 			t.Errorf("%s: %v", a.name, err)
 		}
 	}
-	unit := fsm.App{Name: "unit", Slots: []string{}, Nodes: []string{"node2"}, Restart: cluster.Restart{Kind: fsm.RestartSystemd, Target: "poweroff.target"}}
+	unit := fsm.App{Name: "unit", Slots: []string{}, Nodes: []string{"node2"}, Restart: fsm.Restart{Kind: fsm.RestartSystemd, Target: "poweroff.target"}}
 	if err := b.Apps.Put(t.Context(), console, unit, nil); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := b.Apps.Restart(t.Context(), console, "unit"); err == nil || !strings.Contains(err.Error(), "restart_units") {
 		t.Errorf("a unit that the configuration does not name: %v", err)
 	}
-	evil := fsm.App{Name: "evil", Slots: []string{}, Nodes: []string{}, Restart: cluster.Restart{Kind: fsm.RestartCommand, Target: "../../bin/sh"}}
+	evil := fsm.App{Name: "evil", Slots: []string{}, Nodes: []string{}, Restart: fsm.Restart{Kind: fsm.RestartCommand, Target: "../../bin/sh"}}
 	if err := b.Apps.Put(t.Context(), console, evil, nil); err == nil {
 		t.Error("a path was taken for a command")
 	}

@@ -4,7 +4,6 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -18,7 +17,7 @@ func TestFullDisk(t *testing.T) {
 	disks := map[string]hsmtest.Disk{}
 	members := newCluster(t, 3, func(c *Config) { disks[c.Name] = hsmtest.NewDisk(t, c.Dir, 64) })
 	newSlot(t, members, "demo", fsm.Manual)
-	travellers(t, members[0], "demo", cluster.SyncPolicy{Mode: fsm.Automatic})
+	travellers(t, members[0], "demo", fsm.SyncPolicy{Mode: fsm.Automatic})
 	newKey(t, members[0], "demo", ecKey("before"))
 	travelled(t, members, "demo", 1)
 	defer func() {

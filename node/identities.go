@@ -74,7 +74,7 @@ func (m *Member) Identities() Identities {
 	return identities(s, ownersShown(s.Cluster, owners), m.Peers.Seen, m.node.cfg.Now())
 }
 
-func identities(s *cluster.State, owners []*x509.Certificate, seen func(string) acts.Seen, now time.Time) Identities {
+func identities(s *fsm.State, owners []*x509.Certificate, seen func(string) acts.Seen, now time.Time) Identities {
 	list := Identities{Cluster: s.Cluster.Name, Owner: describeCertificate(owners[0], owners[0], now), Nodes: []NodeIdentity{}, Edges: []coverage.TrustEdge{}}
 	if len(owners) > 1 {
 		next := describeCertificate(owners[1], owners[1], now)

@@ -16,7 +16,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -30,26 +29,26 @@ import (
 type identityRecord struct {
 	Cluster     string // id
 	ClusterName string
-	Module      string         // of the admin token
-	Serial      string         // of the admin token
-	Label       string         // of the admin token; empty in older records: identity.AdminLabel
-	Code        []byte         // of the admin token, sealed; stored before the token is made
-	Owner       []byte         // owner certificate (POC), DER
-	HoldsOwner  bool           // the owner key is on this node's admin token
-	Elsewhere   bool           // the node founds a cluster whose owner key is on no node
-	Identity    []byte         // identity certificate (PIC), DER
-	MLKEM       []byte         // seed of the post-quantum half of the sealing key, sealed
-	Members     []cluster.Node // whom this node was told of when it joined; later those of the state
-	MembersAt   uint64         // the index of that state
-	LeafKey     []byte         // software key for TLS (PKCS #8), sealed
-	Leaf        []byte         // its certificate, DER
-	LeafUnder   []byte         // identity certificate under which that was made, DER
-	Complete    bool           // the node is a member
-	Removed     time.Time      // since when it knows that it is none any more
-	Left        *LeftBehind    // why, where another node was forced to rule without it
-	Defied      *LeftBehind    // what does not count: a majority went on all the same, or people said so
-	Leaving     bool           // it begins anew when the daemon starts next
-	Generation  string         // of the cluster, when the node joined
+	Module      string      // of the admin token
+	Serial      string      // of the admin token
+	Label       string      // of the admin token; empty in older records: identity.AdminLabel
+	Code        []byte      // of the admin token, sealed; stored before the token is made
+	Owner       []byte      // owner certificate (POC), DER
+	HoldsOwner  bool        // the owner key is on this node's admin token
+	Elsewhere   bool        // the node founds a cluster whose owner key is on no node
+	Identity    []byte      // identity certificate (PIC), DER
+	MLKEM       []byte      // seed of the post-quantum half of the sealing key, sealed
+	Members     []fsm.Node  // whom this node was told of when it joined; later those of the state
+	MembersAt   uint64      // the index of that state
+	LeafKey     []byte      // software key for TLS (PKCS #8), sealed
+	Leaf        []byte      // its certificate, DER
+	LeafUnder   []byte      // identity certificate under which that was made, DER
+	Complete    bool        // the node is a member
+	Removed     time.Time   // since when it knows that it is none any more
+	Left        *LeftBehind // why, where another node was forced to rule without it
+	Defied      *LeftBehind // what does not count: a majority went on all the same, or people said so
+	Leaving     bool        // it begins anew when the daemon starts next
+	Generation  string      // of the cluster, when the node joined
 
 	Restoring *pendingRestore `json:",omitempty"` // the cluster goes on from a backup, and not all of it is in its place yet
 
@@ -328,7 +327,7 @@ func sameHosts(c *x509.Certificate, hosts []string) bool {
 
 // certify makes an identity certificate with the owner key: for the hosts that the request names, where all members of s
 // connect under such a one.
-func (id *Identity) certify(s *cluster.State, request []byte, now time.Time) ([]byte, error) {
+func (id *Identity) certify(s *fsm.State, request []byte, now time.Time) ([]byte, error) {
 	id.mu.Lock()
 	pok, poc := id.pok, id.poc
 	if id.next != nil {
@@ -349,7 +348,7 @@ func (id *Identity) certify(s *cluster.State, request []byte, now time.Time) ([]
 }
 
 // Registered is the hash of the certificate that the cluster has of this node, if it is for that key.
-func (id *Identity) Registered(s *cluster.State, key crypto.Signer) (string, error) {
+func (id *Identity) Registered(s *fsm.State, key crypto.Signer) (string, error) {
 	n := s.Nodes[id.node.cfg.Name]
 	pic, err := x509.ParseCertificate(n.Identity)
 	if err != nil {

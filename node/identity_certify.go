@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/errs"
@@ -106,8 +105,8 @@ func (rn *renewal) certifyHere(asking string, q certifyRequest) ([]byte, error) 
 }
 
 // awaitInvite returns the state once it has an invitation, or after a short time: the node that asks may be ahead of this one.
-func (rn *renewal) awaitInvite(hash string) *cluster.State {
-	return acts.AwaitState(context.Background(), rn.m.Cluster, 3*time.Second, func(s *cluster.State) bool {
+func (rn *renewal) awaitInvite(hash string) *fsm.State {
+	return acts.AwaitState(context.Background(), rn.m.Cluster, 3*time.Second, func(s *fsm.State) bool {
 		_, known := s.Invites[hash]
 		return known
 	})
@@ -115,7 +114,7 @@ func (rn *renewal) awaitInvite(hash string) *cluster.State {
 
 // inviteHash returns the hash of the one-time code in a request. While a member runs an older program, which does not forward
 // the code, the hash is accepted, except for the name of a former node, which could then be impersonated.
-func inviteHash(s *cluster.State, name string, q certifyRequest) (string, error) {
+func inviteHash(s *fsm.State, name string, q certifyRequest) (string, error) {
 	switch {
 	case q.Code != "":
 		return fsm.HashCode(q.Code)

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
@@ -89,15 +88,15 @@ func TestCertifyBeforeInvitationArrives(t *testing.T) {
 // While a member runs an older program, which passes the hash of the code only, new nodes can join there, but in no name
 // that the cluster has known.
 func TestInvitationOfOlderNodes(t *testing.T) {
-	s := &cluster.State{Nodes: map[string]cluster.Node{"node1": {Name: "node1", Protocol: 3}, "node2": {Name: "node2", Protocol: 2}},
-		Signers: map[string]cluster.Signer{"x": {Node: "gone"}}}
+	s := &fsm.State{Nodes: map[string]fsm.Node{"node1": {Name: "node1", Protocol: 3}, "node2": {Name: "node2", Protocol: 2}},
+		Signers: map[string]fsm.Signer{"x": {Node: "gone"}}}
 	if got, err := inviteHash(s, "node3", certifyRequest{Invite: "hash"}); got != "hash" || err != nil {
 		t.Errorf("a new name: %q, %v", got, err)
 	}
 	if _, err := inviteHash(s, "gone", certifyRequest{Invite: "hash"}); err == nil || !strings.Contains(err.Error(), "upgrade") {
 		t.Errorf("the name of a node that was removed: %v", err)
 	}
-	s.Nodes["node2"] = cluster.Node{Name: "node2", Protocol: 3}
+	s.Nodes["node2"] = fsm.Node{Name: "node2", Protocol: 3}
 	if _, err := inviteHash(s, "node3", certifyRequest{Invite: "hash"}); err == nil {
 		t.Error("the hash is taken though all nodes pass the code")
 	}

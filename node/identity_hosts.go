@@ -10,6 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // Identity certificates are valid only for the hosts of their node, so that no node can pose as another web site to browsers that
@@ -38,7 +39,7 @@ func (n *Node) hostsUnder(pic *x509.Certificate) []string {
 }
 
 // Unnamed returns the host of a node's console if its identity certificate is not valid for it, or "".
-func Unnamed(n cluster.Node) string {
+func Unnamed(n fsm.Node) string {
 	pic, err := x509.ParseCertificate(n.Identity)
 	if host := hostOf(n.WebURL); err == nil && identity.IsHost(host) && !identity.Permits(pic, host) {
 		return host
@@ -55,10 +56,10 @@ func (n *Node) leafURI(clusterID string, pic *x509.Certificate) *url.URL {
 }
 
 // canLimitHosts reports whether all members accept identity certificates that are limited to hosts.
-func canLimitHosts(s *cluster.State) bool { return s.Protocol() >= protocolHosts }
+func canLimitHosts(s *fsm.State) bool { return s.Protocol() >= protocolHosts }
 
 // checkLimits refuses an externally issued certificate that older members would reject.
-func checkLimits(pic *x509.Certificate, members []cluster.Node) error {
+func checkLimits(pic *x509.Certificate, members []fsm.Node) error {
 	if !identity.Limited(pic) {
 		return nil
 	}
@@ -75,7 +76,7 @@ func checkLimits(pic *x509.Certificate, members []cluster.Node) error {
 }
 
 // checkHosts refuses a member's request for hosts that the cluster has not recorded for it.
-func checkHosts(n cluster.Node, r *x509.CertificateRequest) error {
+func checkHosts(n fsm.Node, r *x509.CertificateRequest) error {
 	hosts, err := identity.RequestedHosts(r)
 	if err != nil {
 		return err

@@ -27,20 +27,20 @@ const (
 
 // A joinRequest is what a new node sends to a member.
 type joinRequest struct {
-	Code    string       `json:"code"`
-	Node    cluster.Node `json:"node"`    // without identity
-	Request []byte       `json:"request"` // PKCS #10, signed by the identity key
-	Time    time.Time    `json:"time"`    // by the clock of the new node, as this is sent
+	Code    string    `json:"code"`
+	Node    fsm.Node  `json:"node"`    // without identity
+	Request []byte    `json:"request"` // PKCS #10, signed by the identity key
+	Time    time.Time `json:"time"`    // by the clock of the new node, as this is sent
 	// Identity is the certificate that an owner elsewhere has made; without it a node with the owner key makes one.
 	Identity []byte `json:"identity,omitempty"`
 }
 
 // A joinAnswer lets it in.
 type joinAnswer struct {
-	Cluster  fsm.Info       `json:"cluster"`
-	Identity []byte         `json:"identity"` // its identity certificate
-	Members  []cluster.Node `json:"members"`
-	Error    string         `json:"error,omitempty"`
+	Cluster  fsm.Info   `json:"cluster"`
+	Identity []byte     `json:"identity"` // its identity certificate
+	Members  []fsm.Node `json:"members"`
+	Error    string     `json:"error,omitempty"`
 }
 
 // Join makes this node a member of the cluster that the node at address (host:port) belongs to. The
@@ -118,7 +118,7 @@ const learnMost = 10 * time.Second
 
 // learn waits until the node knows its cluster, so that what people do next does not find none.
 func (m *Member) learn(ctx context.Context) {
-	acts.AwaitState(ctx, m.Cluster, learnMost, func(s *cluster.State) bool {
+	acts.AwaitState(ctx, m.Cluster, learnMost, func(s *fsm.State) bool {
 		_, known := s.Nodes[m.Name()]
 		return known && !s.HasNamesake(m.Name(), m.Identity.joined())
 	})

@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
@@ -32,7 +31,7 @@ func joinSeed(f *testing.F) joinRequest {
 	if err != nil {
 		f.Fatal(err)
 	}
-	return joinRequest{Code: "ABCD", Node: cluster.Node{Name: "node2", Serial: "0123"}, Request: request, Time: time.Now().UTC(), Identity: pic}
+	return joinRequest{Code: "ABCD", Node: fsm.Node{Name: "node2", Serial: "0123"}, Request: request, Time: time.Now().UTC(), Identity: pic}
 }
 
 // Whatever a stranger sends to join, it is refused or holds what certifying it relies on.

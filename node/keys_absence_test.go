@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
@@ -38,7 +37,7 @@ func TestShortSearchDeletesNothing(t *testing.T) {
 	}
 
 	newSlot(t, members[1:], "zones", fsm.Manual)
-	travellers(t, one, "zones", cluster.SyncPolicy{Mode: fsm.Automatic, Deletions: 5})
+	travellers(t, one, "zones", fsm.SyncPolicy{Mode: fsm.Automatic, Deletions: 5})
 	r := retiring{TB: t, members: members, program: hsmtest.NewForeign(t, soft, "zones", manualCode)}
 	prints := r.make("root", "a", "b", "c", "d", "e", "f")
 	token := need(one.Slots.Token("zones"))(t)

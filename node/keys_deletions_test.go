@@ -11,7 +11,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -37,12 +36,12 @@ func newRetiring(t testing.TB, nodes int) retiring {
 	var modules []ModuleConfig
 	members := newCluster(t, nodes, func(c *Config) { modules = append(modules, c.Modules[0]) })
 	newSlot(t, members, "zones", fsm.Manual)
-	travellers(t, members[0], "zones", cluster.SyncPolicy{Mode: fsm.Automatic, Deletions: 5})
+	travellers(t, members[0], "zones", fsm.SyncPolicy{Mode: fsm.Automatic, Deletions: 5})
 	return retiring{t, members, modules[0], hsmtest.NewForeign(t, hsm.Config{Path: modules[0].Path, Env: modules[0].Env}, "zones", manualCode),
 		filepath.Join(filepath.Dir(members[0].node.cfg.Dir), "softhsm", "tokens")}
 }
 
-func (r retiring) state() *cluster.State { return r.members[0].State() }
+func (r retiring) state() *fsm.State { return r.members[0].State() }
 
 // make has the program create keys, and waits for them.
 func (r retiring) make(labels ...string) (prints []string) {

@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
@@ -87,7 +86,7 @@ func (p *programs) catchUp(with int) {
 }
 
 func (p *programs) synchronize(mode string, nodes ...string) {
-	travellers(p.t, p.members[0], "demo", cluster.SyncPolicy{Mode: mode, Nodes: nodes})
+	travellers(p.t, p.members[0], "demo", fsm.SyncPolicy{Mode: mode, Nodes: nodes})
 	p.catchUp(0)
 }
 

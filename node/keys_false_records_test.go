@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -26,10 +25,10 @@ func TestFalseRecords(t *testing.T) {
 	newSlot(t, members, "demo", fsm.Manual)
 	a := members[0]
 	b := members[1]
-	travellers(t, a, "demo", cluster.SyncPolicy{Mode: fsm.Automatic})
+	travellers(t, a, "demo", fsm.SyncPolicy{Mode: fsm.Automatic})
 	newKey(t, a, "demo", ecKey("first"))
 	travelled(t, members, "demo", 1)
-	var first cluster.Package
+	var first fsm.Package
 	for _, p := range a.State().Packages {
 		first = p
 	}
@@ -58,7 +57,7 @@ func TestFalseRecords(t *testing.T) {
 	}
 
 	for id, digest := range digests {
-		p := cluster.Package{ID: id, Slot: "demo", Receivers: []string{"node2"}, Keys: []string{keyforms.Fingerprint(made[id])}, SHA256: digest, Size: first.Size, Expires: time.Now().Add(time.Hour), Auto: true}
+		p := fsm.Package{ID: id, Slot: "demo", Receivers: []string{"node2"}, Keys: []string{keyforms.Fingerprint(made[id])}, SHA256: digest, Size: first.Size, Expires: time.Now().Add(time.Hour), Auto: true}
 		if _, err := a.Cluster.Apply(t.Context(), &fsm.RecordPackage{Package: p}, a.self()); err != nil {
 			t.Fatal(err)
 		}

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -46,7 +45,7 @@ func TestEveryKindEveryWay(t *testing.T) {
 	}
 
 	t.Run("package", func(t *testing.T) {
-		travellers(t, a, "demo", cluster.SyncPolicy{Mode: fsm.Automatic, Nodes: []string{"node1", "node2"}})
+		travellers(t, a, "demo", fsm.SyncPolicy{Mode: fsm.Automatic, Nodes: []string{"node1", "node2"}})
 		nodetest.Eventually(t, "node2 has signed a receipt for each key", func() bool {
 			imported := 0
 			for _, p := range a.State().Packages {

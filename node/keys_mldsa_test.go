@@ -12,7 +12,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -197,7 +196,7 @@ func (c pqCluster) copies(t *testing.T) {
 	a := c.members[0]
 	b := c.members[1]
 	newKey(t, a, "pq", ecKey("ec"))
-	travellers(t, a, "pq", cluster.SyncPolicy{Mode: fsm.Automatic, Nodes: []string{"node1", "node2", "node4"}})
+	travellers(t, a, "pq", fsm.SyncPolicy{Mode: fsm.Automatic, Nodes: []string{"node1", "node2", "node4"}})
 	waitFor(t, a, "ec", "node4", coverage.Present)
 
 	for label := range c.keys {

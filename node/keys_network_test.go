@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -64,7 +63,7 @@ func TestNetworkHSMs(t *testing.T) {
 	await.Until(t, 3*time.Minute, "the large token is tested", func() bool { // on a busy machine, that alone can take a minute
 		return source.State().Slots[slot].Seats[source.Name()].Sends != coverage.Untested
 	})
-	travellers(t, source, slot, cluster.SyncPolicy{Mode: fsm.Automatic})
+	travellers(t, source, slot, fsm.SyncPolicy{Mode: fsm.Automatic})
 	travelled(t, members, slot, pairs)
 
 	// Periodic looks add calls, so one key with few is enough.
@@ -135,7 +134,7 @@ func TestNamesTakenOnLargeToken(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	p := newPKCS11Program(t, members, cluster.SigningClient{Name: "app", Uses: fsm.KeyKinds(),
+	p := newPKCS11Program(t, members, fsm.SigningClient{Name: "app", Uses: fsm.KeyKinds(),
 		Rights: []string{"sign", "create", "create-single", "certificates", "rename"}})
 	own := p.create("own")
 	n := 0

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -23,7 +22,7 @@ func TestOddKeys(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2)
 	newSlot(t, members, "demo", fsm.Manual)
-	travellers(t, members[0], "demo", cluster.SyncPolicy{Mode: fsm.Automatic})
+	travellers(t, members[0], "demo", fsm.SyncPolicy{Mode: fsm.Automatic})
 	soft := members[0].node.cfg.Modules[0]
 	other := hsmtest.NewForeign(t, hsm.Config{Path: soft.Path, Env: soft.Env}, "demo", manualCode)
 	longID := bytes.Repeat([]byte("k"), 300)

@@ -264,7 +264,7 @@ func (m *Member) generation() string {
 
 // known finds a node in the replicated state. While this node is joining, what it has of that may be from
 // before the others were there; until then the members that it was told of count too.
-func (m *Member) known(name string) (cluster.Node, error) {
+func (m *Member) known(name string) (fsm.Node, error) {
 	s := m.State()
 	if n, ok := m.nodes(s)[name]; ok {
 		return n, nil
@@ -278,7 +278,7 @@ func (m *Member) known(name string) (cluster.Node, error) {
 			}
 		}
 	}
-	return cluster.Node{}, fmt.Errorf("there is no node %q in this cluster", name)
+	return fsm.Node{}, fmt.Errorf("there is no node %q in this cluster", name)
 }
 
 func (m *Member) address(name string) (string, error) {
@@ -324,7 +324,7 @@ func (m *Member) admits(name string, pic *x509.Certificate) error {
 }
 
 // State is the replicated state as this node knows it, or the view of it for a member from For.
-func (m *Member) State() *cluster.State {
+func (m *Member) State() *fsm.State {
 	if m.viewer.Kind != "" {
 		return m.host.StateFor(m.viewer)
 	}
@@ -449,7 +449,7 @@ func (m *Member) connectLoop(ctx context.Context) {
 // tellEntry says that this node runs, as soon as it knows who leads, and then that it has caught up: the first
 // of the two is answered once it stands in the state of this node too.
 func (m *Member) tellEntry(ctx context.Context) error {
-	for _, s := range []cluster.NodeStatus{fsm.Connecting, fsm.Connected} {
+	for _, s := range []fsm.NodeStatus{fsm.Connecting, fsm.Connected} {
 		if _, err := m.Cluster.Apply(ctx, &fsm.ConnectNode{Status: s}, m.self()); err != nil {
 			return err
 		}
@@ -467,7 +467,7 @@ func (m *Member) joined() bool {
 
 // toldSelf brings the cluster's record of this node up to date: addresses and version may have changed
 // with the configuration or the program.
-func (m *Member) toldSelf(ctx context.Context, known cluster.Node) bool {
+func (m *Member) toldSelf(ctx context.Context, known fsm.Node) bool {
 	m.Identity.mu.Lock()
 	want := m.node.self(m.Identity.rec, known.Key)
 	m.Identity.mu.Unlock()
@@ -482,7 +482,7 @@ func (m *Member) toldSelf(ctx context.Context, known cluster.Node) bool {
 	return err == nil && whole
 }
 
-func equalNodes(a, b cluster.Node) bool {
+func equalNodes(a, b fsm.Node) bool {
 	a.Identity, b.Identity = nil, nil // compared by Key
 	return a.Name == b.Name && a.Serial == b.Serial && a.PeerAddress == b.PeerAddress && a.WebURL == b.WebURL &&
 		a.Version == b.Version && a.Protocol == b.Protocol && a.Key == b.Key && a.Protector == b.Protector && a.ClientAddress == b.ClientAddress

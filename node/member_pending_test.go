@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -15,7 +14,7 @@ func TestSettle(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 3)
 	newSlot(t, members, "demo", fsm.Generated)
-	travellers(t, members[0], "demo", cluster.SyncPolicy{Mode: fsm.Automatic})
+	travellers(t, members[0], "demo", fsm.SyncPolicy{Mode: fsm.Automatic})
 
 	for i, source := range members {
 		newKey(t, source, "demo", hsm.KeySpec{Type: "EC", Curve: "P-256", ID: []byte{byte(i + 1)}, Label: fmt.Sprint("key", i), Extractable: true})

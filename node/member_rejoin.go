@@ -31,14 +31,14 @@ func (m *Member) Rejoining() (others []string, ok bool) {
 }
 
 // otherMembers returns the other nodes in this node's own record.
-func (m *Member) otherMembers() []cluster.Node {
+func (m *Member) otherMembers() []fsm.Node {
 	m.Identity.mu.Lock()
 	defer m.Identity.mu.Unlock()
-	return slices.DeleteFunc(slices.Clone(m.Identity.rec.Members), func(n cluster.Node) bool { return n.Name == m.Name() })
+	return slices.DeleteFunc(slices.Clone(m.Identity.rec.Members), func(n fsm.Node) bool { return n.Name == m.Name() })
 }
 
 // nodes returns the members by s, or by the node's own record while that is newer.
-func (m *Member) nodes(s *cluster.State) map[string]cluster.Node {
+func (m *Member) nodes(s *fsm.State) map[string]fsm.Node {
 	if !m.behind.Load() {
 		return s.Nodes
 	}
@@ -47,7 +47,7 @@ func (m *Member) nodes(s *cluster.State) map[string]cluster.Node {
 	if s.Index >= m.Identity.rec.MembersAt {
 		return s.Nodes
 	}
-	nodes := map[string]cluster.Node{}
+	nodes := map[string]fsm.Node{}
 	for _, n := range m.Identity.rec.Members {
 		nodes[n.Name] = n
 	}
@@ -134,22 +134,22 @@ func (id *Identity) joined() time.Time {
 }
 
 // connectedIn reports whether s has this node as a connected member, and not an earlier one with its name.
-func (id *Identity) connectedIn(s *cluster.State) bool {
+func (id *Identity) connectedIn(s *fsm.State) bool {
 	return s.Nodes[id.node.cfg.Name].Status == fsm.Connected && !s.HasNamesake(id.node.cfg.Name, id.joined())
 }
 
 // setMembers stores the members of s, if they connect in another way than the recorded ones.
-func (id *Identity) setMembers(s *cluster.State) error {
+func (id *Identity) setMembers(s *fsm.State) error {
 	if !id.connectedIn(s) {
 		return nil
 	}
 
-	var members []cluster.Node
+	var members []fsm.Node
 	for _, name := range slices.Sorted(maps.Keys(s.Nodes)) {
 		members = append(members, s.Nodes[name])
 	}
 
-	same := func(a, b cluster.Node) bool {
+	same := func(a, b fsm.Node) bool {
 		return a.Name == b.Name && a.PeerAddress == b.PeerAddress && a.Key == b.Key && a.Status == b.Status && a.NoVote == b.NoVote
 	}
 

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
@@ -15,11 +14,11 @@ import (
 // pastReplica stays at one state, and records the kinds of the commands that it gets.
 type pastReplica struct {
 	acts.Replica
-	state *cluster.State
+	state *fsm.State
 	kinds []string
 }
 
-func (r *pastReplica) Watch() (*cluster.State, <-chan struct{}) { return r.state, nil }
+func (r *pastReplica) Watch() (*fsm.State, <-chan struct{}) { return r.state, nil }
 
 func (r *pastReplica) Apply(_ context.Context, cmd fsm.Command, _ fsm.Actor) (uint64, error) {
 	r.kinds = append(r.kinds, cmd.Kind())
@@ -28,10 +27,10 @@ func (r *pastReplica) Apply(_ context.Context, cmd fsm.Command, _ fsm.Actor) (ui
 
 // A new node passes through states with an earlier node of its name. To update that record would be a security alert.
 func TestNewNodeLeavesItsNamesakeAlone(t *testing.T) {
-	earlier := cluster.Node{Name: "node2", Key: "earlier", Status: fsm.Connected, Joined: time.Unix(1000, 0)}
-	r := &pastReplica{state: &cluster.State{Nodes: map[string]cluster.Node{"node2": earlier}}}
+	earlier := fsm.Node{Name: "node2", Key: "earlier", Status: fsm.Connected, Joined: time.Unix(1000, 0)}
+	r := &pastReplica{state: &fsm.State{Nodes: map[string]fsm.Node{"node2": earlier}}}
 	n := &Node{cfg: Config{Name: "node2", Fault: func(string) {}}}
-	id := &Identity{node: n, rec: identityRecord{Members: []cluster.Node{{Name: "node2", Joined: time.Unix(2000, 0)}}}}
+	id := &Identity{node: n, rec: identityRecord{Members: []fsm.Node{{Name: "node2", Joined: time.Unix(2000, 0)}}}}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel() // so there is one round
 	(&Member{node: n, Cluster: r, Identity: id, log: slog.New(slog.DiscardHandler)}).connectLoop(ctx)

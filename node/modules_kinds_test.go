@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
@@ -46,7 +45,7 @@ func onLimitedDevice(t *testing.T, device hsmtest.Device, count int, more ...fun
 		nodes = append(nodes, rigNode{Member: m})
 	}
 
-	travellers(t, members[0], rigSlot, cluster.SyncPolicy{Mode: fsm.Automatic})
+	travellers(t, members[0], rigSlot, fsm.SyncPolicy{Mode: fsm.Automatic})
 	return nodes
 }
 
@@ -80,7 +79,7 @@ func TestTokenWithoutCertificates(t *testing.T) {
 	waitFor(t, soft.Member, "coming", device.Name(), coverage.Present)
 	waitFor(t, soft.Member, "leaving", soft.Name(), coverage.Present)
 
-	travellers(t, device.Member, rigSlot, cluster.SyncPolicy{Mode: fsm.ByHand})
+	travellers(t, device.Member, rigSlot, fsm.SyncPolicy{Mode: fsm.ByHand})
 	if !restores(t, device, recoveryCode(t, device.Member), coming) {
 		t.Fatal("the backup has no keys")
 	}
@@ -137,7 +136,7 @@ func TestKindThatFails(t *testing.T) {
 		})
 	})
 
-	travellers(t, device.Member, rigSlot, cluster.SyncPolicy{Mode: fsm.ByHand})
+	travellers(t, device.Member, rigSlot, fsm.SyncPolicy{Mode: fsm.ByHand})
 	made := need(device.Issuing.Create(t.Context(), console, rigSlot, issuing.NewKey{Label: "unsaved"}))(t)
 	if made.Warning != offer.WarningFor("") {
 		t.Errorf("the warning of the new key: %q", made.Warning)
@@ -169,6 +168,6 @@ func TestKindThatFails(t *testing.T) {
 		t.Fatalf("%+v", v)
 	}
 	ahead.Add(int64(2 * coverage.RetryFirst))
-	travellers(t, device.Member, rigSlot, cluster.SyncPolicy{Mode: fsm.Automatic})
+	travellers(t, device.Member, rigSlot, fsm.SyncPolicy{Mode: fsm.Automatic})
 	waitFor(t, soft.Member, "refused", device.Name(), coverage.Present)
 }

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -75,7 +74,7 @@ func TestMLDSARootOnOpenCryptoki(t *testing.T) {
 
 	root := createRigKey(t, nss, issuing.NewKey{Type: "ml-dsa-65", Label: "root"})
 	write("root.pem", root.selfSign(t, nss))
-	travellers(t, nss.Member, rigSlot, cluster.SyncPolicy{Mode: fsm.Automatic})
+	travellers(t, nss.Member, rigSlot, fsm.SyncPolicy{Mode: fsm.Automatic})
 	waitFor(t, nss.Member, "root", ock.Name(), coverage.Present)
 
 	request := openssl("req", "-new", "-quiet", "-newkey", "ML-DSA-44", "-noenc", "-keyout", "www.key", "-subj", "/CN=www.example.com", "-addext", "subjectAltName=DNS:www.example.com")

@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -140,7 +139,7 @@ func TestPolicyOffBetweenPackages(t *testing.T) {
 	members := vendors(t, "CA", "luna, open", "nshield")
 	one := members[0]
 	luna := hsmtest.Devices[slices.IndexFunc(hsmtest.Devices, func(d hsmtest.Device) bool { return d.Name == "luna" })]
-	travellers(t, one, "CA", cluster.SyncPolicy{Mode: fsm.Automatic})
+	travellers(t, one, "CA", fsm.SyncPolicy{Mode: fsm.Automatic})
 	newKey(t, one, "CA", ecKey("first"))
 	waitFor(t, one, "first", "node2", coverage.Present)
 	setPolicy(t, one, luna)

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -70,7 +69,7 @@ func TestOneStepWrapping(t *testing.T) {
 // signEverywhere creates a key on each node, and has it sign on all.
 func signEverywhere(t *testing.T, members []*Member, slot string) {
 	t.Helper()
-	travellers(t, members[0], slot, cluster.SyncPolicy{Mode: fsm.Automatic})
+	travellers(t, members[0], slot, fsm.SyncPolicy{Mode: fsm.Automatic})
 	made := map[string]hsm.Key{}
 	for _, m := range members {
 		made[m.Name()] = newKey(t, m, slot, ecKey("made on "+m.Name()))

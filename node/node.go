@@ -14,7 +14,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cards/cardworker"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -348,8 +347,8 @@ func (n *Node) Swappable() string { return n.cfg.Swappable }
 func (n *Node) clusterDir() string { return filepath.Join(n.cfg.Dir, "cluster") }
 
 // self is what the node says about itself to the cluster.
-func (n *Node) self(rec identityRecord, key string) cluster.Node {
-	return cluster.Node{
+func (n *Node) self(rec identityRecord, key string) fsm.Node {
+	return fsm.Node{
 		Name: n.cfg.Name, Serial: rec.Serial, PeerAddress: n.cfg.PeerAddress, WebURL: n.cfg.WebURL,
 		Version: n.cfg.Version, Protocol: cmp.Or(n.cfg.Protocol, fsm.Protocol), Identity: rec.Identity, Key: key, Protector: n.sealer.Protector(),
 	}

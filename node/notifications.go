@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/notify"
 	"github.com/keyferry/keyferry/node/acts"
@@ -45,8 +44,8 @@ func (n *Node) StoredCluster() (name string, member bool) {
 }
 
 // KeptNotices returns what KeepNotices has stored.
-func (n *Node) KeptNotices() (cluster.Notices, error) {
-	l, err := store.Get[cluster.Notices](n.store, store.Notices, store.Single)
+func (n *Node) KeptNotices() (fsm.Notices, error) {
+	l, err := store.Get[fsm.Notices](n.store, store.Notices, store.Single)
 	if errors.Is(err, store.ErrAbsent) {
 		err = nil
 	}
@@ -54,7 +53,7 @@ func (n *Node) KeptNotices() (cluster.Notices, error) {
 }
 
 // KeepNotices stores the node's own ledger of notifications.
-func (n *Node) KeepNotices(l cluster.Notices) error {
+func (n *Node) KeepNotices(l fsm.Notices) error {
 	return n.store.Put(store.Notices, store.Single, l)
 }
 

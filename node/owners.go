@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/errs"
@@ -38,7 +37,7 @@ func (id *Identity) Owners() []*x509.Certificate {
 }
 
 // ownersEver are the owners of now and those before, to which what was signed before is held.
-func (id *Identity) OwnersEver(s *cluster.State) []*x509.Certificate {
+func (id *Identity) OwnersEver(s *fsm.State) []*x509.Certificate {
 	owners := id.Owners()
 	for _, der := range slices.Backward(s.Cluster.Former) {
 		if poc, err := x509.ParseCertificate(der); err == nil {

@@ -168,7 +168,7 @@ func (p *Peers) watch(ctx context.Context) {
 		}
 		asked.Wait()
 		p.handOver()
-		acts.AwaitState(ctx, p.m.Cluster, pollInterval-time.Since(began), func(s *cluster.State) bool {
+		acts.AwaitState(ctx, p.m.Cluster, pollInterval-time.Since(began), func(s *fsm.State) bool {
 			for name, n := range s.Nodes {
 				if n.Status == fsm.Connected && nodes[name].Status != fsm.Connected {
 					return true

@@ -22,7 +22,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
@@ -44,7 +43,7 @@ func TestJavaKeys(t *testing.T) {
 	}
 	members := newCluster(t, 3)
 	newSlot(t, members, "java", fsm.Manual)
-	travellers(t, members[0], "java", cluster.SyncPolicy{Mode: fsm.Automatic})
+	travellers(t, members[0], "java", fsm.SyncPolicy{Mode: fsm.Automatic})
 	ca := newJavaCA(t)
 
 	var users []*tokenUser

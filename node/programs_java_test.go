@@ -9,7 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -23,7 +22,7 @@ func TestJavaRoutine(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2)
 	newSlot(t, members, "java", fsm.Manual)
-	travellers(t, members[0], "java", cluster.SyncPolicy{Mode: fsm.Automatic})
+	travellers(t, members[0], "java", fsm.SyncPolicy{Mode: fsm.Automatic})
 	one := newJava(t, members[0], "java")
 	two := newJava(t, members[1], "java")
 	defer func() {
@@ -68,7 +67,7 @@ func TestJavaFindsCreatedKey(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2)
 	newSlot(t, members, "java", fsm.Manual)
-	travellers(t, members[0], "java", cluster.SyncPolicy{Mode: fsm.Automatic})
+	travellers(t, members[0], "java", fsm.SyncPolicy{Mode: fsm.Automatic})
 	two := newJava(t, members[1], "java")
 
 	one := members[0].Issuing

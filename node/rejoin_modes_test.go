@@ -10,7 +10,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/domains"
 	"github.com/keyferry/keyferry/node/acts"
@@ -35,7 +34,7 @@ func TestModesAfterSnapshot(t *testing.T) {
 		}
 	}
 
-	seat := func(label string) cluster.Seat { return m.State().Slots[label].Seats["node3"] }
+	seat := func(label string) fsm.Seat { return m.State().Slots[label].Seats["node3"] }
 	restart := func() { reopenAll(t, members[2:]); awaitWhole(t, members); m = members[2] }
 	newCustodians(t, m, "anna", "bert")
 	before := map[string]string{"to-manual": fsm.Generated, "to-shared": fsm.Generated, "to-generated": fsm.Manual, "stored": fsm.Manual,

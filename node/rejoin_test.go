@@ -9,7 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/audit"
@@ -66,7 +65,7 @@ func split(t *testing.T) []*Member {
 	t.Helper()
 	members := newCluster(t, 3)
 	newSlot(t, members, "payments", fsm.Generated)
-	if err := members[0].Sync.SetPolicy(t.Context(), console, "payments", cluster.SyncPolicy{Mode: fsm.Automatic}, nil); err != nil {
+	if err := members[0].Sync.SetPolicy(t.Context(), console, "payments", fsm.SyncPolicy{Mode: fsm.Automatic}, nil); err != nil {
 		t.Fatal(err)
 	}
 

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -157,7 +156,7 @@ func (rn *renewal) takeOver(ctx context.Context) error {
 
 // useRegistered uses the certificate that the cluster has of this node: a later one for the present key, or one for
 // the key that was made to replace it. Only one that holds is used.
-func (rn *renewal) useRegistered(ctx context.Context, n cluster.Node) error {
+func (rn *renewal) useRegistered(ctx context.Context, n fsm.Node) error {
 	pic, err := x509.ParseCertificate(n.Identity)
 	if err != nil {
 		return err
@@ -324,7 +323,7 @@ type admitted struct {
 
 // otherKeys reports whether other keys of a node are admitted than was known, and whether a node is no longer a member. It
 // updates known. The end of a change counts, too: connections that were made during it may be to the old key.
-func otherKeys(known map[string]admitted, nodes map[string]cluster.Node) (other, gone bool) {
+func otherKeys(known map[string]admitted, nodes map[string]fsm.Node) (other, gone bool) {
 	for name, n := range nodes {
 		was, ok := known[name]
 		known[name] = admitted{n.Key, n.Changing}

@@ -13,7 +13,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -211,7 +210,7 @@ func (rn *renewal) recertify(ctx context.Context, name string, request []byte) (
 
 // awaitLaterSecond waits until a new certificate for n would be later than one that was created just now. Certificates count in
 // seconds, and only a later one is accepted as a renewal, or by a node that has missed a change of key.
-func (rn *renewal) awaitLaterSecond(ctx context.Context, n cluster.Node) error {
+func (rn *renewal) awaitLaterSecond(ctx context.Context, n fsm.Node) error {
 	pic, err := x509.ParseCertificate(n.Identity)
 	if err != nil {
 		return nil
@@ -224,7 +223,7 @@ func (rn *renewal) awaitLaterSecond(ctx context.Context, n cluster.Node) error {
 
 // asks tells whether a request can be that of the member name: it names it and its admin token, and no key that
 // another node has or that was replaced.
-func asks(s *cluster.State, name string, r *x509.CertificateRequest) error {
+func asks(s *fsm.State, name string, r *x509.CertificateRequest) error {
 	n, ok := s.Nodes[name]
 	key := acts.DigestHex(r.RawSubjectPublicKeyInfo)
 	if !ok || r.Subject.CommonName != name || r.Subject.SerialNumber != n.Serial || n.Key != key && n.Had(key) {
@@ -240,7 +239,7 @@ func asks(s *cluster.State, name string, r *x509.CertificateRequest) error {
 
 // awaitRenewal finds the act for which a certificate is made, of somebody who may, and returns the state that has
 // it. It may reach this node a moment after the question.
-func (rn *renewal) awaitRenewal(ctx context.Context, name, key string) (*cluster.State, error) {
+func (rn *renewal) awaitRenewal(ctx context.Context, name, key string) (*fsm.State, error) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	for {

@@ -12,7 +12,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
@@ -45,7 +44,7 @@ func (rn *renewal) invalid(der []byte) bool {
 
 // anyInvalid reports whether the cluster has such a certificate for a member.
 func (rn *renewal) anyInvalid() bool {
-	return slices.ContainsFunc(slices.Collect(maps.Values(rn.m.State().Nodes)), func(n cluster.Node) bool { return rn.invalid(n.Identity) })
+	return slices.ContainsFunc(slices.Collect(maps.Values(rn.m.State().Nodes)), func(n fsm.Node) bool { return rn.invalid(n.Identity) })
 }
 
 // unrecorded returns this node's certificate if it is valid and the registered one is not, and otherwise nil.

@@ -70,7 +70,7 @@ func (n *Node) Restore(ctx context.Context, actor fsm.Actor, code []byte, people
 		}
 
 		m := c.From.Manifest
-		r := cluster.Restoring{Generation: fsm.NewID(), Backup: m.ID, From: m.Node, Made: m.Created, Open: open, Keys: c.Keys}
+		r := fsm.Restoring{Generation: fsm.NewID(), Backup: m.ID, From: m.Node, Made: m.Created, Open: open, Keys: c.Keys}
 		var left pendingRestore
 		if same {
 			left.Seats, err = n.resumeHSM(ctx, &rec, c)
@@ -86,7 +86,7 @@ func (n *Node) Restore(ctx context.Context, actor fsm.Actor, code []byte, people
 
 // commitRestore commits the restore: once the node's record is saved, the restore can be finished after an interruption.
 func (n *Node) commitRestore(ctx context.Context, actor fsm.Actor, rec identityRecord, left pendingRestore,
-	c *restore.Contents, r cluster.Restoring) error {
+	c *restore.Contents, r fsm.Restoring) error {
 	s := c.State
 	pic, err := x509.ParseCertificate(rec.Identity)
 	if err != nil {
@@ -146,7 +146,7 @@ func (n *Node) finishRestore(rec *identityRecord) error {
 }
 
 // newHSM gives the cluster a new owner, whose key is in this node's HSM, and the node an identity under it.
-func (n *Node) newHSM(ctx context.Context, rec *identityRecord, c *restore.Contents, r *cluster.Restoring) error {
+func (n *Node) newHSM(ctx context.Context, rec *identityRecord, c *restore.Contents, r *fsm.Restoring) error {
 	if rec.Owner != nil && !rec.HoldsOwner {
 		return acts.Refuse("node %s has already begun to join the cluster %q, or to create it with another owner: "+
 			"finish that, or clear its data directory", n.cfg.Name, rec.ClusterName)

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -23,7 +22,7 @@ func TestSealingWaitsForTheRestore(t *testing.T) {
 	}
 	old := newCluster(t, 1)
 	newSlot(t, old, "ca", fsm.Generated)
-	travellers(t, old[0], "ca", cluster.SyncPolicy{Mode: fsm.Automatic, Seal: true})
+	travellers(t, old[0], "ca", fsm.SyncPolicy{Mode: fsm.Automatic, Seal: true})
 	file, code := saved(t, old[0])
 	old[0].node.Close()
 

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
@@ -286,7 +285,7 @@ func TestRestoreForOneSlot(t *testing.T) {
 	newKey(t, m, "mine", ecKey("one"))
 	newKey(t, m, "theirs", ecKey("two"))
 	carl := fsm.Actor{Kind: fsm.ByAccount, Name: "carl"}
-	if _, err := m.Cluster.Apply(t.Context(), &fsm.PutAccount{Name: "carl", Hash: "$argon2id$v=19$m=8,t=1,p=1$c2FsdHNhbHQ$aGFzaGhhc2hoYXNoaGFzaA", New: true, Roles: []cluster.RoleGrant{{Role: fsm.CryptoOfficer, Slots: []string{"mine"}}}}, console); err != nil {
+	if _, err := m.Cluster.Apply(t.Context(), &fsm.PutAccount{Name: "carl", Hash: "$argon2id$v=19$m=8,t=1,p=1$c2FsdHNhbHQ$aGFzaGhhc2hoYXNoaGFzaA", New: true, Roles: []fsm.RoleGrant{{Role: fsm.CryptoOfficer, Slots: []string{"mine"}}}}, console); err != nil {
 		t.Fatal(err)
 	}
 

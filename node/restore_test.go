@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node/acts"
@@ -40,8 +39,8 @@ func threePeople(t *testing.T, m *Member) {
 
 	hash := m.State().Accounts["anna"].Hash
 	for _, cmd := range []fsm.Command{
-		&fsm.PutAccount{Name: "carl", New: true, Hash: hash, Roles: []cluster.RoleGrant{{Role: fsm.CryptoOfficer}}},
-		&fsm.PutAccount{Name: "olga", New: true, Hash: hash, Roles: []cluster.RoleGrant{{Role: fsm.SecurityOfficer}}},
+		&fsm.PutAccount{Name: "carl", New: true, Hash: hash, Roles: []fsm.RoleGrant{{Role: fsm.CryptoOfficer}}},
+		&fsm.PutAccount{Name: "olga", New: true, Hash: hash, Roles: []fsm.RoleGrant{{Role: fsm.SecurityOfficer}}},
 	} {
 		if _, err := m.Cluster.Apply(t.Context(), cmd, console); err != nil {
 			t.Fatal(err)

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
@@ -71,7 +70,7 @@ func reopen(t testing.TB, m *Member) *Member {
 	return again
 }
 
-func state(t testing.TB, m *Member, label string, want cluster.SeatState) slots.View {
+func state(t testing.TB, m *Member, label string, want fsm.SeatState) slots.View {
 	t.Helper()
 	nodetest.Eventually(t, fmt.Sprintf("slot %s is %s", label, want), func() bool {
 		v, err := m.Slots.One(label)
@@ -166,7 +165,7 @@ func TestRotate(t *testing.T) {
 
 	// A person has a refused code tried again: first while the slot is open, then after it has closed.
 	code = storedCode(t, m, "auto")
-	for _, before := range []cluster.SeatState{fsm.Active, fsm.Down} {
+	for _, before := range []fsm.SeatState{fsm.Active, fsm.Down} {
 		behindOurBack(t, m, "auto", bytes.Clone(code), bytes.Clone(changed))
 		if err := m.Slots.TryCode(t.Context(), console, "auto"); !errors.Is(err, hsm.WrongCode) {
 			t.Fatal(err)

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -16,18 +15,18 @@ import (
 
 // TestPutSetting reads what people and programs enter.
 func TestPutSetting(t *testing.T) {
-	before := cluster.Settings{ClockLimit: 7, SessionIdle: 7, PackageLife: 7, Notice: "seven"}
+	before := fsm.Settings{ClockLimit: 7, SessionIdle: 7, PackageLife: 7, Notice: "seven"}
 	for _, c := range []struct {
 		key, text string
-		want      cluster.Settings
+		want      fsm.Settings
 	}{
-		{"clock_limit", "45", cluster.Settings{ClockLimit: 45, SessionIdle: 7, PackageLife: 7, Notice: "seven"}},
-		{"clock_limit", " 1m30s ", cluster.Settings{ClockLimit: 90, SessionIdle: 7, PackageLife: 7, Notice: "seven"}},
-		{"session_idle", "1h", cluster.Settings{ClockLimit: 7, SessionIdle: 60, PackageLife: 7, Notice: "seven"}},
-		{"package_life", "48h", cluster.Settings{ClockLimit: 7, SessionIdle: 7, PackageLife: 48, Notice: "seven"}},
-		{"package_life", "", cluster.Settings{ClockLimit: 7, SessionIdle: 7, Notice: "seven"}},
-		{"notice", "For staff only.", cluster.Settings{ClockLimit: 7, SessionIdle: 7, PackageLife: 7, Notice: "For staff only."}},
-		{"notice", "", cluster.Settings{ClockLimit: 7, SessionIdle: 7, PackageLife: 7}},
+		{"clock_limit", "45", fsm.Settings{ClockLimit: 45, SessionIdle: 7, PackageLife: 7, Notice: "seven"}},
+		{"clock_limit", " 1m30s ", fsm.Settings{ClockLimit: 90, SessionIdle: 7, PackageLife: 7, Notice: "seven"}},
+		{"session_idle", "1h", fsm.Settings{ClockLimit: 7, SessionIdle: 60, PackageLife: 7, Notice: "seven"}},
+		{"package_life", "48h", fsm.Settings{ClockLimit: 7, SessionIdle: 7, PackageLife: 48, Notice: "seven"}},
+		{"package_life", "", fsm.Settings{ClockLimit: 7, SessionIdle: 7, Notice: "seven"}},
+		{"notice", "For staff only.", fsm.Settings{ClockLimit: 7, SessionIdle: 7, PackageLife: 7, Notice: "For staff only."}},
+		{"notice", "", fsm.Settings{ClockLimit: 7, SessionIdle: 7, PackageLife: 7}},
 	} {
 		s := before
 		if err := settings.Put(&s, c.key, c.text); err != nil || s != c.want {
@@ -72,7 +71,7 @@ func TestSettings(t *testing.T) {
 			t.Errorf("%v: %v", bad, err)
 		}
 	}
-	if s := a.State(); s.Lease.ID != "" || s.Settings != (cluster.Settings{}) {
+	if s := a.State(); s.Lease.ID != "" || s.Settings != (fsm.Settings{}) {
 		t.Fatal("bad values changed something, or took the lease")
 	}
 
@@ -116,7 +115,7 @@ func leaseOfAnother(t *testing.T, a, b *Member, change func(*Member, bool, ...st
 	if err := change(b, false, "notice", "theirs"); !errors.Is(err, fsm.Conflict) || !strings.Contains(err.Error(), "root on node1") {
 		t.Errorf("a change beside the lease: %v", err)
 	}
-	if err := b.Settings.Save(ctx, console, mine.Lease.ID, mine.Version, cluster.Settings{}); !errors.Is(err, fsm.Conflict) {
+	if err := b.Settings.Save(ctx, console, mine.Lease.ID, mine.Version, fsm.Settings{}); !errors.Is(err, fsm.Conflict) {
 		t.Errorf("a change under the lease of another: %v", err)
 	}
 	if err := b.Settings.TakeOver(ctx, console, "other"); !acts.IsRefusal(err) {
@@ -125,14 +124,14 @@ func leaseOfAnother(t *testing.T, a, b *Member, change func(*Member, bool, ...st
 	if err := change(b, true, "notice", "theirs"); err != nil {
 		t.Fatal(err)
 	}
-	err := a.Settings.Save(ctx, console, mine.Lease.ID, mine.Version, cluster.Settings{Notice: "mine"})
+	err := a.Settings.Save(ctx, console, mine.Lease.ID, mine.Version, fsm.Settings{Notice: "mine"})
 	if !errors.Is(err, fsm.Expired) || !strings.Contains(err.Error(), "by root on node2") {
 		t.Errorf("saving what was taken over: %v", err)
 	}
 	if a.Settings.Notice() != "theirs" {
 		t.Errorf("the notice is %q", a.Settings.Notice())
 	}
-	for what, err := range map[string]error{"extend": a.Settings.Extend(ctx, console, ""), "release": a.Settings.Release(ctx, console, ""), "save": a.Settings.Save(ctx, console, "", 0, cluster.Settings{})} {
+	for what, err := range map[string]error{"extend": a.Settings.Extend(ctx, console, ""), "release": a.Settings.Release(ctx, console, ""), "save": a.Settings.Save(ctx, console, "", 0, fsm.Settings{})} {
 		if !acts.IsRefusal(err) {
 			t.Errorf("%s without a lease: %v", what, err)
 		}

@@ -3,7 +3,6 @@ package node
 import (
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -16,7 +15,7 @@ func TestClientAddress(t *testing.T) {
 	const address = "direct.example:8443"
 	m := newCluster(t, 1, func(c *Config) { c.ClientAddress = address })[0]
 	nodetest.Eventually(t, "the cluster knows the address", func() bool { return m.State().Nodes[m.Name()].ClientAddress == address })
-	seat := cluster.Seat{Module: "softhsm2", Serial: "1", Mode: fsm.Generated, State: fsm.Active, Receiver: "x"}
+	seat := fsm.Seat{Module: "softhsm2", Serial: "1", Mode: fsm.Generated, State: fsm.Active, Receiver: "x"}
 	if _, err := m.Cluster.Apply(t.Context(), &fsm.PutSeat{Slot: "ca", Seat: seat}, console); err != nil {
 		t.Fatal(err)
 	}

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -72,7 +71,7 @@ func TestDataKeys(t *testing.T) {
 		}
 	}
 
-	travellers(t, first, objectSlot, cluster.SyncPolicy{Mode: fsm.Automatic, Nodes: []string{"node1", "node2"}})
+	travellers(t, first, objectSlot, fsm.SyncPolicy{Mode: fsm.Automatic, Nodes: []string{"node1", "node2"}})
 	arrived(members[1])
 	code := recoveryCode(t, first)
 	file := downloaded(t, first)
@@ -87,9 +86,9 @@ func TestDataKeys(t *testing.T) {
 	arrived(restoring)
 
 	enroll := func(name string, rights ...string) pkcs11Program {
-		return newPKCS11Program(t, members, cluster.SigningClient{Name: name, Rights: rights})
+		return newPKCS11Program(t, members, fsm.SigningClient{Name: name, Rights: rights})
 	}
-	other := newPKCS11Program(t, members, cluster.SigningClient{Name: "other", Keys: []string{"master", "late"}, Rights: []string{"aes", "wrap", "create"}})
+	other := newPKCS11Program(t, members, fsm.SigningClient{Name: "other", Keys: []string{"master", "late"}, Rights: []string{"aes", "wrap", "create"}})
 	all := enroll("all", "derive", "aes", "wrap", "create")
 	earlier := enroll("earlier", "sign", "decrypt", "aes")
 
@@ -209,7 +208,7 @@ func TestClientsLackTheDomainKey(t *testing.T) {
 	m := newCluster(t, 1)[0]
 	saved(t, m)
 	newDomain(t, m)
-	terms := cluster.SigningClient{Name: "all", Slot: vault, Rights: []string{"aes", "wrap", "create"}}
+	terms := fsm.SigningClient{Name: "all", Slot: vault, Rights: []string{"aes", "wrap", "create"}}
 	p := pkcs11Program{t, p11clienttest.Enroll(t, m.Cluster, m.Remote, terms), m}
 	domain := keyforms.Fingerprint(listed(t, tokenIn(t, m, vault), hsm.DomainKey))
 	own := granted(p, p11client.OpGenerate, p11client.Generate{Type: p11client.AES, Bits: 256, Usage: p11client.UseEncrypt, Temporary: true})[0].Ref

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -98,7 +97,7 @@ func TestTakeLegacyToken(t *testing.T) {
 
 	// Where the slot is there already and automatic, keys would go to the others at once.
 	waitFor(t, one, "root-ca", "node1", coverage.Present)
-	if err := one.Sync.SetPolicy(ctx, console, "LegacyCA", cluster.SyncPolicy{Mode: fsm.Automatic}, nil); err != nil {
+	if err := one.Sync.SetPolicy(ctx, console, "LegacyCA", fsm.SyncPolicy{Mode: fsm.Automatic}, nil); err != nil {
 		t.Fatal(err)
 	}
 

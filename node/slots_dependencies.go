@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
@@ -17,7 +16,7 @@ import (
 func slotsDeps(m *Member) slots.Around {
 	return slots.Around{
 		CatchUp: m.replica.CatchUp, Module: m.node.module, Sealer: m.node.sealer, Identity: m.Identity, Keys: slotKeys{m}, Domains: slotDomains{m},
-		Wrapping: func(ctx context.Context, module, serial string) cluster.Wrapping {
+		Wrapping: func(ctx context.Context, module, serial string) fsm.Wrapping {
 			w := m.Modules.Wrapping(ctx, module, serial)
 			w.Relay = m.Backups.Relay(w)
 			return w
@@ -39,7 +38,7 @@ func (k slotKeys) DropImports(ctx context.Context, slot string) { k.m.Sync.DropI
 // slotDomains defers to the node's domains, which are created after its slots.
 type slotDomains struct{ m *Member }
 
-func (d slotDomains) NewOfficer(ctx context.Context, slot string, limit int) ([]byte, cluster.Officer, error) {
+func (d slotDomains) NewOfficer(ctx context.Context, slot string, limit int) ([]byte, fsm.Officer, error) {
 	return d.m.Domains.NewOfficer(ctx, slot, limit)
 }
 

@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -63,7 +62,7 @@ func TestKeptCode(t *testing.T) {
 				t.Fatal(err)
 			}
 
-			seat := func() cluster.Seat { return m.State().Slots["ManagementCA"].Seats["node1"] }
+			seat := func() fsm.Seat { return m.State().Slots["ManagementCA"].Seats["node1"] }
 			nodetest.Eventually(t, "the slot is open, and the cluster knows how", func() bool { return seat().State == fsm.Active && seat().Kept && seat().Mode == fsm.Manual })
 			for what, err := range map[string]error{
 				"a change of the code": m.Slots.ChangeCode(t.Context(), console, "ManagementCA", []byte(device.Code), []byte("0001:another code")),
@@ -84,7 +83,7 @@ func TestKeptCode(t *testing.T) {
 				}
 			}
 			m.Slots.AttestNow(t.Context(), "ManagementCA") // the seat then has the family of the device
-			if err := m.Sync.SetPolicy(t.Context(), console, "ManagementCA", cluster.SyncPolicy{Mode: fsm.Automatic, Seal: true}, nil); (err != nil) != (name != "nshield") {
+			if err := m.Sync.SetPolicy(t.Context(), console, "ManagementCA", fsm.SyncPolicy{Mode: fsm.Automatic, Seal: true}, nil); (err != nil) != (name != "nshield") {
 				t.Errorf("sealing keys: %v", err)
 			}
 

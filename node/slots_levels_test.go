@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
@@ -87,7 +86,7 @@ func TestLevelKeepsKeys(t *testing.T) {
 		t.Errorf("a new package: %v", err)
 	}
 
-	travellers(t, one, "demo", cluster.SyncPolicy{Mode: fsm.Automatic})
+	travellers(t, one, "demo", fsm.SyncPolicy{Mode: fsm.Automatic})
 	nodetest.Eventually(t, "coverage names the level", func() bool {
 		k := one.Keys.Coverage()
 		return len(k) == 1 && k[0].Nodes["node2"] == coverage.Missing && k[0].Ways["node2"] == coverage.WayBlocked && strings.Contains(k[0].Reasons["node2"], why)

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/keysync"
@@ -51,7 +50,7 @@ func TestSlotSync(t *testing.T) {
 	}
 	nodetest.Eventually(t, "both take part", func() bool { p, err := a.Sync.Policy("CA"); return err == nil && len(p.Takes) == 2 })
 
-	for what, bad := range map[string]cluster.SyncPolicy{
+	for what, bad := range map[string]fsm.SyncPolicy{
 		"an unknown mode":       {Mode: "sometimes"},
 		"no mode":               {},
 		"an unknown kind":       {Mode: fsm.Automatic, Types: []string{"DSA"}},
@@ -71,11 +70,11 @@ func TestSlotSync(t *testing.T) {
 		}
 	}
 
-	if err := a.Sync.SetPolicy(t.Context(), console, "nix", cluster.SyncPolicy{Mode: fsm.Automatic}, nil); !errors.Is(err, fsm.NotFound) {
+	if err := a.Sync.SetPolicy(t.Context(), console, "nix", fsm.SyncPolicy{Mode: fsm.Automatic}, nil); !errors.Is(err, fsm.NotFound) {
 		t.Errorf("no such slot: %v", err)
 	}
 
-	good := cluster.SyncPolicy{Mode: fsm.Automatic, Nodes: []string{"node2", "node1", "node2"}, Types: []string{"RSA", "EC", "RSA"}, Most: 7, Ready: 2, By: "mallory", Version: 99}
+	good := fsm.SyncPolicy{Mode: fsm.Automatic, Nodes: []string{"node2", "node1", "node2"}, Types: []string{"RSA", "EC", "RSA"}, Most: 7, Ready: 2, By: "mallory", Version: 99}
 	if err := b.Sync.SetPolicy(t.Context(), console, "CA", good, &p.Version); err != nil {
 		t.Fatal(err)
 	}

@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/slots"
@@ -53,7 +52,7 @@ func TestRefusedSlotIsUndone(t *testing.T) {
 				serial = token.Serial
 			}
 		}
-		seat := cluster.Seat{Module: "elsewhere", Serial: serial, Mode: fsm.Manual, State: fsm.Down}
+		seat := fsm.Seat{Module: "elsewhere", Serial: serial, Mode: fsm.Manual, State: fsm.Down}
 		if _, err := m.Cluster.Apply(ctx, &fsm.PutSeat{Slot: "other", Seat: seat}, console); err != nil {
 			t.Fatal(err)
 		}

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
@@ -42,7 +41,7 @@ func TestRemoveSlot(t *testing.T) {
 
 	newSlot(t, []*Member{m}, "CA", fsm.Generated)
 	newKey(t, m, "CA", ecKey("root-ca"))
-	if _, err := m.Cluster.Apply(ctx, &fsm.PutApp{App: fsm.App{Name: "ejbca", Slots: []string{"CA"}, Restart: cluster.Restart{Kind: fsm.RestartNone}}}, console); err != nil {
+	if _, err := m.Cluster.Apply(ctx, &fsm.PutApp{App: fsm.App{Name: "ejbca", Slots: []string{"CA"}, Restart: fsm.Restart{Kind: fsm.RestartNone}}}, console); err != nil {
 		t.Fatal(err)
 	}
 

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/access"
@@ -268,7 +267,7 @@ func TestLevelOutlivesTheSlot(t *testing.T) {
 	d.must(err)
 	nodetest.CatchUp(t, d.m, members[1])
 	newSlot(t, members[1:], "ca", fsm.Generated)
-	travellers(t, d.m, "ca", cluster.SyncPolicy{Mode: fsm.Automatic})
+	travellers(t, d.m, "ca", fsm.SyncPolicy{Mode: fsm.Automatic})
 	newKey(t, d.m, "ca", ecKey("root"))
 
 	heldBack := func() {
@@ -408,7 +407,7 @@ func TestOneAdministratorTakesTokensBack(t *testing.T) {
 	newSlot(t, []*Member{d.m}, "ca", fsm.Generated)
 	fp := d.key("ca", rootKey)
 	d.limit("ca", "admin")
-	travellers(t, d.m, "ca", cluster.SyncPolicy{Mode: fsm.OnApproval, Most: 7})
+	travellers(t, d.m, "ca", fsm.SyncPolicy{Mode: fsm.OnApproval, Most: 7})
 
 	serial := d.m.State().Slots["ca"].Seats["node1"].Serial
 	label := "ca"

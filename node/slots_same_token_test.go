@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/identity"
@@ -94,12 +93,12 @@ func TestOneTokenOfTwoNodes(t *testing.T) {
 		t.Errorf("the last copy: %v", err)
 	}
 
-	travellers(t, members[0], "demo", cluster.SyncPolicy{Mode: fsm.ByDevice})
+	travellers(t, members[0], "demo", fsm.SyncPolicy{Mode: fsm.ByDevice})
 	if _, err := members[0].Sync.Build(t.Context(), console, "demo", []string{"node3"}); err == nil || !strings.Contains(err.Error(), "copy the keys of this slot themselves") {
 		t.Errorf("a package where the device copies keys: %v", err)
 	}
 
-	travellers(t, members[0], "demo", cluster.SyncPolicy{Mode: fsm.Automatic})
+	travellers(t, members[0], "demo", fsm.SyncPolicy{Mode: fsm.Automatic})
 	waitFor(t, members[0], "ca", "node3", coverage.Present)
 	newKey(t, members[2], "demo", ecKey("other"))
 	waitFor(t, members[0], "other", "node1", coverage.Present)

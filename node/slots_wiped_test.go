@@ -5,7 +5,6 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -54,12 +53,12 @@ func TestWipedTokenGetsItsKeys(t *testing.T) {
 	t.Parallel()
 	r := newRetiring(t, 2)
 	deleted := r.make("deleted")[0]
-	travellers(t, r.members[0], "zones", cluster.SyncPolicy{Mode: fsm.Automatic})
+	travellers(t, r.members[0], "zones", fsm.SyncPolicy{Mode: fsm.Automatic})
 	r.program.Delete([]byte("deleted"))
 	r.gone(deleted)
 	r.takeAgain(t)
 
-	travellers(t, r.members[0], "zones", cluster.SyncPolicy{Mode: fsm.Automatic, Deletions: 5})
+	travellers(t, r.members[0], "zones", fsm.SyncPolicy{Mode: fsm.Automatic, Deletions: 5})
 	wiped := r.make("wiped")[0]
 	r.wipe(t)
 	if g := r.gone(wiped); !g.Due.IsZero() {

@@ -29,7 +29,7 @@ import (
 const ownerAct = "owner.make" // as the audit trail has it
 
 // ReplaceOwner puts the cluster under another owner: a key that is made here, or where poc is given, the one that has
-// made it elsewhere. It ends when the last node is certified; see cluster.State.Awaited.
+// made it elsewhere. It ends when the last node is certified; see fsm.State.Awaited.
 func (m *Member) ReplaceOwner(ctx context.Context, actor fsm.Actor, poc *x509.Certificate) error {
 	how := "a key on this node"
 	if poc != nil {

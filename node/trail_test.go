@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/audit"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -115,4 +114,4 @@ func TestTrailIsSignedAtTheEnd(t *testing.T) {
 	}
 }
 
-func newestEntry(s *cluster.State) fsm.Entry { return s.Audit[len(s.Audit)-1] }
+func newestEntry(s *fsm.State) fsm.Entry { return s.Audit[len(s.Audit)-1] }

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/dev/testenv"
@@ -16,7 +15,7 @@ import (
 )
 
 // travellers make keys of a slot travel by themselves.
-func travellers(t testing.TB, m *Member, label string, p cluster.SyncPolicy) {
+func travellers(t testing.TB, m *Member, label string, p fsm.SyncPolicy) {
 	t.Helper()
 	if _, err := m.Cluster.Apply(t.Context(), &fsm.SetSync{Slot: label, Sync: p}, console); err != nil {
 		t.Fatal(err)
@@ -51,21 +50,21 @@ func TestKeysTravel(t *testing.T) {
 	members := newCluster(t, 3)
 	newSlot(t, members, "demo", fsm.Generated)
 	newKey(t, members[0], "demo", ecKey("before"))
-	travellers(t, members[0], "demo", cluster.SyncPolicy{Mode: fsm.Automatic})
+	travellers(t, members[0], "demo", fsm.SyncPolicy{Mode: fsm.Automatic})
 	travelled(t, members, "demo", 1)
 	for i := range 5 {
 		newKey(t, members[0], "demo", ecKey(fmt.Sprintf("one-%d", i)))
 		newKey(t, members[1], "demo", ecKey(fmt.Sprintf("two-%d", i)))
 	}
 	travelled(t, members, "demo", 11)
-	sent := map[cluster.Pair]int{}
+	sent := map[fsm.Pair]int{}
 	for _, p := range members[0].State().Packages {
 		for node, r := range p.Receipts {
 			if r.Failed+r.Conflicts+r.Present > 0 {
 				t.Errorf("package %s on %s: %+v", p.ID, node, r)
 			}
 			for _, fp := range p.Keys {
-				sent[cluster.Pair{Key: fp, Node: node}]++
+				sent[fsm.Pair{Key: fp, Node: node}]++
 			}
 		}
 		if len(p.Refusals) > 0 {
@@ -89,10 +88,10 @@ func TestRemovedAndDestroyed(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 3)
 	newSlot(t, members, "demo", fsm.Manual)
-	travellers(t, members[0], "demo", cluster.SyncPolicy{Mode: fsm.Automatic, Seal: true})
+	travellers(t, members[0], "demo", fsm.SyncPolicy{Mode: fsm.Automatic, Seal: true})
 	one, two := newKey(t, members[0], "demo", ecKey("one")), newKey(t, members[0], "demo", ecKey("two"))
 	travelled(t, members, "demo", 2)
-	s := func() *cluster.State { return members[0].State() }
+	s := func() *fsm.State { return members[0].State() }
 	t.Run("sealed once all have them", func(t *testing.T) {
 		for _, m := range members {
 			nodetest.Eventually(t, m.Name()+" has sealed both keys", func() bool {
@@ -114,7 +113,7 @@ func TestRemovedAndDestroyed(t *testing.T) {
 		}
 	})
 	t.Run("removed by another program", func(t *testing.T) {
-		travellers(t, members[0], "demo", cluster.SyncPolicy{Mode: fsm.Automatic})
+		travellers(t, members[0], "demo", fsm.SyncPolicy{Mode: fsm.Automatic})
 		three := newKey(t, members[0], "demo", ecKey("three"))
 		fp := keyforms.Fingerprint(three)
 		nodetest.Eventually(t, "all have the third key", func() bool {
@@ -193,7 +192,7 @@ func TestPolicyChangedMeanwhile(t *testing.T) {
 	changing := "changing"
 	stop := func(step string) {
 		if next := at.Load(); next != nil && *next == step && at.CompareAndSwap(next, &changing) {
-			travellers(t, members[0], "demo", cluster.SyncPolicy{Mode: fsm.ByHand})
+			travellers(t, members[0], "demo", fsm.SyncPolicy{Mode: fsm.ByHand})
 			at.Store(nil)
 		}
 	}
@@ -201,13 +200,13 @@ func TestPolicyChangedMeanwhile(t *testing.T) {
 	newSlot(t, members, "demo", fsm.Manual)
 	for i, step := range []string{"build: kept", "build: recorded"} {
 		at.Store(&step)
-		travellers(t, members[0], "demo", cluster.SyncPolicy{Mode: fsm.Automatic})
+		travellers(t, members[0], "demo", fsm.SyncPolicy{Mode: fsm.Automatic})
 		newKey(t, members[0], "demo", ecKey(step))
 		nodetest.Eventually(t, "the policy is changed at "+step, func() bool { return at.Load() == nil })
 		if step == "build: kept" { // afterwards the receiver may be quicker
 			waitFor(t, members[1], step, "node2", coverage.Missing)
 		}
-		travellers(t, members[0], "demo", cluster.SyncPolicy{Mode: fsm.Automatic})
+		travellers(t, members[0], "demo", fsm.SyncPolicy{Mode: fsm.Automatic})
 		travelled(t, members, "demo", i+1)
 	}
 }

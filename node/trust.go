@@ -11,7 +11,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
@@ -38,7 +37,7 @@ func (t *Trust) Set(ctx context.Context, actor fsm.Actor, trusting, trusted stri
 
 // believe returns the identity key that a member is registered with, if its certificate is good now: made by
 // this cluster's owner key, and within its time.
-func (t *Trust) believe(n cluster.Node, now time.Time) (*ecdsa.PublicKey, error) {
+func (t *Trust) believe(n fsm.Node, now time.Time) (*ecdsa.PublicKey, error) {
 	proving <- struct{}{}
 	defer func() { <-proving }()
 	pic, err := x509.ParseCertificate(n.Identity)
@@ -54,7 +53,7 @@ func (t *Trust) believe(n cluster.Node, now time.Time) (*ecdsa.PublicKey, error)
 
 // keyNamed returns the key with the thumbprint kid, if the member has it now, or had it before. The latter is good
 // for what it has signed then and this cluster has kept since.
-func (t *Trust) keyNamed(n cluster.Node, kid string, now time.Time) (key *ecdsa.PublicKey, past bool, err error) {
+func (t *Trust) keyNamed(n fsm.Node, kid string, now time.Time) (key *ecdsa.PublicKey, past bool, err error) {
 	if key, err = t.believe(n, now); err != nil {
 		return nil, false, err
 	}

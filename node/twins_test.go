@@ -5,7 +5,6 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -26,7 +25,7 @@ func testOtherAttributes(t *testing.T, a, b *Member) {
 			}
 		}
 	})
-	if _, err := a.Cluster.Apply(t.Context(), &fsm.RecordPackage{Package: cluster.Package{ID: h.ID, Slot: "demo", Receivers: []string{"node2"}, Keys: []string{keyforms.Fingerprint(made)},
+	if _, err := a.Cluster.Apply(t.Context(), &fsm.RecordPackage{Package: fsm.Package{ID: h.ID, Slot: "demo", Receivers: []string{"node2"}, Keys: []string{keyforms.Fingerprint(made)},
 		SHA256: acts.DigestHex(file), Size: int64(len(file)), Expires: h.Expires}}, console); err != nil {
 		t.Fatal(err)
 	}

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access"
 	"github.com/keyferry/keyferry/internal/access/explain"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -25,9 +24,9 @@ func TestWhoCanUse(t *testing.T) {
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
 	a.slot(t, "CA", fsm.Generated)
-	sofie := a.colleague(t, "sofie", cluster.RoleGrant{Role: fsm.SecurityOfficer})
-	carl := a.colleague(t, "carl", cluster.RoleGrant{Role: fsm.CryptoOfficer})
-	vera := a.colleague(t, "vera", cluster.RoleGrant{Role: fsm.Auditor})
+	sofie := a.colleague(t, "sofie", fsm.RoleGrant{Role: fsm.SecurityOfficer})
+	carl := a.colleague(t, "carl", fsm.RoleGrant{Role: fsm.CryptoOfficer})
+	vera := a.colleague(t, "vera", fsm.RoleGrant{Role: fsm.Auditor})
 	api := newSocket(t, a.web)
 	carl.follow(carl.post("/slots/CA/new-key", "label", "root", "type", issuing.DefaultType)).wants(t, http.StatusOK, "The key root was created")
 	fp := a.fingerprint(t, "root")
@@ -44,7 +43,7 @@ func TestWhoCanUse(t *testing.T) {
 
 	// The record with which a restore begins stands in for a whole one.
 	a.slot(t, "test", fsm.Generated)
-	a.colleague(t, "tess", cluster.RoleGrant{Role: fsm.CryptoOfficer, Slots: []string{"test"}})
+	a.colleague(t, "tess", fsm.RoleGrant{Role: fsm.CryptoOfficer, Slots: []string{"test"}})
 	restore := acts.Act{Permission: fsm.MaySynchronize, Name: "backup.restore", Object: "slot/test", Key: fsm.ActKey{Fingerprint: fp, Label: "root"}}
 	_, err := a.Cluster.Apply(t.Context(), restore.Begin(fsm.NewID()), fsm.Actor{Kind: fsm.ByAccount, Name: "carl"})
 	if httperr.Approval(err) == "" {
@@ -107,9 +106,9 @@ func TestWhatStaysBehind(t *testing.T) {
 	}
 
 	alice := a.loggedIn(t)
-	carl := a.colleague(t, "carl", cluster.RoleGrant{Role: fsm.CryptoOfficer})
+	carl := a.colleague(t, "carl", fsm.RoleGrant{Role: fsm.CryptoOfficer})
 	api := newSocket(t, a.web)
-	a.colleague(t, "sofie", cluster.RoleGrant{Role: fsm.SecurityOfficer})
+	a.colleague(t, "sofie", fsm.RoleGrant{Role: fsm.SecurityOfficer})
 	a.slot(t, "CA", fsm.Manual)
 	a.slot(t, "vault", fsm.Generated)
 	a.slot(t, "spare", fsm.Generated)
@@ -121,7 +120,7 @@ func TestWhatStaysBehind(t *testing.T) {
 	eventually(t, "the key is listed", func() bool { return a.State().Keys["CA"]["node1"].Keys[key.Fingerprint].Use == fsm.UseCA })
 	apply(&fsm.SetPartition{Slot: "CA", Uses: []string{fsm.UseNewCA}, Accounts: fsm.SelectedAccounts, Selected: []string{"carl"}})
 
-	apply(&fsm.PutApp{App: fsm.App{Name: "ejbca", Slots: []string{"CA"}, Nodes: []string{}, Restart: cluster.Restart{Kind: fsm.RestartNone}}})
+	apply(&fsm.PutApp{App: fsm.App{Name: "ejbca", Slots: []string{"CA"}, Nodes: []string{}, Restart: fsm.Restart{Kind: fsm.RestartNone}}})
 	alice.follow(alice.post("/applications/ejbca/remove", "name", "ejbca")).wants(t, http.StatusOK, "keeps any authentication code that it got for slot CA")
 
 	left, err := a.Slots.Remove(t.Context(), root, "CA", true)
@@ -149,7 +148,7 @@ func TestWhatStaysBehind(t *testing.T) {
 	request := carl.post(page+"/recover", "slot", "spare").location()
 	alice.get(request).wants(t, http.StatusOK, "Slot spare takes over the purposes and accounts", "to be put into slot spare")
 	alice.approves(request)
-	apply(&fsm.PutApp{App: fsm.App{Name: "reader", Slots: []string{"spare"}, Nodes: []string{}, Restart: cluster.Restart{Kind: fsm.RestartNone}, Delivery: fsm.Delivery{Kind: fsm.DeliverFile}}})
+	apply(&fsm.PutApp{App: fsm.App{Name: "reader", Slots: []string{"spare"}, Nodes: []string{}, Restart: fsm.Restart{Kind: fsm.RestartNone}, Delivery: fsm.Delivery{Kind: fsm.DeliverFile}}})
 
 	for name, b := range map[string]*browser{"alice": alice, "carl": carl} {
 		r := b.get(request)

@@ -15,7 +15,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -30,14 +29,14 @@ import (
 func tokenRows(now time.Time, text string) []peoplepages.TokenRow {
 	return []peoplepages.TokenRow{
 		peoplepages.NewTokenRow(authn.Token{ID: text + ".0123abcd", Name: text, Created: now, Expires: now.Add(time.Hour),
-			Current: []cluster.RoleGrant{{Role: fsm.Auditor}, {Role: fsm.CryptoOfficer, Slots: []string{text, "b"}}}}),
+			Current: []fsm.RoleGrant{{Role: fsm.Auditor}, {Role: fsm.CryptoOfficer, Slots: []string{text, "b"}}}}),
 		peoplepages.NewTokenRow(authn.Token{ID: "old.0123abcd", Name: "old", Created: now.Add(-48 * time.Hour), Expires: now.Add(-time.Hour), Expired: true}),
 		peoplepages.NewTokenRow(authn.Token{ID: "new.0123abcd", Name: "new", Created: now, Expires: now.Add(time.Hour), Pending: true}),
 	}
 }
 
 func tokenPages(v *situation.Situation, text string) []base.Page {
-	account := fsm.Account{Roles: []cluster.RoleGrant{{Role: fsm.SecurityOfficer}, {Role: fsm.CryptoOfficer}, {Role: fsm.CryptoUser, Slots: []string{text}}}}
+	account := fsm.Account{Roles: []fsm.RoleGrant{{Role: fsm.SecurityOfficer}, {Role: fsm.CryptoOfficer}, {Role: fsm.CryptoUser, Slots: []string{text}}}}
 	wrong := failed("token", text)
 	wrong.Fail("roles", "%s", text)
 	row := tokenRows(v.Now, text)[0]
@@ -97,7 +96,7 @@ func TestTokenPages(t *testing.T) {
 	a.administrator(t)
 	a.slot(t, "payments", fsm.Generated)
 	alice := a.loggedIn(t)
-	carl := a.colleague(t, "carl", cluster.RoleGrant{Role: fsm.CryptoOfficer})
+	carl := a.colleague(t, "carl", fsm.RoleGrant{Role: fsm.CryptoOfficer})
 	create := func(b *browser, name string, more ...string) reply {
 		return b.post("/account/tokens", append([]string{"name", name, "days", "30", "role", fsm.CryptoOfficer}, more...)...)
 	}
@@ -192,8 +191,8 @@ func TestTokenPages(t *testing.T) {
 
 	t.Run("policy", func(t *testing.T) {
 		a.unhurried()
-		a.colleague(t, "sam", cluster.RoleGrant{Role: fsm.SecurityOfficer})
-		a.colleague(t, "sue", cluster.RoleGrant{Role: fsm.SecurityOfficer})
+		a.colleague(t, "sam", fsm.RoleGrant{Role: fsm.SecurityOfficer})
+		a.colleague(t, "sue", fsm.RoleGrant{Role: fsm.SecurityOfficer})
 		if _, err := a.Cluster.Apply(t.Context(), &fsm.SetPolicy{Act: "account.put", Needs: 1, Role: fsm.SecurityOfficer}, root); err != nil {
 			t.Fatal(err)
 		}

@@ -18,7 +18,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/metrics"
@@ -99,7 +98,7 @@ func alertCases() []alertCase {
 			})
 		}, []string{`KeysNotListed name="Slot01",node="node2"`, `StatusProblem kind="report_overdue",node="node2"`}},
 		{"disk", func(v s) { pagetest.ChangeHealth(v, "node3", func(n *acts.Seen) { n.Health.DiskFull = true }) }, []string{`StatusProblem kind="disk_full",node="node3"`}},
-		{"undelivered", func(v s) { v.Failing = []cluster.NoticeRecipient{{Name: "chat", Failures: 5}} }, []string{`StatusProblem kind="` + notify.KindRecipient + `"`}},
+		{"undelivered", func(v s) { v.Failing = []fsm.NoticeRecipient{{Name: "chat", Failures: 5}} }, []string{`StatusProblem kind="` + notify.KindRecipient + `"`}},
 		{"swap", func(v s) { v.Swappable = "it is on" }, []string{`StatusWarning kind="swap",node="node1"`}},
 
 		{"never-backed-up", func(v s) { v.State.Backup = fsm.Backup{} }, []string{"BackupMissing", "BackupIncomplete"}},

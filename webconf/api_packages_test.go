@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/web/authn"
@@ -33,10 +32,10 @@ func TestKeysWithSlotTokens(t *testing.T) {
 	a.slot(t, "other", fsm.Generated)
 	a.slot(t, "payments", fsm.Generated)
 	b.slot(t, "payments", fsm.Generated)
-	a.colleague(t, "carl", cluster.RoleGrant{Role: fsm.CryptoOfficer})
+	a.colleague(t, "carl", fsm.RoleGrant{Role: fsm.CryptoOfficer})
 
 	clientsFor := func(slot string) (onA, onB *api.Client) {
-		req := authn.TokenRequest{Name: slot, Roles: []cluster.RoleGrant{{Role: fsm.CryptoOfficer, Slots: []string{slot}}}}
+		req := authn.TokenRequest{Name: slot, Roles: []fsm.RoleGrant{{Role: fsm.CryptoOfficer, Slots: []string{slot}}}}
 		_, secret, err := authn.CreateToken(ctx, a.Cluster, fsm.Actor{Kind: fsm.ByAccount, Name: "carl"}, req, time.Now())
 		if err != nil {
 			t.Fatal(err)

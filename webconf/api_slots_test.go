@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/web/authn"
@@ -19,9 +18,9 @@ func TestTokenForOneSlot(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
-	a.colleague(t, "carl", cluster.RoleGrant{Role: fsm.CryptoOfficer})
+	a.colleague(t, "carl", fsm.RoleGrant{Role: fsm.CryptoOfficer})
 	a.slot(t, "own", fsm.Manual)
-	request := authn.TokenRequest{Name: "ci", Roles: []cluster.RoleGrant{{Role: fsm.CryptoOfficer, Slots: []string{"own"}}}}
+	request := authn.TokenRequest{Name: "ci", Roles: []fsm.RoleGrant{{Role: fsm.CryptoOfficer, Slots: []string{"own"}}}}
 	_, secret, err := authn.CreateToken(t.Context(), a.Cluster, fsm.Actor{Kind: fsm.ByAccount, Name: "carl"}, request, time.Now())
 	if err != nil {
 		t.Fatal(err)

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -320,7 +319,7 @@ func apiImportTest(t *testing.T, one, two *socket, digest, file string) {
 
 func apiAppsTest(t *testing.T, s *socket) {
 	t.Helper()
-	app := fsm.App{Name: "ejbca", Slots: []string{"a/b c"}, Restart: cluster.Restart{Kind: fsm.RestartCommand, Target: "restart-ok"}}
+	app := fsm.App{Name: "ejbca", Slots: []string{"a/b c"}, Restart: fsm.Restart{Kind: fsm.RestartCommand, Target: "restart-ok"}}
 	var got fsm.App
 	s.ask(put, "/applications/ejbca", app, http.StatusOK, &got)
 	if got.Name != "ejbca" || got.Restart.Target != "restart-ok" {

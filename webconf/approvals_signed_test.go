@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node"
 )
@@ -21,10 +20,10 @@ func TestSignedApprovalInABrowser(t *testing.T) {
 	})[0]
 
 	a.administrator(t)
-	officer := cluster.RoleGrant{Role: fsm.SecurityOfficer}
-	bob := a.colleague(t, "bob", officer, cluster.RoleGrant{Role: fsm.CryptoOfficer})
+	officer := fsm.RoleGrant{Role: fsm.SecurityOfficer}
+	bob := a.colleague(t, "bob", officer, fsm.RoleGrant{Role: fsm.CryptoOfficer})
 	emil := a.colleague(t, "emil", officer)
-	if err := a.Apps.Put(t.Context(), root, fsm.App{Name: "ejbca", Slots: []string{}, Nodes: []string{}, Restart: cluster.Restart{Kind: fsm.RestartNone}}, nil); err != nil {
+	if err := a.Apps.Put(t.Context(), root, fsm.App{Name: "ejbca", Slots: []string{}, Nodes: []string{}, Restart: fsm.Restart{Kind: fsm.RestartNone}}, nil); err != nil {
 		t.Fatal(err)
 	}
 	bob.post("/policies", "act", "app.remove", "needs", "1", "role", fsm.SecurityOfficer, "signed", "yes").
@@ -42,7 +41,7 @@ func TestSignedApprovalInABrowser(t *testing.T) {
 
 	// A policy needs somebody to spare, so another officer has a passkey, too.
 	dora := a.colleague(t, "dora", officer)
-	device := cluster.Passkey{ID: []byte("dora's"), Key: a.State().Accounts[testAccount].Passkeys[0].Key, Name: "red key"}
+	device := fsm.Passkey{ID: []byte("dora's"), Key: a.State().Accounts[testAccount].Passkeys[0].Key, Name: "red key"}
 	if _, err := a.Cluster.Apply(t.Context(), &fsm.AddPasskey{Name: "dora", Passkey: device}, fsm.Actor{Kind: fsm.ByAccount, Name: "dora"}); err != nil {
 		t.Fatal(err)
 	}
@@ -67,7 +66,7 @@ func TestSignedApprovalInABrowser(t *testing.T) {
 
 	// A passkey for somebody who approves takes approvals as well.
 	bob.get("/policies").wants(t, http.StatusOK, "signed with passkeys")
-	if _, err := a.Cluster.Apply(t.Context(), &fsm.AddPasskey{Name: "emil", Passkey: cluster.Passkey{ID: []byte("emil's"), Key: device.Key, Name: "x"}},
+	if _, err := a.Cluster.Apply(t.Context(), &fsm.AddPasskey{Name: "emil", Passkey: fsm.Passkey{ID: []byte("emil's"), Key: device.Key, Name: "x"}},
 		fsm.Actor{Kind: fsm.ByAccount, Name: "emil"}); err == nil || !strings.Contains(err.Error(), "needs the approval") {
 		t.Errorf("a passkey for an approver: %v", err)
 	}

@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/approvals"
@@ -25,7 +24,7 @@ func weakHash() string {
 }
 
 // colleague makes a person with the password of the tests, at a hash that costs nothing, and logs them in.
-func (a *appliance) colleague(t testing.TB, name string, roles ...cluster.RoleGrant) *browser {
+func (a *appliance) colleague(t testing.TB, name string, roles ...fsm.RoleGrant) *browser {
 	t.Helper()
 	if _, err := a.Cluster.Apply(t.Context(), &fsm.PutAccount{Name: name, Roles: roles, Hash: weakHash(), New: true}, root); err != nil {
 		t.Fatal(err)
@@ -55,10 +54,10 @@ func TestApprovals(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
-	alice, officer := a.loggedIn(t), cluster.RoleGrant{Role: fsm.SecurityOfficer}
-	bob, dora := a.colleague(t, "bob", officer), a.colleague(t, "dora", cluster.RoleGrant{Role: fsm.Auditor})
+	alice, officer := a.loggedIn(t), fsm.RoleGrant{Role: fsm.SecurityOfficer}
+	bob, dora := a.colleague(t, "bob", officer), a.colleague(t, "dora", fsm.RoleGrant{Role: fsm.Auditor})
 	for _, name := range []string{"ejbca", "nginx"} {
-		if err := a.Apps.Put(t.Context(), root, fsm.App{Name: name, Slots: []string{}, Nodes: []string{}, Restart: cluster.Restart{Kind: fsm.RestartNone}}, nil); err != nil {
+		if err := a.Apps.Put(t.Context(), root, fsm.App{Name: name, Slots: []string{}, Nodes: []string{}, Restart: fsm.Restart{Kind: fsm.RestartNone}}, nil); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -145,7 +144,7 @@ func apiApprovalsTest(t *testing.T, a *appliance, s *socket, bob, alice *browser
 			t.Errorf("%s: %d", bad, r.status)
 		}
 	}
-	var policies []cluster.Policy
+	var policies []fsm.Policy
 	s.ask(put, "/policies/account.reset", map[string]any{"needs": 1, "role": fsm.SecurityOfficer}, http.StatusOK, &policies)
 	if len(policies) != 2 {
 		t.Errorf("policies: %+v", policies)
@@ -219,7 +218,7 @@ func TestApprovedIsDone(t *testing.T) {
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
 	alice := a.loggedIn(t)
-	bob := a.colleague(t, "bob", cluster.RoleGrant{Role: fsm.SecurityOfficer})
+	bob := a.colleague(t, "bob", fsm.RoleGrant{Role: fsm.SecurityOfficer})
 	if err := a.Slots.Create(t.Context(), root, slots.NewSlot{Label: "CA", Mode: fsm.Generated}); err != nil {
 		t.Fatal(err)
 	}

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/audit"
@@ -37,7 +36,7 @@ func TestExportAudit(t *testing.T) {
 	}
 	b.post("/audit/export", "since", "yesterday").wants(t, http.StatusBadRequest)
 	root := fsm.Actor{Kind: fsm.ByConsole, Name: "root"}
-	officer, user := []cluster.RoleGrant{{Role: fsm.SecurityOfficer}}, []cluster.RoleGrant{{Role: fsm.CryptoUser}}
+	officer, user := []fsm.RoleGrant{{Role: fsm.SecurityOfficer}}, []fsm.RoleGrant{{Role: fsm.CryptoUser}}
 	if _, err := a.Accounts.Add(t.Context(), root, people.NewPerson{Name: "sonja", Roles: officer}); err != nil {
 		t.Fatal(err)
 	}

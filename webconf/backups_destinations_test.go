@@ -10,7 +10,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/peer/outbound"
@@ -30,7 +29,7 @@ func destinationPages(text string) []base.Page {
 	return []base.Page{
 		backuppages.TrialsPage([]backups.Trial{{Target: "s3", Address: text, Steps: steps, Left: text}, {Target: "nas", Address: "/mnt/nas", Good: true, Steps: steps[:1]}}),
 		{Name: "destinations", Title: "Destinations", Nav: paths.Destinations, Data: backuppages.DestinationViews(
-			&cluster.State{Destinations: map[string]fsm.Destination{"vault": {Name: "vault", Address: text, PublicKey: text}}},
+			&fsm.State{Destinations: map[string]fsm.Destination{"vault": {Name: "vault", Address: text, PublicKey: text}}},
 			[]outbound.Fixed{{Name: "nas", Address: text}}, []situation.BackupRow{{Node: "node1", BackupRun: fsm.BackupRun{Target: "local", Error: text},
 				Mark: words.Mark{Tone: words.Bad, Icon: "bad", Word: "Failed"}},
 				{Node: "node2", BackupRun: fsm.BackupRun{Target: "vault", Address: "/mnt/other"}, Mark: words.Mark{Tone: words.Bad, Icon: "bad", Word: "Failed"}}})},

@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node"
@@ -61,7 +60,7 @@ func TestBackupOffers(t *testing.T) {
 
 	a.administrator(t)
 	alice := a.loggedIn(t)
-	uma := a.colleague(t, "uma", cluster.RoleGrant{Role: fsm.CryptoUser})
+	uma := a.colleague(t, "uma", fsm.RoleGrant{Role: fsm.CryptoUser})
 	a.slot(t, "ca", fsm.Manual)
 	app := a.application(t, "ca")
 	fixed := ecKey("fixed")

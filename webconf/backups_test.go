@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/change"
 	"github.com/keyferry/keyferry/internal/backups/restoreflow"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -38,19 +37,19 @@ func backupPages(v *situation.Situation, text string) (list []base.Page) {
 		{Target: "new"},
 	}
 	full := plain
-	full.Backup = fsm.Backup{Code: cluster.RecoveryCode{Public: []byte{1}, Set: v.Now, By: "account/" + text}, Runs: map[string][]fsm.BackupRun{"node1": runs},
-		After: &cluster.Restored{Time: v.Now.Add(time.Hour), By: "console/" + text, From: "node1", Made: v.Now, Closed: []string{text}}}
+	full.Backup = fsm.Backup{Code: fsm.RecoveryCode{Public: []byte{1}, Set: v.Now, By: "account/" + text}, Runs: map[string][]fsm.BackupRun{"node1": runs},
+		After: &fsm.Restored{Time: v.Now.Add(time.Hour), By: "console/" + text, From: "node1", Made: v.Now, Closed: []string{text}}}
 	full.Backup.Drills = []fsm.Drill{{ID: "drill-1", Node: "node1", Time: v.Now, By: "account/" + text, From: "node1", Made: v.Now, Proved: 1}, {ID: "drill-2", Node: "node2", Time: v.Now, By: "console/root", From: "node1", Failed: 1, Absent: 1}}
-	full.Accounts = map[string]fsm.Account{text: {Name: text, FullName: text, Disabled: true, Roles: []cluster.RoleGrant{{Role: fsm.Auditor}}}}
+	full.Accounts = map[string]fsm.Account{text: {Name: text, FullName: text, Disabled: true, Roles: []fsm.RoleGrant{{Role: fsm.Auditor}}}}
 	good := full
 
 	good.Backup.Code.Owner = fsm.CertificateHash(v.State.Cluster.Owner)
 	good.Backup.After = nil
-	for _, s := range []*cluster.State{&plain, &full, &good} {
+	for _, s := range []*fsm.State{&plain, &full, &good} {
 		one := *v
 		one.State = s
 		choice := base.NewNodeChoice(&one, "now", func(string) base.NodeOffer { return base.NodeOffer{Selected: true} })
-		list = append(list, backuppages.BackupsPageOf(&one, &cluster.Restorers{Needed: []string{"alice"}, Instead: []string{"bob"}}, choice, listing.Request{}, nil), backuppages.BackupsPageOf(&one, &cluster.Restorers{Needed: []string{"alice"}, Instead: []string{"bob"}}, choice, listing.Request{}, failed("plan", text)),
+		list = append(list, backuppages.BackupsPageOf(&one, &fsm.Restorers{Needed: []string{"alice"}, Instead: []string{"bob"}}, choice, listing.Request{}, nil), backuppages.BackupsPageOf(&one, &fsm.Restorers{Needed: []string{"alice"}, Instead: []string{"bob"}}, choice, listing.Request{}, failed("plan", text)),
 			backuppages.DrillPageOf(backuppages.DrillView{List: backuppages.DrillList(listing.Request{}, s)}, nil),
 			base.Page{Name: "closed", Title: "Accounts", Nav: "/backups", Data: backuppages.NewDisabledAccountsView(s)})
 	}
@@ -107,7 +106,7 @@ func restorePages(text string) (list []base.Page) {
 	same.SameHSM = true
 	same.Slots = []string{text}
 	same.Approval = &restore.Approval{Needs: 1, Role: fsm.Auditor}
-	same.Restorers = cluster.Restorers{Needed: []string{text, "b", "c"}, Instead: []string{text}, Beyond: []string{text}}
+	same.Restorers = fsm.Restorers{Needed: []string{text, "b", "c"}, Instead: []string{text}, Beyond: []string{text}}
 	same.Clients = []string{text}
 	obstacle.Obstacle = text
 	files := []restoreflow.File{{Name: text, Node: text, Created: v.Created}}
@@ -133,7 +132,7 @@ func TestBackupsByPages(t *testing.T) {
 	a := newCluster(t, 1, func(c *node.Config) { c.Backups = []backups.Target{{Name: "nas", Directory: nas}} })[0]
 	a.administrator(t)
 	b := a.loggedIn(t)
-	a.colleague(t, "bob", cluster.RoleGrant{Role: fsm.CryptoOfficer})
+	a.colleague(t, "bob", fsm.RoleGrant{Role: fsm.CryptoOfficer})
 	b.get("/alerts").wants(t, http.StatusOK, "There are no backups of this cluster")
 	b.get("/backups").wants(t, http.StatusOK, "Create recovery code")
 

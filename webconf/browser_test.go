@@ -19,7 +19,6 @@ import (
 
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -228,8 +227,8 @@ func trouble(t *testing.T, nodes []*appliance) (made, waiting, imported string) 
 		}
 	}
 	for _, app := range []fsm.App{
-		{Name: "ejbca", Slots: []string{"ManagementCA", "IssuingCA-G2"}, Nodes: []string{}, Restart: cluster.Restart{Kind: fsm.RestartCommand, Target: "restart-ok"}},
-		{Name: "signserver", Slots: []string{"Timestamping"}, Nodes: []string{"node1", "node2"}, Restart: cluster.Restart{Kind: fsm.RestartCommand, Target: "restart-broken"}},
+		{Name: "ejbca", Slots: []string{"ManagementCA", "IssuingCA-G2"}, Nodes: []string{}, Restart: fsm.Restart{Kind: fsm.RestartCommand, Target: "restart-ok"}},
+		{Name: "signserver", Slots: []string{"Timestamping"}, Nodes: []string{"node1", "node2"}, Restart: fsm.Restart{Kind: fsm.RestartCommand, Target: "restart-broken"}},
 	} {
 		if app.Name == "ejbca" {
 			app.Delivery = fsm.Delivery{Kind: fsm.DeliverFile, Group: ownGroup(t), Mode: fsm.ModeGroup, Manual: true}
@@ -243,7 +242,7 @@ func trouble(t *testing.T, nodes []*appliance) (made, waiting, imported string) 
 			t.Fatalf("%s: %v", app.Name, err)
 		}
 	}
-	otto := people.NewPerson{Name: "otto", FullName: "Otto Normal", Roles: []cluster.RoleGrant{{Role: fsm.CryptoUser, Slots: []string{"ManagementCA", "Timestamping"}}, {Role: fsm.Auditor}}}
+	otto := people.NewPerson{Name: "otto", FullName: "Otto Normal", Roles: []fsm.RoleGrant{{Role: fsm.CryptoUser, Slots: []string{"ManagementCA", "Timestamping"}}, {Role: fsm.Auditor}}}
 	if _, err := first.Accounts.Add(t.Context(), root, otto); err != nil {
 		t.Fatal(err)
 	}
@@ -273,7 +272,7 @@ func trouble(t *testing.T, nodes []*appliance) (made, waiting, imported string) 
 // wantsApproval makes a policy, and a request that waits for somebody.
 func wantsApproval(t *testing.T, first *appliance) {
 	t.Helper()
-	first.colleague(t, "olga", cluster.RoleGrant{Role: fsm.SecurityOfficer}) // one officer alone cannot be under a policy
+	first.colleague(t, "olga", fsm.RoleGrant{Role: fsm.SecurityOfficer}) // one officer alone cannot be under a policy
 	if err := first.Approvals.SetPolicy(t.Context(), root, "node.remove", 1, fsm.SecurityOfficer, nil); err != nil {
 		t.Fatal(err)
 	}

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cards/cardworker"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/dev/pivcard"
@@ -28,7 +27,7 @@ func TestPINOfAnyCard(t *testing.T) {
 	a := nodes[0]
 	a.administrator(t)
 	officer := a.loggedIn(t)
-	user := a.colleague(t, "anna", cluster.RoleGrant{Role: fsm.CryptoUser})
+	user := a.colleague(t, "anna", fsm.RoleGrant{Role: fsm.CryptoUser})
 	r := cardRoom{a, t, readers}
 	admins := pivcard.NewYubiKey(t, pivcard.Firmware54)
 	other := pivcard.NewYubiKey(t, pivcard.Firmware54)

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/dev/pivcard"
@@ -85,7 +84,7 @@ func TestCardsInTheReader(t *testing.T) {
 	a.slot(t, "CA", fsm.Generated)
 	officer := a.loggedIn(t)
 	r := cardRoom{a, t, readers}
-	user := cluster.RoleGrant{Role: fsm.CryptoUser}
+	user := fsm.RoleGrant{Role: fsm.CryptoUser}
 	anna := a.colleague(t, "anna", user)
 	bert := a.colleague(t, "bert", user)
 	dora := a.colleague(t, "dora", user)
@@ -190,7 +189,7 @@ func TestCardsInTheReader(t *testing.T) {
 	}
 
 	// Under a policy, the card keeps its PIN until the hand-over is approved.
-	a.colleague(t, "vera", cluster.RoleGrant{Role: fsm.SecurityOfficer})
+	a.colleague(t, "vera", fsm.RoleGrant{Role: fsm.SecurityOfficer})
 	if _, err := a.Cluster.Apply(t.Context(), &fsm.SetPolicy{Act: "custody.put", Needs: 1, Role: fsm.SecurityOfficer}, root); err != nil {
 		t.Fatal(err)
 	}
@@ -203,7 +202,7 @@ func TestCardsInTheReader(t *testing.T) {
 	foreign := pivcard.NewCard(t, elliptic.P256(), pivcard.DefaultPIN)
 	r.insert(officer, base.PINPath, foreign).wants(t, http.StatusOK, "not registered in this cluster")
 	untouched(foreign, "an auditor", func() {
-		present(a.colleague(t, "otto", cluster.RoleGrant{Role: fsm.Auditor}), base.PINPath, foreign, "55667788", "new", "24494897", "again", "24494897").wants(t, http.StatusUnprocessableEntity, "No PIN was tried")
+		present(a.colleague(t, "otto", fsm.RoleGrant{Role: fsm.Auditor}), base.PINPath, foreign, "55667788", "new", "24494897", "again", "24494897").wants(t, http.StatusUnprocessableEntity, "No PIN was tried")
 	})
 	present(officer, base.PINPath, foreign, foreign.PIN(), "new", "24494897", "again", "24494897").wants(t, http.StatusSeeOther)
 	if berts.PIN() != "17320508" || foreign.PIN() != "24494897" {
@@ -302,7 +301,7 @@ func TestBackupCardsInTheReader(t *testing.T) {
 	uses(b.post(paths.Card(checks[2])+"/spare").location(), 0).wants(t, http.StatusConflict, "same share as another person")
 
 	// Nobody else tries PINs on a card for backups, and a custodian's software card stays marked.
-	bert := a.colleague(t, "bert", cluster.RoleGrant{Role: fsm.CryptoUser})
+	bert := a.colleague(t, "bert", fsm.RoleGrant{Role: fsm.CryptoUser})
 	path = bert.post("/account/cards", "password", testPassword).location()
 	bert.post(path, "inserted", points[2], "pin", "55667788").wants(t, http.StatusUnprocessableEntity, "No PIN was tried")
 	bert.follow(bert.post(path, "inserted", points[0], "pin", "31415926")).wants(t, http.StatusOK, "Software card Has no share yet")

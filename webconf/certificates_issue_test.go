@@ -18,7 +18,6 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/webconf/paths"
@@ -105,7 +104,7 @@ func TestApproversSeeTheCertificate(t *testing.T) {
 	t.Parallel()
 	a, ca := withRoot(t)
 	alice := a.loggedIn(t)
-	bob := a.colleague(t, "bob", cluster.RoleGrant{Role: fsm.SecurityOfficer})
+	bob := a.colleague(t, "bob", fsm.RoleGrant{Role: fsm.SecurityOfficer})
 	sign := paths.Certificate("CA", ca) + "/sign"
 	request := string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE REQUEST", Bytes: requestNamed(t, "www.example.com")}))
 	alice.post(sign, "request", request).wants(t, http.StatusUnprocessableEntity, "Nothing was signed: the request asks for a CA certificate")

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/keylist"
 	"github.com/keyferry/keyferry/internal/status/situation"
@@ -17,7 +16,7 @@ import (
 
 // keylessPage is the list of certificates where node1 has n certificates without a key in Slot01.
 func keylessPage(v *situation.Situation, text string, n int) base.Page {
-	inv := fsm.Inventory{Reported: v.Now, Keyless: cluster.Objects{Held: map[string]fsm.Datum{}}}
+	inv := fsm.Inventory{Reported: v.Now, Keyless: fsm.Objects{Held: map[string]fsm.Datum{}}}
 	for i := range n {
 		digest := fmt.Sprintf("%064x", i)
 		inv.Keyless.Held[digest] = fsm.Datum{Label: text, Subject: "CN=" + text, Digest: digest}
@@ -43,7 +42,7 @@ func TestKeylessPage(t *testing.T) {
 
 	v := pagetest.PlainSituation(2, 1, 0)
 	p := keylessPage(v, "partner", base.CoverageRows+2)
-	p.Permits = func(cluster.Permission, string) bool { return true }
+	p.Permits = func(fsm.Permission, string) bool { return true }
 	p.AddClusterData(v, p, p.Nav)
 	html, err := draw(views, p)
 	if err != nil {

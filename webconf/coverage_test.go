@@ -16,7 +16,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
@@ -45,7 +44,7 @@ func keyPages(v *situation.Situation, text string) []base.Page {
 	var list []base.Page
 	for _, d := range []coverage.KeyDetails{plain, full, stuck, accepted} {
 		view := keypages.NewKeyView(waitingFor(v, d), d)
-		view.Unmet = cluster.Unmet{Client: text, Attributes: []string{fsm.NotExtractable, text}, Sealable: true}
+		view.Unmet = fsm.Unmet{Client: text, Attributes: []string{fsm.NotExtractable, text}, Sealable: true}
 		list = append(list, base.Page{Name: "key", Title: "Key", Form: failed("accept", text), Nav: "/keys", Data: view})
 	}
 	return list

@@ -11,7 +11,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/node/signing"
@@ -137,12 +136,12 @@ func TestOffers(t *testing.T) {
 
 	nodes[1].slot(t, "theirs", fsm.Manual)
 	must(nil, nodes[1].Slots.Deactivate(t.Context(), root, "theirs"))
-	must(nil, a.Apps.Put(t.Context(), root, fsm.App{Name: "ejbca", Slots: []string{"mine"}, Restart: cluster.Restart{Kind: fsm.RestartSystemd, Target: "ejbca.service"}}, nil))
+	must(nil, a.Apps.Put(t.Context(), root, fsm.App{Name: "ejbca", Slots: []string{"mine"}, Restart: fsm.Restart{Kind: fsm.RestartSystemd, Target: "ejbca.service"}}, nil))
 	people := map[string]*browser{
-		"auditor":          a.colleague(t, "otto", cluster.RoleGrant{Role: fsm.Auditor}),
-		"crypto user":      a.colleague(t, "uma", cluster.RoleGrant{Role: fsm.CryptoUser}),
-		"crypto officer":   a.colleague(t, "carl", cluster.RoleGrant{Role: fsm.CryptoOfficer, Slots: []string{"mine"}}),
-		"security officer": a.colleague(t, "sofia", cluster.RoleGrant{Role: fsm.SecurityOfficer}),
+		"auditor":          a.colleague(t, "otto", fsm.RoleGrant{Role: fsm.Auditor}),
+		"crypto user":      a.colleague(t, "uma", fsm.RoleGrant{Role: fsm.CryptoUser}),
+		"crypto officer":   a.colleague(t, "carl", fsm.RoleGrant{Role: fsm.CryptoOfficer, Slots: []string{"mine"}}),
+		"security officer": a.colleague(t, "sofia", fsm.RoleGrant{Role: fsm.SecurityOfficer}),
 	}
 	must(nil, a.Approvals.SetPolicy(t.Context(), root, "node.remove", 1, fsm.SecurityOfficer, nil))
 	people["auditor"].get("/applications/ejbca").wants(t, http.StatusOK, "node1 cannot restart this application", "restart_units")

@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/node/issuing"
@@ -61,7 +60,7 @@ func TestRevokeInTheConsole(t *testing.T) {
 	t.Parallel()
 	a, ca := withRoot(t)
 	alice := a.loggedIn(t)
-	bob := a.colleague(t, "bob", cluster.RoleGrant{Role: fsm.SecurityOfficer})
+	bob := a.colleague(t, "bob", fsm.RoleGrant{Role: fsm.SecurityOfficer})
 	anyone := a.browser(t)
 	if r := alice.get("/slots/CA/new-key"); !strings.Contains(r.body, `value="ec-p384" selected`) {
 		t.Error("the form does not propose P-384 for a CA key")
@@ -141,7 +140,7 @@ func TestNodesSignListsAtOnce(t *testing.T) {
 	}
 
 	a := nodes[0]
-	_, err := a.Cluster.Apply(t.Context(), &fsm.SetSync{Slot: "CA", Sync: cluster.SyncPolicy{Mode: fsm.Automatic}}, root)
+	_, err := a.Cluster.Apply(t.Context(), &fsm.SetSync{Slot: "CA", Sync: fsm.SyncPolicy{Mode: fsm.Automatic}}, root)
 	key, other := a.Issuing.Create(t.Context(), root, "CA", issuing.NewKey{Label: "root"})
 	if err != nil || other != nil {
 		t.Fatal(err, other)
@@ -178,7 +177,7 @@ func TestNodesSignListsAtOnce(t *testing.T) {
 	}
 
 	// A node that lacks the CA's new name signs nothing. With automatic renewal, it would otherwise never stop.
-	_, err = a.Cluster.Apply(t.Context(), &fsm.SetSync{Slot: "CA", Sync: cluster.SyncPolicy{Mode: fsm.ByHand}}, root)
+	_, err = a.Cluster.Apply(t.Context(), &fsm.SetSync{Slot: "CA", Sync: fsm.SyncPolicy{Mode: fsm.ByHand}}, root)
 	st, other := a.Issuing.Status(t.Context(), "CA", key.Fingerprint)
 	if err != nil || other != nil {
 		t.Fatal(err, other)

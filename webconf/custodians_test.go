@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/custody"
@@ -74,7 +73,7 @@ func TestCustodianForms(t *testing.T) {
 	}
 	b.get("/activate").wants(t, http.StatusOK, "Authentication code of CA")
 	a.slot(t, "tls", fsm.Generated)
-	auditor, other := a.colleague(t, "dora", cluster.RoleGrant{Role: fsm.Auditor}), a.colleague(t, "otto", cluster.RoleGrant{Role: fsm.CryptoUser, Slots: []string{"tls"}})
+	auditor, other := a.colleague(t, "dora", fsm.RoleGrant{Role: fsm.Auditor}), a.colleague(t, "otto", fsm.RoleGrant{Role: fsm.CryptoUser, Slots: []string{"tls"}})
 	auditor.get("/activate").wants(t, http.StatusOK, "A crypto officer or a crypto user can activate them")
 	auditor.get(custody).wants(t, http.StatusOK, "Only a security officer can set or change custodians")
 	other.get("/activate").wants(t, http.StatusOK, "You do not have a role for this slot")

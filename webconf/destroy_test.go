@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/listing"
@@ -34,14 +33,14 @@ func destroyPages(v *situation.Situation, text string) (list []base.Page) {
 	for _, all := range [][]fsm.Destruction{{d, {Slot: "b", Key: fsm.Held{ID: "02", Type: "RSA 2048", Fingerprint: "cd34"}, Time: v.Now, By: "console/root"}}, {}} {
 		list = append(list, keypages.NewDestroyedPage(listing.Request{}, all))
 	}
-	gone := cluster.Vanished{Slot: text, Key: d.Key, Time: v.Now, Node: text}
+	gone := fsm.Vanished{Slot: text, Key: d.Key, Time: v.Now, Node: text}
 	absent := restore.AbsentKey{Slot: text, Key: k.Key, Why: text, Problem: text}
 	stored, destroyed := absent, absent
 	stored.Vanished, stored.Stored, stored.Outdated = &gone, text, true
 	stored.Backup = catalog.File{Node: text, Target: text, File: text, Created: v.Now}
 	destroyed.Destruction, destroyed.Escrow, destroyed.Backup = &d, true, catalog.File{Node: "node2", File: text}
 	return append(list, keypages.AbsentKeyPage(absent, nil), keypages.AbsentKeyPage(stored, failed("loss", text)), keypages.AbsentKeyPage(destroyed, nil),
-		keypages.NewVanishedPage(listing.Request{}, nil, nil), keypages.NewVanishedPage(listing.Request{}, []cluster.Vanished{gone}, failed("losses", text)))
+		keypages.NewVanishedPage(listing.Request{}, nil, nil), keypages.NewVanishedPage(listing.Request{}, []fsm.Vanished{gone}, failed("losses", text)))
 }
 
 // TestDestroyKey destroys a key of a real cluster by form, and another by the API.
@@ -50,7 +49,7 @@ func TestDestroyKey(t *testing.T) {
 	nodes := newCluster(t, 2)
 	a := nodes[0]
 	a.administrator(t)
-	alice, vera := a.loggedIn(t), a.colleague(t, "vera", cluster.RoleGrant{Role: fsm.Auditor})
+	alice, vera := a.loggedIn(t), a.colleague(t, "vera", fsm.RoleGrant{Role: fsm.Auditor})
 	for _, n := range nodes {
 		n.slot(t, "ca", fsm.Manual)
 	}

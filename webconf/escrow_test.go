@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/internal/status/situation"
@@ -51,9 +50,9 @@ func TestEscrowPages(t *testing.T) {
 	a.administrator(t)
 	a.slot(t, "CA", fsm.Generated)
 	a.slot(t, "vault", fsm.Generated)
-	sofie := a.colleague(t, "sofie", cluster.RoleGrant{Role: fsm.SecurityOfficer})
-	carl := a.colleague(t, "carl", cluster.RoleGrant{Role: fsm.CryptoOfficer})
-	vera := a.colleague(t, "vera", cluster.RoleGrant{Role: fsm.Auditor})
+	sofie := a.colleague(t, "sofie", fsm.RoleGrant{Role: fsm.SecurityOfficer})
+	carl := a.colleague(t, "carl", fsm.RoleGrant{Role: fsm.CryptoOfficer})
+	vera := a.colleague(t, "vera", fsm.RoleGrant{Role: fsm.Auditor})
 
 	sofie.get("/escrow").wants(t, http.StatusOK, "To do: Allow key escrow in a slot", "To do: Set a policy")
 	if _, err := a.Cluster.Apply(t.Context(), &fsm.SetPartition{Slot: "vault", Uses: []string{fsm.UseEscrow}, Accounts: fsm.AllAccounts}, root); err != nil {
@@ -103,9 +102,9 @@ func TestEscrowUnderPolicies(t *testing.T) {
 	a.administrator(t)
 	a.slot(t, "CA", fsm.Generated)
 	a.slot(t, "vault", fsm.Generated)
-	sofie := a.colleague(t, "sofie", cluster.RoleGrant{Role: fsm.SecurityOfficer})
-	carl := a.colleague(t, "carl", cluster.RoleGrant{Role: fsm.CryptoOfficer})
-	vera := a.colleague(t, "vera", cluster.RoleGrant{Role: fsm.Auditor})
+	sofie := a.colleague(t, "sofie", fsm.RoleGrant{Role: fsm.SecurityOfficer})
+	carl := a.colleague(t, "carl", fsm.RoleGrant{Role: fsm.CryptoOfficer})
+	vera := a.colleague(t, "vera", fsm.RoleGrant{Role: fsm.Auditor})
 
 	apply := func(cmd fsm.Command) {
 		t.Helper()

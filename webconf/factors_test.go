@@ -17,7 +17,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/web/authn"
 	"github.com/keyferry/keyferry/webconf/internal/pagetest"
@@ -274,7 +273,7 @@ func TestOthersLogin(t *testing.T) {
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
 	hash := a.State().Accounts[testAccount].Hash
-	bob := fsm.PutAccount{Name: "bob", Hash: hash, Roles: []cluster.RoleGrant{{Role: fsm.Auditor}}, New: true}
+	bob := fsm.PutAccount{Name: "bob", Hash: hash, Roles: []fsm.RoleGrant{{Role: fsm.Auditor}}, New: true}
 	if _, err := a.Cluster.Apply(t.Context(), &bob, root); err != nil {
 		t.Fatal(err)
 	}

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node"
@@ -241,7 +240,7 @@ func clusterWithForms(t *testing.T) *appliance {
 
 	a.administrator(t)
 	for _, name := range []string{"otto", "uma"} {
-		a.colleague(t, name, cluster.RoleGrant{Role: fsm.CryptoUser}).post("/account/custodian", "new", testPassphrase, "again", testPassphrase)
+		a.colleague(t, name, fsm.RoleGrant{Role: fsm.CryptoUser}).post("/account/custodian", "new", testPassphrase, "again", testPassphrase)
 	}
 
 	a.firstBackup(t)
@@ -261,7 +260,7 @@ func clusterWithForms(t *testing.T) *appliance {
 	must(nil, a.CRLs.Change(ctx, root, "mine", key.Fingerprint, issuing.CRLChange{On: new(true)}))
 	generate(t, a.application(t, "mine"), hsm.KeySpec{Type: "EC", Curve: "P-256", ID: []byte("stays"), Label: "stays", Usage: hsm.UseSign})
 	must(a.Signing.Add(ctx, root, signing.NewClient{Name: "theirs", Slot: "theirs"}))
-	must(nil, a.Apps.Put(ctx, root, fsm.App{Name: "ejbca", Slots: []string{"mine"}, Restart: cluster.Restart{Kind: fsm.RestartCommand, Target: "restart-ok"}}, nil))
+	must(nil, a.Apps.Put(ctx, root, fsm.App{Name: "ejbca", Slots: []string{"mine"}, Restart: fsm.Restart{Kind: fsm.RestartCommand, Target: "restart-ok"}}, nil))
 	a.sees(t, 4)
 	nodetest.Settle(t, a.Member, nodes[1].Member, nodes[2].Member)
 	return a

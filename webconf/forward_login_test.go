@@ -13,7 +13,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/peer/forward"
 	"github.com/keyferry/keyferry/node"
@@ -27,7 +26,7 @@ import (
 // TestForwardableRoutes: no route that must stay with the node of the login is forwardable.
 func TestForwardableRoutes(t *testing.T) {
 	never := regexp.MustCompile(`^/(on|results|login|logout|setup|account|people|new-person|approvals|policies|signing|cluster|activate|backups/(code|cards|accounts)|identity/(trust|keys/owner))\b`)
-	local := []cluster.Permission{base.Public, base.LoggedIn, fsm.MayApprove, fsm.MayManageAccounts}
+	local := []fsm.Permission{base.Public, base.LoggedIn, fsm.MayApprove, fsm.MayManageAccounts}
 	for _, r := range consoleRoutes() {
 		if r.Forwards() && (never.MatchString(r.Path) || slices.Contains(local, r.Permission)) {
 			t.Errorf("%s must not be forwarded", r.Key())
@@ -113,7 +112,7 @@ func (o oneLogin) selectedNodes(t *testing.T) {
 		t.Fatalf("seats: %v", seats)
 	}
 
-	o.one.colleague(t, "bob", cluster.RoleGrant{Role: fsm.SecurityOfficer}).get(mixed.location()).wants(t, http.StatusNotFound)
+	o.one.colleague(t, "bob", fsm.RoleGrant{Role: fsm.SecurityOfficer}).get(mixed.location()).wants(t, http.StatusNotFound)
 	if !slices.ContainsFunc(o.one.State().Audit, func(e fsm.Entry) bool {
 		return e.Act == fsm.NoteForwarded && e.Node == "node3" && e.Actor.Name == testAccount && strings.HasPrefix(e.Detail, "through node1: form /new-slot, from 127.0.0.1")
 	}) {
@@ -257,7 +256,7 @@ func (o oneLogin) pages(t *testing.T) {
 
 // packages carries a key from node2 to node3 without leaving node1.
 func (o oneLogin) packages(t *testing.T) {
-	o.apply(t, &fsm.SetSync{Slot: "payments", Sync: cluster.SyncPolicy{Mode: fsm.ByHand}})
+	o.apply(t, &fsm.SetSync{Slot: "payments", Sync: fsm.SyncPolicy{Mode: fsm.ByHand}})
 	generate(t, o.two.application(t, "payments"), ecKey("one"))
 	eventually(t, "a key can travel to node3", func() bool {
 		p, err := o.two.Sync.Plan("payments", []string{"node3"})
@@ -321,7 +320,7 @@ func (o oneLogin) backups(t *testing.T) {
 }
 
 func (o oneLogin) policy(t *testing.T) {
-	carol := o.one.colleague(t, "carol", cluster.RoleGrant{Role: fsm.SecurityOfficer})
+	carol := o.one.colleague(t, "carol", fsm.RoleGrant{Role: fsm.SecurityOfficer})
 	o.apply(t, &fsm.SetPolicy{Act: "slot.create", Needs: 1, Role: fsm.SecurityOfficer})
 	results := o.alice.post("/new-slot", selecting("slot", "/new-slot", "node1 node2", "label", "vault", "mode", fsm.Generated)...)
 	o.alice.follow(results).wants(t, http.StatusOK, "Done on 0 of 2 nodes", "node1 Waiting for approval", "node2 Waiting for approval", "one form runs")
@@ -361,7 +360,7 @@ func (o oneLogin) ask(t *testing.T, as fsm.Account, method, uri string) (forward
 }
 
 func (o oneLogin) logins(t *testing.T) {
-	roles := []cluster.RoleGrant{{Role: fsm.CryptoOfficer}}
+	roles := []fsm.RoleGrant{{Role: fsm.CryptoOfficer}}
 	for name, c := range map[string]struct {
 		change fsm.Command
 		reason string

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/web/authn"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -22,11 +21,11 @@ const sesame = "sesame-4711"
 // Who asks for every route, after somebody without a session.
 var hostileRoles = []struct {
 	name  string
-	roles []cluster.RoleGrant
+	roles []fsm.RoleGrant
 }{
-	{"so", []cluster.RoleGrant{{Role: fsm.SecurityOfficer}}},
-	{"co", []cluster.RoleGrant{{Role: fsm.CryptoOfficer}}},
-	{"auditor", []cluster.RoleGrant{{Role: fsm.Auditor}}},
+	{"so", []fsm.RoleGrant{{Role: fsm.SecurityOfficer}}},
+	{"co", []fsm.RoleGrant{{Role: fsm.CryptoOfficer}}},
+	{"auditor", []fsm.RoleGrant{{Role: fsm.Auditor}}},
 }
 
 // pathValues are what stands in the place of a path's parameters where a request is good.
@@ -108,7 +107,7 @@ func (h hostileCase) address(path string) string {
 }
 
 // cookieOf is the session of somebody who has these roles, whatever was done to their account before.
-func (a *appliance) cookieOf(t testing.TB, name string, roles []cluster.RoleGrant) string {
+func (a *appliance) cookieOf(t testing.TB, name string, roles []fsm.RoleGrant) string {
 	t.Helper()
 	if now, ok := a.State().Accounts[name]; !ok || now.Disabled || now.MustChange {
 		if ok {
@@ -270,4 +269,4 @@ func FuzzRequest(f *testing.F) {
 // unsendable is what no client gets into an address.
 var unsendable = regexp.MustCompile(`[\x00-\x20\x7f#]`)
 
-var everything = []cluster.RoleGrant{{Role: fsm.SecurityOfficer}, {Role: fsm.CryptoOfficer}}
+var everything = []fsm.RoleGrant{{Role: fsm.SecurityOfficer}, {Role: fsm.CryptoOfficer}}

@@ -12,7 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/api"
@@ -82,8 +81,8 @@ func TestIdentityPages(t *testing.T) {
 	a.administrator(t)
 	a.slot(t, "payments", fsm.Generated)
 	nodes[1].slot(t, "payments", fsm.Generated)
-	alice, bob := a.loggedIn(t), a.colleague(t, "bob", cluster.RoleGrant{Role: fsm.SecurityOfficer})
-	carl := a.colleague(t, "carl", cluster.RoleGrant{Role: fsm.CryptoOfficer})
+	alice, bob := a.loggedIn(t), a.colleague(t, "bob", fsm.RoleGrant{Role: fsm.SecurityOfficer})
+	carl := a.colleague(t, "carl", fsm.RoleGrant{Role: fsm.CryptoOfficer})
 	alice.get("/identity").wants(t, http.StatusOK, "Every node accepts packages from every other node", "holds the owner key", "Valid")
 	const edge = "/identity/trust/node2/node1"
 	alice.get(edge).wants(t, http.StatusOK, "What stops without this trust", "payments", "no other node", "node1 still accepts packages from node2", "Remove trust of node2 in node1")

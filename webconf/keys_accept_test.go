@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -20,7 +19,7 @@ func TestAcceptKeys(t *testing.T) {
 	a := nodes[0]
 	a.administrator(t)
 	alice := a.loggedIn(t)
-	vera := a.colleague(t, "vera", cluster.RoleGrant{Role: fsm.Auditor})
+	vera := a.colleague(t, "vera", fsm.RoleGrant{Role: fsm.Auditor})
 	for _, n := range nodes {
 		n.slot(t, "ca", fsm.Manual)
 	}

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -31,7 +30,7 @@ func TestDeletionByPages(t *testing.T) {
 	b := a.loggedIn(t)
 	console := newSocket(t, a.web)
 	program := a.application(t, "Zones")
-	otto := a.colleague(t, "otto", cluster.RoleGrant{Role: fsm.SecurityOfficer})
+	otto := a.colleague(t, "otto", fsm.RoleGrant{Role: fsm.SecurityOfficer})
 	b.follow(b.post("/policies", "act", "key.destroy", "needs", "1", "role", fsm.SecurityOfficer)).wants(t, http.StatusOK, "This action now needs approval")
 
 	approved := func(r reply) {

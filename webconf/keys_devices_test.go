@@ -26,7 +26,6 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -300,7 +299,7 @@ func TestKeysInCloudKMS(t *testing.T) {
 }
 
 // stateIn returns the state of the cluster in a backup.
-func (d onDevice) stateIn(file *os.File, manifest backup.Manifest, code *backup.Code) *cluster.State {
+func (d onDevice) stateIn(file *os.File, manifest backup.Manifest, code *backup.Code) *fsm.State {
 	info, err := file.Stat()
 	d.must(err)
 	opened, err := backup.Read(file, info.Size())
@@ -457,7 +456,7 @@ func TestKeysOnYubiKey(t *testing.T) {
 	asked.wants(t, http.StatusUnprocessableEntity, "the certificate of Root CA", "Destroy what is in PIV slot 9a")
 	confirm := []string{"replaces", regexp.MustCompile(`name="replaces" value="(9a-\w+)"`).FindStringSubmatch(asked.body)[1]}
 	send("82", pivcard.ManagementKey, confirm...).wants(t, http.StatusUnprocessableEntity, "what is there: the RSA 2048 key")
-	vera := d.colleague(t, "vera", cluster.RoleGrant{Role: fsm.Auditor})
+	vera := d.colleague(t, "vera", fsm.RoleGrant{Role: fsm.Auditor})
 	_, err = d.Cluster.Apply(t.Context(), &fsm.SetPolicy{Act: "key.destroy", Needs: 1, Role: fsm.Auditor}, root)
 	d.must(err)
 	request := send("9a", pivcard.ManagementKey, confirm...).location()

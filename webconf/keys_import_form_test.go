@@ -14,7 +14,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/webconf/internal/keypages"
@@ -84,7 +83,7 @@ func TestImportKeyForm(t *testing.T) {
 
 	apply(&fsm.SetPartition{Slot: "vault", Uses: []string{fsm.UseEscrow}, Accounts: fsm.AllAccounts})
 	b.follow(b.post("/escrow/master-keys", "slot", "vault", "label", "master")).wants(t, http.StatusOK, "Used for new keys")
-	vera := a.colleague(t, "vera", cluster.RoleGrant{Role: fsm.Auditor})
+	vera := a.colleague(t, "vera", fsm.RoleGrant{Role: fsm.Auditor})
 	apply(&fsm.SetPolicy{Act: "sync.build", Needs: 1, Role: fsm.Auditor})
 	approved := append(withCertificate("approved", time.Now(), ""), "escrow", "yes")
 	request := b.post(path, approved...).location()

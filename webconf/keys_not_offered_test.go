@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -47,7 +46,7 @@ func TestNotOffered(t *testing.T) {
 			{base.Page{Name: "slotsync", Data: keypages.NewSlotSyncView(v, keysync.SlotSync{Slot: "Slot01"}, nil, nil)}, `name="seal" value="yes">`, "does not let keys be changed"},
 		} {
 			c.page.Nav = "/slots"
-			c.page.Permits = func(cluster.Permission, string) bool { return true }
+			c.page.Permits = func(fsm.Permission, string) bool { return true }
 			c.page.AddClusterData(v, c.page, c.page.Nav)
 			html, err := draw(views, c.page)
 			if err != nil {

@@ -5,7 +5,6 @@ import (
 	"regexp"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/node/issuing"
@@ -20,7 +19,7 @@ func TestPurposeAndRequestedKeys(t *testing.T) {
 	a.administrator(t)
 	a.slot(t, "ca", fsm.Generated)
 	alice := a.loggedIn(t)
-	vera := a.colleague(t, "vera", cluster.RoleGrant{Role: fsm.Auditor})
+	vera := a.colleague(t, "vera", fsm.RoleGrant{Role: fsm.Auditor})
 
 	page := map[string]string{}
 	for _, label := range []string{"test-key", "root-key"} {

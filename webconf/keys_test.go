@@ -14,7 +14,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/keylist"
@@ -205,7 +204,7 @@ func TestKeyPages(t *testing.T) {
 		t.Errorf("a certificate is not known: %s", page)
 	}
 
-	if err := one.Sync.SetPolicy(t.Context(), root, "Root CA", cluster.SyncPolicy{Mode: fsm.Automatic}, nil); err != nil {
+	if err := one.Sync.SetPolicy(t.Context(), root, "Root CA", fsm.SyncPolicy{Mode: fsm.Automatic}, nil); err != nil {
 		t.Fatal(err)
 	}
 
@@ -224,7 +223,7 @@ func TestKeyPages(t *testing.T) {
 		t.Errorf("the page of a key in a closed slot: %s", page)
 	}
 
-	vera := one.colleague(t, "vera", cluster.RoleGrant{Role: fsm.Auditor})
+	vera := one.colleague(t, "vera", fsm.RoleGrant{Role: fsm.Auditor})
 	for text, want := range map[string]string{"node2": paths.Node("node2"), "VERA": paths.Person("vera"), "issuing": paths.Slot("Issuing"), "smart card as a custodian": "/guides/smart-cards#use-a-smart-card-as-a-custodian", "download backup": paths.Backups} {
 		if _, main, _ := strings.Cut(vera.get("/search?q="+url.QueryEscape(text)).body, `class="searching"`); !strings.Contains(main, `href="`+want+`"`) {
 			t.Errorf("a search for %q does not find %s", text, want)

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/internal/status/situation"
@@ -29,8 +28,8 @@ func waitsFor(text string) error {
 
 // adminPages are those of applications, nodes, people, policies and the audit log.
 func adminPages(v *situation.Situation, text string) []base.Page {
-	policies := []approvals.PolicyView{{Policy: cluster.Policy{Act: "sync.build", Needs: 2, Role: fsm.SecurityOfficer, Signed: true, Set: v.Now, By: "account/" + text}, Could: 3},
-		{Policy: cluster.Policy{Act: text, Needs: 1, Role: text}, Could: 1}}
+	policies := []approvals.PolicyView{{Policy: fsm.Policy{Act: "sync.build", Needs: 2, Role: fsm.SecurityOfficer, Signed: true, Set: v.Now, By: "account/" + text}, Could: 3},
+		{Policy: fsm.Policy{Act: text, Needs: 1, Role: text}, Could: 1}}
 	invitation := node.Invitation{Code: "AAAA-BBBB", Fingerprint: "AA:BB", Address: "node1:1", Expires: v.Now, Seconds: 3600}
 	waiting := node.Invitation{Code: "AAAA-BBBB", Fingerprint: "AA:BB", Address: text, Node: "node4", Seconds: 5400, Certified: true}
 	return slices.Concat(applicationPages(v, text), peoplePages(v, text), []base.Page{
@@ -59,9 +58,9 @@ func applicationPages(v *situation.Situation, text string) []base.Page {
 
 func peoplePages(v *situation.Situation, text string) []base.Page {
 	people := []people.Person{
-		{Name: "alice", FullName: text, Factors: []string{"totp", "passkey", "certificate"}, LockedOn: []string{text}, Roles: []cluster.RoleGrant{{Role: fsm.SecurityOfficer}, {Role: fsm.CryptoOfficer}}, Created: v.Now, By: "console/" + text, LastLogin: v.Now},
-		{Name: "otto", FullName: text, Roles: []cluster.RoleGrant{{Role: fsm.CryptoUser, Slots: []string{text, "Slot01"}}}, Created: v.Now, By: "account/alice", MustChange: true},
-		{Name: "berta", Roles: []cluster.RoleGrant{}, Created: v.Now, By: "account/alice"},
+		{Name: "alice", FullName: text, Factors: []string{"totp", "passkey", "certificate"}, LockedOn: []string{text}, Roles: []fsm.RoleGrant{{Role: fsm.SecurityOfficer}, {Role: fsm.CryptoOfficer}}, Created: v.Now, By: "console/" + text, LastLogin: v.Now},
+		{Name: "otto", FullName: text, Roles: []fsm.RoleGrant{{Role: fsm.CryptoUser, Slots: []string{text, "Slot01"}}}, Created: v.Now, By: "account/alice", MustChange: true},
+		{Name: "berta", Roles: []fsm.RoleGrant{}, Created: v.Now, By: "account/alice"},
 		{Name: "dora", Disabled: true, Created: v.Now, By: "account/alice"},
 	}
 	list := []base.Page{

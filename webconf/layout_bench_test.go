@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	model "github.com/keyferry/keyferry/internal/dev/statetest"
@@ -27,11 +26,11 @@ type modelConsole struct {
 	source situation.Source
 
 	mu    sync.Mutex
-	state *cluster.State
+	state *fsm.State
 	seen  map[string]acts.Seen
 }
 
-func newModelConsole(t testing.TB, a *appliance, s *cluster.State) *modelConsole {
+func newModelConsole(t testing.TB, a *appliance, s *fsm.State) *modelConsole {
 	m := &modelConsole{directConsole: directConsole{a: a, cookies: sessionCookies(t, a)}, state: s, seen: map[string]acts.Seen{}}
 	s.Accounts = a.State().Accounts
 	for name := range s.Nodes {
@@ -120,7 +119,7 @@ func BenchmarkPlannedPages(b *testing.B) {
 		fmt.Print("| what | measured | floor or aim | ratio |\n|---|---|---|---|\n")
 		one := *m.state
 		seen := func(name string) acts.Seen { return m.seen[name] }
-		one.Slots = map[string]cluster.Slot{slot: one.Slots[slot]}
+		one.Slots = map[string]fsm.Slot{slot: one.Slots[slot]}
 		fmt.Printf("| coverage of one slot without a cache | %s | | |\n", timed(func() { coverage.Of(&one, seen, time.Now()) }))
 		overview("for the first time after a start", func() {})
 		allPages("after a new key", newKey)

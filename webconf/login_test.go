@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
@@ -16,7 +15,7 @@ import (
 // TestLockProblems: a lock is a problem for as long as it holds.
 func TestLockProblems(t *testing.T) {
 	v := pagetest.PlainSituation(3, 1, 0)
-	v.State.Accounts["bob"] = fsm.Account{Name: "bob", Locks: []cluster.Lock{{Node: "node1", Until: v.Now.Add(-time.Second)}, {Node: "node2", Until: v.Now.Add(time.Minute)}}}
+	v.State.Accounts["bob"] = fsm.Account{Name: "bob", Locks: []fsm.Lock{{Node: "node1", Until: v.Now.Add(-time.Second)}, {Node: "node2", Until: v.Now.Add(time.Minute)}}}
 	pagetest.BackUp(v.State)
 	list := v.Problems()
 	if len(list) != 1 || list[0].Severity != situation.Warn || list[0].Path != paths.Login("bob") || list[0].Text != "Too many wrong passwords for the account bob: it is locked on node2." {

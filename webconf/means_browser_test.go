@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/chromedp/chromedp"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node"
 )
@@ -14,7 +13,7 @@ import (
 // variety gives two people every way to log in, and makes a node take no password of one of them.
 func variety(t *testing.T, a *appliance) {
 	t.Helper()
-	bob := fsm.PutAccount{Name: "bob", FullName: "Bob Builder", Hash: a.State().Accounts[testAccount].Hash, Roles: []cluster.RoleGrant{{Role: fsm.Auditor}}, New: true}
+	bob := fsm.PutAccount{Name: "bob", FullName: "Bob Builder", Hash: a.State().Accounts[testAccount].Hash, Roles: []fsm.RoleGrant{{Role: fsm.Auditor}}, New: true}
 	if _, err := a.Cluster.Apply(t.Context(), &bob, root); err != nil {
 		t.Fatal(err)
 	}
@@ -22,8 +21,8 @@ func variety(t *testing.T, a *appliance) {
 		person := fsm.Actor{Kind: fsm.ByAccount, Name: name}
 		cert := clientCertificate(t, "Person "+name, nil)
 		for _, cmd := range []fsm.Command{
-			&fsm.AddPasskey{Name: name, Passkey: cluster.Passkey{ID: []byte{byte(i)}, Key: []byte("key"), Name: "blue security key"}},
-			&fsm.AddPasskey{Name: name, Passkey: cluster.Passkey{ID: []byte{byte(i), 1}, Key: []byte("key"), Name: "telephone", Synced: true}},
+			&fsm.AddPasskey{Name: name, Passkey: fsm.Passkey{ID: []byte{byte(i)}, Key: []byte("key"), Name: "blue security key"}},
+			&fsm.AddPasskey{Name: name, Passkey: fsm.Passkey{ID: []byte{byte(i), 1}, Key: []byte("key"), Name: "telephone", Synced: true}},
 		} {
 			if _, err := a.Cluster.Apply(t.Context(), cmd, person); err != nil {
 				t.Fatal(err)

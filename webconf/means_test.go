@@ -4,7 +4,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/people"
@@ -15,11 +14,11 @@ import (
 // meansOf is how somebody logs in who has everything, under names that want to be more.
 func meansOf(v *situation.Situation, text string, own bool) peoplepages.MeansView {
 	account := fsm.Account{Name: "alice", Factors: fsm.Factors{
-		TOTP:     cluster.TOTP{Sealed: []byte("x"), Created: v.Now},
-		Passkeys: []cluster.Passkey{{ID: []byte{1}, Name: text, Created: v.Now}, {ID: []byte{2}, Name: text + "2", Synced: true}},
+		TOTP:     fsm.TOTP{Sealed: []byte("x"), Created: v.Now},
+		Passkeys: []fsm.Passkey{{ID: []byte{1}, Name: text, Created: v.Now}, {ID: []byte{2}, Name: text + "2", Synced: true}},
 		Certificates: []fsm.ClientCertificate{{Fingerprint: strings.Repeat("0", 64), Name: text, Subject: text, NotAfter: v.Now.Add(time.Hour)},
 			{Fingerprint: strings.Repeat("1", 64), Name: text + "2", NotAfter: v.Now.Add(-time.Hour)}},
-	}, Locks: []cluster.Lock{{Node: text, Tries: 10, Since: v.Now, Until: v.Now.Add(time.Hour)}, {Node: "node2", Until: v.Now.Add(-time.Hour)}}}
+	}, Locks: []fsm.Lock{{Node: text, Tries: 10, Since: v.Now, Until: v.Now.Add(time.Hour)}, {Node: "node2", Until: v.Now.Add(-time.Hour)}}}
 	m := peoplepages.NewMeansView(account, v.Now)
 	m.Own, m.Base, m.Node, m.Silent = own, "/account", v.Node, []string{text, "node3"}
 	m.Sessions = []peoplepages.SessionRow{{Session: people.Session{ID: "a", Node: v.Node, Browser: "Firefox", Address: "192.0.2.1", Method: "password", Began: v.Now, Seen: v.Now}, Here: true},

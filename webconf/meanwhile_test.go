@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
@@ -28,7 +27,7 @@ func TestTwoEditAtOnce(t *testing.T) {
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
 	a.slot(t, "payments", fsm.Manual)
-	alice, bob := a.loggedIn(t), a.colleague(t, "bob", cluster.RoleGrant{Role: fsm.SecurityOfficer}, cluster.RoleGrant{Role: fsm.CryptoOfficer})
+	alice, bob := a.loggedIn(t), a.colleague(t, "bob", fsm.RoleGrant{Role: fsm.SecurityOfficer}, fsm.RoleGrant{Role: fsm.CryptoOfficer})
 	a.colleague(t, "otto")
 	app := []string{"name", "ejbca", "kind", "none", "delivery", "none"}
 	alice.post("/new-application", app...).wants(t, http.StatusSeeOther)
@@ -61,7 +60,7 @@ func TestTwoEditAtOnce(t *testing.T) {
 		t.Errorf("the account: %+v", otto)
 	}
 	// A crypto officer is not offered ways to hand out codes, and keeps the one that there is.
-	cora := a.colleague(t, "cora", cluster.RoleGrant{Role: fsm.CryptoOfficer})
+	cora := a.colleague(t, "cora", fsm.RoleGrant{Role: fsm.CryptoOfficer})
 	cora.get("/new-application").wants(t, http.StatusOK, "Code delivery: not from Keyferry")
 	codes := []string{"kind", "none", "delivery", "file", "owner", "root", "manual", "yes"}
 	alice.post("/applications/ejbca", append(codes, versions(t, alice.get("/applications/ejbca/edit"))...)...).wants(t, http.StatusSeeOther)

@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -27,7 +26,7 @@ func TestRemoveNode(t *testing.T) {
 	nodes := newCluster(t, 2)
 	a, gone := nodes[0], nodes[1]
 	a.administrator(t)
-	alice, bob := a.loggedIn(t), a.colleague(t, "bob", cluster.RoleGrant{Role: fsm.SecurityOfficer})
+	alice, bob := a.loggedIn(t), a.colleague(t, "bob", fsm.RoleGrant{Role: fsm.SecurityOfficer})
 	alice.get("/cluster/remove/node2").wants(t, http.StatusOK, "Remove node", "Its HSM and the keys in it are not changed")
 	if r := alice.get("/cluster/replace/node2"); strings.Contains(r.text(), "Done") {
 		t.Errorf("a step is done before the replacement has begun: %s", r.text())
@@ -38,7 +37,7 @@ func TestRemoveNode(t *testing.T) {
 		alice.post("/cluster/remove", "name", wrong).wants(t, http.StatusUnprocessableEntity, "exactly as in the table")
 	}
 	alice.post("/cluster/remove", "name", "node1").wants(t, http.StatusUnprocessableEntity, "cannot remove itself")
-	a.colleague(t, "carl", cluster.RoleGrant{Role: fsm.CryptoOfficer}).post("/cluster/remove", "name", "node2").wants(t, http.StatusForbidden)
+	a.colleague(t, "carl", fsm.RoleGrant{Role: fsm.CryptoOfficer}).post("/cluster/remove", "name", "node2").wants(t, http.StatusForbidden)
 	alice.get("/cluster/replace/node2").wants(t, http.StatusOK, "Contents of node2", "no token in a slot", "The node is online")
 	alice.get("/cluster/replace/Node%20X").wants(t, http.StatusBadRequest)
 	s := newSocket(t, a.web)
@@ -123,7 +122,7 @@ func TestEnteringNodes(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
 	for _, c := range []struct {
-		status cluster.NodeStatus
+		status fsm.NodeStatus
 		ago    time.Duration
 		want   string
 	}{

@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/backups"
@@ -42,7 +41,7 @@ func TestAddedDestinationAndRecipient(t *testing.T) {
 	a := nodes[0]
 	a.administrator(t)
 	b := a.loggedIn(t)
-	bob := a.colleague(t, "bob", cluster.RoleGrant{Role: fsm.SecurityOfficer})
+	bob := a.colleague(t, "bob", fsm.RoleGrant{Role: fsm.SecurityOfficer})
 	b.post("/policies", "act", "recipient.set", "needs", "1", "role", fsm.SecurityOfficer).wants(t, http.StatusSeeOther)
 
 	recipient := []string{"kind", "json", "name", "tickets", "severity", "bad", "bearer_secret", "secret-bearer", "url"}

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/listing"
@@ -46,8 +45,8 @@ func backUpKey(v *situation.Situation, k coverage.KeyCoverage) {
 	fp := k.Key.Fingerprint
 	held := map[string]fsm.Held{fp: {Fingerprint: fp, Label: k.Key.Label, Extractable: true}}
 	v.State.Keys[k.Slot] = map[string]fsm.Inventory{"node1": {Keys: held}}
-	file := cluster.StoredBackup{Target: "nas", File: "backup.tar", Opens: catalog.Opens(v.State), Keys: catalog.KeysOf([]string{fp}, held)}
-	v.State.Backup.Keys = map[string]fsm.BackedUp{"node1 " + k.Slot: {Files: []cluster.StoredBackup{file}}}
+	file := fsm.StoredBackup{Target: "nas", File: "backup.tar", Opens: catalog.Opens(v.State), Keys: catalog.KeysOf([]string{fp}, held)}
+	v.State.Backup.Keys = map[string]fsm.BackedUp{"node1 " + k.Slot: {Files: []fsm.StoredBackup{file}}}
 }
 
 // TestPagesGiveReasons: a color or a figure comes with its cause, and with advice that fits.
@@ -127,15 +126,15 @@ func TestPagesGiveReasons(t *testing.T) {
 	client := func(v sit) base.Page {
 		until := v.Now.AddDate(1, 0, 0)
 		seen := fsm.Contact{Seen: v.Now}
-		return clientpages.ClientPageOf(clientpages.NewClientView(v, cluster.SigningClient{Name: "ejbca", Slot: "Slot01", PKCS11: true, Until: until,
-			Machine:  cluster.Machine{Name: "ca1", Enrolled: v.Now, Certificate: cluster.MachineCertificate{Hash: strings.Repeat("0a", 32), Until: until}},
+		return clientpages.ClientPageOf(clientpages.NewClientView(v, fsm.SigningClient{Name: "ejbca", Slot: "Slot01", PKCS11: true, Until: until,
+			Machine:  fsm.Machine{Name: "ca1", Enrolled: v.Now, Certificate: fsm.MachineCertificate{Hash: strings.Repeat("0a", 32), Until: until}},
 			Contacts: map[string]fsm.Contact{"node1": seen, "node2": seen, "node3": seen}}, fixedKeys{}))
 	}
 
 	application := func(delivery string) func(sit) base.Page {
 		return func(v sit) base.Page {
 			a := fsm.App{Name: "web", Slots: []string{"Slot01"}, Delivery: fsm.Delivery{Kind: delivery},
-				Runs: map[string]cluster.Run{"node1": {Time: v.Now, OK: true, Reason: "asked for by account/admin"}}}
+				Runs: map[string]fsm.Run{"node1": {Time: v.Now, OK: true, Reason: "asked for by account/admin"}}}
 			return clientpages.ApplicationPageOf(v, a, nil, nil)
 		}
 	}
@@ -171,11 +170,11 @@ func TestPagesGiveReasons(t *testing.T) {
 		"a client of a partly closed slot": {func(v sit) { pagetest.CloseSeat(v, "Slot01", "node2", fsm.Manual, "") }, client, []string{"Slot closed on node2"}, nil},
 		"an application without a code":    {func(sit) {}, application(fsm.DeliverNone), []string{"gets no authentication code for slot Slot01", "requested by admin"}, nil},
 		"an application with a code":       {func(sit) {}, application(fsm.DeliverFile), nil, []string{"gets no"}},
-		"a recipient exists": {func(v sit) { v.State.Notices.Recipients = []cluster.NoticeRecipient{{Name: "ops"}} }, alerts,
+		"a recipient exists": {func(v sit) { v.State.Notices.Recipients = []fsm.NoticeRecipient{{Name: "ops"}} }, alerts,
 			[]string{"who is notified of new ones"}, []string{"To hear of new ones"}},
 		"an offline and a faulty node": {func(v sit) {
 			pagetest.TakeOffline(v, "node3")
-			web := fsm.App{Name: "web", Restart: cluster.Restart{Kind: fsm.RestartCommand}, Runs: map[string]cluster.Run{"node1": {}}}
+			web := fsm.App{Name: "web", Restart: fsm.Restart{Kind: fsm.RestartCommand}, Runs: map[string]fsm.Run{"node1": {}}}
 			v.State.Apps = map[string]fsm.App{"web": web}
 		}, front, []string{"Faulty: node1. Offline: node3"}, nil},
 		"another node lacks keys": {func(v sit) { pagetest.SetPresence(v, "", coverage.Missing, "node3") }, node2, nil, []string{"needs attention", "missing"}},
@@ -220,7 +219,7 @@ func TestPagesGiveReasons(t *testing.T) {
 		c.change(v)
 		v.Summary = coverage.Summarize(v.Coverage)
 		p := c.page(v)
-		p.Permits = func(cluster.Permission, string) bool { return true }
+		p.Permits = func(fsm.Permission, string) bool { return true }
 		drawn, err := draw(views, p)
 		if err != nil {
 			t.Fatal(name, err)

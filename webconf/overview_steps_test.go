@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/overview"
@@ -90,7 +89,7 @@ func TestFirstSteps(t *testing.T) {
 		}, "5 open /backups/destinations"},
 		"a recipient that no node can use": {func(v sit) {
 			v.State.Notices.Recipients = nil
-			v.State.Recipients = map[string]cluster.Recipient{"ops": {}}
+			v.State.Recipients = map[string]fsm.Recipient{"ops": {}}
 		}, "7 open /notifications"},
 
 		"no recipient":          {func(v sit) { v.State.Notices.Recipients = nil }, "7 open /notifications/new"},
@@ -103,7 +102,7 @@ func TestFirstSteps(t *testing.T) {
 		"a disabled officer":   {account("second", func(a *fsm.Account) { a.Disabled = true }), "8 open /new-person?role=" + fsm.SecurityOfficer},
 		"the founder":          {account("officer", func(a *fsm.Account) { a.Given.By = "root" }), ""},
 		"a temporary password": {account("second", func(a *fsm.Account) { a.MustChange = true }), "8 open /people"},
-		"only a passkey": {account("officer", func(a *fsm.Account) { a.Factors = fsm.Factors{Passkeys: []cluster.Passkey{{}}} }),
+		"only a passkey": {account("officer", func(a *fsm.Account) { a.Factors = fsm.Factors{Passkeys: []fsm.Passkey{{}}} }),
 			"9 open /account/totp"},
 		"the other has no factor": {account("second", func(a *fsm.Account) { a.Factors = fsm.Factors{} }), "9 open /people"},
 	} {

@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/overview"
 	"github.com/keyferry/keyferry/internal/status/situation"
@@ -207,7 +206,7 @@ func TestOverviewOfARealCluster(t *testing.T) {
 	a := nodes[0]
 	a.administrator(t)
 	alice := a.loggedIn(t)
-	auditor := a.colleague(t, "otto", cluster.RoleGrant{Role: fsm.Auditor})
+	auditor := a.colleague(t, "otto", fsm.RoleGrant{Role: fsm.Auditor})
 	links := func(b *browser, path string) bool { return strings.Contains(b.get("/").body, `href="`+path+`"`) }
 
 	alice.get("/").wants(t, http.StatusOK, "There are no keys yet.", "First steps", "0 of 9 done", "2 so far", "Create slot")
@@ -235,7 +234,7 @@ func TestOverviewOfARealCluster(t *testing.T) {
 
 	t.Run("a node without slots is offered all", func(t *testing.T) {
 		a.slot(t, "Web", fsm.Generated)
-		addsSlots(t, alice, a.colleague(t, "bob", cluster.RoleGrant{Role: fsm.CryptoOfficer, Slots: []string{"CA"}}), nodes[1])
+		addsSlots(t, alice, a.colleague(t, "bob", fsm.RoleGrant{Role: fsm.CryptoOfficer, Slots: []string{"CA"}}), nodes[1])
 	})
 
 	t.Run("alerts lead to pages", func(t *testing.T) {

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/people"
@@ -99,7 +98,7 @@ func TestPeople(t *testing.T) {
 func apiPeopleTest(t *testing.T, s *socket) {
 	t.Helper()
 	var made api.TemporaryPassword
-	s.ask(post, "/people", people.NewPerson{Name: "dora", Roles: []cluster.RoleGrant{{Role: fsm.CryptoOfficer, Slots: []string{"tls"}}}}, http.StatusOK, &made)
+	s.ask(post, "/people", people.NewPerson{Name: "dora", Roles: []fsm.RoleGrant{{Role: fsm.CryptoOfficer, Slots: []string{"tls"}}}}, http.StatusOK, &made)
 	if len(made.Password) != 20 || !made.MustChange || made.Name != "dora" {
 		t.Errorf("made %+v", made.Person)
 	}
@@ -108,7 +107,7 @@ func apiPeopleTest(t *testing.T, s *socket) {
 	if !p.Disabled || len(p.Roles) != 1 {
 		t.Errorf("disabled: %+v", p)
 	}
-	s.ask(put, "/people/dora", map[string]any{"roles": []cluster.RoleGrant{}, "full_name": "Dora"}, http.StatusOK, &p)
+	s.ask(put, "/people/dora", map[string]any{"roles": []fsm.RoleGrant{}, "full_name": "Dora"}, http.StatusOK, &p)
 	if !p.Disabled || len(p.Roles) != 0 || p.FullName != "Dora" {
 		t.Errorf("without roles: %+v", p)
 	}

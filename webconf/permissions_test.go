@@ -10,7 +10,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -20,16 +19,16 @@ import (
 // of a slot are those of "payments".
 var roleColumns = []struct {
 	name  string
-	roles []cluster.RoleGrant
+	roles []fsm.RoleGrant
 }{
 	{"none", nil},
-	{"auditor", []cluster.RoleGrant{{Role: fsm.Auditor}}},
-	{"cu-here", []cluster.RoleGrant{{Role: fsm.CryptoUser, Slots: []string{"payments"}}}},
-	{"cu-other", []cluster.RoleGrant{{Role: fsm.CryptoUser, Slots: []string{"other"}}}},
-	{"co", []cluster.RoleGrant{{Role: fsm.CryptoOfficer}}},
-	{"co-here", []cluster.RoleGrant{{Role: fsm.CryptoOfficer, Slots: []string{"payments"}}}},
-	{"co-other", []cluster.RoleGrant{{Role: fsm.CryptoOfficer, Slots: []string{"other"}}}},
-	{"so", []cluster.RoleGrant{{Role: fsm.SecurityOfficer}}},
+	{"auditor", []fsm.RoleGrant{{Role: fsm.Auditor}}},
+	{"cu-here", []fsm.RoleGrant{{Role: fsm.CryptoUser, Slots: []string{"payments"}}}},
+	{"cu-other", []fsm.RoleGrant{{Role: fsm.CryptoUser, Slots: []string{"other"}}}},
+	{"co", []fsm.RoleGrant{{Role: fsm.CryptoOfficer}}},
+	{"co-here", []fsm.RoleGrant{{Role: fsm.CryptoOfficer, Slots: []string{"payments"}}}},
+	{"co-other", []fsm.RoleGrant{{Role: fsm.CryptoOfficer, Slots: []string{"other"}}}},
+	{"so", []fsm.RoleGrant{{Role: fsm.SecurityOfficer}}},
 }
 
 // stubbed are routes whose handlers do nothing: what is left is the way to them.
@@ -144,7 +143,7 @@ func TestOtherSlots(t *testing.T) {
 	a.slot(t, "other", fsm.Manual)
 	nodes[1].slot(t, "other", fsm.Manual)
 	generate(t, a.application(t, "other"), ecKey("one"))
-	b := a.colleague(t, "carl", cluster.RoleGrant{Role: fsm.CryptoOfficer, Slots: []string{"payments"}})
+	b := a.colleague(t, "carl", fsm.RoleGrant{Role: fsm.CryptoOfficer, Slots: []string{"payments"}})
 	b.post("/new-slot", "label", "third", "mode", fsm.Generated).wants(t, http.StatusForbidden, "You need the role Crypto Officer for slot third to create slots")
 	if _, ok := a.State().Slots["third"]; ok {
 		t.Error("a slot was made")

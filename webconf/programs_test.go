@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/internal/clientpages"
@@ -61,11 +60,11 @@ func TestApplicationLacksCode(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
-	b := a.colleague(t, "otto", cluster.RoleGrant{Role: fsm.Auditor})
+	b := a.colleague(t, "otto", fsm.RoleGrant{Role: fsm.Auditor})
 	a.slot(t, "tls", fsm.Generated)
 
 	put := func(d fsm.Delivery) {
-		if err := a.Apps.Put(t.Context(), root, fsm.App{Name: "web", Slots: []string{"tls"}, Restart: cluster.Restart{Kind: fsm.RestartNone}, Delivery: d}, nil); err != nil {
+		if err := a.Apps.Put(t.Context(), root, fsm.App{Name: "web", Slots: []string{"tls"}, Restart: fsm.Restart{Kind: fsm.RestartNone}, Delivery: d}, nil); err != nil {
 			t.Fatal(err)
 		}
 	}

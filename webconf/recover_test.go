@@ -36,13 +36,13 @@ func TestLostMajority(t *testing.T) {
 	list := newCluster(t, 2)
 	a, gone := list[0], list[1]
 	a.administrator(t)
-	b, bob := a.loggedIn(t), a.colleague(t, "bob", cluster.RoleGrant{Role: fsm.SecurityOfficer})
+	b, bob := a.loggedIn(t), a.colleague(t, "bob", fsm.RoleGrant{Role: fsm.SecurityOfficer})
 	b.get("/cluster").wants(t, http.StatusOK, "the loss of one stops all changes")
 	b.get("/cluster/recover").wants(t, http.StatusOK, "Not needed", "has its majority")
 	if err := a.Approvals.SetPolicy(t.Context(), root, "node.remove", 1, fsm.SecurityOfficer, nil); err != nil {
 		t.Fatal(err)
 	}
-	carl := a.colleague(t, "carl", cluster.RoleGrant{Role: fsm.Auditor})
+	carl := a.colleague(t, "carl", fsm.RoleGrant{Role: fsm.Auditor})
 	b.get("/hsm?refresh").wants(t, http.StatusOK, "module softhsm on node1", "module softhsm on node2", "Connected, active")
 	gone.Node().Close()
 	eventually(t, "the majority is lost", func() bool {

@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access/explain"
 	"github.com/keyferry/keyferry/internal/access/review"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -63,7 +62,7 @@ func everyPage(only ...string) []drawnPage {
 			text = pagetest.Evil
 		}
 		for _, p := range slices.Concat(domainPages(v, text), guidePages(), oneLoginPages(v, text), plainPages(v, text), meansPages(v, text), tokenPages(v, text), slotPages(v, text), packagePages(v, text), jobPages(v, text), identityPages(v, text), keysPages(v, text), settingsPages(v, text), slotSyncPages(v, text), waitingPages(v, text), backupPages(v, text), destinationPages(text), notificationPages(v.Now, text), issuingPages(v, text), escrowPages(v, text), signingPages(v, text), modulePages(v, text)) {
-			p.Permits = func(cluster.Permission, string) bool { return state != "silent" }
+			p.Permits = func(fsm.Permission, string) bool { return state != "silent" }
 			p.Account, p.Node, p.Cluster, p.Notes = "alice", v.Node, v.State.Cluster.Name, []string{text}
 			p.AddClusterData(v, p, p.Nav)
 			list = append(list, drawnPage{state, p})
@@ -155,7 +154,7 @@ func auditEntryPages(v *situation.Situation, text string) (list []base.Page) {
 func approvalPages(v *situation.Situation, text string) []base.Page {
 	plain := approvals.View{ID: "abc", Hash: fmt.Sprintf("%064x", 7), Act: "node.remove", Object: "node/" + text, Detail: text, Exactly: text, Node: "node1",
 		Asker: fsm.Actor{Kind: fsm.ByAccount, Name: text}, Created: v.Now, Expires: v.Now.Add(time.Hour), State: fsm.ApprovalWaiting, Has: 1, Needs: 2,
-		Votes: []cluster.Vote{{Account: text, Node: "node2", Time: v.Now}}}
+		Votes: []fsm.Vote{{Account: text, Node: "node2", Time: v.Now}}}
 	change := func(f func(*approvals.View)) approvals.View { a := plain; f(&a); return a }
 	all := []approvals.View{plain,
 		change(func(a *approvals.View) { a.MayDecide = true }),
@@ -164,7 +163,7 @@ func approvalPages(v *situation.Situation, text string) []base.Page {
 		change(func(a *approvals.View) { a.Mine, a.Repeats, a.Has = true, true, 2 }),
 		change(func(a *approvals.View) { a.Needs, a.Access = 0, &explain.Outlook{Summary: text, Warning: text} }),
 		change(func(a *approvals.View) {
-			a.From, a.Requires = []string{text, "ca"}, []cluster.Requirement{{Act: text, Role: text, Signed: true, Needs: 2}, {Act: "seat.level", Officer: true, Role: fsm.SecurityOfficer, Needs: 1}}
+			a.From, a.Requires = []string{text, "ca"}, []fsm.Requirement{{Act: text, Role: text, Signed: true, Needs: 2}, {Act: "seat.level", Officer: true, Role: fsm.SecurityOfficer, Needs: 1}}
 			a.Access = &explain.Outlook{Summary: text, Sections: []explain.Section{{Title: text, Note: text, Lines: []explain.Line{{Who: text, How: text, Before: text, Names: []string{text, "b"}}}}}}
 		}),
 		change(func(a *approvals.View) {
@@ -175,7 +174,7 @@ func approvalPages(v *situation.Situation, text string) []base.Page {
 	for _, state := range []fsm.ApprovalState{fsm.ApprovalUsed, fsm.ApprovalFailed, fsm.ApprovalRejected, fsm.ApprovalWithdrawn, fsm.ApprovalExpired} {
 		all = append(all, change(func(a *approvals.View) { a.State, a.Ended, a.Result, a.Act = state, v.Now, text, "policy.remove" }))
 	}
-	policies := []approvals.PolicyView{{Policy: cluster.Policy{Act: "sync.build", Needs: 2, Role: fsm.SecurityOfficer, Set: v.Now, By: "account/" + text}, Could: 3}, {Policy: cluster.Policy{Act: text, Needs: 1, Role: text}, Could: 1}}
+	policies := []approvals.PolicyView{{Policy: fsm.Policy{Act: "sync.build", Needs: 2, Role: fsm.SecurityOfficer, Set: v.Now, By: "account/" + text}, Could: 3}, {Policy: fsm.Policy{Act: text, Needs: 1, Role: text}, Could: 1}}
 	list := []base.Page{
 		{Name: "approvals", Title: "Approvals", Nav: "/approvals", Data: peoplepages.NewApprovalsView(listing.Request{}, nil, nil, nil)},
 		{Name: "approvals", Title: "Approvals", Nav: "/approvals", Data: peoplepages.NewApprovalsView(listing.Request{}, all, overview.Waits(v, fsm.Actor{Kind: fsm.ByAccount, Name: "alice"}), policies)},

@@ -16,7 +16,6 @@ import (
 	"time"
 
 	"github.com/chromedp/chromedp"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/backups/checklist"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -65,9 +64,9 @@ func loseCluster(t *testing.T) ruin {
 	generate(t, nodes[1].application(t, "Lab"), ecKey("trial"))
 	a.sees(t, 3)
 	b.post("/signing-clients", "name", "build", "slot", "TLS", "uses", "other", "days", "30", "per_minute", "60").wants(t, http.StatusOK, "build")
-	a.colleague(t, "vera", cluster.RoleGrant{Role: fsm.SecurityOfficer})
-	a.colleague(t, "walter", cluster.RoleGrant{Role: fsm.SecurityOfficer})
-	a.colleague(t, "carl", cluster.RoleGrant{Role: fsm.CryptoUser})
+	a.colleague(t, "vera", fsm.RoleGrant{Role: fsm.SecurityOfficer})
+	a.colleague(t, "walter", fsm.RoleGrant{Role: fsm.SecurityOfficer})
+	a.colleague(t, "carl", fsm.RoleGrant{Role: fsm.CryptoUser})
 	if _, err := a.Cluster.Apply(t.Context(), &fsm.SetPolicy{Act: "backup.restore", Needs: 2, Role: fsm.SecurityOfficer}, root); err != nil {
 		t.Fatal(err)
 	}

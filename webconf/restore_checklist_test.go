@@ -1,7 +1,6 @@
 package webconf
 
 import (
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/checklist"
 	"github.com/keyferry/keyferry/internal/backups/sheet"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -14,25 +13,25 @@ import (
 func checklistPages(v *situation.Situation, text string) (list []base.Page) {
 	rolledBack := *v.State
 	items := []string{fsm.ItemChanges, fsm.ItemCode, fsm.ItemCards, fsm.ItemPeople}
-	rolledBack.Backup.Recheck = cluster.Recheck{Time: v.Now, Items: items, Open: items}
+	rolledBack.Backup.Recheck = fsm.Recheck{Time: v.Now, Items: items, Open: items}
 	rolledBack.Backup.Rollback.Later.File = text
 	list = append(list, backuppages.ChecklistPageOf(backuppages.NewChecklistView(v, checklist.Current(&rolledBack, nil), "AB:CD"), nil))
-	after := cluster.Restored{Time: v.Now, By: "console/" + text, From: "node1", Made: v.Now, Closed: []string{text}, Nodes: append(v.Names(), text), NewOwner: true,
-		Slots: map[string]cluster.LostSlot{text: {Label: text, Mode: fsm.Manual, Module: text, Keys: map[string]cluster.LostKey{
+	after := fsm.Restored{Time: v.Now, By: "console/" + text, From: "node1", Made: v.Now, Closed: []string{text}, Nodes: append(v.Names(), text), NewOwner: true,
+		Slots: map[string]fsm.LostSlot{text: {Label: text, Mode: fsm.Manual, Module: text, Keys: map[string]fsm.LostKey{
 			"a": {Label: text, Uploaded: true}, "b": {Label: text, Stored: "nas/" + text}, "c": {Bound: true}, "d": {}}}}}
-	lost := map[string]cluster.LostOutbound{text: {Address: text, Node: text}}
-	after.Setup = cluster.LostSetup{Protectors: map[string]string{"node1": fsm.ByPassphrase}, Destinations: lost, Recipients: lost}
+	lost := map[string]fsm.LostOutbound{text: {Address: text, Node: text}}
+	after.Setup = fsm.LostSetup{Protectors: map[string]string{"node1": fsm.ByPassphrase}, Destinations: lost, Recipients: lost}
 	dismissed := after
 	dismissed.Dismissed = []fsm.Dismissal{{Item: fsm.ItemKeys, Slot: text, Keys: 1, Time: v.Now, By: "account/" + text, Reason: text}, {Item: fsm.ItemOwner, Time: v.Now, By: "console/root", Reason: text}}
 
 	finished := dismissed
 	finished.Finished = v.Now
-	for _, after := range []cluster.Restored{after, dismissed, finished} {
+	for _, after := range []fsm.Restored{after, dismissed, finished} {
 		s := *v.State
 		s.Backup.After = &after
-		s.Slots = map[string]cluster.Slot{text: {Label: text}}
+		s.Slots = map[string]fsm.Slot{text: {Label: text}}
 		s.Accounts = map[string]fsm.Account{text: {Name: text, Disabled: true}}
-		s.SigningClients = map[string]cluster.SigningClient{text: {Name: text, Slot: text, Suspended: true}}
+		s.SigningClients = map[string]fsm.SigningClient{text: {Name: text, Slot: text, Suspended: true}}
 		l := checklist.Of(&s, nil)
 		l.Uploaded = true
 		list = append(list, backuppages.ChecklistPageOf(backuppages.NewChecklistView(v, l, "AB:CD"), nil), backuppages.ChecklistPageOf(backuppages.NewChecklistView(v, l, "AB:CD"), failed(fsm.ItemKeys, text)))

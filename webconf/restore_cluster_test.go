@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/signing"
 )
@@ -24,7 +23,7 @@ func TestRestoreUnderPolicies(t *testing.T) {
 	}
 
 	for name, role := range map[string]string{"olga": fsm.SecurityOfficer, "otto": fsm.SecurityOfficer, "ute": fsm.Auditor} {
-		a.colleague(t, name, cluster.RoleGrant{Role: role})
+		a.colleague(t, name, fsm.RoleGrant{Role: role})
 	}
 
 	code := shownCode.FindString(b.post("/backups/code").body)

@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"github.com/chromedp/chromedp"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/backups/checklist"
@@ -58,12 +57,12 @@ func (a *appliance) giveShares(t *testing.T) {
 				_, _ = a.Jobs.Wait(t.Context(), job) // the seats show the result
 			}
 		}
-		return !slices.ContainsFunc(slices.Collect(maps.Values(a.State().Slots["shared"].Seats)), func(s cluster.Seat) bool { return s.Mode != fsm.Shared })
+		return !slices.ContainsFunc(slices.Collect(maps.Values(a.State().Slots["shared"].Seats)), func(s fsm.Seat) bool { return s.Mode != fsm.Shared })
 	})
 }
 
 // protections describes the tokens and keys of a cluster.
-func protections(s *cluster.State) string {
+func protections(s *fsm.State) string {
 	var lines []string
 	for label, slot := range s.Slots {
 		for node, seat := range slot.Seats {
@@ -77,7 +76,7 @@ func protections(s *cluster.State) string {
 }
 
 // loseEightSlots sets up three nodes, and destroys them. The newest backups lack the root key and the sealed one.
-func loseEightSlots(t *testing.T) (nas, code string, lost *cluster.State) {
+func loseEightSlots(t *testing.T) (nas, code string, lost *fsm.State) {
 	ctx := t.Context()
 	nas = t.TempDir()
 	nodes := newCluster(t, 3, storingIn(nas))
@@ -106,7 +105,7 @@ func loseEightSlots(t *testing.T) (nas, code string, lost *cluster.State) {
 	_, err = a.Escrow.CreateMaster(ctx, root, escrow.NewMaster{Slot: "escrow", Label: "master", Active: true})
 	succeeds(t, err, a.Escrow.Take(ctx, root, "web", catalog.OfSlot(a.State(), "web")[0].Fingerprint))
 	for _, name := range []string{"anna", "bert"} {
-		c := a.colleague(t, name, cluster.RoleGrant{Role: fsm.CryptoUser})
+		c := a.colleague(t, name, fsm.RoleGrant{Role: fsm.CryptoUser})
 		c.follow(c.post("/account/custodian", "new", testPassphrase, "again", testPassphrase))
 	}
 
@@ -114,7 +113,7 @@ func loseEightSlots(t *testing.T) (nas, code string, lost *cluster.State) {
 	a.giveShares(t)
 	eventually(t, "each node has all keys", func() bool { return strings.Count(protections(a.State()), "\n") == 3*9 })
 	succeeds(t, os.WriteFile(nas+"/earlier.tar", []byte(b.post("/backups/file").body), 0o600),
-		a.Sync.SetPolicy(ctx, root, "sealed", cluster.SyncPolicy{Mode: fsm.Automatic, Seal: true}, nil))
+		a.Sync.SetPolicy(ctx, root, "sealed", fsm.SyncPolicy{Mode: fsm.Automatic, Seal: true}, nil))
 	eventually(t, "the key is sealed", func() bool { return strings.Count(protections(a.State()), "sealed ca false") == 3 })
 	for _, n := range nodes {
 		succeeds(t, n.Slots.Deactivate(ctx, root, "root"))

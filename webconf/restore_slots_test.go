@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
@@ -45,7 +44,7 @@ func TestSlotsAreRestoredSeparately(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	vera := a.colleague(t, "vera", cluster.RoleGrant{Role: fsm.Auditor})
+	vera := a.colleague(t, "vera", fsm.RoleGrant{Role: fsm.Auditor})
 	if _, err := a.Cluster.Apply(t.Context(), &fsm.SetPolicy{Act: "backup.restore", Needs: 1, Role: fsm.Auditor}, root); err != nil {
 		t.Fatal(err)
 	}

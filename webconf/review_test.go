@@ -10,7 +10,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access/review"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/issuing"
@@ -29,7 +28,7 @@ func TestLossIsConfirmed(t *testing.T) {
 	s := newSocket(t, a.web)
 	a.slot(t, "CA", fsm.Manual)
 	for _, name := range []string{"anna", "bert"} {
-		c := a.colleague(t, name, cluster.RoleGrant{Role: fsm.CryptoUser})
+		c := a.colleague(t, name, fsm.RoleGrant{Role: fsm.CryptoUser})
 		c.follow(c.post("/account/custodian", "new", testPassphrase, "again", testPassphrase)).wants(t, http.StatusOK, "You are a custodian")
 	}
 	b.follow(b.post("/slots/CA/custody", "what", "code", "threshold", "2", "holder", "anna", "holder", "bert")).wants(t, http.StatusOK, "Every custodian is needed")
@@ -62,7 +61,7 @@ func TestLossOnAnotherNode(t *testing.T) {
 	b := a.loggedIn(t)
 	a.slot(t, "CA", fsm.Manual)
 	for _, name := range []string{"anna", "bert"} {
-		c := a.colleague(t, name, cluster.RoleGrant{Role: fsm.CryptoUser})
+		c := a.colleague(t, name, fsm.RoleGrant{Role: fsm.CryptoUser})
 		c.follow(c.post("/account/custodian", "new", testPassphrase, "again", testPassphrase))
 	}
 	b.follow(b.post("/slots/CA/custody", "what", "code", "threshold", "2", "holder", "anna", "holder", "bert"))
@@ -146,7 +145,7 @@ func TestReviewOfPrograms(t *testing.T) {
 	settle := func() { nodetest.Settle(t, a.Member, nodes[1].Member) }
 	addApp := func(name string) {
 		_, err := a.Cluster.Apply(t.Context(), &fsm.PutApp{App: fsm.App{Name: name, Slots: []string{"web"}, Nodes: []string{"node2"},
-			Restart: cluster.Restart{Kind: fsm.RestartNone}, Delivery: fsm.Delivery{Kind: fsm.DeliverFile}}}, root)
+			Restart: fsm.Restart{Kind: fsm.RestartNone}, Delivery: fsm.Delivery{Kind: fsm.DeliverFile}}}, root)
 		succeeds(t, err)
 	}
 

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
@@ -59,7 +58,7 @@ func TestSessionsEndWithTheAccount(t *testing.T) {
 	other.get("/login").wants(t, http.StatusOK)
 	other.post("/login", "name", testAccount, "password", testPassword).wants(t, http.StatusUnauthorized)
 
-	bob := fsm.PutAccount{Name: "bob", Hash: a.State().Accounts[testAccount].Hash, Roles: []cluster.RoleGrant{{Role: fsm.SecurityOfficer}}, New: true}
+	bob := fsm.PutAccount{Name: "bob", Hash: a.State().Accounts[testAccount].Hash, Roles: []fsm.RoleGrant{{Role: fsm.SecurityOfficer}}, New: true}
 	if _, err := a.Cluster.Apply(t.Context(), &bob, root); err != nil {
 		t.Fatal(err)
 	}

@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/settings"
@@ -118,9 +117,9 @@ func TestSettings(t *testing.T) {
 	a, b := nodes[0], nodes[1]
 	a.administrator(t)
 	alice := a.loggedIn(t)
-	officer := cluster.RoleGrant{Role: fsm.SecurityOfficer}
+	officer := fsm.RoleGrant{Role: fsm.SecurityOfficer}
 	berta := a.colleague(t, "berta", officer)
-	carl := a.colleague(t, "carl", cluster.RoleGrant{Role: fsm.CryptoOfficer})
+	carl := a.colleague(t, "carl", fsm.RoleGrant{Role: fsm.CryptoOfficer})
 
 	lacks(t, carl.get("/cluster/settings"), "Change settings", "Take over")
 	alice.get("/cluster").wants(t, http.StatusOK, "Settings")

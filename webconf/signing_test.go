@@ -17,7 +17,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -36,29 +35,29 @@ import (
 // fixedKeys stands in for the keys of every slot.
 type fixedKeys []signing.Key
 
-func (k fixedKeys) Keys(string) []signing.Key                 { return slices.Clone(k) }
-func (k fixedKeys) Warnings(c cluster.SigningClient) []string { return c.Keys }
+func (k fixedKeys) Keys(string) []signing.Key             { return slices.Clone(k) }
+func (k fixedKeys) Warnings(c fsm.SigningClient) []string { return c.Keys }
 
 func signingPages(v *situation.Situation, text string) []base.Page {
 	keys := fixedKeys{{Held: fsm.Held{Fingerprint: "01", Label: text, Type: "EC P-256"}, Purpose: fsm.UseCA}, {Held: fsm.Held{Fingerprint: "02", ID: "02"}, Purpose: fsm.UseOther}}
-	c := cluster.SigningClient{Name: "build", Slot: text, Keys: []string{text, "gone"}, Uses: []string{fsm.UseOther}, Until: v.Now.Add(time.Hour), PerMinute: 600, Suspended: true,
-		Signed: map[string]cluster.Signed{"node1": {Count: 1200, Last: v.Now}}}
-	old := cluster.SigningClient{Name: "old", Slot: text, Uses: fsm.KeyKinds(), Certificate: strings.Repeat("0a", 32), Until: v.Now.Add(-time.Hour), PerMinute: 1}
-	waiting := cluster.SigningClient{Name: "nginx", Slot: text, Uses: fsm.KeyKinds(), Until: c.Until, PKCS11: true, Code: fsm.EnrollmentCode{Until: c.Until}}
+	c := fsm.SigningClient{Name: "build", Slot: text, Keys: []string{text, "gone"}, Uses: []string{fsm.UseOther}, Until: v.Now.Add(time.Hour), PerMinute: 600, Suspended: true,
+		Signed: map[string]fsm.Signed{"node1": {Count: 1200, Last: v.Now}}}
+	old := fsm.SigningClient{Name: "old", Slot: text, Uses: fsm.KeyKinds(), Certificate: strings.Repeat("0a", 32), Until: v.Now.Add(-time.Hour), PerMinute: 1}
+	waiting := fsm.SigningClient{Name: "nginx", Slot: text, Uses: fsm.KeyKinds(), Until: c.Until, PKCS11: true, Code: fsm.EnrollmentCode{Until: c.Until}}
 	s := v.State
 	module := waiting
 	module.Name = "ejbca"
 	module.Rights = fsm.ClientRights()
 	module.Contacts = map[string]fsm.Contact{"node1": {Seen: v.Now, Used: v.Now, WrongPINs: 2, LastWrongPIN: v.Now}}
-	module.Machine = cluster.Machine{Name: text, Address: text, Enrolled: v.Now, Certificate: cluster.MachineCertificate{Hash: old.Certificate, Until: c.Until}}
+	module.Machine = fsm.Machine{Name: text, Address: text, Enrolled: v.Now, Certificate: fsm.MachineCertificate{Hash: old.Certificate, Until: c.Until}}
 	replicas := module
 	replicas.Replicas = true
-	replicas.Machine.Previous = cluster.MachineCertificate{Hash: old.Certificate, Until: v.Now.Add(time.Hour)}
+	replicas.Machine.Previous = fsm.MachineCertificate{Hash: old.Certificate, Until: v.Now.Add(time.Hour)}
 	replicas.Copies = []fsm.ClientCopy{{Name: text, Address: text, Certificate: old.Certificate, Seen: v.Now}}
 	connected := *v
 	state := *s
 	connected.State = &state
-	state.SigningClients = map[string]cluster.SigningClient{"build": c, "old": old, "ejbca": module, "nginx": waiting, "pods": replicas}
+	state.SigningClients = map[string]fsm.SigningClient{"build": c, "old": old, "ejbca": module, "nginx": waiting, "pods": replicas}
 	used := clientpages.NewClientView(v, c, keys)
 	used.Usage = clientpages.NewUsageView("Use", pagetest.SomeUse(v.Now, text))
 	return []base.Page{
@@ -83,7 +82,7 @@ func TestSigning(t *testing.T) {
 	two := nodes[1]
 	one.slot(t, "code", fsm.Manual)
 	two.slot(t, "code", fsm.Manual)
-	if err := one.Sync.SetPolicy(t.Context(), root, "code", cluster.SyncPolicy{Mode: fsm.Automatic}, nil); err != nil {
+	if err := one.Sync.SetPolicy(t.Context(), root, "code", fsm.SyncPolicy{Mode: fsm.Automatic}, nil); err != nil {
 		t.Fatal(err)
 	}
 
@@ -232,7 +231,7 @@ func editSigningClient(t *testing.T, a *appliance, b *browser, key string) {
 	before := a.State().SigningClients["revoke"]
 	change := []string{"slot", "code", "keys-code", key, "per_minute", "2", "version", base.VersionText(before.Version)}
 	a.slot(t, "tls", fsm.Generated)
-	other := a.colleague(t, "tina", cluster.RoleGrant{Role: fsm.CryptoOfficer, Slots: []string{"tls"}})
+	other := a.colleague(t, "tina", fsm.RoleGrant{Role: fsm.CryptoOfficer, Slots: []string{"tls"}})
 	other.get(path+"/edit").wants(t, http.StatusForbidden)
 	other.post(path+"/edit", change...).wants(t, http.StatusForbidden)
 	b.follow(b.post(path+"/edit", change...)).wants(t, http.StatusOK, "has been saved", "Valid", "2 requests per minute")

@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
@@ -88,7 +87,7 @@ func TestProblems(t *testing.T) {
 		t.Errorf("the missing quorum is not the first: %+v", list[0])
 	}
 	locked := pagetest.PlainSituation(1, 0, 0)
-	locked.State.Accounts["bob"] = fsm.Account{Name: "bob", Locks: []cluster.Lock{{Node: "node1", Until: locked.Now.Add(time.Hour)}}}
+	locked.State.Accounts["bob"] = fsm.Account{Name: "bob", Locks: []fsm.Lock{{Node: "node1", Until: locked.Now.Add(time.Hour)}}}
 	pagetest.BackUp(locked.State)
 	if a := base.HeaderCountsOf(locked, locked.Alerts(), fsm.Actor{}); a.Alerts != 1 || a.Stale != nil {
 		t.Errorf("with a locked account, the header has %+v", a)

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/slots"
 )
@@ -18,8 +17,8 @@ func TestLetTokenTakePart(t *testing.T) {
 	two := nodes[1]
 	one.administrator(t)
 	one.slot(t, "rootca", fsm.Manual)
-	carl := one.colleague(t, "carl", cluster.RoleGrant{Role: fsm.CryptoOfficer})
-	sofie := one.colleague(t, "sofie", cluster.RoleGrant{Role: fsm.SecurityOfficer})
+	carl := one.colleague(t, "carl", fsm.RoleGrant{Role: fsm.CryptoOfficer})
+	sofie := one.colleague(t, "sofie", fsm.RoleGrant{Role: fsm.SecurityOfficer})
 	eventually(t, "node2 knows carl", func() bool { _, known := two.State().Accounts["carl"]; return known })
 	if err := two.Slots.Create(t.Context(), fsm.Actor{Kind: fsm.ByAccount, Name: "carl"}, slots.NewSlot{Label: "rootca", Mode: fsm.Manual, Code: []byte(testCode)}); err != nil {
 		t.Fatal(err)

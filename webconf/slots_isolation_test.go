@@ -12,7 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/keylist"
@@ -84,12 +83,12 @@ func newTwoTeams(t *testing.T) twoTeams {
 		n.slot(t, hiddenSlot, fsm.Manual)
 	}
 
-	officer := func(slots ...string) cluster.RoleGrant {
-		return cluster.RoleGrant{Role: fsm.CryptoOfficer, Slots: slots}
+	officer := func(slots ...string) fsm.RoleGrant {
+		return fsm.RoleGrant{Role: fsm.CryptoOfficer, Slots: slots}
 	}
 
 	w := twoTeams{nodes: nodes, people: map[string]*browser{testAccount: a.loggedIn(t)}}
-	for name, role := range map[string]cluster.RoleGrant{"ida": officer(hiddenSlot), "ivo": officer(hiddenSlot), "otto": officer("open"), "carl": officer()} {
+	for name, role := range map[string]fsm.RoleGrant{"ida": officer(hiddenSlot), "ivo": officer(hiddenSlot), "otto": officer("open"), "carl": officer()} {
 		w.people[name] = a.colleague(t, name, role)
 	}
 
@@ -111,7 +110,7 @@ func newTwoTeams(t *testing.T) twoTeams {
 
 	must(a.Signing.Revoke(ctx, root, "zyxrevoked"))
 	for name, slots := range map[string][]string{"zyxapp": {hiddenSlot}, "both": {hiddenSlot, "open"}} {
-		apply(&fsm.PutApp{App: fsm.App{Name: name, Slots: slots, Restart: cluster.Restart{Kind: fsm.RestartNone}}})
+		apply(&fsm.PutApp{App: fsm.App{Name: name, Slots: slots, Restart: fsm.Restart{Kind: fsm.RestartNone}}})
 	}
 
 	eventually(t, "node2 can receive", func() bool { return a.State().Slots[hiddenSlot].Seats["node2"].Receiver != "" })
@@ -278,7 +277,7 @@ func TestIsolatedSlot(t *testing.T) {
 	t.Parallel()
 	w := newTwoTeams(t)
 	a := w.nodes[0]
-	token := func(name string, roles ...cluster.RoleGrant) string {
+	token := func(name string, roles ...fsm.RoleGrant) string {
 		_, secret, err := authn.CreateToken(t.Context(), a.Cluster, fsm.Actor{Kind: fsm.ByAccount, Name: name},
 			authn.TokenRequest{Name: "t" + strconv.Itoa(len(roles)), Roles: roles}, time.Now())
 		if err != nil {
@@ -333,7 +332,7 @@ func TestIsolatedSlot(t *testing.T) {
 
 	w.wantsNoDecisionByWording(t)
 
-	limited := token(testAccount, cluster.RoleGrant{Role: fsm.CryptoOfficer, Slots: []string{"open"}})
+	limited := token(testAccount, fsm.RoleGrant{Role: fsm.CryptoOfficer, Slots: []string{"open"}})
 	for secret, where := range run(testAccount, func(p probe) { p.operations(t, limited, reads) }) {
 		t.Errorf("a token for the other slot finds %s:%.1500s", secret, where)
 	}
@@ -377,8 +376,8 @@ func (w twoTeams) wantsNoDecisionByWording(t *testing.T) {
 	t.Helper()
 	state := w.nodes[0].State()
 	key := &coverage.KeyCoverage{Slot: hiddenSlot, Key: coverage.KeyName{Fingerprint: w.values["key"][0]}}
-	shown := func(s *cluster.State) (numbers []uint64) {
-		for _, e := range new(cluster.Views).For(s, fsm.Actor{Kind: fsm.ByAccount, Name: "otto"}).Audit {
+	shown := func(s *fsm.State) (numbers []uint64) {
+		for _, e := range new(fsm.Views).For(s, fsm.Actor{Kind: fsm.ByAccount, Name: "otto"}).Audit {
 			numbers = append(numbers, e.Seq)
 		}
 		return numbers

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/web/authn"
@@ -50,7 +49,7 @@ func TestTextsAboutIsolatedSlot(t *testing.T) {
 	must(nil, a.Backups.ConfirmCode(ctx, root, code))
 	must(a.Cluster.Apply(ctx, &fsm.SetIsolation{Slot: hiddenSlot, Isolated: true}, root))
 
-	for name, b := range map[string]*browser{testAccount: a.loggedIn(t), "carl": a.colleague(t, "carl", cluster.RoleGrant{Role: fsm.CryptoOfficer})} {
+	for name, b := range map[string]*browser{testAccount: a.loggedIn(t), "carl": a.colleague(t, "carl", fsm.RoleGrant{Role: fsm.CryptoOfficer})} {
 		_, token, err := authn.CreateToken(ctx, a.Cluster, fsm.Actor{Kind: fsm.ByAccount, Name: name}, authn.TokenRequest{Name: "t"}, time.Now())
 		must(token, err)
 		check := func(r reply, revealing string) {

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -15,7 +14,7 @@ func TestSecurityLevel(t *testing.T) {
 	t.Parallel()
 	one := newCluster(t, 1)[0]
 	one.administrator(t)
-	anna := one.colleague(t, "anna", cluster.RoleGrant{Role: fsm.SecurityOfficer}, cluster.RoleGrant{Role: fsm.CryptoOfficer})
+	anna := one.colleague(t, "anna", fsm.RoleGrant{Role: fsm.SecurityOfficer}, fsm.RoleGrant{Role: fsm.CryptoOfficer})
 	one.slot(t, "soft", fsm.Generated)
 	eventually(t, "the cluster knows that the token is software", func() bool { return one.State().Slots["soft"].Seats["node1"].Software })
 	page := anna.get("/slots/soft/level")
@@ -25,7 +24,7 @@ func TestSecurityLevel(t *testing.T) {
 	}
 	anna.post("/slots/soft/level", "node", "node1", "level", "3").wants(t, http.StatusUnprocessableEntity, "is software, so its security level is 1")
 
-	seat := cluster.Seat{Module: "luna", Serial: "1234", Mode: fsm.Manual, State: fsm.Down, MaxCode: 255}
+	seat := fsm.Seat{Module: "luna", Serial: "1234", Mode: fsm.Manual, State: fsm.Down, MaxCode: 255}
 	seat.Relay = coverage.RelaySoftware
 	if _, err := one.Cluster.Apply(t.Context(), &fsm.PutSeat{Slot: "hard", Seat: seat}, root); err != nil {
 		t.Fatal(err)

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node"
@@ -129,7 +128,7 @@ func TestSlotForm(t *testing.T) {
 	create(b, b.get("/new-slot?label=files"), "label", "renamed")
 	has("renamed", "generated manual")
 
-	carl := a.colleague(t, "carl", cluster.RoleGrant{Role: fsm.CryptoOfficer})
+	carl := a.colleague(t, "carl", fsm.RoleGrant{Role: fsm.CryptoOfficer})
 	form := carl.get("/new-slot?for=servers")
 	create(carl, form, "label", "web", "use", fsm.UseEscrow).wants(t, http.StatusUnprocessableEntity, "needs a security officer")
 	create(carl, form, "label", "web")

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -75,7 +74,7 @@ func TestOneToken(t *testing.T) {
 		{base.Page{Name: "slotsync", Nav: "/slots", Data: keypages.NewSlotSyncView(v, keysync.SlotSync{Slot: "Slot01", Replicated: []string{"node1", "node2"}}, nil, nil)},
 			[]string{"node1 and node2 seem to use the same HSM", "By the HSMs themselves"}},
 	} {
-		c.page.Permits = func(cluster.Permission, string) bool { return true }
+		c.page.Permits = func(fsm.Permission, string) bool { return true }
 		c.page.AddClusterData(v, c.page, c.page.Nav)
 		html, err := draw(views, c.page)
 		if err != nil {

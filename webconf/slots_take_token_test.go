@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -101,14 +100,14 @@ func TestRemovedSlotPages(t *testing.T) {
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
 	alice := a.loggedIn(t)
-	carl := a.colleague(t, "carl", cluster.RoleGrant{Role: fsm.CryptoOfficer})
+	carl := a.colleague(t, "carl", fsm.RoleGrant{Role: fsm.CryptoOfficer})
 	a.slot(t, "ca", fsm.Generated)
 	if _, err := a.Issuing.Create(t.Context(), root, "ca", issuing.NewKey{Label: "root"}); err != nil {
 		t.Fatal(err)
 	}
 
 	a.sees(t, 1)
-	if err := a.Sync.SetPolicy(t.Context(), root, "ca", cluster.SyncPolicy{Mode: fsm.OnApproval}, nil); err != nil {
+	if err := a.Sync.SetPolicy(t.Context(), root, "ca", fsm.SyncPolicy{Mode: fsm.OnApproval}, nil); err != nil {
 		t.Fatal(err)
 	}
 
@@ -155,7 +154,7 @@ func TestSlotsOfPeopleInABrowser(t *testing.T) {
 	one.administrator(t)
 	token := one.legacy(t, "LegacyCA")
 	two.slot(t, "LegacyCA", fsm.Manual)
-	if err := two.Sync.SetPolicy(t.Context(), root, "LegacyCA", cluster.SyncPolicy{Mode: fsm.Automatic}, nil); err != nil {
+	if err := two.Sync.SetPolicy(t.Context(), root, "LegacyCA", fsm.SyncPolicy{Mode: fsm.Automatic}, nil); err != nil {
 		t.Fatal(err)
 	}
 

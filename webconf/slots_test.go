@@ -9,7 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/listing"
@@ -49,12 +48,12 @@ func slotPages(v *situation.Situation, text string) []base.Page {
 	f := failed("slot", text) // a token with keys is taken into a slot that people guard elsewhere
 	f.Errors = append(f.Errors, base.FieldError{Field: "replace_code", Text: text}, base.FieldError{Field: "open_alone", Text: text}, base.FieldError{Field: "send_keys", Text: text})
 	list = append(list, base.Page{Name: "newslot", Title: "New slot", Nav: "/slots", Form: f, Data: slotpages.SlotFormView{Serial: text, Module: text, Guards: []string{"node2"},
-		Shared: true, Apps: []string{text}, Travels: text, GoTo: []string{"node2"}, Seen: 3, Return: slots.Return{Note: text, Sync: &cluster.SyncPolicy{}}}})
+		Shared: true, Apps: []string{text}, Travels: text, GoTo: []string{"node2"}, Seen: 3, Return: slots.Return{Note: text, Sync: &fsm.SyncPolicy{}}}})
 
 	token := slots.RemovedToken{FormerToken: fsm.FormerToken{Node: v.Node, Module: text, Serial: text, Mode: fsm.Manual, Level: 3}}
 	all := slotpages.NewSlotsView(v, listing.Request{})
 	all.Removed = slotpages.RemovedSlots(v, []slots.Removed{{Slot: text, Current: true},
-		{Slot: text, Tokens: []slots.RemovedToken{token}, Partition: cluster.Partition{Version: 1, Uses: fsm.Uses(), Accounts: fsm.SelectedAccounts, Selected: []string{text}}}})
+		{Slot: text, Tokens: []slots.RemovedToken{token}, Partition: fsm.Partition{Version: 1, Uses: fsm.Uses(), Accounts: fsm.SelectedAccounts, Selected: []string{text}}}})
 	list = append(list, slotList(v), base.Page{Name: "slots", Title: "Slots", Nav: "/slots", Data: all},
 		base.Page{Name: "forget", Title: "Forget", Nav: "/slots", Form: failed("forget", text), Data: slotpages.ForgetView{Label: text, Removed: all.Removed, Keys: []string{text}, Copies: []string{text}}})
 
@@ -145,7 +144,7 @@ func TestSlotStates(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	change := func(v *situation.Situation, node string, f func(*cluster.Seat)) {
+	change := func(v *situation.Situation, node string, f func(*fsm.Seat)) {
 		seat := v.State.Slots["Slot01"].Seats[node]
 		f(&seat)
 		v.State.Slots["Slot01"].Seats[node] = seat
@@ -154,17 +153,17 @@ func TestSlotStates(t *testing.T) {
 	healthy := pagetest.PlainSituation(3, 1, 1)
 	mixed := pagetest.PlainSituation(5, 1, 1)
 	large := pagetest.PlainSituation(100, 1, 1)
-	change(mixed, "node2", func(s *cluster.Seat) {
+	change(mixed, "node2", func(s *fsm.Seat) {
 		s.Mode = fsm.Manual
 		s.State = fsm.Down
 	})
 
-	change(mixed, "node5", func(s *cluster.Seat) { s.CodeRefused = true })
+	change(mixed, "node5", func(s *fsm.Seat) { s.CodeRefused = true })
 	mixed.Seen["node3"] = acts.Seen{}
 	delete(mixed.State.Slots["Slot01"].Seats, "node4")
 	mixed.State.Apps["ejbca"] = fsm.App{Name: "ejbca", Slots: []string{"Slot01"}, Nodes: []string{"node2"}}
 	healthy.State.Apps["web"] = fsm.App{Name: "web", Slots: []string{"Slot01"}, Delivery: fsm.Delivery{Kind: fsm.DeliverFile}}
-	change(large, "node99", func(s *cluster.Seat) { s.State = fsm.Broken })
+	change(large, "node99", func(s *fsm.Seat) { s.State = fsm.Broken })
 
 	for _, c := range []struct {
 		v           *situation.Situation
@@ -184,7 +183,7 @@ func TestSlotStates(t *testing.T) {
 		{mixed, slotFormPage(mixed, "Slot01", "rotate", nil), []string{"No application is known"}, nil, "node1"},
 		{mixed, slotFormPage(mixed, "Slot01", "remove", nil), []string{"Continue"}, nil, ""},
 	} {
-		c.page.Permits = func(cluster.Permission, string) bool { return true }
+		c.page.Permits = func(fsm.Permission, string) bool { return true }
 		c.page.AddClusterData(c.v, c.page, c.page.Nav)
 		html, err := draw(views, c.page)
 		if err != nil {

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
@@ -15,8 +14,8 @@ func TestSlotUses(t *testing.T) {
 	t.Parallel()
 	one := newCluster(t, 1)[0]
 	one.administrator(t)
-	anna := one.colleague(t, "anna", cluster.RoleGrant{Role: fsm.SecurityOfficer}, cluster.RoleGrant{Role: fsm.CryptoOfficer})
-	carl := one.colleague(t, "carl", cluster.RoleGrant{Role: fsm.CryptoOfficer})
+	anna := one.colleague(t, "anna", fsm.RoleGrant{Role: fsm.SecurityOfficer}, fsm.RoleGrant{Role: fsm.CryptoOfficer})
+	carl := one.colleague(t, "carl", fsm.RoleGrant{Role: fsm.CryptoOfficer})
 	one.slot(t, "ca", fsm.Generated)
 	carl.get("/slots/ca").wants(t, http.StatusOK, "Create key", "All except key escrow")
 	carl.get("/slots/ca/uses").wants(t, http.StatusForbidden)
@@ -58,7 +57,7 @@ func TestSlotUses(t *testing.T) {
 	}
 
 	// The API changes what is named, and the console is no account.
-	var p cluster.Partition
+	var p fsm.Partition
 	s := newSocket(t, one.web)
 	s.ask("PUT", "/slots/ca/uses", map[string]any{"accounts": fsm.NoAccounts}, http.StatusOK, &p)
 	if p.Name != name || len(p.Uses) != 2 || p.Accounts != fsm.NoAccounts || len(p.Selected) != 0 {

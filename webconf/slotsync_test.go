@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
@@ -63,7 +62,7 @@ func waitingPages(v *situation.Situation, text string) []base.Page {
 	var list []base.Page
 	for _, l := range [][]keysync.Waiting{nil, {waitingOf(text, fsm.OnApproval, text, 5, v.Now), waitingOf("b", fsm.ByHand, text, 1, v.Now)}, {waitingOf("c", fsm.Automatic, text, 300, v.Now)}, {deletedOf(text, text, v.Now)}} {
 		for _, f := range []*base.Form{nil, failed("release", text)} {
-			keys := peoplepages.AllWaitingKeys(l, f, func(cluster.Permission, string) bool { return f == nil })
+			keys := peoplepages.AllWaitingKeys(l, f, func(fsm.Permission, string) bool { return f == nil })
 			list = append(list, base.Page{Name: "approvals", Title: "Approvals", Nav: "/approvals", Form: f, Data: peoplepages.ApprovalsView{Keys: keys}})
 		}
 	}
@@ -73,7 +72,7 @@ func waitingPages(v *situation.Situation, text string) []base.Page {
 // slotSyncPages are how keys travel, in each mode, and what another policy would do.
 func slotSyncPages(v *situation.Situation, text string) []base.Page {
 	var list []base.Page
-	full := cluster.SyncPolicy{Mode: fsm.OnApproval, Nodes: []string{"node1", "node2"}, Types: []string{"EC", "RSA"}, Most: 10, Seal: true, Ready: 2, Deletions: 60, By: "account/" + text, Set: v.Now, Version: 7}
+	full := fsm.SyncPolicy{Mode: fsm.OnApproval, Nodes: []string{"node1", "node2"}, Types: []string{"EC", "RSA"}, Most: 10, Seal: true, Ready: 2, Deletions: 60, By: "account/" + text, Set: v.Now, Version: 7}
 	ways := map[coverage.WayState]int{}
 	for i, s := range append(keypages.WayOrder, "") {
 		ways[s] = i + 1
@@ -84,7 +83,7 @@ func slotSyncPages(v *situation.Situation, text string) []base.Page {
 	}
 	facts := []keysync.DataObject{{Application: text, Label: text, ObjectID: "2a0304", Size: 7, Nodes: map[string]coverage.Presence{"node1": coverage.Present, "node2": coverage.Present}},
 		{Nodes: map[string]coverage.Presence{"node1": coverage.Present, "node2": coverage.Differs, "node3": coverage.Missing, "node4": coverage.Removed, "node5": coverage.SlotDown}, Reasons: map[string]string{"node1": text, "node2": text}}}
-	for _, p := range []keysync.SlotSync{{Slot: text, SyncPolicy: cluster.SyncPolicy{Mode: fsm.ByHand}, Objects: facts}, {Slot: text, SyncPolicy: full, Takes: []string{"node1", "node2"}, Ways: ways, Objects: facts}} {
+	for _, p := range []keysync.SlotSync{{Slot: text, SyncPolicy: fsm.SyncPolicy{Mode: fsm.ByHand}, Objects: facts}, {Slot: text, SyncPolicy: full, Takes: []string{"node1", "node2"}, Ways: ways, Objects: facts}} {
 		entered := keypages.PolicyForm(keysync.SlotSync{SyncPolicy: full})
 		entered.Name = "policy"
 		for _, field := range []string{"node", "type", "most", "ready", "delay", "confirm", ""} {
@@ -261,7 +260,7 @@ func TestPolicyByPages(t *testing.T) {
 	b.post("/sync/restore", "slot", "CA", "key", fingerprintOf(t, a, "ca")).wants(t, http.StatusUnprocessableEntity, "was removed on a node")
 	b.post("/sync/release", "slot", "none", "key", "ca").wants(t, http.StatusUnprocessableEntity, "There is no slot")
 	a.slot(t, "other", fsm.Generated)
-	other := a.colleague(t, "olga", cluster.RoleGrant{Role: fsm.CryptoOfficer, Slots: []string{"other"}})
+	other := a.colleague(t, "olga", fsm.RoleGrant{Role: fsm.CryptoOfficer, Slots: []string{"other"}})
 	other.get("/sync/waiting").wants(t, http.StatusOK, "A crypto officer of this slot can decide")
 	if mine, theirs := b.decisions(), other.decisions(); mine != "1" || theirs != "0" {
 		t.Errorf("the header counts %s for an officer of the slot, and %s for another", mine, theirs)
@@ -270,7 +269,7 @@ func TestPolicyByPages(t *testing.T) {
 	other.post(path, with("set", "sync", "automatic")...).wants(t, http.StatusForbidden)
 
 	// The policy on the act binds the button: it asks, and what was asked for is done once somebody has approved.
-	otto := a.colleague(t, "otto", cluster.RoleGrant{Role: fsm.SecurityOfficer})
+	otto := a.colleague(t, "otto", fsm.RoleGrant{Role: fsm.SecurityOfficer})
 	b.follow(b.post("/policies", "act", "sync.release", "needs", "1", "role", fsm.SecurityOfficer)).wants(t, http.StatusOK, "This action now needs approval")
 	asked := b.post("/sync/release", "slot", "CA", "all", "yes", "seen", seen)
 	if !strings.HasPrefix(asked.location(), "/approvals/") {

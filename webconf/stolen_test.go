@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
@@ -47,7 +46,7 @@ func TestStolenNode(t *testing.T) {
 	nodes := newCluster(t, 3)
 	a, thief := nodes[0], nodes[2]
 	a.administrator(t)
-	alice, carl := a.loggedIn(t), a.colleague(t, "carl", cluster.RoleGrant{Role: fsm.CryptoOfficer})
+	alice, carl := a.loggedIn(t), a.colleague(t, "carl", fsm.RoleGrant{Role: fsm.CryptoOfficer})
 	for _, n := range nodes {
 		n.slot(t, "payments", fsm.Manual)
 	}

@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/internal/status/situation"
@@ -172,7 +171,7 @@ func TestCarryWithOneLogin(t *testing.T) {
 	b.follow(b.post("/backups", "on-form", "now", "on-page", "/backups")).wants(t, http.StatusUnprocessableEntity, "Select at least one node")
 	b.get("/on/node2/backups/drills").wants(t, http.StatusOK, "Run a drill on node2")
 
-	auditor := first.colleague(t, "vera", cluster.RoleGrant{Role: fsm.Auditor})
+	auditor := first.colleague(t, "vera", fsm.RoleGrant{Role: fsm.Auditor})
 	for _, path := range []string{"/sync", "/sync?slot=CA", "/backups", "/backups/drills", "/backups/cards", "/escrow"} {
 		page := auditor.get(path)
 		if _, content, _ := strings.Cut(page.body, "<main"); page.status != http.StatusOK || strings.Contains(content, "<button") {

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
@@ -16,7 +15,7 @@ func TestTemporaryPassword(t *testing.T) {
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
 	alice := a.loggedIn(t)
-	a.colleague(t, "bob", cluster.RoleGrant{Role: fsm.Auditor})
+	a.colleague(t, "bob", fsm.RoleGrant{Role: fsm.Auditor})
 	cert := clientCertificate(t, "Bob", nil).Certificate[0]
 	alice.uploadCertificate("/people/bob/login/certificates", cert, "password", testPassword).wants(t, http.StatusSeeOther)
 	password := temporary(t, alice.post("/people/bob/password"))

@@ -24,6 +24,7 @@ import (
 	"github.com/keyferry/keyferry/card"
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/tokens"
 	"golang.org/x/crypto/argon2"
@@ -33,7 +34,7 @@ import (
 // formats, without package custody. That its codes open the tokens before the change to cards shows that it is right.
 type thief struct {
 	t    *testing.T
-	old  *cluster.State
+	old  *fsm.State
 	keys map[string]hpke.PrivateKey // of the custodians
 }
 
@@ -45,7 +46,7 @@ func sure[T any](value T, err error) T {
 }
 
 // stolenState reads the replicated state from a copy of the disk of a node that does not run.
-func stolenState(t *testing.T, n *cardNode) *cluster.State {
+func stolenState(t *testing.T, n *cardNode) *fsm.State {
 	t.Helper()
 	dir := t.TempDir()
 	if err := os.CopyFS(dir, os.DirFS(filepath.Join(n.data(), "cluster"))); err != nil {
@@ -87,7 +88,7 @@ func (th *thief) nameOf(slot string, generation int) string {
 }
 
 // shares returns the shares of a split that the passphrases open.
-func (th *thief) shares(slot string, p cluster.Split) (list []secretsharing.Share) {
+func (th *thief) shares(slot string, p fsm.Split) (list []secretsharing.Share) {
 	for _, share := range p.Shares {
 		info := fmt.Appendf(nil, "keyferry share v1\n%s, split %s, index %d, account %s", th.nameOf(slot, p.Generation), p.ID, share.Index, share.Account)
 		plain, err := hpke.Open(th.keys[share.Account], hpke.HKDFSHA512(), hpke.AES256GCM(), info, share.Sealed)
@@ -129,7 +130,7 @@ func (th *thief) opens(slot string, n *cardNode) bool {
 }
 
 // findsNothing requires that a state has only a new secret for a slot, and each share of it only for its custodian's card.
-func (th *thief) findsNothing(now *cluster.State, slot string, custodians []cardCustodian) {
+func (th *thief) findsNothing(now *fsm.State, slot string, custodians []cardCustodian) {
 	th.t.Helper()
 	old, _ := th.old.Slots[slot].Newest()
 	splits := now.Slots[slot].Custody

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -52,7 +51,7 @@ func both(first, second source) source {
 
 func slotNames(ctx context.Context, c *api.Client, _ string) []string {
 	list, _ := api.ListSlots.Call(ctx, c, api.None{})
-	return base.Each(list.Slots, func(s cluster.Slot) string { return s.Label })
+	return base.Each(list.Slots, func(s fsm.Slot) string { return s.Label })
 }
 
 func keyNames(ctx context.Context, c *api.Client, slot string) []string {
@@ -128,7 +127,7 @@ func sourceOf(name string) source {
 	case "allow":
 		return fixed(fsm.Uses()...)
 	case "action":
-		return fixed(base.Each(fsm.PolicyActs(), func(p cluster.PolicyAct) string { return p.Act })...)
+		return fixed(base.Each(fsm.PolicyActs(), func(p fsm.PolicyAct) string { return p.Act })...)
 	case "setting":
 		return fixed(settings.Keys()...)
 	case "output":

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/chromedp/chromedp"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 	"github.com/keyferry/keyferry/internal/api"
@@ -180,7 +179,7 @@ func (d *testDemo) states(t *testing.T) map[string]string {
 		for _, n := range d.Nodes {
 			seat, ok := s.Seats[n.Name]
 			if !ok {
-				seat.State = cluster.SeatState("absent")
+				seat.State = fsm.SeatState("absent")
 			}
 			all = append(all, string(seat.State))
 		}

@@ -235,7 +235,7 @@ func (u *upgrade) works(when string) {
 }
 
 // stopped stops a node, and returns the state in its data directory.
-func (u *upgrade) stopped(i int) *cluster.State {
+func (u *upgrade) stopped(i int) *fsm.State {
 	u.t.Helper()
 	u.end(u.Nodes[i])
 	c, err := cluster.Open(cluster.Config{Dir: filepath.Join(u.Nodes[i].Config.DataDir, "cluster")})
@@ -313,7 +313,7 @@ func (u *upgrade) behind(i int) {
 		clients.Go(func() {
 			for range 160 { // together more than the leader keeps of its log
 				name := fmt.Sprintf("app-%d", 1+c%u.apps)
-				app := fsm.App{Slots: []string{demoCA}, Restart: cluster.Restart{Kind: fsm.RestartNone}}
+				app := fsm.App{Slots: []string{demoCA}, Restart: fsm.Restart{Kind: fsm.RestartNone}}
 				q := api.PutApplicationRequest{ApplicationRef: api.ApplicationRef{Application: name}, App: app}
 				if _, err := api.PutApplication.Call(u.t.Context(), leader, q); err != nil {
 					u.t.Error(err)

@@ -181,7 +181,7 @@ func (w *writers) checkStopped() {
 // compare tells what the two nodes, which have stopped, have not done yet.
 func (w *writers) compare() (waits string) {
 	w.t.Helper()
-	var states []*cluster.State
+	var states []*fsm.State
 	for _, n := range []*loneNode{w.well, w.victim} {
 		c, err := cluster.Open(cluster.Config{Dir: filepath.Join(filepath.Dir(n.conf), "data/cluster")})
 		if err != nil {
@@ -201,7 +201,7 @@ func (w *writers) compare() (waits string) {
 
 // compareStore looks at what the victim alone knows: no import is open, no record waits, each package has its file, and
 // syslog will get each entry of the trail once.
-func (w *writers) compareStore(s *cluster.State) (waits string) {
+func (w *writers) compareStore(s *fsm.State) (waits string) {
 	w.t.Helper()
 	if wrong := compareTrail(s.Audit, w.confirmed); wrong != "" {
 		return wrong

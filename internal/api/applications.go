@@ -3,7 +3,6 @@ package api
 import (
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/apps"
@@ -44,7 +43,7 @@ var PutApplication = declare[fsm.App](Spec{
 	Method: put, Path: "/applications/:name", May: fsm.MayManageApps, Reach: Network, DryRun: true,
 }, PutApplicationRequest{
 	ApplicationRef: exampleApplication,
-	App:            fsm.App{Slots: []string{"payments"}, Nodes: []string{}, Restart: cluster.Restart{Kind: fsm.RestartSystemd, Target: "nginx.service"}},
+	App:            fsm.App{Slots: []string{"payments"}, Nodes: []string{}, Restart: fsm.Restart{Kind: fsm.RestartSystemd, Target: "nginx.service"}},
 })
 
 // PutApplicationRequest is the request of PutApplication.

@@ -1,7 +1,6 @@
 package api
 
 import (
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/access/explain"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
@@ -26,7 +25,7 @@ type GetKeyResponse struct {
 
 	Use string `json:"use"` // The purpose of the key: "ca", "ocsp", "other", or "escrow" for a master escrow key.
 
-	Unmet cluster.Unmet `json:"unmet,omitzero"` // The attributes that the key lacks, although the program that created it asked for them.
+	Unmet fsm.Unmet `json:"unmet,omitzero"` // The attributes that the key lacks, although the program that created it asked for them.
 
 	Revoked *issuing.Revoked `json:"certificate_revoked,omitempty"` // Set if a CA key of this cluster has revoked the key's current certificate.
 }

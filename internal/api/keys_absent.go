@@ -3,14 +3,13 @@ package api
 import (
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/restore"
 )
 
 // ListVanishedKeys returns the keys whose last copy is gone although nobody has decided that, by slot
 // and label. A key leaves the list when it is back on a token, or its loss is confirmed.
-var ListVanishedKeys = declare[[]cluster.Vanished](Spec{
+var ListVanishedKeys = declare[[]fsm.Vanished](Spec{
 	Name: "ListVanishedKeys", Summary: "List vanished keys",
 	Method: get, Path: "/keys/vanished", May: fsm.MayView, Reach: Network,
 }, Page{})
@@ -24,7 +23,7 @@ var GetAbsentKey = declare[restore.AbsentKey](Spec{
 
 // ConfirmKeyLoss records that vanished keys are gone for good, and returns them. Their alert ends, and
 // their last backups may be deleted. It is for people, so API tokens cannot use it.
-var ConfirmKeyLoss = declare[[]cluster.Vanished](Spec{
+var ConfirmKeyLoss = declare[[]fsm.Vanished](Spec{
 	Name: "ConfirmKeyLoss", Summary: "Confirm the loss of vanished keys",
 	Method: post, Path: "/slots/:slot/keys/confirm-loss", May: fsm.MayManageKeys, MaxBody: MaxKeyList, DryRun: true,
 }, ConfirmKeyLossRequest{SlotRef: exampleSlot, Keys: []string{"test-2025"}, Reason: "The test has ended."})

@@ -1,7 +1,6 @@
 package api
 
 import (
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/peer/outbound"
 )
@@ -47,14 +46,14 @@ type DestinationRef struct {
 
 // ListRecipients returns the settings of the recipients that were added for the cluster, without their
 // secrets. GetNotifications has their deliveries, and those of the configuration files.
-var ListRecipients = declare[[]cluster.Recipient](Spec{
+var ListRecipients = declare[[]fsm.Recipient](Spec{
 	Name: "ListRecipients", Summary: "List added recipients",
 	Method: get, Path: "/notifications/recipients", May: fsm.MayView, Reach: Network,
 }, Page{})
 
 // PutRecipient adds a recipient of notifications for all nodes, or replaces its settings. Each node
 // uses it only if allowed_addresses in its configuration has the server.
-var PutRecipient = declare[cluster.Recipient](Spec{
+var PutRecipient = declare[fsm.Recipient](Spec{
 	Name: "PutRecipient", Summary: "Add or change a recipient",
 	Method: put, Path: "/notifications/recipients/:name", May: fsm.MayManageNodes, Reach: Network,
 }, PutRecipientRequest{RecipientRef{"pki-team"},

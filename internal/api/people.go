@@ -3,7 +3,6 @@ package api
 import (
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/people"
 )
@@ -28,7 +27,7 @@ var ListPeople = declare[[]people.Person](Spec{
 var AddPerson = declare[TemporaryPassword](Spec{
 	Name: "AddPerson", Summary: "Create an account",
 	Method: post, Path: "/people", May: fsm.MayManageAccounts, DryRun: true,
-}, AddPersonRequest{Name: "anna", Roles: []cluster.RoleGrant{{Role: fsm.CryptoUser, Slots: []string{"payments"}}}})
+}, AddPersonRequest{Name: "anna", Roles: []fsm.RoleGrant{{Role: fsm.CryptoUser, Slots: []string{"payments"}}}})
 
 // AddPersonRequest is the request of AddPerson.
 type AddPersonRequest struct {
@@ -36,7 +35,7 @@ type AddPersonRequest struct {
 	FullName string `json:"full_name,omitzero"` // The name of the person.
 	// Any of security-officer, crypto-officer, crypto-user, auditor and backup-operator. The roles
 	// crypto-officer and crypto-user can be limited to slots.
-	Roles []cluster.RoleGrant `json:"roles,omitzero"`
+	Roles []fsm.RoleGrant `json:"roles,omitzero"`
 }
 
 // A TemporaryPassword is an account with its new password. While the action needs approval, only the
@@ -56,9 +55,9 @@ var ChangePerson = declare[people.Person](Spec{
 // ChangePersonRequest is the request of ChangePerson.
 type ChangePersonRequest struct {
 	PersonRef
-	FullName *string              `json:"full_name,omitzero"` // The name of the person.
-	Roles    *[]cluster.RoleGrant `json:"roles,omitzero"`     // All roles of the account. An empty list removes them.
-	Disabled *bool                `json:"disabled,omitzero"`  // Disabling an account ends its sessions and API tokens.
+	FullName *string          `json:"full_name,omitzero"` // The name of the person.
+	Roles    *[]fsm.RoleGrant `json:"roles,omitzero"`     // All roles of the account. An empty list removes them.
+	Disabled *bool            `json:"disabled,omitzero"`  // Disabling an account ends its sessions and API tokens.
 }
 
 // ResetPassword gives an account a temporary password. Its current password, authenticator app,
@@ -114,9 +113,9 @@ var ListFactors = declare[ListFactorsResponse](Spec{
 
 // ListFactorsResponse is the response of ListFactors.
 type ListFactorsResponse struct {
-	Account string         `json:"account"` // The name of the account.
-	Factors []Factor       `json:"factors"`
-	Locks   []cluster.Lock `json:"locks"` // The nodes that currently refuse its passwords, after too many wrong ones.
+	Account string     `json:"account"` // The name of the account.
+	Factors []Factor   `json:"factors"`
+	Locks   []fsm.Lock `json:"locks"` // The nodes that currently refuse its passwords, after too many wrong ones.
 }
 
 // A Factor is a way to log in, without its secret.

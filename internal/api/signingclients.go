@@ -1,7 +1,6 @@
 package api
 
 import (
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/signing"
 )
@@ -64,7 +63,7 @@ type ChangeSigningClientRequest struct {
 
 // ChangeSigningClientResponse is the response of ChangeSigningClient.
 type ChangeSigningClientResponse struct {
-	cluster.SigningClient
+	fsm.SigningClient
 	Warnings []string `json:"warnings,omitempty"` // Why the client cannot use keys that it names, or rights that it has.
 }
 

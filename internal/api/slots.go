@@ -1,7 +1,6 @@
 package api
 
 import (
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access/explain"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/keysync"
@@ -19,7 +18,7 @@ var ListSlots = declare[ListSlotsResponse](Spec{
 type ListSlotsResponse struct {
 	Node    string          `json:"node"`    // The name of this node.
 	Here    []slots.View    `json:"here"`    // The slots that have a token on this node.
-	Slots   []cluster.Slot  `json:"slots"`   // All slots of the cluster, ordered by label.
+	Slots   []fsm.Slot      `json:"slots"`   // All slots of the cluster, ordered by label.
 	Removed []slots.Removed `json:"removed"` // The removed slots and tokens whose security settings the cluster remembers.
 }
 
@@ -94,7 +93,7 @@ type ForgetSlotRequest struct {
 
 // AdmitToken admits a node's token to a slot whose code people have on other nodes. Until then, no
 // keys are copied to or from that token.
-var AdmitToken = declare[cluster.Seat](Spec{
+var AdmitToken = declare[fsm.Seat](Spec{
 	Name: "AdmitToken", Summary: "Admit a token to a slot",
 	Method: post, Path: "/slots/:slot/admit", May: fsm.MayManageCodes, Reach: Network, DryRun: true,
 }, AdmitTokenRequest{SlotRef: exampleSlot, Node: "node2"})
@@ -106,7 +105,7 @@ type AdmitTokenRequest struct {
 }
 
 // SetLevel sets the security level of a node's token. A key is never copied to a token of a lower level.
-var SetLevel = declare[cluster.Seat](Spec{
+var SetLevel = declare[fsm.Seat](Spec{
 	Name: "SetLevel", Summary: "Set the security level of a token",
 	Method: post, Path: "/slots/:slot/level", May: fsm.MayManageCodes, Reach: Network, DryRun: true,
 }, SetLevelRequest{SlotRef: exampleSlot, Node: "node2", Level: 3})
@@ -132,14 +131,14 @@ var GetSlotAccess = declare[explain.Answer](Spec{
 }, exampleSlot)
 
 // GetSlotUses returns what a slot may be used for, and by which accounts.
-var GetSlotUses = declare[cluster.Partition](Spec{
+var GetSlotUses = declare[fsm.Partition](Spec{
 	Name: "GetSlotUses", Summary: "Get the allowed purposes of a slot",
 	Method: get, Path: "/slots/:slot/uses", May: fsm.MayView, Reach: Network,
 }, exampleSlot)
 
 // SetSlotUses changes what a slot may be used for, and by which accounts. Fields that are left out
 // stay as they are. Programs that use the token through PKCS#11 are not restricted.
-var SetSlotUses = declare[cluster.Partition](Spec{
+var SetSlotUses = declare[fsm.Partition](Spec{
 	Name: "SetSlotUses", Summary: "Change the allowed purposes of a slot",
 	Method: put, Path: "/slots/:slot/uses", May: fsm.MayManageCodes, Reach: Network, DryRun: true,
 }, SetSlotUsesRequest{SlotRef: exampleSlot, Name: new("Payments 2026"), Uses: &[]string{"new-other", "other"}})

@@ -1,7 +1,6 @@
 package api
 
 import (
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/web/authn"
 )
@@ -33,7 +32,7 @@ var CreateToken = declare[CreateTokenResponse](Spec{
 	Name: "CreateToken", Summary: "Create an API token",
 	Method: post, Path: "/tokens", May: fsm.MayKeepAccount,
 }, CreateTokenRequest{Credentials: exampleCredentials, TokenRequest: authn.TokenRequest{
-	Name: "ansible", Roles: []cluster.RoleGrant{{Role: fsm.CryptoOfficer, Slots: []string{"payments"}}}, Days: 30,
+	Name: "ansible", Roles: []fsm.RoleGrant{{Role: fsm.CryptoOfficer, Slots: []string{"payments"}}}, Days: 30,
 }})
 
 // Credentials log in to an account for one request.

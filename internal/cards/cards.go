@@ -10,7 +10,6 @@ import (
 
 	"github.com/keyferry/keyferry/card"
 	"github.com/keyferry/keyferry/card/reader"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cards/cardworker"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
@@ -81,7 +80,7 @@ func (c *Cards) Inserted(ctx context.Context, actor fsm.Actor, asked *card.Asked
 }
 
 // keyOf chooses among the keys of a card: one that the request names, else one that the cluster knows, else the one for key agreement.
-func keyOf(s *cluster.State, k reader.Card, asked *card.Asked) (custody.Card, error) {
+func keyOf(s *fsm.State, k reader.Card, asked *card.Asked) (custody.Card, error) {
 	var known []custody.Card
 	for _, key := range k.Keys {
 		if c := custody.KnownCard(s, key.Point); c.Known() {
@@ -113,8 +112,8 @@ func keyOf(s *cluster.State, k reader.Card, asked *card.Asked) (custody.Card, er
 }
 
 // mayUse returns why an actor may not enter the PIN of a card, or nil. The request is the actor's own, and was authorized when it was made.
-func (c *Cards) mayUse(s *cluster.State, actor fsm.Actor, k custody.Card, asked *card.Asked) error {
-	may := func(p cluster.Permission) bool {
+func (c *Cards) mayUse(s *fsm.State, actor fsm.Actor, k custody.Card, asked *card.Asked) error {
+	may := func(p fsm.Permission) bool {
 		return fsm.Authorize(s, actor, c.h.Name(), p, fsm.AnySlot) == nil
 	}
 

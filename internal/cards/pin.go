@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/card/reader"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/cards/cardworker"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -20,7 +19,7 @@ var (
 )
 
 // checkNoToken refuses the tokens of all nodes, because a card can be carried from one to another.
-func checkNoToken(s *cluster.State, k reader.Card) error {
+func checkNoToken(s *fsm.State, k reader.Card) error {
 	for _, slot := range slices.AppendSeq(slices.Collect(maps.Values(s.Slots)), maps.Values(s.Removed)) {
 		if slices.ContainsFunc(slot.Former.Tokens, func(t fsm.FormerToken) bool { return t.Serial != "" && cardworker.IsToken(k, t.Serial) }) {
 			return ErrSlotToken
@@ -41,7 +40,7 @@ func checkNoToken(s *cluster.State, k reader.Card) error {
 }
 
 // mayChangePIN returns why an actor may not change the PIN of a card, or nil.
-func (c *Cards) mayChangePIN(s *cluster.State, actor fsm.Actor, in Inserted) error {
+func (c *Cards) mayChangePIN(s *fsm.State, actor fsm.Actor, in Inserted) error {
 	switch err := checkNoToken(s, in.Card); {
 	case err != nil:
 		return acts.Refusing(err)

@@ -12,7 +12,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/text"
 )
@@ -32,7 +31,7 @@ func newRecorder(h *Host) *Recorder { return &Recorder{h: h, own: map[string]*fs
 // An Act is an audited action. The audit log shows its name and object.
 type Act struct {
 	Actor      fsm.Actor
-	Permission cluster.Permission
+	Permission fsm.Permission
 	Name       string // "slot.activate"
 	Object     string // "slot/payments"
 	Detail     string
@@ -54,7 +53,7 @@ type Act struct {
 	Reserves  []string      // likewise
 	OutcomeOf func() string // replaces an Outcome that is known only after the success
 
-	Scope   cluster.Scope // further slots and keys for the audit log
+	Scope   fsm.Scope     // further slots and keys for the audit log
 	Creates func() string // returns the fingerprint of its new key, after the success
 }
 

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/keyforms"
@@ -16,7 +15,7 @@ import (
 func newUsers(t *testing.T, h *acts.Host, names ...string) {
 	t.Helper()
 	for _, name := range names {
-		put := &fsm.PutAccount{Name: name, Roles: []cluster.RoleGrant{{Role: fsm.CryptoUser}}, New: true,
+		put := &fsm.PutAccount{Name: name, Roles: []fsm.RoleGrant{{Role: fsm.CryptoUser}}, New: true,
 			Hash: "$argon2id$v=19$m=65536,t=3,p=1$c2FsdHNhbHQ$aGFzaGhhc2hoYXNoaGFzaA"}
 		if _, err := h.Cluster.Apply(t.Context(), put, nodetest.Console); err != nil {
 			t.Fatal(err)
@@ -32,7 +31,7 @@ func TestActsAreRecordedAsTheyWere(t *testing.T) {
 	nodetest.Run(t, h.Acts.Flush)
 	newUsers(t, h, "carl")
 	put := func(disabled bool) error {
-		_, err := h.Cluster.Apply(t.Context(), &fsm.PutAccount{Name: "carl", Roles: []cluster.RoleGrant{{Role: fsm.CryptoUser}}, Disabled: disabled}, nodetest.Console)
+		_, err := h.Cluster.Apply(t.Context(), &fsm.PutAccount{Name: "carl", Roles: []fsm.RoleGrant{{Role: fsm.CryptoUser}}, Disabled: disabled}, nodetest.Console)
 		return err
 	}
 

@@ -33,12 +33,12 @@ type Host struct {
 	Overdue *OverdueList
 	Work    *pending.Work
 
-	views *cluster.Views
+	views *fsm.Views
 }
 
 // NewHost completes h.
 func NewHost(h Host) *Host {
-	h.Acts, h.Jobs, h.Overdue, h.views = newRecorder(&h), newJobs(&h), &OverdueList{}, new(cluster.Views)
+	h.Acts, h.Jobs, h.Overdue, h.views = newRecorder(&h), newJobs(&h), &OverdueList{}, new(fsm.Views)
 	h.Work = new(pending.Work)
 	return &h
 }
@@ -47,10 +47,10 @@ func NewHost(h Host) *Host {
 func (h *Host) Name() string { return h.Node }
 
 // State returns this node's copy of the replicated state.
-func (h *Host) State() *cluster.State { return h.Cluster.State() }
+func (h *Host) State() *fsm.State { return h.Cluster.State() }
 
 // StateFor returns the state as an actor may see it: without the isolated slots of others.
-func (h *Host) StateFor(actor fsm.Actor) *cluster.State { return h.views.For(h.State(), actor) }
+func (h *Host) StateFor(actor fsm.Actor) *fsm.State { return h.views.For(h.State(), actor) }
 
 // Apply is Cluster.Apply for callers that do not need the log index.
 func (h *Host) Apply(ctx context.Context, cmd fsm.Command, actor fsm.Actor) error {
@@ -68,8 +68,8 @@ func (h *Host) NoSlot(label string) error {
 
 // A Replica gives access to the replicated state. It is a *cluster.Cluster; simulated nodes in one process share one.
 type Replica interface {
-	State() *cluster.State
-	Watch() (*cluster.State, <-chan struct{})
+	State() *fsm.State
+	Watch() (*fsm.State, <-chan struct{})
 	Status() cluster.Status
 	Apply(ctx context.Context, cmd fsm.Command, actor fsm.Actor) (uint64, error)
 	Ask(ctx context.Context, cmd fsm.Command, actor fsm.Actor) error
@@ -81,7 +81,7 @@ type Replica interface {
 }
 
 // AwaitState returns the first state for which done reports true. After limit, or when ctx ends, it returns the current state.
-func AwaitState(ctx context.Context, r Replica, limit time.Duration, done func(*cluster.State) bool) *cluster.State {
+func AwaitState(ctx context.Context, r Replica, limit time.Duration, done func(*fsm.State) bool) *fsm.State {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	for {

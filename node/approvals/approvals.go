@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access/explain"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
@@ -46,14 +45,14 @@ type View struct {
 	State   fsm.ApprovalState `json:"state"`
 	Has     int               `json:"has"`              // the number of approvals that count now
 	Needs   int               `json:"needs"`            // the number of approvals required; 0 if the action needs none now, or is no longer possible
-	Votes   []cluster.Vote    `json:"votes"`            // the approvals that were given
+	Votes   []fsm.Vote        `json:"votes"`            // the approvals that were given
 	Void    []string          `json:"void,omitempty"`   // accounts whose approval no longer counts
 	Ended   time.Time         `json:"ended,omitzero"`   // when it was used, rejected or withdrawn, or has failed
 	Result  string            `json:"result,omitempty"` // how it ended, for display
 
-	From     []string              `json:"from,omitempty"`     // the slots that its keys come from
-	Requires []cluster.Requirement `json:"requires,omitempty"` // why it needs approval; only while it waits
-	Access   *explain.Outlook      `json:"access,omitempty"`   // who would gain access; only while it waits
+	From     []string          `json:"from,omitempty"`     // the slots that its keys come from
+	Requires []fsm.Requirement `json:"requires,omitempty"` // why it needs approval; only while it waits
+	Access   *explain.Outlook  `json:"access,omitempty"`   // who would gain access; only while it waits
 
 	Outdated bool   `json:"outdated,omitempty"` // it would now give other access than when it was made, so it cannot be approved or used
 	Stalled  string `json:"stalled,omitempty"`  // set if waiting cannot succeed: the reason, and what the requester can do
@@ -130,7 +129,7 @@ func (a *Approvals) Get(actor fsm.Actor, id string) (View, error) {
 
 // detailedView returns the view of a request with its keys and, while it waits, its reasons and consequences. For one that has
 // ended they would come from another State than the approvers saw.
-func detailedView(s *cluster.State, a fsm.Approval, actor fsm.Actor, node string, now time.Time) View {
+func detailedView(s *fsm.State, a fsm.Approval, actor fsm.Actor, node string, now time.Time) View {
 	v := viewApproval(s.Whole(), a, actor, node, now)
 	v.Approved = v.Ready()
 	v.Keys = requestedKeys(s, a)
@@ -146,7 +145,7 @@ func detailedView(s *cluster.State, a fsm.Approval, actor fsm.Actor, node string
 	return v
 }
 
-func viewApproval(s *cluster.State, a fsm.Approval, actor fsm.Actor, node string, now time.Time) View {
+func viewApproval(s *fsm.State, a fsm.Approval, actor fsm.Actor, node string, now time.Time) View {
 	v := View{ID: a.ID, Hash: a.Hash, Act: a.Act, Object: a.Object, Detail: a.Detail, Exactly: commandJSON(a), Node: a.Node, Asker: a.Asker,
 		Created: a.Created, Expires: a.Expires, State: a.StateAt(now), Votes: a.Votes, Ended: a.Ended, Result: a.Result, Repeats: a.Repeats(),
 		Owned: s.AskedBy(a, actor, node)}
@@ -155,7 +154,7 @@ func viewApproval(s *cluster.State, a fsm.Approval, actor fsm.Actor, node string
 		v.Exactly = ""
 	}
 	if v.Votes == nil {
-		v.Votes = []cluster.Vote{}
+		v.Votes = []fsm.Vote{}
 	}
 
 	for _, vote := range a.Votes {
@@ -165,7 +164,7 @@ func viewApproval(s *cluster.State, a fsm.Approval, actor fsm.Actor, node string
 	}
 
 	v.Voted = actor.Kind == fsm.ByAccount && !v.IsVoid(actor.Name) &&
-		slices.ContainsFunc(a.Votes, func(vote cluster.Vote) bool { return vote.Account == actor.Name })
+		slices.ContainsFunc(a.Votes, func(vote fsm.Vote) bool { return vote.Account == actor.Name })
 	v.Has, v.Needs = s.Votes(a)
 	if v.State == fsm.ApprovalWaiting {
 		v.Outdated = v.Needs > 0 && s.Outdated(a)
@@ -177,7 +176,7 @@ func viewApproval(s *cluster.State, a fsm.Approval, actor fsm.Actor, node string
 }
 
 // WaitFor counts the requests that wait for the actor to decide them, or to repeat the approved action.
-func WaitFor(s *cluster.State, actor fsm.Actor, now time.Time) int {
+func WaitFor(s *fsm.State, actor fsm.Actor, now time.Time) int {
 	n := 0
 	for id, a := range s.Whole().Approvals {
 		if a.StateAt(now) != fsm.ApprovalWaiting { // every page calls this, and evaluating a request compares States
@@ -234,7 +233,7 @@ func (a *Approvals) Withdraw(ctx context.Context, actor fsm.Actor, id string) er
 
 // A PolicyView is a policy: how many people must approve a kind of action, and how many could.
 type PolicyView struct {
-	cluster.Policy
+	fsm.Policy
 	Could int `json:"could_approve"` // how many people could approve, if one of those with the role is the requester
 }
 
@@ -247,7 +246,7 @@ func (a *Approvals) Policies() []PolicyView {
 }
 
 // AllPolicies lists the policies of the cluster, and then those of the slots.
-func AllPolicies(s *cluster.State) []PolicyView {
+func AllPolicies(s *fsm.State) []PolicyView {
 	list := []PolicyView{}
 	for _, p := range s.AllPolicies() {
 		list = append(list, PolicyView{p, s.CouldApprove(p)})

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
@@ -20,7 +19,7 @@ func TestChangedDestinationIsShown(t *testing.T) {
 	const hostKey = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIHdn3Jpkw+T2n/RT8WOXBjn5A+7A+NsAKvbWM90udNIv"
 	const fingerprint = "SHA256:qrv75qhbn3bPSihV1/KoCAXivCxZf+X5tqBf5eS5xjc" // by ssh-keygen -l
 	old := fsm.Destination{Name: "vault", Address: "sftp://keyferry@vault/backups", HostKey: "earlier", Secret: "1"}
-	s := &cluster.State{Destinations: map[string]fsm.Destination{"vault": old}}
+	s := &fsm.State{Destinations: map[string]fsm.Destination{"vault": old}}
 	for want, change := range map[string]func(*fsm.Destination){
 		"host key changes from earlier to " + fingerprint: func(d *fsm.Destination) { d.HostKey = hostKey },
 		"host key is " + fingerprint: func(d *fsm.Destination) {

@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -16,7 +15,7 @@ import (
 func aboutClient(a fsm.Approval) bool { return strings.HasPrefix(a.Object, "signing-client/") }
 
 // clientGrant returns what the signing client of such a request would get.
-func clientGrant(s *cluster.State, a fsm.Approval) (access.Grant, bool) {
+func clientGrant(s *fsm.State, a fsm.Approval) (access.Grant, bool) {
 	if aboutClient(a) {
 		for _, c := range s.AccessChanges(a) {
 			if c.Way == access.Client {
@@ -28,7 +27,7 @@ func clientGrant(s *cluster.State, a fsm.Approval) (access.Grant, bool) {
 }
 
 // grantedKeys returns the keys that a signing client would reach.
-func grantedKeys(s *cluster.State, g access.Grant) (list []Key) {
+func grantedKeys(s *fsm.State, g access.Grant) (list []Key) {
 	known := coverage.KeyNames(s.Keys[g.Slot])
 	for _, fp := range g.Keys {
 		list = append(list, Key{g.Slot, known[fp].Label, known[fp].Type, fp, false})
@@ -37,7 +36,7 @@ func grantedKeys(s *cluster.State, g access.Grant) (list []Key) {
 }
 
 // clientNotes says which keys a signing client would get later without another approval.
-func clientNotes(s *cluster.State, g access.Grant) (notes []string) {
+func clientNotes(s *fsm.State, g access.Grant) (notes []string) {
 	if g.Replicas {
 		notes = append(notes, "The client is for replicas: everyone who can read its secret gets this access, on any number of machines.")
 	}

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -31,7 +30,7 @@ func (k Key) Where() string {
 }
 
 // requestedKeys returns the keys that a request names, which its hash covers. Labels that it lacks come from the cluster's records.
-func requestedKeys(s *cluster.State, a fsm.Approval) (list []Key) {
+func requestedKeys(s *fsm.State, a fsm.Approval) (list []Key) {
 	if act, begins := a.Asks().(*fsm.BeginAct); begins {
 		for _, k := range act.Keys.Items() {
 			list = append(list, Key{a.Slot, k.Label, s.LastKnown(a.Slot, a.Node, k.Fingerprint).Type, k.Fingerprint,
@@ -50,7 +49,7 @@ func requestedKeys(s *cluster.State, a fsm.Approval) (list []Key) {
 }
 
 // affectedKeys returns the keys of the slots that a request affects or, for a node, the keys that only it has.
-func affectedKeys(s *cluster.State, a fsm.Approval) []Key {
+func affectedKeys(s *fsm.State, a fsm.Approval) []Key {
 	slots := []string{a.Slot}
 	switch c := a.Asks().(type) {
 	case *fsm.PutApp:
@@ -84,7 +83,7 @@ func sortedKeys(list []Key) []Key {
 }
 
 // approverNotes returns warnings about who else can log in to the accounts that a request makes approvers.
-func approverNotes(s *cluster.State, a fsm.Approval) []string {
+func approverNotes(s *fsm.State, a fsm.Approval) []string {
 	var notes []string
 	switch c := a.Asks().(type) {
 	case *fsm.PutAccount:

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
@@ -24,7 +23,7 @@ func destinationNotes(old, d fsm.Destination) []string {
 		unless(old.Issuers == d.Issuers, otherIssuers), unless(old.Secret == d.Secret, "The nodes log in with another key."))
 }
 
-func recipientNotes(old, r cluster.Recipient) []string {
+func recipientNotes(old, r fsm.Recipient) []string {
 	if old.Name == "" {
 		return nil
 	}

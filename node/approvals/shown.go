@@ -4,23 +4,22 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // stateFor returns the State from which a request is described to the actor whose view s is, and false if they may not see it.
 // An approver sees the whole request, also if it names a hidden slot: nobody can approve what they cannot read.
-func stateFor(s *cluster.State, a fsm.Approval, actor fsm.Actor, now time.Time) (*cluster.State, bool) {
+func stateFor(s *fsm.State, a fsm.Approval, actor fsm.Actor, now time.Time) (*fsm.State, bool) {
 	if _, shown := s.Approvals[a.ID]; shown {
 		return s, true
 	}
-	voted := slices.ContainsFunc(a.Votes, func(v cluster.Vote) bool { return v.Account == actor.Name })
+	voted := slices.ContainsFunc(a.Votes, func(v fsm.Vote) bool { return v.Account == actor.Name })
 	return s.Whole(), (a.Slot == "" && voted && actor.Token == "") || (a.StateAt(now) == fsm.ApprovalWaiting && s.Whole().MayDecide(a, actor) == nil)
 }
 
 // requirements returns what a request has to satisfy, without the labels of the slots that the view s hides.
-func requirements(s *cluster.State, a fsm.Approval) []cluster.Requirement {
+func requirements(s *fsm.State, a fsm.Approval) []fsm.Requirement {
 	list := s.Whole().Requirements(a)
 	for i, r := range list {
 		if s.Hidden().Slot(r.Slot) {

@@ -7,7 +7,6 @@ import (
 
 	"github.com/go-webauthn/webauthn/protocol"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/people"
@@ -54,6 +53,6 @@ func (a *Approvals) ApproveSigned(ctx context.Context, actor fsm.Actor, id, hash
 		return acts.Refuse("the browser sent an invalid answer: try again")
 	}
 	raw := parsed.Raw.AssertionResponse
-	signature := &cluster.Signature{Passkey: parsed.RawID, Client: raw.ClientDataJSON, Authenticator: raw.AuthenticatorData, Signature: raw.Signature}
+	signature := &fsm.Signature{Passkey: parsed.RawID, Client: raw.ClientDataJSON, Authenticator: raw.AuthenticatorData, Signature: raw.Signature}
 	return a.h.Apply(ctx, &fsm.Approve{ID: id, Hash: hash, Signature: signature}, actor)
 }

@@ -4,7 +4,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access/explain"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -47,7 +46,7 @@ func (v View) stalled() string {
 }
 
 // consequences returns notes on the side effects that a request would have now.
-func consequences(s *cluster.State, a fsm.Approval) (notes []string) {
+func consequences(s *fsm.State, a fsm.Approval) (notes []string) {
 	switch c := a.Asks().(type) {
 	case *fsm.PutApp:
 		notes = append(notes, explain.KeepsCodes(s.Apps[c.App.Name], c.App))

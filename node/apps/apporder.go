@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
@@ -60,7 +59,7 @@ func waits(apps map[string]fsm.App, name, node string, slot func(label string) (
 }
 
 // AppWaits returns what an application waits for on a node according to the cluster's state, or "".
-func AppWaits(s *cluster.State, name, node string) string {
+func AppWaits(s *fsm.State, name, node string) string {
 	return waits(s.Apps, name, node, func(label string) (there, open bool) {
 		seat, there := s.Slots[label].Seats[node]
 		return there, seat.State == fsm.Active

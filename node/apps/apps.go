@@ -10,7 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/acts"
@@ -342,7 +341,7 @@ func (a *Apps) forget(apps map[string]fsm.App) {
 const actRestart = "app.restart"
 
 // restart restarts an application as an audited act, and reports the result to the cluster.
-func (a *Apps) restart(ctx context.Context, app fsm.App, actor fsm.Actor, run cluster.Run) (tried bool, err error) {
+func (a *Apps) restart(ctx context.Context, app fsm.App, actor fsm.Actor, run fsm.Run) (tried bool, err error) {
 	detail := fmt.Sprintf("node %s: %s; try %d of %d", a.h.Name(), run.Reason, run.Try, run.Tries)
 	act := acts.Act{Actor: actor, Permission: fsm.MayRestartApps, Name: actRestart, Object: "app/" + app.Name, Detail: detail}
 	err = a.h.Acts.DoLocally(ctx, act, func() error {
@@ -371,7 +370,7 @@ func (a *Apps) restart(ctx context.Context, app fsm.App, actor fsm.Actor, run cl
 }
 
 // report sends the result of a restart to the cluster, now or once there is a quorum.
-func (a *Apps) report(ctx context.Context, app string, run cluster.Run) {
+func (a *Apps) report(ctx context.Context, app string, run fsm.Run) {
 	a.mu.Lock()
 	a.unreported[app] = &fsm.ReportRun{App: app, Run: run}
 	a.mu.Unlock()

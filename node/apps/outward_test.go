@@ -22,7 +22,6 @@ import (
 	"time"
 
 	"github.com/go-jose/go-jose/v4"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
@@ -173,7 +172,7 @@ func TestWebhook(t *testing.T) {
 	a := New(h, nil, cfg) // the application uses no slots
 	restart := func(hook string) error {
 		t.Helper()
-		app := fsm.App{Name: "signer", Slots: []string{}, Nodes: []string{}, Restart: cluster.Restart{Kind: fsm.RestartWebhook, Target: hook}}
+		app := fsm.App{Name: "signer", Slots: []string{}, Nodes: []string{}, Restart: fsm.Restart{Kind: fsm.RestartWebhook, Target: hook}}
 		if err := a.Put(t.Context(), nodetest.Console, app, nil); err != nil {
 			t.Fatal(err)
 		}

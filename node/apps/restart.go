@@ -12,7 +12,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/proc"
@@ -26,7 +25,7 @@ const (
 )
 
 // describeRestart describes how an application is restarted.
-func describeRestart(r cluster.Restart) string {
+func describeRestart(r fsm.Restart) string {
 	switch r.Kind {
 	case fsm.RestartSystemd:
 		return "systemd unit " + r.Target

@@ -8,7 +8,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/acts"
@@ -19,9 +18,9 @@ type runner struct {
 	apps  func() map[string]fsm.App // of this node
 	waits func(name string) string  // what one waits for before it can be started
 	// run restarts one application in the name of actor. tried is false where that was not permitted.
-	run func(ctx context.Context, app fsm.App, actor fsm.Actor, run cluster.Run) (tried bool, err error)
+	run func(ctx context.Context, app fsm.App, actor fsm.Actor, run fsm.Run) (tried bool, err error)
 	// report reports that an application was not restarted.
-	report func(ctx context.Context, app string, run cluster.Run)
+	report func(ctx context.Context, app string, run fsm.Run)
 	// takeTurn takes this node's turn among the nodes, or returns why it has to wait. waiting announces such a wait.
 	takeTurn func(ctx context.Context, app string, u urgency, since time.Time) Hold
 	waiting  func(ctx context.Context, app string)
@@ -280,7 +279,7 @@ func (r *runner) runPlan(ctx context.Context, name string, p plan) acts.RestartR
 		return res
 	}
 	res := acts.RestartResult{App: name, Detail: fmt.Sprintf("application %s, which must be running first, was not restarted", before)}
-	r.report(ctx, name, cluster.Run{Detail: res.Detail, Reason: p.reason, Tries: restartTries})
+	r.report(ctx, name, fsm.Run{Detail: res.Detail, Reason: p.reason, Tries: restartTries})
 	return res
 }
 
@@ -334,7 +333,7 @@ func (r *runner) attempt(ctx context.Context, name string, actor fsm.Actor, p pl
 		return res, false, acts.Refuse("application %q does not run on this node", name)
 	}
 	p = r.begin(name, p)
-	tried, err = r.run(ctx, app, actor, cluster.Run{Reason: p.reason, Try: p.try, Tries: restartTries})
+	tried, err = r.run(ctx, app, actor, fsm.Run{Reason: p.reason, Try: p.try, Tries: restartTries})
 	res = acts.RestartResult{App: name, OK: err == nil}
 	if err != nil {
 		res.Detail = acts.Line(err.Error())

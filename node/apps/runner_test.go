@@ -10,7 +10,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -33,12 +32,12 @@ func playRunner(t *testing.T, after map[string][]string, f func(t *testing.T, s 
 	testenv.Bubble(t, func(t *testing.T) {
 		s := &stage{runner: newRunner(), began: time.Now(), all: map[string]fsm.App{}, wait: map[string]string{}, fail: map[string]int{}}
 		for name, after := range after {
-			s.all[name] = fsm.App{Name: name, After: after, Restart: cluster.Restart{Kind: fsm.RestartCommand, Target: "x"}}
+			s.all[name] = fsm.App{Name: name, After: after, Restart: fsm.Restart{Kind: fsm.RestartCommand, Target: "x"}}
 		}
 		s.apps = func() map[string]fsm.App { return s.all }
 		s.waits = func(name string) string { return s.wait[name] }
 		s.self = fsm.Actor{Kind: fsm.ByNode, Name: "node1"}
-		s.run = func(_ context.Context, app fsm.App, actor fsm.Actor, run cluster.Run) (bool, error) {
+		s.run = func(_ context.Context, app fsm.App, actor fsm.Actor, run fsm.Run) (bool, error) {
 			if actor.Name == "nobody" {
 				return false, errors.New("denied")
 			}
@@ -59,7 +58,7 @@ func playRunner(t *testing.T, after map[string][]string, f func(t *testing.T, s 
 			return Hold{}
 		}
 		s.waiting = func(context.Context, string) {}
-		s.report = func(_ context.Context, app string, run cluster.Run) { s.note("%s: %s", app, run.Detail) }
+		s.report = func(_ context.Context, app string, run fsm.Run) { s.note("%s: %s", app, run.Detail) }
 		ctx, stop := context.WithCancel(t.Context())
 		done := make(chan struct{})
 		go func() { s.loop(ctx); close(done) }()
@@ -219,10 +218,10 @@ func TestRestartWaitsForItsTurn(t *testing.T) {
 }
 
 func TestAppWaits(t *testing.T) {
-	s := &cluster.State{
-		Slots: map[string]cluster.Slot{
-			"open":   {Seats: map[string]cluster.Seat{"node1": {State: fsm.Active}, "node2": {State: fsm.Down}}},
-			"closed": {Seats: map[string]cluster.Seat{"node1": {State: fsm.Down}}},
+	s := &fsm.State{
+		Slots: map[string]fsm.Slot{
+			"open":   {Seats: map[string]fsm.Seat{"node1": {State: fsm.Active}, "node2": {State: fsm.Down}}},
+			"closed": {Seats: map[string]fsm.Seat{"node1": {State: fsm.Down}}},
 		},
 		Apps: map[string]fsm.App{
 			"ready": {Slots: []string{"open"}}, "shut": {Slots: []string{"open", "closed"}}, "plain": {},

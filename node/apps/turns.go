@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
@@ -48,7 +47,7 @@ var inLine = Hold{Cause: "it waits for its turn"}
 
 // A round is the restarts of one application on all nodes, as this node sees them.
 type round struct {
-	state   *cluster.State
+	state   *fsm.State
 	app     fsm.App
 	quorum  bool
 	answers func(node string) bool

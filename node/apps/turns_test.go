@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
@@ -20,18 +19,18 @@ func TestHold(t *testing.T) {
 	}
 
 	turn := func(left time.Duration) change {
-		return func(r *round) { r.app.Turns = map[string]cluster.Turn{"node2": {Until: now.Add(left)}} }
+		return func(r *round) { r.app.Turns = map[string]fsm.Turn{"node2": {Until: now.Add(left)}} }
 	}
 
 	ran := func(ok bool, ago time.Duration) change {
-		return func(r *round) { r.app.Runs = map[string]cluster.Run{"node2": {OK: ok, Time: now.Add(-ago)}} }
+		return func(r *round) { r.app.Runs = map[string]fsm.Run{"node2": {OK: ok, Time: now.Add(-ago)}} }
 	}
 
 	on := func(nodes ...string) change { return func(r *round) { r.app.Nodes = nodes } }
 	noQuorum := func(r *round) { r.quorum = false }
-	closed := func(r *round) { r.state.Slots["ca"].Seats["node2"] = cluster.Seat{State: fsm.Down} }
+	closed := func(r *round) { r.state.Slots["ca"].Seats["node2"] = fsm.Seat{State: fsm.Down} }
 	noToken := func(r *round) { delete(r.state.Slots["ca"].Seats, "node2") }
-	older := func(r *round) { r.state.Nodes["node2"] = cluster.Node{Protocol: 3} }
+	older := func(r *round) { r.state.Nodes["node2"] = fsm.Node{Protocol: 3} }
 	acting := func(r *round) {
 		r.state.Acts = map[string]fsm.Act{"1": {Node: "node2", Act: actRestart, Object: "app/ejbca", Started: now}}
 	}
@@ -61,9 +60,9 @@ func TestHold(t *testing.T) {
 		"older node, restarting":     {[]change{older, acting}, busy, busy, false},
 		"older node, failed":         {[]change{older, ran(false, time.Hour)}, "failed on node2", "", true},
 	} {
-		s := &cluster.State{Nodes: map[string]cluster.Node{}, Slots: map[string]cluster.Slot{"ca": {Seats: map[string]cluster.Seat{}}}}
+		s := &fsm.State{Nodes: map[string]fsm.Node{}, Slots: map[string]fsm.Slot{"ca": {Seats: map[string]fsm.Seat{}}}}
 		for _, n := range []string{"node1", "node2", "node3"} {
-			s.Nodes[n], s.Slots["ca"].Seats[n] = cluster.Node{Protocol: protocolTurns}, cluster.Seat{State: fsm.Active}
+			s.Nodes[n], s.Slots["ca"].Seats[n] = fsm.Node{Protocol: protocolTurns}, fsm.Seat{State: fsm.Active}
 		}
 
 		r := round{state: s, app: fsm.App{Name: "ejbca", Slots: []string{"ca"}}, quorum: true, now: now}
@@ -100,8 +99,8 @@ func (s *oneSlot) Opened(string) (there, open bool) { return true, s.open }
 // Only the first restart after a boot is certain that the application is down, however often the daemon starts before it.
 func TestUrgencyAfterStart(t *testing.T) {
 	h := nodetest.Host(t)
-	seat := cluster.Seat{Serial: "1", Module: "softhsm", Mode: fsm.Manual, State: fsm.Active}
-	app := fsm.App{Name: "ejbca", Slots: []string{"ca"}, Restart: cluster.Restart{Kind: fsm.RestartCommand, Target: "x"}}
+	seat := fsm.Seat{Serial: "1", Module: "softhsm", Mode: fsm.Manual, State: fsm.Active}
+	app := fsm.App{Name: "ejbca", Slots: []string{"ca"}, Restart: fsm.Restart{Kind: fsm.RestartCommand, Target: "x"}}
 	for _, c := range []fsm.Command{&fsm.PutSeat{Slot: "ca", Seat: seat}, &fsm.PutApp{App: app}} {
 		if _, err := h.Cluster.Apply(t.Context(), c, nodetest.Console); err != nil {
 			t.Fatal(err)

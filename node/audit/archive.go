@@ -9,7 +9,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
@@ -88,7 +87,7 @@ func (a *Archive) Watch(ctx context.Context) {
 		for due := false; !due; {
 			select {
 			case <-changed:
-				var next *cluster.State
+				var next *fsm.State
 				next, changed = a.h.Cluster.Watch()
 				due = len(s.Audit) == 0 || lastEntry(next).Seq/a.perFile != lastEntry(s).Seq/a.perFile
 			case <-tick.C:
@@ -115,7 +114,7 @@ func (a *Archive) locked(ctx context.Context, f func() error) error {
 
 // update brings the files in line with the state, and returns that state. With thorough, it reads every file, and also asks
 // for entries that it does not expect anybody to have. The caller has the lock.
-func (a *Archive) update(ctx context.Context, thorough bool) *cluster.State {
+func (a *Archive) update(ctx context.Context, thorough bool) *fsm.State {
 	s := a.h.State()
 	if len(s.Audit) == 0 { // the node has yet to get the state
 		return s
@@ -143,7 +142,7 @@ func (a *Archive) update(ctx context.Context, thorough bool) *cluster.State {
 }
 
 // writeFiles writes the files for which s has all entries.
-func (a *Archive) writeFiles(ctx context.Context, s *cluster.State) error {
+func (a *Archive) writeFiles(ctx context.Context, s *fsm.State) error {
 	oldest := s.Audit[0].Seq
 	for last := ((oldest+a.perFile-2)/a.perFile + 1) * a.perFile; last <= lastEntry(s).Seq; last += a.perFile {
 		entries := s.Audit[last+1-a.perFile-oldest : last+1-oldest]
@@ -157,7 +156,7 @@ func (a *Archive) writeFiles(ctx context.Context, s *cluster.State) error {
 	return nil
 }
 
-func (a *Archive) writeFile(ctx context.Context, s *cluster.State, entries []fsm.Entry) error {
+func (a *Archive) writeFile(ctx context.Context, s *fsm.State, entries []fsm.Entry) error {
 	content, err := a.encode(ctx, s, entries)
 	if err != nil {
 		return err

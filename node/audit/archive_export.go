@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
@@ -15,7 +14,7 @@ import (
 // export writes the entries of the files and of the state as one export. It refuses a range that may include a gap, so that
 // nobody takes a part of the log for all of it.
 func (a *Archive) export(ctx context.Context, to io.Writer, since, until time.Time, signer crypto.Signer) error {
-	var s *cluster.State
+	var s *fsm.State
 	var c chain
 	if err := a.locked(ctx, func() error {
 		if s = a.update(ctx, true); len(s.Audit) == 0 {
@@ -78,7 +77,7 @@ func selectRange(older []File, recent []fsm.Entry, since, until time.Time) ([]Fi
 
 // headerFor returns the header for an export, and the files whose signers it lists. It lacks some only after hundreds of
 // identities, or for a key that was used under two names. The later signatures cover those files as well.
-func (a *Archive) headerFor(s *cluster.State, older []File, recent []fsm.Entry) (header, map[string]bool, error) {
+func (a *Archive) headerFor(s *fsm.State, older []File, recent []fsm.Entry) (header, map[string]bool, error) {
 	signers := newSignerList(s, signersOf(s, Signer{a.h.Name(), a.keys.NodeCertificate()}))
 	format := formatOf(recent)
 	signed := map[string]bool{}

@@ -15,7 +15,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
@@ -53,7 +52,7 @@ func digest(content []byte) string { return acts.DigestHex(content) }
 
 // encode returns the content of the file for some entries of s. It leaves out invalid signatures, such as those of a node
 // with a wrong clock: they prove nothing, and would keep the entries out of the archive.
-func (a *Archive) encode(ctx context.Context, s *cluster.State, entries []fsm.Entry) ([]byte, error) {
+func (a *Archive) encode(ctx context.Context, s *fsm.State, entries []fsm.Entry) ([]byte, error) {
 	pik, err := a.keys.Signer()
 	if err != nil {
 		return nil, err
@@ -77,7 +76,7 @@ func (a *Archive) encode(ctx context.Context, s *cluster.State, entries []fsm.En
 var errForeign = errors.New("it is of another cluster, or signed under an owner that this cluster does not know")
 
 // inspect verifies the content of a file completely.
-func (a *Archive) inspect(s *cluster.State, content []byte) (File, error) {
+func (a *Archive) inspect(s *fsm.State, content []byte) (File, error) {
 	h, err := readHeader(content)
 	if err != nil {
 		return File{}, err

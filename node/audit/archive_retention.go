@@ -9,7 +9,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/files"
 	"github.com/keyferry/keyferry/node/acts"
@@ -67,13 +66,13 @@ func sizeOf(list []File) (size int64) {
 
 // agreedTime returns a time that both the clock and each of the newest 1,000 entries have reached, so that a clock which
 // jumps ahead does not delete years of entries at once.
-func (a *Archive) agreedTime(s *cluster.State) time.Time {
+func (a *Archive) agreedTime(s *fsm.State) time.Time {
 	oldest, _ := timeRange(s.Audit[max(0, len(s.Audit)-int(a.perFile/10)):])
 	return slices.MinFunc([]time.Time{oldest, a.h.Now()}, time.Time.Compare)
 }
 
 // prune removes the files that the retention does not keep, as an action in the audit log. It removes only files of the chain.
-func (a *Archive) prune(ctx context.Context, s *cluster.State) error {
+func (a *Archive) prune(ctx context.Context, s *fsm.State) error {
 	r := *a.retention.Load()
 	old := r.expired(a.index.chain(s), a.agreedTime(s))
 	if len(old) == 0 || a.h.Member() != nil || s.Unfinished() { // after a restore, no other node may have them

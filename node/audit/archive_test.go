@@ -18,7 +18,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -36,7 +35,7 @@ type archivist struct {
 	*Archive
 	t       *testing.T
 	trail   *signedTrail
-	state   *cluster.State
+	state   *fsm.State
 	host    *acts.Host
 	records acts.Replica
 	path    string
@@ -68,7 +67,7 @@ type stateOf struct {
 	n *archivist
 }
 
-func (s stateOf) State() *cluster.State { return s.n.state }
+func (s stateOf) State() *fsm.State { return s.n.state }
 
 func (n *archivist) restart() {
 	n.Archive = NewArchive(n.host, testKeys{n: n}, testPeers{n}, n.path, Retention{})
@@ -82,7 +81,7 @@ type testKeys struct {
 
 func (k testKeys) Signer() (crypto.Signer, error) { return k.n.trail.keys[k.n.host.Node], nil }
 func (k testKeys) NodeCertificate() []byte        { return k.n.trail.state.Nodes[k.n.host.Node].Identity }
-func (k testKeys) OwnersEver(s *cluster.State) []*x509.Certificate {
+func (k testKeys) OwnersEver(s *fsm.State) []*x509.Certificate {
 	return newSignerList(s, nil).owners
 }
 
@@ -455,7 +454,7 @@ func TestArchiveOfReplacedHistory(t *testing.T) {
 
 	n.trail = &next
 	n.other = other
-	n.state = &cluster.State{}
+	n.state = &fsm.State{}
 	calm(t, n.look())
 	st := n.jump(55)
 	calm(t, st)

@@ -19,7 +19,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/syncpkg"
 )
@@ -120,7 +119,7 @@ func Between(audit []fsm.Entry, since, until time.Time) []fsm.Entry {
 
 // Write exports entries, a range of the audit log of s, and signs them as node. pic is that node's identity
 // certificate, issued by the owner of s.
-func Write(ctx context.Context, to io.Writer, s *cluster.State, entries []fsm.Entry, node string, pic []byte, signer crypto.Signer) error {
+func Write(ctx context.Context, to io.Writer, s *fsm.State, entries []fsm.Entry, node string, pic []byte, signer crypto.Signer) error {
 	h := newHeader(s, formatOf(entries), signersOf(s, Signer{node, pic}))
 	return writeParts(ctx, to, h, partOf(s, entries).alone, node, signer)
 }
@@ -133,7 +132,7 @@ type part struct {
 }
 
 // partOf returns a range of the audit log of s with its signatures.
-func partOf(s *cluster.State, entries []fsm.Entry) part {
+func partOf(s *fsm.State, entries []fsm.Entry) part {
 	p := part{before: s.AuditBase, entries: entries, signatures: map[uint64][]string{}}
 	if len(entries) > 0 {
 		if before, ok := s.EntryAt(entries[0].Seq - 1); ok {
@@ -175,7 +174,7 @@ func formatOf(entries []fsm.Entry) string {
 }
 
 // newHeader returns the header of a file without entries.
-func newHeader(s *cluster.State, format string, signers []Signer) header {
+func newHeader(s *fsm.State, format string, signers []Signer) header {
 	return header{Format: format, Cluster: s.Cluster.ID, Name: s.Cluster.Name, Owner: s.Cluster.Owner, Others: s.Cluster.Former,
 		Signers: signers, Before: s.AuditBase}
 }
@@ -231,7 +230,7 @@ func writeParts(ctx context.Context, to io.Writer, h header, parts iter.Seq2[par
 
 // signersOf lists the identities behind the signatures of s, and last the exporter. It adds the current certificates of
 // members, so that the current owner vouches for what a key signed under a former owner.
-func signersOf(s *cluster.State, exporter Signer) []Signer {
+func signersOf(s *fsm.State, exporter Signer) []Signer {
 	var list []Signer
 	for _, signer := range s.Signers {
 		if !bytes.Equal(signer.Identity, exporter.Identity) {

@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
@@ -28,7 +27,7 @@ func TestVerifyAuditRenewedIdentity(t *testing.T) {
 	n := w.state.Nodes["node2"]
 	n.Identity = pic.Raw
 	w.state.Nodes["node2"] = n
-	w.state.Signers[fsm.CertificateHash(pic.Raw)] = cluster.Signer{Node: "node2", Identity: pic.Raw}
+	w.state.Signers[fsm.CertificateHash(pic.Raw)] = fsm.Signer{Node: "node2", Identity: pic.Raw}
 	if v := verify(t, w.export(t), w.poc); !v.Intact() || len(v.Signed) != 1 || v.Signed[0].Count != 2 {
 		t.Errorf("with both certificates: %q, %+v", v.Findings, v.Signed)
 	}

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/syncpkg"
@@ -95,7 +94,7 @@ func (t signatureCounts) list() []Signatures {
 }
 
 // VerifyCheckpoint checks that a signature of the audit log of s was made by a member that one of the owners has certified.
-func VerifyCheckpoint(s *cluster.State, c fsm.Checkpoint, owners []*x509.Certificate) error {
+func VerifyCheckpoint(s *fsm.State, c fsm.Checkpoint, owners []*x509.Certificate) error {
 	signer, ok := s.Signers[c.Signer]
 	if !ok || signer.Node != c.Node {
 		return fmt.Errorf("the identity that signed for %s is not known", c.Node)
@@ -194,7 +193,7 @@ type signerList struct {
 const maxListed = 500
 
 // newSignerList returns those of the identities that the owners of s have certified.
-func newSignerList(s *cluster.State, identities []Signer) *signerList {
+func newSignerList(s *fsm.State, identities []Signer) *signerList {
 	l := &signerList{keys: signers{}}
 	for _, der := range append([][]byte{s.Cluster.Owner}, s.Cluster.Former...) {
 		if owner, err := x509.ParseCertificate(der); err == nil {

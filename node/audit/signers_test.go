@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
@@ -58,9 +57,9 @@ func TestVerifyAuditMadeUpOwner(t *testing.T) {
 	made.chain()
 	made.state.Checkpoints = nil
 	made.keys["node2"], made.state.Nodes["node2"] = genuine.keys["node2"], genuine.state.Nodes["node2"]
-	made.state.Signers = map[string]cluster.Signer{}
+	made.state.Signers = map[string]fsm.Signer{}
 	for _, n := range made.state.Nodes {
-		made.state.Signers[fsm.CertificateHash(n.Identity)] = cluster.Signer{Node: n.Name, Identity: n.Identity}
+		made.state.Signers[fsm.CertificateHash(n.Identity)] = fsm.Signer{Node: n.Name, Identity: n.Identity}
 	}
 
 	for i := 5; i <= 20; i += 5 {
@@ -128,7 +127,7 @@ func TestVerifyAuditLifeOfKeys(t *testing.T) {
 	w.state.Checkpoints = nil
 	w.sign(t, "node2", 10)
 	longer := made.identity(t, "node2", w.keys["node2"], later.AddDate(-1, 0, 0))
-	w.state.Signers[fsm.CertificateHash(longer.Raw)] = cluster.Signer{Node: "node2", Identity: longer.Raw}
+	w.state.Signers[fsm.CertificateHash(longer.Raw)] = fsm.Signer{Node: "node2", Identity: longer.Raw}
 	w.state.Cluster.Former = [][]byte{made.poc.Raw}
 	if v := verify(t, w.export(t), w.poc); len(v.Findings) != 1 || !strings.Contains(v.Findings[0], "no valid identity certificate") {
 		t.Errorf("findings %q", v.Findings)

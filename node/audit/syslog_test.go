@@ -53,8 +53,8 @@ func fillQueue(t testing.TB, y *Syslog, last int) {
 }
 
 // newTestTrail is a trail of n entries, of which every third is of node2.
-func newTestTrail(n int) *cluster.State {
-	s := &cluster.State{Cluster: fsm.Info{ID: "c1"}}
+func newTestTrail(n int) *fsm.State {
+	s := &fsm.State{Cluster: fsm.Info{ID: "c1"}}
 	for i := 1; i <= n; i++ {
 		name := "node1"
 		if i%3 == 0 {
@@ -322,7 +322,7 @@ func TestSyslogNamesAPIToken(t *testing.T) {
 func TestSyslogMessage(t *testing.T) {
 	e := fsm.Entry{Seq: 7, Time: trailEpoch.Add(123456789), Node: "node1", Actor: fsm.Actor{Kind: fsm.ByConsole, Name: `ro"ot`}, Act: strings.Repeat("long.act", 8),
 		Object: `slot/a]b\c`, Result: fsm.Done, Detail: "Grüße", Hash: strings.Repeat("ab", 32), ActID: "x"}
-	e.Scope = cluster.Scope{Scoped: true, Slots: fsm.ListOf(`a]b\c`, "root ca"), Keys: fsm.ListOf("aa", "bb"), Related: `certificate/CN="x"`}
+	e.Scope = fsm.Scope{Scoped: true, Slots: fsm.ListOf(`a]b\c`, "root ca"), Keys: fsm.ListOf("aa", "bb"), Related: `certificate/CN="x"`}
 	for want, change := range map[uint8]func(*fsm.Entry){
 		severityInfo:    func(e *fsm.Entry) {},
 		severityWarning: func(e *fsm.Entry) { e.Result = fsm.Refused },

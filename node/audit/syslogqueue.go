@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/store"
 	"go.etcd.io/bbolt"
@@ -57,7 +56,7 @@ func seqKey(seq uint64) []byte { return binary.BigEndian.AppendUint64(nil, seq) 
 
 // copy queues the new entries of node. It returns the range of entries that were pruned from the audit log before they
 // could be copied; from is 0 if there are none.
-func (q *syslogQueue) copy(s *cluster.State, node string) (from, to uint64, err error) {
+func (q *syslogQueue) copy(s *fsm.State, node string) (from, to uint64, err error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if len(s.Audit) == 0 {

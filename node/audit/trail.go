@@ -10,7 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/store"
@@ -67,9 +66,9 @@ type Keys interface {
 	NodeCertificate() []byte        // of the identity key
 
 	// Registered returns the hash of this node's certificate in the state, if it is for that key.
-	Registered(*cluster.State, crypto.Signer) (string, error)
+	Registered(*fsm.State, crypto.Signer) (string, error)
 	// OwnersEver returns the owners that may have certified a signer of the log.
-	OwnersEver(*cluster.State) []*x509.Certificate
+	OwnersEver(*fsm.State) []*x509.Certificate
 }
 
 // NewTrail returns the Trail of a node. Its Status includes that of y.
@@ -104,7 +103,7 @@ func (t *Trail) Watch(ctx context.Context) {
 }
 
 // Look verifies the chain of new entries, compares the log with this node's last signature, and raises an alert once.
-func (t *Trail) Look(ctx context.Context, s *cluster.State) {
+func (t *Trail) Look(ctx context.Context, s *fsm.State) {
 	t.mu.Lock()
 	before := t.damage
 	err := t.check(s)
@@ -126,7 +125,7 @@ func (t *Trail) Look(ctx context.Context, s *cluster.State) {
 }
 
 // check verifies the chain from the last verified entry, or from the oldest if that one is no longer in the log.
-func (t *Trail) check(s *cluster.State) error {
+func (t *Trail) check(s *fsm.State) error {
 	if len(s.Audit) == 0 {
 		return nil
 	}
@@ -149,7 +148,7 @@ func (t *Trail) check(s *cluster.State) error {
 }
 
 // compare checks the log against this node's last signature. Shortly after a start, the signed entry may not have arrived yet.
-func (t *Trail) compare(s *cluster.State) error {
+func (t *Trail) compare(s *fsm.State) error {
 	own, err := store.Get[ownCheckpoint](t.h.Store, store.Trail, store.Single)
 	if errors.Is(err, store.ErrAbsent) {
 		return nil
@@ -167,7 +166,7 @@ func (t *Trail) compare(s *cluster.State) error {
 }
 
 // lastEntry returns the newest entry, or the zero Entry.
-func lastEntry(s *cluster.State) (e fsm.Entry) {
+func lastEntry(s *fsm.State) (e fsm.Entry) {
 	if n := len(s.Audit); n > 0 {
 		e = s.Audit[n-1]
 	}
@@ -175,7 +174,7 @@ func lastEntry(s *cluster.State) (e fsm.Entry) {
 }
 
 // lastCheckpoint returns the newest signature of a node.
-func lastCheckpoint(s *cluster.State, node string) (c fsm.Checkpoint) {
+func lastCheckpoint(s *fsm.State, node string) (c fsm.Checkpoint) {
 	for _, other := range s.Checkpoints {
 		if other.Node == node && other.Seq > c.Seq {
 			c = other
@@ -185,7 +184,7 @@ func lastCheckpoint(s *cluster.State, node string) (c fsm.Checkpoint) {
 }
 
 // due returns when the node should sign next, and whether there is anything to sign.
-func (t *Trail) due(s *cluster.State, now time.Time) (time.Time, bool) {
+func (t *Trail) due(s *fsm.State, now time.Time) (time.Time, bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	last := lastEntry(s).Seq
@@ -206,7 +205,7 @@ func (t *Trail) due(s *cluster.State, now time.Time) (time.Time, bool) {
 
 // Sign signs the log up to its last entry. It stores the signature before it replicates it: from then on this node
 // requires the cluster's log to match.
-func (t *Trail) Sign(ctx context.Context, s *cluster.State) (err error) {
+func (t *Trail) Sign(ctx context.Context, s *fsm.State) (err error) {
 	defer func() {
 		t.mu.Lock()
 		defer t.mu.Unlock()
@@ -281,7 +280,7 @@ func (t *Trail) SignError() error {
 
 // Covering finds the first signature of entry seq or a later one, and verifies it against this node's owner
 // certificate. ok is false when no node has signed that far.
-func (t *Trail) Covering(s *cluster.State, seq uint64) (c fsm.Checkpoint, ok bool, err error) {
+func (t *Trail) Covering(s *fsm.State, seq uint64) (c fsm.Checkpoint, ok bool, err error) {
 	for _, other := range s.Checkpoints {
 		if other.Seq >= seq && (!ok || other.Seq < c.Seq) {
 			c, ok = other, true
@@ -294,7 +293,7 @@ func (t *Trail) Covering(s *cluster.State, seq uint64) (c fsm.Checkpoint, ok boo
 }
 
 // Verify checks a signature: that it fits the trail, and that a member of this cluster made it.
-func (t *Trail) Verify(s *cluster.State, c fsm.Checkpoint) error {
+func (t *Trail) Verify(s *fsm.State, c fsm.Checkpoint) error {
 	if e, ok := s.EntryAt(c.Seq); !ok || e.Hash != c.Hash {
 		return fmt.Errorf("entry %d is not the one that %s signed", c.Seq, c.Node)
 	}

@@ -5,15 +5,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
 // chained is the state of a cluster with n audit entries.
-func chained(n int) *cluster.State {
-	s := &cluster.State{Cluster: fsm.Info{ID: "c1"}, AuditBase: fsm.ChainStart("c1")}
+func chained(n int) *fsm.State {
+	s := &fsm.State{Cluster: fsm.Info{ID: "c1"}, AuditBase: fsm.ChainStart("c1")}
 	prev := s.AuditBase
 	for i := range n {
 		e := fsm.Entry{Seq: uint64(i + 1), Act: "slot.activate", Result: fsm.Done}
@@ -60,7 +59,7 @@ func TestTrailCheck(t *testing.T) {
 func TestTrailDue(t *testing.T) {
 	testenv.Bubble(t, func(t *testing.T) {
 		trail := NewTrail(&acts.Host{Node: "node1"}, nil, nil)
-		s := &cluster.State{}
+		s := &fsm.State{}
 		if _, some := trail.due(s, time.Now()); some {
 			t.Error("there is nothing to sign")
 		}
@@ -78,7 +77,7 @@ func TestTrailDue(t *testing.T) {
 		now := time.Now()
 		for age, want := range map[time.Duration]time.Duration{0: signFirst, 7 * time.Second: 7 * time.Second, 4 * time.Minute: 4 * time.Minute, time.Hour: signEvery} {
 			young.waiting = time.Time{}
-			if due, some := young.due(&cluster.State{Audit: []fsm.Entry{{Seq: 1, Time: now.Add(-age)}}}, now); !some || due.Sub(now) != want {
+			if due, some := young.due(&fsm.State{Audit: []fsm.Entry{{Seq: 1, Time: now.Add(-age)}}}, now); !some || due.Sub(now) != want {
 				t.Errorf("a trail that is %v old is signed after %v, %v", age, due.Sub(now), some)
 			}
 		}

@@ -12,7 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/syncpkg"
@@ -20,7 +19,7 @@ import (
 
 // A signedTrail is a cluster's audit trail with keys that are in no HSM.
 type signedTrail struct {
-	state *cluster.State
+	state *fsm.State
 	poc   *x509.Certificate
 	owner *ecdsa.PrivateKey
 	keys  map[string]*ecdsa.PrivateKey
@@ -39,12 +38,12 @@ func newSignedTrail(t testing.TB, n int) *signedTrail {
 	if w.poc, err = x509.ParseCertificate(der); err != nil {
 		t.Fatal(err)
 	}
-	w.state = &cluster.State{Cluster: fsm.Info{ID: "c1", Name: "Test", Owner: der}, Nodes: map[string]cluster.Node{}, Signers: map[string]cluster.Signer{}}
+	w.state = &fsm.State{Cluster: fsm.Info{ID: "c1", Name: "Test", Owner: der}, Nodes: map[string]fsm.Node{}, Signers: map[string]fsm.Signer{}}
 	for _, name := range []string{"node1", "node2"} {
 		w.keys[name] = newP521(t)
 		pic := w.identity(t, name, w.keys[name], trailEpoch)
-		w.state.Nodes[name] = cluster.Node{Name: name, Key: fsm.KeyHash(pic), Identity: pic.Raw}
-		w.state.Signers[fsm.CertificateHash(pic.Raw)] = cluster.Signer{Node: name, Identity: pic.Raw}
+		w.state.Nodes[name] = fsm.Node{Name: name, Key: fsm.KeyHash(pic), Identity: pic.Raw}
+		w.state.Signers[fsm.CertificateHash(pic.Raw)] = fsm.Signer{Node: name, Identity: pic.Raw}
 	}
 	w.state.AuditBase = fsm.ChainStart("c1")
 	for i := range n {

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/card"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
@@ -110,7 +109,7 @@ func (b *Backups) Protect(ctx context.Context, actor fsm.Actor, need int, cards 
 }
 
 // FindCard finds a card by its check value, with or without blanks, or by its holder.
-func FindCard(s *cluster.State, name string) (fsm.BackupCard, error) {
+func FindCard(s *fsm.State, name string) (fsm.BackupCard, error) {
 	var found []fsm.BackupCard
 	for _, c := range s.Backup.Cards.Known {
 		if c.Holder == name || strings.EqualFold(strings.ReplaceAll(c.Check(), " ", ""), strings.ReplaceAll(name, " ", "")) {

@@ -5,8 +5,8 @@ import (
 	"sync"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/store"
 )
@@ -86,7 +86,7 @@ func (c *localCatalog) drop(r catalog.Record) {
 }
 
 // noteDrills marks the backups that have failed a drill on any node, and reports whether there is a new one.
-func (c *localCatalog) noteDrills(s *cluster.State) (failure bool) {
+func (c *localCatalog) noteDrills(s *fsm.State) (failure bool) {
 	for _, r := range c.get() {
 		if failed := r.FailedAfter(s.Backup.Drills); failed != r.Failed {
 			c.update(r, func(r *catalog.Record) { r.Failed = failed })
@@ -98,7 +98,7 @@ func (c *localCatalog) noteDrills(s *cluster.State) (failure bool) {
 
 // Learn completes the records of a backup that was opened with the recovery code. s is the state in it, and found has the
 // fingerprints of its keys, by slot.
-func (b *Backups) Learn(m backup.Manifest, s *cluster.State, found map[string][]string) {
+func (b *Backups) Learn(m backup.Manifest, s *fsm.State, found map[string][]string) {
 	for _, r := range b.catalog.get() {
 		if r.ID == m.ID && (r.Partial || r.Guards == "") {
 			b.catalog.update(r, func(r *catalog.Record) { *r = r.Learn(m, s, found) })

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/retry"
@@ -118,7 +117,7 @@ func (b *Backups) failures() string {
 }
 
 // hurryIfOpened shortens the wait for the next backup when a user has opened a slot of this node. The caller holds b.mu.
-func (b *Backups) hurryIfOpened(s *cluster.State) {
+func (b *Backups) hurryIfOpened(s *fsm.State) {
 	opened := map[string]time.Time{}
 	for label, slot := range s.Slots {
 		if seat := slot.Seats[b.h.Name()]; seat.State == fsm.Active && seat.Mode != fsm.Generated {

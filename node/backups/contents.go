@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
@@ -195,7 +194,7 @@ func (b *Backups) write(ctx context.Context, staged, to *os.File) (newBackup, er
 }
 
 // writeSecrets writes the part "node". The codes are in memory only meanwhile.
-func (b *Backups) writeSecrets(to io.Writer, s *cluster.State) error {
+func (b *Backups) writeSecrets(to io.Writer, s *fsm.State) error {
 	secrets, err := b.secrets()
 	defer secrets.Clear()
 	if err != nil {

@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -40,7 +39,7 @@ type keysWritten struct {
 }
 
 // writeKeys writes the keys of this node to a backup.
-func (b *Backups) writeKeys(ctx context.Context, w *backup.Writer, s *cluster.State) (k keysWritten, err error) {
+func (b *Backups) writeKeys(ctx context.Context, w *backup.Writer, s *fsm.State) (k keysWritten, err error) {
 	by := s.Backup
 	code := s.Backup.Code
 	k.level = backup.LevelSecret
@@ -131,7 +130,7 @@ func (b *Backups) AddKeys(ctx context.Context, w *backup.Writer, lock hsm.Lock, 
 }
 
 // addKeys is AddKeys, and adds the fingerprints of the keys to written. s is the state in the backup, which has the domain keys.
-func (b *Backups) addKeys(ctx context.Context, w *backup.Writer, s *cluster.State, lock hsm.Lock, to hpke.PublicKey,
+func (b *Backups) addKeys(ctx context.Context, w *backup.Writer, s *fsm.State, lock hsm.Lock, to hpke.PublicKey,
 	written map[string][]string) ([]backup.LeftOut, error) {
 	n := 0
 	add := func(p keyPart) error {
@@ -211,7 +210,7 @@ type slotBackup struct {
 	slot   string
 	lock   hsm.Lock
 	to     hpke.PublicKey
-	under  cluster.WrappingKey
+	under  fsm.WrappingKey
 	domain string         // of the slot, if the backup opens it
 	left   map[string]int // keys that are not in the backup, by the reason
 	done   int            // keys that were dealt with

@@ -3,7 +3,6 @@ package backups
 import (
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/store"
 )
@@ -47,7 +46,7 @@ func (n *Secrets) RestoreLocks(st *store.Store, b fsm.Backup) error {
 
 // LacksLock reports whether a restored cluster has a domain to relock, and this node cannot verify the backup key for that.
 // Confirming the recovery code, or choosing the smart cards again, then creates a new one.
-func LacksLock(st *store.Store, s *cluster.State) bool {
+func LacksLock(st *store.Store, s *fsm.State) bool {
 	return s.Backup.After != nil && !KnowsLock(st, s.Backup) && slices.ContainsFunc(s.Labels(), func(label string) bool {
 		d := s.Labeled(label).Domain
 		return d.ID != "" && !d.Opens(s.Backup)

@@ -3,14 +3,13 @@ package backups
 import (
 	"errors"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/rewrap"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
 // Relay returns the state of the admin token for the seat of a token whose backups need a relay, or "".
-func (b *Backups) Relay(w cluster.Wrapping) string {
+func (b *Backups) Relay(w fsm.Wrapping) string {
 	switch {
 	case !coverage.NeedsRelay(w):
 	case b.noRelay.Load():
@@ -22,7 +21,7 @@ func (b *Backups) Relay(w cluster.Wrapping) string {
 }
 
 // relayed records whether the admin token refused to relay in the backup of a token, which ended with err.
-func (b *Backups) relayed(seat cluster.Seat, err error) {
+func (b *Backups) relayed(seat fsm.Seat, err error) {
 	refused := errors.Is(err, rewrap.ErrNoRelay)
 	if coverage.NeedsRelay(seat.Wrapping) && (refused || err == nil) && b.noRelay.Swap(refused) != refused {
 		b.deps.Reattest(seat.Module)

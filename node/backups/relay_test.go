@@ -4,8 +4,8 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/rewrap"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -16,10 +16,10 @@ func TestRefusedRelay(t *testing.T) {
 	told := 0
 	b := &Backups{deps: Around{Admin: func() (*hsm.Token, error) { return nil, closed }, Reattest: func(string) { told++ }}}
 
-	byRSA := cluster.Seat{Wrapping: cluster.Wrapping{Sends: hsm.SchemeRSA}}
-	byECDH := cluster.Seat{}
+	byRSA := fsm.Seat{Wrapping: fsm.Wrapping{Sends: hsm.SchemeRSA}}
+	byECDH := fsm.Seat{}
 	for i, c := range []struct {
-		seat cluster.Seat
+		seat fsm.Seat
 		err  error
 		want string
 	}{

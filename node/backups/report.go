@@ -6,7 +6,6 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
@@ -29,7 +28,7 @@ func (b *Backups) Runs() []fsm.BackupRun {
 		r.Opens = newest.Opens
 		r.Guards = newest.Guards
 		r.Codes = newest.Codes
-		r.Newest = cluster.NewestBackup{File: newest.File, ID: newest.ID, Created: newest.Created, Index: newest.Index}
+		r.Newest = fsm.NewestBackup{File: newest.File, ID: newest.ID, Created: newest.Created, Index: newest.Index}
 		r.Refused = b.refused
 		r.Address = acts.Line(t.Address())
 		runs = append(runs, r)
@@ -64,7 +63,7 @@ func (b *Backups) report(ctx context.Context) {
 }
 
 // pendingReports returns the reports that differ from s. The runs come last, so a backup that they name is already counted.
-func (b *Backups) pendingReports(s *cluster.State) (reports []fsm.Command) {
+func (b *Backups) pendingReports(s *fsm.State) (reports []fsm.Command) {
 	me := b.h.Name()
 	runs := b.Runs()
 	if report := b.rollbackReport(s); report != nil {

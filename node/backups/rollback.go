@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
@@ -50,7 +49,7 @@ func (c *pointCache) all() map[fileID]fsm.BackupPoint {
 }
 
 // prune forgets the files that are no longer listed, unless they reveal a rollback.
-func (c *pointCache) prune(s *cluster.State, files []File) {
+func (c *pointCache) prune(s *fsm.State, files []File) {
 	listed := map[fileID]bool{}
 	for _, f := range files {
 		listed[fileID{f.Name, f.Size}] = true
@@ -117,7 +116,7 @@ func (b *Backups) findLater(ctx context.Context, t *target, files []File) {
 
 // suspects returns the files that are worth verifying, the newest first. The listing of a directory has their manifests. That of a
 // server has only names, so there they are the last backups of this node that it does not remember.
-func (b *Backups) suspects(s *cluster.State, t *target, files []File) []File {
+func (b *Backups) suspects(s *fsm.State, t *target, files []File) []File {
 	files = slices.SortedFunc(slices.Values(files), newestFirst)
 	if _, near := t.directory(); near {
 		return slices.DeleteFunc(files, func(f File) bool {
@@ -133,7 +132,7 @@ func (b *Backups) suspects(s *cluster.State, t *target, files []File) []File {
 }
 
 // rollbackReport returns the report of the newest verified backup that reveals a rollback, or nil.
-func (b *Backups) rollbackReport(s *cluster.State) (report *fsm.ReportRollback) {
+func (b *Backups) rollbackReport(s *fsm.State) (report *fsm.ReportRollback) {
 	for _, t := range b.all() {
 		for _, p := range t.points.all() {
 			if s.Reveals(p) && (report == nil || p.Created.After(report.Later.Created)) {

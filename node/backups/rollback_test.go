@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -15,10 +14,10 @@ import (
 
 type fixedReplica struct {
 	acts.Replica
-	s *cluster.State
+	s *fsm.State
 }
 
-func (r fixedReplica) State() *cluster.State { return r.s }
+func (r fixedReplica) State() *fsm.State { return r.s }
 
 func TestLaterBackupIsFound(t *testing.T) {
 	content, err := os.ReadFile("../../testdata/protocol5/backup.tar")
@@ -51,7 +50,7 @@ func TestLaterBackupIsFound(t *testing.T) {
 				t.Fatal(err)
 			}
 
-			s := &cluster.State{Nodes: map[string]cluster.Node{m.Node: {Key: c.key, Protocol: fsm.Protocol}}}
+			s := &fsm.State{Nodes: map[string]fsm.Node{m.Node: {Key: c.key, Protocol: fsm.Protocol}}}
 			s.Cluster.ID = c.cluster
 			s.Cluster.Name = m.Cluster.Name
 			s.Cluster.Generation = m.Cluster.Generation

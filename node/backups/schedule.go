@@ -8,7 +8,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/retry"
@@ -58,7 +57,7 @@ func (b *Backups) Watch(ctx context.Context) {
 }
 
 // startBackup starts one backup for the targets at which one is due, and returns when to check again.
-func (b *Backups) startBackup(ctx context.Context, s *cluster.State, tasks *sync.WaitGroup) (next time.Duration) {
+func (b *Backups) startBackup(ctx context.Context, s *fsm.State, tasks *sync.WaitGroup) (next time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.hurryIfOpened(s)
@@ -114,11 +113,11 @@ func (b *Backups) finish(running *bool) {
 func (b *Backups) wakeUp() { retry.Wake(b.wake) }
 
 // Due reports whether a scheduled backup is missing at some target. One that failed is tried again after a while.
-func (b *Backups) Due(s *cluster.State, now time.Time) bool {
+func (b *Backups) Due(s *fsm.State, now time.Time) bool {
 	return slices.ContainsFunc(b.Runs(), func(r fsm.BackupRun) bool { return b.scheduled(s, r, now) })
 }
 
-func (b *Backups) scheduled(s *cluster.State, r fsm.BackupRun, now time.Time) bool {
+func (b *Backups) scheduled(s *fsm.State, r fsm.BackupRun, now time.Time) bool {
 	last := Scheduled(s.Backup.Plan, b.h.Name(), now)
 	missing := func(t time.Time) bool { return t.Before(last) || t.After(now) } // the clock may have been ahead
 	return catalog.Possible(s) && missing(r.Good) && (missing(r.Time) || now.Sub(r.Time) >= retryAfter)

@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
@@ -43,7 +42,7 @@ func (d Directory) Tidy(ctx context.Context, m backup.Manifest) error {
 	}
 
 	var records []catalog.Record
-	nothing := new(cluster.State)
+	nothing := new(fsm.State)
 	for _, f := range files { // a renamed file is kept on purpose
 		if f.Err == nil && f.Manifest.Cluster.ID == m.Cluster.ID && f.Manifest.Node == m.Node && f.Name == f.Manifest.FileName() {
 			records = append(records, catalog.Deduce(f.Manifest, nothing))

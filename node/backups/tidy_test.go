@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
@@ -16,17 +15,17 @@ import (
 
 type restoredReplica struct {
 	acts.Replica
-	after *cluster.Restored
+	after *fsm.Restored
 }
 
-func (r restoredReplica) State() *cluster.State {
-	return &cluster.State{Backup: fsm.Backup{After: r.after}}
+func (r restoredReplica) State() *fsm.State {
+	return &fsm.State{Backup: fsm.Backup{After: r.after}}
 }
 
 func TestOldBackupsWaitForTheRestore(t *testing.T) {
 	h := nodetest.Host(t)
 	dir := t.TempDir()
-	after := &cluster.Restored{Time: time.Now(), Nodes: []string{"node1"}}
+	after := &fsm.Restored{Time: time.Now(), Nodes: []string{"node1"}}
 	h.Cluster = restoredReplica{h.Cluster, after}
 
 	b := New(h, Around{Dir: t.TempDir(), Targets: []Target{{Name: "nas", Directory: dir}}})

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/backups/checklist"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -14,13 +13,13 @@ import (
 
 // A View is the state of the backups of all nodes.
 type View struct {
-	Code  *CodeView         `json:"recovery_code,omitempty"` // missing until there is one
-	Cards CardsView         `json:"cards"`
-	Every int               `json:"every"` // hours between two backups
-	At    int               `json:"at"`    // the hour of the day in UTC from which they are counted
-	Nodes []NodeView        `json:"nodes"`
-	After *cluster.Restored `json:"restored,omitempty"`     // the last restore of the whole cluster
-	Still []string          `json:"still_closed,omitempty"` // accounts that a restore has disabled, and that are still disabled
+	Code  *CodeView     `json:"recovery_code,omitempty"` // missing until there is one
+	Cards CardsView     `json:"cards"`
+	Every int           `json:"every"` // hours between two backups
+	At    int           `json:"at"`    // the hour of the day in UTC from which they are counted
+	Nodes []NodeView    `json:"nodes"`
+	After *fsm.Restored `json:"restored,omitempty"`     // the last restore of the whole cluster
+	Still []string      `json:"still_closed,omitempty"` // accounts that a restore has disabled, and that are still disabled
 
 	Drills []fsm.Drill `json:"drills"` // the newest first
 
@@ -37,8 +36,8 @@ type Coverage struct {
 	Count     map[catalog.Status]int `json:"keys"`                // the number of keys, by status
 	Files     []catalog.Needed       `json:"files"`               // the backups that a restore needs, in this order
 
-	People  *cluster.Restorers `json:"people,omitempty"` // who has to take part in a restore
-	Drilled catalog.Drilled    `json:"drilled,omitzero"` // what drills have shown of the keys
+	People  *fsm.Restorers  `json:"people,omitempty"` // who has to take part in a restore
+	Drilled catalog.Drilled `json:"drilled,omitzero"` // what drills have shown of the keys
 }
 
 // Drilled returns the last drill that has passed with the current recovery code and cards, or nil.
@@ -125,10 +124,10 @@ type NodeView struct {
 }
 
 // Overview returns the state of the backups according to s.
-func Overview(s *cluster.State, now time.Time) View { return OverviewWith(s, catalog.Of(s), now) }
+func Overview(s *fsm.State, now time.Time) View { return OverviewWith(s, catalog.Of(s), now) }
 
 // OverviewWith is Overview for a caller that has the coverage of s.
-func OverviewWith(s *cluster.State, c catalog.Coverage, now time.Time) View {
+func OverviewWith(s *fsm.State, c catalog.Coverage, now time.Time) View {
 	v := View{Every: int(Every(s.Backup.Plan) / time.Hour), At: s.Backup.Plan.At, Nodes: []NodeView{}, After: s.Backup.After, Still: s.StillClosed()}
 	restoring := s.Unfinished() && checklist.Exists(s) && checklist.Of(s, nil).Item(fsm.ItemKeys).State == checklist.Open
 	v.Opens = catalog.Opens(s)

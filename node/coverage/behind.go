@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/reconcile"
 )
@@ -12,8 +11,8 @@ import (
 // A node that has a key can still be behind: it may lack certificates, or names that were changed on another node.
 
 // behind finds the copies that a package could bring up to date, and the time of the last change that counts for each.
-func (w *wayfinder) behind(prints []string) map[cluster.Pair]time.Time {
-	lacking := map[cluster.Pair]time.Time{}
+func (w *wayfinder) behind(prints []string) map[fsm.Pair]time.Time {
+	lacking := map[fsm.Pair]time.Time{}
 	for _, fp := range prints {
 		if !w.keys[fp].differ {
 			continue
@@ -24,7 +23,7 @@ func (w *wayfinder) behind(prints []string) map[cluster.Pair]time.Time {
 		}
 		for _, node := range w.keys[fp].nodes {
 			if w.takes(node) && w.follows(node, fp) {
-				lacking[cluster.Pair{Key: fp, Node: node}] = changed
+				lacking[fsm.Pair{Key: fp, Node: node}] = changed
 			}
 		}
 		w.behindInProtocol3(fp, lacking)
@@ -52,8 +51,8 @@ func (w *wayfinder) helps(from, to, fp string) bool {
 }
 
 // trip returns the transfer of a key, or of its names and certificates, to a node.
-func (w *wayfinder) trip(node, fp string) cluster.Trip {
-	since := w.certs[cluster.Pair{Key: fp, Node: node}]
+func (w *wayfinder) trip(node, fp string) fsm.Trip {
+	since := w.certs[fsm.Pair{Key: fp, Node: node}]
 	switch mine, has := w.held[node].Keys[fp]; {
 	case !has:
 		return w.trips.Again(node, fp, w.held[node].Released[fp])

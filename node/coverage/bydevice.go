@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
@@ -24,13 +23,13 @@ func (c *comparison) hidden() bool {
 
 // SeemReplicated returns the sorted nodes of a slot whose HSMs seem to copy keys themselves: they see the same token, or tokens
 // with the same serial number and keys. It is empty once an administrator has declared that.
-func SeemReplicated(s *cluster.State, slot cluster.Slot) []string {
+func SeemReplicated(s *fsm.State, slot fsm.Slot) []string {
 	if slot.Sync.Mode == fsm.ByDevice {
 		return nil
 	}
 
 	hardware := maps.Clone(slot.Seats)
-	maps.DeleteFunc(hardware, func(_ string, seat cluster.Seat) bool { return seat.Software })
+	maps.DeleteFunc(hardware, func(_ string, seat fsm.Seat) bool { return seat.Software })
 	slot.Seats = hardware
 	if groups := SameTokens(slot).Groups(); len(groups) > 0 {
 		return groups[0]

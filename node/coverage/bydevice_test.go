@@ -7,12 +7,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // clustered is a slot whose tokens have these serial numbers on node1, node2 and node3. Their HSM does not take Keyferry's transport key.
-func clustered(mode string, held map[string][]string, serials ...string) *cluster.State {
+func clustered(mode string, held map[string][]string, serials ...string) *fsm.State {
 	s := heldBy(held)
 	slot := s.Slots["ca"]
 	slot.Sync.Mode = mode
@@ -33,7 +32,7 @@ func TestCopiedByDevice(t *testing.T) {
 	onOne := map[string][]string{"node1": {"ca 01 f1"}}
 	for _, c := range []struct {
 		name    string
-		state   *cluster.State
+		state   *fsm.State
 		tokens  int // that the three nodes see
 		single  bool
 		hidden  bool

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/keycache"
 	"github.com/keyferry/keyferry/internal/sys/cow"
@@ -39,11 +38,11 @@ type cachedSlot struct {
 
 // inputs are all that the coverage of a slot depends on, besides the time.
 type inputs struct {
-	state    *cluster.State // for its members, trust, acceptances and destructions
-	slot     cluster.Slot
+	state    *fsm.State // for its members, trust, acceptances and destructions
+	slot     fsm.Slot
 	held     map[string]fsm.Inventory
-	packages map[string]cluster.Package // of the slot
-	offline  map[string]time.Time       // by node: when it last answered
+	packages map[string]fsm.Package // of the slot
+	offline  map[string]time.Time   // by node: when it last answered
 }
 
 func (a inputs) same(b inputs) bool {
@@ -60,7 +59,7 @@ func (a inputs) same(b inputs) bool {
 
 // Of returns the coverage and its summary. Callers must change nothing in them: they are shared with other callers, and keys share
 // their maps. turn increases whenever the coverage visibly changes, and starts from a different number after each restart.
-func (c *Cache) Of(s *cluster.State, seen func(string) acts.Seen, now time.Time) (list []KeyCoverage, summary Summary, turn uint64) {
+func (c *Cache) Of(s *fsm.State, seen func(string) acts.Seen, now time.Time) (list []KeyCoverage, summary Summary, turn uint64) {
 	answers := map[string]acts.Seen{}
 	offline := map[string]time.Time{}
 	for name := range s.Nodes {
@@ -106,11 +105,11 @@ func (c *Cache) Of(s *cluster.State, seen func(string) acts.Seen, now time.Time)
 	return c.list, c.summary, c.revision
 }
 
-func packagesBySlot(s *cluster.State) map[string]map[string]cluster.Package {
-	bySlot := map[string]map[string]cluster.Package{}
+func packagesBySlot(s *fsm.State) map[string]map[string]fsm.Package {
+	bySlot := map[string]map[string]fsm.Package{}
 	for id, p := range s.Packages {
 		if bySlot[p.Slot] == nil {
-			bySlot[p.Slot] = map[string]cluster.Package{}
+			bySlot[p.Slot] = map[string]fsm.Package{}
 		}
 		bySlot[p.Slot][id] = p
 	}

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/keycache"
 )
@@ -43,7 +42,7 @@ func NewCensus() *Census {
 }
 
 // update updates the census from the inventories of the nodes with a token in a slot.
-func (c *Census) update(slot cluster.Slot, held map[string]fsm.Inventory) {
+func (c *Census) update(slot fsm.Slot, held map[string]fsm.Inventory) {
 	changed := map[string]struct{}{}
 	for _, node := range c.nodes {
 		if _, seated := slot.Seats[node]; !seated {
@@ -117,7 +116,7 @@ func (c *holdersBuilder) add(node string, h fsm.Held) {
 }
 
 // takers returns the sorted nodes that get keys under a policy.
-func (c *Census) takers(s *cluster.State, slot cluster.Slot, policy cluster.SyncPolicy) []string {
+func (c *Census) takers(s *fsm.State, slot fsm.Slot, policy fsm.SyncPolicy) []string {
 	return slices.DeleteFunc(slices.Clone(c.nodes), func(node string) bool {
 		_, member := s.Nodes[node]
 		return !member || !policy.Takes(node) || slot.Seats[node].Waits

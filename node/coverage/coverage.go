@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/entries"
 	"github.com/keyferry/keyferry/node/acts"
@@ -120,7 +119,7 @@ func (k KeyCoverage) Complete() bool { return !k.has(^completeSet) }
 
 // Of returns the coverage of all keys. It is a pure function of the state, the health of the nodes and the time, at which
 // packages expire. Its cost is linear in keys times nodes; a Cache is faster for repeated calls.
-func Of(s *cluster.State, seen func(string) acts.Seen, now time.Time) []KeyCoverage {
+func Of(s *fsm.State, seen func(string) acts.Seen, now time.Time) []KeyCoverage {
 	answers := map[string]acts.Seen{}
 	for name := range s.Nodes {
 		answers[name] = seen(name)
@@ -137,8 +136,8 @@ func Of(s *cluster.State, seen func(string) acts.Seen, now time.Time) []KeyCover
 
 // A comparison holds the inventories of one slot, indexed for queries about each key.
 type comparison struct {
-	state   *cluster.State
-	slot    cluster.Slot
+	state   *fsm.State
+	slot    fsm.Slot
 	held    map[string]fsm.Inventory
 	names   map[name][]string // fingerprints of the keys that have it on some node
 	answers map[string]acts.Seen
@@ -150,11 +149,11 @@ type comparison struct {
 	unusable []string // nodes whose tokens do not count
 
 	reports *entries.Slot
-	ways    map[cluster.Pair]Way // where keys are copied automatically
+	ways    map[fsm.Pair]Way // where keys are copied automatically
 	now     time.Time
 }
 
-func compareSlot(s *cluster.State, slot cluster.Slot, answers map[string]acts.Seen, names map[name][]string, now time.Time) comparison {
+func compareSlot(s *fsm.State, slot fsm.Slot, answers map[string]acts.Seen, names map[name][]string, now time.Time) comparison {
 	same := SameTokens(slot)
 	return comparison{state: s, slot: slot, held: s.Keys[slot.Label], names: names, answers: answers,
 		found: map[conflictQuery]string{}, same: same, groups: same.Groups(), unusable: s.Copies(slot.Label).Unusable(),
@@ -168,7 +167,7 @@ type conflictQuery struct {
 	shareable     bool // the name is the label of a key that may share it
 }
 
-func slotCoverage(s *cluster.State, slot cluster.Slot, answers map[string]acts.Seen, now time.Time) []KeyCoverage {
+func slotCoverage(s *fsm.State, slot fsm.Slot, answers map[string]acts.Seen, now time.Time) []KeyCoverage {
 	held := s.Keys[slot.Label]
 	keys := map[string]*KeyCoverage{}
 	for _, node := range slices.Sorted(maps.Keys(held)) {
@@ -195,7 +194,7 @@ func slotCoverage(s *cluster.State, slot cluster.Slot, answers map[string]acts.S
 }
 
 // OneKey returns the coverage of a single key that some node holds. Its cost is linear in the keys of the slot.
-func OneKey(s *cluster.State, slot cluster.Slot, fp string, seen func(string) acts.Seen, now time.Time) KeyCoverage {
+func OneKey(s *fsm.State, slot fsm.Slot, fp string, seen func(string) acts.Seen, now time.Time) KeyCoverage {
 	held := s.Keys[slot.Label]
 	answers := map[string]acts.Seen{}
 	for name := range s.Nodes {
@@ -222,9 +221,9 @@ func (c *comparison) findWays(in *Census) {
 	if !c.slot.Sync.ByItself() {
 		return
 	}
-	c.ways = map[cluster.Pair]Way{}
+	c.ways = map[fsm.Pair]Way{}
 	for _, w := range in.Ways(c.state, c.slot.Label, c.slot.Sync, c.now) {
-		c.ways[cluster.Pair{Key: w.Key, Node: w.Node}] = w
+		c.ways[fsm.Pair{Key: w.Key, Node: w.Node}] = w
 	}
 }
 
@@ -298,7 +297,7 @@ func (c *comparison) presenceAndWay(k *KeyCoverage, node string, faulty map[stri
 		return p, why
 	}
 
-	if w, ok := c.ways[cluster.Pair{Key: k.Key.Fingerprint, Node: node}]; ok {
+	if w, ok := c.ways[fsm.Pair{Key: k.Key.Fingerprint, Node: node}]; ok {
 		k.note(w)
 		if p == Missing {
 			why = w.Words(c.now)

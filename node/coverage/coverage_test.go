@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
@@ -61,34 +60,34 @@ func TestGapsByPolicy(t *testing.T) {
 	now := time.Date(2026, 5, 2, 12, 0, 0, 0, time.UTC)
 	for _, c := range []struct {
 		name   string
-		policy cluster.SyncPolicy
-		change func(*cluster.State)
+		policy fsm.SyncPolicy
+		change func(*fsm.State)
 		want   Presence
 		way    WayState
 		says   string
 	}{
-		{"by hand", cluster.SyncPolicy{}, nil, Missing, "", "create a package for node3"},
-		{"by itself", cluster.SyncPolicy{Mode: fsm.Automatic}, nil, Missing, WayDue, "node1 sends it"},
-		{"to be released", cluster.SyncPolicy{Mode: fsm.OnApproval}, nil, Missing, WayReleases, "must be released for node3"},
-		{"another kind", cluster.SyncPolicy{Mode: fsm.Automatic, Types: []string{"RSA"}}, nil, Missing, WayBlocked, "is not set to copy EC P-256 keys"},
-		{"left out", cluster.SyncPolicy{Mode: fsm.Automatic, Nodes: []string{"node1", "node2"}}, nil, LeftOut, "", "is left out"},
-		{"an HSM that wraps keys in another way", cluster.SyncPolicy{Mode: fsm.Automatic}, func(s *cluster.State) {
+		{"by hand", fsm.SyncPolicy{}, nil, Missing, "", "create a package for node3"},
+		{"by itself", fsm.SyncPolicy{Mode: fsm.Automatic}, nil, Missing, WayDue, "node1 sends it"},
+		{"to be released", fsm.SyncPolicy{Mode: fsm.OnApproval}, nil, Missing, WayReleases, "must be released for node3"},
+		{"another kind", fsm.SyncPolicy{Mode: fsm.Automatic, Types: []string{"RSA"}}, nil, Missing, WayBlocked, "is not set to copy EC P-256 keys"},
+		{"left out", fsm.SyncPolicy{Mode: fsm.Automatic, Nodes: []string{"node1", "node2"}}, nil, LeftOut, "", "is left out"},
+		{"an HSM that wraps keys in another way", fsm.SyncPolicy{Mode: fsm.Automatic}, func(s *fsm.State) {
 			seat := s.Slots["ca"].Seats["node3"]
 			seat.Sends, seat.Opens, seat.ReceiverRSA = hsm.SchemeRSA, hsm.SchemeRSA, "jws"
 			s.Slots["ca"].Seats["node3"] = seat
 		}, Missing, WayBlocked, "the HSM of node2 wraps keys by ECDH only, and that of node3 unwraps them by RSA-OAEP with SHA-256 only. Allow the same mechanism on both, or add a node"},
-		{"under way", cluster.SyncPolicy{Mode: fsm.Automatic}, func(s *cluster.State) {
-			s.Packages = map[string]cluster.Package{"p1": {ID: "p1", Slot: "ca", Source: "node1", Receivers: []string{"node3"}, Keys: []string{"f1"}, Auto: true, Expires: now.Add(time.Hour)}}
+		{"under way", fsm.SyncPolicy{Mode: fsm.Automatic}, func(s *fsm.State) {
+			s.Packages = map[string]fsm.Package{"p1": {ID: "p1", Slot: "ca", Source: "node1", Receivers: []string{"node3"}, Keys: []string{"f1"}, Auto: true, Expires: now.Add(time.Hour)}}
 		}, Missing, WayGoing, "in package p1"},
-		{"refused once", cluster.SyncPolicy{Mode: fsm.Automatic}, func(s *cluster.State) {
-			s.Packages = map[string]cluster.Package{"p1": {ID: "p1", Slot: "ca", Source: "node1", Receivers: []string{"node3"}, Keys: []string{"f1"}, Auto: true, Expires: now.Add(time.Hour),
-				Refusals: map[string]cluster.Refusal{"node3": {Node: "node3", Time: now.Add(-time.Second), Reason: "the disk is full"}}}}
+		{"refused once", fsm.SyncPolicy{Mode: fsm.Automatic}, func(s *fsm.State) {
+			s.Packages = map[string]fsm.Package{"p1": {ID: "p1", Slot: "ca", Source: "node1", Receivers: []string{"node3"}, Keys: []string{"f1"}, Auto: true, Expires: now.Add(time.Hour),
+				Refusals: map[string]fsm.Refusal{"node3": {Node: "node3", Time: now.Add(-time.Second), Reason: "the disk is full"}}}}
 		}, Missing, WayDue, "1 package did not bring it to node3 (the disk is full); it is tried again at 12:00:04 UTC"},
-		{"at a lower level", cluster.SyncPolicy{Mode: fsm.Automatic}, levels(2, 3, 1), Missing, WayBlocked, "(security level 1): keys never go to a lower level"},
-		{"at a lower level, by hand", cluster.SyncPolicy{}, levels(2, 3, 1), Missing, "", "(security level 1): keys never go to a lower level"},
-		{"without a level", cluster.SyncPolicy{Mode: fsm.Automatic}, levels(2, 2, 0), Missing, WayBlocked, "whose token has no security level yet"},
-		{"from the one whose level is no higher", cluster.SyncPolicy{Mode: fsm.Automatic}, levels(3, 2, 2), Missing, WayDue, "node2 sends it"},
-		{"removed there", cluster.SyncPolicy{Mode: fsm.Automatic}, func(s *cluster.State) {
+		{"at a lower level", fsm.SyncPolicy{Mode: fsm.Automatic}, levels(2, 3, 1), Missing, WayBlocked, "(security level 1): keys never go to a lower level"},
+		{"at a lower level, by hand", fsm.SyncPolicy{}, levels(2, 3, 1), Missing, "", "(security level 1): keys never go to a lower level"},
+		{"without a level", fsm.SyncPolicy{Mode: fsm.Automatic}, levels(2, 2, 0), Missing, WayBlocked, "whose token has no security level yet"},
+		{"from the one whose level is no higher", fsm.SyncPolicy{Mode: fsm.Automatic}, levels(3, 2, 2), Missing, WayDue, "node2 sends it"},
+		{"removed there", fsm.SyncPolicy{Mode: fsm.Automatic}, func(s *fsm.State) {
 			inv := s.Keys["ca"]["node3"]
 			inv.Gone = map[string]fsm.Gone{"f1": {At: now.Add(-time.Hour)}}
 			s.Keys["ca"]["node3"] = inv
@@ -228,8 +227,8 @@ func TestCertificatesDiffer(t *testing.T) {
 }
 
 // levels gives the tokens of node1, node2 and node3 a security level.
-func levels(of ...int) func(*cluster.State) {
-	return func(s *cluster.State) {
+func levels(of ...int) func(*fsm.State) {
+	return func(s *fsm.State) {
 		for i, level := range of {
 			name := fmt.Sprintf("node%d", i+1)
 			seat := s.Slots["ca"].Seats[name]

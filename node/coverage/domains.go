@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
@@ -31,7 +30,7 @@ type Protection struct {
 
 // ProtectionOf returns the protection of a key, or nil if the slot has no domain, or the key is neither extractable nor was
 // sealed with its protection.
-func ProtectionOf(s *cluster.State, label, fingerprint string) *Protection {
+func ProtectionOf(s *fsm.State, label, fingerprint string) *Protection {
 	slot := s.Slots[label]
 	p := Protection{Born: true}
 	copies := 0

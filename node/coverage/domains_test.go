@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
@@ -29,7 +28,7 @@ func TestProtectionWords(t *testing.T) {
 		"sealed":                {sealed, sealed, "Protected since its creation"},
 		"never extractable":     {fixed, fixed, ""},
 	} {
-		s := &cluster.State{Slots: map[string]cluster.Slot{"vault": {Domain: fsm.Domain{ID: "01"}}},
+		s := &fsm.State{Slots: map[string]fsm.Slot{"vault": {Domain: fsm.Domain{ID: "01"}}},
 			Keys: map[string]map[string]fsm.Inventory{"vault": {
 				"node1": {Keys: map[string]fsm.Held{"key": c.one}}, "node2": {Keys: map[string]fsm.Held{"key": c.other}}}}}
 		if p := ProtectionOf(s, "vault", "key"); (p == nil) != (c.want == "") || (p != nil && !strings.Contains(p.Words(), c.want)) {

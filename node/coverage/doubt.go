@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
@@ -86,7 +85,7 @@ func except(nodes, others []string) []string {
 }
 
 // Offline returns the other nodes of a slot that do not answer. A removal does not rely on their copies.
-func Offline(slot cluster.Slot, self string, seen func(string) acts.Seen) []string {
+func Offline(slot fsm.Slot, self string, seen func(string) acts.Seen) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(slot.Seats)), func(node string) bool { return node == self || seen(node).Answers })
 }
 

@@ -6,13 +6,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
 // withKey is a slot in which node1 and node2 report keys with the same names and fingerprint.
-func withKey(mode string, first, second fsm.Held, serials ...string) *cluster.State {
+func withKey(mode string, first, second fsm.Held, serials ...string) *fsm.State {
 	s := clustered(mode, nil, serials...)
 	s.Keys["ca"]["node1"].Keys[first.Fingerprint], s.Keys["ca"]["node2"].Keys[second.Fingerprint] = first, second
 	return s
@@ -80,13 +79,13 @@ func TestCoverageInDoubt(t *testing.T) {
 	}{
 		"both certain": {"k0", "k0", Present}, "one in doubt": {"k0", "k3", Unknown}, "an older program": {"k0", "u1", Present},
 	} {
-		seat := cluster.Seat{State: fsm.Active}
+		seat := fsm.Seat{State: fsm.Active}
 		inventory := func(traits string) fsm.Inventory {
 			return fsm.Inventory{Reported: time.Now(), Keys: map[string]fsm.Held{"a": {Fingerprint: "a", Class: fsm.PrivateKey, Traits: traits}}}
 		}
-		s := &cluster.State{Nodes: map[string]cluster.Node{"node1": {}, "node2": {}},
+		s := &fsm.State{Nodes: map[string]fsm.Node{"node1": {}, "node2": {}},
 			Keys: map[string]map[string]fsm.Inventory{"ca": {"node1": inventory(c.first), "node2": inventory(c.second)}}}
-		slot := cluster.Slot{Label: "ca", Seats: map[string]cluster.Seat{"node1": seat, "node2": seat}}
+		slot := fsm.Slot{Label: "ca", Seats: map[string]fsm.Seat{"node1": seat, "node2": seat}}
 		k := OneKey(s, slot, "a", func(string) acts.Seen { return acts.Seen{Answers: true} }, time.Now())
 		if k.Nodes["node1"] != Present || k.Nodes["node2"] != c.want || (k.Reasons["node2"] == "") != (c.want == Present) {
 			t.Errorf("%s: %v, because %q", what, k.Nodes, k.Reasons)

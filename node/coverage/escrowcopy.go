@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/pubkey"
@@ -25,7 +24,7 @@ type EscrowCopy struct {
 }
 
 // EscrowCopyOf describes the copy of a key in escrow. It is zero where none is listed.
-func EscrowCopyOf(s *cluster.State, fingerprint string) EscrowCopy {
+func EscrowCopyOf(s *fsm.State, fingerprint string) EscrowCopy {
 	e, kept := s.Escrow.Keys[fingerprint]
 	if !kept {
 		return EscrowCopy{}
@@ -43,14 +42,14 @@ func EscrowCopyOf(s *cluster.State, fingerprint string) EscrowCopy {
 
 // InEscrowSince returns when a key was escrowed; zero unless its copy is verified. A cluster with older programs verifies no copies,
 // and answers as those do.
-func InEscrowSince(s *cluster.State, fingerprint string) time.Time {
+func InEscrowSince(s *fsm.State, fingerprint string) time.Time {
 	if e := s.Escrow.Keys[fingerprint]; s.Protocol() < fsm.ProtocolVerified || s.EscrowVerdict(e).Good() {
 		return e.Time
 	}
 	return time.Time{}
 }
 
-func escrowCopy(s *cluster.State, e fsm.Escrowed, state fsm.EscrowVerdict) EscrowCopy {
+func escrowCopy(s *fsm.State, e fsm.Escrowed, state fsm.EscrowVerdict) EscrowCopy {
 	if state == fsm.EscrowUnverified {
 		return EscrowCopy{State: state, Needs: verifierNeeded(s, e)}
 	}
@@ -64,12 +63,12 @@ func escrowCopy(s *cluster.State, e fsm.Escrowed, state fsm.EscrowVerdict) Escro
 }
 
 // CanVerify reports whether the token with which a node opens a copy in escrow takes keys of its type.
-func CanVerify(s *cluster.State, e fsm.Escrowed, node string) bool {
+func CanVerify(s *fsm.State, e fsm.Escrowed, node string) bool {
 	return CannotReceive(s, s.Escrow.Masters[e.Master].Slot, node, e.Type) == ""
 }
 
 // verifierNeeded says what has to happen before a copy can be verified.
-func verifierNeeded(s *cluster.State, e fsm.Escrowed) string {
+func verifierNeeded(s *fsm.State, e fsm.Escrowed) string {
 	nodes := s.EscrowVerifiers(e.Master)
 	master := s.Escrow.Masters[e.Master]
 	if _, said := e.Checks[e.Node]; said || len(nodes) > 1 {

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
@@ -54,7 +53,7 @@ func (d Deletion) String() string {
 func formatTime(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 UTC") }
 
 // DeletionOf returns the pending deletion of a key, or nil. Of several, the earliest counts, and that of a key before certificates.
-func DeletionOf(s *cluster.State, label, fp string) *Deletion {
+func DeletionOf(s *fsm.State, label, fp string) *Deletion {
 	slot := s.Slots[label]
 	if slot.Sync.Deletions == 0 { // the usual case; this is called for each key
 		return nil

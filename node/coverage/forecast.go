@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
@@ -67,7 +66,7 @@ type Surroundings struct {
 }
 
 // NewForecast predicts a restart of a node from the replicated state and the health reports, so any node can compute it for any other.
-func NewForecast(s *cluster.State, node string, around Surroundings) Forecast {
+func NewForecast(s *fsm.State, node string, around Surroundings) Forecast {
 	f := Forecast{Node: node, Slots: []SlotForecast{}, Apps: []AppForecast{}}
 	seen := around.Seen[node]
 	if !seen.Answers {
@@ -95,7 +94,7 @@ func NewForecast(s *cluster.State, node string, around Surroundings) Forecast {
 }
 
 // staysClosed returns why a slot does not open after a restart, or "".
-func staysClosed(s *cluster.State, slot cluster.Slot, seat cluster.Seat, seen acts.Seen) string {
+func staysClosed(s *fsm.State, slot fsm.Slot, seat fsm.Seat, seen acts.Seen) string {
 	switch {
 	case seat.Mode == fsm.Manual && !seat.Kept:
 		return fmt.Sprintf("somebody who knows its authentication code has to enter it on %s", seat.Node)
@@ -112,7 +111,7 @@ func staysClosed(s *cluster.State, slot cluster.Slot, seat cluster.Seat, seen ac
 }
 
 // WhoOpens says who has to activate a token that is closed.
-func WhoOpens(s *cluster.State, slot cluster.Slot, seat cluster.Seat) string {
+func WhoOpens(s *fsm.State, slot fsm.Slot, seat fsm.Seat) string {
 	if seat.Mode == fsm.Shared {
 		return sharedCodeReason(s, slot, seat)
 	}
@@ -130,7 +129,7 @@ func WhoOpens(s *cluster.State, slot cluster.Slot, seat cluster.Seat) string {
 }
 
 // sharedCodeReason names the custodians who must open a slot with a shared code.
-func sharedCodeReason(s *cluster.State, slot cluster.Slot, seat cluster.Seat) string {
+func sharedCodeReason(s *fsm.State, slot fsm.Slot, seat fsm.Seat) string {
 	p, _ := slot.Generation(seat.Generation)
 	who := neededCustodians(s, slot.Label, p)
 	if next, changing := slot.Generation(seat.Next); changing {
@@ -140,7 +139,7 @@ func sharedCodeReason(s *cluster.State, slot cluster.Slot, seat cluster.Seat) st
 }
 
 // neededCustodians names the custodians who are needed for one split.
-func neededCustodians(s *cluster.State, label string, p cluster.Split) string {
+func neededCustodians(s *fsm.State, label string, p fsm.Split) string {
 	threshold, holders := p.Threshold, p.Holders()
 	if threshold == 0 {
 		return "its custodians have to activate it together"
@@ -168,7 +167,7 @@ func neededCustodians(s *cluster.State, label string, p cluster.Split) string {
 }
 
 // forecastApps adds the applications that run on the node.
-func (f *Forecast) forecastApps(s *cluster.State) {
+func (f *Forecast) forecastApps(s *fsm.State) {
 	stops := map[string]string{} // application -> what it waits for
 	for _, name := range slices.Sorted(maps.Keys(s.Apps)) {
 		app := s.Apps[name]

@@ -4,13 +4,13 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // Idle reports whether a node has nothing to send, because each of its keys is alike on all other nodes or in transit to them.
 // That holds for most nodes while a slot is copied, and is much cheaper to find out than all ways. If it reports false, Ways decides.
 // answered reports whether such a transit ends soon without a change of the state: the receiver has answered, but not listed the key.
-func (c *Census) Idle(s *cluster.State, label, sender string, now time.Time) (idle, answered bool) {
+func (c *Census) Idle(s *fsm.State, label, sender string, now time.Time) (idle, answered bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	slot := s.Slots[label]
@@ -88,7 +88,7 @@ func (c *Census) recheck(fp string, was, is keyHolders) {
 }
 
 // reopen makes the keys of a package pending if it has been answered, has expired or is forgotten.
-func (c *idleCheck) reopen(s *cluster.State, now time.Time) {
+func (c *idleCheck) reopen(s *fsm.State, now time.Time) {
 	for id, t := range c.transits {
 		p, valid := s.Packages[id]
 		valid = valid && p.Created.Equal(t.created)
@@ -106,7 +106,7 @@ func (c *idleCheck) reopen(s *cluster.State, now time.Time) {
 
 // inTransit reports whether a key is in transit to all nodes but its holders, and whether one of those has answered.
 // It remembers the unanswered packages.
-func (c *idleCheck) inTransit(s *cluster.State, trips cluster.Trips, fp string, holders []string) (going, answered bool) {
+func (c *idleCheck) inTransit(s *fsm.State, trips fsm.Trips, fp string, holders []string) (going, answered bool) {
 	for _, node := range c.nodes {
 		for len(holders) > 0 && holders[0] < node { // both lists are sorted
 			holders = holders[1:]

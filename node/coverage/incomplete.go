@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/reconcile"
 )
@@ -170,7 +169,7 @@ func (c *comparison) incomplete(k *KeyCoverage, node string, f faults) (Presence
 
 	p := Incomplete
 	next := f.remedy
-	switch w, automatic := c.ways[cluster.Pair{Key: k.Key.Fingerprint, Node: node}]; {
+	switch w, automatic := c.ways[fsm.Pair{Key: k.Key.Fingerprint, Node: node}]; {
 	case !c.slot.Takes(node):
 		p = LeftOut
 		next = "It does not participate in the slot, so it is not updated"

@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/reconcile"
 	"github.com/keyferry/keyferry/node/acts"
@@ -14,20 +13,20 @@ import (
 // A key was renamed on node1. Coverage, waiting and the metrics agree that it is incomplete on node3, and coverage says why it stays so.
 func TestIncomplete(t *testing.T) {
 	for name, c := range map[string]struct {
-		change  func(*cluster.State, *cluster.Slot)
+		change  func(*fsm.State, *fsm.Slot)
 		offline string
 		want    Presence
 		says    string
 	}{
 		"automatic":      {want: Incomplete, says: `another label there ("old"). It is updated automatically from node1`},
 		"sender offline": {offline: "node1", want: Incomplete, says: "once node1 is online again"},
-		"manual": {change: func(_ *cluster.State, slot *cluster.Slot) { slot.Sync.Mode = fsm.ByHand },
+		"manual": {change: func(_ *fsm.State, slot *fsm.Slot) { slot.Sync.Mode = fsm.ByHand },
 			want: Incomplete, says: "Create a certificate package on node1, and import it on node3"},
-		"sender closed": {change: func(_ *cluster.State, slot *cluster.Slot) { slot.Seats["node1"] = cluster.Seat{State: fsm.Down} },
+		"sender closed": {change: func(_ *fsm.State, slot *fsm.Slot) { slot.Seats["node1"] = fsm.Seat{State: fsm.Down} },
 			want: Incomplete, says: "the slot is closed on node1"},
-		"no trust": {change: func(s *cluster.State, _ *cluster.Slot) { s.Trust["node3"] = nil },
+		"no trust": {change: func(s *fsm.State, _ *fsm.Slot) { s.Trust["node3"] = nil },
 			want: Incomplete, says: "node3 does not trust node1"},
-		"left out": {change: func(_ *cluster.State, slot *cluster.Slot) { slot.Sync.Nodes = []string{"node1", "node2"} },
+		"left out": {change: func(_ *fsm.State, slot *fsm.Slot) { slot.Sync.Nodes = []string{"node1", "node2"} },
 			want: LeftOut, says: "does not participate"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -37,7 +36,7 @@ func TestIncomplete(t *testing.T) {
 				h := s.Keys["ca"][node].Keys["f1"]
 				seat := slot.Seats[node]
 				h.Stored, h.Entry = h.Label, reconcile.Entry{ID: reconcile.Name{Digest: h.ID}, Label: reconcile.Name{Digest: h.Label, Version: version}}.Encode()
-				s.Nodes[node] = cluster.Node{Name: node, Protocol: fsm.Protocol}
+				s.Nodes[node] = fsm.Node{Name: node, Protocol: fsm.Protocol}
 				seat.Receiver = "statement of " + node
 				s.Keys["ca"][node].Keys["f1"] = h
 				slot.Seats[node] = seat

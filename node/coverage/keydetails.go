@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/certs"
@@ -115,7 +114,7 @@ func (c *KeyCert) complete(summaries []fsm.CertificateSummary) {
 }
 
 // HeldIn returns some node's record of a key, or an error that says whether the slot or the key is unknown.
-func HeldIn(s *cluster.State, slot, fingerprint string) (fsm.Held, error) {
+func HeldIn(s *fsm.State, slot, fingerprint string) (fsm.Held, error) {
 	if _, ok := s.Slots[slot]; !ok {
 		return fsm.Held{}, refuse(fsm.NotFound, "there is no slot %q", slot)
 	}
@@ -152,7 +151,7 @@ func HasName(h fsm.Held, name string) bool {
 	return h.Label == name || h.ID == low || h.Fingerprint == low || (len(low) >= 8 && strings.HasPrefix(h.Fingerprint, low))
 }
 
-func FindKey(s *cluster.State, slot, name string) (string, error) {
+func FindKey(s *fsm.State, slot, name string) (string, error) {
 	if _, ok := s.Slots[slot]; !ok {
 		return "", refuse(fsm.NotFound, "there is no slot %q", slot)
 	}

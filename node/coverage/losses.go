@@ -4,7 +4,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
@@ -34,7 +33,7 @@ type LossesSlot struct {
 	Incomplete bool `json:"listing_incomplete,omitempty"` // its HSM does not list all objects, so the token may have further keys
 }
 
-func Lost(s *cluster.State, name string) Losses {
+func Lost(s *fsm.State, name string) Losses {
 	_, member := s.Nodes[name]
 	l := Losses{Node: name, Member: member, Slots: []LossesSlot{}, Apps: []string{}}
 	if member {

@@ -4,7 +4,6 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
@@ -16,12 +15,12 @@ func TestLosses(t *testing.T) {
 		}
 		return i
 	}
-	s := &cluster.State{
-		Nodes: map[string]cluster.Node{"node1": {Name: "node1"}, "node2": {Name: "node2"}, "node3": {Name: "node3"}},
-		Slots: map[string]cluster.Slot{
-			"payments": {Label: "payments", Seats: map[string]cluster.Seat{"node1": {}, "node2": {Mode: fsm.Shared}}},
-			"ca":       {Label: "ca", Seats: map[string]cluster.Seat{"node2": {Next: 1}}},
-			"tsa":      {Label: "tsa", Seats: map[string]cluster.Seat{"node1": {}}},
+	s := &fsm.State{
+		Nodes: map[string]fsm.Node{"node1": {Name: "node1"}, "node2": {Name: "node2"}, "node3": {Name: "node3"}},
+		Slots: map[string]fsm.Slot{
+			"payments": {Label: "payments", Seats: map[string]fsm.Seat{"node1": {}, "node2": {Mode: fsm.Shared}}},
+			"ca":       {Label: "ca", Seats: map[string]fsm.Seat{"node2": {Next: 1}}},
+			"tsa":      {Label: "tsa", Seats: map[string]fsm.Seat{"node1": {}}},
 		},
 		Keys: map[string]map[string]fsm.Inventory{
 			"payments": {"node1": keys("a", "b"), "node2": keys("b", "c")},

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/pubkey"
@@ -23,7 +22,7 @@ func TellMLDSA(tested []hsm.Ability) string {
 }
 
 // CannotReceive says why a node is sent no key of a type; it is empty if neither the type nor a key domain is a reason.
-func CannotReceive(s *cluster.State, slot, node, typ string) string {
+func CannotReceive(s *fsm.State, slot, node, typ string) string {
 	switch seat := s.Slots[slot].Seats[node]; {
 	case s.Slots[slot].OutsideDomain(node):
 		return OutsideDomain(slot, node)
@@ -38,14 +37,14 @@ func CannotReceive(s *cluster.State, slot, node, typ string) string {
 }
 
 // Unable reports whether a node is sent no key of a type for as long as it has its HSM.
-func Unable(s *cluster.State, slot, node, typ string) bool {
+func Unable(s *fsm.State, slot, node, typ string) bool {
 	seat, seated := s.Slots[slot].Seats[node]
 	return pubkey.IsMLDSA(typ) && seated && seat.Receiver != "" && seat.Opens != Untested && s.Slots[slot].Sync.Mode != fsm.ByDevice &&
 		s.Protocol() >= fsm.ProtocolMLDSA && !slices.Contains(strings.Fields(seat.MLDSA), typ)
 }
 
 // notSent is CannotReceive with the remedy that the slot's policy offers.
-func notSent(s *cluster.State, slot, node, typ string) string {
+func notSent(s *fsm.State, slot, node, typ string) string {
 	why := CannotReceive(s, slot, node, typ)
 	if Unable(s, slot, node, typ) && s.Slots[slot].Sync.Moves(fsm.Held{Type: typ}) {
 		why += ", or leave ML-DSA out of the key types in the slot's synchronization settings"

@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/pubkey"
@@ -54,7 +53,7 @@ func TestWayOfMLDSA(t *testing.T) {
 		seat.Receiver = "statement"
 		seat.MLDSA = c.takes
 		slot.Seats["node2"] = seat
-		slot.Sync = cluster.SyncPolicy{Mode: fsm.Automatic, Types: c.only}
+		slot.Sync = fsm.SyncPolicy{Mode: fsm.Automatic, Types: c.only}
 		s.Slots["ca"] = slot
 		k := OneKey(s, slot, "f1", allAnswer, time.Now())
 		if k.Ways["node2"] != c.want || !strings.Contains(k.Reasons["node2"], c.says) || (k.Nodes["node2"] == Missing) != (c.want != "") {
@@ -71,7 +70,7 @@ func TestVerifierOfMLDSA(t *testing.T) {
 		s.Nodes[name] = n
 	}
 
-	s.Escrow.Masters = map[string]cluster.MasterKey{"f1": {Slot: "ca", Label: "escrow"}}
+	s.Escrow.Masters = map[string]fsm.MasterKey{"f1": {Slot: "ca", Label: "escrow"}}
 	for _, c := range []struct{ typ, takes, says string }{
 		{"EC P-256", "", "node2 must be online"},
 		{pubkey.MLDSA65, pubkey.MLDSA65, "node2 must be online"},

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/syncpkg"
 )
@@ -92,7 +92,7 @@ func (f PackageFilter) matches(v PackageView) bool {
 }
 
 // Packages returns the packages that match f, from the cluster's state and the files that node me stores.
-func Packages(s *cluster.State, kept []Staged, me string, now time.Time, f PackageFilter) []PackageView {
+func Packages(s *fsm.State, kept []Staged, me string, now time.Time, f PackageFilter) []PackageView {
 	type one struct {
 		created time.Time
 		file    *Staged
@@ -121,7 +121,7 @@ func Packages(s *cluster.State, kept []Staged, me string, now time.Time, f Packa
 
 // ViewPackage returns node me's view of one package. p is the cluster's record, which is empty if it was pruned or has
 // not arrived yet. kept is the local file, or nil.
-func ViewPackage(s *cluster.State, p cluster.Package, kept *Staged, me string, now time.Time) PackageView {
+func ViewPackage(s *fsm.State, p fsm.Package, kept *Staged, me string, now time.Time) PackageView {
 	v := PackageView{ID: p.ID, Slot: p.Slot, Source: p.Source, Receivers: p.Receivers, Keys: len(p.Keys), Size: p.Size, SHA256: p.SHA256,
 		Created: p.Created, Expires: p.Expires, By: p.By, Auto: p.Auto}
 	if kept != nil {
@@ -138,7 +138,7 @@ func ViewPackage(s *cluster.State, p cluster.Package, kept *Staged, me string, n
 }
 
 // onReceiver returns the state of a package on a receiver.
-func onReceiver(s *cluster.State, p cluster.Package, name string, expires, now time.Time) PackageOn {
+func onReceiver(s *fsm.State, p fsm.Package, name string, expires, now time.Time) PackageOn {
 	o := PackageOn{Node: name, State: PackageWaiting}
 	r, known := p.Receipts[name]
 	refusal, refused := p.Refusals[name]

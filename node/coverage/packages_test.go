@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/syncpkg"
 )
@@ -13,7 +13,7 @@ import (
 // TestPackageStates: how far a package has come, in one word and one line, from what its receivers have said.
 func TestPackageStates(t *testing.T) {
 	now := time.Date(2027, 3, 1, 12, 0, 0, 0, time.UTC)
-	s := &cluster.State{Nodes: map[string]cluster.Node{"node1": {}, "node2": {}, "node3": {}, "node4": {}, "node5": {}, "node6": {}, "node7": {}}}
+	s := &fsm.State{Nodes: map[string]fsm.Node{"node1": {}, "node2": {}, "node3": {}, "node4": {}, "node5": {}, "node6": {}, "node7": {}}}
 	for _, c := range []struct {
 		name, on string // on: what each receiver has said
 		past     bool   // it has expired
@@ -39,7 +39,7 @@ func TestPackageStates(t *testing.T) {
 		{"all receivers left", "node8 node9", false, false, "node1", PackageWithdrawn, "node8, node9 left the cluster"},
 		{"withdrawn", "", false, true, "node1", PackageWithdrawn, "all its receivers have left the cluster"},
 	} {
-		p := cluster.Package{ID: "1", Source: c.source, Created: now.Add(-time.Hour), Expires: now.Add(time.Hour), Keys: []string{"a", "b"}, Receipts: map[string]cluster.Receipt{}, Refusals: map[string]cluster.Refusal{}}
+		p := fsm.Package{ID: "1", Source: c.source, Created: now.Add(-time.Hour), Expires: now.Add(time.Hour), Keys: []string{"a", "b"}, Receipts: map[string]fsm.Receipt{}, Refusals: map[string]fsm.Refusal{}}
 		if c.past {
 			p.Expires = now
 		}
@@ -49,13 +49,13 @@ func TestPackageStates(t *testing.T) {
 			for _, word := range strings.Split(said, ",") {
 				switch word {
 				case "ok":
-					p.Receipts[name] = cluster.Receipt{Node: name, Imported: 1, Present: 1}
+					p.Receipts[name] = fsm.Receipt{Node: name, Imported: 1, Present: 1}
 				case "conflict":
-					p.Receipts[name] = cluster.Receipt{Node: name, Imported: 1, Conflicts: 1}
+					p.Receipts[name] = fsm.Receipt{Node: name, Imported: 1, Conflicts: 1}
 				case "failed":
-					p.Receipts[name] = cluster.Receipt{Node: name, Failed: 2}
+					p.Receipts[name] = fsm.Receipt{Node: name, Failed: 2}
 				case "refused":
-					p.Refusals[name] = cluster.Refusal{Node: name, Reason: "damaged"}
+					p.Refusals[name] = fsm.Refusal{Node: name, Reason: "damaged"}
 				}
 			}
 		}
@@ -72,7 +72,7 @@ func TestPackageStates(t *testing.T) {
 		state   PackageState
 	}{{now, PackageExpired}, {now.Add(1), PackageWaiting}} {
 		kept := Staged{Header: syncpkg.Header{ID: "2", Receivers: []string{"node2"}, Expires: c.expires}}
-		if v := ViewPackage(s, cluster.Package{}, &kept, "node1", now); v.State != c.state || !strings.Contains(v.Detail, "no record") {
+		if v := ViewPackage(s, fsm.Package{}, &kept, "node1", now); v.State != c.state || !strings.Contains(v.Detail, "no record") {
 			t.Errorf("without a record: %+v", v)
 		}
 	}
@@ -81,12 +81,12 @@ func TestPackageStates(t *testing.T) {
 // TestPackageList merges what the cluster knows with the files that are here.
 func TestPackageList(t *testing.T) {
 	now := time.Date(2027, 3, 1, 12, 0, 0, 0, time.UTC)
-	s := &cluster.State{Nodes: map[string]cluster.Node{"node1": {}, "node2": {}}, Packages: map[string]cluster.Package{}}
+	s := &fsm.State{Nodes: map[string]fsm.Node{"node1": {}, "node2": {}}, Packages: map[string]fsm.Package{}}
 	for i, id := range []string{"a", "b", "c"} {
-		s.Packages[id] = cluster.Package{ID: id, Slot: "CA", Source: "node1", Receivers: []string{"node2"}, Created: now.Add(-time.Duration(i) * time.Hour), Expires: now.Add(time.Hour), Auto: id == "b"}
+		s.Packages[id] = fsm.Package{ID: id, Slot: "CA", Source: "node1", Receivers: []string{"node2"}, Created: now.Add(-time.Duration(i) * time.Hour), Expires: now.Add(time.Hour), Auto: id == "b"}
 	}
 	done := s.Packages["c"]
-	done.Receipts = map[string]cluster.Receipt{"node2": {Node: "node2", Imported: 1}}
+	done.Receipts = map[string]fsm.Receipt{"node2": {Node: "node2", Imported: 1}}
 	s.Packages["c"] = done
 	kept := []Staged{{SHA256: "5a", Header: syncpkg.Header{ID: "a", Slot: "CA", Source: "node1", Receivers: []string{"node2"}, Created: now, Expires: now.Add(time.Hour)}},
 		{SHA256: "5d", Header: syncpkg.Header{ID: "d", Slot: "web", Source: "node2", Receivers: []string{"node1"}, Created: now.Add(time.Minute), Expires: now.Add(time.Hour)}}}

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -186,7 +185,7 @@ func obstacleOf(c *KeyCoverage, held map[string]fsm.Inventory) string {
 }
 
 // nameTaken says that a node has another key with the ID or label of a key, and what helps.
-func nameTaken(slot cluster.Slot, node, id, what, other string) string {
+func nameTaken(slot fsm.Slot, node, id, what, other string) string {
 	remedy := "Keys are never overwritten: rename or remove one of them"
 	if hsm.FamilyOf(BackupUnder(slot, node).Name) == hsm.FamilyYubiHSM && len(id) == 4 && what == "ID" { // two bytes are its number
 		remedy = "A key keeps its number on a YubiHSM 2, even with a new ID: replace one of them"

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
@@ -46,7 +45,7 @@ func (r Removals) Offered(h fsm.Held) fsm.Held {
 }
 
 // behindInProtocol3 adds the copies of a key that are behind, with the time of the last change that each lacks.
-func (w *wayfinder) behindInProtocol3(fp string, lacking map[cluster.Pair]time.Time) {
+func (w *wayfinder) behindInProtocol3(fp string, lacking map[fsm.Pair]time.Time) {
 	var versions map[[2]string]fsm.Held
 	for _, node := range w.keys[fp].nodes {
 		h := w.held[node].Keys[fp]
@@ -65,7 +64,7 @@ func (w *wayfinder) behindInProtocol3(fp string, lacking map[cluster.Pair]time.T
 
 		for _, o := range versions {
 			if h.Behind(o) && !w.sharedTokenHas(node, fp, o) {
-				pair := cluster.Pair{Key: fp, Node: node}
+				pair := fsm.Pair{Key: fp, Node: node}
 				lacking[pair] = Latest(lacking[pair], o.Touched())
 			}
 		}

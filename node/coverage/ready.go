@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
@@ -58,7 +57,7 @@ const (
 )
 
 // Ready returns whether a key is on enough nodes. It is a pure function of the state, the health of the nodes and the time.
-func Ready(s *cluster.State, w Wanted, seen func(string) acts.Seen, now time.Time) (Readiness, error) {
+func Ready(s *fsm.State, w Wanted, seen func(string) acts.Seen, now time.Time) (Readiness, error) {
 	slot, ok := s.Slots[w.Slot]
 	switch {
 	case !ok:
@@ -131,7 +130,7 @@ func WantedKeys(slot string, labels, ids []string, nodes int) ([]Wanted, error) 
 }
 
 // AllReady is Ready for the keys of WantedKeys, in one state. Only nodes that have all of them count: an application needs them together.
-func AllReady(s *cluster.State, keys []Wanted, seen func(string) acts.Seen, now time.Time) (Readinesses, error) {
+func AllReady(s *fsm.State, keys []Wanted, seen func(string) acts.Seen, now time.Time) (Readinesses, error) {
 	var all Readinesses
 	for i, w := range keys {
 		r, err := Ready(s, w, seen, now)
@@ -152,7 +151,7 @@ func AllReady(s *cluster.State, keys []Wanted, seen func(string) acts.Seen, now 
 }
 
 // readyOn returns how many nodes must have a key of a slot: the number in its policy, or all participants.
-func readyOn(slot cluster.Slot, part []string) int {
+func readyOn(slot fsm.Slot, part []string) int {
 	if k := min(slot.Sync.Ready, len(part)); k > 0 { // nodes may have left since that was decided
 		return k
 	}
@@ -160,7 +159,7 @@ func readyOn(slot cluster.Slot, part []string) int {
 }
 
 // TakesPart lists the nodes on which the keys of a slot are meant to be, in order.
-func TakesPart(slot cluster.Slot) []string {
+func TakesPart(slot fsm.Slot) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(slot.Seats)), func(node string) bool { return !slot.Takes(node) })
 }
 

@@ -6,24 +6,23 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
 // heldBy is a slot of three nodes, which hold these keys: "label id fingerprint".
-func heldBy(nodes map[string][]string) *cluster.State {
+func heldBy(nodes map[string][]string) *fsm.State {
 	now := time.Date(2026, 5, 1, 12, 0, 0, 0, time.UTC)
-	s := &cluster.State{Nodes: map[string]cluster.Node{}, Trust: map[string][]fsm.Edge{}, Slots: map[string]cluster.Slot{"ca": {Label: "ca", Seats: map[string]cluster.Seat{}}},
+	s := &fsm.State{Nodes: map[string]fsm.Node{}, Trust: map[string][]fsm.Edge{}, Slots: map[string]fsm.Slot{"ca": {Label: "ca", Seats: map[string]fsm.Seat{}}},
 		Keys: map[string]map[string]fsm.Inventory{"ca": {}}}
 	for _, name := range []string{"node1", "node2", "node3"} {
-		s.Nodes[name] = cluster.Node{Name: name, Joined: now}
+		s.Nodes[name] = fsm.Node{Name: name, Joined: now}
 		for _, other := range []string{"node1", "node2", "node3"} {
 			if other != name {
 				s.Trust[name] = append(s.Trust[name], fsm.Edge{Node: other, Since: now})
 			}
 		}
-		s.Slots["ca"].Seats[name] = cluster.Seat{Node: name, State: fsm.Active, Since: now}
+		s.Slots["ca"].Seats[name] = fsm.Seat{Node: name, State: fsm.Active, Since: now}
 		inv := fsm.Inventory{Keys: map[string]fsm.Held{}, Reported: now}
 		for _, k := range nodes[name] {
 			f := strings.Fields(k)
@@ -106,14 +105,14 @@ func TestReadyNodes(t *testing.T) {
 func TestReadyByPolicy(t *testing.T) {
 	s := heldBy(map[string][]string{"node1": {"ca 01 f1"}, "node2": {"ca 01 f1"}, "node3": {}})
 	for _, c := range []struct {
-		policy cluster.SyncPolicy
+		policy fsm.SyncPolicy
 		nodes  int
 		ready  bool
 		part   int
 	}{
-		{cluster.SyncPolicy{}, 0, false, 3}, {cluster.SyncPolicy{Ready: 2}, 0, true, 3}, {cluster.SyncPolicy{Ready: 2}, 3, false, 3},
-		{cluster.SyncPolicy{Nodes: []string{"node1", "node2"}}, 0, true, 2}, {cluster.SyncPolicy{Nodes: []string{"node1", "node3"}, Ready: 1}, 0, true, 2},
-		{cluster.SyncPolicy{Ready: 7}, 0, false, 3}, // of nodes that have left since
+		{fsm.SyncPolicy{}, 0, false, 3}, {fsm.SyncPolicy{Ready: 2}, 0, true, 3}, {fsm.SyncPolicy{Ready: 2}, 3, false, 3},
+		{fsm.SyncPolicy{Nodes: []string{"node1", "node2"}}, 0, true, 2}, {fsm.SyncPolicy{Nodes: []string{"node1", "node3"}, Ready: 1}, 0, true, 2},
+		{fsm.SyncPolicy{Ready: 7}, 0, false, 3}, // of nodes that have left since
 	} {
 		slot := s.Slots["ca"]
 		slot.Sync = c.policy

@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/pubkey"
 )
@@ -13,15 +12,15 @@ import (
 // TestUnableNode: a node whose HSM cannot take a key is a gap, until the policy leaves the type out.
 func TestUnableNode(t *testing.T) {
 	for _, c := range []struct {
-		policy cluster.SyncPolicy
+		policy fsm.SyncPolicy
 		takes  string
 		want   Presence
 		says   string
 	}{
-		{cluster.SyncPolicy{Mode: fsm.Automatic}, "", Missing, "leave ML-DSA out of the key types"},
-		{cluster.SyncPolicy{Mode: fsm.ByHand}, "", Missing, "leave ML-DSA out of the key types"},
-		{cluster.SyncPolicy{Mode: fsm.Automatic, Types: []string{"EC"}}, "", LeftOut, "cannot take ML-DSA-65 keys"},
-		{cluster.SyncPolicy{Mode: fsm.Automatic, Types: []string{"EC"}}, pubkey.MLDSA65, Missing, "create a package"},
+		{fsm.SyncPolicy{Mode: fsm.Automatic}, "", Missing, "leave ML-DSA out of the key types"},
+		{fsm.SyncPolicy{Mode: fsm.ByHand}, "", Missing, "leave ML-DSA out of the key types"},
+		{fsm.SyncPolicy{Mode: fsm.Automatic, Types: []string{"EC"}}, "", LeftOut, "cannot take ML-DSA-65 keys"},
+		{fsm.SyncPolicy{Mode: fsm.Automatic, Types: []string{"EC"}}, pubkey.MLDSA65, Missing, "create a package"},
 	} {
 		s := heldBy(map[string][]string{"node1": {"ca 01 f1"}})
 		h := s.Keys["ca"]["node1"].Keys["f1"]

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/cow"
 	"github.com/keyferry/keyferry/internal/sys/text"
@@ -20,16 +19,16 @@ import (
 type Tokens map[string][]string
 
 // SameTokens groups the nodes by their statements in the replicated state.
-func SameTokens(slot cluster.Slot) Tokens { return slot.SameTokens() }
+func SameTokens(slot fsm.Slot) Tokens { return slot.SameTokens() }
 
 // KnownTokens caches SameTokens from state to state. The seats of a State are immutable, so the same map gives the same result.
 type KnownTokens struct {
-	seats map[string]cluster.Seat
+	seats map[string]fsm.Seat
 	mode  string
 	same  Tokens
 }
 
-func (k *KnownTokens) Of(slot cluster.Slot) Tokens {
+func (k *KnownTokens) Of(slot fsm.Slot) Tokens {
 	if !cow.Same(k.seats, slot.Seats) || k.mode != slot.Sync.Mode {
 		k.same = SameTokens(slot)
 		k.seats = slot.Seats
@@ -150,7 +149,7 @@ func (r removal) elsewhere() string {
 
 // Destructions returns the orders to destroy keys everywhere, the newest first. A destruction that one node reports also counts
 // for those that see the same token, unless they list the key with their slot open.
-func Destructions(s *cluster.State) []fsm.Destruction {
+func Destructions(s *fsm.State) []fsm.Destruction {
 	list := slices.SortedFunc(maps.Values(s.Destroyed), func(a, b fsm.Destruction) int {
 		return cmp.Or(b.Time.Compare(a.Time), cmp.Compare(a.Slot, b.Slot), cmp.Compare(a.Key.Fingerprint, b.Key.Fingerprint))
 	})
@@ -181,7 +180,7 @@ func Destructions(s *cluster.State) []fsm.Destruction {
 }
 
 // SameToken lists the other nodes that see the token which a node has in a slot, in order.
-func SameToken(slot cluster.Slot, node string) []string { return SameTokens(slot).Others(node) }
+func SameToken(slot fsm.Slot, node string) []string { return SameTokens(slot).Others(node) }
 
 // SameTokenWords explains what it means that some nodes see the same token.
 func SameTokenWords(nodes []string) string {

@@ -7,12 +7,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // seeing has nodes of the slot ca state the transport key of one token each, and some of them the same.
-func seeing(s *cluster.State, tokens ...string) *cluster.State {
+func seeing(s *fsm.State, tokens ...string) *fsm.State {
 	for _, nodes := range tokens {
 		for _, node := range strings.Fields(nodes) {
 			seat := s.Slots["ca"].Seats[node]
@@ -46,7 +45,7 @@ func TestSameTokens(t *testing.T) {
 
 // TestCoverageOfOneToken: node1 and node2 see one token.
 func TestCoverageOfOneToken(t *testing.T) {
-	gone := func(s *cluster.State, node string, at time.Time) {
+	gone := func(s *fsm.State, node string, at time.Time) {
 		inv := s.Keys["ca"][node]
 		inv.Gone = map[string]fsm.Gone{"f1": {At: at}}
 		s.Keys["ca"][node] = inv
@@ -56,7 +55,7 @@ func TestCoverageOfOneToken(t *testing.T) {
 		name  string
 		held  string // nodes
 		now   time.Time
-		do    func(*cluster.State)
+		do    func(*fsm.State)
 		want  string // on node1, node2 and node3
 		alone bool
 		ways  string // where something becomes of it
@@ -68,12 +67,12 @@ func TestCoverageOfOneToken(t *testing.T) {
 		{name: "not listed by one yet", held: "node1", want: "present unknown missing", alone: true, ways: "node3 due", says: "has not listed it yet"},
 		{name: "never listed by one", held: "node1", now: moment.Add(time.Hour), want: "present missing missing", alone: true, ways: "node3 due",
 			says: "delete the keys whose ID begins with keyferry:transport from the copy"},
-		{name: "removed by one", held: "node3", do: func(s *cluster.State) {
+		{name: "removed by one", held: "node3", do: func(s *fsm.State) {
 			gone(s, "node1", moment.Add(-time.Second))
 			gone(s, "node2", moment.Add(-2*time.Second))
 		}, want: "missing removed present", alone: true, ways: "node1 cannot go as it is, node2 removed here",
 			says: "it was removed from the token that node1 and node2 see, at 2026-05-01 13:00:58 UTC"},
-		{name: "restored on one", held: "node3", do: func(s *cluster.State) {
+		{name: "restored on one", held: "node3", do: func(s *fsm.State) {
 			gone(s, "node2", moment.Add(-time.Minute))
 			inv := s.Keys["ca"]["node1"]
 			inv.Released = map[string]time.Time{"f1": moment}
@@ -124,7 +123,7 @@ func TestCertificatesOfOneToken(t *testing.T) {
 	h.Certs = fsm.NewCerts([]string{strings.Repeat("ab", 32)})
 	h.CertsSince = moment
 	s.Keys["ca"]["node1"].Keys["f1"] = h
-	list := Ways(s, "ca", cluster.SyncPolicy{Mode: fsm.Automatic}, moment)
+	list := Ways(s, "ca", fsm.SyncPolicy{Mode: fsm.Automatic}, moment)
 	if len(list) != 1 || list[0].Node != "node3" || !list[0].Certs || fmt.Sprint(list[0].Senders) != "[node1]" {
 		t.Errorf("%+v", list)
 	}

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/selftests"
@@ -40,7 +39,7 @@ func splitSchemes(schemes string) []string {
 }
 
 // Scheme returns the scheme for keys from one node of a slot to another, or "" if there is none.
-func Scheme(slot cluster.Slot, from, to string) string {
+func Scheme(slot fsm.Slot, from, to string) string {
 	sends := splitSchemes(slot.Seats[from].Sends)
 	opens := splitSchemes(slot.Seats[to].Opens)
 	if slot.HasWrappingKey(from) && slot.HasWrappingKey(to) && !mayShareScheme(slot, from, to) {
@@ -56,7 +55,7 @@ func Scheme(slot cluster.Slot, from, to string) string {
 func byRSA(scheme string) bool { return hsm.TransportScheme(scheme) == hsm.SchemeRSA }
 
 // mixedSchemes reports whether the scheme must be determined for each pair of nodes.
-func mixedSchemes(slot cluster.Slot) bool {
+func mixedSchemes(slot fsm.Slot) bool {
 	for _, seat := range slot.Seats {
 		if seat.Sends != "" || seat.Opens != "" {
 			return true
@@ -66,7 +65,7 @@ func mixedSchemes(slot cluster.Slot) bool {
 }
 
 // NeedsRSA reports whether some node of a slot can send keys to another by RSA only.
-func NeedsRSA(slot cluster.Slot, to string) bool {
+func NeedsRSA(slot fsm.Slot, to string) bool {
 	opens := splitSchemes(slot.Seats[to].Opens)
 	for node, seat := range slot.Seats {
 		if node != to && byRSA(hsm.CommonScheme(splitSchemes(seat.Sends), opens)) {
@@ -77,7 +76,7 @@ func NeedsRSA(slot cluster.Slot, to string) bool {
 }
 
 // MayLackECDH reports whether another node of a slot copies keys only by RSA, or is not tested yet.
-func MayLackECDH(slot cluster.Slot, except string) bool {
+func MayLackECDH(slot fsm.Slot, except string) bool {
 	lacks := func(schemes string) bool {
 		return schemes != "" && schemes != noScheme && !slices.Contains(splitSchemes(schemes), hsm.Scheme)
 	}
@@ -101,13 +100,13 @@ func Schemes(ofSeat string) []string {
 }
 
 // ForBackups reports whether the token of a seat can wrap keys for backups and escrow. One that is not tested yet may try.
-func ForBackups(seat cluster.Seat) bool { return seat.Sends != noScheme }
+func ForBackups(seat fsm.Seat) bool { return seat.Sends != noScheme }
 
 // ProtocolRelay is the first protocol of programs that back up keys which their HSM wraps only by RSA.
 const ProtocolRelay = 4
 
 // BacksUp reports whether a node can put the keys of a slot into its backups. Older programs need ECDH for that.
-func BacksUp(s *cluster.State, slot, node string) bool {
+func BacksUp(s *fsm.State, slot, node string) bool {
 	seat := s.Slots[slot].Seats[node]
 	return BackupUnder(s.Slots[slot], node).ID != "" ||
 		(ForBackups(seat) && (s.Nodes[node].Protocol >= ProtocolRelay || seat.Sends == Untested || slices.Contains(splitSchemes(seat.Sends), hsm.Scheme)))
@@ -117,7 +116,7 @@ func BacksUp(s *cluster.State, slot, node string) bool {
 var schemeNames = map[string]string{hsm.Scheme: "ECDH", hsm.SchemeRSA: "RSA-OAEP with SHA-256", hsm.SchemeWhole: "CKM_RSA_AES_KEY_WRAP"}
 
 // NoScheme returns why keys cannot be sent from one node of a slot to another, with the remedy, or "" if they can.
-func NoScheme(slot cluster.Slot, from, to string) string {
+func NoScheme(slot fsm.Slot, from, to string) string {
 	if Scheme(slot, from, to) != "" {
 		return ""
 	}
@@ -146,12 +145,12 @@ func NoScheme(slot cluster.Slot, from, to string) string {
 
 // Settling reports whether it will be known within seconds how keys get from one node of a slot to another: an HSM is being
 // tested, or creates the key to receive them with.
-func Settling(slot cluster.Slot, from, to string) bool {
+func Settling(slot fsm.Slot, from, to string) bool {
 	return Scheme(slot, from, to) == "" && mayShareScheme(slot, from, to)
 }
 
 // mayShareScheme reports whether two tokens have one of hsm.Schemes in common, or are still being tested.
-func mayShareScheme(slot cluster.Slot, from, to string) bool {
+func mayShareScheme(slot fsm.Slot, from, to string) bool {
 	sends := slot.Seats[from].Sends
 	opens := slot.Seats[to].Opens
 	return sends == Untested || opens == Untested || hsm.CommonScheme(splitSchemes(sends), splitSchemes(opens)) != ""
@@ -164,12 +163,12 @@ type Gap struct {
 }
 
 // Gaps returns the gaps between HSMs that wrap keys in different ways. It ignores HSMs that support no scheme.
-func Gaps(slot cluster.Slot) (gaps []Gap) {
+func Gaps(slot fsm.Slot) (gaps []Gap) {
 	if !mixedSchemes(slot) {
 		return nil
 	}
 
-	alike := map[cluster.Wrapping][]string{} // nodes whose HSMs do the same
+	alike := map[fsm.Wrapping][]string{} // nodes whose HSMs do the same
 	for _, node := range slices.Sorted(maps.Keys(slot.Seats)) {
 		w := slot.Seats[node].Wrapping
 		w.MLDSA = ""
@@ -215,16 +214,16 @@ const (
 )
 
 // NeedsRelay reports whether a token wraps keys only by RSA.
-func NeedsRelay(w cluster.Wrapping) bool {
+func NeedsRelay(w fsm.Wrapping) bool {
 	sends := Schemes(w.Sends)
 	return len(sends) > 0 && !slices.Contains(sends, hsm.Scheme)
 }
 
 // FailsTrial reports whether a token that wraps keys only by RSA unwraps none, so that no key passes its test for a backup.
-func FailsTrial(w cluster.Wrapping) bool { return NeedsRelay(w) && w.Opens == noScheme }
+func FailsTrial(w fsm.Wrapping) bool { return NeedsRelay(w) && w.Opens == noScheme }
 
 // ThroughSoftware returns the nodes whose backups pass the package keys of a token with level 2 or 3 through software.
-func ThroughSoftware(slot cluster.Slot) []string {
+func ThroughSoftware(slot fsm.Slot) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(slot.Seats)), func(node string) bool {
 		return slot.Seats[node].Level <= fsm.LevelSoftware || slot.Seats[node].Relay != RelaySoftware
 	})

@@ -4,15 +4,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // TestSchemes: how keys go between nodes whose HSMs wrap them in different ways, and what is said where they cannot.
 func TestSchemes(t *testing.T) {
-	seat := func(sends, opens []string, statement string) cluster.Seat {
-		return cluster.Seat{Wrapping: cluster.Wrapping{Sends: TellSchemes(sends), Opens: TellSchemes(opens), ReceiverRSA: statement}}
+	seat := func(sends, opens []string, statement string) fsm.Seat {
+		return fsm.Seat{Wrapping: fsm.Wrapping{Sends: TellSchemes(sends), Opens: TellSchemes(opens), ReceiverRSA: statement}}
 	}
 
 	ecdh := []string{hsm.Scheme}
@@ -22,7 +21,7 @@ func TestSchemes(t *testing.T) {
 	testing := seat(both, both, "")
 	testing.Sends = Untested
 	testing.Opens = Untested
-	slot := cluster.Slot{Seats: map[string]cluster.Seat{
+	slot := fsm.Slot{Seats: map[string]fsm.Seat{
 		"soft": seat(ecdh, ecdh, ""), "older": {}, "both": seat(both, both, "jws"), "young": seat(both, both, ""),
 		"cloud": seat(rsa, rsa, "jws"), "card": seat(nil, nil, ""), "keeps": seat(nil, both, "jws"), "testing": testing,
 		"small": seat(whole, []string{hsm.SchemeRSA, hsm.SchemeWhole}, "jws"), "smaller": seat(whole, []string{hsm.SchemeRSA, hsm.SchemeWhole}, ""),
@@ -60,7 +59,7 @@ func TestSchemes(t *testing.T) {
 	const never = fsm.Protocol + 1
 	for node, since := range map[string]int{"soft": 3, "older": 3, "both": 3, "cloud": 4, "small": 4, "card": never, "testing": 3} {
 		for protocol := 3; protocol <= fsm.Protocol; protocol++ {
-			s := &cluster.State{Slots: map[string]cluster.Slot{"pki": slot}, Nodes: map[string]cluster.Node{node: {Protocol: protocol}}}
+			s := &fsm.State{Slots: map[string]fsm.Slot{"pki": slot}, Nodes: map[string]fsm.Node{node: {Protocol: protocol}}}
 			if got := BacksUp(s, "pki", node); got != (protocol >= since) {
 				t.Errorf("%s backs up keys with protocol %d: %v", node, protocol, got)
 			}
@@ -76,23 +75,23 @@ func TestSchemes(t *testing.T) {
 
 // TestGaps: nodes whose HSMs have no way in common are named, unless keys get there through another.
 func TestGaps(t *testing.T) {
-	soft := cluster.Wrapping{}
-	cloud := cluster.Wrapping{Sends: hsm.SchemeRSA, Opens: hsm.SchemeRSA, ReceiverRSA: "jws"}
-	both := cluster.Wrapping{Sends: TellSchemes(hsm.Schemes()), Opens: TellSchemes(hsm.Schemes()), ReceiverRSA: "jws"}
-	none := cluster.Wrapping{Sends: noScheme, Opens: noScheme}
+	soft := fsm.Wrapping{}
+	cloud := fsm.Wrapping{Sends: hsm.SchemeRSA, Opens: hsm.SchemeRSA, ReceiverRSA: "jws"}
+	both := fsm.Wrapping{Sends: TellSchemes(hsm.Schemes()), Opens: TellSchemes(hsm.Schemes()), ReceiverRSA: "jws"}
+	none := fsm.Wrapping{Sends: noScheme, Opens: noScheme}
 	for name, c := range map[string]struct {
-		seats []cluster.Wrapping
+		seats []fsm.Wrapping
 		gaps  string
 	}{
-		"alike":          {[]cluster.Wrapping{soft, soft}, ""},
-		"two ways":       {[]cluster.Wrapping{soft, soft, cloud}, "a b to c; c to a b"},
-		"a third HSM":    {[]cluster.Wrapping{soft, cloud, both}, ""},
-		"no RSA key yet": {[]cluster.Wrapping{cloud, {Sends: hsm.SchemeRSA, Opens: hsm.SchemeRSA}}, ""},
-		"one does none":  {[]cluster.Wrapping{soft, none}, ""},
+		"alike":          {[]fsm.Wrapping{soft, soft}, ""},
+		"two ways":       {[]fsm.Wrapping{soft, soft, cloud}, "a b to c; c to a b"},
+		"a third HSM":    {[]fsm.Wrapping{soft, cloud, both}, ""},
+		"no RSA key yet": {[]fsm.Wrapping{cloud, {Sends: hsm.SchemeRSA, Opens: hsm.SchemeRSA}}, ""},
+		"one does none":  {[]fsm.Wrapping{soft, none}, ""},
 	} {
-		slot := cluster.Slot{Seats: map[string]cluster.Seat{}}
+		slot := fsm.Slot{Seats: map[string]fsm.Seat{}}
 		for i, w := range c.seats {
-			slot.Seats[string(rune('a'+i))] = cluster.Seat{Wrapping: w}
+			slot.Seats[string(rune('a'+i))] = fsm.Seat{Wrapping: w}
 		}
 
 		var got []string

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
@@ -52,7 +51,7 @@ type SeveredPackage struct {
 }
 
 // Sever returns the effects if node trusting no longer trusted node trusted.
-func Sever(s *cluster.State, trusting, trusted string, now time.Time) (Severed, error) {
+func Sever(s *fsm.State, trusting, trusted string, now time.Time) (Severed, error) {
 	for _, name := range []string{trusting, trusted} {
 		if _, ok := s.Nodes[name]; !ok {
 			return Severed{}, refuse(fsm.NotFound, "there is no node %q in this cluster", name)
@@ -91,7 +90,7 @@ func Sever(s *cluster.State, trusting, trusted string, now time.Time) (Severed, 
 	return v, nil
 }
 
-func severedSlot(s *cluster.State, label, trusting, trusted string) SeveredSlot {
+func severedSlot(s *fsm.State, label, trusting, trusted string) SeveredSlot {
 	one := SeveredSlot{Slot: label, Ways: []string{}}
 	for _, other := range s.TrustedBy(trusting) {
 		if _, seated := s.Slots[label].Seats[other]; seated && other != trusted {

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
@@ -22,36 +21,36 @@ func TestSevered(t *testing.T) {
 		return fsm.Inventory{Keys: keys}
 	}
 
-	seats := func(names ...string) map[string]cluster.Seat {
-		m := map[string]cluster.Seat{}
+	seats := func(names ...string) map[string]fsm.Seat {
+		m := map[string]fsm.Seat{}
 		for _, n := range names {
-			m[n] = cluster.Seat{Node: n}
+			m[n] = fsm.Seat{Node: n}
 		}
 		return m
 	}
 
 	since := now.Add(-time.Hour)
-	pack := func(slot, source string, made time.Time, receipts map[string]cluster.Receipt) cluster.Package {
-		return cluster.Package{ID: "p" + slot + source + made.Format(time.RFC3339Nano), Slot: slot, Source: source, Receivers: []string{"b"},
+	pack := func(slot, source string, made time.Time, receipts map[string]fsm.Receipt) fsm.Package {
+		return fsm.Package{ID: "p" + slot + source + made.Format(time.RFC3339Nano), Slot: slot, Source: source, Receivers: []string{"b"},
 			Keys: []string{"k"}, Created: made, Expires: made.Add(2 * time.Hour), Receipts: receipts}
 	}
 
-	s := &cluster.State{
-		Nodes: map[string]cluster.Node{"a": {Name: "a"}, "b": {Name: "b"}, "c": {Name: "c"}, "d": {Name: "d"}},
+	s := &fsm.State{
+		Nodes: map[string]fsm.Node{"a": {Name: "a"}, "b": {Name: "b"}, "c": {Name: "c"}, "d": {Name: "d"}},
 		Trust: map[string][]fsm.Edge{
 			"b": {{Node: "a", Since: since, By: "account/anna"}, {Node: "c", Since: since}, {Node: "d", Since: since, Removed: now}},
 			"a": {{Node: "b", Since: since}},
 		},
-		Slots: map[string]cluster.Slot{"one": {Seats: seats("a", "b", "c", "d")}, "two": {Seats: seats("a", "b")}, "three": {Seats: seats("a", "c")}},
+		Slots: map[string]fsm.Slot{"one": {Seats: seats("a", "b", "c", "d")}, "two": {Seats: seats("a", "b")}, "three": {Seats: seats("a", "c")}},
 		Keys: map[string]map[string]fsm.Inventory{
 			"one": {"a": inventory("1", "2", "3", "4"), "b": inventory("1"), "c": inventory("2"), "d": inventory("3")},
 			"two": {"a": inventory("5")}, "three": {"a": inventory("6")},
 		},
-		Packages: map[string]cluster.Package{},
+		Packages: map[string]fsm.Package{},
 	}
 
-	for _, p := range []cluster.Package{
-		pack("one", "a", now, nil), pack("one", "a", now.Add(-time.Minute), map[string]cluster.Receipt{"b": {Imported: 7}}),
+	for _, p := range []fsm.Package{
+		pack("one", "a", now, nil), pack("one", "a", now.Add(-time.Minute), map[string]fsm.Receipt{"b": {Imported: 7}}),
 		pack("one", "a", now.Add(-3*time.Hour), nil),   // expired
 		pack("one", "a", since.Add(-time.Second), nil), // before the edge, refused already
 		pack("one", "c", now, nil),

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // A SlotTally counts the keys of a slot, for monitoring.
@@ -24,7 +24,7 @@ type SlotTally struct {
 }
 
 // Tally counts a coverage, slot by slot. Its cost is linear in keys times nodes.
-func Tally(s *cluster.State, coverage []KeyCoverage, now time.Time) []SlotTally {
+func Tally(s *fsm.State, coverage []KeyCoverage, now time.Time) []SlotTally {
 	tallies, parts := map[string]*SlotTally{}, map[string][]string{}
 	for label, slot := range s.Slots {
 		parts[label] = TakesPart(slot)
@@ -88,7 +88,7 @@ func (t *SlotTally) add(k KeyCoverage, part []string, now time.Time) {
 }
 
 // Custodians returns the threshold and the custodians of a seat's shared code.
-func Custodians(slot cluster.Slot, seat cluster.Seat) (threshold int, holders []string) {
+func Custodians(slot fsm.Slot, seat fsm.Seat) (threshold int, holders []string) {
 	p, _ := slot.Generation(seat.Generation)
 	return p.Threshold, p.Holders()
 }

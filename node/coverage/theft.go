@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
@@ -39,7 +38,7 @@ type TheftKey struct {
 }
 
 // TheftOf returns what would be compromised with a member.
-func TheftOf(s *cluster.State, l Losses, now time.Time) Theft {
+func TheftOf(s *fsm.State, l Losses, now time.Time) Theft {
 	name := l.Node
 	v := Theft{Losses: l, Protector: s.Nodes[name].Protector, Held: []TheftKey{}}
 	copies := map[string]fsm.Copies{}
@@ -69,7 +68,7 @@ func TheftOf(s *cluster.State, l Losses, now time.Time) Theft {
 }
 
 // Thefts returns the nodes that were declared stolen, the latest first.
-func Thefts(s *cluster.State) []Theft {
+func Thefts(s *fsm.State) []Theft {
 	list := []Theft{}
 	for record, r := range s.Stolen {
 		v := Theft{Losses: Losses{Node: r.Node, Keys: r.Held, Slots: []LossesSlot{}, Apps: []string{}}, Protector: r.Protector, Held: []TheftKey{},
@@ -84,7 +83,7 @@ func Thefts(s *cluster.State) []Theft {
 	return list
 }
 
-func theftKey(s *cluster.State, k cluster.StolenKey, others []string) TheftKey {
+func theftKey(s *fsm.State, k fsm.StolenKey, others []string) TheftKey {
 	v := TheftKey{Slot: k.Slot, Mode: k.Mode, Key: InWords(k.Key), Others: others,
 		Apps: []string{}, Name: k.Name(), Dealt: k.Dealt, By: k.By, Escrow: k.Escrow}
 	for _, app := range slices.Sorted(maps.Keys(s.Apps)) {

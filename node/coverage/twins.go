@@ -12,7 +12,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
@@ -64,24 +63,24 @@ func Traits(k hsm.Key, u hsm.Unkept) string {
 func Undestroyable(h fsm.Held) bool { return hsm.Rules(traitBits(h, "r"))&hsm.NotDestroyable != 0 }
 
 // ProtectsKeys reports whether a secret key may wrap, unwrap or derive keys on any node of a slot. No client may apply it to data then.
-func ProtectsKeys(s *cluster.State, slot, fingerprint string) bool {
+func ProtectsKeys(s *fsm.State, slot, fingerprint string) bool {
 	return usages(s, slot, fingerprint, fsm.SecretKey, "")&hsm.ProtectsKeys != 0
 }
 
 // OnlyWraps reports whether an AES key wraps or unwraps, and has no usage on any node that would open what it has wrapped.
-func OnlyWraps(s *cluster.State, slot, fingerprint string) bool {
+func OnlyWraps(s *fsm.State, slot, fingerprint string) bool {
 	return onlyWraps(usages(s, slot, fingerprint, fsm.SecretKey, hsm.AES))
 }
 
 func onlyWraps(u hsm.Usage) bool { return u&hsm.ProtectsKeys != 0 && u&hsm.OpensWrapped == 0 }
 
 // Derives reports whether an EC key may derive on any node of a slot.
-func Derives(s *cluster.State, slot, fingerprint string) bool {
+func Derives(s *fsm.State, slot, fingerprint string) bool {
 	return usages(s, slot, fingerprint, fsm.PrivateKey, "EC")&hsm.UseDerive != 0
 }
 
 // usages returns the usages of all copies of a key, if it has the class and its type begins with family.
-func usages(s *cluster.State, slot, fingerprint, class, family string) (u hsm.Usage) {
+func usages(s *fsm.State, slot, fingerprint, class, family string) (u hsm.Usage) {
 	for _, inv := range s.Keys[slot] {
 		if h := inv.Keys[fingerprint]; h.Class == class && strings.HasPrefix(h.Type, family) {
 			u |= hsm.Usage(traitBits(h, "u"))

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/entries"
 	"github.com/keyferry/keyferry/node/acts"
@@ -59,12 +58,12 @@ func RetryPause(tries int) time.Duration {
 
 // Ways returns the ways of all keys of a slot to the nodes that lack them, under a policy. It is a pure function
 // of the replicated state, so that all nodes agree. Its cost is linear in keys times nodes.
-func Ways(s *cluster.State, label string, policy cluster.SyncPolicy, now time.Time) []Way {
+func Ways(s *fsm.State, label string, policy fsm.SyncPolicy, now time.Time) []Way {
 	return NewCensus().Ways(s, label, policy, now)
 }
 
 // Ways is like the function Ways. Once the census is built, its cost is linear in the keys of the slot plus the ways.
-func (c *Census) Ways(s *cluster.State, label string, policy cluster.SyncPolicy, now time.Time) []Way {
+func (c *Census) Ways(s *fsm.State, label string, policy fsm.SyncPolicy, now time.Time) []Way {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	slot := s.Slots[label]
@@ -111,21 +110,21 @@ func (c *Census) Ways(s *cluster.State, label string, policy cluster.SyncPolicy,
 
 // A wayfinder holds the inputs and caches of Census.Ways.
 type wayfinder struct {
-	s       *cluster.State
-	slot    cluster.Slot
+	s       *fsm.State
+	slot    fsm.Slot
 	held    map[string]fsm.Inventory
-	policy  cluster.SyncPolicy
-	trips   cluster.Trips
+	policy  fsm.SyncPolicy
+	trips   fsm.Trips
 	reports *entries.Slot
 	compare comparison
 	keys    map[string]keyHolders // by fingerprint
 	same    Tokens
-	mixed   bool                       // see mixedSchemes
-	certs   map[cluster.Pair]time.Time // see behind
-	waiting map[string]int             // by node: packages that are on their way there
-	able    map[string][]string        // by fingerprint: see ableSenders
-	unable  map[string]bool            // nodes that send nothing
-	ordered []string                   // the last result of unhindered
+	mixed   bool                   // see mixedSchemes
+	certs   map[fsm.Pair]time.Time // see behind
+	waiting map[string]int         // by node: packages that are on their way there
+	able    map[string][]string    // by fingerprint: see ableSenders
+	unable  map[string]bool        // nodes that send nothing
+	ordered []string               // the last result of unhindered
 
 	sameCerts Tokens // the nodes that see the same certificates
 
@@ -152,7 +151,7 @@ func (w *wayfinder) takes(node string) bool {
 func (w *wayfinder) lacks(node, fp string) bool {
 	_, has := w.held[node].Keys[fp]
 	if has && len(w.certs) > 0 {
-		_, lacks := w.certs[cluster.Pair{Key: fp, Node: node}]
+		_, lacks := w.certs[fsm.Pair{Key: fp, Node: node}]
 		return lacks
 	}
 	return !has && w.same.Holder(w.held, node, fp) == "" // otherwise the node has just not listed it yet

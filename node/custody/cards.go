@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/card"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
@@ -36,7 +35,7 @@ func (k *Cards) request(actor fsm.Actor, custodian string, life time.Duration) c
 }
 
 // requestShares creates a request for shares, and records its number in the audit log.
-func (k *Cards) requestShares(ctx context.Context, actor fsm.Actor, r card.Request, p cluster.Permission, object, purpose string) (card.Asked, error) {
+func (k *Cards) requestShares(ctx context.Context, actor fsm.Actor, r card.Request, p fsm.Permission, object, purpose string) (card.Asked, error) {
 	a, err := k.requests.Give(r, k.c.h.Now())
 	if err != nil {
 		return a, err
@@ -142,7 +141,7 @@ func (k *Cards) Add(ctx context.Context, actor fsm.Actor, answer []byte) (Added,
 }
 
 // askForSpare asks the registered cards of the actor for the shares that a spare lacks.
-func (k *Cards) askForSpare(ctx context.Context, s *cluster.State, actor fsm.Actor, spare []byte, software bool) (card.Asked, error) {
+func (k *Cards) askForSpare(ctx context.Context, s *fsm.State, actor fsm.Actor, spare []byte, software bool) (card.Asked, error) {
 	if err := s.MayAddCard(actor.Name, spare); err != nil {
 		return card.Asked{}, err
 	}
@@ -154,7 +153,7 @@ func (k *Cards) askForSpare(ctx context.Context, s *cluster.State, actor fsm.Act
 		r.Cards = append(r.Cards, c.Point)
 	}
 
-	for _, share := range s.Shares(func(share cluster.Share) bool {
+	for _, share := range s.Shares(func(share fsm.Share) bool {
 		return share.Account == actor.Name && len(s.CardsOf(share)) > 0 && !share.On(spare)
 	}) {
 		r.Wanted = append(r.Wanted, k.c.shareRequest(s, share))
@@ -163,7 +162,7 @@ func (k *Cards) askForSpare(ctx context.Context, s *cluster.State, actor fsm.Act
 }
 
 // copies verifies the shares that a card has given, and encrypts them for its spare.
-func (k *Cards) copies(s *cluster.State, t card.Taken) (list []fsm.CopiedShare, err error) {
+func (k *Cards) copies(s *fsm.State, t card.Taken) (list []fsm.CopiedShare, err error) {
 	for i, w := range t.Wanted {
 		if t.Shares[i] == nil {
 			continue
@@ -198,7 +197,7 @@ type HandOver struct {
 	Holder  string // for a card that is registered for backups
 }
 
-func (o HandOver) command(s *cluster.State, software bool) (fsm.Command, error) {
+func (o HandOver) command(s *fsm.State, software bool) (fsm.Command, error) {
 	known := KnownCard(s, o.Point)
 	if known.Holder == "" {
 		o.Holder = ""

@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/card"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -133,7 +132,7 @@ func TestCardsOpen(t *testing.T) {
 
 	// A share counts only while its custodian has the role.
 	w.presents("clara", clara, acts.Waits, "1 of 2")
-	w.apply(&fsm.PutAccount{Name: "clara", Roles: []cluster.RoleGrant{{Role: fsm.Auditor}}}, nodetest.Console)
+	w.apply(&fsm.PutAccount{Name: "clara", Roles: []fsm.RoleGrant{{Role: fsm.Auditor}}}, nodetest.Console)
 	_, err = w.AskCard(t.Context(), person("clara"), Activation{})
 	wantError(t, "without the role", err, "clara")
 	w.presents("anna", spare, acts.Waits, "1 of 2")

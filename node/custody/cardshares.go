@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/card"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
@@ -60,7 +59,7 @@ type nodeNeed struct {
 }
 
 // allNeeds returns the needs of the nodes that answer, by node.
-func (c *Custody) allNeeds(ctx context.Context, s *cluster.State, only []string) []nodeNeed {
+func (c *Custody) allNeeds(ctx context.Context, s *fsm.State, only []string) []nodeNeed {
 	nodes := slices.Sorted(maps.Keys(s.Nodes))
 	found := make([][]nodeNeed, len(nodes))
 	ctx, cancel := context.WithTimeout(ctx, needsTimeout)
@@ -83,7 +82,7 @@ func (c *Custody) allNeeds(ctx context.Context, s *cluster.State, only []string)
 }
 
 // neededShares lists the account's shares on cards that some node needs, each once.
-func (c *Custody) neededShares(s *cluster.State, account string, needs []nodeNeed, requests []string) (list []card.Wanted, none error) {
+func (c *Custody) neededShares(s *fsm.State, account string, needs []nodeNeed, requests []string) (list []card.Wanted, none error) {
 	none = acts.Refuse("no slot is waiting for a smart card of %s on the nodes that are online", account)
 	for _, n := range needs {
 		if needsConsent(n.ShareNeed) && !slices.Contains(requests, n.Request) {
@@ -100,7 +99,7 @@ func (c *Custody) neededShares(s *cluster.State, account string, needs []nodeNee
 				continue
 			}
 
-			w := c.shareRequest(s, cluster.SlotShare{Slot: n.Slot, Split: p, Share: share})
+			w := c.shareRequest(s, fsm.SlotShare{Slot: n.Slot, Split: p, Share: share})
 			i := slices.IndexFunc(list, func(other card.Wanted) bool { return other.Place == w.Place })
 			if i < 0 {
 				i = len(list)
@@ -119,7 +118,7 @@ func (c *Custody) neededShares(s *cluster.State, account string, needs []nodeNee
 }
 
 // shareRequest returns the request for a share, from the cards that are registered.
-func (c *Custody) shareRequest(s *cluster.State, share cluster.SlotShare) card.Wanted {
+func (c *Custody) shareRequest(s *fsm.State, share fsm.SlotShare) card.Wanted {
 	w := card.Wanted{Place: c.nameOf(share.Slot, share.Split).place(share.Index)}
 	for _, copied := range s.CardsOf(share.Share) {
 		w.Copies = append(w.Copies, card.Copy(copied))
@@ -128,7 +127,7 @@ func (c *Custody) shareRequest(s *cluster.State, share cluster.SlotShare) card.W
 }
 
 // purposeOf describes a need, so that the custodian can read it before entering the PIN.
-func purposeOf(s *cluster.State, n nodeNeed) card.Purpose {
+func purposeOf(s *fsm.State, n nodeNeed) card.Purpose {
 	p := card.Purpose{Code: n.Purpose, Request: acts.Line(n.Request), Text: "activate it"}
 	switch n.Purpose {
 	case acts.ForOpening:

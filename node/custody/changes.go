@@ -10,7 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -63,7 +62,7 @@ func (c *Custody) Publish(ctx context.Context, actor fsm.Actor, n NewCustody) er
 }
 
 // checkTokens refuses tokens that cannot use a shared code, before anything is published.
-func (c *Custody) checkTokens(slot cluster.Slot, nodes []string) error {
+func (c *Custody) checkTokens(slot fsm.Slot, nodes []string) error {
 	for _, name := range nodes {
 		seat, ok := slot.Seats[name]
 		if !ok {
@@ -80,7 +79,7 @@ func (c *Custody) checkTokens(slot cluster.Slot, nodes []string) error {
 }
 
 // publish splits a secret and replicates the split. base is the split that it follows.
-func (c *Custody) publish(ctx context.Context, actor fsm.Actor, n NewCustody, base cluster.Split, generation int, secret []byte) error {
+func (c *Custody) publish(ctx context.Context, actor fsm.Actor, n NewCustody, base fsm.Split, generation int, secret []byte) error {
 	cmd, err := c.split(n, base, generation, secret)
 	if err != nil {
 		return err
@@ -89,7 +88,7 @@ func (c *Custody) publish(ctx context.Context, actor fsm.Actor, n NewCustody, ba
 }
 
 // reviewReplacement shows what follows once the custodians agree. Only they have the secret, so it splits a random one.
-func (c *Custody) reviewReplacement(ctx context.Context, actor fsm.Actor, n NewCustody, base cluster.Split) error {
+func (c *Custody) reviewReplacement(ctx context.Context, actor fsm.Actor, n NewCustody, base fsm.Split) error {
 	secret, err := newSecret()
 	if err != nil {
 		return err
@@ -102,7 +101,7 @@ func (c *Custody) reviewReplacement(ctx context.Context, actor fsm.Actor, n NewC
 	return c.h.State().Review(ctx, cmd, actor)
 }
 
-func (c *Custody) split(n NewCustody, base cluster.Split, generation int, secret []byte) (*fsm.PutSplit, error) {
+func (c *Custody) split(n NewCustody, base fsm.Split, generation int, secret []byte) (*fsm.PutSplit, error) {
 	holders, err := c.holders(n)
 	if err != nil {
 		return nil, err
@@ -113,7 +112,7 @@ func (c *Custody) split(n NewCustody, base cluster.Split, generation int, secret
 		sealedAs = base.SealedAs
 	}
 
-	name := c.nameOf(n.Slot, cluster.Split{ID: fsm.NewID(), Generation: generation, SealedAs: sealedAs})
+	name := c.nameOf(n.Slot, fsm.Split{ID: fsm.NewID(), Generation: generation, SealedAs: sealedAs})
 	p, err := name.makeSplit(secret, n.Threshold, holders, n.Nodes)
 	if err != nil {
 		return nil, err
@@ -307,7 +306,7 @@ func (c *Custody) Leave(ctx context.Context, actor fsm.Actor, label, mode string
 }
 
 // pendingNeeds returns the needs of the requests that wait for custodians.
-func (c *requests) pendingNeeds(s *cluster.State) []acts.ShareNeed {
+func (c *requests) pendingNeeds(s *fsm.State) []acts.ShareNeed {
 	c.reqMu.Lock()
 	defer c.reqMu.Unlock()
 	var list []acts.ShareNeed
@@ -370,7 +369,7 @@ func (c *Custody) carryOut(ctx context.Context, actor fsm.Actor, n acts.ShareNee
 }
 
 // codeOf returns the code of this node's token in a split. It is valid until the secret is wiped.
-func (c *Custody) codeOf(slot string, p cluster.Split, secret []byte) slots.SharedCode {
+func (c *Custody) codeOf(slot string, p fsm.Split, secret []byte) slots.SharedCode {
 	return slots.SharedCode{Generation: p.Generation, Derive: func(minCode, maxCode int) ([]byte, error) {
 		return c.nameOf(slot, p).nodeCode(secret, c.h.Name(), minCode, maxCode)
 	}}

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -153,11 +153,11 @@ func (c *Custody) Needs() []acts.ShareNeed {
 }
 
 // splitOf returns the split of a slot with an ID, or the zero Split.
-func splitOf(slot cluster.Slot, id string) cluster.Split {
+func splitOf(slot fsm.Slot, id string) fsm.Split {
 	for _, p := range slot.Custody {
 		if p.ID == id {
 			return p
 		}
 	}
-	return cluster.Split{}
+	return fsm.Split{}
 }

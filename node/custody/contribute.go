@@ -11,7 +11,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/tokens"
@@ -39,7 +38,7 @@ func (c *Custody) contribute(ctx context.Context, actor fsm.Actor, keys credenti
 	work.Wait()
 }
 
-func (c *Custody) contributeTo(ctx context.Context, s *cluster.State, node string, actor fsm.Actor, keys credential, requests []string, r *openings) {
+func (c *Custody) contributeTo(ctx context.Context, s *fsm.State, node string, actor fsm.Actor, keys credential, requests []string, r *openings) {
 	needs, err := c.needsOf(ctx, node)
 	if err != nil {
 		if list := c.unreached(s, node, actor.Name); len(list) > 0 {
@@ -92,7 +91,7 @@ func withProblems(results, problems []acts.Opening) []acts.Opening {
 }
 
 // unreached returns a result for each shared slot of an offline node in which the account holds a share.
-func (c *Custody) unreached(s *cluster.State, node, account string) []acts.Opening {
+func (c *Custody) unreached(s *fsm.State, node, account string) []acts.Opening {
 	var list []acts.Opening
 	for _, label := range slices.Sorted(maps.Keys(s.Slots)) {
 		seat := s.Slots[label].Seats[node]
@@ -125,7 +124,7 @@ type givenShare struct {
 
 // splitsFor returns the splits whose shares a node may get for a need. A node gets nothing for a slot in which it has no
 // token, or for a split that does not include it: its own claims about its token prove nothing.
-func splitsFor(s *cluster.State, node string, n acts.ShareNeed, requests []string) (list []cluster.Split) {
+func splitsFor(s *fsm.State, node string, n acts.ShareNeed, requests []string) (list []fsm.Split) {
 	slot := s.Slots[n.Slot]
 	if _, ok := slot.Seats[node]; !ok || (needsConsent(n) && !slices.Contains(requests, n.Request)) {
 		return nil
@@ -139,11 +138,11 @@ func splitsFor(s *cluster.State, node string, n acts.ShareNeed, requests []strin
 }
 
 // shares decrypts the account's shares for a node's needs.
-func (c *Custody) shares(s *cluster.State, node string, needs []acts.ShareNeed, account string, keys credential,
+func (c *Custody) shares(s *fsm.State, node string, needs []acts.ShareNeed, account string, keys credential,
 	requests []string) (given []givenShare, problems []acts.Opening) {
 	for _, n := range needs {
 		splits := splitsFor(s, node, n, requests)
-		if held := slices.DeleteFunc(slices.Clone(splits), func(p cluster.Split) bool { return s.Holds(n.Slot, account, p) != nil }); len(held) > 0 {
+		if held := slices.DeleteFunc(slices.Clone(splits), func(p fsm.Split) bool { return s.Holds(n.Slot, account, p) != nil }); len(held) > 0 {
 			splits = held // a custodian who has lost a share of the current code still takes part for the new one
 		}
 
@@ -166,7 +165,7 @@ func (c *Custody) shares(s *cluster.State, node string, needs []acts.ShareNeed, 
 }
 
 // share opens and verifies the account's share of a split.
-func (c *Custody) share(s *cluster.State, n acts.ShareNeed, p cluster.Split, account string, keys credential) ([]byte, error) {
+func (c *Custody) share(s *fsm.State, n acts.ShareNeed, p fsm.Split, account string, keys credential) ([]byte, error) {
 	if err := s.Holds(n.Slot, account, p); err != nil {
 		return nil, err
 	}
@@ -391,7 +390,7 @@ func (c *Custody) until(k needKey) string {
 }
 
 // rebuild combines the shares of those who may still give theirs, and wipes them all.
-func (c *Custody) rebuild(s *cluster.State, n acts.ShareNeed, shares map[string]map[string][]byte) (map[string][]byte, error) {
+func (c *Custody) rebuild(s *fsm.State, n acts.ShareNeed, shares map[string]map[string][]byte) (map[string][]byte, error) {
 	defer (&shareSet{shares: shares}).wipe()
 	secrets := map[string][]byte{}
 	for _, id := range n.Splits {

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/nodekey"
@@ -112,7 +111,7 @@ func (c *keyring) unlock(ctx context.Context, account string, passphrase []byte,
 	sealed := []fsm.Custodian{custodian}
 	keys := custodianKeys{}
 	for id, k := range custodian.Carried {
-		if carried && len(c.h.State().Shares(func(share cluster.Share) bool { return share.Key == id })) > 0 {
+		if carried && len(c.h.State().Shares(func(share fsm.Share) bool { return share.Key == id })) > 0 {
 			sealed = append(sealed, fsm.Custodian{Key: id, Sealed: k.Sealed})
 		}
 	}
@@ -158,7 +157,7 @@ func (c *keyring) keyName(account, id string) []byte {
 }
 
 // openShare opens a share with the private half of its holder's key.
-func (n splitName) openShare(account string, share cluster.Share, seed []byte) ([]byte, error) {
+func (n splitName) openShare(account string, share fsm.Share, seed []byte) ([]byte, error) {
 	key, err := hpke.MLKEM1024P384().NewPrivateKey(seed)
 	if err != nil {
 		return nil, err

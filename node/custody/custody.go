@@ -9,7 +9,6 @@ import (
 	"io"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/slots"
@@ -46,7 +45,7 @@ type Slots interface {
 
 	AwaitShares() []acts.ShareNeed
 	OpenShared(ctx context.Context, actor fsm.Actor, slot string, custodians int, codes []slots.SharedCode, entered time.Time) error
-	SwitchShared(ctx context.Context, actor fsm.Actor, slot string, p cluster.Split, codes []slots.SharedCode) error
+	SwitchShared(ctx context.Context, actor fsm.Actor, slot string, p fsm.Split, codes []slots.SharedCode) error
 	MayLeaveShared(slot, mode string, code []byte) (generation int, err error)
 	LeaveShared(ctx context.Context, actor fsm.Actor, slot string, custodians int, now slots.SharedCode, mode string, code []byte) error
 }

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/slots"
@@ -13,22 +12,22 @@ import (
 
 // A HeldCode describes who holds the code of one token, and the state of that code.
 type HeldCode struct {
-	Slot      string            `json:"slot"`
-	Node      string            `json:"node"`
-	Mode      string            `json:"mode"`
-	State     cluster.SeatState `json:"state"`
-	Threshold int               `json:"threshold,omitempty"`    // how many custodians are needed
-	Holders   []string          `json:"holders,omitempty"`      // accounts of the custodians
-	Unable    []string          `json:"unable,omitempty"`       // those of them who can no longer give their share
-	Cards     bool              `json:"cards,omitempty"`        // each of them needs a smart card
-	Protector string            `json:"protector,omitempty"`    // what protects the node key that encrypts a generated code
-	Rotate    int               `json:"rotate_every,omitempty"` // days after which a generated code is replaced
-	Due       time.Time         `json:"rotation_due,omitzero"`
+	Slot      string        `json:"slot"`
+	Node      string        `json:"node"`
+	Mode      string        `json:"mode"`
+	State     fsm.SeatState `json:"state"`
+	Threshold int           `json:"threshold,omitempty"`    // how many custodians are needed
+	Holders   []string      `json:"holders,omitempty"`      // accounts of the custodians
+	Unable    []string      `json:"unable,omitempty"`       // those of them who can no longer give their share
+	Cards     bool          `json:"cards,omitempty"`        // each of them needs a smart card
+	Protector string        `json:"protector,omitempty"`    // what protects the node key that encrypts a generated code
+	Rotate    int           `json:"rotate_every,omitempty"` // days after which a generated code is replaced
+	Due       time.Time     `json:"rotation_due,omitzero"`
 	fsm.CodeFacts
 }
 
 // CustodyMap lists who holds which code, by slot and node.
-func CustodyMap(s *cluster.State) []HeldCode {
+func CustodyMap(s *fsm.State) []HeldCode {
 	list := []HeldCode{}
 	for _, label := range slices.Sorted(maps.Keys(s.Slots)) {
 		slot := s.Slots[label]

@@ -3,18 +3,17 @@ package custody
 import (
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 func TestCustodyMap(t *testing.T) {
-	seats := func(mode string) map[string]cluster.Seat {
-		return map[string]cluster.Seat{"node1": {Node: "node1", Module: "softhsm", Mode: mode, State: fsm.Active}}
+	seats := func(mode string) map[string]fsm.Seat {
+		return map[string]fsm.Seat{"node1": {Node: "node1", Module: "softhsm", Mode: mode, State: fsm.Active}}
 	}
 
-	s := &cluster.State{
-		Nodes: map[string]cluster.Node{"node1": {Name: "node1", Protector: fsm.ByFile}, "node2": {Name: "node2", Protector: fsm.ByFile}},
-		Slots: map[string]cluster.Slot{
+	s := &fsm.State{
+		Nodes: map[string]fsm.Node{"node1": {Name: "node1", Protector: fsm.ByFile}, "node2": {Name: "node2", Protector: fsm.ByFile}},
+		Slots: map[string]fsm.Slot{
 			"auto": {Label: "auto", Seats: seats(fsm.Generated), RotateEvery: 90},
 			"hand": {Label: "hand", Seats: seats(fsm.Manual)},
 		},

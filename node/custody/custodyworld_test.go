@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -24,7 +23,7 @@ func person(name string) fsm.Actor { return fsm.Actor{Kind: fsm.ByAccount, Name:
 type world struct {
 	*Custody
 	t     testing.TB
-	split cluster.Split
+	split fsm.Split
 	token *slotsOf
 }
 
@@ -51,11 +50,11 @@ func newWorld(t testing.TB, names ...string) *world {
 	w := &world{t: t, token: &slotsOf{}}
 	w.Custody = New(h, Around{Slots: w.token, People: people.New(h, people.Around{WeakHashes: true}), ClusterName: func() string { return "Test" }})
 	t.Cleanup(w.Close)
-	seat := cluster.Seat{Module: "softhsm", Serial: "2", Mode: fsm.Generated, State: fsm.Active, MinCode: 4, MaxCode: 255}
+	seat := fsm.Seat{Module: "softhsm", Serial: "2", Mode: fsm.Generated, State: fsm.Active, MinCode: 4, MaxCode: 255}
 	w.apply(&fsm.PutSeat{Slot: "vault", Seat: seat}, h.Self())
 
 	for _, name := range names {
-		w.apply(&fsm.PutAccount{Name: name, Roles: []cluster.RoleGrant{{Role: fsm.CryptoUser}}, New: true,
+		w.apply(&fsm.PutAccount{Name: name, Roles: []fsm.RoleGrant{{Role: fsm.CryptoUser}}, New: true,
 			Hash: "$argon2id$v=19$m=65536,t=3,p=1$c2FsdHNhbHQ$aGFzaGhhc2hoYXNoaGFzaA"}, nodetest.Console)
 		if err := w.SetUp(t.Context(), person(name), []byte(passphrase+name), false); err != nil {
 			t.Fatal(err)
@@ -157,13 +156,13 @@ func TestSharesForTheirSplit(t *testing.T) {
 	s := *w.h.State()
 	slot := s.Slots["vault"]
 	p, _ := slot.Newest()
-	seats := map[string]cluster.Seat{"node9": {Node: "node9", Mode: fsm.Shared, Generation: p.Generation, State: fsm.Down}}
+	seats := map[string]fsm.Seat{"node9": {Node: "node9", Mode: fsm.Shared, Generation: p.Generation, State: fsm.Down}}
 	for k, v := range slot.Seats {
 		seats[k] = v
 	}
 
 	slot.Seats = seats
-	s.Slots = map[string]cluster.Slot{"vault": slot}
+	s.Slots = map[string]fsm.Slot{"vault": slot}
 	for _, name := range []string{"anna", "bert"} {
 		for node, want := range map[string]int{"node1": 1, "node9": 0} {
 			keys, _, err := w.open(t.Context(), person(name), "", []byte(passphrase+name), true)

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/card"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
@@ -54,7 +53,7 @@ func (c Card) Owner() string {
 }
 
 // KnownCard returns what the cluster knows of the card with a public key.
-func KnownCard(s *cluster.State, point []byte) Card {
+func KnownCard(s *fsm.State, point []byte) Card {
 	c := Card{Point: point, Check: card.Check(point), Custodian: s.CardCustodian(point), Slots: []string{}}
 	for _, k := range s.Custodians[c.Custodian].Cards {
 		if bytes.Equal(k.Point, point) {
@@ -82,7 +81,7 @@ func KnownCard(s *cluster.State, point []byte) Card {
 }
 
 // KnownCards lists the cards that are registered or have shares, by custodian and holder.
-func KnownCards(s *cluster.State) []Card {
+func KnownCards(s *fsm.State) []Card {
 	points := map[string]bool{}
 	for _, c := range s.Custodians {
 		for _, k := range c.Cards {
@@ -90,7 +89,7 @@ func KnownCards(s *cluster.State) []Card {
 		}
 	}
 
-	for _, share := range s.Shares(func(share cluster.Share) bool { return len(share.Cards) > 0 }) {
+	for _, share := range s.Shares(func(share fsm.Share) bool { return len(share.Cards) > 0 }) {
 		for _, k := range share.Cards {
 			points[string(k.Point)] = true
 		}
@@ -112,7 +111,7 @@ func KnownCards(s *cluster.State) []Card {
 }
 
 // FindCard finds a card by its check value, with or without spaces.
-func FindCard(s *cluster.State, check string) (Card, error) {
+func FindCard(s *fsm.State, check string) (Card, error) {
 	id := strings.Join(strings.Fields(check), "")
 	for _, c := range KnownCards(s) {
 		if strings.EqualFold(c.ID(), id) {

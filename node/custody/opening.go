@@ -190,7 +190,7 @@ func (p probes) start(ctx context.Context, nodes []string, here string, ask func
 
 // notActive returns a result for each of the nodes on which a slot is not known to be active. They are asked, because the last report of a
 // node that has stopped still says "active".
-func (c *Custody) notActive(ctx context.Context, s *cluster.State, label string, nodes []string, answers probes) (list []acts.Opening) {
+func (c *Custody) notActive(ctx context.Context, s *fsm.State, label string, nodes []string, answers probes) (list []acts.Opening) {
 	answers.start(ctx, nodes, c.h.Name(), c.deps.Probe)
 	for _, name := range nodes {
 		seat, has := s.Slots[label].Seats[name]
@@ -225,7 +225,7 @@ func (c *Custody) notActive(ctx context.Context, s *cluster.State, label string,
 const offlineDetail = "it is offline; nothing was sent to it"
 
 // closed reports whether a slot on a node waits for its code. For this node it uses local state.
-func (c *Custody) closed(s *cluster.State, label, node string) bool {
+func (c *Custody) closed(s *fsm.State, label, node string) bool {
 	if node == c.h.Name() {
 		v, err := c.deps.Slots.One(label)
 		return err == nil && v.Mode == fsm.Manual && v.State == fsm.Down

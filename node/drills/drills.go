@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
@@ -22,7 +21,7 @@ import (
 type Recorded map[string]map[string]fsm.Held
 
 // RecordedBy returns a node's keys in the given slots, or in all if none is named.
-func RecordedBy(s *cluster.State, node string, slots []string) Recorded {
+func RecordedBy(s *fsm.State, node string, slots []string) Recorded {
 	r := Recorded{}
 	for slot, nodes := range s.Keys {
 		if keys := nodes[node].Keys; len(keys) > 0 && (len(slots) == 0 || slices.Contains(slots, slot)) {
@@ -157,7 +156,7 @@ func (l *List) Result(clusterID, node string, now time.Time) syncpkg.Drill {
 
 // Explain adds to each missing key which backup has it instead, by the current state. It returns how many need none, because a
 // person has accepted that or has ordered them to be destroyed.
-func Explain(d syncpkg.Drill, s *cluster.State) (excused int) {
+func Explain(d syncpkg.Drill, s *fsm.State) (excused int) {
 	others := map[[2]string]catalog.Key{}
 	for _, k := range catalog.OfKeys(s) {
 		others[[2]string{k.Slot, k.Fingerprint}] = k
@@ -200,16 +199,16 @@ func Summary(id string, by fsm.Actor, d syncpkg.Drill) fsm.Drill {
 }
 
 // Reports returns the commands that record the result of each key. A drill counts only if the current recovery code and cards have opened it.
-func Reports(d syncpkg.Drill, s *cluster.State, opens string) []fsm.Command {
+func Reports(d syncpkg.Drill, s *fsm.State, opens string) []fsm.Command {
 	return reportsAt(d, s, opens, s.Index)
 }
 
 // Reports is like the function Reports, but also says which backup was tested.
-func (l *List) Reports(d syncpkg.Drill, s *cluster.State) []fsm.Command {
+func (l *List) Reports(d syncpkg.Drill, s *fsm.State) []fsm.Command {
 	return reportsAt(d, s, catalog.OpensOf(l.backup), min(l.backup.Index, s.Index)) // a restore of the cluster sets its index back
 }
 
-func reportsAt(d syncpkg.Drill, s *cluster.State, opens string, index uint64) (reports []fsm.Command) {
+func reportsAt(d syncpkg.Drill, s *fsm.State, opens string, index uint64) (reports []fsm.Command) {
 	if s.Protocol() < fsm.ProtocolExpected || opens != catalog.Opens(s) {
 		return nil
 	}

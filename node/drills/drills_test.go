@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/syncpkg"
@@ -16,7 +15,7 @@ import (
 func TestList(t *testing.T) {
 	print := func(c string) string { return strings.Repeat(c, 64) }
 	held := func(label, obstacle string) fsm.Held { return fsm.Held{Label: label, Obstacle: obstacle} }
-	s := &cluster.State{Keys: map[string]map[string]fsm.Inventory{
+	s := &fsm.State{Keys: map[string]map[string]fsm.Inventory{
 		"ca":    {"node1": {Keys: map[string]fsm.Held{print("1"): held("good", ""), print("2"): held("bad", ""), print("3"): held("fixed", coverage.ObstacleExtractable)}}},
 		"vault": {"node1": {Keys: map[string]fsm.Held{print("4"): held("closed", "")}}, "node2": {Keys: map[string]fsm.Held{print("5"): held("elsewhere", "")}}},
 	}}

@@ -13,7 +13,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
@@ -102,7 +101,7 @@ type Key struct {
 }
 
 // Look returns the state of escrow according to s.
-func Look(s *cluster.State) View {
+func Look(s *fsm.State) View {
 	v := View{Default: s.Escrow.Default, Masters: masters(s), Keys: []Key{}}
 	for fp, k := range s.Escrow.Keys {
 		nodes := []string{}
@@ -120,7 +119,7 @@ func Look(s *cluster.State) View {
 	return v
 }
 
-func masters(s *cluster.State) []Master {
+func masters(s *fsm.State) []Master {
 	list := []Master{}
 	for fp, m := range s.Escrow.Masters {
 		list = append(list, Master{fp, m.Label, m.Slot, m.Active, len(s.Escrow.Needing(fp)), Holders(s, m.Slot, fp), m.Created, m.By})
@@ -132,7 +131,7 @@ func masters(s *cluster.State) []Master {
 }
 
 // Holders returns the nodes that have a key in a slot. A match by name does not count.
-func Holders(s *cluster.State, slot, fingerprint string) []string {
+func Holders(s *fsm.State, slot, fingerprint string) []string {
 	nodes := []string{}
 	for node, inventory := range s.Keys[slot] {
 		if inventory.Keys[fingerprint].Identified() {
@@ -144,7 +143,7 @@ func Holders(s *cluster.State, slot, fingerprint string) []string {
 }
 
 // Lost returns the master escrow keys that keys in escrow need and that no node has any more.
-func Lost(s *cluster.State) (list []Master) {
+func Lost(s *fsm.State) (list []Master) {
 	for _, m := range masters(s) {
 		if m.Keys > 0 && len(m.Nodes) == 0 {
 			list = append(list, m)

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/rewrap"
@@ -167,7 +166,7 @@ func (e *Escrow) RemoveMaster(ctx context.Context, actor fsm.Actor, name string)
 
 // master finds a master escrow key by its fingerprint or label.
 func (e *Escrow) master(name string) (fp string, err error) {
-	fp, several := named(e.h.State().Escrow.Masters, func(m cluster.MasterKey) string { return m.Label }, name)
+	fp, several := named(e.h.State().Escrow.Masters, func(m fsm.MasterKey) string { return m.Label }, name)
 	switch {
 	case several:
 		return "", acts.Refuse("several master escrow keys have the label %q: use the fingerprint", acts.Clipped(name))

@@ -41,7 +41,7 @@ type peerResponse struct {
 }
 
 // openers returns the nodes that can open keys in escrow now, this one first.
-func (e *Escrow) openers(s *cluster.State, master string) (open []string) {
+func (e *Escrow) openers(s *fsm.State, master string) (open []string) {
 	slot := s.Escrow.Masters[master].Slot
 	for _, node := range Holders(s, slot, master) {
 		switch {
@@ -56,14 +56,14 @@ func (e *Escrow) openers(s *cluster.State, master string) (open []string) {
 }
 
 // opener returns the first of the openers, or why there is none.
-func (e *Escrow) opener(s *cluster.State, master string) (string, error) {
+func (e *Escrow) opener(s *fsm.State, master string) (string, error) {
 	if open := e.openers(s, master); len(open) > 0 {
 		return open[0], nil
 	}
 	return "", unavailableError(s, master)
 }
 
-func unavailableError(s *cluster.State, master string) error {
+func unavailableError(s *fsm.State, master string) error {
 	m := s.Escrow.Masters[master]
 	nodes := Holders(s, m.Slot, master)
 	if len(nodes) == 0 {
@@ -163,8 +163,8 @@ func (e *Escrow) handle(ctx context.Context, to string, q peerRequest) (a peerRe
 }
 
 // awaitAct waits briefly for an act that another node has just begun.
-func (e *Escrow) awaitAct(ctx context.Context, id string) (*cluster.State, fsm.Act) {
-	s := acts.AwaitState(ctx, e.h.Cluster, 3*time.Second, func(s *cluster.State) bool {
+func (e *Escrow) awaitAct(ctx context.Context, id string) (*fsm.State, fsm.Act) {
+	s := acts.AwaitState(ctx, e.h.Cluster, 3*time.Second, func(s *fsm.State) bool {
 		_, there := s.Acts[id]
 		return there
 	})
@@ -179,7 +179,7 @@ type masterKey struct {
 	cluster string // its id
 }
 
-func (e *Escrow) findMasterKey(ctx context.Context, s *cluster.State, master string) (masterKey, error) {
+func (e *Escrow) findMasterKey(ctx context.Context, s *fsm.State, master string) (masterKey, error) {
 	m, there := s.Escrow.Masters[master]
 	if !there {
 		return masterKey{}, errors.New("there is no such master escrow key")

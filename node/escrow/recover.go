@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/rewrap"
 	"github.com/keyferry/keyferry/internal/sys/retry"
@@ -80,7 +79,7 @@ func (e *Escrow) Recover(ctx context.Context, actor fsm.Actor, r Recovery) (*act
 	return job, nil
 }
 
-func find(s *cluster.State, name string) (fp string, kept fsm.Escrowed, err error) {
+func find(s *fsm.State, name string) (fp string, kept fsm.Escrowed, err error) {
 	fp, several := named(s.Escrow.Keys, func(k fsm.Escrowed) string { return k.Label }, name)
 	switch {
 	case several:
@@ -196,7 +195,7 @@ func (e *Escrow) pack(ctx context.Context, act, slot string, transport []byte, k
 		return "", err
 	}
 
-	_, err = e.h.Cluster.Apply(ctx, &fsm.RecordPackage{Package: cluster.Package{ID: h.ID, Slot: slot, Receivers: []string{me},
+	_, err = e.h.Cluster.Apply(ctx, &fsm.RecordPackage{Package: fsm.Package{ID: h.ID, Slot: slot, Receivers: []string{me},
 		Keys:   []string{w.Key.Fingerprint()},
 		SHA256: staged.SHA256, Head: staged.Head, Size: staged.Size, Expires: h.Expires,
 		Backup: &fsm.FromBackup{ID: act, Node: kept.Node, Made: kept.Time, Escrow: true}}}, e.h.Self())

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/retry"
@@ -66,7 +65,7 @@ func (e *Escrow) Verify(ctx context.Context) {
 }
 
 // due returns as many copies as one report takes. The order is random, so that nodes share a long list.
-func (e *Escrow) due(s *cluster.State, tried map[string]time.Time) (due []listedCopy) {
+func (e *Escrow) due(s *fsm.State, tried map[string]time.Time) (due []listedCopy) {
 	me := e.h.Name()
 	open := map[string]bool{}
 	for fp, m := range s.Escrow.Masters {
@@ -103,7 +102,7 @@ func (e *Escrow) due(s *cluster.State, tried map[string]time.Time) (due []listed
 }
 
 // report checks some copies, and reports new results to the cluster. The error is about those that this node cannot decide now.
-func (e *Escrow) report(ctx context.Context, s *cluster.State, due []listedCopy, tried map[string]time.Time) (undecided error) {
+func (e *Escrow) report(ctx context.Context, s *fsm.State, due []listedCopy, tried map[string]time.Time) (undecided error) {
 	var results []fsm.EscrowResult
 	// by master escrow key
 	held := map[string]masterKey{}
@@ -225,7 +224,7 @@ func fitsPurpose(use string, k syncpkg.Key) bool {
 
 // awaitVerdict waits a moment for the verdict on the newest copy of a key, as long as a node that can give it is within reach.
 func (e *Escrow) awaitVerdict(ctx context.Context, fingerprint string) {
-	acts.AwaitState(ctx, e.h.Cluster, verdictWait, func(s *cluster.State) bool {
+	acts.AwaitState(ctx, e.h.Cluster, verdictWait, func(s *fsm.State) bool {
 		c, replaces := s.Escrow.Replacements[fingerprint]
 		if !replaces {
 			c = s.Escrow.Keys[fingerprint]

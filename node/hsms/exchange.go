@@ -9,7 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
@@ -140,7 +139,7 @@ func (o *HSMs) Watch(ctx context.Context) {
 }
 
 // seatChanged reports whether a node has a new token in a slot, or one whose state has changed.
-func seatChanged(before, now map[string]cluster.Slot, node string) bool {
+func seatChanged(before, now map[string]fsm.Slot, node string) bool {
 	for label, slot := range now {
 		if !reflect.DeepEqual(slot.Seats[node], before[label].Seats[node]) {
 			return true

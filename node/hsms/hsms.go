@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
@@ -113,7 +112,7 @@ type Report struct {
 }
 
 // list combines the reports of the nodes with the cluster's records of their slots.
-func list(s *cluster.State, reports map[string]Report, answers func(node string) bool) Overview {
+func list(s *fsm.State, reports map[string]Report, answers func(node string) bool) Overview {
 	o := Overview{HSMs: []HSM{}}
 	asked := map[Task]bool{} // the certificate of a key is one task, on however many nodes the key is
 	for _, node := range slices.Sorted(maps.Keys(s.Nodes)) {
@@ -197,13 +196,13 @@ func list(s *cluster.State, reports map[string]Report, answers func(node string)
 }
 
 // inSlot reports whether a token is still the one of its slot.
-func inSlot(s *cluster.State, node, module string, t Token) bool {
+func inSlot(s *fsm.State, node, module string, t Token) bool {
 	seat, has := s.Slots[t.Slot].Seats[node]
 	return has && seat.Module == module && seat.Serial == t.Serial
 }
 
 // nextStep returns the next step for a slot on a node, or nil if there is none or its HSM is down.
-func nextStep(seat cluster.Seat, t Token, up bool) *Next {
+func nextStep(seat fsm.Seat, t Token, up bool) *Next {
 	switch {
 	case !up:
 		return nil

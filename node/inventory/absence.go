@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
@@ -74,7 +73,7 @@ func (g *gaps) mayHideCertificates(was, now fsm.Held) bool {
 }
 
 // withoutRemovals returns a report of objects without keys that removes none if the listing is incomplete, or nil if nothing is left.
-func (g *gaps) withoutRemovals(r *fsm.ReportData, known cluster.Objects) *fsm.ReportData {
+func (g *gaps) withoutRemovals(r *fsm.ReportData, known fsm.Objects) *fsm.ReportData {
 	if r == nil || !g.incomplete {
 		return r
 	}
@@ -170,7 +169,7 @@ func namesOfHeld(keys []fsm.Held) hsm.Names {
 
 // report adds to the reports of a scan whether the listing is incomplete, and adds a report if only that has changed. It returns when
 // to report again.
-func (g *gaps) report(state *cluster.State, slot, node string, reports []*fsm.ReportKeys, now time.Time) (_ []*fsm.ReportKeys, again time.Time) {
+func (g *gaps) report(state *fsm.State, slot, node string, reports []*fsm.ReportKeys, now time.Time) (_ []*fsm.ReportKeys, again time.Time) {
 	if state.Protocol() < protocolIncomplete {
 		return reports, time.Time{}
 	}

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -222,8 +221,8 @@ func (k *Keys) AllReady(ctx context.Context, keys []coverage.Wanted, wait time.D
 
 // rest waits until a pause is over, or until enough nodes have reported the keys that too few had in a state. In a full slot, the
 // pause is longer than a copy takes.
-func (k *Keys) rest(ctx context.Context, pause <-chan time.Time, before *cluster.State, r coverage.Readinesses) {
-	lacking := func(s *cluster.State) bool {
+func (k *Keys) rest(ctx context.Context, pause <-chan time.Time, before *fsm.State, r coverage.Readinesses) {
+	lacking := func(s *fsm.State) bool {
 		return slices.ContainsFunc(r.Keys, func(key coverage.Readiness) bool {
 			copies := 0
 			for _, inv := range s.Keys[r.Slot] {

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -20,7 +19,7 @@ import (
 
 // checkDestroyable refuses an order to destroy a key that no node has identified. An order is permanent, and would also destroy
 // each later key with the same names.
-func checkDestroyable(s *cluster.State, slot, fp string) error {
+func checkDestroyable(s *fsm.State, slot, fp string) error {
 	var doubt error
 	for _, node := range slices.Sorted(maps.Keys(s.Keys[slot])) {
 		h, has := s.Keys[slot][node].Keys[fp]
@@ -37,7 +36,7 @@ func checkDestroyable(s *cluster.State, slot, fp string) error {
 
 // checkUnprotected refuses an order to destroy a key with CKA_DESTROYABLE=false. A person may still give it if some copies lack that
 // protection, since the key may have leaked.
-func checkUnprotected(s *cluster.State, actor fsm.Actor, slot, fp string) error {
+func checkUnprotected(s *fsm.State, actor fsm.Actor, slot, fp string) error {
 	var protected []string
 	others := false
 	for _, node := range slices.Sorted(maps.Keys(s.Keys[slot])) {
@@ -94,7 +93,7 @@ func DestroyCertain(token *hsm.Token, ctx context.Context, keys []hsm.Key) ([]hs
 
 // Lingers returns why a key that is to be destroyed here may still be on the token, although it was not found or was
 // just destroyed. It returns "" if the key is certainly gone.
-func Lingers(s *cluster.State, slot, me, fp string, objects hsm.Objects) string {
+func Lingers(s *fsm.State, slot, me, fp string, objects hsm.Objects) string {
 	order, _ := s.Destruction(slot, fp)
 	if why := MayBe(s.Keys[slot][me].Keys, fp, order.Key, order.Time, objects); why != "" {
 		return why

@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
@@ -39,7 +38,7 @@ func TestLingers(t *testing.T) {
 		"an object is half made":   {keyforms.Fingerprint(key), hsm.Objects{Loose: 1}, time.Time{}, ""},
 	} {
 		d := fsm.Destruction{Slot: "ca", Time: ordered, Key: fsm.Held{Fingerprint: c.fp, Class: fsm.PrivateKey, Type: "EC P-256"}}
-		s := &cluster.State{Destroyed: map[string]fsm.Destruction{d.Name(): d}, Keys: map[string]map[string]fsm.Inventory{}}
+		s := &fsm.State{Destroyed: map[string]fsm.Destruction{d.Name(): d}, Keys: map[string]map[string]fsm.Inventory{}}
 		if !c.since.IsZero() {
 			s.Keys["ca"] = map[string]fsm.Inventory{"node1": {Keys: map[string]fsm.Held{keyforms.Fingerprint(inDoubt): {Since: c.since}}}}
 		}

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/entries"
@@ -69,7 +68,7 @@ func (k *Keys) forgetChanges(label string, s *slotScan) error {
 }
 
 // versioned returns a key that was seen on the token, with the versions of its parts. The caller holds s.scanMu.
-func (k *Keys) versioned(state *cluster.State, reports *entries.Slot, label string, s *slotScan, h fsm.Held) fsm.Held {
+func (k *Keys) versioned(state *fsm.State, reports *entries.Slot, label string, s *slotScan, h fsm.Held) fsm.Held {
 	me := k.h.Name()
 	fp := h.Fingerprint
 	known, listed := state.Keys[label][me].Keys[fp]
@@ -104,7 +103,7 @@ func (k *Keys) versioned(state *cluster.State, reports *entries.Slot, label stri
 
 // lastReport returns the latest report on a key by the nodes that see one token. Otherwise one of them would mistake a
 // write of another for a program's change.
-func lastReport(state *cluster.State, label, me string, known fsm.Held) fsm.Held {
+func lastReport(state *fsm.State, label, me string, known fsm.Held) fsm.Held {
 	for _, other := range state.Slots[label].SameCertificates()[me] {
 		if h := state.Keys[label][other].Keys[known.Fingerprint]; !h.Entry.IsZero() && h.CertsSince.After(known.CertsSince) {
 			known = h

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/keyforms"
 )
@@ -14,7 +14,7 @@ import (
 type Listing struct {
 	Token   *hsm.Token
 	Objects hsm.Objects
-	State   *cluster.State
+	State   *fsm.State
 	Shelf   *keyforms.Shelf // of Objects
 }
 

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -55,7 +54,7 @@ func TestUpgradeIdentifiesMLDSA(t *testing.T) {
 		}
 	}
 
-	apply(nodetest.Console, &fsm.PutSeat{Slot: "ca", Seat: cluster.Seat{Module: "hsm", Serial: "1", Mode: fsm.Generated, State: fsm.Active, Receiver: "x"}})
+	apply(nodetest.Console, &fsm.PutSeat{Slot: "ca", Seat: fsm.Seat{Module: "hsm", Serial: "1", Mode: fsm.Generated, State: fsm.Active, Receiver: "x"}})
 	apply(h.Self(), &fsm.ReportKeys{Slot: "ca", Put: slices.Collect(maps.Values(known)), Complete: true})
 	held = keyforms.Held(after, fsm.Protocol)
 	former.keep(held, known, fsm.Protocol)

@@ -78,7 +78,7 @@ type slotScan struct {
 	unproved   map[string]bool // the keys that it then cannot export
 	settled    bool            // the cluster knows all of it
 	withheld   bool            // a new key is not reported until the one that it replaces counts as gone
-	agreed     bool            // a report has found no difference under this protocol; see cluster.State.ReportAgain
+	agreed     bool            // a report has found no difference under this protocol; see fsm.State.ReportAgain
 	memo       keyforms.Memo
 
 	module atomic.Pointer[hsm.Module] // of the last scan

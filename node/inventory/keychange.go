@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -205,7 +204,7 @@ func (k *Keys) reportChange(ctx context.Context, slot string) {
 }
 
 // localKey returns this node's record of a key, or why the key cannot be changed here.
-func (k *Keys) localKey(s *cluster.State, slot, fingerprint string) (fsm.Held, error) {
+func (k *Keys) localKey(s *fsm.State, slot, fingerprint string) (fsm.Held, error) {
 	if _, err := coverage.HeldIn(s, slot, fingerprint); err != nil {
 		return fsm.Held{}, err
 	}

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/retry"
@@ -48,7 +47,7 @@ func (k *Keys) reportKeyless(ctx context.Context, label string, s *slotScan) (ag
 
 // held describes the certificates that can be reported now, and returns when the next one can. Whether one was left behind is
 // decided once, because the cluster forgets old keys.
-func (l *keyless) held(s *cluster.State, slot, me string, now time.Time) (held map[string]fsm.Datum, again time.Time) {
+func (l *keyless) held(s *fsm.State, slot, me string, now time.Time) (held map[string]fsm.Datum, again time.Time) {
 	held = make(map[string]fsm.Datum, len(l.found))
 	first := l.since
 	l.since = map[string]time.Time{}
@@ -103,7 +102,7 @@ type keyHistory struct {
 	here   map[string]bool // certificates of the keys of this node
 }
 
-func historyOf(s *cluster.State, slot, me string) *keyHistory {
+func historyOf(s *fsm.State, slot, me string) *keyHistory {
 	p := &keyHistory{keys: map[string]bool{}, former: map[string]bool{}, here: map[string]bool{}}
 	add := func(to map[string]bool, certs fsm.Certs) {
 		for digest := range strings.FieldsSeq(string(certs)) {

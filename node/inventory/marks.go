@@ -11,7 +11,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/cow"
@@ -163,7 +162,7 @@ func ownKey(o hsm.Objects) (hsm.Key, bool) {
 
 // follows reports whether deletions on this node's token are followed by others. Of nodes that see the same token, the first
 // marks it.
-func (m *marks) follows(s *cluster.State, label string) bool {
+func (m *marks) follows(s *fsm.State, label string) bool {
 	slot := s.Slots[label]
 	me := m.h.Name()
 	same := coverage.SameTokens(slot)[me]
@@ -326,7 +325,7 @@ func random(n int) []byte {
 
 // deleted returns those of prints whose key or certificates another program has certainly deleted from the token. ours
 // reports whether this node has removed the certificates itself. The caller holds slotScan.scanMu.
-func (m *marks) deleted(ctx context.Context, s *cluster.State, label string, token *hsm.Token, prints []string,
+func (m *marks) deleted(ctx context.Context, s *fsm.State, label string, token *hsm.Token, prints []string,
 	ours func(fsm.Held) bool) ([]string, error) {
 	if len(prints) == 0 || !m.follows(s, label) || m.removing(label) {
 		return nil, nil
@@ -374,7 +373,7 @@ func moved(was, now fsm.Held) bool {
 }
 
 // markDeleted marks the keys in reports that another program has deleted, or whose certificates it has deleted.
-func (m *marks) markDeleted(ctx context.Context, s *cluster.State, label string, token *hsm.Token, reports []*fsm.ReportKeys,
+func (m *marks) markDeleted(ctx context.Context, s *fsm.State, label string, token *hsm.Token, reports []*fsm.ReportKeys,
 	ours func(fsm.Held) bool) error {
 	known := s.Keys[label][m.h.Name()].Keys
 	var prints []string

@@ -6,7 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/reconcile"
 	"github.com/keyferry/keyferry/node/store"
@@ -122,7 +121,7 @@ func (f *Follower) Told(slot string, h fsm.Held) fsm.Held {
 
 // prune deletes the records that no report needs any longer: those of keys that are gone, that have an entry, or that the cluster
 // lists as the token has them.
-func (f *Follower) prune(s *cluster.State, node string) error {
+func (f *Follower) prune(s *fsm.State, node string) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for k, l := range f.like {

@@ -1,7 +1,6 @@
 package inventory
 
 import (
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/keyforms"
 )
@@ -20,7 +19,7 @@ func (k *Keys) Intend(fingerprint, kind string) {
 }
 
 // intendedFor returns the purpose from Intend that the cluster does not have yet, or "".
-func (k *Keys) intendedFor(s *cluster.State, label, fingerprint string) string {
+func (k *Keys) intendedFor(s *fsm.State, label, fingerprint string) string {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	in := k.intended[fingerprint]
@@ -44,7 +43,7 @@ func (k *Keys) markIntended(label string) {
 
 // withPurpose returns a key with the purpose to report: that of its certificates or, if they do not decide it, that from Intend.
 // Before fsm.ProtocolPurposes a report replaces the purpose, so it has to repeat what the cluster knows.
-func (k *Keys) withPurpose(s *cluster.State, label string, h fsm.Held, undecided bool) fsm.Held {
+func (k *Keys) withPurpose(s *fsm.State, label string, h fsm.Held, undecided bool) fsm.Held {
 	if h.Class != fsm.PrivateKey {
 		return h
 	}

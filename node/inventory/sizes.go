@@ -3,7 +3,6 @@ package inventory
 import (
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
@@ -13,7 +12,7 @@ import (
 func (k *Keys) ExpectType(fingerprint, kind string) { k.types.Store(fingerprint, kind) }
 
 // withSize returns a key with its size, if the token does not tell that and it is known.
-func (k *Keys) withSize(s *cluster.State, label string, h fsm.Held) fsm.Held {
+func (k *Keys) withSize(s *fsm.State, label string, h fsm.Held) fsm.Held {
 	if h.Class != fsm.SecretKey {
 		return h
 	}

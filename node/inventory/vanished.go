@@ -5,23 +5,22 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
 // ConfirmLoss records that vanished keys of a slot are gone for good, and returns them. Each name must match exactly one.
-func (k *Keys) ConfirmLoss(ctx context.Context, actor fsm.Actor, slot string, names []string, reason string) ([]cluster.Vanished, error) {
+func (k *Keys) ConfirmLoss(ctx context.Context, actor fsm.Actor, slot string, names []string, reason string) ([]fsm.Vanished, error) {
 	return k.confirm(ctx, actor, &fsm.ConfirmLoss{Slot: slot, Reason: strings.TrimSpace(reason)}, names)
 }
 
 // ConfirmCertificateLoss is ConfirmLoss for keys that stay, and whose certificates have vanished.
-func (k *Keys) ConfirmCertificateLoss(ctx context.Context, actor fsm.Actor, slot string, names []string, reason string) ([]cluster.Vanished, error) {
+func (k *Keys) ConfirmCertificateLoss(ctx context.Context, actor fsm.Actor, slot string, names []string, reason string) ([]fsm.Vanished, error) {
 	return k.confirm(ctx, actor, &fsm.ConfirmLoss{Slot: slot, Reason: strings.TrimSpace(reason), Certificates: true}, names)
 }
 
-func (k *Keys) confirm(ctx context.Context, actor fsm.Actor, cmd *fsm.ConfirmLoss, names []string) ([]cluster.Vanished, error) {
+func (k *Keys) confirm(ctx context.Context, actor fsm.Actor, cmd *fsm.ConfirmLoss, names []string) ([]fsm.Vanished, error) {
 	if len(names) == 0 || len(names) > fsm.MaxConfirmedKeys {
 		return nil, acts.Refuse("nothing was confirmed: name 1 to %d vanished keys", fsm.MaxConfirmedKeys)
 	}
@@ -33,10 +32,10 @@ func (k *Keys) confirm(ctx context.Context, actor fsm.Actor, cmd *fsm.ConfirmLos
 		what = "certificate of a key"
 	}
 
-	all = slices.DeleteFunc(all, func(v cluster.Vanished) bool { return v.Slot != cmd.Slot })
-	var chosen []cluster.Vanished
+	all = slices.DeleteFunc(all, func(v fsm.Vanished) bool { return v.Slot != cmd.Slot })
+	var chosen []fsm.Vanished
 	for _, name := range names {
-		named := func(v cluster.Vanished) bool { return coverage.HasName(v.Key, name) }
+		named := func(v fsm.Vanished) bool { return coverage.HasName(v.Key, name) }
 		i := slices.IndexFunc(all, named)
 		switch {
 		case i < 0:

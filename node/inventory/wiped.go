@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/store"
 	"github.com/keyferry/keyferry/node/tokens"
@@ -27,7 +26,7 @@ type wipeWatch struct {
 func besideRecord(slot string) string { return "\x00transport/" + slot }
 
 // markWiped marks the removed keys in reports that went with a wipe. If it cannot tell, they count as removed one by one.
-func (k *Keys) markWiped(state *cluster.State, label string, s *slotScan, reports []*fsm.ReportKeys) {
+func (k *Keys) markWiped(state *fsm.State, label string, s *slotScan, reports []*fsm.ReportKeys) {
 	err := s.wipe.compare(k.h.Store, label, s.held, state.Keys[label][k.h.Name()].Keys)
 	if err != nil {
 		k.h.Log.Warn("the record of a token's transport key cannot be read or stored", "slot", label, "error", err)

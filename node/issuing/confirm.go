@@ -59,7 +59,7 @@ func (h tokenKey) purpose() string {
 	return known
 }
 
-// changesPurpose is cluster.State.ChangesPurpose with the records that only this node has.
+// changesPurpose is fsm.State.ChangesPurpose with the records that only this node has.
 func (i *Issuing) changesPurpose(slot, fingerprint, kind string) bool {
 	state := i.h.State()
 	settled, _, err := i.records(slot, fingerprint, fsm.KeptPurpose)

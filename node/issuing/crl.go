@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/certs"
 	"github.com/keyferry/keyferry/node/acts"
@@ -75,7 +74,7 @@ type Revoked struct {
 }
 
 // RevokedIn returns the revocation of a certificate, or nil. issuer is the digest of a name.
-func RevokedIn(s *cluster.State, issuer, serial, subject string) *Revoked {
+func RevokedIn(s *fsm.State, issuer, serial, subject string) *Revoked {
 	if r, revoked := s.RevocationOf(issuer, serial, acts.Line(subject)); revoked {
 		return &Revoked{r.Time, fsm.RevocationReasons[r.Reason]}
 	}
@@ -86,13 +85,13 @@ func RevokedIn(s *cluster.State, issuer, serial, subject string) *Revoked {
 func CRLPath(fingerprint string) string { return "/crl/" + fingerprint + ".crl" }
 
 // CRLDue reports whether a list is in the last third of its validity, and expires within 60 days. That leaves time to gather custodians.
-func CRLDue(l cluster.SignedCRL, now time.Time) bool {
+func CRLDue(l fsm.SignedCRL, now time.Time) bool {
 	const earliest = 60 * 24 * time.Hour
 	return !now.Before(l.NextUpdate.Add(-min(earliest, l.NextUpdate.Sub(l.ThisUpdate)/3))) || l.NextUpdate.IsZero()
 }
 
 // KeyLabel returns the label of a key as the cluster lists it, or else the beginning of its fingerprint.
-func KeyLabel(s *cluster.State, slot, fingerprint string) (label string, listed bool) {
+func KeyLabel(s *fsm.State, slot, fingerprint string) (label string, listed bool) {
 	var latest fsm.Held
 	for _, inventory := range s.Keys[slot] {
 		if h, has := inventory.Keys[fingerprint]; has && (!listed || h.Label > latest.Label) { // the same on all nodes
@@ -119,7 +118,7 @@ func (c CRLs) Status(slot, fingerprint string) (CRLStatus, error) {
 }
 
 // CRLSummary returns the status of a list without its certificates.
-func CRLSummary(s *cluster.State, l fsm.CRL, now time.Time) CRLStatus {
+func CRLSummary(s *fsm.State, l fsm.CRL, now time.Time) CRLStatus {
 	label, listed := KeyLabel(s, l.Slot, l.Key)
 	v := CRLStatus{Slot: l.Slot, Label: label, Fingerprint: l.Key, Settings: l.Settings, Unconfirmed: l.Settings.On && s.Unconfirmed(l),
 		Unlisted: len(l.Unlisted()), Uncovered: Uncovered(s, l, now)}
@@ -139,9 +138,9 @@ func CRLSummary(s *cluster.State, l fsm.CRL, now time.Time) CRLStatus {
 }
 
 // Uncovered counts the revoked certificates that may still be valid, and that no list covers because the CA had another name then.
-func Uncovered(s *cluster.State, l fsm.CRL, now time.Time) (n int) {
+func Uncovered(s *fsm.State, l fsm.CRL, now time.Time) (n int) {
 	name := s.CAName(l)
-	if !slices.ContainsFunc(l.Revocations, func(r cluster.Revocation) bool { return r.Issuer != name }) { // alerts ask often
+	if !slices.ContainsFunc(l.Revocations, func(r fsm.Revocation) bool { return r.Issuer != name }) { // alerts ask often
 		return 0
 	}
 	for _, c := range certificatesOf(s, l) {
@@ -153,7 +152,7 @@ func Uncovered(s *cluster.State, l fsm.CRL, now time.Time) (n int) {
 }
 
 // certificatesOf merges the records of a key's certificates with its revocations.
-func certificatesOf(s *cluster.State, l fsm.CRL) []Issued {
+func certificatesOf(s *fsm.State, l fsm.CRL) []Issued {
 	list := []Issued{}
 	at := map[string]int{}
 	name := s.CAName(l)
@@ -267,31 +266,31 @@ func (c CRLs) Confirm(ctx context.Context, actor fsm.Actor, slot, fingerprint st
 }
 
 // Current returns the current list of a key. It refuses one that may be outdated, since publishing that would undo revocations.
-func (c CRLs) Current(slot, fingerprint string) (cluster.SignedCRL, error) {
+func (c CRLs) Current(slot, fingerprint string) (fsm.SignedCRL, error) {
 	s := c.h.State()
 	l, err := s.ActiveCRL(slot, fingerprint)
 	if err != nil {
-		return cluster.SignedCRL{}, err
+		return fsm.SignedCRL{}, err
 	}
 	return current(s, l)
 }
 
 // Public is Current for anyone. It does not say whether the key exists, and also serves the last list of a destroyed key.
-func (c CRLs) Public(fingerprint string) (cluster.SignedCRL, error) {
+func (c CRLs) Public(fingerprint string) (fsm.SignedCRL, error) {
 	s := c.h.State()
 	l := s.CRLs[fingerprint]
 	if !l.Settings.On || !l.Settings.Public || c.h.Member() != nil {
-		return cluster.SignedCRL{}, notFound("there is no public revocation list at this address")
+		return fsm.SignedCRL{}, notFound("there is no public revocation list at this address")
 	}
 	return current(s, l)
 }
 
-func current(s *cluster.State, l fsm.CRL) (cluster.SignedCRL, error) {
+func current(s *fsm.State, l fsm.CRL) (fsm.SignedCRL, error) {
 	switch {
 	case s.Unconfirmed(l):
-		return cluster.SignedCRL{}, &fsm.Error{Code: fsm.Conflict, Message: fsm.Sentence("crl-unconfirmed", "")}
+		return fsm.SignedCRL{}, &fsm.Error{Code: fsm.Conflict, Message: fsm.Sentence("crl-unconfirmed", "")}
 	case len(l.Current.DER) == 0:
-		return cluster.SignedCRL{}, notFound("this key has not signed a CRL yet")
+		return fsm.SignedCRL{}, notFound("this key has not signed a CRL yet")
 	}
 	return l.Current, nil
 }

@@ -11,7 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/certs"
@@ -27,25 +26,25 @@ const (
 // A foundCRL is a list that the key has signed.
 type foundCRL struct {
 	*certs.CRL
-	signed  cluster.SignedCRL
+	signed  fsm.SignedCRL
 	entries fsm.CRL // only its Revocations
 }
 
 func newFoundCRL(list *certs.CRL, der []byte) foundCRL {
 	found := foundCRL{CRL: list, signed: signedCRL(list, der)}
-	var entries []cluster.Revocation
+	var entries []fsm.Revocation
 	for _, e := range list.Entries {
-		entries = append(entries, cluster.Revocation{Serial: e.Serial.Text(16), Reason: e.Reason, Time: e.Time, InvalidSince: e.InvalidSince})
+		entries = append(entries, fsm.Revocation{Serial: e.Serial.Text(16), Reason: e.Reason, Time: e.Time, InvalidSince: e.InvalidSince})
 	}
-	slices.SortFunc(entries, func(a, b cluster.Revocation) int { // of two for one serial number, the stronger or else the earlier one counts
+	slices.SortFunc(entries, func(a, b fsm.Revocation) int { // of two for one serial number, the stronger or else the earlier one counts
 		return cmp.Or(cmp.Compare(a.Serial, b.Serial), strength(b)-strength(a), a.Time.Compare(b.Time))
 	})
-	found.entries.Revocations = slices.CompactFunc(entries, func(a, b cluster.Revocation) bool { return a.Serial == b.Serial })
+	found.entries.Revocations = slices.CompactFunc(entries, func(a, b fsm.Revocation) bool { return a.Serial == b.Serial })
 	return found
 }
 
-func signedCRL(list *certs.CRL, der []byte) cluster.SignedCRL {
-	signed := cluster.SignedCRL{DER: der, Issuer: list.Issuer.Digest(), ThisUpdate: list.ThisUpdate, NextUpdate: list.NextUpdate}
+func signedCRL(list *certs.CRL, der []byte) fsm.SignedCRL {
+	signed := fsm.SignedCRL{DER: der, Issuer: list.Issuer.Digest(), ThisUpdate: list.ThisUpdate, NextUpdate: list.NextUpdate}
 	if list.Number != nil && list.Number.BitLen() <= maxNumberBits { // a longer one is refused, and could take a minute to print
 		signed.Number = list.Number.String()
 	}

@@ -11,7 +11,6 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/certs"
 	"github.com/keyferry/keyferry/node/acts"
@@ -68,7 +67,7 @@ type crlImport struct {
 	current *foundCRL // nil if the key has no list
 }
 
-func draftImport(s *cluster.State, of fsm.CRLRef, in Importing, now time.Time) (*fsm.ImportCRL, Review, error) {
+func draftImport(s *fsm.State, of fsm.CRLRef, in Importing, now time.Time) (*fsm.ImportCRL, Review, error) {
 	l, err := s.ActiveCRL(of.Slot, of.Key)
 	if err != nil {
 		return nil, Review{}, err
@@ -131,7 +130,7 @@ func (d crlImport) command(of fsm.CRLRef) *fsm.ImportCRL {
 }
 
 // strength orders the entries for one certificate: a revocation outlasts any hold, and a hold any release of another hold.
-func strength(r cluster.Revocation) int {
+func strength(r fsm.Revocation) int {
 	switch r.Reason {
 	case fsm.ReasonRelease:
 		return 1
@@ -142,19 +141,19 @@ func strength(r cluster.Revocation) int {
 }
 
 // changes returns what all lists together say that merged does not. Older nodes can only add entries.
-func (d crlImport) changes(merged fsm.CRL, alters bool) (changes []cluster.Revocation) {
+func (d crlImport) changes(merged fsm.CRL, alters bool) (changes []fsm.Revocation) {
 	type claim struct {
-		cluster.Revocation
+		fsm.Revocation
 		news bool // from a later list than the current one, so its reason replaces an earlier one
 	}
 
 	strongest := map[string]claim{}
-	consider := func(r cluster.Revocation, in foundCRL, news bool) {
+	consider := func(r fsm.Revocation, in foundCRL, news bool) {
 		if r.Reason == fsm.ReasonHold && d.releases(r, in) {
 			r.Reason = fsm.ReasonRelease
 		}
 		if before, has := strongest[r.Serial]; !has || strength(r) > strength(before.Revocation) || (news && strength(r) == strength(before.Revocation)) {
-			strongest[r.Serial] = claim{cluster.Revocation{Serial: r.Serial, Reason: r.Reason, Time: r.Time, InvalidSince: r.InvalidSince}, news}
+			strongest[r.Serial] = claim{fsm.Revocation{Serial: r.Serial, Reason: r.Reason, Time: r.Time, InvalidSince: r.InvalidSince}, news}
 		}
 	}
 
@@ -184,7 +183,7 @@ func (d crlImport) changes(merged fsm.CRL, alters bool) (changes []cluster.Revoc
 }
 
 // repeats reports whether the file has the same hold as an entry of the record.
-func (d crlImport) repeats(hold cluster.Revocation) bool {
+func (d crlImport) repeats(hold fsm.Revocation) bool {
 	return hold.Reason == fsm.ReasonHold && slices.ContainsFunc(d.lists, func(l foundCRL) bool {
 		r, _ := l.entries.Revocation(hold.Serial)
 		return r.Reason == fsm.ReasonHold && r.Time.Equal(hold.Time)
@@ -192,8 +191,8 @@ func (d crlImport) repeats(hold cluster.Revocation) bool {
 }
 
 // sourceOf returns the list with an entry of the record. An unknown one counts as having no scope, and the time of the current one.
-func (d crlImport) sourceOf(r cluster.Revocation) foundCRL {
-	unknown := foundCRL{CRL: new(certs.CRL), signed: cluster.SignedCRL{Issuer: d.record.Issuer}}
+func (d crlImport) sourceOf(r fsm.Revocation) foundCRL {
+	unknown := foundCRL{CRL: new(certs.CRL), signed: fsm.SignedCRL{Issuer: d.record.Issuer}}
 	if d.current != nil && d.record.Lists(r) {
 		return *d.current
 	} else if d.current != nil {
@@ -204,7 +203,7 @@ func (d crlImport) sourceOf(r cluster.Revocation) foundCRL {
 }
 
 // releases reports whether a later list of another program ends a hold: a delta list by an entry, or a full one that would have had it.
-func (d crlImport) releases(hold cluster.Revocation, in foundCRL) bool {
+func (d crlImport) releases(hold fsm.Revocation, in foundCRL) bool {
 	ends := func(l foundCRL) bool {
 		r, has := l.entries.Revocation(hold.Serial)
 		return l.compare(in) > 0 && l.signed.Issuer == in.signed.Issuer && !l.ThisUpdate.Before(hold.Time) &&

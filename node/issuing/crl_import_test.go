@@ -15,7 +15,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/certs"
 )
@@ -51,19 +50,19 @@ func (l oldList) der(t *testing.T) []byte {
 	return der
 }
 
-func stateWithCA(t *testing.T, protocol int) *cluster.State {
+func stateWithCA(t *testing.T, protocol int) *fsm.State {
 	t.Helper()
 	public, err := x509.MarshalPKIXPublicKey(seededKey(0).Public())
 	list, other := certs.ParseCRL(oldList{}.der(t))
 	if err != nil || other != nil {
 		t.Fatal(err, other)
 	}
-	return &cluster.State{Index: 1, Nodes: map[string]cluster.Node{"node1": {Protocol: protocol}}, CRLs: map[string]fsm.CRL{
+	return &fsm.State{Index: 1, Nodes: map[string]fsm.Node{"node1": {Protocol: protocol}}, CRLs: map[string]fsm.CRL{
 		"key": {Slot: "CA", Key: "key", Settings: fsm.CRLSettings{On: true}, Issuer: list.Issuer.Digest(), PublicKey: public}}}
 }
 
 // importInto changes s as the cluster would, and returns all that the import says.
-func importInto(t *testing.T, s *cluster.State, in Importing) string {
+func importInto(t *testing.T, s *fsm.State, in Importing) string {
 	t.Helper()
 	cmd, review, err := draftImport(s, fsm.CRLRef{Slot: "CA", Key: "key"}, in, importTime)
 	if err != nil {
@@ -200,7 +199,7 @@ func TestHoldIsReleasedAfterKeyferryHasSigned(t *testing.T) {
 
 func TestChainRevoked(t *testing.T) {
 	ca := func(name, issuer, serial string) *Brief { return &Brief{CAName: name, Issuer: issuer, Serial: serial} }
-	s := &cluster.State{CRLs: map[string]fsm.CRL{"root": {Revocations: []cluster.Revocation{{Issuer: "root", Serial: "1"}}}}}
+	s := &fsm.State{CRLs: map[string]fsm.CRL{"root": {Revocations: []fsm.Revocation{{Issuer: "root", Serial: "1"}}}}}
 	named := map[string][]*Brief{"root": {ca("root", "root", "0")}, "policy": {ca("policy", "root", "1")}, "x": {ca("x", "y", "3")}, "y": {ca("y", "x", "4")}}
 	revoked := func(issuer string) bool { return chainRevoked(s, ca("issuing", issuer, "9"), named, map[*Brief]bool{}) }
 	if !revoked("policy") || revoked("root") || revoked("x") || revoked("unknown") {

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/certs"
@@ -140,7 +139,7 @@ func (c CRLs) draftSignedRevocation(ctx context.Context, actor fsm.Actor, slot, 
 		return d, v, fmt.Errorf("%w; until then, revoke the certificate and sign the CRL one after the other", err)
 	}
 
-	after, err := begin.Revoked(s, cluster.Meta{Time: c.h.Now(), Node: c.h.Name(), Actor: actor})
+	after, err := begin.Revoked(s, fsm.Meta{Time: c.h.Now(), Node: c.h.Name(), Actor: actor})
 	if err != nil {
 		return d, v, err
 	}
@@ -150,7 +149,7 @@ func (c CRLs) draftSignedRevocation(ctx context.Context, actor fsm.Actor, slot, 
 	return d, v, err
 }
 
-func (c CRLs) draftRevocation(s *cluster.State, slot, fingerprint string, r Revoking) (*fsm.RevokeCertificate, Review, error) {
+func (c CRLs) draftRevocation(s *fsm.State, slot, fingerprint string, r Revoking) (*fsm.RevokeCertificate, Review, error) {
 	var v Review
 	l, err := s.ActiveCRL(slot, fingerprint)
 	if err != nil {
@@ -173,7 +172,7 @@ func (c CRLs) draftRevocation(s *cluster.State, slot, fingerprint string, r Revo
 	}
 
 	cmd := &fsm.RevokeCertificate{Of: fsm.CRLRef{Slot: slot, Key: fingerprint},
-		Entry: cluster.Revocation{Issuer: target.issuer, Serial: target.Serial, Subject: target.Subject, Reason: reason}}
+		Entry: fsm.Revocation{Issuer: target.issuer, Serial: target.Serial, Subject: target.Subject, Reason: reason}}
 	if err := cmd.Check(s); err != nil {
 		return nil, v, err
 	}
@@ -205,7 +204,7 @@ func (c CRLs) draftRevocation(s *cluster.State, slot, fingerprint string, r Revo
 }
 
 // find returns the certificate that r names.
-func (r Revoking) find(s *cluster.State, l fsm.CRL, v *Remarks) (Issued, error) {
+func (r Revoking) find(s *fsm.State, l fsm.CRL, v *Remarks) (Issued, error) {
 	if (r.Serial == "") == (len(r.File) == 0) {
 		return Issued{}, fieldError{"file", invalid("name the certificate either by its serial number or by its file")}
 	}

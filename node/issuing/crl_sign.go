@@ -13,7 +13,6 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/certs"
 	"github.com/keyferry/keyferry/internal/sys/retry"
@@ -38,14 +37,14 @@ type crlDraft struct {
 }
 
 // signPermission returns the permission with which an actor signs a list. Nodes may not manage keys.
-func signPermission(actor fsm.Actor) cluster.Permission {
+func signPermission(actor fsm.Actor) fsm.Permission {
 	if actor.Kind == fsm.ByNode {
 		return fsm.MaySynchronize
 	}
 	return fsm.MayManageKeys
 }
 
-func (c CRLs) draft(ctx context.Context, s *cluster.State, actor fsm.Actor, slot, fingerprint string) (d crlDraft, err error) {
+func (c CRLs) draft(ctx context.Context, s *fsm.State, actor fsm.Actor, slot, fingerprint string) (d crlDraft, err error) {
 	if d.record, err = s.SignableCRL(slot, fingerprint, actor); err != nil {
 		return d, err
 	}
@@ -126,7 +125,7 @@ func (d crlDraft) plan(now time.Time) (p CRLPlan) {
 	return p
 }
 
-func describeEntry(r cluster.Revocation) string {
+func describeEntry(r fsm.Revocation) string {
 	return fmt.Sprintf("%s, serial number %s, %s", cmp.Or(r.Subject, "subject not known"), r.Serial, fsm.RevocationReasons[r.Reason])
 }
 
@@ -194,7 +193,7 @@ func (c CRLs) signDraft(ctx context.Context, actor fsm.Actor, d crlDraft, planne
 		Key: d.key.actKey(), Unabridged: true,
 		Detail: detail("with key "+acts.Short(fingerprint), append(slices.Clip(p.Parts), Part{Name: "Digest", Values: []string{p.Digest}}))}.Begin("")
 	begin.Revokes = d.revokes
-	var signed cluster.SignedCRL
+	var signed fsm.SignedCRL
 	outcome := func() string {
 		return fmt.Sprintf("number %s of key %s, valid until %s, SHA-256 %s",
 			signed.Number, acts.Short(fingerprint), signed.NextUpdate.Format(time.RFC3339), keyforms.SHA256(signed.DER))
@@ -214,17 +213,17 @@ func (c CRLs) signDraft(ctx context.Context, actor fsm.Actor, d crlDraft, planne
 }
 
 // signRevoked is sign for an act that has revoked a certificate. The record then has the time and the version of that entry.
-func (c CRLs) signRevoked(ctx context.Context, d crlDraft, act, digest string) (cluster.SignedCRL, error) {
+func (c CRLs) signRevoked(ctx context.Context, d crlDraft, act, digest string) (fsm.SignedCRL, error) {
 	d.record = c.h.State().Whole().CRLs[d.record.Key]
 	if d.plan(c.h.Now()).Digest != digest {
-		return cluster.SignedCRL{}, acts.Refuse("its entries or settings were changed at the same moment")
+		return fsm.SignedCRL{}, acts.Refuse("its entries or settings were changed at the same moment")
 	}
 	return c.sign(ctx, d, act, true)
 }
 
 // sign takes a number, signs, and stores the list. If another node takes the number first, a person's act takes the next one, since
 // it may have used up an approval.
-func (c CRLs) sign(ctx context.Context, d crlDraft, act string, insist bool) (signed cluster.SignedCRL, err error) {
+func (c CRLs) sign(ctx context.Context, d crlDraft, act string, insist bool) (signed fsm.SignedCRL, err error) {
 	const attempts = 10
 	number := d.record.NextNumber()
 	of := fsm.CRLRef{Slot: d.record.Slot, Key: d.record.Key}
@@ -302,7 +301,7 @@ func (c CRLs) Renew(ctx context.Context) {
 }
 
 // placeToRenew reports whether this node should renew a list, and how many others may do it first.
-func (c CRLs) placeToRenew(s *cluster.State, l fsm.CRL) (place int, due bool) {
+func (c CRLs) placeToRenew(s *fsm.State, l fsm.CRL) (place int, due bool) {
 	if _, err := s.SignableCRL(l.Slot, l.Key, c.h.Self()); err != nil {
 		return 0, false
 	}

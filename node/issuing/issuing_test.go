@@ -8,7 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -152,8 +151,8 @@ func TestDefaultID(t *testing.T) {
 		}
 	}
 
-	s := &cluster.State{Destroyed: map[string]fsm.Destruction{"a": {Slot: "CA", Key: fsm.Held{ID: "01"}}, "b": {Slot: "TLS", Key: fsm.Held{ID: "02"}}},
-		SigningClients: map[string]cluster.SigningClient{"app": {Slot: "CA", Keys: []string{"03"}}}}
+	s := &fsm.State{Destroyed: map[string]fsm.Destruction{"a": {Slot: "CA", Key: fsm.Held{ID: "01"}}, "b": {Slot: "TLS", Key: fsm.Held{ID: "02"}}},
+		SigningClients: map[string]fsm.SigningClient{"app": {Slot: "CA", Keys: []string{"03"}}}}
 	for id, want := range map[byte]bool{1: true, 2: false, 3: true} {
 		if used := isUsed(s, "CA", []byte{id}); used != want {
 			t.Errorf("the ID %d is used: %v", id, used)

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/certs"
@@ -156,7 +155,7 @@ func (d *draft) act(actor fsm.Actor, planned string) (acts.Act, error) {
 	act.Actor = actor
 	act.Unabridged = true
 	if !d.self {
-		act.Scope = cluster.Scope{Keys: fsm.ListOf(keyforms.Fingerprint(d.signingKey.key)), Related: acts.Line(fsm.RelatedCertificate + d.cert.Subject.String())}
+		act.Scope = fsm.Scope{Keys: fsm.ListOf(keyforms.Fingerprint(d.signingKey.key)), Related: acts.Line(fsm.RelatedCertificate + d.cert.Subject.String())}
 	}
 
 	act.Detail = detail(about, append(parts, Part{Name: "Digest", Values: []string{p.Digest}}))

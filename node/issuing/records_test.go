@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -162,11 +161,11 @@ func TestIssuerAlone(t *testing.T) {
 // altered stands in for a cluster with an older member or without a leader.
 type altered struct {
 	acts.Replica
-	state func(*cluster.State)
+	state func(*fsm.State)
 	fails bool
 }
 
-func (a altered) State() *cluster.State {
+func (a altered) State() *fsm.State {
 	s := *a.Replica.State()
 	if a.state != nil {
 		a.state(&s)
@@ -186,9 +185,9 @@ func TestRecordsInAnOlderCluster(t *testing.T) {
 	m := newImporter(t)
 	root := newCA(t, "Root", nil)
 	current := m.h.Cluster
-	var policies map[string]cluster.Policy
-	m.h.Cluster = altered{current, func(s *cluster.State) {
-		s.Nodes = map[string]cluster.Node{"node1": {Protocol: 3}}
+	var policies map[string]fsm.Policy
+	m.h.Cluster = altered{current, func(s *fsm.State) {
+		s.Nodes = map[string]fsm.Node{"node1": {Protocol: 3}}
 		s.Policies = policies
 	}, true}
 
@@ -197,7 +196,7 @@ func TestRecordsInAnOlderCluster(t *testing.T) {
 		t.Fatalf("earlier: %+v", s.Earlier)
 	}
 
-	policies = map[string]cluster.Policy{"signing.add": {}}
+	policies = map[string]fsm.Policy{"signing.add": {}}
 	responder := m.signedBy(root, func(c *x509.Certificate) {
 		c.IsCA = false
 		c.MaxPathLen = 0

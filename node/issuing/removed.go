@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/certs"
@@ -19,16 +18,16 @@ import (
 )
 
 // Removed returns what is kept of a certificate in a listing when a client removes it.
-func (i *Issuing) Removed(o hsm.Objects, stored hsm.Certificate) *cluster.RemovedCertificate {
+func (i *Issuing) Removed(o hsm.Objects, stored hsm.Certificate) *fsm.RemovedCertificate {
 	var issuers []*certs.Certificate
 	if c, err := certs.Parse(stored.DER); err == nil {
 		issuers = tokenKey{node: i, objects: o}.chainOf(c, nil).Certificates[1:]
 	}
-	return &cluster.RemovedCertificate{DER: withIssuers(stored.DER, issuers), Label: []byte(text.Clip(stored.Label, hsm.MaxLabel, ""))}
+	return &fsm.RemovedCertificate{DER: withIssuers(stored.DER, issuers), Label: []byte(text.Clip(stored.Label, hsm.MaxLabel, ""))}
 }
 
 // KeepRemoved records on this node a certificate that a client is about to remove. It is for clusters before fsm.ProtocolRemoved.
-func (i *Issuing) KeepRemoved(by fsm.Actor, slot, fingerprint string, c cluster.RemovedCertificate) error {
+func (i *Issuing) KeepRemoved(by fsm.Actor, slot, fingerprint string, c fsm.RemovedCertificate) error {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	list, err := i.local(slot, fingerprint)

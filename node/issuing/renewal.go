@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/certs"
@@ -106,7 +105,7 @@ func (i *Issuing) earlierIssuer(ctx context.Context, actor fsm.Actor, h tokenKey
 }
 
 // holders returns the nodes that have a key in a slot.
-func holders(s *cluster.State, slot, fingerprint string) (nodes []string) {
+func holders(s *fsm.State, slot, fingerprint string) (nodes []string) {
 	for _, node := range slices.Sorted(maps.Keys(s.Keys[slot])) {
 		if _, ok := s.Keys[slot][node].Keys[fingerprint]; ok {
 			nodes = append(nodes, node)

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/keyforms"
 )
 
@@ -154,7 +154,7 @@ func (i *Issuing) CAs(slots ...string) []CA {
 }
 
 // chainRevoked reports whether a certificate is revoked, or each chain above it. named has the certificates of CAs by Brief.CAName.
-func chainRevoked(s *cluster.State, b *Brief, named map[string][]*Brief, seen map[*Brief]bool) bool {
+func chainRevoked(s *fsm.State, b *Brief, named map[string][]*Brief, seen map[*Brief]bool) bool {
 	if revoked, known := seen[b]; known {
 		return revoked
 	}

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
@@ -83,7 +82,7 @@ func DataReport(data map[string]fsm.Datum, none bool, inv fsm.Inventory) *fsm.Re
 }
 
 // changes fills c with the differences between a token and the replicated state. It returns nil if there are none.
-func changes(c *fsm.ReportData, found map[string]fsm.Datum, known cluster.Objects) *fsm.ReportData {
+func changes(c *fsm.ReportData, found map[string]fsm.Datum, known fsm.Objects) *fsm.ReportData {
 	held := ListedData(found, known.Held)
 	c.Put = map[string]fsm.Datum{}
 	for name, d := range held {

@@ -7,14 +7,13 @@ import (
 	"encoding/asn1"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // WithKept returns a listing as it would be if its token stored the certificates that the cluster keeps for it. So purposes, expiry
 // and chains are found as on any other token.
-func WithKept(o hsm.Objects, s *cluster.State, slot string) hsm.Objects {
+func WithKept(o hsm.Objects, s *fsm.State, slot string) hsm.Objects {
 	if !o.Unkept.Certificates {
 		return o
 	}
@@ -56,7 +55,7 @@ func WithKept(o hsm.Objects, s *cluster.State, slot string) hsm.Objects {
 }
 
 // replaced reports whether a certificate is among the earlier ones of a key.
-func replaced(s *cluster.State, fingerprint string, der []byte) bool {
+func replaced(s *fsm.State, fingerprint string, der []byte) bool {
 	return slices.ContainsFunc(s.Certificates, func(r fsm.CertificateRecord) bool {
 		return r.As == fsm.KeptEarlier && r.Key == fingerprint && bytes.Equal(r.DER[0], der)
 	})

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/pubkey"
@@ -61,7 +60,7 @@ func Stricter(a, b string) string {
 }
 
 // StrictestKind returns the strictest of kind and the purposes that the key has in current and removed slots.
-func StrictestKind(s *cluster.State, fingerprint, kind string) string {
+func StrictestKind(s *fsm.State, fingerprint, kind string) string {
 	for label := range s.Slots {
 		kind = Stricter(kind, s.KeyKind(label, fingerprint))
 	}
@@ -72,7 +71,7 @@ func StrictestKind(s *cluster.State, fingerprint, kind string) string {
 }
 
 // Kinds returns the purposes of the keys of a package: from their certificates in it, or else from the replicated state.
-func Kinds(s *cluster.State, slot string, keys []syncpkg.Key) []string {
+func Kinds(s *fsm.State, slot string, keys []syncpkg.Key) []string {
 	found := map[string]bool{}
 	for _, k := range keys {
 		kind := ""

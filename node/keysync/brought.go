@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/store"
@@ -93,7 +92,7 @@ func explainNotReceipt(file string, err error) error {
 }
 
 // checkUploadedReceipt checks that a verified receipt is for a known package and comes from one of its receivers.
-func checkUploadedReceipt(p cluster.Package, known bool, r syncpkg.Receipt) error {
+func checkUploadedReceipt(p fsm.Package, known bool, r syncpkg.Receipt) error {
 	if !known {
 		return fmt.Errorf("the cluster does not know package %s: it is from another cluster, or too old", r.Package)
 	}
@@ -107,7 +106,7 @@ func checkUploadedReceipt(p cluster.Package, known bool, r syncpkg.Receipt) erro
 }
 
 // checkReceiptMatches checks that r is a receipt for p, and not for another package with the same ID.
-func checkReceiptMatches(p cluster.Package, r syncpkg.Receipt) error {
+func checkReceiptMatches(p fsm.Package, r syncpkg.Receipt) error {
 	switch {
 	case r.Package != p.ID:
 		return fmt.Errorf("it is about package %s, and not about %s", r.Package, p.ID)
@@ -135,8 +134,8 @@ func checkReceiptMatches(p cluster.Package, r syncpkg.Receipt) error {
 }
 
 // summarizeReceipt reduces a receipt to the replicated form: counts by result, and the first error.
-func summarizeReceipt(r syncpkg.Receipt) cluster.Receipt {
-	c := cluster.Receipt{Node: r.Node}
+func summarizeReceipt(r syncpkg.Receipt) fsm.Receipt {
+	c := fsm.Receipt{Node: r.Node}
 	for _, k := range r.Keys {
 		switch k.Result {
 		case syncpkg.Imported:

@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -193,7 +192,7 @@ func (y *Builder) build(ctx context.Context, actor fsm.Actor, o buildRequest, pr
 	}
 
 	nodes := nodesOf(receivers)
-	_, err = y.h.Cluster.Apply(ctx, &fsm.RecordPackage{Package: cluster.Package{
+	_, err = y.h.Cluster.Apply(ctx, &fsm.RecordPackage{Package: fsm.Package{
 		ID: h.ID, Slot: slot, Receivers: nodes, Keys: prints, SHA256: staged.SHA256, Head: staged.Head, Size: staged.Size, Expires: h.Expires, Auto: o.auto,
 		Listed: from.State.LastReport(slot, prints),
 	}}, actor)
@@ -354,7 +353,7 @@ func (y *Builder) checkSameScheme(label string, receivers []coverage.Receiver) e
 }
 
 // byScheme groups receivers by wrapping scheme, since a package has only one. Certificates need no scheme.
-func byScheme(slot cluster.Slot, from string, nodes []string, certs bool) [][]string {
+func byScheme(slot fsm.Slot, from string, nodes []string, certs bool) [][]string {
 	if certs {
 		return [][]string{nodes}
 	}

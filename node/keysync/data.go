@@ -8,7 +8,6 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/text"
 	"github.com/keyferry/keyferry/node/acts"
@@ -50,7 +49,7 @@ type slotObject struct {
 
 // slotData collects the objects of one kind in a slot, omitting those that the node without already has. It is a pure function of
 // the replicated state; its cost is linear in objects times nodes.
-func slotData(s *cluster.State, slot cluster.Slot, kind objectKind, without string) []*slotObject {
+func slotData(s *fsm.State, slot fsm.Slot, kind objectKind, without string) []*slotObject {
 	var keys func() slotKeys
 	if kind.certificates {
 		keys = sync.OnceValue(func() slotKeys { return keysOf(s.Keys[slot.Label]) })
@@ -96,7 +95,7 @@ type objectStatus struct {
 }
 
 // statusOn returns whether a node has the object, or how it gets it.
-func (o *slotObject) statusOn(s *cluster.State, slot cluster.Slot, node string) objectStatus {
+func (o *slotObject) statusOn(s *fsm.State, slot fsm.Slot, node string) objectStatus {
 	if o.keys != nil {
 		return o.certificateStatus(s, slot, node, o.commonStatus(s, slot, node, true))
 	}
@@ -104,7 +103,7 @@ func (o *slotObject) statusOn(s *cluster.State, slot cluster.Slot, node string) 
 }
 
 // commonStatus applies the rules common to all objects. A value is never overwritten: users decide which one is right.
-func (o *slotObject) commonStatus(s *cluster.State, slot cluster.Slot, node string, certificate bool) objectStatus {
+func (o *slotObject) commonStatus(s *fsm.State, slot fsm.Slot, node string, certificate bool) objectStatus {
 	inv := s.Keys[slot.Label][node].Objects(certificate)
 	seat := slot.Seats[node]
 	mine, has := inv.Held[o.name]
@@ -179,7 +178,7 @@ func holdersPhrase(nodes []string) string {
 }
 
 // dataObjects lists the data objects of a slot by name, if its policy copies them.
-func dataObjects(s *cluster.State, slot cluster.Slot) []DataObject {
+func dataObjects(s *fsm.State, slot fsm.Slot) []DataObject {
 	var list []DataObject
 	nodes := coverage.TakesPart(slot)
 	for _, o := range slotData(s, slot, dataKind, "") {

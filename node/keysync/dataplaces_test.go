@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -17,8 +16,8 @@ func TestDataPlaces(t *testing.T) {
 	x := fsm.Datum{Label: "fact", Digest: keyforms.Digest([]byte("x"))}
 	y := fsm.Datum{Label: "fact", Digest: keyforms.Digest([]byte("y"))}
 	large := fsm.Datum{Label: "fact", Obstacle: "it is too large"}
-	holds := func(nodes string, d fsm.Datum) func(*cluster.State) {
-		return func(s *cluster.State) {
+	holds := func(nodes string, d fsm.Datum) func(*fsm.State) {
+		return func(s *fsm.State) {
 			for _, node := range strings.Fields(nodes) {
 				inv := s.Keys["CA"][node]
 				inv.Data = map[string]fsm.Datum{"n": d}
@@ -27,50 +26,50 @@ func TestDataPlaces(t *testing.T) {
 		}
 	}
 
-	change := func(node string, f func(*fsm.Inventory)) func(*cluster.State) {
-		return func(s *cluster.State) {
+	change := func(node string, f func(*fsm.Inventory)) func(*fsm.State) {
+		return func(s *fsm.State) {
 			inv := s.Keys["CA"][node]
 			f(&inv)
 			s.Keys["CA"][node] = inv
 		}
 	}
 
-	removed := func(node string, d fsm.Datum) func(*cluster.State) {
+	removed := func(node string, d fsm.Datum) func(*fsm.State) {
 		return change(node, func(i *fsm.Inventory) {
 			i.DataGone = map[string]fsm.GoneDatum{"n": {Digest: d.Digest, At: syncNow}}
 		})
 	}
 
-	closed := func(node string) func(*cluster.State) {
-		return func(s *cluster.State) { s.Slots["CA"].Seats[node] = cluster.Seat{Node: node, State: fsm.Down} }
+	closed := func(node string) func(*fsm.State) {
+		return func(s *fsm.State) { s.Slots["CA"].Seats[node] = fsm.Seat{Node: node, State: fsm.Down} }
 	}
 
-	on := cluster.SyncPolicy{Mode: fsm.Automatic, Data: true}
+	on := fsm.SyncPolicy{Mode: fsm.Automatic, Data: true}
 	some := on
 	some.Nodes = []string{"node2", "node3"}
 	for _, c := range []struct {
 		what   string
-		policy cluster.SyncPolicy
-		is     []func(*cluster.State)
+		policy fsm.SyncPolicy
+		is     []func(*fsm.State)
 		want   string // node1, node2, node3
 		reason string // on some node
 		from   string // "node: value of node"
 	}{
-		{"switched off", cluster.SyncPolicy{Mode: fsm.Automatic}, []func(*cluster.State){holds("node1", x)}, "", "", ""},
-		{"on one", on, []func(*cluster.State){holds("node1", x)}, "present missing missing", "copied to node2 automatically, from node1", "node2: x of node1, node3: x of node1"},
-		{"everywhere", on, []func(*cluster.State){holds("node1 node2 node3", x)}, "present present present", "", ""},
-		{"two values", on, []func(*cluster.State){holds("node1", x), holds("node2", y)}, "differs differs missing", "node1 and node2 have different values", ""},
-		{"removed on one", on, []func(*cluster.State){holds("node1 node3", x), removed("node2", x)}, "present removed present", "writes it again", ""},
-		{"the wrong one removed", on, []func(*cluster.State){holds("node1 node3", x), removed("node2", y)}, "present missing present", "", "node2: x of node1"},
-		{"one of two wrong ones removed", on, []func(*cluster.State){holds("node1", x), holds("node3", y), removed("node2", y)}, "differs missing differs", "", "node2: x of node1"},
-		{"too large", on, []func(*cluster.State){holds("node1", large)}, "present missing missing", "it is too large", ""},
-		{"too large on one", on, []func(*cluster.State){holds("node1", large), holds("node2", x)}, "present present missing", "it cannot be copied", "node3: x of node2"},
-		{"a token that takes none", on, []func(*cluster.State){holds("node1 node3", x), change("node2", func(i *fsm.Inventory) { i.DataProblem = "cannot store data objects" })}, "present missing present", "cannot store data objects", ""},
-		{"no trust", on, []func(*cluster.State){holds("node1", x), func(s *cluster.State) { s.Trust["node2"] = nil }}, "present missing missing", "node2 does not trust node1", "node3: x of node1"},
-		{"the source is closed", on, []func(*cluster.State){holds("node1", x), closed("node1")}, "slot down missing missing", "or the slot is closed there", ""},
-		{"the receiver is closed", on, []func(*cluster.State){holds("node1 node3", x), closed("node2")}, "present slot down present", "the slot is closed on node2", ""},
-		{"the source takes no part", some, []func(*cluster.State){holds("node1", x)}, "", "", ""},
-		{"one takes no part", some, []func(*cluster.State){holds("node1", y), holds("node2", x)}, " present missing", "", "node3: x of node2"},
+		{"switched off", fsm.SyncPolicy{Mode: fsm.Automatic}, []func(*fsm.State){holds("node1", x)}, "", "", ""},
+		{"on one", on, []func(*fsm.State){holds("node1", x)}, "present missing missing", "copied to node2 automatically, from node1", "node2: x of node1, node3: x of node1"},
+		{"everywhere", on, []func(*fsm.State){holds("node1 node2 node3", x)}, "present present present", "", ""},
+		{"two values", on, []func(*fsm.State){holds("node1", x), holds("node2", y)}, "differs differs missing", "node1 and node2 have different values", ""},
+		{"removed on one", on, []func(*fsm.State){holds("node1 node3", x), removed("node2", x)}, "present removed present", "writes it again", ""},
+		{"the wrong one removed", on, []func(*fsm.State){holds("node1 node3", x), removed("node2", y)}, "present missing present", "", "node2: x of node1"},
+		{"one of two wrong ones removed", on, []func(*fsm.State){holds("node1", x), holds("node3", y), removed("node2", y)}, "differs missing differs", "", "node2: x of node1"},
+		{"too large", on, []func(*fsm.State){holds("node1", large)}, "present missing missing", "it is too large", ""},
+		{"too large on one", on, []func(*fsm.State){holds("node1", large), holds("node2", x)}, "present present missing", "it cannot be copied", "node3: x of node2"},
+		{"a token that takes none", on, []func(*fsm.State){holds("node1 node3", x), change("node2", func(i *fsm.Inventory) { i.DataProblem = "cannot store data objects" })}, "present missing present", "cannot store data objects", ""},
+		{"no trust", on, []func(*fsm.State){holds("node1", x), func(s *fsm.State) { s.Trust["node2"] = nil }}, "present missing missing", "node2 does not trust node1", "node3: x of node1"},
+		{"the source is closed", on, []func(*fsm.State){holds("node1", x), closed("node1")}, "slot down missing missing", "or the slot is closed there", ""},
+		{"the receiver is closed", on, []func(*fsm.State){holds("node1 node3", x), closed("node2")}, "present slot down present", "the slot is closed on node2", ""},
+		{"the source takes no part", some, []func(*fsm.State){holds("node1", x)}, "", "", ""},
+		{"one takes no part", some, []func(*fsm.State){holds("node1", y), holds("node2", x)}, " present missing", "", "node3: x of node2"},
 	} {
 		s := syncState(c.policy, 0)
 		for _, f := range c.is {

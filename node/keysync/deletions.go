@@ -10,7 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -30,7 +29,7 @@ const confirmLimit = 10 * time.Second
 const absentAfter = 2 * time.Second
 
 // startDueDeletions starts to confirm or postpone the deletions whose delay has ended, and returns when to check again.
-func (y *engine) startDueDeletions(ctx context.Context, s *cluster.State) (again time.Time) {
+func (y *engine) startDueDeletions(ctx context.Context, s *fsm.State) (again time.Time) {
 	me := y.h.Name()
 	now := y.h.Now()
 	for label, slot := range s.Slots {
@@ -39,7 +38,7 @@ func (y *engine) startDueDeletions(ctx context.Context, s *cluster.State) (again
 		}
 
 		var confirm []string
-		var missed []cluster.Pair
+		var missed []fsm.Pair
 		for node, inv := range s.Keys[label] {
 			for _, at := range inv.Bared { // from then on the certificates are deleted
 				if at.After(now) {
@@ -64,7 +63,7 @@ func (y *engine) startDueDeletions(ctx context.Context, s *cluster.State) (again
 				case node == me && since.Before(at) && !s.Unfinished(): // during a restore, a person decides
 					confirm = append(confirm, fp)
 				case node == me || (now.Sub(at) >= absentAfter && y.reportsAbsent(s, slot, node)):
-					missed = append(missed, cluster.Pair{Key: fp, Node: node})
+					missed = append(missed, fsm.Pair{Key: fp, Node: node})
 				default:
 					again = retry.Soonest(again, now.Add(time.Second))
 				}
@@ -90,7 +89,7 @@ func (y *engine) startDueDeletions(ctx context.Context, s *cluster.State) (again
 }
 
 // reportsAbsent reports whether the node absent is offline and this is the first online node that can report it.
-func (y *engine) reportsAbsent(s *cluster.State, slot cluster.Slot, absent string) bool {
+func (y *engine) reportsAbsent(s *fsm.State, slot fsm.Slot, absent string) bool {
 	online := func(node string) bool { return node == y.h.Name() || y.around.Peers.Seen(node).Answers }
 	if online(absent) || s.Follows(&fsm.FollowDeletion{Missed: absent}) != nil {
 		return false
@@ -101,7 +100,7 @@ func (y *engine) reportsAbsent(s *cluster.State, slot cluster.Slot, absent strin
 }
 
 // postpone leaves deletions that were not confirmed in time to users. Before protocol 4, the keys then count as removed on their node.
-func (y *engine) postpone(ctx context.Context, label string, missed []cluster.Pair) error {
+func (y *engine) postpone(ctx context.Context, label string, missed []fsm.Pair) error {
 	var errs []error
 	for _, p := range missed {
 		c := &fsm.FollowDeletion{Slot: label, Key: p.Key, Missed: p.Node, Problem: p.Node + " was offline, or the slot was closed there, when the delay ended"}
@@ -185,7 +184,7 @@ func (y *Decisions) FollowNow(ctx context.Context, actor fsm.Actor, c Choice) (D
 }
 
 // deletions lists the keys of a slot that were deleted on a node, and that others are about to destroy.
-func deletions(s *cluster.State, label string) []WaitingKey {
+func deletions(s *fsm.State, label string) []WaitingKey {
 	if s.Slots[label].Sync.Deletions == 0 {
 		return nil
 	}

@@ -8,7 +8,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/entries"
@@ -312,7 +311,7 @@ func (r *importRun) open(ctx context.Context, objects hsm.Objects, index int) (*
 	content := r.pkg.Content
 	if content.Scheme == syncpkg.SchemeOwner {
 		name := content.WrappingKey()
-		if !slices.ContainsFunc(r.y.h.State().Slots[r.slot].WrappingKeys, func(k cluster.WrappingKey) bool { return k.Name == name }) {
+		if !slices.ContainsFunc(r.y.h.State().Slots[r.slot].WrappingKeys, func(k fsm.WrappingKey) bool { return k.Name == name }) {
 			return nil, acts.Refuse("it is wrapped under the key %q, which slot %q has never used: create another package", name, r.slot)
 		}
 		return r.token.ImportUnder(ctx, name)
@@ -423,7 +422,7 @@ func (r *importRun) allThere(o hsm.Objects) (refs []hsm.Ref, all bool) {
 	return refs, len(found) == len(named)
 }
 
-func importAct(s *cluster.State, actor fsm.Actor, slot, id, detail string) acts.Act {
+func importAct(s *fsm.State, actor fsm.Actor, slot, id, detail string) acts.Act {
 	scope := fsm.NewScope(nil, s.Packages[id].Keys...)
 	scope.Related = fsm.RelatedPackage + id
 	return acts.Act{Actor: actor, Permission: fsm.MaySynchronize, Name: "sync.import", Object: "slot/" + slot, Detail: detail, Scope: scope}

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -28,7 +27,7 @@ var keylessKind = objectKind{
 	certificates: true, noun: "certificate", path: CertificatesPath, maxSize: keyforms.MaxKeyless,
 	batchSize: 2, // so that the digest of each fits in the audit entry
 	act:       acts.Act{Permission: fsm.MaySynchronize, Name: "certs.take"},
-	copied:    func(p cluster.SyncPolicy) bool { return p.Certificates },
+	copied:    func(p fsm.SyncPolicy) bool { return p.Certificates },
 	name:      func(d hsm.Data) string { return keyforms.Digest(d.Value) },
 	valid: func(d hsm.Data) bool {
 		return !identity.IsOwn(d.ObjectID) && keyforms.HeldCertificate(asCertificate(d)).Obstacle == ""
@@ -100,7 +99,7 @@ func (o *slotObject) withKey(node string) bool {
 }
 
 // certificateStatus refines place, the result of the common rules, with the rules for certificates.
-func (o *slotObject) certificateStatus(s *cluster.State, slot cluster.Slot, node string, place objectStatus) objectStatus {
+func (o *slotObject) certificateStatus(s *fsm.State, slot fsm.Slot, node string, place objectStatus) objectStatus {
 	held := s.Keys[slot.Label]
 	missing := func(format string, args ...any) objectStatus {
 		return objectStatus{presence: coverage.Missing, reason: fmt.Sprintf(format, args...)}
@@ -179,7 +178,7 @@ func (c KeylessCertificate) Holders() []string {
 
 // KeylessCertificates lists the certificates that belong to no key: those of one slot, or of all if label is empty. It is a pure
 // function of the replicated state and of which nodes answer.
-func KeylessCertificates(s *cluster.State, label string, seen func(node string) acts.Seen) []KeylessCertificate {
+func KeylessCertificates(s *fsm.State, label string, seen func(node string) acts.Seen) []KeylessCertificate {
 	list := []KeylessCertificate{}
 	for _, name := range slices.Sorted(maps.Keys(s.Slots)) {
 		if label != "" && name != label {

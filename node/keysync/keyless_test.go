@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/keyforms"
@@ -15,15 +14,15 @@ import (
 func TestKeylessPlaces(t *testing.T) {
 	name := keyforms.Digest([]byte("x"))
 	another := keyforms.Digest([]byte("y"))
-	change := func(node string, f func(*fsm.Inventory)) func(*cluster.State) {
-		return func(s *cluster.State) {
+	change := func(node string, f func(*fsm.Inventory)) func(*fsm.State) {
+		return func(s *fsm.State) {
 			inv := s.Keys["CA"][node]
 			f(&inv)
 			s.Keys["CA"][node] = inv
 		}
 	}
 
-	holds := func(node, digest string) func(*cluster.State) {
+	holds := func(node, digest string) func(*fsm.State) {
 		return change(node, func(i *fsm.Inventory) {
 			i.Keyless.Held = map[string]fsm.Datum{digest: {Label: "partner", ObjectID: "1a", Digest: digest}}
 		})
@@ -33,24 +32,24 @@ func TestKeylessPlaces(t *testing.T) {
 		i.Keyless.Gone = map[string]fsm.GoneDatum{name: {Digest: name, At: syncNow}}
 	})
 
-	key := func(h fsm.Held) func(*cluster.State) {
+	key := func(h fsm.Held) func(*fsm.State) {
 		return change("node2", func(i *fsm.Inventory) { i.Keys = map[string]fsm.Held{"k": h} })
 	}
 
 	issued := key(fsm.Held{Certs: fsm.NewCerts([]string{name})})
 	for what, c := range map[string]struct {
-		is               []func(*cluster.State)
+		is               []func(*fsm.State)
 		want, to, reason string
 	}{
 		"copied":               {nil, "missing missing", "node2 node3", "from node1"},
-		"not trusted":          {[]func(*cluster.State){func(s *cluster.State) { s.Trust["node2"] = nil }}, "missing missing", "node3", "node2 does not trust node1"},
-		"deleted on one":       {[]func(*cluster.State){deleted}, "removed missing", "", "no longer copied"},
-		"now an issuer on one": {[]func(*cluster.State){deleted, issued}, "present missing", "node3", ""},
-		"its label is taken":   {[]func(*cluster.State){holds("node2", another)}, "differs missing", "node3", "another certificate with this label"},
-		"the ID of a key":      {[]func(*cluster.State){key(fsm.Held{ID: "1a"})}, "differs differs", "", "has its ID"},
-		"the label of a key":   {[]func(*cluster.State){key(fsm.Held{Label: "partner"})}, "differs differs", "", "has its label"},
+		"not trusted":          {[]func(*fsm.State){func(s *fsm.State) { s.Trust["node2"] = nil }}, "missing missing", "node3", "node2 does not trust node1"},
+		"deleted on one":       {[]func(*fsm.State){deleted}, "removed missing", "", "no longer copied"},
+		"now an issuer on one": {[]func(*fsm.State){deleted, issued}, "present missing", "node3", ""},
+		"its label is taken":   {[]func(*fsm.State){holds("node2", another)}, "differs missing", "node3", "another certificate with this label"},
+		"the ID of a key":      {[]func(*fsm.State){key(fsm.Held{ID: "1a"})}, "differs differs", "", "has its ID"},
+		"the label of a key":   {[]func(*fsm.State){key(fsm.Held{Label: "partner"})}, "differs differs", "", "has its label"},
 	} {
-		s := syncState(cluster.SyncPolicy{Mode: fsm.Automatic, Certificates: true}, 0)
+		s := syncState(fsm.SyncPolicy{Mode: fsm.Automatic, Certificates: true}, 0)
 		for _, f := range append(c.is, holds("node1", name)) {
 			f(s)
 		}

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -21,7 +20,7 @@ import (
 // Each node carries out cluster-wide decisions on its own token: it destroys keys, and seals those that every node has.
 
 // startDestroyAndSeal starts the destruction and sealing that are due on this node, and returns when to check again.
-func (y *engine) startDestroyAndSeal(ctx context.Context, s *cluster.State) (again time.Time) {
+func (y *engine) startDestroyAndSeal(ctx context.Context, s *fsm.State) (again time.Time) {
 	me := y.h.Name()
 	doomed := map[string][]string{} // by slot
 	for _, d := range s.Destroyed {
@@ -109,7 +108,7 @@ func (y *engine) destroyHere(ctx context.Context, label string, prints []string)
 }
 
 // sealsAny reports whether a slot seals keys, by its policy or for a client.
-func sealsAny(s *cluster.State, slot cluster.Slot) bool {
+func sealsAny(s *fsm.State, slot fsm.Slot) bool {
 	for _, c := range s.SigningClients {
 		if c.SealsIn(slot.Label) {
 			return true
@@ -121,7 +120,7 @@ func sealsAny(s *cluster.State, slot cluster.Slot) bool {
 // sealable returns a node's keys to be sealed that every participating node certainly has. A node that the policy names and that
 // has no token yet blocks all sealing. So does having only one token, however many nodes see it: no other token could ever receive
 // the keys.
-func sealable(s *cluster.State, slot cluster.Slot, me string) []string {
+func sealable(s *fsm.State, slot fsm.Slot, me string) []string {
 	var part []string
 	for name := range s.Nodes {
 		if _, seated := slot.Seats[name]; slot.Takes(name) && (seated || slices.Contains(slot.Sync.Nodes, name)) {
@@ -150,7 +149,7 @@ func sealable(s *cluster.State, slot cluster.Slot, me string) []string {
 }
 
 // cannotSeal names a participating token that cannot seal keys, or returns "". No family of devices with wrapping keys can.
-func cannotSeal(slot cluster.Slot, p cluster.SyncPolicy) string {
+func cannotSeal(slot fsm.Slot, p fsm.SyncPolicy) string {
 	for _, node := range slices.Sorted(maps.Keys(slot.Seats)) {
 		if family := slot.Seats[node].Family; family != "" && p.Takes(node) {
 			return fmt.Sprintf("the %s of %s cannot change that for an existing key", hsm.DevicesOf(family), node)
@@ -187,7 +186,7 @@ func (y *engine) sealHere(ctx context.Context, label string, prints []string) er
 }
 
 // dueToSeal returns the sealable keys among prints that do not wait for a backup. Only the policy of the slot can do without one.
-func dueToSeal(s *cluster.State, slot cluster.Slot, prints []string) []string {
+func dueToSeal(s *fsm.State, slot fsm.Slot, prints []string) []string {
 	if (slot.Sync.Seal && !slot.Sync.BackupFirst) || len(prints) == 0 {
 		return prints
 	}
@@ -195,7 +194,7 @@ func dueToSeal(s *cluster.State, slot cluster.Slot, prints []string) []string {
 }
 
 // countSealing counts the keys that policy p seals now, those that only wait for a backup, and the due keys that no backup restores.
-func countSealing(s *cluster.State, label string, p cluster.SyncPolicy) (due, waiting, unsaved int) {
+func countSealing(s *fsm.State, label string, p fsm.SyncPolicy) (due, waiting, unsaved int) {
 	slot := s.Slots[label]
 	slot.Sync = p
 	if !p.Seal {
@@ -219,7 +218,7 @@ func countSealing(s *cluster.State, label string, p cluster.SyncPolicy) (due, wa
 }
 
 // SealWaits returns what a key waits for before it is sealed, or "" if it is sealed or will not be.
-func SealWaits(s *cluster.State, label, fingerprint string) string {
+func SealWaits(s *fsm.State, label, fingerprint string) string {
 	slot := s.Slots[label]
 	open := false
 	for node, inventory := range s.Keys[label] {

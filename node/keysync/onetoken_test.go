@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
@@ -34,7 +33,7 @@ func TestSealOneToken(t *testing.T) {
 func TestDataOfOneToken(t *testing.T) {
 	s := onTokens(heldBy(nil), "node1 node2", "node3")
 	slot := s.Slots["ca"]
-	slot.Sync = cluster.SyncPolicy{Mode: fsm.Automatic, Data: true}
+	slot.Sync = fsm.SyncPolicy{Mode: fsm.Automatic, Data: true}
 
 	s.Slots["ca"] = slot
 	hold := func(node, name, digest string) {
@@ -62,7 +61,7 @@ func TestDataOfOneToken(t *testing.T) {
 }
 
 // onTokens has nodes of the slot ca state the transport key of one token each, and some of them the same.
-func onTokens(s *cluster.State, tokens ...string) *cluster.State {
+func onTokens(s *fsm.State, tokens ...string) *fsm.State {
 	for _, nodes := range tokens {
 		for _, node := range strings.Fields(nodes) {
 			seat := s.Slots["ca"].Seats[node]
@@ -74,18 +73,18 @@ func onTokens(s *cluster.State, tokens ...string) *cluster.State {
 }
 
 // heldBy is a slot of three nodes, which hold these keys: "label id fingerprint".
-func heldBy(nodes map[string][]string) *cluster.State {
+func heldBy(nodes map[string][]string) *fsm.State {
 	now := time.Date(2026, 5, 1, 12, 0, 0, 0, time.UTC)
-	s := &cluster.State{Nodes: map[string]cluster.Node{}, Trust: map[string][]fsm.Edge{}, Slots: map[string]cluster.Slot{"ca": {Label: "ca", Seats: map[string]cluster.Seat{}}},
+	s := &fsm.State{Nodes: map[string]fsm.Node{}, Trust: map[string][]fsm.Edge{}, Slots: map[string]fsm.Slot{"ca": {Label: "ca", Seats: map[string]fsm.Seat{}}},
 		Keys: map[string]map[string]fsm.Inventory{"ca": {}}}
 	for _, name := range []string{"node1", "node2", "node3"} {
-		s.Nodes[name] = cluster.Node{Name: name, Joined: now}
+		s.Nodes[name] = fsm.Node{Name: name, Joined: now}
 		for _, other := range []string{"node1", "node2", "node3"} {
 			if other != name {
 				s.Trust[name] = append(s.Trust[name], fsm.Edge{Node: other, Since: now})
 			}
 		}
-		s.Slots["ca"].Seats[name] = cluster.Seat{Node: name, State: fsm.Active, Since: now}
+		s.Slots["ca"].Seats[name] = fsm.Seat{Node: name, State: fsm.Active, Since: now}
 		inv := fsm.Inventory{Keys: map[string]fsm.Held{}, Reported: now}
 		for _, k := range nodes[name] {
 			f := strings.Fields(k)

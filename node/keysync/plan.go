@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/entries"
 	"github.com/keyferry/keyferry/node/acts"
@@ -118,7 +117,7 @@ func (y *Builder) plan(p coverage.Plan, to []string, lacks func(node string, min
 }
 
 // capableReceivers returns the nodes that can receive keys of a type. If none can, it returns all nodes and the reasons.
-func capableReceivers(s *cluster.State, slot string, nodes []string, typ string) (list []string, why string) {
+func capableReceivers(s *fsm.State, slot string, nodes []string, typ string) (list []string, why string) {
 	var reasons []string
 	for _, node := range nodes {
 		if why := coverage.CannotReceive(s, slot, node, typ); why != "" {
@@ -187,7 +186,7 @@ func choose(p coverage.Plan, named bool) (receivers []coverage.Receiver, keys []
 }
 
 // checkSameTypes returns an error if a receiver cannot accept a key that is meant for another: each imports all keys that it lacks.
-func checkSameTypes(s *cluster.State, slot, from string, receivers []coverage.Receiver, keys []string) error {
+func checkSameTypes(s *fsm.State, slot, from string, receivers []coverage.Receiver, keys []string) error {
 	for _, fp := range keys {
 		var can, cannot []string
 		var why string
@@ -226,7 +225,7 @@ const selfTestTimeout = 20 * time.Second
 // awaitSelfTests waits until the wrapping scheme is known for the named nodes, or for all reachable ones. The plan refuses nodes whose
 // scheme is still unknown after selfTestTimeout.
 func (y *Builder) awaitSelfTests(ctx context.Context, slot string, to []string) {
-	acts.AwaitState(ctx, y.h.Cluster, selfTestTimeout, func(s *cluster.State) bool {
+	acts.AwaitState(ctx, y.h.Cluster, selfTestTimeout, func(s *fsm.State) bool {
 		names := to
 		if len(names) == 0 {
 			names = slices.Collect(maps.Keys(s.Slots[slot].Seats))

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/pubkey"
@@ -27,9 +26,9 @@ func TestChooseReceivers(t *testing.T) {
 // TestSameTypes: no package brings a node a key that its HSM cannot take.
 func TestSameTypes(t *testing.T) {
 	pq := fsm.Inventory{Keys: map[string]fsm.Held{"pq": {Type: pubkey.MLDSA65}, "ec": {Type: "EC P-256"}}}
-	s := &cluster.State{
-		Nodes: map[string]cluster.Node{"node1": {Protocol: fsm.Protocol}},
-		Slots: map[string]cluster.Slot{"ca": {Seats: map[string]cluster.Seat{"node2": {Wrapping: cluster.Wrapping{MLDSA: pubkey.MLDSA65}}}}},
+	s := &fsm.State{
+		Nodes: map[string]fsm.Node{"node1": {Protocol: fsm.Protocol}},
+		Slots: map[string]fsm.Slot{"ca": {Seats: map[string]fsm.Seat{"node2": {Wrapping: fsm.Wrapping{MLDSA: pubkey.MLDSA65}}}}},
 		Keys:  map[string]map[string]fsm.Inventory{"ca": {"node1": pq, "node4": pq}},
 	}
 
@@ -46,9 +45,9 @@ func TestSameTypes(t *testing.T) {
 }
 
 func TestWrappingKeyNeedsItsOwnPackage(t *testing.T) {
-	slot := cluster.Slot{WrappingKeys: []cluster.WrappingKey{{ID: "1"}}, Seats: map[string]cluster.Seat{
-		"source": {Wrapping: cluster.Wrapping{WrappingKey: "1"}}, "able": {Wrapping: cluster.Wrapping{WrappingKey: "1"}}, "other": {},
-		"limited": {Wrapping: cluster.Wrapping{WrappingKey: "1", Opens: coverage.TellSchemes(nil)}}}}
+	slot := fsm.Slot{WrappingKeys: []fsm.WrappingKey{{ID: "1"}}, Seats: map[string]fsm.Seat{
+		"source": {Wrapping: fsm.Wrapping{WrappingKey: "1"}}, "able": {Wrapping: fsm.Wrapping{WrappingKey: "1"}}, "other": {},
+		"limited": {Wrapping: fsm.Wrapping{WrappingKey: "1", Opens: coverage.TellSchemes(nil)}}}}
 	if got := fmt.Sprint(byScheme(slot, "source", []string{"able", "limited", "other"}, false)); got != "[[able other] [limited]]" {
 		t.Error(got)
 	}

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/entries"
@@ -88,7 +87,7 @@ type adaptation struct {
 
 // An adapter decides what a package with names and certificates changes on a token.
 type adapter struct {
-	state   *cluster.State
+	state   *fsm.State
 	node    string
 	header  syncpkg.Header
 	objects hsm.Objects

@@ -11,7 +11,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/store"
@@ -30,7 +29,7 @@ type Receipts struct {
 type storedReceipt struct {
 	Package string
 	JWS     string
-	Receipt cluster.Receipt
+	Receipt fsm.Receipt
 	Sent    bool     // the cluster has it
 	Back    []string `json:",omitempty"` // see fsm.RecordReceipt
 }
@@ -42,7 +41,7 @@ const maxReplicated = 60 << 10
 const maxReplicatedPerPackage = 256 << 10
 
 // fitsReplicated reports whether a receipt is small enough to replicate in full.
-func fitsReplicated(jws string, p cluster.Package) bool {
+func fitsReplicated(jws string, p fsm.Package) bool {
 	return len(jws) <= min(maxReplicated, maxReplicatedPerPackage/max(len(p.Receivers), 1))
 }
 
@@ -131,7 +130,7 @@ func (y *Receipts) Receipt(ctx context.Context, id, node string) (syncpkg.Receip
 	r, ok := p.Receipts[node]
 	if !ok && node == y.h.Name() {
 		own, err := store.Get[storedReceipt](y.h.Store, store.Receipts, cmp.Or(p.ID, id))
-		r = cluster.Receipt{Node: node, Statement: own.JWS}
+		r = fsm.Receipt{Node: node, Statement: own.JWS}
 		ok = err == nil
 	}
 
@@ -159,7 +158,7 @@ func (y *Receipts) Receipt(ctx context.Context, id, node string) (syncpkg.Receip
 }
 
 // recordOf returns the cluster's record of a package, given by ID or file digest.
-func (y *Receipts) recordOf(id string) cluster.Package {
+func (y *Receipts) recordOf(id string) fsm.Package {
 	s := y.h.State()
 	if p, ok := s.Packages[id]; ok {
 		return p
@@ -169,7 +168,7 @@ func (y *Receipts) recordOf(id string) cluster.Package {
 			return p
 		}
 	}
-	return cluster.Package{}
+	return fsm.Package{}
 }
 
 // fetchReceipt gets a receipt that is too long to replicate from the node at, which signed it or received its upload.

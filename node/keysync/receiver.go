@@ -40,10 +40,10 @@ const (
 )
 
 // receiveDue starts to import the packages for this node, oldest first in each slot, and returns when to check again.
-func (y *engine) receiveDue(ctx context.Context, s *cluster.State) (again time.Time) {
+func (y *engine) receiveDue(ctx context.Context, s *fsm.State) (again time.Time) {
 	me := y.h.Name()
 	now := y.h.Now()
-	waiting := map[string][]cluster.Package{}
+	waiting := map[string][]fsm.Package{}
 
 	later := func(at time.Time) { again = retry.Soonest(again, at) }
 	expected := map[string]bool{} // the state of all other downloads is dropped
@@ -77,7 +77,7 @@ func (y *engine) receiveDue(ctx context.Context, s *cluster.State) (again time.T
 		if y.tasks.running("receive/") >= maxConcurrentImports {
 			break // the engine wakes up when one ends
 		}
-		slices.SortFunc(list, func(a, b cluster.Package) int {
+		slices.SortFunc(list, func(a, b fsm.Package) int {
 			return cmp.Or(a.Created.Compare(b.Created), cmp.Compare(a.ID, b.ID))
 		})
 		later(y.tasks.begin(y.h.Go, "receive/"+label, func() error { return y.receiveAll(ctx, list) }))
@@ -88,7 +88,7 @@ func (y *engine) receiveDue(ctx context.Context, s *cluster.State) (again time.T
 
 // othersTurn reports whether another node with the same token should import a package first. Concurrent imports would store a key
 // twice; the second node finds it present and says so in its receipt.
-func (y *engine) othersTurn(s *cluster.State, p cluster.Package) bool {
+func (y *engine) othersTurn(s *fsm.State, p fsm.Package) bool {
 	slot := s.Slots[p.Slot]
 	me := y.h.Name()
 	if y.tasks.tokens[p.Slot] == nil {
@@ -103,7 +103,7 @@ func (y *engine) othersTurn(s *cluster.State, p cluster.Package) bool {
 }
 
 // backoffKey returns the backoff key for the file of a package.
-func backoffKey(p cluster.Package) string { return filePrefix + p.SHA256 }
+func backoffKey(p fsm.Package) string { return filePrefix + p.SHA256 }
 
 const filePrefix = "package/"
 
@@ -136,7 +136,7 @@ func (y *engine) AnswersAgain() {
 }
 
 // receiveAll imports packages. One that fails is retried later and does not block the others.
-func (y *engine) receiveAll(ctx context.Context, list []cluster.Package) error {
+func (y *engine) receiveAll(ctx context.Context, list []fsm.Package) error {
 	for _, p := range list {
 		err := y.receive(ctx, p)
 		if ctx.Err() != nil {
@@ -151,7 +151,7 @@ func (y *engine) receiveAll(ctx context.Context, list []cluster.Package) error {
 }
 
 // checkStillWanted returns an error if the policy or a later decision no longer allows a package.
-func checkStillWanted(s *cluster.State, p cluster.Package, me string) error {
+func checkStillWanted(s *fsm.State, p fsm.Package, me string) error {
 	slot := s.Slots[p.Slot]
 	policy := slot.Sync
 	inv := s.Keys[p.Slot][me]
@@ -180,7 +180,7 @@ func checkStillWanted(s *cluster.State, p cluster.Package, me string) error {
 }
 
 // receive fetches and imports a package. It reports a permanent failure to the cluster, so that another package is created.
-func (y *engine) receive(ctx context.Context, p cluster.Package) error {
+func (y *engine) receive(ctx context.Context, p fsm.Package) error {
 	if kept, err := store.Get[storedReceipt](y.h.Store, store.Receipts, p.ID); err == nil { // imported, but not recorded yet
 		return y.receipts.recordReceipt(ctx, kept)
 	}
@@ -210,7 +210,7 @@ func (y *engine) receive(ctx context.Context, p cluster.Package) error {
 }
 
 // bring fetches the file of a package, unless it is here, and imports it.
-func (y *engine) bring(ctx context.Context, p cluster.Package) error {
+func (y *engine) bring(ctx context.Context, p fsm.Package) error {
 	s, err := y.files.Get(p.SHA256)
 	if err != nil {
 		s, err = y.fetch(ctx, p)
@@ -231,7 +231,7 @@ func (y *engine) bring(ctx context.Context, p cluster.Package) error {
 }
 
 // retryOrRefuse decides whether a package is retried after err, or refused so that another is created.
-func (y *engine) retryOrRefuse(ctx context.Context, p cluster.Package, err error) error {
+func (y *engine) retryOrRefuse(ctx context.Context, p fsm.Package, err error) error {
 	if ctx.Err() != nil || journal.IsOpen(y.h.Store, p.ID) {
 		return err
 	}
@@ -249,7 +249,7 @@ func (y *engine) retryOrRefuse(ctx context.Context, p cluster.Package, err error
 
 // hasOtherSender reports whether a node other than the source could send a key of p. For keys that are already here, p carries certificates,
 // which any holder can send.
-func (y *engine) hasOtherSender(p cluster.Package) bool {
+func (y *engine) hasOtherSender(p fsm.Package) bool {
 	s := y.h.State()
 	me := y.h.Name()
 	for node, inv := range s.Keys[p.Slot] {
@@ -275,7 +275,7 @@ var (
 )
 
 // fetch downloads a package from its source, or else from another receiver, and checks it like an upload.
-func (y *engine) fetch(ctx context.Context, p cluster.Package) (coverage.Staged, error) {
+func (y *engine) fetch(ctx context.Context, p fsm.Package) (coverage.Staged, error) {
 	if p.Size > maxPackageFile {
 		return coverage.Staged{}, acts.Refuse("the package is said to have %d bytes, which no package has", p.Size)
 	}
@@ -313,7 +313,7 @@ func (y *engine) fetch(ctx context.Context, p cluster.Package) (coverage.Staged,
 }
 
 // fileHolders returns the reachable nodes that may have the file of a package, the source first.
-func (y *engine) fileHolders(p cluster.Package) (nodes []string) {
+func (y *engine) fileHolders(p fsm.Package) (nodes []string) {
 	if y.around.Peers.Seen(p.Source).Answers {
 		nodes = append(nodes, p.Source)
 	}
@@ -326,7 +326,7 @@ func (y *engine) fileHolders(p cluster.Package) (nodes []string) {
 }
 
 // fetchFrom downloads the rest of a file from a node. An interrupted download keeps the partial file.
-func (y *engine) fetchFrom(ctx context.Context, node string, p cluster.Package, part string) error {
+func (y *engine) fetchFrom(ctx context.Context, node string, p fsm.Package, part string) error {
 	f, err := os.OpenFile(part, os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
 		return err

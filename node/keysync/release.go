@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
@@ -49,7 +48,7 @@ type WaitingKey struct {
 func (y *Decisions) Waiting() []Waiting { return waitingKeys(y.h.State(), y.h.Now()) }
 
 // waitingKeys is a pure function of the replicated state.
-func waitingKeys(s *cluster.State, now time.Time) []Waiting { return new(WaitingCache).Of(s, now) }
+func waitingKeys(s *fsm.State, now time.Time) []Waiting { return new(WaitingCache).Of(s, now) }
 
 // A WaitingCache finds the waiting keys of one state after another, and counts only the inventories that have changed. The zero
 // WaitingCache is ready to use. It is not safe for concurrent use.
@@ -58,7 +57,7 @@ type WaitingCache struct {
 }
 
 // Of lists the slots with keys that wait for a decision, by label. It skips slots where nothing can wait.
-func (c *WaitingCache) Of(s *cluster.State, now time.Time) []Waiting {
+func (c *WaitingCache) Of(s *fsm.State, now time.Time) []Waiting {
 	list, before := []Waiting{}, c.counted
 	c.counted = map[string]*coverage.Census{}
 	for _, label := range slices.Sorted(maps.Keys(s.Slots)) {
@@ -78,7 +77,7 @@ func (c *WaitingCache) Of(s *cluster.State, now time.Time) []Waiting {
 	return list
 }
 
-func slotWaiting(s *cluster.State, label string, census *coverage.Census, now time.Time) Waiting {
+func slotWaiting(s *fsm.State, label string, census *coverage.Census, now time.Time) Waiting {
 	policy, held := s.Slots[label].Sync, s.Keys[label]
 	w := Waiting{Slot: label, Mode: cmp.Or(policy.Mode, fsm.ByHand), Releases: []WaitingKey{}, Removed: []WaitingKey{}}
 	releases, removed := map[string]*WaitingKey{}, map[string]*WaitingKey{}

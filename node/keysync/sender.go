@@ -10,7 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/acts"
@@ -37,7 +36,7 @@ type engine struct {
 // A transferer moves keys between tokens and package files. The engine implements it; simulations with more nodes than HSMs replace it.
 type transferer interface {
 	build(ctx context.Context, actor fsm.Actor, o buildRequest, pr *acts.Progress) error
-	bring(ctx context.Context, p cluster.Package) error
+	bring(ctx context.Context, p fsm.Package) error
 }
 
 func (y *engine) build(ctx context.Context, actor fsm.Actor, o buildRequest, pr *acts.Progress) error {
@@ -48,7 +47,7 @@ func (y *engine) build(ctx context.Context, actor fsm.Actor, o buildRequest, pr 
 func (y *engine) Idle() bool { return y.tasks.idle() }
 
 // HasFailed sets the backoff of a package as if fetching it had been failing for long.
-func (y *engine) HasFailed(p cluster.Package, long time.Duration) {
+func (y *engine) HasFailed(p fsm.Package, long time.Duration) {
 	y.tasks.mu.Lock()
 	defer y.tasks.mu.Unlock()
 	y.tasks.paused[backoffKey(p)] = backoffState{length: long}
@@ -76,16 +75,16 @@ const (
 type scheduler struct {
 	mu      sync.Mutex
 	wake    chan struct{}
-	busy    map[string]bool                       // by "send/" or "receive/" and slot: one round at a time
-	paused  map[string]backoffState               // backoff by the same keys, and by "package/" and SHA-256
-	noticed map[string]map[cluster.Pair]time.Time // by slot: when this node first saw that a key is due
-	census  map[string]*coverage.Census           // by slot
-	tokens  map[string]*coverage.KnownTokens      // by slot
+	busy    map[string]bool                   // by "send/" or "receive/" and slot: one round at a time
+	paused  map[string]backoffState           // backoff by the same keys, and by "package/" and SHA-256
+	noticed map[string]map[fsm.Pair]time.Time // by slot: when this node first saw that a key is due
+	census  map[string]*coverage.Census       // by slot
+	tokens  map[string]*coverage.KnownTokens  // by slot
 }
 
 func newScheduler() scheduler {
 	return scheduler{wake: make(chan struct{}, 1), busy: map[string]bool{}, paused: map[string]backoffState{},
-		noticed: map[string]map[cluster.Pair]time.Time{}, census: map[string]*coverage.Census{}, tokens: map[string]*coverage.KnownTokens{}}
+		noticed: map[string]map[fsm.Pair]time.Time{}, census: map[string]*coverage.Census{}, tokens: map[string]*coverage.KnownTokens{}}
 }
 
 func (t *scheduler) nudge() { retry.Wake(t.wake) }
@@ -237,7 +236,7 @@ func (p *pace) after(began, ended time.Time) time.Duration {
 }
 
 // sendDue starts a round in each slot in which it is this node's turn, and returns when to check again.
-func (y *engine) sendDue(ctx context.Context, s *cluster.State) (again time.Time) {
+func (y *engine) sendDue(ctx context.Context, s *fsm.State) (again time.Time) {
 	later := func(at time.Time) { again = retry.Soonest(again, at) }
 	maps.DeleteFunc(y.tasks.census, func(label string, _ *coverage.Census) bool {
 		slot := s.Slots[label]
@@ -271,7 +270,7 @@ type sendItem struct {
 
 // dropUnaddressable removes from due the nodes that cannot receive a package now, so that they do not block others. That includes nodes
 // that would refuse it for clock skew, which every console reports. They are checked again on each change, and each minute.
-func (y *engine) dropUnaddressable(s *cluster.State, label string, due map[sendItem][]string) {
+func (y *engine) dropUnaddressable(s *fsm.State, label string, due map[sendItem][]string) {
 	problems := map[sendItem]string{} // by node
 	for what, nodes := range due {
 		due[what] = slices.DeleteFunc(nodes, func(name string) bool {
@@ -293,11 +292,11 @@ func (y *engine) dropUnaddressable(s *cluster.State, label string, due map[sendI
 }
 
 // dueItems returns the keys of a slot that this node must send now, with their receivers, and when the next key is due.
-func (y *engine) dueItems(s *cluster.State, label string) (due map[sendItem][]string, again time.Time) {
+func (y *engine) dueItems(s *fsm.State, label string) (due map[sendItem][]string, again time.Time) {
 	me := y.h.Name()
 	now := y.h.Now()
 	was := y.tasks.noticed[label]
-	seen := map[cluster.Pair]time.Time{}
+	seen := map[fsm.Pair]time.Time{}
 	due = map[sendItem][]string{}
 	if y.tasks.census[label] == nil {
 		y.tasks.census[label] = coverage.NewCensus()
@@ -321,7 +320,7 @@ func (y *engine) dueItems(s *cluster.State, label string) (due map[sendItem][]st
 			continue
 		}
 
-		pair := cluster.Pair{Key: w.Key, Node: w.Node}
+		pair := fsm.Pair{Key: w.Key, Node: w.Node}
 		first, known := was[pair]
 		if !known {
 			first = now

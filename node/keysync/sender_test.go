@@ -4,7 +4,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
@@ -12,20 +11,20 @@ import (
 // An imported package counts as on its way until the receiver reports, or for some time. No change of state marks the end of that time.
 func TestSenderWakesAfterReceipt(t *testing.T) {
 	now := time.Now()
-	p := cluster.Package{Slot: "demo", Source: "node1", Receivers: []string{"node2"}, Keys: []string{"key"}, Auto: true,
-		Created: now, Expires: now.Add(time.Hour), Receipts: map[string]cluster.Receipt{}}
-	s := &cluster.State{
-		Nodes:    map[string]cluster.Node{"node1": {}, "node2": {}},
-		Slots:    map[string]cluster.Slot{"demo": {Label: "demo", Sync: cluster.SyncPolicy{Mode: fsm.Automatic}, Seats: map[string]cluster.Seat{"node1": {}, "node2": {}}}},
+	p := fsm.Package{Slot: "demo", Source: "node1", Receivers: []string{"node2"}, Keys: []string{"key"}, Auto: true,
+		Created: now, Expires: now.Add(time.Hour), Receipts: map[string]fsm.Receipt{}}
+	s := &fsm.State{
+		Nodes:    map[string]fsm.Node{"node1": {}, "node2": {}},
+		Slots:    map[string]fsm.Slot{"demo": {Label: "demo", Sync: fsm.SyncPolicy{Mode: fsm.Automatic}, Seats: map[string]fsm.Seat{"node1": {}, "node2": {}}}},
 		Keys:     map[string]map[string]fsm.Inventory{"demo": {"node1": {Keys: map[string]fsm.Held{"key": {Fingerprint: "key"}}}}},
-		Packages: map[string]cluster.Package{"package": p},
+		Packages: map[string]fsm.Package{"package": p},
 	}
 	y := &engine{h: nodetest.Host(t), tasks: newScheduler()}
 	if _, again := y.dueItems(s, "demo"); !again.IsZero() {
 		t.Errorf("before the receipt, the sender looks again at %v", again)
 	}
 
-	p.Receipts["node2"] = cluster.Receipt{Time: time.Now()}
+	p.Receipts["node2"] = fsm.Receipt{Time: time.Now()}
 	if _, again := y.dueItems(s, "demo"); again.IsZero() || time.Until(again) > minBackoff {
 		t.Errorf("after the receipt, the sender looks again at %v", again)
 	}

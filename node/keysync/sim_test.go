@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
@@ -133,7 +132,7 @@ func TestKeysReachAllInTheEnd(t *testing.T) {
 				time.Sleep(time.Duration(r.IntN(500)) * time.Millisecond)
 			}
 		}
-		for _, p := range []cluster.SyncPolicy{{Mode: fsm.ByHand}, {Mode: fsm.Automatic, Nodes: []string{simName(1), simName(2), simName(3)}}, {Mode: fsm.Automatic}} {
+		for _, p := range []fsm.SyncPolicy{{Mode: fsm.ByHand}, {Mode: fsm.Automatic, Nodes: []string{simName(1), simName(2), simName(3)}}, {Mode: fsm.Automatic}} {
 			w.must(simName(0), fsm.Actor{Kind: fsm.ByConsole, Name: "root"}, &fsm.SetSync{Slot: simSlot(0), Sync: p})
 			time.Sleep(time.Duration(r.IntN(3000)) * time.Millisecond)
 		}

@@ -11,7 +11,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/store"
@@ -122,7 +121,7 @@ func (p *simPorter) build(ctx context.Context, actor fsm.Actor, o buildRequest, 
 	if t.ends("build: kept") {
 		return context.Canceled
 	}
-	record := cluster.Package{ID: syncpkg.NewID(), Slot: o.slot, Keys: o.keys, SHA256: sum, Size: int64(1000 * len(o.keys)), Expires: time.Now().Add(7 * 24 * time.Hour), Auto: o.auto}
+	record := fsm.Package{ID: syncpkg.NewID(), Slot: o.slot, Keys: o.keys, SHA256: sum, Size: int64(1000 * len(o.keys)), Expires: time.Now().Add(7 * 24 * time.Hour), Auto: o.auto}
 	for _, r := range o.receivers {
 		record.Receivers = append(record.Receivers, r.Node)
 	}
@@ -134,7 +133,7 @@ func (p *simPorter) build(ctx context.Context, actor fsm.Actor, o buildRequest, 
 }
 
 // bring fetches the file of a package from a node that has it and answers, and puts its keys on the token.
-func (p *simPorter) bring(ctx context.Context, record cluster.Package) error {
+func (p *simPorter) bring(ctx context.Context, record fsm.Package) error {
 	m := p.run
 	file := p.fetch(record)
 	if file == nil {
@@ -145,8 +144,8 @@ func (p *simPorter) bring(ctx context.Context, record cluster.Package) error {
 }
 
 // unpack puts the keys of a package on the token, and tells the cluster.
-func (p *simPorter) unpack(ctx context.Context, record cluster.Package, file []fsm.Held) error {
-	t, m, receipt := p.n.token, p.run, cluster.Receipt{}
+func (p *simPorter) unpack(ctx context.Context, record fsm.Package, file []fsm.Held) error {
+	t, m, receipt := p.n.token, p.run, fsm.Receipt{}
 	for _, h := range file {
 		t.mu.Lock()
 		_, has := t.held[record.Slot][h.Fingerprint]
@@ -181,7 +180,7 @@ func (p *simPorter) unpack(ctx context.Context, record cluster.Package, file []f
 	return errors.Join(p.run.sync.recordReceipt(ctx, kept), t.report(ctx, record.Slot))
 }
 
-func (p *simPorter) fetch(record cluster.Package) []fsm.Held {
+func (p *simPorter) fetch(record fsm.Package) []fsm.Held {
 	for _, name := range p.run.sync.fileHolders(record) {
 		for _, other := range p.n.w.nodes {
 			if other.name != name || other.member() == nil || other.cut.Load() != nil || p.n.cut.Load() != nil {

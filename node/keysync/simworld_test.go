@@ -68,7 +68,7 @@ type simNode struct {
 	dir   string
 	token *simToken
 	pik   *ecdsa.PrivateKey
-	cut   atomic.Pointer[cluster.State] // what it knew when it was cut off; nil while it is connected
+	cut   atomic.Pointer[fsm.State] // what it knew when it was cut off; nil while it is connected
 
 	mu  sync.Mutex
 	run *simRun // nil while its daemon does not run
@@ -161,7 +161,7 @@ func (w *simWorld) admit(i int) {
 		w.t.Fatal(err)
 	}
 	pic, _ := x509.ParseCertificate(der)
-	self := cluster.Node{Name: n.name, Serial: "serial-" + n.name, PeerAddress: n.name + ".example:8441", WebURL: "https://" + n.name + ".example",
+	self := fsm.Node{Name: n.name, Serial: "serial-" + n.name, PeerAddress: n.name + ".example:8441", WebURL: "https://" + n.name + ".example",
 		Version: "1", Protocol: fsm.Protocol, Identity: der, Key: fsm.KeyHash(pic)}
 	console, daemon := fsm.Actor{Kind: fsm.ByConsole, Name: "root"}, fsm.Actor{Kind: fsm.ByNode, Name: n.name}
 	if i == 0 {
@@ -182,7 +182,7 @@ func (w *simWorld) admit(i int) {
 		if err != nil {
 			w.t.Fatal(err)
 		}
-		w.must(n.name, console, &fsm.PutSeat{Slot: simSlot(slot), Sync: fsm.Automatic, Seat: cluster.Seat{Module: "simulated", Serial: fmt.Sprintf("%s-%02d", n.name, slot),
+		w.must(n.name, console, &fsm.PutSeat{Slot: simSlot(slot), Sync: fsm.Automatic, Seat: fsm.Seat{Module: "simulated", Serial: fmt.Sprintf("%s-%02d", n.name, slot),
 			Mode: fsm.Generated, State: fsm.Active, Receiver: statement, MinCode: 4, MaxCode: 255}})
 	}
 }
@@ -370,14 +370,14 @@ type simReplica struct {
 	run *simRun
 }
 
-func (r *simReplica) State() *cluster.State {
+func (r *simReplica) State() *fsm.State {
 	if s := r.n.cut.Load(); s != nil {
 		return s
 	}
 	return r.Cluster.State()
 }
 
-func (r *simReplica) Watch() (*cluster.State, <-chan struct{}) {
+func (r *simReplica) Watch() (*fsm.State, <-chan struct{}) {
 	if s := r.n.cut.Load(); s != nil {
 		return s, nil // nothing new comes; who waits looks again after a second
 	}

@@ -8,20 +8,19 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
 // fullSlot is one slot as large as the design has it: 100 nodes that hold the same 5,000 keys.
-func fullSlot() *cluster.State {
-	s := &cluster.State{Nodes: map[string]cluster.Node{}, Trust: map[string][]fsm.Edge{}, Slots: map[string]cluster.Slot{}, Keys: map[string]map[string]fsm.Inventory{"CA": {}}}
-	slot := cluster.Slot{Label: "CA", Seats: map[string]cluster.Seat{}, Sync: cluster.SyncPolicy{Mode: fsm.Automatic}}
+func fullSlot() *fsm.State {
+	s := &fsm.State{Nodes: map[string]fsm.Node{}, Trust: map[string][]fsm.Edge{}, Slots: map[string]fsm.Slot{}, Keys: map[string]map[string]fsm.Inventory{"CA": {}}}
+	slot := fsm.Slot{Label: "CA", Seats: map[string]fsm.Seat{}, Sync: fsm.SyncPolicy{Mode: fsm.Automatic}}
 	for i := range 100 {
 		name := simName(i)
-		s.Nodes[name] = cluster.Node{Name: name, Status: fsm.Connected}
-		slot.Seats[name] = cluster.Seat{Node: name, State: fsm.Active, Receiver: "statement"}
+		s.Nodes[name] = fsm.Node{Name: name, Status: fsm.Connected}
+		slot.Seats[name] = fsm.Seat{Node: name, State: fsm.Active, Receiver: "statement"}
 		for j := range 100 {
 			if j != i {
 				s.Trust[name] = append(s.Trust[name], fsm.Edge{Node: simName(j), Since: syncNow})
@@ -39,7 +38,7 @@ func fullSlot() *cluster.State {
 }
 
 // withKey is s after a node has got another key.
-func withKey(s *cluster.State, node, fp string) *cluster.State {
+func withKey(s *fsm.State, node, fp string) *fsm.State {
 	next := *s
 	next.Keys = maps.Clone(s.Keys)
 	next.Keys["CA"] = maps.Clone(s.Keys["CA"])

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -18,7 +17,7 @@ import (
 // SlotSync is the synchronization mode and settings of a slot, with the number of keys that nodes still lack.
 type SlotSync struct {
 	Slot string `json:"slot"`
-	cluster.SyncPolicy
+	fsm.SyncPolicy
 	Takes []string                  `json:"takes_part"` // nodes that have a token in the slot and take part
 	Ways  map[coverage.WayState]int `json:"ways"`       // the number of missing keys by state, counted once for each node that lacks them
 
@@ -59,7 +58,7 @@ func countWays(list []coverage.Way) map[coverage.WayState]int {
 }
 
 // SetPolicy changes the synchronization policy of a slot. replaces is the version that the actor saw, or nil for any.
-func (y *Decisions) SetPolicy(ctx context.Context, actor fsm.Actor, label string, p cluster.SyncPolicy, replaces *uint64) error {
+func (y *Decisions) SetPolicy(ctx context.Context, actor fsm.Actor, label string, p fsm.SyncPolicy, replaces *uint64) error {
 	p, err := y.normalizePolicy(label, p)
 	if err != nil {
 		return err
@@ -68,14 +67,14 @@ func (y *Decisions) SetPolicy(ctx context.Context, actor fsm.Actor, label string
 }
 
 // normalizePolicy normalizes and validates a policy. The cluster validates it again when it applies the command.
-func (y *Decisions) normalizePolicy(label string, p cluster.SyncPolicy) (cluster.SyncPolicy, error) {
+func (y *Decisions) normalizePolicy(label string, p fsm.SyncPolicy) (fsm.SyncPolicy, error) {
 	s := y.h.State()
 	slot, ok := s.Slots[label]
 	if !ok {
 		return p, noSlot(label)
 	}
 
-	p = cluster.SyncPolicy{Mode: p.Mode, Nodes: distinct(p.Nodes), Types: distinct(p.Types), Most: p.Most, Seal: p.Seal,
+	p = fsm.SyncPolicy{Mode: p.Mode, Nodes: distinct(p.Nodes), Types: distinct(p.Types), Most: p.Most, Seal: p.Seal,
 		BackupFirst: p.BackupFirst, Ready: p.Ready, Data: p.Data, Certificates: p.Certificates, Deletions: p.Deletions}
 	if err := fsm.CheckSync(p); err != nil {
 		return p, acts.Refuse("%w", err)
@@ -125,7 +124,7 @@ func distinct(list []string) []string {
 // A Foresight previews the effect of another policy on the keys of a slot. Nothing has been changed.
 type Foresight struct {
 	Slot    string                    `json:"slot"`
-	Policy  cluster.SyncPolicy        `json:"policy"`
+	Policy  fsm.SyncPolicy            `json:"policy"`
 	Version uint64                    `json:"version"` // the version of the policy that it would replace
 	Now     map[coverage.WayState]int `json:"now"`     // the number of missing keys by state, counted once for each node that lacks them
 	Then    map[coverage.WayState]int `json:"then"`    // the same under the new policy
@@ -155,7 +154,7 @@ const WayOutside coverage.WayState = "does not take part"
 const maxPreviewRows = 200
 
 // Foresee previews the effect of a policy on the keys of a slot.
-func (y *Decisions) Foresee(label string, p cluster.SyncPolicy) (Foresight, error) {
+func (y *Decisions) Foresee(label string, p fsm.SyncPolicy) (Foresight, error) {
 	p, err := y.normalizePolicy(label, p)
 	if err != nil {
 		return Foresight{}, err
@@ -164,7 +163,7 @@ func (y *Decisions) Foresee(label string, p cluster.SyncPolicy) (Foresight, erro
 }
 
 // previewPolicy is a pure function of the replicated state. Its cost is linear in keys times nodes.
-func previewPolicy(s *cluster.State, label string, p cluster.SyncPolicy, now time.Time) Foresight {
+func previewPolicy(s *fsm.State, label string, p fsm.SyncPolicy, now time.Time) Foresight {
 	slot := s.Slots[label]
 	f := Foresight{Slot: label, Policy: p, Version: slot.Sync.Version, Ways: []ForeseenWay{}}
 	before := allWays(s, label, slot.Sync, now)
@@ -172,14 +171,14 @@ func previewPolicy(s *cluster.State, label string, p cluster.SyncPolicy, now tim
 	f.Now = countWays(before)
 	f.Then = countWays(after)
 	f.Sealed, f.AwaitBackup, f.SealedUnsaved = countSealing(s, label, p)
-	was := make(map[cluster.Pair]coverage.WayState, len(before))
+	was := make(map[fsm.Pair]coverage.WayState, len(before))
 	for _, w := range before {
-		was[cluster.Pair{Key: w.Key, Node: w.Node}] = w.State
+		was[fsm.Pair{Key: w.Key, Node: w.Node}] = w.State
 	}
 
 	names := coverage.KeyNames(s.Keys[label])
 	for _, w := range after {
-		line := ForeseenWay{Key: names[w.Key], Node: w.Node, Now: was[cluster.Pair{Key: w.Key, Node: w.Node}], Then: w.State, Reason: w.Reason, Certs: w.Certs}
+		line := ForeseenWay{Key: names[w.Key], Node: w.Node, Now: was[fsm.Pair{Key: w.Key, Node: w.Node}], Then: w.State, Reason: w.Reason, Certs: w.Certs}
 		if len(w.Senders) > 0 && w.State != coverage.WayByHand {
 			line.From = w.Senders[0]
 		}
@@ -212,7 +211,7 @@ func (w ForeseenWay) rank() int {
 }
 
 // allWays is coverage.Ways plus the keys that nodes outside the policy lack.
-func allWays(s *cluster.State, label string, p cluster.SyncPolicy, now time.Time) []coverage.Way {
+func allWays(s *fsm.State, label string, p fsm.SyncPolicy, now time.Time) []coverage.Way {
 	list := coverage.Ways(s, label, p, now)
 	if len(p.Nodes) == 0 {
 		return list

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -17,13 +16,13 @@ var syncNow = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 
 // syncState is a cluster of three nodes that trust one another, each with an open token in the slot CA under the
 // policy. node1 holds the keys k00, k01, ...; the other nodes hold none.
-func syncState(p cluster.SyncPolicy, keys int) *cluster.State {
-	s := &cluster.State{Nodes: map[string]cluster.Node{}, Trust: map[string][]fsm.Edge{}, Slots: map[string]cluster.Slot{}, Keys: map[string]map[string]fsm.Inventory{"CA": {}}}
-	slot := cluster.Slot{Label: "CA", Seats: map[string]cluster.Seat{}, Sync: p}
+func syncState(p fsm.SyncPolicy, keys int) *fsm.State {
+	s := &fsm.State{Nodes: map[string]fsm.Node{}, Trust: map[string][]fsm.Edge{}, Slots: map[string]fsm.Slot{}, Keys: map[string]map[string]fsm.Inventory{"CA": {}}}
+	slot := fsm.Slot{Label: "CA", Seats: map[string]fsm.Seat{}, Sync: p}
 	names := []string{"node1", "node2", "node3"}
 	for _, name := range names {
-		s.Nodes[name] = cluster.Node{Name: name, Status: fsm.Connected, Protocol: fsm.Protocol}
-		slot.Seats[name] = cluster.Seat{Node: name, State: fsm.Active, Receiver: "statement"}
+		s.Nodes[name] = fsm.Node{Name: name, Status: fsm.Connected, Protocol: fsm.Protocol}
+		slot.Seats[name] = fsm.Seat{Node: name, State: fsm.Active, Receiver: "statement"}
 		s.Keys["CA"][name] = fsm.Inventory{Reported: syncNow, Keys: map[string]fsm.Held{}, Gone: map[string]fsm.Gone{}, Released: map[string]time.Time{}}
 		for _, other := range names {
 			if other != name {
@@ -39,7 +38,7 @@ func syncState(p cluster.SyncPolicy, keys int) *cluster.State {
 }
 
 // holds gives a node the key with a number: each third is an RSA key.
-func holds(s *cluster.State, node string, i int) {
+func holds(s *fsm.State, node string, i int) {
 	fp := fmt.Sprintf("%064x", i)
 	s.Keys["CA"][node].Keys[fp] = fsm.Held{Fingerprint: fp, Label: fmt.Sprintf("k%02d", i), ID: fmt.Sprintf("%04x", i), Extractable: true, Since: syncNow,
 		Class: fsm.PrivateKey, Type: []string{"RSA 2048", "EC P-256", "EC P-384"}[i%3], Traits: "k0"}
@@ -56,11 +55,11 @@ func wayStates(m map[coverage.WayState]int) string {
 
 // TestForesee tells what would move before a policy is set.
 func TestForesee(t *testing.T) {
-	auto, approval, hand := cluster.SyncPolicy{Mode: fsm.Automatic}, cluster.SyncPolicy{Mode: fsm.OnApproval}, cluster.SyncPolicy{}
-	with := func(p cluster.SyncPolicy, f func(*cluster.SyncPolicy)) cluster.SyncPolicy { f(&p); return p }
+	auto, approval, hand := fsm.SyncPolicy{Mode: fsm.Automatic}, fsm.SyncPolicy{Mode: fsm.OnApproval}, fsm.SyncPolicy{}
+	with := func(p fsm.SyncPolicy, f func(*fsm.SyncPolicy)) fsm.SyncPolicy { f(&p); return p }
 	for _, c := range []struct {
 		what       string
-		from, to   cluster.SyncPolicy
+		from, to   fsm.SyncPolicy
 		now, then  string
 		first      string // "key node now -> then from"
 		wantSealed int
@@ -69,12 +68,12 @@ func TestForesee(t *testing.T) {
 		{"on approval", hand, approval, "12 by hand", "12 waits for release", "k00 node2 by hand -> waits for release node1", 0},
 		{"by hand again", auto, hand, "12 due", "12 by hand", "k00 node2 due -> by hand ", 0},
 		{"nothing new", auto, auto, "12 due", "12 due", "k00 node2 due -> due node1", 0},
-		{"some nodes", hand, with(auto, func(p *cluster.SyncPolicy) { p.Nodes = []string{"node1", "node3"} }), "12 by hand", "6 does not take part, 6 due", "k00 node3 by hand -> due node1", 0},
-		{"some kinds", hand, with(auto, func(p *cluster.SyncPolicy) { p.Types = []string{"RSA"} }), "12 by hand", "4 due, 8 cannot go as it is", "k00 node2 by hand -> due node1", 0},
-		{"a few at once", hand, with(auto, func(p *cluster.SyncPolicy) { p.Most = 5 }), "12 by hand", "12 waits for release", "k00 node2 by hand -> waits for release node1", 0},
-		{"sealed", hand, with(auto, func(p *cluster.SyncPolicy) { p.Seal = true }), "12 by hand", "12 due", "k00 node2 by hand -> due node1", 1},
-		{"sealed on some", hand, with(auto, func(p *cluster.SyncPolicy) { p.Seal, p.Nodes = true, []string{"node1", "node3"} }), "12 by hand", "6 does not take part, 6 due", "k00 node3 by hand -> due node1", 1},
-		{"sealed on one", hand, with(auto, func(p *cluster.SyncPolicy) { p.Seal, p.Nodes = true, []string{"node1"} }), "12 by hand", "12 does not take part", "k00 node2 by hand -> does not take part ", 0}, // it would strand them
+		{"some nodes", hand, with(auto, func(p *fsm.SyncPolicy) { p.Nodes = []string{"node1", "node3"} }), "12 by hand", "6 does not take part, 6 due", "k00 node3 by hand -> due node1", 0},
+		{"some kinds", hand, with(auto, func(p *fsm.SyncPolicy) { p.Types = []string{"RSA"} }), "12 by hand", "4 due, 8 cannot go as it is", "k00 node2 by hand -> due node1", 0},
+		{"a few at once", hand, with(auto, func(p *fsm.SyncPolicy) { p.Most = 5 }), "12 by hand", "12 waits for release", "k00 node2 by hand -> waits for release node1", 0},
+		{"sealed", hand, with(auto, func(p *fsm.SyncPolicy) { p.Seal = true }), "12 by hand", "12 due", "k00 node2 by hand -> due node1", 1},
+		{"sealed on some", hand, with(auto, func(p *fsm.SyncPolicy) { p.Seal, p.Nodes = true, []string{"node1", "node3"} }), "12 by hand", "6 does not take part, 6 due", "k00 node3 by hand -> due node1", 1},
+		{"sealed on one", hand, with(auto, func(p *fsm.SyncPolicy) { p.Seal, p.Nodes = true, []string{"node1"} }), "12 by hand", "12 does not take part", "k00 node2 by hand -> does not take part ", 0}, // it would strand them
 	} {
 		s := syncState(c.from, 6)
 		for _, name := range []string{"node1", "node2", "node3"} {
@@ -96,7 +95,7 @@ func TestForesee(t *testing.T) {
 
 // TestWaitingKeys lists what people have to decide, and takes their choice.
 func TestWaitingKeys(t *testing.T) {
-	s := syncState(cluster.SyncPolicy{Mode: fsm.OnApproval}, 4)
+	s := syncState(fsm.SyncPolicy{Mode: fsm.OnApproval}, 4)
 	s.Keys["CA"]["node2"].Released[fmt.Sprintf("%064x", 0)] = syncNow // which needs nobody any more
 	holds(s, "node3", 1)
 	s.Keys["CA"]["node2"].Gone[fmt.Sprintf("%064x", 2)] = fsm.Gone{At: syncNow}
@@ -118,7 +117,7 @@ func TestWaitingKeys(t *testing.T) {
 	if got := lines(list[0].Removed); got != "k02 node2" || !list[0].Removed[0].At["node2"].Equal(syncNow) {
 		t.Errorf("removed: %s, %v", got, list[0].Removed[0].At)
 	}
-	for _, mode := range []cluster.SyncPolicy{{}, {Mode: fsm.Automatic}, {Mode: fsm.Automatic, Most: 100}} {
+	for _, mode := range []fsm.SyncPolicy{{}, {Mode: fsm.Automatic}, {Mode: fsm.Automatic, Most: 100}} {
 		if list := waitingKeys(syncState(mode, 4), syncNow); len(list) != 0 {
 			t.Errorf("under %+v there wait %+v", mode, list)
 		}

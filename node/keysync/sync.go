@@ -11,7 +11,6 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
@@ -47,7 +46,7 @@ type Around struct {
 	// MemberKeys returns a Trust that accepts the signatures of current members.
 	MemberKeys func(now time.Time) syncpkg.Trust
 	// KeyNamed returns a member's identity key by its thumbprint, and whether it has since been replaced.
-	KeyNamed func(n cluster.Node, kid string, now time.Time) (key *ecdsa.PublicKey, past bool, err error)
+	KeyNamed func(n fsm.Node, kid string, now time.Time) (key *ecdsa.PublicKey, past bool, err error)
 }
 
 // Slots are the slots of this node.

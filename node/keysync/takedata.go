@@ -34,7 +34,7 @@ type objectKind struct {
 	maxSize      int      // bytes of a value
 	batchSize    int      // objects in one act
 
-	copied func(cluster.SyncPolicy) bool
+	copied func(fsm.SyncPolicy) bool
 	name   func(hsm.Data) string // in the replicated state
 	valid  func(hsm.Data) bool
 	listed func(hsm.Data, map[string]fsm.Datum) bool // a node has reported it as one that can be copied
@@ -45,7 +45,7 @@ type objectKind struct {
 var dataKind = objectKind{
 	noun: "data object", path: DataPath, maxSize: hsm.MaxData, batchSize: fsm.MaxData,
 	act:    acts.Act{Permission: fsm.MaySynchronize, Name: "data.take"},
-	copied: func(p cluster.SyncPolicy) bool { return p.Data },
+	copied: func(p fsm.SyncPolicy) bool { return p.Data },
 	name:   keyforms.DataName,
 	valid:  func(d hsm.Data) bool { return d.Check() == nil },
 	listed: func(d hsm.Data, held map[string]fsm.Datum) bool { return held[keyforms.DataName(d)].Digest != "" },
@@ -59,7 +59,7 @@ func (k objectKind) maxResponseSize() int64 {
 }
 
 // dataDue starts to copy the data objects and certificates that this node lacks, and returns when to check again.
-func (y *engine) dataDue(ctx context.Context, s *cluster.State) (again time.Time) {
+func (y *engine) dataDue(ctx context.Context, s *fsm.State) (again time.Time) {
 	for label := range s.Slots {
 		for _, kind := range []objectKind{dataKind, keylessKind} {
 			what := "data/" + kind.noun + "/" + label
@@ -85,7 +85,7 @@ func (y *engine) dataDue(ctx context.Context, s *cluster.State) (again time.Time
 }
 
 // missingData returns the digests of the objects that this node lacks and can fetch now, by source node and object name.
-func (y *engine) missingData(s *cluster.State, label string, kind objectKind) map[string]map[string]string {
+func (y *engine) missingData(s *fsm.State, label string, kind objectKind) map[string]map[string]string {
 	slot := s.Slots[label]
 	me := y.h.Name()
 	if !kind.copied(slot.Sync) || !slot.Takes(me) || s.Keys[label][me].Reported.IsZero() {

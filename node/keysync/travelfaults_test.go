@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -20,27 +19,27 @@ import (
 func syncKey(i int) string { return fmt.Sprintf("%064x", i) }
 
 // sentPackage is a package of node1 with the key 0 for node2.
-func sentPackage(s *cluster.State, id string, change ...func(*cluster.Package)) {
-	p := cluster.Package{ID: id, Slot: "CA", Source: "node1", Receivers: []string{"node2"}, Keys: []string{syncKey(0)}, Auto: true,
+func sentPackage(s *fsm.State, id string, change ...func(*fsm.Package)) {
+	p := fsm.Package{ID: id, Slot: "CA", Source: "node1", Receivers: []string{"node2"}, Keys: []string{syncKey(0)}, Auto: true,
 		Created: syncNow.Add(-time.Hour), Expires: syncNow.Add(time.Hour)}
 	for _, f := range change {
 		f(&p)
 	}
 	if s.Packages == nil {
-		s.Packages = map[string]cluster.Package{}
+		s.Packages = map[string]fsm.Package{}
 	}
 	s.Packages[id] = p
 }
 
-func turnedDown(reason string, ago time.Duration) func(*cluster.Package) {
-	return func(p *cluster.Package) {
-		p.Refusals = map[string]cluster.Refusal{"node2": {Node: "node2", Time: syncNow.Add(-ago), Reason: reason}}
+func turnedDown(reason string, ago time.Duration) func(*fsm.Package) {
+	return func(p *fsm.Package) {
+		p.Refusals = map[string]fsm.Refusal{"node2": {Node: "node2", Time: syncNow.Add(-ago), Reason: reason}}
 	}
 }
 
 // TestWays: what becomes of the key that node1 has and node2 lacks, in each state of the cluster.
 func TestWays(t *testing.T) {
-	seat := func(s *cluster.State, node string, f func(*cluster.Seat)) {
+	seat := func(s *fsm.State, node string, f func(*fsm.Seat)) {
 		seats := maps.Clone(s.Slots["CA"].Seats)
 		one := seats[node]
 		f(&one)
@@ -49,54 +48,54 @@ func TestWays(t *testing.T) {
 		slot.Seats = seats
 		s.Slots["CA"] = slot
 	}
-	auto := cluster.SyncPolicy{Mode: fsm.Automatic}
+	auto := fsm.SyncPolicy{Mode: fsm.Automatic}
 	for _, c := range []struct {
 		what   string
-		policy cluster.SyncPolicy
-		f      func(*cluster.State)
+		policy fsm.SyncPolicy
+		f      func(*fsm.State)
 		state  coverage.WayState // "": node2 is not asked for it
 		reason string
 		from   string
 	}{
-		{"nothing in the way", auto, func(*cluster.State) {}, coverage.WayDue, "", "node1"},
-		{"by hand", cluster.SyncPolicy{}, func(*cluster.State) {}, coverage.WayByHand, "create a package", "node1"},
-		{"not released", cluster.SyncPolicy{Mode: fsm.OnApproval}, func(*cluster.State) {}, coverage.WayReleases, "must be released for node2", "node1"},
-		{"released", cluster.SyncPolicy{Mode: fsm.OnApproval}, func(s *cluster.State) { s.Keys["CA"]["node2"].Released[syncKey(0)] = syncNow }, coverage.WayDue, "", "node1"},
-		{"another kind", cluster.SyncPolicy{Mode: fsm.Automatic, Types: []string{"EC"}}, func(*cluster.State) {}, coverage.WayBlocked,
+		{"nothing in the way", auto, func(*fsm.State) {}, coverage.WayDue, "", "node1"},
+		{"by hand", fsm.SyncPolicy{}, func(*fsm.State) {}, coverage.WayByHand, "create a package", "node1"},
+		{"not released", fsm.SyncPolicy{Mode: fsm.OnApproval}, func(*fsm.State) {}, coverage.WayReleases, "must be released for node2", "node1"},
+		{"released", fsm.SyncPolicy{Mode: fsm.OnApproval}, func(s *fsm.State) { s.Keys["CA"]["node2"].Released[syncKey(0)] = syncNow }, coverage.WayDue, "", "node1"},
+		{"another kind", fsm.SyncPolicy{Mode: fsm.Automatic, Types: []string{"EC"}}, func(*fsm.State) {}, coverage.WayBlocked,
 			"is not set to copy RSA", "node1"},
-		{"the receiver does not take part", cluster.SyncPolicy{Mode: fsm.Automatic, Nodes: []string{"node1", "node3"}}, func(*cluster.State) {}, "", "", ""},
-		{"the sender does not take part", cluster.SyncPolicy{Mode: fsm.Automatic, Nodes: []string{"node2", "node3"}}, func(*cluster.State) {},
+		{"the receiver does not take part", fsm.SyncPolicy{Mode: fsm.Automatic, Nodes: []string{"node1", "node3"}}, func(*fsm.State) {}, "", "", ""},
+		{"the sender does not take part", fsm.SyncPolicy{Mode: fsm.Automatic, Nodes: []string{"node2", "node3"}}, func(*fsm.State) {},
 			coverage.WayBlocked, "is left out", ""},
-		{"removed there", auto, func(s *cluster.State) { s.Keys["CA"]["node2"].Gone[syncKey(0)] = fsm.Gone{At: syncNow} }, coverage.WayRemoved, "removed on node2", ""},
-		{"destroyed by order", auto, func(s *cluster.State) {
+		{"removed there", auto, func(s *fsm.State) { s.Keys["CA"]["node2"].Gone[syncKey(0)] = fsm.Gone{At: syncNow} }, coverage.WayRemoved, "removed on node2", ""},
+		{"destroyed by order", auto, func(s *fsm.State) {
 			d := fsm.Destruction{Slot: "CA", Key: s.Keys["CA"]["node1"].Keys[syncKey(0)], By: "root"}
 			s.Destroyed = map[string]fsm.Destruction{d.Name(): d}
 		}, coverage.WayBlocked, "destroyed everywhere", ""},
-		{"closed at the receiver", auto, func(s *cluster.State) {
-			seat(s, "node2", func(x *cluster.Seat) { x.State, x.Reason = fsm.Down, "no code" })
+		{"closed at the receiver", auto, func(s *fsm.State) {
+			seat(s, "node2", func(x *fsm.Seat) { x.State, x.Reason = fsm.Down, "no code" })
 		}, coverage.WayWaits, "no code", "node1"},
-		{"never open at the receiver", auto, func(s *cluster.State) { seat(s, "node2", func(x *cluster.Seat) { x.Receiver = "" }) }, coverage.WayWaits,
+		{"never open at the receiver", auto, func(s *fsm.State) { seat(s, "node2", func(x *fsm.Seat) { x.Receiver = "" }) }, coverage.WayWaits,
 			"has never been active", "node1"},
-		{"closed at the sender", auto, func(s *cluster.State) { seat(s, "node1", func(x *cluster.Seat) { x.State = fsm.Down }) }, coverage.WayBlocked, "closed on node1", ""},
-		{"not listed yet", auto, func(s *cluster.State) {
+		{"closed at the sender", auto, func(s *fsm.State) { seat(s, "node1", func(x *fsm.Seat) { x.State = fsm.Down }) }, coverage.WayBlocked, "closed on node1", ""},
+		{"not listed yet", auto, func(s *fsm.State) {
 			inv := s.Keys["CA"]["node2"]
 			inv.Reported = time.Time{}
 			s.Keys["CA"]["node2"] = inv
 		}, coverage.WayWaits, "has not listed", "node1"},
-		{"no edge", auto, func(s *cluster.State) { delete(s.Trust, "node2") }, coverage.WayBlocked, "does not trust node1", ""},
-		{"an edge the other way only", auto, func(s *cluster.State) { s.Trust["node2"] = s.Trust["node2"][1:] }, coverage.WayBlocked, "does not trust node1", ""},
-		{"it cannot leave the token", auto, func(s *cluster.State) {
+		{"no edge", auto, func(s *fsm.State) { delete(s.Trust, "node2") }, coverage.WayBlocked, "does not trust node1", ""},
+		{"an edge the other way only", auto, func(s *fsm.State) { s.Trust["node2"] = s.Trust["node2"][1:] }, coverage.WayBlocked, "does not trust node1", ""},
+		{"it cannot leave the token", auto, func(s *fsm.State) {
 			h := s.Keys["CA"]["node1"].Keys[syncKey(0)]
 			h.Obstacle = "it is not extractable"
 			s.Keys["CA"]["node1"].Keys[syncKey(0)] = h
 		}, coverage.WayBlocked, "not extractable", ""},
-		{"certificates of a key that cannot leave its token", auto, func(s *cluster.State) {
+		{"certificates of a key that cannot leave its token", auto, func(s *fsm.State) {
 			holds(s, "node2", 0)
 			h := s.Keys["CA"]["node1"].Keys[syncKey(0)]
 			h.Obstacle, h.Certificates, h.Certs = coverage.ObstacleExtractable, 1, fsm.NewCerts([]string{strings.Repeat("ab", 32)})
 			s.Keys["CA"]["node1"].Keys[syncKey(0)] = h
 		}, coverage.WayDue, "", "node1"},
-		{"certificates for an older program", auto, func(s *cluster.State) {
+		{"certificates for an older program", auto, func(s *fsm.State) {
 			holds(s, "node2", 0)
 			h := s.Keys["CA"]["node1"].Keys[syncKey(0)]
 			h.Certificates, h.Certs = 1, fsm.NewCerts([]string{strings.Repeat("ab", 32)})
@@ -105,39 +104,39 @@ func TestWays(t *testing.T) {
 			n.Protocol = 1
 			s.Nodes["node2"] = n
 		}, coverage.WayWaits, "upgrade it first", "node1"},
-		{"certificates of a kind that no package has", auto, func(s *cluster.State) {
+		{"certificates of a kind that no package has", auto, func(s *fsm.State) {
 			holds(s, "node2", 0)
 			h := s.Keys["CA"]["node1"].Keys[syncKey(0)]
 			h.Obstacle, h.Certificates, h.Certs = coverage.ObstacleFormat+": a strange curve", 1, fsm.NewCerts([]string{strings.Repeat("ab", 32)})
 			s.Keys["CA"]["node1"].Keys[syncKey(0)] = h
 		}, coverage.WayBlocked, "strange curve", ""},
-		{"another key of that name", auto, func(s *cluster.State) {
+		{"another key of that name", auto, func(s *fsm.State) {
 			h := s.Keys["CA"]["node1"].Keys[syncKey(0)]
 			h.Fingerprint = syncKey(99)
 			s.Keys["CA"]["node2"].Keys[syncKey(99)] = h
 		}, coverage.WayBlocked, "never overwritten", "node1"},
-		{"under way", auto, func(s *cluster.State) { sentPackage(s, "1") }, coverage.WayGoing, "", ""},
-		{"expired on the way", auto, func(s *cluster.State) { sentPackage(s, "1", func(p *cluster.Package) { p.Expires = syncNow }) }, coverage.WayDue, "expired", "node1"},
-		{"refused", auto, func(s *cluster.State) { sentPackage(s, "1", turnedDown("the disk is full", time.Minute)) }, coverage.WayDue, "the disk is full", "node1"},
-		{"two have it, the earlier first", auto, func(s *cluster.State) {
+		{"under way", auto, func(s *fsm.State) { sentPackage(s, "1") }, coverage.WayGoing, "", ""},
+		{"expired on the way", auto, func(s *fsm.State) { sentPackage(s, "1", func(p *fsm.Package) { p.Expires = syncNow }) }, coverage.WayDue, "expired", "node1"},
+		{"refused", auto, func(s *fsm.State) { sentPackage(s, "1", turnedDown("the disk is full", time.Minute)) }, coverage.WayDue, "the disk is full", "node1"},
+		{"two have it, the earlier first", auto, func(s *fsm.State) {
 			holds(s, "node3", 0)
 			h := s.Keys["CA"]["node3"].Keys[syncKey(0)]
 			h.Since = syncNow.Add(-time.Minute)
 			s.Keys["CA"]["node3"].Keys[syncKey(0)] = h
 		}, coverage.WayDue, "", "node3 node1"},
-		{"what one did not bring, the other tries", auto, func(s *cluster.State) {
+		{"what one did not bring, the other tries", auto, func(s *fsm.State) {
 			holds(s, "node3", 0)
 			sentPackage(s, "1", turnedDown("damaged", time.Minute))
 		}, coverage.WayDue, "damaged", "node3 node1"},
-		{"and then the first again", auto, func(s *cluster.State) {
+		{"and then the first again", auto, func(s *fsm.State) {
 			holds(s, "node3", 0)
 			sentPackage(s, "1", turnedDown("damaged", time.Hour))
 			sentPackage(s, "2", turnedDown("damaged", time.Minute))
 		}, coverage.WayDue, "damaged", "node1 node3"},
-		{"enough on the way", auto, func(s *cluster.State) {
+		{"enough on the way", auto, func(s *fsm.State) {
 			for i := range coverage.MaxWaiting {
 				holds(s, "node1", 100+i)
-				sentPackage(s, fmt.Sprint(i), func(p *cluster.Package) { p.Keys = []string{syncKey(100 + i)} })
+				sentPackage(s, fmt.Sprint(i), func(p *fsm.Package) { p.Keys = []string{syncKey(100 + i)} })
 			}
 		}, coverage.WayWaits, "20 packages are already waiting for node2", "node1"},
 	} {
@@ -167,7 +166,7 @@ func TestTurns(t *testing.T) {
 	now := syncNow
 	peers := &simPeers{seen: map[string]acts.Seen{}}
 	y := New(acts.NewHost(acts.Host{Node: "node3", Now: func() time.Time { return now }}), Around{Peers: peers})
-	s := syncState(cluster.SyncPolicy{Mode: fsm.Automatic}, 1)
+	s := syncState(fsm.SyncPolicy{Mode: fsm.Automatic}, 1)
 	holds(s, "node3", 0)
 	at := func(d time.Duration) (int, time.Duration) {
 		now = syncNow.Add(d)
@@ -188,7 +187,7 @@ func TestTurns(t *testing.T) {
 	if n, _ := at(takeoverDelay); n != 1 {
 		t.Error("the second does not take over from one that answers and does nothing")
 	}
-	y.tasks.noticed = map[string]map[cluster.Pair]time.Time{}
+	y.tasks.noticed = map[string]map[fsm.Pair]time.Time{}
 	answers(time.Time{})
 	if n, _ := at(0); n != 1 {
 		t.Error("the second waits for one that does not answer")
@@ -223,19 +222,19 @@ func TestRetryPause(t *testing.T) {
 func TestUnwanted(t *testing.T) {
 	for _, c := range []struct {
 		what   string
-		policy cluster.SyncPolicy
-		f      func(*cluster.State)
+		policy fsm.SyncPolicy
+		f      func(*fsm.State)
 		says   string // "": it is taken
 	}{
-		{"as it was", cluster.SyncPolicy{Mode: fsm.Automatic}, func(*cluster.State) {}, ""},
-		{"by hand", cluster.SyncPolicy{Mode: fsm.ByHand}, func(*cluster.State) {}, "no longer copied automatically"},
-		{"the receiver taken out", cluster.SyncPolicy{Mode: fsm.Automatic, Nodes: []string{"node1"}}, func(*cluster.State) {}, "node2 no longer participates"},
-		{"the source taken out", cluster.SyncPolicy{Mode: fsm.Automatic, Nodes: []string{"node2"}}, func(*cluster.State) {}, "node1 no longer participates"},
-		{"only on release", cluster.SyncPolicy{Mode: fsm.OnApproval}, func(*cluster.State) {}, "must be released"},
-		{"released", cluster.SyncPolicy{Mode: fsm.OnApproval}, func(s *cluster.State) { s.Keys["CA"]["node2"].Released[syncKey(0)] = syncNow }, ""},
-		{"certificates of a key that is there", cluster.SyncPolicy{Mode: fsm.OnApproval}, func(s *cluster.State) { holds(s, "node2", 0) }, ""},
-		{"brought by hand, and removed", cluster.SyncPolicy{Mode: fsm.Automatic}, func(s *cluster.State) { s.Keys["CA"]["node2"].Gone[syncKey(0)] = fsm.Gone{At: syncNow} }, "removed on node2"},
-		{"the slot is gone", cluster.SyncPolicy{Mode: fsm.Automatic}, func(s *cluster.State) { delete(s.Slots, "CA") }, "no longer copied automatically"},
+		{"as it was", fsm.SyncPolicy{Mode: fsm.Automatic}, func(*fsm.State) {}, ""},
+		{"by hand", fsm.SyncPolicy{Mode: fsm.ByHand}, func(*fsm.State) {}, "no longer copied automatically"},
+		{"the receiver taken out", fsm.SyncPolicy{Mode: fsm.Automatic, Nodes: []string{"node1"}}, func(*fsm.State) {}, "node2 no longer participates"},
+		{"the source taken out", fsm.SyncPolicy{Mode: fsm.Automatic, Nodes: []string{"node2"}}, func(*fsm.State) {}, "node1 no longer participates"},
+		{"only on release", fsm.SyncPolicy{Mode: fsm.OnApproval}, func(*fsm.State) {}, "must be released"},
+		{"released", fsm.SyncPolicy{Mode: fsm.OnApproval}, func(s *fsm.State) { s.Keys["CA"]["node2"].Released[syncKey(0)] = syncNow }, ""},
+		{"certificates of a key that is there", fsm.SyncPolicy{Mode: fsm.OnApproval}, func(s *fsm.State) { holds(s, "node2", 0) }, ""},
+		{"brought by hand, and removed", fsm.SyncPolicy{Mode: fsm.Automatic}, func(s *fsm.State) { s.Keys["CA"]["node2"].Gone[syncKey(0)] = fsm.Gone{At: syncNow} }, "removed on node2"},
+		{"the slot is gone", fsm.SyncPolicy{Mode: fsm.Automatic}, func(s *fsm.State) { delete(s.Slots, "CA") }, "no longer copied automatically"},
 	} {
 		s := syncState(c.policy, 1)
 		sentPackage(s, "1")
@@ -250,7 +249,7 @@ func TestUnwanted(t *testing.T) {
 // TestPausesByPackage: a package that cannot be had waits longer each time, and no other waits for it.
 func TestPausesByPackage(t *testing.T) {
 	y := New(acts.NewHost(acts.Host{Node: "node2"}), Around{Dir: t.TempDir()})
-	one, two := cluster.Package{SHA256: "aa"}, cluster.Package{SHA256: "bb"}
+	one, two := fsm.Package{SHA256: "aa"}, fsm.Package{SHA256: "bb"}
 	failed := errors.New("it failed")
 	for want := minBackoff; want < maxFetchBackoff; want *= 2 {
 		y.tasks.ended(backoffKey(one), failed, maxFetchBackoff)

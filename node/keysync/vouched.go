@@ -9,7 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -47,7 +46,7 @@ func (v *verifiedKeys) expiry() time.Time {
 }
 
 // receiverKeys verifies and returns a member's receiver keys for a slot, for hsm.Scheme or hsm.SchemeRSA.
-func (y *trustChecker) receiverKeys(s *cluster.State, slot, name, scheme string) (syncpkg.ReceiverKeys, error) {
+func (y *trustChecker) receiverKeys(s *fsm.State, slot, name, scheme string) (syncpkg.ReceiverKeys, error) {
 	now := y.h.Now()
 	place := [3]string{slot, name, scheme}
 	statement := s.Slots[slot].Seats[name].Receiver
@@ -78,7 +77,7 @@ func (y *trustChecker) receiverKeys(s *cluster.State, slot, name, scheme string)
 }
 
 // receiver returns a node's receiver keys for a slot, or why it cannot receive packages. Any HSM can receive certificates.
-func (y *trustChecker) receiver(s *cluster.State, slot, name string, certs bool) (syncpkg.ReceiverKeys, string) {
+func (y *trustChecker) receiver(s *fsm.State, slot, name string, certs bool) (syncpkg.ReceiverKeys, string) {
 	seat, ok := s.Slots[slot].Seats[name]
 	switch {
 	case !ok:

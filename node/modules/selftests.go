@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
@@ -332,7 +331,7 @@ func (m *Modules) TestSlot(ctx context.Context, actor fsm.Actor, label string) (
 
 	if k := m.h.State().Slots[label].WrappingKey(); k.ID != "" { // the result comes from the seat, which must not be from before the test
 		_, err := mod.Token(here.Serial).TestWrappingKey(ctx, coverage.TestKey(k))
-		acts.AwaitState(ctx, m.h.Cluster, 30*time.Second, func(s *cluster.State) bool { return s.Slots[label].HasWrappingKey(m.h.Name()) == (err == nil) })
+		acts.AwaitState(ctx, m.h.Cluster, 30*time.Second, func(s *fsm.State) bool { return s.Slots[label].HasWrappingKey(m.h.Name()) == (err == nil) })
 	}
 	return m.SlotTest(label)
 }

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/selftests"
@@ -19,7 +18,7 @@ import (
 const protocolWrapping = 3
 
 // Wrapping returns the schemes with which a token wraps and unwraps keys, from its self-test. They are reported with its seat.
-func (m *Modules) Wrapping(ctx context.Context, module, serial string) (w cluster.Wrapping) {
+func (m *Modules) Wrapping(ctx context.Context, module, serial string) (w fsm.Wrapping) {
 	tested, err := m.testOf(module, serial)
 	soft, needed := m.softOAEP(module, serial)
 	switch {

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // Heartbeat and Silence are for nodes that share a busy process with other clusters. With the defaults, such a process's pauses
@@ -23,7 +23,7 @@ const NoBackupFollows = 1000 * time.Hour
 // A Replica is a node with its copy of the replicated state.
 type Replica interface {
 	Name() string
-	State() *cluster.State
+	State() *fsm.State
 }
 
 // CatchUp waits until the others know what one node knows now. A test that writes on one node and reads on another needs it:

@@ -56,7 +56,7 @@ func Host(t testing.TB) *acts.Host {
 	})
 
 	cert := certificate(t)
-	node := cluster.Node{Name: "node1", Serial: "1", PeerAddress: "node1:7443", WebURL: "https://node1:8443",
+	node := fsm.Node{Name: "node1", Serial: "1", PeerAddress: "node1:7443", WebURL: "https://node1:8443",
 		Protocol: fsm.Protocol, Identity: cert.Raw, Key: fsm.KeyHash(cert)}
 	_, err = c.Apply(t.Context(), &fsm.CreateCluster{ID: fsm.NewID(), Name: "Test", Owner: cert.Raw, Node: node}, h.Self())
 	must(err)

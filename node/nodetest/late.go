@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
@@ -14,10 +13,10 @@ func Late(r acts.Replica) acts.Replica { return late{r, r.State()} }
 
 type late struct {
 	acts.Replica
-	state *cluster.State
+	state *fsm.State
 }
 
-func (l late) State() *cluster.State { return l.state }
+func (l late) State() *fsm.State { return l.state }
 
 func (l late) Apply(ctx context.Context, cmd fsm.Command, actor fsm.Actor) (uint64, error) {
 	index, err := l.Replica.Apply(ctx, cmd, actor)

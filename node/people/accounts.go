@@ -12,7 +12,6 @@ import (
 	"sync"
 	"unicode/utf8"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/guess"
 	"github.com/keyferry/keyferry/node/acts"
@@ -109,8 +108,8 @@ func (a *Accounts) CreateFirst(ctx context.Context, code, name, password string)
 }
 
 // firstRoles returns the roles of the first account, which may do everything until it assigns roles to others.
-func firstRoles() []cluster.RoleGrant {
-	return []cluster.RoleGrant{{Role: fsm.SecurityOfficer}, {Role: fsm.CryptoOfficer}}
+func firstRoles() []fsm.RoleGrant {
+	return []fsm.RoleGrant{{Role: fsm.SecurityOfficer}, {Role: fsm.CryptoOfficer}}
 }
 
 // ChangePassword sets a new password for the account that is logged in.

@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
@@ -43,6 +42,6 @@ func TestTemporaryPasswordOnSlowNode(t *testing.T) {
 			t.Errorf("error %v; the password works: %t", err, right)
 		}
 	}
-	works(late().Add(t.Context(), nodetest.Console, NewPerson{Name: "bob", Roles: []cluster.RoleGrant{{Role: fsm.Auditor}}}))
+	works(late().Add(t.Context(), nodetest.Console, NewPerson{Name: "bob", Roles: []fsm.RoleGrant{{Role: fsm.Auditor}}}))
 	works(late().ResetPassword(t.Context(), nodetest.Console, "bob"))
 }

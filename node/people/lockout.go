@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/guess"
 )
@@ -68,13 +67,13 @@ func (a *Accounts) beginTry(ctx context.Context, limit *guess.Limit[guessed], ke
 }
 
 // lock finds this node's lock of an account in the replicated state.
-func (a *Accounts) lock(name string) (cluster.Lock, bool) {
+func (a *Accounts) lock(name string) (fsm.Lock, bool) {
 	for _, l := range a.h.State().Accounts[name].Locks {
 		if l.Node == a.h.Name() {
 			return l, true
 		}
 	}
-	return cluster.Lock{}, false
+	return fsm.Lock{}, false
 }
 
 // resetFailures resets the count after a successful attempt.

@@ -13,7 +13,6 @@ import (
 
 	"github.com/go-webauthn/webauthn/protocol"
 	"github.com/go-webauthn/webauthn/webauthn"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
@@ -233,6 +232,6 @@ func (p *Passkeys) FinishRegister(ctx context.Context, actor fsm.Actor, c *Cerem
 		p.h.Log.Warn("a new passkey was refused", "account", actor.Name, "error", detailOf(err))
 		return acts.Refuse("the passkey was refused: it is not for this address, or your device did not ask for your fingerprint or PIN")
 	}
-	key := cluster.Passkey{ID: made.ID, Key: made.PublicKey, Count: made.Authenticator.SignCount, Synced: made.Flags.BackupEligible, Name: c.name}
+	key := fsm.Passkey{ID: made.ID, Key: made.PublicKey, Count: made.Authenticator.SignCount, Synced: made.Flags.BackupEligible, Name: c.name}
 	return p.h.Apply(ctx, &fsm.AddPasskey{Name: actor.Name, Passkey: key}, actor)
 }

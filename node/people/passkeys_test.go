@@ -12,7 +12,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
@@ -83,7 +82,7 @@ func TestPasskeys(t *testing.T) {
 		t.Fatal(err)
 	}
 	good := authenticator{key: key, id: []byte("a passkey"), handle: m.Passkeys.person(aliceName).WebAuthnID(), count: 5, domain: "localhost", origin: console, flags: 1 | 4}
-	passkey := cluster.Passkey{ID: good.id, Key: good.cose(t), Count: 4, Name: "blue key"}
+	passkey := fsm.Passkey{ID: good.id, Key: good.cose(t), Count: 4, Name: "blue key"}
 	if _, err := m.Cluster.Apply(t.Context(), &fsm.AddPasskey{Name: aliceName, Passkey: passkey}, alice); err != nil {
 		t.Fatal(err)
 	}
@@ -162,7 +161,7 @@ func TestLostPasskey(t *testing.T) {
 	}
 	alice, root := fsm.Actor{Kind: fsm.ByAccount, Name: aliceName}, fsm.Actor{Kind: fsm.ByConsole, Name: "root"}
 	add := func(id string) fsm.Command {
-		return &fsm.AddPasskey{Name: aliceName, Passkey: cluster.Passkey{ID: []byte(id), Key: (&authenticator{key: key}).cose(t), Name: id}}
+		return &fsm.AddPasskey{Name: aliceName, Passkey: fsm.Passkey{ID: []byte(id), Key: (&authenticator{key: key}).cose(t), Name: id}}
 	}
 	for _, step := range []struct {
 		do fsm.Command

@@ -8,22 +8,21 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
 // A Person is an account, without its password.
 type Person struct {
-	Name       string              `json:"name"` // the name for logging in
-	FullName   string              `json:"full_name"`
-	Roles      []cluster.RoleGrant `json:"roles"`
-	Disabled   bool                `json:"disabled"`    // a disabled account cannot log in
-	MustChange bool                `json:"must_change"` // the password is temporary
-	Created    time.Time           `json:"created"`
-	By         string              `json:"by"`                  // who created it
-	Version    uint64              `json:"version"`             // increases when the full name, the roles or Disabled change
-	LastLogin  time.Time           `json:"last_login,omitzero"` // zero if the audit log has no login
+	Name       string          `json:"name"` // the name for logging in
+	FullName   string          `json:"full_name"`
+	Roles      []fsm.RoleGrant `json:"roles"`
+	Disabled   bool            `json:"disabled"`    // a disabled account cannot log in
+	MustChange bool            `json:"must_change"` // the password is temporary
+	Created    time.Time       `json:"created"`
+	By         string          `json:"by"`                  // who created it
+	Version    uint64          `json:"version"`             // increases when the full name, the roles or Disabled change
+	LastLogin  time.Time       `json:"last_login,omitzero"` // zero if the audit log has no login
 	// Factors lists the login methods besides the password: fsm.FactorTOTP, fsm.FactorPasskey or fsm.FactorCertificate.
 	Factors  []string `json:"factors"`
 	LockedOn []string `json:"locked_on,omitempty"` // nodes that currently refuse its password, after too many wrong ones
@@ -32,16 +31,16 @@ type Person struct {
 // A PersonChange holds a security officer's changes to an account.
 type PersonChange struct {
 	FullName string
-	Roles    []cluster.RoleGrant
+	Roles    []fsm.RoleGrant
 	Disabled bool
 	Replaces *uint64 // the version of the account that the officer saw; nil for any
 }
 
 // A NewPerson is an account to be created.
 type NewPerson struct {
-	Name     string              `json:"name"`
-	FullName string              `json:"full_name"`
-	Roles    []cluster.RoleGrant `json:"roles"`
+	Name     string          `json:"name"`
+	FullName string          `json:"full_name"`
+	Roles    []fsm.RoleGrant `json:"roles"`
 }
 
 // temporarySize is the length of a temporary password, in characters of 5 random bits.
@@ -90,7 +89,7 @@ func personOf(a fsm.Account, seen time.Time) Person {
 	p := Person{Name: a.Name, FullName: a.FullName, Roles: a.Roles, Disabled: a.Disabled, MustChange: a.MustChange,
 		Created: a.Created, By: a.By, Version: a.Version, LastLogin: seen}
 	if p.Roles == nil {
-		p.Roles = []cluster.RoleGrant{}
+		p.Roles = []fsm.RoleGrant{}
 	}
 	p.Factors = factorKinds(a.Factors)
 	for _, l := range a.Locks {
@@ -102,7 +101,7 @@ func personOf(a fsm.Account, seen time.Time) Person {
 }
 
 // lastLogins returns the last login of each account, from the audit log.
-func lastLogins(s *cluster.State) map[string]time.Time {
+func lastLogins(s *fsm.State) map[string]time.Time {
 	seen := map[string]time.Time{}
 	for i := len(s.Audit) - 1; i >= 0 && len(seen) < len(s.Accounts); i-- {
 		e := s.Audit[i]

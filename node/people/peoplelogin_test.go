@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/guess"
 	"github.com/keyferry/keyferry/node/acts"
@@ -233,7 +232,7 @@ func TestSealedSecrets(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	account := fsm.Account{Name: aliceName, Factors: fsm.Factors{TOTP: cluster.TOTP{Salt: salt, Sealed: sealed}}}
+	account := fsm.Account{Name: aliceName, Factors: fsm.Factors{TOTP: fsm.TOTP{Salt: salt, Sealed: sealed}}}
 	if got, err := a.unseal(t.Context(), account, alicePassword); err != nil || string(got) != "the secret of alice" {
 		t.Errorf("%q, %v", got, err)
 	}

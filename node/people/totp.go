@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/boombuler/barcode/qr"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/text"
 	"github.com/keyferry/keyferry/node/acts"
@@ -58,7 +57,7 @@ func (a *Accounts) unseal(ctx context.Context, account fsm.Account, password str
 }
 
 // reseal seals the secret of an account under its next password; nil when it has none.
-func (a *Accounts) reseal(ctx context.Context, account fsm.Account, old, next string) (*cluster.ResealedTOTP, error) {
+func (a *Accounts) reseal(ctx context.Context, account fsm.Account, old, next string) (*fsm.ResealedTOTP, error) {
 	if len(account.TOTP.Sealed) == 0 {
 		return nil, nil
 	}
@@ -67,7 +66,7 @@ func (a *Accounts) reseal(ctx context.Context, account fsm.Account, old, next st
 		return nil, err
 	}
 	defer clear(secret)
-	r := &cluster.ResealedTOTP{Before: account.TOTP.Salt}
+	r := &fsm.ResealedTOTP{Before: account.TOTP.Salt}
 	r.Salt, r.Sealed, err = a.seal(ctx, account.Name, next, secret)
 	return r, err
 }

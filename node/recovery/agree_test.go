@@ -13,11 +13,11 @@ import (
 // cutOff stands in for a node that has lost its majority again right after it was forced, with new nodes under the old names.
 type cutOff struct {
 	acts.Replica
-	state  *cluster.State
+	state  *fsm.State
 	forced int
 }
 
-func (c *cutOff) State() *cluster.State         { return c.state }
+func (c *cutOff) State() *fsm.State             { return c.state }
 func (c *cutOff) Status() cluster.Status        { return cluster.Status{Voters: []string{"node1", "node2"}} }
 func (c *cutOff) Reach() (cluster.Reach, error) { return cluster.Reach{}, nil }
 func (c *cutOff) Force(*fsm.ForceRule, fsm.Actor) error {
@@ -27,10 +27,10 @@ func (c *cutOff) Force(*fsm.ForceRule, fsm.Actor) error {
 
 // An agreement counts once, like an approval.
 func TestAgreementIsUsedOnce(t *testing.T) {
-	member := cluster.Node{Protocol: fsm.Protocol, Joined: time.Unix(1, 0)}
-	replica := &cutOff{state: &cluster.State{Nodes: map[string]cluster.Node{"node1": member, "node2": member}, Forced: []fsm.Forced{{}},
-		Accounts: map[string]fsm.Account{"vera": {Name: "vera", Roles: []cluster.RoleGrant{{Role: fsm.Auditor}}}},
-		Policies: map[string]cluster.Policy{"node.remove": {Needs: 1, Role: fsm.Auditor}}}}
+	member := fsm.Node{Protocol: fsm.Protocol, Joined: time.Unix(1, 0)}
+	replica := &cutOff{state: &fsm.State{Nodes: map[string]fsm.Node{"node1": member, "node2": member}, Forced: []fsm.Forced{{}},
+		Accounts: map[string]fsm.Account{"vera": {Name: "vera", Roles: []fsm.RoleGrant{{Role: fsm.Auditor}}}},
+		Policies: map[string]fsm.Policy{"node.remove": {Needs: 1, Role: fsm.Auditor}}}}
 	r := New(&acts.Host{Node: "node1", Cluster: replica, Log: slog.New(slog.DiscardHandler), Member: func() error { return nil }},
 		Around{Seen: func(string) acts.Seen { return acts.Seen{} }, HoldsOwner: func() bool { return true }, Reconnect: func() {}})
 	force := func() error {

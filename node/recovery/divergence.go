@@ -10,7 +10,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -106,7 +105,7 @@ func (v *Split) addChanges(audit []fsm.Entry) {
 }
 
 // keysBeside returns the keys of a state that are not among some fingerprints, which are given by slot.
-func keysBeside(s *cluster.State, known map[string][]string) []LostKey {
+func keysBeside(s *fsm.State, known map[string][]string) []LostKey {
 	list := []LostKey{}
 	for _, label := range slices.Sorted(maps.Keys(s.Keys)) {
 		theirs := slices.Sorted(slices.Values(known[label]))

@@ -38,7 +38,7 @@ func New(h *acts.Host, around Around) *Recovery {
 
 // An agreement is a user's consent, given on this node.
 type agreement struct {
-	vote     cluster.Vote
+	vote     fsm.Vote
 	sentence string // to which the person agreed
 }
 
@@ -91,7 +91,7 @@ type LostKey struct {
 }
 
 // addLostKey adds a key that is on a node, and on none that stays.
-func (v *Remains) addLostKey(node string, k cluster.StolenKey, listed map[string]int) {
+func (v *Remains) addLostKey(node string, k fsm.StolenKey, listed map[string]int) {
 	i, ok := listed[k.Name()]
 	if !ok {
 		i = len(v.Lost)
@@ -136,7 +136,7 @@ func (r *Recovery) Remains(actor fsm.Actor) (Remains, error) {
 	return v, nil
 }
 
-func remains(s *cluster.State, status cluster.Status, here string, reach cluster.Reach, seen map[string]acts.Seen) Remains {
+func remains(s *fsm.State, status cluster.Status, here string, reach cluster.Reach, seen map[string]acts.Seen) Remains {
 	v := Remains{Node: here, Majority: status.Quorum, Lost: []LostKey{}, Nodes: []RemainsNode{}}
 	others := slices.DeleteFunc(slices.Sorted(maps.Keys(s.Nodes)), func(n string) bool { return n == here })
 	lost := s.HeldOnlyBy(others)
@@ -204,7 +204,7 @@ func remains(s *cluster.State, status cluster.Status, here string, reach cluster
 }
 
 // countPending adds the acts, approvals and packages that were in progress.
-func (v *Remains) countPending(s *cluster.State) {
+func (v *Remains) countPending(s *fsm.State) {
 	now := time.Now()
 	if n := len(s.Audit); n > 0 {
 		v.Changed = s.Audit[n-1].Time
@@ -231,10 +231,10 @@ func (v *Remains) countPending(s *cluster.State) {
 }
 
 // votes returns the unexpired agreements to a sentence, by account.
-func (r *Recovery) votes(sentence string) []cluster.Vote {
+func (r *Recovery) votes(sentence string) []fsm.Vote {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	var list []cluster.Vote
+	var list []fsm.Vote
 	for _, name := range slices.Sorted(maps.Keys(r.agreed)) {
 		if a := r.agreed[name]; a.sentence == sentence && time.Since(a.vote.Time) < agreementLife {
 			list = append(list, a.vote)
@@ -258,7 +258,7 @@ func (r *Recovery) Agree(actor fsm.Actor) error {
 		return acts.Refuse("only people who are logged in to this node can agree")
 	case v.Role == "":
 		return acts.Refuse("no policy requires the consent of others")
-	case !slices.ContainsFunc(account.Roles, func(g cluster.RoleGrant) bool { return g.Role == v.Role && len(g.Slots) == 0 }):
+	case !slices.ContainsFunc(account.Roles, func(g fsm.RoleGrant) bool { return g.Role == v.Role && len(g.Slots) == 0 }):
 		return acts.Refuse("only people with the role %s can agree, and %s does not have it", v.Role, actor.Name)
 	}
 
@@ -268,7 +268,7 @@ func (r *Recovery) Agree(actor fsm.Actor) error {
 		r.agreed = map[string]agreement{}
 	}
 
-	r.agreed[actor.Name] = agreement{cluster.Vote{Account: actor.Name, Since: account.Created, Node: r.h.Name(), Time: time.Now().UTC()}, v.Sentence}
+	r.agreed[actor.Name] = agreement{fsm.Vote{Account: actor.Name, Since: account.Created, Node: r.h.Name(), Time: time.Now().UTC()}, v.Sentence}
 	r.h.Log.Warn("somebody agrees that this node continues without the others", "account", actor.Name)
 	return nil
 }

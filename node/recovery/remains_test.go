@@ -19,7 +19,7 @@ func TestRemains(t *testing.T) {
 		return i
 	}
 
-	s := &cluster.State{Nodes: map[string]cluster.Node{"node1": {}, "node2": {}, "node3": {}, "node4": {}, "node5": {}},
+	s := &fsm.State{Nodes: map[string]fsm.Node{"node1": {}, "node2": {}, "node3": {}, "node4": {}, "node5": {}},
 		Keys: map[string]map[string]fsm.Inventory{"ca": {"node1": held("a"), "node2": held("a", "b"), "node3": held("b", "c")}}}
 	voters := []string{"node1", "node2", "node3", "node4", "node5"}
 	at := func(term, index uint64, answers bool) acts.Seen {
@@ -64,7 +64,7 @@ func TestRemains(t *testing.T) {
 
 // The last member of a cluster can be forced if Raft still needs the vote of a node that was removed.
 func TestRemainsOfRemovedVoter(t *testing.T) {
-	s := &cluster.State{Nodes: map[string]cluster.Node{"node2": {Name: "node2"}}}
+	s := &fsm.State{Nodes: map[string]fsm.Node{"node2": {Name: "node2"}}}
 	v := remains(s, cluster.Status{Voters: []string{"node1", "node2"}}, "node2", cluster.Reach{}, nil)
 	if v.Obstacle != "" || v.Sentence != "FORCE NODE2 TO RULE WITHOUT NODE1" {
 		t.Errorf("got %q, %q", v.Obstacle, v.Sentence)

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/text"
@@ -18,11 +17,11 @@ import (
 
 // An AbsentKey is a key that has vanished, is destroyed, or was removed from its last token, with the way to get it back.
 type AbsentKey struct {
-	Slot        string            `json:"slot"`
-	Key         coverage.KeyName  `json:"key"`
-	Why         string            `json:"why"`                   // what has happened to it, for people
-	Vanished    *cluster.Vanished `json:"vanished,omitempty"`    // set if nobody has decided that it ends
-	Destruction *fsm.Destruction  `json:"destruction,omitempty"` // set if somebody has; restoring it then needs a confirmation
+	Slot        string           `json:"slot"`
+	Key         coverage.KeyName `json:"key"`
+	Why         string           `json:"why"`                   // what has happened to it, for people
+	Vanished    *fsm.Vanished    `json:"vanished,omitempty"`    // set if nobody has decided that it ends
+	Destruction *fsm.Destruction `json:"destruction,omitempty"` // set if somebody has; restoring it then needs a confirmation
 
 	Backup    catalog.File `json:"backup,omitzero"`      // the best stored backup that has it
 	Outdated  bool         `json:"outdated,omitempty"`   // that has earlier names or certificates

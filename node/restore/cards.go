@@ -12,7 +12,6 @@ import (
 
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/card"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
@@ -89,7 +88,7 @@ func (rs *Restores) askCards(ctx context.Context, actor fsm.Actor, b backupKeys,
 // A cardAsker says how a request for cards and each answer are authorized and recorded.
 type cardAsker struct {
 	actor           fsm.Actor
-	permission      cluster.Permission
+	permission      fsm.Permission
 	object, purpose string
 }
 
@@ -123,7 +122,7 @@ func (rs *Restores) collect(ctx context.Context, by cardAsker, lock hsm.Lock, q 
 }
 
 // backupState reads the state in a backup.
-func backupState(f *backup.File, code *backup.Code) (*cluster.State, error) {
+func backupState(f *backup.File, code *backup.Code) (*fsm.State, error) {
 	p, err := f.Manifest.Part(backup.KindState)
 	if err != nil {
 		return nil, err

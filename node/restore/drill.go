@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -52,7 +51,7 @@ func (rs *Restores) Drill(ctx context.Context, actor fsm.Actor, from io.ReaderAt
 		return nil, nil, err
 	}
 
-	plan, err := rs.planDrillTokens(actor, b, sync.OnceValues(func() (*cluster.State, error) { return backupState(b.file, code) }))
+	plan, err := rs.planDrillTokens(actor, b, sync.OnceValues(func() (*fsm.State, error) { return backupState(b.file, code) }))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -129,7 +128,7 @@ func (rs *Restores) startDrill(d preparedDrill, open func(context.Context) (*hsm
 }
 
 // openState opens the other parts of the backup, which a restore needs as well, and returns the state in it.
-func (rs *Restores) openState(b backupKeys, code *backup.Code) (*cluster.State, error) {
+func (rs *Restores) openState(b backupKeys, code *backup.Code) (*fsm.State, error) {
 	text := code.Text()
 	defer clear(text)
 	c, err := unlock(b.file, text)

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
@@ -30,18 +29,18 @@ func TestGuardsEnough(t *testing.T) {
 func TestDrillInAnotherToken(t *testing.T) {
 	t.Parallel()
 	h := nodetest.Host(t)
-	state := func(id string, seat cluster.Seat) *cluster.State {
-		s := &cluster.State{Slots: map[string]cluster.Slot{"pki": {Seats: map[string]cluster.Seat{h.Name(): seat}}}}
+	state := func(id string, seat fsm.Seat) *fsm.State {
+		s := &fsm.State{Slots: map[string]fsm.Slot{"pki": {Seats: map[string]fsm.Seat{h.Name(): seat}}}}
 		s.Cluster.ID = id
 		return s
 	}
 
-	seat := cluster.Seat{Module: "hsm", Serial: "1"}
-	waiting := cluster.Seat{Module: "hsm", Serial: "1", Waits: true}
-	for name, c := range map[string]struct{ now, then *cluster.State }{
-		"another token":   {state("a", seat), state("a", cluster.Seat{Module: "hsm", Serial: "2"})},
+	seat := fsm.Seat{Module: "hsm", Serial: "1"}
+	waiting := fsm.Seat{Module: "hsm", Serial: "1", Waits: true}
+	for name, c := range map[string]struct{ now, then *fsm.State }{
+		"another token":   {state("a", seat), state("a", fsm.Seat{Module: "hsm", Serial: "2"})},
 		"another cluster": {state("a", seat), state("b", seat)},
-		"no token then":   {state("a", seat), state("a", cluster.Seat{})},
+		"no token then":   {state("a", seat), state("a", fsm.Seat{})},
 		"it waited":       {state("a", seat), state("a", waiting)},
 		"it waits":        {state("a", waiting), state("a", seat)},
 	} {
@@ -56,7 +55,7 @@ func TestDrillOfMLDSA(t *testing.T) {
 	t.Parallel()
 	h := nodetest.Host(t)
 	for slot, module := range map[string]string{"pki": "nss", "soft": "softhsm"} {
-		seat := cluster.Seat{Module: module, Serial: slot, Mode: fsm.Manual, State: fsm.Active, MinCode: 4, MaxCode: 64}
+		seat := fsm.Seat{Module: module, Serial: slot, Mode: fsm.Manual, State: fsm.Active, MinCode: 4, MaxCode: 64}
 		if module == "nss" {
 			seat.MLDSA = "ML-DSA-65"
 		}
@@ -76,7 +75,7 @@ func TestDrillOfMLDSA(t *testing.T) {
 	} {
 		p := &syncpkg.Package{Head: &syncpkg.Head{Header: syncpkg.Header{Slot: c.slot}}, Content: syncpkg.Content{Keys: []syncpkg.Key{{Type: c.typ}}}}
 		b := backupKeys{file: &backup.File{Manifest: backup.Manifest{Node: "node2"}}, packages: []*syncpkg.Package{p}, levels: map[string]int{c.slot: 0}}
-		_, err := New(h, Around{AdminModule: func() string { return c.admin }}).planDrillTokens(nodetest.Console, b, func() (*cluster.State, error) { return new(cluster.State), nil })
+		_, err := New(h, Around{AdminModule: func() string { return c.admin }}).planDrillTokens(nodetest.Console, b, func() (*fsm.State, error) { return new(fsm.State), nil })
 		if (err == nil) != (c.says == "") || !strings.Contains(fmt.Sprint(err), c.says) {
 			t.Errorf("%+v: %v", c, err)
 		}

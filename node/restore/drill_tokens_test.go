@@ -4,11 +4,11 @@ import (
 	"bytes"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // drill runs a drill of one slot of the recording, and returns what the cluster has recorded.
-func (m *machine) drill(slot string) cluster.Drill {
+func (m *machine) drill(slot string) fsm.Drill {
 	t := m.t
 	t.Helper()
 	file := bytes.NewReader(recorded().file)
@@ -17,7 +17,7 @@ func (m *machine) drill(slot string) cluster.Drill {
 		_, err = m.h.Jobs.Wait(t.Context(), job)
 	}
 
-	records := sent[*cluster.RecordDrill](m)
+	records := sent[*fsm.RecordDrill](m)
 	if err != nil || len(records) != 1 {
 		t.Fatalf("got %v and %d results", err, len(records))
 	}
@@ -28,7 +28,7 @@ func (m *machine) drill(slot string) cluster.Drill {
 func TestWhichTokenADrillUses(t *testing.T) {
 	t.Parallel()
 	needsApproval := func(m *machine) {
-		m.state.Policies = map[string]cluster.Policy{"backup.restore": {Act: "backup.restore", Needs: 1, Role: cluster.SecurityOfficer}}
+		m.state.Policies = map[string]fsm.Policy{"backup.restore": {Act: "backup.restore", Needs: 1, Role: fsm.SecurityOfficer}}
 	}
 
 	for _, c := range []struct {
@@ -41,7 +41,7 @@ func TestWhichTokenADrillUses(t *testing.T) {
 		{"the token has the key already", func(m *machine) {
 			needsApproval(m)
 			key := recordedKey("automatic")
-			m.state.Keys[autoSlot] = map[string]cluster.Inventory{"node1": {Keys: map[string]cluster.Held{key.Fingerprint: key}}}
+			m.state.Keys[autoSlot] = map[string]fsm.Inventory{"node1": {Keys: map[string]fsm.Held{key.Fingerprint: key}}}
 		}, true},
 		{"the backup is of another cluster", func(m *machine) { m.state.Cluster.ID = "another" }, false},
 		{"the slot is closed", func(m *machine) { delete(m.tokens, autoSlot) }, false},

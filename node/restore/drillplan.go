@@ -3,7 +3,6 @@ package restore
 import (
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -19,7 +18,7 @@ type slotPlan struct {
 // planDrillTokens returns the plan of each slot. It refuses keys that this node would protect less than their original token did,
 // even briefly, and key types that no HSM here is known to support: their failure would discredit a good backup.
 // then returns the state in the backup.
-func (rs *Restores) planDrillTokens(actor fsm.Actor, b backupKeys, then func() (*cluster.State, error)) (map[string]slotPlan, error) {
+func (rs *Restores) planDrillTokens(actor fsm.Actor, b backupKeys, then func() (*fsm.State, error)) (map[string]slotPlan, error) {
 	module := rs.around.AdminModule()
 	from := b.file.Manifest.Node
 	s := rs.h.State()
@@ -86,7 +85,7 @@ func (b backupKeys) types(slot string) (list []string) {
 
 // adminSupports reports whether the admin token can be expected to open keys of a type. For ML-DSA, a slot on its module must have passed
 // the self-test.
-func (rs *Restores) adminSupports(s *cluster.State, typ string) bool {
+func (rs *Restores) adminSupports(s *fsm.State, typ string) bool {
 	if typ == pubkey.Ed25519 {
 		admin, err := rs.around.Admin()
 		return err != nil || !admin.Profile().NoEdwards // a closed one is reported when it is needed
@@ -101,7 +100,7 @@ func (rs *Restores) adminSupports(s *cluster.State, typ string) bool {
 }
 
 // sameToken reports whether a node's token took part in a slot when a backup was created, and still does.
-func sameToken(slot, node string, now, then *cluster.State) bool {
+func sameToken(slot, node string, now, then *fsm.State) bool {
 	seat := now.Slots[slot].Seats[node]
 	was, had := then.Slots[slot].Seats[node]
 	return had && now.Cluster.ID == then.Cluster.ID && was.Module == seat.Module && was.Serial == seat.Serial && !was.Waits && !seat.Waits

@@ -22,6 +22,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/dev/statetest"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -34,7 +35,7 @@ const wrongCode = "ZYXW-VTSR-QPNM-KJHG-FEDC-BA98-7654-3210"
 
 var (
 	longAgo = time.Date(2025, 1, 1, 0, 0, 0, 0, time.UTC)
-	console = cluster.Actor{Kind: cluster.ByConsole, Name: "root"}
+	console = fsm.Actor{Kind: fsm.ByConsole, Name: "root"}
 )
 
 // must returns a value whose creation can fail only if the test itself is wrong.
@@ -71,10 +72,10 @@ const (
 	domainSlot = "guarded"   // in a key domain
 )
 
-func recordedKey(label string) cluster.Held {
+func recordedKey(label string) fsm.Held {
 	for _, k := range recorded().Keys {
 		if k.Label == label {
-			return cluster.Held{Fingerprint: k.Fingerprint, Label: k.Label, ID: k.ID}
+			return fsm.Held{Fingerprint: k.Fingerprint, Label: k.Label, ID: k.ID}
 		}
 	}
 	panic("the recording has no key " + label)
@@ -85,12 +86,12 @@ func recordedKey(label string) cluster.Held {
 type machine struct {
 	*Restores
 	t      *testing.T
-	state  *cluster.State
+	state  *fsm.State
 	admin  *hsm.Token
 	tokens map[string]*hsm.Token // of the open slots
 
 	mu       sync.Mutex
-	commands []cluster.Command
+	commands []fsm.Command
 	waits    string   // a slot in which restoring needs an approval
 	imports  []string // the digests of the packages that were imported
 }
@@ -104,8 +105,8 @@ func newMachine(t *testing.T, slots ...string) *machine {
 		m.admin = hsmtest.NewToken(t, module, "admin")
 		for _, label := range slots {
 			m.tokens[label] = hsmtest.NewToken(t, module, label)
-			seat := cluster.Seat{Node: "node1", Module: "softhsm", Serial: m.tokens[label].Serial, Mode: cluster.Generated, State: cluster.Active}
-			m.state.Slots[label] = cluster.Slot{Label: label, Seats: map[string]cluster.Seat{"node1": seat}}
+			seat := fsm.Seat{Node: "node1", Module: "softhsm", Serial: m.tokens[label].Serial, Mode: fsm.Generated, State: fsm.Active}
+			m.state.Slots[label] = fsm.Slot{Label: label, Seats: map[string]fsm.Seat{"node1": seat}}
 		}
 	}
 
@@ -146,7 +147,7 @@ func (m *machine) KeepFile(file []byte, _ bool) (coverage.Staged, error) {
 
 func (m *machine) Discard(coverage.Staged) error { return errors.New("no package was to be discarded") }
 
-func (m *machine) Import(_ context.Context, actor cluster.Actor, digest string) (*acts.Job, error) {
+func (m *machine) Import(_ context.Context, actor fsm.Actor, digest string) (*acts.Job, error) {
 	m.imports = append(m.imports, digest)
 	return m.h.Jobs.Start("import", digest, actor, func(context.Context, *acts.Progress) error { return nil }), nil
 }
@@ -161,13 +162,13 @@ func (m *machine) open(slots ...string) Opened {
 	return opened
 }
 
-func (m *machine) openAs(actor cluster.Actor, code []byte, slots ...string) (Opened, error) {
+func (m *machine) openAs(actor fsm.Actor, code []byte, slots ...string) (Opened, error) {
 	file := bytes.NewReader(recorded().file)
 	return m.Open(m.t.Context(), actor, file, file.Size(), code, slots...)
 }
 
 // sent returns the commands of a type that the cluster has accepted.
-func sent[C cluster.Command](m *machine) (list []C) {
+func sent[C fsm.Command](m *machine) (list []C) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, cmd := range m.commands {
@@ -184,15 +185,15 @@ type replica struct {
 	machine *machine
 }
 
-func (r replica) State() *cluster.State  { return r.machine.state }
+func (r replica) State() *fsm.State      { return r.machine.state }
 func (r replica) Status() cluster.Status { return cluster.Status{Quorum: true} }
 
-func (r replica) Apply(_ context.Context, cmd cluster.Command, _ cluster.Actor) (uint64, error) {
+func (r replica) Apply(_ context.Context, cmd fsm.Command, _ fsm.Actor) (uint64, error) {
 	m := r.machine
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if act, _ := cmd.(*cluster.BeginAct); act != nil && act.Act == "backup.restore" && act.Slot == m.waits {
-		return 0, &cluster.Error{Code: cluster.NeedsApproval, Approval: "request-1"}
+	if act, _ := cmd.(*fsm.BeginAct); act != nil && act.Act == "backup.restore" && act.Slot == m.waits {
+		return 0, &fsm.Error{Code: fsm.NeedsApproval, Approval: "request-1"}
 	}
 	m.commands = append(m.commands, cmd)
 	return 0, nil

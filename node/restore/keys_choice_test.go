@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keysync"
 )
@@ -17,7 +17,10 @@ func importable(label string) Key {
 }
 
 func TestWhichKeysAChoiceSelects(t *testing.T) {
-	present, deleted, ended, outdated := importable("present"), importable("deleted"), importable("destroyed"), importable("outdated")
+	present := importable("present")
+	deleted := importable("deleted")
+	ended := importable("destroyed")
+	outdated := importable("outdated")
 	present.Action = keysync.ActionSkip
 	deleted.Deleted = "deleted on this node"
 	ended.Destroyed = "destroyed on every node"
@@ -76,20 +79,20 @@ func TestBackupOfAnotherClusterNeedsAConfirmation(t *testing.T) {
 
 	_, err = m.Restore(t.Context(), console, Choice{ID: id, Foreign: true})
 	checkRefusal(t, err, "")
-	if !slices.ContainsFunc(sent[*cluster.BeginAct](m), func(act *cluster.BeginAct) bool { return act.Brings }) {
+	if !slices.ContainsFunc(sent[*fsm.BeginAct](m), func(act *fsm.BeginAct) bool { return act.Brings }) {
 		t.Error("the policies do not learn that the keys are from another cluster")
 	}
 }
 
 func TestWhoCanUseAnOpenBackupAndForHowLong(t *testing.T) {
-	person := func(i int) cluster.Actor {
-		return cluster.Actor{Kind: cluster.ByAccount, Name: fmt.Sprint("person", i)}
+	person := func(i int) fsm.Actor {
+		return fsm.Actor{Kind: fsm.ByAccount, Name: fmt.Sprint("person", i)}
 	}
 	var waiting waitingRestores
-	add := func(id string, by cluster.Actor) {
+	add := func(id string, by fsm.Actor) {
 		waiting.add(openBackup{actor: by, view: Opened{ID: id, Until: longAgo.Add(openBackupLife)}}, longAgo)
 	}
-	check := func(what, id string, by cluster.Actor, after time.Duration, want bool) {
+	check := func(what, id string, by fsm.Actor, after time.Duration, want bool) {
 		t.Helper()
 		if _, err := waiting.find(id, by, longAgo.Add(after)); (err == nil) != want {
 			t.Errorf("%s: got %v, want it open: %t", what, err, want)

@@ -16,7 +16,7 @@ import (
 )
 
 // obstacle returns why a cluster cannot be restored on this node, regardless of who restores it.
-func (u *Upload) obstacle(ctx context.Context, s *cluster.State) error {
+func (u *Upload) obstacle(ctx context.Context, s *fsm.State) error {
 	if err := checkClusterLost(ctx, s, u.around.PeerAddress); err != nil {
 		return err
 	}
@@ -31,13 +31,13 @@ func (u *Upload) obstacle(ctx context.Context, s *cluster.State) error {
 const probeTimeout = 5 * time.Second
 
 // checkClusterLost refuses to restore a cluster while one of its nodes answers, sealed or not: there would be two clusters.
-func checkClusterLost(ctx context.Context, s *cluster.State, here string) error {
+func checkClusterLost(ctx context.Context, s *fsm.State, here string) error {
 	asking, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	var mu sync.Mutex
 	var open, sealed []string
 
-	found := func(list *[]string, n cluster.Node) {
+	found := func(list *[]string, n fsm.Node) {
 		mu.Lock()
 		defer mu.Unlock()
 		*list = append(*list, n.Name+" ("+n.PeerAddress+")")
@@ -76,7 +76,7 @@ func checkClusterLost(ctx context.Context, s *cluster.State, here string) error 
 
 // checkPasskeyDomain refuses to restore a cluster whose approvals need passkeys, unless this node's passkey domain contains the console of
 // a lost node.
-func checkPasskeyDomain(s *cluster.State, domain string) error {
+func checkPasskeyDomain(s *fsm.State, domain string) error {
 	for _, act := range slices.Sorted(maps.Keys(s.Policies)) {
 		if !s.Policies[act].Signed {
 			continue

@@ -6,7 +6,7 @@ import (
 	"net"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/peer/sealedprobe"
 )
 
@@ -20,9 +20,10 @@ func startSealedNode(t *testing.T, clusterID string) string {
 
 func TestClusterIsNotLostWhileASealedNodeAnswers(t *testing.T) {
 	t.Parallel()
-	sealed, stranger := startSealedNode(t, "lost"), startSealedNode(t, "else")
-	withNodeAt := func(address string) *cluster.State {
-		return &cluster.State{Cluster: cluster.Info{ID: "lost"}, Nodes: map[string]cluster.Node{"node2": {Name: "node2", PeerAddress: address}}}
+	sealed := startSealedNode(t, "lost")
+	stranger := startSealedNode(t, "else")
+	withNodeAt := func(address string) *fsm.State {
+		return &fsm.State{Cluster: fsm.Info{ID: "lost"}, Nodes: map[string]fsm.Node{"node2": {Name: "node2", PeerAddress: address}}}
 	}
 
 	for _, c := range []struct{ name, address, here, want string }{

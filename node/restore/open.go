@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/rewrap"
@@ -202,9 +201,9 @@ type backupKeys struct {
 	file     *backup.File
 	lock     hsm.Lock
 	packages []*syncpkg.Package
-	levels   map[string]int                 // by slot: security level of the token that the keys were on
-	domains  map[string]fsm.Domain          // by slot
-	under    map[string]cluster.WrappingKey // by slot
+	levels   map[string]int             // by slot: security level of the token that the keys were on
+	domains  map[string]fsm.Domain      // by slot
+	under    map[string]fsm.WrappingKey // by slot
 }
 
 // readKeys verifies a backup, its origin, and each package with keys.

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/files"
 	"github.com/keyferry/keyferry/node/acts"
 )
@@ -20,7 +20,7 @@ func (u *Upload) UseOwn(path string) {
 }
 
 // Fits reports whether the node that created a backup has the same identity, tokens and codes in a later state.
-func (c *Contents) Fits(later *cluster.State) bool {
+func (c *Contents) Fits(later *fsm.State) bool {
 	node := c.Secrets.Node
 	then := c.State
 	changed := func(label string) bool {

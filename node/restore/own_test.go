@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/dev/statetest"
 	"github.com/keyferry/keyferry/node/backups"
 )
@@ -12,8 +12,8 @@ import (
 // The codes in the backup of node1 work with a later state only if that has the same identity, tokens and codes for it.
 func TestWhichLaterStatesFitTheBackupOfANode(t *testing.T) {
 	const slot = "Slot01"
-	seatOf := func(node string, change func(*cluster.Seat)) func(*cluster.State) {
-		return func(s *cluster.State) {
+	seatOf := func(node string, change func(*fsm.Seat)) func(*fsm.State) {
+		return func(s *fsm.State) {
 			seat := s.Slots[slot].Seats[node]
 			change(&seat)
 			s.Slots[slot].Seats[node] = seat
@@ -23,21 +23,21 @@ func TestWhichLaterStatesFitTheBackupOfANode(t *testing.T) {
 
 	for _, c := range []struct {
 		name   string
-		change func(*cluster.State)
+		change func(*fsm.State)
 		fits   bool
 	}{
-		{"a new account", func(s *cluster.State) { s.Accounts = map[string]cluster.Account{"ann": {}} }, true},
-		{"a new code on another node", seatOf("node2", func(s *cluster.Seat) { s.CodeSince = longAgo }), true},
-		{"a new code", seatOf("node1", func(s *cluster.Seat) { s.CodeSince = longAgo }), false},
-		{"a new shared code", seatOf("node1", func(s *cluster.Seat) { s.Generation++ }), false},
-		{"another token", seatOf("node1", func(s *cluster.Seat) { s.Serial = "another" }), false},
-		{"another mode", seatOf("node1", func(s *cluster.Seat) { s.Mode = cluster.Manual }), false},
-		{"a stored code", seatOf("node1", func(s *cluster.Seat) { s.Kept = true }), false},
-		{"a new slot", func(s *cluster.State) { s.Slots["new"] = s.Slots[slot] }, false},
-		{"a removed slot", func(s *cluster.State) { delete(s.Slots, slot) }, false},
-		{"a new identity", func(s *cluster.State) { s.Nodes["node1"] = cluster.Node{Key: "new"} }, false},
-		{"a new owner", func(s *cluster.State) { s.Cluster.Owner = []byte("new") }, false},
-		{"a new recovery code", func(s *cluster.State) { s.Backup.Code.Public = []byte("new") }, false},
+		{"a new account", func(s *fsm.State) { s.Accounts = map[string]fsm.Account{"ann": {}} }, true},
+		{"a new code on another node", seatOf("node2", func(s *fsm.Seat) { s.CodeSince = longAgo }), true},
+		{"a new code", seatOf("node1", func(s *fsm.Seat) { s.CodeSince = longAgo }), false},
+		{"a new shared code", seatOf("node1", func(s *fsm.Seat) { s.Generation++ }), false},
+		{"another token", seatOf("node1", func(s *fsm.Seat) { s.Serial = "another" }), false},
+		{"another mode", seatOf("node1", func(s *fsm.Seat) { s.Mode = fsm.Manual }), false},
+		{"a stored code", seatOf("node1", func(s *fsm.Seat) { s.Kept = true }), false},
+		{"a new slot", func(s *fsm.State) { s.Slots["new"] = s.Slots[slot] }, false},
+		{"a removed slot", func(s *fsm.State) { delete(s.Slots, slot) }, false},
+		{"a new identity", func(s *fsm.State) { s.Nodes["node1"] = fsm.Node{Key: "new"} }, false},
+		{"a new owner", func(s *fsm.State) { s.Cluster.Owner = []byte("new") }, false},
+		{"a new recovery code", func(s *fsm.State) { s.Backup.Code.Public = []byte("new") }, false},
 	} {
 		later := statetest.New(2, 1, 0, longAgo)
 		c.change(later)
@@ -51,7 +51,7 @@ func TestNodeReadsNoCodesOfAnotherNode(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
 	m.h.Node = "node2"
-	m.state.Nodes["node2"] = cluster.Node{Name: "node2"}
+	m.state.Nodes["node2"] = fsm.Node{Name: "node2"}
 	file := bytes.NewReader(recorded().file)
 
 	err := m.RestoreCode(t.Context(), console, file, file.Size(), []byte(recorded().Recovery), autoSlot)

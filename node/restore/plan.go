@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/keysync"
@@ -17,7 +16,7 @@ import (
 // keys that the cluster no longer had, whose names other keys need. These are restored only if they are selected.
 
 // followPlan marks the keys of a slot that the restore plan does not take from this backup. then returns the state in the backup.
-func followPlan(s *cluster.State, m backup.Manifest, then func() (*cluster.State, error), slot Slot) error {
+func followPlan(s *fsm.State, m backup.Manifest, then func() (*fsm.State, error), slot Slot) error {
 	if !s.Unfinished() || m.Cluster.ID != s.Cluster.ID || m.Created.After(s.Backup.After.Made) {
 		return nil
 	}
@@ -57,7 +56,7 @@ func followPlan(s *cluster.State, m backup.Manifest, then func() (*cluster.State
 }
 
 // whereLatest completes a sentence with the backup that has the current names and certificates of a key, if that is known.
-func whereLatest(k cluster.LostKey) string {
+func whereLatest(k fsm.LostKey) string {
 	_, file, _ := strings.Cut(k.Stored, "/")
 	switch {
 	case k.Uploaded && !k.Latest.Outdated:
@@ -71,7 +70,7 @@ func whereLatest(k cluster.LostKey) string {
 }
 
 // laterState returns a warning if a backup of the lost cluster has accounts or settings that the restored one lacks, or "".
-func laterState(s *cluster.State, m backup.Manifest) string {
+func laterState(s *fsm.State, m backup.Manifest) string {
 	after := s.Backup.After
 	if !s.Unfinished() || m.Cluster.ID != s.Cluster.ID || m.Cluster.Generation == s.Cluster.Generation || !m.Created.After(after.Made) {
 		return ""

@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/checklist"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/dev/statetest"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keysync"
@@ -20,25 +20,26 @@ func TestKeysOfAnOlderBackupAfterTheRestoreOfACluster(t *testing.T) {
 	namesake := former
 	namesake.ID = awaited.ID
 
-	restored := func(change func(*cluster.State)) *cluster.State {
+	restored := func(change func(*fsm.State)) *fsm.State {
 		found := checklist.Locate(lost, "node1", nil)[0]
-		keys := map[string]cluster.LostKey{awaited.Fingerprint: {Label: found.Label, Latest: found.Latest}}
-		s := &cluster.State{Cluster: lost.Cluster}
-		s.Backup.After = &cluster.Restored{Made: longAgo.AddDate(0, 0, 1), Nodes: []string{"node1"},
-			Slots: map[string]cluster.LostSlot{slot: {Label: slot, Keys: keys}}}
+		keys := map[string]fsm.LostKey{awaited.Fingerprint: {Label: found.Label, Latest: found.Latest}}
+		s := &fsm.State{Cluster: lost.Cluster}
+		s.Backup.After = &fsm.Restored{Made: longAgo.AddDate(0, 0, 1), Nodes: []string{"node1"},
+			Slots: map[string]fsm.LostSlot{slot: {Label: slot, Keys: keys}}}
 		if change != nil {
 			change(s)
 		}
 		return s
 	}
-	vanished := func(s *cluster.State) {
-		s.Vanished = map[string]cluster.Vanished{cluster.Destruction{Slot: slot, Key: former}.Name(): {Slot: slot, Key: former}}
+
+	vanished := func(s *fsm.State) {
+		s.Vanished = map[string]fsm.Vanished{fsm.Destruction{Slot: slot, Key: former}.Name(): {Slot: slot, Key: former}}
 	}
 
 	for _, c := range []struct {
 		name    string
-		state   *cluster.State
-		key     cluster.Held // in the backup
+		state   *fsm.State
+		key     fsm.Held // in the backup
 		skipped string
 	}{
 		{"the cluster had it like that", restored(nil), awaited, ""},
@@ -46,12 +47,12 @@ func TestKeysOfAnOlderBackupAfterTheRestoreOfACluster(t *testing.T) {
 		{"the cluster no longer had it", restored(nil), former, "the cluster no longer had it"},
 		{"it had vanished", restored(vanished), former, ""},
 		{"it had vanished, and its ID is taken", restored(vanished), namesake, "another key has its ID"},
-		{"the restore is finished", restored(func(s *cluster.State) { s.Backup.After.Finished = longAgo }), former, ""},
-		{"the backup is of another cluster", restored(func(s *cluster.State) { s.Cluster.ID = "another" }), former, ""},
+		{"the restore is finished", restored(func(s *fsm.State) { s.Backup.After.Finished = longAgo }), former, ""},
+		{"the backup is of another cluster", restored(func(s *fsm.State) { s.Cluster.ID = "another" }), former, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			older := backup.Manifest{ID: "older", Node: "node1", Created: longAgo, Cluster: backup.Cluster{ID: lost.Cluster.ID}}
-			then := func() (*cluster.State, error) { return statetest.WithKey(lost, slot, "node1", c.key), nil }
+			then := func() (*fsm.State, error) { return statetest.WithKey(lost, slot, "node1", c.key), nil }
 			name := coverage.KeyName{Fingerprint: c.key.Fingerprint, Class: c.key.Class, Label: c.key.Label, ID: c.key.ID}
 			keys := []Key{{Key: name, Action: keysync.ActionImport}}
 

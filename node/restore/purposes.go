@@ -5,7 +5,6 @@ import (
 	"sync"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/keyforms"
 	"github.com/keyferry/keyferry/node/keysync"
@@ -15,14 +14,14 @@ import (
 // purposes finds the purposes of the keys in a backup. No attribute stores them, and the cluster forgets them with the last token
 // that had the key, but the state in the backup has them.
 type purposes struct {
-	now  *cluster.State
-	then func() (*cluster.State, error) // read only where it is needed
+	now  *fsm.State
+	then func() (*fsm.State, error) // read only where it is needed
 }
 
-func newPurposes(now *cluster.State, from *backup.File, code *backup.Code) purposes {
-	return purposes{now, sync.OnceValues(func() (*cluster.State, error) {
+func newPurposes(now *fsm.State, from *backup.File, code *backup.Code) purposes {
+	return purposes{now, sync.OnceValues(func() (*fsm.State, error) {
 		if !slices.ContainsFunc(from.Manifest.Parts, func(p backup.Part) bool { return p.Kind == backup.KindState }) {
-			return new(cluster.State), nil // the format allows a backup of keys alone
+			return new(fsm.State), nil // the format allows a backup of keys alone
 		}
 		return readState(from, code)
 	})}

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
@@ -43,9 +42,9 @@ type Around struct {
 	Dir     string          // of the node's data
 	Modules func() []string // the PKCS#11 modules that respond
 
-	Learn func(backup.Manifest, *cluster.State, map[string][]string) // receives the keys that a drill found in a backup; may be nil
+	Learn func(backup.Manifest, *fsm.State, map[string][]string) // receives the keys that a drill found in a backup; may be nil
 
-	TakeCode func(ctx context.Context, actor fsm.Actor, backup string, from slots.Secret, then *cluster.State) error
+	TakeCode func(ctx context.Context, actor fsm.Actor, backup string, from slots.Secret, then *fsm.State) error
 }
 
 // Slots are the slots of this node.

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
@@ -63,8 +62,8 @@ type ClusterView struct {
 	Obstacle string    `json:"obstacle,omitempty"` // why it cannot be restored here
 	Approval *Approval `json:"approval,omitempty"` // the approval that the policy on accounts requires
 
-	Restorers cluster.Restorers `json:"restorers,omitzero"`        // who has to take part, under all policies
-	Clients   []string          `json:"signing_clients,omitempty"` // they come back suspended
+	Restorers fsm.Restorers `json:"restorers,omitzero"`        // who has to take part, under all policies
+	Clients   []string      `json:"signing_clients,omitempty"` // they come back suspended
 }
 
 // Account is a person in a backup.
@@ -252,7 +251,7 @@ func (u *Upload) Current() (ClusterView, bool) {
 // Contents holds the parts of a backup that the recovery code has verified.
 type Contents struct {
 	From    *backup.File
-	State   *cluster.State
+	State   *fsm.State
 	Secrets backups.Secrets // of the node that created Own
 	Own     *backup.File    // From, unless UseOwn has named another; its parts cannot be read
 	Code    *backup.Code
@@ -296,7 +295,7 @@ func unlock(from *backup.File, typed []byte) (*Contents, error) {
 }
 
 // readState reads the state of the cluster in a backup.
-func readState(from *backup.File, code *backup.Code) (s *cluster.State, err error) {
+func readState(from *backup.File, code *backup.Code) (s *fsm.State, err error) {
 	err = readPart(from, backup.KindState, code, func(r io.Reader) error {
 		z, err := gzip.NewReader(r)
 		if err != nil {
@@ -388,7 +387,7 @@ func (u *Upload) Preview(ctx context.Context, code []byte) (ClusterView, error) 
 }
 
 // checkRestorers checks the restorers' passwords against the backup, and that they can finish the restore.
-func checkRestorers(ctx context.Context, s *cluster.State, restorers []Credentials) ([]string, error) {
+func checkRestorers(ctx context.Context, s *fsm.State, restorers []Credentials) ([]string, error) {
 	open := []string{}
 	for _, p := range restorers {
 		a, known := s.Accounts[p.Name]

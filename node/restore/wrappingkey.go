@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/syncpkg"
@@ -19,7 +19,7 @@ import (
 func underWrappingKey(p *syncpkg.Package) bool { return p.Content.Scheme == syncpkg.SchemeOwner }
 
 // wrappingKeysIn returns the wrapping keys that the keys of a backup need, by slot.
-func wrappingKeysIn(file *backup.File, code *backup.Code, packages []*syncpkg.Package) (map[string]cluster.WrappingKey, error) {
+func wrappingKeysIn(file *backup.File, code *backup.Code, packages []*syncpkg.Package) (map[string]fsm.WrappingKey, error) {
 	if !slices.ContainsFunc(packages, underWrappingKey) {
 		return nil, nil
 	}
@@ -29,7 +29,7 @@ func wrappingKeysIn(file *backup.File, code *backup.Code, packages []*syncpkg.Pa
 		return nil, err
 	}
 
-	keys := map[string]cluster.WrappingKey{}
+	keys := map[string]fsm.WrappingKey{}
 	for _, p := range packages {
 		slot := p.Head.Header.Slot
 		if underWrappingKey(p) {
@@ -43,12 +43,12 @@ func wrappingKeysIn(file *backup.File, code *backup.Code, packages []*syncpkg.Pa
 }
 
 // checkWrappingKey refuses a token that does not open the test key in a backup.
-func (rs *Restores) checkWrappingKey(ctx context.Context, slot string, k cluster.WrappingKey) error {
+func (rs *Restores) checkWrappingKey(ctx context.Context, slot string, k fsm.WrappingKey) error {
 	token, err := rs.around.Slots.Token(slot)
 	if err == nil {
 		_, err = token.TestWrappingKey(ctx, coverage.TestKey(k))
 	}
-	named := func(known cluster.WrappingKey) bool { return known.Name == k.Name }
+	named := func(known fsm.WrappingKey) bool { return known.Name == k.Name }
 	if err == nil && !slices.ContainsFunc(rs.h.State().Slots[slot].WrappingKeys, named) { // its holders must be listed with the keys
 		err = errors.New(`choose it for the slot first ("keyferry slots wrapping-key")`)
 	}

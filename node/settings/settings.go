@@ -12,7 +12,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
@@ -57,16 +56,16 @@ func (s *Settings) Notice() string { return s.h.State().Settings.Notice }
 type setting struct {
 	key   string
 	unit  time.Duration                 // of the number; 0: a text
-	field func(*cluster.Settings) *int  // of a number
+	field func(*fsm.Settings) *int      // of a number
 	now   func(*Settings) time.Duration // the effective value
 	where string                        // the source of the default
 }
 
 // settings lists all settings in display order. Those of one node, such as its addresses, are in its configuration.
 var settings = []setting{
-	{key: "clock_limit", unit: time.Second, field: func(s *cluster.Settings) *int { return &s.ClockLimit }, now: (*Settings).ClockLimit, where: "configuration"},
-	{key: "session_idle", unit: time.Minute, field: func(s *cluster.Settings) *int { return &s.SessionIdle }, now: (*Settings).SessionIdle, where: "default"},
-	{key: "package_life", unit: time.Hour, field: func(s *cluster.Settings) *int { return &s.PackageLife }, now: (*Settings).PackageLife, where: "default"},
+	{key: "clock_limit", unit: time.Second, field: func(s *fsm.Settings) *int { return &s.ClockLimit }, now: (*Settings).ClockLimit, where: "configuration"},
+	{key: "session_idle", unit: time.Minute, field: func(s *fsm.Settings) *int { return &s.SessionIdle }, now: (*Settings).SessionIdle, where: "default"},
+	{key: "package_life", unit: time.Hour, field: func(s *fsm.Settings) *int { return &s.PackageLife }, now: (*Settings).PackageLife, where: "default"},
 	{key: keyNotice},
 }
 
@@ -84,7 +83,7 @@ func Keys() []string {
 }
 
 // Put parses one setting into s: a number in its unit, or a duration such as 30s or 2h. An empty text unsets it. The error is for users.
-func Put(s *cluster.Settings, key, text string) error {
+func Put(s *fsm.Settings, key, text string) error {
 	i := slices.IndexFunc(settings, func(d setting) bool { return d.key == key })
 	if i < 0 {
 		return acts.Refuse("there is no setting %q; use one of %s", acts.Clipped(key), strings.Join(Keys(), ", "))
@@ -212,7 +211,7 @@ func (s *Settings) Release(ctx context.Context, actor fsm.Actor, lease string) e
 var errNoLease = acts.Refuse("the lease is missing: create one first, and send its id")
 
 // Save sets all settings, under a lease, in place of the version that the actor saw, and ends the lease.
-func (s *Settings) Save(ctx context.Context, actor fsm.Actor, lease string, version uint64, to cluster.Settings) error {
+func (s *Settings) Save(ctx context.Context, actor fsm.Actor, lease string, version uint64, to fsm.Settings) error {
 	if lease == "" {
 		return errNoLease
 	}
@@ -222,7 +221,7 @@ func (s *Settings) Save(ctx context.Context, actor fsm.Actor, lease string, vers
 }
 
 // With returns the current settings with values applied.
-func (s *Settings) With(values map[string]string) (cluster.Settings, error) {
+func (s *Settings) With(values map[string]string) (fsm.Settings, error) {
 	to := s.h.State().Settings
 	for _, key := range slices.Sorted(maps.Keys(values)) {
 		if err := Put(&to, key, values[key]); err != nil {

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/pubkey"
 )
@@ -21,7 +21,7 @@ type knownMechanisms struct {
 }
 
 // abilities returns what the token of a slot can do, or nil if it does not say so in time.
-func (s *Signing) abilities(ctx context.Context, state *cluster.State, slot string) *p11client.Abilities {
+func (s *Signing) abilities(ctx context.Context, state *fsm.State, slot string) *p11client.Abilities {
 	token, err := s.slots.Token(slot)
 	if err != nil {
 		return nil

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/node/acts"
@@ -33,20 +32,20 @@ func tokenHash(token string) string { return acts.DigestHex([]byte(token)) }
 
 // admit authenticates an HTTPS client and applies its rate limit; authorization comes later. It never returns a PKCS#11 client,
 // which would bypass its PIN here.
-func (s *Signing) admit(c Credential) (cluster.SigningClient, error) {
+func (s *Signing) admit(c Credential) (fsm.SigningClient, error) {
 	if err := s.h.Member(); err != nil {
-		return cluster.SigningClient{}, fail(503, "not_member", "%s", err)
+		return fsm.SigningClient{}, fail(503, "not_member", "%s", err)
 	}
 
 	hash := c.hash()
 	now := s.h.Now()
 	if hash == "" {
-		return cluster.SigningClient{}, fail(401, "no_credential", "send a client secret (Authorization: Bearer …), or use a registered client certificate")
+		return fsm.SigningClient{}, fail(401, "no_credential", "send a client secret (Authorization: Bearer …), or use a registered client certificate")
 	}
 
 	k := s.registry.of(s.h.State(), now).https[hash]
 	if k == nil {
-		return cluster.SigningClient{}, fail(401, "unknown_client", "no client has this client secret or certificate: it is wrong, or was revoked")
+		return fsm.SigningClient{}, fail(401, "unknown_client", "no client has this client secret or certificate: it is wrong, or was revoked")
 	}
 
 	err := s.checkActive(k, now)
@@ -170,7 +169,7 @@ func (s *Signing) login(_ context.Context, c p11client.Caller, _ p11client.None)
 }
 
 // Identify authenticates a PKCS#11 client for operations that need no PIN. They do not count against its requests per minute.
-func (s *Signing) Identify(c p11client.Caller) (cluster.SigningClient, error) {
+func (s *Signing) Identify(c p11client.Caller) (fsm.SigningClient, error) {
 	now := s.h.Now()
 	k, err := s.authenticate(c, now)
 	if err == nil {
@@ -180,7 +179,7 @@ func (s *Signing) Identify(c p11client.Caller) (cluster.SigningClient, error) {
 }
 
 // Admit returns the PKCS#11 client of a request, if the caller has its PIN and the client has a right.
-func (s *Signing) Admit(c p11client.Caller, right p11client.Right) (cluster.SigningClient, error) {
+func (s *Signing) Admit(c p11client.Caller, right p11client.Right) (fsm.SigningClient, error) {
 	now := s.h.Now()
 	k, err := s.authenticateWithPIN(c, now)
 	if err == nil {
@@ -193,7 +192,7 @@ func (s *Signing) Admit(c p11client.Caller, right p11client.Right) (cluster.Sign
 }
 
 // requireRight refuses a client that lacks a right.
-func requireRight(c cluster.SigningClient, right string) error {
+func requireRight(c fsm.SigningClient, right string) error {
 	if c.May(right) {
 		return nil
 	}

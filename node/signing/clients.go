@@ -11,7 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/people"
@@ -49,7 +48,7 @@ const defaultDays = 365
 
 // Added is a program that was registered.
 type Added struct {
-	cluster.SigningClient
+	fsm.SigningClient
 	Token string `json:"access_token,omitempty"` // its client secret, unless it has a certificate; shown only once
 
 	EnrollmentCode string `json:"enrollment_code,omitempty"` // with which the machine of a PKCS#11 client enrolls; shown only once
@@ -67,7 +66,7 @@ func (s *Signing) Add(ctx context.Context, actor fsm.Actor, n NewClient) (Added,
 	}
 
 	n.PKCS11 = n.PKCS11 || n.Replicas
-	c := cluster.SigningClient{Name: n.Name, Slot: n.Slot, Keys: n.Keys, Uses: n.Uses, Until: until, PKCS11: n.PKCS11, Rights: normalizeRights(n.Rights),
+	c := fsm.SigningClient{Name: n.Name, Slot: n.Slot, Keys: n.Keys, Uses: n.Uses, Until: until, PKCS11: n.PKCS11, Rights: normalizeRights(n.Rights),
 		PerMinute: cmp.Or(n.PerMinute, DefaultPerMinute), NewKeys: n.NewKeys, Replicas: n.Replicas}
 	if len(c.Uses) == 0 && n.UsesOfKeys {
 		if c.Uses, err = s.purposes(c.Slot, c.Keys); err != nil {
@@ -105,7 +104,7 @@ func (s *Signing) Add(ctx context.Context, actor fsm.Actor, n NewClient) (Added,
 }
 
 // current returns a client as it is after a command, or c if that was not carried out.
-func (s *Signing) current(c cluster.SigningClient, result error) cluster.SigningClient {
+func (s *Signing) current(c fsm.SigningClient, result error) fsm.SigningClient {
 	if now, err := s.Client(c.Name); err == nil && result == nil {
 		return now
 	}
@@ -113,7 +112,7 @@ func (s *Signing) current(c cluster.SigningClient, result error) cluster.Signing
 }
 
 // certify gives an HTTPS client the certificate in a file.
-func (s *Signing) certify(c *cluster.SigningClient, file []byte) error {
+func (s *Signing) certify(c *fsm.SigningClient, file []byte) error {
 	cert, err := people.ReadCertificate(file)
 	if err != nil {
 		return err
@@ -282,7 +281,7 @@ func attributeError(err error) error {
 const maxDays = 5 * 365
 
 // redact removes the fields that only the node needs.
-func redact(c cluster.SigningClient) cluster.SigningClient {
+func redact(c fsm.SigningClient) fsm.SigningClient {
 	c.Token, c.Issuer, c.Code.Hash, c.Machine.PIN = "", nil, "", ""
 	return c
 }
@@ -306,7 +305,7 @@ func (s *Signing) Resume(ctx context.Context, actor fsm.Actor, name string) erro
 }
 
 // Client returns the program with a name.
-func (s *Signing) Client(name string) (cluster.SigningClient, error) {
+func (s *Signing) Client(name string) (fsm.SigningClient, error) {
 	c, ok := s.h.State().SigningClients[name]
 	if !ok {
 		return c, &fsm.Error{Code: fsm.NotFound, Message: fmt.Sprintf("there is no client %q: it may have been revoked already", acts.Clipped(name))}
@@ -315,9 +314,9 @@ func (s *Signing) Client(name string) (cluster.SigningClient, error) {
 }
 
 // Clients lists the programs, by name.
-func (s *Signing) Clients() []cluster.SigningClient {
+func (s *Signing) Clients() []fsm.SigningClient {
 	clients := s.h.State().SigningClients
-	all := make([]cluster.SigningClient, 0, len(clients))
+	all := make([]fsm.SigningClient, 0, len(clients))
 	for _, name := range slices.Sorted(maps.Keys(clients)) {
 		all = append(all, redact(clients[name]))
 	}

@@ -9,7 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
@@ -39,7 +38,7 @@ type tally struct {
 	total    int // since the daemon started
 	reported time.Time
 	since    time.Time // of the first signature that is not reported
-	keys     map[string]cluster.SignedKey
+	keys     map[string]fsm.SignedKey
 }
 
 // Refused identifies a counter of refusals. Client is empty if the caller is unknown.
@@ -60,9 +59,9 @@ func (c *counts) used(what tallyKey, key fsm.Held, now time.Time) {
 	t.total++
 	if t.keys == nil {
 		t.since = now
-		t.keys = map[string]cluster.SignedKey{}
+		t.keys = map[string]fsm.SignedKey{}
 	}
-	t.keys[key.Fingerprint] = cluster.SignedKey{Key: key.Fingerprint, Label: acts.Clip(cmp.Or(key.Label, "without a label"), 200),
+	t.keys[key.Fingerprint] = fsm.SignedKey{Key: key.Fingerprint, Label: acts.Clip(cmp.Or(key.Label, "without a label"), 200),
 		Count: t.keys[key.Fingerprint].Count + 1}
 }
 
@@ -105,12 +104,12 @@ func (c *counts) due(now time.Time, all bool) (reports []*fsm.ReportSigned) {
 }
 
 // summary lists the keys that have signed most, and the others together.
-func summary(keys map[string]cluster.SignedKey) []cluster.SignedKey {
-	list := slices.SortedFunc(maps.Values(keys), func(a, b cluster.SignedKey) int { return cmp.Or(b.Count-a.Count, cmp.Compare(a.Key, b.Key)) })
+func summary(keys map[string]fsm.SignedKey) []fsm.SignedKey {
+	list := slices.SortedFunc(maps.Values(keys), func(a, b fsm.SignedKey) int { return cmp.Or(b.Count-a.Count, cmp.Compare(a.Key, b.Key)) })
 	if len(list) <= fsm.MaxSignedKeys {
 		return list
 	}
-	var rest cluster.SignedKey
+	var rest fsm.SignedKey
 	for _, k := range list[fsm.MaxSignedKeys-1:] {
 		rest.Count += k.Count
 	}
@@ -123,7 +122,7 @@ func (c *counts) requeue(r *fsm.ReportSigned) {
 	defer c.mu.Unlock()
 	t := c.clients[tallyKey{r.Client, r.Decrypted, r.Operation}]
 	if t.keys == nil {
-		t.keys = map[string]cluster.SignedKey{}
+		t.keys = map[string]fsm.SignedKey{}
 	}
 	for _, k := range r.Keys {
 		k.Count += t.keys[k.Key].Count

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/p11client"
@@ -44,7 +43,7 @@ func derivesOn(name string) bool {
 const curvesToDerive = "clients derive only on curves of 256 or 384 bits, so create a key on P-256 or P-384"
 
 // deriveWarning says why a client that is meant to derive with a key cannot, if that is so.
-func deriveWarning(s *cluster.State, c cluster.SigningClient, h fsm.Held, name string) string {
+func deriveWarning(s *fsm.State, c fsm.SigningClient, h fsm.Held, name string) string {
 	derives := coverage.Derives(s, c.Slot, h.Fingerprint)
 	may := c.May(fsm.RightDerive)
 	otherUse := h.Class == fsm.SecretKey || c.May(fsm.RightSign) || (c.May(fsm.RightDecrypt) && strings.HasPrefix(h.Type, pubkey.RSA))
@@ -130,7 +129,7 @@ func (s *Signing) unwrapForAgent(ctx context.Context, caller p11client.Caller, r
 }
 
 // useWrapping calls f with a wrapping key.
-func (s *Signing) useWrapping(ctx context.Context, c cluster.SigningClient, fingerprint string, scheme p11client.Scheme, use hsm.Usage, tally tallyKey,
+func (s *Signing) useWrapping(ctx context.Context, c fsm.SigningClient, fingerprint string, scheme p11client.Scheme, use hsm.Usage, tally tallyKey,
 	f func(context.Context, *hsm.Token, hsm.Key) ([]byte, error)) (p11client.Data, error) {
 	if scheme != p11client.AESKW && scheme != p11client.AESKWP {
 		return s.refuse(c, invalid("keys are wrapped by RFC 3394 or RFC 5649, not with %.20q", scheme))
@@ -158,7 +157,7 @@ func (s *Signing) useWrapping(ctx context.Context, c cluster.SigningClient, fing
 const createWrapping = "create a key of the type aes-256-wrap"
 
 // useForData authorizes a key, calls f with its objects if the token has passed the test of the mechanism, and counts the result.
-func (s *Signing) useForData(ctx context.Context, c cluster.SigningClient, fingerprint string, m hsm.Mechanism, tally tallyKey,
+func (s *Signing) useForData(ctx context.Context, c fsm.SigningClient, fingerprint string, m hsm.Mechanism, tally tallyKey,
 	f func(*hsm.Token, []*key) ([]byte, error)) (result p11client.Data, err error) {
 	t, err := s.byFingerprint(c, fingerprint)
 	if err != nil {

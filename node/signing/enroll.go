@@ -12,7 +12,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/node/acts"
@@ -58,7 +57,7 @@ func (s *Signing) withCode(secret []byte, now time.Time) *clientEntry {
 }
 
 func (s *Signing) enroll(ctx context.Context, c p11client.Caller, r p11client.Enroll) (p11client.Welcome, error) {
-	return s.enrollIf(ctx, c, r, func(k cluster.SigningClient) error {
+	return s.enrollIf(ctx, c, r, func(k fsm.SigningClient) error {
 		if k.Replicas {
 			return invalid(`the client %s is for replicas: use the code with "keyferry-client credential create" or "keyferry-client credential replace"`, k.Name)
 		}
@@ -67,7 +66,7 @@ func (s *Signing) enroll(ctx context.Context, c p11client.Caller, r p11client.En
 }
 
 // enrollIf enrolls the client of a code, unless fits refuses that client. The code then stays unused.
-func (s *Signing) enrollIf(ctx context.Context, c p11client.Caller, r p11client.Enroll, fits func(cluster.SigningClient) error) (p11client.Welcome, error) {
+func (s *Signing) enrollIf(ctx context.Context, c p11client.Caller, r p11client.Enroll, fits func(fsm.SigningClient) error) (p11client.Welcome, error) {
 	if err := s.useCode(ctx, c, r, fits); err != nil {
 		return p11client.Welcome{}, s.refusal("", err)
 	}
@@ -75,7 +74,7 @@ func (s *Signing) enrollIf(ctx context.Context, c p11client.Caller, r p11client.
 }
 
 // useCode proposes only what can succeed, so that guesses cannot flood the audit log.
-func (s *Signing) useCode(ctx context.Context, c p11client.Caller, r p11client.Enroll, fits func(cluster.SigningClient) error) error {
+func (s *Signing) useCode(ctx context.Context, c p11client.Caller, r p11client.Enroll, fits func(fsm.SigningClient) error) error {
 	if err := s.h.Member(); err != nil {
 		return fail(503, "not_member", "%s", err)
 	}
@@ -148,7 +147,7 @@ func codeProblem(k *clientEntry, now time.Time) error {
 }
 
 // checkCertificate accepts a current, self-signed certificate that no other client has.
-func (s *Signing) checkCertificate(der []byte, client string, now time.Time) (none cluster.MachineCertificate, err error) {
+func (s *Signing) checkCertificate(der []byte, client string, now time.Time) (none fsm.MachineCertificate, err error) {
 	cert, err := x509.ParseCertificate(der)
 	if err != nil {
 		return none, invalid("the certificate cannot be read")
@@ -168,7 +167,7 @@ func (s *Signing) checkCertificate(der []byte, client string, now time.Time) (no
 			formatMinute(cert.NotBefore), formatMinute(cert.NotAfter), formatMinute(now), s.h.Name())
 	}
 
-	return cluster.MachineCertificate{Hash: hash, Until: cert.NotAfter.UTC()}, nil
+	return fsm.MachineCertificate{Hash: hash, Until: cert.NotAfter.UTC()}, nil
 }
 
 // register proposes an enrollment or a renewal. Both can be repeated, so an uncertain result needs no code of its own.
@@ -199,7 +198,7 @@ func (s *Signing) renew(ctx context.Context, c p11client.Caller, r p11client.Ren
 }
 
 // renewTo registers the next certificate. code is the hash of the enrollment code that a client for replicas needs.
-func (s *Signing) renewTo(ctx context.Context, client cluster.SigningClient, from, to []byte, code string) error {
+func (s *Signing) renewTo(ctx context.Context, client fsm.SigningClient, from, to []byte, code string) error {
 	now := s.h.Now()
 	if next := client.Machine.NextRenewal(); now.Before(next) {
 		e := fail(429, "throttled", "the client %s has renewed its certificate too often: it can do so again on %s", client.Name, formatMinute(next))

@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/internal/p11client/p11clienttest"
@@ -84,7 +83,7 @@ func TestPKCS11Clients(t *testing.T) {
 	d := &desk{site: newSite(t)}
 	d.Handle(&d.mux)
 	client := func(t *testing.T, name string, perMinute int) *p11clienttest.Client {
-		return p11clienttest.Enroll(t, d.h.Cluster, &d.mux, cluster.SigningClient{Name: name, Slot: "code", PerMinute: perMinute})
+		return p11clienttest.Enroll(t, d.h.Cluster, &d.mux, fsm.SigningClient{Name: name, Slot: "code", PerMinute: perMinute})
 	}
 	signs := func(c *p11clienttest.Client) error { _, err := d.Admit(c.Caller(), p11client.RightSign); return err }
 	hello := func(t *testing.T, c *p11clienttest.Client) (p11client.Welcome, error) {

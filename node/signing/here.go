@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/p11client"
@@ -16,7 +15,7 @@ import (
 
 // These functions use this node's token, for the HTTPS API and for PKCS#11 clients. The error is tryElsewhereError where another node may succeed.
 
-func (s *Signing) signHere(ctx context.Context, c cluster.SigningClient, t target, r p11client.Sign) (signature []byte, err error) {
+func (s *Signing) signHere(ctx context.Context, c fsm.SigningClient, t target, r p11client.Sign) (signature []byte, err error) {
 	began := time.Now()
 	err = s.use(ctx, c, t, func(token *hsm.Token, objects []*key) error {
 		k, err := firstThat(objects, func(k *key) error { return k.checkSign(r) })
@@ -45,7 +44,7 @@ func (s *Signing) signHere(ctx context.Context, c cluster.SigningClient, t targe
 	return signature, nil
 }
 
-func (s *Signing) decryptHere(ctx context.Context, c cluster.SigningClient, t target, r p11client.Decrypt) (plain []byte, err error) {
+func (s *Signing) decryptHere(ctx context.Context, c fsm.SigningClient, t target, r p11client.Decrypt) (plain []byte, err error) {
 	began := time.Now()
 	err = s.use(ctx, c, t, func(token *hsm.Token, objects []*key) error {
 		k, err := firstThat(objects, func(k *key) error { return k.checkDecrypt(r) })
@@ -79,7 +78,7 @@ func (s *Signing) mayBeMaster(slot string, token *hsm.Token) bool {
 }
 
 // hidesPlaintexts reports whether data may be encrypted for this key that the client must not decrypt.
-func (s *Signing) hidesPlaintexts(c cluster.SigningClient, token *hsm.Token, objects []*key) bool {
+func (s *Signing) hidesPlaintexts(c fsm.SigningClient, token *hsm.Token, objects []*key) bool {
 	has := func(u hsm.Usage) bool {
 		return slices.ContainsFunc(objects, func(k *key) bool { return k.Usage&u != 0 })
 	}
@@ -89,7 +88,7 @@ func (s *Signing) hidesPlaintexts(c cluster.SigningClient, token *hsm.Token, obj
 	return has(hsm.UseUnwrap)
 }
 
-func (s *Signing) publicHere(ctx context.Context, c cluster.SigningClient, held fsm.Held) (p PublicKey, err error) {
+func (s *Signing) publicHere(ctx context.Context, c fsm.SigningClient, held fsm.Held) (p PublicKey, err error) {
 	err = s.use(ctx, c, target{Held: held}, func(token *hsm.Token, objects []*key) error {
 		k, err := firstThat(objects, func(k *key) error { return k.checkUsable(hsm.UseSign) })
 		if err != nil {
@@ -128,7 +127,7 @@ var errMissing = &hsm.Error{Code: hsm.NoKey, Detail: "its token does not have th
 type slotClosedError struct{ error }
 
 // use calls f with the objects of a key on this node's token. It lists them again once if they are stale, as after a module restart.
-func (s *Signing) use(ctx context.Context, c cluster.SigningClient, t target, f func(*hsm.Token, []*key) error) error {
+func (s *Signing) use(ctx context.Context, c fsm.SigningClient, t target, f func(*hsm.Token, []*key) error) error {
 	token, err := s.slots.Token(c.Slot)
 	if err != nil {
 		return tryElsewhereError{slotClosedError{err}}
@@ -161,7 +160,7 @@ func (s *Signing) use(ctx context.Context, c cluster.SigningClient, t target, f 
 }
 
 // failure returns a refusal as it is, and any other error as tryElsewhereError.
-func (s *Signing) failure(c cluster.SigningClient, t target, err error) error {
+func (s *Signing) failure(c fsm.SigningClient, t target, err error) error {
 	if _, refusal := errors.AsType[*Error](err); err == nil || refusal {
 		return err
 	}
@@ -173,7 +172,7 @@ func (s *Signing) failure(c cluster.SigningClient, t target, err error) error {
 
 // inTurn runs f when the client may make one more call to the token's module. The turn lasts until the module has answered, even if
 // the client is gone.
-func (s *Signing) inTurn(ctx context.Context, c cluster.SigningClient, token *hsm.Token, f func(context.Context) ([]byte, error)) ([]byte, error) {
+func (s *Signing) inTurn(ctx context.Context, c fsm.SigningClient, token *hsm.Token, f func(context.Context) ([]byte, error)) ([]byte, error) {
 	module := token.Module().Name()
 	if !s.scheduler.acquire(ctx, module, c.Name, token.Profile().Sessions()) {
 		e := fail(503, "busy", "%s has too many requests for its HSM: try again in a moment, or ask another node", s.h.Name())

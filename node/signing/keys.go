@@ -9,7 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/cow"
@@ -30,12 +29,12 @@ type slotIndex struct {
 
 const maxCachedSlots = 1000 // bounds the caches; more than can exist
 
-func (n *keyIndex) find(s *cluster.State, slot, name string) []fsm.Held {
+func (n *keyIndex) find(s *fsm.State, slot, name string) []fsm.Held {
 	return n.of(s, slot)[name]
 }
 
 // of returns the keys of a slot by each of their names. The map is shared.
-func (n *keyIndex) of(s *cluster.State, slot string) map[string][]fsm.Held {
+func (n *keyIndex) of(s *fsm.State, slot string) map[string][]fsm.Held {
 	from := s.Keys[slot]
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -78,7 +77,7 @@ func namesOf(h fsm.Held) []string {
 }
 
 // resolveKey resolves the key that a client names, and checks that the client may use it.
-func (s *Signing) resolveKey(c cluster.SigningClient, slot, name string) (fsm.Held, error) {
+func (s *Signing) resolveKey(c fsm.SigningClient, slot, name string) (fsm.Held, error) {
 	if slot != "" && slot != c.Slot {
 		return fsm.Held{}, fail(403, "slot_denied", "the client %s may use keys of slot %q, not of slot %q", c.Name, c.Slot, acts.Clipped(slot))
 	}
@@ -109,12 +108,12 @@ func (s *Signing) resolveKey(c cluster.SigningClient, slot, name string) (fsm.He
 }
 
 // MayUse refuses a key of the client's slot that the client may neither use nor see. Rights count only for secret keys.
-func MayUse(state *cluster.State, c cluster.SigningClient, key fsm.Held) error {
+func MayUse(state *fsm.State, c fsm.SigningClient, key fsm.Held) error {
 	return mayUse(state, c, key, key.Fingerprint)
 }
 
 // mayUse is MayUse for a key that the client has called by some name.
-func mayUse(state *cluster.State, c cluster.SigningClient, key fsm.Held, name string) error {
+func mayUse(state *fsm.State, c fsm.SigningClient, key fsm.Held, name string) error {
 	if !hasKey(c, key) {
 		return fail(403, "key_denied", "the client %s may not use the key %q", c.Name, acts.Clipped(name))
 	}
@@ -144,7 +143,7 @@ type target struct {
 }
 
 // byFingerprint resolves and authorizes the key of a PKCS#11 client. Labels and IDs do not count, because programs choose them.
-func (s *Signing) byFingerprint(c cluster.SigningClient, fingerprint string) (target, error) {
+func (s *Signing) byFingerprint(c fsm.SigningClient, fingerprint string) (target, error) {
 	state := s.h.State()
 	if own, has := state.Keys[c.Slot][s.h.Name()].Keys[fingerprint]; has { // an offline node may have outdated names
 		return target{Held: own}, MayUse(state, c, own)
@@ -191,7 +190,7 @@ func (s *Signing) Keys(slot string) (list []Key) {
 
 // Warnings returns a sentence for each key that a client names and cannot use. For a client of all keys, it has one if the slot has
 // keys and the client can use none.
-func (s *Signing) Warnings(c cluster.SigningClient) (list []string) {
+func (s *Signing) Warnings(c fsm.SigningClient) (list []string) {
 	for _, name := range c.Keys {
 		state := s.h.State()
 		named := slices.DeleteFunc(slices.Clone(s.names.find(state, c.Slot, name)), func(h fsm.Held) bool { return MayUse(state, c, h) != nil })
@@ -225,12 +224,12 @@ func (s *Signing) Warnings(c cluster.SigningClient) (list []string) {
 	return []string{fmt.Sprintf("the client %s can use no key of slot %q: none has a purpose that both the client and the slot allow", c.Name, c.Slot)}
 }
 
-func refusesSecret(s *cluster.State, c cluster.SigningClient, h fsm.Held) bool {
+func refusesSecret(s *fsm.State, c fsm.SigningClient, h fsm.Held) bool {
 	return coverage.ProtectsKeys(s, c.Slot, h.Fingerprint) && !(c.May(fsm.RightWrap) && coverage.OnlyWraps(s, c.Slot, h.Fingerprint))
 }
 
 // ClientsOf returns the names of the clients that may use a key, in order.
-func ClientsOf(s *cluster.State, slot, fingerprint string, now time.Time) (names []string) {
+func ClientsOf(s *fsm.State, slot, fingerprint string, now time.Time) (names []string) {
 	h, err := coverage.HeldIn(s, slot, fingerprint)
 	if err != nil {
 		return nil
@@ -246,17 +245,17 @@ func ClientsOf(s *cluster.State, slot, fingerprint string, now time.Time) (names
 }
 
 // ClientsLosing returns the clients that may use a key, but not with another purpose.
-func ClientsLosing(s *cluster.State, slot, fingerprint, purpose string, now time.Time) []string {
+func ClientsLosing(s *fsm.State, slot, fingerprint, purpose string, now time.Time) []string {
 	return slices.DeleteFunc(ClientsOf(s, slot, fingerprint, now), func(name string) bool { return slices.Contains(s.SigningClients[name].Uses, purpose) })
 }
 
 // hasKey reports whether the client's list of keys is empty or names h.
-func hasKey(c cluster.SigningClient, h fsm.Held) bool {
+func hasKey(c fsm.SigningClient, h fsm.Held) bool {
 	return len(c.Keys) == 0 || slices.ContainsFunc(namesOf(h), func(name string) bool { return slices.Contains(c.Keys, name) })
 }
 
 // WithRights returns the names of clients, each with its rights unless it may only sign.
-func WithRights(s *cluster.State, names []string) (list []string) {
+func WithRights(s *fsm.State, names []string) (list []string) {
 	for _, name := range names {
 		if rights := s.SigningClients[name].Rights; len(rights) > 0 {
 			name += " (" + strings.Join(rights, ", ") + ")"

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/p11client"
 )
@@ -14,7 +13,7 @@ import (
 // those who can read the credential cannot keep their access, or take it from the others.
 
 func (s *Signing) createCredential(ctx context.Context, c p11client.Caller, r p11client.CreateCredential) (p11client.Welcome, error) {
-	return s.enrollIf(ctx, c, r.Enroll, func(k cluster.SigningClient) error {
+	return s.enrollIf(ctx, c, r.Enroll, func(k fsm.SigningClient) error {
 		switch {
 		case !k.Replicas:
 			return notForReplicas(k)
@@ -26,7 +25,7 @@ func (s *Signing) createCredential(ctx context.Context, c p11client.Caller, r p1
 	})
 }
 
-func notForReplicas(k cluster.SigningClient) error {
+func notForReplicas(k fsm.SigningClient) error {
 	return invalid(`the client %s is for one machine: run "keyferry-client enroll" there, or have a crypto officer add a client for replicas`, k.Name)
 }
 
@@ -43,7 +42,7 @@ func (s *Signing) replaceCredential(ctx context.Context, c p11client.Caller, r p
 	return s.welcome(ctx, client), nil
 }
 
-func (s *Signing) replaceWithCode(ctx context.Context, client cluster.SigningClient, c p11client.Caller, r p11client.ReplaceCredential) error {
+func (s *Signing) replaceWithCode(ctx context.Context, client fsm.SigningClient, c p11client.Caller, r p11client.ReplaceCredential) error {
 	if !client.Replicas {
 		return notForReplicas(client)
 	}
@@ -69,7 +68,7 @@ func (s *Signing) replaceWithCode(ctx context.Context, client cluster.SigningCli
 }
 
 // CredentialCommand returns the command that takes the next enrollment code of a client for replicas.
-func CredentialCommand(c cluster.SigningClient, now time.Time) string {
+func CredentialCommand(c fsm.SigningClient, now time.Time) string {
 	if !c.Suspended && now.Before(c.Machine.Certificate.Until) {
 		return "keyferry-client credential replace credential.json"
 	}
@@ -77,7 +76,7 @@ func CredentialCommand(c cluster.SigningClient, now time.Time) string {
 }
 
 // CredentialAdvice says why copies of a client for replicas will soon fail or already do, and what to do. It is empty if all is well.
-func CredentialAdvice(s *cluster.State, c cluster.SigningClient, now time.Time) string {
+func CredentialAdvice(s *fsm.State, c fsm.SigningClient, now time.Time) string {
 	if !c.Replicas || !c.Enrolled() || c.Suspended || !now.Before(c.Until) {
 		return ""
 	}

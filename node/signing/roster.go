@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/cow"
 	"github.com/keyferry/keyferry/internal/sys/guess"
 	"golang.org/x/time/rate"
@@ -22,7 +22,7 @@ type clientRegistry struct {
 
 // An index is valid for one map of clients. States share unchanged maps, so the map is the same until a client changes.
 type index struct {
-	from   map[string]cluster.SigningClient
+	from   map[string]fsm.SigningClient
 	at     uint64
 	byName map[string]*clientEntry
 	https  map[string]*clientEntry // by the hash of the token or certificate
@@ -30,7 +30,7 @@ type index struct {
 }
 
 type clientEntry struct {
-	cluster.SigningClient
+	fsm.SigningClient
 	*clientState
 }
 
@@ -48,12 +48,12 @@ type clientState struct {
 // minQueryLimit is the lowest limit for queries, per minute. Each search of a program is one.
 const minQueryLimit = 60_000
 
-func (i *index) fits(s *cluster.State) bool {
+func (i *index) fits(s *fsm.State) bool {
 	return i != nil && cow.Same(i.from, s.SigningClients)
 }
 
 // of returns the index of a state, or of a later one.
-func (r *clientRegistry) of(s *cluster.State, now time.Time) *index {
+func (r *clientRegistry) of(s *fsm.State, now time.Time) *index {
 	if i := r.index.Load(); i.fits(s) {
 		return i
 	}
@@ -86,7 +86,7 @@ func (r *clientRegistry) of(s *cluster.State, now time.Time) *index {
 }
 
 // stateFor returns the existing state of a client with its limits updated, or a new one.
-func (i *index) stateFor(c cluster.SigningClient, now time.Time) *clientState {
+func (i *index) stateFor(c fsm.SigningClient, now time.Time) *clientState {
 	queries := max(c.PerMinute, minQueryLimit)
 	if i != nil {
 		if k := i.byName[c.Name]; k != nil && k.Since().Equal(c.Since()) {

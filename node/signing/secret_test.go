@@ -14,7 +14,6 @@ import (
 
 	"github.com/miekg/pkcs11"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -73,7 +72,7 @@ func TestKeysOfOtherPrograms(t *testing.T) {
 	mux := new(p11client.Mux)
 	s.Handle(mux)
 	enroll := func(name string, rights ...string) agent {
-		c := p11clienttest.Enroll(t, s.h.Cluster, mux, cluster.SigningClient{Name: name, Slot: "code", Rights: rights})
+		c := p11clienttest.Enroll(t, s.h.Cluster, mux, fsm.SigningClient{Name: name, Slot: "code", Rights: rights})
 		return agent{c, c.Conn(t, mux)}
 	}
 

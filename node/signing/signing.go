@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
@@ -17,9 +16,9 @@ import (
 // Signing answers the requests of programs.
 type Signing struct {
 	// Temporary returns a key that exists only in a session on this node, if it is that of the client. Set it before the first request.
-	Temporary func(c cluster.SigningClient, fingerprint string) (hsm.Key, bool)
+	Temporary func(c fsm.SigningClient, fingerprint string) (hsm.Key, bool)
 	// Release is Temporary for a key that is about to be wrapped, which must never become permanent. Set it with Temporary.
-	Release func(c cluster.SigningClient, fingerprint string) (hsm.Key, bool)
+	Release func(c fsm.SigningClient, fingerprint string) (hsm.Key, bool)
 
 	h     *acts.Host
 	slots Slots
@@ -132,7 +131,7 @@ func (s *Signing) handle(ctx context.Context, q peerRequest, first bool) (a peer
 	return a
 }
 
-func (s *Signing) serve(ctx context.Context, client cluster.SigningClient, q peerRequest, first bool) (a peerResponse, err error) {
+func (s *Signing) serve(ctx context.Context, client fsm.SigningClient, q peerRequest, first bool) (a peerResponse, err error) {
 	if err := requireRight(client, q.right()); err != nil {
 		return a, err
 	}
@@ -159,7 +158,7 @@ func (s *Signing) serve(ctx context.Context, client cluster.SigningClient, q pee
 	return a, err
 }
 
-func (s *Signing) signRequest(ctx context.Context, c cluster.SigningClient, r Request) (key fsm.Held, made Signature, err error) {
+func (s *Signing) signRequest(ctx context.Context, c fsm.SigningClient, r Request) (key fsm.Held, made Signature, err error) {
 	o, err := r.toProtocol()
 	if err != nil {
 		return key, made, err
@@ -178,7 +177,7 @@ func (s *Signing) signRequest(ctx context.Context, c cluster.SigningClient, r Re
 	return key, Signature{signature, key.Fingerprint, s.h.Name()}, nil
 }
 
-func (s *Signing) decryptRequest(ctx context.Context, c cluster.SigningClient, r DecryptRequest) (key fsm.Held, made Plaintext, err error) {
+func (s *Signing) decryptRequest(ctx context.Context, c fsm.SigningClient, r DecryptRequest) (key fsm.Held, made Plaintext, err error) {
 	o, err := r.toProtocol()
 	if err != nil {
 		return key, made, err

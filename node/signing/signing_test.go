@@ -25,7 +25,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -75,7 +74,7 @@ func newSiteOn(t *testing.T, module hsm.Config, keys ...string) *site {
 	h := nodetest.Host(t)
 	h.Now = func() time.Time { return s.now }
 	s.Signing = New(h, s, s, nobody{})
-	seat := cluster.Seat{Module: "softhsm2", Serial: s.token.Serial, Mode: fsm.Generated, State: fsm.Active, Receiver: "x"}
+	seat := fsm.Seat{Module: "softhsm2", Serial: s.token.Serial, Mode: fsm.Generated, State: fsm.Active, Receiver: "x"}
 	s.apply(t, nodetest.Console, &fsm.PutSeat{Slot: "code", Seat: seat})
 
 	specs := map[string]hsm.KeySpec{"rsa": {Type: "RSA", Bits: 2048}, "p256": {Type: "EC", Curve: "P-256"}, "p384": {Type: "EC", Curve: "P-384"}, "ed": {Type: "Ed25519"}}
@@ -322,7 +321,7 @@ func TestApproved(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
 	for _, name := range []string{"anna", "vera"} {
-		s.apply(t, nodetest.Console, &fsm.PutAccount{Name: name, Hash: "$argon2id$v=19$m=65536,t=3,p=1$c2FsdHNhbHQ$aGFzaGhhc2hoYXNoaGFzaA", New: true, Roles: []cluster.RoleGrant{{Role: fsm.CryptoOfficer}, {Role: fsm.Auditor}}})
+		s.apply(t, nodetest.Console, &fsm.PutAccount{Name: name, Hash: "$argon2id$v=19$m=65536,t=3,p=1$c2FsdHNhbHQ$aGFzaGhhc2hoYXNoaGFzaA", New: true, Roles: []fsm.RoleGrant{{Role: fsm.CryptoOfficer}, {Role: fsm.Auditor}}})
 	}
 
 	s.apply(t, nodetest.Console, &fsm.SetPolicy{Act: "signing.add", Needs: 1, Role: fsm.Auditor})
@@ -459,15 +458,15 @@ func TestManyAtOnce(t *testing.T) {
 // two is how a cluster of two nodes looks, which both hold the keys. Only node2 has opened the slot.
 type two struct{ acts.Replica }
 
-func (c two) State() *cluster.State {
+func (c two) State() *fsm.State {
 	s := *c.Replica.State()
 	slot := s.Slots["code"]
 	held := s.Keys["code"]["node1"]
 	there := slot.Seats["node1"]
 	here := there
 	here.State = fsm.Down
-	slot.Seats = map[string]cluster.Seat{"node1": here, "node2": there}
-	s.Slots = map[string]cluster.Slot{"code": slot}
+	slot.Seats = map[string]fsm.Seat{"node1": here, "node2": there}
+	s.Slots = map[string]fsm.Slot{"code": slot}
 	s.Keys = map[string]map[string]fsm.Inventory{"code": {"node1": held, "node2": held}}
 	return &s
 }

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -33,7 +32,7 @@ const (
 
 // A Standing is a client with its state, derived from the reports of the nodes.
 type Standing struct {
-	cluster.SigningClient
+	fsm.SigningClient
 	State   ClientState   `json:"state"`
 	LastUse time.Time     `json:"last_use,omitzero"` // its last request to use or change a key; nodes report it within about a minute
 	Nodes   []NodeContact `json:"nodes"`             // all members of the cluster, by name
@@ -50,7 +49,7 @@ type NodeContact struct {
 }
 
 // StandingOf returns the state of a client.
-func StandingOf(s *cluster.State, c cluster.SigningClient, now time.Time) Standing {
+func StandingOf(s *fsm.State, c fsm.SigningClient, now time.Time) Standing {
 	v := Standing{SigningClient: c, LastUse: c.Contact().Used, CredentialAdvice: CredentialAdvice(s, c, now)}
 	v.Copies = c.CopiesInContact(now)
 	reached := 0
@@ -129,12 +128,12 @@ func (s *Signing) Standings() []Standing {
 }
 
 // AllWarnings returns the Warnings and the RightWarnings of a client.
-func (s *Signing) AllWarnings(c cluster.SigningClient) []string {
+func (s *Signing) AllWarnings(c fsm.SigningClient) []string {
 	return append(s.Warnings(c), RightWarnings(s.h.State(), c)...)
 }
 
 // RightWarnings returns a sentence for each right of a client that a policy or its slot keeps it from using.
-func RightWarnings(s *cluster.State, c cluster.SigningClient) (list []string) {
+func RightWarnings(s *fsm.State, c fsm.SigningClient) (list []string) {
 	slot := s.Slots[c.Slot]
 	switch {
 	case !c.May(fsm.RightCreate):
@@ -156,7 +155,7 @@ func RightWarnings(s *cluster.State, c cluster.SigningClient) (list []string) {
 }
 
 // Suspension says why a suspended client cannot use keys, and what to do. It begins with "because".
-func Suspension(c cluster.SigningClient) string {
+func Suspension(c fsm.SigningClient) string {
 	switch c.SuspendedAt() {
 	case fsm.NodeStolen:
 		return "because its client secret has ended, since a stolen node may have seen it: a crypto officer has to revoke the client and add it again"

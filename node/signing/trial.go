@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/p11client"
@@ -66,7 +65,7 @@ func (t *trial) run(ctx context.Context, r *trialRun, token *hsm.Token) {
 
 // withTested replaces the mechanisms for data keys that a token lists by those that have passed their test, for a client
 // that may use some.
-func (s *Signing) withTested(ctx context.Context, c cluster.SigningClient, listed *p11client.Abilities) *p11client.Abilities {
+func (s *Signing) withTested(ctx context.Context, c fsm.SigningClient, listed *p11client.Abilities) *p11client.Abilities {
 	if listed == nil || (!c.May(fsm.RightDerive) && !c.May(fsm.RightWrap)) {
 		return listed
 	}

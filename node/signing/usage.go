@@ -6,7 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
@@ -67,7 +66,7 @@ type usageLog struct {
 func hourOf(t time.Time) int64     { return t.Unix() / 3600 }
 func startOf(hour int64) time.Time { return time.Unix(hour*3600, 0).UTC() }
 
-func (l *usageLog) add(c cluster.SigningClient, u Usage, now time.Time) {
+func (l *usageLog) add(c fsm.SigningClient, u Usage, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	hour := hourOf(now)
@@ -84,7 +83,7 @@ func (l *usageLog) add(c cluster.SigningClient, u Usage, now time.Time) {
 }
 
 // prune drops the hours before the last day, and this node's counts of revoked clients.
-func (l *usageLog) prune(s *cluster.State, now time.Time) {
+func (l *usageLog) prune(s *fsm.State, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	old := func(hour int64) bool { return hour <= hourOf(now)-UsageHours }
@@ -96,7 +95,7 @@ func (l *usageLog) prune(s *cluster.State, now time.Time) {
 }
 
 // day sums up the clients for each hour. self is this node.
-func (l *usageLog) day(s *cluster.State, self string, clients []cluster.SigningClient, now time.Time) []HourOfUse {
+func (l *usageLog) day(s *fsm.State, self string, clients []fsm.SigningClient, now time.Time) []HourOfUse {
 	first := now // no request is older than the oldest client
 	for _, c := range clients {
 		if c.Created.Before(first) {
@@ -137,7 +136,7 @@ func (l *usageLog) day(s *cluster.State, self string, clients []cluster.SigningC
 	return day
 }
 
-func (r usageRecord) sum(clients []cluster.SigningClient) (sum Usage) {
+func (r usageRecord) sum(clients []fsm.SigningClient) (sum Usage) {
 	for _, c := range clients {
 		if u := r.Clients[c.Name]; u.Created.Equal(c.Created) {
 			sum = sum.Add(u.Usage)
@@ -147,12 +146,12 @@ func (r usageRecord) sum(clients []cluster.SigningClient) (sum Usage) {
 }
 
 // LastDay returns the usage of some clients in each of the last UsageHours, oldest first. It asks no other node.
-func (s *Signing) LastDay(clients ...cluster.SigningClient) []HourOfUse {
+func (s *Signing) LastDay(clients ...fsm.SigningClient) []HourOfUse {
 	return s.usage.day(s.h.State(), s.h.Name(), clients, s.h.Now())
 }
 
 // succeeded counts an operation with a key, for the audit log, the metrics and the charts.
-func (s *Signing) succeeded(c cluster.SigningClient, what tallyKey, key fsm.Held, began time.Time) {
+func (s *Signing) succeeded(c fsm.SigningClient, what tallyKey, key fsm.Held, began time.Time) {
 	now := s.h.Now()
 	took := time.Since(began)
 	u := Usage{Others: 1, Took: took, Slowest: took}

@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/node/acts"
 )
@@ -82,7 +82,7 @@ func SlotClosed(err error) *p11client.Error {
 }
 
 // refuse counts a request that has failed, and returns the error as the agent gets it.
-func (s *Signing) refuse(c cluster.SigningClient, err error) (p11client.Data, error) {
+func (s *Signing) refuse(c fsm.SigningClient, err error) (p11client.Data, error) {
 	closed, isClosed := errors.AsType[slotClosedError](err)
 	switch {
 	case isClosed:

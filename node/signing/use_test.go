@@ -12,7 +12,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/identity"
@@ -92,15 +91,15 @@ func TestAgents(t *testing.T) {
 
 	mux := new(p11client.Mux)
 	s.Handle(mux)
-	enroll := func(terms cluster.SigningClient) agent {
+	enroll := func(terms fsm.SigningClient) agent {
 		terms.Slot = "code"
 		c := p11clienttest.Enroll(t, s.h.Cluster, mux, terms)
 		return agent{c, c.Conn(t, mux)}
 	}
 
-	signs := enroll(cluster.SigningClient{Name: "signs"})
-	both := enroll(cluster.SigningClient{Name: "both", Rights: []string{fsm.RightSign, fsm.RightDecrypt}})
-	decrypts := enroll(cluster.SigningClient{Name: "decrypts", Rights: []string{fsm.RightDecrypt}, Keys: []string{"mail"}})
+	signs := enroll(fsm.SigningClient{Name: "signs"})
+	both := enroll(fsm.SigningClient{Name: "both", Rights: []string{fsm.RightSign, fsm.RightDecrypt}})
+	decrypts := enroll(fsm.SigningClient{Name: "decrypts", Rights: []string{fsm.RightDecrypt}, Keys: []string{"mail"}})
 	data := func(n int) []byte { return bytes.Repeat([]byte{7}, n) }
 	good := p11client.Sign{Key: ref["p256"], Scheme: p11client.ECDSA, Data: data(32)}
 	plain := []byte("a content key")
@@ -258,7 +257,7 @@ func TestAgents(t *testing.T) {
 			refusedWith(t, p11client.NoKey, "has no key")(signs.sign(with(name)))
 		}
 
-		s.Temporary = func(c cluster.SigningClient, fingerprint string) (hsm.Key, bool) {
+		s.Temporary = func(c fsm.SigningClient, fingerprint string) (hsm.Key, bool) {
 			key := keys["p256"]
 			if fingerprint == "replaced" {
 				key.Ref = keys["brainpool"].Ref
@@ -278,7 +277,7 @@ func TestAgents(t *testing.T) {
 		client := state.SigningClients["signs"]
 		master := state.Keys["code"]["node1"].Keys[ref["master"]]
 		before := MayUse(&state, client, master)
-		state.Escrow.Masters = map[string]cluster.MasterKey{ref["master"]: {Slot: "code"}}
+		state.Escrow.Masters = map[string]fsm.MasterKey{ref["master"]: {Slot: "code"}}
 		if after := MayUse(&state, client, master); before != nil || p11client.CodeOf(ForAgent(after)) != p11client.UseDenied {
 			t.Errorf("a key that becomes a master escrow key: %v, then %v", before, after)
 		}

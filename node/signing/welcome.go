@@ -13,6 +13,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/p11client"
 )
 
@@ -24,7 +25,7 @@ func (s *Signing) hello(ctx context.Context, c p11client.Caller, _ p11client.Non
 	return s.welcome(ctx, client), nil
 }
 
-func (s *Signing) welcome(ctx context.Context, c cluster.SigningClient) p11client.Welcome {
+func (s *Signing) welcome(ctx context.Context, c fsm.SigningClient) p11client.Welcome {
 	state := s.h.State()
 	w := p11client.Welcome{Client: c.Name, Cluster: state.Cluster.Name, Slot: c.Slot, Until: c.Until, Nodes: nodesFor(state, c.Slot),
 		Index: state.Index, Current: inContact(s.h.Cluster.Status()), Node: s.h.Name()}
@@ -71,7 +72,7 @@ func inContact(s cluster.Status) bool {
 }
 
 // nodesFor lists the members that a client can connect to, by name.
-func nodesFor(s *cluster.State, slot string) (nodes []p11client.Node) {
+func nodesFor(s *fsm.State, slot string) (nodes []p11client.Node) {
 	for _, name := range slices.Sorted(maps.Keys(s.Nodes)) {
 		n := s.Nodes[name]
 		_, seated := s.Slots[slot].Seats[name]
@@ -87,7 +88,7 @@ func nodesFor(s *cluster.State, slot string) (nodes []p11client.Node) {
 }
 
 // addressOf returns where clients reach a node. It is empty for a node without a console.
-func addressOf(n cluster.Node) string {
+func addressOf(n fsm.Node) string {
 	if n.ClientAddress != "" {
 		return n.ClientAddress
 	}

@@ -9,7 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/retry"
@@ -187,7 +186,7 @@ func (s *opener) login(ctx context.Context, t *seat, code []byte, by string, ent
 }
 
 // set changes the state of a seat and has it reported.
-func (s *table) set(t *seat, state cluster.SeatState, reason string, cause error, by string) {
+func (s *table) set(t *seat, state fsm.SeatState, reason string, cause error, by string) {
 	open := state == fsm.Active
 	s.mu.Lock()
 	still := !open && !t.open && t.state == state && t.reason == reason

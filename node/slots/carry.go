@@ -9,7 +9,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
@@ -69,7 +68,7 @@ func (s *table) packLeft(forked time.Time) error {
 }
 
 // purposesIn returns the purposes of the keys that a node's token in a slot has or had. A token does not store them.
-func purposesIn(s *cluster.State, label, node string) map[string]string {
+func purposesIn(s *fsm.State, label, node string) map[string]string {
 	uses := map[string]string{}
 	for fp, k := range s.Labeled(label).Former.Keys {
 		uses[fp] = k.Use
@@ -88,7 +87,7 @@ func (s *Slots) CarriedPurpose(label, fingerprint string) string {
 }
 
 // carriedBy returns what a state has to open the token, or the stored record if the state lacks the token or its shares.
-func (r *seatRecord) carriedBy(s *cluster.State, node string) *fsm.CarrySeat {
+func (r *seatRecord) carriedBy(s *fsm.State, node string) *fsm.CarrySeat {
 	if slot := s.Slots[r.Slot]; slot.Seats[node].Serial != r.Serial || r.lacksSplit(slot) {
 		return r.Carried
 	}
@@ -96,28 +95,28 @@ func (r *seatRecord) carriedBy(s *cluster.State, node string) *fsm.CarrySeat {
 }
 
 // announce records the shared code that the token is about to get, with its shares: the node may be removed before carry stores them.
-func (r *seatRecord) announce(generation int, s *cluster.State, node string) {
+func (r *seatRecord) announce(generation int, s *fsm.State, node string) {
 	r.Next = generation
 	if !r.Returns {
 		r.Carried = r.carriedBy(s, node)
 	}
 }
 
-func (r *seatRecord) lacksSplit(slot cluster.Slot) bool {
+func (r *seatRecord) lacksSplit(slot fsm.Slot) bool {
 	_, there := r.split(slot, r.Generation)
 	return r.Mode == fsm.Shared && !there
 }
 
 // carriedSplits returns the stored splits, in a slot that has nothing else.
-func (r *seatRecord) carriedSplits() cluster.Slot {
+func (r *seatRecord) carriedSplits() fsm.Slot {
 	if r.Carried == nil {
-		return cluster.Slot{}
+		return fsm.Slot{}
 	}
-	return cluster.Slot{Custody: r.Carried.Splits}
+	return fsm.Slot{Custody: r.Carried.Splits}
 }
 
 // split returns the slot's split of what the record knows as a generation. In another history, it may have another number.
-func (r *seatRecord) split(slot cluster.Slot, generation int) (cluster.Split, bool) {
+func (r *seatRecord) split(slot fsm.Slot, generation int) (fsm.Split, bool) {
 	own, stored := r.carriedSplits().Generation(generation)
 	if !stored || !r.Returns {
 		return slot.Generation(generation)
@@ -125,11 +124,11 @@ func (r *seatRecord) split(slot cluster.Slot, generation int) (cluster.Split, bo
 	if i := slices.IndexFunc(slot.Custody, own.SameSecret); i >= 0 {
 		return slot.Custody[i], true
 	}
-	return cluster.Split{}, false
+	return fsm.Split{}, false
 }
 
 // ahead reports whether a returning token has changed in a history that the cluster does not have.
-func (r *seatRecord) ahead(known cluster.Seat) bool {
+func (r *seatRecord) ahead(known fsm.Seat) bool {
 	sameCode := known.Mode == r.Mode && known.Kept == r.isKept() && known.Generation == r.Generation && known.Next == r.Next
 	if r.Returns && r.Restrictions != nil && sameCode && !known.Waits { // its restrictions may be newer
 		return true
@@ -225,7 +224,7 @@ const wentBackReason = "the mode of this slot has changed since the snapshot to 
 
 // goBack handles a record with an earlier mode than the cluster's. If the token is open, it has gone back too, and the cluster must
 // know. Otherwise it may have a generated code that only a backup has. The caller holds table.mu.
-func (t *seat) goBack(known cluster.Seat) {
+func (t *seat) goBack(known fsm.Seat) {
 	t.rec.WentBack = true
 	t.rec.Told = !t.open
 	t.rec.Refused = t.rec.Refused || (!t.open && t.rec.Code == nil && known.Mode == fsm.Generated)

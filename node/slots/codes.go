@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/errs"
@@ -42,12 +41,12 @@ type seatRecord struct {
 	Heard     time.Time // the last such change that this node knew of when it opened the token
 
 	By       fsm.Actor
-	From     []string        `json:",omitempty"` // IDs of the slots that the token and its keys came from: see origins.go
-	Told     bool            // the cluster has recorded it
-	Sync     string          // synchronization mode, if this seat creates the slot; cleared once recorded
-	Receiver string          // signed statement of the keys that receive packages
-	Officer  cluster.Officer `json:",omitzero"` // the sealed SO PIN of a token for a key domain; cleared once recorded
-	cluster.Wrapping
+	From     []string    `json:",omitempty"` // IDs of the slots that the token and its keys came from: see origins.go
+	Told     bool        // the cluster has recorded it
+	Sync     string      // synchronization mode, if this seat creates the slot; cleared once recorded
+	Receiver string      // signed statement of the keys that receive packages
+	Officer  fsm.Officer `json:",omitzero"` // the sealed SO PIN of a token for a key domain; cleared once recorded
+	fsm.Wrapping
 	MinCode int
 	MaxCode int
 
@@ -63,8 +62,8 @@ type seatRecord struct {
 	Returns bool           `json:",omitempty"` // that is from another history, and not merged yet
 	Forked  time.Time      `json:",omitzero"`  // when that history began
 
-	Restrictions *cluster.Restrictions `json:",omitempty"` // of its slot in that history; cleared once recorded
-	Purposes     map[string]string     `json:",omitempty"` // of its keys there, as fsm.Held.Use by fingerprint
+	Restrictions *fsm.Restrictions `json:",omitempty"` // of its slot in that history; cleared once recorded
+	Purposes     map[string]string `json:",omitempty"` // of its keys there, as fsm.Held.Use by fingerprint
 }
 
 // facts returns what the cluster is told about the code. The caller holds table.mu.

@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -136,8 +135,8 @@ func TestRotationDue(t *testing.T) {
 		earliest time.Duration
 	}{{1, day - day/10}, {5, 5*day - day/2}, {90, 89 * day}, {3650, 3649 * day}} {
 		for i := range 20 {
-			seat := cluster.Seat{Node: fmt.Sprintf("node%d", i), Mode: fsm.Generated, CodeFacts: fsm.CodeFacts{CodeSince: since}}
-			slot := cluster.Slot{Label: "slot", RotateEvery: c.days, RotateSince: since.Add(-time.Hour)}
+			seat := fsm.Seat{Node: fmt.Sprintf("node%d", i), Mode: fsm.Generated, CodeFacts: fsm.CodeFacts{CodeSince: since}}
+			slot := fsm.Slot{Label: "slot", RotateEvery: c.days, RotateSince: since.Add(-time.Hour)}
 			got := RotationDue(slot, seat)
 			if got.Before(since.Add(c.earliest)) || got.After(since.Add(time.Duration(c.days)*day)) || got != RotationDue(slot, seat) {
 				t.Errorf("every %d days, changed %v, due %v", c.days, since, got)
@@ -156,9 +155,9 @@ func TestRotationDue(t *testing.T) {
 		t.Errorf("80 nodes have only %d times between them, of 160", len(due))
 	}
 
-	for _, seat := range []cluster.Seat{{Mode: fsm.Manual}, {Mode: fsm.Generated}} {
+	for _, seat := range []fsm.Seat{{Mode: fsm.Manual}, {Mode: fsm.Generated}} {
 		days := map[string]int{fsm.Manual: 30, fsm.Generated: 0}[seat.Mode]
-		if got := RotationDue(cluster.Slot{RotateEvery: days}, seat); !got.IsZero() {
+		if got := RotationDue(fsm.Slot{RotateEvery: days}, seat); !got.IsZero() {
 			t.Errorf("%s, every %d days: due %v", seat.Mode, days, got)
 		}
 	}

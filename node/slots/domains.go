@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
@@ -15,7 +14,7 @@ import (
 
 // Domains are the ceremonies that belong to the creation of a token in a key domain: see package domains.
 type Domains interface {
-	NewOfficer(ctx context.Context, slot string, limit int) ([]byte, cluster.Officer, error)
+	NewOfficer(ctx context.Context, slot string, limit int) ([]byte, fsm.Officer, error)
 	Enter(ctx context.Context, actor fsm.Actor, slot string, officer []byte) error
 }
 
@@ -81,7 +80,7 @@ func (s *opener) proveDomain(ctx context.Context, label string, token *hsm.Token
 }
 
 // InDomain says whether a node's new token is in the key domain of its slot, or "" if that has none.
-func InDomain(s *cluster.State, label, node string, now time.Time) string {
+func InDomain(s *fsm.State, label, node string, now time.Time) string {
 	switch slot := s.Slots[label]; {
 	case slot.Domain.ID == "":
 		return ""

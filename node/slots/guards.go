@@ -5,19 +5,18 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
 // Admit lets a node's token participate in a slot that is guarded on other nodes, so that keys are copied to and from it.
-func (s *Slots) Admit(ctx context.Context, actor fsm.Actor, label, node string) (cluster.Seat, error) {
+func (s *Slots) Admit(ctx context.Context, actor fsm.Actor, label, node string) (fsm.Seat, error) {
 	c := &fsm.AdmitSeat{Slot: label, Node: node, Serial: s.h.State().Slots[label].Seats[node].Serial}
 	if c.Serial == "" {
-		return cluster.Seat{}, acts.Refuse("node %q has no token in slot %q", acts.Line(node), acts.Line(label))
+		return fsm.Seat{}, acts.Refuse("node %q has no token in slot %q", acts.Line(node), acts.Line(label))
 	}
 	if _, err := s.h.Cluster.Apply(ctx, c, actor); err != nil {
-		return cluster.Seat{}, err
+		return fsm.Seat{}, err
 	}
 	return s.h.State().Slots[label].Seats[node], nil
 }
@@ -30,13 +29,13 @@ type Guest struct {
 	By     string   `json:"by"`     // who created the token
 	Guards []string `json:"guards"` // nodes on which users have the code
 
-	Lost       cluster.Vacancy `json:"lost,omitzero"`        // the lost token that it replaces after a restore
-	Level      int             `json:"level,omitempty"`      // its own security level
-	Custodians bool            `json:"custodians,omitempty"` // it takes part once custodians have given it their code
+	Lost       fsm.Vacancy `json:"lost,omitzero"`        // the lost token that it replaces after a restore
+	Level      int         `json:"level,omitempty"`      // its own security level
+	Custodians bool        `json:"custodians,omitempty"` // it takes part once custodians have given it their code
 }
 
 // Guests lists the nodes that wait to be admitted to a slot, by name.
-func Guests(s *cluster.State, label string) (list []Guest) {
+func Guests(s *fsm.State, label string) (list []Guest) {
 	slot := s.Slots[label]
 	for _, name := range slices.Sorted(maps.Keys(slot.Seats)) {
 		if seat := slot.Seats[name]; seat.Waits {
@@ -49,9 +48,9 @@ func Guests(s *cluster.State, label string) (list []Guest) {
 }
 
 // SetPartition sets the display name, the uses and the accounts of a slot.
-func (s *Slots) SetPartition(ctx context.Context, actor fsm.Actor, c *fsm.SetPartition) (cluster.Partition, error) {
+func (s *Slots) SetPartition(ctx context.Context, actor fsm.Actor, c *fsm.SetPartition) (fsm.Partition, error) {
 	if _, err := s.h.Cluster.Apply(ctx, c, actor); err != nil {
-		return cluster.Partition{}, err
+		return fsm.Partition{}, err
 	}
 	return s.h.State().Slots[c.Slot].Partition, nil
 }
@@ -60,13 +59,13 @@ func (s *Slots) SetPartition(ctx context.Context, actor fsm.Actor, c *fsm.SetPar
 const protocolLevels = 3
 
 // SetLevel sets the security level of a node's token in a slot: 1 to 3, or 0 to unset it.
-func (s *Slots) SetLevel(ctx context.Context, actor fsm.Actor, label, node string, level int) (cluster.Seat, error) {
+func (s *Slots) SetLevel(ctx context.Context, actor fsm.Actor, label, node string, level int) (fsm.Seat, error) {
 	c := &fsm.SetLevel{Slot: label, Node: node, Serial: s.h.State().Slots[label].Seats[node].Serial, Level: level}
 	if c.Serial == "" {
-		return cluster.Seat{}, acts.Refuse("node %q has no token in slot %q", acts.Line(node), acts.Line(label))
+		return fsm.Seat{}, acts.Refuse("node %q has no token in slot %q", acts.Line(node), acts.Line(label))
 	}
 	if _, err := s.h.Cluster.Apply(ctx, c, actor); err != nil {
-		return cluster.Seat{}, err
+		return fsm.Seat{}, err
 	}
 	return s.h.State().Slots[label].Seats[node], nil
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
@@ -171,7 +170,7 @@ func (s *table) lacks(module, function string) bool {
 // noDestroy reports whether a token is known not to destroy keys, and the protocol can record that.
 func (s *table) noDestroy(module, serial string) bool {
 	mod, err := s.around.Module(module)
-	seat := cluster.Seat{NoDestroy: err == nil && mod.Token(serial).Profile().NoDestroy != ""}
+	seat := fsm.Seat{NoDestroy: err == nil && mod.Token(serial).Profile().NoDestroy != ""}
 	s.h.State().Spare(&seat)
 	return seat.NoDestroy
 }

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
@@ -98,7 +97,7 @@ func (s *Slots) listKeys(ctx context.Context, label string) {
 }
 
 // leavingOf previews the removal for the node me, after the nodes in gone have left the slot.
-func (s *Slots) leavingOf(state *cluster.State, me string, rec seatRecord, gone ...string) Leaving {
+func (s *Slots) leavingOf(state *fsm.State, me string, rec seatRecord, gone ...string) Leaving {
 	slot := state.Slots[rec.Slot]
 	held := state.Keys[rec.Slot]
 	slot.Seats = maps.Clone(slot.Seats)
@@ -149,7 +148,7 @@ func byLabel(a, b coverage.KeyName) int {
 }
 
 // AppsOf lists the applications that use a slot on a node, by name.
-func AppsOf(s *cluster.State, label, node string) []string {
+func AppsOf(s *fsm.State, label, node string) []string {
 	names := []string{}
 	for _, name := range slices.Sorted(maps.Keys(s.Apps)) {
 		if a := s.Apps[name]; a.On(node) && slices.Contains(a.Slots, label) {

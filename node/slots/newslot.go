@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -50,7 +49,7 @@ type NewSlot struct {
 
 // UsualMode returns the default mode of a new token, given the seats of other nodes: a slot that users guard there is guarded here
 // too. taken says that the token exists, in which case it keeps its code.
-func UsualMode(seats map[string]cluster.Seat, taken bool) string {
+func UsualMode(seats map[string]fsm.Seat, taken bool) string {
 	mode := fsm.Generated
 	for _, seat := range seats {
 		switch {
@@ -198,7 +197,7 @@ func (s *Slots) checkGuards(ctx context.Context, mod *hsm.Module, rec seatRecord
 }
 
 // wasKept reports whether the token of a new seat was last in that slot, in kept mode.
-func wasKept(s *cluster.State, rec seatRecord) bool {
+func wasKept(s *fsm.State, rec seatRecord) bool {
 	slot, token, _ := lastSlotOf(s, "", NewSlot{Label: rec.Slot, Module: rec.Module, Serial: rec.Serial})
 	return slot.Label == rec.Slot && token.Kept
 }
@@ -266,7 +265,7 @@ func (s *Slots) checkCustody(n NewSlot, same bool) error {
 }
 
 // guardedOn lists the other nodes on which the slot is not in generated mode, by name.
-func guardedOn(s *cluster.State, label, me string) (nodes []string) {
+func guardedOn(s *fsm.State, label, me string) (nodes []string) {
 	for name, seat := range s.Slots[label].Seats {
 		if name != me && seat.Mode != fsm.Generated {
 			nodes = append(nodes, name)
@@ -373,7 +372,7 @@ func (s *Slots) checkImmediateCopy(rec seatRecord, n NewSlot, prints []string, s
 
 // GoAtOnce returns the nodes to which keys on the token serial of node from are copied without a release. It omits nodes that see
 // the same token.
-func GoAtOnce(s *cluster.State, label, from, serial string) (nodes []string) {
+func GoAtOnce(s *fsm.State, label, from, serial string) (nodes []string) {
 	slot := s.Slots[label]
 	if slot.Sync.Mode != fsm.Automatic || !slot.Takes(from) {
 		return nil
@@ -383,7 +382,7 @@ func GoAtOnce(s *cluster.State, label, from, serial string) (nodes []string) {
 }
 
 // withToken lists the nodes whose token in a slot has a serial number, by name.
-func withToken(slot cluster.Slot, serial string) (nodes []string) {
+func withToken(slot fsm.Slot, serial string) (nodes []string) {
 	for name, seat := range slot.Seats {
 		if seat.Serial == serial {
 			nodes = append(nodes, name)
@@ -395,7 +394,7 @@ func withToken(slot cluster.Slot, serial string) (nodes []string) {
 
 // UsualSync returns the default synchronization mode of a new slot: automatic, unless a policy requires approval for that. It
 // returns "" for an existing or removed slot.
-func UsualSync(s *cluster.State, label string) string {
+func UsualSync(s *fsm.State, label string) string {
 	if s.Labeled(strings.TrimSpace(label)).Label != "" {
 		return ""
 	}
@@ -406,7 +405,7 @@ func UsualSync(s *cluster.State, label string) string {
 }
 
 // checkSync refuses a synchronization mode that the new seat cannot set. remembered is the policy of a removed slot that returns.
-func (s *Slots) checkSync(n NewSlot, remembered *cluster.SyncPolicy) error {
+func (s *Slots) checkSync(n NewSlot, remembered *fsm.SyncPolicy) error {
 	switch n.Sync {
 	case "":
 		return nil

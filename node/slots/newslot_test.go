@@ -3,21 +3,20 @@ package slots
 import (
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 func TestUsualMode(t *testing.T) {
-	seats := func(modes ...string) map[string]cluster.Seat {
-		m := map[string]cluster.Seat{}
+	seats := func(modes ...string) map[string]fsm.Seat {
+		m := map[string]fsm.Seat{}
 		for i, mode := range modes {
-			m[string(rune('a'+i))] = cluster.Seat{Mode: mode}
+			m[string(rune('a'+i))] = fsm.Seat{Mode: mode}
 		}
 		return m
 	}
 
 	for _, c := range []struct {
-		seats map[string]cluster.Seat
+		seats map[string]fsm.Seat
 		taken bool
 		want  string
 	}{

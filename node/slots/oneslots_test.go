@@ -10,7 +10,6 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -47,7 +46,7 @@ func newMachine(t testing.TB) *machine {
 	}
 
 	m.around = Around{Module: func(string) (*hsm.Module, error) { return mod, nil }, Sealer: key, Identity: newSigner(t), Changed: func() {},
-		Wrapping: func(context.Context, string, string) cluster.Wrapping { return cluster.Wrapping{} }, CodeChanged: func(context.Context, string) {}}
+		Wrapping: func(context.Context, string, string) fsm.Wrapping { return fsm.Wrapping{} }, CodeChanged: func(context.Context, string) {}}
 	m.Slots = New(h, m.around)
 	running.Store(m.Slots)
 	ctx, cancel := context.WithCancel(context.Background())

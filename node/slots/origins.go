@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -81,7 +80,7 @@ func (s *Slots) requested(rec seatRecord) bool {
 }
 
 // origins returns the IDs of the slots that the token of a seat and some keys on it come from, in order.
-func origins(s *cluster.State, rec seatRecord, prints []string) []string {
+func origins(s *fsm.State, rec seatRecord, prints []string) []string {
 	ids := s.Origins(rec.Slot, prints)
 	for _, slot := range slotsWithHistory(s) {
 		if _, left := formerToken(slot, rec.Module, rec.Serial); left && slot.Label == rec.Slot {
@@ -117,7 +116,7 @@ func (s *table) cachedKeys(rec seatRecord) (prints []string, seen bool) {
 }
 
 // checkUnrelated refuses to put the keys of another token under the label of a removed slot that would change them permanently.
-func checkUnrelated(s *cluster.State, rec seatRecord, prints []string) error {
+func checkUnrelated(s *fsm.State, rec seatRecord, prints []string) error {
 	slot := s.Labeled(rec.Slot)
 	if _, removed := s.Removed[slot.ID()]; !removed || !slot.Sync.Seal || len(prints) == 0 || slices.Contains(rec.From, slot.ID()) {
 		return nil

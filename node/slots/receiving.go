@@ -9,7 +9,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
@@ -289,7 +288,7 @@ func (s *opener) LostReceiver(label string) {
 }
 
 // wrapping returns the wrapping capabilities of rec that all nodes can read.
-func (s *reporter) wrapping(rec seatRecord) cluster.Wrapping {
+func (s *reporter) wrapping(rec seatRecord) fsm.Wrapping {
 	w := rec.Wrapping
 	s.h.State().Spare(&w)
 	return w

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -24,8 +23,8 @@ type Removed struct {
 	Slot      string             `json:"slot"`
 	Current   bool               `json:"current"` // the slot still exists
 	Keys      int                `json:"keys"`    // the number of keys that only its removed tokens have
-	Partition cluster.Partition  `json:"partition"`
-	Sync      cluster.SyncPolicy `json:"sync"`
+	Partition fsm.Partition      `json:"partition"`
+	Sync      fsm.SyncPolicy     `json:"sync"`
 	Tokens    []RemovedToken     `json:"tokens"`
 	Copies    []string           `json:"copies,omitempty"` // of its keys, which stay when it is forgotten; only in the list for one label
 	Alone     []coverage.KeyName `json:"alone,omitempty"`  // the keys that only its removed tokens have; only in the list for one label
@@ -36,12 +35,12 @@ type Removed struct {
 }
 
 // ownRulesOf returns a Removed with the fields that OwnRules reads.
-func ownRulesOf(slot cluster.Slot) Removed {
+func ownRulesOf(slot fsm.Slot) Removed {
 	return Removed{Isolated: slot.Isolated, Policies: slices.Sorted(maps.Keys(slot.Policies)), Domain: slot.Domain.Check()}
 }
 
 // allGuards names what protects a slot, apart from its tokens.
-func allGuards(slot cluster.Slot) []string {
+func allGuards(slot fsm.Slot) []string {
 	return append(SlotGuards(slot.Partition, slot.Sync), ownRulesOf(slot).OwnRules()...)
 }
 
@@ -67,21 +66,21 @@ type RemovedToken struct {
 }
 
 // slotsWithHistory returns the slots that remember tokens or keys, by label and age.
-func slotsWithHistory(s *cluster.State) []cluster.Slot {
+func slotsWithHistory(s *fsm.State) []fsm.Slot {
 	list := slices.Collect(maps.Values(s.Removed))
 	for _, slot := range s.Slots {
 		if !slot.Former.IsZero() {
 			list = append(list, slot)
 		}
 	}
-	slices.SortFunc(list, func(a, b cluster.Slot) int {
+	slices.SortFunc(list, func(a, b fsm.Slot) int {
 		return cmp.Or(cmp.Compare(a.Label, b.Label), a.Created.Compare(b.Created))
 	})
 	return list
 }
 
 // formerToken finds a token among those that have left a slot.
-func formerToken(slot cluster.Slot, module, serial string) (fsm.FormerToken, bool) {
+func formerToken(slot fsm.Slot, module, serial string) (fsm.FormerToken, bool) {
 	for _, t := range slices.Backward(slot.Former.Tokens) {
 		if serial != "" && t.Serial == serial && t.Module == module {
 			return t, true
@@ -179,7 +178,7 @@ func TokenGuards(t fsm.FormerToken) []string {
 }
 
 // SlotGuards names the uses and accounts of a slot if they are set, and its synchronization mode.
-func SlotGuards(p cluster.Partition, sync cluster.SyncPolicy) (guards []string) {
+func SlotGuards(p fsm.Partition, sync fsm.SyncPolicy) (guards []string) {
 	if p.Version > 0 {
 		guards = append(guards, "purposes ("+cmp.Or(strings.Join(p.Uses, ", "), "none")+")")
 	}
@@ -199,12 +198,12 @@ func SlotGuards(p cluster.Partition, sync cluster.SyncPolicy) (guards []string) 
 
 // A Return holds the remembered settings for a slot that is about to be created on this node.
 type Return struct {
-	Serial    string              `json:"serial,omitempty"` // the serial number of the token that comes back; empty if none does
-	Module    string              `json:"module,omitempty"`
-	Mode      string              `json:"mode,omitempty"`       // the mode in which it comes back by default
-	KeepsCode bool                `json:"keeps_code,omitempty"` // only this node knows its code
-	Sync      *cluster.SyncPolicy `json:"sync,omitempty"`       // the policy of the removed slot that comes back with it
-	Note      string              `json:"note,omitempty"`       // the same as text; also set if only keys could come back
+	Serial    string          `json:"serial,omitempty"` // the serial number of the token that comes back; empty if none does
+	Module    string          `json:"module,omitempty"`
+	Mode      string          `json:"mode,omitempty"`       // the mode in which it comes back by default
+	KeepsCode bool            `json:"keeps_code,omitempty"` // only this node knows its code
+	Sync      *fsm.SyncPolicy `json:"sync,omitempty"`       // the policy of the removed slot that comes back with it
+	Note      string          `json:"note,omitempty"`       // the same as text; also set if only keys could come back
 
 	Proposal *presets.Proposal `json:"proposal,omitempty"` // the settings to create it with, if the request says what the slot is for
 
@@ -249,7 +248,7 @@ func (s *Slots) unopenable(n NewSlot) string {
 	return unopenable(s.h.State(), s.h.Name(), n, s.deleteCommand(seatRecord{Module: n.Module, Serial: n.Serial}))
 }
 
-func unopenable(s *cluster.State, me string, n NewSlot, deletion string) string {
+func unopenable(s *fsm.State, me string, n NewSlot, deletion string) string {
 	slot, token, _ := lastSlotOf(s, me, n)
 	if token.Mode != fsm.Shared || s.NowIn(slot, token) != "" || len(withToken(s.Slots[slot.Label], n.Serial)) > 0 {
 		return ""
@@ -263,7 +262,7 @@ func unopenable(s *cluster.State, me string, n NewSlot, deletion string) string 
 }
 
 // returnOf is Return for a token that is known by module and serial number. back says that only the node knows its code.
-func returnOf(s *cluster.State, me string, n NewSlot, back bool) Return {
+func returnOf(s *fsm.State, me string, n NewSlot, back bool) Return {
 	slot, token, known := lastSlotOf(s, me, n)
 	if !known && !back {
 		return returnWithoutToken(s, n.Label)
@@ -302,7 +301,7 @@ func returnOf(s *cluster.State, me string, n NewSlot, back bool) Return {
 }
 
 // lastSlotOf finds the last slot that a token left. Serial numbers are not unique, so the label or the node must match too.
-func lastSlotOf(s *cluster.State, me string, n NewSlot) (last cluster.Slot, token fsm.FormerToken, known bool) {
+func lastSlotOf(s *fsm.State, me string, n NewSlot) (last fsm.Slot, token fsm.FormerToken, known bool) {
 	for _, slot := range slotsWithHistory(s) {
 		t, left := formerToken(slot, n.Module, n.Serial)
 		if left && (slot.Label == n.Label || t.Node == me) && !t.Time.Before(token.Time) {
@@ -315,9 +314,9 @@ func lastSlotOf(s *cluster.State, me string, n NewSlot) (last cluster.Slot, toke
 }
 
 // returnWithoutToken says what a new token gets of the removed slot with its label, if there is one.
-func returnWithoutToken(s *cluster.State, label string) Return {
+func returnWithoutToken(s *fsm.State, label string) Return {
 	_, there := s.Slots[label]
-	if there || !slices.ContainsFunc(slotsWithHistory(s), func(slot cluster.Slot) bool { return slot.Label == label }) {
+	if there || !slices.ContainsFunc(slotsWithHistory(s), func(slot fsm.Slot) bool { return slot.Label == label }) {
 		return Return{}
 	}
 	if slot := s.Labeled(label); slot.Label != "" {
@@ -329,7 +328,7 @@ func returnWithoutToken(s *cluster.State, label string) Return {
 }
 
 // rememberedOf names what the cluster remembers when a node leaves a slot. Of a slot that guards nothing, it remembers nothing.
-func rememberedOf(s *cluster.State, me string, slot cluster.Slot) []string {
+func rememberedOf(s *fsm.State, me string, slot fsm.Slot) []string {
 	seat, seated := slot.Seats[me]
 	if !seated || s.Protocol() < protocolMemory {
 		return nil
@@ -354,7 +353,7 @@ func (l Leaving) Memory() string {
 }
 
 // Resumed describes the current guards of a slot if a node's token or its keys were in a slot before, or returns "".
-func Resumed(s *cluster.State, label, node string) string {
+func Resumed(s *fsm.State, label, node string) string {
 	slot := s.Slots[label]
 	seat := slot.Seats[node]
 	if len(seat.From.Items()) == 0 {

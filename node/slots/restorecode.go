@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/errs"
@@ -17,7 +16,7 @@ import (
 
 // RestoreCode takes what opens a token from a verified backup of this node, which has the state then. The stored code is replaced only
 // by one that the token accepts. For a shared code, the slot then waits for its custodians.
-func (s *changer) RestoreCode(ctx context.Context, actor fsm.Actor, backup string, from Secret, then *cluster.State) error {
+func (s *changer) RestoreCode(ctx context.Context, actor fsm.Actor, backup string, from Secret, then *fsm.State) error {
 	if err := s.h.Member(); err != nil { // its slots stay closed
 		return err
 	}
@@ -86,7 +85,7 @@ func (s *reporter) recall(ctx context.Context) bool {
 }
 
 // recallFrom adds a seat that only a backup lists, because all machines went back. It returns like that of a node that joins again.
-func (s *reporter) recallFrom(ctx context.Context, actor fsm.Actor, label string, then *cluster.State) bool {
+func (s *reporter) recallFrom(ctx context.Context, actor fsm.Actor, label string, then *fsm.State) bool {
 	rec, found, _ := s.forgottenRecord(ctx, then.Slots[label]) // the caller reports that the node has no such slot
 	if !found || then.Cluster.ID != s.h.State().Cluster.ID {
 		return false
@@ -101,7 +100,7 @@ func (s *reporter) recallFrom(ctx context.Context, actor fsm.Actor, label string
 }
 
 // forgottenRecord returns a record for this node's token in a slot, if the HSM has that token and the node has no record of it.
-func (s *reporter) forgottenRecord(ctx context.Context, slot cluster.Slot) (rec seatRecord, found bool, err error) {
+func (s *reporter) forgottenRecord(ctx context.Context, slot fsm.Slot) (rec seatRecord, found bool, err error) {
 	known, listed := slot.Seats[s.h.Name()]
 	if has, _ := s.Opened(slot.Label); !listed || has || known.Mode == fsm.Manual ||
 		slices.ContainsFunc(s.recordsOf(known.Module), func(r seatRecord) bool { return r.Serial == known.Serial }) {

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/errs"
 	"github.com/keyferry/keyferry/node/acts"
@@ -151,7 +150,7 @@ func (s *changer) tendOnce(ctx context.Context, now time.Time) {
 	for _, v := range s.Here() {
 		var due time.Time
 		if len(v.Same.Items()) == 0 { // else it would be refused
-			due = RotationDue(s.h.State().Slots[v.Label], cluster.Seat{Node: v.Node, Mode: v.Mode, CodeFacts: v.CodeFacts})
+			due = RotationDue(s.h.State().Slots[v.Label], fsm.Seat{Node: v.Node, Mode: v.Mode, CodeFacts: v.CodeFacts})
 		}
 
 		switch {
@@ -191,7 +190,7 @@ func (s *changer) rotateBySchedule(ctx context.Context, label string, now time.T
 // RotationDue returns when a node rotates its generated code in a slot, or zero for never. Each node is early by a jitter derived
 // from its name and the label, so that no code exceeds its age and the nodes do not all restart their applications at once. The
 // jitter also staggers codes that are already too old when the schedule is set.
-func RotationDue(slot cluster.Slot, seat cluster.Seat) time.Time {
+func RotationDue(slot fsm.Slot, seat fsm.Seat) time.Time {
 	every := time.Duration(slot.RotateEvery) * 24 * time.Hour
 	if every <= 0 || seat.Mode != fsm.Generated {
 		return time.Time{}

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
@@ -20,7 +19,7 @@ import (
 // would lock the others out, and their tries of the old one could lock the token for all.
 
 // sameTokenNodesLocked lists the other nodes that see the token of this node in a slot. The caller holds mu.
-func (s *table) sameTokenNodesLocked(slot cluster.Slot) []string {
+func (s *table) sameTokenNodesLocked(slot fsm.Slot) []string {
 	if s.same == nil {
 		s.same = map[string]coverage.KnownTokens{}
 	}
@@ -31,7 +30,7 @@ func (s *table) sameTokenNodesLocked(slot cluster.Slot) []string {
 }
 
 // sameTokenNodes is sameTokenNodesLocked for callers that do not hold mu.
-func (s *table) sameTokenNodes(slot cluster.Slot) []string {
+func (s *table) sameTokenNodes(slot fsm.Slot) []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.sameTokenNodesLocked(slot)
@@ -61,14 +60,14 @@ func (s *Slots) checkCanAdopt(ctx context.Context, token *hsm.Token, label strin
 	slot := s.h.State().Slots[label]
 	me := s.h.Name()
 	seats := maps.Clone(slot.Seats)
-	maps.DeleteFunc(seats, func(node string, seat cluster.Seat) bool {
+	maps.DeleteFunc(seats, func(node string, seat fsm.Seat) bool {
 		return node == me || syncpkg.StatedTransport(seat.Receiver) != keys[0].Stated()
 	})
 	return OwnCode(label, me, slices.Sorted(maps.Keys(seats)))
 }
 
 // changedOn returns the node among others that last changed the token's code, if that was after this seat last opened or changed it.
-func changedOn(slot cluster.Slot, others []string, rec seatRecord) (node string, at time.Time) {
+func changedOn(slot fsm.Slot, others []string, rec seatRecord) (node string, at time.Time) {
 	at = coverage.Latest(rec.Opened, rec.CodeSince, rec.Heard)
 	for _, other := range others {
 		if since := slot.Seats[other].CodeSince; since.After(at) {

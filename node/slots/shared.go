@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
@@ -90,7 +89,7 @@ func (s *sharer) confirmSharedCode(t *seat, generation int) error {
 
 // SwitchShared sets the code of the newest split, p, on the token. The current code is the stored one, one entered with Prepare, or
 // that of an older generation. codes holds the new code, followed by the older one in the last case.
-func (s *sharer) SwitchShared(ctx context.Context, actor fsm.Actor, label string, p cluster.Split, codes []SharedCode) error {
+func (s *sharer) SwitchShared(ctx context.Context, actor fsm.Actor, label string, p fsm.Split, codes []SharedCode) error {
 	t, unlock, err := s.lock(ctx, label)
 	if err != nil {
 		return err
@@ -137,7 +136,7 @@ func (s *sharer) SwitchShared(ctx context.Context, actor fsm.Actor, label string
 
 // toShared sets a shared code on the token. It first reports the generation, so that the cluster keeps the split, and stores it, so
 // that the node knows after a crash which code the token may have. The caller holds t.changing.
-func (s *sharer) toShared(ctx context.Context, t *seat, p cluster.Split, old, code []byte) error {
+func (s *sharer) toShared(ctx context.Context, t *seat, p fsm.Split, old, code []byte) error {
 	s.mu.Lock()
 	report := &fsm.ReportSeat{Slot: t.rec.Slot, State: t.state, Reason: t.reason, Next: p.Generation, CodeFacts: t.facts()}
 	s.mu.Unlock()
@@ -231,7 +230,7 @@ func (s *sharer) AwaitShares() (list []acts.ShareNeed) {
 }
 
 // needs lists the shares that a seat needs. The caller holds table.mu.
-func (t *seat) needs(slot cluster.Slot, label, node string) []acts.ShareNeed {
+func (t *seat) needs(slot fsm.Slot, label, node string) []acts.ShareNeed {
 	var list []acts.ShareNeed
 	add := func(purpose string, generations ...int) {
 		n := acts.ShareNeed{Slot: label, Purpose: purpose}

@@ -13,7 +13,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/access"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -77,7 +76,7 @@ type seat struct {
 
 	// Guarded by table.mu.
 	rec         seatRecord
-	state       cluster.SeatState
+	state       fsm.SeatState
 	reason      string
 	open        bool // logged in; the module keeps the token open across its restarts
 	stale       bool // while a code is pending: the token has refused the one before it
@@ -289,7 +288,7 @@ func (s *table) Token(label string) (*hsm.Token, error) {
 	t := s.seats[label]
 	var rec seatRecord
 
-	var state cluster.SeatState
+	var state fsm.SeatState
 	var open bool
 	if t != nil {
 		rec = t.rec
@@ -493,7 +492,7 @@ func (s *reporter) putSeat(ctx context.Context, t *seat) error {
 	}
 
 	s.h.State().Spare(&facts)
-	put := &fsm.PutSeat{Slot: rec.Slot, Sync: rec.Sync, WentBack: rec.WentBack, Seat: cluster.Seat{
+	put := &fsm.PutSeat{Slot: rec.Slot, Sync: rec.Sync, WentBack: rec.WentBack, Seat: fsm.Seat{
 		From:   fsm.ListOf(rec.From...),
 		Module: rec.Module, Serial: rec.Serial, Mode: rec.Mode, State: state, Reason: reason,
 		Receiver: rec.Receiver, MinCode: rec.MinCode, MaxCode: rec.MaxCode, Generation: rec.Generation, Next: rec.Next,
@@ -524,7 +523,7 @@ func (s *reporter) putSeat(ctx context.Context, t *seat) error {
 		t.rec.WentBack = false
 		t.rec.Sync = ""
 		t.rec.From = nil
-		t.rec.Officer = cluster.Officer{}
+		t.rec.Officer = fsm.Officer{}
 		t.rec.Restrictions = nil
 	})
 }
@@ -573,11 +572,11 @@ type Around struct {
 	Sealer      Sealer
 	Identity    Identity
 	Keys        Keys
-	Wrapping    func(ctx context.Context, module, serial string) cluster.Wrapping // how a token wraps and unwraps keys
-	Changed     func()                                                            // a slot was opened or closed
-	CodeChanged func(ctx context.Context, slot string)                            // notifies the applications that get the code
-	CatchUp     func(context.Context) bool                                        // reports whether the state is current
-	Seen        func(node string) acts.Seen                                       // if nil, all nodes count as online
+	Wrapping    func(ctx context.Context, module, serial string) fsm.Wrapping // how a token wraps and unwraps keys
+	Changed     func()                                                        // a slot was opened or closed
+	CodeChanged func(ctx context.Context, slot string)                        // notifies the applications that get the code
+	CatchUp     func(context.Context) bool                                    // reports whether the state is current
+	Seen        func(node string) acts.Seen                                   // if nil, all nodes count as online
 
 	NoDomain func(context.Context, *hsm.Module) string // why a module's self-test rules out a key domain, or ""; may be nil
 }

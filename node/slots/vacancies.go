@@ -3,15 +3,14 @@ package slots
 import (
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
-// After a restore, a new token takes the place of a lost one: see cluster.Vacancy.
+// After a restore, a new token takes the place of a lost one: see fsm.Vacancy.
 
 // ProposedMode returns the default mode of a node's new token: that of the lost token that it replaces, or else UsualMode. A token
 // for custodians begins in manual mode.
-func ProposedMode(slot cluster.Slot, node string, taken bool) string {
+func ProposedMode(slot fsm.Slot, node string, taken bool) string {
 	switch v, vacant := slot.Vacancy(node); {
 	case !vacant:
 	case v.Kept && taken:
@@ -48,7 +47,7 @@ func (s *Slots) keepForCustodians(t *seat, code []byte) {
 }
 
 // awaitsCustodians reports whether a node's token waits for the custodians of a lost token to set their code.
-func awaitsCustodians(slot cluster.Slot, node string) bool {
+func awaitsCustodians(slot fsm.Slot, node string) bool {
 	v, _ := slot.Vacancy(node)
 	return v.Mode == fsm.Shared && slot.Due(node)
 }

@@ -3,28 +3,27 @@ package slots
 import (
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // A View is the current state of this node's token in a slot.
 type View struct {
-	Label  string            `json:"label"`
-	Node   string            `json:"node"`
-	Module string            `json:"module"` // the name of the PKCS#11 module
-	Serial string            `json:"serial"` // the serial number of the token
-	Mode   string            `json:"mode"`   // who has the code: the node (fsm.Generated), users (fsm.Manual) or custodians (fsm.Shared)
-	State  cluster.SeatState `json:"state"`
-	Reason string            `json:"reason,omitempty"`    // why it is in this state
-	Since  time.Time         `json:"since"`               // when the slot was activated, if it is active
-	By     string            `json:"by,omitempty"`        // who opened it
-	Keys   int               `json:"keys"`                // the number of keys on the token, as of Listed
-	Loose  int               `json:"loose,omitempty"`     // the number of incomplete objects on the token
-	Listed time.Time         `json:"listed,omitzero"`     // when the cluster last learned which keys are there
-	Min    int               `json:"min_code"`            // the minimum length of the token's code
-	Max    int               `json:"max_code"`            // the maximum length of the token's code
-	Tried  time.Time         `json:"code_tried,omitzero"` // when the token last accepted the stored code
-	Waits  bool              `json:"waits,omitempty"`     // no keys are copied to or from the token until it is admitted: see Admit
+	Label  string        `json:"label"`
+	Node   string        `json:"node"`
+	Module string        `json:"module"` // the name of the PKCS#11 module
+	Serial string        `json:"serial"` // the serial number of the token
+	Mode   string        `json:"mode"`   // who has the code: the node (fsm.Generated), users (fsm.Manual) or custodians (fsm.Shared)
+	State  fsm.SeatState `json:"state"`
+	Reason string        `json:"reason,omitempty"`    // why it is in this state
+	Since  time.Time     `json:"since"`               // when the slot was activated, if it is active
+	By     string        `json:"by,omitempty"`        // who opened it
+	Keys   int           `json:"keys"`                // the number of keys on the token, as of Listed
+	Loose  int           `json:"loose,omitempty"`     // the number of incomplete objects on the token
+	Listed time.Time     `json:"listed,omitzero"`     // when the cluster last learned which keys are there
+	Min    int           `json:"min_code"`            // the minimum length of the token's code
+	Max    int           `json:"max_code"`            // the maximum length of the token's code
+	Tried  time.Time     `json:"code_tried,omitzero"` // when the token last accepted the stored code
+	Waits  bool          `json:"waits,omitempty"`     // no keys are copied to or from the token until it is admitted: see Admit
 
 	Custodians bool `json:"waits_for_custodians,omitempty"` // it takes part once the custodians have given it their code
 	SharedCode bool `json:"code_shared,omitempty"`          // it refuses the stored code, and waits for a later one that custodians share
@@ -50,7 +49,7 @@ func (v View) AuthMode() string {
 }
 
 // SeatView returns what the cluster knows of a token, apart from its keys.
-func SeatView(s cluster.Seat) View {
+func SeatView(s fsm.Seat) View {
 	return View{Module: s.Module, Serial: s.Serial, Mode: s.Mode, State: s.State, Reason: s.Reason, Min: s.MinCode, Max: s.MaxCode, Waits: s.Waits,
 		SharedCode: s.CodeRefused && s.Next > 0, CodeFacts: s.CodeFacts}
 }

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
@@ -109,7 +108,7 @@ func (s *Slots) UseWrappingKey(ctx context.Context, actor fsm.Actor, label, name
 		return acts.Refuse("the token of %s has no wrapping key with that name: it has %s", s.h.Name(), coverage.ListOf(names))
 	}
 
-	known := slices.DeleteFunc(slices.Clone(state.Slots[label].WrappingKeys), func(k cluster.WrappingKey) bool { return k.Name != c.Name })
+	known := slices.DeleteFunc(slices.Clone(state.Slots[label].WrappingKeys), func(k fsm.WrappingKey) bool { return k.Name != c.Name })
 	// the review comes before the test
 	c.Public = make([]byte, 16)
 	c.Blob = make([]byte, 16)
@@ -155,7 +154,7 @@ func (s *Slots) refuseNamesake(label string) error {
 }
 
 // testKeyFor prefers a known test key, so that the backups under its wrapping key keep counting.
-func testKeyFor(ctx context.Context, token *hsm.Token, name string, known []cluster.WrappingKey) (hsm.WrappingKey, error) {
+func testKeyFor(ctx context.Context, token *hsm.Token, name string, known []fsm.WrappingKey) (hsm.WrappingKey, error) {
 	for _, old := range slices.Backward(known) {
 		if k, err := token.TestWrappingKey(ctx, coverage.TestKey(old)); !errors.Is(err, hsm.NoWrappingKey) && !errors.Is(err, hsm.Occupied) {
 			return k, err

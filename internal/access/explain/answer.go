@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -33,7 +32,7 @@ func (a Answer) OnRemovedTokens() bool {
 
 // A Snapshot is the state from which a node answers.
 type Snapshot struct {
-	State   *cluster.State
+	State   *fsm.State
 	Now     time.Time
 	Offline []string // nodes that do not answer
 }

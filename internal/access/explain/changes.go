@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/text"
@@ -22,7 +21,7 @@ type Outlook struct {
 }
 
 // Request returns the outlook of a pending request.
-func Request(s *cluster.State, a fsm.Approval) Outlook {
+func Request(s *fsm.State, a fsm.Approval) Outlook {
 	changes := s.AccessChanges(a)
 	sh := describeChanges(s, a, a.Asks(), slices.Concat(changes, s.BarredChanges(a)))
 	addForgottenGuards(&sh, s, a)
@@ -32,13 +31,13 @@ func Request(s *cluster.State, a fsm.Approval) Outlook {
 }
 
 // Changes describes the access that a command adds.
-func Changes(s *cluster.State, cmd fsm.Command, changes []access.Change) []Section {
+func Changes(s *fsm.State, cmd fsm.Command, changes []access.Change) []Section {
 	sh := describeChanges(s, fsm.Approval{}, cmd, changes)
 	return sh.build(nil)
 }
 
 // describeChanges takes the request for cmd, if there is one.
-func describeChanges(s *cluster.State, a fsm.Approval, cmd fsm.Command, changes []access.Change) (sh sectionBuilder) {
+func describeChanges(s *fsm.State, a fsm.Approval, cmd fsm.Command, changes []access.Change) (sh sectionBuilder) {
 	label := keyLabels(s, cmd)
 	// A change of an account is one for each slot, so the slots are collected first.
 	type gain struct {
@@ -130,7 +129,7 @@ func describeChange(c access.Change) (phrase, []string) {
 }
 
 // whichKeys says which keys a change is about. The label "" stands for the slots that are created later.
-func whichKeys(s *cluster.State, slots []string, key, from string) string {
+func whichKeys(s *fsm.State, slots []string, key, from string) string {
 	later := slices.Contains(slots, "")
 	slots = slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(slots))), func(label string) bool { return label == "" })
 	all := later
@@ -163,7 +162,7 @@ func whichKeys(s *cluster.State, slots []string, key, from string) string {
 }
 
 // keyLabels returns a function that names the key of a change.
-func keyLabels(s *cluster.State, cmd fsm.Command) func(access.Change) string {
+func keyLabels(s *fsm.State, cmd fsm.Command) func(access.Change) string {
 	var named []fsm.ActKey
 	if act, ok := cmd.(*fsm.BeginAct); ok {
 		named = act.Keys.Items()

@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
@@ -19,14 +18,14 @@ var now = time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
 const root = "aa11aa11aa11aa11"
 
 // world has the key root in slot ca, generated and open on so many nodes, with a security officer and a crypto officer.
-func world(nodes int) *cluster.State {
-	s := &cluster.State{Cluster: fsm.Info{ID: "cluster"}, Nodes: map[string]cluster.Node{}, Slots: map[string]cluster.Slot{}, Keys: map[string]map[string]fsm.Inventory{},
-		Accounts: map[string]fsm.Account{}, Policies: map[string]cluster.Policy{}}
+func world(nodes int) *fsm.State {
+	s := &fsm.State{Cluster: fsm.Info{ID: "cluster"}, Nodes: map[string]fsm.Node{}, Slots: map[string]fsm.Slot{}, Keys: map[string]map[string]fsm.Inventory{},
+		Accounts: map[string]fsm.Account{}, Policies: map[string]fsm.Policy{}}
 	var names []string
 	for i := range nodes {
 		name := fmt.Sprint("node", i+1)
 		names = append(names, name)
-		s.Nodes[name] = cluster.Node{Name: name, Protocol: fsm.Protocol}
+		s.Nodes[name] = fsm.Node{Name: name, Protocol: fsm.Protocol}
 	}
 	addSlot(s, "ca", root, names...)
 	addAccount(s, "sofie", fsm.SecurityOfficer)
@@ -34,17 +33,17 @@ func world(nodes int) *cluster.State {
 	return s
 }
 
-func addSlot(s *cluster.State, label, key string, nodes ...string) {
-	s.Slots[label] = cluster.Slot{Label: label, Created: now.Add(-time.Hour), Seats: map[string]cluster.Seat{}}
+func addSlot(s *fsm.State, label, key string, nodes ...string) {
+	s.Slots[label] = fsm.Slot{Label: label, Created: now.Add(-time.Hour), Seats: map[string]fsm.Seat{}}
 	s.Keys[label] = map[string]fsm.Inventory{}
 	for _, node := range nodes {
-		s.Slots[label].Seats[node] = cluster.Seat{Node: node, Serial: label + "-" + node, Mode: fsm.Generated, State: fsm.Active}
+		s.Slots[label].Seats[node] = fsm.Seat{Node: node, Serial: label + "-" + node, Mode: fsm.Generated, State: fsm.Active}
 		s.Keys[label][node] = fsm.Inventory{Keys: map[string]fsm.Held{key: {Fingerprint: key, Label: "root", Class: fsm.PrivateKey, Type: "EC P-384", Extractable: true, Sensitive: true}}}
 	}
 }
 
-func addAccount(s *cluster.State, name, role string, slots ...string) {
-	s.Accounts[name] = fsm.Account{Name: name, Roles: []cluster.RoleGrant{{Role: role, Slots: slots}}}
+func addAccount(s *fsm.State, name, role string, slots ...string) {
+	s.Accounts[name] = fsm.Account{Name: name, Roles: []fsm.RoleGrant{{Role: role, Slots: slots}}}
 }
 
 func edit[V any](m map[string]V, name string, change func(*V)) {
@@ -53,7 +52,7 @@ func edit[V any](m map[string]V, name string, change func(*V)) {
 	m[name] = v
 }
 
-func editKey(s *cluster.State, change func(*fsm.Held)) {
+func editKey(s *fsm.State, change func(*fsm.Held)) {
 	for _, inv := range s.Keys["ca"] {
 		if _, has := inv.Keys[root]; has {
 			edit(inv.Keys, root, change)
@@ -61,18 +60,18 @@ func editKey(s *cluster.State, change func(*fsm.Held)) {
 	}
 }
 
-func addClients(s *cluster.State) {
-	s.SigningClients = map[string]cluster.SigningClient{}
+func addClients(s *fsm.State) {
+	s.SigningClients = map[string]fsm.SigningClient{}
 	for _, name := range []string{"ci", "suspended", "expired", "tls-only"} {
-		s.SigningClients[name] = cluster.SigningClient{Name: name, Slot: "ca", Uses: fsm.KeyKinds(), Until: now.AddDate(1, 0, 0), Suspended: name == "suspended"}
+		s.SigningClients[name] = fsm.SigningClient{Name: name, Slot: "ca", Uses: fsm.KeyKinds(), Until: now.AddDate(1, 0, 0), Suspended: name == "suspended"}
 	}
-	edit(s.SigningClients, "expired", func(c *cluster.SigningClient) { c.Until = now })
-	edit(s.SigningClients, "tls-only", func(c *cluster.SigningClient) { c.Keys = []string{"tls"} })
+	edit(s.SigningClients, "expired", func(c *fsm.SigningClient) { c.Until = now })
+	edit(s.SigningClients, "tls-only", func(c *fsm.SigningClient) { c.Keys = []string{"tls"} })
 }
 
-func addEscrow(s *cluster.State) {
+func addEscrow(s *fsm.State) {
 	addSlot(s, "vault", "bb22", "node2")
-	s.Escrow = fsm.Escrow{Masters: map[string]cluster.MasterKey{"bb22": {Slot: "vault", Label: "master"}}, Keys: map[string]fsm.Escrowed{root: {Slot: "ca", Label: "root", Master: "bb22", Time: now}}}
+	s.Escrow = fsm.Escrow{Masters: map[string]fsm.MasterKey{"bb22": {Slot: "vault", Label: "master"}}, Keys: map[string]fsm.Escrowed{root: {Slot: "ca", Label: "root", Master: "bb22", Time: now}}}
 }
 
 // render has one line for each Line, which begins with the title of its section.
@@ -101,31 +100,31 @@ func says(t *testing.T, text string, parts ...string) {
 func TestKey(t *testing.T) {
 	for _, c := range []struct {
 		name    string
-		change  func(s *cluster.State)
+		change  func(s *fsm.State)
 		offline []string
 		want    []string
 	}{
-		{name: "plain", change: func(*cluster.State) {}, want: []string{
+		{name: "plain", change: func(*fsm.State) {}, want: []string{
 			"People | As crypto officer: carl | Can work with the key through Keyferry. Signing a certificate needs no approval.", "People | As security officer: sofie",
 			"Nodes | Root on node1, node2 and node3 | Can use the key at any time", "Root on any node of the cluster", "is extractable on node1, node2 and node3", "before an import",
 			"Keyferry has never replaced the code of slot ca on node1.", "!whenever the slot is active", "!Until all nodes", "!Backups |",
 			"!Who was told"}},
-		{name: "accounts", change: func(s *cluster.State) {
+		{name: "accounts", change: func(s *fsm.State) {
 			addAccount(s, "barred", fsm.CryptoOfficer)
 			addAccount(s, "elsewhere", fsm.CryptoOfficer, "test")
 			addAccount(s, "disabled", fsm.SecurityOfficer)
 			edit(s.Accounts, "disabled", func(a *fsm.Account) { a.Disabled = true })
-			edit(s.Slots, "ca", func(slot *cluster.Slot) {
-				slot.Partition = cluster.Partition{Version: 1, Uses: []string{fsm.UseNewCA}, Accounts: fsm.SelectedAccounts, Selected: []string{"carl"}}
+			edit(s.Slots, "ca", func(slot *fsm.Slot) {
+				slot.Partition = fsm.Partition{Version: 1, Uses: []string{fsm.UseNewCA}, Accounts: fsm.SelectedAccounts, Selected: []string{"carl"}}
 			})
-			s.Policies["certificate.issue"] = cluster.Policy{Needs: 2}
+			s.Policies["certificate.issue"] = fsm.Policy{Needs: 2}
 		}, want: []string{"Signing a certificate needs 2 approvals", "Accounts: carl |", "Allowed purposes: new CA keys |", "!barred", "!elsewhere", "!disabled"}},
-		{name: "closed and offline", offline: []string{"node3"}, change: func(s *cluster.State) {
-			edit(s.Slots["ca"].Seats, "node1", func(seat *cluster.Seat) {
+		{name: "closed and offline", offline: []string{"node3"}, change: func(s *fsm.State) {
+			edit(s.Slots["ca"].Seats, "node1", func(seat *fsm.Seat) {
 				seat.Mode = fsm.Manual
 				seat.State = fsm.Down
 			})
-			edit(s.Slots["ca"].Seats, "node2", func(seat *cluster.Seat) {
+			edit(s.Slots["ca"].Seats, "node2", func(seat *fsm.Seat) {
 				seat.Mode = fsm.Manual
 				seat.Kept = true
 			})
@@ -134,92 +133,92 @@ func TestKey(t *testing.T) {
 			"Root on node2 | Can use the key at any time, because the node stores the authentication code. |",
 			"Root on node3 | Can use the key at any time, because the node stores the authentication code. Offline now",
 			"Who was told an authentication code", "tokens of node1 and node3 since"}},
-		{name: "brought token", change: func(s *cluster.State) {
-			edit(s.Slots["ca"].Seats, "node1", func(seat *cluster.Seat) { seat.Adopted = true })
+		{name: "brought token", change: func(s *fsm.State) {
+			edit(s.Slots["ca"].Seats, "node1", func(seat *fsm.Seat) { seat.Adopted = true })
 		},
 			want: []string{"Holders of authentication codes | The people who brought the token on node1 |", "!Anyone who knows the authentication code"}},
-		{name: "custodians", change: func(s *cluster.State) {
-			edit(s.Slots, "ca", func(slot *cluster.Slot) {
-				slot.Custody = []cluster.Split{{Generation: 1, Threshold: 2, Nodes: []string{"node1"}, Shares: []cluster.Share{{Account: "a"}, {Account: "b"}, {Account: "c"}}},
-					{Generation: 2, Threshold: 2, Shares: []cluster.Share{{Account: "d"}, {Account: "e"}}}}
+		{name: "custodians", change: func(s *fsm.State) {
+			edit(s.Slots, "ca", func(slot *fsm.Slot) {
+				slot.Custody = []fsm.Split{{Generation: 1, Threshold: 2, Nodes: []string{"node1"}, Shares: []fsm.Share{{Account: "a"}, {Account: "b"}, {Account: "c"}}},
+					{Generation: 2, Threshold: 2, Shares: []fsm.Share{{Account: "d"}, {Account: "e"}}}}
 			})
-			edit(s.Slots["ca"].Seats, "node1", func(seat *cluster.Seat) {
+			edit(s.Slots["ca"].Seats, "node1", func(seat *fsm.Seat) {
 				seat.Mode = fsm.Shared
 				seat.Generation = 1
 			})
 		}, want: []string{"Holders of authentication codes | Any 2 of a, b and c |", "It activates the slot on node1.", "All of d and e",
 			"No token has this authentication code now."}},
-		{name: "programs", change: func(s *cluster.State) {
+		{name: "programs", change: func(s *fsm.State) {
 			addClients(s)
-			edit(s.SigningClients, "ci", func(c *cluster.SigningClient) { c.Rights = []string{fsm.RightDecrypt, fsm.RightRename} })
+			edit(s.SigningClients, "ci", func(c *fsm.SigningClient) { c.Rights = []string{fsm.RightDecrypt, fsm.RightRename} })
 			s.Apps = map[string]fsm.App{"ejbca": {Slots: []string{"ca"}, Nodes: []string{"node1"}, Delivery: fsm.Delivery{Kind: fsm.DeliverFile, Manual: true}}, "no-code": {Slots: []string{"ca"}}}
 		}, want: []string{"As client: ci (until 2031-01-01) | Can have anything decrypted and rename keys,", "As application: ejbca | Gets the authentication " +
 			"code on node1, even one that people enter", "!if it is a generated one", "!suspended", "!expired", "!tls-only", "!no-code"}},
-		{name: "deriving", change: func(s *cluster.State) {
+		{name: "deriving", change: func(s *fsm.State) {
 			addClients(s)
-			edit(s.SigningClients, "ci", func(c *cluster.SigningClient) { c.Rights = []string{"derive", "aes", "wrap"} })
+			edit(s.SigningClients, "ci", func(c *fsm.SigningClient) { c.Rights = []string{"derive", "aes", "wrap"} })
 		}, want: []string{"| Can have any shared secret derived,", "!wrap data keys"}},
-		{name: "wrapping", change: func(s *cluster.State) {
+		{name: "wrapping", change: func(s *fsm.State) {
 			addClients(s)
-			edit(s.SigningClients, "ci", func(c *cluster.SigningClient) { c.Rights = []string{"derive", "aes", "wrap"} })
+			edit(s.SigningClients, "ci", func(c *fsm.SigningClient) { c.Rights = []string{"derive", "aes", "wrap"} })
 			editKey(s, func(h *fsm.Held) {
 				h.Class = fsm.SecretKey
 				h.Type = "AES 256"
 				h.Traits = "u60"
 			})
 		}, want: []string{"| Can wrap data keys and use wrapped ones,", "!with AES", "!shared secret"}},
-		{name: "secret", change: func(s *cluster.State) {
+		{name: "secret", change: func(s *fsm.State) {
 			addClients(s)
 			editKey(s, func(h *fsm.Held) {
 				h.Class = fsm.SecretKey
 				h.Sensitive = false
 			})
 		}, want: []string{"in plaintext", "!client", "!Signing a certificate"}},
-		{name: "sealed", change: func(s *cluster.State) {
+		{name: "sealed", change: func(s *fsm.State) {
 			editKey(s, func(h *fsm.Held) { h.Extractable = false })
 			delete(s.Keys["ca"]["node3"].Keys, root)
-			s.Backup.Code = cluster.RecoveryCode{Public: []byte{1}, Lock: []byte{2}}
+			s.Backup.Code = fsm.RecoveryCode{Public: []byte{1}, Lock: []byte{2}}
 		}, want: []string{"is not extractable", "Nodes | Root on node1 and node2 |", "If the key is copied to the other tokens | Root on node3", "only from an earlier copy",
 			"Only if a backup was created while the key was extractable", "!Can restore the key", "New backups do not contain the key", "Earlier recovery codes"}},
-		{name: "cards", change: func(s *cluster.State) {
+		{name: "cards", change: func(s *fsm.State) {
 			s.Backup.Code.Public = []byte{1}
 			s.Backup.Cards = fsm.BackupCards{Need: 2, Known: []fsm.BackupCard{{Holder: "ann", Share: 1}, {Holder: "ben", Share: 2}, {Holder: "spare"}}}
 		}, want: []string{"Any 2 of the smart cards of ann and ben", "Can read the authentication codes that nodes store", "!backup alone", "!spare"}},
-		{name: "other slot", change: func(s *cluster.State) {
+		{name: "other slot", change: func(s *fsm.State) {
 			addSlot(s, "test", root, "node1")
 			addAccount(s, "tess", fsm.CryptoOfficer, "test")
 		}, want: []string{"Through slot test | As crypto officer: tess |", "Through slot test | Root on node1 |", "People | As crypto officer: carl |", "!test | As security"}},
-		{name: "removed", change: func(s *cluster.State) {
-			s.Removed = map[string]cluster.Slot{"old@1": {Label: "old", Former: fsm.Former{Keys: map[string]fsm.FormerKey{root: {}},
+		{name: "removed", change: func(s *fsm.State) {
+			s.Removed = map[string]fsm.Slot{"old@1": {Label: "old", Former: fsm.Former{Keys: map[string]fsm.FormerKey{root: {}},
 				Tokens: []fsm.FormerToken{{Node: "node8", Serial: "08", Mode: fsm.Manual}, {Node: "node9", Serial: "09", Mode: fsm.Generated}}}}}
 		}, want: []string{"Removed tokens | Anyone who knows the authentication code on node8 (token 08)", "!Root on node8",
 			"Root on node9 (token 09) | Can use the key if it is still on the token. The node may still store the authentication code."}},
 		{name: "escrow without a policy", change: addEscrow, want: []string{"Nobody can request a recovery yet", "Escrow | Root on node2 | Can open the copy in escrow at any time"}},
-		{name: "escrow", change: func(s *cluster.State) {
+		{name: "escrow", change: func(s *fsm.State) {
 			addEscrow(s)
-			s.Policies["escrow.recover"] = cluster.Policy{Needs: 1, Role: fsm.SecurityOfficer}
+			s.Policies["escrow.recover"] = fsm.Policy{Needs: 1, Role: fsm.SecurityOfficer}
 		}, want: []string{"Escrow | An officer, approved by 1 of sofie |", `master escrow key "master"`}},
-		{name: "earlier codes", change: func(s *cluster.State) {
+		{name: "earlier codes", change: func(s *fsm.State) {
 			for i, node := range []string{"node3", "node2", "node1"} {
-				edit(s.Slots["ca"].Seats, node, func(seat *cluster.Seat) { seat.CodeSince = now.AddDate(0, i-3, 0) })
+				edit(s.Slots["ca"].Seats, node, func(seat *fsm.Seat) { seat.CodeSince = now.AddDate(0, i-3, 0) })
 			}
 		}, want: []string{"had an authentication code earlier | Keep it until it is replaced",
 			"The code of slot ca on node3 was last set on 2029-10-01 00:00 UTC, and the others since then."}},
-		{name: "forgotten", change: func(s *cluster.State) {
+		{name: "forgotten", change: func(s *fsm.State) {
 			addEscrow(s)
 			delete(s.Slots, "ca")
 			delete(s.Keys, "ca")
-			s.Backup.Code = cluster.RecoveryCode{Public: []byte{1}, Lock: []byte{2}}
+			s.Backup.Code = fsm.RecoveryCode{Public: []byte{1}, Lock: []byte{2}}
 		}, want: []string{"People | As security officer: sofie", "As crypto officer: carl | Can bring the key back", "Backups | Anyone with the recovery code", "also the master escrow key"}},
-		{name: "restored", change: func(s *cluster.State) {
-			edit(s.Slots, "ca", func(slot *cluster.Slot) { slot.Vacant = []cluster.Vacancy{{Node: "node7", Mode: fsm.Manual}} })
-			s.Backup.After = &cluster.Restored{Time: now, Slots: map[string]cluster.LostSlot{"ca": {Keys: map[string]cluster.LostKey{root: {}}}}}
+		{name: "restored", change: func(s *fsm.State) {
+			edit(s.Slots, "ca", func(slot *fsm.Slot) { slot.Vacant = []fsm.Vacancy{{Node: "node7", Mode: fsm.Manual}} })
+			s.Backup.After = &fsm.Restored{Time: now, Slots: map[string]fsm.LostSlot{"ca": {Keys: map[string]fsm.LostKey{root: {}}}}}
 		}, want: []string{"Tokens from before the restore | Anyone who knows the authentication code on node7 (lost token)", "before the restore on 2030-01-01"}},
-		{name: "created after a restore", change: func(s *cluster.State) {
-			edit(s.Slots, "ca", func(slot *cluster.Slot) { slot.Vacant = []cluster.Vacancy{{Node: "node7", Mode: fsm.Manual}} })
-			s.Backup.After = &cluster.Restored{Time: now, Slots: map[string]cluster.LostSlot{"ca": {Keys: map[string]cluster.LostKey{"other": {}}}}}
+		{name: "created after a restore", change: func(s *fsm.State) {
+			edit(s.Slots, "ca", func(slot *fsm.Slot) { slot.Vacant = []fsm.Vacancy{{Node: "node7", Mode: fsm.Manual}} })
+			s.Backup.After = &fsm.Restored{Time: now, Slots: map[string]fsm.LostSlot{"ca": {Keys: map[string]fsm.LostKey{"other": {}}}}}
 		}, want: []string{"!node7"}},
-		{name: "older node", change: func(s *cluster.State) { edit(s.Nodes, "node2", func(n *cluster.Node) { n.Protocol = 3 }) }, want: []string{"Until all nodes are upgraded"}},
+		{name: "older node", change: func(s *fsm.State) { edit(s.Nodes, "node2", func(n *fsm.Node) { n.Protocol = 3 }) }, want: []string{"Until all nodes are upgraded"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := world(3)
@@ -280,9 +279,9 @@ func TestRequest(t *testing.T) {
 		want []string
 	}{
 		{"nothing", &fsm.RemoveApp{Name: "ejbca"}, []string{"Nobody is added", "!|"}},
-		{"account", &fsm.PutAccount{Name: "nina", New: true, Hash: "x", Roles: []cluster.RoleGrant{{Role: fsm.CryptoOfficer}}},
+		{"account", &fsm.PutAccount{Name: "nina", New: true, Hash: "x", Roles: []fsm.RoleGrant{{Role: fsm.CryptoOfficer}}},
 			[]string{"Keys in all slots | As crypto officer: nina |", "!Keys in slot", "!more"}},
-		{"account for one slot", &fsm.PutAccount{Name: "nina", New: true, Hash: "x", Roles: []cluster.RoleGrant{{Role: fsm.CryptoOfficer, Slots: []string{"vault"}}}},
+		{"account for one slot", &fsm.PutAccount{Name: "nina", New: true, Hash: "x", Roles: []fsm.RoleGrant{{Role: fsm.CryptoOfficer, Slots: []string{"vault"}}}},
 			[]string{"Keys in slot vault | As crypto officer: nina |", "!all slots"}},
 		{"policy", &fsm.RemovePolicy{Act: "certificate.issue"}, []string{"needs no approval. | Can work with the keys through Keyferry. Signing a certificate needs 1 approval."}},
 		{"another owner of a file", &fsm.PutApp{App: fsm.App{Name: "ejbca", Slots: []string{"ca"}, Delivery: fsm.Delivery{Kind: fsm.DeliverFile, Owner: "carl"}}},
@@ -303,12 +302,12 @@ func TestRequest(t *testing.T) {
 			s.Backup.Cards = fsm.BackupCards{Need: 2, Known: []fsm.BackupCard{{Point: []byte{1}, Holder: "ann", Share: 1}, {Point: []byte{2}, Holder: "ben", Share: 2}}}
 			addAccount(s, "vera", fsm.CryptoOfficer, "vault")
 			s.Apps = map[string]fsm.App{"ejbca": {Name: "ejbca", Slots: []string{"ca"}, Delivery: file}}
-			s.Policies["certificate.issue"] = cluster.Policy{Act: "certificate.issue", Needs: 1, Role: fsm.SecurityOfficer}
+			s.Policies["certificate.issue"] = fsm.Policy{Act: "certificate.issue", Needs: 1, Role: fsm.SecurityOfficer}
 			a := request(t, "ca", c.cmd)
 			o := Request(s, a)
 			says(t, render(o.Sections, o.Summary), c.want...)
 
-			edit(s.Nodes, "node2", func(n *cluster.Node) { n.Protocol = 3 })
+			edit(s.Nodes, "node2", func(n *fsm.Node) { n.Protocol = 3 })
 			o = Request(s, a)
 			says(t, o.Summary+o.Warning, "Until all nodes are upgraded", "!Nobody")
 		})
@@ -326,7 +325,7 @@ func request(t *testing.T, slot string, cmd fsm.Command) fsm.Approval {
 
 func TestRemovedSlot(t *testing.T) {
 	s := world(1)
-	s.Removed = map[string]cluster.Slot{"old@1": {Label: "old", Partition: cluster.Partition{Version: 1, Uses: []string{fsm.UseNewCA}, Accounts: fsm.SelectedAccounts, Selected: []string{"carl"}},
+	s.Removed = map[string]fsm.Slot{"old@1": {Label: "old", Partition: fsm.Partition{Version: 1, Uses: []string{fsm.UseNewCA}, Accounts: fsm.SelectedAccounts, Selected: []string{"carl"}},
 		Former: fsm.Former{Keys: map[string]fsm.FormerKey{root: {Label: "root", Use: fsm.UseCA}},
 			Tokens: []fsm.FormerToken{{Node: "node1", Serial: "ca-node1", Mode: fsm.Manual}, {Node: "node9", Serial: "09", Mode: fsm.Manual, Level: 3}}}}}
 	m := Snapshot{State: s, Now: now}
@@ -346,8 +345,8 @@ func TestRecoveryUnderOtherLimits(t *testing.T) {
 	addEscrow(s)
 	addAccount(s, "vera", fsm.CryptoOfficer, "vault")
 	limit := func(label string, uses ...string) {
-		edit(s.Slots, label, func(slot *cluster.Slot) {
-			slot.Partition = cluster.Partition{Version: 1, Uses: uses, Accounts: fsm.SelectedAccounts, Selected: []string{"carl"}}
+		edit(s.Slots, label, func(slot *fsm.Slot) {
+			slot.Partition = fsm.Partition{Version: 1, Uses: uses, Accounts: fsm.SelectedAccounts, Selected: []string{"carl"}}
 		})
 	}
 
@@ -388,14 +387,14 @@ func TestKeepsCodes(t *testing.T) {
 // Only those API tokens are named that reach the key now.
 func TestAPITokens(t *testing.T) {
 	s := world(1)
-	token := func(name string, days int, roles ...cluster.RoleGrant) fsm.APIToken {
+	token := func(name string, days int, roles ...fsm.RoleGrant) fsm.APIToken {
 		return fsm.APIToken{ID: name + ".00000000", Hash: "hash-of-secret", Roles: roles, Expires: now.AddDate(0, 0, days)}
 	}
 
 	edit(s.Accounts, "sofie", func(a *fsm.Account) { a.APITokens = []fsm.APIToken{token("admin", 1)} })
 	edit(s.Accounts, "carl", func(a *fsm.Account) {
-		a.APITokens = []fsm.APIToken{token("deploy", 1), token("expired", 0), token("lost-role", 1, cluster.RoleGrant{Role: fsm.SecurityOfficer}),
-			token("elsewhere", 1, cluster.RoleGrant{Role: fsm.CryptoOfficer, Slots: []string{"tls"}})}
+		a.APITokens = []fsm.APIToken{token("deploy", 1), token("expired", 0), token("lost-role", 1, fsm.RoleGrant{Role: fsm.SecurityOfficer}),
+			token("elsewhere", 1, fsm.RoleGrant{Role: fsm.CryptoOfficer, Slots: []string{"tls"}})}
 	})
 
 	answer := func() string {
@@ -417,7 +416,7 @@ func TestAPITokens(t *testing.T) {
 		}
 	}
 
-	edit(s.Slots, "ca", func(slot *cluster.Slot) { slot.Partition.Accounts = fsm.NoAccounts })
+	edit(s.Slots, "ca", func(slot *fsm.Slot) { slot.Partition.Accounts = fsm.NoAccounts })
 	if got := answer(); strings.Contains(got, "deploy.") {
 		t.Errorf("the slot does not admit carl, but his token is named:\n%s", got)
 	}

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/text"
 )
@@ -15,7 +14,7 @@ import (
 
 // addForgottenGuards adds the guards that are lost if a slot is forgotten. No one gains access at once, but a token that returns later is
 // compared with nothing.
-func addForgottenGuards(sh *sectionBuilder, s *cluster.State, a fsm.Approval) {
+func addForgottenGuards(sh *sectionBuilder, s *fsm.State, a fsm.Approval) {
 	c, forgets := a.Asks().(*fsm.ForgetSlot)
 	if !forgets {
 		return
@@ -57,7 +56,7 @@ func addForgottenGuards(sh *sectionBuilder, s *cluster.State, a fsm.Approval) {
 }
 
 // slotsWithLabel returns the removed slots with a label, and then the current one, which may be empty.
-func slotsWithLabel(s *cluster.State, label string) (list []cluster.Slot) {
+func slotsWithLabel(s *fsm.State, label string) (list []fsm.Slot) {
 	for _, id := range slices.Sorted(maps.Keys(s.Removed)) {
 		if s.Removed[id].Label == label {
 			list = append(list, s.Removed[id])
@@ -66,7 +65,7 @@ func slotsWithLabel(s *cluster.State, label string) (list []cluster.Slot) {
 	return append(list, s.Slots[label])
 }
 
-func describePartition(p cluster.Partition) string {
+func describePartition(p fsm.Partition) string {
 	var uses []string
 	for _, use := range p.Uses {
 		uses = append(uses, cmp.Or(useWords[use], use))
@@ -79,7 +78,7 @@ func describePartition(p cluster.Partition) string {
 }
 
 // TakesOver returns a sentence if a slot inherits the uses and accounts of the slot that keys come from, and otherwise "".
-func TakesOver(before, after cluster.Slot) string {
+func TakesOver(before, after fsm.Slot) string {
 	if before.Partition.Version > 0 || after.Partition.Version == 0 {
 		return ""
 	}

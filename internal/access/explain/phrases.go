@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/text"
@@ -155,7 +154,7 @@ func (w keyTraits) anyHSM() string {
 
 func clientRights(rights []string) string {
 	var can []string
-	for _, right := range (cluster.SigningClient{Rights: rights}).Granted() {
+	for _, right := range (fsm.SigningClient{Rights: rights}).Granted() {
 		if words := rightWords[right]; words != "" {
 			can = append(can, words)
 		}

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
@@ -59,7 +58,7 @@ func has(grants []access.Grant, way access.Way) bool {
 }
 
 // enforcementWarning returns a warning while a member is too old to compare access.
-func enforcementWarning(s *cluster.State) string {
+func enforcementWarning(s *fsm.State) string {
 	if s.ComparesAccess() {
 		return ""
 	}
@@ -78,7 +77,7 @@ type copies struct {
 	files       []string // a key domain keeps it in a software module
 }
 
-func copiesOf(s *cluster.State, fp string) (c copies) {
+func copiesOf(s *fsm.State, fp string) (c copies) {
 	for label, slot := range s.Keys {
 		for node, inv := range slot {
 			h, has := inv.Keys[fp]
@@ -136,7 +135,7 @@ func (c copies) summary() string {
 
 // FindAbsent returns the fingerprints of the keys that a slot with the label had, and that are in escrow or remembered of removed
 // or lost tokens. name is the label of a key, or at least 8 characters of its fingerprint.
-func FindAbsent(s *cluster.State, slot, name string) []string {
+func FindAbsent(s *fsm.State, slot, name string) []string {
 	found := map[string]bool{}
 	match := func(fp, label string) {
 		if label == name || (len(name) >= 8 && strings.HasPrefix(fp, strings.ToLower(name))) {
@@ -165,7 +164,7 @@ func FindAbsent(s *cluster.State, slot, name string) []string {
 }
 
 // taking returns c for an extractable key in a slot with a key domain, and otherwise nil.
-func (c copies) taking(slot cluster.Slot) *copies {
+func (c copies) taking(slot fsm.Slot) *copies {
 	if slot.Domain.ID == "" || len(c.extractable) == 0 {
 		return nil
 	}

@@ -4,7 +4,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access"
 	"github.com/keyferry/keyferry/internal/access/explain"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -65,7 +64,7 @@ func (c *comparison) harmless(change access.Change) bool {
 		}
 	case access.App:
 		seats := slices.Collect(maps.Values(c.After.Slots[change.Slot].Seats))
-		if !slices.ContainsFunc(seats, func(s cluster.Seat) bool { return s.Mode == fsm.Generated }) {
+		if !slices.ContainsFunc(seats, func(s fsm.Seat) bool { return s.Mode == fsm.Generated }) {
 			return true
 		}
 	}
@@ -115,7 +114,7 @@ func (c *comparison) peopleAfter(label string) int {
 	return fewestPeople(grants)
 }
 
-func unattended(s cluster.Seat) bool { return s.Mode == fsm.Generated || s.Kept }
+func unattended(s fsm.Seat) bool { return s.Mode == fsm.Generated || s.Kept }
 
 // warnOfWeakerEscrow warns if fewer people open the copy in escrow than the key in its slot.
 func (c *comparison) warnOfWeakerEscrow(cause, slot, master string) {
@@ -152,7 +151,7 @@ func fewestPeople(grants []access.Grant) int {
 }
 
 // escrowedWith counts the keys in escrow whose master escrow key is in a slot.
-func escrowedWith(s *cluster.State, slot string) (n int) {
+func escrowedWith(s *fsm.State, slot string) (n int) {
 	for _, e := range s.Escrow.Keys {
 		if s.Escrow.Masters[e.Master].Slot == slot {
 			n++
@@ -172,7 +171,7 @@ func (c *comparison) compareOfficers() {
 }
 
 // comparePolicies lists those that need fewer approvals. where names their slot.
-func (c *comparison) comparePolicies(where string, was, is map[string]cluster.Policy) {
+func (c *comparison) comparePolicies(where string, was, is map[string]fsm.Policy) {
 	for _, act := range sorted(was) {
 		switch subject, needs := "Policy for "+act+where, is[act].Needs; {
 		case needs == 0 && act == "escrow.recover":

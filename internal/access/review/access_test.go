@@ -4,30 +4,30 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/dev/statetest"
 )
 
 // withPolicy lets an action need the approvals of security officers, and adds three of those.
-func withPolicy(s *cluster.State, act string, needs int) *cluster.State {
+func withPolicy(s *fsm.State, act string, needs int) *fsm.State {
 	for _, name := range []string{"ann", "ben", "cleo"} {
-		s = withAccount(s, name, cluster.SecurityOfficer)
+		s = withAccount(s, name, fsm.SecurityOfficer)
 	}
-	policy := cluster.Policy{Act: act, Needs: needs, Role: cluster.SecurityOfficer}
-	return changed(s, func(s *cluster.State) { s.Policies = statetest.Set(s.Policies, act, policy) })
+	policy := fsm.Policy{Act: act, Needs: needs, Role: fsm.SecurityOfficer}
+	return changed(s, func(s *fsm.State) { s.Policies = statetest.Set(s.Policies, act, policy) })
 }
 
 func TestAccessIsListedOnlyWhereThereMayBeKeys(t *testing.T) {
 	empty := statetest.New(1, 1, 0, longAgo)
-	closed := withSlot(empty, func(slot *cluster.Slot) {
+	closed := withSlot(empty, func(slot *fsm.Slot) {
 		seat := slot.Seats["node1"]
-		seat.State = cluster.Down
+		seat.State = fsm.Down
 		slot.Seats = statetest.Set(slot.Seats, "node1", seat)
 	})
 
 	for _, c := range []struct {
 		name   string
-		state  *cluster.State
+		state  *fsm.State
 		listed bool
 	}{
 		{"the slot has keys", healthy(1), true},
@@ -35,8 +35,8 @@ func TestAccessIsListedOnlyWhereThereMayBeKeys(t *testing.T) {
 		{"it is closed, so its listing may be outdated", closed, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			s := withAccount(withAccount(c.state, "ann", cluster.SecurityOfficer), "dan", cluster.Auditor)
-			r := dryRun(t, s, &cluster.PutAccount{Name: "dan", Roles: []cluster.RoleGrant{{Role: cluster.CryptoOfficer}}})
+			s := withAccount(withAccount(c.state, "ann", fsm.SecurityOfficer), "dan", fsm.Auditor)
+			r := dryRun(t, s, &fsm.PutAccount{Name: "dan", Roles: []fsm.RoleGrant{{Role: fsm.CryptoOfficer}}})
 			if r.Asks() != c.listed || slices.Contains(r.Slots, slot) != c.listed {
 				t.Errorf("got %+v, want the slot listed: %t", r, c.listed)
 			}
@@ -45,7 +45,7 @@ func TestAccessIsListedOnlyWhereThereMayBeKeys(t *testing.T) {
 }
 
 func TestWeakerModeIsAGainInAccess(t *testing.T) {
-	r := dryRun(t, withMode(healthy(1), cluster.Manual), setMode(cluster.Generated))
+	r := dryRun(t, withMode(healthy(1), fsm.Manual), setMode(fsm.Generated))
 	if !r.Asks(Programs, Keys, Final) || !slices.Equal(r.Slots, []string{slot}) {
 		t.Errorf("root can now use the keys alone, and the review is %+v", r)
 	}
@@ -54,20 +54,20 @@ func TestWeakerModeIsAGainInAccess(t *testing.T) {
 func TestWeakerPoliciesAreListed(t *testing.T) {
 	for _, c := range []struct {
 		name    string
-		was, is cluster.Policy
+		was, is fsm.Policy
 		want    string
 	}{
-		{"fewer approvals", cluster.Policy{Needs: 2}, cluster.Policy{Needs: 1}, "needs 1 approval instead of 2"},
-		{"none", cluster.Policy{Needs: 1}, cluster.Policy{}, "needs 0 approvals instead of 1"},
-		{"no passkeys", cluster.Policy{Needs: 1, Signed: true}, cluster.Policy{Needs: 1}, "no longer need a passkey"},
-		{"more approvals", cluster.Policy{Needs: 1}, cluster.Policy{Needs: 2}, ""},
-		{"unchanged", cluster.Policy{Needs: 1, Signed: true}, cluster.Policy{Needs: 1, Signed: true}, ""},
+		{"fewer approvals", fsm.Policy{Needs: 2}, fsm.Policy{Needs: 1}, "needs 1 approval instead of 2"},
+		{"none", fsm.Policy{Needs: 1}, fsm.Policy{}, "needs 0 approvals instead of 1"},
+		{"no passkeys", fsm.Policy{Needs: 1, Signed: true}, fsm.Policy{Needs: 1}, "no longer need a passkey"},
+		{"more approvals", fsm.Policy{Needs: 1}, fsm.Policy{Needs: 2}, ""},
+		{"unchanged", fsm.Policy{Needs: 1, Signed: true}, fsm.Policy{Needs: 1, Signed: true}, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			with := func(p cluster.Policy) *cluster.State {
-				policies := map[string]cluster.Policy{"key.destroy": p}
-				s := withSlot(healthy(1), func(slot *cluster.Slot) { slot.Policies = policies })
-				return changed(s, func(s *cluster.State) { s.Policies = policies })
+			with := func(p fsm.Policy) *fsm.State {
+				policies := map[string]fsm.Policy{"key.destroy": p}
+				s := withSlot(healthy(1), func(slot *fsm.Slot) { slot.Policies = policies })
+				return changed(s, func(s *fsm.State) { s.Policies = policies })
 			}
 
 			r := compare(with(c.was), with(c.is))
@@ -93,8 +93,8 @@ func TestActionThatWaitsForApprovalIsReviewedFirst(t *testing.T) {
 // A stricter mode protects nothing while fewer people can open the copy of the key in escrow.
 func TestEscrowThatIsWeakerThanTheSlot(t *testing.T) {
 	for mode, want := range map[string]string{
-		cluster.Generated: "Escrow undoes the protection of slot Slot01: root on a node can open the copy at any time",
-		cluster.Manual:    "",
+		fsm.Generated: "Escrow undoes the protection of slot Slot01: root on a node can open the copy at any time",
+		fsm.Manual:    "",
 	} {
 		t.Run("the escrow slot is "+mode, func(t *testing.T) {
 			const escrowSlot = "Slot02"
@@ -105,10 +105,10 @@ func TestEscrowThatIsWeakerThanTheSlot(t *testing.T) {
 			s.Slots[escrowSlot].Seats["node1"] = seat
 
 			master := statetest.Key(escrowSlot, 0, longAgo).Fingerprint
-			s.Escrow.Masters = map[string]cluster.MasterKey{master: {Slot: escrowSlot, Active: true}}
-			s.Escrow.Keys = map[string]cluster.Escrowed{firstKey.Fingerprint: {Slot: slot, Label: firstKey.Label, Master: master}}
+			s.Escrow.Masters = map[string]fsm.MasterKey{master: {Slot: escrowSlot, Active: true}}
+			s.Escrow.Keys = map[string]fsm.Escrowed{firstKey.Fingerprint: {Slot: slot, Label: firstKey.Label, Master: master}}
 
-			checkWarns(t, dryRun(t, s, setMode(cluster.Manual)), want)
+			checkWarns(t, dryRun(t, s, setMode(fsm.Manual)), want)
 		})
 	}
 }

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/dev/statetest"
 )
 
@@ -34,12 +34,12 @@ func TestDigestChangesWithWhatNeedsAConfirmation(t *testing.T) {
 
 	for _, c := range []struct {
 		name  string
-		state *cluster.State
+		state *fsm.State
 		same  bool
 	}{
 		{"the node has got another key", withKeyOnAll(s, statetest.Key(slot, 2, longAgo)), true},
 		{"the removal now waits for approval", withPolicy(s, "node.remove", 1), true},
-		{"an application now uses the node", withApp(s, cluster.Delivery{Kind: cluster.DeliverFile}), false},
+		{"an application now uses the node", withApp(s, fsm.Delivery{Kind: fsm.DeliverFile}), false},
 	} {
 		if got := dryRun(t, c.state, riskyCommand).Digest; (got == seen) != c.same {
 			t.Errorf("%s: want the same digest: %t", c.name, c.same)
@@ -48,7 +48,7 @@ func TestDigestChangesWithWhatNeedsAConfirmation(t *testing.T) {
 }
 
 // withKeyOnAll gives a key to all nodes.
-func withKeyOnAll(s *cluster.State, key cluster.Held) *cluster.State {
+func withKeyOnAll(s *fsm.State, key fsm.Held) *fsm.State {
 	for node := range s.Nodes {
 		s = statetest.WithKey(s, slot, node, key)
 	}

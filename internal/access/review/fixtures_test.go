@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/dev/statetest"
 )
 
@@ -15,31 +15,31 @@ const slot = "Slot01"
 
 var (
 	longAgo = time.Date(2025, 1, 1, 0, 0, 0, 0, time.UTC)
-	console = cluster.Actor{Kind: cluster.ByConsole, Name: "root"}
+	console = fsm.Actor{Kind: fsm.ByConsole, Name: "root"}
 
 	firstKey  = statetest.Key(slot, 0, longAgo) // key-0001
 	secondKey = statetest.Key(slot, 1, longAgo) // key-0002
 )
 
 // healthy returns a cluster with one slot in generated mode. Each node has both keys, and a backup of them.
-func healthy(nodes int) *cluster.State { return statetest.New(nodes, 1, 2, longAgo) }
+func healthy(nodes int) *fsm.State { return statetest.New(nodes, 1, 2, longAgo) }
 
 // changed returns a copy of a state. change must replace the maps that it changes.
-func changed(s *cluster.State, change func(*cluster.State)) *cluster.State {
+func changed(s *fsm.State, change func(*fsm.State)) *fsm.State {
 	next := *s
 	change(&next)
 	return &next
 }
 
-func withSlot(s *cluster.State, change func(*cluster.Slot)) *cluster.State {
+func withSlot(s *fsm.State, change func(*fsm.Slot)) *fsm.State {
 	next := s.Slots[slot]
 	change(&next)
-	return changed(s, func(s *cluster.State) { s.Slots = statetest.Set(s.Slots, slot, next) })
+	return changed(s, func(s *fsm.State) { s.Slots = statetest.Set(s.Slots, slot, next) })
 }
 
 // withMode gives all tokens of the slot an authentication mode.
-func withMode(s *cluster.State, mode string) *cluster.State {
-	return withSlot(s, func(slot *cluster.Slot) {
+func withMode(s *fsm.State, mode string) *fsm.State {
+	return withSlot(s, func(slot *fsm.Slot) {
 		for node, seat := range slot.Seats {
 			seat.Mode = mode
 			slot.Seats = statetest.Set(slot.Seats, node, seat)
@@ -47,33 +47,33 @@ func withMode(s *cluster.State, mode string) *cluster.State {
 	})
 }
 
-func withoutKey(s *cluster.State, node string, key cluster.Held) *cluster.State {
-	return statetest.WithInventory(s, slot, node, func(inv *cluster.Inventory) { inv.Keys = statetest.Without(inv.Keys, key.Fingerprint) })
+func withoutKey(s *fsm.State, node string, key fsm.Held) *fsm.State {
+	return statetest.WithInventory(s, slot, node, func(inv *fsm.Inventory) { inv.Keys = statetest.Without(inv.Keys, key.Fingerprint) })
 }
 
-func withoutBackups(s *cluster.State) *cluster.State {
-	return changed(s, func(s *cluster.State) { s.Backup.Keys = nil })
+func withoutBackups(s *fsm.State) *fsm.State {
+	return changed(s, func(s *fsm.State) { s.Backup.Keys = nil })
 }
 
 // withAccount adds an account with one role, which is limited to slots if there are any.
-func withAccount(s *cluster.State, name, role string, slots ...string) *cluster.State {
-	account := cluster.Account{Name: name, Roles: []cluster.RoleGrant{{Role: role, Slots: slots}}}
-	return changed(s, func(s *cluster.State) { s.Accounts = statetest.Set(s.Accounts, name, account) })
+func withAccount(s *fsm.State, name, role string, slots ...string) *fsm.State {
+	account := fsm.Account{Name: name, Roles: []fsm.RoleGrant{{Role: role, Slots: slots}}}
+	return changed(s, func(s *fsm.State) { s.Accounts = statetest.Set(s.Accounts, name, account) })
 }
 
 // act returns the first record of an action on the slot's token.
-func act(name string) *cluster.BeginAct {
-	return &cluster.BeginAct{ID: strings.Repeat("a", 26), Act: name, Object: "slot/" + slot, Slot: slot, Permission: cluster.MayManageSlots}
+func act(name string) *fsm.BeginAct {
+	return &fsm.BeginAct{ID: strings.Repeat("a", 26), Act: name, Object: "slot/" + slot, Slot: slot, Permission: fsm.MayManageSlots}
 }
 
-func setMode(mode string) *cluster.BeginAct {
+func setMode(mode string) *fsm.BeginAct {
 	begin := act("slot.set-mode")
 	begin.Mode = mode
 	return begin
 }
 
-func destroy(key cluster.Held) *cluster.DestroyKey {
-	return &cluster.DestroyKey{Slot: slot, Key: key.Fingerprint, Label: key.Label}
+func destroy(key fsm.Held) *fsm.DestroyKey {
+	return &fsm.DestroyKey{Slot: slot, Key: key.Fingerprint, Label: key.Label}
 }
 
 // fakePeers says which nodes are offline, and which have the owner key.
@@ -87,23 +87,23 @@ func (p fakePeers) HoldsOwner(node string) (holds, known bool) {
 }
 
 // fakeLog has the state of the leader, or nil if that cannot be reached.
-type fakeLog struct{ current *cluster.State }
+type fakeLog struct{ current *fsm.State }
 
 func (l fakeLog) CatchUp(context.Context) bool { return l.current != nil }
-func (l fakeLog) State() *cluster.State        { return l.current }
+func (l fakeLog) State() *fsm.State            { return l.current }
 
 // gateOf returns a gate on node1, whose state is current and whose peers answer.
-func gateOf(s *cluster.State) Gate {
+func gateOf(s *fsm.State) Gate {
 	return Gate{Node: "node1", Peers: fakePeers{}, Log: fakeLog{s}}
 }
 
 // dryRun returns the review of a command from the console of node1.
-func dryRun(t *testing.T, s *cluster.State, cmd cluster.Command) Review {
+func dryRun(t *testing.T, s *fsm.State, cmd fsm.Command) Review {
 	t.Helper()
 	return dryRunAt(t, gateOf(s), cmd, console)
 }
 
-func dryRunAt(t *testing.T, g Gate, cmd cluster.Command, actor cluster.Actor) Review {
+func dryRunAt(t *testing.T, g Gate, cmd fsm.Command, actor fsm.Actor) Review {
 	t.Helper()
 	g.DryRun = true
 	err := g.Log.State().Review(g.Guard(t.Context()), cmd, actor)
@@ -115,8 +115,8 @@ func dryRunAt(t *testing.T, g Gate, cmd cluster.Command, actor cluster.Actor) Re
 }
 
 // compare returns the review of a command that leads from one state to another.
-func compare(before, after *cluster.State) Review {
-	c := comparison{Preview: cluster.Preview{Before: before, After: after, Slot: slot}, now: time.Now(), peers: fakePeers{}}
+func compare(before, after *fsm.State) Review {
+	c := comparison{Preview: fsm.Preview{Before: before, After: after, Slot: slot}, now: time.Now(), peers: fakePeers{}}
 	return c.run()
 }
 

@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
@@ -32,7 +31,7 @@ type Peers interface {
 // Log has the replicated state.
 type Log interface {
 	CatchUp(context.Context) bool
-	State() *cluster.State
+	State() *fsm.State
 }
 
 const catchUpTimeout = 5 * time.Second
@@ -41,7 +40,7 @@ const catchUpTimeout = 5 * time.Second
 func (g Gate) Guard(ctx context.Context) context.Context {
 	var first sync.Once
 	var verdict error
-	return fsm.WithReviewer(ctx, func(s *cluster.State, cmd fsm.Command, actor fsm.Actor) error {
+	return fsm.WithReviewer(ctx, func(s *fsm.State, cmd fsm.Command, actor fsm.Actor) error {
 		if act, _ := cmd.(*fsm.BeginAct); act != nil && act.Act == "module.reload" { // it only prepares the action, by finding a token
 			if g.DryRun {
 				return stopped{Review{Action: act.Act, Consequences: []Consequence{},
@@ -54,7 +53,7 @@ func (g Gate) Guard(ctx context.Context) context.Context {
 	})
 }
 
-func (g Gate) check(ctx context.Context, s *cluster.State, cmd fsm.Command, actor fsm.Actor) error {
+func (g Gate) check(ctx context.Context, s *fsm.State, cmd fsm.Command, actor fsm.Actor) error {
 	c, err := g.try(s, cmd, actor)
 	if err != nil { // only the current state shows that the cluster will refuse it, too
 		ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
@@ -79,7 +78,7 @@ func (g Gate) check(ctx context.Context, s *cluster.State, cmd fsm.Command, acto
 	return nil
 }
 
-func (g Gate) try(s *cluster.State, cmd fsm.Command, actor fsm.Actor) (c comparison, err error) {
+func (g Gate) try(s *fsm.State, cmd fsm.Command, actor fsm.Actor) (c comparison, err error) {
 	others := slices.DeleteFunc(sorted(s.Nodes), func(node string) bool { return node == g.Node || !slices.Contains(g.Others, node) })
 	c = comparison{now: time.Now(), peers: g.Peers}
 	c.offline = slices.DeleteFunc(sorted(s.Nodes), func(node string) bool { return node == g.Node || g.Peers.Answers(node) })

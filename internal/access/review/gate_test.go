@@ -4,23 +4,23 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 var (
-	harmlessCommand = &cluster.SetRotation{Slot: slot, Days: 30}
-	riskyCommand    = &cluster.RemoveNode{Node: "node3"} // its consequences are of the kinds Keys and Final
-	refusedCommand  = &cluster.RemoveNode{Node: "node9"}
+	harmlessCommand = &fsm.SetRotation{Slot: slot, Days: 30}
+	riskyCommand    = &fsm.RemoveNode{Node: "node3"} // its consequences are of the kinds Keys and Final
+	refusedCommand  = &fsm.RemoveNode{Node: "node9"}
 )
 
 func TestGateStopsUntilConsequencesAreConfirmed(t *testing.T) {
 	s := healthy(3)
 	shown := dryRun(t, s, riskyCommand).Digest
-	another := dryRun(t, s, &cluster.RemoveNode{Node: "node2"}).Digest
+	another := dryRun(t, s, &fsm.RemoveNode{Node: "node2"}).Digest
 
 	for _, c := range []struct {
 		name      string
-		cmd       cluster.Command
+		cmd       fsm.Command
 		seen      string
 		confirmed []Kind
 		dryRun    bool
@@ -54,7 +54,7 @@ func TestFirstCommandDecidesForTheRequest(t *testing.T) {
 	s := healthy(3)
 	for _, c := range []struct {
 		name          string
-		first, second cluster.Command
+		first, second fsm.Command
 		stops         bool
 	}{
 		{"the first passes", harmlessCommand, riskyCommand, false},
@@ -86,7 +86,7 @@ func TestRefusalIsLeftToTheCluster(t *testing.T) {
 	}
 
 	g.DryRun = true
-	if err := s.Review(g.Guard(t.Context()), refusedCommand, console); !errors.Is(err, cluster.NotFound) {
+	if err := s.Review(g.Guard(t.Context()), refusedCommand, console); !errors.Is(err, fsm.NotFound) {
 		t.Errorf("a dry run: got %v, want the refusal", err)
 	}
 }
@@ -101,7 +101,7 @@ func TestStaleStateLetsNothingPassUnreviewed(t *testing.T) {
 	checkSays(t, r, Final, "Node node3", "Leaves the cluster")
 
 	g.Log = fakeLog{}
-	if err := stale.Review(g.Guard(t.Context()), riskyCommand, console); !errors.Is(err, cluster.NoLeader) {
+	if err := stale.Review(g.Guard(t.Context()), riskyCommand, console); !errors.Is(err, fsm.NoLeader) {
 		t.Errorf("without a leader: got %v, want a refusal", err)
 	}
 }
@@ -109,7 +109,7 @@ func TestStaleStateLetsNothingPassUnreviewed(t *testing.T) {
 func TestReviewLeavesTheStateUnchanged(t *testing.T) {
 	s := healthy(3)
 	before := s.Hash()
-	for _, cmd := range []cluster.Command{riskyCommand, destroy(firstKey), setMode(cluster.Manual), act("seat.remove")} {
+	for _, cmd := range []fsm.Command{riskyCommand, destroy(firstKey), setMode(fsm.Manual), act("seat.remove")} {
 		r := dryRun(t, s, cmd)
 		if s.Hash() != before {
 			t.Fatalf("the review of %s has changed the state", r.Action)

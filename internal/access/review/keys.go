@@ -7,14 +7,13 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/cow"
 	"github.com/keyferry/keyferry/internal/sys/text"
 )
 
 // keysOn yields the fingerprint and name of each key that a node has, and is not about to remove.
-func keysOn(s *cluster.State, label, node string) iter.Seq2[string, string] {
+func keysOn(s *fsm.State, label, node string) iter.Seq2[string, string] {
 	return func(yield func(string, string) bool) {
 		inv := s.Keys[label][node]
 		for fp, h := range inv.Keys {
@@ -125,16 +124,16 @@ func (c *comparison) compareBackups(label string) {
 	}
 }
 
-func backupFiles(s *cluster.State, label string) (files []cluster.StoredBackup) {
+func backupFiles(s *fsm.State, label string) (files []fsm.StoredBackup) {
 	for _, b := range s.CurrentBackups(label) {
 		files = append(files, b.Files...)
 	}
 	return files
 }
 
-func inAny(files []cluster.StoredBackup, fp string) bool {
+func inAny(files []fsm.StoredBackup, fp string) bool {
 	id := fsm.MarkID(fp)
-	return slices.ContainsFunc(files, func(f cluster.StoredBackup) bool { _, has := id.Find(f.Keys); return has })
+	return slices.ContainsFunc(files, func(f fsm.StoredBackup) bool { _, has := id.Find(f.Keys); return has })
 }
 
 // listUncopied names the keys whose token closes before a second node has them.

@@ -5,7 +5,6 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/cow"
 	"github.com/keyferry/keyferry/internal/sys/text"
@@ -74,7 +73,7 @@ func uses(app fsm.App, label, node string) bool {
 	return slices.Contains(app.Slots, label) && app.On(node)
 }
 
-func getsCode(app fsm.App, seat cluster.Seat) bool {
+func getsCode(app fsm.App, seat fsm.Seat) bool {
 	return app.Delivery.Delivers() && (seat.Mode == fsm.Generated || app.Delivery.Manual)
 }
 
@@ -102,7 +101,7 @@ func (c *comparison) effectOn(app fsm.App, label, node string) appEffect {
 }
 
 // seatAfter returns a token as it will be, also once its custodians have taken part, and whether it gets another code.
-func (c *comparison) seatAfter(label, node string) (seat cluster.Seat, newCode bool) {
+func (c *comparison) seatAfter(label, node string) (seat fsm.Seat, newCode bool) {
 	before := c.Before.Slots[label]
 	after := c.After.Slots[label]
 	seat, seated := after.Seats[node]
@@ -150,7 +149,7 @@ func (c *comparison) compareClients(label string) {
 }
 
 // activeKeys returns the names of the keys that online nodes serve in a slot, by fingerprint.
-func (c *comparison) activeKeys(s *cluster.State, label string) map[string]string {
+func (c *comparison) activeKeys(s *fsm.State, label string) map[string]string {
 	keys := map[string]string{}
 	for node, seat := range s.Slots[label].Seats {
 		if seat.State == fsm.Active && !slices.Contains(c.offline, node) {

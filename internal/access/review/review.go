@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access/explain"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // A Kind is a kind of consequence.
@@ -70,7 +70,7 @@ func (r Review) Sections() (list []explain.Section) {
 
 // A comparison derives a Review from a preview. It names only what Before has, since the actor may not see the rest.
 type comparison struct {
-	cluster.Preview
+	fsm.Preview
 	now     time.Time
 	peers   Peers
 	offline []string

@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
@@ -15,9 +14,9 @@ func (offlinePeers) HoldsOwner(string) (holds, known bool) { return true, true }
 // An answer to the warning of a loss does not cover a risk to the majority that has come since.
 func TestDigestCoversEachWarning(t *testing.T) {
 	removal := func(loss string, offline ...string) Review {
-		before := &cluster.State{Nodes: map[string]cluster.Node{"node1": {}, "node2": {}, "node3": {}}}
-		after := &cluster.State{Nodes: map[string]cluster.Node{"node1": {}, "node2": {}}}
-		c := comparison{Preview: cluster.Preview{Before: before, After: after, Loss: &fsm.Error{Message: loss}}, peers: offlinePeers{}, offline: offline}
+		before := &fsm.State{Nodes: map[string]fsm.Node{"node1": {}, "node2": {}, "node3": {}}}
+		after := &fsm.State{Nodes: map[string]fsm.Node{"node1": {}, "node2": {}}}
+		c := comparison{Preview: fsm.Preview{Before: before, After: after, Loss: &fsm.Error{Message: loss}}, peers: offlinePeers{}, offline: offline}
 		return c.run()
 	}
 	seen := removal("1 key is lost")
@@ -31,13 +30,13 @@ func TestDigestCoversEachWarning(t *testing.T) {
 
 // A token whose listing is incomplete may have keys that the state does not name.
 func TestIncompleteListingIsNamed(t *testing.T) {
-	before := &cluster.State{
-		Slots: map[string]cluster.Slot{"ca": {Label: "ca", Seats: map[string]cluster.Seat{"node1": {}, "node2": {}}}},
+	before := &fsm.State{
+		Slots: map[string]fsm.Slot{"ca": {Label: "ca", Seats: map[string]fsm.Seat{"node1": {}, "node2": {}}}},
 		Keys:  map[string]map[string]fsm.Inventory{"ca": {"node1": {Incomplete: true}, "node2": {}}},
 	}
 	leaving := func(stays string) Review {
-		after := &cluster.State{Slots: map[string]cluster.Slot{"ca": {Label: "ca", Seats: map[string]cluster.Seat{stays: {}}}}}
-		c := comparison{Preview: cluster.Preview{Before: before, After: after}, peers: offlinePeers{}}
+		after := &fsm.State{Slots: map[string]fsm.Slot{"ca": {Label: "ca", Seats: map[string]fsm.Seat{stays: {}}}}}
+		c := comparison{Preview: fsm.Preview{Before: before, After: after}, peers: offlinePeers{}}
 		return c.run()
 	}
 

@@ -8,7 +8,6 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
@@ -35,7 +34,7 @@ type call struct {
 }
 
 // authorize checks a permission. A handler calls it if the path does not name the slot that a request is about.
-func (c *call) authorize(p cluster.Permission, slot string) error {
+func (c *call) authorize(p fsm.Permission, slot string) error {
 	if c.m == nil {
 		return c.notMember
 	}
@@ -104,7 +103,7 @@ func (c *call) awaitIndex() error {
 	if err != nil {
 		return httperr.Invalid("the header %s must be a number from an earlier response", api.IndexHeader)
 	}
-	reached := func(s *cluster.State) bool { return s.Index >= demanded }
+	reached := func(s *fsm.State) bool { return s.Index >= demanded }
 	if !reached(acts.AwaitState(c.ctx, c.m.Cluster, catchUpTimeout, reached)) {
 		return errBehind
 	}

@@ -18,7 +18,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -106,9 +105,9 @@ func newFixture(t testing.TB) *fixture {
 	return f
 }
 
-var allRoles = []cluster.RoleGrant{{Role: fsm.SecurityOfficer}, {Role: fsm.CryptoOfficer}, {Role: fsm.CryptoUser}, {Role: fsm.Auditor}, {Role: fsm.BackupOperator}}
+var allRoles = []fsm.RoleGrant{{Role: fsm.SecurityOfficer}, {Role: fsm.CryptoOfficer}, {Role: fsm.CryptoUser}, {Role: fsm.Auditor}, {Role: fsm.BackupOperator}}
 
-func (f *fixture) account(t testing.TB, name string, roles ...cluster.RoleGrant) {
+func (f *fixture) account(t testing.TB, name string, roles ...fsm.RoleGrant) {
 	t.Helper()
 	const hash = "$argon2id$v=19$m=8,t=1,p=1$c2FsdCBvZiBhIHBlcnNvbg$AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA" // of no password
 	_, err := f.Cluster.Apply(t.Context(), &fsm.PutAccount{Name: name, Roles: roles, Hash: hash, New: true}, console)
@@ -116,7 +115,7 @@ func (f *fixture) account(t testing.TB, name string, roles ...cluster.RoleGrant)
 }
 
 // token creates a token that expires after lifetime.
-func (f *fixture) token(t testing.TB, account, name string, lifetime time.Duration, roles ...cluster.RoleGrant) (id, secret string) {
+func (f *fixture) token(t testing.TB, account, name string, lifetime time.Duration, roles ...fsm.RoleGrant) (id, secret string) {
 	t.Helper()
 	owner := fsm.Actor{Kind: fsm.ByAccount, Name: account}
 	request := authn.TokenRequest{Name: name, Roles: roles, Days: 1}

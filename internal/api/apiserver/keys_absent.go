@@ -3,21 +3,20 @@ package apiserver
 import (
 	"errors"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/restore"
 )
 
-func listVanishedKeys(c *call, p api.Page) ([]cluster.Vanished, error) {
-	return paginate(c, p, c.m.State().VanishedKeys(), func(v cluster.Vanished) string { return v.Key.Fingerprint + v.Slot })
+func listVanishedKeys(c *call, p api.Page) ([]fsm.Vanished, error) {
+	return paginate(c, p, c.m.State().VanishedKeys(), func(v fsm.Vanished) string { return v.Key.Fingerprint + v.Slot })
 }
 
 func getAbsentKey(c *call, q api.KeyRef) (restore.AbsentKey, error) {
 	return c.m.Restores.Absent(q.Slot, q.Key)
 }
 
-func confirmKeyLoss(c *call, q api.ConfirmKeyLossRequest) ([]cluster.Vanished, error) {
+func confirmKeyLoss(c *call, q api.ConfirmKeyLossRequest) ([]fsm.Vanished, error) {
 	if q.Certificate {
 		return c.m.Keys.ConfirmCertificateLoss(c.ctx, c.actor, q.Slot, q.Keys, q.Reason)
 	}

@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/web/authn"
@@ -20,7 +19,7 @@ import (
 )
 
 func (f *fixture) testAuthentication(t *testing.T) {
-	f.account(t, "bob", cluster.RoleGrant{Role: fsm.SecurityOfficer})
+	f.account(t, "bob", fsm.RoleGrant{Role: fsm.SecurityOfficer})
 	id, token := f.token(t, "bob", "ci", time.Hour)
 	network := f.server.NetworkHandler()
 	for header, want := range map[string]string{

@@ -4,7 +4,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/peer/outbound"
@@ -34,11 +33,11 @@ func removeDestination(c *call, q api.DestinationRef) (api.None, error) {
 	return api.None{}, c.m.Outbound.RemoveDestination(c.ctx, c.actor, q.Destination)
 }
 
-func listRecipients(c *call, p api.Page) ([]cluster.Recipient, error) {
-	return paginate(c, p, byName(c.m.State().Recipients), func(r cluster.Recipient) string { return r.Name })
+func listRecipients(c *call, p api.Page) ([]fsm.Recipient, error) {
+	return paginate(c, p, byName(c.m.State().Recipients), func(r fsm.Recipient) string { return r.Name })
 }
 
-func putRecipient(c *call, q api.PutRecipientRequest) (cluster.Recipient, error) {
+func putRecipient(c *call, q api.PutRecipientRequest) (fsm.Recipient, error) {
 	return c.m.Outbound.SetRecipient(c.ctx, c.actor, q.Recipient, q.RecipientSettings)
 }
 

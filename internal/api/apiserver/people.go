@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/web/httperr"
@@ -50,7 +49,7 @@ func addPerson(c *call, q api.AddPersonRequest) (api.TemporaryPassword, error) {
 
 // temporaryPassword returns a password even if it still needs approval, because it is shown only once.
 func temporaryPassword(c *call, name, password string, err error) (api.TemporaryPassword, error) {
-	t := api.TemporaryPassword{Person: people.Person{Name: name, Roles: []cluster.RoleGrant{}}, Password: password}
+	t := api.TemporaryPassword{Person: people.Person{Name: name, Roles: []fsm.RoleGrant{}}, Password: password}
 	if t.Pending, err = pending(err); err == nil && t.Approval == "" {
 		if p, err := c.m.Accounts.Person(name); err == nil { // this node may be behind
 			t.Person = p
@@ -99,7 +98,7 @@ func endSessions(c *call, a fsm.Account, q api.EndSessionsRequest) (api.None, er
 }
 
 func listFactors(_ *call, a fsm.Account, _ api.PersonRef) (api.ListFactorsResponse, error) {
-	locks := slices.DeleteFunc(slices.Clone(a.Locks), func(l cluster.Lock) bool { return !time.Now().Before(l.Until) })
+	locks := slices.DeleteFunc(slices.Clone(a.Locks), func(l fsm.Lock) bool { return !time.Now().Before(l.Until) })
 	return api.ListFactorsResponse{Account: a.Name, Factors: orEmpty(factorsOf(a)), Locks: orEmpty(locks)}, nil
 }
 

@@ -12,7 +12,6 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/web/authn"
@@ -43,7 +42,7 @@ func TestEachOperationHasOneHandler(t *testing.T) {
 // A column of the permission table is a role: for all slots, for the slot in the path, or for another.
 type column struct {
 	name  string
-	roles []cluster.RoleGrant
+	roles []fsm.RoleGrant
 }
 
 func columns() []column {
@@ -53,11 +52,11 @@ func columns() []column {
 		for word := range strings.SplitSeq(role, "-") {
 			short += word[:1]
 		}
-		list = append(list, column{short, []cluster.RoleGrant{{Role: role}}})
+		list = append(list, column{short, []fsm.RoleGrant{{Role: role}}})
 		if role == fsm.CryptoOfficer || role == fsm.CryptoUser { // the others cannot be limited to slots
 			list = append(list,
-				column{short + "-here", []cluster.RoleGrant{{Role: role, Slots: []string{"payments"}}}},
-				column{short + "-other", []cluster.RoleGrant{{Role: role, Slots: []string{"other"}}}})
+				column{short + "-here", []fsm.RoleGrant{{Role: role, Slots: []string{"payments"}}}},
+				column{short + "-other", []fsm.RoleGrant{{Role: role, Slots: []string{"other"}}}})
 		}
 	}
 

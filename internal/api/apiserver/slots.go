@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access/explain"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -42,13 +41,13 @@ func slotRoutes() []route {
 
 func listSlots(c *call, _ api.None) (api.ListSlotsResponse, error) {
 	all := c.m.State().Slots
-	r := api.ListSlotsResponse{Node: c.m.Name(), Here: c.m.Slots.Here(), Slots: []cluster.Slot{}, Removed: c.m.Slots.Removed("")}
+	r := api.ListSlotsResponse{Node: c.m.Name(), Here: c.m.Slots.Here(), Slots: []fsm.Slot{}, Removed: c.m.Slots.Removed("")}
 	for _, label := range slices.Sorted(maps.Keys(all)) {
 		slot := all[label]
 		if c.actor.Kind != fsm.ByConsole { // the socket keeps the shares, for compatibility
 			slot.Custody = withoutShares(slot.Custody)
 		}
-		slot.Domain.Sealed = cluster.SealedDomain{}
+		slot.Domain.Sealed = fsm.SealedDomain{}
 		slot.Officers = nil
 		r.Slots = append(r.Slots, slot)
 	}
@@ -56,12 +55,12 @@ func listSlots(c *call, _ api.None) (api.ListSlotsResponse, error) {
 }
 
 // withoutShares returns a copy that names the custodians, but lacks their sealed shares.
-func withoutShares(splits []cluster.Split) []cluster.Split {
+func withoutShares(splits []fsm.Split) []fsm.Split {
 	splits = slices.Clone(splits)
 	for i, split := range splits {
-		splits[i].Shares = make([]cluster.Share, len(split.Shares))
+		splits[i].Shares = make([]fsm.Share, len(split.Shares))
 		for j, share := range split.Shares {
-			splits[i].Shares[j] = cluster.Share{Account: share.Account, Index: share.Index, Key: share.Key}
+			splits[i].Shares[j] = fsm.Share{Account: share.Account, Index: share.Index, Key: share.Key}
 		}
 	}
 	return splits
@@ -130,11 +129,11 @@ func forgetSlot(c *call, q api.ForgetSlotRequest) ([]slots.Removed, error) {
 	return c.m.Slots.Forget(c.ctx, c.actor, q.Slot, q.Confirm)
 }
 
-func admitToken(c *call, q api.AdmitTokenRequest) (cluster.Seat, error) {
+func admitToken(c *call, q api.AdmitTokenRequest) (fsm.Seat, error) {
 	return c.m.Slots.Admit(c.ctx, c.actor, q.Slot, q.Node)
 }
 
-func setLevel(c *call, q api.SetLevelRequest) (cluster.Seat, error) {
+func setLevel(c *call, q api.SetLevelRequest) (fsm.Seat, error) {
 	return c.m.Slots.SetLevel(c.ctx, c.actor, q.Slot, cmp.Or(q.Node, c.m.Name()), q.Level)
 }
 
@@ -151,10 +150,10 @@ func getSlotAccess(c *call, q api.SlotRef) (explain.Answer, error) {
 }
 
 // getSlotUses fills in the defaults of a slot whose uses were never set.
-func getSlotUses(c *call, q api.SlotRef) (cluster.Partition, error) {
+func getSlotUses(c *call, q api.SlotRef) (fsm.Partition, error) {
 	slot, ok := c.m.State().Slots[q.Slot]
 	if !ok {
-		return cluster.Partition{}, httperr.NotFound("there is no such slot in this cluster")
+		return fsm.Partition{}, httperr.NotFound("there is no such slot in this cluster")
 	}
 	p := slot.Partition
 	if p.Version == 0 {
@@ -166,11 +165,11 @@ func getSlotUses(c *call, q api.SlotRef) (cluster.Partition, error) {
 	return p, nil
 }
 
-func findSlotUses(c *call, q api.SetSlotUsesRequest) (cluster.Partition, error) {
+func findSlotUses(c *call, q api.SetSlotUsesRequest) (fsm.Partition, error) {
 	return getSlotUses(c, q.SlotRef)
 }
 
-func setSlotUses(c *call, p cluster.Partition, q api.SetSlotUsesRequest) (cluster.Partition, error) {
+func setSlotUses(c *call, p fsm.Partition, q api.SetSlotUsesRequest) (fsm.Partition, error) {
 	setIfGiven(&p.Name, q.Name)
 	setIfGiven(&p.Uses, q.Uses)
 	setIfGiven(&p.Accounts, q.Accounts)
@@ -181,7 +180,7 @@ func setSlotUses(c *call, p cluster.Partition, q api.SetSlotUsesRequest) (cluste
 	setIfGiven(&p.Version, q.Version)
 	change := &fsm.SetPartition{Slot: q.Slot, Name: p.Name, Uses: p.Uses, Accounts: p.Accounts, Selected: p.Selected, Replaces: &p.Version}
 	if _, err := c.m.Slots.SetPartition(c.ctx, c.actor, change); err != nil {
-		return cluster.Partition{}, err
+		return fsm.Partition{}, err
 	}
 	return getSlotUses(c, q.SlotRef)
 }

@@ -10,14 +10,13 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // A backup is compared with the cluster by three digests: what opens it, the guards in it, and the codes of its node.
 
 // Opens returns the digest of the recovery code and the backup key that new backups need.
-func Opens(s *cluster.State) string {
+func Opens(s *fsm.State) string {
 	return fsm.BackupOpens(s.Backup.Code.Digest(), s.Backup.KeyLock())
 }
 
@@ -30,18 +29,18 @@ func OpensOf(m backup.Manifest) string {
 }
 
 // Possible reports whether a backup that is created now can be restored.
-func Possible(s *cluster.State) bool {
+func Possible(s *fsm.State) bool {
 	return s.Backup.Code.Digest() != "" && s.Backup.Code.Owner == fsm.CertificateHash(s.Cluster.Owner)
 }
 
 // Guards returns the digest of the settings that a restore must not roll back: permissions and the protection of slots.
-func Guards(s *cluster.State) string {
+func Guards(s *fsm.State) string {
 	_, all := guardDigests(s)
 	return all
 }
 
 // guardDigests returns Guards, and the same without the destroyed and accepted keys, which change often.
-func guardDigests(s *cluster.State) (access, all string) {
+func guardDigests(s *fsm.State) (access, all string) {
 	s = s.Whole()
 	d := newDigest()
 	d.line("owner %s %x, settings %d", s.Cluster.ID, s.Cluster.Owner, s.Settings.Version)
@@ -134,7 +133,7 @@ func guardDigests(s *cluster.State) (access, all string) {
 
 // Codes returns the digest of which tokens a node has, and since when each has its code. A node stores a code before it reports that,
 // so a backup never has an older one than the state in it says.
-func Codes(s *cluster.State, node string) string {
+func Codes(s *fsm.State, node string) string {
 	s = s.Whole()
 	d := newDigest()
 	d.line("admin %q %q", s.Nodes[node].Serial, s.Nodes[node].Key)
@@ -150,7 +149,7 @@ func Codes(s *cluster.State, node string) string {
 }
 
 // RefusedCodes returns the slots whose tokens refuse the code that a node stores. Its new backups have no code for them.
-func RefusedCodes(s *cluster.State, node string) (labels []string) {
+func RefusedCodes(s *fsm.State, node string) (labels []string) {
 	for label, slot := range s.Whole().Slots {
 		if slot.Seats[node].CodeRefused {
 			labels = append(labels, label)

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/keycache"
 	"github.com/keyferry/keyferry/internal/sys/cow"
@@ -17,16 +16,16 @@ import (
 // not safe for concurrent use, but its results are.
 type Cache struct {
 	tables map[string]*keycache.Table[keySummary] // by slot
-	state  *cluster.State
+	state  *fsm.State
 	keys   []Key
 
-	access    string                    // see guardDigests
-	obstacles []string                  // of a state with that digest
-	restorers func() *cluster.Restorers // likewise
+	access    string                // see guardDigests
+	obstacles []string              // of a state with that digest
+	restorers func() *fsm.Restorers // likewise
 }
 
 // OfKeys evaluates all keys. Callers must not change the result.
-func (c *Cache) OfKeys(s *cluster.State) []Key {
+func (c *Cache) OfKeys(s *fsm.State) []Key {
 	old := c.state
 	c.state = s
 	if old != nil && sameInputs(s, old) {
@@ -55,7 +54,7 @@ func (c *Cache) OfKeys(s *cluster.State) []Key {
 }
 
 // sameInputs reports whether two states share all that the verdicts on keys depend on.
-func sameInputs(a, b *cluster.State) bool {
+func sameInputs(a, b *fsm.State) bool {
 	return a == b || (cow.Same(a.Keys, b.Keys) && cow.Same(a.Backup.Keys, b.Backup.Keys) && cow.Same(a.Nodes, b.Nodes) &&
 		cow.Same(a.Slots, b.Slots) && cow.Same(a.Accepted, b.Accepted) && cow.Same(a.Destroyed, b.Destroyed) &&
 		cow.Same(a.Backup.Runs, b.Backup.Runs) &&
@@ -90,7 +89,7 @@ func newTable() *keycache.Table[keySummary] {
 }
 
 // summarize summarizes the copies of one key, or its last copy if no node has it.
-func summarize(state *cluster.State, slot, fp string) *keySummary {
+func summarize(state *fsm.State, slot, fp string) *keySummary {
 	s := &keySummary{fingerprint: fp}
 	for node, inv := range sortedEntries(state.Keys[slot]) {
 		if h, has := inv.Keys[fp]; has {

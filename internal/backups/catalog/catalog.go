@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -39,12 +38,12 @@ type Record struct {
 }
 
 // NewRecord describes a backup of s. written has the fingerprints of the keys in it, by slot.
-func NewRecord(m backup.Manifest, s *cluster.State, written map[string][]string) Record {
+func NewRecord(m backup.Manifest, s *fsm.State, written map[string][]string) Record {
 	return recordOf(m).Learn(m, s, written)
 }
 
 // Learn returns the record with the keys of some slots, which a drill has found in the backup. s is the state in the backup.
-func (r Record) Learn(m backup.Manifest, s *cluster.State, found map[string][]string) Record {
+func (r Record) Learn(m backup.Manifest, s *fsm.State, found map[string][]string) Record {
 	keys := map[string]Keys{}
 	maps.Copy(keys, r.Keys)
 	for slot, fingerprints := range found {
@@ -105,7 +104,7 @@ func (r Record) usable(opens string) bool { return r.Opens == opens && !r.Absent
 func (r Record) counts(opens []string) bool { return slices.ContainsFunc(opens, r.usable) }
 
 // openable returns Opens, and the same for the earlier backups that the current recovery code and cards open.
-func openable(s *cluster.State) []string { return append(s.Backup.StillOpen(), Opens(s)) }
+func openable(s *fsm.State) []string { return append(s.Backup.StillOpen(), Opens(s)) }
 
 // A Catalog holds the records of a node, the newest first.
 type Catalog []Record
@@ -135,12 +134,12 @@ func (c Catalog) Where(is func(Record) bool) Catalog {
 }
 
 // forSlot leaves out the records whose keys of a slot need a wrapping key that it no longer uses.
-func (c Catalog) forSlot(slot cluster.Slot) Catalog {
+func (c Catalog) forSlot(slot fsm.Slot) Catalog {
 	return c.Where(func(r Record) bool { return slot.Unwraps(r.Under[slot.Label]) })
 }
 
 // Newest returns the newest backup that can be restored, or the zero Record.
-func (c Catalog) Newest(s *cluster.State) Record {
+func (c Catalog) Newest(s *fsm.State) Record {
 	opens := Opens(s)
 	if i := slices.IndexFunc(c, func(r Record) bool { return r.usable(opens) }); i >= 0 {
 		return c[i]
@@ -150,7 +149,7 @@ func (c Catalog) Newest(s *cluster.State) Record {
 
 // Report returns the node's report on a slot: for each of its current and former keys, the newest backup on this machine, and the
 // newest on another one. It adds an earlier one that a drill has verified after a later one had failed.
-func (c Catalog) Report(s *cluster.State, slot string) (files []cluster.StoredBackup) {
+func (c Catalog) Report(s *fsm.State, slot string) (files []fsm.StoredBackup) {
 	if _, exists := s.Slots[slot]; !exists || len(c) == 0 {
 		return nil
 	}
@@ -197,14 +196,14 @@ func (c Catalog) Report(s *cluster.State, slot string) (files []cluster.StoredBa
 
 	for _, i := range slices.Sorted(maps.Keys(marks)) {
 		r := c[i]
-		files = append(files, cluster.StoredBackup{Target: r.Target, File: r.File, ID: r.ID, Created: r.Created, Index: r.Index,
+		files = append(files, fsm.StoredBackup{Target: r.Target, File: r.File, ID: r.ID, Created: r.Created, Index: r.Index,
 			Local: r.Local, Opens: r.Opens, Keys: sortedKeys(marks[i]), Under: r.Under[slot]})
 	}
 	return files
 }
 
 // FilesInUse returns the names of the files that the coverage depends on.
-func (c Catalog) FilesInUse(s *cluster.State) map[string]bool {
+func (c Catalog) FilesInUse(s *fsm.State) map[string]bool {
 	names := map[string]bool{c.Newest(s).File: true}
 	for slot := range s.Slots {
 		for _, f := range c.Report(s, slot) {
@@ -215,7 +214,7 @@ func (c Catalog) FilesInUse(s *cluster.State) map[string]bool {
 }
 
 // reportedKeys returns the keys of a slot whose backups nodes report: those that must not be left out for lack of room, and the others.
-func reportedKeys(s *cluster.State, slot string) (first, rest map[string]bool) {
+func reportedKeys(s *fsm.State, slot string) (first, rest map[string]bool) {
 	first = map[string]bool{}
 	rest = map[string]bool{}
 	for fp, h := range s.AbsentKeys(slot) {
@@ -236,7 +235,7 @@ func reportedKeys(s *cluster.State, slot string) (first, rest map[string]bool) {
 }
 
 // Lacks returns a digest of what a backup of a node would add now to the records of one destination, or "" if it would add nothing.
-func (c Catalog) Lacks(s *cluster.State, node string) string {
+func (c Catalog) Lacks(s *fsm.State, node string) string {
 	if !Possible(s) {
 		return ""
 	}
@@ -292,7 +291,7 @@ func (c Catalog) edition(slot, fingerprint string) edition {
 
 // Unsaved returns the keys of a slot that a backup of a node would protect better than they are now. c is the catalog of that node,
 // which the cluster does not know without a majority. remote says that the node has a destination on another machine.
-func (c Catalog) Unsaved(s *cluster.State, node, slot string, remote bool) []Key {
+func (c Catalog) Unsaved(s *fsm.State, node, slot string, remote bool) []Key {
 	if !coverage.BacksUp(s, slot, node) {
 		return nil
 	}
@@ -305,7 +304,7 @@ func (c Catalog) Unsaved(s *cluster.State, node, slot string, remote bool) []Key
 }
 
 // Sealable returns the keys among fingerprints whose backup is good enough to be their last.
-func Sealable(s *cluster.State, slot string, fingerprints []string) []string {
+func Sealable(s *fsm.State, slot string, fingerprints []string) []string {
 	remote := false
 	for node := range s.Slots[slot].Seats {
 		remote = remote || (s.Slots[slot].Takes(node) && coverage.BacksUp(s, slot, node) &&

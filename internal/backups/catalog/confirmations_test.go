@@ -3,7 +3,6 @@ package catalog
 import (
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
@@ -57,7 +56,7 @@ func TestUnprovedBackupsOnlyRestore(t *testing.T) {
 }
 
 func TestLaterBackupsAreKept(t *testing.T) {
-	s := new(cluster.State)
+	s := new(fsm.State)
 	s.Backup.Rollback.Later.ID = "named"
 	if spare := (Catalog{{ID: "new"}, {ID: "named"}, {ID: "found", Later: true}, {ID: "old"}}).Spare(s); len(spare) != 1 || spare[0].ID != "old" {
 		t.Errorf("spare are %+v", spare)

@@ -6,14 +6,13 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // Deduce describes a backup of which its node has no record, such as one of an older program. The keys in it are sealed, but its
 // signed manifest says which slots it has completely, and the state says since when each key has been on the token. Where that
 // proves nothing, the record is Partial until a drill opens the backup.
-func Deduce(m backup.Manifest, s *cluster.State) Record {
+func Deduce(m backup.Manifest, s *fsm.State) Record {
 	r := recordOf(m)
 	began, known := timeOf(m.Audit, s)
 	r.Later = len(s.Audit) > 0 && s.LacksChangesOf(PointOf(m, ""))
@@ -51,7 +50,7 @@ func PointOf(m backup.Manifest, key string) fsm.BackupPoint {
 }
 
 // timeOf returns the cluster's time of the newest audit entry in a backup, if that entry is part of the history of s.
-func timeOf(a backup.Audit, s *cluster.State) (time.Time, bool) {
+func timeOf(a backup.Audit, s *fsm.State) (time.Time, bool) {
 	s = s.Whole()
 	i := slices.IndexFunc(s.Audit, func(e fsm.Entry) bool { return e.Seq == a.Seq && e.Hash == a.Hash })
 	if i < 0 {

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
@@ -24,14 +23,14 @@ type Drilled struct {
 }
 
 // DrilledKeys returns what drills have shown of keys. since is when the recovery code or the cards were set.
-func DrilledKeys(s *cluster.State, keys []Key, since, now time.Time) (d Drilled) {
+func DrilledKeys(s *fsm.State, keys []Key, since, now time.Time) (d Drilled) {
 	opens := Opens(s)
 	d.Known = len(s.Backup.Tested) > 0
 	old := func(t time.Time) bool { return now.Sub(t).Abs() >= DrillInterval }
 	for _, k := range keys {
 		t := s.Tested(k.Slot, k.Fingerprint)
 		if t.Opens != opens {
-			t = cluster.Tested{}
+			t = fsm.Tested{}
 		}
 
 		switch {
@@ -61,7 +60,7 @@ type markedKey struct {
 }
 
 // unrepaired yields the keys for which a node's new backups do not count, each with that node's drilled backups.
-func unrepaired(s *cluster.State) iter.Seq2[markedKey, fsm.DrilledBackups] {
+func unrepaired(s *fsm.State) iter.Seq2[markedKey, fsm.DrilledBackups] {
 	return func(yield func(markedKey, fsm.DrilledBackups) bool) {
 		for name, t := range s.Backup.Tested {
 			if t.Failure == nil {
@@ -79,7 +78,7 @@ func unrepaired(s *cluster.State) iter.Seq2[markedKey, fsm.DrilledBackups] {
 }
 
 // countsSince returns the log index from which a node's backups count again for a key that has failed, or 0.
-func countsSince(s *cluster.State, slot, fingerprint, node string) uint64 {
+func countsSince(s *fsm.State, slot, fingerprint, node string) uint64 {
 	if f := s.Tested(slot, fingerprint).Failure; f != nil && f.Nodes[node].Repaired() {
 		return f.Nodes[node].Verified
 	}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -20,12 +19,12 @@ type Fallback struct {
 }
 
 // FallbackOf returns the fallback of one key.
-func FallbackOf(s *cluster.State, slot, fingerprint string) Fallback {
+func FallbackOf(s *fsm.State, slot, fingerprint string) Fallback {
 	return Fallbacks(s, slot, []string{fingerprint}, "")[0]
 }
 
 // Fallbacks returns the fallbacks of some keys of a slot. leaving is a node that is being removed, or empty.
-func Fallbacks(s *cluster.State, slot string, fingerprints []string, leaving string) (list []Fallback) {
+func Fallbacks(s *fsm.State, slot string, fingerprints []string, leaving string) (list []Fallback) {
 	all := newEvaluator(s, slot)
 	rest := all
 	rest.files = slices.DeleteFunc(slices.Clone(all.files), func(f reportedBackup) bool { return f.Local && f.node == leaving })
@@ -45,7 +44,7 @@ func Fallbacks(s *cluster.State, slot string, fingerprints []string, leaving str
 }
 
 // OnlyOn returns the fallbacks of the keys that are lost with a node.
-func OnlyOn(s *cluster.State, node string) (list []Fallback) {
+func OnlyOn(s *fsm.State, node string) (list []Fallback) {
 	for label := range sortedEntries(s.Slots) {
 		var alone []string
 		copies := s.Copies(label)
@@ -60,7 +59,7 @@ func OnlyOn(s *cluster.State, node string) (list []Fallback) {
 }
 
 // recoverable reports whether a key has a verified copy in escrow, and a node other than leaving has the master key that opens it.
-func recoverable(s *cluster.State, fingerprint, leaving string) bool {
+func recoverable(s *fsm.State, fingerprint, leaving string) bool {
 	e, kept := s.Escrow.Keys[fingerprint]
 	if !kept || !s.EscrowVerdict(e).Good() {
 		return false
@@ -162,7 +161,7 @@ func Named(keys []Key) string {
 
 // Remaining describes the copies of a slot's former keys that remain when its removed tokens are forgotten. It cannot name the
 // backups, since nodes report only those of current keys.
-func Remaining(s *cluster.State, slot cluster.Slot) (sentences []string) {
+func Remaining(s *fsm.State, slot fsm.Slot) (sentences []string) {
 	var escrowed []Key
 	for fp, k := range sortedEntries(slot.Former.Keys) {
 		if e, kept := s.Escrow.Keys[fp]; kept {

@@ -13,7 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -102,14 +101,14 @@ func (h *history) step() {
 		{"new certificate", 3, open && fp != "", func() { h.put(slot, n.name, fp, "") }},
 		{"destroyed", 1, fp != "", func() { h.remove(slotKey{slot, fp}, true) }},
 		{"deleted by a program", 1, fp != "", func() { h.remove(slotKey{slot, fp}, false) }},
-		{"closed", 3, true, func() { h.seat(slot, n.name, func(s *cluster.Seat) { s.State = fsm.Down }) }},
-		{"opened", 4, true, func() { h.seat(slot, n.name, func(s *cluster.Seat) { s.State = fsm.Active }) }},
+		{"closed", 3, true, func() { h.seat(slot, n.name, func(s *fsm.Seat) { s.State = fsm.Down }) }},
+		{"opened", 4, true, func() { h.seat(slot, n.name, func(s *fsm.Seat) { s.State = fsm.Active }) }},
 		{"new code", 2, open, func() {
 			h.codes[n.name]++
-			h.seat(slot, n.name, func(s *cluster.Seat) { s.CodeSince = h.now })
+			h.seat(slot, n.name, func(s *fsm.Seat) { s.CodeSince = h.now })
 		}},
-		{"policy", 2, true, func() { h.guards++; h.s.Policies["key.destroy"] = cluster.Policy{Version: h.s.Index} }},
-		{"level", 1, true, func() { h.guards++; h.seat(slot, n.name, func(s *cluster.Seat) { s.Level++ }) }},
+		{"policy", 2, true, func() { h.guards++; h.s.Policies["key.destroy"] = fsm.Policy{Version: h.s.Index} }},
+		{"level", 1, true, func() { h.guards++; h.seat(slot, n.name, func(s *fsm.Seat) { s.Level++ }) }},
 		{"new owner", 1, true, func() { h.guards++; h.s.Cluster.Owner = []byte(fresh) }},
 		{"recovery code again", 4, true, h.confirmOwner},
 		{"new recovery code", 1, true, h.newRecoveryCode},
@@ -173,7 +172,7 @@ func (h *history) heal() {
 			p.broken = false
 		}
 		for _, slot := range slotNames {
-			h.seat(slot, name, func(s *cluster.Seat) { s.State = fsm.Active })
+			h.seat(slot, name, func(s *fsm.Seat) { s.State = fsm.Active })
 		}
 	}
 

@@ -36,7 +36,7 @@ type keyMark struct {
 	edition edition
 }
 
-// Keys are the keys of one slot in a backup: marks in the order of their IDs, as cluster.StoredBackup has them.
+// Keys are the keys of one slot in a backup: marks in the order of their IDs, as fsm.StoredBackup has them.
 type Keys []byte
 
 // KeysOf lists keys that were written to a backup. listed is the node's inventory in the state that the backup contains.

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/text"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -67,7 +66,7 @@ type Device struct {
 }
 
 // neededDevices expects keys in the order of their slots.
-func neededDevices(s *cluster.State, keys []Key) (list []Device) {
+func neededDevices(s *fsm.State, keys []Key) (list []Device) {
 	for _, k := range keys {
 		if k.WrappingKey != "" && (list == nil || list[len(list)-1].Slot != k.Slot) {
 			list = append(list, Device{k.Slot, coverage.DeviceWith(s.Labeled(k.Slot).WrappingKey())})
@@ -78,7 +77,7 @@ func neededDevices(s *cluster.State, keys []Key) (list []Device) {
 
 // bestState returns the backup from which the cluster should be restored, and how well it has the guards. Of equally good ones
 // it is the latest, so that its state lists the keys of all other files.
-func bestState(s *cluster.State, guards string) (best File, status Status) {
+func bestState(s *fsm.State, guards string) (best File, status Status) {
 	opens := Opens(s)
 	index := uint64(0)
 	status = Missing
@@ -87,7 +86,7 @@ func bestState(s *cluster.State, guards string) (best File, status Status) {
 			if r.Opens != opens {
 				continue
 			}
-			newest := cmp.Or(r.Newest, cluster.NewestBackup{File: r.File, Created: r.Good}) // while a node is older
+			newest := cmp.Or(r.Newest, fsm.NewestBackup{File: r.File, Created: r.Good}) // while a node is older
 			is := rank(r.Guards == guards, r.Local)
 			later := cmp.Or(cmp.Compare(newest.Index, index), newest.Created.Compare(best.Created)) > 0
 			if better(status, is) != status || (is == status && later) {
@@ -111,7 +110,7 @@ func cardObstacle(c fsm.BackupCards) string {
 }
 
 // domainObstacles names the slots whose keys are in a backup that counts, while the cards in use do not open their domain.
-func domainObstacles(s *cluster.State, keys []Key) (list []string) {
+func domainObstacles(s *fsm.State, keys []Key) (list []string) {
 	for label, slot := range sortedEntries(s.Slots) {
 		if d := slot.Domain; d.ID != "" && !d.Opens(s.Backup) && !slices.Contains(openable(s), fsm.BackupOpens(d.Sealed.Code, d.Sealed.Lock)) &&
 			slices.ContainsFunc(keys, func(k Key) bool { return k.Slot == label && k.Earlier }) {
@@ -122,7 +121,7 @@ func domainObstacles(s *cluster.State, keys []Key) (list []string) {
 }
 
 // Latest describes a key that a cluster has or expects, for the time when that cluster is lost. from is the node whose backup has s.
-func Latest(s *cluster.State, k Key, from string) fsm.LatestCopy {
+func Latest(s *fsm.State, k Key, from string) fsm.LatestCopy {
 	summary := summarize(s, k.Slot, k.Fingerprint)
 	l := fsm.LatestCopy{ID: summary.id, Secret: summary.secret}
 	for _, e := range summary.current {
@@ -148,7 +147,7 @@ func Latest(s *cluster.State, k Key, from string) fsm.LatestCopy {
 
 // IsLatest reports whether a backup has a key with the names and certificates that its lost cluster had last. then is the state in
 // the backup. What is not known counts as the latest.
-func IsLatest(l fsm.LatestCopy, m backup.Manifest, then *cluster.State, slot, fingerprint string) bool {
+func IsLatest(l fsm.LatestCopy, m backup.Manifest, then *fsm.State, slot, fingerprint string) bool {
 	e := editionOf(then.Keys[slot][m.Node].Keys[fingerprint])
 	editions, _ := hex.DecodeString(l.Editions)
 	for current := range slices.Chunk(editions, len(e)) {
@@ -161,7 +160,7 @@ func IsLatest(l fsm.LatestCopy, m backup.Manifest, then *cluster.State, slot, fi
 
 // SourceOf returns the best backup of one key, and whether a node can read it: it has stored the file itself, or has a destination
 // with the same name on another machine. If failed drills have left the key none, it returns one to try, with DrillFailed set.
-func SourceOf(s *cluster.State, slot, fingerprint, node string) (k Key, readable bool) {
+func SourceOf(s *fsm.State, slot, fingerprint, node string) (k Key, readable bool) {
 	shared := func(target string, local bool) bool {
 		return !local && slices.ContainsFunc(s.Backup.Runs[node], func(r fsm.BackupRun) bool { return r.Target == target && !r.Local })
 	}
@@ -194,14 +193,14 @@ func SourceOf(s *cluster.State, slot, fingerprint, node string) (k Key, readable
 }
 
 // LastKnown returns a file that once had a key and no longer counts, or the zero File.
-func LastKnown(s *cluster.State, k Key) File {
+func LastKnown(s *fsm.State, k Key) File {
 	v, _ := s.VanishedKey(k.Slot, k.Fingerprint)
 	return cmp.Or(k.Unchecked, File{Node: v.Backup.Node, Target: v.Backup.Target, File: v.Backup.File, Local: v.Backup.Local})
 }
 
 // Gone returns the slots of which an earlier backup may have keys that a node no longer has. counts has the number of its keys by
 // slot. Its keys are sealed, so this counts those that the node has had since then.
-func Gone(s *cluster.State, node string, m backup.Manifest, counts map[string]int) (slots []string) {
+func Gone(s *fsm.State, node string, m backup.Manifest, counts map[string]int) (slots []string) {
 	began, known := timeOf(m.Audit, s)
 	if !known {
 		began = m.Created
@@ -229,7 +228,7 @@ type Names struct {
 }
 
 // NamesIn returns the names of the keys that nodes have in a slot, except those that are being destroyed.
-func NamesIn(s *cluster.State, slot string) Names {
+func NamesIn(s *fsm.State, slot string) Names {
 	n := Names{map[string]bool{}, map[string]bool{}}
 	for _, inv := range s.Keys[slot] {
 		for fp, h := range inv.Keys {
@@ -242,7 +241,7 @@ func NamesIn(s *cluster.State, slot string) Names {
 }
 
 // NamesInLost returns the names of the keys that a slot had on its tokens when its cluster was lost.
-func NamesInLost(s *cluster.State, lost cluster.LostSlot) Names {
+func NamesInLost(s *fsm.State, lost fsm.LostSlot) Names {
 	n := Names{map[string]bool{}, map[string]bool{}}
 	for fp, k := range lost.Keys {
 		if _, vanished := s.VanishedKey(lost.Label, fp); vanished || k.Dismissed {

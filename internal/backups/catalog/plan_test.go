@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -74,11 +73,11 @@ func TestNamesOfAbsentKeys(t *testing.T) {
 		return fsm.Held{Class: fsm.SecretKey, Label: label, ID: id}
 	}
 
-	s := &cluster.State{Keys: map[string]map[string]fsm.Inventory{"s": {"node1": {Keys: map[string]fsm.Held{
+	s := &fsm.State{Keys: map[string]map[string]fsm.Inventory{"s": {"node1": {Keys: map[string]fsm.Held{
 		"a": pair("Krill", "01"), "b": secret("seal", "02"), "c": pair("seal", "03")}}}}}
-	lost := cluster.LostSlot{Label: "s", Keys: map[string]cluster.LostKey{}}
+	lost := fsm.LostSlot{Label: "s", Keys: map[string]fsm.LostKey{}}
 	for fp, h := range s.Keys["s"]["node1"].Keys {
-		lost.Keys[fp] = cluster.LostKey{Label: h.Label, Latest: Latest(s, Key{Slot: "s", Fingerprint: fp}, "node1")}
+		lost.Keys[fp] = fsm.LostKey{Label: h.Label, Latest: Latest(s, Key{Slot: "s", Fingerprint: fp}, "node1")}
 	}
 
 	for _, names := range []Names{NamesIn(s, "s"), NamesInLost(s, lost)} {
@@ -95,7 +94,7 @@ func TestNamesOfAbsentKeys(t *testing.T) {
 
 func TestVanishedKeyStaysInThePlan(t *testing.T) {
 	w := withRoot()
-	w.s.Vanished = map[string]cluster.Vanished{"ca root": {Slot: "root", Key: w.s.Keys["root"]["node1"].Keys["ca"]}}
+	w.s.Vanished = map[string]fsm.Vanished{"ca root": {Slot: "root", Key: w.s.Keys["root"]["node1"].Keys["ca"]}}
 	delete(w.s.Keys["root"]["node1"].Keys, "ca")
 	w.rotate()
 	c := Of(w.s)
@@ -126,7 +125,7 @@ func TestVanishedKeyStaysInThePlan(t *testing.T) {
 func TestPlanNamesTheBackupOfARemovedNode(t *testing.T) {
 	w := withRoot()
 	reported := w.s.Backup.Keys["node1 root"]
-	reported.Files = slices.DeleteFunc(reported.Files, func(f cluster.StoredBackup) bool { return f.Local })
+	reported.Files = slices.DeleteFunc(reported.Files, func(f fsm.StoredBackup) bool { return f.Local })
 	reported.Node = "removed/old"
 	reported.Files[0].File = "old.tar"
 	w.s.Backup.Keys = map[string]fsm.BackedUp{"removed/old root": reported}
@@ -148,7 +147,7 @@ func TestPlanNamesTheBackupOfARemovedNode(t *testing.T) {
 func TestAcceptedKeyNeedsABackupThatNamesIt(t *testing.T) {
 	w := withRoot()
 	for name := range w.s.Nodes {
-		w.s.Nodes[name] = cluster.Node{Name: name, Protocol: fsm.ProtocolExpected}
+		w.s.Nodes[name] = fsm.Node{Name: name, Protocol: fsm.ProtocolExpected}
 	}
 	w.put("root", "node1", "fixed", coverage.ObstacleExtractable)
 	w.s.Accepted["fixed root"] = fsm.Acceptance{}
@@ -163,7 +162,7 @@ func TestAcceptedKeyNeedsABackupThatNamesIt(t *testing.T) {
 
 func TestPlanNamesTheStateFirst(t *testing.T) {
 	w := withRoot()
-	w.seat("root", "node1", func(s *cluster.Seat) { s.State = fsm.Down })
+	w.seat("root", "node1", func(s *fsm.Seat) { s.State = fsm.Down })
 	w.s.Settings.Version++
 	w.settle()
 	files := Of(w.s).Needed()
@@ -173,24 +172,24 @@ func TestPlanNamesTheStateFirst(t *testing.T) {
 }
 
 func TestPlanNeedsPeopleAndCards(t *testing.T) {
-	cards := func(lost bool) func(*cluster.State) {
-		return func(s *cluster.State) {
+	cards := func(lost bool) func(*fsm.State) {
+		return func(s *fsm.State) {
 			s.Backup.Cards = fsm.BackupCards{Need: 2, Lock: []byte("{}"), Known: []fsm.BackupCard{{Share: 1}, {Share: 2, Lost: lost}, {Share: 1}}}
 		}
 	}
 
 	for name, c := range map[string]struct {
-		change func(*cluster.State)
+		change func(*fsm.State)
 		good   bool
 	}{
 		"enough cards": {cards(false), true},
 		"a lost card":  {cards(true), false},
-		"no officer":   {func(s *cluster.State) { s.Accounts = nil }, false},
-		"another policy": {func(s *cluster.State) {
-			s.Policies["app.remove"] = cluster.Policy{Act: "app.remove", Needs: 2, Role: fsm.Auditor}
+		"no officer":   {func(s *fsm.State) { s.Accounts = nil }, false},
+		"another policy": {func(s *fsm.State) {
+			s.Policies["app.remove"] = fsm.Policy{Act: "app.remove", Needs: 2, Role: fsm.Auditor}
 		}, true},
-		"too few approvers": {func(s *cluster.State) {
-			s.Policies["backup.restore"] = cluster.Policy{Act: "backup.restore", Needs: 2, Role: fsm.Auditor}
+		"too few approvers": {func(s *fsm.State) {
+			s.Policies["backup.restore"] = fsm.Policy{Act: "backup.restore", Needs: 2, Role: fsm.Auditor}
 		}, false},
 	} {
 		w := withRoot()
@@ -232,7 +231,7 @@ func TestDrillsCountByKey(t *testing.T) {
 	w := withRoot()
 	w.put("issuing", "node1", "web", "")
 	w.settle()
-	w.s.Backup.Tested = map[string]cluster.Tested{"web issuing": {Time: w.now, Opens: Opens(w.s), Result: fsm.TestVerified}}
+	w.s.Backup.Tested = map[string]fsm.Tested{"web issuing": {Time: w.now, Opens: Opens(w.s), Result: fsm.TestVerified}}
 	at := func(later time.Duration) Drilled { return DrilledKeys(w.s, OfKeys(w.s), w.now, w.now.Add(later)) }
 	if d := at(0); d.Verified != 1 || d.Untested != 1 || d.Overdue != nil {
 		t.Errorf("after a drill of one slot: %+v", d)
@@ -250,7 +249,7 @@ func TestDrillsCountByKey(t *testing.T) {
 func TestRefusedCode(t *testing.T) {
 	w := withRoot()
 	for _, refused := range []bool{true, false} {
-		w.seat("root", "node1", func(seat *cluster.Seat) { seat.CodeRefused = refused })
+		w.seat("root", "node1", func(seat *fsm.Seat) { seat.CodeRefused = refused })
 		w.settle()
 		if Of(w.s).Complete() == refused {
 			t.Errorf("refused %t: nodes without codes %v", refused, Of(w.s).Codes)

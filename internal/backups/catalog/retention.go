@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
@@ -24,7 +23,7 @@ const KeepDeleted = 400 * 24 * time.Hour
 const KeepDestroyed = keepDays * 24 * time.Hour
 
 // Spare returns the records of one destination that are no longer needed. Each kind of backup displaces only its own kind.
-func (c Catalog) Spare(s *cluster.State) (spare Catalog) {
+func (c Catalog) Spare(s *fsm.State) (spare Catalog) {
 	needed := c.needed(s)
 	var regular retention
 	var automatic, useless, absent int
@@ -62,7 +61,7 @@ func (r Record) mayHaveCode(slots []string) bool {
 // needed reports for each record whether it is the last backup of a key that may still be wanted. That is the newest which
 // has the key, the newest of those that has failed no drill, and the newest of those that opens with the current secrets.
 // After a failed drill it is also each one up to the failed backup, because any of them may be the last that works.
-func (c Catalog) needed(s *cluster.State) []bool {
+func (c Catalog) needed(s *fsm.State) []bool {
 	destroyed := map[markedKey]bool{}
 	now := c.now(s)
 	for _, d := range s.Destroyed {
@@ -114,7 +113,7 @@ func (c Catalog) needed(s *cluster.State) []bool {
 }
 
 // now returns a time that has passed by the clocks of both the node and the leader.
-func (c Catalog) now(s *cluster.State) time.Time {
+func (c Catalog) now(s *fsm.State) time.Time {
 	if len(c) == 0 || len(s.Audit) == 0 {
 		return time.Time{}
 	}

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -90,7 +89,7 @@ func TestCauses(t *testing.T) {
 			w.put("root", "node1", "ca", "")
 		}, Outdated, Pending},
 		"closed": {func(w *world) {
-			w.seat("root", "node1", func(s *cluster.Seat) { s.State = fsm.Down })
+			w.seat("root", "node1", func(s *fsm.Seat) { s.State = fsm.Down })
 			w.react()
 		}, Missing, Closed},
 		"new recovery code": {func(w *world) {
@@ -107,7 +106,7 @@ func TestCauses(t *testing.T) {
 			w.react()
 		}, Missing, Stays},
 		"no unwrapping": {func(w *world) {
-			w.seat("root", "node1", func(s *cluster.Seat) {
+			w.seat("root", "node1", func(s *fsm.Seat) {
 				s.Sends = hsm.SchemeRSA
 				s.Opens = coverage.TellSchemes(nil)
 			})
@@ -116,24 +115,24 @@ func TestCauses(t *testing.T) {
 			h := w.s.Keys["root"]["node1"].Keys["ca"]
 			h.Type = "EC P-384"
 			w.s.Keys["root"]["node1"].Keys["ca"] = h
-			w.seat("root", "node1", func(s *cluster.Seat) { s.NotBackedUp = "EC" })
+			w.seat("root", "node1", func(s *fsm.Seat) { s.NotBackedUp = "EC" })
 		}, Missing, Refused},
 		"another kind has failed": {func(w *world) {
-			w.seat("root", "node1", func(s *cluster.Seat) { s.NotBackedUp = "Ed25519" })
+			w.seat("root", "node1", func(s *fsm.Seat) { s.NotBackedUp = "Ed25519" })
 		}, Missing, Pending},
 		"no relay": {func(w *world) {
-			w.seat("root", "node1", func(s *cluster.Seat) {
+			w.seat("root", "node1", func(s *fsm.Seat) {
 				s.Sends = hsm.SchemeRSA
 				s.Relay = coverage.RelayRefused
 			})
 		}, Missing, NoRelay},
 		"a relay in software": {func(w *world) {
-			w.seat("root", "node1", func(s *cluster.Seat) {
+			w.seat("root", "node1", func(s *fsm.Seat) {
 				s.Sends = hsm.SchemeRSA
 				s.Relay = coverage.RelaySoftware
 			})
 		}, Missing, Pending},
-		"older node": {func(w *world) { w.s.Nodes["node2"] = cluster.Node{Protocol: Protocol - 1} }, Unknown, ""},
+		"older node": {func(w *world) { w.s.Nodes["node2"] = fsm.Node{Protocol: Protocol - 1} }, Unknown, ""},
 	} {
 		w := newWorld()
 		w.put("root", "node1", "ca", "")
@@ -195,7 +194,7 @@ func TestFailedDrill(t *testing.T) {
 	}
 
 	n.catalog[0].Failed = true
-	w.seat("root", n.name, func(s *cluster.Seat) { s.State = fsm.Down })
+	w.seat("root", n.name, func(s *fsm.Seat) { s.State = fsm.Down })
 	w.newRecoveryCode()
 	for range 2 * keepAutomatic {
 		w.store(n, n.places[0], true)

@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/selftests"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -151,10 +150,10 @@ func (c Coverage) With(statuses ...Status) (keys []Key) {
 }
 
 // Of returns the coverage of a cluster.
-func Of(s *cluster.State) Coverage { return new(Cache).Of(s) }
+func Of(s *fsm.State) Coverage { return new(Cache).Of(s) }
 
 // Of returns the coverage of a cluster.
-func (c *Cache) Of(s *cluster.State) Coverage {
+func (c *Cache) Of(s *fsm.State) Coverage {
 	v := Coverage{Known: s.Protocol() >= Protocol, Codes: []string{}, Keys: c.OfKeys(s), Unproved: s.Backup.Unproved()}
 	opens := Opens(s)
 	access, guards := guardDigests(s)
@@ -189,7 +188,7 @@ func (c *Cache) Of(s *cluster.State) Coverage {
 		guarded.Keys = nil
 		guarded.Audit = nil
 		guarded.Packages = nil
-		c.restorers = sync.OnceValue(func() *cluster.Restorers { return new(guarded.Restorers(nil)) })
+		c.restorers = sync.OnceValue(func() *fsm.Restorers { return new(guarded.Restorers(nil)) })
 	}
 
 	v.Obstacles = c.obstacles
@@ -202,24 +201,24 @@ func (c *Cache) Of(s *cluster.State) Coverage {
 
 // Restorers returns a function that finds who has to take part in a restore of the state that Of saw last. It is nil if there are no
 // backups yet. The function is slow, but safe for concurrent use.
-func (c *Cache) Restorers() func() *cluster.Restorers { return c.restorers }
+func (c *Cache) Restorers() func() *fsm.Restorers { return c.restorers }
 
 // OfKeys returns the status of all keys.
-func OfKeys(s *cluster.State) []Key { return new(Cache).OfKeys(s) }
+func OfKeys(s *fsm.State) []Key { return new(Cache).OfKeys(s) }
 
 // OfSlot returns the status of the keys of a slot.
-func OfSlot(s *cluster.State, slot string) []Key {
+func OfSlot(s *fsm.State, slot string) []Key {
 	return newEvaluator(s, slot).appendKeys(nil, newTable().Rows(s.Keys[slot]), s.VanishedKeys())
 }
 
 // OfKey returns the status of one key.
-func OfKey(s *cluster.State, slot, fingerprint string) Key {
+func OfKey(s *fsm.State, slot, fingerprint string) Key {
 	return newEvaluator(s, slot).key(fingerprint)
 }
 
 // An evaluator computes the status of the keys of one slot.
 type evaluator struct {
-	s          *cluster.State
+	s          *fsm.State
 	slot       string
 	known      bool
 	possible   bool
@@ -234,10 +233,10 @@ type evaluator struct {
 
 type reportedBackup struct {
 	node string
-	cluster.StoredBackup
+	fsm.StoredBackup
 }
 
-func newEvaluator(s *cluster.State, slot string) evaluator {
+func newEvaluator(s *fsm.State, slot string) evaluator {
 	j := evaluator{s: s, slot: slot, known: s.Protocol() >= Protocol, possible: Possible(s), holders: slices.Sorted(maps.Keys(s.Keys[slot]))}
 	j.noCards = s.Backup.Cards.Lacking() > 0
 	j.unproved = s.Backup.Unproved()
@@ -259,7 +258,7 @@ func newestFirst(reports []fsm.BackedUp) (files []reportedBackup) {
 
 func (f reportedBackup) file() File { return File{f.node, f.Target, f.File, f.ID, f.Created, f.Local} }
 
-func (j evaluator) appendKeys(keys []Key, subjects []*keySummary, vanished []cluster.Vanished) []Key {
+func (j evaluator) appendKeys(keys []Key, subjects []*keySummary, vanished []fsm.Vanished) []Key {
 	for _, s := range subjects {
 		if _, destroyed := j.s.Destruction(j.slot, s.fingerprint); !destroyed {
 			keys = append(keys, j.evaluate(s))

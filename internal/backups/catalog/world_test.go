@@ -7,13 +7,12 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // A world stands in for nodes and their destinations. It knows what each file really contains, apart from what the catalogs say.
 type world struct {
-	s     *cluster.State
+	s     *fsm.State
 	now   time.Time // of the cluster
 	nodes map[string]*machine
 	truth
@@ -55,21 +54,21 @@ var slotNames = []string{"root", "issuing"}
 // newWorld has two nodes. Both store backups on their own disks, and the first on a server, too.
 func newWorld() *world {
 	w := &world{now: time.Date(2026, 12, 1, 9, 0, 0, 0, time.UTC), nodes: map[string]*machine{}, truth: truth{codes: map[string]int{}}}
-	w.s = &cluster.State{Nodes: map[string]cluster.Node{}, Slots: map[string]cluster.Slot{}, Keys: map[string]map[string]fsm.Inventory{},
-		Policies: map[string]cluster.Policy{}, Destroyed: map[string]fsm.Destruction{}, Accepted: map[string]fsm.Acceptance{}}
+	w.s = &fsm.State{Nodes: map[string]fsm.Node{}, Slots: map[string]fsm.Slot{}, Keys: map[string]map[string]fsm.Inventory{},
+		Policies: map[string]fsm.Policy{}, Destroyed: map[string]fsm.Destruction{}, Accepted: map[string]fsm.Acceptance{}}
 	w.s.Cluster.ID = "c1"
-	w.s.Accounts = map[string]fsm.Account{"anna": {Name: "anna", Roles: []cluster.RoleGrant{{Role: fsm.SecurityOfficer}}}}
-	w.s.Backup = fsm.Backup{Runs: map[string][]fsm.BackupRun{}, Keys: map[string]fsm.BackedUp{}, Tested: map[string]cluster.Tested{}}
+	w.s.Accounts = map[string]fsm.Account{"anna": {Name: "anna", Roles: []fsm.RoleGrant{{Role: fsm.SecurityOfficer}}}}
+	w.s.Backup = fsm.Backup{Runs: map[string][]fsm.BackupRun{}, Keys: map[string]fsm.BackedUp{}, Tested: map[string]fsm.Tested{}}
 	for _, slot := range slotNames {
-		w.s.Slots[slot] = cluster.Slot{Label: slot, Seats: map[string]cluster.Seat{}}
+		w.s.Slots[slot] = fsm.Slot{Label: slot, Seats: map[string]fsm.Seat{}}
 		w.s.Keys[slot] = map[string]fsm.Inventory{}
 	}
 
 	for _, name := range []string{"node1", "node2"} {
-		w.s.Nodes[name] = cluster.Node{Name: name, Protocol: Protocol}
+		w.s.Nodes[name] = fsm.Node{Name: name, Protocol: Protocol}
 		w.nodes[name] = &machine{name: name, places: []*place{{name: "local", local: true, files: map[string]content{}}}}
 		for _, slot := range slotNames {
-			w.s.Slots[slot].Seats[name] = cluster.Seat{Node: name, Mode: fsm.Generated, State: fsm.Active}
+			w.s.Slots[slot].Seats[name] = fsm.Seat{Node: name, Mode: fsm.Generated, State: fsm.Active}
 			w.s.Keys[slot][name] = fsm.Inventory{Keys: map[string]fsm.Held{}}
 		}
 	}
@@ -97,7 +96,7 @@ func (w *world) open(slot, node string) bool {
 	return !w.nodes[node].offline && w.s.Slots[slot].Seats[node].State == fsm.Active
 }
 
-func (w *world) seat(slot, node string, change func(*cluster.Seat)) {
+func (w *world) seat(slot, node string, change func(*fsm.Seat)) {
 	seat := w.s.Slots[slot].Seats[node]
 	change(&seat)
 	w.s.Slots[slot].Seats[node] = seat
@@ -132,7 +131,7 @@ func (w *world) remove(k slotKey, ordered bool) {
 // drilled records what drills have shown of a key in the backups of both nodes.
 func (w *world) drilled(k slotKey, result string, b fsm.DrilledBackups) {
 	w.s.Backup.Tested = maps.Clone(w.s.Backup.Tested)
-	w.s.Backup.Tested[k.fp+" "+k.slot] = cluster.Tested{Time: w.now, Opens: Opens(w.s), Result: result,
+	w.s.Backup.Tested[k.fp+" "+k.slot] = fsm.Tested{Time: w.now, Opens: Opens(w.s), Result: result,
 		Failure: &fsm.DrillFailure{Nodes: map[string]fsm.DrilledBackups{"node1": b, "node2": b}}}
 }
 
@@ -244,7 +243,7 @@ func (w *world) report() {
 				run.Opens = newest.Opens
 				run.Guards = newest.Guards
 				run.Codes = newest.Codes
-				run.Newest = cluster.NewestBackup{File: newest.File, ID: newest.ID, Created: newest.Created, Index: newest.Index}
+				run.Newest = fsm.NewestBackup{File: newest.File, ID: newest.ID, Created: newest.Created, Index: newest.Index}
 				verified = append(verified, n.catalog.At(p.name)...)
 			}
 			runs = append(runs, run)

@@ -10,7 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/domains"
 	"github.com/keyferry/keyferry/node/backups"
@@ -36,7 +35,7 @@ func (c Codes) Clear() {
 
 // Continue relocks each domain in s, and then creates a backup; the other nodes follow automatically. A domain that fails or waits for
 // approval does not stop the others. If one needs smart cards, it returns their request, and must be called again after the last answer.
-func Continue(ctx context.Context, s *cluster.State, d *domains.Domains, b *backups.Backups, actor fsm.Actor, codes Codes) (*restore.Opened, error) {
+func Continue(ctx context.Context, s *fsm.State, d *domains.Domains, b *backups.Backups, actor fsm.Actor, codes Codes) (*restore.Opened, error) {
 	var first error
 	labels := locked(s)
 

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/text"
 	"github.com/keyferry/keyferry/node/backups"
@@ -30,7 +29,7 @@ type Plan struct {
 }
 
 // Of returns the plan for a state, which may be a view. offline names the nodes that do not answer.
-func Of(s *cluster.State, offline []string) Plan {
+func Of(s *fsm.State, offline []string) Plan {
 	p := Plan{Retired: retired(s.Backup), Another: survey{s, offline, true}.tasks()}
 	for _, label := range locked(s) {
 		p.Code = true
@@ -72,14 +71,14 @@ func (p Plan) Open() bool {
 }
 
 // locked returns the slots whose domains must be relocked, including removed ones.
-func locked(s *cluster.State) []string {
+func locked(s *fsm.State) []string {
 	return slices.DeleteFunc(s.Labels(), func(label string) bool {
 		d := s.Labeled(label).Domain
 		return d.ID == "" || d.Opens(s.Backup)
 	})
 }
 
-func needsPrevious(s *cluster.State, label string) bool {
+func needsPrevious(s *fsm.State, label string) bool {
 	return s.Labeled(label).Domain.Sealed.Code != s.Backup.Code.Digest()
 }
 

@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/dev/statetest"
@@ -16,29 +15,29 @@ func TestWhenToDestroy(t *testing.T) {
 	slot := statetest.Slot(0)
 	node := statetest.Node(0)
 	now := time.Now()
-	unsaved := func(s *cluster.State, obstacle string) {
+	unsaved := func(s *fsm.State, obstacle string) {
 		s.Keys[slot][node].Keys["root"] = fsm.Held{Fingerprint: "root", Obstacle: obstacle}
 	}
 
-	for want, change := range map[string]func(*cluster.State){
-		"":        func(*cluster.State) {},
-		Drill:     func(s *cluster.State) { s.Backup.Drills[0].Opens = "old" },
-		BackUp:    func(s *cluster.State) { s.Backup.Keys[node+" "+slot].Files[0].Local = true },
-		Keep:      func(s *cluster.State) { unsaved(s, "not-extractable") },
-		Checklist: func(s *cluster.State) { s.Backup.After = &cluster.Restored{Nodes: []string{"node9"}} },
-		Activate: func(s *cluster.State) {
+	for want, change := range map[string]func(*fsm.State){
+		"":        func(*fsm.State) {},
+		Drill:     func(s *fsm.State) { s.Backup.Drills[0].Opens = "old" },
+		BackUp:    func(s *fsm.State) { s.Backup.Keys[node+" "+slot].Files[0].Local = true },
+		Keep:      func(s *fsm.State) { unsaved(s, "not-extractable") },
+		Checklist: func(s *fsm.State) { s.Backup.After = &fsm.Restored{Nodes: []string{"node9"}} },
+		Activate: func(s *fsm.State) {
 			unsaved(s, "")
 			seat := s.Slots[slot].Seats[node]
 			seat.State = fsm.Down
 			s.Slots[slot].Seats[node] = seat
 		},
-		"relock keep back-up": func(s *cluster.State) {
-			removed := cluster.Slot{Label: "safe", Domain: fsm.Domain{ID: "d"}, Former: fsm.Former{Keys: map[string]fsm.FormerKey{"root": {}}}}
-			s.Removed = map[string]cluster.Slot{removed.ID(): removed}
+		"relock keep back-up": func(s *fsm.State) {
+			removed := fsm.Slot{Label: "safe", Domain: fsm.Domain{ID: "d"}, Former: fsm.Former{Keys: map[string]fsm.FormerKey{"root": {}}}}
+			s.Removed = map[string]fsm.Slot{removed.ID(): removed}
 		},
 	} {
 		s := statetest.New(1, 1, 1, now)
-		s.Accounts = map[string]fsm.Account{"anna": {Name: "anna", Roles: []cluster.RoleGrant{{Role: fsm.SecurityOfficer}}}}
+		s.Accounts = map[string]fsm.Account{"anna": {Name: "anna", Roles: []fsm.RoleGrant{{Role: fsm.SecurityOfficer}}}}
 		s.Backup.Runs[node][0].Guards = catalog.Guards(s)
 		s.Backup.Drills = []fsm.Drill{{Opens: catalog.Opens(s), Proved: 1}}
 		s.Backup.Earlier = []fsm.EarlierKey{{Opens: "old", Code: "old"}}

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/text"
@@ -35,7 +34,7 @@ const (
 
 // A survey finds the tasks of the last change, or with ahead those of one that has not happened yet.
 type survey struct {
-	*cluster.State
+	*fsm.State
 	offline []string
 	ahead   bool
 }

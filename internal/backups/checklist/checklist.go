@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
@@ -114,10 +113,10 @@ var rules = []rule{
 }
 
 // Exists reports whether a cluster has a checklist, finished or not.
-func Exists(s *cluster.State) bool { return s.Backup.After != nil && len(s.Backup.After.Nodes) > 0 }
+func Exists(s *fsm.State) bool { return s.Backup.After != nil && len(s.Backup.After.Nodes) > 0 }
 
 // Of returns the checklist of a cluster for which Exists is true. running names the PKCS#11 modules that respond on this node.
-func Of(s *cluster.State, running []string) List {
+func Of(s *fsm.State, running []string) List {
 	f := inputs{s: s, after: s.Backup.After, running: running}
 	l := List{Restored: f.after.Time, By: f.after.By, Backup: f.after.Backup, From: f.after.From, Made: f.after.Made, Finished: f.after.Finished}
 	for _, r := range rules {
@@ -171,8 +170,8 @@ func (i Item) Needs(n Need) bool {
 
 // inputs holds the inputs from which the items are derived.
 type inputs struct {
-	s       *cluster.State
-	after   *cluster.Restored
+	s       *fsm.State
+	after   *fsm.Restored
 	running []string
 }
 

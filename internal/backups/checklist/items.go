@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/text"
@@ -15,7 +14,7 @@ import (
 )
 
 // lostSlots returns the slots of the lost cluster that have not been removed since, by label.
-func (f inputs) lostSlots() (list []cluster.LostSlot) {
+func (f inputs) lostSlots() (list []fsm.LostSlot) {
 	for _, label := range slices.Sorted(maps.Keys(f.after.Slots)) {
 		if _, exists := f.s.Slots[label]; exists {
 			list = append(list, f.after.Slots[label])
@@ -67,7 +66,7 @@ func (f inputs) slots() (tasks []Task, summary string) {
 		case !f.listed(lost.Label):
 			t.Need = OpenSlot
 			t.Text = "Its token has not been read since the restore. Activate the slot if it is closed."
-		case lost.Mode == fsm.Shared && !slices.ContainsFunc(seats, func(s cluster.Seat) bool { return s.Mode == fsm.Shared }):
+		case lost.Mode == fsm.Shared && !slices.ContainsFunc(seats, func(s fsm.Seat) bool { return s.Mode == fsm.Shared }):
 			t.Need = ShareCode
 			t.Text = "Custodians shared its authentication code. Give them the code of the new token."
 		default:
@@ -81,7 +80,7 @@ func (f inputs) slots() (tasks []Task, summary string) {
 }
 
 // unreadyTokens returns a task for each token of a slot that cannot get keys. mode is that of the lost token.
-func unreadyTokens(slot cluster.Slot, mode string) (tasks []Task) {
+func unreadyTokens(slot fsm.Slot, mode string) (tasks []Task) {
 	for _, node := range slices.Sorted(maps.Keys(slot.Seats)) {
 		t := Task{Name: slot.Label, Slot: slot.Label, Node: node, Need: AdmitToken}
 		var until string
@@ -125,7 +124,7 @@ func (f inputs) keys() (tasks []Task, summary string) {
 	return tasks, summarize(tasks, "key", "not restored")
 }
 
-func (f inputs) restoreMethod(slot, fp string, k cluster.LostKey) (Need, string) {
+func (f inputs) restoreMethod(slot, fp string, k fsm.LostKey) (Need, string) {
 	for _, inv := range f.s.Keys[slot] {
 		if _, had := inv.Keys[fp]; had {
 			return OpenSlot, "It was on the token when the backup was created. Activate the slot, so that the node can check that."
@@ -281,9 +280,9 @@ func (f inputs) backup() (tasks []Task, summary string) {
 }
 
 // Locate adds the restore plan of the lost cluster to the keys in the backup that was uploaded. from is the node that created it.
-func Locate(lost *cluster.State, from string, uploaded []fsm.FoundKey) []fsm.FoundKey {
+func Locate(lost *fsm.State, from string, uploaded []fsm.FoundKey) []fsm.FoundKey {
 	lost = new(*lost)
-	lost.Backup.Recheck = cluster.Recheck{} // the recovery code has just opened a backup
+	lost.Backup.Recheck = fsm.Recheck{} // the recovery code has just opened a backup
 	at := map[[2]string]int{}
 	for i, k := range uploaded {
 		at[[2]string{k.Slot, k.Fingerprint}] = i

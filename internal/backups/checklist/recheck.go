@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/text"
 )
@@ -21,7 +20,7 @@ var recheckRules = []rule{
 
 // Current returns the checklist of the last restore, after the items of a forced recovery or rollback that is later or not finished.
 // It has no items if none of them has happened.
-func Current(s *cluster.State, running []string) (l List) {
+func Current(s *fsm.State, running []string) (l List) {
 	r := s.Backup.Recheck
 	if Exists(s) {
 		l = Of(s, running)
@@ -37,7 +36,7 @@ func Current(s *cluster.State, running []string) (l List) {
 }
 
 // Rechecks returns the items of the last forced recovery or rollback.
-func Rechecks(s *cluster.State) (items []Item) {
+func Rechecks(s *fsm.State) (items []Item) {
 	recheck := s.Backup.Recheck
 	for _, r := range recheckRules {
 		if !slices.Contains(recheck.Items, r.name) {

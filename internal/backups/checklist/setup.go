@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/text"
 	"github.com/keyferry/keyferry/node/acts"
@@ -107,7 +106,7 @@ func (f inputs) used(name, address string) (known, stored bool) {
 	return known, stored
 }
 
-func onlyConfigured(lost cluster.LostOutbound) string {
+func onlyConfigured(lost fsm.LostOutbound) string {
 	return fmt.Sprintf("The configuration file of the lost %s had %s. Add it again with this name.", lost.Node, cmp.Or(lost.Address, "it"))
 }
 
@@ -119,7 +118,7 @@ func (f inputs) recipients() (tasks []Task, summary string) {
 		case lost.Secret != "" && now.Secret == lost.Secret:
 			t.Need = ChangeRecipient
 			t.Text = "Its password or URL is in no backup. Enter it again."
-		case lost.Node != "" && !added && !slices.ContainsFunc(f.s.Notices.Recipients, func(r cluster.NoticeRecipient) bool { return r.Name == name }):
+		case lost.Node != "" && !added && !slices.ContainsFunc(f.s.Notices.Recipients, func(r fsm.NoticeRecipient) bool { return r.Name == name }):
 			t.Need = AddRecipient
 			t.Text = onlyConfigured(lost)
 		default:
@@ -146,7 +145,7 @@ func (f inputs) crls() (tasks []Task, summary string) {
 // held returns what nodes leave undone until the checklist is finished, because it could not be taken back.
 func (f inputs) held() []string {
 	list := []string{"deleting old backups and audit files"}
-	add := func(what string, applies func(cluster.Slot) bool) {
+	add := func(what string, applies func(fsm.Slot) bool) {
 		labels := slices.DeleteFunc(slices.Sorted(maps.Keys(f.s.Slots)), func(label string) bool { return !applies(f.s.Slots[label]) })
 		if len(labels) > 0 {
 			list = append(list, what+" in "+some(labels))
@@ -160,10 +159,10 @@ func (f inputs) held() []string {
 		}
 	}
 
-	add("making keys non-extractable", func(s cluster.Slot) bool { return s.Sync.Seal })
-	add("replacing authentication codes by schedule", func(s cluster.Slot) bool { return s.RotateEvery > 0 })
-	add("following deletions", func(s cluster.Slot) bool { return s.Sync.Deletions > 0 })
-	add("destroying keys by earlier orders", func(s cluster.Slot) bool { return ordered[s.Label] })
+	add("making keys non-extractable", func(s fsm.Slot) bool { return s.Sync.Seal })
+	add("replacing authentication codes by schedule", func(s fsm.Slot) bool { return s.RotateEvery > 0 })
+	add("following deletions", func(s fsm.Slot) bool { return s.Sync.Deletions > 0 })
+	add("destroying keys by earlier orders", func(s fsm.Slot) bool { return ordered[s.Label] })
 	return list
 }
 

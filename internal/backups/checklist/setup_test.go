@@ -5,21 +5,20 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // TestDifferences repairs a restored cluster step by step. The lost nodes were a, b and c.
 func TestDifferences(t *testing.T) {
 	now := time.Now()
-	after := &cluster.Restored{Time: now, Nodes: []string{"a", "b", "c"}, Slots: map[string]cluster.LostSlot{"ca": {Label: "ca"}}}
-	seats := map[string]cluster.Seat{"a": {Wrapping: cluster.Wrapping{Domain: "d"}}, "x": {}, "y": {Waits: true}}
-	node := func(by string) cluster.Node { return cluster.Node{Protocol: fsm.Protocol, Protector: by} }
-	s := &cluster.State{Backup: fsm.Backup{After: after}, Cluster: fsm.Info{Generation: "new"},
-		Nodes:        map[string]cluster.Node{"a": node(fsm.ByTPM), "x": node(fsm.ByFile), "y": node(fsm.ByFile)},
-		Slots:        map[string]cluster.Slot{"ca": {Label: "ca", Seats: seats, Domain: fsm.Domain{ID: "d"}}},
+	after := &fsm.Restored{Time: now, Nodes: []string{"a", "b", "c"}, Slots: map[string]fsm.LostSlot{"ca": {Label: "ca"}}}
+	seats := map[string]fsm.Seat{"a": {Wrapping: fsm.Wrapping{Domain: "d"}}, "x": {}, "y": {Waits: true}}
+	node := func(by string) fsm.Node { return fsm.Node{Protocol: fsm.Protocol, Protector: by} }
+	s := &fsm.State{Backup: fsm.Backup{After: after}, Cluster: fsm.Info{Generation: "new"},
+		Nodes:        map[string]fsm.Node{"a": node(fsm.ByTPM), "x": node(fsm.ByFile), "y": node(fsm.ByFile)},
+		Slots:        map[string]fsm.Slot{"ca": {Label: "ca", Seats: seats, Domain: fsm.Domain{ID: "d"}}},
 		Keys:         map[string]map[string]fsm.Inventory{"ca": {"a": {Reported: now, Keys: map[string]fsm.Held{"root": {}}}}},
-		Destinations: map[string]fsm.Destination{"s3": {Secret: "old"}}, Recipients: map[string]cluster.Recipient{"chat": {Secret: "old"}}}
+		Destinations: map[string]fsm.Destination{"s3": {Secret: "old"}}, Recipients: map[string]fsm.Recipient{"chat": {Secret: "old"}}}
 	if l := Of(s, nil); len(l.Items) != 8 || len(l.Held) != 1 {
 		t.Errorf("it lists what does not apply: %+v", l)
 	}
@@ -35,9 +34,9 @@ func TestDifferences(t *testing.T) {
 		}
 	}
 
-	after.Setup = cluster.LostSetup{Protectors: map[string]string{"a": fsm.ByPassphrase, "b": fsm.ByTPM},
-		Destinations: map[string]cluster.LostOutbound{"s3": {Secret: "old"}, "nas": {Node: "a", Address: "/nas"}, "removed": {}},
-		Recipients:   map[string]cluster.LostOutbound{"chat": {Secret: "old"}, "ops": {Node: "a"}}}
+	after.Setup = fsm.LostSetup{Protectors: map[string]string{"a": fsm.ByPassphrase, "b": fsm.ByTPM},
+		Destinations: map[string]fsm.LostOutbound{"s3": {Secret: "old"}, "nas": {Node: "a", Address: "/nas"}, "removed": {}},
+		Recipients:   map[string]fsm.LostOutbound{"chat": {Secret: "old"}, "ops": {Node: "a"}}}
 
 	left("slots", "ca:join-domain ca:admit-token")
 	seats["x"], seats["y"] = seats["a"], seats["a"]
@@ -53,8 +52,8 @@ func TestDifferences(t *testing.T) {
 	left("destinations", "s3:test-destination")
 
 	left("recipients", "chat:change-recipient ops:add-recipient")
-	s.Recipients["chat"] = cluster.Recipient{Secret: "new"}
-	s.Notices.Recipients = []cluster.NoticeRecipient{{Name: "ops"}}
+	s.Recipients["chat"] = fsm.Recipient{Secret: "new"}
+	s.Notices.Recipients = []fsm.NoticeRecipient{{Name: "ops"}}
 	left("recipients", "")
 
 	for era, want := range map[string]string{"old": "root:confirm-crl", s.Era(): ""} {

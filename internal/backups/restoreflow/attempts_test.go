@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 func TestFailedStepIsRepeatedOnlyForAPerson(t *testing.T) {
@@ -38,7 +38,7 @@ func TestStepAfterAnAttempt(t *testing.T) {
 		{"none", attempt{}, Pending, "", ""},
 		{"it has just succeeded", attemptOf(nil), Working, "", ""},
 		{"its result does not show", attempt{ended: time.Now().Add(-settleTime)}, Waiting, Person, "takes longer than usual"},
-		{"its request for approval is gone", attemptOf(&cluster.Error{Code: cluster.NeedsApproval, Approval: "gone"}), Failed, "", "continue to ask again"},
+		{"its request for approval is gone", attemptOf(&fsm.Error{Code: fsm.NeedsApproval, Approval: "gone"}), Failed, "", "continue to ask again"},
 	} {
 		t.Run(c.name, func(t *testing.T) { checkStep(t, r.after(Step{State: Pending}, c.last), c.want, c.need, c.says) })
 	}
@@ -46,7 +46,8 @@ func TestStepAfterAnAttempt(t *testing.T) {
 
 func TestOrderOfSteps(t *testing.T) {
 	t.Parallel()
-	best, second := new(file), new(file)
+	best := new(file)
+	second := new(file)
 	r := round{files: []*file{best, second}}
 	steps := []Step{
 		{Action: Create}, // it restarts the module

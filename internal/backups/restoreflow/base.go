@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/text"
 	"github.com/keyferry/keyferry/node/acts"
@@ -73,7 +72,7 @@ func (f *Flow) chooseBase(ctx context.Context, list []*file, p *Plan) (base, own
 
 // continues reports whether a state has audit entries after the last one of a backup. Times do not show that: the backup may be from
 // a node that was cut off, or whose clock was wrong.
-func continues(s *cluster.State, last backup.Audit) bool {
+func continues(s *fsm.State, last backup.Audit) bool {
 	i := slices.IndexFunc(s.Audit, func(e fsm.Entry) bool { return e.Seq == last.Seq && e.Hash == last.Hash })
 	return i >= 0 && i < len(s.Audit)-1
 }

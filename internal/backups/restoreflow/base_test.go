@@ -3,7 +3,7 @@ package restoreflow
 import (
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 func TestAuditChainDecidesWhichBackupIsTheLatest(t *testing.T) {
@@ -49,7 +49,7 @@ func TestPlanWarnsOfFilesThatItCannotUse(t *testing.T) {
 		want  string
 	}{
 		{"a later one with another code", archive{state: later(lost), day: 2, code: otherCode},
-			"needs the recovery code with the check value " + cluster.CheckValue(digestOf(otherCode))},
+			"needs the recovery code with the check value " + fsm.CheckValue(digestOf(otherCode))},
 		{"a later one whose parts do not fit", archive{state: later(lost), day: 2, node: "node9", signer: newSigner("node9")}, "cannot be used"},
 		{"one of another cluster", archive{state: &stranger, node: "node2"}, "Not used: 1 file of another cluster."},
 	} {
@@ -73,12 +73,12 @@ func TestSurvivingHSMNeedsAStateThatFitsItsBackup(t *testing.T) {
 	own := lostCluster(rootKey)
 	for _, c := range []struct {
 		name     string
-		latest   *cluster.State
+		latest   *fsm.State
 		restores string
 		warning  string
 	}{
 		{"its tokens are unchanged", later(own), "node2", ""},
-		{"a code was changed", withSeats(later(own), func(s *cluster.Seat) { s.CodeSince = longAgo }), "node1", "does not fit the last backup of node1"},
+		{"a code was changed", withSeats(later(own), func(s *fsm.Seat) { s.CodeSince = longAgo }), "node1", "does not fit the last backup of node1"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			m := newMachine(t)

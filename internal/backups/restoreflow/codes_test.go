@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node/restore"
 )
@@ -18,11 +18,11 @@ func codeForSlot(code []byte) Answers { return Answers{Codes: []SlotCode{{Slot: 
 func TestRecoveryCodeIsKeptOnlyIfSomethingNeedsIt(t *testing.T) {
 	t.Parallel()
 	lost := lostCluster(rootKey)
-	withDomain := withSlot(lost, func(slot *cluster.Slot) { slot.Domain.Sealed.Code = digestOf(otherCode) })
+	withDomain := withSlot(lost, func(slot *fsm.Slot) { slot.Domain.Sealed.Code = digestOf(otherCode) })
 
 	for _, c := range []struct {
 		name     string
-		lost     *cluster.State
+		lost     *fsm.State
 		fileCode string
 		typed    string
 		kept     bool
@@ -66,7 +66,7 @@ func TestCodesAreForgottenAfterTwoHours(t *testing.T) {
 		}
 
 		<-time.After(2 * time.Second)
-		if v := m.view(cleo); v.Unlocked || v.By != (cluster.Actor{}) || !isCleared(slotCode) {
+		if v := m.view(cleo); v.Unlocked || v.By != (fsm.Actor{}) || !isCleared(slotCode) {
 			t.Errorf("after the end: %+v, and the code of the slot is %q", v, slotCode)
 		}
 	})
@@ -75,7 +75,7 @@ func TestCodesAreForgottenAfterTwoHours(t *testing.T) {
 func TestCodesAreForgottenOnceTheNodeHasAllKeys(t *testing.T) {
 	t.Parallel()
 	s := restored(lostCluster(rootKey))
-	s.Backup.After.Dismissed = []cluster.Dismissal{{Item: cluster.ItemSlots}} // so no step is left
+	s.Backup.After.Dismissed = []fsm.Dismissal{{Item: fsm.ItemSlots}} // so no step is left
 	m := newMember(t, s)
 	m.unlock(recoveryCode)
 	m.answer(cleo, Answers{})
@@ -95,7 +95,7 @@ func TestAuthenticationCodeReachesATokenOnce(t *testing.T) {
 	}{
 		{"it is accepted", nil, 1},
 		{"it is refused", errors.New("wrong code"), 1},
-		{"the action only asks for approval", &cluster.Error{Code: cluster.NeedsApproval}, 2},
+		{"the action only asks for approval", &fsm.Error{Code: fsm.NeedsApproval}, 2},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			m := newMember(t, restored(lostCluster(rootKey)))
@@ -143,7 +143,7 @@ func TestWhoCanContinue(t *testing.T) {
 	for _, c := range []struct {
 		name    string
 		machine *machine
-		actor   cluster.Actor
+		actor   fsm.Actor
 		answers Answers
 	}{
 		{"without the role", newMember(t, s), sam, Answers{}},
@@ -151,7 +151,7 @@ func TestWhoCanContinue(t *testing.T) {
 		{"before the cluster is restored", newMachine(t), console, Answers{}},
 	} {
 		err := c.machine.Continue(c.actor, c.answers)
-		if by := c.machine.view(console).By; err == nil || by != (cluster.Actor{}) {
+		if by := c.machine.view(console).By; err == nil || by != (fsm.Actor{}) {
 			t.Errorf("%s: got %v, and the flow acts for %v", c.name, err, by)
 		}
 	}

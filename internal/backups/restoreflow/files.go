@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/files"
 	"github.com/keyferry/keyferry/node/acts"
@@ -41,7 +40,7 @@ type file struct {
 
 	mu     sync.Mutex
 	keys   map[slotKey]fsm.FoundKey // nil until it was opened
-	then   *cluster.State           // only its inventories; nil until they are needed
+	then   *fsm.State               // only its inventories; nil until they are needed
 	tokens []slots.Secret           // likewise
 	err    error                    // why it cannot be opened
 }

@@ -22,9 +22,9 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/syncpkg"
@@ -49,22 +49,22 @@ func publicOf(code string) []byte { return must(must(backup.ParseCode([]byte(cod
 func digestOf(code string) string { return backup.Digest(publicOf(code)) }
 
 // key returns a key pair. The same label gives the same key.
-func key(label string) cluster.Held {
-	h := cluster.Held{Class: cluster.PrivateKey, Type: "EC P-256", ID: hex.EncodeToString([]byte(label)), Label: label,
+func key(label string) fsm.Held {
+	h := fsm.Held{Class: fsm.PrivateKey, Type: "EC P-256", ID: hex.EncodeToString([]byte(label)), Label: label,
 		Extractable: true, Sensitive: true, Stored: label, Since: longAgo}
 	h.Fingerprint = packaged(h).Fingerprint()
 	return h
 }
 
 // renamed returns a key with a later label.
-func renamed(h cluster.Held, label string) cluster.Held {
+func renamed(h fsm.Held, label string) fsm.Held {
 	h.Label = label
 	h.Stored = label
 	h.StoredSince = longAgo.Add(time.Minute)
 	return h
 }
 
-func packaged(h cluster.Held) syncpkg.Key {
+func packaged(h fsm.Held) syncpkg.Key {
 	scalar := sha256.Sum256([]byte(h.ID))
 	public := must(x509.MarshalPKIXPublicKey(must(ecdh.P256().NewPrivateKey(scalar[:])).PublicKey()))
 	return syncpkg.Key{Class: syncpkg.ClassPrivate, Type: syncpkg.TypeEC, Curve: syncpkg.CurveP256, ID: h.ID, Label: h.Label, Public: public,
@@ -81,7 +81,7 @@ var wellFormedLock = must(json.Marshal(hsm.Lock{Public: point, Need: 1,
 
 // An archive describes a backup. It has the extractable keys that the state lists for its node.
 type archive struct {
-	state  *cluster.State
+	state  *fsm.State
 	node   string  // node1 by default
 	day    int     // when it was created, by the clock of that node
 	code   string  // recoveryCode by default
@@ -163,7 +163,7 @@ var signers = sync.OnceValue(func() map[string]*signer {
 	return map[string]*signer{"node1": newSigner("node1"), "node2": newSigner("node2")}
 })
 
-func compressed(t *testing.T, s *cluster.State) []byte {
+func compressed(t *testing.T, s *fsm.State) []byte {
 	t.Helper()
 	var b bytes.Buffer
 	z := gzip.NewWriter(&b)

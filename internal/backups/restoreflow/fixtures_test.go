@@ -18,6 +18,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/backups/checklist"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/dev/statetest"
 	"github.com/keyferry/keyferry/internal/keys/domains"
 	"github.com/keyferry/keyferry/node/acts"
@@ -35,35 +36,35 @@ const slot = "Slot01"
 var (
 	longAgo = time.Date(2025, 1, 1, 0, 0, 0, 0, time.UTC)
 
-	console = cluster.Actor{Kind: cluster.ByConsole, Name: "root"}
-	sam     = cluster.Actor{Kind: cluster.ByAccount, Name: "sam"}  // a security officer
-	cleo    = cluster.Actor{Kind: cluster.ByAccount, Name: "cleo"} // a crypto officer
+	console = fsm.Actor{Kind: fsm.ByConsole, Name: "root"}
+	sam     = fsm.Actor{Kind: fsm.ByAccount, Name: "sam"}  // a security officer
+	cleo    = fsm.Actor{Kind: fsm.ByAccount, Name: "cleo"} // a crypto officer
 
 	rootKey = key("root")
 	webKey  = key("web")
 )
 
 // lostCluster returns a cluster in which node1 and node2 have some keys in one slot. The nodes have no addresses, so none is probed.
-func lostCluster(keys ...cluster.Held) *cluster.State {
+func lostCluster(keys ...fsm.Held) *fsm.State {
 	s := statetest.New(2, 1, 0, longAgo)
-	s.Backup = cluster.Backup{Code: cluster.RecoveryCode{Public: publicOf(recoveryCode), Lock: wellFormedLock}}
-	s.Accounts = map[string]cluster.Account{
-		"sam":  {Name: "sam", Roles: []cluster.RoleGrant{{Role: cluster.SecurityOfficer}}},
-		"cleo": {Name: "cleo", Roles: []cluster.RoleGrant{{Role: cluster.CryptoOfficer}}},
+	s.Backup = fsm.Backup{Code: fsm.RecoveryCode{Public: publicOf(recoveryCode), Lock: wellFormedLock}}
+	s.Accounts = map[string]fsm.Account{
+		"sam":  {Name: "sam", Roles: []fsm.RoleGrant{{Role: fsm.SecurityOfficer}}},
+		"cleo": {Name: "cleo", Roles: []fsm.RoleGrant{{Role: fsm.CryptoOfficer}}},
 	}
 	return later(withKeys(s, keys...))
 }
 
 // later returns a state with one more command and audit entry.
-func later(s *cluster.State) *cluster.State {
+func later(s *fsm.State) *fsm.State {
 	next := *s
 	next.Index++
-	next.Audit = append(slices.Clone(s.Audit), cluster.Entry{Seq: next.Index, Hash: fmt.Sprintf("%064x", next.Index)})
+	next.Audit = append(slices.Clone(s.Audit), fsm.Entry{Seq: next.Index, Hash: fmt.Sprintf("%064x", next.Index)})
 	return &next
 }
 
 // withKeys adds or replaces keys on all tokens of the slot.
-func withKeys(s *cluster.State, keys ...cluster.Held) *cluster.State {
+func withKeys(s *fsm.State, keys ...fsm.Held) *fsm.State {
 	for node := range s.Slots[slot].Seats {
 		for _, h := range keys {
 			s = statetest.WithKey(s, slot, node, h)
@@ -72,7 +73,7 @@ func withKeys(s *cluster.State, keys ...cluster.Held) *cluster.State {
 	return s
 }
 
-func withSlot(s *cluster.State, change func(*cluster.Slot)) *cluster.State {
+func withSlot(s *fsm.State, change func(*fsm.Slot)) *fsm.State {
 	next := *s
 	changed := s.Slots[slot]
 	change(&changed)
@@ -81,8 +82,8 @@ func withSlot(s *cluster.State, change func(*cluster.Slot)) *cluster.State {
 }
 
 // withSeats changes all tokens of the slot.
-func withSeats(s *cluster.State, change func(*cluster.Seat)) *cluster.State {
-	return withSlot(s, func(slot *cluster.Slot) {
+func withSeats(s *fsm.State, change func(*fsm.Seat)) *fsm.State {
+	return withSlot(s, func(slot *fsm.Slot) {
 		for node, seat := range slot.Seats {
 			change(&seat)
 			slot.Seats = statetest.Set(slot.Seats, node, seat)
@@ -90,39 +91,39 @@ func withSeats(s *cluster.State, change func(*cluster.Seat)) *cluster.State {
 	})
 }
 
-func withDestroyed(s *cluster.State, h cluster.Held) *cluster.State {
+func withDestroyed(s *fsm.State, h fsm.Held) *fsm.State {
 	next := *s
-	order := cluster.Destruction{Slot: slot, Key: h}
+	order := fsm.Destruction{Slot: slot, Key: h}
 	next.Destroyed = statetest.Set(s.Destroyed, order.Name(), order)
 	return &next
 }
 
 // restored returns the state after node1 has restored a cluster. The slot has no token yet.
-func restored(lost *cluster.State) *cluster.State {
-	s := withSlot(lost, func(slot *cluster.Slot) {
+func restored(lost *fsm.State) *fsm.State {
+	s := withSlot(lost, func(slot *fsm.Slot) {
 		for _, node := range slices.Sorted(maps.Keys(slot.Seats)) {
 			slot.Vacant = append(slot.Vacant, slot.VacancyAfterLoss(node))
 		}
 		slot.Seats = nil
 	})
 	s.Cluster.Generation = "restored"
-	s.Nodes = map[string]cluster.Node{"node1": lost.Nodes["node1"]}
+	s.Nodes = map[string]fsm.Node{"node1": lost.Nodes["node1"]}
 	s.Keys = nil
 
-	awaited := cluster.LostSlot{Label: slot, Module: "softhsm", Keys: map[string]cluster.LostKey{}}
+	awaited := fsm.LostSlot{Label: slot, Module: "softhsm", Keys: map[string]fsm.LostKey{}}
 	for _, k := range checklist.Locate(lost, "node1", nil) {
-		awaited.Keys[k.Fingerprint] = cluster.LostKey{Label: k.Label, Latest: k.Latest}
+		awaited.Keys[k.Fingerprint] = fsm.LostKey{Label: k.Label, Latest: k.Latest}
 	}
-	s.Backup.After = &cluster.Restored{Nodes: slices.Sorted(maps.Keys(lost.Nodes)), Slots: map[string]cluster.LostSlot{slot: awaited}}
+	s.Backup.After = &fsm.Restored{Nodes: slices.Sorted(maps.Keys(lost.Nodes)), Slots: map[string]fsm.LostSlot{slot: awaited}}
 	return s
 }
 
 // withToken returns the state after a node has created its token in the slot, and has listed some keys on it.
-func withToken(s *cluster.State, node string, keys ...cluster.Held) *cluster.State {
-	s = withSlot(s, func(slot *cluster.Slot) {
-		slot.Seats = statetest.Set(slot.Seats, node, cluster.Seat{Node: node, Serial: "new-" + node, Mode: cluster.Generated, State: cluster.Active})
+func withToken(s *fsm.State, node string, keys ...fsm.Held) *fsm.State {
+	s = withSlot(s, func(slot *fsm.Slot) {
+		slot.Seats = statetest.Set(slot.Seats, node, fsm.Seat{Node: node, Serial: "new-" + node, Mode: fsm.Generated, State: fsm.Active})
 	})
-	s = statetest.WithInventory(s, slot, node, func(inv *cluster.Inventory) { inv.Reported = longAgo })
+	s = statetest.WithInventory(s, slot, node, func(inv *fsm.Inventory) { inv.Reported = longAgo })
 	for _, h := range keys {
 		s = statetest.WithKey(s, slot, node, h)
 	}
@@ -172,7 +173,7 @@ func (m *machine) module(name string) (*hsm.Module, error) {
 }
 
 // newMember returns a machine that belongs to a cluster with a state.
-func newMember(t *testing.T, s *cluster.State) *machine {
+func newMember(t *testing.T, s *fsm.State) *machine {
 	m := newMachine(t)
 	m.replica = &replica{state: s}
 	db := must(store.Open(t.TempDir(), nil))
@@ -188,14 +189,14 @@ func newMember(t *testing.T, s *cluster.State) *machine {
 // A replica has a fixed state, and only collects commands.
 type replica struct {
 	acts.Replica
-	state    *cluster.State
-	commands []cluster.Command
+	state    *fsm.State
+	commands []fsm.Command
 }
 
-func (r *replica) State() *cluster.State  { return r.state }
+func (r *replica) State() *fsm.State      { return r.state }
 func (r *replica) Status() cluster.Status { return cluster.Status{Quorum: true} }
 
-func (r *replica) Apply(_ context.Context, cmd cluster.Command, _ cluster.Actor) (uint64, error) {
+func (r *replica) Apply(_ context.Context, cmd fsm.Command, _ fsm.Actor) (uint64, error) {
 	r.commands = append(r.commands, cmd)
 	return 0, nil
 }
@@ -222,14 +223,14 @@ func (m *machine) unlock(code string) {
 	}
 }
 
-func (m *machine) answer(actor cluster.Actor, a Answers) {
+func (m *machine) answer(actor fsm.Actor, a Answers) {
 	m.t.Helper()
 	if err := m.Continue(actor, a); err != nil {
 		m.t.Fatal(err)
 	}
 }
 
-func (m *machine) view(actor cluster.Actor) View {
+func (m *machine) view(actor fsm.Actor) View {
 	m.t.Helper()
 	v, err := m.View(m.t.Context(), actor)
 	if err != nil {

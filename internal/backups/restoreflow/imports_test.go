@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/dev/statetest"
 )
 
@@ -18,11 +18,11 @@ func TestWhichKeysAreStillMissing(t *testing.T) {
 	t.Parallel()
 	lost := lostCluster(rootKey, webKey)
 	dismissed := restored(lost)
-	dismissed.Backup.After.Slots[slot].Keys[webKey.Fingerprint] = cluster.LostKey{Dismissed: true}
+	dismissed.Backup.After.Slots[slot].Keys[webKey.Fingerprint] = fsm.LostKey{Dismissed: true}
 
 	for _, c := range []struct {
 		name  string
-		state *cluster.State
+		state *fsm.State
 		want  []string
 	}{
 		{"none is back", restored(lost), []string{"root", "web"}},
@@ -68,16 +68,16 @@ func TestImportSaysWhatItWaitsFor(t *testing.T) {
 	checkStep(t, m.nextImport(), Waiting, Files, "root: not in these files")
 
 	m.add(archive{state: lost, code: otherCode})
-	checkStep(t, m.nextImport(), Waiting, RecoveryCode, cluster.CheckValue(digestOf(otherCode)))
+	checkStep(t, m.nextImport(), Waiting, RecoveryCode, fsm.CheckValue(digestOf(otherCode)))
 
 	m.unlock(recoveryCode)
-	checkStep(t, m.nextImport(), Waiting, RecoveryCode, cluster.CheckValue(digestOf(otherCode)))
+	checkStep(t, m.nextImport(), Waiting, RecoveryCode, fsm.CheckValue(digestOf(otherCode)))
 
 	m.unlock(otherCode)
 	checkStep(t, m.nextImport(), Pending, "", "imports and verifies 1 key")
 
 	m.Stop()
-	checkStep(t, m.nextImport(), Waiting, RecoveryCode, cluster.CheckValue(digestOf(otherCode)))
+	checkStep(t, m.nextImport(), Waiting, RecoveryCode, fsm.CheckValue(digestOf(otherCode)))
 }
 
 func TestFailedKeyHoldsUpNoOtherKey(t *testing.T) {
@@ -104,7 +104,7 @@ func TestFailedKeyHoldsUpNoOtherKey(t *testing.T) {
 func TestFileThatNeedsReplacedCardsComesLast(t *testing.T) {
 	t.Parallel()
 	s := lostCluster()
-	s.Backup.Cards = cluster.BackupCards{Need: 1, Lock: []byte(`"current"`), Known: []cluster.BackupCard{{Share: 1}}}
+	s.Backup.Cards = fsm.BackupCards{Need: 1, Lock: []byte(`"current"`), Known: []fsm.BackupCard{{Share: 1}}}
 	fileOf := func(node, clusterID, level, lock string) *file {
 		return &file{Manifest: backup.Manifest{Node: node, Cluster: backup.Cluster{ID: clusterID}, Level: level, Lock: []byte(lock),
 			Domain: s.Backup.Code.Digest(), Vouch: []byte{1}}}

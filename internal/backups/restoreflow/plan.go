@@ -9,7 +9,6 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/backups/checklist"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -88,7 +87,7 @@ func (f *Flow) currentPlan(ctx context.Context, list []*file) (*Plan, error) {
 	}
 
 	for _, name := range slices.Sorted(maps.Keys(lost.Accounts)) {
-		if a := lost.Accounts[name]; !a.Disabled && slices.ContainsFunc(a.Roles, func(g cluster.RoleGrant) bool { return g.Role == fsm.CryptoOfficer }) {
+		if a := lost.Accounts[name]; !a.Disabled && slices.ContainsFunc(a.Roles, func(g fsm.RoleGrant) bool { return g.Role == fsm.CryptoOfficer }) {
 			p.Officers = append(p.Officers, name)
 		}
 	}
@@ -107,7 +106,7 @@ func (p *Plan) use(from *file) {
 }
 
 // needCards adds the holders of a backup key.
-func (p *Plan) needCards(lost *cluster.State, encoded []byte) {
+func (p *Plan) needCards(lost *fsm.State, encoded []byte) {
 	lock, err := backups.ReadLock(encoded)
 	if err != nil { // the step that uses it reports this
 		return
@@ -121,7 +120,7 @@ func (p *Plan) needCards(lost *cluster.State, encoded []byte) {
 	}
 }
 
-func (f *Flow) planSlots(ctx context.Context, p *Plan, lost *cluster.State, list []*file, base *file) {
+func (f *Flow) planSlots(ctx context.Context, p *Plan, lost *fsm.State, list []*file, base *file) {
 	inBase, _ := f.keysIn(base) // locate reports the error for each key
 	wanted := f.laterKeys(list, base)
 	used := map[*file]bool{}
@@ -200,17 +199,17 @@ func (f *Flow) planSlots(ctx context.Context, p *Plan, lost *cluster.State, list
 }
 
 // wrappingKey returns the one that the keys of a slot in a file need; zero if any HSM will do.
-func (f *file) wrappingKey(slot cluster.Slot) cluster.WrappingKey {
+func (f *file) wrappingKey(slot fsm.Slot) fsm.WrappingKey {
 	for _, k := range slot.WrappingKeys {
 		if slices.ContainsFunc(f.Parts, func(p backup.Part) bool { return p.Slot == slot.Label && p.Under == k.ID }) {
 			return k
 		}
 	}
-	return cluster.WrappingKey{}
+	return fsm.WrappingKey{}
 }
 
 // needsOf lists what people have to give for a slot. kept says that this machine still has its token.
-func (f *Flow) needsOf(ctx context.Context, lost *cluster.State, slot cluster.Slot, kept bool) (needs []string) {
+func (f *Flow) needsOf(ctx context.Context, lost *fsm.State, slot fsm.Slot, kept bool) (needs []string) {
 	was := slot.VacancyAfterLoss(f.node.Name)
 	split, _ := slot.Newest()
 	switch {

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/internal/sys/text"
@@ -48,7 +47,7 @@ func attemptOf(err error) attempt {
 type round struct {
 	f *Flow
 	m *Member
-	s *cluster.State
+	s *fsm.State
 
 	session
 	unlocked bool

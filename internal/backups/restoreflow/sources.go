@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/text"
@@ -62,7 +61,7 @@ func (f *Flow) isLatest(from *file, k fsm.FoundKey) bool {
 		if err != nil { // the import checks this again, and reports the error
 			return true
 		}
-		from.then = &cluster.State{Keys: c.State.Keys}
+		from.then = &fsm.State{Keys: c.State.Keys}
 	}
 	return catalog.IsLatest(k.Latest, from.Manifest, from.then, k.Slot, k.Fingerprint)
 }
@@ -110,7 +109,7 @@ func (f *Flow) laterKeys(list []*file, base *file) map[slotKey]fsm.FoundKey {
 }
 
 // unrestored returns the keys that an open restore still waits for.
-func unrestored(s *cluster.State) map[slotKey]fsm.FoundKey {
+func unrestored(s *fsm.State) map[slotKey]fsm.FoundKey {
 	keys := map[slotKey]fsm.FoundKey{}
 	if !s.Unfinished() {
 		return keys
@@ -132,7 +131,7 @@ func ofCluster(list []*file, id string) []*file {
 
 // effort is 1 for a file that needs smart cards which were lost or replaced, and otherwise 0. Such a file comes last, because a request
 // for cards holds up the others.
-func (f *file) effort(s *cluster.State) int {
+func (f *file) effort(s *fsm.State) int {
 	opens := catalog.OpensOf(f.Manifest)
 	if f.Level != backup.LevelCards || (opens == catalog.Opens(s) && s.Backup.Cards.Lacking() == 0) || slices.Contains(s.Backup.StillOpen(), opens) {
 		return 0
@@ -141,14 +140,14 @@ func (f *file) effort(s *cluster.State) int {
 }
 
 // candidates returns the files of a cluster, the best first.
-func candidates(list []*file, s *cluster.State) []*file {
+func candidates(list []*file, s *fsm.State) []*file {
 	list = ofCluster(list, s.Cluster.ID)
 	slices.SortStableFunc(list, func(a, b *file) int { return a.effort(s) - b.effort(s) })
 	return list
 }
 
 // gap says why a key cannot be restored as it was, or returns "". bound means that it could not leave its HSM.
-func (k source) gap(s *cluster.State, bound bool) string {
+func (k source) gap(s *fsm.State, bound bool) string {
 	_, escrowed := s.Escrow.Keys[k.Fingerprint]
 	_, stored, _ := strings.Cut(k.Stored, "/")
 	switch {

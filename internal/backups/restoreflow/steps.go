@@ -7,7 +7,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/domains"
@@ -67,7 +66,7 @@ func (r *round) steps(ctx context.Context, list []*file) (steps []Step) {
 }
 
 // belongsHere reports whether this node has or gets a token in a slot. The first node gets all slots, so that all keys come back.
-func (r *round) belongsHere(ctx context.Context, slot cluster.Slot) bool {
+func (r *round) belongsHere(ctx context.Context, slot fsm.Slot) bool {
 	me := r.m.Name()
 	after := r.s.Backup.After
 	if _, seated := slot.Seats[me]; seated {
@@ -85,7 +84,7 @@ func (r *round) belongsHere(ctx context.Context, slot cluster.Slot) bool {
 	return v.Node == me || !slices.Contains(after.Nodes, me) || len(slot.Seats)+len(slot.Vacant) >= len(after.Nodes)
 }
 
-func (r *round) next(ctx context.Context, slot cluster.Slot, missing []source) Step {
+func (r *round) next(ctx context.Context, slot fsm.Slot, missing []source) Step {
 	label := slot.Label
 	me := r.m.Name()
 	here, err := r.m.Slots.One(label)
@@ -128,11 +127,11 @@ func (r *round) codeStep(label string, ask Step, text string, use func(context.C
 }
 
 // createStep gives the slot a token with the mode of the lost one. It takes a token that already has the label.
-func (r *round) createStep(ctx context.Context, slot cluster.Slot, missing []source) Step {
+func (r *round) createStep(ctx context.Context, slot fsm.Slot, missing []source) Step {
 	was, vacant := slot.Vacancy(r.m.Name())
 	lost := r.s.Backup.After.Slots[slot.Label]
 	if !vacant {
-		was = cluster.Vacancy{Module: lost.Module, Mode: lost.Mode}
+		was = fsm.Vacancy{Module: lost.Module, Mode: lost.Mode}
 	}
 
 	under, needed := neededKey(slot, missing)
@@ -141,7 +140,7 @@ func (r *round) createStep(ctx context.Context, slot cluster.Slot, missing []sou
 		if module == "" {
 			return waiting(Create, Module, "Its keys need "+coverage.DeviceWith(under)+". Connect that, and add or choose its module.")
 		}
-		other := slices.IndexFunc(slot.Vacant, func(v cluster.Vacancy) bool { return v.Module != was.Module })
+		other := slices.IndexFunc(slot.Vacant, func(v fsm.Vacancy) bool { return v.Module != was.Module })
 		if module != was.Module && was.Mode == fsm.Generated && other >= 0 { // the device may not let its code be replaced
 			was = slot.Vacant[other]
 		}
@@ -170,7 +169,7 @@ func (r *round) createStep(ctx context.Context, slot cluster.Slot, missing []sou
 		ask.Text = "Enter the authentication code of the device " + free[0] + "."
 	}
 
-	inUse := slices.ContainsFunc(slices.Collect(maps.Values(slot.Seats)), func(s cluster.Seat) bool { return s.Serial == n.Serial })
+	inUse := slices.ContainsFunc(slices.Collect(maps.Values(slot.Seats)), func(s fsm.Seat) bool { return s.Serial == n.Serial })
 	if n.Serial != "" && !inUse {
 		if step, survived := r.survivorStep(n); survived {
 			return step
@@ -212,13 +211,13 @@ func (r *round) create(ctx context.Context, n slots.NewSlot) error {
 }
 
 // neededKey returns a wrapping key that missing keys need, unless the slot has a device of its family. Otherwise it returns that of the slot.
-func neededKey(slot cluster.Slot, missing []source) (k cluster.WrappingKey, needed bool) {
+func neededKey(slot fsm.Slot, missing []source) (k fsm.WrappingKey, needed bool) {
 	seats := slices.Collect(maps.Values(slot.Seats))
 	for _, from := range missing {
 		if from.file == nil {
 			continue
 		}
-		if k = from.file.wrappingKey(slot); k.ID != "" && !slices.ContainsFunc(seats, func(s cluster.Seat) bool { return s.Family == hsm.FamilyOf(k.Name) }) {
+		if k = from.file.wrappingKey(slot); k.ID != "" && !slices.ContainsFunc(seats, func(s fsm.Seat) bool { return s.Family == hsm.FamilyOf(k.Name) }) {
 			return k, true
 		}
 	}
@@ -226,7 +225,7 @@ func neededKey(slot cluster.Slot, missing []source) (k cluster.WrappingKey, need
 }
 
 // moduleFor returns the module for keys under a wrapping key, or "" if a person has to choose. The lost token may be of another kind.
-func (r *round) moduleFor(ctx context.Context, k cluster.WrappingKey, lost, label string) string {
+func (r *round) moduleFor(ctx context.Context, k fsm.WrappingKey, lost, label string) string {
 	survivor, _ := r.f.existingToken(ctx, lost, label) // it may have keys that are in no backup
 	fitting := slices.DeleteFunc(slices.Clone(r.f.node.Modules()), func(module string) bool {
 		_, fits := r.ownersDevices(ctx, module, k)
@@ -243,7 +242,7 @@ func (r *round) moduleFor(ctx context.Context, k cluster.WrappingKey, lost, labe
 
 // ownersDevices reports whether a module's tokens are devices that the owner prepares with a wrapping key, and returns those
 // that are in no slot here. Their labels are the maker's.
-func (r *round) ownersDevices(ctx context.Context, module string, k cluster.WrappingKey) (free []string, prepared bool) {
+func (r *round) ownersDevices(ctx context.Context, module string, k fsm.WrappingKey) (free []string, prepared bool) {
 	mod, err := r.f.node.Module(module)
 	if err != nil || k.ID == "" || mod.Profile().Family != hsm.FamilyOf(k.Name) {
 		return nil, false
@@ -270,7 +269,7 @@ func (f *Flow) existingToken(ctx context.Context, module, label string) (string,
 	return "", err
 }
 
-func (r *round) shareStep(slot cluster.Slot, here slots.View) Step {
+func (r *round) shareStep(slot fsm.Slot, here slots.View) Step {
 	label := slot.Label
 	split, _ := slot.Newest()
 	asked := slices.ContainsFunc(r.m.Slots.AwaitShares(), func(n acts.ShareNeed) bool { return n.Slot == label })
@@ -286,7 +285,7 @@ func (r *round) shareStep(slot cluster.Slot, here slots.View) Step {
 }
 
 // domainStep never uses the recovery code together with an SO PIN that a person knows, because they could then take the keys.
-func (r *round) domainStep(slot cluster.Slot) Step {
+func (r *round) domainStep(slot fsm.Slot) Step {
 	v, _ := r.m.Domains.View(r.s, slot.Label) // the slot exists
 	action := Join
 	step := domains.Join
@@ -330,7 +329,7 @@ func (r *round) domainStep(slot cluster.Slot) Step {
 }
 
 // lastStep waits for the keys that other nodes already have.
-func (r *round) lastStep(slot cluster.Slot) Step {
+func (r *round) lastStep(slot fsm.Slot) Step {
 	for _, from := range r.files { // the restored state knows neither this code nor the keys that came with it
 		if from.follows(r.base()) && from.Domain != r.base().Domain && from.hasSlot(slot.Label) {
 			if _, err := r.f.keysIn(from); errors.Is(err, errNoCode) {

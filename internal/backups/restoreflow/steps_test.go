@@ -4,16 +4,16 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/dev/statetest"
 )
 
 func startSoftHSM(t *testing.T) *hsm.Module { return hsmtest.Start(t, hsmtest.SoftHSM(t, t.TempDir())) }
 
 // step returns the only step that an actor sees.
-func (m *machine) step(actor cluster.Actor) Step {
+func (m *machine) step(actor fsm.Actor) Step {
 	m.t.Helper()
 	steps := m.view(actor).Steps
 	if len(steps) != 1 {
@@ -27,15 +27,15 @@ func TestNewTokenGetsTheModeOfTheLostOnes(t *testing.T) {
 	module := startSoftHSM(t)
 	for _, c := range []struct {
 		name  string
-		seat  func(*cluster.Seat)
+		seat  func(*fsm.Seat)
 		state State
 		need  Need
 		says  string
 	}{
-		{"generated", func(*cluster.Seat) {}, Pending, "", "The node creates the token."},
-		{"manual", func(s *cluster.Seat) { s.Mode = cluster.Manual }, Waiting, NewCode, "Choose an authentication code for the new token."},
-		{"shared", func(s *cluster.Seat) { s.Mode = cluster.Shared }, Waiting, NewCode, "Choose a temporary authentication code"},
-		{"on a module that is gone", func(s *cluster.Seat) { s.Module = "luna" }, Waiting, Module, "Its module luna is not running"},
+		{"generated", func(*fsm.Seat) {}, Pending, "", "The node creates the token."},
+		{"manual", func(s *fsm.Seat) { s.Mode = fsm.Manual }, Waiting, NewCode, "Choose an authentication code for the new token."},
+		{"shared", func(s *fsm.Seat) { s.Mode = fsm.Shared }, Waiting, NewCode, "Choose a temporary authentication code"},
+		{"on a module that is gone", func(s *fsm.Seat) { s.Module = "luna" }, Waiting, Module, "Its module luna is not running"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			m := newMember(t, restored(withSeats(lostCluster(rootKey), c.seat)))
@@ -47,8 +47,8 @@ func TestNewTokenGetsTheModeOfTheLostOnes(t *testing.T) {
 
 func TestAnswersLetTheCreationContinue(t *testing.T) {
 	t.Parallel()
-	m := newMember(t, restored(withSeats(lostCluster(rootKey), func(s *cluster.Seat) {
-		s.Mode = cluster.Manual
+	m := newMember(t, restored(withSeats(lostCluster(rootKey), func(s *fsm.Seat) {
+		s.Mode = fsm.Manual
 		s.Module = "luna"
 	})))
 	m.softHSM = startSoftHSM(t)
@@ -75,7 +75,7 @@ func TestUnknownTokenWithKeysIsNotTakenOver(t *testing.T) {
 func TestStepsNeedTheRoleForTheirSlot(t *testing.T) {
 	t.Parallel()
 	s := restored(lostCluster(rootKey))
-	s.Accounts["cleo"] = cluster.Account{Name: "cleo", Roles: []cluster.RoleGrant{{Role: cluster.CryptoOfficer, Slots: []string{"another"}}}}
+	s.Accounts["cleo"] = fsm.Account{Name: "cleo", Roles: []fsm.RoleGrant{{Role: fsm.CryptoOfficer, Slots: []string{"another"}}}}
 	m := newMember(t, s)
 	m.softHSM = startSoftHSM(t)
 	m.answer(cleo, Answers{})
@@ -88,8 +88,8 @@ func TestStepsNeedTheRoleForTheirSlot(t *testing.T) {
 
 func TestStepsOfIsolatedSlotsAreHidden(t *testing.T) {
 	t.Parallel()
-	m := newMember(t, withSlot(restored(lostCluster(rootKey)), func(slot *cluster.Slot) { slot.Isolated = true }))
-	for actor, want := range map[cluster.Actor]int{sam: 1, cleo: 0} {
+	m := newMember(t, withSlot(restored(lostCluster(rootKey)), func(slot *fsm.Slot) { slot.Isolated = true }))
+	for actor, want := range map[fsm.Actor]int{sam: 1, cleo: 0} {
 		if got := m.view(actor).Steps; len(got) != want {
 			t.Errorf("%s sees %+v, want %d steps", actor.Name, got, want)
 		}
@@ -99,19 +99,19 @@ func TestStepsOfIsolatedSlotsAreHidden(t *testing.T) {
 func TestWhichSlotsANodeGets(t *testing.T) {
 	t.Parallel()
 	lost := lostCluster(rootKey)
-	lost.Nodes["node3"] = cluster.Node{Name: "node3"}
-	elsewhere := withSlot(lost, func(slot *cluster.Slot) {
-		slot.Seats = map[string]cluster.Seat{"node2": slot.Seats["node2"], "node3": {Node: "node3", Mode: cluster.Generated}}
+	lost.Nodes["node3"] = fsm.Node{Name: "node3"}
+	elsewhere := withSlot(lost, func(slot *fsm.Slot) {
+		slot.Seats = map[string]fsm.Seat{"node2": slot.Seats["node2"], "node3": {Node: "node3", Mode: fsm.Generated}}
 	})
-	node2IsBack := func(lost *cluster.State) *cluster.State {
-		return withSlot(withToken(restored(lost), "node2"), func(slot *cluster.Slot) {
-			slot.Vacant = slices.DeleteFunc(slot.Vacant, func(v cluster.Vacancy) bool { return v.Node == "node2" })
+	node2IsBack := func(lost *fsm.State) *fsm.State {
+		return withSlot(withToken(restored(lost), "node2"), func(slot *fsm.Slot) {
+			slot.Vacant = slices.DeleteFunc(slot.Vacant, func(v fsm.Vacancy) bool { return v.Node == "node2" })
 		})
 	}
 
 	for _, c := range []struct {
 		name  string
-		state *cluster.State
+		state *fsm.State
 		want  bool
 	}{
 		{"as the first node, also a slot that was only on others", restored(elsewhere), true},
@@ -127,17 +127,17 @@ func TestWhichSlotsANodeGets(t *testing.T) {
 
 func TestRecoveryCodeNeverMeetsAnSOPINThatAPersonKnows(t *testing.T) {
 	t.Parallel()
-	inDomain := func(code string, officers map[string]cluster.Officer) *cluster.State {
-		return withSlot(withToken(restored(lostCluster(rootKey)), "node1"), func(slot *cluster.Slot) {
-			slot.Domain = cluster.Domain{ID: "d", Sealed: cluster.SealedDomain{Lock: wellFormedLock, Code: digestOf(code)}}
+	inDomain := func(code string, officers map[string]fsm.Officer) *fsm.State {
+		return withSlot(withToken(restored(lostCluster(rootKey)), "node1"), func(slot *fsm.Slot) {
+			slot.Domain = fsm.Domain{ID: "d", Sealed: fsm.SealedDomain{Lock: wellFormedLock, Code: digestOf(code)}}
 			slot.Officers = officers
 		})
 	}
-	sealedPIN := map[string]cluster.Officer{"node1": {Serial: "new-node1", Lock: cluster.LockID(wellFormedLock)}}
+	sealedPIN := map[string]fsm.Officer{"node1": {Serial: "new-node1", Lock: fsm.LockID(wellFormedLock)}}
 
 	for _, c := range []struct {
 		name    string
-		state   *cluster.State
+		state   *fsm.State
 		entered []string
 		want    State
 		need    Need
@@ -145,9 +145,9 @@ func TestRecoveryCodeNeverMeetsAnSOPINThatAPersonKnows(t *testing.T) {
 	}{
 		{"a person has the SO PIN", inDomain(recoveryCode, nil), []string{recoveryCode}, Waiting, Person, "needs its SO PIN"},
 		{"the SO PIN is sealed", inDomain(recoveryCode, sealedPIN), []string{recoveryCode}, Pending, "", "joins the key domain"},
-		{"no code was entered", inDomain(recoveryCode, sealedPIN), nil, Waiting, RecoveryCode, cluster.CheckValue(digestOf(recoveryCode))},
+		{"no code was entered", inDomain(recoveryCode, sealedPIN), nil, Waiting, RecoveryCode, fsm.CheckValue(digestOf(recoveryCode))},
 		{"the previous code is needed", inDomain(otherCode, sealedPIN), []string{recoveryCode},
-			Waiting, RecoveryCode, cluster.CheckValue(digestOf(otherCode))},
+			Waiting, RecoveryCode, fsm.CheckValue(digestOf(otherCode))},
 		{"both codes were entered", inDomain(otherCode, sealedPIN), []string{recoveryCode, otherCode}, Pending, "", "relocks the key domain"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -166,24 +166,24 @@ func TestTokenIsDoneWhenItHasTheKeysOfOtherNodes(t *testing.T) {
 	lacking := withToken(s, "node2", rootKey, webKey)
 	sealedKey := webKey
 	sealedKey.Extractable = false
-	removedHere := statetest.WithInventory(lacking, slot, "node1", func(inv *cluster.Inventory) {
-		inv.Gone = map[string]cluster.Gone{webKey.Fingerprint: {Key: webKey}}
+	removedHere := statetest.WithInventory(lacking, slot, "node1", func(inv *fsm.Inventory) {
+		inv.Gone = map[string]fsm.Gone{webKey.Fingerprint: {Key: webKey}}
 	})
 
 	for _, c := range []struct {
 		name  string
-		state *cluster.State
+		state *fsm.State
 		want  State
 		need  Need
 		says  string
 	}{
 		{"it has all", withToken(s, "node2", rootKey), Done, "", "The token has 1 key."},
 		{"one will be copied", lacking, Pending, "", "lacks 1 key of other nodes"},
-		{"nothing copies it", withSlot(lacking, func(s *cluster.Slot) { s.Sync.Mode = cluster.ByHand }), Waiting, Person, "not synchronized automatically"},
+		{"nothing copies it", withSlot(lacking, func(s *fsm.Slot) { s.Sync.Mode = fsm.ByHand }), Waiting, Person, "not synchronized automatically"},
 		{"it cannot be copied", withToken(s, "node2", sealedKey), Done, "", "It lacks 1 non-extractable key"},
 		{"it is destroyed", withDestroyed(lacking, webKey), Done, "", "The token has 1 key."},
 		{"it was removed here", removedHere, Done, "", "The token has 1 key."},
-		{"the node takes no part", withSlot(lacking, func(s *cluster.Slot) { s.Sync.Nodes = []string{"node2"} }), Done, "", "The token has 1 key."},
+		{"the node takes no part", withSlot(lacking, func(s *fsm.Slot) { s.Sync.Nodes = []string{"node2"} }), Done, "", "The token has 1 key."},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			checkStep(t, newMember(t, c.state).round().lastStep(c.state.Slots[slot]), c.want, c.need, c.says)

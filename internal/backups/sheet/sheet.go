@@ -11,7 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -45,7 +44,7 @@ type Row struct {
 const maxNames = 8
 
 // Of returns the sheet for a state, which may be a view. details are further rows for new machines, from outside the state.
-func Of(s *cluster.State, c backups.Coverage, now time.Time, details ...Row) Sheet {
+func Of(s *fsm.State, c backups.Coverage, now time.Time, details ...Row) Sheet {
 	sheet := Sheet{Cluster: s.Cluster.Name, Created: now.UTC(), Sections: slices.DeleteFunc([]Section{
 		{"If all nodes are lost", steps},
 		{"What would not come back", gaps(s, c)},
@@ -78,7 +77,7 @@ var steps = []Row{
 func sorted[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
 
 // gaps lists what no backup on another machine restores.
-func gaps(s *cluster.State, c backups.Coverage) (rows []Row) {
+func gaps(s *fsm.State, c backups.Coverage) (rows []Row) {
 	switch {
 	case s.Backup.Code.Digest() == "":
 		return []Row{{Name: "Everything", Text: "The cluster has no recovery code, and so no backups."}}
@@ -131,7 +130,7 @@ func gaps(s *cluster.State, c backups.Coverage) (rows []Row) {
 	return rows
 }
 
-func destinations(s *cluster.State) (rows []Row) {
+func destinations(s *fsm.State) (rows []Row) {
 	nodes := map[Row][]string{}
 	for _, node := range sorted(s.Backup.Runs) {
 		for _, r := range s.Backup.Runs[node] {
@@ -173,7 +172,7 @@ func files(c backups.Coverage) (rows []Row) {
 }
 
 // named lists accounts with the names of their owners.
-func named(s *cluster.State, accounts []string) string {
+func named(s *fsm.State, accounts []string) string {
 	var list []string
 	for _, name := range accounts {
 		if full := s.Accounts[name].FullName; full != "" {
@@ -184,7 +183,7 @@ func named(s *cluster.State, accounts []string) string {
 	return text.And(list)
 }
 
-func people(s *cluster.State, c backups.Coverage) (rows []Row) {
+func people(s *fsm.State, c backups.Coverage) (rows []Row) {
 	if p := c.People; p != nil && len(p.Needed) > 0 {
 		row := Row{Name: "Officers and approvers", Text: "The passwords and second factors of " + named(s, p.Needed) + "."}
 		if len(p.Instead) > 0 {
@@ -213,7 +212,7 @@ func people(s *cluster.State, c backups.Coverage) (rows []Row) {
 }
 
 // codeHolders lists who opens the slots that nodes do not open automatically.
-func codeHolders(s *cluster.State) (rows []Row) {
+func codeHolders(s *fsm.State) (rows []Row) {
 	var manual []string
 	for _, label := range sorted(s.Slots) {
 		slot := s.Slots[label]
@@ -237,7 +236,7 @@ func codeHolders(s *cluster.State) (rows []Row) {
 	return rows
 }
 
-func checkValues(s *cluster.State) (rows []Row) {
+func checkValues(s *fsm.State) (rows []Row) {
 	if c := s.Backup.Code; c.Digest() != "" {
 		rows = append(rows, Row{Name: "Recovery code", Text: fsm.CheckValue(c.Digest()) + ", created on " + c.Set.UTC().Format(time.DateOnly),
 			Detail: "Never write the code itself on this sheet."})
@@ -263,7 +262,7 @@ func checkValues(s *cluster.State) (rows []Row) {
 	return rows
 }
 
-func machines(s *cluster.State) (rows []Row) {
+func machines(s *fsm.State) (rows []Row) {
 	for _, name := range sorted(s.Nodes) {
 		n := s.Nodes[name]
 		facts := []string{"peer address " + n.PeerAddress}

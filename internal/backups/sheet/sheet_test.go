@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/backups"
@@ -14,7 +13,7 @@ import (
 
 // TestEdition: each change is on the sheet, and only lasting ones outdate a printed one.
 func TestEdition(t *testing.T) {
-	s := &cluster.State{Slots: map[string]cluster.Slot{}}
+	s := &fsm.State{Slots: map[string]fsm.Slot{}}
 	c := backups.Coverage{Coverage: catalog.Coverage{Known: true, Remote: true}}
 	for _, step := range []struct {
 		says     string
@@ -26,16 +25,16 @@ func TestEdition(t *testing.T) {
 		{"new.tar in nas", false, func() { c.Files = []catalog.Needed{{File: catalog.File{Target: "nas", File: "new.tar"}}} }},
 		{"next backup: root", false, func() { c.Keys = []catalog.Key{{Slot: "ca", Label: "root", Cause: catalog.Pending}} }},
 		{"no backup on another machine: root", true, func() { c.Keys[0].Cause = catalog.Stays }},
-		{"same role: bert", true, func() { c.People = &cluster.Restorers{Needed: []string{"anna"}, Instead: []string{"bert"}} }},
+		{"same role: bert", true, func() { c.People = &fsm.Restorers{Needed: []string{"anna"}, Instead: []string{"bert"}} }},
 		{"reader: Carl (card", true, func() {
 			s.Backup.Cards = fsm.BackupCards{Need: 1, Known: []fsm.BackupCard{{Holder: "Dora", Share: 1, Lost: true}, {Holder: "Carl", Share: 2}}}
 		}},
 		{"2 of eve and finn", true, func() {
-			s.Slots["ca"] = cluster.Slot{Custody: []cluster.Split{{Threshold: 2, Shares: []cluster.Share{{Account: "eve"}, {Account: "finn"}}}}}
+			s.Slots["ca"] = fsm.Slot{Custody: []fsm.Split{{Threshold: 2, Shares: []fsm.Share{{Account: "eve"}, {Account: "finn"}}}}}
 		}},
-		{"0123 4567 89ab cdef; it is not relocked", true, func() { s.Slots["tls"] = cluster.Slot{Domain: fsm.Domain{ID: "0123456789abcdef"}} }},
+		{"0123 4567 89ab cdef; it is not relocked", true, func() { s.Slots["tls"] = fsm.Slot{Domain: fsm.Domain{ID: "0123456789abcdef"}} }},
 		{"Spare code of tls fedc ba98", true, func() {
-			s.Slots["tls"] = cluster.Slot{Domain: fsm.Domain{ID: "1", Sealed: cluster.SealedDomain{Spare: cluster.SpareSeal{Code: "fedcba9876543210"}}}}
+			s.Slots["tls"] = fsm.Slot{Domain: fsm.Domain{ID: "1", Sealed: fsm.SealedDomain{Spare: fsm.SpareSeal{Code: "fedcba9876543210"}}}}
 		}},
 	} {
 		before := Of(s, c, time.Time{})

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -20,7 +19,7 @@ func TestAuthorities(t *testing.T) {
 		list = append(list, Certificate{Key: new(coverage.KeyCoverage), Brief: &issuing.Brief{Key: c[0], Serial: c[0], Name: c[1], CAName: c[1], Issuer: c[2], CA: true}})
 	}
 
-	s := &situation.Situation{State: &cluster.State{Issued: []fsm.IssuedCertificate{{Key: "c", Issuer: "root", Serial: "a", CA: true}}}}
+	s := &situation.Situation{State: &fsm.State{Issued: []fsm.IssuedCertificate{{Key: "c", Issuer: "root", Serial: "a", CA: true}}}}
 	got := ""
 	for _, a := range Authorities(s, list) {
 		got += fmt.Sprint(a.Brief.Key, a.Depth, " ")

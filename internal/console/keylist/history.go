@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/auditlog"
@@ -25,7 +24,7 @@ type Event struct {
 }
 
 // History returns the last events of a key, the newest first, as far as the cluster still has their records.
-func History(s *cluster.State, k *coverage.KeyCoverage, limit int) []Event {
+func History(s *fsm.State, k *coverage.KeyCoverage, limit int) []Event {
 	list := slices.Concat(copyEvents(s, k), packageEvents(s, k))
 	for _, e := range auditlog.Last(s, limit, entryMatcher(k)) {
 		event := Event{Time: e.Time, What: words.ActWord(e.Act) + " on " + e.Node,
@@ -80,7 +79,7 @@ func entryMatcher(k *coverage.KeyCoverage) func(fsm.Entry) bool {
 	}
 }
 
-func copyEvents(s *cluster.State, k *coverage.KeyCoverage) (list []Event) {
+func copyEvents(s *fsm.State, k *coverage.KeyCoverage) (list []Event) {
 	for _, node := range slices.Sorted(maps.Keys(s.Keys[k.Slot])) {
 		inventory := s.Keys[k.Slot][node]
 		if h, has := inventory.Keys[k.Key.Fingerprint]; has {
@@ -94,7 +93,7 @@ func copyEvents(s *cluster.State, k *coverage.KeyCoverage) (list []Event) {
 }
 
 // packageEvents returns events for whole packages: only the receipt has the result for each key.
-func packageEvents(s *cluster.State, k *coverage.KeyCoverage) (list []Event) {
+func packageEvents(s *fsm.State, k *coverage.KeyCoverage) (list []Event) {
 	for _, id := range slices.Sorted(maps.Keys(s.Packages)) {
 		p := s.Packages[id]
 		if p.Slot != k.Slot || !slices.Contains(p.Keys, k.Key.Fingerprint) {

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/acts"
@@ -14,7 +13,7 @@ import (
 )
 
 func TestHistoryHasOnlyTheKeysOwnCreation(t *testing.T) {
-	s := &cluster.State{}
+	s := &fsm.State{}
 	start := time.Now()
 	create := func(node, result, outcome string) time.Time {
 		at := start.Add(time.Duration(len(s.Audit)) * time.Second)
@@ -47,7 +46,7 @@ func TestHistoryHasOnlyTheKeysOwnCreation(t *testing.T) {
 }
 
 func TestHistoryReadsNoDetail(t *testing.T) {
-	s := &cluster.State{}
+	s := &fsm.State{}
 	for i, e := range []struct {
 		act, slot, related string
 		keys               []string
@@ -60,7 +59,7 @@ func TestHistoryReadsNoDetail(t *testing.T) {
 		{"key.rename", "ca", "", []string{"other"}},
 	} {
 		s.Audit = append(s.Audit, fsm.Entry{Time: time.Unix(int64(i), 0), Node: "n", Act: e.act, Object: "slot/" + e.slot, Result: fsm.Done,
-			Detail: "root leaf, subject x", Scope: cluster.Scope{Scoped: true, Keys: fsm.ListOf(e.keys...), Related: e.related}})
+			Detail: "root leaf, subject x", Scope: fsm.Scope{Scoped: true, Keys: fsm.ListOf(e.keys...), Related: e.related}})
 	}
 
 	own := words.ActWord("certificate.issue") + " on n"

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
@@ -27,7 +26,7 @@ type Wait struct {
 
 // Waits lists the tasks in the whole cluster, as shown to an actor.
 func Waits(v *situation.Situation, actor fsm.Actor) (list []Wait) {
-	may := func(p cluster.Permission, slot string) bool {
+	may := func(p fsm.Permission, slot string) bool {
 		return fsm.Authorize(v.State, actor, v.Node, p, slot) == nil
 	}
 
@@ -100,7 +99,7 @@ func custodianWaits(v *situation.Situation, account string) (list []Wait) {
 		if n.Threshold > 0 {
 			w.Detail += fmt.Sprintf(", %d of %d custodians so far", n.Have, n.Threshold)
 		}
-		w.Mine = slices.ContainsFunc(v.State.Slots[n.Slot].Custody, func(p cluster.Split) bool {
+		w.Mine = slices.ContainsFunc(v.State.Slots[n.Slot].Custody, func(p fsm.Split) bool {
 			return slices.Contains(n.Splits, p.ID) && v.State.Holds(n.Slot, account, p) == nil
 		})
 		list = append(list, w)

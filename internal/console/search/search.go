@@ -11,7 +11,6 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/guides"
 	"github.com/keyferry/keyferry/internal/console/keylist"
@@ -66,13 +65,13 @@ func Find(s *situation.Situation, q keylist.Query, pages []Page) ([]Group, error
 		group("Keys", "/keys?text="+text, keyHits(s, q)),
 		group("Vanished keys", "", vanishedHits(state, q)),
 		group("Certificates without a key", "/certificates?show="+keylist.ShowKeyless+"&text="+text, keylessHits(s, q)),
-		group("Slots", "/slots", named(q, state.Slots, func(label string, slot cluster.Slot) Hit { return Hit{Title: slot.Title(), Path: paths.Slot(label)} })),
-		group("Nodes", "/cluster", named(q, state.Nodes, func(name string, n cluster.Node) Hit { return Hit{Title: name, Note: n.WebURL, Path: paths.Node(name)} })),
+		group("Slots", "/slots", named(q, state.Slots, func(label string, slot fsm.Slot) Hit { return Hit{Title: slot.Title(), Path: paths.Slot(label)} })),
+		group("Nodes", "/cluster", named(q, state.Nodes, func(name string, n fsm.Node) Hit { return Hit{Title: name, Note: n.WebURL, Path: paths.Node(name)} })),
 		group("People", "/people", named(q, state.Accounts, func(name string, a fsm.Account) Hit {
 			return Hit{Title: name, Note: a.FullName, Path: paths.Person(name)}
 		})),
 		group("Applications", "/applications", named(q, state.Apps, func(name string, _ fsm.App) Hit { return Hit{Title: name, Path: paths.Application(name)} })),
-		group("Clients", "/signing-clients", named(q, state.SigningClients, func(name string, _ cluster.SigningClient) Hit {
+		group("Clients", "/signing-clients", named(q, state.SigningClients, func(name string, _ fsm.SigningClient) Hit {
 			return Hit{Title: name, Path: paths.SigningClient(name)}
 		})),
 		group("Guides", guides.Root, guideHits(q)),
@@ -142,7 +141,7 @@ func keyHits(s *situation.Situation, q keylist.Query) (hits []Hit) {
 	return hits
 }
 
-func vanishedHits(s *cluster.State, q keylist.Query) (hits []Hit) {
+func vanishedHits(s *fsm.State, q keylist.Query) (hits []Hit) {
 	for _, v := range s.VanishedKeys() {
 		if k := v.Key; len(hits) < maxHits && q.In(k.Label+" "+k.ID+" "+k.Fingerprint) {
 			hits = append(hits, Hit{Title: cmp.Or(k.Label, k.ID), Note: k.Type + " of slot " + v.Slot, Path: paths.Key(v.Slot, k.Fingerprint)})
@@ -165,7 +164,7 @@ func guideHits(q keylist.Query) (hits []Hit) {
 	return hits
 }
 
-func auditHits(s *cluster.State, q keylist.Query) (hits []Hit) {
+func auditHits(s *fsm.State, q keylist.Query) (hits []Hit) {
 	f := auditlog.Filter{Text: q.Text}.In(s)
 	for _, e := range auditlog.Last(s, maxHits+1, func(e fsm.Entry) bool { return f.Matches(e, "") }) {
 		note := fmt.Sprintf("By %s on %s", words.ByWord(e.Actor.String()), e.Node)

@@ -3,14 +3,13 @@ package search
 import (
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/keylist"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 func TestVanishedKeysAreFound(t *testing.T) {
-	s := &cluster.State{Vanished: map[string]cluster.Vanished{
+	s := &fsm.State{Vanished: map[string]fsm.Vanished{
 		"1": {Slot: "ca", Key: fsm.Held{Fingerprint: "01", Label: "root-2026"}},
 		"2": {Slot: "ca", Key: fsm.Held{Fingerprint: "02", Label: "web"}},
 	}}

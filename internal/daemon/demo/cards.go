@@ -15,7 +15,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -149,7 +148,7 @@ func (c *Cluster) createHolders(ctx context.Context) error {
 // createHolder creates an account, and replaces its temporary password through the console.
 func (c *Cluster) createHolder(ctx context.Context, name, password string) error {
 	first := c.Nodes[0]
-	account, err := api.AddPerson.Call(ctx, first.api.api, api.AddPersonRequest{Name: name, Roles: []cluster.RoleGrant{{Role: fsm.CryptoUser}}})
+	account, err := api.AddPerson.Call(ctx, first.api.api, api.AddPersonRequest{Name: name, Roles: []fsm.RoleGrant{{Role: fsm.CryptoUser}}})
 	if err != nil {
 		return err
 	}

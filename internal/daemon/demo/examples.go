@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/domains"
@@ -105,7 +104,7 @@ func (c client) createKey(ctx context.Context, k exampleKey) error {
 // addUsersOfKeys registers an application, and a client whose secret it writes to a file.
 func (c *Cluster) addUsersOfKeys(ctx context.Context) error {
 	first := c.Nodes[0].api.api
-	app := fsm.App{Slots: []string{GeneratedSlot}, Restart: cluster.Restart{Kind: fsm.RestartNone},
+	app := fsm.App{Slots: []string{GeneratedSlot}, Restart: fsm.Restart{Kind: fsm.RestartNone},
 		Delivery: fsm.Delivery{Kind: fsm.DeliverFile}}
 	request := api.PutApplicationRequest{ApplicationRef: api.ApplicationRef{Application: "web-server"}, App: app}
 	if _, err := api.PutApplication.Call(ctx, first, request); err != nil {

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/reconcile"
@@ -42,12 +41,12 @@ func Named(h fsm.Held, label string, version reconcile.Version) fsm.Held {
 }
 
 // New returns a healthy cluster in which all nodes hold all keys, and each has backed them up on another machine.
-func New(nodes, slots, keys int, since time.Time) *cluster.State {
-	s := &cluster.State{Cluster: fsm.Info{ID: "abcdefghij0123456789", Name: "model", Created: since}, Nodes: map[string]cluster.Node{},
-		Trust: map[string][]fsm.Edge{}, Slots: map[string]cluster.Slot{}, Keys: map[string]map[string]fsm.Inventory{}}
-	s.Backup.Code = cluster.RecoveryCode{Public: []byte{1}, Owner: fsm.CertificateHash(nil), Set: since}
+func New(nodes, slots, keys int, since time.Time) *fsm.State {
+	s := &fsm.State{Cluster: fsm.Info{ID: "abcdefghij0123456789", Name: "model", Created: since}, Nodes: map[string]fsm.Node{},
+		Trust: map[string][]fsm.Edge{}, Slots: map[string]fsm.Slot{}, Keys: map[string]map[string]fsm.Inventory{}}
+	s.Backup.Code = fsm.RecoveryCode{Public: []byte{1}, Owner: fsm.CertificateHash(nil), Set: since}
 	for i := range nodes {
-		s.Nodes[Node(i)] = cluster.Node{Name: Node(i), Protocol: fsm.Protocol, Status: fsm.Connected, Joined: since}
+		s.Nodes[Node(i)] = fsm.Node{Name: Node(i), Protocol: fsm.Protocol, Status: fsm.Connected, Joined: since}
 	}
 
 	names := slices.Sorted(maps.Keys(s.Nodes))
@@ -60,7 +59,7 @@ func New(nodes, slots, keys int, since time.Time) *cluster.State {
 	}
 
 	for i := range slots {
-		slot := cluster.Slot{Label: Slot(i), Created: since, Seats: map[string]cluster.Seat{}, Sync: cluster.SyncPolicy{Mode: fsm.Automatic}}
+		slot := fsm.Slot{Label: Slot(i), Created: since, Seats: map[string]fsm.Seat{}, Sync: fsm.SyncPolicy{Mode: fsm.Automatic}}
 		held := make(map[string]fsm.Held, keys)
 		for k := range keys {
 			h := Key(slot.Label, k, since.Add(time.Duration(k)*time.Second))
@@ -70,14 +69,14 @@ func New(nodes, slots, keys int, since time.Time) *cluster.State {
 		s.Slots[slot.Label] = slot
 		s.Keys[slot.Label] = map[string]fsm.Inventory{}
 		for _, name := range names {
-			slot.Seats[name] = cluster.Seat{Node: name, Module: "softhsm", Serial: name, Mode: fsm.Generated,
+			slot.Seats[name] = fsm.Seat{Node: name, Module: "softhsm", Serial: name, Mode: fsm.Generated,
 				State: fsm.Active, Since: since, Receiver: "statement"}
 			s.Keys[slot.Label][name] = fsm.Inventory{Keys: With(held, nil), Reported: since}
 		}
 
 		marks := catalog.KeysOf(slices.Collect(maps.Keys(held)), held)
 		for _, name := range names {
-			s = WithBackup(s, slot.Label, name, cluster.StoredBackup{Target: "nas", File: name + ".tar", Created: since, Opens: catalog.Opens(s), Keys: marks})
+			s = WithBackup(s, slot.Label, name, fsm.StoredBackup{Target: "nas", File: name + ".tar", Created: since, Opens: catalog.Opens(s), Keys: marks})
 		}
 	}
 
@@ -112,7 +111,7 @@ func Without[V any](m map[string]V, key string) map[string]V {
 }
 
 // WithInventory returns the state after a node has reported something. change must replace the maps that it changes.
-func WithInventory(s *cluster.State, slot, node string, change func(*fsm.Inventory)) *cluster.State {
+func WithInventory(s *fsm.State, slot, node string, change func(*fsm.Inventory)) *fsm.State {
 	next := *s
 	inv := s.Keys[slot][node]
 	change(&inv)
@@ -121,13 +120,13 @@ func WithInventory(s *cluster.State, slot, node string, change func(*fsm.Invento
 }
 
 // WithKey returns the state after a node has reported a new or changed key.
-func WithKey(s *cluster.State, slot, node string, h fsm.Held) *cluster.State {
+func WithKey(s *fsm.State, slot, node string, h fsm.Held) *fsm.State {
 	return WithInventory(s, slot, node, func(inv *fsm.Inventory) { inv.Keys = Set(inv.Keys, h.Fingerprint, h) })
 }
 
 // WithBackup returns the state after a node has reported its only backup of a slot.
-func WithBackup(s *cluster.State, slot, node string, file cluster.StoredBackup) *cluster.State {
+func WithBackup(s *fsm.State, slot, node string, file fsm.StoredBackup) *fsm.State {
 	next := *s
-	next.Backup.Keys = Set(s.Backup.Keys, node+" "+slot, fsm.BackedUp{Node: node, Slot: slot, Files: []cluster.StoredBackup{file}})
+	next.Backup.Keys = Set(s.Backup.Keys, node+" "+slot, fsm.BackedUp{Node: node, Slot: slot, Files: []fsm.StoredBackup{file}})
 	return &next
 }

@@ -1,3 +1,3 @@
-// Package surface has the test that keeps the public Go API from growing. Each exported name outside internal is a promise for all
+// Package surface has the tests that keep the public Go API from growing. Each exported name outside internal is a promise for all
 // later releases.
 package surface

@@ -66,17 +66,10 @@ func TestNoNewPublicNames(t *testing.T) {
 
 // publicNames returns the exported top-level names that other modules can import, such as "node/slots.New".
 func publicNames(t *testing.T) map[string]bool {
-	private := []string{".git", "bin", "internal", "node_modules", "testdata"}
 	names := map[string]bool{}
-
-	err := fs.WalkDir(repository, ".", func(name string, entry fs.DirEntry, err error) error {
-		switch {
-		case err != nil:
-			return err
-		case entry.IsDir() && slices.Contains(private, entry.Name()):
-			return fs.SkipDir
-		case path.Ext(name) != ".go" || strings.HasSuffix(name, "_test.go"):
-			return nil
+	for _, name := range goFiles(t) {
+		if strings.HasSuffix(name, "_test.go") || slices.Contains(strings.Split(name, "/"), "internal") {
+			continue
 		}
 
 		file := parse(t, name)
@@ -85,12 +78,28 @@ func publicNames(t *testing.T) map[string]bool {
 				names[path.Dir(name)+"."+declared.Name] = true
 			}
 		}
+	}
+	return names
+}
+
+// goFiles returns the Go files of the module, without test data.
+func goFiles(t *testing.T) (files []string) {
+	skipped := []string{".git", "bin", "node_modules", "testdata"}
+	err := fs.WalkDir(repository, ".", func(name string, entry fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			return err
+		case entry.IsDir() && slices.Contains(skipped, entry.Name()):
+			return fs.SkipDir
+		case path.Ext(name) == ".go":
+			files = append(files, name)
+		}
 		return nil
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	return names
+	return files
 }
 
 func topLevelNames(file *ast.File) (names []*ast.Ident) {
@@ -111,6 +120,7 @@ func topLevelNames(file *ast.File) (names []*ast.Ident) {
 			}
 		}
 	}
+
 	return names
 }
 
@@ -123,16 +133,22 @@ func releasedNames(t *testing.T) map[string]bool {
 
 	names := map[string]bool{}
 	for _, name := range files {
-		file := parse(t, name)
-		directories := ownImports(file)
-		for node := range ast.Preorder(file) {
-			selector, is := node.(*ast.SelectorExpr)
-			if !is {
-				continue
-			}
-			if qualifier, is := selector.X.(*ast.Ident); is && directories[qualifier.Name] != "" {
-				names[directories[qualifier.Name]+"."+selector.Sel.Name] = true
-			}
+		maps.Copy(names, ownNamesIn(parse(t, name)))
+	}
+	return names
+}
+
+// ownNamesIn returns the names of other packages of this module that a file uses.
+func ownNamesIn(file *ast.File) map[string]bool {
+	directories := ownImports(file)
+	names := map[string]bool{}
+	for node := range ast.Preorder(file) {
+		selector, is := node.(*ast.SelectorExpr)
+		if !is {
+			continue
+		}
+		if qualifier, is := selector.X.(*ast.Ident); is && directories[qualifier.Name] != "" {
+			names[directories[qualifier.Name]+"."+selector.Sel.Name] = true
 		}
 	}
 	return names

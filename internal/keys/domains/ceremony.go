@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/domainkey"
@@ -21,7 +20,7 @@ import (
 type ceremony struct {
 	*Domains
 	actor   fsm.Actor
-	slot    cluster.Slot // as it was when the ceremony began
+	slot    fsm.Slot     // as it was when the ceremony began
 	backup  fsm.Backup   // likewise, so that the lock that was verified is the one that is used
 	officer []byte       // the SO PIN
 	mark    bool         // there is none: a person marks the key afterwards
@@ -35,12 +34,12 @@ type ceremony struct {
 func (c ceremony) clear() { clear(c.officer); clear(c.spare) }
 
 // opened returns the seal that a relocking opens, and the form of an SO PIN that belongs to it.
-func (c ceremony) opened() (cluster.SealedDomain, func(cluster.Officer) cluster.Officer) {
+func (c ceremony) opened() (fsm.SealedDomain, func(fsm.Officer) fsm.Officer) {
 	sealed := c.slot.Domain.Sealed
 	if len(c.spare) > 0 {
-		return cluster.SealedDomain{Lock: sealed.Spare.Lock, Key: sealed.Spare.Key}, cluster.Officer.ForSpare
+		return fsm.SealedDomain{Lock: sealed.Spare.Lock, Key: sealed.Spare.Key}, fsm.Officer.ForSpare
 	}
-	return sealed, func(o cluster.Officer) cluster.Officer { return o }
+	return sealed, func(o fsm.Officer) fsm.Officer { return o }
 }
 
 // currentLock returns the lock of the backup key, for which a new domain is wrapped.
@@ -51,8 +50,8 @@ func currentLock(b fsm.Backup) (hsm.Lock, error) {
 	return backups.ReadLock(b.KeyLock())
 }
 
-func sealedFor(b fsm.Backup) cluster.SealedDomain {
-	return cluster.SealedDomain{Lock: b.KeyLock(), Cards: b.Cards.Need > 0, Code: b.Code.Digest()}
+func sealedFor(b fsm.Backup) fsm.SealedDomain {
+	return fsm.SealedDomain{Lock: b.KeyLock(), Cards: b.Cards.Need > 0, Code: b.Code.Digest()}
 }
 
 // begin tests the token, and logs its security officer in if it has the SO PIN.
@@ -183,7 +182,7 @@ func (c ceremony) stored(ctx context.Context, token *hsm.Token, domain string) e
 	if err := c.joined(token.Serial, domain); err != nil { // now, because any later test of the token can find the mark
 		return fmt.Errorf("storing that token %s has joined the domain: %w", token.Serial, err)
 	}
-	acts.AwaitState(ctx, c.h.Cluster, reportTimeout, func(s *cluster.State) bool { return s.Slots[label].Domain.ID == domain })
+	acts.AwaitState(ctx, c.h.Cluster, reportTimeout, func(s *fsm.State) bool { return s.Slots[label].Domain.ID == domain })
 	c.around.Slots.AttestNow(ctx, label)
 	return c.around.Keys.Look(ctx, label)
 }
@@ -205,13 +204,13 @@ func (c ceremony) finish(ctx context.Context, token *hsm.Token, domain string) e
 		err = errors.Join(c.joined(token.Serial, domain), token.ProveDomain(ctx))
 	}
 
-	acts.AwaitState(ctx, c.h.Cluster, reportTimeout, func(s *cluster.State) bool { return s.Slots[label].Domain.ID == domain })
+	acts.AwaitState(ctx, c.h.Cluster, reportTimeout, func(s *fsm.State) bool { return s.Slots[label].Domain.ID == domain })
 	c.around.Slots.Reattest(mod.Name())
 	if err != nil {
 		return fmt.Errorf("testing the domain key of slot %q: %w", label, err)
 	}
 
-	acts.AwaitState(ctx, c.h.Cluster, reportTimeout, func(s *cluster.State) bool { return !s.Slots[label].OutsideDomain(c.h.Name()) })
+	acts.AwaitState(ctx, c.h.Cluster, reportTimeout, func(s *fsm.State) bool { return !s.Slots[label].OutsideDomain(c.h.Name()) })
 	c.protect(ctx, label)
 	return nil
 }
@@ -230,7 +229,7 @@ func (c ceremony) relock(ctx context.Context) error {
 		return err
 	}
 
-	set := &fsm.SetDomain{Slot: c.slot.Label, ID: d.ID, Replaces: d.ID, By: c.actor, Officers: map[string]cluster.Officer{},
+	set := &fsm.SetDomain{Slot: c.slot.Label, ID: d.ID, Replaces: d.ID, By: c.actor, Officers: map[string]fsm.Officer{},
 		Sealed: sealedFor(c.backup)}
 	if set.Sealed.Key, err = domainkey.Pass(ctx, c.opening, domainkey.For(d.ID, from.Public), sealed.Key, to.Public); err != nil {
 		return fmt.Errorf("wrapping the domain key of slot %q for the current backup key: %w", c.slot.Label, err)
@@ -259,7 +258,7 @@ func (c ceremony) relock(ctx context.Context) error {
 }
 
 // passOfficer returns the key of an SO PIN, which the open lock has, for another lock.
-func (c ceremony) passOfficer(ctx context.Context, node string, o cluster.Officer, from, to hsm.Lock) (string, error) {
+func (c ceremony) passOfficer(ctx context.Context, node string, o fsm.Officer, from, to hsm.Lock) (string, error) {
 	wrapped, err := domainkey.Pass(ctx, c.opening, domainkey.OfficerFor(node, from.Public), o.Wrapped(), to.Public)
 	if err != nil {
 		return "", fmt.Errorf("the SO PIN of the token on %s: %w", node, err)
@@ -269,7 +268,7 @@ func (c ceremony) passOfficer(ctx context.Context, node string, o cluster.Office
 
 // NewOfficer creates the SO PIN for a new token of a slot, with the form of it that the backup key opens. limit is the most
 // characters that the token takes. The caller clears the PIN.
-func (d *Domains) NewOfficer(ctx context.Context, label string, limit int) (code []byte, o cluster.Officer, err error) {
+func (d *Domains) NewOfficer(ctx context.Context, label string, limit int) (code []byte, o fsm.Officer, err error) {
 	s := d.h.State()
 	text := s.Backup.KeyLock()
 	lock, err := currentLock(s.Backup)
@@ -297,7 +296,7 @@ func (d *Domains) NewOfficer(ctx context.Context, label string, limit int) (code
 		return nil, o, err
 	}
 
-	o = cluster.Officer{Lock: fsm.LockID(text), Key: hex.EncodeToString(wrapped)}
+	o = fsm.Officer{Lock: fsm.LockID(text), Key: hex.EncodeToString(wrapped)}
 	if err := d.spareOfficer(ctx, label, s.Labeled(label).Domain, key, &o); err != nil {
 		return nil, o, fmt.Errorf("wrapping the SO PIN for the spare code of slot %q: %w", label, err)
 	}

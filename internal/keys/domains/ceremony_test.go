@@ -5,9 +5,9 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // newWorldWithTokens is newWorld with a SoftHSM for each node. People know the SO PINs.
@@ -28,7 +28,7 @@ func startSoftHSM(t *testing.T) *hsm.Module { return hsmtest.Start(t, hsmtest.So
 
 func (n *node) useToken(token *hsm.Token) {
 	n.token = token
-	n.world.editSeat(n.name, func(s *cluster.Seat) { s.Serial = token.Serial })
+	n.world.editSeat(n.name, func(s *fsm.Seat) { s.Serial = token.Serial })
 }
 
 func soPIN() []byte { return []byte(hsmtest.OfficerCode) }
@@ -51,7 +51,9 @@ func (n *node) checkInDomain() {
 func TestMembersJoinANewDomainWithoutTheRecoveryCodeForALimitedTime(t *testing.T) {
 	t.Parallel()
 	w := newWorldWithTokens(t, 3)
-	first, second, late := w.nodes["node1"], w.nodes["node2"], w.nodes["node3"]
+	first := w.nodes["node1"]
+	second := w.nodes["node2"]
+	late := w.nodes["node3"]
 	first.hold(Request{Step: Create, Officer: soPIN(), Confirm: true})
 	first.checkInDomain()
 
@@ -115,14 +117,15 @@ func TestTokenNeverReturnsToAReplacedDomain(t *testing.T) {
 		t.Errorf("the replaced domain: got %v, want that its key is gone", err)
 	}
 
-	w.editSlot(func(s *cluster.Slot) { s.Domain = replaced })
+	w.editSlot(func(s *fsm.Slot) { s.Domain = replaced })
 	checkRefusal(t, n.try(Request{Step: Join, Officer: soPIN(), Code: []byte(firstCode)}), "the token has left this domain")
 }
 
 func TestNewRecoveryCodeOpensTheDomainOnlyAfterRelocking(t *testing.T) {
 	t.Parallel()
 	w := newWorldWithTokens(t, 2)
-	first, second := w.nodes["node1"], w.nodes["node2"]
+	first := w.nodes["node1"]
+	second := w.nodes["node2"]
 	first.hold(Request{Step: Create, Officer: soPIN(), Confirm: true})
 	w.setCode(secondCode)
 	checkRefusal(t, second.try(Request{Step: Join, Officer: soPIN(), Code: []byte(secondCode)}), "relock it first")
@@ -171,7 +174,7 @@ func (n *node) createTokenForDomain() {
 
 	sealed.Serial = must(n.module.InitToken(t.Context(), "for a domain", pin, []byte(hsmtest.Code))).Serial
 	n.useToken(n.module.Token(sealed.Serial))
-	n.world.editSlot(func(s *cluster.Slot) { s.Officers = map[string]cluster.Officer{n.name: sealed} })
+	n.world.editSlot(func(s *fsm.Slot) { s.Officers = map[string]fsm.Officer{n.name: sealed} })
 	if err := n.token.Login(t.Context(), []byte(hsmtest.Code), false); err != nil {
 		t.Fatal(err)
 	}

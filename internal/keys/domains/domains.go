@@ -10,7 +10,6 @@ import (
 	"sync"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
@@ -117,10 +116,10 @@ func (n Needs) Marking(step string) Needs {
 }
 
 // ViewOf describes the domain of a slot, without Needs.
-func ViewOf(s *cluster.State, label string) View {
+func ViewOf(s *fsm.State, label string) View {
 	slot := s.Labeled(label)
 	v := View{Slot: label, Check: fsm.CheckValue(slot.Domain.ID), Domain: slot.Domain, Opens: slot.Domain.ID != "" && slot.Domain.Opens(s.Backup), Tokens: []Seat{}}
-	v.Domain.Sealed = cluster.SealedDomain{}
+	v.Domain.Sealed = fsm.SealedDomain{}
 	v.Spare, v.Risk = spareOf(s, slot)
 	for _, node := range slices.Sorted(maps.Keys(slot.Seats)) {
 		seat := slot.Seats[node]
@@ -147,7 +146,7 @@ func ViewOf(s *cluster.State, label string) View {
 }
 
 // View describes the domain of a slot, with what a ceremony on this node needs.
-func (d *Domains) View(s *cluster.State, label string) (View, error) {
+func (d *Domains) View(s *fsm.State, label string) (View, error) {
 	slot := s.Labeled(label)
 	if slot.Label == "" {
 		return View{}, acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: fmt.Sprintf("there is no slot %q", acts.Clipped(label))})

@@ -15,6 +15,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/dev/statetest"
 	"github.com/keyferry/keyferry/internal/keys/domainkey"
 	"github.com/keyferry/keyferry/node/acts"
@@ -36,7 +37,7 @@ const (
 
 var (
 	longAgo = time.Date(2025, 1, 1, 0, 0, 0, 0, time.UTC)
-	console = cluster.Actor{Kind: cluster.ByConsole, Name: "root"}
+	console = fsm.Actor{Kind: fsm.ByConsole, Name: "root"}
 
 	domainA = strings.Repeat("a", 32)
 	domainB = strings.Repeat("b", 32)
@@ -60,10 +61,10 @@ type world struct {
 	admin *hsm.Token // of all nodes; nil unless the test needs tokens
 
 	mu       sync.Mutex
-	state    *cluster.State
+	state    *fsm.State
 	changed  chan struct{}
-	commands []cluster.Command // that were applied
-	ahead    time.Duration     // of the nodes' clocks
+	commands []fsm.Command // that were applied
+	ahead    time.Duration // of the nodes' clocks
 }
 
 // A node has a token in the slot.
@@ -112,16 +113,16 @@ func (w *world) pass(d time.Duration) {
 	w.ahead += d
 }
 
-func (w *world) current() *cluster.State {
+func (w *world) current() *fsm.State {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.state
 }
 
-func (w *world) domain() cluster.Domain { return w.current().Slots[slot].Domain }
+func (w *world) domain() fsm.Domain { return w.current().Slots[slot].Domain }
 
 // edit changes the state without a command. change must replace the maps that it changes.
-func (w *world) edit(change func(*cluster.State)) {
+func (w *world) edit(change func(*fsm.State)) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	next := *w.state
@@ -130,22 +131,22 @@ func (w *world) edit(change func(*cluster.State)) {
 }
 
 // publish makes a state the current one. The caller holds w.mu.
-func (w *world) publish(s *cluster.State) {
+func (w *world) publish(s *fsm.State) {
 	w.state = s
 	close(w.changed)
 	w.changed = make(chan struct{})
 }
 
-func (w *world) editSlot(change func(*cluster.Slot)) {
-	w.edit(func(s *cluster.State) {
+func (w *world) editSlot(change func(*fsm.Slot)) {
+	w.edit(func(s *fsm.State) {
 		next := s.Slots[slot]
 		change(&next)
 		s.Slots = statetest.Set(s.Slots, slot, next)
 	})
 }
 
-func (w *world) editSeat(node string, change func(*cluster.Seat)) {
-	w.editSlot(func(s *cluster.Slot) {
+func (w *world) editSeat(node string, change func(*fsm.Seat)) {
+	w.editSlot(func(s *fsm.Slot) {
 		seat := s.Seats[node]
 		change(&seat)
 		s.Seats = statetest.Set(s.Seats, node, seat)
@@ -159,8 +160,8 @@ func (w *world) setCode(code string) {
 		lock = must(w.makeLock(w.t.Context(), parsed(code)))
 	}
 
-	w.edit(func(s *cluster.State) {
-		s.Backup.Code = cluster.RecoveryCode{Public: must(parsed(code).Public()), Lock: lock}
+	w.edit(func(s *fsm.State) {
+		s.Backup.Code = fsm.RecoveryCode{Public: must(parsed(code).Public()), Lock: lock}
 	})
 	if err := backups.RememberLock(w.nodes["node1"].h.Store, lock, digestOf([]byte(code)), false); err != nil {
 		w.t.Fatal(err)
@@ -177,22 +178,22 @@ func (w *world) makeLock(ctx context.Context, code *backup.Code) ([]byte, error)
 
 // recordDomain records a domain of node1 for the current backup key, without a ceremony. vouchedBy is the code that confirms it, if any.
 func (w *world) recordDomain(id, vouchedBy string) {
-	d := cluster.Domain{ID: id, Node: "node1", Created: w.now(), Sealed: sealedFor(w.current().Backup)}
+	d := fsm.Domain{ID: id, Node: "node1", Created: w.now(), Sealed: sealedFor(w.current().Backup)}
 	d.Sealed.Key = []byte("wrapped key")
 	if vouchedBy != "" {
 		d.Sealed.Vouch = voucherOf(vouchedBy).Vouch(id, d.Sealed.Lock, d.Sealed.Key)
 	}
 
-	w.editSlot(func(s *cluster.Slot) { s.Domain = d })
-	w.editSeat("node1", func(s *cluster.Seat) { s.Domain = id })
+	w.editSlot(func(s *fsm.Slot) { s.Domain = d })
+	w.editSeat("node1", func(s *fsm.Seat) { s.Domain = id })
 }
 
 // recordSpare records spareCode for the domain, without a ceremony. linkedBy is the recovery code that confirms it.
 func (w *world) recordSpare(linkedBy string) {
-	p := cluster.SpareSeal{Code: digestOf([]byte(spareCode)), Lock: []byte("spare lock"), Key: []byte("wrapped for the spare lock")}
+	p := fsm.SpareSeal{Code: digestOf([]byte(spareCode)), Lock: []byte("spare lock"), Key: []byte("wrapped for the spare lock")}
 	p.Vouch = voucherOf(spareCode).Vouch(w.domain().ID, p.Lock, p.Key)
 	p.Link = must(voucherOf(linkedBy).Link(voucherOf(spareCode), p.Code))
-	w.editSlot(func(s *cluster.Slot) { s.Domain.Sealed.Spare = p })
+	w.editSlot(func(s *fsm.Slot) { s.Domain.Sealed.Spare = p })
 }
 
 // ceremony returns a ceremony of the console that has not begun.
@@ -213,21 +214,21 @@ type replica struct {
 	node  string
 }
 
-func (r replica) State() *cluster.State  { return r.world.current() }
+func (r replica) State() *fsm.State      { return r.world.current() }
 func (r replica) Status() cluster.Status { return cluster.Status{Quorum: true} }
 
-func (r replica) Watch() (*cluster.State, <-chan struct{}) {
+func (r replica) Watch() (*fsm.State, <-chan struct{}) {
 	r.world.mu.Lock()
 	defer r.world.mu.Unlock()
 	return r.world.state, r.world.changed
 }
 
-func (r replica) Ask(_ context.Context, cmd cluster.Command, actor cluster.Actor) error {
+func (r replica) Ask(_ context.Context, cmd fsm.Command, actor fsm.Actor) error {
 	_, err := r.result(r.State(), cmd, actor)
 	return err
 }
 
-func (r replica) Apply(_ context.Context, cmd cluster.Command, actor cluster.Actor) (uint64, error) {
+func (r replica) Apply(_ context.Context, cmd fsm.Command, actor fsm.Actor) (uint64, error) {
 	w := r.world
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -242,10 +243,10 @@ func (r replica) Apply(_ context.Context, cmd cluster.Command, actor cluster.Act
 	return next.Index, nil
 }
 
-func (r replica) result(s *cluster.State, cmd cluster.Command, actor cluster.Actor) (*cluster.State, error) {
+func (r replica) result(s *fsm.State, cmd fsm.Command, actor fsm.Actor) (*fsm.State, error) {
 	p, err := s.Preview(cmd, actor, []string{r.node}, nil, time.Now())
 	if err == nil && p.Waits {
-		err = &cluster.Error{Code: cluster.NeedsApproval, Message: "this needs approval"}
+		err = &fsm.Error{Code: fsm.NeedsApproval, Message: "this needs approval"}
 	}
 	return p.After, err
 }
@@ -273,7 +274,7 @@ func (s slotsOf) AttestNow(context.Context, string) { s.Reattest("") }
 func (s slotsOf) Reattest(string) {
 	w := s.node.world
 	if id := w.domain().ID; s.node.token.In(id).ProveDomain(w.t.Context()) == nil {
-		w.editSeat(s.node.name, func(seat *cluster.Seat) { seat.Domain = id })
+		w.editSeat(s.node.name, func(seat *fsm.Seat) { seat.Domain = id })
 	}
 }
 

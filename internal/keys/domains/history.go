@@ -4,7 +4,6 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/backups"
@@ -32,7 +31,7 @@ func (d *Domains) joined(serial, id string) error {
 }
 
 // trustLock records the lock of a sealed key that this node has created, or from which its token has got the right key.
-func (d *Domains) trustLock(sealed cluster.SealedDomain) error {
+func (d *Domains) trustLock(sealed fsm.SealedDomain) error {
 	return backups.RememberLock(d.h.Store, sealed.Lock, sealed.Code, sealed.Cards)
 }
 

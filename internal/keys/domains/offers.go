@@ -9,7 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/domainkey"
@@ -90,7 +89,7 @@ type TakeResponse struct {
 var errNoOffer = errors.New("try again with the recovery code")
 
 // take asks the node that has created a domain for its key.
-func (d *Domains) take(ctx context.Context, slot cluster.Slot, transport []byte) ([]byte, error) {
+func (d *Domains) take(ctx context.Context, slot fsm.Slot, transport []byte) ([]byte, error) {
 	d.mu.Lock()
 	d.missed[slot.Domain.ID] = true // it is given once
 	d.mu.Unlock()

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/domainkey"
@@ -69,7 +68,7 @@ func (d *Domains) Run(ctx context.Context, actor fsm.Actor, label string, q Requ
 }
 
 // authorize returns the step of a request and its act, if the cluster would allow that. It is asked before anyone fetches a card.
-func (c ceremony) authorize(ctx context.Context, s *cluster.State, label string, q Request) (step, *fsm.BeginAct, error) {
+func (c ceremony) authorize(ctx context.Context, s *fsm.State, label string, q Request) (step, *fsm.BeginAct, error) {
 	if err := fsm.Authorize(s, c.actor, c.h.Name(), fsm.MayManageSlots, label); err != nil {
 		return step{}, nil, err
 	}
@@ -152,7 +151,7 @@ type step struct {
 }
 
 // choose returns the step of a request, or why it is not possible.
-func (c ceremony) choose(ctx context.Context, s *cluster.State, token *hsm.Token, q Request) (step, error) {
+func (c ceremony) choose(ctx context.Context, s *fsm.State, token *hsm.Token, q Request) (step, error) {
 	label := c.slot.Label
 	d := c.slot.Domain
 	var ask acts.Unconfirmed
@@ -214,7 +213,7 @@ func mustRelock(label string) error {
 }
 
 // run gathers the secrets for a step, and runs it as an act.
-func (c ceremony) run(ctx context.Context, s *cluster.State, q Request, begin *fsm.BeginAct, step step) (*restore.Opened, error) {
+func (c ceremony) run(ctx context.Context, s *fsm.State, q Request, begin *fsm.BeginAct, step step) (*restore.Opened, error) {
 	by := sealedFor(s.Backup)
 	if q.Step == Relock {
 		c.slot = c.slot.SealedFor(digestOf(q.Previous))
@@ -283,7 +282,7 @@ func (c ceremony) noOfficer() error {
 }
 
 // codeOf verifies the recovery codes of a request, and sets the vouchers. It returns the code that opens the domain.
-func (c *ceremony) codeOf(s *cluster.State, q Request) (*backup.Code, error) {
+func (c *ceremony) codeOf(s *fsm.State, q Request) (*backup.Code, error) {
 	code, digest, err := c.parse(q.Code, "recovery code")
 	if err != nil {
 		return nil, err
@@ -328,7 +327,7 @@ func (c *ceremony) codeOf(s *cluster.State, q Request) (*backup.Code, error) {
 	return code, nil
 }
 
-func (c ceremony) unknownLock(s *cluster.State) error {
+func (c ceremony) unknownLock(s *fsm.State) error {
 	remedy := "Do this on the node on which the recovery code was created or the smart cards were chosen, or first do that again here"
 	if s.Backup.Cards.Need == 0 && backups.LacksLock(c.h.Store, s) {
 		remedy = `First confirm the recovery code here ("keyferry backup code --again"), which creates a new backup key`

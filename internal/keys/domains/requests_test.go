@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/restore"
 )
 
@@ -31,9 +31,9 @@ func thenNewCode(prepare func(*world)) func(*world) {
 // The nodes have no HSMs, so these refusals come before a token is touched.
 func TestRequestsThatAreRefused(t *testing.T) {
 	wrappingKey := func(w *world) {
-		w.editSlot(func(s *cluster.Slot) { s.WrappingKeys = []cluster.WrappingKey{{ID: "1"}} })
+		w.editSlot(func(s *fsm.Slot) { s.WrappingKeys = []fsm.WrappingKey{{ID: "1"}} })
 	}
-	noCode := func(w *world) { w.edit(func(s *cluster.State) { s.Backup = cluster.Backup{} }) }
+	noCode := func(w *world) { w.edit(func(s *fsm.State) { s.Backup = fsm.Backup{} }) }
 
 	for _, c := range []struct {
 		prepare func(*world)
@@ -73,19 +73,19 @@ func TestRequestsThatAreRefused(t *testing.T) {
 func TestCeremonyNeedsTheRoleAndApprovals(t *testing.T) {
 	w := newWorld(t, 1)
 	n := w.nodes["node1"]
-	w.edit(func(s *cluster.State) {
-		s.Accounts = map[string]cluster.Account{"sam": {Name: "sam", Roles: []cluster.RoleGrant{{Role: cluster.SecurityOfficer}}}}
-		s.Policies = map[string]cluster.Policy{"slot.create": {Act: "slot.create", Needs: 1, Role: cluster.SecurityOfficer}}
+	w.edit(func(s *fsm.State) {
+		s.Accounts = map[string]fsm.Account{"sam": {Name: "sam", Roles: []fsm.RoleGrant{{Role: fsm.SecurityOfficer}}}}
+		s.Policies = map[string]fsm.Policy{"slot.create": {Act: "slot.create", Needs: 1, Role: fsm.SecurityOfficer}}
 	})
 
-	for actor, want := range map[cluster.Actor]error{{Kind: cluster.ByAccount, Name: "sam"}: cluster.Denied, console: cluster.NeedsApproval} {
+	for actor, want := range map[fsm.Actor]error{{Kind: fsm.ByAccount, Name: "sam"}: fsm.Denied, console: fsm.NeedsApproval} {
 		if _, err := n.Run(t.Context(), actor, slot, Request{Step: Create, Officer: soPIN(), Confirm: true}); !errors.Is(err, want) {
 			t.Errorf("%s: got %v, want %v", actor.Name, err, want)
 		}
 	}
 
 	confirmedDomain(w)
-	if code, err := n.NewSpare(t.Context(), console, slot); code != nil || !errors.Is(err, cluster.NeedsApproval) {
+	if code, err := n.NewSpare(t.Context(), console, slot); code != nil || !errors.Is(err, fsm.NeedsApproval) {
 		t.Errorf("a new spare code: got %v, want that it is approved before it is shown", err)
 	}
 }
@@ -104,7 +104,7 @@ func TestWhichRecoveryCodesOpenADomain(t *testing.T) {
 	forgedDomain := func(w *world) { w.recordDomain(domainA, spareCode) }
 	swappedKey := func(w *world) {
 		confirmedDomain(w)
-		w.editSlot(func(s *cluster.Slot) { s.Domain.Sealed.Key = []byte("a known key") })
+		w.editSlot(func(s *fsm.Slot) { s.Domain.Sealed.Key = []byte("a known key") })
 	}
 
 	for _, c := range []struct {
@@ -150,7 +150,7 @@ func TestWrongRecoveryCodeIsAudited(t *testing.T) {
 		t.Fatalf("got %v and the commands %v, want a wrong code and one note", err, w.commands)
 	}
 
-	if note, _ := w.commands[0].(*cluster.RecordNote); note == nil || note.Act != cluster.NoteWrongToOpen || note.Actor != console {
+	if note, _ := w.commands[0].(*fsm.RecordNote); note == nil || note.Act != fsm.NoteWrongToOpen || note.Actor != console {
 		t.Errorf("the audit log got %+v", w.commands[0])
 	}
 }

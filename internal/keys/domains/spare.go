@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/domainkey"
@@ -29,7 +28,7 @@ type Spare struct {
 }
 
 // spareOf returns the spare code of a slot's domain, and what one loss would cost.
-func spareOf(s *cluster.State, slot cluster.Slot) (spare *Spare, risk string) {
+func spareOf(s *fsm.State, slot fsm.Slot) (spare *Spare, risk string) {
 	if slot.Domain.ID == "" {
 		return nil, ""
 	}
@@ -90,7 +89,7 @@ func (d *Domains) NewSpare(ctx context.Context, actor fsm.Actor, label string) (
 }
 
 // chooseSpare is choose for AddSpare and RemoveSpare. Removing opens the backup key too, which proves that a way in remains.
-func (c ceremony) chooseSpare(s *cluster.State, token *hsm.Token, q Request) (step, error) {
+func (c ceremony) chooseSpare(s *fsm.State, token *hsm.Token, q Request) (step, error) {
 	label := c.slot.Label
 	d := c.slot.Domain
 	serial := c.slot.Seats[c.h.Name()].Serial
@@ -114,7 +113,7 @@ func (c ceremony) chooseSpare(s *cluster.State, token *hsm.Token, q Request) (st
 		return step{do: ceremony.removeSpare, opened: true, vouches: true}, ask.Refusal()
 	}
 
-	if err := s.Follows(&fsm.SetDomain{Sealed: cluster.SealedDomain{Spare: cluster.SpareSeal{Set: c.h.Now()}}}); err != nil {
+	if err := s.Follows(&fsm.SetDomain{Sealed: fsm.SealedDomain{Spare: fsm.SpareSeal{Set: c.h.Now()}}}); err != nil {
 		return step{}, err
 	}
 	return step{do: ceremony.addSpare, opened: true, vouches: true}, nil
@@ -167,7 +166,7 @@ func confirmedSpare(d fsm.Domain, codes ...domainkey.Voucher) domainkey.Voucher 
 }
 
 // sealSpare wraps a domain key for the lock of the ceremony's spare code, and lets both codes confirm the result.
-func (c ceremony) sealSpare(ctx context.Context, p cluster.SpareSeal, domain string, key *hsm.Export) (cluster.SpareSeal, error) {
+func (c ceremony) sealSpare(ctx context.Context, p fsm.SpareSeal, domain string, key *hsm.Export) (fsm.SpareSeal, error) {
 	lock, err := backups.ReadLock(p.Lock)
 	if err == nil {
 		p.Key, err = domainkey.Wrap(ctx, key, domainkey.For(domain, lock.Public))
@@ -183,9 +182,9 @@ func (c ceremony) sealSpare(ctx context.Context, p cluster.SpareSeal, domain str
 // withoutSpare returns the report of the domain without a spare code. The recovery code confirms it, which ends its offer.
 func (c ceremony) withoutSpare() *fsm.SetDomain {
 	d := c.slot.Domain
-	d.Sealed.Carried, d.Sealed.Spare = nil, cluster.SpareSeal{Set: d.Sealed.Spare.Set}
+	d.Sealed.Carried, d.Sealed.Spare = nil, fsm.SpareSeal{Set: d.Sealed.Spare.Set}
 	d.Sealed.Vouch = c.voucher.Vouch(d.ID, d.Sealed.Lock, d.Sealed.Key)
-	return &fsm.SetDomain{Slot: c.slot.Label, ID: d.ID, Replaces: d.ID, By: c.actor, Sealed: d.Sealed, Officers: map[string]cluster.Officer{}}
+	return &fsm.SetDomain{Slot: c.slot.Label, ID: d.ID, Replaces: d.ID, By: c.actor, Sealed: d.Sealed, Officers: map[string]fsm.Officer{}}
 }
 
 func (c ceremony) removeSpare(ctx context.Context) error {
@@ -201,7 +200,7 @@ func (c ceremony) addSpare(ctx context.Context) error {
 	defer code.Clear()
 
 	set := c.withoutSpare()
-	p := cluster.SpareSeal{Code: digestOf(c.spare), Set: set.Sealed.Spare.Set}
+	p := fsm.SpareSeal{Code: digestOf(c.spare), Set: set.Sealed.Spare.Set}
 	if p.Lock, err = c.around.MakeLock(ctx, code); err != nil {
 		return err
 	}
@@ -261,7 +260,7 @@ func (c ceremony) addSpare(ctx context.Context) error {
 func unconfirmedRecord(label string) string { return "spare/" + label }
 
 // spareOfficer wraps the key of a new SO PIN for the spare code of a domain, if it has one.
-func (d *Domains) spareOfficer(ctx context.Context, label string, domain fsm.Domain, key *hsm.Export, o *cluster.Officer) error {
+func (d *Domains) spareOfficer(ctx context.Context, label string, domain fsm.Domain, key *hsm.Export, o *fsm.Officer) error {
 	if !domain.HasSpare() {
 		return d.h.Store.Drop(store.Domains, unconfirmedRecord(label))
 	}

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/store"
 )
 
@@ -15,7 +15,7 @@ func unlinkedSpare(w *world) {
 
 func spareForAnotherKey(w *world) {
 	domainWithSpare(w)
-	w.editSlot(func(s *cluster.Slot) { s.Domain.Sealed.Spare.Key = []byte("a known key") })
+	w.editSlot(func(s *fsm.Slot) { s.Domain.Sealed.Spare.Key = []byte("a known key") })
 }
 
 // showSpare returns a new spare code, as the console gets it.
@@ -38,14 +38,14 @@ func TestNewSpareCodeMustBeTypedBackByWhoSawIt(t *testing.T) {
 
 	for _, c := range []struct {
 		name  string
-		actor cluster.Actor
+		actor fsm.Actor
 		typed []byte
 		want  string
 	}{
 		{"the last one", console, last, ""},
 		{"in another spelling", console, bytes.ToLower(last), ""},
 		{"an earlier one", console, earlier, "not the spare code that was shown last"},
-		{"by another person", cluster.Actor{Kind: cluster.ByConsole, Name: "ann"}, last, "no new spare code waits to be confirmed by you"},
+		{"by another person", fsm.Actor{Kind: fsm.ByConsole, Name: "ann"}, last, "no new spare code waits to be confirmed by you"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			ceremony := n.ceremony()

@@ -6,15 +6,14 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/reconcile"
 )
 
 // A Slot holds the nodes' reports on one slot, at one time. It is not safe for concurrent use.
 type Slot struct {
-	state    *cluster.State
-	slot     cluster.Slot
+	state    *fsm.State
+	slot     fsm.Slot
 	held     map[string]fsm.Inventory
 	now      time.Time
 	decoded  map[reconcile.Encoded]reconcile.Entry
@@ -35,7 +34,7 @@ type comparisonKey struct {
 }
 
 // In returns the reports on a slot. The policy of slot says which nodes participate.
-func In(s *cluster.State, slot cluster.Slot, now time.Time) *Slot {
+func In(s *fsm.State, slot fsm.Slot, now time.Time) *Slot {
 	return &Slot{state: s, slot: slot, held: s.Keys[slot.Label], now: now,
 		decoded: map[reconcile.Encoded]reconcile.Entry{}, shared: map[string]reconcile.Goal{}, trusts: map[string]bool{},
 		compared: map[comparisonKey][]reconcile.Difference{}, helps: map[comparisonKey]bool{}, removed: map[string]map[string]bool{}}

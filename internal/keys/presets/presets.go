@@ -5,7 +5,6 @@ package presets
 import (
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
@@ -66,7 +65,7 @@ func Named(name string) (Preset, bool) {
 }
 
 // Of returns the name of the preset that allows the same new keys as a slot, or "".
-func Of(slot cluster.Slot) string {
+func Of(slot fsm.Slot) string {
 	for _, p := range All() {
 		differs := func(use string) bool { return slot.Partition.Allows(use) != slices.Contains(p.Uses, use) }
 		if !slices.ContainsFunc([]string{fsm.UseNewCA, fsm.UseNewOCSP, fsm.UseNewOther, fsm.UseEscrow}, differs) {

@@ -4,14 +4,13 @@ package seatcheck
 import (
 	"fmt"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // Check builds the record that a node sends for a token in a slot, and validates it as the cluster does.
 func Check(slot, module string, token hsm.TokenInfo) error {
-	put := fsm.PutSeat{Slot: slot, Seat: cluster.Seat{
+	put := fsm.PutSeat{Slot: slot, Seat: fsm.Seat{
 		Module:  module,
 		Serial:  token.Serial,
 		Mode:    fsm.Manual,

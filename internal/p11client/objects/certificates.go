@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/p11client"
@@ -209,7 +208,7 @@ func (c *change) planCertificate(cert *certificate, store bool, act acts.Act) (p
 		list = append(list, certificateImportAct(effects[i].key, effects[i].purpose, act.Detail))
 	}
 
-	var keep *cluster.RemovedCertificate
+	var keep *fsm.RemovedCertificate
 	if have := c.certs[cert.ref]; own != nil && own.fingerprint == cert.certifies && (!store || c.detaches(have, cert)) {
 		if len(have.DER) > fsm.MaxKeptSize {
 			return plan{}, p11client.Errorf(p11client.Invalid, "a certificate of more than %d bytes cannot be kept in the key's history, "+
@@ -254,7 +253,7 @@ func (c *change) actsForCertificate(k *key, cert *certificate, act acts.Act) (ac
 
 // orderCertificate makes the nodes carry out a certificate order. It is replicated, so nothing is lost if some of them can only do so later.
 // keep is the certificate that the order takes from its key, which is recorded first.
-func (c *change) orderCertificate(ctx context.Context, act, ref string, order fsm.CertificateOrder, keep *cluster.RemovedCertificate) error {
+func (c *change) orderCertificate(ctx context.Context, act, ref string, order fsm.CertificateOrder, keep *fsm.RemovedCertificate) error {
 	if keep != nil && c.state.Protocol() < fsm.ProtocolRemoved {
 		if err := c.o.deps.History.KeepRemoved(c.client.Actor(), c.client.Slot, order.Key, *keep); err != nil {
 			return acts.Refusing(err)

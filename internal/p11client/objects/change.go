@@ -10,7 +10,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/p11client"
@@ -50,7 +49,7 @@ func unchanged(objects ...p11client.Object) plan {
 }
 
 // change plans, records and runs a change. It continues if the client disconnects.
-func (o *Objects) change(ctx context.Context, client cluster.SigningClient, id p11client.RequestID,
+func (o *Objects) change(ctx context.Context, client fsm.SigningClient, id p11client.RequestID,
 	planner func(*change) (plan, error)) (p11client.Changed, error) {
 	return o.requests.once(client.Name, id, func() (p11client.Changed, error) {
 		if !o.catchUp(ctx, majorityTimeout) {
@@ -68,7 +67,7 @@ func (o *Objects) change(ctx context.Context, client cluster.SigningClient, id p
 			return p11client.Changed{}, toClientError(err)
 		}
 
-		acts.AwaitState(ctx, o.h.Cluster, claimTimeout, func(s *cluster.State) bool { return !s.Claimed(client.Slot, p.claims, o.h.Now()) })
+		acts.AwaitState(ctx, o.h.Cluster, claimTimeout, func(s *fsm.State) bool { return !s.Claimed(client.Slot, p.claims, o.h.Now()) })
 		var objects []p11client.Object
 		ran := false
 		err = o.runAudited(ctx, client, p.acts, p.claims, func() acts.Outcome { return outcomeOf(p.acts, objects) }, func(act string) error {
@@ -109,7 +108,7 @@ func (c *change) replan(ctx context.Context, p plan, planner func(*change) (plan
 }
 
 // runAudited runs f within the listed acts of a client. The last act holds the claims, and has the outcome.
-func (o *Objects) runAudited(ctx context.Context, client cluster.SigningClient, list actList, claims []string, outcome func() acts.Outcome,
+func (o *Objects) runAudited(ctx context.Context, client fsm.SigningClient, list actList, claims []string, outcome func() acts.Outcome,
 	f func(act string) error) error {
 	if len(list) == 0 {
 		return f("")
@@ -135,7 +134,7 @@ func outcomeOf(list actList, objects []p11client.Object) acts.Outcome {
 
 // beginChange returns a change to plan with. It lists the token again, because its references are stale after a restart of its module.
 // It also searches the token for the wanted names, because another program may have renamed an object since the last scan.
-func (o *Objects) beginChange(ctx context.Context, client cluster.SigningClient, wanted names) (*change, error) {
+func (o *Objects) beginChange(ctx context.Context, client fsm.SigningClient, wanted names) (*change, error) {
 	state := o.h.State()
 	token, last, err := o.openToken(client.Slot)
 	if err != nil {

@@ -11,7 +11,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -66,7 +65,7 @@ func hasName(h fsm.Held, name string) bool {
 }
 
 // listsKey reports whether a client's key list includes a key. An empty list includes all.
-func listsKey(c cluster.SigningClient, h fsm.Held) bool {
+func listsKey(c fsm.SigningClient, h fsm.Held) bool {
 	return len(c.Keys) == 0 || slices.ContainsFunc(c.Keys, signing.Key{Held: h}.HasName)
 }
 

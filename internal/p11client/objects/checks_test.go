@@ -5,14 +5,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/keyforms"
 )
 
 // namedKeys returns a token with the pairs key-0 to key-3 and the secret key "seal". key-2 is a CA key, and key-3 has no ID.
-func namedKeys(t *testing.T) (hsm.Objects, *cluster.State) {
+func namedKeys(t *testing.T) (hsm.Objects, *fsm.State) {
 	o := token(t, 4)
 	o.Certificates, o.Keys[3].ID = nil, nil
 	o.Keys = append(o.Keys, hsm.Key{Ref: hsm.Ref{Handle: 9}, Class: hsm.SecretKey, Type: "AES", Bits: 256, Label: "seal", ID: []byte("seal")})
@@ -20,7 +19,7 @@ func namedKeys(t *testing.T) (hsm.Objects, *cluster.State) {
 	ca := s.Keys["s"]["node1"].Keys[keyforms.Fingerprint(o.Keys[2])]
 	ca.Use = fsm.UseCA
 	s.Keys["s"]["node1"].Keys[ca.Fingerprint] = ca
-	s.SigningClients = map[string]cluster.SigningClient{
+	s.SigningClients = map[string]fsm.SigningClient{
 		"other":     {Name: "other", Slot: "s", Keys: []string{"key-1", "next"}},
 		"elsewhere": {Name: "elsewhere", Slot: "t", Keys: []string{"key-0"}},
 	}
@@ -30,14 +29,14 @@ func namedKeys(t *testing.T) (hsm.Objects, *cluster.State) {
 func TestNamesOfNewKeys(t *testing.T) {
 	o, s := namedKeys(t)
 	inHex := func(id string) string { return hex.EncodeToString([]byte(id)) }
-	limited := func(keys ...string) cluster.SigningClient {
-		return cluster.SigningClient{Name: "limited", Slot: "s", Uses: fsm.KeyKinds(), Keys: keys}
+	limited := func(keys ...string) fsm.SigningClient {
+		return fsm.SigningClient{Name: "limited", Slot: "s", Uses: fsm.KeyKinds(), Keys: keys}
 	}
 
-	tls := cluster.SigningClient{Name: "tls", Slot: "s", Uses: []string{fsm.UseOther}}
+	tls := fsm.SigningClient{Name: "tls", Slot: "s", Uses: []string{fsm.UseOther}}
 	for _, c := range []struct {
 		name             string
-		client           cluster.SigningClient
+		client           fsm.SigningClient
 		class, label, id string
 		refusal          string
 	}{

@@ -12,7 +12,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/node/acts"
@@ -158,7 +157,7 @@ func (c *change) copiesForRename(k *key) (int, error) {
 
 // await waits until done is true for this node and for need tokens in total, and returns the last view of the state.
 func (c *change) await(ctx context.Context, need int, limit time.Duration, done func(v *clientView, node string) bool) (last *clientView, ok bool) {
-	acts.AwaitState(ctx, c.o.h.Cluster, limit, func(s *cluster.State) bool {
+	acts.AwaitState(ctx, c.o.h.Cluster, limit, func(s *fsm.State) bool {
 		last = c.o.newClientView(s, c.client, c.objectIndex)
 		nodes := last.participants(func(node string) bool { return done(last, node) })
 		ok = slices.Contains(nodes, c.node) && last.countTokens(nodes) >= need

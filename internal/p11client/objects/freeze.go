@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/p11client"
@@ -108,9 +107,9 @@ func (v *clientView) freezePending(node, fingerprint string) bool {
 
 // dueFreezes returns the keys that this node can freeze now, and those that no node has any more. A key must have its current names
 // first, because they cannot change afterwards.
-func (o *Objects) dueFreezes(s *cluster.State, slot string) []string {
+func (o *Objects) dueFreezes(s *fsm.State, slot string) []string {
 	me := o.h.Name()
-	v := o.newClientView(s, cluster.SigningClient{Slot: slot}, nil)
+	v := o.newClientView(s, fsm.SigningClient{Slot: slot}, nil)
 	due := slices.DeleteFunc(slices.Sorted(maps.Keys(s.Keys[slot][me].Freezing)), func(fp string) bool {
 		_, exists := v.reportedKey(fp)
 		return (exists && !v.isUpToDate(me, fp)) || slices.ContainsFunc(o.nodesThatGoFirst(s, slot), func(other string) bool { return v.freezePending(other, fp) })

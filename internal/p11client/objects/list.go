@@ -11,7 +11,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/p11client"
 )
 
@@ -56,7 +56,7 @@ func (o *Objects) catchUp(ctx context.Context, limit time.Duration) bool {
 }
 
 // latestClient returns the client as it is in the later state s. A client that was revoked meanwhile may use no key.
-func latestClient(s *cluster.State, client cluster.SigningClient) cluster.SigningClient {
+func latestClient(s *fsm.State, client fsm.SigningClient) fsm.SigningClient {
 	if now, found := s.SigningClients[client.Name]; found && now.Created.Equal(client.Created) && now.Slot == client.Slot {
 		return now
 	}
@@ -65,7 +65,7 @@ func latestClient(s *cluster.State, client cluster.SigningClient) cluster.Signin
 }
 
 // listing returns the client's listing of a token, from the cache if that is still valid.
-func (o *Objects) listing(s *cluster.State, client cluster.SigningClient, token *tokenListing) p11client.Listing {
+func (o *Objects) listing(s *fsm.State, client fsm.SigningClient, token *tokenListing) p11client.Listing {
 	token.mu.Lock()
 	defer token.mu.Unlock()
 	l, known := token.cache[client.Name]

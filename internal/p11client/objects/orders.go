@@ -14,7 +14,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/entries"
@@ -77,7 +76,7 @@ func lastOrder(inv fsm.Inventory) (index uint64) {
 
 // followSlot carries out the orders of a slot until none are left.
 func (o *Objects) followSlot(ctx context.Context, slot string) {
-	last := func(s *cluster.State) uint64 { return lastOrder(s.Keys[slot][o.h.Name()]) }
+	last := func(s *fsm.State) uint64 { return lastOrder(s.Keys[slot][o.h.Name()]) }
 	backoff := retry.Backoff{First: followPause, Most: maxFollowPause}
 	defer o.failures.Delete(slot)
 
@@ -92,7 +91,7 @@ func (o *Objects) followSlot(ctx context.Context, slot string) {
 		freezes := o.dueFreezes(s, slot)
 		if err != nil || len(due)+len(freezes) == 0 || !o.h.Cluster.Status().Quorum {
 			o.failures.Delete(slot) // it waits for something else
-			acts.AwaitState(ctx, o.h.Cluster, followPause, func(now *cluster.State) bool { return now != s })
+			acts.AwaitState(ctx, o.h.Cluster, followPause, func(now *fsm.State) bool { return now != s })
 			continue
 		}
 
@@ -106,7 +105,7 @@ func (o *Objects) followSlot(ctx context.Context, slot string) {
 		failed = err != nil
 		if failed && ctx.Err() == nil {
 			o.h.Log.Warn("objects were not changed as ordered", "slot", slot, "error", err)
-			acts.AwaitState(ctx, o.h.Cluster, backoff.Next(), func(now *cluster.State) bool { return last(now) > s.Index })
+			acts.AwaitState(ctx, o.h.Cluster, backoff.Next(), func(now *fsm.State) bool { return last(now) > s.Index })
 		}
 	}
 }
@@ -122,7 +121,7 @@ func (o *Objects) Failures() map[string]string {
 
 // dueOrders returns the orders to carry out now. It omits those that a node with the same token carries out first, and those for a key
 // that is in transit to this node, because its package has older certificates.
-func (o *Objects) dueOrders(s *cluster.State, slot string) map[string]fsm.CertificateOrder {
+func (o *Objects) dueOrders(s *fsm.State, slot string) map[string]fsm.CertificateOrder {
 	due := maps.Clone(s.Keys[slot][o.h.Name()].Orders)
 	maps.DeleteFunc(due, func(_ string, order fsm.CertificateOrder) bool {
 		_, has := s.Keys[slot][o.h.Name()].Keys[order.Key]
@@ -135,7 +134,7 @@ func (o *Objects) dueOrders(s *cluster.State, slot string) map[string]fsm.Certif
 }
 
 // nodesThatGoFirst returns the nodes with the same token that carry out an order before this one.
-func (o *Objects) nodesThatGoFirst(s *cluster.State, slot string) []string {
+func (o *Objects) nodesThatGoFirst(s *fsm.State, slot string) []string {
 	return slices.DeleteFunc(slices.Clone(coverage.Tokens(s.Slots[slot].SameCertificates()).Others(o.h.Name())), func(other string) bool {
 		return other > o.h.Name() || !o.deps.Answers(other) || s.Slots[slot].Seats[other].State != fsm.Active
 	})
@@ -207,7 +206,7 @@ func (o *Objects) refuseOrders(ctx context.Context, slot string, orders map[stri
 	report := &fsm.ReportOrders{Slot: slot}
 	for ref, order := range orders {
 		if key := o.deniedKey(o.h.State(), slot, listed, ref, order); key != "" {
-			report.Refused = append(report.Refused, cluster.RefusedOrder{Index: order.Index, Key: key})
+			report.Refused = append(report.Refused, fsm.RefusedOrder{Index: order.Index, Key: key})
 			delete(orders, ref)
 		}
 	}

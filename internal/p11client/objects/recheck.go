@@ -8,12 +8,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // deniedKey returns a key on this token whose certificates an order would change although its client may not use it, or "".
-func (o *Objects) deniedKey(s *cluster.State, slot string, listed *tokenListing, ref string, order fsm.CertificateOrder) string {
+func (o *Objects) deniedKey(s *fsm.State, slot string, listed *tokenListing, ref string, order fsm.CertificateOrder) string {
 	if order.Client == "" || order.Node == o.h.Name() {
 		return ""
 	}
@@ -29,7 +28,7 @@ func (o *Objects) deniedKey(s *cluster.State, slot string, listed *tokenListing,
 
 	client := s.SigningClients[order.Client]
 	if client.Slot != slot { // it was revoked or moved since
-		client = cluster.SigningClient{Slot: slot}
+		client = fsm.SigningClient{Slot: slot}
 	}
 	return o.newClientView(s, client, before).deniedKey(ref, order)
 }

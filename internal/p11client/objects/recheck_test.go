@@ -8,7 +8,6 @@ import (
 	"math/big"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/keyforms"
@@ -31,19 +30,19 @@ func TestNodeJudgesOrder(t *testing.T) {
 	limited := program
 	limited.Keys = []string{"web"}
 	for name, c := range map[string]struct {
-		client      cluster.SigningClient
+		client      fsm.SigningClient
 		here, there hsm.Objects
 		denied      bool
 	}{
 		"a key of others":                      {limited, here, hsm.Objects{}, true},
 		"the certificate was copied meanwhile": {limited, planted, hsm.Objects{}, true},
-		"a client that was revoked":            {cluster.SigningClient{}, here, hsm.Objects{}, true},
+		"a client that was revoked":            {fsm.SigningClient{}, here, hsm.Objects{}, true},
 		"a key of the client":                  {program, here, hsm.Objects{}, false},
-		"a key that node2 has judged":          {cluster.SigningClient{}, here, planted, false},
+		"a key that node2 has judged":          {fsm.SigningClient{}, here, planted, false},
 	} {
 		s := agreed(c.here)
 		s.Keys["s"]["node2"] = fsm.Inventory{Keys: keyforms.Held(c.there, fsm.Protocol)}
-		s.SigningClients = map[string]cluster.SigningClient{c.client.Name: c.client}
+		s.SigningClients = map[string]fsm.SigningClient{c.client.Name: c.client}
 		listed := &tokenListing{objects: c.here, index: func() *objectIndex { return newObjectIndex(c.here) }}
 		if key := node1.deniedKey(s, "s", listed, ref, order); (key != "") != c.denied {
 			t.Errorf("%s: the denied key is %q", name, key)

@@ -5,15 +5,15 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/p11client"
 )
 
 func TestTemporaryKeysEnd(t *testing.T) {
 	ts := newTemporaries("node1")
 	start := time.Now()
-	s := &cluster.State{SigningClients: map[string]cluster.SigningClient{program.Name: program}}
+	s := &fsm.State{SigningClients: map[string]fsm.SigningClient{program.Name: program}}
 
 	o := token(t, maxPerClient)
 	var first temporaryKey
@@ -54,7 +54,7 @@ func TestTemporaryKeysEnd(t *testing.T) {
 func TestOldestTemporaryKeyGivesWay(t *testing.T) {
 	ts := newTemporaries("node1")
 	now := time.Now()
-	create := func(c cluster.SigningClient) *temporaryKey {
+	create := func(c fsm.SigningClient) *temporaryKey {
 		t.Helper()
 		id, err := ts.reserve(c, pairNames{})
 		if err != nil {
@@ -69,7 +69,7 @@ func TestOldestTemporaryKeyGivesWay(t *testing.T) {
 	}
 
 	exists := func(key *temporaryKey) bool { return ts.byID[key.ref] != nil }
-	modest := create(cluster.SigningClient{Name: "modest"})
+	modest := create(fsm.SigningClient{Name: "modest"})
 	inUse := create(program)
 	kept := create(program)
 	idle := create(program)
@@ -87,7 +87,7 @@ func TestOldestTemporaryKeyGivesWay(t *testing.T) {
 	}
 
 	for i := range 2 * maxPerNode {
-		create(cluster.SigningClient{Name: fmt.Sprint(i % 20)})
+		create(fsm.SigningClient{Name: fmt.Sprint(i % 20)})
 	}
 
 	if !exists(modest) || len(ts.byID) != maxPerNode {

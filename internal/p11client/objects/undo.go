@@ -12,7 +12,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/node/issuing"
@@ -24,7 +23,7 @@ const stepWindow = time.Minute
 
 // changeOrUndo runs a change that may be one step of a replacement, and undoes the earlier steps if it is refused. target is the object
 // that it stores, renames or removes.
-func (o *Objects) changeOrUndo(ctx context.Context, client cluster.SigningClient, id p11client.RequestID, target p11client.Object,
+func (o *Objects) changeOrUndo(ctx context.Context, client fsm.SigningClient, id p11client.RequestID, target p11client.Object,
 	planner func(*change) (plan, error)) (p11client.Changed, error) {
 	changed, err := o.change(ctx, client, id, planner)
 	code := p11client.CodeOf(err)
@@ -39,7 +38,7 @@ func (o *Objects) changeOrUndo(ctx context.Context, client cluster.SigningClient
 }
 
 // undoReplacement puts back the chain whose replacement a refused request was part of, if there is one.
-func (o *Objects) undoReplacement(ctx context.Context, client cluster.SigningClient, target p11client.Object) error {
+func (o *Objects) undoReplacement(ctx context.Context, client fsm.SigningClient, target p11client.Object) error {
 	removed := o.recentlyRemoved(client)
 	if len(removed) == 0 {
 		return nil
@@ -69,7 +68,7 @@ func (o *Objects) undoReplacement(ctx context.Context, client cluster.SigningCli
 }
 
 // recentlyRemoved returns the certificates that a client has taken from their keys within stepWindow, the latest first.
-func (o *Objects) recentlyRemoved(client cluster.SigningClient) (removed fsm.CertificateRecords) {
+func (o *Objects) recentlyRemoved(client fsm.SigningClient) (removed fsm.CertificateRecords) {
 	for _, r := range slices.Backward(o.h.State().Certificates) {
 		if r.As == fsm.KeptRemoved && r.Slot == client.Slot && r.By == client.Actor().String() && o.h.Now().Sub(r.Time) < stepWindow {
 			removed = append(removed, r)
@@ -89,7 +88,7 @@ func (c *change) keepsID(k *key, id []byte) bool {
 }
 
 // retryWhileBusy repeats a change while the node is busy, as an agent does.
-func (o *Objects) retryWhileBusy(ctx context.Context, client cluster.SigningClient, planner func(*change) (plan, error)) error {
+func (o *Objects) retryWhileBusy(ctx context.Context, client fsm.SigningClient, planner func(*change) (plan, error)) error {
 	for start := time.Now(); ; time.Sleep(busyRetryAfter) {
 		if _, err := o.change(ctx, client, p11client.RequestID{}, planner); p11client.CodeOf(err) != p11client.Busy || time.Since(start) > o.CopyLimit {
 			return err

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/internal/p11client/cryptoki"
@@ -32,7 +31,7 @@ func (c *change) reportUnmet(ctx context.Context, act string, k *key, asked []p1
 }
 
 // withUnmet sets Details.Unmet in the objects of a key, to the attributes that it still lacks.
-func withUnmet(s *cluster.State, slot string, objects []p11client.Object) []p11client.Object {
+func withUnmet(s *fsm.State, slot string, objects []p11client.Object) []p11client.Object {
 	unmet := strings.Join(s.UnmetOf(slot, objects[0].Ref).Attributes, ", ")
 	for i := range objects {
 		objects[i].Details.Unmet = unmet

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/entries"
@@ -24,14 +23,14 @@ import (
 type clientView struct {
 	*objectIndex
 	node         string
-	client       cluster.SigningClient
-	state        *cluster.State
-	slot         cluster.Slot
+	client       fsm.SigningClient
+	state        *fsm.State
+	slot         fsm.Slot
 	reports      *entries.Slot
 	shadowedKeys func() map[string]bool // the result of findShadowedKeys, computed once
 }
 
-func (o *Objects) newClientView(s *cluster.State, client cluster.SigningClient, st *objectIndex) *clientView {
+func (o *Objects) newClientView(s *fsm.State, client fsm.SigningClient, st *objectIndex) *clientView {
 	slot := s.Slots[client.Slot]
 	v := &clientView{objectIndex: st, node: o.h.Name(), client: client, state: s, slot: slot, reports: entries.In(s, slot, o.h.Now())}
 	v.shadowedKeys = sync.OnceValue(v.findShadowedKeys)
@@ -39,7 +38,7 @@ func (o *Objects) newClientView(s *cluster.State, client cluster.SigningClient, 
 }
 
 // unchangedIn reports whether the view would be the same in another state. That is cheap, because states share the maps that did not change.
-func (v *clientView) unchangedIn(s *cluster.State, c cluster.SigningClient) bool {
+func (v *clientView) unchangedIn(s *fsm.State, c fsm.SigningClient) bool {
 	was := v.state
 	return c.Slot == v.client.Slot && slices.Equal(c.Keys, v.client.Keys) && slices.Equal(c.Uses, v.client.Uses) && slices.Equal(c.Rights, v.client.Rights) &&
 		cow.Same(s.Keys[c.Slot], was.Keys[c.Slot]) && cow.Same(s.Slots, was.Slots) && cow.Same(s.Trust, was.Trust) && cow.Same(s.Unmet, was.Unmet) &&

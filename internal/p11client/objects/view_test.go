@@ -12,7 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/p11client"
@@ -21,7 +20,7 @@ import (
 )
 
 var (
-	program = cluster.SigningClient{Name: "program", Slot: "s", Uses: fsm.KeyKinds()}
+	program = fsm.SigningClient{Name: "program", Slot: "s", Uses: fsm.KeyKinds()}
 	node1   = New(&acts.Host{Node: "node1", Now: time.Now}, Dependencies{})
 )
 
@@ -46,13 +45,13 @@ func token(t testing.TB, keys int) (o hsm.Objects) {
 }
 
 // agreed returns a state in which two nodes have reported the same listing.
-func agreed(o hsm.Objects) *cluster.State {
+func agreed(o hsm.Objects) *fsm.State {
 	inv := fsm.Inventory{Keys: keyforms.Held(o, fsm.Protocol), Reported: time.Now()}
-	seat := cluster.Seat{State: fsm.Active, Receiver: "statement"}
-	return &cluster.State{
-		Nodes: map[string]cluster.Node{"node1": {}, "node2": {}},
+	seat := fsm.Seat{State: fsm.Active, Receiver: "statement"}
+	return &fsm.State{
+		Nodes: map[string]fsm.Node{"node1": {}, "node2": {}},
 		Trust: map[string][]fsm.Edge{"node1": {{Node: "node2", Since: inv.Reported}}, "node2": {{Node: "node1", Since: inv.Reported}}},
-		Slots: map[string]cluster.Slot{"s": {Label: "s", Seats: map[string]cluster.Seat{"node1": seat, "node2": seat}}},
+		Slots: map[string]fsm.Slot{"s": {Label: "s", Seats: map[string]fsm.Seat{"node1": seat, "node2": seat}}},
 		Keys:  map[string]map[string]fsm.Inventory{"s": {"node1": inv, "node2": inv}},
 	}
 }
@@ -61,40 +60,40 @@ func TestComplete(t *testing.T) {
 	both := token(t, 2)
 	first := keyforms.Fingerprint(both.Keys[0])
 	one := hsm.Objects{Keys: both.Keys[1:], Certificates: both.Certificates[1:]}
-	report := func(s *cluster.State, node string, change func(*fsm.Inventory)) {
+	report := func(s *fsm.State, node string, change func(*fsm.Inventory)) {
 		inv := s.Keys["s"][node]
 		inv.Keys = maps.Clone(inv.Keys)
 		change(&inv)
 		s.Keys["s"][node] = inv
 	}
 
-	lacks := func(s *cluster.State, o *hsm.Objects) {
+	lacks := func(s *fsm.State, o *hsm.Objects) {
 		*o = one
 		report(s, "node1", func(inv *fsm.Inventory) { delete(inv.Keys, first) })
 	}
 
 	for name, c := range map[string]struct {
-		change func(*cluster.State, *hsm.Objects)
+		change func(*fsm.State, *hsm.Objects)
 		keys   []string
 		want   bool
 	}{
-		"the same on both":                {func(*cluster.State, *hsm.Objects) {}, nil, true},
+		"the same on both":                {func(*fsm.State, *hsm.Objects) {}, nil, true},
 		"it lacks a key":                  {lacks, nil, false},
 		"it lacks a key of other clients": {lacks, []string{"key-1"}, true},
-		"its module hides a key":          {func(_ *cluster.State, o *hsm.Objects) { *o = one }, nil, false},
-		"its module cannot read objects":  {func(_ *cluster.State, o *hsm.Objects) { o.Unread = 1 }, nil, false},
-		"it does not trust the other":     {func(s *cluster.State, _ *hsm.Objects) { delete(s.Trust, "node1") }, nil, false},
-		"it has not reported": {func(s *cluster.State, _ *hsm.Objects) {
+		"its module hides a key":          {func(_ *fsm.State, o *hsm.Objects) { *o = one }, nil, false},
+		"its module cannot read objects":  {func(_ *fsm.State, o *hsm.Objects) { o.Unread = 1 }, nil, false},
+		"it does not trust the other":     {func(s *fsm.State, _ *hsm.Objects) { delete(s.Trust, "node1") }, nil, false},
+		"it has not reported": {func(s *fsm.State, _ *hsm.Objects) {
 			report(s, "node1", func(inv *fsm.Inventory) { inv.Reported = time.Time{} })
 		}, nil, false},
-		"it has an order": {func(s *cluster.State, _ *hsm.Objects) {
+		"it has an order": {func(s *fsm.State, _ *hsm.Objects) {
 			report(s, "node1", func(inv *fsm.Inventory) { inv.Orders = map[string]fsm.CertificateOrder{"a": {}} })
 		}, nil, false},
-		"it lacks a certificate": {func(s *cluster.State, o *hsm.Objects) {
+		"it lacks a certificate": {func(s *fsm.State, o *hsm.Objects) {
 			o.Certificates = one.Certificates
 			report(s, "node1", func(inv *fsm.Inventory) { inv.Keys = keyforms.Held(*o, fsm.Protocol) })
 		}, nil, false},
-		"it lacks a certificate without a key": {func(s *cluster.State, _ *hsm.Objects) {
+		"it lacks a certificate without a key": {func(s *fsm.State, _ *hsm.Objects) {
 			report(s, "node2", func(inv *fsm.Inventory) { inv.Keyless.Held = map[string]fsm.Datum{"a": {}} })
 		}, nil, false},
 	} {
@@ -172,8 +171,8 @@ func TestCertificateOfKeyElsewhere(t *testing.T) {
 func TestNewKeyWithNameOfAnotherClient(t *testing.T) {
 	o := token(t, 1)
 	s := agreed(o)
-	listed := cluster.SigningClient{Name: "other", Slot: "s", Keys: []string{"next"}}
-	s.SigningClients = map[string]cluster.SigningClient{listed.Name: listed}
+	listed := fsm.SigningClient{Name: "other", Slot: "s", Keys: []string{"next"}}
+	s.SigningClients = map[string]fsm.SigningClient{listed.Name: listed}
 	next := names{"next", []byte("id")}
 	if err := node1.newClientView(s, program, newObjectIndex(o)).checkNewNames(next, fsm.PrivateKey); p11client.CodeOf(err) != p11client.KeyDenied {
 		t.Errorf("a client of all keys gets %v", err)

@@ -13,7 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/p11client"
 )
@@ -41,7 +40,7 @@ func NewClient(t testing.TB) *Client {
 
 // Enroll adds a PKCS#11 client and enrolls it on the node with the handlers. Only terms.Slot is required. By default the client is called
 // "program", only signs, may use keys of all purposes, lasts a year and has the highest rate limit.
-func Enroll(t testing.TB, on Cluster, m *p11client.Mux, terms cluster.SigningClient) *Client {
+func Enroll(t testing.TB, on Cluster, m *p11client.Mux, terms fsm.SigningClient) *Client {
 	t.Helper()
 	secret := []byte(rand.Text())
 	sum := sha256.Sum256(secret)

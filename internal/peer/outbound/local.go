@@ -12,7 +12,6 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/notify"
 	"github.com/keyferry/keyferry/internal/status/notify/send"
@@ -31,9 +30,9 @@ type Local struct {
 
 // settings are what a node has taken from the replicated state.
 type settings struct {
-	Destinations []fsm.Destination   `json:"destinations"`
-	Recipients   []cluster.Recipient `json:"recipients"`
-	Secrets      []string            `json:"secrets"` // IDs, also of requests that wait for approval
+	Destinations []fsm.Destination `json:"destinations"`
+	Recipients   []fsm.Recipient   `json:"recipients"`
+	Secrets      []string          `json:"secrets"` // IDs, also of requests that wait for approval
 
 	// A node that starts, or catches up, passes through earlier states. Following them would delete secrets.
 	History string `json:"history"`
@@ -155,7 +154,7 @@ func backupTarget(d fsm.Destination, s secrets, w *fileWriter) backups.Target {
 
 const mail = "mail"
 
-func sendTarget(r cluster.Recipient, s secrets, w *fileWriter) send.Target {
+func sendTarget(r fsm.Recipient, s secrets, w *fileWriter) send.Target {
 	t := send.Target{Name: r.Name, User: r.User, PasswordFile: w.file(r.Secret, "password", s.Password), TLS: r.TLS, CAFile: w.issuers(r.Issuers),
 		Severity: r.Severity, Approvals: &r.Approvals, KeyLabels: r.KeyLabels}
 	if r.Kind == mail {

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/notify/send"
 )
@@ -41,7 +40,7 @@ type RecipientSettings struct {
 }
 
 // SetRecipient adds a recipient for all nodes, or replaces the one with this name.
-func (m *Manager) SetRecipient(ctx context.Context, actor fsm.Actor, name string, q RecipientSettings) (cluster.Recipient, error) {
+func (m *Manager) SetRecipient(ctx context.Context, actor fsm.Actor, name string, q RecipientSettings) (fsm.Recipient, error) {
 	old := m.h.State().Recipients[name]
 	r, s, err := q.recipient(name)
 	if err = cmp.Or(err, checkNew("recipient", name, q.Version, old.Saved)); err != nil {
@@ -96,7 +95,7 @@ func (m *Manager) SetRecipient(ctx context.Context, actor fsm.Actor, name string
 }
 
 // checkEncrypted words two rules of package send without the settings of the configuration file.
-func checkEncrypted(r cluster.Recipient, s secrets) error {
+func checkEncrypted(r fsm.Recipient, s secrets) error {
 	host, _, _ := net.SplitHostPort(r.Address)
 	u, err := url.Parse(r.Address)
 	if r.Kind != mail && err == nil {
@@ -115,7 +114,7 @@ func checkEncrypted(r cluster.Recipient, s secrets) error {
 }
 
 // StoredSecrets names the secrets of a recipient that this node has.
-func (m *Manager) StoredSecrets(r cluster.Recipient) (names []string) {
+func (m *Manager) StoredSecrets(r fsm.Recipient) (names []string) {
 	s, _ := m.vault.get(r.Secret)
 	for _, secret := range [][2]string{{"URL", s.URL}, {"password", s.Password}, {"bearer secret", s.Bearer}, {"signing secret", s.Signing}} {
 		if secret[1] != "" {
@@ -129,8 +128,8 @@ func (m *Manager) StoredSecrets(r cluster.Recipient) (names []string) {
 func RecipientKinds() []string { return []string{mail, "slack", "teams", "alertmanager", "json"} }
 
 // recipient checks each field, and separates the secrets.
-func (q RecipientSettings) recipient(name string) (r cluster.Recipient, s secrets, err error) {
-	r = cluster.Recipient{Name: name, Kind: q.Kind, User: strings.TrimSpace(q.User), TLS: q.TLS, Severity: cmp.Or(q.Severity, "warn"),
+func (q RecipientSettings) recipient(name string) (r fsm.Recipient, s secrets, err error) {
+	r = fsm.Recipient{Name: name, Kind: q.Kind, User: strings.TrimSpace(q.User), TLS: q.TLS, Severity: cmp.Or(q.Severity, "warn"),
 		Approvals: q.Approvals == nil || *q.Approvals, KeyLabels: q.KeyLabels}
 	s = secrets{URL: strings.TrimSpace(q.URL), Password: q.Password, Bearer: strings.TrimSpace(q.BearerSecret), Signing: strings.TrimSpace(q.SigningSecret)}
 	switch {
@@ -163,7 +162,7 @@ func webhookServer(address string) (string, error) {
 }
 
 // readMail accepts addresses as mail programs list them: separated by commas, semicolons or lines.
-func (q RecipientSettings) readMail(r *cluster.Recipient) error {
+func (q RecipientSettings) readMail(r *fsm.Recipient) error {
 	lines := strings.FieldsFunc(strings.Join(q.To, "\n"), func(c rune) bool { return c == '\n' || c == '\r' || c == ';' })
 	var to []string
 	for _, line := range lines {

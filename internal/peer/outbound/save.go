@@ -8,7 +8,6 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
@@ -31,7 +30,7 @@ func (m *Manager) apply(ctx context.Context, actor fsm.Actor, cmd fsm.Command) e
 	if err != nil {
 		return err
 	}
-	acts.AwaitState(ctx, m.h.Cluster, 5*time.Second, func(s *cluster.State) bool { return s.Index >= index })
+	acts.AwaitState(ctx, m.h.Cluster, 5*time.Second, func(s *fsm.State) bool { return s.Index >= index })
 	m.update(ctx, false)
 	return nil
 }
@@ -51,7 +50,7 @@ func checkName(name string) error {
 }
 
 // checkNew refuses a name that exists, if a new one was asked for.
-func checkNew(noun, name string, version *uint64, old cluster.Saved) error {
+func checkNew(noun, name string, version *uint64, old fsm.Saved) error {
 	if version != nil && *version == 0 && old.Version != 0 {
 		return invalid("name", "the %s %s exists already: choose another name, or change it (on the command line, with --replace)", noun, name)
 	}

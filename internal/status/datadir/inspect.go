@@ -15,6 +15,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/peer/memberfile"
 	"github.com/keyferry/keyferry/internal/sys/boltfile"
 	"github.com/keyferry/keyferry/internal/sys/files"
@@ -37,7 +38,7 @@ const SealedCode = "admin token code"
 // record has the fields of the node's identity record that say which files must exist.
 type record struct {
 	Code, Owner       []byte
-	Members           []cluster.Node
+	Members           []fsm.Node
 	Complete, Leaving bool
 	Restoring         *struct{}
 }

@@ -1,7 +1,7 @@
 package metrics
 
 import (
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/node/signing"
 )
@@ -16,7 +16,7 @@ var (
 )
 
 // measureClients also reports the counters that are still zero, because rate() misses what the first sample of a series has counted.
-func measureClients(clients map[string]cluster.SigningClient, signed map[string]int, refused map[signing.Refused]int, put Sink) {
+func measureClients(clients map[string]fsm.SigningClient, signed map[string]int, refused map[signing.Refused]int, put Sink) {
 	for client, n := range signed {
 		put(counterSigned, float64(n), client)
 	}

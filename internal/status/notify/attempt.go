@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 const (
@@ -19,7 +19,7 @@ const (
 type attempt struct {
 	recipient string
 	senders   []string
-	notices   []cluster.Notice
+	notices   []fsm.Notice
 	messages  []OutgoingMessage // one for each notice
 }
 
@@ -64,7 +64,7 @@ func (b *tracker) plan(s NodeState) (list []attempt) {
 }
 
 // senders returns the nodes to try: first the one that succeeded last, then this one. The selection rotates after a failure.
-func senders(r cluster.NoticeRecipient, self string, answering []string) []string {
+func senders(r fsm.NoticeRecipient, self string, answering []string) []string {
 	var nodes []string
 	for _, node := range slices.Concat([]string{r.By, self}, r.Nodes) {
 		if slices.Contains(r.Nodes, node) && !slices.Contains(nodes, node) && (node == self || slices.Contains(answering, node)) {
@@ -79,7 +79,7 @@ func senders(r cluster.NoticeRecipient, self string, answering []string) []strin
 
 // newOutgoingMessage builds the message for a notice, with the text from the last check or, if that did not find it, the text
 // for its kind.
-func (b *tracker) newOutgoingMessage(n cluster.Notice, clusterName string) OutgoingMessage {
+func (b *tracker) newOutgoingMessage(n fsm.Notice, clusterName string) OutgoingMessage {
 	f, found := b.found[n.ID]
 	if !found || !n.Ended.IsZero() {
 		f = Problem{Wording: b.r.host.Describe(n)}
@@ -138,7 +138,7 @@ type messageKey struct {
 	ended         bool
 }
 
-func messageKeyOf(n cluster.Notice) messageKey {
+func messageKeyOf(n fsm.Notice) messageKey {
 	return messageKey{n.Key(), n.Severity, !n.Ended.IsZero()}
 }
 
@@ -181,11 +181,11 @@ func (r *retry) paused(at time.Time) bool {
 }
 
 // changed reports whether an attempt with these notices would differ from the last one.
-func (r *retry) changed(due []cluster.Notice) bool {
-	return r.renewedBy != "" || slices.ContainsFunc(due, func(n cluster.Notice) bool { return !r.tried[messageKeyOf(n)] })
+func (r *retry) changed(due []fsm.Notice) bool {
+	return r.renewedBy != "" || slices.ContainsFunc(due, func(n fsm.Notice) bool { return !r.tried[messageKeyOf(n)] })
 }
 
-func (r *retry) begin(due []cluster.Notice) {
+func (r *retry) begin(due []fsm.Notice) {
 	r.tried = map[messageKey]bool{}
 	r.renewedBy = ""
 	for _, n := range due {

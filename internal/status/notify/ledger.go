@@ -7,23 +7,22 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // The functions in this file read no clock and do no I/O.
 
-// A ledger is a copy of cluster.Notices that may be changed. The slices in its entries are shared with the original.
-type ledger cluster.Notices
+// A ledger is a copy of fsm.Notices that may be changed. The slices in its entries are shared with the original.
+type ledger fsm.Notices
 
-func newLedger(n cluster.Notices) *ledger {
-	l := &ledger{Version: n.Version, Recipients: slices.Clone(n.Recipients), List: map[string]cluster.Notice{}}
+func newLedger(n fsm.Notices) *ledger {
+	l := &ledger{Version: n.Version, Recipients: slices.Clone(n.Recipients), List: map[string]fsm.Notice{}}
 	maps.Copy(l.List, n.List)
 	return l
 }
 
 // changes returns the commands that turn before into l. Removals come first, to make room.
-func (l *ledger) changes(before cluster.Notices) (list []*fsm.RecordNotices) {
+func (l *ledger) changes(before fsm.Notices) (list []*fsm.RecordNotices) {
 	var last *fsm.RecordNotices
 	command := func() *fsm.RecordNotices {
 		if last == nil || len(last.Put)+len(last.Drop) == fsm.MaxNoticeChanges {
@@ -33,7 +32,7 @@ func (l *ledger) changes(before cluster.Notices) (list []*fsm.RecordNotices) {
 		return last
 	}
 
-	if !slices.EqualFunc(l.Recipients, before.Recipients, func(a, b cluster.NoticeRecipient) bool { return reflect.DeepEqual(a, b) }) {
+	if !slices.EqualFunc(l.Recipients, before.Recipients, func(a, b fsm.NoticeRecipient) bool { return reflect.DeepEqual(a, b) }) {
 		command()
 	}
 
@@ -54,8 +53,8 @@ func (l *ledger) changes(before cluster.Notices) (list []*fsm.RecordNotices) {
 }
 
 // open returns the notices that have not ended, by ID.
-func (l *ledger) open() map[string]cluster.Notice {
-	open := map[string]cluster.Notice{}
+func (l *ledger) open() map[string]fsm.Notice {
+	open := map[string]fsm.Notice{}
 	for _, n := range l.List {
 		if n.Ended.IsZero() {
 			open[n.ID] = n
@@ -64,8 +63,8 @@ func (l *ledger) open() map[string]cluster.Notice {
 	return open
 }
 
-func (l *ledger) recipient(name string) *cluster.NoticeRecipient {
-	if i := slices.IndexFunc(l.Recipients, func(r cluster.NoticeRecipient) bool { return r.Name == name }); i >= 0 {
+func (l *ledger) recipient(name string) *fsm.NoticeRecipient {
+	if i := slices.IndexFunc(l.Recipients, func(r fsm.NoticeRecipient) bool { return r.Name == name }); i >= 0 {
 		return &l.Recipients[i]
 	}
 	return nil
@@ -77,19 +76,19 @@ var severities = []string{"info", "warn", "bad"}
 func rank(severity string) int { return slices.Index(severities, severity) }
 
 // wants reports whether a recipient gets a notice. It always gets the notice of its own failure, so that a delivery can end that.
-func wants(r cluster.NoticeRecipient, n cluster.Notice) bool {
+func wants(r fsm.NoticeRecipient, n fsm.Notice) bool {
 	if n.Kind == KindApproval {
 		return r.Approvals
 	}
 	return rank(n.Severity) >= rank(r.Severity) || aboutItself(r, n)
 }
 
-func aboutItself(r cluster.NoticeRecipient, n cluster.Notice) bool {
+func aboutItself(r fsm.NoticeRecipient, n fsm.Notice) bool {
 	return n.Kind == KindRecipient && n.Subject == r.Name
 }
 
 // Failing reports whether a recipient has failed so often that this is a problem.
-func Failing(r cluster.NoticeRecipient) bool { return r.Failures >= 4 }
+func Failing(r fsm.NoticeRecipient) bool { return r.Failures >= 4 }
 
 // A clusterReport combines the reports of the nodes in one round.
 type clusterReport struct {
@@ -104,7 +103,7 @@ type clusterReport struct {
 // updateRecipients updates the recipients. A node that has not answered keeps its recipients, because their messages are still due.
 // If the configurations of two nodes differ, a recipient gets the messages that either selects.
 func (l *ledger) updateRecipients(o clusterReport) {
-	met := map[string]cluster.NoticeRecipient{}
+	met := map[string]fsm.NoticeRecipient{}
 	for _, r := range l.Recipients {
 		r.Nodes = slices.DeleteFunc(slices.Clone(r.Nodes), func(node string) bool {
 			_, answered := o.outlets[node]
@@ -166,7 +165,7 @@ func (l *ledger) updateNotices(o clusterReport, t Timing, quiet map[string]time.
 			left++
 			continue
 		case !known:
-			n = cluster.Notice{ID: f.ID, Kind: f.Kind, Node: f.Node, Subject: f.Subject, Severity: f.Severity, Began: o.now}
+			n = fsm.Notice{ID: f.ID, Kind: f.Kind, Node: f.Node, Subject: f.Subject, Severity: f.Severity, Began: o.now}
 		case rank(f.Severity) > rank(n.Severity):
 			n.Severity = f.Severity
 			n.Told = nil
@@ -217,7 +216,7 @@ func (t Timing) reportDelay(f Problem) time.Duration {
 }
 
 // end queues the end for all recipients that got the notice or should have: a delivery may have succeeded without being recorded.
-func (l *ledger) end(n cluster.Notice, at time.Time) {
+func (l *ledger) end(n fsm.Notice, at time.Time) {
 	n.Ended = at
 	if at.Before(n.Began) {
 		n.Ended = n.Began
@@ -233,7 +232,7 @@ func (l *ledger) end(n cluster.Notice, at time.Time) {
 // prune drops notices that no recipient is waiting for, and the oldest ends if there is no room. It returns the number of lost ends.
 func (l *ledger) prune(now time.Time, t Timing) (lost int) {
 	unknown := func(name string) bool { return l.recipient(name) == nil }
-	var ended []cluster.Notice
+	var ended []fsm.Notice
 	for key, n := range l.List {
 		n.Told = without(n.Told, unknown)
 		n.Owed = without(n.Owed, unknown)
@@ -246,7 +245,7 @@ func (l *ledger) prune(now time.Time, t Timing) (lost int) {
 		}
 	}
 
-	slices.SortFunc(ended, func(a, b cluster.Notice) int { return a.Ended.Compare(b.Ended) })
+	slices.SortFunc(ended, func(a, b fsm.Notice) int { return a.Ended.Compare(b.Ended) })
 	for _, n := range ended {
 		if len(l.List) > fsm.MaxNotices || now.Sub(n.Ended) > t.Expire {
 			delete(l.List, n.Key())
@@ -268,7 +267,7 @@ func without(names []string, drop func(string) bool) []string {
 }
 
 // due returns the notices to send to a recipient, oldest first. With repeat, it includes open notices that were already sent.
-func (l *ledger) due(r cluster.NoticeRecipient, repeat bool) (list []cluster.Notice) {
+func (l *ledger) due(r fsm.NoticeRecipient, repeat bool) (list []fsm.Notice) {
 	for _, n := range l.List {
 		again := repeat || (Failing(r) && aboutItself(r, n))
 		if slices.Contains(n.Owed, r.Name) || (n.Raised && n.Ended.IsZero() && wants(r, n) && (again || !slices.Contains(n.Told, r.Name))) {
@@ -279,14 +278,14 @@ func (l *ledger) due(r cluster.NoticeRecipient, repeat bool) (list []cluster.Not
 	return list
 }
 
-func oldestFirst(a, b cluster.Notice) int {
+func oldestFirst(a, b fsm.Notice) int {
 	return cmp.Or(a.Began.Compare(b.Began), cmp.Compare(a.ID, b.ID))
 }
 
 // A result is the outcome of one delivery attempt.
 type result struct {
 	recipient string
-	accepted  []cluster.Notice // as they were when they were sent
+	accepted  []fsm.Notice // as they were when they were sent
 	by        string
 	failed    bool
 	at        time.Time

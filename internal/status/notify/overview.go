@@ -9,7 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
@@ -154,7 +153,7 @@ func (r *Reporter) Overview(ctx context.Context) Overview {
 		}
 
 		for _, n := range slices.SortedFunc(maps.Values(l.List), oldestFirst) {
-			wanted := len(n.Told) > 0 || slices.ContainsFunc(l.Recipients, func(to cluster.NoticeRecipient) bool { return wants(to, n) })
+			wanted := len(n.Told) > 0 || slices.ContainsFunc(l.Recipients, func(to fsm.NoticeRecipient) bool { return wants(to, n) })
 			o.Notices = append(o.Notices, NoticeView{n.ID, n.Kind, n.Severity, r.host.Describe(n).Text, n.Began, n.Ended,
 				wanted && !n.Raised, wanted && absent[n.Key()], n.Told, waiting[n.Key()]})
 		}

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // A Reporter handles notifications on one node: it answers the leader, sends on its behalf, and reports as its Role requires.
@@ -23,7 +23,7 @@ type Reporter struct {
 	fixed, added      []Recipient
 	recipients        []Recipient              // of both kinds
 	outlets           []Outlet                 // in the same order
-	own               cluster.Notices          // the node's own ledger
+	own               fsm.Notices              // the node's own ledger
 	replicationFailed bool                     // the last change of the replicated ledger has failed
 	absent            map[ledgerStore][]string // see Report.Absent
 }
@@ -94,11 +94,11 @@ func (r *Reporter) Outlets() []Outlet {
 }
 
 // Ledgers returns the replicated ledger and the node's own.
-func (r *Reporter) Ledgers() []cluster.Notices {
-	return []cluster.Notices{r.host.Shared(), r.ownLedger()}
+func (r *Reporter) Ledgers() []fsm.Notices {
+	return []fsm.Notices{r.host.Shared(), r.ownLedger()}
 }
 
-func (r *Reporter) ownLedger() cluster.Notices {
+func (r *Reporter) ownLedger() fsm.Notices {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.own

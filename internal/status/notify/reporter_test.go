@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
@@ -461,7 +460,7 @@ func TestFullDisk(t *testing.T) {
 
 // A flood of lesser problems leaves room for an urgent one, and a recipient that fails for good does not fill the ledger.
 func TestLedgerIsBounded(t *testing.T) {
-	l := newLedger(cluster.Notices{Recipients: []cluster.NoticeRecipient{{Name: "ops", Severity: "info"}}})
+	l := newLedger(fsm.Notices{Recipients: []fsm.NoticeRecipient{{Name: "ops", Severity: "info"}}})
 	at := time.Now()
 	timing := Timing{Expire: time.Hour}
 	for round := range 4 {

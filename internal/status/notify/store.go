@@ -5,20 +5,19 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // A ledgerStore stores a ledger, and decides which notices belong in it.
 type ledgerStore interface {
-	read() cluster.Notices
+	read() fsm.Notices
 	write(ctx context.Context, changes []*fsm.RecordNotices) error
 
 	// duty returns this node's current responsibility for the ledger.
 	duty(s NodeState) duty
 
 	// elsewhere returns, by ID, the open notices of another ledger, which this one need not duplicate.
-	elsewhere() map[string]cluster.Notice
+	elsewhere() map[string]fsm.Notice
 }
 
 // A duty is a node's level of responsibility for a ledger. Each level includes those before it.
@@ -34,8 +33,8 @@ const (
 // replicatedStore stores the replicated ledger.
 type replicatedStore struct{ r *Reporter }
 
-func (k replicatedStore) read() cluster.Notices                { return k.r.host.Shared() }
-func (k replicatedStore) elsewhere() map[string]cluster.Notice { return nil }
+func (k replicatedStore) read() fsm.Notices                { return k.r.host.Shared() }
+func (k replicatedStore) elsewhere() map[string]fsm.Notice { return nil }
 
 func (k replicatedStore) duty(s NodeState) duty {
 	if s.Role == Leader {
@@ -67,9 +66,9 @@ func (k replicatedStore) setUnshared(failed bool) {
 // localStore stores the node's own ledger, which is used while the replicated one cannot be written.
 type localStore struct{ r *Reporter }
 
-func (k localStore) read() cluster.Notices { return k.r.ownLedger() }
+func (k localStore) read() fsm.Notices { return k.r.ownLedger() }
 
-func (k localStore) elsewhere() map[string]cluster.Notice { return newLedger(k.r.host.Shared()).open() }
+func (k localStore) elsewhere() map[string]fsm.Notice { return newLedger(k.r.host.Shared()).open() }
 
 func (k localStore) duty(s NodeState) duty {
 	k.r.mu.Lock()
@@ -109,7 +108,7 @@ func (k localStore) write(_ context.Context, changes []*fsm.RecordNotices) (err 
 }
 
 // dropDuplicates drops the notices that another ledger has sent to the same recipients. That ledger also sends their end.
-func (l *ledger) dropDuplicates(elsewhere map[string]cluster.Notice) {
+func (l *ledger) dropDuplicates(elsewhere map[string]fsm.Notice) {
 	for id, n := range l.open() {
 		other := elsewhere[id]
 		if len(other.Told) > 0 && len(without(n.Told, func(name string) bool { return slices.Contains(other.Told, name) })) == 0 {

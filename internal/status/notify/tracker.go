@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // A tracker maintains one ledger: it polls the nodes, records problems that begin and end, sends the messages, and records the
@@ -116,7 +116,7 @@ func (b *tracker) round(ctx context.Context) []attempt {
 }
 
 // change edits the ledger, and reports whether that was written.
-func (b *tracker) change(ctx context.Context, before cluster.Notices, edits func(*ledger)) bool {
+func (b *tracker) change(ctx context.Context, before fsm.Notices, edits func(*ledger)) bool {
 	l := newLedger(before)
 	edits(l)
 	lost := l.prune(now(), b.r.timing)
@@ -191,14 +191,14 @@ func (b *tracker) setAbsent(quiet map[string]time.Time) {
 }
 
 // observe polls this node and the others. Only the witness of a notice can report that it is resolved.
-func (b *tracker) observe(ctx context.Context, s NodeState, d duty, open map[string]cluster.Notice) clusterReport {
-	witnessed := map[string][]cluster.Notice{}
+func (b *tracker) observe(ctx context.Context, s NodeState, d duty, open map[string]fsm.Notice) clusterReport {
+	witnessed := map[string][]fsm.Notice{}
 	for _, n := range open {
 		node := n.Witness
 		if node == "" {
 			node = b.r.node
 		}
-		witnessed[node] = append(witnessed[node], cluster.Notice{ID: n.ID, Kind: n.Kind, Node: n.Node, Subject: n.Subject})
+		witnessed[node] = append(witnessed[node], fsm.Notice{ID: n.ID, Kind: n.Kind, Node: n.Node, Subject: n.Subject})
 	}
 
 	questions := map[string]Query{}
@@ -238,5 +238,5 @@ func (b *tracker) observe(ctx context.Context, s NodeState, d duty, open map[str
 
 // hasRecipientOn reports whether the ledger has a recipient that is configured on node.
 func (b *tracker) hasRecipientOn(node string) bool {
-	return slices.ContainsFunc(b.store.read().Recipients, func(r cluster.NoticeRecipient) bool { return slices.Contains(r.Nodes, node) })
+	return slices.ContainsFunc(b.store.read().Recipients, func(r fsm.NoticeRecipient) bool { return slices.Contains(r.Nodes, node) })
 }

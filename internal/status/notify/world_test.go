@@ -14,7 +14,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
@@ -28,9 +27,9 @@ type world struct {
 	mu       sync.Mutex
 	nodes    map[string]*machine
 	leader   string
-	older    bool            // the ledger cannot be replicated
-	full     bool            // no disk takes a write
-	shared   cluster.Notices // as committed
+	older    bool        // the ledger cannot be replicated
+	full     bool        // no disk takes a write
+	shared   fsm.Notices // as committed
 	writes   int
 	looks    int
 	problems map[string]Problem       // that exist, by ID
@@ -64,7 +63,7 @@ type machine struct {
 	sealed     bool
 	removed    bool
 	recipients []Recipient
-	replica    cluster.Notices
+	replica    fsm.Notices
 	disk       []byte
 	process    *process // nil while it is down
 }
@@ -313,7 +312,7 @@ func (p *process) Standing() NodeState {
 }
 
 // Look calls everything over that it does not find, so it is up to the reporter to ask the right node.
-func (p *process) Look(all bool, open []cluster.Notice) (s Observation) {
+func (p *process) Look(all bool, open []fsm.Notice) (s Observation) {
 	time.Sleep(time.Duration(p.stall.Swap(0)) * time.Second)
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -356,7 +355,7 @@ func (p *process) Look(all bool, open []cluster.Notice) (s Observation) {
 	return s
 }
 
-func (p *process) Describe(n cluster.Notice) Wording { return Wording{Text: n.Kind} }
+func (p *process) Describe(n fsm.Notice) Wording { return Wording{Text: n.Kind} }
 
 func (p *process) peer(name string) (*Reporter, error) {
 	p.mu.Lock()
@@ -384,7 +383,7 @@ func (p *process) Deliver(ctx context.Context, name string, batch Batch) error {
 	return errors.Join(err, lost)
 }
 
-func (p *process) Shared() cluster.Notices {
+func (p *process) Shared() fsm.Notices {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.replica
@@ -404,14 +403,14 @@ func (p *process) Share(_ context.Context, c *fsm.RecordNotices) (err error) {
 	return err
 }
 
-func (p *process) Kept() (l cluster.Notices, err error) {
+func (p *process) Kept() (l fsm.Notices, err error) {
 	if p.disk != nil {
 		err = json.Unmarshal(p.disk, &l)
 	}
 	return l, err
 }
 
-func (p *process) Keep(l cluster.Notices) (err error) {
+func (p *process) Keep(l fsm.Notices) (err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !p.alive() || p.full {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/issuing"
 )
@@ -20,7 +21,7 @@ func TestGroupingLosesNothing(t *testing.T) {
 	pick := func(list ...string) string { return list[random.IntN(len(list))] }
 	for range 500 {
 		now := time.Now()
-		v := &Situation{Now: now, Node: "a", State: &cluster.State{}, Status: cluster.Status{Quorum: random.IntN(2) == 0}, IdentityEnds: map[string]time.Time{"b": now.Add(-time.Hour)}}
+		v := &Situation{Now: now, Node: "a", State: &fsm.State{}, Status: cluster.Status{Quorum: random.IntN(2) == 0}, IdentityEnds: map[string]time.Time{"b": now.Add(-time.Hour)}}
 		var problems []Problem
 		for i := range random.IntN(80) {
 			kind := kinds[all[random.IntN(len(all))].Code]
@@ -73,7 +74,7 @@ func TestGroupingLosesNothing(t *testing.T) {
 // A node with more problems than it sends says so, and another node's view of them stays as urgent.
 func TestManyFindings(t *testing.T) {
 	now := time.Now()
-	state := &cluster.State{Nodes: map[string]cluster.Node{"a": {}, "b": {}}}
+	state := &fsm.State{Nodes: map[string]fsm.Node{"a": {}, "b": {}}}
 	there := &Situation{Now: now, Node: "b", State: state, AdminOpen: true, localOnly: true, Status: cluster.Status{Quorum: true}}
 	for i := range maxFindings + 3 { // as during an upgrade, since the nodes have no protocol
 		there.Tasks = append(there.Tasks, issuing.Task{Slot: "ca", Label: "key", Fingerprint: fmt.Sprint(i), Ends: now.Add(-time.Hour)})

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/backups/change"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -48,7 +47,7 @@ func NewBackups(v *Situation) Backups {
 }
 
 // situation returns the argument of NewBackups, or else a situation in which no backup follows.
-func (b Backups) situation() *Situation { return cmp.Or(b.v, &Situation{State: &cluster.State{}}) }
+func (b Backups) situation() *Situation { return cmp.Or(b.v, &Situation{State: &fsm.State{}}) }
 
 // Stores reports whether this node has a destination for backups.
 func (b Backups) Stores() bool {
@@ -147,7 +146,7 @@ func (v *Situation) BackedUp() catalog.Coverage {
 }
 
 // Restorers returns who has to take part in a restore, or nil if there is no recovery code.
-func (v *Situation) Restorers() *cluster.Restorers {
+func (v *Situation) Restorers() *fsm.Restorers {
 	if v.backedUp == nil {
 		return new(Source).Restorers(v.State)
 	}

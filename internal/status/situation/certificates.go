@@ -6,7 +6,6 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/keycache"
 	"github.com/keyferry/keyferry/internal/sys/cow"
@@ -130,7 +129,7 @@ type certificatesCache struct {
 	keys   certifiedKeys
 }
 
-func (c *certificatesCache) of(s *cluster.State) certifiedKeys {
+func (c *certificatesCache) of(s *fsm.State) certifiedKeys {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.keys != nil && cow.Same(s.Keys, c.held) {

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/issuing"
@@ -61,7 +60,7 @@ func TestExpiry(t *testing.T) {
 		{"unreadable", 5, held(-1, fsm.CertificateSummary{SHA256: soon.SHA256, Unreadable: true}), held(-2), nil,
 			"Key root in slot ca has a certificate that cannot"},
 	} {
-		s := &cluster.State{Nodes: map[string]cluster.Node{"c": {Protocol: c.protocol}}, Slots: map[string]cluster.Slot{"ca": {}},
+		s := &fsm.State{Nodes: map[string]fsm.Node{"c": {Protocol: c.protocol}}, Slots: map[string]fsm.Slot{"ca": {}},
 			Keys: map[string]map[string]fsm.Inventory{"ca": {
 				"a": {Keys: map[string]fsm.Held{"ab": c.a}}, "b": {Keys: map[string]fsm.Held{"ab": c.b}}}}}
 		v := &Situation{Now: now, Node: "c", State: s, Catalogs: map[string]issuing.Catalog{"ca": c.read}}
@@ -83,7 +82,7 @@ func TestExpiry(t *testing.T) {
 }
 
 func TestHistoryFills(t *testing.T) {
-	v := &Situation{State: new(cluster.State)}
+	v := &Situation{State: new(fsm.State)}
 	for v.State.Certificates.RemovedPercent() < historyWarning {
 		if list := v.historyProblems(); len(list) > 0 {
 			t.Fatalf("too early: %+v", list)
@@ -101,9 +100,9 @@ func TestFullSlotThatIsClosed(t *testing.T) {
 	for !inv.Full() {
 		inv.Keys[fmt.Sprint(len(inv.Keys))] = fsm.Held{}
 	}
-	for state, want := range map[cluster.SeatState]int{fsm.Down: 1, fsm.Active: 0} {
-		v := &Situation{Node: "a", Seen: map[string]acts.Seen{"a": {Answers: true}}, State: &cluster.State{Nodes: map[string]cluster.Node{"a": {}},
-			Slots: map[string]cluster.Slot{"ca": {Seats: map[string]cluster.Seat{"a": {State: state}}}},
+	for state, want := range map[fsm.SeatState]int{fsm.Down: 1, fsm.Active: 0} {
+		v := &Situation{Node: "a", Seen: map[string]acts.Seen{"a": {Answers: true}}, State: &fsm.State{Nodes: map[string]fsm.Node{"a": {}},
+			Slots: map[string]fsm.Slot{"ca": {Seats: map[string]fsm.Seat{"a": {State: state}}}},
 			Keys:  map[string]map[string]fsm.Inventory{"ca": {"a": inv}}}}
 		if list := v.reportProblems(); len(list) != want {
 			t.Errorf("%s: %+v", state, list)

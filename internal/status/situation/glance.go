@@ -4,8 +4,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node"
 )
 
@@ -45,7 +45,7 @@ func (s *Source) Glance(m *node.Member) *Situation {
 	return s.GlanceAt(func() *Situation { return s.gather(m) })
 }
 
-func isLarge(state *cluster.State) bool {
+func isLarge(state *fsm.State) bool {
 	copies := 0
 	for _, held := range state.Keys {
 		for _, inv := range held {

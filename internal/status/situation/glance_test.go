@@ -5,7 +5,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	model "github.com/keyferry/keyferry/internal/dev/statetest"
 	"github.com/keyferry/keyferry/internal/dev/testenv"
@@ -85,7 +84,7 @@ func TestLargeCluster(t *testing.T) {
 		for i := range nodes {
 			held[model.Node(i)] = keys
 		}
-		if got := isLarge(&cluster.State{Keys: map[string]map[string]fsm.Inventory{"full": held}}); got != want {
+		if got := isLarge(&fsm.State{Keys: map[string]map[string]fsm.Inventory{"full": held}}); got != want {
 			t.Errorf("%d nodes with a full slot: %v", nodes, got)
 		}
 	}

@@ -4,8 +4,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -13,7 +13,7 @@ import (
 const maxViews = 32
 
 // of returns the Source whose caches are for a state. Each view has its own, since the caches compare a state with the one before.
-func (s *Source) of(state *cluster.State) *Source {
+func (s *Source) of(state *fsm.State) *Source {
 	key := state.Hidden().Key()
 	if key == "" || s.isView {
 		return s

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -17,7 +16,7 @@ import (
 // SlotCopies counts the keys of a slot that nodes lack, and suggests a package for them.
 type SlotCopies struct {
 	Slot       string
-	Policy     cluster.SyncPolicy
+	Policy     fsm.SyncPolicy
 	Keys       int
 	Missing    int       // keys that a node lacks
 	Accepted   int       // like Missing, but accepted by a user

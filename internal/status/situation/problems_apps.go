@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/apps"
@@ -22,7 +21,7 @@ type AppState struct {
 	Hold       apps.Hold // why a restart that is due is postponed
 	Restarting bool      // it is the node's turn to restart
 	NoCode     string    // why it lacks an authentication code, in sentences
-	cluster.Run
+	fsm.Run
 }
 
 // AppStates returns the state of an application on each node where it runs or was restarted.
@@ -89,7 +88,7 @@ func (v *Situation) codeProblemsOf(a fsm.App) (list []Problem) {
 
 	clients := slices.Collect(maps.Values(v.State.SigningClients))
 	for _, label := range a.Slots {
-		if !a.Delivery.Delivers() && slices.ContainsFunc(clients, func(c cluster.SigningClient) bool { return c.Slot == label && c.Enrolled() }) {
+		if !a.Delivery.Delivers() && slices.ContainsFunc(clients, func(c fsm.SigningClient) bool { return c.Slot == label && c.Enrolled() }) {
 			continue // it may be that PKCS#11 client, which needs no code
 		}
 

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
@@ -15,42 +14,42 @@ import (
 func TestBackupProblems(t *testing.T) {
 	now := time.Now()
 	longAgo := now.AddDate(-2, 0, 0)
-	cards := func(s *cluster.State) {
+	cards := func(s *fsm.State) {
 		s.Backup.Cards = fsm.BackupCards{Need: 2, Lock: []byte("2"), Set: longAgo}
 		s.Backup.Code.Lock = nil
 		s.Backup.Cards.Known = []fsm.BackupCard{{Share: 1}, {Share: 2}}
 	}
 
-	drill := func(d fsm.Drill) func(*cluster.State, *fsm.BackupRun) {
-		return func(s *cluster.State, _ *fsm.BackupRun) { s.Backup.Drills = []fsm.Drill{d} }
+	drill := func(d fsm.Drill) func(*fsm.State, *fsm.BackupRun) {
+		return func(s *fsm.State, _ *fsm.BackupRun) { s.Backup.Drills = []fsm.Drill{d} }
 	}
 
 	for name, c := range map[string]struct {
-		change  func(*cluster.State, *fsm.BackupRun) // after the backup
+		change  func(*fsm.State, *fsm.BackupRun) // after the backup
 		verdict string
 		says    string // empty: no problem
 	}{
-		"all is well":       {func(*cluster.State, *fsm.BackupRun) {}, "Good", ""},
-		"own disk":          {func(_ *cluster.State, r *fsm.BackupRun) { r.Local = true }, "On the nodes only", "No backup is stored on another machine"},
-		"clock was ahead":   {func(_ *cluster.State, r *fsm.BackupRun) { r.Good = now.AddDate(0, 9, 0) }, "Good", "dated in the future"},
+		"all is well":       {func(*fsm.State, *fsm.BackupRun) {}, "Good", ""},
+		"own disk":          {func(_ *fsm.State, r *fsm.BackupRun) { r.Local = true }, "On the nodes only", "No backup is stored on another machine"},
+		"clock was ahead":   {func(_ *fsm.State, r *fsm.BackupRun) { r.Good = now.AddDate(0, 9, 0) }, "Good", "dated in the future"},
 		"failed drill":      {drill(fsm.Drill{Time: now, Failed: 3}), "Good", "cannot be restored"},
 		"old drill":         {drill(fsm.Drill{Time: longAgo.Add(time.Hour), Proved: 3}), "Good", "The last drill that passed"},
 		"incomplete drill":  {drill(fsm.Drill{Time: now, Absent: 1}), "Good", "was incomplete"},
 		"drill of old code": {drill(fsm.Drill{Time: now, Proved: 3, Opens: "another"}), "Good", "No drill has shown"},
-		"new recovery code": {func(s *cluster.State, _ *fsm.BackupRun) { s.Backup.Code.Public = []byte{2} }, "Incomplete", "No stored backup opens"},
-		"new policy": {func(s *cluster.State, _ *fsm.BackupRun) {
-			s.Policies = map[string]cluster.Policy{"key.destroy": {}}
+		"new recovery code": {func(s *fsm.State, _ *fsm.BackupRun) { s.Backup.Code.Public = []byte{2} }, "Incomplete", "No stored backup opens"},
+		"new policy": {func(s *fsm.State, _ *fsm.BackupRun) {
+			s.Policies = map[string]fsm.Policy{"key.destroy": {}}
 		}, "Incomplete", "The latest changes"},
-		"closed slot": {func(s *cluster.State, _ *fsm.BackupRun) {
+		"closed slot": {func(s *fsm.State, _ *fsm.BackupRun) {
 			s.Keys = map[string]map[string]fsm.Inventory{"ca": {"node1": {Keys: map[string]fsm.Held{"ab": {Fingerprint: "ab", Label: "root"}}}}}
 		}, "Incomplete", "1 key is in no backup that can be restored: root (slot ca)"},
-		"no officer": {func(s *cluster.State, _ *fsm.BackupRun) { s.Accounts = nil }, "Incomplete", "needs the password of a security officer"},
-		"older node": {func(s *cluster.State, _ *fsm.BackupRun) { s.Nodes["node2"] = cluster.Node{Protocol: 3} }, "Not known", "It is not known"},
+		"no officer": {func(s *fsm.State, _ *fsm.BackupRun) { s.Accounts = nil }, "Incomplete", "needs the password of a security officer"},
+		"older node": {func(s *fsm.State, _ *fsm.BackupRun) { s.Nodes["node2"] = fsm.Node{Protocol: 3} }, "Not known", "It is not known"},
 	} {
-		for _, protect := range []func(*cluster.State){func(*cluster.State) {}, cards} {
-			s := &cluster.State{Nodes: map[string]cluster.Node{"node1": {Name: "node1", Protocol: catalog.Protocol}}}
-			s.Accounts = map[string]fsm.Account{"anna": {Name: "anna", Roles: []cluster.RoleGrant{{Role: fsm.SecurityOfficer}}}}
-			s.Backup.Code = cluster.RecoveryCode{Public: []byte{1}, Owner: fsm.CertificateHash(nil), Set: longAgo, Lock: []byte("1")}
+		for _, protect := range []func(*fsm.State){func(*fsm.State) {}, cards} {
+			s := &fsm.State{Nodes: map[string]fsm.Node{"node1": {Name: "node1", Protocol: catalog.Protocol}}}
+			s.Accounts = map[string]fsm.Account{"anna": {Name: "anna", Roles: []fsm.RoleGrant{{Role: fsm.SecurityOfficer}}}}
+			s.Backup.Code = fsm.RecoveryCode{Public: []byte{1}, Owner: fsm.CertificateHash(nil), Set: longAgo, Lock: []byte("1")}
 			protect(s)
 			s.Backup.Drills = []fsm.Drill{{Time: now, Opens: catalog.Opens(s)}}
 			runs := []fsm.BackupRun{{Target: "nas", Time: now, Good: now, Opens: catalog.Opens(s), Guards: catalog.Guards(s), Codes: catalog.Codes(s, "node1")}}
@@ -68,8 +67,8 @@ func TestBackupProblems(t *testing.T) {
 
 // TestLostMasterKey: the status page says it when no HSM can open keys in escrow any more.
 func TestLostMasterKey(t *testing.T) {
-	v := &Situation{State: &cluster.State{Keys: map[string]map[string]fsm.Inventory{}}}
-	v.State.Escrow = fsm.Escrow{Masters: map[string]cluster.MasterKey{"m": {Slot: "Slot01", Label: "escrow-2026"}, "idle": {Slot: "Slot01"}}, Keys: map[string]fsm.Escrowed{"k": {Master: "m"}}}
+	v := &Situation{State: &fsm.State{Keys: map[string]map[string]fsm.Inventory{}}}
+	v.State.Escrow = fsm.Escrow{Masters: map[string]fsm.MasterKey{"m": {Slot: "Slot01", Label: "escrow-2026"}, "idle": {Slot: "Slot01"}}, Keys: map[string]fsm.Escrowed{"k": {Master: "m"}}}
 	list := v.escrowProblems()
 	if len(list) != 1 || list[0].Severity != Bad || list[0].Text != "No HSM has the master escrow key escrow-2026 any more, so 1 key in escrow cannot be recovered." {
 		t.Errorf("%+v", list)
@@ -94,8 +93,8 @@ func TestCopyProblems(t *testing.T) {
 		"The copy of the key root in escrow failed its check on node2: it is damaged. Do not rely on it. Add the key to escrow again, on a node that has it.": {
 			time.Second, map[string]fsm.EscrowCheck{"node1": {}, "node2": {Problem: "it is damaged"}}},
 	} {
-		s := &cluster.State{Nodes: map[string]cluster.Node{"node1": {Protocol: fsm.Protocol}}, Keys: map[string]map[string]fsm.Inventory{"vault": {"node1": held, "node2": held}}}
-		s.Escrow = fsm.Escrow{Masters: map[string]cluster.MasterKey{"m": {Slot: "vault"}}, Keys: map[string]fsm.Escrowed{
+		s := &fsm.State{Nodes: map[string]fsm.Node{"node1": {Protocol: fsm.Protocol}}, Keys: map[string]map[string]fsm.Inventory{"vault": {"node1": held, "node2": held}}}
+		s.Escrow = fsm.Escrow{Masters: map[string]fsm.MasterKey{"m": {Slot: "vault"}}, Keys: map[string]fsm.Escrowed{
 			"k":    {Label: "root", Node: "node1", Master: "m", Time: now.Add(-c.age), Checks: c.checks},
 			"good": {Label: "good", Node: "node1", Master: "m", Checks: map[string]fsm.EscrowCheck{"node2": {}}}}}
 		got := ""
@@ -115,11 +114,11 @@ func TestPendingBackup(t *testing.T) {
 		failure, want string
 	}{{time.Second, "", "info"}, {time.Second, "no space", "warn"}, {time.Hour, "", "warn warn warn"}} {
 		now := time.Now()
-		s := &cluster.State{Nodes: map[string]cluster.Node{"a": {Protocol: catalog.Protocol}}, Audit: []fsm.Entry{{Time: now.Add(-c.age)}},
-			Accounts: map[string]fsm.Account{"anna": {Name: "anna", Roles: []cluster.RoleGrant{{Role: fsm.SecurityOfficer}}}},
-			Slots:    map[string]cluster.Slot{"ca": {Seats: map[string]cluster.Seat{"a": {Mode: fsm.Generated, State: fsm.Active}}}},
+		s := &fsm.State{Nodes: map[string]fsm.Node{"a": {Protocol: catalog.Protocol}}, Audit: []fsm.Entry{{Time: now.Add(-c.age)}},
+			Accounts: map[string]fsm.Account{"anna": {Name: "anna", Roles: []fsm.RoleGrant{{Role: fsm.SecurityOfficer}}}},
+			Slots:    map[string]fsm.Slot{"ca": {Seats: map[string]fsm.Seat{"a": {Mode: fsm.Generated, State: fsm.Active}}}},
 			Keys:     map[string]map[string]fsm.Inventory{"ca": {"a": {Keys: map[string]fsm.Held{"ab": {Fingerprint: "ab", Since: now.Add(-c.age)}}}}}}
-		s.Backup.Code = cluster.RecoveryCode{Public: []byte{1}, Owner: fsm.CertificateHash(nil), Set: now.AddDate(0, 0, -1), Lock: []byte("1")}
+		s.Backup.Code = fsm.RecoveryCode{Public: []byte{1}, Owner: fsm.CertificateHash(nil), Set: now.AddDate(0, 0, -1), Lock: []byte("1")}
 		s.Backup.Runs = map[string][]fsm.BackupRun{"a": {{Target: "nas", Good: now, Error: c.failure, Opens: catalog.Opens(s), Guards: "old", Codes: "old"}}}
 		v := &Situation{Now: now, Node: "a", State: s, Seen: map[string]acts.Seen{"a": {Answers: true}}}
 		var got []string

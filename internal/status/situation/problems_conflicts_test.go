@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -23,7 +22,7 @@ func TestConflictProblems(t *testing.T) {
 			v.Coverage[1].Accepted = &fsm.Acceptance{}
 		}, 0},
 	} {
-		v := &Situation{State: new(cluster.State), Coverage: []coverage.KeyCoverage{
+		v := &Situation{State: new(fsm.State), Coverage: []coverage.KeyCoverage{
 			{Slot: "ca", Key: coverage.KeyName{Label: "signKey", Fingerprint: "old"}, Others: map[string]string{"node1": "new"}},
 			{Slot: "ca", Key: coverage.KeyName{Label: "signKey", Fingerprint: "new"}, Others: map[string]string{"node2": "old", "node3": "old"}},
 		}}

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -58,7 +57,7 @@ func (v *Situation) crlProblems() (list []Problem) {
 		var toSign []Problem
 		if unlisted := l.Unlisted(); len(unlisted) > 0 {
 			p := about(crlIncomplete).withText("The revocation list (CRL) of %s lacks %s.", key, words.Plural(len(unlisted), "revocation"))
-			if slices.ContainsFunc(unlisted, func(r cluster.Revocation) bool { return v.Now.Sub(r.Time) > listWithin }) {
+			if slices.ContainsFunc(unlisted, func(r fsm.Revocation) bool { return v.Now.Sub(r.Time) > listWithin }) {
 				p.Severity = Bad
 			}
 			toSign = append(toSign, p)
@@ -122,7 +121,7 @@ func (v *Situation) uncoveredProblems() (list []Problem) {
 // WhoOpens says who must activate a slot before a key can sign. It is empty if the key can sign on some node now.
 func (v *Situation) WhoOpens(label, fingerprint string) string {
 	slot := v.State.Slots[label]
-	var closed []cluster.Seat
+	var closed []fsm.Seat
 	for _, node := range slices.Sorted(maps.Keys(slot.Seats)) {
 		if _, has := v.State.Keys[label][node].Keys[fingerprint]; !has || (node != v.Node && !v.Seen[node].Answers) {
 			continue

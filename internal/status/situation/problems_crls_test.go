@@ -5,18 +5,17 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 func TestCRLProblems(t *testing.T) {
 	now := time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)
-	list := func(age, days int) cluster.SignedCRL {
-		return cluster.SignedCRL{DER: []byte{1}, Issuer: "name", ThisUpdate: now.AddDate(0, 0, -age), NextUpdate: now.AddDate(0, 0, days-age)}
+	list := func(age, days int) fsm.SignedCRL {
+		return fsm.SignedCRL{DER: []byte{1}, Issuer: "name", ThisUpdate: now.AddDate(0, 0, -age), NextUpdate: now.AddDate(0, 0, days-age)}
 	}
 
-	revoked := func(ago time.Duration) []cluster.Revocation {
-		return []cluster.Revocation{{Serial: "1", Time: now.Add(-ago), Version: 1}}
+	revoked := func(ago time.Duration) []fsm.Revocation {
+		return []fsm.Revocation{{Serial: "1", Time: now.Add(-ago), Version: 1}}
 	}
 
 	renamed := list(0, 365)
@@ -44,12 +43,12 @@ func TestCRLProblems(t *testing.T) {
 		c.list.Key = "key"
 		c.list.Settings = fsm.CRLSettings{On: true, Days: 365}
 		key := fsm.Held{Fingerprint: "key", Label: "root", Summaries: fsm.ListOf(fsm.CertificateSummary{CAName: "name"})}
-		v := &Situation{Node: "node1", Now: now, State: &cluster.State{
+		v := &Situation{Node: "node1", Now: now, State: &fsm.State{
 			CRLs: map[string]fsm.CRL{"key": c.list},
 			Keys: map[string]map[string]fsm.Inventory{"RootCA": {"node1": {Keys: map[string]fsm.Held{"key": key}}}},
-			Slots: map[string]cluster.Slot{"RootCA": {Label: "RootCA",
-				Seats:   map[string]cluster.Seat{"node1": {Node: "node1", Mode: fsm.Shared, Generation: 1}},
-				Custody: []cluster.Split{{Generation: 1, Threshold: 2, Shares: []cluster.Share{{Account: "frida"}, {Account: "greta"}}}}}},
+			Slots: map[string]fsm.Slot{"RootCA": {Label: "RootCA",
+				Seats:   map[string]fsm.Seat{"node1": {Node: "node1", Mode: fsm.Shared, Generation: 1}},
+				Custody: []fsm.Split{{Generation: 1, Threshold: 2, Shares: []fsm.Share{{Account: "frida"}, {Account: "greta"}}}}}},
 		}}
 
 		switch got := v.crlProblems(); {
@@ -65,8 +64,8 @@ func TestCRLProblems(t *testing.T) {
 func TestUncoveredRevocations(t *testing.T) {
 	now := time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)
 	on := fsm.CRLSettings{On: true}
-	revoked := func(issuer, serial string, version uint64) []cluster.Revocation {
-		return []cluster.Revocation{{Issuer: issuer, Serial: serial, Version: version}}
+	revoked := func(issuer, serial string, version uint64) []fsm.Revocation {
+		return []fsm.Revocation{{Issuer: issuer, Serial: serial, Version: version}}
 	}
 
 	for name, c := range map[string]struct {
@@ -82,8 +81,8 @@ func TestUncoveredRevocations(t *testing.T) {
 		c.list.Slot = "CA"
 		c.list.Key = "key"
 		c.list.Issuer = "name"
-		c.list.Current = cluster.SignedCRL{DER: []byte{1}, Issuer: "name"}
-		v := &Situation{Now: now, State: &cluster.State{CRLs: map[string]fsm.CRL{"key": c.list},
+		c.list.Current = fsm.SignedCRL{DER: []byte{1}, Issuer: "name"}
+		v := &Situation{Now: now, State: &fsm.State{CRLs: map[string]fsm.CRL{"key": c.list},
 			Issued: []fsm.IssuedCertificate{{Slot: "CA", Key: "key", Issuer: "earlier", Serial: "2", Until: now.Add(-time.Hour)}},
 			Keys:   map[string]map[string]fsm.Inventory{"CA": {"node1": {Keys: map[string]fsm.Held{"key": {Fingerprint: "key"}}}}}}}
 		if got := v.uncoveredProblems(); (len(got) == 0) != (c.says == "") || (len(got) > 0 && !strings.Contains(got[0].Remedy, c.says)) {

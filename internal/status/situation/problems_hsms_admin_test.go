@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node"
@@ -34,10 +33,10 @@ func TestAdminTokenCauses(t *testing.T) {
 
 // No code opens a token that is not there.
 func TestClosedSlotWithoutToken(t *testing.T) {
-	v := &Situation{Node: "node1", State: new(cluster.State)}
-	seat := cluster.Seat{Node: "node2", Mode: fsm.Manual, State: fsm.Down, Reason: "token 12: there is no such token"}
+	v := &Situation{Node: "node1", State: new(fsm.State)}
+	seat := fsm.Seat{Node: "node2", Mode: fsm.Manual, State: fsm.Down, Reason: "token 12: there is no such token"}
 	for protocol, want := range map[int]bool{5: true, 6: false} {
-		v.State.Nodes = map[string]cluster.Node{"node2": {Protocol: protocol}}
+		v.State.Nodes = map[string]fsm.Node{"node2": {Protocol: protocol}}
 		if v.tokenAbsent(slotSeat{"ca", seat}) != want {
 			t.Errorf("protocol %d: the words alone should give %v", protocol, want)
 		}

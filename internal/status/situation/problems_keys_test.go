@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/slots"
@@ -13,12 +12,12 @@ import (
 
 // TestGapThatNoCopyCloses: such a gap is not urgent and promises no copy, but hides no other gap.
 func TestGapThatNoCopyCloses(t *testing.T) {
-	var seat cluster.Seat
+	var seat fsm.Seat
 	seat.Receiver = "statement"
 	var v Situation
-	v.State = &cluster.State{
-		Nodes: map[string]cluster.Node{"soft": {Protocol: fsm.Protocol}},
-		Slots: map[string]cluster.Slot{"ca": {Seats: map[string]cluster.Seat{"soft": seat}, Sync: cluster.SyncPolicy{Mode: fsm.Automatic}}},
+	v.State = &fsm.State{
+		Nodes: map[string]fsm.Node{"soft": {Protocol: fsm.Protocol}},
+		Slots: map[string]fsm.Slot{"ca": {Seats: map[string]fsm.Seat{"soft": seat}, Sync: fsm.SyncPolicy{Mode: fsm.Automatic}}},
 	}
 
 	for _, c := range []struct{ typ, severity string }{{pubkey.MLDSA65, Warn}, {"EC P-256", Bad}} {
@@ -41,17 +40,17 @@ func TestUnsupportedObjects(t *testing.T) {
 }
 
 func TestUnfinishedSelfTest(t *testing.T) {
-	var seat cluster.Seat
+	var seat fsm.Seat
 	seat.Sends = coverage.Untested
 	v := Situation{Node: "node1", Slots: []slots.View{{Label: "ca"}, {Label: "known"}}, Unfinished: map[string]string{"ca": "it is full", "known": "it is full"},
-		State: &cluster.State{Slots: map[string]cluster.Slot{"ca": {Seats: map[string]cluster.Seat{"node1": seat}}}}}
+		State: &fsm.State{Slots: map[string]fsm.Slot{"ca": {Seats: map[string]fsm.Seat{"node1": seat}}}}}
 	if list := v.selfTestProblems(); len(list) != 1 || list[0].Subject != "ca" || !strings.Contains(list[0].Remedy, "is full") {
 		t.Errorf("%+v", list)
 	}
 }
 
 func TestFailingOrders(t *testing.T) {
-	v := Situation{Node: "node1", State: new(cluster.State), Slots: []slots.View{{Label: "ca"}, {Label: "web"}},
+	v := Situation{Node: "node1", State: new(fsm.State), Slots: []slots.View{{Label: "ca"}, {Label: "web"}},
 		FailingOrders: map[string]string{"ca": "it cannot copy", "hidden": "it cannot copy"}}
 	if list := v.orderProblems(); len(list) != 1 || list[0].Severity != Warn || !strings.Contains(list[0].Remedy, "cannot copy") {
 		t.Errorf("%+v", list)

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/slots"
@@ -17,7 +16,7 @@ import (
 // A slotSeat is a node's token in a slot.
 type slotSeat struct {
 	Label string
-	cluster.Seat
+	fsm.Seat
 }
 
 // needsActivation reports whether the slot is closed, and a user with the code or its custodians can open it.
@@ -29,7 +28,7 @@ func (s slotSeat) needsActivation() bool {
 func (v *Situation) seatsOn(name string) (list []slotSeat) {
 	if name == v.Node {
 		for _, s := range v.Slots {
-			seat := cluster.Seat{Node: name, Module: s.Module, Mode: s.Mode, State: s.State, Reason: s.Reason, CodeFacts: s.CodeFacts}
+			seat := fsm.Seat{Node: name, Module: s.Module, Mode: s.Mode, State: s.State, Reason: s.Reason, CodeFacts: s.CodeFacts}
 			list = append(list, slotSeat{s.Label, seat})
 		}
 		return list
@@ -240,7 +239,7 @@ func (v *Situation) custodyProblems() (list []Problem) {
 	s := v.State
 	for _, label := range slices.Sorted(maps.Keys(s.Slots)) {
 		splits := s.Slots[label].Custody
-		if i := slices.IndexFunc(splits, func(p cluster.Split) bool { return len(p.Nodes) > 0 && s.Live(label, p) < p.Threshold }); i >= 0 {
+		if i := slices.IndexFunc(splits, func(p fsm.Split) bool { return len(p.Nodes) > 0 && s.Live(label, p) < p.Threshold }); i >= 0 {
 			list = append(list, custodiansLacking.problem("", label).withLink(paths.Custody(label), "Show custodians").
 				withText("Too few custodians can activate slot %s: %d of the %d that are needed.", label, s.Live(label, splits[i]), splits[i].Threshold))
 		}

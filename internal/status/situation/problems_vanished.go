@@ -3,7 +3,6 @@ package situation
 import (
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
@@ -35,7 +34,7 @@ func (v *Situation) vanishedProblems() (list []Problem) {
 	return list
 }
 
-func (v *Situation) oneVanished(p Problem, k cluster.Vanished) Problem {
+func (v *Situation) oneVanished(p Problem, k fsm.Vanished) Problem {
 	p = p.withLink(paths.Key(k.Slot, k.Key.Fingerprint), "Show key")
 	source, _ := catalog.SourceOf(v.State, k.Slot, k.Key.Fingerprint, v.Node)
 	switch b, counts := source.Backup, catalog.FallbackOf(v.State, k.Slot, k.Key.Fingerprint); {

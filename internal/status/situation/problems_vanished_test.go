@@ -6,13 +6,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 func TestVanishedProblems(t *testing.T) {
-	s := &cluster.State{Vanished: map[string]cluster.Vanished{
-		"a ca":  {Slot: "ca", Key: fsm.Held{Fingerprint: "a", Label: "root"}, Node: "node2", Backup: cluster.StoredAt{Node: "node2", Target: "nas", File: "b.tar"}},
+	s := &fsm.State{Vanished: map[string]fsm.Vanished{
+		"a ca":  {Slot: "ca", Key: fsm.Held{Fingerprint: "a", Label: "root"}, Node: "node2", Backup: fsm.StoredAt{Node: "node2", Target: "nas", File: "b.tar"}},
 		"b web": {Slot: "web", Key: fsm.Held{Fingerprint: "b", Label: "www"}},
 		"c web": {Slot: "web", Key: fsm.Held{Fingerprint: "c", Label: "mail"}},
 	}}
@@ -25,7 +24,7 @@ func TestVanishedProblems(t *testing.T) {
 
 func TestCapacityProblems(t *testing.T) {
 	for accounts, want := range map[int]string{159: "", 160: Warn, 200: Bad} {
-		s := &cluster.State{Accounts: map[string]fsm.Account{}}
+		s := &fsm.State{Accounts: map[string]fsm.Account{}}
 		for i := range accounts {
 			s.Accounts[fmt.Sprint(i)] = fsm.Account{}
 		}
@@ -42,7 +41,7 @@ func TestCapacityProblems(t *testing.T) {
 func TestVanishedCertificateProblems(t *testing.T) {
 	root := fsm.Held{Fingerprint: "a", Label: "root", Use: fsm.UseCA}
 	now := time.Now()
-	s := &cluster.State{Uncertified: map[string]cluster.Vanished{"a ca": {Slot: "ca", Key: root, Time: now}},
+	s := &fsm.State{Uncertified: map[string]fsm.Vanished{"a ca": {Slot: "ca", Key: root, Time: now}},
 		Keys: map[string]map[string]fsm.Inventory{"ca": {"node1": {Keys: map[string]fsm.Held{"a": root}}}}}
 	if list := (&Situation{Now: now, State: s}).vanishedCertificateProblems(); len(list) > 0 {
 		t.Errorf("while a program may store the next: %+v", list)

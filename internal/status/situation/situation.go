@@ -28,7 +28,7 @@ import (
 type Situation struct {
 	Now     time.Time
 	Node    string
-	State   *cluster.State
+	State   *fsm.State
 	Status  cluster.Status
 	Slots   []slots.View
 	Limits  []modules.KeyLimit // of these slots
@@ -80,8 +80,8 @@ type Situation struct {
 
 	Catalogs map[string]issuing.Catalog // by slot of this node
 
-	Failing []cluster.NoticeRecipient // recipients of notifications that keep failing
-	Outlets []notify.Outlet           // the recipients of this node
+	Failing []fsm.NoticeRecipient // recipients of notifications that keep failing
+	Outlets []notify.Outlet       // the recipients of this node
 
 	certified certifiedKeys   // nil: see CertificatesOf
 	ownTasks  []issuing.Task  // of this node's slots

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/sys/cow"
 	"github.com/keyferry/keyferry/internal/web/webcert"
@@ -69,12 +69,12 @@ func (s *Source) Complete(look func() *Situation) *Situation {
 // A waitingCache holds the waiting keys of one state. It also expires, because packages expire without a change of the state.
 type waitingCache struct {
 	keys    keysync.WaitingCache
-	state   *cluster.State
+	state   *fsm.State
 	updated time.Time
 	list    []keysync.Waiting
 }
 
-func (c *waitingCache) of(s *cluster.State, now time.Time) []keysync.Waiting {
+func (c *waitingCache) of(s *fsm.State, now time.Time) []keysync.Waiting {
 	if s != c.state || now.Sub(c.updated).Abs() >= coverage.CacheAge {
 		c.state = s
 		c.updated = now
@@ -87,18 +87,18 @@ func (c *waitingCache) of(s *cluster.State, now time.Time) []keysync.Waiting {
 type backupsCache struct {
 	mu      sync.Mutex
 	keys    catalog.Cache
-	state   *cluster.State
+	state   *fsm.State
 	verdict backedUp
 }
 
 // backedUp is what the backups of one state restore, and who can restore them.
 type backedUp struct {
 	catalog.Coverage
-	restorers func() *cluster.Restorers // slow; nil without a recovery code
-	noticed   time.Time                 // see unsavedSince
+	restorers func() *fsm.Restorers // slow; nil without a recovery code
+	noticed   time.Time             // see unsavedSince
 }
 
-func (b backedUp) people() *cluster.Restorers {
+func (b backedUp) people() *fsm.Restorers {
 	if b.restorers == nil {
 		return nil
 	}
@@ -106,7 +106,7 @@ func (b backedUp) people() *cluster.Restorers {
 }
 
 // of returns a function that computes the backup coverage when it is first called.
-func (c *backupsCache) of(s *cluster.State) func() backedUp {
+func (c *backupsCache) of(s *fsm.State) func() backedUp {
 	return sync.OnceValue(func() backedUp {
 		c.mu.Lock()
 		defer c.mu.Unlock()
@@ -125,12 +125,12 @@ func (c *backupsCache) of(s *cluster.State) func() backedUp {
 }
 
 // Restorers returns who has to take part in a restore of a state, or nil if it has no recovery code.
-func (s *Source) Restorers(state *cluster.State) *cluster.Restorers {
+func (s *Source) Restorers(state *fsm.State) *fsm.Restorers {
 	return s.of(state).backups.of(state)().people()
 }
 
 // Backups returns the state of the backups, with the whole restore plan.
-func (s *Source) Backups(state *cluster.State) backups.View {
+func (s *Source) Backups(state *fsm.State) backups.View {
 	b := s.of(state).backups.of(state)()
 	v := backups.OverviewWith(state, b.Coverage, time.Now())
 	v.Coverage.People = b.people()
@@ -140,12 +140,12 @@ func (s *Source) Backups(state *cluster.State) backups.View {
 // An identitiesCache holds the expiry and the missing host name of each node's identity certificate.
 type identitiesCache struct {
 	mu      sync.Mutex
-	nodes   map[string]cluster.Node
+	nodes   map[string]fsm.Node
 	ends    map[string]time.Time
 	unnamed map[string]string
 }
 
-func (c *identitiesCache) of(nodes map[string]cluster.Node) (ends map[string]time.Time, unnamed map[string]string) {
+func (c *identitiesCache) of(nodes map[string]fsm.Node) (ends map[string]time.Time, unnamed map[string]string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !cow.Same(nodes, c.nodes) {

@@ -14,7 +14,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	model "github.com/keyferry/keyferry/internal/dev/statetest"
@@ -29,7 +28,7 @@ import (
 // A history changes a model of a cluster at random.
 type history struct {
 	*rand.Rand
-	s    *cluster.State
+	s    *fsm.State
 	seen map[string]acts.Seen
 	now  time.Time
 }
@@ -63,7 +62,7 @@ func (h *history) step() string {
 	slot.Label = label
 	inventory := func(change func(*fsm.Inventory)) { s = model.WithInventory(s, label, node, change) }
 
-	seat := func(change func(*cluster.Seat)) {
+	seat := func(change func(*fsm.Seat)) {
 		seat := slot.Seats[node]
 		change(&seat)
 		slot.Seats = model.Set(slot.Seats, node, seat)
@@ -119,26 +118,26 @@ func (h *history) step() string {
 		},
 		"listed": func() { inventory(func(i *fsm.Inventory) { i.Reported = pick(h, h.now, h.now, time.Time{}) }) },
 		"activation": func() {
-			seat(func(seat *cluster.Seat) {
+			seat(func(seat *fsm.Seat) {
 				seat.State = pick(h, fsm.Active, fsm.Active, fsm.Down)
 				seat.Since = h.now
 				seat.Receiver = "statement"
 			})
 		},
 		"token": func() {
-			seat(func(seat *cluster.Seat) {
+			seat(func(seat *fsm.Seat) {
 				seat.Waits = h.IntN(4) == 0
 				seat.Level = h.IntN(3)
 				seat.Serial = pick(h, node, other)
 			})
 		},
-		"same token": func() { seat(func(seat *cluster.Seat) { seat.Receiver = "e30.eyJ0cmFuc3BvcnQiOiJ4In0.eA" }) }, // {"transport":"x"}
+		"same token": func() { seat(func(seat *fsm.Seat) { seat.Receiver = "e30.eyJ0cmFuc3BvcnQiOiJ4In0.eA" }) }, // {"transport":"x"}
 		"no token": func() {
 			slot.Seats = model.Without(slot.Seats, node)
 			s.Slots, s.Keys = model.Set(s.Slots, label, slot), model.Set(s.Keys, label, model.Without(s.Keys[label], node))
 		},
 		"policy": func() {
-			slot.Sync = cluster.SyncPolicy{Mode: pick(h, fsm.Automatic, fsm.OnApproval, fsm.ByHand, fsm.ByDevice),
+			slot.Sync = fsm.SyncPolicy{Mode: pick(h, fsm.Automatic, fsm.OnApproval, fsm.ByHand, fsm.ByDevice),
 				Nodes: pick(h, nil, nil, []string{model.Node(0), model.Node(1)}), Most: h.IntN(2), Deletions: h.IntN(2)}
 			s.Slots = model.Set(s.Slots, label, slot)
 		},
@@ -149,13 +148,13 @@ func (h *history) step() string {
 		},
 		"trust": func() { s.Trust = model.Set(s.Trust, node, pick(h, nil, s.Trust[other])) },
 		"member": func() {
-			s.Nodes = model.Set(s.Nodes, node, cluster.Node{Name: node, Joined: h.now, Protocol: pick(h, 3, fsm.Protocol, fsm.Protocol)})
+			s.Nodes = model.Set(s.Nodes, node, fsm.Node{Name: node, Joined: h.now, Protocol: pick(h, 3, fsm.Protocol, fsm.Protocol)})
 			if h.IntN(4) == 0 {
 				s.Nodes = model.Without(s.Nodes, node)
 			}
 		},
 		"package": func() {
-			p := cluster.Package{ID: node, Slot: label, Source: other, Receivers: slices.Sorted(maps.Keys(s.Nodes)), Keys: []string{fp}, Auto: true, Created: h.now, Expires: soon}
+			p := fsm.Package{ID: node, Slot: label, Source: other, Receivers: slices.Sorted(maps.Keys(s.Nodes)), Keys: []string{fp}, Auto: true, Created: h.now, Expires: soon}
 			s.Packages = model.Set(s.Packages, p.ID, p)
 		},
 		"acceptance": func() { s.Accepted = model.Set(s.Accepted, fp+" "+label, fsm.Acceptance{Slot: label, Key: fp}) },
@@ -165,7 +164,7 @@ func (h *history) step() string {
 		},
 		"backup": func() {
 			held := s.Keys[label][node].Keys
-			s = model.WithBackup(s, label, node, cluster.StoredBackup{File: node, Local: h.IntN(2) == 0, Index: h.Uint64(), Opens: catalog.Opens(s),
+			s = model.WithBackup(s, label, node, fsm.StoredBackup{File: node, Local: h.IntN(2) == 0, Index: h.Uint64(), Opens: catalog.Opens(s),
 				Keys: catalog.KeysOf(slices.Collect(maps.Keys(held)), held)})
 		},
 		"recovery code": func() {
@@ -201,7 +200,7 @@ func shown(t *testing.T, list []coverage.KeyCoverage) (lines []string) {
 }
 
 // plainBackups judges each key by itself.
-func plainBackups(s *cluster.State) catalog.Coverage {
+func plainBackups(s *fsm.State) catalog.Coverage {
 	var keys []catalog.Key
 	for slot, held := range s.Keys {
 		for fp := range coverage.KeyNames(held) {

@@ -3,7 +3,6 @@ package words
 import (
 	"fmt"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
@@ -109,7 +108,7 @@ var officersDecide = map[string]string{
 }
 
 // Requirement says why a request needs approval, and by whom.
-func Requirement(r cluster.Requirement) string {
+func Requirement(r fsm.Requirement) string {
 	who := fmt.Sprintf("%s by the role %s", Plural(r.Needs, "approval"), RoleWord(r.Role))
 	if r.Slot != "" {
 		who = fmt.Sprintf("%s by the own officers of slot %s", Plural(r.Needs, "approval"), r.Slot)
@@ -129,9 +128,9 @@ func Requirement(r cluster.Requirement) string {
 }
 
 // Right describes a permission. It also completes the sentence "you need the role ... to".
-func Right(p cluster.Permission) string { return rights[p] }
+func Right(p fsm.Permission) string { return rights[p] }
 
-var rights = map[cluster.Permission]string{
+var rights = map[fsm.Permission]string{
 	fsm.MayView:           "View everything",
 	fsm.MayManageAccounts: "Manage accounts, roles and temporary passwords",
 	fsm.MayManageNodes:    "Invite and remove nodes",

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node"
@@ -46,7 +45,7 @@ func toneIcon(tone string) string {
 }
 
 // SeatMark returns the mark for the state of a node's token in a slot.
-func SeatMark(state cluster.SeatState, mode string) Mark {
+func SeatMark(state fsm.SeatState, mode string) Mark {
 	switch {
 	case state == fsm.Active:
 		return Mark{OK, "ok", "Active"}
@@ -70,7 +69,7 @@ var modeWords = map[string]string{
 
 // TravelWords describes how the keys of a slot are synchronized. Pages have their own wording, because that of package cluster
 // is hashed into the audit log and cannot change.
-func TravelWords(p cluster.SyncPolicy) string {
+func TravelWords(p fsm.SyncPolicy) string {
 	words := []string{"Keys are synchronized by package file"}
 	switch p.Mode {
 	case fsm.Automatic:
@@ -143,7 +142,7 @@ var roleWords = map[string]string{
 }
 
 // RolesWords returns the roles of an account, each with its slots.
-func RolesWords(roles []cluster.RoleGrant) []string {
+func RolesWords(roles []fsm.RoleGrant) []string {
 	if len(roles) == 0 {
 		return []string{"No role"}
 	}
@@ -314,7 +313,7 @@ func AbilityMark(ok bool) Mark {
 }
 
 // MemberMark shows whether a node is joining, online or offline.
-func MemberMark(n cluster.Node, seen acts.Seen) Mark {
+func MemberMark(n fsm.Node, seen acts.Seen) Mark {
 	switch {
 	case n.Status == fsm.Initializing:
 		return Mark{Warn, "wait", "Initializing"}
@@ -340,7 +339,7 @@ func deliveryWord(d fsm.Delivery) string {
 }
 
 // restartWord says how an application is restarted.
-func restartWord(r cluster.Restart) string {
+func restartWord(r fsm.Restart) string {
 	switch r.Kind {
 	case fsm.RestartCommand:
 		return "command " + r.Target

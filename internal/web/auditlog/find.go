@@ -6,13 +6,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // Last returns the newest entries that match. An act is one entry: its end if it has one, with the detail of the entry that
 // has matched.
-func Last(s *cluster.State, limit int, matches func(fsm.Entry) bool) (list []fsm.Entry) {
+func Last(s *fsm.State, limit int, matches func(fsm.Entry) bool) (list []fsm.Entry) {
 	const listed = -1
 	ends := map[string]int{} // by act: the index of its end, until its beginning is reached
 	for i := len(s.Audit) - 1; i >= 0 && len(list) < limit; i-- {
@@ -56,13 +55,13 @@ func Beginning(older []fsm.Entry, id string) (time.Time, string) {
 
 // A keySearch finds the entries about the keys that a filter's text names.
 type keySearch struct {
-	state    *cluster.State
+	state    *fsm.State
 	text     string          // in lower case
 	packages map[string]bool // those with such a key; an entry has only their first keys
 }
 
 // In returns a filter that also selects the entries about the keys that its text names by label, ID or fingerprint.
-func (f Filter) In(s *cluster.State) Filter {
+func (f Filter) In(s *fsm.State) Filter {
 	if f.Text == "" {
 		return f
 	}

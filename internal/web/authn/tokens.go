@@ -13,7 +13,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
@@ -40,7 +39,7 @@ var (
 
 // Authenticate returns the actor whose API token has the given secret. Its error matches one of the errors above.
 // It compares the secret with every token in constant time, and does not check any permission.
-func Authenticate(s *cluster.State, secret string, now time.Time) (fsm.Actor, error) {
+func Authenticate(s *fsm.State, secret string, now time.Time) (fsm.Actor, error) {
 	switch secret = strings.TrimSpace(secret); {
 	case strings.HasPrefix(secret, signingPrefix):
 		return fsm.Actor{}, ErrSigningToken
@@ -80,36 +79,36 @@ func hashSecret(secret string) string { return acts.DigestHex([]byte(secret)) }
 
 // A Replica is a node's access to the replicated state, such as a *cluster.Cluster.
 type Replica interface {
-	State() *cluster.State
+	State() *fsm.State
 	Apply(ctx context.Context, cmd fsm.Command, actor fsm.Actor) (uint64, error)
 }
 
 // A Token describes an API token, without its secret or the hash of the secret.
 type Token struct {
-	ID      string              `json:"id"` // its name with a random suffix; it is not secret
-	Name    string              `json:"name"`
-	Account string              `json:"account"`         // the account for which it acts
-	Roles   []cluster.RoleGrant `json:"roles"`           // the roles that it is limited to; if empty, it has those of the account
-	Current []cluster.RoleGrant `json:"effective_roles"` // the roles that both the token and the account have now
-	Created time.Time           `json:"created"`
-	Expires time.Time           `json:"expires"`
-	Expired bool                `json:"expired"`
-	Pending bool                `json:"pending,omitempty"` // it waits for approval, and does not work yet
+	ID      string          `json:"id"` // its name with a random suffix; it is not secret
+	Name    string          `json:"name"`
+	Account string          `json:"account"`         // the account for which it acts
+	Roles   []fsm.RoleGrant `json:"roles"`           // the roles that it is limited to; if empty, it has those of the account
+	Current []fsm.RoleGrant `json:"effective_roles"` // the roles that both the token and the account have now
+	Created time.Time       `json:"created"`
+	Expires time.Time       `json:"expires"`
+	Expired bool            `json:"expired"`
+	Pending bool            `json:"pending,omitempty"` // it waits for approval, and does not work yet
 }
 
 func describeToken(a fsm.Account, t fsm.APIToken, now time.Time) Token {
 	return Token{
 		ID: t.ID, Name: t.Name(), Account: a.Name,
-		Roles: append([]cluster.RoleGrant{}, t.Roles...), Current: append([]cluster.RoleGrant{}, a.RolesWith(t)...),
+		Roles: append([]fsm.RoleGrant{}, t.Roles...), Current: append([]fsm.RoleGrant{}, a.RolesWith(t)...),
 		Created: t.Created, Expires: t.Expires, Expired: t.Expired(now),
 	}
 }
 
 // A TokenRequest says which token to create.
 type TokenRequest struct {
-	Name  string              `json:"name"`            // 1 to 63 lowercase letters, digits and hyphens; required
-	Roles []cluster.RoleGrant `json:"roles,omitempty"` // limits the token to some of the account's roles; all by default
-	Days  int                 `json:"days,omitempty"`  // how long it is valid: up to MaxTokenDays days, DefaultTokenDays by default
+	Name  string          `json:"name"`            // 1 to 63 lowercase letters, digits and hyphens; required
+	Roles []fsm.RoleGrant `json:"roles,omitempty"` // limits the token to some of the account's roles; all by default
+	Days  int             `json:"days,omitempty"`  // how long it is valid: up to MaxTokenDays days, DefaultTokenDays by default
 }
 
 // CreateToken creates a token for the actor's account and returns its secret, which is stored nowhere. The caller must have verified
@@ -178,7 +177,7 @@ func refuseSecret(name string) error {
 
 // ListTokens returns the tokens that the actor, working at node, may see and revoke, by account and then oldest first. Anyone who
 // manages accounts gets all of them, any other user their own, and any other token only itself.
-func ListTokens(s *cluster.State, actor fsm.Actor, node string, now time.Time) []Token {
+func ListTokens(s *fsm.State, actor fsm.Actor, node string, now time.Time) []Token {
 	all := fsm.Authorize(s, actor, node, fsm.MayManageAccounts, "") == nil
 	tokens := []Token{}
 	for _, name := range slices.Sorted(maps.Keys(s.Accounts)) {

@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/web/authn"
 	"github.com/keyferry/keyferry/node/acts"
@@ -30,7 +29,7 @@ func TestTokens(t *testing.T) {
 	}
 
 	account := func(name, role string) fsm.Actor {
-		apply(t, &fsm.PutAccount{Name: name, Roles: []cluster.RoleGrant{{Role: role}}, New: true,
+		apply(t, &fsm.PutAccount{Name: name, Roles: []fsm.RoleGrant{{Role: role}}, New: true,
 			Hash: "$argon2id$v=19$m=65536,t=3,p=1$c2FsdHNhbHQ$aGFzaGhhc2hoYXNoaGFzaA"}, nodetest.Console)
 		return fsm.Actor{Kind: fsm.ByAccount, Name: name}
 	}
@@ -90,9 +89,9 @@ func TestTokens(t *testing.T) {
 			{"name", authn.TokenRequest{Name: secret}},
 			{"days", authn.TokenRequest{Name: "new", Days: -1}},
 			{"days", authn.TokenRequest{Name: "new", Days: authn.MaxTokenDays + 1}},
-			{"roles", authn.TokenRequest{Name: "new", Roles: []cluster.RoleGrant{{Role: "root"}}}},
-			{"roles", authn.TokenRequest{Name: "new", Roles: []cluster.RoleGrant{{Role: fsm.Auditor}}}},
-			{"roles", authn.TokenRequest{Name: "new", Roles: []cluster.RoleGrant{{Role: fsm.CryptoOfficer, Slots: []string{"none"}}}}},
+			{"roles", authn.TokenRequest{Name: "new", Roles: []fsm.RoleGrant{{Role: "root"}}}},
+			{"roles", authn.TokenRequest{Name: "new", Roles: []fsm.RoleGrant{{Role: fsm.Auditor}}}},
+			{"roles", authn.TokenRequest{Name: "new", Roles: []fsm.RoleGrant{{Role: fsm.CryptoOfficer, Slots: []string{"none"}}}}},
 		} {
 			_, got, err := authn.CreateToken(ctx, h.Cluster, carl, c.req, now)
 			if got != "" || fsm.FieldOf(err) != c.field || strings.Contains(fmt.Sprint(err), secret) {
@@ -193,7 +192,7 @@ func TestTokens(t *testing.T) {
 
 // BenchmarkAuthenticate has as many tokens as a cluster can have.
 func BenchmarkAuthenticate(b *testing.B) {
-	s := &cluster.State{Accounts: map[string]fsm.Account{}}
+	s := &fsm.State{Accounts: map[string]fsm.Account{}}
 	for i := range 500 {
 		a := s.Accounts[fmt.Sprint(i%200)]
 		a.APITokens = append(a.APITokens, fsm.APIToken{Hash: fmt.Sprintf("%064x", i)})

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
@@ -15,7 +14,7 @@ import (
 )
 
 // Authorize is fsm.Authorize with a refusal that names the missing role. The binding check follows when a command is applied.
-func Authorize(m *node.Member, actor fsm.Actor, p cluster.Permission, slot string) error {
+func Authorize(m *node.Member, actor fsm.Actor, p fsm.Permission, slot string) error {
 	s := m.Cluster.State() // not a view
 	err := fsm.Authorize(s, actor, m.Name(), p, slot)
 	if err == nil || !lacksRole(err, s, actor, slot) {
@@ -23,7 +22,7 @@ func Authorize(m *node.Member, actor fsm.Actor, p cluster.Permission, slot strin
 	}
 
 	rights := fsm.Rights()
-	i := slices.IndexFunc(rights, func(r cluster.Right) bool { return r.Permission == p })
+	i := slices.IndexFunc(rights, func(r fsm.Right) bool { return r.Permission == p })
 	if i < 0 || len(rights[i].Roles) == 0 {
 		return err
 	}
@@ -42,7 +41,7 @@ func Authorize(m *node.Member, actor fsm.Actor, p cluster.Permission, slot strin
 }
 
 // lacksRole reports whether a missing role is the reason for a refusal of a logged-in user.
-func lacksRole(refusal error, s *cluster.State, actor fsm.Actor, slot string) bool {
+func lacksRole(refusal error, s *fsm.State, actor fsm.Actor, slot string) bool {
 	account, known := s.Accounts[actor.Name]
 	if actor != (fsm.Actor{Kind: fsm.ByAccount, Name: actor.Name}) || !known || account.Disabled || account.MustChange {
 		return false

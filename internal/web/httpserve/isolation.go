@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -101,7 +100,7 @@ func CheckVisible(c echo.Context, m *node.Member) error {
 	return nil
 }
 
-func hasSlot(s *cluster.State, label string) bool {
+func hasSlot(s *fsm.State, label string) bool {
 	_, there := s.Slots[label]
 	for _, slot := range s.Removed {
 		there = there || slot.Label == label

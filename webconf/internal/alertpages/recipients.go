@@ -3,7 +3,6 @@ package alertpages
 import (
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/peer/outbound"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -33,10 +32,10 @@ func newRecipientPage(c *base.Call) error {
 		p.Guide = recipientGuide
 		return c.Show(p)
 	}
-	return showRecipientForm(c, recipientForm(cluster.Recipient{Kind: kind, Severity: "warn", Approvals: true}))
+	return showRecipientForm(c, recipientForm(fsm.Recipient{Kind: kind, Severity: "warn", Approvals: true}))
 }
 
-func findRecipient(c *base.Call) (cluster.Recipient, error) {
+func findRecipient(c *base.Call) (fsm.Recipient, error) {
 	r, exists := c.Member.State().Recipients[c.Param("name")]
 	if !exists {
 		return r, outboundform.NotAdded("recipient", c.Param("name"))
@@ -44,7 +43,7 @@ func findRecipient(c *base.Call) (cluster.Recipient, error) {
 	return r, nil
 }
 
-func recipientForm(r cluster.Recipient) *base.Form {
+func recipientForm(r fsm.Recipient) *base.Form {
 	f := base.NewForm("recipient", map[string]string{"kind": r.Kind, "version": base.VersionText(r.Saved.Version), "to": strings.Join(r.To.Items(), ", "),
 		"from": r.From, "smtp": r.Address, "user": r.User, "tls": r.TLS, "issuers": r.Issuers, "severity": r.Severity})
 	for name, ticked := range map[string]bool{"approvals": r.Approvals, "key_labels": r.KeyLabels} {
@@ -55,7 +54,7 @@ func recipientForm(r cluster.Recipient) *base.Form {
 	return f
 }
 
-func changeRecipientPage(c *base.Call, r cluster.Recipient) error {
+func changeRecipientPage(c *base.Call, r fsm.Recipient) error {
 	return showRecipientForm(c, recipientForm(r))
 }
 
@@ -133,7 +132,7 @@ func removeRecipientDialog(name string) base.Dialog {
 		Action: RecipientsPath + "/" + name + "/remove", Button: "Remove recipient", Danger: true}
 }
 
-func removeRecipientPage(c *base.Call, r cluster.Recipient) error {
+func removeRecipientPage(c *base.Call, r fsm.Recipient) error {
 	return c.Show(removeRecipientDialog(r.Name).Page(base.NewForm("remove", nil)))
 }
 

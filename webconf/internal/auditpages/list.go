@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
@@ -57,7 +56,7 @@ func objectWords(object string) string {
 // AuditRowsOf lists rows with sequence numbers below before (0: from the newest on), the newest first,
 // and tells whether there are more. The beginning of an act shows up in the row of its end, and by itself
 // only while the act is under way.
-func AuditRowsOf(s *cluster.State, f auditlog.Filter, before uint64, limit int) (rows []AuditRow, more bool) {
+func AuditRowsOf(s *fsm.State, f auditlog.Filter, before uint64, limit int) (rows []AuditRow, more bool) {
 	f = f.In(s)
 	for i, e := range slices.Backward(s.Audit) {
 		if before > 0 && e.Seq >= before {
@@ -147,7 +146,7 @@ func NewAuditView(s *situation.Situation, f auditlog.Filter, before uint64, cove
 }
 
 // auditChoices are the names in the trail, to choose from.
-func auditChoices(s *cluster.State) (people, nodes, acts []string) {
+func auditChoices(s *fsm.State) (people, nodes, acts []string) {
 	who, where, what := map[string]bool{}, map[string]bool{}, map[string]bool{}
 	for _, e := range s.Audit {
 		who[e.Actor.Name], where[e.Node], what[e.Act] = true, true, true

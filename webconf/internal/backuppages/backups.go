@@ -8,7 +8,6 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/change"
 	"github.com/keyferry/keyferry/internal/backups/sheet"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -69,7 +68,7 @@ func showBackups(c *base.Call, f *base.Form) error {
 }
 
 // BackupsPageOf returns the page of backups.
-func BackupsPageOf(s *situation.Situation, people *cluster.Restorers, choice base.NodeChoice, r listing.Request, f *base.Form) base.Page {
+func BackupsPageOf(s *situation.Situation, people *fsm.Restorers, choice base.NodeChoice, r listing.Request, f *base.Form) base.Page {
 	v := BackupsView{Backups: situation.NewBackups(s), Choice: choice, ThroughSoftware: slotpages.SlotsThroughSoftware(s.State)}
 	lacks := s.BackupLacks()
 	v.Coverage.People = people
@@ -186,7 +185,7 @@ func confirmRecoveryCode(c *base.Call) error {
 }
 
 type disabledAccountsView struct {
-	After  *cluster.Restored
+	After  *fsm.Restored
 	People []disabledAccount
 }
 
@@ -196,7 +195,7 @@ type disabledAccount struct {
 }
 
 // NewDisabledAccountsView lists the accounts that a restore has disabled.
-func NewDisabledAccountsView(s *cluster.State) disabledAccountsView {
+func NewDisabledAccountsView(s *fsm.State) disabledAccountsView {
 	v := disabledAccountsView{After: s.Backup.After}
 	for _, name := range s.StillClosed() {
 		a := s.Accounts[name]

@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/peer/outbound"
@@ -49,7 +48,7 @@ func destinationsPage(c *base.Call) error {
 }
 
 // DestinationViews returns the rows of the list of destinations.
-func DestinationViews(s *cluster.State, fixed []outbound.Fixed, rows []situation.BackupRow) (list []destinationView) {
+func DestinationViews(s *fsm.State, fixed []outbound.Fixed, rows []situation.BackupRow) (list []destinationView) {
 	views := map[string]destinationView{}
 	for name, d := range s.Destinations {
 		views[name] = destinationView{Destination: d, Added: true}

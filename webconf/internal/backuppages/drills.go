@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/card"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/internal/status/situation"
@@ -55,7 +54,7 @@ func listDrills(c *base.Call) (DrillView, error) {
 }
 
 // DrillList returns a page of the recorded drills.
-func DrillList(r listing.Request, s *cluster.State) listing.List[fsm.Drill] {
+func DrillList(r listing.Request, s *fsm.State) listing.List[fsm.Drill] {
 	rows := slices.Clone(s.Backup.Drills)
 	slices.Reverse(rows)
 	type column = listing.Column[fsm.Drill]

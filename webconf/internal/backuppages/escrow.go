@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access/explain"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/listing"
@@ -31,7 +30,7 @@ type EscrowView struct {
 }
 
 // nodeWith returns a reachable node and its slots that satisfy fits, preferring this node.
-func nodeWith(s *situation.Situation, fits func(cluster.Slot) bool) (node string, slots []string) {
+func nodeWith(s *situation.Situation, fits func(fsm.Slot) bool) (node string, slots []string) {
 	labels := slices.Sorted(maps.Keys(s.State.Slots))
 	for _, name := range append([]string{s.Node}, s.Names()...) {
 		for _, label := range labels {
@@ -60,7 +59,7 @@ func EscrowList(r listing.Request, keys []escrow.Key) listing.List[escrow.Key] {
 func newEscrowView(s *situation.Situation, r listing.Request) EscrowView {
 	v := EscrowView{View: escrow.Look(s.State), Approval: recoveryApproval(s.State)}
 	v.List = EscrowList(r, v.Keys)
-	v.Node, v.Slots = nodeWith(s, func(slot cluster.Slot) bool { return slot.Partition.Allows(fsm.UseEscrow) })
+	v.Node, v.Slots = nodeWith(s, func(slot fsm.Slot) bool { return slot.Partition.Allows(fsm.UseEscrow) })
 	for _, m := range v.Masters {
 		if m.Active {
 			v.Defaults = append(v.Defaults, m.Slot)
@@ -96,7 +95,7 @@ func escrowKey(c *base.Call) error {
 	return c.Done(paths.Key(slot, fp), "The key is in escrow.")
 }
 
-func recoveryApproval(s *cluster.State) string {
+func recoveryApproval(s *fsm.State) string {
 	p, set := s.Policies["escrow.recover"]
 	if !set {
 		return ""
@@ -179,9 +178,9 @@ func showEscrowed(c *base.Call, f *base.Form) error {
 	}
 
 	v := EscrowedView{Key: all[i], Approval: recoveryApproval(s)}
-	node, own := nodeWith(c.Glance(), func(slot cluster.Slot) bool { return slot.Label == v.Slot })
+	node, own := nodeWith(c.Glance(), func(slot fsm.Slot) bool { return slot.Label == v.Slot })
 	if len(own) == 0 {
-		node, _ = nodeWith(c.Glance(), func(cluster.Slot) bool { return true })
+		node, _ = nodeWith(c.Glance(), func(fsm.Slot) bool { return true })
 	}
 
 	// the key's original slot comes first

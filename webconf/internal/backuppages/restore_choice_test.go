@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/backups"
 )
@@ -20,13 +19,13 @@ func TestBestBackupsForKeys(t *testing.T) {
 	empty := at("empty", 2)
 	empty.NoKeys = true
 	list := []backups.Stored{at("root", -48), at("last", -1), at("after", 1), empty}
-	s := &cluster.State{Backup: fsm.Backup{After: &cluster.Restored{Time: restored, Nodes: []string{"node1"},
-		Slots: map[string]cluster.LostSlot{"ca": {Keys: map[string]cluster.LostKey{"fp": {Stored: "nas/root"}}}}}}}
+	s := &fsm.State{Backup: fsm.Backup{After: &fsm.Restored{Time: restored, Nodes: []string{"node1"},
+		Slots: map[string]fsm.LostSlot{"ca": {Keys: map[string]fsm.LostKey{"fp": {Stored: "nas/root"}}}}}}}
 
 	for _, c := range []struct {
-		state *cluster.State
+		state *fsm.State
 		want  string
-	}{{s, "root last after"}, {new(cluster.State), "after last root"}} {
+	}{{s, "root last after"}, {new(fsm.State), "after last root"}} {
 		var files []string
 		for _, b := range bestForKeys(c.state, list, 3) {
 			files = append(files, b.File)

@@ -3,7 +3,7 @@ package backuppages
 import (
 	"net/http"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/internal/web/httpserve"
@@ -25,7 +25,7 @@ type OpenedView struct {
 	Begun     bool               // some keys were chosen before
 	Approved  map[string]bool    // by the ID of a request
 	Choice    BackupChoice
-	Uploaded  *cluster.Restored // where this node has the file of that restore
+	Uploaded  *fsm.Restored // where this node has the file of that restore
 }
 
 // NewOpenedView returns the data of the page of an opened backup.

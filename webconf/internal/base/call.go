@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/peer/forward"
 	"github.com/keyferry/keyferry/internal/status/situation"
@@ -31,7 +30,7 @@ type Call struct {
 	keys      bool                        // the page shows something of the comparison in Situation
 	Form      *Form                       // that was read
 	Files     map[string][]byte           // those chosen in a small form, by field
-	needs     cluster.Permission          // of the route
+	needs     fsm.Permission              // of the route
 	Review    forward.Reviewing
 
 	OnNode    string            // the other node whose answer is shown
@@ -44,7 +43,7 @@ const callKey = "keyferry call"
 
 // Authorize tells whether the actor may use a route. What counts is decided again where a command is
 // applied; this answers sooner and in better words. slot is as for fsm.Authorize.
-func (c *Call) Authorize(p cluster.Permission, slot string) error {
+func (c *Call) Authorize(p fsm.Permission, slot string) error {
 	switch {
 	case p == Public, p == Started && c.Started:
 		return nil
@@ -69,7 +68,7 @@ func (c *Call) afterRemoval(r Route) bool {
 }
 
 // May tells whether the actor has a permission, so that a page offers nothing that would be refused.
-func (c *Call) May(p cluster.Permission, slot string) bool { return c.Authorize(p, slot) == nil }
+func (c *Call) May(p fsm.Permission, slot string) bool { return c.Authorize(p, slot) == nil }
 
 // slotOf is the slot that a route is about: the one in its path, or one that its handler finds out.
 func (c *Call) slotOf() string { return cmp.Or(c.Param("label"), fsm.AnySlot) }

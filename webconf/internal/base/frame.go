@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 )
@@ -27,14 +26,14 @@ type Frame struct {
 
 	HeaderCounts
 
-	zone    *time.Location                        // in which times are shown; nil: UTC
-	Permits func(cluster.Permission, string) bool // nil: nothing
-	state   *cluster.State                        // nil before a login
+	zone    *time.Location                    // in which times are shown; nil: UTC
+	Permits func(fsm.Permission, string) bool // nil: nothing
+	state   *fsm.State                        // nil before a login
 }
 
 // May reports whether the user has a permission, optionally for a slot. Templates hide what the user may not do.
 func (f Frame) May(permission string, slot ...string) (bool, error) {
-	p := cluster.Permission(permission)
+	p := fsm.Permission(permission)
 	label := fsm.AnySlot
 	if err := fsm.CheckPermission(p); err != nil { // a mistake in a template
 		return false, err

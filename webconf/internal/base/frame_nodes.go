@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
@@ -49,7 +48,7 @@ func otherWebConfs(v *situation.Situation, besides string) (list []Crumb) {
 }
 
 // canShow reports whether a node has the subject of the page at path: a slot's token, which most pages need active, or a key on it.
-func canShow(s *cluster.State, node, path string) bool {
+func canShow(s *fsm.State, node, path string) bool {
 	parts := strings.Split(path, "/")
 	if len(parts) < 4 || (parts[1] != "slots" && parts[1] != "coverage") {
 		return true

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/webconf/paths"
@@ -55,7 +54,7 @@ func (f Frame) KeyUse(slot, fingerprint string) string {
 }
 
 // NewKeyUse returns the purpose of the keys that a signing client creates, if it can create any.
-func (f Frame) NewKeyUse(c cluster.SigningClient) string {
+func (f Frame) NewKeyUse(c fsm.SigningClient) string {
 	if f.state == nil || !c.May(fsm.RightCreate) {
 		return ""
 	}

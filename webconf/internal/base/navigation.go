@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
@@ -18,9 +17,9 @@ type Section struct {
 // A tab is the main page about one kind of object. Other pages name it in Page.Nav.
 type tab struct {
 	Text, Path string
-	template   string             // of its own page
-	Guide      string             // for it and the pages below it
-	Needs      cluster.Permission // of its route
+	template   string         // of its own page
+	Guide      string         // for it and the pages below it
+	Needs      fsm.Permission // of its route
 }
 
 // Menu is the table of the sections and their tabs.

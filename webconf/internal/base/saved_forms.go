@@ -6,7 +6,6 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
@@ -26,7 +25,7 @@ type savedForms struct {
 }
 
 // Save stores the form of a call that needs approval. It drops the forms of requests that no longer wait in s.
-func (k *savedForms) Save(s *cluster.State, id string, path string, f *Form) {
+func (k *savedForms) Save(s *fsm.State, id string, path string, f *Form) {
 	if f == nil || slices.ContainsFunc(slices.Collect(maps.Values(f.secrets)), func(v []string) bool { return strings.Join(v, "") != "" }) {
 		return
 	}

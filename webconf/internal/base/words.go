@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/approvals"
@@ -89,7 +88,7 @@ var PurposeWords = map[string]string{fsm.UseCA: "CA", fsm.UseOCSP: "OCSP respond
 	fsm.UseOther: "other purposes", fsm.UseEscrow: "key escrow"}
 
 // UseList names the uses that a slot allows.
-func UseList(p cluster.Partition) string {
+func UseList(p fsm.Partition) string {
 	var allowed []string
 	for _, use := range fsm.Uses() {
 		switch text := UseWords[use]; {

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access/explain"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
@@ -155,7 +154,7 @@ func union(a, b []string) []string {
 
 // appOf is the application that a form describes.
 func appOf(f *base.Form, name string) fsm.App {
-	a := fsm.App{Name: name, Slots: f.Values["slots"], Nodes: f.Values["nodes"], After: f.Values["after"], Restart: cluster.Restart{Kind: f.Text("kind")},
+	a := fsm.App{Name: name, Slots: f.Values["slots"], Nodes: f.Values["nodes"], After: f.Values["after"], Restart: fsm.Restart{Kind: f.Text("kind")},
 		Delivery: fsm.Delivery{Kind: f.Text("delivery")}}
 	if a.Delivery.Delivers() {
 		a.Delivery.Manual = f.Text("manual") == "yes"

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/internal/status/situation"
@@ -28,7 +27,7 @@ type Program struct {
 }
 
 // ProgramsOf returns the programs of a slot by name, or all if slot is empty.
-func ProgramsOf(s *cluster.State, slot string) (list []Program) {
+func ProgramsOf(s *fsm.State, slot string) (list []Program) {
 	for name, a := range s.Apps {
 		if slot == "" || slices.Contains(a.Slots, slot) {
 			list = append(list, Program{Name: name, Path: paths.Application(name), Slots: a.Slots})

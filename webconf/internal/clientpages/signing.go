@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
@@ -20,17 +19,17 @@ const SigningPath = "/signing-clients"
 // clientKeys is the part of signing.Signing that pages use.
 type clientKeys interface {
 	Keys(slot string) []signing.Key
-	Warnings(cluster.SigningClient) []string
+	Warnings(fsm.SigningClient) []string
 }
 
 type clientView struct {
 	signing.Standing
-	Sum       cluster.Signed // of all nodes
-	For       []string       // what the keys are for, in words
-	Named     []signing.Key  // one that the slot does not have has only a label
-	May       []string       // its rights, in words
-	Warnings  []string       // about its keys
-	Blocked   []string       // about its rights
+	Sum       fsm.Signed    // of all nodes
+	For       []string      // what the keys are for, in words
+	Named     []signing.Key // one that the slot does not have has only a label
+	May       []string      // its rights, in words
+	Warnings  []string      // about its keys
+	Blocked   []string      // about its rights
 	Expired   bool
 	CodeWorks bool
 	Overlap   bool   // the previous credential of replicas still works
@@ -44,7 +43,7 @@ type clientView struct {
 }
 
 // NewClientView returns a signing client with its keys and its state.
-func NewClientView(look *situation.Situation, c cluster.SigningClient, keys clientKeys) clientView {
+func NewClientView(look *situation.Situation, c fsm.SigningClient, keys clientKeys) clientView {
 	tokens := look.Tokens(c.Slot)
 	s := look.State
 	now := look.Now
@@ -244,7 +243,7 @@ func signingClientPage(c *base.Call) error {
 func signURL(c *base.Call) string { return c.Member.Node().WebURL() + api.Prefix + api.Sign.Path }
 
 // managedClient returns the client in the path, if the user has a role for its slot.
-func managedClient(c *base.Call) (cluster.SigningClient, error) {
+func managedClient(c *base.Call) (fsm.SigningClient, error) {
 	client, err := c.Member.Signing.Client(c.Param("name"))
 	if err != nil {
 		return client, err
@@ -252,7 +251,7 @@ func managedClient(c *base.Call) (cluster.SigningClient, error) {
 	return client, c.Authorize(fsm.MayManageKeys, client.Slot)
 }
 
-func revokeClientPage(c *base.Call, client cluster.SigningClient) error {
+func revokeClientPage(c *base.Call, client fsm.SigningClient) error {
 	path := paths.SigningClient(client.Name)
 	return c.Show(base.Dialog{Title: "Revoke " + client.Name, Nav: base.ProgramsPath, Crumbs: []base.Crumb{{Text: client.Name, Path: path}}, Back: path,
 		Text:   []string{"The program can no longer use keys on any node. This cannot be undone."},

@@ -8,7 +8,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/httperr"
@@ -22,9 +21,9 @@ const offeredKeys = 30
 
 // A clientFormView is the form that adds or changes a client.
 type clientFormView struct {
-	Client *cluster.SigningClient // nil: a new one
-	Kind   clientKind             // of a new one
-	Slots  []clientSlot           // that the user manages
+	Client *fsm.SigningClient // nil: a new one
+	Kind   clientKind         // of a new one
+	Slots  []clientSlot       // that the user manages
 	Kinds  []base.Choice
 	Rights []rightChoice
 	More   bool     // keys can be typed, because a slot has more than are offered
@@ -71,7 +70,7 @@ type clientSlot struct {
 }
 
 // ClientFormOf returns the form that changes a signing client, or adds one if client is nil.
-func ClientFormOf(s *cluster.State, client *cluster.SigningClient, slots []string, keys clientKeys, f *base.Form) base.Page {
+func ClientFormOf(s *fsm.State, client *fsm.SigningClient, slots []string, keys clientKeys, f *base.Form) base.Page {
 	v := clientFormView{Client: client, Kind: clientKindOf(f.Text("kind")), More: f.Text("keys") != ""}
 	for _, label := range slots {
 		all := keys.Keys(label)
@@ -142,7 +141,7 @@ func ClientFormOf(s *cluster.State, client *cluster.SigningClient, slots []strin
 }
 
 // hasOwnPurposes reports whether a client names keys, and has other purposes than those. Saving it must not change them unnoticed.
-func hasOwnPurposes(c cluster.SigningClient, keys []signing.Key) bool {
+func hasOwnPurposes(c fsm.SigningClient, keys []signing.Key) bool {
 	var purposes []string
 	for _, k := range keys {
 		if slices.ContainsFunc(c.Keys, k.HasName) {
@@ -159,7 +158,7 @@ func clientKeyWords(k signing.Key) string {
 	return fmt.Sprintf("%s (%s, for %s)", cmp.Or(k.Label, "ID "+k.ID), k.Type, base.PurposeWords[k.Purpose])
 }
 
-func showClientForm(c *base.Call, client *cluster.SigningClient, f *base.Form) error {
+func showClientForm(c *base.Call, client *fsm.SigningClient, f *base.Form) error {
 	slots := slices.DeleteFunc(slices.Sorted(maps.Keys(c.Member.State().Slots)), func(label string) bool { return !c.May(fsm.MayManageKeys, label) })
 	if len(slots) == 1 && f.Value("slot") == "" {
 		f.Values.Set("slot", slots[0])
@@ -173,7 +172,7 @@ func newClientPage(c *base.Call) error {
 }
 
 // ClientValues returns the form of a signing client, filled in.
-func ClientValues(c cluster.SigningClient) *base.Form {
+func ClientValues(c fsm.SigningClient) *base.Form {
 	f := base.NewForm("client", map[string]string{"slot": c.Slot, "per_minute": strconv.Itoa(c.PerMinute), "version": base.VersionText(c.Version),
 		"new_keys": c.NewKeys, "which": TheseKeys, "keep_uses": "yes"})
 	if len(c.Keys) == 0 {
@@ -185,7 +184,7 @@ func ClientValues(c cluster.SigningClient) *base.Form {
 	return f
 }
 
-func editClientPage(c *base.Call, client cluster.SigningClient) error {
+func editClientPage(c *base.Call, client fsm.SigningClient) error {
 	return showClientForm(c, &client, ClientValues(client))
 }
 

@@ -5,7 +5,6 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/keylist"
 	"github.com/keyferry/keyferry/internal/console/search"
@@ -18,7 +17,7 @@ import (
 // tasks lists the actions that users search for and that are not pages in the menu.
 var tasks = []struct {
 	text, path, words string
-	needs             cluster.Permission
+	needs             fsm.Permission
 }{
 	{"Change the authentication mode of a slot", "/slots", "auto-activation generated manual stored kept shared", fsm.MayManageCodes},
 	{"Download a key synchronization package", "/sync", "create export copy keys file", fsm.MaySynchronize},
@@ -54,8 +53,8 @@ var synonyms = map[string]string{
 }
 
 // objectTasks returns the tasks that have a page for each slot or CA.
-func objectTasks(s *situation.Situation, may func(cluster.Permission, string) bool) (pages []search.Page) {
-	add := func(needs cluster.Permission, slot, title, of, path, terms string) {
+func objectTasks(s *situation.Situation, may func(fsm.Permission, string) bool) (pages []search.Page) {
+	add := func(needs fsm.Permission, slot, title, of, path, terms string) {
 		if may(needs, slot) {
 			pages = append(pages, search.Page{Hit: search.Hit{Title: title, Path: path}, Of: of, Words: terms})
 		}
@@ -97,7 +96,7 @@ func searchPage(c *base.Call) error {
 }
 
 // NewSearchPage returns the results of a search, without the tasks that the user may not do.
-func NewSearchPage(s *situation.Situation, q keylist.Query, may func(cluster.Permission, string) bool) base.Page {
+func NewSearchPage(s *situation.Situation, q keylist.Query, may func(fsm.Permission, string) bool) base.Page {
 	var pages []search.Page
 	for _, t := range tasks {
 		if may(t.needs, fsm.AnySlot) {

@@ -3,7 +3,7 @@ package daemonpages
 import (
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/keylist"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -13,7 +13,7 @@ import (
 
 func TestSearchForSigningClient(t *testing.T) {
 	v := pagetest.PlainSituation(1, 1, 1)
-	v.State.SigningClients = map[string]cluster.SigningClient{"builder-7": {}}
+	v.State.SigningClients = map[string]fsm.SigningClient{"builder-7": {}}
 	groups := NewSearchPage(v, keylist.ParseQuery("builder-7"), pagetest.MayAll).Data.(searchView).Groups
 	if len(groups) == 0 || groups[0].Hits[0].Path != paths.SigningClient("builder-7") {
 		t.Errorf("%+v", groups)

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/internal/status/words"
@@ -128,12 +127,12 @@ func showVanished(c *base.Call, f *base.Form) error {
 }
 
 // NewVanishedPage returns the list of keys whose last copy is gone without a decision.
-func NewVanishedPage(r listing.Request, all []cluster.Vanished, f *base.Form) base.Page {
-	type column = listing.Column[cluster.Vanished]
+func NewVanishedPage(r listing.Request, all []fsm.Vanished, f *base.Form) base.Page {
+	type column = listing.Column[fsm.Vanished]
 	list := listing.New(r, all, base.CoverageRows,
-		column{Title: "Key", Key: "key", Compare: func(a, b cluster.Vanished) int { return cmp.Compare(a.Key.Label, b.Key.Label) }},
-		column{Title: "Slot", Key: "slot", Compare: func(a, b cluster.Vanished) int { return cmp.Compare(a.Slot, b.Slot) }},
-		column{Title: "Vanished", Key: "time", Compare: func(a, b cluster.Vanished) int { return a.Time.Compare(b.Time) }})
+		column{Title: "Key", Key: "key", Compare: func(a, b fsm.Vanished) int { return cmp.Compare(a.Key.Label, b.Key.Label) }},
+		column{Title: "Slot", Key: "slot", Compare: func(a, b fsm.Vanished) int { return cmp.Compare(a.Slot, b.Slot) }},
+		column{Title: "Vanished", Key: "time", Compare: func(a, b fsm.Vanished) int { return a.Time.Compare(b.Time) }})
 	return base.Page{Name: "vanished", Title: "Vanished keys", Nav: "/keys", Form: f, Data: list}
 }
 

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -60,9 +59,9 @@ func copyableType(types []issuing.KeyType) string {
 }
 
 // NewKeyForm returns the form that creates a key.
-func NewKeyForm(s *cluster.State, k KeyForm, offer issuing.Offer, f *base.Form) base.Page {
+func NewKeyForm(s *fsm.State, k KeyForm, offer issuing.Offer, f *base.Form) base.Page {
 	v := createKeyView{KeyForm: k, Offer: offer}
-	v.Kinds = k.kinds(s, func(slot cluster.Slot) []base.Choice { return keyKinds(slot, fsm.NewKeyUse, f.Value("use")) })
+	v.Kinds = k.kinds(s, func(slot fsm.Slot) []base.Choice { return keyKinds(slot, fsm.NewKeyUse, f.Value("use")) })
 	proposed := issuing.DefaultType
 	if slices.ContainsFunc(v.Kinds, func(c base.Choice) bool { return c.Chosen && c.Value == fsm.UseCA }) &&
 		slices.ContainsFunc(offer.Types, func(t issuing.KeyType) bool { return t.Name == caKeyType }) {
@@ -95,7 +94,7 @@ func NewKeyForm(s *cluster.State, k KeyForm, offer issuing.Offer, f *base.Form) 
 }
 
 // newKeySyncNote describes how a new key reaches the other nodes. It is empty if there are none.
-func newKeySyncNote(s *cluster.State, made issuing.Created) string {
+func newKeySyncNote(s *fsm.State, made issuing.Created) string {
 	slot := s.Slots[made.Slot]
 	unable := slices.DeleteFunc(slices.Sorted(maps.Keys(slot.Seats)), func(node string) bool {
 		return node == made.Node || !coverage.Unable(s, made.Slot, node, made.Type)
@@ -190,7 +189,7 @@ func newKeyField(err error, d issuing.OnDevice) string {
 
 // awaitCopies waits briefly for automatic synchronization, so that the next page does not report the new key as missing.
 func awaitCopies(c *base.Call, slot, fingerprint string) {
-	acts.AwaitState(c.Request().Context(), c.Member.Cluster, 2*time.Second, func(s *cluster.State) bool {
+	acts.AwaitState(c.Request().Context(), c.Member.Cluster, 2*time.Second, func(s *fsm.State) bool {
 		for node, seat := range s.Slots[slot].Seats {
 			if _, has := s.Keys[slot][node].Keys[fingerprint]; !has && seat.State == fsm.Active && s.Slots[slot].Takes(node) {
 				return s.Slots[slot].Sync.Mode != fsm.Automatic

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access/explain"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -46,7 +45,7 @@ type KeyView struct {
 	BackedUp catalog.Fallback
 	Backup   words.Mark
 	Sealing  string // what it waits for before it is made non-extractable
-	Unmet    cluster.Unmet
+	Unmet    fsm.Unmet
 
 	Revoked *issuing.Revoked   // of its current certificate
 	CRL     *issuing.CRLStatus // nil unless it is the key of a CA

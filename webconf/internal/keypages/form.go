@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
@@ -114,7 +113,7 @@ func slotOfKey(c *base.Call, f *base.Form) string {
 }
 
 // kinds returns the choices that any of the slots has.
-func (k KeyForm) kinds(s *cluster.State, of func(cluster.Slot) []base.Choice) (list []base.Choice) {
+func (k KeyForm) kinds(s *fsm.State, of func(fsm.Slot) []base.Choice) (list []base.Choice) {
 	for _, slot := range k.Slots {
 		for _, c := range of(s.Slots[slot]) {
 			c.Chosen = c.Chosen && !slices.ContainsFunc(list, func(c base.Choice) bool { return c.Chosen })

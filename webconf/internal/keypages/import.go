@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/syncpkg"
@@ -40,8 +40,8 @@ func showImportKey(c *base.Call, f *base.Form) error {
 }
 
 // NewImportKeyPage returns the form that imports a private key.
-func NewImportKeyPage(s *cluster.State, k KeyForm, transports map[string]string, f *base.Form) base.Page {
-	k.Kinds = k.kinds(s, func(slot cluster.Slot) []base.Choice { return importKinds(slot, f.Value("use")) })
+func NewImportKeyPage(s *fsm.State, k KeyForm, transports map[string]string, f *base.Form) base.Page {
+	k.Kinds = k.kinds(s, func(slot fsm.Slot) []base.Choice { return importKinds(slot, f.Value("use")) })
 	p := k.page("importkey", "Import key", f, importKeyView{k, transports, keyFileFields, MaxKeyCertificates})
 	p.Guide = "import-a-key#1-import-the-file"
 	if len(k.Slots) > 0 {
@@ -51,7 +51,7 @@ func NewImportKeyPage(s *cluster.State, k KeyForm, transports map[string]string,
 }
 
 // importKinds returns the possible purposes of an imported key. The first choice leaves that to its certificate.
-func importKinds(slot cluster.Slot, chosen string) []base.Choice {
+func importKinds(slot fsm.Slot, chosen string) []base.Choice {
 	kinds := keyKinds(slot, func(kind string) string { return kind }, chosen)
 	if len(kinds) == 0 {
 		return nil

@@ -7,7 +7,6 @@ import (
 	"net/url"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/keylist"
@@ -26,7 +25,7 @@ type KeyRequest struct {
 	Sort   string
 	List   listing.Request
 	form   *base.Form // that accepts keys; nil unless it was sent
-	May    func(cluster.Permission, string) bool
+	May    func(fsm.Permission, string) bool
 }
 
 // A KeyTable is a page of keys with its filter.

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
@@ -15,7 +14,7 @@ import (
 )
 
 // otherPurposes returns the purposes that a key can be given instead of its current one.
-func otherPurposes(s *cluster.State, slot, class, fingerprint string) (list []base.Choice) {
+func otherPurposes(s *fsm.State, slot, class, fingerprint string) (list []base.Choice) {
 	now := s.KeyKind(slot, fingerprint)
 	if class != fsm.PrivateKey || now == fsm.UseEscrow {
 		return nil
@@ -44,7 +43,7 @@ func setKeyPurpose(c *base.Call, d coverage.KeyDetails) error {
 }
 
 // keyKinds returns the purposes that the slot allows for a new or imported key. It selects chosen, or else the first one.
-func keyKinds(slot cluster.Slot, use func(kind string) string, chosen string) []base.Choice {
+func keyKinds(slot fsm.Slot, use func(kind string) string, chosen string) []base.Choice {
 	var list []base.Choice
 	for _, kind := range fsm.KeyKinds() {
 		if slot.Partition.Allows(use(kind)) {

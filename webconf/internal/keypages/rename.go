@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/httperr"
@@ -28,7 +27,7 @@ func ownKey(c *base.Call) (slot string, key fsm.Held, err error) {
 }
 
 // renameEffect says what becomes of the names on other nodes.
-func renameEffect(slot cluster.Slot) string {
+func renameEffect(slot fsm.Slot) string {
 	switch {
 	case slot.Sync.ByItself():
 		return "The other nodes follow."
@@ -38,7 +37,7 @@ func renameEffect(slot cluster.Slot) string {
 	return "Nodes with another token keep the old names, because this slot is synchronized by package file."
 }
 
-func renameKeyDialog(s *cluster.State, node, slot string, key fsm.Held) base.Dialog {
+func renameKeyDialog(s *fsm.State, node, slot string, key fsm.Held) base.Dialog {
 	path := paths.Key(slot, key.Fingerprint)
 	name := cmp.Or(key.Label, "ID "+key.ID)
 	d := base.Dialog{Title: "Rename " + name, Nav: "/keys", Crumbs: []base.Crumb{{Text: "Key " + name, Path: path}}, Back: path,

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
@@ -160,12 +159,12 @@ func NewSlotSyncView(s *situation.Situation, p keysync.SlotSync, f *base.Form, s
 }
 
 // sealsMore reports whether a policy seals keys that the one before does not.
-func sealsMore(p, was cluster.SyncPolicy) bool {
+func sealsMore(p, was fsm.SyncPolicy) bool {
 	return p.Seal && (!was.Seal || was.BackupFirst && !p.BackupFirst)
 }
 
 // samePolicy tells whether two policies say the same.
-func samePolicy(a, b cluster.SyncPolicy) bool {
+func samePolicy(a, b fsm.SyncPolicy) bool {
 	return cmp.Or(a.Mode, fsm.ByHand) == cmp.Or(b.Mode, fsm.ByHand) && slices.Equal(a.Nodes, b.Nodes) && slices.Equal(a.Types, b.Types) &&
 		a.Most == b.Most && a.Seal == b.Seal && a.BackupFirst == b.BackupFirst && a.Ready == b.Ready && a.Data == b.Data && a.Certificates == b.Certificates && a.Deletions == b.Deletions
 }
@@ -222,8 +221,8 @@ func numberIn(f *base.Form, field, what string) int {
 }
 
 // policyOfForm reads the policy that somebody entered.
-func policyOfForm(f *base.Form) cluster.SyncPolicy {
-	p := cluster.SyncPolicy{Mode: f.Text("sync"), Seal: f.Text("seal") != "", Data: f.Text("data") != "", Certificates: f.Text("certificates") != "", Most: numberIn(f, "most", "keys"), Ready: numberIn(f, "ready", "nodes")}
+func policyOfForm(f *base.Form) fsm.SyncPolicy {
+	p := fsm.SyncPolicy{Mode: f.Text("sync"), Seal: f.Text("seal") != "", Data: f.Text("data") != "", Certificates: f.Text("certificates") != "", Most: numberIn(f, "most", "keys"), Ready: numberIn(f, "ready", "nodes")}
 	p.BackupFirst = p.Seal && f.Has("backup_first", "yes")
 	if f.Text("deletions") == "follow" {
 		seconds, err := keysync.ReadDelay(f.Text("delay"))

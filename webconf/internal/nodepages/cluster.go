@@ -8,7 +8,6 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/listing"
@@ -34,7 +33,7 @@ type clusterView struct {
 
 // A nodeRow is one node of the cluster.
 type nodeRow struct {
-	cluster.Node
+	fsm.Node
 	Here     bool
 	Mark     words.Mark
 	Role     string // leader, voter, standby
@@ -109,7 +108,7 @@ func NewClusterView(s *situation.Situation, r listing.Request) clusterView {
 }
 
 // entryWords says what a node that is no full member yet waits for, and what to do when it waits too long.
-func entryWords(n cluster.Node, now time.Time) string {
+func entryWords(n fsm.Node, now time.Time) string {
 	long := now.Sub(n.Joined) >= entryTime
 	switch {
 	case n.Status == fsm.Connected:
@@ -124,7 +123,7 @@ func entryWords(n cluster.Node, now time.Time) string {
 		"Otherwise remove the node here, clear its data directory, and invite it again.", words.Relative(n.Joined, now))
 }
 
-func newNodeRow(s *situation.Situation, n cluster.Node) nodeRow {
+func newNodeRow(s *situation.Situation, n fsm.Node) nodeRow {
 	seen := s.Seen[n.Name]
 	r := nodeRow{Node: n, Here: n.Name == s.Node, Mark: words.MemberMark(n, seen), Seen: seen, HasOwner: seen.Health.HoldsOwner, Entry: entryWords(n, s.Now), Ends: s.IdentityEnds[n.Name],
 		Older: slices.Contains(s.State.Older(), n.Name)}
@@ -220,7 +219,7 @@ func withdrawInvitation(c *base.Call) error {
 	return c.Done("/cluster", fmt.Sprintf("The invitation %s has been withdrawn.", f.Value("hash")[:8]))
 }
 
-func votePage(c *base.Call, n cluster.Node) error {
+func votePage(c *base.Call, n fsm.Node) error {
 	d := base.Dialog{Title: "Remove vote from " + n.Name, Nav: "/cluster", Crumbs: []base.Crumb{{Text: n.Name, Path: paths.Node(n.Name)}},
 		Back: paths.Node(n.Name), Guide: "membership#votes-and-clusters-of-two-nodes",
 		Action: "/cluster/vote", Button: "Remove vote", Hidden: []base.Given{{Name: "node", Value: n.Name}, {Name: "vote", Value: "no"}},

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/overview"
 	"github.com/keyferry/keyferry/internal/status/situation"
@@ -51,7 +50,7 @@ func (v nodeView) Uptime() string { return words.Span(v.Seen.Last.Sub(v.Started)
 
 var unknownMark = words.Mark{Tone: words.Mute, Icon: "unknown", Word: "Not known"}
 
-func findMember(c *base.Call) (cluster.Node, error) {
+func findMember(c *base.Call) (fsm.Node, error) {
 	n, ok := c.Member.State().Nodes[c.Param("node")]
 	if !ok {
 		return n, &fsm.Error{Code: fsm.NotFound, Message: fmt.Sprintf("there is no node %q in this cluster", c.Param("node"))}
@@ -59,7 +58,7 @@ func findMember(c *base.Call) (cluster.Node, error) {
 	return n, nil
 }
 
-func nodePage(c *base.Call, n cluster.Node) error {
+func nodePage(c *base.Call, n fsm.Node) error {
 	report, current := c.Member.HSMs.Of(c.Request().Context(), n.Name)
 	v := NewNodeView(c.Look(), n.Name, base.Shown(c, report), current)
 	if v.Here {

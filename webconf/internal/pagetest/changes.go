@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
@@ -66,7 +65,7 @@ func IdentitiesOf(v *situation.Situation, text string, gap func(i, j int) (cover
 }
 
 // MayAll grants every permission.
-func MayAll(cluster.Permission, string) bool { return true }
+func MayAll(fsm.Permission, string) bool { return true }
 
 // Certified returns a situation in which, of every five keys, three have a certificate that has expired, expires soon or is valid for
 // long, one has a certificate that the node has not read, and one waits for its first.
@@ -110,11 +109,11 @@ func Certified(v *situation.Situation, text string) *situation.Situation {
 func SafeSituation() *situation.Situation {
 	v := PlainSituation(3, 1, 1)
 	for _, name := range []string{"officer", "second"} {
-		v.State.Accounts[name] = fsm.Account{Name: name, Roles: []cluster.RoleGrant{{Role: fsm.SecurityOfficer}},
-			Factors: fsm.Factors{TOTP: cluster.TOTP{Sealed: []byte{1}}}}
+		v.State.Accounts[name] = fsm.Account{Name: name, Roles: []fsm.RoleGrant{{Role: fsm.SecurityOfficer}},
+			Factors: fsm.Factors{TOTP: fsm.TOTP{Sealed: []byte{1}}}}
 	}
 	v.State.Backup.Drills = []fsm.Drill{{ID: "d", Time: v.Now.Add(-time.Hour), Proved: 1, Opens: catalog.Opens(v.State)}}
-	v.State.Notices.Recipients = []cluster.NoticeRecipient{{Name: "ops", Delivered: v.Now.Add(-time.Hour)}}
+	v.State.Notices.Recipients = []fsm.NoticeRecipient{{Name: "ops", Delivered: v.Now.Add(-time.Hour)}}
 	return v
 }
 

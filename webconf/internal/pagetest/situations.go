@@ -28,18 +28,18 @@ func PlainSituation(nodes, slots, keys int) *situation.Situation {
 	now := time.Now()
 	v := &situation.Situation{
 		Now: now, Node: "node1", AdminOpen: true, ClockLimit: node.ClockLimit, CertificateEnds: now.Add(25 * 24 * time.Hour),
-		State: &cluster.State{Cluster: fsm.Info{ID: "abcdefghij0123456789", Name: "ca-prod", Created: now.Add(-400 * 24 * time.Hour)},
-			Nodes: map[string]cluster.Node{}, Slots: map[string]cluster.Slot{}, Keys: map[string]map[string]fsm.Inventory{}, Packages: map[string]cluster.Package{},
+		State: &fsm.State{Cluster: fsm.Info{ID: "abcdefghij0123456789", Name: "ca-prod", Created: now.Add(-400 * 24 * time.Hour)},
+			Nodes: map[string]fsm.Node{}, Slots: map[string]fsm.Slot{}, Keys: map[string]map[string]fsm.Inventory{}, Packages: map[string]fsm.Package{},
 			Accounts: map[string]fsm.Account{}, Apps: map[string]fsm.App{}, Approvals: map[string]fsm.Approval{}, Acts: map[string]fsm.Act{}, Invites: map[string]fsm.Invite{}},
 		Status:  cluster.Status{Node: "node1", Role: "leader", Leader: "node1", Quorum: true},
 		Modules: map[string]modules.Health{"softhsm": {Up: true, Since: now.Add(-time.Hour)}}, Seen: map[string]acts.Seen{}, AppWaits: map[string]string{}, AppAgain: map[string]time.Time{},
 	}
-	v.State.Accounts["officer"] = fsm.Account{Name: "officer", Roles: []cluster.RoleGrant{{Role: fsm.SecurityOfficer}}}
-	v.State.Backup = fsm.Backup{Code: cluster.RecoveryCode{Public: []byte{1}, Owner: fsm.CertificateHash(nil), Set: now, By: "account/alice"}, Runs: map[string][]fsm.BackupRun{}}
+	v.State.Accounts["officer"] = fsm.Account{Name: "officer", Roles: []fsm.RoleGrant{{Role: fsm.SecurityOfficer}}}
+	v.State.Backup = fsm.Backup{Code: fsm.RecoveryCode{Public: []byte{1}, Owner: fsm.CertificateHash(nil), Set: now, By: "account/alice"}, Runs: map[string][]fsm.BackupRun{}}
 	for i := range nodes {
 		name := fmt.Sprintf("node%d", i+1)
 		v.State.Backup.Runs[name] = []fsm.BackupRun{{Target: "nas", Time: now.Add(-time.Hour), Good: now.Add(-time.Hour), File: "keyferry-ca-prod-" + name + ".tar", Size: 1 << 20}}
-		v.State.Nodes[name] = cluster.Node{Name: name, Serial: "0123456789abcdef", PeerAddress: name + ".example:8443", WebURL: "https://" + name + ".example:8444",
+		v.State.Nodes[name] = fsm.Node{Name: name, Serial: "0123456789abcdef", PeerAddress: name + ".example:8443", WebURL: "https://" + name + ".example:8444",
 			Version: "1.0", Protocol: fsm.Protocol, Status: fsm.Connected, Joined: now.Add(-time.Hour),
 			Protector: []string{fsm.ByFile, fsm.ByPassphrase, fsm.ByTPM, fsm.ByCredential, ""}[i%5]}
 		v.Seen[name] = acts.Seen{Answers: true, Last: now, Health: acts.Health{Node: name, Version: "1.0", Time: now, Admin: true, HoldsOwner: i == 0, Findings: &acts.Findings{}}, Clock: acts.Clock{Known: true, Ahead: 20 * time.Millisecond}}
@@ -61,16 +61,16 @@ func PlainSituation(nodes, slots, keys int) *situation.Situation {
 }
 
 // BackUp has the last backup of each node contain the guards and codes of s.
-func BackUp(s *cluster.State) {
+func BackUp(s *fsm.State) {
 	for name, runs := range s.Backup.Runs {
 		runs[0].Opens, runs[0].Guards, runs[0].Codes = catalog.Opens(s), catalog.Guards(s), catalog.Codes(s, name)
 	}
 }
 
 func addSlot(v *situation.Situation, label string, now time.Time) {
-	slot := cluster.Slot{Label: label, Created: now, RotateEvery: 45 * (len(v.Slots) % 3), Seats: map[string]cluster.Seat{}}
+	slot := fsm.Slot{Label: label, Created: now, RotateEvery: 45 * (len(v.Slots) % 3), Seats: map[string]fsm.Seat{}}
 	for name := range v.State.Nodes {
-		slot.Seats[name] = cluster.Seat{Node: name, Module: "softhsm", Serial: "fedcba9876543210", Mode: fsm.Generated, State: fsm.Active, Since: now.Add(-time.Hour), By: "account/alice", MinCode: 4, MaxCode: 255}
+		slot.Seats[name] = fsm.Seat{Node: name, Module: "softhsm", Serial: "fedcba9876543210", Mode: fsm.Generated, State: fsm.Active, Since: now.Add(-time.Hour), By: "account/alice", MinCode: 4, MaxCode: 255}
 	}
 	v.State.Slots[label] = slot
 	v.Slots = append(v.Slots, slots.View{Label: label, Node: v.Node, Module: "softhsm", Serial: "fedcba9876543210", Mode: fsm.Generated, State: fsm.Active, Since: now.Add(-time.Hour), By: "node/node1", Keys: 3, Min: 4, Max: 255,
@@ -143,15 +143,15 @@ func WithCustody(v *situation.Situation, text string) *situation.Situation {
 		return v
 	}
 	v.State.Custodians = map[string]fsm.Custodian{}
-	p := cluster.Split{ID: "s1", Generation: 2, Threshold: 2, Created: v.Now, By: "account/alice"}
+	p := fsm.Split{ID: "s1", Generation: 2, Threshold: 2, Created: v.Now, By: "account/alice"}
 	for i, name := range []string{"alice", "bob", "carl"} {
-		v.State.Accounts[name] = fsm.Account{Name: name, FullName: text, Roles: []cluster.RoleGrant{{Role: fsm.CryptoUser}}}
+		v.State.Accounts[name] = fsm.Account{Name: name, FullName: text, Roles: []fsm.RoleGrant{{Role: fsm.CryptoUser}}}
 		if name != "carl" {
 			v.State.Custodians[name] = fsm.Custodian{Key: "k", Created: v.Now, Changed: v.Now}
 		}
-		p.Shares = append(p.Shares, cluster.Share{Account: name, Index: i + 1, Key: "k"})
+		p.Shares = append(p.Shares, fsm.Share{Account: name, Index: i + 1, Key: "k"})
 	}
-	v.State.Accounts["dora"] = fsm.Account{Name: "dora", Roles: []cluster.RoleGrant{{Role: fsm.CryptoUser}}}
+	v.State.Accounts["dora"] = fsm.Account{Name: "dora", Roles: []fsm.RoleGrant{{Role: fsm.CryptoUser}}}
 	last := &v.Slots[len(v.Slots)-1]
 	slot := v.State.Slots[last.Label]
 	for name, seat := range slot.Seats {
@@ -163,7 +163,7 @@ func WithCustody(v *situation.Situation, text string) *situation.Situation {
 		v.Seen[name] = s
 	}
 	slices.Sort(p.Nodes)
-	slot.Custody = []cluster.Split{p}
+	slot.Custody = []fsm.Split{p}
 	last.Mode, last.State, last.Reason = fsm.Shared, fsm.Down, "waits for its custodians"
 	v.State.Slots[last.Label] = slot
 	v.Needs = []acts.ShareNeed{
@@ -178,19 +178,19 @@ func WithCustody(v *situation.Situation, text string) *situation.Situation {
 func WithHistory(v *situation.Situation, count int, text string) *situation.Situation {
 	for i := range count {
 		id := fmt.Sprintf("%032x", i+1)
-		p := cluster.Package{ID: id, Slot: "Slot01", Source: "node1", Receivers: []string{"node2"}, Keys: []string{"a", "b"}, SHA256: fmt.Sprintf("%064x", i+1), Size: 8571,
-			Created: v.Now.Add(-time.Duration(i) * time.Hour), Expires: v.Now.Add(time.Duration(24-i) * time.Hour), By: "account/alice", Receipts: map[string]cluster.Receipt{}}
+		p := fsm.Package{ID: id, Slot: "Slot01", Source: "node1", Receivers: []string{"node2"}, Keys: []string{"a", "b"}, SHA256: fmt.Sprintf("%064x", i+1), Size: 8571,
+			Created: v.Now.Add(-time.Duration(i) * time.Hour), Expires: v.Now.Add(time.Duration(24-i) * time.Hour), By: "account/alice", Receipts: map[string]fsm.Receipt{}}
 		switch i % 3 {
 		case 1:
-			p.Receipts["node2"] = cluster.Receipt{Node: "node2", Time: v.Now, Imported: 2}
+			p.Receipts["node2"] = fsm.Receipt{Node: "node2", Time: v.Now, Imported: 2}
 		case 2:
-			p.Receipts["node2"] = cluster.Receipt{Node: "node2", Time: v.Now, Imported: 1, Conflicts: 1}
+			p.Receipts["node2"] = fsm.Receipt{Node: "node2", Time: v.Now, Imported: 1, Conflicts: 1}
 		}
 		v.State.Packages[id] = p
 		name := fmt.Sprintf("app%d", i+1)
-		v.State.Apps[name] = fsm.App{Name: name, Slots: []string{"Slot01"}, Nodes: []string{}, Restart: cluster.Restart{Kind: []string{"none", "command", "systemd", "kubernetes", "webhook"}[i%5], Target: text},
+		v.State.Apps[name] = fsm.App{Name: name, Slots: []string{"Slot01"}, Nodes: []string{}, Restart: fsm.Restart{Kind: []string{"none", "command", "systemd", "kubernetes", "webhook"}[i%5], Target: text},
 			After: []string{text}, Delivery: []fsm.Delivery{{}, {Kind: fsm.DeliverFile, Owner: text, Group: text, Mode: fsm.ModeGroup, Manual: true}, {Kind: fsm.DeliverStdin}}[i%3],
-			Runs: map[string]cluster.Run{"node1": {Time: v.Now, OK: i%2 == 0, Detail: text, Reason: text, Did: text, Took: 700 * i, Try: 1 + i%4, Tries: 4}}}
+			Runs: map[string]fsm.Run{"node1": {Time: v.Now, OK: i%2 == 0, Detail: text, Reason: text, Did: text, Took: 700 * i, Try: 1 + i%4, Tries: 4}}}
 		if i%3 == 1 {
 			v.AppWaits[name], v.AppAgain[name] = text, v.Now.Add(time.Minute)
 		} else {
@@ -234,7 +234,7 @@ func WithHostile(v *situation.Situation, text string) *situation.Situation {
 	for i := range v.Slots {
 		v.Slots[i].Label, v.Slots[i].Reason, v.Slots[i].By, v.Slots[i].Serial, v.Slots[i].Module = text, text, text, text, text
 	}
-	slots := map[string]cluster.Slot{}
+	slots := map[string]fsm.Slot{}
 	for _, s := range v.State.Slots {
 		s.Label = text
 		for name, seat := range s.Seats {

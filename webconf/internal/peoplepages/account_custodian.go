@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/custody"
@@ -65,7 +64,7 @@ func ownCardDialog(k fsm.Custodian) base.Dialog {
 }
 
 // custodyWords is how a shared mode reads.
-func custodyWords(p cluster.Split) string {
+func custodyWords(p fsm.Split) string {
 	return fmt.Sprintf("%d of %d", p.Threshold, len(p.Shares))
 }
 
@@ -122,7 +121,7 @@ type heldShare struct {
 }
 
 // NewCustodianView returns the cards and shares of an account.
-func NewCustodianView(s *cluster.State, account string) CustodianView {
+func NewCustodianView(s *fsm.State, account string) CustodianView {
 	v := CustodianView{}
 	v.Passphrase, v.Custodian = s.Custodians[account]
 	for _, k := range v.Passphrase.Cards {

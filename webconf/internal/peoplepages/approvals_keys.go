@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/overview"
 	"github.com/keyferry/keyferry/internal/status/words"
@@ -37,7 +36,7 @@ type waitingKeys struct {
 }
 
 // AllWaitingKeys groups the keys that wait by slot and by decision.
-func AllWaitingKeys(waiting []keysync.Waiting, f *base.Form, may func(cluster.Permission, string) bool) (list []waitingKeys) {
+func AllWaitingKeys(waiting []keysync.Waiting, f *base.Form, may func(fsm.Permission, string) bool) (list []waitingKeys) {
 	for _, slot := range waiting {
 		add := func(keys []keysync.WaitingKey, do, title, where, next, effect string) {
 			if len(keys) == 0 {

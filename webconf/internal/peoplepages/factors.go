@@ -5,7 +5,6 @@ import (
 	"encoding/hex"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/authn"
@@ -20,7 +19,7 @@ type MeansView struct {
 	Own            bool   // it is the account in use
 	Base           string // path below which its forms go
 	Node           string
-	TOTP           cluster.TOTP
+	TOTP           fsm.TOTP
 	Passkeys       []factorRow
 	Certificates   []factorRow
 	PasskeyProblem string // why there can be none here
@@ -50,7 +49,7 @@ type factorRow struct {
 }
 
 type lockRow struct {
-	cluster.Lock
+	fsm.Lock
 	Over bool
 }
 

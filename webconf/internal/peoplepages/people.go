@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/internal/status/situation"
@@ -137,10 +136,10 @@ func PersonForm(p people.Person) *base.Form {
 }
 
 // rolesOf are the roles that a form gives.
-func rolesOf(f *base.Form) []cluster.RoleGrant {
-	roles := []cluster.RoleGrant{}
+func rolesOf(f *base.Form) []fsm.RoleGrant {
+	roles := []fsm.RoleGrant{}
 	for _, role := range f.Values["role"] {
-		roles = append(roles, cluster.RoleGrant{Role: role, Slots: f.Values["slots-"+role]})
+		roles = append(roles, fsm.RoleGrant{Role: role, Slots: f.Values["slots-"+role]})
 	}
 	return roles
 }

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/httperr"
@@ -21,7 +20,7 @@ func showPolicies(c *base.Call, f *base.Form) error {
 }
 
 // policyValues fills the form with the policy on an act, or with the defaults. Without a slot, the policy is the cluster's.
-func policyValues(s *cluster.State, slot, act string) *base.Form {
+func policyValues(s *fsm.State, slot, act string) *base.Form {
 	p, _ := s.Policy(slot, act)
 	f := base.NewForm("policy", map[string]string{"slot": slot, "act": act,
 		"needs": strconv.Itoa(max(p.Needs, 1)), "role": cmp.Or(p.Role, fsm.SecurityOfficer)})

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/authn"
@@ -47,7 +46,7 @@ type tokenFormView struct {
 }
 
 // NewTokenFormView returns the data of the form that creates an API token.
-func NewTokenFormView(s *cluster.State, account fsm.Account) tokenFormView {
+func NewTokenFormView(s *fsm.State, account fsm.Account) tokenFormView {
 	v := tokenFormView{MaxDays: authn.MaxTokenDays}
 	for _, r := range account.Roles {
 		box := newRoleBox(r.Role, slices.Sorted(maps.Keys(s.Slots)))

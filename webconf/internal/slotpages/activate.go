@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
@@ -58,7 +57,7 @@ func (s closedSlot) Names() situation.SomeNodes {
 }
 
 // programs returns the applications on the nodes where the slot is closed, and its clients.
-func (s closedSlot) programs(state *cluster.State) (names []string) {
+func (s closedSlot) programs(state *fsm.State) (names []string) {
 	for _, seat := range s.Seats {
 		names = append(names, slots.AppsOf(state, s.Label, seat.Node)...)
 	}
@@ -176,7 +175,7 @@ func (r askedFor) Ticks() bool {
 }
 
 // seat is what is known of a node's token. Of its own this node knows better than the cluster.
-func seatIn(v *situation.Situation, label, name string) cluster.Seat {
+func seatIn(v *situation.Situation, label, name string) fsm.Seat {
 	seat := v.State.Slots[label].Seats[name]
 	if name != v.Node {
 		return seat

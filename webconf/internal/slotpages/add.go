@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/overview"
 	"github.com/keyferry/keyferry/internal/status/situation"
@@ -88,10 +87,10 @@ func newSlotOffer(s *situation.Situation, label string, modules []string, back s
 }
 
 // moduleFor returns the module for a new token in a slot, or "" if that is not obvious. The first module may be one in software.
-func moduleFor(slot cluster.Slot, modules []string) string {
+func moduleFor(slot fsm.Slot, modules []string) string {
 	if len(modules) > 1 {
 		modules = slices.DeleteFunc(slices.Clone(modules), func(name string) bool {
-			return !slices.ContainsFunc(slices.Collect(maps.Values(slot.Seats)), func(seat cluster.Seat) bool { return seat.Module == name })
+			return !slices.ContainsFunc(slices.Collect(maps.Values(slot.Seats)), func(seat fsm.Seat) bool { return seat.Module == name })
 		})
 	}
 	if len(modules) != 1 {
@@ -101,7 +100,7 @@ func moduleFor(slot cluster.Slot, modules []string) string {
 }
 
 // sharesToken reports whether several nodes see one token in a slot.
-func sharesToken(slot cluster.Slot) bool {
+func sharesToken(slot fsm.Slot) bool {
 	serials := map[string]bool{}
 	for _, seat := range slot.Seats {
 		serials[seat.Serial] = true

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"strconv"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/slots"
@@ -40,7 +39,7 @@ func waitReason(g slots.Guest) string {
 }
 
 // describeLostToken describes the guards of the lost token that a new one replaces after a restore.
-func describeLostToken(v cluster.Vacancy) string {
+func describeLostToken(v fsm.Vacancy) string {
 	was := fmt.Sprintf("Before the restore, the token of %s was in %s mode", v.Node, slots.ModeName(slots.ModeOf(v.Mode, fsm.CodeFacts{Kept: v.Kept})))
 	if v.Level > fsm.LevelSoftware {
 		was += fmt.Sprintf(", with security level %d in module %s", v.Level, v.Module)

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/card/reader"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/httperr"
@@ -38,7 +37,7 @@ func CardPageOf(k custody.Card, account string) base.Page {
 }
 
 // cardDialogs holds the forms for a card, by the last segment of their path.
-var cardDialogs = map[string]func(*cluster.State, custody.Card) (base.Dialog, error){"hand-over": handOverDialog, "remove": removeCardDialog,
+var cardDialogs = map[string]func(*fsm.State, custody.Card) (base.Dialog, error){"hand-over": handOverDialog, "remove": removeCardDialog,
 	"spare": spareDialog, "replace": replaceDialog}
 
 func cardDialogPage(name string) func(*base.Call) error {
@@ -69,7 +68,7 @@ func showCardDialog(c *base.Call, f *base.Form) error {
 	return c.Show(d.Page(f))
 }
 
-func handOverDialog(s *cluster.State, k custody.Card) (base.Dialog, error) {
+func handOverDialog(s *fsm.State, k custody.Card) (base.Dialog, error) {
 	d := base.Dialog{Title: "Hand the card over", Guide: "custodians-and-cards#hand-a-card-over", Button: "Continue",
 		Text: []string{"Both people must be present, to change the PIN."}}
 	if slots := slices.Concat(k.Slots, k.Stray); len(slots) > 0 {
@@ -114,7 +113,7 @@ func requestHandOver(c *base.Call, k custody.Card) error {
 	return cardprompt.Redirect(c, a)
 }
 
-func removeCardDialog(s *cluster.State, k custody.Card) (base.Dialog, error) {
+func removeCardDialog(s *fsm.State, k custody.Card) (base.Dialog, error) {
 	if k.Custodian == "" {
 		return base.Dialog{}, acts.Refuse("the card %s is not registered for a custodian", k.Check)
 	}
@@ -151,7 +150,7 @@ func removeCustodianCard(c *base.Call, k custody.Card) error {
 	return c.Done(base.CardsPath, "The card has been removed. "+k.Custodian+" can register another one under “Your account”.")
 }
 
-func spareDialog(_ *cluster.State, k custody.Card) (base.Dialog, error) {
+func spareDialog(_ *fsm.State, k custody.Card) (base.Dialog, error) {
 	d := base.Dialog{Title: "Register a spare card for backups", Guide: "custodians-and-cards#register-a-spare-card", Button: "Continue",
 		Text: []string{"Only the spare is needed. Both cards together count as one person: " + k.Holder + "."}}
 	if k.Backups {
@@ -160,7 +159,7 @@ func spareDialog(_ *cluster.State, k custody.Card) (base.Dialog, error) {
 	return d, forBackups(k)
 }
 
-func replaceDialog(s *cluster.State, k custody.Card) (base.Dialog, error) {
+func replaceDialog(s *fsm.State, k custody.Card) (base.Dialog, error) {
 	d := base.Dialog{Title: "Replace a lost card for backups", Guide: "smart-cards#replace-a-lost-card", Button: "Continue",
 		Text: []string{"Have the new card of " + k.Holder + " ready."}}
 	if k.Backups {

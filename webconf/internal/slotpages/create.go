@@ -9,7 +9,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/presets"
 	"github.com/keyferry/keyferry/internal/status/situation"
@@ -30,7 +29,7 @@ type SlotFormView struct {
 	Travels string              // how its keys are synchronized, if the slot exists already
 	Return  slots.Return        // what is reinstated on this node
 	Covered bool                // automatic synchronization needs approval
-	Lost    []cluster.Vacancy   // tokens whose places are free after a restore
+	Lost    []fsm.Vacancy       // tokens whose places are free after a restore
 
 	For    presets.Preset // zero if none is chosen
 	Notes  []string       // on its proposal
@@ -248,7 +247,7 @@ func (v SlotFormView) LostNotes() (notes []string) {
 		}
 	}
 
-	if slices.ContainsFunc(v.Lost, func(lost cluster.Vacancy) bool { return lost.Mode == fsm.Shared }) {
+	if slices.ContainsFunc(v.Lost, func(lost fsm.Vacancy) bool { return lost.Mode == fsm.Shared }) {
 		notes = append(notes, "Choose manual mode and a temporary authentication code, which its custodians then replace.")
 	}
 	if len(notes) == 0 {
@@ -258,7 +257,7 @@ func (v SlotFormView) LostNotes() (notes []string) {
 }
 
 // WasGuarded reports whether people had the code of a lost token.
-func (v SlotFormView) WasGuarded() bool { return slices.ContainsFunc(v.Lost, cluster.Vacancy.Guarded) }
+func (v SlotFormView) WasGuarded() bool { return slices.ContainsFunc(v.Lost, fsm.Vacancy.Guarded) }
 
 func newSlot(c *base.Call) error {
 	f := c.ReadForm("slot", "code", "again", "present")

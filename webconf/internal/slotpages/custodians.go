@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
@@ -26,7 +25,7 @@ import (
 type CustodiansView struct {
 	Label    string
 	Node     string
-	Newest   cluster.Split
+	Newest   fsm.Split
 	Some     bool     // there are custodians
 	Live     int      // holders of the newest split who can still give their share
 	Stray    []string // cards that have a share of a code, and are no custodian's
@@ -72,7 +71,7 @@ type holderRow struct {
 	Why      string   // it cannot be given
 }
 
-func holderRows(s *cluster.State, label string, p cluster.Split) (rows []holderRow) {
+func holderRows(s *fsm.State, label string, p fsm.Split) (rows []holderRow) {
 	for _, share := range p.Shares {
 		row := holderRow{Name: share.Account, Card: len(share.Cards) > 0}
 		for _, k := range s.CardsOf(share) {

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access/explain"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/listing"
@@ -31,7 +30,7 @@ const (
 // slotData holds the data that all pages of a slot share.
 type slotData struct {
 	slotRow
-	Slot cluster.Slot // zero before the cluster knows it
+	Slot fsm.Slot // zero before the cluster knows it
 
 	s *situation.Situation
 }
@@ -62,7 +61,7 @@ func (v slotData) Path() string { return paths.Slot(v.Label) }
 func (v slotData) TokenPath(node string) string { return v.s.PageOn(node, paths.SlotToken(v.Label)) }
 
 // Seat returns the cluster's record of a node's token.
-func (v slotData) Seat(node string) cluster.Seat { return v.Slot.Seats[node] }
+func (v slotData) Seat(node string) fsm.Seat { return v.Slot.Seats[node] }
 
 // Protection describes the protection of the codes that a node stores.
 func (v slotData) Protection(node string) string {
@@ -77,11 +76,11 @@ func (v slotData) RotationDue(t situation.Token) time.Time {
 	if len(t.Same.Items()) > 0 || v.s.State.Unfinished() {
 		return time.Time{}
 	}
-	return slots.RotationDue(v.Slot, cluster.Seat{Node: t.Node, Mode: t.Mode, CodeFacts: t.CodeFacts})
+	return slots.RotationDue(v.Slot, fsm.Seat{Node: t.Node, Mode: t.Mode, CodeFacts: t.CodeFacts})
 }
 
 // Custodians returns the newest split of its code, or nil.
-func (v slotData) Custodians() *cluster.Split {
+func (v slotData) Custodians() *fsm.Split {
 	if p, ok := v.Slot.Newest(); ok {
 		return &p
 	}
@@ -203,7 +202,7 @@ type slotTokenView struct {
 }
 
 // Split returns the split from which a shared token has its code.
-func (v slotTokenView) Split() cluster.Split {
+func (v slotTokenView) Split() fsm.Split {
 	p, _ := v.Slot.Generation(v.Seat(v.Token.Node).Generation)
 	return p
 }

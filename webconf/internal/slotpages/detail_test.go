@@ -4,15 +4,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/webconf/internal/pagetest"
 )
 
 func TestSlotOffers(t *testing.T) {
-	seats := func(change func(*cluster.Seat)) func(*cluster.Slot) {
-		return func(slot *cluster.Slot) {
+	seats := func(change func(*fsm.Seat)) func(*fsm.Slot) {
+		return func(slot *fsm.Slot) {
 			for name, seat := range slot.Seats {
 				change(&seat)
 				slot.Seats[name] = seat
@@ -20,9 +19,9 @@ func TestSlotOffers(t *testing.T) {
 		}
 	}
 
-	mode := func(mode string) func(*cluster.Slot) { return seats(func(s *cluster.Seat) { s.Mode = mode }) }
+	mode := func(mode string) func(*fsm.Slot) { return seats(func(s *fsm.Seat) { s.Mode = mode }) }
 	for name, c := range map[string]struct {
-		change  func(*cluster.Slot)
+		change  func(*fsm.Slot)
 		modules string
 		want    string // mode and module, or the link
 		note    string
@@ -32,16 +31,16 @@ func TestSlotOffers(t *testing.T) {
 		"unknown modules":   {mode(fsm.Generated), "luna nss", "/new-slot?label=Slot01", "several modules"},
 		"manual":            {mode(fsm.Manual), "softhsm", "manual softhsm", ""},
 		"shared":            {mode(fsm.Shared), "softhsm", "manual softhsm", "set the custodians"},
-		"a key domain":      {func(s *cluster.Slot) { s.Domain.ID = "d" }, "softhsm", "generated softhsm", "key domain"},
-		"by package file":   {func(s *cluster.Slot) { s.Sync.Mode = fsm.ByHand }, "softhsm", "generated softhsm", "not copied until"},
-		"one token for all": {seats(func(s *cluster.Seat) { s.Serial = "1" }), "softhsm", "/hsm", "take over"},
-		"after a restore":   {func(s *cluster.Slot) { s.Vacant = append(s.Vacant, cluster.Vacancy{Node: "node1"}) }, "softhsm", "/new-slot?label=Slot01", "lost"},
+		"a key domain":      {func(s *fsm.Slot) { s.Domain.ID = "d" }, "softhsm", "generated softhsm", "key domain"},
+		"by package file":   {func(s *fsm.Slot) { s.Sync.Mode = fsm.ByHand }, "softhsm", "generated softhsm", "not copied until"},
+		"one token for all": {seats(func(s *fsm.Seat) { s.Serial = "1" }), "softhsm", "/hsm", "take over"},
+		"after a restore":   {func(s *fsm.Slot) { s.Vacant = append(s.Vacant, fsm.Vacancy{Node: "node1"}) }, "softhsm", "/new-slot?label=Slot01", "lost"},
 	} {
 		v := pagetest.PlainSituation(3, 1, 0)
 		slot := v.State.Slots["Slot01"]
 		delete(slot.Seats, "node1")
 		slot.Sync.Mode = fsm.Automatic
-		seats(func(s *cluster.Seat) { s.Serial = s.Node })(&slot)
+		seats(func(s *fsm.Seat) { s.Serial = s.Node })(&slot)
 		c.change(&slot)
 		v.State.Slots["Slot01"] = slot
 		o := newSlotOffer(v, "Slot01", strings.Fields(c.modules), slots.Return{})

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/httperr"
@@ -24,7 +23,7 @@ func showIsolation(c *base.Call, f *base.Form) error {
 }
 
 // isolationDialog asks whether to isolate a slot or, if it is isolated, to end that.
-func isolationDialog(slot cluster.Slot, a fsm.Audience) base.Dialog {
+func isolationDialog(slot fsm.Slot, a fsm.Audience) base.Dialog {
 	path := paths.Slot(slot.Label)
 	d := base.Dialog{Nav: "/slots", Crumbs: []base.Crumb{{Text: slot.Label, Path: path}}, Guide: "restrict-a-slot#isolate-a-slot",
 		Action: path + "/isolation", Back: path}

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -31,7 +30,7 @@ func (v slotData) LevelNodes() []base.Choice {
 func (v slotData) ThroughSoftware() []string { return coverage.ThroughSoftware(v.Slot) }
 
 // SlotsThroughSoftware returns the slots that have such a node.
-func SlotsThroughSoftware(s *cluster.State) []string {
+func SlotsThroughSoftware(s *fsm.State) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.Slots)), func(label string) bool { return len(coverage.ThroughSoftware(s.Slots[label])) == 0 })
 }
 

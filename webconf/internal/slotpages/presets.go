@@ -5,7 +5,7 @@ import (
 	"net/url"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/presets"
 	"github.com/keyferry/keyferry/node/hsms"
 	"github.com/keyferry/keyferry/node/slots"
@@ -39,7 +39,7 @@ func (SlotFormView) PathFor(f *base.Form, preset string) string {
 
 // UseList names the purposes that the form selects.
 func (SlotFormView) UseList(f *base.Form) string {
-	return base.UseList(cluster.Partition{Version: 1, Uses: f.Values["use"]})
+	return base.UseList(fsm.Partition{Version: 1, Uses: f.Values["use"]})
 }
 
 // unusedTokens returns links to the forms that take over the tokens which are in no slot.
@@ -80,6 +80,6 @@ func afterNewSlot(preset string, n slots.NewSlot) string {
 }
 
 // SlotsFor returns the labels of the slots whose purposes are those of a preset.
-func SlotsFor(s *cluster.State, preset string) []string {
+func SlotsFor(s *fsm.State, preset string) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.Slots)), func(label string) bool { return presets.Of(s.Slots[label]) != preset })
 }

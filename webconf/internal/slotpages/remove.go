@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
@@ -69,7 +68,7 @@ func RemovedSlots(s *situation.Situation, list []slots.Removed) (rows []removedS
 }
 
 // partitionWords names the uses and accounts of a slot, if they are set.
-func partitionWords(p cluster.Partition) []string {
+func partitionWords(p fsm.Partition) []string {
 	if p.Version == 0 {
 		return nil
 	}

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/paths"
@@ -22,7 +21,7 @@ type usesView struct {
 }
 
 // newUsesView shows the current settings of a slot, or the refused input in f.
-func newUsesView(s *cluster.State, label string, f *base.Form) *usesView {
+func newUsesView(s *fsm.State, label string, f *base.Form) *usesView {
 	p := s.Slots[label].Partition
 	values := f.Of("uses")
 	if values == nil || values.Status == http.StatusConflict {
@@ -41,7 +40,7 @@ func newUsesView(s *cluster.State, label string, f *base.Form) *usesView {
 
 	u := &usesView{Values: values, Uses: useChoices(values)}
 	for _, name := range slices.Sorted(maps.Keys(s.Accounts)) {
-		works := slices.ContainsFunc(s.Accounts[name].Roles, func(r cluster.RoleGrant) bool {
+		works := slices.ContainsFunc(s.Accounts[name].Roles, func(r fsm.RoleGrant) bool {
 			return r.Role == fsm.CryptoOfficer && r.Reaches(s.Slots[label])
 		})
 		if works || values.Has("account", name) {
@@ -59,7 +58,7 @@ func useChoices(f *base.Form) (list []base.Choice) {
 	return list
 }
 
-func accountsOf(p cluster.Partition) string {
+func accountsOf(p fsm.Partition) string {
 	if p.Accounts == "" {
 		return fsm.AllAccounts
 	}

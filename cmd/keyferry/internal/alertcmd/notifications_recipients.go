@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/peer/outbound"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/spf13/cobra"
@@ -20,7 +20,7 @@ func notificationRecipients(a *base.App) *cobra.Command {
 deliveries, and those of the configuration files. More in docs/guides/notifications.md.`,
 		Example: "  keyferry notifications recipients",
 		Args:    cobra.NoArgs,
-		RunE: base.Call(a, api.ListRecipients, nil, func(list []cluster.Recipient, row func(...any)) {
+		RunE: base.Call(a, api.ListRecipients, nil, func(list []fsm.Recipient, row func(...any)) {
 			row("NAME", "KIND", "SERVER", "TO", "SEVERITY", "SET BY")
 			for _, r := range list {
 				row(r.Name, r.Kind, r.Address, base.OrDash(strings.Join(r.To.Items(), ", ")), r.Severity, words.ByWord(r.Saved.By))
@@ -70,7 +70,7 @@ each node. The command asks for its secrets in this order: the URL of a webhook,
 			}
 
 			return q, err
-		}, func(r cluster.Recipient, row func(...any)) {
+		}, func(r fsm.Recipient, row func(...any)) {
 			row(fmt.Sprintf(`The recipient %s is saved. Test it with "keyferry notifications test %[1]s".`, r.Name))
 		}),
 	})

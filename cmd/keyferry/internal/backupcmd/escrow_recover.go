@@ -4,10 +4,10 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/access/explain"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/escrow"
 	"github.com/spf13/cobra"
 )
@@ -55,9 +55,9 @@ says how many. Run the command once to ask for the approval, and again when it i
 }
 
 // slotsByObject returns the slots of the cluster, indexed by the object names that jobs use.
-func slotsByObject(ctx context.Context, cl *api.Client) (map[string]cluster.Slot, error) {
+func slotsByObject(ctx context.Context, cl *api.Client) (map[string]fsm.Slot, error) {
 	list, err := api.ListSlots.Call(ctx, cl, api.None{})
-	slots := map[string]cluster.Slot{}
+	slots := map[string]fsm.Slot{}
 	for _, s := range list.Slots {
 		slots["slot/"+s.Label] = s
 	}

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/guess"
 	"github.com/spf13/cobra"
 )
@@ -86,8 +86,8 @@ func (a *App) SelectNodes(ctx context.Context, value, slot string) (here string,
 	return s.Node, guess.HereFirst(nodes, s.Node), nil
 }
 
-func hasToken(list []cluster.Slot, label, node string) bool {
-	return slices.ContainsFunc(list, func(s cluster.Slot) bool {
+func hasToken(list []fsm.Slot, label, node string) bool {
+	return slices.ContainsFunc(list, func(s fsm.Slot) bool {
 		_, has := s.Seats[node]
 		return has && s.Label == label
 	})

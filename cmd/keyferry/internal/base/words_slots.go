@@ -1,7 +1,6 @@
 package base
 
 import (
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/slots"
@@ -30,7 +29,7 @@ func ModeWord(mode string) string {
 }
 
 // SlotStateWord returns the state of a token for people.
-func SlotStateWord(state cluster.SeatState) string {
+func SlotStateWord(state fsm.SeatState) string {
 	if state == fsm.Down {
 		return "closed"
 	}
@@ -38,7 +37,7 @@ func SlotStateWord(state cluster.SeatState) string {
 }
 
 // TokenState returns the state of a token. What an offline node reported last may no longer hold.
-func TokenState(t cluster.Seat, online bool) string {
+func TokenState(t fsm.Seat, online bool) string {
 	if !online {
 		return "node offline"
 	}
@@ -46,4 +45,4 @@ func TokenState(t cluster.Seat, online bool) string {
 }
 
 // TokenMode returns the authentication mode of a token for people.
-func TokenMode(t cluster.Seat) string { return ModeWord(slots.SeatView(t).AuthMode()) }
+func TokenMode(t fsm.Seat) string { return ModeWord(slots.SeatView(t).AuthMode()) }

@@ -1,7 +1,6 @@
 package clientcmd
 
 import (
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -36,10 +35,10 @@ the code.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			app.Name = args[0]
-			app.Restart = cluster.Restart{Kind: fsm.RestartNone}
+			app.Restart = fsm.Restart{Kind: fsm.RestartNone}
 			for kind, target := range targets {
 				if *target != "" {
-					app.Restart = cluster.Restart{Kind: kind, Target: *target}
+					app.Restart = fsm.Restart{Kind: kind, Target: *target}
 				}
 			}
 			return changeApp(c.Context(), a, api.PutApplication, api.PutApplicationRequest{ApplicationRef: appRef(args), App: app}, args[0], app)

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -38,7 +37,7 @@ func showCredential(a *base.App, made api.AddSigningClientResponse, err error) e
 }
 
 // codeCommand returns the command that takes a client's new enrollment code.
-func codeCommand(c cluster.SigningClient) string {
+func codeCommand(c fsm.SigningClient) string {
 	if c.Replicas {
 		return `"` + signing.CredentialCommand(c, time.Now()) + `"`
 	}

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -52,7 +51,7 @@ With --certificate, confirm that keys whose certificates have vanished need none
 				return err
 			}
 
-			var confirmed []cluster.Vanished
+			var confirmed []fsm.Vanished
 			for some := range slices.Chunk(keys, fsm.MaxConfirmedKeys) {
 				q := api.ConfirmKeyLossRequest{SlotRef: base.SlotRef(args), Keys: some, Reason: reason, Certificate: certificate}
 				lost, err := api.ConfirmKeyLoss.Call(c.Context(), a.Client(), q)

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -115,8 +114,8 @@ func checkDestruction(ctx context.Context, a *base.App, d fsm.Destruction) (p de
 	if err != nil {
 		return p, err
 	}
-	var seats map[string]cluster.Seat
-	if i := slices.IndexFunc(list.Slots, func(s cluster.Slot) bool { return s.Label == d.Slot }); i >= 0 {
+	var seats map[string]fsm.Seat
+	if i := slices.IndexFunc(list.Slots, func(s fsm.Slot) bool { return s.Label == d.Slot }); i >= 0 {
 		seats = list.Slots[i].Seats
 	}
 	return sortDestruction(orders[i], key.Copies, status.Nodes, seats), nil
@@ -124,7 +123,7 @@ func checkDestruction(ctx context.Context, a *base.App, d fsm.Destruction) (p de
 
 // sortDestruction counts an active node as done only when it no longer lists the key. It reports that a moment after the
 // destruction, and other commands go by that list.
-func sortDestruction(d fsm.Destruction, copies []coverage.KeyCopy, nodes []api.NodeStatus, seats map[string]cluster.Seat) destroyProgress {
+func sortDestruction(d fsm.Destruction, copies []coverage.KeyCopy, nodes []api.NodeStatus, seats map[string]fsm.Seat) destroyProgress {
 	p := destroyProgress{order: d}
 	for _, name := range slices.Sorted(maps.Keys(d.Nodes)) {
 		listed := slices.ContainsFunc(copies, func(c coverage.KeyCopy) bool { return c.Node == name })

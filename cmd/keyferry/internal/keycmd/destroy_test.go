@@ -4,7 +4,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -15,13 +14,13 @@ func TestDestroyProgress(t *testing.T) {
 	d := fsm.Destruction{Key: fsm.Held{Label: "k", Fingerprint: "0a"}, Nodes: map[string]fsm.Destroyed{
 		"done": gone, "listed": gone, "slow": {}, "broken": {Problem: "read-only"}, "closed": {}, "offline": {}}}
 	var nodes []api.NodeStatus
-	seats := map[string]cluster.Seat{}
+	seats := map[string]fsm.Seat{}
 	for name := range d.Nodes {
 		nodes = append(nodes, api.NodeStatus{Name: name, Answers: name != "offline"})
-		seats[name] = cluster.Seat{State: fsm.Active}
+		seats[name] = fsm.Seat{State: fsm.Active}
 	}
 
-	seats["closed"] = cluster.Seat{State: fsm.Down}
+	seats["closed"] = fsm.Seat{State: fsm.Down}
 	const want = `The key k (0a) is destroyed on done. It has failed on broken: read-only. Not finished after 30 seconds: listed, slow. ` +
 		`It stays on closed, offline until the node is online and the slot is active there: "keyferry keys destroyed" shows the progress.`
 	if got := sortDestruction(d, []coverage.KeyCopy{{Node: "listed"}}, nodes, seats).words(); got != want {

@@ -5,9 +5,9 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/spf13/cobra"
 )
 
@@ -19,7 +19,7 @@ func keysVanished(a *base.App) *cobra.Command {
 it, or it was only on a node or token that the cluster no longer has. An alert stays until each is
 back ("keyferry keys restore") or its loss is confirmed ("keyferry keys confirm-loss").`,
 		Args: cobra.NoArgs,
-		RunE: base.Call(a, api.ListVanishedKeys, nil, func(list []cluster.Vanished, row func(...any)) {
+		RunE: base.Call(a, api.ListVanishedKeys, nil, func(list []fsm.Vanished, row func(...any)) {
 			row("LABEL", "SLOT", "FINGERPRINT", "VANISHED", "THE KEY")
 			for _, v := range list {
 				row(base.OrDash(v.Key.Label), v.Slot, fmt.Sprintf("%.16s", v.Key.Fingerprint), base.Ago(v.Time), v.Words())

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/spf13/cobra"
@@ -17,8 +17,8 @@ import (
 // nodeOutput is the JSON of "keyferry nodes show".
 type nodeOutput struct {
 	api.NodeStatus
-	Tokens map[string]cluster.Seat `json:"tokens"` // by slot
-	Alerts []situation.Problem     `json:"alerts"`
+	Tokens map[string]fsm.Seat `json:"tokens"` // by slot
+	Alerts []situation.Problem `json:"alerts"`
 }
 
 func nodeShow(a *base.App) *cobra.Command {
@@ -40,7 +40,7 @@ func nodeShow(a *base.App) *cobra.Command {
 
 			list, errSlots := api.ListSlots.Call(c.Context(), a.Client(), api.None{})
 			alerts, errAlerts := api.ListAlerts.Call(c.Context(), a.Client(), api.None{})
-			n := nodeOutput{s.Nodes[i], map[string]cluster.Seat{}, slices.DeleteFunc(alerts, func(p situation.Problem) bool { return p.Node != name })}
+			n := nodeOutput{s.Nodes[i], map[string]fsm.Seat{}, slices.DeleteFunc(alerts, func(p situation.Problem) bool { return p.Node != name })}
 			for _, slot := range list.Slots {
 				if token, has := slot.Seats[name]; has {
 					n.Tokens[slot.Label] = token
@@ -51,7 +51,7 @@ func nodeShow(a *base.App) *cobra.Command {
 	}
 }
 
-func nodeRows(s api.Status, n nodeOutput, all []cluster.Slot, row func(...any)) {
+func nodeRows(s api.Status, n nodeOutput, all []fsm.Slot, row func(...any)) {
 	row("Node", n.Name)
 	row("State", base.NodeSummary(s, n.NodeStatus))
 	row("Vote", voteWord(s, n.NodeStatus))

@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/access/explain"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -13,7 +12,7 @@ import (
 
 func TestRequestIsExplained(t *testing.T) {
 	v := approvals.View{State: fsm.ApprovalWaiting, From: []string{"ca"},
-		Requires: []cluster.Requirement{{Act: "escrow.recover", Role: fsm.Auditor, Has: 1, Needs: 1}, {Act: "account.put", Officer: true, Role: fsm.SecurityOfficer, Needs: 1}},
+		Requires: []fsm.Requirement{{Act: "escrow.recover", Role: fsm.Auditor, Has: 1, Needs: 1}, {Act: "account.put", Officer: true, Role: fsm.SecurityOfficer, Needs: 1}},
 		Access:   &explain.Outlook{Summary: "As crypto officer: tess", Sections: []explain.Section{{Title: "Keys from slot ca", Lines: []explain.Line{{Who: "tess", How: strings.Repeat("long ", 50), Before: "less"}}}}}}
 	var out strings.Builder
 	a := &base.App{Out: &out, Format: "table"}

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/people"
 	"github.com/spf13/cobra"
 )
@@ -82,7 +82,7 @@ func personState(p people.Person) string {
 	return "enabled"
 }
 
-func rolesText(roles []cluster.RoleGrant) string {
+func rolesText(roles []fsm.RoleGrant) string {
 	texts := make([]string, len(roles))
 	for i, r := range roles {
 		texts[i] = r.Role
@@ -94,11 +94,11 @@ func rolesText(roles []cluster.RoleGrant) string {
 }
 
 // parseRoles reads roles as they are given on the command line: ROLE or ROLE=SLOT,SLOT.
-func parseRoles(texts []string) ([]cluster.RoleGrant, error) {
-	roles := []cluster.RoleGrant{}
+func parseRoles(texts []string) ([]fsm.RoleGrant, error) {
+	roles := []fsm.RoleGrant{}
 	for _, text := range texts {
 		role, slots, some := strings.Cut(text, "=")
-		r := cluster.RoleGrant{Role: role}
+		r := fsm.RoleGrant{Role: role}
 		if some {
 			for label := range strings.SplitSeq(slots, ",") {
 				if label == "" {

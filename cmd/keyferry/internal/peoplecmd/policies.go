@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -127,7 +126,7 @@ func policySet(a *base.App) *cobra.Command {
 
 // futureApprovers returns the people whom only a temporary password keeps from approving: in a role, or as the officers of a slot.
 func futureApprovers(list []people.Person, role, slot string) (names []string) {
-	counts := func(r cluster.RoleGrant) bool {
+	counts := func(r fsm.RoleGrant) bool {
 		if slot != "" {
 			return r.Role == fsm.CryptoOfficer && slices.Contains(r.Slots, slot)
 		}

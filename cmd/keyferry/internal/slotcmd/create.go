@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -203,7 +202,7 @@ func ensureSlot(ctx context.Context, a *base.App, n slots.NewSlot) error {
 		if v.Label != n.Label {
 			continue
 		}
-		slot := list.Slots[slices.IndexFunc(list.Slots, func(s cluster.Slot) bool { return s.Label == n.Label })]
+		slot := list.Slots[slices.IndexFunc(list.Slots, func(s fsm.Slot) bool { return s.Label == n.Label })]
 		sync := cmp.Or(slot.Sync.Mode, fsm.ByHand)
 		if cmp.Or(n.Mode, mode) != mode || cmp.Or(n.Module, v.Module) != v.Module || cmp.Or(n.Serial, v.Serial) != v.Serial ||
 			cmp.Or(n.Sync, sync) != sync || (n.Domain && slot.Domain.ID == "") {
@@ -255,7 +254,7 @@ func codeOfNewSlot(ctx context.Context, a *base.App, n *slots.NewSlot) error {
 	}
 
 	chosen := cmp.Or(n.Mode, back.Mode)
-	var lost cluster.Vacancy
+	var lost fsm.Vacancy
 	n.Mode = chosen
 	if chosen == "" {
 		list, err := api.ListSlots.Call(ctx, a.Client(), api.None{})
@@ -263,7 +262,7 @@ func codeOfNewSlot(ctx context.Context, a *base.App, n *slots.NewSlot) error {
 			return err
 		}
 
-		var slot cluster.Slot
+		var slot fsm.Slot
 		for _, s := range list.Slots {
 			if s.Label == n.Label {
 				slot = s

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -18,20 +17,20 @@ import (
 
 // wouldChange has the verbs of "slots" that change one node by default. Each reports whether it would change a token, which is zero on a
 // node without the slot.
-var wouldChange = map[string]func(t cluster.Seat, args []string) bool{
-	"create": func(t cluster.Seat, _ []string) bool { return t.Mode == "" },
-	"remove": func(t cluster.Seat, _ []string) bool { return t.Mode != "" },
-	"activate": func(t cluster.Seat, _ []string) bool {
+var wouldChange = map[string]func(t fsm.Seat, args []string) bool{
+	"create": func(t fsm.Seat, _ []string) bool { return t.Mode == "" },
+	"remove": func(t fsm.Seat, _ []string) bool { return t.Mode != "" },
+	"activate": func(t fsm.Seat, _ []string) bool {
 		return t.Mode == fsm.Manual && t.State == fsm.Down && !t.Waits
 	},
-	"deactivate":  func(t cluster.Seat, _ []string) bool { return t.Mode != fsm.Generated && t.State == fsm.Active },
-	"change-code": func(t cluster.Seat, _ []string) bool { return t.Mode == fsm.Manual },
-	"prepare":     func(t cluster.Seat, _ []string) bool { return t.Mode == fsm.Manual },
-	"rotate-code": func(t cluster.Seat, _ []string) bool { return slots.ModeOf(t.Mode, t.CodeFacts) == fsm.Generated },
-	"mode": func(t cluster.Seat, args []string) bool {
+	"deactivate":  func(t fsm.Seat, _ []string) bool { return t.Mode != fsm.Generated && t.State == fsm.Active },
+	"change-code": func(t fsm.Seat, _ []string) bool { return t.Mode == fsm.Manual },
+	"prepare":     func(t fsm.Seat, _ []string) bool { return t.Mode == fsm.Manual },
+	"rotate-code": func(t fsm.Seat, _ []string) bool { return slots.ModeOf(t.Mode, t.CodeFacts) == fsm.Generated },
+	"mode": func(t fsm.Seat, args []string) bool {
 		return t.Mode != "" && slots.ModeOf(t.Mode, t.CodeFacts) != modeValue(args[1])
 	},
-	"level": func(t cluster.Seat, args []string) bool {
+	"level": func(t fsm.Seat, args []string) bool {
 		level, err := readLevel(args[len(args)-1])
 		return len(args) == 2 && err == nil && t.Mode != "" && t.Level != level
 	},
@@ -51,7 +50,7 @@ func mindOtherNodes(a *base.App, c *cobra.Command) {
 			return run(c, args)
 		}
 
-		here, others := nodesToChange(a, c, args[0], func(t cluster.Seat) bool { return changes(t, args) })
+		here, others := nodesToChange(a, c, args[0], func(t fsm.Seat) bool { return changes(t, args) })
 		if len(others) == 0 {
 			return run(c, args)
 		}
@@ -79,19 +78,19 @@ func mindOtherNodes(a *base.App, c *cobra.Command) {
 
 // nodesToChange returns this node and the others, as far as a command would change their tokens. It returns none after an error, because
 // a remark must not keep the command from running.
-func nodesToChange(a *base.App, c *cobra.Command, label string, changes func(cluster.Seat) bool) (here, others []string) {
+func nodesToChange(a *base.App, c *cobra.Command, label string, changes func(fsm.Seat) bool) (here, others []string) {
 	list, err := api.ListSlots.Call(c.Context(), a.Client(), api.None{})
 	if err != nil {
 		return nil, nil
 	}
 
-	var tokens map[string]cluster.Seat
-	if i := slices.IndexFunc(list.Slots, func(s cluster.Slot) bool { return s.Label == label }); i >= 0 {
+	var tokens map[string]fsm.Seat
+	if i := slices.IndexFunc(list.Slots, func(s fsm.Slot) bool { return s.Label == label }); i >= 0 {
 		tokens = list.Slots[i].Seats
 	}
 
 	nodes := slices.Sorted(maps.Keys(tokens))
-	if changes(cluster.Seat{}) {
+	if changes(fsm.Seat{}) {
 		_, nodes, _ = a.SelectNodes(c.Context(), base.AllNodes, "")
 	}
 

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -42,7 +41,7 @@ use the token through PKCS#11 are not restricted.
 				q.Selected = new(base.SplitList(accounts))
 			}
 
-			var p cluster.Partition
+			var p fsm.Partition
 			if q == (api.SetSlotUsesRequest{SlotRef: q.SlotRef}) {
 				p, err = api.GetSlotUses.Call(c.Context(), a.Client(), q.SlotRef)
 			} else {

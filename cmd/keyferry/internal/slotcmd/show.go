@@ -6,17 +6,17 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/clientcmd"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/spf13/cobra"
 )
 
 // SlotOutput is the JSON of "keyferry slots show".
 type SlotOutput struct {
-	cluster.Slot
+	fsm.Slot
 	Keys     coverage.Summary          `json:"keys"`
 	Programs []clientcmd.ListedProgram `json:"programs"`
 }
@@ -34,7 +34,7 @@ func slotShow(a *base.App) *cobra.Command {
 				return err
 			}
 
-			i := slices.IndexFunc(list.Slots, func(s cluster.Slot) bool { return s.Label == label })
+			i := slices.IndexFunc(list.Slots, func(s fsm.Slot) bool { return s.Label == label })
 			if i < 0 {
 				return base.NotListed(c, "slot", label)
 			}
@@ -67,7 +67,7 @@ func slotShow(a *base.App) *cobra.Command {
 	}
 }
 
-func tokenRows(slot cluster.Slot, nodes []api.NodeStatus, row func(...any)) {
+func tokenRows(slot fsm.Slot, nodes []api.NodeStatus, row func(...any)) {
 	row("NODE", "STATE", "MODE", "MODULE", "TOKEN", "LEVEL", "")
 	for _, n := range nodes {
 		t, has := slot.Seats[n.Name]
@@ -79,7 +79,7 @@ func tokenRows(slot cluster.Slot, nodes []api.NodeStatus, row func(...any)) {
 	}
 }
 
-func tokenNote(t cluster.Seat) string {
+func tokenNote(t fsm.Seat) string {
 	if t.Waits {
 		return strings.TrimPrefix(t.Reason+"; not admitted yet", "; ")
 	}

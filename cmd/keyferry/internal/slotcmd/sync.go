@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -223,7 +222,7 @@ func policyTable(p keysync.SlotSync, row func(...any)) {
 }
 
 // policyRows say what a policy says.
-func policyRows(p cluster.SyncPolicy, row func(...any)) {
+func policyRows(p fsm.SyncPolicy, row func(...any)) {
 	row("Keys are copied", map[string]string{fsm.Automatic: "automatically", fsm.OnApproval: "after release by a person (approval)",
 		fsm.ByHand: "in package files (files)", fsm.ByDevice: "by the HSMs themselves (device)"}[cmp.Or(p.Mode, fsm.ByHand)])
 	row("Nodes", cmp.Or(strings.Join(p.Nodes, ", "), "all with a token in the slot"))

@@ -2,13 +2,13 @@
 package newkeys
 
 import (
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
 // Check refuses a new private key on a token that has failed the test of its slot's domain. The token may well have the domain
 // key, and so would create one that is not protected, and that reaches no other node and no backup.
-func Check(s *cluster.State, label, node string) error {
+func Check(s *fsm.State, label, node string) error {
 	slot := s.Slots[label]
 	why := slot.Seats[node].NoDomain
 	if why == "" || !slot.OutsideDomain(node) {

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/notify"
 	"github.com/keyferry/keyferry/internal/status/situation"
@@ -19,7 +18,7 @@ import (
 
 // observe returns the problems of a situation: all, or only those of Local kinds. An open notice is resolved if its problem
 // is not listed although it would be visible.
-func observe(v *situation.Situation, all bool, open []cluster.Notice) (s notify.Observation) {
+func observe(v *situation.Situation, all bool, open []fsm.Notice) (s notify.Observation) {
 	console := v.State.Nodes[v.Node].WebURL
 	listed := map[string]bool{}
 	for _, p := range situation.Separate(v.Problems()) {
@@ -71,7 +70,7 @@ func convert(p situation.Problem, node, console string) notify.Problem {
 }
 
 // describe returns the wording of a notice whose problem is not at hand.
-func describe(n cluster.Notice, state *cluster.State, console string, now time.Time) notify.Wording {
+func describe(n fsm.Notice, state *fsm.State, console string, now time.Time) notify.Wording {
 	w := notify.Wording{Text: situation.KindOf(n.Kind).Sentence(n.Node, n.Subject)}
 	path := "/"
 	if n.Kind == notify.KindApproval {
@@ -126,7 +125,7 @@ func action(a fsm.Approval) string {
 }
 
 // outcome says how a request ended. It is empty while the request waits for approval.
-func outcome(s *cluster.State, a fsm.Approval, now time.Time) string {
+func outcome(s *fsm.State, a fsm.Approval, now time.Time) string {
 	switch state := a.StateAt(now); state {
 	case fsm.ApprovalWaiting:
 		if has, needs := s.Votes(a); has >= needs && needs > 0 {
@@ -145,7 +144,7 @@ func outcome(s *cluster.State, a fsm.Approval, now time.Time) string {
 }
 
 // requestEnd says how a request has ended, if the state still has it.
-func requestEnd(s *cluster.State, id string, now time.Time) string {
+func requestEnd(s *fsm.State, id string, now time.Time) string {
 	if a, known := s.Approvals[id]; known {
 		if how := outcome(s, a, now); how != "" {
 			return fmt.Sprintf("The request of %s %s: %s.", a.Asker.Name+a.Asker.Via(), how, action(a))
@@ -156,8 +155,8 @@ func requestEnd(s *cluster.State, id string, now time.Time) string {
 
 // knownRequests returns the notices of requests that the state has. Their ends can be trusted just after a start: a state that
 // lags may lack a request or its end, but it does not have an end too early.
-func knownRequests(s *cluster.State, open []cluster.Notice) []cluster.Notice {
-	return slices.DeleteFunc(slices.Clone(open), func(n cluster.Notice) bool {
+func knownRequests(s *fsm.State, open []fsm.Notice) []fsm.Notice {
+	return slices.DeleteFunc(slices.Clone(open), func(n fsm.Notice) bool {
 		_, known := s.Approvals[n.Subject]
 		return n.Kind != notify.KindApproval || !known
 	})

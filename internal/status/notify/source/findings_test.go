@@ -29,12 +29,12 @@ const canary = "CANARY"
 // twoNodes is a cluster whose nodes both have a key in the open slot ca, as node1 sees it.
 func twoNodes() *situation.Situation {
 	now := time.Now()
-	s := &cluster.State{Nodes: map[string]cluster.Node{}, Slots: map[string]cluster.Slot{"ca": {Label: "ca", Seats: map[string]cluster.Seat{}}}, Keys: map[string]map[string]fsm.Inventory{"ca": {}}}
+	s := &fsm.State{Nodes: map[string]fsm.Node{}, Slots: map[string]fsm.Slot{"ca": {Label: "ca", Seats: map[string]fsm.Seat{}}}, Keys: map[string]map[string]fsm.Inventory{"ca": {}}}
 	v := &situation.Situation{Now: now, Node: "node1", State: s, Status: cluster.Status{Quorum: true}, AdminOpen: true, Seen: map[string]acts.Seen{},
 		Modules: map[string]modules.Health{"hsm": {Up: true}}, Slots: []slots.View{{Label: "ca", Module: "hsm", Mode: fsm.Manual, State: fsm.Active}}}
 	for _, name := range []string{"node1", "node2"} {
-		s.Nodes[name] = cluster.Node{Name: name, Protocol: protocol, Status: fsm.Connected, WebURL: "https://" + name}
-		s.Slots["ca"].Seats[name] = cluster.Seat{Node: name, Serial: name, Mode: fsm.Manual, State: fsm.Active}
+		s.Nodes[name] = fsm.Node{Name: name, Protocol: protocol, Status: fsm.Connected, WebURL: "https://" + name}
+		s.Slots["ca"].Seats[name] = fsm.Seat{Node: name, Serial: name, Mode: fsm.Manual, State: fsm.Active}
 		s.Keys["ca"][name] = fsm.Inventory{Reported: now, Keys: map[string]fsm.Held{"ab": {Fingerprint: "ab", Label: canary, Extractable: true}}}
 		v.Seen[name] = acts.Seen{Answers: true}
 	}
@@ -49,9 +49,9 @@ func compareKeys(v *situation.Situation) *situation.Situation {
 
 type change func(*situation.Situation)
 
-func seat(state cluster.SeatState) change {
+func seat(state fsm.SeatState) change {
 	return func(v *situation.Situation) {
-		v.State.Slots["ca"].Seats["node2"] = cluster.Seat{Node: "node2", Serial: "node2", Mode: fsm.Manual, State: state, Reason: canary}
+		v.State.Slots["ca"].Seats["node2"] = fsm.Seat{Node: "node2", Serial: "node2", Mode: fsm.Manual, State: state, Reason: canary}
 	}
 }
 
@@ -120,7 +120,7 @@ func TestHiddenIsNotOver(t *testing.T) {
 		{notify.KindApproval, request, []change{noMajority}},
 	} {
 		f := find(t, after(c.begins), c.kind)
-		open := []cluster.Notice{{ID: f.ID, Kind: f.Kind, Node: f.Node, Subject: f.Subject}}
+		open := []fsm.Notice{{ID: f.ID, Kind: f.Kind, Node: f.Node, Subject: f.Subject}}
 		if s := observe(after(c.hidden...), true, open); len(s.Over) > 0 || slices.ContainsFunc(s.Found, func(g notify.Problem) bool { return g.ID == f.ID }) {
 			t.Errorf("%s is not hidden: %+v", c.kind, s)
 		}
@@ -133,7 +133,7 @@ func TestHiddenIsNotOver(t *testing.T) {
 // A node that is offline with all keys does not keep a gap open that another node has closed.
 func TestGapEndsBesideAnOfflineNode(t *testing.T) {
 	f := find(t, after(lacksKey), "keys_missing")
-	if s := observe(after(offline), true, []cluster.Notice{{ID: f.ID, Kind: f.Kind}}); len(s.Over) != 1 {
+	if s := observe(after(offline), true, []fsm.Notice{{ID: f.ID, Kind: f.Kind}}); len(s.Over) != 1 {
 		t.Errorf("%+v", s)
 	}
 }
@@ -145,7 +145,7 @@ func TestExpiryAcrossUpgrade(t *testing.T) {
 	if before.ID != since.ID || before.Witness != "node1" || since.Witness != "" {
 		t.Errorf("before: %+v, since: %+v", before, since)
 	}
-	open := []cluster.Notice{{ID: before.ID, Kind: before.Kind, Subject: before.Subject}}
+	open := []fsm.Notice{{ID: before.ID, Kind: before.Kind, Subject: before.Subject}}
 	same := func(f notify.Problem) bool { return f.ID == since.ID }
 	if s := observe(after(expires, upgraded), false, open); len(s.Over) > 0 || slices.ContainsFunc(s.Found, same) {
 		t.Errorf("a follower reports %+v", s)
@@ -195,11 +195,11 @@ func TestLabelsAreOnlyInLabeled(t *testing.T) {
 		v.Limits = []modules.KeyLimit{{Slot: "ca", Why: canary, Remedy: canary}}
 		v.AppHolds = map[string]map[string]apps.Hold{"ejbca": {"node1": {Cause: canary, Remedy: canary}}}
 		v.Seen["node1"] = acts.Seen{Answers: true, Health: acts.Health{Overdue: []acts.Overdue{{What: acts.DueKeys, Name: "ca", Why: canary}}, Unlisted: map[string]int{"ca": 1}}}
-		v.Failing = []cluster.NoticeRecipient{{Name: "ops", Failures: 4}}
-		s.Apps = map[string]fsm.App{"ejbca": {Runs: map[string]cluster.Run{"node1": {Detail: canary}}, Restart: cluster.Restart{Kind: "unit"}}}
-		s.Escrow = fsm.Escrow{Masters: map[string]cluster.MasterKey{"m": {Slot: "ca", Label: canary}},
+		v.Failing = []fsm.NoticeRecipient{{Name: "ops", Failures: 4}}
+		s.Apps = map[string]fsm.App{"ejbca": {Runs: map[string]fsm.Run{"node1": {Detail: canary}}, Restart: fsm.Restart{Kind: "unit"}}}
+		s.Escrow = fsm.Escrow{Masters: map[string]fsm.MasterKey{"m": {Slot: "ca", Label: canary}},
 			Keys: map[string]fsm.Escrowed{"ab": {Label: canary, Master: "m", Checks: map[string]fsm.EscrowCheck{"node2": {Problem: canary}}}}}
-		s.Backup.Code = cluster.RecoveryCode{Public: []byte{1}, Owner: fsm.CertificateHash(nil), Set: v.Now}
+		s.Backup.Code = fsm.RecoveryCode{Public: []byte{1}, Owner: fsm.CertificateHash(nil), Set: v.Now}
 		s.Backup.Runs = map[string][]fsm.BackupRun{"node1": {{Target: "nas", Error: canary}}}
 	}
 
@@ -212,7 +212,7 @@ func TestLabelsAreOnlyInLabeled(t *testing.T) {
 			if strings.Contains(f.Labeled.Text+f.Labeled.Remedy, canary) {
 				labeled[f.Kind] = true
 			}
-			f.Labeled = describe(cluster.Notice{Kind: f.Kind, Node: f.Node, Subject: f.Subject, Ended: v.Now}, v.State, "https://node1", v.Now)
+			f.Labeled = describe(fsm.Notice{Kind: f.Kind, Node: f.Node, Subject: f.Subject, Ended: v.Now}, v.State, "https://node1", v.Now)
 			if all, _ := json.Marshal(f); strings.Contains(string(all), canary) || !strings.HasPrefix(f.Wording.URL, "https://node") {
 				t.Errorf("%s", all)
 			}
@@ -240,7 +240,7 @@ func TestNoMessageSaysThisNode(t *testing.T) {
 		{"two_clusters", "To keep the one with node1, remove node2 on node1.", func(v *situation.Situation) { v.Apart = &node.LeftBehind{Node: "node2"} }},
 		{"audit_damaged", "node1 reports: An entry is missing", func(v *situation.Situation) { v.Audit.Damage = "an entry is missing" }},
 		{"slot_broken", "on node2: the token is missing", func(v *situation.Situation) {
-			v.State.Slots["ca"].Seats["node2"] = cluster.Seat{Node: "node2", State: fsm.Broken, Reason: "the token is missing"}
+			v.State.Slots["ca"].Seats["node2"] = fsm.Seat{Node: "node2", State: fsm.Broken, Reason: "the token is missing"}
 		}},
 	} {
 		f := find(t, after(c.change), c.kind)
@@ -252,7 +252,7 @@ func TestNoMessageSaysThisNode(t *testing.T) {
 
 func TestAnEndHasNoRemedy(t *testing.T) {
 	v := after()
-	if w := describe(cluster.Notice{Kind: "slot_closed", Node: "node2", Subject: "ca", Ended: v.Now}, v.State, "", v.Now); w.Remedy != "" {
+	if w := describe(fsm.Notice{Kind: "slot_closed", Node: "node2", Subject: "ca", Ended: v.Now}, v.State, "", v.Now); w.Remedy != "" {
 		t.Errorf("%+v", w)
 	}
 }
@@ -269,7 +269,7 @@ func TestWordsOfARequest(t *testing.T) {
 	a.Act = "node.remove"
 	a.Object = "node/node2"
 	a.Slot = ""
-	end := cluster.Notice{Kind: notify.KindApproval, Subject: "r1", Ended: v.Now}
+	end := fsm.Notice{Kind: notify.KindApproval, Subject: "r1", Ended: v.Now}
 	for state, want := range map[fsm.ApprovalState]string{
 		fsm.ApprovalUsed: "was approved", fsm.ApprovalFailed: "was approved, but could not be carried out",
 		fsm.ApprovalRejected: "was rejected", fsm.ApprovalWithdrawn: "was withdrawn", fsm.ApprovalWaiting: "has expired",
@@ -290,7 +290,7 @@ func TestWordsOfARequest(t *testing.T) {
 func TestEndsAfterAStart(t *testing.T) {
 	v := after(request)
 	v.Now = v.State.Approvals["r1"].Expires
-	open := []cluster.Notice{{ID: "known", Kind: notify.KindApproval, Subject: "r1"}, {ID: "newer", Kind: notify.KindApproval, Subject: "r2"},
+	open := []fsm.Notice{{ID: "known", Kind: notify.KindApproval, Subject: "r1"}, {ID: "newer", Kind: notify.KindApproval, Subject: "r2"},
 		{ID: "module", Kind: "module_down", Node: "node1", Subject: "r1"}}
 	if over := observe(v, true, knownRequests(v.State, open)).Over; !slices.Equal(over, []string{"known"}) {
 		t.Errorf("over: %v", over)
@@ -298,16 +298,16 @@ func TestEndsAfterAStart(t *testing.T) {
 }
 
 func TestRoles(t *testing.T) {
-	state := func(protocols ...int) *cluster.State {
-		s := &cluster.State{Nodes: map[string]cluster.Node{}}
+	state := func(protocols ...int) *fsm.State {
+		s := &fsm.State{Nodes: map[string]fsm.Node{}}
 		for i, name := range []string{"a", "b", "c"} {
-			s.Nodes[name] = cluster.Node{Protocol: protocols[i], Status: fsm.Connected}
+			s.Nodes[name] = fsm.Node{Protocol: protocols[i], Status: fsm.Connected}
 		}
 		return s
 	}
 
 	for name, c := range map[string]struct {
-		state     *cluster.State
+		state     *fsm.State
 		leader    string
 		answering []string
 		want      notify.Role
@@ -315,7 +315,7 @@ func TestRoles(t *testing.T) {
 		"leads":                     {state(4, 4, 4), "b", []string{"a", "c"}, notify.Leader},
 		"follows":                   {state(4, 4, 4), "c", []string{"c"}, notify.Follower},
 		"no majority":               {state(4, 4, 4), "", nil, notify.Alone},
-		"joins":                     {&cluster.State{}, "", nil, notify.Follower},
+		"joins":                     {&fsm.State{}, "", nil, notify.Follower},
 		"first upgraded":            {state(3, 4, 4), "a", []string{"a", "c"}, notify.StandIn},
 		"second upgraded":           {state(4, 4, 3), "b", []string{"a", "c"}, notify.Follower},
 		"first upgraded is offline": {state(4, 4, 3), "c", []string{"c"}, notify.StandIn},

@@ -77,7 +77,7 @@ func (h *host) Standing() notify.NodeState {
 }
 
 // role returns the role of a running member. While the leader may be an older node, the first upgraded node that is online replaces it.
-func role(state *cluster.State, status cluster.Status, answering []string) notify.Role {
+func role(state *fsm.State, status cluster.Status, answering []string) notify.Role {
 	before := func(name string) bool { return name < status.Node && state.Nodes[name].Protocol >= protocol }
 	switch {
 	case state.Nodes[status.Node].Status != fsm.Connected:
@@ -92,7 +92,7 @@ func role(state *cluster.State, status cluster.Status, answering []string) notif
 	return notify.Follower
 }
 
-func (h *host) Look(all bool, open []cluster.Notice) notify.Observation {
+func (h *host) Look(all bool, open []fsm.Notice) notify.Observation {
 	m, err := h.member()
 	switch {
 	case errors.Is(err, nodekey.ErrSealed):
@@ -111,8 +111,8 @@ func (h *host) Look(all bool, open []cluster.Notice) notify.Observation {
 	return observe(h.source.LookHere(m), all, open)
 }
 
-func (h *host) Describe(n cluster.Notice) notify.Wording {
-	state := &cluster.State{}
+func (h *host) Describe(n fsm.Notice) notify.Wording {
+	state := &fsm.State{}
 	if m, err := h.member(); err == nil {
 		state = m.State()
 	}
@@ -135,10 +135,10 @@ func (h *host) Deliver(ctx context.Context, name string, p notify.Batch) error {
 	return m.Peers.Notify(ctx, name, p)
 }
 
-func (h *host) Shared() cluster.Notices {
+func (h *host) Shared() fsm.Notices {
 	m, err := h.member()
 	if err != nil {
-		return cluster.Notices{}
+		return fsm.Notices{}
 	}
 	return m.State().Notices
 }
@@ -151,5 +151,5 @@ func (h *host) Share(ctx context.Context, change *fsm.RecordNotices) error {
 	return err
 }
 
-func (h *host) Kept() (cluster.Notices, error) { return h.node.KeptNotices() }
-func (h *host) Keep(l cluster.Notices) error   { return h.node.KeepNotices(l) }
+func (h *host) Kept() (fsm.Notices, error) { return h.node.KeptNotices() }
+func (h *host) Keep(l fsm.Notices) error   { return h.node.KeepNotices(l) }
