@@ -24,7 +24,7 @@ const (
 	protocolOperator  = 3 // there is the role backup operator
 	protocolGuards    = 3 // votes and requests end with their node, and tokens wait to take part: see approvals_vouch.go, slots_guards.go
 	protocolRestore   = 4 // a restore keeps the guards of slots and the purposes of keys, and suspends signing clients: see restore_slots.go
-	protocolAccess    = 4 // removed tokens are remembered, and authorization compares who has access: see slots_removed.go, access_widening.go
+	protocolAccess    = 4 // removed tokens are remembered, and authorization compares who has access: see slots_former_tokens.go, access_widening.go
 	protocolForward   = 4 // there is NoteForwarded
 	protocolMoves     = 5 // a member may take the recorded address of another
 	protocolScopes    = 6 // audit entries name their slots and keys: see audit_scope.go

@@ -28,15 +28,15 @@ type knownRoute struct {
 
 type replacement struct{ file, old, new string }
 
-var forgetsGuards = replacement{"slots_removed.go", "slot.Seats, slot.Custody, slot.Former.Keys = nil, nil, keys", "slot.Seats, slot.Custody, slot.Former.Keys, slot.Partition = nil, nil, keys, Partition{}"}
+var forgetsGuards = replacement{"slots_former_tokens.go", "slot.Seats, slot.Custody, slot.Former.Keys = nil, nil, keys", "slot.Seats, slot.Custody, slot.Former.Keys, slot.Partition = nil, nil, keys, Partition{}"}
 
 var knownRoutes = []knownRoute{
 	{"memory of a removed slot", "generated,none,crypto", onLowerLevel, "take back", []replacement{
-		{"slots_removed.go", "s.Removed = with(s.Removed, slot.ID(), slot)", ""}}},
+		{"slots_former_tokens.go", "s.Removed = with(s.Removed, slot.ID(), slot)", ""}}},
 	{"mode on take-back", "generated,none,crypto", knowsCode, "take back", []replacement{
 		{"access_intended.go", "return put.place(s, m)", "if c.Reclaims { put.Seat.Mode = Generated }; return put.place(s, m)"}}},
 	{"level", "generated,seat.level,admin", onLowerLevel, "take back", []replacement{
-		{"slots_removed.go", "Level: seat.Level, Waited:", "Waited:"}}},
+		{"slots_former_tokens.go", "Level: seat.Level, Waited:", "Waited:"}}},
 	{"uses", "generated,slot.partition,admin", outsideUses, "take back", []replacement{forgetsGuards}},
 	{"accounts", "generated,none,crypto+outsider", outsideAccounts, "take back", []replacement{forgetsGuards}},
 	{"origin in escrow", "generated,none,tester+tester2", knowsCode, "recover", []replacement{

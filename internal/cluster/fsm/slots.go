@@ -2,7 +2,6 @@ package fsm
 
 import (
 	"slices"
-	"strings"
 	"time"
 )
 
@@ -384,66 +383,6 @@ func (c *SetRotation) apply(s *State, m Meta) error {
 	slot.RotateEvery, slot.RotateSince = c.Days, m.Time
 	s.Slots = with(s.Slots, c.Slot, slot)
 	return nil
-}
-
-// RemoveSeat takes the token of a node out of a slot. The token itself stays as it is, and its guards are remembered:
-// see slots_removed.go.
-type RemoveSeat struct {
-	Slot   string `json:"slot"`
-	Node   string `json:"node"`
-	GiveUp bool   `json:"give_up,omitempty"` // also where the token has a code that custodians share: its keys are lost
-}
-
-func (c *RemoveSeat) Kind() string { return seatRemove }
-
-func (c *RemoveSeat) rules() rules {
-	return scriptable(ofSlot(c.Slot).on(c.Node), effects{removes: seats{slot: c.Slot, node: c.Node}, loss: lossRules{unasked: true}})
-}
-
-func (c *RemoveSeat) describe() (string, string) {
-	return "slot/" + c.Slot, strings.TrimSuffix("node/"+c.Node+": "+givenUp(c.GiveUp), ": ")
-}
-
-func (c *RemoveSeat) validate() error {
-	return check(checkLabel(c.Slot), checkName("node name", c.Node))
-}
-
-func (c *RemoveSeat) apply(s *State, m Meta) error {
-	if _, _, err := s.seat(c.Slot, c.Node); err != nil {
-		return err
-	}
-	if err := s.keepsShared(c.Slot, c.Node, c.GiveUp); err != nil {
-		return err
-	}
-	s.removeSeat(c.Slot, c.Node, s.Protocol(), m)
-	return nil
-}
-
-// removeSeat drops a seat and its inventory, where there is one. protocol is the one from before the command.
-func (s *State) removeSeat(label, node string, protocol int, m Meta) {
-	slot := s.Slots[label]
-	if _, ok := slot.Seats[node]; !ok {
-		if _, left := s.Keys[label][node]; left {
-			s.dropInventory(label, node)
-		}
-		return
-	}
-	if slot = s.withSeatRetired(slot, node, m); len(slot.Seats) == 0 {
-		s.recordRemovedSlot(slot, protocol)
-		s.Slots, s.Keys = without(s.Slots, label), without(s.Keys, label)
-		if protocol < protocolLasting || s.Labeled(label).Label == "" {
-			s.releaseLabel(label, m)
-		}
-		s.pruneAcceptances(label)
-		s.forgetSigning(func(c SigningClient) bool { return c.Slot == label }) // another slot may get its name
-		return
-	}
-	if len(slot.Custody) > 0 {
-		slot.leaves(node)
-		slot.forget()
-	}
-	s.Slots = with(s.Slots, label, slot)
-	s.dropInventory(label, node)
 }
 
 // dropInventory forgets what a node holds in a slot. A slot that nobody has listed has no entry: a snapshot has none of it, and
