@@ -9,8 +9,9 @@ import (
 	"time"
 )
 
-// A CA key can have a certificate revocation list (CRL). This file has its record and what people decide about it; crl_signed.go has
-// the numbering of signed lists, crl_import.go the lists of other programs, and crl_issued.go the certificates that can be revoked.
+// A CA key can have a certificate revocation list (CRL). This file has the record from which the key's lists are built, and the commands
+// with which people change that record. crl_signed.go numbers and stores signed lists, crl_import.go imports the lists of other programs,
+// and crl_issued.go records the certificates that can be revoked.
 
 // ProtocolCRLs is the first protocol with revocation lists.
 const ProtocolCRLs = 5
@@ -18,12 +19,12 @@ const ProtocolCRLs = 5
 // ProtocolLongCRLs is the first protocol with the current limits, with lists in parts, and with imports of several lists.
 const ProtocolLongCRLs = 6
 
-// Limits of revocation lists. Imports leave room for revocations by people.
+// Limits of revocation lists. MaxImported is below MaxRevocations, so that people can still revoke after an import.
 const (
 	MaxRevocations = 30_000 // of one key
 	MaxImported    = 20_000
 	MaxCRLDays     = 3650
-	maxCRLs        = 200 // that are switched on
+	maxCRLs        = 200 // lists that are switched on
 )
 
 // revocationLimits returns MaxImported and MaxRevocations, or the lower limits of an older member.
@@ -35,7 +36,7 @@ func (s *State) revocationLimits() (imported, all int) {
 }
 
 const (
-	certificateRevoke = "certificate.revoke" // its policy covers all that people do with a list
+	certificateRevoke = "certificate.revoke" // the policy on this act covers every command of a person about a list
 	crlSet            = "crl.set"
 	crlConfirm        = "crl.confirm"
 )
@@ -57,17 +58,21 @@ type CRL struct {
 	PublicKey []byte      `json:"public_key"` // with which files are checked while the slot is closed
 
 	Revocations []Revocation `json:"revocations,omitempty"` // ordered by serial number as text
-	Version     uint64       `json:"version,omitempty"`     // log index of their last change
-	Number      string       `json:"number,omitempty"`      // the highest that a list may have, in decimal
-	Current     SignedCRL    `json:"current,omitzero"`
+	Version     uint64       `json:"version,omitempty"`     // log index of the last change to Revocations
+	Number      string       `json:"number,omitempty"`      // the highest CRL number that may be in use, in decimal; see NextNumber
+	Current     SignedCRL    `json:"current,omitzero"`      // the latest signed or imported list
 
-	Generation string `json:"generation,omitempty"` // State.Era when the record was last known to be complete
-	Paused     bool   `json:"paused,omitempty"`     // it was switched off since then, so another program may have signed lists
+	// Generation is the value of State.Era when the record was last known to be complete. Despite its name, it is more than
+	// Cluster.Generation: a rollback changes it too. See State.Unconfirmed.
+	Generation string `json:"generation,omitempty"`
+
+	// Paused is set if the list was switched off since then, so that another program may have signed lists with the key.
+	Paused bool `json:"paused,omitempty"`
 }
 
 // A Revocation is one entry of a CRL.
 type Revocation struct {
-	Issuer       string    `json:"issuer,omitempty"` // digest of the name; empty in an import, whose list has it
+	Issuer       string    `json:"issuer,omitempty"` // digest of the issuer's name; empty in an ImportCRL, whose List has it
 	Serial       string    `json:"serial"`           // hexadecimal
 	Reason       int       `json:"reason,omitempty"` // see RevocationReasons
 	Time         time.Time `json:"time,omitzero"`
@@ -95,6 +100,7 @@ func checkSerial(serial string) error {
 	return nil
 }
 
+// search returns the position in l.Revocations that a serial number has, or at which it belongs.
 func (l CRL) search(serial string) (at int, found bool) {
 	return slices.BinarySearchFunc(l.Revocations, serial, func(r Revocation, serial string) int { return cmp.Compare(r.Serial, serial) })
 }
@@ -107,7 +113,7 @@ func (l CRL) Revocation(serial string) (r Revocation, found bool) {
 	return r, false
 }
 
-// Lists reports whether the current list has a revocation as it is now.
+// Lists reports whether the current list contains a revocation, including its last change.
 func (l CRL) Lists(r Revocation) bool { return len(l.Current.DER) > 0 && r.Version <= l.Current.Covers }
 
 // Unlisted returns the revocations that the current list lacks.
@@ -120,19 +126,22 @@ func (l CRL) Unlisted() (list []Revocation) {
 	return list
 }
 
-// Unconfirmed reports whether lists may exist that a record does not know: the cluster was restored, rolled back or has continued without its
-// majority, or the list was switched off. No list is signed or served until a person imports the last one, or confirms that there is none.
+// Unconfirmed reports whether the key may have signed lists that its record does not know. That is so after a restore, a rollback or a
+// forced recovery of the cluster, and after the list was switched off. No list is signed or served until a person imports the last one,
+// or confirms that there is none.
 func (s *State) Unconfirmed(l CRL) bool { return l.Paused || l.Generation != s.Era() }
 
-// TooLong reports whether the current list is valid for longer than the settings allow. Programs may use it until it expires.
+// TooLong reports whether the current list is valid for longer than the settings allow. Programs may use that list until it expires.
 func (l CRL) TooLong() bool {
 	return l.Current.NextUpdate.Sub(l.Current.ThisUpdate) > time.Duration(l.Settings.Days)*24*time.Hour
 }
 
-// CAName returns the digest of the name that the CA of a list has in its latest certificate, also while the slot is closed.
+// CAName returns the digest of the CA's name in its latest certificate, or else l.Issuer. It needs no token, so it also works while the
+// slot is closed.
 func (s *State) CAName(l CRL) string { return cmp.Or(s.CACertificate(l).CAName, l.Issuer) }
 
-// CACertificate returns the summary of that certificate. It is zero if no node reports one.
+// CACertificate returns the summary of the CA's latest certificate: the one that expires last, on the copy of the key that was changed
+// last. It is zero if no node reports one.
 func (s *State) CACertificate(l CRL) CertificateSummary {
 	var latest Held
 	for _, node := range s.holdersOf(l.Slot, l.Key) {
@@ -149,10 +158,11 @@ func (s *State) CACertificate(l CRL) CertificateSummary {
 	return own
 }
 
-// Renamed reports whether the CA has another name than the issuer of its current list, which then does not cover new certificates.
+// Renamed reports whether the CA's name differs from the issuer of its current list. That list then does not cover new certificates.
 func (s *State) Renamed(l CRL) bool { return len(l.Current.DER) > 0 && s.CAName(l) != l.Current.Issuer }
 
-// checkListed refuses to end a key whose list lacks a revocation, since no other key can sign that list.
+// checkListed refuses to destroy a CA key, or to remove its last copy, while a revocation is missing from its current list. No other key
+// could sign a list with that revocation. A key that no node has any more passes.
 func (s *State) checkListed(slot, fp string) error {
 	if l, err := s.ActiveCRL(slot, fp); err == nil && len(l.Unlisted()) > 0 && s.listsKey(slot, fp) {
 		return refuse("crl-incomplete")
@@ -160,8 +170,11 @@ func (s *State) checkListed(slot, fp string) error {
 	return nil
 }
 
-// RevocationOf returns the revocation of a certificate, whose issuer is given by the digest of its name. Two CAs can have one name, so
-// the subject must match too where it is known. A view also finds those of hidden issuers, since they are meant to be published.
+// RevocationOf returns the earliest revocation of a certificate, whose issuer is given by the digest of its name. Two CAs can have one
+// name, so the subject must match too if the revocation has one.
+//
+// If s is a view without some isolated slots (view.go), the lists of those slots are still searched, because revocations are meant to be
+// published.
 func (s *State) RevocationOf(issuer, serial, subject string) (found Revocation, revoked bool) {
 	for _, l := range s.Whole().CRLs {
 		r, has := l.Revocation(serial)
@@ -173,9 +186,12 @@ func (s *State) RevocationOf(issuer, serial, subject string) (found Revocation, 
 	return found, revoked
 }
 
-// CRLOf returns the record of a key in a slot, which is empty if it never had a list. A key that is in several slots has one list.
-// Another slot can take that over once it is off, or the key has left. It gets the entries and the number, but not the settings,
-// which its own policies have not approved, and no names.
+// CRLOf returns the record of a key in a slot. The record is empty if the key never had a list.
+//
+// A key that is in several slots has only one record, which belongs to one of them. Another slot can take the record over once the list
+// is switched off, or the key has left the first slot. The new slot gets the revocations and the CRL number. It does not get the
+// settings, which its own policies have not approved, nor the subjects of the revoked certificates, nor the names of the people who
+// revoked or signed.
 func (s *State) CRLOf(slot, fp string) (CRL, error) {
 	l, known := s.Whole().CRLs[fp]
 	switch {
@@ -203,8 +219,8 @@ func (s *State) CRLOf(slot, fp string) (CRL, error) {
 // started reports whether the key is known to have signed a list.
 func (l CRL) started() bool { return l.Number != "" || len(l.Current.DER) > 0 }
 
-// ActiveCRLs returns the lists that are switched on for keys that a slot has, ordered by fingerprint. That of a key that has moved to
-// another slot is returned for that slot, where it is off.
+// ActiveCRLs returns the lists that are switched on, ordered by fingerprint. It leaves out keys that no slot has, or that are being
+// destroyed. If a key has moved to another slot, its record is returned as CRLOf gives it to the new slot, and so is switched off.
 func (s *State) ActiveCRLs() (list []CRL) {
 	for _, fp := range sorted(s.CRLs) {
 		for _, slot := range append([]string{s.CRLs[fp].Slot}, sorted(s.Slots)...) {
@@ -234,13 +250,15 @@ type CRLRef struct {
 	Key  string `json:"key"` // fingerprint
 }
 
-// crlActs are what deciding the content of a revocation list amounts to: the key signs it.
+// crlActs are the acts whose policies apply to a command that decides the content of a revocation list. They include certificateIssue,
+// because the CA key signs that content.
 var crlActs = []string{certificateRevoke, certificateIssue}
 
 func (c CRLRef) validate() error {
 	return check(checkLabel(c.Slot), checkToken("key fingerprint", c.Key))
 }
 
+// about returns the object and the detail of an audit entry about the list.
 func (c CRLRef) about(format string, args ...any) (object, detail string) {
 	return "slot/" + c.Slot, clipTo("CA key "+c.Key+": "+fmt.Sprintf(format, args...), maxText)
 }
@@ -250,9 +268,9 @@ type SetCRL struct {
 	Of       CRLRef      `json:"of"`
 	Settings CRLSettings `json:"settings"`
 
-	Replaces *CRLSettings `json:"replaces,omitempty"` // those that its author saw, so that a late approval undoes no later change
+	Replaces *CRLSettings `json:"replaces,omitempty"` // the settings that its author saw, so that a late approval undoes no later change
 
-	// These are needed to switch it on.
+	// Issuer and PublicKey are needed to switch the list on. See CRL.
 	Issuer    string `json:"issuer,omitempty"`
 	PublicKey []byte `json:"public_key,omitempty"`
 }
@@ -426,8 +444,12 @@ func (c *ConfirmCRL) apply(s *State, m Meta) error {
 	return nil
 }
 
-// confirmed returns a record that counts as complete. In a new era, its numbers continue from the Unix time:
-// the person may not know the last list, and lists are signed less often than once a second. A higher number grows by that time.
+// confirmed returns l marked as complete, so that lists can be signed again.
+//
+// If the cluster may have lost changes since the record was last complete (see State.Era), lists with unknown numbers may exist, and the
+// person who confirms may not know the last one. So the CRL number jumps to the current Unix time, which those lists cannot have reached,
+// because lists are signed less often than once a second. If the next number is already above the Unix time, the Unix time is added to it
+// instead.
 func (s *State) confirmed(l CRL, now time.Time) CRL {
 	if l.Generation != s.Era() {
 		n := big.NewInt(now.Unix())

@@ -6,23 +6,26 @@ import (
 	"time"
 )
 
-// Reason codes of RFC 5280, section 5.3.1, that suspend a certificate and end that.
+// A CA key may have signed revocation lists in another program, or before a restore. This file merges such lists into the key's record,
+// so that the next list keeps their revocations and has a higher number.
+
+// Reason codes of RFC 5280, section 5.3.1, that suspend a certificate and end its suspension.
 const (
 	ReasonHold    = 6
 	ReasonRelease = 8 // removeFromCRL
 )
 
-// ImportCRL adds the entries and the numbers of lists that the key has signed earlier. No entry but a hold is ever removed.
+// ImportCRL adds the entries and the numbers of lists that the key has signed earlier. It removes no entry except a hold.
 type ImportCRL struct {
 	Of      CRLRef       `json:"of"`
-	Act     string       `json:"act"`               // its ID
+	Act     string       `json:"act"`               // the ID of the act
 	List    SignedCRL    `json:"list"`              // zero if none of the lists can be the current one
 	Entries []Revocation `json:"entries,omitempty"` // of List, ordered like CRL.Revocations
 
 	// Changes are what other lists add, in the same order. ReasonRelease removes a hold, and no hold replaces an entry.
 	Changes []Revocation `json:"changes,omitempty" since:"6"`
-	Highest string       `json:"highest,omitempty" since:"6"` // number of those lists
-	Staged  int          `json:"staged,omitempty" since:"6"`  // how many parts precede it
+	Highest string       `json:"highest,omitempty" since:"6"` // the highest CRL number of those other lists
+	Staged  int          `json:"staged,omitempty" since:"6"`  // how many StageCRL commands precede this one
 }
 
 func (c *ImportCRL) Kind() string               { return "crl.merge" }
@@ -42,6 +45,7 @@ func (c *ImportCRL) validate() error {
 		checkEach(c.Entries, Revocation.validate), checkEach(c.Changes, validateChange))
 }
 
+// validateChange validates an entry of ImportCRL.Changes, which may also have ReasonRelease.
 func validateChange(r Revocation) error {
 	if r.Reason == ReasonRelease {
 		r.Reason = ReasonHold
@@ -49,6 +53,7 @@ func validateChange(r Revocation) error {
 	return r.validate()
 }
 
+// inOrder reports whether entries are sorted by serial number as text, without duplicates.
 func inOrder(entries []Revocation) bool {
 	for i := 1; i < len(entries); i++ {
 		if entries[i-1].Serial >= entries[i].Serial {
@@ -62,7 +67,7 @@ func sortRevocations(list []Revocation) {
 	slices.SortFunc(list, func(a, b Revocation) int { return cmp.Compare(a.Serial, b.Serial) })
 }
 
-// Merged returns the record with the import. version is the log index of the change.
+// Merged returns the key's record as it is after the import. version is the log index of the change.
 func (c *ImportCRL) Merged(s *State, version uint64, now time.Time) (CRL, error) {
 	old, err := s.ActiveCRL(c.Of.Slot, c.Of.Key)
 	if err != nil {
@@ -81,8 +86,10 @@ func (c *ImportCRL) Merged(s *State, version uint64, now time.Time) (CRL, error)
 	l.Version = version
 	l.Number = highest(old.Number, c.List.Number, c.Highest)
 	l.Revocations = c.withChanges(l, s.CAName(old))
+
 	limit, most := s.revocationLimits()
-	if s.Unconfirmed(old) { // the list may be one of this cluster
+	// The imported list may be one that this cluster has signed, so it may have as many entries as any list.
+	if s.Unconfirmed(old) {
 		limit = most
 	}
 	if n := len(l.Revocations); n > limit && n > len(old.Revocations) {
@@ -99,7 +106,8 @@ func (c *ImportCRL) Merged(s *State, version uint64, now time.Time) (CRL, error)
 	return l, nil
 }
 
-// withEntries returns the revocations of a record and those of c.List. latest says whether that becomes the current list.
+// withEntries merges the revocations of a record with those of c.List. latest says whether c.List becomes the current list. Revocations
+// that the current list then lacks get version, so that they count as unlisted.
 func (c *ImportCRL) withEntries(old CRL, latest bool, version uint64) (list []Revocation) {
 	file := CRL{Revocations: c.Entries}
 	for _, r := range old.Revocations {

@@ -5,6 +5,8 @@ import (
 	"time"
 )
 
+// This file records the certificates that CA keys have issued, so that people can revoke one without having its file.
+
 // MaxIssued limits the records of issued certificates, of all keys together.
 const MaxIssued = 20_000
 
@@ -12,7 +14,7 @@ const MaxIssued = 20_000
 type IssuedCertificate struct {
 	Slot    string    `json:"slot"`
 	Key     string    `json:"key"`    // fingerprint of the CA key
-	Issuer  string    `json:"issuer"` // digest of its name
+	Issuer  string    `json:"issuer"` // digest of the CA's name
 	Serial  string    `json:"serial"` // hexadecimal
 	Subject string    `json:"subject,omitempty"`
 	Until   time.Time `json:"not_after"`
@@ -20,7 +22,7 @@ type IssuedCertificate struct {
 	Time    time.Time `json:"time,omitzero"` // apply sets it
 }
 
-// RecordIssued adds such a record. A node sends it before it stores or hands out the certificate.
+// RecordIssued adds an IssuedCertificate. A node sends it before it stores or hands out the certificate.
 type RecordIssued struct {
 	Certificate IssuedCertificate `json:"certificate"`
 }
@@ -47,7 +49,9 @@ func (c *RecordIssued) apply(s *State, m Meta) error {
 	list := slices.DeleteFunc(slices.Clone(s.Issued), func(o IssuedCertificate) bool { // a renewal can keep its serial number
 		return o.Key == r.Key && o.Serial == r.Serial
 	})
-	if len(list) >= MaxIssued { // the one that expires first goes, that of a valid CA last
+
+	// If the list is full, the certificate that expires first is dropped. The certificates of CAs that are still valid go last.
+	if len(list) >= MaxIssued {
 		first := 0
 		for i, o := range list {
 			if kept, firstKept := o.validCA(m.Time), list[first].validCA(m.Time); (firstKept && !kept) || (kept == firstKept && o.Until.Before(list[first].Until)) {
@@ -62,4 +66,5 @@ func (c *RecordIssued) apply(s *State, m Meta) error {
 	return nil
 }
 
+// validCA reports whether c is the certificate of a CA, and has not expired.
 func (c IssuedCertificate) validCA(now time.Time) bool { return c.CA && c.Until.After(now) }

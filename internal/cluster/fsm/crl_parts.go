@@ -2,23 +2,24 @@ package fsm
 
 import "slices"
 
-// A long list does not fit into one log entry. Its act stages the parts, and the last command applies them all at once.
+// A long revocation list does not fit into one Raft log entry. So the node that signs or imports it first sends parts of it with
+// StageCRL. The final StoreCRL or ImportCRL joins the parts and applies them all at once.
 
 const (
 	partSize    = 256 << 10 // bytes of DER
-	partEntries = 2000      // of at most 200 bytes each
+	partEntries = 2000      // revocations, of at most 200 bytes each
 	maxParts    = 200       // of all running acts; the longest import has about 40
 )
 
 // A CRLPart is a piece of a StoreCRL or an ImportCRL. It is kept until its act ends.
 type CRLPart struct {
-	Act     string       `json:"act"` // its ID
+	Act     string       `json:"act"` // the ID of the act
 	DER     []byte       `json:"der,omitempty"`
 	Entries []Revocation `json:"entries,omitempty"`
 	Changes []Revocation `json:"changes,omitempty"`
 }
 
-// StageCRL adds a part.
+// StageCRL adds a part to State.CRLParts.
 type StageCRL struct {
 	Of   CRLRef  `json:"of"`
 	Part CRLPart `json:"part"`
@@ -59,7 +60,8 @@ func (s *State) dropParts() {
 	s.CRLParts = kept
 }
 
-// joined returns the staged parts of an act, followed by the last one.
+// joined returns the staged parts of an act and its last part as one. It refuses if the number of staged parts differs from staged, or if
+// the whole is too large or out of order.
 func (s *State) joined(staged int, last CRLPart) (all CRLPart, err error) {
 	if staged == 0 {
 		return last, nil
@@ -76,7 +78,7 @@ func (s *State) joined(staged int, last CRLPart) (all CRLPart, err error) {
 	return all, nil
 }
 
-// split returns the commands that stage all but the end of p, and that end.
+// split divides p into commands that stage parts of it, and the rest, which the final command carries.
 func (s *State) split(of CRLRef, p CRLPart) (staged []Command, last CRLPart) {
 	stage := func(part CRLPart) {
 		part.Act = p.Act

@@ -2,16 +2,20 @@ package fsm
 
 import "encoding/hex"
 
-// An ActRevocation is the revocation with which the signing of a list begins. Both have the same policies, so one request covers them.
+// The act that signs a list can first revoke a certificate, and even switch the key's lists on. So a person needs one request for
+// approval instead of several.
+
+// An ActRevocation is a revocation that is applied at the start of the act that signs a list. Revoking and signing have the same
+// policies, so one request covers both.
 type ActRevocation struct {
 	Entry Revocation `json:"entry"` // as in RevokeCertificate
 
-	// With these, the lists of the key are switched on first.
+	// If Days is set, the lists of the key are switched on first, as by SetCRL.
 	Days      int    `json:"days,omitempty"`
 	PublicKey string `json:"public_key,omitempty"` // hexadecimal
 }
 
-// revocation returns the commands that an act includes, if any.
+// revocation returns the commands that c.Revokes stands for, if any.
 func (c *BeginAct) revocation() (list []Command) {
 	r := c.Revokes
 	if r == (ActRevocation{}) {
@@ -25,7 +29,8 @@ func (c *BeginAct) revocation() (list []Command) {
 	return append(list, &RevokeCertificate{of, r.Entry})
 }
 
-// Revoked returns a copy of s with the revocation of the act, if its sender may revoke, and may then sign a list.
+// Revoked returns a copy of s in which the act's revocation is applied. It returns an error unless the actor may revoke, and may then
+// sign a list.
 func (c *BeginAct) Revoked(s *State, m Meta) (*State, error) {
 	after := *s
 	fp := c.keyChange().Key

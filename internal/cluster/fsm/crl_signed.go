@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// A node takes a number before its HSM signs, and stores the list afterwards. A number that was taken is never used again, whether
-// or not its list arrives.
+// This file keeps CRL numbers unique across nodes. A node reserves a number (ReserveCRL) before its HSM signs, and stores the signed list
+// afterwards (StoreCRL). A reserved number is never used again, whether or not its list arrives.
 
 // The acts on a list.
 const (
@@ -23,16 +23,16 @@ const (
 	maxCRLNumber = 48        // digits: RFC 5280 allows 20 bytes
 )
 
-// A SignedCRL is a revocation list with the fields that apply needs, which does not parse it.
+// A SignedCRL is a revocation list in DER, with the fields that the state machine needs. The state machine never parses the DER.
 type SignedCRL struct {
 	DER        []byte    `json:"der"`
-	Issuer     string    `json:"issuer"`           // digest of the name
+	Issuer     string    `json:"issuer"`           // digest of the issuer's name
 	Number     string    `json:"number,omitempty"` // decimal; an imported list may have none
 	ThisUpdate time.Time `json:"this_update"`
 	NextUpdate time.Time `json:"next_update,omitzero"`
 	Covers     uint64    `json:"covers,omitempty"`   // the CRL.Version whose revocations it has
 	By         string    `json:"by,omitempty"`       // apply sets it
-	Imported   bool      `json:"imported,omitempty"` // likewise
+	Imported   bool      `json:"imported,omitempty"` // apply sets it
 
 	Scoped bool `json:"scoped,omitempty" since:"6"` // it has an issuing distribution point, so programs may not apply it to all certificates
 }
@@ -41,7 +41,7 @@ func (l SignedCRL) validate() error {
 	return check(checkRange("size of the list", len(l.DER), 1, maxInline), checkToken("digest of the issuer", l.Issuer), checkCRLNumber(l.Number))
 }
 
-// Precedes reports whether l is an earlier list than other, or none at all.
+// Precedes reports whether l is an earlier list than other, or l is empty.
 func (l SignedCRL) Precedes(other SignedCRL) bool {
 	return len(l.DER) == 0 || (compareNumbers(l.Number, other.Number) <= 0 && !l.ThisUpdate.After(other.ThisUpdate))
 }
@@ -53,6 +53,7 @@ func checkCRLNumber(n string) error {
 	return nil
 }
 
+// compareNumbers compares two decimal numbers without leading zeros. The empty string is the lowest.
 func compareNumbers(a, b string) int { return cmp.Or(cmp.Compare(len(a), len(b)), cmp.Compare(a, b)) }
 
 func highest(numbers ...string) string { return slices.MaxFunc(numbers, compareNumbers) }
@@ -63,7 +64,7 @@ func (l CRL) NextNumber() *big.Int {
 	return n.Add(n, big.NewInt(1))
 }
 
-// SignableCRL is ActiveCRL for a list that an actor may have signed now, apart from permissions and policies.
+// SignableCRL is ActiveCRL, but also refuses if no list may be signed for the actor now. It does not check permissions and policies.
 func (s *State) SignableCRL(slot, fp string, a Actor) (CRL, error) {
 	l, err := s.ActiveCRL(slot, fp)
 	switch {
@@ -71,7 +72,7 @@ func (s *State) SignableCRL(slot, fp string, a Actor) (CRL, error) {
 		return l, err
 	case s.Unconfirmed(l):
 		return l, refuse("crl-unconfirmed")
-	case a.Kind == ByNode && (!l.Settings.Automatic || len(l.Current.DER) == 0): // a person may first want to import one
+	case a.Kind == ByNode && (!l.Settings.Automatic || len(l.Current.DER) == 0): // no first list: a person may want to import one
 		return l, refuse("crl-not-automatic")
 	case a.Kind == ByNode && l.Current.Scoped: // only a person knows whether all parts are imported
 		return l, refuse("crl-in-parts")
@@ -79,7 +80,8 @@ func (s *State) SignableCRL(slot, fp string, a Actor) (CRL, error) {
 	return l, s.Slots[slot].Refuses(a, UsesOfKey(UseCA)...)
 }
 
-// actOn returns the act with an ID, if it runs on a node and is about the list.
+// actOn returns the running act with an ID. It refuses unless the act has the given name, runs on node, is about the list, and its actor
+// may still manage the slot's keys. A node's automatic signing needs no such permission.
 func (s *State) actOn(of CRLRef, id, name, node string) (Act, error) {
 	act := s.Acts[id]
 	if act.Act != name || act.Node != node || act.Object != "slot/"+of.Slot || act.Changes.Key != of.Key {
@@ -91,7 +93,7 @@ func (s *State) actOn(of CRLRef, id, name, node string) (Act, error) {
 	return act, Authorize(s, act.Actor, node, MayManageKeys, of.Slot)
 }
 
-// ReserveCRL takes the next number for a list with the revocations of one version.
+// ReserveCRL reserves the next CRL number. It is refused if the revocations have changed since Version.
 type ReserveCRL struct {
 	Of      CRLRef `json:"of"`
 	Act     string `json:"act"` // its ID
@@ -126,13 +128,13 @@ func (c *ReserveCRL) apply(s *State, m Meta) error {
 	return nil
 }
 
-// StoreCRL makes a list that a node has signed the current one, unless a later one is there.
+// StoreCRL makes a list that a node has signed the current one, unless the current one has the same or a higher number.
 type StoreCRL struct {
 	Of   CRLRef    `json:"of"`
 	Act  string    `json:"act"` // its ID
 	List SignedCRL `json:"list"`
 
-	Staged int `json:"staged,omitempty" since:"6"` // how many parts precede it
+	Staged int `json:"staged,omitempty" since:"6"` // how many StageCRL commands precede this one
 }
 
 func (c *StoreCRL) Kind() string               { return "crl.store" }

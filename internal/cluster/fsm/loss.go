@@ -15,8 +15,9 @@ import (
 	"github.com/keyferry/keyferry/internal/access"
 )
 
-// No command makes a key less available unless a person has named that loss: in the command itself, or by the ID with which the
-// command was refused. What nodes report has happened already, and is not compared.
+// This file keeps people from losing keys by accident. A command that makes a key less available is refused, unless a person has named
+// that loss. Either the command's own fields name it, or the person repeats the command with the loss ID from the refusal. A node's
+// report is never refused for a loss, because what it reports has already happened.
 
 const (
 	protocolLosses = 6
@@ -25,7 +26,7 @@ const (
 
 var lossIDPattern = regexp.MustCompile(`^[0-9a-f]{12}-[0-9]{1,9}$`)
 
-// checkLossID keeps other text, which may be a pasted secret, out of the log and out of the message.
+// checkLossID refuses text that is not a loss ID. Such text may be a pasted secret, so it must reach neither the log nor the message.
 func checkLossID(id string) error {
 	if id != "" && !lossIDPattern.MatchString(id) {
 		return Errorf(Invalid, "that is not the ID of a loss: repeat the action without it, and copy the ID from the refusal")
@@ -33,11 +34,11 @@ func checkLossID(id string) error {
 	return nil
 }
 
-// lossRules say which losses a command needs no ID for.
+// lossRules say which losses a command may cause without a loss ID.
 type lossRules struct {
-	names   func(s *State, l loss) bool // those that its own fields name
-	unasked bool                        // all, unless its request has an ID
-	refused bool                        // its actor cannot accept any
+	names   func(s *State, l loss) bool // reports whether the command's own fields name a loss
+	unasked bool                        // losses are checked only if the request has a loss ID
+	refused bool                        // every loss is refused, even with its ID
 	offline []string                    // nodes whose copies do not count
 }
 
@@ -67,7 +68,7 @@ func LossID(err error) string {
 	return ""
 }
 
-// LossWithNode previews the removal of a node. It returns the ID of the loss, and how many keys it has that the node does not hold.
+// LossWithNode previews the removal of a node. It returns the ID of the loss, and how many of the lost items are not keys on that node.
 func (s *State) LossWithNode(node string) (id string, indirect int) {
 	after := s.scratchCopy()
 	after.forgetNode(node, Meta{})
@@ -81,8 +82,8 @@ func (s *State) LossWithNode(node string) (id string, indirect int) {
 	return lossID(digest, final), indirect
 }
 
-// CheckRejoin refuses to give up the history after a time if keys are only in its escrow, unless ctx accepts that loss.
-// It describes an accepted loss for the audit log.
+// CheckRejoin checks a node that is about to give up its history after the time forked. It refuses if that would lose keys whose only
+// copies were put in escrow since then, unless ctx accepts the loss. It returns a description of an accepted loss for the audit log.
 func (s *State) CheckRejoin(ctx context.Context, actor Actor, forked time.Time) (accepted string, err error) {
 	after := s.scratchCopy()
 	after.Escrow.Keys = maps.Clone(s.Escrow.Keys)
@@ -94,12 +95,14 @@ func (s *State) CheckRejoin(ctx context.Context, actor Actor, forked time.Time) 
 	return accepted, err
 }
 
-// summarizeLosses returns a digest of what is lost, and how much of it no backup or escrow restores.
+// summarizeLosses returns a digest of what is lost, and the number of losses that no backup or escrow can restore.
 func summarizeLosses(losses []loss) (digest string, final int) {
 	h := sha256.New()
 	locked := ""
 	for _, l := range losses {
-		if l.slot == locked { // or a custodian could avoid being disabled by creating keys
+		// If a slot has too few custodians, its keys are left out. Otherwise a custodian could avoid being disabled by creating keys,
+		// each of which would change the loss ID.
+		if l.slot == locked {
 			continue
 		}
 		if l.key == "" && l.left == lockedOut {
@@ -114,10 +117,10 @@ func summarizeLosses(losses []loss) (digest string, final int) {
 	return fmt.Sprintf("%.6x", h.Sum(nil)), final
 }
 
-// lossID has two parts, so that a new backup does not end a confirmation.
+// lossID joins the results of summarizeLosses. They stay separate parts, so that an ID remains valid when a new backup lowers final.
 func lossID(digest string, final int) string { return digest + "-" + strconv.Itoa(final) }
 
-// run applies a command to s, which is a copy of before, and refuses a loss that nobody has named.
+// run applies a command to s, which is a copy of before, and refuses it if it causes a loss that nobody has named.
 func (s *State) run(before *State, cmd Command, m Meta) error {
 	if err := cmd.apply(s, m); err != nil {
 		return err
@@ -127,7 +130,8 @@ func (s *State) run(before *State, cmd Command, m Meta) error {
 	return err
 }
 
-// foreseeLosses is checkLosses for a command that waits for approval. Its other refusals come when it is carried out.
+// foreseeLosses is checkLosses for a command that waits for approval. If the command fails for another reason, foreseeLosses returns no
+// error: that refusal comes when the command is carried out.
 func (s *State) foreseeLosses(cmd Command, m Meta) ([]loss, error) {
 	after := s.scratchCopy()
 	if cmd.apply(after, m) != nil {
@@ -136,7 +140,8 @@ func (s *State) foreseeLosses(cmd Command, m Meta) ([]loss, error) {
 	return s.checkLosses(after, cmd, m)
 }
 
-// checkLosses returns the losses that a request accepts by their ID, or the refusal.
+// checkLosses compares s with after, the result of cmd. It returns the losses that the request accepts by the ID in m.Loss, or a refusal
+// if that ID is missing or does not match.
 func (s *State) checkLosses(after *State, cmd Command, m Meta) ([]loss, error) {
 	if m.Actor.Kind == ByNode || s.Protocol() < protocolLosses {
 		return nil, nil
@@ -165,6 +170,7 @@ func (s *State) checkLosses(after *State, cmd Command, m Meta) ([]loss, error) {
 	return nil, refusal
 }
 
+// refuseLosses returns the refusal that describes the losses. It conceals the names of the slots in hidden, and of their keys.
 func refuseLosses(losses []loss, hidden []string) *Error {
 	var slots, keys []string
 	saved := 0
@@ -198,7 +204,7 @@ func refuseLosses(losses []loss, hidden []string) *Error {
 	return refuse("loss-of-copies", len(keys), joinClipped(keys), saved)
 }
 
-// recordLosses writes an audit entry for each slot.
+// recordLosses writes an audit entry for each slot with accepted losses.
 func (s *State) recordLosses(losses []loss, m Meta) {
 	bySlot := map[string][]loss{}
 	for _, l := range losses {
@@ -210,7 +216,8 @@ func (s *State) recordLosses(losses []loss, m Meta) {
 	}
 }
 
-// describeLosses returns the fingerprints, and a detail for the audit log and for approvers, who may not see all slots.
+// describeLosses returns the fingerprints of the lost keys, and a text for the audit log and for approvers. The text names no slot,
+// because approvers may not see all slots.
 func describeLosses(losses []loss) (keys []string, detail string) {
 	for _, l := range losses {
 		if l.key != "" {

@@ -12,28 +12,31 @@ import (
 	"sync"
 )
 
+// This file rates how well a key can still be reached: on tokens that work and that enough people can activate, or in backups that can
+// still be opened. The check for losses (loss_compare.go), previews and alerts all use this one rating.
+
 // An availability says how a key, or the keys of a token, can still be reached. More is better.
 type availability int
 
 const (
 	unreachable availability = iota
 	lockedOut                // too few custodians may activate its token; or only the shares of a wrapping key open its backup
-	stranded                 // its token has failed, and may be repaired
+	stranded                 // its token has failed, but may be repaired
 	restorable               // a backup or escrow has it
 	usable                   // it is on a working token that enough people can activate
 )
 
-// Copies says how the keys of a slot can still be reached. Applying a command, previews and alerts all use it. A removal that has
-// begun counts as done.
+// Copies says how the keys of a slot can still be reached. A removal of a key or token counts as done as soon as it has begun.
 type Copies struct {
 	s       *State
 	slot    string
-	tokens  map[string]availability // by node
-	same    func() map[string][]string
-	backups func() []BackedUp
+	tokens  map[string]availability    // by node
+	same    func() map[string][]string // Slot.SameTokens, computed on first use
+	backups func() []BackedUp          // State.UsableBackups, computed on first use
 }
 
-// Copies returns the copies in a slot. The State does not know which nodes are offline; those that the caller names count as failed.
+// Copies returns the copies in a slot. The State does not know which nodes are offline, so the caller names them. Their tokens count as
+// failed.
 func (s *State) Copies(label string, offline ...string) Copies {
 	slot := s.Slots[label]
 	c := Copies{s: s, slot: label, tokens: make(map[string]availability, len(slot.Seats)), same: sync.OnceValue(slot.SameTokens),
@@ -53,6 +56,7 @@ func (s *State) Copies(label string, offline ...string) Copies {
 	return c
 }
 
+// tokenAvailability rates a token by whether it works and, in shared mode, by whether its custodians can activate it.
 func (s *State) tokenAvailability(slot Slot, seat Seat) availability {
 	a := usable
 	if seat.State == Broken || seat.NoToken || (seat.CodeRefused && seat.Mode == Generated) {
@@ -65,10 +69,11 @@ func (s *State) tokenAvailability(slot Slot, seat Seat) availability {
 	return a
 }
 
-// splitAvailability says whether enough custodians can give their shares. A temporary password only delays one.
+// splitAvailability says whether enough custodians can give their shares. A custodian with a temporary password counts, because that only
+// delays them.
 func (s *State) splitAvailability(slot string, p Split) availability {
-	kept := 0
-	able := 0
+	kept := 0 // shares that their custodians can still decrypt
+	able := 0 // those of them whose custodians may also activate the slot
 	g := grants[MayActivate]
 	for _, share := range p.Shares {
 		if len(s.CardsOf(share)) == 0 && !s.Custodians[share.Account].opens(share) {
@@ -90,12 +95,12 @@ func (s *State) splitAvailability(slot string, p Split) availability {
 	return usable
 }
 
-// Unusable returns the nodes whose token in the slot does not count, sorted.
+// Unusable returns the nodes whose token in the slot is not usable, sorted.
 func (c Copies) Unusable() []string {
 	return slices.DeleteFunc(sorted(c.s.Slots[c.slot].Seats), func(node string) bool { return c.tokens[node] == usable })
 }
 
-// Usable reports whether a node has a copy of a key that counts.
+// Usable reports whether a node has a key on a usable token, and no removal of that copy has begun.
 func (c Copies) Usable(node, fp string) bool { return c.on(node, fp) == usable }
 
 // Others returns the other nodes with a usable copy of the key that a node holds, sorted.
@@ -110,13 +115,15 @@ func (c Copies) Others(node string, key Held) []string {
 	return nodes
 }
 
-// sameKey reports whether another node lists the key that a node holds. Where only names identify it, they must see one token.
+// sameKey reports whether the node other lists the key that node holds. If only its names identify the key, equal fingerprints prove
+// nothing, so both nodes must also share one token.
 func (c Copies) sameKey(node string, key Held, other string) bool {
 	theirs, has := c.s.Keys[c.slot][other].Keys[key.Fingerprint]
 	return has && (other == node || (key.Identified() && theirs.Identified()) || slices.Contains(c.same()[node], other))
 }
 
-// on returns the availability of a key on one node. It may still list a key that was removed from its token through another node.
+// on returns the availability of a key on one node. If nodes share a token, the node may still list a key that was removed through one of
+// the others. Such a key is unreachable.
 func (c Copies) on(node, fp string) availability {
 	held := c.s.Keys[c.slot]
 	key, has := held[node].Keys[fp]
@@ -151,7 +158,7 @@ func (c Copies) best(fp string, holds func(node string) bool) (a availability) {
 	return a
 }
 
-// UsableBackups is CurrentBackups, unless it is in doubt that anybody has the recovery code and cards.
+// UsableBackups is CurrentBackups, but returns none while it is in doubt that anybody has the recovery code and cards (Backup.Unproved).
 func (s *State) UsableBackups(slot string) []BackedUp {
 	if s.Backup.Unproved() {
 		return nil
@@ -171,7 +178,7 @@ func (s *State) CurrentBackups(slot string) (list []BackedUp) {
 	return list
 }
 
-// openable returns the filter of CurrentBackups.
+// openable returns a filter that keeps the backups of a slot which the current recovery code, cards and wrapping key open.
 func (s *State) openable(slot string) func([]StoredBackup) []StoredBackup {
 	opens := s.Backup.StillOpen()
 	if s.Backup.Cards.Lacking() == 0 {
@@ -186,7 +193,7 @@ func (s *State) openable(slot string) func([]StoredBackup) []StoredBackup {
 
 // BackupOpens returns StoredBackup.Opens for the digest of a recovery code and the lock of a backup key.
 func BackupOpens(code string, lock []byte) string {
-	var compact bytes.Buffer // a manifest indents it
+	var compact bytes.Buffer // the manifest of a backup has the lock as indented JSON
 	if json.Compact(&compact, lock) == nil {
 		lock = compact.Bytes()
 	}
@@ -205,7 +212,8 @@ func (s Slot) SameTokens() map[string][]string {
 	for _, node := range sorted(s.Seats) {
 		seat := s.Seats[node]
 		key := cmp.Or(seat.KeyRing, statedTransport(seat.Receiver))
-		if s.Sync.Mode == ByDevice { // then the serial number counts too, because the device may not accept a transport key
+		// The device may not accept a transport key, so in this mode equal serial numbers also mean one token.
+		if s.Sync.Mode == ByDevice {
 			serials[seat.Serial] = cmp.Or(serials[seat.Serial], key, "serial number "+seat.Serial)
 			key = serials[seat.Serial]
 		}
@@ -223,8 +231,8 @@ func (s Slot) SameTokens() map[string][]string {
 	return orNil(same)
 }
 
-// statedTransport returns the transport key in a Seat.Receiver. It is part of the protocol, so it does not use syncpkg. The signature
-// would prove only the author, whom the State knows.
+// statedTransport returns the transport key in a Seat.Receiver. Its result is part of the protocol, so it does not use the parser of
+// package syncpkg. It does not verify the signature, which would prove only the author, whom the State already knows.
 func statedTransport(jws string) string {
 	parts := strings.Split(jws, ".")
 	if len(parts) != 3 {

@@ -1,5 +1,7 @@
 package fsm
 
+// Before protocolLosses, the loss of custodians had a check of its own. It still applies while a member has an older protocol.
+
 // keepsCustodians refuses a change of an account that leaves too few custodians, as protocols before protocolLosses do.
 func (s *State) keepsCustodians(before *State, account string) error {
 	if s.Protocol() >= protocolLosses {

@@ -5,8 +5,9 @@ import (
 	"slices"
 )
 
-// A copy stops counting when the act that removes it begins. The end of the act proves nothing, because a call that has failed may
-// still have removed the key. So the copy counts again only when its node has seen it afterwards.
+// This file tracks the keys that are being removed from a token (Inventory.Removing), so that removals on several nodes cannot each rely
+// on the copy that the other removes. A copy stops counting when the act that removes it begins. The end of the act proves nothing,
+// because a call that has failed may still have removed the key. So the copy counts again only when its node has seen it afterwards.
 
 // beginRemoval marks the copies that an act removes from the token of its node.
 func (s *State) beginRemoval(c *BeginAct, m Meta) {
@@ -21,17 +22,19 @@ func (s *State) beginRemoval(c *BeginAct, m Meta) {
 	}
 }
 
-// settleRemovals forgets the removals whose result a node has reported.
+// settleRemovals forgets the removals whose result a node has reported: the key is gone, or it has survived the act.
 func (i *Inventory) settleRemovals(c *ReportKeys) {
 	rest := maps.Clone(i.Removing)
 	maps.DeleteFunc(rest, func(fp, act string) bool { return slices.Contains(c.Remove, fp) || slices.Contains(c.Survived, act) })
 	i.Removing = orNil(rest)
 }
 
-// lossRules says which losses an act names.
+// lossRules says which losses an act that removes a slot or a key names by its list of keys.
 func (c *BeginAct) lossRules(keys []string) lossRules {
 	return lossRules{offline: c.Offline.Items(), names: func(s *State, l loss) bool {
-		if c.Act == seatRemove { // a longer list is truncated, and the detail counts the keys in escrow
+		// A list of MaxActKeys keys may be truncated, so it names all keys of the slot. A master escrow key in the list also names the
+		// keys in escrow for it, which the act's detail counts.
+		if c.Act == seatRemove {
 			return (l.slot == c.Slot && (len(keys) == MaxActKeys || slices.Contains(keys, l.key))) || slices.Contains(keys, s.Escrow.Keys[l.key].Master)
 		}
 		return c.Last && l.slot == c.Slot && slices.Contains(keys, l.key)

@@ -7,8 +7,9 @@ import (
 	"time"
 )
 
-// A token keeps its keys when it leaves a slot, so the slot remembers how they were guarded. A slot that loses its last token moves
-// to State.Removed. See slots_lasting.go and keys_origins.go for what happens when the token or its keys come back.
+// A token keeps its keys when it leaves a slot. So the slot remembers the token and how its keys were protected (their guards), and
+// removing a token and adding it again is no way around those protections. A slot that loses its last token moves to State.Removed. See
+// slots_lasting.go and keys_origins.go for what happens when the token or its keys come back.
 
 // Former holds a slot's records of the tokens that have left it.
 type Former struct {
@@ -44,7 +45,7 @@ type FormerKey struct {
 // ID identifies a slot among all that have had its label.
 func (s Slot) ID() string { return s.Label + "@" + strconv.FormatInt(s.Created.UnixMilli(), 10) }
 
-// stranded reports whether keys are only on tokens that have left.
+// stranded reports whether some keys are only on tokens that have left the slot, or may be, because such a token was never fully listed.
 func (f Former) stranded() bool {
 	for _, k := range f.Keys {
 		if !k.Deleted {
@@ -145,16 +146,16 @@ func (s *State) recordRemovedSlot(slot Slot, protocol int) {
 	}
 
 	slot.Seats, slot.Custody, slot.Former.Keys = nil, nil, keys
+
 	guarded := func(t FormerToken) bool {
 		return !t.Listed || t.Mode != Generated || t.Adopted || t.Level > LevelSoftware
 	}
-
 	hasDomain := slot.Domain.ID != "" && protocol >= protocolLasting
 	if len(keys) == 0 && !hasDomain && slot.Partition.Version == 0 && !slot.hasOwnRules() && !slices.ContainsFunc(slot.Former.Tokens, guarded) {
 		return
 	}
 
-	for s.Removed[slot.ID()].Label != "" { // the leader's clock was set back
+	for s.Removed[slot.ID()].Label != "" { // the ID is taken only if the leader's clock was set back
 		slot.Created = slot.Created.Add(time.Millisecond)
 	}
 	s.Removed = with(s.Removed, slot.ID(), slot)
@@ -168,10 +169,10 @@ func heldUse(kind string) string {
 	return kind
 }
 
-// had reports whether a record with a slot's label and a time is about this slot, and not about an earlier one.
+// had reports whether a record with the given label and time is about this slot, and not about an earlier slot with the same label.
 func (s Slot) had(label string, at time.Time) bool { return label == s.Label && !at.Before(s.Created) }
 
-// lostBy returns the keys that a slot had before the last restore.
+// lostBy returns the keys that a slot had before the last restore of the cluster. It is nil if the slot was created later.
 func (s *State) lostBy(slot Slot) map[string]LostKey {
 	if s.Backup.After == nil || !slot.had(slot.Label, s.Backup.After.Time) {
 		return nil
@@ -179,7 +180,7 @@ func (s *State) lostBy(slot Slot) map[string]LostKey {
 	return s.lostSlot(slot.Label).Keys
 }
 
-// dropRegainedKeys drops the former keys that a node's token has, if the token is admitted.
+// dropRegainedKeys removes from Former.Keys the keys that a node's token has, if that token is admitted.
 func (s *State) dropRegainedKeys(label, node string) {
 	slot := s.Slots[label]
 	if len(slot.Former.Keys) == 0 || slot.Seats[node].Waits {
@@ -210,7 +211,7 @@ func orNil[V any](m map[string]V) map[string]V {
 	return m
 }
 
-// checkFormerLimit refuses a token that could not be remembered when it is removed.
+// checkFormerLimit refuses a new token if there would be no room to remember it when it is removed.
 func (s *State) checkFormerLimit(label string) error {
 	switch slot := s.Labeled(label); {
 	case slot.Label == "" && len(s.Removed) >= maxRemoved:
@@ -221,6 +222,7 @@ func (s *State) checkFormerLimit(label string) error {
 	return nil
 }
 
+// forgetFormer drops all records of removed slots and tokens.
 func (s *State) forgetFormer() {
 	s.Removed = nil
 	for label, slot := range s.Slots {
@@ -243,10 +245,10 @@ func (c *ForgetSlot) validate() error { return checkLabel(c.Slot) }
 
 func (c *ForgetSlot) rules() rules {
 	return scriptable(naming(c.Slot), effects{
-		also: append([]string{slotPartition, seatLevel, seatAdmit}, signActs...), // its tokens could come back with any guards and purposes
+		also: append([]string{slotPartition, seatLevel, seatAdmit}, signActs...), // the slot's tokens could come back with any guards and purposes
 		alsoNow: func(s *State, _ Meta) []string {
 			if slices.ContainsFunc(s.allSlots(), func(slot Slot) bool { return slot.Label == c.Slot && slot.hasOwnRules() }) {
-				return []string{accountPut, policySet} // and for any crypto officer, as if its isolation had ended
+				return []string{accountPut, policySet} // any crypto officer could then use them, as if the isolation had ended
 			}
 			return nil
 		},

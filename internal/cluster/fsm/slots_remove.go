@@ -5,6 +5,13 @@ import (
 	"strings"
 )
 
+// This file has the two commands that remove a slot from a node. Neither changes the token. slots_former_tokens.go has what the slot
+// remembers about the token afterwards.
+//
+//   - LeaveSlot is the node's own report, sent once it has left the slot in an act named seatRemove. Permissions, policies and the loss of keys
+//     are checked when that act begins: see BeginAct.rules.
+//   - RemoveSeat names the node and needs no act. Permissions and policies are checked for the command itself.
+
 // seatRemove is the act of removing a slot from a node. RemoveSeat has the same name, so one policy covers both.
 const seatRemove = "seat.remove"
 
@@ -36,10 +43,13 @@ func (c *LeaveSlot) apply(s *State, m Meta) error {
 	}
 
 	s.removeSeat(c.Slot, m.Node, s.Protocol(), m)
+
+	// Remember what was removed from the token, in case the node returns with it: see resumeInventory.
 	if _, remains := s.Slots[c.Slot]; remains && len(held.Gone)+len(held.DataGone)+len(held.Keyless.Gone) > 0 {
 		left := Inventory{Gone: held.Gone, DataGone: held.DataGone, Keyless: Objects{Gone: held.Keyless.Gone}, Left: seat.Serial}
 		s.Keys = with(s.Keys, c.Slot, with(s.Keys[c.Slot], m.Node, left))
 	}
+
 	s.cancelPendingWork(c.Slot, m)
 	return nil
 }
@@ -77,7 +87,8 @@ func (c *RemoveSeat) apply(s *State, m Meta) error {
 	return nil
 }
 
-// removeSeat drops a seat and its inventory, where there is one. protocol is the one from before the command.
+// removeSeat drops the token of a node from a slot, if it has one, and the node's inventory. With its last token, the slot leaves
+// State.Slots. protocol is the cluster's protocol before the command.
 func (s *State) removeSeat(label, node string, protocol int, m Meta) {
 	slot := s.Slots[label]
 	if _, ok := slot.Seats[node]; !ok {
