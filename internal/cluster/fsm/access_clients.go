@@ -7,16 +7,18 @@ import (
 	"github.com/keyferry/keyferry/internal/access"
 )
 
-// A signing client names keys by label, ID or fingerprint, so that a program can replace a key under one label. Grants resolve these
-// names to fingerprints. An existing key that gets such a name later is added access.
+// This file decides which keys a signing client can use. A client names its keys by label, ID or fingerprint, so that a program can
+// replace a key under one label. Grants resolve these names to fingerprints. If an existing key later gets such a name, the client gains
+// access to it, and the policies on that access apply.
 
 // keyFacts holds the properties of a key that decide which signing clients may use it.
 type keyFacts struct {
-	names []string // by which a client can be limited to it, on any node
+	names []string // its fingerprint, and its labels and IDs on all nodes
 	kinds []string // its purposes; several if an act does not specify one
 	like  Held     // its class and type, if they are known
 }
 
+// keyFacts collects the names, the purpose and the type of a key in a current or removed slot.
 func (s *State) keyFacts(slot Slot, fp string) keyFacts {
 	if !s.isCurrent(slot) {
 		return keyFacts{names: []string{fp, slot.Former.Keys[fp].Label}, kinds: []string{kindOfUse(s.useIn(slot, fp))}}
@@ -31,8 +33,8 @@ func (s *State) keyFacts(slot Slot, fp string) keyFacts {
 	return k
 }
 
-// withRunningActs adds the names and purposes that running acts are about to give a key. They were authorized without the clients
-// that are added in the meantime.
+// withRunningActs adds the names and purposes that running acts are about to give a key. Those acts were authorized before any client
+// that is added while they run, so the check for the new client must include their results.
 func (s *State) withRunningActs(k keyFacts, slot, fp string) keyFacts {
 	for _, act := range s.Acts {
 		if c := act.Changes; c.Key == fp && act.Object == "slot/"+slot {
@@ -50,7 +52,7 @@ func (k keyFacts) signsFor(c SigningClient, slot Slot) bool {
 	})
 }
 
-// withClientKeys adds to the grant of a signing client the keys of its slot that it reaches.
+// withClientKeys returns the grant of a signing client with Keys set to the keys that the client can use. Other grants stay unchanged.
 func (s *State) withClientKeys(g access.Grant) access.Grant {
 	slot, there := s.Slots[g.Slot]
 	if g.Way != access.Client || !there {
@@ -71,8 +73,8 @@ func (s *State) withClientKeys(g access.Grant) access.Grant {
 	return g
 }
 
-// approvedKeys returns the keys of a grant that an approval is bound to. A client of all keys is approved for later ones too, so
-// those that are created after the request do not count: in a busy slot it would always be outdated.
+// approvedKeys returns the keys of a grant that an approval is bound to. A client that may use all keys is approved for future keys too,
+// so keys that are created after the request are left out. Otherwise a request in a busy slot would always be outdated.
 func (s *State) approvedKeys(g access.Grant, requested time.Time) []string {
 	if s.Protocol() < ProtocolPurposes {
 		return nil
@@ -87,7 +89,8 @@ func (s *State) approvedKeys(g access.Grant, requested time.Time) []string {
 	})
 }
 
-// namedClientKeys returns the keys that a command gives to a signing client with key names, for the record of its request.
+// namedClientKeys returns the keys that a command gives to a signing client which is limited to named keys. The request for approval
+// records them.
 func (s *State) namedClientKeys(cmd Command, m Meta) []string {
 	if s.Protocol() < ProtocolPurposes {
 		return nil
@@ -100,7 +103,8 @@ func (s *State) namedClientKeys(cmd Command, m Meta) []string {
 	return nil
 }
 
-// keyAccessAdded returns the signing clients that get a key by a change of its names or purposes, and then the given limits.
+// keyAccessAdded returns the signing clients that gain a key when its names or purposes change from before to after. The given limits are
+// appended as further changes.
 func (s *State) keyAccessAdded(slot Slot, fp string, before, after keyFacts, limits ...access.Grant) []access.Change {
 	g := s.accessInputs()
 	changes := access.Widened(g.signerGrants(slot, &before), append(inSlot(slot.Label, g.signerGrants(slot, &after)), limits...))
@@ -110,8 +114,8 @@ func (s *State) keyAccessAdded(slot Slot, fp string, before, after keyFacts, lim
 	return changes
 }
 
-// returningKeyAccess returns the signing clients that get keys of a slot because a backup or escrow has them under earlier names,
-// or under a label that another key has now.
+// returningKeyAccess returns the signing clients that gain a key which an act brings back from a backup or from escrow. The key may
+// return under an earlier name, or under a label that another key has now.
 func (c *BeginAct) returningKeyAccess(s *State, slot Slot) (changes []access.Change) {
 	if s.Protocol() < ProtocolPurposes || (c.Act != backupRestore && c.Act != escrowRecover) {
 		return nil

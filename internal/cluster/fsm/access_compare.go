@@ -8,6 +8,9 @@ import (
 	"github.com/keyferry/keyferry/internal/sys/cow"
 )
 
+// This file finds the access that a command adds, by comparing the grants (access_grants.go) of two States. Most commands change few
+// grants or none, so the comparison skips the inputs that are the same in both.
+
 // compareAccess returns the access that is wider in after than in before, slot by slot. It derives only the grants that can differ.
 func compareAccess(before, after *State) (changes []access.Change) {
 	was := before.accessInputs()
@@ -24,7 +27,7 @@ func compareAccess(before, after *State) (changes []access.Change) {
 	for _, label := range after.guardedLabels() {
 		old := before.Slots[label]
 		slot := after.Slots[label]
-		if old.Label != slot.Label { // the slot is removed
+		if old.Label != slot.Label { // the slot is only in one of the States
 			continue
 		}
 
@@ -32,8 +35,10 @@ func compareAccess(before, after *State) (changes []access.Change) {
 		terms := slot.terms(label)
 		same := reflect.DeepEqual(old, slot)
 		switch {
+		// Changed settings of the slot can affect all people and programs.
 		case !same && !reflect.DeepEqual(oldTerms, terms):
 			changes = append(changes, access.Widened(was.holderGrants(oldTerms, nil), is.holderGrants(terms, nil))...)
+		// Otherwise only the accounts, applications and clients that have changed need to be compared.
 		case !sameHolders:
 			changes = append(changes, access.Widened(wasChanged.holderGrants(terms, nil), isChanged.holderGrants(terms, nil))...)
 		}
@@ -49,12 +54,12 @@ func compareAccess(before, after *State) (changes []access.Change) {
 	return changes
 }
 
-// terms returns a slot with only what holderGrants depends on.
+// terms returns a copy of the slot with the given label, and with only the fields that holderGrants reads.
 func (s Slot) terms(label string) Slot {
 	return Slot{Label: label, Partition: s.Partition, Sync: s.Sync, Isolated: s.Isolated, Policies: s.Policies, Domain: s.Domain, WrappingKeys: s.WrappingKeys}
 }
 
-// changedAccessInputs returns both inputs without the accounts, applications, clients and edges that are the same in both.
+// changedAccessInputs returns both inputs without the accounts, applications, clients and trust relations that are the same in both.
 func changedAccessInputs(was, is accessInputs) (accessInputs, accessInputs) {
 	if cow.Same(was.policies, is.policies) { // policies affect every account
 		was.accounts, is.accounts = changedEntries(was.accounts, is.accounts, func(a, b Account) bool {
@@ -89,7 +94,8 @@ func changedEntries[V any](before, after map[string]V, same func(a, b V) bool) (
 	return was, is
 }
 
-// guardedLabels returns the labels of all slots, those that applications name for future slots, and "" for any other label.
+// guardedLabels returns the labels for which access is compared: those of all slots, those that applications name for future slots, and
+// "", which stands for any other label.
 func (s *State) guardedLabels() []string {
 	list := append(sorted(s.Slots), "")
 	for _, a := range s.Apps {

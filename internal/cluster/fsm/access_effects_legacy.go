@@ -68,7 +68,7 @@ func (s *State) legacyGuardActs(cmd Command, node string) []string {
 	return nil
 }
 
-// legacyJoinActs returns the acts that a new token in a slot amounts to: it receives keys, and another person has its code.
+// legacyJoinActs returns the acts that a new token in a slot amounts to: the token receives keys, and another person has its code.
 func (s *State) legacyJoinActs(slot Slot, seat Seat) (acts []string) {
 	others := without(slot.Seats, seat.Node)
 	if s.Protocol() < protocolGuards || len(others) == 0 || slot.hasSharedCode(seat) {
@@ -80,11 +80,10 @@ func (s *State) legacyJoinActs(slot Slot, seat Seat) (acts []string) {
 		acts = append(acts, slotSync, syncRelease, syncBuild)
 	}
 
-	held := seat.Mode != Generated
+	held := seat.Mode != Generated // whether people know the code of this token or of another one
 	for _, other := range others {
 		held = held || other.Mode != Generated
 	}
-
 	if held {
 		acts = append(acts, slotSetMode)
 	}

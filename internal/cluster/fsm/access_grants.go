@@ -8,9 +8,11 @@ import (
 	"github.com/keyferry/keyferry/internal/access"
 )
 
-// This file derives from the State who has access to the keys of a slot. Pages show it; authorization compares it (access_widening.go).
+// This file derives from the State who can use or obtain the keys of a slot. Each way to do so is an access.Grant. Pages show the grants,
+// and authorization compares them before and after a command (access_widening.go).
 
-// accessInputs holds everything besides the slot that grants are derived from, so only differences in it have to be compared.
+// accessInputs holds all that grants are derived from, apart from the slot itself. If neither these inputs nor the slot have changed, the
+// grants are the same.
 type accessInputs struct {
 	accounts map[string]Account
 	policies map[string]Policy
@@ -41,12 +43,13 @@ func (g accessInputs) all(slot Slot, key *keyFacts) []access.Grant {
 	return slices.Concat(g.holderGrants(slot, key), g.placeGrants(slot), slot.formerPlaces())
 }
 
-// holderGrants returns the people and programs with access to a slot on any node, and its limits.
+// holderGrants returns the people and programs with access to a slot on any node, and the slot's limits.
 func (g accessInputs) holderGrants(slot Slot, key *keyFacts) []access.Grant {
 	return inSlot(slot.Label, slices.Concat(g.accountGrants(slot), g.appGrants(slot), g.signerGrants(slot, key), g.backupGrants(),
 		slot.Domain.spareGrants(), slot.wrappingGrants(), slot.limits()))
 }
 
+// inSlot sets the slot of the grants, in place, and returns them.
 func inSlot(label string, grants []access.Grant) []access.Grant {
 	for i := range grants {
 		grants[i].Slot = label
@@ -54,7 +57,7 @@ func inSlot(label string, grants []access.Grant) []access.Grant {
 	return grants
 }
 
-// approvals returns how many approvals the policies on acts require.
+// approvals returns the highest number of approvals that the cluster's policies on the acts require.
 func (g accessInputs) approvals(acts ...string) (most int) {
 	for _, act := range acts {
 		most = max(most, g.policies[act].Needs)
@@ -62,9 +65,11 @@ func (g accessInputs) approvals(acts ...string) (most int) {
 	return most
 }
 
-// accountGrants returns the accounts that work with the keys, and those that can give themselves access. A crypto officer signs with a key by
-// issuing a certificate. A security officer takes a code, replaces the recovery code, brings in a node, or acts as a crypto officer.
-// The API tokens of an account follow it, including those that have expired.
+// accountGrants returns the accounts that work with the keys, and the accounts that can give themselves access. Each account is followed
+// by its API tokens, including expired ones.
+//
+// A grant has the number of approvals on the account's easiest way to the keys. A crypto officer signs with a key by issuing a
+// certificate. A security officer can take a token's code, replace the recovery code, bring in a node, or act as a crypto officer.
 func (g accessInputs) accountGrants(slot Slot) (grants []access.Grant) {
 	signing := g.approvals(certificateIssue)
 	deciding := min(g.approvals(slotSetMode), g.approvals(inviteAdd, trustSet), max(g.approvals(accountPut), signing))
@@ -82,7 +87,7 @@ func (g accessInputs) accountGrants(slot Slot) (grants []access.Grant) {
 					grant.Way = officer
 					grant.Approvals = deciding
 					grant.Barred = false
-				case slot.Isolated && !isOfficerOf(a.Roles, slot.Label): // nor do its API tokens reach the slot
+				case slot.Isolated && !isOfficerOf(a.Roles, slot.Label): // neither the account nor its API tokens reach the slot
 					continue
 				case r.Role == CryptoOfficer && (len(r.Slots) == 0 || (!g.removed && slices.Contains(r.Slots, slot.Label))):
 					grant.Way = role
@@ -133,6 +138,7 @@ func (g accessInputs) appGrants(slot Slot) (grants []access.Grant) {
 	return grants
 }
 
+// encodeTerms encodes several strings as one, for comparisons such as that of Grant.Terms.
 func encodeTerms(parts ...string) string { return ListOf(parts...).encoded }
 
 // signerGrants returns the signing clients of a slot, including expired ones.
@@ -169,7 +175,8 @@ func (g accessInputs) backupGrants() (grants []access.Grant) {
 	return grants
 }
 
-// limits returns the uses and accounts of a slot, and which keys are copied without a release.
+// limits returns, as grants, the purposes and accounts that a slot allows, and the key families that are copied without a person's
+// release.
 func (s Slot) limits() (grants []access.Grant) {
 	if p := s.Partition; !p.restricted() || len(p.Selected) > 0 {
 		grants = append(grants, access.Grant{Way: access.Accounts, Members: orAll(p.Selected)})
@@ -200,7 +207,7 @@ func (s Slot) tokens() (grants []access.Grant) {
 		seat := s.Seats[node]
 		token := tokenGrants(FormerToken{Node: node, Serial: seat.Serial, Mode: seat.Mode, Kept: seat.Kept, Adopted: seat.Adopted, Waited: seat.Waits})
 		if s.hasSharedCode(seat) {
-			token = token[:1] // the split says who has its code
+			token = token[:1] // keep only the node's grant: the custodians are added below
 		}
 		token[0].Waits = !s.isAdmitted(seat)
 		grants = append(grants, token...)
@@ -263,7 +270,7 @@ func (s Slot) formerPlaces() (grants []access.Grant) {
 	return inSlot(s.Label, grants)
 }
 
-// tokenGrants returns the grant for the node of a token, and then those for its code.
+// tokenGrants returns the grants of one token. The first is for its node, and the others say who has its code.
 func tokenGrants(t FormerToken) (grants []access.Grant) {
 	ways := []access.Way{access.Node}
 	switch {
@@ -283,7 +290,7 @@ func tokenGrants(t FormerToken) (grants []access.Grant) {
 	return grants
 }
 
-// SlotAccess returns who can use or obtain keys of a slot at some time, and the limits of the slot.
+// SlotAccess returns who can use or obtain keys of a slot at the time now, and the limits of the slot.
 func (s *State) SlotAccess(label string, now time.Time) []access.Grant {
 	slot, there := s.Slots[label]
 	if !there {
@@ -308,6 +315,7 @@ func (s *State) RemovedAccess(label string, now time.Time) (grants []access.Gran
 	return effectiveGrants(asRemoved(grants), now)
 }
 
+// asRemoved marks the grants as Removed, in place, and returns them.
 func asRemoved(grants []access.Grant) []access.Grant {
 	for i := range grants {
 		grants[i].Removed = true
@@ -328,7 +336,7 @@ func (s Slot) lostPlaces() (grants []access.Grant) {
 	return grants
 }
 
-// withTokenLocations adds the current location of a slot's removed tokens to its grants.
+// withTokenLocations sets NowIn in the grants of a slot's removed tokens: the label of the slot that has the token now.
 func (s *State) withTokenLocations(slot Slot, grants []access.Grant) []access.Grant {
 	for _, t := range slot.Former.Tokens {
 		label := s.NowIn(slot, t)
@@ -346,7 +354,7 @@ func effectiveGrants(grants []access.Grant, now time.Time) []access.Grant {
 	return slices.DeleteFunc(grants, func(g access.Grant) bool { return g.Barred || (!g.Until.IsZero() && !now.Before(g.Until)) })
 }
 
-// KeyAccess returns who can use or obtain a key at some time: in each current or removed slot that has or had it, and through escrow.
+// KeyAccess returns who can use or obtain a key at the time now: in each current or removed slot that has or had it, and through escrow.
 func (s *State) KeyAccess(fingerprint string, now time.Time) (grants []access.Grant) {
 	for _, slot := range s.allSlots() {
 		if s.knows(slot, fingerprint) || (s.isCurrent(slot) && s.knowsKey(slot.Label, fingerprint)) {
@@ -355,7 +363,7 @@ func (s *State) KeyAccess(fingerprint string, now time.Time) (grants []access.Gr
 	}
 
 	e, kept := s.Escrow.Keys[fingerprint]
-	if len(grants) == 0 { // its slot is forgotten, but backups and escrow may still bring it back
+	if len(grants) == 0 { // the key's slot is forgotten, but backups and escrow may still bring the key back
 		g := s.accessInputs()
 		g.removed = true
 		grants = asRemoved(inSlot(e.Slot, append(g.accountGrants(Slot{}), g.backupGrants()...)))
@@ -368,8 +376,8 @@ func (s *State) KeyAccess(fingerprint string, now time.Time) (grants []access.Gr
 	return effectiveGrants(append(grants, s.EscrowHolders(e.Master)...), now)
 }
 
-// EscrowHolders returns who can open the copies in escrow for a master escrow key without approval: the code of a token that has it is
-// enough to unwrap them there.
+// EscrowHolders returns who can open the copies in escrow for a master escrow key without approval. Anyone with the code of a token that
+// has the master key can unwrap the copies on that token.
 func (s *State) EscrowHolders(master string) (grants []access.Grant) {
 	for _, slot := range s.allSlots() {
 		if s.knows(slot, master) {

@@ -7,7 +7,8 @@ import (
 	"github.com/keyferry/keyferry/internal/access"
 )
 
-// An act on an HSM changes the State only later, through the reports of its node, so it declares its intended result in advance.
+// An act on an HSM changes the State only later, through the reports of its node. Applying its BeginAct to a copy of the State would
+// therefore show no new access. So this file derives the intended result from the act's fields, and returns the access that it adds.
 
 const keyRename = "key.rename"
 
@@ -27,12 +28,12 @@ func (c *BeginAct) intendedAccess(s *State, m Meta) []access.Change {
 	case c.Act == slotCreate:
 		s = s.scratchCopy()
 		slot, seat, err := c.plannedSeat(s, m)
-		if err != nil { // see mayPlace
+		if err != nil { // mayPlace refuses the act
 			return nil
 		}
 		seat.Adopted = c.Mode == Generated && (seat.Adopted || (c.Token != "" && !c.Reclaims))
 		return append(s.joining(slot, seat), s.sharing(slot, seat)...)
-	case c.Act == spareCreate && s.Protocol() >= protocolSpare: // it is approved before anybody sees the code, so it has no name yet
+	case c.Act == spareCreate && s.Protocol() >= protocolSpare: // approved before anybody sees the code, so the grant has no name
 		return []access.Change{{Grant: access.Grant{Way: access.SpareCode, Slot: c.Slot}}}
 	case !there:
 		return nil
@@ -50,14 +51,15 @@ func (c *BeginAct) intendedAccess(s *State, m Meta) []access.Change {
 	return slices.Concat(c.restoredKeyAccess(s, slot, m.Node), c.changedKeyAccess(s, slot), c.returningKeyAccess(s, slot))
 }
 
-// plannedSeat returns the token that an act is to create, and its slot. It changes s, which is a copy.
+// plannedSeat returns the token that an act is to create, and its slot. It changes s, so s must be a scratchCopy.
 func (c *BeginAct) plannedSeat(s *State, m Meta) (Slot, Seat, error) {
 	put := PutSeat{Slot: c.Slot, Seat: Seat{Module: c.Module, Serial: cmp.Or(c.Token, unknownToken), Mode: c.Mode, CodeFacts: CodeFacts{Kept: c.Kept}}}
 	s.Acts = map[string]Act{"": c.running(s, m)}
 	return put.place(s, m)
 }
 
-// mayPlace refuses a token that its slot could not accept now. It would add no access, but the obstacle could be gone a moment later.
+// mayPlace refuses to create a token that its slot could not accept now. Such an act would seem to add no access and need no approval,
+// but the obstacle could be gone a moment later.
 func (s *State) mayPlace(c *BeginAct, m Meta) error {
 	if s.Protocol() < protocolAccess {
 		return nil
@@ -66,16 +68,17 @@ func (s *State) mayPlace(c *BeginAct, m Meta) error {
 	return check(err, s.checkFormerLimit(c.Slot))
 }
 
-// sharing returns the access that is added if a slot already has or had the token, as with an HSM that several nodes share. Waiting
-// for admission does not help, because the keys are on the token. Serial numbers are not unique, so this only requires approval.
+// sharing returns the access that a new token adds if some slot already has or had that token, as with an HSM that several nodes share.
+// Making the token wait for admission does not help, because the keys are already on it. Serial numbers are not unique, so a match only
+// requires approval, and is not refused.
 func (s *State) sharing(slot Slot, seat Seat) (changes []access.Change) {
 	after := slot
 	after.Seats = with(slot.Seats, seat.Node, seat)
+
 	var (
-		had  []Slot // the slot that it left last, and those that have it
+		had  []Slot // the slot that the token left last, and the slots that have it now
 		last FormerToken
 	)
-
 	for _, other := range append(s.allSlots(), slot) {
 		for _, t := range other.Former.Tokens {
 			if t.Serial == seat.Serial && !t.Time.Before(last.Time) && (t.Keys > 0 || !t.Listed || other.Label == slot.Label) {
@@ -95,18 +98,19 @@ func (s *State) sharing(slot Slot, seat Seat) (changes []access.Change) {
 			}
 			had = append(had, other)
 			level = max(level, same.Level)
-			if label != slot.Label { // the keys of this slot would appear in that one
+			if label != slot.Label { // the keys of slot would also appear in other
 				changes = append(changes, s.accessBeyondOrigin(after, other, same, nil)...)
 			}
 		}
 	}
 
-	for _, origin := range had { // its requester has the code already
+	// The requester already has the token's code, so the only new access is that the node stores the code.
+	for _, origin := range had {
 		changes = append(changes, slices.DeleteFunc(s.accessBeyondOrigin(origin, after, seat, nil),
 			func(c access.Change) bool { return c.Way != access.Unattended })...)
 	}
 
-	if lowers(level, seat.Level) { // the keys could leave it for lower levels
+	if lowers(level, seat.Level) { // the token's keys could then be copied to lower levels
 		changes = append(changes, access.Change{Grant: levelLimit(slot.Label, seat, seat.Level), Was: new(levelLimit(slot.Label, Seat{}, level)), From: slot.Label})
 	}
 	return changes
@@ -131,7 +135,7 @@ func (c *BeginAct) restoredKeyAccess(s *State, slot Slot, node string) (changes 
 		fp := keys[0].Fingerprint
 		e := s.Escrow.Keys[fp]
 		key = &keyFacts{kinds: []string{e.Use}}
-		if len(origins) == 0 && !s.knows(slot, fp) { // its slot is forgotten, so no token is known to be good enough
+		if len(origins) == 0 && !s.knows(slot, fp) { // the key's slot is forgotten, so no token is known to be good enough
 			origins = []Slot{{Label: e.Slot}}
 		}
 		for _, origin := range origins {
@@ -147,7 +151,7 @@ func (c *BeginAct) restoredKeyAccess(s *State, slot Slot, node string) (changes 
 
 	slot = s.withInheritedGuards(slot, origins)
 	for _, origin := range origins {
-		origin.Former = origin.Former.withoutSerials(func(FormerToken) bool { return true }) // its former tokens were not admitted for these keys
+		origin.Former = origin.Former.withoutSerials(func(FormerToken) bool { return true }) // the origin's former tokens were not admitted for these keys
 		changes = append(changes, s.accessBeyondOrigin(origin, slot, slot.Seats[node], key)...)
 	}
 	return changes
@@ -173,7 +177,7 @@ func (c *BeginAct) changedKeyAccess(s *State, slot Slot) (changes []access.Chang
 		after.names = append(slices.Clip(before.names), c.Renamed.Label, c.Renamed.ID)
 	case c.Act == escrowRecover && !s.knows(slot, fp):
 		return changes
-	case c.Act == escrowRecover: // it comes back with the certificate that it had then
+	case c.Act == escrowRecover: // the key comes back with the certificate that it had when it was put in escrow
 		after.kinds = []string{s.Escrow.Keys[fp].Use}
 	case len(kinds) > 0:
 		after.kinds = kinds
@@ -190,6 +194,7 @@ func (c *BeginAct) changedKeyAccess(s *State, slot Slot) (changes []access.Chang
 	return append(changes, s.keyAccessAdded(slot, fp, before, after, limits...)...)
 }
 
+// purposeLimit returns the grant that says that a key of a slot can get a purpose.
 func purposeLimit(label, kind string) access.Grant {
 	return access.Grant{Way: access.Purpose, Name: kind, Slot: label}
 }

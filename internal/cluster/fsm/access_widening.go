@@ -6,12 +6,13 @@ import (
 	"github.com/keyferry/keyferry/internal/access"
 )
 
-// Any command that widens access is subject to the policies on that access. The command is applied to a copy of the
-// State, and who has access there is compared with who has it now. An act on an HSM is compared by its result (access_intended.go).
+// A command that gives more people, programs or tokens access to keys needs the approvals of the policies on that kind of access,
+// whatever the command is called. The command is applied to a copy of the State, and who has access in the copy is compared with who has
+// it now. An act on an HSM is compared by its intended result (access_intended.go).
 
 // A guard specifies who must approve one kind of access to keys.
 type guard struct {
-	acts    []string // the policies on these apply
+	acts    []string // the policies on these acts apply
 	officer bool     // only security officers may widen it, so anyone else needs the approval of one
 }
 
@@ -21,6 +22,7 @@ var (
 	signActs = []string{certificateIssue, signingAdd, slotSetMode} // a client signs as if it had the code
 )
 
+// guards has the guard for each way to reach keys.
 var guards = map[access.Way]guard{
 	access.Role:     {[]string{accountPut}, true},
 	access.Officer:  {[]string{accountPut}, true},
@@ -47,16 +49,17 @@ var guards = map[access.Way]guard{
 	access.RecoveryCode: {append([]string{slotSetMode}, wrapActs...), true},
 	access.BackupKey:    {wrapActs, true},
 	access.Cards:        {wrapActs, true},
-	access.SpareCode:    {append([]string{recoveryCode, backupCards}, wrapActs...), true}, // it stands in for both
+	access.SpareCode:    {append([]string{recoveryCode, backupCards}, wrapActs...), true}, // it replaces the recovery code and the cards
 	access.WrappingKey:  {append([]string{recoveryCode, backupCards}, copyActs...), true}, // its shares stand in for the backup key
 	access.Escrow:       {wrapActs, false},
 }
 
-// actsOf returns the acts that a change amounts to. A security officer's approval applies to the first.
+// actsOf returns the acts whose policies apply to a change of access. If the change needs a security officer's approval, that approval is
+// required for the first act.
 func actsOf(c access.Change) []string {
 	acts := slices.Clip(guards[c.Way].acts)
 	switch {
-	case c.Eased(): // policies guard themselves
+	case c.Eased(): // only fewer approvals are needed, and a change of a policy needs that policy's approvals
 		return nil
 	case c.Way == access.Custodians && (c.Was == nil || c.Was.Terms != c.Terms): // another code, not only other holders
 		return []string{slotSetMode, slotChangeCode}
@@ -68,8 +71,8 @@ func actsOf(c access.Change) []string {
 	return acts
 }
 
-// accessRules returns the acts that a command amounts to by widening access, and the approvals of security officers that it needs
-// whatever the policies are.
+// accessRules returns the acts whose policies apply to a command because it widens access. It also returns the approvals of security
+// officers that the command needs even if no policy is set.
 func (s *State) accessRules(cmd Command, m Meta) (acts []string, officers []Policy) {
 	decides := Authorize(s, m.Actor, m.Node, MayManageCodes, "") == nil
 	if decides && len(s.Policies) == 0 {
@@ -110,13 +113,13 @@ func (s *State) addedAccess(cmd Command, m Meta) []access.Change {
 // scratchCopy returns a copy of s to which a command can be applied without side effects.
 func (s *State) scratchCopy() *State {
 	trial := *s
-	// appending would write to arrays that the real States share
+	// Appending to these slices would write to arrays that the real States share.
 	trial.Audit = nil
 	trial.Checkpoints = nil
 	return &trial
 }
 
-// joining returns the access that admitting a token adds, both to the keys of the slot and to those on the token.
+// joining returns the access that admitting a token to a slot adds, both to the keys of the slot and to the keys that the token brings.
 func (s *State) joining(slot Slot, seat Seat) (changes []access.Change) {
 	g := s.accessInputs()
 	after := slot
@@ -138,19 +141,23 @@ func (s *State) joining(slot Slot, seat Seat) (changes []access.Change) {
 	return changes
 }
 
-// guardedPlaces returns the tokens with which a new one is compared. The first token of a slot has none, and after a restore a
-// vacancy takes their place.
+// guardedPlaces returns the grants of the tokens with which a new token is compared. guarded is false if there is nothing to compare
+// with: for the first token of a slot, and after a restore, where a vacancy takes the place of the lost tokens (restore_vacancies.go).
 func (s *State) guardedPlaces(slot Slot) (places []access.Grant, guarded bool) {
 	places = s.accessInputs().placeGrants(slot)
 	if slices.ContainsFunc(places, func(g access.Grant) bool { return g.Way == access.Node && !g.Waits }) {
-		if slot.Former.stranded() { // those keys are still guarded, but a serial number does not prove that a token is the same
+		// Keys that are only on removed tokens are still protected, so the people with the codes of those tokens count. The serial
+		// numbers are dropped, because a serial number does not prove that a token is the same.
+		if slot.Former.stranded() {
 			slot.Former = slot.Former.withoutSerials(func(FormerToken) bool { return true })
 			places = append(places, slices.DeleteFunc(slot.formerPlaces(), func(g access.Grant) bool { return !g.HeldByPeople() })...)
 		}
 		return places, true
 	}
 
-	var last FormerToken // the others left while the slot was in use, so it may have keys that they must not get
+	// The slot has no admitted token, so only the admitted token that left last counts. The others left while the slot was in use, and
+	// the slot may have keys that they must not get.
+	var last FormerToken
 	for _, t := range slot.Former.Tokens {
 		if !t.Waited {
 			last = t

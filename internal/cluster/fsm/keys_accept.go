@@ -6,6 +6,9 @@ import (
 	"time"
 )
 
+// A key that cannot be copied raises alerts, because other nodes and backups lack it. This file lets a person accept that for one key,
+// and ends the acceptance when the facts change.
+
 // An Acceptance is a person's decision that a key which cannot be copied stays where it is. Such a key is not reported as
 // missing on other nodes, nor in backups while those are no worse than they were then.
 type Acceptance struct {
@@ -30,7 +33,7 @@ const (
 	BackupCurrent       BackupState = "current"
 )
 
-// backupStates lists them, the worst first.
+// backupStates lists the backup states, the worst first.
 var backupStates = []BackupState{BackupNone, BackupOutdatedLocal, BackupOutdated, BackupCurrent}
 
 // Covers reports whether the backups of the key are at least as good as those that were accepted.
@@ -38,7 +41,8 @@ func (a Acceptance) Covers(now BackupState) bool {
 	return slices.Index(backupStates, now) >= slices.Index(backupStates, a.Backup)
 }
 
-// completeAcceptances gives the acceptances of earlier versions the backups that their keys still have, so that their loss is reported.
+// completeAcceptances fills in Backup for the acceptances in a slot that an earlier version has recorded without it. It uses the backup
+// that the key still has, so that a later loss of that backup is reported.
 func (s *State) completeAcceptances(slot string) {
 	for name, a := range s.Accepted {
 		if a.Slot != slot || a.Backup != "" || s.Protocol() < protocolRecheck {
@@ -63,6 +67,7 @@ func (s *State) Acceptance(slot, fp string) (Acceptance, bool) {
 	return a, ok
 }
 
+// acceptedName returns the key of an acceptance in State.Accepted.
 func acceptedName(slot, fp string) string { return fp + " " + slot }
 
 // AcceptKey records that a key which cannot be copied stays where it is on purpose.
@@ -187,7 +192,8 @@ func (s *State) pruneAcceptances(slot string) {
 	}
 }
 
-// sameSerial reports whether node is in nodes, or its token in the slot has the serial number of one of theirs: nodes may share a token.
+// sameSerial reports whether node is one of nodes, or its token in the slot has the same serial number as the token of one of them. Nodes
+// may share a token.
 func (s *State) sameSerial(slot, node string, nodes []string) bool {
 	seats := s.Slots[slot].Seats
 	return slices.ContainsFunc(nodes, func(other string) bool {

@@ -8,6 +8,9 @@ import (
 	"time"
 )
 
+// A token stores only the current certificates of a key, and some tokens store none. This file keeps the rest in the State, for all nodes
+// and backups: earlier and issued certificates, pending requests, and the certificates that a token cannot store.
+
 // A CertificateRecord holds certificate data of a key that its tokens do not store. apply does not parse the DER.
 type CertificateRecord struct {
 	Slot    string    `json:"slot"`
@@ -28,7 +31,7 @@ type CertificateRecord struct {
 const (
 	KeptEarlier = "earlier" // a certificate of the key that was replaced
 	KeptIssued  = "issued"  // a certificate that the key has signed for a request
-	KeptRequest = "request" // the key's pending request; without DER it removes that
+	KeptRequest = "request" // the key's pending request; a record without DER removes the request
 	KeptPurpose = "purpose" // the key's purpose is no longer a default: a user has chosen it, or stored a certificate
 	KeptCurrent = "current" // the certificate of a key whose token cannot store it; without DER, the key awaits one
 	KeptRemoved = "removed" // a certificate of the key that a PKCS#11 client has removed; see keys_certificates_removed.go
@@ -52,6 +55,7 @@ const (
 	ProtocolRecords = 4
 )
 
+// size returns the bytes of a record that count toward the limits.
 func (r CertificateRecord) size() (n int) {
 	for _, der := range r.DER {
 		n += len(der)
@@ -72,8 +76,8 @@ func (list CertificateRecords) Of(slot, fp, as string) (found CertificateRecords
 	return found
 }
 
-// CurrentCertificates returns the KeptCurrent records for the keys of a slot, by fingerprint. A key without one has the latest from a
-// slot that no longer lists it, because a token can come back under another label.
+// CurrentCertificates returns the KeptCurrent records for the keys of a slot, by fingerprint. If a key has no record in this slot, it
+// gets the latest record from a slot that no longer lists the key, because a token can come back under another label.
 func (s *State) CurrentCertificates(slot string) map[string]CertificateRecord {
 	found := map[string]CertificateRecord{}
 	for _, r := range s.Certificates {
@@ -84,6 +88,7 @@ func (s *State) CurrentCertificates(slot string) map[string]CertificateRecord {
 	return found
 }
 
+// listsKey reports whether any node has a key in its inventory of a slot.
 func (s *State) listsKey(slot, fp string) bool {
 	for _, inventory := range s.Keys[slot] {
 		if _, has := inventory.Keys[fp]; has {
@@ -118,13 +123,12 @@ func (list CertificateRecords) without(gone func(CertificateRecord) bool) Certif
 func (list CertificateRecords) With(r CertificateRecord) CertificateRecords {
 	like := func(o CertificateRecord) bool { return o.Key == r.Key && o.Slot == r.Slot && o.As == r.As }
 	if first := slices.IndexFunc(list, like); r.As == KeptEarlier && first >= 0 && bytes.Equal(list[first].DER[0], r.DER[0]) {
-		return slices.Replace(slices.Clone(list), first, first+1, r) // it stays the first
+		return slices.Replace(slices.Clone(list), first, first+1, r) // r takes the place of the key's original certificate
 	}
 
 	list = list.without(func(o CertificateRecord) bool {
 		return like(o) && (keptPerKey[r.As] == 1 || bytes.Equal(o.DER[0], r.DER[0]))
 	})
-
 	if r.As == KeptRequest && len(r.DER) == 0 {
 		return list
 	}
@@ -139,8 +143,9 @@ func (list CertificateRecords) With(r CertificateRecord) CertificateRecords {
 	return append(list, r)
 }
 
-// Trimmed returns the list within the limits for all keys. The oldest records go first, those of CA keys last, and never the newest
-// or a current certificate. KeptRemoved records do not count.
+// Trimmed returns the list cut to the limits for all keys together. The oldest records are dropped first, and the records of CA keys
+// last. The newest record and KeptCurrent records are never dropped. KeptRemoved records do not count, because they have their own
+// limits.
 func (list CertificateRecords) Trimmed(s *State) CertificateRecords {
 	count := 0
 	total := 0
@@ -205,7 +210,7 @@ func (c *KeepCertificate) validate() error {
 	}
 
 	kinds := sorted(keptPerKey)
-	if r.As != KeptLatest { // the refusal lists them, and must read as in earlier protocols
+	if r.As != KeptLatest { // the refusal lists the kinds, and must read as in earlier protocols
 		kinds = slices.DeleteFunc(kinds, func(as string) bool { return as == KeptLatest })
 	}
 
@@ -272,12 +277,13 @@ func (c *KeepCertificate) apply(s *State, m Meta) (err error) {
 	return nil
 }
 
-// renewalLockTime limits how long the replacement of a certificate blocks other nodes from replacing it. The new one normally reaches
-// them in seconds. The limit keeps a node that fails at that moment from blocking renewals.
+// renewalLockTime limits how long the replacement of a certificate blocks other nodes from replacing it. The new certificate normally
+// reaches them in seconds. The limit keeps a node that fails at that moment from blocking renewals.
 const renewalLockTime = 2 * time.Minute
 
-// concurrentRenewal returns the record of a node that has just replaced the same certificate by another one. If both continued, the key would have
-// two certificates on every node, and Java might choose the wrong one.
+// concurrentRenewal returns the record of another node that has just replaced the same certificate as r, by a different one. If both
+// nodes continued, the key would have two certificates on every node, and Java might choose the wrong one. A replacement does not count
+// if the old certificate was put back since.
 func (list CertificateRecords) concurrentRenewal(r CertificateRecord) (rival CertificateRecord, found bool) {
 	if r.As != KeptEarlier {
 		return rival, false

@@ -9,9 +9,9 @@ import (
 	"time"
 )
 
-// A certificate that a PKCS#11 client takes from a key is recorded with the order to do so. These records have limits of their own,
-// so they displace none of people. Only certificates that a client has stored itself are ever evicted; where there is no room for
-// another one, the client is refused.
+// When a PKCS#11 client removes a certificate from a key, the command that orders the removal also records the certificate. These records
+// have limits of their own, so they never displace the records of people's actions. Only certificates that a client has stored itself are
+// ever evicted. If there is no room for any other certificate, the client is refused.
 
 // ProtocolRemoved is the first protocol with KeptRemoved records in the state.
 const ProtocolRemoved = 5
@@ -22,12 +22,12 @@ type RemovedCertificate struct {
 	Label []byte   `json:"label,omitempty"`
 }
 
-// Record returns it as a KeptRemoved record that is never evicted.
+// Record returns the certificate as a KeptRemoved record that is never evicted.
 func (c RemovedCertificate) Record(slot, fp string, by Actor, at time.Time) CertificateRecord {
 	return CertificateRecord{Slot: slot, Key: fp, As: KeptRemoved, DER: c.DER, Label: c.Label, Time: at, By: by.String()}
 }
 
-// A recordLimit bounds some of the records.
+// A recordLimit bounds one class of KeptRemoved records: their number for each key, their total number, and their total size.
 type recordLimit struct{ perKey, count, size int }
 
 var (
@@ -35,7 +35,8 @@ var (
 	evictableLimit = recordLimit{perKey: 10, count: maxKept / 4, size: maxKeptTotal / 4}
 )
 
-// removedUse measures the KeptRemoved records of one class, and counts those that have the key of r.
+// removedUse measures the KeptRemoved records that are of the same class as r, evictable or permanent. perKey counts those for the key of
+// r.
 func (list CertificateRecords) removedUse(r CertificateRecord) (use recordLimit) {
 	for _, o := range list {
 		if o.As != KeptRemoved || o.Evictable != r.Evictable {
@@ -64,7 +65,8 @@ func (list CertificateRecords) RemovedPercent() int {
 func (list CertificateRecords) WithRemoved(r CertificateRecord) (CertificateRecords, error) {
 	list = list.without(func(o CertificateRecord) bool {
 		same := o.As == KeptRemoved && o.sameKey(r) && bytes.Equal(o.DER[0], r.DER[0])
-		if same && (!o.Evictable || len(o.DER) > len(r.DER)) { // storing and removing it again changes neither its class nor its issuers
+		// Storing and removing a certificate again neither makes its record evictable nor drops its issuers.
+		if same && (!o.Evictable || len(o.DER) > len(r.DER)) {
 			r.DER = o.DER
 			r.Evictable = r.Evictable && o.Evictable
 		}
@@ -109,15 +111,15 @@ func (s *State) keepRemoved(c *OrderCertificate, act Act, m Meta) (err error) {
 	return err
 }
 
-// fromClient reports whether a client has stored a certificate for a key, or is about to. The first one of a key does not count,
-// because it is the original. Neither does one that may have been there before the order.
+// fromClient reports whether a client has stored a certificate for a key, or is about to. A key's first certificate does not count,
+// because it is the original. Neither does a certificate that may have been on the token before the client's order.
 func (i Inventory) fromClient(h Held, sha256 string) bool {
 	digest := sha256[:CertDigest]
 	return h.FromClients.has(digest) ||
 		(i.Orders[sha256].ByClient && h.Certs+h.CertsGone != "" && h.Certificates <= maxCerts && !h.Certs.has(digest) && !h.Astray.has(digest))
 }
 
-// fromClients returns Held.FromClients for a report on a key that was old before.
+// fromClients returns Held.FromClients for a key that a node reports as h, and has listed as old.
 func (i Inventory) fromClients(h, old Held) Certs {
 	digests := old.FromClients.List()
 	for sha256, order := range i.Orders {
@@ -130,8 +132,9 @@ func (i Inventory) fromClients(h, old Held) Certs {
 
 func (c Certs) has(digest string) bool { return strings.Contains(string(c), digest) }
 
-// surplusOfClient reports whether a person replaces a client's certificate together with another one that is recorded already.
-// Otherwise a client could store many, and have the next renewal evict the key's earlier certificates for them.
+// surplusOfClient reports whether r is a client's certificate that a renewal replaces, and the same renewal has already recorded another
+// certificate. Such a record is kept as evictable. Otherwise a client could store many certificates, and the next renewal would evict the
+// key's earlier certificates to make room for them.
 func (s *State) surplusOfClient(r CertificateRecord) bool {
 	if r.As != KeptEarlier {
 		return false

@@ -2,6 +2,8 @@ package fsm
 
 import "time"
 
+// Nodes report the main fields of each key's certificates, so that expiry and revocation are known while the slot is closed.
+
 // ProtocolSummaries is the first protocol in which nodes report what the certificates of their keys say.
 const ProtocolSummaries = 5
 

@@ -7,7 +7,8 @@ import (
 	"github.com/keyferry/keyferry/internal/sys/cow"
 )
 
-// A key that has had a certificate is expected to have one, until a person confirms its loss.
+// A key that has had a certificate is expected to have one. This file records the keys that have lost their last certificate
+// (State.Uncertified), until they have one again or a person confirms the loss.
 
 // protocolUncertified is the first protocol with State.Uncertified.
 const protocolUncertified = 6
@@ -37,7 +38,7 @@ func (s *State) VanishedCertificates() (list []Vanished) {
 	return list
 }
 
-// certified reports whether a copy has a certificate of its key that none of the orders removes.
+// certified reports whether a copy of a key has a certificate for that key which no pending order removes.
 func (h Held) certified(orders map[string]CertificateOrder) bool {
 	return h.Certs != "" && (len(h.Summaries.Items()) == 0 || slices.ContainsFunc(h.Summaries.Items(), func(c CertificateSummary) bool {
 		order, ordered := orders[c.SHA256]
@@ -45,6 +46,7 @@ func (h Held) certified(orders map[string]CertificateOrder) bool {
 	}))
 }
 
+// hasCertificate reports whether the copy of a key on any node is certified.
 func (s *State) hasCertificate(slot, fp string) bool {
 	for _, inv := range s.Keys[slot] {
 		if inv.Keys[fp].certified(inv.Orders) {
@@ -60,12 +62,12 @@ func (s *State) trackCertificates(before *State, cmd Command, m Meta) {
 		return
 	}
 
-	var changed []Vanished // copies as they were
+	var changed []Vanished // the copies whose certificates may have changed, as they were before
 	if c, reports := cmd.(*ReportKeys); reports {
 		changed = before.reportedGone(c, m.Node)
 		for _, h := range c.Put {
 			if old := before.Keys[c.Slot][m.Node].Keys[h.Fingerprint]; old.Certs != h.Certs || old.Summaries != h.Summaries {
-				old.Fingerprint = h.Fingerprint // if the copy is new
+				old.Fingerprint = h.Fingerprint // old is zero if the copy is new
 				changed = append(changed, Vanished{Slot: c.Slot, Key: old, Node: m.Node, Cause: VanishedDeleted})
 			}
 		}

@@ -8,17 +8,20 @@ import (
 	"time"
 )
 
-// Applications delete keys themselves. If a slot's policy says so, a key that a program has deleted from the token of one
-// node is destroyed on the others after a delay, unless a user keeps it. The same holds for its certificates.
+// Applications delete keys themselves. If a slot's synchronization settings say so, the other nodes follow: a key that a program has
+// deleted from the token of one node is destroyed on the others after a delay, unless a user keeps it. The same holds for the key's
+// certificates.
 //
-// The node where it was deleted has to prove that (node/inventory/marks.go), and confirm it after the delay. So nothing is deleted
-// because a token was exchanged, restored or cannot be read, or because its node is offline then (keys_deletions_postponed.go).
+// The node where the key was deleted has to prove the deletion (node/inventory/marks.go), and confirm it after the delay. So nothing is
+// deleted because a token was exchanged, restored or cannot be read, or because its node is offline when the delay ends
+// (keys_deletions_postponed.go).
 
 const (
 	minDeletions = 5                 // seconds
 	maxDeletions = 90 * 24 * 60 * 60 // seconds
 
-	// A token counts as damaged if it loses more than massLossKeys keys within massLossWindow and more than it has left, or the last of several.
+	// A token counts as damaged if, within massLossWindow, it loses more than massLossKeys keys and more keys than it has left. It also
+	// counts as damaged if it loses several keys in that time and has none left.
 	massLossKeys   = 3
 	massLossWindow = 10 * time.Minute
 
@@ -67,12 +70,13 @@ func checkDeletions(p SyncPolicy) error {
 	return nil
 }
 
-// followsDeletion reports whether others follow when a key is deleted on a node.
+// followsDeletion reports whether the other nodes destroy their copies when a key is deleted on a node.
 func (s Slot) followsDeletion(node string, h Held) bool {
 	return s.Sync.Deletions > 0 && s.Takes(node) && s.Sync.Moves(h)
 }
 
-// recordDeletions records which keys in a report another program has deleted, and from which it has deleted all certificates.
+// recordDeletions handles the keys in a report that another program has deleted, or whose certificates it has all deleted. It sets the
+// time at which the other nodes follow, and writes the audit entry. If the token looks damaged, they wait for a person instead.
 func (s *State) recordDeletions(c *ReportKeys, held *Inventory, m Meta) {
 	slot := s.Slots[c.Slot]
 	due := m.Time.Add(slot.Sync.Delay())
@@ -131,7 +135,7 @@ func (s *State) isMassLoss(slot, node string, held *Inventory, now time.Time) bo
 			n++
 		}
 	}
-	for _, d := range s.Destroyed { // with a short delay, others have followed the first of them already
+	for _, d := range s.Destroyed { // with a short delay, the first deletions are already destruction orders
 		if d.Slot == slot && d.DeletedOn == node && d.Ender() == EndedByDeletion && now.Sub(d.DeletedAt) < massLossWindow {
 			n++
 		}
@@ -139,6 +143,7 @@ func (s *State) isMassLoss(slot, node string, held *Inventory, now time.Time) bo
 	return (n > massLossKeys && n > len(held.Keys)) || (n > 1 && len(held.Keys) == 0)
 }
 
+// cancelDeletion keeps the other nodes from following the deletion of a key, or of its certificates, on this node.
 func (i *Inventory) cancelDeletion(fp string) {
 	if g, gone := i.Gone[fp]; gone && !g.Due.IsZero() {
 		g.Due = time.Time{}
@@ -155,8 +160,8 @@ func (i *Inventory) cancelDeletion(fp string) {
 	}
 }
 
-// keepCopies notes a decision that keys stay. A closed token may have lost one before that, and its node finds out only later. So
-// no deletion on a token is followed until its node has seen the key there again.
+// keepCopies notes a decision that keys stay. A closed token may have lost one of them before the decision, and its node finds that out
+// only later. So no deletion of such a key is followed until the node has seen the key on its token again.
 func (s *State) keepCopies(slot string, keys ...string) {
 	if s.Protocol() < ProtocolExpected {
 		return
@@ -178,7 +183,7 @@ func (s *State) keepCopies(slot string, keys ...string) {
 	}
 }
 
-// forgetKept ends keepCopies for the keys in a report.
+// forgetKept clears the marks of keepCopies for the keys in a report.
 func (i *Inventory) forgetKept(c *ReportKeys) {
 	if len(i.Kept) == 0 {
 		return
@@ -228,7 +233,7 @@ func (s *State) handleNewKey(slot, fp string, m Meta) {
 		return
 	}
 	if n, asked := d.Nodes[m.Node]; followed && asked && n.Time.IsZero() {
-		return // it is the copy that the order is about
+		return // the node reports the copy that it is ordered to destroy
 	}
 
 	var pending []string
@@ -239,7 +244,9 @@ func (s *State) handleNewKey(slot, fp string, m Meta) {
 	}
 
 	slices.Sort(pending)
-	// Nothing is sent to a token before its first report, so it has brought the key, whatever packages were for its node.
+
+	// Nothing is sent to a token before its first report. So a key in that report came with the token, even if a package with the key was
+	// addressed to the node.
 	brought := s.Keys[slot][m.Node].Reported.IsZero() && s.Protocol() >= protocolLasting
 	if (!followed && len(pending) == 0) || (!brought && s.Trips(slot, []string{fp}, m.Time).To(m.Node, fp, time.Time{}).Package != "") {
 		return
@@ -335,7 +342,7 @@ func (s *State) followDeletion(slot, fp, deletedOn string, m Meta) error {
 	return nil
 }
 
-// forgetFollowed makes room for one more order that follows a deletion.
+// forgetFollowed drops the oldest finished orders that have followed deletions, so that there is room for one more.
 func (s *State) forgetFollowed() {
 	var done []string
 	for _, name := range sorted(s.Destroyed) {
@@ -350,7 +357,8 @@ func (s *State) forgetFollowed() {
 	}
 }
 
-// KeepKeys keeps keys on all other nodes that a program has deleted on one, and copies them back if that needs no approval.
+// KeepKeys cancels the pending deletion of keys that a program has deleted on one node. The other nodes keep their copies, and the keys
+// are copied back if that needs no approval.
 type KeepKeys struct {
 	Slot string   `json:"slot"`
 	Keys []string `json:"keys"` // fingerprints
@@ -407,7 +415,7 @@ func (c *KeepKeys) apply(s *State, m Meta) error {
 	return nil
 }
 
-// ConfirmDeletions makes the other nodes follow immediately, even if a token has lost most of its keys.
+// ConfirmDeletions makes the other nodes follow pending deletions immediately, even if a token has lost most of its keys.
 type ConfirmDeletions struct {
 	Slot string   `json:"slot"`
 	Keys []string `json:"keys"` // fingerprints

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// The node where something was deleted must confirm that when the delay ends. If it cannot, the deletion is postponed: the other
-// nodes keep what they have until a person decides, however soon the node is back.
+// The node where a key or its certificates were deleted must confirm the deletion when the delay ends (keys_deletions.go). If it cannot,
+// the deletion is postponed: the other nodes keep their copies until a person decides, however soon the node is back.
 
 // protocolPostponed is the first protocol in which deletions are postponed, and deleted certificates wait for confirmation.
 const protocolPostponed = 4
@@ -17,7 +17,7 @@ var unconfirmed = time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)
 // A Pending is a deletion that the other nodes have not been told to follow yet.
 type Pending struct {
 	Due       time.Time `json:"due"`                 // when its node has to confirm it
-	Postponed bool      `json:"postponed,omitempty"` // it did not, so a person decides
+	Postponed bool      `json:"postponed,omitempty"` // the node did not confirm it in time, so a person decides
 }
 
 // Unconfirmed returns, by fingerprint, when the node has to confirm that it still lacks a key or its certificates.
@@ -60,7 +60,7 @@ func (i *Inventory) clearPendingCertDeletion(fp string) {
 	}
 }
 
-// postpone leaves the decision on a deletion to users. Any node may report that, because it deletes nothing.
+// postpone leaves the decision on a deletion to users. Any node may report the missed confirmation, because postponing deletes nothing.
 func (c *FollowDeletion) postpone(s *State, m Meta) error {
 	inv := s.Keys[c.Slot][c.Missed]
 	due, pending := inv.Unconfirmed()[c.Key]

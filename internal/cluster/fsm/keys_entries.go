@@ -7,16 +7,18 @@ import (
 	"github.com/keyferry/keyferry/internal/keys/reconcile"
 )
 
-// Nodes compute the entries of their keys with package reconcile. The state machine only gives each change the index of its report,
-// so the rule can be improved without another protocol.
+// A key's entry is its label, ID, public key object and certificates on one node, each with a version. Nodes compute entries with package
+// reconcile. The state machine only gives each change the log index of its report as its version, so reconcile can be improved without a
+// new protocol.
 
-// outdated reports whether a node has computed the entry from a state that lacked its own last report, as it does just after a
-// start. What it had reported before would count as a new change. The node reports the key again.
+// outdated reports whether a node has computed the entry of h from a state that lacked the node's own last report, as happens just after
+// a start. Such an entry is ignored, because what the node had reported before would count as a new change. The node then reports the key
+// again.
 func (h Held) outdated(old Held) bool {
 	return !h.Entry.IsZero() && !old.Entry.IsZero() && !h.CertsSince.Equal(old.CertsSince)
 }
 
-// Lists reports whether the keys of a node's report are listed as it reported them.
+// Lists reports whether the State has the keys of a node's report with the reported names and certificates.
 func (s *State) Lists(node string, r *ReportKeys) bool {
 	known := s.Keys[r.Slot][node].Keys
 	return !slices.ContainsFunc(r.Put, func(h Held) bool {

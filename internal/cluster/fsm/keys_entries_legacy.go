@@ -5,8 +5,8 @@ import "time"
 // In protocol 3, one digest and one time cover the names, the public key object and the certificates of a key, and the last change
 // counts. Protocol 4 gives each its own version (keys_entries.go).
 
-// recordEntryChange records when a report changed a key's entry. A node that has followed another one reports the time of the original
-// change. A node that reports the digest for the first time has changed nothing.
+// recordEntryChange records when a report changed a key's entry. A node that has only copied the change of another node reports the time
+// of the original change. A node that reports the digest for the first time has changed nothing.
 func (s *State) recordEntryChange(slot string, h *Held, old Held, at time.Time) {
 	switch {
 	case h.Stored == old.Stored && h.StoredSince.IsZero():
@@ -21,7 +21,8 @@ func (s *State) recordEntryChange(slot string, h *Held, old Held, at time.Time) 
 	}
 }
 
-// inheritChangeTime gives a new copy of a key the time of the change that it arrived with, so that it counts as later than copies without it.
+// inheritChangeTime gives a copy of a key the latest change time of the copies with the same digest. So a copy that arrives with a change
+// counts as newer than the copies without that change.
 func (s *State) inheritChangeTime(slot string, h *Held) {
 	for _, inv := range s.Keys[slot] {
 		if since := inv.Keys[h.Fingerprint].StoredSince; since.After(h.StoredSince) && inv.Keys[h.Fingerprint].Stored == h.Stored {

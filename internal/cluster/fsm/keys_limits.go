@@ -21,12 +21,14 @@ func (s *State) Report(slot, node string, found iter.Seq[Held], gone []string, l
 	return s.report(slot, node, found, gone, loose, false)
 }
 
-// ReportAgain is Report for a node for which Report has found no difference under the current protocol. Its keys then have the
-// purposes that they have on all nodes, and commands keep that so. It therefore does not read the other nodes' copies of each key.
+// ReportAgain is a faster Report, for a node for which Report has already found no difference under the current protocol. The node's keys
+// then have the same purposes as on all other nodes, and every command preserves that. So ReportAgain need not read the other nodes'
+// copies of each key.
 func (s *State) ReportAgain(slot, node string, found iter.Seq[Held], gone []string, loose int) (list []*ReportKeys, unlisted int) {
 	return s.report(slot, node, found, gone, loose, true)
 }
 
+// report implements Report and, if agreed is set, ReportAgain.
 func (s *State) report(slot, node string, found iter.Seq[Held], gone []string, loose int, agreed bool) (list []*ReportKeys, unlisted int) {
 	purposes := s.Protocol() >= ProtocolPurposes
 	known := s.Keys[slot][node]
@@ -35,7 +37,8 @@ func (s *State) report(slot, node string, found iter.Seq[Held], gone []string, l
 	var put, fresh []Held
 	for h := range found {
 		old, listed := known.Keys[h.Fingerprint]
-		// kept by apply
+
+		// ReportKeys.apply maintains these fields, so they must not count as differences.
 		h.Since = old.Since
 		h.CertsGone = old.CertsGone
 		h.CertsSince = old.CertsSince
@@ -48,7 +51,9 @@ func (s *State) report(slot, node string, found iter.Seq[Held], gone []string, l
 			h.StoredSince = old.StoredSince
 		}
 
-		applied := func() Held { // the report itself has only what the token says: the purpose may change while it is on its way
+		// applied returns h as apply would store it. The report itself has only the purpose that the token shows, because the key's
+		// purpose may change while the report is on its way.
+		applied := func() Held {
 			after := h
 			if agreed && purposes && h.Class == PrivateKey {
 				after.Use = stricterUse(old.Use, h.newPurpose(old))
@@ -111,7 +116,7 @@ func (s *State) fitToLimits(h *Held) {
 	s.Spare(h)
 	if n := h.Certificates; n > maxBeside {
 		h.Certificates = maxBeside
-		if h.Extractable || h.Obstacle == "" { // otherwise it could not be copied with fewer either
+		if h.Extractable || h.Obstacle == "" { // otherwise the key could not be copied with fewer certificates either
 			h.Obstacle = fmt.Sprintf("%s: %d", ObstacleCertificates, n)
 			if s.Protocol() < ProtocolReasons {
 				h.Obstacle = fmt.Sprintf("%d certificates have its ID, and at most %d can be listed: remove those that nobody needs", n, maxBeside)

@@ -7,11 +7,13 @@ import (
 	"github.com/keyferry/keyferry/internal/access"
 )
 
-// Keys that come into a slot on a token, from a backup or from escrow may be known in other slots, current or removed: their origins.
-// A slot without guards or keys of its own inherits the guards of the origin. Access that is still wider than there needs approval.
+// This file keeps keys from losing their protections (guards) by moving to another slot. Keys that come into a slot on a token, from a
+// backup or from escrow may be known in other slots, current or removed. Those slots are the origins of the keys. A slot without guards
+// or keys of its own inherits the guards of the origin. Access that is still wider than in the origin needs approval.
 
-// Origins returns the IDs of the other slots that have or had some of the keys on a token, in order. Keys that the slot with the label
-// knows are already under its guards, and do not count. For those that a removed slot with the label knows, only that one counts.
+// Origins returns the sorted IDs of the other slots that have or had some of the keys with the fingerprints in prints. Keys that the
+// current slot with the label knows are already under its guards, and do not count. If a removed slot with the same label knows a key,
+// only that slot counts as the key's origin.
 func (s *State) Origins(label string, prints []string) []string {
 	if s.Protocol() < protocolAccess {
 		return nil
@@ -60,6 +62,7 @@ func (s *State) allSlots() []Slot {
 	return all
 }
 
+// isCurrent reports whether slot is in State.Slots, and is not a removed slot with the same label.
 func (s *State) isCurrent(slot Slot) bool {
 	now, there := s.Slots[slot.Label]
 	return there && now.Created.Equal(slot.Created)
@@ -73,7 +76,7 @@ func (s *State) withIDs(ids []string) []Slot {
 	return slices.DeleteFunc(s.allSlots(), func(slot Slot) bool { return !slices.Contains(ids, slot.ID()) })
 }
 
-// knows reports whether a key is or was under the guards of a slot. Keys on a token that waits are not.
+// knows reports whether a key is or was under the guards of a slot. Keys on a token that waits for admission are not.
 func (s *State) knows(slot Slot, fp string) bool {
 	if _, former := slot.Former.Keys[fp]; former || !s.isCurrent(slot) {
 		return former
@@ -90,7 +93,7 @@ func (s *State) knows(slot Slot, fp string) bool {
 	return lost || slot.had(d.Slot, d.Time) || slot.had(e.Slot, e.Time)
 }
 
-// originsOf returns the slots whose keys or token a command brings into its own. Only acts do that.
+// originsOf returns the slots whose keys or token a command brings into the command's slot. Only acts do that.
 func (s *State) originsOf(cmd Command) []Slot {
 	if act, begins := cmd.(*BeginAct); begins {
 		return s.withIDs(act.origins(s))
@@ -98,7 +101,8 @@ func (s *State) originsOf(cmd Command) []Slot {
 	return nil
 }
 
-// origins returns the IDs of the slots whose keys or token an act brings into its slot. For a token that comes back it can be that slot.
+// origins returns the IDs of the slots whose keys or token an act brings into its slot. If a token returns to the slot that it has left,
+// that slot is among them.
 func (c *BeginAct) origins(s *State) []string {
 	if s.Protocol() < protocolAccess {
 		return nil
@@ -115,7 +119,8 @@ func (c *BeginAct) origins(s *State) []string {
 		if c.Act == escrowRecover && len(prints) > 0 {
 			home = s.Escrow.Keys[prints[0]].Slot
 		}
-		// The slot that the copy was made in always counts: anyone with a token's code can put an object with a key's fingerprint there.
+		// The slot in which the backup or the copy in escrow was made always counts, even if the target slot knows the key. Anyone with a
+		// token's code can put an object with the key's fingerprint on that token.
 		homes := slices.DeleteFunc(s.allSlots(), func(slot Slot) bool { return slot.Label != home || (slot.Label == c.Slot && s.isCurrent(slot)) })
 		ids = append(s.Origins(c.Slot, prints), s.slotsWithKeys(homes, prints)...)
 	case slotCreate:
@@ -148,7 +153,8 @@ func labels(slots []Slot) (list []string) {
 	return slices.Compact(slices.Sorted(slices.Values(list)))
 }
 
-// checkOriginAccess refuses an act that takes keys from a slot in which its actor may not work, or whose inherited guards would refuse it.
+// checkOriginAccess refuses an act that takes keys from a slot in which its actor may not work. It also refuses an act that the target
+// slot would not allow once it has inherited the guards of the origin.
 func (s *State) checkOriginAccess(c *BeginAct, m Meta) error {
 	origins := s.withIDs(c.origins(s))
 	for _, origin := range origins {
@@ -173,7 +179,8 @@ func (s *State) checkOriginAccess(c *BeginAct, m Meta) error {
 	return nil
 }
 
-// withInheritedGuards returns a slot with the uses and accounts of the first origin that has some, if it has neither those nor keys of its own.
+// withInheritedGuards returns slot with the allowed purposes and accounts of the first origin in which they were set. A slot that has
+// such settings or keys of its own is returned unchanged.
 func (s *State) withInheritedGuards(slot Slot, origins []Slot) Slot {
 	at := slices.IndexFunc(origins, func(o Slot) bool { return o.Partition.Version > 0 })
 	if at < 0 || slot.Partition.Version > 0 || len(slot.Former.Keys) > 0 {
@@ -189,8 +196,8 @@ func (s *State) withInheritedGuards(slot Slot, origins []Slot) Slot {
 	return slot
 }
 
-// newSlot returns the slot that a first token creates: the removed one that it comes from or that has its label, or else one with the
-// sync policy of its origin.
+// newSlot returns the slot that a first token creates. If a removed slot has the label, that slot leaves State.Removed and continues.
+// Otherwise the slot is new, and has the synchronization settings of the token's first origin.
 func (s *State) newSlot(label string, origins []Slot, m Meta) Slot {
 	if last := s.Labeled(label); last.Label != "" {
 		origins = append([]Slot{last}, origins...)
@@ -230,19 +237,20 @@ func (s *State) restoreTokenHistory(slot *Slot, seat *Seat, origins []Slot, crea
 		s.markInitialized(slot, seat)
 	}
 
-	if created.Reclaims { // it left before the cluster remembered tokens, or was forgotten
+	if created.Reclaims { // the token left before the cluster remembered tokens, or was forgotten
 		slot.Former.Tokens = append(slices.Clip(slot.Former.Tokens),
 			FormerToken{Node: seat.Node, Module: seat.Module, Serial: seat.Serial, Mode: Generated, Time: created.Started})
 		seat.From = ListOf(append(seat.From.Items(), slot.ID())...)
 	}
 }
 
-// markInitialized records that a token is new. If its device had a token before, it keeps the level, but must not be mistaken for that one.
+// markInitialized records that a token was newly initialized. If a removed token had the same node, module and serial number, the new
+// token gets its security level. The removed token's serial number is erased in all slots, so that the two are not mistaken for each
+// other.
 func (s *State) markInitialized(slot *Slot, seat *Seat) {
 	before := func(t FormerToken) bool {
 		return t.Node == seat.Node && t.Module == seat.Module && t.Serial == seat.Serial
 	}
-
 	if at := slices.IndexFunc(slot.Former.Tokens, before); at >= 0 {
 		seat.Level, slot.Former = slot.Former.Tokens[at].Level, slot.Former.withoutSerials(before)
 	}
@@ -257,7 +265,7 @@ func (s *State) markInitialized(slot *Slot, seat *Seat) {
 	}
 }
 
-// withoutSerials returns f without the serial numbers of the matching tokens. Their grants then cover those of no other token.
+// withoutSerials returns f without the serial numbers of the matching tokens. In a comparison of access, no other token then matches them.
 func (f Former) withoutSerials(which func(FormerToken) bool) Former {
 	f.Tokens = slices.Clone(f.Tokens)
 	for i, t := range f.Tokens {
@@ -268,7 +276,8 @@ func (f Former) withoutSerials(which func(FormerToken) bool) Former {
 	return f
 }
 
-// accessBeyondOrigin returns the access to keys that is wider in slot than in origin. They arrive on or for seat. key is set for a single key.
+// accessBeyondOrigin returns the access to keys that is wider in slot than in origin. seat is the token that brings or receives the keys.
+// If key is set, only the access to that key is compared.
 func (s *State) accessBeyondOrigin(origin, slot Slot, seat Seat, key *keyFacts) []access.Change {
 	g := s.accessInputs()
 	if origin.ID() != slot.ID() {
@@ -288,6 +297,7 @@ func (s *State) accessBeyondOrigin(origin, slot Slot, seat Seat, key *keyFacts) 
 	return changes
 }
 
+// levelLimit returns the grant that says that the keys of a slot are on a token with a security level.
 func levelLimit(label string, seat Seat, level int) access.Grant {
 	return access.Grant{Way: access.Level, Name: strconv.Itoa(level), Slot: label, Node: seat.Node, Token: seat.Serial}
 }

@@ -2,11 +2,11 @@ package fsm
 
 import "slices"
 
-// A key's certificate says what it is for, and signing clients are limited to purposes. So a certificate for another purpose gives
-// the key to other clients.
+// A key's certificate says what the key is for, and signing clients are limited to purposes. So a certificate for another purpose gives
+// the key to other clients. This file decides when a certificate counts as such a change.
 
-// ChangesPurpose reports whether a certificate for one of KeyKinds changes what a key is for. The first one of a key whose purpose
-// may be only a default does not, unless a signing client gets the key by it.
+// ChangesPurpose reports whether a certificate for kind, one of KeyKinds, changes what a key is for. If the key's purpose may be only a
+// default, its first certificate is no change, unless a signing client gains the key by it.
 func (s *State) ChangesPurpose(slot, fp, kind string) bool {
 	if s.KeyKind(slot, fp) == kind {
 		return false

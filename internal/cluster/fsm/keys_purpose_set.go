@@ -10,8 +10,9 @@ import (
 	"github.com/keyferry/keyferry/internal/sys/cow"
 )
 
-// A key's purpose is in Held.Use of all its copies. A node's report can only make it stricter, because anyone who may rename a key or
-// has a token's code decides what that node finds. It gets less strict only by SetPurpose, or by a certificate that a person stores.
+// PKCS#11 has no attribute for a key's purpose, so the State keeps it, in Held.Use of all copies of the key. A node's report can only
+// make the purpose stricter, because anyone who may rename a key or has a token's code decides what that node finds. The purpose gets
+// less strict only by SetPurpose, or by a certificate that a person stores.
 
 // ProtocolPurposes is the first protocol in which reports do not loosen purposes, and approvals cover the keys of a signing client.
 const ProtocolPurposes = 5
@@ -27,7 +28,7 @@ func (s *State) heldPurpose(slot, fp string) (use string) {
 		return s.formerUse(slot, fp)
 	}
 	for _, inv := range s.Keys[slot] {
-		own := inv.Keys[fp].Use // without copying the rest, because this runs for each key and node
+		own := inv.Keys[fp].Use // read without copying the whole Held, because this runs for each key and node
 		if gone := inv.Gone[fp].Key.Use; gone != "" {
 			if _, has := inv.Keys[fp]; !has {
 				own = gone
@@ -55,7 +56,7 @@ func (h Held) newPurpose(old Held) string {
 	return h.Use
 }
 
-// setPurposes gives keys a purpose on all nodes. uses has them in the form of Held.Use, by fingerprint.
+// setPurposes gives keys a purpose on all nodes. uses has the purposes in the form of Held.Use, by fingerprint.
 func (s *State) setPurposes(slot string, uses map[string]string) {
 	for node, inv := range s.Keys[slot] {
 		keys := inv.Keys
@@ -103,7 +104,8 @@ func (c *BeginAct) keyChange() KeyChange {
 	return KeyChange{}
 }
 
-// CertifiedPurpose returns the purpose that a person's running act on a node gives a key with a certificate, if it is another one.
+// CertifiedPurpose returns the purpose that a person's running act on a node gives a key by a certificate. found is false if there is no
+// such act, or the key already has that purpose.
 func (s *State) CertifiedPurpose(node, slot, fp string) (kind string, found bool) {
 	var latest Act
 	for _, id := range sorted(s.Acts) {
@@ -182,17 +184,18 @@ func (c *SetPurpose) apply(s *State, m Meta) error {
 	return nil
 }
 
+// addedAccess returns the new purpose as a change of access, and the signing clients that gain the key by it.
 func (c *SetPurpose) addedAccess(s *State, _ Meta) []access.Change {
 	slot := s.Slots[c.Slot]
 	before := s.keyFacts(slot, c.Key)
 	return s.keyAccessAdded(slot, c.Key, before, keyFacts{before.names, []string{c.Use}, before.like}, purposeLimit(c.Slot, c.Use))
 }
 
-// NewKeyPurpose returns the purpose of the keys that a client creates in its slot. That is the strictest one that both allow, unless
-// an officer has chosen another.
+// NewKeyPurpose returns the purpose of the keys that a client creates in its slot. That is the strictest purpose that both the client and
+// the slot allow, unless an officer has chosen another.
 func (s *State) NewKeyPurpose(c SigningClient) (kind string, allowed bool) {
 	kinds := KeyKinds()
-	if s.Protocol() < ProtocolPurposes { // the program's first certificate would be refused for loosening it
+	if s.Protocol() < ProtocolPurposes { // the program's first certificate would be refused for loosening a strict purpose
 		slices.Reverse(kinds)
 	}
 	for _, kind := range kinds {

@@ -34,7 +34,7 @@ func (h Held) Identified() bool {
 	if code, told := h.Doubt(); told {
 		return code == 0
 	}
-	if h.Obstacle == "" { // a key that only its names identify always has one
+	if h.Obstacle == "" { // a key that only its names identify always has an obstacle
 		return h.Fingerprint != ""
 	}
 	kind, _, _ := strings.Cut(h.Type, " ")

@@ -12,10 +12,11 @@ import (
 	"github.com/keyferry/keyferry/internal/sys/cow"
 )
 
-// A key that a node has listed is expected until somebody ends it. So each such key is on a token, or has a Destruction, or is in
-// State.Vanished. The only other ends are a person's removal of its last copy, or of the slot from the last node that has it.
+// This file notices keys that disappear without anybody's decision. Once a node has listed a key, the key is on a token, has a
+// destruction order, or is in State.Vanished. The only exceptions are that a person has removed the key's last copy, or has removed the
+// slot from the last node that had the key.
 
-// ProtocolExpected is the first protocol that records vanished keys, who has ended a key, and which keys drills have tested.
+// ProtocolExpected is the first protocol that records vanished keys, who has decided to destroy a key, and which keys drills have tested.
 const ProtocolExpected = 5
 
 const (
@@ -25,7 +26,7 @@ const (
 	// maxVanishedEntries limits the keys that get an audit entry of their own when many vanish at once.
 	maxVanishedEntries = 20
 
-	// removalLife limits how long after a person's act the removal of a last copy counts as theirs.
+	// removalLife limits how long after a person's act the removal of a last copy counts as that person's decision.
 	removalLife = 10 * time.Minute
 )
 
@@ -57,8 +58,8 @@ func (v Vanished) Words() string {
 	return "has disappeared from its last token, on " + v.Node
 }
 
-// VanishedKey returns the record of a key that has vanished. While the slot's policy is about to follow the key's deletion, it
-// reports false: that policy is a decision.
+// VanishedKey returns the record of a key that has vanished. It reports false while the other nodes are about to follow the key's
+// deletion, because the slot's setting to follow deletions counts as a decision.
 func (s *State) VanishedKey(slot, fp string) (Vanished, bool) {
 	if len(s.Vanished) == 0 { // fast path: this is called for every key
 		return Vanished{}, false
@@ -76,6 +77,7 @@ func (s *State) VanishedKeys() []Vanished {
 	return list
 }
 
+// aboutToFollow reports whether a program has deleted a key on some node, and the other nodes will follow without waiting for a person.
 func (s *State) aboutToFollow(slot, fp string) bool {
 	for _, inv := range s.Keys[slot] {
 		if g := inv.Gone[fp]; !g.Due.IsZero() && !g.Loss && !g.Postponed {
@@ -85,7 +87,8 @@ func (s *State) aboutToFollow(slot, fp string) bool {
 	return false
 }
 
-// LastKnown returns a key as a node lists it, or else as the first other node or AbsentKey does.
+// LastKnown returns the record of a key on a node. If that node lacks the key, it returns the record of the first node that has it, or
+// else the result of AbsentKey.
 func (s *State) LastKnown(slot, node, fp string) Held {
 	if key, held := s.Keys[slot][node].Keys[fp]; held {
 		return key
@@ -147,7 +150,7 @@ func (s *State) lastGone(slot, fp string) (node string, last Gone) {
 	return node, last
 }
 
-// expects reports whether a key should be in a slot, and is not: it has vanished, or is not restored yet.
+// expects reports whether a key should be in a slot but is missing: it has vanished, or is not restored yet.
 func (s *State) expects(slot, fp string) bool {
 	_, vanished := s.Vanished[destructionName(slot, fp)]
 	_, lost := s.lostSlot(slot).Keys[fp]
@@ -163,7 +166,9 @@ func (s *State) trackKeys(before *State, cmd Command, m Meta) {
 	_, upgrades := cmd.(*SetNode)
 	switch {
 	case before.Protocol() < ProtocolExpected:
-		if upgrades && s.Protocol() >= ProtocolExpected { // not when the last older node is removed: it applies that, too
+		// The protocol also rises when the last older node is removed. But that node applies its own removal too, and must reach the same
+		// State, so only an upgrade counts here.
+		if upgrades && s.Protocol() >= ProtocolExpected {
 			gone = s.goneEarlier()
 		}
 	case reports:
@@ -177,7 +182,7 @@ func (s *State) trackKeys(before *State, cmd Command, m Meta) {
 	s.trackCertificates(before, cmd, m)
 }
 
-// welcomeBack forgets the vanished keys that a node has listed again. If a person has restored one, it may return to all nodes.
+// welcomeBack forgets the vanished keys that a node has listed again. A key that a person has restored may return to all nodes.
 func (s *State) welcomeBack(r *ReportKeys, node string) {
 	back := map[string]bool{}
 	restored := map[string]bool{}
@@ -244,12 +249,12 @@ func (s *State) goneEarlier() (gone []Vanished) {
 	return gone
 }
 
-// accountsFor reports whether a key is on a token, or somebody has ended it.
+// accountsFor reports whether a key has not vanished: it is on a token, has a destruction order, or a person has removed its last copy.
 func (s *State) accountsFor(slot string, h Held) bool {
 	fp := h.Fingerprint
 	for _, inv := range s.Keys[slot] {
 		g := inv.Gone[fp]
-		if _, has := inv.Keys[fp]; has || (g.Confirmed && !g.At.Before(h.Since)) { // not if it has come back since
+		if _, has := inv.Keys[fp]; has || (g.Confirmed && !g.At.Before(h.Since)) { // a removal before the key came back does not count
 			return true
 		}
 	}
@@ -257,8 +262,8 @@ func (s *State) accountsFor(slot string, h Held) bool {
 	return ordered
 }
 
-// expectRemoval notes that a person is about to remove a key from a node's token, and knows that it is the last copy. The node reports
-// the removal only after the act, when it is sure of it.
+// expectRemoval notes that a person is about to remove a key from a node's token, and knows that it is the last copy. The note is needed
+// because the node reports the removal only after the act, when it is sure that the key is gone.
 func (s *State) expectRemoval(c *BeginAct, m Meta) {
 	keys := c.Keys.Items()
 	inv := s.Keys[c.Slot][m.Node]
@@ -270,7 +275,7 @@ func (s *State) expectRemoval(c *BeginAct, m Meta) {
 	s.Keys = with(s.Keys, c.Slot, with(s.Keys[c.Slot], m.Node, inv))
 }
 
-// takeRemoval reports whether the removal of a key was expected, and forgets that.
+// takeRemoval reports whether expectRemoval has announced the removal of a key in time, and drops the announcement.
 func (i *Inventory) takeRemoval(fp string, now time.Time) bool {
 	until, expected := i.Ending[fp]
 	if expected {
@@ -300,7 +305,7 @@ func (s *State) recordVanished(before *State, keys []Vanished, m Meta) {
 		if len(all) < maxVanished || (v.Key.Use != "" && len(all) < 2*maxVanished) {
 			all[destructionName(v.Slot, fp)] = v
 		}
-		if s.aboutToFollow(v.Slot, fp) { // recordDeletions has an entry for it
+		if s.aboutToFollow(v.Slot, fp) { // recordDeletions has written the audit entry
 			continue
 		}
 
@@ -375,7 +380,7 @@ func (c *ConfirmLoss) validate() error {
 		checkText("reason", c.Reason, maxReason))
 }
 
-// allowed refuses programs, and master escrow keys that copies in escrow need.
+// allowed refuses API tokens. It also refuses to give up a master escrow key that copies in escrow still need.
 func (c *ConfirmLoss) allowed(s *State, m Meta) error {
 	if c.Certificates {
 		return m.Actor.InPerson()

@@ -6,9 +6,10 @@ import (
 	"time"
 )
 
-// Many devices keep their serial number when they are initialized again, and some all have the same one. The node then sees its token
-// lose all keys. They stay removed, because that may have been the purpose. But a person who takes that token into the slot again
-// adds a new token, which gets the slot's keys. What was removed from it before still stays away.
+// Many devices keep their serial number when they are initialized again, and some models all have the same one. To the node, such a wipe
+// looks as if its token had lost all keys. The keys are not copied back, because removing them may have been the purpose of the wipe. But
+// if a person adds that token to the slot again, it counts as a new token, and gets the slot's keys. Only what was removed from it before
+// the wipe still stays away.
 
 // ProtocolWiped is the first protocol in which nodes report that a token has lost its whole content, and leave out the keys of devices.
 const ProtocolWiped = 7

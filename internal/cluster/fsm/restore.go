@@ -7,6 +7,9 @@ import (
 	"time"
 )
 
+// This file derives the first State of a restored cluster from the State in a backup. The restored cluster has one node. The other
+// restore_*.go files decide who must take part, and record what the lost cluster had, so that a checklist can show what is still missing.
+
 // Restored records the last restore of the cluster from a backup.
 type Restored struct {
 	Time   time.Time `json:"time"`
@@ -31,14 +34,14 @@ type Restoring struct {
 	Generation string // NewID
 	Node       Node   // the restored node; a former member if it has the same identity key
 	Owner      []byte // owner certificate (POC), DER, where the one in the backup is lost; else nil
-	Vouch      []byte // of the recovery code, for Owner
+	Vouch      []byte // RecoveryCode.Vouch for Owner
 	Backup     string // its id
 	From       string
 	Made       time.Time
 	Open       []string // accounts whose owners have proved their passwords
 
 	Keys         []FoundKey // for the checklist
-	Destinations []string   // likewise: the names of those in the node's own configuration
+	Destinations []string   // for the checklist: the backup destinations in the node's own configuration
 }
 
 // The names of a restore and of the creation of a backup in the audit log.
@@ -64,7 +67,7 @@ func AfterRestore(s *State, r Restoring, m Meta) (*State, error) {
 	next.endActs(r.From, m)
 	next.meet(incident{Meta: m, event: ClusterRestored, protocol: r.Node.Protocol, why: "the cluster was restored from a backup",
 		accounts: sorted(s.Accounts), trusted: r.Open})
-	clients := next.SigningClients // they would go with the tokens of their slots
+	clients := next.SigningClients // dropOtherNodes removes them with the last tokens of their slots
 	if err := next.dropOtherNodes(r, m); err != nil {
 		return nil, err
 	}
@@ -75,7 +78,7 @@ func AfterRestore(s *State, r Restoring, m Meta) (*State, error) {
 
 	next.Backup.After = &Restored{Time: m.Time, By: m.Actor.String(), Backup: r.Backup, From: r.From, Made: r.Made, Closed: closed}
 	next.rechecked(ItemCode, ItemPeople)    // the code has opened the backup, and the accounts are disabled
-	if next.Protocol() >= protocolRestore { // that of the restored node, however old the backup is
+	if next.Protocol() >= protocolRestore { // the protocol of the restored node, however old the backup is
 		next.Backup.After.NewOwner = r.Owner != nil
 		next.SigningClients = clients
 		next.recordLostCluster(s, r.Node.Name)
@@ -91,16 +94,19 @@ func AfterRestore(s *State, r Restoring, m Meta) (*State, error) {
 	return &next, nil
 }
 
-// dropOtherNodes drops the other nodes and all that waited for them. The records of destroyed keys and stolen nodes stay.
+// dropOtherNodes makes the restored node the only member, and starts a new generation. It drops all that waited for the other nodes, such
+// as packages, invitations and requests for approval. The slots stay, as do the records of destroyed keys and stolen nodes.
 func (s *State) dropOtherNodes(r Restoring, m Meta) error {
 	if err := check(r.Node.validate(), checkToken("generation", r.Generation)); err != nil {
 		return err
 	}
 
 	name := r.Node.Name
+	// forgetNode removes the slots that lose their last token, and the roles for them. Both are put back below.
 	slots := s.Slots
 	removed := s.Removed
 	accounts := s.Accounts
+
 	old, same := s.Nodes[name]
 	same = same && old.Key == r.Node.Key
 
@@ -129,12 +135,11 @@ func (s *State) dropOtherNodes(r Restoring, m Meta) error {
 		node.NoVote = false
 		node.Identity = old.Identity
 	}
-
 	if err := s.checkNode(node); err != nil {
 		return err
 	}
-
 	s.Nodes = with(s.Nodes, name, node)
+
 	for _, label := range sorted(slots) {
 		lost := slots[label]
 		slot, stays := s.Slots[label]
@@ -144,12 +149,13 @@ func (s *State) dropOtherNodes(r Restoring, m Meta) error {
 			slot.Custody = nil
 			slot.Vacant = nil
 		}
-		slot.Former = lost.Former // the tokens that are lost now leave vacancies
+		slot.Former = lost.Former // tokens that the restore loses become vacancies, not former tokens
 		s.Slots = with(s.Slots, label, slot)
 	}
 
 	s.Removed = removed
 	s.Accounts = accounts // with their roles for those slots
+
 	for _, id := range sorted(s.Packages) {
 		if m.Time.Before(s.Packages[id].Expires) {
 			s.Packages = without(s.Packages, id)
@@ -166,7 +172,7 @@ func (s *State) dropOtherNodes(r Restoring, m Meta) error {
 	return nil
 }
 
-// endActs ends the acts that were running when node from created the backup, including the backup itself.
+// endActs ends the acts that were running when the node named from created the backup, including the backup itself.
 func (s *State) endActs(from string, m Meta) {
 	for _, id := range sorted(s.Acts) {
 		act := s.Acts[id]

@@ -7,8 +7,9 @@ import (
 	"time"
 )
 
-// A restore disables the accounts of all who do not take part, and enabling an approver needs approval. So the required
-// participants are found by simulating the steps after a restore with the rules that will decide them.
+// A restore disables the accounts of all who do not take part, and enabling an approver needs approval. If too few people take part, the
+// restore can therefore never be finished. This file finds the required participants by simulating the steps after a restore, with the
+// same rules that will decide those steps.
 
 // Restorers says who has to take part in a restore, so that it can be finished.
 type Restorers struct {
@@ -17,7 +18,7 @@ type Restorers struct {
 	Beyond  []string `json:"beyond,omitempty"`  // steps that no people of the backup can take without changing a policy or a role
 }
 
-// Restorers finds who has to take part besides the accounts in open.
+// Restorers finds who has to take part besides the accounts in open, which take part already.
 func (s *State) Restorers(open []string) Restorers {
 	able := slices.DeleteFunc(sorted(s.Accounts), func(name string) bool { return !s.canHelpRestore(name) || slices.Contains(open, name) })
 	beyond := s.blockedSteps(slices.Concat(open, able))
@@ -26,6 +27,7 @@ func (s *State) Restorers(open []string) Restorers {
 		r.Beyond = append(r.Beyond, b.String())
 	}
 
+	// Leave out one account at a time, as long as a security officer remains and no further step is blocked.
 	for _, name := range slices.Backward(able) {
 		fewer := slices.DeleteFunc(slices.Clone(r.Needed), func(n string) bool { return n == name })
 		if with := slices.Concat(open, fewer); slices.ContainsFunc(with, s.isOfficer) && len(s.blockedSteps(with)) <= len(beyond) {
@@ -45,7 +47,7 @@ func (s *State) Restorers(open []string) Restorers {
 	return r
 }
 
-// RestoreObstacles returns why the people of s could not restore its accounts, slots and keys, even if all took part.
+// RestoreObstacles returns why the people with accounts in s could not restore its accounts, slots and keys, even if all took part.
 func (s *State) RestoreObstacles() (list []string) {
 	if len(s.holders(SecurityOfficer)) == 0 {
 		return []string{"a restore needs the password of a security officer, and none has chosen one"}
@@ -71,7 +73,8 @@ func (s *State) canHelpRestore(name string) bool {
 	return !a.Disabled && !a.MustChange && slices.ContainsFunc(a.Roles, func(g RoleGrant) bool { return s.isDecidingRole(g.Role) })
 }
 
-// CheckRestorers refuses what Restore would refuse about the people who restore.
+// CheckRestorers refuses a restore by the accounts in open if one of them is unknown or disabled, if none is a security officer, or if
+// more people are needed to finish the restore.
 func (s *State) CheckRestorers(open []string) error {
 	for _, name := range open {
 		switch a, there := s.Accounts[name]; {
@@ -110,8 +113,8 @@ type restoreStep struct {
 // A blockedStep is a step that the participants cannot take.
 type blockedStep struct {
 	what   string
-	policy Policy // that they cannot satisfy
-	later  bool   // the keys come back without it
+	policy Policy // the policy that the participants cannot satisfy
+	later  bool   // the keys can be restored without this step
 }
 
 func (b blockedStep) String() string {
@@ -144,7 +147,7 @@ func (s *State) blockedSteps(open []string) (stuck []blockedStep) {
 	closed := trial.disableAccounts(open)
 	enable := func(name string) {
 		a := s.Accounts[name]
-		// its owner can choose a password that nobody else knows
+		// The account's owner can choose a password that nobody else knows.
 		a.MustChange = false
 		a.Given = Given{}
 		trial.Accounts[name] = a
@@ -154,6 +157,7 @@ func (s *State) blockedSteps(open []string) (stuck []blockedStep) {
 		enable(name)
 	}
 
+	// An enabled account may be able to approve enabling another one, so repeat until no more can be enabled.
 	for before := -1; len(closed) != before; {
 		before = len(closed)
 		stuck = nil
@@ -197,7 +201,7 @@ func (s *State) restoreSteps() []restoreStep {
 
 // blocks reports whether a step lacks approvals for every possible requester, even if all who can log in approve.
 func (s *State) blocks(step restoreStep) (blockedStep, bool) {
-	askers := []Actor{{Kind: ByConsole, Name: "root"}} // has every right, and needs one approval more
+	askers := []Actor{{Kind: ByConsole, Name: "root"}} // root has every right, but needs one more approval
 	var votes []Vote
 	for _, name := range sorted(s.Accounts) {
 		a := s.Accounts[name]

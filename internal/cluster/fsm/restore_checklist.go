@@ -48,23 +48,24 @@ type Dismissal struct {
 type FoundKey struct {
 	Slot, Fingerprint, Label string
 
-	Uploaded bool   // the backup that is restored
-	Stored   string // or another one: "destination/file"
+	Uploaded bool   // the key is in the backup that is restored
+	Stored   string // or in this other backup: "destination/file"
 
 	Latest LatestCopy
 }
 
-// Unfinished reports whether the cluster was restored, and the checklist is not finished. Restores by older programs have none.
+// Unfinished reports whether the cluster was restored, and the checklist is not finished. A restore by an older program has no checklist.
 func (s *State) Unfinished() bool {
 	after := s.Backup.After
 	return after != nil && len(after.Nodes) > 0 && after.Finished.IsZero()
 }
 
-// beginChecklist records where the keys of the lost cluster are. The maps of s.Backup.After are not shared yet.
+// beginChecklist records which backups have the keys of the lost cluster. It changes the maps of s.Backup.After in place, which is safe
+// because no other State shares them yet.
 func (s *State) beginChecklist(lost *State, node string, found []FoundKey) {
 	after := s.Backup.After
 	for label, slot := range after.Slots {
-		for fp, k := range slot.Keys { // some are from an earlier restore
+		for fp, k := range slot.Keys { // some keys are carried over from an earlier restore
 			k.Uploaded = false
 			k.Dismissed = k.Dismissed || (!lost.Unfinished() && !lost.knowsKey(label, fp))
 			slot.Keys[fp] = k
@@ -82,7 +83,7 @@ func (s *State) beginChecklist(lost *State, node string, found []FoundKey) {
 		}
 
 		k, listed := slot.Keys[f.Fingerprint]
-		if !listed { // it was too new to be reported
+		if !listed { // the key was so new that no node had reported it
 			k.Label = clipTo(f.Label, maxKeyLabel)
 		}
 		if s.Protocol() >= ProtocolExpected {
@@ -99,8 +100,8 @@ func (s *State) beginChecklist(lost *State, node string, found []FoundKey) {
 	}
 }
 
-// KeyRestored reports whether a node has listed a key on its token since the restore, or a person has ended it: by an order to
-// destroy it, or by removing its last copy after the restore.
+// KeyRestored reports whether the checklist no longer waits for a key: a node has listed the key on its token since the restore, a person
+// has ordered its destruction, or a person has removed its last copy after the restore.
 func (s *State) KeyRestored(slot, fp string) bool {
 	for _, inv := range s.Keys[slot] {
 		if _, has := inv.Keys[fp]; has && !inv.Reported.IsZero() {
@@ -192,7 +193,7 @@ func (c *DismissItem) apply(s *State, m Meta) error {
 	return nil
 }
 
-// FinishRestore is a node's report that each item of the checklist is done or dismissed. Later changes do not open it again.
+// FinishRestore is a node's report that each item of the checklist is done or dismissed. Later changes do not reopen the checklist.
 type FinishRestore struct{}
 
 func (c *FinishRestore) Kind() string               { return restoreFinish }

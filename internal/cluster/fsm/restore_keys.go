@@ -2,8 +2,12 @@ package fsm
 
 import "slices"
 
-// admitRestoredKeys admits the keys of a package from a backup. A key that was destroyed everywhere is admitted only if a user has
-// named it. Its order ends with the receipt that proves that it is back: see endOrders.
+// Single keys are restored by a package that a node builds from a backup or from escrow, and imports itself. This file checks such a
+// package, and decides what happens to the destruction orders and pending deletions of its keys.
+
+// admitRestoredKeys checks a package from a backup, and cancels the pending deletions of its keys. A key with a destruction order is
+// accepted only if a user has asked for that key by name. The order ends only with the receipt that proves that the key is back: see
+// endOrders.
 func (s *State) admitRestoredKeys(p *Package, m Meta) error {
 	if len(p.Receivers) != 1 || p.Receivers[0] != m.Node || p.Auto {
 		return refuse("backup-elsewhere")
@@ -32,7 +36,7 @@ func (s *State) admitRestoredKeys(p *Package, m Meta) error {
 		}
 	}
 
-	for _, node := range sorted(s.Keys[p.Slot]) { // a deletion that others are about to follow ends, too
+	for _, node := range sorted(s.Keys[p.Slot]) { // cancel the deletions that other nodes are about to follow
 		inv := s.Keys[p.Slot][node]
 		changed := false
 		for _, fp := range p.Keys {
@@ -50,7 +54,8 @@ func (s *State) admitRestoredKeys(p *Package, m Meta) error {
 	return nil
 }
 
-// Revives reports whether a person has asked for a destroyed key in a package from a backup, and its node has yet to report the result.
+// Revives reports whether p is a package from a backup in which a person has asked for the key that d destroys, and the node has yet to
+// report the result of the import.
 func (p Package) Revives(d Destruction) bool {
 	_, answered := p.Receipts[p.Source]
 	return p.Backup != nil && !answered && p.Slot == d.Slot && !p.Created.Before(d.Time) && slices.Contains(p.Backup.Destroyed, d.Key.Fingerprint)
@@ -69,7 +74,7 @@ func (s *State) restoring(d Destruction, node string) bool {
 	return false
 }
 
-// revived returns the orders that a package from a backup is to end.
+// revived returns the destruction orders of the keys that a package from a backup brings back.
 func (s *State) revived(p Package) (orders []Destruction) {
 	if p.Backup == nil || s.Protocol() < ProtocolExpected {
 		return nil
@@ -82,7 +87,8 @@ func (s *State) revived(p Package) (orders []Destruction) {
 	return orders
 }
 
-// endOrders ends those orders whose keys a node has proved to be on its token. It destroys what is left of the others.
+// endOrders ends the destruction orders for the keys in back, which a node has proved to be on its token. If the node lists a key of one
+// of the other orders, it is told to destroy that copy.
 func (s *State) endOrders(orders []Destruction, back []string, node string) {
 	ended := map[string]bool{}
 	for _, d := range orders {

@@ -5,6 +5,9 @@ import (
 	"time"
 )
 
+// A backup does not have what was set up on the machines themselves: the protection of node keys, and the configuration and secrets of
+// backup destinations and notification recipients. A restore records what the lost cluster had, so that the checklist can ask for it.
+
 // ProtocolSetup is the first protocol in which a restore records a LostSetup, and its checklist has setupItems.
 const ProtocolSetup = 6
 
@@ -24,17 +27,18 @@ type LostOutbound struct {
 	Secret  string `json:"secret_id,omitempty"` // identifies the lost secrets of an added one
 }
 
-// ItemDismissed reports whether an item of the checklist is dismissed as a whole, which keys never are.
+// ItemDismissed reports whether an item of the checklist is dismissed as a whole. ItemKeys never is: keys are dismissed one by one.
 func (r *Restored) ItemDismissed(item string) bool {
 	return item != ItemKeys && slices.ContainsFunc(r.Dismissed, func(d Dismissal) bool { return d.Item == item })
 }
 
-// HeldByRestore reports whether a backup or an order is from before an unfinished restore. The new node's clock may be behind.
+// HeldByRestore reports whether a restore is unfinished, and a backup or an order with the time since is from before that restore. The
+// new node's clock may be behind, so since is compared with the time of the restored backup as well.
 func (s *State) HeldByRestore(since time.Time) bool {
 	return s.Unfinished() && !(since.After(s.Backup.After.Time) && since.After(s.Backup.After.Made))
 }
 
-// lostSetup describes the machines of s, except for the destinations that the new one is configured with.
+// lostSetup returns the LostSetup of the cluster whose State is s. It leaves out the destinations in configured, which the new node has.
 func (s *State) lostSetup(configured []string) LostSetup {
 	l := s.unfinishedSetup()
 	for _, node := range sorted(s.Nodes) {
@@ -68,7 +72,7 @@ func (s *State) lostSetup(configured []string) LostSetup {
 	return l
 }
 
-// unfinishedSetup returns what an earlier restore still expects.
+// unfinishedSetup returns the parts of an earlier restore's LostSetup that its checklist still waits for.
 func (s *State) unfinishedSetup() (l LostSetup) {
 	if !s.Unfinished() {
 		return l

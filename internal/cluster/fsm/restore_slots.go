@@ -2,6 +2,9 @@ package fsm
 
 import "slices"
 
+// A restored cluster starts without the tokens and keys of the lost nodes. This file records which slots and keys the lost cluster had,
+// so that the checklist can wait for the keys, and the keys keep their purposes when they come back.
+
 // A LostSlot is a slot as the lost cluster had it. Mode, Level and Module are those of the token that the restored node had or
 // is to get.
 type LostSlot struct {
@@ -40,7 +43,7 @@ func (s *State) recordLostCluster(lost *State, node string) {
 	after := s.Backup.After
 	after.Nodes = sorted(lost.Nodes)
 	earlier := lost.Backup.After
-	if lost.Unfinished() { // what that restore still waits for
+	if lost.Unfinished() { // keep what an earlier, unfinished restore still waits for
 		after.Closed = append(after.Closed, lost.StillClosed()...)
 		slices.Sort(after.Closed)
 		if len(earlier.Nodes) > len(after.Nodes) && !earlier.ItemDismissed(ItemNodes) {
@@ -97,7 +100,7 @@ func (s *State) lostKeys(label string) map[string]LostKey {
 	return keys
 }
 
-// lostSlot returns a slot as it was before the last restore; zero without one.
+// lostSlot returns a slot as it was before the last restore. It is zero if the cluster was never restored.
 func (s *State) lostSlot(label string) LostSlot {
 	if s.Backup.After == nil {
 		return LostSlot{}
@@ -105,8 +108,8 @@ func (s *State) lostSlot(label string) LostSlot {
 	return s.Backup.After.Slots[label]
 }
 
-// formerUse returns the purpose of a key that no node knows, from the backup that it is being restored from, the lost cluster
-// or a removed token. Empty means neither UseCA nor UseOCSP.
+// formerUse returns the purpose of a key that no node knows. It takes the strictest one from the lost cluster, removed tokens, the record
+// of a vanished key, and the backups that the key is being restored from. Empty means neither UseCA nor UseOCSP.
 func (s *State) formerUse(label, fp string) string {
 	use := stricterUse(s.lostSlot(label).Keys[fp].Use, s.originUse(label, fp))
 	use = stricterUse(use, s.Vanished[destructionName(label, fp)].Key.Use)

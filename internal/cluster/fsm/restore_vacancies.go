@@ -5,8 +5,9 @@ import (
 	"slices"
 )
 
-// Modes and levels belong to tokens, and a restore loses tokens. Each leaves a vacancy in its slot. The token that fills it gets its
-// guards; choosing other guards needs the same approvals as changing them.
+// The mode and the security level belong to a token, and a restore loses tokens. So that these protections (guards) are not lost too,
+// each lost token leaves a vacancy in its slot. The new token that fills a vacancy gets its guards. Choosing other guards needs the same
+// approvals as changing them.
 
 // A Vacancy is a token that a slot lost in a restore, until a new token takes its place.
 type Vacancy struct {
@@ -21,8 +22,8 @@ func (s Seat) vacancy() Vacancy {
 	return Vacancy{Node: s.Node, Module: s.Module, Mode: s.Mode, Kept: s.Kept, Level: s.Level}
 }
 
-// vacated returns the slot without tokens. Those of the nodes that are gone leave vacancies, besides any from an earlier restore.
-// The custodians stay, for the tokens that are to come.
+// vacated returns the slot without tokens. The tokens of the nodes for which gone is true leave vacancies, in addition to those from an
+// earlier restore. If a vacancy is in shared mode, the newest custodians stay, for the tokens that are to come.
 func (s Slot) vacated(gone func(node string) bool) Slot {
 	s.Vacant = slices.Clone(s.Vacant)
 	for _, name := range sorted(s.Seats) {
@@ -44,7 +45,7 @@ func (s Slot) vacated(gone func(node string) bool) Slot {
 // Guarded reports whether the token needed manual activation after a restart.
 func (v Vacancy) Guarded() bool { return v.strictness() > 0 }
 
-// strictness orders tokens by how many people it takes to open them.
+// strictness orders tokens by how many people it takes to activate them.
 func (v Vacancy) strictness() int {
 	if v.Mode == Manual && v.Kept {
 		return 0
@@ -52,8 +53,8 @@ func (v Vacancy) strictness() int {
 	return slices.Index([]string{Generated, Manual, Shared}, v.Mode)
 }
 
-// Vacancy returns the place that a new token of a node takes: that of the lost node with its name, or else the best guarded one.
-// A token that waits has not taken it yet.
+// Vacancy returns the vacancy that a new token of a node fills: the one that a lost node of the same name has left, or else the one with
+// the strictest mode and level. A token that waits for admission has not filled its vacancy yet.
 func (s Slot) Vacancy(node string) (Vacancy, bool) {
 	if seat, seated := s.Seats[node]; (seated && !seat.Waits) || len(s.Vacant) == 0 {
 		return Vacancy{}, false
@@ -80,8 +81,8 @@ func (s Slot) vacancyOf(node string) (Vacancy, bool) {
 	return Vacancy{}, false
 }
 
-// standsIn reports whether a lost node is back, and creates the first token of a slot that it did not have. The nodes that had it are
-// still expected.
+// standsIn reports whether a lost node is back, and creates the first token of a slot that it did not have before. Such a token fills no
+// vacancy, because the nodes that had the slot are still expected.
 func (s *State) standsIn(slot Slot, node string) bool {
 	_, own := slot.vacancyOf(node)
 	return s.Protocol() >= ProtocolSetup && s.Unfinished() && !own && len(without(slot.Seats, node)) == 0 && slices.Contains(s.Backup.After.Nodes, node)
@@ -97,7 +98,8 @@ func (s *Slot) fillVacancy(node string) {
 	s.Vacant = slices.Concat(s.Vacant[:at], s.Vacant[at+1:])
 }
 
-// inheritVacancy passes the lost token's custodians to a new token, and its level if root has given the module the same name.
+// inheritVacancy passes the custodians of a lost token to the new token that fills its vacancy. It also passes the security level, if the
+// new token's module has the same name. Only root chooses that name.
 func (s *State) inheritVacancy(slot *Slot, seat *Seat) {
 	v, vacant := slot.Vacancy(seat.Node)
 	if !vacant {
@@ -107,7 +109,7 @@ func (s *State) inheritVacancy(slot *Slot, seat *Seat) {
 		seat.Level = v.Level
 	}
 	p, split := slot.Newest()
-	_, created := s.creatingAct(slot.Label, seat.Node) // else a node could get at the secret without passing any policy
+	_, created := s.creatingAct(slot.Label, seat.Node) // without an act, a node could get the custodians' secret and pass no policy
 	if v.Mode == Shared && seat.Mode == Manual && !seat.Kept && split && created && !slices.Contains(p.Nodes, seat.Node) {
 		p.Nodes = slices.Sorted(slices.Values(append(slices.Clone(p.Nodes), seat.Node)))
 		slot.Custody = append(slices.Clone(slot.Custody[:len(slot.Custody)-1]), p)
@@ -132,8 +134,8 @@ func (s Slot) guardChangeActs(seat Seat) (acts []string) {
 	return acts
 }
 
-// changesMode reports whether a new token in a mode differs from the one it replaces. Manual mode is the step before
-// shared mode: such a token waits for its custodians.
+// changesMode reports whether mode differs from that of the lost token which a node's new token replaces. Manual mode in place of shared
+// mode is no change: a token starts in manual mode, and then waits for its custodians.
 func (s Slot) changesMode(node, mode string) bool {
 	v, vacant := s.Vacancy(node)
 	return vacant && mode != v.Mode && (v.Mode != Shared || mode != Manual)
