@@ -6,6 +6,8 @@ import (
 	"time"
 )
 
+// API tokens let programs act for an account without its password. This file creates, limits and revokes them.
+
 // An APIToken lets a program act for an account, with at most the rights of that account.
 type APIToken struct {
 	// ID is the name, a dot, and random characters. The audit log has only the ID, which stays readable after the token is gone.
@@ -210,7 +212,7 @@ func (c *CreateAPIToken) allowed(s *State, m Meta) error {
 	return nil
 }
 
-// apply also removes expired tokens: those that are stale, and those whose name or place the new one needs.
+// apply also removes expired tokens: those that are stale, and those that must give up their name or make room for the new one.
 func (c *CreateAPIToken) apply(s *State, m Meta) error {
 	all := 0
 	for _, a := range s.Accounts {
@@ -301,6 +303,7 @@ func (s *State) removeAPITokens(account string, m Meta, which func(APIToken) boo
 	return removed
 }
 
+// withdrawRequests withdraws the waiting requests for approval for which the function which is true.
 func (s *State) withdrawRequests(m Meta, why string, which func(Approval) bool) {
 	for _, id := range sorted(s.Approvals) {
 		if a := s.Approvals[id]; a.StateAt(m.Time) == ApprovalWaiting && which(a) {
@@ -324,7 +327,8 @@ func (s *State) endAPITokens(m Meta, why string, accounts ...string) {
 	s.withdrawRequests(m, why, func(a Approval) bool { return a.Kind == apiTokenCreate && slices.Contains(accounts, a.Asker.Name) })
 }
 
-// ungrantAPITokens is ungrant for tokens. It revokes a token that has no role left, which would get all roles of its account.
+// ungrantAPITokens is ungrant for API tokens. It revokes a token that would have no role left, because a token without roles has all
+// roles of its account.
 func (s *State) ungrantAPITokens(label string, m Meta) {
 	for _, name := range sorted(s.Accounts) {
 		s.revokeAPITokens(name, m, "its only slot "+label+" was removed", func(t APIToken) bool {

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// Anyone who has chosen an account's password or added a certificate to it can log in to it. That must not let one person
-// approve their own requests.
+// Anyone who has chosen an account's password or added a certificate to it can log in to that account. This file makes sure that one
+// person cannot approve their own requests in this way.
 
 // Given records the last password of an account that another person has chosen, and therefore knows.
 type Given struct {
@@ -57,7 +57,8 @@ func (s *State) joinsApprovers(c *PutAccount, actor Actor) bool {
 	return false
 }
 
-// dropForeignCertificates removes the certificates that others have added from the accounts with a role, when those become approvers.
+// dropForeignCertificates is called when the holders of a role become approvers. It removes from their accounts the login certificates
+// that others have added.
 func (s *State) dropForeignCertificates(role string, m Meta) {
 	for _, name := range sorted(s.Accounts) {
 		if a := s.Accounts[name]; a.Has(role) && len(a.Foreign()) > 0 {

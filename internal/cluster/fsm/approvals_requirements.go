@@ -40,8 +40,8 @@ func (s *State) NeedsApproval(cmd Command, actor Actor, node string, now time.Ti
 // ComparesAccess reports whether all members remember removed tokens, and authorize by comparing who has access.
 func (s *State) ComparesAccess() bool { return s.Protocol() >= protocolAccess }
 
-// BarredChanges returns the accounts that would get a role for the keys of a request, but that the slot does not admit. AccessChanges
-// leaves them out, although they can be why it needs approval.
+// BarredChanges returns the accounts that a request would give a role for a slot, but that the slot does not admit. AccessChanges leaves
+// these accounts out, although they can be the reason why the request needs approval.
 func (s *State) BarredChanges(a Approval) []access.Change {
 	cmd := a.Asks()
 	if cmd == nil {
@@ -50,7 +50,7 @@ func (s *State) BarredChanges(a Approval) []access.Change {
 	return slices.DeleteFunc(s.addedAccess(cmd, s.asking(a)), func(c access.Change) bool { return !c.Barred })
 }
 
-// OriginsOf returns the labels of the current origins of a request's keys. Approval.From has those from when it was made.
+// OriginsOf returns the labels of the current origins of a request's keys. Approval.From has the origins at the time of the request.
 func (s *State) OriginsOf(a Approval) []string { return labels(s.originsOf(a.Asks())) }
 
 // Inherited returns the slot of a request with the uses and accounts that it would take over from the origin of the keys, if any.
@@ -58,8 +58,8 @@ func (s *State) Inherited(a Approval) Slot {
 	return s.withInheritedGuards(s.Slots[a.Slot], s.originsOf(a.Asks()))
 }
 
-// NowIn returns the label of the slot that now has a token removed from another, or "". Serial numbers are not unique, so
-// on another node the token must have brought keys of that slot.
+// NowIn returns the label of the slot that now has t, a removed token of the slot left, or "". Serial numbers are not unique, so a token
+// on another node or module counts only if it has brought keys of left.
 func (s *State) NowIn(left Slot, t FormerToken) string {
 	for _, label := range sorted(s.Slots) {
 		for node, seat := range s.Slots[label].Seats {

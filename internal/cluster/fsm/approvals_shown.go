@@ -11,8 +11,8 @@ import (
 	"github.com/keyferry/keyferry/internal/access"
 )
 
-// An approval covers an act and who gains access by it. A request stores a digest of that, and is valid only while it is unchanged.
-// Otherwise its requester could replace a harmless token by one of their own between the approval and the act.
+// An approval covers both an act and who gains access by it. A request stores a digest of who gains access, and is valid only while that
+// digest is unchanged. Otherwise the requester could replace a harmless token by one of their own between the approval and the act.
 
 // AccessChanges returns who would gain access if a request were carried out now.
 func (s *State) AccessChanges(a Approval) (changes []access.Change) {
@@ -36,6 +36,8 @@ func (s *State) AccessChanges(a Approval) (changes []access.Change) {
 	return changes
 }
 
+// gains returns the access that approvers decide about: what a command adds, with the keys that signing clients get, and the tokens to
+// which it sends keys.
 func (s *State) gains(cmd Command, m Meta) []access.Change {
 	changes := s.addedAccess(cmd, m)
 	for i, c := range changes {
@@ -46,8 +48,8 @@ func (s *State) gains(cmd Command, m Meta) []access.Change {
 	return append(changes, s.receiverAccess(cmd)...)
 }
 
-// receiverAccess returns the grants of the tokens to which a command sends keys of their own slot. That adds no access, since they
-// were admitted to get keys, but approvers need to see who has them.
+// receiverAccess returns the grants of the tokens to which a command sends keys of their own slot. Sending adds no access, since the
+// tokens were admitted to get keys, but approvers need to see who has these tokens.
 func (s *State) receiverAccess(cmd Command) (changes []access.Change) {
 	r := cmd.rules()
 	for _, g := range s.accessInputs().placeGrants(s.Slots[r.slot]) {
@@ -58,8 +60,8 @@ func (s *State) receiverAccess(cmd Command) (changes []access.Change) {
 	return changes
 }
 
-// gainsDigest identifies who would gain access by a command, and to which keys. It leaves out what changes with other work and adds
-// nobody: in how many slots a grant holds, and the routes between tokens that take part.
+// gainsDigest identifies who would gain access by a command, and to which keys. It leaves out two things that other work can change, and
+// that give nobody new access: the slots in which a grant holds, and the routes for copying between admitted tokens.
 func (s *State) gainsDigest(cmd Command, m Meta, requested time.Time) string {
 	if s.Protocol() < protocolAccess {
 		return ""

@@ -15,6 +15,9 @@ import (
 	"slices"
 )
 
+// A policy can require that approvals are signed with passkeys. This file verifies those signatures without a WebAuthn library, because
+// all versions of the program must reach the same result.
+
 // Signature is a passkey's signature over one request for approval (WebAuthn level 3, section 7.2). Every node
 // checks it, so no node can approve in the name of a person.
 type Signature struct {

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// Nodes restart an application one after the other. Only what must be atomic is decided here: that no other node has
-// the turn, and that no restart has failed. What depends on which nodes answer is decided in node/apps.
+// Nodes restart an application one after the other, by taking turns. This file decides only what must be atomic: that no other node has
+// the turn, and that no restart has failed. Package node/apps decides all that depends on which nodes answer.
 
 // A Turn is a restart of an application that a node has not reported yet; see ReportRun.
 type Turn struct {

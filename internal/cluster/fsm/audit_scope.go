@@ -6,6 +6,8 @@ import (
 	"strings"
 )
 
+// Each audit entry records which slots and keys it is about. Views use that to hide the entries of isolated slots (view_audit.go).
+
 // A Scope names what an audit entry is about, so that no program has to read its detail.
 type Scope struct {
 	Scoped  bool         `json:"scoped,omitempty" since:"6"`  // whether the next fields are filled in; false in entries from before protocol 6
@@ -34,6 +36,7 @@ func (sc Scope) with(slots []string, keys ...string) Scope {
 	return sc
 }
 
+// extended returns l with the items of more that are new and not empty, up to limit items in all.
 func extended(l List[string], more []string, limit int) List[string] {
 	items := l.Items()
 	for _, item := range more {
@@ -48,7 +51,7 @@ func (sc Scope) validate() error {
 	return check(checkEach(sc.Slots.Items(), checkLabel), checkEach(sc.Keys.Items(), checkFingerprint), checkText("related object", sc.Related, maxText))
 }
 
-// scopeOf returns the Scope of a command's audit entries. s is the State before it, which still has what it removes.
+// scopeOf returns the Scope of a command's audit entries. s is the State before the command, so it still has what the command removes.
 func (s *State) scopeOf(cmd Command) Scope {
 	r := cmd.rules()
 	slots := s.slotsIn(cmd)
@@ -63,7 +66,8 @@ func (s *State) scopeOf(cmd Command) Scope {
 	return Scope{Related: clipTo(r.related, maxRelated)}.with(s.existing(slots), r.keys...)
 }
 
-// existing returns the labels that a slot has or had. Others would let anyone fill the audit log through refused commands.
+// existing keeps the labels in list that a slot has or had. Recording other labels would let anyone fill the audit log through refused
+// commands.
 func (s *State) existing(list []string) []string {
 	removed := labels(slices.Collect(maps.Values(s.Removed)))
 	return slices.DeleteFunc(list, func(label string) bool { return s.Slots[label].Label == "" && !slices.Contains(removed, label) })
@@ -94,6 +98,7 @@ func (s *State) recordedScope(e Entry, m Meta) Scope {
 	return e.with(slots)
 }
 
+// anyKnows reports whether a key is or was in one of the slots.
 func (s *State) anyKnows(slots []string, fp string) bool {
 	return slices.ContainsFunc(slots, func(label string) bool { return s.knows(s.Slots[label], fp) })
 }

@@ -7,6 +7,9 @@ import (
 	"time"
 )
 
+// This file has the part of the State that is about backups: the public values of the recovery code, the schedule, and the result of each
+// node's last backup.
+
 // Backup holds the replicated state of backups. Each node creates its own backups, which needs no secret: the recovery code
 // is on paper, and the State has only the public values that seal a backup.
 type Backup struct {

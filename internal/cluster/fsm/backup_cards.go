@@ -10,6 +10,9 @@ import (
 	"time"
 )
 
+// The keys in backups can be protected by smart cards, so that it takes several people to open them. This file registers the cards, and
+// sets which of them open the backup key.
+
 // BackupCards holds the smart cards for backups. Once cards protect the keys in backups, those keys are never again written
 // for the recovery code alone: if a card is lost, the remaining cards get a new backup key.
 type BackupCards struct {
@@ -133,7 +136,7 @@ type ProtectBackups struct {
 
 	Replaces string `json:"replaces,omitempty"` // digest of the lock that its author saw; "": there was none
 
-	// Holders has the holder of each card. The lock has one share for each of them, so it is wrong once a card has another.
+	// Holders has the holder of each card. The lock has one share for each of them, so it is wrong once a card changes hands.
 	Holders []string `json:"holders,omitempty" since:"4"`
 }
 
@@ -186,7 +189,7 @@ func (c *ProtectBackups) apply(s *State, m Meta) error {
 		return refuse("cards-fewer", fmt.Sprint(old.Need))
 	}
 
-	// by holder: all cards of one person are copies
+	// All cards of one holder open the same share.
 	known := slices.Clone(old.Known)
 	shares := map[string]int{}
 	for i := range known {

@@ -7,6 +7,9 @@ import (
 	"time"
 )
 
+// A drill tests whether the keys of a backup can be restored, without restoring them. This file records the result of each drill, and
+// what drills have shown of each key.
+
 // ProtocolDrillTokens is the first protocol in which drills name the tokens that opened the keys, and a failure outlasts its backup.
 const ProtocolDrillTokens = 6
 
@@ -84,7 +87,7 @@ type Tested struct {
 // Results of a Tested.
 const (
 	TestVerified = "verified"
-	TestOpened   = "opened" // by an admin token, which does not show that its slot would take it
+	TestOpened   = "opened" // by an admin token; the token of the key's slot might still refuse it
 	TestFailed   = "failed"
 	TestMissing  = "missing" // the backup lacked it, and no drill had tested it before
 )
@@ -127,8 +130,8 @@ func (c *ReportTested) validate() error {
 		checkOneOf("result", c.Result, results...))
 }
 
-// apply keeps only the results for current keys and the same secrets, so that they are bounded by the keys. A failure stays for as
-// long as the key can be restored by its name, because other secrets do not repair an HSM.
+// apply keeps only the results that are for current keys, and for the same recovery code and backup key. So there are no more results
+// than keys. A failure stays for as long as the key can be restored by its name, because other secrets do not repair an HSM.
 func (c *ReportTested) apply(s *State, m Meta) error {
 	stays := func(slot, fp string, t Tested) bool {
 		current := s.listsKey(slot, fp) || s.expects(slot, fp)

@@ -2,8 +2,9 @@ package fsm
 
 import "maps"
 
-// A drill verifies its file before an HSM sees it. So a key fails because of an HSM, and the next backup would fail in the same way.
-// Only another drill can show that a backup is different.
+// This file decides which backups still count for a key that has failed in a drill. A drill verifies the backup file before an HSM sees
+// it. So if a key fails, an HSM is the cause, and the next backup would fail in the same way. Only another drill can show that a backup
+// is different.
 
 // A DrillFailure says which backups count for a key that has failed in a drill. It is never changed, only replaced.
 type DrillFailure struct {
@@ -13,10 +14,10 @@ type DrillFailure struct {
 // DrilledBackups names two backups of a node by the log index of their states; 0 is none.
 type DrilledBackups struct {
 	Failed   uint64 `json:"failed,omitempty"`   // the newest in which the key has failed
-	Verified uint64 `json:"verified,omitempty"` // one in which it was verified after that
+	Verified uint64 `json:"verified,omitempty"` // a backup in which a later drill has verified the key
 }
 
-// Repaired reports whether the verified backup speaks for later ones. One from before the failed backup does not.
+// Repaired reports whether later backups can be relied on again. That needs a verified backup that is not older than the failed one.
 func (b DrilledBackups) Repaired() bool { return b.Verified >= b.Failed }
 
 // Counts reports whether a backup of a node may be said to restore the key.
@@ -24,6 +25,7 @@ func (t Tested) Counts(s *State, node string, index uint64) bool {
 	return t.Result != TestFailed && t.Failure.counts(s, node, index)
 }
 
+// counts reports whether the backup of a node with a log index counts despite the failure. f may be nil.
 func (f *DrillFailure) counts(s *State, node string, index uint64) bool {
 	if f == nil {
 		return true
@@ -39,7 +41,7 @@ func (f *DrillFailure) counts(s *State, node string, index uint64) bool {
 	return true
 }
 
-// after returns the failure of a key after a report about it.
+// after returns the failure record of a key as it is after a report about the key. f may be nil.
 func (f *DrillFailure) after(s *State, c *ReportTested) *DrillFailure {
 	if c.From == "" || (c.Result != TestFailed && (c.Result != TestVerified || f.counts(s, c.From, c.Index))) {
 		return f

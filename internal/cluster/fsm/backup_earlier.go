@@ -2,11 +2,12 @@ package fsm
 
 import "slices"
 
-// Each choice of cards creates a backup key. Backups for an earlier one still count while the current recovery code and cards open them.
+// Each choice of smart cards creates a new backup key. This file remembers the earlier backup keys, because their backups still count as
+// long as the current recovery code and cards open them.
 
 const (
 	protocolEarlierKeys = 6
-	maxEarlierKeys      = 20 // backups for a forgotten one do not count
+	maxEarlierKeys      = 20 // backups for a forgotten backup key do not count
 )
 
 // An EarlierKey says what opens the backups from before a change of the recovery code or the cards.

@@ -50,7 +50,7 @@ func (s *State) beginRecheck(m Meta, rolledBack bool) {
 	s.Backup.Recheck = Recheck{Time: m.Time, Items: items, Open: items}
 }
 
-// rechecked ends those of some items that are open.
+// rechecked marks items as checked, if they are open.
 func (s *State) rechecked(items ...string) {
 	var open []string
 	for _, item := range s.Backup.Recheck.Open {
@@ -61,7 +61,8 @@ func (s *State) rechecked(items ...string) {
 	s.Backup.Recheck.Open = open
 }
 
-// recheckedByDrill ends the items for the current secrets that a new drill has used. Only an opened key proves the cards.
+// recheckedByDrill marks the recovery code as checked if a drill has used the current secrets. The cards count as checked only if the
+// drill has also opened a key.
 func (s *State) recheckedByDrill(d Drill) {
 	if d.Opens != BackupOpens(s.Backup.Code.Digest(), s.Backup.KeyLock()) {
 		return

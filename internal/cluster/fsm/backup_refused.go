@@ -5,7 +5,10 @@ import (
 	"time"
 )
 
-// BackupDueSince returns since when a node has had a key as it is now, in an open slot. All three times are by the cluster's clock.
+// This file distinguishes a key that an HSM has refused to back up from a key that is only newer than the last backup.
+
+// BackupDueSince returns the time since which a node has had a key in its current form, in an active slot. The three times that it
+// compares are all by the cluster's clock.
 func (s *State) BackupDueSince(slot, node, fingerprint string) time.Time {
 	h := s.Keys[slot][node].Keys[fingerprint]
 	return slices.MaxFunc([]time.Time{h.Since, h.Touched(), s.Slots[slot].Seats[node].Since}, time.Time.Compare)

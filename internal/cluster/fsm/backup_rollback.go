@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// If all machines return to a snapshot, no node remembers what came after it. A backup does: its signed manifest names the last
-// entry of the audit log.
+// This file detects a rollback of the whole cluster. If all machines are reset to a snapshot, no node remembers what came after it. But a
+// later backup shows the lost changes, because its signed manifest names the last entry of the audit log.
 
 const backupRollback = "backup.rollback"
 
@@ -31,8 +31,8 @@ type Rollback struct {
 // Era identifies a part of the history in which the cluster has lost no change. A restore, a forced recovery or a rollback ends it.
 func (s *State) Era() string { return s.Cluster.Generation + s.Backup.Rollback.Later.ID }
 
-// LacksChangesOf reports whether a backup of this cluster has changes that s does not have, and that no restore or forced recovery has given
-// up. That is also true on a node that is only behind.
+// LacksChangesOf reports whether a backup of this cluster has changes that s lacks, and that no restore or forced recovery has given up
+// on purpose. It also reports true on a node that is only behind the leader.
 func (s *State) LacksChangesOf(p BackupPoint) bool {
 	s = s.Whole()
 	if p.Generation != s.Cluster.Generation { // a snapshot can be from before a forced recovery
@@ -43,7 +43,7 @@ func (s *State) LacksChangesOf(p BackupPoint) bool {
 	return p.Seq > LastAuditSeq(s) || (kept && e.Hash != p.Hash)
 }
 
-// Reveals reports whether a member's backup shows a rollback that is not recorded yet. A record covers all backups that existed then.
+// Reveals reports whether a member's backup shows a rollback that is not recorded yet. A recorded rollback covers all older backups.
 func (s *State) Reveals(p BackupPoint) bool {
 	n, member := s.Nodes[p.Node]
 	last := s.Backup.Rollback
@@ -67,7 +67,8 @@ func (c *ReportRollback) validate() error {
 		checkHash("hash of the audit entry", p.Hash))
 }
 
-// apply decides again, because only here the state is certain to have all that was committed before the backup was found.
+// apply checks the report again. The node may only have been behind, but here the State is certain to have everything that was committed
+// before the backup was found.
 func (c *ReportRollback) apply(s *State, m Meta) error {
 	if !s.Reveals(c.Later) {
 		return nil

@@ -133,14 +133,14 @@ func (s *State) forgetBackedUp(node, slot string) {
 }
 
 // A removed node no longer checks its files, so they do not count. But they may be the only backups of keys that cannot be backed up
-// again, so its report on those stays, under a name that no node can have.
+// again. So the node's report on those keys stays in the State, under a name that no node can have.
 const (
 	removedPrefix          = "removed/"
 	protocolRemovedBackups = 6
 )
 
-// keepBackupsOf keeps the files on other machines with which a leaving node alone has keys. It drops what earlier removals have left,
-// if that is no longer needed.
+// keepBackupsOf keeps the part of a leaving node's report that lists the only backups of keys on other machines. It also drops what was
+// kept at earlier removals and is no longer needed.
 func (s *State) keepBackupsOf(leaving string) {
 	if s.Protocol() < protocolRemovedBackups {
 		return
@@ -172,6 +172,7 @@ func (s *State) keepNeeded(b BackedUp, leaving string) {
 		}
 	}
 
+	// take returns the marks of the needed keys that f has on another machine. These keys then count as no longer needed.
 	take := func(f StoredBackup) (marks []byte) {
 		for mark := range slices.Chunk(f.Keys, KeyMarkSize) {
 			if id := KeyMarkID(mark); needed[id] && !f.Local {

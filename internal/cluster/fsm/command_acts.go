@@ -5,15 +5,16 @@ import (
 	"slices"
 )
 
-// An act runs outside the state machine, and BeginAct stands for all of them. So they declare their rules here, by name.
+// An act, such as creating a key, runs outside the state machine, and the one command BeginAct starts every kind of act. So acts cannot
+// declare their rules as other commands do. This file declares them by the name of the act.
 
-// actEffects has the effects of acts that do not depend on their fields. TestActsAreDeclared asks for each new act.
+// actEffects has the effects of acts that do not depend on their fields. TestActsAreDeclared fails for an undeclared act.
 var actEffects = map[string]effects{
 	keyCreate:          {right: RightCreate, uses: func(kind string) []string { return []string{newKey + kind} }},
 	keyImport:          {uses: func(kind string) []string { return []string{kind} }},
 	keyFreeze:          {right: RightRename},
 	keyRename:          {right: RightRename},
-	keyRemoveHere:      {is: []string{keyRemoveHere, keyDestroy}}, // done on each node, it destroys the key
+	keyRemoveHere:      {is: []string{keyRemoveHere, keyDestroy}}, // repeated on each node, it destroys the key
 	certificateChange:  {right: RightCertificates},
 	certificateImport:  {right: RightCertificates, uses: UsesOfKey},
 	certificateIssue:   {uses: UsesOfKey},
@@ -46,6 +47,7 @@ func (c *BeginAct) rules() rules {
 	return r
 }
 
+// furtherActs returns the other acts whose policies apply to this act in the current State.
 func (c *BeginAct) furtherActs(s *State, m Meta) (acts []string) {
 	if c.Act == slotCreate && s.Slots[c.Slot].changesMode(m.Node, c.Mode) {
 		acts = modeChangeActs()
@@ -60,7 +62,7 @@ func (c *BeginAct) furtherActs(s *State, m Meta) (acts []string) {
 	return acts
 }
 
-// undoesRemoval returns a test for the keys that the act brings back to where they were removed.
+// undoesRemoval returns a test for the keys that the act brings back to a node from which they were removed, or despite a destruction order.
 func (c *BeginAct) undoesRemoval(s *State, node string) func(ActKey) bool {
 	receivers := c.Nodes.Items()
 	return func(k ActKey) bool {
@@ -80,7 +82,7 @@ func (c *BeginAct) undoesRemoval(s *State, node string) func(ActKey) bool {
 // kinds returns the kinds of keys that an act affects. One that names none may affect all of them.
 func (c *BeginAct) kinds(s *State) []string {
 	switch p := s.Packages[c.Package]; {
-	case c.Act == syncImport && p.Backup != nil && p.Slot == c.Slot: // it was checked when it was recorded
+	case c.Act == syncImport && p.Backup != nil && p.Slot == c.Slot: // the package was checked when it was recorded
 		return nil
 	case c.Act == backupRestore && s.expectsAll(c.Slot, c.rules().keys):
 		return nil
@@ -88,8 +90,8 @@ func (c *BeginAct) kinds(s *State) []string {
 	return cmp.Or(c.Kinds, ListOf(KeyKinds()...)).Items()
 }
 
-// restoresElsewhere reports whether an act copies keys from a backup to a token that never had them. The first copy of a key after the
-// restore of the cluster does not count: it has no other way back.
+// restoresElsewhere reports whether an act copies keys from a backup to a token that never had them. The first copy of a key after a
+// restore of the cluster does not count, because the key has no other way back.
 func (s *State) restoresElsewhere(c *BeginAct, node string) bool {
 	if c.Act != backupRestore || s.Protocol() < protocolAccess {
 		return false

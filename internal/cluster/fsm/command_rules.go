@@ -7,20 +7,20 @@ import (
 	"github.com/keyferry/keyferry/internal/access"
 )
 
-// rules are what a command declares about itself. Authorization, approvals, isolation and the audit log read them, and keep no lists
-// of commands. They decide on every node, so those of a released command change only with the protocol.
+// rules are what a command declares about itself. Authorization, approvals, isolation and the audit log read the rules, and so need no
+// lists of commands. Every node must decide alike, so the rules of a released command change only with a new protocol.
 //
-// Create them with personal, scriptable or report, whose parameters leave no question open.
+// Create rules with personal, scriptable or report, which make each command state its scope and, unless it is a report, its effects.
 type rules struct {
 	scope
 	effects
-	may         Permission // where that depends on the command; otherwise kinds has it
+	may         Permission // set if the permission depends on the command's fields; otherwise the table kinds has it
 	scriptable  bool       // an API token may send it
 	nodeRefusal error      // the refusal for a node that has the permission, where a person must decide
 }
 
-// personal declares a command that no API token may send. Use it for all that creates or changes a credential, or gives equivalent
-// access: a thief would keep that after the token is revoked.
+// personal declares a command that no API token may send. Use it for every command that creates or changes a credential, or gives
+// equivalent access: the thief of a token would keep that access after the token is revoked.
 func personal(s scope, e effects) rules { return rules{scope: s, effects: e} }
 
 // scriptable declares a command that a person or their API token may send.
@@ -29,6 +29,7 @@ func scriptable(s scope, e effects) rules { return rules{scope: s, effects: e, s
 // report declares a command that only nodes send. No policy applies to it.
 func report(s scope) rules { return rules{scope: s} }
 
+// notByNodes returns the rules with the refusal that a node gets if it sends the command in its own name.
 func (r rules) notByNodes(refusal error) rules {
 	r.nodeRefusal = refusal
 	return r
@@ -57,6 +58,7 @@ func ofKey(fingerprint string) scope { return scope{keys: []string{fingerprint}}
 
 func ofNodes(nodes ...string) scope { return scope{nodes: nodes} }
 
+// ofRoles is the scope of a command that names roles: its actor must see their slots.
 func ofRoles(roles []RoleGrant) (s scope) {
 	for _, r := range roles {
 		s.slots = append(s.slots, r.Slots...)
@@ -85,34 +87,34 @@ type effects struct {
 
 	account *PutAccount        // an account as it will be
 	opens   func(Actor) string // the account to which its actor can then log in, or ""
-	passkey string             // the account that gets one
+	passkey string             // the account that gets a passkey
 	secret  bool               // it enables a secret that programs may present to any node while it waits
 
 	// A command with random bytes, such as the hash of a new password, differs each time. Its request replaces the requester's
 	// earlier ones of its kind that renew the same thing.
 	renews string
 
-	uses  func(kind string) []string // for a kind of key, the uses of which its slot must allow one
+	uses  func(kind string) []string // for a kind of key: the slot must allow one of these uses
 	kinds func(*State) []string      // the kinds to check, if not those of the keys in its scope
-	right string                     // what a PKCS#11 client needs for it; without one, no client may
+	right string                     // what a PKCS#11 client needs for it; if empty, no client may send it
 }
 
-// noEffects is for a command to which only its own policy applies, and those on access that it widens.
+// noEffects is for a command to which only its own policy applies, and the policies on any access that it widens.
 var noEffects effects
 
-// destroyActs are what ending a key amounts to.
+// destroyActs are the acts whose policies apply to a command that gives up a key for good.
 var destroyActs = []string{keyDestroy, keyRemoveHere}
 
 func addsNoAccess(*State, Meta) []access.Change { return nil }
 
-// seats names the token of a node in one slot, or in all. Without a name, the node is the sender.
+// seats names the token of a node in one slot, or in all. If node is empty, it is the node that sends the command.
 type seats struct {
 	slot, node string
 	all        bool
 }
 
-// removal returns the acts that removing the tokens amounts to in a slot, or nil if none of them is in it. Its keys become
-// unavailable there, and a code that custodians have shared cannot be rebuilt.
+// removal returns the acts whose policies apply to removing the token from the slot with a label, or nil if t names no token of that
+// slot. The token's keys become unavailable in the slot, and a code that custodians have shared can no longer be rebuilt.
 func (t seats) removal(s *State, label string, m Meta) []string {
 	node := cmp.Or(t.node, m.Node)
 	seat, seated := s.Slots[label].Seats[node]
@@ -129,7 +131,7 @@ func (t seats) removal(s *State, label string, m Meta) []string {
 	return acts
 }
 
-// ownActs returns the acts that a command is in any State.
+// ownActs returns the acts whose policies apply to a command in every State.
 func ownActs(cmd Command) []string {
 	if is := cmd.rules().is; is != nil {
 		return slices.Clip(is)

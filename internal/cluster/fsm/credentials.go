@@ -88,7 +88,7 @@ type incident struct {
 	trusted  []string // accounts whose owners have just authenticated for it
 }
 
-// meet applies the rules of an event.
+// meet applies to each kind of credential the rule that credentialRules has for an event.
 func (s *State) meet(in incident) {
 	for _, c := range Credentials() {
 		if rule := RuleFor(c, in.event); rule.apply != nil && in.protocol >= rule.since {
@@ -185,7 +185,7 @@ var credentialRules = map[Event]map[Credential]CredentialRule{
 	},
 }
 
-// concerns reports whether the incident is about something that an actor has created. Only a disabled account limits that.
+// concerns reports whether the incident is about something that an actor has created. Only AccountDisabled is limited to some authors.
 func (in incident) concerns(author Actor) bool {
 	return in.event != AccountDisabled || (author.Kind == ByAccount && slices.Contains(in.accounts, author.Name))
 }
@@ -267,6 +267,7 @@ func endRequests(s *State, in incident) {
 	s.withdrawRequests(in.Meta, in.why, func(a Approval) bool { return in.concerns(a.Asker) })
 }
 
+// endRequestsOfThief withdraws the requests that were made on a stolen node, and those that would enable a secret.
 func endRequestsOfThief(s *State, in incident) {
 	s.withdrawRequests(in.Meta, "it was asked for on node "+in.node.Name+", which was stolen", func(a Approval) bool { return a.Node == in.node.Name })
 	s.withdrawRequests(in.Meta, in.why, func(a Approval) bool { // programs may have tried the secret there while it waited
@@ -274,7 +275,8 @@ func endRequestsOfThief(s *State, in incident) {
 	})
 }
 
-// endRequestsAboutNode leaves those that were made on the node to withdrawNodeRequests, which runs before its slots are removed.
+// endRequestsAboutNode withdraws the requests that name a removed node. The requests that were made on that node are left to
+// withdrawNodeRequests, which runs before the node's slots are removed.
 func endRequestsAboutNode(s *State, in incident) {
 	s.withdrawRequests(in.Meta, "it is about node "+in.node.Name+", which was removed", func(a Approval) bool {
 		return slices.Contains(a.declared().nodes, in.node.Name)

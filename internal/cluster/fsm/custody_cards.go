@@ -8,8 +8,9 @@ import (
 	"time"
 )
 
-// A custodian's smart card counts while it is registered for the account that has the share. Removing a card leaves its copies of
-// shares in place, so a card that is found again locks nobody out, and the state can say that a lost one has a share.
+// Custodians can keep their shares on smart cards. A card counts while it is registered for the account that has the share. Removing a
+// card leaves the shares that are encrypted for it in the State. So a card that is found again still works, and the State can tell that a
+// lost card opens a share.
 
 // A CustodianCard is a smart card of a custodian. It is identified by its public key.
 type CustodianCard struct {
@@ -33,7 +34,7 @@ const (
 	MaxCustodianCards = 3
 
 	maxCardsOfShare = 10  // including those that were removed since the code was set
-	maxCardShare    = 256 // a point of up to 133 bytes, and 82 more
+	maxCardShare    = 256 // a point of up to 133 bytes, and 82 more bytes
 )
 
 func checkCardShares(list []CardShare) error {
@@ -275,7 +276,8 @@ func (c *RemoveCustodianCard) apply(s *State, m Meta) error {
 	return nil
 }
 
-// markLost flags a card that is also registered for backups, because only security officers can replace it there.
+// markLost sets whether a card is lost, if it is also registered for backups. It stays registered there, because only security officers
+// can replace it.
 func (s *State) markLost(point []byte, lost bool) {
 	if i := s.Backup.Cards.find(point); i >= 0 {
 		s.Backup.Cards.Known = slices.Clone(s.Backup.Cards.Known)
@@ -319,7 +321,7 @@ func (c *HandOverCard) apply(s *State, m Meta) error {
 	case from != c.From:
 		return refuse("custodian-cards-changed", cmp.Or(from, c.From))
 	case !slices.ContainsFunc(shares, func(share SlotShare) bool { return share.Account != c.Account }):
-		return refuse("card-without-shares", CardCheck(c.Point)) // no policy would see it, and it would get the account's next shares
+		return refuse("card-without-shares", CardCheck(c.Point)) // no policy would apply, and the card would get the account's next shares
 	case len(s.Custodians[c.Account].Cards) > 0: // the first card must authorize a second: see AddCustodianCard
 		return refuse("card-has-holder", c.Account)
 	}

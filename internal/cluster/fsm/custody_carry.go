@@ -7,11 +7,12 @@ import (
 	"time"
 )
 
-// A token keeps its code and its domain key when the cluster's data goes back, or forgets its node. So each node stores what opens
-// its tokens, and gives it back to a State that lacks it.
+// A token keeps its authentication code and its domain key when the cluster's data is reset to an earlier time, or when the cluster
+// forgets the token's node. The State may then lack the shares and wrapped keys that open the token. So each node stores a copy of them,
+// and gives it back with CarrySeat. This file merges that copy with what the State has.
 
-// CarrySeat adds what opens the sender's token to its slot. It changes the code of no token, and creates no account or role.
-// The node's word proves nothing, so it needs the approvals of the commands that it stands for.
+// CarrySeat adds to a slot the shares and wrapped keys that open the sending node's token. It changes the code of no token, and creates
+// no account or role. The node's word proves nothing, so the command needs the approvals of the commands that it stands for.
 type CarrySeat struct {
 	Cluster string    `json:"cluster"` // shares open only in the cluster with this ID
 	Slot    string    `json:"slot"`
@@ -26,7 +27,8 @@ type CarrySeat struct {
 	Officer Officer  `json:"officer,omitzero"`
 }
 
-// Carried returns what the State has to open a node's token, whose code is of one of some generations. It is nil if there is nothing.
+// Carried returns the data in the State that opens a node's token, whose code is of one of the given generations. It is nil if there is
+// none.
 func (s *State) Carried(label, node string, generations ...int) *CarrySeat {
 	return s.CarriedFor(label, node, s.Slots[label].Seats[node].Serial, generations...)
 }
@@ -88,7 +90,7 @@ func (c Custodian) opens(share Share) bool {
 	return share.Key != "" && (c.Key == share.Key || c.Carried[share.Key].Sealed != "")
 }
 
-// Lacks reports whether the command of a node would change the State.
+// Lacks reports whether c, sent by a node, would change the State or be refused.
 func (s *State) Lacks(c *CarrySeat, node string) bool {
 	after := s.scratchCopy()
 	return c.apply(after, Meta{Node: node}) != nil ||
@@ -182,12 +184,13 @@ func (c *CarrySeat) apply(s *State, m Meta) error {
 	return nil
 }
 
-// later reports whether a carried record replaces the cluster's. If both have changed since the fork, the cluster's stays.
+// later reports whether a carried record replaces the cluster's, given the times of both. If both have changed since the histories
+// forked, the cluster's record stays.
 func (c *CarrySeat) later(carried, current time.Time) bool {
 	return carried.After(current) && (c.Forked.IsZero() || !current.After(c.Forked))
 }
 
-// mergeSplit makes sure that the slot has a split of the secret of p for the seat, and returns it.
+// mergeSplit makes sure that the slot has a split of the same secret as p, which lists the seat's node. It returns that split.
 func (c *CarrySeat) mergeSplit(slot *Slot, seat *Seat, p Split) Split {
 	newest, some := slot.Newest()
 	if i := slices.IndexFunc(slot.Custody, p.SameSecret); i >= 0 {
@@ -200,7 +203,7 @@ func (c *CarrySeat) mergeSplit(slot *Slot, seat *Seat, p Split) Split {
 
 		p.Generation = old.Generation
 		p.SealedAs = old.SealedAs
-		if !slices.Contains(old.Nodes, seat.Node) && i < len(slot.Custody)-1 { // another token has brought it back before
+		if !slices.Contains(old.Nodes, seat.Node) && i < len(slot.Custody)-1 { // another token has brought this split back before
 			seat.Waits = seat.Waits || p.hasOthersThan(newest)
 		}
 
@@ -219,7 +222,7 @@ func (c *CarrySeat) mergeSplit(slot *Slot, seat *Seat, p Split) Split {
 		return p
 	}
 
-	// Only its own custodians can open the token. If some of them were replaced, an officer decides first: see hasReplaced.
+	// Only the custodians of p can open the token. If some of them were replaced, an officer decides first: see hasReplaced.
 	seat.Waits = seat.Waits || p.hasOthersThan(newest)
 	slot.Custody = slices.Insert(slot.Custody, 0, p)
 	return p
@@ -230,7 +233,8 @@ func (p Split) hasOthersThan(other Split) bool {
 	return slices.ContainsFunc(p.Holders(), func(name string) bool { return !slices.Contains(other.Holders(), name) })
 }
 
-// hasReplaced reports whether a holder of p is no longer a custodian, and only returning tokens that are not admitted have that code.
+// hasReplaced reports whether an account with a share of p is no longer a custodian, and the code of p is only on returning tokens that
+// are not admitted.
 func (s Slot) hasReplaced(account string, p Split) bool {
 	newest, _ := s.Newest()
 	if _, stays := newest.Share(account); stays {
@@ -240,7 +244,7 @@ func (s Slot) hasReplaced(account string, p Split) bool {
 	return len(nodes) > 0 && !slices.ContainsFunc(nodes, func(n string) bool { return s.isAdmitted(s.Seats[n]) })
 }
 
-// withCardsOf returns a split with the copies for spare cards that it has got in another history.
+// withCardsOf returns p with the copies for spare cards that other has. other is the same split in another history of the cluster.
 func (p Split) withCardsOf(other Split) Split {
 	p.Shares = slices.Clone(p.Shares)
 	for i := range p.Shares {
@@ -255,8 +259,8 @@ func (p Split) withCardsOf(other Split) Split {
 	return p
 }
 
-// mergeKeys adds the custodian keys for the shares of p. The cluster may have ended one from before the fork on purpose, so that
-// comes back only if the token could not be opened otherwise.
+// mergeKeys adds the custodian keys for the shares of p. The cluster may have removed a key from before the fork on purpose, so such a
+// key comes back only if the token could not be opened otherwise.
 func (c *CarrySeat) mergeKeys(s *State, p Split) {
 	for _, necessary := range []bool{false, true} {
 		if necessary && s.splitAvailability(c.Slot, p) != unreachable {
@@ -276,7 +280,7 @@ func (c *CarrySeat) mergeKeys(s *State, p Split) {
 				continue
 			case own.HasPassphrase():
 				own.Carried = with(own.Carried, k.Key, CarriedKey{k.Public, k.Sealed})
-			default: // it is of no use until an officer gives an account with this name a role
+			default: // the key is of no use until an officer gives an account with this name a role
 				own.Key = k.Key
 				own.Public = k.Public
 				own.Sealed = k.Sealed
@@ -304,7 +308,8 @@ func (c *CarrySeat) hasDomainOf(s *State, slot Slot) bool {
 	return !s.hasEscrowed(c.Slot) && !slices.ContainsFunc(sorted(slot.Seats), unknown)
 }
 
-// keepSeal keeps a relocked domain key beside the cluster's. Only a person knows which of the two recovery codes still exists.
+// keepSeal stores the carried domain key beside the cluster's, if it is wrapped for another recovery code. Only a person knows which of
+// the two recovery codes still exists.
 func (c *CarrySeat) keepSeal(d *Domain, node string) {
 	theirs := c.Domain.Sealed
 	if d.ID != c.Domain.ID || theirs.Code == d.Sealed.Code || len(theirs.Vouch) == 0 {

@@ -7,7 +7,10 @@ import (
 	"time"
 )
 
-// An Ender says who has decided that a key ends.
+// An order to destroy a key stays in the State, so that copies which appear later are destroyed too. This file records who decided each
+// order, makes room when the list is full, and withdraws or forgets orders.
+
+// An Ender says who has decided that a key is destroyed or given up.
 type Ender string
 
 // The enders.
@@ -23,7 +26,7 @@ const (
 // Confirmed reports whether a person has decided about this very key.
 func (e Ender) Confirmed() bool { return e == EndedByPerson || e == EndedByLoss }
 
-// Ender returns who has ended the key, also for an order from before that was recorded.
+// Ender returns who has decided the order. For an older order without EndedBy, it is derived from the other fields.
 func (d Destruction) Ender() Ender {
 	switch {
 	case d.EndedBy != "":
@@ -48,7 +51,8 @@ func enderOf(a Actor) Ender {
 	return EndedByPerson
 }
 
-// destroy stores orders for keys of one slot, and ends what was to be decided about these keys.
+// destroy stores destruction orders for keys of one slot. It drops the records that wait for a decision about these keys: acceptances,
+// vanished keys, removals and releases.
 func (s *State) destroy(ender Ender, orders ...Destruction) error {
 	if err := s.makeRoomForOrders(len(orders), ender); err != nil {
 		return err
@@ -74,7 +78,8 @@ func (s *State) destroy(ender Ender, orders ...Destruction) error {
 	}
 
 	s.Destroyed = all
-	s.Certificates = s.Certificates.without(func(r CertificateRecord) bool { // an order that may still be withdrawn keeps them
+	// The certificate records of a key stay while its order may still be withdrawn.
+	s.Certificates = s.Certificates.without(func(r CertificateRecord) bool {
 		return r.Slot == slot && ended[r.Key] && (!current || all[destructionName(slot, r.Key)].Open() == 0)
 	})
 
@@ -83,7 +88,7 @@ func (s *State) destroy(ender Ender, orders ...Destruction) error {
 	return nil
 }
 
-// forgetRemovals ends the question whether some keys come back to the nodes from which they were removed.
+// forgetRemovals drops, on all nodes, the records that keys were removed there or were released for them.
 func (s *State) forgetRemovals(slot string, keys map[string]bool) {
 	for _, node := range sorted(s.Keys[slot]) {
 		inv := s.Keys[slot][node]
@@ -104,7 +109,8 @@ func withoutAll[V any](m map[string]V, keys map[string]bool) map[string]V {
 	return m
 }
 
-// makeRoomForOrders forgets the oldest orders that may be forgotten, if n more would not fit. Programs cannot use the reserve.
+// makeRoomForOrders forgets the oldest orders that may be forgotten, if n more would not fit. Only a person's orders can use the reserve
+// at the end of the list: see withoutReserve.
 func (s *State) makeRoomForOrders(n int, ender Ender) error {
 	limit := maxDestroyed
 	spare := []Destruction(nil)
@@ -131,7 +137,7 @@ func (s *State) makeRoomForOrders(n int, ender Ender) error {
 	return nil
 }
 
-// spareOrder reports whether an order may be forgotten to make room. That of a person stays, since the key may have leaked.
+// spareOrder reports whether an order may be forgotten to make room. A person's order stays, since the key may have leaked.
 func (s *State) spareOrder(d Destruction) bool { return d.Ender() != EndedByPerson && s.carriedOut(d) }
 
 // carriedOut reports whether no member of the slot has yet to destroy the key.

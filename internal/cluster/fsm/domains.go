@@ -8,8 +8,9 @@ import (
 	"time"
 )
 
-// The tokens of a slot with a key domain share a key that alone can wrap their private keys. The state has that key only wrapped for
-// the backup key. internal/keys/domains/DESIGN.md has the design.
+// The tokens of a slot with a key domain share a domain key, which is the only key that can wrap their private keys. The State has the
+// domain key only in wrapped form, for the backup key. An act in which a node handles the domain key is called a ceremony.
+// internal/keys/domains/DESIGN.md has the design.
 
 // A Domain is the key domain of a slot. The zero value is none.
 type Domain struct {
@@ -72,7 +73,8 @@ type CarriedSeal struct {
 	Officers map[string]Officer `json:"officers,omitempty"` // of the nodes that have returned
 }
 
-// SealedFor returns the slot with the carried seal in place of its own, if that is for the recovery code with a digest.
+// SealedFor returns the slot with the carried seal in place of its own, if the carried seal is for the recovery code with the digest
+// code.
 func (s Slot) SealedFor(code string) Slot {
 	if c := s.Domain.Sealed.Carried; c != nil && c.Code == code {
 		s.Domain.Sealed = SealedDomain{Lock: c.Lock, Key: c.Key, Cards: c.Cards, Code: c.Code, Vouch: c.Vouch, Spare: s.Domain.Sealed.Spare}
@@ -125,7 +127,7 @@ func (s Slot) OutsideDomain(node string) bool {
 	return seated && s.Domain.ID != "" && seat.Domain != s.Domain.ID
 }
 
-// OfficerOf returns the sealed SO PIN of a node's token, if the backup key with a lock opens it.
+// OfficerOf returns the wrapped SO PIN of a node's token, if it is wrapped for the backup key that has the given lock.
 func (s Slot) OfficerOf(node string, lock []byte) (Officer, bool) {
 	o, there := s.Officers[node]
 	return o, there && o.Serial == s.Seats[node].Serial && o.Lock == LockID(lock)
@@ -144,8 +146,8 @@ func (s *State) inCeremony(label, node, name string) bool {
 	return false
 }
 
-// domainEffects returns the acts that a ceremony amounts to: root on its node can take all keys of the slot meanwhile. A new token
-// is covered by its own admission, unless it changes what the slot is.
+// domainEffects returns the acts whose policies apply to a ceremony, during which root on its node can take all keys of the slot.
+// Creating a token needs none of them, because the token's admission covers it, unless it gives an existing slot its first domain.
 func (s *State) domainEffects(c *BeginAct) []string {
 	slot := s.Labeled(c.Slot)
 	if !c.Domain || (c.Act == slotCreate && (slot.Label == "" || slot.Domain.ID != "")) {
@@ -174,6 +176,7 @@ func (s *State) checkDomainAct(c *BeginAct, m Meta) error {
 // domainID is the length of a check value in hexadecimal.
 const domainID = 32
 
+// hasEscrowed reports whether any key of a slot is in escrow.
 func (s *State) hasEscrowed(label string) bool {
 	for _, e := range s.Escrow.Keys {
 		if e.Slot == label {
@@ -284,7 +287,7 @@ func (s *State) keepOfficer(slot *Slot, node string, o Officer) {
 	}
 }
 
-// withProtection returns a reported key with the history of its protection. A copy shares that with the key that it came from.
+// withProtection returns a reported key with ProtectedSince and Born set. A new copy takes them from a protected copy on another node.
 func (s *State) withProtection(label string, h, old Held, at time.Time) Held {
 	switch {
 	case !h.Protected:

@@ -7,6 +7,9 @@ import (
 	"github.com/keyferry/keyferry/internal/access"
 )
 
+// A key domain can have a spare code, which opens the domain key without the recovery code and the smart cards. This file keeps the
+// domain key and the SO PINs as they are wrapped for that code.
+
 const (
 	protocolSpare = 6
 
@@ -45,7 +48,8 @@ func (p SpareSeal) validate() error {
 		checkRange("size of the confirmation", len(p.Vouch), sha256.Size, sha256.Size), checkRange("size of the link", len(p.Link), 1, maxText))
 }
 
-// nextSpare returns the spare code that a domain has after a ceremony. Only the act that was approved for it adds one.
+// nextSpare returns the spare seal that a domain has after a ceremony. Only an act that was approved for that purpose can add a spare
+// code.
 func (c *SetDomain) nextSpare(s *State, m Meta, was SpareSeal) (SpareSeal, error) {
 	next := c.Sealed.Spare
 	switch {
@@ -72,7 +76,7 @@ func (s *Slot) dropStaleSpares() {
 	}
 }
 
-// mergeSpare gives a slot the later decision about its spare code: that of a returning node, or that of the slot as it was before.
+// mergeSpare gives a slot the spare code that was set or removed last: the returning node's, or the one that the slot had before.
 func (c *CarrySeat) mergeSpare(slot *Slot, before Slot, node string) {
 	ours := before.Domain.Sealed.Spare
 	theirs := c.Domain.Sealed.Spare
@@ -97,6 +101,7 @@ func (c *CarrySeat) mergeSpare(slot *Slot, before Slot, node string) {
 	slot.dropStaleSpares()
 }
 
+// spareGrants returns the grant for the domain's spare code, if it has one.
 func (d Domain) spareGrants() []access.Grant {
 	if !d.HasSpare() {
 		return nil

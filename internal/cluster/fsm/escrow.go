@@ -8,6 +8,9 @@ import (
 	"time"
 )
 
+// Escrow keeps wrapped copies of keys in the State. This file adds and drops the copies, and checks their recovery. escrow_masters.go
+// manages the keys that open them, and escrow_copy.go their verification.
+
 // Escrow holds copies of keys in case their tokens lose them. Each is wrapped for a master escrow key, so only an HSM with
 // that key can open it, and it is passed on only to an approved token.
 type Escrow struct {
@@ -15,7 +18,7 @@ type Escrow struct {
 	Masters map[string]MasterKey `json:"masters,omitempty"` // by fingerprint
 	Keys    map[string]Escrowed  `json:"keys,omitempty"`    // by fingerprint; State.EscrowVerdict says whether a copy can be relied on
 
-	Replacements map[string]Escrowed `json:"replacements,omitempty" since:"4"` // of failed copies that a policy guards, until they are verified
+	Replacements map[string]Escrowed `json:"replacements,omitempty" since:"4"` // new copies that replace failed ones once they are verified; see listCopy
 }
 
 // IsZero reports whether there is no escrow.
@@ -96,7 +99,7 @@ func (e Escrow) Needing(master string) (labels []string) {
 	return labels
 }
 
-// checkMasterUnused refuses to destroy a key that keys in escrow need.
+// checkMasterUnused refuses to destroy a master escrow key while keys in escrow are wrapped for it.
 func (s *State) checkMasterUnused(fingerprint string) error {
 	if labels := s.Escrow.Needing(fingerprint); len(labels) > 0 {
 		return refuse("escrow-needs-it", len(labels), clip(s.Escrow.Masters[fingerprint].Label), joinClipped(labels))
@@ -158,7 +161,8 @@ func (c *PutEscrowed) apply(s *State, m Meta) error {
 	return nil
 }
 
-// checkEscrowGuards refuses a key that the tokens with the master escrow key would protect less than its own, or that none could open.
+// checkEscrowGuards refuses to put a key into escrow if a token with the master escrow key has a lower security level than the key's own
+// token, if no token has the master key, or if the master key's slot does not allow escrow.
 func (s *State) checkEscrowGuards(e Escrowed, seat Seat) error {
 	master := s.Escrow.Masters[e.Master]
 	slot, err := s.slot(master.Slot)
@@ -291,7 +295,7 @@ func (s *State) completeRecoveryPackage(p *Package, m Meta) error {
 	}
 
 	p.Backup = &FromBackup{ID: act.ID, Node: e.Node, Made: e.Time, Escrow: true, Level: s.levelOf(e)}
-	use := heldUse(e.Use) // a certificate may have made it a CA key since
+	use := heldUse(e.Use) // a certificate may have made the key a CA key since it was put in escrow
 	for _, slot := range s.allSlots() {
 		use = stricterUse(use, s.useIn(slot, act.Recovers))
 	}

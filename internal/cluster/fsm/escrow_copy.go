@@ -8,8 +8,9 @@ import (
 	"time"
 )
 
-// The cluster cannot read a copy in escrow, so it relies on reports of nodes that have opened it. No single node can make a copy
-// look good that another node could check, or discard one that a policy guards. node/escrow/DESIGN.md has the reasons.
+// This file tracks whether the copies in escrow are verified. The cluster cannot read a copy, so it relies on the reports of nodes that
+// have opened it. No single node can make a copy count as good if another node could check it, or discard a copy whose removal needs
+// approval. node/escrow/DESIGN.md has the reasons.
 
 // ProtocolVerified is the first Protocol in which copies in escrow are verified.
 const ProtocolVerified = 4
@@ -105,7 +106,8 @@ func (s *State) CheckReplaceEscrowed(fingerprint string) error {
 	return refuse("escrow-guarded", clip(old.Label))
 }
 
-// mayList returns the master escrow key and the key of the one copy that an act may list, if any.
+// mayList returns which copy an act may add to escrow, by its master escrow key and its fingerprint. Both are empty if the act may add
+// none. The fingerprint is empty if the act has yet to create the key.
 func (c *BeginAct) mayList(s *State) (master, fingerprint string) {
 	if c.Escrow == "" || s.Protocol() < ProtocolVerified || c.Object != "slot/"+c.Slot {
 		return "", ""
@@ -119,7 +121,8 @@ func (c *BeginAct) mayList(s *State) (master, fingerprint string) {
 	return "", ""
 }
 
-// findEscrowAct finds the running act that may list a copy. An act that creates a key cannot name it, so it may list any newer key.
+// findEscrowAct finds the running act that may add a copy to escrow. An act that creates a key cannot name it in advance, so it may add
+// any key that is newer than the act.
 func (s *State) findEscrowAct(fingerprint string, e Escrowed, m Meta) (newer Act, found bool) {
 	for _, id := range sorted(s.Acts) {
 		switch act := s.Acts[id]; {
@@ -148,7 +151,7 @@ func (s *State) knewKey(fingerprint string, before time.Time) bool {
 	return kept
 }
 
-// listCopy records a copy as unverified. Where a policy guards the previous one, that stays until resolveReplacement decides.
+// listCopy records a copy as unverified. If a policy guards the key's previous copy, that copy stays until resolveReplacement decides.
 func (s *State) listCopy(fingerprint string, e Escrowed, m Meta) error {
 	act, found := s.findEscrowAct(fingerprint, e, m)
 	if !found {
@@ -178,7 +181,8 @@ func (s *State) dropReplacement(fingerprint string) {
 	}
 }
 
-// resolveReplacement resolves a pending replacement once no key can be lost by that. It changes Escrow.Keys in place.
+// resolveReplacement chooses between a key's copy and its pending replacement, once the choice cannot lose the key. It changes
+// Escrow.Keys in place.
 func (s *State) resolveReplacement(fingerprint string, m Meta) {
 	next, waits := s.Escrow.Replacements[fingerprint]
 	old := s.Escrow.Keys[fingerprint]

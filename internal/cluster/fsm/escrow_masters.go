@@ -6,6 +6,8 @@ import (
 	"github.com/keyferry/keyferry/internal/access"
 )
 
+// This file manages the master escrow keys, which open the copies in escrow, and selects the one for which new copies are wrapped.
+
 // AddMaster records that a master escrow key was created on the actor's node. The first one of a slot is active, and the
 // first slot with one becomes the default.
 type AddMaster struct {
@@ -113,7 +115,8 @@ func (c *RemoveMaster) validate() error            { return checkToken("key fing
 
 func (c *RemoveMaster) rules() rules { return scriptable(ofKey(c.Key), effects{access: c.addedAccess}) }
 
-// addedAccess returns the clients that get the key with its ordinary purpose. It still opens the copies in earlier backups.
+// addedAccess returns the clients that gain the key once it has its ordinary purpose. That matters because the key still opens the copies
+// in earlier backups.
 func (c *RemoveMaster) addedAccess(s *State, m Meta) []access.Change {
 	slot := s.Escrow.Masters[c.Key].Slot
 	if s.Protocol() < protocolLosses || !s.listsKey(slot, c.Key) || s.checkMasterUnused(c.Key) != nil {
@@ -155,8 +158,8 @@ func (c *SetEscrowSlot) apply(s *State, m Meta) error {
 	return nil
 }
 
-// mayBeDefault refuses a slot that does not allow escrow, has no master escrow key, or has a token with a lower security level than
-// another slot: keys of that one could not be kept there.
+// mayBeDefault refuses a slot that does not allow escrow or has no active master escrow key. It also refuses a slot with a token whose
+// security level is too low for the keys of another slot, which could then not be put into escrow.
 func (s *State) mayBeDefault(label string, a Actor) error {
 	slot, err := s.slot(label)
 	if err != nil {

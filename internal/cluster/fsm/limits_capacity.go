@@ -1,8 +1,11 @@
 package fsm
 
+// The lists in the State are bounded. This file reports how full they are, so that people learn of a limit before commands are refused,
+// and keeps a part of some lists free for people.
+
 // A Capacity says how full one of the state's bounded lists is.
 type Capacity struct {
-	Refusal string // the code with which a command is refused when the list is full; empty if nothing is
+	Refusal string // the code with which a command is refused when the list is full; empty if no command is refused
 	Slot    string // set if each slot has such a list
 	Name    string // what it lists, in the plural
 	Used    int

@@ -1,5 +1,7 @@
 package fsm
 
+// These functions tell package cluster whether a command removes a node, because a voter may have to lose its vote before that.
+
 // NodeRemovedBy returns the node that a command may remove, or "".
 func NodeRemovedBy(s *State, cmd Command, m Meta) string {
 	asked := cmd

@@ -6,8 +6,9 @@ import (
 	"time"
 )
 
-// Another machine can get the name of a node that is gone. It inherits the roles that people have given to the name: its place in
-// applications and in the sync policies of slots, which reach it only through a new token. It inherits no consent.
+// Another machine can get the name of a node that is gone. The new machine inherits the name's place in applications and in the
+// synchronization settings of slots, but these take effect only once it has a new token. It inherits no consent that was given for the
+// old node: no invitation, no request for approval, and no place among the nodes of custodians.
 
 // protocolReusedNames is the first protocol in which invitations, requests and shares end with their node.
 const protocolReusedNames = 4
@@ -37,8 +38,8 @@ func (s *State) dropInvites(drop func(Invite) bool) {
 	maps.DeleteFunc(s.Invites, func(_ string, i Invite) bool { return drop(i) })
 }
 
-// HasNamesake reports whether s is so old that a name belongs to an earlier node than the one that has joined at a time. A new node
-// passes through such states while it catches up, and must not take that node's place.
+// HasNamesake reports whether, in s, a name still belongs to an earlier node than the one that joined at the given time. A new node
+// passes through such states while it catches up with the log, and must not take the earlier node's place.
 func (s *State) HasNamesake(name string, joined time.Time) bool {
 	n, there := s.Nodes[name]
 	return there && n.Joined.Before(joined)

@@ -6,6 +6,8 @@ import (
 	"time"
 )
 
+// The State records which problems were reported to whom, so that a new leader continues the notifications of the previous one.
+
 // Notices is the ledger of notifications: which problems are open, and who was notified. Package internal/status/notify keeps it. It has
 // no texts and no addresses, since those can contain key labels and secrets. Nothing but notifications depends on it.
 type Notices struct {

@@ -14,7 +14,7 @@ const ProtocolOutbound = 5
 
 const (
 	destinationSet = "destination.set" // the policy also covers removing one
-	recipientSet   = "recipient.set"   // likewise
+	recipientSet   = "recipient.set"   // the policy also covers removing one
 
 	maxOutbound   = 10 // destinations, and as many recipients
 	maxMailTo     = 20
@@ -144,7 +144,8 @@ func (c *RemoveDestination) apply(s *State, _ Meta) error {
 	return nil
 }
 
-// forgetDestination drops what nodes have reported of a destination, or the backups of an offline node there would still count.
+// forgetDestination drops what nodes have reported about a destination. Otherwise the backups that an offline node has stored there would
+// still count.
 func (s *State) forgetDestination(name string) {
 	for node, runs := range s.Backup.Runs {
 		runs = slices.DeleteFunc(slices.Clone(runs), func(r BackupRun) bool { return r.Target == name })
@@ -237,7 +238,7 @@ func (c *RemoveRecipient) apply(s *State, _ Meta) (err error) {
 	if s.Recipients = without(s.Recipients, c.Name); len(s.Recipients) == 0 {
 		s.Recipients = nil // as a snapshot has it
 	}
-	// The ledger would keep it for a node that is offline.
+	// Otherwise the ledger would keep the recipient for a node that is offline.
 	rest := slices.DeleteFunc(slices.Clone(s.Notices.Recipients), func(r NoticeRecipient) bool { return r.Name == c.Name })
 	s.Notices, err = s.Notices.With(&RecordNotices{Version: s.Notices.Version, Recipients: rest})
 	return err

@@ -9,6 +9,8 @@ import (
 	"github.com/keyferry/keyferry/internal/access"
 )
 
+// This file tries a command on a copy of the State, so that a person can see its effects before it is proposed.
+
 // A Reviewer sees each command of a person before it is proposed, and stops it with an error. It informs, and authorizes nothing.
 type Reviewer func(*State, Command, Actor) error
 
@@ -19,7 +21,8 @@ func WithReviewer(ctx context.Context, r Reviewer) context.Context {
 	return context.WithValue(ctx, reviewerKey{}, r)
 }
 
-// Review shows a command to the Reviewer of ctx, if there is one. An action calls it itself if other steps precede the one that matters.
+// Review shows a command to the Reviewer of ctx, if there is one. If an action takes other steps before its main command, the action
+// calls Review itself.
 func (s *State) Review(ctx context.Context, cmd Command, actor Actor) error {
 	if r, _ := ctx.Value(reviewerKey{}).(Reviewer); r != nil && actor.Kind != ByNode {
 		return r(s.Whole(), cmd, actor)
@@ -31,9 +34,9 @@ func (s *State) Review(ctx context.Context, cmd Command, actor Actor) error {
 type Preview struct {
 	Command Command
 	Act     string   // its name in the audit log
-	Slot    string   // that it is about, if any
+	Slot    string   // the slot that the command is about, if any
 	Detail  string   // as in the audit log
-	Nodes   []string // on which it runs
+	Nodes   []string // the nodes on which the command runs
 	Before  *State   // as the actor sees it
 	After   *State   // with the intended result of an act on an HSM; it has hidden slots, too
 
@@ -41,11 +44,11 @@ type Preview struct {
 	Lost   []KeyLoss
 	Loss   *Error // the refusal, unless the actor accepts its ID
 
-	Waits    bool // for approval
-	Approved bool // its requester repeats it
+	Waits    bool // the command would wait for approval
+	Approved bool // the command is already approved, and its requester repeats it
 }
 
-// A KeyLoss has no usable copy after a command.
+// A KeyLoss is a key that has no usable copy after a command.
 type KeyLoss struct {
 	Slot, Name string
 	Restorable bool // from a backup or from escrow
@@ -124,6 +127,7 @@ func (c *BeginAct) intend(s *State, m Meta) {
 	s.Slots = with(s.Slots, c.Slot, slot)
 }
 
+// intendNames gives the keys of an act their new label and ID on all nodes.
 func (s *State) intendNames(c *BeginAct) {
 	for _, k := range c.Keys.Items() {
 		for node, inv := range s.Keys[c.Slot] {

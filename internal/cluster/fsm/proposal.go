@@ -1,7 +1,7 @@
 package fsm
 
-// What package cluster asks before it gives a command to Raft. These are functions, because a method of State or of a command
-// would be public through the aliases there.
+// This file has the checks that package cluster runs before it gives a command to Raft. They are functions, because a method of State or
+// of a command would become public through the aliases in that package.
 
 // Validate checks the form of a command and of its actor. It needs no State.
 func Validate(cmd Command, actor Actor) error { return check(actor.validate(), cmd.validate()) }

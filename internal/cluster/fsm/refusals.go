@@ -7,6 +7,9 @@ import (
 	"strings"
 )
 
+// The refusal of a command is written to the audit log, and so must be the same on all nodes. This file builds refusals from codes and
+// values, and turns them into sentences. refusals_table.go has the texts.
+
 // A refusal is a reason for which apply refuses a command, with its kind of error and its message.
 //
 // Since protocol 3, only its code and values are replicated, and each reader formats them. Protocol 2 replicated the
@@ -72,6 +75,8 @@ func Sentence(reason, values string) string {
 
 var forms = regexp.MustCompile(`\{([^|}]*)\|([^}]*)\}`)
 
+// fillSentence puts values into the text of a refusal. In the text, {one|many} stands for the first form if the first value is "1", and
+// for the second form otherwise.
 func fillSentence(text string, values []string) string {
 	if !strings.Contains(text, "%") {
 		return text
@@ -112,6 +117,7 @@ func formatLegacy(reason string, values []any) string {
 	return fillSentence(text, words)
 }
 
+// refusalEntry completes the audit entry of a refused command, in the form of the cluster's protocol.
 func (s *State) refusalEntry(e Entry, why *Error) Entry {
 	e.Result = Refused
 	if s.Protocol() < ProtocolReasons || why.Reason == "" {

@@ -8,6 +8,9 @@ import (
 	"time"
 )
 
+// A signing client is a program that uses the keys of a slot through Keyferry. This file adds, resumes and revokes clients, and counts
+// their signatures. The other signing_*.go files have their rights, their enrollment, and their changes to a slot.
+
 // SigningClient is a program that may use keys of one slot on any node, over HTTPS or with the PKCS#11 module.
 type SigningClient struct {
 	Name string   `json:"name"`
@@ -79,7 +82,7 @@ func (s *State) ClientWith(hash string) (SigningClient, bool) {
 
 const signingAdd = "signing.add"
 
-// AddSigningClient registers a program. Each credential is its own client, so the old one works until the program has switched.
+// AddSigningClient registers a program. Each credential is its own client, so the old credential works until the program has switched.
 type AddSigningClient struct {
 	Client SigningClient `json:"client"` // only the hash of its Code is used; apply sets the fields that record its use
 }
@@ -311,7 +314,7 @@ func (s *State) forgetSigning(which func(SigningClient) bool) {
 // ReportSigned is a node's summary of its signatures for a client since its last report.
 type ReportSigned struct {
 	Client string      `json:"client"`
-	Since  time.Time   `json:"since"` // of the first
+	Since  time.Time   `json:"since"` // the time of the first signature
 	Keys   []SignedKey `json:"keys"`
 
 	Decrypted bool `json:"decrypted,omitempty" since:"4"` // it counts decryptions, not signatures

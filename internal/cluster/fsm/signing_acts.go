@@ -2,7 +2,8 @@ package fsm
 
 import "slices"
 
-// A PKCS#11 client changes its slot as an actor of its own. It can do only what declares a right in its rules, and it cannot ask for approval.
+// A PKCS#11 client changes its slot as an actor of its own. It can send only the commands whose rules name a right that it has, and it
+// cannot ask for approval.
 
 // Actor returns the client as the author of its changes.
 func (c SigningClient) Actor() Actor { return Actor{Kind: ByClient, Name: c.Name} }

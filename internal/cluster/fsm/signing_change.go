@@ -9,6 +9,8 @@ import (
 	"github.com/keyferry/keyferry/internal/access"
 )
 
+// This file changes a signing client without replacing its credential, and decides whether such a change adds access.
+
 const signingChange = "signing.change"
 
 // ChangeSigningClient replaces what a program may sign, and keeps its credential. It needs a role for both the old and the new

@@ -2,6 +2,8 @@ package fsm
 
 import "time"
 
+// Nodes report when they last heard from each signing client, and how many wrong PINs it has sent.
+
 // A Contact records a client's requests to one node. Nodes report it with a delay.
 type Contact struct {
 	Seen         time.Time `json:"seen,omitzero"`           // its last request

@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// A PKCS#11 client changes a slot, not one token. These commands extend what it does on one node to the others. Nodes send them
-// within a running act, which was authorized and recorded under the client's name.
+// A PKCS#11 client changes a slot, not one token. The commands in this file order the other nodes to repeat what the client has done on
+// one node. Nodes send them within a running act, which was authorized and recorded under the client's name.
 
 const (
 	certificateChange = "certificate.change"
@@ -106,7 +106,7 @@ func (c *OrderCertificate) apply(s *State, m Meta) error {
 	return nil
 }
 
-// inventoryToOrder returns the inventory of a node, if that takes orders from the sending node.
+// inventoryToOrder returns the inventory of a node, or an error if that node takes no orders from the sending node.
 func (s *State) inventoryToOrder(label, node string, m Meta) (Inventory, error) {
 	slot, _, err := s.seat(label, node)
 	switch {
@@ -186,7 +186,7 @@ func (c *ReportOrders) refusal(o CertificateOrder) string {
 	return ""
 }
 
-// refuseOrder records that a node has refused an order. A new certificate is removed from all nodes, or it would be copied there.
+// refuseOrder records that a node has refused an order. A new certificate is then removed from all nodes, or it would be copied to this one.
 func (s *State) refuseOrder(slot, sha256 string, o CertificateOrder, key string, m Meta) {
 	detail := fmt.Sprintf("the order of client %s for the certificate with SHA-256 %s would change the certificates of the key %s, which it may not use",
 		o.Client, sha256, key)

@@ -6,8 +6,9 @@ import (
 	"time"
 )
 
-// Any number of copies of a program share the credential of a client for replicas. They never change it: a person replaces it, with
-// an enrollment code. Copies tell a node that they run, so that people see them. No access depends on that.
+// Any number of copies of a program share the credential of a client for replicas. The copies never renew the credential: a person
+// replaces it, with an enrollment code. Each copy tells a node that it runs, so that people can see the copies. No access depends on
+// these reports.
 
 const (
 	// MaxCopies is the number of copies that are listed for a client. More can run.
@@ -34,8 +35,8 @@ func (c SigningClient) CopiesInContact(now time.Time) []ClientCopy {
 	return list
 }
 
-// UsesPrevious reports whether the replacement of the credential has not reached all copies. Where none runs, as between the jobs
-// of a CI system, the last one decides.
+// UsesPrevious reports whether some copy still uses the previous credential. If no copy runs, as between the jobs of a CI system, the
+// copy that was seen last decides.
 func (c SigningClient) UsesPrevious(now time.Time) bool {
 	copies := c.CopiesInContact(now)
 	if len(copies) == 0 {

@@ -5,6 +5,8 @@ import (
 	"strings"
 )
 
+// A signing client can do only what its rights allow. This file lists the rights, and checks which of them a client can be given.
+
 // The rights of signing clients. Clients of the HTTPS API can have the first two.
 const (
 	RightSign         = "sign"
@@ -104,8 +106,8 @@ func checkRights(rights []string) error {
 	return nil
 }
 
-// mayGrant refuses rights that a client cannot have, and new ones that nobody has in its slot. Anyone who may add a client has all
-// others.
+// mayGrant refuses rights that the kind of client cannot have. It also refuses a new right to create keys, or a new purpose for them,
+// that the slot does not allow. Anyone who may add a client has all other rights, and so may grant them.
 func (s *State) mayGrant(p, before SigningClient) error {
 	if i := slices.IndexFunc(p.Rights, NeedsModule); i >= 0 && !p.PKCS11 {
 		return refuse("client-right-kind", p.Rights[i])

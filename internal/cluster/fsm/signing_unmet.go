@@ -7,6 +7,9 @@ import (
 	"time"
 )
 
+// A PKCS#11 client can ask for attributes that its new key does not get, such as CKA_EXTRACTABLE=false. This file records those
+// attributes, and decides whether the key is made non-extractable (sealed) later.
+
 const (
 	// ProtocolUnmet is the first protocol with State.Unmet and RightSeal.
 	ProtocolUnmet = 6
@@ -64,7 +67,8 @@ func (s *State) SealRequested(slot, fp string) bool {
 	return u.Sealable && s.SigningClients[u.Client].SealsIn(slot)
 }
 
-// sealingActs returns what granting rights to a client amounts to: sealing is a part of a slot's synchronization settings.
+// sealingActs returns a function for effects.alsoNow. Giving a client RightSeal needs the approvals for slotSync, because sealing is a
+// part of a slot's synchronization settings.
 func sealingActs(name, slot string, rights []string) func(*State, Meta) []string {
 	return func(s *State, _ Meta) []string {
 		if slices.Contains(rights, RightSeal) && !s.SigningClients[name].SealsIn(slot) {

@@ -5,7 +5,8 @@ import (
 	"slices"
 )
 
-// SameCertificates is SameTokens for certificates. If a token stores none, each of its nodes keeps its own, and needs them sent.
+// SameCertificates is SameTokens for certificates. It leaves out the tokens that cannot store certificates: each node of such a token
+// keeps its own, so certificates must be sent to it.
 func (s Slot) SameCertificates() map[string][]string {
 	same := s.SameTokens()
 	maps.DeleteFunc(same, func(_ string, nodes []string) bool {

@@ -6,9 +6,12 @@ import (
 	"github.com/keyferry/keyferry/internal/access"
 )
 
-// A new token in a slot gets the slot's keys, and anyone with its code can use them. So policies apply before it is created, and
-// if the slot's other codes are guarded, a user who decides about codes must admit it. Nodes check the State before they send
-// keys, so a node that adds a seat in its own name gets none. It can still name such a user, as for any act without a policy.
+// This file decides when a new token must wait for admission to its slot. An admitted token gets the slot's keys, and anyone with its
+// code can use them. So policies apply before the token is created, and if the slot's other codes are protected, a user who decides about
+// codes must admit it.
+//
+// Nodes check the State before they send keys, so a node that adds a token in its own name gets none. The node can still claim to act for
+// such a user, as it can for any act without a policy.
 
 // Takes reports whether keys of the slot are copied to and from a node.
 func (s Slot) Takes(node string) bool { return s.Sync.Takes(node) && !s.Seats[node].Waits }
@@ -35,7 +38,8 @@ func (s *State) admissionActs(slot Slot, seat Seat) (acts []string) {
 	return append(acts, slot.guardChangeActs(seat)...)
 }
 
-// creatingAct returns the latest act by which a node is creating a token in a slot, with the policies that any such act has passed.
+// creatingAct returns the latest running act by which a node is creating a token in a slot. Its Passed has the policies that any of the
+// node's running acts of that kind have passed.
 func (s *State) creatingAct(label, node string) (latest Act, begun bool) {
 	var passed []string
 	for _, id := range sorted(s.Acts) {
@@ -51,8 +55,8 @@ func (s *State) creatingAct(label, node string) (latest Act, begun bool) {
 	return latest, begun
 }
 
-// mustWait reports whether a new token must wait for admission, because an act that it amounts to was not approved. A user
-// who may decide about codes admits it by creating it.
+// mustWait reports whether a new token must wait for admission, as it must if an act that its admission amounts to was not approved. A
+// user who may decide about codes admits a token by creating it.
 func (s *State) mustWait(slot Slot, seat Seat, m Meta) bool {
 	joins := len(without(slot.Seats, seat.Node)) > 0 || s.continuesWithAnother(slot, seat)
 	if joins && slot.Partition.restricted() && (m.Actor.Kind == ByNode || slot.Refuses(m.Actor) != nil) {
@@ -69,8 +73,8 @@ func (s *State) mustWait(slot Slot, seat Seat, m Meta) bool {
 	})
 }
 
-// choosesMode reports whether a person is choosing the mode of a node's token. A token that a snapshot has returned to an earlier
-// mode must be admitted again.
+// choosesMode reports whether a person is choosing the mode of a node's token in a running act. Without such an act, a token that a
+// snapshot of its machine has returned to an earlier mode must be admitted again.
 func (s *State) choosesMode(label, node string) bool {
 	for _, act := range s.Acts {
 		if act.Node == node && act.Object == "slot/"+label && (act.Act == slotSetMode || act.Act == slotCreate) {
@@ -100,7 +104,7 @@ func (s *State) adopted(label string, seat, old Seat, m Meta) bool {
 // officersActs lists the acts on a token and its keys that only security officers decide.
 var officersActs = []string{slotSetMode, seatLevel, slotPartition, accountPut}
 
-// putAdmittedSeat stores an admitted token. It fills a vacancy, and is no longer a former token.
+// putAdmittedSeat stores an admitted token. The token fills a vacancy, if there is one, and is no longer a former token.
 func (s *State) putAdmittedSeat(slot Slot, seat Seat) {
 	if !s.standsIn(slot, seat.Node) {
 		slot.fillVacancy(seat.Node)

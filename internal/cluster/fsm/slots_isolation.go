@@ -5,12 +5,13 @@ import (
 	"strings"
 )
 
-// An isolated slot is seen only by security officers, auditors and accounts whose role names it. A role for all slots does not include
-// it. This file decides who sees a slot and refuses the others; view.go removes it from what they are shown.
+// An isolated slot is seen only by security officers, auditors and accounts whose role names it. A role for all slots does not include an
+// isolated slot. This file decides who sees a slot, and refuses the commands of everybody else. view.go removes the slot from what they
+// are shown.
 
 const slotIsolate = "slot.isolate"
 
-// SetIsolation isolates a slot, or ends that.
+// SetIsolation isolates a slot, or ends its isolation.
 type SetIsolation struct {
 	Slot     string `json:"slot"`
 	Isolated bool   `json:"isolated"`
@@ -58,7 +59,7 @@ func (s *State) isIsolated(label string) bool {
 	return false
 }
 
-// Reaches reports whether a role that is held is one for a slot.
+// Reaches reports whether the role applies to a slot.
 func (r RoleGrant) Reaches(slot Slot) bool {
 	if len(r.Slots) == 0 {
 		return !slot.Isolated || !perSlot(r.Role)
@@ -108,8 +109,8 @@ func (s *State) AudienceOf(label string) Audience {
 	return v
 }
 
-// checkIsolation refuses a command about a slot that its actor does not see. Authorize refuses most of them, but not those whose
-// permission is for the whole cluster.
+// checkIsolation refuses a command about a slot that its actor does not see. Authorize refuses most such commands, but not those whose
+// permission is for the whole cluster. checkIsolation also refuses a master escrow key in an isolated slot.
 func (s *State) checkIsolation(cmd Command, m Meta) error {
 	_, adds := cmd.(*AddMaster)
 	if label := slotOf(cmd); (adds || actName(cmd) == escrowCreate) && s.Slots[label].Isolated {
@@ -148,7 +149,7 @@ func (s *State) slotsOfObject(object string) []string {
 	return nil
 }
 
-// excludes reports whether a request is about an isolated slot that a role for all slots does not reach.
+// excludes reports whether r is a role for all slots, and the request a is about an isolated slot, which such a role does not reach.
 func (s *State) excludes(r RoleGrant, a Approval) bool {
 	if len(r.Slots) > 0 || !perSlot(r.Role) || !s.hasOwnRules() {
 		return false

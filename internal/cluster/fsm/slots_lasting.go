@@ -6,9 +6,11 @@ import (
 	"github.com/keyferry/keyferry/internal/access"
 )
 
-// A slot outlives its tokens. Until it is forgotten, its label stands for it: the next token continues it, and the roles for it stay.
+// A slot outlives its tokens, so that removing all of them does not end its protections. Until a slot is forgotten (ForgetSlot), its
+// label stands for it: the next token with that label continues the slot, and the roles for the slot stay.
 
-// protocolLasting is the first protocol in which that is so. Before it, a new token began another slot with the same label.
+// protocolLasting is the first protocol in which a slot outlives its tokens. In earlier ones, a new token began another slot with the
+// same label.
 const protocolLasting = 6
 
 // Labeled returns the slot that a label stands for, with or without tokens. It is zero if there is none.
@@ -33,7 +35,7 @@ func (s *State) Labels() []string {
 	return labels(s.allSlots())
 }
 
-// labeled is Labeled with a refusal.
+// labeled is Labeled, but returns a refusal if there is no such slot.
 func (s *State) labeled(label string) (Slot, error) {
 	if slot := s.Labeled(label); slot.Label != "" {
 		return slot, nil
@@ -66,8 +68,8 @@ func (s *State) isGranted(label string) bool {
 	return false
 }
 
-// bindingPolicies returns the own policies of a slot that apply now. The officers of a slot without tokens may leave, and its policies
-// must not keep it from coming back then.
+// bindingPolicies returns the slot's own policies that apply now. The officers of a slot without tokens may leave. A policy that lacks
+// approvers then does not apply, because it would keep the slot from coming back.
 func (s *State) bindingPolicies(slot Slot) []Policy {
 	if s.isCurrent(slot) {
 		return slot.ownPolicies()
@@ -75,12 +77,13 @@ func (s *State) bindingPolicies(slot Slot) []Policy {
 	return slices.DeleteFunc(slot.ownPolicies(), func(p Policy) bool { return s.Protocol() < protocolLasting || !s.changeable(p) })
 }
 
-// continuesWithAnother reports whether a token is the first of a slot that has had others.
+// continuesWithAnother reports whether seat is the first token of a removed slot that comes back, and is not one of its former tokens.
 func (s *State) continuesWithAnother(slot Slot, seat Seat) bool {
 	return s.Protocol() >= protocolLasting && !s.isCurrent(slot) && !slot.Former.IsZero() && !slices.Contains(seat.From.Items(), slot.ID())
 }
 
-// belowFormerLevel returns the change if keys of a slot's removed tokens come to a token with a lower security level.
+// belowFormerLevel returns a change of access if keys of a slot's removed tokens come to a token with a lower security level than those
+// tokens had. A list of MaxActKeys keys may be truncated, so it counts as having such keys.
 func (s *State) belowFormerLevel(slot Slot, seat Seat, keys []ActKey) []access.Change {
 	former := func(k ActKey) bool { _, had := slot.Former.Keys[k.Fingerprint]; return had }
 	high := Slot{Former: slot.Former}.highestLevel()

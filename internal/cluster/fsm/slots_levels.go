@@ -2,7 +2,7 @@ package fsm
 
 // A token's security level rates how well it protects keys: 3 is certified for publicly trusted certificates, 2 is certified for less,
 // 1 is software. A security officer sets it; the node reports level 1. Keys are copied to tokens of the same level or a higher one.
-// Without levels, keys are copied everywhere, but no key leaves level 2 or 3 for a token without one, which may be lower.
+// Without levels, keys are copied everywhere, but no key leaves level 2 or 3 for a token without a level, which may be weaker.
 
 // Security levels of tokens.
 const (
@@ -14,6 +14,7 @@ const (
 // Lowers reports whether copying keys from one node's token to another's would lower their security level.
 func (s Slot) Lowers(from, to string) bool { return lowers(s.Seats[from].Level, s.Seats[to].Level) }
 
+// lowers reports whether the level to is too low for keys from the level from. 0 is a token without a level.
 func lowers(from, to int) bool { return from > LevelSoftware && to < from }
 
 // TooLow returns the reason why keys are not copied between two nodes for which Lowers is true.
@@ -44,8 +45,8 @@ func (s *State) CheckLevel(slot, id, source, to string) error {
 	return nil
 }
 
-// CheckRestore refuses keys from a backup if the level of a node's token is too low. level is that of their token on the node
-// that created the backup. If it was not set then, the current level counts.
+// CheckRestore refuses keys from a backup if the level of the token of the node to is too low. level is that of the token on source, the
+// node that created the backup. If that token had no level then, its current level counts.
 func (s *State) CheckRestore(slot, source string, level int, to string) error {
 	if low, high := s.Slots[slot].Seats[to].Level, s.backupLevel(slot, source, level); lowers(high, low) {
 		return tooLow(slot, source, high, to, low)
@@ -53,6 +54,7 @@ func (s *State) CheckRestore(slot, source string, level int, to string) error {
 	return nil
 }
 
+// backupLevel returns the level that a backup records or, if it has none, that of the current or lost token of the node that created it.
 func (s *State) backupLevel(slot, source string, level int) int {
 	if level == 0 {
 		lost, _ := s.Slots[slot].vacancyOf(source)
@@ -61,7 +63,8 @@ func (s *State) backupLevel(slot, source string, level int) int {
 	return level
 }
 
-// keepsLevel refuses a package that would bring keys to a lower level. Certificates alone go everywhere: then the receiver has the key.
+// keepsLevel sets the level of a package, and refuses the package if it would bring keys to a lower level. A receiver that already has
+// all its keys gets only certificates, which may go to any level.
 func (s *State) keepsLevel(p *Package, source string) error {
 	seats := s.Slots[p.Slot].Seats
 	p.Level = seats[source].Level

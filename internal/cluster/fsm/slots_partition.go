@@ -7,6 +7,9 @@ import (
 	"unicode/utf8"
 )
 
+// A security officer can limit what a slot is for, and which accounts work with its keys. This file has these settings and the command
+// that changes them. slots_uses.go checks commands against the allowed purposes.
+
 // A Partition is the display name of a slot, what it may be used for, and by which accounts.
 type Partition struct {
 	Name     string    `json:"name,omitempty"`     // the display name; if empty, the label is shown
@@ -23,10 +26,10 @@ const (
 	UseNewCA    = "new-ca" // create such keys
 	UseNewOCSP  = "new-ocsp"
 	UseNewOther = "new-other"
-	UseCA       = "ca" // bring such keys there, which were created elsewhere
+	UseCA       = "ca" // bring in such keys that were created elsewhere
 	UseOCSP     = "ocsp"
 	UseOther    = "other"
-	UseEscrow   = "escrow" // have keys that open those in escrow
+	UseEscrow   = "escrow" // hold master escrow keys
 )
 
 // Which accounts use a slot.
@@ -47,7 +50,8 @@ func KeyKinds() []string { return []string{UseCA, UseOCSP, UseOther} }
 // HeldKinds lists the kinds of keys that a slot can have: those of KeyKinds, and master escrow keys.
 func HeldKinds() []string { return append(KeyKinds(), UseEscrow) }
 
-// UsesOfKey returns the uses of which any one allows certifying, signing with or sending a key of a kind, wherever it was created.
+// UsesOfKey returns the uses that allow certifying, signing with or sending a key of a kind, wherever the key was created. A slot needs
+// to allow only one of them.
 func UsesOfKey(kind string) []string { return []string{kind, newKey + kind} }
 
 const newKey = "new-"

@@ -5,7 +5,8 @@ import (
 	"strings"
 )
 
-// A slot's own policies add to those of the cluster. Its own officers approve under them: the crypto officers whose role names the slot.
+// A slot can have policies of its own, which apply in addition to those of the cluster. Only the slot's own officers approve under them:
+// the crypto officers whose role names the slot.
 
 // slotActs are the acts that a slot can have a policy on.
 var slotActs = []string{slotCreate, seatAdmit, seatLevel, slotPartition, syncBuild, slotSync, syncRelease, keysRestore, backupRestore,
@@ -67,7 +68,7 @@ func (s Slot) ownPolicies() (list []Policy) {
 // hasOwnRules reports whether a slot is isolated or has policies.
 func (s Slot) hasOwnRules() bool { return s.Isolated || len(s.Policies) > 0 }
 
-// hasOwnRules reports whether any current or removed slot has.
+// hasOwnRules reports whether any current or removed slot is isolated or has policies.
 func (s *State) hasOwnRules() bool {
 	for _, slots := range []map[string]Slot{s.Slots, s.Removed} {
 		for _, slot := range slots {
@@ -117,7 +118,8 @@ func (s *State) putSlotPolicy(p Policy, m Meta) error {
 	return nil
 }
 
-// givePolicy sets a policy in slot. With its first one, its officers begin to approve.
+// givePolicy sets a policy in slot. With the slot's first policy its officers become approvers, so they lose the login certificates that
+// others have added to their accounts.
 func (s *State) givePolicy(slot *Slot, p Policy, m Meta) {
 	for _, name := range sorted(s.Accounts) {
 		if a := s.Accounts[name]; len(slot.Policies) == 0 && isOfficerOf(a.Roles, p.Slot) {
@@ -137,8 +139,8 @@ func (s *State) slotRules(cmd Command, m Meta) (rules []Policy) {
 	r := cmd.rules()
 	for _, label := range labels(slices.DeleteFunc(s.allSlots(), func(slot Slot) bool { return len(slot.Policies) == 0 })) {
 		for _, p := range s.bindingPolicies(s.Labeled(label)) {
-			// A policy that lacks approvers does not guard itself, or it could never be met again. That follows only a
-			// restore or the removal of the slot: see keepsApprovers.
+			// Changing a policy normally needs that policy's approvals. If it lacks approvers, it does not, or the policy could never be
+			// met again. Approvers can be lacking only after a restore or the removal of the slot: see keepsApprovers.
 			if slices.Contains(acts[label], p.Act) || (s.evades(cmd, r, m, p) && (s.changeable(p) || (s.guardsItself(p) && !s.enablesNeeded(r.account)))) {
 				rules = append(rules, p)
 			}
@@ -163,10 +165,12 @@ func (s *State) slotRules(cmd Command, m Meta) (rules []Policy) {
 	return rules
 }
 
-// The last officers of a slot can be disabled, because nobody may keep a login by refusing to approve a successor. They still count
-// for its policies, which then block their actions until the officers are enabled again. So disabling is no way around them.
+// The last officers of a slot can be disabled, because nobody may keep a login by refusing to approve a successor. They still count for
+// the slot's policies, which then block their actions until the officers are enabled again. So disabling the officers is no way around
+// the policies.
 
-// guardsItself is changeable, once the officers that a slot's policy needs are enabled again.
+// guardsItself reports whether enough approvers for a change of a policy would exist if the disabled officers that a slot needs
+// (Account.Needed) were enabled again.
 func (s *State) guardsItself(p Policy) bool {
 	then := *s
 	for name, a := range s.Accounts {
@@ -221,13 +225,13 @@ func (s *State) actsBySlot(cmd Command, m Meta) map[string][]string {
 	return acts
 }
 
-// evades reports whether a command changes a slot's policy or who approves under it, or takes keys out of its reach.
+// evades reports whether a command changes a slot's policy or who approves under it, or takes keys out of the policy's reach.
 func (s *State) evades(cmd Command, r rules, m Meta, p Policy) bool {
 	slot := s.Labeled(p.Slot)
 	if act, begins := cmd.(*BeginAct); begins && act.Slot != p.Slot {
 		return slices.Contains(act.origins(s), slot.ID())
 	}
-	ends := len(slot.Seats) == 1 && r.removes.removal(s, p.Slot, m) != nil // its officers can then be removed
+	ends := len(slot.Seats) == 1 && r.removes.removal(s, p.Slot, m) != nil // the slot loses its last token, so its officers can then be removed
 	if actName(cmd) == slotForget && !s.isCurrent(slot) {
 		ends = slices.Contains(r.slots, p.Slot)
 	}
@@ -245,7 +249,7 @@ func (s *State) makesOfficer(r rules, actor Actor, label string) bool {
 	return r.opens != nil && isOfficerOf(s.Accounts[r.opens(actor)].Roles, label)
 }
 
-// namesIsolated reports whether a command gives an account a role for an isolated slot. That widens even a role for all slots.
+// namesIsolated reports whether a command gives an account a role for an isolated slot. That adds access even if the account has the role for all slots.
 func (s *State) namesIsolated(c *PutAccount, role string) bool {
 	return c != nil && slices.ContainsFunc(c.Roles, func(r RoleGrant) bool {
 		return r.Role == role && slices.ContainsFunc(r.Slots, func(label string) bool {
@@ -277,7 +281,7 @@ func (s *State) ownRules() map[string]any {
 	return rules
 }
 
-// describePolicy returns the object and detail of a command about a policy. That of a slot is recorded for the slot, like all about it.
+// describePolicy returns the object and detail of a command about a policy. For a slot's policy, the object is the slot.
 func describePolicy(label, act, detail string) (string, string) {
 	if label == "" {
 		return "policy/" + act, detail

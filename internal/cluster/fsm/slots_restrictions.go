@@ -2,9 +2,12 @@ package fsm
 
 import "slices"
 
-// Restrictions are what limits the use of a slot. A returning node brings them along because the cluster may have missed them.
+// A node that returns to the cluster may know restrictions of a slot that the cluster has missed. This file applies them, and never
+// loosens a restriction that the slot already has.
+
+// Restrictions are the settings that limit the use of a slot. A returning node sends them with its token (PutSeat).
 type Restrictions struct {
-	Cluster   string    `json:"cluster"` // the names of accounts mean nothing in another one
+	Cluster   string    `json:"cluster"` // its ID: the names of accounts mean nothing in another cluster
 	Partition Partition `json:"partition,omitzero"`
 	Isolated  bool      `json:"isolated,omitempty"`
 	Policies  []Policy  `json:"policies,omitempty"`
@@ -28,8 +31,9 @@ func (r *Restrictions) validate(label string) error {
 	}))
 }
 
-// restrict applies restrictions to a slot that no other node has. They only narrow its use, so the word of a node is enough:
-// it could as well keep its token closed. If they exclude custodians, an alert says so, and an officer can admit them again.
+// restrict applies restrictions to a slot that no other node has. They only narrow the slot's use, so the word of a node is enough: the
+// node could just as well keep its token closed. If the restrictions exclude custodians, an alert says so, and an officer can admit the
+// custodians again.
 func (s *State) restrict(slot *Slot, r *Restrictions, m Meta) {
 	if r == nil || r.Cluster != s.Cluster.ID {
 		return

@@ -51,8 +51,8 @@ func (s *State) CheckUses(cmd Command, a Actor) error {
 	return nil
 }
 
-// expectsAll reports whether a slot is expected to have the keys. Uses do not limit the keys that other programs put into a slot, so
-// they must not keep these from being restored.
+// expectsAll reports whether a slot is expected to have all the keys. A slot's uses do not limit the keys that other programs put into
+// it, so the uses must not keep such keys from being restored.
 func (s *State) expectsAll(slot string, keys []string) bool {
 	return len(keys) > 0 && !slices.ContainsFunc(keys, func(fp string) bool { return !s.expects(slot, fp) })
 }

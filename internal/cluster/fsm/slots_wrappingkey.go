@@ -9,8 +9,8 @@ import (
 	"github.com/keyferry/keyferry/internal/access"
 )
 
-// Some devices export keys only under a wrapping key that their owner has put on each of them. Its shares open all that it has
-// wrapped, so a slot also remembers the ones that it no longer uses.
+// Some devices export keys only under a wrapping key that their owner has put on each of them. The shares of a wrapping key open
+// everything that was ever wrapped under it, so a slot also remembers the wrapping keys that it no longer uses.
 
 const (
 	slotWrappingKey = "slot.wrapping-key"
@@ -44,11 +44,13 @@ func (s Slot) HasWrappingKey(node string) bool {
 	return id != "" && s.Seats[node].WrappingKey == id && s.Domain.ID == ""
 }
 
-// Unwraps reports whether a backup counts that needs the wrapping key with an ID, or none.
+// Unwraps reports whether the slot can still use a backup that needs the wrapping key with an ID. An empty ID stands for a backup that
+// needs none.
 func (s Slot) Unwraps(id string) bool {
 	return id == "" || (id == s.WrappingKey().ID && s.Domain.ID == "")
 }
 
+// wrappingGrants returns who holds the shares of the slot's current and earlier wrapping keys.
 func (s Slot) wrappingGrants() (grants []access.Grant) {
 	for _, k := range s.WrappingKeys {
 		grants = append(grants, access.Grant{Way: access.WrappingKey, Name: k.Name, Members: []string{k.Holders}, Removed: k.Ended,
@@ -57,8 +59,8 @@ func (s Slot) wrappingGrants() (grants []access.Grant) {
 	return grants
 }
 
-// ofBackup returns the availability of a key in a backup. Without a working token that has its wrapping key, it depends on shares
-// that Keyferry has never seen.
+// ofBackup returns the availability of a key in a backup. If the backup needs a wrapping key that no usable token has, the key depends on
+// shares that Keyferry has never seen.
 func (c Copies) ofBackup(f StoredBackup) availability {
 	proves := func(node string) bool { return c.tokens[node] == usable && c.s.Slots[c.slot].HasWrappingKey(node) }
 	if f.Under == "" || slices.ContainsFunc(sorted(c.tokens), proves) {

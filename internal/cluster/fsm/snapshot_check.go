@@ -10,6 +10,9 @@ import (
 	"github.com/keyferry/keyferry/internal/access"
 )
 
+// A follower cannot check the commands behind a snapshot that the leader sends. This file compares the snapshot with the follower's own
+// State, and finds changes to security that no audit entry explains.
+
 // UnexplainedChanges returns the security-relevant objects that differ between two States without an audit entry in the later one.
 func UnexplainedChanges(old, now *State) (changed []string) {
 	if old.Cluster.ID == "" { // a node that has just joined
@@ -106,7 +109,8 @@ func accountAuthority(a Account) any {
 	return []any{a.Created, a.Hash, a.Disabled, fmt.Sprint(a.Roles), ways}
 }
 
-// gainsAPIToken reports whether an account has a token that is new or wider than before. Expired ones go without an entry.
+// gainsAPIToken reports whether an account has an API token that is new or wider than before. Removed tokens are not compared, because
+// expired ones are removed without an audit entry.
 func gainsAPIToken(old, now Account) bool {
 	return slices.ContainsFunc(now.APITokens, func(t APIToken) bool {
 		was, _ := old.APIToken(t.ID)

@@ -5,11 +5,14 @@ import (
 	"time"
 )
 
+// This file has the commands that let a key be copied when it otherwise would not be: a person releases it, or allows it back on a node
+// from which it was removed, or a receiver refuses the package in which it was under way.
+
 // ReleaseKeys releases waiting keys for nodes that lack them. A key is sent as soon as a node that has it can do so.
 type ReleaseKeys struct {
 	Slot  string   `json:"slot"`
 	Keys  []string `json:"keys"`  // fingerprints
-	Nodes []string `json:"nodes"` // that get them
+	Nodes []string `json:"nodes"` // the nodes that get the keys
 }
 
 func (c *ReleaseKeys) Kind() string { return syncRelease }
@@ -23,6 +26,7 @@ func (c *ReleaseKeys) describe() (string, string) {
 	return "slot/" + c.Slot, plural(len(c.Keys), "key") + " for " + fewNames(c.Nodes)
 }
 
+// fewNames lists the names of nodes, or only counts them if there are more than five.
 func fewNames(nodes []string) string {
 	if len(nodes) > 5 {
 		return plural(len(nodes), "node")
@@ -70,6 +74,7 @@ func (c *ReleaseKeys) apply(s *State, m Meta) error {
 	return nil
 }
 
+// heldElsewhere reports whether a node other than node has a key.
 func (s *State) heldElsewhere(slot, fp, node string) bool {
 	for name, inv := range s.Keys[slot] {
 		if _, ok := inv.Keys[fp]; ok && name != node {

@@ -5,6 +5,9 @@ import (
 	"time"
 )
 
+// No node coordinates the copying of keys. This file derives from the recorded packages whether a key is on its way to a node, and how
+// often its transfer has failed. It refuses a second package for a key that is already on its way.
+
 // A Pair is a key, by its fingerprint, and a node that lacks it.
 type Pair struct{ Key, Node string }
 
@@ -28,7 +31,7 @@ type Trips struct {
 
 // A trackedPackage is a package, with those of its keys that the caller asked for.
 type trackedPackage struct {
-	read time.Time // it holds no change that was reported later
+	read time.Time // the package has no change that was reported after this time
 	keys []string
 	to   map[string]Trip // by receiver
 
@@ -144,8 +147,9 @@ func (t Trips) Update(node, fp string, changed time.Time) (trip Trip) {
 	return trip
 }
 
+// add merges the status of one more package into t.
 func (t *Trip) add(one Trip) {
-	if one.Package != "" && (t.Package == "" || one.Package < t.Package) { // the same on each node
+	if one.Package != "" && (t.Package == "" || one.Package < t.Package) { // the lowest ID, so that all nodes choose the same
 		t.Package = one.Package
 	}
 	t.Tries += one.Tries

@@ -92,7 +92,7 @@ func (s *State) hiddenWith(labels []string) access.Hidden {
 		h.Objects["slot/"+label] = true
 	}
 
-	for name, a := range s.Apps { // one that also gets the code of a visible slot must be on the list of who can use its keys
+	for name, a := range s.Apps { // an application that also has a visible slot stays, since it can use that slot's keys
 		h.Objects["app/"+name] = len(a.Slots) > 0 && !slices.ContainsFunc(a.Slots, func(label string) bool { return !h.Slot(label) })
 	}
 
@@ -128,7 +128,7 @@ func (s *State) Conceal(h access.Hidden) (*State, bool) {
 	return s.Whole().hiding(h.Labels), true
 }
 
-// Conceal hides a slot, or that the keys on its tokens are from a hidden one.
+// Conceal hides a hidden slot. In a visible slot, it removes the hidden slots from the origins of its tokens.
 func (s Slot) Conceal(h access.Hidden) (Slot, bool) {
 	hidden := func(id string) bool { return h.Slot(id[:max(0, strings.LastIndex(id, "@"))]) }
 	for node, seat := range s.Seats {
@@ -140,7 +140,7 @@ func (s Slot) Conceal(h access.Hidden) (Slot, bool) {
 	return s, !h.Slot(s.Label)
 }
 
-// Conceal replaces the labels of hidden slots. Without them, the role would be for all slots.
+// Conceal replaces the labels of hidden slots. If they were only removed, the role could seem to be for all slots.
 func (r RoleGrant) Conceal(h access.Hidden) (RoleGrant, bool) {
 	if slices.ContainsFunc(r.Slots, h.Slot) {
 		r.Slots = append(slices.DeleteFunc(slices.Clone(r.Slots), h.Slot), access.Concealed)
@@ -148,7 +148,8 @@ func (r RoleGrant) Conceal(h access.Hidden) (RoleGrant, bool) {
 	return r, true
 }
 
-// Conceal hides an application of hidden slots. One that also has others loses them, and the reasons for its restarts.
+// Conceal hides an application that has only hidden slots. An application that also has visible slots is shown without the hidden ones,
+// and without the reasons for its restarts.
 func (a App) Conceal(h access.Hidden) (App, bool) {
 	a.After = slices.DeleteFunc(slices.Clone(a.After), func(name string) bool { return h.Objects["app/"+name] })
 	if slices.ContainsFunc(a.Slots, h.Slot) {

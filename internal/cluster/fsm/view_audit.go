@@ -7,7 +7,11 @@ import (
 	"github.com/keyferry/keyferry/internal/access"
 )
 
-// shownEntries returns the entries of the whole audit log that the view s shows. Their wording decides nothing.
+// This file filters the audit log for a view (view.go). It drops the entries about hidden slots, and withholds the details of entries
+// that may name one.
+
+// shownEntries returns the entries of the whole audit log that the view s shows. Whether an entry with a Scope is shown does not depend
+// on its wording.
 func (s *State) shownEntries(all []Entry) []Entry {
 	legacy := slices.IndexFunc(all, func(e Entry) bool { return e.Scoped })
 	if legacy < 0 {
@@ -17,7 +21,7 @@ func (s *State) shownEntries(all []Entry) []Entry {
 	h := s.Hidden()
 	shown := s.shownLegacyEntries(all[:legacy])
 	var none List[string]
-	visible := map[List[string]]List[string]{} // few lists occur
+	visible := map[List[string]]List[string]{} // cache: few different lists occur
 	for _, e := range all[legacy:] {
 		slots, known := visible[e.Slots]
 		if !known {
@@ -35,7 +39,7 @@ func (s *State) shownEntries(all []Entry) []Entry {
 			e = s.withhold(e, slots, e.Related[:strings.Index(e.Related, "/")+1])
 		case h.Objects[e.Object], unplaced, slots != e.Slots && (slots == none || noun == "approval"):
 			continue
-		case slots != e.Slots, // the people of the other slots must not miss what was done with those
+		case slots != e.Slots, // the people of the visible slots must see what was done with them
 			h.Mentions(e.Values), failed && slots == none, e.Act == NoteForwarded, e.Act == NoteForged: // errors and paths can name anything
 			e = s.withhold(e, slots, "")
 		case failed || noun != "slot":

@@ -5,17 +5,18 @@ import (
 	"strings"
 )
 
-// An audit entry from before protocolScopes has no Scope. A view finds its slot from its object and its text, and hides an entry if it cannot.
+// An audit entry from before protocolScopes has no Scope. A view finds the entry's slot from its object and its text, and hides the entry
+// if that fails.
 
 // creatingActs has the kinds of objects that belong to slots, each with the act whose entry names the slot, if there is one.
 var creatingActs = map[string]string{
 	"signing-client": signingAdd, "package": "package.record", "approval": "approval.request", "app": "", "escrow": "",
 }
 
-// shownLegacyEntries returns those of such entries that the view s shows.
+// shownLegacyEntries returns the entries without a Scope that the view s shows.
 func (s *State) shownLegacyEntries(all []Entry) (shown []Entry) {
 	h := s.Hidden()
-	// by object, and for an act by its ID
+	// Both maps are by object. hidden also has the IDs of acts.
 	created := map[string]bool{}
 	hidden := map[string]bool{}
 	for i := range all {
@@ -25,7 +26,7 @@ func (s *State) shownLegacyEntries(all []Entry) (shown []Entry) {
 			continue
 		}
 		if e.Act == creatingActs[noun] {
-			created[e.Object] = noun != "approval" || !strings.HasPrefix(e.Detail, "app.") // that of an application names no slot
+			created[e.Object] = noun != "approval" || !strings.HasPrefix(e.Detail, "app.") // a request about an application names no slot
 		}
 		if h.Mentions(e.Detail) || h.Mentions(e.Values) {
 			hidden[e.Object] = true
@@ -39,7 +40,7 @@ func (s *State) shownLegacyEntries(all []Entry) (shown []Entry) {
 		switch {
 		case h.Objects[e.Object]:
 			continue
-		case noun == "slot": // its people must not miss what was done with it
+		case noun == "slot": // the people of a visible slot must see what was done with it
 			if h.NamesSlot(e.Detail) || slices.ContainsFunc(strings.Split(e.Values, valueSeparator), h.Slot) {
 				e.Detail = "the details name an isolated slot"
 				e.Reason = ""
