@@ -1,3 +1,6 @@
+// This file opens and closes slots, by logging in to their tokens and out of them. It also has the background loop, Follow, which
+// opens slots with stored codes and reports their state to the cluster.
+
 package slots
 
 import (
@@ -60,8 +63,8 @@ func (s *opener) ActivateSince(ctx context.Context, actor fsm.Actor, label strin
 	})
 }
 
-// confirmEnteredCode records that the token accepted an entered code, which resolves any change that a restart interrupted. If custodians
-// are to take over, it keeps the code in memory for an hour.
+// confirmEnteredCode records that the token accepted an entered code, which resolves any change that a restart interrupted. If
+// custodians are to replace the code, the node keeps it in memory for an hour.
 func (s *opener) confirmEnteredCode(t *seat, code []byte) error {
 	rec := s.recordOf(t)
 	if rec.isKept() {
@@ -80,6 +83,7 @@ func (s *opener) confirmEnteredCode(t *seat, code []byte) error {
 		s.mu.Unlock()
 	}
 
+	// Clear what a failed switch to generated mode has left in the record.
 	if !rec.Refused && rec.Pending == nil {
 		return nil
 	}
@@ -87,7 +91,7 @@ func (s *opener) confirmEnteredCode(t *seat, code []byte) error {
 	return s.update(t, func() {
 		t.rec.Refused = false
 		t.rec.Pending = nil
-	}) // left by a failed switch to generated mode
+	})
 }
 
 // Deactivate closes a manual slot until its code is entered again. Applications keep their own sessions.
@@ -131,6 +135,7 @@ func (s *opener) CheckDeactivate(ctx context.Context, actor fsm.Actor, label str
 	return s.h.State().Review(ctx, act.Begin(""), actor)
 }
 
+// deactivation returns the act that closes a slot. It refuses if the node stores the code, and so would open the slot again.
 func (s *opener) deactivation(actor fsm.Actor, rec seatRecord) (act acts.Act, err error) {
 	label := rec.Slot
 	if rec.Mode == fsm.Generated {
@@ -155,7 +160,7 @@ func (s *opener) login(ctx context.Context, t *seat, code []byte, by string, ent
 	if err := token.LoginSince(ctx, code, entered); err != nil {
 		err = codeError(rec.Slot, err)
 		reason := acts.Line(err.Error())
-		if rec.ChangedOn != "" && errors.Is(err, hsm.WrongCode) { // that change is still the cause
+		if rec.ChangedOn != "" && errors.Is(err, hsm.WrongCode) { // the other node's change of the code is still the cause
 			reason = waitingReason(rec)
 		}
 		s.set(t, fsm.Down, reason, err, "")
@@ -201,14 +206,15 @@ func (s *table) set(t *seat, state fsm.SeatState, reason string, cause error, by
 	t.noToken = errors.Is(cause, hsm.NoToken)
 	s.mu.Unlock()
 
-	if still { // else a missing token would be retried in a busy loop
+	if still { // nothing has changed; waking Follow would retry a missing token in a busy loop
 		return
 	}
 	s.Nudge()
 	s.around.Changed()
 }
 
-// ModuleChanged updates the slots of a module after an event. The module calls it, so it must not call back.
+// ModuleChanged updates the slots of a module after an event. An event with a serial number concerns one token, and any other the
+// whole module. The module calls this method, so it must not call the module.
 func (s *opener) ModuleChanged(module string, e hsm.Event) {
 	var refused []seatRecord
 	s.mu.Lock()
@@ -220,15 +226,15 @@ func (s *opener) ModuleChanged(module string, e hsm.Event) {
 		was := t.state
 		t.noToken = errors.Is(e.Err, hsm.NoToken)
 		switch {
-		case e.Serial != "" && e.Up && e.Err != nil: // it is still open, and another program has changed its code
+		case e.Serial != "" && e.Up && e.Err != nil: // the token is still open, and another program has changed its code
 			if t.refuse(e.Err) {
 				refused = append(refused, t.rec)
 			}
-		case e.Serial != "" && e.Up: // its device is back
+		case e.Serial != "" && e.Up: // the token's device is back
 			t.state = fsm.Active
 			t.reason = ""
 			t.open = true
-		case e.Serial != "": // it did not open again
+		case e.Serial != "": // the token did not open again
 			t.state = fsm.Down
 			t.reason = acts.Line(codeError(t.rec.Slot, e.Err).Error())
 			t.open = false
@@ -241,7 +247,7 @@ func (s *opener) ModuleChanged(module string, e hsm.Event) {
 		case !e.Up:
 			t.state = fsm.Broken
 			t.reason = acts.Line(fmt.Sprintf("module %s is not running: %v", module, e.Err))
-		case t.open && t.rec.Refused: // it was opened earlier; the code is not tried again
+		case t.open && t.rec.Refused: // the token was open before the restart, but its refused code is not tried again
 			t.state = fsm.Down
 			t.reason = refusedReason
 			t.open = false
@@ -256,7 +262,7 @@ func (s *opener) ModuleChanged(module string, e hsm.Event) {
 			t.reason = waitingReason(t.rec)
 		}
 
-		if t.state != was { // not if the module only restarted for another slot
+		if t.state != was { // a restart of the module for another slot does not count
 			t.since = time.Now()
 		}
 	}
@@ -282,6 +288,7 @@ func (s *Slots) Follow(ctx context.Context) {
 		task.Resume()
 		s.finishCreations(ctx)
 		s.reportRemovals(ctx)
+
 		s.mu.Lock()
 		seats := make([]*seat, 0, len(s.seats))
 		for _, t := range s.seats {
@@ -293,7 +300,7 @@ func (s *Slots) Follow(ctx context.Context) {
 		turn := make(chan struct{}, maxConcurrentReports) // concurrent reports are committed together
 		for _, t := range seats {
 			if !t.changing.TryLock() {
-				continue // the holder reports at the end, or nudges this loop
+				continue // the holder of the lock reports the seat when it is done, or wakes this loop
 			}
 			if !s.has(t) {
 				t.changing.Unlock()
@@ -316,8 +323,8 @@ func (s *Slots) Follow(ctx context.Context) {
 				<-turn
 			})
 		}
-
 		work.Wait()
+
 		recalled = recalled || s.recall(ctx)
 		task.Pause(func() bool { return len(s.wake) > 0 })
 		if retry.SleepOr(ctx, 5*time.Second, s.wake) != nil {
@@ -326,8 +333,8 @@ func (s *Slots) Follow(ctx context.Context) {
 	}
 }
 
-// finishCreations looks for the tokens that were being created when the node stopped or the device failed. Their codes are known: a
-// generated one was stored first, and users have a manual one.
+// finishCreations looks for the tokens that were being created when the node stopped or the device failed. The codes of such tokens
+// are known: a generated code was stored before the token was created, and users have a manual one.
 func (s *Slots) finishCreations(ctx context.Context) {
 	s.mu.Lock()
 	unfinished := slices.Clone(s.unfinished)
@@ -346,6 +353,8 @@ func (s *Slots) finishCreations(ctx context.Context) {
 	}
 }
 
+// findCreatedToken searches the module for the token of an interrupted creation. It adds the seat if the token exists, and otherwise
+// deletes the record. done is false if the module could not be asked.
 func (s *Slots) findCreatedToken(ctx context.Context, rec *seatRecord) (done bool, err error) {
 	mod, err := s.around.Module(rec.Module)
 	if err != nil {
@@ -369,7 +378,7 @@ func (s *Slots) findCreatedToken(ctx context.Context, rec *seatRecord) (done boo
 		}
 	}
 
-	return true, s.h.Store.Drop(store.Seats, rec.Slot) // it was never created
+	return true, s.h.Store.Drop(store.Seats, rec.Slot) // the token was never created
 }
 
 // report sends the state of a seat to the cluster if it has changed.
@@ -388,7 +397,7 @@ func (s *reporter) report(ctx context.Context, t *seat) {
 	s.mu.Unlock()
 
 	known, ok := s.h.State().Slots[rec.Slot].Seats[s.h.Name()]
-	if p, there := rec.split(s.h.State().Slots[rec.Slot], rec.Next); there { // the cluster may have renumbered it
+	if p, there := rec.split(s.h.State().Slots[rec.Slot], rec.Next); there { // the cluster may know this shared code under another generation
 		rec.Next = p.Generation
 	}
 
@@ -431,11 +440,10 @@ func (s *opener) CloseAll(ctx context.Context) {
 			}
 		})
 	}
-
 	work.Wait()
 }
 
-// closeRemoved closes one slot. The caller holds t.changing.
+// closeRemoved closes one slot of a node that was removed from its cluster. The caller holds t.changing.
 func (s *opener) closeRemoved(ctx context.Context, t *seat) error {
 	s.mu.Lock()
 	t.forgetPrepared()
@@ -451,7 +459,7 @@ func (s *opener) closeRemoved(ctx context.Context, t *seat) error {
 	if err != nil {
 		return err
 	}
-	if err := mod.Token(rec.Serial).Logout(ctx); err != nil && !tokens.Interrupted(err) { // the next child opens nothing
+	if err := mod.Token(rec.Serial).Logout(ctx); err != nil && !tokens.Interrupted(err) { // a restarted worker does not open the token again
 		return err
 	}
 

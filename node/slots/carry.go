@@ -1,3 +1,8 @@
+// This file keeps a token usable when stored data goes back in time and the token does not. That can happen to the replicated state,
+// as when a node joins a cluster again, and to the node's own records, as with a snapshot of its virtual machine. So both have what
+// opens a token: the custodians' shares, the encrypted domain key and the encrypted SO PIN. Each is repaired from the other. See
+// fsm.CarrySeat.
+
 package slots
 
 import (
@@ -12,13 +17,12 @@ import (
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
-// The cluster's data and the node's own can each go back in time, and a token need not go with them. So both have the shares, the
-// sealed domain key and the sealed SO PIN of a token, and each makes up for the other. See fsm.CarrySeat.
-
-// carrier stands for root on this node, who has brought it back. Unlike for the node itself, policies apply.
+// carrier is the actor that sends fsm.CarrySeat. It stands for root on this node, who has brought the node back. Approval policies
+// apply to it, which they would not to the node itself.
 var carrier = fsm.Actor{Kind: fsm.ByConsole, Name: "returning node"}
 
-// Pack stores what opens each token, before the node gives up the cluster's data. forked is as in fsm.CarrySeat.
+// Pack copies what opens each token from the replicated state into the token's record, before the node gives up that state. forked is
+// as in fsm.CarrySeat.
 func (s *table) Pack(ctx context.Context, forked time.Time) error {
 	for _, r := range s.records() {
 		t, unlock, err := s.lock(ctx, r.Slot)
@@ -80,13 +84,13 @@ func purposesIn(s *fsm.State, label, node string) map[string]string {
 	return uses
 }
 
-// CarriedPurpose returns the purpose that a key had in a history which this node has given up, or "".
+// CarriedPurpose returns the purpose that a key had in a replicated state which this node has given up, or "".
 func (s *Slots) CarriedPurpose(label, fingerprint string) string {
 	rec, _ := s.record(label) // a slot that is gone has none
 	return rec.Purposes[fingerprint]
 }
 
-// carriedBy returns what a state has to open the token, or the stored record if the state lacks the token or its shares.
+// carriedBy returns what the state s has to open the token. If s lacks the token or its shares, it returns the record's own copy.
 func (r *seatRecord) carriedBy(s *fsm.State, node string) *fsm.CarrySeat {
 	if slot := s.Slots[r.Slot]; slot.Seats[node].Serial != r.Serial || r.lacksSplit(slot) {
 		return r.Carried
@@ -94,7 +98,8 @@ func (r *seatRecord) carriedBy(s *fsm.State, node string) *fsm.CarrySeat {
 	return s.Carried(r.Slot, node, r.Generation, r.Next)
 }
 
-// announce records the shared code that the token is about to get, with its shares: the node may be removed before carry stores them.
+// announce records the generation of the shared code that the token is about to get. It copies the shares into the record at once,
+// because the node may be removed before carry does that.
 func (r *seatRecord) announce(generation int, s *fsm.State, node string) {
 	r.Next = generation
 	if !r.Returns {
@@ -102,12 +107,13 @@ func (r *seatRecord) announce(generation int, s *fsm.State, node string) {
 	}
 }
 
+// lacksSplit reports whether the token has a shared code whose shares the slot does not have.
 func (r *seatRecord) lacksSplit(slot fsm.Slot) bool {
 	_, there := r.split(slot, r.Generation)
 	return r.Mode == fsm.Shared && !there
 }
 
-// carriedSplits returns the stored splits, in a slot that has nothing else.
+// carriedSplits returns the record's copy of the splits, wrapped in an otherwise empty slot so that the methods of fsm.Slot apply.
 func (r *seatRecord) carriedSplits() fsm.Slot {
 	if r.Carried == nil {
 		return fsm.Slot{}
@@ -115,7 +121,8 @@ func (r *seatRecord) carriedSplits() fsm.Slot {
 	return fsm.Slot{Custody: r.Carried.Splits}
 }
 
-// split returns the slot's split of what the record knows as a generation. In another history, it may have another number.
+// split returns the slot's split for the shared code that the record knows by the number generation. A returning record has its
+// numbers from an old state, so its split is found by the secret, and may have another number in the slot.
 func (r *seatRecord) split(slot fsm.Slot, generation int) (fsm.Split, bool) {
 	own, stored := r.carriedSplits().Generation(generation)
 	if !stored || !r.Returns {
@@ -127,16 +134,16 @@ func (r *seatRecord) split(slot fsm.Slot, generation int) (fsm.Split, bool) {
 	return fsm.Split{}, false
 }
 
-// ahead reports whether a returning token has changed in a history that the cluster does not have.
+// ahead reports whether the record of a returning token may have changes that known, the seat in the replicated state, lacks.
 func (r *seatRecord) ahead(known fsm.Seat) bool {
 	sameCode := known.Mode == r.Mode && known.Kept == r.isKept() && known.Generation == r.Generation && known.Next == r.Next
-	if r.Returns && r.Restrictions != nil && sameCode && !known.Waits { // its restrictions may be newer
+	if r.Returns && r.Restrictions != nil && sameCode && !known.Waits { // the record's restrictions may be newer than the slot's
 		return true
 	}
 	return r.Returns && (known.Serial != r.Serial || r.CodeSince.After(known.CodeSince) || (r.Next > 0 && known.Next == 0 && known.Generation != r.Next))
 }
 
-// carry keeps the record of a seat and the cluster's data in step.
+// carry takes one step to bring the record of a seat and the replicated state into agreement. It acts only on a current state.
 func (s *reporter) carry(ctx context.Context, t *seat) {
 	if s.carryStep(ctx, t) == nil || !t.changing.TryLock() {
 		return
@@ -156,7 +163,8 @@ func (s *reporter) carry(ctx context.Context, t *seat) {
 	}
 }
 
-// caughtUp reports whether the state is current. After a start, it may be older than the node's own records.
+// caughtUp reports whether this node's copy of the replicated state is current. After a start, that copy may be older than the node's
+// own records.
 func (s *table) caughtUp(ctx context.Context) bool {
 	return s.around.CatchUp != nil && s.h.Cluster.Status().Quorum && s.around.CatchUp(ctx)
 }
@@ -183,7 +191,7 @@ func (s *reporter) carryStep(ctx context.Context, t *seat) func() error {
 	case known.Mode != rec.Mode && rec.Mode != fsm.Shared && (open || !rec.WentBack):
 		return change(func() { t.goBack(known) })
 	case shared && !open && rec.Next == 0 && known.Generation != rec.Generation && !own.SameSecret(theirs):
-		return change(func() { t.expect(known.Generation) }) // the node's data went back
+		return change(func() { t.expect(known.Generation) }) // the record is older than the replicated state
 	case rec.Mode == fsm.Shared && known.Mode != fsm.Shared:
 		return change(func() { t.rec.Told = false })
 	case rec.Carried != nil && (rec.Returns || rec.lacksSplit(slot)):
@@ -222,8 +230,9 @@ func (s *reporter) carryStep(ctx context.Context, t *seat) func() error {
 const wentBackReason = "the mode of this slot has changed since the snapshot to which the node has returned. " +
 	"If people have the code, activate the slot with it. Otherwise take the code from a later backup with \"keyferry slots restore-code\""
 
-// goBack handles a record with an earlier mode than the cluster's. If the token is open, it has gone back too, and the cluster must
-// know. Otherwise it may have a generated code that only a backup has. The caller holds table.mu.
+// goBack handles a record that is older than the cluster's seat, and has another mode. If the token is open, it has accepted the old
+// code, so it has gone back too, and the cluster must learn that. Otherwise the token may have a generated code that only a backup
+// has. The caller holds table.mu.
 func (t *seat) goBack(known fsm.Seat) {
 	t.rec.WentBack = true
 	t.rec.Told = !t.open
@@ -248,7 +257,8 @@ func (t *seat) expect(generation int) {
 	}
 }
 
-// sendCarried gives the cluster what it lacks. Each refusal is in the audit log, so the next attempt waits for an hour.
+// sendCarried sends the cluster what it lacks to open the token. Each refusal adds an entry to the audit log, so the next attempt
+// after a refusal waits for an hour.
 func (s *reporter) sendCarried(ctx context.Context, t *seat, c *fsm.CarrySeat) error {
 	index, err := s.h.Cluster.Apply(ctx, c, carrier)
 	if err != nil && index > 0 && !errors.Is(err, fsm.Behind) {

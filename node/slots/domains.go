@@ -1,3 +1,6 @@
+// This file creates tokens for slots that have a key domain, and tests whether a token is in the domain of its slot. In a key domain,
+// private keys can be wrapped only by a key that the slot's tokens share: see package domains.
+
 package slots
 
 import (
@@ -18,7 +21,8 @@ type Domains interface {
 	Enter(ctx context.Context, actor fsm.Actor, slot string, officer []byte) error
 }
 
-// planDomain marks the act that creates a token for a domain.
+// planDomain marks the act create if its new token is to be in a key domain, and refuses a domain that the token cannot have. back
+// says that the token is a removed one whose code only the node knows.
 func (s *Slots) planDomain(ctx context.Context, create *fsm.BeginAct, mod *hsm.Module, n NewSlot, back bool) error {
 	state := s.h.State()
 	has := state.Labeled(n.Label).Domain.ID != ""
@@ -45,7 +49,7 @@ func (s *Slots) planDomain(ctx context.Context, create *fsm.BeginAct, mod *hsm.M
 	return nil
 }
 
-// newOfficer returns the SO PIN of a new token. For a domain, it adds its sealed form to rec.
+// newOfficer returns the SO PIN for a new token. If the token is for a key domain, it also puts the encrypted PIN into rec.
 func (s *Slots) newOfficer(ctx context.Context, rec *seatRecord, domain bool) (code []byte, err error) {
 	if domain {
 		code, rec.Officer, err = s.around.Domains.NewOfficer(ctx, rec.Slot, rec.MaxCode)
@@ -58,7 +62,8 @@ func (s *Slots) newOfficer(ctx context.Context, rec *seatRecord, domain bool) (c
 	return code, nil
 }
 
-// proveDomain returns the domain that a token is proved to be in, or why it is not in that of its slot.
+// proveDomain tests whether a token is in the key domain of its slot. It returns the ID of the domain if so, and otherwise the reason.
+// Both are empty if the slot has no domain. An error means that the test did not finish.
 func (s *opener) proveDomain(ctx context.Context, label string, token *hsm.Token) (domain, why string, err error) {
 	if domain = s.h.State().Labeled(label).Domain.ID; domain == "" {
 		return "", "", nil
@@ -79,7 +84,7 @@ func (s *opener) proveDomain(ctx context.Context, label string, token *hsm.Token
 	return "", "", err
 }
 
-// InDomain says whether a node's new token is in the key domain of its slot, or "" if that has none.
+// InDomain returns a message that says whether a node's new token is in the key domain of its slot, or "" if the slot has none.
 func InDomain(s *fsm.State, label, node string, now time.Time) string {
 	switch slot := s.Slots[label]; {
 	case slot.Domain.ID == "":

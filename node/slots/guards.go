@@ -1,3 +1,6 @@
+// This file changes the protections ("guards") of a slot: which tokens are admitted to it, their security levels, and the slot's
+// allowed purposes and accounts.
+
 package slots
 
 import (

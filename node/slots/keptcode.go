@@ -1,3 +1,6 @@
+// This file implements kept mode, which users know as "stored mode". It suits modules that cannot change a PIN, so the file also
+// answers what else a module cannot do.
+
 package slots
 
 import (
@@ -21,7 +24,8 @@ func ModeOf(mode string, f fsm.CodeFacts) string {
 	return mode
 }
 
-// ModeName returns the name of a mode in a sentence. The value of Kept is released, and differs from it.
+// ModeName returns the name of a mode for use in a sentence. Kept mode is called "stored" there; the value of Kept is released, and
+// cannot change.
 func ModeName(mode string) string {
 	if mode == Kept {
 		return "stored"
@@ -68,7 +72,7 @@ func (s *changer) setKept(ctx context.Context, actor fsm.Actor, t *seat, code []
 			return s.keepAndReport(ctx, t, code)
 		}
 
-		if open { // another program has changed the code since
+		if open { // the token was opened with another code, so another program may have changed it since
 			if err := token.TryCode(ctx, code); err != nil {
 				return codeError(rec.Slot, err)
 			}
@@ -77,13 +81,15 @@ func (s *changer) setKept(ctx context.Context, actor fsm.Actor, t *seat, code []
 			}
 		}
 
-		if err := s.login(ctx, t, code, actor.String(), time.Now()); err != nil { // even a module that has just started may have cached the old one
+		// Pass the current time, because even a module that has just started may have cached the old code.
+		if err := s.login(ctx, t, code, actor.String(), time.Now()); err != nil {
 			return err
 		}
 		return s.keepAndReport(ctx, t, code)
 	})
 }
 
+// keepAndReport stores a code that the token has accepted, and reports the seat to the cluster.
 func (s *changer) keepAndReport(ctx context.Context, t *seat, code []byte) error {
 	err := s.keepCode(t, code)
 	if err == nil {
@@ -115,7 +121,7 @@ func (s *opener) setStored(t *seat, sealed []byte) error {
 	})
 }
 
-// checkCanChangeCode returns an error if the module cannot change codes.
+// checkCanChangeCode returns an error if the module lacks C_SetPIN.
 func checkCanChangeCode(ctx context.Context, mod *hsm.Module) error {
 	lacks, err := mod.Lacks(ctx, "C_SetPIN")
 	if err != nil || !lacks {

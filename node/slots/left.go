@@ -1,3 +1,6 @@
+// This file keeps the records of tokens that have left their slots. When a slot is removed from this node, the node keeps any code
+// that only it knows, so that the keys on the token are not lost. Creating the slot again takes the token back.
+
 package slots
 
 import (
@@ -18,12 +21,11 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// When a slot is removed from this node, the node keeps any code that only it knows, so that the keys on the token are not lost.
-// Creating the slot again takes the token back.
-
-// removedBucket names the bucket of removed tokens (token -> seatRecord) inside store.Seats. It is not a valid label.
+// removedBucket names the bucket of removed tokens (token -> seatRecord) inside store.Seats. Its name is not a valid label, so it
+// cannot collide with the record of a slot.
 var removedBucket = []byte("\x00left")
 
+// token returns the key that identifies the record's token on this node.
 func (r *seatRecord) token() string { return r.Module + "/" + r.Serial }
 
 // usable reports whether only this node has the code of the token, and the token has not refused it.
@@ -31,6 +33,7 @@ func (r *seatRecord) usable() bool {
 	return !r.Refused && !r.isKept() && (r.Code != nil || r.Pending != nil)
 }
 
+// readLeft reads the records of all removed tokens, by seatRecord.token.
 func readLeft(s *store.Store) (map[string]seatRecord, error) {
 	left := map[string]seatRecord{}
 	return left, s.View(func(tx *bbolt.Tx) error {
@@ -58,7 +61,7 @@ func writeLeft(s *store.Store, change func(seats, left *bbolt.Bucket) error) err
 	})
 }
 
-// storeLeft moves a seat to the removed tokens. From then on, save refuses it.
+// storeLeft moves the record of a seat to the removed tokens. From then on, save refuses to store that record.
 func (s *recordStore) storeLeft(r seatRecord) error {
 	s.storing.Lock()
 	defer s.storing.Unlock()
@@ -69,7 +72,8 @@ func (s *recordStore) storeLeft(r seatRecord) error {
 
 	if err := writeLeft(s.h.Store, func(seats, left *bbolt.Bucket) error {
 		var current seatRecord
-		if json.Unmarshal(seats.Get([]byte(r.Slot)), &current) == nil && current.token() != r.token() { // its slot has another token by now
+		// The slot has another token by now, whose record must stay.
+		if json.Unmarshal(seats.Get([]byte(r.Slot)), &current) == nil && current.token() != r.token() {
 			return left.Put([]byte(r.token()), b)
 		}
 		return errors.Join(left.Put([]byte(r.token()), b), seats.Delete([]byte(r.Slot)))
@@ -104,6 +108,7 @@ func (s *recordStore) storeSeat(r seatRecord) error {
 	return nil
 }
 
+// forgetLeft deletes the record of a removed token, with any code in it.
 func (s *recordStore) forgetLeft(r seatRecord) error {
 	s.storing.Lock()
 	defer s.storing.Unlock()
@@ -128,7 +133,7 @@ func (s *recordStore) leftIn(label string) (list []seatRecord) {
 	return list
 }
 
-// leftBy returns the label of the slot from which the node has kept the code of a token.
+// leftBy returns the label of the slot that a removed token has left, and reports whether the node keeps a usable code for the token.
 func (s *recordStore) leftBy(module, serial string) (label string, kept bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -150,7 +155,7 @@ func (s *recordStore) unreportedRemovals() (list []seatRecord) {
 
 // reportRemovals reports the slots that this node has left and the cluster has not recorded yet.
 func (s *reporter) reportRemovals(ctx context.Context) {
-	s.reportingRemovals.Lock() // else a duplicate could arrive after the slot was created again
+	s.reportingRemovals.Lock() // otherwise a duplicate report could arrive after the slot was created again
 	defer s.reportingRemovals.Unlock()
 	for _, r := range s.unreportedRemovals() {
 		if s.h.Member() != nil {
@@ -173,7 +178,8 @@ func (s *reporter) reportRemovals(ctx context.Context) {
 	}
 }
 
-// noticeDeleted restarts a module that still shows a token with the label of a new slot, after the HSM's own tool has deleted it.
+// noticeDeleted restarts a module that still shows a token with the label of a new slot, although the HSM's own tool has deleted that
+// token.
 func (s *Slots) noticeDeleted(ctx context.Context, mod *hsm.Module, actor fsm.Actor, label string) error {
 	shows := func(info hsm.Info) bool {
 		return slices.ContainsFunc(info.Tokens, func(t hsm.TokenInfo) bool { return t.Initialized && t.Label == label })
@@ -250,7 +256,7 @@ func (s *Slots) takeBack(ctx context.Context, mod *hsm.Module, kept, rec seatRec
 	rec.Mode = fsm.Generated
 	rec.Code = sealed
 	rec.CodeSince = kept.CodeSince
-	rec.Officer = kept.Officer // the cluster has refused the seat, so only this record has it
+	rec.Officer = kept.Officer // if the cluster has refused the seat, only this record has the SO PIN
 	rec.bringIntoRange()
 
 	if kept.Returns {

@@ -1,3 +1,7 @@
+// This file changes the code (user PIN) of a token, and switches between generated mode, in which only the node has the code, and
+// manual mode, in which users have it. Each change is noted in the record before the token gets it, so that the node can recover after
+// a crash.
+
 package slots
 
 import (
@@ -145,11 +149,12 @@ func (s *changer) SetMode(ctx context.Context, actor fsm.Actor, label, mode stri
 	})
 }
 
-// switchMode runs f as the act that changes the mode of a slot. more is appended to its detail.
+// switchMode runs f as the audited act that changes the mode of a slot. more is appended to the act's detail.
 func (s *changer) switchMode(ctx context.Context, actor fsm.Actor, label, mode, more string, f func() error) error {
 	begin := acts.Act{Actor: actor, Permission: fsm.MayManageCodes, Name: "slot.set-mode", Object: "slot/" + label,
 		Detail: "to " + mode + ", node " + s.h.Name() + more}.Begin("")
-	if s.h.State().Protocol() >= protocolMemory { // the field is older, but approvals of older programs do not cover it
+	// begin.Mode exists in earlier protocols too, but approvals that older versions have recorded do not cover it.
+	if s.h.State().Protocol() >= protocolMemory {
 		begin.Mode, begin.Kept = clusterMode(mode)
 	}
 	return s.h.Acts.DoAs(ctx, actor, begin, f)
@@ -161,7 +166,7 @@ func (s *changer) toGenerated(ctx context.Context, t *seat, old []byte) error {
 	if err := s.checkCanGenerate(rec.Slot); err != nil {
 		return err
 	}
-	if rec.Pending != nil { // the token may have that one, and nobody else knows it
+	if rec.Pending != nil { // the token may have the pending code, and nobody else knows that code
 		s.Nudge()
 		return acts.Refuse("it is not known yet whether slot %q has the authentication code that was set last: try again in a moment", rec.Slot)
 	}
@@ -182,7 +187,7 @@ func (s *changer) toGenerated(ctx context.Context, t *seat, old []byte) error {
 
 	s.h.Fault("code: pending stored")
 	if err := s.setCode(ctx, t, old, code); err != nil {
-		if acts.IsRefusal(err) { // the token certainly has the old one
+		if acts.IsRefusal(err) { // the token certainly still has the old code
 			s.update(t, func() { t.rec.Pending = nil })
 		}
 		return err
@@ -235,7 +240,7 @@ func (s *changer) toManual(ctx context.Context, t *seat, old, code []byte) error
 	s.h.Fault("code: set on the token")
 	if err := s.update(t, func() {
 		t.rec.set(fsm.Manual, nil)
-		t.reason = waitingReason(t.rec) // of a closed slot; an open one has none
+		t.reason = waitingReason(t.rec) // only a closed slot has a reason
 		if t.open {
 			t.reason = ""
 		}

@@ -1,3 +1,6 @@
+// This file creates a slot on this node, with a new token, an existing one, or one that was removed earlier. Most of it checks that
+// doing so gives nobody access to a code or to keys without the required confirmation or approval.
+
 package slots
 
 import (
@@ -47,8 +50,8 @@ type NewSlot struct {
 	reclaimed bool // see Reclaim
 }
 
-// UsualMode returns the default mode of a new token, given the seats of other nodes: a slot that users guard there is guarded here
-// too. taken says that the token exists, in which case it keeps its code.
+// UsualMode returns the default mode of a new seat, given the seats of other nodes: if people have the code there, they have it here
+// too. taken says that the seat takes an existing token, which keeps its code.
 func UsualMode(seats map[string]fsm.Seat, taken bool) string {
 	mode := fsm.Generated
 	for _, seat := range seats {
@@ -87,7 +90,8 @@ func checkMode(n NewSlot) error {
 }
 
 // Create gives this node a token in a slot: a new one, or an existing one by its serial number. The SO PIN of a new token is random
-// and discarded, so that nobody can use it to reset the user PIN. In a key domain, the backup key opens it.
+// and discarded, so that nobody can use it to reset the user PIN. In a key domain, the SO PIN is kept instead, encrypted for the
+// backup key.
 func (s *Slots) Create(ctx context.Context, actor fsm.Actor, n NewSlot) error {
 	defer clear(n.Code)
 	if n.Label = strings.TrimSpace(n.Label); len(n.Uses) > 0 && s.h.State().Labeled(n.Label).Label == "" {
@@ -96,6 +100,7 @@ func (s *Slots) Create(ctx context.Context, actor fsm.Actor, n NewSlot) error {
 	return s.create(ctx, actor, n)
 }
 
+// create is Create without the allowed purposes.
 func (s *Slots) create(ctx context.Context, actor fsm.Actor, n NewSlot) error {
 	if n.Label == identity.AdminLabel {
 		return acts.Refuse("%q is the name of the admin token", identity.AdminLabel)
@@ -125,7 +130,7 @@ func (s *Slots) create(ctx context.Context, actor fsm.Actor, n NewSlot) error {
 		return err
 	}
 
-	if back { // nobody else knows its code
+	if back { // a removed token comes back, and only this node knows its code
 		if err := cmp.Or(s.checkTakeBack(actor, kept, n), s.checkUnused(mod.Name(), kept.Serial)); err != nil {
 			return err
 		}
@@ -222,9 +227,9 @@ func (s *Slots) checkLabelFree(label string) error {
 	return nil
 }
 
-// checkCustody requires a confirmation before this node holds a code that users have, or guard on other nodes. If a policy covers
-// that, it refuses: approval is requested by a later switch of the mode. same says that the token returns with its earlier mode and
-// code, so there is no switch to approve.
+// checkCustody requires a confirmation before this node stores a code that users have, or opens a slot alone that people must open on
+// other nodes. If an approval policy covers that, it refuses: the user has to create the slot in manual mode, and then request the
+// switch. same says that the token returns with its earlier mode and code, so there is no switch to approve.
 func (s *Slots) checkCustody(n NewSlot, same bool) error {
 	if n.Mode == fsm.Manual {
 		return nil
@@ -278,8 +283,8 @@ func guardedOn(s *fsm.State, label, me string) (nodes []string) {
 // adopt puts an existing token into a slot. For generated mode, it replaces the code.
 func (s *Slots) adopt(ctx context.Context, mod *hsm.Module, rec seatRecord, n NewSlot) error {
 	mode := rec.Mode
-	rec.Mode = fsm.Manual // a user knows its code until it is changed
-	if n.reclaimed {      // its code is stored as it is
+	rec.Mode = fsm.Manual // a user knows the token's code until it is changed
+	if n.reclaimed {      // the code from the backup is stored unchanged
 		mode = Kept
 		rec.Mode = fsm.Generated
 	}
@@ -310,8 +315,8 @@ func (s *Slots) adopt(ctx context.Context, mod *hsm.Module, rec seatRecord, n Ne
 	return s.begin(ctx, rec, n.Code, func(t *seat) error { return s.toGenerated(ctx, t, n.Code) })
 }
 
-// inspectKeys inspects the keys of an existing token before the cluster learns of it, so that none is copied without consent. It closes a
-// token that it refuses.
+// inspectKeys checks the keys of an existing token before the cluster learns of the token, so that no key is copied without consent.
+// If it refuses the token, it logs out.
 func (s *Slots) inspectKeys(ctx context.Context, token *hsm.Token, rec *seatRecord, n NewSlot) error {
 	objects, err := token.Objects(ctx, 0, true)
 	var prints []string
@@ -344,8 +349,8 @@ func (s *Slots) Shown(ctx context.Context, module, serial string) int {
 	return len(objects.Keys)
 }
 
-// checkImmediateCopy requires a confirmation if the keys of a token would be copied immediately. seen says whether prints lists its keys;
-// otherwise it may have any.
+// checkImmediateCopy requires a confirmation if the keys of a token would be copied to other nodes immediately. prints has the
+// fingerprints of those keys. If seen is false, the list is incomplete, and the token may have any keys.
 func (s *Slots) checkImmediateCopy(rec seatRecord, n NewSlot, prints []string, seen bool) error {
 	state := s.h.State()
 	to := GoAtOnce(state, rec.Slot, s.h.Name(), rec.Serial)
@@ -370,8 +375,8 @@ func (s *Slots) checkImmediateCopy(rec seatRecord, n NewSlot, prints []string, s
 	return u.Refusal()
 }
 
-// GoAtOnce returns the nodes to which keys on the token serial of node from are copied without a release. It omits nodes that see
-// the same token.
+// GoAtOnce returns the nodes to which keys would be copied at once, without anybody releasing them. from is the node that has the
+// keys, and serial its token. Nodes that see the same token are omitted.
 func GoAtOnce(s *fsm.State, label, from, serial string) (nodes []string) {
 	slot := s.Slots[label]
 	if slot.Sync.Mode != fsm.Automatic || !slot.Takes(from) {

@@ -1,3 +1,5 @@
+// This file sets the allowed purposes ("uses") of a slot while the slot is created.
+
 package slots
 
 import (
@@ -23,7 +25,8 @@ func (s *Slots) UsesObstacle(actor fsm.Actor) string {
 	return ""
 }
 
-// createWithUses creates a slot, and sets its allowed purposes. It checks those first, because the token cannot be taken back.
+// createWithUses creates a slot, and sets its allowed purposes. It checks the purposes first, because the creation of a token cannot
+// be undone.
 func (s *Slots) createWithUses(ctx context.Context, actor fsm.Actor, n NewSlot) error {
 	if why := s.UsesObstacle(actor); why != "" {
 		return acts.Refuse("create the slot without allowed purposes, and have them set afterwards: %s", why)
@@ -38,7 +41,7 @@ func (s *Slots) createWithUses(ctx context.Context, actor fsm.Actor, n NewSlot) 
 	if err := s.create(ctx, actor, n); err != nil {
 		return err
 	}
-	if s.h.State().Slots[n.Label].Partition.Version != 0 { // the token has brought those of its earlier slot
+	if s.h.State().Slots[n.Label].Partition.Version != 0 { // the token has brought the purposes of its earlier slot
 		return nil
 	}
 

@@ -1,3 +1,7 @@
+// This file finds the slots that an existing token and its keys come from, because the protections of those slots then apply. The
+// audited act that adopts the token must name these origins. But the keys are known only after the login, which is part of the act. So
+// an act that has named too few origins is repeated.
+
 package slots
 
 import (
@@ -11,20 +15,19 @@ import (
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
-// An existing token may have keys of other slots, whose guards then apply. The act that adopts it must name these origins, but the
-// keys are known only after the login, which is part of the act. So an act that named too few is retried.
-
 var errOrigins = acts.Refuse("the token has keys of other slots, so the action has to begin again and name them")
 
-// maxAttempts bounds the retries of that act. The second attempt names what the login showed. More are needed if a slot reports one
-// of these keys while the act runs.
+// maxAttempts bounds how often the act that adopts a token is run. The second attempt names the origins that the login showed. More
+// are needed if another slot reports one of the token's keys while the act runs.
 const maxAttempts = 5
 
 // runAdoption runs the act that puts an existing token into a slot. f gets the record of the seat, with the origins that were authorized.
 func (s *Slots) runAdoption(ctx context.Context, create *fsm.BeginAct, rec seatRecord, n NewSlot, f func(seatRecord) error) (err error) {
 	var prints []string
 	requested := s.requested(rec)
-	if requested { // the act must be the one that was approved, and must not use up the approval for a missing confirmation
+	// Start with the keys that the earlier attempt found, so that the act is the one that was approved. Check the confirmation before
+	// the act begins, so that a missing one does not use up the approval.
+	if requested {
 		var seen bool
 		prints, seen = s.cachedKeys(rec)
 		if err := s.checkImmediateCopy(rec, n, prints, seen); err != nil {
@@ -47,7 +50,8 @@ func (s *Slots) runAdoption(ctx context.Context, create *fsm.BeginAct, rec seatR
 	return err
 }
 
-// explainRetry explains, in a request for approval, that the login made it necessary. second says that there was an earlier request.
+// explainRetry adds an explanation to an error that asks for approval: the keys that the login revealed have made the approval
+// necessary. second says that there was an earlier request. Other errors are returned unchanged.
 func (s *Slots) explainRetry(err error, second bool) error {
 	e, ok := errors.AsType[*fsm.Error](err)
 	if !ok || e.Code != fsm.NeedsApproval {
@@ -67,7 +71,7 @@ func (s *Slots) explainRetry(err error, second bool) error {
 	return &told
 }
 
-// requested reports whether the creator of a seat has asked others to approve it.
+// requested reports whether the creator of a seat has a waiting request for approval to create it.
 func (s *Slots) requested(rec seatRecord) bool {
 	state := s.h.State()
 	me := s.h.Name()
@@ -79,7 +83,8 @@ func (s *Slots) requested(rec seatRecord) bool {
 	return false
 }
 
-// origins returns the IDs of the slots that the token of a seat and some keys on it come from, in order.
+// origins returns the sorted IDs of the slots that the token of a seat comes from, and that the keys with the fingerprints in prints
+// come from.
 func origins(s *fsm.State, rec seatRecord, prints []string) []string {
 	ids := s.Origins(rec.Slot, prints)
 	for _, slot := range slotsWithHistory(s) {
@@ -115,7 +120,8 @@ func (s *table) cachedKeys(rec seatRecord) (prints []string, seen bool) {
 	return prints, seen
 }
 
-// checkUnrelated refuses to put the keys of another token under the label of a removed slot that would change them permanently.
+// checkUnrelated refuses to put the keys of an unrelated token under the label of a removed slot that makes keys non-extractable,
+// because that change cannot be undone.
 func checkUnrelated(s *fsm.State, rec seatRecord, prints []string) error {
 	slot := s.Labeled(rec.Slot)
 	if _, removed := s.Removed[slot.ID()]; !removed || !slot.Sync.Seal || len(prints) == 0 || slices.Contains(rec.From, slot.ID()) {

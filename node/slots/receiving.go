@@ -1,3 +1,7 @@
+// This file prepares an open token to receive keys from other nodes. The token needs a transport key, for which senders wrap their
+// packages. The node publishes that key and its own sealing key ("receiver keys") in a statement, which it signs with its identity
+// key. To attest a token is to check its keys, and renew the statement if necessary.
+
 package slots
 
 import (
@@ -31,8 +35,8 @@ func (k *receiverStatement) isCurrent(transport, seal []byte, now time.Time) boo
 		!k.Created.After(now.Add(syncpkg.MaxSkew)) && now.Before(k.NotAfter.Add(-receiverLife/2))
 }
 
-// transportKeys returns the transport keys of a token that was just opened. If a search finds the published ones, the slot does not
-// wait until all its objects have crossed a network.
+// transportKeys returns the transport keys of a token that was just opened. It first searches for the keys that the node has
+// published, so that the slot need not wait until a network HSM has sent all its objects.
 func (s *opener) transportKeys(ctx context.Context, rec seatRecord, token *hsm.Token) ([]tokens.TransportKey, error) {
 	if token.Unread() && rec.Receiver != "" {
 		keys, err := tokens.FindTransportKeys(ctx, token, append(s.sameTokenNodes(s.h.State().Slots[rec.Slot]), s.h.Name()))
@@ -57,7 +61,7 @@ func (s *opener) listTransportKeys(ctx context.Context, rec seatRecord, token *h
 	}
 
 	nodes := append(s.sameTokenNodes(s.h.State().Slots[rec.Slot]), s.h.Name())
-	if _, err := tokens.FindTransportKeys(ctx, token, nodes); err != nil { // the next listing has what this finds
+	if _, err := tokens.FindTransportKeys(ctx, token, nodes); err != nil { // the listing below includes the keys that this search finds
 		return nil, err
 	}
 	return tokens.TransportKeys(ctx, token)
@@ -96,7 +100,7 @@ func (s *opener) ensureReceiverKeys(ctx context.Context, t *seat, token *hsm.Tok
 	t.attested = now
 	s.mu.Unlock()
 
-	// statement returns text while it holds, and otherwise signs a new one.
+	// statement returns text if that is still a valid statement for the key public, and otherwise signs a new one.
 	statement := func(cache *receiverStatement, text, scheme string, public []byte) (string, error) {
 		if public == nil {
 			return "", nil
@@ -151,12 +155,13 @@ func (s *opener) ensureReceiverKeys(ctx context.Context, t *seat, token *hsm.Tok
 	}
 
 	w.KeyRing = acts.Line(ring)
-	if inCloud && ring == "" { // its first key must not count as a copy on each node for a minute
+	if inCloud && ring == "" { // check again soon, or the token's first key would count as a separate copy on each node for a minute
 		s.mu.Lock()
 		t.attested = time.Time{}
 		s.mu.Unlock()
 	}
 
+	// Store any change, and have the token checked again soon after it: see package tokens.
 	if first == rec.Receiver && w == rec.Wrapping {
 		return nil
 	}
@@ -165,7 +170,7 @@ func (s *opener) ensureReceiverKeys(ctx context.Context, t *seat, token *hsm.Tok
 		t.rec.Receiver = first
 		t.rec.Wrapping = w
 		t.attested = time.Time{}
-	}) // check again soon: see package tokens
+	})
 }
 
 // Restate signs the receiver keys of all open slots again, after the identity key has changed.
@@ -185,8 +190,8 @@ func (s *opener) Restate(ctx context.Context) {
 	}
 }
 
-// attestPause returns the interval at which attest lists a token: a minute, or more if it has many keys and nothing is wrong.
-// Important changes do not wait for it: see LostReceiver, Reattest and Restate. The caller holds s.mu.
+// attestPause returns the interval at which attest lists a token: a minute, or more if the token has many keys and nothing is wrong.
+// Important changes do not wait that long: see LostReceiver, Reattest and Restate. The caller holds s.mu.
 func (s *opener) attestPause(t *seat) time.Duration {
 	const keysPerMinute = 100
 	if t.reason != "" {
@@ -196,8 +201,8 @@ func (s *opener) attestPause(t *seat) time.Duration {
 	return time.Duration(1+keys/keysPerMinute) * time.Minute
 }
 
-// attest periodically checks and renews the statement of an open slot's receiver keys. That covers slots that stay open for a year,
-// and an admin token that comes back. The caller holds t.changing.
+// attest checks and renews the statement of an open slot's receiver keys, if that is due. The periodic check is needed for slots that
+// stay open until the statement expires, and for an admin token that was missing and comes back. The caller holds t.changing.
 func (s *opener) attest(ctx context.Context, t *seat) {
 	now := s.h.Now()
 	s.mu.Lock()
@@ -239,9 +244,11 @@ func (s *opener) attest(ctx context.Context, t *seat) {
 const initializedReason = "another program has initialized the token again, so its keys are gone. " +
 	"Enter its new authentication code: the keys can then be copied from other nodes, or restored from a backup"
 
-// reopenIfEmptied returns the transport keys of a token, and reopens it if they are gone. Another program may have initialized it: modules
-// do not notify sessions that are logged in, and objects that those create cannot be read later. The caller must use the returned
-// keys, because a second listing could find the token initialized since, and create a key there. It holds t.changing.
+// reopenIfEmptied returns the transport keys of a token, and reopens the token if they are gone. Another program may have initialized
+// it again. Modules do not tell that to sessions that are logged in, and objects that such sessions create cannot be read later.
+//
+// The caller must use the returned keys: a second listing could find that the token was initialized in between, and a key would then
+// be created in the stale session. The caller holds t.changing.
 func (s *opener) reopenIfEmptied(ctx context.Context, t *seat, mod *hsm.Module) ([]tokens.TransportKey, error) {
 	rec := s.recordOf(t)
 	token := mod.Token(rec.Serial)
@@ -287,7 +294,7 @@ func (s *opener) LostReceiver(label string) {
 	s.Nudge()
 }
 
-// wrapping returns the wrapping capabilities of rec that all nodes can read.
+// wrapping returns the wrapping capabilities in rec, without the fields that some member's version cannot read yet.
 func (s *reporter) wrapping(rec seatRecord) fsm.Wrapping {
 	w := rec.Wrapping
 	s.h.State().Spare(&w)

@@ -1,3 +1,5 @@
+// This file undoes the creation of a seat that the cluster has refused to record.
+
 package slots
 
 import (
@@ -42,7 +44,8 @@ func (s *Slots) undoRefused(ctx context.Context, t *seat, cause error) error {
 	return fmt.Errorf("slot %q was not created, and token %s %s: %w", rec.Slot, rec.Serial, stays, cause)
 }
 
-// bringIntoRange corrects the code lengths that an older version has stored for a seat which the cluster then refused.
+// bringIntoRange corrects the minimum and maximum code length in a record that the cluster does not have yet. An older version may
+// have stored lengths for which the cluster refuses the seat.
 func (r *seatRecord) bringIntoRange() {
 	if r.Told {
 		return

@@ -1,3 +1,5 @@
+// This file removes a slot from this node, and previews what would be lost by that. The token and its keys stay in the HSM.
+
 package slots
 
 import (
@@ -73,18 +75,19 @@ func (s *Slots) Leavings(label string, nodes []string) (list []Leaving) {
 	return list
 }
 
-// Preview is Leavings just before the removal, for those of the nodes that have the slot.
+// Preview is Leavings for use just before a removal. It lists this node's keys again first, and skips nodes that do not have the slot.
 func (s *Slots) Preview(ctx context.Context, label string, nodes []string) []Leaving {
 	s.listKeys(ctx, label)
 	seats := s.h.State().Slots[label].Seats
 	list := s.Leavings(label, slices.DeleteFunc(slices.Clone(nodes), func(node string) bool { return seats[node].Mode == "" }))
 	for i, l := range list {
-		list[i].Listed = l.Listed || seats[l.Node].State == fsm.Active // that node lists its keys first, and asks if it finds any
+		// An active node lists its keys before the removal, and asks for confirmation if it finds any.
+		list[i].Listed = l.Listed || seats[l.Node].State == fsm.Active
 	}
 	return list
 }
 
-// listKeys lets a preview include keys that were just created.
+// listKeys scans the token of an open slot, so that a preview includes keys that were just created.
 func (s *Slots) listKeys(ctx context.Context, label string) {
 	if !s.IsOpen(label) {
 		return
@@ -199,8 +202,8 @@ func (l Leaving) Losses() (list []string) {
 	return list
 }
 
-// Fallbacks describes what can restore the keys that no other node has. It is not part of the act, because a new backup must not
-// void an approval.
+// Fallbacks describes what can restore the keys that no other node has. This text is not part of the act's detail, because a new
+// backup would change it, and so void an approval.
 func (l Leaving) Fallbacks() []string { return catalog.Sentences(l.BackedUp) }
 
 // Losses lists what several removals lose together, and how to restore it.
@@ -276,12 +279,13 @@ func someKeys(keys []coverage.KeyName) string {
 // Remove removes a slot from this node. The token keeps its keys. If there are Losses, it requires confirmed.
 func (s *Slots) Remove(ctx context.Context, actor fsm.Actor, label string, confirmed bool) (Leaving, error) {
 	l, err := s.remove(ctx, actor, label, confirmed)
-	if fsm.LossID(err) != "" { // another node was faster, which the preview now shows
+	if fsm.LossID(err) != "" { // another node has just removed its copies, so preview the losses again
 		return s.remove(ctx, actor, label, confirmed)
 	}
 	return l, err
 }
 
+// remove makes one attempt at Remove.
 func (s *Slots) remove(ctx context.Context, actor fsm.Actor, label string, confirmed bool) (Leaving, error) {
 	t, unlock, err := s.lock(ctx, label)
 	if err != nil {
@@ -344,7 +348,8 @@ func (s *Slots) leave(ctx context.Context, t *seat, rec seatRecord) error {
 	return nil
 }
 
-// closeLeft closes a token that may be gone. Even if that fails, the module does not open it after a restart.
+// closeLeft logs out of a removed token, whose device may be gone. Even if that fails, the module does not open the token again after
+// a restart.
 func (s *Slots) closeLeft(ctx context.Context, rec seatRecord) {
 	ctx, cancel := context.WithTimeout(ctx, tokenTimeout)
 	defer cancel()
@@ -357,7 +362,7 @@ func (s *Slots) closeLeft(ctx context.Context, rec seatRecord) {
 	}
 }
 
-// lost returns the keys that the removal loses, up to the limit of an act. The detail of the act has their number.
+// lost returns the keys that the removal loses, but at most as many as an act can name. The detail of the act has their full number.
 func (l Leaving) lost() (list []fsm.ActKey) {
 	for _, k := range append(slices.Clone(l.Alone), l.Doomed...) {
 		list = append(list, fsm.ActKey{Fingerprint: k.Fingerprint, Label: k.Label})

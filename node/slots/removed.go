@@ -1,3 +1,6 @@
+// This file shows what the cluster remembers of removed slots and tokens, and which protections ("guards") apply again if a token or
+// its keys come back: see fsm.Former.
+
 package slots
 
 import (
@@ -15,8 +18,6 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 )
-
-// This file presents the cluster's memory of removed slots and tokens: see fsm.Former.
 
 // Removed is a slot that was removed, or a current one that tokens have left.
 type Removed struct {
@@ -274,7 +275,7 @@ func returnOf(s *fsm.State, me string, n NewSlot, back bool) Return {
 		r.Mode = fsm.Generated
 		token.Mode = fsm.Generated
 		token.Kept = false
-	case r.Mode == fsm.Shared: // its custodians are gone
+	case r.Mode == fsm.Shared: // the token's custodians are gone
 		r.Mode = fsm.Manual
 	}
 
@@ -313,7 +314,7 @@ func lastSlotOf(s *fsm.State, me string, n NewSlot) (last fsm.Slot, token fsm.Fo
 	return last, token, known
 }
 
-// returnWithoutToken says what a new token gets of the removed slot with its label, if there is one.
+// returnWithoutToken returns the settings that a new token inherits from a removed slot with the same label, if there is one.
 func returnWithoutToken(s *fsm.State, label string) Return {
 	_, there := s.Slots[label]
 	if there || !slices.ContainsFunc(slotsWithHistory(s), func(slot fsm.Slot) bool { return slot.Label == label }) {
@@ -327,7 +328,8 @@ func returnWithoutToken(s *fsm.State, label string) Return {
 		"on one of its tokens, from a backup or from escrow.", label)}
 }
 
-// rememberedOf names what the cluster remembers when a node leaves a slot. Of a slot that guards nothing, it remembers nothing.
+// rememberedOf names the protections that the cluster remembers when a node leaves a slot. A slot without keys and without protections
+// is not remembered when its last token leaves.
 func rememberedOf(s *fsm.State, me string, slot fsm.Slot) []string {
 	seat, seated := slot.Seats[me]
 	if !seated || s.Protocol() < protocolMemory {

@@ -1,3 +1,6 @@
+// This file recovers the codes and records of tokens that the node has lost because its data is older than they are, as after a return
+// to a snapshot of its virtual machine. Records are rebuilt from the replicated state or a backup, and codes come from a backup.
+
 package slots
 
 import (
@@ -14,10 +17,11 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// RestoreCode takes what opens a token from a verified backup of this node, which has the state then. The stored code is replaced only
-// by one that the token accepts. For a shared code, the slot then waits for its custodians.
+// RestoreCode takes what opens a token from a verified backup of this node. from is the backup's record of the token, and then is the
+// replicated state in the backup. The stored code is replaced only by one that the token accepts. For a shared code, the slot
+// afterwards waits for its custodians.
 func (s *changer) RestoreCode(ctx context.Context, actor fsm.Actor, backup string, from Secret, then *fsm.State) error {
-	if err := s.h.Member(); err != nil { // its slots stay closed
+	if err := s.h.Member(); err != nil { // the slots of a removed node stay closed
 		return err
 	}
 
@@ -40,7 +44,7 @@ func (s *changer) RestoreCode(ctx context.Context, actor fsm.Actor, backup strin
 			return acts.Refuse("slot %q is already active on node %s", from.Slot, s.h.Name())
 		case from.Code != nil || from.Pending != nil:
 			err = s.takeCode(ctx, t, actor, from, since)
-		case recalled && from.Mode == fsm.Shared: // its record has the shares
+		case recalled && from.Mode == fsm.Shared: // the rebuilt record has the shares
 			err = s.save(rec)
 		case from.Mode == fsm.Shared && from.Generation != rec.Generation && since.After(rec.CodeSince):
 			err = s.update(t, func() {
@@ -64,10 +68,11 @@ const whichBackup = "choose the last backup that this node created while the slo
 const forgottenReason = "the node has no code for this token, because its data is older than the slot. " +
 	"Take the code from a later backup with \"keyferry slots restore-code\""
 
-// recall adds the seats that the cluster lists and the HSM has, but that are newer than the node's own data. A generated code counts
-// as refused, so that an alert names the way back. It reports whether nothing is left to check.
+// recall rebuilds the records of tokens that the cluster lists for this node and the HSM has, but that are newer than the node's own
+// data. A generated code is then unknown, and is marked as refused, so that an alert tells how to restore it. recall reports whether
+// nothing is left to check.
 func (s *reporter) recall(ctx context.Context) bool {
-	s.reportingRemovals.Lock() // until a removal is reported, the token is among those that have left
+	s.reportingRemovals.Lock() // until a removal is reported, its token has a record among the removed ones, and so is not recalled
 	defer s.reportingRemovals.Unlock()
 	if !s.caughtUp(ctx) {
 		return false
@@ -84,7 +89,8 @@ func (s *reporter) recall(ctx context.Context) bool {
 	return done
 }
 
-// recallFrom adds a seat that only a backup lists, because all machines went back. It returns like that of a node that joins again.
+// recallFrom rebuilds the record of a token that only the state in a backup lists, because the data of all nodes went back in time.
+// The record is marked as returning, like those of a node that joins again. recallFrom reports whether it has added a seat.
 func (s *reporter) recallFrom(ctx context.Context, actor fsm.Actor, label string, then *fsm.State) bool {
 	rec, found, _ := s.forgottenRecord(ctx, then.Slots[label]) // the caller reports that the node has no such slot
 	if !found || then.Cluster.ID != s.h.State().Cluster.ID {
@@ -123,6 +129,7 @@ func (s *reporter) forgottenRecord(ctx context.Context, slot fsm.Slot) (rec seat
 		CodeSince: known.CodeSince, Wrapping: known.Wrapping, Refused: known.Mode == fsm.Generated}, true, nil
 }
 
+// addRecalled adds a closed seat for a rebuilt record, unless the slot has a seat by now.
 func (s *reporter) addRecalled(rec seatRecord) {
 	s.registerToken(rec)
 	s.mu.Lock()

@@ -1,3 +1,6 @@
+// This file lets a person order one more try of a stored code that the token has refused. The node never does that on its own, because
+// wrong tries can lock the token.
+
 package slots
 
 import (
@@ -29,7 +32,7 @@ func (s *changer) RetryCode(ctx context.Context, actor fsm.Actor, label string) 
 	if rec.Code == nil && rec.Pending == nil {
 		return acts.Refuse("slot %q: %s", label, forgottenReason)
 	}
-	if err := s.h.Member(); err != nil { // its slots stay closed
+	if err := s.h.Member(); err != nil { // the slots of a removed node stay closed
 		return err
 	}
 
@@ -38,8 +41,8 @@ func (s *changer) RetryCode(ctx context.Context, actor fsm.Actor, label string) 
 	return s.h.Acts.DoLocally(ctx, act, func() error { return s.retry(ctx, t, actor) })
 }
 
-// retry tries the stored code, or both after an interrupted change. They count as refused until one is accepted, so a crash causes
-// no further attempt. The caller holds t.changing.
+// retry tries the stored code, or both stored codes after an interrupted change. The record stays marked as refused until the token
+// accepts one, so a crash causes no further attempt. The caller holds t.changing.
 func (s *changer) retry(ctx context.Context, t *seat, actor fsm.Actor) (err error) {
 	rec := s.recordOf(t)
 	for _, sealed := range [][]byte{rec.Pending, rec.Code} {
@@ -62,7 +65,7 @@ func (s *changer) retry(ctx context.Context, t *seat, actor fsm.Actor) (err erro
 	return err
 }
 
-// reopen logs in with a stored code. A slot that is still open stays so if the token refuses it.
+// reopen logs in with a stored code. A slot that is still open stays open if the token refuses the code.
 func (s *changer) reopen(ctx context.Context, t *seat, sealed []byte, actor fsm.Actor) error {
 	s.mu.Lock()
 	rec := t.rec
@@ -90,5 +93,5 @@ func (s *changer) reopen(ctx context.Context, t *seat, sealed []byte, actor fsm.
 		}
 	}
 
-	return s.login(ctx, t, code, actor.String(), time.Now()) // in a restarted module, which has nothing cached
+	return s.login(ctx, t, code, actor.String(), time.Now()) // the current time makes the module restart first, so that it has no old code cached
 }

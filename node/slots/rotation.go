@@ -1,3 +1,5 @@
+// This file maintains stored codes. It replaces generated codes, on request or by a schedule, and tests each stored code daily.
+
 package slots
 
 import (
@@ -146,10 +148,11 @@ func (s *changer) Tend(ctx context.Context) {
 	}
 }
 
+// tendOnce rotates or tests the stored code of each open slot for which that is due.
 func (s *changer) tendOnce(ctx context.Context, now time.Time) {
 	for _, v := range s.Here() {
 		var due time.Time
-		if len(v.Same.Items()) == 0 { // else it would be refused
+		if len(v.Same.Items()) == 0 { // the rotation of a token that other nodes see would be refused
 			due = RotationDue(s.h.State().Slots[v.Label], fsm.Seat{Node: v.Node, Mode: v.Mode, CodeFacts: v.CodeFacts})
 		}
 

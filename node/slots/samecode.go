@@ -1,3 +1,7 @@
+// This file handles a token that several nodes see, as on a network HSM. Such a token has one code, so users keep that code and enter
+// a new one on each node. A code that one node generates would lock the others out, and their tries of the old code could lock the
+// token for all.
+
 package slots
 
 import (
@@ -14,9 +18,6 @@ import (
 	"github.com/keyferry/keyferry/node/tokens"
 	"github.com/keyferry/keyferry/syncpkg"
 )
-
-// A token that several nodes see has one code, so users keep it and enter a new one on each node. A code that one node generates
-// would lock the others out, and their tries of the old one could lock the token for all.
 
 // sameTokenNodesLocked lists the other nodes that see the token of this node in a slot. The caller holds mu.
 func (s *table) sameTokenNodesLocked(slot fsm.Slot) []string {
@@ -36,7 +37,8 @@ func (s *table) sameTokenNodes(slot fsm.Slot) []string {
 	return s.sameTokenNodesLocked(slot)
 }
 
-// OwnCode refuses a code that only node would have, if others see the same token.
+// OwnCode returns the refusal of a code that only node would have. others are the nodes that see the same token; if there are none, it
+// returns nil.
 func OwnCode(slot, node string, others []string) error {
 	if len(others) == 0 {
 		return nil
@@ -66,7 +68,8 @@ func (s *Slots) checkCanAdopt(ctx context.Context, token *hsm.Token, label strin
 	return OwnCode(label, me, slices.Sorted(maps.Keys(seats)))
 }
 
-// changedOn returns the node among others that last changed the token's code, if that was after this seat last opened or changed it.
+// changedOn returns which of the nodes in others last changed the token's code, and when. node is empty unless that change is later
+// than this seat's last activation, its own last change, and the last change that it has heard of.
 func changedOn(slot fsm.Slot, others []string, rec seatRecord) (node string, at time.Time) {
 	at = coverage.Latest(rec.Opened, rec.CodeSince, rec.Heard)
 	for _, other := range others {

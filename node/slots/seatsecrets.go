@@ -1,3 +1,5 @@
+// This file converts the records of tokens to the form that they have in a backup, and back.
+
 package slots
 
 import (

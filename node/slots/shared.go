@@ -1,3 +1,6 @@
+// This file gives tokens the codes of shared mode, and opens tokens with them. Such a code is derived from a secret that is split
+// among custodians, of whom m of n must take part. Each new secret has the next generation number: see fsm.Split.
+
 package slots
 
 import (
@@ -19,6 +22,7 @@ type SharedCode struct {
 	Derive     func(minCode, maxCode int) ([]byte, error)
 }
 
+// of derives the code in a length that the token of rec accepts.
 func (c SharedCode) of(rec seatRecord) ([]byte, error) { return c.Derive(rec.MinCode, rec.MaxCode) }
 
 // OpenShared opens a slot with a code that custodians have rebuilt. entered is the time of the last passphrase. After a crash during
@@ -54,7 +58,8 @@ func (s *sharer) OpenShared(ctx context.Context, actor fsm.Actor, label string, 
 				return s.confirmSharedCode(t, c.Generation)
 			}
 			if errors.Is(err, hsm.WrongCode) && rec.Next > 0 && (rec.Mode != fsm.Shared || rec.lacksSplit(s.h.State().Slots[label])) {
-				s.updateOrLog(t, func() { t.rec.Told = false; t.expect(0) }) // or each visit of the custodians would try it again
+				// Forget the new code, or each later activation by the custodians would try it again.
+				s.updateOrLog(t, func() { t.rec.Told = false; t.expect(0) })
 				return fmt.Errorf("%w. The token has its earlier code: activate it as before", err)
 			}
 			if !errors.Is(err, hsm.WrongCode) || i == len(codes)-1 {
@@ -134,8 +139,8 @@ func (s *sharer) SwitchShared(ctx context.Context, actor fsm.Actor, label string
 	})
 }
 
-// toShared sets a shared code on the token. It first reports the generation, so that the cluster keeps the split, and stores it, so
-// that the node knows after a crash which code the token may have. The caller holds t.changing.
+// toShared sets a shared code on the token. Before that, it reports the new generation, so that the cluster keeps its split. It also
+// stores the generation, so that the node knows after a crash which code the token may have. The caller holds t.changing.
 func (s *sharer) toShared(ctx context.Context, t *seat, p fsm.Split, old, code []byte) error {
 	s.mu.Lock()
 	report := &fsm.ReportSeat{Slot: t.rec.Slot, State: t.state, Reason: t.reason, Next: p.Generation, CodeFacts: t.facts()}
@@ -151,7 +156,7 @@ func (s *sharer) toShared(ctx context.Context, t *seat, p fsm.Split, old, code [
 
 	s.h.Fault("shared: next stored")
 	if err := s.setCode(ctx, t, old, code); err != nil {
-		if refused := acts.IsRefusal(err); refused { // the token certainly has the old one
+		if refused := acts.IsRefusal(err); refused { // the token certainly still has the old code
 			s.update(t, func() { t.rec.Next = 0 })
 		}
 		return err
@@ -237,7 +242,7 @@ func (t *seat) needs(slot fsm.Slot, label, node string) []acts.ShareNeed {
 		for _, g := range generations {
 			p, ok := t.rec.split(slot, g)
 			if !ok {
-				return // not replicated to this node yet, or already dropped
+				return // the split is not replicated to this node yet, or already dropped
 			}
 			n.Splits = append(n.Splits, p.ID)
 		}
@@ -333,10 +338,12 @@ func (t *seat) prepare(code []byte, now time.Time) {
 	t.preparedUntil = now.Add(preparedLife)
 }
 
+// prepared reports whether the seat has a code from prepare that has not expired.
 func (t *seat) prepared(now time.Time) bool {
 	return t.preparedCode != nil && now.Before(t.preparedUntil)
 }
 
+// takePrepared hands the code from prepare to the caller, who clears it. It returns nil if there is none, or it has expired.
 func (t *seat) takePrepared(now time.Time) []byte {
 	if !t.prepared(now) {
 		t.forgetPrepared()

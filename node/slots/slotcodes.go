@@ -1,3 +1,5 @@
+// This file gives the codes of open slots to the applications on this node.
+
 package slots
 
 import (
@@ -23,8 +25,8 @@ func (s *table) Withheld(app fsm.App, label string) string {
 	return ""
 }
 
-// Comes reports whether a slot is about to open automatically, as after a restart. An existing code file then stays, so that
-// applications do not notice.
+// Comes reports whether a closed slot is about to open automatically, as after a restart. An application's file with the code is then
+// left in place, so that the application does not notice the gap.
 func (s *table) Comes(label string) bool {
 	if !s.h.Removed().IsZero() {
 		return false

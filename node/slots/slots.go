@@ -1,4 +1,7 @@
 // Package slots manages a node's tokens: it creates and opens slots, and stores and changes their codes.
+//
+// A slot is a set of PKCS#11 tokens, at most one on each node, that are meant to have the same keys. A seat is this node's token in a
+// slot, and a code is the user PIN of a token. record.go has what the node stores for each seat.
 package slots
 
 import (
@@ -35,25 +38,25 @@ type (
 		h      *acts.Host
 		sealer Sealer
 
-		storing sync.RWMutex // held while a seat is left or comes back, so that no older record of it is stored
+		storing sync.RWMutex // locked while a token is removed or comes back, so that save cannot store an older record of it
 		mu      sync.Mutex
-		left    map[string]seatRecord // by token: of slots that were removed from this node
+		left    map[string]seatRecord // the tokens that were removed from their slots, by seatRecord.token
 	}
 
 	// A table holds the runtime state of this node's tokens.
 	table struct {
 		recordStore
 		around Around
-		wake   chan struct{} // there may be something to open or to report
+		wake   chan struct{} // wakes Follow: there may be something to open or to report
 
 		mu         sync.Mutex
 		seats      map[string]*seat                // by slot label
-		unfinished []seatRecord                    // it is unknown whether their tokens were created
+		unfinished []seatRecord                    // interrupted creations, whose tokens may or may not exist
 		same       map[string]coverage.KnownTokens // by slot label
-		keyCache   map[string][]string             // by token that is in no slot: see cachedKeys
+		keyCache   map[string][]string             // the fingerprints on tokens that are being adopted: see cachedKeys
 	}
 
-	// A reporter sends that state to the cluster.
+	// A reporter sends the state of the tokens to the cluster.
 	reporter struct {
 		table
 		reportingRemovals sync.Mutex // see reportRemovals
@@ -78,17 +81,17 @@ type seat struct {
 	rec         seatRecord
 	state       fsm.SeatState
 	reason      string
-	open        bool // logged in; the module keeps the token open across its restarts
-	stale       bool // while a code is pending: the token has refused the one before it
-	noToken     bool // the HSM did not show the token at the last attempt to open it
-	emptied     bool // another program seems to have initialized the token: see reopenIfEmptied
-	since       time.Time
-	by          string            // who opened it
-	changes     int               // of the code, since the node started
+	open        bool              // logged in; the module keeps the token open across its restarts
+	stale       bool              // during a change of the code: the token has refused the old code
+	noToken     bool              // the HSM did not show the token at the last attempt to open it
+	emptied     bool              // another program seems to have initialized the token: see reopenIfEmptied
+	since       time.Time         // when state last changed
+	by          string            // who opened the token
+	changes     int               // how often the code was changed since the node started
 	stated      receiverStatement // the statement of its receiver keys, as it was last verified
-	statedRSA   receiverStatement // the same for RSA
+	statedRSA   receiverStatement // the same for the RSA transport key
 	tested      string            // the domain and wrapping key of the slot when the token was last tested
-	attested    time.Time         // when that statement was last checked, by Config.Now
+	attested    time.Time         // when the receiver keys were last checked, by Config.Now
 	rotateAfter time.Time         // earliest retry of a failed scheduled change
 	carryAfter  time.Time         // earliest retry of a refused fsm.CarrySeat
 
@@ -132,6 +135,7 @@ func New(h *acts.Host, around Around) *Slots {
 	return s
 }
 
+// waitingReason tells users what a closed slot waits for.
 func waitingReason(r seatRecord) string {
 	switch {
 	case r.Mode == fsm.Shared, r.Refused && r.Next > 0:
@@ -235,8 +239,8 @@ func (s *table) recordOf(t *seat) seatRecord {
 	return t.rec
 }
 
-// lockCode is lock for callers that bring the current code. It fails if the code changed during the wait, because the token would
-// count a wrong try.
+// lockCode is lock for callers that bring the current code. It fails if the code has changed during the wait, because the token would
+// count the caller's code as a wrong try.
 func (s *table) lockCode(ctx context.Context, label string) (*seat, func(), error) {
 	s.mu.Lock()
 	before := 0
@@ -261,7 +265,8 @@ func (s *table) lockCode(ctx context.Context, label string) (*seat, func(), erro
 	return t, unlock, nil
 }
 
-// lockTimeout bounds the wait for a slot. The node's own checks hold it too, and they create keys, which takes seconds.
+// lockTimeout bounds the wait for the lock of a seat. The node's own checks hold that lock too, and they create keys, which takes
+// seconds.
 const lockTimeout = 30 * time.Second
 
 func (s *table) record(label string) (seatRecord, error) {
@@ -287,7 +292,6 @@ func (s *table) Token(label string) (*hsm.Token, error) {
 	s.mu.Lock()
 	t := s.seats[label]
 	var rec seatRecord
-
 	var state fsm.SeatState
 	var open bool
 	if t != nil {
@@ -376,7 +380,7 @@ func (s *Slots) resolveToken(ctx context.Context, mod *hsm.Module, rec *seatReco
 		return acts.Refusing(fmt.Errorf("module %s: %w", mod.Name(), err))
 	}
 
-	if mod.Profile().OneToken != "" { // it keeps its label, so its address is known
+	if mod.Profile().OneToken != "" { // the module's only token keeps its label, so its address is known in advance
 		if err := s.checkUnused(mod.Name(), hsm.Address(t.Number, t.Label)); err != nil {
 			return err
 		}
@@ -471,14 +475,15 @@ func (s *Slots) begin(ctx context.Context, rec seatRecord, code []byte, switchMo
 	}
 	defer s.Nudge()
 
-	if err := switchMode(t); err != nil { // no refusal any more, whatever the cause
+	if err := switchMode(t); err != nil { // the slot exists now, so the error must not count as a refusal, whatever its cause
 		return errs.Mark(errs.ErrUnavailable, "slot %q was created, but the change of its authentication code did not complete: %v. "+
 			"It is in %s mode: check it, and switch the mode if needed", rec.Slot, err, ModeName(s.recordOf(t).Mode))
 	}
 	return nil
 }
 
-// putSeat records the seat in the cluster as its creator, or as the node if the creator has lost the right: the token exists anyway.
+// putSeat records the seat in the cluster, in the name of the seat's creator. If the creator has lost the permission, the node records
+// the seat in its own name, because the token exists anyway.
 func (s *reporter) putSeat(ctx context.Context, t *seat) error {
 	s.mu.Lock()
 	facts := t.facts()
@@ -487,7 +492,7 @@ func (s *reporter) putSeat(ctx context.Context, t *seat) error {
 	reason := t.reason
 	s.mu.Unlock()
 
-	if rec.Told { // the cluster no longer lists it: it was removed from its slot without this node
+	if rec.Told { // the cluster has listed the seat before, so the token was removed from its slot without this node
 		rec.From = origins(s.h.State(), rec, nil)
 	}
 
@@ -528,7 +533,7 @@ func (s *reporter) putSeat(ctx context.Context, t *seat) error {
 	})
 }
 
-// updateOrLog is update for what has already happened on the token.
+// updateOrLog is like update, but only logs a failure. It is for changes that have already happened on the token.
 func (s *table) updateOrLog(t *seat, f func()) {
 	if err := s.update(t, f); err != nil {
 		s.h.Log.Error("a slot's record cannot be stored", "slot", s.recordOf(t).Slot, "error", err)

@@ -1,3 +1,5 @@
+// This file finds existing tokens for new slots, and keeps tokens with the same serial number apart.
+
 package slots
 
 import (
@@ -11,9 +13,9 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// findExistingToken finds the existing token for a slot. Its label need not be the slot's, since some HSMs give all tokens one label; among
-// tokens with one serial number, the label decides. The module is restarted once before a token counts as missing, because it shows
-// tokens of other programs only then.
+// findExistingToken finds the existing token for a slot. The token's label need not be the slot's, since some HSMs give all tokens one
+// label; among tokens with one serial number, the label decides. The module is restarted once before a token counts as missing,
+// because only a restart makes it show tokens that other programs have created.
 func (s *Slots) findExistingToken(ctx context.Context, mod *hsm.Module, actor fsm.Actor, n NewSlot) (hsm.TokenInfo, error) {
 	for restarted := false; ; restarted = true {
 		info, err := mod.Info(ctx)
@@ -47,7 +49,7 @@ func (s *Slots) findExistingToken(ctx context.Context, mod *hsm.Module, actor fs
 	}
 }
 
-// checkUnused refuses a token that this node already uses, or that the cluster could not distinguish from one.
+// checkUnused refuses a token that this node already uses, or that the cluster could not distinguish from a token in use.
 func (s *Slots) checkUnused(module, serial string) error {
 	if s.around.Identity.IsOn(module, serial) {
 		return acts.Refuse("token %s holds the identity of node %s, so applications must not use it: choose another token", serial, s.h.Name())
@@ -80,7 +82,7 @@ func readdress(records []seatRecord) (changed []seatRecord) {
 		if serial == "" || !slices.ContainsFunc(was, same) {
 			continue
 		}
-		// The cluster knows one of them by the serial number, and that one keeps it.
+		// The token that the cluster already knows by the plain serial number keeps that address.
 		if !r.Told || slices.ContainsFunc(was[:i], func(o seatRecord) bool { return same(o) && o.Told }) {
 			r.Serial = hsm.Address(serial, r.Slot)
 		}

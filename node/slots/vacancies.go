@@ -1,3 +1,6 @@
+// This file lets a new token take the place of one that was lost in a restore, with the lost token's mode, module and custodians: see
+// fsm.Vacancy.
+
 package slots
 
 import (
@@ -5,8 +8,6 @@ import (
 
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
-
-// After a restore, a new token takes the place of a lost one: see fsm.Vacancy.
 
 // ProposedMode returns the default mode of a node's new token: that of the lost token that it replaces, or else UsualMode. A token
 // for custodians begins in manual mode.

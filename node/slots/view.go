@@ -1,3 +1,5 @@
+// This file defines how the state of a token is shown to pages, commands and the API.
+
 package slots
 
 import (

@@ -1,3 +1,6 @@
+// This file chooses and tests the wrapping key of a slot. Some HSMs export keys only under a key that their owner has loaded with the
+// maker's tools. A token proves that it has the slot's wrapping key by unwrapping a test key, and signing with that.
+
 package slots
 
 import (
@@ -68,6 +71,7 @@ func (s *Slots) Wrapping(ctx context.Context, label string) (WrappingView, error
 	return v, nil
 }
 
+// findWrappingKeys returns the token of an open slot, and the wrapping keys on it. It is an error if there are none.
 func (s *Slots) findWrappingKeys(ctx context.Context, label string) (*hsm.Token, []hsm.FoundKey, error) {
 	token, err := s.Token(label)
 	if err != nil {
@@ -83,7 +87,8 @@ func (s *Slots) findWrappingKeys(ctx context.Context, label string) (*hsm.Token,
 	return token, found, err
 }
 
-// UseWrappingKey makes a wrapping key on this node's token that of the slot, once a test key has left and come back under it.
+// UseWrappingKey makes a wrapping key on this node's token the wrapping key of the slot. It first checks that a test key can be
+// exported and imported again under that key.
 func (s *Slots) UseWrappingKey(ctx context.Context, actor fsm.Actor, label, name, holders string) error {
 	state := s.h.State()
 	c := &fsm.SetWrappingKey{Slot: label, Name: strings.ToLower(name), Holders: strings.TrimSpace(holders)}
@@ -109,7 +114,8 @@ func (s *Slots) UseWrappingKey(ctx context.Context, actor fsm.Actor, label, name
 	}
 
 	known := slices.DeleteFunc(slices.Clone(state.Slots[label].WrappingKeys), func(k fsm.WrappingKey) bool { return k.Name != c.Name })
-	// the review comes before the test
+
+	// The command is validated and reviewed before the test key exists, so it gets placeholders, or the last known test key.
 	c.Public = make([]byte, 16)
 	c.Blob = make([]byte, 16)
 	if n := len(known); n > 0 && state.Slots[label].Seats[s.h.Name()].NoWrappingKey == "" {
@@ -147,13 +153,15 @@ func (s *Slots) UseWrappingKey(ctx context.Context, actor fsm.Actor, label, name
 	return err
 }
 
-// refuseNamesake keeps a repeated command from replacing the wrapping key, which looks like no change.
+// refuseNamesake refuses a key that has the name of the slot's wrapping key, but may be another key. Otherwise a repeated command,
+// which looks like no change, would replace the wrapping key.
 func (s *Slots) refuseNamesake(label string) error {
 	return acts.Refuse(`the token of %s fails the test of the slot's wrapping key, and may have another key with the same name: "keyferry slots test %s" says why. `+
 		"To replace the wrapping key, end its use first (--none). Its backups then no longer count", s.h.Name(), label)
 }
 
-// testKeyFor prefers a known test key, so that the backups under its wrapping key keep counting.
+// testKeyFor tests the wrapping key with a name, and returns it with its test key. It prefers a test key from known, so that the
+// backups under that wrapping key keep counting.
 func testKeyFor(ctx context.Context, token *hsm.Token, name string, known []fsm.WrappingKey) (hsm.WrappingKey, error) {
 	for _, old := range slices.Backward(known) {
 		if k, err := token.TestWrappingKey(ctx, coverage.TestKey(old)); !errors.Is(err, hsm.NoWrappingKey) && !errors.Is(err, hsm.Occupied) {
@@ -177,8 +185,9 @@ func (s *opener) proveWrappingKey(ctx context.Context, rec seatRecord, token *hs
 		return k.ID, "", nil
 	case !answered:
 		return "", "", err
-	case hsm.IsFull(err): // without the test, no key leaves or comes until a person makes room
-	case rec.WrappingKey == k.ID && (tokens.Interrupted(err) || hsm.Transient(e.RV) || e.Code == hsm.NotLoggedIn): // each export tests it, too
+	case hsm.IsFull(err): // report the failure: without the test, no key is exported or imported until a person makes room
+	case rec.WrappingKey == k.ID && (tokens.Interrupted(err) || hsm.Transient(e.RV) || e.Code == hsm.NotLoggedIn):
+		// A transient failure does not undo an earlier proof, because each export tests the key too.
 		return k.ID, "", nil
 	}
 
@@ -191,7 +200,8 @@ func (s *opener) needsNoTransport(label string, token *hsm.Token) bool {
 	return token.Profile().Family != "" && len(s.h.State().Labeled(label).WrappingKeys) > 0
 }
 
-// deviceName stands in for a transport key, by which nodes notice that they see the same token. It is empty if that cannot be told.
+// deviceName returns a substitute for the public transport key of a token that has none. Nodes compare transport keys to notice that
+// they see the same token. The result is empty if the device has no unique serial number.
 func deviceName(token *hsm.Token) []byte {
 	if p := token.Profile(); p.UniqueSerials {
 		return []byte(p.Family + " " + token.Serial)
