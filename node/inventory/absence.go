@@ -1,3 +1,7 @@
+// This file decides whether a key that a listing lacks is really gone. A listing alone does not prove that, because a module's search
+// may leave out objects. The worker asks for the handles that it knows, but it knows none after a restart. So the node also searches
+// for the IDs and labels that the replicated state has.
+
 package inventory
 
 import (
@@ -11,9 +15,6 @@ import (
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
-// A listing alone does not prove that a key is gone, because a module's search may leave out objects. The worker asks for the handles
-// that it knows, but it knows none after a restart. So the node searches for the names in the replicated state.
-
 // protocolIncomplete is the first protocol in which nodes report that a listing is incomplete.
 const protocolIncomplete = 7
 
@@ -24,7 +25,7 @@ const incompleteAfter = 2 * time.Second
 type gaps struct {
 	incomplete bool            // see hsm.Objects
 	since      time.Time       // when the listing became incomplete
-	worker     uint64          // the epoch of the listing
+	worker     uint64          // the epoch of the worker process that made the listing
 	handled    map[string]bool // the keys and certificates that this worker has listed; nil while the listing is complete
 	sought     uint64          // the generation of the listing whose missing keys were searched for
 	soughtAll  bool            // this worker has searched for all known keys
@@ -52,6 +53,7 @@ func (g *gaps) note(objects hsm.Objects, before, now map[string]fsm.Held) {
 	g.addHandled(now)
 }
 
+// addHandled notes that the worker has listed these keys and their certificates, and so knows their handles.
 func (g *gaps) addHandled(keys map[string]fsm.Held) {
 	for fp, h := range keys {
 		g.handled[fp] = true
@@ -61,8 +63,8 @@ func (g *gaps) addHandled(keys map[string]fsm.Held) {
 	}
 }
 
-// proves reports whether a key or certificate that the listing lacks can count as gone. In an incomplete listing, that takes a handle
-// which is no longer valid.
+// proves reports whether a key or certificate that the listing lacks can count as gone. If the listing is incomplete, it can only if
+// this worker has listed the object before: the worker has then found that its handle is no longer valid.
 func (g *gaps) proves(fingerprintOrDigest string) bool {
 	return !g.incomplete || g.handled[fingerprintOrDigest]
 }
@@ -72,7 +74,8 @@ func (g *gaps) mayHideCertificates(was, now fsm.Held) bool {
 	return g.incomplete && slices.ContainsFunc(lostCertificates(was, now), func(digest string) bool { return !g.proves(digest) })
 }
 
-// withoutRemovals returns a report of objects without keys that removes none if the listing is incomplete, or nil if nothing is left.
+// withoutRemovals drops the removals from a report of data objects or keyless certificates, if the listing is incomplete. It returns
+// nil if nothing is left to report.
 func (g *gaps) withoutRemovals(r *fsm.ReportData, known fsm.Objects) *fsm.ReportData {
 	if r == nil || !g.incomplete {
 		return r
@@ -84,6 +87,7 @@ func (g *gaps) withoutRemovals(r *fsm.ReportData, known fsm.Objects) *fsm.Report
 	return r
 }
 
+// lostCertificates returns the digests of the certificates that a key had in was, and lacks in now.
 func lostCertificates(was, now fsm.Held) []string {
 	if was.Certs == now.Certs {
 		return nil
@@ -95,8 +99,9 @@ func lostCertificates(was, now fsm.Held) []string {
 // seekTries limits the searches of one scan. Each result is a new listing, which may lack other keys.
 const seekTries = 3
 
-// proveAbsence searches for missing keys until the listing stays the same. If it keeps changing, as while a program deletes many
-// keys, the worker has asked for the handles of the latest ones. The caller holds s.scanMu.
+// proveAbsence searches for missing keys until the listing stays the same, but at most seekTries times. Giving up is safe: if the
+// listing keeps changing, as while a program deletes many keys, the worker has asked for the handles of the keys that went last. The
+// caller holds s.scanMu.
 func (k *Keys) proveAbsence(ctx context.Context, label string, s *slotScan, token *hsm.Token) error {
 	for try := 0; try < seekTries && s.gaps.sought != s.generation; try++ {
 		if err := k.seekMissing(ctx, label, s, token); err != nil {
@@ -152,7 +157,7 @@ func (k *Keys) Seek(ctx context.Context, label string, prints []string) error {
 	return err
 }
 
-// namesOfHeld returns the names of keys. Those that the cluster has shortened or escaped find nothing.
+// namesOfHeld returns the IDs and labels of keys. A search for a name that the cluster has shortened or escaped finds nothing.
 func namesOfHeld(keys []fsm.Held) hsm.Names {
 	var names hsm.Names
 	for _, h := range keys {

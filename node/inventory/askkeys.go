@@ -1,3 +1,6 @@
+// This file answers questions about the keys of all nodes: which node has which, their details, and whether a key is on enough nodes
+// to be used. It also records what people decide about a key.
+
 package inventory
 
 import (
@@ -187,7 +190,7 @@ func (k *Keys) AllReady(ctx context.Context, keys []coverage.Wanted, wait time.D
 	}
 	defer k.waiters.Add(-1)
 
-	if k.h.State().Slots[w.Slot].Seats[k.h.Name()].State == fsm.Active { // the key may be a moment old
+	if k.h.State().Slots[w.Slot].Seats[k.h.Name()].State == fsm.Active { // the key may have been created just now
 		if err := k.lookAfter(ctx, w.Slot, func(t *hsm.Token) (hsm.Objects, error) { return t.Named(ctx, namesOf(keys)) }); err != nil {
 			k.h.Log.Warn("the keys of a slot cannot be listed", "slot", w.Slot, "error", err)
 		}
@@ -213,14 +216,14 @@ func (k *Keys) AllReady(ctx context.Context, keys []coverage.Wanted, wait time.D
 		select {
 		case <-changed:
 			k.rest(limit, pause, state, r)
-		case <-time.After(peersPause): // which nodes answer is no part of the state
+		case <-time.After(peersPause): // the replicated state does not change when a node goes offline or comes back
 		case <-limit.Done():
 		}
 	}
 }
 
-// rest waits until a pause is over, or until enough nodes have reported the keys that too few had in a state. In a full slot, the
-// pause is longer than a copy takes.
+// rest waits until pause fires, or until the keys in r that had too few copies in the state before have enough. The second condition
+// matters in a slot with many keys, where the pause is longer than a copy takes.
 func (k *Keys) rest(ctx context.Context, pause <-chan time.Time, before *fsm.State, r coverage.Readinesses) {
 	lacking := func(s *fsm.State) bool {
 		return slices.ContainsFunc(r.Keys, func(key coverage.Readiness) bool {

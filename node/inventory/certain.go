@@ -1,3 +1,6 @@
+// This file keeps irreversible actions away from keys whose identity is uncertain. A token may leave in doubt which key an object is
+// (hsm.Doubt), and such actions wait until that is resolved.
+
 package inventory
 
 import (
@@ -14,8 +17,6 @@ import (
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keyforms"
 )
-
-// A token may leave in doubt which key an object is (hsm.Doubt). Irreversible actions wait until that is certain.
 
 // checkDestroyable refuses an order to destroy a key that no node has identified. An order is permanent, and would also destroy
 // each later key with the same names.
@@ -34,8 +35,8 @@ func checkDestroyable(s *fsm.State, slot, fp string) error {
 	return doubt
 }
 
-// checkUnprotected refuses an order to destroy a key with CKA_DESTROYABLE=false. A person may still give it if some copies lack that
-// protection, since the key may have leaked.
+// checkUnprotected refuses an order to destroy a key with CKA_DESTROYABLE=false. A person may still give the order if some copies lack
+// that protection, since the key may have leaked.
 func checkUnprotected(s *fsm.State, actor fsm.Actor, slot, fp string) error {
 	var protected []string
 	others := false
@@ -54,7 +55,8 @@ func checkUnprotected(s *fsm.State, actor fsm.Actor, slot, fp string) error {
 		"delete it with the tools of the HSM, or revoke its certificates and replace it", coverage.ListOf(protected))})
 }
 
-// checkChangeable refuses to change a key whose identity is in doubt. On its own token, names are enough to identify it.
+// checkChangeable refuses to change a key whose identity is in doubt. A key that is known only by its ID and label may be changed,
+// because these identify it on its own token.
 func checkChangeable(h fsm.Held, node string) error {
 	if d, _ := coverage.DoubtOf(h); d.Code != 0 && d.Code != hsm.DoubtNames {
 		return acts.Refuse("nothing was changed, because %s is not certain which key this is: %s", node, d)
@@ -104,8 +106,8 @@ func Lingers(s *fsm.State, slot, me, fp string, objects hsm.Objects) string {
 	return ""
 }
 
-// MayBe returns why an object of a token may still be the key that was there until some time, or "". known are the keys
-// that the node has reported.
+// MayBe returns why a token may still have the key with the fingerprint fp, or "" if the key is certainly gone. was is the last record
+// of that key, which was on the token at the time until. known are the keys that the node has reported.
 func MayBe(known map[string]fsm.Held, fp string, was fsm.Held, until time.Time, objects hsm.Objects) string {
 	for _, k := range objects.Keys {
 		now := keyforms.Fingerprint(k)

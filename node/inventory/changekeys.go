@@ -1,3 +1,5 @@
+// This file applies one audited change, such as a destruction, to several keys on this node's token.
+
 package inventory
 
 import (
@@ -56,7 +58,7 @@ func (k *Keys) Change(ctx context.Context, label string, act acts.Act, prints []
 		return results, nil
 	}
 
-	var unchanged error // of some keys; it is in the act's record and in the results
+	var unchanged error // the errors of single keys; they go into the audit log and the results, and are not returned
 	act.Scope = fsm.NewScope(nil, prints...)
 	begin := act.Begin("")
 	if act.Actor.Kind != fsm.ByNode {

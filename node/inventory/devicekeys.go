@@ -1,3 +1,6 @@
+// This file handles the keys that belong to a device itself. Versions before fsm.ProtocolWiped list them like the keys of the device's
+// owner. It must not look like a loss when an upgraded node leaves them out.
+
 package inventory
 
 import (
@@ -5,9 +8,6 @@ import (
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/keyforms"
 )
-
-// Programs before fsm.ProtocolWiped list the keys of a device like those of its owner. It must not look like a loss when an upgraded
-// node leaves them out.
 
 // deviceKeys is a set of fingerprints.
 type deviceKeys map[string]bool
@@ -20,7 +20,7 @@ func deviceKeysIn(o hsm.Objects) deviceKeys {
 	return keys
 }
 
-// keep goes on listing those that the cluster knows, as long as some node would take their removal for a loss.
+// keep adds the device keys that the cluster knows to held, as long as some node would take their removal for a loss.
 func (d deviceKeys) keep(held, known map[string]fsm.Held, protocol int) {
 	for fp := range d {
 		h, listed := known[fp]
@@ -30,7 +30,7 @@ func (d deviceKeys) keep(held, known map[string]fsm.Held, protocol int) {
 	}
 }
 
-// mark marks them among the removed keys in reports.
+// mark notes in each report which of its removed keys are device keys.
 func (d deviceKeys) mark(reports []*fsm.ReportKeys) {
 	for _, r := range reports {
 		for _, fp := range r.Remove {

@@ -1,3 +1,6 @@
+// This file remembers what one scan cannot decide. Other programs change a key in several steps, so a missing key or a half-created
+// one is reported only after a delay.
+
 package inventory
 
 import (
@@ -18,12 +21,13 @@ import (
 type scanHistory struct {
 	mu     sync.Mutex
 	unseen map[heldKey]time.Time  // known keys, and since when scans have missed them
-	bare   map[heldKey]time.Time  // new private keys without a public key, since when they are there
+	bare   map[heldKey]time.Time  // new private keys without a public key, and when they were first seen
 	stuck  map[heldKey]obstructed // keys that the token refused to wrap, although their attributes allow it
 }
 
 type heldKey struct{ slot, fingerprint string }
 
+// An obstructed says why a token has refused to wrap a key, and until when the key is not tried again.
 type obstructed struct {
 	why   string
 	until time.Time
@@ -105,8 +109,8 @@ func (d *scanHistory) early(slot string, held, known map[string]fsm.Held, now ti
 	return early, again
 }
 
-// successors returns the new keys with a name of a missing key that does not count as gone yet. If the cluster listed both, other
-// nodes would see no conflict, and import the new one beside the old one.
+// successors returns the new keys that have the ID or label of a missing key which does not count as gone yet. They are not reported
+// yet: if the cluster listed both keys, other nodes would see no conflict, and import the new one beside the old one.
 func (d *scanHistory) successors(slot string, held, known map[string]fsm.Held) map[string]bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -151,7 +155,7 @@ func (d *scanHistory) released(slot string) {
 	maps.DeleteFunc(d.stuck, func(k heldKey, _ obstructed) bool { return k.slot == slot })
 }
 
-// held returns h with its remembered obstacle.
+// held returns h with the reason why its token has recently refused to wrap it, if it has.
 func (d *scanHistory) held(slot string, h fsm.Held, now time.Time) fsm.Held {
 	d.mu.Lock()
 	defer d.mu.Unlock()

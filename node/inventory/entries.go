@@ -1,3 +1,7 @@
+// This file versions the entries of keys, and changes them to match other nodes. An entry is the label, ID, public key object and
+// certificates of a key on one node: see package reconcile. The node journals its own writes, so that a scan does not mistake them for
+// changes by another program.
+
 package inventory
 
 import (
@@ -15,7 +19,7 @@ import (
 	"github.com/keyferry/keyferry/node/store"
 )
 
-// A change is a write to one key that follows other nodes. It is stored until the cluster knows the result.
+// A change is a write by which this node makes one key match other nodes. It is stored until the cluster knows the result.
 type change struct {
 	reconcile.Change
 	Basis time.Time `json:"basis"` // Held.CertsSince of the report that it starts from
@@ -101,8 +105,8 @@ func (k *Keys) versioned(state *fsm.State, reports *entries.Slot, label string, 
 	return h
 }
 
-// lastReport returns the latest report on a key by the nodes that see one token. Otherwise one of them would mistake a
-// write of another for a program's change.
+// lastReport returns the latest report on a key by any node that sees the same token as me. Otherwise one of these nodes would mistake
+// the write of another for a program's change.
 func lastReport(state *fsm.State, label, me string, known fsm.Held) fsm.Held {
 	for _, other := range state.Slots[label].SameCertificates()[me] {
 		if h := state.Keys[label][other].Keys[known.Fingerprint]; !h.Entry.IsZero() && h.CertsSince.After(known.CertsSince) {
@@ -159,7 +163,8 @@ func (e *Edit) End() {
 	retry.Wake(e.scan.wake) // the next scan publishes the rest
 }
 
-// report may fail, because users import packages on nodes that are cut off. A later scan reports then.
+// report sends the cluster what has changed on the token. It only logs a failure, because users import packages on nodes that are cut
+// off; a later scan then sends the report.
 func (e *Edit) report(ctx context.Context) {
 	if e.scan.settled || !e.keys.h.Cluster.Status().Quorum {
 		return

@@ -1,3 +1,5 @@
+// This file reads keys for an export, and keeps scans from running while keys are exported or changed.
+
 package inventory
 
 import (

@@ -1,3 +1,6 @@
+// This file handles keys whose fingerprint changes in an upgrade. Versions before fsm.ProtocolMLDSA identify ML-DSA keys by their ID
+// and label. The new fingerprint of such a key must not look as if the key had been deleted.
+
 package inventory
 
 import (
@@ -8,9 +11,6 @@ import (
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 )
-
-// Programs before fsm.ProtocolMLDSA list ML-DSA keys by their names, so an upgrade changes the fingerprint of such a key. That
-// must not look as if the key had been deleted.
 
 // formerFingerprints maps the fingerprints of keys to their former ones; see keyforms.Formerly.
 type formerFingerprints map[string]string

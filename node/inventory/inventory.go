@@ -41,7 +41,7 @@ type Keys struct {
 
 	types sync.Map // see ExpectType
 
-	waiters atomic.Int32 // of Ready
+	waiters atomic.Int32 // the number of requests that wait in AllReady
 
 	history  scanHistory
 	follower *Follower
@@ -50,7 +50,7 @@ type Keys struct {
 
 // Slots are the slots of this node.
 type Slots interface {
-	Active() []string // the labels of those that are open
+	Active() []string // the labels of the open slots
 	Token(slot string) (*hsm.Token, error)
 	Module(slot string) (*hsm.Module, error)
 	LostReceiver(slot string) // another program has removed the key that receives packages
@@ -64,9 +64,9 @@ type slotScan struct {
 	scanMu  sync.Mutex    // serializes scans, so that an older result is never reported after a newer one
 
 	serial     string
-	protocol   int // of the cluster then
+	protocol   int // the cluster's protocol when the token was listed
 	generation uint64
-	epoch      uint64 // of the module's child
+	epoch      uint64 // the epoch of the module's worker process
 	held       map[string]fsm.Held
 	newer      map[string]bool // keys that programs of an earlier protocol cannot import
 	formerly   formerFingerprints
@@ -75,8 +75,8 @@ type slotScan struct {
 	undecided  map[string]bool // keys whose certificates do not say what they are for
 	loose      int
 	under      bool            // the token exports keys only under the owner's wrapping key
-	unproved   map[string]bool // the keys that it then cannot export
-	settled    bool            // the cluster knows all of it
+	unproved   map[string]bool // if under is set: the keys that cannot sign a proof, and so cannot be exported
+	settled    bool            // the cluster knows the whole result of the last scan
 	withheld   bool            // a new key is not reported until the one that it replaces counts as gone
 	agreed     bool            // a report has found no difference under this protocol; see fsm.State.ReportAgain
 	memo       keyforms.Memo
@@ -85,24 +85,25 @@ type slotScan struct {
 	large  atomic.Bool                // see hsm.Objects
 	listed atomic.Pointer[listing]    // for readers that do not wait for scanMu; nil where the token does not store its certificates
 
-	kept         map[string]fsm.CertificateRecord // that the listing includes; nil where the token stores its certificates
+	kept         map[string]fsm.CertificateRecord // the cluster's certificates that were added to the listing; nil if the token stores its own
 	certificates []hsm.Certificate
 	changes      map[string]change // by fingerprint; nil until they are loaded
 
 	data     map[string]fsm.Datum
 	keyless  keyless
 	gaps     gaps
-	noData   bool // the module keeps none
-	receives bool // there is a transport key
-	lost     bool // there was one, and the slot does not know yet
+	noData   bool // the module stores no data objects
+	receives bool // the token has a transport key
+	lost     bool // the transport key is gone, and Slots.LostReceiver has not been called yet
 
 	// These are guarded by Keys.mu.
-	followed bool
+	followed bool          // scanLoop is running for the slot
 	cost     time.Duration // of a round that finds nothing new
 	begun    time.Time     // when the running scan began
 	unlisted int           // the number of keys beyond the cluster's limit
 }
 
+// New returns the inventory of a node. Scans begin once Watch runs.
 func New(h *acts.Host, slots Slots, seen func(node string) acts.Seen) *Keys {
 	follower, err := newFollower(h.Store)
 	if err != nil {
@@ -112,7 +113,7 @@ func New(h *acts.Host, slots Slots, seen func(node string) acts.Seen) *Keys {
 		intended: map[string]intention{}, history: newScanHistory(), follower: follower, marks: newMarks(h)}
 }
 
-// scanOf finds the scan of a slot. The caller holds mu.
+// scanOf returns the scan of a slot, and creates it if there is none. The caller holds mu.
 func (k *Keys) scanOf(label string) *slotScan {
 	s := k.scans[label]
 	if s == nil {
@@ -127,8 +128,8 @@ func (k *Keys) Look(ctx context.Context, label string) error {
 	return k.lookAfter(ctx, label, func(t *hsm.Token) (hsm.Objects, error) { return t.Look(ctx, 0, hsm.LookAll) })
 }
 
-// Report is Look after this node has changed the token. On a large token, it leaves it to the next round to find old objects that other
-// programs have renamed.
+// Report is like Look, for use after this node has changed the token. On a large token it compares only the latest objects: old
+// objects that other programs have renamed are found by the next round.
 func (k *Keys) Report(ctx context.Context, label string) error { return k.lookAfter(ctx, label, nil) }
 
 // lookAfter scans a slot. On a large token, it first calls compare, if there is one, while other scans continue.
@@ -167,6 +168,7 @@ func (k *Keys) scanSlot(ctx context.Context, label string, s *slotScan, depth hs
 	return o, err
 }
 
+// begin records when the running scan began, for Hanging. A zero time means that none is running.
 func (k *Keys) begin(s *slotScan, at time.Time) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -267,10 +269,9 @@ func (k *Keys) remember(label string, s *slotScan, objects hsm.Objects) {
 	s.wipe.transports = transport
 	before := s.held
 
-	// unread ones may be whole
 	s.held = s.memo.Held(objects, s.protocol)
 	s.newer = keyforms.Newer(objects, s.protocol)
-	s.loose = objects.Loose - objects.Unread
+	s.loose = objects.Loose - objects.Unread // objects that could not be read may well be complete
 	s.gaps.note(objects, before, s.held)
 	s.listed.Store(nil)
 	if raw {
@@ -308,7 +309,7 @@ func (k *Keys) publish(ctx context.Context, label string, s *slotScan, token *hs
 	if err != nil {
 		return again, err
 	}
-	if s.lost && again.IsZero() { // the slot may close then, so the cluster first learns which keys are gone
+	if s.lost && again.IsZero() { // LostReceiver may close the slot, so the cluster first learns which keys are gone
 		s.lost = false
 		k.slots.LostReceiver(label)
 	}
@@ -403,8 +404,8 @@ func (k *Keys) report(ctx context.Context, label string, s *slotScan, token *hsm
 	return retry.Soonest(again, later), k.forgetChanges(label, s)
 }
 
-// scanOverdue is longer than a scan of 5,000 objects takes on a busy machine. A longer one is reported as overdue, although
-// the module may not count as hung yet.
+// scanOverdue is longer than a scan of 5,000 objects takes on a busy machine. A scan that takes longer is reported as overdue,
+// although the module may not count as hung yet.
 const scanOverdue = 30 * time.Second
 
 // Hanging returns the slots whose scan has been running for too long without progress.

@@ -1,3 +1,6 @@
+// This file renames, removes and destroys keys on request. Users resolve a conflict between two keys with the same ID or label by
+// renaming or removing one on this node's token. Keyferry never does either automatically.
+
 package inventory
 
 import (
@@ -18,9 +21,6 @@ import (
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/node/keyforms"
 )
-
-// Users resolve a conflict between two keys with the same ID or label by renaming or removing one on this node's token.
-// Keyferry never does either automatically.
 
 // NewNames are the names that a key gets. Empty ones stay as they are.
 type NewNames struct {
@@ -66,25 +66,25 @@ func (k *Keys) Rename(ctx context.Context, actor fsm.Actor, slot, fingerprint st
 	rename := acts.Act{Actor: actor, Permission: fsm.MayManageKeys, Name: "key.rename", Object: "slot/" + slot,
 		Renamed:  fsm.KeyNames{Label: n.Label, ID: n.ID},
 		Reserves: keyforms.NameClaims(label, id),
-		Last:     !h.Identified(), // it is listed by its names
+		Last:     !h.Identified(), // a key without a verified identity is listed by its ID and label
 		Detail:   fmt.Sprintf("key %q, ID %s (fingerprint %s) on node/%s becomes %q, ID %s", h.Label, h.ID, acts.Short(fingerprint), k.h.Name(), n.Label, n.ID)}
 
 	return k.changeOne(ctx, slot, rename, fingerprint, func(token *hsm.Token, ctx context.Context, keys []hsm.Key) ([]hsm.Changed, error) {
 		if len(keys) > 1 {
 			return nil, acts.Refuse("the token of %s has the key %d times: first remove the extra copies with your own tools", k.h.Name(), len(keys))
 		}
-		if err := checkNamesFree(k.h.State().Keys[slot], h, n); err != nil { // another act may have had the claims until now
+		if err := checkNamesFree(k.h.State().Keys[slot], h, n); err != nil { // check again: another act may have reserved the names until now
 			return nil, err
 		}
 		if id == nil { // take unchanged names from the token: the cluster may list them truncated
 			id = keys[0].ID
 		}
 
-		ctx = context.WithoutCancel(ctx) // or the key could have names that no other node knows
+		ctx = context.WithoutCancel(ctx) // a cancellation could leave the key with names that no other node knows
 		err := token.Rename(ctx, keys[0], id, cmp.Or(label, keys[0].Label, keys[0].Alias))
 		if err == nil {
 			k.Changed(slot, "a key was renamed")
-			k.reportChange(ctx, slot) // other nodes must know the names before the claims end
+			k.reportChange(ctx, slot) // other nodes must know the names before the act's reservation of them ends
 		}
 		return []hsm.Changed{{}}, err
 	})
@@ -94,12 +94,13 @@ func (k *Keys) Rename(ctx context.Context, actor fsm.Actor, slot, fingerprint st
 // confirmation: the key's label here, or its ID if it has none. The last copy in the cluster is removed only if last is set.
 func (k *Keys) RemoveHere(ctx context.Context, actor fsm.Actor, slot, fingerprint, name string, last bool) error {
 	err := k.removeHere(ctx, actor, slot, fingerprint, name, last)
-	if fsm.LossID(err) != "" { // another node was faster, so this is now the last copy
+	if fsm.LossID(err) != "" { // another node has just removed its copy, so this is now the last one
 		return k.removeHere(ctx, actor, slot, fingerprint, name, last)
 	}
 	return err
 }
 
+// removeHere makes one attempt at RemoveHere.
 func (k *Keys) removeHere(ctx context.Context, actor fsm.Actor, slot, fingerprint, name string, last bool) error {
 	s := k.h.State()
 	h, err := k.localKey(s, slot, fingerprint)
@@ -196,7 +197,7 @@ func (k *Keys) changeOne(ctx context.Context, slot string, act acts.Act, fingerp
 	return nil
 }
 
-// reportChange reports a token's content after a change, which has succeeded even if that fails.
+// reportChange reports a token's content after a change. It only logs a failure, because the change itself has succeeded.
 func (k *Keys) reportChange(ctx context.Context, slot string) {
 	if err := k.Report(ctx, slot); err != nil {
 		k.h.Log.Warn("the keys of a slot cannot be listed", "slot", slot, "error", err)
@@ -219,8 +220,8 @@ func (k *Keys) localKey(s *fsm.State, slot, fingerprint string) (fsm.Held, error
 	return h, err
 }
 
-// checkNamesFree refuses new names that another key of the slot has, on any node. Unlike programs, people get no shared labels:
-// they name keys by them.
+// checkNamesFree refuses a new label or ID that another key of the slot has, on any node. Programs may give several keys one label,
+// but people may not, because they choose keys by their labels.
 func checkNamesFree(held map[string]fsm.Inventory, h fsm.Held, n NewNames) error {
 	for _, node := range slices.Sorted(maps.Keys(held)) {
 		for fp, other := range held[node].Keys {
@@ -237,7 +238,7 @@ func checkNamesFree(held map[string]fsm.Inventory, h fsm.Held, n NewNames) error
 	return nil
 }
 
-// check decodes the ID, nil where there is none.
+// check validates the new names, and returns the decoded ID, or nil if the ID is to stay.
 func (n NewNames) check() ([]byte, error) {
 	switch {
 	case n.Label == "" && n.ID == "":

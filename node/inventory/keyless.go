@@ -1,3 +1,6 @@
+// This file reports the certificates on a token that belong to no key, so that other nodes can copy them. Those that a key of the slot
+// has left behind are reported, but not copied.
+
 package inventory
 
 import (
@@ -67,7 +70,7 @@ func (l *keyless) held(s *fsm.State, slot, me string, now time.Time) (held map[s
 			if past == nil {
 				past = historyOf(s, slot, me)
 			}
-			if past.here[digest[:fsm.CertDigest]] { // a key has a second object with it, or is about to be reported as gone
+			if past.here[digest[:fsm.CertDigest]] { // a key here has a second copy of the certificate, or is about to be reported as gone
 				continue
 			}
 			left = past.covers(digest, c)
@@ -84,8 +87,8 @@ func (l *keyless) held(s *fsm.State, slot, me string, now time.Time) (held map[s
 	return held, again
 }
 
-// listedElsewhere reports whether another node has reported a certificate. This may be its copy, which must be reported at once, or
-// it would be copied again.
+// listedElsewhere reports whether another node has reported a certificate. The one on this token may then be a copy, which must be
+// reported at once, or it would be copied again.
 func listedElsewhere(held map[string]fsm.Inventory, digest string) bool {
 	for _, inv := range held {
 		if _, listed := inv.Keyless.Held[digest]; listed {

@@ -1,3 +1,5 @@
+// This file runs the background scans: one loop for each open slot, which pace.go times.
+
 package inventory
 
 import (
@@ -131,7 +133,7 @@ func (k *Keys) await(ctx context.Context, s *slotScan, p *pace) hsm.Depth {
 	at, depth := p.next(time.Now(), len(k.slots.Active()))
 	due := time.After(time.Until(at))
 	rested := time.After(time.Until(p.rested))
-	var written chan struct{} // nil until rested
+	var written chan struct{} // stays nil, so that writes are ignored, until the pause after the last scan is over
 	for {
 		select {
 		case <-rested:

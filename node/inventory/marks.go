@@ -1,3 +1,8 @@
+// This file tells deleted keys from lost ones. If other nodes follow deletions, this node must distinguish a key that a program has
+// deleted from one that is gone with its token: reinitialized, replaced, or restored from an old copy. So after each new key it writes
+// a new random mark into the label of Keyferry's own key. A token that shows the mark but not the key has had the key, and lost it
+// since.
+
 package inventory
 
 import (
@@ -23,19 +28,16 @@ import (
 	"github.com/keyferry/keyferry/node/tokens"
 )
 
-// If other nodes follow deletions, this node must distinguish a key that a program has deleted from one that is gone with its
-// token: reinitialized, replaced, or restored from an old copy. So after each new key it writes a new mark into the label of
-// Keyferry's own key. A token that shows the mark but not the key has had the key, and lost it since.
-
 // A mark records a label on a token, and the keys that were there with it.
 type mark struct {
 	Slot   string   `json:"slot"`
 	Serial string   `json:"serial"` // of the token
 	Text   string   `json:"text"`
-	Next   string   `json:"next,omitempty"` // that is just being written, and may be there already
+	Next   string   `json:"next,omitempty"` // the label that is being written, and may be on the token already
 	Keys   []string `json:"keys"`           // the keys that were seen with it: see markDigests
 }
 
+// on reports whether a token still has this mark. own is Keyferry's own key on that token.
 func (m mark) on(token *hsm.Token, own hsm.Key) bool {
 	return m.Serial == token.Serial && own.Label != "" && (own.Label == m.Text || own.Label == m.Next)
 }
@@ -53,7 +55,7 @@ func markDigests(h fsm.Held) []string {
 	return list
 }
 
-// marks are those of a node, by slot.
+// marks holds the marks of a node's tokens, by slot.
 type marks struct {
 	h *acts.Host
 
@@ -66,8 +68,8 @@ type marks struct {
 type markedSlot struct {
 	mark
 	covered map[string]bool
-	seen    map[string]fsm.Held // keys of the replicated state for which nothing is left to do
-	next    time.Time           // no new mark before
+	seen    map[string]fsm.Held // the node's keys in the replicated state when renewMark last had nothing left to do
+	next    time.Time           // the earliest time for the next mark
 	rest    retry.Rest
 }
 
@@ -78,6 +80,7 @@ func newMarks(h *acts.Host) *marks {
 // markPause is the shortest time between two marks on a token.
 const markPause = time.Second
 
+// of returns the mark of a slot, which it reads from the store on first use.
 func (m *marks) of(slot string) (*markedSlot, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -103,11 +106,12 @@ func (k *markedSlot) set(m mark) {
 	}
 }
 
-// saw reports whether keys are those for which nothing is left to do.
+// saw reports whether known is the same map of keys that renewMark has already dealt with.
 func (k *markedSlot) saw(known map[string]fsm.Held) bool {
 	return cow.Same(known, k.seen)
 }
 
+// covers reports whether a key was on the token with this mark, and with its current certificates.
 func (k *markedSlot) covers(h fsm.Held) bool {
 	for _, c := range markDigests(h) {
 		if !k.covered[c] {
@@ -160,8 +164,8 @@ func ownKey(o hsm.Objects) (hsm.Key, bool) {
 	return hsm.Key{}, false
 }
 
-// follows reports whether deletions on this node's token are followed by others. Of nodes that see the same token, the first
-// marks it.
+// follows reports whether other nodes follow the deletions on this node's token. If several nodes see the same token, it is true only
+// for the first, which writes the marks.
 func (m *marks) follows(s *fsm.State, label string) bool {
 	slot := s.Slots[label]
 	me := m.h.Name()
@@ -243,6 +247,7 @@ func (m *marks) forget(k *markedSlot, there map[string]bool) error {
 	return nil
 }
 
+// forgetAll deletes the stored mark of a slot.
 func (m *marks) forgetAll(k *markedSlot) error {
 	if k.Slot == "" {
 		return nil
@@ -299,7 +304,7 @@ func (m *marks) write(ctx context.Context, label string, token *hsm.Token, k *ma
 	was := keyforms.Held(before, protocol)
 	for fp, h := range keyforms.Held(after, protocol) {
 		if _, there := was[fp]; !there {
-			continue // it may have come after the mark
+			continue // the key may have been created after the mark
 		}
 		for _, c := range markDigests(h) {
 			if !k.covered[c] {

@@ -1,3 +1,7 @@
+// This file decides when a slot is scanned. A new key should be known within a second, and an idle node should use less than 2 % of
+// one core. There are two kinds of work: a search finds added and removed objects, and a round compares the names of the known
+// objects, in as many scans as it takes.
+
 package inventory
 
 import (
@@ -8,8 +12,6 @@ import (
 	"github.com/keyferry/keyferry/internal/sys/retry"
 )
 
-// The pacing of scans. A new key should be known within a second, and an idle node should use less than 2 % of one core.
-// A search finds added and removed objects. A round compares the names of the known objects, in as many scans as it takes.
 const (
 	// minScanPause is the shortest pause between periodic scans.
 	minScanPause = 250 * time.Millisecond
@@ -57,20 +59,20 @@ type outcome struct {
 	large     bool      // see hsm.Objects; a change then brings no round forward
 	overtaken bool      // the token was written to again before the scan ended
 	more      bool      // the round is not finished
-	again     time.Time // when a doubt can be decided; zero if there is none
+	again     time.Time // when to scan again for a change whose report was delayed; zero if there is none
 }
 
 // A pace decides when one slot is scanned.
 type pace struct {
 	watched   bool // the module reports writes
 	last      outcome
-	overtaken int       // searches in a row
+	overtaken int       // how many searches in a row were overtaken by writes
 	changed   time.Time // when a scan last found something, or followed a write
 	searched  time.Time // when a scan last searched
-	due       time.Time // of the next round
+	due       time.Time // when the next round begins
 	rested    time.Time // from when writes trigger a scan again
 
-	spent  time.Duration // by the current round
+	spent  time.Duration // the cost of the current round so far
 	round  time.Duration // the usual cost of a round
 	search time.Duration // the usual cost of a search
 }
@@ -78,7 +80,7 @@ type pace struct {
 // record notes a scan that has just ended. others are the costs of a round in the other open slots.
 func (p *pace) record(now time.Time, depth hsm.Depth, o outcome, others []time.Duration) {
 	inRound := (depth != hsm.LookFound && depth != hsm.LookRecent) || p.last.more
-	if depth == hsm.LookMore && !o.changed { // no search: it decides no doubt, and must not delay the next new key
+	if depth == hsm.LookMore && !o.changed { // this scan did not search, so it settles no delayed report, and must not postpone the next search
 		o.again = p.last.again
 	} else {
 		p.endSearch(now, o)
@@ -103,6 +105,8 @@ func (p *pace) record(now time.Time, depth hsm.Depth, o outcome, others []time.D
 	}
 }
 
+// endSearch notes a search. After writeBurst searches in a row that writes have overtaken, further writes trigger a scan only after a
+// pause.
 func (p *pace) endSearch(now time.Time, o outcome) {
 	p.searched = now
 	p.rested = now
@@ -115,6 +119,7 @@ func (p *pace) endSearch(now time.Time, o outcome) {
 	}
 }
 
+// endRound notes a finished round, and schedules the next one.
 func (p *pace) endRound(now time.Time, cost time.Duration, others []time.Duration) {
 	if now.Before(p.changed.Add(busyPeriod)) {
 		p.due = now.Add(bounded(period(cost, busyShare)))
@@ -136,7 +141,7 @@ func (p *pace) fail(now time.Time) {
 	p.rested = now.Add(scanRetry)
 }
 
-// next returns when the next scan is due if nothing is written, and its depth. slots is the number of open ones.
+// next returns when the next scan is due if nothing is written, and its depth. slots is the number of open slots.
 func (p *pace) next(now time.Time, slots int) (time.Time, hsm.Depth) {
 	search := p.last.again
 	if !p.watched {

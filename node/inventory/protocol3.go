@@ -1,3 +1,6 @@
+// This file keeps a node from reporting its own changes to a key's names and certificates as new ones. It is for clusters in which
+// some node still speaks protocol 3; later protocols use entries.go.
+
 package inventory
 
 import (
@@ -12,8 +15,6 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// This file is for clusters in which some node still speaks protocol 3. Entries replace it (entries.go).
-
 // A Follower remembers the keys that were changed to match another node. Their token may not store the change exactly, and
 // scans see intermediate states; neither must be reported as a change that others follow.
 type Follower struct {
@@ -22,15 +23,15 @@ type Follower struct {
 	mu   sync.Mutex
 	like map[heldKey]followed
 	busy map[heldKey]bool // being changed just now
-	void map[heldKey]bool // stored, and changed by a program since
+	void map[heldKey]bool // obsolete records, which prune deletes from the store
 }
 
 // A followed holds the values to report for a key until a program changes it.
 type followed struct {
 	Slot  string    `json:"slot"`
 	Key   string    `json:"key"`          // fingerprint
-	Like  string    `json:"like"`         // digest of what is stored with it at the other node; empty: its own
-	Since time.Time `json:"since"`        // when that was last changed
+	Like  string    `json:"like"`         // the other node's fsm.Held.Stored; if empty, the key's own is reported
+	Since time.Time `json:"since"`        // the other node's fsm.Held.StoredSince
 	Is    string    `json:"is,omitempty"` // the digest as the token has stored it; empty if the node stopped before it was known
 }
 
@@ -152,7 +153,8 @@ func (f *Follower) prune(s *fsm.State, node string) error {
 func (f *Follower) earlier(held map[string]fsm.Inventory, slot string, known, h fsm.Held) reconcile.Legacy {
 	changed := known.Stored != "" && f.Told(slot, h).Stored != known.Stored
 	was := reconcile.Legacy{
-		Latest:   !known.StoredSince.IsZero() && (changed || h.Stored == known.Stored), // else the token has not kept what it followed
+		// Otherwise the token has not kept the change that it copied from another node.
+		Latest:   !known.StoredSince.IsZero() && (changed || h.Stored == known.Stored),
 		Oldest:   true,
 		NewID:    changed && h.ID != known.ID,
 		NewLabel: changed && h.Label != known.Label,

@@ -1,3 +1,6 @@
+// This file decides which purpose, such as CA or OCSP, is reported for a private key. A token does not store purposes, so they follow
+// from the key's certificates, or from what the key was created for.
+
 package inventory
 
 import (
@@ -8,7 +11,7 @@ import (
 // An intention is the purpose that a key was created or imported for.
 type intention struct {
 	kind     string
-	reported map[string]bool // the slots in which the cluster has it; a person may change it afterwards
+	reported map[string]bool // the slots in which the cluster has the purpose; a person may change it afterwards
 }
 
 // Intend sets the purpose of a new key that has no certificate. The next scan reports it, and the cluster remembers it.
@@ -29,7 +32,7 @@ func (k *Keys) intendedFor(s *fsm.State, label, fingerprint string) string {
 	return in.kind
 }
 
-// markIntended notes the purposes from Intend that the cluster has.
+// markIntended notes which purposes from Intend the cluster has recorded in a slot.
 func (k *Keys) markIntended(label string) {
 	listed := k.h.State().Keys[label][k.h.Name()].Keys
 	k.mu.Lock()

@@ -1,3 +1,6 @@
+// This file settles removals that may have failed. A copy of a key stops counting when an act begins to remove it. If a scan still
+// finds the key after the act has ended, the node reports that, and the copy counts again.
+
 package inventory
 
 import (
@@ -7,7 +10,8 @@ import (
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
-// unsettledRemovals returns the acts, by fingerprint, that have ended and may have left their key on the token.
+// unsettledRemovals returns the IDs of the removing acts that have ended and may have left their key on the token, by the key's
+// fingerprint.
 func (k *Keys) unsettledRemovals(label string, s *slotScan) map[string]string {
 	state := k.h.State()
 	acts := maps.Clone(state.Keys[label][k.h.Name()].Removing)
@@ -19,7 +23,7 @@ func (k *Keys) unsettledRemovals(label string, s *slotScan) map[string]string {
 	return acts
 }
 
-// reportSurvivors lets the copies count again that a complete scan has found after these acts.
+// reportSurvivors reports the acts from unsettledRemovals whose key a complete scan has found, so that these copies count again.
 func (k *Keys) reportSurvivors(ctx context.Context, label string, s *slotScan, acts map[string]string) error {
 	r := &fsm.ReportKeys{Slot: label}
 	for fp, id := range acts {

@@ -1,3 +1,6 @@
+// This file supplies the sizes of imported secret keys. SoftHSM does not tell the size of a secret key that it has unwrapped, so a
+// node takes the size from the package, and repeats it in later reports.
+
 package inventory
 
 import (
@@ -5,8 +8,6 @@ import (
 
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
-
-// SoftHSM does not tell the size of a secret key that it has unwrapped. A node takes it from the package, and repeats it in later reports.
 
 // ExpectType notes the type and size of a secret key that is about to be imported, such as "AES 256".
 func (k *Keys) ExpectType(fingerprint, kind string) { k.types.Store(fingerprint, kind) }

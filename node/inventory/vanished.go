@@ -1,3 +1,5 @@
+// This file lets a person confirm that vanished keys or certificates are gone for good.
+
 package inventory
 
 import (

@@ -1,3 +1,7 @@
+// This file notices that a token was wiped, or exchanged for one with the same serial number. Such a token has lost all its keys, and
+// also the transport key that was beside them; a program that deletes its own keys leaves the transport key alone. A device without a
+// transport key counts as wiped once it is empty.
+
 package inventory
 
 import (
@@ -11,14 +15,11 @@ import (
 	"github.com/keyferry/keyferry/node/tokens"
 )
 
-// A token was wiped, or exchanged for one with the same serial number, if it has lost all its keys and also the transport key that was
-// beside them. A program that deletes its own keys leaves that one. A device without a transport key counts as wiped once it is empty.
-
-// A wipeWatch notices that on the token of a slot. It is guarded by slotScan.scanMu.
+// A wipeWatch notices a wipe of the token of one slot. It is guarded by slotScan.scanMu.
 type wipeWatch struct {
 	transports []tokens.TransportKey // of the last listing
 	beside     []byte                // the public transport key that was last seen beside keys
-	loaded     bool                  // beside is as it is stored
+	loaded     bool                  // the field beside has been read from the store
 	wiped      map[string]bool       // keys that went with a wipe, and whose removal is not reported yet
 }
 
@@ -44,7 +45,7 @@ func (k *Keys) markWiped(state *fsm.State, label string, s *slotScan, reports []
 	}
 }
 
-// compare compares the keys of a listing with those that the cluster knows.
+// compare updates w.wiped from the keys of a listing (held) and those that the cluster knows (known).
 func (w *wipeWatch) compare(db *store.Store, slot string, held, known map[string]fsm.Held) error {
 	if !w.loaded {
 		beside, err := store.Get[[]byte](db, store.Marks, besideRecord(slot))
@@ -73,6 +74,7 @@ func (w *wipeWatch) compare(db *store.Store, slot string, held, known map[string
 	return w.remember(db, slot)
 }
 
+// showsWipe reports whether all known keys are gone, together with the transport key that was beside them.
 func (w *wipeWatch) showsWipe(held, known map[string]fsm.Held) bool {
 	for fp := range known {
 		if _, left := held[fp]; left {

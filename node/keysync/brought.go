@@ -1,3 +1,6 @@
+// This file accepts receipts that are uploaded as files. A node that cannot reach the others returns its receipt for a package that
+// way. Only the signature is trusted, not the person who carries the file.
+
 package keysync
 
 import (
@@ -16,8 +19,6 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// A node that cannot reach the others can return its receipt as a file. Only the signature is trusted, not the carrier.
-
 // IsReceipt reports whether r starts like a receipt rather than a package. It consumes no input.
 func IsReceipt(r *bufio.Reader) bool {
 	first, _ := r.Peek(len(jwsPrefix))
@@ -33,6 +34,7 @@ func (y *Receipts) CheckReceipt(r io.Reader) (syncpkg.Receipt, error) {
 	return receipt, err
 }
 
+// checkReceipt is CheckReceipt, and also returns the signed text of the receipt.
 func (y *Receipts) checkReceipt(r io.Reader) (syncpkg.Receipt, string, error) {
 	jws, err := readReceipt(r)
 	if err != nil {
@@ -153,7 +155,7 @@ func summarizeReceipt(r syncpkg.Receipt) fsm.Receipt {
 	return c
 }
 
-// Untold reports whether this node has signed a receipt for a package that the cluster has not recorded yet.
+// Untold reports whether this node has signed a receipt for a package, and the cluster has not recorded that receipt yet.
 func (y *Receipts) Untold(id string) bool {
 	_, told := y.h.State().Packages[id].Receipts[y.h.Name()]
 	_, err := store.Get[storedReceipt](y.h.Store, store.Receipts, id)

@@ -1,3 +1,5 @@
+// This file creates packages: signed and encrypted files with wrapped keys, or only their names and certificates, for other nodes.
+
 package keysync
 
 import (
@@ -42,6 +44,8 @@ func (y *Builder) BuildCertificates(ctx context.Context, actor fsm.Actor, slot s
 	return y.buildPlan(ctx, actor, y.PlanCertificates, slot, to, keys)
 }
 
+// buildPlan chooses the keys and receivers from the result of plan, asks for any required approval, and starts the job that creates
+// the package.
 func (y *Builder) buildPlan(ctx context.Context, actor fsm.Actor, plan func(string, []string) (coverage.Plan, error),
 	slot string, to, keys []string) (*acts.Job, error) {
 	if err := y.around.Keys.Look(ctx, slot); err != nil { // include keys that were just created
@@ -197,7 +201,8 @@ func (y *Builder) build(ctx context.Context, actor fsm.Actor, o buildRequest, pr
 		Listed: from.State.LastReport(slot, prints),
 	}}, actor)
 
-	// Another node was faster, or a user decided otherwise. If the package is recorded, the command was only applied twice.
+	// A conflict means that another node has sent the keys first, or that a user has decided otherwise, so the file is not needed. But
+	// if the package is recorded, the conflict only means that the command was applied twice.
 	if _, recorded := y.h.State().Packages[h.ID]; o.auto && !recorded && errors.Is(err, fsm.Conflict) {
 		return errors.Join(err, y.files.Discard(staged))
 	}
@@ -278,8 +283,8 @@ func countFitting(shelf *keyforms.Shelf, keys []hsm.Key, pr *acts.Progress) int 
 	return n
 }
 
-// BindReceivers creates the package key and binds it to the package and each receiver. The token first creates the ephemeral key,
-// because each receiver's context contains it.
+// BindReceivers creates the package key and binds it to the package and each receiver. The token creates the ephemeral key first,
+// because that key is part of each receiver's context.
 func (y *Builder) BindReceivers(ctx context.Context, token *hsm.Token, h syncpkg.Header, receivers []coverage.Receiver,
 	content *syncpkg.Content) (*hsm.Export, error) {
 	if slot := y.h.State().Slots[h.Slot]; coverage.Scheme(slot, h.Source, receivers[0].Node) == hsm.SchemeOwner {
@@ -287,7 +292,7 @@ func (y *Builder) BindReceivers(ctx context.Context, token *hsm.Token, h syncpkg
 		return token.ExportUnder(ctx, coverage.TestKey(slot.WrappingKey()))
 	}
 
-	scheme := cmp.Or(receivers[0].Keys.Scheme, hsm.Scheme) // all have the same: see checkSameScheme
+	scheme := cmp.Or(receivers[0].Keys.Scheme, hsm.Scheme) // all receivers have the same scheme: see checkSameScheme
 	if scheme == hsm.SchemeRSA {
 		scheme = cmp.Or(coverage.Scheme(y.h.State().Slots[h.Slot], h.Source, receivers[0].Node), scheme)
 	}
@@ -361,7 +366,7 @@ func byScheme(slot fsm.Slot, from string, nodes []string, certs bool) [][]string
 	parts := map[string][]string{}
 	for _, node := range nodes {
 		scheme := coverage.Scheme(slot, from, node)
-		if scheme == hsm.SchemeWhole { // a package for each
+		if scheme == hsm.SchemeWhole { // each receiver needs its own package
 			scheme += node
 		}
 		parts[scheme] = append(parts[scheme], node)

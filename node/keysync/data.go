@@ -1,3 +1,6 @@
+// This file decides which public data objects (CKO_DATA) each node needs; takedata.go copies them. Applications keep such objects next
+// to their keys. They are not keys, so counts, packages and receipts omit them.
+
 package keysync
 
 import (
@@ -13,9 +16,6 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 )
-
-// Applications keep public data objects next to their keys. This file decides which ones each node needs; takedata.go copies them.
-// They are not keys, so counts, packages and receipts omit them.
 
 // A DataObject is a public data object of a slot, with its state on each participating node.
 type DataObject struct {
@@ -47,13 +47,13 @@ type slotObject struct {
 	keys     func() slotKeys // only of a certificate: see keyless.go
 }
 
-// slotData collects the objects of one kind in a slot, omitting those that the node without already has. It is a pure function of
-// the replicated state; its cost is linear in objects times nodes.
+// slotData collects the objects of one kind in a slot. It omits those that the node named by the parameter without already has. It is
+// a pure function of the replicated state; its cost is linear in objects times nodes.
 func slotData(s *fsm.State, slot fsm.Slot, kind objectKind, without string) []*slotObject {
 	var keys func() slotKeys
 	if kind.certificates {
 		keys = sync.OnceValue(func() slotKeys { return keysOf(s.Keys[slot.Label]) })
-	} else if !slot.Sync.Data { // the nodes' reports are outdated
+	} else if !slot.Sync.Data { // nodes report data objects only while the slot copies them, so any reports are outdated
 		return nil
 	}
 
@@ -108,7 +108,7 @@ func (o *slotObject) commonStatus(s *fsm.State, slot fsm.Slot, node string, cert
 	seat := slot.Seats[node]
 	mine, has := inv.Held[o.name]
 	gone, removed := inv.Gone[o.name]
-	for _, other := range o.same[node] { // may have listed the shared token first
+	for _, other := range o.same[node] { // another node with the same token may have listed the object first
 		theirs := s.Keys[slot.Label][other].Objects(certificate)
 		if d, there := theirs.Held[o.name]; there && !has {
 			mine = d

@@ -1,3 +1,7 @@
+// This file repeats deletions on other nodes. If the policy of a slot asks for it, a key that a program deletes on one node is
+// destroyed on the others after a delay. When the delay ends, the first node confirms that the key is still gone, which orders its
+// destruction as a user would (obey.go).
+
 package keysync
 
 import (
@@ -19,10 +23,8 @@ import (
 	"github.com/keyferry/keyferry/node/inventory"
 )
 
-// If the policy of a slot asks for it, a key that a program deletes on one node is destroyed on the others after a delay. The first
-// node then confirms that the key is still gone, which orders its destruction as a user would (obey.go).
-
-// confirmLimit bounds the wait to commit a confirmation. A node that was cut off must not deliver it after reconnecting.
+// confirmLimit bounds the wait to commit a confirmation. A node that was cut off must not deliver an old confirmation after
+// reconnecting.
 const confirmLimit = 10 * time.Second
 
 // absentAfter is the grace period after a delay ends, before other nodes report that the confirming node is offline.
@@ -40,7 +42,7 @@ func (y *engine) startDueDeletions(ctx context.Context, s *fsm.State) (again tim
 		var confirm []string
 		var missed []fsm.Pair
 		for node, inv := range s.Keys[label] {
-			for _, at := range inv.Bared { // from then on the certificates are deleted
+			for _, at := range inv.Bared { // when the other nodes begin to delete the certificates of a key
 				if at.After(now) {
 					again = retry.Soonest(again, at)
 				}
@@ -88,7 +90,8 @@ func (y *engine) startDueDeletions(ctx context.Context, s *fsm.State) (again tim
 	return again
 }
 
-// reportsAbsent reports whether the node absent is offline and this is the first online node that can report it.
+// reportsAbsent reports whether this node is the one to tell the cluster that the node named absent is offline. That falls to the
+// first online node of the slot.
 func (y *engine) reportsAbsent(s *fsm.State, slot fsm.Slot, absent string) bool {
 	online := func(node string) bool { return node == y.h.Name() || y.around.Peers.Seen(node).Answers }
 	if online(absent) || s.Follows(&fsm.FollowDeletion{Missed: absent}) != nil {
@@ -117,7 +120,7 @@ func (y *engine) confirmDeletions(ctx context.Context, label string, prints []st
 	if err := y.around.Keys.Seek(ctx, label, prints); err != nil {
 		return err
 	}
-	if err := y.around.Keys.Look(ctx, label); err != nil { // reports those that have reappeared
+	if err := y.around.Keys.Look(ctx, label); err != nil { // this scan reports the keys that have reappeared
 		return err
 	}
 
@@ -257,7 +260,8 @@ type uptimeSpan struct{ since, last time.Time }
 // maxWakeDelay is the longest that the engine may run late after a delay ends. Beyond that, the process counts as suspended.
 const maxWakeDelay = 5 * time.Second
 
-// record records that the node can confirm deletions in a slot now, and returns since when. due holds the ends of their delays.
+// record notes that the node can confirm deletions in a slot now, and returns since when it has been able to. due holds the times at
+// which the delays of the deletions end.
 func (a *uptime) record(slot string, due map[string]time.Time, now time.Time) (since time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

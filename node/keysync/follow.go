@@ -1,3 +1,6 @@
+// This file updates keys that the token already has with the names and certificates in a package. Package reconcile decides which
+// version wins.
+
 package keysync
 
 import (
@@ -97,6 +100,8 @@ func (u update) describe() string {
 	return strings.Join(parts, ", ")
 }
 
+// updates returns the changes that the package makes to the keys with the fingerprints in prints. It records a failure for each key
+// that cannot be changed.
 func (r *importRun) updates(edit *inventory.Edit, prints []string) (list []update) {
 	reports := r.y.reports(r.slot)
 	have := keyforms.ByFingerprint(edit.Objects, prints)
@@ -136,8 +141,8 @@ func (r *importRun) updates(edit *inventory.Edit, prints []string) (list []updat
 	return list
 }
 
-// source returns the copy of a key on the node that created the package. If this node is cut off and has no record of the package,
-// the package is that node's latest report.
+// source returns the copy of a key on the node that created the package. If this node is cut off and has no record of the package, the
+// package itself counts as the source's latest report.
 func (r *importRun) source(reports *entries.Slot, fp string, mine, offered reconcile.Entry) reconcile.Copy {
 	state := r.y.h.State()
 	header := r.pkg.Head.Header
@@ -192,7 +197,7 @@ func certificatesWithID(o hsm.Objects, id []byte) [][]byte {
 	return list
 }
 
-// incoming returns a key of the package without the issuers that have since been replaced or removed.
+// incoming returns a key of the package without the CA certificates that have since been replaced or removed.
 func (r *importRun) incoming(k syncpkg.Key) (hsm.Incoming, error) {
 	in, err := keyforms.Incoming(k)
 	in.Certificates = slices.DeleteFunc(in.Certificates, func(c hsm.Certificate) bool {
@@ -203,6 +208,7 @@ func (r *importRun) incoming(k syncpkg.Key) (hsm.Incoming, error) {
 	return in, err
 }
 
+// reports returns the entries that all nodes have currently reported for the keys of a slot.
 func (y *Importer) reports(slot string) *entries.Slot {
 	s := y.h.State()
 	return entries.In(s, s.Slots[slot], y.h.Now())

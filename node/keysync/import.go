@@ -1,3 +1,6 @@
+// This file runs the import of a package: it decides what to do with each key, and keeps a journal so that an interrupted import can
+// be resumed. importbatch.go unwraps and proves the keys.
+
 package keysync
 
 import (
@@ -109,7 +112,7 @@ type importRun struct {
 	journal   *journal.Journal
 	pr        *acts.Progress
 	lastCheck trustCheck
-	reports   *entries.Slot                // when the import began
+	reports   *entries.Slot                // the entries of all nodes when the import began
 	begun     map[string]bool              // fingerprints that an interrupted run had begun
 	results   map[string]syncpkg.KeyResult // by fingerprint
 	changed   bool                         // keys that were there have new names or certificates
@@ -178,7 +181,7 @@ func (y *Importer) run(ctx context.Context, s coverage.Staged, actor fsm.Actor, 
 
 	switch {
 	case report.Imported == 0 && !r.changed:
-	case y.h.State().Packages[s.Header.ID].Auto: // more may follow in a moment
+	case y.h.State().Packages[s.Header.ID].Auto: // more automatic packages may follow in a moment
 		y.around.Apps.RestartUsersSoon(slot, pr)
 	default:
 		report.Restarts = y.around.Apps.RestartUsers(ctx, slot, pr)
@@ -349,8 +352,9 @@ func (r *importRun) open(ctx context.Context, objects hsm.Objects, index int) (*
 	return nil, acts.Refuse("it is for a key that the token of slot %q no longer has, because another program has removed it: create another package", r.slot)
 }
 
-// list returns what is on the token before the import. Reading all attributes of thousands of keys takes seconds. So for an
-// automatic package only its names are checked, and the keys that it changes are read again, unless the token is not as the package expects.
+// list returns what is on the token before the import. Reading all attributes of thousands of keys takes seconds. So for an automatic
+// package, list only searches for the names in the package, and reads again the keys that the package changes. It reads the whole
+// token if that does not look as the package expects.
 func (r *importRun) list(ctx context.Context) (hsm.Objects, error) {
 	if !r.y.h.State().Packages[r.pkg.Head.Header.ID].Auto || len(r.begun) > 0 {
 		return r.listAll(ctx)
@@ -360,7 +364,8 @@ func (r *importRun) list(ctx context.Context) (hsm.Objects, error) {
 	switch {
 	case err != nil:
 		return o, err
-	case slices.ContainsFunc(o.Keys, func(k hsm.Key) bool { return k.Doubt.Code == hsm.DoubtFailed }): // a fresh listing asks it again
+	case slices.ContainsFunc(o.Keys, func(k hsm.Key) bool { return k.Doubt.Code == hsm.DoubtFailed }):
+		// A key could not be identified; the full listing below asks the token again.
 	case syncpkg.Wraps(r.pkg.Content.Scheme):
 		if r.allNew(o) {
 			return o, nil
@@ -406,7 +411,7 @@ func (r *importRun) allNew(o hsm.Objects) bool {
 	})
 }
 
-// allThere returns the listed keys that the package names, and reports whether it names no others.
+// allThere returns the keys in o that the package names, and reports whether o has all keys of the package.
 func (r *importRun) allThere(o hsm.Objects) (refs []hsm.Ref, all bool) {
 	named := map[string]bool{}
 	found := map[string]bool{}

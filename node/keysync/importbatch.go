@@ -1,3 +1,5 @@
+// This file unwraps the keys of a package in batches, and proves with a test operation that each arrived intact.
+
 package keysync
 
 import (
@@ -15,7 +17,7 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// importBatches imports the keys with the given indexes: journal, then act, then prove.
+// importBatches imports the keys of the package that have the indexes in todo.
 func (r *importRun) importBatches(ctx context.Context, objects hsm.Objects, todo []int) error {
 	together := max(len(todo), 1) // keys that one hsm.Import opens
 	if r.pkg.Content.Scheme == syncpkg.SchemeECDHPerKey {
@@ -51,6 +53,7 @@ func (r *importRun) importGroup(ctx context.Context, objects hsm.Objects, some [
 	return nil
 }
 
+// importBatch notes some keys in the journal, unwraps and proves them, and then notes which are done.
 func (r *importRun) importBatch(ctx context.Context, imp *hsm.Import, batch []int) error {
 	fault := r.y.h.Fault
 	marks := map[int]journal.Key{}
@@ -90,8 +93,8 @@ func (r *importRun) importBatch(ctx context.Context, imp *hsm.Import, batch []in
 	return stopped
 }
 
-// unwrap imports a batch with one key for each lane of the token, so that removing trust stops it before the next key.
-// It marks the verified keys as done.
+// unwrap imports a batch in small steps, with as many keys as the token handles in parallel. It checks the trust in the source before
+// each step, so that removing the trust stops the import at once. It marks the verified keys as done.
 func (r *importRun) unwrap(ctx context.Context, imp *hsm.Import, which []int, send []hsm.Incoming, marks map[int]journal.Key) error {
 	challenge := make([]byte, 32)
 	rand.Read(challenge)
@@ -128,7 +131,7 @@ func (r *importRun) unwrap(ctx context.Context, imp *hsm.Import, which []int, se
 	return nil
 }
 
-// Judge verifies the worker's proof for an imported key in this process.
+// Judge verifies the proof that the worker has returned for an imported key. The check runs in this process, not in the worker.
 func Judge(k syncpkg.Key, challenge []byte, a hsm.Arrived) syncpkg.KeyResult {
 	if a.Err != nil {
 		return Result(k, syncpkg.Failed, nil, a.Err)
@@ -153,12 +156,12 @@ func (r *importRun) prove(k syncpkg.Key, o hsm.Objects) syncpkg.KeyResult {
 		if keyforms.Fingerprint(have) != k.Fingerprint() {
 			continue
 		}
-		if k.Class == syncpkg.ClassSecret { // its check value has already identified it
+		if k.Class == syncpkg.ClassSecret { // the check value has already identified the key
 			return Result(k, syncpkg.Imported, &syncpkg.Proof{Kind: syncpkg.ProofMAC, Final: true, Value: have.Check}, nil)
 		}
 		proof, err := r.token.Prove(have, challenge)
 		if err != nil {
-			return Result(k, syncpkg.AlreadyThere, nil, nil) // it may not sign, and was verified before it was stored
+			return Result(k, syncpkg.AlreadyThere, nil, nil) // the key may not be allowed to sign, and was verified before it was stored
 		}
 		return Result(k, syncpkg.Imported, &syncpkg.Proof{Kind: syncpkg.ProofSignature, Final: true, Challenge: challenge, Value: proof}, nil)
 	}
@@ -166,6 +169,7 @@ func (r *importRun) prove(k syncpkg.Key, o hsm.Objects) syncpkg.KeyResult {
 	return Result(k, syncpkg.Failed, nil, errors.New("it is not on the token"))
 }
 
+// Result returns the entry for a key in a receipt. proof and err may be nil.
 func Result(k syncpkg.Key, res syncpkg.Result, proof *syncpkg.Proof, err error) syncpkg.KeyResult {
 	out := syncpkg.KeyResult{Fingerprint: k.Fingerprint(), ID: k.ID, Label: keyforms.Label(k), Result: res, Proof: proof}
 	if err != nil {

@@ -1,3 +1,5 @@
+// This file adds the certificates in a package to keys that the token already has.
+
 package keysync
 
 import (
@@ -24,7 +26,7 @@ func (y *Importer) missingCertificates(reports *entries.Slot, slot string, k syn
 	return y.missingBeside(reports, slot, k, o.Keys[i].ID, o)
 }
 
-// missingBeside is missingCertificates for a key with a known ID here, which may differ from that at the source.
+// missingBeside is missingCertificates for a key whose ID on this token is known. That ID may differ from the key's ID at the source.
 func (y *Importer) missingBeside(reports *entries.Slot, slot string, k syncpkg.Key, id []byte, o hsm.Objects) []hsm.Certificate {
 	gone := y.h.State().Keys[slot][y.h.Name()].Keys[k.Fingerprint()].CertsGone.List()
 	goal := reports.Goal(y.h.Name(), k.Fingerprint())

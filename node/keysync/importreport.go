@@ -1,3 +1,5 @@
+// This file sums up the result of an import, including the attributes that the token has not preserved.
+
 package keysync
 
 import (
@@ -15,6 +17,7 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
+// report collects the result of each key, and counts them.
 func (r *importRun) report() *acts.ImportReport {
 	rep := &acts.ImportReport{Package: r.pkg.Head.Header.ID, Slot: r.slot, Restarts: []acts.RestartResult{}}
 	for _, k := range r.pkg.Content.Keys {

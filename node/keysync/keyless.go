@@ -1,3 +1,6 @@
+// This file has the rules for certificates that belong to no key. Such a certificate can be a trust anchor. So it is always reported,
+// but copied only where the policy of the slot asks for that, in the same way as a data object.
+
 package keysync
 
 import (
@@ -17,15 +20,12 @@ import (
 	"github.com/keyferry/keyferry/node/keyforms"
 )
 
-// A certificate that belongs to no key can be a trust anchor. It is always reported, and copied like a data object only where the
-// policy of the slot asks for it.
-
 // CertificatesPath is DataPath for certificates without a key.
 const CertificatesPath = "/node/v1/certificates/"
 
 var keylessKind = objectKind{
 	certificates: true, noun: "certificate", path: CertificatesPath, maxSize: keyforms.MaxKeyless,
-	batchSize: 2, // so that the digest of each fits in the audit entry
+	batchSize: 2, // so that the digest of each certificate fits in the audit entry
 	act:       acts.Act{Permission: fsm.MaySynchronize, Name: "certs.take"},
 	copied:    func(p fsm.SyncPolicy) bool { return p.Certificates },
 	name:      func(d hsm.Data) string { return keyforms.Digest(d.Value) },
@@ -52,7 +52,8 @@ func listedCertificate(d hsm.Data, held map[string]fsm.Datum) bool {
 	return known.Digest != "" && known == keyforms.HeldCertificate(asCertificate(d))
 }
 
-// storeCertificates leaves out CKA_TRUSTED, which only the security officer of a token may set.
+// storeCertificates stores certificates without a key on a token. It leaves out CKA_TRUSTED, which only the security officer of a
+// token may set.
 func storeCertificates(token *hsm.Token, ctx context.Context, list []hsm.Data) error {
 	o, err := token.Objects(ctx, 0, false)
 	if err != nil {
@@ -61,10 +62,12 @@ func storeCertificates(token *hsm.Token, ctx context.Context, list []hsm.Data) e
 
 	var certs []hsm.Certificate
 	for _, d := range list {
-		if slices.ContainsFunc(o.Certificates, func(c hsm.Certificate) bool { return bytes.Equal(c.DER, d.Value) }) { // not reported yet
+		// Already on the token, but not reported yet.
+		if slices.ContainsFunc(o.Certificates, func(c hsm.Certificate) bool { return bytes.Equal(c.DER, d.Value) }) {
 			continue
 		}
-		if len(d.ObjectID) > 0 && slices.ContainsFunc(o.Keys, func(k hsm.Key) bool { return bytes.Equal(k.ID, d.ObjectID) }) { // too new to be reported
+		// A key that is too new to be in the replicated state.
+		if len(d.ObjectID) > 0 && slices.ContainsFunc(o.Keys, func(k hsm.Key) bool { return bytes.Equal(k.ID, d.ObjectID) }) {
 			return acts.Refuse("a key on the token has the ID %x, so the certificate would count as its own", d.ObjectID)
 		}
 		certs = append(certs, asCertificate(d))

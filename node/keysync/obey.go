@@ -1,3 +1,6 @@
+// This file carries out cluster-wide decisions on this node's token. It destroys keys by order, and seals the keys that every node
+// has. To seal a key is to make it non-extractable.
+
 package keysync
 
 import (
@@ -16,8 +19,6 @@ import (
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/inventory"
 )
-
-// Each node carries out cluster-wide decisions on its own token: it destroys keys, and seals those that every node has.
 
 // startDestroyAndSeal starts the destruction and sealing that are due on this node, and returns when to check again.
 func (y *engine) startDestroyAndSeal(ctx context.Context, s *fsm.State) (again time.Time) {
@@ -41,7 +42,8 @@ func (y *engine) startDestroyAndSeal(ctx context.Context, s *fsm.State) (again t
 	}
 
 	for label, slot := range s.Slots {
-		if sealsAny(s, slot) && slot.Sync.ByItself() && y.around.Slots.IsOpen(label) && !s.Unfinished() { // more tokens may be coming back
+		// During a restore, more tokens may still come back and need the keys.
+		if sealsAny(s, slot) && slot.Sync.ByItself() && y.around.Slots.IsOpen(label) && !s.Unfinished() {
 			if prints := dueToSeal(s, slot, sealable(s, slot, me)); len(prints) > 0 {
 				begin("seal/"+label, func() error { return y.sealHere(ctx, label, prints) })
 			}
@@ -60,7 +62,7 @@ func (y *engine) destroyHere(ctx context.Context, label string, prints []string)
 	destroy := acts.Act{Actor: y.h.Self(), Permission: fsm.MaySynchronize, Name: "key.destroy-here", Object: "slot/" + label,
 		Detail: "by order: " + acts.ListKeys(prints)}
 	results, err := y.around.Keys.Change(ctx, label, destroy, prints, func(token *hsm.Token, ctx context.Context, keys []hsm.Key) ([]hsm.Changed, error) {
-		for _, fp := range prints { // no order can be withdrawn from now on
+		for _, fp := range prints { // the act has begun, so an order that still stands can no longer be withdrawn
 			if _, ordered := y.h.State().Destruction(label, fp); !ordered {
 				return nil, acts.Refuse("nothing was destroyed, because the order for the key %s has ended", acts.Short(fp))
 			}
@@ -88,8 +90,8 @@ func (y *engine) destroyHere(ctx context.Context, label string, prints []string)
 		if found && c.Err != nil {
 			problem = acts.Line(c.Err.Error())
 		} else {
-			// The key's names were searched above. So an incomplete listing matters only if its handle was never asked. If a
-			// hidden twin shows up later, the order destroys that too.
+			// The token was searched for the key's names above. So an incomplete listing matters only if the cluster still lists the
+			// key here, and the worker had no handle for it. If a hidden second copy shows up later, the order destroys that too.
 			_, unaccounted := y.h.State().Keys[label][y.h.Name()].Keys[fp]
 			listing := objects
 			listing.Incomplete = objects.Incomplete && unaccounted && !found
@@ -117,9 +119,9 @@ func sealsAny(s *fsm.State, slot fsm.Slot) bool {
 	return slot.Sync.Seal
 }
 
-// sealable returns a node's keys to be sealed that every participating node certainly has. A node that the policy names and that
-// has no token yet blocks all sealing. So does having only one token, however many nodes see it: no other token could ever receive
-// the keys.
+// sealable returns the keys of the node me that are to be sealed, and that every participating node certainly has. A node that the
+// policy names and that has no token yet blocks all sealing. So does having only one token, however many nodes see it: no other token
+// could ever receive the keys.
 func sealable(s *fsm.State, slot fsm.Slot, me string) []string {
 	var part []string
 	for name := range s.Nodes {
@@ -148,7 +150,8 @@ func sealable(s *fsm.State, slot fsm.Slot, me string) []string {
 	return prints
 }
 
-// cannotSeal names a participating token that cannot seal keys, or returns "". No family of devices with wrapping keys can.
+// cannotSeal returns why a participating token cannot seal keys, or "". Devices that copy keys under their owner's wrapping key
+// cannot.
 func cannotSeal(slot fsm.Slot, p fsm.SyncPolicy) string {
 	for _, node := range slices.Sorted(maps.Keys(slot.Seats)) {
 		if family := slot.Seats[node].Family; family != "" && p.Takes(node) {
@@ -185,7 +188,8 @@ func (y *engine) sealHere(ctx context.Context, label string, prints []string) er
 	return errors.Join(errs...)
 }
 
-// dueToSeal returns the sealable keys among prints that do not wait for a backup. Only the policy of the slot can do without one.
+// dueToSeal returns those sealable keys among prints that do not have to wait for a backup. Keys are sealed without a backup only if
+// the slot's policy says so, never at a client's request alone.
 func dueToSeal(s *fsm.State, slot fsm.Slot, prints []string) []string {
 	if (slot.Sync.Seal && !slot.Sync.BackupFirst) || len(prints) == 0 {
 		return prints

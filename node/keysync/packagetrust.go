@@ -1,3 +1,5 @@
+// This file checks that a package comes from a node that this one trusts, before the import and while it runs.
+
 package keysync
 
 import (
@@ -56,8 +58,9 @@ func (y *trustChecker) checkTrusts(source string) error {
 	return fmt.Errorf("node %s does not trust node %s; %s", y.h.Name(), source, remedy)
 }
 
-// checkCreatedAfterTrust refuses a package that predates the current trust in its source, so that restoring trust revives no package. It uses the
-// creation time that the cluster recorded, by the same clock as the edge, or else the time in the header.
+// checkCreatedAfterTrust refuses a package that predates the current trust in its source, so that restoring trust revives no package.
+// It prefers the creation time that the cluster recorded, because the time of the trust is from the same clock. Otherwise it uses the
+// time in the header.
 func (y *trustChecker) checkCreatedAfterTrust(h syncpkg.Header) error {
 	if h.Source == y.h.Name() {
 		return nil
@@ -66,7 +69,7 @@ func (y *trustChecker) checkCreatedAfterTrust(h syncpkg.Header) error {
 	s := y.h.State()
 	e, _ := s.Edge(y.h.Name(), h.Source)
 
-	// headers have whole seconds
+	// The time in a header has only whole seconds.
 	made := h.Created
 	since := e.Since.Truncate(time.Second)
 	if p, ok := s.Packages[h.ID]; ok && p.Source == h.Source {
@@ -111,9 +114,9 @@ type trustCheck struct {
 // trustInputs holds the parts of the replicated state that decide whether a package is accepted.
 type trustInputs struct {
 	member        bool
-	key, identity string // of the source, and its certificate in DER
+	key, identity string // the source's key, and its certificate in DER
 	edge          fsm.Edge
-	made          time.Time // as the cluster has recorded it
+	made          time.Time // when the package was created, as the cluster has recorded it
 }
 
 func (y *trustChecker) inputs(h syncpkg.Header) trustInputs {
@@ -123,8 +126,8 @@ func (y *trustChecker) inputs(h syncpkg.Header) trustInputs {
 	return trustInputs{member, n.Key, string(n.Identity), e, s.Packages[h.ID].Created}
 }
 
-// stillTrusted runs check before each key of an import, but only once a second while the inputs are unchanged: its two P-521
-// signatures take as long as importing a key.
+// stillTrusted runs check before each key of an import, but only once a second while the inputs are unchanged: verifying the two P-521
+// signatures takes as long as importing a key.
 func (r *importRun) stillTrusted() error {
 	by := r.y.trust.inputs(r.pkg.Head.Header)
 	now := r.y.h.Now()

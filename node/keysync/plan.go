@@ -1,3 +1,5 @@
+// This file works out which keys other nodes lack, and which of them can go into one package for which receivers.
+
 package keysync
 
 import (
@@ -36,7 +38,8 @@ func (y *Builder) PlanCertificates(slot string, to []string) (coverage.Plan, err
 	})
 }
 
-// plan fills in a plan with what nodes lack.
+// plan fills in p for the nodes in to, or for all other nodes if to is empty. lacks reports whether a node needs a key, given this
+// node's copy and that node's.
 func (y *Builder) plan(p coverage.Plan, to []string, lacks func(node string, mine, theirs fsm.Held) bool) (coverage.Plan, error) {
 	slot := p.Slot
 	s := y.h.State()
@@ -132,7 +135,8 @@ func capableReceivers(s *fsm.State, slot string, nodes []string, typ string) (li
 	return list, ""
 }
 
-// choose selects the receivers and keys of a plan for one package.
+// choose selects the receivers and keys of a plan for one package. named says that the user has named the receivers, so that a problem
+// with any of them is an error.
 func choose(p coverage.Plan, named bool) (receivers []coverage.Receiver, keys []string, err error) {
 	var problems []string
 	for _, r := range p.Receivers {
@@ -175,7 +179,7 @@ func choose(p coverage.Plan, named bool) (receivers []coverage.Receiver, keys []
 	}
 
 	chosen = chosen[:min(len(chosen), most)]
-	receivers = slices.DeleteFunc(receivers, func(r coverage.Receiver) bool { // the package would bring it nothing
+	receivers = slices.DeleteFunc(receivers, func(r coverage.Receiver) bool { // drop the receivers for which no key is left
 		return !slices.ContainsFunc(chosen, func(k coverage.PlannedKey) bool { return slices.Contains(k.For, r.Node) })
 	})
 
@@ -185,7 +189,8 @@ func choose(p coverage.Plan, named bool) (receivers []coverage.Receiver, keys []
 	return receivers, keys, nil
 }
 
-// checkSameTypes returns an error if a receiver cannot accept a key that is meant for another: each imports all keys that it lacks.
+// checkSameTypes returns an error if one receiver cannot accept a key that is meant for another. Each receiver imports all keys of the
+// package that it lacks.
 func checkSameTypes(s *fsm.State, slot, from string, receivers []coverage.Receiver, keys []string) error {
 	for _, fp := range keys {
 		var can, cannot []string

@@ -1,3 +1,5 @@
+// This file opens a stored package and compares its keys with the token: which are new, already there, or in conflict with others.
+
 package keysync
 
 import (
@@ -152,8 +154,9 @@ func (y *Importer) fromBackup(id, sha256 string) bool {
 	return p.Backup != nil && p.SHA256 == sha256
 }
 
-// sourceHolds returns the keys on the source's token, by fingerprint. It leaves out those that have got a name of the package's keys only
-// here: the source has not put them side by side under that name.
+// sourceHolds returns the keys on the source's token, by fingerprint; ActionFor sees no conflict with these. It leaves out a key that
+// has got the ID or label of a key in the package only on this node, because the source does not have the two side by side under that
+// name.
 func (y *Importer) sourceHolds(p *syncpkg.Package, here hsm.Objects) map[string]fsm.Held {
 	h := p.Head.Header
 	if h.Source == y.h.Name() {
@@ -194,8 +197,8 @@ func (y *Importer) sourceHolds(p *syncpkg.Package, here hsm.Objects) map[string]
 	return held
 }
 
-// ActionFor compares a key with the token. Another key with the same ID, or with a label that they may not share, is a conflict,
-// unless the source holds both.
+// ActionFor decides what an import does with the key k, given the objects on the token. Another key with the same ID, or with a label
+// that the two may not share, is a conflict, unless it is in beside, the keys that the source holds together with k.
 func ActionFor(k syncpkg.Key, o hsm.Objects, beside map[string]fsm.Held) (action, why string) {
 	id, label := conflictNames(k)
 	fp := k.Fingerprint()
@@ -239,6 +242,7 @@ func ActionFor(k syncpkg.Key, o hsm.Objects, beside map[string]fsm.Held) (action
 	return action, why
 }
 
+// conflictNames returns the ID and label by which a key of a package can conflict with a key on the token.
 func conflictNames(k syncpkg.Key) (id []byte, label string) {
 	id, label, _ = keyforms.Names(k.ID, k.Label, k.Exact) // checked when the package was opened
 	return id, cmp.Or(label, keyforms.Label(k))

@@ -1,3 +1,6 @@
+// This file updates the names and certificates of existing keys in clusters in which some node still speaks protocol 3. There, the
+// last change to a key counts as a whole. Later protocols use package reconcile instead (follow.go).
+
 package keysync
 
 import (
@@ -15,9 +18,6 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// This file is for clusters in which some node still speaks protocol 3, where the last change to a key counts as a whole.
-// Package reconcile replaces it (follow.go).
-
 // adapt updates the names, public key objects and certificates of existing keys to match the package. It removes certificates that
 // were replaced at the source, and keeps the others.
 func (r *importRun) adapt(ctx context.Context, objects hsm.Objects) error {
@@ -26,8 +26,8 @@ func (r *importRun) adapt(ctx context.Context, objects hsm.Objects) error {
 	mine := a.state.Keys[r.slot][a.node].Keys
 	follower := r.y.around.Keys.Follower()
 	now := keyforms.Held(objects, keyforms.ProtocolStored)
-	var list []hsm.Adaptation
 
+	var list []hsm.Adaptation
 	was := map[string]fsm.Held{}
 	like := map[string]fsm.Held{}
 	for _, k := range r.pkg.Content.Keys {
@@ -93,7 +93,8 @@ type adapter struct {
 	objects hsm.Objects
 }
 
-// plan returns the change that updates the key have to match in, or nil. missing lists the certificates that it lacks.
+// plan returns the change that makes have, a key on the token, match in, the same key in the package. It returns nil if nothing is to
+// be changed. missing lists the certificates that have lacks.
 func (a adapter) plan(have hsm.Key, in hsm.Incoming, missing []hsm.Certificate) *adaptation {
 	held := a.state.Keys[a.header.Slot]
 	fp := keyforms.Fingerprint(have)
@@ -102,7 +103,8 @@ func (a adapter) plan(have hsm.Key, in hsm.Incoming, missing []hsm.Certificate) 
 	record := a.state.Packages[a.header.ID]
 	sent := keyforms.Stored(in.Key, in.Certificates)
 
-	// A source that has followed another node reports the digest of that one, so a difference alone is no later change.
+	// A source that has copied a change from another node reports that node's digest. So a difference between the package and the
+	// source's report does not by itself show a later change.
 	if sent != theirs.Stored && held[a.header.Source].Reported.After(record.Listed) {
 		switch {
 		case record.Auto && theirs.Touched().After(record.Listed):
@@ -127,8 +129,8 @@ func (a adapter) follow(have hsm.Key, in hsm.Incoming, like fsm.Held) *adaptatio
 	return &adaptation{hsm.Adaptation{Key: have, Beside: certificatesWithID(a.objects, have.ID), Like: in, Replaced: replaced}, like}
 }
 
-// merge keeps the names and takes over new certificates. The result counts as a change unless it would undo a later one on
-// another node.
+// merge keeps the key's names, and only adds new certificates. The result is reported as a change that others follow, unless that
+// would undo a later change on another node.
 func (a adapter) merge(have hsm.Key, brought, missing []hsm.Certificate) *adaptation {
 	held := a.state.Keys[a.header.Slot]
 	fp := keyforms.Fingerprint(have)
@@ -145,7 +147,7 @@ func (a adapter) merge(have hsm.Key, brought, missing []hsm.Certificate) *adapta
 	in := hsm.Incoming{Key: hsm.Key{ID: have.ID, Label: have.Label}, Certificates: missing}
 	change := &adaptation{hsm.Adaptation{Key: have, Beside: certificatesWithID(a.objects, have.ID), Like: in}, mine}
 	renewed := slices.ContainsFunc(missing, func(c hsm.Certificate) bool {
-		_, removed := removals[entries.Digest(c.DER)] // it must not return to where it was removed
+		_, removed := removals[entries.Digest(c.DER)] // a removed certificate must not spread back to the node where it was removed
 		return !removed && bytes.Equal(c.ID, have.ID)
 	})
 	if renewed {
@@ -168,8 +170,9 @@ func removedFrom(h fsm.Held, c hsm.Certificate) bool {
 	return slices.Contains(h.CertsGone.List(), entries.Digest(c.DER))
 }
 
-// replaced returns the certificates here that were removed at the source, where others took their place or the policy has
-// deletions followed. The source may never have had them, so trusted nodes with the same change count too.
+// replaced returns the certificates on this token that were removed at the source, either because others took their place or because
+// the slot follows deletions. The source may never have had those certificates, so removals on trusted nodes with the same change
+// count too.
 func (a adapter) replaced(fp string, brought []hsm.Certificate) [][]byte {
 	held := a.state.Keys[a.header.Slot]
 	source := held[a.header.Source]

@@ -1,3 +1,5 @@
+// This file handles receipts: the signed statements in which a receiver says what became of each key of a package.
+
 package keysync
 
 import (
@@ -30,11 +32,12 @@ type storedReceipt struct {
 	Package string
 	JWS     string
 	Receipt fsm.Receipt
-	Sent    bool     // the cluster has it
+	Sent    bool     // the cluster has recorded the receipt
 	Back    []string `json:",omitempty"` // see fsm.RecordReceipt
 }
 
-// maxReplicated bounds the receipts that are replicated in full. Others fetch longer ones from the node that stores them.
+// maxReplicated is the size of the largest receipt that is replicated in full. Other nodes fetch a longer one from the node that
+// stores it.
 const maxReplicated = 60 << 10
 
 // maxReplicatedPerPackage bounds all receipts of one package: the cluster keeps 2,000 packages, each with up to a hundred receivers.
@@ -87,6 +90,7 @@ func (y *Receipts) sendReceipt(ctx context.Context, p *syncpkg.Package, rep *act
 	return nil
 }
 
+// recordReceipt records a stored receipt in the cluster, and marks it as sent.
 func (y *Receipts) recordReceipt(ctx context.Context, k storedReceipt) error {
 	told := &fsm.RecordReceipt{Package: k.Package, Receipt: k.Receipt, Back: fsm.ListOf(k.Back...)}
 	y.h.State().Spare(told)
@@ -171,7 +175,8 @@ func (y *Receipts) recordOf(id string) fsm.Package {
 	return fsm.Package{}
 }
 
-// fetchReceipt gets a receipt that is too long to replicate from the node at, which signed it or received its upload.
+// fetchReceipt gets a receipt that is too long to replicate. node has signed it, and at is the node that stores it: the same one, or
+// the one to which it was uploaded.
 func (y *Receipts) fetchReceipt(ctx context.Context, id, node, at string) (string, error) {
 	key := id
 	path := ReceiptPath + id
@@ -192,6 +197,7 @@ func (y *Receipts) fetchReceipt(ctx context.Context, id, node, at string) (strin
 	return string(jws), err
 }
 
+// ReceiptPath is the route at which nodes serve receipts. The ID of the package follows it.
 const ReceiptPath = "/node/v1/receipt/"
 
 // ServeReceipt serves another node a receipt that is too long to replicate.

@@ -1,3 +1,6 @@
+// This file is the receiving side of automatic copies. It downloads the packages that are recorded for this node, imports them, and
+// gives up those that it cannot get or accept.
+
 package keysync
 
 import (
@@ -25,7 +28,8 @@ import (
 	"github.com/keyferry/keyferry/node/store"
 )
 
-const PackagePath = "/node/v1/package/" // + SHA-256 of the file
+// PackagePath is the route at which nodes serve packages. The SHA-256 of the file follows it.
+const PackagePath = "/node/v1/package/"
 
 const (
 	// fetchLimit bounds one attempt to fetch a file. The next attempt resumes the download.
@@ -44,9 +48,9 @@ func (y *engine) receiveDue(ctx context.Context, s *fsm.State) (again time.Time)
 	me := y.h.Name()
 	now := y.h.Now()
 	waiting := map[string][]fsm.Package{}
-
 	later := func(at time.Time) { again = retry.Soonest(again, at) }
-	expected := map[string]bool{} // the state of all other downloads is dropped
+
+	expected := map[string]bool{} // by backoffKey; forgetParts drops all other downloads
 	for _, p := range s.Packages {
 		_, done := p.Receipts[me]
 		_, refused := p.Refusals[me]
@@ -75,7 +79,7 @@ func (y *engine) receiveDue(ctx context.Context, s *fsm.State) (again time.Time)
 	y.forgetParts(expected)
 	for label, list := range waiting {
 		if y.tasks.running("receive/") >= maxConcurrentImports {
-			break // the engine wakes up when one ends
+			break // the engine wakes up when an import ends
 		}
 		slices.SortFunc(list, func(a, b fsm.Package) int {
 			return cmp.Or(a.Created.Compare(b.Created), cmp.Compare(a.ID, b.ID))
@@ -87,7 +91,7 @@ func (y *engine) receiveDue(ctx context.Context, s *fsm.State) (again time.Time)
 }
 
 // othersTurn reports whether another node with the same token should import a package first. Concurrent imports would store a key
-// twice; the second node finds it present and says so in its receipt.
+// twice. The node that comes second finds the key present, and says so in its receipt.
 func (y *engine) othersTurn(s *fsm.State, p fsm.Package) bool {
 	slot := s.Slots[p.Slot]
 	me := y.h.Name()
@@ -119,6 +123,7 @@ func (y *engine) forgetParts(expected map[string]bool) {
 	}
 }
 
+// part returns the path of the partial download of a package.
 func (y *Files) part(digest string) string {
 	return filepath.Join(y.around.Dir, "packages", ".part-"+digest)
 }
@@ -185,7 +190,8 @@ func (y *engine) receive(ctx context.Context, p fsm.Package) error {
 		return y.receipts.recordReceipt(ctx, kept)
 	}
 
-	// A machine that has returned to a snapshot replays the log. It sees packages before their receipts, and would bring back old names.
+	// A node whose virtual machine has returned to a snapshot replays the Raft log. It then sees packages before their receipts, and
+	// importing them again would bring back old names.
 	if y.around.CatchUp != nil && !y.around.CatchUp(ctx) {
 		return errs.Mark(errs.ErrUnavailable, "this node has not caught up with the cluster yet")
 	}
@@ -218,7 +224,8 @@ func (y *engine) bring(ctx context.Context, p fsm.Package) error {
 	if err != nil {
 		return err
 	}
-	if h := s.Header; h.ID != p.ID || h.Source != p.Source || h.Slot != p.Slot { // an import would answer the other package, forever
+	// The receipt would be for the other package, so p would be tried forever.
+	if h := s.Header; h.ID != p.ID || h.Source != p.Source || h.Slot != p.Slot {
 		return acts.Refuse("the file that node %s has recorded for it is package %s of node %s for slot %q", p.Source, h.ID, h.Source, h.Slot)
 	}
 

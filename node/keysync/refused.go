@@ -1,3 +1,6 @@
+// This file audits packages that are refused before their import. Such a package changes nothing, but it may be forged. The audit log
+// therefore records it, with a rate limit so that uploads cannot fill the log.
+
 package keysync
 
 import (
@@ -17,9 +20,6 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// A package that is refused before its import changes nothing, but it may be forged. The audit log therefore records it, with a rate
-// limit so that uploads cannot fill the log.
-
 const (
 	refusedOnce       = 24 * time.Hour // one entry for the same package, reason and user
 	refusedSpan       = time.Hour      // one user gets at most maxRefusalEntries entries in this time
@@ -29,7 +29,7 @@ const (
 // refusalKey identifies a refusal by user, package and reason.
 type refusalKey struct {
 	actor  fsm.Actor
-	digest string // digest
+	digest string // of the package's header, or of the whole file if that cannot be read
 	kind   syncpkg.Kind
 }
 

@@ -1,3 +1,5 @@
+// This file finishes or cleans up the imports that a crash or a failing module has interrupted. Their state is in the journal.
+
 package keysync
 
 import (
@@ -49,6 +51,7 @@ const (
 	maxPause   = 10 * time.Minute
 )
 
+// due reports whether the backoff of an interrupted import has ended.
 func (i *importLocks) due(id string) bool {
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -79,7 +82,7 @@ func (y *Importer) resumeOne(ctx context.Context, id string) {
 	if !ok {
 		return // an import is running
 	}
-	if !journal.IsOpen(y.h.Store, id) { // it ended before the slot was free
+	if !journal.IsOpen(y.h.Store, id) { // the import ended before the slot was free
 		release()
 		return
 	}
@@ -93,7 +96,7 @@ func (y *Importer) resumeOne(ctx context.Context, id string) {
 			if err == nil {
 				err = y.run(ctx, s, h.Actor, pr)
 			}
-			if final := acts.IsRefusal(err); final { // expired or gone: it cannot be finished
+			if final := acts.IsRefusal(err); final { // the package has expired or is gone, so the import cannot be finished
 				return errors.Join(err, y.abandon(ctx, id, h, keys, pr))
 			}
 			return err

@@ -1,3 +1,6 @@
+// This file has the engine that copies keys automatically, with its main loop and scheduler, and the sending side. There is no
+// coordinator: each node computes from the replicated state which keys are missing where, and whose turn it is to send them.
+
 package keysync
 
 import (
@@ -46,7 +49,7 @@ func (y *engine) build(ctx context.Context, actor fsm.Actor, o buildRequest, pr 
 // Idle reports whether nothing is being sent and no nudge is pending.
 func (y *engine) Idle() bool { return y.tasks.idle() }
 
-// HasFailed sets the backoff of a package as if fetching it had been failing for long.
+// HasFailed sets the backoff of a package to the duration long, as if fetching the package had been failing for a while.
 func (y *engine) HasFailed(p fsm.Package, long time.Duration) {
 	y.tasks.mu.Lock()
 	defer y.tasks.mu.Unlock()
@@ -89,7 +92,8 @@ func newScheduler() scheduler {
 
 func (t *scheduler) nudge() { retry.Wake(t.wake) }
 
-// begin starts f as the task what, unless that is running or backing off. It then returns when the backoff ends.
+// begin starts f as the task with the name what. If that task is already running or backing off, begin starts nothing, and returns
+// when the backoff ends.
 func (t *scheduler) begin(run func(task func()), what string, f func() error) (again time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -144,6 +148,7 @@ func (t *scheduler) ended(what string, err error, most time.Duration) {
 	t.paused[what] = p
 }
 
+// pause returns the current backoff of a task.
 func (t *scheduler) pause(what string) backoffState {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -268,8 +273,9 @@ type sendItem struct {
 	certs bool
 }
 
-// dropUnaddressable removes from due the nodes that cannot receive a package now, so that they do not block others. That includes nodes
-// that would refuse it for clock skew, which every console reports. They are checked again on each change, and each minute.
+// dropUnaddressable removes from due the nodes that cannot receive a package now, so that they do not block others. That includes
+// nodes that would refuse a package because their clock is wrong, which WebConf reports on every node. The removed nodes are checked
+// again on each change of state, and each minute.
 func (y *engine) dropUnaddressable(s *fsm.State, label string, due map[sendItem][]string) {
 	problems := map[sendItem]string{} // by node
 	for what, nodes := range due {
@@ -311,7 +317,8 @@ func (y *engine) dueItems(s *fsm.State, label string) (due map[sendItem][]string
 	}
 
 	for _, w := range y.tasks.census[label].Ways(s, label, s.Slots[label].Sync, now) {
-		if _, answered := s.Packages[w.Package].Receipts[w.Node]; answered { // if no report follows, it is due again without a change of state
+		// The receiver has answered; if it does not report the key, the key becomes due again without a change of state.
+		if _, answered := s.Packages[w.Package].Receipts[w.Node]; answered {
 			again = retry.Soonest(again, now.Add(minBackoff))
 		}
 

@@ -1,3 +1,5 @@
+// This file shows, validates and changes the synchronization policy of a slot, and previews what another policy would do.
+
 package keysync
 
 import (

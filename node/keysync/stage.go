@@ -1,3 +1,5 @@
+// This file stores package files in the node's data directory. It verifies uploaded and downloaded ones first, and removes old ones.
+
 package keysync
 
 import (
@@ -35,8 +37,8 @@ type Files struct {
 
 const maxPackageFile = syncpkg.MaxHead + syncpkg.MaxBody
 
-// Limits on stored package files; the oldest are removed first. Users' files are counted separately, so that automatic packages do
-// not evict them. So are automatic packages that a receiver has not answered.
+// Limits on stored package files; the oldest are removed first. Users' files are counted separately, so that automatic packages do not
+// evict them. Automatic packages that a receiver has not answered yet have a limit of their own, too.
 const (
 	maxUserFiles    = 100
 	maxAutoFiles    = 20
@@ -178,7 +180,7 @@ func (y *Files) keep(tmp string, s coverage.Staged) (coverage.Staged, error) {
 // ForgetHalves removes files that the node was adding or removing when it stopped. A partial download stays for a day so that it can
 // resume, unless the complete file exists.
 func ForgetHalves(dir string, s *store.Store) {
-	stray := func(digest string) bool { // the store has no complete file
+	stray := func(digest string) bool { // the store has no record of a complete file
 		_, err := store.Get[coverage.Staged](s, store.Staged, digest)
 		return errors.Is(err, store.ErrAbsent)
 	}

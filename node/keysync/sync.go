@@ -83,6 +83,7 @@ type Apps interface {
 	RestartUsersSoon(slot string, pr *acts.Progress)
 }
 
+// New returns the Sync of a node.
 func New(h *acts.Host, around Around) *Sync {
 	trust := &trustChecker{h: h, around: around, cache: receiverKeyCache{seen: map[[3]string]verifiedKeys{}}}
 	files := &Files{h: h, around: around, trust: trust, staging: make(chan struct{}, maxStaging),

@@ -1,3 +1,6 @@
+// This file copies data objects and certificates without a key. A node that lacks one fetches it from a peer, without a package. The
+// content is public, so nothing is wrapped for an HSM, and the replicated state says which value each node holds.
+
 package keysync
 
 import (
@@ -21,9 +24,7 @@ import (
 	"github.com/keyferry/keyferry/node/keyforms"
 )
 
-// A node that lacks a data object fetches it from a peer, without a package. The content is public, so nothing is wrapped for an
-// HSM, and the replicated state says which value each node holds.
-
+// DataPath is the route at which nodes serve the data objects of a slot. The slot's label follows it.
 const DataPath = "/node/v1/data/"
 
 // An objectKind holds the differences between data objects and certificates without a key. Both are sent as hsm.Data.
@@ -35,9 +36,9 @@ type objectKind struct {
 	batchSize    int      // objects in one act
 
 	copied func(fsm.SyncPolicy) bool
-	name   func(hsm.Data) string // in the replicated state
+	name   func(hsm.Data) string // the name of an object in the replicated state
 	valid  func(hsm.Data) bool
-	listed func(hsm.Data, map[string]fsm.Datum) bool // a node has reported it as one that can be copied
+	listed func(hsm.Data, map[string]fsm.Datum) bool // whether a node has reported the object as one that can be copied
 	list   func(hsm.Objects) []hsm.Data
 	store  func(*hsm.Token, context.Context, []hsm.Data) error
 }
@@ -69,7 +70,7 @@ func (y *engine) dataDue(ctx context.Context, s *fsm.State) (again time.Time) {
 			}
 
 			sources := slices.Sorted(maps.Keys(y.missingData(s, label, kind)))
-			if len(sources) > 0 && y.tasks.running("data/") < maxConcurrentImports { // the engine wakes up when one ends
+			if len(sources) > 0 && y.tasks.running("data/") < maxConcurrentImports { // the engine wakes up when a running copy ends
 				again = retry.Soonest(again, y.tasks.begin(y.h.Go, what, func() error {
 					var errs []error
 					for _, source := range sources {
@@ -186,7 +187,7 @@ func (y *engine) fetchData(ctx context.Context, label, source string, kind objec
 	defer cancel()
 	err = y.around.Peers.Get(ctx, source, kind.path+url.PathEscape(label), func(r io.Reader) error {
 		answer := json.NewDecoder(io.LimitReader(r, kind.maxResponseSize()))
-		for range fsm.MaxData { // one by one, so that a short text cannot become a long list
+		for range fsm.MaxData { // decode one by one, so that a small response cannot become a huge list in memory
 			var d hsm.Data
 			if err := answer.Decode(&d); errors.Is(err, io.EOF) {
 				return nil
@@ -209,6 +210,8 @@ func (y *engine) ServeCertificates(w http.ResponseWriter, r *http.Request) {
 	y.serve(w, r, keylessKind)
 }
 
+// serve sends another node the objects of one kind in a slot, if the slot copies them to that node. It sends only objects that this
+// node has reported.
 func (y *engine) serve(w http.ResponseWriter, r *http.Request, kind objectKind) {
 	label := r.PathValue("slot")
 	peer := cluster.PeerOf(r)

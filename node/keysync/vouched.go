@@ -1,3 +1,6 @@
+// This file verifies the receiver keys of other nodes: the public keys for which packages are encrypted. Each node publishes its own
+// in a statement that it signs with its identity key.
+
 package keysync
 
 import (
