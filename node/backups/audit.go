@@ -1,3 +1,7 @@
+// This file copies the node's archive of the audit log to the destinations of backups. A backup has only the audit entries of the
+// replicated state, so each file of the archive is stored once beside the backups. The name of a copy ends with its digest, so the
+// listing is all that a node needs to know about the copies.
+
 package backups
 
 import (
@@ -15,9 +19,6 @@ import (
 	"github.com/keyferry/keyferry/node/audit"
 )
 
-// A backup has only the audit entries of the replicated state. Each file of the node's archive is stored once beside the
-// backups. The name of a copy ends with its digest, so the listing is all that a node needs to know about them.
-
 // An AuditArchive has the files of the audit log.
 type AuditArchive interface {
 	Files() []audit.File
@@ -32,7 +33,7 @@ const (
 
 // auditCopies is what a node knows about the copies at a target.
 type auditCopies struct {
-	busy   chan struct{}        // a lock for read, held until the destination has answered
+	busy   chan struct{}        // a lock for the field read, held until the destination has answered
 	read   map[string]auditCopy // by name
 	status audit.ArchiveCopies  // guarded by Backups.mu
 }
@@ -110,7 +111,7 @@ func (b *Backups) setAuditCopies(t *target, status audit.ArchiveCopies) {
 	t.audit.status = status
 }
 
-// copyAudit returns how many files the target has afterwards.
+// copyAudit stores the audit files of which a target has no intact copy, and returns how many the target has afterwards.
 func (b *Backups) copyAudit(ctx context.Context, t *target, place fileStore, public []byte) (stored int, failed error) {
 	if err := place.reach(ctx); err != nil {
 		return 0, err
@@ -151,13 +152,15 @@ func (b *Backups) copyAudit(ctx context.Context, t *target, place fileStore, pub
 	return stored, failed
 }
 
-// lastInCopy returns the last entry in a copy, by its name. It fails for the files of a node whose name begins with prefix.
+// lastInCopy returns the number of the last audit entry in a copy, from the copy's name. ok is false for other files, including those
+// of another node whose name happens to begin with prefix.
 func lastInCopy(name, prefix string) (last uint64, ok bool) {
 	var first uint64
 	_, err := fmt.Sscanf(strings.TrimPrefix(name, prefix), "%12d-%12d-", &first, &last)
 	return last, err == nil && last-first+1 == audit.EntriesPerFile
 }
 
+// storeCopy encrypts an audit file for the recovery code, and stores it under stem followed by its digest.
 func (t *target) storeCopy(ctx context.Context, place fileStore, stem string, content, public []byte) error {
 	sealed, err := backup.SealAudit(content, public)
 	if err != nil {

@@ -33,7 +33,7 @@ type Backups struct {
 	targets atomic.Pointer[[]*target] // replaced under mu, never changed
 
 	making       sync.Mutex    // one backup at a time
-	created      time.Time     // of the last one; guarded by making
+	created      time.Time     // when the last backup was created; guarded by making
 	closing      chan struct{} // closed when the node stops, so that it does not wait for a hung disk
 	codes        pendingCodes
 	cardRequests card.Desk
@@ -42,8 +42,8 @@ type Backups struct {
 	catalog localCatalog
 	opened  map[string]time.Time // see hurryIfOpened
 
-	mu        sync.Mutex    // see target
-	reporting sync.Mutex    // an earlier report never overtakes a later one
+	mu        sync.Mutex    // guards the state of the targets: see target
+	reporting sync.Mutex    // held during a report, so that an earlier report never overtakes a later one
 	wake      chan struct{} // a task of Watch has ended
 
 	noRelay atomic.Bool // see relayed
@@ -52,8 +52,8 @@ type Backups struct {
 
 // Around holds the dependencies of Backups on the rest of the node.
 type Around struct {
-	Dir     string   // of the node's data
-	Version string   // of the program
+	Dir     string   // the node's data directory
+	Version string   // the version of the program
 	Targets []Target // none: the directory "backups" in Dir
 	Added   []Added
 	Quiet   time.Duration // see catalog.Pace
@@ -88,13 +88,14 @@ const (
 
 var errStopped = errs.Mark(errs.ErrUnavailable, "the node was stopped before the backup was stored")
 
+// New returns the Backups of a node, with what it has stored about earlier ones. Automatic backups begin once Watch runs.
 func New(h *acts.Host, around Around) *Backups {
 	b := &Backups{h: h, deps: around, closing: make(chan struct{}), wake: make(chan struct{}, 1)}
 	known, err := store.Get[[]fsm.BackupRun](h.Store, store.Backups, store.Single)
 	if err != nil && !errors.Is(err, store.ErrAbsent) {
 		h.Log.Error("it is not known how the last backups went", "error", err)
 	}
-	if len(known) > 0 { // the previous process may have created one in this second
+	if len(known) > 0 { // the previous process may have created a backup in this second
 		b.created = h.Now().Truncate(time.Second)
 	}
 	if err := b.catalog.load(h); err != nil {
@@ -116,7 +117,7 @@ func (b *Backups) Run(ctx context.Context, actor fsm.Actor) (backup.Manifest, er
 	return b.run(ctx, actor, b.active(), false, func(*target) {})
 }
 
-// run creates a backup and stores it at some targets. done is called for each as soon as it has ended there.
+// run creates a backup and stores it at some targets. It calls done for each target as soon as the attempt there has ended.
 func (b *Backups) run(ctx context.Context, actor fsm.Actor, targets []*target, automatic bool, done func(*target)) (backup.Manifest, error) {
 	var names []string
 	for _, t := range targets {
@@ -178,10 +179,9 @@ func (b *Backups) storeAt(ctx context.Context, t *target, made newBackup) error 
 		return err
 	}
 
-	// until the survey has found out
 	r.Target = t.Name
 	r.Read = b.h.Now()
-	r.Local = true
+	r.Local = true                          // until the survey has found out where the destination is
 	if b.record(t, r) && b.survey(ctx, t) { // nothing is deleted in favor of a backup that is no longer there
 		b.prune(t)
 	}
@@ -191,7 +191,7 @@ func (b *Backups) storeAt(ctx context.Context, t *target, made newBackup) error 
 	return nil
 }
 
-// put stores a backup, and gives up on a disk that does not answer. A hung write keeps t.busy, so that no more pile up.
+// put stores a backup, and gives up on a disk that does not answer. A hung write keeps t.busy locked, so that no more writes pile up.
 func (t *target) put(f *os.File, size int64, m backup.Manifest, closing <-chan struct{}) error {
 	for waited := time.Duration(0); !t.busy.TryLock(); waited += busyPoll { // an automatic backup may be in progress
 		if waited >= busyTimeout {
@@ -204,7 +204,7 @@ func (t *target) put(f *os.File, size int64, m backup.Manifest, closing <-chan s
 		}
 	}
 
-	file, err := reopen(f) // the caller closes its own
+	file, err := reopen(f) // a second descriptor, because the caller closes f while a hung write may continue
 	if err != nil {
 		t.busy.Unlock()
 		return err

@@ -1,3 +1,6 @@
+// This file registers smart cards, and protects the keys in backups with m of n of them. A card is registered by an answer that only
+// it can give. Creating a new backup key for registered cards does not need their presence.
+
 package backups
 
 import (
@@ -14,8 +17,6 @@ import (
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
-
-// A smart card is registered by an answer that only it can give. A new backup key for registered cards does not need their presence.
 
 // cardRequestLife is the lifetime of a request to a card.
 const cardRequestLife = time.Hour
@@ -52,10 +53,11 @@ func (b *Backups) AddCard(ctx context.Context, actor fsm.Actor, answer []byte) (
 	return fsm.CardCheck(point), b.h.Apply(ctx, &fsm.PutBackupCard{Point: point, Holder: r.Holder}, actor)
 }
 
-// futureLock stands for a lock in a review, which comes before the HSM creates the backup key.
+// futureLock is a placeholder for the lock (the encrypted backup key) in a review, which comes before the HSM creates that key.
 const futureLock = "{}"
 
-// Protect creates a backup key that any need of the cards can open, and uses it for later backups. cards are check values.
+// Protect creates a backup key that smart cards open, and uses it for later backups. cards has their check values, and need is how
+// many of their holders must take part.
 func (b *Backups) Protect(ctx context.Context, actor fsm.Actor, need int, cards []string) error {
 	s := b.h.State()
 	if err := fsm.Authorize(s, actor, b.h.Name(), fsm.MayManageBackups, ""); err != nil {
@@ -63,7 +65,7 @@ func (b *Backups) Protect(ctx context.Context, actor fsm.Actor, need int, cards 
 	}
 
 	cmd := &fsm.ProtectBackups{Need: need, Replaces: s.Backup.Cards.Digest(), Lock: []byte(futureLock)}
-	var people []string // each has a share, and all their cards open it
+	var people []string // each person has one share, which any of their cards opens
 	var points [][]byte
 	var copies []hsm.Copy
 	for _, name := range cards {

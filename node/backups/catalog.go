@@ -1,3 +1,5 @@
+// This file stores the node's records of its backups: which file is at which destination, and what it contains.
+
 package backups
 
 import (
@@ -39,7 +41,8 @@ func (c *localCatalog) put(r catalog.Record) {
 	c.write(r)
 }
 
-// add is put for a file that a survey has found. It keeps the better record of a backup that was stored at that moment.
+// add is put for a file that a survey has found. It does not replace an existing record: a backup that was stored during the survey
+// has a better one.
 func (c *localCatalog) add(r catalog.Record) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -85,7 +88,7 @@ func (c *localCatalog) drop(r catalog.Record) {
 	}
 }
 
-// noteDrills marks the backups that have failed a drill on any node, and reports whether there is a new one.
+// noteDrills marks the backups that have failed a drill on any node, and reports whether it has marked one now.
 func (c *localCatalog) noteDrills(s *fsm.State) (failure bool) {
 	for _, r := range c.get() {
 		if failed := r.FailedAfter(s.Backup.Drills); failed != r.Failed {

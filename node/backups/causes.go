@@ -1,3 +1,5 @@
+// This file turns the errors of disks, networks and S3 stores into messages that tell users what to do.
+
 package backups
 
 import (
@@ -84,7 +86,8 @@ func networkCause(ctx context.Context, host string, err error) error {
 	case is[tls.RecordHeaderError](err), errors.Is(err, http.ErrSchemeMismatch):
 		return errs.Explain(err, "%s does not use TLS: check the port, or turn on TLS on the server", host)
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
-		return fmt.Errorf("%s closed the connection: check the network and the log of the server", host) // an EOF inside would end a reader normally
+		// Err is not wrapped, because callers could take a wrapped EOF for the normal end of a file.
+		return fmt.Errorf("%s closed the connection: check the network and the log of the server", host)
 	}
 
 	return fmt.Errorf("the connection to %s failed (%w): check the network and the log of the server", host, err)

@@ -1,3 +1,6 @@
+// This file gets keys backed up before their slot is closed. Keys can be backed up only while their slot is open, and some slots are
+// opened only briefly.
+
 package backups
 
 import (
@@ -12,8 +15,6 @@ import (
 	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/acts"
 )
-
-// Keys are backed up only while their slot is open, and some slots are opened only briefly.
 
 // Unsaved are the keys of a slot that need a backup of this node before the slot is closed.
 type Unsaved struct {

@@ -1,3 +1,6 @@
+// This file creates and confirms the recovery code, which opens backups. The code is created on a node, shown once, and typed back
+// from paper. Until then it is in this node's memory; afterwards only on paper.
+
 package backups
 
 import (
@@ -9,9 +12,6 @@ import (
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
-
-// The recovery code is created on a node, shown once, and typed back from paper. Until then it is in this node's memory;
-// afterwards only on paper.
 
 // confirmTimeout is the time that a user has to write the recovery code down.
 const confirmTimeout = 30 * time.Minute
@@ -25,7 +25,7 @@ type pendingCodes struct {
 type shownCode struct {
 	code     *backup.Code
 	end      *time.Timer
-	replaces string // digest of the code that it was created to replace
+	replaces string // the digest of the recovery code that this one is to replace
 }
 
 func (n *pendingCodes) put(actor fsm.Actor, c *backup.Code, over string) {
@@ -48,8 +48,8 @@ func (n *pendingCodes) forget(actor fsm.Actor) {
 	}
 }
 
-// differs compares a code with the one that was shown: see backup.Code. One that was shown while the cluster had another code
-// than the current one no longer counts.
+// differs compares a typed code with the one that was shown to the actor, and returns the group that differs: see backup.Code. current
+// is the digest of the cluster's code. A shown code no longer counts if it was to replace another one than that.
 func (n *pendingCodes) differs(actor fsm.Actor, typed *backup.Code, current string) (group int, shown bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -113,7 +113,7 @@ func (b *Backups) ConfirmCode(ctx context.Context, actor fsm.Actor, typed []byte
 	old := s.Backup.Code.Digest()
 	cmd := &fsm.SetRecoveryCode{Public: public, Owner: fsm.CertificateHash(s.Cluster.Owner)}
 	group, shown := b.codes.differs(actor, c, old)
-	if old == backup.Digest(public) && shown { // or the person would believe that the code was replaced
+	if old == backup.Digest(public) && shown { // otherwise the person would believe that the code was replaced
 		return acts.Refuse(`that is the current recovery code: to replace it, type the new one. To keep it, run "keyferry backup code --again"`)
 	}
 

@@ -1,3 +1,5 @@
+// This file writes a backup, with the replicated state, the node's own secrets and its keys, to a temporary file.
+
 package backups
 
 import (
@@ -129,7 +131,8 @@ func (b *Backups) file(ctx context.Context) (m newBackup, err error) {
 	return m, nil
 }
 
-// nextSecond returns the time of a new backup. File names have seconds, so it waits for the end of the one in which the last began.
+// nextSecond returns the time of a new backup. File names have whole seconds, so it waits if the last backup began in the current
+// second.
 func (b *Backups) nextSecond() time.Time {
 	if now := b.h.Now(); now.Truncate(time.Second).Equal(b.created) {
 		time.Sleep(b.created.Add(time.Second).Sub(now))
@@ -138,7 +141,8 @@ func (b *Backups) nextSecond() time.Time {
 	return b.created
 }
 
-// write reads the state before the codes and keys, so these are never older than the state says.
+// write writes a backup to the file to, and uses staged for its parts. It reads the state before the codes and keys, so that these are
+// never older than the state says.
 func (b *Backups) write(ctx context.Context, staged, to *os.File) (newBackup, error) {
 	created := b.nextSecond()
 	none := newBackup{}
@@ -193,7 +197,7 @@ func (b *Backups) write(ctx context.Context, staged, to *os.File) (newBackup, er
 	return newBackup{m, catalog.NewRecord(m, s, keys.written), to}, nil
 }
 
-// writeSecrets writes the part "node". The codes are in memory only meanwhile.
+// writeSecrets writes the part "node". The codes are in memory only during the call.
 func (b *Backups) writeSecrets(to io.Writer, s *fsm.State) error {
 	secrets, err := b.secrets()
 	defer secrets.Clear()
@@ -210,6 +214,7 @@ func (b *Backups) writeSecrets(to io.Writer, s *fsm.State) error {
 	return err
 }
 
+// secrets collects the codes of the admin token and the slots. The caller clears the result, even after an error.
 func (b *Backups) secrets() (*Secrets, error) {
 	all := &Secrets{Node: b.h.Name(), Slots: []slots.Secret{}}
 	var err error

@@ -1,3 +1,5 @@
+// This file stores backups in a directory, which may be on a local disk or a network share.
+
 package backups
 
 import (
@@ -79,7 +81,7 @@ func (d Directory) store(_ context.Context, name string, from io.ReaderAt, size 
 	}
 	err := d.verify(path, from, size)
 	if err != nil {
-		os.Remove(path) // it would look like a good one
+		os.Remove(path) // the bad file would look like a good backup
 	}
 	return err
 }
@@ -136,7 +138,8 @@ func (d Directory) removePartial(m backup.Manifest) {
 	}
 }
 
-// leftOver reports whether a file is a cut-off upload of the node that created m, and not of one whose name begins with its name.
+// leftOver reports whether a file is an interrupted upload of the node that created m. It excludes the files of another node whose
+// name begins with that node's name.
 func leftOver(name string, m backup.Manifest) bool {
 	rest, ours := strings.CutPrefix(name, backup.FilePrefix(m.Cluster.Name, m.Node))
 	return ours && strings.HasSuffix(rest, partSuffix) && !strings.Contains(rest, "-")
@@ -180,7 +183,7 @@ func (d Directory) find(_ context.Context, prefix string) ([]entry, error) {
 		}
 		if info, err := e.Info(); err == nil {
 			found = append(found, entry{e.Name(), info.Size()})
-		} else if !errors.Is(err, fs.ErrNotExist) { // else it was removed meanwhile
+		} else if !errors.Is(err, fs.ErrNotExist) { // a file that was just removed is no error
 			return nil, diskCause(d.Path, err)
 		}
 	}
@@ -199,6 +202,7 @@ func newestFirst(a, b File) int {
 	return cmp.Or(b.Manifest.Created.Compare(a.Manifest.Created), strings.Compare(a.Name, b.Name))
 }
 
+// peek describes a backup by its manifest, without verifying it.
 func (d Directory) peek(e entry) File {
 	file := File{Name: e.name, Size: e.size}
 	f, err := os.Open(filepath.Join(d.Path, e.name))

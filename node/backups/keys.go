@@ -1,3 +1,7 @@
+// This file puts the keys of the node's tokens into a backup. They are packages for a receiver that is not a node: the backup key is
+// its transport key, and the recovery code gives its sealing key. So creating a backup needs no secret, and a restore ends in an
+// ordinary import.
+
 package backups
 
 import (
@@ -25,9 +29,6 @@ import (
 	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/keyferry/keyferry/syncpkg"
 )
-
-// Keys in a backup are packages for a receiver that is not a node: the backup key is its transport key, and the recovery code
-// gives its sealing key. So a backup needs no secret, and a restore ends in an ordinary import.
 
 // keysWritten describes the keys of a backup for its manifest.
 type keysWritten struct {
@@ -84,7 +85,7 @@ func (b *Backups) withoutKeys() (list []backup.LeftOut) {
 // Receiver is the receiver name of the packages in a backup.
 const Receiver = "backup"
 
-// noExpiry is the expiry time of such a package.
+// noExpiry is the expiry time of the packages in a backup.
 var noExpiry = time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)
 
 // triedKeys remembers the keys that have passed a trial unwrap from a backup.
@@ -120,7 +121,7 @@ type keyPart struct {
 	file  []byte
 	keys  []string // fingerprints
 	level int      // security level of the token
-	under string   // the ID of the wrapping key that they need
+	under string   // the ID of the wrapping key that the keys need, if any
 }
 
 // AddKeys adds packages with the keys of all slots of this node to a backup, and returns which keys are left out and why.
@@ -211,13 +212,14 @@ type slotBackup struct {
 	lock   hsm.Lock
 	to     hpke.PublicKey
 	under  fsm.WrappingKey
-	domain string         // of the slot, if the backup opens it
+	domain string         // the slot's key domain, if this backup's recovery code or cards open it
 	left   map[string]int // keys that are not in the backup, by the reason
-	done   int            // keys that were dealt with
+	done   int            // the number of keys that were written or left out
 
 	refused time.Time // see noteRefusal
 }
 
+// run exports the keys of the slot, and passes each package to add. It counts the keys that cannot be exported in b.left.
 func (b *slotBackup) run(ctx context.Context, add func(keyPart) error) error {
 	token, err := b.deps.Slots.Token(b.slot)
 	if err != nil {
@@ -229,7 +231,7 @@ func (b *slotBackup) run(ctx context.Context, add func(keyPart) error) error {
 		return err
 	}
 	if objects.Incomplete {
-		b.left["its HSM does not list all objects of the token"] = 0 // their number is not known
+		b.left["its HSM does not list all objects of the token"] = 0 // the number of missing keys is not known
 	}
 
 	var chosen []hsm.Key
@@ -399,6 +401,7 @@ func (b *slotBackup) wrap(ctx context.Context, exp *rewrap.Export, batch []hsm.K
 	return good, nil
 }
 
+// reject leaves out a key that could not be restored from the backup, and logs why.
 func (b *slotBackup) reject(k hsm.Key, why string, err error) {
 	b.h.Log.Error("a key is not in the backup, because it could not be restored from there", "slot", b.slot, "key", k.Name(), "error", err)
 	b.leaveOut(withCall(why, err))

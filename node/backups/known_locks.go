@@ -1,3 +1,7 @@
+// This file remembers which locks are genuine. A lock is the backup key, encrypted for the recovery code or for smart cards. Root on
+// any node could put a backup key of their own into the replicated state. So each node remembers the locks that it has created or
+// verified, and wraps the key of a domain for no other.
+
 package backups
 
 import (
@@ -7,11 +11,9 @@ import (
 	"github.com/keyferry/keyferry/node/store"
 )
 
-// Root on any node could put a backup key of their own into the replicated state. So each node remembers the locks that it has
-// created or verified, and wraps the key of a domain for no other.
-
+// lockRecord returns the key in the node's store under which a lock is remembered.
 func lockRecord(lock []byte, code string, cards bool) string {
-	if cards { // they outlast a recovery code
+	if cards { // a lock for cards stays valid when the recovery code is replaced
 		code = ""
 	}
 	return "lock/" + fsm.LockID(lock) + "/" + code
@@ -28,7 +30,7 @@ func KnowsLock(st *store.Store, b fsm.Backup) bool {
 	return known
 }
 
-// knownLocks returns the IDs of the genuine locks that a node needs to go on with a state: the current one, if this node knows it.
+// knownLocks returns the IDs of the genuine locks for a backup to list: that of the current lock if this node knows it, or else none.
 func knownLocks(st *store.Store, b fsm.Backup) []string {
 	if !KnowsLock(st, b) {
 		return nil

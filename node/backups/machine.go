@@ -1,3 +1,5 @@
+// This file finds out whether a destination is on this machine, because backups there are lost together with the node.
+
 package backups
 
 import (
@@ -21,7 +23,7 @@ const builtIn = "local"
 
 func (b *Backups) builtInPath() string { return filepath.Join(b.deps.Dir, "backups") }
 
-// checkRoom keeps backups in the data directory from filling the disk that the log of the cluster is on.
+// checkRoom keeps backups in the data directory from filling its disk, which also holds the Raft log.
 func (b *Backups) checkRoom(t *target, size int64) error {
 	if d, _ := t.directory(); d.Path == b.builtInPath() && keysync.CheckRoom(b.deps.Dir, keysync.DiskReserve+uint64(size)) != nil {
 		return fmt.Errorf("the disk of %s is nearly full: free space there, or add a destination on another machine", d.Path)
@@ -29,6 +31,7 @@ func (b *Backups) checkRoom(t *target, size int64) error {
 	return nil
 }
 
+// directory returns the target's directory, and false if the target is a server.
 func (t *target) directory() (Directory, bool) {
 	d, is := t.Place.(inDirectory)
 	return d.Directory, is

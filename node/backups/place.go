@@ -1,3 +1,5 @@
+// This file defines what all kinds of destinations have in common, and creates a destination from its settings.
+
 package backups
 
 import (
@@ -64,7 +66,8 @@ func (t Target) CheckFiles() error {
 	return err
 }
 
-// place returns the destination. It opens no connection or file, so that a bad one cannot prevent a start. For write see Directory.
+// place returns the destination. It opens no connection or file, so that a bad destination cannot prevent a start. write becomes
+// Directory.Write.
 func (t Target) place(write func(place string, write func() error) error) (Place, error) {
 	set := 0
 	for _, where := range []string{t.Directory, t.S3, t.SFTP} {
@@ -142,9 +145,8 @@ func listedAs(name string, size int64) (File, bool) {
 	rest := strings.TrimSuffix(strings.TrimPrefix(name, filePrefix), fileSuffix)
 	if i := strings.LastIndexByte(rest, '-'); i > 0 {
 		if at, err := time.Parse("20060102T150405Z", rest[i+1:]); err == nil {
-			// with the name of the cluster before it
 			f.Manifest.Created = at
-			f.Manifest.Node = rest[:i]
+			f.Manifest.Node = rest[:i] // still with the name of the cluster before it
 		}
 	}
 	return f, true

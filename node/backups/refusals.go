@@ -1,3 +1,5 @@
+// This file explains why an HSM has left keys out of a backup, and tells lasting refusals from transient failures.
+
 package backups
 
 import (
@@ -9,10 +11,11 @@ import (
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
-// deviceError is CKR_DEVICE_ERROR, which may pass.
+// deviceError is CKR_DEVICE_ERROR, which may be transient.
 const deviceError = 0x30
 
-// refusal returns an error of an HSM if it is about what the HSM does not do, so that the next backup would meet it again.
+// refusal reports whether err says that the HSM does not do something, so that the next backup would fail in the same way. If so, it
+// also returns the HSM's error.
 func refusal(err error) (*hsm.Error, bool) {
 	e, ofHSM := errors.AsType[*hsm.Error](err)
 	if !ofHSM || hsm.Transient(e.RV) || e.RV == deviceError {
@@ -25,7 +28,8 @@ func refusal(err error) (*hsm.Error, bool) {
 	return nil, false
 }
 
-// withCall adds to a reason what the HSM has returned, and from which call. The error's own text may name a key.
+// withCall adds to a reason what the HSM has returned, and from which call. It does not use the error's own text, which may name a
+// key.
 func withCall(why string, err error) string {
 	e, ofHSM := errors.AsType[*hsm.Error](err)
 	if !ofHSM || e.Answer() == "" {

@@ -1,3 +1,6 @@
+// This file tracks whether the admin token can relay for backups. A token that cannot wrap a package key for the backup key itself
+// needs the admin token to pass that key on: see package rewrap.
+
 package backups
 
 import (
@@ -20,7 +23,7 @@ func (b *Backups) Relay(w fsm.Wrapping) string {
 	return ""
 }
 
-// relayed records whether the admin token refused to relay in the backup of a token, which ended with err.
+// relayed records whether the admin token has refused to relay. err is the result of backing up the token of seat.
 func (b *Backups) relayed(seat fsm.Seat, err error) {
 	refused := errors.Is(err, rewrap.ErrNoRelay)
 	if coverage.NeedsRelay(seat.Wrapping) && (refused || err == nil) && b.noRelay.Swap(refused) != refused {

@@ -1,3 +1,5 @@
+// This file reports to the cluster how this node's backups went, and which keys they contain.
+
 package backups
 
 import (
@@ -62,7 +64,8 @@ func (b *Backups) report(ctx context.Context) {
 	}
 }
 
-// pendingReports returns the reports that differ from s. The runs come last, so a backup that they name is already counted.
+// pendingReports returns the reports of what differs from the state s. The results of the runs come last, so that the keys in a backup
+// are already counted when a run names it.
 func (b *Backups) pendingReports(s *fsm.State) (reports []fsm.Command) {
 	me := b.h.Name()
 	runs := b.Runs()
@@ -90,7 +93,7 @@ func (b *Backups) pendingReports(s *fsm.State) (reports []fsm.Command) {
 	}
 
 	if s.Backup.Code.Digest() == "" && b.all()[0].builtIn {
-		runs = nil // the built-in destination begins with the recovery code
+		runs = nil // the built-in destination is not reported until there is a recovery code
 	}
 	if !slices.Equal(runs, s.Backup.Runs[me]) {
 		reports = append(reports, &fsm.ReportBackups{Runs: runs})

@@ -1,3 +1,6 @@
+// This file detects that the whole cluster has gone back in time, as when all machines return to snapshots. A stored backup that is
+// later than the replicated state reveals that.
+
 package backups
 
 import (
@@ -32,7 +35,7 @@ type pointCache struct {
 	points map[fileID]fsm.BackupPoint
 }
 
-// add keeps a point that the file already has.
+// add remembers the point of a file, unless the file already has one that is not zero.
 func (c *pointCache) add(id fileID, p fsm.BackupPoint) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -59,8 +62,9 @@ func (c *pointCache) prune(s *fsm.State, files []File) {
 	maps.DeleteFunc(c.points, func(id fileID, p fsm.BackupPoint) bool { return !listed[id] && !s.Reveals(p) })
 }
 
-// CheckRollback looks for a later backup now, and tells the cluster. A snapshot can resume with a revocation list that is due before
-// the next survey. Destinations that do not answer are left out, so that they cannot prevent a revocation.
+// CheckRollback looks for a later backup now, and tells the cluster. The next survey could be too late: a machine that resumes from a
+// snapshot may have a revocation list due at once. Destinations that do not answer are left out, so that they cannot prevent a
+// revocation.
 func (b *Backups) CheckRollback(ctx context.Context) error {
 	limited, cancel := context.WithTimeout(ctx, rollbackTimeout)
 	defer cancel()
@@ -77,8 +81,8 @@ func (b *Backups) CheckRollback(ctx context.Context) error {
 			})
 		}
 	}
-
 	all.Wait()
+
 	if report := b.rollbackReport(b.h.State()); report != nil {
 		return b.h.Apply(ctx, report, b.h.Self())
 	}
@@ -114,8 +118,8 @@ func (b *Backups) findLater(ctx context.Context, t *target, files []File) {
 	}
 }
 
-// suspects returns the files that are worth verifying, the newest first. The listing of a directory has their manifests. That of a
-// server has only names, so there they are the last backups of this node that it does not remember.
+// suspects returns the files that may reveal a rollback, the newest first. In a directory, their manifests show that. The listing of a
+// server has only names, so there the suspects are the newest backups of this node that the node does not remember.
 func (b *Backups) suspects(s *fsm.State, t *target, files []File) []File {
 	files = slices.SortedFunc(slices.Values(files), newestFirst)
 	if _, near := t.directory(); near {

@@ -1,3 +1,5 @@
+// This file stores backups in an S3-compatible object store.
+
 package backups
 
 import (
@@ -59,7 +61,8 @@ func (s *objectStore) String() string { return s.url.String() }
 
 func (s *objectStore) key(name string) string { return path.Join(s.prefix, name) }
 
-// client reads the files each time, so that they can be replaced without a restart.
+// client returns a client for the store. It reads the credentials and CA files each time, so that they can be replaced without a
+// restart.
 func (s *objectStore) client() (*minio.Client, error) {
 	p, err := readProfile(s.credentials, s.profile)
 	if err != nil {
@@ -92,6 +95,7 @@ const (
 	mayPut  = "s3:PutObject"
 )
 
+// reach checks that the store answers.
 func (s *objectStore) reach(ctx context.Context) error {
 	_, err := s.find(ctx, testPrefix+"connection")
 	if r, _ := errors.AsType[minio.ErrorResponse](err); r.Code == "AccessDenied" { // the store is there; a later step names the permission
@@ -199,7 +203,7 @@ func (s *objectStore) find(ctx context.Context, prefix string) ([]entry, error) 
 		}
 	}
 
-	if err := ctx.Err(); err != nil { // the listing ends without an error then, and would pass for complete
+	if err := ctx.Err(); err != nil { // a canceled listing ends without an error, and would pass for complete
 		return nil, s.cause(ctx, mayList, err)
 	}
 	return found, nil
@@ -231,7 +235,8 @@ func (s *objectStore) open(ctx context.Context, name string) (io.ReadCloser, err
 	return downloadReader{body, moved, cause, func() { body.Close(); end() }}, nil
 }
 
-// discard removes the version itself: in a bucket with versions, removing the name would only hide it.
+// discard deletes an object, and reports whether it is gone. It removes the object's version: in a bucket with versions, removing the
+// name would only hide the object.
 func (s *objectStore) discard(ctx context.Context, name string) (gone bool) {
 	c, err := s.client()
 	if err != nil {

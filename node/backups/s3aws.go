@@ -1,3 +1,5 @@
+// This file handles the regions and host names of Amazon's own S3.
+
 package backups
 
 import (
@@ -32,7 +34,7 @@ func (s *objectStore) keepHost(c *minio.Client) error {
 	host := s.url.Hostname()
 	c.SetS3EnableDualstack(strings.Contains(host, "dualstack."))
 	switch {
-	case host == "s3.amazonaws.com" && s.region != defaultRegion: // it does not serve all regions
+	case host == "s3.amazonaws.com" && s.region != defaultRegion: // the global host does not serve all regions
 	case strings.HasPrefix(host, "s3express-"): // the bucket's name decides on the zone
 	case strings.Contains(s.bucket, "."): // minio-go would refuse the bucket
 	default:
@@ -41,7 +43,7 @@ func (s *objectStore) keepHost(c *minio.Client) error {
 	return nil
 }
 
-// contactedHost returns the host of a failed request. It can have the name of the bucket before the configured one.
+// contactedHost returns the host of a failed request. That can be the configured host with the name of the bucket in front.
 func (s *objectStore) contactedHost(err error) string {
 	if failed, ok := errors.AsType[*url.Error](err); ok {
 		if u, err := url.Parse(failed.URL); err == nil && u.Host != "" {

@@ -1,3 +1,5 @@
+// This file reads the access key of an S3 store from a credentials file in the format of the AWS tools.
+
 package backups
 
 import (

@@ -1,3 +1,5 @@
+// This file has the background loop that starts backups, by schedule and after changes.
+
 package backups
 
 import (
@@ -61,9 +63,9 @@ func (b *Backups) startBackup(ctx context.Context, s *fsm.State, tasks *sync.Wai
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.hurryIfOpened(s)
+
 	var due []*target
 	now := time.Now()
-
 	automatic := true
 	next = maxCheckInterval
 	for _, t := range b.active() {
@@ -102,7 +104,7 @@ func (b *Backups) startBackup(ctx context.Context, s *fsm.State, tasks *sync.Wai
 	return next
 }
 
-// finish ends a task of Watch.
+// finish ends a task of Watch: it clears the flag running, and wakes the loop.
 func (b *Backups) finish(running *bool) {
 	b.mu.Lock()
 	*running = false
@@ -117,6 +119,7 @@ func (b *Backups) Due(s *fsm.State, now time.Time) bool {
 	return slices.ContainsFunc(b.Runs(), func(r fsm.BackupRun) bool { return b.scheduled(s, r, now) })
 }
 
+// scheduled reports whether a scheduled backup is due at the destination whose last run is r.
 func (b *Backups) scheduled(s *fsm.State, r fsm.BackupRun, now time.Time) bool {
 	last := Scheduled(s.Backup.Plan, b.h.Name(), now)
 	missing := func(t time.Time) bool { return t.Before(last) || t.After(now) } // the clock may have been ahead

@@ -1,3 +1,5 @@
+// This file connects to SFTP servers, and lists and reads the backups there. sftpupload.go stores them.
+
 package backups
 
 import (
@@ -93,7 +95,7 @@ func (s *sftpServer) signer() (ssh.Signer, error) {
 	return key, nil
 }
 
-// parseSSHKey returns the first private key in a file, however that was saved.
+// parseSSHKey returns the first private key in a file, in whichever encoding the file has.
 func parseSSHKey(file []byte) (ssh.Signer, error) {
 	objects, err := identity.Objects(file)
 	i := slices.IndexFunc(objects, func(o *pem.Block) bool { return strings.HasSuffix(o.Type, "PRIVATE KEY") })
@@ -110,7 +112,7 @@ func parseSSHKey(file []byte) (ssh.Signer, error) {
 
 	block := objects[i]
 	defer clear(block.Bytes)
-	for _, label := range []string{block.Type, "RSA PRIVATE KEY", "EC PRIVATE KEY"} { // DER does not say which it is
+	for _, label := range []string{block.Type, "RSA PRIVATE KEY", "EC PRIVATE KEY"} { // a DER file does not say which type of key it has
 		text := pem.EncodeToMemory(&pem.Block{Type: label, Headers: block.Headers, Bytes: block.Bytes})
 		key, refused := ssh.ParsePrivateKey(text)
 		clear(text)

@@ -1,3 +1,5 @@
+// This file uploads to an SFTP server, so that an interrupted upload is never taken for a backup.
+
 package backups
 
 import (
@@ -35,7 +37,7 @@ func (s *sftpServer) Put(ctx context.Context, from io.ReaderAt, size int64, m ba
 		return err
 	}
 	defer c.Close()
-	left, _ := c.entries(backup.FilePrefix(m.Cluster.Name, m.Node)) // first, since they may be what fills the disk
+	left, _ := c.entries(backup.FilePrefix(m.Cluster.Name, m.Node)) // remove interrupted uploads first, since they may be what fills the disk
 	for _, e := range left {
 		if leftOver(e.name, m) {
 			c.Remove(c.path(e.name))
@@ -66,7 +68,7 @@ func (c connection) store(name string, from io.ReaderAt, size int64) error {
 
 	part := name + "." + strings.ToLower(rand.Text()[:8]) + partSuffix // random, so that leftovers of an earlier attempt do not collide
 	if err := c.upload(part, os.O_EXCL, from, size); err != nil {
-		c.Remove(c.path(part)) // if that is not allowed, the name says what it is
+		c.Remove(c.path(part)) // if removing is not allowed, the name shows that the file is incomplete
 		return err
 	}
 	if err := c.Rename(c.path(part), c.path(name)); !refused(err) { // a rename replaces nothing

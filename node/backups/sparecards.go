@@ -1,3 +1,5 @@
+// This file adds a spare smart card for a person who has a card already, or replaces a lost one.
+
 package backups
 
 import (
@@ -20,8 +22,9 @@ func (b *Backups) CardAsked(actor fsm.Actor, id string) (card.Asked, error) {
 	return a, nil
 }
 
-// AddSpare registers the card that gave an answer to AskCard for the holder of another card, and returns its check value. If that one
-// opens the keys in backups, there is a new backup key, which the spare opens too. If it is lost, the spare takes its place.
+// AddSpare registers a spare for the card in the parameter of, and returns the spare's check value. answer is the spare's answer to
+// AskCard. If the original card opens the keys in backups, a new backup key is created, which the spare opens too. If lost is set, the
+// spare replaces the original.
 func (b *Backups) AddSpare(ctx context.Context, actor fsm.Actor, answer []byte, of fsm.BackupCard, lost bool) (string, error) {
 	r, point, err := b.cardRequests.Registered(answer, actor.String(), b.h.Now())
 	if err != nil {

@@ -1,3 +1,5 @@
+// This file lists the backups at the node's destinations, and fetches one, without hanging on a destination that does not answer.
+
 package backups
 
 import (
@@ -34,8 +36,8 @@ const listTimeout = 20 * time.Second
 func (b *Backups) List(ctx context.Context) ([]Stored, error) {
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
-	targets := b.all()
 
+	targets := b.all()
 	found := make([][]Stored, len(targets))
 	var all sync.WaitGroup
 	for i, t := range targets {
@@ -49,8 +51,8 @@ func (b *Backups) List(ctx context.Context) ([]Stored, error) {
 			}
 		})
 	}
-
 	all.Wait()
+
 	list := append([]Stored{}, slices.Concat(found...)...)
 	return list, Unlisted(list)
 }

@@ -1,3 +1,6 @@
+// This file checks that stored backups still exist and are intact, because only then do they count. A survey compares the files at a
+// destination with the node's catalog.
+
 package backups
 
 import (
@@ -17,12 +20,12 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// A backup counts only while it exists. A survey compares a destination with the catalog.
+// The intervals and limits of surveys.
 const (
 	surveyDirectory = 30 * time.Second // between two surveys of a directory, or of a destination that did not answer
-	surveyServer    = 15 * time.Minute // of a server
+	surveyServer    = 15 * time.Minute // between two surveys of a server
 	verifyInterval  = 24 * time.Hour   // between full verifications of a backup that counts
-	damagedInterval = time.Hour        // between those of a damaged one
+	damagedInterval = time.Hour        // between full verifications of a damaged backup
 	maxAdopted      = 50               // how many of the newest files on a server are read if they have no record
 )
 
@@ -83,8 +86,10 @@ func (b *Backups) survey(ctx context.Context, t *target) bool {
 	return err == nil
 }
 
+// compare updates the catalog from the files at a target, and verifies those for which that is due. local reports whether the target
+// is on this machine.
 func (b *Backups) compare(ctx context.Context, t *target) (local bool, err error) {
-	// first, so that each file was stored before the listing
+	// Read the records before the listing, so that each recorded file was stored before the listing began.
 	s := b.h.State()
 	records := b.catalog.get().At(t.Name)
 	l, err := t.scan(ctx, b.deps.Dir)
@@ -109,7 +114,7 @@ func (b *Backups) compare(ctx context.Context, t *target) (local bool, err error
 			if ctx.Err() != nil {
 				return false, ctx.Err()
 			}
-			if err != nil { // it may have been archived; that says nothing about the others
+			if err != nil { // the file may have been archived; that says nothing about the others
 				b.h.Log.Warn("a stored backup cannot be read, and no longer counts", "destination", t.Name, "error", err)
 			}
 			next.Absent = f == nil || f.Manifest.ID != r.ID
@@ -191,8 +196,8 @@ func (b *Backups) read(ctx context.Context, t *target, name string) (*backup.Fil
 	return f, nil
 }
 
-// adopt reads the backups of this node that have no record, such as those of an older program. On a server, where nothing is
-// deleted, that is only worth it while a key is in no backup on another machine.
+// adopt reads and records the backups of this node that have no record, such as those of an older version. On a server, where nothing
+// is deleted, that is only worth it while some key is in no backup on another machine.
 func (b *Backups) adopt(ctx context.Context, t *target, files []File, local bool) error {
 	s := b.h.State()
 	me := b.h.Name()
@@ -217,7 +222,7 @@ func (b *Backups) adopt(ctx context.Context, t *target, files []File, local bool
 		}
 
 		t.skipped[file.Name] = true
-		if err != nil { // it may belong to another user, or be archived; that says nothing about the others
+		if err != nil { // the file may belong to another user, or be archived; that says nothing about the others
 			b.h.Log.Warn("a stored backup cannot be read, and does not count", "destination", t.Name, "error", err)
 		}
 		if f == nil || f.Manifest.FileName() != file.Name || f.Manifest.Cluster.ID != s.Cluster.ID || !s.Nodes[me].Had(fsm.KeyHash(f.Identity)) {
@@ -226,7 +231,7 @@ func (b *Backups) adopt(ctx context.Context, t *target, files []File, local bool
 
 		r := catalog.Deduce(f.Manifest, s)
 		if same := b.catalog.get().Where(func(o catalog.Record) bool { return o.ID == r.ID }); len(same) > 0 {
-			r = same[0] // it was copied from another destination
+			r = same[0] // the file was copied from another destination
 			r.Absent = false
 		}
 

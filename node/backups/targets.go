@@ -1,3 +1,5 @@
+// This file keeps the list of the node's destinations ("targets") with their runtime state, and replaces it when the settings change.
+
 package backups
 
 import (
@@ -16,7 +18,7 @@ type target struct {
 	Target
 	Place
 	builtIn bool
-	retired bool // it is the built-in one, which has backups and gets no more
+	retired bool // the built-in destination after others were configured: it keeps its backups, and gets no more
 
 	busy      sync.Mutex      // held while something is written there: a network disk may never answer
 	surveying sync.Mutex      // held while its files are compared with the catalog
@@ -27,8 +29,8 @@ type target struct {
 
 	run           fsm.BackupRun // guarded by Backups.mu, as is the rest
 	pace          catalog.Pace
-	storing       bool      // Watch waits for a backup there
-	surveyRunning bool      // or for a survey
+	storing       bool      // Watch has started a backup to this target, which has not ended
+	surveyRunning bool      // Watch has started a survey of this target, which has not ended
 	requested     bool      // see Save
 	unseen        bool      // the records under its name may be of another place, until a survey has ended
 	surveyed      time.Time // when the last survey ended
@@ -64,8 +66,8 @@ func (b *Backups) newTargets(settings []Target, added []Added) (list []*target) 
 	return list
 }
 
-// withBuiltIn adds that destination. Once it is retired, it stays as long as it has files: one may be the only backup of a key.
-// Only the configuration file retires it, so that a mistake in a browser cannot stop all backups.
+// withBuiltIn adds the built-in destination to list. Once that is retired, it stays as long as it has files: one of them may be the
+// only backup of a key. Only the configuration file retires it, so that a mistake in a browser cannot stop all backups.
 func (b *Backups) withBuiltIn(list []*target, retired bool) []*target {
 	path := b.builtInPath()
 	if slices.ContainsFunc(list, func(t *target) bool { return t.Name == builtIn || t.Directory == path }) {
@@ -99,7 +101,7 @@ func (b *Backups) SetDestinations(settings []Target, added []Added) {
 			t.unseen = true
 		case before[j].Target == t.Target && before[j].retired == t.retired && before[j].builtIn == t.builtIn && before[j].obstacle() == t.obstacle():
 			list[i] = before[j]
-		default: // such as other credentials, which may be the remedy for a failure
+		default: // the same place with other settings, such as credentials, which may be the remedy for a failure
 			t.run = before[j].run
 			t.unseen = before[j].unseen
 			t.requested = t.run.Error != ""

@@ -1,3 +1,5 @@
+// This file handles the destinations that people have added for the whole cluster, besides those in the node's configuration file.
+
 package backups
 
 import (
@@ -21,7 +23,8 @@ type Added struct {
 // Address returns the directory or the URL of a destination.
 func (t Target) Address() string { return t.Directory + t.S3 + t.SFTP }
 
-// addedTargets returns the targets for those that the configuration file does not override.
+// addedTargets returns the targets for the added destinations. It skips those whose name or address is in fixed, the destinations of
+// the configuration file.
 func (b *Backups) addedTargets(added []Added, fixed []Target) (list []*target) {
 	for _, a := range added {
 		if slices.ContainsFunc(fixed, func(t Target) bool { return t.Name == a.Name || t.Address() == a.Address() }) {

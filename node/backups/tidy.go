@@ -1,3 +1,5 @@
+// This file deletes backups that are no longer needed.
+
 package backups
 
 import (
@@ -17,7 +19,7 @@ func (b *Backups) prune(t *target) {
 	defer t.surveying.Unlock()
 	s := b.h.State()
 	for _, r := range b.catalog.get().At(t.Name).Spare(s) {
-		if s.HeldByRestore(r.Created) { // the restore may still need it
+		if s.HeldByRestore(r.Created) { // an unfinished restore may still need this backup
 			continue
 		}
 		if d, near := t.directory(); near && !r.Absent {

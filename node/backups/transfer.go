@@ -1,3 +1,5 @@
+// This file watches uploads and downloads for stalls, and compares a stored file with its original.
+
 package backups
 
 import (

@@ -1,3 +1,5 @@
+// This file tests a destination on request, with a small file instead of a backup.
+
 package backups
 
 import (
@@ -36,7 +38,7 @@ type TrialStep struct {
 // testable holds the operations that Test needs. A destination's Put and List use the same methods.
 type testable interface {
 	reach(ctx context.Context) error
-	store(ctx context.Context, name string, from io.ReaderAt, size int64) error // and read it back
+	store(ctx context.Context, name string, from io.ReaderAt, size int64) error // also reads the file back
 	find(ctx context.Context, prefix string) ([]entry, error)
 	discard(ctx context.Context, name string) (gone bool)
 }
@@ -47,7 +49,7 @@ const (
 	testAct      = "backup.test"
 	testPrefix   = filePrefix + "test-" // so that a policy for the names of backups covers the test file
 	testText     = "Keyferry wrote this file to test a destination for backups. It is not a backup, and can be deleted.\n"
-	trialTimeout = 40 * time.Second // longer than connecting may take, which has the better message
+	trialTimeout = 40 * time.Second // longer than the timeout for connecting, whose error has the better message
 )
 
 // Test tries the destination with this name, or each one if name is empty. Failures are in the results; an error means that
@@ -116,8 +118,8 @@ func Failed(trials []Trial) error {
 	return fmt.Errorf("the test of %s failed", strings.Join(names, ", "))
 }
 
-// testDestination connects, writes a small file, lists it, reads it back and removes it. The file has a new name each time, since nothing is
-// replaced, and one that no listing takes for a backup, since many destinations forbid deleting it.
+// testDestination connects, writes a small file, lists it, reads it back and removes it. The file has a new name each time, since
+// nothing is ever replaced. No listing takes that name for a backup, which matters because many destinations forbid deleting the file.
 func testDestination(ctx context.Context, name string, place Place, node string) Trial {
 	t := Trial{Target: name, Address: place.String(), Steps: []TrialStep{{Name: "connect"}, {Name: "write"}, {Name: "list"}, {Name: "read back"}}}
 	connect := &t.Steps[0]

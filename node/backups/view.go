@@ -1,3 +1,5 @@
+// This file sums up the backups of all nodes from the replicated state, for pages, commands and the API.
+
 package backups
 
 import (
@@ -73,7 +75,7 @@ func (v View) ForDrill(list []Stored, limit int) []Stored {
 		switch {
 		case f.NoKeys:
 			return 3
-		case !v.IsLast(f): // this does not depend on a clock
+		case !v.IsLast(f): // not the last backup of its node; unlike a comparison of times, this does not depend on a clock
 			return 2
 		case !needed && v.hasRun(func(r fsm.BackupRun) bool { return r.File == f.File && r.Opens != v.Opens }):
 			return 2 // its node has stored none since the recovery code or the cards were replaced

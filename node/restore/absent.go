@@ -1,3 +1,5 @@
+// This file tells users what became of a key that no token has any more, and from which backup it can be restored.
+
 package restore
 
 import (
@@ -113,7 +115,7 @@ func (rs *Restores) Describe(slot string, h fsm.Held) AbsentKey {
 // Name returns the label of the key, or else its ID.
 func (k AbsentKey) Name() string { return cmp.Or(k.Key.Label, k.Key.ID) }
 
-// destroyedWords says how a key has ended.
+// destroyedWords says who or what has destroyed a key or confirmed its loss, and when.
 func destroyedWords(d fsm.Destruction) string {
 	at := func(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 	by := d.By[strings.Index(d.By, "/")+1:] // without the kind of actor

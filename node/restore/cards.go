@@ -1,3 +1,6 @@
+// This file collects the answers of smart cards. If cards protect the keys in a backup, the backup key waits in the HSM until enough
+// of them have answered.
+
 package restore
 
 import (
@@ -18,8 +21,6 @@ import (
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/syncpkg"
 )
-
-// If smart cards protect the keys in a backup, the backup key waits in the HSM until enough cards have answered.
 
 // Cards describes the request to the smart cards, and which of them have answered.
 type Cards struct {
@@ -54,7 +55,7 @@ type cardRound struct {
 	round *card.Round
 	lock  hsm.Lock
 	names []string
-	use   func(context.Context, *hsm.Opening) error // for GiveCard
+	use   func(context.Context, *hsm.Opening) error // what GiveCard does with the backup key once it is open
 	end   *time.Timer
 
 	read   acts.Act // how each answer is authorized and recorded
@@ -77,7 +78,7 @@ func (rs *Restores) askCards(ctx context.Context, actor fsm.Actor, b backupKeys,
 	}
 
 	by := cardAsker{actor, fsm.MayDrill, "backup/" + m.ID, "for a drill; backup " + m.ID}
-	if !drill { // Open has recorded each slot, and Restore asks for each again
+	if !drill { // the first slot stands for all: Open has audited each slot, and Restore authorizes each again
 		by.permission = fsm.MaySynchronize
 		by.object = "slot/" + packages[0].Head.Header.Slot
 		by.purpose = "to restore keys; backup " + m.ID
@@ -92,8 +93,8 @@ type cardAsker struct {
 	object, purpose string
 }
 
-// collect asks the cards of a lock. It audits the request's number before anyone sees it, so that card holders can verify that the
-// request comes from a node.
+// collect starts a request to the cards that open a lock. It audits the request's number before anyone sees it, so that card holders
+// can verify that the request comes from a node.
 func (rs *Restores) collect(ctx context.Context, by cardAsker, lock hsm.Lock, q card.Request, names []string) (*cardRound, error) {
 	admin, err := rs.around.Admin()
 	if err != nil {
@@ -175,7 +176,8 @@ func (r *cardRound) view() *Cards {
 	return v
 }
 
-// GiveCard accepts a card's answer to the request of Open or Unlock. The last required card continues that.
+// GiveCard accepts a card's answer to the request of Open or Unlock. The last required card opens the backup key, and finishes the
+// work of that call.
 func (rs *Restores) GiveCard(ctx context.Context, actor fsm.Actor, id string, answer []byte) (Opened, error) {
 	open, err := rs.waiting.find(id, actor, rs.h.Now())
 	if err != nil {

@@ -1,3 +1,5 @@
+// This file serves the checklist of what is left to do after a restore of the cluster, and records when all of it is done.
+
 package restore
 
 import (
@@ -47,8 +49,8 @@ func (rs *Restores) Dismiss(ctx context.Context, actor fsm.Actor, d checklist.Di
 // checklistPause is the longest interval between checks: modules come up without a change of state.
 const checklistPause = 5 * time.Second
 
-// Finish waits until the checklist has no open item, records that, deletes the uploaded backup and returns. Another restore would
-// begin on a new node.
+// Finish waits until the checklist has no open item, records that, and deletes the uploaded backup. Then it returns for good, because
+// another restore of the cluster would begin on a new node.
 func (rs *Restores) Finish(ctx context.Context) {
 	for {
 		s, changed := rs.h.Cluster.Watch()
@@ -63,7 +65,7 @@ func (rs *Restores) Finish(ctx context.Context) {
 		case checklist.Of(s, rs.around.Modules()).Open == 0:
 			if _, err := rs.h.Cluster.Apply(ctx, &fsm.FinishRestore{}, rs.h.Self()); err != nil {
 				rs.h.Log.Info("the cluster does not know yet that the restore is finished", "error", err)
-				changed = nil // a refusal changes the state, too
+				changed = nil // wait the whole pause: a refusal changes the state too, and would end the wait at once
 			}
 		}
 

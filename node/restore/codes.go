@@ -1,3 +1,5 @@
+// This file recovers the authentication code (user PIN) of one token from a backup of this node.
+
 package restore
 
 import (
@@ -27,7 +29,7 @@ func (rs *Restores) RestoreCode(ctx context.Context, actor fsm.Actor, from io.Re
 	if err != nil {
 		return acts.Refusing(err)
 	}
-	if file.Manifest.Node != rs.h.Name() { // before it is opened: no node reads the codes of another
+	if file.Manifest.Node != rs.h.Name() { // checked before the backup is opened, so that no node reads the codes of another
 		return acts.Refuse("this is a backup of %s, and a node's codes are only in its own: choose one of %s", acts.Clipped(file.Manifest.Node), rs.h.Name())
 	}
 

@@ -1,3 +1,6 @@
+// This file restores and tests keys that belong to a key domain. In a backup, they are wrapped by the domain key. The domain key
+// itself is in the backup's copy of the replicated state, encrypted for the backup key.
+
 package restore
 
 import (
@@ -14,8 +17,6 @@ import (
 	"github.com/keyferry/keyferry/node/keyforms"
 	"github.com/keyferry/keyferry/syncpkg"
 )
-
-// The keys of a domain are in a backup under the domain key, which the backup's state has for its backup key.
 
 func inDomain(k syncpkg.Key) bool { return k.Domain != "" }
 
@@ -97,8 +98,9 @@ func (rs *Restores) convertKeys(ctx context.Context, opening *hsm.Opening, b bac
 	return keys, nil
 }
 
-// checkDomainKey opens the keys of a domain with the domain key from the backup, which a new token would get. It returns the keys
-// that remain to be tested: the others, and in the token of a slot also those that have passed.
+// checkDomainKey tests that the keys of a domain open with the domain key from the backup, which is the one that a new token would
+// get. It returns the keys that remain to be tested: those outside a domain and, if the trial uses the slot's token, also those that
+// have passed here.
 func (t *trial) checkDomainKey(ctx context.Context, opening *hsm.Opening, all []syncpkg.Key) (rest []syncpkg.Key) {
 	var keys, sent []syncpkg.Key
 	for _, k := range all {
@@ -107,7 +109,7 @@ func (t *trial) checkDomainKey(ctx context.Context, opening *hsm.Opening, all []
 			continue
 		}
 		keys = append(keys, k)
-		k.Domain = "" // its key is the package key here
+		k.Domain = "" // in this test, the domain key serves as the package key
 		sent = append(sent, k)
 	}
 

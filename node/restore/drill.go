@@ -1,3 +1,7 @@
+// This file runs drills, and signs and serves their results. A drill proves that the keys of a backup can be restored, without
+// restoring any: each key takes the path of a restore to the token of its slot, signs a challenge, and is removed. drillplan.go says
+// when the admin token stands in, and drillrun.go what counts as a failure.
+
 package restore
 
 import (
@@ -19,9 +23,6 @@ import (
 	"github.com/keyferry/keyferry/node/store"
 	"github.com/keyferry/keyferry/syncpkg"
 )
-
-// A drill proves that the keys of a backup can be restored, without restoring any: each takes the path of a restore to the token of its
-// slot, signs, and is removed. drillplan.go says when the admin token stands in, and drillrun.go what counts as a failure.
 
 // maxStoredDrills bounds the signed results that a node stores.
 const maxStoredDrills = 10
@@ -110,7 +111,7 @@ type preparedDrill struct {
 	recorded drills.Recorded
 	total    int
 	partial  bool // see fsm.Drill
-	keysOnly bool // likewise
+	keysOnly bool // see fsm.Drill
 }
 
 // startDrill starts a drill. open returns the open backup key, and done closes it.
@@ -172,7 +173,7 @@ func (r *drillRun) sign(ctx context.Context, id string, actor fsm.Actor) error {
 	if err != nil {
 		return err
 	}
-	if err := h.Store.Keep(store.Drills, maxStoredDrills-1); err != nil { // first, because the new ID need not sort last
+	if err := h.Store.Keep(store.Drills, maxStoredDrills-1); err != nil { // prune before storing, because the new ID need not sort last
 		h.Log.Warn("old results of drills cannot be removed", "error", err)
 	}
 	if err := h.Store.Put(store.Drills, id, jws); err != nil {
@@ -185,7 +186,8 @@ func (r *drillRun) sign(ctx context.Context, id string, actor fsm.Actor) error {
 	told.Partial = r.partial
 	told.KeysOnly = r.keysOnly
 	record := &fsm.RecordDrill{Drill: told}
-	record.Drill.Partial = r.partial || (told.OpenedOnly > 0 && signed.Tokens == nil) // so that it is not shown as passed
+	// So that a drill which has only opened keys is not shown as passed.
+	record.Drill.Partial = r.partial || (told.OpenedOnly > 0 && signed.Tokens == nil)
 	s.Spare(&record.Drill)
 
 	for _, report := range append(r.list.Reports(result, s), record) {

@@ -1,3 +1,5 @@
+// This file holds drills that wait for smart cards, and starts them when enough cards have answered.
+
 package restore
 
 import (
@@ -89,7 +91,7 @@ func (rs *Restores) GiveDrillCard(ctx context.Context, actor fsm.Actor, id strin
 	v := d.view
 	if err := rs.takeCard(ctx, d.cards, answer, func(r *cardRound, opening *hsm.Opening) error {
 		v.Drill = rs.startDrill(d.preparedDrill, func(context.Context) (*hsm.Opening, error) { return opening, nil }, r.round.Close).ID
-		r.round = nil // the job closes it
+		r.round = nil // the job closes the round
 		return nil
 	}); err != nil {
 		return Opened{}, err

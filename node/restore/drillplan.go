@@ -1,3 +1,5 @@
+// This file decides which token tests the keys of each slot in a drill: the slot's own token if possible, or else the admin token.
+
 package restore
 
 import (
@@ -11,19 +13,19 @@ import (
 
 // A slotPlan says which tokens may open the keys of a slot in a drill.
 type slotPlan struct {
-	obstacle string // why the token of the slot cannot, so that the admin token stands in
+	obstacle string // why the slot's token cannot open the keys, so that the admin token stands in
 	guarded  bool   // the admin token would protect the keys less
 }
 
-// planDrillTokens returns the plan of each slot. It refuses keys that this node would protect less than their original token did,
-// even briefly, and key types that no HSM here is known to support: their failure would discredit a good backup.
-// then returns the state in the backup.
+// planDrillTokens returns the plan of each slot. It refuses keys that this node would protect less than their original token did, even
+// briefly. It also refuses key types that no HSM here is known to support, because their failure would discredit a good backup. The
+// function then returns the state in the backup.
 func (rs *Restores) planDrillTokens(actor fsm.Actor, b backupKeys, then func() (*fsm.State, error)) (map[string]slotPlan, error) {
 	module := rs.around.AdminModule()
 	from := b.file.Manifest.Node
 	s := rs.h.State()
-
 	me := rs.h.Name()
+
 	plans := map[string]slotPlan{}
 	for slot, level := range b.levels {
 		if err := s.CheckRestore(slot, from, level, me); err != nil {
@@ -50,7 +52,7 @@ func (rs *Restores) planDrillTokens(actor fsm.Actor, b backupKeys, then func() (
 			if err != nil {
 				return nil, err
 			}
-			plan.obstacle = notAlone // a drill asks for no approval, so it must not replace one
+			plan.obstacle = notAlone // a drill asks for no approval, so it must not do what would need one
 			if (sameToken(slot, me, s, before) && (from == me || lacks != "")) || rs.mayBring(actor, b, slot, purposes{s, then}) {
 				plan.obstacle = rs.drillObstacle(b, slot)
 			}
@@ -83,12 +85,12 @@ func (b backupKeys) types(slot string) (list []string) {
 	return list
 }
 
-// adminSupports reports whether the admin token can be expected to open keys of a type. For ML-DSA, a slot on its module must have passed
-// the self-test.
+// adminSupports reports whether the admin token can be expected to open keys of a type. For ML-DSA, a slot on the admin token's module
+// must have passed the self-test.
 func (rs *Restores) adminSupports(s *fsm.State, typ string) bool {
 	if typ == pubkey.Ed25519 {
 		admin, err := rs.around.Admin()
-		return err != nil || !admin.Profile().NoEdwards // a closed one is reported when it is needed
+		return err != nil || !admin.Profile().NoEdwards // a closed admin token is reported later, when it is needed
 	}
 	me := rs.h.Name()
 	for label, slot := range s.Slots {
@@ -132,6 +134,7 @@ func (rs *Restores) mayBring(actor fsm.Actor, b backupKeys, slot string, uses pu
 	return true
 }
 
+// restoresAlone reports whether the actor could restore these keys to their slot without anybody's approval.
 func (rs *Restores) restoresAlone(actor fsm.Actor, slot Slot) bool {
 	var prints []string
 	wanted := map[slotKey]Key{}

@@ -1,3 +1,5 @@
+// This file tests the keys of a drill, and tells a key that cannot be restored from an HSM that is only unavailable.
+
 package restore
 
 import (
@@ -27,7 +29,7 @@ type drillRun struct {
 	open func(context.Context) (*hsm.Opening, error)
 	list *drills.List
 	pr   *acts.Progress
-	done int // keys that have proved themselves
+	done int // the number of keys that have passed
 }
 
 // keys tests each key of the backup. An error means that the drill has no result.
@@ -40,7 +42,7 @@ func (r *drillRun) keys(ctx context.Context) error {
 	return nil
 }
 
-// slot tests the keys of a package in the token of their slot, and in the admin token those that it cannot take.
+// slot tests the keys of a package in the token of their slot. Keys that this token cannot take are tested in the admin token.
 func (r *drillRun) slot(ctx context.Context, p *syncpkg.Package) error {
 	slot := p.Head.Header.Slot
 	me := r.rs.h.Name()
@@ -100,12 +102,13 @@ func (r *drillRun) fail(slot string, f failedKey) {
 	r.list.Opened(slot, keysync.Result(f.key, syncpkg.Failed, nil, f.err))
 }
 
+// cannotTest returns the error that ends a drill without a result, because the HSM cannot test a key.
 func (r *drillRun) cannotTest(f failedKey) error {
 	return acts.Refuse("the HSM of %s cannot take the key %q (%w). %s", r.rs.h.Name(), acts.Clipped(keyforms.Label(f.key)), f.err, drillElsewhere)
 }
 
-// test lists the token of a trial, and the keys that prove themselves in it. It returns the others. Modules report a lost connection
-// in many ways, so a key has failed only if it does so twice, and the HSMs still answer after each attempt.
+// test runs a trial. It adds the trial's token and the keys that pass to the drill's result, and returns the keys that fail. Modules
+// report a lost connection in many ways, so a key has failed only if it does so twice, and the HSMs still answer after each attempt.
 func (r *drillRun) test(ctx context.Context, t trial, keys []syncpkg.Key, named syncpkg.DrillToken) ([]failedKey, error) {
 	info, err := t.token.Module().Info(ctx)
 	if err != nil {
@@ -155,7 +158,7 @@ func unsupported(err error) bool {
 	return errors.Is(err, hsm.Unsupported) || errors.Is(err, rewrap.ErrNoRelay) || errors.Is(err, rewrap.ErrCannotUnwrap)
 }
 
-// passing reports whether an error is about the present condition of a slot or its HSM, and says nothing about a key.
+// passing reports whether an error is transient: it is about the present condition of a slot or its HSM, and says nothing about a key.
 func passing(err error) bool {
 	e, fromHSM := errors.AsType[*hsm.Error](err)
 	if !fromHSM {
@@ -173,7 +176,7 @@ type trial struct {
 	pkg          *syncpkg.Package
 	admin, token *hsm.Token
 	named        syncpkg.DrillToken
-	inSlot       bool        // otherwise token is admin
+	inSlot       bool        // token is the slot's token; otherwise it is the admin token
 	failed       []failedKey // in the last attempt
 }
 
@@ -245,6 +248,7 @@ func (t *trial) attempt(ctx context.Context, keys []syncpkg.Key) {
 	}
 }
 
+// verified adds a key that has passed to the drill's result, and updates the progress.
 func (t *trial) verified(_ syncpkg.Key, result syncpkg.KeyResult) {
 	r := t.run
 	r.list.Opened(t.pkg.Head.Header.Slot, result)
@@ -254,7 +258,8 @@ func (t *trial) verified(_ syncpkg.Key, result syncpkg.KeyResult) {
 	}
 }
 
-// prove has keys sign a challenge, and passes those with a valid signature to good. sent has them as the tester can unwrap them.
+// prove has each key sign a challenge, and passes those with a valid signature to good. sent has the same keys in the form that the
+// tester can unwrap.
 func (t *trial) prove(ctx context.Context, tester keyTester, keys, sent []syncpkg.Key, good func(syncpkg.Key, syncpkg.KeyResult)) {
 	var able []syncpkg.Key
 	var incoming []hsm.Incoming

@@ -1,3 +1,5 @@
+// This file reads the contents of a backup with its recovery code, without an HSM.
+
 package restore
 
 import (
@@ -12,7 +14,7 @@ import (
 	"github.com/keyferry/keyferry/node/slots"
 )
 
-// Inspect verifies a backup, and returns its state and the description of its node, without any code.
+// Inspect verifies a backup, and returns its state and the description of its node. All codes in the result are cleared.
 func Inspect(from *backup.File, code *backup.Code) (*Contents, error) {
 	typed := code.Text()
 	defer clear(typed)

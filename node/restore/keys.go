@@ -1,3 +1,7 @@
+// This file has the second of the two steps in which keys are restored. In the first (open.go), Open takes the recovery code, verifies
+// the whole backup, shows a preview, and rewraps the keys for the slots' transport keys without importing them. Then Restore takes the
+// user's choice, and each slot imports an ordinary package from this node to itself.
+
 package restore
 
 import (
@@ -20,10 +24,6 @@ import (
 	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/keyferry/keyferry/syncpkg"
 )
-
-// Keys are restored in two steps. Open takes the recovery code, verifies the whole backup, shows a preview, and rewraps the keys for
-// the slots' transport keys without importing them. Restore takes the user's choice: each slot then imports an ordinary package from
-// this node to itself.
 
 // Opened lists the keys in a backup, compared with the tokens of this node.
 type Opened struct {
@@ -83,7 +83,7 @@ type openBackup struct {
 	progress *progress
 }
 
-// A part is a package that is not sealed yet. Only the slot's token can unwrap its keys.
+// A part is the content of a package that is not encrypted and signed yet. Only the slot's token can unwrap its keys.
 type part struct {
 	header  syncpkg.Header
 	bundles []rewrap.Bundle
@@ -91,10 +91,11 @@ type part struct {
 }
 
 const (
-	openBackupLife = time.Hour // others may have to approve it
-	maxOpenBackups = 3         // each has the packages of a node in memory
+	openBackupLife = time.Hour // others may have to approve the restore
+	maxOpenBackups = 3         // each open backup keeps the packages of a node in memory
 )
 
+// waitingRestores holds the open backups, at most one for each user.
 type waitingRestores struct {
 	mu   sync.Mutex
 	list []openBackup // the oldest first
@@ -138,10 +139,10 @@ func (r *waitingRestores) remove(which func(openBackup) bool) {
 			stay = append(stay, one)
 		}
 	}
-
 	r.list = stay
 	r.mu.Unlock()
-	for _, one := range gone { // a card may be in use
+
+	for _, one := range gone { // after unlocking, because close waits for a card's answer that is being processed
 		one.cards.close()
 	}
 }
@@ -318,7 +319,7 @@ func destroyed(wanted map[slotKey]Key) (list []string) {
 	return list
 }
 
-// restoreAct returns the first record of the restore of some keys of a slot.
+// restoreAct returns the command that begins the audited restore of some keys of a slot.
 func (rs *Restores) restoreAct(actor fsm.Actor, from Opened, slot string, prints []string, wanted map[slotKey]Key) *fsm.BeginAct {
 	var names []fsm.ActKey
 	for _, fp := range slices.Sorted(slices.Values(prints)) {
@@ -338,7 +339,7 @@ func (rs *Restores) restoreAct(actor fsm.Actor, from Opened, slot string, prints
 	return begin
 }
 
-// packRestored seals, stores and records the package for a slot.
+// packRestored encrypts, signs, stores and records the package for a slot, and returns the digest of its file.
 func (rs *Restores) packRestored(ctx context.Context, actor fsm.Actor, from Opened, part part, wanted map[slotKey]Key) (digest string, err error) {
 	content := rewrap.Join(rs.h.Name(), part.bundles)
 	h := part.header

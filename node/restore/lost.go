@@ -1,3 +1,6 @@
+// This file checks that a cluster may be restored here: none of its nodes still runs, and the people in the backup could log in and
+// approve.
+
 package restore
 
 import (
@@ -60,8 +63,8 @@ func checkClusterLost(ctx context.Context, s *fsm.State, here string) error {
 			}
 		})
 	}
-
 	asked.Wait()
+
 	switch {
 	case len(open) > 0:
 		return acts.Refuse("the cluster is not lost: a node answers at the address of %s. "+
@@ -71,11 +74,11 @@ func checkClusterLost(ctx context.Context, s *fsm.State, here string) error {
 			"Run \"keyferry unseal\" there, and let this machine join. If no node can be unsealed, stop their daemons, then restore", strings.Join(sealed, " and "))
 	}
 
-	return ctx.Err() // if it is done, the probes mean nothing
+	return ctx.Err() // after a cancellation, the probes prove nothing
 }
 
-// checkPasskeyDomain refuses to restore a cluster whose approvals need passkeys, unless this node's passkey domain contains the console of
-// a lost node.
+// checkPasskeyDomain refuses to restore a cluster whose approvals need passkeys, unless this node's passkey domain covers the WebConf
+// address of a lost node.
 func checkPasskeyDomain(s *fsm.State, domain string) error {
 	for _, act := range slices.Sorted(maps.Keys(s.Policies)) {
 		if !s.Policies[act].Signed {

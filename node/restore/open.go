@@ -1,3 +1,6 @@
+// This file has the first step of a restore of keys. It verifies a backup, compares its keys with the tokens, and rewraps them inside
+// the HSM from the backup key to the slots' transport keys. keys.go has the second step.
+
 package restore
 
 import (
@@ -23,8 +26,8 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// Open opens the keys in a backup with the recovery code, which it clears, and previews a restore of slots, or of all by default. It
-// verifies the backup before the HSM sees any of it, and imports no key.
+// Open opens the keys in a backup with the recovery code, which it clears. It previews a restore of the named slots, or of all by
+// default. It verifies the backup before the HSM sees any of it, and imports no key.
 func (rs *Restores) Open(ctx context.Context, actor fsm.Actor, from io.ReaderAt, size int64, typed []byte, slots ...string) (Opened, error) {
 	defer clear(typed)
 	if err := rs.mayRestore(actor, slots); err != nil {
@@ -73,7 +76,7 @@ func (rs *Restores) Open(ctx context.Context, actor fsm.Actor, from io.ReaderAt,
 			slot.Problem = err.Error()
 		}
 
-		if slot.Problem == "" { // fail before any card is fetched
+		if slot.Problem == "" { // fail before anybody has to fetch a smart card
 			if err := rs.checkRewrap(ctx, b, slot.Slot); err != nil {
 				slot.Problem = err.Error()
 			}
@@ -123,7 +126,8 @@ func (rs *Restores) recordOpening(ctx context.Context, actor fsm.Actor, b backup
 	return rs.h.Acts.DoLocally(ctx, act, func() error { return rs.recordOpening(ctx, actor, b, packages[1:], f) })
 }
 
-// disclosure is rewrap.Disclosure for packages of a backup. Their slots may have been given a level since.
+// disclosure is rewrap.Disclosure for packages of a backup. It also considers the current security levels, because a slot may have
+// been given one since the backup.
 func (rs *Restores) disclosure(b backupKeys, packages ...*syncpkg.Package) string {
 	s := rs.h.State()
 	level := 0
@@ -180,7 +184,7 @@ func (rs *Restores) Opened(actor fsm.Actor, id string) (Opened, error) {
 	return r.view, nil
 }
 
-// mayRestore checks early the permission that Restore checks again.
+// mayRestore checks the permission to restore keys to the slots, or to any slot if none is named. Restore checks it again.
 func (rs *Restores) mayRestore(actor fsm.Actor, slots []string) error {
 	if len(slots) == 0 {
 		slots = []string{fsm.AnySlot}
@@ -193,7 +197,7 @@ func (rs *Restores) mayRestore(actor fsm.Actor, slots []string) error {
 	return nil
 }
 
-// backupSchemes are those of packages in backups.
+// backupSchemes are the wrapping schemes that packages in backups may have.
 var backupSchemes = []string{syncpkg.SchemeECDHP521, syncpkg.SchemeECDHPerKey, syncpkg.SchemeOwner}
 
 // backupKeys holds the verified and decrypted packages of a backup. Each key is still wrapped for the backup key.

@@ -1,3 +1,6 @@
+// This file lets the restore of a cluster combine two backups. Only a node's own backup has the codes for its HSM, but another node's
+// backup may have a later state.
+
 package restore
 
 import (
@@ -9,8 +12,6 @@ import (
 	"github.com/keyferry/keyferry/internal/sys/files"
 	"github.com/keyferry/keyferry/node/acts"
 )
-
-// Only a node's own backup has the codes for its HSM, and another node's backup may have a later state.
 
 // UseOwn names the backup with the codes for this machine's HSM, until the next upload.
 func (u *Upload) UseOwn(path string) {
@@ -32,7 +33,8 @@ func (c *Contents) Fits(later *fsm.State) bool {
 		later.Backup.Code.Digest() == then.Backup.Code.Digest() && !slices.ContainsFunc(append(then.Labels(), later.Labels()...), changed)
 }
 
-// unlock opens the uploaded backup, with the secrets from that of UseOwn. The caller clears the result.
+// unlock opens the uploaded backup. If UseOwn has named another backup, the node's secrets come from that one. The caller clears the
+// result.
 func (u *Upload) unlock(typed []byte) (*Contents, error) {
 	c, err := unlock(u.from, typed)
 	if err != nil || u.own == "" {

@@ -1,3 +1,7 @@
+// This file decides which keys a backup gives by default after a cluster was restored. The keys then come from several backups, in any
+// order. An older backup may have a key with earlier names, or keys that the cluster no longer had, whose names other keys need. Such
+// keys are restored only if they are selected.
+
 package restore
 
 import (
@@ -11,9 +15,6 @@ import (
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/keysync"
 )
-
-// After a cluster was restored, its keys come from several backups, in any order. An older one may have a key with earlier names, or
-// keys that the cluster no longer had, whose names other keys need. These are restored only if they are selected.
 
 // followPlan marks the keys of a slot that the restore plan does not take from this backup. then returns the state in the backup.
 func followPlan(s *fsm.State, m backup.Manifest, then func() (*fsm.State, error), slot Slot) error {

@@ -1,3 +1,6 @@
+// This file starts the imports for the chosen keys, and remembers how far each has come, so that a restore can continue after an
+// approval or a failure.
+
 package restore
 
 import (
@@ -14,8 +17,8 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// progress tracks the parts of an open backup. A part can be sealed only once, because its keys are bound to the ID of its package,
-// so a repeated choice continues with the remaining parts.
+// progress tracks the parts of an open backup. A part can be made into a package only once, because its keys are bound to the ID of
+// that package. So a repeated choice continues with the remaining parts.
 type progress struct {
 	turn sync.Mutex // one choice at a time
 
@@ -35,9 +38,9 @@ func (p *progress) selects(keys map[slotKey]Key) {
 type step struct {
 	slot     string
 	keys     []string  // fingerprints of the keys that were chosen
-	approval string    // request that they wait for
-	digest   string    // of their package, once it is recorded
-	job      *acts.Job // that imports it
+	approval string    // the request for approval that the keys wait for
+	digest   string    // the digest of their package, once it is recorded
+	job      *acts.Job // the job that imports the package
 }
 
 func (p *progress) of(id string) step {
@@ -79,7 +82,7 @@ func (p *progress) show(slots []Slot) []Slot {
 	return slots
 }
 
-// importParts starts an import for each part with wanted keys, and returns these and the imports of earlier attempts. A part that
+// importParts starts an import for each part with wanted keys. It returns the jobs, including those of earlier attempts. A part that
 // cannot be imported now does not stop the others.
 func (rs *Restores) importParts(ctx context.Context, open openBackup, wanted map[slotKey]Key) (jobs []*acts.Job, held slotErrors) {
 	open.progress.turn.Lock()
@@ -109,7 +112,7 @@ func (rs *Restores) importParts(ctx context.Context, open openBackup, wanted map
 	return jobs, held
 }
 
-// advance takes one part as far as it can go now.
+// advance takes one part as far as it can go now: it creates the package if there is none yet, and then starts its import.
 func (rs *Restores) advance(ctx context.Context, open openBackup, part part, wanted map[slotKey]Key) (s step, err error) {
 	var keys []string
 	for _, p := range part.bundles {
@@ -121,7 +124,7 @@ func (rs *Restores) advance(ctx context.Context, open openBackup, part part, wan
 	slices.Sort(keys)
 	if s = open.progress.of(part.header.ID); s.digest == "" {
 		s = step{slot: part.header.Slot, keys: keys}
-		if _, err := rs.around.Slots.Token(s.slot); err != nil { // before an approval is used up
+		if _, err := rs.around.Slots.Token(s.slot); err != nil { // fail on a closed slot before an approval is used up
 			return s, err
 		}
 		if s.digest, err = rs.packRestored(ctx, open.actor, open.view, part, wanted); err != nil {

@@ -1,3 +1,5 @@
+// This file finds out what the keys in a backup are for, such as CA or OCSP, so that they keep their purpose when they are restored.
+
 package restore
 
 import (
@@ -11,8 +13,8 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// purposes finds the purposes of the keys in a backup. No attribute stores them, and the cluster forgets them with the last token
-// that had the key, but the state in the backup has them.
+// purposes finds the purposes of the keys in a backup. No attribute stores a purpose, and the cluster forgets it with the last token
+// that had the key, but the state in the backup has it.
 type purposes struct {
 	now  *fsm.State
 	then func() (*fsm.State, error) // read only where it is needed
@@ -46,7 +48,7 @@ func (p purposes) add(slot Slot, pkg *syncpkg.Package) error {
 			}
 		}
 
-		if kind != fsm.UseEscrow && k.Action != keysync.ActionSkip { // it may have become a CA key since, in a slot that was removed
+		if kind != fsm.UseEscrow && k.Action != keysync.ActionSkip { // the key may have become a CA key since, in a slot that was removed
 			kind = keyforms.StrictestKind(p.now, k.Key.Fingerprint, kind)
 		}
 		slot.Keys[i].Use = kind

@@ -35,11 +35,11 @@ type Around struct {
 	Identity Identity
 
 	Admin       func() (*hsm.Token, error) // the token with the node's own keys, which opens backup keys
-	AdminModule func() string              // its module
+	AdminModule func() string              // the name of that token's module
 	PackageLife func() time.Duration
 	MemberKeys  func(now time.Time) syncpkg.Trust // accepts the signatures of current members
 
-	Dir     string          // of the node's data
+	Dir     string          // the node's data directory
 	Modules func() []string // the PKCS#11 modules that respond
 
 	Learn func(backup.Manifest, *fsm.State, map[string][]string) // receives the keys that a drill found in a backup; may be nil
@@ -71,4 +71,5 @@ type Identity interface {
 	Sealing() (hpke.PrivateKey, error)
 }
 
+// New returns the Restores of a node.
 func New(h *acts.Host, around Around) *Restores { return &Restores{h: h, around: around} }

@@ -1,3 +1,5 @@
+// This file opens the backup key for work on a key domain, with the recovery code or with smart cards.
+
 package restore
 
 import (
@@ -22,7 +24,8 @@ type Unlocking struct {
 	Use   func(context.Context, *hsm.Opening) error
 }
 
-// Unlock opens a backup key and uses it. If that needs smart cards, it returns an Opened for GiveCard, whose last card does both.
+// Unlock opens a backup key and calls u.Use with it. If opening needs smart cards, it returns an Opened instead, and GiveCard does
+// both when the last card has answered.
 func (rs *Restores) Unlock(ctx context.Context, u Unlocking) (*Opened, error) {
 	if u.Cards {
 		return rs.unlockWithCards(ctx, u)

@@ -1,3 +1,6 @@
+// This file prepares the restore of a lost cluster on a node that belongs to none. It holds the uploaded backup, previews it, and
+// checks the recovery code and the passwords of the people who restore it.
+
 package restore
 
 import (
@@ -35,7 +38,7 @@ type Upload struct {
 
 // UploadAround holds the dependencies of an Upload on the node.
 type UploadAround struct {
-	Dir         string       // of the node's data
+	Dir         string       // the node's data directory
 	PeerAddress string       // of the node
 	MayEnter    func() error // fails if the node belongs to a cluster
 
@@ -45,6 +48,7 @@ type UploadAround struct {
 	HasHSM func(context.Context, backups.Secrets) (bool, error)
 }
 
+// NewUpload returns an Upload that has no backup yet.
 func NewUpload(around UploadAround) *Upload { return &Upload{around: around} }
 
 // ClusterView describes the cluster that a backup would restore.
@@ -199,8 +203,8 @@ func (u *Upload) Begin(ctx context.Context, who []Credentials, begin func(code [
 	return err
 }
 
-// Restore opens the backup, checks the credentials and that the cluster is lost, and calls decide to commit the node to it. open
-// names the users who can log in afterwards.
+// Restore opens the backup, checks the credentials and that the cluster is lost, and calls decide to commit the node to the restore.
+// The argument open of decide names the users who can log in afterwards.
 func (u *Upload) Restore(ctx context.Context, code []byte, who []Credentials, decide func(c *Contents, open []string) error) error {
 	defer clear(code)
 	u.mu.Lock()
@@ -309,7 +313,7 @@ func readState(from *backup.File, code *backup.Code) (s *fsm.State, err error) {
 	return s, err
 }
 
-// readPart reads a part to its end, where its digest is compared again.
+// readPart passes a part of a backup to read, and then reads it to its end, where its digest is compared again.
 func readPart(from *backup.File, kind string, code *backup.Code, read func(io.Reader) error) error {
 	p, err := from.Manifest.Part(kind)
 	if err != nil {

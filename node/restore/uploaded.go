@@ -1,3 +1,6 @@
+// This file keeps the backup from which a cluster was restored until the checklist is finished, so that nobody has to upload it again
+// for its keys. The backup is encrypted, and the recovery code is not kept.
+
 package restore
 
 import (
@@ -14,16 +17,15 @@ import (
 	"github.com/keyferry/keyferry/node/store"
 )
 
-// The node that restores a cluster keeps the backup until the checklist is finished, so that nobody has to upload it again for its
-// keys. The file is encrypted, and the recovery code is not kept.
-
-// Uploaded names that file wherever a stored backup can be chosen. The names of stored backups contain a slash.
+// Uploaded names the kept backup wherever a stored backup can be chosen. It cannot be mistaken for one, because the names of stored
+// backups contain a slash.
 const Uploaded = "uploaded"
 
-// UploadedPath returns the path of that file in a data directory.
+// UploadedPath returns the path of the kept backup in a data directory.
 func UploadedPath(dir string) string { return filepath.Join(dir, "uploaded-backup.tar") }
 
-// keepUploaded copies a backup to the data directory. It comes before the restore is decided, so an incomplete copy is never used.
+// keepUploaded copies a backup to the data directory. It runs before the node commits to the restore, so an incomplete copy is never
+// used.
 func keepUploaded(dir string, from io.ReaderAt) error {
 	f, err := os.OpenFile(UploadedPath(dir), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
@@ -51,7 +53,7 @@ func (rs *Restores) HasUploaded() bool {
 	return err == nil && rs.h.State().Unfinished()
 }
 
-// OpenUploaded opens that backup. The caller closes it.
+// OpenUploaded opens the backup from which the cluster was restored. The caller closes it.
 func (rs *Restores) OpenUploaded() (f *os.File, size int64, err error) {
 	if !rs.HasUploaded() {
 		return nil, 0, acts.Refuse("node %s has no uploaded backup: only the node that restored the cluster keeps it, until the checklist is finished. "+

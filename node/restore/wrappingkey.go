@@ -1,3 +1,6 @@
+// This file restores and tests keys that are wrapped under a key which the HSM's owner has loaded. They go from a backup to the token
+// as they are, so no other token can stand in for the slot's in a drill.
+
 package restore
 
 import (
@@ -13,8 +16,6 @@ import (
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/syncpkg"
 )
-
-// Keys under the owner's wrapping key go from a backup to the token as they are. No other token can stand in for it in a drill.
 
 func underWrappingKey(p *syncpkg.Package) bool { return p.Content.Scheme == syncpkg.SchemeOwner }
 
@@ -49,7 +50,8 @@ func (rs *Restores) checkWrappingKey(ctx context.Context, slot string, k fsm.Wra
 		_, err = token.TestWrappingKey(ctx, coverage.TestKey(k))
 	}
 	named := func(known fsm.WrappingKey) bool { return known.Name == k.Name }
-	if err == nil && !slices.ContainsFunc(rs.h.State().Slots[slot].WrappingKeys, named) { // its holders must be listed with the keys
+	// The slot must name the wrapping key, so that its holders are listed with the keys.
+	if err == nil && !slices.ContainsFunc(rs.h.State().Slots[slot].WrappingKeys, named) {
 		err = errors.New(`choose it for the slot first ("keyferry slots wrapping-key")`)
 	}
 	if err != nil {
@@ -83,7 +85,7 @@ func (r *drillRun) slotUnder(ctx context.Context, p *syncpkg.Package, admin *hsm
 	return err
 }
 
-// attemptUnder is trial.attempt for such keys.
+// attemptUnder is trial.attempt for keys under a wrapping key.
 func (t *trial) attemptUnder(ctx context.Context, keys []syncpkg.Key) {
 	imp, err := t.token.ImportUnder(ctx, t.pkg.Content.WrappingKey())
 	if err != nil {
@@ -94,7 +96,8 @@ func (t *trial) attemptUnder(ctx context.Context, keys []syncpkg.Key) {
 	t.prove(ctx, imp, keys, keys, t.verified)
 }
 
-// onlyAccepted records that the device has accepted the blob of a key, while the original has signed.
+// onlyAccepted records that a key is not fully proved. The device has accepted the wrapped key, but has no place for a second copy, so
+// the original key has made the signature.
 func (t *trial) onlyAccepted(k syncpkg.Key) {
 	named := t.named
 	named.Unproved = noSecondCopy
