@@ -9,14 +9,14 @@ type Maker struct {
 	Guide    string `json:"guide"`              // section of docs/reference/which-hsms.md
 	Software bool   `json:"software,omitempty"` // its keys are files
 
-	Tokens  string `json:"tokens,omitempty"`  // who creates them, where Keyferry does not
+	Tokens  string `json:"tokens,omitempty"`  // who creates the tokens, if Keyferry cannot
 	Code    string `json:"code,omitempty"`    // what authentication codes look like
-	Named   string `json:"named,omitempty"`   // ByUser or ByKey, where they begin with a name
+	Named   string `json:"named,omitempty"`   // ByUser or ByKey, if authentication codes begin with the name of a user or the number of a key
 	Send    string `json:"send,omitempty"`    // what has to be switched on before private keys can leave, and what that costs
 	Receive string `json:"receive,omitempty"` // the same for receiving keys
-	Own     string `json:"own,omitempty"`     // how the device itself copies keys
+	Own     string `json:"own,omitempty"`     // how the maker's own features or tools copy keys, without Keyferry
 
-	form *regexp.Regexp // of codes; any when nil
+	form *regexp.Regexp // the format of authentication codes; nil allows any
 }
 
 // Takes reports whether a code has a valid format. Other codes are not tried, because they would count as wrong.

@@ -18,6 +18,7 @@ func (p *Peers) serveDomain(w http.ResponseWriter, r *http.Request) {
 	}
 	wrapped, err := p.m.Domains.Give(r.Context(), cluster.PeerOf(r), q)
 	if err != nil {
+		// The request was understood, and the refusal is its answer. The asking node ignores the status, and reads Error.
 		acts.Respond(w, http.StatusOK, domains.TakeResponse{Error: err.Error()})
 		return
 	}

@@ -7,20 +7,23 @@ import (
 	"github.com/keyferry/keyferry/node/store"
 )
 
-// checkName refuses the data of a member that has another name. A record that cannot be read is reported where it is used.
+// checkName refuses a data directory whose identity certificate names another node than the configuration does. A record that cannot
+// be read is reported where it is used.
 func checkName(s *store.Store, cfg Config) error {
 	rec, err := store.Get[identityRecord](s, store.Identity, store.Single)
 	if err != nil || !rec.Complete || rec.Leaving {
 		return nil
 	}
-	pic, err := x509.ParseCertificate(rec.Identity)
+	certificate, err := x509.ParseCertificate(rec.Identity)
 	if err != nil {
 		return nil
 	}
-	return memberfile.CheckName(cfg.Dir, pic.Subject.CommonName, cfg.Name)
+	return memberfile.CheckName(cfg.Dir, certificate.Subject.CommonName, cfg.Name)
 }
 
-// recordName records the node's name and addresses, which then no longer follow the host name. A full disk must not prevent a start.
+// recordName writes the member file in the data directory. The file has the node's name and addresses, which from then on no longer
+// follow the host name, and the module, serial number and PKCS#11 library of its admin token. A failure is only logged, because a full
+// disk must not prevent a start.
 func (n *Node) recordName(rec identityRecord) {
 	note := memberfile.Note{Name: n.cfg.Name, PeerAddress: n.cfg.PeerAddress, WebURL: n.cfg.WebURL, Module: rec.Module, Token: rec.Serial}
 	if m, err := n.module(rec.Module); err == nil {

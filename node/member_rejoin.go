@@ -37,7 +37,8 @@ func (m *Member) otherMembers() []fsm.Node {
 	return slices.DeleteFunc(slices.Clone(m.Identity.rec.Members), func(n fsm.Node) bool { return n.Name == m.Name() })
 }
 
-// nodes returns the members by s, or by the node's own record while that is newer.
+// nodes returns the members of the cluster as the replicated state s lists them. While the node catches up and s is older than the
+// node's own record of the members, it returns the members in that record instead.
 func (m *Member) nodes(s *fsm.State) map[string]fsm.Node {
 	if !m.behind.Load() {
 		return s.Nodes
@@ -65,8 +66,11 @@ func (m *Member) rejoin(ctx context.Context) bool {
 	defer stop()
 
 	m.tasks.Go(func() {
-		for m.compareLogs(asking); retry.Sleep(asking, rejoinPause) == nil; {
+		for {
 			m.compareLogs(asking)
+			if retry.Sleep(asking, rejoinPause) != nil {
+				return
+			}
 		}
 	})
 
@@ -82,15 +86,15 @@ func (m *Member) rejoin(ctx context.Context) bool {
 	return true
 }
 
-// compareLogs asks the other nodes how far their logs go. If all that may vote answer, this node can help to elect a leader.
+// compareLogs asks the other nodes how far their Raft logs go. If all voters answer, this node can help to elect a leader.
 func (m *Member) compareLogs(ctx context.Context) {
 	others := m.otherMembers()
 	var asked sync.WaitGroup
 	for _, n := range others {
 		asked.Go(func() { m.Peers.poll(ctx, n.Name) })
 	}
-
 	asked.Wait()
+
 	var longest cluster.Reach
 	for _, n := range others {
 		switch seen := m.Peers.Seen(n.Name); {
@@ -133,12 +137,13 @@ func (id *Identity) joined() time.Time {
 	return time.Time{}
 }
 
-// connectedIn reports whether s has this node as a connected member, and not an earlier one with its name.
+// connectedIn reports whether s lists this node as a connected member. An earlier node with the same name does not count.
 func (id *Identity) connectedIn(s *fsm.State) bool {
 	return s.Nodes[id.node.cfg.Name].Status == fsm.Connected && !s.HasNamesake(id.node.cfg.Name, id.joined())
 }
 
-// setMembers stores the members of s, if they connect in another way than the recorded ones.
+// setMembers copies the members of s into the node's own record. It writes only if the cluster's generation has changed, or something
+// that is needed to reach the members: their names, addresses, keys, status or right to vote.
 func (id *Identity) setMembers(s *fsm.State) error {
 	if !id.connectedIn(s) {
 		return nil

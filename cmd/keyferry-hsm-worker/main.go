@@ -9,7 +9,8 @@ import (
 )
 
 func main() {
-	os.WriteFile("/proc/self/comm", []byte("hsm-worker"), 0) // top would show the number of the descriptor that it was started from
+	// keyferry starts this program as /proc/self/fd/N, so the kernel names the process N. Set a name that makes sense in top.
+	os.WriteFile("/proc/self/comm", []byte("hsm-worker"), 0)
 	if err := worker.Main(); err != nil {
 		fmt.Fprintln(os.Stderr, "keyferry-hsm-worker:", err)
 		os.Exit(1)

@@ -86,7 +86,8 @@ func (w *worker) adaptOne(s pkcs11.SessionHandle, view objectMap, h pkcs11.Objec
 		if err := w.dropCardCertificate(s, view, a); err != nil {
 			return err
 		}
-		// The module derives the public key object from the certificate.
+		// The module derives the public key object from the certificate, so there is none to create. Update the object only if the key
+		// has one already, and no certificate is being replaced.
 		a.Like.PublicObject = a.Like.PublicObject && a.Key.PublicObject && len(a.Replaced) == 0
 	}
 
@@ -166,15 +167,15 @@ func (o object) isCertificateIn(ders [][]byte) bool {
 	return o.class == pkcs11.CKO_CERTIFICATE && slices.ContainsFunc(ders, func(der []byte) bool { return bytes.Equal(der, o.values[pkcs11.CKA_VALUE]) })
 }
 
-// moveOthers gives the new ID of a key to those of its objects that the adaptation does not mention. Programs change one object at
-// a time, and an object that stayed under the old ID would no longer be recognized as belonging to the key.
-func (w *worker) moveOthers(s pkcs11.SessionHandle, view objectMap, own []pkcs11.ObjectHandle, a hsm.Adaptation) error {
+// moveOthers gives the new ID of a key to the objects in moving that the adaptation does not mention. Programs change one object at a
+// time, and an object that stayed under the old ID would no longer be recognized as belonging to the key.
+func (w *worker) moveOthers(s pkcs11.SessionHandle, view objectMap, moving []pkcs11.ObjectHandle, a hsm.Adaptation) error {
 	named := slices.Clone(a.Replaced)
 	for _, c := range a.Like.Certificates {
 		named = append(named, c.DER)
 	}
 
-	for _, h := range own {
+	for _, h := range moving {
 		o := view[h]
 		if o.isCertificateIn(named) || (o.class == pkcs11.CKO_PUBLIC_KEY && a.Like.PublicObject) {
 			continue
@@ -192,15 +193,16 @@ func readOnly(err error) bool {
 	return returned(err, pkcs11.CKR_ATTRIBUTE_READ_ONLY, pkcs11.CKR_ACTION_PROHIBITED)
 }
 
-// adaptCertificate renames a certificate, or stores it on the token. id is the key's new ID. A certificate with another ID is a
-// CA's, and is not stored again if the token has it under any ID or label.
-func (w *worker) adaptCertificate(s pkcs11.SessionHandle, view objectMap, own []pkcs11.ObjectHandle, id []byte, c hsm.Certificate) error {
+// adaptCertificate renames a certificate, or stores it on the token. moving has the key's companions and the certificates of its
+// chain, and id is the key's new ID. A certificate with another ID is a CA's, and is not stored again if the token has it under any ID
+// or label.
+func (w *worker) adaptCertificate(s pkcs11.SessionHandle, view objectMap, moving []pkcs11.ObjectHandle, id []byte, c hsm.Certificate) error {
 	same := func(h pkcs11.ObjectHandle) bool {
 		return view[h].class == pkcs11.CKO_CERTIFICATE && bytes.Equal(view[h].values[pkcs11.CKA_VALUE], c.DER)
 	}
-	if slices.ContainsFunc(own, same) {
+	if slices.ContainsFunc(moving, same) {
 		var errs []error
-		for _, h := range own { // a program may have stored it twice
+		for _, h := range moving { // a program may have stored the certificate twice
 			if same(h) {
 				errs = append(errs, w.setNames(s, view, h, c.ID, c.Label))
 			}
@@ -214,10 +216,14 @@ func (w *worker) adaptCertificate(s pkcs11.SessionHandle, view objectMap, own []
 		}
 	}
 
-	// Reuse a copy that a change of the key's ID has left behind: with a second one, Java would not find the key.
-	for h, o := range view {
-		if old := o.values[pkcs11.CKA_ID]; same(h) && bytes.Equal(c.ID, id) && c.Label != "" && label(o) == c.Label && !view.hasOtherKeyWithID(0, old) {
-			return w.setNames(s, view, h, c.ID, c.Label)
+	// A change of the key's ID may have left the key's certificate behind, with the same label and an ID that no key has now.
+	// Reuse that copy: with a second one, Java would not find the key.
+	if bytes.Equal(c.ID, id) && c.Label != "" {
+		const noKey = 0 // CK_INVALID_HANDLE, so that every key counts as another one
+		for h, o := range view {
+			if same(h) && label(o) == c.Label && !view.hasOtherKeyWithID(noKey, o.values[pkcs11.CKA_ID]) {
+				return w.setNames(s, view, h, c.ID, c.Label)
+			}
 		}
 	}
 

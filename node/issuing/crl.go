@@ -90,16 +90,16 @@ func CRLDue(l fsm.SignedCRL, now time.Time) bool {
 	return !now.Before(l.NextUpdate.Add(-min(earliest, l.NextUpdate.Sub(l.ThisUpdate)/3))) || l.NextUpdate.IsZero()
 }
 
-// KeyLabel returns the label of a key as the cluster lists it, or else the beginning of its fingerprint.
+// KeyLabel returns the label of a key as the cluster lists it, or else the beginning of its fingerprint. If the copies of the key have
+// different labels, it returns the one that sorts last, so that the result is the same on all nodes.
 func KeyLabel(s *fsm.State, slot, fingerprint string) (label string, listed bool) {
-	var latest fsm.Held
 	for _, inventory := range s.Keys[slot] {
-		if h, has := inventory.Keys[fingerprint]; has && (!listed || h.Label > latest.Label) { // the same on all nodes
-			latest = h
+		if h, has := inventory.Keys[fingerprint]; has && (!listed || h.Label > label) {
+			label = h.Label
 			listed = true
 		}
 	}
-	return cmp.Or(latest.Label, acts.Short(fingerprint)), listed
+	return cmp.Or(label, acts.Short(fingerprint)), listed
 }
 
 // Status returns what the cluster knows. It works on every node, and while the slot is closed.
@@ -120,15 +120,29 @@ func (c CRLs) Status(slot, fingerprint string) (CRLStatus, error) {
 // CRLSummary returns the status of a list without its certificates.
 func CRLSummary(s *fsm.State, l fsm.CRL, now time.Time) CRLStatus {
 	label, listed := KeyLabel(s, l.Slot, l.Key)
-	v := CRLStatus{Slot: l.Slot, Label: label, Fingerprint: l.Key, Settings: l.Settings, Unconfirmed: l.Settings.On && s.Unconfirmed(l),
-		Unlisted: len(l.Unlisted()), Uncovered: Uncovered(s, l, now)}
+	v := CRLStatus{
+		Slot:        l.Slot,
+		Label:       label,
+		Fingerprint: l.Key,
+		Settings:    l.Settings,
+		Unconfirmed: l.Settings.On && s.Unconfirmed(l),
+		Unlisted:    len(l.Unlisted()),
+		Uncovered:   Uncovered(s, l, now),
+		CAInvalid:   listed && !now.Before(s.CACertificate(l).Until),
+		KeyGone:     !listed,
+	}
 
-	v.CAInvalid = listed && !now.Before(s.CACertificate(l).Until)
-	v.KeyGone = !listed
 	if list := l.Current; len(list.DER) > 0 {
-		v.Current = &CurrentCRL{Number: list.Number, ThisUpdate: list.ThisUpdate, NextUpdate: list.NextUpdate, By: list.By, Imported: list.Imported,
-			Expired: !list.NextUpdate.IsZero() && now.After(list.NextUpdate), Due: CRLDue(list, now) || s.Renamed(l) || l.TooLong() || list.Scoped,
-			Entries: certs.CountCRLEntries(list.DER)}
+		v.Current = &CurrentCRL{
+			Number:     list.Number,
+			ThisUpdate: list.ThisUpdate,
+			NextUpdate: list.NextUpdate,
+			By:         list.By,
+			Imported:   list.Imported,
+			Expired:    !list.NextUpdate.IsZero() && now.After(list.NextUpdate),
+			Due:        CRLDue(list, now) || s.Renamed(l) || l.TooLong() || list.Scoped,
+			Entries:    certs.CountCRLEntries(list.DER),
+		}
 	}
 
 	if l.Settings.On && l.Settings.Public {
@@ -140,7 +154,8 @@ func CRLSummary(s *fsm.State, l fsm.CRL, now time.Time) CRLStatus {
 // Uncovered counts the revoked certificates that may still be valid, and that no list covers because the CA had another name then.
 func Uncovered(s *fsm.State, l fsm.CRL, now time.Time) (n int) {
 	name := s.CAName(l)
-	if !slices.ContainsFunc(l.Revocations, func(r fsm.Revocation) bool { return r.Issuer != name }) { // alerts ask often
+	// Alerts call this function often, so avoid building the list of certificates if all revocations have the CA's current name.
+	if !slices.ContainsFunc(l.Revocations, func(r fsm.Revocation) bool { return r.Issuer != name }) {
 		return 0
 	}
 	for _, c := range certificatesOf(s, l) {
@@ -216,6 +231,17 @@ type CRLChange struct {
 	Automatic *bool `json:"automatic,omitempty"` // nodes sign a new list after a revocation and at half of its validity, without approval
 }
 
+// applyTo returns the settings after the change. A list that has never had a validity gets the default one.
+func (c CRLChange) applyTo(was fsm.CRLSettings) fsm.CRLSettings {
+	days := cmp.Or(was.Days, DefaultCRLDays)
+	return fsm.CRLSettings{
+		On:        *cmp.Or(c.On, &was.On),
+		Days:      *cmp.Or(c.Days, &days),
+		Public:    *cmp.Or(c.Public, &was.Public),
+		Automatic: *cmp.Or(c.Automatic, &was.Automatic),
+	}
+}
+
 // Change switches the lists of a key on or off, or changes their settings.
 func (c CRLs) Change(ctx context.Context, actor fsm.Actor, slot, fingerprint string, change CRLChange) error {
 	l, err := c.h.State().CRLOf(slot, fingerprint)
@@ -224,9 +250,7 @@ func (c CRLs) Change(ctx context.Context, actor fsm.Actor, slot, fingerprint str
 	}
 
 	was := l.Settings
-	set := &fsm.SetCRL{Of: fsm.CRLRef{Slot: slot, Key: fingerprint}, Replaces: &was, Issuer: l.Issuer, PublicKey: l.PublicKey, Settings: fsm.CRLSettings{
-		On: *cmp.Or(change.On, &was.On), Days: *cmp.Or(change.Days, new(cmp.Or(was.Days, DefaultCRLDays))),
-		Public: *cmp.Or(change.Public, &was.Public), Automatic: *cmp.Or(change.Automatic, &was.Automatic)}}
+	set := &fsm.SetCRL{Of: fsm.CRLRef{Slot: slot, Key: fingerprint}, Replaces: &was, Issuer: l.Issuer, PublicKey: l.PublicKey, Settings: change.applyTo(was)}
 	if set.Settings.On && !was.On {
 		h, err := c.signingKey(ctx, actor, slot, fingerprint)
 		if err != nil {
@@ -279,7 +303,8 @@ func (c CRLs) Current(slot, fingerprint string) (fsm.SignedCRL, error) {
 func (c CRLs) Public(fingerprint string) (fsm.SignedCRL, error) {
 	s := c.h.State()
 	l := s.CRLs[fingerprint]
-	if !l.Settings.On || !l.Settings.Public || c.h.Member() != nil {
+	removed := c.h.Member() != nil // Member fails once this node was removed from its cluster
+	if !l.Settings.On || !l.Settings.Public || removed {
 		return fsm.SignedCRL{}, notFound("there is no public revocation list at this address")
 	}
 	return current(s, l)

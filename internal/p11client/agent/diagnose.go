@@ -48,6 +48,7 @@ func (c *client) diagnose(ctx context.Context, r *Report, check Check) {
 
 	r.checkNodes(e, nodes, time.Now())
 	if e.Replicas {
+		// adviseReplica rewords problems that later steps may still add, so it has to run last, whichever step returns.
 		defer r.adviseReplica(time.Now())
 	}
 	if unrenewed != nil {
@@ -95,11 +96,11 @@ func (c *client) diagnose(ctx context.Context, r *Report, check Check) {
 	keys = slices.DeleteFunc(keys, func(o p11client.Object) bool {
 		return o.Label != check.Sign && hex.EncodeToString(o.ID) != check.Sign && (len(check.Sign) < shortFingerprint || !strings.HasPrefix(o.Ref, check.Sign))
 	})
+
 	if len(keys) > 1 {
 		r.warn("several_keys", "%d keys are called %q, and only the one with the ID %x was tried. Give an ID or a fingerprint to try another.",
 			len(keys), check.Sign, keys[0].ID)
 	}
-
 	if len(keys) == 0 {
 		r.problem("no_such_key", "This client has no key %q. %s", check.Sign, keyVisibilityHint)
 	} else if onlyDecrypts(e.welcome(), keys[0]) {
@@ -151,8 +152,10 @@ func (r *Report) checkNodes(e enrollment, nodes []failover.NodeState, now time.T
 	r.Rights = e.Rights
 	r.Expires = e.Until
 	r.CertificateExpires = leaf.NotAfter
-	var ready, welcoming, current int
 
+	var ready int     // nodes that can use the slot
+	var accepting int // nodes that have answered the probe without an error
+	var current int   // nodes that are in contact with a majority
 	var refusal, clock error
 	var troubled []NodeReport
 	for _, n := range nodes {
@@ -169,7 +172,7 @@ func (r *Report) checkNodes(e enrollment, nodes []failover.NodeState, now time.T
 		}
 
 		if n.Err == nil {
-			welcoming++
+			accepting++
 		}
 		if n.Welcome.Current {
 			current++
@@ -224,7 +227,7 @@ func (r *Report) checkNodes(e enrollment, nodes []failover.NodeState, now time.T
 		r.warn("one_node", "Only one node can use the slot. If that node fails, programs cannot sign.")
 	}
 
-	if welcoming > 0 && current == 0 {
+	if accepting > 0 && current == 0 {
 		r.warn("no_majority", "No node that answers is in contact with a majority. Keys can be used, but not created or changed.")
 	}
 	if !e.Until.IsZero() && e.Until.Sub(now) < expiryWarning {
@@ -259,6 +262,8 @@ func describeNode(n failover.NodeState, hasSlot bool) NodeReport {
 func canUse(w p11client.Welcome, k p11client.Object) bool {
 	switch k.Class {
 	case p11client.SecretKey:
+		// A client sees a secret key only if it has the right for that type of key ("aes" or "hmac"). That right is enough for a key
+		// that only works on data.
 		onlyForData := k.Usage&(p11client.UseWrap|p11client.UseUnwrap|p11client.UseDerive) == 0
 		return onlyForData || (k.Wrapping() && w.May(p11client.RightWrap))
 	case p11client.PrivateKey:
@@ -277,8 +282,8 @@ func (r *Report) checkKeys(w p11client.Welcome, keys []p11client.Object) {
 		r.Keys = append(r.Keys, cmp.Or(k.Label, k.Ref))
 		usable = usable || canUse(w, k)
 	}
-
 	slices.Sort(r.Keys)
+
 	switch {
 	case usable:
 	case !slices.ContainsFunc([]p11client.Right{p11client.RightSign, p11client.RightDecrypt, p11client.RightDerive, p11client.RightAES, p11client.RightHMAC}, w.May):

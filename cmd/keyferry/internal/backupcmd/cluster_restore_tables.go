@@ -59,6 +59,8 @@ func stepRows(v restoreflow.View, row func(...any)) {
 // commandFor returns the command that helps a step that waits or has failed, or "".
 func commandFor(s restoreflow.Step) string {
 	slot := text.ShellWord(s.Slot)
+	// The restore does not repeat this step without a person. Name the command that performs the step's action by hand, or else the
+	// one that shows the slot.
 	if s.State == restoreflow.Failed || s.Need == restoreflow.Person {
 		return cmp.Or(map[restoreflow.Action]string{
 			restoreflow.Create: "slots create " + slot,
@@ -75,6 +77,7 @@ func commandFor(s restoreflow.Step) string {
 		return "cluster restore FILE, or --outdated"
 	}
 
+	// The step waits for something: name the command that provides it.
 	return map[restoreflow.Need]string{
 		restoreflow.Code:     "cluster restore --code-file " + slot + "=FILE",
 		restoreflow.NewCode:  "cluster restore --code-file " + slot + "=FILE",

@@ -1,4 +1,5 @@
-// Package newkeys has the rule of key domains for new keys. It is apart from package domains, which depends on those that create keys.
+// Package newkeys decides whether a token may create private keys while its slot has a key domain. The packages that create keys
+// cannot ask package domains, because that package depends on them.
 package newkeys
 
 import (
@@ -6,8 +7,9 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// Check refuses a new private key on a token that has failed the test of its slot's domain. The token may well have the domain
-// key, and so would create one that is not protected, and that reaches no other node and no backup.
+// Check refuses to create a private key on a token that has failed the test of its slot's key domain. Such a token may hold the domain
+// key all the same. It would then create the private key as a key of the domain, but that key would not be protected, and would reach
+// no other node and no backup.
 func Check(s *fsm.State, label, node string) error {
 	slot := s.Slots[label]
 	why := slot.Seats[node].NoDomain
