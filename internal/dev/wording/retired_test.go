@@ -87,7 +87,7 @@ var exceptions = []exception{
 	{"internal/cluster/fsm/accounts.go", "one-time passwords removed", hashed},
 	{"internal/cluster/fsm/factors.go", "one-time passwords added", hashed},
 	{"internal/cluster/fsm/nodes.go", "console address", hashed},
-	{"internal/cluster/fsm/slots_removed.go", "the guards of its removed tokens", hashed},
+	{"internal/cluster/fsm/slots_former_tokens.go", "the guards of its removed tokens", hashed},
 	{"internal/cluster/fsm/sync.go", "sealed once all have them", hashed},
 	{"internal/status/words/details.go", "", "rewords what is in the hash chain"},
 }
